@@ -13,6 +13,7 @@ type counter struct {
 	last    int64 // the latest answer
 	lastAt  time.Duration
 	unknown int64 // increments whose fate is unknown and that no answer has shown yet
+	reach   int64 // the greatest number that any owner can hold, as a split leaves several
 	answers uint64
 }
 
@@ -28,12 +29,14 @@ func (c *Checker) Count(i int, got int64, began, now time.Duration) Verdict {
 		n.unknown -= got - last - 1
 	case got >= 1 && got <= 1+unknown: // it was forgotten
 		n.unknown -= got - 1
+	case got > last && got <= n.reach+1: // a count from before it began anew
+		verdict = Stale
 	case got > last || got < 1:
 		verdict = Invented
 	default:
 		verdict = CounterBack
 	}
-	n.last, n.lastAt = got, now
+	n.last, n.lastAt, n.reach = got, now, max(n.reach, got)
 	n.answers++
 	n.mu.Unlock()
 	if verdict.excusable() && c.excuses.overlap(lastAt, began) {
@@ -50,6 +53,7 @@ func (c *Checker) CountUnknown(i int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.unknown++
+	n.reach++
 }
 
 func (c *Checker) counted() (sum uint64) {

@@ -201,6 +201,7 @@ func TestCounters(t *testing.T) {
 		{"an unknown one did not happen", []step{{1, Legal}, {0, 0}, {2, Legal}}},
 		{"an unknown one happens later", []step{{1, Legal}, {0, 0}, {2, Legal}, {4, Legal}}},
 		{"but only once", []step{{1, Legal}, {0, 0}, {3, Legal}, {5, Invented}}},
+		{"an earlier count is back", []step{{1, Legal}, {2, Legal}, {1, Legal}, {3, Stale}, {9, Invented}}},
 		{"skips", []step{{1, Legal}, {3, Invented}}},
 		{"repeats", []step{{1, Legal}, {2, Legal}, {2, CounterBack}}},
 		{"goes back", []step{{1, Legal}, {2, Legal}, {3, Legal}, {4, Legal}, {3, CounterBack}}},
@@ -307,5 +308,25 @@ func TestReadsDoNotAllocate(t *testing.T) {
 		h.c.Judge(m, v, true)
 	}); n > 0 {
 		t.Errorf("%v allocations per checked read", n)
+	}
+}
+
+func TestHowLongAValueMayBeOld(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		open  func(*Checker, time.Duration) func(time.Duration)
+		after time.Duration
+	}{{"crash", (*Checker).Unclean, 10 * time.Minute}, {"split", (*Checker).Split, 0}} {
+		h := &history{t: t, c: New(Options{Keys: 8})}
+		old := h.set(true)
+		end := tt.open(h.c, h.now)
+		h.set(true)
+		end(h.now)
+		for late := range 2 {
+			h.c.Judge(h.c.Look(3, h.now+tt.after+time.Duration(late)), old, true)
+			if s := h.c.Summary(); s.Excused != 1 || s.Stale != uint64(late) {
+				t.Errorf("%v and %d ns after a %s: %+v", tt.after, late, tt.name, s)
+			}
+		}
 	}
 }
