@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -49,6 +51,7 @@ Exit code 1: an answer was never legal, or a limit that a flag gives was missed.
 		Example: `  ringcache drill --scenario join --quick
   ringcache drill --scenario kill --nodes 5 --html drill.html
   ringcache drill --scenario join,leave --target ringcache,modulo,ketama,redis-cluster -o json
+  ringcache drill --scenario cutoff --away 45s --no-control --min-kept 99.9
   ringcache drill --scenario mixed --faults 200 --duration 40m --seed 7`,
 		Args: cobra.NoArgs,
 	}
@@ -70,7 +73,7 @@ Exit code 1: an answer was never legal, or a limit that a flag gives was missed.
 func drillScenarios() string {
 	var b strings.Builder
 	for _, name := range drill.Scenarios() {
-		fmt.Fprintf(&b, "  %-14s %s\n", name, drill.About(name))
+		fmt.Fprintf(&b, "  %-17s %s\n", name, drill.About(name))
 	}
 	return b.String()
 }
@@ -97,6 +100,12 @@ func (f *drillFlags) add(cmd *cobra.Command) {
 	flags.IntVar(&f.o.Faults, "faults", 0, "number of faults (depends on the scenario)")
 	flags.IntVar(&f.o.BinRequests, "bin", 0, "requests of a bin (50,000)")
 	flags.BoolVar(&f.o.Quick, "quick", false, "smaller defaults: 10,000 keys, 1,000 requests/s, bins of 2,000, 12 s")
+	flags.DurationVar(&f.o.Away, "away", 0, "how long a node is cut off, frozen or late; in mixed-away, at most (45s)")
+	flags.StringVar(&f.o.From, "from", "", "executable that the scenario upgrade begins with")
+	flags.IntVar(&f.o.Kept, "kept", 0, "further keys that nobody changes, counted after the load (scenarios of absence: as --keys)")
+	flags.IntVar(&f.o.Audit, "audit", 0, "further checked reads per second, pipelined and outside the figures")
+	flags.IntVar(&f.o.Busy, "busy", 0, "processes that keep a processor busy each during the load")
+	flags.BoolVar(&f.o.NoControl, "no-control", false, "run no control cluster, and compare nothing with it")
 	flags.Uint64Var(&f.o.Seed, "seed", 1, "seed of keys, commands and faults")
 	flags.StringVar(&f.html, "html", "", "write a page with charts to this file")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "print events as they happen")
@@ -106,6 +115,11 @@ func (f *drillFlags) add(cmd *cobra.Command) {
 	flags.DurationVar(&f.limits.SlotP99, "max-slot", 0, "limit: first success of a slot after a fault, p99 (0: none)")
 	flags.DurationVar(&f.limits.Out, "max-out", 0, "limit: until a node that is cut off is out (0: none)")
 	flags.DurationVar(&f.limits.Heal, "max-heal", 0, "limit: until all agree after the network is back (0: none)")
+	flags.Float64Var(&f.limits.Kept, "min-kept", 0, "limit: per cent of the kept keys that are found again (0: none)")
+	flags.Float64Var(&f.limits.KeptMajority, "min-kept-majority", 0, "limit: the same without the keys of the node that was away (0: none)")
+	flags.Float64Var(&f.limits.HealDrop, "max-heal-drop", 0, "limit: points of hit ratio below the control, 10 to 20 s after a split (0: none)")
+	flags.Float64Var(&f.limits.HealOrigin, "max-heal-origin", 0, "limit: origin load over the control's, 10 to 20 s after a split (0: none)")
+	flags.DurationVar(&f.limits.Median, "max-median", 0, "limit: median of reads, worst second (0: none)")
 	flags.BoolVar(&f.limits.NoOverdue, "no-overdue", false, "limit: no call beyond its deadline")
 }
 
@@ -116,6 +130,14 @@ func (f *drillFlags) run(cmd *cobra.Command) (*drillReport, error) {
 		return nil, fmt.Errorf("finding the own executable: %w", err)
 	}
 	f.o.Binary = binary
+	if f.o.From != "" {
+		if f.o.From, err = exec.LookPath(f.o.From); err == nil {
+			f.o.From, err = filepath.Abs(f.o.From) // nodes run in directories of their own
+		}
+		if err != nil {
+			return nil, usage(fmt.Errorf("--from: %w", err))
+		}
+	}
 	all := slices.Equal(f.scenarios, []string{"all"})
 	if all {
 		f.scenarios = drill.Scenarios()
@@ -126,7 +148,7 @@ func (f *drillFlags) run(cmd *cobra.Command) (*drillReport, error) {
 		for _, target := range f.targets {
 			o := f.o
 			o.Scenario, o.Target = scenario, target
-			if err := o.Validate(); err == nil {
+			if err := f.limits.Validate(o); err == nil {
 				list = append(list, o)
 			} else if !all {
 				faults = append(faults, err)
@@ -205,48 +227,4 @@ func (r *drillReport) failure() error {
 		}
 	}
 	return errors.Join(faults...)
-}
-
-func drillTable(w io.Writer, r *drillReport) {
-	fmt.Fprintln(w, "SCENARIO\tTARGET\tNODES\tFAULTS\tHITS BEFORE\tWORST BIN\tMEAN\tORIGIN PEAK\tP99\tERRORS\tOVERDUE\tSLOT P99\tCHECKED\tVIOLATIONS\tOLD AFTER CRASH")
-	for _, d := range r.Reports {
-		s := d.Summary
-		slot := "-"
-		if s.Slots+s.NoAnswer > 0 {
-			slot = fmt.Sprintf("%.0fms", s.SlotP99)
-		}
-		if s.NoAnswer > 0 {
-			slot += fmt.Sprintf(" (%d none)", s.NoAnswer)
-		}
-		old := "0"
-		if s.Check.Excused > 0 {
-			old = fmt.Sprintf("%d, %.1fs", s.Check.Excused, s.Check.ExcusedAge)
-		}
-		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%.2f%%\t%s\t%s\t%.2fx\t%.2fx\t%d\t%d\t%s\t%d\t%d\t%s\n", d.Scenario, d.Target, d.Nodes, d.Faults,
-			100*s.HitBefore, drill.Points(s.WorstDrop), drill.Points(s.MeanDrop), s.OriginPeak, s.P99Ratio, s.Errors, s.Overdue, slot, s.Check.Reads, s.Check.Violations(), old)
-	}
-	for _, d := range r.Reports {
-		fmt.Fprintf(w, "\n%s on %s\tREQUESTS\tHITS\tCONTROL\tPOINTS\tORIGIN/S\tCONTROL\tERRORS\tP50\tCONTROL\tP99\tCONTROL\n", d.Scenario, d.Target)
-		for _, b := range d.Bins {
-			fmt.Fprintf(w, "%.1f-%.1f s\t%d\t%.2f%%\t%.2f%%\t%s\t%.0f\t%.0f\t%d\t%s\t%s\t%s\t%s\n", b.From, b.To, b.Fault.Requests,
-				100*b.Fault.HitRatio, 100*b.Control.HitRatio, drill.Points(b.Drop()), b.Fault.Origin, b.Control.Origin, b.Fault.Errors(),
-				micros(1000*b.Fault.P50), micros(1000*b.Control.P50), micros(1000*b.Fault.P99), micros(1000*b.Control.P99))
-		}
-		drillEvents(w, d)
-	}
-}
-
-// maxDrillEvents bounds the events of the table; JSON and HTML have all.
-const maxDrillEvents = 12
-
-func drillEvents(w io.Writer, d *drill.Report) {
-	for _, e := range d.Events[:min(len(d.Events), maxDrillEvents)] {
-		fmt.Fprintf(w, "  %.2f s: %s\n", e.At, e.What)
-	}
-	if more := len(d.Events) - maxDrillEvents; more > 0 {
-		fmt.Fprintf(w, "  and %d more events\n", more)
-	}
-	for _, text := range d.Summary.Check.Examples {
-		fmt.Fprintf(w, "  violation at %s\n", text)
-	}
 }

@@ -39,6 +39,10 @@ func TestDrillUsage(t *testing.T) {
 		{"earthquake", []string{"--scenario", "earthquake"}},
 		{"choose 1 to", []string{"--nodes", "99"}},
 		{"does not run on", []string{"--scenario", "partition", "--target", "ketama"}},
+		{"(--from)", []string{"--scenario", "upgrade"}},
+		{"(--kept)", []string{"--min-kept", "99"}},
+		{"compare with the control", []string{"--no-control", "--max-drop", "2"}},
+		{"only split", []string{"--max-heal-drop", "2"}},
 		{"is no format", []string{"-o", "xml"}},
 	} {
 		if _, stderr := runTo(t, exitUsage, command(t, nil, append([]string{"drill"}, tt.args...)...)); !strings.Contains(stderr, tt.want) {

@@ -38,7 +38,11 @@ type sdk struct{ c *client.Client }
 
 // OpenSDK opens the public client; timeout is the total deadline of each call.
 func OpenSDK(ctx context.Context, seeds []string, timeout time.Duration) (Driver, error) {
-	c, err := client.Open(ctx, client.Options{Seeds: seeds, Timeout: timeout})
+	return openSDK(ctx, client.Options{Seeds: seeds, Timeout: timeout})
+}
+
+func openSDK(ctx context.Context, o client.Options) (Driver, error) {
+	c, err := client.Open(ctx, o)
 	if err != nil {
 		return nil, err
 	}

@@ -27,6 +27,7 @@ func WriteHTML(w io.Writer, reports []*Report) error {
 		"origin": func(r *Report) template.HTML {
 			return chart(r, "/s", true, func(f Figures) float64 { return f.Origin })
 		},
+		"median":  func(r *Report) template.HTML { return chart(r, " ms", true, func(f Figures) float64 { return f.P50 }) },
 		"latency": func(r *Report) template.HTML { return chart(r, " ms", true, func(f Figures) float64 { return f.P99 }) },
 		"failed": func(r *Report) template.HTML {
 			return chart(r, "", true, func(f Figures) float64 { return float64(f.Errors()) })

@@ -85,6 +85,9 @@ func (s *side) run(ctx context.Context, zipf *workload.Zipf) {
 		first := s.zero.Add(period * time.Duration(w) / time.Duration(s.o.Workers))
 		wg.Go(func() { s.work(ctx, w, q, first, period) }) // ends with ctx
 	}
+	for n := 0; n < s.o.Clients && s.o.Audit > 0; n++ {
+		wg.Go(func() { s.audit(ctx, n) }) // ends with ctx
+	}
 	wg.Wait()
 }
 

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -20,7 +21,9 @@ const (
 	flowBuffer   = 32 << 10
 	maxPacket    = 64 << 10
 	addressPairs = 125
-	outside      = -1 // who is no node: the clients
+	outside      = -1        // who is no node: the clients
+	aside        = -2        // clients that a split leaves with the single node
+	asideHost    = "255.254" // after the prefix: where these connect from
 )
 
 // network stands between the nodes of a cluster and everybody: every node listens
@@ -148,7 +151,25 @@ func (n *network) isolate(a int) {
 			n.cuts[pair(a, f.index)] = true
 		}
 	}
+	n.cuts[pair(a, outside)], n.cuts[pair(a, aside)] = true, true
+}
+
+// split separates a node and the clients aside from everybody else.
+func (n *network) split(a int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, f := range n.fronts {
+		if f.index != a {
+			n.cuts[pair(a, f.index)], n.cuts[pair(aside, f.index)] = true, true
+		}
+	}
 	n.cuts[pair(a, outside)] = true
+}
+
+// dialAside connects as one of the clients aside.
+func (n *network) dialAside(ctx context.Context, addr string) (net.Conn, error) {
+	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(n.prefix + asideHost)}}
+	return d.DialContext(ctx, "tcp", addr)
 }
 
 // heal ends all cuts.
@@ -346,13 +367,16 @@ func (f *front) sender(from *net.UDPAddr) *net.UDPConn {
 	return nil
 }
 
-// whoIs finds the node that a connection comes from; outside if it comes from none.
+// whoIs finds the node that a connection comes from; outside or aside if it comes from none.
 func (n *network) whoIs(c net.Conn) int {
 	host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if f := n.sources[host]; f != nil {
 		return f.index
+	}
+	if host == n.prefix+asideHost {
+		return aside
 	}
 	return outside
 }

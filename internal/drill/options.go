@@ -17,6 +17,9 @@ const (
 	maxWorkers  = 4096
 	maxDuration = 6 * time.Hour
 	maxFaults   = 10_000
+	maxAudit    = 1_000_000
+	maxBusy     = 64
+	maxAway     = time.Hour
 	maxValue    = 256 << 10
 )
 
@@ -36,6 +39,7 @@ type Options struct {
 	Scenario string // one of Scenarios; default "join"
 	Target   string // one of Targets; default TargetRing
 	Binary   string // the ringcache executable; required but for TargetRedis
+	From     string // the executable that the scenario upgrade begins with
 
 	Nodes     int      // at the start; default 3
 	Replicas  int      // copies of every slot beside the owner's
@@ -61,6 +65,12 @@ type Options struct {
 	BinRequests int           // requests of a bin; default 50,000
 	Quick       bool          // short times and small bins, to see that everything works
 	Seed        uint64
+
+	Away      time.Duration // how long a node is away, where the scenario leaves that open; default 45 s
+	Kept      int           // further keys, stored before the load and counted after it; default Keys in scenarios of absence, else none
+	Audit     int           // further checked reads per second, in batches and outside the figures
+	Busy      int           // processes that keep a processor busy each during the load
+	NoControl bool          // no second cluster, and no figure that compares with it
 
 	// Open makes a client of the cluster; the SDK by default. Client names it.
 	Open   func(ctx context.Context, seeds []string) (Driver, error)
@@ -98,11 +108,13 @@ func (o *Options) setDefaults() error {
 		or(&o.BinRequests, 2000)
 		or(&o.Before, 4*time.Second)
 		or(&o.Duration, 12*time.Second)
+		or(&o.Away, 12*time.Second)
 	}
 	or(&o.Keys, 100_000)
 	or(&o.Rate, 4000)
 	or(&o.BinRequests, 50_000)
 	or(&o.Duration, 60*time.Second)
+	or(&o.Away, 45*time.Second)
 	or(&o.Client, "sdk")
 	if o.Progress == nil {
 		o.Progress = func(string, int, int) {}
@@ -116,13 +128,16 @@ func (o *Options) setDefaults() error {
 	or(&o.Workers, min(maxWorkers, max(8, int(o.Rate*2*o.Timeout.Seconds()))))
 	or(&o.Before, 2*o.bin())
 	or(&o.Faults, scenarios[o.Scenario].faults)
+	if scenarios[o.Scenario].traits&keeps != 0 {
+		or(&o.Kept, o.Keys)
+	}
 	if o.Scenario == "leave" || o.Scenario == "kill" {
 		if o.Faults >= o.Nodes {
 			return fmt.Errorf("scenario %s: %d of %d nodes would go; one must stay", o.Scenario, o.Faults, o.Nodes)
 		}
 	}
-	if o.Scenario == "join" && o.Nodes+o.Faults > MaxNodes {
-		return fmt.Errorf("scenario join: %d nodes and %d more are above the limit of %d", o.Nodes, o.Faults, MaxNodes)
+	if scenarios[o.Scenario].traits&grows != 0 && o.Nodes+o.Faults > MaxNodes {
+		return fmt.Errorf("scenario %s: %d nodes and %d more are above the limit of %d", o.Scenario, o.Nodes, o.Faults, MaxNodes)
 	}
 	if o.Open == nil {
 		timeout := o.Timeout
@@ -134,6 +149,11 @@ func (o *Options) setDefaults() error {
 // bin is how long a bin takes.
 func (o *Options) bin() time.Duration {
 	return time.Duration(float64(o.BinRequests) / o.Rate * float64(time.Second))
+}
+
+// longest is the time after which a drill is given up.
+func (o *Options) longest() time.Duration {
+	return o.Before + 2*o.Duration + min(maxDuration, time.Duration(o.Faults)*o.Away) + spareTime
 }
 
 // faults says what is wrong with single options.
@@ -169,5 +189,13 @@ func (o *Options) faults() error {
 	check(o.Faults >= 0 && o.Faults <= maxFaults, "%d faults: at most %d", o.Faults, maxFaults)
 	check(o.BinRequests >= 100, "bins of %d requests: give at least 100", o.BinRequests)
 	check(o.Binary != "" || o.Target == TargetRedis, "the ringcache executable is not named")
+	check(o.Away > 0 && o.Away <= maxAway, "away for %v: choose up to %v", o.Away, maxAway)
+	check(o.Kept >= 0 && o.Kept <= maxKeys, "%d kept keys: choose up to %d", o.Kept, maxKeys)
+	check(o.Audit >= 0 && o.Audit <= maxAudit, "audit of %d reads/s: choose up to %d", o.Audit, maxAudit)
+	check(o.Busy >= 0 && o.Busy <= maxBusy, "%d busy processes: choose up to %d", o.Busy, maxBusy)
+	check(o.Kept == 0 && o.Audit == 0 || o.Target == TargetRing, "kept keys and the audit need target %s", TargetRing)
+	check(o.Open == nil || o.Audit == 0 && s.traits&(sided|ownClient) == 0, "the audit, splits and locks need the SDK as client")
+	check(s.traits&sided == 0 || o.Clients >= 2, "scenario %s needs at least 2 clients, one for each side", o.Scenario)
+	check(o.Scenario != "upgrade" || o.From != "", "scenario upgrade: name the executable to begin with (--from)")
 	return errors.Join(faults...)
 }

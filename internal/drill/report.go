@@ -1,7 +1,6 @@
 package drill
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -86,6 +85,27 @@ type Summary struct {
 	Took     map[string]Seconds `json:"took,omitempty"`   // how long a change took, by its kind
 	Check    register.Summary   `json:"check"`
 	Control  register.Summary   `json:"control_check"`
+
+	Median   Median    `json:"median"`
+	Kept     Kept      `json:"kept,omitzero"`
+	Recovery *Recovery `json:"recovery,omitempty"`
+	Locks    *Locks    `json:"locks,omitempty"`
+}
+
+// Median describes the medians of reads, second by second from the first fault on.
+type Median struct {
+	Worst   float64 `json:"worst_ms"`
+	Control float64 `json:"control_worst_ms"`
+	Slow    int     `json:"slow_seconds"` // in which it was more than slowMedian above the control's
+}
+
+const slowMedian = 10 * time.Millisecond
+
+// Recovery compares the time from 10 to 20 s after a split has healed with the control;
+// of several splits, the worst.
+type Recovery struct {
+	Drop   float64 `json:"drop_points"`
+	Origin float64 `json:"origin"` // fault / control
 }
 
 // Seconds are quantiles of durations.
@@ -112,7 +132,42 @@ func (r *run) report() *Report {
 		rep.Curve = append(rep.Curve, r.pair(i, i+1))
 	}
 	rep.Summary = r.summary(before, after)
+	rep.Summary.Median = r.median(first, last)
+	if o.NoControl {
+		rep.Control = NoControl
+	}
 	return rep
+}
+
+// NoControl is Report.Control of a drill that had none.
+const NoControl = "none"
+
+func (r *run) median(from, to int) (m Median) {
+	step := int((time.Second + r.main.width - 1) / r.main.width)
+	var slow time.Duration
+	for ; from+step <= to; from += step {
+		p := r.pair(from, from+step)
+		m.Worst, m.Control = max(m.Worst, p.Fault.P50), max(m.Control, p.Control.P50)
+		if p.Fault.P50 > p.Control.P50+ms(slowMedian) {
+			slow += time.Duration(step) * r.main.width
+		}
+	}
+	m.Slow = int(slow.Seconds())
+	return m
+}
+
+func (r *run) recovery() *Recovery {
+	if len(r.recoveries) == 0 {
+		return nil
+	}
+	worst := &Recovery{Drop: math.Inf(-1)}
+	for _, healed := range r.recoveries {
+		p := r.pair(int((healed+recoveryTime)/r.main.width), int((healed+2*recoveryTime)/r.main.width))
+		worst.Drop = max(worst.Drop, p.Drop())
+		// A control without a miss counts as having had one.
+		worst.Origin = max(worst.Origin, p.Fault.Origin/max(p.Control.Origin, 1/recoveryTime.Seconds()))
+	}
+	return worst
 }
 
 // bins joins cells until both sides have enough requests; what is left over at the
@@ -121,7 +176,7 @@ func (r *run) bins(from, to int) []Pair {
 	var ends []int
 	for i, begin := from, from; i < to; i++ {
 		p := r.pair(begin, i+1)
-		if min(p.Fault.Requests, p.Control.Requests) >= int64(r.o.BinRequests) {
+		if full := int64(r.o.BinRequests); p.Fault.Requests >= full && (r.o.NoControl || p.Control.Requests >= full) {
 			ends, begin = append(ends, i+1), i+1
 		}
 	}
@@ -178,7 +233,7 @@ func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 func (r *run) summary(before, after []Pair) Summary {
 	var s Summary
 	for i, p := range before {
-		s.HitBefore += (p.Fault.HitRatio + p.Control.HitRatio) / 2 / float64(len(before))
+		s.HitBefore += (p.Fault.HitRatio + p.Control.HitRatio) / float64(len(r.sides())*len(before))
 		if i == 0 || p.Drop() > s.NoiseDrop {
 			s.NoiseDrop = p.Drop()
 		}
@@ -203,7 +258,11 @@ func (r *run) summary(before, after []Pair) Summary {
 	s.Overdue, s.ControlOver = r.main.overdue.Load(), r.control.overdue.Load()
 	s.Longest = ms(time.Duration(r.main.longest.Load()))
 	s.Skipped, s.LateTimers = r.main.skipped.Load(), r.main.lateTimers.Load()
-	s.Deaths, s.ControlDead = r.main.sys.deaths(), r.control.sys.deaths()
+	s.Deaths = r.main.sys.deaths()
+	if !r.o.NoControl {
+		s.ControlDead = r.control.sys.deaths()
+	}
+	s.Kept, s.Recovery, s.Locks = r.kept, r.recovery(), r.locks
 	s.Check, s.Control = r.main.check.Summary(), r.control.check.Summary()
 	s.Slots, s.NoAnswer = len(r.slots.times), r.slots.unanswered
 	if n := len(r.slots.times); n > 0 {
@@ -221,8 +280,13 @@ func (r *run) summary(before, after []Pair) Summary {
 // Errors is the number of failed calls.
 func (f Figures) Errors() int64 { return f.ReadErrors + f.WriteErrors }
 
-// Drop is by how many points the hit ratio is below the control's.
-func (p Pair) Drop() float64 { return 100 * (p.Control.HitRatio - p.Fault.HitRatio) }
+// Drop is by how many points the hit ratio is below the control's; 0 without one.
+func (p Pair) Drop() float64 {
+	if p.Control.Reads == 0 {
+		return 0
+	}
+	return 100 * (p.Control.HitRatio - p.Fault.HitRatio)
+}
 
 func (s *Summary) count(p Pair) {
 	s.Errors += p.Fault.Errors()
@@ -232,38 +296,4 @@ func (s *Summary) count(p Pair) {
 // quantile of a sorted list: the smallest value that a share q does not exceed.
 func quantile(sorted []time.Duration, q float64) time.Duration {
 	return sorted[min(len(sorted)-1, max(0, int(math.Ceil(q*float64(len(sorted))))-1))]
-}
-
-// Limits are what a drill must hold; a zero is no limit.
-type Limits struct {
-	HitDrop    float64       // points of hit ratio below the control, of the worst bin
-	OriginPeak float64       // times the control's origin load, of the worst bin
-	P99Ratio   float64       // times the control's p99, of the worst bin
-	SlotP99    time.Duration // until the first success of a slot after a fault
-	Out, Heal  time.Duration // until a node that is cut off is out; until all agree after it
-	NoOverdue  bool          // no call beyond its deadline
-}
-
-// Judge notes in the report which limits were missed, and violations if they count: a
-// cluster of ours must have none; those of a client that shards by itself are a result.
-func (r *Report) Judge(l Limits) {
-	r.Missed = nil
-	s := r.Summary
-	miss := func(bad bool, format string, a ...any) {
-		if bad {
-			r.Missed = append(r.Missed, fmt.Sprintf(format, a...))
-		}
-	}
-	if r.Target == TargetRing {
-		miss(s.Check.Violations() > 0, "%d answers that are never legal", s.Check.Violations())
-		miss(s.Control.Violations() > 0, "%d answers of the control that are never legal", s.Control.Violations())
-	}
-	miss(l.HitDrop > 0 && s.WorstDrop > l.HitDrop, "hit ratio %.2f points below the control, limit %.2f", s.WorstDrop, l.HitDrop)
-	miss(l.OriginPeak > 0 && s.OriginPeak > l.OriginPeak, "origin load %.2f times the control's, limit %.2f", s.OriginPeak, l.OriginPeak)
-	miss(l.P99Ratio > 0 && s.P99Ratio > l.P99Ratio, "p99 %.2f times the control's, limit %.2f", s.P99Ratio, l.P99Ratio)
-	miss(l.SlotP99 > 0 && (s.NoAnswer > 0 || s.SlotP99 > ms(l.SlotP99)),
-		"first success of a slot after %.0f ms (p99, %d without one), limit %v", s.SlotP99, s.NoAnswer, l.SlotP99)
-	miss(l.Out > 0 && s.Took["out"].Max > l.Out.Seconds(), "a node was out after %.1f s, limit %v", s.Took["out"].Max, l.Out)
-	miss(l.Heal > 0 && s.Took["heal"].Max > l.Heal.Seconds(), "all agreed %.1f s after the network was back, limit %v", s.Took["heal"].Max, l.Heal)
-	miss(l.NoOverdue && s.Overdue > 0, "%d calls took longer than their deadline, the longest %.0f ms", s.Overdue, s.Longest)
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/client"
 	"github.com/ringcache/ringcache/internal/child"
 	"github.com/ringcache/ringcache/internal/ring"
 )
@@ -18,15 +19,19 @@ import (
 const (
 	slots       = ring.Slots
 	settleLimit = 3 * time.Minute
-	leaveLimit  = 90 * time.Second // a drain has a bound of its own below this
+	leaveLimit  = 5 * time.Minute // for a drain
 )
 
 // ringSystem is a cluster of `ringcache serve`.
 type ringSystem struct {
 	*fleet
-	name    string
-	net     *network // nil: nodes reach each other directly
-	started int
+	name     string
+	net      *network // nil: nodes reach each other directly
+	sided    bool     // every second client is opened aside
+	started  int
+	host     string // where the nodes listen
+	binary   string // of the nodes that start from now on
+	seedless string // address of the node that restarts without seeds
 }
 
 // newRing prepares a cluster; faulty puts a faulty network between its nodes, and
@@ -36,7 +41,11 @@ func newRing(o *Options, faulty bool) (*ringSystem, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &ringSystem{fleet: f, name: fmt.Sprintf("drill-%d", rand.Uint64())}
+	s := &ringSystem{fleet: f, name: fmt.Sprintf("drill-%d", rand.Uint64()), host: ownHost(), binary: o.Binary}
+	s.sided = scenarios[o.Scenario].traits&sided != 0
+	if o.Scenario == "upgrade" {
+		s.binary = o.From
+	}
 	if faulty {
 		prefix := fmt.Sprintf("127.%d.", 1+rand.IntN(250))
 		if err := checkHost(prefix + "0.1"); err != nil {
@@ -46,6 +55,17 @@ func newRing(o *Options, faulty bool) (*ringSystem, error) {
 		s.net = newNetwork(prefix)
 	}
 	return s, nil
+}
+
+// ownHost draws a loopback address for one cluster, where the system has more than one.
+// A port that a node gives up is then never taken by a node of another drill, to which
+// the clients of this one would go on talking.
+func ownHost() string {
+	host := fmt.Sprintf("127.%d.%d.%d", 251+rand.IntN(4), rand.IntN(256), 1+rand.IntN(254))
+	if checkHost(host) != nil {
+		return "127.0.0.1"
+	}
+	return host
 }
 
 func (s *ringSystem) start(ctx context.Context, n int) error {
@@ -58,16 +78,20 @@ func (s *ringSystem) start(ctx context.Context, n int) error {
 }
 
 func (s *ringSystem) join(ctx context.Context) (*node, error) {
-	s.started++
-	dir, err := s.directory("node-" + strconv.Itoa(s.started))
-	if err != nil {
-		return nil, err
-	}
-	p, err := s.newPlace()
+	dir, p, err := s.newNode()
 	if err != nil {
 		return nil, err
 	}
 	return s.launch(ctx, dir, p, s.addrs())
+}
+
+// newNode finds a directory and a place for one more node.
+func (s *ringSystem) newNode() (dir string, at place, err error) {
+	s.started++
+	if dir, err = s.directory("node-" + strconv.Itoa(s.started)); err == nil {
+		at, err = s.newPlace()
+	}
+	return dir, at, err
 }
 
 // place is where a node listens and what others see of it.
@@ -77,7 +101,7 @@ type place struct {
 }
 
 func (s *ringSystem) newPlace() (p place, err error) {
-	if p.listen, err = child.FreeAddr("127.0.0.1"); err != nil {
+	if p.listen, err = child.FreeAddr(s.host); err != nil {
 		return p, err
 	}
 	p.addr = p.listen
@@ -89,7 +113,7 @@ func (s *ringSystem) newPlace() (p place, err error) {
 }
 
 // launch starts a node whose ID is kept in dir.
-func (s *ringSystem) launch(ctx context.Context, dir string, at place, seeds []string) (*node, error) {
+func (s *ringSystem) launch(ctx context.Context, dir string, at place, seeds []string, more ...string) (*node, error) {
 	args := []string{"serve", "--addr", at.listen, "--cluster-name", s.name, "--data-dir", dir, "--warm-dir", "off",
 		"--max-memory", s.o.MaxMemory, "--log-level", "warn"}
 	if len(seeds) > 0 {
@@ -106,7 +130,7 @@ func (s *ringSystem) launch(ctx context.Context, dir string, at place, seeds []s
 		args = append(args, "--advertise", at.addr, "--source-addr", at.front.source)
 		raise = func(int) error { return at.front.raise() }
 	}
-	p, err := s.run(ctx, at.listen, dir, raise, s.o.Binary, append(args, s.o.Args...)...)
+	p, err := s.run(ctx, at.listen, dir, raise, s.binary, slices.Concat(args, more, s.o.Args)...)
 	if err != nil {
 		if at.front != nil {
 			at.front.lower()
@@ -119,6 +143,11 @@ func (s *ringSystem) launch(ctx context.Context, dir string, at place, seeds []s
 }
 
 func (s *ringSystem) open(ctx context.Context) (Driver, error) { return s.o.Open(ctx, s.addrs()) }
+
+// openAside makes a client that a split leaves with the single node.
+func (s *ringSystem) openAside(ctx context.Context) (Driver, error) {
+	return openSDK(ctx, client.Options{Seeds: s.addrs(), Timeout: s.o.Timeout, Dialer: s.net.dialAside})
+}
 
 func (s *ringSystem) leave(ctx context.Context, n *node) error {
 	err := n.proc.Term(ctx, leaveLimit)
@@ -133,6 +162,9 @@ func (s *ringSystem) restart(ctx context.Context, n *node, elsewhere bool) (*nod
 		if at, err = s.newPlace(); err != nil {
 			return nil, err
 		}
+	}
+	if at.addr == s.seedless {
+		return s.launch(ctx, n.dir, at, nil)
 	}
 	return s.launch(ctx, n.dir, at, s.addrs())
 }

@@ -31,7 +31,7 @@ var errTooLong = errors.New("the drill took far longer than planned")
 // run is one drill under way.
 type run struct {
 	o             *Options
-	main, control *side
+	main, control *side // with Options.NoControl the control has no system and stays empty
 	rnd           *rand.Rand
 	faulty        bool     // the network can be cut
 	flapping      *node    // the node that flap always takes
@@ -44,6 +44,13 @@ type run struct {
 	owners []owned                    // of slots, before the latest fault
 	slots  slotTimes
 
+	// Written by the script, and after it has ended.
+	absent     [slots]bool     // slots of nodes that were cut off or frozen
+	healed     time.Duration   // when the network last came back, from the first request on
+	recoveries []time.Duration // the same of every split whose recovery is measured
+	kept       Kept
+	locks      *Locks
+
 	until time.Duration // how long the load has lasted, from its first request on
 }
 
@@ -55,22 +62,20 @@ func Run(ctx context.Context, o Options) (report *Report, err error) {
 	if err := o.setDefaults(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, o.Before+2*o.Duration+spareTime, errTooLong)
+	ctx, cancel := context.WithTimeoutCause(ctx, o.longest(), errTooLong)
 	defer cancel()
 	width := min(mostCell, max(leastCell, (o.bin()/cellsPerBin).Truncate(leastCell)))
 	o.Before = (o.Before + width - 1).Truncate(width)
-	r := &run{o: &o, rnd: rand.New(rand.NewPCG(o.Seed, 1)), faulty: scenarios[o.Scenario].faulty, times: map[string][]time.Duration{}}
+	r := &run{o: &o, rnd: rand.New(rand.NewPCG(o.Seed, 1)), faulty: scenarios[o.Scenario].traits&faulty != 0, times: map[string][]time.Duration{}}
 	begin := time.Now()
-	for _, s := range []**side{&r.main, &r.control} {
-		sys, err := newSystem(&o)
-		if err != nil {
+	r.main, r.control = newSide(&o, nil, begin, width), newSide(&o, nil, begin, width)
+	for _, s := range r.sides() {
+		if s.sys, err = newSystem(&o); err != nil {
 			return nil, err
 		}
-		defer sys.close()
-		*s = newSide(&o, sys, begin, width)
+		defer s.sys.close()
+		defer s.disconnect()
 	}
-	defer r.main.disconnect()
-	defer r.control.disconnect()
 	if err := r.prepare(ctx); err != nil {
 		return nil, err
 	}
@@ -82,6 +87,11 @@ func Run(ctx context.Context, o Options) (report *Report, err error) {
 		return nil, err
 	}
 	r.sweep(ctx)
+	if o.Kept > 0 {
+		if err := r.countKept(ctx); err != nil {
+			return nil, fmt.Errorf("reading the kept keys: %w", err)
+		}
+	}
 	return r.report(), ctx.Err()
 }
 
@@ -92,14 +102,22 @@ func newSystem(o *Options) (system, error) {
 	case TargetRedis:
 		return newRedis(o)
 	}
-	return newRing(o, scenarios[o.Scenario].faulty)
+	return newRing(o, scenarios[o.Scenario].traits&faulty != 0)
 }
 
-// both does something to the two sides at the same time.
+// sides returns the clusters that run.
+func (r *run) sides() []*side {
+	if r.o.NoControl {
+		return []*side{r.main}
+	}
+	return []*side{r.main, r.control}
+}
+
+// both does something to the sides at the same time.
 func (r *run) both(do func(s *side) error) error {
 	errs := make([]error, 2)
 	var wg sync.WaitGroup
-	for i, s := range []*side{r.main, r.control} {
+	for i, s := range r.sides() {
 		wg.Go(func() { errs[i] = do(s) }) // ends with do
 	}
 	wg.Wait()
@@ -108,7 +126,7 @@ func (r *run) both(do func(s *side) error) error {
 
 // prepare starts the clusters and fills them.
 func (r *run) prepare(ctx context.Context) error {
-	r.o.Progress("starting", 0, 2*r.o.Nodes)
+	r.o.Progress("starting", 0, len(r.sides())*r.o.Nodes)
 	err := r.both(func(s *side) error {
 		if err := s.sys.start(ctx, r.o.Nodes); err != nil {
 			return err
@@ -120,7 +138,7 @@ func (r *run) prepare(ctx context.Context) error {
 	}
 	r.probes = slotKeys()
 	var stored atomic.Int64
-	stop := r.watch("storing keys", 2*(r.o.Keys+len(r.probes)), func() int { return int(stored.Load()) })
+	stop := r.watch("storing keys", len(r.sides())*(r.o.Keys+len(r.probes)), func() int { return int(stored.Load()) })
 	err = r.both(func(s *side) error {
 		done := func() { stored.Add(1) }
 		if err := s.preload(ctx, r.o.Keys, done, s.set); err != nil {
@@ -133,6 +151,11 @@ func (r *run) prepare(ctx context.Context) error {
 	stop()
 	if err != nil {
 		return err
+	}
+	if r.o.Kept > 0 {
+		if err := r.storeKept(ctx); err != nil {
+			return fmt.Errorf("storing the kept keys: %w", err)
+		}
 	}
 	// A fault that comes before the copies are complete would say nothing about copies.
 	r.o.Progress("waiting for the clusters to settle", 0, 1)
@@ -166,10 +189,13 @@ func (r *run) load(ctx context.Context, zipf *workload.Zipf) error {
 	running, end := context.WithCancel(ctx)
 	zero := time.Now().Add(50 * time.Millisecond)
 	var wg sync.WaitGroup
-	for _, s := range []*side{r.main, r.control} {
+	for _, s := range r.sides() {
 		s.zero = zero
 		s.check.From(zero.Sub(s.begin))        // as events do
 		wg.Go(func() { s.run(running, zipf) }) // ends with running
+	}
+	for range r.o.Busy {
+		wg.Go(func() { r.burn(running) }) // ends with running
 	}
 	total := r.o.Before + r.o.Duration
 	stop := r.watch("measuring "+r.o.Scenario, int(total.Milliseconds()), func() int { return int(time.Since(zero).Milliseconds()) })
@@ -187,6 +213,14 @@ func (r *run) load(ctx context.Context, zipf *workload.Zipf) error {
 	return err
 }
 
+// burn keeps a processor busy until ctx ends. It takes a process: a goroutine would
+// hold up the drill's own callers more than the nodes.
+func (r *run) burn(ctx context.Context) {
+	if _, err := child.Output(ctx, "sh", "-c", "while :; do :; done"); ctx.Err() == nil {
+		r.event("a busy process has ended early: %v", err)
+	}
+}
+
 // lasts says how long the load goes on, from its first request on, where the script has
 // ended after done: what has taken longer than planned is followed by two bins.
 func (r *run) lasts(done time.Duration) time.Duration {
@@ -197,7 +231,11 @@ func (r *run) lasts(done time.Duration) time.Duration {
 // sweep reads every probe key once more, through every client.
 func (r *run) sweep(ctx context.Context) {
 	_ = r.both(func(s *side) error {
-		for i := range *s.clients.Load() {
+		for i, d := range *s.clients.Load() {
+			if d, ok := d.(*sdk); ok && r.o.Kept > 0 {
+				_, _ = s.readBatch(ctx, d.c, r.o.Keys, r.o.firstKept()) // countKept reads what fails here
+				continue
+			}
 			for key := r.o.Keys; key < r.o.Keys+probeKeys && ctx.Err() == nil; key++ {
 				mark := s.check.Look(key, s.now())
 				if value, found, err := s.client(i).Get(ctx, s.key(key)); err == nil {

@@ -14,27 +14,48 @@ import (
 // scenario is a script of faults.
 type scenario struct {
 	about   string
-	faults  int      // default of Options.Faults
-	nodes   int      // the fewest at the start
-	faulty  bool     // needs the faulty network
+	faults  int // default of Options.Faults
+	nodes   int // the fewest at the start
+	traits  trait
 	targets []string // beside TargetRing
 	run     func(r *run, ctx context.Context) error
 }
 
+// trait is something that a scenario needs or does.
+type trait uint8
+
+const (
+	faulty    trait = 1 << iota // needs the faulty network
+	sided                       // every second client can be cut off together with a node
+	ownClient                   // needs more of the SDK than a Driver has
+	keeps                       // counts kept keys by default
+	grows                       // every fault adds a node
+)
+
 var everywhere = []string{TargetModulo, TargetKetama, TargetRedis}
 
 var scenarios = map[string]scenario{
-	"join":          {"nodes are added", 1, 1, false, everywhere, (*run).joins},
-	"leave":         {"nodes leave in good order (SIGTERM)", 1, 2, false, everywhere, (*run).leaves},
-	"kill":          {"nodes are killed (SIGKILL) and stay away", 1, 2, false, everywhere, (*run).kills},
-	"pause":         {"nodes are frozen for 0.2 to 2 s (SIGSTOP, SIGCONT)", 10, 2, false, everywhere, (*run).pauses},
-	"blackhole":     {"a node is cut off from nodes and clients until it is out, then comes back", 1, 3, true, nil, (*run).blackholes},
-	"partition":     {"half of the nodes do not hear the other half, clients reach all; then it heals", 1, 2, true, nil, (*run).partitions},
-	"flap":          {"a node is cut off for 0.5 to 2 s, again and again", 8, 2, true, nil, (*run).flaps},
-	"rolling":       {"every node is stopped (SIGTERM) and started again, with 2 s between them", 1, 2, false, []string{TargetModulo, TargetKetama}, (*run).rolls},
-	"mass-restart":  {"all nodes are killed and come back at other addresses under the same IDs", 1, 2, false, nil, (*run).restartsAll},
-	"mixed":         {"joins, leaves, kills, restarts and pauses in random order", 20, 3, false, []string{TargetModulo, TargetKetama}, (*run).mixes},
-	"mixed-network": {"the same, and nodes that are cut off", 20, 3, true, nil, (*run).mixes},
+	"join":          {"nodes are added", 1, 1, grows, everywhere, (*run).joins},
+	"leave":         {"nodes leave in good order (SIGTERM)", 1, 2, 0, everywhere, (*run).leaves},
+	"kill":          {"nodes are killed (SIGKILL) and stay away", 1, 2, 0, everywhere, (*run).kills},
+	"pause":         {"nodes are frozen for 0.2 to 2 s (SIGSTOP, SIGCONT)", 10, 2, 0, everywhere, (*run).pauses},
+	"blackhole":     {"a node is cut off from nodes and clients until it is out, then comes back", 1, 3, faulty, nil, (*run).blackholes},
+	"partition":     {"half of the nodes do not hear the other half, clients reach all; then it heals", 1, 2, faulty, nil, (*run).partitions},
+	"flap":          {"a node is cut off for 0.5 to 2 s, again and again", 8, 2, faulty, nil, (*run).flaps},
+	"rolling":       {"every node is stopped (SIGTERM) and started again, with 2 s between them", 1, 2, 0, []string{TargetModulo, TargetKetama}, (*run).rolls},
+	"mass-restart":  {"all nodes are killed and come back at other addresses under the same IDs", 1, 2, 0, nil, (*run).restartsAll},
+	"mixed":         {"joins, leaves, kills, restarts and pauses in random order", 20, 3, 0, []string{TargetModulo, TargetKetama}, (*run).mixes},
+	"mixed-network": {"the same, and nodes that are cut off", 20, 3, faulty, nil, (*run).mixes},
+
+	"rolling-seedless": {"as rolling, but the first node has no seeds", 1, 2, keeps, nil, (*run).rollsSeedless},
+	"upgrade":          {"as rolling, from another executable (--from) to this one", 1, 2, keeps, nil, (*run).upgrades},
+	"late-network":     {"a node joins whose network comes up late (--away)", 1, 1, faulty | keeps | grows, nil, repeated((*run).lateNetwork)},
+	"late-discovery":   {"a node joins whose discovery lists the others late (--away)", 1, 1, keeps | grows, nil, repeated((*run).lateDiscovery)},
+	"cutoff":           {"a node is cut off (--away); all clients stay with the majority", 1, 3, faulty | keeps, nil, repeated((*run).cutOff)},
+	"split":            {"a node is cut off (--away) together with half of the clients", 1, 3, faulty | sided | keeps, nil, repeated((*run).splitAndRecover)},
+	"freeze":           {"a node is stopped by SIGSTOP (--away), then continues", 1, 2, keeps, nil, repeated((*run).freeze)},
+	"mixed-away":       {"splits, cuts, freezes, restarts, crashes, late joins and leaves in random order", 10, 3, faulty | sided | keeps, nil, (*run).mixesAbsences},
+	"locks":            {"nodes join and leave in turn while clients try held locks and count", 2, 1, ownClient, nil, (*run).contends},
 }
 
 // Scenarios lists the names of all scenarios.
@@ -123,7 +144,10 @@ func (r *run) pause(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d := shortestPause + time.Duration(r.rnd.Int64N(int64(longestPause-shortestPause)))
+	return r.suspend(ctx, n, shortestPause+time.Duration(r.rnd.Int64N(int64(longestPause-shortestPause))))
+}
+
+func (r *run) suspend(ctx context.Context, n *node, d time.Duration) error {
 	r.fault("%s is frozen for %v", n.addr, d.Round(time.Millisecond))
 	defer r.silent()()
 	n.pause()

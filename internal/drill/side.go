@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/client"
 	"github.com/ringcache/ringcache/internal/child"
 	"github.com/ringcache/ringcache/internal/register"
 	"github.com/ringcache/ringcache/internal/workload"
@@ -55,10 +56,10 @@ type cell struct {
 }
 
 func newSide(o *Options, sys system, begin time.Time, width time.Duration) *side {
-	n := int((o.Before+o.Duration)/width) + 64 // the script may take a little longer
+	n := int(o.longest() / width)
 	s := &side{o: o, sys: sys, begin: begin, width: width, cells: make([]atomic.Pointer[cell], n)}
 	s.check = register.New(register.Options{
-		Keys: o.Keys + probeKeys, Counters: o.Workers, Slack: expirySlack, Call: max(longestWrite, 2*o.Timeout),
+		Keys: o.firstKept() + o.Kept, Counters: o.Workers, Slack: expirySlack, Call: max(longestWrite, 2*o.Timeout),
 		TTL: func(key int) time.Duration { return s.ttl(key) }, Name: s.key,
 	})
 	return s
@@ -67,6 +68,9 @@ func newSide(o *Options, sys system, begin time.Time, width time.Duration) *side
 func (s *side) now() time.Duration { return time.Since(s.begin) }
 
 func (s *side) ttl(key int) time.Duration {
+	if key >= s.o.firstKept() {
+		return 0
+	}
 	if key >= s.o.Keys {
 		return probeTTL
 	}
@@ -82,8 +86,12 @@ func counterKey(n int) string { return "n:" + strconv.Itoa(n) }
 // connect opens the clients anew: at the start, and when all addresses are others.
 func (s *side) connect(ctx context.Context) error {
 	list := make([]Driver, 0, s.o.Clients)
-	for range s.o.Clients {
-		d, err := s.sys.open(ctx)
+	for n := range s.o.Clients {
+		open := s.sys.open
+		if sys, ok := s.sys.(*ringSystem); ok && n%2 == 1 && sys.sided {
+			open = sys.openAside
+		}
+		d, err := open(ctx)
 		if err != nil {
 			closeAll(list)
 			return fmt.Errorf("opening a client: %w", err)
@@ -122,6 +130,9 @@ func (s *side) client(n int) Driver {
 	list := *s.clients.Load()
 	return list[n%len(list)]
 }
+
+// sdk is client n, where the options admit no other Driver.
+func (s *side) sdk(n int) *client.Client { return s.client(n).(*sdk).c }
 
 func (s *side) stats() DriverStats {
 	s.mu.Lock()
