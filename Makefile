@@ -10,6 +10,7 @@ SOAK ?= 60s
 DRILL_HTML ?= drill.html
 RUNS ?= 1000
 SIZES ?=
+SETS ?= soak split kept locks
 # Modules of their own, so that their dependencies never reach a user.
 NESTED := $(patsubst %/go.mod,%,$(wildcard interop/go.mod bench/go.mod examples/go.mod discovery/zookeeper/go.mod))
 GOFILES = $(shell find . -name '*.go' -not -path './.*' -not -path '*/testdata/*')
@@ -22,7 +23,7 @@ SLOW_RACE := ./internal/engine ./internal/server . ./internal/clustertest ./inte
 # Rooms that start no goroutine, in their tests neither: nothing for the race detector.
 ALONE := acl|glob|lint|operate|register|resp|ring
 
-.PHONY: help setup build test race race-all vet lint check fuzz soak-model soak-diff soak-memory bench bench-hitratio bench-memory bench-engine bench-restart bench-pair drill drill-all drill-soak drill-clients sim-evictions sim-scale docs fmt fmt-check ci
+.PHONY: help setup build test race race-all vet lint check fuzz soak-model soak-diff soak-memory bench bench-hitratio bench-memory bench-engine bench-restart bench-pair drill drill-all drill-soak drill-matrix drill-clients sim-evictions sim-scale docs fmt fmt-check ci
 
 help: ## print the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -103,6 +104,9 @@ drill-all: build ## every scenario on every target at full length, with a page (
 
 drill-soak: build ## 200 faults and more than 10 million checked reads (ARGS='--seed 7')
 	bin/ringcache drill --scenario mixed --faults 200 --duration 48m --keys 1000000 --value 64 --html $(DRILL_HTML) $(ARGS)
+
+drill-matrix: build ## SETS of drills side by side, in one table (FROM=an older executable, ONLY=names)
+	scripts/drill-matrix.sh $(SETS)
 
 drill-clients: ## the drill with go-redis and rueidis
 	cd interop && INTEROP_DRILL=join,leave,kill,pause go test -count=1 -timeout 60m -v -run='^TestDrillWithStockClients$$' .
