@@ -2,6 +2,7 @@ package ringcache
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/acl"
@@ -90,7 +91,20 @@ func (s session) Attachment() any     { return s.Session.Attachment }
 func (s session) SetAttachment(v any) { s.Session.Attachment = v }
 
 // front is a server as its node sees it.
-type front struct{ *server.Server }
+type front struct {
+	*server.Server
+	tls *server.TLS // nil without TLS
+	log *slog.Logger
+}
+
+func (f front) SetMaxClients(n int) { f.Server.SetMaxClients(server.OpenFiles().Clients(n, f.log)) }
+
+func (f front) certExpiry() int64 {
+	if f.tls == nil {
+		return 0
+	}
+	return f.tls.Expiry().Unix()
+}
 
 func (f front) Stats() node.FrontStats {
 	s := f.Server.Stats()
@@ -100,7 +114,7 @@ func (f front) Stats() node.FrontStats {
 		DeniedKey: f.Server.Denials(acl.DeniedKey), DeniedChannel: f.Server.Denials(acl.DeniedChannel),
 		BufferBytes: s.BufferBytes, BufferLimit: s.BufferLimit, BufferRefusals: s.BufferRefusals,
 		Channels: s.Channels, ShardChannels: s.ShardChannels, Patterns: s.Patterns, Listening: s.Listening,
-		CommandsPerSec: s.CommandsPerSec, NetInPerSec: s.NetInPerSec, NetOutPerSec: s.NetOutPerSec}
+		CertExpiry: f.certExpiry(), CommandsPerSec: s.CommandsPerSec, NetInPerSec: s.NetInPerSec, NetOutPerSec: s.NetOutPerSec}
 }
 
 func (f front) SetNotable(slow time.Duration, request, reply int64, each bool) {

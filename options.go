@@ -1,11 +1,11 @@
 package ringcache
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -69,7 +69,8 @@ type Options struct {
 	Addr string
 	// Advertise is the host name or IP, with or without a port, by which
 	// clients and peers reach this node. Default: the address of the listener;
-	// if that is unspecified (0.0.0.0), the first address of an interface.
+	// if that is unspecified (0.0.0.0), the one from which this machine reaches a
+	// seed, or else that of its default route.
 	Advertise string
 	// GossipAddr is the ip:port for gossip, TCP and UDP. Default: the host of
 	// Addr, data port + 10000, or any free port if Addr asked for port 0. A sum
@@ -93,8 +94,13 @@ type Options struct {
 	// a program that needs no scripts links no interpreter.
 	Scripts Scripts
 	// JoinTimeout bounds how long Open tries to reach a seed; default 10 s. A
-	// node that is itself among its seeds starts alone when no other answers.
+	// node that is itself among its seeds then starts alone, and after a second
+	// already if nothing runs at the others, but never while one of them answers
+	// with an error.
 	JoinTimeout time.Duration
+	// KeepJoining makes a node that cannot start alone keep trying beyond
+	// JoinTimeout, until the context of OpenContext ends or every seed refuses it.
+	KeepJoining bool
 	// GossipTCP sends gossip over TCP connections alone, for networks without UDP.
 	// It must be equal in a cluster.
 	GossipTCP bool
@@ -199,7 +205,7 @@ type Options struct {
 	Users   []string
 	ACLFile string
 	// MaxClients bounds accepted sessions; default 10000. One more is told so
-	// and closed.
+	// and closed. It is lowered to what the limit of open files allows.
 	MaxClients int
 	// MaxClientsPerAddress bounds the sessions of clients from one address, the
 	// loopback interface excepted; default 0, none.
@@ -250,6 +256,9 @@ type Options struct {
 	// show a certificate from one of them. Changed files are noticed within
 	// 10 s, or at once by ReloadTLS. Gossip is not TLS: ClusterSecret encrypts it.
 	TLSCert, TLSKey, TLSCA string
+	// TLSClientCert and TLSClientKey are what the node shows when it connects to
+	// its peers, for a TLSCert that is valid for servers only. Default: TLSCert.
+	TLSClientCert, TLSClientKey string
 
 	// Failure detection: interval of gossip probes (1 s; 100 ms to 1 min), their
 	// timeout (500 ms; 10 ms to the interval), suspicion multiplier (4; 1 to 20)
@@ -456,6 +465,9 @@ func (o Options) validateServing(add func(format string, a ...any)) {
 	if (o.TLSCert == "") != (o.TLSKey == "") || o.TLSCA != "" && o.TLSCert == "" {
 		add("TLS needs both a certificate (TLSCert) and its key (TLSKey)")
 	}
+	if (o.TLSClientCert == "") != (o.TLSClientKey == "") || o.TLSClientCert != "" && o.TLSCert == "" {
+		add("a client certificate (TLSClientCert) needs its key (TLSClientKey) and TLSCert")
+	}
 	if o.TLSCert != "" && o.IO != server.IOAuto && o.IO != server.IOStd {
 		add("io %s does not speak TLS, choose std or auto", o.IO)
 	}
@@ -504,7 +516,7 @@ func (o Options) listen() (net.Listener, error) {
 }
 
 // advertised gives the host and port that clients and peers are told.
-func (o Options) advertised(ln net.Listener) (host string, port uint16, err error) {
+func (o Options) advertised(ctx context.Context, ln net.Listener, seeds Discovery) (host string, port uint16, err error) {
 	lhost, lport, err := net.SplitHostPort(ln.Addr().String())
 	if err != nil {
 		return "", 0, fmt.Errorf("%w: listener address: %w", ErrConfig, err)
@@ -520,7 +532,7 @@ func (o Options) advertised(ln net.Listener) (host string, port uint16, err erro
 		}
 	}
 	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() || host == "" {
-		host = interfaceAddress()
+		host = membership.OwnAddress(ctx, seeds)
 	}
 	n, err := strconv.ParseUint(lport, 10, 16)
 	if err != nil || n == 0 {
@@ -543,33 +555,4 @@ func (o Options) gossipBind(ln net.Listener) string {
 		return net.JoinHostPort(host, "0")
 	}
 	return net.JoinHostPort(host, strconv.Itoa(n+gossipOffset))
-}
-
-// interfaceAddress gives the first address that other machines may reach, an
-// IPv4 one if there is any.
-func interfaceAddress() string {
-	addrs, err := net.InterfaceAddrs()
-	if err != nil {
-		return "127.0.0.1"
-	}
-	best := ""
-	for _, a := range addrs {
-		ip, ok := a.(*net.IPNet)
-		if !ok || !ip.IP.IsGlobalUnicast() {
-			continue
-		}
-		if ip.IP.To4() != nil {
-			return ip.IP.String()
-		}
-		if best == "" {
-			best = ip.IP.String()
-		}
-	}
-	if best != "" {
-		return best
-	}
-	if name, err := os.Hostname(); err == nil {
-		return name
-	}
-	return "127.0.0.1"
 }

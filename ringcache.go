@@ -40,6 +40,7 @@ type Node struct {
 	tls  *server.TLS    // nil without TLS
 	reg  *registration  // nil without a Registrar
 	done chan struct{}
+	wg   sync.WaitGroup
 
 	closing  sync.Once
 	closeErr error
@@ -52,10 +53,17 @@ type Node struct {
 // seconds if other nodes join or leave before it. Errors
 // wrap ErrConfig (all faults at once), ErrNoSeed, ErrMismatch or ErrAuth, or say
 // that the address is taken. Close the node after use.
-func Open(o Options) (*Node, error) {
+func Open(o Options) (*Node, error) { return OpenContext(context.Background(), o) }
+
+// OpenContext is Open that stops looking for the cluster when ctx ends. The node
+// that it returns does not depend on ctx.
+func OpenContext(ctx context.Context, o Options) (*Node, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
 		return nil, err
+	}
+	if o.Addr != "" {
+		o.MaxClients = server.OpenFiles().Clients(o.MaxClients, o.Logger)
 	}
 	r := &Node{done: make(chan struct{})}
 	no := r.nodeOptions(o)
@@ -66,26 +74,26 @@ func Open(o Options) (*Node, error) {
 	}
 	if o.TLSCert != "" && o.Addr != "" {
 		var err error
-		if r.tls, err = server.NewTLS(server.TLSFiles{Cert: o.TLSCert, Key: o.TLSKey, CA: o.TLSCA}, nil, o.Logger); err != nil {
+		if r.tls, err = server.NewTLS(server.TLSFiles{Cert: o.TLSCert, Key: o.TLSKey, CA: o.TLSCA, ClientCert: o.TLSClientCert, ClientKey: o.TLSClientKey}, nil, o.Logger); err != nil {
 			return nil, err
 		}
 		no.Dialer = r.tls.Dialer(dialer)
 	}
 	if o.Addr == "" {
-		return r.start(no, nil, o)
+		return r.start(ctx, no, nil, o)
 	}
 	ln, err := o.listen()
 	if err != nil {
 		return nil, err
 	}
-	if no.Host, no.Port, err = o.advertised(ln); err != nil {
+	if no.Host, no.Port, err = o.advertised(ctx, ln, no.Discovery); err != nil {
 		return nil, errors.Join(err, ln.Close())
 	}
 	no.Membership.Bind = o.gossipBind(ln)
 	if host := no.Host; net.ParseIP(host) != nil || o.Advertise != "" {
 		no.Membership.Advertise = host
 	}
-	return r.start(no, ln, o)
+	return r.start(ctx, no, ln, o)
 }
 
 // nodeOptions translates the options.
@@ -94,7 +102,7 @@ func (r *Node) nodeOptions(o Options) node.Options {
 		DataDir: o.DataDir, WarmDir: o.WarmDir, Cluster: o.ClusterName, Secret: []byte(o.ClusterSecret),
 		Standalone: o.Standalone, Weight: o.Weight, Zone: o.Zone, Replicas: o.Replicas, Params: o.params(), Placement: o.PlaceSlots,
 		Steps:     o.steps(),
-		Discovery: seeds{fixed: append([]string(nil), o.Seeds...), more: o.Discovery}, JoinTimeout: o.JoinTimeout,
+		Discovery: seeds{fixed: append([]string(nil), o.Seeds...), more: o.Discovery}, JoinTimeout: o.JoinTimeout, KeepJoining: o.KeepJoining,
 		Membership: membership.Options{ProbeInterval: o.ProbeInterval, ProbeTimeout: o.ProbeTimeout,
 			SuspicionMult: o.SuspicionMult, HoldDown: o.HoldDown, TCPOnly: o.GossipTCP, Source: net.ParseIP(o.SourceAddr)},
 		Engine: engine.Options{MaxBytes: o.MaxMemory, MaxValue: o.MaxValue, Policy: o.Policy,
@@ -114,7 +122,7 @@ func (r *Node) nodeOptions(o Options) node.Options {
 }
 
 // start opens node and server, in this order, and joins the cluster.
-func (r *Node) start(no node.Options, ln net.Listener, o Options) (*Node, error) {
+func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Options) (*Node, error) {
 	var err error
 	if r.n, err = node.Open(no); err != nil {
 		if ln != nil {
@@ -124,19 +132,22 @@ func (r *Node) start(no node.Options, ln net.Listener, o Options) (*Node, error)
 	}
 	if ln != nil {
 		r.srv, err = server.New(server.Options{Listener: ln, Handler: handler{r.n}, Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: o.ClusterSecret != "",
-			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, PeerReserve: membership.MaxPeers, MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
+			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, PeerReserve: min(membership.MaxPeers, server.OpenFiles().PeerReserve()), MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
 			BufferLimit: o.BufferLimit, Version: o.Version, Logger: o.Logger,
 			IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors, TLS: r.tls})
 		if err != nil {
 			return nil, errors.Join(err, ln.Close(), r.n.Close())
 		}
-		r.n.Attach(front{r.srv})
+		r.n.Attach(front{r.srv, r.tls, o.Logger})
+		if r.tls != nil {
+			r.wg.Go(func() { r.tls.WatchExpiry(r.done) }) // ends at Close
+		}
 		if err := r.srv.Start(); err != nil {
 			return nil, errors.Join(err, r.Close())
 		}
 		r.reg = register(o.Discovery, net.JoinHostPort(no.Host, strconv.Itoa(int(no.Port))), o.Logger)
 	}
-	if err := r.n.Start(context.Background()); err != nil {
+	if err := r.n.Start(ctx); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
 	return r, nil
@@ -263,6 +274,7 @@ func (r *Node) Close() error {
 		}
 		r.closeErr = errors.Join(err, r.n.Close())
 		close(r.done)
+		r.wg.Wait()
 	})
 	return r.closeErr
 }

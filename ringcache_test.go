@@ -180,7 +180,7 @@ func TestAdvertised(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer ln.Close()
-			host, port, err := o.advertised(ln)
+			host, port, err := o.advertised(t.Context(), ln, seeds{})
 			if err != nil || host != tc.host || port == 0 {
 				t.Errorf("%q %d %v", host, port, err)
 			}

@@ -8,15 +8,19 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"errors"
+	"fmt"
 	"math/big"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 )
 
 // selfSigned writes a certificate that is its own authority, and its key.
-func selfSigned(t *testing.T) (cert, key string) {
+func selfSigned(t *testing.T, changes ...func(*x509.Certificate)) (cert, key string) {
 	t.Helper()
 	k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -25,6 +29,9 @@ func selfSigned(t *testing.T) (cert, key string) {
 	c := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "node"}, NotBefore: time.Now().Add(-time.Hour),
 		NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
+	for _, change := range changes {
+		change(c)
+	}
 	raw, err := x509.CreateCertificate(rand.Reader, c, c, &k.PublicKey, k)
 	if err != nil {
 		t.Fatal(err)
@@ -67,11 +74,54 @@ func TestClusterOverTLS(t *testing.T) {
 	if err := a.ReloadTLS(); err != nil {
 		t.Error(err)
 	}
-	// A node without TLS cannot join.
-	plain := Options{Addr: "127.0.0.1:0", MaxMemory: 16 << 20, Seeds: []string{a.Addr()}, JoinTimeout: time.Second}
-	if n, err := Open(plain); err == nil {
-		n.Close()
-		t.Error("a node without TLS joined")
+}
+
+// A node that is among its own seeds does not start alone beside one that it cannot
+// talk to.
+func TestTLSErrorOfASeedIsNotSilence(t *testing.T) {
+	with := func(changes ...func(*x509.Certificate)) Options {
+		cert, key := selfSigned(t, changes...)
+		return Options{TLSCert: cert, TLSKey: key, TLSCA: cert}
+	}
+	good, stranger := with(), with()
+	stranger.TLSCA = good.TLSCA
+	expired := with(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for want, pair := range map[string][2]Options{
+		"certificate has expired":         {expired, expired},
+		"requires TLS":                    {good, {}},
+		"answers without TLS":             {{}, good},
+		"rejects this node's certificate": {good, stranger},
+	} {
+		seed, o := pair[0], pair[1]
+		seed.Addr, o.Addr, o.Advertise, o.JoinTimeout = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:1", 1500*time.Millisecond
+		o.Seeds = []string{o.Advertise, open(t, seed).Addr()}
+		wg.Go(func() {
+			n, err := Open(o)
+			if err == nil {
+				n.Close()
+			}
+			if !errors.Is(err, ErrNoSeed) || !strings.Contains(err.Error(), want) {
+				t.Errorf("%v, want %q", err, want)
+			}
+		})
+	}
+}
+
+func TestCertificateForServersOnly(t *testing.T) {
+	end := time.Now().Add(30 * time.Minute)
+	o := Options{Addr: "127.0.0.1:0", TLSCA: filepath.Join(t.TempDir(), "ca.pem")}
+	o.TLSCert, o.TLSKey = selfSigned(t, func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[:1] })
+	o.TLSClientCert, o.TLSClientKey = selfSigned(t, func(c *x509.Certificate) { c.ExtKeyUsage, c.NotAfter = c.ExtKeyUsage[1:], end })
+	first, err1 := os.ReadFile(o.TLSCert)
+	second, err2 := os.ReadFile(o.TLSClientCert)
+	if err := errors.Join(err1, err2, os.WriteFile(o.TLSCA, fmt.Appendf(nil, "\ufeff%s%s", first, second), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	o.Seeds = []string{open(t, o).Addr()}
+	if want := fmt.Sprint("ringcache_tls_expiry_time:", end.Unix()); !strings.Contains(open(t, o).Info(), want) {
+		t.Errorf("INFO lacks %s", want)
 	}
 }
 

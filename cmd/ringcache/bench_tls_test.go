@@ -132,7 +132,7 @@ func TestBenchOverTLS(t *testing.T) {
 		args []string
 		say  string
 	}{
-		"no TLS":              {[]string{"bench", "--duration", "300ms", devAddr(base)}, "no server answers"},
+		"no TLS":              {[]string{"bench", "--duration", "300ms", devAddr(base)}, "requires TLS"},
 		"no authority":        {bench("--tls-cert", cert, "--tls-key", key), "certificate signed by unknown authority"},
 		"no certificate":      {bench("--tls-ca", a.ca), "certificate required"},
 		"another's":           {bench("--tls-ca", a.ca, "--tls-cert", stranger, "--tls-key", strangerKey), "remote error: tls"},

@@ -74,3 +74,30 @@ func TestDev(t *testing.T) {
 	contains(t, stderr, fmt.Sprintf("port %d", base+2), fmt.Sprintf("port %d (UDP)", base+2+gossipOffset), "try --port ")
 	p.stop(t, syscall.SIGINT)
 }
+
+func TestSIGHUPDoesNotEndANode(t *testing.T) {
+	p := start(t, command(t, nil, "serve", "--addr", devAddr(freePorts(t, 1)), "--max-memory", "16mb"))
+	if err := p.cmd.Process.Signal(syscall.SIGHUP); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "the log names the signal", func() bool { return strings.Contains(p.stderr.String(), "SIGHUP") })
+	p.stop(t, syscall.SIGTERM)
+}
+
+func TestClientsLeaveFilesForPeers(t *testing.T) {
+	base := freePorts(t, 2)
+	cmd := command(t, nil, "serve", "--addr", devAddr(base), "--max-memory", "16mb", "--loops", "1")
+	cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", `ulimit -n 256 && exec "$0" "$@"`}, cmd.Args...)
+	p := start(t, cmd)
+	contains(t, bulk(t, devAddr(base), "INFO clients"), "maxclients:128")
+	for range 600 {
+		c, err := net.Dial("tcp", devAddr(base))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+	}
+	start(t, command(t, nil, "serve", "--addr", devAddr(base+1), "--seeds", devAddr(base), "--join-timeout", "30s", "--max-memory", "16mb"))
+	clusterCmd(t, devAddr(base+1), "wait", "--nodes", "2", "--healthy")
+	contains(t, p.stderr.String(), "max-clients is lowered")
+}

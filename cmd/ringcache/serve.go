@@ -55,6 +55,10 @@ SAVE says that it will be back.
 
 // serve runs one node until ctx ends or the node stops by itself.
 func serve(ctx context.Context, out io.Writer, c *config.Config) error {
+	// Neither a closed terminal nor a log reader that has gone may end a node.
+	reload := make(chan os.Signal, 1)
+	signal.Notify(reload, syscall.SIGHUP)
+	signal.Ignore(syscall.SIGPIPE)
 	o := c.Options
 	o.WholeProcess = true
 	limitRuntime(o, os.Getenv("GOMEMLIMIT"), debug.SetMemoryLimit)
@@ -78,28 +82,33 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 	joined := "a cluster of its own until others join"
 	if len(o.Seeds) > 0 {
 		joined = "seeds " + strings.Join(o.Seeds, ",")
+	} else if o.Discovery != nil {
+		joined = "seeds by discovery"
 	}
 	fmt.Fprintf(out, "ringcache: serving %s, node %s, cluster %q (%s), max-memory %s, policy %s\n",
 		node.Addr(), node.ID(), o.ClusterName, joined, config.FormatSize(o.MaxMemory), o.Policy)
-	reload := make(chan os.Signal, 1)
-	if o.TLSCert != "" {
-		signal.Notify(reload, syscall.SIGHUP)
-		defer signal.Stop(reload)
-	}
 	for {
 		select {
 		case <-reload:
-			if err := node.ReloadTLS(); err != nil {
-				o.Logger.Error("TLS files are not used", "err", err)
-				continue
-			}
-			o.Logger.Info("TLS files were read again")
+			hangUp(node, o)
 		case <-ctx.Done():
 			return shutdown(node, o.DrainTimeout)
 		case <-node.Done():
-			fmt.Fprintln(out, "ringcache: stopped by SHUTDOWN, or because a later node took over its ID; the log says which")
+			fmt.Fprintln(out, "ringcache: stopped by SHUTDOWN, or because a later node took over its ID (a copied data directory: remove node.id from the copy); the log says which")
 			return node.Close()
 		}
+	}
+}
+
+// hangUp answers SIGHUP.
+func hangUp(node *ringcache.Node, o ringcache.Options) {
+	switch err := node.ReloadTLS(); {
+	case o.TLSCert == "":
+		o.Logger.Info("SIGHUP is ignored: there are no TLS files to read again")
+	case err != nil:
+		o.Logger.Error("TLS files are not used", "err", err)
+	default:
+		o.Logger.Info("TLS files were read again")
 	}
 }
 
@@ -134,27 +143,16 @@ func limitRuntime(o ringcache.Options, environ string, set func(int64) int64) {
 	}
 }
 
-// open is ringcache.Open, with scripts, that a signal can end: nil, nil then. The goroutine
-// ends with Open, or with the process.
+// open is ringcache.Open, with scripts, that a signal can end: nil, nil then.
 func open(ctx context.Context, o ringcache.Options) (*ringcache.Node, error) {
 	if o.Scripts == nil {
 		o.Scripts = lua.New(o.Logger)
 	}
-	type result struct {
-		node *ringcache.Node
-		err  error
-	}
-	done := make(chan result, 1)
-	go func() {
-		node, err := ringcache.Open(o)
-		done <- result{node, err}
-	}()
-	select {
-	case r := <-done:
-		return r.node, startError(r.err)
-	case <-ctx.Done():
+	node, err := ringcache.OpenContext(ctx, o)
+	if errors.Is(err, context.Canceled) {
 		return nil, nil
 	}
+	return node, startError(err)
 }
 
 // shutdown drains a node, which also closes it.

@@ -21,6 +21,7 @@ func (m *metric) value(text string) (float64, bool) {
 // labels stand in metrics.go.
 var own = []metric{
 	{field: "uptime_in_seconds", name: "ringcache_uptime_seconds", help: "Since the node was started."},
+	{field: "ringcache_tls_expiry_time", name: "ringcache_tls_expiry_timestamp_seconds", help: "When the first of the TLS certificates in use expires; 0 without TLS."},
 	{field: "connected_clients", name: "ringcache_clients", help: "Client sessions that are open."},
 	{field: "maxclients", name: "ringcache_clients_limit", help: "Greatest number of client sessions."},
 	{field: "cluster_connections", name: "ringcache_peer_sessions", help: "Sessions of other nodes that are open."},

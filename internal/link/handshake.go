@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/errs"
@@ -32,6 +34,8 @@ func dial(ctx context.Context, addr string, o *Options, calls *callPool, onGone 
 		nc.Close()
 		if ctx.Err() != nil {
 			err = fmt.Errorf("handshake: %w", ctx.Err())
+		} else if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+			err = fmt.Errorf("%w (closed without an answer: is it the data port, and does it require TLS?)", err)
 		}
 		return nil, err
 	}
@@ -81,6 +85,7 @@ func (c *Conn) sayHello() (bool, error) {
 	switch code, _, _ := strings.Cut(text, " "); {
 	case c.o.Peer != nil:
 		return true, nil // proven already; the internal commands need no RESP3
+	case strings.Contains(text, "requires TLS"):
 	case code == "NOPROTO", code == "NOPERM", code == "ERR":
 		return false, nil // an old server; AUTH tells what is wrong otherwise
 	}

@@ -15,8 +15,12 @@ import (
 const (
 	contactTimeout  = 3 * time.Second
 	maxContacts     = 8                      // at a time
+	stragglerWait   = 500 * time.Millisecond // for the other seeds, once one is joined
 	secondLookAfter = 300 * time.Millisecond // between the two exchanges of a rejoin
 )
+
+// ErrNoGossip is the error of Prober.Contact for a node without a gossip address.
+var ErrNoGossip = errors.New("it has no gossip address: it is still starting, or standalone")
 
 // seedResult is what came of one seed.
 type seedResult struct {
@@ -26,17 +30,13 @@ type seedResult struct {
 	err          error
 }
 
-func (r *seedResult) refused() bool {
-	return errors.Is(r.err, errs.ErrMismatch) || errors.Is(r.err, errs.ErrAuth)
-}
-
 // Join contacts the seeds and exchanges state with those that answer. It
 // returns how many were reached.
 //
 // With none reached: no seeds, or only this node among them, gives 0 and no
 // error; a refusal gives an error that wraps errs.ErrMismatch or errs.ErrAuth;
 // else the error wraps errs.ErrNoSeed and names every seed with its own error.
-// Whether to go on alone is the caller's choice: the rejoin loop keeps trying.
+// Whether to go on alone is for Bootstrap to decide: the rejoin loop keeps trying.
 func (m *Membership) Join(ctx context.Context) (int, error) {
 	if m.o.Discovery == nil {
 		return 0, nil
@@ -48,145 +48,98 @@ func (m *Membership) Join(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("%w: discovery: %w", errs.ErrNoSeed, err)
 	}
-	results := m.contact(ctx, seeds[:min(len(seeds), MaxSeeds)])
-	m.exchange(ctx, results)
-	reached, err := judgeSeeds(results)
-	if err == nil {
-		m.warnRefusals(results)
-	}
-	return reached, err
-}
-
-// warnRefusals logs refusals that no error tells of.
-func (m *Membership) warnRefusals(results []seedResult) {
-	for _, r := range results {
-		if r.refused() {
-			m.log.Warn("seed refuses this node", "seed", r.seed, "error", r.err)
+	enough := time.AfterFunc(time.Hour, cancel)
+	defer enough.Stop()
+	results := m.contact(ctx, seeds[:min(len(seeds), MaxSeeds)], func(r *seedResult) {
+		if r.err = m.exchange(ctx, r.gossip); r.err == nil {
+			enough.Reset(stragglerWait)
 		}
-	}
-}
-
-// SeedsError says that no seed was reached; it wraps errs.ErrNoSeed.
-type SeedsError struct {
-	// Own says that this node itself answered at one of the seeds, whatever name it
-	// has there.
-	Own  bool
-	text string
-}
-
-func (e *SeedsError) Error() string { return errs.ErrNoSeed.Error() + ": " + e.text }
-func (e *SeedsError) Unwrap() error { return errs.ErrNoSeed }
-
-// judgeSeeds turns results into what Join returns.
-func judgeSeeds(results []seedResult) (reached int, err error) {
-	var refused, silent []string
-	var cause error
-	own := false
+	})
+	reached, failed := 0, &seedsError{}
 	for _, r := range results {
 		switch {
 		case r.own:
-			own = true
+			failed.own = true
 		case r.err == nil:
 			reached++
-		case r.refused():
-			refused = append(refused, r.seed)
-			cause = errors.Join(cause, r.err)
 		default:
-			silent = append(silent, fmt.Sprintf("%s: %v", r.seed, r.err))
+			failed.add(r.seed, r.err)
 		}
 	}
-	switch {
-	case reached > 0:
-		return reached, nil
-	case cause != nil:
-		return 0, fmt.Errorf("refused by %s: %w", strings.Join(refused, ", "), cause)
-	case len(silent) > 0:
-		return 0, &SeedsError{own, strings.Join(silent, "; ")}
+	if reached == 0 && failed.outcomes != 0 {
+		return 0, failed
 	}
-	return 0, nil
+	m.warnRefusals(results)
+	return reached, nil
 }
 
-// contact resolves seeds to gossip addresses, maxContacts at a time.
-func (m *Membership) contact(ctx context.Context, seeds []string) []seedResult {
+// warnRefusals logs the seeds that answered with an error.
+func (m *Membership) warnRefusals(results []seedResult) {
+	for _, r := range results {
+		if r.err == nil || r.own || errors.Is(r.err, ErrNoGossip) {
+			continue
+		}
+		if kind, why := diagnose(r.seed, r.err); kind >= seedFailed {
+			m.log.Warn("seed refuses this node", "seed", r.seed, "error", why)
+		}
+	}
+}
+
+// contact resolves seeds to gossip addresses, maxContacts at a time, and calls
+// found, concurrently, for each other node that answers.
+func (m *Membership) contact(ctx context.Context, seeds []string, found func(*seedResult)) []seedResult {
 	results := make([]seedResult, len(seeds))
 	slots := make(chan struct{}, maxContacts)
 	var wg sync.WaitGroup
 	for i, seed := range seeds {
-		results[i].seed = seed
+		r := &results[i]
+		if r.seed, r.own = seed, names(seed, &m.o.Self); r.own {
+			continue
+		}
 		select {
 		case slots <- struct{}{}:
 		case <-ctx.Done():
-			results[i].err = ctx.Err()
+			r.err = ctx.Err()
 			continue
 		}
-		// Ends with Contact, within contactTimeout; waited for below.
+		// Ends with Contact, within contactTimeout, and found; waited for below.
 		wg.Go(func() {
 			defer func() { <-slots }()
 			ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 			defer cancel()
-			r := &results[i]
 			r.gossip, r.id, r.err = m.o.Prober.Contact(ctx, seed)
 			// Another process with this ID is no reason to skip it: the later
 			// of the two has to be found out.
 			// This node itself may not know its gossip address yet.
 			r.own = r.err == nil && r.id == m.o.Self.ID && (r.gossip == m.gossip || r.gossip == "")
+			if r.err == nil && !r.own {
+				found(r)
+			}
 		})
 	}
 	wg.Wait()
 	return results
 }
 
-// exchange swaps state with every seed contacted, off the caller's goroutine:
-// memberlist takes no context, but bounds each exchange by streamTimeout.
-func (m *Membership) exchange(ctx context.Context, results []seedResult) {
-	type outcome struct {
-		i   int
-		err error
-	}
-	done := make(chan outcome, len(results))
-	pending := map[int]bool{}
-	var mu sync.Mutex
-	next := make([]int, 0, len(results))
-	for i, r := range results {
-		if r.err == nil && !r.own {
-			next, pending[i] = append(next, i), true
+// exchange swaps state with a seed whose data port has answered, off the caller's
+// goroutine: memberlist takes no context. The error hides its cause from errors.Is,
+// since that seed is neither absent nor silent.
+func (m *Membership) exchange(ctx context.Context, gossip string) error {
+	done := make(chan error, 1)
+	m.start(func() { // ends within streamTimeout, or at Close
+		_, err := m.list.Join([]string{gossip})
+		done <- err
+	})
+	why := "no answer"
+	select {
+	case err := <-done:
+		if err == nil {
+			return nil
 		}
+		why = strings.TrimSpace(err.Error()[strings.LastIndex(err.Error(), ": ")+1:])
+	case <-ctx.Done():
 	}
-	for range min(maxContacts, len(next)) {
-		m.start(func() { // ends when no seed is left, or at Close
-			for {
-				mu.Lock()
-				if len(next) == 0 || ctx.Err() != nil || m.ctx.Err() != nil {
-					mu.Unlock()
-					return
-				}
-				i := next[0]
-				next = next[1:]
-				mu.Unlock()
-				_, err := m.list.Join([]string{results[i].gossip})
-				done <- outcome{i, err}
-			}
-		})
-	}
-	for len(pending) > 0 {
-		var err error
-		select {
-		case o := <-done:
-			delete(pending, o.i)
-			if o.err != nil {
-				results[o.i].err = fmt.Errorf("gossip at %s: %w", results[o.i].gossip, o.err)
-			}
-			continue
-		case <-ctx.Done():
-			err = ctx.Err()
-		case <-m.ctx.Done():
-			err = errs.ErrClosed
-		}
-		for i := range pending {
-			results[i].err = err
-		}
-		return
-	}
+	return fmt.Errorf("its data port answers, but not its gossip at %s (%s): open that port for TCP and UDP, and map it to the same number", gossip, why)
 }
 
 // rejoin exchanges state with one address twice. In the first exchange both
@@ -250,7 +203,7 @@ func (m *Membership) rejoinSeeds() {
 			unknown = append(unknown, s)
 		}
 	}
-	results := m.contact(ctx, unknown)
+	results := m.contact(ctx, unknown, func(*seedResult) {})
 	m.warnRefusals(results)
 	for _, r := range results {
 		if r.err == nil && !r.own && members[r.id] != r.gossip && ctx.Err() == nil {

@@ -103,6 +103,7 @@ func infoServer(n *Node, t *infoText) {
 	t.add("server_time_usec", n.clock.millis()*1000)
 	t.add("uptime_in_seconds", up)
 	t.add("uptime_in_days", up/86400)
+	t.add("ringcache_tls_expiry_time", n.frontStats().CertExpiry)
 	t.add("hz", 10)
 	t.add("configured_hz", 10)
 	t.add("lru_clock", n.clock.millis()/1000&(1<<24-1))

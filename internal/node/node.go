@@ -35,7 +35,7 @@ type Node struct {
 	auth     *link.PeerAuth
 	peers    *link.Peers
 	router   *link.Router // nil for a node without a listener
-	seeds    *seedList
+	seeds    *membership.SeedList
 	mem      atomic.Pointer[Members] // nil for a node that is alone; set once by Start
 	front    Front                   // nil without a server
 	started  time.Time
@@ -149,7 +149,7 @@ func Open(o Options) (*Node, error) {
 	took := time.Since(began)
 	n.track = newTracking(n.eng, o.TrackingKeys)
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.seeds = &seedList{base: o.Discovery}
+	n.seeds = &membership.SeedList{Base: o.Discovery}
 	n.calls.New = func() any { return new(exec.Call) }
 	n.self = topology.Member{ID: n.id, Boot: n.boot, Sequence: 1, State: topology.Joining,
 		Weight: n.openWeight(), Zone: o.Zone, Host: o.Host, Port: o.Port}

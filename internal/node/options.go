@@ -22,8 +22,6 @@ const (
 	// keptViews is how many earlier Views are remembered to find who still
 	// serves a slot.
 	keptViews = 8
-	// maxExtraSeeds bounds the addresses learnt by CLUSTER MEET and from peers.
-	maxExtraSeeds = 64
 	// contactInterval is the least time between two attempts to reach members
 	// that only a peer knows.
 	contactInterval = time.Second
@@ -35,8 +33,6 @@ const (
 	// restartHold is how long a restarted member keeps its place in the View
 	// while it is on its way to become active again.
 	restartHold = 2 * time.Second
-	// startRetry is the pause between two rounds over the seeds.
-	startRetry = 250 * time.Millisecond
 )
 
 // Defaults of Options.
@@ -97,6 +93,8 @@ type FrontStats struct {
 	// sessions do, now.
 	Channels, ShardChannels, Patterns, Listening int
 
+	CertExpiry int64 // when the first TLS certificate ends, in Unix seconds; 0 without TLS
+
 	// Rates over the last full second.
 	CommandsPerSec, NetInPerSec, NetOutPerSec float64
 }
@@ -129,6 +127,7 @@ type Options struct {
 	Discovery   membership.Discovery
 	Scripts     exec.Scripts // runs EVAL; nil: not served
 	JoinTimeout time.Duration
+	KeepJoining bool // beyond JoinTimeout, see membership.Bootstrap
 
 	// Membership carries the timings and gossip addresses; the node fills in
 	// the rest.

@@ -2,11 +2,9 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"net/netip"
 	"strconv"
-	"strings"
-	"syscall"
 
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/link"
@@ -56,40 +54,36 @@ func (p prober) Probe(ctx context.Context, m topology.Member) error {
 func (p prober) Contact(ctx context.Context, seed string) (gossip string, id topology.NodeID, err error) {
 	c, err := p.dial(ctx, seed)
 	if err != nil {
-		return "", id, seedError{seed, err}
+		return "", id, err
 	}
 	defer c.Close()
 	if err := p.n.checkParams(c.PeerInfo(), seed); err != nil {
 		return "", id, err
 	}
 	v, _ := c.PeerInfo().Find("gossip")
-	if v.Text() == "" && c.PeerID() != p.n.id {
-		return "", id, fmt.Errorf("%w: the node at %s has no gossip address yet", errs.ErrUnavailable, seed)
+	switch twin := c.PeerID() == p.n.id && !p.isSelf(c); {
+	case v.Text() == "" && !p.isSelf(c):
+		return "", id, membership.ErrNoGossip
+	case twin && v.Text() == p.n.selfMember().Gossip:
+		return "", id, fmt.Errorf("%w: it advertises %s, as this node does; set advertise on each to an address that the other reaches", errs.ErrMismatch, p.n.o.Host)
+	case twin:
+		p.n.log.Warn("a seed has the ID of this node, and the older process will stop; if the data directory is a copy, remove its "+idFile, "seed", seed)
 	}
 	return v.Text(), c.PeerID(), nil
 }
 
-// seedError is a failed contact in the words of whoever lists it by its seed.
-type seedError struct {
-	seed string
-	err  error
+// isSelf tells whether a link leads to this very process.
+func (p prober) isSelf(c *link.Conn) bool {
+	boot, _ := c.PeerInfo().Find("boot")
+	return c.PeerID() == p.n.id && boot.Text() == strconv.FormatUint(p.n.boot, 10)
 }
 
-func (e seedError) Unwrap() error { return e.err }
-
-func (e seedError) Error() string {
-	switch {
-	case errors.Is(e.err, errs.ErrMismatch), errors.Is(e.err, errs.ErrAuth):
-	case errors.Is(e.err, syscall.ECONNREFUSED):
-		return "connection refused"
-	case errors.Is(e.err, context.DeadlineExceeded), errors.Is(e.err, errs.ErrTimeout):
-		return "no answer"
+// leadsHere tells whether this process answers at ip, on its advertised port.
+func (p prober) leadsHere(ctx context.Context, ip netip.Addr) bool {
+	c, err := p.dial(ctx, netip.AddrPortFrom(ip, p.n.o.Port).String())
+	if err != nil {
+		return false
 	}
-	text := strings.TrimPrefix(e.err.Error(), e.seed+": ")
-	text = strings.TrimPrefix(text, "no connection: ")
-	// What the other side answered names itself "this node".
-	for _, code := range []string{"RCMISMATCH " + errs.ErrMismatch.Error() + ": ", "RCAUTH " + errs.ErrAuth.Error() + ": "} {
-		text = strings.Replace(text, code, "it answers: ", 1)
-	}
-	return text
+	defer c.Close()
+	return p.isSelf(c)
 }

@@ -2,15 +2,11 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -22,6 +18,9 @@ import (
 // peers call back.
 // On an error the node is not usable; close it.
 func (n *Node) Start(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(n.ctx, cancel)()
 	err := n.begin(ctx)
 	n.running.Store(err == nil)
 	return err
@@ -52,6 +51,10 @@ func (n *Node) begin(ctx context.Context) error {
 	if start == nil {
 		start = func(o membership.Options) (Members, error) { return membership.Start(o) }
 	}
+	var err error
+	if o.Advertise, err = n.gossipIP(ctx); err != nil {
+		return err
+	}
 	mem, err := start(o)
 	if err != nil {
 		return err
@@ -77,52 +80,28 @@ func (n *Node) begin(ctx context.Context) error {
 	return nil
 }
 
-// join reaches a member by the seeds. A node without seeds, or one that is
-// itself among them while nobody else answers, starts a cluster of its own.
-func (n *Node) join(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, n.o.JoinTimeout)
-	defer cancel()
-	var last error
-	for round := 0; ; round++ {
-		seeds, err := n.seeds.Seeds(ctx)
-		if err != nil {
-			last = fmt.Errorf("discovery: %w", err)
-		}
-		others := slices.DeleteFunc(slices.Clone(seeds), n.isOwnAddress)
-		if err == nil && len(others) == 0 {
-			return nil
-		}
-		reached := 0
-		if err == nil {
-			var silent *membership.SeedsError
-			// The round that the deadline cuts off says less than the one before.
-			if reached, err = n.membership().Join(ctx); err != nil && (last == nil || ctx.Err() == nil) {
-				last = err
-			}
-			// A name may stand for this node too, as a headless service does.
-			if reached == 0 && (err == nil || errors.As(err, &silent) && silent.Own) {
-				n.log.Info("no other seed answers; starting alone", "seeds", strings.Join(seeds, ","))
-				return nil
-			}
-		}
-		if reached > 0 {
-			n.reached = true
-			n.awaitPeers(ctx)
-			return nil
-		}
-		if errors.Is(err, errs.ErrMismatch) || errors.Is(err, errs.ErrAuth) {
-			return fmt.Errorf("cannot join cluster %q: %w", n.o.Cluster, err)
-		}
-		if err != nil && len(others) < len(seeds) {
-			n.log.Info("no other seed answers; starting alone", "seeds", strings.Join(seeds, ","))
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return n.noSeed(seeds, last)
-		case <-time.After(startRetry):
-		}
+// gossipIP is the IP behind the advertised host, see membership.OwnName.
+func (n *Node) gossipIP(ctx context.Context) (string, error) {
+	name := membership.OwnName{Host: n.o.Membership.Advertise, Bind: n.o.Membership.Bind, Lookup: net.DefaultResolver.LookupNetIP,
+		LeadsHere: prober{n}.leadsHere, Wait: n.o.JoinTimeout, Logger: n.log}
+	if n.o.KeepJoining {
+		name.Wait = membership.StaleDNS
 	}
+	return name.Resolve(ctx)
+}
+
+// join reaches a member by the seeds, unless this node is to start alone.
+func (n *Node) join(ctx context.Context) error {
+	joined, err := membership.Bootstrap{Self: n.selfMember(), Discovery: n.seeds, Join: n.membership().Join,
+		Timeout: n.o.JoinTimeout, KeepTrying: n.o.KeepJoining, Logger: n.log}.Run(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot join cluster %q: %w", n.o.Cluster, err)
+	}
+	if joined {
+		n.reached = true
+		n.awaitPeers(ctx)
+	}
+	return nil
 }
 
 // awaitPeers waits until the members that were reached are in the View; they are
@@ -143,65 +122,6 @@ func (n *Node) awaitPeers(ctx context.Context) {
 	}
 }
 
-func (n *Node) noSeed(seeds []string, last error) error {
-	advice := fmt.Sprintf("check that they run and are reachable, or list this node's own address %s among the seeds to let it start first",
-		net.JoinHostPort(n.o.Host, fmt.Sprint(n.o.Port)))
-	if !errors.Is(last, errs.ErrNoSeed) { // which names every seed
-		last = errors.Join(fmt.Errorf("%w: %s", errs.ErrNoSeed, strings.Join(seeds, ", ")), last)
-	}
-	return fmt.Errorf("cannot join cluster %q within %v: %w; %s", n.o.Cluster, n.o.JoinTimeout, last, advice)
-}
-
-// isOwnAddress tells whether a seed names this node: its advertised address, or
-// one of this machine's addresses with the same port.
-func (n *Node) isOwnAddress(seed string) bool {
-	host, port, err := net.SplitHostPort(seed)
-	if err != nil || port != fmt.Sprint(n.o.Port) {
-		return false
-	}
-	if strings.EqualFold(host, n.o.Host) {
-		return true
-	}
-	own, seedIP := net.ParseIP(n.o.Host), net.ParseIP(host)
-	if host == "localhost" {
-		seedIP = net.IPv4(127, 0, 0, 1)
-	}
-	return own != nil && seedIP != nil && own.Equal(seedIP) || strings.EqualFold(n.o.Host, "localhost") && seedIP != nil && seedIP.IsLoopback()
-}
-
-// seedList adds addresses learnt at run time to the user's Discovery.
-type seedList struct {
-	base membership.Discovery
-
-	mu    sync.Mutex
-	extra []string // newest last, at most maxExtraSeeds; the oldest gives way
-}
-
-// Seeds implements membership.Discovery.
-func (s *seedList) Seeds(ctx context.Context) (out []string, err error) {
-	if s.base != nil {
-		out, err = s.base.Seeds(ctx)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.extra) > 0 {
-		err = nil
-	}
-	return append(slices.Clone(out), s.extra...), err
-}
-
-func (s *seedList) add(addr string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if slices.Contains(s.extra, addr) {
-		return
-	}
-	if len(s.extra) == maxExtraSeeds {
-		s.extra = slices.Delete(s.extra, 0, 1)
-	}
-	s.extra = append(s.extra, addr)
-}
-
 // contacts runs the attempts to reach nodes that membership does not know, one
 // at a time.
 type contacts struct {
@@ -212,7 +132,7 @@ type contacts struct {
 
 // meet adds an address to the seeds and joins by them, in the background.
 func (n *Node) meet(addr string) {
-	n.seeds.add(addr)
+	n.seeds.Add(addr)
 	n.contact.mu.Lock()
 	busy := n.contact.running || n.membership() == nil || n.ctx.Err() != nil ||
 		!n.contact.last.IsZero() && time.Since(n.contact.last) < contactInterval

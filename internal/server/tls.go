@@ -1,14 +1,18 @@
 package server
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,6 +31,9 @@ type TLSFiles struct {
 	// With it clients and peers have to show one; without it clients need none,
 	// and peers are held against the system's authorities.
 	CA string
+	// ClientCert and ClientKey are shown to the peers that this node dials; default
+	// Cert and Key.
+	ClientCert, ClientKey string
 }
 
 // TLS is what a node needs to speak TLS, as a server and to its peers. The files
@@ -48,7 +55,8 @@ type TLS struct {
 // tlsState is what the files said. It is replaced, never changed.
 type tlsState struct {
 	server, client *tls.Config
-	seen           [3]fileMark
+	seen           [5]fileMark
+	ends           expiry
 }
 
 // fileMark tells a file from its successor.
@@ -86,16 +94,20 @@ func (t *TLS) Reload() error {
 // load reads the files into a new state.
 func (t *TLS) load() (*tlsState, error) {
 	s := &tlsState{seen: t.marks()}
-	cert, err := tls.LoadX509KeyPair(t.files.Cert, t.files.Key)
+	cert, err := s.loadPair(t.files.Cert, t.files.Key)
+	client := cert
+	if err == nil && t.files.ClientCert != "" {
+		client, err = s.loadPair(t.files.ClientCert, t.files.ClientKey)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("tls certificate %q with key %q: %w: %w", t.files.Cert, t.files.Key, err, errs.ErrConfig)
+		return nil, err
 	}
 	s.server = &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS12}
-	s.client = &tls.Config{Certificates: s.server.Certificates, MinVersion: tls.VersionTLS12}
+	s.client = &tls.Config{Certificates: []tls.Certificate{client}, MinVersion: tls.VersionTLS12}
 	if t.files.CA == "" {
 		return s, nil
 	}
-	text, err := os.ReadFile(t.files.CA)
+	text, err := readPEM(t.files.CA)
 	if err != nil {
 		return nil, fmt.Errorf("tls authorities: %w: %w", err, errs.ErrConfig)
 	}
@@ -105,12 +117,38 @@ func (t *TLS) load() (*tlsState, error) {
 	}
 	s.server.ClientCAs, s.server.ClientAuth = pool, tls.RequireAndVerifyClientCert
 	s.client.RootCAs = pool
+	s.ends.note(t.files.CA, lastToEnd(text))
+	if use := client.Leaf.ExtKeyUsage; len(use) > 0 && !slices.Contains(use, x509.ExtKeyUsageClientAuth) && !slices.Contains(use, x509.ExtKeyUsageAny) {
+		t.log.Warn("the TLS certificate is not valid for clients, so other nodes will reject this one: give one that is as tls-client-cert",
+			"file", cmp.Or(t.files.ClientCert, t.files.Cert))
+	}
 	return s, nil
 }
 
+// loadPair reads a chain of certificates with its key, and notes when it ends.
+func (s *tlsState) loadPair(certFile, keyFile string) (tls.Certificate, error) {
+	chain, chainErr := readPEM(certFile)
+	key, keyErr := readPEM(keyFile)
+	pair, err := tls.X509KeyPair(chain, key)
+	if err = cmp.Or(chainErr, keyErr, err); err != nil {
+		return pair, fmt.Errorf("tls certificate %q with key %q: %w: %w", certFile, keyFile, err, errs.ErrConfig)
+	}
+	for _, raw := range slices.Backward(pair.Certificate) { // the leaf, which X509KeyPair has checked, comes last
+		pair.Leaf, _ = x509.ParseCertificate(raw)
+		s.ends.note(certFile, pair.Leaf)
+	}
+	return pair, nil
+}
+
+// readPEM reads a file without its byte order mark, which would hide the first block.
+func readPEM(name string) ([]byte, error) {
+	text, err := os.ReadFile(name)
+	return bytes.TrimPrefix(text, []byte("\ufeff")), err
+}
+
 // marks notes the files as they are. One that is not there has none.
-func (t *TLS) marks() (m [3]fileMark) {
-	for i, name := range []string{t.files.Cert, t.files.Key, t.files.CA} {
+func (t *TLS) marks() (m [5]fileMark) {
+	for i, name := range []string{t.files.Cert, t.files.Key, t.files.CA, t.files.ClientCert, t.files.ClientKey} {
 		if info, err := os.Stat(name); err == nil {
 			m[i] = fileMark{info.Size(), info.ModTime()}
 		}
@@ -136,8 +174,36 @@ func (t *TLS) current() *tlsState {
 // listener makes the connections of ln speak TLS. Handshakes are made by the
 // goroutines of their sessions.
 func (t *TLS) listener(ln net.Listener) net.Listener {
-	return tls.NewListener(ln, &tls.Config{MinVersion: tls.VersionTLS12,
+	return tls.NewListener(tlsOnlyListener{ln}, &tls.Config{MinVersion: tls.VersionTLS12,
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return t.current().server, nil }})
+}
+
+// tlsOnlyListener accepts connections that tell a client without TLS what is wrong.
+type tlsOnlyListener struct{ net.Listener }
+
+func (l tlsOnlyListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return &tlsOnlyConn{Conn: c}, nil
+}
+
+type tlsOnlyConn struct {
+	net.Conn
+	begun bool // owned by the reader
+}
+
+func (c *tlsOnlyConn) Read(b []byte) (int, error) {
+	const handshakeRecord = 0x16
+	n, err := c.Conn.Read(b)
+	if n > 0 && !c.begun {
+		if c.begun = true; b[0] != handshakeRecord {
+			_, err = io.WriteString(c.Conn, "-ERR this port requires TLS: use --tls in a client, tls-cert and tls-key in a node\r\n")
+			return 0, cmp.Or(err, io.EOF)
+		}
+	}
+	return n, err
 }
 
 // Dialer returns a function that connects to a peer by d and completes the handshake
@@ -157,8 +223,19 @@ func (t *TLS) dial(ctx context.Context, by *net.Dialer, addr string) (net.Conn, 
 		conf.InsecureSkipVerify = true // in favour of the check below
 		conf.VerifyConnection = func(cs tls.ConnectionState) error { return verifyChain(cs.PeerCertificates, roots, t.now()) }
 	}
-	d := tls.Dialer{NetDialer: by, Config: conf}
-	return d.DialContext(ctx, "tcp", addr)
+	raw, err := by.DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	c := tls.Client(raw, conf)
+	if err = c.HandshakeContext(ctx); err == nil {
+		return c, nil
+	}
+	raw.Close()
+	if errors.As(err, new(tls.RecordHeaderError)) {
+		return nil, fmt.Errorf("it answers without TLS, which every node needs or none: %w", err)
+	}
+	return nil, fmt.Errorf("TLS handshake: %w", err)
 }
 
 // verifyChain checks that a server's certificates lead to one of roots.

@@ -124,7 +124,7 @@ func TestTLS(t *testing.T) {
 	}
 	plain := dial(t, s)
 	plain.send("PING\r\n\r\n")
-	if v, err := plain.value(); err == nil {
+	if v, err := plain.value(); err != nil || !strings.Contains(v.Text(), "requires TLS") {
 		t.Errorf("plain text is answered: %v", v)
 	}
 	// Peers come with the node's own certificate.
