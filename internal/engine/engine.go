@@ -111,6 +111,7 @@ type Engine struct {
 	picks     atomic.Uint64            // state of sampling outside any shard lock
 
 	tally   tally
+	logs    changeLogs
 	classes *classTable // nil = all entries are of class 0
 
 	limitMu sync.Mutex // serialises changes of limit and policy; never taken under a shard lock

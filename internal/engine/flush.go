@@ -30,6 +30,7 @@ func (e *Engine) Flush() {
 		s.mu.Lock()
 		keys, rest := s.detach()
 		s.invalidated += int64(keys)
+		s.noteFlush()
 		s.emit(EventFlush, AllSlots, nil, 0)
 		s.unlock()
 		s.mu.letIn()

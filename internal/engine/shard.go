@@ -38,6 +38,8 @@ type shardState struct {
 	present atomic.Uint32 // classes of its segments, as bits; for the same choice
 	oldest  atomic.Int64  // birth of the segment that leaves next, for the choice of a shard to evict from
 
+	log changeLog
+
 	watched map[watchedKey][]watcher // nil if there is none
 
 	feeds []*Feed // replaced, never changed in place

@@ -26,7 +26,8 @@ type Txn struct {
 	now      int64 // unread until it is needed
 	slot     uint16
 	held     bool
-	special  bool     // author or still is set
+	special  bool     // author, still or writing is set
+	writing  bool     // see Writing
 	still    bool     // reads leave recency as it is
 	author   uint64   // who makes the changes, for the Observer
 	borrowed [][]byte // checked builds only: what was lent, to be overwritten
@@ -44,7 +45,7 @@ func (t *Txn) Unlock() {
 	t.mutated()
 	t.held = false
 	if t.special {
-		t.special, t.still, t.author = false, false, 0
+		t.special, t.still, t.writing, t.author = false, false, false, 0
 	}
 	t.s.unlock()
 }
@@ -153,6 +154,7 @@ func (t *Txn) Set(key, value []byte, deadline int64) error {
 func (t *Txn) SetDeadline(key []byte, deadline int64) bool {
 	h := t.s.e.hash.sum(key)
 	t.check()
+	t.s.changed(t.slot, key, false)
 	t.now = t.s.date(t.now)
 	l, _, _ := t.s.alive(t.slot, h, key, t.now)
 	if l == 0 {
@@ -167,7 +169,10 @@ func (t *Txn) SetDeadline(key []byte, deadline int64) bool {
 
 // Delete removes key and says whether it was there. An absent key counts as
 // touched for the pull window all the same: its deletion must not be undone.
-func (t *Txn) Delete(key []byte) bool { return t.discard(key, byDeletion) }
+func (t *Txn) Delete(key []byte) bool {
+	t.s.changed(t.slot, key, false)
+	return t.discard(key, byDeletion)
+}
 
 // Invalidate is Delete under another name: it counts and reports an
 // invalidation, for entries that leave because another copy replaces them.
@@ -211,6 +216,9 @@ func (t *Txn) live(key []byte) (loc, record) {
 	t.check()
 	l, r, now := t.s.alive(t.slot, t.s.e.hash.sum(key), key, t.now)
 	t.now = now
+	if l == 0 && t.writing {
+		t.s.changed(t.slot, key, false)
+	}
 	return l, r
 }
 

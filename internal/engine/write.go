@@ -20,6 +20,7 @@ type write struct {
 	deadline   int64
 	now        int64
 	kind       EventKind // of the event that reports it
+	client     bool      // a client stores the value: it goes into the change log
 
 	class  int
 	form   int
@@ -52,6 +53,7 @@ func (s *shard) put(slot uint16, h uint64, key, value []byte, deadline, now int6
 	}
 	old, r, now := s.alive(slot, h, key, now)
 	if deadline != 0 && expired(deadline, now) {
+		s.changed(slot, key, false)
 		if old == 0 {
 			s.touch(slot, h)
 			if s.watched != nil {
@@ -68,10 +70,12 @@ func (s *shard) put(slot uint16, h uint64, key, value []byte, deadline, now int6
 	if old != 0 && deadline == 0 && !s.e.reclasses() && s.replace(r, len(key), value) {
 		s.sets++
 		s.touch(slot, h)
-		s.emit(EventWrite, slot, view(r.p, headBytes, len(key)), 0) // key may have been a part of the old value
+		key = view(r.p, headBytes, len(key)) // it may have been a part of the old value
+		s.changed(slot, key, true)
+		s.emit(EventWrite, slot, key, 0)
 		return nil
 	}
-	w := write{slot: slot, h: h, key: key, value: value, deadline: deadline, now: now, kind: EventWrite}
+	w := write{slot: slot, h: h, key: key, value: value, deadline: deadline, now: now, kind: EventWrite, client: true}
 	err := s.store(&w, old)
 	if err == nil {
 		s.sets++
@@ -140,6 +144,9 @@ func (s *shard) freeScratch() {
 }
 
 func (s *shard) report(w *write) {
+	if w.client {
+		s.changed(w.slot, w.key, true)
+	}
 	s.touch(w.slot, w.h)
 	s.emit(w.kind, w.slot, w.key, w.deadline)
 }

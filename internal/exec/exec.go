@@ -46,6 +46,9 @@ type handler func(c *Call)
 // caller. Args must have passed the arity check of the top-level command; the
 // command must be one that Has reports and must have keys.
 func Keyed(c *Call) {
+	if !c.Cmd.Flags.Has(command.ReadOnly) && c.Cmd.Subs == nil {
+		c.Tx.Writing()
+	}
 	if IsEval(c.Cmd.ID) {
 		eval(c)
 		return

@@ -15,6 +15,8 @@ type Slots interface {
 	// DropSlot removes the entries, and ends a cession or a window of the slot.
 	DropSlot(slot uint16) int
 	Keys(slot uint16) int64 // entries
+	// Used tells whether a command changed anything since the last call.
+	Used(slot uint16) bool
 	// Cede lets the process c.Peer take the entries of a slot that is not served.
 	Cede(slot uint16, c Cession)
 	// OpenWindow lets requests take entries from c.Peer; see Transfer.

@@ -428,3 +428,5 @@ func (w *world) clone() *world {
 	}
 	return &c
 }
+
+func (s *bitSlots) Used(uint16) bool { return true }

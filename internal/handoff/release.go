@@ -58,6 +58,9 @@ func (b *Barrier) release(q *Request) Verdict {
 	var ceded Set
 	served.Each(func(slot uint16) {
 		b.shut(slot)
+		if !b.slots.Used(slot) && b.slots.Keys(slot) == 0 {
+			served.Remove(slot) // nothing that the asker holds can be out of date
+		}
 		if pull.Has(slot) && b.cede(slot, q) {
 			ceded.Add(slot)
 		} else {

@@ -300,3 +300,9 @@ func (t *Transfer) NoTouches() engine.TouchLog                  { return t.eng.N
 func (t *Transfer) RemoveLogged(slot uint16, l engine.TouchLog) bool {
 	return t.eng.RemoveLogged(slot, l)
 }
+
+// Used implements Slots.
+func (t *Transfer) Used(slot uint16) bool {
+	c := t.eng.Changes(slot, true)
+	return c.Unlisted != 0 || c.Flushed != 0 || len(c.Keys) > 0
+}

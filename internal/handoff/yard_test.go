@@ -71,6 +71,7 @@ func (y *yard) newNode(i int, boot uint64) *yardNode {
 	if err != nil {
 		y.tb.Fatal(err)
 	}
+	e.TrackChanges()
 	n := &yardNode{Peer: Peer{nodeID(i), boot}, eng: e, t: NewTransfer(TransferOptions{Engine: e, Caller: y})}
 	n.t.SetPaused(true)
 	n.b = NewBarrier(nodeID(i), yardSlots{n.t, y})

@@ -147,6 +147,9 @@ func Open(o Options) (*Node, error) {
 		return nil, err
 	}
 	took := time.Since(began)
+	if !o.Standalone && o.Port != 0 {
+		n.eng.TrackChanges()
+	}
 	n.track = newTracking(n.eng, o.TrackingKeys)
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.seeds = &membership.SeedList{Base: o.Discovery}

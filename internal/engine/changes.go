@@ -1,0 +1,272 @@
+package engine
+
+import "sync/atomic"
+
+// The change log tells which keys of a slot clients have changed, and when: writes,
+// deletions (of absent keys too) and new deadlines. Reads, expiry, eviction and entries
+// that arrive from other nodes are no changes. When two nodes have served a slot without
+// knowing of each other, each side's log says which entries of the other are out of date.
+//
+// Keys are listed only on request (ListChanges) and in slots with a pull window. At all
+// other times a change costs one store: the time of the slot's latest unlisted change.
+
+const (
+	// ChangeBytes is about what one listed key takes, beside the memory limit.
+	ChangeBytes = 24
+	// Listed keys take a listShare of the memory limit, and between minListed and
+	// maxListed of them fit. Further changes count as unlisted.
+	listShare = 16
+	minListed = 8 << 20 / ChangeBytes
+	maxListed = 1 << 20
+	// clockLag is how far the coarse clock may be behind, in ms.
+	clockLag = 250
+)
+
+// printer is the same hash in every process and release: prints are sent and stored.
+var printer = newHasher(0x72696e6763616368)
+
+// Print is the fingerprint that stands for a key in a change log.
+func Print(key []byte) uint32 { return uint32(printer.sum(key)) }
+
+// Change is the latest change of one key. Times are ms on the engine's clock.
+type Change struct {
+	Print   uint32
+	At      int64
+	Written int64 // when a client last stored a value; 0: not that the log knows
+}
+
+// Changes is the change log of one slot. The zero value says that nothing was changed.
+type Changes struct {
+	Keys     []Change // in no order
+	Unlisted int64    // the latest change that Keys lacks
+	Flushed  int64    // the latest Flush
+}
+
+// changeLogs is what the shards share of their logs.
+type changeLogs struct {
+	listing atomic.Bool
+	keys    atomic.Int64  // listed now
+	notes   atomic.Uint64 // changes that were listed, or would have been with more room
+}
+
+// changeLog is that of a shard, by the place of a slot in it; the shard lock guards it.
+type changeLog struct {
+	unlisted []int64 // nil: changes are not tracked
+	flushed  []int64
+	listed   []map[uint32]stamps
+}
+
+// stamps are the lower halves of a Change's times, which is enough for 24 days.
+type stamps struct{ at, written uint32 }
+
+func stampOf(ms int64) uint32 {
+	if ms == 0 {
+		return 0
+	}
+	return max(uint32(ms), 1)
+}
+
+func timeOf(stamp uint32, now int64) int64 {
+	if stamp == 0 {
+		return 0
+	}
+	return now + int64(int32(stamp-uint32(now)))
+}
+
+// TrackChanges turns the change log on. Call it before any slot is served.
+func (e *Engine) TrackChanges() {
+	for i := range e.shards {
+		s := &e.shards[i]
+		s.mu.Lock()
+		n := len(s.slots)
+		s.log = changeLog{make([]int64, n), make([]int64, n), make([]map[uint32]stamps, n)}
+		s.unlock()
+	}
+}
+
+// ListChanges says whether changed keys are listed from now on. Whoever turns it on calls
+// TrimChanges at least once a day.
+func (e *Engine) ListChanges(on bool) { e.logs.listing.Store(on) }
+
+// Listed returns how many keys are listed, how many fit, and how many changes were made
+// while listing since the start.
+func (e *Engine) Listed() (keys, most int64, changes uint64) {
+	return e.logs.keys.Load(), e.listMost(), e.logs.notes.Load()
+}
+
+func (e *Engine) listMost() int64 {
+	return min(max(e.limit.Load()/listShare/ChangeBytes, minListed), maxListed)
+}
+
+// Writing says that the hold executes a command that may write. From then on a key that it
+// finds absent counts as changed: elsewhere the command might have changed it.
+func (t *Txn) Writing() { t.writing, t.special = true, true }
+
+// changed notes a client's change of key. The shard lock is held.
+func (s *shard) changed(slot uint16, key []byte, written bool) {
+	if s.log.unlisted != nil {
+		s.note(int(slot>>s.e.bits), key, written)
+	}
+}
+
+func (s *shard) note(i int, key []byte, written bool) {
+	e := s.e
+	if !e.logs.listing.Load() && s.cells[i].Load()&cellWindow == 0 {
+		if s.log.unlisted[i] = e.recent(); e.paced {
+			s.log.unlisted[i] += clockLag
+		}
+		return
+	}
+	e.logs.notes.Add(1)
+	c := Change{Print: Print(key), At: e.now()}
+	if written {
+		c.Written = c.At
+	}
+	s.list(i, c)
+}
+
+func (s *shard) list(i int, c Change) {
+	was, known := s.log.listed[i][c.Print]
+	if !known {
+		if s.e.logs.keys.Load() >= s.e.listMost() {
+			s.log.unlisted[i] = max(s.log.unlisted[i], c.At)
+			return
+		}
+		s.e.logs.keys.Add(1)
+		if s.log.listed[i] == nil {
+			s.log.listed[i] = map[uint32]stamps{}
+		}
+	}
+	if was.at = stampOf(c.At); c.Written != 0 {
+		was.written = stampOf(c.Written)
+	}
+	s.log.listed[i][c.Print] = was
+}
+
+// noteFlush notes a Flush in the slots that are served. The shard lock is held.
+func (s *shard) noteFlush() {
+	now := s.e.now()
+	for i := range s.log.flushed {
+		if s.served(i) {
+			s.log.flushed[i] = now
+		}
+	}
+}
+
+// Changes returns the log of a slot; with take, the slot has an empty one afterwards.
+func (e *Engine) Changes(slot uint16, take bool) (c Changes) {
+	s, _ := e.at(slot)
+	i := e.place(slot)
+	s.mu.Lock()
+	defer s.unlock()
+	if s.log.unlisted == nil {
+		return c
+	}
+	now := e.now()
+	c = Changes{Unlisted: min(s.log.unlisted[i], now), Flushed: s.log.flushed[i]}
+	for print, st := range s.log.listed[i] {
+		c.Keys = append(c.Keys, Change{print, timeOf(st.at, now), timeOf(st.written, now)})
+	}
+	if take {
+		e.logs.keys.Add(-int64(len(c.Keys)))
+		s.log.unlisted[i], s.log.flushed[i], s.log.listed[i] = 0, 0, nil
+	}
+	return c
+}
+
+// AddChanges adds changes that were made elsewhere to the log of a slot.
+func (e *Engine) AddChanges(slot uint16, c Changes) {
+	s, _ := e.at(slot)
+	i := e.place(slot)
+	s.mu.Lock()
+	defer s.unlock()
+	if s.log.unlisted == nil {
+		return
+	}
+	now := e.now()
+	s.log.unlisted[i] = max(s.log.unlisted[i], c.Unlisted)
+	s.log.flushed[i] = max(s.log.flushed[i], c.Flushed)
+	for _, k := range c.Keys {
+		switch {
+		case now-k.At > 1<<30: // too old for a stamp
+			s.log.unlisted[i] = max(s.log.unlisted[i], k.At)
+		case k.At >= timeOf(s.log.listed[i][k.Print].at, now):
+			s.list(i, k)
+		}
+	}
+}
+
+// TrimChanges makes the changes before a time unlisted, except in slots with a pull window.
+func (e *Engine) TrimChanges(before int64) {
+	for slot := uint16(0); slot < Slots && e.logs.keys.Load() > 0; slot++ {
+		s, st := e.at(slot)
+		s.mu.Lock()
+		if i := e.place(slot); st.win == nil && s.log.listed[i] != nil {
+			s.trim(i, before)
+		}
+		s.unlock()
+	}
+}
+
+func (s *shard) trim(i int, before int64) {
+	keys, now := s.log.listed[i], s.e.now()
+	had := len(keys)
+	for print, st := range keys {
+		if at := timeOf(st.at, now); at < before {
+			s.log.unlisted[i] = max(s.log.unlisted[i], at)
+			delete(keys, print)
+		} else if now-timeOf(st.written, now) > 1<<30 {
+			keys[print] = stamps{at: st.at}
+		}
+	}
+	s.e.logs.keys.Add(int64(len(keys) - had))
+	if len(keys) == 0 {
+		s.log.listed[i] = nil
+	}
+}
+
+// RemoveIf removes the entries of a slot for whose Print gone returns true, and counts them.
+// Their keys stay untouched, so the slot's window may bring other values for them. gone runs
+// under the shard lock.
+func (e *Engine) RemoveIf(slot uint16, gone func(print uint32) bool) int {
+	return e.removeIn(slot, 0, scanEnd, false, func(_ *shard, print uint32) bool { return gone(print) })
+}
+
+// RemoveOlder removes the entries that no client is known to have written since a time, in a
+// part of a slot: keys are spread at random between 0 and 1.
+func (e *Engine) RemoveOlder(slot uint16, since int64, from, to float64) int {
+	now := e.now()
+	return e.removeIn(slot, uint64(from*scanEnd), uint64(min(to, 1)*scanEnd), true, func(s *shard, print uint32) bool {
+		return s.log.listed == nil || timeOf(s.log.listed[e.place(slot)][print].written, now) < since
+	})
+}
+
+// removeIn walks a slot between two positions in short holds, as DropSlot does.
+func (e *Engine) removeIn(slot uint16, at, end uint64, touch bool, gone func(s *shard, print uint32) bool) (removed int) {
+	s, st := e.at(slot)
+	slot &= Slots - 1
+	var some []found
+	for at < end {
+		some = some[:0]
+		s.mu.Lock()
+		if st.keys.Load() == 0 {
+			at = end
+		}
+		for homes := 0; homes < holdHomes && len(some) < holdRecords && at < end; homes++ {
+			at, _ = s.fromHome(slot, at, func(l loc, r record, h uint64) {
+				if h>>32 < end && gone(s, Print(s.key(r))) {
+					some = append(some, found{l, h})
+				}
+			})
+		}
+		s.mark(e.place(slot), cellWindow, touch && st.win != nil)
+		for _, f := range some {
+			s.remove(st, slot, f.h, f.l, byInvalidation)
+		}
+		s.mark(e.place(slot), cellWindow, st.win != nil)
+		removed += len(some)
+		s.unlock()
+		s.mu.letIn()
+	}
+	return removed
+}
