@@ -16,11 +16,13 @@ import (
 type handler struct{ n *node.Node }
 
 func (h handler) Exec(s *server.Session, cmd *command.Command, args [][]byte, w *resp.Writer) {
-	h.n.Exec(session{s}, cmd, args, w)
+	if !h.n.Refuses(cmd, w) {
+		h.n.Exec(session{s}, cmd, args, w)
+	}
 }
 
 func (h handler) TryExec(s *server.Session, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
-	return h.n.TryExec(session{s}, cmd, args, w)
+	return h.n.Refuses(cmd, w) || h.n.TryExec(session{s}, cmd, args, w)
 }
 
 func (h handler) Preview(keys [][]byte) { h.n.Preview(keys) }
@@ -28,7 +30,7 @@ func (h handler) Preview(keys [][]byte) { h.n.Preview(keys) }
 func (h handler) Closed(s *server.Session) { h.n.Closed(session{s}) }
 
 func (h handler) Admit(s *server.Session, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
-	return h.n.Admit(session{s}, cmd, args, w)
+	return !h.n.Refuses(cmd, w) && h.n.Admit(session{s}, cmd, args, w)
 }
 
 func (h handler) Transact(s *server.Session, t *server.Transaction, w *resp.Writer) {

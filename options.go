@@ -1,6 +1,7 @@
 package ringcache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,7 +48,8 @@ const (
 	DefaultJoinSteps    = node.DefaultJoinSteps
 	DefaultMissBudget   = node.DefaultMissBudget
 	DefaultJoinTime     = node.DefaultJoinTime
-	DefaultDrainTimeout = node.DefaultDrainTimeout
+	DefaultDrainTimeout = node.DefaultDrainTimeout // of a drain that makes no progress
+	DefaultDrainLimit   = time.Hour                // of one that does
 	MaxJoinSteps        = node.MaxJoinSteps
 
 	// MinClusterSecret is the shortest cluster secret in bytes: gossip shows what
@@ -144,8 +146,9 @@ type Options struct {
 	// node takes all its slots. A node that does not get on with its own join for
 	// so long is not waited for any more.
 	JoinTime time.Duration
-	// DrainTimeout bounds how long Drain hands slots and content over; default 1
-	// min. Without content it takes a fraction of a second.
+	// DrainTimeout bounds how long Drain hands slots and content over. By default
+	// it goes on until nothing has moved for a minute, for an hour at most. What it
+	// leaves behind is logged. Without content it takes a fraction of a second.
 	DrainTimeout time.Duration
 	// Zone names where the node runs, at most 32 bytes.
 	Zone string
@@ -347,7 +350,7 @@ func (o Options) withDefaults() Options {
 	o.BufferLimit = o.Buffers()
 	set(&o.JoinTimeout, DefaultJoinTimeout)
 	st := o.steps().WithDefaults()
-	o.JoinSteps, o.MissBudget, o.JoinTime, o.DrainTimeout = st.Join, st.MissBudget, st.JoinTime, st.DrainTimeout
+	o.JoinSteps, o.MissBudget, o.JoinTime = st.Join, st.MissBudget, st.JoinTime
 	set(&o.Weight, 1)
 	o.Weight = max(o.Weight, 0)
 	if o.PlaceSlots != nil && o.Placement == "" {
@@ -370,7 +373,15 @@ func (o Options) Buffers() int64 {
 }
 
 func (o Options) steps() node.Steps {
-	return node.Steps{Join: o.JoinSteps, MissBudget: o.MissBudget, JoinTime: o.JoinTime, DrainTimeout: o.DrainTimeout}
+	return node.Steps{Join: o.JoinSteps, MissBudget: o.MissBudget, JoinTime: o.JoinTime, DrainTimeout: cmp.Or(o.DrainTimeout, DefaultDrainLimit)}
+}
+
+// drainStall is how long a drain may stand still; 0: until its DrainTimeout.
+func (o Options) drainStall() time.Duration {
+	if o.DrainTimeout != 0 {
+		return 0
+	}
+	return DefaultDrainTimeout
 }
 
 func (o Options) params() topology.Params {

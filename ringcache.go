@@ -101,7 +101,7 @@ func (r *Node) nodeOptions(o Options) node.Options {
 	return node.Options{
 		DataDir: o.DataDir, WarmDir: o.WarmDir, Cluster: o.ClusterName, Secret: []byte(o.ClusterSecret),
 		Standalone: o.Standalone, Weight: o.Weight, Zone: o.Zone, Replicas: o.Replicas, Params: o.params(), Placement: o.PlaceSlots,
-		Steps:     o.steps(),
+		Steps: o.steps(), DrainStall: o.drainStall(),
 		Discovery: seeds{fixed: append([]string(nil), o.Seeds...), more: o.Discovery}, JoinTimeout: o.JoinTimeout, KeepJoining: o.KeepJoining,
 		Membership: membership.Options{ProbeInterval: o.ProbeInterval, ProbeTimeout: o.ProbeTimeout,
 			SuspicionMult: o.SuspicionMult, HoldDown: o.HoldDown, TCPOnly: o.GossipTCP, Source: net.ParseIP(o.SourceAddr)},
@@ -113,7 +113,7 @@ func (r *Node) nodeOptions(o Options) node.Options {
 		OnShutdown: func(string) {
 			// In good order: the reply of the session that asked, and those
 			// before it, must still be flushed.
-			ctx, cancel := context.WithTimeout(context.Background(), o.DrainTimeout+shutdownSessions)
+			ctx, cancel := context.WithTimeout(context.Background(), o.steps().DrainTimeout+shutdownSessions)
 			defer cancel()
 			// What fails is reported to whoever calls Close again.
 			_ = r.drain(ctx, shutdownSessions)
@@ -222,6 +222,12 @@ func (r *Node) ClusterInfo() string { return r.n.ClusterInfo() }
 // for its turn to join, is draining, closed, or superseded by another process with
 // its ID. A node is ready from the first step of its join.
 func (r *Node) Ready() error { return r.n.Ready() }
+
+// Replicated returns nil once the cluster's copies (Options.Replicas) have been
+// complete since this node started, so that a rolling restart may go on; otherwise
+// what is missing. Until then it asks all members, which takes up to a second. It
+// returns nil without replicas, and after Options.JoinTime.
+func (r *Node) Replicated() error { return r.n.Replicated() }
 
 // ID is the node's ID, 40 hex digits.
 func (r *Node) ID() string { return r.n.ID().String() }

@@ -33,7 +33,7 @@ other has, or host:port. See docs/operations.md.`,
 		Args: subcommandArgs,
 		RunE: help,
 	}
-	cmd.AddCommand(newClusterStatus(), newClusterNodes(), newClusterSlots(), newClusterPlan(), newClusterWeight(), newClusterDrain(),
+	cmd.AddCommand(newClusterStatus(), newClusterNodes(), newClusterSlots(), newClusterPlan(), newClusterWeight(), newClusterDrain(), newClusterStop(),
 		newClusterPin(), newClusterUnpin(), newClusterPins(), newClusterGroup(), newClusterUngroup(), newClusterEvents(), newClusterWait())
 	return cmd
 }

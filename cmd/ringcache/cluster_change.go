@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -43,6 +44,9 @@ func change(cmd *cobra.Command, words func(id string, args []string) []string, g
 				return plain(err)
 			}
 			text := done(n)
+			if gone {
+				text += lossOf(cmd, c, n)
+			}
 			if back {
 				text += ", and is back as a new process: to keep it away, stop whatever starts it again"
 			}
@@ -51,6 +55,22 @@ func change(cmd *cobra.Command, words func(id string, args []string) []string, g
 		})
 	}
 	return cmd
+}
+
+// lossOf says what the latest drain of a node has dropped, if anything.
+func lossOf(cmd *cobra.Command, c *operate.Client, n *operate.Node) string {
+	events, _ := c.EventsSince(cmd.Context(), 0) // after the last member, nobody is left to ask
+	text := ""
+	for _, e := range events {
+		switch {
+		case e.Node != n.ID:
+		case e.Kind == operate.EventLoss:
+			text = " (it " + e.Text + ")"
+		case e.Kind == "state" && strings.HasPrefix(e.Text, "draining"):
+			text = ""
+		}
+	}
+	return text
 }
 
 // findNode finds the node that is meant, by the rules of RING.
@@ -158,6 +178,42 @@ func newClusterDrain() *cobra.Command {
 supervisor that starts it again brings it back: stop it there.`,
 	}, func(id string, _ []string) []string { return []string{"DRAIN", id} }, true,
 		func(n *operate.Node) string { return n.Addr + " has left the cluster" })
+}
+
+// stopWait is how long the members have to write their entries and end.
+const stopWait = 2 * time.Minute
+
+func newClusterStop() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "stop", Short: "Stop the whole cluster, with --keep to start it again with its content", Args: cobra.NoArgs,
+		Example: "  ringcache cluster stop --keep",
+		Long: `Stop all members together and wait until they have ended. Without --keep the content
+is discarded. With it each member keeps its entries for the next start, which needs a
+data-dir or warm-dir on all of them and no move under way. If a member cannot take
+part, nothing is stopped.`,
+	}
+	o := addOperator(cmd)
+	keep := cmd.Flags().Bool("keep", false, "keep the entries for the next start")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return o.run(func(c *operate.Client) error {
+			ctx, cancel := context.WithTimeout(cmd.Context(), stopWait)
+			defer cancel()
+			members, unseen, err := c.Stop(ctx, *keep)
+			if err != nil {
+				return plain(err)
+			}
+			for _, addr := range unseen {
+				fmt.Fprintf(cmd.ErrOrStderr(), "%s cannot be reached from here and may still be stopping\n", addr)
+			}
+			content := "their content is discarded"
+			if *keep {
+				content = "start them with the same directories to get their content back"
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%d members have stopped; %s\n", members, content)
+			return err
+		})
+	}
+	return cmd
 }
 
 func newMigrate() *cobra.Command {

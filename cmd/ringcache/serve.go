@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,7 +77,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 		return err
 	}
 	if ops != nil {
-		ops.Attach(node)
+		ops.Attach(probed{node})
 		fmt.Fprintf(out, "ringcache: admin http://%s/ (metrics, healthz, readyz)\n", ops.Addr())
 	}
 	joined := "a cluster of its own until others join"
@@ -92,12 +93,23 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 		case <-reload:
 			hangUp(node, o)
 		case <-ctx.Done():
-			return shutdown(node, o.DrainTimeout)
+			return shutdown(node, cmp.Or(o.DrainTimeout, ringcache.DefaultDrainLimit))
 		case <-node.Done():
-			fmt.Fprintln(out, "ringcache: stopped by SHUTDOWN, or because a later node took over its ID (a copied data directory: remove node.id from the copy); the log says which")
+			fmt.Fprintln(out, "ringcache: stopped by SHUTDOWN or `ringcache cluster`, or because a later node took over its ID (a copied data directory: remove node.id from the copy); the log says which")
 			return node.Close()
 		}
 	}
+}
+
+// probed is a node as /readyz sees it: rolling restarts go by that, so it waits for
+// the copies too.
+type probed struct{ *ringcache.Node }
+
+func (p probed) Ready() error {
+	if err := p.Node.Ready(); err != nil {
+		return err
+	}
+	return p.Replicated()
 }
 
 // hangUp answers SIGHUP.

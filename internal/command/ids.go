@@ -294,6 +294,7 @@ const (
 	RingPlan
 	RingSlots
 	RingStatus
+	RingStop
 	RingUngroup
 	RingUnpin
 	RingWeight

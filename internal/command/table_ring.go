@@ -37,6 +37,8 @@ var ringCommands = []*Command{
 			ringSub(RingSlots, "slots", -2, "Returns slots with their owners, keys and bytes.", "O(N) where N is the number of slots",
 				block("range", arg("first-slot", "integer"), arg("last-slot", "integer").optional()).optional()),
 			ringSub(RingStatus, "status", 2, "Returns the cluster as a whole.", "O(N) where N is the number of members"),
+			ringSub(RingStop, "stop", 3, "Stops all members together, and keeps or discards their entries.", "O(N) where N is the number of members",
+				oneOf("entries", word("keep"), word("discard"))),
 			ringSub(RingUngroup, "ungroup", 3, "Takes the pins of a group away.", "O(N) where N is the number of pins", arg("name", "string")),
 			ringSub(RingUnpin, "unpin", 3, "Takes the pins of slots away.", "O(N) where N is the number of slots", slotsArg),
 			ringSub(RingWeight, "weight", 4, "Sets the weight of a node.", "O(1)", nodeArg, arg("weight", "double")),

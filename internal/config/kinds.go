@@ -284,3 +284,8 @@ func autoMeans(apply func(*Config), k Key) Key {
 	}
 	return k
 }
+
+// weighByMemory gives a node one unit of weight per gigabyte.
+func weighByMemory(c *Config) {
+	c.Options.Weight = min(float64(c.Options.MaxMemory)/(1<<30), topology.MaxWeight)
+}

@@ -45,6 +45,13 @@ func (l *eventLog) since(id int64, count int) []operate.Event {
 	return out
 }
 
+// tell puts a warning about this node into the log and the events.
+func (n *Node) tell(kind, text string) {
+	self := n.selfMember()
+	n.events.add(n.clock.millis(), kind, &self, text)
+	n.log.Warn(text)
+}
+
 // noteView writes down what a new View and its snapshot say that the ones before
 // did not, and has pins exchanged with the processes that are new. old may be nil.
 func (n *Node) noteView(old, now *published) {
@@ -89,7 +96,7 @@ func (n *Node) noteMembers(at int64, old, now *published) {
 		i, _ := old.view.Index(id)
 		what := "has left"
 		if now.health(id) == membership.Dead {
-			what = "is out: taken for dead"
+			what = operate.TextDead
 		}
 		n.events.add(at, "member", old.view.Member(i), what)
 	}

@@ -3,19 +3,23 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
+	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
 // Drain hands every slot over to the other members, step by step where there is
 // content, waits until they have fetched it, and leaves the cluster. It returns
-// then, or when ctx or Steps.DrainTimeout is over; requests are answered all the
-// while. Of a ctx with a deadline a quarter, but no more than five seconds, is left
+// then, or when ctx or Steps.DrainTimeout is over, or nothing has moved for
+// DrainStall; requests are answered all the while.
+// Of a ctx with a deadline a quarter, but no more than five seconds, is left
 // for what the caller has to end afterwards. Call Close then.
 func (n *Node) Drain(ctx context.Context) error {
-	if n.membership() == nil || n.superseded.Load() || n.stay.Load() || n.draining.Swap(true) {
+	if n.membership() == nil || n.superseded.Load() || n.stay.Load() || n.freeze.on.Load() || n.draining.Swap(true) {
 		return nil
 	}
 	n.stopRamp()
@@ -35,22 +39,77 @@ func (n *Node) Drain(ctx context.Context) error {
 			end = own
 		}
 	}
-	n.giveUp(ctx, end)
+	moving, stalled := context.WithCancelCause(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer stalled(nil)
+	wg.Go(func() { n.watchDrain(moving, stalled) }) // ends with moving
+	n.giveUp(moving, end)
 	if err := n.setState(topology.Draining); err != nil {
 		n.log.Warn("cannot announce the leave", "error", err)
 	}
-	last, cancel := context.WithTimeout(ctx, max(time.Until(end), drainReserve))
+	last, cancel := context.WithTimeout(ctx, drainReserve) // the slots get this much in any case
 	defer cancel()
 	err := n.awaitRelease(last)
-	if err == nil {
-		n.awaitFetched(ctx, end)
+	rest, cancel := context.WithDeadline(moving, end)
+	defer cancel()
+	if err == nil || n.awaitRelease(rest) == nil {
+		err = nil
+		n.awaitFetched(moving, end)
 	}
+	n.reportLoss(ctx, context.Cause(moving))
 	// Whoever has not asked for its slots by now finds nobody to ask.
 	n.barrier.Retire()
 	if err = errors.Join(err, n.membership().Leave(ctx)); err == nil {
 		n.log.Info("left the cluster")
 	}
 	return err
+}
+
+// watchDrain calls stalled when nothing has moved for DrainStall. Waiting for
+// another member's drain is no stall: that one is watched in the same way.
+func (n *Node) watchDrain(ctx context.Context, stalled context.CancelCauseFunc) {
+	var before [3]uint64
+	for moved := time.Now(); n.o.DrainStall > 0; {
+		now := [3]uint64{n.transfer.Figures().Given, uint64(n.contents.CededSlots()), n.selfMember().Sequence}
+		if now != before || !n.Ramp().WaitingFor.IsZero() {
+			before, moved = now, time.Now()
+		} else if time.Since(moved) >= n.o.DrainStall {
+			stalled(fmt.Errorf("nothing was fetched for %v", n.o.DrainStall))
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// reportLoss names what a drain leaves behind, also in the events of the other
+// members, which outlive this one's.
+func (n *Node) reportLoss(ctx context.Context, cause error) {
+	keys := n.eng.Stats().ServedKeys
+	for _, c := range n.Changes() {
+		if c.Kind == handoff.Give {
+			keys += int64(c.LeftKeys)
+		}
+	}
+	why := "the time for the drain (drain-timeout) was over"
+	switch staying, _ := others(n.View(), n.id); {
+	case keys == 0:
+		return
+	case staying == 0:
+		why = "no member stays; `ringcache cluster stop --keep` stops a cluster with its content"
+	case n.hurry.Load():
+		why = "SHUTDOWN NOW"
+	case cause != nil:
+		why = cause.Error()
+	}
+	text := fmt.Sprintf("left without handing over %d keys: %s", keys, why)
+	n.log.Warn(text, "keys", keys)
+	if ctx.Err() == nil {
+		n.gather(n.View(), "LOSS", n.id.String(), text)
+	}
 }
 
 // Hurry makes Drain hand the slots over at once, without waiting for the content.

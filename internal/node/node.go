@@ -101,6 +101,8 @@ type Node struct {
 	pins                  pinBoard
 	weight                ownWeight
 	events                eventLog
+	freeze                freeze
+	replicated            atomic.Bool // see Replicated
 	changes               changes
 }
 

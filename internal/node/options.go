@@ -127,7 +127,8 @@ type Options struct {
 	Discovery   membership.Discovery
 	Scripts     exec.Scripts // runs EVAL; nil: not served
 	JoinTimeout time.Duration
-	KeepJoining bool // beyond JoinTimeout, see membership.Bootstrap
+	DrainStall  time.Duration // ends a drain that has made no progress for so long; 0: nothing does
+	KeepJoining bool          // beyond JoinTimeout, see membership.Bootstrap
 
 	// Membership carries the timings and gossip addresses; the node fills in
 	// the rest.

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/link"
@@ -86,4 +88,29 @@ func (p prober) leadsHere(ctx context.Context, ip netip.Addr) bool {
 	}
 	defer c.Close()
 	return p.isSelf(c)
+}
+
+// maxReached is how many members unreached tries: those that follow this one in the
+// View, so that the members of a cluster of up to 33 try every pair between them.
+const maxReached = 16
+
+// unreached lists members that do not answer this node right now. Gossip does not
+// show them, since it asks third members too.
+func (p prober) unreached() []string {
+	ctx, cancel := context.WithTimeout(p.n.ctx, gatherWait*3/4)
+	defer cancel()
+	v := p.n.View()
+	self, _ := v.Index(p.n.id)
+	addrs := make([]string, min(v.Len()-1, maxReached))
+	var wg sync.WaitGroup
+	for i := range addrs {
+		wg.Go(func() { // ends with ctx
+			addr := v.Member((self + 1 + i) % v.Len()).Addr()
+			if _, err := p.n.peers.Do(ctx, addr, resp.AppendCommandStrings(nil, "RC.PING")); err != nil {
+				addrs[i] = addr
+			}
+		})
+	}
+	wg.Wait()
+	return slices.DeleteFunc(addrs, func(addr string) bool { return addr == "" })
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
@@ -26,7 +28,7 @@ func (n *Node) Ready() error {
 		return errSuperseded
 	case n.draining.Load():
 		return errDraining
-	case n.stay.Load():
+	case n.stay.Load(), n.freeze.on.Load():
 		return errStopping
 	}
 	p := n.pub.Load()
@@ -38,4 +40,41 @@ func (n *Node) Ready() error {
 		return errWaiting
 	}
 	return nil
+}
+
+// Replicated returns nil from the first time that it finds the cluster's copies
+// complete, and after Steps.JoinTime at the latest. Until then it asks all members.
+func (n *Node) Replicated() error {
+	if n.o.Replicas == 0 || n.replicated.Load() || n.clock.time().Sub(n.started) > n.o.Steps.JoinTime {
+		return nil
+	}
+	if why := operate.Unreplicated(n.ringNodes()); why != "" {
+		return errors.New("the copies are not complete yet: " + why)
+	}
+	n.replicated.Store(true)
+	return nil
+}
+
+// copiesMissing counts the copies of this node's slots that are not complete.
+func (n *Node) copiesMissing() int {
+	v := n.View()
+	if n.copies.streams == nil || n.o.Replicas == 0 {
+		return 0
+	}
+	want, missing := make([]int, v.Len()), 0
+	var room [topology.MaxReplicas]int
+	for slot := range uint16(ring.Slots) {
+		if m := v.OwnerMember(slot); m != nil && m.ID == n.id {
+			for _, i := range v.Successors(room[:0], slot, n.o.Replicas) {
+				want[i]++
+				missing++
+			}
+		}
+	}
+	for _, to := range n.copies.streams.Figures().Targets {
+		if i, ok := v.Index(to.Peer.ID); ok && v.Member(i).Boot == to.Peer.Boot {
+			missing -= min(to.Full, want[i])
+		}
+	}
+	return missing
 }

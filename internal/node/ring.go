@@ -13,10 +13,7 @@ import (
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
-const (
-	defaultEvents = 32
-	maxPlanned    = 100 // nodes that one plan adds
-)
+const defaultEvents = 32
 
 // ring answers RING. The replies are the values of package operate.
 func (n *Node) ring(cmd *command.Command, args [][]byte, w *resp.Writer) {
@@ -51,6 +48,8 @@ func (n *Node) ring(cmd *command.Command, args [][]byte, w *resp.Writer) {
 		n.ringWeight(args[2], args[3], w)
 	case command.RingDrain:
 		n.passOn(args[2], w, "DRAIN")
+	case command.RingStop:
+		n.ringStop(args[2], w)
 	case command.RingMigrate:
 		n.ringMigrate(args[2:], w)
 	case command.RingHelp:
@@ -60,28 +59,26 @@ func (n *Node) ring(cmd *command.Command, args [][]byte, w *resp.Writer) {
 	}
 }
 
-// member finds the member that an operator names: by its ID, by the beginning of
-// one, or by its address.
-func (n *Node) member(name string) (*topology.Member, error) {
+// ringPlan answers PLAN.
+func (n *Node) ringPlan(args [][]byte, w *resp.Writer) {
 	v := n.View()
-	var found *topology.Member
-	for i := range v.Len() {
-		m := v.Member(i)
-		if name == m.Addr() || name == clientAddr(m) {
-			return m, nil
-		}
-		if name != "" && strings.HasPrefix(m.ID.String(), strings.ToLower(name)) {
-			if found != nil {
-				return nil, fmt.Errorf("%.40s is the beginning of several node IDs: give more of it", name)
-			}
-			found = m
-		}
+	p, err := operate.Planner{Cluster: n.o.Cluster, View: v, DerivedID: derivedID,
+		Place: func(members []topology.Member) (*topology.View, error) {
+			return topology.NewView(n.o.Params, n.place, members, n.pinsOf(members))
+		}}.Propose(args)
+	if err != nil {
+		w.Error("ERR " + err.Error())
+		return
 	}
-	if found == nil {
-		return nil, fmt.Errorf("no member is called %.64s: give a node ID, the beginning of one, or host:port (RING NODES lists them)", name)
-	}
-	return found, nil
+	operate.Write(w, p.Plan(n.ringNodes(), n.slotsOfAll(v)))
 }
+
+// member finds the member that an operator names.
+func (n *Node) member(name string) (*topology.Member, error) {
+	return operate.FindMember(n.View(), name)
+}
+
+func addrIn(v *topology.View, id topology.NodeID) string { return operate.AddrIn(v, id) }
 
 // slotList reads "5" or "5-9".
 func slotList(text []byte) (first, last uint16, ok bool) {
@@ -252,20 +249,12 @@ func (n *Node) ringEvents(args [][]byte, w *resp.Writer) {
 
 // ringWeight has a node set its weight.
 func (n *Node) ringWeight(name, weight []byte, w *resp.Writer) {
-	v, err := parseWeight(weight)
+	v, err := operate.ParseWeight(weight)
 	if err != nil {
 		w.Error("ERR " + err.Error())
 		return
 	}
 	n.passOn(name, w, "WEIGHT", strconv.FormatFloat(v, 'g', -1, 64))
-}
-
-func parseWeight(text []byte) (float64, error) {
-	v, err := strconv.ParseFloat(string(text), 64)
-	if err != nil || !(v >= 0 && v <= topology.MaxWeight) {
-		return 0, fmt.Errorf("weight %.20q must be 0 to %d", text, topology.MaxWeight)
-	}
-	return v, nil
 }
 
 // passOn lets a node do what concerns its own entry: only a node writes that.

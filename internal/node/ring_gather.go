@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -46,7 +45,7 @@ func (n *Node) gather(v *topology.View, args ...string) []*resp.Value {
 	for i := range out {
 		m := v.Member(i)
 		if m.ID == n.id {
-			out[i] = n.askSelf(args)
+			wg.Go(func() { out[i] = n.askSelf(args) }) // ends within gatherWait
 			continue
 		}
 		room <- struct{}{}
@@ -85,7 +84,18 @@ func (n *Node) askSelf(args []string) *resp.Value {
 func (n *Node) ringForPeer(args [][]byte, w *resp.Writer) {
 	switch what := string(args[1]); {
 	case what == "FIGURES":
-		operate.Write(w, n.figures())
+		f := n.figures()
+		f.DrainLimitMS, f.KeepsEntries, f.CopiesMissing = max(n.o.Steps.DrainTimeout.Milliseconds(), 1), n.o.Engine.File != "", n.copiesMissing()
+		if len(args) > 2 {
+			f.Unreached = prober{n}.unreached()
+		}
+		operate.Write(w, f)
+	case (what == "FREEZE" || what == "THAW" || what == "STOP") && len(args) == 4:
+		w.BulkString(n.stopPhase(what, string(args[2]), string(args[3])))
+	case what == "LOSS" && len(args) == 4:
+		m, _ := n.member(string(args[2])) // if it is gone, the event is about the cluster
+		n.events.add(n.clock.millis(), operate.EventLoss, m, string(args[3]))
+		w.Simple("OK")
 	case what == "CHANGES":
 		operate.Write(w, n.ownChanges())
 	case what == "SLOTS":
@@ -102,7 +112,7 @@ func (n *Node) ringForPeer(args [][]byte, w *resp.Writer) {
 }
 
 func (n *Node) weightForPeer(text []byte, w *resp.Writer) {
-	weight, err := parseWeight(text)
+	weight, err := operate.ParseWeight(text)
 	if err == nil {
 		err = n.SetWeight(weight) // in steps
 	}
@@ -132,70 +142,27 @@ func (n *Node) drainForPeer(w *resp.Writer) {
 	w.Simple("OK")
 }
 
-// slotCounts is what one node holds of a slot that it serves.
-type slotCounts struct{ keys, bytes int64 }
-
-// packSlots lists the served slots that hold something as slot(2) keys bytes, and
-// the others by their number alone, with keys 0.
+// packSlots lists the served slots with what they hold.
 func (n *Node) packSlots() (out []byte) {
 	for slot := range uint16(ring.Slots) {
-		if !n.eng.Serving(slot) {
-			continue
+		if n.eng.Serving(slot) {
+			st := n.eng.SlotStats(slot)
+			out = operate.AppendSlot(out, slot, st.Keys, st.Bytes)
 		}
-		st := n.eng.SlotStats(slot)
-		out = binary.BigEndian.AppendUint16(out, slot)
-		out = binary.AppendUvarint(out, uint64(max(st.Keys, 0)))
-		out = binary.AppendUvarint(out, uint64(max(st.Bytes, 0)))
 	}
 	return out
 }
 
-// unpackSlots reads packSlots of a peer; it stops where that makes no sense.
-func unpackSlots(b []byte, each func(slot uint16, c slotCounts)) {
-	for len(b) > 2 {
-		slot := binary.BigEndian.Uint16(b)
-		keys, k := binary.Uvarint(b[2:])
-		if k <= 0 || slot >= ring.Slots {
-			return
-		}
-		bytes, l := binary.Uvarint(b[2+k:])
-		if l <= 0 {
-			return
-		}
-		each(slot, slotCounts{int64(keys), int64(bytes)})
-		b = b[2+k+l:]
-	}
+func (n *Node) slotsOfAll(v *topology.View) *operate.SlotContents {
+	return operate.ReadSlots(v, n.gather(v, "SLOTS"))
 }
 
-// allSlots are the figures of all slots of a View, of their owners as far as these
-// serve them. lacking are members that have not answered.
-type allSlots struct {
-	counts  [ring.Slots]slotCounts
-	served  [ring.Slots]bool
-	lacking []string
-}
-
-func (n *Node) slotsOfAll(v *topology.View) *allSlots {
-	all := new(allSlots)
-	for i, reply := range n.gather(v, "SLOTS") {
-		if reply == nil {
-			all.lacking = append(all.lacking, v.Member(i).Addr())
-			continue
-		}
-		unpackSlots(reply.Str, func(slot uint16, c slotCounts) {
-			// A slot on its way is counted where it is.
-			all.counts[slot] = c
-			all.served[slot] = v.Owner(slot) == i
-		})
-	}
-	return all
-}
-
-// ringNodes lists all members, in the order of the View.
-func (n *Node) ringNodes() []operate.Node {
+// ringNodes lists all members, in the order of the View. With "REACH" each also
+// tries its links to the others.
+func (n *Node) ringNodes(words ...string) []operate.Node {
 	p := n.pub.Load()
 	v := p.view
-	answers := n.gather(v, "FIGURES")
+	answers := n.gather(v, append([]string{"FIGURES"}, words...)...)
 	total := 0.0
 	for _, m := range v.Members() {
 		total += m.PresentWeight()
@@ -223,85 +190,13 @@ func (n *Node) ringNodes() []operate.Node {
 // ringStatus sums the members up.
 func (n *Node) ringStatus() operate.Status {
 	p := n.pub.Load()
-	nodes := n.ringNodes()
-	s := operate.Status{Cluster: n.o.Cluster, View: viewHash(p.view), Epoch: int64(p.view.Epoch()), SlotsOwned: p.view.Owned(), Problems: []string{}, Notes: []string{}}
+	nodes := n.ringNodes("REACH")
+	s := operate.Status{Cluster: n.o.Cluster, View: viewHash(p.view), Epoch: int64(p.view.Epoch()), SlotsOwned: p.view.Owned()}
 	records, digest := n.pins.now()
 	s.Pins = len(pinned(records, ""))
-	degraded := false
-	problem := func(format string, args ...any) {
-		degraded = true
-		s.Problems = append(s.Problems, fmt.Sprintf(format, args...))
-	}
-	for i := range nodes {
-		e := &nodes[i]
-		s.Members++
-		switch e.State {
-		case topology.Joining.String(), topology.Warming.String():
-			s.Joining++
-		case topology.Draining.String():
-			s.Draining++
-		}
-		if e.Slots > 0 {
-			s.Owners++
-		}
-		if e.Health != membership.Alive.String() {
-			s.Suspect++
-			problem("%s is %s", e.Addr, e.Health)
-		}
-		if !e.Answers {
-			s.Unreachable++
-			problem("%s does not answer", e.Addr)
-			continue
-		}
-		f := &e.Figures
-		if f.View != s.View {
-			problem("%s has view %s", e.Addr, f.View)
-		} else if f.PinsDigest != fmt.Sprintf("%016x", digest) {
-			problem("%s knows other pins", e.Addr)
-		}
-		addFigures(&s, f)
-		if note := weightNote(e); note != "" {
-			s.Notes = append(s.Notes, note)
-		}
-	}
-	if s.SlotsOwned < ring.Slots {
-		problem("%d slots have no owner", ring.Slots-s.SlotsOwned)
-	}
-	s.HitRatio = ratio(s.HitsPerSecond, s.MissesPerSecond)
-	s.State = operate.StateOK
-	moving := s.Joining+s.Draining+s.SlotsOpening+s.SlotsReleasing+s.Changes > 0 || s.SlotsServed < ring.Slots && s.Unreachable == 0
-	switch {
-	case degraded:
-		s.State = operate.StateDegraded
-	case moving:
-		s.State = operate.StateChanging
-	}
-	if moving {
-		s.Problems = append(s.Problems, fmt.Sprintf("%d nodes are joining, %d leaving; %d slots of %d are served, %d wait for agreement; %d changes run",
-			s.Joining, s.Draining, s.SlotsServed, ring.Slots, s.SlotsOpening, s.Changes))
-	}
+	s.Judge(nodes, fmt.Sprintf("%016x", digest))
+	s.Recall(nodes, n.events.since(0, maxEvents), n.clock.millis())
 	return s
-}
-
-func addFigures(s *operate.Status, f *operate.Figures) {
-	s.SlotsServed += f.Serving
-	s.SlotsOpening += f.Opening
-	s.SlotsReleasing += f.Releasing
-	s.Keys += f.Keys
-	s.Bytes += f.Bytes
-	s.MemoryLimit += f.MemoryLimit
-	s.CommandsPerSecond += f.CommandsPerSecond
-	s.HitsPerSecond += f.HitsPerSecond
-	s.MissesPerSecond += f.MissesPerSecond
-	s.Changes += f.ChangesOpen
-	s.Paused = s.Paused || f.Paused
-}
-
-func ratio(hits, misses float64) float64 {
-	if hits+misses <= 0 {
-		return 1
-	}
-	return hits / (hits + misses)
 }
 
 // ringChanges lists the changes of all members that answer.
@@ -345,24 +240,5 @@ func (n *Node) ringSlots(args [][]byte, w *resp.Writer) {
 	for _, s := range pinned(records, "") {
 		pins[s] = true
 	}
-	out := []operate.SlotRange{}
-	owner := -2 // of the last range
-	for slot := uint16(first); slot <= uint16(last); slot++ {
-		if len(out) == 0 || v.Owner(slot) != owner || out[len(out)-1].Pinned != pins[slot] {
-			owner = v.Owner(slot)
-			r := operate.SlotRange{First: int(slot), Pinned: pins[slot]}
-			if m := v.OwnerMember(slot); m != nil {
-				r.Owner, r.Addr = m.ID.String(), m.Addr()
-			}
-			out = append(out, r)
-		}
-		r := &out[len(out)-1]
-		r.Last = int(slot)
-		r.Keys += all.counts[slot].keys
-		r.Bytes += all.counts[slot].bytes
-		if all.served[slot] {
-			r.Served++
-		}
-	}
-	operate.Write(w, out)
+	operate.Write(w, all.Ranges(v, uint16(first), uint16(last), pins))
 }

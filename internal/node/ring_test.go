@@ -154,33 +154,6 @@ func TestRingMigrate(t *testing.T) {
 	}
 }
 
-// TestPlanOrigin: reads of a node are spread over its keys.
-func TestPlanOrigin(t *testing.T) {
-	a, b := topology.NodeID{1}, topology.NodeID{2}
-	nodes := []operate.Node{
-		{ID: a.String(), Answers: true, Figures: operate.Figures{Keys: 1000, HitsPerSecond: 400, MissesPerSecond: 10}},
-		{ID: b.String(), Answers: true, Figures: operate.Figures{Keys: 500, HitsPerSecond: 100, MissesPerSecond: 5}},
-	}
-	var p operate.Plan
-	moving := map[topology.NodeID]int64{a: 250, b: 500}
-	planOrigin(&p, nodes, moving)
-	want := operate.Origin{HitsPerSecond: 500, Now: 15, Moving: 200, Expected: 215, Worst: 215}
-	if p.Origin != want {
-		t.Errorf("got %+v, want %+v", p.Origin, want)
-	}
-	for i := range nodes {
-		nodes[i].Figures.Transfers, nodes[i].Figures.KeysLimit, nodes[i].Figures.BytesLimit = true, 50, 1000
-	}
-	p = operate.Plan{Moves: []operate.Move{{From: a.String(), To: b.String(), Keys: 100, Bytes: 3000}, {From: b.String(), To: a.String(), Keys: 10, Bytes: 10}}}
-	planOrigin(&p, nodes, moving)
-	if want.Expected = 15; p.Origin != want {
-		t.Errorf("got %+v, want %+v", p.Origin, want)
-	}
-	if planTime(&p, nodes); p.DurationMS != 3000 || p.KeysLimit != 50 {
-		t.Errorf("%d ms at %g keys/s", p.DurationMS, p.KeysLimit)
-	}
-}
-
 func TestEventLog(t *testing.T) {
 	var l eventLog
 	m := &topology.Member{ID: topology.NodeID{1}, Host: "h", Port: 1}

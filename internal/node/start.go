@@ -71,6 +71,9 @@ func (n *Node) begin(ctx context.Context) error {
 	if err := n.enter(ctx); err != nil {
 		return err
 	}
+	if n.selfMember().State == topology.Warming {
+		n.wg.Go(n.checkWeight) // ends with one question to all members
+	}
 	n.awaitShare(ctx)
 	n.logInheritance()
 	v := n.View()

@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"github.com/ringcache/ringcache/internal/errs"
@@ -110,17 +111,14 @@ func (o *ownWeight) origin() string {
 	return operate.WeightSet
 }
 
-// weightNote says where a member's weight comes from if that is not its configuration;
-// "" otherwise, and where it does not tell.
-func weightNote(e *operate.Node) string {
-	f := &e.Figures
-	switch f.WeightOrigin {
-	case operate.WeightKept:
-		return fmt.Sprintf("%s has weight %g, set at run time and kept in its data directory; its configuration says %g", e.Addr, e.Weight, f.WeightConfigured)
-	case operate.WeightSet:
-		return fmt.Sprintf("%s has weight %g, set at run time, until it restarts; its configuration says %g", e.Addr, e.Weight, f.WeightConfigured)
+// checkWeight warns if this node has too little memory for its share.
+func (n *Node) checkWeight() {
+	nodes := n.ringNodes()
+	if i := slices.IndexFunc(nodes, func(e operate.Node) bool { return e.Self }); i >= 0 {
+		if note := operate.MemoryNote(&nodes[i], nodes); note != "" {
+			n.tell("weight", note)
+		}
 	}
-	return ""
 }
 
 // SetWeight changes this node's share of the slots in the background, in steps

@@ -1,9 +1,9 @@
 // Package operate owns what an operator asks of a cluster: the replies of the
-// command RING as values, their form on the wire, and a client that asks any
+// command RING as values, their form on the wire, plans and the verdict of a status
+// as pure functions of such values, and a client that asks any
 // member, waits for a state of the cluster and follows its events.
 //
-// It never decides anything about the cluster and stores nothing: nodes fill the
-// values in and this package carries them.
+// It never changes a View and stores nothing: nodes gather the figures and act.
 //
 // Values are plain data. A Client is for one goroutine at a time and starts none
 // of its own; Close ends its connection.

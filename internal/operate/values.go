@@ -33,7 +33,8 @@ type Status struct {
 	Cluster  string   `json:"cluster"`
 	State    string   `json:"state"`
 	Problems []string `json:"problems"` // why the state is not ok
-	Notes    []string `json:"notes"`    // what is not as configured, by somebody's will
+	Notes    []string `json:"notes"`    // what is not as configured, and what was lost lately
+	Lost     []string `json:"lost"`     // members that died within the last hour and are not back
 	View     string   `json:"view"`     // hash, 16 hex digits
 	Epoch    int64    `json:"epoch"`
 
@@ -113,6 +114,11 @@ type Figures struct {
 	WeightOrigin     string  `json:"weight_origin"`     // WeightConfigured, WeightSet or WeightKept
 	WeightConfigured float64 `json:"weight_configured"` // what its configuration says
 	WeightKeeps      bool    `json:"weight_keeps"`      // one that is set goes on after a restart
+
+	DrainLimitMS  int64    `json:"drain_limit_ms"` // longest time of its drain; 0 from older versions
+	KeepsEntries  bool     `json:"keeps_entries"`  // over a restart
+	CopiesMissing int      `json:"copies_missing"` // of its slots, not yet complete at other members
+	Unreached     []string `json:"unreached"`      // members that do not answer it; tried for a status only
 }
 
 // SlotRange is a run of slots with one owner, all pinned or none.
@@ -136,6 +142,12 @@ type Pin struct {
 	By    string   `json:"by"`    // the node that was asked to
 	AtMS  int64    `json:"at_ms"`
 }
+
+// What Status.Recall looks for in events.
+const (
+	EventLoss = "loss"                   // kind: a member left without handing everything over
+	TextDead  = "is out: taken for dead" // text of an event of the kind "member"
+)
 
 // Event is something that a node has noticed.
 type Event struct {
@@ -178,6 +190,8 @@ type Plan struct {
 	Keys  int64   `json:"keys"`
 	Bytes int64   `json:"bytes"`
 	Share float64 `json:"share"` // of all keys
+	// KeysLost is how many of the keys leaving members would not hand over.
+	KeysLost int64 `json:"keys_lost"`
 	// DurationMS is what moving the keys takes at the rates in force; 0 where keys
 	// do not follow their slots.
 	DurationMS int64      `json:"duration_ms"`
