@@ -175,7 +175,7 @@ func TestNoEviction(t *testing.T) {
 
 func TestMemoryLimit(t *testing.T) {
 	for _, policy := range Policies() {
-		if policy == "noeviction" {
+		if policy == "noeviction" || policy == "volatile-ttl" {
 			continue
 		}
 		t.Run(policy, func(t *testing.T) {

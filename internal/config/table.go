@@ -96,7 +96,7 @@ var keys = []Key{
 		Usage: "directory that keeps the entries over a restart in good order, up to max-memory bytes; best in shared memory, where the file is the cache's memory itself and is taken at the start; data-dir by default, off keeps none"},
 		maxText, func(c *Config) *string { return &c.Options.WarmDir }),
 	oneOf(Key{Name: "policy", Group: "Memory", Default: "s3fifo", Example: "lru", Values: ringcache.Policies(),
-		Usage: "what leaves when memory is full: s3fifo tells keys read once from those read again, lru the least recently used, lfu the least often used, ttl the soonest to expire, priority classes by rank and quota; noeviction refuses writes"},
+		Usage: "what leaves when memory is full: s3fifo tells keys read once from those read again, lru the least recently used, lfu the least often used, ttl the soonest to expire, volatile-ttl the same but never a key without a TTL (writes fail then), priority classes by rank and quota; noeviction refuses writes"},
 		func(c *Config) *string { return &c.Options.Policy }),
 	classList(Key{Name: "classes", Group: "Memory", Example: "session:=high,512mb;cache:=low",
 		Usage: "classes of keys by prefix for the policy priority, where the longest prefix wins; when memory is needed, classes above their quota give it first, then lower ranks; keys of no class are normal, or what the empty prefix says"}),

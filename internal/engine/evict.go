@@ -108,9 +108,12 @@ func (s *shard) clean(id uint32, p *policy, now int64, round int) {
 		off += size
 		gone := expired(s.deadline(r), now)
 		lane, freq, stay := b, 0, false
-		if p.custom {
+		switch {
+		case p.custom:
 			lane, freq, stay = s.ask(l, r, b, now, round)
-		} else {
+		case p.volatile:
+			freq, stay = r.freq(), r.form() == formNone
+		default:
 			freq, stay = p.verdict(r.freq(), from, round)
 		}
 		if l == s.keep && round <= forceAll {

@@ -66,6 +66,9 @@ func (e *Engine) settle(p *policy) {
 	limit := e.allowed()
 	e.arena.bound(max(limit, e.ceiling.Load())) // before anybody may use more
 	at := min(e.ceiling.Load(), max(limit, e.used.Load()))
+	if p.volatile {
+		e.shedVolatile(p, limit)
+	}
 	if !p.evicts {
 		at = limit
 	}
@@ -178,6 +181,9 @@ func (s *shard) reserve(n, least int64) error {
 			return err
 		}
 		if s.takeSpare(now) {
+			continue
+		}
+		if p := e.policy.Load(); p.volatile && s.makeVolatileRoom(p, now) {
 			continue
 		}
 		p, err := e.checkPolicy()

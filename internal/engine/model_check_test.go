@@ -55,7 +55,7 @@ func (m *model) needs(slot uint16, key string, value int, deadline int64) (least
 
 // refused says whether an error for want of memory is right.
 func (m *model) refused(slot uint16, key string, value int, deadline int64, err error) error {
-	if _, most := m.needs(slot, key, value, deadline); m.policy != "noeviction" && most <= m.limit || m.limit == 0 {
+	if _, most := m.needs(slot, key, value, deadline); policyNamed(m.policy).evicts && most <= m.limit || m.limit == 0 {
 		return fmt.Errorf("an entry that needs at most %d bytes was refused, limit %d: %w", most, m.limit, err)
 	}
 	return nil
@@ -63,7 +63,7 @@ func (m *model) refused(slot uint16, key string, value int, deadline int64, err 
 
 // stored says whether it is right that a new entry was stored.
 func (m *model) stored(slot uint16, key string, value int, deadline int64) error {
-	if least, _ := m.needs(slot, key, value, deadline); m.policy != "noeviction" && m.limit > 0 && least > m.limit {
+	if least, _ := m.needs(slot, key, value, deadline); policyNamed(m.policy).evicts && m.limit > 0 && least > m.limit {
 		return fmt.Errorf("an entry that needs at least %d bytes was stored under the limit %d", least, m.limit)
 	}
 	return nil

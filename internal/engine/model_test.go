@@ -272,7 +272,7 @@ func (m *model) settle() error {
 	if err := m.checkRoom(victims); err != nil {
 		return err
 	}
-	if used := m.e.used.Load(); m.policy != "noeviction" && m.limit > 0 && used > m.limit {
+	if used := m.e.used.Load(); policyNamed(m.policy).evicts && m.limit > 0 && used > m.limit {
 		return fmt.Errorf("%d bytes used, limit %d", used, m.limit)
 	}
 	return nil

@@ -35,3 +35,6 @@ func (e *Engine) allowed() int64 {
 	}
 	return limit - min(e.outside.Load(), limit/outsideMost)
 }
+
+// Unused is how many bytes SetOutside can be told without evicting anything.
+func (e *Engine) Unused() int64 { return max(0, e.limit.Load()-e.used.Load()) }

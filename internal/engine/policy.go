@@ -10,9 +10,10 @@ import (
 // segment and per record of a segment that is being emptied, never on a read:
 // a read only counts in the record's own header.
 type policy struct {
-	name   string
-	evicts bool
-	probes bool // new keys go through the small queue
+	name     string
+	evicts   bool // any key, so there is always room in the end
+	volatile bool // it evicts keys with a deadline only: volatile.go
+	probes   bool // new keys go through the small queue
 	// deadlines: segments are divided by remaining time in shards of any size.
 	deadlines bool
 	classed   bool // classes count
@@ -43,6 +44,7 @@ var policies = []policy{
 	{name: "noeviction", victim: func(*shard) uint32 { return 0 }, verdict: func(freq, _, _ int) (int, bool) {
 		return freq, true
 	}},
+	{name: "volatile-ttl", volatile: true, deadlines: true, cost: volatileCost, victim: func(*shard) uint32 { return 0 }},
 	{name: PolicyCustom, evicts: true, custom: true, cost: leastScore, victim: byScore},
 }
 

@@ -48,6 +48,7 @@ type shardState struct {
 	sweep
 	spareState
 	scratch *batch // copies of the running write's key and value, once anything may move
+	claimed int64  // bytes that the running hold has set aside: claim.go
 	txn     Txn
 	checks  uint32 // holds ended, for the sampling of checked builds
 }

@@ -54,7 +54,7 @@ func TestSpareEntriesLeaveFirst(t *testing.T) {
 			stored := 0
 			for ; e.stocked.Load() > 0 && stored < 60_000; stored++ {
 				err := e.Set(lower(stored), keyFor(stored), value, 0)
-				if errors.Is(err, errs.ErrNoMemory) && policy == "noeviction" && e.stocked.Load() == 0 {
+				if errors.Is(err, errs.ErrNoMemory) && !policyNamed(policy).evicts && e.stocked.Load() == 0 {
 					break // now there is nothing left to take
 				}
 				if err != nil {

@@ -26,7 +26,7 @@ type Txn struct {
 	now      int64 // unread until it is needed
 	slot     uint16
 	held     bool
-	special  bool     // author, still or writing is set
+	special  bool     // Unlock has more to do than to unlock
 	writing  bool     // see Writing
 	still    bool     // reads leave recency as it is
 	author   uint64   // who makes the changes, for the Observer
@@ -45,6 +45,7 @@ func (t *Txn) Unlock() {
 	t.mutated()
 	t.held = false
 	if t.special {
+		t.s.unclaim()
 		t.special, t.still, t.writing, t.author = false, false, false, 0
 	}
 	t.s.unlock()
@@ -63,33 +64,58 @@ func (t *Txn) Slot() uint16 { return t.slot }
 // most recent of its shard. An expired key is absent. Item.Value is borrowed
 // until the next mutation through this Txn or Unlock.
 func (t *Txn) Get(key []byte) (Item, bool) {
-	l, r := t.live(key)
-	if t.still {
-		return t.observe(l, r)
+	r, ok := t.read(key)
+	if !ok {
+		return Item{}, false
 	}
-	if t.s.shadow != nil {
+	return t.lend(r), true
+}
+
+// AppendValue is Get that appends the value to dst. A large value, which Get may
+// have to put together first, is copied only once.
+func (t *Txn) AppendValue(dst, key []byte) []byte {
+	switch r, ok := t.read(key); {
+	case !ok:
+		return dst
+	case r.large():
+		return t.s.e.arena.appendChain(dst, r.chain(), r.klen(), r.vlen())
+	default:
+		return append(dst, t.s.value(r)...)
+	}
+}
+
+// read counts an access and returns the record with its header as it was before.
+func (t *Txn) read(key []byte) (record, bool) {
+	l, r := t.live(key)
+	if t.s.shadow != nil && !t.still {
 		if h := t.s.e.hash.sum(key); uint32(h)&t.s.shadowMask == 0 {
 			t.s.sample(h, true)
 		}
 	}
 	if l == 0 {
 		t.s.misses++
-		return Item{}, false
+		return r, false
 	}
 	t.s.hits++
-	it := t.lend(r)
-	r.hit(t.s.e.tick())
-	return it, true
+	if !t.still {
+		r.hit(t.s.e.tick())
+	}
+	return r, true
 }
 
-// observe is the rest of Get where recency stays as it is.
-func (t *Txn) observe(l loc, r record) (Item, bool) {
+// Uncount takes back hits and misses of this hold, for reads that will be repeated.
+func (t *Txn) Uncount(hits, misses int) {
+	t.s.hits -= int64(hits)
+	t.s.misses -= int64(misses)
+}
+
+// Size returns the length of the value of key, without counting or changing recency.
+func (t *Txn) Size(key []byte) (int, bool) {
+	l, r := t.live(key)
 	if l == 0 {
-		t.s.misses++
-		return Item{}, false
+		return 0, false
 	}
-	t.s.hits++
-	return t.lend(r), true
+	return r.vlen(), true
 }
 
 // Peek is Get without counting and without changing recency.

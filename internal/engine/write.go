@@ -268,7 +268,7 @@ func (s *shard) prepare(w *write) error {
 	s.scratch.bytes = b
 	w.key, w.value = b[:len(w.key):len(w.key)], b[len(w.key):]
 	a := &s.e.arena
-	for all := false; ; {
+	for all, claimed := false, false; ; {
 		least := a.blocksFor(w.size)
 		if err := s.e.checkNeed(w.blocks + least + 1); err != nil {
 			return err
@@ -277,15 +277,19 @@ func (s *shard) prepare(w *write) error {
 		}
 		w.lane = s.openLane(w)
 		want := max(s.target(w.queue, w.lane, w.size), least)
-		if w.large {
-			want = 1
+		if w.large || claimed {
+			want = least
 		}
 		ask := s.needs(w, want)
 		if all {
 			ask = w.blocks + want + 1
 		}
-		if err := s.reserve(int64(ask)<<a.blockShift, int64(w.blocks+least+1)<<a.blockShift); err != nil {
-			return err
+		if err := s.draw(int64(ask)<<a.blockShift, int64(w.blocks+least+1)<<a.blockShift, claimed); err != nil {
+			if claimed || s.claimed == 0 {
+				return err
+			}
+			claimed = true
+			continue
 		}
 		if s.needs(w, want) > ask {
 			s.e.used.Add(-int64(ask) << a.blockShift)

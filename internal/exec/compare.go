@@ -128,6 +128,9 @@ func msetEx(c *Call) {
 			return
 		}
 	}
+	if !c.claimPairs(c.Args[2:end]) {
+		return
+	}
 	for i := 2; i < end; i += 2 {
 		until := deadline
 		if o.keepTTL {

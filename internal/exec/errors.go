@@ -61,10 +61,14 @@ func TooLong(w *resp.Writer, mark int) bool {
 	if !w.Over(mark) {
 		return false
 	}
+	aboveLimit(w, mark)
+	return true
+}
+
+func aboveLimit(w *resp.Writer, mark int) {
 	w.Buf = w.Buf[:mark]
 	w.Error("RCTOOLARGE the reply is above " + strconv.Itoa(w.Limit) +
 		" bytes, the output limit of a session; ask for fewer keys at once, or raise output-limit")
-	return true
 }
 
 // invalidExpire answers a time to live that is no time to live.

@@ -1,5 +1,7 @@
 package exec
 
+import "github.com/ringcache/ringcache/internal/engine"
+
 // get: GET key
 func get(c *Call) {
 	writeValue(c, c.Args[1])
@@ -17,16 +19,62 @@ func writeValue(c *Call, key []byte) bool {
 	return true
 }
 
+// measureFrom is the size of a reply from which MGET measures the rest of it
+// before it goes on. Smaller replies look each key up only once.
+const measureFrom = 64 << 10
+
 // mget: MGET key [key ...]
 func mget(c *Call) {
-	mark := len(c.W.Buf)
-	c.W.Array(len(c.Args) - 1)
-	for _, key := range c.Args[1:] {
-		writeValue(c, key)
+	mark, keys, hits := len(c.W.Buf), c.Args[1:], 0
+	c.W.Array(len(keys))
+	for i, key := range keys {
+		if len(c.W.Buf)-mark > measureFrom {
+			if !mgetRest(c, mark, keys[i:]) {
+				c.Tx.Uncount(hits, i-hits)
+			}
+			return
+		}
+		if writeValue(c, key) {
+			hits++
+		}
 		if TooLong(c.W, mark) {
 			return
 		}
 	}
+}
+
+// mgetRest completes a long reply in a buffer of its final size. It reports false
+// if the command was deferred.
+func mgetRest(c *Call, mark int, keys [][]byte) bool {
+	w := c.W
+	size := len(w.Buf) - mark + valuesSize(c.Tx, keys)
+	if w.Limit > 0 && size > w.Limit {
+		aboveLimit(w, mark)
+		return true
+	}
+	if !w.Reserve(mark, size) {
+		return false
+	}
+	for _, key := range keys {
+		if n, ok := c.Tx.Size(key); ok {
+			w.BulkHeader(n)
+			w.Buf = append(c.Tx.AppendValue(w.Buf, key), '\r', '\n')
+		} else {
+			writeValue(c, key)
+		}
+	}
+	return true
+}
+
+// valuesSize is what the values of keys take as bulk strings.
+func valuesSize(tx *engine.Txn, keys [][]byte) (size int) {
+	for _, key := range keys {
+		n, _ := tx.Size(key)
+		for size += n + len("$0\r\n\r\n"); n >= 10; n /= 10 {
+			size++
+		}
+	}
+	return size
 }
 
 // getDel: GETDEL key

@@ -247,9 +247,11 @@ func (c *Call) pairsFit(from, to int) bool {
 	return true
 }
 
-// setPairs sets every pair and answers if one is refused: out of memory under
-// noeviction, where the pairs before it stay.
+// setPairs sets every pair or, without memory for all, answers and sets none.
 func (c *Call) setPairs() bool {
+	if !c.claimPairs(c.Args[1:]) {
+		return false
+	}
 	for i := 1; i < len(c.Args); i += 2 {
 		if err := c.Tx.Set(c.Args[i], c.Args[i+1], 0); err != nil {
 			refused(c, err, c.Args[i], len(c.Args[i+1]))

@@ -47,6 +47,8 @@ var Rooms = []Room{
 		Why: "the command table is data; server, client and node all read it"},
 	{Path: "internal/latency", Floor: 0, NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "what is kept of durations stands in the hot path, and is tested without a clock"},
+	{Path: "internal/footprint", Floor: 0, NoStd: []string{"net", "context"}, NoGo: true,
+		Why: "when garbage is collected and when it counts is tested without a node or a real heap"},
 	{Path: "internal/engine", Floor: 0, Modules: []string{xSys, xxh3}, NoStd: []string{"net", "context"},
 		Why: "memory and eviction are tested without a cluster or a socket"},
 	{Path: "internal/loader", Floor: 0, Modules: []string{xSync, xTime}, NoStd: []string{"net"},

@@ -65,7 +65,7 @@ func TestCommands(t *testing.T) {
 		{"CONFIG GET maxmemory-policy", "[maxmemory-policy volatile-ttl]"},
 		{"CONFIG SET maxmemory-policy priority", "OK"},
 		{"CONFIG GET maxmemory-policy", "[maxmemory-policy priority]"},
-		{"CONFIG SET maxmemory-policy volatile-lru", "~s3fifo, lru, allkeys-lru, lfu, allkeys-lfu, ttl, volatile-ttl, priority, noeviction"},
+		{"CONFIG SET maxmemory-policy volatile-lru", "~s3fifo, lru, allkeys-lru, lfu, allkeys-lfu, ttl, priority, noeviction, volatile-ttl"},
 		{"CONFIG SET maxmemory-policy allkeys-lru", "OK"},
 		{"CONFIG SET maxmemory-policy none", "~argument(s) must be one of the following"},
 		{"CONFIG SET maxclients 0", "~argument must be between 1 and 1000000 inclusive"},

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -58,10 +59,8 @@ func (n *Node) shutdownCommand(s Session, args [][]byte, w *resp.Writer) {
 	}
 }
 
-// redisPolicies are Redis's names of policies that mean the same here, the one
-// that CONFIG GET gives first. A policy of Redis that spares keys without a
-// deadline as long as any key has one is not among them, but for volatile-ttl:
-// ttl takes keys without a deadline last, where Redis refuses the write.
+// redisPolicies are the names of Redis that CONFIG GET gives for a policy, and
+// that CONFIG SET takes for it unless a policy has that name itself.
 var redisPolicies = []struct{ own, redis string }{
 	{"lru", "allkeys-lru"}, {"lfu", "allkeys-lfu"}, {"ttl", "volatile-ttl"},
 }
@@ -81,8 +80,12 @@ func policyName(name string) string {
 func policyOf(v string) (string, error) {
 	v = strings.ToLower(v)
 	var names []string
-	for _, own := range engine.Policies() {
+	all := engine.Policies()
+	for _, own := range all {
 		redis := policyName(own)
+		if slices.Contains(all, redis) {
+			redis = own // that name is a policy of its own
+		}
 		if v == own || v == redis {
 			return own, nil
 		}

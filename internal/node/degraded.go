@@ -106,7 +106,8 @@ func (n *Node) checkLoop() {
 		f := n.frontStats()
 		v := vitals{late: late, buffers: f.BufferBytes, limit: f.BufferLimit, refused: f.BufferRefusals}
 		if n.front != nil {
-			v.beside, v.granted = n.beside(), n.eng.Stats().MaxBytes/2
+			st := n.eng.Stats()
+			v.beside, v.granted = st.OutsideBytes, st.MaxBytes/2
 		}
 		n.checked(v)
 		late = 0

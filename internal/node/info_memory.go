@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/footprint"
 )
 
 // memoryFigures are the memory of a node as INFO tells it. used is what counts
@@ -18,7 +19,7 @@ type memoryFigures struct {
 
 func (n *Node) memoryFigures() (m memoryFigures) {
 	m.st, m.buffers = n.eng.Stats(), n.frontStats().BufferBytes
-	m.runtime, m.rss = runtimeBytes(), residentBytes()
+	m.runtime, m.rss = footprint.Runtime(), residentBytes()
 	live := m.st.LiveBytes + m.st.ChainBytes
 	m.used = m.st.ArenaBytes + m.buffers + m.st.WindowBytes + m.st.FeedBytes
 	m.dataset = min(live, m.used)

@@ -13,10 +13,7 @@ import (
 
 // Transaction is the queue between MULTI and EXEC.
 type Transaction interface {
-	// Len is the number of commands.
-	Len() int
-	// Command returns command i and its arguments, valid until the next call.
-	Command(i int) (*command.Command, [][]byte)
+	exec.Queue
 	// Connection executes command i, which concerns the connection itself, and
 	// appends its reply.
 	Connection(i int)
@@ -284,6 +281,10 @@ func (n *Node) conclude(s Session, t Transaction, w *resp.Writer, mayWait bool) 
 			return false
 		}
 	}
+	if !exec.ReserveReply(n.eng, tx, t, w) {
+		tx.Unlock()
+		return true // the server comes back with a buffer
+	}
 	defer n.Forget(s)
 	if held && tx == nil {
 		return true // it is answered
@@ -306,7 +307,9 @@ func (n *Node) conclude(s Session, t Transaction, w *resp.Writer, mayWait bool) 
 		w.Error(errExecAbort)
 		return true
 	}
-	n.transact(s, t, slot, tx, w)
+	if exec.Claim(n.eng, tx, t, w) {
+		n.transact(s, t, slot, tx, w)
+	}
 	if tx != nil {
 		tx.Unlock()
 	}

@@ -16,7 +16,46 @@ type Writer struct {
 	// Limit is the greatest size of one reply in bytes, 0 for none. Whoever
 	// writes a reply of many parts asks Over on the way and gives up.
 	Limit int
+	// Deferrable is set by an owner that would rather provide the room for a large
+	// reply itself and have the command executed again. See Reserve.
+	Deferrable bool
+	// Wanted is the size that Reserve asked that owner for.
+	Wanted int32
 }
+
+const (
+	// LargeReply is the size from which a reply is worth measuring before it is
+	// written.
+	LargeReply = 1 << 20
+	// BulkOverhead is the most that a bulk string takes beside its value.
+	BulkOverhead = len("$536870912\r\n\r\n")
+)
+
+// Reserve makes room for a reply of size bytes that starts at mark. If the reply
+// is large and Deferrable is set, it removes what was written since mark and
+// reports false: the caller must return without a reply and without any effect.
+// Only the first call of a command can do that.
+func (w *Writer) Reserve(mark, size int) bool {
+	deferrable := w.Deferrable
+	w.Deferrable = false
+	if deferrable && size > LargeReply {
+		w.Buf, w.Wanted = w.Buf[:mark], int32(min(size, math.MaxInt32))
+		return false
+	}
+	if mark+size > cap(w.Buf) {
+		w.grow(mark + size - len(w.Buf))
+	}
+	return true
+}
+
+// grow makes room for n more bytes by doubling. Append adds only a quarter to a
+// large slice, which copies a reply of many parts five times over.
+func (w *Writer) grow(n int) {
+	w.Buf = append(make([]byte, 0, max(len(w.Buf)+n, 2*len(w.Buf))), w.Buf...)
+}
+
+// BulkHeader begins a bulk string; size bytes and CRLF must follow.
+func (w *Writer) BulkHeader(size int) { w.Buf = appendHeader(w.Buf, '$', size) }
 
 // Over tells whether the reply that starts at mark is above Limit.
 func (w *Writer) Over(mark int) bool { return w.Limit > 0 && len(w.Buf)-mark > w.Limit }
@@ -67,6 +106,9 @@ func (w *Writer) Int(n int64) {
 
 // Bulk appends a bulk string.
 func (w *Writer) Bulk(v []byte) {
+	if n := len(v) + BulkOverhead; len(w.Buf) > LargeReply && n > cap(w.Buf)-len(w.Buf) {
+		w.grow(n)
+	}
 	b := appendHeader(w.Buf, '$', len(v))
 	b = append(b, v...)
 	w.Buf = append(b, '\r', '\n')
@@ -74,6 +116,9 @@ func (w *Writer) Bulk(v []byte) {
 
 // BulkString appends a bulk string.
 func (w *Writer) BulkString(s string) {
+	if n := len(s) + BulkOverhead; len(w.Buf) > LargeReply && n > cap(w.Buf)-len(w.Buf) {
+		w.grow(n)
+	}
 	b := appendHeader(w.Buf, '$', len(s))
 	b = append(b, s...)
 	w.Buf = append(b, '\r', '\n')

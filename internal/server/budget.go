@@ -20,6 +20,11 @@ const (
 	keepArgs = 64
 	// skipAt makes a parser skip a command that is longer than firstRead.
 	skipAt = firstRead / 2
+	// amplification is how many times longer than its commands the replies of a
+	// pipeline must be for it to be paused beyond the headroom. The rest of such a
+	// pipeline fits into socket buffers, so a client that sends all of it before it
+	// reads is not blocked.
+	amplification = 16
 )
 
 // errBufferLimit ends a session whose replies cannot wait.
@@ -35,6 +40,34 @@ type budget struct {
 	limit    int64 // never written after New
 	held     atomic.Int64
 	refusals atomic.Int64
+	headroom atomic.Int64 // see SetHeadroom
+	heavy    atomic.Int64 // sessions that have booked more than largeSize
+}
+
+// SetHeadroom says how many bytes the buffers of all sessions can hold before
+// they displace something else. Beyond it large replies are made one at a time,
+// and pipelines wait until their clients have read.
+func (s *Server) SetHeadroom(n int64) { s.budget.headroom.Store(n) }
+
+// admits tells whether a large reply of n bytes may be made now: within the
+// headroom, or as the only one. own is what its session adds to heavy.
+func (b *budget) admits(n, own int64) bool {
+	total := b.held.Load() + n
+	return total <= b.limit && (total <= b.headroom.Load() || b.heavy.Load() <= own)
+}
+
+// weigh is 1 for a booking that counts in budget.heavy, else 0.
+func weigh(booked int64) int64 {
+	if booked > largeSize {
+		return 1
+	}
+	return 0
+}
+
+func (t *buffers) heavy() int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return weigh(t.booked)
 }
 
 // take books n bytes more unless that exceeds the limit.
@@ -72,6 +105,9 @@ func (t *buffers) account(own, queue, batch int, force bool) bool {
 		}
 	case more != 0:
 		t.srv.budget.held.Add(more)
+	}
+	if d := weigh(want) - weigh(t.booked); d != 0 {
+		t.srv.budget.heavy.Add(d)
 	}
 	if own != t.own { // never for the flusher: the session reads it without mu
 		t.own = own
@@ -192,6 +228,12 @@ func (s *Session) replyGrew() {
 	if s.transport.book(false) {
 		return
 	}
+	if b, n := &s.srv.budget, len(s.w.Buf); n > largeSize && b.held.Load()+int64(n-s.paid) <= b.limit {
+		// Only the unused end of the buffer is too much.
+		if s.w.Buf = bytes.Clone(s.w.Buf); s.transport.book(false) {
+			return
+		}
+	}
 	if size := len(s.w.Buf) - s.mark; size > allowance {
 		text := s.srv.budget.refuse(fmt.Sprintf("a reply of %d bytes was dropped: ask later or for less", size))
 		was := s.w.Buf[:s.mark]
@@ -207,7 +249,7 @@ func (s *Session) replyGrew() {
 // on executing.
 func (t *buffers) maxWaiting() int {
 	limit := t.srv.OutputLimit() / 2
-	if !t.s.peer && t.srv.budget.scarce() {
+	if b := &t.srv.budget; !t.s.peer && (b.scarce() || t.s.amplifies && b.held.Load() > b.headroom.Load()) {
 		return min(limit, allowance)
 	}
 	return limit
@@ -219,6 +261,7 @@ func (t *buffers) discard() {
 	t.s.endTracking()
 	t.s.endPushes()
 	t.in, t.filled, t.lists = nil, 0, 0
+	t.srv.spares.put(t.s.w.Buf)
 	t.s.w.Buf, t.s.parser = nil, resp.Parser{}
 	t.book(true)
 }

@@ -63,6 +63,7 @@ func (t *buffers) relax(used int) {
 	switch {
 	case t.s.tight || large > largeSize || t.own > allowance && t.srv.budget.scarce():
 		t.s.tight = false
+		t.srv.spares.put(t.s.w.Buf)
 		t.s.w.Buf = nil
 		t.shrink(readSize)
 	case large > keepSize && used < large/4:

@@ -275,6 +275,7 @@ func (c *loopConn) rest() {
 	}
 	if cap(c.s.w.Buf) > 0 && !c.s.tight {
 		c.l.pool.put(c.s.w.Buf)
+		c.srv.spares.put(c.s.w.Buf) // each takes its own sizes only
 		c.s.w.Buf = nil
 	}
 	if c.away {

@@ -24,6 +24,7 @@ var errNotRead = fmt.Errorf("write: %w", os.ErrDeadlineExceeded)
 type chunk struct {
 	rest []byte
 	size int
+	from []byte // the reply buffer that rest is the end of, if it was handed over
 }
 
 // offer tells whether the replies in s.w.Buf should be sent: if others wait
@@ -83,7 +84,7 @@ func (c *loopConn) enqueue(n int) error {
 	case cap(buf) > keepSize && len(b) > cap(buf)/2:
 		c.s.w.Buf = nil
 		c.account(len(c.in)+c.lists, c.queueHeld+cap(buf), 0, true)
-		c.queue = append(c.queue, chunk{b, cap(buf)})
+		c.queue = append(c.queue, chunk{b, cap(buf), buf})
 		c.addWaiting(len(b))
 		return nil
 	}
@@ -108,7 +109,7 @@ func (c *loopConn) copyToQueue(b []byte) error {
 				return errBufferLimit
 			}
 		}
-		c.queue = append(c.queue, chunk{make([]byte, 0, size), size})
+		c.queue = append(c.queue, chunk{rest: make([]byte, 0, size), size: size})
 	}
 	return nil
 }
@@ -175,6 +176,7 @@ func (c *loopConn) took(n int) {
 		}
 		n -= len(q.rest)
 		freed += q.size
+		c.srv.spares.put(q.from)
 		done++
 	}
 	if done == 0 {
@@ -192,6 +194,9 @@ func (c *loopConn) took(n int) {
 
 // dropQueue forgets the replies that wait.
 func (c *loopConn) dropQueue() {
+	for _, q := range c.queue {
+		c.srv.spares.put(q.from)
+	}
 	c.queue = nil
 	c.addWaiting(-c.waiting)
 	c.mu.Lock()

@@ -17,6 +17,7 @@ type Transactor interface {
 	// Transact ends the transaction of the session: it executes the commands
 	// of t in order as one step and appends one reply for all to w, or an
 	// error, or null if a watched key was changed. It also ends the watches.
+	// Before it executes anything it calls w.Reserve, and gives up if that says so.
 	Transact(s *Session, t *Transaction, w *resp.Writer)
 	// Forget ends the watches and drops what Admit noted. It must not block.
 	Forget(s *Session)
@@ -196,6 +197,7 @@ func (s *Session) multiFailed(cmd *command.Command) {
 // put off where the session must not, with the transaction as it is.
 func (s *Session) transaction(cmd *command.Command, args [][]byte) {
 	w := &s.w
+	w.Deferrable = cmd.ID == command.Exec && !s.peer
 	switch {
 	case s.srv.transactor == nil:
 		w.Error("ERR transactions are not served here")
@@ -214,16 +216,20 @@ func (s *Session) transaction(cmd *command.Command, args [][]byte) {
 		s.later, s.laterArgs = cmd, args
 	case s.mayWait:
 		s.srv.transactor.Transact(s, s.multi, w)
-		s.concluded()
+		s.concluded(cmd, args)
 	case s.srv.promptTransactor != nil && s.srv.promptTransactor.TryTransact(s, s.multi, w):
-		s.concluded()
+		s.concluded(cmd, args)
 	default:
 		s.later, s.laterArgs = cmd, args
 	}
 }
 
-// concluded follows the end of a transaction by EXEC.
-func (s *Session) concluded() {
+// concluded follows the end of a transaction by EXEC, unless that was deferred.
+func (s *Session) concluded(cmd *command.Command, args [][]byte) {
+	if s.w.Wanted > 0 {
+		s.later, s.laterArgs = cmd, args
+		return
+	}
 	s.showTransaction(s.multi)
 	s.watch.paying = s.multi.account
 	s.endMulti()

@@ -103,6 +103,7 @@ func (t *stdTransport) flushQueue() {
 		t.mu.Lock()
 		if len(t.queue) == 0 {
 			t.queue = nil
+			t.srv.spares.put(spare)
 			t.account(t.own, 0, 0, true)
 			t.flushing.Store(false)
 			t.room.Broadcast()

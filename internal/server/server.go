@@ -100,7 +100,8 @@ type Options struct {
 	// The session that needs more pays: its command is dropped and answered
 	// with RCBUSY, so is a reply for which there is no room although its
 	// command was executed, and a session whose replies cannot wait is closed.
-	// One reply per running command is counted only once it is made. Peers
+	// Large replies of MGET and EXEC wait for room before they are made; of
+	// other commands, one reply each is counted only once it is made. Peers
 	// count, and are never refused. Default 256 MiB.
 	BufferLimit int64
 	// PreAuthTimeout bounds the time until a session has authenticated.
@@ -196,6 +197,8 @@ type Server struct {
 	counters   counters
 	budget     budget
 	outboxes   outboxPool
+	spares     spares
+	lane       chan struct{} // capacity 1: held while a large reply is made
 	pause      pause
 	prompt     PromptHandler // the Handler, if it is one
 	previewer  Previewer     // the same
@@ -251,6 +254,7 @@ func New(o Options) (*Server, error) {
 		sessions:   make(map[uint64]*Session),
 		perAddress: make(map[netip.Addr]int),
 		quit:       make(chan struct{}),
+		lane:       make(chan struct{}, 1),
 		budget:     budget{limit: o.BufferLimit},
 		preAuth:    resp.PreAuthLimits(),
 		normal:     resp.DefaultLimits(max(o.MaxValue, maxKey)),
@@ -274,6 +278,7 @@ func New(o Options) (*Server, error) {
 	s.promptTransactor, _ = o.Handler.(PromptTransactor)
 	s.SetUnprotected(o.Unprotected)
 	s.SetMaxClients(o.MaxClients)
+	s.SetHeadroom(o.BufferLimit)
 	s.SetOutputLimit(o.OutputLimit)
 	return s, nil
 }

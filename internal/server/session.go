@@ -25,6 +25,8 @@ type transport interface {
 	// book books the session's buffers as they are now. Without force it
 	// reports false if the budget is used up. For the session's goroutine.
 	book(force bool) bool
+	// heavy is what the session adds to budget.heavy; from any goroutine.
+	heavy() int64
 }
 
 // How a session is asked to end, by increasing force.
@@ -87,6 +89,7 @@ type Session struct {
 	marked   bool // the Tracker was told by Mark
 	tight    bool // w.Buf is beyond the budget: flush and give it back
 
+	amplifies bool // the last reply was far longer than its command
 	postponed bool // later waits for the end of a pause
 
 	isPeer   atomic.Bool

@@ -54,6 +54,9 @@ func (s *Session) turn(in []byte) (n int, v verdict) {
 		if s.closing {
 			return 0, endSession
 		}
+		if len(in) > 0 && len(s.w.Buf) >= flushAt {
+			return 0, runAgain
+		}
 	}
 	shown := 1 // the first command is executed at once
 	for n < len(in) {
@@ -169,6 +172,7 @@ func (s *Session) resume() {
 	s.later, s.laterArgs = nil, nil
 	s.mark, s.watch.ran = len(s.w.Buf), true
 	switch {
+	case s.w.Wanted > 0:
 	case s.postponed:
 		s.postponed = false
 		if s.outwait(cmd) {
@@ -181,11 +185,16 @@ func (s *Session) resume() {
 	default:
 		s.handle(cmd, args)
 	}
+	if s.w.Wanted > 0 {
+		s.later, s.laterArgs = nil, nil
+		s.deferred(cmd, args)
+	}
 	s.finish(cmd, args, wireSize(args))
 }
 
 // handle lets the Handler execute a command.
 func (s *Session) handle(cmd *command.Command, args [][]byte) {
+	s.w.Deferrable = cmd.ID == command.MGet && !s.peer
 	switch p := s.srv.prompt; {
 	case s.stale && !s.fresh(cmd):
 		s.later, s.laterArgs = cmd, args
@@ -193,6 +202,10 @@ func (s *Session) handle(cmd *command.Command, args [][]byte) {
 	case s.mayWait:
 		s.srv.o.Handler.Exec(s, cmd, args, &s.w)
 	case p == nil || !p.TryExec(s, cmd, args, &s.w):
+		s.later, s.laterArgs = cmd, args
+		return
+	}
+	if s.w.Wanted > 0 {
 		s.later, s.laterArgs = cmd, args
 		return
 	}
@@ -233,6 +246,7 @@ func (s *Session) finish(cmd *command.Command, args [][]byte, size int) {
 	if s.replyOff || s.skip {
 		s.w.Buf = s.w.Buf[:s.mark]
 	}
+	s.amplifies = len(s.w.Buf)-s.mark > amplification*size
 	if cap(s.w.Buf) > s.paid {
 		s.replyGrew()
 	}

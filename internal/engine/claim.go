@@ -1,0 +1,69 @@
+package engine
+
+// Need adds up writes that must all succeed. Txn.Plan fills it, Txn.Claim takes it.
+type Need struct {
+	records int
+	bytes   int64 // with what segments and chains may waste
+	largest int   // blocks that the largest write takes
+}
+
+// MayRefuse says whether a write can fail for want of memory: the policy does not
+// evict every key, or the limit is below the largest entry.
+func (t *Txn) MayRefuse() bool {
+	e := t.s.e
+	return !e.policy.Load().evicts || e.allowed() < 2*int64(e.maxKey+e.maxValue)+4*maxBlockBytes
+}
+
+// Plan adds an entry whose key and value have size bytes together.
+func (t *Txn) Plan(n *Need, size int) {
+	a := &t.s.e.arena
+	size = a.pad(size + headBytes + formBytes[formLong])
+	blocks := a.chainBlocks(size)
+	if blocks > 1 {
+		blocks++ // the record of a chain
+	}
+	n.records++
+	n.bytes += min(2*int64(size), int64(blocks)<<a.blockShift)
+	n.largest = max(n.largest, blocks)
+}
+
+// Claim sets memory aside until Unlock, so that writers in other shards cannot take
+// what the planned writes need. It reports errs.ErrNoMemory if there is not enough.
+// The first claim of a hold stands for all its writes. Borrowed values are invalid
+// afterwards.
+func (t *Txn) Claim(n *Need) error {
+	s, a := t.s, &t.s.e.arena
+	if n.records == 0 || s.claimed > 0 {
+		return nil
+	}
+	if s.e.policy.Load().evicts {
+		return s.e.checkNeed(n.largest + 1)
+	}
+	segments := min(n.records, len(s.open)*buckets)
+	leastKeys := a.blockBytes / bucketBytes * ways / 4 // of an index page
+	pages := min(n.records, (int(t.st.keys.Load())+n.records)/leastKeys) + 2
+	bytes := (n.bytes>>a.blockShift + int64(segments+pages)) << a.blockShift
+	defer t.mutated()
+	if err := s.reserve(bytes, bytes); err != nil {
+		return err
+	}
+	s.claimed, t.special = bytes, true
+	return nil
+}
+
+// draw is reserve that uses the claim of the hold, if that is wanted and enough.
+func (s *shard) draw(n, least int64, claimed bool) error {
+	if !claimed || n > s.claimed {
+		return s.reserve(n, least)
+	}
+	s.claimed -= n
+	return nil
+}
+
+// unclaim gives back what is left of a claim.
+func (s *shard) unclaim() {
+	if s.claimed > 0 {
+		s.e.used.Add(-s.claimed)
+		s.claimed = 0
+	}
+}

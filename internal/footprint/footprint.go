@@ -1,0 +1,87 @@
+// Package footprint owns the measure of what the Go runtime holds in a process
+// that has one limit for all its memory. Garbage must not displace entries, so it
+// asks for a collection before a rise is counted and when buffers were given back.
+//
+// It never evicts and starts no goroutine. A Meter belongs to one goroutine.
+package footprint
+
+import (
+	"runtime/debug"
+	"runtime/metrics"
+	"time"
+)
+
+const (
+	// Step is the least change that is acted on, and what figures are rounded up to.
+	Step = 1 << 20
+	// restFactor is how many times the duration of a collection passes before the
+	// next one is asked for.
+	restFactor = 10
+	// recheckAfter is when memory above the grant is collected though nothing says
+	// that it has become garbage; it also bounds the rest.
+	recheckAfter = 10 * time.Second
+	// grace is how long the process may be above its limit, waiting for the next
+	// collection, before garbage counts like everything else.
+	grace = 2 * time.Second
+)
+
+// Meter tells how much memory of the runtime counts against the limit.
+type Meter struct {
+	grant   int64
+	held    func() int64
+	collect func()
+
+	live      int64 // bytes above the grant that count
+	found     int64 // those that the last collection left
+	buffers   int64 // of sessions at that time
+	collected time.Time
+	rest      time.Duration
+	within    time.Time // when the process was last seen within its limit
+}
+
+// New returns a meter for a runtime that may hold grant bytes beside the limit.
+func New(grant int64) *Meter {
+	return &Meter{grant: grant, held: Runtime, collect: debug.FreeOSMemory}
+}
+
+// Excess returns the bytes above the grant that the entries have to leave free.
+// buffers is what sessions hold now, unused what the entries leave free anyway.
+func (m *Meter) Excess(buffers, unused int64) int64 {
+	excess := Round(m.held() - m.grant)
+	m.live = min(m.live, excess)
+	pressing := excess > max(m.live, unused)
+	released := m.live > 0 && buffers < m.buffers-Step
+	since := time.Since(m.collected)
+	switch {
+	case excess > 0 && since >= m.rest && (pressing || released || since >= recheckAfter):
+		began := time.Now()
+		m.collect()
+		m.collected, m.rest = time.Now(), min(restFactor*time.Since(began), recheckAfter)
+		// A rise counts when two collections in a row have found it: one may
+		// have met a reply on its way out.
+		found := Round(m.held() - m.grant)
+		m.live = min(found, max(m.live, m.found))
+		m.found, m.buffers, m.within = found, buffers, m.collected
+	case !pressing:
+		m.found, m.within = min(m.found, excess), time.Now()
+	case time.Since(m.within) > grace:
+		m.live = excess
+	}
+	return m.live
+}
+
+// Round rounds up to a Step; less than nothing is 0.
+func Round(n int64) int64 { return (max(n, 0) + Step - 1) / Step * Step }
+
+// Runtime is what the Go runtime holds of the system's memory: heap, stacks and
+// its own tables. The arena of the entries is not part of it.
+func Runtime() int64 {
+	s := [...]metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(s[:])
+	for i := range s {
+		if s[i].Value.Kind() != metrics.KindUint64 {
+			return 0
+		}
+	}
+	return int64(s[0].Value.Uint64()) - int64(s[1].Value.Uint64())
+}

@@ -1,0 +1,145 @@
+package server
+
+import (
+	"fmt"
+	"os"
+	"sync"
+	"time"
+	"weak"
+
+	"github.com/ringcache/ringcache/internal/command"
+)
+
+// A command that finds its reply to be large gives up (resp.Writer.Reserve) and is
+// executed again off the loop, once a buffer of the right size is booked and in
+// memory. So a shard is held for one copy only, and a burst of such commands queues
+// up instead of taking memory from the entries.
+const (
+	// roomPoll is the shortest pause between two looks for room; it grows with the
+	// time waited.
+	roomPoll = time.Millisecond
+	// stalledAfter is how long a client may read nothing of a large reply while
+	// others wait for its memory.
+	stalledAfter = 5 * time.Second
+	// maxSpares is how many large buffers are remembered for reuse.
+	maxSpares = 8
+)
+
+// deferred executes a command again whose reply needs s.w.Wanted bytes, or answers
+// RCBUSY. The session may wait.
+func (s *Session) deferred(cmd *command.Command, args [][]byte) {
+	size := int(s.w.Wanted)
+	s.w.Wanted = 0
+	if !s.awaitBuffer(size) {
+		s.w.Error(s.srv.budget.refuse(fmt.Sprintf("no room for a reply of %d bytes, nothing was executed: ask later or for less", size)))
+		if cmd.ID == command.Exec {
+			s.abandon()
+		}
+		return
+	}
+	defer func() { <-s.srv.lane }()
+	if s.stale = int64(s.srv.now().Sub(s.srv.made)) > s.srv.holdAfter.Load(); s.stale {
+		s.fresh(cmd)
+	}
+	if cmd.ID == command.Exec {
+		s.srv.transactor.Transact(s, s.multi, &s.w)
+		s.concluded(cmd, args)
+	} else {
+		s.srv.o.Handler.Exec(s, cmd, args, &s.w)
+	}
+}
+
+// awaitBuffer makes room for size bytes in the reply buffer and returns holding the
+// lane. It gives up after the write timeout, or when the session is told to end.
+func (s *Session) awaitBuffer(size int) bool {
+	if int64(size) > s.srv.budget.limit {
+		return false
+	}
+	var unread map[*Session]int
+	began, check := time.Now(), stalledAfter/50
+	for {
+		s.srv.lane <- struct{}{}
+		if s.takeBuffer(size) {
+			return true
+		}
+		<-s.srv.lane
+		waited := time.Since(began)
+		if waited > s.srv.o.WriteTimeout || s.stop.Load() == stopCut {
+			return false
+		}
+		if waited > check {
+			unread, check = s.srv.closeStalled(unread), waited+stalledAfter
+		}
+		<-time.After(min(roomPoll+waited/50, 50*roomPoll))
+	}
+}
+
+// takeBuffer is one attempt of awaitBuffer.
+func (s *Session) takeBuffer(size int) bool {
+	was := s.w.Buf
+	size += len(was)
+	if !s.srv.budget.admits(int64(size), s.transport.heavy()) {
+		return false
+	}
+	s.w.Buf = append(s.srv.spares.get(size), was...)
+	if s.transport.book(false) {
+		return true
+	}
+	s.w.Buf = was
+	return false
+}
+
+// closeStalled closes the sessions that have as many bytes of large replies unread
+// as they had before, and returns what the others have now.
+func (s *Server) closeStalled(before map[*Session]int) map[*Session]int {
+	unread := map[*Session]int{}
+	for _, c := range s.snapshot() {
+		switch n := c.transport.queued(); {
+		case n == 0 || c.transport.heavy() == 0 || c.IsPeer() || c.profile.Load().noEvict || c.stop.Load() == stopCut:
+		case n == before[c]:
+			c.unsendable(fmt.Errorf("others wait for its memory: %w", os.ErrDeadlineExceeded), n)
+			c.Close()
+		default:
+			unread[c] = n
+		}
+	}
+	return unread
+}
+
+// spares remembers large buffers that were sent. They are garbage, and can be used
+// again until the collector takes them.
+type spares struct {
+	mu   sync.Mutex
+	bufs [maxSpares]weak.Pointer[[]byte]
+	next int
+}
+
+// put takes a buffer that nobody uses any more.
+func (p *spares) put(b []byte) {
+	if cap(b) <= largeSize {
+		return
+	}
+	empty := b[:0]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.bufs[p.next] = weak.Make(&empty)
+	p.next = (p.next + 1) % maxSpares
+}
+
+// get returns an empty buffer of at least size bytes whose pages are in memory.
+func (p *spares) get(size int) []byte {
+	p.mu.Lock()
+	for i, w := range p.bufs {
+		if b := w.Value(); b != nil && size <= cap(*b) && cap(*b) <= size+size/4 {
+			p.bufs[i] = weak.Pointer[[]byte]{}
+			p.mu.Unlock()
+			return *b
+		}
+	}
+	p.mu.Unlock()
+	b := make([]byte, size+readSize) // messages and small replies may follow
+	for i, page := 0, os.Getpagesize(); i < len(b); i += page {
+		b[i] = 1
+	}
+	return b[:0]
+}
