@@ -27,7 +27,10 @@ func (h handler) TryExec(s *server.Session, cmd *command.Command, args [][]byte,
 
 func (h handler) Preview(keys [][]byte) { h.n.Preview(keys) }
 
-func (h handler) Closed(s *server.Session) { h.n.Closed(session{s}) }
+func (h handler) Closed(s *server.Session) {
+	h.n.Closed(session{s})
+	h.n.Notifier().Closed(s.ID())
+}
 
 func (h handler) Admit(s *server.Session, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
 	return !h.n.Refuses(cmd, w) && h.n.Admit(session{s}, cmd, args, w)
@@ -78,11 +81,11 @@ func (h handler) KeepsShards(_ *server.Session, channels [][]byte) string {
 	return h.n.KeepsShards(channels)
 }
 
-func (h handler) Track(s *server.Session, broadcast bool, prefixes []string) {
-	h.n.Track(session{s}, broadcast, prefixes)
+func (h handler) Track(s *server.Session, _ bool, prefixes []string) {
+	h.n.Notifier().Track(s, prefixes)
 }
 
-func (h handler) Untrack(s *server.Session) { h.n.Untrack(session{s}) }
+func (h handler) Untrack(s *server.Session) { h.n.Notifier().Untrack(s.ID()) }
 
 func (h handler) Mark(s *server.Session, on bool) { h.n.Mark(session{s}, on) }
 

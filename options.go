@@ -16,6 +16,7 @@ import (
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/server"
 	"github.com/ringcache/ringcache/internal/topology"
@@ -37,10 +38,10 @@ const (
 	DefaultOutputLimit = 64 << 20         // bytes per session
 	DefaultJoinTimeout = 10 * time.Second // Open waits so long for a seed
 	DefaultClusterName = "ringcache"
-	DefaultTracking    = node.DefaultTrackingKeys // keys
-	DefaultWarmRate    = node.DefaultWarmRate     // keys per second
-	DefaultWarmBytes   = node.DefaultWarmBytes    // bytes per second
-	MaxClusterName     = 128                      // bytes
+	DefaultTracking    = notify.DefaultKeys    // keys
+	DefaultWarmRate    = node.DefaultWarmRate  // keys per second
+	DefaultWarmBytes   = node.DefaultWarmBytes // bytes per second
+	MaxClusterName     = 128                   // bytes
 	MaxLoops           = server.MaxLoops
 	MaxReplicas        = topology.MaxReplicas
 	MaxMemoryLimit     = engine.MaxBytesLimit // of MaxMemory, in bytes: 1 TiB
@@ -228,6 +229,10 @@ type Options struct {
 	// forget some key that it has read.
 	TrackingKeys int
 
+	// KeyspaceEvents chooses the keyspace notifications that subscribers at this node
+	// get, by the flags of Redis's notify-keyspace-events, such as "Ex"; default none.
+	KeyspaceEvents string
+
 	// WarmRate and WarmBytes bound what the node takes over unasked, per second and
 	// previous owner, with slots that it gains: default 5000 keys and 64 MiB. What
 	// requests need comes at once, whatever these say.
@@ -408,6 +413,9 @@ func (o Options) validate() error {
 	}
 	if o.Addr == "" && (len(o.Seeds) > 0 || o.Discovery != nil) {
 		add("seeds are given, but no address to listen on: a member of a cluster needs one (Addr)")
+	}
+	if _, err := notify.ParseEvents(o.KeyspaceEvents); err != nil {
+		add("notify-keyspace-events (KeyspaceEvents): %v", err)
 	}
 	if o.Standalone && (len(o.Seeds) > 0 || o.Discovery != nil) {
 		add("a standalone node has no seeds")

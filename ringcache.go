@@ -22,6 +22,7 @@ import (
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/server"
 )
 
@@ -133,12 +134,14 @@ func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Op
 	if ln != nil {
 		r.srv, err = server.New(server.Options{Listener: ln, Handler: handler{r.n}, Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: o.ClusterSecret != "",
 			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, PeerReserve: min(membership.MaxPeers, server.OpenFiles().PeerReserve()), MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
-			BufferLimit: o.BufferLimit, Version: o.Version, Logger: o.Logger,
+			BufferLimit: o.BufferLimit, Zone: o.Zone, Version: o.Version, Logger: o.Logger,
 			IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors, TLS: r.tls})
 		if err != nil {
 			return nil, errors.Join(err, ln.Close(), r.n.Close())
 		}
 		r.n.Attach(front{r.srv, r.tls, o.Logger})
+		events, _ := notify.ParseEvents(o.KeyspaceEvents) // validated
+		r.n.Notifier().SetEvents(events)
 		if r.tls != nil {
 			r.wg.Go(func() { r.tls.WatchExpiry(r.done) }) // ends at Close
 		}

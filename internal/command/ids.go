@@ -53,6 +53,7 @@ const (
 	IncrBy
 	DecrBy
 	IncrByFloat
+	IncrEx
 	DelIfEq
 	MSetEx
 	DelEx

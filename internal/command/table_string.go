@@ -42,13 +42,7 @@ var stringCommands = []*Command{
 		KeySpecs:   []KeySpec{keyAt(1, "RW", "access", "update")},
 		Args: []Arg{
 			keyArg,
-			oneOf("expiration",
-				arg("seconds", "integer").token("EX"),
-				arg("milliseconds", "integer").token("PX"),
-				arg("unix-time-seconds", "unix-time").token("EXAT"),
-				arg("unix-time-milliseconds", "unix-time").token("PXAT"),
-				word("persist"),
-			).optional(),
+			expirationOr("persist"),
 		},
 	},
 	{
@@ -126,13 +120,7 @@ var stringCommands = []*Command{
 			arg("numkeys", "integer"),
 			block("data", keyArg, arg("value", "string")).multiple(),
 			oneOf("condition", word("nx"), word("xx")).optional(),
-			oneOf("expiration",
-				arg("seconds", "integer").token("EX"),
-				arg("milliseconds", "integer").token("PX"),
-				arg("unix-time-seconds", "unix-time").token("EXAT"),
-				arg("unix-time-milliseconds", "unix-time").token("PXAT"),
-				word("keepttl"),
-			).optional(),
+			expirationOr("keepttl"),
 		},
 	},
 	{
@@ -230,6 +218,21 @@ var valueCommands = []*Command{
 		Args:       []Arg{keyArg, arg("increment", "double")},
 	},
 	{
+		ID: IncrEx, Name: "increx", Arity: -2, Flags: Write | DenyOOM | Fast, Group: "string", Since: "8.8.0",
+		Summary: "Adds to a number within bounds and sets its expiration.", Complexity: "O(1)",
+		Categories: []string{"@string"},
+		KeySpecs:   []KeySpec{keyAt(1, "RW", "access", "update")},
+		Args: []Arg{
+			keyArg,
+			oneOf("increment", arg("float", "double").token("BYFLOAT"), arg("integer", "integer").token("BYINT")).optional(),
+			word("saturate").optional(),
+			arg("lowerbound", "string").token("LBOUND").optional(),
+			arg("upperbound", "string").token("UBOUND").optional(),
+			expirationOr("persist"),
+			word("enx").optional(),
+		},
+	},
+	{
 		ID: LCS, Name: "lcs", Arity: -3, Flags: ReadOnly, Group: "string", Since: "7.0.0",
 		Summary: "Finds the longest common subsequence of two values.", Complexity: "O(N*M) where N and M are the lengths of both values",
 		Categories: []string{"@string"},
@@ -239,4 +242,15 @@ var valueCommands = []*Command{
 			arg("len", "integer").token("MINMATCHLEN").optional(), word("withmatchlen").optional(),
 		},
 	},
+}
+
+// expirationOr is the choice between the four ways to give an expiration and a word.
+func expirationOr(other string) Arg {
+	return oneOf("expiration",
+		arg("seconds", "integer").token("EX"),
+		arg("milliseconds", "integer").token("PX"),
+		arg("unix-time-seconds", "unix-time").token("EXAT"),
+		arg("unix-time-milliseconds", "unix-time").token("PXAT"),
+		word(other),
+	).optional()
 }

@@ -108,6 +108,7 @@ type Engine struct {
 	windowGen atomic.Uint64 // number of the last pull window
 	policy    atomic.Pointer[policy]
 	observer  atomic.Pointer[Observer] // nil: nobody wants to know
+	listener  atomic.Pointer[Listener] // the same
 	picks     atomic.Uint64            // state of sampling outside any shard lock
 
 	tally   tally
@@ -273,6 +274,7 @@ func (e *Engine) get(slot uint16, h uint64, key, dst []byte) (val []byte, deadli
 				return val, deadline, nil
 			case sawNothing:
 				e.reads.mine().misses.Add(1)
+				e.announce(slot, OpMiss, key)
 				return dst, 0, errs.ErrNotFound
 			case sawRefusal:
 				return dst, 0, e.refusal()
@@ -306,6 +308,7 @@ func (e *Engine) getHeld(s *shard, slot uint16, h uint64, key, dst []byte) (val 
 	if l == 0 {
 		s.missed(slot, h)
 		s.misses++
+		e.announce(slot, OpMiss, key)
 		s.unlock()
 		return dst, 0, errs.ErrNotFound
 	}
@@ -341,6 +344,12 @@ func (e *Engine) set(slot uint16, h uint64, key, value []byte, deadline, now int
 		return e.refusal()
 	}
 	err := s.put(slot, h, key, value, deadline, now)
+	if err == nil && e.listener.Load() != nil {
+		e.announce(slot, OpSet, key)
+		if deadline != 0 {
+			e.announce(slot, OpExpire, key)
+		}
+	}
 	s.unlock()
 	return err
 }
@@ -352,6 +361,9 @@ func (e *Engine) Delete(slot uint16, key []byte) (bool, error) {
 		return false, err
 	}
 	found := t.Delete(key)
+	if found {
+		t.Announce(OpDelete, key)
+	}
 	t.Unlock()
 	return found, nil
 }

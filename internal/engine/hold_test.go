@@ -107,6 +107,7 @@ func (h *holdCount) Changed(shard int, _ EventKind, _ uint16, _ []byte, _ uint64
 	h.most = max(h.most, h.n)
 }
 func (h *holdCount) Lost(int, uint16) {}
+func (h *holdCount) Settled(int)      {}
 func (h *holdCount) Flushed()         {}
 
 // The same through the methods that others call.

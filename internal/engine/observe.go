@@ -10,6 +10,9 @@ type Observer interface {
 	// for none. With EventFlush everything in the shard is gone; key is nil and
 	// slot AllSlots then. key is borrowed.
 	Changed(shard int, kind EventKind, slot uint16, key []byte, author uint64)
+	// Settled follows Changed, under the same lock, when the step is over that the
+	// change belongs to: at the end of a Txn, else at once.
+	Settled(shard int)
 	// Lost: the slot is not served any more.
 	Lost(shard int, slot uint16)
 	// Flushed is called, without a lock, when Flush has removed everything.
@@ -18,8 +21,14 @@ type Observer interface {
 
 // Observe makes o the observer, in place of the one before, from now on. A change
 // is told only if it follows, under its shard's lock, a hold that began after
-// Observe returned.
-func (e *Engine) Observe(o Observer) { e.observer.Store(&o) }
+// Observe returned. nil ends the observation.
+func (e *Engine) Observe(o Observer) {
+	if o == nil {
+		e.observer.Store(nil)
+		return
+	}
+	e.observer.Store(&o)
+}
 
 // By names who makes the changes of this hold, for the Observer.
 func (t *Txn) By(author uint64) { t.author, t.special = author, true }
@@ -41,7 +50,19 @@ func (s *shard) tell(o *Observer, kind EventKind, slot uint16, key []byte) {
 	}
 	s.told = append(s.told[:0], key...)
 	(*o).Changed(s.id, kind, slot, s.told, author)
+	if s.unsettled = o; s.txn.held {
+		s.txn.special = true
+	} else {
+		s.settled()
+	}
 	if cap(s.told) > tellKeep {
 		s.told = nil
+	}
+}
+
+func (s *shard) settled() {
+	if o := s.unsettled; o != nil {
+		s.unsettled = nil
+		(*o).Settled(s.id)
 	}
 }

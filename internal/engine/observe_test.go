@@ -16,6 +16,7 @@ func (w *witness) Changed(shard int, kind EventKind, slot uint16, key []byte, au
 	w.lines = append(w.lines, fmt.Sprintf("%s %d %s by %d", kind, slot, key, author))
 }
 func (w *witness) Lost(shard int, slot uint16) { w.lines = append(w.lines, fmt.Sprint("lost ", slot)) }
+func (w *witness) Settled(int)                 {}
 func (w *witness) Flushed()                    { w.lines = append(w.lines, "flushed") }
 
 func (w *witness) told(t *testing.T, want ...string) {

@@ -47,10 +47,12 @@ type shardState struct {
 	rand  rng
 	sweep
 	spareState
-	scratch *batch // copies of the running write's key and value, once anything may move
-	claimed int64  // bytes that the running hold has set aside: claim.go
-	txn     Txn
-	checks  uint32 // holds ended, for the sampling of checked builds
+	scratch   *batch           // copies of the running write's key and value, once anything may move
+	unsettled *Observer        // who was told of a change in the running hold
+	restored  map[uint64]usage // by hash of the key: usage.go
+	claimed   int64            // bytes that the running hold has set aside: claim.go
+	txn       Txn
+	checks    uint32 // holds ended, for the sampling of checked builds
 }
 
 // slotState is what a slot has beside its cell.

@@ -138,3 +138,22 @@ func (e *Engine) ResetStats() {
 		t.faults.Store(0)
 	}
 }
+
+// StaleShare estimates which part of the entries with a deadline has expired and is
+// still stored, 0 to 1. Within a segment it takes deadlines to be spread evenly.
+func (e *Engine) StaleShare() float64 {
+	var stale, all float64
+	now := e.now()
+	for i := range e.shards {
+		s := &e.shards[i]
+		s.mu.Lock()
+		all += float64(s.vols)
+		for j := range s.segs {
+			if g := &s.segs[j]; g.vols > 0 && g.soonest < now {
+				stale += float64(g.vols) * min(1, float64(now-g.soonest)/(float64(g.latest-g.soonest)+1))
+			}
+		}
+		s.unlock()
+	}
+	return stale / max(all, 1)
+}

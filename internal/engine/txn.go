@@ -46,6 +46,7 @@ func (t *Txn) Unlock() {
 	t.held = false
 	if t.special {
 		t.s.unclaim()
+		t.s.settled()
 		t.special, t.still, t.writing, t.author = false, false, false, 0
 	}
 	t.s.unlock()
@@ -94,6 +95,7 @@ func (t *Txn) read(key []byte) (record, bool) {
 	}
 	if l == 0 {
 		t.s.misses++
+		t.Announce(OpMiss, key)
 		return r, false
 	}
 	t.s.hits++
@@ -125,16 +127,6 @@ func (t *Txn) Peek(key []byte) (Item, bool) {
 		return Item{}, false
 	}
 	return t.lend(r), true
-}
-
-// Reads tells how often key was read since the policy last asked, 0 to 3, without
-// counting. Policies but lfu forget it sooner.
-func (t *Txn) Reads(key []byte) (int, bool) {
-	l, r := t.live(key)
-	if l == 0 {
-		return 0, false
-	}
-	return r.freq(), true
 }
 
 // Has says whether key is present, without counting or changing recency.

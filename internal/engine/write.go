@@ -64,6 +64,7 @@ func (s *shard) put(slot uint16, h uint64, key, value []byte, deadline, now int6
 			}
 		} else {
 			s.remove(s.slot(slot), slot, h, old, byDeletion)
+			s.e.announce(slot, OpDelete, key)
 		}
 		return nil
 	}
@@ -79,6 +80,9 @@ func (s *shard) put(slot uint16, h uint64, key, value []byte, deadline, now int6
 	err := s.store(&w, old)
 	if err == nil {
 		s.sets++
+		if old == 0 {
+			s.e.announce(slot, OpNew, key)
+		}
 	}
 	return err
 }

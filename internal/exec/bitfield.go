@@ -86,6 +86,9 @@ func bitField(c *Call) {
 		refused(c, err, c.Args[1], int(size))
 		return
 	}
+	if changed {
+		c.Tx.Announce(opSetBit, c.Args[1])
+	}
 	c.W.Buf = append(c.W.Buf[:mark], c.W.Buf[reply:]...)
 }
 

@@ -39,11 +39,12 @@ func bitOp(c *Call) {
 	}
 	dest, size := c.Args[2], len(buf)-mark
 	if size == 0 {
-		c.Tx.Delete(dest)
+		c.remove(dest)
 		c.W.Int(0)
 		return
 	}
 	if c.storeComposed(dest, buf, mark, 0) {
+		c.announceSet(dest, 0)
 		c.W.Int(int64(size))
 	}
 }

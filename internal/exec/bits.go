@@ -58,6 +58,7 @@ func setBit(c *Call) {
 	buf := padded(c.W.Buf, it.Value, index+1)
 	buf[mark+index] = buf[mark+index]&^(1<<shift) | byte(on)<<shift
 	if c.storeComposed(key, buf, mark, deadlineOf(it.Deadline, found)) {
+		c.Tx.Announce(opSetBit, key)
 		c.W.Int(int64(old))
 	}
 }

@@ -114,7 +114,7 @@ func eachWrite(cmd *command.Command, args [][]byte, length func(key []byte) int,
 		for _, k := range cmd.AppendKeys(room[:0], args) {
 			write(args[k], len(args[min(k+1, len(args)-1)]))
 		}
-	case command.Incr, command.Decr, command.IncrBy, command.DecrBy, command.IncrByFloat:
+	case command.Incr, command.Decr, command.IncrBy, command.DecrBy, command.IncrByFloat, command.IncrEx:
 		write(args[1], numberSize)
 	case command.Append:
 		write(args[1], length(args[1])+len(args[2]))

@@ -97,7 +97,7 @@ func delEx(c *Call) {
 		c.W.Error(errDigest)
 		return
 	}
-	c.writeBool(holds && c.Tx.Delete(key))
+	c.writeBool(holds && c.remove(key))
 }
 
 // msetEx: MSETEX numkeys key value [key value ...] [NX | XX] [EX s | PX ms |
@@ -141,6 +141,7 @@ func msetEx(c *Call) {
 			refused(c, err, c.Args[i], len(c.Args[i+1]))
 			return
 		}
+		c.announceSet(c.Args[i], deadline)
 	}
 	c.W.Int(1)
 }

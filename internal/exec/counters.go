@@ -57,6 +57,7 @@ func (c *Call) add(by int64) {
 		refused(c, err, key, len(value))
 		return
 	}
+	c.Tx.Announce(opIncrBy, key)
 	c.W.Int(n)
 }
 
@@ -87,5 +88,6 @@ func incrByFloat(c *Call) {
 		refused(c, err, key, len(value))
 		return
 	}
+	c.Tx.Announce(opIncrByFloat, key)
 	c.W.Bulk(value)
 }

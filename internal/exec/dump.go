@@ -46,9 +46,11 @@ func undump(payload []byte) ([]byte, bool) {
 	return payload[len(dumpHead):end], binary.BigEndian.Uint64(payload[end:]) == xxh3.Hash(payload[:end])
 }
 
-// restoreOptions are the options of RESTORE. IDLETIME and FREQ are checked and
-// have no effect.
-type restoreOptions struct{ replace, absolute bool }
+// restoreOptions are the options of RESTORE.
+type restoreOptions struct {
+	replace, absolute bool
+	idle, freq        int64 // -1 if not given
+}
 
 func (o *restoreOptions) parse(c *Call) bool {
 	idle, freq := int64(-1), int64(-1)
@@ -83,6 +85,7 @@ func (o *restoreOptions) parse(c *Call) bool {
 			return false
 		}
 	}
+	o.idle, o.freq = idle, freq
 	return true
 }
 
@@ -118,7 +121,17 @@ func restore(c *Call) {
 		}
 		ttl += now
 	}
-	c.store(c.Args[1], value, ttl)
+	key := c.Args[1]
+	if !c.replace(key, value, ttl) {
+		return
+	}
+	if o.idle >= 0 || o.freq >= 0 {
+		c.Tx.SetUsage(key, int(max(o.freq, 0)), max(o.idle, 0))
+	}
+	if c.Tx.Heard() && c.Tx.Has(key) {
+		c.Tx.Announce(opRestore, key)
+	}
+	c.W.Simple("OK")
 }
 
 // wait: WAIT numreplicas timeout. There are no replicas to wait for.

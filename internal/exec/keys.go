@@ -11,7 +11,7 @@ import (
 func del(c *Call) {
 	n := 0
 	for _, key := range c.Args[1:] {
-		if c.Tx.Delete(key) {
+		if c.remove(key) {
 			n++
 		}
 	}
@@ -22,7 +22,7 @@ func del(c *Call) {
 func exists(c *Call) {
 	n := 0
 	for _, key := range c.Args[1:] {
-		if c.Tx.Has(key) {
+		if c.found(key, c.Tx.Has(key)) {
 			n++
 		}
 	}
@@ -33,7 +33,7 @@ func exists(c *Call) {
 func touch(c *Call) {
 	n := 0
 	for _, key := range c.Args[1:] {
-		if c.Tx.Touch(key) {
+		if c.found(key, c.Tx.Touch(key)) {
 			n++
 		}
 	}
@@ -42,7 +42,7 @@ func touch(c *Call) {
 
 // typeOf: TYPE key
 func typeOf(c *Call) {
-	if c.Tx.Has(c.Args[1]) {
+	if c.found(c.Args[1], c.Tx.Has(c.Args[1])) {
 		c.W.Simple("string")
 		return
 	}
@@ -80,12 +80,12 @@ func (c *Call) move(nx bool) bool {
 	if same {
 		return true
 	}
-	size := len(it.Value)
-	if err := c.Tx.Set(to, it.Value, it.Deadline); err != nil {
-		refused(c, err, to, size)
+	if !c.replace(to, it.Value, it.Deadline) {
 		return false
 	}
 	c.Tx.Delete(from)
+	c.Tx.Announce(opRenameFrom, from)
+	c.Tx.Announce(opRenameTo, to)
 	return true
 }
 
@@ -125,12 +125,10 @@ func copyKey(c *Call) {
 		c.W.Int(0)
 		return
 	}
-	size := len(it.Value)
-	if err := c.Tx.Set(to, it.Value, it.Deadline); err != nil {
-		refused(c, err, to, size)
-		return
+	if c.replace(to, it.Value, it.Deadline) {
+		c.Tx.Announce(opCopyTo, to)
+		c.W.Int(1)
 	}
-	c.W.Int(1)
 }
 
 func (c *Call) database(arg []byte) (int64, bool) {
@@ -190,6 +188,7 @@ func object(c *Call) {
 		c.W.Null()
 		return
 	}
+	reads, last := c.Tx.Usage(c.Args[2])
 	lfu := c.Eng.Policy() == "lfu"
 	switch sub.ID {
 	case command.ObjectEncoding:
@@ -201,14 +200,13 @@ func object(c *Call) {
 			c.W.Error(errIdleNotTracked)
 			return
 		}
-		c.W.Int(max(c.Tx.Now()-it.LastAccess, 0) / 1000)
+		c.W.Int(max(c.Tx.Now()-last, 0) / 1000)
 	case command.ObjectFreq:
 		if !lfu {
 			c.W.Error(errFreqNotTracked)
 			return
 		}
-		n, _ := c.Tx.Reads(c.Args[2])
-		c.W.Int(int64(n))
+		c.W.Int(int64(reads))
 	}
 }
 

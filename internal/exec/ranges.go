@@ -1,5 +1,7 @@
 package exec
 
+import "github.com/ringcache/ringcache/internal/engine"
+
 // Values are composed in the free room of the reply buffer and cut off again
 // before the reply is written, so that no other buffer is needed.
 
@@ -12,20 +14,15 @@ func appendValue(c *Call) {
 	}
 	mark := len(c.W.Buf)
 	buf := append(append(c.W.Buf, it.Value...), tail...)
-	c.setComposed(key, buf, mark, it.Deadline)
+	c.setComposed(opAppend, key, buf, mark, it.Deadline)
 }
 
-// setComposed stores buf[mark:], keeps the grown buffer for later replies and
-// answers the length of the value.
-func (c *Call) setComposed(key, buf []byte, mark int, deadline int64) {
-	size := len(buf) - mark
-	err := c.Tx.Set(key, buf[mark:], deadline)
-	c.W.Buf = buf[:mark]
-	if err != nil {
-		refused(c, err, key, size)
-		return
+// setComposed is storeComposed that answers the length of the value.
+func (c *Call) setComposed(op engine.Operation, key, buf []byte, mark int, deadline int64) {
+	if c.storeComposed(key, buf, mark, deadline) {
+		c.Tx.Announce(op, key)
+		c.W.Int(int64(len(buf) - mark))
 	}
-	c.W.Int(int64(size))
 }
 
 // setRange: SETRANGE key offset value. The gap is filled with zero bytes.
@@ -60,7 +57,7 @@ func setRange(c *Call) {
 		buf = append(buf, make([]byte, grow)...)
 	}
 	copy(buf[mark+int(offset):], part)
-	c.setComposed(key, buf, mark, it.Deadline)
+	c.setComposed(opSetRange, key, buf, mark, it.Deadline)
 }
 
 // getRange: GETRANGE key start end, SUBSTR key start end. Both ends count and

@@ -80,7 +80,7 @@ func valuesSize(tx *engine.Txn, keys [][]byte) (size int) {
 // getDel: GETDEL key
 func getDel(c *Call) {
 	if writeValue(c, c.Args[1]) {
-		c.Tx.Delete(c.Args[1])
+		c.remove(c.Args[1])
 	}
 }
 
@@ -91,7 +91,9 @@ func getSet(c *Call) {
 	if err := c.Tx.Set(c.Args[1], c.Args[2], 0); err != nil {
 		c.W.Buf = c.W.Buf[:mark]
 		refused(c, err, c.Args[1], len(c.Args[2]))
+		return
 	}
+	c.announceSet(c.Args[1], 0)
 }
 
 // getEx: GETEX key [EX s | PX ms | EXAT s | PXAT ms | PERSIST]
@@ -113,11 +115,11 @@ func getEx(c *Call) {
 	c.W.Bulk(it.Value)
 	switch {
 	case deadline != 0 && deadline <= c.Tx.Now():
-		c.Tx.Delete(key)
+		c.remove(key)
 	case deadline != 0:
-		c.Tx.SetDeadline(key, deadline)
+		c.setDeadline(key, deadline)
 	case o.persist && it.Deadline != 0:
-		c.Tx.SetDeadline(key, 0)
+		c.setDeadline(key, 0)
 	}
 }
 

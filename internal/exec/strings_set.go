@@ -164,6 +164,10 @@ func set(c *Call) {
 		refused(c, err, key, len(value))
 		return
 	}
+	if o.keepTTL {
+		deadline = 0
+	}
+	c.announceSet(key, deadline)
 	if !o.get {
 		c.W.Simple("OK")
 	}
@@ -175,6 +179,7 @@ func (c *Call) store(key, value []byte, deadline int64) {
 		refused(c, err, key, len(value))
 		return
 	}
+	c.announceSet(key, deadline)
 	c.W.Simple("OK")
 }
 
@@ -188,6 +193,7 @@ func setNX(c *Call) {
 		refused(c, err, c.Args[1], len(c.Args[2]))
 		return
 	}
+	c.announceSet(c.Args[1], 0)
 	c.W.Int(1)
 }
 
@@ -257,6 +263,7 @@ func (c *Call) setPairs() bool {
 			refused(c, err, c.Args[i], len(c.Args[i+1]))
 			return false
 		}
+		c.announceSet(c.Args[i], 0)
 	}
 	return true
 }
@@ -268,6 +275,6 @@ func delIfEq(c *Call) {
 		c.W.Int(0)
 		return
 	}
-	c.Tx.Delete(c.Args[1])
+	c.remove(c.Args[1])
 	c.W.Int(1)
 }

@@ -29,6 +29,7 @@ var handlers = [command.NumCommands]handler{
 	command.IncrBy:      incrBy,
 	command.DecrBy:      decrBy,
 	command.IncrByFloat: incrByFloat,
+	command.IncrEx:      incrEx,
 	command.LCS:         lcs,
 	command.SetBit:      setBit,
 	command.GetBit:      getBit,

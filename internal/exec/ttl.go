@@ -71,9 +71,9 @@ func expire(c *Call) {
 	}
 	done := false
 	if when <= c.Tx.Now() {
-		done = c.Tx.Delete(key)
+		done = c.remove(key)
 	} else {
-		if done = c.Tx.SetDeadline(key, when); !done && c.Tx.Has(key) {
+		if done = c.setDeadline(key, when); !done && c.Tx.Has(key) {
 			c.W.Error(errNoMemory) // the key's first deadline takes room; see Txn.SetDeadline
 			return
 		}
@@ -112,7 +112,7 @@ func (c *Call) when() (int64, bool) {
 func ttl(c *Call) {
 	it, ok := c.Tx.Peek(c.Args[1])
 	switch {
-	case !ok:
+	case !c.found(c.Args[1], ok):
 		c.W.Int(-2)
 		return
 	case it.Deadline == 0:
@@ -138,7 +138,7 @@ func seconds(ms int64) int64 { return ms/1000 + (ms%1000+500)/1000 }
 // persist: PERSIST key
 func persist(c *Call) {
 	it, ok := c.Tx.Peek(c.Args[1])
-	c.writeBool(ok && it.Deadline != 0 && c.Tx.SetDeadline(c.Args[1], 0))
+	c.writeBool(ok && it.Deadline != 0 && c.setDeadline(c.Args[1], 0))
 }
 
 func (c *Call) writeBool(b bool) {

@@ -63,6 +63,8 @@ var Rooms = []Room{
 		Why: "a View is a value: everything that reads it must be free to keep it"},
 	{Path: "internal/exec", Floor: 1, Modules: []string{xxh3}, NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "commands over one held slot run without a cluster, a session or a clock of their own"},
+	{Path: "internal/notify", Floor: 1, NoStd: []string{"net", "context"}, NoGo: true,
+		Why: "what clients are told about keys follows from the engine alone, without a cluster or a socket"},
 	{Path: "internal/acl", Floor: 1, NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "who may do what is decided from rules and a command alone, without a session or a store"},
 	{Path: "lua", Floor: 2, Modules: []string{gopherLua}, NoStd: []string{"net"}, NoGo: true,

@@ -13,11 +13,14 @@ import (
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/exec"
+	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
-// maxClients is the greatest value of maxclients.
-const maxClients = 1_000_000
+const (
+	maxClients = 1_000_000 // the greatest value of maxclients
+	minMemory  = 16 << 10  // the least of maxmemory
+)
 
 // settings are the parameters that CONFIG SET may change and the node keeps.
 type settings struct {
@@ -49,7 +52,7 @@ var fixedParams = map[string]string{
 	"cluster-allow-reads-when-down": "yes", "cluster-enabled": "yes", "cluster-node-timeout": "15000",
 	"cluster-preferred-endpoint-type": "ip", "cluster-require-full-coverage": "no", "databases": "1", "dbfilename": "", "dir": "",
 	"hz": "10", "io-threads": "1", "latency-tracking": "yes", "latency-tracking-info-percentiles": "50 99 99.9", "lazyfree-lazy-eviction": "no", "lazyfree-lazy-expire": "no",
-	"loglevel": "notice", "maxmemory-samples": "5", "notify-keyspace-events": "", "proto-max-bulk-len": "536870912",
+	"loglevel": "notice", "maxmemory-samples": "5", "proto-max-bulk-len": "536870912",
 	"replica-read-only": "yes", "save": "", "tcp-backlog": "511",
 	"tcp-keepalive": "300", "timeout": "0",
 }
@@ -79,6 +82,15 @@ var variableParams = map[string]variable{
 	"cluster-slot-stats-enabled":        slotStatsParam,
 	"protected-mode":                    protectedParam,
 	"port":                              startParam(func(n *Node) string { return strconv.Itoa(int(n.o.Port)) }),
+	"availability-zone":                 startParam(func(n *Node) string { return n.o.Zone }),
+	"notify-keyspace-events": {
+		key: "notify-keyspace-events",
+		get: func(n *Node) string { return n.track.Events().String() },
+		check: func(n *Node, v string) (func() error, error) {
+			events, err := notify.ParseEvents(v)
+			return func() error { n.track.SetEvents(events); return nil }, err
+		},
+	},
 	"maxmemory": {
 		key: "max-memory",
 		get: func(n *Node) string { return strconv.FormatInt(n.eng.Stats().MaxBytes, 10) },
@@ -86,6 +98,8 @@ var variableParams = map[string]variable{
 			bytes, err := parseMemory(v)
 			if err == nil && bytes == 0 {
 				err = errors.New("argument must be above 0: a cache without a limit would fill the machine")
+			} else if err == nil && bytes < minMemory {
+				err = errors.New("argument must be at least 16kb")
 			}
 			return func() error { return n.eng.SetMaxBytes(bytes) }, err
 		},
@@ -127,7 +141,7 @@ var variableParams = map[string]variable{
 	"warm-bytes":   warmBytesParam,
 	"mirror-reads": mirrorReadsParam,
 	"tracking-table-max-keys": {
-		get: func(n *Node) string { return strconv.FormatInt(n.track.maxKeys.Load(), 10) },
+		get: func(n *Node) string { return strconv.FormatInt(n.track.MaxKeys(), 10) },
 		check: func(n *Node, v string) (func() error, error) {
 			count, err := strconv.ParseInt(v, 10, 64)
 			switch {
@@ -136,7 +150,7 @@ var variableParams = map[string]variable{
 			case count < 0:
 				return nil, errors.New("argument must be between 0 and 9223372036854775807 inclusive")
 			}
-			return func() error { n.track.maxKeys.Store(count); n.track.trim(); return nil }, nil
+			return func() error { n.track.SetMaxKeys(count); return nil }, nil
 		},
 	},
 }

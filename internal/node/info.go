@@ -110,6 +110,7 @@ func infoServer(n *Node, t *infoText) {
 	t.add("executable", "ringcache")
 	t.add("config_file", n.diag.configFile)
 	t.add("io_threads_active", 0)
+	t.add("availability_zone", n.o.Zone)
 }
 
 func (n *Node) frontStats() (s FrontStats) {
@@ -130,7 +131,7 @@ func infoClients(n *Node, t *infoText) {
 	t.add("client_recent_max_input_buffer", f.RecentInput)
 	t.add("client_recent_max_output_buffer", f.RecentOutput)
 	t.add("blocked_clients", f.Waiting+n.waiting.Load())
-	clients, _, _, _ := n.track.figures()
+	clients, _, _, _ := n.track.Figures()
 	t.add("tracking_clients", clients)
 	t.add("watching_clients", n.watchers.Load())
 	t.add("pubsub_clients", f.Listening)
@@ -191,7 +192,7 @@ func infoStats(n *Node, t *infoText) {
 		t.add(name, 0)
 	}
 	t.add("expired_keys", st.Expired)
-	t.add("expired_stale_perc", "0.00")
+	t.add("expired_stale_perc", fmt.Sprintf("%.2f", 100*n.eng.StaleShare()))
 	t.add("evicted_keys", st.Evicted)
 	t.add("evicted_clients", 0)
 	t.add("total_eviction_exceeded_time", 0)
@@ -207,7 +208,7 @@ func infoStats(n *Node, t *infoText) {
 		"slave_expires_tracked_keys", "active_defrag_hits", "active_defrag_misses", "active_defrag_key_hits", "active_defrag_key_misses"} {
 		t.add(name, 0)
 	}
-	_, keys, items, prefixes := n.track.figures()
+	_, keys, items, prefixes := n.track.Figures()
 	t.add("tracking_total_keys", keys)
 	t.add("tracking_total_items", items)
 	t.add("tracking_total_prefixes", prefixes)

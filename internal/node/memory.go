@@ -31,6 +31,7 @@ func (n *Node) memoryLoop() {
 		case <-n.ctx.Done():
 			return
 		}
+		n.track.Purge()
 		buffers, unused := n.frontStats().BufferBytes, n.eng.Unused()
 		outside := footprint.Round(buffers - sessionGrant)
 		if n.o.WholeProcess {

@@ -152,7 +152,7 @@ func Open(o Options) (*Node, error) {
 	if !o.Standalone && o.Port != 0 {
 		n.eng.TrackChanges()
 	}
-	n.track = newTracking(n.eng, o.TrackingKeys)
+	n.openTracking()
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.seeds = &membership.SeedList{Base: o.Discovery}
 	n.calls.New = func() any { return new(exec.Call) }

@@ -156,7 +156,7 @@ type Options struct {
 	Password   string // for CONFIG GET
 	MaxClients int
 	// TrackingKeys is how many keys are remembered for clients that track what
-	// they read; 0: DefaultTrackingKeys, below 0: any number.
+	// they read; 0: notify.DefaultKeys, below 0: any number.
 	TrackingKeys int
 
 	// Dialer reaches peers; nil: TCP.

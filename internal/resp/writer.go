@@ -204,7 +204,11 @@ func (w *Writer) aggregate(kind byte, n int) {
 // %.17g prints it (RESP2: a bulk string).
 func (w *Writer) Double(f float64) {
 	var scratch [32]byte
-	text := AppendDouble(scratch[:0], f)
+	w.Decimal(AppendDouble(scratch[:0], f))
+}
+
+// Decimal is Double for a number that is already printed.
+func (w *Writer) Decimal(text []byte) {
 	if w.Proto != 3 {
 		w.Bulk(text)
 		return

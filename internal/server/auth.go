@@ -119,7 +119,11 @@ func (s *Session) hello(args [][]byte) {
 
 func (s *Session) helloReply() {
 	w := &s.w
-	w.Map(7)
+	fields, zone := 7, s.srv.o.Zone
+	if zone != "" {
+		fields++
+	}
+	w.Map(fields)
 	w.BulkString("server")
 	w.BulkString("redis")
 	w.BulkString("version")
@@ -134,6 +138,10 @@ func (s *Session) helloReply() {
 	w.BulkString("master")
 	w.BulkString("modules")
 	w.Array(0)
+	if zone != "" {
+		w.BulkString("availability_zone")
+		w.BulkString(zone)
+	}
 }
 
 // nameFault returns why a name is refused, or "". Names stay on one line of

@@ -112,6 +112,8 @@ type Options struct {
 	WriteTimeout time.Duration
 	// Version is the Redis version that HELLO tells. Default "7.4.0".
 	Version string
+	// Zone is the availability zone that HELLO tells, if it is not empty.
+	Zone string
 	// Now is the clock. Default time.Now.
 	Now func() time.Time
 	// IO is the transport of connections: IOAuto (default), IOUring, IOEpoll or

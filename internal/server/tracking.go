@@ -309,7 +309,10 @@ func (s *Server) client(id int64) *Session {
 // the client changed it itself. It is ignored unless the session tracks. It never
 // blocks, and any goroutine may call it, also under a lock. A message that comes
 // while a command of the session is executed follows its reply.
-func (s *Session) Invalidate(key []byte, own bool) {
+func (s *Session) Invalidate(key []byte, own bool) { s.InvalidateKeys([]string{string(key)}, own) }
+
+// InvalidateKeys is Invalidate for several keys in one message.
+func (s *Session) InvalidateKeys(keys []string, own bool) {
 	t := s.tracks.Load()
 	if t == nil || own && t.noLoop {
 		return
@@ -317,8 +320,10 @@ func (s *Session) Invalidate(key []byte, own bool) {
 	var room [256]byte
 	w := resp.Writer{Proto: 3, Buf: room[:0]}
 	if to := s.invalidating(t, &w); to != nil {
-		w.Array(1)
-		w.Bulk(key)
+		w.Array(len(keys))
+		for _, key := range keys {
+			w.BulkString(key)
+		}
 		to.Push(w.Buf)
 	}
 }
