@@ -119,3 +119,35 @@ func TestStaleAddressIsNotGossiped(t *testing.T) {
 		})
 	}
 }
+
+func TestRejectedNodeIsNotTakenInByGossip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 0, nil)
+		defer c.close()
+		seeds := []seedProber{{"seed": errors.New("TLS handshake: certificate has expired")}, {}}
+		var hosts []*host
+		var nodes []*Membership
+		for i, table := range seeds {
+			self := topology.Member{ID: idOf(i), Boot: 1, Weight: 1, Port: 7001, State: topology.Joining}
+			hosts = append(hosts, c.net.add(ipOfNode(i), self))
+			m, err := Start(Options{Self: self, Transport: hosts[i], Prober: table, Discovery: staticSeeds{"seed"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer m.Close()
+			nodes = append(nodes, m)
+		}
+		seeds[1]["seed"] = hosts[0]
+		for _, m := range nodes {
+			if n, _ := m.Join(t.Context()); n != 0 {
+				t.Error("the two have met")
+			}
+		}
+		seeds[0]["seed"] = hosts[1] // the certificate is renewed
+		for _, m := range nodes {
+			if _, err := m.Join(t.Context()); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -51,6 +52,7 @@ func (m *Membership) Join(ctx context.Context) (int, error) {
 	enough := time.AfterFunc(time.Hour, cancel)
 	defer enough.Stop()
 	results := m.contact(ctx, seeds[:min(len(seeds), MaxSeeds)], func(r *seedResult) {
+		m.t.deaf.Store(false)
 		if r.err = m.exchange(ctx, r.gossip); r.err == nil {
 			enough.Reset(stragglerWait)
 		}
@@ -66,6 +68,7 @@ func (m *Membership) Join(ctx context.Context) (int, error) {
 			failed.add(r.seed, r.err)
 		}
 	}
+	m.t.deaf.Store(m.joining() && lockedOut(results))
 	if reached == 0 && failed.outcomes != 0 {
 		return 0, failed
 	}
@@ -73,13 +76,39 @@ func (m *Membership) Join(ctx context.Context) (int, error) {
 	return reached, nil
 }
 
-// warnRefusals logs the seeds that answered with an error.
-func (m *Membership) warnRefusals(results []seedResult) {
-	for _, r := range results {
-		if r.err == nil || r.own || errors.Is(r.err, ErrNoGossip) {
-			continue
-		}
+// rejection is the error with which a seed answered, in words; "" if it did not.
+func (r *seedResult) rejection() string {
+	if r.err != nil && !errors.Is(r.err, ErrNoGossip) {
 		if kind, why := diagnose(r.seed, r.err); kind >= seedFailed {
+			return why
+		}
+	}
+	return ""
+}
+
+// lockedOut tells whether a data port rejected this node and none accepted it. Gossip
+// needs no TLS, so members that remember the address would still take the node in,
+// and then wait for answers that it cannot give.
+func lockedOut(results []seedResult) bool {
+	return slices.ContainsFunc(results, func(r seedResult) bool { return r.rejection() != "" }) &&
+		!slices.ContainsFunc(results, func(r seedResult) bool { return !r.own && r.gossip != "" })
+}
+
+func (m *Membership) joining() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.self.State == topology.Joining
+}
+
+// warnRefusals logs the seeds that answered with an error, once in remindEvery.
+func (m *Membership) warnRefusals(results []seedResult) {
+	now := m.o.Now().UnixNano()
+	if m.t.deaf.Load() || now-m.warned.Load() < int64(remindEvery) {
+		return // while deaf, Bootstrap says it
+	}
+	for _, r := range results {
+		if why := r.rejection(); why != "" {
+			m.warned.Store(now)
 			m.log.Warn("seed refuses this node", "seed", r.seed, "error", why)
 		}
 	}

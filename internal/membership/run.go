@@ -53,6 +53,7 @@ type Membership struct {
 	announce chan struct{} // capacity 1: metadata are to be announced
 	rejoins  chan struct{} // semaphore, maxRejoins
 	hints    chan struct{} // semaphore, maxDials
+	warned   atomic.Int64  // when warnRefusals last logged, in Unix ns
 
 	mu       sync.Mutex
 	self     topology.Member
@@ -201,6 +202,7 @@ func (m *Membership) Update(self topology.Member) error {
 	if err := m.setSelf(self); err != nil {
 		return err
 	}
+	m.t.deaf.Store(false)
 	m.in.putSelf(m.self)
 	signal(m.announce)
 	return nil

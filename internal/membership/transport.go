@@ -28,6 +28,7 @@ type transport struct {
 	relays  sync.WaitGroup          // relayStreams and relayPackets
 
 	sent, received atomic.Uint64 // packets and streams
+	deaf           atomic.Bool   // what comes in is dropped, see lockedOut
 
 	mu     sync.Mutex
 	conns  map[*stream]struct{} // bounded by memberlist's concurrency
@@ -104,6 +105,10 @@ func (t *transport) relayStreams() {
 	for {
 		select {
 		case conn := <-t.NodeAwareTransport.StreamCh():
+			if t.deaf.Load() {
+				_ = conn.Close()
+				continue
+			}
 			t.received.Add(1)
 			s, err := t.track(conn)
 			if err != nil {
@@ -126,6 +131,9 @@ func (t *transport) relayPackets() {
 	for {
 		select {
 		case p := <-t.NodeAwareTransport.PacketCh():
+			if t.deaf.Load() {
+				continue
+			}
 			t.received.Add(1)
 			select {
 			case t.packets <- p:
