@@ -57,6 +57,7 @@ const (
 	// a shorter one can be guessed from.
 	MinClusterSecret = 16
 
+	minMemory      = 1 << 10 // less was meant in another unit
 	gossipOffset   = 10000
 	maxPort        = 65535
 	minBufferLimit = 64 << 20 // of the default only
@@ -473,8 +474,11 @@ func (o Options) validate() error {
 	return errors.Join(faults...)
 }
 
-// validateServing adds what is wrong with copies and TLS.
+// validateServing adds what is wrong with memory, copies and TLS.
 func (o Options) validateServing(add func(format string, a ...any)) {
+	if o.MaxMemory > 0 && o.MaxMemory < minMemory {
+		add("MaxMemory is %d bytes, too little for an entry; for megabytes write %[1]d << 20", o.MaxMemory)
+	}
 	if o.Replicas < 0 || o.Replicas > MaxReplicas {
 		add("replicas is %d, must be 0 to %d", o.Replicas, MaxReplicas)
 	}

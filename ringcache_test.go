@@ -190,3 +190,9 @@ func TestAdvertised(t *testing.T) {
 		})
 	}
 }
+
+func TestMaxMemoryMeantInMegabytes(t *testing.T) {
+	if _, err := Open(Options{MaxMemory: 512}); !errors.Is(err, ErrConfig) {
+		t.Errorf("error %v", err)
+	}
+}

@@ -79,6 +79,9 @@ func (c *consul) Seeds(ctx context.Context) ([]string, error) {
 	if err := c.g.do(ctx, http.MethodGet, target, c.header, nil, &out); err != nil {
 		return nil, err
 	}
+	if len(out) == 0 {
+		return nil, c.checkNodeRead(ctx)
+	}
 	var addrs []string
 	var slips faults
 	for _, e := range out {
@@ -97,6 +100,16 @@ func (c *consul) Seeds(ctx context.Context) ([]string, error) {
 		return bounded(addrs), nil
 	}
 	return nil, slips.err()
+}
+
+// checkNodeRead tells an empty service from a hidden one. Consul silently leaves out
+// instances on machines that the token may not read, and a catalog is never empty.
+func (c *consul) checkNodeRead(ctx context.Context) error {
+	var machines []struct{}
+	if err := c.g.do(ctx, http.MethodGet, c.base+"/v1/catalog/nodes", c.header, nil, &machines); err != nil || len(machines) > 0 {
+		return ctx.Err() // another error, such as a huge catalog, proves nothing
+	}
+	return fmt.Errorf(`consul hides the instances of %s: discovery-token needs node:read too (node_prefix "" { policy = "read" })`, c.service)
 }
 
 // Register implements Registrar.

@@ -34,6 +34,10 @@ type fakeInstance struct {
 }
 
 func (f *fakeConsul) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/v1/catalog/nodes" {
+		fmt.Fprint(w, `[{"Node":"server"}]`)
+		return
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.token != r.Header.Get("X-Consul-Token") {

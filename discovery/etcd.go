@@ -190,7 +190,7 @@ func (e *etcd) call(ctx context.Context, path string, in, out any) error {
 			}
 		}
 		err = e.g.do(ctx, http.MethodPost, base+path, bearer(token), in, out)
-		if statusOf(err) == http.StatusUnauthorized && e.user != "" { // tokens expire
+		if staleToken(err) && e.user != "" {
 			if token, err = e.authenticate(ctx, base); err == nil {
 				err = e.g.do(ctx, http.MethodPost, base+path, bearer(token), in, out)
 			}
@@ -206,6 +206,13 @@ func (e *etcd) call(ctx context.Context, path string, in, out any) error {
 		}
 	}
 	return err
+}
+
+// staleToken tells whether a new token may help: tokens expire, and a JWT is void
+// after any change of users or roles.
+func staleToken(err error) bool {
+	return statusOf(err) == http.StatusUnauthorized ||
+		statusOf(err) != 0 && (strings.Contains(err.Error(), "revision of auth store is old") || strings.Contains(err.Error(), "revision in header is old"))
 }
 
 func (e *etcd) authenticate(ctx context.Context, base string) (string, error) {

@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 	"strings"
+
+	"github.com/ringcache/ringcache/internal/textfile"
 )
 
 // file is a text file with addresses, separated by white space or commas; what
@@ -37,7 +39,7 @@ func (path file) Seeds(context.Context) ([]string, error) {
 	var addrs []string
 	var slips faults
 	number := 0
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(string(textfile.Decode(text))) {
 		number++
 		line, _, _ = strings.Cut(line, "#")
 		for _, addr := range strings.FieldsFunc(line, func(r rune) bool { return r <= ' ' || r == ',' }) {

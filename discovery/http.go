@@ -2,6 +2,7 @@ package discovery
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -11,11 +12,11 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/textfile"
 )
 
 // registry speaks JSON over HTTP.
@@ -41,7 +42,7 @@ func newRegistry(name string, o Options) (*registry, error) {
 func tlsConfig(o Options) (*tls.Config, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
 	if o.CA != "" {
-		pem, err := os.ReadFile(o.CA)
+		pem, err := textfile.Read(o.CA)
 		if err != nil {
 			return nil, fmt.Errorf("%w: authorities of the registry: %w", errs.ErrConfig, err)
 		}
@@ -54,8 +55,10 @@ func tlsConfig(o Options) (*tls.Config, error) {
 		return nil, fmt.Errorf("%w: the certificate for the registry needs its key, and the key its certificate", errs.ErrConfig)
 	}
 	if o.Cert != "" {
-		pair, err := tls.LoadX509KeyPair(o.Cert, o.Key)
-		if err != nil {
+		cert, certErr := textfile.Read(o.Cert)
+		key, keyErr := textfile.Read(o.Key)
+		pair, err := tls.X509KeyPair(cert, key)
+		if err = cmp.Or(certErr, keyErr, err); err != nil {
 			return nil, fmt.Errorf("%w: certificate for the registry: %w", errs.ErrConfig, err)
 		}
 		conf.Certificates = []tls.Certificate{pair}

@@ -162,7 +162,8 @@ func benchTable(w io.Writer, r *workload.LoadReport) {
 	}
 	fmt.Fprintln(w)
 	if r.Target > 0 {
-		fmt.Fprintf(w, "rate\t%.0f asked for\t%.1f%% reached\tlate %s\n", r.Target, 100*r.All.Rate/r.Target, micros(r.LateP99))
+		answered := r.All.Rate * (1 - float64(r.Unanswered)/float64(max(r.All.Requests, 1)))
+		fmt.Fprintf(w, "rate\t%.0f asked for\t%.1f%% reached\tlate %s\n", r.Target, 100*answered/r.Target, micros(r.LateP99))
 	}
 	if r.Get.Requests > 0 {
 		fmt.Fprintf(w, "hits\t%.2f%%\n", 100*float64(r.Hits)/float64(max(r.Hits+r.Misses, 1)))

@@ -32,7 +32,7 @@ func (f *keyFlag) Type() string {
 	case "size or per cent":
 		return "size"
 	}
-	return f.key.Kind
+	return strings.TrimSuffix(f.key.Kind, " or auto")
 }
 
 // configFlags are the flags of every key, and --config.
@@ -104,10 +104,14 @@ All faults are reported at once with line and column; the exit code is then 2.`,
 		Example: `  ringcache config check ring.yaml`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, err := config.Load(config.Input{File: args[0], Environ: secretsOf(os.Environ())}); err != nil {
+			c, err := config.Load(config.Input{File: args[0], Environ: secretsOf(os.Environ())})
+			if err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is valid\n", args[0])
+			for _, text := range c.Warnings() {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning: "+text)
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is valid\n", args[0])
 			return err
 		},
 	}

@@ -102,6 +102,11 @@ protocol, so every Redis Cluster client is a client of it.`,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
 	}
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 { // the flag belongs to a misspelt command
+			if err := cmd.ValidateArgs(cmd.Flags().Args()); err != nil {
+				return err
+			}
+		}
 		return usage(fmt.Errorf("%w; %s", err, flagHint(cmd, err)))
 	})
 	for _, cmd := range commands() {

@@ -101,3 +101,8 @@ func TestClientsLeaveFilesForPeers(t *testing.T) {
 	clusterCmd(t, devAddr(base+1), "wait", "--nodes", "2", "--healthy")
 	contains(t, p.stderr.String(), "max-clients is lowered")
 }
+
+func TestMisspeltCommandWithFlags(t *testing.T) {
+	_, stderr := runTo(t, exitUsage, command(t, nil, "serv", "--addr", "127.0.0.1:0"))
+	contains(t, stderr, "did you mean `ringcache serve`?")
+}

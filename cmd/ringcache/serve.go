@@ -63,7 +63,14 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 	o := c.Options
 	o.WholeProcess = true
 	limitRuntime(o, os.Getenv("GOMEMLIMIT"), debug.SetMemoryLimit)
-	holdProcessors(&o)
+	var recheck <-chan time.Time
+	if holdProcessors(&o) {
+		recheck = time.Tick(cpuRecheck)
+	}
+	cpus := config.CPULimit()
+	for _, text := range c.Warnings() {
+		o.Logger.Warn(text)
+	}
 	var ops *admin.Server
 	if c.Admin != "" {
 		var err error
@@ -90,6 +97,11 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 		node.Addr(), node.ID(), o.ClusterName, joined, config.FormatSize(o.MaxMemory), o.Policy)
 	for {
 		select {
+		case <-recheck:
+			if now := config.CPULimit(); now != cpus {
+				cpus = now
+				followCPULimit(min(now, runtime.NumCPU()), o)
+			}
 		case <-reload:
 			hangUp(node, o)
 		case <-ctx.Done():
@@ -126,20 +138,34 @@ func hangUp(node *ringcache.Node, o ringcache.Options) {
 
 // holdProcessors lets the loops keep their processors while they wait, and gives
 // all other goroutines one more: this process is a node and nothing else. Where
-// GOMAXPROCS is set by the environment, it stays.
-func holdProcessors(o *ringcache.Options) {
+// GOMAXPROCS is set by the environment, it stays; otherwise set tells whether it
+// was changed.
+func holdProcessors(o *ringcache.Options) (set bool) {
 	if runtime.GOOS != "linux" || o.IO == "std" || o.TLSCert != "" {
-		return
+		return false
 	}
 	procs := runtime.GOMAXPROCS(0)
 	if o.Loops == 0 {
 		o.Loops = min(procs, runtime.NumCPU(), ringcache.MaxLoops)
 	}
 	if os.Getenv("GOMAXPROCS") == "" && procs <= o.Loops {
-		procs = o.Loops + 1
+		procs, set = o.Loops+1, true
 		runtime.GOMAXPROCS(procs)
 	}
 	o.HoldProcessors = procs > o.Loops
+	return set
+}
+
+// cpuRecheck is how often a node looks at its CPU limit. The runtime stops doing so
+// once GOMAXPROCS has been set.
+const cpuRecheck = 5 * time.Second
+
+// followCPULimit adapts GOMAXPROCS to a new limit. It stays above the loops, which
+// hold their processors.
+func followCPULimit(cpus int, o ringcache.Options) {
+	procs := max(cpus, o.Loops+1)
+	runtime.GOMAXPROCS(procs)
+	o.Logger.Info("the CPU limit has changed; the number of loops follows at the next start", "cpus", cpus, "gomaxprocs", procs, "loops", o.Loops)
 }
 
 // runtimeBase is what the collector may let the Go runtime hold beside session

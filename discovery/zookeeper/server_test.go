@@ -18,19 +18,23 @@ type server struct {
 	ln net.Listener
 	wg sync.WaitGroup
 
-	mu       sync.Mutex
-	nodes    map[string]int64 // path -> the session that owns it, 0: none
-	sessions int64
-	conns    map[net.Conn]struct{}
-	auth     string // what addAuth must bring; "": anything
-	expire   bool   // sessions that come back are told that they are over
-	mute     int32  // the operation that gets no answer
+	mu           sync.Mutex
+	nodes        map[string]int64 // path -> the session that owns it, 0: none
+	guarded      map[string]bool  // paths whose children not everybody may remove
+	readOnlyRoot bool
+	sessions     int64
+	conns        map[net.Conn]struct{}
+	auth         string // what addAuth must bring; "": anything
+	expire       bool   // sessions that come back are told that they are over
+	mute         int32  // the operation that gets no answer
 }
 
 // Operations and errors of the protocol.
 const (
 	opCreate, opDelete, opChildren, opPing, opChildren2, opAuth, opClose = 1, 2, 8, 11, 12, 100, -11
 	errNoNode, errExists, errAuth                                        = -101, -110, -115
+	errNoAuth                                                            = -102
+	permDelete                                                           = 8
 )
 
 func newServer(t *testing.T) *server {
@@ -38,7 +42,7 @@ func newServer(t *testing.T) *server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &server{t: t, ln: ln, nodes: map[string]int64{}, conns: map[net.Conn]struct{}{}}
+	s := &server{t: t, ln: ln, guarded: map[string]bool{}, nodes: map[string]int64{}, conns: map[net.Conn]struct{}{}}
 	s.wg.Go(func() { // ends when ln is closed
 		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
 			s.mu.Lock()
@@ -184,10 +188,14 @@ func (s *server) answer(session int64, op int32, r *in) (code int32, body []byte
 	case opCreate:
 		path := r.text()
 		r.text() // data
+		guarded := true
 		for range r.i32() {
-			r.i32() // permissions
-			r.text()
-			r.text()
+			if perms, scheme, _ := r.i32(), r.text(), r.text(); scheme == "world" && perms&permDelete != 0 {
+				guarded = false
+			}
+		}
+		if s.readOnlyRoot && strings.Count(path, "/") == 1 {
+			return errNoAuth, nil
 		}
 		flags := r.i32()
 		if _, ok := s.nodes[path]; ok {
@@ -198,6 +206,7 @@ func (s *server) answer(session int64, op int32, r *in) (code int32, body []byte
 				return errNoNode, nil
 			}
 		}
+		s.guarded[path] = guarded
 		if s.nodes[path] = 0; flags == 1 {
 			s.nodes[path] = session
 		}

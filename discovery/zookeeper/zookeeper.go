@@ -42,8 +42,10 @@ type Options struct {
 	Path string
 	// Session is ZooKeeper's session timeout, default 10 s, at least 2 s.
 	Session time.Duration
-	// Auth is "scheme:credentials", such as "digest:user:password"; then only that
-	// user may change or remove the entry, and everybody may read it. Default: none.
+	// Auth is "scheme:credentials", such as "digest:user:password". If Path is made
+	// here, only that user may add, change or remove entries, and everybody may read
+	// them. A Path that exists keeps its ACL, which says who may add and remove.
+	// Default: none.
 	Auth string
 }
 
@@ -195,19 +197,17 @@ func (s *Source) Register(ctx context.Context, addr string) error {
 // create makes the path and the entry. An entry of the process before, whose session
 // has not ended yet, gives way.
 func (s *Source) create(conn *zk.Conn, addr string) error {
-	at := ""
-	for part := range strings.SplitSeq(s.o.Path[1:], "/") {
-		at += "/" + part
-		if _, err := conn.Create(at, nil, 0, zk.WorldACL(zk.PermAll)); err != nil && !errors.Is(err, zk.ErrNodeExists) {
-			return fmt.Errorf("zookeeper: create %s: %w", at, err)
-		}
-	}
 	acl := zk.WorldACL(zk.PermAll)
 	if s.scheme != "" {
 		acl = append(zk.WorldACL(zk.PermRead), zk.AuthACL(zk.PermAll)...)
 	}
 	entry := s.o.Path + "/" + addr
 	_, err := conn.Create(entry, []byte(addr), zk.FlagEphemeral, acl)
+	if errors.Is(err, zk.ErrNoNode) {
+		if err = createPath(conn, s.o.Path, acl); err == nil {
+			_, err = conn.Create(entry, []byte(addr), zk.FlagEphemeral, acl)
+		}
+	}
 	if errors.Is(err, zk.ErrNodeExists) {
 		if err = conn.Delete(entry, -1); err == nil || errors.Is(err, zk.ErrNoNode) {
 			_, err = conn.Create(entry, []byte(addr), zk.FlagEphemeral, acl)
@@ -215,6 +215,23 @@ func (s *Source) create(conn *zk.Conn, addr string) error {
 	}
 	if err != nil {
 		return fmt.Errorf("zookeeper: create %s: %w", entry, err)
+	}
+	return nil
+}
+
+// createPath makes a znode, and only those above it that are missing: ZooKeeper
+// checks the right to create before it looks whether a znode exists. acl decides who
+// may add and remove children; the znodes above stay open to other clusters.
+func createPath(conn *zk.Conn, at string, acl []zk.ACL) error {
+	_, err := conn.Create(at, nil, 0, acl)
+	if errors.Is(err, zk.ErrNoNode) && path.Dir(at) != "/" {
+		if err = createPath(conn, path.Dir(at), zk.WorldACL(zk.PermAll)); err != nil {
+			return err
+		}
+		_, err = conn.Create(at, nil, 0, acl)
+	}
+	if err != nil && !errors.Is(err, zk.ErrNodeExists) {
+		return fmt.Errorf("its parent %s: %w", at, err)
 	}
 	return nil
 }

@@ -141,3 +141,24 @@ func TestNobodyAnswers(t *testing.T) {
 		t.Error("seeds from nobody")
 	}
 }
+
+func TestRightsBelongToTheParent(t *testing.T) {
+	s := newServer(t)
+	s.mu.Lock()
+	s.nodes["/ringcache"], s.readOnlyRoot = 0, true
+	s.mu.Unlock()
+	z := source(t, s, "digest:ring:secret")
+	conn, _, err := z.connect(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if err := z.create(conn, "10.0.0.1:7001"); err != nil {
+		t.Fatal(err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.guarded["/ringcache/prod"] {
+		t.Error("anybody may remove the entries")
+	}
+}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/discovery"
+	"github.com/ringcache/ringcache/internal/textfile"
 )
 
 // EnvPrefix begins every variable that configures ring-cache.
@@ -134,7 +135,7 @@ func gather(in Input) ([]given, Faults) {
 	var values []given
 	var faults Faults
 	if in.File != "" {
-		text, err := os.ReadFile(in.File)
+		text, err := textfile.Read(in.File)
 		if err != nil {
 			var pathErr *os.PathError
 			if errors.As(err, &pathErr) {

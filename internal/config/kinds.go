@@ -122,7 +122,7 @@ func orAuto(k Key) Key {
 	set := k.set
 	k.Kind, k.Limit = k.Kind+" or auto", k.Limit+", or auto"
 	k.set = func(c *Config, s string) (string, error) {
-		if strings.TrimSpace(s) == auto {
+		if strings.EqualFold(strings.TrimSpace(s), auto) {
 			return auto, nil
 		}
 		return set(c, s)
@@ -152,7 +152,13 @@ func maxMemory(k Key) Key {
 			shown = FormatSize(c.Options.MaxMemory)
 		}
 		if c.Options.MaxMemory < minMemory {
-			return "", bad("give at least "+FormatSize(minMemory), "%s is too little", shown)
+			do := "give at least " + FormatSize(minMemory)
+			if n, err := strconv.Atoi(s); err == nil && n > 90 {
+				do += "; did you mean " + s + "mb?"
+			} else if n > 0 {
+				do += "; did you mean " + s + "% or " + s + "gb?"
+			}
+			return "", bad(do, "%s is too little", shown)
 		}
 		if c.Options.MaxMemory > ringcache.MaxMemoryLimit {
 			return "", bad("give at most "+FormatSize(ringcache.MaxMemoryLimit)+", and run several nodes", "%s is too much for one node", shown)
@@ -242,7 +248,7 @@ func oneOf(k Key, at func(*Config) *string) Key {
 func yesNo(k Key, at func(*Config) *bool) Key {
 	k.Kind, k.Values = "one of", []string{"no", "yes"}
 	k.set = func(c *Config, s string) (string, error) {
-		v, err := parseOneOf(strings.TrimSpace(s), k.Values)
+		v, err := parseSwitch(s, "yes", "no")
 		*at(c) = v == "yes"
 		return v, err
 	}
@@ -253,7 +259,7 @@ func yesNo(k Key, at func(*Config) *bool) Key {
 func toggle(k Key, at func(*Config) *bool) Key {
 	k.Kind, k.Values = "switch", []string{"on", "off"}
 	k.set = func(c *Config, s string) (string, error) {
-		v, err := parseOneOf(strings.TrimSpace(s), k.Values)
+		v, err := parseSwitch(s, "on", "off")
 		*at(c) = v == "on"
 		return v, err
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path"
 	"strconv"
 	"strings"
 )
@@ -42,39 +41,17 @@ func memoryFrom(root fs.FS) (Memory, error) {
 	if m.Bytes <= 0 {
 		return Memory{}, errors.New("/proc/meminfo has no MemTotal")
 	}
-	groups, err := fs.ReadFile(root, "proc/self/cgroup")
-	if err != nil {
-		return m, nil // a kernel without cgroups
-	}
-	for line := range strings.Lines(string(groups)) {
-		parts := strings.SplitN(strings.TrimSpace(line), ":", 3) // ID:controllers:path
-		if len(parts) != 3 {
-			continue
-		}
-		switch {
-		case parts[0] == "0" && parts[1] == "":
-			m.tighten(root, "sys/fs/cgroup", parts[2], "memory.max", "cgroup v2")
-		case strings.Contains(","+parts[1]+",", ",memory,"):
-			m.tighten(root, "sys/fs/cgroup/memory", parts[2], "memory.limit_in_bytes", "cgroup v1")
-		}
+	for _, dir := range cgroups(root, "memory") {
+		m.tighten(content(root, dir, "memory.limit_in_bytes"), "cgroup v1")
+		m.tighten(content(root, dir, "memory.max"), "cgroup v2")
+		m.tighten(content(root, dir, "memory.high"), "cgroup v2") // above it the kernel throttles
 	}
 	return m, nil
 }
 
-// tighten lowers the limit to the least one from the group up to the mount
-// point. In a container the group's path often does not exist below the
-// mount, which then shows the container's own group.
-func (m *Memory) tighten(root fs.FS, mount, group, file, of string) {
-	for dir := path.Clean("/" + group); ; dir = path.Dir(dir) {
-		text, err := fs.ReadFile(root, path.Join(mount, dir, file))
-		if err == nil {
-			// "max" and v1's huge number both mean no limit.
-			if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && n > 0 && n < m.Bytes {
-				m.Bytes, m.Of = n, of
-			}
-		}
-		if dir == "/" {
-			return
-		}
+// tighten lowers m to a limit. "max" and v1's huge number both mean none.
+func (m *Memory) tighten(limit, of string) {
+	if n, err := strconv.ParseInt(limit, 10, 64); err == nil && n > 0 && n < m.Bytes {
+		m.Bytes, m.Of = n, of
 	}
 }

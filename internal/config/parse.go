@@ -17,6 +17,7 @@ var units = []struct {
 }{
 	{"kib", 1 << 10}, {"mib", 1 << 20}, {"gib", 1 << 30}, {"tib", 1 << 40},
 	{"kb", 1 << 10}, {"mb", 1 << 20}, {"gb", 1 << 30}, {"tb", 1 << 40},
+	{"ki", 1 << 10}, {"mi", 1 << 20}, {"gi", 1 << 30}, {"ti", 1 << 40}, // as in Kubernetes
 	{"k", 1e3}, {"m", 1e6}, {"g", 1e9}, {"t", 1e12}, {"b", 1},
 }
 
@@ -113,7 +114,7 @@ func parseFloat(text string, lo, hi float64) (float64, error) {
 
 func parseOneOf(text string, values []string) (string, error) {
 	for _, v := range values {
-		if text == v {
+		if strings.EqualFold(text, v) {
 			return v, nil
 		}
 	}
@@ -122,6 +123,17 @@ func parseOneOf(text string, values []string) (string, error) {
 		return "", bad(fmt.Sprintf("did you mean %q? (one of: %s)", near, all), "%q is unknown", text)
 	}
 	return "", bad("choose one of: "+all, "%q is unknown", text)
+}
+
+// parseSwitch reads the usual words for true and false, and returns yes or no.
+func parseSwitch(text, yes, no string) (string, error) {
+	switch strings.ToLower(strings.TrimSpace(text)) {
+	case "on", "yes", "true", "1":
+		return yes, nil
+	case "off", "no", "false", "0":
+		return no, nil
+	}
+	return parseOneOf(text, []string{yes, no})
 }
 
 // parseHostPort checks host:port. The host may be empty only where an address

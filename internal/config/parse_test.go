@@ -14,7 +14,7 @@ func TestParseSize(t *testing.T) {
 		text string
 		want int64 // -1 = fault
 	}{
-		{"0", 0}, {"1024", 1024}, {"1b", 1}, {"1k", 1000}, {"1kb", 1024}, {"1kib", 1024}, {"1KB", 1024}, {"1Ki", -1},
+		{"0", 0}, {"1024", 1024}, {"1b", 1}, {"1k", 1000}, {"1kb", 1024}, {"1kib", 1024}, {"1KB", 1024}, {"1Ki", 1024},
 		{"512mb", 512 << 20}, {"512m", 512e6}, {"512 MiB", 512 << 20}, {"1.5gb", 3 << 29}, {"1g", 1e9}, {"2tb", 2 << 40}, {"1t", 1e12},
 		{"0.5kb", 512}, {"1.5", -1}, {"-1", -1}, {"-1kb", -1}, {"", -1}, {"kb", -1}, {"1e3kb", -1}, {"0x10", -1}, {"0x10kb", -1},
 		{"infkb", -1}, {"nankb", -1}, {"1kbb", -1}, {"60%", -1}, {"9999999tb", -1}, {"9223372036854775808", -1}, {"5s", -1},
@@ -98,6 +98,8 @@ func TestMemory(t *testing.T) {
 			"sys/fs/cgroup/a/b/memory.max": file("1073741824\n")}, Memory{gb, "cgroup v2"}, false},
 		{"v2 tighter parent", fstest.MapFS{"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/a/b\n"),
 			"sys/fs/cgroup/a/b/memory.max": file("2147483648\n"), "sys/fs/cgroup/a/memory.max": file("1073741824\n")}, Memory{gb, "cgroup v2"}, false},
+		{"v2 memory.high", fstest.MapFS{"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/a\n"),
+			"sys/fs/cgroup/a/memory.max": file("max\n"), "sys/fs/cgroup/a/memory.high": file("1073741824\n")}, Memory{gb, "cgroup v2"}, false},
 		{"v2 in a container", fstest.MapFS{"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/\n"),
 			"sys/fs/cgroup/memory.max": file("1073741824\n")}, Memory{gb, "cgroup v2"}, false},
 		{"v2 above the machine", fstest.MapFS{"proc/meminfo": meminfo, "proc/self/cgroup": file("0::/\n"),
@@ -117,5 +119,21 @@ func TestMemory(t *testing.T) {
 				t.Errorf("got %+v, %v; want %+v", got, err, tt.want)
 			}
 		})
+	}
+}
+
+func TestCPULimit(t *testing.T) {
+	for want, files := range map[int]map[string]string{
+		math.MaxInt: {"a/cpu.max": "max 100000", "cpu/cpu.cfs_quota_us": "-1", "cpu/cpu.cfs_period_us": "100000"},
+		3:           {"a/cpu.max": "800000 100000", "cpu.max": "250000 100000"},
+		4:           {"cpu/cpu.cfs_quota_us": "400000", "cpu/cpu.cfs_period_us": "100000"},
+	} {
+		root := fstest.MapFS{"proc/self/cgroup": {Data: []byte("3:cpu,cpuacct:/x\n0::/a\n")}}
+		for name, text := range files {
+			root["sys/fs/cgroup/"+name] = &fstest.MapFile{Data: []byte(text + "\n")}
+		}
+		if got := cpuLimitFrom(root); got != want {
+			t.Errorf("%v: %d, want %d", files, got, want)
+		}
 	}
 }

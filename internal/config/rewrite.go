@@ -13,6 +13,8 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/parser"
+
+	"github.com/ringcache/ringcache/internal/textfile"
 )
 
 // rewriteHead stands above the keys that a rewrite added, as in Redis.
@@ -36,9 +38,13 @@ func (c *Config) Rewrite(values map[string]string) error {
 	if err != nil {
 		return err
 	}
-	text, err := replaceValues(path, old, values)
-	if err != nil || text == string(old) {
+	plain := textfile.Decode(old)
+	text, err := replaceValues(path, plain, values)
+	if err != nil || text == string(plain) {
 		return err
+	}
+	if slices.Contains(old, '\r') {
+		text = strings.ReplaceAll(text, "\n", "\r\n")
 	}
 	mode := os.FileMode(0o600)
 	if info, err := os.Stat(path); err == nil {

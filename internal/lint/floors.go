@@ -43,6 +43,8 @@ var Rooms = []Room{
 		Why: "the parser works on bytes, so that every transport, test and fuzz target can drive it"},
 	{Path: "internal/glob", Floor: 0, NoStd: []string{"net", "time", "context"}, NoGo: true,
 		Why: "patterns of clients are matched in many rooms, and in each their time must be bounded alike"},
+	{Path: "internal/textfile", Floor: 0, NoStd: []string{"net", "time", "context"}, NoGo: true,
+		Why: "files that people edit are read in several rooms, and each must accept the same encodings"},
 	{Path: "internal/command", Floor: 0, NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "the command table is data; server, client and node all read it"},
 	{Path: "internal/latency", Floor: 0, NoStd: []string{"net", "context"}, NoGo: true,

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/textfile"
 )
 
 // tlsCheckEvery is how often a handshake may look whether the files changed.
@@ -107,7 +107,7 @@ func (t *TLS) load() (*tlsState, error) {
 	if t.files.CA == "" {
 		return s, nil
 	}
-	text, err := readPEM(t.files.CA)
+	text, err := textfile.Read(t.files.CA)
 	if err != nil {
 		return nil, fmt.Errorf("tls authorities: %w: %w", err, errs.ErrConfig)
 	}
@@ -127,8 +127,8 @@ func (t *TLS) load() (*tlsState, error) {
 
 // loadPair reads a chain of certificates with its key, and notes when it ends.
 func (s *tlsState) loadPair(certFile, keyFile string) (tls.Certificate, error) {
-	chain, chainErr := readPEM(certFile)
-	key, keyErr := readPEM(keyFile)
+	chain, chainErr := textfile.Read(certFile)
+	key, keyErr := textfile.Read(keyFile)
 	pair, err := tls.X509KeyPair(chain, key)
 	if err = cmp.Or(chainErr, keyErr, err); err != nil {
 		return pair, fmt.Errorf("tls certificate %q with key %q: %w: %w", certFile, keyFile, err, errs.ErrConfig)
@@ -138,12 +138,6 @@ func (s *tlsState) loadPair(certFile, keyFile string) (tls.Certificate, error) {
 		s.ends.note(certFile, pair.Leaf)
 	}
 	return pair, nil
-}
-
-// readPEM reads a file without its byte order mark, which would hide the first block.
-func readPEM(name string) ([]byte, error) {
-	text, err := os.ReadFile(name)
-	return bytes.TrimPrefix(text, []byte("\ufeff")), err
 }
 
 // marks notes the files as they are. One that is not there has none.

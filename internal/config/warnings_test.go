@@ -1,0 +1,42 @@
+package config
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestFilesAsPeopleWriteThem(t *testing.T) {
+	const open = "addr: :7001\ncluster-secret: sixteen bytes or more\n"
+	for text, says := range map[string]string{
+		"\ufeffmax-memory: 512Mi\r\nweight: Auto\r\ngossip-tcp: true\r\npolicy: LRU\r\n": "",
+		"max-memory: 60":   "did you mean 60%",
+		"max-memory: 64gb": "above the 8gb",
+		"classes: a:=high": "set policy to priority",
+		open:               "set password",
+	} {
+		file := filepath.Join(t.TempDir(), "ring.yaml")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c, err := Load(Input{File: file, Memory: &Memory{8 << 30, "machine"}})
+		var got string
+		if err != nil {
+			got = err.Error()
+		} else {
+			got = strings.Join(c.Warnings(), "\n")
+		}
+		if !strings.Contains(got, says) || says == "" && got != "" {
+			t.Fatalf("%q: %q, want %q", text, got, says)
+		}
+		if says == "" {
+			if o := c.Options; o.MaxMemory != 512<<20 || o.Weight != 0.5 || !o.GossipTCP || o.Policy != "lru" {
+				t.Errorf("%+v", o)
+			}
+			if err := c.Rewrite(map[string]string{"max-memory": "1gb"}); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+}
