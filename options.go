@@ -238,11 +238,8 @@ type Options struct {
 	// previous owner, with slots that it gains: default 5000 keys and 64 MiB. What
 	// requests need comes at once, whatever these say.
 	WarmRate, WarmBytes int
-	// MirrorReads is the share of reads, 0 (default) to 100 per cent, that is mirrored
-	// to a node which joins in steps: of the slots that its next steps bring it, the
-	// keys that are read and their changes are sent there before, within WarmRate and
-	// WarmBytes. A joining node with a share above 0 waits two seconds before each
-	// step. It should be equal in a cluster.
+	// MirrorReads, 0 to 100, is accepted and has no effect: a joining node fetches each
+	// key when it is first needed, which keeps the hit ratio just as well.
 	MirrorReads int
 
 	// IO is how connections are served: "epoll" by loops over epoll (Linux),

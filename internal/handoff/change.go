@@ -123,3 +123,6 @@ func (t *Transfer) wakeAll() {
 		s.signal()
 	}
 }
+
+// Paused tells whether SetPaused was called with true last.
+func (t *Transfer) Paused() bool { return t.paused.Load() }

@@ -18,12 +18,8 @@ const copyHold = 3 * time.Second
 // none of further ones.
 const maxCopied = 1 << 16
 
-// Bits of a tag.
-const (
-	secondCopy = 1 << 31
-	mirrorCopy = 1 << 30 // of keys that were read, and not of others
-	copyKinds  = secondCopy | mirrorCopy
-)
+// secondCopy marks the tag of copies whose first are at another node.
+const secondCopy = 1 << 31
 
 // spares is what the slots of a Barrier may implement: entries that leave first.
 type spares interface {
@@ -40,7 +36,7 @@ type Copies struct {
 
 // Of returns the process whose content a slot holds copies of.
 func (c *Copies) Of(slot uint16) (Peer, bool) {
-	tag := c.tags[slot%MaxSlots].Load() &^ copyKinds
+	tag := c.tags[slot%MaxSlots].Load() &^ secondCopy
 	if tag == 0 {
 		return Peer{}, false
 	}
@@ -50,17 +46,13 @@ func (c *Copies) Of(slot uint16) (Peer, bool) {
 // second tells whether copies are those of the second successor.
 func (c *Copies) second(slot uint16) bool { return c.tags[slot].Load()&secondCopy != 0 }
 
-// Partial tells whether a slot holds copies of some keys only, by intent: those that
-// were read where it is served.
-func (c *Copies) Partial(slot uint16) bool { return c.tags[slot%MaxSlots].Load()&mirrorCopy != 0 }
-
 // Write runs fn, to which holds tells whether a slot holds copies of p. Until fn
 // has returned no slot changes in that.
 func (c *Copies) Write(p Peer, fn func(holds func(slot uint16) bool)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	tag := c.find(p)
-	fn(func(slot uint16) bool { return tag != 0 && c.tags[slot%MaxSlots].Load()&^copyKinds == tag })
+	fn(func(slot uint16) bool { return tag != 0 && c.tags[slot%MaxSlots].Load()&^secondCopy == tag })
 }
 
 // Held returns the slots with copies of p.
@@ -69,7 +61,7 @@ func (c *Copies) Held(p Peer) (s Set) {
 	defer c.mu.Unlock()
 	tag := c.find(p)
 	for i := range c.tags {
-		if tag != 0 && c.tags[i].Load()&^copyKinds == tag {
+		if tag != 0 && c.tags[i].Load()&^secondCopy == tag {
 			s.Add(uint16(i))
 		}
 	}
@@ -166,17 +158,6 @@ func (b *Barrier) alive(p Peer) bool {
 // copies it has are dropped. second says that another node has the first copies. It
 // returns why that cannot be, "" if it can.
 func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
-	if second {
-		return b.accept(p, slot, secondCopy)
-	}
-	return b.accept(p, slot, 0)
-}
-
-// AcceptMirror is AcceptCopies for copies of keys that are read at p: they are not
-// all that is left when p dies.
-func (b *Barrier) AcceptMirror(p Peer, slot uint16) string { return b.accept(p, slot, mirrorCopy) }
-
-func (b *Barrier) accept(p Peer, slot uint16, kind uint32) string {
 	if b.retired || b.cur == nil {
 		return "this node has no place in the cluster"
 	}
@@ -199,7 +180,10 @@ func (b *Barrier) accept(p Peer, slot uint16, kind uint32) string {
 		return "too many processes"
 	}
 	delete(b.sealed, slot)
-	b.copies.change(slot, tag|kind, func() {
+	if second {
+		tag |= secondCopy
+	}
+	b.copies.change(slot, tag, func() {
 		b.slots.DropSlot(slot)
 		b.setSpare(slot, true)
 	})
@@ -274,7 +258,7 @@ func (b *Barrier) yieldCopies(q *Request, kept []Range) {
 			gone := !b.alive(of) || of.ID == asker.ID && asker.Boot > of.Boot
 			switch {
 			case !ok || of == asker:
-			case gone && !b.copies.second(slot) && !b.copies.Partial(slot) && pull.Has(slot) && !has.Has(slot) && b.cedeCopies(slot, q):
+			case gone && !b.copies.second(slot) && pull.Has(slot) && !has.Has(slot) && b.cedeCopies(slot, q):
 			default:
 				b.dropCopies(slot)
 			}
@@ -299,8 +283,7 @@ func (b *Barrier) cedeCopies(slot uint16, q *Request) bool {
 // copies. Nobody but the process that they are of can have served the slot since
 // they were accepted; ADR 12 says why. If it lives, it has given the slot up
 // for this node, and knows what is newer than the copies: they stay if it has said
-// so. Otherwise they are what is left, unless they are but a mirror: a crash loses
-// what it holds, and brings nothing back, where no copies are asked for.
+// so. Otherwise they are what is left.
 func (b *Barrier) settleCopies() {
 	b.exact = nil
 	b.gained.Each(func(slot uint16) {
@@ -309,7 +292,7 @@ func (b *Barrier) settleCopies() {
 		case !ok:
 		case b.alive(of) && b.isExact(slot, of):
 			b.keepExact(slot)
-		case b.alive(of), b.copies.Partial(slot):
+		case b.alive(of):
 			b.dropCopies(slot)
 		default:
 			b.keepCopies(slot)
@@ -332,7 +315,7 @@ func (b *Barrier) pullable(to topology.NodeID, asked *Set) []Range {
 		})
 	}
 	b.gained.Each(func(slot uint16) {
-		if of, ok := b.copies.Of(slot); ok && !b.alive(of) && !b.copies.Partial(slot) {
+		if of, ok := b.copies.Of(slot); ok && !b.alive(of) {
 			pull.Remove(slot)
 		}
 	})

@@ -12,13 +12,6 @@ func (r *Runner) AcceptCopies(p Peer, slot uint16, second bool) (why string) {
 	return r.b.AcceptCopies(p, slot, second)
 }
 
-// AcceptMirror is Barrier.AcceptMirror.
-func (r *Runner) AcceptMirror(p Peer, slot uint16) (why string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.b.AcceptMirror(p, slot)
-}
-
 // Alive tells whether the targets name that process of a member.
 func (r *Runner) Alive(p Peer) bool {
 	r.mu.Lock()

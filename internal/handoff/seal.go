@@ -1,16 +1,9 @@
 package handoff
 
-// Copies and mirrors at the next owner. When a node gives a slot up for a process
+// Copies at the next owner. When a node gives a slot up for a process
 // that has copies of it, it says whether they are kept up to date, and which keys
 // have changes that may not have arrived: the rest is the latest, and may become
-// content beside the window. ADR 13 has the proof.
-
-const (
-	// sealKeys and sealBytes bound the keys of one agreement that may be behind. A
-	// slot with more gives its copies up.
-	sealKeys  = 1024
-	sealBytes = 16 << 10
-)
+// content beside the window. ADR 12 has the proof.
 
 // SlotKey is a key of a slot.
 type SlotKey struct {

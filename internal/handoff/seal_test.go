@@ -190,7 +190,7 @@ func (c *copyWorld) deliverCopy(r *rand.Rand) {
 	case in.number + 1:
 		in.number++
 		if m.reset {
-			answer.refused = b.AcceptMirror(m.of.from, m.of.slot) != ""
+			answer.refused = b.AcceptCopies(m.of.from, m.of.slot, false) != ""
 		} else {
 			b.copies.Write(m.of.from, func(holds func(uint16) bool) {
 				if answer.refused = !holds(m.of.slot); !answer.refused {
@@ -373,7 +373,7 @@ func TestOnlySealedCopiesStay(t *testing.T) {
 			s := &bitSlots{on: make([]bool, 3)}
 			b := newModelBarrier(0, s)
 			b.Adopt(targets([]int{0, 1}, []int{1, 1, 1}))
-			if why := b.AcceptMirror(Peer{nodeID(1), 1}, 0); why != "" {
+			if why := b.AcceptCopies(Peer{nodeID(1), 1}, 0, false); why != "" {
 				t.Fatal(why)
 			}
 			s.cell(0).value = 7

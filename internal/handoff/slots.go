@@ -120,3 +120,9 @@ func ParseRanges(s string) ([]Range, error) {
 	}
 	return out, nil
 }
+
+// SetOf makes a set of ranges; slots that do not exist are left out.
+func SetOf(rs []Range) (s Set) {
+	s.addRanges(rs)
+	return s
+}

@@ -81,6 +81,8 @@ var Rooms = []Room{
 		Why: "what an operator is told has one form for the node that writes it and the tool that reads it"},
 	{Path: "internal/handoff", Floor: 2, Same: []string{"internal/link"}, Never: []string{"internal/membership"},
 		Why: "moving slots follows Views, not rumours"},
+	{Path: "internal/replica", Floor: 2, Same: []string{"internal/handoff"}, Never: []string{"internal/membership"},
+		Why: "copies are sent and stored here; the barrier, which decides what becomes of them, knows nothing of streams"},
 	{Path: "internal/node", Floor: 3, Modules: []string{xSys}, NoStd: []string{"net/http"},
 		Why: "a node is driven by a server, a test or an embedder: it knows none of them"},
 	{Path: "internal/server", Floor: 4, Modules: []string{xSys}, Never: []string{"internal/node", "internal/engine"},

@@ -188,9 +188,6 @@ func (n *Node) under(s Session, cmd *command.Command, args [][]byte, slot uint16
 	guard(s, c)
 	exec.Keyed(c)
 	tx.Unlock()
-	if n.mirroring() {
-		n.noteReads(cmd, args, slot)
-	}
 	*c = exec.Call{}
 	n.calls.Put(c)
 }

@@ -94,7 +94,6 @@ type Node struct {
 	degraded              atomic.Pointer[string] // why this node is; nil: it is not
 	pings                 pings
 	copies                copies
-	mirror                mirrors
 	publish               func(channel, message []byte, shard bool) int // deliver, made once
 	track                 *tracking
 	pressure              pressure
@@ -114,7 +113,7 @@ func Open(o Options) (*Node, error) {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	o.Steps = o.Steps.WithDefaults()
-	if err := errors.Join(o.Steps.Validate(), validMirror(o.MirrorReads)); err != nil {
+	if err := o.Steps.Validate(); err != nil {
 		return nil, err
 	}
 	n := &Node{o: o, clock: newClock(o.Now), news: make(chan struct{}, 1), place: o.Placement}
@@ -165,7 +164,6 @@ func Open(o Options) (*Node, error) {
 	n.takes.n = n
 	n.transfer = handoff.NewTransfer(handoff.TransferOptions{Engine: n.eng, Caller: &n.takes, Rate: o.WarmRate, Bytes: o.WarmBytes, Logger: n.log})
 	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: n.id, Slots: countedSlots{n.transfer, &n.accounts}, Send: n.sendRelease, Logger: n.log})
-	n.mirror.share.Store(int32(o.MirrorReads))
 	n.openCopies()
 	n.inherit(took)
 	if err = n.openLinks(); err != nil {

@@ -141,8 +141,7 @@ type Options struct {
 	// WarmRate and WarmBytes bound, per second and previous owner, the keys and bytes
 	// that are taken over with gained slots unasked; 0: the defaults of handoff.
 	WarmRate, WarmBytes int
-	// MirrorReads is the share of reads, in per cent, that is mirrored to a node that
-	// joins in steps; a joiner with a share above 0 gives the owners time for that.
+	// MirrorReads has no effect; it is kept for CONFIG GET and INFO.
 	MirrorReads int
 
 	// WholeProcess: the process is this node and nothing else, so what the Go

@@ -135,8 +135,10 @@ func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *re
 		n.ringForPeer(args, w)
 	case cmd.ID == command.RCStanding:
 		n.standingOf(st.id, w)
+	case cmd.ID == command.RCCopy && string(args[1]) != n.id.String():
+		w.Error(codeNotYet + " this is node " + n.id.String())
 	case cmd.ID == command.RCCopy:
-		n.copyCommand(st.id, args, w)
+		n.copies.receiver.Serve(st.id, args, w)
 	}
 }
 

@@ -237,9 +237,6 @@ func (n *Node) inSteps(ctx context.Context, step func(*topology.Member) (last bo
 		} else {
 			end = end.Add(time.Since(waited)) // others had their turn
 		}
-		if what == rampJoin && time.Now().Before(end) && !n.mirrorPause(ctx) {
-			return nil
-		}
 		before, last := n.selfMember(), false
 		if err := n.announce(func(m *topology.Member) { last = step(m) }); err != nil {
 			n.log.Error("cannot announce a step of a change of this node; it stays as it was", "change", what, "error", err)

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -15,17 +13,12 @@ import (
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/replica"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
 const (
-	codeGap = "RCGAP"
-
-	// Words of the answer to RC.COPY.
-	copyRefused = "REFUSED"
-	copyHeld    = "HELD"
-
 	// copyGather is how long changes of bits and Views gather before the places of
 	// copies follow them.
 	copyGather = 10 * time.Millisecond
@@ -36,12 +29,12 @@ const (
 // copies are those that this node keeps at others, and those of others here.
 type copies struct {
 	links    *link.Peers // of its own: copies never stand before a RELEASE
-	streams  *handoff.Streams
-	receiver *handoff.Receiver
+	streams  *replica.Streams
+	receiver *replica.Receiver
 
-	reads  atomic.Uint64 // that copies have answered
-	routed *published    // whose routes have copies; for copyLoop only
-	again  chan struct{} // capacity 1: mirror-reads has changed
+	reads       atomic.Uint64 // that copies have answered
+	routed      *published    // whose routes have copies; for copyLoop only
+	mirrorReads atomic.Int32  // a setting without effect
 
 	waits    context.Context // of WAIT: ends before the node does
 	endWaits context.CancelFunc
@@ -57,10 +50,10 @@ var ended = func() context.Context {
 func (n *Node) openCopies() {
 	c := &n.copies
 	c.waits, c.endWaits = context.WithCancel(n.ctx)
-	c.receiver = handoff.NewReceiver(n.barrier, n.eng)
-	c.again = make(chan struct{}, 1)
+	c.receiver = replica.NewReceiver(n.barrier, n.eng)
+	n.setMirrorReads(n.o.MirrorReads)
 	if n.o.Port != 0 && !n.o.Standalone {
-		c.streams = handoff.NewStreams(handoff.StreamOptions{Engine: n.eng, Send: n.sendCopies, MirrorPace: n.mirrorPace, Logger: n.log})
+		c.streams = replica.NewStreams(replica.StreamOptions{Engine: n.eng, Send: n.sendCopies, Logger: n.log})
 		n.barrier.SealBy(c.streams)
 	}
 }
@@ -82,7 +75,6 @@ func (n *Node) copyLoop() {
 		n.placeCopies()
 		select {
 		case <-changed:
-		case <-n.copies.again:
 		case <-n.ctx.Done():
 			return
 		}
@@ -108,13 +100,9 @@ func (n *Node) placeCopies() {
 		v.Successor(0) // computed before locks are taken
 	}
 	if n.copies.receiver.Figures().Slots > 0 {
-		warming := n.selfMember().State == topology.Warming
 		n.barrier.DropCopies(func(slot uint16, _ handoff.Peer, owned bool) bool {
-			switch {
-			case !owned:
+			if !owned {
 				return true // the next agreement or opening decides
-			case n.barrier.Copies().Partial(slot):
-				return warming // a step that is to come may bring the slot
 			}
 			var room [topology.MaxReplicas]int
 			for _, i := range v.Successors(room[:0], slot, topology.MaxReplicas) {
@@ -125,26 +113,18 @@ func (n *Node) placeCopies() {
 			return false
 		})
 	}
-	mirror := n.mirrorsOf(p)
-	if n.copies.streams == nil || n.o.Replicas == 0 && mirror == nil && !n.mirror.planned {
+	if n.copies.streams == nil || n.o.Replicas == 0 {
 		return
 	}
-	n.mirror.planned = mirror != nil
-	if mirror == nil {
-		n.mirror.to.Store(nil)
-		mirror = func(uint16) int { return -1 }
-	} else {
-		n.mirror.to.Store(n.copies.streams)
-	}
-	targets := make([]handoff.Target, v.Len())
+	targets := make([]replica.Target, v.Len())
 	for i := range targets {
 		m := v.Member(i)
-		targets[i] = handoff.Target{Peer: handoff.Peer{ID: m.ID, Boot: m.Boot}, Addr: m.Addr()}
+		targets[i] = replica.Target{Peer: handoff.Peer{ID: m.ID, Boot: m.Boot}, Addr: m.Addr()}
 	}
-	n.copies.streams.PlanMirrors(targets, n.o.Replicas, func(slot uint16, room []int) []int {
+	n.copies.streams.Plan(targets, n.o.Replicas, func(slot uint16, room []int) []int {
 		owner := v.Owner(slot)
 		switch {
-		case n.o.Replicas == 0 || owner < 0 || !n.eng.Serving(slot):
+		case owner < 0 || !n.eng.Serving(slot):
 			return nil
 		case !p.isSelf(owner):
 			if n.copies.streams.Keeps(slot, targets[owner].Peer) {
@@ -153,81 +133,17 @@ func (n *Node) placeCopies() {
 			return nil
 		}
 		return v.Successors(room, slot, n.o.Replicas)
-	}, mirror)
+	})
 }
 
-// sendCopies sends RC.COPY <ID of the node that is meant> <own boot> <stream>
-// <number> <sent> <age> <count> <sum> <heads> [<key> [<value>] ...].
-func (n *Node) sendCopies(ctx context.Context, to handoff.Peer, addr string, b *handoff.CopyBatch) (t handoff.Taken, err error) {
-	num := func(u uint64) []byte { return strconv.AppendUint(nil, u, 10) }
-	args := make([][]byte, 0, 10+len(b.Data))
-	args = append(args, []byte("RC.COPY"), []byte(to.ID.String()), num(n.boot), num(b.Stream), num(b.Number),
-		num(uint64(b.Sent)), num(uint64(b.Age)), num(uint64(b.Count)), num(b.Sum), b.Heads)
-	v, err := n.copies.links.Do(ctx, addr, resp.AppendCommand(nil, append(args, b.Data...)...))
+func (n *Node) sendCopies(ctx context.Context, to handoff.Peer, addr string, b *replica.CopyBatch) (replica.Taken, error) {
+	v, err := n.copies.links.Do(ctx, addr, b.Command(to.ID, n.boot))
 	if err != nil {
 		n.failed(ctx, to.ID, err)
-		return t, err
+		return replica.Taken{}, err
 	}
 	n.heard(to.ID)
-	words := strings.Fields(v.Text())
-	switch {
-	case v.Kind == resp.Error && len(words) > 1 && words[0] == codeGap:
-		want, _ := strconv.ParseUint(words[1], 10, 64)
-		return t, &handoff.GapError{Want: want}
-	case v.Kind == resp.Error || len(words) == 0 || words[0] != "OK":
-		return t, fmt.Errorf("%w: answer %.60q to RC.COPY", errs.ErrUnavailable, v.Text())
-	}
-	for i := 1; i < len(words) && err == nil; i++ {
-		switch words[i] {
-		case copyRefused:
-			if i++; i < len(words) {
-				t.Refused, err = handoff.ParseRanges(words[i])
-			}
-		case copyHeld:
-			t.Differs = true
-			if i++; i < len(words) {
-				t.Held, err = handoff.ParseRanges(words[i])
-			}
-		}
-	}
-	return t, err
-}
-
-// copyCommand answers RC.COPY: OK, with REFUSED and slots that this node takes no
-// copies of, or HELD and those that it has copies of if the sender thinks of
-// others; RCGAP and a number if the batch is not the next one.
-func (n *Node) copyCommand(from topology.NodeID, args [][]byte, w *resp.Writer) {
-	if string(args[1]) != n.id.String() {
-		w.Error(codeNotYet + " this is node " + n.id.String())
-		return
-	}
-	var nums [7]uint64
-	for i := range nums {
-		var err error
-		if nums[i], err = strconv.ParseUint(string(args[2+i]), 10, 64); err != nil {
-			w.Error(errNotInteger)
-			return
-		}
-	}
-	b := &handoff.CopyBatch{Stream: nums[1], Number: nums[2], Sent: int64(nums[3]), Age: int64(nums[4]),
-		Count: int(nums[5]), Sum: nums[6], Heads: args[9], Data: args[10:]}
-	t, err := n.copies.receiver.Take(handoff.Peer{ID: from, Boot: nums[0]}, b)
-	switch gap := (*handoff.GapError)(nil); {
-	case errors.As(err, &gap):
-		w.Error(codeGap + " " + strconv.FormatUint(gap.Want, 10) + " is the next batch")
-		return
-	case err != nil:
-		w.Error("ERR " + err.Error())
-		return
-	}
-	text := "OK"
-	if len(t.Refused) > 0 {
-		text += " " + copyRefused + " " + handoff.FormatRanges(t.Refused)
-	}
-	if t.Differs {
-		text += " " + copyHeld + " " + handoff.FormatRanges(t.Held)
-	}
-	w.Simple(text)
+	return replica.ParseAnswer(v)
 }
 
 // waitCommand answers WAIT numreplicas timeout: how many successors have everything
@@ -273,7 +189,7 @@ func (n *Node) answerFromCopy(s Session, cmd *command.Command, args [][]byte, sl
 	}
 	all := n.barrier.Copies()
 	of, ok := all.Of(slot)
-	if !ok || all.Partial(slot) {
+	if !ok {
 		return false
 	}
 	latest, last := n.isLatest(of, slot)
@@ -319,7 +235,7 @@ func (n *Node) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
 func (n *Node) instead(ctx context.Context, cmd *command.Command, args [][]byte) (resp.Value, error) {
 	slot, any, one := slotOf(cmd, args)
 	all := n.barrier.Copies()
-	if _, here := all.Of(slot); !any || !one || !here || all.Partial(slot) || !readOnly(cmd, args) {
+	if _, here := all.Of(slot); !any || !one || !here || !readOnly(cmd, args) {
 		return n.router.Do(ctx, args...)
 	}
 	part, silent := ctx, n.router.Silent(slot)
@@ -386,7 +302,7 @@ func (n *Node) installCopies(p *published) {
 // infoCopies tells how far the copies are: lag is what was written here and not
 // acknowledged by a successor yet.
 func (n *Node) infoCopies(t *infoText) {
-	var f handoff.StreamFigures
+	var f replica.StreamFigures
 	if n.copies.streams != nil {
 		f = n.copies.streams.Figures()
 	}
@@ -394,7 +310,6 @@ func (n *Node) infoCopies(t *infoText) {
 	var keys, sent uint64
 	var ms int64
 	slots, full := 0, 0
-	f.Targets = slices.DeleteFunc(f.Targets, func(to handoff.TargetFigures) bool { return to.Slots == 0 && to.Mirrors > 0 })
 	for _, to := range f.Targets {
 		keys, sent, slots, full = keys+to.LagKeys, sent+to.Sent, slots+to.Slots, full+to.Full
 		ms = max(ms, to.LagMs)
@@ -414,11 +329,30 @@ func (n *Node) infoCopies(t *infoText) {
 	t.add("ringcache_replica_gaps", r.Gaps)
 	t.add("ringcache_replica_reads", n.copies.reads.Load())
 	t.add("ringcache_replica_takeovers", n.barrier.TakenOver()) // slots
-	t.add("ringcache_mirror_reads", n.mirror.share.Load())      // per cent
-	t.add("ringcache_mirror_sent", f.Mirrored)                  // values
-	t.add("ringcache_handoff_kept_slots", n.barrier.Kept())     // that came with copies which were the latest
+	t.add("ringcache_mirror_reads", n.copies.mirrorReads.Load())
+	t.add("ringcache_mirror_sent", 0)
+	t.add("ringcache_handoff_kept_slots", n.barrier.Kept()) // that came with copies which were the latest
 	for i, to := range f.Targets {
 		t.add(fmt.Sprintf("ringcache_replica%d", i), fmt.Sprintf("addr=%s,slots=%d,complete=%d,lag_keys=%d,lag_ms=%d,sent=%d,filled=%d",
 			to.Addr, to.Slots, to.Full, to.LagKeys, to.LagMs, to.Sent, to.Filled))
 	}
+}
+
+func (n *Node) setMirrorReads(share int) {
+	if n.copies.mirrorReads.Store(int32(share)); share != 0 {
+		n.log.Warn("mirror-reads has no effect any more; remove the setting", "value", share)
+	}
+}
+
+// mirrorReadsParam is CONFIG SET mirror-reads.
+var mirrorReadsParam = variable{
+	key: "mirror-reads",
+	get: func(n *Node) string { return strconv.Itoa(int(n.copies.mirrorReads.Load())) },
+	check: func(n *Node, v string) (func() error, error) {
+		share, err := strconv.Atoi(v)
+		if err != nil || share < 0 || share > 100 {
+			return nil, errors.New("argument must be between 0 and 100 inclusive")
+		}
+		return func() error { n.setMirrorReads(share); return nil }, nil
+	},
 }

@@ -161,13 +161,15 @@ func (n *Node) lastCopies() {
 	}
 	n.barrier.Close() // no slot is opened any more
 	n.lastServed = make([]bool, ring.Slots)
-	for slot := range uint16(ring.Slots) {
-		n.lastServed[slot] = n.eng.Serving(slot) // only the barrier changes it
-		n.eng.SetServing(slot, false)
+	stop := func() {
+		for slot := range uint16(ring.Slots) {
+			n.lastServed[slot] = n.eng.Serving(slot) // only the barrier changes it
+			n.eng.SetServing(slot, false)
+		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lastCopiesWait)
 	defer cancel()
-	if !n.copies.streams.Flush(ctx) {
+	if !n.copies.streams.Flush(ctx, stop) {
 		n.log.Warn("not all copies have the last changes of this node: until it is back, reads may be answered with older values", "waited", lastCopiesWait.String())
 	}
 }

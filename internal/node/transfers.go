@@ -77,7 +77,7 @@ func estimate(e *operate.Change) {
 
 // transferFigures adds what this node says of its transfers.
 func (n *Node) transferFigures(f *operate.Figures) {
-	keys, bytes := n.transfer.Rate()
+	keys, bytes := n.transfer.Rates()
 	t := n.transfer.Figures()
 	f.Transfers, f.Paused = true, n.transfer.Paused()
 	f.KeysLimit, f.BytesLimit = float64(keys), float64(bytes)
@@ -152,12 +152,12 @@ func (n *Node) migrateForPeer(args [][]byte, w *resp.Writer) {
 	case "RESUME":
 		n.setTransferPaused(false)
 	default:
-		keys, bytes := n.transfer.Rate()
-		numbers := []int64{keys, bytes}
+		keys, bytes := n.transfer.Rates()
+		numbers := []int{keys, bytes}
 		for i, text := range what[1:] {
-			numbers[i], _ = strconv.ParseInt(text, 10, 64) // checked
+			numbers[i], _ = strconv.Atoi(text) // checked
 		}
-		n.setTransferRate(int(numbers[0]), int(numbers[1]))
+		n.setTransferRate(numbers[0], numbers[1])
 	}
 	self := n.selfMember()
 	n.events.add(n.clock.millis(), "migrate", &self, strings.ToLower(strings.Join(what, " ")))

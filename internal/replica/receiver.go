@@ -1,4 +1,4 @@
-package handoff
+package replica
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
@@ -21,7 +22,7 @@ const (
 // Receiver stores the copies that other nodes stream to this one. It is safe for
 // concurrent use.
 type Receiver struct {
-	run *Runner
+	run *handoff.Runner
 	eng *engine.Engine
 
 	mu      sync.Mutex
@@ -34,7 +35,7 @@ type Receiver struct {
 // inbound is what is known of the stream of one process.
 type inbound struct {
 	mu     sync.Mutex // held while a Batch is taken
-	peer   Peer
+	peer   handoff.Peer
 	stream uint64
 	number uint64
 	answer Taken // to the last Batch
@@ -46,11 +47,11 @@ type inbound struct {
 // Taken is what a receiver answers to a Batch.
 type Taken struct {
 	// Refused are slots of records that were not taken: no copies of them are kept.
-	Refused []Range
+	Refused []handoff.Range
 	// Differs says that Held, the slots that copies are kept of, are not those
 	// that Count and Sum mean.
 	Differs bool
-	Held    []Range
+	Held    []handoff.Range
 }
 
 // GapError says that a Batch does not follow the one before: the stream has to
@@ -60,13 +61,13 @@ type GapError struct{ Want uint64 }
 func (e *GapError) Error() string { return fmt.Sprintf("batch %d is the next", e.Want) }
 
 // NewReceiver makes the receiver of a node. The Slots of run are those of eng.
-func NewReceiver(run *Runner, eng *engine.Engine) *Receiver {
+func NewReceiver(run *handoff.Runner, eng *engine.Engine) *Receiver {
 	v := &Receiver{run: run, eng: eng, streams: map[topology.NodeID]*inbound{}}
 	v.flushes.Store(eng.Flushes())
 	return v
 }
 
-func (v *Receiver) inbound(p Peer) *inbound {
+func (v *Receiver) inbound(p handoff.Peer) *inbound {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	in := v.streams[p.ID]
@@ -89,7 +90,7 @@ func (v *Receiver) inbound(p Peer) *inbound {
 
 // Take takes a Batch of a stream in. A Batch that was taken before is answered as
 // it was then. Errors: *GapError, or what is wrong with the Batch.
-func (v *Receiver) Take(p Peer, b *CopyBatch) (Taken, error) {
+func (v *Receiver) Take(p handoff.Peer, b *CopyBatch) (Taken, error) {
 	v.dropFlushed()
 	in := v.inbound(p)
 	in.mu.Lock()
@@ -101,7 +102,7 @@ func (v *Receiver) Take(p Peer, b *CopyBatch) (Taken, error) {
 		}
 		in.peer, in.stream, in.number, in.bestAt = p, b.Stream, 0, 0
 		// What the streams before have left is not kept up to date any more.
-		v.run.DropCopies(func(_ uint16, of Peer, _ bool) bool { return of != p })
+		v.run.DropCopies(func(_ uint16, of handoff.Peer, _ bool) bool { return of != p })
 	}
 	switch b.Number {
 	case in.number:
@@ -131,8 +132,8 @@ func (in *inbound) late(now int64, b *CopyBatch) int64 {
 }
 
 // take stores what a Batch carries.
-func (v *Receiver) take(p Peer, b *CopyBatch, late int64) (t Taken, err error) {
-	var refused Set
+func (v *Receiver) take(p handoff.Peer, b *CopyBatch, late int64) (t Taken, err error) {
+	var refused handoff.Set
 	var some []record // to be stored in one go
 	store := func() {
 		if len(some) > 0 {
@@ -144,13 +145,7 @@ func (v *Receiver) take(p Peer, b *CopyBatch, late int64) (t Taken, err error) {
 		switch r.kind {
 		case recordReset:
 			store()
-			why := ""
-			if r.ttl == resetMirror {
-				why = v.run.AcceptMirror(p, r.slot)
-			} else {
-				why = v.run.AcceptCopies(p, r.slot, r.ttl > 0)
-			}
-			if why != "" {
+			if r.ttl == resetMirror || v.run.AcceptCopies(p, r.slot, r.ttl == resetSecond) != "" {
 				// What is here of it from before is not kept up to date any more.
 				v.run.EndCopies(p, r.slot)
 				refused.Add(r.slot)
@@ -170,7 +165,7 @@ func (v *Receiver) take(p Peer, b *CopyBatch, late int64) (t Taken, err error) {
 	v.refused.Add(uint64(refused.Len()))
 	if b.Len() == 0 {
 		held := v.run.Copies().Held(p)
-		if t.Differs = held.Len() != b.Count || held.sum() != b.Sum; t.Differs {
+		if t.Differs = held.Len() != b.Count || sumOf(&held) != b.Sum; t.Differs {
 			t.Held = held.Ranges()
 		}
 	}
@@ -178,7 +173,7 @@ func (v *Receiver) take(p Peer, b *CopyBatch, late int64) (t Taken, err error) {
 }
 
 // store changes the copies of one process.
-func (v *Receiver) store(p Peer, some []record, late int64, refused *Set) {
+func (v *Receiver) store(p handoff.Peer, some []record, late int64, refused *handoff.Set) {
 	v.run.Copies().Write(p, func(holds func(slot uint16) bool) {
 		for _, r := range some {
 			if !holds(r.slot) {
@@ -214,7 +209,7 @@ func (v *Receiver) put(r *record, late int64) {
 // included: the senders hear of it and send them again.
 func (v *Receiver) dropFlushed() {
 	if n := v.eng.Flushes(); v.flushes.Swap(n) != n {
-		v.run.DropCopies(func(uint16, Peer, bool) bool { return false })
+		v.run.DropCopies(func(uint16, handoff.Peer, bool) bool { return false })
 	}
 }
 
@@ -234,8 +229,8 @@ func (v *Receiver) Figures() ReceiverFigures {
 	f.Streams = len(v.streams)
 	v.mu.Unlock()
 	c := v.run.Copies()
-	for s := range c.tags {
-		if c.tags[s].Load() != 0 {
+	for slot := range uint16(handoff.MaxSlots) {
+		if _, ok := c.Of(slot); ok {
 			f.Slots++
 		}
 	}

@@ -1,9 +1,11 @@
-package handoff
+package replica
 
 import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/handoff"
 )
 
 // TestClockSetBackOverARestart: an owner has restarted, and its clock was set back
@@ -13,7 +15,7 @@ func TestClockSetBackOverARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStreamTest(t, StreamOptions{})
 		defer s.close()
-		before := Peer{s.owner.ID, s.owner.Boot + 8}
+		before := handoff.Peer{ID: s.owner.ID, Boot: s.owner.Boot + 8}
 		if _, err := s.receiver.Take(before, &CopyBatch{Stream: 1, Number: 1}); err != nil {
 			t.Fatal(err)
 		}
@@ -77,7 +79,7 @@ func TestRefusedCopiesGo(t *testing.T) {
 		if _, ok := s.run.Copies().Of(slot); !ok || !hasKey(s.to, slot, "k") {
 			t.Fatal("the copy was not taken")
 		}
-		owner := make([]int, MaxSlots)
+		owner := make([]int, handoff.MaxSlots)
 		for i := range owner {
 			owner[i] = 1
 		}

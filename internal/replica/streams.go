@@ -1,15 +1,16 @@
-package handoff
+package replica
 
 import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/topology"
 )
 
 // Bounds of the streams of copies.
@@ -39,14 +40,11 @@ type StreamOptions struct {
 	Engine *engine.Engine
 	// Send hands a Batch to a receiver and returns its answer; a *GapError says
 	// that the stream has to begin anew. addr is that of the last Plan.
-	Send func(ctx context.Context, to Peer, addr string, b *CopyBatch) (Taken, error)
+	Send func(ctx context.Context, to handoff.Peer, addr string, b *CopyBatch) (Taken, error)
 	// Rate and Bytes bound, per second and receiver, what is sent because it is
 	// there and not because it has changed; 0: DefaultCopyRate, DefaultCopyBytes.
 	Rate, Bytes int
-	// MirrorPace bounds, per second and receiver, what is sent because it was read;
-	// nil: Rate and Bytes. It may change; without keys nothing is sent.
-	MirrorPace func() (keys, bytes int64)
-	Logger     *slog.Logger
+	Logger      *slog.Logger
 }
 
 // Defaults of StreamOptions.
@@ -79,7 +77,7 @@ type Streams struct {
 	reading sync.Mutex
 
 	mu      sync.Mutex
-	targets map[Peer]*target
+	targets map[handoff.Peer]*target
 	last    uint64         // stream number
 	feeds   []*engine.Feed // nil without receivers
 	asked   uint64         // passes over the feeds that somebody waits for
@@ -87,26 +85,21 @@ type Streams struct {
 	moved   chan struct{}  // closed and replaced at each acknowledgement and pass
 	closed  bool
 
-	resyncs, lost, mirrored atomic.Uint64
+	resyncs, lost atomic.Uint64
 }
 
 // plan says where the copies of a slot are kept. It is immutable.
 type plan struct {
-	slots [MaxSlots][copyPlaces]*target
+	slots [handoff.MaxSlots][topology.MaxReplicas]*target
 	want  int // copies of each slot
 }
-
-const (
-	mirrorPlace = 2 // of plan.slots: where keys that are read are copied
-	copyPlaces  = mirrorPlace + 1
-)
 
 // noPlan has no receivers.
 var noPlan plan
 
 // Target is a node that may keep copies.
 type Target struct {
-	Peer Peer
+	Peer handoff.Peer
 	Addr string
 }
 
@@ -121,7 +114,7 @@ func NewStreams(o StreamOptions) *Streams {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Streams{o: o, eng: o.Engine, wake: make(chan struct{}, 1), targets: map[Peer]*target{}, moved: make(chan struct{})}
+	s := &Streams{o: o, eng: o.Engine, wake: make(chan struct{}, 1), targets: map[handoff.Peer]*target{}, moved: make(chan struct{})}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.plan.Store(&noPlan)
 	return s
@@ -141,39 +134,24 @@ func (s *Streams) Close() {
 // targets. Slots without any, or that are not served, end where they were kept.
 // want is how many copies there should be of each slot.
 func (s *Streams) Plan(targets []Target, want int, to func(slot uint16, room []int) []int) {
-	s.PlanMirrors(targets, want, to, func(uint16) int { return -1 })
-}
-
-// PlanMirrors is Plan for slots that are about to move, too: mirror gives, for a
-// slot, the index into targets of the node that gets copies of the keys that are
-// read from now on (see Read), below 0 for none.
-func (s *Streams) PlanMirrors(targets []Target, want int, to func(slot uint16, room []int) []int, mirror func(slot uint16) int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || s.final.Load() {
 		return
 	}
 	next := &plan{want: want}
-	wanted := map[Peer]*wants{}
-	add := func(slot uint16, place, j int) *wants {
-		p := targets[j].Peer
-		if wanted[p] == nil {
-			wanted[p] = new(wants)
-		}
-		wanted[p].slots.Add(slot)
-		next.slots[slot][place] = s.target(targets[j])
-		return wanted[p]
-	}
-	var room [mirrorPlace]int
-	for slot := range uint16(MaxSlots) {
-		all := to(slot, room[:0])
-		for i, j := range all {
-			if w := add(slot, i, j); i > 0 {
-				w.seconds.Add(slot)
+	wanted := map[handoff.Peer]*wants{}
+	var room [topology.MaxReplicas]int
+	for slot := range uint16(handoff.MaxSlots) {
+		for place, j := range to(slot, room[:0]) {
+			p := targets[j].Peer
+			if wanted[p] == nil {
+				wanted[p] = new(wants)
 			}
-		}
-		if j := mirror(slot); j >= 0 && !slices.Contains(all, j) {
-			add(slot, mirrorPlace, j).mirrors.Add(slot)
+			if wanted[p].slots.Add(slot); place > 0 {
+				wanted[p].seconds.Add(slot)
+			}
+			next.slots[slot][place] = s.target(targets[j])
 		}
 	}
 	if len(wanted) > 0 && s.feeds == nil && !s.beginFeeds() {
@@ -333,7 +311,7 @@ func (s *Streams) readFeed(shard int, f *engine.Feed, events []engine.Event) []e
 
 // eachSlot calls fn for the slots of a shard and where their copies are.
 func (s *Streams) eachSlot(shard int, p *plan, fn func(slot uint16, t *target)) {
-	for slot := shard; slot < MaxSlots; slot += s.eng.Shards() {
+	for slot := shard; slot < handoff.MaxSlots; slot += s.eng.Shards() {
 		for _, t := range p.slots[slot] {
 			if t != nil {
 				fn(uint16(slot), t)
@@ -352,82 +330,11 @@ func (s *Streams) all() []*target {
 	return all
 }
 
-// Wait returns how many copies there are of everything that was written to this
-// node before the call: as many as each slot that it serves has. It waits until
-// there are enough, or ctx is done.
-func (s *Streams) Wait(ctx context.Context, enough int) int {
-	s.mu.Lock()
-	s.asked++
-	pass := s.asked
-	s.mu.Unlock()
-	s.nudge()
-	var goals map[*target]uint64
-	for {
-		s.mu.Lock()
-		moved, done, idle := s.moved, s.passed >= pass, len(s.feeds) == 0
-		s.mu.Unlock()
-		have := 0
-		if done && goals == nil {
-			goals = map[*target]uint64{}
-			for _, t := range s.all() {
-				goals[t] = t.position()
-			}
-		}
-		if done && !idle {
-			have = s.copies(goals)
-		}
-		if done && have >= enough {
-			return have
-		}
-		select {
-		case <-moved:
-		case <-ctx.Done():
-			return have
-		case <-s.ctx.Done():
-			return have
-		}
-	}
-}
-
-// copies returns the number of copies that every served slot has of what was
-// queued up to the goals.
-func (s *Streams) copies(goals map[*target]uint64) int {
-	p := s.plan.Load()
-	least := p.want
-	reached := map[*target]*[MaxSlots]bool{}
-	for t, goal := range goals {
-		if full := t.reached(goal); full != nil {
-			reached[t] = full
-		}
-	}
-	served := false
-	for slot := range uint16(MaxSlots) {
-		if !s.eng.Serving(slot) {
-			continue
-		}
-		served = true
-		n := 0
-		for _, t := range p.slots[slot] {
-			if full := reached[t]; t != nil && full != nil && full[slot] {
-				n++
-			}
-		}
-		if least = min(least, n); least == 0 {
-			return 0
-		}
-	}
-	if !served {
-		return 0
-	}
-	return least
-}
-
 // TargetFigures are those of one receiver.
 type TargetFigures struct {
-	Peer         Peer
+	Peer         handoff.Peer
 	Addr         string
 	Slots, Full  int    // that it should have copies of; that it has all copies of
-	Mirrors      int    // slots of which it gets what is read, and no others
 	LagKeys      uint64 // changes that it has not acknowledged
 	LagMs        int64  // age of the oldest of them
 	Sent, Filled uint64 // values and deletions; of these, of what was there before
@@ -435,15 +342,14 @@ type TargetFigures struct {
 
 // StreamFigures are those of Streams.
 type StreamFigures struct {
-	Targets  []TargetFigures
-	Resyncs  uint64 // slots whose copies had to be sent anew
-	Lost     uint64 // changes that nobody read in time
-	Mirrored uint64 // values that were sent because they were read
+	Targets []TargetFigures
+	Resyncs uint64 // slots whose copies had to be sent anew
+	Lost    uint64 // changes that nobody read in time
 }
 
 // Figures returns how far the receivers are.
 func (s *Streams) Figures() StreamFigures {
-	f := StreamFigures{Resyncs: s.resyncs.Load(), Lost: s.lost.Load(), Mirrored: s.mirrored.Load()}
+	f := StreamFigures{Resyncs: s.resyncs.Load(), Lost: s.lost.Load()}
 	for _, t := range s.all() {
 		f.Targets = append(f.Targets, t.figures())
 	}

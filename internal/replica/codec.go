@@ -1,8 +1,10 @@
-package handoff
+package replica
 
 import (
 	"encoding/binary"
 	"errors"
+
+	"github.com/ringcache/ringcache/internal/handoff"
 )
 
 // The records of a CopyBatch of copies.
@@ -21,7 +23,7 @@ const headBytes = 1 + 2 + 8
 const (
 	resetFirst  = 0
 	resetSecond = 1 // somebody else has the first copies
-	resetMirror = 2 // only of keys that are read
+	resetMirror = 2 // only of keys that are read, from an earlier release; refused
 )
 
 // MaxRecords is the most records of a CopyBatch.
@@ -81,7 +83,7 @@ func (b *CopyBatch) records(fn func(r record)) error {
 			default:
 				return errCopyBatch
 			}
-			if r.slot >= MaxSlots || r.ttl < 0 || len(data) < n {
+			if r.slot >= handoff.MaxSlots || r.ttl < 0 || len(data) < n {
 				return errCopyBatch
 			}
 			if n > 0 {
@@ -104,8 +106,8 @@ func (b *CopyBatch) records(fn func(r record)) error {
 	}
 }
 
-// sum is what CopyBatch.Sum has of a set of slots.
-func (s *Set) sum() (sum uint64) {
+// sumOf is what CopyBatch.Sum has of a set of slots.
+func sumOf(s *handoff.Set) (sum uint64) {
 	s.Each(func(slot uint16) { sum = sum*0x9e3779b97f4a7c15 + uint64(slot) + 1 })
 	return sum
 }

@@ -1,4 +1,4 @@
-package handoff
+package replica
 
 import (
 	"context"
@@ -11,16 +11,18 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/topology"
 )
 
 // streamTest is a node 1 that serves all slots and keeps copies at node 0.
 type streamTest struct {
 	tb       testing.TB
 	from, to *engine.Engine
-	run      *Runner
+	run      *handoff.Runner
 	receiver *Receiver
 	streams  *Streams
-	owner    Peer
+	owner    handoff.Peer
 
 	mu    sync.Mutex
 	fault func(b *CopyBatch) (before, after error) // of a call; the Batch is taken if before is nil
@@ -28,7 +30,7 @@ type streamTest struct {
 }
 
 func newStreamTest(tb testing.TB, o StreamOptions) *streamTest {
-	s := &streamTest{tb: tb, owner: Peer{nodeID(1), 1}}
+	s := &streamTest{tb: tb, owner: handoff.Peer{ID: nodeID(1), Boot: 1}}
 	now := func() int64 { return time.Now().UnixMilli() }
 	open := func() *engine.Engine {
 		e, err := engine.New(engine.Options{Now: now, MaxBytes: 32 << 20, Shards: 16, NoBackground: true})
@@ -39,13 +41,13 @@ func newStreamTest(tb testing.TB, o StreamOptions) *streamTest {
 		return e
 	}
 	s.from, s.to = open(), open()
-	for slot := range uint16(MaxSlots) {
+	for slot := range uint16(handoff.MaxSlots) {
 		s.from.SetServing(slot, true)
 	}
-	s.run = NewRunner(RunnerOptions{Self: nodeID(0), Slots: NewTransfer(TransferOptions{Engine: s.to}), Send: func(context.Context, Ask) (Answer, error) {
-		return Answer{}, errors.New("nobody is asked")
+	s.run = handoff.NewRunner(handoff.RunnerOptions{Self: nodeID(0), Slots: handoff.NewTransfer(handoff.TransferOptions{Engine: s.to}), Send: func(context.Context, handoff.Ask) (handoff.Answer, error) {
+		return handoff.Answer{}, errors.New("nobody is asked")
 	}})
-	owner := make([]int, MaxSlots)
+	owner := make([]int, handoff.MaxSlots)
 	for i := range owner {
 		owner[i] = 1
 	}
@@ -62,7 +64,7 @@ func (s *streamTest) close() {
 	s.run.Close()
 }
 
-func (s *streamTest) send(_ context.Context, _ Peer, _ string, b *CopyBatch) (Taken, error) {
+func (s *streamTest) send(_ context.Context, _ handoff.Peer, _ string, b *CopyBatch) (Taken, error) {
 	s.mu.Lock()
 	s.calls++
 	fault := s.fault
@@ -89,7 +91,7 @@ func (s *streamTest) setFault(f func(b *CopyBatch) (error, error)) {
 }
 
 func (s *streamTest) plan() {
-	s.streams.Plan([]Target{{Peer: Peer{nodeID(0), 1}, Addr: "0"}}, 1, func(slot uint16, room []int) []int {
+	s.streams.Plan([]Target{{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Addr: "0"}}, 1, func(slot uint16, room []int) []int {
 		if !s.from.Serving(slot) {
 			return nil
 		}
@@ -113,7 +115,7 @@ type kept struct {
 
 func content(e *engine.Engine) map[string]kept {
 	m := map[string]kept{}
-	for slot := range uint16(MaxSlots) {
+	for slot := range uint16(handoff.MaxSlots) {
 		if e.SlotStats(slot).Keys == 0 {
 			continue
 		}
@@ -193,7 +195,7 @@ func TestStream(t *testing.T) {
 			t.Errorf("%d keys are served, %d spare", st.ServedKeys, st.SpareKeys)
 		}
 		f := s.streams.Figures().Targets[0]
-		if f.LagKeys != 0 || f.LagMs != 0 || f.Full != MaxSlots || f.Slots != MaxSlots {
+		if f.LagKeys != 0 || f.LagMs != 0 || f.Full != handoff.MaxSlots || f.Slots != handoff.MaxSlots {
 			t.Errorf("%+v", f)
 		}
 		s.from.Flush()
@@ -274,7 +276,7 @@ func TestStreamGap(t *testing.T) {
 		<-time.After(10 * time.Millisecond)
 		s.wait(1)
 		s.same()
-		if f, g := s.streams.Figures(), s.receiver.Figures(); f.Resyncs != MaxSlots || g.Gaps != 1 {
+		if f, g := s.streams.Figures(), s.receiver.Figures(); f.Resyncs != handoff.MaxSlots || g.Gaps != 1 {
 			t.Errorf("%d slots were sent anew, %d gaps", f.Resyncs, g.Gaps)
 		}
 		s.to.Flush() // an idle stream notices, too
@@ -395,4 +397,18 @@ func TestCopyBatch(t *testing.T) {
 			t.Errorf("%s: %v after %d records", name, err, n)
 		}
 	}
+}
+
+func nodeID(i int) (id topology.NodeID) { id[19] = byte(i + 1); return id }
+
+// targets have the members 0 to n, and the owner of each slot.
+func targets(members, owner []int) *handoff.Targets {
+	t := &handoff.Targets{Hash: uint64(len(members))}
+	for _, m := range members {
+		t.Members = append(t.Members, handoff.Peer{ID: nodeID(m), Boot: 1})
+	}
+	for _, o := range owner {
+		t.Owner, t.Hash = append(t.Owner, uint16(o)), t.Hash*31+uint64(o)
+	}
+	return t
 }

@@ -1,10 +1,12 @@
-package handoff
+package replica
 
 import (
 	"context"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/handoff"
 )
 
 // Bounds of one receiver.
@@ -37,7 +39,7 @@ const (
 // target is the queue of one receiver.
 type target struct {
 	s      *Streams
-	peer   Peer
+	peer   handoff.Peer
 	addr   atomic.Pointer[string]
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -46,19 +48,16 @@ type target struct {
 	// Of the goroutine that sends:
 	stream, number uint64
 	fill           fill
-	pace           bucket // of what was read
-	way            int64  // ms: the least that a Batch took of late to be answered, rounded up
+	way            int64 // ms: the least that a Batch took of late to be answered, rounded up
 
 	mu      sync.Mutex
-	slots   [MaxSlots]slotCopy
-	seconds Set      // of which somebody else has the first copies
-	mirrors Set      // of which only keys that are read are copied
-	reads   reads    // these keys
-	wanted  int      // slots that are to have copies, but for mirrors
-	full    int      // slots that are copyFull
-	begin   []uint16 // slots that wait, in the order in which they are begun
-	again   []uint16 // slots that were refused
-	at      int64    // ms: when again becomes begin
+	slots   [handoff.MaxSlots]slotCopy
+	seconds handoff.Set // of which somebody else has the first copies
+	wanted  int         // slots that are to have copies
+	full    int         // slots that are copyFull
+	begin   []uint16    // slots that wait, in the order in which they are begun
+	again   []uint16    // slots that were refused
+	at      int64       // ms: when again becomes begin
 	queue   []change
 	bytes   int
 	room    []byte   // for keys
@@ -93,18 +92,16 @@ func (t *target) wakeUp() {
 
 // wants are the slots that a receiver is to have copies of.
 type wants struct {
-	slots   Set
-	seconds Set // of which somebody else has the first copies
-	mirrors Set // of which only what is read is copied
+	slots   handoff.Set
+	seconds handoff.Set // of which somebody else has the first copies
 }
 
 // want says which slots the receiver is to have.
 func (t *target) want(w *wants) {
 	t.mu.Lock()
-	seconds, mirrors := t.seconds, t.mirrors
 	for s := range t.slots {
 		slot := uint16(s)
-		kind := seconds.Has(slot) != w.seconds.Has(slot) || mirrors.Has(slot) != w.mirrors.Has(slot)
+		kind := t.seconds.Has(slot) != w.seconds.Has(slot)
 		switch has := t.slots[s] > copySealed; {
 		case w.slots.Has(slot) && !has:
 			t.set(slot, copyWaits)
@@ -121,23 +118,13 @@ func (t *target) want(w *wants) {
 			t.anew(c.slot) // it is served again, and a change was not sent
 		}
 	}
-	t.late = nil
-	for s := range t.slots {
-		t.wanted -= t.counts(uint16(s))
-	}
-	t.seconds, t.mirrors = w.seconds, w.mirrors
-	for s := range t.slots {
-		t.wanted += t.counts(uint16(s))
-	}
+	t.late, t.seconds = nil, w.seconds
 	t.mu.Unlock()
 	t.wakeUp()
 }
 
 // set changes the state of a slot. mu is held.
 func (t *target) set(slot uint16, to slotCopy) {
-	if to < copyFills {
-		t.reads.forget(slot)
-	}
 	was := t.counts(slot)
 	if t.slots[slot] == copyFull {
 		t.full--
@@ -150,7 +137,7 @@ func (t *target) set(slot uint16, to slotCopy) {
 
 // counts is 1 for a slot that is to have all copies. mu is held.
 func (t *target) counts(slot uint16) int {
-	if t.slots[slot] > copySealed && !t.mirrors.Has(slot) {
+	if t.slots[slot] > copySealed {
 		return 1
 	}
 	return 0
@@ -160,7 +147,7 @@ func (t *target) counts(slot uint16) int {
 func (t *target) push(kind byte, slot uint16, key []byte, now int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.slots[slot] < copyOpening || kind == recordSet && t.mirrors.Has(slot) && !t.reads.has(slot, key) {
+	if t.slots[slot] < copyOpening {
 		return
 	}
 	if len(t.queue) >= queueMost || t.bytes+len(key)+changeCost > queueBytes {
@@ -207,13 +194,13 @@ func (t *target) position() uint64 {
 
 // reached returns which slots are full, if all changes up to a goal are with the
 // receiver.
-func (t *target) reached(goal uint64) *[MaxSlots]bool {
+func (t *target) reached(goal uint64) *[handoff.MaxSlots]bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.acked < goal {
 		return nil
 	}
-	full := new([MaxSlots]bool)
+	full := new([handoff.MaxSlots]bool)
 	for s := range t.slots {
 		full[s] = t.slots[s] == copyFull
 	}
@@ -224,7 +211,7 @@ func (t *target) figures() TargetFigures {
 	now := t.s.eng.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f := TargetFigures{Peer: t.peer, Addr: *t.addr.Load(), Slots: t.wanted, Full: t.full, Mirrors: t.mirrors.Len(), LagKeys: t.queued - t.acked, Sent: t.sent, Filled: t.filled}
+	f := TargetFigures{Peer: t.peer, Addr: *t.addr.Load(), Slots: t.wanted, Full: t.full, LagKeys: t.queued - t.acked, Sent: t.sent, Filled: t.filled}
 	if t.oldest != 0 {
 		f.LagMs = max(now-t.oldest, 0)
 	} else if len(t.queue) > 0 {
@@ -310,7 +297,7 @@ func (t *target) answered(b *CopyBatch, upTo uint64, answer Taken) {
 	now := t.s.eng.Now()
 	t.mu.Lock()
 	for _, r := range answer.Refused {
-		for s := int(r.First); s <= int(r.Last) && s < MaxSlots; s++ {
+		for s := int(r.First); s <= int(r.Last) && s < handoff.MaxSlots; s++ {
 			if t.slots[s] >= copyOpening {
 				t.set(uint16(s), copyWaits)
 				t.again = append(t.again, uint16(s))
@@ -323,9 +310,7 @@ func (t *target) answered(b *CopyBatch, upTo uint64, answer Taken) {
 	}
 	for h := b.Heads; len(h) > 0; h = h[headBytes:] {
 		if slot := uint16(h[1])<<8 | uint16(h[2]); h[0] == recordReset && t.slots[slot] == copyOpening {
-			if t.set(slot, copyFills); t.mirrors.Has(slot) {
-				continue // what is read follows
-			}
+			t.set(slot, copyFills)
 			t.fill.first = append(t.fill.first, slot)
 		}
 	}
@@ -347,13 +332,8 @@ func (t *target) filledUp() {
 
 // compare brings in line what the receiver has with what it should have. mu is
 // held.
-func (t *target) compare(held []Range) {
-	var has Set
-	for _, r := range held {
-		for s := int(r.First); s <= int(r.Last) && s < MaxSlots; s++ {
-			has.Add(uint16(s))
-		}
-	}
+func (t *target) compare(held []handoff.Range) {
+	has := handoff.SetOf(held)
 	for s := range t.slots {
 		switch is := has.Has(uint16(s)); {
 		case !is && t.slots[s] >= copyFills:

@@ -1,9 +1,10 @@
-package handoff
+package replica
 
 import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/handoff"
 )
 
 const (
@@ -44,10 +45,7 @@ func (t *target) build() (b *CopyBatch, upTo uint64, wait time.Duration) {
 	t.mu.Unlock()
 	t.changes(w)
 	t.open(w)
-	wait = t.mirror(w)
-	if w.room() {
-		wait = min(wait, t.fillUp(w))
-	}
+	wait = t.fillUp(w)
 	t.mu.Lock()
 	upTo = t.queued - uint64(len(t.queue))
 	if b.Len() == 0 {
@@ -73,7 +71,7 @@ func (t *target) build() (b *CopyBatch, upTo uint64, wait time.Duration) {
 func (t *target) beat() (*CopyBatch, uint64) {
 	b := &CopyBatch{Sent: t.s.eng.Now()}
 	t.mu.Lock()
-	var held Set
+	var held handoff.Set
 	for s := range t.slots {
 		if t.slots[s] >= copyFills || t.slots[s] == copySealed {
 			held.Add(uint16(s))
@@ -81,7 +79,7 @@ func (t *target) beat() (*CopyBatch, uint64) {
 	}
 	upTo := t.acked
 	t.mu.Unlock()
-	b.Count, b.Sum = held.Len(), held.sum()
+	b.Count, b.Sum = held.Len(), sumOf(&held)
 	t.stamp(b)
 	return b, upTo
 }
@@ -203,10 +201,7 @@ func (t *target) open(w *writer) {
 		}
 		t.set(slot, copyOpening)
 		kind := int64(resetFirst)
-		switch {
-		case t.mirrors.Has(slot):
-			kind = resetMirror
-		case t.seconds.Has(slot):
+		if t.seconds.Has(slot) {
 			kind = resetSecond
 		}
 		w.b.add(recordReset, slot, kind)
@@ -245,6 +240,9 @@ func (t *target) fillUp(w *writer) time.Duration {
 		t.mu.Unlock()
 		before := w.bytes
 		if state != copyFills || !w.key(f.slot, key) {
+			if state == copyFills {
+				t.missed(change{kind: recordSet, slot: f.slot, key: key})
+			}
 			f.keys, f.on = nil, false // it begins anew, or is not served any more
 			continue
 		}

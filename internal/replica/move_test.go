@@ -1,24 +1,26 @@
-package handoff
+package replica
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/handoff"
 )
 
-// mirrorTest is a node 1, from, that serves all slots, mirrors what is read of the
+// moveTest is a node 1, from, that serves all slots, copies the
 // first ones to node 0, and gives them up to it.
-type mirrorTest struct {
+type moveTest struct {
 	*streamTest
-	giver     *Runner
-	transfers [2]*Transfer
+	giver     *handoff.Runner
+	transfers [2]*handoff.Transfer
 	r         *rand.Rand
 	truth     map[string]kept // by slot and key; ttl is the deadline
 	lost      func() bool     // an answer to RELEASE
@@ -26,13 +28,13 @@ type mirrorTest struct {
 }
 
 const (
-	mirrorSlots = 60 // that move
-	mirrorKeys  = 12 // of every slot
+	moveSlots = 60 // that move
+	moveKeys  = 12 // of every slot
 )
 
-func newMirrorTest(tb testing.TB, seed uint64, o StreamOptions) *mirrorTest {
-	m := &mirrorTest{r: rand.New(rand.NewPCG(seed, 5)), truth: map[string]kept{}}
-	s := &streamTest{tb: tb, owner: Peer{nodeID(1), 1}}
+func newMoveTest(tb testing.TB, seed uint64, o StreamOptions) *moveTest {
+	m := &moveTest{r: rand.New(rand.NewPCG(seed, 5)), truth: map[string]kept{}}
+	s := &streamTest{tb: tb, owner: handoff.Peer{ID: nodeID(1), Boot: 1}}
 	m.streamTest = s
 	now := func() int64 { return time.Now().UnixMilli() }
 	open := func() *engine.Engine {
@@ -44,16 +46,16 @@ func newMirrorTest(tb testing.TB, seed uint64, o StreamOptions) *mirrorTest {
 		return e
 	}
 	s.from, s.to = open(), open()
-	m.transfers = [2]*Transfer{NewTransfer(TransferOptions{Engine: s.to, Caller: m}), NewTransfer(TransferOptions{Engine: s.from})}
+	m.transfers = [2]*handoff.Transfer{handoff.NewTransfer(handoff.TransferOptions{Engine: s.to, Caller: m}), handoff.NewTransfer(handoff.TransferOptions{Engine: s.from})}
 	m.transfers[0].SetPaused(true)
-	m.giver = NewRunner(RunnerOptions{Self: nodeID(1), Slots: m.transfers[1], Send: func(_ context.Context, a Ask) (Answer, error) {
+	m.giver = handoff.NewRunner(handoff.RunnerOptions{Self: nodeID(1), Slots: m.transfers[1], Send: func(_ context.Context, a handoff.Ask) (handoff.Answer, error) {
 		return answerOf(s.run.ReleaseFor(requestOf(a, 1))), nil
 	}})
-	s.run = NewRunner(RunnerOptions{Self: nodeID(0), Slots: m.transfers[0], Send: func(_ context.Context, a Ask) (Answer, error) {
+	s.run = handoff.NewRunner(handoff.RunnerOptions{Self: nodeID(0), Slots: m.transfers[0], Send: func(_ context.Context, a handoff.Ask) (handoff.Answer, error) {
 		<-time.After(100 * time.Microsecond)
 		v := answerOf(m.giver.ReleaseFor(requestOf(a, 0)))
 		if m.lost != nil && m.lost() {
-			return Answer{}, errors.New("lost")
+			return handoff.Answer{}, errors.New("lost")
 		}
 		return v, nil
 	}})
@@ -66,15 +68,15 @@ func newMirrorTest(tb testing.TB, seed uint64, o StreamOptions) *mirrorTest {
 	return m
 }
 
-func requestOf(a Ask, from int) Request {
-	return Request{From: nodeID(from), Process: 1, Ranges: a.Ranges, Last: a.Last, Boot: 1, Ask: a.ID, Pull: a.Pull}
+func requestOf(a handoff.Ask, from int) handoff.Request {
+	return handoff.Request{From: nodeID(from), Process: 1, Ranges: a.Ranges, Last: a.Last, Boot: 1, Ask: a.ID, Pull: a.Pull}
 }
 
-func answerOf(v Verdict) Answer {
-	return Answer{Agreed: v.Agreed, Ready: v.Ready, Served: v.Served, Kept: v.Kept, Offers: v.Offers, Sealed: v.Sealed, Why: v.Why}
+func answerOf(v handoff.Verdict) handoff.Answer {
+	return handoff.Answer{Agreed: v.Agreed, Ready: v.Ready, Served: v.Served, Kept: v.Kept, Offers: v.Offers, Sealed: v.Sealed, Why: v.Why}
 }
 
-func (m *mirrorTest) close() {
+func (m *moveTest) close() {
 	m.streams.Close()
 	m.run.Close()
 	m.giver.Close()
@@ -84,8 +86,8 @@ func (m *mirrorTest) close() {
 }
 
 // adopt lets both nodes adopt targets that give the first slots to node 0.
-func (m *mirrorTest) adopt(first int) {
-	owner := make([]int, MaxSlots)
+func (m *moveTest) adopt(first int) {
+	owner := make([]int, handoff.MaxSlots)
 	for i := range owner {
 		if i >= first {
 			owner[i] = 1
@@ -96,36 +98,25 @@ func (m *mirrorTest) adopt(first int) {
 	m.giver.Adopt(t, func() {})
 }
 
-// mirror has the first slots mirrored, or all of their keys copied.
-func (m *mirrorTest) mirror(full bool) {
-	m.streams.PlanMirrors([]Target{{Peer: Peer{nodeID(0), 1}, Addr: "0"}}, 1, func(slot uint16, room []int) []int {
-		if full && slot < mirrorSlots && m.from.Serving(slot) {
+// copy has the first slots copied.
+func (m *moveTest) copy() {
+	m.streams.Plan([]Target{{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Addr: "0"}}, 1, func(slot uint16, room []int) []int {
+		if slot < moveSlots && m.from.Serving(slot) {
 			return append(room, 0)
 		}
 		return nil
-	}, func(slot uint16) int {
-		if !full && slot < mirrorSlots && m.from.Serving(slot) {
-			return 0
-		}
-		return -1
 	})
 }
 
-func (m *mirrorTest) any() (slot uint16, key []byte) {
-	return uint16(m.r.IntN(mirrorSlots)), fmt.Appendf(nil, "k%d", m.r.IntN(mirrorKeys))
+func (m *moveTest) any() (slot uint16, key []byte) {
+	return uint16(m.r.IntN(moveSlots)), fmt.Appendf(nil, "k%d", m.r.IntN(moveKeys))
 }
 
 func nameOf(slot uint16, key []byte) string { return fmt.Sprintf("%d/%s", slot, key) }
 
-// read has a key noted: Read gives way to whoever is busy with the queue, and nobody is.
-func (m *mirrorTest) read(slot uint16, key []byte) {
-	synctest.Wait()
-	m.streams.Read(slot, key)
-}
-
 // use lets clients read and write at whoever serves a slot. A read must find what
 // was written last, or nothing.
-func (m *mirrorTest) use(n int) {
+func (m *moveTest) use(n int) {
 	for range n {
 		slot, key := m.any()
 		e := m.from
@@ -162,9 +153,6 @@ func (m *mirrorTest) use(n int) {
 		default:
 			it, found := tx.Get(key)
 			fault = m.wrong(name, it, found)
-			if found && e == m.from {
-				m.streams.Read(slot, key)
-			}
 		}
 		if tx.Unlock(); fault != "" {
 			m.tb.Fatal(fault)
@@ -173,7 +161,7 @@ func (m *mirrorTest) use(n int) {
 }
 
 // wrong tells whether an item is not what was written last, or lives longer.
-func (m *mirrorTest) wrong(name string, it engine.Item, found bool) string {
+func (m *moveTest) wrong(name string, it engine.Item, found bool) string {
 	want, ok := m.truth[name]
 	now := m.from.Now()
 	switch {
@@ -193,13 +181,13 @@ func (m *mirrorTest) wrong(name string, it engine.Item, found bool) string {
 }
 
 // look compares everything that node 0 serves, and returns how many keys it has.
-func (m *mirrorTest) look() (keys int) {
+func (m *moveTest) look() (keys int) {
 	m.tb.Helper()
-	for slot := range uint16(mirrorSlots) {
+	for slot := range uint16(moveSlots) {
 		if !m.to.Serving(slot) {
 			continue
 		}
-		for i := range mirrorKeys {
+		for i := range moveKeys {
 			key := fmt.Appendf(nil, "k%d", i)
 			tx := m.to.LockAny(slot)
 			it, found := tx.Peek(key)
@@ -207,47 +195,49 @@ func (m *mirrorTest) look() (keys int) {
 			if tx.Unlock(); fault != "" {
 				m.tb.Fatal(fault)
 			}
-			keys += b2i(found)
+			if found {
+				keys++
+			}
 		}
 	}
 	return keys
 }
 
 // Take, TakeMany, Have and Taken are the Caller of node 0.
-func (m *mirrorTest) Take(_ context.Context, _ Peer, slot uint16, ask uint64, keys [][]byte) (out []Entry, err error) {
+func (m *moveTest) Take(_ context.Context, _ handoff.Peer, slot uint16, ask uint64, keys [][]byte) (out []handoff.Entry, err error) {
 	m.calls++
 	<-time.After(100 * time.Microsecond)
-	if !m.transfers[1].Give(slot, Cession{Peer{nodeID(0), 1}, ask}, keys, func(_ int, e Entry) bool {
-		out = append(out, e.clone())
+	if !m.transfers[1].Give(slot, handoff.Cession{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Ask: ask}, keys, func(_ int, e handoff.Entry) bool {
+		out = append(out, clone(e))
 		return true
 	}) {
-		return nil, ErrNotCeded
+		return nil, handoff.ErrNotCeded
 	}
 	return out, nil
 }
 
-func (m *mirrorTest) TakeMany(_ context.Context, _ Peer, q Many) (out []Batch, err error) {
+func (m *moveTest) TakeMany(_ context.Context, _ handoff.Peer, q handoff.Many) (out []handoff.Batch, err error) {
 	<-time.After(100 * time.Microsecond)
-	var entries []Entry
-	m.transfers[1].GiveMany(Peer{nodeID(0), 1}, q, func(uint16) { entries = nil }, func(e Entry) { entries = append(entries, e.clone()) },
-		func(b Batch) { b.Entries = entries; out = append(out, b) })
+	var entries []handoff.Entry
+	m.transfers[1].GiveMany(handoff.Peer{ID: nodeID(0), Boot: 1}, q, func(uint16) { entries = nil }, func(e handoff.Entry) { entries = append(entries, clone(e)) },
+		func(b handoff.Batch) { b.Entries = entries; out = append(out, b) })
 	return out, nil
 }
 
-func (m *mirrorTest) Have(_ context.Context, _ Peer, slot uint16, ask uint64, keys [][]byte) error {
-	if !m.transfers[1].Forget(slot, Cession{Peer{nodeID(0), 1}, ask}, keys) {
-		return ErrNotCeded
+func (m *moveTest) Have(_ context.Context, _ handoff.Peer, slot uint16, ask uint64, keys [][]byte) error {
+	if !m.transfers[1].Forget(slot, handoff.Cession{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Ask: ask}, keys) {
+		return handoff.ErrNotCeded
 	}
 	return nil
 }
 
-func (m *mirrorTest) Taken(_ context.Context, _ Peer, ranges []Range) error {
-	m.giver.Taken(Peer{nodeID(0), 1}, ranges)
+func (m *moveTest) Taken(_ context.Context, _ handoff.Peer, ranges []handoff.Range) error {
+	m.giver.Taken(handoff.Peer{ID: nodeID(0), Boot: 1}, ranges)
 	return nil
 }
 
 // settled waits until node 0 serves the slots that move.
-func (m *mirrorTest) settled() {
+func (m *moveTest) settled() {
 	m.tb.Helper()
 	for range 2000 {
 		if gained, _ := m.run.Progress(); gained == 0 && m.to.Serving(0) {
@@ -258,10 +248,10 @@ func (m *mirrorTest) settled() {
 	m.tb.Fatal("the slots are not opened")
 }
 
-// TestMirrorRandom: while clients read and write, slots move whose keys were copied;
+// TestRandomMoves: while clients read and write, slots move whose keys were copied;
 // calls and answers are lost. What the next owner has is what was written last, and
 // in the end nothing is lost.
-func TestMirrorRandom(t *testing.T) {
+func TestRandomMoves(t *testing.T) {
 	seeds := uint64(60)
 	if testing.Short() {
 		seeds = 15
@@ -269,19 +259,19 @@ func TestMirrorRandom(t *testing.T) {
 	kept, found := 0, 0
 	for seed := range seeds {
 		synctest.Test(t, func(t *testing.T) {
-			m := newMirrorTest(t, seed, StreamOptions{})
+			m := newMoveTest(t, seed, StreamOptions{})
 			defer m.close()
-			k, f := m.once(seed%3 == 0)
+			k, f := m.once()
 			kept, found = kept+k, found+f
 		})
 	}
-	if kept < int(seeds)*mirrorSlots/3 || found == 0 {
-		t.Errorf("%d slots of %d kept copies, with %d keys", kept, int(seeds)*mirrorSlots, found)
+	if kept < int(seeds)*moveSlots/3 || found == 0 {
+		t.Errorf("%d slots of %d kept copies, with %d keys", kept, int(seeds)*moveSlots, found)
 	}
-	t.Logf("%d slots of %d kept copies, with %d keys", kept, int(seeds)*mirrorSlots, found)
+	t.Logf("%d slots of %d kept copies, with %d keys", kept, int(seeds)*moveSlots, found)
 }
 
-func (m *mirrorTest) once(full bool) (kept, found int) {
+func (m *moveTest) once() (kept, found int) {
 	slow := time.Duration(m.r.IntN(8)) * time.Millisecond
 	faults := rand.New(rand.NewPCG(m.r.Uint64(), 7))
 	lossy := faults.IntN(2) == 0
@@ -300,12 +290,12 @@ func (m *mirrorTest) once(full bool) (kept, found int) {
 	answers := rand.New(rand.NewPCG(m.r.Uint64(), 7))
 	m.lost = func() bool { return lossy && answers.IntN(3) == 0 }
 	m.use(400)
-	m.mirror(full)
+	m.copy()
 	for range 30 {
 		m.use(40)
 		<-time.After(time.Duration(m.r.IntN(4)) * time.Millisecond)
 	}
-	m.adopt(mirrorSlots)
+	m.adopt(moveSlots)
 	for range 40 {
 		m.use(10)
 		m.look()
@@ -314,7 +304,7 @@ func (m *mirrorTest) once(full bool) (kept, found int) {
 	m.settled()
 	found = m.look()
 	kept = m.run.Kept()
-	m.mirror(full)
+	m.copy()
 	for range 20 {
 		m.use(20)
 		m.look()
@@ -323,42 +313,35 @@ func (m *mirrorTest) once(full bool) (kept, found int) {
 	return kept, found
 }
 
-// TestMirrorNeedsNoTake: keys that were read are at the next owner when it opens the
+// TestCopiesNeedNoTake: keys that were copied are at the next owner when it opens the
 // slot; the rest is taken from the owner before, which forgets what is there already.
-func TestMirrorNeedsNoTake(t *testing.T) {
+func TestCopiesNeedNoTake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMirrorTest(t, 1, StreamOptions{})
+		m := newMoveTest(t, 1, StreamOptions{})
 		defer m.close()
-		for slot := range uint16(mirrorSlots) {
-			for i := range mirrorKeys {
+		for slot := range uint16(moveSlots) {
+			for i := range moveKeys {
 				if err := m.from.Set(slot, fmt.Appendf(nil, "k%d", i), []byte("old"), 0); err != nil {
 					t.Fatal(err)
 				}
 			}
 		}
-		m.mirror(false)
+		m.copy()
 		<-time.After(100 * time.Millisecond)
-		hot := func(slot uint16) [][]byte { return [][]byte{fmt.Appendf(nil, "k%d", slot%mirrorKeys), []byte("k1")} }
-		for slot := range uint16(mirrorSlots) {
-			for _, k := range hot(slot) {
-				m.read(slot, k)
-			}
+		if n := m.to.Stats().SpareKeys; n != moveSlots*moveKeys {
+			t.Fatalf("%d keys were copied", n)
 		}
-		<-time.After(100 * time.Millisecond)
-		if n := m.to.Stats().SpareKeys; n != 2*mirrorSlots-mirrorSlots/mirrorKeys {
-			t.Fatalf("%d keys were mirrored", n)
-		}
-		for slot := range uint16(mirrorSlots) { // some change before, at the last moment
+		for slot := range uint16(moveSlots) { // some change before, at the last moment
 			if slot%2 == 0 {
 				_ = m.from.Set(slot, []byte("k1"), []byte("new"), 0)
 			}
 		}
-		m.adopt(mirrorSlots)
+		m.adopt(moveSlots)
 		m.settled()
-		if n := m.run.Kept(); n != mirrorSlots {
+		if n := m.run.Kept(); n != moveSlots {
 			t.Errorf("%d slots kept their copies", n)
 		}
-		for slot := range uint16(mirrorSlots) {
+		for slot := range uint16(moveSlots) {
 			want := "old"
 			if slot%2 == 0 {
 				want = "new"
@@ -366,18 +349,15 @@ func TestMirrorNeedsNoTake(t *testing.T) {
 			if got := m.get(slot, "k1"); got != want {
 				t.Fatalf("k1 of slot %d is %q, want %q", slot, got, want)
 			}
-			if slot%mirrorKeys == 1 {
-				continue
-			}
 			before := m.calls
-			if got := m.get(slot, string(hot(slot)[0])); got != "old" || m.calls != before {
-				t.Fatalf("a key of slot %d that was read is %q after %d calls", slot, got, m.calls-before)
+			if got := m.get(slot, "k0"); got != "old" || m.calls != before {
+				t.Fatalf("a key of slot %d that was copied is %q after %d calls", slot, got, m.calls-before)
 			}
 		}
 		m.transfers[0].SetPaused(false)
 		<-time.After(5 * time.Second)
-		for slot := range uint16(mirrorSlots) {
-			if n := m.to.SlotStats(slot).Keys; n != mirrorKeys || m.from.SlotStats(slot).Keys != 0 {
+		for slot := range uint16(moveSlots) {
+			if n := m.to.SlotStats(slot).Keys; n != moveKeys || m.from.SlotStats(slot).Keys != 0 {
 				t.Fatalf("slot %d has %d keys, and %d at the owner before", slot, n, m.from.SlotStats(slot).Keys)
 			}
 		}
@@ -389,7 +369,7 @@ func TestMirrorNeedsNoTake(t *testing.T) {
 }
 
 // get is a GET at node 0.
-func (m *mirrorTest) get(slot uint16, key string) string {
+func (m *moveTest) get(slot uint16, key string) string {
 	m.tb.Helper()
 	if w := m.transfers[0].Window(slot); w != nil {
 		tx := m.to.LockAny(slot)
@@ -404,4 +384,9 @@ func (m *mirrorTest) get(slot uint16, key string) string {
 		m.tb.Fatal(err)
 	}
 	return string(v)
+}
+
+func clone(e handoff.Entry) handoff.Entry {
+	e.Key, e.Value = slices.Clone(e.Key), slices.Clone(e.Value)
+	return e
 }
