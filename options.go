@@ -552,7 +552,14 @@ func (o Options) advertised(ctx context.Context, ln net.Listener, seeds Discover
 		}
 	}
 	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() || host == "" {
-		host = membership.OwnAddress(ctx, seeds)
+		if !o.KeepJoining {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, o.JoinTimeout)
+			defer cancel()
+		}
+		if host = membership.OwnAddress(ctx, seeds, o.Logger); errors.Is(ctx.Err(), context.Canceled) {
+			return "", 0, ctx.Err()
+		}
 	}
 	n, err := strconv.ParseUint(lport, 10, 16)
 	if err != nil || n == 0 {

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -17,18 +19,22 @@ const StaleDNS = time.Minute
 
 // OwnAddress chooses what a node that listens on every interface advertises: the
 // address from which this machine reaches a seed, or else its best one.
-func OwnAddress(ctx context.Context, d Discovery) string {
-	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
-	defer cancel()
-	seeds, _ := d.Seeds(ctx) // Bootstrap reports what is wrong with them
-	for _, seed := range seeds {
-		// Connecting a UDP socket looks the route up and sends nothing.
-		if c, err := new(net.Dialer).DialContext(ctx, "udp", seed); err == nil {
-			ip := c.LocalAddr().(*net.UDPAddr).IP
-			c.Close()
-			if ip.IsGlobalUnicast() {
-				return ip.String()
-			}
+// While the network is not up it waits, until ctx ends.
+func OwnAddress(ctx context.Context, d Discovery, log *slog.Logger) string {
+	for told := (time.Time{}); ; {
+		ip, err := routeToSeeds(ctx, d)
+		if ip.IsGlobalUnicast() {
+			return ip.String()
+		}
+		if ip != nil || !networkDown(err, localAddresses()) {
+			break
+		}
+		if time.Since(told) >= remindEvery {
+			told = time.Now()
+			log.Warn("not ready: waiting for a network that leads to the seeds", "why", err)
+		}
+		if !sleep(ctx, mostPause/2) {
+			break
 		}
 	}
 	routes, _ := os.ReadFile("/proc/net/route") // only Linux has it
@@ -39,6 +45,31 @@ func OwnAddress(ctx context.Context, d Discovery) string {
 		return name
 	}
 	return "127.0.0.1"
+}
+
+// routeToSeeds returns the address from which a seed is reached, a loopback address
+// only if there is no other, and the last failure.
+func routeToSeeds(ctx context.Context, d Discovery) (ip net.IP, last error) {
+	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
+	defer cancel()
+	seeds, last := d.Seeds(ctx)
+	for i := 0; i < len(seeds) && !ip.IsGlobalUnicast(); i++ {
+		// Connecting a UDP socket looks the route up and sends nothing.
+		c, err := new(net.Dialer).DialContext(ctx, "udp", seeds[i])
+		if err != nil {
+			last = err
+			continue
+		}
+		ip = c.LocalAddr().(*net.UDPAddr).IP
+		c.Close()
+	}
+	return ip, last
+}
+
+// networkDown tells whether a failure to find a route is this machine's own.
+func networkDown(err error, addrs []localAddress) bool {
+	return errors.Is(err, syscall.ENETUNREACH) ||
+		err != nil && !slices.ContainsFunc(addrs, func(a localAddress) bool { return a.ip.IsGlobalUnicast() && !a.onBridge() })
 }
 
 // localAddress is an address of this machine.
@@ -64,6 +95,10 @@ func localAddresses() (out []localAddress) {
 // Many hosts have the same address on them.
 var bridges = []string{"docker", "br-", "virbr", "cni", "podman", "lxcbr", "lxdbr", "flannel", "kube-"}
 
+func (a localAddress) onBridge() bool {
+	return slices.ContainsFunc(bridges, func(p string) bool { return strings.HasPrefix(a.device, p) })
+}
+
 // bestAddress prefers the device of the default route, then one that is no bridge,
 // then IPv4. routes is the text of /proc/net/route.
 func bestAddress(addrs []localAddress, routes string) (best netip.Addr) {
@@ -73,7 +108,7 @@ func bestAddress(addrs []localAddress, routes string) (best netip.Addr) {
 		if strings.Contains(routes, "\n"+a.device+"\t00000000\t") {
 			score += 4
 		}
-		if !slices.ContainsFunc(bridges, func(p string) bool { return strings.HasPrefix(a.device, p) }) {
+		if !a.onBridge() {
 			score += 2
 		}
 		if a.ip.Is4() {

@@ -79,6 +79,9 @@ func TestBootstrap(t *testing.T) {
 func TestDockerBridgeIsNotAdvertised(t *testing.T) {
 	ip := netip.MustParseAddr
 	addrs := []localAddress{{"lo", ip("127.0.0.1")}, {"docker0", ip("172.17.0.1")}, {"eth0", ip("fd00::1")}, {"eth0", ip("10.0.0.1")}, {"br-lan", ip("10.1.0.1")}}
+	if noDNS := new(net.DNSError); !networkDown(noDNS, addrs[:2]) || networkDown(noDNS, addrs) || networkDown(nil, addrs[:2]) {
+		t.Error("a node waits for its network just if it has only a bridge and finds no seed")
+	}
 	for routes, want := range map[string]string{
 		"": "10.0.0.1",
 		"Iface\tDestination\tGateway\ndocker0\t000011AC\t00000000\t\nbr-lan\t00000000\tFE00010A\t\n": "10.1.0.1",
