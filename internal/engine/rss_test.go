@@ -11,18 +11,20 @@ import (
 	"github.com/ringcache/ringcache/internal/invariant"
 )
 
-// rss returns the resident bytes of the process, 0 where that is not known.
+// rss returns the resident bytes of the process without the pages of its program,
+// which come in as code first runs; 0 where that is not known.
 func rss() int64 {
 	b, err := os.ReadFile("/proc/self/statm")
 	if err != nil {
 		return 0
 	}
 	f := strings.Fields(string(b))
-	if len(f) < 2 {
+	if len(f) < 3 {
 		return 0
 	}
 	pages, _ := strconv.ParseInt(f[1], 10, 64)
-	return pages * int64(os.Getpagesize())
+	files, _ := strconv.ParseInt(f[2], 10, 64)
+	return (pages - files) * int64(os.Getpagesize())
 }
 
 // Resident memory per item beside key and value, the worst of several counts,
@@ -37,6 +39,7 @@ func TestResidentBytesPerItem(t *testing.T) {
 		shards = DefaultShards
 		counts = []int{1_000_000, 1_125_000, 1_250_000, 1_375_000, 1_500_000, 1_625_000, 1_750_000, 2_000_000}
 	}
+	residentPerItem(t, counts[0], shards, 16, 16, false) // what the runtime sets up once is no cost of items
 	for _, tc := range []struct {
 		name       string
 		key, value int

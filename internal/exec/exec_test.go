@@ -100,8 +100,18 @@ func TestLimits(t *testing.T) {
 	expect(t, l, "GET a", `"1234567890"`)
 	expect(t, l, "GET "+longKey, "nil")
 	expect(t, l, "DBSIZE", ":1")
-	expect(t, l, "KEYS "+strings.Repeat("*", glob.MaxPattern+1), "-RCTOOLARGE pattern is 1025 bytes, limit 1024; use a shorter pattern")
-	expect(t, l, "SCAN 0 MATCH "+strings.Repeat("*", glob.MaxPattern+1), "-RCTOOLARGE pattern is 1025 bytes, limit 1024; use a shorter pattern")
+}
+
+func TestLongPatternsAreBoundedByTheirWork(t *testing.T) {
+	l := newLocal(t, engine.Options{})
+	long := strings.Repeat("a", 2*glob.MaxPattern)
+	l.line("SET " + strings.Repeat(long, 20) + " v")
+	if got := l.line("KEYS " + long + "*"); string(got[:4]) != "*1\r\n" {
+		t.Errorf("%.80q", got)
+	}
+	for _, cmd := range []string{"KEYS *", "SCAN 0 COUNT 100000 MATCH *"} {
+		expect(t, l, cmd+long+"b", "-RCTOOLARGE a pattern that backtracks this much is 2050 bytes, limit 1024; use a shorter pattern")
+	}
 }
 
 // Under noeviction a full node refuses what needs room, with one reply and the

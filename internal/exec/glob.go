@@ -2,11 +2,11 @@ package exec
 
 import "github.com/ringcache/ringcache/internal/glob"
 
-// patternFits answers a pattern that is too long.
-func patternFits(c *Call, pattern []byte) bool {
-	if len(pattern) > glob.MaxPattern {
-		tooLarge(c, "pattern", len(pattern), glob.MaxPattern, hintPattern)
-		return false
+// tooCostly replaces the reply since mark by an error if the pattern gave up.
+func tooCostly(c *Call, p *glob.Pattern, mark int) bool {
+	if p.Exhausted() {
+		c.W.Buf = c.W.Buf[:mark]
+		tooLarge(c, "a pattern that backtracks this much", len(p.Text()), glob.MaxPattern, hintPattern)
 	}
-	return true
+	return p.Exhausted()
 }

@@ -48,9 +48,6 @@ func scan(c *Call) {
 			return
 		}
 	}
-	if !patternFits(c, pattern) {
-		return
-	}
 	mark, n, pat := len(c.W.Buf), 0, glob.New(pattern)
 	next := c.Eng.Scan(cursor, int(min(count, maxScanCount)), func(key []byte, _ engine.Item) {
 		if typed && !c.W.Over(mark) && pat.Match(key) {
@@ -58,7 +55,7 @@ func scan(c *Call) {
 			n++
 		}
 	})
-	if TooLong(c.W, mark) {
+	if tooCostly(c, &pat, mark) || TooLong(c.W, mark) {
 		return
 	}
 	var room [64]byte
@@ -99,9 +96,6 @@ func parseCursor(b []byte) (uint64, bool) {
 
 // keys: KEYS pattern
 func keys(c *Call) {
-	if !patternFits(c, c.Args[1]) {
-		return
-	}
 	mark, n, pat := len(c.W.Buf), 0, glob.New(c.Args[1])
 	add := func(key []byte, _ engine.Item) {
 		if !c.W.Over(mark) && pat.Match(key) {
@@ -112,7 +106,7 @@ func keys(c *Call) {
 	for next := c.Eng.Scan(0, maxScanCount, add); next != 0 && !c.W.Over(mark); {
 		next = c.Eng.Scan(next, maxScanCount, add)
 	}
-	if TooLong(c.W, mark) {
+	if tooCostly(c, &pat, mark) || TooLong(c.W, mark) {
 		return
 	}
 	var room [24]byte

@@ -3,15 +3,25 @@
 // from any goroutine.
 package glob
 
-// MaxPattern is the longest pattern in bytes that users of this package accept.
-// It bounds, with the longest key, what one comparison costs.
+// MaxPattern is the longest pattern in bytes that is matched whatever that costs.
+// A longer one has maxRetries.
 const MaxPattern = 1024
+
+// maxRetries bounds the bytes of a long pattern that are compared in vain, because
+// the match had to go back to a star: some tens of milliseconds.
+const maxRetries = 1 << 23
 
 // Match compares s with a glob pattern as Redis's stringmatchlen does,
 // including its reading of classes without an end. It does not recurse: a
 // mismatch goes back to the last star only, which is enough because everything
-// but a star takes exactly one byte.
+// but a star takes exactly one byte. A pattern above MaxPattern that runs out of
+// retries does not match.
 func Match[P, S []byte | string](p P, s S) bool {
+	retries := maxRetries
+	return match(p, s, &retries)
+}
+
+func match[P, S []byte | string](p P, s S, retries *int) bool {
 	if len(p) == 1 && p[0] == '*' {
 		return true
 	}
@@ -19,6 +29,9 @@ func Match[P, S []byte | string](p P, s S) bool {
 		return len(p) == 0 // in Redis even two stars do not match nothing
 	}
 	pi, si := 0, 0
+	if len(p) > MaxPattern { // runs of stars and long classes take time, too, and few bytes of s
+		defer func() { *retries -= max(0, pi-MaxPattern-2*len(s)) }()
+	}
 	star, from := -1, 0 // pattern after the last star, and where its run began
 	for si < len(s) {
 		if pi < len(p) && p[pi] == '*' {
@@ -27,13 +40,19 @@ func Match[P, S []byte | string](p P, s S) bool {
 			continue
 		}
 		if pi < len(p) {
-			if next, ok := matchOne(p, pi, s[si]); ok {
-				pi, si = next, si+1
+			var ok bool
+			if pi, ok = matchOne(p, pi, s[si]); ok {
+				si++
 				continue
 			}
 		}
 		if star < 0 {
 			return false
+		}
+		if len(p) > MaxPattern && pi-star > longPattern {
+			if *retries -= pi - star; *retries < 0 {
+				return false
+			}
 		}
 		from++
 		pi, si = star, from

@@ -6,13 +6,14 @@ const longPattern = 32
 
 // Pattern is a glob pattern that is matched against many keys.
 type Pattern struct {
-	text []byte
-	auto *automaton // nil for a short pattern
+	text    []byte
+	auto    *automaton // nil for a short pattern, and above MaxPattern
+	retries int        // that are left for all keys together
 }
 
-// New compiles a pattern of at most MaxPattern bytes, which it keeps.
+// New compiles a pattern, which it keeps. One above MaxPattern belongs to one goroutine.
 func New(text []byte) Pattern {
-	p := Pattern{text: text}
+	p := Pattern{text: text, retries: maxRetries}
 	if len(text) > longPattern && len(text) <= MaxPattern {
 		p.auto = compile(text)
 	}
@@ -25,10 +26,13 @@ func New(text []byte) Pattern {
 // of 64 KiB.
 func (p *Pattern) Match(s []byte) bool {
 	if p.auto == nil || len(s) == 0 {
-		return Match(p.text, s)
+		return !p.Exhausted() && match(p.text, s, &p.retries)
 	}
 	return p.auto.match(s)
 }
+
+// Exhausted tells that the pattern ran out of retries, and has matched nothing since.
+func (p *Pattern) Exhausted() bool { return p.retries < 0 }
 
 // automaton follows all ways through a pattern at once. State i says that i
 // elements (all but stars) have matched; one bit holds each.

@@ -93,7 +93,10 @@ func (n *Node) cluster(s Session, cmd *command.Command, args [][]byte, w *resp.W
 	case command.ClusterSlots:
 		kind := replySlots
 		if s != nil && s.ReadOnly() && p.replicas > 0 {
-			kind = replyCopies
+			kind = replyFramed
+			if _, peer := s.Attachment().(*peerSession); peer || s.TriesAgain() { // our own links
+				kind = replyCopies
+			}
 		}
 		w.Raw(p.reply(kind, w.Proto))
 	case command.ClusterShards:

@@ -22,6 +22,8 @@ type Transaction interface {
 	// Denied returns the error for command i if the user may no longer execute it,
 	// "" otherwise.
 	Denied(i int) string
+	// Executing tells that command i is executed next.
+	Executing(i int)
 }
 
 const (
@@ -327,6 +329,9 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 		cmd, args := t.Command(i)
 		start := len(w.Buf)
 		denied := t.Denied(i)
+		if denied == "" {
+			t.Executing(i)
+		}
 		switch {
 		case denied != "":
 			w.Error(denied)

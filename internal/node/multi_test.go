@@ -18,6 +18,7 @@ type queue struct {
 
 func (q *queue) Len() int          { return len(q.cmds) }
 func (q *queue) Failed() bool      { return q.failed }
+func (q *queue) Executing(int)     {}
 func (q *queue) Denied(int) string { return "" }
 func (q *queue) Connection(int)    { panic("no connection") }
 func (q *queue) Command(i int) (*command.Command, [][]byte) {

@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -82,6 +83,9 @@ func (n *Node) nudge(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 	}
 	if st := stateOf(s); st != nil && (st.nudged >= round || st.watch.Keys() > 0) {
 		return false // what is watched here would be lost by a client that goes elsewhere
+	}
+	if l, ok := s.(interface{ Library() string }); ok && strings.HasPrefix(l.Library(), "SE.Redis") {
+		return false // StackExchange.Redis would reconnect, and fail its commands in flight
 	}
 	var room [32]int
 	keys := cmd.AppendKeys(room[:0], args)

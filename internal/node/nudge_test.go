@@ -93,3 +93,15 @@ func TestNobodyIsNudgedWhileItWatches(t *testing.T) {
 		t.Errorf("afterwards: %q", v.Text())
 	}
 }
+
+type stackExchange struct{ numbered }
+
+func (*stackExchange) Library() string { return "SE.Redis-suffix" }
+
+func TestClientsThatWouldReconnectAreNotNudged(t *testing.T) {
+	n := alone(t, nil)
+	n.nudges.begin(1)
+	if v := runAs(t, n, &stackExchange{numbered{id: 1}}, 2, "INCR", "k"); v.Int != 1 {
+		t.Errorf("%q", v.Text())
+	}
+}

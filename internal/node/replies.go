@@ -19,6 +19,7 @@ const (
 	replyShards
 	replyNodes
 	replyCopies // CLUSTER SLOTS for clients that take copies
+	replyFramed // the same for those that may keep one role for an address
 	replyKinds
 
 	numReplies = 2 * replyKinds // RESP2, then RESP3
@@ -40,8 +41,8 @@ func (p *published) reply(kind, proto int) []byte {
 			p.writeShards(&w)
 		case replyNodes:
 			w.Verbatim("txt", p.nodesText())
-		case replyCopies:
-			p.writeCopies(&w)
+		case replyCopies, replyFramed:
+			p.writeCopies(&w, kind == replyFramed)
 		}
 		r.text = w.Buf
 	})
@@ -80,28 +81,17 @@ func writeSlotNode(w *resp.Writer, m *topology.Member) {
 }
 
 // writeCopies is writeSlots with the nodes that keep copies behind the owners.
-func (p *published) writeCopies(w *resp.Writer) {
-	type run struct {
-		first, last uint16
-		nodes       []int
-	}
-	var runs []run
-	for _, r := range p.ranges() {
-		for slot := int(r.First); slot <= int(r.Last); slot++ {
-			nodes := p.view.Successors([]int{r.Owner}, uint16(slot), p.replicas)
-			if n := len(runs); n > 0 && int(runs[n-1].last)+1 == slot && slices.Equal(runs[n-1].nodes, nodes) {
-				runs[n-1].last = uint16(slot)
-				continue
-			}
-			runs = append(runs, run{uint16(slot), uint16(slot), nodes})
-		}
+func (p *published) writeCopies(w *resp.Writer, framed bool) {
+	runs := p.view.Holders(p.ranges(), p.replicas)
+	if framed {
+		runs = topology.FrameByOwners(runs)
 	}
 	w.Array(len(runs))
 	for _, r := range runs {
-		w.Array(2 + len(r.nodes))
-		w.Int(int64(r.first))
-		w.Int(int64(r.last))
-		for _, i := range r.nodes {
+		w.Array(2 + len(r.Members))
+		w.Int(int64(r.First))
+		w.Int(int64(r.Last))
+		for _, i := range r.Members {
 			writeSlotNode(w, p.view.Member(i))
 		}
 	}

@@ -43,11 +43,11 @@ type Limits struct {
 }
 
 // DefaultLimits returns the limits of an authenticated session whose longest
-// argument is maxBulk bytes: 64 Ki arguments, inline commands of 64 KiB and
+// argument is maxBulk bytes: 1 Mi arguments, inline commands of 64 KiB and
 // whole commands of 64 MiB (never less than one longest argument).
 func DefaultLimits(maxBulk int) Limits {
 	return Limits{
-		MaxArgs:   64 << 10,
+		MaxArgs:   1 << 20,
 		MaxBulk:   maxBulk,
 		MaxInline: 64 << 10,
 		MaxQuery:  max(64<<20, maxBulk+64<<10),

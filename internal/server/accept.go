@@ -106,6 +106,19 @@ func (s *Server) admit(a arrival) {
 	s.mu.Unlock()
 }
 
+// retire makes a session that is ending invisible to other clients at once; its
+// connection may take a while to close. Any goroutine may call it, but not under a
+// lock of the server.
+func (s *Server) retire(c *Session) {
+	s.hub.evict(c)
+	c.endMonitor()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.sessions[c.id] == c && !c.isPeer.Load() && !c.retired.Swap(true) {
+		s.retired++
+	}
+}
+
 // remove forgets a session that has ended.
 func (s *Server) remove(c *Session) {
 	c.endMulti()
@@ -114,6 +127,9 @@ func (s *Server) remove(c *Session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.sessions, c.id)
+	if c.retired.Load() {
+		s.retired--
+	}
 	if c.isPeer.Load() {
 		s.peers--
 	} else {

@@ -191,10 +191,11 @@ func (s *Session) clientList(args [][]byte) {
 	s.w.Verbatim("txt", string(text))
 }
 
-// eachClient calls fn for every session that is not a peer's.
+// eachClient calls fn for every session that is not a peer's. One that is ending
+// counts only while its client has replies to read, so that it can be found and killed.
 func (s *Session) eachClient(fn func(*Session)) {
 	s.srv.EachSession(func(c *Session) bool {
-		if !c.isPeer.Load() {
+		if !c.isPeer.Load() && c.stop.Load() != stopCut && (!c.retired.Load() || c.transport.queued() > flushSlice) {
 			fn(c)
 		}
 		return true
@@ -287,7 +288,7 @@ func (s *Session) clientKill(args [][]byte) {
 func (s *Session) kill(f *killFilter) (n int) {
 	s.eachClient(func(c *Session) {
 		switch {
-		case !f.matches(c), c.stop.Load() == stopCut: // the latter has ended, or is about to
+		case !f.matches(c):
 		case c != s:
 			c.Close()
 			n++

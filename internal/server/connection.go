@@ -103,8 +103,9 @@ func (s *Session) reset() {
 	s.abandon()
 	s.srv.hub.forget(s)
 	s.endMonitor()
-	s.profile.Store(&emptyProfile)
-	s.w.Proto = emptyProfile.proto
+	s.change(func(p *profile) {
+		*p = profile{proto: emptyProfile.proto, libName: p.libName, libVersion: p.libVersion}
+	})
 	s.endTracking()
 	s.asking, s.replyOff, s.skip, s.skipNext = false, false, false, false
 	if s.trusted() {

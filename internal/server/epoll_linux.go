@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"os"
 	"runtime"
+	"runtime/debug"
+	"strings"
 	"syscall"
 	"unsafe"
 
@@ -40,11 +42,32 @@ func (p *poller) open(hold bool) (err error) {
 		unix.Close(p.fd)
 		return os.NewSyscallError("eventfd", err)
 	}
-	p.hold = hold
+	p.hold = hold && preemptsBySignal()
 	if err = p.control(unix.EPOLL_CTL_ADD, p.wakeFD, unix.EPOLLIN|unix.EPOLLET, wakeToken, 0); err != nil {
 		p.close()
 	}
 	return err
+}
+
+// preemptsBySignal tells whether the runtime will interrupt a raw wait. Without
+// that, a loop that held its processor would stop the next collection, and with it
+// the process, until a client sends something.
+func preemptsBySignal() bool {
+	settings := os.Getenv("GODEBUG")
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			if s.Key == "DefaultGODEBUG" {
+				settings = s.Value + "," + settings
+			}
+		}
+	}
+	on := true
+	for setting := range strings.SplitSeq(settings, ",") {
+		if value, ok := strings.CutPrefix(setting, "asyncpreemptoff="); ok {
+			on = value == "0"
+		}
+	}
+	return on
 }
 
 func (p *poller) close() {

@@ -151,11 +151,18 @@ func (h *hub) list(s *Session, t topic) []string {
 
 // forget ends all subscriptions of a session.
 func (h *hub) forget(s *Session) {
-	if s.subs == nil || s.subs.total.Load() == 0 {
-		return
+	if s.subs != nil && s.subs.total.Load() > 0 {
+		h.evict(s)
 	}
+}
+
+// evict is forget for any goroutine.
+func (h *hub) evict(s *Session) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if s.subs == nil {
+		return
+	}
 	for t := range topics {
 		for name := range s.subs.of[t] {
 			h.drop(s, t, name)

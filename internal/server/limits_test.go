@@ -51,7 +51,7 @@ func TestCVE202132675HeadersReserveNothing(t *testing.T) {
 	}{
 		{"count before", "*11\r\n", "-ERR Protocol error: unauthenticated multibulk length", locked},
 		{"bulk before", "*2\r\n$4\r\nAUTH\r\n$16385\r\n", "-ERR Protocol error: unauthenticated bulk length", locked},
-		{"count after", "*65537\r\n", "-ERR Protocol error: invalid multibulk length", s},
+		{"count after", "*1048577\r\n", "-ERR Protocol error: invalid multibulk length", s},
 		{"bulk after", "*2\r\n$4\r\nAUTH\r\n$536870913\r\n", "-ERR Protocol error: invalid bulk length", s},
 	}
 	for _, tt := range tests {

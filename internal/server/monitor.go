@@ -24,12 +24,12 @@ func (s *Session) monitor() {
 		s.w.Error("ERR MONITOR isn't allowed for DENY BLOCKING client")
 		return
 	}
-	if s.monitors.Swap(true) {
-		return
-	}
 	m := &s.srv.monitors
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if s.monitors.Swap(true) {
+		return
+	}
 	if m.all == nil {
 		m.all = map[*Session]struct{}{}
 	}
@@ -53,11 +53,40 @@ func (s *Session) endMonitor() {
 // show tells the monitors of a command that was executed. One that does not read
 // is cut off by the bounds of Push.
 func (s *Session) show(cmd *command.Command, args [][]byte) {
-	if cmd.Flags&(command.Admin|command.SkipMonitor|command.Internal) != 0 {
-		return
+	if cmd.Flags&(command.Admin|command.SkipMonitor|command.Internal) == 0 {
+		s.showFrom(addrText(s.remote), cmd, args)
 	}
+}
+
+// showScript shows EVAL and its relatives, before the commands that they call.
+func (s *Session) showScript(cmd *command.Command, args [][]byte) {
+	if s.srv.monitors.n.Load() != 0 && cmd.ID >= command.Eval && cmd.ID <= command.EvalSHARO {
+		s.showFrom(addrText(s.remote), cmd, args)
+	}
+}
+
+// Guard is asked about each command of a script: it returns the error for one that
+// the user may not execute, and shows the others to monitors. It is nil if neither
+// is needed.
+func (s *Session) Guard() func(cmd *command.Command, args [][]byte) string {
+	rights := s.scriptRights()
+	if s.srv.monitors.n.Load() == 0 {
+		return rights
+	}
+	return func(cmd *command.Command, args [][]byte) (refusal string) {
+		if rights != nil {
+			refusal = rights(cmd, args)
+		}
+		if refusal == "" && !cmd.Flags.Has(command.Admin) {
+			s.showFrom("lua", cmd, args)
+		}
+		return refusal
+	}
+}
+
+func (s *Session) showFrom(origin string, cmd *command.Command, args [][]byte) {
 	now := s.srv.o.Now()
-	line := fmt.Appendf(nil, "+%d.%06d [0 %s]", now.Unix(), now.Nanosecond()/1000, addrText(s.remote))
+	line := fmt.Appendf(nil, "+%d.%06d [0 %s]", now.Unix(), now.Nanosecond()/1000, origin)
 	for i, a := range args {
 		line = append(line, ' ')
 		if cmd.Secret(args, i) {
@@ -75,16 +104,12 @@ func (s *Session) show(cmd *command.Command, args [][]byte) {
 	}
 }
 
-// showTransaction shows the commands of a transaction, unless it was not executed.
-func (s *Session) showTransaction(t *Transaction) {
-	if s.srv.monitors.n.Load() == 0 || len(s.w.Buf) == s.mark || s.w.Buf[s.mark] != '*' || t.Len() == 0 {
-		return
-	}
-	if reply := s.w.Buf[s.mark:]; len(reply) > 1 && reply[1] == '-' {
-		return // a watched key had changed
-	}
-	for i := range t.Len() {
-		s.show(t.Command(i))
+// Executing tells that command i of the transaction is executed next.
+func (t *Transaction) Executing(i int) {
+	if t.s.srv.monitors.n.Load() != 0 {
+		cmd, args := t.Command(i)
+		t.s.showScript(cmd, args)
+		t.s.show(cmd, args)
 	}
 }
 

@@ -34,9 +34,7 @@ type PromptTransactor interface {
 }
 
 const (
-	// maxQueued and maxQueuedBytes bound one transaction: its commands, and the
-	// bytes of their arguments.
-	maxQueued      = 8192
+	// maxQueuedBytes bounds the arguments of one transaction together.
 	maxQueuedBytes = 32 << 20
 	// queueStep is by how many bytes a transaction books memory.
 	queueStep = 4 << 10
@@ -103,8 +101,8 @@ func (t *Transaction) add(cmd *command.Command, args [][]byte) (refusal string) 
 	for _, a := range args {
 		size += len(a)
 	}
-	if len(t.cmds) == maxQueued || size > maxQueuedBytes {
-		return fmt.Sprintf("RCTOOLARGE a transaction holds at most %d commands with %d bytes; use more of them", maxQueued, maxQueuedBytes)
+	if size > maxQueuedBytes {
+		return fmt.Sprintf("RCTOOLARGE a transaction holds at most %d bytes of commands; use more of them", maxQueuedBytes)
 	}
 	const perArg, perCommand = 4 + 24, 16
 	need := int64(size + (len(t.ends)+len(args))*perArg + (len(t.cmds)+1)*perCommand)
@@ -230,7 +228,6 @@ func (s *Session) concluded(cmd *command.Command, args [][]byte) {
 		s.later, s.laterArgs = cmd, args
 		return
 	}
-	s.showTransaction(s.multi)
 	s.watch.paying = s.multi.account
 	s.endMulti()
 }

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -27,6 +26,7 @@ func (m multiNode) Transact(s *Session, t *Transaction, w *resp.Writer) {
 	}
 	w.Array(t.Len())
 	for i := range t.Len() {
+		t.Executing(i)
 		if cmd, args := t.Command(i); cmd.Conn {
 			t.Connection(i)
 		} else {
@@ -194,13 +194,10 @@ func TestTransactionIsBounded(t *testing.T) {
 	c.ask("EXEC", "-EXECABORT Transaction discarded because of previous errors.")
 
 	c.ask("MULTI", "OK")
-	for range maxQueued {
-		c.send("GET a\r\n")
-	}
-	for range maxQueued {
+	c.send(strings.Repeat("GET a\r\n", 9000)) // their number has no limit
+	for range 9000 {
 		c.expect("QUEUED")
 	}
-	c.ask("GET a", fmt.Sprintf("-RCTOOLARGE a transaction holds at most %d commands with %d bytes; use more of them", maxQueued, maxQueuedBytes))
 	c.ask("DISCARD", "OK")
 	if held := srv.Stats().BufferBytes; held > 100_000 {
 		t.Errorf("%d bytes are held after DISCARD", held)

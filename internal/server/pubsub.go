@@ -33,6 +33,16 @@ var subscribing = map[command.ID]struct {
 // subscriptions: it has some and speaks RESP2.
 func (s *Session) confined() bool { return s.subs != nil && s.w.Proto != 3 && s.subs.total.Load() > 0 }
 
+// confirms tells whether the reply to cmd confirms subscriptions. These are
+// messages, which CLIENT REPLY does not hold back.
+func (s *Session) confirms(cmd *command.Command) bool {
+	if cmd == nil || len(s.w.Buf) == s.mark {
+		return false
+	}
+	_, ok := subscribing[cmd.ID]
+	return ok && (s.w.Buf[s.mark] == '>' || s.w.Buf[s.mark] == '*')
+}
+
 // mayListen lists what a confined session may execute.
 func mayListen(id command.ID) bool {
 	if _, ok := subscribing[id]; ok {
@@ -86,12 +96,6 @@ func (s *Session) maySubscribe(t topic, names [][]byte) (refusal string) {
 	switch {
 	case t == onShard && s.watch.inExec: // Redis lets the other two kinds pass
 		return "ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client"
-	case t == onPattern:
-		for _, name := range names {
-			if len(name) > glob.MaxPattern {
-				return "RCTOOLARGE a pattern is longer than 1024 bytes; use a shorter one"
-			}
-		}
 	case t == onShard && s.srv.keeper != nil:
 		if refusal := s.srv.keeper.KeepsShards(s, names); refusal != "" {
 			return refusal
@@ -168,22 +172,23 @@ func (s *Session) listChannels(t topic, args [][]byte) {
 		s.w.Error("ERR unknown subcommand or wrong number of arguments for '" + string(bytes.ToUpper(args[1])) + "'. Try PUBSUB HELP.")
 		return
 	}
-	pattern, all := "", len(args) == 2
+	var pattern glob.Pattern
+	all := len(args) == 2
 	if !all {
-		if len(args[2]) > glob.MaxPattern {
-			s.w.Error("RCTOOLARGE the pattern is longer than 1024 bytes; use a shorter one")
-			return
-		}
-		pattern = string(args[2])
+		pattern = glob.New(args[2])
 	}
 	var names []string
 	size := 0
 	s.srv.hub.audiences(t, func(name string, _ int) {
-		if size <= s.w.Limit && (all || matchName(pattern, name)) {
+		if size <= s.w.Limit && (all || (name != "" || len(args[2]) == 0) && pattern.Match([]byte(name))) {
 			names = append(names, name)
 			size += len(name)
 		}
 	})
+	if pattern.Exhausted() {
+		s.w.Error("RCTOOLARGE the pattern is longer than 1024 bytes and backtracks too much; use a shorter one")
+		return
+	}
 	s.w.Array(len(names))
 	for _, name := range names {
 		s.w.BulkString(name)

@@ -227,6 +227,7 @@ type Server struct {
 	loops      []multiplexer       // set once, before the first connection
 	sessions   map[uint64]*Session // every session that is being served
 	peers      int                 // how many of sessions are peers
+	retired    int                 // and how many are clients that are ending
 	perAddress map[netip.Addr]int  // sessions of clients
 	lastID     uint64
 	stopping   bool // no new sessions

@@ -93,6 +93,7 @@ type Session struct {
 	postponed bool // later waits for the end of a pause
 
 	isPeer   atomic.Bool
+	retired  atomic.Bool              // set under the mutex of the server: see retire
 	monitors atomic.Bool              // MONITOR is on
 	waits    atomic.Bool              // for the end of a pause
 	user     atomic.Pointer[acl.User] // whose session it is; set by the goroutine that drives it
@@ -173,6 +174,9 @@ func (s *Session) LocalAddr() net.Addr { return s.local }
 // Name is the name that the client gave itself. Any goroutine may call it.
 func (s *Session) Name() string { return s.profile.Load().name }
 
+// Library is the lib-name of CLIENT SETINFO. Any goroutine may call it.
+func (s *Session) Library() string { return s.profile.Load().libName }
+
 // Proto is the protocol version, 2 or 3. Any goroutine may call it.
 func (s *Session) Proto() int { return s.profile.Load().proto }
 
@@ -213,7 +217,10 @@ func (s *Session) SetPeer(peer bool) {
 func (s *Session) CloseAfterReply() { s.closing = true }
 
 // Close cuts the session off at once, without waiting. Any goroutine may call it.
-func (s *Session) Close() { s.interrupt(stopCut) }
+func (s *Session) Close() {
+	s.interrupt(stopCut)
+	s.srv.retire(s)
+}
 
 // interrupt asks the session to end.
 func (s *Session) interrupt(how uint32) {

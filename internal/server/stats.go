@@ -128,7 +128,7 @@ func (c *counters) rates(now time.Time) (commands, in, out float64) {
 // Stats returns the counters.
 func (s *Server) Stats() Stats {
 	s.mu.Lock()
-	peers, all := s.peers, len(s.sessions)
+	peers, all := s.peers, len(s.sessions)-s.retired
 	s.mu.Unlock()
 	c := &s.counters
 	st := Stats{

@@ -299,7 +299,7 @@ func (s *Session) trackingInfo() {
 func (s *Server) client(id int64) *Session {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c := s.sessions[uint64(id)]; id > 0 && c != nil && !c.isPeer.Load() {
+	if c := s.sessions[uint64(id)]; id > 0 && c != nil && !c.isPeer.Load() && !c.retired.Load() {
 		return c
 	}
 	return nil
@@ -376,7 +376,7 @@ func (s *Session) invalidating(t *tracking, w *resp.Writer) *Session {
 // gone tells whether the session has ended or is about to. Any goroutine may
 // call it.
 func (s *Session) gone() bool {
-	if s.stop.Load() == stopCut {
+	if s.stop.Load() == stopCut || s.retired.Load() {
 		return true
 	}
 	o := s.outbox.Load()

@@ -18,6 +18,9 @@ const flushAt = 64 << 10
 // many tiny ones holds up the others on its loop no longer than that.
 const turnCommands = 1024
 
+// promptArgs is the most arguments of a command that a loop executes itself.
+const promptArgs = 4096
+
 // maxUnpaid bounds the replies that a session gets before it authenticates.
 const maxUnpaid = 64 << 10
 
@@ -112,6 +115,10 @@ func (s *Session) settle(v *verdict, args *[][]byte) {
 		s.took(s.lastSeen, *args)
 	}
 	s.leaveTurn()
+	if s.closing {
+		s.srv.retire(s)
+		s.endTracking()
+	}
 	s.srv.counters.largest[1].note(len(s.w.Buf))
 	s.active.Store(s.now.Sub(s.created).Milliseconds())
 	s.last.Store(s.lastSeen)
@@ -200,8 +207,9 @@ func (s *Session) handle(cmd *command.Command, args [][]byte) {
 		s.later, s.laterArgs = cmd, args
 		return
 	case s.mayWait:
+		s.showScript(cmd, args)
 		s.srv.o.Handler.Exec(s, cmd, args, &s.w)
-	case p == nil || !p.TryExec(s, cmd, args, &s.w):
+	case p == nil || len(args) > promptArgs || !p.TryExec(s, cmd, args, &s.w):
 		s.later, s.laterArgs = cmd, args
 		return
 	}
@@ -243,7 +251,7 @@ func (s *Session) finish(cmd *command.Command, args [][]byte, size int) {
 	if s.caching && s.multi == nil && !keepsCaching(cmd) {
 		s.caching = false
 	}
-	if s.replyOff || s.skip {
+	if (s.replyOff || s.skip) && !s.confirms(cmd) {
 		s.w.Buf = s.w.Buf[:s.mark]
 	}
 	s.amplifies = len(s.w.Buf)-s.mark > amplification*size

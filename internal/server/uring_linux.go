@@ -140,9 +140,17 @@ func tryUring() error {
 	}
 	defer unix.Close(pair[0])
 	defer unix.Close(pair[1])
-	empty := []transfer{{fd: int32(pair[1]), buf: make([]byte, 1)}}
-	small := []transfer{{fd: int32(pair[0]), buf: []byte{'x'}}}
-	flood := []transfer{{fd: int32(pair[0]), buf: make([]byte, 8<<20)}}
+	// The kernel gets addresses as numbers, so the bytes must not be on a stack,
+	// which may move.
+	mem, err := unix.Mmap(-1, 0, 8<<20, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		return os.NewSyscallError("mmap", err)
+	}
+	defer unix.Munmap(mem)
+	mem[1] = 'x'
+	empty := []transfer{{fd: int32(pair[1]), buf: mem[:1]}}
+	small := []transfer{{fd: int32(pair[0]), buf: mem[1:2]}}
+	flood := []transfer{{fd: int32(pair[0]), buf: mem[2:]}}
 	u.run(uringOpRecv, unix.MSG_DONTWAIT, empty)
 	first := empty[0].errno
 	u.run(uringOpSend, unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL, small)

@@ -156,10 +156,10 @@ func (s *Session) note(r acl.Reason, context, object, user string) {
 	s.srv.users.Note(s.srv.o.Now(), acl.Entry{Reason: r, Context: context, Object: object, User: user, Client: client})
 }
 
-// Guard returns what decides about the commands that a script of this session
+// scriptRights returns what decides about the commands that a script of this session
 // calls: the error for one that is refused, "" for others. It is nil for a user
 // who may do everything. For the goroutine that drives the session.
-func (s *Session) Guard() func(cmd *command.Command, args [][]byte) string {
+func (s *Session) scriptRights() func(cmd *command.Command, args [][]byte) string {
 	if s.free() {
 		return nil
 	}
