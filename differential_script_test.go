@@ -1,6 +1,9 @@
 package ringcache_test
 
 import (
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -8,77 +11,68 @@ import (
 	"github.com/ringcache/ringcache/lua"
 )
 
-// scripts are compared with redis-server reply by reply, in both protocols.
-var scripts = []string{
-	"return 1", "return 3.99", "return -3.99", "return 'a'", "return true", "return false", "return nil", "return",
-	"return {1,2.9,'a',true,false,nil,3}", "return {}", "return {{1,{2}},{ok='fine'},{err='MY bad'}}", "return {double=3.5}",
-	"redis.setresp(3); return {map={a=1}}", "redis.setresp(3); return {set={x=true}}", "redis.setresp(3); return {double=3.5}",
-	"redis.setresp(3); return true", "redis.setresp(3); return redis.call('get','{a}none')", "redis.setresp(3); return redis.call('get','{a}none') == nil",
-	"return redis.call('get','{a}none')", "return redis.call('get','{a}none') == false",
-	"return {err='MY x'}", "return redis.error_reply('x')", "return redis.error_reply('-MY x')", "return redis.status_reply('fine')",
-	"return redis.call('set',KEYS[1],ARGV[1])", "return redis.call('get',KEYS[1])", "return redis.call('incr',KEYS[1])",
-	"return redis.call('mget',KEYS[1],'{a}none')", "return redis.call('set',KEYS[1],10)", "return redis.call('incrby',KEYS[1],3)",
-	"return redis.call('set',KEYS[1],1.5)", "return redis.call('get',KEYS[1])", "return redis.call('set',KEYS[1],3.0)", "return redis.call('get',KEYS[1])",
-	"return redis.call('pexpire',KEYS[1],100000) + redis.call('exists',KEYS[1])", "return redis.call('ttl',KEYS[1])",
-	"return redis.call('set',KEYS[1],'x','NX')", "return redis.call('set',KEYS[1],'x','NX') == false", "return redis.call('del',KEYS[1])",
-	"return redis.call('incr','a','b')", "return redis.pcall('incr','a','b')", "return redis.pcall('incr','a','b').err",
-	"local ok, e = pcall(redis.call,'set',KEYS[1]); return e.err", "redis.call('set',KEYS[1],'str'); return redis.call('incr',KEYS[1])",
-	"return redis.call('get')", "return redis.call('nope')", "return redis.call()", "return redis.call({})", "return redis.call('multi')",
-	"return redis.call('eval','return 1',0)", "return redis.call('ping')", "return redis.call('echo','x')",
-	"return foo", "foo=1", "\n\nreturn foo", "error('x')", "\nerror('x')", "error({err='MY x'})", "string.rep = 1", "rawset(string,'rep',1)",
-	"redis.call = 1", "return redis.setresp(4)", "redis.log('x')", "return redis.sha1hex('')", "return redis.sha1hex('abc')",
-	"local t = {}; for i=1,100 do t[i]=i end; return #t", "local s=''; for i=1,10 do s = s..i end; return s", "return 'a'..1 ..'b'..2.5",
-	"return tostring(1e15)", "return tostring(0.1)", "return ('x'):rep(3)", "return string.format('%d %s %5.2f', 3, 'x', 2.5)",
-	"return string.gsub('hello world', 'o', '0')", "return {string.gsub('hello', 'l', {l='L'})}", "return {string.gsub('hello', '.', function(c) return c..c end)}",
-	"return string.match('key:123', '^(%a+):(%d+)$')", "return {string.find('hello','l')}", "return table.concat({1,2,'x'}, ',')",
-	"return math.floor(3.7)", "return #ARGV", "return ARGV", "return KEYS", "return type(redis)", "return tonumber('0x10')", "return tonumber('12')",
-	"local t = setmetatable({}, {__concat=function(a,b) return 'meta' end}); return t..'x'", "return {} .. 'x'",
-	"return loadstring('return 1+1')()", "return select('#', 1, 2, 3)", "return {unpack({1,2,3})}",
-	"return bit.band(0xff, 0x0f)", "return bit.lshift(1, 31)", "return bit.tohex(255)", "return bit.bxor(1,2,3)", "return bit.rol(1,33)", "return bit.bnot(0)",
-	"return cjson.encode({1,2,3})", "return cjson.encode({a='x/\"'})", "return cjson.encode({})", "return cjson.encode({[1]=1,[2]=cjson.null})",
-	"return cjson.decode('[1,2,{\"a\":\"b\"}]')[3].a", "return cjson.decode('{\"a\":null}').a == cjson.null", "return cjson.encode(cjson.decode('[1.5,true,false,\"x\"]'))",
-	"return cjson.encode(1000000)", "return cjson.encode(0.1)", "return cjson.encode(2^53)",
-	"return pcall(function() error('a') end)", "return {pcall(function() error('a', 0) end)}",
-	"return 1e100 .. ''", "return tostring(-1.5e-7)", "return tostring(nil)", "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end",
-	"redis.replicate_commands(); return 1", "return {1,2,nil,4}", "return 0/0 ~= 0/0", "return 2^63",
+// describeValues is put before snippets that start with "=". It makes a text of
+// all values, since a reply would drop fractions, fields and what follows a nil.
+const describeValues = `local function show(...) local out = {} for i = 1, select('#', ...) do local v = select(i, ...) ` +
+	`if type(v) == 'table' then local t = {} for k, x in pairs(v) do t[#t+1] = show(k, x) end v = '{' .. table.concat(t, '; ') .. '}' ` +
+	`elseif type(v) == 'string' then v = '"' .. v .. '"' elseif type(v) == 'function' then v = 'function' end ` +
+	`out[i] = tostring(v) end return table.concat(out, ', ') end `
+
+// snippets reads lua/testdata/snippets, where each line is a script or a comment.
+// "¶" stands for LF and "¬" for CR, "=x" for a script that describes the values
+// of x, and «a¦b» for two scripts, one with a and one with b.
+func snippets(t *testing.T) (scripts []string) {
+	t.Helper()
+	files, _ := filepath.Glob("lua/testdata/snippets/*.txt")
+	kinds, lineEnds := 0, strings.NewReplacer("\n", "", "¶", "\n", "¬", "\r")
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(text)) {
+			if line = lineEnds.Replace(line); line == "" || strings.HasPrefix(line, "-- ") {
+				continue
+			}
+			if values, ok := strings.CutPrefix(line, "="); ok {
+				line = describeValues + "return show(" + values + ")"
+			}
+			kinds, scripts = kinds+1, appendVariants(scripts, line)
+		}
+	}
+	if t.Logf("%d kinds of snippets, %d scripts", kinds, len(scripts)); kinds < 400 {
+		t.Fatal("snippets are missing")
+	}
+	return scripts
+}
+
+func appendVariants(scripts []string, line string) []string {
+	before, rest, ok := strings.Cut(line, "«")
+	if !ok {
+		return append(scripts, line)
+	}
+	choices, after, _ := strings.Cut(rest, "»")
+	for choice := range strings.SplitSeq(choices, "¦") {
+		scripts = appendVariants(scripts, before+choice+after)
+	}
+	return scripts
 }
 
 func TestScriptsAgainstRedis(t *testing.T) {
-	redisAddr := startRedis(t)
-	node, err := ringcache.Open(ringcache.Options{Addr: "127.0.0.1:0", MaxMemory: 64 << 20, Scripts: lua.New(nil)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer node.Close()
+	redisAddr, scripts := startRedis(t), snippets(t)
+	node := scriptNode(t)
 	for _, proto := range []string{"2", "3"} {
-		var conns [2]*rawConn
-		for i, addr := range []string{redisAddr, node.Addr()} {
-			if conns[i], err = dialRaw(addr); err != nil {
-				t.Fatal(err)
-			}
-			defer conns[i].Close()
-			if _, err := conns[i].do([]string{"HELLO", proto}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		compare := func(args ...string) {
-			t.Helper()
-			var replies [2]string
-			for i, c := range conns {
-				if replies[i], err = c.do(args); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if replies[0] != replies[1] {
-				t.Errorf("RESP%s %q\n redis:      %s\n ring-cache: %s", proto, args, replies[0], replies[1])
+		commands := [][]string{{"HELLO", proto}}
+		compare := func(args ...string) { commands = append(commands, args) }
+		for _, script := range scripts {
+			if proto == "2" || !strings.HasPrefix(script, describeValues) {
+				compare("EVAL", script, "1", "{a}k", "v1", "v2")
 			}
 		}
 		for _, script := range scripts {
-			compare("EVAL", script, "1", "{a}k", "v1", "v2")
-		}
-		for _, script := range scripts {
-			if !strings.Contains(script, "'set'") {
+			if strings.Contains(script, "call('") || strings.HasPrefix(script, "#!") {
 				compare("EVAL_RO", script, "1", "{a}k", "v1")
+				compare("SCRIPT", "LOAD", script)
 			}
 		}
 		for _, line := range []string{
@@ -99,16 +93,56 @@ func TestScriptsAgainstRedis(t *testing.T) {
 			}
 			compare(args...)
 		}
+		want, got := pipelined(t, redisAddr, commands), pipelined(t, node.Addr(), commands)
+		for i := 1; i < len(commands); i++ {
+			// The time limit is wall time, which a busy machine can use up.
+			for try := 0; try < 20 && strings.Contains(got[i], "it ran for more than"); try++ {
+				got[i] = pipelined(t, node.Addr(), [][]string{commands[0], commands[i]})[1]
+			}
+			if got[i] != want[i] {
+				line := strings.Replace(strings.Join(commands[i], " "), describeValues, "", 1)
+				t.Errorf("RESP%s %q\n redis:      %s\n ring-cache: %s", proto, line, want[i], got[i])
+			}
+		}
 	}
 }
 
-// A script may only touch keys of the slot of its declared keys.
-func TestScriptKeepsToItsSlot(t *testing.T) {
+// pipelined returns the replies to commands on one connection.
+func pipelined(t *testing.T, addr string, commands [][]string) (replies []string) {
+	t.Helper()
+	c, err := dialRaw(addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for batch := range slices.Chunk(commands, 32) {
+		if err := c.send(batch); err != nil {
+			t.Fatal(err)
+		}
+		for _, args := range batch {
+			v, err := c.receive()
+			if err != nil {
+				t.Fatalf("%q: %v", args, err)
+			}
+			replies = append(replies, show(v))
+		}
+	}
+	return replies
+}
+
+func scriptNode(t testing.TB) *ringcache.Node {
+	t.Helper()
 	node, err := ringcache.Open(ringcache.Options{Addr: "127.0.0.1:0", MaxMemory: 64 << 20, Scripts: lua.New(nil)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer node.Close()
+	t.Cleanup(func() { _ = node.Close() })
+	return node
+}
+
+// A script may only touch keys of the slot of its declared keys.
+func TestScriptKeepsToItsSlot(t *testing.T) {
+	node := scriptNode(t)
 	c, err := dialRaw(node.Addr())
 	if err != nil {
 		t.Fatal(err)
@@ -124,6 +158,27 @@ func TestScriptKeepsToItsSlot(t *testing.T) {
 		}
 	}
 	if got, _ := c.do([]string{"EVAL", "return redis.call('flushall')", "1", "{a}1"}); !strings.HasPrefix(got, "-ERR This Redis command is not allowed from script") {
+		t.Error(got)
+	}
+}
+
+// The scripts of job queues unpack their arguments and then use lists and hashes.
+func TestScriptIsToldThatOnlyStringsExist(t *testing.T) {
+	addr := scriptNode(t).Addr()
+	for name, kind := range map[string]string{"HMSET": "hashes", "lpush": "lists", "ZADD": "sorted sets", "XADD": "streams", "sadd": "sets"} {
+		got := pipelined(t, addr, [][]string{{"EVAL", "redis.call(ARGV[1], KEYS[1], cmsgpack.unpack(ARGV[2]))", "1", "k", name, "\x01\x02"}})[0]
+		if !strings.Contains(got, strings.ToUpper(name)+" works on "+kind+", and ring-cache stores only strings") {
+			t.Error(got)
+		}
+	}
+}
+
+func TestScriptAsksWhatItsUserMayDo(t *testing.T) {
+	got := pipelined(t, scriptNode(t).Addr(), [][]string{
+		{"ACL", "SETUSER", "reader", "on", ">secret", "~a*", "+eval", "+get"}, {"AUTH", "reader", "secret"},
+		{"EVAL", "local may = redis.acl_check_cmd return {may('get','a'), may('get','b'), may('del','a'), may('get')}", "0"},
+	})
+	if got[2] != "array[:1 (nil) (nil) (nil)]" {
 		t.Error(got)
 	}
 }

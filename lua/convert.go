@@ -1,151 +1,155 @@
 package lua
 
 import (
-	"math"
+	"strings"
 
-	glua "github.com/yuin/gopher-lua"
-
+	vm "github.com/ringcache/ringcache/internal/luavm"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
-// maxDepth bounds how deep replies may nest.
-const maxDepth = 100
+const (
+	maxDepth = 1000     // of a reply
+	maxLine  = 30 << 10 // bytes of a status or an error
+	// framing is more than any value takes in a reply beside its text.
+	framing = 48
+)
 
-// reply appends the reply that a Lua value stands for. It reports false if the
-// value nests too deep.
-func (s *state) reply(w *resp.Writer, v glua.LValue, depth int) bool {
-	if depth > maxDepth {
-		return false
+// oneLine cuts a text for a status or an error.
+func oneLine(text string) string { return vm.CString(text[:min(len(text), maxLine)]) }
+
+// reserve makes room in the reply for a value with this text, and returns the
+// text. Tables may contain one another many times over, so a reply can be far
+// larger than the value: it is written within the script's budget.
+func (s *state) reserve(w *resp.Writer, text string) string {
+	s.Poll()
+	if w.Over(s.mark) {
+		s.Stop("the reply is too large")
 	}
-	switch v := v.(type) {
-	case glua.LString:
-		w.BulkString(string(v))
-	case glua.LNumber:
-		w.Int(integerOf(float64(v)))
-	case glua.LBool:
-		switch {
-		case s.proto == 3:
-			w.Bool(bool(v))
-		case bool(v):
-			w.Int(1)
-		default:
-			w.Null()
+	if need := len(w.Buf) + len(text) + framing; need > cap(w.Buf) && need-s.mark > keepBytes {
+		size := max(need, 2*len(w.Buf)-s.mark)
+		s.Charge(size - cap(w.Buf))
+		w.Buf = append(make([]byte, 0, size), w.Buf...)
+	}
+	return text
+}
+
+// reply appends the reply that a Lua value stands for.
+func (s *state) reply(w *resp.Writer, v vm.Value, depth int) {
+	if depth > maxDepth {
+		s.Stop("reached lua stack limit")
+	}
+	switch text := s.reserve(w, v.Str()); {
+	case v.IsString():
+		w.BulkString(text)
+	case v.IsNumber():
+		w.Int(vm.Truncate(v.Float()))
+	case v.Table() != nil:
+		if !s.replyTagged(w, v.Table(), depth+1) {
+			s.replyArray(w, v.Table(), depth+1)
 		}
-	case *glua.LTable:
-		return s.replyTable(w, v, depth)
+	case v.Kind() == vm.KindBool && s.w.Proto == 3:
+		w.Bool(v.Truth())
+	case v == vm.Bool(true):
+		w.Int(1)
 	default:
 		w.Null()
 	}
+}
+
+// replyTagged appends a table such as {ok=...}, and reports false for others.
+func (s *state) replyTagged(w *resp.Writer, t *vm.Table, depth int) bool {
+	if v := t.Field("err"); v.IsString() {
+		w.Error(s.reserve(w, strings.TrimRight(oneLine(v.Str()), "\r\n")))
+	} else if v := t.Field("ok"); v.IsString() {
+		w.Simple(s.reserve(w, oneLine(v.Str())))
+	} else if v := t.Field("double"); v.IsNumber() {
+		w.Double(v.Float())
+	} else if v := t.Field("big_number"); v.IsString() {
+		w.BigNumber(s.reserve(w, v.Str()))
+	} else if v := t.Field("verbatim_string").Table(); v != nil && v.Field("format").IsString() && v.Field("string").IsString() {
+		w.Verbatim(v.Field("format").Str(), s.reserve(w, v.Field("string").Str()))
+	} else if v := t.Field("map").Table(); v != nil {
+		w.Map(count(v))
+		for key, value := range v.All {
+			s.reply(w, key, depth)
+			s.reply(w, value, depth)
+		}
+	} else if v := t.Field("set").Table(); v != nil {
+		w.Set(count(v))
+		for key := range v.All {
+			s.reply(w, key, depth)
+		}
+	} else {
+		return false
+	}
 	return true
 }
 
-// integerOf converts as C does on x86-64: towards zero, and what does not fit
-// becomes the least integer.
-func integerOf(f float64) int64 {
-	if f >= -math.MaxInt64-1 && f < math.MaxInt64 {
-		return int64(f)
+func count(t *vm.Table) (n int) {
+	for range t.All {
+		n++
 	}
-	return math.MinInt64
+	return n
 }
 
-func (s *state) replyTable(w *resp.Writer, t *glua.LTable, depth int) bool {
-	if e, ok := t.RawGetString("err").(glua.LString); ok {
-		w.Error(string(e))
-		return true
-	}
-	if e, ok := t.RawGetString("ok").(glua.LString); ok {
-		w.Simple(string(e))
-		return true
-	}
-	if d, ok := t.RawGetString("double").(glua.LNumber); ok {
-		w.Double(float64(d))
-		return true
-	}
-	if n, ok := t.RawGetString("big_number").(glua.LString); ok {
-		w.BigNumber(string(n))
-		return true
-	}
-	if m, ok := t.RawGetString("map").(*glua.LTable); ok {
-		return s.replyPairs(w, m, depth, true)
-	}
-	if m, ok := t.RawGetString("set").(*glua.LTable); ok {
-		return s.replyPairs(w, m, depth, false)
-	}
+func (s *state) replyArray(w *resp.Writer, t *vm.Table, depth int) {
 	n := 0
-	for t.RawGetInt(n+1) != glua.LNil {
-		n++
+	for ; !t.At(n + 1).IsNil(); n++ {
+		s.Poll()
 	}
 	w.Array(n)
 	for i := range n {
-		if !s.reply(w, t.RawGetInt(i+1), depth+1) {
-			return false
-		}
+		s.reply(w, t.At(i+1), depth)
 	}
-	return true
 }
 
-// replyPairs appends the table as a map, or its keys as a set.
-func (s *state) replyPairs(w *resp.Writer, t *glua.LTable, depth int, values bool) bool {
-	n, ok := 0, true
-	t.ForEach(func(_, _ glua.LValue) { n++ })
-	if values {
-		w.Map(n)
-	} else {
-		w.Set(n)
-	}
-	t.ForEach(func(k, v glua.LValue) {
-		ok = ok && s.reply(w, k, depth+1) && (!values || s.reply(w, v, depth+1))
-	})
-	return ok
+// tagged returns the table {tag=v}.
+func (s *state) tagged(tag string, v vm.Value) vm.Value {
+	t := s.NewTable(0, 1)
+	s.SetField(t, tag, v)
+	return t.Value()
 }
 
-// value converts the reply of a command. Strings count against the budget.
-func (s *state) value(l *glua.LState, v resp.Value) glua.LValue {
-	field := func(name string, x glua.LValue) glua.LValue {
-		t := l.CreateTable(0, 1)
-		t.RawSetString(name, x)
-		return t
-	}
-	text := func() glua.LValue {
-		s.charge(l, len(v.Str))
-		return glua.LString(v.Str)
-	}
+// value converts the reply of a command.
+func (s *state) value(v *resp.Value) vm.Value {
 	switch v.Kind {
 	case resp.SimpleString:
-		return field("ok", text())
+		return s.tagged("ok", s.NewString(v.Str))
 	case resp.Error:
-		return field("err", text())
-	case resp.Integer:
-		return glua.LNumber(v.Int)
-	case resp.Bulk:
-		return text()
-	case resp.Double:
-		return field("double", glua.LNumber(v.Float))
-	case resp.Boolean:
-		return glua.LBool(v.Int != 0)
-	case resp.BigNumber:
-		return field("big_number", text())
-	case resp.Map:
-		t := l.CreateTable(0, len(v.Elems)/2)
-		for i := 0; i+1 < len(v.Elems); i += 2 {
-			t.RawSet(s.value(l, v.Elems[i]), s.value(l, v.Elems[i+1]))
-		}
-		return field("map", t)
-	case resp.Set:
-		t := l.CreateTable(0, len(v.Elems))
-		for i := range v.Elems {
-			t.RawSet(s.value(l, v.Elems[i]), glua.LTrue)
-		}
-		return field("set", t)
-	case resp.Array, resp.Push:
-		t := l.CreateTable(len(v.Elems), 0)
-		for i := range v.Elems {
-			t.RawSetInt(i+1, s.value(l, v.Elems[i]))
-		}
+		t := s.tagged("err", s.NewString(v.Str))
+		s.SetField(t.Table(), "ignore_error_stats_update", vm.Bool(true))
 		return t
+	case resp.Integer:
+		return vm.Number(float64(v.Int))
+	case resp.Bulk, resp.Verbatim:
+		return s.NewString(v.Str)
+	case resp.Double:
+		return s.tagged("double", vm.Number(v.Float))
+	case resp.Boolean:
+		return vm.Bool(v.Int != 0)
+	case resp.BigNumber:
+		return s.tagged("big_number", s.NewString(v.Str))
+	case resp.Map:
+		t := s.NewTable(0, 0)
+		for i := 0; i+1 < len(v.Elems); i += 2 {
+			s.Set(t, s.value(&v.Elems[i]), s.value(&v.Elems[i+1]))
+		}
+		return s.tagged("map", t.Value())
+	case resp.Set:
+		t := s.NewTable(0, 0)
+		for i := range v.Elems {
+			s.Set(t, s.value(&v.Elems[i]), vm.Bool(true))
+		}
+		return s.tagged("set", t.Value())
+	case resp.Array, resp.Push:
+		t := s.NewTable(len(v.Elems), 0)
+		for i := range v.Elems {
+			s.SetAt(t, i+1, s.value(&v.Elems[i]))
+		}
+		return t.Value()
 	}
-	if s.proto == 3 {
-		return glua.LNil
+	if s.w.Proto == 3 {
+		return vm.Value{}
 	}
-	return glua.LFalse
+	return vm.Bool(false)
 }

@@ -4,72 +4,73 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/ring"
 )
 
-// run executes a script whose calls all answer OK.
+// execute runs a command as a node does. Scripts may use the key "k" if there is
+// a store.
+func execute(e *Engine, store *engine.Engine, w *resp.Writer, args ...string) {
+	c := exec.Call{Cmd: command.Lookup([]byte(args[0])), W: w, Eng: store, Scripts: e, Slot: ring.Slot([]byte("k"))}
+	for _, arg := range args {
+		c.Args = append(c.Args, []byte(arg))
+	}
+	if store != nil {
+		c.Tx = store.LockAny(c.Slot)
+		defer c.Tx.Unlock()
+	}
+	exec.Keyless(&c)
+}
+
+// run executes a script without keys.
 func run(t testing.TB, e *Engine, source string, args ...string) string {
 	t.Helper()
 	var w resp.Writer
-	r := exec.Script{Source: []byte(source), W: &w, Call: func(_ [][]byte, w *resp.Writer) { w.Simple("OK") }}
-	for _, a := range args {
-		r.Args = append(r.Args, []byte(a))
-	}
-	e.Run(&r)
+	execute(e, nil, &w, append([]string{"EVAL", source, "0"}, args...)...)
 	var p resp.ReplyParser
-	if _, n, err := p.Next(w.Buf, nil); err != nil || n != len(w.Buf) {
+	if _, n, err := p.Next(w.Buf, &resp.ReplyLimits{MaxDepth: 2 * maxDepth, MaxElems: maxObjects}); err != nil || n != len(w.Buf) {
 		t.Fatalf("%.80q gives no single reply: %.200q (%v)", source, w.Buf, err)
 	}
 	return string(w.Buf)
 }
 
-// Every script here would take all memory or time; it must end with an error
-// within the bound, and the next script must not notice.
-func TestBounds(t *testing.T) {
+// withTime returns an engine with another time limit.
+func withTime(d time.Duration) *Engine {
 	e := New(nil)
-	cases := map[string]string{
-		"endless loop":       "while true do end",
-		"endless in pcall":   "while true do pcall(function() while true do end end) end",
-		"endless recursion":  "local function f() return 1 + f() end return f()",
-		"tail calls":         "local function f() return f() end return f()",
-		"doubling":           "local s = 'x' while true do s = s .. s end",
-		"doubling chain":     "local s = 'x' while true do s = s..s..s..s end",
-		"doubling in pcall":  "local s = 'xxxxxxxx' while true do pcall(function() s = s .. s end) end",
-		"doubling nested":    "local f = function(s) return s .. (function() return s .. s end)() end local s = 'x' while true do s = f(s) end",
-		"doubling in loaded": "local f = loadstring('local s = ... or \"x\" while true do s = s .. s end') f()",
-		"rep":                "return ('x'):rep(1e9)",
-		"rep of rep":         "return ('x'):rep(4e6):rep(4e6)",
-		"many strings":       "local t = {} for i = 1, 1e9 do t[i] = ('x'):rep(1000) .. i end",
-		"table":              "local t = {} for i = 1, 1e9 do t[i] = {} end",
-		"format":             "return string.format('%99999999d', 1)",
-		"format precision":   "return string.format('%.99999999f', 1)",
-		"concat":             "local t = {} for i = 1, 100 do t[i] = ('x'):rep(1e5) end return table.concat(t)",
-		"gsub":               "return ('x'):rep(1e5):gsub('x', ('y'):rep(1e5))",
-		"gsub function":      "local y = ('y'):rep(1e5) return ('x'):rep(1e4):gsub('x', function() return y end)",
-		"gsub table":         "local y = {x = ('y'):rep(1e5)} return ('x'):rep(1e4):gsub('x', y)",
-		"pattern":            "return ('a'):rep(1e5):find('.-.-.-.-.-b')",
-		"pattern in match":   "return string.match(('a'):rep(1e4), '(.*)(.*)(.*)(.*)b')",
-		"gmatch":             "for x in string.gmatch(('a'):rep(1e5), '.-.-.-b') do end",
-		"unpack":             "return {unpack({}, 1, 1e8)}",
-		"select":             "return select('#', unpack({}, 1, 1e7))",
-		"insert in front":    "local t = {} while true do table.insert(t, 1, 1) end",
-		"json":               "local t = {} t[1] = t return cjson.encode(t)",
-		"json decode":        "return cjson.decode(('['):rep(1e5))",
-		"deep reply":         "local t = {} for i = 1, 1e4 do t = {t} end return t",
-		"sort":               "local t = {} for i = 1, 1e4 do t[i] = i end table.sort(t, function(a, b) while true do end end)",
-		"metatable":          "local t = setmetatable({}, {__index = function(t, k) return t[k + 1] end}) return t[1]",
+	e.limits.Time = d
+	return e
+}
+
+func TestWhereRedisDiffersOnPurpose(t *testing.T) {
+	e := New(nil)
+	for source, want := range map[string]string{
+		"\ufeff#!lua\r\nreturn 1":            ":1",
+		"error({})":                          "-ERR unknown error",
+		"return redis.call('echo', 1e17)":    "100000000000000000",
+		"return string.dump(function() end)": "unable to dump",
+	} {
+		if got := run(t, e, source); !strings.Contains(got, want) {
+			t.Errorf("%q: %q", source, got)
+		}
 	}
-	for name, source := range cases {
-		t.Run(name, func(t *testing.T) {
-			if got := run(t, e, source); got[0] != '-' {
-				t.Errorf("got %.100q", got)
-			}
-			if got := run(t, e, "return ('ab'):rep(2) .. #ARGV", "x"); got != "$5\r\nabab1\r\n" {
-				t.Errorf("the next script gives %q", got)
-			}
-		})
+}
+
+func TestAllocationsDoNotGrowWithWork(t *testing.T) {
+	e := withTime(time.Minute)
+	sha, _ := e.Load([]byte(`local function f(x) return x * 1.5 end local n = 0
+		for i = 1, 1000 do n = n + f(i) + #ARGV[1]:match('%d+') + #redis.call('echo', '') end return n`))
+	r := exec.Script{SHA: []byte(sha), Args: [][]byte{[]byte("a12")}, W: &resp.Writer{}}
+	allocs := testing.AllocsPerRun(20, func() {
+		r.W.Buf = r.W.Buf[:0]
+		e.Run(&r)
+	})
+	if string(r.W.Buf) != ":752750\r\n" || allocs > 4 {
+		t.Errorf("%q with %v allocations", r.W.Buf, allocs)
 	}
 }
 
@@ -80,19 +81,23 @@ func TestNothingStays(t *testing.T) {
 		"string.rep = nil", "redis.call = nil", "_G.x = 1", "x = 1", "rawset(_G, 'x', 1)", "rawset(string, 'x', 1)",
 		"setmetatable(_G, nil)", "setmetatable(string, {})", "getmetatable('').__index = {}", "getmetatable(_G).__index = {}",
 		"string.x = 1", "table.insert(KEYS, 1); x = 1",
-		"return os", "return io", "return require", "return dofile", "return load", "return setfenv", "return getfenv", "return debug",
-		"return coroutine", "return print", "return package", "return collectgarbage", "return string.dump.x",
+		"return os", "return io", "return require", "return dofile", "return setfenv", "return getfenv", "return debug",
+		"return print", "return package", "return string.dump.x",
 	} {
 		if got := run(t, e, source); got[0] != '-' {
 			t.Errorf("%s: %q", source, got)
 		}
 	}
-	if got := run(t, e, "return ('ab'):rep(2) .. #KEYS .. tostring(redis.call('x').ok)"); got != "$7\r\nabab0OK\r\n" {
+	if got := run(t, e, "return ('ab'):rep(2) .. #KEYS .. tostring(redis.call('ping').ok)"); got != "$9\r\nabab0PONG\r\n" {
 		t.Errorf("%q", got)
 	}
-	first := run(t, e, "return tostring(math.random())")
-	if again := run(t, e, "return tostring(math.random())"); first != again {
-		t.Errorf("math.random gives %q, then %q", first, again)
+	const draw = "local x = math.random() .. math.random() math.randomseed(1) return x"
+	if run(t, e, draw); run(t, e, draw) == run(t, e, draw+" ") {
+		t.Error("math.random repeats itself in each script")
+	}
+	run(t, e, "cjson.encode_number_precision(1)")
+	if got := run(t, e, "return cjson.encode(123)"); got != "$3\r\n123\r\n" {
+		t.Errorf("a setting of cjson stays: %q", got)
 	}
 }
 
@@ -133,8 +138,19 @@ func FuzzScript(f *testing.F) {
 		"for i = 1, 10 do redis.call('x') end", "return ('a'):gsub('(.)', '%1%1')", "error({err = 'x'})", "return function() end .. 1"} {
 		f.Add(s, "[1, {\"a\": null}]")
 	}
-	e := New(nil)
+	f.Add("local c = coroutine.wrap(function(...) for k, v in pairs{...} do coroutine.yield(k, v) end end) return c(1, 2), c()", "")
+	f.Add("#!lua flags=no-writes\nlocal a, b = 1, [[x]] repeat a, b = a + 1, function() return a end until b() > 3", "")
+	// The parsers in the libraries get both strings as their input.
+	f.Add("^(%a+)%f[%A].-%b()[^%d-]?()%1$", "ab (c)ab")
+	f.Add("%-5s %+.3d %#g %q", "12")
+	f.Add(">!4bc0i3sxd", "\x02\x92\x81\xa1a\xcd\x01\x00\xc3")
+	const libraries = `local a, b = ARGV[1], ARGV[2]
+		pcall(string.gsub, b, a, b) pcall(string.find, b, a) pcall(string.format, a, b, b, b, b) pcall(cjson.decode, b)
+		pcall(cmsgpack.unpack, b) pcall(struct.unpack, a, b) pcall(struct.pack, a, 1, b, 2, b) tonumber(b)`
+	e := withTime(10 * time.Millisecond)
 	f.Fuzz(func(t *testing.T, source, arg string) {
-		run(t, e, source, arg)
+		if got := run(t, e, source, arg) + run(t, e, libraries, source, arg); strings.Contains(got, "internal error of") {
+			t.Fatal(got)
+		}
 	})
 }

@@ -53,7 +53,7 @@ var scriptSubs = []*Command{
 	},
 	{
 		ID: ScriptKill, Name: "kill", Arity: 2, Flags: NoScript | AllowBusy, Group: "scripting", Since: "2.6.0",
-		Summary: "Would end a running script; scripts end by their own bounds first.", Complexity: "O(1)",
+		Summary: "Ends the running scripts that have not written.", Complexity: "O(1)",
 		Categories: []string{"@scripting"},
 		Tips:       []string{"request_policy:all_shards", "response_policy:one_succeeded"},
 	},

@@ -1,6 +1,9 @@
 package exec
 
 import (
+	"errors"
+	"sync/atomic"
+
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
@@ -21,16 +24,74 @@ type Scripts interface {
 	Flush()
 }
 
+// ScriptKiller is implemented by Scripts that serve SCRIPT KILL.
+type ScriptKiller interface {
+	// Kill ends the running scripts that have not written. It returns how many
+	// it ended and how many it had to leave.
+	Kill() (killed, left int)
+}
+
+// ShebangError is an error of Load about the #! line of a script.
+type ShebangError string
+
+func (e ShebangError) Error() string { return string(e) }
+
+// LoadErrorReply returns the reply for an error of Load.
+func LoadErrorReply(err error) string {
+	if _, ok := errors.AsType[ShebangError](err); ok {
+		return "ERR " + err.Error()
+	}
+	return "ERR Error compiling script (new function): " + err.Error()
+}
+
 // Script is one execution of a script.
 type Script struct {
 	// Source is the text; nil for EVALSHA, which gives SHA.
 	Source, SHA []byte
 	Keys, Args  [][]byte
-	// Call executes one command of the script and appends its reply, or the
-	// error for which it was not executed, to w.
-	Call func(args [][]byte, w *resp.Writer)
-	W    *resp.Writer
+	// ReadOnly makes Call refuse writes. EVAL_RO sets it, and Run may.
+	ReadOnly bool
+	W        *resp.Writer
+
+	inner Call         // for the commands of the script
+	fate  atomic.Int32 // 0, then scriptWrote or scriptKilled for good
 }
+
+const (
+	scriptWrote = iota + 1
+	scriptKilled
+)
+
+// Call executes one command of the script and appends its reply, or the error
+// for which it was not executed, to w.
+func (r *Script) Call(args [][]byte, w *resp.Writer) {
+	r.inner.Args, r.inner.W = args, w
+	r.inner.fromScript(r)
+}
+
+// Permits reports whether the user of the script may run a command, and whether
+// there is such a command.
+func (r *Script) Permits(args [][]byte) (permitted, known bool) {
+	cmd := scriptCommand(args)
+	if cmd == nil {
+		return false, false
+	}
+	return r.inner.Guard == nil || cmd.ArityOK(len(args)) && r.inner.Guard(cmd, args) == "", true
+}
+
+// Kill keeps the script from ever writing; it reports false if it is too late
+// for that. Any goroutine may call it.
+func (r *Script) Kill() bool { return r.settle(scriptKilled) }
+
+// Killed reports whether Kill has succeeded.
+func (r *Script) Killed() bool { return r.fate.Load() == scriptKilled }
+
+func (r *Script) settle(fate int32) bool {
+	return r.fate.CompareAndSwap(0, fate) || r.fate.Load() == fate
+}
+
+// ScriptKilled is the message of a script that SCRIPT KILL has ended.
+const ScriptKilled = "Script killed by user with SCRIPT KILL..."
 
 const (
 	errNoScripts     = "ERR scripts are not served here"
@@ -64,32 +125,33 @@ func eval(c *Call) {
 		c.W.Error(errKeysTooMany)
 		return
 	}
-	r := Script{Keys: rest[:n], Args: rest[n:], W: c.W}
+	r := Script{Keys: rest[:n], Args: rest[n:], W: c.W, ReadOnly: c.Cmd.Flags.Has(command.ReadOnly), inner: *c}
 	if id := c.Cmd.ID; id == command.Eval || id == command.EvalRO {
 		r.Source = c.Args[1]
 	} else {
 		r.SHA = c.Args[1]
 	}
-	inner := *c
-	r.Call = func(args [][]byte, w *resp.Writer) {
-		inner.Args, inner.W = args, w
-		inner.fromScript(c.Cmd.Flags.Has(command.ReadOnly))
-	}
 	c.Scripts.Run(&r)
 }
 
-// fromScript executes a command that a script calls.
-func (c *Call) fromScript(readOnly bool) {
-	cmd := command.Lookup(c.Args[0])
-	if cmd == nil || cmd.Flags.Has(command.Internal) {
-		c.W.Error(errScriptUnknown)
-		return
+// scriptCommand returns the command or subcommand that a script names, or nil.
+func scriptCommand(args [][]byte) *command.Command {
+	cmd := command.Lookup(args[0])
+	switch {
+	case cmd == nil || cmd.Flags.Has(command.Internal):
+		return nil
+	case cmd.Subs != nil && len(args) > 1:
+		return cmd.Sub(args[1])
 	}
-	if cmd.Subs != nil && len(c.Args) > 1 {
-		if cmd = cmd.Sub(c.Args[1]); cmd == nil {
-			c.W.Error(errScriptUnknown)
-			return
-		}
+	return cmd
+}
+
+// fromScript executes a command that a script calls.
+func (c *Call) fromScript(r *Script) {
+	cmd := scriptCommand(c.Args)
+	if cmd == nil {
+		c.W.Error(errScriptUnknown + onlyStrings(c.Args[0]))
+		return
 	}
 	c.Cmd = cmd
 	hasKeys := cmd.HasKeys(c.Args)
@@ -101,10 +163,12 @@ func (c *Call) fromScript(readOnly bool) {
 		c.W.Error(errScriptRefused)
 	case c.denies(cmd, &refusal):
 		c.W.Error(refusal)
-	case readOnly && (cmd.Flags.Has(command.Write) || publishes(cmd.ID)):
+	case r.ReadOnly && (cmd.Flags.Has(command.Write) || publishes(cmd.ID)):
 		c.W.Error(errScriptWrite)
 	case hasKeys && !c.owns():
 		c.W.Error(errScriptSlot)
+	case cmd.Flags.Has(command.Write) && !r.settle(scriptWrote):
+		c.W.Error("ERR " + ScriptKilled)
 	case publishes(cmd.ID) && c.Publish != nil:
 		c.W.Int(int64(c.Publish(c.Args[1], c.Args[2], cmd.ID == command.SPublish)))
 	case hasKeys && Has(cmd.ID):
@@ -114,7 +178,7 @@ func (c *Call) fromScript(readOnly bool) {
 		Keyed(c)
 	case cmd.ID == command.Ping && len(c.Args) == 1:
 		c.W.Simple("PONG")
-	case cmd.ID == command.Echo:
+	case cmd.ID == command.Echo, cmd.ID == command.Ping && len(c.Args) == 2:
 		c.W.Bulk(c.Args[1])
 	case HoldSafe(cmd.ID):
 		Keyless(c)
@@ -157,8 +221,7 @@ func script(c *Call) {
 	case c.Scripts == nil:
 		c.W.Error(errNoScripts)
 	case sub.ID == command.ScriptKill:
-		// A script ends by its own bounds before anybody could ask.
-		c.W.Error("NOTBUSY No scripts in execution right now.")
+		killScripts(c)
 	case sub.ID == command.ScriptExists:
 		c.W.Array(len(c.Args) - 2)
 		for _, sha := range c.Args[2:] {
@@ -174,9 +237,24 @@ func script(c *Call) {
 	default:
 		sha, err := c.Scripts.Load(c.Args[2])
 		if err != nil {
-			c.W.Error("ERR Error compiling script (new function): " + err.Error())
+			c.W.Error(LoadErrorReply(err))
 			return
 		}
 		c.W.BulkString(sha)
+	}
+}
+
+func killScripts(c *Call) {
+	var killed, left int
+	if k, ok := c.Scripts.(ScriptKiller); ok {
+		killed, left = k.Kill()
+	}
+	switch {
+	case killed > 0:
+		c.W.Simple("OK")
+	case left > 0:
+		c.W.Error("UNKILLABLE Sorry the script already executed write commands against the dataset. It ends at its time limit at the latest.")
+	default:
+		c.W.Error("NOTBUSY No scripts in execution right now.")
 	}
 }

@@ -15,7 +15,6 @@ type Room struct {
 const (
 	xxh3       = "github.com/zeebo/xxh3"
 	memberlist = "github.com/hashicorp/memberlist"
-	gopherLua  = "github.com/yuin/gopher-lua"
 	goYAML     = "github.com/goccy/go-yaml"
 	cobra      = "github.com/spf13/cobra"
 	pflag      = "github.com/spf13/pflag"
@@ -69,7 +68,11 @@ var Rooms = []Room{
 		Why: "what clients are told about keys follows from the engine alone, without a cluster or a socket"},
 	{Path: "internal/acl", Floor: 1, NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "who may do what is decided from rules and a command alone, without a session or a store"},
-	{Path: "lua", Floor: 2, Modules: []string{gopherLua}, NoStd: []string{"net"}, NoGo: true,
+	{Path: "internal/luavm", Floor: 0, NoStd: []string{"net", "os", "context"}, NoGo: true,
+		Why: "a script reaches nothing but what its host hands to it"},
+	{Path: "internal/lualib", Floor: 1, NoStd: []string{"net", "os", "context", "time", "unsafe"}, NoGo: true,
+		Why: "the libraries of scripts compute within the interpreter's budget and do nothing else"},
+	{Path: "lua", Floor: 2, NoStd: []string{"net"}, NoGo: true,
 		Never: []string{"internal/topology", "internal/membership", "internal/link", "internal/handoff", "internal/node", "internal/server"},
 		Why:   "scripts are a choice: whoever does not import this room links no interpreter"},
 	{Path: "internal/membership", Floor: 1, Same: []string{"internal/topology"}, Modules: []string{memberlist},
@@ -118,12 +121,15 @@ var Rooms = []Room{
 // BadNames are package names that say nothing about what a package owns.
 var BadNames = []string{"common", "util", "utils", "pkg", "types", "models", "helpers", "misc", "base", "shared"}
 
+// interpreter is the room that only the package lua may bring in.
+const interpreter = "github.com/ringcache/ringcache/internal/luavm"
+
 // Embedders are the public packages and the module prefixes that a program
 // importing them must never compile.
 var Embedders = map[string][]string{
-	"":       {"github.com/spf13/", goYAML, gopherLua, "github.com/prometheus/", "go.opentelemetry.io/", "github.com/charmbracelet/"},
-	"client": {"github.com/spf13/", goYAML, gopherLua, "github.com/prometheus/", "go.opentelemetry.io/", "github.com/charmbracelet/", memberlist},
-	"local":  {"github.com/spf13/", goYAML, gopherLua, "github.com/prometheus/", "go.opentelemetry.io/", "github.com/charmbracelet/", memberlist},
+	"":       {"github.com/spf13/", goYAML, interpreter, "github.com/prometheus/", "go.opentelemetry.io/", "github.com/charmbracelet/"},
+	"client": {"github.com/spf13/", goYAML, interpreter, "github.com/prometheus/", "go.opentelemetry.io/", "github.com/charmbracelet/", memberlist},
+	"local":  {"github.com/spf13/", goYAML, interpreter, "github.com/prometheus/", "go.opentelemetry.io/", "github.com/charmbracelet/", memberlist},
 }
 
 // Foreign are modules that belong to interop/ and bench/ only: other clients

@@ -1,0 +1,167 @@
+package lua
+
+import (
+	"crypto/sha1"
+	"encoding/hex"
+	"fmt"
+	"strings"
+
+	"github.com/ringcache/ringcache/internal/exec"
+	vm "github.com/ringcache/ringcache/internal/luavm"
+)
+
+const (
+	chunkName = "@user_script"
+	// Sources above largeSource are compiled one at a time: a syntax tree can take
+	// a hundred times the memory of its text.
+	largeSource = 8 << 10
+)
+
+type digest [sha1.Size]byte
+
+// parseDigest returns zeros, which name no script, for anything but 40 hex digits.
+func parseDigest(text []byte) (d digest) {
+	if len(text) == hex.EncodedLen(len(d)) {
+		if _, err := hex.Decode(d[:], text); err == nil {
+			return d
+		}
+	}
+	return digest{}
+}
+
+// kept is a compiled script. It is immutable.
+type kept struct {
+	shebang
+	digest     digest
+	sha        string // the digest in hexadecimal digits
+	size, code int    // bytes of the source, and compiled
+	main       vm.Value
+}
+
+// shebang is what the first line of a script declares: #!lua flags=...
+type shebang struct{ declared, noWrites, noCluster bool }
+
+// cutShebang returns the source with an empty line in place of the shebang.
+func cutShebang(source string) (flags shebang, body string, err error) {
+	if flags.declared = strings.HasPrefix(source, "#!"); !flags.declared {
+		return flags, source, nil
+	}
+	line, _, ok := strings.Cut(source, "\n")
+	if !ok {
+		return flags, "", exec.ShebangError("Invalid script shebang")
+	}
+	if strings.Count(line, `"`)%2 != 0 || strings.Count(line, "'")%2 != 0 {
+		return flags, "", exec.ShebangError("Invalid engine in script shebang")
+	}
+	words := strings.Fields(strings.NewReplacer(`"`, "", "'", "").Replace(line))
+	if words[0] != "#!lua" {
+		return flags, "", exec.ShebangError("Unexpected engine in script shebang: " + words[0])
+	}
+	for _, word := range words[1:] {
+		names, ok := strings.CutPrefix(word, "flags=")
+		if !ok {
+			return flags, "", exec.ShebangError("Unknown lua shebang option: " + word)
+		}
+		if names == "" {
+			continue
+		}
+		for name := range strings.SplitSeq(names, ",") {
+			switch name {
+			case "no-writes":
+				flags.noWrites = true
+			case "no-cluster":
+				flags.noCluster = true
+			case "allow-oom", "allow-stale", "allow-cross-slot-keys":
+			default:
+				return flags, "", exec.ShebangError("Unexpected flag in script shebang: " + name)
+			}
+		}
+	}
+	return flags, source[len(line):], nil
+}
+
+// Load compiles a script and keeps it. It returns its SHA-1 in hexadecimal
+// digits.
+func (e *Engine) Load(source []byte) (string, error) {
+	k, err := e.load(source)
+	if err != nil {
+		return "", err
+	}
+	return k.sha, nil
+}
+
+func (e *Engine) load(source []byte) (*kept, error) {
+	if len(source) > MaxSource {
+		return nil, fmt.Errorf("the script is %d bytes, limit %d", len(source), MaxSource)
+	}
+	sum := sha1.Sum(source)
+	k := e.find(sum)
+	if k == nil && len(source) > largeSource {
+		e.compiling.Lock()
+		defer e.compiling.Unlock()
+		k = e.find(sum)
+	}
+	if k != nil {
+		return k, nil
+	}
+	flags, body, err := cutShebang(strings.TrimPrefix(string(source), "\ufeff"))
+	if err != nil {
+		return nil, err
+	}
+	proto, err := vm.Compile(body, chunkName)
+	if err != nil {
+		return nil, err
+	}
+	k = &kept{flags, sum, hex.EncodeToString(sum[:]), len(source), proto.Size(), proto.Main()}
+	e.keep(k)
+	return k, nil
+}
+
+func (e *Engine) keep(k *kept) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.scripts[k.digest] == nil {
+		e.scripts[k.digest] = e.recent.PushFront(k)
+		e.bytes, e.code = e.bytes+k.size, e.code+k.code
+	}
+	for len(e.scripts) > MaxScripts || e.bytes > MaxKept || e.code > maxKeptCode {
+		old := e.recent.Remove(e.recent.Back()).(*kept)
+		delete(e.scripts, old.digest)
+		e.bytes, e.code = e.bytes-old.size, e.code-old.code
+	}
+}
+
+// find returns a kept script and notes that it was used.
+func (e *Engine) find(d digest) *kept {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	at := e.scripts[d]
+	if at == nil {
+		return nil
+	}
+	e.recent.MoveToFront(at)
+	return at.Value.(*kept)
+}
+
+// Kept returns how many scripts are kept and the bytes of their sources.
+func (e *Engine) Kept() (scripts int, bytes int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return len(e.scripts), int64(e.bytes)
+}
+
+// Exists tells whether a script is kept; it counts as no use.
+func (e *Engine) Exists(sha []byte) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.scripts[parseDigest(sha)] != nil
+}
+
+// Flush forgets all scripts.
+func (e *Engine) Flush() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	clear(e.scripts)
+	e.recent.Init()
+	e.bytes, e.code = 0, 0
+}
