@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -141,6 +142,17 @@ func TestReplyKeepsTheOutputLimit(t *testing.T) {
 	if execute(New(nil), nil, &w, "EVAL", dag+"return t", "0"); !strings.HasPrefix(string(w.Buf), "+earlier\r\n-RCTOOLARGE") {
 		t.Errorf("%.100q", w.Buf)
 	}
+}
+
+func TestSlotIsNotHeldBehindOtherCompilations(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, start := New(nil), time.Now()
+		e.compiling <- struct{}{}
+		checkEnds(t, e, strings.Repeat(" ", largeSource+1), "try again")
+		if got := run(t, e, "return 1"); got != ":1\r\n" || time.Since(start) != MaxMillis*time.Millisecond {
+			t.Errorf("%q after %v", got, time.Since(start))
+		}
+	})
 }
 
 // onLog lets a test act while a script stands in redis.log.

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/exec"
 	vm "github.com/ringcache/ringcache/internal/luavm"
@@ -14,7 +15,8 @@ const (
 	chunkName = "@user_script"
 	// Sources above largeSource are compiled one at a time: a syntax tree can take
 	// a hundred times the memory of its text.
-	largeSource = 8 << 10
+	largeSource  = 8 << 10
+	loadPatience = 10 * time.Second
 )
 
 type digest [sha1.Size]byte
@@ -83,22 +85,27 @@ func cutShebang(source string) (flags shebang, body string, err error) {
 // Load compiles a script and keeps it. It returns its SHA-1 in hexadecimal
 // digits.
 func (e *Engine) Load(source []byte) (string, error) {
-	k, err := e.load(source)
+	k, err := e.load(source, loadPatience)
 	if err != nil {
 		return "", err
 	}
 	return k.sha, nil
 }
 
-func (e *Engine) load(source []byte) (*kept, error) {
+// load waits at most patience for its turn to compile.
+func (e *Engine) load(source []byte, patience time.Duration) (*kept, error) {
 	if len(source) > MaxSource {
 		return nil, fmt.Errorf("the script is %d bytes, limit %d", len(source), MaxSource)
 	}
 	sum := sha1.Sum(source)
 	k := e.find(sum)
 	if k == nil && len(source) > largeSource {
-		e.compiling.Lock()
-		defer e.compiling.Unlock()
+		select {
+		case e.compiling <- struct{}{}:
+			defer func() { <-e.compiling }()
+		case <-time.After(patience):
+			return nil, fmt.Errorf("waited %v for other large scripts to compile; try again", patience)
+		}
 		k = e.find(sum)
 	}
 	if k != nil {

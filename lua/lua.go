@@ -39,7 +39,7 @@ type Engine struct {
 	log    *slog.Logger
 	limits vm.Limits
 
-	compiling sync.Mutex // held while a large source is compiled
+	compiling chan struct{} // full while a large source is compiled
 
 	mu      sync.Mutex
 	scripts map[digest]*list.Element // of *kept
@@ -65,7 +65,7 @@ func New(logger *slog.Logger) *Engine {
 		Steps: MaxInstructions, Time: MaxMillis * time.Millisecond, Source: MaxSource,
 		String: MaxString, Strings: MaxBytes, Objects: maxObjects, Pool: &vm.Pool{Limit: maxTogether},
 	}
-	return &Engine{log: logger, limits: limits, scripts: map[digest]*list.Element{}, recent: list.New()}
+	return &Engine{log: logger, limits: limits, compiling: make(chan struct{}, 1), scripts: map[digest]*list.Element{}, recent: list.New()}
 }
 
 // Run executes a script and appends its reply.
@@ -75,7 +75,7 @@ func (e *Engine) Run(r *exec.Script) {
 	if r.Source == nil {
 		k = e.find(parseDigest(r.SHA))
 	} else {
-		k, err = e.load(r.Source)
+		k, err = e.load(r.Source, e.limits.Time) // a slot is held
 	}
 	switch {
 	case err != nil:

@@ -168,11 +168,17 @@ func (m *matcher) repeat(pos int, item string, how byte, rest string, depth int)
 	case '?':
 		most = min(pos+1, most)
 	}
-	if item == "." {
+	switch item[0] { // the common runs without a call per byte
+	case '.':
 		pos = most
-	}
-	for pos < most && m.accepts(item, pos) {
-		pos++
+	case '%':
+		for subject, class := m.subject[:most], item[1]; pos < most && inClass(subject[pos], class); {
+			pos++
+		}
+	default:
+		for pos < most && m.accepts(item, pos) {
+			pos++
+		}
 	}
 	for ; pos >= least; pos-- {
 		if end := m.match(pos, rest, depth); end != noMatch {
