@@ -104,6 +104,7 @@ func (r *Node) nodeOptions(o Options) node.Options {
 		Standalone: o.Standalone, Weight: o.Weight, Zone: o.Zone, Replicas: o.Replicas, Params: o.params(), Placement: o.PlaceSlots,
 		Steps: o.steps(), DrainStall: o.drainStall(),
 		Discovery: seeds{fixed: append([]string(nil), o.Seeds...), more: o.Discovery}, JoinTimeout: o.JoinTimeout, KeepJoining: o.KeepJoining,
+		Seeded: len(o.Seeds) > 0 || o.Discovery != nil,
 		Membership: membership.Options{ProbeInterval: o.ProbeInterval, ProbeTimeout: o.ProbeTimeout,
 			SuspicionMult: o.SuspicionMult, HoldDown: o.HoldDown, TCPOnly: o.GossipTCP, Source: net.ParseIP(o.SourceAddr)},
 		Engine: engine.Options{MaxBytes: o.MaxMemory, MaxValue: o.MaxValue, Policy: o.Policy,

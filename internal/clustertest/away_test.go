@@ -43,9 +43,6 @@ func TestAwayProcessLooksBeforeItServes(t *testing.T) {
 		if took := time.Since(start); took > 2500*time.Millisecond {
 			t.Errorf("c answers after %s", took)
 		}
-		if c := s.Get("c").Node; c.Engine().Stats().Keys != 0 {
-			t.Error("c still holds what it had before")
-		}
 		if text := s.Get("c").Node.Info(); !strings.Contains(text, "ringcache_view_losses:1\r\n") {
 			t.Error("INFO does not tell of the loss")
 		}
@@ -55,6 +52,7 @@ func TestAwayProcessLooksBeforeItServes(t *testing.T) {
 			s.Rumours.Tell(s.ID(at), s.ID("c"))
 		}
 		s.Settled(watched()...)
+		wantText(t, s.Do("c", "GET", key), "new")
 	})
 }
 

@@ -197,8 +197,7 @@ func TestLateAnswers(t *testing.T) {
 }
 
 // TestSplitAndHeal: both sides of a split serve everything; afterwards every
-// slot has one server, and what the owner held from before is gone where the
-// other side has taken writes.
+// slot has one server, which has what the other side wrote.
 func TestSplitAndHeal(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		a := s.Add("a", "a")
@@ -215,8 +214,8 @@ func TestSplitAndHeal(t *testing.T) {
 		s.Net.Block("a", "b", false)
 		s.Rumours.Tell(idb, ida)
 		s.Settled(watched()...)
-		if v, _ := s.Follow(1, "b", "GET", keyOf(slot)); !v.IsNull() {
-			t.Fatalf("after the heal the key is %q, a value older than an acknowledged write", v.Text())
+		if v, _ := s.Follow(1, "b", "GET", keyOf(slot)); v.Text() != "new" {
+			t.Fatalf("after the heal the key is %q", v.Text())
 		}
 	})
 }

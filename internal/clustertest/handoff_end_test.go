@@ -26,7 +26,7 @@ func TestWarmRestartKeepsNothingCeded(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.Settled(watched()...)
-		gone := s.Get("a").Node.CededSlots()
+		gone := s.Get("a").Node.HandoffFigures().Ceded
 		if gone == 0 {
 			t.Fatal("no slot with keys has moved")
 		}

@@ -7,34 +7,33 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
 )
 
-// TestReturn: a node was away for so long that others have served its slots. What it
-// can prove to be the latest it keeps: all that the others, each the only one in the
-// place of the node, have not been asked for. Where nothing can be proved all of it is
-// lost. With copies the others had everything, and it takes it back. Nothing old comes
-// back in any case.
+// TestReturn: a node was away for so long that others have served its slots. It keeps
+// all that they did not change, and takes what they wrote. If one of them has crashed with
+// its changes, the entries of those slots fade: none is old after ten minutes.
 func TestReturn(t *testing.T) {
 	const keys, used = 600, 60
 	for _, tc := range []struct {
 		name     string
 		replicas int
 		spoil    func(t *testing.T, s *Sim) // while it is away
-		lost     int
+		fades    bool
 	}{
-		{"each slot had one other owner", 0, nil, 0},
+		{"each slot had one other owner", 0, nil, false},
 		{"a node came meanwhile", 0, func(t *testing.T, s *Sim) {
 			s.Add("d", "a")
 			pass(10 * time.Second)
-		}, keys - used},
+		}, false},
 		{"a node has restarted meanwhile", 0, func(t *testing.T, s *Sim) {
 			s.Kill("b")
 			s.Add("b", "a")
-		}, keys},
-		{"copies", 1, nil, 0},
+		}, true},
+		{"copies", 1, nil, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, s *Sim) {
@@ -75,10 +74,22 @@ func TestReturn(t *testing.T) {
 				back(s, "c")
 				s.Settled(watched()...)
 				s.quiet(t)
-				lost := lostOf(t, s, latest, tc.lost == keys)
-				t.Logf("%d of %d keys of the node were used meanwhile, %d are lost", used, keys, lost)
-				if lost > tc.lost || tc.lost > 0 && lost < keys-used {
-					t.Errorf("%d keys are lost, want %d", lost, tc.lost)
+				node := s.Get("c").Node
+				had := node.Engine().Stats().Keys
+				if fading := node.BarrierCounts().Fading; fading > 0 != tc.fades || had < keys/2 {
+					t.Fatalf("%d slots fade, %d keys are there", fading, had)
+				}
+				for i := 0; tc.fades && i < 20; i++ {
+					pass(30 * time.Second)
+					now := node.Engine().Stats().Keys
+					if had-now > keys/8 {
+						t.Errorf("%d keys went within half a minute", had-now)
+					}
+					had = now
+				}
+				lost := lostOf(t, s, latest, tc.fades)
+				if lost > 0 != tc.fades || lost > keys*2/3 || uint64(lost) != node.HandoffFigures().Dropped[handoff.Faded] {
+					t.Errorf("%d keys are lost; dropped: %v", lost, node.HandoffFigures().Dropped)
 				}
 			})
 		})
@@ -201,7 +212,6 @@ func (w *awayValues) use(t *testing.T, n int, at ...string) {
 			case v.Kind == resp.Error:
 				t.Fatalf("GET %s: %s", key, got)
 			case v.IsNull():
-				w.latest[key], w.since[key] = "", true // whoever saw that may rely on it
 			case known && got != want:
 				t.Fatalf("GET %s gives %q, the latest is %q", key, got, want)
 			case !w.since[key]:
@@ -270,8 +280,7 @@ func (w *awayValues) run(t *testing.T, rounds int) {
 	}
 	for _, n := range s.Nodes {
 		if !n.dead {
-			_, kept, _ := n.Node.Returned()
-			w.kept += kept
+			w.kept += n.Node.BarrierCounts().Returned
 		}
 	}
 }

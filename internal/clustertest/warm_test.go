@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -76,7 +77,7 @@ func TestWarmRestart(t *testing.T) {
 }
 
 // TestWarmRestartAfterSuccessor: the others took the slots over and took writes.
-// Nothing older is there again.
+// Their values replace those of the file; its other entries stay.
 func TestWarmRestartAfterSuccessor(t *testing.T) {
 	dir := t.TempDir()
 	simulate(t, func(t *testing.T, s *Sim) {
@@ -84,8 +85,11 @@ func TestWarmRestartAfterSuccessor(t *testing.T) {
 		s.Kill("b")
 		s.Rumours.Bury(s.ID("a"), s.ID("b"))
 		s.Rumours.Bury(s.ID("c"), s.ID("b"))
-		s.Settled(watched()...)
+		s.Settled(everySlot()...)
 		for slot := range ofB {
+			if slot%2 == 0 {
+				continue
+			}
 			owner := s.Get(a.Node.View().OwnerMember(slot).Host)
 			if err := owner.Node.Engine().Set(slot, []byte("k"+string(rune('a'+slot%26))), []byte("new"), 0); err != nil {
 				t.Fatal(err)
@@ -93,14 +97,18 @@ func TestWarmRestartAfterSuccessor(t *testing.T) {
 		}
 		b := openWarm(t, s, "b", dir, "a")
 		s.Settled(watched()...)
-		if keys := b.Node.Engine().Stats().Keys; keys != 0 {
-			t.Errorf("%d keys that others owned meanwhile are served", keys)
+		s.quiet(t)
+		for slot := range ofB {
+			v, _, err := b.Node.Engine().Get(slot, []byte("k"+string(rune('a'+slot%26))), nil)
+			if err != nil || string(v) == "new" != (slot%2 == 1) {
+				t.Fatalf("slot %d has %q, %v", slot, v, err)
+			}
 		}
 	})
 }
 
 // TestWarmRestartOneTookOver: only a, of two others, gave the slots away, and was
-// not allowed to open them. Its word is missing, so nothing comes back.
+// not allowed to open them. Nothing was changed, so everything comes back.
 func TestWarmRestartOneTookOver(t *testing.T) {
 	dir := t.TempDir()
 	simulate(t, func(t *testing.T, s *Sim) {
@@ -110,32 +118,32 @@ func TestWarmRestartOneTookOver(t *testing.T) {
 		pass(time.Second)
 		b := openWarm(t, s, "b", dir, "a")
 		s.Settled(watched()...)
-		if keys := keysOf(b, ofB); keys != 0 {
-			t.Errorf("%d keys came back without proof", keys)
+		if keys := keysOf(b, ofB); keys != len(ofB) {
+			t.Errorf("%d keys came back", keys)
 		}
 	})
 }
 
 // TestWarmRestartWitnessRestarted: c has restarted since, so it knows nothing of
-// the time between.
+// the time between; a does.
 func TestWarmRestartWitnessRestarted(t *testing.T) {
 	dir := t.TempDir()
 	simulate(t, func(t *testing.T, s *Sim) {
-		warmThree(t, s, dir)
+		_, _, ofB := warmThree(t, s, dir)
 		s.Kill("b")
 		s.Kill("c")
 		pass(100 * time.Millisecond)
 		s.Add("c", "a")
 		b := openWarm(t, s, "b", dir, "a")
 		s.Settled(watched()...)
-		if keys := b.Node.Engine().Stats().Keys; keys != 0 {
-			t.Errorf("%d keys came back without proof", keys)
+		if keys := keysOf(b, ofB); keys != len(ofB) || b.Node.BarrierCounts().Fading > 0 {
+			t.Errorf("%d keys came back", keys)
 		}
 	})
 }
 
 // TestWarmRestartAlone: a node that has never had others gets everything back,
-// unless it is not alone any more.
+// also when it is not alone any more.
 func TestWarmRestartAlone(t *testing.T) {
 	dir := t.TempDir()
 	simulate(t, func(t *testing.T, s *Sim) {
@@ -156,33 +164,81 @@ func TestWarmRestartAlone(t *testing.T) {
 		s.Add("b", "b")
 		a = openWarm(t, s, "a", dir, "b")
 		s.Settled(watched()...)
-		if keys := a.Node.Engine().Stats().Keys; keys != 0 {
-			t.Errorf("%d keys came back though another node served", keys)
+		pass(time.Second)
+		s.quiet(t)
+		if keys := s.keys(); keys != ring.Slots {
+			t.Errorf("%d keys came back", keys)
 		}
 	})
 }
 
-// TestWarmStopOfWholeCluster: nodes that leave hand their slots over, without
-// content; of the last one nothing is kept either, since the first that comes
-// back does not know of it.
+// keys counts what the nodes serve.
+func (s *Sim) keys() (n int64) {
+	for _, at := range s.Nodes {
+		if !at.dead {
+			n += at.Node.Engine().Stats().ServedKeys
+		}
+	}
+	return n
+}
+
+// TestWarmStopOfWholeCluster: all nodes stop, and come back one by one while slots are still on
+// their way. Everything is there but for a key that was deleted meanwhile.
 func TestWarmStopOfWholeCluster(t *testing.T) {
 	dir := t.TempDir()
 	simulate(t, func(t *testing.T, s *Sim) {
-		a := openWarm(t, s, "a", dir)
-		b := openWarm(t, s, "b", dir, "a")
-		s.Settled(watched()...)
-		fill(t, s, a, b)
-		for _, name := range []string{"a", "b"} {
-			if err := s.Get(name).Node.Drain(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			s.Kill(name)
+		names := []string{"a", "b", "c", "d"}
+		for _, name := range names {
+			openWarm(t, s, name, dir, "a")
 		}
+		s.Settled(everySlot()...)
+		fill(t, s, s.Nodes...)
+		key := keyOf(placedAt(t, s, "a"))
+		wantText(t, s.Do("a", "SET", key, "old"), "OK")
+		for _, name := range names {
+			s.Kill(name)
+			s.Rumours.Forget(s.ID(name))
+		}
+		pass(24 * time.Hour)
+		openWarm(t, s, "d", dir)
+		s.Do("d", "DEL", key)
+		for _, name := range []string{"b", "c", "a"} {
+			openWarm(t, s, name, dir, "d")
+			pass(510 * time.Millisecond)
+		}
+		pass(11 * time.Minute)
+		if v := s.Do("a", "GET", key); !v.IsNull() || s.keys() != ring.Slots {
+			t.Errorf("%d keys are back, the deleted one is %q", s.keys(), v.Text())
+		}
+	})
+}
+
+// TestNobodyKnowsWhatHappenedMeanwhile: the only other member has served the slots of a stopped
+// node, and crashed. What the node brings back fades.
+func TestNobodyKnowsWhatHappenedMeanwhile(t *testing.T) {
+	dir := t.TempDir()
+	simulate(t, func(t *testing.T, s *Sim) {
+		a, b := openWarm(t, s, "a", dir), s.Add("b", "a")
+		s.Settled(everySlot()...)
+		fill(t, s, a, b)
+		had := a.Node.Engine().Stats().Keys
 		for _, name := range []string{"a", "b"} {
-			n := openWarm(t, s, name, dir, "a", "b")
-			if keys := n.Node.Engine().Stats().Keys; keys != 0 {
-				t.Errorf("%s has %d keys", name, keys)
-			}
+			s.Kill(name)
+			s.Rumours.Forget(s.ID(name))
+			pass(time.Second)
+		}
+		openWarm(t, s, "a", dir)
+		pass(time.Second)
+		wantText(t, s.Do("a", "SET", "fresh", "v"), "OK")
+		if pass(450 * time.Second); s.keys() < had/8 || s.keys() > had*7/8 {
+			t.Errorf("half way, %d of %d keys are left", s.keys(), had)
+		}
+		if pass(149 * time.Second); s.keys() != 1 {
+			t.Errorf("%d keys are left after ten minutes, want the one that was written since", s.keys())
+		}
+		events := s.Do("a", "RING", "EVENTS").Elems
+		if text, _ := events[len(events)-1].Find("text"); !strings.Contains(text.Text(), "(faded)") {
+			t.Error("no event tells of it")
 		}
 	})
 }

@@ -15,6 +15,8 @@ type Attachment struct {
 	Entries, Bytes int64
 	// Note is CloseOptions.Note of the process before.
 	Note []byte
+	// Stopped is when it ended, in ms.
+	Stopped int64
 	// Empty is why nothing was taken over; "" if something was, or without a
 	// file. Fresh says that there was nothing to take over, so that nothing is
 	// lost.
@@ -126,7 +128,7 @@ func (e *Engine) resume(im *image) {
 		s.name()
 		e.found.Entries += s.keys.Load()
 	}
-	e.found.Bytes, e.found.Note = e.used.Load(), im.note
+	e.found.Bytes, e.found.Note, e.found.Stopped = e.used.Load(), im.note, im.stop
 	if used := e.used.Load(); used > e.ceiling.Load() {
 		e.ceiling.Store(used) // a lower limit than before: the rest leaves in steps
 		e.settle(e.policy.Load())
@@ -154,7 +156,7 @@ type CloseOptions struct {
 	// Served tells which slots were served until just now; nil: none but those that
 	// still are.
 	Served func(slot uint16) bool
-	// Note is kept with the entries, up to 1 MiB; see Attachment.
+	// Note is kept with the entries, up to 64 MiB; see Attachment.
 	Note []byte
 	// Until ends writing the entries when it is closed; they are lost then.
 	Until <-chan struct{}

@@ -306,7 +306,6 @@ func (e *Engine) getHeld(s *shard, slot uint16, h uint64, key, dst []byte) (val 
 		s.sample(h, true)
 	}
 	if l == 0 {
-		s.missed(slot, h)
 		s.misses++
 		e.announce(slot, OpMiss, key)
 		s.unlock()

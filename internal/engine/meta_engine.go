@@ -19,7 +19,7 @@ type keptChunk struct {
 }
 
 // maxNote bounds CloseOptions.Note.
-const maxNote = 1 << 20
+const maxNote = 64 << 20
 
 // encode appends the engine's own fields; the shards follow.
 func (im *image) encode(w *metaWriter, e *Engine) {

@@ -36,11 +36,11 @@ type WindowState struct {
 // addressing set of 32-bit fingerprints, so a false positive is one in four
 // thousand millions per touched key, and a false negative does not exist.
 type window struct {
-	gen  uint64 // tells windows apart; never 0
-	max  int
-	n    int
-	sets []uint32 // power of two, 0 = free
-	log  bool     // it is a touch log (touchlog.go), and no window
+	gen     uint64 // tells windows apart; never 0
+	max     int
+	n       int
+	sets    []uint32 // power of two, 0 = free
+	replace bool     // see ReplaceInWindow
 }
 
 const minWindowSet = 8
@@ -115,16 +115,12 @@ func (e *Engine) windowsMost() int64 {
 func (s *shard) touchIn(i int, h uint64) {
 	st := &s.slots[i]
 	ok, grown := st.win.add(h)
-	log, most := st.win.log, s.e.windowsMost()
-	if log {
-		most /= logsShare
-	}
-	if grown != 0 && s.e.windows.Add(int64(grown)) > most {
+	if grown != 0 && s.e.windows.Add(int64(grown)) > s.e.windowsMost() {
 		ok = false
 	}
 	if !ok {
 		s.closeWindow(i)
-		st.winFull = !log
+		st.winFull = true
 	}
 }
 
@@ -155,6 +151,16 @@ func (e *Engine) OpenWindow(slot uint16, maxKeys int) (gen uint64) {
 	}
 	s.unlock()
 	return gen
+}
+
+// ReplaceInWindow lets what the open window of slot brings replace entries from before it.
+func (e *Engine) ReplaceInWindow(slot uint16) {
+	s, st := e.at(slot)
+	s.mu.Lock()
+	if st.win != nil {
+		st.win.replace = true
+	}
+	s.unlock()
 }
 
 // CloseWindow ends the pull window of slot, if one is open.
@@ -205,14 +211,14 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, key, value []byte, deadlin
 		return WindowFull, nil
 	case !st.pulls() || gen != 0 && st.win.gen != gen:
 		return WindowClosed, nil
-	case present || st.win.has(h):
+	case present && !st.win.replace || st.win.has(h):
 		return Touched, nil
 	case expired(deadline, now):
 		s.touch(slot, h)
 		return Expired, nil
 	}
 	w := write{slot: slot, h: h, key: key, value: value, deadline: deadline, now: now, kind: EventWrite}
-	if err := s.store(&w, 0); err != nil {
+	if err := s.store(&w, old); err != nil {
 		return Touched, err
 	}
 	s.added++
@@ -230,7 +236,7 @@ func (t *Txn) Window() uint64 {
 }
 
 // pulls says whether a pull window is open.
-func (st *slotState) pulls() bool { return st.win != nil && !st.win.log }
+func (st *slotState) pulls() bool { return st.win != nil }
 
 // Serving returns the serving bit of the slot held.
 func (t *Txn) Serving() bool { return t.s.served(int(t.slot >> t.s.e.bits)) }

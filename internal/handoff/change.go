@@ -34,7 +34,7 @@ type transferFigures struct {
 	misses     atomic.Uint64 // keys that a source was asked for and did not have
 	timeouts   atomic.Uint64 // requests that went on without their keys
 	failures   atomic.Uint64 // calls of a source that failed
-	refused    atomic.Uint64 // keys that had no room here
+	dropped    [Redundant + 1]atomic.Uint64
 	moved      atomic.Uint64 // keys that came unasked
 	movedBytes atomic.Uint64
 	given      atomic.Uint64 // keys handed over to others
@@ -49,7 +49,7 @@ type Figures struct {
 	Pulls, Pulled, Missed, Timeouts, Failures uint64
 	Moved, MovedBytes                         uint64 // taken unasked
 	Given, GivenBytes                         uint64
-	Refused                                   uint64 // taken, and no room here
+	Dropped                                   [Redundant]uint64 // entries, by Reason
 }
 
 // Figures returns the totals.
@@ -57,7 +57,10 @@ func (t *Transfer) Figures() Figures {
 	f := &t.figures
 	out := Figures{Windows: t.WindowsOpen(), Pulls: f.pulls.Load(), Pulled: f.pulled.Load(), Missed: f.misses.Load(),
 		Timeouts: f.timeouts.Load(), Failures: f.failures.Load(), Moved: f.moved.Load(), MovedBytes: f.movedBytes.Load(),
-		Given: f.given.Load(), GivenBytes: f.givenBytes.Load(), Refused: f.refused.Load()}
+		Given: f.given.Load(), GivenBytes: f.givenBytes.Load()}
+	for why := range out.Dropped {
+		out.Dropped[why] = f.dropped[why].Load()
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, g := range t.givings {

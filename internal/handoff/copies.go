@@ -1,11 +1,12 @@
 package handoff
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/topology"
+	"github.com/ringcache/ringcache/internal/lineage"
 )
 
 // copyHold is how long a slot whose copies this node is offered must not have been
@@ -20,11 +21,6 @@ const maxCopied = 1 << 16
 
 // secondCopy marks the tag of copies whose first are at another node.
 const secondCopy = 1 << 31
-
-// spares is what the slots of a Barrier may implement: entries that leave first.
-type spares interface {
-	SetSpare(slot uint16, on bool)
-}
 
 // Copies says which of the slots that this node does not serve hold copies, and
 // of whose content. Barrier decides what becomes of them. Of is for any goroutine.
@@ -127,11 +123,7 @@ func (b *Barrier) noteAgreement(asker Peer, ranges []Range) {
 		b.agreed[asker] = a
 	}
 	a.at = now
-	for _, r := range ranges {
-		for s := int(r.First); s <= int(r.Last); s++ {
-			a.slots.Add(uint16(s))
-		}
-	}
+	a.slots.addRanges(ranges)
 }
 
 // agreedLately tells whether somebody else than p may still open the slot by an
@@ -162,15 +154,13 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 		return "this node has no place in the cluster"
 	}
 	switch owner, ok := b.cur.owner(slot); {
-	case !ok || owner != p.ID || p.ID == b.self || !b.alive(p):
+	case !ok || owner != p.ID || p.ID == b.self.ID || !b.alive(p):
 		return "another process owns the slot"
 	case b.slots.Serving(slot):
 		return "this node serves the slot"
-	case b.inherited != nil && b.inherited.Slots.Has(slot):
-		return "the slot has entries of an earlier process"
-	case b.away != nil && b.away.slots.Has(slot):
+	case b.history[slot] != nil:
 		return "the slot has entries from before an absence"
-	case b.isCeded(slot):
+	case b.ceded[slot].Entries > 0:
 		return "what the slot has here is being taken"
 	case b.agreedLately(p, slot):
 		return "another process may be about to serve the slot"
@@ -184,8 +174,8 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 		tag |= secondCopy
 	}
 	b.copies.change(slot, tag, func() {
-		b.slots.DropSlot(slot)
-		b.setSpare(slot, true)
+		b.slots.DropSlot(slot, Redundant)
+		b.slots.SetSpare(slot, true)
 	})
 	return ""
 }
@@ -217,8 +207,8 @@ func (b *Barrier) Owns(p Peer, slot uint16) bool {
 func (b *Barrier) dropCopies(slot uint16) {
 	delete(b.sealed, slot)
 	b.copies.change(slot, 0, func() {
-		b.slots.DropSlot(slot)
-		b.setSpare(slot, false)
+		b.slots.DropSlot(slot, Redundant)
+		b.slots.SetSpare(slot, false)
 	})
 }
 
@@ -226,94 +216,59 @@ func (b *Barrier) dropCopies(slot uint16) {
 // behind what the process that they are of had last.
 func (b *Barrier) keepCopies(slot uint16) {
 	b.copies.change(slot, 0, func() {
-		b.removeKeys(slot, b.sealed[slot].behind)
-		b.setSpare(slot, false)
+		b.slots.RemoveKeys(slot, b.sealed[slot].behind)
+		b.slots.SetSpare(slot, false)
 	})
 	delete(b.sealed, slot)
-	b.takenOver++
 }
 
-func (b *Barrier) setSpare(slot uint16, on bool) {
-	if s, ok := b.slots.(spares); ok {
-		s.SetSpare(slot, on)
+// parkCopies makes the copies of a process that is gone a branch.
+func (b *Barrier) parkCopies(slot uint16, of Peer) {
+	b.dropCeded(slot) // that process has served the slot since
+	b.keepCopies(slot)
+	h := lineage.Copies(b.holders.termOf(slot, of), b.millis())
+	b.setHistory(slot, &h)
+	b.parked[slot] = parkedSlot{copies: true, since: b.now()}
+}
+
+// yieldCopies ends the copies of a slot that this node has just agreed to, unless they are the
+// asker's own. While their process lives, it gives its entries to the asker itself. If it is
+// gone, they are all that is left, and the first of two successors offers them.
+func (b *Barrier) yieldCopies(slot uint16, asker Peer, wanted bool) {
+	switch of, ok := b.copies.Of(slot); {
+	case !ok || of == asker:
+	case wanted && !b.copies.second(slot) && (!b.alive(of) || of.ID == asker.ID && asker.Boot > of.Boot):
+		b.parkCopies(slot, of)
+	default:
+		b.dropCopies(slot)
 	}
 }
 
-// yieldCopies ends the copies of slots that this node has just agreed to, unless
-// they are the asker's own: from now on somebody else may serve them. While the
-// process that they are of lives, it gives its content to the asker itself; if it
-// is gone, they are what is left of it, and the asker may take them like content
-// that was served here, from the first of two successors. What the asker has kept
-// over its restart (kept) is at least as new.
-func (b *Barrier) yieldCopies(q *Request, kept []Range) {
-	asker := Peer{q.From, q.Process}
-	b.noteAgreement(asker, q.Ranges)
-	var pull, has Set
-	pull.addRanges(q.Pull)
-	has.addRanges(kept)
-	for _, r := range q.Ranges {
-		for s := int(r.First); s <= int(r.Last); s++ {
-			slot := uint16(s)
-			of, ok := b.copies.Of(slot)
-			gone := !b.alive(of) || of.ID == asker.ID && asker.Boot > of.Boot
-			switch {
-			case !ok || of == asker:
-			case gone && !b.copies.second(slot) && pull.Has(slot) && !has.Has(slot) && b.cedeCopies(slot, q):
-			default:
-				b.dropCopies(slot)
-			}
-		}
+// settleCopies decides what becomes of the copies of a slot that is being opened. Nobody but
+// their process can have served it since they were accepted; ADR 12 says why. If that process
+// is gone, they take its place. If it lives, they stay only as a part of the branch that it
+// has sealed them with, which settleCopies then names.
+func (b *Barrier) settleCopies(slot uint16, parts []reported) Cession {
+	of, ok := b.copies.Of(slot)
+	switch from := b.sealed[slot].from; {
+	case !ok:
+	case !b.alive(of):
+		b.parkCopies(slot, of)
+		b.counts.TakenOver++
+	case slices.ContainsFunc(parts, func(r reported) bool { return r.from == from }):
+		b.keepCopies(slot)
+		b.counts.Kept++
+		return from
+	default:
+		b.dropCopies(slot)
 	}
+	return Cession{}
 }
 
-// cedeCopies lets the asker take the copies of a slot; false if there are none.
-func (b *Barrier) cedeCopies(slot uint16, q *Request) bool {
-	if q.Boot == 0 || q.Boot != q.Process || b.slots.Keys(slot) == 0 {
-		return false
-	}
-	b.copies.change(slot, 0, func() {
-		b.removeKeys(slot, b.sealed[slot].behind)
-		b.setSpare(slot, false)
-	})
-	delete(b.sealed, slot)
-	return b.cede(slot, q)
-}
-
-// settleCopies decides, just before gained slots are opened, what becomes of their
-// copies. Nobody but the process that they are of can have served the slot since
-// they were accepted; ADR 12 says why. If it lives, it has given the slot up
-// for this node, and knows what is newer than the copies: they stay if it has said
-// so. Otherwise they are what is left.
-func (b *Barrier) settleCopies() {
-	b.exact = nil
-	b.gained.Each(func(slot uint16) {
-		of, ok := b.copies.Of(slot)
-		switch {
-		case !ok:
-		case b.alive(of) && b.isExact(slot, of):
-			b.keepExact(slot)
-		case b.alive(of):
-			b.dropCopies(slot)
-		default:
-			b.keepCopies(slot)
-		}
-	})
-}
-
-// TakenOver counts the slots whose copies have become their content.
-func (b *Barrier) TakenOver() int { return b.takenOver }
-
-// pullable are the gained slots whose content this node would take over: not those
-// of which it has all copies, and nobody can have anything newer.
-func (b *Barrier) pullable(to topology.NodeID, asked *Set) []Range {
-	pull := b.gained
-	if peer, ok := b.cur.peer(to); ok {
-		asked.Each(func(slot uint16) {
-			if b.slots.Taking(slot) == peer {
-				pull.Add(slot) // or the other side would take it for done
-			}
-		})
-	}
+// pullable are the slots whose entries this node would take: not those of which it has a
+// vanished owner's copies, since others have no newer ones.
+func (b *Barrier) pullable(asked *Set) []Range {
+	pull := *asked
 	b.gained.Each(func(slot uint16) {
 		if of, ok := b.copies.Of(slot); ok && !b.alive(of) {
 			pull.Remove(slot)

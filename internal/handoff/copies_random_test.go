@@ -46,7 +46,7 @@ type lifeMessage struct {
 	from   Peer
 	to     int
 	ask    Ask
-	answer *Verdict
+	answer *Answer
 }
 
 func newLife(r *rand.Rand) *life {
@@ -70,8 +70,7 @@ func newLife(r *rand.Rand) *life {
 
 func (l *life) start(i int, boot uint64) {
 	n := &lifeNode{self: Peer{nodeID(i), boot}, up: true, s: newCopySlots(lifeSlots), since: map[uint64]time.Time{}}
-	n.b = NewBarrier(n.self.ID, n.s)
-	n.b.now = func() time.Time { return l.now }
+	n.b = NewBarrier(n.self, n.s, lifeSlots, func() time.Time { return l.now })
 	for j, o := range l.nodes {
 		if o != nil && o.up { // it joins before it takes anything
 			n.knows[j] = o.self.Boot
@@ -127,9 +126,8 @@ func (l *life) deliver(m lifeMessage) {
 				}
 			}
 		}
-		v := n.b.ReleaseFor(Request{From: asker.ID, Process: asker.Boot, Ranges: m.ask.Ranges, Last: m.ask.Last,
-			Boot: asker.Boot, Ask: m.ask.ID, Pull: m.ask.Pull})
-		l.post(m.to, v.Asks)
+		v, asks := n.b.Release(requestOf(asker, m.ask))
+		l.post(m.to, asks)
 		if m.ask.ID != 0 {
 			l.net = append(l.net, lifeMessage{at: l.now, from: n.self, to: int(m.from.ID[19]) - 1, ask: m.ask, answer: &v})
 		}
@@ -140,11 +138,8 @@ func (l *life) deliver(m lifeMessage) {
 	}
 	if m.answer.Agreed {
 		n.since[m.ask.ID] = l.now
-		n.b.Offered(m.ask, m.answer.Offers)
-		n.b.Agreed(m.ask, m.answer.Served)
-	} else {
-		n.b.Answered(m.ask, m.answer.Ready)
 	}
+	n.b.Answered(m.ask, *m.answer)
 }
 
 // repeat sends what is unanswered, and takes old agreements back.
@@ -252,7 +247,7 @@ func (l *life) look(before [lifeNodes]int) {
 			if !n.s.on[s] {
 				continue
 			}
-			if n.b.TakenOver() > before[i] && n.s.content[s] >= 1000 {
+			if n.b.counts.TakenOver > before[i] && n.s.content[s] >= 1000 {
 				of := Peer{nodeID(n.s.content[s]/1000 - 1), uint64(n.s.content[s] % 1000)}
 				l.takeovers++
 				l.check(i, s, of, n, "its")
@@ -281,7 +276,7 @@ func (l *life) check(i, s int, of Peer, holder *lifeNode, whose string) {
 // mayTake looks at copies that a node may take from another one.
 func (l *life) mayTake(i, s int, from Cession) {
 	src := l.nodes[int(from.Peer.ID[19])-1]
-	if !src.up || src.self != from.Peer || src.s.content[s] < 1000 || !src.s.cell(uint16(s)).ceded {
+	if !src.up || src.self != from.Peer || src.s.content[s] < 1000 || src.s.cell(uint16(s)).to.Ask == 0 {
 		return
 	}
 	l.pulls++
@@ -292,7 +287,7 @@ func (l *life) live(steps int) {
 	for l.step = 1; l.step <= steps && l.violated == ""; l.step++ {
 		var before [lifeNodes]int
 		for i, n := range l.nodes {
-			before[i] = n.b.TakenOver()
+			before[i] = n.b.counts.TakenOver
 		}
 		l.event()
 		l.look(before)

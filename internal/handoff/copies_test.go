@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/lineage"
 )
 
 // copySlots is an engine with as much of content as matters here.
@@ -21,13 +23,19 @@ func (s *copySlots) SetServing(slot uint16, on bool) {
 }
 func (s *copySlots) SetSpare(slot uint16, on bool) { s.spare[slot] = on && !s.on[slot] }
 func (s *copySlots) Keys(slot uint16) int64        { return int64(s.content[slot]) }
-func (s *copySlots) DropSlot(slot uint16) int {
+func (s *copySlots) DropSlot(slot uint16, why Reason) {
 	s.content[slot] = 0
-	return s.bitSlots.DropSlot(slot)
+	s.bitSlots.DropSlot(slot, why)
+}
+
+func (s *copySlots) RemoveKeys(slot uint16, keys [][]byte) {
+	if len(keys) > 0 {
+		s.content[slot] = 0
+	}
 }
 
 func newCopySlots(n int) *copySlots {
-	return &copySlots{bitSlots: bitSlots{on: make([]bool, n)}, spare: make([]bool, n), content: make([]int, n)}
+	return &copySlots{bitSlots: *newBitSlots(n), spare: make([]bool, n), content: make([]int, n)}
 }
 
 // copied is a node 0 with a copy of slot 0, which node 1 serves.
@@ -35,8 +43,7 @@ func copied(t *testing.T) (*Barrier, *copySlots, *time.Time) {
 	t.Helper()
 	now := time.Unix(1, 0)
 	s := newCopySlots(1)
-	b := NewBarrier(nodeID(0), s)
-	b.now = func() time.Time { return now }
+	b := NewBarrier(Peer{nodeID(0), 1}, s, 1, func() time.Time { return now })
 	b.Adopt(targets([]int{0, 1, 2}, []int{1}))
 	if why := b.AcceptCopies(Peer{nodeID(1), 1}, 0, false); why != "" {
 		t.Fatal(why)
@@ -46,14 +53,14 @@ func copied(t *testing.T) (*Barrier, *copySlots, *time.Time) {
 }
 
 // release asks a node for slot 0 in the name of a process.
-func release(b *Barrier, asker Peer, last bool) Verdict {
-	return b.ReleaseFor(Request{From: asker.ID, Process: asker.Boot, Ranges: []Range{{0, 0}}, Last: last})
+func release(b *Barrier, asker Peer, last bool) {
+	b.Release(Request{From: asker, Ranges: []Range{{0, 0}}, Last: last})
 }
 
 // agreeAll gives node 0 the agreement of everybody that it asks.
 func agreeAll(b *Barrier, served []Range) {
 	for _, p := range b.pending {
-		b.Agreed(p.Ask, served)
+		b.Answered(p.Ask, Answer{Agreed: true, Served: served})
 	}
 }
 
@@ -77,7 +84,7 @@ func TestCopiesBecomeContent(t *testing.T) {
 			b.Adopt(targets([]int{0, 1, 2}, []int{0}))
 			for _, p := range b.pending {
 				if p.To == nodeID(1) {
-					b.Agreed(p.Ask, all)
+					b.Answered(p.Ask, Answer{Agreed: true, Served: all})
 				}
 			}
 			b.Adopt(targets([]int{0, 2}, []int{0}))
@@ -87,9 +94,7 @@ func TestCopiesBecomeContent(t *testing.T) {
 			b.Adopt(targets([]int{0, 1, 2}, []int{0}))
 			for _, p := range b.pending {
 				if p.To == nodeID(1) {
-					b.Offered(p.Ask, []Offer{{p.Ask.ID, all}}) // of the question before
-					b.Sealed(p.Ask, Sealed{})
-					b.Agreed(p.Ask, nil)
+					b.Answered(p.Ask, Answer{Agreed: true, Offers: []Offer{{p.Ask.ID, all}}}) // of the question before
 				}
 			}
 			b.Adopt(targets([]int{0, 2}, []int{0}))
@@ -100,10 +105,10 @@ func TestCopiesBecomeContent(t *testing.T) {
 			b.Adopt(targets([]int{0, 2}, []int{0}))
 			agreeAll(b, nil)
 		}, true},
-		{"somebody else served it until now", func(b *Barrier, _ *time.Time) {
+		{"somebody else served it too, so they fade", func(b *Barrier, _ *time.Time) {
 			b.Adopt(targets([]int{0, 2}, []int{0}))
 			agreeAll(b, all)
-		}, false},
+		}, true},
 		{"somebody else may have served it", func(b *Barrier, now *time.Time) {
 			b.Adopt(targets([]int{0, 1, 2}, []int{2}))
 			release(b, Peer{nodeID(2), 1}, true)
@@ -151,8 +156,8 @@ func TestCopiesBecomeContent(t *testing.T) {
 			if _, tagged := b.copies.Of(0); tagged || s.spare[0] {
 				t.Errorf("the slot has still a copy, spare %v", s.spare[0])
 			}
-			if want := b2i(tc.keep); b.TakenOver() != want {
-				t.Errorf("%d slots were taken over, want %d", b.TakenOver(), want)
+			if want := b2i(tc.keep); b.counts.TakenOver != want {
+				t.Errorf("%d slots were taken over, want %d", b.counts.TakenOver, want)
 			}
 		})
 	}
@@ -193,11 +198,7 @@ func TestAcceptCopies(t *testing.T) {
 			*now = now.Add(copyHold)
 		}, owner, ""},
 		{"promised to the owner itself", func(b *Barrier, _ *time.Time) { release(b, Peer{nodeID(1), 1}, true) }, owner, ""},
-		{"inherited", func(b *Barrier, _ *time.Time) {
-			in := Inheritance{Boot: 1}
-			in.Slots.Add(0)
-			b.Inherit(in)
-		}, owner, "an earlier process"},
+		{"restored", func(b *Barrier, _ *time.Time) { b.Restore(&lineage.Report{Parts: []lineage.Part{{}}}, true) }, owner, "before an absence"},
 		{"retired", func(b *Barrier, _ *time.Time) { b.Retire() }, owner, "no place"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -1,17 +1,17 @@
-// Package handoff makes the targets of a View true: it decides when a node may
-// serve a slot that it gained.
+// Package handoff makes the targets of a View true. DESIGN.md has the rules and their proofs.
 //
-// It owns the barrier (RELEASE): a node sets the serving bit of a gained slot
-// only after every other live member of its View has agreed, and a member
-// agrees only after it has cleared its own bit. Barrier is the pure state
-// machine, Runner sends its questions and serialises everything that sets or
-// clears serving bits. DESIGN.md holds the proof that two connected nodes never
-// serve one slot.
+// Who may serve: a node sets the serving bit of a gained slot only after every other member
+// has agreed, and a member agrees only after it has cleared its own bit. Barrier is the pure
+// state machine; Runner sends its questions and serialises its events.
 //
-// It never decides who is alive or where a slot belongs, never blocks in an
-// answer, and never holds a lock over I/O.
+// What a slot holds when it opens: each agreement reports the member's branch of the slot, and
+// the new owner merges them by the rule of package lineage. Copies of a vanished owner's
+// entries are a branch too.
 //
-// Concurrency: Barrier is not safe for concurrent use. Runner is; its mutex is
-// the node's one writer lock for serving bits. The lock order is Runner, then
-// engine shard; code that holds a shard lock never calls a Runner.
+// How entries follow: Transfer takes them from the previous owner, those that requests need at
+// once and the rest in the background.
+//
+// The package never decides who is alive or where a slot belongs, and holds no lock over I/O.
+// Barrier is not safe for concurrent use. Runner is; its mutex is the node's one writer lock for
+// serving bits. Code that holds a shard lock never calls a Runner.
 package handoff

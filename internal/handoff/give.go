@@ -2,6 +2,7 @@ package handoff
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/engine"
@@ -42,10 +43,14 @@ func (t *Transfer) Give(slot uint16, c Cession, keys [][]byte, give func(i int, 
 
 func (t *Transfer) giveSome(slot uint16, c Cession, first int, keys [][]byte, give func(i int, e Entry) bool) bool {
 	n, bytes := 0, 0
+	var coming [][]byte
 	tx := t.eng.LockAny(slot)
 	defer func() {
 		tx.Unlock()
 		t.given(c.Peer, n, bytes)
+		if w := t.Window(slot); w != nil && len(coming) > 0 {
+			w.ask(coming, true)
+		}
 	}()
 	if !t.ceded(slot, c) || tx.Serving() {
 		return false
@@ -62,6 +67,8 @@ func (t *Transfer) giveSome(slot uint16, c Cession, first int, keys [][]byte, gi
 		e.Found = found
 		if found {
 			e.Value = it.Value
+		} else if e.Later = tx.Untouched(k); e.Later { // the slot has moved on before all had arrived
+			coming = append(coming, k)
 		}
 		if give(first+i, e) && found {
 			n++
@@ -96,6 +103,8 @@ type Many struct {
 	Slots []Source
 	// Keys and Bytes bound the whole answer, Each the keys of every slot.
 	Keys, Bytes, Each int
+	// Number names the call: repeated, it gets the same answer. 0 for a legacy source.
+	Number uint64
 }
 
 // Source is one slot of Many.
@@ -124,6 +133,7 @@ func (t *Transfer) GiveMany(by Peer, q Many, begin func(slot uint16), give func(
 		b := Batch{Slot: s.Slot}
 		c := Cession{by, s.Ask}
 		if b.Refused = !t.ceded(s.Slot, c); !b.Refused {
+			arriving := t.Window(s.Slot) != nil
 			chosen, all := t.choose(s.Slot, min(keys, q.Each), bytes, q.Each < q.Keys)
 			b.Refused = !t.Give(s.Slot, c, chosen, func(_ int, e Entry) bool {
 				if !e.Found || bytes <= 0 {
@@ -135,7 +145,7 @@ func (t *Transfer) GiveMany(by Peer, q Many, begin func(slot uint16), give func(
 				bytes -= len(e.Key) + len(e.Value)
 				return true
 			})
-			if !all {
+			if !all || arriving {
 				b.Left = max(1, int(t.Keys(s.Slot)))
 			}
 		}
@@ -173,6 +183,11 @@ type giving struct {
 	keys, bytes uint64
 	had         uint64
 	started     time.Time
+	last        int64 // ms: when an entry was given
+	// The latest answer to a Many, whose entries are nowhere else if it was lost.
+	answering sync.Mutex
+	number    uint64
+	answer    []byte
 }
 
 // giving notes that a slot is ceded.
@@ -218,7 +233,34 @@ func (t *Transfer) given(to Peer, keys, bytes int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if g := t.givings[to]; g != nil {
+		g.last = t.eng.Now()
 		g.keys += uint64(keys)
 		g.bytes += uint64(bytes)
 	}
+}
+
+// LastGiven implements Slots.
+func (t *Transfer) LastGiven(to Peer) (at time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if g := t.givings[to]; g != nil {
+		at = time.UnixMilli(g.last)
+	}
+	return at
+}
+
+// once returns what answer makes, or has made for a call of that number before.
+func (t *Transfer) once(to Peer, number uint64, answer func() []byte) []byte {
+	t.mu.Lock()
+	g := t.givings[to]
+	t.mu.Unlock()
+	if g == nil || number == 0 {
+		return answer()
+	}
+	g.answering.Lock()
+	defer g.answering.Unlock()
+	if number > g.number { // nobody waits for the answer to an earlier one
+		g.number, g.answer = number, answer()
+	}
+	return g.answer
 }

@@ -8,81 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/topology"
 )
-
-// cell is what a node has of a slot: one key, whose values are versions, and the
-// states that Transfer and the engine keep of a slot.
-type cell struct {
-	value   int // 0: there is none
-	gen     int // counts the windows of the slot
-	open    bool
-	from    Cession // of the window
-	touched bool    // the key was touched since the window opened
-	ceded   bool
-	to      Cession
-}
-
-// bitSlots is the engine, with the Transfer, as the barrier sees it.
-type bitSlots struct {
-	on    []bool
-	cells []cell
-	drops int
-}
-
-func (s *bitSlots) cell(slot uint16) *cell {
-	if s.cells == nil {
-		s.cells = make([]cell, len(s.on))
-	}
-	return &s.cells[slot]
-}
-
-func (s *bitSlots) Serving(slot uint16) bool        { return s.on[slot] }
-func (s *bitSlots) SetServing(slot uint16, on bool) { s.on[slot] = on }
-
-func (s *bitSlots) DropSlot(slot uint16) int {
-	s.drops++
-	c := s.cell(slot)
-	*c = cell{gen: c.gen}
-	return 0
-}
-
-func (s *bitSlots) Keys(slot uint16) int64 {
-	if s.cell(slot).value != 0 {
-		return 1
-	}
-	return 0
-}
-
-func (s *bitSlots) Cede(slot uint16, to Cession) {
-	c := s.cell(slot)
-	c.ceded, c.to = true, to
-}
-
-func (s *bitSlots) OpenWindow(slot uint16, from Cession) {
-	c := s.cell(slot)
-	c.gen++
-	c.open, c.from, c.touched = true, from, false
-}
-
-func (s *bitSlots) CloseWindow(slot uint16) { s.cell(slot).open = false }
-
-func (s *bitSlots) Decline(uint16, Cession) {}
-
-func (s *bitSlots) Taking(slot uint16) Peer {
-	if c := s.cell(slot); c.open {
-		return c.from.Peer
-	}
-	return Peer{}
-}
-
-func (s *bitSlots) RemoveKeys(slot uint16, _ [][]byte) { s.cell(slot).value = 0 }
-
-// write sets the key, or deletes it with 0.
-func (c *cell) write(version int) {
-	c.value = version
-	c.touched = true
-}
 
 func nodeID(i int) (id topology.NodeID) { id[19] = byte(i + 1); return id }
 
@@ -92,11 +20,7 @@ type message struct {
 	boot     uint64 // of the process that asked
 	ask      Ask
 	answer   bool
-	agreed   bool
-	ready    bool
-	served   string
-	offers   string
-	sealed   string
+	said     Answer
 
 	take  bool // of slot, in the window gen that was opened by a cession
 	slot  uint16
@@ -110,8 +34,10 @@ func (m message) name() string {
 	if m.take {
 		return fmt.Sprintf("%d/%d>%d take %d gen %d ask %d %v %d", m.from, m.boot, m.to, m.slot, m.gen, m.ask.ID, m.answer, m.given)
 	}
-	return fmt.Sprintf("%d/%d>%d #%d %s %s %v %v %v %v %s %s %s", m.from, m.boot, m.to, m.ask.ID, FormatRanges(m.ask.Ranges), FormatRanges(m.ask.Pull),
-		m.ask.Last, m.answer, m.agreed, m.ready, m.served, m.offers, m.sealed)
+	w := resp.Writer{Proto: 2}
+	m.said.Write(&w)
+	return fmt.Sprintf("%d/%d>%d #%d %s %s %v %v %s", m.from, m.boot, m.to, m.ask.ID, FormatRanges(m.ask.Ranges), FormatRanges(m.ask.Pull),
+		m.ask.Last, m.answer, w.Buf)
 }
 
 // world is N barriers and a network that keeps every message for ever: any of
@@ -124,6 +50,9 @@ type world struct {
 	net      []message // sorted by key, each once
 	latest   []int     // per slot: the version that was acknowledged last, 0 after a delete
 	versions int
+	clock    *int64 // ms; it stands still unless a test moves it
+	unlisted bool   // changed keys are not listed at the moment
+	crashes  bool   // an old value is allowed while its slot fades
 
 	// The following make the world broken on purpose.
 	acceptStale bool // answers to void Asks count
@@ -131,20 +60,22 @@ type world struct {
 }
 
 func newWorld(nodes, slots int) *world {
-	w := &world{latest: make([]int, slots)}
+	w := &world{latest: make([]int, slots), clock: new(int64(1))}
 	for i := range nodes {
-		s := &bitSlots{on: make([]bool, slots), cells: make([]cell, slots)}
+		s := newBitSlots(slots)
 		w.slots = append(w.slots, s)
 		w.boots = append(w.boots, 1)
-		w.barriers = append(w.barriers, newModelBarrier(i, s))
+		w.barriers = append(w.barriers, w.newBarrier(i))
 	}
 	return w
 }
 
-func newModelBarrier(i int, s Slots) *Barrier {
-	b := NewBarrier(nodeID(i), s)
-	b.now = func() time.Time { return time.Time{} }
-	return b
+func (w *world) newBarrier(i int) *Barrier {
+	return NewBarrier(Peer{nodeID(i), w.boots[i]}, w.slots[i], len(w.latest), func() time.Time { return time.UnixMilli(*w.clock) })
+}
+
+func requestOf(from Peer, a Ask) Request {
+	return Request{From: from, Ask: a.ID, Ranges: a.Ranges, Last: a.Last, Pull: a.Pull}
 }
 
 // targets builds Targets: members by index, owner per slot by index.
@@ -198,11 +129,11 @@ func (w *world) deliver(m message) {
 	}
 	b := w.barriers[m.to]
 	if !m.answer {
-		v := b.ReleaseFor(Request{From: nodeID(m.from), Process: m.boot, Ranges: m.ask.Ranges, Last: m.ask.Last, Boot: m.boot, Ask: m.ask.ID, Pull: m.ask.Pull})
-		w.postAsks(m.to, v.Asks)
+		v, asks := b.Release(requestOf(Peer{nodeID(m.from), m.boot}, m.ask))
+		w.postAsks(m.to, asks)
+		v.Why = v.Why[:min(len(v.Why), 1)] // refusals are all alike
 		if m.ask.ID != 0 {
-			w.post(message{from: m.to, to: m.from, boot: m.boot, ask: m.ask, answer: true, agreed: v.Agreed, ready: v.Ready,
-				served: FormatRanges(v.Served), offers: formatOffers(v.Offers), sealed: formatSealed(v.Sealed)})
+			w.post(message{from: m.to, to: m.from, boot: m.boot, ask: m.ask, answer: true, said: v})
 		}
 		return
 	}
@@ -211,75 +142,14 @@ func (w *world) deliver(m message) {
 	if w.acceptStale {
 		ask.ID = b.pending[ask.To].ID
 	}
-	if !m.agreed {
-		b.Answered(ask, m.ready)
-		w.repeat(m.to)
-		return
-	}
-	served, err := ParseRanges(m.served)
-	if err != nil {
-		panic(err)
-	}
-	b.Offered(ask, parseOffers(m.offers))
-	b.Sealed(ask, parseSealed(m.sealed))
-	b.Agreed(ask, served)
+	w.postAsks(m.to, b.Answered(ask, m.said))
 	w.repeat(m.to)
 }
 
-func formatOffers(os []Offer) string {
-	var parts []string
-	for _, o := range os {
-		parts = append(parts, fmt.Sprintf("%d:%s", o.Ask, FormatRanges(o.Ranges)))
-	}
-	slices.Sort(parts)
-	return strings.Join(parts, ";")
-}
-
-// formatSealed leaves keys out: a slot has one.
-func formatSealed(s Sealed) string {
-	var behind Set
-	for _, k := range s.Behind {
-		behind.Add(k.Slot)
-	}
-	return FormatRanges(s.Slots) + "/" + FormatRanges(behind.Ranges())
-}
-
-func parseSealed(text string) (s Sealed) {
-	slots, behind, _ := strings.Cut(text, "/")
-	var set Set
-	for i, part := range []string{slots, behind} {
-		rs, err := ParseRanges(part)
-		if err != nil {
-			panic(text)
-		}
-		if i == 0 {
-			s.Slots = rs
-			continue
-		}
-		set.addRanges(rs)
-		set.Each(func(slot uint16) { s.Behind = append(s.Behind, SlotKey{Slot: slot}) })
-	}
-	return s
-}
-
-func parseOffers(s string) (out []Offer) {
-	for part := range strings.SplitSeq(s, ";") {
-		if ask, ranges, ok := strings.Cut(part, ":"); ok {
-			n, err := strconv.ParseUint(ask, 10, 64)
-			rs, err2 := ParseRanges(ranges)
-			if err != nil || err2 != nil {
-				panic(s)
-			}
-			out = append(out, Offer{n, rs})
-		}
-	}
-	return out
-}
-
-// take asks for the key of a slot that a node serves, if it may be pulled.
+// take asks for the key of a slot, if it may be pulled.
 func (w *world) take(node int, slot uint16) bool {
 	c := w.slots[node].cell(slot)
-	if !w.slots[node].on[slot] || !c.open || c.touched || c.value != 0 {
+	if !c.open || c.touched || c.value != 0 {
 		return false
 	}
 	w.post(message{take: true, from: node, boot: w.boots[node], to: int(c.from.Peer.ID[19]) - 1, slot: slot, gen: c.gen, ask: Ask{ID: c.from.Ask}})
@@ -292,8 +162,11 @@ func (w *world) deliverTake(m message) {
 	if !m.answer {
 		given := -1
 		want := Cession{Peer{nodeID(m.from), m.boot}, m.ask.ID}
-		if c.ceded && !w.slots[m.to].on[m.slot] && c.to == want {
-			given, c.value = c.value, 0
+		if !w.slots[m.to].on[m.slot] && c.to == want {
+			if w.take(m.to, m.slot) {
+				return // it is on its way to the giver
+			}
+			given = c.value
 		}
 		w.post(message{take: true, from: m.to, to: m.from, boot: m.boot, slot: m.slot, gen: m.gen, ask: m.ask, answer: true, given: given})
 		return
@@ -307,7 +180,7 @@ func (w *world) deliverTake(m message) {
 	case m.given == 0:
 		c.touched = true
 	case c.value == 0 && !c.touched || w.untouched:
-		c.write(m.given)
+		c.value, c.touched = m.given, true
 	}
 }
 
@@ -322,7 +195,7 @@ func (w *world) write(node int, slot uint16, remove bool) bool {
 		version = w.versions
 	}
 	c := w.slots[node].cell(slot)
-	c.write(version)
+	c.write(version, *w.clock, !w.unlisted)
 	w.latest[slot] = version
 	return true
 }
@@ -332,7 +205,8 @@ func (w *world) write(node int, slot uint16, remove bool) bool {
 func (w *world) stale() (node, slot int, bad bool) {
 	for i, s := range w.slots {
 		for k, on := range s.on {
-			if v := s.cells[k].value; on && v != 0 && v != w.latest[k] {
+			_, fades := w.barriers[i].fading[uint16(k)]
+			if v := s.cells[k].value; !(fades && w.crashes) && on && v != 0 && v != w.latest[k] {
 				return i, k, true
 			}
 		}
@@ -345,7 +219,7 @@ func (w *world) restart(node int) {
 	w.boots[node]++
 	s := w.slots[node]
 	s.on, s.cells = make([]bool, len(s.on)), make([]cell, len(s.on))
-	w.barriers[node] = newModelBarrier(node, s)
+	w.barriers[node] = w.newBarrier(node)
 }
 
 // repeat sends what a node still asks in its present form.
@@ -389,9 +263,11 @@ func (w *world) fingerprint(b []byte) string {
 			}
 		}
 		for k := range w.slots[i].on {
-			o := x.offers[uint16(k)]
-			b = append(strconv.AppendUint(append(b, 'o'), o.Ask, 10), o.Peer.ID[19])
-			b = strconv.AppendUint(append(b, 's'), x.stampOf(uint16(k)), 10)
+			for _, r := range x.reports[uint16(k)].parts {
+				b = append(b, 'o', byte(r.from.Ask), r.from.Peer.ID[19])
+			}
+			c := x.ceded[uint16(k)]
+			b = append(b, 's', byte(x.stamps[k]), byte(c.Ask), byte(b2i(c.passed)))
 		}
 	}
 	for _, v := range w.latest {
@@ -403,30 +279,20 @@ func (w *world) fingerprint(b []byte) string {
 	return string(b)
 }
 
-func (c *cell) fingerprint(b []byte) []byte {
-	b = strconv.AppendInt(b, int64(c.value), 10)
-	for _, bit := range []bool{c.open, c.touched, c.ceded} {
-		b = strconv.AppendBool(b, bit)
-	}
-	b = strconv.AppendInt(append(b, 'g'), int64(c.gen), 10)
-	b = append(strconv.AppendUint(append(b, 'f'), c.from.Ask, 10), c.from.Peer.ID[19])
-	return append(strconv.AppendUint(append(b, 't'), c.to.Ask, 10), c.to.Peer.ID[19])
-}
-
 func (w *world) clone() *world {
 	c := *w
 	c.net, c.latest, c.boots = slices.Clone(w.net), slices.Clone(w.latest), slices.Clone(w.boots)
 	c.barriers, c.slots = nil, nil
 	for i, b := range w.barriers {
-		s := &bitSlots{on: slices.Clone(w.slots[i].on), cells: slices.Clone(w.slots[i].cells)}
+		s := &bitSlots{on: slices.Clone(w.slots[i].on), cells: slices.Clone(w.slots[i].cells), deaf: w.slots[i].deaf}
 		nb := *b
 		nb.slots, nb.pending, nb.strangers = s, maps.Clone(b.pending), maps.Clone(b.strangers)
 		nb.sealed = maps.Clone(b.sealed)
-		nb.ceded, nb.offers, nb.stamps = maps.Clone(b.ceded), maps.Clone(b.offers), slices.Clone(b.stamps)
+		nb.ceded, nb.reports, nb.stamps = maps.Clone(b.ceded), maps.Clone(b.reports), slices.Clone(b.stamps)
+		nb.history, nb.parked, nb.fading = slices.Clone(b.history), maps.Clone(b.parked), maps.Clone(b.fading)
+		nb.holders.of, nb.holders.lost = slices.Clone(b.holders.of), maps.Clone(b.holders.lost)
 		c.slots = append(c.slots, s)
 		c.barriers = append(c.barriers, &nb)
 	}
 	return &c
 }
-
-func (s *bitSlots) Used(uint16) bool { return true }

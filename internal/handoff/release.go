@@ -2,74 +2,69 @@ package handoff
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
+	"github.com/ringcache/ringcache/internal/lineage"
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
-// Release answers another member's Ask. It agrees only to everything or
-// nothing: a slot given up before the asker may open it would be served by
-// nobody in between.
-func (b *Barrier) Release(from topology.NodeID, ranges []Range, last bool) Verdict {
-	return b.ReleaseFor(Request{From: from, Ranges: ranges, Last: last})
+// Request is an Ask as it comes to the member.
+type Request struct {
+	From   Peer
+	Ask    uint64 // Ask.ID
+	Ranges []Range
+	Last   bool    // see Ask
+	Pull   []Range // see Ask
+	// Legacy says that the asker's release knows no reports: it drops what it has of
+	// Answer.Served.
+	Legacy bool
 }
 
-// ReleaseFor is Release for a member that may take the content of the slots, or
-// has content of its process before.
-func (b *Barrier) ReleaseFor(q Request) Verdict {
-	v := b.release(&q)
-	if !v.Agreed || b.cur == nil || b.retired || len(q.Ranges) == 0 {
-		return v
-	}
-	if q.Return != 0 {
-		b.past = b.past.broken(v.Served)
-		v.Kept = b.testify(q.From, q.Return, q.Ranges)
-	}
-	b.yieldCopies(&q, v.Kept)
-	b.offer(&q, &v)
-	b.tell(&q, &v)
-	return v
+// Answer is a member's reply to an Ask.
+type Answer struct {
+	Agreed bool   // the member serves none of the slots any more
+	Ready  bool   // it would agree to a Last Ask
+	Why    string // why it does neither
+
+	Report *lineage.Report // its branches of the slots; nil from and for a legacy process
+	Served []Range         // slots that it served until this moment, and that somebody has used
+	Offers []Offer         // the entries that the asker may take
+	Sealed Sealed          // of Offers: which of the asker's copies are the latest
 }
 
-func (b *Barrier) release(q *Request) Verdict {
+// Offer lists slots whose entries were ceded to one Ask.
+type Offer struct {
+	Ask    uint64
+	Ranges []Range
+}
+
+// Release answers another member's Ask, and returns what this node has to ask in consequence.
+// It agrees to everything or nothing: a slot given up before the asker may open it would be
+// served by nobody in between.
+func (b *Barrier) Release(q Request) (Answer, []Ask) {
 	switch {
 	case b.retired:
-		return Verdict{Agreed: true}
+		return Answer{Agreed: true}, nil
 	case b.cur == nil:
-		return Verdict{Why: "this node has no view yet"}
+		return Answer{Why: "this node has no view yet"}, nil
 	case len(q.Ranges) == 0:
-		return Verdict{Agreed: true, Asks: b.remind(q.From)}
+		return Answer{Agreed: true}, b.remind(q.From.ID)
 	}
-	var served, pull Set
-	for _, r := range q.Ranges {
-		for s := int(r.First); s <= int(r.Last); s++ {
-			owner, ok := b.cur.owner(uint16(s))
-			if !ok || owner != q.From || q.From == b.self {
-				return Verdict{Why: fmt.Sprintf("slot %d belongs to %s in view %016x", s, ownerName(owner, ok), b.cur.Hash)}
-			}
-			if b.slots.Serving(uint16(s)) {
-				served.Add(uint16(s))
-			}
+	var served Set
+	for slot := range each(q.Ranges) {
+		owner, ok := b.cur.owner(slot)
+		if !ok || owner != q.From.ID || owner == b.self.ID {
+			return Answer{Why: fmt.Sprintf("slot %d belongs to %s in view %016x", slot, ownerName(owner, ok), b.cur.Hash)}, nil
+		}
+		if b.slots.Serving(slot) {
+			served.Add(slot)
 		}
 	}
 	if served.Len() > 0 && !q.Last {
-		return Verdict{Ready: true}
+		return Answer{Ready: true}, nil
 	}
-	pull.addRanges(q.Pull)
-	var ceded Set
-	served.Each(func(slot uint16) {
-		b.shut(slot)
-		if !b.slots.Used(slot) && b.slots.Keys(slot) == 0 {
-			served.Remove(slot) // nothing that the asker holds can be out of date
-		}
-		if pull.Has(slot) && b.cede(slot, q) {
-			ceded.Add(slot)
-		} else {
-			b.slots.DropSlot(slot)
-		}
-		b.lost.Remove(slot)
-	})
-	b.seal(q, &ceded)
-	return Verdict{Agreed: true, Served: served.Ranges()}
+	return b.agree(&q, &served), nil
 }
 
 func ownerName(id topology.NodeID, ok bool) string {
@@ -79,38 +74,115 @@ func ownerName(id topology.NodeID, ok bool) string {
 	return id.String()
 }
 
-// remind handles a member that still serves slots of this node: it is asked for
+// agree gives up the slots of a request.
+func (b *Barrier) agree(q *Request, served *Set) Answer {
+	b.noteAgreement(q.From, q.Ranges)
+	report := &lineage.Report{Now: b.millis(), Started: b.started}
+	pull := SetOf(q.Pull)
+	term := b.lastAsk + 1 // those that end here are later than all before
+	var used, ceded Set
+	for slot := range each(q.Ranges) {
+		if lost, ok := b.holders.replace(slot, q.From, q.Ask, b.cur, b.now()); ok {
+			report.Lost = append(report.Lost, lineage.Loss{Slot: slot, Holder: lost})
+		}
+		if served.Has(slot) {
+			b.park(slot, true)
+		} else {
+			b.yieldCopies(slot, q.From, pull.Has(slot))
+		}
+		// A node that is still joining will own most of its file's slots in a moment.
+		if p, ok := b.parked[slot]; ok && (!p.stored || b.owning) {
+			b.lastAsk = term
+			c := b.cede(slot, q, pull.Has(slot))
+			if p.live && c.Used() {
+				used.Add(slot)
+			}
+			if p.live && c.Entries > 0 {
+				ceded.Add(slot)
+			}
+		}
+	}
+	b.seal(q.From, &ceded)
+	a := b.offer(q, &pull, report)
+	if a.Served = used.Ranges(); !q.Legacy {
+		a.Report = report
+	}
+	return a
+}
+
+// offer tells the asker of every branch that no owner has acknowledged: the answer that
+// told of it first may have been lost.
+func (b *Barrier) offer(q *Request, pull *Set, report *lineage.Report) Answer {
+	a := Answer{Agreed: true}
+	by, room := map[uint64]*Set{}, reportKeys
+	var exact Set
+	for slot := range each(q.Ranges) {
+		c, ok := b.ceded[slot]
+		if !ok {
+			continue
+		}
+		c.told, c.passed = q.From, c.passed || c.Peer != q.From || c.Entries > 0 && !pull.Has(slot)
+		b.ceded[slot] = c
+		if c.legacy && (c.passed || c.Entries == 0) || q.Legacy && !c.legacy {
+			b.dropCeded(slot)
+			continue
+		}
+		part := c.part(b.now(), &room)
+		if report.Parts = append(report.Parts, part); part.Entries == 0 {
+			continue
+		}
+		if by[c.Ask] == nil {
+			by[c.Ask] = new(Set)
+		}
+		if by[c.Ask].Add(slot); c.sealed {
+			exact.Add(slot)
+			for _, k := range c.behind {
+				a.Sealed.Behind = append(a.Sealed.Behind, SlotKey{slot, k})
+			}
+		}
+	}
+	for _, ask := range slices.Sorted(maps.Keys(by)) {
+		a.Offers = append(a.Offers, Offer{ask, by[ask].Ranges()})
+	}
+	a.Sealed.Slots = exact.Ranges()
+	return a
+}
+
+// remind handles a member that has branches of this node's slots: it is asked for
 // all of them, unless that is under way.
 func (b *Barrier) remind(from topology.NodeID) []Ask {
-	if b.cur.index(from) < 0 || from == b.self {
+	if b.cur.index(from) < 0 || from == b.self.ID {
 		return nil
 	}
 	b.strangers[from] = struct{}{}
-	if p := b.pending[from]; p.whole && !p.agreed {
+	if p := b.pending[from]; p.whole && !p.agreed || !b.owning {
 		return nil
 	}
-	owned := b.cur.owned(b.cur.index(b.self))
-	if owned.Len() == 0 {
-		return nil
-	}
+	owned := b.cur.owned(b.cur.index(b.self.ID))
 	return []Ask{b.ask(from, &owned, true)}
 }
 
-// Reminders returns what to send when lost slots stay unclaimed: the owner
-// might never have noticed that this node was away and took them over.
-func (b *Barrier) Reminders() []Ask {
-	if b.lost.Len() == 0 || b.retired {
+// Reminders returns what to send to owners that have not asked for a branch of this node:
+// they may never have noticed that it was away.
+func (b *Barrier) Reminders() (asks []Ask) {
+	if b.retired || b.cur == nil {
 		return nil
 	}
-	var asks []Ask
-	seen := map[topology.NodeID]struct{}{}
-	b.lost.Each(func(slot uint16) {
-		owner, _ := b.cur.owner(slot)
-		if _, dup := seen[owner]; !dup {
-			seen[owner] = struct{}{}
+	remind := func(slot uint16, told topology.NodeID) {
+		owner, ok := b.cur.owner(slot)
+		if ok && owner != b.self.ID && owner != told && !slices.ContainsFunc(asks, func(a Ask) bool { return a.To == owner }) {
 			asks = append(asks, Ask{To: owner, Targets: b.cur, Last: true})
 		}
-	})
+	}
+	b.lost.Each(func(slot uint16) { remind(slot, b.self.ID) })
+	for slot, p := range b.parked {
+		if !p.stored || b.owning {
+			remind(slot, b.self.ID)
+		}
+	}
+	for slot, c := range b.ceded {
+		remind(slot, c.told.ID)
+	}
 	return asks
 }
 
@@ -118,20 +190,11 @@ func (b *Barrier) Reminders() []Ask {
 // node's ID, or the node has left.
 func (b *Barrier) Retire() {
 	b.retired = true
-	b.Disinherit()
-	b.dropAway()
-	b.forgetMissed()
+	b.parkAll()
+	for slot := range b.parked {
+		b.dropParked(slot)
+	}
 	b.DropCeded()
-	b.DropCopies(func(uint16, Peer) bool { return false })
 	clear(b.pending)
-	b.gained, b.lost = Set{}, Set{}
-	if b.cur == nil {
-		return
-	}
-	for s := range b.cur.Owner {
-		if b.slots.Serving(uint16(s)) {
-			b.shut(uint16(s))
-			b.slots.DropSlot(uint16(s))
-		}
-	}
+	b.gained, b.reports = Set{}, nil
 }

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/topology"
+	"github.com/ringcache/ringcache/internal/lineage"
 )
 
 // Bounds of the asking.
@@ -22,25 +22,16 @@ const (
 	remindInterval = 500 * time.Millisecond // how often lost slots are offered to their owner
 )
 
-// Answer is a member's reply to a RELEASE.
-type Answer struct {
-	Agreed, Ready bool
-	Served, Kept  []Range
-	Offers        []Offer
-	Sealed        Sealed
-	Left          *Testimony
-	Why           string // why it did not agree
-}
-
 // Sender sends one Ask to its member and waits for the answer.
 type Sender func(ctx context.Context, a Ask) (Answer, error)
 
 // RunnerOptions configure a Runner.
 type RunnerOptions struct {
-	Self   topology.NodeID
+	Self   Peer
 	Slots  Slots
+	Log    lineage.Log // of the engine behind Slots, with its clock
+	Seeded bool        // see lineage.NewRecorder
 	Send   Sender
-	Now    func() time.Time // nil: time.Now
 	Logger *slog.Logger
 }
 
@@ -55,6 +46,7 @@ type Runner struct {
 
 	mu     sync.Mutex
 	b      *Barrier
+	rec    *lineage.Recorder
 	closed bool
 	void   context.CancelFunc // ends the Asks of the current targets
 	askCtx context.Context
@@ -64,15 +56,13 @@ type Runner struct {
 
 // NewRunner starts a Runner for a node that serves nothing yet.
 func NewRunner(o RunnerOptions) *Runner {
-	r := &Runner{o: o, b: NewBarrier(o.Self, o.Slots)}
+	now := func() time.Time { return time.UnixMilli(o.Log.Now()) }
+	r := &Runner{o: o, b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: lineage.NewRecorder(o.Log, o.Seeded)}
 	changed := make(chan struct{})
 	r.changed.Store(&changed)
 	r.b.opening = r.wake
 	if r.o.Logger == nil {
 		r.o.Logger = slog.New(slog.DiscardHandler)
-	}
-	if r.o.Now != nil {
-		r.b.now = r.o.Now
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.askCtx, r.void = context.WithCancel(r.ctx)
@@ -81,9 +71,9 @@ func NewRunner(o RunnerOptions) *Runner {
 }
 
 // Adopt takes the targets of a new View: earlier questions are cancelled, new
-// ones are sent. then runs under the writer lock, before anything else can
+// ones are sent. suspects says that a member is suspected. then runs under the writer lock, before anything else can
 // change bits or targets; it must not block.
-func (r *Runner) Adopt(t *Targets, then func()) {
+func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed {
@@ -92,7 +82,9 @@ func (r *Runner) Adopt(t *Targets, then func()) {
 	if r.b.cur == nil || r.b.cur.Hash != t.Hash {
 		r.void()
 		r.askCtx, r.void = context.WithCancel(r.ctx)
+		r.rec.Members(t.owners())
 	}
+	r.rec.Suspect(suspects)
 	asks := r.b.Adopt(t)
 	then()
 	r.wake()
@@ -100,28 +92,30 @@ func (r *Runner) Adopt(t *Targets, then func()) {
 }
 
 // Release answers a RELEASE of a member. It never blocks on I/O.
-func (r *Runner) Release(from topology.NodeID, ranges []Range, last bool) Verdict {
-	return r.ReleaseTo(from, 0, ranges, last)
-}
-
-// ReleaseTo is Release for a member that has content of its process of that boot.
-func (r *Runner) ReleaseTo(from topology.NodeID, boot uint64, ranges []Range, last bool) Verdict {
-	return r.ReleaseFor(Request{From: from, Return: boot, Ranges: ranges, Last: last})
-}
-
-// ReleaseFor is Release for a member that may take the content of the slots, or
-// has content of its process before.
-func (r *Runner) ReleaseFor(q Request) Verdict {
+func (r *Runner) Release(q Request) Answer {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	v := r.b.ReleaseFor(q)
-	if !r.closed {
-		r.start(v.Asks)
+	if r.closed && !r.b.retired { // what it holds may be on its way into the warm file
+		return Answer{Why: "this node is stopping"}
 	}
-	if v.Agreed {
+	a, asks := r.b.Release(q)
+	if r.start(asks); a.Report != nil {
+		a.Report.Absent = r.rec.Absent()
+	}
+	if a.Agreed {
 		r.wake()
 	}
-	return v
+	return a
+}
+
+// Recheck is Barrier.Recheck.
+func (r *Runner) Recheck(stood time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.closed {
+		r.start(r.b.Recheck(stood))
+		r.wake()
+	}
 }
 
 // Taken drops what is left of slots that a process need not take any more.
@@ -140,37 +134,33 @@ func (r *Runner) DropCeded() {
 	r.wake()
 }
 
-// Ceded is the number of slots whose content is kept for other nodes.
-func (r *Runner) Ceded() int {
+// Counts returns the figures of the barrier.
+func (r *Runner) Counts() Counts {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.b.Ceded()
+	return r.b.Counts()
 }
 
-// Inherit must be called before the first Adopt; see Barrier.Inherit.
-func (r *Runner) Inherit(in Inheritance) {
+// Save is Barrier.Save.
+func (r *Runner) Save() *lineage.Report {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.b.Inherit(in)
+	report := r.b.Save()
+	report.Absent = r.rec.Absent()
+	return report
 }
 
-// Inherited is how many slots have content that waits for its proof, has kept it
-// or has lost it.
-func (r *Runner) Inherited() (waiting, kept, lost int) {
+// Restore is Barrier.Restore; members are the others that the process before had.
+func (r *Runner) Restore(report *lineage.Report, members []Peer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.b.Inherited()
-}
-
-// Disinherit drops the content that waits for a proof; gone says that it has been
-// dropped already.
-func (r *Runner) Disinherit(gone bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if gone {
-		r.b.inherited = nil
+	for _, m := range members {
+		r.rec.Expect(m.ID, 0)
 	}
-	r.b.Disinherit()
+	for id := range report.Absent {
+		r.rec.Expect(id, 0)
+	}
+	r.b.Restore(report, len(members) > 0)
 }
 
 // Retire gives up every slot for good.
@@ -189,9 +179,8 @@ func (r *Runner) Changed() <-chan struct{} { return *r.changed.Load() }
 // Progress returns how many slots wait to be opened here and how many are still
 // served for another owner.
 func (r *Runner) Progress() (gained, lost int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.b.Gained(), r.b.Lost()
+	c := r.Counts()
+	return c.Gained, c.Lost
 }
 
 // Close ends every goroutine. Serving bits stay as they are.
@@ -221,22 +210,25 @@ func (r *Runner) askLoop(ctx context.Context, a Ask) {
 	wait, last := repeatMin, ""
 	for {
 		call, done := context.WithTimeout(ctx, askTimeout)
+		sent := r.o.Log.Now()
 		answer, err := r.o.Send(call, a)
 		done()
 		if a.ID == 0 || ctx.Err() != nil {
 			return
 		}
-		longest := repeatMax
+		longest, why := repeatMax, answer.Why
 		if err != nil {
-			answer, longest = Answer{Why: err.Error()}, failureMax
+			answer, longest, why = Answer{}, failureMax, err.Error()
+		} else if answer.Report != nil {
+			answer.Report.Localize(sent, r.o.Log.Now())
 		}
-		if answer.Why != last {
-			last = answer.Why
+		if why != last {
+			last = why
 			r.o.Logger.Debug("slots wait for a member", "member", a.To.String(), "ranges", len(a.Ranges), "why", last)
 		}
 		next, changed, ok := r.answered(a, answer)
 		if ok && answer.Agreed {
-			if !r.pause(ctx, renewAfter) {
+			if !pause(ctx, renewAfter) {
 				return
 			}
 			next, ok = r.renew(a)
@@ -262,24 +254,18 @@ func (r *Runner) askLoop(ctx context.Context, a Ask) {
 func (r *Runner) answered(a Ask, answer Answer) (next Ask, changed <-chan struct{}, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if answer.Agreed {
-		r.b.Confirmed(a, answer.Kept)
-		r.b.Told(a, answer.Left)
-		r.b.Offered(a, answer.Offers)
-		r.b.Sealed(a, answer.Sealed)
-		_, kept, lost := r.b.Returned()
-		if r.b.Agreed(a, answer.Served) {
-			r.logReturned(kept, lost)
+	if r.closed {
+		return a, nil, false
+	}
+	if answer.Report != nil {
+		for id, until := range answer.Report.Absent {
+			r.rec.Expect(id, until)
 		}
-		r.wake() // slots were opened, or another may send its last Ask now
-		next, ok = r.b.Current(a)
-		return next, nil, ok
 	}
 	before, _ := r.b.Current(a)
-	r.b.Answered(a, answer.Ready)
-	next, ok = r.b.Current(a)
-	if next.Last != before.Last {
-		r.wake()
+	r.start(r.b.Answered(a, answer))
+	if next, ok = r.b.Current(a); !ok || answer.Agreed || next.Last != before.Last {
+		r.wake() // bits have changed, or another may send its last Ask now
 	}
 	return next, r.Changed(), ok
 }
@@ -314,11 +300,12 @@ func (r *Runner) await(ctx context.Context, a Ask, changed <-chan struct{}, d ti
 }
 
 func (r *Runner) remindLoop() {
-	for r.pause(r.ctx, remindInterval) {
+	for pause(r.ctx, remindInterval) {
 		r.mu.Lock()
 		if !r.closed {
 			r.start(r.b.Reminders())
-			if r.b.Expire(r.b.now()) {
+			dropped, since := r.b.Tick()
+			if r.rec.Tick(since); dropped {
 				r.wake()
 			}
 		}
@@ -327,7 +314,7 @@ func (r *Runner) remindLoop() {
 }
 
 // pause waits and reports whether the context is still alive.
-func (r *Runner) pause(ctx context.Context, d time.Duration) bool {
+func pause(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

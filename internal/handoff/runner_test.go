@@ -8,52 +8,29 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/engine"
 	"go.uber.org/goleak"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// lockedSlots are serving bits that several goroutines read.
-type lockedSlots struct {
-	mu sync.Mutex
-	bitSlots
-}
-
-func (s *lockedSlots) Serving(slot uint16) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.bitSlots.Serving(slot)
-}
-
-func (s *lockedSlots) SetServing(slot uint16, on bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.bitSlots.SetServing(slot, on)
-}
-
-func (s *lockedSlots) DropSlot(slot uint16) int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.bitSlots.DropSlot(slot)
-}
-
 // group is some Runners that reach each other by calls which take a moment.
 type group struct {
 	mu      sync.Mutex
 	runners []*Runner
-	slots   []*lockedSlots
+	slots   []*Transfer
 	cut     map[[2]int]bool // pairs that do not reach each other, lower first
 	calls   int
 }
 
 var errCut = errors.New("the link is cut")
 
-func newGroup(n, slots int) *group {
+func newGroup(t *testing.T, n int) *group {
 	g := &group{cut: map[[2]int]bool{}}
 	for i := range n {
-		s := &lockedSlots{bitSlots: bitSlots{on: make([]bool, slots)}}
+		s := NewTransfer(TransferOptions{Engine: newEngine(t, engine.Options{})})
 		g.slots = append(g.slots, s)
-		g.runners = append(g.runners, NewRunner(RunnerOptions{Self: nodeID(i), Slots: s, Send: g.sender(i)}))
+		g.runners = append(g.runners, NewRunner(RunnerOptions{Self: Peer{nodeID(i), 1}, Log: s.eng, Slots: s, Send: g.sender(i)}))
 	}
 	return g
 }
@@ -76,8 +53,7 @@ func (g *group) sender(from int) Sender {
 		case <-ctx.Done():
 			return Answer{}, ctx.Err()
 		}
-		v := g.runners[other].Release(nodeID(from), a.Ranges, a.Last)
-		return Answer{Agreed: v.Agreed, Ready: v.Ready, Served: v.Served, Why: v.Why}, nil
+		return g.runners[other].Release(requestOf(Peer{nodeID(from), 1}, a)), nil
 	}
 }
 
@@ -87,7 +63,7 @@ func (g *group) setCut(a, b int, cut bool) {
 	g.mu.Unlock()
 }
 
-func (g *group) adopt(node int, t *Targets) { g.runners[node].Adopt(t, func() {}) }
+func (g *group) adopt(node int, t *Targets) { g.runners[node].Adopt(t, false, func() {}) }
 
 func (g *group) servers(slot uint16) (out []int) {
 	for i, s := range g.slots {
@@ -113,7 +89,7 @@ func want(t *testing.T, g *group, slot uint16, owner int) {
 
 func TestRunnerMovesSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(3, MaxSlots)
+		g := newGroup(t, 3)
 		defer g.close()
 		g.adopt(0, targets([]int{0}, make([]int, MaxSlots)))
 		want(t, g, 0, 0) // alone: at once
@@ -140,7 +116,7 @@ func TestRunnerMovesSlots(t *testing.T) {
 
 func TestRunnerNewViewVoidsOldQuestions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(2, 1)
+		g := newGroup(t, 2)
 		defer g.close()
 		g.adopt(0, targets([]int{0}, []int{0}))
 		g.setCut(0, 1, true)
@@ -172,7 +148,7 @@ func TestRunnerNewViewVoidsOldQuestions(t *testing.T) {
 // for the slot.
 func TestRunnerUnnoticedAbsence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(2, 1)
+		g := newGroup(t, 2)
 		defer g.close()
 		both := targets([]int{0, 1}, []int{0})
 		g.adopt(0, both)
@@ -185,20 +161,22 @@ func TestRunnerUnnoticedAbsence(t *testing.T) {
 		if by := g.servers(0); len(by) != 2 {
 			t.Fatalf("a split cluster serves the slot on %v, want on both sides", by)
 		}
-		drops := g.slots[0].drops
+		_ = g.slots[0].eng.Set(0, []byte("kept"), nil, 0)
+		_ = g.slots[0].eng.Set(0, []byte("deleted"), nil, 0)
+		_, _ = g.slots[1].eng.Delete(0, []byte("deleted"))
 		g.setCut(0, 1, false)
 		g.adopt(1, both)
 		pass(2 * time.Second)
 		want(t, g, 0, 0)
-		if g.slots[0].drops == drops {
-			t.Error("the owner kept what it had from before; the other side may have taken newer writes")
+		if _, _, err := g.slots[0].eng.Get(0, []byte("kept"), nil); err != nil || g.slots[0].Keys(0) != 1 {
+			t.Errorf("the owner has %d keys (%v), want the one that the other side did not delete", g.slots[0].Keys(0), err)
 		}
 	})
 }
 
 func TestRunnerWakesWaiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(2, 1)
+		g := newGroup(t, 2)
 		defer g.close()
 		g.adopt(0, targets([]int{0}, []int{0}))
 		moved := targets([]int{0, 1}, []int{1})
@@ -220,7 +198,7 @@ func TestRunnerWakesWaiters(t *testing.T) {
 // owner goes on serving; it stops for one round trip only.
 func TestRunnerServesUntilTheSlowest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(3, 1)
+		g := newGroup(t, 3)
 		defer g.close()
 		g.adopt(0, targets([]int{0}, []int{0}))
 		all := []int{0, 1, 2}
@@ -247,7 +225,7 @@ func TestRunnerServesUntilTheSlowest(t *testing.T) {
 
 func TestRetire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(2, 4)
+		g := newGroup(t, 2)
 		defer g.close()
 		g.adopt(0, targets([]int{0}, []int{0, 0, 0, 0}))
 		g.runners[0].Retire()
@@ -266,7 +244,7 @@ func TestRetire(t *testing.T) {
 
 func TestCloseEndsQuestions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(2, 1)
+		g := newGroup(t, 2)
 		g.setCut(0, 1, true)
 		g.adopt(1, targets([]int{0, 1}, []int{1}))
 		g.close()

@@ -55,6 +55,7 @@ type copyMessage struct {
 
 func newCopyWorld() *copyWorld {
 	c := &copyWorld{world: newWorld(walkNodes, walkSlots), streams: map[streamOf]*modelStream{}, taken: map[streamOf]modelInbound{}}
+	c.crashes = true
 	for i := range c.barriers {
 		c.barriers[i].sealer = modelSealer{c, i}
 	}
@@ -122,7 +123,7 @@ func (c *copyWorld) copy(r *rand.Rand, slot uint16, to int) {
 	of := streamOf{c.self(node), peer, slot}
 	st, on := c.streams[of], c.slots[node].on[slot]
 	switch n := r.IntN(8); {
-	case st == nil || n == 0 && r.IntN(12) == 0: // it begins (anew)
+	case st == nil || n == 0 && (c.noReset || r.IntN(12) == 0): // it begins (anew)
 		if on {
 			c.last++
 			st = &modelStream{stream: c.last}
@@ -209,7 +210,7 @@ func (c *copyWorld) deliverCopy(r *rand.Rand) {
 // kept are the slots that kept copies over a takeover.
 func (c *copyWorld) kept() (n int) {
 	for _, b := range c.barriers {
-		n += b.kept
+		n += b.counts.Kept
 	}
 	return n
 }
@@ -322,70 +323,29 @@ func TestRandomCopiesCanFail(t *testing.T) {
 // TestOnlySealedCopiesStay: the word of the process that the copies are of counts,
 // for the cession that came with it, and for nothing else.
 func TestOnlySealedCopiesStay(t *testing.T) {
-	slot0 := []Range{{0, 0}}
-	for _, tc := range []struct {
-		name  string
-		said  func(b *Barrier, a Ask) Ask
-		stays bool
-	}{
-		{"sealed", func(b *Barrier, a Ask) Ask {
-			b.Offered(a, []Offer{{a.ID, slot0}})
-			b.Sealed(a, Sealed{Slots: slot0})
-			return a
-		}, true},
-		{"not sealed", func(b *Barrier, a Ask) Ask {
-			b.Offered(a, []Offer{{a.ID, slot0}})
-			return a
-		}, false},
-		{"the key is behind", func(b *Barrier, a Ask) Ask {
-			b.Offered(a, []Offer{{a.ID, slot0}})
-			b.Sealed(a, Sealed{Slots: slot0, Behind: []SlotKey{{0, []byte("k")}}})
-			return a
-		}, false},
-		{"sealed, but nothing is offered", func(b *Barrier, a Ask) Ask {
-			b.Sealed(a, Sealed{Slots: slot0})
-			return a
-		}, false},
-		{"an earlier cession was sealed", func(b *Barrier, a Ask) Ask {
-			b.Offered(a, []Offer{{a.ID, slot0}})
-			b.Sealed(a, Sealed{Slots: slot0})
-			a = b.Adopt(targets([]int{0, 1}, []int{0, 1, 0}))[0]
-			b.Offered(a, []Offer{{a.ID, slot0}})
-			return a
-		}, false},
-		{"an earlier cession was sealed, and still stands", func(b *Barrier, a Ask) Ask {
-			b.Offered(a, []Offer{{a.ID, slot0}})
-			b.Sealed(a, Sealed{Slots: slot0})
-			first := a.ID
-			a = b.Adopt(targets([]int{0, 1}, []int{0, 1, 0}))[0]
-			b.Offered(a, []Offer{{first, slot0}})
-			return a
-		}, true},
-		{"the copies are those of another process", func(b *Barrier, a Ask) Ask {
+	for name, spoil := range map[string]func(b *Barrier, a *Answer){
+		"sealed":             func(*Barrier, *Answer) {},
+		"not sealed":         func(_ *Barrier, a *Answer) { a.Sealed = Sealed{} },
+		"the key is behind":  func(_ *Barrier, a *Answer) { a.Sealed.Behind = []SlotKey{{0, []byte("k")}} },
+		"nothing is offered": func(_ *Barrier, a *Answer) { a.Offers = nil },
+		"an earlier cession was sealed": func(b *Barrier, a *Answer) {
+			b.Answered(b.pending[nodeID(1)].Ask, *a)
+			b.askAnew()
+			a.Offers, a.Sealed = []Offer{{b.lastAsk, slot0}}, Sealed{}
+		},
+		"the copies are those of another process": func(b *Barrier, _ *Answer) {
 			b.copies.change(0, b.copies.tagFor(Peer{nodeID(2), 1}), func() {})
-			b.Offered(a, []Offer{{a.ID, slot0}})
-			b.slots.(*bitSlots).cell(0).value = 7
-			b.Sealed(a, Sealed{Slots: slot0})
-			return a
-		}, false},
+		},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
-			s := &bitSlots{on: make([]bool, 3)}
-			b := newModelBarrier(0, s)
-			b.Adopt(targets([]int{0, 1}, []int{1, 1, 1}))
-			if why := b.AcceptCopies(Peer{nodeID(1), 1}, 0, false); why != "" {
-				t.Fatal(why)
-			}
-			s.cell(0).value = 7
-			a := tc.said(b, b.Adopt(targets([]int{0, 1}, []int{0, 1, 1}))[0])
-			if !b.Agreed(a, slot0) || !s.on[0] {
-				t.Fatal("the slot is not opened")
-			}
-			if c := s.cell(0); c.value == 7 != tc.stays {
-				t.Errorf("the copy stays: %v", !tc.stays)
-			}
-			if _, ok := b.copies.Of(0); ok {
-				t.Error("the slot still takes copies")
+		t.Run(name, func(t *testing.T) {
+			b, s, _ := copied(t)
+			ask := b.Adopt(targets([]int{0, 1, 2}, []int{0}))[0]
+			a := Answer{Agreed: true, Served: slot0, Offers: []Offer{{ask.ID, slot0}}, Sealed: Sealed{Slots: slot0}}
+			spoil(b, &a)
+			b.Answered(b.pending[nodeID(1)].Ask, a)
+			agreeAll(b, nil)
+			if _, tagged := b.copies.Of(0); tagged || !s.on[0] || s.content[0] == 7 != (name == "sealed") {
+				t.Errorf("served: %v, content: %d, still copies: %v", s.on[0], s.content[0], tagged)
 			}
 		})
 	}

@@ -2,6 +2,7 @@ package handoff
 
 import (
 	"fmt"
+	"iter"
 	"math/bits"
 	"strconv"
 	"strings"
@@ -28,12 +29,22 @@ func (s *Set) Add(slot uint16) {
 	}
 }
 
-// addRanges puts slots into the set; those that do not exist are left out.
-func (s *Set) addRanges(rs []Range) {
-	for _, r := range rs {
-		for slot := int(r.First); slot <= int(r.Last) && slot < MaxSlots; slot++ {
-			s.Add(uint16(slot))
+// each yields the slots of ranges; those that do not exist are left out.
+func each(rs []Range) iter.Seq[uint16] {
+	return func(yield func(uint16) bool) {
+		for _, r := range rs {
+			for slot := r.First; slot <= min(r.Last, MaxSlots-1); slot++ {
+				if !yield(slot) {
+					return
+				}
+			}
 		}
+	}
+}
+
+func (s *Set) addRanges(rs []Range) {
+	for slot := range each(rs) {
+		s.Add(slot)
 	}
 }
 

@@ -18,7 +18,7 @@ const (
 	retryMin   = 50 * time.Millisecond
 	retryMax   = time.Second
 	tellMost   = time.Second
-	tellTries  = 3
+	tellTries  = 12
 )
 
 // source is a process that some windows take from, and the goroutine that fetches
@@ -106,7 +106,7 @@ func (s *source) answered() {
 // inVain notes that a request has waited for nothing.
 func (s *source) inVain() {
 	now := time.Now()
-	if !s.silent.CompareAndSwap(0, now.Add(-pullWait).UnixNano()) && now.UnixNano()-s.silent.Load() >= int64(muteAfter) {
+	if !s.silent.CompareAndSwap(0, now.Add(-PullWait).UnixNano()) && now.UnixNano()-s.silent.Load() >= int64(muteAfter) {
 		s.until.Store(now.Add(muteFor).UnixNano())
 	}
 }
@@ -114,7 +114,6 @@ func (s *source) inVain() {
 // run fetches until no window is left.
 func (s *source) run() {
 	p, wait := pace{}, time.Duration(0)
-	retry := retryMin
 	for {
 		if wait > 0 && !s.sleep(wait, true) {
 			return
@@ -136,10 +135,9 @@ func (s *source) run() {
 			began := time.Now()
 			keys, bytes, err := s.fetch(work, p.keys(s.t.rate.Load()))
 			if err != nil {
-				wait, retry = retry, min(2*retry, retryMax)
+				wait = retryMin
 				continue
 			}
-			retry = retryMin
 			wait = p.after(keys, bytes, time.Since(began), s.t.rate.Load(), s.t.bytes.Load())
 		}
 	}
@@ -204,8 +202,8 @@ func (s *source) next(most int) (work []*Window, done []Range, more bool) {
 func (s *source) fetch(work []*Window, most int) (keys, bytes int, err error) {
 	t := s.t
 	for _, w := range work {
-		if w.kept {
-			w.kept = false
+		if w.Sealed {
+			w.Sealed = false
 			s.have(w)
 		}
 	}
@@ -215,28 +213,29 @@ func (s *source) fetch(work []*Window, most int) (keys, bytes int, err error) {
 	}
 	batch := make(chan struct{})
 	for _, w := range work {
-		q.Slots = append(q.Slots, Source{w.slot, w.from.Ask})
+		q.Slots = append(q.Slots, Source{w.slot, w.From.Ask})
 		w.mu.Lock()
 		w.batch = batch
 		w.mu.Unlock()
 	}
-	ctx, cancel := context.WithTimeout(t.ctx, batchMost)
+	if !work[0].Legacy {
+		q.Number = t.batches.Add(1)
+	}
 	at := t.eng.Now() // what remains of a TTL counts from before the answer
-	got, err := t.o.Caller.TakeMany(ctx, s.peer, q)
-	cancel()
-	var ended []*Window
+	got, err := s.takeMany(q)
+	ended := map[*Window]bool{}
 	for i, b := range got {
 		if i >= len(work) || b.Slot != work[i].slot {
 			err = errors.Join(err, errors.New("an answer for another slot"))
 			break
 		}
 		for _, e := range b.Entries {
-			t.add(work[i], e, at)
+			t.add(work[i], e, at, true)
 			keys++
 			bytes += len(e.Key) + len(e.Value)
 		}
 		if b.Refused || b.Left == 0 {
-			ended = append(ended, work[i])
+			ended[work[i]] = b.Refused
 		}
 	}
 	for _, w := range work {
@@ -247,11 +246,33 @@ func (s *source) fetch(work []*Window, most int) (keys, bytes int, err error) {
 	close(batch)
 	t.figures.moved.Add(uint64(keys))
 	t.figures.movedBytes.Add(uint64(bytes))
-	for _, w := range ended {
-		w.drain()
+	for w, refused := range ended {
+		w.drain(refused)
+	}
+	if keys+len(ended) == 0 && err == nil {
+		s.sleep(paceSlice, false) // the source waits for them itself
 	}
 	s.put(work, got, keys, bytes)
 	return keys, bytes, err
+}
+
+// takeMany repeats a call until it is answered: the source has forgotten what it gave, except
+// for its latest answer. A source that stays silent for keepFor is given up.
+func (s *source) takeMany(q Many) ([]Batch, error) {
+	for began, wait := time.Now(), retryMin; ; wait = min(2*wait, retryMax) {
+		ctx, cancel := context.WithTimeout(s.t.ctx, batchMost)
+		got, err := s.t.o.Caller.TakeMany(ctx, s.peer, q)
+		if cancel(); err == nil || !s.sleep(wait, false) {
+			return got, err
+		}
+		open := s.t.openOf(func(p Peer) bool { return p == s.peer })
+		if len(open) == 0 || time.Since(began) > keepFor {
+			for _, w := range open {
+				s.t.end(w, true)
+			}
+			return nil, err
+		}
+	}
 }
 
 // have tells the source which keys of a slot are here: they will never be taken,
@@ -268,7 +289,7 @@ func (s *source) have(w *Window) {
 		})
 		if len(keys) > 0 {
 			ctx, cancel := context.WithTimeout(t.ctx, tellMost)
-			err := t.o.Caller.Have(ctx, s.peer, w.slot, w.from.Ask, keys)
+			err := t.o.Caller.Have(ctx, s.peer, w.slot, w.From.Ask, keys)
 			if cancel(); err != nil {
 				return
 			}
@@ -289,15 +310,13 @@ func (s *source) isFresh(w *Window) bool {
 }
 
 // put puts the windows back of which there may be more, those that were not
-// reached at the front, and ends those that are too old.
+// reached at the front.
 func (s *source) put(work []*Window, got []Batch, keys, bytes int) {
 	s.t.mu.Lock()
-	var reached, missed, old []*Window
+	var reached, missed []*Window
 	for i, w := range work {
 		switch {
 		case s.windows[w.slot] != w:
-		case time.Since(w.opened) > windowMost:
-			old = append(old, w)
 		case i < len(got):
 			s.left[w.slot] = got[i].Left
 			if !got[i].Refused && got[i].Left > 0 {
@@ -319,25 +338,20 @@ func (s *source) put(work []*Window, got []Batch, keys, bytes int) {
 	s.bytes += uint64(bytes)
 	s.speed.add(keys, time.Now())
 	s.t.mu.Unlock()
-	for _, w := range old {
-		s.t.end(w, true)
-	}
 }
 
 // tell lets the source drop slots. It drops them by itself after some minutes.
 func (s *source) tell(done []Range) {
 	ctx, cancel := context.WithTimeout(s.t.ctx, tellMost)
 	defer cancel()
-	if err := s.t.o.Caller.Taken(ctx, s.peer, done); err == nil || !s.sleep(retryMin, false) {
+	if err := s.t.o.Caller.Taken(ctx, s.peer, done); err == nil || !s.sleep(retryMax/2, false) {
 		return
 	}
 	s.t.mu.Lock()
 	if s.tries++; s.tries < tellTries {
-		for _, r := range done {
-			for slot := int(r.First); slot <= int(r.Last); slot++ {
-				if s.windows[uint16(slot)] == nil {
-					s.done.Add(uint16(slot))
-				}
+		for slot := range each(done) {
+			if s.windows[slot] == nil {
+				s.done.Add(slot)
 			}
 		}
 	}

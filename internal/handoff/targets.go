@@ -1,6 +1,9 @@
 package handoff
 
 import (
+	"encoding/binary"
+	"math/bits"
+
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
@@ -11,6 +14,15 @@ const NoOwner = 0xFFFF
 type Peer struct {
 	ID   topology.NodeID
 	Boot uint64
+}
+
+// Process is a short name for the peer; never 0.
+func (p Peer) Process() uint64 {
+	h := p.Boot
+	for i := 0; i < len(p.ID); i += 4 {
+		h = bits.RotateLeft64(h*0x9e3779b97f4a7c15, 29) ^ uint64(binary.LittleEndian.Uint32(p.ID[i:]))
+	}
+	return max(h, 1)
 }
 
 // Targets is what the barrier needs to know of a View. It is immutable.
@@ -83,4 +95,19 @@ func (t *Targets) owned(i int) (s Set) {
 		}
 	}
 	return s
+}
+
+// owners tells of each member whether it owns any slot.
+func (t *Targets) owners() map[topology.NodeID]bool {
+	owns := make([]bool, len(t.Members))
+	for _, o := range t.Owner {
+		if o != NoOwner {
+			owns[o] = true
+		}
+	}
+	out := make(map[topology.NodeID]bool, len(owns))
+	for i, m := range t.Members {
+		out[m.ID] = owns[i]
+	}
+	return out
 }

@@ -13,8 +13,8 @@ import (
 
 // Bounds of taking content over.
 const (
-	// pullWait is how long a request waits for its keys.
-	pullWait = 10 * time.Millisecond
+	// PullWait is how long a request that can do without them waits for its keys.
+	PullWait = 10 * time.Millisecond
 	// flightMost is how long an answer may come late and still be of use.
 	flightMost = time.Second
 	// maxFlights bounds the keys of one slot that are under way; beyond it a key
@@ -22,8 +22,8 @@ const (
 	maxFlights = 4096
 	// MaxTake is the most keys of one call.
 	MaxTake = 256
-	// windowMost is how long a window is open at most.
-	windowMost = cededFor
+	// laterWait is the pause before keys are asked for again that could not be had.
+	laterWait = 2 * time.Millisecond
 	// A source that has let requests wait in vain for muteAfter, and answered
 	// nothing, is left alone for muteFor.
 	muteAfter = 200 * time.Millisecond
@@ -37,7 +37,7 @@ type Entry struct {
 	// 0: it has none.
 	TTL int64
 	// Found is false if the giver has no such key, Later if it was left out of
-	// the answer because of its size.
+	// the answer because of its size, or is still on its way to the giver.
 	Found, Later bool
 }
 
@@ -90,6 +90,7 @@ type Transfer struct {
 	paused  atomic.Bool
 
 	rateChanges atomic.Uint64
+	batches     atomic.Uint64 // the last Many.Number
 
 	mu      sync.Mutex
 	closed  bool
@@ -147,43 +148,13 @@ func (t *Transfer) table() *transferTables {
 	return t.tables.Load()
 }
 
-// Serving implements Slots.
-func (t *Transfer) Serving(slot uint16) bool { return t.eng.Serving(slot) }
-
-// SetServing implements Slots.
-func (t *Transfer) SetServing(slot uint16, on bool) { t.eng.SetServing(slot, on) }
-
-// Keys implements Slots.
-func (t *Transfer) Keys(slot uint16) int64 { return t.eng.SlotStats(slot).Keys }
-
-// DropSlot implements Slots.
-func (t *Transfer) DropSlot(slot uint16) int {
-	if tab := t.tables.Load(); tab != nil {
-		// First: whoever gives looks at the cession under the hold of the slot.
-		if c := tab.ceded[slot].Swap(nil); c != nil {
-			t.gave(c.Peer, slot)
-		}
-		t.CloseWindow(slot)
-	}
-	return t.eng.DropSlot(slot)
-}
-
-// Cede implements Slots.
-func (t *Transfer) Cede(slot uint16, c Cession) {
-	t.giving(slot, c.Peer)
-	t.table().ceded[slot].Store(&c)
-}
-
 // OpenWindow implements Slots.
-func (t *Transfer) OpenWindow(slot uint16, c Cession) { t.openWindow(slot, c, t.Keys(slot) > 0) }
-
-// OpenWindowBeside is OpenWindow for a slot with entries of which the source has none.
-func (t *Transfer) OpenWindowBeside(slot uint16, c Cession) { t.openWindow(slot, c, false) }
-
-// openWindow opens a window; kept: the source is told of the keys that are here.
-func (t *Transfer) openWindow(slot uint16, c Cession, kept bool) {
+func (t *Transfer) OpenWindow(slot uint16, in Intake) {
 	if t.o.Caller == nil {
 		return
+	}
+	if old := t.Window(slot); old != nil {
+		t.end(old, old.From.Peer != in.From.Peer)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -194,25 +165,22 @@ func (t *Transfer) openWindow(slot uint16, c Cession, kept bool) {
 	if gen == 0 {
 		return
 	}
-	w := &Window{t: t, slot: slot, gen: gen, from: c, opened: time.Now(), kept: kept}
+	if in.Replace {
+		t.eng.ReplaceInWindow(slot)
+	}
+	w := &Window{Intake: in, t: t, slot: slot, gen: gen, opened: t.eng.Now()}
+	if !in.Filter.IsZero() {
+		w.filters = append(w.filters, in.Filter)
+	}
 	t.windows.Add(1)
-	t.sourceOf(c.Peer).add(w)
+	t.sourceOf(in.From.Peer).add(w)
 	t.table().windows[slot].Store(w)
 }
 
-// CloseWindow implements Slots.
-func (t *Transfer) CloseWindow(slot uint16) {
+func (t *Transfer) closeWindow(slot uint16) {
 	if w := t.Window(slot); w != nil {
 		t.end(w, true)
 	}
-}
-
-// Taking implements Slots.
-func (t *Transfer) Taking(slot uint16) Peer {
-	if w := t.Window(slot); w != nil {
-		return w.from.Peer
-	}
-	return Peer{}
 }
 
 // Decline implements Slots.
@@ -222,7 +190,7 @@ func (t *Transfer) Decline(slot uint16, c Cession) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if w := t.Window(slot); w != nil && w.from == c {
+	if w := t.Window(slot); w != nil && w.From == c {
 		return // it is being taken
 	}
 	if !t.closed {
@@ -291,18 +259,4 @@ func (t *Transfer) openOf(match func(Peer) bool) (out []*Window) {
 		}
 	}
 	return out
-}
-
-// OpenLog, TakeLog, NoTouches and RemoveLogged are those of the engine.
-func (t *Transfer) OpenLog(slot uint16)                         { t.eng.OpenLog(slot) }
-func (t *Transfer) TakeLog(slot uint16) (engine.TouchLog, bool) { return t.eng.TakeLog(slot) }
-func (t *Transfer) NoTouches() engine.TouchLog                  { return t.eng.NoTouches() }
-func (t *Transfer) RemoveLogged(slot uint16, l engine.TouchLog) bool {
-	return t.eng.RemoveLogged(slot, l)
-}
-
-// Used implements Slots.
-func (t *Transfer) Used(slot uint16) bool {
-	c := t.eng.Changes(slot, true)
-	return c.Unlisted != 0 || c.Flushed != 0 || len(c.Keys) > 0
 }

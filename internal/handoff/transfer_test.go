@@ -40,6 +40,7 @@ func newEngine(tb testing.TB, o engine.Options) *engine.Engine {
 	if err != nil {
 		tb.Fatal(err)
 	}
+	e.TrackChanges()
 	tb.Cleanup(func() {
 		if err := e.Close(); err != nil {
 			tb.Error(err)
@@ -75,7 +76,7 @@ func (p *pair) set(key, value string, ttl time.Duration) {
 func (p *pair) begin() {
 	p.giver.SetServing(p.slot, false)
 	p.giver.Cede(p.slot, p.to)
-	p.taker.OpenWindow(p.slot, p.from)
+	p.taker.OpenWindow(p.slot, Intake{From: p.from})
 	p.taker.SetServing(p.slot, true)
 }
 
@@ -162,7 +163,7 @@ func (p *pair) get(key string) string {
 		untouched := tx.Untouched([]byte(key))
 		tx.Unlock()
 		if untouched {
-			p.taker.Pull(w, [][]byte{[]byte(key)})
+			p.taker.Pull(w, [][]byte{[]byte(key)}, 0)
 		}
 	}
 	v, _, err := p.taker.eng.Get(p.slot, []byte(key), nil)
@@ -236,7 +237,7 @@ func TestDeclineKeepsTheWindow(t *testing.T) {
 	})
 }
 
-// TestRequestsShareAFlight: the source forgets what it hands over; whoever asks
+// TestRequestsShareAFlight: a legacy source forgets what it hands over; whoever asks
 // second must not take its "none" for the truth.
 func TestRequestsShareAFlight(t *testing.T) {
 	within(t, func(t *testing.T, p *pair) {
@@ -269,7 +270,7 @@ func TestNoneWhileBatchIsUnderWay(t *testing.T) {
 				p.taker.SetPaused(false)
 				time.AfterFunc(5*time.Millisecond, func() {
 					if refused {
-						p.giver.DropSlot(p.slot)
+						p.giver.DropSlot(p.slot, NotHandedOver)
 					}
 				})
 				pass(5*time.Millisecond + 1)
@@ -312,10 +313,9 @@ func TestLateAnswers(t *testing.T) {
 		"deleted":          {func(p *pair) { _, _ = p.taker.eng.Delete(p.slot, []byte("k")) }, ""},
 		"flushed":          {func(p *pair) { p.taker.eng.Flush() }, ""},
 		"another window": {func(p *pair) {
-			p.taker.CloseWindow(p.slot)
-			p.taker.OpenWindow(p.slot, Cession{p.from.Peer, 6})
+			p.taker.OpenWindow(p.slot, Intake{From: Cession{p.from.Peer, 6}})
 		}, ""},
-		"dropped": {func(p *pair) { p.taker.DropSlot(p.slot) }, ""},
+		"dropped": {func(p *pair) { p.taker.DropSlot(p.slot, NotHandedOver) }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			within(t, func(t *testing.T, p *pair) {
@@ -324,7 +324,7 @@ func TestLateAnswers(t *testing.T) {
 				p.slow(100*time.Millisecond, time.Millisecond)
 				began := time.Now()
 				p.want("k", "")
-				if d := time.Since(began); d != pullWait {
+				if d := time.Since(began); d != PullWait {
 					t.Errorf("the request waited %v", d)
 				}
 				tc.event(p)
@@ -358,7 +358,7 @@ func TestOnlyTheCession(t *testing.T) {
 			t.Error("not refused while served")
 		}
 		p.giver.SetServing(p.slot, false)
-		p.giver.DropSlot(p.slot)
+		p.giver.DropSlot(p.slot, NotHandedOver)
 		p.want("k", "")
 		pass(time.Second)
 		if p.taker.Open() {
@@ -474,7 +474,7 @@ func TestMutedSource(t *testing.T) {
 		p.slow(time.Millisecond, time.Millisecond)
 		pass(2 * muteFor)
 		p.get("again")
-		if f := p.taker.Figures(); f.Timeouts != uint64(muteAfter/pullWait) {
+		if f := p.taker.Figures(); f.Timeouts != uint64(muteAfter/PullWait) {
 			t.Errorf("%+v", f)
 		}
 	})

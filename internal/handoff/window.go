@@ -1,6 +1,7 @@
 package handoff
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -8,20 +9,21 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/lineage"
 )
 
 // Window is the time in which a slot that was opened may take keys from who
 // served it before.
 type Window struct {
+	Intake
 	t      *Transfer
 	slot   uint16
 	gen    uint64 // of the engine's window: what comes later than its end is refused there
-	from   Cession
 	src    *source
-	opened time.Time
-	kept   bool // the slot had copies that were the latest: the source is to forget them
+	opened int64 // ms
 
 	mu      sync.Mutex
+	filters []lineage.Filter // of keys that were changed elsewhere
 	flights map[string]*flight
 	// batch is closed when the entries of a TakeMany that is under way have been
 	// added: until then a key that the source does not have may be on its way.
@@ -29,10 +31,10 @@ type Window struct {
 	// drained: the source has nothing any more; the window ends with its last
 	// flight.
 	drained bool
+	refused bool // it has ended the cession itself, and may have made another since
 }
 
-// flight is a key under way. Requests for one key share it: the source forgets
-// what it hands over, so a second call would be told that there is no such key.
+// flight is a key under way. Requests for one key share it.
 type flight struct {
 	key  []byte
 	done chan struct{} // closed when the key was added or will not come
@@ -40,8 +42,8 @@ type flight struct {
 
 // join returns the flights of keys; those of them that are new, fresh, have to be
 // sent.
-func (w *Window) join(keys [][]byte) (all, fresh []*flight) {
-	muted := w.src.muted()
+func (w *Window) join(keys [][]byte, firm bool) (all, fresh []*flight) {
+	muted := !firm && w.src.muted()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, k := range keys {
@@ -69,40 +71,43 @@ func (w *Window) land(fs []*flight) {
 		delete(w.flights, string(f.key))
 		close(f.done)
 	}
-	over := w.drained && len(w.flights) == 0
+	over, tell := w.drained && len(w.flights) == 0, !w.refused
 	w.mu.Unlock()
 	if over {
-		w.t.end(w, true)
+		w.t.end(w, tell)
 	}
 }
 
 // drain ends the window once nothing is under way.
-func (w *Window) drain() {
+func (w *Window) drain(refused bool) {
 	w.mu.Lock()
-	w.drained = true
-	over := len(w.flights) == 0
+	w.drained, w.refused = true, refused
 	w.mu.Unlock()
-	if over {
-		w.t.end(w, true)
-	}
+	w.land(nil)
 }
 
-// Pull takes keys, which are borrowed, from the source of a window and waits for
-// them, for pullWait at most. No hold may be held. What comes later is added all
-// the same, if the key is still untouched then.
-func (t *Transfer) Pull(w *Window, keys [][]byte) {
-	all, fresh := w.join(keys)
+// ask sends for the keys that are not under way yet, and returns the flights of all.
+func (w *Window) ask(keys [][]byte, firm bool) []*flight {
+	all, fresh := w.join(keys, firm)
 	for part := range slices.Chunk(fresh, MaxTake) {
 		// Ends with the answer, flightMost later, or at Close.
-		if !t.spawn(func() { t.fetch(w, part) }) {
+		if !w.t.spawn(func() { w.t.fetch(w, part) }) {
 			w.land(part)
 		}
 	}
+	return all
+}
+
+// Pull takes keys, which are borrowed, from the source of a window and waits for them, for
+// wait at most; 0 is PullWait, or not at all while the source is silent. No hold may be held.
+// What comes later is added all the same, if the key is still untouched then.
+func (t *Transfer) Pull(w *Window, keys [][]byte, wait time.Duration) {
+	all := w.ask(keys, wait > 0)
 	if len(all) == 0 {
 		return
 	}
 	t.figures.pulls.Add(1)
-	timer := time.NewTimer(pullWait)
+	timer := time.NewTimer(cmp.Or(wait, PullWait))
 	defer timer.Stop()
 	for _, f := range all {
 		select {
@@ -120,17 +125,17 @@ func (t *Transfer) fetch(w *Window, fs []*flight) {
 	ctx, cancel := context.WithTimeout(t.ctx, flightMost)
 	defer cancel()
 	defer w.land(fs)
-	var absent []*flight
+	var absent [][]byte
 	for rest := fs; len(rest) > 0; {
 		keys := make([][]byte, len(rest))
 		for i, f := range rest {
 			keys[i] = f.key
 		}
 		at := t.eng.Now() // what remains of a TTL counts from before the answer
-		got, err := t.o.Caller.Take(ctx, w.from.Peer, w.slot, w.from.Ask, keys)
+		got, err := t.o.Caller.Take(ctx, w.From.Peer, w.slot, w.From.Ask, keys)
 		if errors.Is(err, ErrNotCeded) {
 			if w.awaitBatch(ctx) {
-				w.drain()
+				w.drain(true)
 			}
 			return
 		}
@@ -145,22 +150,22 @@ func (t *Transfer) fetch(w *Window, fs []*flight) {
 			case e.Later:
 				later = append(later, rest[i])
 			case !e.Found:
-				absent = append(absent, rest[i])
+				absent = append(absent, keys[i])
 			default:
 				e.Key = keys[i]
-				if t.add(w, e, at) == engine.Added {
+				if t.add(w, e, at, false) == engine.Added {
 					t.figures.pulled.Add(1)
 				}
 			}
 		}
-		if len(later) == len(rest) {
-			return // no answer makes progress
+		if len(later) == len(rest) && !pause(ctx, laterWait) {
+			return
 		}
 		rest = later
 	}
 	t.figures.misses.Add(uint64(len(absent)))
 	if len(absent) > 0 && w.awaitBatch(ctx) {
-		w.mark(absent)
+		w.mark(absent...)
 	}
 }
 
@@ -181,29 +186,40 @@ func (w *Window) awaitBatch(ctx context.Context) bool {
 	}
 }
 
-// mark notes that the source does not have keys: they are not asked for again.
-func (w *Window) mark(fs []*flight) {
+// mark notes that keys will not come: they are not asked for again.
+func (w *Window) mark(keys ...[]byte) {
 	tx := w.t.eng.LockAny(w.slot)
 	defer tx.Unlock()
 	if tx.Window() == w.gen {
-		for _, f := range fs {
-			tx.MarkTouched(f.key)
+		for _, key := range keys {
+			tx.MarkTouched(key)
 		}
 	}
 }
 
 // add stores what was handed over, unless the key has been touched here or the
 // window is another one by now. at is a time before the source answered: so a TTL
-// never grows by the move.
-func (t *Transfer) add(w *Window, e Entry, at int64) engine.AddResult {
+// never grows by the move. Every entry comes unasked once, also if it was pulled before.
+func (t *Transfer) add(w *Window, e Entry, at int64, unasked bool) engine.AddResult {
 	deadline := int64(0)
 	if e.TTL != 0 {
 		deadline = at + e.TTL
 	}
+	w.mu.Lock() // so that a filter is either seen here or applied to the entry later
+	if i := slices.IndexFunc(w.filters, func(f lineage.Filter) bool { return f.Rejects(engine.Print(e.Key)) }); i >= 0 {
+		if w.filters[i].Only == nil && unasked {
+			t.Dropped(ChangedElsewhere, 1)
+		}
+		w.mu.Unlock()
+		w.mark(e.Key)
+		return engine.Touched
+	}
 	r, err := t.eng.AddToWindow(w.slot, w.gen, e.Key, e.Value, deadline)
+	w.mu.Unlock()
 	switch {
 	case err != nil: // too large for this node, or no room under noeviction: it is lost
-		t.figures.refused.Add(1)
+		t.Dropped(NoRoom, 1)
+		w.mark(e.Key)
 		return engine.Touched
 	case r == engine.WindowFull || r == engine.WindowClosed:
 		t.end(w, true)

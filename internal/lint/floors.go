@@ -66,6 +66,8 @@ var Rooms = []Room{
 		Why: "commands over one held slot run without a cluster, a session or a clock of their own"},
 	{Path: "internal/notify", Floor: 1, NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "what clients are told about keys follows from the engine alone, without a cluster or a socket"},
+	{Path: "internal/lineage", Floor: 1, Same: []string{"internal/topology"}, NoStd: []string{"net", "context", "sync"}, NoGo: true,
+		Why: "what survives a split is decided from values alone, so that every case can be tested as a table"},
 	{Path: "internal/acl", Floor: 1, NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "who may do what is decided from rules and a command alone, without a session or a store"},
 	{Path: "internal/luavm", Floor: 0, NoStd: []string{"net", "os", "context"}, NoGo: true,

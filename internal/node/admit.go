@@ -137,7 +137,7 @@ func (n *Node) execute(ctx context.Context, s Session, cmd *command.Command, arg
 			return
 		}
 	}
-	if !n.onSlot(s, cmd, args, slot, w) {
+	if !n.onSlot(ctx, s, cmd, args, slot, w) {
 		n.elsewhere(ctx, s, cmd, args, slot, w)
 	}
 }
@@ -160,7 +160,7 @@ func (n *Node) keyless(s Session, cmd *command.Command, args [][]byte, w *resp.W
 
 // onSlot executes the command if this node serves the slot. The serving bit,
 // read under the shard lock, alone decides.
-func (n *Node) onSlot(s Session, cmd *command.Command, args [][]byte, slot uint16, w *resp.Writer) bool {
+func (n *Node) onSlot(ctx context.Context, s Session, cmd *command.Command, args [][]byte, slot uint16, w *resp.Writer) bool {
 	if exec.IsEval(cmd.ID) {
 		n.long.Add(1)
 		defer n.long.Add(-1)
@@ -170,8 +170,12 @@ func (n *Node) onSlot(s Session, cmd *command.Command, args [][]byte, slot uint1
 		return false
 	}
 	if n.transfer.Open() {
-		if tx = n.complete(tx, slot, cmd, args); tx == nil {
-			return false
+		late := false
+		if tx, late = n.complete(ctx, s, tx, cmd, args); late {
+			keysAreLate(slot, w)
+		}
+		if tx == nil {
+			return late
 		}
 	}
 	n.under(s, cmd, args, slot, tx, w)
@@ -212,7 +216,7 @@ func (n *Node) elsewhere(ctx context.Context, s Session, cmd *command.Command, a
 	var asked uint64 // hash of the View whose former owners were asked
 	for {
 		changed := n.barrier.Changed() // before the look, so that no change is missed
-		if n.onSlot(s, cmd, args, slot, w) {
+		if n.onSlot(ctx, s, cmd, args, slot, w) {
 			return
 		}
 		p := n.pub.Load()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/exec"
@@ -56,6 +57,9 @@ func readOnly(cmd *command.Command, args [][]byte) bool {
 	return cmd.Flags.Has(command.ReadOnly)
 }
 
+// forwardedWait is how long a forwarded command waits for its keys: RELEASEs share its link.
+const forwardedWait = 100 * time.Millisecond
+
 // forwarded answers RC.FORWARD <view hash> <command> <args...>: it executes the
 // command if this node still serves the slot, and never passes it on.
 func (n *Node) forwarded(args [][]byte, w *resp.Writer) {
@@ -81,7 +85,9 @@ func (n *Node) forwarded(args [][]byte, w *resp.Writer) {
 	n.AwaitFresh()
 	proto := w.Proto
 	w.Proto = 3 // the richer form; the asker turns it into its client's
-	if !n.onSlot(nil, cmd, args, slot, w) {
+	ctx, cancel := context.WithTimeout(n.ctx, forwardedWait)
+	defer cancel()
+	if !n.onSlot(ctx, nil, cmd, args, slot, w) {
 		w.Error(codeNotServing + " slot " + strconv.Itoa(int(slot)))
 	}
 	w.Proto = proto

@@ -1,72 +1,54 @@
 package node
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/errs"
-	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
-// A process that was stopped, swapped out or starved for seconds wakes up with a
-// View of the past: others may have taken it for dead, own its slots and have newer
-// values. Its own timers and gossip find out, but requests that wait in its sockets
-// may be faster. So a batch of requests that begins more than gate.limit after the
-// last contact to any peer waits until the node has looked around: it asks the
-// members how long they have had it in their Views without a break. If that is
-// longer than the silence, nobody can have opened its slots meanwhile, because
-// whoever opens them needs its agreement. If it is shorter for one of them, the node
-// gives everything up and asks for its slots anew.
-//
-// A node that nobody answers serves on, as each part of a split cluster does; the
-// first contact after that closes the gate again.
+// A process that was stopped or starved for seconds wakes up with a View of the past: others
+// may own its slots and have newer values. Requests that wait in its sockets are faster than
+// gossip. So requests are executed only while a timer keeps the gate open; after a standstill
+// they wait until the members have been asked (handoff.Barrier.Recheck). A node that nobody
+// answers serves on, as each part of a split cluster does.
 const (
 	gateTick  = 250 * time.Millisecond
 	gateLeast = 2 * time.Second // least limit; membership dials every second
 	// defaultHoldDown is membership's.
 	defaultHoldDown = 3 * time.Second
-	lookWait        = time.Second // a look around takes no longer
-	lookMore        = 300 * time.Millisecond
-	lookPeers       = 16                     // asked in one look
-	freshEnough     = 100 * time.Millisecond // a contact so soon after another one says nothing new
+	recheckWait     = time.Second // how long requests wait for the members
 	gateOpen        = math.MaxInt64
 )
 
-// gate says until when requests may be executed without a look around. Time is the
-// node's clock, as the duration since its start.
+// gate says until when requests may be executed, as a duration on the node's clock.
 type gate struct {
 	clock *clock
 	limit time.Duration
-	tell  func(until time.Time) // the server in front; zero: no limit
-	wake  chan struct{}         // capacity 1: look now
+	wake  chan struct{} // capacity 1: look now
 
-	until atomic.Int64 // gateOpen while there are no others
-	seen  atomic.Int64 // the last contact
+	until    atomic.Int64 // gateOpen while there are no others
+	heard    atomic.Int64 // the last answer of any peer
+	isolated atomic.Bool  // nobody has answered for so long that the others may do without this node
+	looks    atomic.Uint64
 
 	mu      sync.Mutex
-	armed   bool          // there are others
-	alone   bool          // nobody answered the last look
-	lastAt  time.Time     // the last contact, time in suspension included
-	lostAt  time.Time     // lastAt when the latest look found the slots lost
-	settled chan struct{} // closed and replaced when a look has ended
-
-	looks, denied atomic.Uint64 // looks that requests may have waited for, and those that found the slots lost
+	tell    func(until time.Time) // the server in front; zero: no limit
+	ran     time.Time             // the last renewal, on a clock that counts suspensions
+	renewed chan struct{}         // closed and replaced when a closed gate opens
 }
 
 func newGate(c *clock, holdDown time.Duration) *gate {
-	if holdDown == 0 {
-		holdDown = defaultHoldDown
-	}
-	g := &gate{clock: c, limit: max(holdDown, gateLeast), wake: make(chan struct{}, 1), settled: make(chan struct{}),
-		tell: func(time.Time) {}}
+	g := &gate{clock: c, limit: max(cmp.Or(holdDown, defaultHoldDown), gateLeast), wake: make(chan struct{}, 1),
+		renewed: make(chan struct{}), tell: func(time.Time) {}}
 	g.until.Store(gateOpen)
 	return g
 }
@@ -87,60 +69,54 @@ func (g *gate) passed() bool {
 
 // open lets requests pass until a time. g.mu is held.
 func (g *gate) open(until int64) {
-	g.until.Store(until)
-	if until == gateOpen {
-		g.tell(time.Time{})
-		return
+	if !g.passed() {
+		defer close(g.renewed)
+		g.renewed = make(chan struct{})
 	}
-	g.tell(g.clock.start.Add(time.Duration(until)))
+	if g.until.Store(until); until == gateOpen {
+		g.tell(time.Time{})
+	} else {
+		g.tell(g.clock.start.Add(time.Duration(until)))
+	}
 }
 
-// arm tells whether there are other members, whose word counts.
+// arm says whether there are other members. Without any there is nobody to ask.
 func (g *gate) arm(others bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	switch {
-	case others == g.armed:
-	case others:
-		g.armed, g.alone = true, false
-		g.mark()
-	default:
-		g.armed = false
+	switch armed := g.until.Load() != gateOpen; {
+	case others && !armed:
+		g.ran = g.clock.time()
+		g.open(int64(g.clock.elapsed() + g.limit))
+		g.contact()
+	case armed && !others && g.passed():
 		g.open(gateOpen)
 	}
 }
 
-// mark notes a contact. g.mu is held.
-func (g *gate) mark() {
-	now := g.clock.elapsed()
-	g.seen.Store(int64(now))
-	g.lastAt = g.clock.time()
-	g.open(int64(now + g.limit))
-}
-
-// contact says that a peer has answered. It opens no gate that is closed: the answer
-// may have waited here while this process was away.
-func (g *gate) contact() {
-	if g.until.Load() != gateOpen && int64(g.clock.elapsed())-g.seen.Load() >= int64(freshEnough) {
-		g.agreed()
-	}
-}
-
-// agreed is contact by a member that has agreed to a RELEASE. It counts to the
-// moment: a silence never begins before the members knew this process, which would
-// look as if they had not known it for a while.
-func (g *gate) agreed() {
-	if g.until.Load() == gateOpen {
-		return
-	}
+// renew keeps the gate open for another limit. If the process has not run since the last call
+// for longer than that, it closes the gate instead and returns that time.
+func (g *gate) renew() (stood time.Duration) {
+	g.clock.refresh() // a machine that was suspended does not show on the monotonic clock
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	elapsed, now := g.clock.elapsed(), g.clock.time()
+	stood, g.ran = now.Sub(g.ran), now
 	switch {
-	case !g.armed:
-	case g.alone || !g.passed():
-		g.look()
+	case g.until.Load() == gateOpen:
+	case stood > g.limit:
+		g.open(0)
+		return stood
 	default:
-		g.mark()
+		g.open(int64(elapsed + g.limit))
+	}
+	return 0
+}
+
+// contact says that a peer has answered.
+func (g *gate) contact() {
+	if g.heard.Store(int64(g.clock.elapsed())); g.isolated.Load() {
+		g.look()
 	}
 }
 
@@ -151,69 +127,24 @@ func (g *gate) look() {
 	}
 }
 
-// tick runs every gateTick and tells whether it is time to look around: after a
-// silence, and already at half of it, so that no request has to wait if only gossip
-// and dials are slow. While this process runs and nobody answers, it serves on.
-func (g *gate) tick() bool {
-	g.clock.refresh()
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	switch now := g.clock.elapsed(); {
-	case !g.armed:
-		return false
-	case !g.passed():
-		return true
-	case g.clock.time().Sub(g.lastAt) > g.limit+time.Duration(int64(now)-g.seen.Load()):
-		g.open(0) // the machine was suspended, which its monotonic clock does not show
-		return true
-	case g.alone:
-		g.open(int64(now + g.limit))
-		return false
-	default:
-		return now-time.Duration(g.seen.Load()) > g.limit/2
-	}
-}
-
-// silence is how long ago the last contact was.
-func (g *gate) silence() time.Duration {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.clock.time().Sub(g.lastAt)
-}
-
-// settle ends a look.
-func (g *gate) settle(answered bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.armed {
-		if g.alone = !answered; answered {
-			g.mark()
-		} else {
-			g.open(int64(g.clock.elapsed() + g.limit))
-		}
-	}
-	close(g.settled)
-	g.settled = make(chan struct{})
-}
-
-// wait returns when requests may be executed, after twice lookWait at the latest. If
+// wait returns when requests may be executed, after twice recheckWait at the latest. If
 // ctx ends before, they may not, and it says why.
 func (g *gate) wait(ctx context.Context) error {
 	if g.passed() {
 		return nil
 	}
-	timer := time.NewTimer(2 * lookWait)
+	timer := time.NewTimer(2 * recheckWait)
 	defer timer.Stop()
 	for {
 		g.mu.Lock()
-		settled, passed := g.settled, g.passed()
+		renewed, passed := g.renewed, g.passed()
 		g.mu.Unlock()
 		if passed {
 			return nil
 		}
 		g.look()
 		select {
-		case <-settled:
+		case <-renewed:
 		case <-timer.C:
 			return nil
 		case <-ctx.Done():
@@ -223,152 +154,63 @@ func (g *gate) wait(ctx context.Context) error {
 	}
 }
 
-// AwaitFresh returns at once unless this process may have been away for long; then
-// it returns when the node has compared its View with a peer, or found none, after
-// two seconds at the latest.
+// AwaitFresh returns at once unless this process has stood still; then it returns when the
+// members have been asked, after two seconds at the latest.
 func (n *Node) AwaitFresh() { _ = n.gate.wait(n.ctx) }
 
-// gateLoop looks around when it is time; it ends with n.ctx.
+// gateLoop keeps the gate open, and asks the members after a standstill and at the first
+// contact after an isolation. It ends with n.ctx.
 func (n *Node) gateLoop() {
-	t := time.NewTicker(gateTick)
+	g, t := n.gate, time.NewTicker(gateTick)
 	defer t.Stop()
 	for {
-		due := false
 		select {
 		case <-n.ctx.Done():
 			return
-		case <-n.gate.wake:
-			due = true
+		case <-g.wake:
 		case <-t.C:
-			due = n.gate.tick()
 		}
-		if due {
-			n.lookAround()
-		}
-	}
-}
-
-// lookAround asks the members how long this process has been one of theirs.
-func (n *Node) lookAround() {
-	g := n.gate
-	closed := !g.passed()
-	for range 3 { // a stop in the middle of it makes the answers worthless
-		g.clock.refresh() // entries that are kept must not live longer for it
-		began, silence := g.clock.elapsed(), g.silence()
-		verdict := n.askAround(silence)
-		if g.clock.elapsed()-began > 2*lookWait {
-			continue
-		}
-		if closed {
+		for stood := g.renew(); stood > 0; stood = g.renew() {
 			g.looks.Add(1)
-			n.log.Info("looked around after a silence", "silence", silence.Round(time.Millisecond).String(), "answer", verdict.String())
+			n.recheck(stood)
 		}
-		if verdict == lookLost {
-			g.denied.Add(1)
-			silence += g.clock.elapsed() - began
-			g.lost(silence)
-			served := n.barrier.Doubt(silence)
-			waiting, _, _ := n.barrier.Returned()
-			n.log.Warn("this node was away and others have taken its slots over: they are asked for anew, and what this node held is dropped but for what the others can prove to be the latest",
-				"silence", silence.Round(time.Millisecond).String(), "slots", served, "waiting_for_proof", waiting)
-		}
-		g.settle(verdict != lookNobody)
-		return
-	}
-	g.settle(false)
-}
-
-type lookVerdict uint8
-
-const (
-	lookNobody lookVerdict = iota // nobody could say
-	lookKept                      // it has been a member all the time
-	lookLost                      // it has not
-)
-
-func (v lookVerdict) String() string {
-	return [...]string{"nobody can tell", "still a member", "was not a member for a while"}[v]
-}
-
-// errUnsure is the answer of a member that waits at its own gate.
-var errUnsure = errors.New("the member has been away itself")
-
-// askAround asks up to lookPeers members at once. One that has had this node out of
-// its View decides; else one that has not; else all of them, none of whom can have
-// done anything meanwhile.
-func (n *Node) askAround(silence time.Duration) lookVerdict {
-	view := n.View()
-	var others []topology.Member
-	for _, m := range view.Members() {
-		if m.ID != n.id {
-			others = append(others, m)
+		p := n.pub.Load()
+		switch silent := g.clock.elapsed()-time.Duration(g.heard.Load()) > g.limit; {
+		case silent && p.view.Len() > 2 && p.suspects(): // of two nodes neither is the one that is cut off
+			g.isolated.Store(true)
+		case !silent && p.view.Len() > 1 && g.isolated.Swap(false):
+			n.recheck(0)
 		}
 	}
-	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
-	asked := others[:min(len(others), lookPeers)]
-	var wg sync.WaitGroup
-	defer wg.Wait() // after cancel
-	ctx, cancel := context.WithTimeout(n.ctx, lookWait)
+}
+
+// recheck asks the members for this node's slots, and waits until all agree or one objects.
+func (n *Node) recheck(stood time.Duration) {
+	ctx, cancel := context.WithTimeout(n.ctx, recheckWait)
 	defer cancel()
-	type answer struct {
-		tenure time.Duration
-		err    error
+	before := n.barrier.Counts().Suspensions
+	n.barrier.Recheck(stood)
+	for changed := n.barrier.Changed(); n.barrier.Counts().Unconfirmed && wait(ctx, nil, changed); {
+		changed = n.barrier.Changed()
 	}
-	answers := make(chan answer, len(asked))
-	for _, m := range asked {
-		wg.Go(func() { // ends with its call, which ends with ctx
-			tenure, err := n.askTenure(ctx, m)
-			answers <- answer{tenure, err}
-		})
+	if n.barrier.Counts().Suspensions > before {
+		n.log.Warn("this node was away and others have taken its slots over; it rejoins and keeps every entry that they did not change",
+			"stood_still", stood.Round(time.Millisecond).String())
 	}
-	verdict, unsure := lookNobody, 0
-	var more <-chan time.Time
-	for range asked {
-		select {
-		case a := <-answers:
-			switch {
-			case a.err == nil && a.tenure < silence:
-				return lookLost
-			case a.err == nil:
-				verdict = lookKept
-			case errors.Is(a.err, errUnsure):
-				unsure++
-			}
-			if more == nil && verdict == lookKept {
-				timer := time.NewTimer(lookMore)
-				defer timer.Stop()
-				more = timer.C
-			}
-		case <-more: // the others are silent, and this is enough
-			return verdict
-		case <-ctx.Done():
-			return verdict
-		}
-	}
-	if unsure > 0 && unsure == len(others) {
-		verdict = lookKept
-	}
-	return verdict
 }
 
-// askTenure asks one member. A link may have died in the silence: it is tried twice.
-func (n *Node) askTenure(ctx context.Context, m topology.Member) (tenure time.Duration, err error) {
-	req := resp.AppendCommand(nil, []byte("RC.TENURE"), strconv.AppendUint(nil, n.boot, 10))
-	for range 2 {
-		var v resp.Value
-		if v, err = n.peers.Do(ctx, m.Addr(), req); err != nil {
-			continue
-		}
-		switch {
-		case v.Kind == resp.Error: // an earlier version
-			return 0, errUnsure
-		case v.Int < 0:
-			return 0, errUnsure
-		}
-		return time.Duration(min(v.Int, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond, nil
+// tenureOf answers RC.TENURE <boot>, by which a node of an earlier release asks for how many
+// ms it has been a member here. Anything short of "always" makes it ask for its slots anew.
+func (n *Node) tenureOf(peer topology.NodeID, boot string) int64 {
+	v := n.View()
+	i, ok := v.Index(peer)
+	if !ok || strconv.FormatUint(v.Member(i).Boot, 10) != boot {
+		return 0
 	}
-	if ctx.Err() != nil {
-		err = errs.ErrTimeout
+	for slot := range uint16(ring.Slots) {
+		if v.Owner(slot) == i && n.eng.Serving(slot) {
+			return 0
+		}
 	}
-	return 0, err
+	return math.MaxInt64
 }

@@ -32,51 +32,28 @@ func TestGate(t *testing.T) {
 			t.Errorf("%s: passed %v", what, g.passed())
 		}
 	}
-	tick := func(want bool) func() {
+	tick := func(want time.Duration) func() {
 		return func() {
 			t.Helper()
-			if got := g.tick(); got != want {
-				t.Errorf("tick says %v", got)
+			if got := g.renew(); got != want {
+				t.Errorf("it has stood for %v, want %v", got, want)
 			}
 		}
 	}
-	woken := func() bool {
-		select {
-		case <-g.wake:
-			return true
-		default:
-			return false
-		}
-	}
-	step("alone", time.Hour, tick(false), true)
+	step("alone", time.Hour, tick(0), true)
 	step("not alone", 0, func() { g.arm(true) }, true)
 	if last := told[len(told)-1]; last != m.at.Add(3*time.Second) {
 		t.Errorf("the server may serve until %s, now is %s", last, m.at)
 	}
-	step("calm", 1400*time.Millisecond, tick(false), true)
-	step("half of the limit", 200*time.Millisecond, tick(true), true)
-	step("a contact", 0, g.contact, true)
-	step("after it", 2900*time.Millisecond, func() {}, true)
-	step("away", 200*time.Millisecond, func() {}, false)
+	step("a late tick", 2900*time.Millisecond, tick(0), true)
+	step("stopped", time.Minute, func() {}, false)
 	step("an answer that was here already", 0, g.contact, false)
-	if !woken() {
-		t.Error("nobody looks around")
-	}
-	step("a tick", 0, tick(true), false)
-	step("members answer", 0, func() { g.settle(true) }, true)
-	step("away again", time.Minute, func() {}, false)
-	step("nobody answers", 0, func() { g.settle(false) }, true)
-	step("this process runs", 2*time.Second, tick(false), true)
-	step("and runs", 2*time.Second, tick(false), true)
-	if g.silence() < time.Minute {
-		t.Errorf("the silence since the last contact is %s", g.silence())
-	}
-	step("somebody is back", 0, g.contact, true)
-	if !woken() {
-		t.Error("nobody looks around after the first contact")
-	}
+	step("the others seem gone", 0, func() { g.arm(false) }, false)
+	step("a tick", 0, tick(time.Minute), false)
+	step("stopped while the members are asked", time.Hour, tick(time.Hour), false)
+	step("they were asked", time.Second, tick(0), true)
 	step("alone again", 0, func() { g.arm(false) }, true)
-	step("for long", time.Hour, tick(false), true)
+	step("for long", time.Hour, tick(0), true)
 	if !told[len(told)-1].IsZero() {
 		t.Error("the server still has a limit")
 	}

@@ -51,18 +51,15 @@ type Node struct {
 	draining   atomic.Bool
 	hurry      atomic.Bool // see Hurry
 	handedOver atomic.Bool // Drain had others to hand the slots over to
-	lastServed []bool      // by slot: what lastCopies has ended; of Close alone
 
 	refusals    atomic.Int64 // of peers, since the last line about one in the log
 	lastRefusal atomic.Int64 // when that was, in ms
 
-	witnesses []handoff.Peer // of the entries that were found; set by Open
-	reached   bool           // Start has reached another member; set before it is active
-	active    atomic.Bool    // was active once, so that its engine may have changed
-	met       atomic.Bool    // has had others in its View
-	running   atomic.Bool    // Start has ended well
-	stay      atomic.Bool    // see Stay
-	forget    atomic.Bool    // see ForgetEntries
+	restored bool        // entries were found in the warm file; set by Open
+	active   atomic.Bool // was active once, so that its engine may have changed
+	running  atomic.Bool // Start has ended well
+	stay     atomic.Bool // see Stay
+	forget   atomic.Bool // see ForgetEntries
 
 	stopping sync.Once // OnShutdown
 	closing  sync.Once
@@ -73,15 +70,14 @@ type Node struct {
 	selfMu sync.Mutex                   // guards self
 	self   topology.Member
 
-	ramp       ramp
-	contents   contents
-	nudges     nudges
-	calls      sync.Pool // of *exec.Call
-	contact    contacts
-	differs    difference
-	agreements agreements
-	settings   settings
-	watched    atomic.Int64 // bytes of the keys that sessions watch
+	ramp     ramp
+	contents contents
+	nudges   nudges
+	calls    sync.Pool // of *exec.Call
+	contact  contacts
+	differs  difference
+	settings settings
+	watched  atomic.Int64 // bytes of the keys that sessions watch
 	// For INFO: the sessions that watch keys, and those keys.
 	watchers, watchedKeys atomic.Int64
 	long                  atomic.Int32 // scripts and transactions that hold a slot, or are about to
@@ -99,6 +95,7 @@ type Node struct {
 	pressure              pressure
 	pins                  pinBoard
 	weight                ownWeight
+	drops                 drops
 	events                eventLog
 	freeze                freeze
 	replicated            atomic.Bool // see Replicated
@@ -162,10 +159,11 @@ func Open(o Options) (*Node, error) {
 	n.accounts.set(o.Diagnostics.SlotStats)
 	n.publish = n.deliver
 	n.takes.n = n
-	n.transfer = handoff.NewTransfer(handoff.TransferOptions{Engine: n.eng, Caller: &n.takes, Rate: o.WarmRate, Bytes: o.WarmBytes, Logger: n.log})
-	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: n.id, Slots: countedSlots{n.transfer, &n.accounts}, Send: n.sendRelease, Logger: n.log})
+	n.transfer = handoff.NewTransfer(handoff.TransferOptions{Engine: n.eng, Caller: handoff.Remote{Boot: n.boot, Do: n.takes.do}, Rate: o.WarmRate, Bytes: o.WarmBytes, Logger: n.log})
+	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: countedSlots{n.transfer, &n.accounts},
+		Log: n.eng, Seeded: o.Seeded, Send: n.sendRelease, Logger: n.log})
 	n.openCopies()
-	n.inherit(took)
+	n.restore(took)
 	if err = n.openLinks(); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
@@ -218,6 +216,7 @@ func (n *Node) tickLoop() {
 		case <-t.C:
 			n.clock.refresh()
 			n.dropLinks()
+			n.reportDrops(false)
 		case <-n.ctx.Done():
 			return
 		}
@@ -256,6 +255,7 @@ func (n *Node) Close() error {
 		n.barrier.Close()
 		n.transfer.Close()
 		n.barrier.DropCeded() // it is no entry of this node any more, and must not be kept in its file
+		n.reportDrops(true)
 		if n.router != nil {
 			all = append(all, n.router.Close())
 		}

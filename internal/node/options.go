@@ -125,6 +125,7 @@ type Options struct {
 	Params    topology.Params
 	Placement ring.Placement // nil: by Params
 
+	Seeded      bool // Discovery may name other nodes
 	Discovery   membership.Discovery
 	Scripts     exec.Scripts // runs EVAL; nil: not served
 	JoinTimeout time.Duration

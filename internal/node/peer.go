@@ -16,22 +16,8 @@ import (
 
 // The error codes of internal commands.
 const (
-	codeNotYet      = "RCNOTYET"
 	codeNotServing  = "RCNOTSERVING"
 	codeUnavailable = "RCUNAVAILABLE"
-)
-
-// Words of RC.RELEASE.
-const (
-	prepare = "PREPARE" // do not give the slots up yet
-	ready   = "READY"   // would give them up
-
-	process = "BOOT" // the boot of the process that asks
-
-	returning = "RETURN" // content of an earlier process waits for its proof
-	kept      = "KEPT"   // the proof
-
-	wasAway = "AWAY" // content from before an absence waits for its proof
 )
 
 // peerSession is the node's state of a session that said RC.HELLO.
@@ -120,7 +106,7 @@ func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *re
 	case cmd.ID == command.RCView:
 		w.Bulk(n.View().AppendBinary(nil))
 	case cmd.ID == command.RCTenure:
-		n.tenureOf(st.id, string(args[1]), w)
+		w.Int(n.tenureOf(st.id, string(args[1])))
 	case cmd.ID == command.RCRelease:
 		n.release(st.id, args, w)
 	case cmd.ID == command.RCForward:
@@ -128,7 +114,7 @@ func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *re
 	case cmd.ID == command.RCPublish:
 		n.heardFromPeer(args, w)
 	case cmd.ID == command.RCTake || cmd.ID == command.RCTakeMany || cmd.ID == command.RCTaken || cmd.ID == command.RCHave:
-		n.takeCommand(st.id, cmd, args, w)
+		handoff.Giver{Transfer: n.transfer, Runner: n.barrier}.Serve(st.id, cmd, args, w)
 	case cmd.ID == command.RCPins:
 		n.pinsFromPeer(args, w)
 	case cmd.ID == command.RCRing:
@@ -136,7 +122,7 @@ func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *re
 	case cmd.ID == command.RCStanding:
 		n.standingOf(st.id, w)
 	case cmd.ID == command.RCCopy && string(args[1]) != n.id.String():
-		w.Error(codeNotYet + " this is node " + n.id.String())
+		w.Error(handoff.CodeNotYet + " this is node " + n.id.String())
 	case cmd.ID == command.RCCopy:
 		n.copies.receiver.Serve(st.id, args, w)
 	}
@@ -199,72 +185,22 @@ func (n *Node) checkParams(info resp.Value, addr string) error {
 	return nil
 }
 
-// release answers RC.RELEASE <view> <ranges> [<ID of the node that is meant>
-// [PREPARE] [BOOT <boot>] [RETURN <boot>] [AWAY <ms> <members>] [PULL <boot> <ask> <ranges>]]: OK,
-// READY if PREPARE was given and this node still serves some of the slots, or RCNOTYET. With
-// RETURN, an OK has KEPT and the slots that have been the asker's ever since its process of that
-// boot; with PULL, CEDED and what the asker's process of that boot may take. With AWAY the answer
-// may be an array of the OK and a handoff.Testimony.
+// release answers RC.RELEASE.
 func (n *Node) release(from topology.NodeID, args [][]byte, w *resp.Writer) {
 	if len(args) > 3 && string(args[3]) != n.id.String() {
-		w.Error(codeNotYet + " this is node " + n.id.String())
+		w.Error(handoff.CodeNotYet + " this is node " + n.id.String())
 		return
 	}
-	ranges, err := handoff.ParseRanges(string(args[2]))
+	q, err := handoff.ParseRequest(from, args)
 	if err != nil {
 		w.Error("ERR " + err.Error())
 		return
 	}
-	q := handoff.Request{From: from, Ranges: ranges, Last: true}
-	for i := 4; i < len(args); i++ { // words that are not known are ignored
-		switch word := string(args[i]); {
-		case word == prepare:
-			q.Last = false
-		case word == process && i+1 < len(args):
-			i++
-			q.Process, _ = strconv.ParseUint(string(args[i]), 10, 64) // 0 is nobody's
-		case word == returning && i+1 < len(args):
-			i++
-			q.Return, _ = strconv.ParseUint(string(args[i]), 10, 64) // 0 proves nothing
-		case word == wasAway && i+2 < len(args):
-			if err = parseAway(&q, args[i+1:i+3]); err != nil {
-				w.Error("ERR " + err.Error())
-				return
-			}
-			i += 2
-		case word == pulling && i+3 < len(args):
-			if err = parsePull(&q, args[i+1:i+4]); err != nil {
-				w.Error("ERR " + err.Error())
-				return
-			}
-			i += 3
-		}
-	}
-	p := n.pub.Load()
-	v := n.barrier.ReleaseFor(q)
-	if (v.Agreed || v.Ready) && len(ranges) > 0 {
-		n.agreements.note(p, from, q.Process, n.clock.time())
-	}
-	if v.Why != "" || len(ranges) == 0 {
+	answer := n.barrier.Release(q)
+	if answer.Why != "" || len(q.Ranges) == 0 {
 		n.compare(from, args[1])
 	}
-	switch {
-	case v.Ready:
-		w.Simple(ready)
-	case !v.Agreed:
-		w.Error(codeNotYet + " " + v.Why)
-	case v.Left != nil:
-		w.Array(2)
-		w.Simple(agreement(&v))
-		w.Bulk(v.Left.AppendBinary(nil))
-	default:
-		text := agreement(&v)
-		if len(text) > agreementMost { // single slots, thousands of them
-			w.BulkString(text)
-			return
-		}
-		w.Simple(text)
-	}
+	answer.Write(w)
 }
 
 // compare looks for what a peer's View knows better: members unknown here are
@@ -305,49 +241,15 @@ func (n *Node) sendRelease(ctx context.Context, a handoff.Ask) (handoff.Answer, 
 	if !ok || n.peers == nil {
 		return handoff.Answer{}, fmt.Errorf("%w: no address of %s", errs.ErrUnavailable, a.To)
 	}
-	args := [][]byte{[]byte("RC.RELEASE"), view.AppendBinary(nil), []byte(handoff.FormatRanges(a.Ranges)), []byte(a.To.String())}
-	if !a.Last {
-		args = append(args, []byte(prepare))
-	}
-	args = append(args, []byte(process), strconv.AppendUint(nil, n.boot, 10))
-	if a.Return != 0 {
-		args = append(args, []byte(returning), strconv.AppendUint(nil, a.Return, 10))
-	}
-	if a.Away != 0 {
-		args = append(args, []byte(wasAway), decimal(uint64(n.gate.away().Milliseconds()+1)), decimal(a.Away))
-	}
-	if len(a.Pull) > 0 {
-		ranges := handoff.FormatRanges(a.Pull)
-		if slices.Equal(a.Pull, a.Ranges) {
-			ranges = same
-		}
-		args = append(args, []byte(pulling), decimal(n.boot), decimal(a.ID), []byte(ranges))
-	}
-	v, err := n.peers.Do(ctx, view.Member(i).Addr(), resp.AppendCommand(nil, args...))
+	v, err := n.peers.Do(ctx, view.Member(i).Addr(), a.Command(n.boot))
 	if err != nil {
 		n.failed(ctx, a.To, err)
 		return handoff.Answer{}, err
 	}
 	n.heard(a.To)
-	n.gate.agreed()
-	var left *handoff.Testimony
-	if v.Kind == resp.Array && len(v.Elems) == 2 {
-		if left, err = handoff.ParseTestimony(v.Elems[1].Str); err != nil {
-			n.log.Warn("a peer's testimony: what this node held is dropped", "peer", a.To.String(), "error", err)
-		}
-		v = v.Elems[0]
+	answer, err := handoff.ParseAnswer(v)
+	if answer.Ready { // it serves some of the slots; their entries will be asked for in a moment
+		n.takes.dial(view.Member(i).Addr())
 	}
-	text := v.Text()
-	switch {
-	case v.Kind == resp.Error:
-		return handoff.Answer{Why: text}, nil
-	case text == ready:
-		if len(a.Pull) > 0 { // it serves some of them; what they hold will be asked for in a moment
-			n.takes.dial(view.Member(i).Addr())
-		}
-		return handoff.Answer{Ready: true}, nil
-	}
-	answer, err := parseAgreement(text)
-	answer.Left = left
 	return answer, err
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/resp"
 )
@@ -59,61 +61,94 @@ func (n *Node) lacks(tx *engine.Txn, slot uint16, cmd *command.Command, args [][
 	return len(lacking(room[:0], tx, cmd, args)) > 0
 }
 
-// complete takes over what a command lacks, and returns the hold of the slot,
-// which it ends and takes again for that; nil if the slot has gone meanwhile. What
-// does not come in time counts as absent.
-func (n *Node) complete(tx *engine.Txn, slot uint16, cmd *command.Command, args [][]byte) *engine.Txn {
-	w := n.transfer.Window(slot)
-	if w == nil {
-		return tx
-	}
-	var room [8][]byte
-	return n.pull(tx, slot, w, lacking(room[:0], tx, cmd, args))
+// decides tells whether a command acts on the absence of a key: a lock would get a second
+// holder, a counter would begin anew. A read may miss, and a deletion holds either way.
+func decides(cmd *command.Command, args [][]byte) bool {
+	return exec.IsEval(cmd.ID) || !readOnly(cmd, args) && cmd.ID != command.Del && cmd.ID != command.Unlink
 }
 
-func (n *Node) pull(tx *engine.Txn, slot uint16, w *handoff.Window, keys [][]byte) *engine.Txn {
-	if len(keys) == 0 {
-		return tx
+// lack appends the keys of a request that may still be at the previous owner of the slot held.
+type lack func(dst [][]byte, tx *engine.Txn) [][]byte
+
+// complete takes over what a command lacks; see pull. A client that repeats by itself does not
+// wait long, since other commands wait behind its own.
+func (n *Node) complete(ctx context.Context, s Session, tx *engine.Txn, cmd *command.Command, args [][]byte) (held *engine.Txn, late bool) {
+	var patience time.Duration
+	switch {
+	case !decides(cmd, args):
+	case s != nil && s.TriesAgain():
+		patience = handoff.PullWait
+	default:
+		patience = serveWait
+		if deadline, ok := ctx.Deadline(); ok {
+			patience = max(min(patience, time.Until(deadline)), 1)
+		}
 	}
-	tx.Unlock()
-	n.transfer.Pull(w, keys)
-	tx, err := n.eng.Lock(slot)
-	if err != nil {
-		return nil
+	return n.pull(tx, patience, func(dst [][]byte, tx *engine.Txn) [][]byte { return lacking(dst, tx, cmd, args) })
+}
+
+// pull takes keys from the previous owner, and returns the hold of the slot, which it ends and
+// takes again for that; nil if the slot has gone meanwhile, or if the keys are late after
+// patience. With no patience, what does not come at once counts as absent.
+func (n *Node) pull(tx *engine.Txn, patience time.Duration, lacks lack) (held *engine.Txn, late bool) {
+	var end time.Time
+	for slot := tx.Slot(); tx.Window() != 0; {
+		keys := lacks(nil, tx)
+		if len(keys) == 0 {
+			break
+		}
+		tx.Unlock()
+		if end.IsZero() {
+			end = time.Now().Add(patience)
+		} else if patience = time.Until(end) - pullRetry; patience <= 0 {
+			return nil, true
+		} else {
+			<-time.After(pullRetry) // the call has failed
+		}
+		if w := n.transfer.Window(slot); w != nil {
+			n.transfer.Pull(w, keys, patience)
+		}
+		if tx, _ = n.eng.Lock(slot); tx == nil || patience == 0 {
+			break
+		}
 	}
-	return tx
+	return tx, false
+}
+
+// pullRetry is the pause before a previous owner is asked again.
+const pullRetry = 5 * time.Millisecond
+
+func keysAreLate(slot uint16, w *resp.Writer) {
+	w.Error("TRYAGAIN slot " + strconv.Itoa(int(slot)) + " has moved and its previous owner has not sent the key yet; nothing was executed, repeat the command")
 }
 
 // completeAll takes over what lack says may still be at the previous owner of the
 // slot that is held, and returns the hold, which it ends and takes again for that;
 // nil if that was answered or, with again, would have to be waited for.
-func (n *Node) completeAll(tx *engine.Txn, slot uint16, w *resp.Writer, mayWait bool, lack func(dst [][]byte, tx *engine.Txn) [][]byte) (held *engine.Txn, again bool) {
-	win := n.transfer.Window(slot)
-	if win == nil {
-		return tx, false
-	}
-	keys := lack(nil, tx)
-	switch {
-	case len(keys) == 0:
-		return tx, false
-	case !mayWait:
+func (n *Node) completeAll(tx *engine.Txn, slot uint16, w *resp.Writer, mayWait bool, lacks lack) (held *engine.Txn, again bool) {
+	if !mayWait && tx.Window() != 0 && len(lacks(nil, tx)) > 0 {
 		tx.Unlock()
 		return nil, true
 	}
-	if tx = n.pull(tx, slot, win, keys); tx == nil {
-		tx = n.await(slot, w) // it has moved on already
+	for late := false; tx != nil; tx = n.await(slot, w) { // it has moved on already
+		if held, late = n.pull(tx, serveWait, lacks); late {
+			keysAreLate(slot, w)
+		}
+		if late || held != nil {
+			break
+		}
 	}
-	return tx, false
+	return held, false
 }
 
 // lackingOfWatch returns what the keys of a WATCH lack.
-func lackingOfWatch(args [][]byte) func(dst [][]byte, tx *engine.Txn) [][]byte {
+func lackingOfWatch(args [][]byte) lack {
 	watch := command.ByID(command.Watch)
 	return func(dst [][]byte, tx *engine.Txn) [][]byte { return lacking(dst, tx, watch, args) }
 }
 
 // lackingOf returns what the commands of a transaction lack.
-func lackingOf(t Transaction) func(dst [][]byte, tx *engine.Txn) [][]byte {
+func lackingOf(t Transaction) lack {
 	return func(dst [][]byte, tx *engine.Txn) [][]byte {
 		var room [8][]byte
 		for i := range t.Len() {
@@ -180,25 +215,22 @@ func (n *Node) missPressure() float64 { return float64(n.pressure.share.Load()) 
 // HandoffFigures are totals of what this node took over and gave since its start.
 func (n *Node) HandoffFigures() handoff.Figures { return n.transfer.Figures() }
 
+// BarrierCounts are the figures of the barrier.
+func (n *Node) BarrierCounts() handoff.Counts { return n.barrier.Counts() }
+
 // WindowsOpen is the number of slots that may still take keys from their previous
 // owners.
 func (n *Node) WindowsOpen() int { return n.transfer.WindowsOpen() }
 
 // CededSlots is the number of slots whose content is kept for their next owners.
-func (n *Node) CededSlots() int { return n.barrier.Ceded() }
+func (n *Node) CededSlots() int { return n.barrier.Counts().Ceded }
 
 // Changes lists what moves between this node and others at the moment.
 func (n *Node) Changes() []handoff.Change { return n.transfer.Changes() }
 
 // PauseTransfer stops or continues what this node takes over unasked; requests get
 // their keys all the while.
-func (n *Node) PauseTransfer(on bool) { n.setTransferPaused(on) }
-
-func (n *Node) setTransferPaused(on bool) { n.transfer.SetPaused(on) }
-
-// setTransferRate bounds what is taken over unasked, per second and source; 0: the
-// defaults.
-func (n *Node) setTransferRate(keys, bytes int) { n.transfer.SetRate(keys, bytes) }
+func (n *Node) PauseTransfer(on bool) { n.transfer.SetPaused(on) }
 
 // The rates by CONFIG SET; 0 is the default.
 var (
@@ -212,7 +244,7 @@ var (
 			}
 			return func() error {
 				_, bytes := n.transfer.Rates()
-				n.setTransferRate(int(keys), bytes)
+				n.transfer.SetRate(int(keys), bytes)
 				return nil
 			}, nil
 		},
@@ -224,7 +256,7 @@ var (
 			bytes, err := parseMemory(v)
 			return func() error {
 				keys, _ := n.transfer.Rates()
-				n.setTransferRate(keys, int(bytes))
+				n.transfer.SetRate(keys, int(bytes))
 				return nil
 			}, err
 		},
@@ -242,10 +274,18 @@ func infoHandoff(n *Node, t *infoText) {
 	t.add("ringcache_handoff_pull_failures", f.Failures)
 	t.add("ringcache_handoff_transferred_keys", f.Moved) // unasked
 	t.add("ringcache_handoff_transferred_bytes", f.MovedBytes)
-	t.add("ringcache_handoff_refused_keys", f.Refused) // there was no room
+	t.add("ringcache_handoff_refused_keys", f.Dropped[handoff.NoRoom]) // there was no room
 	t.add("ringcache_handoff_given_keys", f.Given)
 	t.add("ringcache_handoff_given_bytes", f.GivenBytes)
-	_, returned, dropped := n.Returned()
-	t.add("ringcache_return_kept_slots", returned) // after absences
-	t.add("ringcache_return_dropped_slots", dropped)
+	c := n.barrier.Counts()
+	t.add("ringcache_return_kept_slots", c.Returned) // after absences
+	t.add("ringcache_return_dropped_slots", c.Unreturned)
+	t.add("ringcache_fading_slots", c.Fading)
+	listed, most, _ := n.eng.Listed()
+	t.add("ringcache_changelog_keys", listed)
+	t.add("ringcache_changelog_max_keys", most)
+	for why, keys := range f.Dropped {
+		name, _ := handoff.Reason(why).Explain()
+		t.add("ringcache_dropped_keys_"+name, keys)
+	}
 }

@@ -180,13 +180,10 @@ func (n *Node) endRamp() {
 // that, else in steps that go on in the background.
 func (n *Node) enter(ctx context.Context) error {
 	from := n.standing(ctx)
-	if from == 1 || n.o.Steps.Join == 1 || n.selfMember().Weight == 0 && !n.pinnedHere() {
-		err := n.setState(topology.Active)
-		n.settleInheritance()
-		return err
+	if from == 1 || n.restored && from == 0 || n.o.Steps.Join == 1 || n.selfMember().Weight == 0 && !n.pinnedHere() {
+		return n.setState(topology.Active)
 	}
 	err := n.announce(func(m *topology.Member) { m.State, m.Progress = topology.Warming, from })
-	n.settleInheritance()
 	if err == nil {
 		n.startRamp(rampJoin, n.joinInSteps)
 	}

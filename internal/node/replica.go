@@ -328,10 +328,10 @@ func (n *Node) infoCopies(t *infoText) {
 	t.add("ringcache_replica_refused", r.Refused)
 	t.add("ringcache_replica_gaps", r.Gaps)
 	t.add("ringcache_replica_reads", n.copies.reads.Load())
-	t.add("ringcache_replica_takeovers", n.barrier.TakenOver()) // slots
+	t.add("ringcache_replica_takeovers", n.barrier.Counts().TakenOver) // slots
 	t.add("ringcache_mirror_reads", n.copies.mirrorReads.Load())
 	t.add("ringcache_mirror_sent", 0)
-	t.add("ringcache_handoff_kept_slots", n.barrier.Kept()) // that came with copies which were the latest
+	t.add("ringcache_handoff_kept_slots", n.barrier.Counts().Kept) // that came with copies which were the latest
 	for i, to := range f.Targets {
 		t.add(fmt.Sprintf("ringcache_replica%d", i), fmt.Sprintf("addr=%s,slots=%d,complete=%d,lag_keys=%d,lag_ms=%d,sent=%d,filled=%d",
 			to.Addr, to.Slots, to.Full, to.LagKeys, to.LagMs, to.Sent, to.Filled))

@@ -12,7 +12,7 @@ import (
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/handoff"
-	"github.com/ringcache/ringcache/internal/membership"
+	"github.com/ringcache/ringcache/internal/lineage"
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -34,6 +34,23 @@ type warmNote struct {
 	Cluster string
 	Boot    uint64
 	Members []handoff.Peer // the others of the last View
+	Report  []byte         // a lineage.Report of the slots; missing in format 1
+}
+
+// report describes the entries that were found.
+func (note *warmNote) report(eng *engine.Engine) (*lineage.Report, error) {
+	if note.Report != nil {
+		return lineage.Decode(note.Report)
+	}
+	stopped := eng.Attachment().Stopped
+	r := &lineage.Report{Now: stopped, Started: int64(note.Boot >> 16)}
+	unknown := lineage.Unknown(handoff.Peer{ID: note.ID, Boot: note.Boot}.Process(), stopped)
+	for slot := range uint16(engine.Slots) {
+		if eng.SlotStats(slot).Keys > 0 {
+			r.Parts = append(r.Parts, lineage.Part{Slot: slot, Branch: unknown})
+		}
+	}
+	return r, nil
 }
 
 // warmFile returns the file that keeps the entries, "" for none.
@@ -52,9 +69,9 @@ func warmFile(o *Options, id topology.NodeID) (string, error) {
 	return filepath.Join(dir, "ringcache-"+id.String()+".arena"), nil
 }
 
-// inherit looks at what the engine found in its file, and gives the barrier what
+// restore looks at what the engine found in its file, and gives the barrier what
 // may be of use. Nothing of it is served before the barrier opens its slots.
-func (n *Node) inherit(took time.Duration) {
+func (n *Node) restore(took time.Duration) {
 	if n.o.Engine.File == "" {
 		return
 	}
@@ -72,77 +89,17 @@ func (n *Node) inherit(took time.Duration) {
 		n.log.Warn("the clock was set back since the process before ended; its time goes on", "by", (time.Duration(a.ClockBack) * time.Millisecond).String())
 	}
 	var note warmNote
-	if err := json.Unmarshal(a.Note, &note); err != nil || note.ID != n.id || note.Cluster != n.o.Cluster {
+	unreadable := json.Unmarshal(a.Note, &note)
+	report, err := note.report(n.eng)
+	if unreadable != nil || err != nil || note.ID != n.id || note.Cluster != n.o.Cluster {
 		n.eng.Flush()
+		n.transfer.Dropped(handoff.ForeignFile, int(a.Entries))
 		n.log.Warn("started empty: the entries belong to another node", append(args, "entries", a.Entries, "owner", note.ID.String())...)
 		return
 	}
-	in := handoff.Inheritance{Boot: note.Boot, Witnesses: note.Members}
-	for slot := range uint16(engine.Slots) {
-		if n.eng.SlotStats(slot).Keys > 0 {
-			in.Slots.Add(slot)
-		}
-	}
-	n.barrier.Inherit(in)
-	n.witnesses = note.Members
+	n.barrier.Restore(report, note.Members)
+	n.restored = true
 	n.log.Info("took over the entries of the process before", append(args, "entries", a.Entries, "bytes", a.Bytes, "other_members_then", len(note.Members))...)
-}
-
-// checkInheritance runs before the node becomes active. It drops all that was taken
-// over, at once, if it is clear already that nobody can prove it to be the latest.
-func (n *Node) checkInheritance() {
-	n.active.Store(true)
-	if waiting, _, _ := n.barrier.Inherited(); waiting == 0 {
-		return
-	}
-	why := ""
-	var now []membership.Peer
-	if m := n.membership(); m != nil {
-		now = m.Snapshot().Members
-	}
-	if len(n.witnesses) == 0 {
-		others := 0
-		for _, p := range now {
-			if p.ID != n.id {
-				others++
-			}
-		}
-		if others > 0 || n.reached {
-			why = "this node was alone when it ended and is not now: others may have served its slots meanwhile"
-		}
-	}
-	for _, w := range n.witnesses {
-		there := false
-		for _, p := range now {
-			there = there || p.ID == w.ID && p.Boot == w.Boot && p.Health != membership.Dead
-		}
-		if !there {
-			why = "a member of the time before, " + w.ID.String() + ", is gone or has restarted: nobody knows who served the slots meanwhile"
-			break
-		}
-	}
-	if why != "" {
-		n.log.Warn("the entries of the process before are dropped", "why", why)
-		n.eng.Flush()
-		n.barrier.Disinherit(true)
-	}
-}
-
-// settleInheritance runs once the node is active: without a slot to open, there
-// is nothing to keep anything for.
-func (n *Node) settleInheritance() {
-	if gained, _ := n.barrier.Progress(); gained == 0 {
-		n.barrier.Disinherit(false)
-	}
-}
-
-// logInheritance says what has become of the entries that were taken over.
-func (n *Node) logInheritance() {
-	waiting, kept, lost := n.barrier.Inherited()
-	if kept+lost+waiting > 0 {
-		n.log.Info("slots with entries of the process before: kept those that all other members have left to this node alone, dropped the others",
-			"kept", kept, "dropped", lost, "waiting", waiting, "entries", n.eng.Stats().Keys)
-	}
 }
 
 // Stay says that this node ends to come back at once: Drain hands nothing over,
@@ -160,10 +117,8 @@ func (n *Node) lastCopies() {
 		return
 	}
 	n.barrier.Close() // no slot is opened any more
-	n.lastServed = make([]bool, ring.Slots)
 	stop := func() {
 		for slot := range uint16(ring.Slots) {
-			n.lastServed[slot] = n.eng.Serving(slot) // only the barrier changes it
 			n.eng.SetServing(slot, false)
 		}
 	}
@@ -183,14 +138,10 @@ func (n *Node) closeEngine() error {
 	if n.o.Engine.File == "" {
 		return n.eng.Close()
 	}
-	n.barrier.DropCopies(func(uint16, handoff.Peer, bool) bool { return false }) // they are nothing that the next process could prove
 	until := make(chan struct{})
 	timer := time.AfterFunc(keepLimit, func() { close(until) })
 	defer timer.Stop()
 	o := engine.CloseOptions{Until: until}
-	if n.lastServed != nil {
-		o.Served = func(slot uint16) bool { return n.lastServed[slot] }
-	}
 	why := ""
 	switch {
 	case n.forget.Load():
@@ -201,10 +152,14 @@ func (n *Node) closeEngine() error {
 		why = "the others have taken the slots over"
 	case !n.active.Load():
 		o.AsFound = true // nothing was served
-	case n.View().Len() == 1 && n.met.Load():
-		why = "the others have left: who comes back first would not know of them"
 	default:
-		note := warmNote{ID: n.id, Cluster: n.o.Cluster, Boot: n.boot}
+		report := n.barrier.Save()
+		var saved handoff.Set
+		for _, p := range report.Parts {
+			saved.Add(p.Slot)
+		}
+		o.Served = saved.Has
+		note := warmNote{ID: n.id, Cluster: n.o.Cluster, Boot: n.boot, Report: report.Encode()}
 		for _, m := range n.View().Members() {
 			if m.ID != n.id {
 				note.Members = append(note.Members, handoff.Peer{ID: m.ID, Boot: m.Boot})

@@ -35,10 +35,8 @@ func (n *Node) begin(ctx context.Context) error {
 	n.wg.Go(n.pinLoop)    // ends with n.ctx
 	n.wg.Go(n.changeLoop) // ends with n.ctx
 	if n.o.Standalone || n.o.Port == 0 {
-		n.checkInheritance()
-		err := n.setState(topology.Active)
-		n.settleInheritance()
-		return err
+		n.active.Store(true)
+		return n.setState(topology.Active)
 	}
 	n.wg.Go(n.pressureLoop) // ends with n.ctx
 	n.wg.Go(n.copyLoop)     // ends with n.ctx
@@ -67,7 +65,7 @@ func (n *Node) begin(ctx context.Context) error {
 		return err
 	}
 	n.learnPins(ctx)
-	n.checkInheritance()
+	n.active.Store(true)
 	if err := n.enter(ctx); err != nil {
 		return err
 	}
@@ -75,7 +73,6 @@ func (n *Node) begin(ctx context.Context) error {
 		n.wg.Go(n.checkWeight) // ends with one question to all members
 	}
 	n.awaitShare(ctx)
-	n.logInheritance()
 	v := n.View()
 	self, _ := v.Index(n.id)
 	n.log.Info("member of the cluster", "cluster", n.o.Cluster, "members", v.Len(), "state", v.Member(self).State.String(), "slots", v.OwnedBy(self),
@@ -101,7 +98,6 @@ func (n *Node) join(ctx context.Context) error {
 		return fmt.Errorf("cannot join cluster %q: %w", n.o.Cluster, err)
 	}
 	if joined {
-		n.reached = true
 		n.awaitPeers(ctx)
 	}
 	return nil

@@ -148,16 +148,16 @@ func (n *Node) migrateForPeer(args [][]byte, w *resp.Writer) {
 	}
 	switch what[0] {
 	case "PAUSE":
-		n.setTransferPaused(true)
+		n.transfer.SetPaused(true)
 	case "RESUME":
-		n.setTransferPaused(false)
+		n.transfer.SetPaused(false)
 	default:
 		keys, bytes := n.transfer.Rates()
 		numbers := []int{keys, bytes}
 		for i, text := range what[1:] {
 			numbers[i], _ = strconv.Atoi(text) // checked
 		}
-		n.setTransferRate(numbers[0], numbers[1])
+		n.transfer.SetRate(numbers[0], numbers[1])
 	}
 	self := n.selfMember()
 	n.events.add(n.clock.millis(), "migrate", &self, strings.ToLower(strings.Join(what, " ")))

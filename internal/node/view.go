@@ -22,9 +22,8 @@ type published struct {
 	snap     membership.Snapshot
 	self     topology.NodeID
 	boot     uint64
-	addrs    []string    // host:port per member, as in MOVED and CLUSTER SLOTS
-	since    []time.Time // per member, see tenures
-	replicas int         // copies of each slot
+	addrs    []string // host:port per member, as in MOVED and CLUSTER SLOTS
+	replicas int      // copies of each slot
 	replies  [numReplies]cachedReply
 	info     func() string // infoText, made once
 }
@@ -37,7 +36,7 @@ type cachedReply struct {
 
 // newPublished builds what requests read; old may be nil.
 func (n *Node) newPublished(v *topology.View, snap membership.Snapshot, old *published) *published {
-	p := &published{view: v, snap: snap, self: n.id, boot: n.boot, replicas: n.o.Replicas, addrs: make([]string, v.Len()), since: n.tenures(v, old)}
+	p := &published{view: v, snap: snap, self: n.id, boot: n.boot, replicas: n.o.Replicas, addrs: make([]string, v.Len())}
 	p.info = sync.OnceValue(p.infoText)
 	for i := range p.addrs {
 		p.addrs[i] = clientAddr(v.Member(i))
@@ -69,6 +68,11 @@ func (p *published) isSelf(i int) bool {
 func (p *published) joining() bool {
 	i, ok := p.view.Index(p.self)
 	return ok && p.isSelf(i) && p.view.Member(i).State == topology.Joining
+}
+
+// suspects tells whether any member is suspected to be gone.
+func (p *published) suspects() bool {
+	return slices.ContainsFunc(p.snap.Members, func(m membership.Peer) bool { return m.Health == membership.Suspect })
 }
 
 // servers lists the members that may still serve a slot that this node owns:
@@ -153,12 +157,9 @@ func (n *Node) rebuild() (again time.Duration) {
 		n.log.Error("cannot place the slots; keeping the view", "error", err)
 		return again
 	}
-	if v.Len() > 1 {
-		n.met.Store(true)
-	}
 	p := n.newPublished(v, snap, old)
 	t := handoff.TargetsOf(v)
-	n.barrier.Adopt(t, func() { n.pub.Store(p) })
+	n.barrier.Adopt(t, p.suspects(), func() { n.pub.Store(p) })
 	n.transfer.Adopted(t)
 	n.noteView(old, p)
 	n.gate.arm(v.Len() > 1 && n.peers != nil)

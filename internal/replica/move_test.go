@@ -48,12 +48,12 @@ func newMoveTest(tb testing.TB, seed uint64, o StreamOptions) *moveTest {
 	s.from, s.to = open(), open()
 	m.transfers = [2]*handoff.Transfer{handoff.NewTransfer(handoff.TransferOptions{Engine: s.to, Caller: m}), handoff.NewTransfer(handoff.TransferOptions{Engine: s.from})}
 	m.transfers[0].SetPaused(true)
-	m.giver = handoff.NewRunner(handoff.RunnerOptions{Self: nodeID(1), Slots: m.transfers[1], Send: func(_ context.Context, a handoff.Ask) (handoff.Answer, error) {
-		return answerOf(s.run.ReleaseFor(requestOf(a, 1))), nil
+	m.giver = handoff.NewRunner(handoff.RunnerOptions{Self: s.owner, Log: s.from, Slots: m.transfers[1], Send: func(_ context.Context, a handoff.Ask) (handoff.Answer, error) {
+		return s.run.Release(requestOf(a, 1)), nil
 	}})
-	s.run = handoff.NewRunner(handoff.RunnerOptions{Self: nodeID(0), Slots: m.transfers[0], Send: func(_ context.Context, a handoff.Ask) (handoff.Answer, error) {
+	s.run = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: nodeID(0), Boot: 1}, Log: s.to, Slots: m.transfers[0], Send: func(_ context.Context, a handoff.Ask) (handoff.Answer, error) {
 		<-time.After(100 * time.Microsecond)
-		v := answerOf(m.giver.ReleaseFor(requestOf(a, 0)))
+		v := m.giver.Release(requestOf(a, 0))
 		if m.lost != nil && m.lost() {
 			return handoff.Answer{}, errors.New("lost")
 		}
@@ -69,11 +69,7 @@ func newMoveTest(tb testing.TB, seed uint64, o StreamOptions) *moveTest {
 }
 
 func requestOf(a handoff.Ask, from int) handoff.Request {
-	return handoff.Request{From: nodeID(from), Process: 1, Ranges: a.Ranges, Last: a.Last, Boot: 1, Ask: a.ID, Pull: a.Pull}
-}
-
-func answerOf(v handoff.Verdict) handoff.Answer {
-	return handoff.Answer{Agreed: v.Agreed, Ready: v.Ready, Served: v.Served, Kept: v.Kept, Offers: v.Offers, Sealed: v.Sealed, Why: v.Why}
+	return handoff.Request{From: handoff.Peer{ID: nodeID(from), Boot: 1}, Ranges: a.Ranges, Last: a.Last, Ask: a.ID, Pull: a.Pull}
 }
 
 func (m *moveTest) close() {
@@ -94,8 +90,8 @@ func (m *moveTest) adopt(first int) {
 		}
 	}
 	t := targets([]int{0, 1}, owner)
-	m.run.Adopt(t, func() {})
-	m.giver.Adopt(t, func() {})
+	m.run.Adopt(t, false, func() {})
+	m.giver.Adopt(t, false, func() {})
 }
 
 // copy has the first slots copied.
@@ -303,7 +299,7 @@ func (m *moveTest) once() (kept, found int) {
 	}
 	m.settled()
 	found = m.look()
-	kept = m.run.Kept()
+	kept = m.run.Counts().Kept
 	m.copy()
 	for range 20 {
 		m.use(20)
@@ -338,7 +334,7 @@ func TestCopiesNeedNoTake(t *testing.T) {
 		}
 		m.adopt(moveSlots)
 		m.settled()
-		if n := m.run.Kept(); n != moveSlots {
+		if n := m.run.Counts().Kept; n != moveSlots {
 			t.Errorf("%d slots kept their copies", n)
 		}
 		for slot := range uint16(moveSlots) {
@@ -376,7 +372,7 @@ func (m *moveTest) get(slot uint16, key string) string {
 		untouched := tx.Untouched([]byte(key))
 		tx.Unlock()
 		if untouched {
-			m.transfers[0].Pull(w, [][]byte{[]byte(key)})
+			m.transfers[0].Pull(w, [][]byte{[]byte(key)}, 0)
 		}
 	}
 	v, _, err := m.to.Get(slot, []byte(key), nil)

@@ -84,7 +84,7 @@ func TestRefusedCopiesGo(t *testing.T) {
 			owner[i] = 1
 		}
 		owner[slot] = 2
-		s.run.Adopt(targets([]int{0, 1, 2}, owner), func() {})
+		s.run.Adopt(targets([]int{0, 1, 2}, owner), false, func() {})
 		// Changes were lost at the owner, which serves on until 2 asks for the slot.
 		if taken := take(func(b *CopyBatch) { b.add(recordReset, slot, resetFirst) }); len(taken.Refused) != 1 {
 			t.Fatalf("refused: %v", taken.Refused)

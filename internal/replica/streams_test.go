@@ -44,14 +44,14 @@ func newStreamTest(tb testing.TB, o StreamOptions) *streamTest {
 	for slot := range uint16(handoff.MaxSlots) {
 		s.from.SetServing(slot, true)
 	}
-	s.run = handoff.NewRunner(handoff.RunnerOptions{Self: nodeID(0), Slots: handoff.NewTransfer(handoff.TransferOptions{Engine: s.to}), Send: func(context.Context, handoff.Ask) (handoff.Answer, error) {
+	s.run = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: nodeID(0), Boot: 1}, Log: s.to, Slots: handoff.NewTransfer(handoff.TransferOptions{Engine: s.to}), Send: func(context.Context, handoff.Ask) (handoff.Answer, error) {
 		return handoff.Answer{}, errors.New("nobody is asked")
 	}})
 	owner := make([]int, handoff.MaxSlots)
 	for i := range owner {
 		owner[i] = 1
 	}
-	s.run.Adopt(targets([]int{0, 1}, owner), func() {})
+	s.run.Adopt(targets([]int{0, 1}, owner), false, func() {})
 	s.receiver = NewReceiver(s.run, s.to)
 	o.Engine, o.Send = s.from, s.send
 	s.streams = NewStreams(o)

@@ -1,0 +1,67 @@
+package handoff
+
+import "github.com/ringcache/ringcache/internal/lineage"
+
+// fadeStep is the least part of a slot that is removed at a time.
+const fadeStep = 1.0 / 256
+
+// fading is how far the entries of a slot that may be out of date have been removed.
+type fading struct {
+	lineage.Fade
+	done float64 // 0 to 1
+}
+
+// setHistory gives a slot the history of its branch; nil: there is none here.
+func (b *Barrier) setHistory(slot uint16, h *lineage.History) {
+	delete(b.fading, slot)
+	if b.history[slot] = h; h == nil {
+		return
+	}
+	if f, ok := h.Fade(); ok {
+		f.Start = min(max(f.Start, b.millis()), f.Due-1)
+		b.fading[slot] = fading{Fade: f}
+	}
+}
+
+// Tick does what is due, and reports whether branches were dropped. since is the time from
+// which fading has to know the writes of clients; 0: nothing fades.
+func (b *Barrier) Tick() (dropped bool, since int64) {
+	if b.cur == nil || b.retired {
+		return false, 0
+	}
+	b.holders.tick(b.cur, b.now())
+	b.checkAbsence()
+	now := b.millis()
+	since = b.away.back
+	for slot, f := range b.fading {
+		if since == 0 || f.Before < since {
+			since = f.Before
+		}
+		if to := float64(now-f.Start) / float64(f.Due-f.Start); to >= min(f.done+fadeStep, 1) {
+			b.fade(slot, f, to)
+		}
+	}
+	return b.expire(b.now()), since
+}
+
+// fade removes the entries in doubt up to a part of the slot.
+func (b *Barrier) fade(slot uint16, f fading, to float64) {
+	// A holder that is a member again, and has been asked, has told all that it knows.
+	h := b.history[slot].Without(func(g lineage.Gap) bool {
+		return !g.Copied && b.holders.alive[g.Holder.Process] && len(b.pending) == 0
+	})
+	if len(h.Gaps) < len(b.history[slot].Gaps) {
+		b.setHistory(slot, &h)
+		return
+	}
+	arriving := b.slots.Taking(slot).Ask != 0
+	b.slots.Fade(slot, f.Before, f.done, to)
+	switch {
+	case to >= 1:
+		h = h.Faded()
+		b.setHistory(slot, &h)
+	case !arriving: // or entries could slip in behind
+		f.done = to
+		b.fading[slot] = f
+	}
+}

@@ -1,0 +1,268 @@
+package handoff
+
+import (
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/lineage"
+)
+
+// wakeEvery is after how many opened slots the requests that wait are woken.
+const wakeEvery = 256
+
+// slotReports is what the agreements of members have said of one slot.
+type slotReports struct {
+	parts []reported
+	lost  []lineage.Term
+}
+
+// reported is a branch that is to be merged.
+type reported struct {
+	lineage.Part
+	from   Cession // zero: it is here; without Ask: no entries can be taken
+	legacy bool
+}
+
+// noteReport keeps what an agreement says until its slots are merged, and returns those that
+// are served here and were served by the member too.
+func (b *Barrier) noteReport(from Peer, a *Answer) (clash Set) {
+	asks := map[uint16]uint64{}
+	for _, o := range a.Offers {
+		for slot := range each(o.Ranges) {
+			asks[slot] = o.Ask
+		}
+	}
+	report := a.Report
+	if report == nil {
+		report = b.legacyReport(from, a)
+	}
+	if b.away.since >= report.Started {
+		b.away = absence{} // it would know of a holder that has vanished since
+	}
+	if b.reports == nil {
+		b.reports = make(map[uint16]slotReports, len(report.Parts))
+	}
+	for _, p := range report.Parts {
+		r := reported{p, Cession{from, asks[p.Slot]}, a.Report == nil}
+		if !b.owns(p.Slot) || r.from.Ask != 0 && r.from == b.slots.Taking(p.Slot) {
+			continue
+		}
+		// Neither an offer from before this node last served the slot, nor mere copies for a
+		// slot that it serves, can be newer than what is here.
+		if r.from.Ask <= b.stamps[p.Slot] || !b.gained.Has(p.Slot) && !p.Live && p.HasCopies() && len(p.Changes.Keys) == 0 {
+			if r.legacy && r.from.Ask != 0 {
+				b.slots.Decline(p.Slot, r.from)
+				continue
+			}
+			r.from.Ask, r.Entries, r.Rests = 0, 0, nil
+		}
+		all := b.reports[p.Slot]
+		all.parts = append(slices.DeleteFunc(slices.Clone(all.parts), func(o reported) bool { return o.from.Peer == from }), r)
+		if b.reports[p.Slot] = all; (r.Live || r.Entries > 0) && !b.gained.Has(p.Slot) {
+			clash.Add(p.Slot)
+		}
+	}
+	for _, l := range report.Lost {
+		if all := b.reports[l.Slot]; b.owns(l.Slot) && !b.holders.alive[l.Holder.Process] {
+			all.lost = withLost(all.lost, l.Holder)
+			b.reports[l.Slot] = all
+		}
+	}
+	return clash
+}
+
+// withLost adds a term to those of vanished processes; of each the latest counts.
+func withLost(lost []lineage.Term, t lineage.Term) []lineage.Term {
+	return lineage.History{Terms: lost}.HeldBy(t).Terms
+}
+
+// legacyReport stands in for the report of a process that makes none.
+func (b *Barrier) legacyReport(from Peer, a *Answer) *lineage.Report {
+	report, slots := new(lineage.Report), SetOf(a.Served)
+	for _, o := range a.Offers {
+		slots.addRanges(o.Ranges)
+	}
+	unknown := lineage.Unknown(from.Process(), b.millis())
+	unknown.Live, unknown.Entries = true, 1<<32
+	slots.Each(func(slot uint16) { report.Parts = append(report.Parts, lineage.Part{Slot: slot, Branch: unknown}) })
+	return report
+}
+
+// mergeReported merges what is left of the reports about served slots. They wait for the last
+// agreement, since another member may have a later state of the same branch.
+func (b *Barrier) mergeReported() {
+	var slots Set
+	for slot := range b.reports {
+		if b.slots.Serving(slot) {
+			slots.Add(slot)
+		}
+	}
+	if slots.Len() > 0 {
+		b.open(&slots)
+	}
+}
+
+// open merges the branches of slots and serves them. It is the only place that sets a bit:
+// that of a slot to which every member has agreed, or which it has just cleared itself.
+func (b *Barrier) open(slots *Set) {
+	b.lastAsk++ // this node's own branches are continued by no other
+	slots.Each(func(slot uint16) {
+		if b.slots.Serving(slot) && slices.ContainsFunc(b.reports[slot].parts, func(r reported) bool {
+			return r.Used() && (r.legacy || !b.history[slot].Continues(&r.History))
+		}) {
+			b.park(slot, true) // no request may see it half merged
+		}
+	})
+	blank, opened := &lineage.History{Born: b.millis()}, 0
+	slots.Each(func(slot uint16) {
+		b.merge(slot, blank)
+		delete(b.reports, slot)
+		delete(b.parked, slot)
+		if b.gained.Has(slot) {
+			b.stamps[slot] = b.lastAsk
+		}
+		if !b.slots.Serving(slot) {
+			b.slots.SetServing(slot, true)
+			if opened++; opened%wakeEvery == 0 {
+				b.opening()
+			}
+		}
+	})
+}
+
+// merge makes one branch of all that are known of a slot; blank is the history of a new one.
+func (b *Barrier) merge(slot uint16, blank *lineage.History) {
+	now, lost := b.millis(), b.reports[slot].lost
+	if t, ok := b.holders.replace(slot, b.self, b.lastAsk, b.cur, b.now()); ok {
+		lost = withLost(lost, t)
+	}
+	parts, local, sealed := b.gather(slot)
+	if len(parts)+len(lost) == 0 {
+		b.setHistory(slot, blank)
+		return
+	}
+	branches := make([]lineage.Branch, len(parts))
+	for i, p := range parts {
+		if branches[i] = p.Branch; p.Live && !b.rechecking {
+			lost = nil // if a holder had vanished, the branch that took its place would say so
+		}
+	}
+	h, fates := lineage.Merge(now, branches, lost)
+	b.setHistory(slot, &h)
+	if local >= 0 {
+		b.keep(slot, &parts[local], fates[local])
+	}
+	source := b.choose(slot, parts, fates, local)
+	for i, p := range parts {
+		if p.from != (Cession{}) || i != local {
+			b.slots.AddChanges(slot, p.Changes)
+		}
+		if i != source && p.from != (Cession{}) && (!p.legacy || p.from.Ask != 0) {
+			b.slots.Decline(slot, p.from)
+		}
+	}
+	if source >= 0 {
+		p := &parts[source]
+		b.slots.OpenWindow(slot, Intake{From: p.from, Filter: fates[source].Filter, Legacy: p.legacy, Sealed: sealed && local == source,
+			Replace: local >= 0 && fates[local].Unsure && parts[local].Born < p.Born,
+			Rests:   append(slices.Clone(p.Rests), lineage.Rest{Holder: p.Term()})})
+	}
+}
+
+// gather returns the branches of a slot of which none continues another, and the index of the
+// one that the entries here belong to, or -1. sealed says that they are copies of it.
+func (b *Barrier) gather(slot uint16) (parts []reported, local int, sealed bool) {
+	all := slices.Clip(b.reports[slot].parts)
+	from := b.settleCopies(slot, all)
+	sealed = from != Cession{}
+	if c, ok := b.ceded[slot]; ok {
+		if !sealed {
+			from = b.takeBack(&c, all)
+		}
+		if delete(b.ceded, slot); !c.legacy {
+			c.Entries, c.Live = 0, false
+			all = append(all, reported{Part: c.Part})
+		}
+	}
+	own := -1
+	if b.history[slot] != nil {
+		own, all = len(all), append(all, reported{Part: lineage.Part{Branch: b.branch(slot, false)}})
+	}
+	local = -1
+	for i, p := range all {
+		mine := i == own || from != Cession{} && p.from == from
+		switch {
+		case mine:
+			local = len(parts)
+		case !p.legacy && continued(all, i):
+			if p.from != (Cession{}) && !p.Giving {
+				b.slots.Decline(slot, p.from)
+			}
+			continue
+		}
+		parts = append(parts, p)
+	}
+	return parts, local, sealed
+}
+
+// continued tells whether a branch is an earlier state of another.
+func continued(all []reported, i int) bool {
+	for j := range all {
+		if j != i && all[j].Continues(&all[i].History) {
+			return true
+		}
+	}
+	return false
+}
+
+// takeBack ends the cession of a slot that returns to this node. If one of the branches was
+// still taking entries from here, the rest stays as a part of it, and takeBack names it.
+func (b *Barrier) takeBack(c *cededSlot, parts []reported) Cession {
+	for _, p := range parts {
+		for _, rest := range p.Rests {
+			if c.Entries > 0 && rest.Holder == c.Term() {
+				b.slots.Cede(c.Slot, Cession{})
+				b.slots.Remove(c.Slot, rest.Filter(), Redundant)
+				return p.from
+			}
+		}
+	}
+	b.dropEntries(c)
+	return Cession{}
+}
+
+// keep carries out the fate of the entries that are here.
+func (b *Barrier) keep(slot uint16, p *reported, f lineage.Fate) {
+	back := b.parked[slot] != parkedSlot{} && !b.parked[slot].copies
+	switch {
+	case p.Entries == 0 || !f.Drop:
+		if b.slots.Remove(slot, f.Filter, ChangedElsewhere); back {
+			b.counts.Returned++
+		}
+	case f.Only != nil:
+		b.slots.DropSlot(slot, Redundant)
+	case f.Unsure:
+		b.slots.DropSlot(slot, Unverified)
+		b.counts.Unreturned++
+	default:
+		b.slots.DropSlot(slot, ChangedElsewhere)
+	}
+}
+
+// choose returns the branch whose entries the slot takes through its one window, or -1: the
+// largest, unless a window to an older one is open.
+func (b *Barrier) choose(slot uint16, parts []reported, fates []lineage.Fate, local int) int {
+	best, size := -1, int64(0)
+	for i, p := range parts {
+		n := p.Entries
+		if fates[i].Only != nil {
+			n = int64(len(fates[i].Only))
+		}
+		if p.from.Ask != 0 && !fates[i].Drop && n > size {
+			best, size = i, n
+		}
+	}
+	if best >= 0 && local >= 0 && b.slots.Taking(slot).Ask != 0 && parts[local].Born < parts[best].Born {
+		return -1
+	}
+	return best
+}

@@ -1,0 +1,65 @@
+package lineage
+
+import (
+	"testing"
+
+	"github.com/ringcache/ringcache/internal/topology"
+)
+
+type fakeLog struct {
+	now, keys, trimmed int64
+	changes            uint64
+	on                 bool
+}
+
+func (l *fakeLog) Now() int64                     { return l.now }
+func (l *fakeLog) ListChanges(on bool)            { l.on = on }
+func (l *fakeLog) Listed() (int64, int64, uint64) { return l.keys, 100, l.changes }
+func (l *fakeLog) TrimChanges(before int64)       { l.trimmed = before }
+
+func TestRecorder(t *testing.T) {
+	l := &fakeLog{now: 1e12}
+	r := NewRecorder(l, false)
+	members := func(owns ...bool) func() {
+		m := map[topology.NodeID]bool{}
+		for i, o := range owns {
+			m[topology.NodeID{byte(i)}] = o
+		}
+		return func() { r.Members(m) }
+	}
+	for _, step := range []struct {
+		what  string
+		do    func()
+		after int64
+		on    bool
+	}{
+		{"joining", members(false), 0, false},
+		{"alone", members(true), 0, true},
+		{"alone, busy and without seeds", func() { l.changes = loneChanges }, 1, false},
+		{"whole", members(true, true, true), 0, false},
+		{"a suspect", func() { r.Suspect(true) }, 0, true},
+		{"cleared", func() { r.Suspect(false) }, linger, false},
+		{"one died", members(true, true), diedFor - 1, true},
+		{"it is joining", members(true, true, false), 0, true},
+		{"it is back", members(true, true, true), linger, false},
+		{"it drains", members(true, true, false), 0, false},
+		{"it has left", members(true, true), leftFor - 1, true},
+		{"for good", func() {}, linger, false},
+		{"another member misses one", func() { l.keys = 51; r.Expect(topology.NodeID{9}, 0) }, 0, true},
+	} {
+		if step.do(); step.after > 0 {
+			l.now += step.after
+			r.Tick(0)
+		}
+		if l.on != step.on {
+			t.Errorf("%s: listing is %v", step.what, l.on)
+		}
+	}
+	if l.trimmed != l.now-recent {
+		t.Error("a crowded log made no room for a new absence")
+	}
+	l.now += diedFor
+	if r.Tick(5); !l.on || l.trimmed != 5 {
+		t.Errorf("while slots fade: %+v", l)
+	}
+}

@@ -1,0 +1,32 @@
+package node
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/handoff"
+)
+
+// dropsEvery is how often one reason is reported while entries go on being dropped for it.
+const dropsEvery = 10 * time.Second
+
+// drops is what has been reported of dropped entries, by reason. tickLoop owns it, then Close.
+type drops [handoff.Redundant]struct {
+	keys uint64
+	at   time.Time
+}
+
+// reportDrops writes a log line and an event for the entries that were dropped since the last.
+func (n *Node) reportDrops(last bool) {
+	for why, total := range n.transfer.Figures().Dropped {
+		told := &n.drops[why]
+		if total == told.keys || !last && time.Since(told.at) < dropsEvery {
+			continue
+		}
+		name, text := handoff.Reason(why).Explain()
+		self := n.selfMember()
+		n.log.Warn("dropped entries: "+text, "reason", name, "keys", total-told.keys)
+		n.events.add(n.clock.millis(), "dropped", &self, fmt.Sprintf("dropped %d entries (%s): %s", total-told.keys, name, text))
+		told.keys, told.at = total, time.Now()
+	}
+}
