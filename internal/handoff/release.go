@@ -77,7 +77,7 @@ func ownerName(id topology.NodeID, ok bool) string {
 // agree gives up the slots of a request.
 func (b *Barrier) agree(q *Request, served *Set) Answer {
 	b.noteAgreement(q.From, q.Ranges)
-	report := &lineage.Report{Now: b.millis(), Started: b.started}
+	report := &lineage.Report{Now: b.millis(), Started: b.started, Parts: make([]lineage.Part, 0, served.Len())}
 	pull := SetOf(q.Pull)
 	term := b.lastAsk + 1 // those that end here are later than all before
 	var used, ceded Set

@@ -7,7 +7,8 @@
 // branches, Report carries them between nodes and into the warm file, and Recorder says when
 // the engine has to list changed keys. internal/handoff/DESIGN.md has the proof.
 //
-// The package never talks to a node, starts no goroutine and takes no lock. Times are ms on
+// The package owns these values and their encoding.
+// It never talks to a node, starts no goroutine and takes no lock. Times are ms on
 // the local engine's clock. A History is immutable.
 package lineage
 

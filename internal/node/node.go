@@ -145,9 +145,6 @@ func Open(o Options) (*Node, error) {
 		return nil, err
 	}
 	took := time.Since(began)
-	if !o.Standalone && o.Port != 0 {
-		n.eng.TrackChanges()
-	}
 	n.openTracking()
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.seeds = &membership.SeedList{Base: o.Discovery}
@@ -158,11 +155,7 @@ func Open(o Options) (*Node, error) {
 	n.diag.open(o.Diagnostics)
 	n.accounts.set(o.Diagnostics.SlotStats)
 	n.publish = n.deliver
-	n.takes.n = n
-	n.transfer = handoff.NewTransfer(handoff.TransferOptions{Engine: n.eng, Caller: handoff.Remote{Boot: n.boot, Do: n.takes.do}, Rate: o.WarmRate, Bytes: o.WarmBytes, Logger: n.log})
-	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: countedSlots{n.transfer, &n.accounts},
-		Log: n.eng, Seeded: o.Seeded, Send: n.sendRelease, Logger: n.log})
-	n.openCopies()
+	n.openHandoff()
 	n.restore(took)
 	if err = n.openLinks(); err != nil {
 		return nil, errors.Join(err, n.Close())
@@ -176,6 +169,19 @@ func Open(o Options) (*Node, error) {
 	n.wg.Go(n.tickLoop) // ends with n.ctx
 	n.wg.Go(n.gateLoop) // ends with n.ctx
 	return n, nil
+}
+
+// openHandoff makes what moves slots and their entries between nodes.
+func (n *Node) openHandoff() {
+	o := &n.o
+	if !o.Standalone && o.Port != 0 {
+		n.eng.TrackChanges()
+	}
+	n.takes.n = n
+	n.transfer = handoff.NewTransfer(handoff.TransferOptions{Engine: n.eng, Caller: handoff.Remote{Boot: n.boot, Do: n.takes.do}, Rate: o.WarmRate, Bytes: o.WarmBytes, Logger: n.log})
+	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: countedSlots{n.transfer, &n.accounts},
+		Log: n.eng, Seeded: o.Seeded, Send: n.sendRelease, Logger: n.log})
+	n.openCopies()
 }
 
 // Attach tells the node about the server in front of it. It must be called

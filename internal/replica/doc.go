@@ -1,4 +1,4 @@
-// Package replica keeps copies of a node's slots at other nodes. Streams sends the present
+// Package replica owns the copies of a node's slots at other nodes. Streams sends the present
 // value of every key that changes, Receiver stores it; ADR 12 has the rules and the proofs.
 //
 // It never decides where copies belong (the node's View does) or when they become the
