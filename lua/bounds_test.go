@@ -71,6 +71,9 @@ func TestScriptsEndInTime(t *testing.T) {
 
 // Without a time limit, the other bounds must end these scripts.
 func TestScriptsEndInMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector, and nothing here runs concurrently")
+	}
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	const steps, one, all, objects = "instructions", "string is", "its strings take", "its tables, functions and reply take"
 	e := withTime(time.Hour)
