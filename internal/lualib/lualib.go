@@ -41,7 +41,9 @@ func Open(s *vm.State) *Libraries {
 		t.ReadOnly = true
 		s.SetField(s.Globals, name, t.Value())
 	}
-	add("string", stringLibrary().Table(s))
+	text := stringLibrary().Table(s)
+	s.SetField(text, "gfind", text.Field("gmatch"))
+	add("string", text)
 	add("table", tableLibrary().Table(s))
 	add("math", mathLibrary(s, &l.random))
 	add("coroutine", coroutineLibrary().Table(s))

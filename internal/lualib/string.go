@@ -9,7 +9,7 @@ import (
 func stringLibrary() Functions {
 	return Functions{
 		"byte": stringByte, "char": stringChar, "rep": stringRep, "format": format,
-		"find": find, "match": match, "gmatch": gmatch, "gfind": gmatch, "gsub": gsub,
+		"find": find, "match": match, "gmatch": gmatch, "gsub": gsub,
 		"lower":   rewrite(func(b []byte) { flipCase(b, 'A') }),
 		"upper":   rewrite(func(b []byte) { flipCase(b, 'a') }),
 		"reverse": rewrite(slices.Reverse[[]byte]),
