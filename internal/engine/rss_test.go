@@ -28,8 +28,9 @@ func rss() int64 {
 }
 
 // Resident memory per item beside key and value, the worst of several counts,
-// since pages of the index are emptiest just after they split. Each engine is
-// empty at first, so what stays the same does not count.
+// since pages of the index are emptiest just after they split. Only the second
+// half of the items is measured: the first one also pays about a megabyte for what
+// engine and runtime set up once.
 func TestResidentBytesPerItem(t *testing.T) {
 	if raceEnabled || invariant.Enabled || rss() == 0 {
 		t.Skip("the build changes memory, or it cannot be measured")
@@ -39,7 +40,6 @@ func TestResidentBytesPerItem(t *testing.T) {
 		shards = DefaultShards
 		counts = []int{1_000_000, 1_125_000, 1_250_000, 1_375_000, 1_500_000, 1_625_000, 1_750_000, 2_000_000}
 	}
-	residentPerItem(t, counts[0], shards, 16, 16, false) // what the runtime sets up once is no cost of items
 	for _, tc := range []struct {
 		name       string
 		key, value int
@@ -70,9 +70,12 @@ func residentPerItem(t *testing.T, items, shards, klen, vlen int, ttl bool) floa
 	e, c := newTest(t, Options{MaxBytes: 1 << 30, Shards: shards})
 	defer e.Close()
 	key, value := make([]byte, klen), make([]byte, vlen)
-	debug.FreeOSMemory()
-	before := rss()
+	var before int64
 	for i := range items {
+		if i == items/2 {
+			debug.FreeOSMemory()
+			before = rss()
+		}
 		binary.LittleEndian.PutUint64(key, uint64(i)*0x9e3779b97f4a7c15)
 		deadline := int64(0)
 		if ttl {
@@ -85,5 +88,5 @@ func residentPerItem(t *testing.T, items, shards, klen, vlen int, ttl bool) floa
 	if n := e.Stats().Keys; n != int64(items) {
 		t.Fatalf("%d of %d items are there", n, items)
 	}
-	return float64(grown)/float64(items) - float64(klen+vlen)
+	return float64(grown)/float64(items-items/2) - float64(klen+vlen)
 }

@@ -23,6 +23,10 @@ func writeValue(c *Call, key []byte) bool {
 // before it goes on. Smaller replies look each key up only once.
 const measureFrom = 64 << 10
 
+// smallValue is the size below which a second lookup costs more than the second
+// copy that it may save.
+const smallValue = 4 << 10
+
 // mget: MGET key [key ...]
 func mget(c *Call) {
 	mark, keys, hits := len(c.W.Buf), c.Args[1:], 0
@@ -55,8 +59,11 @@ func mgetRest(c *Call, mark int, keys [][]byte) bool {
 	if !w.Reserve(mark, size) {
 		return false
 	}
+	small := size/len(keys) < smallValue
 	for _, key := range keys {
-		if n, ok := c.Tx.Size(key); ok {
+		if small {
+			writeValue(c, key)
+		} else if n, ok := c.Tx.Size(key); ok {
 			w.BulkHeader(n)
 			w.Buf = append(c.Tx.AppendValue(w.Buf, key), '\r', '\n')
 		} else {

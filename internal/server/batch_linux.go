@@ -70,3 +70,10 @@ func sendVector(fd int32, parts []unix.Iovec) (int, syscall.Errno) {
 		}
 	}
 }
+
+// populate brings the pages of a large buffer into memory by one call, instead of by
+// a fault for each while a shard is held. Before Linux 5.14 it does nothing.
+func populate(b []byte) {
+	skip := -uintptr(unsafe.Pointer(&b[0])) % uintptr(unix.Getpagesize())
+	_ = unix.Madvise(b[skip:], unix.MADV_POPULATE_WRITE)
+}

@@ -55,23 +55,26 @@ func (s *Session) awaitBuffer(size int) bool {
 	if int64(size) > s.srv.budget.limit {
 		return false
 	}
+	s.srv.spares.wait(1)
+	defer s.srv.spares.wait(-1)
 	var unread map[*Session]int
 	began, check := time.Now(), stalledAfter/50
-	for {
+	for s.stop.Load() != stopCut {
 		s.srv.lane <- struct{}{}
 		if s.takeBuffer(size) {
 			return true
 		}
 		<-s.srv.lane
 		waited := time.Since(began)
-		if waited > s.srv.o.WriteTimeout || s.stop.Load() == stopCut {
-			return false
+		if waited > s.srv.o.WriteTimeout {
+			break
 		}
 		if waited > check {
 			unread, check = s.srv.closeStalled(unread), waited+stalledAfter
 		}
 		<-time.After(min(roomPoll+waited/50, 50*roomPoll))
 	}
+	return false
 }
 
 // takeBuffer is one attempt of awaitBuffer.
@@ -112,6 +115,18 @@ type spares struct {
 	mu   sync.Mutex
 	bufs [maxSpares]weak.Pointer[[]byte]
 	next int
+
+	waiters int
+	kept    *[]byte // the latest, which the collector must leave to the waiters
+}
+
+// wait counts the sessions that are about to call get.
+func (p *spares) wait(more int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.waiters += more; p.waiters == 0 {
+		p.kept = nil
+	}
 }
 
 // put takes a buffer that nobody uses any more.
@@ -123,10 +138,13 @@ func (p *spares) put(b []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.bufs[p.next] = weak.Make(&empty)
+	if p.waiters > 0 {
+		p.kept = &empty
+	}
 	p.next = (p.next + 1) % maxSpares
 }
 
-// get returns an empty buffer of at least size bytes whose pages are in memory.
+// get returns an empty buffer of at least size bytes.
 func (p *spares) get(size int) []byte {
 	p.mu.Lock()
 	for i, w := range p.bufs {
@@ -136,10 +154,9 @@ func (p *spares) get(size int) []byte {
 			return *b
 		}
 	}
+	p.kept = nil
 	p.mu.Unlock()
 	b := make([]byte, size+readSize) // messages and small replies may follow
-	for i, page := 0, os.Getpagesize(); i < len(b); i += page {
-		b[i] = 1
-	}
+	populate(b)
 	return b[:0]
 }

@@ -395,9 +395,11 @@ func (c *loopConn) cut() {
 	c.l.conns[c.token] = nil
 	c.l.vacant = append(c.l.vacant, c.token)
 	c.dropQueue()
-	if !c.away {
-		c.end()
+	if c.away {
+		c.s.stop.Store(stopCut) // what it waits for is of no use any more
+		return
 	}
+	c.end()
 }
 
 // end forgets the session.

@@ -25,3 +25,6 @@ func openRaw(*net.TCPListener) (*rawListener, error) {
 func openLoops(*Server) ([]multiplexer, string, error) {
 	return nil, "", fmt.Errorf("%w: they need Linux", errNoLoops)
 }
+
+// populate leaves the pages of a buffer to come in as they are written.
+func populate([]byte) {}
