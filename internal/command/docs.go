@@ -44,6 +44,7 @@ introduced the command, so that you can tell whether your client knows it.
   slot. A message is sent at most once: to a node that is away or slow it is lost.
 - Commands about keys in general (KEYS, SCAN, DBSIZE, RANDOMKEY, FLUSHALL) see
   the keys of the node that they are sent to, as in Redis Cluster.
+- Limits, keyspace notifications and notes on particular clients: [clients.md](clients.md).
 `
 
 // Markdown returns docs/commands.md, the documentation page of all commands
