@@ -105,6 +105,7 @@ func (f *drillFlags) add(cmd *cobra.Command) {
 	flags.IntVar(&f.o.Kept, "kept", 0, "further keys that nobody changes, counted after the load (scenarios of absence: as --keys)")
 	flags.IntVar(&f.o.Audit, "audit", 0, "further checked reads per second, pipelined and outside the figures")
 	flags.IntVar(&f.o.Busy, "busy", 0, "processes that keep a processor busy each during the load")
+	flags.IntVar(&f.o.Nice, "nice", 0, "run the nodes with this niceness, so that --busy slows them before the callers")
 	flags.BoolVar(&f.o.NoControl, "no-control", false, "run no control cluster, and compare nothing with it")
 	flags.Uint64Var(&f.o.Seed, "seed", 1, "seed of keys, commands and faults")
 	flags.StringVar(&f.html, "html", "", "write a page with charts to this file")

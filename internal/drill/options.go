@@ -70,6 +70,7 @@ type Options struct {
 	Kept      int           // further keys, stored before the load and counted after it; default Keys in scenarios of absence, else none
 	Audit     int           // further checked reads per second, in batches and outside the figures
 	Busy      int           // processes that keep a processor busy each during the load
+	Nice      int           // by how much the nodes have a lower priority than the callers and the busy processes
 	NoControl bool          // no second cluster, and no figure that compares with it
 
 	// Open makes a client of the cluster; the SDK by default. Client names it.
@@ -193,6 +194,7 @@ func (o *Options) faults() error {
 	check(o.Kept >= 0 && o.Kept <= maxKeys, "%d kept keys: choose up to %d", o.Kept, maxKeys)
 	check(o.Audit >= 0 && o.Audit <= maxAudit, "audit of %d reads/s: choose up to %d", o.Audit, maxAudit)
 	check(o.Busy >= 0 && o.Busy <= maxBusy, "%d busy processes: choose up to %d", o.Busy, maxBusy)
+	check(o.Nice >= 0 && o.Nice <= 19, "niceness %d: choose 0 to 19", o.Nice)
 	check(o.Kept == 0 && o.Audit == 0 || o.Target == TargetRing, "kept keys and the audit need target %s", TargetRing)
 	check(o.Open == nil || o.Audit == 0 && s.traits&(sided|ownClient) == 0, "the audit, splits and locks need the SDK as client")
 	check(s.traits&sided == 0 || o.Clients >= 2, "scenario %s needs at least 2 clients, one for each side", o.Scenario)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -139,6 +140,9 @@ func (f *fleet) directory(name string) (string, error) {
 
 // run starts a process of this system. It counts the peers that it takes for dead.
 func (f *fleet) run(ctx context.Context, addr, dir string, started func(pid int) error, binary string, args ...string) (*child.Process, error) {
+	if f.o.Nice > 0 {
+		binary, args = "nice", append([]string{"-n", strconv.Itoa(f.o.Nice), binary}, args...)
+	}
 	return f.children.Start(ctx, child.Spec{Binary: binary, Args: args, Addr: addr, Dir: dir, Started: started, Count: deadLine})
 }
 
