@@ -10,7 +10,7 @@ SOAK ?= 60s
 DRILL_HTML ?= drill.html
 RUNS ?= 1000
 SIZES ?=
-SETS ?= soak split kept locks
+SETS ?= split kept soak locks
 # Modules of their own, so that their dependencies never reach a user.
 NESTED := $(patsubst %/go.mod,%,$(wildcard interop/go.mod bench/go.mod examples/go.mod discovery/zookeeper/go.mod))
 GOFILES = $(shell find . -name '*.go' -not -path './.*' -not -path '*/testdata/*')

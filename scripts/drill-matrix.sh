@@ -5,9 +5,9 @@
 #
 # BIN   the executable (bin/ringcache)     FROM  an older one, for the upgrade
 # ONLY  a pattern of the names to run      ARGS  further flags of every drill
-# JOBS  drills at a time (16)              OUT   where their output stays (bin/drills)
+# JOBS  drills at a time (12)              OUT   where their output stays (bin/drills)
 set -euo pipefail
-BIN=${BIN:-bin/ringcache} JOBS=${JOBS:-16} OUT=${OUT:-bin/drills}
+BIN=${BIN:-bin/ringcache} JOBS=${JOBS:-12} OUT=${OUT:-bin/drills}
 
 # Each set prints a line for each drill, the longest first: its name, then its flags.
 common="--before 2s --duration 1s --timeout 500ms --serve-arg=--loops=1"
@@ -54,7 +54,8 @@ set_locks() {
 }
 
 set_busy() {
-	local flags="--busy 4 --kept 300000 --keys 100000 --before 5s --duration 15s --bin 4000 --timeout 250ms --max-median 20ms"
+	local flags="--busy 6 --nice 7 --keys 200000 --zipf 0.5 --rate 3000 --clients 1"
+	flags+=" --before 3s --duration 5s --bin 2500 --timeout 250ms --max-median 20ms"
 	echo "busy-leave --scenario leave $flags"
 	echo "busy-join --scenario join --replicas 1 $flags"
 }

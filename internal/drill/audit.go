@@ -62,7 +62,11 @@ func (o *Options) batch() int { return min(batchKeys, batchBytes/o.Value) }
 // inBatches calls do for the numbers from <= n < to, a batch at a time, with a client
 // that can wait. A batch that fails is repeated.
 func (r *run) inBatches(ctx context.Context, from, to int, do func(c *client.Client, from, to int) error) error {
-	c, err := client.Open(ctx, client.Options{Seeds: r.ring().addrs(), Timeout: batchTimeout, OwnersOnly: true})
+	var c *client.Client
+	err := patiently(ctx, func() (err error) {
+		c, err = client.Open(ctx, client.Options{Seeds: r.ring().addrs(), Timeout: batchTimeout, OwnersOnly: true})
+		return err
+	})
 	if err != nil {
 		return err
 	}

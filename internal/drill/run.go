@@ -136,7 +136,9 @@ func (r *run) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.probes = slotKeys()
+	if scenarios[r.o.Scenario].traits&keeps == 0 {
+		r.probes = slotKeys()
+	}
 	var stored atomic.Int64
 	stop := r.watch("storing keys", len(r.sides())*(r.o.Keys+len(r.probes)), func() int { return int(stored.Load()) })
 	err = r.both(func(s *side) error {

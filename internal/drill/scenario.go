@@ -28,7 +28,7 @@ const (
 	faulty    trait = 1 << iota // needs the faulty network
 	sided                       // every second client can be cut off together with a node
 	ownClient                   // needs more of the SDK than a Driver has
-	keeps                       // counts kept keys by default
+	keeps                       // counts kept keys by default, and probes no slots
 	grows                       // every fault adds a node
 )
 

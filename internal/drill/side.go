@@ -91,7 +91,11 @@ func (s *side) connect(ctx context.Context) error {
 		if sys, ok := s.sys.(*ringSystem); ok && n%2 == 1 && sys.sided {
 			open = sys.openAside
 		}
-		d, err := open(ctx)
+		var d Driver
+		err := patiently(ctx, func() (err error) {
+			d, err = open(ctx)
+			return err
+		})
 		if err != nil {
 			closeAll(list)
 			return fmt.Errorf("opening a client: %w", err)
@@ -160,7 +164,7 @@ func (s *side) cell() *cell {
 // fails waits, longer each time, so that fewer call at once.
 const (
 	preloadCallers  = 64
-	preloadPatience = 10 * time.Second // for one key; a cluster that answers none for so long is broken
+	preloadPatience = time.Minute // for one key; a cluster that answers none for so long is broken
 	preloadPause    = 10 * time.Millisecond
 	preloadMaxPause = 500 * time.Millisecond
 )

@@ -63,8 +63,8 @@ func TestPreloadIsPatient(t *testing.T) {
 				if !strings.Contains(err.Error(), "storing the keys: no answer within the deadline") {
 					t.Error(err)
 				}
-				// Each caller gives way: without, it would be 100 calls in ten seconds.
-				if n := d.calls.Load(); n > 64*30 {
+				// Each caller gives way: without, it would be 600 calls in a minute.
+				if n := d.calls.Load(); n > 64*120 {
 					t.Errorf("%d calls", n)
 				}
 				return
