@@ -85,7 +85,7 @@ table() {
 			row("DRILL")
 			split("FAULTS,CHECKED,VIOLATIONS", summed, ",")
 		}
-		$1 == "SCENARIO" { split($0, head); getline; for (i = 1; i <= NF; i++) cell[head[i]] = $i }
+		$1 == "SCENARIO" { split($0, head); getline; if ($1 != "RESULT") for (i = 1; i <= NF; i++) cell[head[i]] = $i }
 		$1 == "RESULT" {
 			for (i in summed) if (summed[i] in cell) sum[summed[i]] += cell[summed[i]]
 			cell["RESULT"] = $3; cell["TIME"] = $4; failed += $3 != "ok"
