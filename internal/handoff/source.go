@@ -42,6 +42,7 @@ type source struct {
 	left        map[uint16]int // what the source has said that it has
 	speed       meter
 
+	lag    atomic.Int64 // smoothed time that a request waits for it, ns
 	silent atomic.Int64 // since when requests have waited in vain, unix nanoseconds; 0: they have not
 	until  atomic.Int64 // it is left alone until then
 }
@@ -97,7 +98,8 @@ func (s *source) muted() bool {
 }
 
 // answered notes that the source is there.
-func (s *source) answered() {
+func (s *source) answered(took time.Duration) {
+	s.lag.Add((int64(min(took, pullWait)) - s.lag.Load()) / 8)
 	if s.silent.Load() != 0 {
 		s.silent.Store(0)
 	}
@@ -106,9 +108,14 @@ func (s *source) answered() {
 // inVain notes that a request has waited for nothing.
 func (s *source) inVain() {
 	now := time.Now()
-	if !s.silent.CompareAndSwap(0, now.Add(-PullWait).UnixNano()) && now.UnixNano()-s.silent.Load() >= int64(muteAfter) {
-		s.until.Store(now.Add(muteFor).UnixNano())
+	if !s.silent.CompareAndSwap(0, now.Add(-pullWait).UnixNano()) && now.UnixNano()-s.silent.Load() >= int64(muteAfter) {
+		s.mute()
 	}
+}
+
+func (s *source) mute() {
+	s.silent.CompareAndSwap(0, time.Now().UnixNano())
+	s.until.Store(time.Now().Add(muteFor).UnixNano())
 }
 
 // run fetches until no window is left.

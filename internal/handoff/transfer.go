@@ -13,8 +13,13 @@ import (
 
 // Bounds of taking content over.
 const (
-	// PullWait is how long a request that can do without them waits for its keys.
-	PullWait = 10 * time.Millisecond
+	// pullWait is how long a request that can do without them waits for its keys.
+	pullWait = 10 * time.Millisecond
+	// requestWait is the same for a read that its client repeats, which holds up nobody.
+	requestWait = 25 * time.Millisecond
+	// A source is slow whose answers take slowAnswer on average: as long as a client pauses
+	// before it repeats a command.
+	slowAnswer = time.Millisecond
 	// flightMost is how long an answer may come late and still be of use.
 	flightMost = time.Second
 	// maxFlights bounds the keys of one slot that are under way; beyond it a key

@@ -324,7 +324,7 @@ func TestLateAnswers(t *testing.T) {
 				p.slow(100*time.Millisecond, time.Millisecond)
 				began := time.Now()
 				p.want("k", "")
-				if d := time.Since(began); d != PullWait {
+				if d := time.Since(began); d != pullWait {
 					t.Errorf("the request waited %v", d)
 				}
 				tc.event(p)
@@ -474,7 +474,7 @@ func TestMutedSource(t *testing.T) {
 		p.slow(time.Millisecond, time.Millisecond)
 		pass(2 * muteFor)
 		p.get("again")
-		if f := p.taker.Figures(); f.Timeouts != uint64(muteAfter/PullWait) {
+		if f := p.taker.Figures(); f.Timeouts != uint64(muteAfter/pullWait) {
 			t.Errorf("%+v", f)
 		}
 	})

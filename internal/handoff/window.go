@@ -38,6 +38,7 @@ type Window struct {
 type flight struct {
 	key  []byte
 	done chan struct{} // closed when the key was added or will not come
+	sent time.Time
 }
 
 // join returns the flights of keys; those of them that are new, fresh, have to be
@@ -52,7 +53,7 @@ func (w *Window) join(keys [][]byte, firm bool) (all, fresh []*flight) {
 			if muted || w.drained || len(w.flights) >= maxFlights {
 				continue
 			}
-			f = &flight{slices.Clone(k), make(chan struct{})}
+			f = &flight{slices.Clone(k), make(chan struct{}), time.Now()}
 			if w.flights == nil {
 				w.flights = map[string]*flight{}
 			}
@@ -89,6 +90,9 @@ func (w *Window) drain(refused bool) {
 // ask sends for the keys that are not under way yet, and returns the flights of all.
 func (w *Window) ask(keys [][]byte, firm bool) []*flight {
 	all, fresh := w.join(keys, firm)
+	if len(fresh) > 0 {
+		w.t.figures.pulls.Add(1)
+	}
 	for part := range slices.Chunk(fresh, MaxTake) {
 		// Ends with the answer, flightMost later, or at Close.
 		if !w.t.spawn(func() { w.t.fetch(w, part) }) {
@@ -99,15 +103,14 @@ func (w *Window) ask(keys [][]byte, firm bool) []*flight {
 }
 
 // Pull takes keys, which are borrowed, from the source of a window and waits for them, for
-// wait at most; 0 is PullWait, or not at all while the source is silent. No hold may be held.
+// wait at most; 0 is pullWait, or not at all while the source is silent. No hold may be held.
 // What comes later is added all the same, if the key is still untouched then.
 func (t *Transfer) Pull(w *Window, keys [][]byte, wait time.Duration) {
 	all := w.ask(keys, wait > 0)
 	if len(all) == 0 {
 		return
 	}
-	t.figures.pulls.Add(1)
-	timer := time.NewTimer(cmp.Or(wait, PullWait))
+	timer := time.NewTimer(cmp.Or(wait, pullWait))
 	defer timer.Stop()
 	for _, f := range all {
 		select {
@@ -119,6 +122,20 @@ func (t *Transfer) Pull(w *Window, keys [][]byte, wait time.Duration) {
 		}
 	}
 }
+
+// Request is Pull without the wait. It tells whether a read should still hope for the keys.
+func (t *Transfer) Request(w *Window, keys [][]byte, firm bool) bool {
+	all := w.ask(keys, firm)
+	if slices.ContainsFunc(all, func(f *flight) bool { return time.Since(f.sent) > requestWait }) {
+		t.figures.timeouts.Add(1)
+		w.src.inVain()
+		return false
+	}
+	return len(all) > 0
+}
+
+// Slow tells whether waiting for the source takes longer than repeating a command.
+func (w *Window) Slow() bool { return w.src.lag.Load() > int64(slowAnswer) || w.src.silent.Load() != 0 }
 
 // fetch asks the source for keys and adds what it gives.
 func (t *Transfer) fetch(w *Window, fs []*flight) {
@@ -141,9 +158,10 @@ func (t *Transfer) fetch(w *Window, fs []*flight) {
 		}
 		if err != nil || len(got) != len(rest) {
 			t.figures.failures.Add(1)
+			w.src.mute()
 			return
 		}
-		w.src.answered()
+		w.src.answered(time.Since(fs[0].sent))
 		var later []*flight
 		for i, e := range got {
 			switch {

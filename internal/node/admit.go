@@ -169,6 +169,14 @@ func (n *Node) onSlot(ctx context.Context, s Session, cmd *command.Command, args
 	if err != nil {
 		return false
 	}
+	if s != nil && n.lacks(tx, slot, cmd, args) {
+		if n.putOff(s, tx, cmd, args, w) {
+			return true
+		}
+		if tx, err = n.eng.Lock(slot); err != nil {
+			return false
+		}
+	}
 	if n.transfer.Open() {
 		late := false
 		if tx, late = n.complete(ctx, s, tx, cmd, args); late {

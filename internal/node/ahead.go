@@ -6,7 +6,7 @@ import (
 )
 
 // Preview is told what may be the keys of commands that follow at once, up to
-// engine.MaxAhead of them. It changes nothing.
+// engine.MaxAhead of them.
 func (n *Node) Preview(keys [][]byte) {
 	var slots [engine.MaxAhead]uint16
 	keys = keys[:min(len(keys), len(slots))]
@@ -14,4 +14,7 @@ func (n *Node) Preview(keys [][]byte) {
 		slots[i] = ring.Slot(k)
 	}
 	n.eng.LookAhead(slots[:len(keys)], keys)
+	for i := 0; n.transfer.Open() && i < len(keys); i++ {
+		n.prefetch(slots[i], keys[i])
+	}
 }

@@ -67,6 +67,39 @@ func decides(cmd *command.Command, args [][]byte) bool {
 	return exec.IsEval(cmd.ID) || !readOnly(cmd, args) && cmd.ID != command.Del && cmd.ID != command.Unlink
 }
 
+// putOff keeps a slow previous owner from holding up a session that many callers share, one
+// round trip for each key. If its client repeats commands, the keys that this one lacks are
+// sent for, and it is answered TRYAGAIN, or executed without them once a read has waited long
+// enough. It ends the hold; false: nothing was done.
+func (n *Node) putOff(s Session, tx *engine.Txn, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
+	slot, firm := tx.Slot(), decides(cmd, args)
+	keys, win := lacking(nil, tx, cmd, args), n.transfer.Window(slot)
+	if tx.Unlock(); win == nil || !s.TriesAgain() || !win.Slow() {
+		return false
+	}
+	if n.transfer.Request(win, keys, firm) || firm {
+		keysAreLate(slot, w)
+		return true
+	}
+	if tx, _ = n.tryHold(slot); tx != nil {
+		n.under(s, cmd, args, slot, tx, w)
+	}
+	return tx != nil
+}
+
+// prefetch sends for a key that a later command of a pipeline may lack, so that the commands
+// wait for the previous owner together instead of in turn.
+func (n *Node) prefetch(slot uint16, key []byte) {
+	if w := n.transfer.Window(slot); w != nil {
+		if tx, _, _ := n.eng.TryLock(slot); tx != nil {
+			lacks := tx.Untouched(key)
+			if tx.Unlock(); lacks {
+				n.transfer.Request(w, [][]byte{key}, false)
+			}
+		}
+	}
+}
+
 // lack appends the keys of a request that may still be at the previous owner of the slot held.
 type lack func(dst [][]byte, tx *engine.Txn) [][]byte
 
@@ -75,10 +108,9 @@ type lack func(dst [][]byte, tx *engine.Txn) [][]byte
 func (n *Node) complete(ctx context.Context, s Session, tx *engine.Txn, cmd *command.Command, args [][]byte) (held *engine.Txn, late bool) {
 	var patience time.Duration
 	switch {
-	case !decides(cmd, args):
 	case s != nil && s.TriesAgain():
-		patience = handoff.PullWait
-	default:
+		patience = pullRetry
+	case decides(cmd, args):
 		patience = serveWait
 		if deadline, ok := ctx.Deadline(); ok {
 			patience = max(min(patience, time.Until(deadline)), 1)

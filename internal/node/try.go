@@ -60,8 +60,7 @@ func (n *Node) try(s Session, cmd *command.Command, args [][]byte, w *resp.Write
 	tx, busy := n.tryHold(slot)
 	if tx != nil {
 		if n.lacks(tx, slot, cmd, args) {
-			tx.Unlock()
-			return false
+			return n.putOff(s, tx, cmd, args, w)
 		}
 		n.under(s, cmd, args, slot, tx, w)
 		return true
