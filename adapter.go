@@ -102,7 +102,11 @@ type front struct {
 	log *slog.Logger
 }
 
-func (f front) SetMaxClients(n int) { f.Server.SetMaxClients(server.OpenFiles().Clients(n, f.log)) }
+func (f front) SetMaxClients(n int) int {
+	n = server.OpenFiles().Clients(n, f.log)
+	f.Server.SetMaxClients(n)
+	return n
+}
 
 func (f front) certExpiry() int64 {
 	if f.tls == nil {

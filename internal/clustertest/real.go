@@ -28,6 +28,8 @@ type front struct{ *server.Server }
 // SetNotable is not passed on: nobody looks at the logs of a test's cluster.
 func (front) SetNotable(time.Duration, int64, int64, bool) {}
 
+func (f front) SetMaxClients(n int) int { f.Server.SetMaxClients(n); return n }
+
 func (f front) Stats() node.FrontStats {
 	s := f.Server.Stats()
 	return node.FrontStats{Connected: int64(s.Clients), Peers: int64(s.Peers), Total: s.Total, Commands: s.Commands}

@@ -12,11 +12,11 @@ import "sync/atomic"
 
 const (
 	// ChangeBytes is about what one listed key takes, beside the memory limit.
-	ChangeBytes = 24
+	ChangeBytes = 32
 	// Listed keys take a listShare of the memory limit, and between minListed and
 	// maxListed of them fit. Further changes count as unlisted.
 	listShare = 16
-	minListed = 8 << 20 / ChangeBytes
+	minListed = 16 << 20 / ChangeBytes
 	maxListed = 1 << 20
 	// clockLag is how far the coarse clock may be behind, in ms.
 	clockLag = 250
@@ -31,6 +31,7 @@ func Print(key []byte) uint32 { return uint32(printer.sum(key)) }
 // Change is the latest change of one key. Times are ms on the engine's clock.
 type Change struct {
 	Print   uint32
+	Blind   bool // it stored a value without having read any
 	At      int64
 	Written int64 // when a client last stored a value; 0: not that the log knows
 }
@@ -57,7 +58,10 @@ type changeLog struct {
 }
 
 // stamps are the lower halves of a Change's times, which is enough for 24 days.
-type stamps struct{ at, written uint32 }
+type stamps struct {
+	at, written uint32
+	blind       bool
+}
 
 func stampOf(ms int64) uint32 {
 	if ms == 0 {
@@ -120,7 +124,7 @@ func (s *shard) note(i int, key []byte, written bool) {
 	e.logs.notes.Add(1)
 	c := Change{Print: Print(key), At: e.now()}
 	if written {
-		c.Written = c.At
+		c.Written, c.Blind = c.At, !s.txn.held || !s.txn.found
 	}
 	s.list(i, c)
 }
@@ -137,7 +141,7 @@ func (s *shard) list(i int, c Change) {
 			s.log.listed[i] = map[uint32]stamps{}
 		}
 	}
-	if was.at = stampOf(c.At); c.Written != 0 {
+	if was.at, was.blind = stampOf(c.At), c.Blind; c.Written != 0 {
 		was.written = stampOf(c.Written)
 	}
 	s.log.listed[i][c.Print] = was
@@ -165,7 +169,7 @@ func (e *Engine) Changes(slot uint16, take bool) (c Changes) {
 	now := e.now()
 	c = Changes{Unlisted: min(s.log.unlisted[i], now), Flushed: s.log.flushed[i]}
 	for print, st := range s.log.listed[i] {
-		c.Keys = append(c.Keys, Change{print, timeOf(st.at, now), timeOf(st.written, now)})
+		c.Keys = append(c.Keys, Change{print, st.blind, timeOf(st.at, now), timeOf(st.written, now)})
 	}
 	if take {
 		e.logs.keys.Add(-int64(len(c.Keys)))

@@ -24,6 +24,7 @@ func TestWhatCountsAsAChange(t *testing.T) {
 		written bool
 	}{
 		{"write", func(tx *Txn) { tx.Set(absent, nil, 0) }, absent, true},
+		{"write after a read", func(tx *Txn) { tx.Peek(k); tx.Set(k, nil, 0) }, k, true},
 		{"write in place", func(tx *Txn) { tx.Set(k, []byte("new"), 0) }, k, true},
 		{"write with a passed deadline", func(tx *Txn) { tx.Set(absent, nil, 1) }, absent, false},
 		{"delete", func(tx *Txn) { tx.Delete(k) }, k, false},
@@ -47,9 +48,9 @@ func TestWhatCountsAsAChange(t *testing.T) {
 			case !listing:
 				want.Unlisted = e.Now()
 			case tc.written:
-				want.Keys = []Change{{Print(tc.key), e.Now(), e.Now()}}
+				want.Keys = []Change{{Print(tc.key), tc.name != "write after a read", e.Now(), e.Now()}}
 			default:
-				want.Keys = []Change{{Print(tc.key), e.Now(), 0}}
+				want.Keys = []Change{{Print(tc.key), false, e.Now(), 0}}
 			}
 			if got := e.Changes(1, false); !reflect.DeepEqual(got, want) {
 				t.Errorf("%s, listing %v: %+v, want %+v", tc.name, listing, got, want)

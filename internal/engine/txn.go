@@ -26,6 +26,7 @@ type Txn struct {
 	now      int64 // unread until it is needed
 	slot     uint16
 	held     bool
+	found    bool     // this hold has looked at an entry
 	special  bool     // Unlock has more to do than to unlock
 	writing  bool     // see Writing
 	still    bool     // reads leave recency as it is
@@ -35,7 +36,7 @@ type Txn struct {
 
 func (s *shard) begin(slot uint16, st *slotState) *Txn {
 	t := &s.txn
-	t.st, t.slot, t.now, t.held = st, slot&(Slots-1), unread, true
+	t.st, t.slot, t.now, t.held, t.found = st, slot&(Slots-1), unread, true, false
 	return t
 }
 
@@ -234,7 +235,9 @@ func (t *Txn) live(key []byte) (loc, record) {
 	t.check()
 	l, r, now := t.s.alive(t.slot, t.s.e.hash.sum(key), key, t.now)
 	t.now = now
-	if l == 0 && t.writing {
+	if l != 0 {
+		t.found = true
+	} else if t.writing {
 		t.s.changed(t.slot, key, false)
 	}
 	return l, r

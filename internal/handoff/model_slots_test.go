@@ -81,7 +81,7 @@ func (s *bitSlots) Changed(slot uint16, take bool) engine.Changes {
 	c := s.cell(slot)
 	log := engine.Changes{Unlisted: c.unlisted}
 	if c.at != 0 {
-		log.Keys = []engine.Change{{At: c.at, Written: c.written}}
+		log.Keys = []engine.Change{{At: c.at, Written: c.written, Blind: c.at == c.written}}
 	}
 	if take {
 		c.at, c.written, c.unlisted = 0, 0, 0

@@ -57,7 +57,7 @@ func splitWalk(r *rand.Rand, listed bool, breakIt func(w *world)) *world {
 	tabs := randomTables(r)
 	var side [walkNodes]int
 	for table, steps := 0, 50+r.IntN(400); steps > 0; steps-- {
-		*w.clock++
+		*w.clock += 25
 		node, slot := r.IntN(walkNodes), uint16(r.IntN(walkSlots))
 		switch n := r.IntN(100); {
 		case n < 2:
@@ -151,7 +151,7 @@ func TestRandomSplitsCanFail(t *testing.T) {
 
 // TestEverySplitOfThree: node 0 has a key. For every way to cut three nodes apart, every three
 // commands on any sides and every later owner, the key has its latest value afterwards, unless
-// two sides have changed it: then it is gone.
+// two sides have changed it at about the same time: then it is gone.
 func TestEverySplitOfThree(t *testing.T) {
 	oneGoroutine(t)
 	all := []int{0, 1, 2}

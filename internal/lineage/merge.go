@@ -2,6 +2,10 @@ package lineage
 
 import "slices"
 
+// clearlyLater is by how many ms a write must follow a change elsewhere to count as the later
+// one: more than clocks drift apart, and than a client takes to load what it then stores.
+const clearlyLater = 2000
+
 // Filter tells which entries of a branch are out of date, by the engine.Print of their keys.
 type Filter struct {
 	Changed map[uint32]bool // keys that were changed elsewhere
@@ -94,6 +98,15 @@ func judge(branches []Branch, i int, covered func(Term) bool) (f Fate) {
 	if b.Entries == 0 {
 		return Fate{Drop: true}
 	}
+	var stored map[uint32]int64 // when keys got values that owe nothing to older ones
+	for _, c := range b.Changes.Keys {
+		if c.Blind && len(branches) > 1 {
+			if stored == nil {
+				stored = map[uint32]int64{}
+			}
+			stored[c.Print] = c.Written
+		}
+	}
 	// Copies were written before their branch was born, so every change counts against them.
 	copies := slices.ContainsFunc(b.Gaps, func(g Gap) bool { return g.Copied && !covered(g.Holder) })
 	for j := range branches {
@@ -106,7 +119,7 @@ func judge(branches []Branch, i int, covered func(Term) bool) (f Fate) {
 		}
 		f.Unsure = f.Unsure || other.Unlisted >= b.Born
 		for _, c := range other.Keys {
-			if copies || c.At >= b.Born {
+			if (copies || c.At >= b.Born) && stored[c.Print] <= c.At+clearlyLater {
 				if f.Changed == nil {
 					f.Changed = map[uint32]bool{}
 				}

@@ -21,6 +21,11 @@ func TestMerge(t *testing.T) {
 		{"one side changed a key", func(_, y *Branch) { y.Changes.Keys = changed(60) }, "-8 78"},
 		{"both did", func(o, y *Branch) { o.Changes.Keys, y.Changes.Keys = changed(55), changed(60) }, "-8 -8"},
 		{"changes from before the split do not count", func(o, _ *Branch) { o.Changes = engine.Changes{Keys: changed(49), Unlisted: 49, Flushed: 49} }, "78 78"},
+		{"one clearly later, from scratch", func(o, y *Branch) {
+			o.Changes.Keys, y.Changes.Keys = changed(61+clearlyLater), changed(60)
+			o.Changes.Keys[0].Blind = true
+		}, "78 -8"},
+		{"one clearly later, from its old value", func(o, y *Branch) { o.Changes.Keys, y.Changes.Keys = changed(61+clearlyLater), changed(60) }, "-8 -8"},
 		{"a flush", func(_, y *Branch) { y.Changes.Flushed = 60 }, "-- 78"},
 		{"the log overflowed", func(_, y *Branch) { y.Changes = engine.Changes{Keys: changed(60), Unlisted: 70} }, "-8 78 fades"},
 		{"a restart yields no old value", func(o, y *Branch) { o.Stored, y.Changes.Unlisted = true, 70 }, "-- 78"},

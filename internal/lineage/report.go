@@ -141,7 +141,7 @@ func (c *coder) part(p *Part) {
 	list(c, &p.Gaps, maxGaps, func(g *Gap) { c.term(&g.Holder); c.time(&g.At); c.time(&g.Due); c.flag(&g.Copied) })
 	c.time(&p.Changes.Unlisted)
 	c.time(&p.Changes.Flushed)
-	list(c, &p.Changes.Keys, len(c.buf)/6, func(k *engine.Change) { c.print(&k.Print); c.time(&k.At); c.time(&k.Written) })
+	list(c, &p.Changes.Keys, len(c.buf)/6, func(k *engine.Change) { c.print(&k.Print); c.flag(&k.Blind); c.time(&k.At); c.time(&k.Written) })
 	list(c, &p.Rests, MaxRests, func(r *Rest) { c.term(&r.Holder); list(c, &r.Changed, len(c.buf)/4, c.print) })
 }
 

@@ -19,7 +19,7 @@ func sample() *Report {
 }
 
 // format1 is sample as it stands in warm files, and as other releases send it.
-const format1 = "e807bd0f01ff7f02010001a90f0109ffffffffffffffffff01010102950fa01f01810f0001e9c21bce01ed0e010607010800000001030405010100000000000000000000000000000000000000d00f"
+const format1 = "e807bd0f01ff7f02010001a90f0109ffffffffffffffffff01010102950fa01f01810f0001e9c21bce0001ed0e010607010800000001030405010100000000000000000000000000000000000000d00f"
 
 func TestFormat1(t *testing.T) {
 	if got := hex.EncodeToString(sample().Encode()); got != format1 {

@@ -165,12 +165,12 @@ func (n *Node) setPassword(v string) {
 }
 
 func (n *Node) setMaxClients(count int) {
+	if n.front != nil {
+		count = n.front.SetMaxClients(count)
+	}
 	n.settings.mu.Lock()
 	n.settings.maxClients = count
 	n.settings.mu.Unlock()
-	if n.front != nil {
-		n.front.SetMaxClients(count)
-	}
 }
 
 var configHelp = []string{

@@ -59,7 +59,7 @@ type Members interface {
 type Front interface {
 	Stats() FrontStats
 	SetPassword(password string)
-	SetMaxClients(n int)
+	SetMaxClients(n int) (effective int)
 	SetHeadroom(bytes int64) // what buffers can hold before entries have to go
 	// SetNotable sets from which duration (below 0: never), and bytes of request
 	// and reply, Stood is told of a command, and whether each is timed by itself

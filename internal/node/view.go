@@ -314,7 +314,7 @@ func (n *Node) supersede(by topology.Member) {
 	if n.superseded.Swap(true) {
 		return
 	}
-	n.log.Error("another process has taken over the ID of this node; leaving", "id", n.id.String(), "other", by.Addr())
+	n.log.Error("another process has taken over the ID of this node; leaving (a copied data directory has the same node.id)", "id", n.id.String(), "other", by.Addr())
 	n.barrier.Retire()
 	n.shutdown("superseded by the node at " + by.Addr())
 }
