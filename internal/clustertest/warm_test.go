@@ -2,10 +2,12 @@ package clustertest
 
 import (
 	"context"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/ring"
 )
@@ -240,5 +242,32 @@ func TestNobodyKnowsWhatHappenedMeanwhile(t *testing.T) {
 		if text, _ := events[len(events)-1].Find("text"); !strings.Contains(text.Text(), "(faded)") {
 			t.Error("no event tells of it")
 		}
+	})
+}
+
+// TestWarmFileOfFormat1: its note has no report. The node is back after the others have taken
+// its slots over, and keeps all but what they deleted.
+func TestWarmFileOfFormat1(t *testing.T) {
+	dir := t.TempDir()
+	simulate(t, func(t *testing.T, s *Sim) {
+		warmThree(t, s, dir)
+		key := keyOf(placedAt(t, s, "b"))
+		wantText(t, s.Do("b", "SET", key, "old"), "OK")
+		s.Kill("b")
+		e, err := engine.New(engine.Options{File: filepath.Join(dir, "ringcache-"+s.ID("b").String()+".arena"),
+			MaxBytes: 64 << 20, NoBackground: true, Now: func() int64 { return time.Now().UnixMilli() }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		note, _, cut := strings.Cut(string(e.Attachment().Note), `,"Report":`)
+		if _, err := e.CloseWith(engine.CloseOptions{Note: []byte(note + "}"), Served: func(uint16) bool { return true }}); err != nil || !cut {
+			t.Fatal(err, note)
+		}
+		s.Rumours.Bury(s.ID("a"), s.ID("b"))
+		s.Rumours.Bury(s.ID("c"), s.ID("b"))
+		pass(time.Second)
+		s.Follow(2, "a", "DEL", key)
+		openWarm(t, s, "b", dir, "a")
+		wantKeys(t, s, ring.Slots)
 	})
 }
