@@ -32,23 +32,29 @@ func (t *Txn) Plan(n *Need, size int) {
 // The first claim of a hold stands for all its writes. Borrowed values are invalid
 // afterwards.
 func (t *Txn) Claim(n *Need) error {
-	s, a := t.s, &t.s.e.arena
+	s := t.s
 	if n.records == 0 || s.claimed > 0 {
 		return nil
 	}
 	if s.e.policy.Load().evicts {
 		return s.e.checkNeed(n.largest + 1)
 	}
-	segments := min(n.records, len(s.open)*buckets)
-	leastKeys := a.blockBytes / bucketBytes * ways / 4 // of an index page
-	pages := min(n.records, (int(t.st.keys.Load())+n.records)/leastKeys) + 2
-	bytes := (n.bytes>>a.blockShift + int64(segments+pages)) << a.blockShift
+	bytes := t.room(n)
 	defer t.mutated()
 	if err := s.reserve(bytes, bytes); err != nil {
 		return err
 	}
 	s.claimed, t.special = bytes, true
 	return nil
+}
+
+// room is the most bytes that the planned writes can take.
+func (t *Txn) room(n *Need) int64 {
+	s, a := t.s, &t.s.e.arena
+	segments := min(n.records, len(s.open)*buckets)
+	leastKeys := a.blockBytes / bucketBytes * ways / 4 // of an index page
+	pages := min(n.records, (int(t.st.keys.Load())+n.records)/leastKeys) + 2
+	return (n.bytes>>a.blockShift + int64(segments+pages)) << a.blockShift
 }
 
 // draw is reserve that uses the claim of the hold, if that is wanted and enough.

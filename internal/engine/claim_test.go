@@ -62,3 +62,35 @@ func TestVolatileTTLKeepsKeysWithoutDeadline(t *testing.T) {
 		t.Errorf("%v after %d writes, with %d keys, %d of them volatile", err, stored, st.Keys, st.Volatile)
 	}
 }
+
+func TestRollbackSucceedsInFullMemory(t *testing.T) {
+	for seed := range uint64(30) {
+		r := rand.New(rand.NewPCG(seed, 2))
+		e, c := newTest(t, Options{MaxBytes: 512 << 10, Policy: "noeviction", Shards: 2})
+		old, deadline := make([]byte, r.IntN(5000)), c.in(5000)
+		for i := range 10 {
+			mustSet(t, e, 0, fmt.Append(nil, i), old, deadline)
+		}
+		tx := e.LockAny(0)
+		undo, n := tx.NewUndo(), 0
+		for ; ; n++ {
+			if key := fmt.Append(nil, n); undo.Save(key) != nil || tx.Set(key, make([]byte, r.IntN(20000)), 0) != nil {
+				break
+			}
+		}
+		for i := 0; e.Set(1, fmt.Append(nil, i), old, 0) == nil; i++ {
+		}
+		complete := undo.Rollback()
+		for i := range n {
+			if it, found := tx.Peek(fmt.Append(nil, i)); found != (i < 10) || found && (len(it.Value) != len(old) || it.Deadline != deadline) {
+				t.Errorf("seed %d: key %d has %d bytes until %d", seed, i, len(it.Value), it.Deadline)
+			}
+		}
+		undo.Close()
+		tx.Unlock()
+		if e.Flush(); !complete || e.used.Load() != 0 {
+			t.Errorf("seed %d: complete is %v, %d bytes stay reserved", seed, complete, e.used.Load())
+		}
+		e.Close()
+	}
+}

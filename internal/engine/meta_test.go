@@ -27,7 +27,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"debt": fresh, "windows": fresh, "stocked": fresh, "flushes": fresh, "policy": fresh, "picks": kept, "file": fresh, "found": fresh, "limitMu": fresh, "scratch": fresh,
 			"closed": fresh, "stop": fresh, "ended": fresh, "swept": fresh, "paced": fresh, "lately": fresh, "beat": fresh,
 			"tally": fresh, "classes": kept, "outside": fresh, "cleaned": fresh, "jobs": fresh, "wake": fresh, "pressed": fresh,
-			"met": fresh, "logs": fresh, "clearing": fresh, "windowGen": fresh}},
+			"met": fresh, "logs": fresh, "clearing": fresh, "windowGen": fresh, "listener": fresh}},
 		{arena{}, map[string]string{
 			"mem": kept, "blockBytes": follows, "blockShift": follows, "chunkShift": follows, "unit": follows, "mu": fresh, "free": kept,
 			"rows": follows, "empty": follows, "taken": fresh, "slack": fresh, "open": follows, "most": fresh, "homes": follows, "stash": follows,
@@ -36,7 +36,8 @@ func TestEveryFieldIsKept(t *testing.T) {
 		{shardState{}, map[string]string{
 			"cells": kept, "mu": fresh, "e": follows, "id": follows, "slots": kept, "data": kept, "ghosts": kept, "pages": follows, "keys": follows,
 			"oldest": follows, "era": kept, "feeds": fresh, "pending": fresh, "told": fresh, "rand": kept, "sweep": fresh, "scratch": fresh, "txn": fresh,
-			"counters": fresh, "log": fresh, "checks": fresh, "shadow": fresh, "shadowMask": fresh, "present": follows, "watched": fresh, "spareState": fresh}},
+			"counters": fresh, "log": fresh, "checks": fresh, "shadow": fresh, "shadowMask": fresh, "present": follows, "watched": fresh, "spareState": fresh,
+			"unsettled": fresh, "restored": fresh, "claimed": fresh}},
 		{data{}, map[string]string{
 			"segs": kept, "classed": follows, "classBytes": kept, "spare": fresh, "queues": kept, "open": kept, "full": follows, "live": follows, "dead": follows, "vols": follows, "begun": kept,
 			"keep": fresh, "working": fresh}},
