@@ -77,6 +77,7 @@ func TestScriptsEndInMemory(t *testing.T) {
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	const steps, one, all, objects = "instructions", "string is", "its strings take", "its tables, functions and reply take"
 	e := withTime(time.Hour)
+	e.limits.Steps = MaxSteps / 16
 	e.limits.String, e.limits.Strings, e.limits.Objects = MaxString/16, MaxBytes/16, maxObjects/16
 	for name, c := range map[string]struct{ source, want string }{
 		"loop":              {"repeat until false", steps},
@@ -229,5 +230,51 @@ func TestScriptKillLeavesNoHalfOfTheWrites(t *testing.T) {
 		if !strings.HasPrefix(answer, c.answer) || !strings.HasPrefix(string(w.Buf), c.reply) {
 			t.Errorf("%s: SCRIPT KILL says %q, the script %q", c.source, answer, w.Buf)
 		}
+	}
+}
+
+func TestLoopOfMillionsOfRoundsRuns(t *testing.T) {
+	if got := run(t, withTime(time.Hour), "local n = 0 for i = 1, 3e6 do n = n + 1 end return n"); got != ":3000000\r\n" {
+		t.Error(got)
+	}
+}
+
+func TestScriptOutOfMemoryLeavesNoHalfOfTheWrites(t *testing.T) {
+	const large = " redis.call('set', '{k}log', ('x'):rep(2e5))"
+	for _, policy := range []string{"noeviction", "volatile-ttl", ""} {
+		store, err := engine.New(engine.Options{MaxBytes: 100 << 10, Policy: policy, NoBackground: true, Now: func() int64 { return 1 }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		e := withTime(time.Hour)
+		for _, c := range []struct{ source, reply, k string }{
+			{"return redis.call('set', 'k', 100)", "+OK", "100"},
+			{"redis.call('decrby', 'k', 50)" + large, "-OOM", "100"},
+			{"redis.call('del', 'k')" + large, "-OOM", "100"},
+			{"redis.call('rename', 'k', '{k}new')" + large, "-OOM", "100"},
+			{"redis.call('incr', 'k') error('other')", "-ERR", "101"},
+			{"redis.call('incr', 'k') pcall(function()" + large + " end) return 1", ":1", "102"},
+		} {
+			var w resp.Writer
+			execute(e, store, &w, "EVAL", c.source, "1", "k")
+			execute(e, store, &w, "EVAL", "return redis.call('mget', 'k', '{k}new')", "1", "k")
+			if got := string(w.Buf); !strings.HasPrefix(got, c.reply) || !strings.HasSuffix(got, c.k+"\r\n$-1\r\n") {
+				t.Errorf("policy %q, %s: %q", policy, c.source, got)
+			}
+		}
+		store.Close()
+	}
+}
+
+func TestOneBitOpDoesNotOutlastTheScript(t *testing.T) {
+	store, err := engine.New(engine.Options{MaxBytes: 16 << 20, NoBackground: true, Now: func() int64 { return 1 }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	var w resp.Writer
+	source := "redis.call('setrange', 'k', 1e5, 'x') redis.call('bitop', 'or'" + strings.Repeat(", 'k'", 5000) + ")"
+	if execute(withTime(time.Hour), store, &w, "EVAL", source, "1", "k"); !strings.HasPrefix(string(w.Buf), "-RCTOOLARGE BITOP") {
+		t.Errorf("%q", w.Buf)
 	}
 }

@@ -20,19 +20,24 @@ import (
 
 // Bounds of one script and of what is kept.
 const (
-	MaxInstructions = 1 << 20   // of which only rounds of loops and calls of Lua functions count
-	MaxBytes        = 16 << 20  // of the strings that one script makes
-	MaxString       = 4 << 20   // bytes of one string
-	MaxMillis       = 250       // of one execution
-	MaxSource       = 256 << 10 // bytes of one script
-	MaxScripts      = 1024      // kept; the one that was not used for longest gives way
-	MaxKept         = 8 << 20   // bytes of the sources that are kept
+	MaxSteps   = 1 << 24   // rounds of loops and calls of Lua functions
+	MaxBytes   = 16 << 20  // of the strings that one script makes
+	MaxString  = 4 << 20   // bytes of one string
+	MaxMillis  = 250       // of one execution
+	MaxSource  = 256 << 10 // bytes of one script
+	MaxScripts = 1024      // kept; the one that was not used for longest gives way
+	MaxKept    = 8 << 20   // bytes of the sources that are kept
 
 	maxObjects    = 48 << 20 // bytes of one script's tables, functions, stacks and reply
 	maxTogether   = 96 << 20 // bytes of all running scripts
 	maxKeptCode   = 64 << 20 // bytes of the kept scripts, compiled
 	maxIdleStates = 16       // interpreters that are kept for reuse
 )
+
+// MaxInstructions is a number of instructions that every script may execute.
+//
+// Deprecated: Scripts may do more; the bound is MaxSteps.
+const MaxInstructions = 1 << 20
 
 // Engine implements ringcache.Scripts. It is safe for concurrent use.
 type Engine struct {
@@ -62,7 +67,7 @@ func New(logger *slog.Logger) *Engine {
 		logger = slog.New(slog.DiscardHandler)
 	}
 	limits := vm.Limits{
-		Steps: MaxInstructions, Time: MaxMillis * time.Millisecond, Source: MaxSource,
+		Steps: MaxSteps, Time: MaxMillis * time.Millisecond, Source: MaxSource,
 		String: MaxString, Strings: MaxBytes, Objects: maxObjects, Pool: &vm.Pool{Limit: maxTogether},
 	}
 	return &Engine{log: logger, limits: limits, compiling: make(chan struct{}, 1), scripts: map[digest]*list.Element{}, recent: list.New()}

@@ -35,10 +35,8 @@ introduced the command, so that you can tell whether your client knows it.
   EXEC is one step for everybody else; commands that look at the whole node
   (KEYS, FLUSHALL, INFO ...) do not stand in one together with keys.
 - A script works on the keys of the slot of its declared keys and is one step for
-  everybody else. It ends with an error beyond 1,048,576 instructions, 16 MiB of
-  strings or 250 ms; what it wrote until then stays. It has the base functions,
-  string, table, math, bit, cjson and redis, but no coroutines, cmsgpack and
-  struct; patterns with many repetitions are refused for long subjects.
+  everybody else. It ends with an error beyond 16,777,216 loop rounds and calls, 16 MiB
+  of strings or 250 ms; what it wrote until then stays. See [scripts.md](scripts.md).
 - PUBLISH reaches whoever listens at any node of the cluster; its reply counts those
   at this one. Shard channels (SSUBSCRIBE, SPUBLISH) stay with the owner of their
   slot. A message is sent at most once: to a node that is away or slow it is lost.

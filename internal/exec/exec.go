@@ -36,7 +36,8 @@ type Call struct {
 	// executed; nil: nobody wants to know.
 	Read func(cmd *command.Command, args [][]byte)
 	// Guard is asked about each command that a script calls: it returns the error
-	// for one that is refused, "" for others. nil: nothing is.
+	// for one that is refused, "" for others. nil: nothing is. With a nil cmd the
+	// script only asks about the valid command in args, which leaves no trace.
 	Guard func(cmd *command.Command, args [][]byte) string
 }
 

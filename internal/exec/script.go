@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
 )
@@ -55,6 +56,10 @@ type Script struct {
 
 	inner Call         // for the commands of the script
 	fate  atomic.Int32 // 0, then scriptWrote or scriptKilled for good
+
+	undo    *engine.Undo // nil while memory is plentiful
+	writes  bool         // it has tried to write
+	starved bool         // a write found no memory
 }
 
 const (
@@ -76,7 +81,7 @@ func (r *Script) Permits(args [][]byte) (permitted, known bool) {
 	if cmd == nil {
 		return false, false
 	}
-	return r.inner.Guard == nil || cmd.ArityOK(len(args)) && r.inner.Guard(cmd, args) == "", true
+	return r.inner.Guard == nil || cmd.ArityOK(len(args)) && r.inner.Guard(nil, args) == "", true
 }
 
 // Kill keeps the script from ever writing; it reports false if it is too late
@@ -93,7 +98,12 @@ func (r *Script) settle(fate int32) bool {
 // ScriptKilled is the message of a script that SCRIPT KILL has ended.
 const ScriptKilled = "Script killed by user with SCRIPT KILL..."
 
+// maxScriptBitOp bounds the bytes that a BITOP reads: the time limit of a script
+// cannot interrupt a command.
+const maxScriptBitOp = 256 << 20
+
 const (
+	errScriptBitOp   = "RCTOOLARGE BITOP in a script reads at most 256 MiB; name fewer keys"
 	errNoScripts     = "ERR scripts are not served here"
 	errScriptUnknown = "ERR Unknown Redis command called from script"
 	errScriptArity   = "ERR Wrong number of args calling Redis command from script"
@@ -131,7 +141,9 @@ func eval(c *Call) {
 	} else {
 		r.SHA = c.Args[1]
 	}
+	mark := len(c.W.Buf)
 	c.Scripts.Run(&r)
+	r.conclude(mark)
 }
 
 // scriptCommand returns the command or subcommand that a script names, or nil.
@@ -167,6 +179,8 @@ func (c *Call) fromScript(r *Script) {
 		c.W.Error(errScriptWrite)
 	case hasKeys && !c.owns():
 		c.W.Error(errScriptSlot)
+	case cmd.ID == command.BitOp && valuesSize(c.Tx, c.Args[3:]) > maxScriptBitOp:
+		c.W.Error(errScriptBitOp)
 	case cmd.Flags.Has(command.Write) && !r.settle(scriptWrote):
 		c.W.Error("ERR " + ScriptKilled)
 	case publishes(cmd.ID) && c.Publish != nil:
@@ -175,7 +189,11 @@ func (c *Call) fromScript(r *Script) {
 		if c.Read != nil {
 			c.Read(cmd, c.Args)
 		}
-		Keyed(c)
+		if cmd.Flags.Has(command.Write) {
+			r.write(c)
+		} else {
+			Keyed(c)
+		}
 	case cmd.ID == command.Ping && len(c.Args) == 1:
 		c.W.Simple("PONG")
 	case cmd.ID == command.Echo, cmd.ID == command.Ping && len(c.Args) == 2:

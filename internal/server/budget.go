@@ -41,7 +41,7 @@ type budget struct {
 	held     atomic.Int64
 	refusals atomic.Int64
 	headroom atomic.Int64 // see SetHeadroom
-	heavy    atomic.Int64 // sessions that have booked more than largeSize
+	heavy    atomic.Int64 // sessions whose large replies others wait for
 }
 
 // SetHeadroom says how many bytes the buffers of all sessions can hold before
@@ -56,18 +56,32 @@ func (b *budget) admits(n, own int64) bool {
 	return total <= b.limit && (total <= b.headroom.Load() || b.heavy.Load() <= own)
 }
 
-// weigh is 1 for a booking that counts in budget.heavy, else 0.
-func weigh(booked int64) int64 {
-	if booked > largeSize {
-		return 1
+// weigh brings budget.heavy up to date. Only replies count: two sessions with large
+// requests would wait for each other. t.mu is held.
+func (t *buffers) weigh() {
+	var weight int64
+	if t.replyHeld+t.queueHeld+t.batchHeld <= largeSize {
+		t.slow = false
+	} else if !t.slow {
+		weight = 1
 	}
-	return 0
+	if weight != t.weight {
+		t.srv.budget.heavy.Add(weight - t.weight)
+		t.weight = weight
+	}
 }
 
 func (t *buffers) heavy() int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return weigh(t.booked)
+	return t.weight
+}
+
+func (t *buffers) overtake() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.slow = true
+	t.weigh()
 }
 
 // take books n bytes more unless that exceeds the limit.
@@ -106,14 +120,12 @@ func (t *buffers) account(own, queue, batch int, force bool) bool {
 	case more != 0:
 		t.srv.budget.held.Add(more)
 	}
-	if d := weigh(want) - weigh(t.booked); d != 0 {
-		t.srv.budget.heavy.Add(d)
-	}
 	if own != t.own { // never for the flusher: the session reads it without mu
-		t.own = own
+		t.own, t.replyHeld = own, cap(t.s.w.Buf)
 		t.s.held.Store(int64(own))
 	}
 	t.queueHeld, t.batchHeld, t.booked = queue, batch, want
+	t.weigh()
 	return true
 }
 

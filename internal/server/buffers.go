@@ -21,6 +21,9 @@ type buffers struct {
 	queueHeld int   // bytes of what holds the replies that wait
 	batchHeld int   // bytes of the array that a flusher writes or keeps
 	booked    int64 // what the budget counts for this session
+	replyHeld int   // the part of own that is s.w.Buf
+	weight    int64 // what the session adds to budget.heavy
+	slow      bool  // nobody waits for the large replies that it has now
 }
 
 // grow makes room behind the bytes that were read. Beyond readSize the buffer

@@ -57,8 +57,8 @@ func (s *Session) awaitBuffer(size int) bool {
 	}
 	s.srv.spares.wait(1)
 	defer s.srv.spares.wait(-1)
-	var unread map[*Session]int
-	began, check := time.Now(), stalledAfter/50
+	var unread map[*Session]progress
+	began, check := time.Now(), stalledAfter/5
 	for s.stop.Load() != stopCut {
 		s.srv.lane <- struct{}{}
 		if s.takeBuffer(size) {
@@ -92,18 +92,38 @@ func (s *Session) takeBuffer(size int) bool {
 	return false
 }
 
-// closeStalled closes the sessions that have as many bytes of large replies unread
-// as they had before, and returns what the others have now.
-func (s *Server) closeStalled(before map[*Session]int) map[*Session]int {
-	unread := map[*Session]int{}
+// progress changes when a client reads. The queue alone does not tell: the kernel
+// asks for more only after megabytes of its own buffer have gone.
+type progress struct {
+	queued int
+	acked  uint64
+}
+
+// after tells whether more has gone since was than may trickle into the socket
+// buffer of a client that reads nothing.
+func (p progress) after(was progress) bool {
+	return p.queued != was.queued || p.acked > was.acked+allowance
+}
+
+// closeStalled ends the wait for sessions that had large replies unread before: it
+// closes those that have read nothing since, and overtakes those that are slow. It
+// returns where the others stand.
+func (s *Server) closeStalled(before map[*Session]progress) map[*Session]progress {
+	unread := map[*Session]progress{}
 	for _, c := range s.snapshot() {
-		switch n := c.transport.queued(); {
-		case n == 0 || c.transport.heavy() == 0 || c.IsPeer() || c.profile.Load().noEvict || c.stop.Load() == stopCut:
-		case n == before[c]:
+		n := c.transport.queued()
+		if n == 0 || c.transport.heavy() == 0 || c.stop.Load() == stopCut {
+			continue
+		}
+		now := progress{n, c.transport.acked()}
+		switch was, seen := before[c]; {
+		case !seen:
+			unread[c] = now
+		case now.after(was) || c.IsPeer() || c.profile.Load().noEvict:
+			c.transport.overtake()
+		default:
 			c.unsendable(fmt.Errorf("others wait for its memory: %w", os.ErrDeadlineExceeded), n)
 			c.Close()
-		default:
-			unread[c] = n
 		}
 	}
 	return unread

@@ -43,8 +43,8 @@ func TestUnreadLargeRepliesTakeMemoryOneAtATime(t *testing.T) {
 		next := ln.dial(t, local)
 		next.send("MGET k\r\n")
 		pass(3 * stalledAfter)
-		reader.expect(value)
 		next.expect(value)
+		reader.expect(value)
 		s.Close()
 		if held, heavy := s.budget.held.Load(), s.budget.heavy.Load(); held != 0 || heavy != 0 {
 			t.Errorf("%d bytes and %d large replies are left", held, heavy)
@@ -59,4 +59,23 @@ func TestReplyAboveTheBufferLimitIsRefusedAtOnce(t *testing.T) {
 		t.Errorf("%.80q", got)
 	}
 	c.ask("PING", "PONG")
+}
+
+func TestLargeRequestsDoNotWaitForEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ln, value := newMemListener(), strings.Repeat("v", 2<<20)
+		s, _ := start(t, Options{Listener: ln, Handler: measuring{value}})
+		s.SetHeadroom(1 << 20)
+		clients := []*peerConn{ln.dial(t, local), ln.dial(t, local)}
+		for _, c := range clients {
+			c.send("*50002\r\n$4\r\nMGET\r\n" + strings.Repeat("$1\r\nk\r\n", 50000))
+		}
+		for _, c := range clients {
+			c.send("$1\r\nk\r\n")
+			pass(time.Second)
+		}
+		for _, c := range clients {
+			c.expect(value)
+		}
+	})
 }

@@ -35,10 +35,11 @@ const (
 // that a client does not take wait in a queue, and a session whose command may
 // have to wait is driven by a goroutine of its own until it has been executed.
 type loop struct {
-	srv    *Server
-	poller poller
-	io     batchIO
-	crowd  crowd
+	srv     *Server
+	poller  poller
+	io      batchIO
+	crowd   crowd
+	workers workers
 
 	// Owned by the loop's goroutine.
 	now      time.Time // of this turn
@@ -122,7 +123,7 @@ func openLoops(s *Server) (all []multiplexer, io string, err error) {
 }
 
 func openLoop(s *Server, kind string) (*loop, error) {
-	l := &loop{srv: s, io: plainIO{}}
+	l := &loop{srv: s, io: plainIO{}, workers: workers{next: make(chan *loopConn)}}
 	if kind == IOUring {
 		u, err := openUring()
 		if err != nil {
@@ -137,11 +138,12 @@ func openLoop(s *Server, kind string) (*loop, error) {
 	return l, nil
 }
 
-// release closes what the loop has of the kernel.
+// release closes what the loop has of the kernel, and ends its workers.
 func (l *loop) release() {
 	l.mu.Lock()
 	l.closed = true
 	l.mu.Unlock()
+	close(l.workers.next)
 	l.poller.close()
 	l.io.close()
 }
@@ -352,7 +354,11 @@ func (l *loop) preview() {
 
 // slot is the i-th read buffer of a batch.
 func (l *loop) slot(i int) []byte {
-	if l.slots[i] == nil {
+	switch {
+	case l.slots[i] != nil:
+	case l.pool.has(slotSize): // a session that went away with one has put it there
+		l.slots[i] = l.pool.get(slotSize)[:slotSize:slotSize]
+	default:
 		at := i * slotShift % (slotRoom - slotSize)
 		l.slots[i] = make([]byte, slotRoom)[at : at+slotSize : at+slotSize]
 	}

@@ -29,7 +29,7 @@ type loopConn struct {
 	buffers
 	l *loop
 
-	fd         int32 // -1 when it is closed
+	fd         int32 // -1 when it is closed; written under mu
 	token      int32 // position in loop.conns
 	generation int32 // tells it from those that had the token before
 	watched    uint32
@@ -329,11 +329,7 @@ func (c *loopConn) leave() {
 		return
 	}
 	c.s.mayWait = true
-	// Ends with the turn; the loop waits for its message.
-	c.srv.work.Go(func() {
-		c.used, c.verdict = c.s.turn(c.in[c.taken:c.filled])
-		c.l.post(c, returned)
-	})
+	c.l.workers.run(c)
 }
 
 // back takes the session back.
@@ -390,8 +386,10 @@ func (c *loopConn) cut() {
 	if c.fd < 0 {
 		return
 	}
+	c.mu.Lock()
 	unix.Close(int(c.fd))
 	c.fd = -1
+	c.mu.Unlock()
 	c.l.conns[c.token] = nil
 	c.l.vacant = append(c.l.vacant, c.token)
 	c.dropQueue()

@@ -28,3 +28,5 @@ func openLoops(*Server) ([]multiplexer, string, error) {
 
 // populate leaves the pages of a buffer to come in as they are written.
 func populate([]byte) {}
+
+func (*stdTransport) acked() uint64 { return 0 }

@@ -60,14 +60,14 @@ func (s *Session) show(cmd *command.Command, args [][]byte) {
 
 // showScript shows EVAL and its relatives, before the commands that they call.
 func (s *Session) showScript(cmd *command.Command, args [][]byte) {
-	if s.srv.monitors.n.Load() != 0 && cmd.ID >= command.Eval && cmd.ID <= command.EvalSHARO {
+	if s.srv.monitors.n.Load() != 0 && isScript(cmd) {
 		s.showFrom(addrText(s.remote), cmd, args)
 	}
 }
 
 // Guard is asked about each command of a script: it returns the error for one that
 // the user may not execute, and shows the others to monitors. It is nil if neither
-// is needed.
+// is needed. With a nil cmd the script only asks: nothing is logged or shown.
 func (s *Session) Guard() func(cmd *command.Command, args [][]byte) string {
 	rights := s.scriptRights()
 	if s.srv.monitors.n.Load() == 0 {
@@ -77,7 +77,7 @@ func (s *Session) Guard() func(cmd *command.Command, args [][]byte) string {
 		if rights != nil {
 			refusal = rights(cmd, args)
 		}
-		if refusal == "" && !cmd.Flags.Has(command.Admin) {
+		if refusal == "" && cmd != nil && !cmd.Flags.Has(command.Admin) {
 			s.showFrom("lua", cmd, args)
 		}
 		return refusal

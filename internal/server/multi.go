@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/resp"
@@ -54,6 +55,8 @@ type Transaction struct {
 	failed bool     // a command could not be queued
 
 	account int32 // of the first command that has one, and one more; see Accountant
+
+	firstScript time.Time // when EXEC started it
 }
 
 type queuedCommand struct {

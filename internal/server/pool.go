@@ -44,6 +44,12 @@ func (p *pool) get(size int) []byte {
 	return make([]byte, 0, size)
 }
 
+// has tells whether get would allocate nothing.
+func (p *pool) has(size int) bool {
+	i, _ := class(size)
+	return len(p.free[i]) > 0
+}
+
 // put takes a buffer that nobody uses any more, or leaves it to the collector.
 func (p *pool) put(b []byte) {
 	i := 0

@@ -27,6 +27,11 @@ type transport interface {
 	book(force bool) bool
 	// heavy is what the session adds to budget.heavy; from any goroutine.
 	heavy() int64
+	// overtake lets others wait no longer for its large replies; from any goroutine.
+	overtake()
+	// acked is how many bytes the client's machine has acknowledged, 0 if that is
+	// not known; from any goroutine.
+	acked() uint64
 }
 
 // How a session is asked to end, by increasing force.

@@ -206,6 +206,8 @@ func (s *Session) handle(cmd *command.Command, args [][]byte) {
 	case s.stale && !s.fresh(cmd):
 		s.later, s.laterArgs = cmd, args
 		return
+	case s.mayWait && s.overstays(cmd):
+		s.w.Error(errLastScripts)
 	case s.mayWait:
 		s.showScript(cmd, args)
 		s.srv.o.Handler.Exec(s, cmd, args, &s.w)

@@ -164,11 +164,19 @@ func (s *Session) scriptRights() func(cmd *command.Command, args [][]byte) strin
 		return nil
 	}
 	return func(cmd *command.Command, args [][]byte) string {
+		asks := cmd == nil
+		if asks {
+			if cmd = command.Lookup(args[0]); cmd.Subs != nil && len(args) > 1 {
+				cmd = cmd.Sub(args[1])
+			}
+		}
 		d := s.rules().Check(cmd, args)
 		if d.Reason == acl.Allowed {
 			return ""
 		}
-		s.denied(d, "lua", cmd, args)
+		if !asks {
+			s.denied(d, "lua", cmd, args)
+		}
 		switch d.Reason {
 		case acl.DeniedKey:
 			return "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments"
@@ -189,8 +197,11 @@ func (s *Session) MayUseChannel(channel []byte, pattern bool) bool {
 }
 
 // Denied returns the error for a queued command that the user may no longer
-// execute, "" for others.
+// execute or that comes too late, "" for others.
 func (t *Transaction) Denied(i int) string {
+	if t.overstays(i) {
+		return errExecScripts
+	}
 	s := t.s
 	if s.free() {
 		return ""

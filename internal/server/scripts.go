@@ -1,0 +1,40 @@
+package server
+
+import (
+	"time"
+
+	"github.com/ringcache/ringcache/internal/command"
+)
+
+// Each script has a time limit, but a pipeline or transaction can hold thousands.
+const (
+	// lastScripts is how long a turn goes on starting scripts in a session that was
+	// told to end.
+	lastScripts = time.Second
+	// execScripts is how long a transaction, which holds a shard, goes on starting them.
+	execScripts = 5 * time.Second
+
+	errLastScripts = "ERR the script was not run: the connection is being closed"
+	errExecScripts = "ERR the script was not run: the scripts of this transaction have run for more than 5 s; split it"
+)
+
+func isScript(cmd *command.Command) bool {
+	return cmd.ID >= command.Eval && cmd.ID <= command.EvalSHARO
+}
+
+// overstays tells whether the command is a script that would delay the session's end.
+func (s *Session) overstays(cmd *command.Command) bool {
+	return isScript(cmd) && s.stop.Load() != stopNot && s.srv.now().Sub(s.now) > lastScripts
+}
+
+// overstays tells whether command i is a script for which no time is left.
+func (t *Transaction) overstays(i int) bool {
+	if !isScript(t.cmds[i].cmd) {
+		return false
+	}
+	now := t.s.srv.now()
+	if t.firstScript.IsZero() {
+		t.firstScript = now
+	}
+	return now.Sub(t.firstScript) > execScripts
+}
