@@ -249,13 +249,11 @@ func (r *Node) Drain(ctx context.Context) error { return r.drain(ctx, SessionTim
 
 func (r *Node) drain(ctx context.Context, sessions time.Duration) error {
 	r.reg.end()
-	var err error
+	err := r.n.Drain(ctx)
 	if r.n.Staying() {
 		// The entries are written while the port still answers, lest the others
 		// take this node for dead before it is back.
-		err = r.n.Close()
-	} else {
-		err = r.n.Drain(ctx)
+		err = errors.Join(err, r.n.Close())
 	}
 	if r.srv != nil {
 		last, cancel := context.WithTimeout(ctx, sessions)

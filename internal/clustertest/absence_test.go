@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -142,5 +143,49 @@ func TestLeaveRightAfterJoinLostKeys(t *testing.T) {
 		}
 		s.Kill("b")
 		wantKeys(t, s, ring.Slots-deleted)
+	})
+}
+
+// TestJoinCalledOffLostKeys: the joiner begins to leave while an agreement is on its way to it.
+func TestJoinCalledOffLostKeys(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		filled(t, s, "a", "b")
+		s.Net.Rate(2 << 20)
+		c := s.Open("c", atOnce, "a:7001")
+		started := start(c)
+		for s.Get("a").Node.CededSlots() == 0 {
+			pass(50 * time.Microsecond)
+		}
+		if err := errors.Join(c.Node.Drain(t.Context()), <-started); err != nil {
+			t.Fatal(err)
+		}
+		s.Kill("c")
+		wantKeys(t, s, ring.Slots)
+	})
+}
+
+// TestSeedlessWarmRestartServedDeletedKey: the node finds its cluster by its file. The other
+// one then restarts while it still has values to hand back.
+func TestSeedlessWarmRestartServedDeletedKey(t *testing.T) {
+	dir := t.TempDir()
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Change = func(o *node.Options) { o.WarmDir = dir }
+		filled(t, s, "a", "b")
+		key := keyOf(placedAt(t, s, "a"))
+		s.Do("a", "SET", key, "old")
+		save := func(name string) {
+			s.Get(name).Node.Stay()
+			_ = s.Get(name).Node.Drain(t.Context())
+			s.Kill(name)
+			pass(30 * time.Second)
+		}
+		save("a")
+		s.Do("b", "DEL", key)
+		fill(t, s, s.Get("b"))
+		s.Add("a")
+		wantText(t, s.Do("a", "GET", key), "")
+		save("b")
+		s.Add("b", "a")
+		wantKeys(t, s, ring.Slots)
 	})
 }

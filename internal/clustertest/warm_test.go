@@ -232,13 +232,15 @@ func TestNobodyKnowsWhatHappenedMeanwhile(t *testing.T) {
 		openWarm(t, s, "a", dir)
 		pass(time.Second)
 		wantText(t, s.Do("a", "SET", "fresh", "v"), "OK")
-		if pass(450 * time.Second); s.keys() < had/8 || s.keys() > had*7/8 {
+		s.Add("b", "a") // it cannot know either, and the slots that it takes fade too
+		_ = s.Get("a").Node.Drain(t.Context())
+		if pass(440 * time.Second); s.keys() < had/8 || s.keys() > had*7/8 {
 			t.Errorf("half way, %d of %d keys are left", s.keys(), had)
 		}
-		if pass(149 * time.Second); s.keys() != 1 {
+		if pass(155 * time.Second); s.keys() != 1 {
 			t.Errorf("%d keys are left after ten minutes, want the one that was written since", s.keys())
 		}
-		events := s.Do("a", "RING", "EVENTS").Elems
+		events := s.Do("b", "RING", "EVENTS").Elems
 		if text, _ := events[len(events)-1].Find("text"); !strings.Contains(text.Text(), "(faded)") {
 			t.Error("no event tells of it")
 		}

@@ -1,32 +1,54 @@
 package handoff
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lineage"
 )
 
-// absence is a time in which this node did not run, as long as it has met no member that
-// did: others may have served its slots and vanished, and nobody would know.
-type absence struct{ since, back int64 }
-
-// checkAbsence lets everything from before an absence fade if no such member has come.
-func (b *Barrier) checkAbsence() {
-	if b.away.since != 0 && !b.owning { // it serves nothing, and has asked nobody yet
-		b.away.back = b.millis()
-	}
-	a := b.away
-	if a.since == 0 || b.millis()-a.back < lineage.Grace.Milliseconds() {
-		return
-	}
-	b.away = absence{}
+// doubt notes that this node did not run since a time. Others may have served its slots and
+// vanished; only a member that was there before can know. Until one has agreed, all fades.
+func (b *Barrier) doubt(since int64) {
+	now := b.millis()
+	b.elders = nil
 	for slot, old := range b.history {
-		if old != nil && old.Born < a.back {
-			h := old.With(lineage.Gap{At: a.back, Due: a.back + lineage.FadeFor.Milliseconds()})
+		if old != nil {
+			h := old.With(lineage.Gap{Since: since, Node: nodeOf(b.self), At: now, Due: now + lineage.FadeFor.Milliseconds()})
 			b.setHistory(uint16(slot), &h)
 		}
 	}
 }
+
+// vouch notes the agreement of a member that has been there since a time.
+func (b *Barrier) vouch(p Peer, since int64) {
+	if slices.ContainsFunc(b.elders, func(e elder) bool { return e.node == nodeOf(p) }) || len(b.elders) == 2 && b.elders[1].since <= since {
+		return
+	}
+	b.elders = append(slices.Clone(b.elders[:min(len(b.elders), 1)]), elder{nodeOf(p), since})
+	slices.SortFunc(b.elders, func(x, y elder) int { return cmp.Compare(x.since, y.since) })
+	for _, slot := range slices.Collect(maps.Keys(b.fading)) {
+		if h := b.history[slot].Without(b.isVouched); len(h.Gaps) < len(b.history[slot].Gaps) {
+			b.setHistory(slot, &h)
+		}
+	}
+}
+
+func (b *Barrier) isVouched(g lineage.Gap) bool {
+	vouches := func(e elder) bool { return e.node != g.Node && e.since <= g.Since }
+	return g.Since != 0 && (vouches(elder{nodeOf(b.self), b.started}) || slices.ContainsFunc(b.elders, vouches))
+}
+
+// elder is a node that has been there since a time.
+type elder struct {
+	node  uint64
+	since int64
+}
+
+// nodeOf is a short name that all processes of a node share.
+func nodeOf(p Peer) uint64 { return Peer{ID: p.ID}.Process() }
 
 // Recheck is for a node that may have missed its own removal: it asks every member for all of
 // its slots. It serves on unless one of them objects; see Answered. stood is how long the
@@ -35,8 +57,8 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 	if b.retired || b.cur == nil {
 		return nil
 	}
-	if now := b.millis(); stood > 0 && b.away.since == 0 && b.owning {
-		b.away = absence{now - stood.Milliseconds(), now}
+	if stood > 0 && b.owning {
+		b.doubt(b.millis() - stood.Milliseconds())
 	}
 	b.mergeReported()
 	b.rechecking, b.suspended = true, false
@@ -78,7 +100,7 @@ func (b *Barrier) Save() *lineage.Report {
 // other members. Call it before the first Adopt.
 func (b *Barrier) Restore(r *lineage.Report, clustered bool) {
 	if b.started = r.Started; clustered {
-		b.away = absence{r.Now, b.millis()}
+		b.stopped = r.Now
 	}
 	for _, p := range r.Parts {
 		h := p.History

@@ -58,10 +58,11 @@ type Barrier struct {
 	stamps  []uint64               // per slot: lastAsk when it was last opened or given up here
 	holders holders
 
-	started    int64 // see lineage.Report
-	away       absence
-	rechecking bool // from Recheck until every member has agreed
-	suspended  bool // a member has objected since
+	started    int64   // see lineage.Report
+	stopped    int64   // when the process before ended in a cluster, until this one owns slots
+	elders     []elder // the two oldest that have agreed since doubt: none vouches for itself
+	rechecking bool    // from Recheck until every member has agreed
+	suspended  bool    // a member has objected since
 
 	copies *Copies
 	sealer Sealer              // nil: copies at a taker are never known to be the latest
@@ -71,7 +72,7 @@ type Barrier struct {
 
 // Counts are the figures of a Barrier, in slots.
 type Counts struct {
-	// Now: waiting for agreement, served for another owner, kept for another, fading.
+	// Now: waiting for agreement, not asked for by their owner yet, ceded, fading.
 	Gained, Lost, Ceded, Fading int
 	// Since the start: copies became the content; copies stayed in a handover.
 	TakenOver, Kept int
@@ -85,6 +86,11 @@ type Counts struct {
 func (b *Barrier) Counts() Counts {
 	c := b.counts
 	c.Gained, c.Lost, c.Ceded, c.Fading = b.gained.Len(), b.lost.Len(), len(b.ceded), len(b.fading)
+	for slot, p := range b.parked {
+		if b.offers(p) && !b.gained.Has(slot) {
+			c.Lost++
+		}
+	}
 	c.Unconfirmed = b.rechecking && !b.suspended
 	return c
 }
@@ -124,6 +130,7 @@ func (b *Barrier) Adopt(t *Targets) []Ask {
 		return nil
 	}
 	b.mergeReported()
+	b.parkReported()
 	b.meet(t)
 	b.endCessions(func(taker Peer) bool {
 		now, ok := t.peer(taker.ID)
@@ -140,7 +147,10 @@ func (b *Barrier) askAnew() []Ask {
 	clear(b.pending)
 	b.gained, b.lost, b.reports = Set{}, Set{}, nil
 	owned := t.owned(t.index(b.self.ID))
-	b.owning = owned.Len() > 0
+	if b.owning = owned.Len() > 0; b.owning && b.stopped != 0 {
+		b.doubt(b.stopped)
+		b.stopped = 0
+	}
 	for s := range t.Owner {
 		slot := uint16(s)
 		on := b.slots.Serving(slot)

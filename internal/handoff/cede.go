@@ -36,7 +36,6 @@ type cededSlot struct {
 	since  time.Time
 	told   Peer // who has heard of it last
 	legacy bool // the taker is; see Request
-	copies bool // nothing is lost if nobody takes it
 	// passed: somebody else may have served the slot since. A window that the taker has open
 	// goes on, but the entries are offered no more.
 	passed bool
@@ -51,6 +50,10 @@ func (b *Barrier) park(slot uint16, live bool) {
 	b.lost.Remove(slot)
 	b.parked[slot] = parkedSlot{live: live, since: b.now()}
 }
+
+// offers tells whether a parked branch goes to the owner of its slot. A node that is still
+// joining will own most of its file's slots in a moment.
+func (b *Barrier) offers(p parkedSlot) bool { return !p.stored || b.owning }
 
 // parkAll ends all serving. Copies go: nobody has kept them up to date.
 func (b *Barrier) parkAll() {
@@ -82,7 +85,7 @@ func (b *Barrier) branch(slot uint16, take bool) lineage.Branch {
 // cede gives a parked branch to the asker, with its entries if they are wanted.
 func (b *Barrier) cede(slot uint16, q *Request, wanted bool) cededSlot {
 	p := b.parked[slot]
-	c := cededSlot{Cession: Cession{q.From, q.Ask}, since: b.now(), legacy: q.Legacy, copies: p.copies}
+	c := cededSlot{Cession: Cession{q.From, q.Ask}, since: b.now(), legacy: q.Legacy}
 	c.Slot, c.Rests = slot, b.slots.Rests(slot)
 	c.Branch = b.branch(slot, true)
 	b.stamps[slot] = b.lastAsk
@@ -129,7 +132,7 @@ func (b *Barrier) dropEntries(c *cededSlot) {
 		return
 	}
 	why := NotHandedOver
-	if c.copies {
+	if c.HasCopies() && len(c.Changes.Keys) == 0 {
 		why = Redundant
 	}
 	b.slots.DropSlot(c.Slot, why)

@@ -30,9 +30,7 @@ func (b *Barrier) Tick() (dropped bool, since int64) {
 		return false, 0
 	}
 	b.holders.tick(b.cur, b.now())
-	b.checkAbsence()
 	now := b.millis()
-	since = b.away.back
 	for slot, f := range b.fading {
 		if since == 0 || f.Before < since {
 			since = f.Before

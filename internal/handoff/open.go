@@ -35,9 +35,7 @@ func (b *Barrier) noteReport(from Peer, a *Answer) (clash Set) {
 	if report == nil {
 		report = b.legacyReport(from, a)
 	}
-	if b.away.since >= report.Started {
-		b.away = absence{} // it would know of a holder that has vanished since
-	}
+	b.vouch(from, report.Started)
 	if b.reports == nil {
 		b.reports = make(map[uint16]slotReports, len(report.Parts))
 	}
@@ -101,6 +99,21 @@ func (b *Barrier) mergeReported() {
 	}
 }
 
+// parkReported accepts the entries that were ceded for gained slots which will not be opened
+// under these targets. Their givers cannot know that, and would offer them to nobody else.
+func (b *Barrier) parkReported() {
+	b.gained.Each(func(slot uint16) {
+		parts := slices.DeleteFunc(slices.Clone(b.reports[slot].parts), func(r reported) bool { return r.from.Ask == 0 || r.legacy })
+		if c, ceded := b.ceded[slot]; len(parts) == 0 || ceded && !parts[0].Continues(&c.History) {
+			return
+		}
+		b.lastAsk++
+		b.reports[slot] = slotReports{parts: parts}
+		b.merge(slot, nil)
+		b.parked[slot] = parkedSlot{live: parts[0].Live, since: b.now()}
+	})
+}
+
 // open merges the branches of slots and serves them. It is the only place that sets a bit:
 // that of a slot to which every member has agreed, or which it has just cleared itself.
 func (b *Barrier) open(slots *Set) {
@@ -147,6 +160,7 @@ func (b *Barrier) merge(slot uint16, blank *lineage.History) {
 		}
 	}
 	h, fates := lineage.Merge(now, branches, lost)
+	h = h.Without(b.isVouched)
 	b.setHistory(slot, &h)
 	if local >= 0 {
 		b.keep(slot, &parts[local], fates[local])

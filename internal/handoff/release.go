@@ -44,27 +44,29 @@ type Offer struct {
 // served by nobody in between.
 func (b *Barrier) Release(q Request) (Answer, []Ask) {
 	switch {
-	case b.retired:
+	case b.retired && q.Legacy:
 		return Answer{Agreed: true}, nil
+	case b.retired:
+		return Answer{Agreed: true, Report: &lineage.Report{Now: b.millis(), Started: b.millis()}}, nil
 	case b.cur == nil:
 		return Answer{Why: "this node has no view yet"}, nil
 	case len(q.Ranges) == 0:
 		return Answer{Agreed: true}, b.remind(q.From.ID)
 	}
-	var served Set
+	var held Set
 	for slot := range each(q.Ranges) {
 		owner, ok := b.cur.owner(slot)
 		if !ok || owner != q.From.ID || owner == b.self.ID {
 			return Answer{Why: fmt.Sprintf("slot %d belongs to %s in view %016x", slot, ownerName(owner, ok), b.cur.Hash)}, nil
 		}
-		if b.slots.Serving(slot) {
-			served.Add(slot)
+		if p, ok := b.parked[slot]; ok && b.offers(p) || b.slots.Serving(slot) {
+			held.Add(slot)
 		}
 	}
-	if served.Len() > 0 && !q.Last {
+	if held.Len() > 0 && !q.Last {
 		return Answer{Ready: true}, nil
 	}
-	return b.agree(&q, &served), nil
+	return b.agree(&q, &held), nil
 }
 
 func ownerName(id topology.NodeID, ok bool) string {
@@ -75,9 +77,9 @@ func ownerName(id topology.NodeID, ok bool) string {
 }
 
 // agree gives up the slots of a request.
-func (b *Barrier) agree(q *Request, served *Set) Answer {
+func (b *Barrier) agree(q *Request, held *Set) Answer {
 	b.noteAgreement(q.From, q.Ranges)
-	report := &lineage.Report{Now: b.millis(), Started: b.started, Parts: make([]lineage.Part, 0, served.Len())}
+	report := &lineage.Report{Now: b.millis(), Started: b.started, Parts: make([]lineage.Part, 0, held.Len())}
 	pull := SetOf(q.Pull)
 	term := b.lastAsk + 1 // those that end here are later than all before
 	var used, ceded Set
@@ -85,13 +87,12 @@ func (b *Barrier) agree(q *Request, served *Set) Answer {
 		if lost, ok := b.holders.replace(slot, q.From, q.Ask, b.cur, b.now()); ok {
 			report.Lost = append(report.Lost, lineage.Loss{Slot: slot, Holder: lost})
 		}
-		if served.Has(slot) {
+		if b.slots.Serving(slot) {
 			b.park(slot, true)
 		} else {
 			b.yieldCopies(slot, q.From, pull.Has(slot))
 		}
-		// A node that is still joining will own most of its file's slots in a moment.
-		if p, ok := b.parked[slot]; ok && (!p.stored || b.owning) {
+		if p, ok := b.parked[slot]; ok && b.offers(p) {
 			b.lastAsk = term
 			c := b.cede(slot, q, pull.Has(slot))
 			if p.live && c.Used() {
@@ -176,7 +177,7 @@ func (b *Barrier) Reminders() (asks []Ask) {
 	}
 	b.lost.Each(func(slot uint16) { remind(slot, b.self.ID) })
 	for slot, p := range b.parked {
-		if !p.stored || b.owning {
+		if b.offers(p) {
 			remind(slot, b.self.ID)
 		}
 	}

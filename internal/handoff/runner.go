@@ -14,6 +14,7 @@ import (
 // Bounds of the asking.
 const (
 	askTimeout     = time.Second            // one RELEASE call
+	adoptWait      = 500 * time.Millisecond // how long new targets wait for the answers under way
 	renewAfter     = time.Second            // age at which an agreement is asked for again; see Barrier.Renew
 	repeatMin      = 20 * time.Millisecond  // first wait before an Ask is repeated; each further one is half as long again
 	repeatJitter   = 30 * time.Millisecond  // added at random
@@ -50,6 +51,8 @@ type Runner struct {
 	closed bool
 	void   context.CancelFunc // ends the Asks of the current targets
 	askCtx context.Context
+	flying map[uint64]bool // Asks that are under way, to members that have not failed
+	quiet  int             // callers of Quiesce that have not resumed
 
 	changed atomic.Pointer[chan struct{}] // closed and replaced, under mu, whenever bits or targets changed
 }
@@ -57,7 +60,8 @@ type Runner struct {
 // NewRunner starts a Runner for a node that serves nothing yet.
 func NewRunner(o RunnerOptions) *Runner {
 	now := func() time.Time { return time.UnixMilli(o.Log.Now()) }
-	r := &Runner{o: o, b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: lineage.NewRecorder(o.Log, o.Seeded)}
+	r := &Runner{o: o, flying: map[uint64]bool{},
+		b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: lineage.NewRecorder(o.Log, o.Seeded)}
 	changed := make(chan struct{})
 	r.changed.Store(&changed)
 	r.b.opening = r.wake
@@ -82,6 +86,7 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 	if r.b.cur == nil || r.b.cur.Hash != t.Hash {
 		r.void()
 		r.askCtx, r.void = context.WithCancel(r.ctx)
+		clear(r.flying)
 		r.rec.Members(t.owners())
 	}
 	r.rec.Suspect(suspects)
@@ -89,6 +94,50 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 	then()
 	r.wake()
 	r.start(asks)
+}
+
+// Quiesce lets the Asks under way end, for adoptWait at most, and sends none until resume is
+// called. New targets would void their answers, which may bring entries.
+func (r *Runner) Quiesce() (resume func()) {
+	ctx, cancel := context.WithTimeout(r.ctx, adoptWait)
+	defer cancel()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.quiet++
+	r.waitWhile(ctx, func() bool { return len(r.flying) > 0 })
+	clear(r.flying) // nobody waits for these again
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.quiet--
+		r.wake()
+	}
+}
+
+// waitWhile is called under mu, and gives it up while it waits.
+func (r *Runner) waitWhile(ctx context.Context, cond func() bool) {
+	for ; cond() && ctx.Err() == nil; r.mu.Lock() {
+		changed := r.Changed()
+		r.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// depart notes that an Ask leaves; false if it is void.
+func (r *Runner) depart(ctx context.Context, a Ask, awaited bool) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.waitWhile(ctx, func() bool { return r.quiet > 0 })
+	if ctx.Err() != nil || a.ID != 0 && !r.b.isPending(a) {
+		return false
+	}
+	if awaited && a.ID != 0 {
+		r.flying[a.ID] = true
+	}
+	return true
 }
 
 // Release answers a RELEASE of a member. It never blocks on I/O.
@@ -208,7 +257,7 @@ func (r *Runner) start(asks []Ask) {
 
 func (r *Runner) askLoop(ctx context.Context, a Ask) {
 	wait, last := repeatMin, ""
-	for {
+	for failed := false; r.depart(ctx, a, !failed); {
 		call, done := context.WithTimeout(ctx, askTimeout)
 		sent := r.o.Log.Now()
 		answer, err := r.o.Send(call, a)
@@ -217,7 +266,7 @@ func (r *Runner) askLoop(ctx context.Context, a Ask) {
 			return
 		}
 		longest, why := repeatMax, answer.Why
-		if err != nil {
+		if failed = err != nil; failed {
 			answer, longest, why = Answer{}, failureMax, err.Error()
 		} else if answer.Report != nil {
 			answer.Report.Localize(sent, r.o.Log.Now())
@@ -254,7 +303,7 @@ func (r *Runner) askLoop(ctx context.Context, a Ask) {
 func (r *Runner) answered(a Ask, answer Answer) (next Ask, changed <-chan struct{}, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.closed {
+	if delete(r.flying, a.ID); r.closed {
 		return a, nil, false
 	}
 	if answer.Report != nil {
@@ -264,7 +313,7 @@ func (r *Runner) answered(a Ask, answer Answer) (next Ask, changed <-chan struct
 	}
 	before, _ := r.b.Current(a)
 	r.start(r.b.Answered(a, answer))
-	if next, ok = r.b.Current(a); !ok || answer.Agreed || next.Last != before.Last {
+	if next, ok = r.b.Current(a); !ok || answer.Agreed || r.quiet > 0 || next.Last != before.Last {
 		r.wake() // bits have changed, or another may send its last Ask now
 	}
 	return next, r.Changed(), ok

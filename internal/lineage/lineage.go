@@ -44,6 +44,9 @@ type Gap struct {
 	At     int64 // entries that were written later are not concerned
 	Due    int64 // when the others must be gone; 0: there are none
 	Copied bool  // those are copies of the holder's entries
+	// Since, if not 0, is when Node stopped running: anybody may have served in its place.
+	Since int64
+	Node  uint64
 }
 
 // History says where a branch comes from.
@@ -117,26 +120,29 @@ func (h *History) gapOf(process uint64) int {
 }
 
 // With returns h with one more gap. Gaps of one holder become one. Of too many the oldest
-// is forgotten, unless entries are to fade for it: then it loses its holder.
+// is forgotten, unless entries are to fade for it: then it joins the next.
 func (h History) With(g Gap) History {
 	h.Gaps = slices.Clone(h.Gaps)
-	if i := h.gapOf(g.Holder.Process); i >= 0 {
-		old := h.Gaps[i]
-		g.Holder.Ask, g.At, g.Copied = max(g.Holder.Ask, old.Holder.Ask), max(g.At, old.At), g.Copied || old.Copied
-		if g.Due == 0 || old.Due != 0 && old.Due < g.Due {
-			g.Due = old.Due
+	if i := h.gapOf(g.Holder.Process); i >= 0 && g.Holder.Process != 0 {
+		h.Gaps[i] = g.join(h.Gaps[i])
+		return h
+	}
+	if h.Gaps = append(h.Gaps, g); len(h.Gaps) > maxGaps {
+		if oldest := h.Gaps[0]; oldest.Due != 0 {
+			both := oldest.join(h.Gaps[1])
+			h.Gaps[1] = Gap{At: both.At, Due: both.Due}
 		}
-		h.Gaps[i] = g
-		return h
+		h.Gaps = h.Gaps[1:]
 	}
-	if h.Gaps = append(h.Gaps, g); len(h.Gaps) <= maxGaps {
-		return h
+	return h
+}
+
+func (g Gap) join(o Gap) Gap {
+	g.Holder.Ask, g.At, g.Copied = max(g.Holder.Ask, o.Holder.Ask), max(g.At, o.At), g.Copied || o.Copied
+	if g.Due == 0 || o.Due != 0 && o.Due < g.Due {
+		g.Due = o.Due
 	}
-	oldest := h.Gaps[0]
-	if h.Gaps = h.Gaps[1:]; oldest.Due == 0 {
-		return h
-	}
-	return h.With(Gap{At: oldest.At, Due: oldest.Due})
+	return g
 }
 
 // Without returns h without the gaps for which closed returns true.
@@ -150,18 +156,24 @@ func (h History) Without(closed func(Gap) bool) History {
 // Fade says that the entries written before a time go, evenly between Start and Due.
 type Fade struct{ Before, Start, Due int64 }
 
-// Fade returns what the gaps ask for; false if no entry is in doubt.
+// Fade returns what the gaps ask for next; false if no entry is in doubt. A gap that is due
+// much later has its turn afterwards.
 func (h *History) Fade() (Fade, bool) {
 	f := Fade{Start: math.MaxInt64, Due: math.MaxInt64}
 	for _, g := range h.Gaps {
-		if g.Due == 0 {
+		if g.Due != 0 {
+			f.Due = min(f.Due, g.Due)
+		}
+	}
+	for _, g := range h.Gaps {
+		if g.Due == 0 || g.Due-f.Due > Grace.Milliseconds()/2 {
 			continue
 		}
 		start := g.Due - FadeFor.Milliseconds()
-		if g.Holder.Process != 0 {
+		if g.Holder.Process != 0 || g.Since != 0 {
 			start += Grace.Milliseconds()
 		}
-		f = Fade{max(f.Before, g.At), min(f.Start, start), min(f.Due, g.Due)}
+		f.Before, f.Start = max(f.Before, g.At), min(f.Start, start)
 	}
 	return f, f.Due != math.MaxInt64
 }
@@ -172,7 +184,9 @@ func (h History) Faded() History {
 	f, _ := h.Fade()
 	out := History{Born: max(h.Born, f.Before), Terms: h.Terms}
 	for _, g := range h.Gaps {
-		if g.Holder.Process != 0 {
+		if g.At > f.Before {
+			out.Gaps = append(out.Gaps, g)
+		} else if g.Holder.Process != 0 {
 			out.Gaps = append(out.Gaps, Gap{Holder: g.Holder, At: g.At})
 		}
 	}

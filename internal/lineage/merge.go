@@ -67,7 +67,8 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Fate) {
 			h = h.With(Gap{At: now, Due: due})
 		}
 		for _, g := range h.Gaps {
-			if g.Holder.Process != 0 && b.Born <= g.At && b.gapOf(g.Holder.Process) < 0 {
+			own := b.gapOf(g.Holder.Process) // the holder may have gone on after this side lost it
+			if g.Holder.Process != 0 && b.Born <= g.At && (own < 0 || b.Gaps[own].At+clearlyLater < g.At) {
 				g.Due, f.Unsure = due, true
 				h = h.With(g)
 			}

@@ -33,6 +33,9 @@ func TestMerge(t *testing.T) {
 		{"unless it holds more", func(o, y *Branch) { o.Changes.Unlisted, y.Entries = 70, 99 }, "78 78 fades"},
 		{"a holder crashed in between", func(_, y *Branch) { y.Gaps[0].Holder.Process = 3 }, "78 78 fades"},
 		{"which had held the old one earlier", func(o, y *Branch) { o.Terms, y.Gaps[0].Holder = []Term{{3, 1}, {1, 5}}, Term{3, 2} }, "78 78 fades"},
+		{"both miss a holder that went on for one", func(o, y *Branch) {
+			o.Gaps, y.Gaps = []Gap{{Holder: Term{3, 1}, At: 1}}, []Gap{{Holder: Term{3, 1}, At: 2 + clearlyLater}}
+		}, "78 78 fades"},
 		{"an empty branch has nothing to doubt", func(o, y *Branch) { o.Entries, y.Changes.Unlisted, y.Gaps[0].Holder.Process = 0, 70, 3 }, "-- 78"},
 		{"copies give way to their original", func(_, y *Branch) { y.History, y.Changes.Keys = Copies(Term{1, 4}, 50), changed(60) }, "-8 7-"},
 		{"copies without it fade", func(o, y *Branch) { y.History, o.Entries, o.Changes.Keys = Copies(Term{3, 4}, 50), 0, changed(40) }, "-- -8 fades"},
@@ -75,5 +78,16 @@ func TestHistoryIsBounded(t *testing.T) {
 	}
 	if h = h.Faded(); h.Born != 99 || slices.ContainsFunc(h.Gaps, func(g Gap) bool { return g.Due != 0 }) {
 		t.Errorf("after fading: %+v", h)
+	}
+}
+
+// TestSecondIncidentEmptiedAFadingSlot: what was refilled gets ten minutes of its own.
+func TestSecondIncidentEmptiedAFadingSlot(t *testing.T) {
+	h := History{}.With(Gap{At: 1, Due: 600_000}).With(Gap{At: 590_000, Due: 1_180_000})
+	for _, want := range h.Gaps {
+		if f, _ := h.Fade(); f.Before != want.At || f.Due != want.Due {
+			t.Errorf("%+v, want %+v", f, want)
+		}
+		h = h.Faded()
 	}
 }

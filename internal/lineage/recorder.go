@@ -15,7 +15,7 @@ const (
 	leftFor = int64(10 * time.Minute / time.Millisecond)
 	// linger follows the last return: branches are merged by then.
 	linger = int64(30 * time.Second / time.Millisecond)
-	// recent is what a crowded log keeps when it makes room for a new absence.
+	// recent is what a full log keeps when it makes room for a new absence.
 	recent = int64(time.Minute / time.Millisecond)
 	// trimEvery is how often the log is rid of what is not needed.
 	trimEvery = int64(10 * time.Second / time.Millisecond)
@@ -91,6 +91,9 @@ func (r *Recorder) Expect(id topology.NodeID, until int64) {
 	_, member := r.members[id]
 	if _, known := r.absent[id]; !member && !known && until > now && len(r.absent) < maxAbsent {
 		r.absent[id] = until
+		if keys, most, _ := r.log.Listed(); keys >= most { // it has failed the earlier absences already
+			r.log.TrimChanges(now - recent)
+		}
 		r.begin(now)
 	}
 }
@@ -108,9 +111,6 @@ func (r *Recorder) Suspect(on bool) {
 }
 
 func (r *Recorder) begin(now int64) {
-	if keys, most, _ := r.log.Listed(); keys > most/2 {
-		r.log.TrimChanges(now - recent)
-	}
 	r.until = now + linger
 	r.log.ListChanges(true)
 }

@@ -45,7 +45,7 @@ func TestRecorder(t *testing.T) {
 		{"it drains", members(true, true, false), 0, false},
 		{"it has left", members(true, true), leftFor - 1, true},
 		{"for good", func() {}, linger, false},
-		{"another member misses one", func() { l.keys = 51; r.Expect(topology.NodeID{9}, 0) }, 0, true},
+		{"another member misses one", func() { l.keys = 100; r.Expect(topology.NodeID{9}, 0) }, 0, true},
 	} {
 		if step.do(); step.after > 0 {
 			l.now += step.after
@@ -56,7 +56,7 @@ func TestRecorder(t *testing.T) {
 		}
 	}
 	if l.trimmed != l.now-recent {
-		t.Error("a crowded log made no room for a new absence")
+		t.Error("a full log made no room for a new absence")
 	}
 	l.now += diedFor
 	if r.Tick(5); !l.on || l.trimmed != 5 {

@@ -71,7 +71,7 @@ func (r *Report) Localize(sent, received int64) {
 		late(&p.Changes.Unlisted, &p.Changes.Flushed)
 		for j := range p.Gaps {
 			late(&p.Gaps[j].At)
-			early(&p.Gaps[j].Due)
+			early(&p.Gaps[j].Due, &p.Gaps[j].Since)
 		}
 		for j := range p.Changes.Keys {
 			late(&p.Changes.Keys[j].At)
@@ -138,7 +138,14 @@ func (c *coder) part(p *Part) {
 	c.flag(&p.Giving)
 	c.time(&p.Born)
 	list(c, &p.Terms, maxTerms, c.term)
-	list(c, &p.Gaps, maxGaps, func(g *Gap) { c.term(&g.Holder); c.time(&g.At); c.time(&g.Due); c.flag(&g.Copied) })
+	list(c, &p.Gaps, maxGaps, func(g *Gap) {
+		c.term(&g.Holder)
+		c.time(&g.At)
+		c.time(&g.Due)
+		c.time(&g.Since)
+		number(c, &g.Node)
+		c.flag(&g.Copied)
+	})
 	c.time(&p.Changes.Unlisted)
 	c.time(&p.Changes.Flushed)
 	list(c, &p.Changes.Keys, len(c.buf)/6, func(k *engine.Change) { c.print(&k.Print); c.flag(&k.Blind); c.time(&k.At); c.time(&k.Written) })

@@ -14,12 +14,12 @@ import (
 func sample() *Report {
 	return &Report{Now: 1000, Started: 10, Lost: []Loss{{3, Term{4, 5}}}, Absent: map[topology.NodeID]int64{{1}: 2000},
 		Parts: []Part{{Slot: 16383, Giving: true, Rests: []Rest{{Term{6, 7}, []uint32{8}}}, Branch: Branch{Entries: 2, Live: true,
-			History: History{Born: 20, Terms: []Term{Final(9)}, Gaps: []Gap{{Term{1, 2}, 30, 3000, true}}},
+			History: History{Born: 20, Terms: []Term{Final(9)}, Gaps: []Gap{{Term{1, 2}, 30, 3000, true, 25, 11}}},
 			Changes: engine.Changes{Unlisted: 40, Keys: []engine.Change{{Print: engine.Print([]byte("key")), At: 1000, Written: 50}}}}}}}
 }
 
 // format1 is sample as it stands in warm files, and as other releases send it.
-const format1 = "e807bd0f01ff7f02010001a90f0109ffffffffffffffffff01010102950fa01f01810f0001e9c21bce0001ed0e010607010800000001030405010100000000000000000000000000000000000000d00f"
+const format1 = "e807bd0f01ff7f02010001a90f0109ffffffffffffffffff01010102950fa01f9f0f0b01810f0001e9c21bce0001ed0e010607010800000001030405010100000000000000000000000000000000000000d00f"
 
 func TestFormat1(t *testing.T) {
 	if got := hex.EncodeToString(sample().Encode()); got != format1 {

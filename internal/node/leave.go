@@ -19,6 +19,10 @@ import (
 // Of a ctx with a deadline a quarter, but no more than five seconds, is left
 // for what the caller has to end afterwards. Call Close then.
 func (n *Node) Drain(ctx context.Context) error {
+	if n.stay.Load() && !n.freeze.on.Load() && !n.hurry.Load() {
+		n.stopRamp()
+		n.finishMoves(ctx)
+	}
 	if n.membership() == nil || n.superseded.Load() || n.stay.Load() || n.freeze.on.Load() || n.draining.Swap(true) {
 		return nil
 	}

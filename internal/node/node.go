@@ -55,6 +55,7 @@ type Node struct {
 	refusals    atomic.Int64 // of peers, since the last line about one in the log
 	lastRefusal atomic.Int64 // when that was, in ms
 
+	former   []string    // the other members that the warm file names; set by Open
 	restored bool        // entries were found in the warm file; set by Open
 	active   atomic.Bool // was active once, so that its engine may have changed
 	running  atomic.Bool // Start has ended well

@@ -25,6 +25,9 @@ const keepLimit = 30 * time.Second
 // copies are up to date.
 const lastCopiesWait = time.Second
 
+// finishWait bounds finishMoves.
+const finishWait = 10 * time.Second
+
 // WarmOff as Options.WarmDir keeps no entries over a restart.
 const WarmOff = "off"
 
@@ -34,6 +37,7 @@ type warmNote struct {
 	Cluster string
 	Boot    uint64
 	Members []handoff.Peer // the others of the last View
+	Addrs   []string       // theirs; missing in format 1
 	Report  []byte         // a lineage.Report of the slots; missing in format 1
 }
 
@@ -98,8 +102,33 @@ func (n *Node) restore(took time.Duration) {
 		return
 	}
 	n.barrier.Restore(report, note.Members)
-	n.restored = true
+	n.restored, n.former = true, note.Addrs
 	n.log.Info("took over the entries of the process before", append(args, "entries", a.Entries, "bytes", a.Bytes, "other_members_then", len(note.Members))...)
+}
+
+// rejoin tries the members of the process before, for a node that its seeds have left alone:
+// it would serve entries that they may have changed.
+func (n *Node) rejoin(ctx context.Context) {
+	if len(n.former) == 0 || n.o.Seeded || n.View().Len() > 1 {
+		return
+	}
+	for _, addr := range n.former {
+		n.seeds.Add(addr)
+	}
+	round, cancel := context.WithTimeout(ctx, startWait)
+	defer cancel()
+	if reached, _ := n.membership().Join(round); reached > 0 { // if not, it is the first one back
+		n.awaitPeers(ctx)
+	}
+}
+
+// finishMoves gives entries on their way from or to a node that stays the time to arrive: no
+// file holds them.
+func (n *Node) finishMoves(ctx context.Context) {
+	end := time.Now().Add(finishWait)
+	for f := n.transfer.Figures(); f.Windows+f.Ceded > 0 && ctx.Err() == nil && time.Now().Before(end); f = n.transfer.Figures() {
+		<-time.After(rampTick)
+	}
 }
 
 // Stay says that this node ends to come back at once: Drain hands nothing over,
@@ -163,6 +192,7 @@ func (n *Node) closeEngine() error {
 		for _, m := range n.View().Members() {
 			if m.ID != n.id {
 				note.Members = append(note.Members, handoff.Peer{ID: m.ID, Boot: m.Boot})
+				note.Addrs = append(note.Addrs, m.Addr())
 			}
 		}
 		var err error

@@ -64,6 +64,7 @@ func (n *Node) begin(ctx context.Context) error {
 	if err := n.join(ctx); err != nil {
 		return err
 	}
+	n.rejoin(ctx)
 	n.learnPins(ctx)
 	n.active.Store(true)
 	if err := n.enter(ctx); err != nil {

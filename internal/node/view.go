@@ -136,6 +136,7 @@ func (n *Node) viewLoop() {
 // adopts it. It returns after what time it has to be repeated without any news;
 // 0: need not.
 func (n *Node) rebuild() (again time.Duration) {
+	defer n.barrier.Quiesce()()
 	n.viewMu.Lock()
 	defer n.viewMu.Unlock()
 	var snap membership.Snapshot
