@@ -21,7 +21,7 @@ TESTFLAGS ?=
 SLOW := . ./cmd/ringcache ./internal/drill ./internal/clustertest ./internal/handoff ./internal/engine ./internal/server
 SLOW_RACE := ./internal/engine ./internal/server . ./internal/clustertest ./internal/membership ./internal/handoff
 # Rooms that start no goroutine, in their tests neither: nothing for the race detector.
-ALONE := acl|glob|lint|operate|register|resp|ring
+ALONE := acl|glob|lineage|lint|operate|register|resp|ring
 
 .PHONY: help setup build test race race-all vet lint check fuzz soak-model soak-diff soak-memory bench bench-hitratio bench-memory bench-engine bench-restart bench-pair drill drill-all drill-soak drill-matrix drill-clients sim-evictions sim-scale docs fmt fmt-check ci
 

@@ -82,6 +82,7 @@ func TestUnreachableSeedIsNamedOnce(t *testing.T) {
 	seed := freeAddr(t)
 	addr := freeAddr(t)
 	text, code := refused(t, "serve", "--addr", addr, "--seeds", seed, "--join-timeout", "700ms")
+	_, text, _ = strings.Cut(text, "ringcache: ") // the error; the log before it tells of the attempts
 	if want := seed + ": connection refused"; code != 3 || strings.Count(text, want) != 1 || strings.Count(text, "no seed reachable") != 1 {
 		f.t.Errorf("exit code %d, want 3, and %q once in: %s", code, want, text)
 	}

@@ -164,7 +164,7 @@ func TestWarmRestartAlone(t *testing.T) {
 		s.Kill("a")
 		s.Rumours.Forget(s.ID("a"))
 		s.Add("b", "b")
-		a = openWarm(t, s, "a", dir, "b")
+		openWarm(t, s, "a", dir, "b")
 		s.Settled(watched()...)
 		pass(time.Second)
 		s.quiet(t)

@@ -50,8 +50,8 @@ func (t *Txn) Claim(n *Need) error {
 
 // room is the most bytes that the planned writes can take.
 func (t *Txn) room(n *Need) int64 {
-	s, a := t.s, &t.s.e.arena
-	segments := min(n.records, len(s.open)*buckets)
+	a := &t.s.e.arena
+	segments := min(n.records, len(t.s.open)*buckets)
 	leastKeys := a.blockBytes / bucketBytes * ways / 4 // of an index page
 	pages := min(n.records, (int(t.st.keys.Load())+n.records)/leastKeys) + 2
 	return (n.bytes>>a.blockShift + int64(segments+pages)) << a.blockShift
