@@ -25,7 +25,7 @@ func (h handler) TryExec(s *server.Session, cmd *command.Command, args [][]byte,
 	return h.n.Refuses(cmd, w) || h.n.TryExec(session{s}, cmd, args, w)
 }
 
-func (h handler) Preview(keys [][]byte) { h.n.Preview(keys) }
+func (h handler) Prefetch(keys [][]byte) { h.n.Prefetch(keys) }
 
 func (h handler) Closed(s *server.Session) {
 	h.n.Closed(session{s})

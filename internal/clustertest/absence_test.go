@@ -153,7 +153,7 @@ func TestJoinCalledOffLostKeys(t *testing.T) {
 		s.Net.Rate(2 << 20)
 		c := s.Open("c", atOnce, "a:7001")
 		started := start(c)
-		for s.Get("a").Node.CededSlots() == 0 {
+		for s.Get("a").Node.ExportedSlots() == 0 {
 			pass(50 * time.Microsecond)
 		}
 		if err := errors.Join(c.Node.Drain(t.Context()), <-started); err != nil {

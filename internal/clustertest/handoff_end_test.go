@@ -7,9 +7,9 @@ import (
 	"github.com/ringcache/ringcache/internal/ring"
 )
 
-// TestWarmRestartKeepsNothingCeded: what a node kept for another is not there when
+// TestWarmRestartKeepsNothingExported: what a node kept for another is not there when
 // it comes back.
-func TestWarmRestartKeepsNothingCeded(t *testing.T) {
+func TestWarmRestartKeepsNothingExported(t *testing.T) {
 	dir := t.TempDir()
 	simulate(t, func(t *testing.T, s *Sim) {
 		openWarm(t, s, "a", dir, "a")
@@ -26,7 +26,7 @@ func TestWarmRestartKeepsNothingCeded(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.Settled(watched()...)
-		gone := s.Get("a").Node.HandoffFigures().Ceded
+		gone := s.Get("a").Node.HandoffFigures().Exported
 		if gone == 0 {
 			t.Fatal("no slot with keys has moved")
 		}
@@ -39,8 +39,8 @@ func TestWarmRestartKeepsNothingCeded(t *testing.T) {
 	})
 }
 
-// TestCededContentIsDroppedInTime: a taker that never comes does not keep memory.
-func TestCededContentIsDroppedInTime(t *testing.T) {
+// TestExportedContentIsDroppedInTime: a taker that never comes does not keep memory.
+func TestExportedContentIsDroppedInTime(t *testing.T) {
 	inMove(t, set(), func(t *testing.T, m *move) {
 		pass(9 * time.Minute)
 		if n := m.a.Node.Engine().Stats().Keys; n != 1 {

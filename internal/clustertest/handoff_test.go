@@ -108,7 +108,7 @@ func TestNoKeyIsLost(t *testing.T) {
 				t.Fatalf("%s lives %d ms more, set for %d ms %v ago", key(i), got, ttl(i), time.Since(set[i]))
 			}
 		}
-		if n := a.Node.CededSlots(); n != 0 {
+		if n := a.Node.ExportedSlots(); n != 0 {
 			t.Errorf("a still keeps %d slots", n)
 		}
 	})
@@ -121,7 +121,7 @@ func (s *Sim) quiet(t *testing.T) {
 		moving := 0
 		for _, n := range s.Nodes {
 			if !n.dead {
-				moving += n.Node.WindowsOpen() + n.Node.CededSlots()
+				moving += n.Node.WindowsOpen() + n.Node.ExportedSlots()
 			}
 		}
 		if moving == 0 {

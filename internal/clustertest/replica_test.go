@@ -504,14 +504,14 @@ func TestCopiesLeaveFirst(t *testing.T) {
 			put(t, b, slot, "k", value, 0)
 		}
 		copied(t, s, 1, "b")
-		if st := a.Node.Engine().Stats(); st.SpareKeys == 0 {
+		if st := a.Node.Engine().Stats(); st.ReplicaKeys == 0 {
 			t.Fatal("a has no copies")
 		}
 		n := 0
 	fill:
 		for i := 0; ; i++ {
 			for slot := range slotsOf(a, "a") {
-				if n%16 == 0 && a.Node.Engine().Stats().SpareKeys == 0 {
+				if n%16 == 0 && a.Node.Engine().Stats().ReplicaKeys == 0 {
 					break fill
 				}
 				put(t, a, slot, fmt.Sprint("k", i), value, 0)

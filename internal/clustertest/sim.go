@@ -69,7 +69,7 @@ func (h handler) TryExec(s *server.Session, cmd *command.Command, args [][]byte,
 }
 func (h handler) AwaitFresh(*server.Session) { h.n.AwaitFresh() }
 
-func (h handler) Preview(keys [][]byte) { h.n.Preview(keys) }
+func (h handler) Prefetch(keys [][]byte) { h.n.Prefetch(keys) }
 
 func (h handler) Closed(s *server.Session) { h.n.Closed(session{s}) }
 

@@ -49,13 +49,13 @@ var internalCommands = []*Command{
 	{
 		ID: RCTake, Name: "rc.take", Arity: -5, Flags: NoScript | Loading | Stale | NoMulti | Internal,
 		Group: "internal", Since: sinceFirst,
-		Summary: "Hands keys of a slot that was ceded to the peer over to it.", Complexity: "O(N) where N is the number of keys",
+		Summary: "Hands keys of a slot that was exported to the peer over to it.", Complexity: "O(N) where N is the number of keys",
 		Args: []Arg{arg("slot", "integer"), arg("boot", "integer"), arg("ask", "integer"), arg("key", "string").multiple()},
 	},
 	{
 		ID: RCTakeMany, Name: "rc.takemany", Arity: -7, Flags: NoScript | Loading | Stale | NoMulti | Internal,
 		Group: "internal", Since: sinceFirst,
-		Summary: "Hands what is in slots that were ceded to the peer over to it.", Complexity: "O(N log N) where N is the number of keys in the slots",
+		Summary: "Hands what is in slots that were exported to the peer over to it.", Complexity: "O(N log N) where N is the number of keys in the slots",
 		Args: []Arg{
 			arg("boot", "integer"), arg("keys", "integer"), arg("bytes", "integer"), arg("each", "integer"),
 			block("source", arg("slot", "integer"), arg("ask", "integer")).multiple(),
@@ -64,13 +64,13 @@ var internalCommands = []*Command{
 	{
 		ID: RCTaken, Name: "rc.taken", Arity: 3, Flags: NoScript | Loading | Stale | NoMulti | Internal,
 		Group: "internal", Since: sinceFirst,
-		Summary: "Says that ceded slots need not be kept for the peer any more.", Complexity: "O(N) where N is what is left in them",
+		Summary: "Says that exported slots need not be kept for the peer any more.", Complexity: "O(N) where N is what is left in them",
 		Args: []Arg{arg("boot", "integer"), arg("ranges", "string")},
 	},
 	{
 		ID: RCHave, Name: "rc.have", Arity: -5, Flags: NoScript | Loading | Stale | NoMulti | Internal,
 		Group: "internal", Since: sinceFirst,
-		Summary: "Says which keys of a slot that was ceded to the peer it has already: they are forgotten here.", Complexity: "O(N) where N is the number of keys",
+		Summary: "Says which keys of a slot that was exported to the peer it has already: they are forgotten here.", Complexity: "O(N) where N is the number of keys",
 		Args: []Arg{arg("slot", "integer"), arg("boot", "integer"), arg("ask", "integer"), arg("key", "string").multiple()},
 	},
 	{

@@ -6,7 +6,7 @@ import (
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
-// Spare slots hold what leaves before everything else when memory is needed:
+// IsReplica slots hold what leaves before everything else when memory is needed:
 // copies of what another node serves. Their entries are taken slot by slot,
 // whatever the policy is, even one that does not evict, and they are stored only
 // where that takes memory from other spare entries at most.
@@ -28,9 +28,9 @@ type spareState struct {
 	sparing bool        // the running write may take nothing but spare memory
 }
 
-// SetSpare says whether slot is spare. It must not be served: SetServing ends
+// SetReplica says whether slot is spare. It must not be served: SetServing ends
 // that its entries are spare, and they stay as ordinary ones.
-func (e *Engine) SetSpare(slot uint16, on bool) {
+func (e *Engine) SetReplica(slot uint16, on bool) {
 	s, st := e.at(slot)
 	s.mu.Lock()
 	s.setSpare(slot&(Slots-1), st, on && !s.served(e.place(slot)))
@@ -70,14 +70,14 @@ func (s *shard) stock(on bool) {
 	}
 }
 
-// Spare says whether the slot of the hold is spare.
-func (t *Txn) Spare() bool { return t.st.spare }
+// IsReplica says whether the slot of the hold is spare.
+func (t *Txn) IsReplica() bool { return t.st.spare }
 
-// SetSpare is Set in a spare slot. It takes memory from spare entries only and
+// SetReplica is Set in a spare slot. It takes memory from spare entries only and
 // leaves the recency of others as it is. Errors: errs.ErrNotServing if the slot is
 // not spare, errs.ErrTooLarge, and errs.ErrNoMemory where there is no memory to
 // take; the old value is still there then.
-func (t *Txn) SetSpare(key, value []byte, deadline int64) error {
+func (t *Txn) SetReplica(key, value []byte, deadline int64) error {
 	h, err := t.s.e.admit(key, value)
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 func setSpare(e *Engine, slot uint16, key, value []byte, deadline int64) error {
 	tx := e.LockAny(slot)
 	defer tx.Unlock()
-	return tx.SetSpare(key, value, deadline)
+	return tx.SetReplica(key, value, deadline)
 }
 
 // newHalves returns an engine that serves the lower slots; the upper are spare.
@@ -20,7 +20,7 @@ func newHalves(tb testing.TB, o Options) (*Engine, *clock) {
 	e, c := newTest(tb, o)
 	for slot := uint16(Slots / 2); slot < Slots; slot++ {
 		e.SetServing(slot, false)
-		e.SetSpare(slot, true)
+		e.SetReplica(slot, true)
 	}
 	return e, c
 }
@@ -33,7 +33,7 @@ const (
 func lower(i int) uint16 { return slotFor(i) % half }
 func upper(i int) uint16 { return slotFor(i)%half + half }
 
-// Spare entries leave before any other, under every policy; when they are gone,
+// IsReplica entries leave before any other, under every policy; when they are gone,
 // the policy decides as ever. noeviction refuses nothing as long as there are any.
 func TestSpareEntriesLeaveFirst(t *testing.T) {
 	oneGoroutine(t)
@@ -48,8 +48,8 @@ func TestSpareEntriesLeaveFirst(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if st := e.Stats(); st.SpareKeys != spares || st.ServedKeys != 0 {
-				t.Fatalf("%d spare keys, %d served, of %d", st.SpareKeys, st.ServedKeys, spares)
+			if st := e.Stats(); st.ReplicaKeys != spares || st.ServedKeys != 0 {
+				t.Fatalf("%d spare keys, %d served, of %d", st.ReplicaKeys, st.ServedKeys, spares)
 			}
 			stored := 0
 			for ; e.stocked.Load() > 0 && stored < 60_000; stored++ {
@@ -63,8 +63,8 @@ func TestSpareEntriesLeaveFirst(t *testing.T) {
 			}
 			st := e.Stats()
 			// The write that found nothing more to take may have evicted a segment.
-			if lost := int64(stored) - st.ServedKeys; lost > lastSegment || st.SpareKeys != 0 || st.Evicted != spares+lost {
-				t.Fatalf("%d of %d served keys are left beside %d spare ones, %d evicted", st.ServedKeys, stored, st.SpareKeys, st.Evicted)
+			if lost := int64(stored) - st.ServedKeys; lost > lastSegment || st.ReplicaKeys != 0 || st.Evicted != spares+lost {
+				t.Fatalf("%d of %d served keys are left beside %d spare ones, %d evicted", st.ServedKeys, stored, st.ReplicaKeys, st.Evicted)
 			}
 			if least := int64(limit * 9 / 10); st.LiveBytes < least*9/10 {
 				t.Errorf("the last spare entry left at %d live bytes of %d", st.LiveBytes, limit)
@@ -128,8 +128,8 @@ func TestSpareSlotBecomesServed(t *testing.T) {
 		e.SetServing(slot, true)
 	}
 	taken := e.Stats().ServedKeys
-	if st := e.Stats(); taken < 1500 || st.SpareKeys != 4000-taken || st.SpareVolatile != st.SpareKeys || st.Volatile != 4000 {
-		t.Fatalf("%d served, %d spare, of which %d of %d have a deadline", taken, st.SpareKeys, st.SpareVolatile, st.Volatile)
+	if st := e.Stats(); taken < 1500 || st.ReplicaKeys != 4000-taken || st.ReplicaVolatile != st.ReplicaKeys || st.Volatile != 4000 {
+		t.Fatalf("%d served, %d spare, of which %d of %d have a deadline", taken, st.ReplicaKeys, st.ReplicaVolatile, st.Volatile)
 	}
 	n := 0
 	for ; e.stocked.Load() > 0; n++ {
@@ -171,7 +171,7 @@ func TestSpareCounts(t *testing.T) {
 			tx.Unlock()
 		case n < 93:
 			e.SetServing(slot, r.IntN(2) == 0)
-			e.SetSpare(slot, r.IntN(3) > 0)
+			e.SetReplica(slot, r.IntN(3) > 0)
 		case n < 95:
 			e.DropSlot(slot)
 		case n == 95 && r.IntN(50) == 0:
@@ -203,8 +203,8 @@ func checkSpare(t *testing.T, e *Engine) {
 		tx.Unlock()
 	}
 	st := e.Stats()
-	if st.SpareKeys != keys || st.SpareVolatile != volatile || st.SpareVolatile > st.SpareKeys || st.SpareBytes > st.Bytes {
-		t.Fatalf("%d spare keys, %d with a deadline; counted %d, %d", keys, volatile, st.SpareKeys, st.SpareVolatile)
+	if st.ReplicaKeys != keys || st.ReplicaVolatile != volatile || st.ReplicaVolatile > st.ReplicaKeys || st.ReplicaBytes > st.Bytes {
+		t.Fatalf("%d spare keys, %d with a deadline; counted %d, %d", keys, volatile, st.ReplicaKeys, st.ReplicaVolatile)
 	}
 	n := int32(0)
 	for i := range e.shards {

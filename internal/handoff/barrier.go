@@ -49,14 +49,14 @@ type Barrier struct {
 	// from the time when neither side knew of the other.
 	strangers map[topology.NodeID]struct{}
 
-	// The entries of a slot are in one state: served, parked, ceded or copies.
-	history []*lineage.History // per slot; not nil if it is served or parked
-	parked  map[uint16]parkedSlot
-	ceded   map[uint16]cededSlot
-	fading  map[uint16]fading
-	reports map[uint16]slotReports // of agreements that count, until their slots are merged
-	stamps  []uint64               // per slot: lastAsk when it was last opened or given up here
-	holders holders
+	// The entries of a slot are in one state: served, parked, exported or copies.
+	history  []*lineage.History // per slot; not nil if it is served or parked
+	parked   map[uint16]parkedSlot
+	exported map[uint16]exportedSlot
+	fading   map[uint16]fading
+	reports  map[uint16]slotReports // of agreements that count, until their slots are merged
+	stamps   []uint64               // per slot: lastAsk when it was last opened or given up here
+	holders  holders
 
 	started    int64   // see lineage.Report
 	stopped    int64   // when the process before ended in a cluster, until this one owns slots
@@ -65,15 +65,15 @@ type Barrier struct {
 	suspended  bool    // a member has objected since
 
 	copies *Copies
-	sealer Sealer              // nil: copies at a taker are never known to be the latest
+	syncer Syncer              // nil: copies at a taker are never known to be the latest
 	sealed map[uint16]sealed   // of slots with copies: what their process has said of them when it gave the slot up
 	agreed map[Peer]*agreement // those of the last copyHold, and some older ones
 }
 
 // Counts are the figures of a Barrier, in slots.
 type Counts struct {
-	// Now: waiting for agreement, not asked for by their owner yet, ceded, fading.
-	Gained, Lost, Ceded, Fading int
+	// Now: waiting for agreement, not asked for by their owner yet, exported, fading.
+	Gained, Lost, Exported, Fading int
 	// Since the start: copies became the content; copies stayed in a handover.
 	TakenOver, Kept int
 	// Since the start: entries from before an absence or a split were kept; were dropped.
@@ -85,7 +85,7 @@ type Counts struct {
 // Counts returns the figures.
 func (b *Barrier) Counts() Counts {
 	c := b.counts
-	c.Gained, c.Lost, c.Ceded, c.Fading = b.gained.Len(), b.lost.Len(), len(b.ceded), len(b.fading)
+	c.Gained, c.Lost, c.Exported, c.Fading = b.gained.Len(), b.lost.Len(), len(b.exported), len(b.fading)
 	for slot, p := range b.parked {
 		if b.offers(p) && !b.gained.Has(slot) {
 			c.Lost++
@@ -111,7 +111,7 @@ func NewBarrier(self Peer, slots Slots, count int, now func() time.Time) *Barrie
 		self: self, slots: slots, now: now, opening: func() {}, started: now().UnixMilli(),
 		pending: map[topology.NodeID]pendingAsk{}, strangers: map[topology.NodeID]struct{}{},
 		history: make([]*lineage.History, count), stamps: make([]uint64, count),
-		parked: map[uint16]parkedSlot{}, ceded: map[uint16]cededSlot{}, fading: map[uint16]fading{},
+		parked: map[uint16]parkedSlot{}, exported: map[uint16]exportedSlot{}, fading: map[uint16]fading{},
 		copies: new(Copies), sealed: map[uint16]sealed{}, agreed: map[Peer]*agreement{},
 	}
 }
@@ -132,7 +132,7 @@ func (b *Barrier) Adopt(t *Targets) []Ask {
 	b.mergeReported()
 	b.parkReported()
 	b.meet(t)
-	b.endCessions(func(taker Peer) bool {
+	b.endExports(func(taker Peer) bool {
 		now, ok := t.peer(taker.ID)
 		return !ok || now != taker && b.alive(taker)
 	})
@@ -256,7 +256,7 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 	}
 	peer, _ := b.cur.peer(a.To)
 	clash := b.noteReport(peer, &answer)
-	b.noteSealed(peer, a.Ranges, answer.Sealed)
+	b.noteInSync(peer, a.Ranges, answer.InSync)
 	if clash.Len() > 0 {
 		b.open(&clash)
 	}

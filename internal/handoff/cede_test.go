@@ -36,7 +36,7 @@ func TestCedes(t *testing.T) {
 			t.Fatalf("%+v", v)
 		}
 	}
-	if c.to != (Cession{q.From, 5}) || c.value != 1 {
+	if c.to != (Export{q.From, 5}) || c.value != 1 {
 		t.Fatalf("%+v", *c)
 	}
 }
@@ -55,8 +55,8 @@ func TestChangesOutliveTheOffer(t *testing.T) {
 	}
 }
 
-// TestCessionEnds: ceded entries are dropped as soon as nobody will take them, and no sooner.
-func TestCessionEnds(t *testing.T) {
+// TestExportEnds: exported entries are dropped as soon as nobody will take them, and no sooner.
+func TestExportEnds(t *testing.T) {
 	for name, event := range map[string]func(w *world, b *Barrier){
 		"the taker has restarted": func(_ *world, b *Barrier) { b.Adopt(targetsWith([]uint64{1, 2}, []int{0, 1}, []int{1})) },
 		"the taker is gone":       func(_ *world, b *Barrier) { b.Adopt(targets([]int{0, 2}, []int{2})) },
@@ -103,12 +103,12 @@ func TestLegacyAskerHearsOnlyOfUsedSlots(t *testing.T) {
 	w.write(0, 1, true)
 	w.adopt(0, targets([]int{0, 1}, []int{1, 1, 1}))
 	v, _ := w.barriers[0].Release(Request{From: Peer{nodeID(1), 1}, Ranges: []Range{{0, 2}}, Last: true, Legacy: true})
-	if FormatRanges(v.Served) != "1" || v.Report != nil || w.barriers[0].Counts().Ceded != 0 {
+	if FormatRanges(v.Served) != "1" || v.Report != nil || w.barriers[0].Counts().Exported != 0 {
 		t.Errorf("%+v", v)
 	}
 }
 
-// TestOldOffer: a legacy member offers what it ceded before this node last served the slot.
+// TestOldOffer: a legacy member offers what it exported before this node last served the slot.
 func TestOldOffer(t *testing.T) {
 	w := newWorld(3, 1)
 	b := w.barriers[1]

@@ -43,7 +43,7 @@ type transferFigures struct {
 
 // Figures are totals since the start of the process.
 type Figures struct {
-	Windows, Ceded int // open now
+	Windows, Exported int // open now
 	// Pulls are requests that waited for a source, Timeouts those that went on
 	// without; Pulled and Missed the keys that it had and had not.
 	Pulls, Pulled, Missed, Timeouts, Failures uint64
@@ -64,7 +64,7 @@ func (t *Transfer) Figures() Figures {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, g := range t.givings {
-		out.Ceded += len(g.left)
+		out.Exported += len(g.left)
 	}
 	return out
 }

@@ -160,7 +160,7 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 		return "this node serves the slot"
 	case b.history[slot] != nil:
 		return "the slot has entries from before an absence"
-	case b.ceded[slot].Entries > 0:
+	case b.exported[slot].Entries > 0:
 		return "what the slot has here is being taken"
 	case b.agreedLately(p, slot):
 		return "another process may be about to serve the slot"
@@ -175,7 +175,7 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 	}
 	b.copies.change(slot, tag, func() {
 		b.slots.DropSlot(slot, Redundant)
-		b.slots.SetSpare(slot, true)
+		b.slots.SetReplica(slot, true)
 	})
 	return ""
 }
@@ -208,7 +208,7 @@ func (b *Barrier) dropCopies(slot uint16) {
 	delete(b.sealed, slot)
 	b.copies.change(slot, 0, func() {
 		b.slots.DropSlot(slot, Redundant)
-		b.slots.SetSpare(slot, false)
+		b.slots.SetReplica(slot, false)
 	})
 }
 
@@ -217,14 +217,14 @@ func (b *Barrier) dropCopies(slot uint16) {
 func (b *Barrier) keepCopies(slot uint16) {
 	b.copies.change(slot, 0, func() {
 		b.slots.RemoveKeys(slot, b.sealed[slot].behind)
-		b.slots.SetSpare(slot, false)
+		b.slots.SetReplica(slot, false)
 	})
 	delete(b.sealed, slot)
 }
 
 // parkCopies makes the copies of a process that is gone a branch.
 func (b *Barrier) parkCopies(slot uint16, of Peer) {
-	b.dropCeded(slot) // that process has served the slot since
+	b.dropExported(slot) // that process has served the slot since
 	b.keepCopies(slot)
 	h := lineage.Copies(b.holders.termOf(slot, of), b.millis())
 	b.setHistory(slot, &h)
@@ -248,7 +248,7 @@ func (b *Barrier) yieldCopies(slot uint16, asker Peer, wanted bool) {
 // their process can have served it since they were accepted; ADR 12 says why. If that process
 // is gone, they take its place. If it lives, they stay only as a part of the branch that it
 // has sealed them with, which settleCopies then names.
-func (b *Barrier) settleCopies(slot uint16, parts []reported) Cession {
+func (b *Barrier) settleCopies(slot uint16, parts []reported) Export {
 	of, ok := b.copies.Of(slot)
 	switch from := b.sealed[slot].from; {
 	case !ok:
@@ -262,7 +262,7 @@ func (b *Barrier) settleCopies(slot uint16, parts []reported) Cession {
 	default:
 		b.dropCopies(slot)
 	}
-	return Cession{}
+	return Export{}
 }
 
 // pullable are the slots whose entries this node would take: not those of which it has a

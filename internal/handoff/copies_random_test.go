@@ -274,7 +274,7 @@ func (l *life) check(i, s int, of Peer, holder *lifeNode, whose string) {
 }
 
 // mayTake looks at copies that a node may take from another one.
-func (l *life) mayTake(i, s int, from Cession) {
+func (l *life) mayTake(i, s int, from Export) {
 	src := l.nodes[int(from.Peer.ID[19])-1]
 	if !src.up || src.self != from.Peer || src.s.content[s] < 1000 || src.s.cell(uint16(s)).to.Ask == 0 {
 		return

@@ -21,8 +21,8 @@ func (s *copySlots) SetServing(slot uint16, on bool) {
 		s.spare[slot] = false
 	}
 }
-func (s *copySlots) SetSpare(slot uint16, on bool) { s.spare[slot] = on && !s.on[slot] }
-func (s *copySlots) Keys(slot uint16) int64        { return int64(s.content[slot]) }
+func (s *copySlots) SetReplica(slot uint16, on bool) { s.spare[slot] = on && !s.on[slot] }
+func (s *copySlots) Keys(slot uint16) int64          { return int64(s.content[slot]) }
 func (s *copySlots) DropSlot(slot uint16, why Reason) {
 	s.content[slot] = 0
 	s.bitSlots.DropSlot(slot, why)

@@ -16,23 +16,23 @@ const (
 	hotMost = 1 << 14
 )
 
-// ceded returns whether a slot is kept for a process, by the number of its Ask.
-// It is certain for whoever holds the slot: the cession ends before the content
+// exported returns whether a slot is kept for a process, by the number of its Ask.
+// It is certain for whoever holds the slot: the export ends before the content
 // is dropped, and that before the slot is served again.
-func (t *Transfer) ceded(slot uint16, c Cession) bool {
+func (t *Transfer) exported(slot uint16, c Export) bool {
 	tab := t.tables.Load()
 	if tab == nil || int(slot) >= MaxSlots {
 		return false
 	}
-	now := tab.ceded[slot].Load()
+	now := tab.exported[slot].Load()
 	return now != nil && *now == c
 }
 
-// Give hands keys of a ceded slot over: give is called for each, in order, under
+// Give hands keys of an exported slot over: give is called for each, in order, under
 // the hold of the slot and must copy the value; what it takes (true) is forgotten
-// here. It returns false if the slot is not ceded to the process by that Ask;
-// then give was called for none, or the cession has ended meanwhile.
-func (t *Transfer) Give(slot uint16, c Cession, keys [][]byte, give func(i int, e Entry) bool) bool {
+// here. It returns false if the slot is not exported to the process by that Ask;
+// then give was called for none, or the export has ended meanwhile.
+func (t *Transfer) Give(slot uint16, c Export, keys [][]byte, give func(i int, e Entry) bool) bool {
 	for i := 0; i < len(keys); i += takeHold {
 		if !t.giveSome(slot, c, i, keys[i:min(i+takeHold, len(keys))], give) {
 			return false
@@ -41,7 +41,7 @@ func (t *Transfer) Give(slot uint16, c Cession, keys [][]byte, give func(i int, 
 	return true
 }
 
-func (t *Transfer) giveSome(slot uint16, c Cession, first int, keys [][]byte, give func(i int, e Entry) bool) bool {
+func (t *Transfer) giveSome(slot uint16, c Export, first int, keys [][]byte, give func(i int, e Entry) bool) bool {
 	n, bytes := 0, 0
 	var coming [][]byte
 	tx := t.eng.LockAny(slot)
@@ -52,7 +52,7 @@ func (t *Transfer) giveSome(slot uint16, c Cession, first int, keys [][]byte, gi
 			w.ask(coming, true)
 		}
 	}()
-	if !t.ceded(slot, c) || tx.Serving() {
+	if !t.exported(slot, c) || tx.Serving() {
 		return false
 	}
 	for i, k := range keys {
@@ -79,12 +79,12 @@ func (t *Transfer) giveSome(slot uint16, c Cession, first int, keys [][]byte, gi
 	return true
 }
 
-// Forget removes keys of a ceded slot that the process has. It returns false if the
-// slot is not ceded to it by that Ask.
-func (t *Transfer) Forget(slot uint16, c Cession, keys [][]byte) bool {
+// Forget removes keys of an exported slot that the process has. It returns false if the
+// slot is not exported to it by that Ask.
+func (t *Transfer) Forget(slot uint16, c Export, keys [][]byte) bool {
 	for part := range slices.Chunk(keys, takeHold) {
 		tx := t.eng.LockAny(slot)
-		ok := t.ceded(slot, c) && !tx.Serving()
+		ok := t.exported(slot, c) && !tx.Serving()
 		for _, k := range part {
 			if ok {
 				tx.Invalidate(k)
@@ -116,7 +116,7 @@ type Source struct {
 // Batch is what is given of one slot.
 type Batch struct {
 	Slot    uint16
-	Refused bool // the slot is not ceded to who asks
+	Refused bool // the slot is not exported to who asks
 	Left    int  // keys that are left, about; 0: certainly none
 	Entries []Entry
 }
@@ -131,8 +131,8 @@ func (t *Transfer) GiveMany(by Peer, q Many, begin func(slot uint16), give func(
 		}
 		begin(s.Slot)
 		b := Batch{Slot: s.Slot}
-		c := Cession{by, s.Ask}
-		if b.Refused = !t.ceded(s.Slot, c); !b.Refused {
+		c := Export{by, s.Ask}
+		if b.Refused = !t.exported(s.Slot, c); !b.Refused {
 			arriving := t.Window(s.Slot) != nil
 			chosen, all := t.choose(s.Slot, min(keys, q.Each), bytes, q.Each < q.Keys)
 			b.Refused = !t.Give(s.Slot, c, chosen, func(_ int, e Entry) bool {
@@ -190,7 +190,7 @@ type giving struct {
 	answer    []byte
 }
 
-// giving notes that a slot is ceded.
+// giving notes that a slot is exported.
 func (t *Transfer) giving(slot uint16, to Peer) {
 	had := uint64(t.Keys(slot))
 	t.mu.Lock()
@@ -206,7 +206,7 @@ func (t *Transfer) giving(slot uint16, to Peer) {
 	g.left[slot] = struct{}{}
 }
 
-// gave notes that a cession has ended.
+// gave notes that an export has ended.
 func (t *Transfer) gave(to Peer, slot uint16) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -11,11 +11,11 @@ import (
 // states that Transfer and the engine keep of a slot.
 type cell struct {
 	value int // 0: there is none
-	to    Cession
+	to    Export
 
 	gen     int // counts the windows of the slot
 	open    bool
-	from    Cession
+	from    Export
 	rests   []lineage.Rest
 	touched bool // the window must not bring the key
 	changed bool // because it was changed
@@ -41,12 +41,12 @@ func newBitSlots(n int) *bitSlots { return &bitSlots{on: make([]bool, n), cells:
 func (s *bitSlots) cell(slot uint16) *cell           { return &s.cells[slot] }
 func (s *bitSlots) Serving(slot uint16) bool         { return s.on[slot] }
 func (s *bitSlots) SetServing(slot uint16, on bool)  { s.on[slot] = on }
-func (s *bitSlots) SetSpare(uint16, bool)            {}
+func (s *bitSlots) SetReplica(uint16, bool)          {}
 func (s *bitSlots) Keys(slot uint16) int64           { return int64(min(s.cells[slot].value, 1)) }
-func (s *bitSlots) Cede(slot uint16, to Cession)     { s.cells[slot].to = to }
+func (s *bitSlots) Export(slot uint16, to Export)    { s.cells[slot].to = to }
 func (s *bitSlots) LastGiven(Peer) (never time.Time) { return never }
 
-func (s *bitSlots) Decline(slot uint16, c Cession) {
+func (s *bitSlots) Decline(slot uint16, c Export) {
 	if s.Taking(slot) != c {
 		s.declined = append(s.declined, declined{slot, c.Peer})
 	}
@@ -54,7 +54,7 @@ func (s *bitSlots) Decline(slot uint16, c Cession) {
 
 func (s *bitSlots) DropSlot(slot uint16, _ Reason) {
 	c := s.cell(slot)
-	c.value, c.open, c.to = 0, false, Cession{}
+	c.value, c.open, c.to = 0, false, Export{}
 }
 
 func (s *bitSlots) Remove(slot uint16, f lineage.Filter, _ Reason) {
@@ -104,11 +104,11 @@ func (s *bitSlots) OpenWindow(slot uint16, in Intake) {
 	c.touched, c.changed = in.Filter.Rejects(0), in.Filter.Rejects(0)
 }
 
-func (s *bitSlots) Taking(slot uint16) Cession {
+func (s *bitSlots) Taking(slot uint16) Export {
 	if c := s.cell(slot); c.open {
 		return c.from
 	}
-	return Cession{}
+	return Export{}
 }
 
 func (s *bitSlots) Rests(slot uint16) (out []lineage.Rest) {

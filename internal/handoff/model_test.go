@@ -22,10 +22,10 @@ type message struct {
 	answer   bool
 	said     Answer
 
-	take  bool // of slot, in the window gen that was opened by a cession
+	take  bool // of slot, in the window gen that was opened by an export
 	slot  uint16
 	gen   int
-	given int // the value; 0: there is none, below: not ceded
+	given int // the value; 0: there is none, below: not exported
 
 	key string // names the message; set by post
 }
@@ -161,7 +161,7 @@ func (w *world) deliverTake(m message) {
 	c := w.slots[m.to].cell(m.slot)
 	if !m.answer {
 		given := -1
-		want := Cession{Peer{nodeID(m.from), m.boot}, m.ask.ID}
+		want := Export{Peer{nodeID(m.from), m.boot}, m.ask.ID}
 		if !w.slots[m.to].on[m.slot] && c.to == want {
 			if w.take(m.to, m.slot) {
 				return // it is on its way to the giver
@@ -266,7 +266,7 @@ func (w *world) fingerprint(b []byte) string {
 			for _, r := range x.reports[uint16(k)].parts {
 				b = append(b, 'o', byte(r.from.Ask), r.from.Peer.ID[19])
 			}
-			c := x.ceded[uint16(k)]
+			c := x.exported[uint16(k)]
 			b = append(b, 's', byte(x.stamps[k]), byte(c.Ask), byte(b2i(c.passed)))
 		}
 	}
@@ -288,7 +288,7 @@ func (w *world) clone() *world {
 		nb := *b
 		nb.slots, nb.pending, nb.strangers = s, maps.Clone(b.pending), maps.Clone(b.strangers)
 		nb.sealed = maps.Clone(b.sealed)
-		nb.ceded, nb.reports, nb.stamps = maps.Clone(b.ceded), maps.Clone(b.reports), slices.Clone(b.stamps)
+		nb.exported, nb.reports, nb.stamps = maps.Clone(b.exported), maps.Clone(b.reports), slices.Clone(b.stamps)
 		nb.history, nb.parked, nb.fading = slices.Clone(b.history), maps.Clone(b.parked), maps.Clone(b.fading)
 		nb.holders.of, nb.holders.lost = slices.Clone(b.holders.of), maps.Clone(b.holders.lost)
 		c.slots = append(c.slots, s)

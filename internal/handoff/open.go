@@ -18,7 +18,7 @@ type slotReports struct {
 // reported is a branch that is to be merged.
 type reported struct {
 	lineage.Part
-	from   Cession // zero: it is here; without Ask: no entries can be taken
+	from   Export // zero: it is here; without Ask: no entries can be taken
 	legacy bool
 }
 
@@ -40,7 +40,7 @@ func (b *Barrier) noteReport(from Peer, a *Answer) (clash Set) {
 		b.reports = make(map[uint16]slotReports, len(report.Parts))
 	}
 	for _, p := range report.Parts {
-		r := reported{p, Cession{from, asks[p.Slot]}, a.Report == nil}
+		r := reported{p, Export{from, asks[p.Slot]}, a.Report == nil}
 		if !b.owns(p.Slot) || r.from.Ask != 0 && r.from == b.slots.Taking(p.Slot) {
 			continue
 		}
@@ -99,12 +99,12 @@ func (b *Barrier) mergeReported() {
 	}
 }
 
-// parkReported accepts the entries that were ceded for gained slots which will not be opened
+// parkReported accepts the entries that were exported for gained slots which will not be opened
 // under these targets. Their givers cannot know that, and would offer them to nobody else.
 func (b *Barrier) parkReported() {
 	b.gained.Each(func(slot uint16) {
 		parts := slices.DeleteFunc(slices.Clone(b.reports[slot].parts), func(r reported) bool { return r.from.Ask == 0 || r.legacy })
-		if c, ceded := b.ceded[slot]; len(parts) == 0 || ceded && !parts[0].Continues(&c.History) {
+		if c, exported := b.exported[slot]; len(parts) == 0 || exported && !parts[0].Continues(&c.History) {
 			return
 		}
 		b.lastAsk++
@@ -167,16 +167,16 @@ func (b *Barrier) merge(slot uint16, blank *lineage.History) {
 	}
 	source := b.choose(slot, parts, fates, local)
 	for i, p := range parts {
-		if p.from != (Cession{}) || i != local {
+		if p.from != (Export{}) || i != local {
 			b.slots.AddChanges(slot, p.Changes)
 		}
-		if i != source && p.from != (Cession{}) && (!p.legacy || p.from.Ask != 0) {
+		if i != source && p.from != (Export{}) && (!p.legacy || p.from.Ask != 0) {
 			b.slots.Decline(slot, p.from)
 		}
 	}
 	if source >= 0 {
 		p := &parts[source]
-		b.slots.OpenWindow(slot, Intake{From: p.from, Filter: fates[source].Filter, Legacy: p.legacy, Sealed: sealed && local == source,
+		b.slots.OpenWindow(slot, Intake{From: p.from, Filter: fates[source].Filter, Legacy: p.legacy, InSync: sealed && local == source,
 			Replace: local >= 0 && fates[local].Unsure && parts[local].Born < p.Born,
 			Rests:   append(slices.Clone(p.Rests), lineage.Rest{Holder: p.Term()})})
 	}
@@ -187,12 +187,12 @@ func (b *Barrier) merge(slot uint16, blank *lineage.History) {
 func (b *Barrier) gather(slot uint16) (parts []reported, local int, sealed bool) {
 	all := slices.Clip(b.reports[slot].parts)
 	from := b.settleCopies(slot, all)
-	sealed = from != Cession{}
-	if c, ok := b.ceded[slot]; ok {
+	sealed = from != Export{}
+	if c, ok := b.exported[slot]; ok {
 		if !sealed {
 			from = b.takeBack(&c, all)
 		}
-		if delete(b.ceded, slot); !c.legacy {
+		if delete(b.exported, slot); !c.legacy {
 			c.Entries, c.Live = 0, false
 			all = append(all, reported{Part: c.Part})
 		}
@@ -203,12 +203,12 @@ func (b *Barrier) gather(slot uint16) (parts []reported, local int, sealed bool)
 	}
 	local = -1
 	for i, p := range all {
-		mine := i == own || from != Cession{} && p.from == from
+		mine := i == own || from != Export{} && p.from == from
 		switch {
 		case mine:
 			local = len(parts)
 		case !p.legacy && continued(all, i):
-			if p.from != (Cession{}) && !p.Giving {
+			if p.from != (Export{}) && !p.Giving {
 				b.slots.Decline(slot, p.from)
 			}
 			continue
@@ -228,20 +228,20 @@ func continued(all []reported, i int) bool {
 	return false
 }
 
-// takeBack ends the cession of a slot that returns to this node. If one of the branches was
+// takeBack ends the export of a slot that returns to this node. If one of the branches was
 // still taking entries from here, the rest stays as a part of it, and takeBack names it.
-func (b *Barrier) takeBack(c *cededSlot, parts []reported) Cession {
+func (b *Barrier) takeBack(c *exportedSlot, parts []reported) Export {
 	for _, p := range parts {
 		for _, rest := range p.Rests {
 			if c.Entries > 0 && rest.Holder == c.Term() {
-				b.slots.Cede(c.Slot, Cession{})
+				b.slots.Export(c.Slot, Export{})
 				b.slots.Remove(c.Slot, rest.Filter(), Redundant)
 				return p.from
 			}
 		}
 	}
 	b.dropEntries(c)
-	return Cession{}
+	return Export{}
 }
 
 // keep carries out the fate of the entries that are here.

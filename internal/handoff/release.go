@@ -30,10 +30,10 @@ type Answer struct {
 	Report *lineage.Report // its branches of the slots; nil from and for a legacy process
 	Served []Range         // slots that it served until this moment, and that somebody has used
 	Offers []Offer         // the entries that the asker may take
-	Sealed Sealed          // of Offers: which of the asker's copies are the latest
+	InSync InSync          // of Offers: which of the asker's copies are the latest
 }
 
-// Offer lists slots whose entries were ceded to one Ask.
+// Offer lists slots whose entries were exported to one Ask.
 type Offer struct {
 	Ask    uint64
 	Ranges []Range
@@ -82,7 +82,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 	report := &lineage.Report{Now: b.millis(), Started: b.started, Parts: make([]lineage.Part, 0, held.Len())}
 	pull := SetOf(q.Pull)
 	term := b.lastAsk + 1 // those that end here are later than all before
-	var used, ceded Set
+	var used, exported Set
 	for slot := range each(q.Ranges) {
 		if lost, ok := b.holders.replace(slot, q.From, q.Ask, b.cur, b.now()); ok {
 			report.Lost = append(report.Lost, lineage.Loss{Slot: slot, Holder: lost})
@@ -99,11 +99,11 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 				used.Add(slot)
 			}
 			if p.live && c.Entries > 0 {
-				ceded.Add(slot)
+				exported.Add(slot)
 			}
 		}
 	}
-	b.seal(q.From, &ceded)
+	b.seal(q.From, &exported)
 	a := b.offer(q, &pull, report)
 	if a.Served = used.Ranges(); !q.Legacy {
 		a.Report = report
@@ -118,14 +118,14 @@ func (b *Barrier) offer(q *Request, pull *Set, report *lineage.Report) Answer {
 	by, room := map[uint64]*Set{}, reportKeys
 	var exact Set
 	for slot := range each(q.Ranges) {
-		c, ok := b.ceded[slot]
+		c, ok := b.exported[slot]
 		if !ok {
 			continue
 		}
 		c.told, c.passed = q.From, c.passed || c.Peer != q.From || c.Entries > 0 && !pull.Has(slot)
-		b.ceded[slot] = c
+		b.exported[slot] = c
 		if c.legacy && (c.passed || c.Entries == 0) || q.Legacy && !c.legacy {
-			b.dropCeded(slot)
+			b.dropExported(slot)
 			continue
 		}
 		part := c.part(b.now(), &room)
@@ -138,14 +138,14 @@ func (b *Barrier) offer(q *Request, pull *Set, report *lineage.Report) Answer {
 		if by[c.Ask].Add(slot); c.sealed {
 			exact.Add(slot)
 			for _, k := range c.behind {
-				a.Sealed.Behind = append(a.Sealed.Behind, SlotKey{slot, k})
+				a.InSync.Behind = append(a.InSync.Behind, SlotKey{slot, k})
 			}
 		}
 	}
 	for _, ask := range slices.Sorted(maps.Keys(by)) {
 		a.Offers = append(a.Offers, Offer{ask, by[ask].Ranges()})
 	}
-	a.Sealed.Slots = exact.Ranges()
+	a.InSync.Slots = exact.Ranges()
 	return a
 }
 
@@ -181,7 +181,7 @@ func (b *Barrier) Reminders() (asks []Ask) {
 			remind(slot, b.self.ID)
 		}
 	}
-	for slot, c := range b.ceded {
+	for slot, c := range b.exported {
 		remind(slot, c.told.ID)
 	}
 	return asks
@@ -195,7 +195,7 @@ func (b *Barrier) Retire() {
 	for slot := range b.parked {
 		b.dropParked(slot)
 	}
-	b.DropCeded()
+	b.DropExported()
 	clear(b.pending)
 	b.gained, b.reports = Set{}, nil
 }

@@ -175,11 +175,11 @@ func (r *Runner) Taken(by Peer, ranges []Range) {
 	r.wake()
 }
 
-// DropCeded drops all content that is kept for other nodes.
-func (r *Runner) DropCeded() {
+// DropExported drops all content that is kept for other nodes.
+func (r *Runner) DropExported() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.b.DropCeded()
+	r.b.DropExported()
 	r.wake()
 }
 

@@ -24,12 +24,12 @@ func (r *Runner) Behind(slot uint16) bool {
 	return r.b.Behind(slot)
 }
 
-// SealBy says who knows which copies at a taker are the latest. It must be called
+// SetSyncer says who knows which copies at a taker are the latest. It must be called
 // before the first Adopt.
-func (r *Runner) SealBy(s Sealer) {
+func (r *Runner) SetSyncer(s Syncer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.b.sealer = s
+	r.b.syncer = s
 }
 
 // EndCopies is Barrier.EndCopies.

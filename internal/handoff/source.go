@@ -209,8 +209,8 @@ func (s *source) next(most int) (work []*Window, done []Range, more bool) {
 func (s *source) fetch(work []*Window, most int) (keys, bytes int, err error) {
 	t := s.t
 	for _, w := range work {
-		if w.Sealed {
-			w.Sealed = false
+		if w.InSync {
+			w.InSync = false
 			s.have(w)
 		}
 	}

@@ -82,7 +82,7 @@ func splitWalk(r *rand.Rand, listed bool, breakIt func(w *world)) *world {
 			w.postAsks(node, w.barriers[node].Reminders())
 		case n == 36:
 			w.postAsks(node, w.barriers[node].Recheck(0))
-		case n == 37 && len(w.barriers[node].ceded) == 0:
+		case n == 37 && len(w.barriers[node].exported) == 0:
 			w.restartWarm(node)
 		case len(w.net) > 0:
 			i := w.pick(r)

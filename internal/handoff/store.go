@@ -15,14 +15,14 @@ import (
 type Slots interface {
 	Serving(slot uint16) bool
 	SetServing(slot uint16, on bool)
-	SetSpare(slot uint16, on bool) // its entries are evicted first
-	Keys(slot uint16) int64        // entries
+	SetReplica(slot uint16, on bool) // its entries are evicted first
+	Keys(slot uint16) int64          // entries
 
 	// Changed and AddChanges read and extend the change log; see engine.Changes.
 	Changed(slot uint16, take bool) engine.Changes
 	AddChanges(slot uint16, c engine.Changes)
 
-	// DropSlot removes the entries, and ends a cession or a window of the slot.
+	// DropSlot removes the entries, and ends an export or a window of the slot.
 	DropSlot(slot uint16, why Reason)
 	// Remove removes the entries that f rejects, also those that the window has yet to bring.
 	Remove(slot uint16, f lineage.Filter, why Reason)
@@ -30,26 +30,26 @@ type Slots interface {
 	// Fade is engine.RemoveOlder; the last part ends the window.
 	Fade(slot uint16, since int64, from, to float64)
 
-	// Cede lets the process c.Peer take the entries of a slot that is not served; zero: nobody.
-	Cede(slot uint16, c Cession)
+	// Export lets the process c.Peer take the entries of a slot that is not served; zero: nobody.
+	Export(slot uint16, c Export)
 	LastGiven(to Peer) time.Time
 	// OpenWindow lets the slot take entries from another process, instead of any before.
 	OpenWindow(slot uint16, in Intake)
 	// Taking is what the window of a slot takes from; zero if none is open.
-	Taking(slot uint16) Cession
+	Taking(slot uint16) Export
 	// Rests are the holders whose entries the window has yet to bring.
 	Rests(slot uint16) []lineage.Rest
 	// Decline lets c.Peer know that it need not keep its branch of the slot.
-	Decline(slot uint16, c Cession)
+	Decline(slot uint16, c Export)
 }
 
 // Intake says what a window takes.
 type Intake struct {
-	From    Cession
+	From    Export
 	Filter  lineage.Filter // of what must stay out
 	Rests   []lineage.Rest // of the source, and those that it takes from in turn
 	Replace bool           // what comes is likely to be newer than what is here
-	Sealed  bool           // the entries here are copies of the source's, which is to forget them
+	InSync  bool           // the entries here are copies of the source's, which is to forget them
 	Legacy  bool           // the source cannot repeat a batch
 }
 
@@ -86,13 +86,13 @@ func (t *Transfer) Dropped(why Reason, entries int) { t.figures.dropped[why].Add
 // Serving implements Slots, as do the methods below.
 func (t *Transfer) Serving(slot uint16) bool                      { return t.eng.Serving(slot) }
 func (t *Transfer) SetServing(slot uint16, on bool)               { t.eng.SetServing(slot, on) }
-func (t *Transfer) SetSpare(slot uint16, on bool)                 { t.eng.SetSpare(slot, on) }
+func (t *Transfer) SetReplica(slot uint16, on bool)               { t.eng.SetReplica(slot, on) }
 func (t *Transfer) Keys(slot uint16) int64                        { return t.eng.SlotStats(slot).Keys }
 func (t *Transfer) Changed(slot uint16, take bool) engine.Changes { return t.eng.Changes(slot, take) }
 func (t *Transfer) AddChanges(slot uint16, c engine.Changes)      { t.eng.AddChanges(slot, c) }
 
 func (t *Transfer) DropSlot(slot uint16, why Reason) {
-	t.Cede(slot, Cession{}) // first: whoever gives looks at the cession under the hold of the slot
+	t.Export(slot, Export{}) // first: whoever gives looks at the export under the hold of the slot
 	t.closeWindow(slot)
 	t.Dropped(why, t.eng.DropSlot(slot))
 }
@@ -129,22 +129,22 @@ func (t *Transfer) Fade(slot uint16, since int64, from, to float64) {
 	t.Dropped(Faded, t.eng.RemoveOlder(slot, since, from, to))
 }
 
-func (t *Transfer) Cede(slot uint16, c Cession) {
-	if c != (Cession{}) {
+func (t *Transfer) Export(slot uint16, c Export) {
+	if c != (Export{}) {
 		t.giving(slot, c.Peer)
-		t.table().ceded[slot].Store(&c)
+		t.table().exported[slot].Store(&c)
 	} else if tab := t.tables.Load(); tab != nil {
-		if old := tab.ceded[slot].Swap(nil); old != nil {
+		if old := tab.exported[slot].Swap(nil); old != nil {
 			t.gave(old.Peer, slot)
 		}
 	}
 }
 
-func (t *Transfer) Taking(slot uint16) Cession {
+func (t *Transfer) Taking(slot uint16) Export {
 	if w := t.Window(slot); w != nil {
 		return w.From
 	}
-	return Cession{}
+	return Export{}
 }
 
 func (t *Transfer) Rests(slot uint16) (out []lineage.Rest) {

@@ -46,7 +46,7 @@ type Entry struct {
 	Found, Later bool
 }
 
-// Caller carries calls to the process that gives. ErrNotCeded says that it does
+// Caller carries calls to the process that gives. ErrNotExported says that it does
 // not, or not any more.
 type Caller interface {
 	// Take asks for keys of a slot; the answer has one Entry for each, without Key.
@@ -59,8 +59,8 @@ type Caller interface {
 	Taken(ctx context.Context, from Peer, ranges []Range) error
 }
 
-// ErrNotCeded says that a slot is not kept for who asks.
-var ErrNotCeded = errors.New("the slot is not kept for this node")
+// ErrNotExported says that a slot is not kept for who asks.
+var ErrNotExported = errors.New("the slot is not kept for this node")
 
 // TransferOptions configure a Transfer.
 type TransferOptions struct {
@@ -73,11 +73,11 @@ type TransferOptions struct {
 }
 
 // Transfer moves the content of slots that change their owner. At the previous
-// owner it holds the cessions and gives what the taker asks for. At the new one it
+// owner it holds the exports and gives what the taker asks for. At the new one it
 // holds the windows: a request that needs an absent key, which was not touched
 // here since the slot was opened, waits for it (Pull), and the rest is fetched in
 // the background. It is the Slots of the Barrier, which alone opens windows and
-// cedes.
+// exports.
 //
 // Safe for concurrent use. Lock order: Runner, mu, Window.mu, engine shard. Its
 // goroutines (one for each source, one for each pull) end at Close.
@@ -106,8 +106,8 @@ type Transfer struct {
 
 // transferTables have a place per slot. They are made when the first slot moves.
 type transferTables struct {
-	windows [MaxSlots]atomic.Pointer[Window]
-	ceded   [MaxSlots]atomic.Pointer[Cession]
+	windows  [MaxSlots]atomic.Pointer[Window]
+	exported [MaxSlots]atomic.Pointer[Export]
 }
 
 // NewTransfer makes a Transfer.
@@ -189,7 +189,7 @@ func (t *Transfer) closeWindow(slot uint16) {
 }
 
 // Decline implements Slots.
-func (t *Transfer) Decline(slot uint16, c Cession) {
+func (t *Transfer) Decline(slot uint16, c Export) {
 	if t.o.Caller == nil {
 		return
 	}

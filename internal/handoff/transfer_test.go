@@ -14,13 +14,13 @@ import (
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
-// pair is a giver, with a slot that is ceded to a taker, which serves it and has a
+// pair is a giver, with a slot that is exported to a taker, which serves it and has a
 // window. Calls take as long as delay and batches say, half of it for the answer.
 type pair struct {
 	tb            testing.TB
 	giver, taker  *Transfer
 	slot          uint16
-	from, to      Cession
+	from, to      Export
 	mu            sync.Mutex
 	delay, batch  time.Duration
 	takes, manies int
@@ -52,7 +52,7 @@ func newEngine(tb testing.TB, o engine.Options) *engine.Engine {
 // newPair makes a pair that has not begun: fill the giver, then begin.
 func newPair(tb testing.TB) *pair {
 	p := &pair{tb: tb, slot: 9, delay: time.Millisecond, batch: time.Millisecond,
-		from: Cession{Peer{nodeID(0), 1}, 5}, to: Cession{Peer{nodeID(1), 1}, 5}}
+		from: Export{Peer{nodeID(0), 1}, 5}, to: Export{Peer{nodeID(1), 1}, 5}}
 	p.giver = NewTransfer(TransferOptions{Engine: newEngine(tb, engine.Options{})})
 	p.taker = NewTransfer(TransferOptions{Engine: newEngine(tb, engine.Options{}), Caller: p})
 	p.taker.SetPaused(true)
@@ -75,7 +75,7 @@ func (p *pair) set(key, value string, ttl time.Duration) {
 
 func (p *pair) begin() {
 	p.giver.SetServing(p.slot, false)
-	p.giver.Cede(p.slot, p.to)
+	p.giver.Export(p.slot, p.to)
 	p.taker.OpenWindow(p.slot, Intake{From: p.from})
 	p.taker.SetServing(p.slot, true)
 }
@@ -116,11 +116,11 @@ func (p *pair) Take(ctx context.Context, _ Peer, slot uint16, ask uint64, keys [
 	if err = p.wait(ctx, &p.delay); err != nil {
 		return nil, err
 	}
-	if !p.giver.Give(slot, Cession{p.to.Peer, ask}, keys, func(_ int, e Entry) bool {
+	if !p.giver.Give(slot, Export{p.to.Peer, ask}, keys, func(_ int, e Entry) bool {
 		out = append(out, e.clone())
 		return true
 	}) {
-		err = ErrNotCeded
+		err = ErrNotExported
 	}
 	if wait := p.wait(ctx, &p.delay); wait != nil {
 		return nil, wait
@@ -218,7 +218,7 @@ func TestPull(t *testing.T) {
 }
 
 // TestDeclineKeepsTheWindow: what is being taken over is not declined by an offer of the
-// same cession that comes again; another one is.
+// same export that comes again; another one is.
 func TestDeclineKeepsTheWindow(t *testing.T) {
 	within(t, func(t *testing.T, p *pair) {
 		p.set("k", "v", 0)
@@ -229,7 +229,7 @@ func TestDeclineKeepsTheWindow(t *testing.T) {
 			t.Errorf("the source was told that %v is done", told)
 		}
 		p.want("k", "v")
-		p.taker.Decline(p.slot, Cession{p.from.Peer, p.from.Ask + 1})
+		p.taker.Decline(p.slot, Export{p.from.Peer, p.from.Ask + 1})
 		<-time.After(time.Second)
 		if told := p.done(); len(told) != 1 {
 			t.Errorf("the source was told %v", told)
@@ -313,7 +313,7 @@ func TestLateAnswers(t *testing.T) {
 		"deleted":          {func(p *pair) { _, _ = p.taker.eng.Delete(p.slot, []byte("k")) }, ""},
 		"flushed":          {func(p *pair) { p.taker.eng.Flush() }, ""},
 		"another window": {func(p *pair) {
-			p.taker.OpenWindow(p.slot, Intake{From: Cession{p.from.Peer, 6}})
+			p.taker.OpenWindow(p.slot, Intake{From: Export{p.from.Peer, 6}})
 		}, ""},
 		"dropped": {func(p *pair) { p.taker.DropSlot(p.slot, NotHandedOver) }, ""},
 	} {
@@ -338,13 +338,13 @@ func TestLateAnswers(t *testing.T) {
 	}
 }
 
-// TestOnlyTheCession: the source answers nobody but the process and the Ask that
-// the slot was ceded to, and not while it serves the slot.
-func TestOnlyTheCession(t *testing.T) {
+// TestOnlyTheExport: the source answers nobody but the process and the Ask that
+// the slot was exported to, and not while it serves the slot.
+func TestOnlyTheExport(t *testing.T) {
 	within(t, func(t *testing.T, p *pair) {
 		p.set("k", "v", 0)
 		p.begin()
-		for name, c := range map[string]Cession{
+		for name, c := range map[string]Export{
 			"another Ask":     {p.to.Peer, 6},
 			"another process": {Peer{nodeID(1), 2}, 5},
 			"another node":    {Peer{nodeID(2), 1}, 5},

@@ -48,7 +48,7 @@ func valueWalk(r *rand.Rand, steps int, breakIt func(w *world)) (hits int, what 
 				hits++
 			}
 			w.take(node, slot)
-		case n == 14: // eviction or expiry, of a ceded key too
+		case n == 14: // eviction or expiry, of an exported key too
 			c.value, c.touched = 0, true
 		case n == 15:
 			w.barriers[node].Taken(c.to.Peer, []Range{{slot, slot}})

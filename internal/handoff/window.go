@@ -31,7 +31,7 @@ type Window struct {
 	// drained: the source has nothing any more; the window ends with its last
 	// flight.
 	drained bool
-	refused bool // it has ended the cession itself, and may have made another since
+	refused bool // it has ended the export itself, and may have made another since
 }
 
 // flight is a key under way. Requests for one key share it.
@@ -150,7 +150,7 @@ func (t *Transfer) fetch(w *Window, fs []*flight) {
 		}
 		at := t.eng.Now() // what remains of a TTL counts from before the answer
 		got, err := t.o.Caller.Take(ctx, w.From.Peer, w.slot, w.From.Ask, keys)
-		if errors.Is(err, ErrNotCeded) {
+		if errors.Is(err, ErrNotExported) {
 			if w.awaitBatch(ctx) {
 				w.drain(true)
 			}

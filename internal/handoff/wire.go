@@ -115,10 +115,10 @@ func (a *Answer) text() string {
 	for _, o := range a.Offers {
 		words = append(words, strconv.FormatUint(o.Ask, 10), FormatRanges(o.Ranges))
 	}
-	if len(a.Sealed.Slots) > 0 {
-		words = append(words, "SEALED", FormatRanges(a.Sealed.Slots))
+	if len(a.InSync.Slots) > 0 {
+		words = append(words, "SEALED", FormatRanges(a.InSync.Slots))
 	}
-	for _, k := range a.Sealed.Behind {
+	for _, k := range a.InSync.Behind {
 		words = append(words, strconv.Itoa(int(k.Slot))+":"+base64.RawStdEncoding.EncodeToString(k.Key))
 	}
 	return strings.Join(words, " ")
@@ -157,22 +157,22 @@ func ParseAnswer(v resp.Value) (a Answer, err error) {
 		a.Offers = append(a.Offers, Offer{ask, ranges(words[i+1])})
 	}
 	if i := slices.Index(words, "SEALED"); i > 0 && i+1 < len(words) {
-		a.Sealed = parseSealed(ranges(words[i+1]), words[i+2:])
+		a.InSync = parseInSync(ranges(words[i+1]), words[i+2:])
 	}
 	a.Agreed = err == nil
 	return a, err
 }
 
-// parseSealed reads the keys that are behind. One that cannot be read makes all void: it
+// parseInSync reads the keys that are behind. One that cannot be read makes all void: it
 // must not be overlooked.
-func parseSealed(slots []Range, words []string) Sealed {
-	s := Sealed{Slots: slots}
+func parseInSync(slots []Range, words []string) InSync {
+	s := InSync{Slots: slots}
 	for _, word := range words {
 		slot, text, both := strings.Cut(word, ":")
 		number, err := strconv.ParseUint(slot, 10, 16)
 		key, bad := base64.RawStdEncoding.DecodeString(text)
 		if !both || err != nil || bad != nil {
-			return Sealed{}
+			return InSync{}
 		}
 		s.Behind = append(s.Behind, SlotKey{uint16(number), key})
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
-// codeNotCeded says that a slot is not kept for who asks.
-const codeNotCeded = "RCNOTCEDED"
+// codeNotExported says that a slot is not kept for who asks.
+const codeNotExported = "RCNOTCEDED"
 
 // takeBytes bounds what one answer to RC.TAKE carries; the first key is always
 // among it.
@@ -57,7 +57,7 @@ func (g Giver) take(from topology.NodeID, args [][]byte, w *resp.Writer) error {
 	}
 	mark, given := len(w.Buf), 0
 	w.Array(len(keys))
-	by := Cession{Peer: Peer{ID: from, Boot: boot}, Ask: ask}
+	by := Export{Peer: Peer{ID: from, Boot: boot}, Ask: ask}
 	ok := g.Transfer.Give(uint16(slot), by, keys, func(_ int, e Entry) bool {
 		switch {
 		case e.Later, e.Found && given > 0 && len(w.Buf)-mark+len(e.Value) > takeBytes:
@@ -74,13 +74,13 @@ func (g Giver) take(from topology.NodeID, args [][]byte, w *resp.Writer) error {
 	})
 	if !ok {
 		w.Buf = w.Buf[:mark]
-		w.Error(codeNotCeded + " slot " + strconv.FormatUint(slot, 10))
+		w.Error(codeNotExported + " slot " + strconv.FormatUint(slot, 10))
 	}
 	return nil
 }
 
 // takeMany: RC.TAKEMANY <boot> <keys> <bytes> <keys of each slot> <slot> <ask> [...] [<number>].
-// The answer has for each slot that it came to: slot, keys left (-1: not ceded),
+// The answer has for each slot that it came to: slot, keys left (-1: not exported),
 // then key, value and TTL in turns.
 func (g Giver) takeMany(from topology.NodeID, args [][]byte, w *resp.Writer) error {
 	var boot, keys, bytes, each, number uint64
@@ -161,8 +161,8 @@ func (g Giver) have(from topology.NodeID, args [][]byte, w *resp.Writer) error {
 	if slot >= MaxSlots || len(args)-4 > MaxTake {
 		return fmt.Errorf("slot %d or %d keys are out of range", slot, len(args)-4)
 	}
-	if !g.Transfer.Forget(uint16(slot), Cession{Peer: Peer{ID: from, Boot: boot}, Ask: ask}, args[4:]) {
-		w.Error(codeNotCeded + " slot " + strconv.FormatUint(slot, 10))
+	if !g.Transfer.Forget(uint16(slot), Export{Peer: Peer{ID: from, Boot: boot}, Ask: ask}, args[4:]) {
+		w.Error(codeNotExported + " slot " + strconv.FormatUint(slot, 10))
 		return nil
 	}
 	w.Simple("OK")
@@ -181,8 +181,8 @@ func (r Remote) do(ctx context.Context, urgent bool, to Peer, args ...[]byte) (r
 	switch {
 	case err != nil || v.Kind != resp.Error:
 		return v, err
-	case strings.HasPrefix(v.Text(), codeNotCeded):
-		return v, ErrNotCeded
+	case strings.HasPrefix(v.Text(), codeNotExported):
+		return v, ErrNotExported
 	}
 	return v, v.Err()
 }

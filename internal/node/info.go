@@ -321,6 +321,6 @@ func infoCluster(n *Node, t *infoText) {
 
 func infoKeyspace(n *Node, t *infoText) {
 	if st := n.eng.Stats(); st.ServedKeys > 0 {
-		t.add("db0", fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0,subexpiry=0", st.ServedKeys, min(st.Volatile-st.SpareVolatile, st.ServedKeys)))
+		t.add("db0", fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0,subexpiry=0", st.ServedKeys, min(st.Volatile-st.ReplicaVolatile, st.ServedKeys)))
 	}
 }

@@ -75,7 +75,7 @@ func (n *Node) Drain(ctx context.Context) error {
 func (n *Node) watchDrain(ctx context.Context, stalled context.CancelCauseFunc) {
 	var before [3]uint64
 	for moved := time.Now(); n.o.DrainStall > 0; {
-		now := [3]uint64{n.transfer.Figures().Given, uint64(n.contents.CededSlots()), n.selfMember().Sequence}
+		now := [3]uint64{n.transfer.Figures().Given, uint64(n.contents.ExportedSlots()), n.selfMember().Sequence}
 		if now != before || !n.Ramp().WaitingFor.IsZero() {
 			before, moved = now, time.Now()
 		} else if time.Since(moved) >= n.o.DrainStall {
@@ -190,7 +190,7 @@ func (n *Node) awaitFetched(ctx context.Context, until time.Time) {
 	defer t.Stop()
 	for {
 		changed := n.barrier.Changed()
-		if n.contents.CededSlots() == 0 || !time.Now().Before(until) {
+		if n.contents.ExportedSlots() == 0 || !time.Now().Before(until) {
 			return
 		}
 		if staying, _ := others(n.View(), n.id); staying == 0 || n.hurry.Load() {

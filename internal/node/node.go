@@ -261,7 +261,7 @@ func (n *Node) Close() error {
 		n.wg.Wait()
 		n.barrier.Close()
 		n.transfer.Close()
-		n.barrier.DropCeded() // it is no entry of this node any more, and must not be kept in its file
+		n.barrier.DropExported() // it is no entry of this node any more, and must not be kept in its file
 		n.reportDrops(true)
 		if n.router != nil {
 			all = append(all, n.router.Close())

@@ -202,7 +202,7 @@ func (n *Node) incoming(slot uint16) bool {
 // takes nothing from before.
 func (n *Node) flushed() {
 	n.transfer.CloseAll()
-	n.barrier.DropCeded()
+	n.barrier.DropExported()
 }
 
 // pressure measures how many requests wait for a previous owner.
@@ -254,8 +254,8 @@ func (n *Node) BarrierCounts() handoff.Counts { return n.barrier.Counts() }
 // owners.
 func (n *Node) WindowsOpen() int { return n.transfer.WindowsOpen() }
 
-// CededSlots is the number of slots whose content is kept for their next owners.
-func (n *Node) CededSlots() int { return n.barrier.Counts().Ceded }
+// ExportedSlots is the number of slots whose content is kept for their next owners.
+func (n *Node) ExportedSlots() int { return n.barrier.Counts().Exported }
 
 // Changes lists what moves between this node and others at the moment.
 func (n *Node) Changes() []handoff.Change { return n.transfer.Changes() }
@@ -298,7 +298,7 @@ var (
 func infoHandoff(n *Node, t *infoText) {
 	f := n.transfer.Figures()
 	t.add("ringcache_handoff_windows", f.Windows) // slots that may still take keys from their previous owners
-	t.add("ringcache_handoff_ceded_slots", f.Ceded)
+	t.add("ringcache_handoff_ceded_slots", f.Exported)
 	t.add("ringcache_handoff_pulled_keys", f.Pulled) // because a request needed them
 	t.add("ringcache_handoff_pull_misses", f.Missed)
 	t.add("ringcache_handoff_pull_share", fmt.Sprintf("%.4f", n.missPressure())) // of the requests of the last second, those that waited

@@ -113,10 +113,10 @@ type ramp struct {
 // is one.
 type contents interface {
 	// WindowsOpen is how many slots of this node have content that is still at
-	// their owner before; CededSlots how many slots that this node gave up have
+	// their owner before; ExportedSlots how many slots that this node gave up have
 	// content here that their new owner has not fetched.
 	WindowsOpen() int
-	CededSlots() int
+	ExportedSlots() int
 	// missPressure is which part of this node's requests, lately, had to fetch
 	// their key from the owner before.
 	missPressure() float64
@@ -314,7 +314,7 @@ func (n *Node) awaitStep(ctx context.Context, until time.Time, last bool) bool {
 			return true
 		case gained > 0 || lost > 0:
 			opened = time.Time{}
-		case last || n.contents.WindowsOpen() == 0 && n.contents.CededSlots() == 0:
+		case last || n.contents.WindowsOpen() == 0 && n.contents.ExportedSlots() == 0:
 			return true
 		case n.transfer.Paused(): // by an operator: a further step would add to what waits
 			opened = time.Time{}

@@ -14,12 +14,12 @@ import (
 
 // fakeContents are contents that a test sets.
 type fakeContents struct {
-	windows, ceded atomic.Int64
-	pressure       atomic.Int64 // per cent
+	windows, exported atomic.Int64
+	pressure          atomic.Int64 // per cent
 }
 
 func (f *fakeContents) WindowsOpen() int      { return int(f.windows.Load()) }
-func (f *fakeContents) CededSlots() int       { return int(f.ceded.Load()) }
+func (f *fakeContents) ExportedSlots() int    { return int(f.exported.Load()) }
 func (f *fakeContents) missPressure() float64 { return float64(f.pressure.Load()) / 100 }
 
 // awaited runs awaitStep and returns how long it took, in virtual time.
@@ -62,7 +62,7 @@ func TestPaceOfSteps(t *testing.T) {
 		if took := awaited(t, n, time.Hour, false); took < 2*time.Second || took > 2*time.Second+2*rampTick {
 			t.Errorf("a step took %v, the windows close after 2 s", took)
 		}
-		f.ceded.Store(1) // a change of weight gives slots up as well
+		f.exported.Store(1) // a change of weight gives slots up as well
 		if took := awaited(t, n, 7*time.Second, false); took != 7*time.Second {
 			t.Errorf("a step with content that others fetch took %v", took)
 		}
@@ -80,7 +80,7 @@ func TestAwaitFetched(t *testing.T) {
 		n := alone(t, nil)
 		f := new(fakeContents)
 		n.contents = f
-		f.ceded.Store(1)
+		f.exported.Store(1)
 		wait := func() time.Duration {
 			began := time.Now()
 			n.awaitFetched(t.Context(), began.Add(time.Minute))
@@ -98,11 +98,11 @@ func TestAwaitFetched(t *testing.T) {
 		if took := wait(); took != time.Minute {
 			t.Errorf("with takers that do not come it took %v", took)
 		}
-		time.AfterFunc(time.Second, func() { f.ceded.Store(0) })
+		time.AfterFunc(time.Second, func() { f.exported.Store(0) })
 		if took := wait(); took < time.Second || took > time.Second+2*rampTick {
 			t.Errorf("with takers that end after a second it took %v", took)
 		}
-		f.ceded.Store(1)
+		f.exported.Store(1)
 		n.Hurry()
 		if took := wait(); took != 0 {
 			t.Errorf("in a hurry it took %v", took)

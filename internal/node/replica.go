@@ -54,7 +54,7 @@ func (n *Node) openCopies() {
 	n.setMirrorReads(n.o.MirrorReads)
 	if n.o.Port != 0 && !n.o.Standalone {
 		c.streams = replica.NewStreams(replica.StreamOptions{Engine: n.eng, Send: n.sendCopies, Logger: n.log})
-		n.barrier.SealBy(c.streams)
+		n.barrier.SetSyncer(c.streams)
 	}
 }
 
@@ -199,7 +199,7 @@ func (n *Node) answerFromCopy(s Session, cmd *command.Command, args [][]byte, sl
 	var room [32]int
 	keys := cmd.AppendKeys(room[:0], args)
 	tx := n.eng.LockAny(slot)
-	has := tx.Spare()
+	has := tx.IsReplica()
 	for _, k := range keys {
 		has = has && (last || tx.Has(args[k]))
 	}

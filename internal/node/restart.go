@@ -126,7 +126,7 @@ func (n *Node) rejoin(ctx context.Context) {
 // file holds them.
 func (n *Node) finishMoves(ctx context.Context) {
 	end := time.Now().Add(finishWait)
-	for f := n.transfer.Figures(); f.Windows+f.Ceded > 0 && ctx.Err() == nil && time.Now().Before(end); f = n.transfer.Figures() {
+	for f := n.transfer.Figures(); f.Windows+f.Exported > 0 && ctx.Err() == nil && time.Now().Before(end); f = n.transfer.Figures() {
 		<-time.After(rampTick)
 	}
 }

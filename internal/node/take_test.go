@@ -27,7 +27,7 @@ func TestTakeRefusesNonsense(t *testing.T) {
 			t.Errorf("%.40s: %q", line, w.Buf)
 		}
 	}
-	// What is not ceded is told for each slot.
+	// What is not exported is told for each slot.
 	w := resp.Writer{Proto: 2}
 	handoff.Giver{Transfer: n.transfer, Runner: n.barrier}.Serve(n.id, command.ByID(command.RCTakeMany), [][]byte{[]byte("rc.takemany"), []byte("1"), []byte("9"), []byte("9"), []byte("9"), []byte("5"), []byte("1")}, &w)
 	if string(w.Buf) != "*1\r\n*2\r\n:5\r\n:-1\r\n" {

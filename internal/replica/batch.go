@@ -73,7 +73,7 @@ func (t *target) beat() (*CopyBatch, uint64) {
 	t.mu.Lock()
 	var held handoff.Set
 	for s := range t.slots {
-		if t.slots[s] >= copyFills || t.slots[s] == copySealed {
+		if t.slots[s] >= copyFills || t.slots[s] == copyInSync {
 			held.Add(uint16(s))
 		}
 	}

@@ -62,7 +62,7 @@ func newMoveTest(tb testing.TB, seed uint64, o StreamOptions) *moveTest {
 	s.receiver = NewReceiver(s.run, s.to)
 	o.Engine, o.Send = s.from, s.send
 	s.streams = NewStreams(o)
-	m.giver.SealBy(s.streams)
+	m.giver.SetSyncer(s.streams)
 	m.adopt(0)
 	synctest.Wait()
 	return m
@@ -203,11 +203,11 @@ func (m *moveTest) look() (keys int) {
 func (m *moveTest) Take(_ context.Context, _ handoff.Peer, slot uint16, ask uint64, keys [][]byte) (out []handoff.Entry, err error) {
 	m.calls++
 	<-time.After(100 * time.Microsecond)
-	if !m.transfers[1].Give(slot, handoff.Cession{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Ask: ask}, keys, func(_ int, e handoff.Entry) bool {
+	if !m.transfers[1].Give(slot, handoff.Export{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Ask: ask}, keys, func(_ int, e handoff.Entry) bool {
 		out = append(out, clone(e))
 		return true
 	}) {
-		return nil, handoff.ErrNotCeded
+		return nil, handoff.ErrNotExported
 	}
 	return out, nil
 }
@@ -221,8 +221,8 @@ func (m *moveTest) TakeMany(_ context.Context, _ handoff.Peer, q handoff.Many) (
 }
 
 func (m *moveTest) Have(_ context.Context, _ handoff.Peer, slot uint16, ask uint64, keys [][]byte) error {
-	if !m.transfers[1].Forget(slot, handoff.Cession{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Ask: ask}, keys) {
-		return handoff.ErrNotCeded
+	if !m.transfers[1].Forget(slot, handoff.Export{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Ask: ask}, keys) {
+		return handoff.ErrNotExported
 	}
 	return nil
 }
@@ -324,7 +324,7 @@ func TestCopiesNeedNoTake(t *testing.T) {
 		}
 		m.copy()
 		<-time.After(100 * time.Millisecond)
-		if n := m.to.Stats().SpareKeys; n != moveSlots*moveKeys {
+		if n := m.to.Stats().ReplicaKeys; n != moveSlots*moveKeys {
 			t.Fatalf("%d keys were copied", n)
 		}
 		for slot := range uint16(moveSlots) { // some change before, at the last moment

@@ -198,7 +198,7 @@ func (v *Receiver) put(r *record, late int64) {
 	if r.ttl > 0 {
 		deadline = max(tx.Now()+r.ttl-late, 1) // one that has passed removes the key
 	}
-	if r.kind == recordSet && tx.SetSpare(r.key, r.value, deadline) == nil {
+	if r.kind == recordSet && tx.SetReplica(r.key, r.value, deadline) == nil {
 		v.stored.Add(1)
 		return
 	}

@@ -191,8 +191,8 @@ func TestStream(t *testing.T) {
 		}
 		s.wait(1)
 		s.same()
-		if st := s.to.Stats(); st.ServedKeys != 0 || st.SpareKeys == 0 {
-			t.Errorf("%d keys are served, %d spare", st.ServedKeys, st.SpareKeys)
+		if st := s.to.Stats(); st.ServedKeys != 0 || st.ReplicaKeys == 0 {
+			t.Errorf("%d keys are served, %d spare", st.ServedKeys, st.ReplicaKeys)
 		}
 		f := s.streams.Figures().Targets[0]
 		if f.LagKeys != 0 || f.LagMs != 0 || f.Full != handoff.MaxSlots || f.Slots != handoff.MaxSlots {

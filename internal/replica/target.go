@@ -29,7 +29,7 @@ type slotCopy uint8
 
 const (
 	copyNone    slotCopy = iota // it is not to have copies
-	copySealed                  // it has taken the slot over, or is about to; see Seal
+	copyInSync                  // it has taken the slot over, or is about to; see FinalSync
 	copyWaits                   // copies are to be begun; changes do not matter yet
 	copyOpening                 // the receiver is being asked; from here on changes are sent
 	copyFills                   // what is there is being sent
@@ -102,7 +102,7 @@ func (t *target) want(w *wants) {
 	for s := range t.slots {
 		slot := uint16(s)
 		kind := t.seconds.Has(slot) != w.seconds.Has(slot)
-		switch has := t.slots[s] > copySealed; {
+		switch has := t.slots[s] > copyInSync; {
 		case w.slots.Has(slot) && !has:
 			t.set(slot, copyWaits)
 			t.begin = append(t.begin, slot)
@@ -137,7 +137,7 @@ func (t *target) set(slot uint16, to slotCopy) {
 
 // counts is 1 for a slot that is to have all copies. mu is held.
 func (t *target) counts(slot uint16) int {
-	if t.slots[slot] > copySealed {
+	if t.slots[slot] > copyInSync {
 		return 1
 	}
 	return 0
@@ -338,7 +338,7 @@ func (t *target) compare(held []handoff.Range) {
 		switch is := has.Has(uint16(s)); {
 		case !is && t.slots[s] >= copyFills:
 			t.anew(uint16(s))
-		case !is && t.slots[s] == copySealed:
+		case !is && t.slots[s] == copyInSync:
 			t.set(uint16(s), copyNone)
 		case is && t.slots[s] == copyNone:
 			t.enqueue(recordEnd, uint16(s), nil, t.s.eng.Now())
@@ -359,9 +359,9 @@ func (t *target) restart() {
 	t.acked, t.oldest = t.queued, 0
 	for s := range t.slots {
 		switch {
-		case t.slots[s] > copySealed:
+		case t.slots[s] > copyInSync:
 			t.anew(uint16(s))
-		case t.slots[s] == copySealed:
+		case t.slots[s] == copyInSync:
 			t.set(uint16(s), copyNone) // the receiver has lost that, too
 		}
 	}

@@ -203,7 +203,7 @@ type Server struct {
 	lane       chan struct{} // capacity 1: held while a large reply is made
 	pause      pause
 	prompt     PromptHandler // the Handler, if it is one
-	previewer  Previewer     // the same
+	prefetcher Prefetcher    // the same
 	previews   *sync.Pool
 	observer   Observer    // the Handler, if it is one
 	accountant Accountant  // the same
@@ -276,7 +276,7 @@ func New(o Options) (*Server, error) {
 	s.peer.MaxArgs += peerExtraArgs
 	s.peer.MaxQuery *= 2
 	s.prompt, _ = o.Handler.(PromptHandler)
-	s.previewer, _ = o.Handler.(Previewer)
+	s.prefetcher, _ = o.Handler.(Prefetcher)
 	s.previews = newPreviews()
 	s.promptTransactor, _ = o.Handler.(PromptTransactor)
 	s.SetUnprotected(o.Unprotected)

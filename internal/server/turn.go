@@ -63,7 +63,7 @@ func (s *Session) turn(in []byte) (n int, v verdict) {
 	}
 	shown := 1 // the first command is executed at once
 	for n < len(in) {
-		if n >= shown && s.srv.previewer != nil {
+		if n >= shown && s.srv.prefetcher != nil {
 			shown = n + max(1, s.srv.preview(in[n:]))
 		}
 		next, size, err := s.parser.Next(in[n:], s.limits)

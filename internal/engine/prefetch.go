@@ -6,22 +6,22 @@ import (
 	"unsafe"
 )
 
-// MaxAhead is the most keys that one LookAhead looks at.
-const MaxAhead = 32
+// MaxPrefetch is the most keys that one Prefetch looks at.
+const MaxPrefetch = 32
 
-// LookAhead brings into the processor's caches what commands on keys are about to
+// Prefetch brings into the processor's caches what commands on keys are about to
 // read: each key's bucket and the record that it names. A command waits for both
 // in turn; here the waits of all keys overlap. slots[i] is the slot of keys[i].
 //
 // It is a hint: nothing is locked, changed or counted, and what it reads may be
 // torn or foreign, as in a glance, so it follows nothing out of the arena. It does
-// nothing where a Get needs the lock, nor for keys beyond MaxAhead.
-func (e *Engine) LookAhead(slots []uint16, keys [][]byte) {
+// nothing where a Get needs the lock, nor for keys beyond MaxPrefetch.
+func (e *Engine) Prefetch(slots []uint16, keys [][]byte) {
 	if !unlocked || !e.glancing {
 		return
 	}
-	var at [MaxAhead]unsafe.Pointer
-	n := min(len(keys), len(slots), MaxAhead)
+	var at [MaxPrefetch]unsafe.Pointer
+	n := min(len(keys), len(slots), MaxPrefetch)
 	e.foresee(&at, slots[:n], keys[:n])
 	sum := uint32(0)
 	for _, p := range at[:n] {
@@ -33,11 +33,11 @@ func (e *Engine) LookAhead(slots []uint16, keys [][]byte) {
 
 // foresee finds what are probably the records of the keys, or any place in the arena.
 // It is free of branches that the processor would guess wrong.
-func (e *Engine) foresee(at *[MaxAhead]unsafe.Pointer, slots []uint16, keys [][]byte) {
+func (e *Engine) foresee(at *[MaxPrefetch]unsafe.Pointer, slots []uint16, keys [][]byte) {
 	var (
-		patterns [MaxAhead]uint64
-		next     [MaxAhead]unsafe.Pointer
-		late     [MaxAhead + 1]uint8 // keys that are not in their home bucket
+		patterns [MaxPrefetch]uint64
+		next     [MaxPrefetch]unsafe.Pointer
+		late     [MaxPrefetch + 1]uint8 // keys that are not in their home bucket
 	)
 	for i, key := range keys {
 		slot := slots[i] & (Slots - 1)

@@ -57,20 +57,20 @@ func newCopyWorld() *copyWorld {
 	c := &copyWorld{world: newWorld(walkNodes, walkSlots), streams: map[streamOf]*modelStream{}, taken: map[streamOf]modelInbound{}}
 	c.crashes = true
 	for i := range c.barriers {
-		c.barriers[i].sealer = modelSealer{c, i}
+		c.barriers[i].syncer = modelSyncer{c, i}
 	}
 	return c
 }
 
 func (c *copyWorld) self(i int) Peer { return Peer{nodeID(i), c.boots[i]} }
 
-// modelSealer is Streams.Seal.
-type modelSealer struct {
+// modelSyncer is Streams.FinalSync.
+type modelSyncer struct {
 	c    *copyWorld
 	node int
 }
 
-func (m modelSealer) Seal(p Peer, slots *Set) (exact Set, behind []SlotKey) {
+func (m modelSyncer) FinalSync(p Peer, slots *Set) (exact Set, behind []SlotKey) {
 	slots.Each(func(slot uint16) {
 		st := m.c.streams[streamOf{m.c.self(m.node), p, slot}]
 		if st == nil || !st.live && !m.c.noReset {
@@ -94,7 +94,7 @@ func (c *copyWorld) restart(i int) {
 		}
 	}
 	c.world.restart(i)
-	c.barriers[i].sealer = modelSealer{c, i}
+	c.barriers[i].syncer = modelSyncer{c, i}
 }
 
 // changed notes that the key of a slot has changed at a node.
@@ -253,7 +253,7 @@ func walkCopies(r *rand.Rand, steps int, breakIt func(c *copyWorld)) (kept int, 
 			}
 		case n < 15:
 			c.take(node, slot)
-		case n == 15: // eviction or expiry, of a ceded key and of a copy too
+		case n == 15: // eviction or expiry, of an exported key and of a copy too
 			cell.value, cell.touched = 0, true
 			c.changed(node, slot)
 		case n == 16:
@@ -321,17 +321,17 @@ func TestRandomCopiesCanFail(t *testing.T) {
 }
 
 // TestOnlySealedCopiesStay: the word of the process that the copies are of counts,
-// for the cession that came with it, and for nothing else.
+// for the export that came with it, and for nothing else.
 func TestOnlySealedCopiesStay(t *testing.T) {
 	for name, spoil := range map[string]func(b *Barrier, a *Answer){
 		"sealed":             func(*Barrier, *Answer) {},
-		"not sealed":         func(_ *Barrier, a *Answer) { a.Sealed = Sealed{} },
-		"the key is behind":  func(_ *Barrier, a *Answer) { a.Sealed.Behind = []SlotKey{{0, []byte("k")}} },
+		"not sealed":         func(_ *Barrier, a *Answer) { a.InSync = InSync{} },
+		"the key is behind":  func(_ *Barrier, a *Answer) { a.InSync.Behind = []SlotKey{{0, []byte("k")}} },
 		"nothing is offered": func(_ *Barrier, a *Answer) { a.Offers = nil },
-		"an earlier cession was sealed": func(b *Barrier, a *Answer) {
+		"an earlier export was sealed": func(b *Barrier, a *Answer) {
 			b.Answered(b.pending[nodeID(1)].Ask, *a)
 			b.askAnew()
-			a.Offers, a.Sealed = []Offer{{b.lastAsk, slot0}}, Sealed{}
+			a.Offers, a.InSync = []Offer{{b.lastAsk, slot0}}, InSync{}
 		},
 		"the copies are those of another process": func(b *Barrier, _ *Answer) {
 			b.copies.change(0, b.copies.tagFor(Peer{nodeID(2), 1}), func() {})
@@ -340,7 +340,7 @@ func TestOnlySealedCopiesStay(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b, s, _ := copied(t)
 			ask := b.Adopt(targets([]int{0, 1, 2}, []int{0}))[0]
-			a := Answer{Agreed: true, Served: slot0, Offers: []Offer{{ask.ID, slot0}}, Sealed: Sealed{Slots: slot0}}
+			a := Answer{Agreed: true, Served: slot0, Offers: []Offer{{ask.ID, slot0}}, InSync: InSync{Slots: slot0}}
 			spoil(b, &a)
 			b.Answered(b.pending[nodeID(1)].Ask, a)
 			agreeAll(b, nil)

@@ -25,9 +25,9 @@ func (t *target) missed(c change) {
 	}
 }
 
-// Seal implements handoff.Sealer: it puts all changes into the queue, of which those that
+// FinalSync implements handoff.Syncer: it puts all changes into the queue, of which those that
 // were not acknowledged tell what is behind.
-func (s *Streams) Seal(p handoff.Peer, slots *handoff.Set) (exact handoff.Set, behind []handoff.SlotKey) {
+func (s *Streams) FinalSync(p handoff.Peer, slots *handoff.Set) (exact handoff.Set, behind []handoff.SlotKey) {
 	// While mu is held the plan stays, so every change up to now finds its queue.
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,7 +69,7 @@ func (t *target) seal(slots *handoff.Set) (exact handoff.Set, behind []handoff.S
 			}
 		}
 	}
-	exact.Each(func(slot uint16) { t.set(slot, copySealed) })
+	exact.Each(func(slot uint16) { t.set(slot, copyInSync) })
 	return exact, behind
 }
 

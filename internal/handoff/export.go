@@ -16,10 +16,10 @@ const (
 	reportWait = 10 * time.Second
 )
 
-// Cession is the right of one process to take the entries of a slot from another.
-type Cession struct {
+// Export is the right of one process to take the entries of a slot from another.
+type Export struct {
 	Peer Peer   // who may take them; where they are taken: who gives them
-	Ask  uint64 // the taker's Ask that was agreed to by ceding; it names the cession between the two
+	Ask  uint64 // the taker's Ask that was agreed to by exporting; it names the export between the two
 }
 
 // parkedSlot is a branch that is not served and was given to nobody.
@@ -29,9 +29,9 @@ type parkedSlot struct {
 	since        time.Time
 }
 
-// cededSlot is a branch that was given to another process, until that has all of it.
-type cededSlot struct {
-	Cession
+// exportedSlot is a branch that was given to another process, until that has all of it.
+type exportedSlot struct {
+	Export
 	lineage.Part
 	since  time.Time
 	told   Peer // who has heard of it last
@@ -83,25 +83,25 @@ func (b *Barrier) branch(slot uint16, take bool) lineage.Branch {
 }
 
 // cede gives a parked branch to the asker, with its entries if they are wanted.
-func (b *Barrier) cede(slot uint16, q *Request, wanted bool) cededSlot {
+func (b *Barrier) cede(slot uint16, q *Request, wanted bool) exportedSlot {
 	p := b.parked[slot]
-	c := cededSlot{Cession: Cession{q.From, q.Ask}, since: b.now(), legacy: q.Legacy}
+	c := exportedSlot{Export: Export{q.From, q.Ask}, since: b.now(), legacy: q.Legacy}
 	c.Slot, c.Rests = slot, b.slots.Rests(slot)
 	c.Branch = b.branch(slot, true)
 	b.stamps[slot] = b.lastAsk
 	switch {
 	case c.Entries == 0:
 	case wanted && (!q.Legacy || p.live || p.copies):
-		b.slots.Cede(slot, c.Cession)
+		b.slots.Export(slot, c.Export)
 	default:
 		b.dropEntries(&c)
 	}
-	b.ceded[slot] = c
+	b.exported[slot] = c
 	return c
 }
 
 // part is what is reported of the branch, with as many changed keys as there is room for.
-func (c *cededSlot) part(now time.Time, room *int) lineage.Part {
+func (c *exportedSlot) part(now time.Time, room *int) lineage.Part {
 	p := c.Part
 	if c.passed {
 		p.Giving, p.Entries, p.Live, p.Rests = p.Entries > 0, 0, false, nil
@@ -125,9 +125,9 @@ func (c *cededSlot) part(now time.Time, room *int) lineage.Part {
 	return p
 }
 
-// dropEntries drops what is left of a ceded branch but for its history and changes, which
+// dropEntries drops what is left of an exported branch but for its history and changes, which
 // the next owner may still need.
-func (b *Barrier) dropEntries(c *cededSlot) {
+func (b *Barrier) dropEntries(c *exportedSlot) {
 	if c.Entries == 0 {
 		return
 	}
@@ -139,17 +139,17 @@ func (b *Barrier) dropEntries(c *cededSlot) {
 	c.Entries, c.Rests = 0, nil
 }
 
-func (b *Barrier) dropCeded(slot uint16) {
-	if c, ok := b.ceded[slot]; ok {
+func (b *Barrier) dropExported(slot uint16) {
+	if c, ok := b.exported[slot]; ok {
 		b.dropEntries(&c)
-		delete(b.ceded, slot)
+		delete(b.exported, slot)
 	}
 }
 
-// DropCeded drops all that is kept for other processes.
-func (b *Barrier) DropCeded() {
-	for slot := range b.ceded {
-		b.dropCeded(slot)
+// DropExported drops all that is kept for other processes.
+func (b *Barrier) DropExported() {
+	for slot := range b.exported {
+		b.dropExported(slot)
 	}
 }
 
@@ -158,13 +158,13 @@ func (b *Barrier) dropParked(slot uint16) {
 	b.slots.DropSlot(slot, NotHandedOver)
 }
 
-// endCessions drops the entries that are kept for the processes that gone names.
-func (b *Barrier) endCessions(gone func(taker Peer) bool) {
-	for slot, c := range b.ceded {
+// endExports drops the entries that are kept for the processes that gone names.
+func (b *Barrier) endExports(gone func(taker Peer) bool) {
+	for slot, c := range b.exported {
 		if gone(c.Peer) {
 			b.dropEntries(&c)
 			c.passed = true
-			b.ceded[slot] = c
+			b.exported[slot] = c
 		}
 	}
 }
@@ -172,18 +172,18 @@ func (b *Barrier) endCessions(gone func(taker Peer) bool) {
 // Taken forgets the branches of which a process has all that it wants.
 func (b *Barrier) Taken(by Peer, ranges []Range) {
 	for slot := range each(ranges) {
-		if c := b.ceded[slot]; c.Peer == by || c.told == by {
-			b.dropCeded(slot)
+		if c := b.exported[slot]; c.Peer == by || c.told == by {
+			b.dropExported(slot)
 		}
 	}
 }
 
 // expire drops what nobody has taken in time and reports whether that was anything.
 func (b *Barrier) expire(now time.Time) bool {
-	had := len(b.ceded) + len(b.parked)
-	for slot, c := range b.ceded {
+	had := len(b.exported) + len(b.parked)
+	for slot, c := range b.exported {
 		if now.Sub(c.since) >= keepFor && now.Sub(b.slots.LastGiven(c.Peer)) >= keepFor {
-			b.dropCeded(slot)
+			b.dropExported(slot)
 		}
 	}
 	for slot, p := range b.parked {
@@ -194,5 +194,5 @@ func (b *Barrier) expire(now time.Time) bool {
 			b.dropParked(slot)
 		}
 	}
-	return len(b.ceded)+len(b.parked) < had
+	return len(b.exported)+len(b.parked) < had
 }

@@ -97,7 +97,7 @@ func TestSealTellsWhatIsBehind(t *testing.T) {
 				tc.change(m)
 				var slots handoff.Set
 				slots.Add(slot)
-				exact, behind := m.streams.Seal(handoff.Peer{ID: nodeID(0), Boot: 1}, &slots)
+				exact, behind := m.streams.FinalSync(handoff.Peer{ID: nodeID(0), Boot: 1}, &slots)
 				var keys []string
 				for _, k := range behind {
 					if k.Slot == slot && exact.Has(slot) {
@@ -107,7 +107,7 @@ func TestSealTellsWhatIsBehind(t *testing.T) {
 				if exact.Has(slot) != tc.exact || fmt.Sprint(keys) != tc.behind {
 					t.Errorf("sealed: %v, behind: %v; want %v, %v", exact.Has(slot), keys, tc.exact, tc.behind)
 				}
-				if again, _ := m.streams.Seal(handoff.Peer{ID: nodeID(0), Boot: 1}, &slots); again.Has(slot) {
+				if again, _ := m.streams.FinalSync(handoff.Peer{ID: nodeID(0), Boot: 1}, &slots); again.Has(slot) {
 					t.Error("sealed twice, though nothing is sent any more")
 				}
 			})

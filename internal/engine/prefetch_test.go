@@ -7,7 +7,7 @@ import (
 	"unsafe"
 )
 
-func BenchmarkLookAhead(b *testing.B) {
+func BenchmarkPrefetch(b *testing.B) {
 	for _, keys := range []int{100_000, 2_000_000} {
 		for _, ahead := range []int{0, 8, 16, 32} {
 			b.Run(fmt.Sprintf("keys=%d/ahead=%d", keys, ahead), func(b *testing.B) {
@@ -43,7 +43,7 @@ func BenchmarkLookAhead(b *testing.B) {
 					}
 					n := max(ahead, 1)
 					if ahead > 0 {
-						e.LookAhead(slots[i:i+n], all[i:i+n])
+						e.Prefetch(slots[i:i+n], all[i:i+n])
 					}
 					for k := range n {
 						tx, err := e.Lock(slots[i+k])
@@ -78,7 +78,7 @@ func TestLookAheadFindsTheRecords(t *testing.T) {
 		for i := range keys {
 			h := e.hash.sum(key(i))
 			slot := keySlot(h)
-			var at [MaxAhead]unsafe.Pointer
+			var at [MaxPrefetch]unsafe.Pointer
 			e.foresee(&at, []uint16{slot}, [][]byte{key(i)})
 			if _, r := e.shards[slot&e.mask].find(slot, h, key(i)); r.p == at[0] {
 				found++
@@ -93,17 +93,17 @@ func TestLookAheadFindsTheRecords(t *testing.T) {
 // A hint may be given for anything at any time.
 func TestLookAheadIsOnlyAHint(t *testing.T) {
 	e, _ := newTest(t, Options{MaxBytes: 1 << 20})
-	many := make([][]byte, 2*MaxAhead)
-	slots := make([]uint16, 2*MaxAhead)
+	many := make([][]byte, 2*MaxPrefetch)
+	slots := make([]uint16, 2*MaxPrefetch)
 	for i := range many {
 		many[i], slots[i] = keyFor(i), uint16(i*1000)
 	}
-	e.LookAhead(nil, nil)
-	e.LookAhead(slots, nil)
-	e.LookAhead(slots, many) // an empty cache; too many keys; slots above the last
+	e.Prefetch(nil, nil)
+	e.Prefetch(slots, nil)
+	e.Prefetch(slots, many) // an empty cache; too many keys; slots above the last
 	mustSet(t, e, 1, many[0], []byte("v"), 0)
 	before := e.Stats()
-	if n := testing.AllocsPerRun(100, func() { e.LookAhead(slots, many) }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { e.Prefetch(slots, many) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 	if after := e.Stats(); after.Hits != before.Hits || after.Misses != before.Misses {
@@ -111,7 +111,7 @@ func TestLookAheadIsOnlyAHint(t *testing.T) {
 	}
 	e.SetServing(1, false)
 	e.Flush()
-	e.LookAhead(slots, many)
+	e.Prefetch(slots, many)
 	e.Close()
-	e.LookAhead(slots, many)
+	e.Prefetch(slots, many)
 }

@@ -13,53 +13,53 @@ type SlotKey struct {
 	Key  []byte
 }
 
-// Sealed is what a member that gives slots up says of the copies that the asker
+// InSync is what a member that gives slots up says of the copies that the asker
 // has: those of Slots are the latest, but for the keys Behind.
-type Sealed struct {
+type InSync struct {
 	Slots  []Range
 	Behind []SlotKey
 }
 
-// Sealer knows what copies of this node's slots another process has. Streams is one.
-type Sealer interface {
-	// Seal is called when the bits of slots have just been cleared for a process, and
+// Syncer knows what copies of this node's slots another process has. Streams is one.
+type Syncer interface {
+	// FinalSync is called when the bits of slots have just been cleared for a process, and
 	// before it is told so. It returns those of which the process has copies that are
 	// kept up to date, and their keys whose latest value may not be there. From then
 	// on nothing of what has changed later may be sent, nor that the copies end.
-	Seal(p Peer, slots *Set) (exact Set, behind []SlotKey)
+	FinalSync(p Peer, slots *Set) (exact Set, behind []SlotKey)
 }
 
-// sealed is what was said of the copies of a slot, with the cession to one Ask.
+// sealed is what was said of the copies of a slot, with the export to one Ask.
 type sealed struct {
-	from   Cession
+	from   Export
 	behind [][]byte
 }
 
-// seal notes, with the cessions that were made just now, which copies of the asker
+// seal notes, with the exports that were made just now, which copies of the asker
 // are the latest.
-func (b *Barrier) seal(taker Peer, ceded *Set) {
-	if b.sealer == nil || ceded.Len() == 0 {
+func (b *Barrier) seal(taker Peer, exported *Set) {
+	if b.syncer == nil || exported.Len() == 0 {
 		return
 	}
-	exact, behind := b.sealer.Seal(taker, ceded)
+	exact, behind := b.syncer.FinalSync(taker, exported)
 	exact.Each(func(slot uint16) {
-		if c, ok := b.ceded[slot]; ok {
+		if c, ok := b.exported[slot]; ok {
 			c.sealed = true
-			b.ceded[slot] = c
+			b.exported[slot] = c
 		}
 	})
 	for _, k := range behind {
-		if c, ok := b.ceded[k.Slot]; ok {
+		if c, ok := b.exported[k.Slot]; ok {
 			c.behind = append(c.behind, k.Key)
-			b.ceded[k.Slot] = c
+			b.exported[k.Slot] = c
 		}
 	}
 }
 
-// noteSealed takes what a process, with its agreement, says of its copies here. Those that it
+// noteInSync takes what a process, with its agreement, says of its copies here. Those that it
 // does not call the latest go: it serves their slots no more, and if it vanished now, nobody
 // would know what they lack.
-func (b *Barrier) noteSealed(of Peer, asked []Range, s Sealed) {
+func (b *Barrier) noteInSync(of Peer, asked []Range, s InSync) {
 	exact := SetOf(s.Slots)
 	for slot := range each(asked) {
 		if p, ok := b.copies.Of(slot); !ok || p != of {
