@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -14,55 +15,57 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ringcache/ringcache/client"
+	"github.com/ringcache/ringcache/internal/clustertest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestBasics(t *testing.T) {
-	all := startCluster(t, 3)
-	c := open(t, all, nil)
-	ctx := t.Context()
-	for i := range 3 {
-		k := keysOn(all, all[i], 1)[0]
-		if _, err := c.Get(ctx, k); err != client.ErrNotFound {
-			t.Errorf("absent key: %v", err)
-		}
-		if err := c.Set(ctx, k, []byte("v"), 1500*time.Microsecond); err != nil {
-			t.Error(err)
-		}
-		all[i].set(func() {
-			if all[i].ttl[k] != 2 {
-				t.Errorf("time to live %d ms, want 1.5 ms rounded up", all[i].ttl[k])
+	onNodes(t, 3, func(t *testing.T, s *clustertest.Sim, c *client.Client) {
+		ctx := t.Context()
+		for i := range 3 {
+			k := keysOn(s.Nodes[i], 1)[0]
+			if _, err := c.Get(ctx, k); err != client.ErrNotFound {
+				t.Errorf("absent key: %v", err)
 			}
-		})
-		if v, err := c.Get(ctx, k); err != nil || string(v) != "v" {
-			t.Errorf("GET = %q, %v", v, err)
+			if err := c.Set(ctx, k, nil, time.Microsecond); err != nil {
+				t.Errorf("a time to live is rounded up, never down to 0: %v", err)
+			}
+			if err := c.Set(ctx, k, []byte("v"), time.Second); err != nil {
+				t.Error(err)
+			}
+			if v, err := c.Do(ctx, "PTTL", k); err != nil || v.Text() == "-1" || v.Text() == "-2" {
+				t.Errorf("time to live %v, %v", v, err)
+			}
+			if v, err := c.Get(ctx, k); err != nil || string(v) != "v" {
+				t.Errorf("GET = %q, %v", v, err)
+			}
+			if ok, err := c.Touch(ctx, k, time.Minute); !ok || err != nil {
+				t.Errorf("touch: %v, %v", ok, err)
+			}
+			if n, err := c.Del(ctx, k); n != 1 || err != nil {
+				t.Errorf("del: %d, %v", n, err)
+			}
+			if ok, err := c.Touch(ctx, k, time.Minute); ok || err != nil {
+				t.Errorf("touch of an absent key: %v, %v", ok, err)
+			}
+			if n, err := c.Incr(ctx, k, -5); n != -5 || err != nil {
+				t.Errorf("incr: %d, %v", n, err)
+			}
+			if err := c.Set(ctx, k, nil, 0); err != nil {
+				t.Error(err)
+			}
+			if v, err := c.Get(ctx, k); err != nil || v == nil || len(v) != 0 {
+				t.Errorf("an empty value is not a miss: %v, %v", v, err)
+			}
 		}
-		if ok, err := c.Touch(ctx, k, time.Minute); !ok || err != nil {
-			t.Errorf("touch: %v, %v", ok, err)
+		if got := c.Nodes(); len(got) != 3 || !slices.IsSorted(got) {
+			t.Errorf("nodes %v", got)
 		}
-		if n, err := c.Del(ctx, k); n != 1 || err != nil {
-			t.Errorf("del: %d, %v", n, err)
+		if s := c.Stats(); s.Moved != 0 || s.Links != 3 {
+			t.Errorf("stats %+v", s)
 		}
-		if ok, err := c.Touch(ctx, k, time.Minute); ok || err != nil {
-			t.Errorf("touch of an absent key: %v, %v", ok, err)
-		}
-		if n, err := c.Incr(ctx, k, -5); n != -5 || err != nil {
-			t.Errorf("incr: %d, %v", n, err)
-		}
-		if err := c.Set(ctx, k, nil, 0); err != nil {
-			t.Error(err)
-		}
-		if v, err := c.Get(ctx, k); err != nil || v == nil || len(v) != 0 {
-			t.Errorf("an empty value is not a miss: %v, %v", v, err)
-		}
-	}
-	if got := c.Nodes(); len(got) != 3 || !slices.IsSorted(got) {
-		t.Errorf("nodes %v", got)
-	}
-	if s := c.Stats(); s.Moved != 0 || s.Links != 3 {
-		t.Errorf("stats %+v", s)
-	}
+	})
 }
 
 func TestServerErrors(t *testing.T) {
@@ -83,9 +86,8 @@ func TestServerErrors(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			all := startCluster(t, 1)
-			all[0].errs["k"] = tt.reply
-			c := open(t, all, func(o *client.Options) { o.Retry = client.NoRetry })
+			addr := constServer(t, "-"+tt.reply+"\r\n")
+			c := open(t, addr, func(o *client.Options) { o.Retry = client.NoRetry })
 			calls := map[string]func() error{
 				"GET":    func() error { _, err := c.Get(t.Context(), "k"); return err },
 				"SET":    func() error { return c.Set(t.Context(), "k", []byte("v"), 0) },
@@ -96,7 +98,7 @@ func TestServerErrors(t *testing.T) {
 			for op, call := range calls {
 				err := call()
 				var oe *client.OpError
-				if !errors.As(err, &oe) || oe.Op != op || oe.Key != "k" || oe.Node != all[0].addr {
+				if !errors.As(err, &oe) || oe.Op != op || oe.Key != "k" || oe.Node != addr {
 					t.Errorf("%s: %v does not say where", op, err)
 				}
 				if tt.want != nil && !errors.Is(err, tt.want) || tt.not != nil && errors.Is(err, tt.not) || errors.Is(err, client.ErrNotFound) {
@@ -115,143 +117,137 @@ func TestServerErrors(t *testing.T) {
 }
 
 func TestMissIsNeverAFailure(t *testing.T) {
-	all := startCluster(t, 1)
-	c := open(t, all, func(o *client.Options) { o.Timeout = 20 * time.Millisecond })
-	all[0].set(func() { all[0].silent = true })
-	_, err := c.Get(t.Context(), "k")
-	if errors.Is(err, client.ErrNotFound) || !errors.Is(err, client.ErrUnavailable) || !errors.Is(err, client.ErrTimeout) {
-		t.Errorf("a silent node: %v", err)
-	}
-	all[0].stop()
-	if _, err = c.Get(t.Context(), "k"); errors.Is(err, client.ErrNotFound) || !errors.Is(err, client.ErrUnavailable) {
-		t.Errorf("a dead node: %v", err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err = c.Get(ctx, "k"); !errors.Is(err, context.Canceled) || errors.Is(err, client.ErrUnavailable) {
-		t.Errorf("a cancelled context: %v", err)
-	}
-	c.Close()
-	if _, err = c.Get(t.Context(), "k"); !errors.Is(err, client.ErrClosed) {
-		t.Errorf("after Close: %v", err)
-	}
-	c.Close()
+	onNodes(t, 1, func(t *testing.T, s *clustertest.Sim, c *client.Client) {
+		s.Net.Drop("client", "a")
+		_, err := c.Get(t.Context(), "k")
+		if errors.Is(err, client.ErrNotFound) || !errors.Is(err, client.ErrUnavailable) || !errors.Is(err, client.ErrTimeout) {
+			t.Errorf("a silent node: %v", err)
+		}
+		s.Kill("a")
+		if _, err = c.Get(t.Context(), "k"); errors.Is(err, client.ErrNotFound) || !errors.Is(err, client.ErrUnavailable) {
+			t.Errorf("a dead node: %v", err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err = c.Get(ctx, "k"); !errors.Is(err, context.Canceled) || errors.Is(err, client.ErrUnavailable) {
+			t.Errorf("a cancelled context: %v", err)
+		}
+		c.Close()
+		if _, err = c.Get(t.Context(), "k"); !errors.Is(err, client.ErrClosed) {
+			t.Errorf("after Close: %v", err)
+		}
+		c.Close()
+	})
 }
 
 func TestMany(t *testing.T) {
-	all := startCluster(t, 3)
-	c := open(t, all, nil)
-	ctx := t.Context()
-	items := map[string][]byte{}
-	var keys []string
-	for i := range 3000 {
-		k := fmt.Sprintf("key%d", i)
-		if i%3 == 0 {
-			k = fmt.Sprintf("{tag%d}%d", i%7, i) // many keys in few slots
+	onNodes(t, 3, func(t *testing.T, s *clustertest.Sim, c *client.Client) {
+		ctx := t.Context()
+		items := map[string][]byte{}
+		var keys []string
+		for i := range 3000 {
+			k := fmt.Sprintf("key%d", i)
+			if i%3 == 0 {
+				k = fmt.Sprintf("{tag%d}%d", i%7, i) // many keys in few slots
+			}
+			keys = append(keys, k)
+			items[k] = []byte(k + "!")
 		}
-		keys = append(keys, k)
-		items[k] = []byte(k + "!")
-	}
-	if err := c.SetMany(ctx, items, time.Minute); err != nil {
-		t.Fatal(err)
-	}
-	got, err := c.GetMany(ctx, append(keys, "absent", "{tag1}absent", keys[0]))
-	if err != nil || len(got) != len(items) {
-		t.Fatalf("%d values, %v", len(got), err)
-	}
-	for k, v := range items {
-		if !bytes.Equal(got[k], v) {
-			t.Fatalf("%s = %q", k, got[k])
+		if err := c.SetMany(ctx, items, time.Minute); err != nil {
+			t.Fatal(err)
 		}
-	}
-	mgets := 0
-	for _, s := range all {
-		for _, line := range s.commands() {
-			if strings.HasPrefix(line, "MGET ") {
-				mgets++
-				if n := len(strings.Fields(line)) - 1; n > 256 {
-					t.Errorf("one MGET of %d keys", n)
-				}
+		got, err := c.GetMany(ctx, append(keys, "absent", "{tag1}absent", keys[0]))
+		if err != nil || len(got) != len(items) {
+			t.Fatalf("%d values, %v", len(got), err)
+		}
+		for k, v := range items {
+			if !bytes.Equal(got[k], v) {
+				t.Fatalf("%s = %q", k, got[k])
 			}
 		}
-	}
-	if mgets == 0 {
-		t.Error("keys of one slot were not read by one MGET")
-	}
-	if n, err := c.Del(ctx, append(keys, "absent", keys[1])...); n != len(items) || err != nil {
-		t.Errorf("deleted %d, %v", n, err)
-	}
-	if got, err := c.GetMany(ctx, nil); err != nil || len(got) != 0 {
-		t.Errorf("no keys: %v, %v", got, err)
-	}
+		var oneSlot []string
+		for i := range 513 {
+			oneSlot = append(oneSlot, fmt.Sprint("{tag}", i))
+		}
+		before := c.Stats().Calls
+		if _, err := c.GetMany(ctx, oneSlot); err != nil || c.Stats().Calls-before != 3 {
+			t.Errorf("%d requests for 513 keys of one slot, want 256 keys in each: %v", c.Stats().Calls-before, err)
+		}
+		if n, err := c.Del(ctx, append(keys, "absent", keys[1])...); n != len(items) || err != nil {
+			t.Errorf("deleted %d, %v", n, err)
+		}
+		if got, err := c.GetMany(ctx, nil); err != nil || len(got) != 0 {
+			t.Errorf("no keys: %v, %v", got, err)
+		}
+	})
 }
 
 // TestGetManyPartial: the values that came are returned, and the error tells
 // which keys have none for lack of an answer.
 func TestGetManyPartial(t *testing.T) {
-	all := startCluster(t, 3)
-	c := open(t, all, func(o *client.Options) { o.Timeout = 2 * time.Second })
-	good, bad := keysOn(all, all[0], 5), keysOn(all, all[1], 4)
-	for _, k := range good {
-		if err := c.Set(t.Context(), k, []byte("v"), 0); err != nil {
+	onNodes(t, 3, func(t *testing.T, s *clustertest.Sim, c *client.Client) {
+		good, bad := keysOn(s.Nodes[0], 5), keysOn(s.Nodes[1], 4)
+		for _, k := range good {
+			if err := c.Set(t.Context(), k, []byte("v"), 0); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, err := c.GetMany(t.Context(), bad); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if _, err := c.GetMany(t.Context(), bad); err != nil {
-		t.Fatal(err)
-	}
-	all[1].set(func() { all[1].silent = true })
-	got, err := c.GetMany(t.Context(), append(append([]string{"absent" + good[0]}, good...), bad...))
-	var be *client.BatchError
-	if !errors.As(err, &be) || be.Total != 10 || !errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrNotFound) {
-		t.Fatalf("error %v", err)
-	}
-	for _, k := range bad {
-		if be.Failed[k] == nil {
-			t.Errorf("%s is not among the failed", k)
+		s.Net.Drop("client", "b")
+		got, err := c.GetMany(t.Context(), append(append([]string{"absent" + good[0]}, good...), bad...))
+		var be *client.BatchError
+		if !errors.As(err, &be) || be.Total != 10 || !errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrNotFound) {
+			t.Fatalf("error %v", err)
 		}
-	}
-	for _, k := range good {
-		if string(got[k]) != "v" || be.Failed[k] != nil {
-			t.Errorf("%s = %q, %v", k, got[k], be.Failed[k])
+		for _, k := range bad {
+			if be.Failed[k] == nil {
+				t.Errorf("%s is not among the failed", k)
+			}
 		}
-	}
-	err = c.SetMany(t.Context(), map[string][]byte{good[0]: nil, bad[0]: nil}, 0)
-	if !errors.As(err, &be) || len(be.Failed) != 1 || be.Failed[bad[0]] == nil {
-		t.Errorf("SetMany: %v", err)
-	}
-	n, err := c.Del(t.Context(), good[0], good[1], bad[0])
-	if !errors.As(err, &be) || n != 2 || len(be.Failed) != 1 {
-		t.Errorf("Del: %d, %v", n, err)
-	}
+		for _, k := range good {
+			if string(got[k]) != "v" || be.Failed[k] != nil {
+				t.Errorf("%s = %q, %v", k, got[k], be.Failed[k])
+			}
+		}
+		err = c.SetMany(t.Context(), map[string][]byte{good[0]: nil, bad[0]: nil}, 0)
+		if !errors.As(err, &be) || len(be.Failed) != 1 || be.Failed[bad[0]] == nil {
+			t.Errorf("SetMany: %v", err)
+		}
+		n, err := c.Del(t.Context(), good[0], good[1], bad[0])
+		if !errors.As(err, &be) || n != 2 || len(be.Failed) != 1 {
+			t.Errorf("Del: %d, %v", n, err)
+		}
+	})
 }
 
 func TestArgumentFaults(t *testing.T) {
-	all := startCluster(t, 1)
-	c := open(t, all, nil)
-	ctx := t.Context()
-	calls := map[string]func() error{
-		"negative ttl":         func() error { return c.Set(ctx, "k", nil, -1) },
-		"negative ttl of many": func() error { return c.SetMany(ctx, map[string][]byte{"k": nil}, -1) },
-		"touch without ttl":    func() error { _, err := c.Touch(ctx, "k", 0); return err },
-		"ttl and keep":         func() error { _, err := c.SetWith(ctx, "k", nil, client.SetOptions{TTL: 1, KeepTTL: true}); return err },
-		"absent and present": func() error {
-			_, err := c.SetWith(ctx, "k", nil, client.SetOptions{IfAbsent: true, IfPresent: true})
-			return err
-		},
-		"no command":            func() error { _, err := c.Do(ctx); return err },
-		"a struct":              func() error { _, err := c.Do(ctx, "SET", "k", struct{}{}); return err },
-		"a connection's state":  func() error { _, err := c.Do(ctx, "MULTI"); return err },
-		"an ambiguous duration": func() error { _, err := c.Do(ctx, "PEXPIRE", "k", time.Second); return err },
-	}
-	for name, call := range calls {
-		if err := call(); !errors.Is(err, client.ErrConfig) {
-			t.Errorf("%s: %v", name, err)
+	onNodes(t, 1, func(t *testing.T, s *clustertest.Sim, c *client.Client) {
+		ctx := t.Context()
+		calls := map[string]func() error{
+			"negative ttl":         func() error { return c.Set(ctx, "k", nil, -1) },
+			"negative ttl of many": func() error { return c.SetMany(ctx, map[string][]byte{"k": nil}, -1) },
+			"touch without ttl":    func() error { _, err := c.Touch(ctx, "k", 0); return err },
+			"ttl and keep":         func() error { _, err := c.SetWith(ctx, "k", nil, client.SetOptions{TTL: 1, KeepTTL: true}); return err },
+			"absent and present": func() error {
+				_, err := c.SetWith(ctx, "k", nil, client.SetOptions{IfAbsent: true, IfPresent: true})
+				return err
+			},
+			"no command":            func() error { _, err := c.Do(ctx); return err },
+			"a struct":              func() error { _, err := c.Do(ctx, "SET", "k", struct{}{}); return err },
+			"a connection's state":  func() error { _, err := c.Do(ctx, "MULTI"); return err },
+			"an ambiguous duration": func() error { _, err := c.Do(ctx, "PEXPIRE", "k", time.Second); return err },
 		}
-	}
-	if seen := all[0].commands(); len(seen) != 0 {
-		t.Errorf("sent all the same: %q", seen)
-	}
+		for name, call := range calls {
+			if err := call(); !errors.Is(err, client.ErrConfig) {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+		if n := c.Stats().Calls; n != 0 {
+			t.Errorf("sent all the same: %d", n)
+		}
+	})
 }
 
 func TestOpenFaults(t *testing.T) {
@@ -350,24 +346,64 @@ func constServer(t testing.TB, answer string) string {
 }
 
 func TestDoNodeAsksThatNodeAndFollowsNothing(t *testing.T) {
-	all := startCluster(t, 2)
-	c := open(t, all, nil)
-	key := keysOn(all, all[0], 1)[0]
-	if err := c.Set(t.Context(), key, []byte("v"), 0); err != nil {
-		t.Fatal(err)
-	}
-	v, err := c.DoNode(t.Context(), all[0].addr, "GET", key)
-	if err != nil || v.Text() != "v" {
-		t.Errorf("its owner: %v, %v", v, err)
-	}
-	var se client.ServerError
-	if _, err := c.DoNode(t.Context(), all[1].addr, "GET", key); !errors.As(err, &se) || se.Code() != "MOVED" {
-		t.Errorf("another node: %v, want its MOVED", err)
-	}
-	if _, err := c.DoNode(t.Context(), all[0].addr, "SUBSCRIBE", "x"); !errors.Is(err, client.ErrConfig) {
-		t.Errorf("SUBSCRIBE on a shared link: %v, want ErrConfig", err)
-	}
-	if _, err := c.DoNode(t.Context(), all[0].addr); !errors.Is(err, client.ErrConfig) {
-		t.Errorf("no command: %v, want ErrConfig", err)
+	onNodes(t, 2, func(t *testing.T, s *clustertest.Sim, c *client.Client) {
+		key := keysOn(s.Nodes[0], 1)[0]
+		if err := c.Set(t.Context(), key, []byte("v"), 0); err != nil {
+			t.Fatal(err)
+		}
+		v, err := c.DoNode(t.Context(), s.Nodes[0].Addr, "GET", key)
+		if err != nil || v.Text() != "v" {
+			t.Errorf("its owner: %v, %v", v, err)
+		}
+		var se client.ServerError
+		if _, err := c.DoNode(t.Context(), s.Nodes[1].Addr, "GET", key); !errors.As(err, &se) || se.Code() != "MOVED" {
+			t.Errorf("another node: %v, want its MOVED", err)
+		}
+		if _, err := c.DoNode(t.Context(), s.Nodes[0].Addr, "SUBSCRIBE", "x"); !errors.Is(err, client.ErrConfig) {
+			t.Errorf("SUBSCRIBE on a shared link: %v, want ErrConfig", err)
+		}
+		if _, err := c.DoNode(t.Context(), s.Nodes[0].Addr); !errors.Is(err, client.ErrConfig) {
+			t.Errorf("no command: %v, want ErrConfig", err)
+		}
+	})
+}
+
+func TestMGetExpireRemove(t *testing.T) {
+	onNodes(t, 2, func(t *testing.T, _ *clustertest.Sim, c *client.Client) {
+		ctx := t.Context()
+		if err := c.SetMany(ctx, map[string][]byte{"a": []byte("1"), "{a}empty": nil, "empty": nil}, time.Second); err != nil {
+			t.Fatal(err)
+		}
+		got, err := c.MGet(ctx, "empty", "missing", "a", "{a}empty", "a")
+		if want := [][]byte{{}, nil, []byte("1"), {}, []byte("1")}; err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("MGet = %#v, %v", got, err)
+		}
+		for _, key := range []string{"a", "a", "missing"} { // with a TTL, without one, missing
+			if ok, err := c.Expire(ctx, key, 0); err != nil || ok != (key == "a") {
+				t.Errorf("Expire(%s, 0) = %v, %v", key, ok, err)
+			}
+		}
+		if _, err := c.Expire(ctx, "a", -1); !errors.Is(err, client.ErrConfig) {
+			t.Errorf("negative TTL: %v", err)
+		}
+		<-time.After(2 * time.Second)
+		if n, err := c.Remove(ctx, "a", "empty"); n != 1 || err != nil {
+			t.Errorf("Remove = %d, %v; only the key without a TTL is left", n, err)
+		}
+	})
+}
+
+// A TLS port and a gossip port both hang up on a plain HELLO.
+func TestSeedThatHangsUpNamesTheLikelyCauses(t *testing.T) {
+	_, err := client.Open(t.Context(), client.Options{Seeds: []string{"seed:1"}, Dialer: func(context.Context, string) (net.Conn, error) {
+		here, there := net.Pipe()
+		go func() {
+			there.Read(make([]byte, 1024))
+			there.Close()
+		}()
+		return here, nil
+	}})
+	if text := fmt.Sprint(err); !strings.Contains(text, "TLS") || !strings.Contains(text, "data port") {
+		t.Error(err)
 	}
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"reflect"
 	"strconv"
 	"strings"
 
@@ -77,26 +78,10 @@ func argument(a any) ([]byte, bool) {
 		return []byte(a), true
 	case []byte:
 		return a, true
-	case int:
-		return strconv.AppendInt(nil, int64(a), 10), true
-	case int64:
-		return strconv.AppendInt(nil, a, 10), true
-	case int32:
-		return strconv.AppendInt(nil, int64(a), 10), true
-	case int16:
-		return strconv.AppendInt(nil, int64(a), 10), true
-	case int8:
-		return strconv.AppendInt(nil, int64(a), 10), true
-	case uint:
-		return strconv.AppendUint(nil, uint64(a), 10), true
-	case uint64:
-		return strconv.AppendUint(nil, a, 10), true
-	case uint32:
-		return strconv.AppendUint(nil, uint64(a), 10), true
-	case uint16:
-		return strconv.AppendUint(nil, uint64(a), 10), true
-	case uint8:
-		return strconv.AppendUint(nil, uint64(a), 10), true
+	case int, int8, int16, int32, int64:
+		return strconv.AppendInt(nil, reflect.ValueOf(a).Int(), 10), true
+	case uint, uint8, uint16, uint32, uint64:
+		return strconv.AppendUint(nil, reflect.ValueOf(a).Uint(), 10), true
 	case float64:
 		return strconv.AppendFloat(nil, a, 'g', -1, 64), true
 	case float32:

@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +20,9 @@ var (
 	ErrUnavailable = errs.ErrUnavailable
 	// ErrTimeout: the deadline passed. It comes together with ErrUnavailable.
 	ErrTimeout = errs.ErrTimeout
-	// ErrShed: a local limit refused the call before anything was sent.
+	// ErrOverloaded: a local limit refused the call before anything was sent.
+	ErrOverloaded = errs.ErrShed
+	// ErrShed is the older name of ErrOverloaded.
 	ErrShed = errs.ErrShed
 	// ErrTooLarge: the server refused the size of a key or value.
 	ErrTooLarge = errs.ErrTooLarge
@@ -54,8 +57,8 @@ func (e ServerError) Code() string {
 }
 
 // OpError says which operation failed, on which key and at which node. Every
-// failure but ErrNotFound comes as an *OpError (from GetMany, SetMany and Del
-// of several keys, inside a *BatchError).
+// failure but ErrNotFound comes as an *OpError (from calls with
+// several keys, inside a *BatchError).
 type OpError struct {
 	Op   string // the command, such as "GET"
 	Key  string // the key, empty if the command has none
@@ -107,11 +110,7 @@ func (e *BatchError) Error() string {
 
 // Unwrap returns the failures in key order.
 func (e *BatchError) Unwrap() []error {
-	keys := make([]string, 0, len(e.Failed))
-	for k := range e.Failed {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
+	keys := slices.Sorted(maps.Keys(e.Failed))
 	list := make([]error, len(keys))
 	for i, k := range keys {
 		list[i] = e.Failed[k]

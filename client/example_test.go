@@ -41,8 +41,8 @@ func ExampleClient_Get() {
 	// Output: true false
 }
 
-// Touch gives a key a new time to live and leaves its value alone.
-func ExampleClient_Touch() {
+// Expire gives a key a new time to live and leaves its value alone.
+func ExampleClient_Expire() {
 	c, done := demo()
 	defer done()
 	ctx := context.Background()
@@ -50,7 +50,7 @@ func ExampleClient_Touch() {
 		fmt.Println(err)
 		return
 	}
-	found, err := c.Touch(ctx, "session:1", time.Hour)
+	found, err := c.Expire(ctx, "session:1", time.Hour)
 	fmt.Println(found, err)
 	// Output: true <nil>
 }

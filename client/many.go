@@ -80,10 +80,21 @@ func (f *faults) err() error {
 	return &BatchError{Op: f.op, Total: f.total, Failed: f.failed}
 }
 
-// GetMany returns the values of the keys that exist. All owners are asked at
-// once, each by one pipeline, under one total deadline. If some could not be
-// read, the values that came are returned together with a *BatchError that
-// names the others: a key that is in neither is absent.
+// MGet returns the values of keys in their order: nil for a missing key, non-nil
+// for an empty value. All owners are asked at once, under one total deadline. Keys
+// that could not be read are nil too and are named by a *BatchError; the other
+// values are valid. A repeated key gets the same slice each time.
+func (c *Client) MGet(ctx context.Context, keys ...string) ([][]byte, error) {
+	found, err := c.GetMany(ctx, keys)
+	values := make([][]byte, len(keys))
+	for i, k := range keys {
+		values[i] = found[k]
+	}
+	return values, err
+}
+
+// GetMany is MGet with the values in a map that leaves out missing keys. Prefer
+// [Client.MGet], which has the same form on an embedded node and in package local.
 func (c *Client) GetMany(ctx context.Context, keys []string) (map[string][]byte, error) {
 	groups, total := bySlot(keys)
 	found := make(map[string][]byte, total)
@@ -147,18 +158,18 @@ func (c *Client) SetMany(ctx context.Context, items map[string][]byte, ttl time.
 	return f.err()
 }
 
-// Del removes keys and returns how many existed. Keys of several owners are
+// Del is the older name of [Client.Remove].
+func (c *Client) Del(ctx context.Context, keys ...string) (int, error) { return c.Remove(ctx, keys...) }
+
+// Remove deletes keys and returns how many existed. Keys of several owners are
 // removed in parallel, under one total deadline; a *BatchError names those that
 // failed, and the count covers the others. One key that fails is an *OpError.
-func (c *Client) Del(ctx context.Context, keys ...string) (int, error) {
+func (c *Client) Remove(ctx context.Context, keys ...string) (int, error) {
 	if len(keys) == 1 {
 		s := c.buffer()
 		s.b = s.b.begin(2).str("DEL").str(keys[0])
-		res := c.call(ctx, keys[0], false, s)
-		if res.Err == nil && res.Value.Kind == resp.Integer {
-			return int(res.Value.Int), nil
-		}
-		return 0, failure("DEL", keys[0], &res)
+		n, err := c.integer(ctx, "DEL", keys[0], s)
+		return int(n), err
 	}
 	groups, total := bySlot(keys)
 	results := c.router.CallAll(ctx, requests(groups, false, func(q request, g *group) request {

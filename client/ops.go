@@ -16,6 +16,15 @@ func (c *Client) call(ctx context.Context, key string, read bool, s *buffer) lin
 	return res
 }
 
+// integer is call for a write that answers with a number.
+func (c *Client) integer(ctx context.Context, op, key string, s *buffer) (int64, error) {
+	res := c.call(ctx, key, false, s)
+	if res.Err == nil && res.Value.Kind == resp.Integer {
+		return res.Value.Int, nil
+	}
+	return 0, failure(op, key, &res)
+}
+
 // Get returns the value of key, owned by the caller; never nil without an
 // error. Errors: ErrNotFound if the key is absent; otherwise an *OpError.
 func (c *Client) Get(ctx context.Context, key string) ([]byte, error) {
@@ -150,21 +159,41 @@ func (q request) setWith(key string, value []byte, o *SetOptions) request {
 	return q
 }
 
-// Touch gives key a new time to live, counted from now, and leaves the value
-// alone. It returns false if the key is absent. ttl must be positive and is
-// rounded up to a millisecond. (Redis's TOUCH, which only marks a key as used,
-// is Do(ctx, "TOUCH", key).)
-func (c *Client) Touch(ctx context.Context, key string, ttl time.Duration) (bool, error) {
-	if ttl <= 0 {
-		return false, invalid("PEXPIRE", key, "time to live %v is not positive; Del removes a key", ttl)
+// Expire gives key a new time to live, counted from now and rounded up to a
+// millisecond; 0 removes the time to live. It returns false if the key is missing.
+// A negative ttl is ErrConfig.
+func (c *Client) Expire(ctx context.Context, key string, ttl time.Duration) (bool, error) {
+	if ttl < 0 {
+		return false, invalid("PEXPIRE", key, "time to live %v is negative; 0 means none", ttl)
+	}
+	if ttl == 0 {
+		return c.persist(ctx, key)
 	}
 	s := c.buffer()
 	s.b = s.b.begin(3).str("PEXPIRE").str(key).int(millis(ttl))
-	res := c.call(ctx, key, false, s)
-	if res.Err == nil && res.Value.Kind == resp.Integer {
-		return res.Value.Int == 1, nil
+	n, err := c.integer(ctx, "PEXPIRE", key, s)
+	return n == 1, err
+}
+
+// persist removes a time to live. PERSIST answers 0 both for a missing key and for
+// one that has none; EXISTS tells them apart.
+func (c *Client) persist(ctx context.Context, key string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.router.Timeout())
+	defer cancel()
+	v, err := c.Do(ctx, "PERSIST", key)
+	if err == nil && !v.Bool() {
+		v, err = c.Do(ctx, "EXISTS", key)
 	}
-	return false, failure("PEXPIRE", key, &res)
+	return v.Bool(), err
+}
+
+// Touch is Expire for a positive ttl only. Prefer [Client.Expire], which has the
+// same form on an embedded node and in package local.
+func (c *Client) Touch(ctx context.Context, key string, ttl time.Duration) (bool, error) {
+	if ttl <= 0 {
+		return false, invalid("PEXPIRE", key, "time to live %v is not positive; Remove deletes a key", ttl)
+	}
+	return c.Expire(ctx, key, ttl)
 }
 
 // Incr adds delta, which may be negative, to the integer at key, taking an
@@ -174,9 +203,5 @@ func (c *Client) Touch(ctx context.Context, key string, ttl time.Duration) (bool
 func (c *Client) Incr(ctx context.Context, key string, delta int64) (int64, error) {
 	s := c.buffer()
 	s.b = s.b.begin(3).str("INCRBY").str(key).int(delta)
-	res := c.call(ctx, key, false, s)
-	if res.Err == nil && res.Value.Kind == resp.Integer {
-		return res.Value.Int, nil
-	}
-	return 0, failure("INCRBY", key, &res)
+	return c.integer(ctx, "INCRBY", key, s)
 }

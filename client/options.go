@@ -59,13 +59,12 @@ type Options struct {
 	StallAfter time.Duration
 	// Retry is RetryOnce by default; see NoRetry.
 	Retry Retry
-	// OwnersOnly: without it, in a cluster with replicas, a read is answered by a
-	// copy while the owner of its slot cannot be reached, or has said nothing for
-	// 300 ms though requests wait (Stats.Copies). A copy may lack the changes of the owner's
-	// last milliseconds. With it such reads fail as writes do.
+	// OwnersOnly keeps reads away from replicas. By default a replica answers while
+	// the owner is unreachable or has been silent for 300 ms (Stats.Copies); it may
+	// lack the writes of the owner's last milliseconds.
 	OwnersOnly bool
 	// MaxInFlight bounds the unanswered requests per node, 16384 by default.
-	// Above it calls fail at once with ErrShed.
+	// Above it calls fail at once with ErrOverloaded.
 	MaxInFlight int
 	// MaxReply bounds one reply in bytes, 64 MiB by default.
 	MaxReply int
@@ -93,12 +92,9 @@ func (o Options) router() (link.RouterOptions, error) {
 	if o.TLS != nil {
 		ro.Link.Dialer = tlsDialer(o.Dialer, o.TLS)
 	}
-	var faults []error
+	faults := []error{ro.Validate()}
 	if o.Retry > NoRetry {
 		faults = append(faults, fmt.Errorf("%w: retry policy %d", errs.ErrConfig, o.Retry))
-	}
-	if err := ro.Validate(); err != nil {
-		faults = append(faults, err)
 	}
 	return ro, errors.Join(faults...)
 }

@@ -65,7 +65,7 @@ func answers(addr string) bool {
 
 func TestAgainstRedis(t *testing.T) {
 	addr := startRedis(t)
-	c := open(t, []*fakeServer{{addr: addr}}, func(o *client.Options) { o.Name = "sdk" })
+	c := open(t, addr, func(o *client.Options) { o.Name = "sdk" })
 	ctx := t.Context()
 	if err := c.Set(ctx, "k", []byte("v"), time.Hour); err != nil {
 		t.Fatal(err)
@@ -175,7 +175,7 @@ func TestAgainstRedisCluster(t *testing.T) {
 	if out, err := exec.Command(cli, append(args, "--cluster-replicas", "0", "--cluster-yes")...).CombinedOutput(); err != nil {
 		t.Fatalf("redis-cli --cluster create: %v\n%s", err, out)
 	}
-	c := open(t, []*fakeServer{{addr: addrs[0]}}, nil)
+	c := open(t, addrs[0], nil)
 	if !await(func() bool {
 		v, err := c.Do(context.Background(), "CLUSTER", "INFO")
 		return err == nil && strings.Contains(v.Text(), "cluster_state:ok") && len(c.Nodes()) == 3

@@ -30,7 +30,7 @@ type batch struct {
 func (r *Router) CallAll(ctx context.Context, reqs []Request) []Result {
 	b := &batch{r: r, ctx: ctx, reqs: reqs, ops: make([]op, len(reqs)), out: make([]Result, len(reqs))}
 	r.stats.calls.Add(uint64(len(reqs)))
-	r.bank.earn(int64(len(reqs)))
+	r.retries.earn(int64(len(reqs)))
 	first := r.newOp(ctx, Request{})
 	all := make([]int, len(reqs))
 	for i, q := range reqs {
@@ -76,11 +76,11 @@ func (b *batch) group(idx []int) []*part {
 	plain := map[place]*part{}
 	for _, i := range idx {
 		o := &b.ops[i]
-		e := b.r.stillThere(o)
+		e := b.r.target(o)
 		if e == nil {
 			if e = b.r.pick(o.slot); e != nil {
-				if to := b.r.spare(o, e); to != nil && e.isAway(o.now) {
-					b.r.toCopy(o, to, &Error{Addr: e.addr, Err: errAway, kind: kindDial})
+				if to := b.r.replicaFor(o, e); to != nil && e.isDown(o.now) {
+					b.r.toCopy(o, to, &Error{Addr: e.addr, Err: errDown, kind: kindDial})
 					e = to
 				}
 			}
@@ -181,7 +181,7 @@ func (b *batch) holdAll(idx []int) []int {
 // move to copies; until, if some of them cannot.
 func (b *batch) by(p *part, idx []int, until time.Time) (by time.Time, all bool) {
 	for _, i := range idx {
-		if p.copy || b.r.spare(&b.ops[i], p.e) == nil {
+		if p.copy || b.r.replicaFor(&b.ops[i], p.e) == nil {
 			return until, false
 		}
 	}
@@ -203,10 +203,10 @@ func (b *batch) pipeline(p *part, idx []int) {
 	}
 	until := b.ops[idx[0]].until
 	by, movable := b.by(p, idx, until)
-	c, err := b.sendAll(p, cls, reqs, size, until, by)
+	err := b.sendAll(p, cls, reqs, size, until, by)
 	if err != nil && movable && kindOf(err) == kindTimeout && b.ctx.Err() == nil && !e.isSilent(time.Now()) {
 		by, movable = until, false
-		c, err = b.sendAll(p, cls, reqs, size, until, by)
+		err = b.sendAll(p, cls, reqs, size, until, by)
 	}
 	if err != nil {
 		for n, i := range idx {
@@ -228,7 +228,6 @@ func (b *batch) pipeline(p *part, idx []int) {
 		}
 		if !done && cl.abandon() {
 			late = true
-			c.lost.Add(1)
 			if movable && b.ctx.Err() == nil {
 				b.out[i] = b.move(i, e, true)
 				continue
@@ -246,7 +245,7 @@ func (b *batch) pipeline(p *part, idx []int) {
 
 // move makes the next attempt of a read one at a copy, if there still is one.
 func (b *batch) move(i int, e *endpoint, sent bool) Result {
-	if to := b.r.spare(&b.ops[i], e); to != nil {
+	if to := b.r.replicaFor(&b.ops[i], e); to != nil {
 		return b.r.leave(&b.ops[i], e, to, sent)
 	}
 	return Result{Addr: e.addr, Err: endError(b.ctx, e.addr, sent)}
@@ -254,15 +253,15 @@ func (b *batch) move(i int, e *endpoint, sent bool) Result {
 
 // sendAll gives requests to a working connection, for which it waits until by; one
 // that broke between the look and the send is replaced once.
-func (b *batch) sendAll(p *part, cls []*call, reqs [][]byte, size int, until, by time.Time) (*Conn, error) {
+func (b *batch) sendAll(p *part, cls []*call, reqs [][]byte, size int, until, by time.Time) error {
 	e := p.e
 	for again := true; ; again = false {
 		if b.ctx.Err() != nil || !time.Now().Before(until) {
-			return nil, endError(b.ctx, e.addr, false)
+			return endError(b.ctx, e.addr, false)
 		}
 		c, err := e.get(b.ctx, by)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if p.copy {
 			err = c.sendCopies(cls, reqs, size, until, time.Now())
@@ -270,7 +269,7 @@ func (b *batch) sendAll(p *part, cls []*call, reqs [][]byte, size int, until, by
 			err = c.sendAll(cls, reqs, size, until, time.Now())
 		}
 		if err == nil || !again || kindOf(err) != kindRetired {
-			return c, err
+			return err
 		}
 	}
 }

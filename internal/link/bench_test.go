@@ -28,7 +28,7 @@ func BenchmarkGet(b *testing.B) {
 	req := encode("GET", "key")
 	b.Run("one caller", func(b *testing.B) {
 		for b.Loop() {
-			if _, err := r.DoSlot(ctx, 1, true, req); err != nil {
+			if err := r.Call(ctx, Request{Slot: 1, Read: true, Bytes: req}).Err; err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -37,7 +37,7 @@ func BenchmarkGet(b *testing.B) {
 		b.SetParallelism(32)
 		b.RunParallel(func(pb *testing.PB) {
 			for pb.Next() {
-				if _, err := r.DoSlot(ctx, 1, true, req); err != nil {
+				if err := r.Call(ctx, Request{Slot: 1, Read: true, Bytes: req}).Err; err != nil {
 					b.Error(err)
 					return
 				}

@@ -29,7 +29,6 @@ type Conn struct {
 	direct *direct // nil where a write could block
 	rd     reader  // used by the handshake, then by the reader goroutine alone
 	calls  *callPool
-	hello  resp.Value
 	peerID topology.NodeID
 	peer   resp.Value
 
@@ -42,7 +41,6 @@ type Conn struct {
 	heard  atomic.Int64 // ns from born to the last byte that came
 	mute   atomic.Bool  // nothing has come since the node was taken for silent
 	live   atomic.Int32 // goroutines, the armed watchdog included
-	lost   atomic.Uint64
 
 	mu      sync.Mutex
 	pend    callQueue // requests given to the connection, in order
@@ -92,9 +90,6 @@ func (c *Conn) exit() {
 // Addr returns the address that was dialled.
 func (c *Conn) Addr() string { return c.addr }
 
-// Hello returns the server's reply to HELLO; Null if it had none.
-func (c *Conn) Hello() resp.Value { return c.hello }
-
 // PeerID returns the proven ID of the node at the other end of a peer link.
 func (c *Conn) PeerID() topology.NodeID { return c.peerID }
 
@@ -130,17 +125,17 @@ func (c *Conn) Do(ctx context.Context, req []byte) (resp.Value, error) {
 		return resp.Value{}, endError(ctx, c.addr, false)
 	}
 	until, _ := ctx.Deadline()
-	return c.roundTrip(ctx, req, until, time.Now(), false)
-}
-
-func (c *Conn) roundTrip(ctx context.Context, req []byte, until, now time.Time, ask bool) (resp.Value, error) {
 	cl := c.calls.get()
-	if err := c.send(cl, req, until, now, ask); err != nil {
+	if err := c.send(cl, req, until, time.Now(), false); err != nil {
 		cl.release()
 		return resp.Value{}, err
 	}
+	return c.await(ctx, cl, until)
+}
+
+// await returns the reply to a call that was sent, or abandons the call at its deadline.
+func (c *Conn) await(ctx context.Context, cl *call, until time.Time) (resp.Value, error) {
 	if !cl.wait(ctx, until) && cl.abandon() {
-		c.lost.Add(1)
 		return resp.Value{}, endError(ctx, c.addr, true)
 	}
 	return cl.take()

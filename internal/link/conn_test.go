@@ -430,10 +430,9 @@ func TestConnAllocations(t *testing.T) {
 	}
 	defer c.Close()
 	req := encode("GET", "k")
-	ctx := context.Background()
+	ctx := within(t, time.Hour)
 	got := testing.AllocsPerRun(200, func() {
-		now := time.Now()
-		if v, err := c.roundTrip(ctx, req, now.Add(time.Hour), now, false); err != nil || len(v.Str) != 5 {
+		if v, err := c.Do(ctx, req); err != nil || len(v.Str) != 5 {
 			t.Fatal(v, err)
 		}
 	})

@@ -16,15 +16,15 @@ const (
 	// before reads go to copies. A node that is slow still acknowledges writes, which its
 	// copies have a moment later; a read that went there would be older than they are.
 	silentAfter = 300 * time.Millisecond
-	// awayFor is how long the reads of a node's slots go to their copies at once after
+	// downFor is how long the reads of a node's slots go to their copies at once after
 	// it was found silent or gone; then one of them asks it again. When anything comes
 	// from it, that ends at once.
-	awayFor = 100 * time.Millisecond
-	// awayKnown is how long after that the reads of others go to copies while one of
-	// them asks, and awayRecalled how long the node needs less proof than others. What
+	downFor = 100 * time.Millisecond
+	// downKnown is how long after that the reads of others go to copies while one of
+	// them asks, and downRecalled how long the node needs less proof than others. What
 	// was found out earlier says nothing: it may have come back, with nobody to tell.
-	awayKnown    = time.Second
-	awayRecalled = 10 * time.Second
+	downKnown    = time.Second
+	downRecalled = 10 * time.Second
 )
 
 // What a request for copies has around it. READWRITE follows in the same piece, so
@@ -34,24 +34,12 @@ const (
 	readWrite = "*1\r\n$9\r\nREADWRITE\r\n"
 )
 
-var errAway = errors.New("the node did not answer lately, and no copy of the key could be had")
+var errDown = errors.New("the node did not answer lately, and no copy of the key could be had")
 
-// copyOf returns the node that keeps copies of a slot, nil if none is known.
-func (t *Table) copyOf(slot uint16) *endpoint {
-	c := t.spares[slot/chunkSlots]
-	if c == nil {
-		return nil
-	}
-	if i := c[slot%chunkSlots]; int(i) < len(t.holders) {
-		return t.holders[i]
-	}
-	return nil
-}
-
-// isAway tells whether the node did not answer lately. From time to time it says no
+// isDown tells whether the node did not answer lately. From time to time it says no
 // to one caller, who finds out.
-func (e *endpoint) isAway(now time.Time) bool {
-	until := e.away.Load()
+func (e *endpoint) isDown(now time.Time) bool {
+	until := e.down.Load()
 	if until == 0 {
 		return false
 	}
@@ -62,35 +50,35 @@ func (e *endpoint) isAway(now time.Time) bool {
 	switch at := now.UnixNano(); {
 	case at < until:
 		return true
-	case at-until < int64(awayKnown):
-		return !e.away.CompareAndSwap(until, at+int64(awayFor))
-	case at-until >= int64(awayRecalled):
-		e.away.CompareAndSwap(until, 0)
+	case at-until < int64(downKnown):
+		return !e.down.CompareAndSwap(until, at+int64(downFor))
+	case at-until >= int64(downRecalled):
+		e.down.CompareAndSwap(until, 0)
 	}
 	return false
 }
 
-// wasAway tells whether the node did not answer when it was asked last, lately.
-func (e *endpoint) wasAway(now time.Time) bool {
-	until := e.away.Load()
-	return until != 0 && now.UnixNano()-until < int64(awayRecalled)
+// wasDown tells whether the node did not answer when it was asked last, lately.
+func (e *endpoint) wasDown(now time.Time) bool {
+	until := e.down.Load()
+	return until != 0 && now.UnixNano()-until < int64(downRecalled)
 }
 
-// isGone notes that the node is silent or gone, unless it has been heard of while
+// markDown notes that the node is silent or gone, unless it has been heard of while
 // somebody came to think so.
-func (e *endpoint) isGone() {
+func (e *endpoint) markDown() {
 	now := time.Now()
 	if c := e.conn.Load(); c != nil && !c.broken.Load() && !c.mute.Swap(true) && c.silentFor(now) < silentAfter {
 		c.mute.Store(false)
 		return
 	}
-	e.away.Store(now.Add(awayFor).UnixNano())
+	e.down.Store(now.Add(downFor).UnixNano())
 }
 
 // isSilent tells whether there is reason to think that the node answers nobody:
 // nothing has come from it for long, a dial has been under way for long, or it was so lately.
 func (e *endpoint) isSilent(now time.Time) bool {
-	if e.wasAway(now) {
+	if e.wasDown(now) {
 		return true
 	}
 	if c := e.conn.Load(); c != nil && !c.broken.Load() {
@@ -147,19 +135,19 @@ func isNoRoute(err error) bool {
 
 // answered notes that the node answers.
 func (e *endpoint) answered() {
-	if e.away.Load() != 0 {
-		e.away.Store(0)
+	if e.down.Load() != 0 {
+		e.down.Store(0)
 	}
 }
 
-// spare gives the node that a read may move to if the owner of its slot does not
+// replicaFor gives the node that a read may move to if the owner of its slot does not
 // answer.
-func (r *Router) spare(o *op, owner *endpoint) *endpoint {
+func (r *Router) replicaFor(o *op, owner *endpoint) *endpoint {
 	if !o.read || o.slot < 0 || o.retried || r.o.NoRetry || r.o.OwnersOnly {
 		return nil
 	}
 	e := r.table.Load().copyOf(uint16(o.slot))
-	if e == nil || e == owner || e.away.Load() > o.now.UnixNano() {
+	if e == nil || e == owner || e.down.Load() > o.now.UnixNano() {
 		return nil
 	}
 	return e
@@ -173,10 +161,10 @@ func (r *Router) toCopy(o *op, to *endpoint, cause *Error) {
 	r.stats.copies.Add(1)
 }
 
-// stillThere returns where an attempt at a copy has to go: nil if the slot has another
+// target returns where an attempt at a copy has to go: nil if the slot has another
 // owner by now than the one that did not answer. The copy may be of that one's, and
 // lack what it has acknowledged a moment ago.
-func (r *Router) stillThere(o *op) *endpoint {
+func (r *Router) target(o *op) *endpoint {
 	if !o.copy {
 		return o.at
 	}
@@ -191,8 +179,8 @@ func (r *Router) stillThere(o *op) *endpoint {
 	return o.at
 }
 
-// instead moves a read to a copy if the owner of its slot could not be reached.
-func (r *Router) instead(o *op, res *Result) bool {
+// failOver moves a read to a copy if the owner of its slot could not be reached.
+func (r *Router) failOver(o *op, res *Result) bool {
 	if !o.read || o.slot < 0 || !Refused(res.Err) {
 		return false
 	}
@@ -200,12 +188,12 @@ func (r *Router) instead(o *op, res *Result) bool {
 	if owner == nil || owner.addr != res.Addr {
 		return false
 	}
-	to := r.spare(o, owner)
+	to := r.replicaFor(o, owner)
 	var cause *Error
 	if to == nil || !errors.As(res.Err, &cause) {
 		return false
 	}
-	owner.isGone()
+	owner.markDown()
 	r.toCopy(o, to, cause)
 	return true
 }
@@ -267,9 +255,5 @@ func (c *Conn) tableReply(ctx context.Context, until time.Time) (resp.Value, err
 		cl.release()
 		return resp.Value{}, err
 	}
-	if !cl.wait(ctx, until) && cl.abandon() {
-		c.lost.Add(1)
-		return resp.Value{}, endError(ctx, c.addr, true)
-	}
-	return cl.take()
+	return c.await(ctx, cl, until)
 }

@@ -19,11 +19,11 @@ func TestOldSilenceProvesNothing(t *testing.T) {
 				c.nodes[2].stop()
 				wantOK(t, r, "copy", "GET", k)
 				n := startFake("n3:1", c.net.listen("n3:1"))
-				n.set(func() { n.owners, n.spares, n.data[k] = c.even, c.next, "own" })
+				n.set(func() { n.owners, n.replicas, n.data[k] = c.even, c.next, "own" })
 				defer n.stop()
 				<-time.After(idle)
 				takes := DefaultTimeout / 20
-				if idle >= awayRecalled {
+				if idle >= downRecalled {
 					takes = DefaultTimeout * 3 / 5
 				}
 				first := true
@@ -66,7 +66,7 @@ func burst(t *testing.T, r *Router, k string) {
 func TestHeardMeanwhile(t *testing.T) {
 	withCopies(t, nil, func(t *testing.T, c *fakeCluster, r *Router, k string) {
 		wantOK(t, r, "own", "GET", k)
-		r.Table().owner(ring.SlotString(k)).isGone() // by what was true a moment ago
+		r.Table().owner(ring.SlotString(k)).markDown() // by what was true a moment ago
 		wantOK(t, r, "own", "GET", k)
 	})
 }

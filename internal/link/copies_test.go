@@ -31,7 +31,7 @@ func withCopies(t *testing.T, change func(*RouterOptions), run func(t *testing.T
 		defer c.close()
 		k := c.on(2)
 		for _, n := range c.nodes {
-			n.set(func() { n.spares = c.next })
+			n.set(func() { n.replicas = c.next })
 		}
 		c.nodes[0].set(func() { c.nodes[0].copies = map[string]string{k: "copy"} })
 		c.nodes[2].set(func() { c.nodes[2].data[k] = "own" })

@@ -133,7 +133,7 @@ func TestRetiredLinkFinishes(t *testing.T) {
 		n.set(func() {
 			n.script = replyTo("GET", func() *act { return &act{reply: "$1\r\nv\r\n", delay: 10 * time.Millisecond} })
 		})
-		time.AfterFunc(5*time.Millisecond, func() { r.pool.forget("n2:1") })
+		time.AfterFunc(5*time.Millisecond, func() { (&Peers{r.pool}).Forget("n2:1") })
 		wantOK(t, r, "v", "GET", c.on(1))
 		synctest.Wait()
 		if s := r.Stats(); s.Links != 1 {

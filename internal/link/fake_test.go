@@ -29,20 +29,20 @@ type fakeNode struct {
 	ln   net.Listener
 	wg   sync.WaitGroup
 
-	mu     sync.Mutex
-	script func(args []string) *act // nil result: answer normally
-	owners func(slot uint16) string // nil: cluster support disabled
-	spares func(slot uint16) string // who keeps copies; nil: nobody
-	copies map[string]string        // that this node keeps
-	takes  map[net.Conn]bool        // connections with READONLY
-	taking bool                     // that of the present command
-	resp2  bool                     // has no HELLO
-	data   map[string]string
-	seen   map[string]int // commands by upper-case name
-	log    []string       // data commands in order of arrival
-	conns  map[net.Conn]bool
-	accept int
-	down   chan struct{}
+	mu       sync.Mutex
+	script   func(args []string) *act // nil result: answer normally
+	owners   func(slot uint16) string // nil: cluster support disabled
+	replicas func(slot uint16) string // who keeps copies; nil: nobody
+	copies   map[string]string        // that this node keeps
+	takes    map[net.Conn]bool        // connections with READONLY
+	taking   bool                     // that of the present command
+	resp2    bool                     // has no HELLO
+	data     map[string]string
+	seen     map[string]int // commands by upper-case name
+	log      []string       // data commands in order of arrival
+	conns    map[net.Conn]bool
+	accept   int
+	down     chan struct{}
 }
 
 // fakeCluster is some fake nodes on one memory network.
@@ -320,26 +320,26 @@ func (n *fakeNode) slots(w *resp.Writer) {
 		return
 	}
 	type run struct {
-		first, last int
-		addr, spare string
+		first, last   int
+		addr, replica string
 	}
 	var runs []run
 	for s := range ring.Slots {
-		a, spare := n.owners(uint16(s)), ""
-		if n.spares != nil && n.taking {
-			spare = n.spares(uint16(s))
+		a, replica := n.owners(uint16(s)), ""
+		if n.replicas != nil && n.taking {
+			replica = n.replicas(uint16(s))
 		}
-		if k := len(runs) - 1; k >= 0 && runs[k].addr == a && runs[k].spare == spare {
+		if k := len(runs) - 1; k >= 0 && runs[k].addr == a && runs[k].replica == replica {
 			runs[k].last = s
 		} else if a != "" {
-			runs = append(runs, run{s, s, a, spare})
+			runs = append(runs, run{s, s, a, replica})
 		}
 	}
 	w.Array(len(runs))
 	for _, r := range runs {
 		nodes := []string{r.addr}
-		if r.spare != "" {
-			nodes = append(nodes, r.spare)
+		if r.replica != "" {
+			nodes = append(nodes, r.replica)
 		}
 		w.Array(2 + len(nodes))
 		w.Int(int64(r.first))

@@ -1,12 +1,11 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/errs"
@@ -34,7 +33,7 @@ func dial(ctx context.Context, addr string, o *Options, calls *callPool, onGone 
 		nc.Close()
 		if ctx.Err() != nil {
 			err = fmt.Errorf("handshake: %w", ctx.Err())
-		} else if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		} else if isCutShort(err) {
 			err = fmt.Errorf("%w (closed without an answer: is it the data port, and does it require TLS?)", err)
 		}
 		return nil, err
@@ -68,7 +67,7 @@ func (c *Conn) handshake() error {
 func (c *Conn) sayHello() (bool, error) {
 	args := []string{"HELLO", "3"}
 	if c.o.Password != "" {
-		args = append(args, "AUTH", c.user(), c.o.Password)
+		args = append(args, "AUTH", cmp.Or(c.o.Username, "default"), c.o.Password)
 	}
 	if c.o.ClientName != "" {
 		args = append(args, "SETNAME", c.o.ClientName)
@@ -78,7 +77,6 @@ func (c *Conn) sayHello() (bool, error) {
 		return false, err
 	}
 	if v.Kind != resp.Error {
-		c.hello = v.Clone()
 		return true, c.declare()
 	}
 	text := string(v.Str)
@@ -121,13 +119,6 @@ func (c *Conn) introduce2() error {
 		}
 	}
 	return c.must("PING")
-}
-
-func (c *Conn) user() string {
-	if c.o.Username == "" {
-		return "default"
-	}
-	return c.o.Username
 }
 
 // must asks and turns an error reply into an error. NOPERM is no refusal of the

@@ -12,10 +12,12 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"syscall"
 	"time"
 
@@ -90,22 +92,13 @@ func (o Options) withDefaults() Options {
 			return d.DialContext(ctx, "tcp", addr)
 		}
 	}
-	set := func(p *int, def int) {
-		if *p == 0 {
-			*p = def
-		}
-	}
-	set(&o.Proto, 3)
-	set(&o.MaxInFlight, DefaultMaxInFlight)
-	set(&o.MaxQueued, DefaultMaxQueued)
-	set(&o.MaxReply, DefaultMaxReply)
-	set(&o.MaxLinks, DefaultMaxLinks)
-	if o.DialTimeout == 0 {
-		o.DialTimeout = DefaultDialTimeout
-	}
-	if o.StallAfter == 0 {
-		o.StallAfter = DefaultStallAfter
-	}
+	o.Proto = cmp.Or(o.Proto, 3)
+	o.MaxInFlight = cmp.Or(o.MaxInFlight, DefaultMaxInFlight)
+	o.MaxQueued = cmp.Or(o.MaxQueued, DefaultMaxQueued)
+	o.MaxReply = cmp.Or(o.MaxReply, DefaultMaxReply)
+	o.MaxLinks = cmp.Or(o.MaxLinks, DefaultMaxLinks)
+	o.DialTimeout = cmp.Or(o.DialTimeout, DefaultDialTimeout)
+	o.StallAfter = cmp.Or(o.StallAfter, DefaultStallAfter)
 	return o
 }
 
@@ -118,11 +111,8 @@ func (o Options) validate() error {
 	if o.Proto != 0 && o.Proto != 2 && o.Proto != 3 {
 		bad("protocol version %d; it must be 2 or 3", o.Proto)
 	}
-	for _, c := range o.ClientName {
-		if c <= ' ' || c > '~' {
-			bad("client name %q; it must be printable ASCII without spaces", o.ClientName)
-			break
-		}
+	if strings.ContainsFunc(o.ClientName, func(c rune) bool { return c <= ' ' || c > '~' }) {
+		bad("client name %q; it must be printable ASCII without spaces", o.ClientName)
 	}
 	if o.Username != "" && o.Password == "" {
 		bad("user %q without a password", o.Username)
@@ -156,6 +146,7 @@ const (
 	kindRetired              // nothing was sent: the connection or link was given up before
 	kindNoOwner              // no node owns the slot
 	kindReply                // the server answered that it cannot serve at the moment
+	kindRerouted             // the attempt was abandoned for another node or connection
 )
 
 // Error is the failure of one call: where, and whether the request may have

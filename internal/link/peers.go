@@ -2,6 +2,8 @@ package link
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/resp"
@@ -62,10 +64,21 @@ func (p *Peers) Conn(ctx context.Context, addr string) (*Conn, error) {
 }
 
 // Forget gives up the link to addr once the replies that are due came in.
-func (p *Peers) Forget(addr string) { p.pool.forget(addr) }
+func (p *Peers) Forget(addr string) {
+	p.pool.mu.Lock()
+	e := p.pool.byAddr[addr]
+	p.pool.mu.Unlock()
+	if e != nil {
+		p.pool.giveUp(e)
+	}
+}
 
 // Addrs returns the addresses that have a link or had an attempt at one.
-func (p *Peers) Addrs() []string { return p.pool.addrs() }
+func (p *Peers) Addrs() []string {
+	p.pool.mu.Lock()
+	defer p.pool.mu.Unlock()
+	return slices.Collect(maps.Keys(p.pool.byAddr))
+}
 
 // Len is the number of addresses that Addrs returns.
 func (p *Peers) Len() int {

@@ -38,7 +38,7 @@ type pool struct {
 
 // counters of rare events.
 type counters struct {
-	dials, dialErrors, lost atomic.Uint64
+	dials, dialErrors atomic.Uint64
 }
 
 func newPool(o Options) *pool {
@@ -65,18 +65,8 @@ func (p *pool) endpoint(addr string) (*endpoint, error) {
 	return e, nil
 }
 
-// forget gives up the link to addr: replies that are due still come in, new
-// calls on a held endpoint fail unsent.
-func (p *pool) forget(addr string) {
-	p.mu.Lock()
-	e := p.byAddr[addr]
-	p.mu.Unlock()
-	if e != nil {
-		p.giveUp(e)
-	}
-}
-
-// giveUp is forget for one endpoint; a later one for the same address stays.
+// giveUp closes an endpoint's link once the replies that are due have arrived; new calls
+// on it fail unsent. A later endpoint for the same address stays.
 func (p *pool) giveUp(e *endpoint) {
 	p.mu.Lock()
 	if p.byAddr[e.addr] == e {
@@ -84,17 +74,6 @@ func (p *pool) giveUp(e *endpoint) {
 	}
 	p.mu.Unlock()
 	e.retire()
-}
-
-// addrs returns every address with an endpoint.
-func (p *pool) addrs() []string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	list := make([]string, 0, len(p.byAddr))
-	for a := range p.byAddr {
-		list = append(list, a)
-	}
-	return list
 }
 
 // endpoints returns every endpoint.
@@ -126,7 +105,6 @@ func (p *pool) dial(addr string) (*Conn, error) {
 }
 
 func (p *pool) drop(c *Conn) {
-	p.count.lost.Add(c.lost.Load())
 	p.mu.Lock()
 	delete(p.conns, c)
 	p.mu.Unlock()
@@ -140,10 +118,7 @@ func (p *pool) close() {
 	p.stop()
 	p.dials.Wait()
 	p.mu.Lock()
-	conns := make([]*Conn, 0, len(p.conns))
-	for c := range p.conns {
-		conns = append(conns, c)
-	}
+	conns := slices.Collect(maps.Keys(p.conns))
 	p.mu.Unlock()
 	for _, c := range conns {
 		c.Close()
@@ -156,7 +131,7 @@ type endpoint struct {
 	pool *pool
 	addr string
 	conn atomic.Pointer[Conn]
-	away atomic.Int64 // until when, in ns since 1970, reads go to copies; 0: it answers
+	down atomic.Int64 // until when, in ns since 1970, reads go to copies; 0: it answers
 
 	mu        sync.Mutex
 	flight    *flight
@@ -263,10 +238,7 @@ func (e *endpoint) run(f *flight) {
 
 // backOff gives the pause after the nth failure in a row.
 func backOff(n int) time.Duration {
-	d := maxBackOff
-	if n <= 6 {
-		d = min(minBackOff<<(n-1), maxBackOff)
-	}
+	d := min(minBackOff<<min(n-1, 6), maxBackOff)
 	return d/2 + rand.N(d)
 }
 
@@ -288,8 +260,7 @@ func (e *endpoint) connected() bool {
 
 // kindOf gives the kind of a link error; errors of other origin count as broken.
 func kindOf(err error) kind {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.kind
 	}
 	return kindBroken

@@ -124,7 +124,7 @@ func TestRedisSingle(t *testing.T) {
 		if err := r.Refresh(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if !r.Table().Single() {
+		if len(r.Nodes()) != 1 {
 			t.Error("a single server is not seen as one")
 		}
 		wantOK(t, r, "OK", "SET", "k", "v")

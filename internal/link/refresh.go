@@ -193,14 +193,10 @@ func (r *Router) candidates(hint string) []*endpoint {
 		}
 		return 1
 	})
-	if keep := maxRefreshAsk - len(r.seeds); len(nodes) > max(keep, 1) {
-		nodes = nodes[:max(keep, 1)]
-	}
-	seen := map[*endpoint]bool{}
+	nodes = nodes[:min(len(nodes), max(maxRefreshAsk-len(r.seeds), 1))]
 	var out []*endpoint
 	for _, e := range slices.Concat(list, nodes, r.seeds) {
-		if !seen[e] && len(out) < maxRefreshAsk {
-			seen[e] = true
+		if !slices.Contains(out, e) && len(out) < maxRefreshAsk {
 			out = append(out, e)
 		}
 	}
@@ -263,37 +259,27 @@ func (r *Router) publish(old, fresh *Table) {
 	r.dropLinks(now, fresh)
 }
 
-// dropLinks gives up the links of nodes that are in before and not in after.
+// dropLinks gives up the links of nodes that are in before and not in after, and all
+// other unused links once there are more than strayLinks.
 // Borrowed links are their owner's to forget.
 func (r *Router) dropLinks(before, after *Table) {
 	if !r.own {
 		return
 	}
-	for _, e := range slices.Concat(before.nodes, before.holders) {
+	suspects := slices.Concat(before.nodes, before.holders)
+	if all := r.pool.endpoints(); len(all) > len(after.nodes)+len(after.holders)+len(r.seeds)+strayLinks {
+		suspects = all
+	}
+	for _, e := range suspects {
 		if !slices.Contains(after.nodes, e) && !slices.Contains(after.holders, e) && !slices.Contains(r.seeds, e) {
 			r.pool.giveUp(e)
 		}
 	}
-	r.dropStrays(after)
 }
 
 // strayLinks is how many links a router keeps to nodes that are neither in its table nor
 // seeds: of redirects and tables that it did not take, and of calls of single nodes.
 const strayLinks = 64
-
-// dropStrays gives such links up once they are more: the pool has room for so many
-// addresses, and nodes come and go.
-func (r *Router) dropStrays(t *Table) {
-	all := r.pool.endpoints()
-	if len(all) <= len(t.nodes)+len(t.holders)+len(r.seeds)+strayLinks {
-		return
-	}
-	for _, e := range all {
-		if !slices.Contains(t.nodes, e) && !slices.Contains(t.holders, e) && !slices.Contains(r.seeds, e) {
-			r.pool.giveUp(e)
-		}
-	}
-}
 
 // askTable asks one node for the table.
 func (r *Router) askTable(ctx context.Context, e *endpoint) (*Table, error) {
@@ -311,7 +297,7 @@ func (r *Router) askTable(ctx context.Context, e *endpoint) (*Table, error) {
 		if !noCluster(text) {
 			return nil, fmt.Errorf("%s: CLUSTER SLOTS: %w", e.addr, resp.ReplyError(text))
 		}
-		return newTable([]Owned{{First: 0, Last: ring.Slots - 1, Addr: e.addr}}, true, r.pool.endpoint)
+		return newTable([]Owned{{First: 0, Last: ring.Slots - 1, Addr: e.addr}}, r.pool.endpoint)
 	}
 	runs, err := parseSlots(v, e.addr)
 	if err == nil && len(runs) == 0 {
@@ -320,7 +306,7 @@ func (r *Router) askTable(ctx context.Context, e *endpoint) (*Table, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", e.addr, err)
 	}
-	return newTable(runs, false, r.pool.endpoint)
+	return newTable(runs, r.pool.endpoint)
 }
 
 // noCluster tells that the server is a single one: cluster support is disabled,

@@ -25,15 +25,12 @@ type op struct {
 	redirects int
 	retried   bool
 	pause     time.Duration   // before the next attempt
-	patience  time.Duration   // the pause after the latest TRYAGAIN
+	backOff   time.Duration   // the pause after the latest TRYAGAIN
 	await     <-chan struct{} // a refresh to wait for before the next attempt
 	copy      bool            // the next attempt goes to a copy
 	cause     *Error          // why it does
 	lost      bool            // no connection to the owner can be had: the table may be old
 }
-
-// kindLook marks an attempt that was left for a better place (see attempt).
-const kindLook = kindReply + 1
 
 func (r *Router) newOp(ctx context.Context, q Request) op {
 	now := time.Now()
@@ -47,7 +44,7 @@ func (r *Router) newOp(ctx context.Context, q Request) op {
 // Call sends one request and follows redirects within the deadline.
 func (r *Router) Call(ctx context.Context, q Request) Result {
 	r.stats.calls.Add(1)
-	r.bank.earn(1)
+	r.retries.earn(1)
 	if ctx.Err() != nil {
 		return Result{Err: endError(ctx, "", false)}
 	}
@@ -67,29 +64,29 @@ func (r *Router) Call(ctx context.Context, q Request) Result {
 // took the place of the silent one, the read moves there as its retry;
 // otherwise it goes on waiting: asking a silent node again would only add load.
 func (r *Router) attempt(ctx context.Context, o *op, req []byte) Result {
-	e, fromTable := r.stillThere(o), false
+	e, fromTable := r.target(o), false
 	if e == nil {
 		e, fromTable = r.pick(o.slot), true
 	}
 	if e == nil {
 		return Result{Err: &Error{Err: errNoOwner, kind: kindNoOwner}}
 	}
-	spare, by, half := (*endpoint)(nil), o.until, o.now.Add(o.until.Sub(o.now)/2)
+	replica, by, half := (*endpoint)(nil), o.until, o.now.Add(o.until.Sub(o.now)/2)
 	if fromTable {
-		spare = r.spare(o, e)
+		replica = r.replicaFor(o, e)
 	}
-	if spare != nil {
-		if by = half; e.isAway(o.now) {
-			r.toCopy(o, spare, &Error{Addr: e.addr, Err: errAway, kind: kindDial})
-			e, spare, by = spare, nil, o.until
+	if replica != nil {
+		if by = half; e.isDown(o.now) {
+			r.toCopy(o, replica, &Error{Addr: e.addr, Err: errDown, kind: kindDial})
+			e, replica, by = replica, nil, o.until
 		}
 	}
 	cl := r.pool.calls.get()
 	c, err := r.sendTo(ctx, e, cl, o, req, by)
-	if err != nil && spare != nil && kindOf(err) == kindTimeout && ctx.Err() == nil {
+	if err != nil && replica != nil && kindOf(err) == kindTimeout && ctx.Err() == nil {
 		if e.isSilent(time.Now()) {
 			cl.release()
-			return r.leave(o, e, spare, false)
+			return r.leave(o, e, replica, false)
 		}
 		c, err = r.sendTo(ctx, e, cl, o, req, o.until)
 	}
@@ -100,34 +97,32 @@ func (r *Router) attempt(ctx context.Context, o *op, req []byte) Result {
 	o.at, o.ask = nil, false
 	done := false
 	if fromTable && o.read && !o.retried && !r.o.NoRetry {
-		if done = cl.wait(ctx, half); !done && ctx.Err() == nil && (r.lookAgain(o, e, c) || spare != nil && e.isSilent(time.Now())) {
+		if done = cl.wait(ctx, half); !done && ctx.Err() == nil && (r.shouldReroute(o, e, c) || replica != nil && e.isSilent(time.Now())) {
 			if cl.abandon() {
-				c.lost.Add(1)
 				if !o.retried {
-					return r.leave(o, e, spare, true)
+					return r.leave(o, e, replica, true)
 				}
-				return Result{Addr: e.addr, Err: &Error{Addr: e.addr, Sent: true, Err: errDeadline, kind: kindLook}}
+				return Result{Addr: e.addr, Err: &Error{Addr: e.addr, Sent: true, Err: errDeadline, kind: kindRerouted}}
 			}
 			done = true
 		}
 	}
 	if !done && !cl.wait(ctx, o.until) && cl.abandon() {
-		c.lost.Add(1)
 		return Result{Addr: e.addr, Err: endError(ctx, e.addr, true)}
 	}
 	res := finishedCall(cl, e)
-	if spare != nil && !o.retried && kindOf(res.Err) == kindBroken && res.Err != nil && e.isUnreachable(ctx, o.until) {
+	if replica != nil && !o.retried && kindOf(res.Err) == kindBroken && res.Err != nil && e.isUnreachable(ctx, o.until) {
 		o.lost = true
-		return r.leave(o, e, spare, true)
+		return r.leave(o, e, replica, true)
 	}
 	return res
 }
 
 // leave moves a read that is not answered to a copy.
-func (r *Router) leave(o *op, e, spare *endpoint, sent bool) Result {
-	e.isGone()
-	r.toCopy(o, spare, &Error{Addr: e.addr, Sent: sent, Err: errDeadline, kind: kindTimeout})
-	return Result{Addr: e.addr, Err: &Error{Addr: e.addr, Sent: sent, Err: errDeadline, kind: kindLook}}
+func (r *Router) leave(o *op, e, replica *endpoint, sent bool) Result {
+	e.markDown()
+	r.toCopy(o, replica, &Error{Addr: e.addr, Sent: sent, Err: errDeadline, kind: kindTimeout})
+	return Result{Addr: e.addr, Err: &Error{Addr: e.addr, Sent: sent, Err: errDeadline, kind: kindRerouted}}
 }
 
 func finishedCall(cl *call, e *endpoint) Result {
@@ -158,8 +153,8 @@ func (r *Router) sendTo(ctx context.Context, e *endpoint, cl *call, o *op, req [
 	}
 }
 
-// lookAgain tells whether a read should leave c, and spends its retry if so.
-func (r *Router) lookAgain(o *op, e *endpoint, c *Conn) bool {
+// shouldReroute tells whether a read should leave c, and spends its retry if so.
+func (r *Router) shouldReroute(o *op, e *endpoint, c *Conn) bool {
 	r.refreshSoon("", true)
 	moved := r.table.Load().owner(uint16(max(o.slot, 0))) != e && o.slot >= 0
 	if !moved && e.conn.Load() == c {
@@ -192,14 +187,14 @@ func (r *Router) pick(slot int) *endpoint {
 // to wait for. It may turn an error reply into an error.
 func (r *Router) again(o *op, res *Result) bool {
 	o.pause, o.await = 0, nil
-	if o.copy && kindOf(res.Err) != kindLook {
+	if o.copy && kindOf(res.Err) != kindRerouted {
 		return r.afterCopy(o, res)
 	}
 	if res.Err == nil {
 		return res.Value.Kind == resp.Error && r.afterReply(o, res)
 	}
 	switch kindOf(res.Err) {
-	case kindLook:
+	case kindRerouted:
 		if o.copy && o.lost {
 			o.await = r.refreshSoon("", false)
 		}
@@ -238,7 +233,7 @@ func (r *Router) again(o *op, res *Result) bool {
 func (r *Router) afterDial(o *op, res *Result) bool {
 	o.at, o.ask = nil, false
 	o.await = r.refreshSoon("", false)
-	if r.instead(o, res) {
+	if r.failOver(o, res) {
 		return true // once the table has come: a node that has left refuses, too
 	}
 	if o.await == nil && o.slot >= 0 && r.table.Load().Addr(uint16(o.slot)) == res.Addr {
@@ -277,8 +272,8 @@ func (r *Router) tryAgain(o *op) bool {
 	if r.o.NoRetry {
 		return false
 	}
-	o.patience = min(max(2*o.patience, firstTryAgain), mostTryAgain)
-	o.pause = o.patience
+	o.backOff = min(max(2*o.backOff, firstTryAgain), mostTryAgain)
+	o.pause = o.backOff
 	r.stats.tryAgains.Add(1)
 	return true
 }
@@ -332,7 +327,7 @@ func (r *Router) redirect(o *op) bool {
 
 // takeRetry spends the call's one retry, if it has one and the budget allows.
 func (r *Router) takeRetry(o *op) bool {
-	if r.o.NoRetry || o.retried || !r.bank.spend() {
+	if r.o.NoRetry || o.retried || !r.retries.spend() {
 		return false
 	}
 	o.retried = true

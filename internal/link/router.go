@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,15 +65,15 @@ type RouterOptions struct {
 // not ready. At most one retry per call, and not more than a tenth of all
 // calls; after a timeout or a broken connection only reads are repeated.
 type Router struct {
-	o     RouterOptions
-	pool  *pool
-	own   bool // the pool is closed with the router
-	seeds []*endpoint
-	table atomic.Pointer[Table]
-	ops   sync.Pool // of *scratch
-	next  atomic.Uint32
-	bank  budget
-	stats routerCounters
+	o       RouterOptions
+	pool    *pool
+	own     bool // the pool is closed with the router
+	seeds   []*endpoint
+	table   atomic.Pointer[Table]
+	ops     sync.Pool // of *scratch
+	next    atomic.Uint32
+	retries budget
+	stats   routerCounters
 
 	ctx  context.Context // ends with the router
 	stop context.CancelFunc
@@ -111,12 +112,9 @@ type Result struct {
 
 // Validate returns all faults of the options at once, each wrapping ErrConfig.
 func (o RouterOptions) Validate() error {
-	var faults []error
+	faults := []error{o.Link.validate()}
 	bad := func(format string, a ...any) {
 		faults = append(faults, fmt.Errorf("%w: "+format, append([]any{errs.ErrConfig}, a...)...))
-	}
-	if err := o.Link.validate(); err != nil {
-		faults = append(faults, err)
 	}
 	if o.Timeout < 0 {
 		bad("timeout %v is negative", o.Timeout)
@@ -139,12 +137,8 @@ func NewRouter(o RouterOptions) (*Router, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
-	if o.Timeout == 0 {
-		o.Timeout = DefaultTimeout
-	}
-	if o.RefreshEvery == 0 {
-		o.RefreshEvery = DefaultRefreshEvery
-	}
+	o.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
+	o.RefreshEvery = cmp.Or(o.RefreshEvery, DefaultRefreshEvery)
 	o.Link.TryAgain = !o.NoRetry
 	r := &Router{o: o, kick: make(chan struct{}, 1)}
 	if o.Peers != nil {
@@ -155,7 +149,7 @@ func NewRouter(o RouterOptions) (*Router, error) {
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.table.Store(&Table{})
 	r.refresh.next = newPromise()
-	r.bank.fill()
+	r.retries.fill()
 	for _, s := range o.Seeds {
 		e, err := r.pool.endpoint(s)
 		if err != nil {
@@ -198,7 +192,7 @@ func (r *Router) Install(runs []Owned) error {
 			return fmt.Errorf("%w: slot range %d-%d", errs.ErrConfig, o.First, o.Last)
 		}
 	}
-	t, err := newTable(runs, false, r.pool.endpoint)
+	t, err := newTable(runs, r.pool.endpoint)
 	if err != nil {
 		return err
 	}
@@ -249,12 +243,6 @@ func (r *Router) Stats() RouterStats {
 // matter of routing is a Value of kind Error.
 func (r *Router) Do(ctx context.Context, args ...[]byte) (resp.Value, error) {
 	res := r.CallArgs(ctx, args)
-	return res.Value, res.Err
-}
-
-// DoSlot sends an encoded command to the owner of slot (see Request).
-func (r *Router) DoSlot(ctx context.Context, slot uint16, read bool, req []byte) (resp.Value, error) {
-	res := r.Call(ctx, Request{Slot: int(slot), Read: read, Bytes: req})
 	return res.Value, res.Err
 }
 

@@ -88,7 +88,7 @@ func TestRouterSingleServer(t *testing.T) {
 		defer r.Close()
 		wantOK(t, r, "OK", "SET", "k", "v") // the first call waits for the first table
 		wantOK(t, r, "v", "GET", "k")
-		if !r.Table().Single() || len(r.Nodes()) != 1 {
+		if len(r.Nodes()) != 1 {
 			t.Errorf("table %v", r.Nodes())
 		}
 	})

@@ -18,17 +18,16 @@ const (
 	numChunks  = ring.Slots / chunkSlots
 )
 
-type chunk [chunkSlots]uint16 // index into nodes, ring.NoOwner if none
+type chunk [chunkSlots]uint16 // 1 + the index of a node; 0 if none is known
 
 // Table says which node owns which slot, as far as this process knows. It is
 // immutable.
 type Table struct {
 	chunks [numChunks]*chunk
 	nodes  []*endpoint
-	single bool
 
-	spares  [numChunks]*chunk // who keeps copies of a slot: index into holders
-	holders []*endpoint
+	replicas [numChunks]*chunk // who keeps copies of a slot: index into holders
+	holders  []*endpoint
 }
 
 // Owned is one run of slots with one owner, both ends included.
@@ -56,19 +55,18 @@ func (t *Table) Nodes() []string {
 	return list
 }
 
-// Single tells that the server has cluster support disabled: one node owns
-// every slot, and a command may name keys of several slots.
-func (t *Table) Single() bool { return t.single }
+func (t *Table) owner(slot uint16) *endpoint { return t.chunks[slot/chunkSlots].find(slot, t.nodes) }
 
-func (t *Table) owner(slot uint16) *endpoint {
-	c := t.chunks[slot/chunkSlots]
-	if c == nil {
+// copyOf returns the node that keeps copies of a slot, nil if none is known.
+func (t *Table) copyOf(slot uint16) *endpoint {
+	return t.replicas[slot/chunkSlots].find(slot, t.holders)
+}
+
+func (c *chunk) find(slot uint16, nodes []*endpoint) *endpoint {
+	if c == nil || c[slot%chunkSlots] == 0 {
 		return nil
 	}
-	if i := c[slot%chunkSlots]; int(i) < len(t.nodes) {
-		return t.nodes[i]
-	}
-	return nil
+	return nodes[c[slot%chunkSlots]-1]
 }
 
 // with returns a table in which e owns slot.
@@ -82,27 +80,17 @@ func (t *Table) with(slot uint16, e *endpoint) *Table {
 	c := new(chunk)
 	if old := t.chunks[slot/chunkSlots]; old != nil {
 		*c = *old
-	} else {
-		clearChunk(c)
 	}
-	c[slot%chunkSlots] = uint16(i)
+	c[slot%chunkSlots] = uint16(i + 1)
 	next.chunks[slot/chunkSlots] = c
 	return &next
 }
 
-func clearChunk(c *chunk) {
-	for i := range c {
-		c[i] = ring.NoOwner
-	}
-}
-
 // newTable builds a table from runs; find gives the endpoint of an address.
-func newTable(runs []Owned, single bool, find func(addr string) (*endpoint, error)) (*Table, error) {
-	t := &Table{single: single}
+func newTable(runs []Owned, find func(addr string) (*endpoint, error)) (*Table, error) {
+	t := &Table{}
 	for i := range t.chunks {
-		t.chunks[i], t.spares[i] = new(chunk), new(chunk)
-		clearChunk(t.chunks[i])
-		clearChunk(t.spares[i])
+		t.chunks[i], t.replicas[i] = new(chunk), new(chunk)
 	}
 	owners, holders := map[string]uint16{}, map[string]uint16{}
 	enter := func(r Owned, addr string, index map[string]uint16, nodes *[]*endpoint, chunks *[numChunks]*chunk) error {
@@ -112,7 +100,7 @@ func newTable(runs []Owned, single bool, find func(addr string) (*endpoint, erro
 			if err != nil {
 				return err
 			}
-			i = uint16(len(*nodes))
+			i = uint16(len(*nodes) + 1)
 			index[addr] = i
 			*nodes = append(*nodes, e)
 		}
@@ -125,7 +113,7 @@ func newTable(runs []Owned, single bool, find func(addr string) (*endpoint, erro
 		if err := enter(r, r.Addr, owners, &t.nodes, &t.chunks); err != nil {
 			return nil, err
 		}
-		if r.Copy != "" && enter(r, r.Copy, holders, &t.holders, &t.spares) != nil {
+		if r.Copy != "" && enter(r, r.Copy, holders, &t.holders, &t.replicas) != nil {
 			continue // no room for its link: there is no copy then
 		}
 	}

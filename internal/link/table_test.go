@@ -111,7 +111,7 @@ func FuzzSlots(f *testing.F) {
 			return
 		}
 		p := newPool(Options{})
-		tab, err := newTable(runs, false, p.endpoint)
+		tab, err := newTable(runs, p.endpoint)
 		if err != nil {
 			return
 		}
@@ -126,7 +126,7 @@ func FuzzSlots(f *testing.F) {
 func TestTableAdoptIsImmutable(t *testing.T) {
 	p := newPool(Options{})
 	defer p.close()
-	old, err := newTable([]Owned{{First: 0, Last: 16383, Addr: "a:1"}}, false, p.endpoint)
+	old, err := newTable([]Owned{{First: 0, Last: 16383, Addr: "a:1"}}, p.endpoint)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func TestTableAdoptIsImmutable(t *testing.T) {
 		t.Error("adopting one slot must copy its own chunk and share the others")
 	}
 	// An answer that was on its way when the slot was adopted does not undo it.
-	stale, _ := newTable([]Owned{{First: 0, Last: 16383, Addr: "a:1"}}, false, p.endpoint)
+	stale, _ := newTable([]Owned{{First: 0, Last: 16383, Addr: "a:1"}}, p.endpoint)
 	if got := stale.carry(old, next).Addr(300); got != "b:1" {
 		t.Errorf("the adopted slot went back to %s", got)
 	}
@@ -352,7 +352,8 @@ func TestRouterAllocations(t *testing.T) {
 	ctx := context.Background()
 	req := encode("GET", "k")
 	got := testing.AllocsPerRun(200, func() {
-		if v, err := r.DoSlot(ctx, 7, true, req); err != nil && !errors.Is(err, errs.ErrTimeout) || err == nil && len(v.Str) != 5 {
+		res := r.Call(ctx, Request{Slot: 7, Read: true, Bytes: req})
+		if v, err := res.Value, res.Err; err != nil && !errors.Is(err, errs.ErrTimeout) || err == nil && len(v.Str) != 5 {
 			t.Fatal(v, err)
 		}
 	})
@@ -390,7 +391,7 @@ func TestDirectWriteNeverBlocks(t *testing.T) {
 func TestGivenUpLinkRecovers(t *testing.T) {
 	bubble(t, 2, nil, func(t *testing.T, c *fakeCluster, r *Router) {
 		<-time.After(time.Second)
-		r.pool.forget("n2:1")
+		(&Peers{r.pool}).Forget("n2:1")
 		k := c.on(1)
 		wantOK(t, r, "OK", "SET", k, "v")
 		wantOK(t, r, "v", "GET", k)
