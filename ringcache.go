@@ -24,6 +24,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/server"
+	"github.com/ringcache/ringcache/stats"
 )
 
 // SessionTimeout is how long Drain lets sessions finish once the slots are handed
@@ -220,7 +221,10 @@ func (r *Node) IO() string {
 // Info is the text of the command INFO with every section, CRLF between lines;
 // ClusterInfo that of CLUSTER INFO. Their cost does not depend on keys or clients.
 func (r *Node) Info() string        { return r.n.Info() }
-func (r *Node) ClusterInfo() string { return r.n.ClusterInfo() }
+func (r *Node) ClusterInfo() string { return r.n.Introspect().ClusterInfo() }
+
+// Stats returns the figures of the node: those of Info and ClusterInfo, as values.
+func (r *Node) Stats() stats.Node { return r.n.Introspect().Stats() }
 
 // Ready returns nil while the node serves, otherwise why it does not: it waits
 // for its turn to join, is draining, closed, or superseded by another process with

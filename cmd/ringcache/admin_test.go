@@ -16,7 +16,9 @@ import (
 
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/internal/admin"
+	"github.com/ringcache/ringcache/internal/info"
 	"github.com/ringcache/ringcache/lua"
+	"github.com/ringcache/ringcache/stats"
 )
 
 // recording is a node as the admin listener sees it, with what it was told last.
@@ -26,18 +28,12 @@ type recording struct {
 	info, cluster string
 }
 
-func (r *recording) Info() string {
+func (r *recording) Stats() stats.Node {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.info = r.Node.Info()
-	return r.info
-}
-
-func (r *recording) ClusterInfo() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.cluster = r.Node.ClusterInfo()
-	return r.cluster
+	s := r.Node.Stats()
+	r.info, r.cluster = info.Text(&s, info.Select("all")), info.Lines(info.ClusterInfo(s.Cluster))
+	return s
 }
 
 // scrape returns the samples of /metrics by name with labels.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,46 +16,42 @@ import (
 
 const detachNote = "detached; the change goes on in the cluster (`ringcache migrate watch` and `ringcache cluster events -f` show it)"
 
-// change is a command about one node that is followed until it is done. gone says
-// that the node leaves by it.
-func change(cmd *cobra.Command, words func(id string, args []string) []string, gone bool, done func(n *operate.Node) string) *cobra.Command {
-	o := addOperator(cmd)
+// change is a command that sends RING verb about one node, and follows the change until it is done.
+func change(cmd *cobra.Command, verb, done string) *cobra.Command {
+	gone := verb == "DRAIN"
 	detach := false
 	cmd.Flags().BoolVar(&detach, "detach", false, "return at once, do not follow the change")
-	cmd.Long += " The change is followed until it is done;\nCtrl-C only detaches: it goes on in the cluster."
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return o.run(func(c *operate.Client) error {
-			n, err := findNode(cmd, c, args[0])
-			if err != nil {
-				return err
-			}
-			if _, err := c.Order(cmd.Context(), words(n.ID, args)...); err != nil {
-				return plain(err)
-			}
-			if detach {
-				_, err = fmt.Fprintln(cmd.OutOrStdout(), "begun; "+detachNote)
-				return err
-			}
-			back, err := followChange(cmd, c, n, gone)
-			if err != nil {
-				if cmd.Context().Err() != nil {
-					fmt.Fprintln(cmd.ErrOrStderr(), detachNote)
-					return nil
-				}
-				return plain(err)
-			}
-			text := done(n)
-			if gone {
-				text += lossOf(cmd, c, n)
-			}
-			if back {
-				text += ", and is back as a new process: to keep it away, stop whatever starts it again"
-			}
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), text)
+	cmd.Long += "\nThe command shows the progress until the change is done. Ctrl-C does not cancel it."
+	return operator(cmd, func(c *operate.Client, args []string) error {
+		n, err := findNode(cmd, c, args[0])
+		if err != nil {
 			return err
-		})
-	}
-	return cmd
+		}
+		if _, err := c.Order(cmd.Context(), append([]string{verb, n.ID}, args[1:]...)...); err != nil {
+			return err
+		}
+		if detach {
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), "begun; "+detachNote)
+			return err
+		}
+		back, err := followChange(cmd, c, n, gone)
+		if err != nil {
+			if cmd.Context().Err() != nil {
+				fmt.Fprintln(cmd.ErrOrStderr(), detachNote)
+				return nil
+			}
+			return err
+		}
+		text := n.Addr + " " + done
+		if gone {
+			text += lossOf(cmd, c, n)
+		}
+		if back {
+			text += ", and is back as a new process: to keep it away, stop whatever starts it again"
+		}
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), text)
+		return err
+	})
 }
 
 // lossOf says what the latest drain of a node has dropped, if anything.
@@ -77,7 +74,7 @@ func lossOf(cmd *cobra.Command, c *operate.Client, n *operate.Node) string {
 func findNode(cmd *cobra.Command, c *operate.Client, name string) (*operate.Node, error) {
 	nodes, err := c.Nodes(cmd.Context())
 	if err != nil {
-		return nil, plain(err)
+		return nil, err
 	}
 	var found []*operate.Node
 	for i := range nodes {
@@ -102,20 +99,20 @@ func findNode(cmd *cobra.Command, c *operate.Client, name string) (*operate.Node
 // order it takes a moment until the members know.
 const settleTime = time.Second
 
-// lastPatience is watchPatience for the end of a cluster's last member.
-const lastPatience = 2 * time.Second
+// lastTimeout is watchTimeout for the end of a cluster's last member.
+const lastTimeout = 2 * time.Second
 
 // followChange shows a bar until the change is done: the node is gone, or nothing
 // runs any more in the cluster. back says that it is gone and was started again.
 func followChange(cmd *cobra.Command, c *operate.Client, of *operate.Node, gone bool) (back bool, err error) {
 	bars := newBars(cmd.ErrOrStderr())
 	defer bars.clear()
-	quiet, patience := time.Now(), watchPatience
+	quiet, timeout := time.Now(), watchTimeout
 	alone := gone && isAlone(cmd, c)
 	if alone {
-		patience = lastPatience
+		timeout = lastTimeout
 	}
-	err = c.Watch(cmd.Context(), watchPeriod, patience, func(nodes []operate.Node, changes []operate.Change) bool {
+	err = c.Watch(cmd.Context(), watchPeriod, timeout, func(nodes []operate.Node, changes []operate.Change) bool {
 		var at *operate.Node
 		busy := len(changes) > 0
 		for i := range nodes {
@@ -162,22 +159,19 @@ func ratioOf(done, total int) float64 {
 
 func newClusterWeight() *cobra.Command {
 	return change(&cobra.Command{
-		Use: "weight NODE W", Short: "Give a node another share of the slots", Args: cobra.ExactArgs(2), Example: "  ringcache cluster weight 127.0.0.1:7003 0.5",
-		Long: `Give a node another share of the slots: its weight, 0 to 100, over the sum of all.
-With 0 it owns nothing but what is pinned to it, and goes on running. A node with a data
-directory keeps the weight over a restart, until its configuration says another one than
-now; one without has its configured weight again then. The configured weight ends this.`,
-	}, func(id string, args []string) []string { return []string{"WEIGHT", id, args[1]} }, false,
-		func(n *operate.Node) string { return n.Addr + " has its new weight, and nothing moves any more" })
+		Use: "weight NODE W", Short: "Change a node's share of the slots", Args: cobra.ExactArgs(2), Example: "  ringcache cluster weight 127.0.0.1:7003 0.5",
+		Long: `Change a node's weight, 0 to 100, and so its share of the slots. With 0 it keeps running
+but owns only the slots pinned to it. A node with a data directory keeps the weight over
+restarts until you change it in its configuration; other nodes lose it at a restart.`,
+	}, "WEIGHT", "has its new weight, and nothing moves any more")
 }
 
 func newClusterDrain() *cobra.Command {
 	return change(&cobra.Command{
-		Use: "drain NODE", Short: "Let a node hand everything over and end", Args: cobra.ExactArgs(1), Example: "  ringcache cluster drain 127.0.0.1:7003",
-		Long: `Let a node hand all its slots over, leave the cluster and end, as SIGTERM does. A
-supervisor that starts it again brings it back: stop it there.`,
-	}, func(id string, _ []string) []string { return []string{"DRAIN", id} }, true,
-		func(n *operate.Node) string { return n.Addr + " has left the cluster" })
+		Use: "drain NODE", Short: "Make a node hand over its slots and exit", Args: cobra.ExactArgs(1), Example: "  ringcache cluster drain 127.0.0.1:7003",
+		Long: `Make a node hand over its slots, leave the cluster and exit, as SIGTERM does. If a
+supervisor would restart it, stop it through the supervisor instead.`,
+	}, "DRAIN", "has left the cluster")
 }
 
 // stopWait is how long the members have to write their entries and end.
@@ -192,57 +186,52 @@ is discarded. With it each member keeps its entries for the next start, which ne
 data-dir or warm-dir on all of them and no move under way. If a member cannot take
 part, nothing is stopped.`,
 	}
-	o := addOperator(cmd)
 	keep := cmd.Flags().Bool("keep", false, "keep the entries for the next start")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return o.run(func(c *operate.Client) error {
-			ctx, cancel := context.WithTimeout(cmd.Context(), stopWait)
-			defer cancel()
-			members, unseen, err := c.Stop(ctx, *keep)
-			if err != nil {
-				return plain(err)
-			}
-			for _, addr := range unseen {
-				fmt.Fprintf(cmd.ErrOrStderr(), "%s cannot be reached from here and may still be stopping\n", addr)
-			}
-			content := "their content is discarded"
-			if *keep {
-				content = "start them with the same directories to get their content back"
-			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%d members have stopped; %s\n", members, content)
+	return operator(cmd, func(c *operate.Client, _ []string) error {
+		ctx, cancel := context.WithTimeout(cmd.Context(), stopWait)
+		defer cancel()
+		members, unseen, err := c.Stop(ctx, *keep)
+		if err != nil {
 			return err
-		})
-	}
-	return cmd
+		}
+		for _, addr := range unseen {
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s cannot be reached from here and may still be stopping\n", addr)
+		}
+		content := "their content is discarded"
+		if *keep {
+			content = "start them with the same directories to get their content back"
+		}
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%d members have stopped; %s\n", members, content)
+		return err
+	})
 }
 
 func newMigrate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "migrate", Short: "Watch, pause and pace the changes that run", Args: subcommandArgs, RunE: help,
-		Long: `Watch the changes that run, slots and keys on their way; pause the transfer of keys,
-or set its pace. See docs/operations.md.`,
+		Use: "migrate", Short: "Watch, pause and throttle running changes", Args: subcommandArgs, RunE: help,
+		Long: `Watch slots and keys move, pause the transfer of keys, or limit its rate.
+See docs/operations.md.`,
 	}
 	cmd.AddCommand(newMigrateWatch(), order(&cobra.Command{
 		Use: "pause", Short: "Pause the transfer of keys", Args: cobra.NoArgs, Example: "  ringcache migrate pause",
-		Long: `Pause the transfer of keys on all members. A request for a key that has not come yet
-fetches it; what has not come after ten minutes is dropped. Joins and changes of weight
-take no further step meanwhile. It lasts until it is resumed, or the node restarts.`,
-	}, func([]string) []string { return []string{"MIGRATE", "PAUSE"} }, func([]string, string) string { return "paused on all members" }), order(&cobra.Command{
+		Long: `Pause the transfer of keys on all members, until you resume it or a node restarts.
+Requests still fetch the keys that they need. Keys that have not moved after ten minutes
+are dropped. Joins and weight changes take no further steps meanwhile.`,
+	}, "MIGRATE PAUSE", func([]string, string) string { return "paused on all members" }), order(&cobra.Command{
 		Use: "resume", Short: "Resume the transfer of keys", Args: cobra.NoArgs, Example: "  ringcache migrate resume",
 		Long: `Resume the transfer of keys on all members.`,
-	}, func([]string) []string { return []string{"MIGRATE", "RESUME"} }, func([]string, string) string { return "resumed on all members" }), newMigrateRate())
+	}, "MIGRATE RESUME", func([]string, string) string { return "resumed on all members" }), newMigrateRate())
 	return cmd
 }
 
 func newMigrateRate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "rate KEYS [BYTES]", Short: "Set the pace of transfers", Args: cobra.RangeArgs(1, 2), Example: "  ringcache migrate rate 20000\n  ringcache migrate rate 5000 16mb",
-		Long: `Set how many keys per second, and bytes (16mb), each node takes over from each source
-on all members. It lasts until a node restarts; warm-rate and warm-bytes are the
-keys of its configuration.`,
+		Use: "rate KEYS [BYTES]", Short: "Limit the rate of transfers", Args: cobra.RangeArgs(1, 2), Example: "  ringcache migrate rate 20000\n  ringcache migrate rate 5000 16mb",
+		Long: `Set how many keys, and bytes (such as 16mb), each node fetches per second from each
+previous owner. This lasts until a node restarts; to make it permanent, configure
+warm-rate and warm-bytes.`,
 	}
-	o := addOperator(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	return operator(cmd, func(c *operate.Client, args []string) error {
 		words := []string{"MIGRATE", "RATE", args[0]}
 		if len(args) > 1 {
 			n, err := parseBytes(args[1])
@@ -251,50 +240,40 @@ keys of its configuration.`,
 			}
 			words = append(words, fmt.Sprint(n))
 		}
-		return o.run(func(c *operate.Client) error {
-			if _, err := c.Order(cmd.Context(), words...); err != nil {
-				return plain(err)
-			}
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "set on all members")
+		if _, err := c.Order(cmd.Context(), words...); err != nil {
 			return err
-		})
-	}
-	return cmd
+		}
+		_, err := fmt.Fprintln(cmd.OutOrStdout(), "set on all members")
+		return err
+	})
 }
 
 func newMigrateWatch() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "watch", Short: "Show the changes that run, with their progress", Args: cobra.NoArgs, Example: "  ringcache migrate watch --addr 127.0.0.1:7001",
-		Long: `Show the changes that run in the cluster until none does, or with --follow until
-Ctrl-C: bars on a terminal, else a line whenever a change has got on by a tenth.`,
+		Use: "watch", Short: "Show the progress of running changes", Args: cobra.NoArgs, Example: "  ringcache migrate watch --addr 127.0.0.1:7001",
+		Long: `Show the running changes until all are done, or with --follow until Ctrl-C. A terminal
+gets progress bars; other output gets a line for every ten per cent.`,
 	}
-	o := addOperator(cmd)
 	output := addOutput(cmd)
 	follow := false
-	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on when nothing runs")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return o.run(func(c *operate.Client) error {
-			w := watcher{bars: newBars(cmd.ErrOrStderr()), out: cmd.OutOrStdout(), asJSON: output.format == "json", tenths: map[string]int{}}
-			var fault error
-			err := c.Watch(cmd.Context(), watchPeriod, watchPatience, func(_ []operate.Node, changes []operate.Change) bool {
-				fault = w.look(changes)
-				return fault != nil || len(changes) == 0 && !follow
-			})
-			w.bars.clear()
-			switch {
-			case cmd.Context().Err() != nil:
-				if w.running > 0 {
-					fmt.Fprintln(cmd.ErrOrStderr(), detachNote)
-				}
-				return nil
-			case err == nil && fault == nil && !w.asJSON:
-				_, err = fmt.Fprintln(cmd.OutOrStdout(), "no change runs")
-			}
-			if err == nil {
-				return fault
-			}
-			return plain(err)
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep watching when no change is running")
+	return operator(cmd, func(c *operate.Client, _ []string) error {
+		w := watcher{bars: newBars(cmd.ErrOrStderr()), out: cmd.OutOrStdout(), asJSON: output.format == "json", tenths: map[string]int{}}
+		var fault error
+		err := c.Watch(cmd.Context(), watchPeriod, watchTimeout, func(_ []operate.Node, changes []operate.Change) bool {
+			fault = w.look(changes)
+			return fault != nil || len(changes) == 0 && !follow
 		})
-	}
-	return cmd
+		w.bars.clear()
+		switch {
+		case cmd.Context().Err() != nil:
+			if w.running > 0 {
+				fmt.Fprintln(cmd.ErrOrStderr(), detachNote)
+			}
+			return nil
+		case err == nil && fault == nil && !w.asJSON:
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), "no change runs")
+		}
+		return cmp.Or(err, fault)
+	})
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -103,10 +104,7 @@ func weightText(n *operate.Node) string {
 func slotsTable(w io.Writer, ranges []operate.SlotRange) {
 	fmt.Fprintln(w, "SLOTS\tOWNER\tKEYS\tBYTES\t")
 	for _, r := range ranges {
-		owner := r.Addr
-		if owner == "" {
-			owner = "nobody"
-		}
+		owner := cmp.Or(r.Addr, "nobody")
 		var notes []string
 		if r.Pinned {
 			notes = append(notes, "pinned")
@@ -129,7 +127,7 @@ func pinsTable(w io.Writer, pins []operate.Pin) {
 	}
 }
 
-func timeText(ms int64) string { return operate.Time(ms).Format("2006-01-02 15:04:05") }
+func timeText(ms int64) string { return time.UnixMilli(ms).Format("2006-01-02 15:04:05") }
 
 func eventsTable(w io.Writer, events []operate.Event) {
 	fmt.Fprintln(w, "TIME\tKIND\tNODE\tWHAT")
@@ -139,11 +137,8 @@ func eventsTable(w io.Writer, events []operate.Event) {
 }
 
 func eventLine(e *operate.Event, sep string) string {
-	node := e.Addr
-	if node == "" {
-		node = "-"
-	}
-	return strings.Join([]string{operate.Time(e.AtMS).Format("2006-01-02 15:04:05.000"), e.Kind, node, e.Text}, sep)
+	node := cmp.Or(e.Addr, "-")
+	return strings.Join([]string{time.UnixMilli(e.AtMS).Format("2006-01-02 15:04:05.000"), e.Kind, node, e.Text}, sep)
 }
 
 func planTable(w io.Writer, p operate.Plan) {
@@ -171,10 +166,7 @@ func planTable(w io.Writer, p operate.Plan) {
 	}
 	fmt.Fprintln(w, "\nFROM\tTO\tSLOTS\tKEYS\tBYTES")
 	for _, m := range p.Moves {
-		to := m.ToAddr
-		if to == "" {
-			to = "nobody"
-		}
+		to := cmp.Or(m.ToAddr, "nobody")
 		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\n", m.FromAddr, to, m.Slots, m.Keys, bytesText(m.Bytes))
 	}
 }
@@ -207,7 +199,7 @@ func changeLines(changes []operate.Change) (lines []string) {
 	return lines
 }
 
-// watcher shows changes as bars, or what is no terminal a line for each tenth.
+// watcher shows changes as bars, or without a terminal as a line for every ten per cent.
 type watcher struct {
 	bars    *bars
 	out     io.Writer

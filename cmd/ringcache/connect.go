@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -27,12 +29,12 @@ func (f *accessFlags) add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.user, "user", "", "user name for AUTH")
 	flags.StringVar(&f.password, "password", os.Getenv("RINGCACHE_PASSWORD"), "password for AUTH; RINGCACHE_PASSWORD if not given")
 	flags.Lookup("password").DefValue = ""
-	flags.BoolVar(&f.tls, "tls", false, "speak TLS")
-	flags.StringVar(&f.tlsCA, "tls-ca", "", "file of the certificates that may have signed the server's; the system's if not given")
+	flags.BoolVar(&f.tls, "tls", false, "connect with TLS")
+	flags.StringVar(&f.tlsCA, "tls-ca", "", "CA file to verify the server with; the system's CAs if not given")
 	flags.StringVar(&f.tlsCert, "tls-cert", "", "certificate of this client, with --tls-key")
 	flags.StringVar(&f.tlsKey, "tls-key", "", "key of that certificate")
-	flags.StringVar(&f.tlsName, "tls-name", "", "name that the server's certificate must have; the host's if not given")
-	flags.BoolVar(&f.insecure, "insecure", false, "speak TLS with whoever answers: the server's certificate is not checked")
+	flags.StringVar(&f.tlsName, "tls-name", "", "name to expect in the server's certificate; the host if not given")
+	flags.BoolVar(&f.insecure, "insecure", false, "do not verify the server's certificate")
 }
 
 // dialer opens connections; nil is plain TCP.
@@ -78,32 +80,40 @@ func checkAddrs(addrs []string) error {
 	return nil
 }
 
-// operator is a command that asks a running cluster.
-type operator struct {
-	addrs  []string
-	access accessFlags
+// operator completes a command that talks to a running cluster: it adds the flags for
+// connecting, and calls run with a client.
+func operator(cmd *cobra.Command, run func(c *operate.Client, args []string) error) *cobra.Command {
+	addrs := cmd.Flags().StringSlice("addr", []string{"127.0.0.1:7001"}, "addresses of members; the first one that answers is used")
+	var access accessFlags
+	access.add(cmd.Flags())
+	cmd.RunE = func(_ *cobra.Command, args []string) error {
+		dial, err := access.dialer()
+		if err = cmp.Or(checkAddrs(*addrs), err); err != nil {
+			return usage(err)
+		}
+		c, err := operate.NewClient(link.Options{Dialer: dial, Username: access.user, Password: access.password, ClientName: "ringcache-cli"}, *addrs...)
+		if err != nil {
+			return usage(err)
+		}
+		defer c.Close()
+		if err := run(c, args); err != nil {
+			return plain(err)
+		}
+		return nil
+	}
+	return cmd
 }
 
-func addOperator(cmd *cobra.Command) *operator {
-	o := new(operator)
-	cmd.Flags().StringSliceVar(&o.addrs, "addr", []string{"127.0.0.1:7001"}, "addresses of members; the first that answers is asked")
-	o.access.add(cmd.Flags())
-	return o
-}
-
-// run gives fn a client of the cluster.
-func (o *operator) run(fn func(c *operate.Client) error) error {
-	if err := checkAddrs(o.addrs); err != nil {
-		return usage(err)
+// plain rewords a node's error reply, or an interruption, for the user.
+func plain(err error) error {
+	if strings.HasPrefix(err.Error(), "ERR unknown command") {
+		return errors.New("the server does not know the command RING: it is no ring-cache node, or an older one")
 	}
-	dial, err := o.access.dialer()
-	if err != nil {
-		return usage(err)
+	if text, ok := strings.CutPrefix(err.Error(), "ERR "); ok {
+		return errors.New(text)
 	}
-	c, err := operate.NewClient(link.Options{Dialer: dial, Username: o.access.user, Password: o.access.password, ClientName: "ringcache-cli"}, o.addrs...)
-	if err != nil {
-		return usage(err)
+	if text, ok := strings.CutPrefix(err.Error(), context.Canceled.Error()); ok && errors.Is(err, context.Canceled) {
+		return errors.New("interrupted" + text)
 	}
-	defer c.Close()
-	return fn(c)
+	return err
 }

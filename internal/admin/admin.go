@@ -24,6 +24,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/stats"
 )
 
 // Bounds of what callers may cost.
@@ -41,10 +42,7 @@ const (
 
 // Source is the node that is told about.
 type Source interface {
-	// Info is the text of INFO with every section.
-	Info() string
-	// ClusterInfo is the text of CLUSTER INFO.
-	ClusterInfo() string
+	Stats() stats.Node
 	// Ready returns nil while the node serves, otherwise why it does not.
 	Ready() error
 }

@@ -17,25 +17,25 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/stats"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 type fakeSource struct {
-	info, cluster string
-	err           atomic.Pointer[error]
-	block         chan struct{} // if set, Info waits for it
-	entered       chan struct{}
+	stats   stats.Node
+	err     atomic.Pointer[error]
+	block   chan struct{} // if set, Stats waits for it
+	entered chan struct{}
 }
 
-func (f *fakeSource) Info() string {
+func (f *fakeSource) Stats() stats.Node {
 	if f.block != nil {
 		f.entered <- struct{}{}
 		<-f.block
 	}
-	return f.info
+	return f.stats
 }
-func (f *fakeSource) ClusterInfo() string { return f.cluster }
 func (f *fakeSource) Ready() error {
 	if e := f.err.Load(); e != nil {
 		return *e
@@ -130,16 +130,19 @@ func TestReadiness(t *testing.T) {
 
 func TestLabels(t *testing.T) {
 	s := startAdmin(t, Options{})
-	s.Attach(&fakeSource{cluster: "cluster_state:ok\r\ncluster_known_nodes:3\r\n", info: strings.Join([]string{
-		"# Server", "redis_version:7.4.0", "run_id:abc", "uptime_in_seconds:7", "server_time_usec:1000000000", "maxmemory_policy:s3fifo",
-		"# Memory", `ringcache_class0:prefix="a,bytes=9\"",rank=1,quota=100,bytes=42,evicted=7`, "ringcache_class1:prefix=broken", "latest_fork_usec:500000",
-		"# Commandstats", "cmdstat_client|id:calls=5,usec=10,usec_per_call=2.00,rejected_calls=3,failed_calls=1",
-		"# Latencystats", "latency_percentiles_usec_client|id:p50=1.003,p99=2.007,p99.9=3.015",
-		"# Errorstats", "errorstat_ERR:count=4",
-		"# Cluster", "ringcache_changes:3", "ringcache_change0:id=a-b1,kind=open,percent=50.0,slots=8,slots_done=4,keys=0,keys_left=0,bytes=0,keys_per_second=0.0,eta_ms=-1",
-		"ringcache_change1:id=a-t1,kind=gain,percent=25.0,slots=4,slots_done=1,keys=10,keys_left=30,bytes=99,keys_per_second=5.5,eta_ms=100",
-		"ringcache_change2:id=a-t2,kind=gain,percent=25.0,slots=6,slots_done=2,keys=10,keys_left=12,bytes=99,keys_per_second=1.5,eta_ms=100",
-		"# Keyspace", "db0:keys=10,expires=2,avg_ttl=1500,subexpiry=0", ""}, "\r\n")})
+	s.Attach(&fakeSource{stats: stats.Node{
+		Server:   stats.Server{ID: "abc", Version: "7.4.0", Time: time.Unix(1000, 0), Uptime: 7 * time.Second},
+		Cluster:  stats.Cluster{Members: 3},
+		Keys:     stats.Keys{Served: 10, WithTTL: 2},
+		Memory:   stats.Memory{Policy: "s3fifo", SmallQueuePercent: 50, Classes: []stats.Class{{Prefix: `a,bytes=9"`, Quota: 100, Bytes: 42, Evicted: 7}, {Prefix: "\xff"}, {Prefix: "\xfe"}}},
+		Commands: []stats.Command{{Name: "client|id", Calls: 5, Total: 10 * time.Microsecond, Rejected: 3, Failed: 1, P50: 1003, P99: 2007, P999: 3015}},
+		Errors:   map[string]uint64{"ERR": 4},
+		Member: stats.Member{Changes: []stats.Change{
+			{Kind: "open", Slots: 8, SlotsDone: 4},
+			{Kind: "gain", Slots: 4, SlotsDone: 1, KeysLeft: 30, KeysPerSec: 5.5},
+			{Kind: "gain", Slots: 6, SlotsDone: 2, KeysLeft: 12, KeysPerSec: 1.5},
+		}},
+	}})
 	want := map[string]float64{
 		`ringcache_info{node="abc",policy="s3fifo",version="7.4.0"}`:      1,
 		`ringcache_class_bytes{prefix="a,bytes=9\""}`:                     42,
@@ -157,7 +160,7 @@ func TestLabels(t *testing.T) {
 		`ringcache_errors_total{code="ERR"}`:                              4,
 		`redis_db_keys{db="db0"}`:                                         10,
 		`redis_db_keys_expiring{db="db0"}`:                                2,
-		`redis_db_avg_ttl_seconds{db="db0"}`:                              1.5,
+		`redis_db_avg_ttl_seconds{db="db0"}`:                              0,
 		"ringcache_keys":                                                  10,
 		"ringcache_changes_running":                                       3,
 		`ringcache_change_slots{kind="open"}`:                             8,
@@ -166,7 +169,7 @@ func TestLabels(t *testing.T) {
 		`ringcache_change_keys_left{kind="gain"}`:                         42,
 		`ringcache_change_keys_per_second{kind="gain"}`:                   7,
 		"redis_start_time_seconds":                                        993,
-		"redis_latest_fork_seconds":                                       0.5,
+		"ringcache_small_queue_ratio":                                     0.5,
 		"redis_cluster_state":                                             1,
 		"redis_cluster_known_nodes":                                       3,
 		"ringcache_members":                                               3,
@@ -178,7 +181,7 @@ func TestLabels(t *testing.T) {
 			t.Errorf("%s is %v (there: %v), want %v", name, g, ok, v)
 		}
 	}
-	if _, there := got["redis_connected_clients"]; there {
+	if _, there := got["redis_expired_subkeys_total"]; there {
 		t.Error("a metric without a field was made up")
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/ringcache/ringcache/stats"
 )
 
 var update = flag.Bool("update", false, "write docs/metrics.md")
@@ -35,13 +37,7 @@ func TestNames(t *testing.T) {
 		}
 		seen[name] = true
 	}
-	for i := range own {
-		add(own[i].name)
-	}
-	for i := range aliases {
-		add("redis_" + aliases[i].name)
-	}
-	for _, l := range labelled {
+	for _, l := range append(health(true, true), families(new(stats.Node))...) {
 		add(l.name)
 	}
 }

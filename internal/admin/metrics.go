@@ -1,75 +1,24 @@
 package admin
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ringcache/ringcache/internal/info"
+	"github.com/ringcache/ringcache/stats"
 )
 
-// Metrics with labels, ring-cache's own and those of redis_exporter. Their names
-// are data for the documentation too.
-var labelled = []struct {
-	name, help string
-	labels     []string
-	counter    bool
-}{
-	{"ringcache_ready", "1 while the node serves, see /readyz.", nil, false},
-	{"ringcache_info", "1; the labels describe the node.", []string{"node", "version", "policy"}, false},
-	{"ringcache_commands_total", "Commands by name.", []string{"cmd"}, true},
-	{"ringcache_commands_failed_total", "Commands by name that were answered with an error.", []string{"cmd"}, true},
-	{"ringcache_errors_total", "Error replies by their first word.", []string{"code"}, true},
-	{"ringcache_keys", "Keys that the node serves.", nil, false},
-	{"ringcache_keys_with_deadline", "Keys with a TTL.", nil, false},
-	{"ringcache_cpu_seconds_total", "Processor time of the process.", []string{"mode"}, true},
-	{"ringcache_class_bytes", "What the keys of a class take.", []string{"prefix"}, false},
-	{"ringcache_class_quota_bytes", "Quota of a class; 0 is none.", []string{"prefix"}, false},
-	{"ringcache_change_slots", "Slots of the changes of a kind that run.", []string{"kind"}, false},
-	{"ringcache_change_slots_done", "Of these, slots that are done.", []string{"kind"}, false},
-	{"ringcache_change_keys_left", "Keys that the changes of a kind still have to move, an estimate.", []string{"kind"}, false},
-	{"ringcache_change_keys_per_second", "Keys that the changes of a kind move.", []string{"kind"}, false},
-	{"ringcache_class_evicted_total", "Keys of a class that were evicted.", []string{"prefix"}, true},
+const (
+	gauge   = prometheus.GaugeValue
+	counter = prometheus.CounterValue
+)
 
-	{"redis_up", "", nil, false},
-	{"redis_start_time_seconds", "", nil, false},
-	{"redis_instance_info", "", instanceLabels, false},
-	{"redis_commands_total", "", []string{"cmd"}, true},
-	{"redis_commands_duration_seconds_total", "", []string{"cmd"}, true},
-	{"redis_commands_rejected_calls_total", "", []string{"cmd"}, true},
-	{"redis_commands_failed_calls_total", "", []string{"cmd"}, true},
-	{"redis_latency_percentiles_usec", "", []string{"cmd"}, false},
-	{"redis_errors_total", "", []string{"err"}, true},
-	{"redis_db_keys", "", []string{"db"}, false},
-	{"redis_db_keys_expiring", "", []string{"db"}, false},
-	{"redis_db_avg_ttl_seconds", "", []string{"db"}, false},
-	{"redis_config_maxmemory", "", nil, false},
-	{"redis_config_maxclients", "", nil, false},
-}
-
-var instanceLabels = []string{"role", "redis_version", "redis_build_id", "redis_mode", "os", "maxmemory_policy",
-	"tcp_port", "run_id", "process_id", "master_replid"}
-
-// descs are all metrics by name. Written once, here.
-var descs = func() map[string]*prometheus.Desc {
-	all := map[string]*prometheus.Desc{}
-	for i := range own {
-		all[own[i].name] = prometheus.NewDesc(own[i].name, own[i].help, nil, nil)
-	}
-	for i := range aliases {
-		name := "redis_" + aliases[i].name
-		all[name] = prometheus.NewDesc(name, "As redis_exporter: "+aliases[i].field+" of INFO.", nil, nil)
-	}
-	for _, l := range labelled {
-		help := l.help
-		if help == "" {
-			help = "As redis_exporter."
-		}
-		all[l.name] = prometheus.NewDesc(l.name, help, l.labels, nil)
-	}
-	return all
-}()
-
-// collector makes metrics of what the node tells about itself, once per scrape.
-// What the node does not tell is left out.
+// collector makes the metrics from one snapshot of the node per scrape.
 type collector struct{ s *Server }
 
 // Describe describes nothing: which metrics there are depends on the node.
@@ -78,181 +27,166 @@ func (collector) Describe(chan<- *prometheus.Desc) {}
 // Collect implements prometheus.Collector.
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	src := c.s.source.Load()
-	if src == nil {
-		gauge(ch, "ringcache_ready", 0)
-		gauge(ch, "redis_up", 0)
-		return
+	all := health(src != nil, c.s.ready() == nil)
+	if src != nil {
+		s := (*src).Stats()
+		all = append(all, families(&s)...)
 	}
-	ready := 1.0
-	if (*src).Ready() != nil {
-		ready = 0
-	}
-	gauge(ch, "ringcache_ready", ready)
-	gauge(ch, "redis_up", 1)
-	in := parseInfo((*src).Info())
-	for field, value := range parseInfo((*src).ClusterInfo()).values {
-		in.values[field] = value
-	}
-	send(ch, "", own, &in)
-	send(ch, "redis_", aliases, &in)
-	in.instance(ch)
-	in.commands(ch)
-	in.parts(ch)
-	in.changes(ch)
-}
-
-func send(ch chan<- prometheus.Metric, prefix string, table []metric, in *info) {
-	for i := range table {
-		m := &table[i]
-		text, ok := in.values[m.field]
-		if !ok {
-			continue
-		}
-		if v, ok := m.value(text); ok {
-			kind := prometheus.GaugeValue
-			if m.counter {
-				kind = prometheus.CounterValue
-			}
-			ch <- prometheus.MustNewConstMetric(descs[prefix+m.name], kind, v)
-		}
-	}
-}
-
-func gauge(ch chan<- prometheus.Metric, name string, v float64, labels ...string) {
-	ch <- prometheus.MustNewConstMetric(descs[name], prometheus.GaugeValue, v, labels...)
-}
-
-func counter(ch chan<- prometheus.Metric, name string, v float64, labels ...string) {
-	ch <- prometheus.MustNewConstMetric(descs[name], prometheus.CounterValue, v, labels...)
-}
-
-// instance sends what describes the node as a whole.
-func (in *info) instance(ch chan<- prometheus.Metric) {
-	labels := make([]string, len(instanceLabels))
-	for i, l := range instanceLabels {
-		labels[i] = in.values[l]
-	}
-	gauge(ch, "redis_instance_info", 1, labels...)
-	gauge(ch, "ringcache_info", 1, in.values["run_id"], in.values["redis_version"], in.values["maxmemory_policy"])
-	now, ok := number(in.values["server_time_usec"])
-	up, known := number(in.values["uptime_in_seconds"])
-	if ok && known {
-		gauge(ch, "redis_start_time_seconds", float64(int64(now/1e6-up)))
-	}
-	for field, name := range map[string]string{"maxmemory": "redis_config_maxmemory", "maxclients": "redis_config_maxclients"} {
-		if v, ok := number(in.values[field]); ok {
-			gauge(ch, name, v)
-		}
-	}
-	for field, mode := range map[string]string{"used_cpu_user": "user", "used_cpu_sys": "system"} {
-		if v, ok := number(in.values[field]); ok {
-			counter(ch, "ringcache_cpu_seconds_total", v, mode)
-		}
-	}
-}
-
-// commands sends what is told for each command and each kind of error.
-func (in *info) commands(ch chan<- prometheus.Metric) {
-	calls, spent := map[string]float64{}, map[string]float64{}
-	for _, l := range in.lines["Commandstats"] {
-		cmd := strings.TrimPrefix(l.field, "cmdstat_")
-		for _, p := range []struct {
-			part  string
-			scale float64
-			names []string
-		}{
-			{"calls", 1, []string{"redis_commands_total", "ringcache_commands_total"}},
-			{"usec", 1e6, []string{"redis_commands_duration_seconds_total"}},
-			{"rejected_calls", 1, []string{"redis_commands_rejected_calls_total"}},
-			{"failed_calls", 1, []string{"redis_commands_failed_calls_total", "ringcache_commands_failed_total"}},
-		} {
-			v, ok := part(l.value, p.part)
-			if !ok {
-				continue
-			}
-			switch p.part {
-			case "calls":
-				calls[cmd] = v
-			case "usec":
-				spent[cmd] = v
-			}
-			for _, name := range p.names {
-				counter(ch, name, v/p.scale, cmd)
+	for _, f := range all {
+		desc := prometheus.NewDesc(f.name, cmp.Or(f.help, "As redis_exporter."), f.labels, nil)
+		for _, s := range f.samples {
+			if s.quantiles != nil {
+				ch <- prometheus.MustNewConstSummary(desc, s.count, s.value, s.quantiles, s.labels...)
+			} else {
+				ch <- prometheus.MustNewConstMetric(desc, f.kind, s.value, s.labels...)
 			}
 		}
 	}
-	for _, l := range in.lines["Latencystats"] {
-		cmd := strings.TrimPrefix(l.field, "latency_percentiles_usec_")
-		if q := quantiles(l.value); len(q) > 0 {
-			ch <- prometheus.MustNewConstSummary(descs["redis_latency_percentiles_usec"], uint64(calls[cmd]), spent[cmd], q, cmd)
-		}
-	}
-	for _, l := range in.lines["Errorstats"] {
-		if v, ok := part(l.value, "count"); ok {
-			code := strings.ToValidUTF8(strings.TrimPrefix(l.field, "errorstat_"), "\uFFFD")
-			counter(ch, "redis_errors_total", v, code)
-			counter(ch, "ringcache_errors_total", v, code)
-		}
+}
+
+// family is a metric with all its samples.
+type family struct {
+	name string
+	kind prometheus.ValueType
+	help string
+	series
+}
+
+type series struct {
+	labels  []string // names
+	samples []sample
+}
+
+type sample struct {
+	labels    []string // values
+	value     float64  // of a summary, its sum
+	count     uint64   // of a summary
+	quantiles map[float64]float64
+}
+
+// health are the metrics that exist while the node is still starting.
+func health(up, ready bool) []family {
+	number := map[bool]int{true: 1}
+	return []family{
+		{"ringcache_ready", gauge, "1 while the node serves, see /readyz.", single(number[ready])},
+		{"redis_up", gauge, "", single(number[up])},
 	}
 }
 
-// parts sends what stands in lines of several numbers. There is one database,
-// which has no line while it is empty.
-func (in *info) parts(ch chan<- prometheus.Metric) {
-	db := in.values["db0"]
-	keys, _ := part(db, "keys")
-	volatile, _ := part(db, "expires")
-	ttl, _ := part(db, "avg_ttl")
-	gauge(ch, "redis_db_keys", keys, "db0")
-	gauge(ch, "redis_db_keys_expiring", volatile, "db0")
-	gauge(ch, "redis_db_avg_ttl_seconds", ttl/1000, "db0")
-	gauge(ch, "ringcache_keys", keys)
-	gauge(ch, "ringcache_keys_with_deadline", volatile)
-	seen := map[string]bool{}
-	for _, l := range in.lines["Memory"] {
-		if !strings.HasPrefix(l.field, "ringcache_class") {
-			continue
+// families are the metrics that the table of package info names, and those that are
+// not a single field of INFO.
+func families(s *stats.Node) (all []family) {
+	var instance []string
+	for _, f := range info.All(s) {
+		kind := gauge
+		if f.Counter {
+			kind = counter
 		}
-		prefix, numbers, ok := class(l.value)
-		if !ok || seen[prefix] {
-			continue
+		if f.Metric != "" {
+			all = append(all, family{f.Metric, kind, f.Help, single(f.Number())})
 		}
-		seen[prefix] = true
-		for name, of := range map[string]string{"ringcache_class_bytes": "bytes", "ringcache_class_quota_bytes": "quota"} {
-			v, _ := part(numbers, of)
-			gauge(ch, name, v, prefix)
+		if f.Exporter != "" {
+			all = append(all, family{f.Exporter, kind, "As redis_exporter: " + f.Name + " of INFO.", single(f.Number())})
 		}
-		evicted, _ := part(numbers, "evicted")
-		counter(ch, "ringcache_class_evicted_total", evicted, prefix)
+		if slices.Contains(instanceLabels, f.Name) {
+			instance = append(instance, f.Name, fmt.Sprint(f.Value))
+		}
+	}
+	all = append(all, family{"redis_instance_info", gauge, "", single(1, instance...)})
+	return append(all, labelled(s)...)
+}
+
+// instanceLabels are the fields of INFO that label redis_instance_info.
+var instanceLabels = []string{"role", "redis_version", "redis_build_id", "redis_mode", "os", "maxmemory_policy",
+	"tcp_port", "run_id", "process_id", "master_replid"}
+
+func labelled(s *stats.Node) []family {
+	calls := sumBy("cmd", s.Commands, func(c stats.Command) (string, uint64) { return c.Name, c.Calls })
+	failed := sumBy("cmd", s.Commands, func(c stats.Command) (string, uint64) { return c.Name, c.Failed })
+	// The classes of a custom policy have no prefixes to tell them apart: the first is shown.
+	classes := slices.CompactFunc(slices.Clone(s.Memory.Classes), func(a, b stats.Class) bool { return a.Prefix == b.Prefix })
+	changes := s.Member.Changes // by kind: their IDs would make ever new series
+	return []family{
+		{"ringcache_info", gauge, "1; the labels describe the node.",
+			single(1, "node", s.Server.ID, "version", s.Server.Version, "policy", s.Memory.Policy)},
+		{"ringcache_commands_total", counter, "Commands by name.", calls},
+		{"ringcache_commands_failed_total", counter, "Commands by name that were answered with an error.", failed},
+		{"ringcache_errors_total", counter, "Error replies by their first word.", byLabel("code", s.Errors)},
+		{"ringcache_keys", gauge, "Keys that the node serves.", single(s.Keys.Served)},
+		{"ringcache_keys_with_deadline", gauge, "Keys with a TTL.", single(s.Keys.WithTTL)},
+		{"ringcache_cpu_seconds_total", counter, "Processor time of the process.",
+			byLabel("mode", map[string]float64{"user": seconds(s.Server.UserCPU), "system": seconds(s.Server.SystemCPU)})},
+		{"ringcache_class_bytes", gauge, "What the keys of a class take.",
+			sumBy("prefix", classes, func(c stats.Class) (string, int64) { return c.Prefix, c.Bytes })},
+		{"ringcache_class_quota_bytes", gauge, "Quota of a class; 0 is none.",
+			sumBy("prefix", classes, func(c stats.Class) (string, int64) { return c.Prefix, c.Quota })},
+		{"ringcache_class_evicted_total", counter, "Keys of a class that were evicted.",
+			sumBy("prefix", classes, func(c stats.Class) (string, int64) { return c.Prefix, c.Evicted })},
+		{"ringcache_change_slots", gauge, "Slots of the changes of a kind that run.",
+			sumBy("kind", changes, func(c stats.Change) (string, int) { return c.Kind, c.Slots })},
+		{"ringcache_change_slots_done", gauge, "Of these, slots that are done.",
+			sumBy("kind", changes, func(c stats.Change) (string, int) { return c.Kind, c.SlotsDone })},
+		{"ringcache_change_keys_left", gauge, "Keys that the changes of a kind still have to move, an estimate.",
+			sumBy("kind", changes, func(c stats.Change) (string, int64) { return c.Kind, c.KeysLeft })},
+		{"ringcache_change_keys_per_second", gauge, "Keys that the changes of a kind move.",
+			sumBy("kind", changes, func(c stats.Change) (string, float64) { return c.Kind, c.KeysPerSec })},
+
+		{"redis_start_time_seconds", gauge, "", single(s.Server.Time.Add(-s.Server.Uptime).Unix())},
+		{"redis_commands_total", counter, "", calls},
+		{"redis_commands_duration_seconds_total", counter, "",
+			sumBy("cmd", s.Commands, func(c stats.Command) (string, float64) { return c.Name, seconds(c.Total) })},
+		{"redis_commands_rejected_calls_total", counter, "",
+			sumBy("cmd", s.Commands, func(c stats.Command) (string, uint64) { return c.Name, c.Rejected })},
+		{"redis_commands_failed_calls_total", counter, "", failed},
+		{"redis_latency_percentiles_usec", gauge, "", percentiles(s.Commands)},
+		{"redis_errors_total", counter, "", byLabel("err", s.Errors)},
+		{"redis_db_keys", gauge, "", single(s.Keys.Served, "db", "db0")},
+		{"redis_db_keys_expiring", gauge, "", single(s.Keys.WithTTL, "db", "db0")},
+		{"redis_db_avg_ttl_seconds", gauge, "", single(0, "db", "db0")},
+		{"redis_config_maxmemory", gauge, "", single(s.Memory.Limit)},
+		{"redis_config_maxclients", gauge, "", single(s.Clients.Limit)},
 	}
 }
 
-// changes sends the changes that run, summed up by kind: their IDs would be series
-// without end.
-func (in *info) changes(ch chan<- prometheus.Metric) {
-	sums := map[string]map[string]float64{}
-	for _, l := range in.lines["Cluster"] {
-		digits, ok := strings.CutPrefix(l.field, "ringcache_change")
-		if !ok || digits == "" || digits[0] < '0' || digits[0] > '9' {
-			continue
-		}
-		kind := ""
-		for p := range strings.SplitSeq(l.value, ",") {
-			if v, ok := strings.CutPrefix(p, "kind="); ok {
-				kind = strings.ToValidUTF8(v, "\uFFFD")
-			}
-		}
-		if sums[kind] == nil {
-			sums[kind] = map[string]float64{}
-		}
-		for _, name := range []string{"slots", "slots_done", "keys_left", "keys_per_second"} {
-			v, _ := part(l.value, name)
-			sums[kind][name] += v
+// seconds has the precision of INFO.
+func seconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1e6 }
+
+type number interface{ int | int64 | uint64 | float64 }
+
+// single is one sample; labels are names and values in turn.
+func single[N number](value N, labels ...string) series {
+	var names, values []string
+	for pair := range slices.Chunk(labels, 2) {
+		names, values = append(names, pair[0]), append(values, pair[1])
+	}
+	return series{names, []sample{{labels: values, value: float64(value)}}}
+}
+
+func byLabel[N number](label string, values map[string]N) series {
+	out := series{labels: []string{label}}
+	for key, v := range values {
+		out.samples = append(out.samples, sample{labels: []string{strings.ToValidUTF8(key, "\uFFFD")}, value: float64(v)})
+	}
+	return out
+}
+
+// sumBy adds up the items that have the same value of a label.
+func sumBy[T any, N number](label string, items []T, of func(T) (string, N)) series {
+	sums := map[string]N{}
+	for _, item := range items {
+		key, v := of(item)
+		sums[strings.ToValidUTF8(key, "\uFFFD")] += v
+	}
+	return byLabel(label, sums)
+}
+
+func percentiles(commands []stats.Command) series {
+	out := series{labels: []string{"cmd"}}
+	for _, c := range commands {
+		if c.Calls > 0 {
+			out.samples = append(out.samples, sample{[]string{c.Name}, float64(c.Total.Microseconds()), c.Calls,
+				map[float64]float64{50: info.Micros(c.P50), 99: info.Micros(c.P99), 99.9: info.Micros(c.P999)}})
 		}
 	}
-	for kind, of := range sums {
-		for name, v := range of {
-			gauge(ch, "ringcache_change_"+name, v, kind)
-		}
-	}
+	return out
 }

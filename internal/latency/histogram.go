@@ -8,6 +8,7 @@
 package latency
 
 import (
+	"math"
 	"math/bits"
 	"sync/atomic"
 	"time"
@@ -31,12 +32,10 @@ type Histogram struct {
 	count [buckets]atomic.Uint64
 }
 
-// Add counts n works of d each. A negative d counts as 0, one of more than a
+// Add counts n calls of d each. A negative d counts as 0, one of more than a
 // minute as the longest.
 func (h *Histogram) Add(d time.Duration, n uint64) {
-	if d < 0 {
-		d = 0
-	}
+	d = max(d, 0)
 	h.sum.Add(int64(d) * int64(n))
 	h.count[bucketOf(uint64(d))].Add(n)
 }
@@ -86,16 +85,13 @@ func (s *Summary) Add(h *Histogram) {
 	}
 }
 
-// Percentile gives the duration that p per cent of the works did not exceed,
+// Percentile gives the duration that p per cent of the calls did not exceed,
 // rounded up to its bucket. 0 if there are none.
 func (s *Summary) Percentile(p float64) time.Duration {
 	if s.Count == 0 {
 		return 0
 	}
-	want := uint64(p / 100 * float64(s.Count))
-	if float64(want) < p/100*float64(s.Count) || want == 0 {
-		want++
-	}
+	want := max(1, uint64(math.Ceil(p/100*float64(s.Count))))
 	seen := uint64(0)
 	for i, n := range s.count {
 		if seen += n; seen >= want {
@@ -105,7 +101,7 @@ func (s *Summary) Percentile(p float64) time.Duration {
 	return time.Duration(highest(buckets - 1))
 }
 
-// Step says that Count works took less than Micros microseconds, which is rounded
+// Step says that Count calls took less than Micros microseconds, which is rounded
 // down.
 type Step struct {
 	Micros int64

@@ -1,6 +1,7 @@
 package latency
 
 import (
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -29,11 +30,10 @@ type Log struct {
 	// threshold is the least value that is kept; -1: none is.
 	threshold atomic.Int64
 
-	mu   sync.Mutex
-	next int64
-	most int
-	ring []Entry // oldest first from head
-	head int
+	mu      sync.Mutex
+	next    int64
+	most    int
+	entries []Entry // oldest first
 }
 
 // SetThreshold sets the least value that is kept, -1 for none.
@@ -52,11 +52,7 @@ func (l *Log) Wants(v int64) bool {
 func (l *Log) SetMax(n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	all := l.all()
-	if len(all) > n {
-		all = all[len(all)-n:]
-	}
-	l.ring, l.head, l.most = append([]Entry(nil), all...), 0, n
+	l.entries, l.most = slices.Clone(l.entries[max(0, len(l.entries)-n):]), n
 }
 
 // Max is the bound of the entries.
@@ -66,39 +62,27 @@ func (l *Log) Max() int {
 	return l.most
 }
 
-// all gives the entries, oldest first. l.mu is held.
-func (l *Log) all() []Entry {
-	return append(append([]Entry(nil), l.ring[l.head:]...), l.ring[:l.head]...)
-}
-
 // Add keeps an entry; its ID is filled in. Args should come from Trim.
 func (l *Log) Add(e Entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e.ID = l.next
 	l.next++
-	switch {
-	case l.most == 0:
-	case len(l.ring) < l.most:
-		l.ring = append(l.ring, e)
-	default:
-		l.ring[l.head] = e
-		l.head = (l.head + 1) % l.most
+	if l.entries = append(l.entries, e); len(l.entries) > l.most {
+		l.entries[0] = Entry{} // frees its arguments
+		l.entries = l.entries[1:]
 	}
 }
 
 // Latest gives up to n entries, the latest first; n below 0 asks for all.
 func (l *Log) Latest(n int) []Entry {
 	l.mu.Lock()
-	all := l.all()
-	l.mu.Unlock()
-	if n < 0 || n > len(all) {
-		n = len(all)
+	defer l.mu.Unlock()
+	if n < 0 || n > len(l.entries) {
+		n = len(l.entries)
 	}
-	out := make([]Entry, 0, n)
-	for i := range n {
-		out = append(out, all[len(all)-1-i])
-	}
+	out := slices.Clone(l.entries[len(l.entries)-n:])
+	slices.Reverse(out)
 	return out
 }
 
@@ -106,14 +90,14 @@ func (l *Log) Latest(n int) []Entry {
 func (l *Log) Len() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.ring)
+	return len(l.entries)
 }
 
 // Reset forgets the entries; IDs go on.
 func (l *Log) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.ring, l.head = nil, 0
+	l.entries = nil
 }
 
 // Trim copies the arguments of a command as a log keeps them: 32 of up to 128

@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	roomName = regexp.MustCompile("`((?:internal|cmd)/[a-z/]+|client|local|lua|discovery)`")
+	roomName = regexp.MustCompile("`((?:internal|cmd)/[a-z/]+|client|local|lua|discovery|stats)`")
 	fence    = regexp.MustCompile("(?ms)^```go\n(.*?)^```$")
 	mdLink   = regexp.MustCompile(`\]\(([^)#:]+)(?:#[^)]*)?\)`)
 )

@@ -1,7 +1,7 @@
 package node
 
 import (
-	"strconv"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -17,10 +17,7 @@ import (
 func TestAccounts(t *testing.T) {
 	n := alone(t, nil)
 	slot := int32(ring.Slot([]byte("k")))
-	figures := func() [3]int64 {
-		took, in, out := n.accounts.show(uint16(slot))
-		return [3]int64{took, in, out}
-	}
+	figures := func() [3]int64 { return account(t, n, slot) }
 	set := func(v string) {
 		t.Helper()
 		if got := run(t, n, 2, "CONFIG", "SET", "cluster-slot-stats-enabled", v).Text(); got != "OK" {
@@ -31,7 +28,7 @@ func TestAccounts(t *testing.T) {
 		}
 	}
 	n.Spent(slot, 1, 2, time.Millisecond)
-	if n.accounts.kept() {
+	if figures() != [3]int64{} {
 		t.Fatal("there are accounts without being asked for")
 	}
 	set("YES")
@@ -46,8 +43,9 @@ func TestAccounts(t *testing.T) {
 		t.Errorf("after RESETSTAT %v", got)
 	}
 	n.Spent(slot, 10, 20, time.Second)
-	var slots handoff.Slots = countedSlots{n.transfer, &n.accounts}
+	var slots handoff.Slots = countedSlots{n.transfer, n.Recorder}
 	slots.SetServing(uint16(slot), false)
+	n.eng.SetServing(uint16(slot), true) // only served slots are listed
 	if got := figures(); got != [3]int64{1e6, 10, 20} {
 		t.Errorf("after the slot has left %v", got)
 	}
@@ -92,19 +90,9 @@ func TestAccountsAllocateNothing(t *testing.T) {
 	if allocs := testing.AllocsPerRun(100, func() { n.Spent(n.Account(get, args), 20, 10, time.Microsecond) }); allocs != 0 {
 		t.Errorf("%v allocations for each command", allocs)
 	}
-	took, in, _ := n.accounts.show(ring.Slot([]byte("k")))
-	if took != 101 || in != 101*20 {
+	got := account(t, n, n.Account(get, args))
+	if took, in := got[0], got[1]; took != 101 || in != 101*20 {
 		t.Errorf("%d µs and %d bytes for 101 commands of 1 µs with 20 bytes", took, in)
-	}
-}
-
-// What bulkSize says is what a message takes.
-func TestMessageSize(t *testing.T) {
-	for size := range 1200 {
-		want := len("$") + len(strconv.Itoa(size)) + len("\r\n") + size + len("\r\n")
-		if got := bulkSize(size); got != want {
-			t.Fatalf("%d bytes: %d, want %d", size, got, want)
-		}
 	}
 }
 
@@ -114,4 +102,15 @@ func BenchmarkAccount(b *testing.B) {
 	for b.Loop() {
 		n.Spent(n.Account(get, args), 20, 10, time.Microsecond)
 	}
+}
+
+// account returns the µs, bytes in and bytes out that CLUSTER SLOT-STATS shows.
+func account(t *testing.T, n *Node, slot int32) (out [3]int64) {
+	t.Helper()
+	row := run(t, n, 3, "CLUSTER", "SLOT-STATS", "SLOTSRANGE", fmt.Sprint(slot), fmt.Sprint(slot)).Elems[0].Elems[1]
+	for i, name := range []string{"cpu-usec", "network-bytes-in", "network-bytes-out"} {
+		v, _ := row.Find(name)
+		out[i] = v.Int
+	}
+	return out
 }

@@ -72,10 +72,8 @@ func (n *Node) dispatch(s Session, cmd *command.Command, args [][]byte, w *resp.
 		command.RCPublish, command.RCTake, command.RCTakeMany, command.RCTaken, command.RCHave, command.RCPins, command.RCRing,
 		command.RCStanding, command.RCTenure, command.RCCopy:
 		n.peerCommand(s, cmd, args, w)
-	case command.Cluster:
-		n.cluster(s, cmd, args, w)
 	case command.Ring:
-		n.ring(cmd, args, w)
+		n.control.Execute(cmd, args, w)
 	case command.Wait:
 		n.waitCommand(n.copies.waits, args, w)
 	case command.Eval, command.EvalRO:
@@ -89,24 +87,13 @@ func (n *Node) dispatch(s Session, cmd *command.Command, args [][]byte, w *resp.
 	case command.Unwatch:
 		n.unwatch(s)
 		w.Simple("OK")
-	case command.Info:
-		n.info(args, w)
-	case command.Config:
-		n.config(cmd, args, w)
-	case command.SlowLog, command.CommandLog:
-		n.logCommand(cmd, args, w)
-	case command.Latency:
-		n.latencyCommand(cmd, args, w)
-	case command.HotKeys:
-		hotKeys(cmd, args, w)
-	case command.Memory:
-		n.memoryCommand(s, cmd, args, w)
-	case command.Debug:
-		n.debug(s, args, w)
+	case command.Info, command.Config, command.Cluster, command.SlowLog, command.CommandLog, command.Latency,
+		command.HotKeys, command.Memory, command.Debug, command.Role:
+		if !n.introspect.Execute(callerOf(s), cmd, args, w) {
+			n.onData(s, cmd, args, w)
+		}
 	case command.Publish, command.SPublish:
 		n.publishCommand(cmd, args, w)
-	case command.Role:
-		role(w)
 	case command.Shutdown:
 		n.shutdownCommand(s, args, w)
 	default: // a case for a command with keys must be unknown to try as well

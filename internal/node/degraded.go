@@ -103,7 +103,7 @@ func (n *Node) checkLoop() {
 		if ticks++; ticks%checkEvery != 0 {
 			continue
 		}
-		f := n.frontStats()
+		f := n.introspect.Sessions()
 		v := vitals{late: late, buffers: f.BufferBytes, limit: f.BufferLimit, refused: f.BufferRefusals}
 		if n.front != nil {
 			st := n.eng.Stats()

@@ -67,6 +67,8 @@ type reporter struct {
 	heard    int
 }
 
+func (*reporter) Messages() (sent, received uint64) { return 0, 0 }
+
 func (r *reporter) Failed(id topology.NodeID) { r.failed = append(r.failed, id) }
 func (r *reporter) SetDegraded(on bool)       { r.degraded = append(r.degraded, on) }
 func (r *reporter) Heard(topology.NodeID)     { r.heard++ }

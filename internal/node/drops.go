@@ -26,7 +26,7 @@ func (n *Node) reportDrops(last bool) {
 		name, text := handoff.Reason(why).Explain()
 		self := n.selfMember()
 		n.log.Warn("dropped entries: "+text, "reason", name, "keys", total-told.keys)
-		n.events.add(n.clock.millis(), "dropped", &self, fmt.Sprintf("dropped %d entries (%s): %s", total-told.keys, name, text))
+		n.control.Event("dropped", &self, fmt.Sprintf("dropped %d entries (%s): %s", total-told.keys, name, text))
 		told.keys, told.at = total, time.Now()
 	}
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"crypto/rand"
-	"crypto/sha1"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -13,6 +12,8 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/textfile"
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
@@ -28,14 +29,9 @@ func identify(o *Options) (topology.NodeID, error) {
 	case o.DataDir != "":
 		return keptID(o.DataDir)
 	case o.Port != 0:
-		return derivedID(o.Cluster, o.Host, o.Port), nil
+		return operate.DerivedID(o.Cluster, o.Host, o.Port), nil
 	}
 	return randomID(), nil
-}
-
-// derivedID is the ID of a node without a data directory.
-func derivedID(cluster, host string, port uint16) topology.NodeID {
-	return topology.NodeID(sha1.Sum(fmt.Appendf(nil, "%s\x00%s\x00%d", cluster, host, port)))
 }
 
 func randomID() (id topology.NodeID) {
@@ -61,7 +57,7 @@ func keptID(dir string) (topology.NodeID, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return id, fmt.Errorf("%w: data directory: %w", errs.ErrConfig, err)
 	}
-	if err := writeAside(path, []byte(id.String()+"\n")); err != nil {
+	if err := textfile.Replace(path, []byte(id.String()+"\n")); err != nil {
 		return id, fmt.Errorf("%w: node ID: %w", errs.ErrConfig, err)
 	}
 	return id, nil

@@ -19,11 +19,11 @@ import (
 // Of a ctx with a deadline a quarter, but no more than five seconds, is left
 // for what the caller has to end afterwards. Call Close then.
 func (n *Node) Drain(ctx context.Context) error {
-	if n.stay.Load() && !n.freeze.on.Load() && !n.hurry.Load() {
+	if n.stay.Load() && !n.control.Frozen() && !n.hurry.Load() {
 		n.stopRamp()
 		n.finishMoves(ctx)
 	}
-	if n.membership() == nil || n.superseded.Load() || n.stay.Load() || n.freeze.on.Load() || n.draining.Swap(true) {
+	if n.membership() == nil || n.superseded.Load() || n.stay.Load() || n.control.Frozen() || n.draining.Swap(true) {
 		return nil
 	}
 	n.stopRamp()
@@ -112,7 +112,7 @@ func (n *Node) reportLoss(ctx context.Context, cause error) {
 	text := fmt.Sprintf("left without handing over %d keys: %s", keys, why)
 	n.log.Warn(text, "keys", keys)
 	if ctx.Err() == nil {
-		n.gather(n.View(), "LOSS", n.id.String(), text)
+		n.control.ReportLoss(text)
 	}
 }
 

@@ -32,7 +32,7 @@ func (n *Node) memoryLoop() {
 			return
 		}
 		n.track.Purge()
-		buffers, unused := n.frontStats().BufferBytes, n.eng.Unused()
+		buffers, unused := n.introspect.Sessions().BufferBytes, n.eng.Unused()
 		outside := footprint.Round(buffers - sessionGrant)
 		if n.o.WholeProcess {
 			outside = meter.Excess(buffers, unused)

@@ -352,7 +352,7 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 		if denied != "" {
 			n.Failed(cmd, false, w.Buf[start:])
 		} else {
-			n.told(s, cmd, args, w.Buf[start:], now-since)
+			n.Ran(s, cmd, args, w.Buf[start:], now-since)
 		}
 		since = now
 		if over = over || w.Over(mark); over {

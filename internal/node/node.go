@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/control"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/introspect"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/ring"
@@ -21,6 +22,11 @@ import (
 // Node is one node. Open makes it, Start brings it into its cluster, Close ends
 // it.
 type Node struct {
+	*introspect.Recorder // the server reports executed commands to it
+
+	introspect *introspect.Service // answers Redis's tools
+	control    *control.Service    // answers operators
+
 	o        Options
 	id       topology.NodeID
 	boot     uint64
@@ -42,7 +48,7 @@ type Node struct {
 
 	ctx    context.Context // ends at Close
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // viewLoop, tickLoop, pinLoop, changeLoop, gateLoop, contacts, OnShutdown, ends of watches
+	wg     sync.WaitGroup // viewLoop, tickLoop, control.Run, gateLoop, contacts, OnShutdown, ends of watches
 
 	pub        atomic.Pointer[published]
 	latest     atomic.Pointer[membership.Snapshot]
@@ -77,15 +83,11 @@ type Node struct {
 	calls    sync.Pool // of *exec.Call
 	contact  contacts
 	differs  difference
-	settings settings
 	watched  atomic.Int64 // bytes of the keys that sessions watch
 	// For INFO: the sessions that watch keys, and those keys.
 	watchers, watchedKeys atomic.Int64
 	long                  atomic.Int32 // scripts and transactions that hold a slot, or are about to
-	counts                counters
-	accounts              accounts
 	waiting               atomic.Int64 // clients in WAIT
-	diag                  diagnostics
 	casts                 casts
 	check                 selfCheck              // owned by checkLoop
 	degraded              atomic.Pointer[string] // why this node is; nil: it is not
@@ -94,13 +96,9 @@ type Node struct {
 	publish               func(channel, message []byte, shard bool) int // deliver, made once
 	track                 *tracking
 	pressure              pressure
-	pins                  pinBoard
 	weight                ownWeight
 	drops                 drops
-	events                eventLog
-	freeze                freeze
 	replicated            atomic.Bool // see Replicated
-	changes               changes
 }
 
 // Open makes a node that serves nothing yet: it answers peers, and clients
@@ -124,14 +122,6 @@ func Open(o Options) (*Node, error) {
 		return nil, err
 	}
 	n.log = o.Logger.With("node", n.id.String()[:8])
-	if o.DataDir != "" {
-		err = n.pins.open(filepath.Join(o.DataDir, pinFile))
-	} else {
-		err = n.pins.open("")
-	}
-	if err != nil {
-		n.log.Warn("the pins of the process before are not usable; those of other members come by themselves", "error", err)
-	}
 	if n.place == nil {
 		if n.place, err = n.o.Params.NewPlacement(); err != nil {
 			return nil, err
@@ -151,14 +141,14 @@ func Open(o Options) (*Node, error) {
 	n.seeds = &membership.SeedList{Base: o.Discovery}
 	n.calls.New = func() any { return new(exec.Call) }
 	n.self = topology.Member{ID: n.id, Boot: n.boot, Sequence: 1, State: topology.Joining,
-		Weight: n.openWeight(), Zone: o.Zone, Host: o.Host, Port: o.Port}
-	n.settings.password, n.settings.maxClients = o.Password, o.MaxClients
-	n.diag.open(o.Diagnostics)
-	n.accounts.set(o.Diagnostics.SlotStats)
+		Zone: o.Zone, Host: o.Host, Port: o.Port}
+	n.weight.Weight, n.self.Weight = control.OpenWeight(o.DataDir, o.Weight, n.log)
 	n.publish = n.deliver
 	n.openHandoff()
 	n.restore(took)
-	if err = n.openLinks(); err != nil {
+	err = n.openLinks()
+	n.openControl()
+	if err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
 	n.rebuild()
@@ -180,7 +170,8 @@ func (n *Node) openHandoff() {
 	}
 	n.takes.n = n
 	n.transfer = handoff.NewTransfer(handoff.TransferOptions{Engine: n.eng, Caller: handoff.Remote{Boot: n.boot, Do: n.takes.do}, Rate: o.WarmRate, Bytes: o.WarmBytes, Logger: n.log})
-	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: countedSlots{n.transfer, &n.accounts},
+	n.openIntrospect()
+	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: countedSlots{n.transfer, n.Recorder},
 		Log: n.eng, Seeded: o.Seeded, Send: n.sendRelease, Logger: n.log})
 	n.openCopies()
 }
@@ -190,7 +181,7 @@ func (n *Node) openHandoff() {
 func (n *Node) Attach(f Front) {
 	n.front = f
 	n.gate.attach(f.HoldAfter)
-	n.tellFront()
+	n.introspect.Attach(f)
 }
 
 // ID is the node's ID.

@@ -8,10 +8,12 @@ import (
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/introspect"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/topology"
+	"github.com/ringcache/ringcache/stats"
 )
 
 // Bounds of waiting; each is the longest time that one request is held.
@@ -41,6 +43,12 @@ const (
 	DefaultWarmBytes = handoff.DefaultBytes
 )
 
+// Diagnostics say what a node records about its own work.
+type Diagnostics = introspect.Diagnostics
+
+// MaxKept bounds the entries of one log.
+const MaxKept = introspect.MaxKept
+
 // Members is what the node needs of membership; *membership.Membership is one.
 type Members interface {
 	Join(ctx context.Context) (int, error)
@@ -55,16 +63,10 @@ type Members interface {
 	Close() error
 }
 
-// Front is the server in front of the node, for INFO and CONFIG.
+// Front is the server in front of the node.
 type Front interface {
-	Stats() FrontStats
-	SetPassword(password string)
-	SetMaxClients(n int) (effective int)
+	introspect.Server
 	SetHeadroom(bytes int64) // what buffers can hold before entries have to go
-	// SetNotable sets from which duration (below 0: never), and bytes of request
-	// and reply, Stood is told of a command, and whether each is timed by itself
-	// and charged to the account of its slot.
-	SetNotable(slow time.Duration, request, reply int64, each bool)
 	// Publish hands a message to the sessions that listen to a channel, or to a
 	// shard channel, and counts them. LeaveShards ends the subscriptions to the
 	// shard channels that are gone. Neither blocks.
@@ -73,32 +75,10 @@ type Front interface {
 	// HoldAfter sets from when on a batch of commands calls AwaitFresh before it is
 	// executed; the zero time: never.
 	HoldAfter(t time.Time)
-	ResetStats()
 }
 
 // FrontStats are the figures of the server.
-type FrontStats struct {
-	Connected, Peers          int64  // sessions now
-	Waiting                   int64  // for the end of CLIENT PAUSE, now
-	Total, Rejected, Commands uint64 // Total is the ID of the latest session
-	NetIn, NetOut             uint64 // bytes
-	Reads, Writes             uint64
-	RecentInput, RecentOutput int64  // largest of one session, in bytes
-	DeniedAuth, DeniedCommand uint64 // refused logins, and commands by the rules of users
-	DeniedKey, DeniedChannel  uint64
-	OutputLimit               uint64 // sessions that were closed because they did not read
-	BufferBytes, BufferLimit  int64  // of all session buffers together
-	BufferRefusals            uint64
-
-	// Channels, shard channels and patterns that sessions listen to, and how many
-	// sessions do, now.
-	Channels, ShardChannels, Patterns, Listening int
-
-	CertExpiry int64 // when the first TLS certificate ends, in Unix seconds; 0 without TLS
-
-	// Rates over the last full second.
-	CommandsPerSec, NetInPerSec, NetOutPerSec float64
-}
+type FrontStats = stats.Sessions
 
 // Options configure a node.
 type Options struct {

@@ -115,10 +115,8 @@ func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *re
 		n.heardFromPeer(args, w)
 	case cmd.ID == command.RCTake || cmd.ID == command.RCTakeMany || cmd.ID == command.RCTaken || cmd.ID == command.RCHave:
 		handoff.Giver{Transfer: n.transfer, Runner: n.barrier}.Serve(st.id, cmd, args, w)
-	case cmd.ID == command.RCPins:
-		n.pinsFromPeer(args, w)
-	case cmd.ID == command.RCRing:
-		n.ringForPeer(args, w)
+	case cmd.ID == command.RCPins || cmd.ID == command.RCRing:
+		n.control.Execute(cmd, args, w)
 	case cmd.ID == command.RCStanding:
 		n.standingOf(st.id, w)
 	case cmd.ID == command.RCCopy && string(args[1]) != n.id.String():
@@ -217,7 +215,7 @@ func (n *Node) compare(from topology.NodeID, encoded []byte) {
 	}
 	own := n.View()
 	if !slices.Equal(pins, own.Pins()) {
-		n.pins.exchangeWith(from)
+		n.control.PinsDiffer(from)
 	}
 	n.catchUp(from, encoded, members)
 	theirs := make(map[topology.NodeID]bool, len(members))

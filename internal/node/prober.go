@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/ringcache/ringcache/internal/control"
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/membership"
@@ -97,7 +98,7 @@ const maxReached = 16
 // unreached lists members that do not answer this node right now. Gossip does not
 // show them, since it asks third members too.
 func (p prober) unreached() []string {
-	ctx, cancel := context.WithTimeout(p.n.ctx, gatherWait*3/4)
+	ctx, cancel := context.WithTimeout(p.n.ctx, control.GatherWait*3/4)
 	defer cancel()
 	v := p.n.View()
 	self, _ := v.Index(p.n.id)

@@ -64,7 +64,7 @@ func (n *Node) deliver(channel, message []byte, shard bool) (heard int) {
 		heard = n.front.Publish(channel, message, shard)
 	}
 	if shard {
-		n.spentOnMessage(channel, message, heard)
+		n.SpentOnMessage(channel, message, heard)
 	} else {
 		n.cast(channel, message)
 	}

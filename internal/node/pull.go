@@ -2,10 +2,9 @@ package node
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -233,7 +232,7 @@ func (n *Node) pressureLoop() {
 	for {
 		select {
 		case <-t.C:
-			n.pressure.look(n.transfer.Figures().Pulls, n.totalCommands())
+			n.pressure.look(n.transfer.Figures().Pulls, n.introspect.Sessions().Commands)
 		case <-n.ctx.Done():
 			return
 		}
@@ -264,60 +263,6 @@ func (n *Node) Changes() []handoff.Change { return n.transfer.Changes() }
 // their keys all the while.
 func (n *Node) PauseTransfer(on bool) { n.transfer.SetPaused(on) }
 
-// The rates by CONFIG SET; 0 is the default.
-var (
-	warmRateParam = variable{
-		key: "warm-rate",
-		get: func(n *Node) string { keys, _ := n.transfer.Rates(); return strconv.Itoa(keys) },
-		check: func(n *Node, v string) (func() error, error) {
-			keys, err := strconv.ParseUint(v, 10, 31)
-			if err != nil {
-				return nil, errors.New("argument must be between 0 and 2147483647 inclusive")
-			}
-			return func() error {
-				_, bytes := n.transfer.Rates()
-				n.transfer.SetRate(int(keys), bytes)
-				return nil
-			}, nil
-		},
-	}
-	warmBytesParam = variable{
-		key: "warm-bytes",
-		get: func(n *Node) string { _, bytes := n.transfer.Rates(); return strconv.Itoa(bytes) },
-		check: func(n *Node, v string) (func() error, error) {
-			bytes, err := parseMemory(v)
-			return func() error {
-				keys, _ := n.transfer.Rates()
-				n.transfer.SetRate(keys, int(bytes))
-				return nil
-			}, err
-		},
-	}
-)
-
-func infoHandoff(n *Node, t *infoText) {
-	f := n.transfer.Figures()
-	t.add("ringcache_handoff_windows", f.Windows) // slots that may still take keys from their previous owners
-	t.add("ringcache_handoff_ceded_slots", f.Exported)
-	t.add("ringcache_handoff_pulled_keys", f.Pulled) // because a request needed them
-	t.add("ringcache_handoff_pull_misses", f.Missed)
-	t.add("ringcache_handoff_pull_share", fmt.Sprintf("%.4f", n.missPressure())) // of the requests of the last second, those that waited
-	t.add("ringcache_handoff_pull_timeouts", f.Timeouts)
-	t.add("ringcache_handoff_pull_failures", f.Failures)
-	t.add("ringcache_handoff_transferred_keys", f.Moved) // unasked
-	t.add("ringcache_handoff_transferred_bytes", f.MovedBytes)
-	t.add("ringcache_handoff_refused_keys", f.Dropped[handoff.NoRoom]) // there was no room
-	t.add("ringcache_handoff_given_keys", f.Given)
-	t.add("ringcache_handoff_given_bytes", f.GivenBytes)
-	c := n.barrier.Counts()
-	t.add("ringcache_return_kept_slots", c.Returned) // after absences
-	t.add("ringcache_return_dropped_slots", c.Unreturned)
-	t.add("ringcache_fading_slots", c.Fading)
-	listed, most, _ := n.eng.Listed()
-	t.add("ringcache_changelog_keys", listed)
-	t.add("ringcache_changelog_max_keys", most)
-	for why, keys := range f.Dropped {
-		name, _ := handoff.Reason(why).Explain()
-		t.add("ringcache_dropped_keys_"+name, keys)
-	}
+func isWord(arg []byte, word string) bool {
+	return len(arg) == len(word) && strings.EqualFold(string(arg), word)
 }

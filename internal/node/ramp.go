@@ -180,7 +180,7 @@ func (n *Node) endRamp() {
 // that, else in steps that go on in the background.
 func (n *Node) enter(ctx context.Context) error {
 	from := n.standing(ctx)
-	if from == 1 || n.restored && from == 0 || n.o.Steps.Join == 1 || n.selfMember().Weight == 0 && !n.pinnedHere() {
+	if from == 1 || n.restored && from == 0 || n.o.Steps.Join == 1 || n.selfMember().Weight == 0 && !n.control.PinnedHere() {
 		return n.setState(topology.Active)
 	}
 	err := n.announce(func(m *topology.Member) { m.State, m.Progress = topology.Warming, from })

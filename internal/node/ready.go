@@ -28,7 +28,7 @@ func (n *Node) Ready() error {
 		return errSuperseded
 	case n.draining.Load():
 		return errDraining
-	case n.stay.Load(), n.freeze.on.Load():
+	case n.stay.Load(), n.control.Frozen():
 		return errStopping
 	}
 	p := n.pub.Load()
@@ -48,7 +48,7 @@ func (n *Node) Replicated() error {
 	if n.o.Replicas == 0 || n.replicated.Load() || n.clock.time().Sub(n.started) > n.o.Steps.JoinTime {
 		return nil
 	}
-	if why := operate.Unreplicated(n.ringNodes()); why != "" {
+	if why := operate.Unreplicated(n.control.Nodes()); why != "" {
 		return errors.New("the copies are not complete yet: " + why)
 	}
 	n.replicated.Store(true)

@@ -3,8 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -32,9 +30,8 @@ type copies struct {
 	streams  *replica.Streams
 	receiver *replica.Receiver
 
-	reads       atomic.Uint64 // that copies have answered
-	routed      *published    // whose routes have copies; for copyLoop only
-	mirrorReads atomic.Int32  // a setting without effect
+	reads  atomic.Uint64 // that copies have answered
+	routed *published    // whose routes have copies; for copyLoop only
 
 	waits    context.Context // of WAIT: ends before the node does
 	endWaits context.CancelFunc
@@ -51,7 +48,6 @@ func (n *Node) openCopies() {
 	c := &n.copies
 	c.waits, c.endWaits = context.WithCancel(n.ctx)
 	c.receiver = replica.NewReceiver(n.barrier, n.eng)
-	n.setMirrorReads(n.o.MirrorReads)
 	if n.o.Port != 0 && !n.o.Standalone {
 		c.streams = replica.NewStreams(replica.StreamOptions{Engine: n.eng, Send: n.sendCopies, Logger: n.log})
 		n.barrier.SetSyncer(c.streams)
@@ -152,7 +148,7 @@ func (n *Node) sendCopies(ctx context.Context, to handoff.Peer, addr string, b *
 func (n *Node) waitCommand(ctx context.Context, args [][]byte, w *resp.Writer) {
 	enough, ok := resp.ParseInt(args[1])
 	if !ok {
-		w.Error(errNotInteger)
+		w.Error("ERR value is not an integer or out of range")
 		return
 	}
 	timeout, ok := resp.ParseInt(args[2])
@@ -297,62 +293,4 @@ func (n *Node) installCopies(p *published) {
 	if err := n.router.Install(runs); err != nil {
 		n.log.Warn("routes of the new view", "error", err)
 	}
-}
-
-// infoCopies tells how far the copies are: lag is what was written here and not
-// acknowledged by a successor yet.
-func (n *Node) infoCopies(t *infoText) {
-	var f replica.StreamFigures
-	if n.copies.streams != nil {
-		f = n.copies.streams.Figures()
-	}
-	r := n.copies.receiver.Figures()
-	var keys, sent uint64
-	var ms int64
-	slots, full := 0, 0
-	for _, to := range f.Targets {
-		keys, sent, slots, full = keys+to.LagKeys, sent+to.Sent, slots+to.Slots, full+to.Full
-		ms = max(ms, to.LagMs)
-	}
-	t.add("ringcache_replicas", n.o.Replicas)
-	t.add("ringcache_replica_targets", len(f.Targets))
-	t.add("ringcache_replica_lag_keys", keys)
-	t.add("ringcache_replica_lag_ms", ms)
-	t.add("ringcache_replica_slots", slots) // each counted for each copy
-	t.add("ringcache_replica_slots_complete", full)
-	t.add("ringcache_replica_sent", sent)
-	t.add("ringcache_replica_resyncs", f.Resyncs)
-	t.add("ringcache_replica_lost", f.Lost) // changes that were not read in time
-	t.add("ringcache_replica_held_slots", r.Slots)
-	t.add("ringcache_replica_stored", r.Stored)
-	t.add("ringcache_replica_refused", r.Refused)
-	t.add("ringcache_replica_gaps", r.Gaps)
-	t.add("ringcache_replica_reads", n.copies.reads.Load())
-	t.add("ringcache_replica_takeovers", n.barrier.Counts().TakenOver) // slots
-	t.add("ringcache_mirror_reads", n.copies.mirrorReads.Load())
-	t.add("ringcache_mirror_sent", 0)
-	t.add("ringcache_handoff_kept_slots", n.barrier.Counts().Kept) // that came with copies which were the latest
-	for i, to := range f.Targets {
-		t.add(fmt.Sprintf("ringcache_replica%d", i), fmt.Sprintf("addr=%s,slots=%d,complete=%d,lag_keys=%d,lag_ms=%d,sent=%d,filled=%d",
-			to.Addr, to.Slots, to.Full, to.LagKeys, to.LagMs, to.Sent, to.Filled))
-	}
-}
-
-func (n *Node) setMirrorReads(share int) {
-	if n.copies.mirrorReads.Store(int32(share)); share != 0 {
-		n.log.Warn("mirror-reads has no effect any more; remove the setting", "value", share)
-	}
-}
-
-// mirrorReadsParam is CONFIG SET mirror-reads.
-var mirrorReadsParam = variable{
-	key: "mirror-reads",
-	get: func(n *Node) string { return strconv.Itoa(int(n.copies.mirrorReads.Load())) },
-	check: func(n *Node, v string) (func() error, error) {
-		share, err := strconv.Atoi(v)
-		if err != nil || share < 0 || share > 100 {
-			return nil, errors.New("argument must be between 0 and 100 inclusive")
-		}
-		return func() error { n.setMirrorReads(share); return nil }, nil
-	},
 }

@@ -21,6 +21,13 @@ func ask[T any](t *testing.T, n *Node, proto int, line string) (out T) {
 	return out
 }
 
+const (
+	errNotInteger = "ERR value is not an integer or out of range"
+	errSyntax     = "ERR syntax error"
+	errBadSlot    = "ERR Invalid or out of range slot"
+	errSlotList   = "ERR Invalid slot: give one, such as 5, or several, such as 5-9; the last is 16383"
+)
+
 func TestRingReplies(t *testing.T) {
 	n := alone(t, nil)
 	id := n.ID().String()
@@ -103,8 +110,8 @@ func TestRingPlan(t *testing.T) {
 	if !p.Exact || p.Change != "add 2 of weight 0.5 127.0.0.1:7002 127.0.0.1:7003" || p.Slots < 7500 || p.Slots > 8900 {
 		t.Errorf("%+v", p)
 	}
-	joiner := topology.Member{ID: derivedID("test", "127.0.0.1", 7002), State: topology.Active, Weight: 0.5, Host: "127.0.0.1", Port: 7002}
-	other := topology.Member{ID: derivedID("test", "127.0.0.1", 7003), State: topology.Active, Weight: 0.5, Host: "127.0.0.1", Port: 7003}
+	joiner := topology.Member{ID: operate.DerivedID("test", "127.0.0.1", 7002), State: topology.Active, Weight: 0.5, Host: "127.0.0.1", Port: 7002}
+	other := topology.Member{ID: operate.DerivedID("test", "127.0.0.1", 7003), State: topology.Active, Weight: 0.5, Host: "127.0.0.1", Port: 7003}
 	v, err := topology.NewView(n.View().Params(), nil, append([]topology.Member{joiner, other}, n.View().Members()...), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -154,107 +161,13 @@ func TestRingMigrate(t *testing.T) {
 	}
 }
 
-func TestEventLog(t *testing.T) {
-	var l eventLog
-	m := &topology.Member{ID: topology.NodeID{1}, Host: "h", Port: 1}
-	if got := l.since(0, 10); len(got) != 0 {
-		t.Errorf("%v", got)
-	}
-	for i := range int64(maxEvents + 10) {
-		l.add(i, "kind", m, "text")
-	}
-	for _, tc := range []struct {
-		since         int64
-		count         int
-		first, length int64
-	}{
-		{0, maxEvents, 11, maxEvents}, {0, 3, maxEvents + 8, 3}, {maxEvents + 9, 5, maxEvents + 10, 1}, {maxEvents + 10, 5, 0, 0}, {maxEvents + 99, 5, 0, 0}, {0, 0, 0, 0},
-	} {
-		got := l.since(tc.since, tc.count)
-		if int64(len(got)) != tc.length || tc.length > 0 && got[0].ID != tc.first {
-			t.Errorf("since %d, %d: %d events, the first %v", tc.since, tc.count, len(got), got[:min(len(got), 1)])
-		}
-	}
-	if e := l.since(0, 1)[0]; e.Node != m.ID.String() || e.Addr != "h:1" || e.AtMS != maxEvents+9 {
-		t.Errorf("%+v", e)
-	}
-}
-
-func TestFollowBarrier(t *testing.T) {
-	var c changes
-	if began, ended := c.follow(&c.open, 0, 1); began != nil || ended != nil {
-		t.Error("something began without slots")
-	}
-	if began, _ := c.follow(&c.open, 10, 2); began == nil || began.total != 10 {
-		t.Errorf("%+v", began)
-	}
-	c.follow(&c.open, 4, 3)
-	if c.open.left != 4 || c.open.total != 10 {
-		t.Errorf("%+v", c.open)
-	}
-	c.follow(&c.open, 12, 4) // another View, more slots
-	if c.open.total != 12 {
-		t.Errorf("%+v", c.open)
-	}
-	if _, ended := c.follow(&c.open, 0, 5); ended == nil || ended.began != 2 || c.open != nil {
-		t.Errorf("%+v, %+v", ended, c.open)
-	}
-	if began, _ := c.follow(&c.open, 1, 6); began.id != 2 {
-		t.Errorf("the next one has ID %d", began.id)
-	}
-}
-
-func TestEstimate(t *testing.T) {
-	for _, tc := range []struct {
-		keys, left  int64
-		slots, done int
-		rate        float64
-		paused      bool
-		percent     float64
-		eta, after  int64
-	}{
-		{0, 0, 100, 0, 0, false, 0, -1, 0}, // nothing is known yet
-		{300, 100, 100, 10, 50, false, 75, 2000, 100},
-		{300, 100, 100, 10, 50, true, 75, -1, 100},
-		{300, 0, 40, 30, 10, false, 75, 10_000, 100}, // ten slots more, ten keys each
-		{300, 0, 40, 40, 10, false, 100, 0, 0},
-		{0, 0, 40, 10, 0, false, 25, -1, 0}, // empty slots
-	} {
-		e := operate.Change{Keys: tc.keys, Left: tc.left, Slots: tc.slots, Done: tc.done, Rate: tc.rate, Paused: tc.paused, ETAMS: -1}
-		if estimate(&e); e.Percent != tc.percent || e.ETAMS != tc.eta || e.Left != tc.after {
-			t.Errorf("%+v gives %+v", tc, e)
-		}
-	}
-}
-
-func TestRates(t *testing.T) {
-	var c changes
-	at := time.Unix(1000, 0)
-	put := func(second int, hits, misses, commands int64) {
-		copy(c.samples[1:], c.samples[:])
-		c.samples[0] = sample{at.Add(time.Duration(second) * time.Second), hits, misses, commands}
-	}
-	if r := c.rates(); r != (rates{}) {
-		t.Errorf("%+v", r)
-	}
-	for i := range 30 {
-		put(i, int64(i*100), int64(i*10), int64(i*200))
-	}
-	if r := c.rates(); r != (rates{100, 10, 200}) {
-		t.Errorf("%+v", r)
-	}
-	put(30, 0, 0, 6000) // CONFIG RESETSTAT
-	put(31, 50, 5, 6200)
-	if r := c.rates(); r != (rates{50, 5, 200}) {
-		t.Errorf("after a reset: %+v", r)
-	}
-}
-
 // TestPinsKept: pins outlive a process that has a data directory; one that cannot be
 // read is none.
 func TestPinsKept(t *testing.T) {
 	dir := t.TempDir()
-	keep := func(o *Options) { o.DataDir, o.WarmDir = dir, WarmOff }
+	const pinFile = "pins.json"
+	now := time.Now
+	keep := func(o *Options) { o.DataDir, o.WarmDir, o.Now = dir, WarmOff, now }
 	open := func() *Node {
 		o := Options{Cluster: "test", Host: "127.0.0.1", Port: 7001, Standalone: true, Weight: 1}
 		keep(&o)
@@ -279,14 +192,15 @@ func TestPinsKept(t *testing.T) {
 	if err != nil || json.Unmarshal(text, &records) != nil || len(records) != 2 || len(records[0].Nodes) != 1 || len(records[1].Nodes) != 0 {
 		t.Fatalf("%v: %s", err, text)
 	}
+	now = func() time.Time { return time.UnixMilli(1) }
 	n = open()
 	if pins := n.View().Pins(); len(pins) != 1 || pins[0].Slot != 5 {
 		t.Errorf("%v", pins)
 	}
 	// The clock was set back: the next stamp is later all the same.
-	n.pins.write(n.ID(), 1, []uint16{5}, nil, "")
-	if records, _ := n.pins.now(); records[0].Stamp <= 1 || len(pinned(records, "")) != 0 {
-		t.Errorf("%v", records)
+	run(t, n, 2, "RING", "UNPIN", "5")
+	if pins := n.View().Pins(); len(pins) != 0 {
+		t.Errorf("%v", pins)
 	}
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
@@ -294,7 +208,7 @@ func TestPinsKept(t *testing.T) {
 	for _, bad := range []string{"[{", `[{"slot":16384}]`} {
 		writeFile(t, filepath.Join(dir, pinFile), bad)
 		n = open()
-		if records, _ := n.pins.now(); len(records) != 0 {
+		if records := run(t, n, 2, "RING", "PINS").Elems; len(records) != 0 {
 			t.Errorf("%q gives %v", bad, records)
 		}
 		if err := n.Close(); err != nil {
@@ -304,19 +218,12 @@ func TestPinsKept(t *testing.T) {
 }
 
 func TestInfoOfRing(t *testing.T) {
-	// It is not started, so that nothing follows the barrier meanwhile.
-	n, err := Open(Options{Cluster: "test", Host: "127.0.0.1", Port: 7001, Standalone: true, Weight: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.Close()
+	n := alone(t, nil)
 	run(t, n, 2, "RING", "PIN", "7", n.ID().String())
-	n.changes.release = &running{id: 3, total: 8, left: 2, began: n.clock.millis()}
-	info := run(t, n, 2, "INFO", "cluster").Text()
-	for _, want := range []string{"ringcache_pins:1\r\n", "ringcache_changes:1\r\n", "ringcache_misses_per_second:",
-		"ringcache_change0:id=" + n.ID().String()[:8] + "-b3,kind=release,percent=75.0,slots=8,slots_done=6,keys=0,"} {
-		if !strings.Contains(info, want) {
-			t.Errorf("INFO lacks %q:\n%s", want, info)
+	text := run(t, n, 2, "INFO", "cluster").Text()
+	for _, want := range []string{"ringcache_pins:1\r\n", "ringcache_changes:", "ringcache_misses_per_second:"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("INFO lacks %q:\n%s", want, text)
 		}
 	}
 }

@@ -32,8 +32,7 @@ func (n *Node) begin(ctx context.Context) error {
 		n.wg.Go(n.memoryLoop) // ends with n.ctx
 		n.wg.Go(n.shardLoop)  // ends with n.ctx
 	}
-	n.wg.Go(n.pinLoop)    // ends with n.ctx
-	n.wg.Go(n.changeLoop) // ends with n.ctx
+	n.wg.Go(n.control.Run) // ends with n.ctx
 	if n.o.Standalone || n.o.Port == 0 {
 		n.active.Store(true)
 		return n.setState(topology.Active)
@@ -65,13 +64,13 @@ func (n *Node) begin(ctx context.Context) error {
 		return err
 	}
 	n.rejoin(ctx)
-	n.learnPins(ctx)
+	n.control.LearnPins(ctx)
 	n.active.Store(true)
 	if err := n.enter(ctx); err != nil {
 		return err
 	}
 	if n.selfMember().State == topology.Warming {
-		n.wg.Go(n.checkWeight) // ends with one question to all members
+		n.wg.Go(n.control.CheckWeight) // ends with one question to all members
 	}
 	n.awaitShare(ctx)
 	v := n.View()

@@ -1,35 +1,16 @@
 package node
 
 import (
-	"context"
-	"crypto/rand"
 	"strings"
-	"sync"
-	"sync/atomic"
-	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
-	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/resp"
 )
-
-// freezeLimit is how long a member waits for the second phase of a stop.
-const freezeLimit = 10 * time.Second
-
-// freeze is the first phase of the stop of a whole cluster: the node refuses
-// writes, is not ready and hands nothing over.
-type freeze struct {
-	on atomic.Bool // token != ""
-
-	mu        sync.Mutex
-	token     string // names the stop
-	committed bool
-}
 
 // Refuses answers a command with an error, and says so, if it may write while the
 // cluster stops.
 func (n *Node) Refuses(cmd *command.Command, w *resp.Writer) bool {
-	return n.freeze.on.Load() && refuseWrite(cmd, w)
+	return n.control.Frozen() && refuseWrite(cmd, w)
 }
 
 func refuseWrite(cmd *command.Command, w *resp.Writer) bool {
@@ -40,74 +21,43 @@ func refuseWrite(cmd *command.Command, w *resp.Writer) bool {
 	return write
 }
 
-// ringStop answers STOP KEEP|DISCARD with the number of members that stop.
-func (n *Node) ringStop(word []byte, w *resp.Writer) {
-	mode, v, token := strings.ToUpper(string(word)), n.View(), rand.Text()
-	if mode != "KEEP" && mode != "DISCARD" {
-		w.Error(errSyntax)
-		return
-	}
-	phase := func(what, arg string) (faults []string) {
-		for i, reply := range n.gather(v, what, token, arg) {
-			if reply == nil {
-				faults = append(faults, v.Member(i).Addr()+" does not answer")
-			} else if reply.Text() != "" {
-				faults = append(faults, v.Member(i).Addr()+" "+reply.Text())
-			}
-		}
-		return faults
-	}
-	faults := operate.StopObstacles(n.ringNodes(), mode == "KEEP")
-	if faults == nil {
-		if faults = phase("FREEZE", viewHash(v)); faults != nil {
-			phase("THAW", "") // who misses it thaws after freezeLimit
+// shutdownCommand executes SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [ABORT]. Without a
+// word it is the stop that SIGTERM is. NOW hands the slots over at once, without
+// their content. SAVE is one to come back from at once: the slots are not handed
+// over, and the entries stay in their file. NOSAVE leaves none. Success has no reply, as in Redis: the connection ends.
+func (n *Node) shutdownCommand(s Session, args [][]byte, w *resp.Writer) {
+	seen := map[string]bool{}
+	for _, a := range args[1:] {
+		word := strings.ToLower(string(a))
+		switch word {
+		case "nosave", "save", "now", "force", "abort":
+			seen[word] = true
+		default:
+			w.Error("ERR syntax error")
+			return
 		}
 	}
-	if faults != nil {
-		w.Error("ERR nothing was stopped: " + strings.Join(faults, "; "))
-	} else if faults = phase("STOP", mode); faults != nil {
-		w.Error("ERR the others stop, but these may need SHUTDOWN SAVE: " + strings.Join(faults, "; "))
-	} else {
-		w.Int(int64(v.Len()))
-	}
-}
-
-// stopPhase does this node's part of FREEZE <token> <view>, THAW <token> or STOP
-// <token> <mode>, or returns why not.
-func (n *Node) stopPhase(what, token, arg string) (refusal string) {
-	f := &n.freeze
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	switch {
-	case what == "FREEZE" && (f.token != "" || n.draining.Load()):
-		return "is stopping already"
-	case what == "FREEZE" && n.o.OnShutdown == nil:
-		return "belongs to another program, which has to end it"
-	case what == "FREEZE" && arg != viewHash(n.View()):
-		return "has another view of the members"
-	case what == "FREEZE":
-		f.token = token
-		n.tell("stop", "the cluster is about to stop: writes are refused")
-		n.after(freezeLimit, func() { n.stopPhase("THAW", token, "") })
-	case f.token != token || f.committed:
-		return "has given this stop up"
-	case what == "THAW":
-		f.token = ""
-		n.tell("stop", "the stop of the cluster is called off: writes are accepted again")
+	case seen["abort"] && len(seen) > 1, seen["save"] && seen["nosave"]:
+		w.Error("ERR syntax error")
+	case seen["abort"]:
+		w.Error("ERR No shutdown in progress.")
+	case n.o.OnShutdown == nil:
+		w.Error("ERR this node belongs to another program, which has to end it")
+	case seen["save"] && n.o.Engine.File == "":
+		w.Error("ERR there is no file to save the entries in: set data-dir or warm-dir")
 	default:
-		f.committed = true
-		if n.Stay(); arg != "KEEP" {
+		if seen["save"] {
+			n.Stay()
+		}
+		if seen["now"] {
+			n.Hurry()
+		}
+		if seen["nosave"] {
 			n.ForgetEntries()
 		}
-		// Not before all have been told, or they would take this node's slots over.
-		n.after(gatherWait, func() { n.shutdown("RING STOP") })
+		n.log.Info("shutdown requested by a client")
+		s.CloseAfterReply()
+		n.shutdown("SHUTDOWN")
 	}
-	f.on.Store(f.token != "")
-	return ""
-}
-
-// after calls f after d, unless the node is closed before.
-func (n *Node) after(d time.Duration, f func()) {
-	t := time.AfterFunc(d, f)
-	context.AfterFunc(n.ctx, func() { t.Stop() })
 }

@@ -13,17 +13,19 @@ func TestFreezeEndsWithoutASecondPhase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := alone(t, func(o *Options) { o.OnShutdown = func(string) { t.Error("the node stops") } })
 		refuses := func(name string) bool { return n.Refuses(command.Lookup([]byte(name)), new(resp.Writer)) }
-		if why := n.stopPhase("FREEZE", "one", viewHash(n.View())); why != "" {
+		peer := &fakeSession{attachment: &peerSession{proven: true}}
+		phase := func(what, token, arg string) string { return runAs(t, n, peer, 2, "RC.RING", what, token, arg).Text() }
+		if why := phase("FREEZE", "one", viewHash(n.View())); why != "" {
 			t.Fatal(why)
 		}
-		if n.stopPhase("FREEZE", "two", viewHash(n.View())) == "" || n.stopPhase("THAW", "two", "") == "" {
+		if phase("FREEZE", "two", viewHash(n.View())) == "" || phase("THAW", "two", "") == "" {
 			t.Error("a second stop interferes with the first")
 		}
 		if n.Ready() == nil || !refuses("set") || !refuses("eval") || !refuses("flushall") || refuses("get") {
 			t.Error("a frozen node must serve reads only, and not be ready")
 		}
-		<-time.After(freezeLimit + time.Second)
-		if n.Ready() != nil || refuses("set") || n.stopPhase("STOP", "one", "KEEP") == "" {
+		<-time.After(11 * time.Second)
+		if n.Ready() != nil || refuses("set") || phase("STOP", "one", "KEEP") == "" {
 			t.Error("the stop was not given up")
 		}
 	})

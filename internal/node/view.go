@@ -4,42 +4,32 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/introspect"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
-// published is everything that requests read about the cluster. It is
-// immutable but for the replies, which are encoded at first use and kept.
+// published is everything that requests read about the cluster. It is immutable.
 type published struct {
 	view     *topology.View
 	previous []*topology.View // earlier Views, newest first, at most keptViews
 	snap     membership.Snapshot
 	self     topology.NodeID
 	boot     uint64
-	addrs    []string // host:port per member, as in MOVED and CLUSTER SLOTS
-	replicas int      // copies of each slot
-	replies  [numReplies]cachedReply
-	info     func() string // infoText, made once
-}
-
-// cachedReply is one CLUSTER reply, encoded once for each View and protocol.
-type cachedReply struct {
-	once sync.Once
-	text []byte
+	addrs    []string             // host:port per member, as in MOVED and CLUSTER SLOTS
+	topology *introspect.Topology // the replies of CLUSTER
 }
 
 // newPublished builds what requests read; old may be nil.
 func (n *Node) newPublished(v *topology.View, snap membership.Snapshot, old *published) *published {
-	p := &published{view: v, snap: snap, self: n.id, boot: n.boot, replicas: n.o.Replicas, addrs: make([]string, v.Len())}
-	p.info = sync.OnceValue(p.infoText)
+	p := &published{view: v, snap: snap, self: n.id, boot: n.boot, addrs: make([]string, v.Len())}
+	p.topology = introspect.NewTopology(v, snap, n.id, n.boot, n.o.Replicas)
 	for i := range p.addrs {
-		p.addrs[i] = clientAddr(v.Member(i))
+		p.addrs[i] = introspect.ClientAddr(v.Member(i))
 	}
 	switch {
 	case old == nil:
@@ -50,12 +40,6 @@ func (n *Node) newPublished(v *topology.View, snap membership.Snapshot, old *pub
 		p.previous = append(p.previous, old.previous[:min(len(old.previous), keptViews-1)]...)
 	}
 	return p
-}
-
-// clientAddr is the address as Redis writes it: no brackets around IPv6, so
-// that MOVED equals host and port of CLUSTER SLOTS byte for byte.
-func clientAddr(m *topology.Member) string {
-	return m.Host + ":" + strconv.Itoa(int(m.Port))
 }
 
 // isSelf tells whether the member is this very process.
@@ -162,11 +146,13 @@ func (n *Node) rebuild() (again time.Duration) {
 	t := handoff.TargetsOf(v)
 	n.barrier.Adopt(t, p.suspects(), func() { n.pub.Store(p) })
 	n.transfer.Adopted(t)
-	n.noteView(old, p)
+	if old != nil {
+		n.control.ViewChanged(old.view, v, old.snap.Members, snap.Members)
+	}
 	n.gate.arm(v.Len() > 1 && n.peers != nil)
 	if old == nil || old.view.Hash() != v.Hash() {
 		if old != nil && ownerDied(old.view, v) {
-			n.nudges.begin(n.frontStats().Total)
+			n.nudges.begin(n.introspect.Sessions().Total)
 		}
 		n.installRoutes(p)
 		n.logChange(old, v)
@@ -178,7 +164,7 @@ func (n *Node) rebuild() (again time.Duration) {
 // news, but somebody's health.
 func (n *Node) viewOf(members []topology.Member, old *published) (*topology.View, error) {
 	slices.SortFunc(members, func(a, b topology.Member) int { return a.ID.Compare(b.ID) })
-	pins := n.pinsOf(members)
+	pins := n.control.Pins(members)
 	if old != nil && slices.Equal(members, old.view.Members()) && slices.Equal(pins, old.view.Pins()) {
 		return old.view, nil
 	}

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -70,7 +69,7 @@ func TestWeightOutlivesRestart(t *testing.T) {
 				if m := n.View().Member(0); m.Weight != weight {
 					t.Errorf("process %d has the weight %v, want %v", i, m.Weight, weight)
 				}
-				if f := n.figures(); f.WeightOrigin != origin || f.WeightConfigured != l.configured || !f.WeightKeeps {
+				if f := n.control.Nodes()[0].Figures; f.WeightOrigin != origin || f.WeightConfigured != l.configured || !f.WeightKeeps {
 					t.Errorf("process %d says %+v, want %s", i, f, origin)
 				}
 			}
@@ -86,7 +85,7 @@ func TestWeightOutlivesRestart(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if _, err := os.Stat(filepath.Join(dir, weightFile)); err == nil {
+		if _, err := os.Stat(filepath.Join(dir, "weight.json")); err == nil {
 			t.Error("a weight is kept although it is that of the configuration")
 		}
 	})
@@ -106,8 +105,8 @@ func TestTheWeightThatStandsIsKept(t *testing.T) {
 				}()
 			}
 			synctest.Wait()
-			text, err := os.ReadFile(filepath.Join(dir, weightFile))
-			var kept setWeight
+			text, err := os.ReadFile(filepath.Join(dir, "weight.json"))
+			var kept struct{ Weight float64 }
 			if err != nil || json.Unmarshal(text, &kept) != nil || kept.Weight != n.View().Member(0).Weight {
 				t.Fatalf("%s is kept (%v), and the weight is %v", text, err, n.View().Member(0).Weight)
 			}
@@ -116,42 +115,4 @@ func TestTheWeightThatStandsIsKept(t *testing.T) {
 			t.Error(err)
 		}
 	})
-}
-
-// Without a data directory, or with one that cannot be used, the weight is as
-// configured again.
-func TestWeightWithoutFile(t *testing.T) {
-	var o ownWeight
-	if w, note, err := o.open("", 2); w != 2 || note != "" || err != nil {
-		t.Errorf("%v %q %v", w, note, err)
-	}
-	if err := o.put(3); err != nil || o.origin() != operate.WeightSet {
-		t.Errorf("%v, %s", err, o.origin())
-	}
-	if err := o.put(2); err != nil || o.origin() != operate.WeightConfigured {
-		t.Errorf("%v, %s", err, o.origin())
-	}
-	path := filepath.Join(t.TempDir(), weightFile)
-	for _, text := range []string{"", "{", `{"weight":"x"}`} {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		var o ownWeight
-		if w, _, err := o.open(path, 2); w != 2 || err == nil || !strings.Contains(err.Error(), weightFile) || o.origin() != operate.WeightConfigured {
-			t.Errorf("%q: %v %v", text, w, err)
-		}
-	}
-	if err := os.WriteFile(path, []byte(`{"weight":1e9,"configured":2}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if w, _, err := o.open(path, 2); w != topology.MaxWeight || err != nil {
-		t.Errorf("a weight beyond the limit: %v %v", w, err)
-	}
-	if err := o.put(5); err != nil || o.origin() != operate.WeightKept {
-		t.Errorf("%v, %s", err, o.origin())
-	}
-	o.path = filepath.Join(path, "below a file")
-	if err := o.put(4); err == nil || o.origin() != operate.WeightSet {
-		t.Errorf("%v, %s", err, o.origin())
-	}
 }

@@ -109,8 +109,8 @@ func (c *Client) ask(ctx context.Context, args []string) (resp.Value, error) {
 	return v, err
 }
 
-// get asks and reads the reply.
-func get[T any](ctx context.Context, c *Client, args ...string) (out T, err error) {
+// Get sends RING with these arguments and decodes the reply.
+func Get[T any](ctx context.Context, c *Client, args ...string) (out T, err error) {
 	v, err := c.Ask(ctx, append([]string{"RING"}, args...)...)
 	if err == nil {
 		err = Read(v, &out)
@@ -118,42 +118,21 @@ func get[T any](ctx context.Context, c *Client, args ...string) (out T, err erro
 	return out, err
 }
 
-// Status asks for the cluster as a whole.
-func (c *Client) Status(ctx context.Context) (Status, error) { return get[Status](ctx, c, "STATUS") }
-
 // Nodes asks for all members.
 func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
-	nodes, err := get[[]Node](ctx, c, "NODES")
+	nodes, err := Get[[]Node](ctx, c, "NODES")
 	c.learn(nodes)
 	return nodes, err
 }
 
-// Slots asks for slots between two, both included.
-func (c *Client) Slots(ctx context.Context, first, last int) ([]SlotRange, error) {
-	return get[[]SlotRange](ctx, c, "SLOTS", fmt.Sprint(first), fmt.Sprint(last))
-}
-
-// Pins asks for all pins.
-func (c *Client) Pins(ctx context.Context) ([]Pin, error) { return get[[]Pin](ctx, c, "PINS") }
-
-// Changes asks for the changes that run.
-func (c *Client) Changes(ctx context.Context) ([]Change, error) {
-	return get[[]Change](ctx, c, "CHANGES")
-}
-
-// Plan asks what a change would do; args are those behind RING PLAN.
-func (c *Client) Plan(ctx context.Context, args ...string) (Plan, error) {
-	return get[Plan](ctx, c, append([]string{"PLAN"}, args...)...)
-}
-
 // Events asks for the latest events of the member that is asked, the oldest first.
 func (c *Client) Events(ctx context.Context, count int) ([]Event, error) {
-	return get[[]Event](ctx, c, "EVENTS", fmt.Sprint(count))
+	return Get[[]Event](ctx, c, "EVENTS", fmt.Sprint(count))
 }
 
 // EventsSince asks for the events behind one; 0 is the beginning.
 func (c *Client) EventsSince(ctx context.Context, id int64) ([]Event, error) {
-	return get[[]Event](ctx, c, "EVENTS", "SINCE", fmt.Sprint(id))
+	return Get[[]Event](ctx, c, "EVENTS", "SINCE", fmt.Sprint(id))
 }
 
 // Order sends RING with these arguments, which changes something.
@@ -163,9 +142,8 @@ func (c *Client) Order(ctx context.Context, args ...string) (string, error) {
 }
 
 // Watch asks for nodes and changes every so often until look returns true, ctx ends
-// or nobody has answered for patience. look also gets what the last round has
-// failed with.
-func (c *Client) Watch(ctx context.Context, every, patience time.Duration, look func(nodes []Node, changes []Change) bool) error {
+// or nobody has answered for timeout.
+func (c *Client) Watch(ctx context.Context, every, timeout time.Duration, look func(nodes []Node, changes []Change) bool) error {
 	t := time.NewTicker(every)
 	defer t.Stop()
 	heard := time.Now()
@@ -173,7 +151,7 @@ func (c *Client) Watch(ctx context.Context, every, patience time.Duration, look 
 		nodes, err := c.Nodes(ctx)
 		var changes []Change
 		if err == nil {
-			changes, err = c.Changes(ctx)
+			changes, err = Get[[]Change](ctx, c, "CHANGES")
 		}
 		var said resp.ReplyError
 		switch {
@@ -183,7 +161,7 @@ func (c *Client) Watch(ctx context.Context, every, patience time.Duration, look 
 			}
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case errors.As(err, &said), time.Since(heard) > patience:
+		case errors.As(err, &said), time.Since(heard) > timeout:
 			return err
 		}
 		select {
@@ -201,7 +179,7 @@ func (c *Client) Wait(ctx context.Context, every time.Duration, ready func(*Stat
 	defer t.Stop()
 	last, known := "nobody has answered yet", false
 	for {
-		s, err := c.Status(ctx)
+		s, err := Get[Status](ctx, c, "STATUS")
 		var said resp.ReplyError
 		switch {
 		case errors.As(err, &said) || errors.Is(err, errs.ErrAuth):

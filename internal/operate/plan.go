@@ -139,10 +139,7 @@ func planNodes(out *Plan, v *topology.View, p *Proposal, all *SlotContents, node
 		return slots, keys, bytes
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(ids), topology.NodeID.Compare) {
-		e := PlanNode{ID: id.String(), Addr: AddrIn(p.view, id), MemoryLimit: limits[id.String()]}
-		if e.Addr == "" {
-			e.Addr = AddrIn(v, id)
-		}
+		e := PlanNode{ID: id.String(), Addr: cmp.Or(AddrIn(p.view, id), AddrIn(v, id)), MemoryLimit: limits[id.String()]}
 		e.SlotsBefore, e.KeysBefore, e.BytesBefore = sums(v, id)
 		e.SlotsAfter, e.KeysAfter, e.BytesAfter = sums(p.view, id)
 		if e.MemoryLimit > 0 && e.BytesAfter > e.MemoryLimit && e.BytesAfter > e.BytesBefore {

@@ -23,8 +23,6 @@ type Planner struct {
 	View    *topology.View
 	// Place makes the View that these members would have.
 	Place func([]topology.Member) (*topology.View, error)
-	// DerivedID is the ID of a node without a data directory.
-	DerivedID func(cluster, host string, port uint16) topology.NodeID
 }
 
 // Proposal is a View as it would be after a change.
@@ -37,18 +35,18 @@ type Proposal struct {
 
 // Propose makes the View that a change gives: ADD [COUNT n] [WEIGHT w] [ADDR
 // host:port ...], REMOVE node [node ...], WEIGHT node w [node w ...].
-func (pl Planner) Propose(args [][]byte) (*Proposal, error) {
+func (pl Planner) Propose(args []string) (*Proposal, error) {
 	v := pl.View
 	p := &Proposal{exact: true, from: v, weighs: map[topology.NodeID]float64{}}
 	members := slices.Clone(v.Members())
 	var err error
-	switch what := strings.ToUpper(string(args[0])); {
+	switch what := strings.ToUpper(args[0]); {
 	case what == "ADD":
 		members, err = pl.planAdd(p, members, args[1:])
 	case what == "REMOVE" && len(args) > 1:
 		p.change = "remove"
 		for _, name := range args[1:] {
-			m, fault := FindMember(v, string(name))
+			m, fault := FindMember(v, name)
 			if fault != nil {
 				return nil, fault
 			}
@@ -58,7 +56,7 @@ func (pl Planner) Propose(args [][]byte) (*Proposal, error) {
 	case what == "WEIGHT" && len(args) > 2 && len(args)%2 == 1:
 		p.change = "weight"
 		for i := 1; i < len(args); i += 2 {
-			m, fault := FindMember(v, string(args[i]))
+			m, fault := FindMember(v, args[i])
 			weight, bad := ParseWeight(args[i+1])
 			if fault != nil || bad != nil {
 				return nil, cmp.Or(fault, bad)
@@ -86,18 +84,18 @@ func (pl Planner) Propose(args [][]byte) (*Proposal, error) {
 
 // planAdd adds members. One whose address is given has the ID that it will have
 // without a data directory, so that the plan is exact; others get one of their own.
-func (pl Planner) planAdd(p *Proposal, members []topology.Member, args [][]byte) ([]topology.Member, error) {
+func (pl Planner) planAdd(p *Proposal, members []topology.Member, args []string) ([]topology.Member, error) {
 	count, weight := 0, 1.0
 	var addrs []string
 	for i := 0; i < len(args); i++ {
-		word := strings.ToUpper(string(args[i]))
+		word := strings.ToUpper(args[i])
 		if i+1 == len(args) {
 			return nil, fmt.Errorf("syntax error: %s without a value", word)
 		}
 		i++
 		switch word {
 		case "COUNT":
-			v, ok := resp.ParseInt(args[i])
+			v, ok := resp.ParseInt([]byte(args[i]))
 			if !ok || v < 1 || v > maxPlanned {
 				return nil, fmt.Errorf("count %.20q must be 1 to %d", args[i], maxPlanned)
 			}
@@ -108,7 +106,7 @@ func (pl Planner) planAdd(p *Proposal, members []topology.Member, args [][]byte)
 				return nil, err
 			}
 		case "ADDR":
-			addrs = append(addrs, string(args[i]))
+			addrs = append(addrs, args[i])
 		default:
 			return nil, fmt.Errorf("syntax error: %.32s", word)
 		}
@@ -132,7 +130,7 @@ func (pl Planner) planAdd(p *Proposal, members []topology.Member, args [][]byte)
 			if slices.ContainsFunc(members, func(e topology.Member) bool { return e.Addr() == m.Addr() }) {
 				return nil, fmt.Errorf("%.64s is a member already, or is given twice", addrs[i])
 			}
-			m.ID = pl.DerivedID(pl.Cluster, host, m.Port)
+			m.ID = DerivedID(pl.Cluster, host, m.Port)
 			p.change += " " + addrs[i]
 		}
 		members = append(members, m)
@@ -141,8 +139,8 @@ func (pl Planner) planAdd(p *Proposal, members []topology.Member, args [][]byte)
 }
 
 // ParseWeight reads the weight of a member.
-func ParseWeight(text []byte) (float64, error) {
-	v, err := strconv.ParseFloat(string(text), 64)
+func ParseWeight(text string) (float64, error) {
+	v, err := strconv.ParseFloat(text, 64)
 	if err != nil || !(v >= 0 && v <= topology.MaxWeight) {
 		return 0, fmt.Errorf("weight %.20q must be 0 to %d", text, topology.MaxWeight)
 	}
@@ -169,4 +167,9 @@ func FindMember(v *topology.View, name string) (*topology.Member, error) {
 		return nil, fmt.Errorf("no member is called %.64s: give a node ID, the beginning of one, or host:port (RING NODES lists them)", name)
 	}
 	return found, nil
+}
+
+// DerivedID is the ID of a node without a data directory.
+func DerivedID(cluster, host string, port uint16) topology.NodeID {
+	return topology.NodeID(sha1.Sum(fmt.Appendf(nil, "%s\x00%s\x00%d", cluster, host, port)))
 }

@@ -1,7 +1,5 @@
 package operate
 
-import "time"
-
 // The values of the replies. Each is a map on the wire with the names of its JSON
 // tags as keys, in RESP2 a flat array; keys may be added later, none is taken
 // away. Times are ms since 1970, durations ms, rates per second.
@@ -240,6 +238,3 @@ type Origin struct {
 	Expected float64 `json:"misses_per_second_expected"`
 	Worst    float64 `json:"misses_per_second_worst"`
 }
-
-// Time turns ms since 1970 into a time.
-func Time(ms int64) time.Time { return time.UnixMilli(ms) }

@@ -1,0 +1,255 @@
+package control
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/operate"
+)
+
+// The kinds of running changes.
+const (
+	// changeOpen: slots that this node owns by the View wait for the agreement of
+	// all members; changeRelease: it serves slots until their next owner asks.
+	changeOpen    = "open"
+	changeRelease = "release"
+)
+
+// rateSpan is over how many seconds rates are taken.
+const rateSpan = 10
+
+// sample is what the counters said at a time.
+type sample struct {
+	at                     time.Time
+	hits, misses, commands int64
+}
+
+// running is one phase of the barrier that has begun and not ended.
+type running struct {
+	id          uint64
+	total, left int // slots
+	began       int64
+}
+
+// changes follows what runs at this node, and how busy it is.
+type changes struct {
+	mu            sync.Mutex
+	last          uint64 // ID of the latest change of the barrier
+	open, release *running
+	samples       [rateSpan + 1]sample // a second apart, the latest at [0]
+}
+
+// rates are per second.
+type rates struct{ hits, misses, commands float64 }
+
+// changeLoop notes when changes begin and end, and once a second how busy the node
+// is. It ends with s.ctx.
+func (s *Service) changeLoop() {
+	t := time.NewTicker(time.Second)
+	defer t.Stop()
+	s.takeSample(time.Now())
+	var transfers map[uint64]handoff.Change // that were running at the last look
+	for {
+		changed := s.o.Barrier.Changed() // before the look, so that no change is missed
+		opening, releasing := s.o.Barrier.Progress()
+		s.notePhase(&s.changes.open, opening, "are to be served here and wait for the agreement of all members", "are served here")
+		s.notePhase(&s.changes.release, releasing, "go to other nodes and are served here until these ask", "have gone to other nodes")
+		transfers = s.noteTransfers(transfers)
+		select {
+		case <-changed:
+		case now := <-t.C:
+			s.takeSample(now)
+		case <-s.ctx.Done():
+			return
+		}
+	}
+}
+
+func (s *Service) takeSample(now time.Time) {
+	st, commands := s.o.Engine.Stats(), s.node.State().Sessions.Commands
+	c := &s.changes
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	copy(c.samples[1:], c.samples[:])
+	c.samples[0] = sample{now, st.Hits, st.Misses, int64(commands)}
+}
+
+// rates are those of the last seconds, rateSpan at most.
+func (c *changes) rates() (r rates) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now, then := c.samples[0], c.samples[0]
+	for _, s := range c.samples[1:] {
+		if s.at.IsZero() || s.hits > then.hits || s.misses > then.misses || s.commands > then.commands {
+			break // no sample, or the counters were set back since
+		}
+		then = s
+	}
+	if d := now.at.Sub(then.at).Seconds(); d > 0 {
+		r = rates{float64(now.hits-then.hits) / d, float64(now.misses-then.misses) / d, float64(now.commands-then.commands) / d}
+	}
+	return r
+}
+
+// notePhase records the beginning and the end of a phase of the barrier.
+func (s *Service) notePhase(phase **running, left int, begins, ends string) {
+	now := s.o.Now()
+	switch began, ended := s.changes.follow(phase, left, now); {
+	case began != nil:
+		s.ownEvent("change", fmt.Sprintf("%d slots %s", began.total, begins))
+	case ended != nil:
+		s.ownEvent("change", fmt.Sprintf("%d slots %s, after %s", ended.total, ends, millis(now-ended.began)))
+	}
+}
+
+func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
+
+// follow updates a phase with the slots that are left, and returns it if it began or ended.
+func (c *changes) follow(at **running, left int, now int64) (began, ended *running) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := *at
+	switch {
+	case r == nil && left > 0:
+		c.last++
+		r = &running{id: c.last, total: left, left: left, began: now}
+		*at = r
+		return new(*r), nil
+	case r != nil && left == 0:
+		*at = nil
+		return nil, r
+	case r != nil:
+		r.left, r.total = left, max(r.total, left)
+	}
+	return nil, nil
+}
+
+// noteTransfers records which transfers have begun and ended, and returns those that run.
+func (s *Service) noteTransfers(before map[uint64]handoff.Change) map[uint64]handoff.Change {
+	v := s.node.View()
+	verb := map[string]string{handoff.Gain: "taken over from", handoff.Give: "handed over to"}
+	note := func(t handoff.Change, tense, result string) {
+		text := fmt.Sprintf("the content of %d slots %s %s it%s", t.Slots, tense, verb[t.Kind], result)
+		if i, ok := v.Index(t.Peer); ok {
+			s.Event("change", v.Member(i), text)
+		} else {
+			s.Event("change", nil, text+" (a node that is gone)")
+		}
+	}
+	now := map[uint64]handoff.Change{}
+	for _, t := range s.o.Transfer.Changes() {
+		now[t.ID] = t
+		if _, known := before[t.ID]; !known {
+			note(t, "is", "")
+		}
+	}
+	for id, t := range before {
+		if _, still := now[id]; !still {
+			note(t, "was", fmt.Sprintf(": %d keys, %d bytes, after %s", t.Keys, t.Bytes, millis(s.o.Now()-t.Started.UnixMilli())))
+		}
+	}
+	return now
+}
+
+// allChanges lists the changes of all members that answer.
+func (s *Service) allChanges() []operate.Change {
+	v := s.node.View()
+	out := []operate.Change{}
+	for _, reply := range s.gather(v, "CHANGES") {
+		var list []operate.Change
+		if reply != nil && operate.Read(*reply, &list) == nil {
+			out = append(out, list...)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b operate.Change) int { return cmp.Compare(a.BeganMS, b.BeganMS) })
+	return out
+}
+
+// ownChanges lists the changes that run at this node: phases of the barrier, transfers
+// of keys, and its gradual change.
+func (s *Service) ownChanges() []operate.Change {
+	now, state, paused := s.o.Now(), s.node.State(), s.o.Transfer.Paused()
+	out := s.changes.phases(now)
+	for _, c := range s.o.Transfer.Changes() {
+		e := operate.Change{ID: fmt.Sprint("t", c.ID), Kind: c.Kind, Peer: c.Peer.String(), PeerAddr: operate.AddrIn(state.View, c.Peer),
+			Slots: c.Slots, Done: c.SlotsDone, Keys: int64(c.Keys), Bytes: int64(c.Bytes), Left: int64(c.LeftKeys), Rate: c.Rate,
+			BeganMS: c.Started.UnixMilli(), ETAMS: -1, Paused: paused && c.Kind == handoff.Gain}
+		estimate(&e)
+		out = append(out, e)
+	}
+	if state.Change != "" {
+		done, began := state.Self.Progress, state.Began.UnixMilli()
+		if state.Change == "drain" {
+			done = 1 - state.Self.Presence()
+		}
+		e := operate.Change{ID: fmt.Sprint("r", began), Kind: state.Change, Percent: 100 * done, BeganMS: began, ETAMS: remaining(now-began, done, 1-done)}
+		if !state.WaitingFor.IsZero() {
+			e.WaitsFor, e.ETAMS = operate.AddrIn(state.View, state.WaitingFor), -1
+		}
+		out = append(out, e)
+	}
+	id := s.o.ID.String()
+	for i := range out {
+		out[i].ID, out[i].Node, out[i].Addr = id[:8]+"-"+out[i].ID, id, state.Self.Addr()
+	}
+	return out
+}
+
+func (c *changes) phases(now int64) (out []operate.Change) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	phase := func(kind string, r *running) {
+		if r == nil {
+			return
+		}
+		done := r.total - r.left
+		out = append(out, operate.Change{Kind: kind, ID: fmt.Sprint("b", r.id), Slots: r.total, Done: done,
+			Percent: percent(float64(done), float64(r.total)), BeganMS: r.began, ETAMS: remaining(now-r.began, float64(done), float64(r.left))})
+	}
+	phase(changeOpen, c.open)
+	phase(changeRelease, c.release)
+	return out
+}
+
+// estimate says how far a transfer is and when it will be done. A taker learns what is
+// left of a slot with its first keys; slots of which it knows nothing are taken to be
+// like those that are done.
+func estimate(e *operate.Change) {
+	if e.Left == 0 && e.Done > 0 {
+		e.Left = int64(float64(e.Keys) / float64(e.Done) * float64(e.Slots-e.Done))
+	}
+	if e.Left > 0 {
+		e.Percent = percent(float64(e.Keys), float64(e.Keys+e.Left))
+	} else {
+		e.Percent = percent(float64(e.Done), float64(e.Slots))
+	}
+	switch {
+	case e.Done >= e.Slots && e.Left == 0:
+		e.ETAMS = 0
+	case e.Left > 0 && e.Rate > 0 && !e.Paused:
+		e.ETAMS = int64(float64(e.Left) / e.Rate * 1000)
+	}
+}
+
+func percent(done, total float64) float64 {
+	if total <= 0 {
+		return 0
+	}
+	return 100 * done / total
+}
+
+// remaining is what is left of a time, in ms, if the rest goes on like what is done;
+// -1 if nothing is done.
+func remaining(spent int64, done, left float64) int64 {
+	switch {
+	case left <= 0:
+		return 0
+	case done <= 0:
+		return -1
+	}
+	return int64(float64(spent) * left / done)
+}

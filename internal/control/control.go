@@ -1,0 +1,216 @@
+// Package control owns a node's answers to operators, the command RING, and the state
+// that exists for them: pins, the weight set at run time, events and running changes.
+// The values of the replies are in package operate, which the command line shares.
+//
+// It never builds a View or changes a member's entry; it asks the node to. Any
+// goroutine may call it. DESIGN.md says which file does what.
+package control
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/membership"
+	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/textfile"
+	"github.com/ringcache/ringcache/internal/topology"
+	"github.com/ringcache/ringcache/stats"
+)
+
+// Node is what the service asks of the node around it.
+type Node interface {
+	View() *topology.View
+	State() State
+	// Place makes the View that these members would have.
+	Place(members []topology.Member) (*topology.View, error)
+	// Rebuild makes a new View because the pins have changed; in the background unless wait.
+	Rebuild(wait bool)
+	// FillFigures adds what only the node knows; with probe it also tries its links.
+	FillFigures(f *operate.Figures, probe bool)
+	SetWeight(weight float64) error
+	// Stay makes the next stop hand nothing over, and ForgetEntries leave no entries behind.
+	Stay()
+	ForgetEntries()
+}
+
+// State is a snapshot of the node.
+type State struct {
+	View                 *topology.View
+	Peers                []membership.Peer // the health of the members, with those that died lately
+	Self                 topology.Member
+	Sessions             stats.Sessions
+	Standalone, Draining bool
+
+	// The gradual change that is under way: "join", "drain", "weight" or "" for none;
+	// when it began, and the member that goes first, if any.
+	Change     string
+	Began      time.Time
+	WaitingFor topology.NodeID
+}
+
+// Options are the parts of a node that the service reads and steers.
+type Options struct {
+	ID       topology.NodeID
+	Cluster  string
+	DataDir  string // keeps the pins; "" for none
+	Engine   *engine.Engine
+	Barrier  *handoff.Runner
+	Transfer *handoff.Transfer
+	Links    *link.Peers // not the barrier's, which must not wait; nil without a listener
+	Weight   *Weight
+	Shutdown func(reason string) // nil if the node may not end itself
+	Now      func() int64        // Unix ms
+	Logger   *slog.Logger
+}
+
+// Service answers operators for one node.
+type Service struct {
+	o       Options
+	node    Node
+	ctx     context.Context // ends with the node
+	started int64           // Unix ms
+	pins    pinBoard
+	events  eventLog
+	changes changes
+	freeze  freeze
+}
+
+// New returns the service of a node that lives until ctx ends.
+func New(ctx context.Context, node Node, o Options) *Service {
+	s := &Service{o: o, node: node, ctx: ctx, started: o.Now()}
+	if err := s.pins.open(fileIn(o.DataDir, pinFile)); err != nil {
+		o.Logger.Warn("cannot read the saved pins; the other members will supply theirs", "error", err)
+	}
+	return s
+}
+
+// Run exchanges pins and follows running changes until the node ends.
+func (s *Service) Run() {
+	var wg sync.WaitGroup
+	wg.Go(s.pinLoop) // ends with s.ctx
+	s.changeLoop()
+	wg.Wait()
+}
+
+// replyError is an error that is sent as it is; any other gets the code ERR.
+type replyError string
+
+func (e replyError) Error() string { return string(e) }
+
+const (
+	errSyntax     replyError = "ERR syntax error"
+	errNotInteger replyError = "ERR value is not an integer or out of range"
+	errBadSlot    replyError = "ERR Invalid or out of range slot"
+	errSlotList   replyError = "ERR Invalid slot: give one, such as 5, or several, such as 5-9; the last is 16383"
+)
+
+// Execute appends the reply to a subcommand of RING, to RC.RING or to RC.PINS. The caller
+// has checked the arity, and that the last two come from a peer.
+func (s *Service) Execute(cmd *command.Command, args [][]byte, w *resp.Writer) {
+	if cmd.ID == command.RingHelp {
+		lines := cmd.Parent.HelpLines()
+		w.Array(len(lines))
+		for _, l := range lines {
+			w.Simple(l)
+		}
+		return
+	}
+	words := make([]string, len(args)-1)
+	for i := range words {
+		words[i] = string(args[i+1])
+	}
+	reply, err := s.answer(cmd, words[0], words[1:])
+	write(w, reply, err)
+}
+
+// answer returns a value for write.
+func (s *Service) answer(cmd *command.Command, first string, args []string) (any, error) {
+	switch cmd.ID {
+	case command.RingStatus:
+		return s.status(), nil
+	case command.RingNodes:
+		return s.Nodes(), nil
+	case command.RingSlots:
+		return s.slots(args)
+	case command.RingPlan:
+		return s.plan(args)
+	case command.RingEvents:
+		return s.listEvents(args)
+	case command.RingChanges:
+		return s.allChanges(), nil
+	case command.RingPins:
+		return s.listPins(), nil
+	case command.RingPin:
+		return nil, s.pinRange(args[0], args[1])
+	case command.RingUnpin:
+		return s.unpinRange(args[0])
+	case command.RingGroup:
+		return s.group(args[0], args[1], args[2:])
+	case command.RingUngroup:
+		return s.ungroup(args[0])
+	case command.RingWeight:
+		if _, err := operate.ParseWeight(args[1]); err != nil {
+			return nil, err
+		}
+		return s.passOn(args[0], "WEIGHT", args[1])
+	case command.RingDrain:
+		return s.passOn(args[0], "DRAIN")
+	case command.RingStop:
+		return s.stop(strings.ToUpper(args[0]))
+	case command.RingMigrate:
+		return nil, s.migrateAll(args)
+	case command.RCRing:
+		return s.answerPeer(first, args)
+	case command.RCPins:
+		return s.pinsFromPeer(first, args)
+	}
+	return nil, replyError(fmt.Sprintf("ERR unknown subcommand '%.128s'. Try RING HELP.", first))
+}
+
+// write appends an error, OK for nil, another member's reply, or a value of package operate.
+func write(w *resp.Writer, reply any, err error) {
+	relayed, isRelayed := reply.(resp.Value)
+	switch {
+	case errors.As(err, new(replyError)):
+		w.Error(err.Error())
+	case err != nil:
+		w.Error("ERR " + err.Error())
+	case reply == nil:
+		w.Simple("OK")
+	case isRelayed:
+		w.Value(relayed)
+	default:
+		operate.Write(w, reply)
+	}
+}
+
+// hex is the form in which operators see the hash of a View and the digest of pins.
+func hex(hash uint64) string { return fmt.Sprintf("%016x", hash) }
+
+// fileIn is the path of a file in the data directory; "" without one.
+func fileIn(dir, name string) string {
+	if dir == "" {
+		return ""
+	}
+	return filepath.Join(dir, name)
+}
+
+func writeJSON(path string, v any) error {
+	text, err := json.MarshalIndent(v, "", " ")
+	if err != nil {
+		return err
+	}
+	return textfile.Replace(path, append(text, '\n'))
+}

@@ -1,0 +1,144 @@
+package control
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/ringcache/ringcache/internal/membership"
+	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/topology"
+)
+
+// maxEvents is how many events a node keeps; the oldest give way.
+const maxEvents = 1024
+
+// defaultEvents is how many EVENTS lists without a count.
+const defaultEvents = 32
+
+// eventLog keeps the latest events of this process.
+type eventLog struct {
+	mu   sync.Mutex
+	last int64                     // ID of the latest
+	ring [maxEvents]*operate.Event // by ID modulo maxEvents
+}
+
+// add notes an event at a time in ms; m is whom it is about, nil for the cluster.
+func (l *eventLog) add(at int64, kind string, m *topology.Member, text string) {
+	e := &operate.Event{AtMS: at, Kind: kind, Text: text}
+	if m != nil {
+		e.Node, e.Addr = m.ID.String(), m.Addr()
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.last++
+	e.ID = l.last
+	l.ring[e.ID%maxEvents] = e
+}
+
+// since lists the events behind an ID that are still known, count of them at most,
+// the latest; the oldest first.
+func (l *eventLog) since(id int64, count int) []operate.Event {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	first := max(id+1, l.last-maxEvents+1, l.last-int64(count)+1, 1)
+	out := []operate.Event{}
+	for i := first; i <= l.last; i++ {
+		out = append(out, *l.ring[i%maxEvents])
+	}
+	return out
+}
+
+// Event records something about a member, or about the cluster if m is nil.
+func (s *Service) Event(kind string, m *topology.Member, text string) {
+	s.events.add(s.o.Now(), kind, m, text)
+}
+
+// ownEvent records something about this node.
+func (s *Service) ownEvent(kind, text string) { s.Event(kind, new(s.node.State().Self), text) }
+
+// warn records something about this node and logs it.
+func (s *Service) warn(kind, text string) {
+	s.ownEvent(kind, text)
+	s.o.Logger.Warn(text)
+}
+
+// listEvents answers EVENTS [count | SINCE id].
+func (s *Service) listEvents(args []string) (any, error) {
+	since, count, ok := int64(0), int64(defaultEvents), true
+	switch {
+	case len(args) == 2 && strings.EqualFold(args[0], "since"):
+		since, ok = resp.ParseInt([]byte(args[1]))
+		count = maxEvents
+	case len(args) == 1:
+		count, ok = resp.ParseInt([]byte(args[0]))
+	case len(args) > 1:
+		return nil, errSyntax
+	}
+	if !ok || since < 0 || count < 0 {
+		return nil, errNotInteger
+	}
+	return s.events.since(since, int(min(count, maxEvents))), nil
+}
+
+// ViewChanged records the differences between two Views and between the health of their
+// members, and has pins exchanged with the processes that are new.
+func (s *Service) ViewChanged(old, now *topology.View, oldPeers, peers []membership.Peer) {
+	if old.Hash() != now.Hash() {
+		s.noteMembers(old, now, byID(peers))
+	}
+	before := byID(oldPeers)
+	for i := range peers {
+		p := &peers[i]
+		if was := before[p.ID]; was != nil && healthWord(was) != healthWord(p) {
+			s.Event("health", &p.Member, fmt.Sprintf("%s, was %s", healthWord(p), healthWord(was)))
+		}
+	}
+}
+
+// noteMembers records who came, went and changed, and how many slots move.
+func (s *Service) noteMembers(old, now *topology.View, peers map[topology.NodeID]*membership.Peer) {
+	c := topology.Diff(old, now)
+	for _, id := range c.Joined {
+		i, _ := now.Index(id)
+		m := now.Member(i)
+		s.pins.exchangeWith(id)
+		s.Event("member", m, "is a member now, "+m.State.String())
+	}
+	for _, id := range c.Left {
+		i, _ := old.Index(id)
+		what := "has left"
+		if p := peers[id]; p != nil && p.Health == membership.Dead {
+			what = operate.TextDead
+		}
+		s.Event("member", old.Member(i), what)
+	}
+	for _, id := range c.Changed {
+		i, _ := old.Index(id)
+		j, _ := now.Index(id)
+		a, b := old.Member(i), now.Member(j)
+		if a.Boot != b.Boot {
+			s.pins.exchangeWith(id)
+			s.Event("member", b, "has restarted")
+		}
+		if a.State != b.State {
+			s.Event("state", b, fmt.Sprintf("%s, was %s", b.State, a.State))
+		}
+		switch {
+		case b.Weighing() && !a.Weighing():
+			s.Event("weight", b, fmt.Sprintf("weight %g, was %g: in steps", b.Weight, b.OldWeight))
+		case a.Weighing() && !b.Weighing() && b.State == topology.Active:
+			s.Event("weight", b, fmt.Sprintf("weight %g in all slots", b.Weight))
+		case a.Weight != b.Weight:
+			s.Event("weight", b, fmt.Sprintf("weight %g, was %g", b.Weight, a.Weight))
+		}
+	}
+	moved := 0
+	for _, m := range c.Moves {
+		moved += int(m.Last-m.First) + 1
+	}
+	if moved > 0 {
+		s.Event("view", nil, fmt.Sprintf("view %s: %d slots change their owner, %d members", hex(now.Hash()), moved, now.Len()))
+	}
+}

@@ -1,0 +1,122 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/topology"
+)
+
+const (
+	// GatherWait bounds a question to all members, gatherParallel how many are
+	// asked at a time.
+	GatherWait     = 800 * time.Millisecond
+	gatherParallel = 32
+)
+
+// askMember sends RC.RING to a member. This node answers itself without a link.
+func (s *Service) askMember(m *topology.Member, args ...string) (resp.Value, error) {
+	if m.ID == s.o.ID {
+		var w resp.Writer
+		reply, err := s.answerPeer(args[0], args[1:])
+		write(&w, reply, err)
+		v, _, err := new(resp.ReplyParser).Next(w.Buf, nil)
+		return v, err
+	}
+	if s.o.Links == nil {
+		return resp.Value{}, fmt.Errorf("%w: this node has no links to others", errs.ErrUnavailable)
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, GatherWait)
+	defer cancel()
+	return s.o.Links.Do(ctx, m.Addr(), resp.AppendCommandStrings(nil, append([]string{"RC.RING"}, args...)...))
+}
+
+// forEach calls f for all members, so many at a time, and waits for the calls.
+func forEach(members []topology.Member, parallel int, f func(i int, m *topology.Member)) {
+	var wg sync.WaitGroup
+	room := make(chan struct{}, parallel)
+	for i := range members {
+		room <- struct{}{}
+		wg.Go(func() { // ends with f
+			f(i, &members[i])
+			<-room
+		})
+	}
+	wg.Wait()
+}
+
+// gather asks all members and returns their answers in the order of the View; nil for
+// a member that gave none, or an error.
+func (s *Service) gather(v *topology.View, args ...string) []*resp.Value {
+	out := make([]*resp.Value, v.Len())
+	forEach(v.Members(), gatherParallel, func(i int, m *topology.Member) {
+		reply, err := s.askMember(m, args...)
+		if err = errors.Join(err, reply.Err()); err != nil {
+			s.o.Logger.Debug("a member does not answer", "peer", m.Addr(), "what", args[0], "error", err)
+			return
+		}
+		out[i] = &reply
+	})
+	return out
+}
+
+// passOn sends an order to the member that it concerns: only a node changes its own entry.
+func (s *Service) passOn(name string, args ...string) (any, error) {
+	m, err := operate.FindMember(s.node.View(), name)
+	if err != nil {
+		return nil, err
+	}
+	reply, err := s.askMember(m, args...)
+	if err != nil {
+		return nil, replyError("RCUNAVAILABLE the node at " + m.Addr() + " did not answer: " + err.Error())
+	}
+	return reply, nil
+}
+
+// answerPeer answers RC.RING <what> [<arg> ...]: this node's part of a RING command.
+func (s *Service) answerPeer(what string, args []string) (any, error) {
+	switch {
+	case what == "FIGURES":
+		return s.figures(len(args) > 0), nil
+	case what == "CHANGES":
+		return s.ownChanges(), nil
+	case what == "SLOTS":
+		return string(s.packSlots()), nil
+	case what == "WEIGHT" && len(args) == 1:
+		return nil, s.setWeight(args[0])
+	case what == "DRAIN":
+		return nil, s.drain()
+	case what == "MIGRATE" && len(args) > 0:
+		return nil, s.migrate(args)
+	case (what == "FREEZE" || what == "THAW" || what == "STOP") && len(args) == 2:
+		return s.stopPhase(what, args[0], args[1]), nil
+	case what == "LOSS" && len(args) == 2:
+		m, _ := operate.FindMember(s.node.View(), args[0]) // if it is gone, the event is about the cluster
+		s.Event(operate.EventLoss, m, args[1])
+		return nil, nil
+	}
+	return nil, fmt.Errorf("this node does not know RC.RING %.32s", what)
+}
+
+// ReportLoss puts what this node's drain leaves behind into the events of all members.
+func (s *Service) ReportLoss(text string) { s.gather(s.node.View(), "LOSS", s.o.ID.String(), text) }
+
+// drain does what SIGTERM does.
+func (s *Service) drain() error {
+	switch {
+	case s.o.Shutdown == nil:
+		return errors.New("this node belongs to another program, which has to drain it")
+	case s.node.State().Standalone:
+		return errors.New("this node stands alone: there is nobody to take its slots over")
+	}
+	s.ownEvent("drain", "is asked to hand everything over and leave")
+	s.o.Logger.Info("drain requested by a client")
+	s.o.Shutdown("RING DRAIN")
+	return nil
+}

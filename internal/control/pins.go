@@ -1,0 +1,145 @@
+package control
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/ring"
+	"github.com/ringcache/ringcache/internal/topology"
+)
+
+// Pins returns the pins of a View of these members.
+func (s *Service) Pins(members []topology.Member) []ring.Pin {
+	records, _ := s.pins.now()
+	return topology.ResolvePins(records, members)
+}
+
+// PinnedHere tells whether a slot is pinned to this node.
+func (s *Service) PinnedHere() bool {
+	records, _ := s.pins.now()
+	return slices.ContainsFunc(records, func(r topology.PinRecord) bool { return slices.Contains(r.Nodes, s.o.ID) })
+}
+
+// pin writes pins and adopts the View that follows. No nodes: the slots are not
+// pinned any more.
+func (s *Service) pin(slots []uint16, nodes []topology.NodeID, group string) {
+	s.pins.write(s.o.ID, s.o.Now(), slots, nodes, group)
+	s.node.Rebuild(true)
+}
+
+// listPins lists the pins with those who own the slots now.
+func (s *Service) listPins() []operate.Pin {
+	records, _ := s.pins.now()
+	v := s.node.View()
+	out := []operate.Pin{}
+	for i := range records {
+		r := &records[i]
+		if len(r.Nodes) == 0 {
+			continue
+		}
+		p := operate.Pin{Slot: int(r.Slot), Group: r.Group, By: r.Writer.String(), AtMS: int64(r.Stamp)}
+		for _, id := range r.Nodes {
+			p.Nodes = append(p.Nodes, id.String())
+		}
+		if m := v.OwnerMember(r.Slot); m != nil {
+			p.Owner = m.ID.String()
+		}
+		out = append(out, p)
+	}
+	return out
+}
+
+// slotList reads "5" or "5-9".
+func slotList(text string) (first, last uint16, ok bool) {
+	if from, to, ranged := strings.Cut(text, "-"); ranged {
+		return slotRange(from, to)
+	}
+	return slotRange(text, text)
+}
+
+// pinRange answers PIN <slots> <node>.
+func (s *Service) pinRange(list, name string) error {
+	first, last, ok := slotList(list)
+	if !ok {
+		return errSlotList
+	}
+	m, err := operate.FindMember(s.node.View(), name)
+	if err != nil {
+		return err
+	}
+	var slots []uint16
+	for slot := first; slot <= last; slot++ {
+		slots = append(slots, slot)
+	}
+	s.pin(slots, []topology.NodeID{m.ID}, "")
+	s.Event("pins", m, fmt.Sprintf("slots %d-%d are pinned to it", first, last))
+	s.o.Logger.Info("slots pinned by a client", "first", first, "last", last, "to", m.Addr())
+	return nil
+}
+
+// unpinRange answers UNPIN <slots> with the number of slots that were pinned.
+func (s *Service) unpinRange(list string) (int, error) {
+	first, last, ok := slotList(list)
+	if !ok {
+		return 0, errSlotList
+	}
+	return s.unpin(slices.DeleteFunc(s.pins.slots(""), func(slot uint16) bool { return slot < first || slot > last })), nil
+}
+
+func (s *Service) unpin(slots []uint16) int {
+	if len(slots) > 0 {
+		s.pin(slots, nil, "")
+		s.Event("pins", nil, fmt.Sprintf("%d slots are not pinned any more", len(slots)))
+		s.o.Logger.Info("slots unpinned by a client", "slots", len(slots))
+	}
+	return len(slots)
+}
+
+// group answers GROUP <name> <node>[,<node>...] <tag> [<tag> ...] with the number
+// of slots that the tags lie in. It replaces a group of the same name.
+func (s *Service) group(name, members string, tags []string) (int, error) {
+	var nodes []topology.NodeID
+	var faults []string
+	for text := range strings.SplitSeq(members, ",") {
+		m, err := operate.FindMember(s.node.View(), text)
+		if err != nil {
+			faults = append(faults, err.Error())
+			continue
+		}
+		nodes = append(nodes, m.ID)
+	}
+	r := topology.PinRecord{Group: name, Nodes: nodes}
+	if err := r.Validate(); err != nil {
+		faults = append(faults, strings.TrimPrefix(err.Error(), "pin of slot 0: "))
+	}
+	if name == "" {
+		faults = append(faults, "a group needs a name")
+	}
+	if len(faults) > 0 {
+		return 0, errors.New(strings.Join(faults, "; "))
+	}
+	taken := map[uint16]bool{}
+	for _, tag := range tags {
+		taken[ring.Slot([]byte(tag))] = true
+	}
+	slots := slices.Sorted(maps.Keys(taken))
+	if gone := slices.DeleteFunc(s.pins.slots(name), func(slot uint16) bool { return taken[slot] }); len(gone) > 0 {
+		s.pins.write(s.o.ID, s.o.Now(), gone, nil, "")
+	}
+	s.pin(slots, nodes, name)
+	s.Event("pins", nil, fmt.Sprintf("group %s: %d slots are pinned to %d nodes", name, len(slots), len(nodes)))
+	s.o.Logger.Info("group of nodes set by a client", "group", name, "slots", len(slots), "nodes", len(nodes))
+	return len(slots), nil
+}
+
+// ungroup answers UNGROUP <name> with the number of slots that the group had.
+func (s *Service) ungroup(name string) (int, error) {
+	if name == "" {
+		return 0, errors.New("a group has a name")
+	}
+	return s.unpin(s.pins.slots(name)), nil
+}

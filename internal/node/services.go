@@ -1,0 +1,165 @@
+package node
+
+import (
+	"time"
+
+	"github.com/ringcache/ringcache/internal/control"
+	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/info"
+	"github.com/ringcache/ringcache/internal/introspect"
+	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/topology"
+	"github.com/ringcache/ringcache/stats"
+)
+
+// This file connects the node with the two services that answer on its behalf:
+// introspect for Redis's tools, and control for operators.
+
+func (n *Node) openIntrospect() {
+	o := &n.o
+	n.introspect, n.Recorder = introspect.New(introspect.Options{
+		Node: host{n}, Engine: n.eng, Notifier: n.track.Notifier, Transfer: n.transfer, Scripts: o.Scripts,
+		Identity:    stats.Server{ID: n.id.String(), Version: o.Version, Zone: o.Zone, Port: int(o.Port)},
+		Diagnostics: o.Diagnostics, Protected: len(o.Secret) == 0, Password: o.Password, MaxClients: o.MaxClients, MirrorReads: o.MirrorReads,
+		Now: func() time.Time { return time.UnixMilli(n.clock.millis()) }, Done: n.ctx.Done(), Logger: n.log,
+	})
+}
+
+func (n *Node) openControl() {
+	o := control.Options{ID: n.id, Cluster: n.o.Cluster, DataDir: n.o.DataDir, Engine: n.eng, Barrier: n.barrier, Transfer: n.transfer,
+		Links: n.casts.links, Weight: n.weight.Weight, Now: n.clock.millis, Logger: n.log}
+	if n.o.OnShutdown != nil {
+		o.Shutdown = n.shutdown
+	}
+	n.control = control.New(n.ctx, host{n}, o)
+}
+
+// Introspect gives access to the node's figures.
+func (n *Node) Introspect() *introspect.Service { return n.introspect }
+
+// Info is the text of INFO with every section.
+func (n *Node) Info() string { return n.introspect.Info("everything") }
+
+func callerOf(s Session) introspect.Caller {
+	_, peer := s.Attachment().(*peerSession)
+	return introspect.Caller{Addr: s.RemoteAddr(), ReadOnly: s.ReadOnly(), Native: peer || s.TriesAgain()}
+}
+
+// countedSlots resets the statistics of a slot whenever the node begins to serve it.
+type countedSlots struct {
+	*handoff.Transfer
+	rec *introspect.Recorder
+}
+
+func (c countedSlots) SetServing(slot uint16, on bool) {
+	if on {
+		c.rec.ResetSlot(slot)
+	}
+	c.Transfer.SetServing(slot, on)
+}
+
+// host implements introspect.Node and control.Node, which document its methods.
+type host struct{ *Node }
+
+func (n host) Topology() *introspect.Topology { return n.pub.Load().topology }
+
+func (n host) Linked() []string {
+	if n.peers == nil {
+		return nil
+	}
+	return n.peers.Addrs()
+}
+
+func (n host) Meet(addr string) bool {
+	if n.membership() == nil {
+		return false
+	}
+	n.meet(addr)
+	return true
+}
+
+func (n host) State() control.State {
+	p, r := n.pub.Load(), n.Ramp()
+	return control.State{View: p.view, Peers: p.snap.Members, Self: n.selfMember(), Sessions: n.introspect.Sessions(),
+		Standalone: n.membership() == nil, Draining: n.draining.Load(), Change: r.What, Began: r.Started, WaitingFor: r.WaitingFor}
+}
+
+func (n host) Place(members []topology.Member) (*topology.View, error) {
+	return topology.NewView(n.o.Params, n.place, members, n.control.Pins(members))
+}
+
+func (n host) Rebuild(wait bool) {
+	if wait {
+		n.rebuild()
+		return
+	}
+	select {
+	case n.news <- struct{}{}:
+	default: // viewLoop has not taken the last signal yet and will see this too
+	}
+}
+
+func (n host) FillFigures(f *operate.Figures, probe bool) {
+	f.DrainLimitMS, f.KeepsEntries, f.CopiesMissing = max(n.o.Steps.DrainTimeout.Milliseconds(), 1), n.o.Engine.File != "", n.copiesMissing()
+	if probe {
+		f.Unreached = prober{n.Node}.unreached()
+	}
+}
+
+func (n host) FillStats(st *stats.Node, want info.Selection) {
+	c := &st.Clients
+	c.Waiting, c.Watching, c.WatchedKeys = n.waiting.Load(), n.watchers.Load(), n.watchedKeys.Load()
+	c.MessagesSent, c.MessagesDropped = uint64(n.casts.sent.Load()), uint64(n.casts.dropped.Load())
+	if m := n.membership(); m != nil {
+		st.Cluster.GossipSent, st.Cluster.GossipReceived = m.Messages()
+	}
+	if want["Cluster"] || want["Peers"] {
+		st.Member, st.Handoff = n.memberStats(), n.handoffStats()
+		n.control.FillStats(st)
+	}
+	if want["Replication"] {
+		st.Replication = n.replicationStats()
+	}
+}
+
+func (n host) memberStats() stats.Member {
+	self := n.selfMember()
+	m := stats.Member{State: self.State.String(), Presence: self.Presence(),
+		Rechecks: uint64(n.gate.looks.Load()), RechecksFailed: n.barrier.Counts().Suspensions}
+	m.SlotsOpening, m.SlotsReleasing = n.barrier.Progress()
+	if why := n.degraded.Load(); why != nil {
+		m.Degraded = *why
+	}
+	return m
+}
+
+func (n host) handoffStats() stats.Handoff {
+	f, c := n.transfer.Figures(), n.barrier.Counts()
+	h := stats.Handoff{
+		ImportingSlots: f.Windows, ExportedSlots: f.Exported,
+		PulledKeys: f.Pulled, PullMisses: f.Missed, PullTimeouts: f.Timeouts, PullFailures: f.Failures, PullShare: n.missPressure(),
+		TransferredKeys: f.Moved, TransferredBytes: f.MovedBytes, GivenKeys: f.Given, GivenBytes: f.GivenBytes,
+		ReturnKeptSlots: c.Returned, ReturnDroppedSlots: c.Unreturned, FadingSlots: c.Fading, Dropped: map[string]uint64{},
+	}
+	h.ChangeLogKeys, h.ChangeLogLimit, _ = n.eng.Listed()
+	for why, keys := range f.Dropped {
+		name, _ := handoff.Reason(why).Explain()
+		h.Dropped[name] = keys
+	}
+	return h
+}
+
+func (n host) replicationStats() stats.Replication {
+	in, c := n.copies.receiver.Figures(), n.barrier.Counts()
+	r := stats.Replication{Replicas: n.o.Replicas, HeldSlots: in.Slots, Stored: in.Stored, Refused: in.Refused, Gaps: in.Gaps,
+		Reads: n.copies.reads.Load(), Takeovers: c.TakenOver, KeptSlots: c.Kept}
+	if n.copies.streams != nil {
+		out := n.copies.streams.Figures()
+		r.Resyncs, r.Lost = out.Resyncs, out.Lost
+		for _, t := range out.Targets {
+			r.Targets = append(r.Targets, stats.Target{Addr: t.Addr, Slots: t.Slots, Complete: t.Full,
+				LagKeys: t.LagKeys, Lag: time.Duration(t.LagMs) * time.Millisecond, Sent: t.Sent, Filled: t.Filled})
+		}
+	}
+	return r
+}

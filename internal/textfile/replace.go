@@ -1,0 +1,23 @@
+package textfile
+
+import (
+	"errors"
+	"os"
+)
+
+// Replace writes a file under another name and renames it, so that a crash or a power
+// failure leaves the old content or the new, never a part.
+func Replace(path string, text []byte) error {
+	tmp := path + ".new"
+	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(text); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(tmp, path)
+}
