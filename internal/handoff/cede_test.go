@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-var slot0 = []Range{{0, 0}}
+var slot0 = []Range{{First: 0, Last: 0}}
 
 // giver is node 0 with content in slot 0, which it serves; its targets then name
 // node 1 the owner.
@@ -102,7 +102,7 @@ func TestLegacyAskerHearsOnlyOfUsedSlots(t *testing.T) {
 	w.adopt(0, targets([]int{0}, []int{0, 0, 0}))
 	w.write(0, 1, true)
 	w.adopt(0, targets([]int{0, 1}, []int{1, 1, 1}))
-	v, _ := w.barriers[0].Release(Request{From: Peer{nodeID(1), 1}, Ranges: []Range{{0, 2}}, Last: true, Legacy: true})
+	v, _ := w.barriers[0].Release(Request{From: Peer{nodeID(1), 1}, Ranges: []Range{{First: 0, Last: 2}}, Last: true, Legacy: true})
 	if FormatRanges(v.Served) != "1" || v.Report != nil || w.barriers[0].Counts().Exported != 0 {
 		t.Errorf("%+v", v)
 	}

@@ -54,7 +54,7 @@ func copied(t *testing.T) (*Barrier, *copySlots, *time.Time) {
 
 // release asks a node for slot 0 in the name of a process.
 func release(b *Barrier, asker Peer, last bool) {
-	b.Release(Request{From: asker, Ranges: []Range{{0, 0}}, Last: last})
+	b.Release(Request{From: asker, Ranges: []Range{{First: 0, Last: 0}}, Last: last})
 }
 
 // agreeAll gives node 0 the agreement of everybody that it asks.
@@ -65,7 +65,7 @@ func agreeAll(b *Barrier, served []Range) {
 }
 
 func TestCopiesBecomeContent(t *testing.T) {
-	all := []Range{{0, 0}}
+	all := []Range{{First: 0, Last: 0}}
 	for _, tc := range []struct {
 		name string
 		do   func(b *Barrier, now *time.Time)

@@ -6,13 +6,15 @@ import (
 	"math/bits"
 	"strconv"
 	"strings"
+
+	"github.com/ringcache/ringcache/internal/ring"
 )
 
 // MaxSlots is the number of slots of a cluster.
-const MaxSlots = 16384
+const MaxSlots = ring.Slots
 
 // Range is an inclusive range of slots.
-type Range struct{ First, Last uint16 }
+type Range = ring.Range
 
 // Set is a set of slots; the zero value is empty.
 type Set struct {
@@ -80,7 +82,7 @@ func (s *Set) Ranges() []Range {
 			out[n-1].Last = slot
 			return
 		}
-		out = append(out, Range{slot, slot})
+		out = append(out, Range{First: slot, Last: slot})
 	})
 	return out
 }
@@ -127,7 +129,7 @@ func ParseRanges(s string) ([]Range, error) {
 		if len(out) == MaxSlots {
 			return nil, fmt.Errorf("more than %d slot ranges", MaxSlots)
 		}
-		out = append(out, Range{uint16(a), uint16(b)})
+		out = append(out, Range{First: uint16(a), Last: uint16(b)})
 	}
 	return out, nil
 }

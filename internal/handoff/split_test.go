@@ -31,7 +31,7 @@ func (w *world) acknowledge(lose func() bool) {
 	for i, s := range w.slots {
 		for _, d := range s.declined {
 			if to := w.barriers[d.to.ID[19]-1]; to.self == d.to && !lose() {
-				to.Taken(w.barriers[i].self, []Range{{d.slot, d.slot}})
+				to.Taken(w.barriers[i].self, []Range{{First: d.slot, Last: d.slot}})
 			}
 		}
 		s.declined = nil

@@ -424,7 +424,7 @@ func TestTransferAll(t *testing.T) {
 		if g := p.giver.Figures(); g.Given != keys {
 			t.Errorf("%+v", g)
 		}
-		if len(p.told) != 1 || p.told[0] != (Range{p.slot, p.slot}) {
+		if len(p.told) != 1 || p.told[0] != (Range{First: p.slot, Last: p.slot}) {
 			t.Errorf("the source was told of %v", p.told)
 		}
 	})

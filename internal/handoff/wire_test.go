@@ -53,10 +53,10 @@ func answerIn(reply []byte) (Answer, error) {
 }
 
 func TestParseRequest(t *testing.T) {
-	from, some := Peer{nodeID(1), 7}, []Range{{1, 2}}
+	from, some := Peer{nodeID(1), 7}, []Range{{First: 1, Last: 2}}
 	for words, want := range map[string]*Request{
 		"PREPARE BOOT 7 REPORT 3 PULL 7 3 = LATER 5": {From: from, Ask: 3, Ranges: some, Pull: some},
-		"BOOT 7 RETURN 6 AWAY 1 2 PULL 7 3 2":        {From: from, Ask: 3, Ranges: some, Last: true, Pull: []Range{{2, 2}}, Legacy: true},
+		"BOOT 7 RETURN 6 AWAY 1 2 PULL 7 3 2":        {From: from, Ask: 3, Ranges: some, Last: true, Pull: []Range{{First: 2, Last: 2}}, Legacy: true},
 		"BOOT":                                       nil, "REPORT x": nil, "PULL 7 3 9-1": nil,
 	} {
 		q, err := ParseRequest(from.ID, bytes.Fields([]byte("RC.RELEASE view 1-2 id "+words)))

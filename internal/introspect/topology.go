@@ -87,7 +87,7 @@ func (t *Topology) ranges() []topology.OwnedRange {
 		return r
 	}
 	self, _ := t.view.Index(t.self)
-	return []topology.OwnedRange{{First: 0, Last: ring.Slots - 1, Owner: self}}
+	return []topology.OwnedRange{{Range: ring.Range{Last: ring.Slots - 1}, Owner: self}}
 }
 
 // writeSlots writes CLUSTER SLOTS: [first, last, [host, port, id, metadata]].

@@ -33,7 +33,7 @@ func OwnAddress(ctx context.Context, d Discovery, log *slog.Logger) string {
 			told = time.Now()
 			log.Warn("not ready: waiting for a network that leads to the seeds", "why", err)
 		}
-		if !sleep(ctx, mostPause/2) {
+		if !sleep(ctx, maxPause/2) {
 			break
 		}
 	}
@@ -66,7 +66,7 @@ func routeToSeeds(ctx context.Context, d Discovery) (ip net.IP, last error) {
 	return ip, last
 }
 
-// networkDown tells whether a failure to find a route is this machine's own.
+// networkDown reports whether a failure to find a route is this machine's own.
 func networkDown(err error, addrs []localAddress) bool {
 	return errors.Is(err, syscall.ENETUNREACH) ||
 		err != nil && !slices.ContainsFunc(addrs, func(a localAddress) bool { return a.ip.IsGlobalUnicast() && !a.onBridge() })
@@ -128,7 +128,7 @@ type OwnName struct {
 	Bind string // the gossip address, ip:port
 	// Lookup resolves a name, like net.Resolver.LookupNetIP.
 	Lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
-	// LeadsHere tells whether this very process answers at an address that is not
+	// LeadsHere reports whether this very process answers at an address that is not
 	// the machine's, as it does behind a port mapping.
 	LeadsHere func(context.Context, netip.Addr) bool
 	Wait      time.Duration
@@ -158,7 +158,7 @@ func (n OwnName) Resolve(ctx context.Context) (string, error) {
 			}
 			n.Logger.Warn("not ready: waiting until the advertised name leads to this node", "name", n.Host, "why", err, "limit", n.Wait.String())
 		}
-		if !sleep(ctx, mostPause/2) {
+		if !sleep(ctx, maxPause/2) {
 			return "", ctx.Err()
 		}
 	}

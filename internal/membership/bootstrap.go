@@ -19,8 +19,8 @@ const (
 	// look at one that was about to start.
 	firstRound = time.Second
 	// The pause between rounds is a tenth of the time spent, within these bounds.
-	leastPause = 100 * time.Millisecond
-	mostPause  = time.Second
+	minPause = 100 * time.Millisecond
+	maxPause = time.Second
 	// remindEvery is how often the log repeats why a node still waits.
 	remindEvery = 10 * time.Second
 )
@@ -78,7 +78,7 @@ func (b Bootstrap) Run(ctx context.Context) (joined bool, err error) {
 			b.Logger.Warn("not ready: still trying to join the cluster", "why", failed.Error())
 		}
 		last = failed
-		sleep(ctx, min(max(time.Since(began)/10, leastPause), mostPause))
+		sleep(ctx, min(max(time.Since(began)/10, minPause), maxPause))
 		if limit = max(b.Timeout, remindEvery); !b.KeepTrying {
 			limit = b.Timeout - time.Since(began)
 		}
@@ -109,7 +109,7 @@ func (b Bootstrap) round(ctx context.Context, limit time.Duration) (joined bool,
 	return false, failed
 }
 
-// mayFound tells whether to start alone when no seed has answered for so long.
+// mayFound reports whether to start alone when no seed has answered for so long.
 func (b Bootstrap) mayFound(e *seedsError, quiet time.Duration) bool {
 	switch {
 	case !e.own, e.answered(), e.outcomes == seedNoRoute && b.KeepTrying:
@@ -128,7 +128,7 @@ func (b Bootstrap) giveUp(e *seedsError) error {
 		b.Timeout, e, b.Self.Addr())
 }
 
-// sleep waits for d or the end of ctx, and tells whether ctx goes on.
+// sleep waits for d or the end of ctx, and reports whether ctx goes on.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

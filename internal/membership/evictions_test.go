@@ -109,7 +109,7 @@ func strikeRaw(t *testing.T, n int, seed uint64, tr trouble) (leaves int, broken
 // that, the table of TestSimEvictions would compare nothing.
 func TestMemberlistAloneEvicts(t *testing.T) {
 	evictions := 0
-	for seed := range uint64(12) {
+	for seed := uint64(0); seed < 12 && evictions == 0; seed++ {
 		n, _ := strikeRaw(t, 5, seed, trouble{troubles[1].name, 4 * time.Second, 5 * time.Second, troubles[1].begin, troubles[1].end})
 		evictions += n
 	}

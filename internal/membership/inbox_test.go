@@ -11,15 +11,15 @@ import (
 func TestInboxKeepsTheLatestPerNode(t *testing.T) {
 	in := newInbox()
 	for i := range 10 * maxNews { // far more than it holds, of few nodes
-		in.putNews(event{kind: evJoin, name: fmt.Sprint(i % 7)})
+		in.put(event{kind: evJoin, name: fmt.Sprint(i % 7)})
 	}
-	in.putNews(event{kind: evLeave, name: "3"})
+	in.put(event{kind: evLeave, name: "3"})
 	select {
 	case <-in.wake:
 	default:
 		t.Error("the policy was not woken")
 	}
-	evs, _, dropped := in.drain()
+	evs, dropped := in.drain()
 	if len(evs) != 7 || dropped != 0 {
 		t.Fatalf("%d events, %d dropped", len(evs), dropped)
 	}
@@ -32,7 +32,7 @@ func TestInboxKeepsTheLatestPerNode(t *testing.T) {
 			t.Errorf("event %d is %+v", i, ev)
 		}
 	}
-	if evs, _, _ := in.drain(); len(evs) != 0 {
+	if evs, _ := in.drain(); len(evs) != 0 {
 		t.Errorf("drained twice: %v", evs)
 	}
 }
@@ -40,13 +40,13 @@ func TestInboxKeepsTheLatestPerNode(t *testing.T) {
 func TestInboxIsBounded(t *testing.T) {
 	in := newInbox()
 	for i := range 2 * maxNews {
-		in.putNews(event{name: fmt.Sprint(i)})
-		in.putFailed(fmt.Sprint(i))
-		in.putAck(fmt.Sprint(i), time.Second)
-		in.putHint(topology.NodeID{1}, fmt.Sprint(i))
-		in.putCheck(topology.NodeID{byte(i), byte(i >> 8)})
+		in.put(event{kind: evJoin, name: fmt.Sprint(i)})
+		in.put(event{kind: evProbeFailed, name: fmt.Sprint(i)})
+		in.put(event{kind: evAck, name: fmt.Sprint(i), rtt: time.Second})
+		in.put(event{kind: evHint, id: topology.NodeID{1}, name: fmt.Sprint(i)})
+		in.put(event{kind: evCheck, id: topology.NodeID{byte(i), byte(i >> 8)}})
 	}
-	evs, _, dropped := in.drain()
+	evs, dropped := in.drain()
 	if want := maxNews + 4*maxAdvice; len(evs) != want || dropped != 10*maxNews-want {
 		t.Errorf("%d events, want %d; %d dropped", len(evs), want, dropped)
 	}

@@ -71,7 +71,7 @@ func story(seed uint64, healthy bool, look func(p *policy, now time.Time, acts [
 }
 
 func TestPolicyReplays(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(runs(20)) {
 		if a, b := story(seed, false, nil), story(seed, false, nil); !reflect.DeepEqual(a, b) {
 			t.Fatalf("seed %d: two runs differ", seed)
 		}
@@ -79,9 +79,9 @@ func TestPolicyReplays(t *testing.T) {
 }
 
 func TestPolicyNeverKillsWhoAnswers(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range uint64(runs(40)) {
 		for _, a := range story(seed, true, nil) {
-			if a.kind == actDead || a.kind == actDoubt {
+			if a.kind == actDead || a.kind == actGuardOn {
 				t.Fatalf("seed %d: %+v", seed, a)
 			}
 		}
@@ -90,7 +90,7 @@ func TestPolicyNeverKillsWhoAnswers(t *testing.T) {
 
 func TestPolicyInvariants(t *testing.T) {
 	deaths := 0
-	for seed := range uint64(30) {
+	for seed := range uint64(runs(30)) {
 		last := uint64(0)
 		story(seed, false, func(p *policy, now time.Time, acts []action) {
 			s := p.snapshot(now)
@@ -119,7 +119,7 @@ func TestPolicyInvariants(t *testing.T) {
 			for _, a := range acts {
 				if a.kind == actDead {
 					deaths++
-					if p.doubt == doubtHolding && !strings.Contains(a.text, "refuses") {
+					if p.guard == guardHolding && !strings.Contains(a.text, "refuses") {
 						t.Fatalf("seed %d: declared dead while in doubt: %s", seed, a.text)
 					}
 				}

@@ -86,7 +86,7 @@ func (r *seedResult) rejection() string {
 	return ""
 }
 
-// lockedOut tells whether a data port rejected this node and none accepted it. Gossip
+// lockedOut reports whether a data port rejected this node and none accepted it. Gossip
 // needs no TLS, so members that remember the address would still take the node in,
 // and then wait for answers that it cannot give.
 func lockedOut(results []seedResult) bool {
@@ -155,10 +155,7 @@ func (m *Membership) contact(ctx context.Context, seeds []string, found func(*se
 // since that seed is neither absent nor silent.
 func (m *Membership) exchange(ctx context.Context, gossip string) error {
 	done := make(chan error, 1)
-	m.start(func() { // ends within streamTimeout, or at Close
-		_, err := m.list.Join([]string{gossip})
-		done <- err
-	})
+	m.start(func() { done <- m.pushPull(gossip) })
 	why := "no answer"
 	select {
 	case err := <-done:
@@ -171,43 +168,27 @@ func (m *Membership) exchange(ctx context.Context, gossip string) error {
 	return fmt.Errorf("its data port answers, but not its gossip at %s (%s): open that port for TCP and UDP, and map it to the same number", gossip, why)
 }
 
-// rejoin exchanges state with one address twice. In the first exchange both
-// sides learn that the other holds them dead and contradict; only the second
-// carries what they say now.
+// rejoin exchanges state with one address twice. In the first exchange each side learns
+// that the other thinks it dead, and refutes that. The second carries the refutations.
 func (m *Membership) rejoin(gossip string) {
-	if _, err := m.list.Join([]string{gossip}); err != nil {
-		m.log.Debug("rejoin failed", "gossip", gossip, "error", err)
-		return
-	}
-	timer := time.NewTimer(secondLookAfter)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		if _, err := m.list.Join([]string{gossip}); err != nil {
-			m.log.Debug("rejoin failed", "gossip", gossip, "error", err)
-		}
-	case <-m.ctx.Done():
+	if m.pushPull(gossip) == nil && sleep(m.ctx, secondLookAfter) {
+		_ = m.pushPull(gossip) // the policy asks again if need be
 	}
 }
 
-// Exchange swaps state with the member at a gossip address, both ways and in the
-// background: for who sees that one of the two has missed news, which the periodic
-// exchange would bring seconds later. While maxRejoins are under way it does nothing.
+// pushPull exchanges state once. It ends within streamTimeout, or at Close.
+func (m *Membership) pushPull(gossip string) error {
+	_, err := m.list.Join([]string{gossip})
+	if err != nil {
+		m.log.Debug("state exchange failed", "gossip", gossip, "error", err)
+	}
+	return err
+}
+
+// Exchange swaps state with a member in the background, for a caller who sees that one
+// of the two has missed an update. It does nothing while maxRejoins are under way.
 func (m *Membership) Exchange(gossip string) {
-	select {
-	case m.rejoins <- struct{}{}:
-	default:
-		return
-	}
-	done := func() { <-m.rejoins }
-	if !m.start(func() { // ends within streamTimeout, or at Close
-		defer done()
-		if _, err := m.list.Join([]string{gossip}); err != nil {
-			m.log.Debug("exchange failed", "gossip", gossip, "error", err)
-		}
-	}) {
-		done()
-	}
+	m.background(m.rejoins, func() { _ = m.pushPull(gossip) })
 }
 
 // rejoinSeeds joins the seeds that are not members already.
@@ -226,12 +207,7 @@ func (m *Membership) rejoinSeeds() {
 			members[p.ID], known[p.Addr()] = p.Gossip, true
 		}
 	}
-	unknown := seeds[:0:0]
-	for _, s := range seeds[:min(len(seeds), MaxSeeds)] {
-		if !known[s] {
-			unknown = append(unknown, s)
-		}
-	}
+	unknown := slices.DeleteFunc(slices.Clone(seeds[:min(len(seeds), MaxSeeds)]), func(s string) bool { return known[s] })
 	results := m.contact(ctx, unknown, func(*seedResult) {})
 	m.warnRefusals(results)
 	for _, r := range results {

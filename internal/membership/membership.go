@@ -15,11 +15,7 @@ package membership
 
 import (
 	"context"
-	"log/slog"
-	"net"
 	"time"
-
-	"github.com/hashicorp/memberlist"
 
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -44,51 +40,6 @@ type Prober interface {
 	Contact(ctx context.Context, seed string) (gossip string, id topology.NodeID, err error)
 }
 
-// Options configure Start. Zero values mean the defaults given.
-type Options struct {
-	// Self is the own entry: ID, Boot, State, Weight, Zone, Host and Port. An
-	// empty Host means the gossip IP. Gossip is filled in.
-	Self topology.Member
-	// Cluster is the name that every member shares, at most 255 bytes; it
-	// labels every gossip packet.
-	Cluster string
-	// Secret encrypts gossip (AES-256 under a key derived by HKDF-SHA256).
-	// Empty means plain text: loopback only, the caller sees to that.
-	Secret []byte
-	// Bind is the gossip address ip:port, for TCP and, without TCPOnly, UDP; port 0
-	// picks one.
-	Bind string
-	// Advertise is the gossip address that peers are told: an IP or a host
-	// name (resolved once), with or without a port. Empty: that of Bind.
-	Advertise string
-	// Source is the IP that streams to peers leave from; nil: the system's choice.
-	// Packets over UDP leave from Bind.
-	Source net.IP
-
-	// TCPOnly sends gossip over TCP connections instead of UDP packets, where the
-	// network has no UDP. All members must do the same.
-	TCPOnly bool
-
-	ProbeInterval time.Duration // between gossip probes; default 1s
-	ProbeTimeout  time.Duration // of one gossip probe; default 500ms
-	SuspicionMult int           // default 4
-	HoldDown      time.Duration // how long a death is held; default 3s
-
-	Discovery Discovery // nil: no seeds
-	Prober    Prober    // required
-	// OnChange gets the latest snapshot after changes (the state at Start is no
-	// change: see Snapshot); several changes may come as one. It runs on a goroutine of membership's that does nothing
-	// else, so it may block; Close waits for it.
-	OnChange func(Snapshot)
-
-	Transport memberlist.Transport // for tests; nil: TCP and UDP on Bind
-	Now       func() time.Time     // the policy's clock; default time.Now
-	Seed      uint64               // of jitter; 0: taken from Self.Boot
-	Logger    *slog.Logger         // default: discards
-
-	record func(now time.Time, ev event, actions []action) // for tests: every step of the policy
-}
-
 // Health says what the policy believes about a peer.
 type Health uint8
 
@@ -101,16 +52,7 @@ const (
 )
 
 // String returns the name of the health in lower case.
-func (h Health) String() string {
-	switch h {
-	case Alive:
-		return "alive"
-	case Suspect:
-		return "suspect"
-	default:
-		return "dead"
-	}
-}
+func (h Health) String() string { return [...]string{"alive", "suspect", "dead"}[min(h, Dead)] }
 
 // Peer is one node of a Snapshot.
 type Peer struct {
@@ -128,7 +70,7 @@ type Peer struct {
 
 // Snapshot is the membership at one moment. It is immutable: do not modify
 // Members. Of several incarnations of one ID only the current one is listed.
-// A peer that left on its own will is absent; one that died is listed as Dead
+// A peer that left on purpose is absent; one that died is listed as Dead
 // for DeadListed.
 type Snapshot struct {
 	Members []Peer // sorted by ID, this node included, always Alive

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/ring"
@@ -106,7 +105,7 @@ func appendMeta(dst []byte, m *topology.Member, gossipIP string) []byte {
 	return dst
 }
 
-// metaDegraded tells whether a node says in its metadata that it is degraded.
+// metaDegraded reports whether a node says in its metadata that it is degraded.
 func metaDegraded(b []byte) bool { return len(b) > 1 && b[1]&flagDegraded != 0 }
 
 // checkMeta reports why m cannot be gossiped, if so. It reserves room for
@@ -130,10 +129,8 @@ func checkMeta(m *topology.Member, gossipIP string) error {
 		return fmt.Errorf("%w: host %q has %d bytes and zone %q has %d: together they may have %d; "+
 			"advertise an IP or a shorter name, or shorten the zone",
 			errs.ErrConfig, m.Host, len(m.Host), m.Zone, len(m.Zone), MaxMeta-fixed)
-	case len(m.Zone) > topology.MaxZone:
-		return fmt.Errorf("%w: zone %q has %d bytes, limit %d", errs.ErrConfig, m.Zone, len(m.Zone), topology.MaxZone)
 	case m.Weighing() && m.OldWeight != ring.RoundWeight(m.OldWeight):
-		return fmt.Errorf("%w: the old weight %v is no multiple of a millionth", errs.ErrConfig, m.OldWeight)
+		return fmt.Errorf("%w: the old weight %v is not a multiple of a millionth", errs.ErrConfig, m.OldWeight)
 	case m.Sequence>>(7*reservedSequence) != 0:
 		return fmt.Errorf("%w: sequence %d is out of range", errs.ErrConfig, m.Sequence)
 	}
@@ -143,29 +140,15 @@ func checkMeta(m *topology.Member, gossipIP string) error {
 // checkMember holds an entry to what every View accepts: one bad entry in a
 // snapshot would spoil the View of every node.
 func checkMember(m *topology.Member) error {
-	switch {
-	case m.ID.IsZero():
-		return fmt.Errorf("%w: the node ID is zero", errs.ErrConfig)
-	case m.State > topology.Left:
-		return fmt.Errorf("%w: unknown state %d", errs.ErrConfig, m.State)
-	case !(m.Weight >= 0 && m.Weight <= topology.MaxWeight):
-		return fmt.Errorf("%w: weight is %v, must be 0 to %d", errs.ErrConfig, m.Weight, topology.MaxWeight)
-	case !(m.OldWeight >= 0 && m.OldWeight <= topology.MaxWeight):
-		return fmt.Errorf("%w: old weight is %v, must be 0 to %d", errs.ErrConfig, m.OldWeight, topology.MaxWeight)
-	case !(m.Progress >= 0 && m.Progress <= 1):
-		return fmt.Errorf("%w: progress is %v, must be 0 to 1", errs.ErrConfig, m.Progress)
+	switch err := m.Validate(); {
+	case err != nil:
+		return fmt.Errorf("%w: %w", errs.ErrConfig, err)
 	case m.Host == "" || m.Port == 0:
 		return fmt.Errorf("%w: the data address %q is incomplete", errs.ErrConfig, m.Addr())
-	case !plain(m.Host) || !plain(m.Zone):
-		return fmt.Errorf("%w: host %q or zone %q contains spaces or control characters", errs.ErrConfig, m.Host, m.Zone)
+	case strings.ContainsFunc(m.Host+m.Zone, unicode.IsSpace):
+		return fmt.Errorf("%w: host %q or zone %q contains spaces", errs.ErrConfig, m.Host, m.Zone)
 	}
 	return nil
-}
-
-func plain(s string) bool {
-	return utf8.ValidString(s) && strings.IndexFunc(s, func(r rune) bool {
-		return unicode.IsSpace(r) || unicode.IsControl(r)
-	}) < 0
 }
 
 // decodeMeta reads the entry of the node that memberlist calls name at the

@@ -1,7 +1,7 @@
 package membership
 
 import (
-	"context"
+	"cmp"
 	"crypto/hkdf"
 	"crypto/sha256"
 	"errors"
@@ -10,16 +10,16 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"strconv"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
 	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/topology"
 )
 
 const (
-	resolveTimeout = 5 * time.Second // of Advertise, when it is a host name
+	resolveTimeout = 5 * time.Second // of one DNS lookup
 	streamTimeout  = 3 * time.Second // of memberlist's TCP exchanges
 	pushPullEvery  = 15 * time.Second
 	toTheDead      = 30 * time.Second // memberlist goes on gossiping to the dead
@@ -27,29 +27,61 @@ const (
 	gossipKeyInfo  = "ringcache gossip v1"
 )
 
+// Options configure Start. Zero values mean the defaults given.
+type Options struct {
+	// Self is the own entry: ID, Boot, State, Weight, Zone, Host and Port. An
+	// empty Host means the gossip IP. Gossip is filled in.
+	Self topology.Member
+	// Cluster is the name that every member shares, at most 255 bytes; it
+	// labels every gossip packet.
+	Cluster string
+	// Secret encrypts gossip (AES-256 under a key derived by HKDF-SHA256).
+	// Empty means plain text: loopback only, the caller sees to that.
+	Secret []byte
+	// Bind is the gossip address ip:port, for TCP and, without TCPOnly, UDP; port 0
+	// picks one.
+	Bind string
+	// Advertise is the IP at which peers reach the gossip port; OwnName finds it for a
+	// host name. Empty means the IP of Bind.
+	Advertise string
+	// Source is the IP that streams to peers leave from; nil: the system's choice.
+	// Packets over UDP leave from Bind.
+	Source net.IP
+
+	// TCPOnly sends gossip over TCP connections instead of UDP packets, where the
+	// network has no UDP. All members must do the same.
+	TCPOnly bool
+
+	ProbeInterval time.Duration // between gossip probes; default 1s
+	ProbeTimeout  time.Duration // of one gossip probe; default 500ms
+	SuspicionMult int           // default 4
+	HoldDown      time.Duration // how long a death is held; default 3s
+
+	Discovery Discovery // nil: no seeds
+	Prober    Prober    // required
+	// OnChange gets the latest snapshot after one or more changes, but not the one at
+	// Start. It has a goroutine of its own and may block; Close waits for it.
+	OnChange func(Snapshot)
+
+	Transport memberlist.Transport // for tests; nil: TCP and UDP on Bind
+	Now       func() time.Time     // the policy's clock; default time.Now
+	Seed      uint64               // of jitter; 0: taken from Self.Boot
+	Logger    *slog.Logger         // default: discards
+
+	record func(now time.Time, ev event, actions []action) // for tests: every step of the policy
+}
+
 // withDefaults returns o with defaults filled in, or all its faults at once.
 func (o Options) withDefaults() (Options, error) {
-	if o.ProbeInterval == 0 {
-		o.ProbeInterval = time.Second
-	}
-	if o.ProbeTimeout == 0 {
-		o.ProbeTimeout = o.ProbeInterval / 2
-	}
-	if o.SuspicionMult == 0 {
-		o.SuspicionMult = 4
-	}
-	if o.HoldDown == 0 {
-		o.HoldDown = 3 * time.Second
-	}
+	o.ProbeInterval = cmp.Or(o.ProbeInterval, time.Second)
+	o.ProbeTimeout = cmp.Or(o.ProbeTimeout, o.ProbeInterval/2)
+	o.SuspicionMult = cmp.Or(o.SuspicionMult, 4)
+	o.HoldDown = cmp.Or(o.HoldDown, 3*time.Second)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	if o.Seed == 0 {
-		o.Seed = o.Self.Boot
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Seed = cmp.Or(o.Seed, o.Self.Boot)
 	var faults []error
 	add := func(format string, args ...any) {
 		faults = append(faults, fmt.Errorf("%w: "+format, append([]any{errs.ErrConfig}, args...)...))
@@ -83,42 +115,8 @@ func (o Options) withDefaults() (Options, error) {
 // dialTimeout bounds one own dial.
 func (o *Options) dialTimeout() time.Duration { return max(time.Second, 2*o.ProbeTimeout) }
 
-// advertise returns the IP and port that peers are told; an empty IP leaves
-// the choice to memberlist (the bound IP, or a private one for 0.0.0.0).
-func (o *Options) advertise(port int) (string, int, error) {
-	if o.Advertise == "" {
-		return "", port, nil
-	}
-	host := o.Advertise
-	if h, p, err := net.SplitHostPort(o.Advertise); err == nil {
-		host = h
-		n, err := strconv.ParseUint(p, 10, 16)
-		if err != nil {
-			return "", 0, fmt.Errorf("%w: advertised gossip address %q: port: %w", errs.ErrConfig, o.Advertise, err)
-		}
-		if n != 0 {
-			port = int(n)
-		}
-	}
-	if ip, err := netip.ParseAddr(host); err == nil {
-		return ip.Unmap().String(), port, nil
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), resolveTimeout)
-	defer cancel()
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-	if err != nil || len(ips) == 0 {
-		return "", 0, fmt.Errorf("advertised gossip host %q cannot be resolved: %w", host, err)
-	}
-	for _, ip := range ips {
-		if ip.Unmap().Is4() {
-			return ip.Unmap().String(), port, nil
-		}
-	}
-	return ips[0].String(), port, nil
-}
-
 // config is what memberlist gets.
-func (o *Options) config(d *delegate, t *transport, advIP string, advPort int, logger *log.Logger) (*memberlist.Config, error) {
+func (o *Options) config(d *delegate, t *transport, logger *log.Logger) (*memberlist.Config, error) {
 	c := memberlist.DefaultLANConfig()
 	c.Name, c.Label = d.self, o.Cluster
 	c.Transport, c.Logger = t, logger
@@ -139,9 +137,8 @@ func (o *Options) config(d *delegate, t *transport, advIP string, advPort int, l
 	// Of 8 nodes started at once, one missed a join in 7 of 150 simulated starts
 	// with the default of 4, and learned of it in the next full sync only.
 	c.RetransmitMult = 8
-	// News wait for the next turn of gossip, twice or more in a larger cluster,
-	// and a joiner serves nothing until all have them. A turn without news
-	// sends nothing.
+	// A joining node serves nothing until everybody has heard of it, which takes several
+	// rounds in a large cluster. A round without news sends nothing.
 	c.GossipInterval = gossipEvery
 	c.EnableCompression = false // packets are small: it costs time and gains nothing
 	c.TCPTimeout = streamTimeout
@@ -159,7 +156,7 @@ func (o *Options) config(d *delegate, t *transport, advIP string, advPort int, l
 		}
 		c.SecretKey = key
 	}
-	c.BindPort = t.port()
-	c.AdvertiseAddr, c.AdvertisePort = advIP, advPort
+	c.BindPort = t.port
+	c.AdvertiseAddr, c.AdvertisePort = o.Advertise, t.port
 	return c, nil
 }

@@ -198,7 +198,7 @@ func TestRestartAfterClockStep(t *testing.T) {
 }
 
 func TestLeaveIsSeenAtOnce(t *testing.T) {
-	for _, n := range []int{2, 5, 10} {
+	for _, n := range clusterSizes(2, 5, 10) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, n, nil)
 			defer c.close()

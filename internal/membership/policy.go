@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -18,16 +19,16 @@ const (
 	silentGap      = 500 * time.Millisecond // after a silent dial
 	refusalWindow  = 2 * time.Second
 	refusalProof   = 3
-	silenceLimit   = 10 * time.Second // own silence that is proof if others agree
+	silenceLimit   = 10 * time.Second // silence that proves a death, if others agree
 	silenceDials   = 5
-	doubtMin       = 15 * time.Second // how long we suspect ourselves
-	doubtJitter    = 15 * time.Second
+	guardMin       = 15 * time.Second // how long we suspect ourselves
+	guardJitter    = 15 * time.Second
 	rejoinEvery    = 5 * time.Second // +-20 %
 	aloneEvery     = time.Second     // the same while nobody is known and there are seeds
 	seedsEvery     = 6               // rejoin turns between looks at the seeds when all is well
 	deadRedial     = 2 * time.Second // a dead peer that memberlist calls alive
-	recallFor      = time.Hour       // how long the rejoin loop tries a lost peer
-	maxRecalled    = 256
+	rememberFor    = time.Hour       // how long the rejoin loop tries a lost peer
+	maxRemembered  = 256
 	maxDials       = 32 // own dials in flight
 	hintEvery      = 900 * time.Millisecond
 	maxHintTargets = 8
@@ -37,22 +38,22 @@ const (
 	troubleSpread  = time.Second
 )
 
-// policy decides what to believe. It is a pure state machine: step takes an
-// event with its time and returns actions; it starts nothing, waits for
-// nothing and reads no clock. With one seed and one list of events it always
-// returns the same actions. Not safe for concurrent use.
+// policy decides which peers are alive. It is a pure state machine: step takes an event
+// and its time and returns actions. The same seed and events always give the same actions.
+// It is not safe for concurrent use.
+//
+// This file has the way from a failed dial to declareDead, by one of three rules:
+// checkRefusals, checkHoldDown and checkSilence.
 type policy struct {
 	self     topology.Member
-	ownName  string
 	hold     time.Duration
-	seeds    bool // a Discovery is there
+	seeds    bool // there is a Discovery
 	leaving  bool
 	degraded bool // this node, as it says itself
 	rng      *rand.Rand
 
 	peers   map[string]*peer          // by memberlist name, every incarnation
 	order   []*peer                   // by name, and so by ID: the order of every loop
-	holes   bool                      // order has removed ones
 	watches []*peer                   // those that are watched
 	current map[topology.NodeID]*peer // the incarnation that counts, per ID
 	members int                       // current peers that are not dead
@@ -61,8 +62,8 @@ type policy struct {
 	lastTick, pausedAt   time.Time
 	nextRejoin           time.Time
 	rejoinTurn           int
-	doubt                doubtState
-	doubtUntil, doubtEnd time.Time
+	guard                guardState
+	guardUntil, guardEnd time.Time
 	surveyAt             time.Time
 	superseded           *peer
 	version              uint64
@@ -71,33 +72,32 @@ type policy struct {
 	out                  []action
 }
 
-// doubtState is the state of the mass guard.
-type doubtState uint8
+// guardState is the state of the mass guard.
+type guardState uint8
 
 const (
-	doubtOff     doubtState = iota
-	doubtHolding            // we suspect ourselves
-	doubtSpent              // the hold is over: a true death passes
+	guardOff     guardState = iota
+	guardHolding            // we suspect ourselves
+	guardSpent              // the hold is over: a true death passes
 )
 
 // peer is one incarnation of another node.
 type peer struct {
 	name    string
 	member  topology.Member
-	removed bool // from the policy
 	counted bool // in policy.members
 
-	gone   bool      // memberlist holds it dead
-	goneAt time.Time // start of the present hold
-	left   bool      // it said that it leaves
+	gone   bool      // memberlist reports it dead
+	goneAt time.Time // start of the hold-down
+	left   bool      // it announced its leave
 	dead   bool      // our verdict
-	deadAt time.Time
+	deadAt time.Time // zero once snapshots no longer list it
 
 	fails     int // own dials failed in a row
 	silent    bool
 	failSince time.Time
 	refusals  []time.Time // at most refusalProof, within refusalWindow
-	outAt     time.Time   // when another member said last that it does not count q any more
+	outAt     time.Time   // when another member last said that it has dropped this peer
 	reports   map[topology.NodeID]time.Time
 
 	lastSeen, lastGood, lastStart time.Time
@@ -106,83 +106,14 @@ type peer struct {
 	hintAt, rejoinAt              time.Time
 	rtt, dialRTT                  time.Duration // smoothed; of gossip probes and own dials
 
-	degraded bool        // it says so of itself
+	degraded bool        // by its own report
 	failing  bool        // requests to it fail, whatever its heartbeats say
 	troubles []time.Time // such failures, at most troubleLimit, within troubleWindow
 }
 
-type eventKind uint8
-
-const (
-	evTick        eventKind = iota
-	evJoin                  // memberlist: name is alive
-	evUpdate                // memberlist: new metadata
-	evLeave                 // memberlist: name is dead or has left
-	evProbeFailed           // a gossip probe of name got no direct answer
-	evAck                   // a gossip probe of name was answered after rtt
-	evDial                  // our dial of name, begun at started, ended with result
-	evHeard                 // a data reply came from id
-	evCheck                 // somebody wants id dialled at once
-	evHint                  // id says that its dial of name failed
-	evTrouble               // a request to id got no answer
-	evDegraded              // this node is degraded, or no longer
-	evSelf                  // this node's own entry is another one
-	evOut                   // a member, by, counts id no longer
-)
-
-type dialResult uint8
-
-const (
-	dialNone dialResult = iota // says nothing about the peer
-	dialOK
-	dialRefused // proof that it is not there
-	dialSilent
-)
-
-type event struct {
-	kind    eventKind
-	name    string
-	id, by  topology.NodeID
-	member  topology.Member
-	result  dialResult
-	started time.Time
-	rtt     time.Duration
-
-	degraded bool // of joins and updates
-}
-
-type actionKind uint8
-
-const (
-	actDial    actionKind = iota // dial member, answer with evDial
-	actHint                      // tell targets that our dial of name failed
-	actRejoin                    // push/pull with member's gossip address
-	actSeeds                     // look at the seeds and join those unknown
-	actPublish                   // a new snapshot, with a change
-	actRefresh                   // a new snapshot, round trips only
-	actJoined                    // verdicts, for the log:
-	actDead                      // member is out, text says why
-	actLeft
-	actDoubt
-	actTrust
-	actSuperseded
-	actPaused
-	actRefused // too many peers
-	actDegraded
-	actRecovered
-)
-
-type action struct {
-	kind    actionKind
-	name    string
-	member  topology.Member
-	targets []topology.Member
-	text    string
-}
-
 func newPolicy(self topology.Member, hold time.Duration, seeds bool, seed uint64, now time.Time) *policy {
 	p := &policy{
-		self: self, ownName: nodeName(self.ID, self.Boot), hold: hold, seeds: seeds,
+		self: self, hold: hold, seeds: seeds,
 		rng:     rand.New(rand.NewPCG(seed, self.Boot)),
 		peers:   map[string]*peer{},
 		current: map[topology.NodeID]*peer{},
@@ -190,15 +121,6 @@ func newPolicy(self topology.Member, hold time.Duration, seeds bool, seed uint64
 	p.lastTick, p.pausedAt = now, now
 	p.nextRejoin = now.Add(p.rejoinGap())
 	return p
-}
-
-// rejoinGap is the time to the next turn of the rejoin loop. Nodes that start
-// at one moment may each find nobody and go on alone: they meet soon.
-func (p *policy) rejoinGap() time.Duration {
-	if p.seeds && len(p.peers) == 0 {
-		return p.jitter(aloneEvery, 0.2)
-	}
-	return p.jitter(rejoinEvery, 0.2)
 }
 
 // step takes one event at time now and returns what to do, valid until the
@@ -220,13 +142,13 @@ func (p *policy) step(now time.Time, ev event) []action {
 		}
 	case evCheck:
 		if q := p.current[ev.id]; q != nil {
-			p.soon(now, q)
+			p.dialSoon(now, q)
 		}
 	case evOut:
-		p.missed(now, ev)
+		p.droppedBy(now, ev)
 	case evProbeFailed:
-		if q := p.peers[ev.name]; q != nil && p.counts(q) {
-			p.soon(now, q)
+		if q := p.peers[ev.name]; q != nil && p.isMember(q) {
+			p.dialSoon(now, q)
 		}
 	case evHint:
 		p.hinted(now, ev)
@@ -235,8 +157,8 @@ func (p *policy) step(now time.Time, ev event) []action {
 	case evDegraded:
 		p.degraded, p.dirty = ev.degraded, true
 	case evTrouble:
-		if q := p.current[ev.id]; q != nil && p.counts(q) {
-			p.troubled(now, q)
+		if q := p.current[ev.id]; q != nil && p.isMember(q) {
+			p.requestFailed(now, q)
 		}
 	case evAck:
 		if q := p.peers[ev.name]; q != nil {
@@ -245,6 +167,354 @@ func (p *policy) step(now time.Time, ev event) []action {
 	}
 	p.flush(now)
 	return p.out
+}
+
+// tick runs everything that depends on time alone.
+func (p *policy) tick(now time.Time) {
+	if now.Sub(p.lastTick) > pauseGap {
+		p.paused(now)
+	}
+	p.lastTick = now
+	p.updateGuard(now)
+	for _, q := range p.where(func(q *peer) bool { return q.onlyRemembered() && now.Sub(q.lastSeen) > rememberFor }) {
+		p.drop(q)
+	}
+	unlisted := false
+	for _, q := range p.order {
+		switch {
+		case q.dead && !q.deadAt.IsZero() && now.Sub(q.deadAt) >= DeadListed:
+			unlisted, q.deadAt = true, time.Time{}
+		case p.isMember(q):
+			p.checkSilence(now, q)
+			p.checkRecovered(now, q)
+		}
+		p.dialIfDue(now, q)
+	}
+	if unlisted {
+		p.forgetOldest()
+		p.dirty = true
+	}
+	if !now.Before(p.nextRejoin) && !p.leaving {
+		p.nextRejoin = now.Add(p.rejoinGap())
+		p.heal(now)
+	}
+}
+
+// gone handles memberlist's verdict that ev.name is dead or has left.
+func (p *policy) gone(now time.Time, ev event) {
+	q := p.peers[ev.name]
+	if q == nil {
+		return
+	}
+	q.member = ev.member
+	switch {
+	case ev.member.State == topology.Left:
+		if !q.left {
+			p.actOn(q, actLeft, "")
+		}
+		p.drop(q)
+	case p.isTwin(q), !q.dead && !p.isMember(q):
+		p.drop(q) // an old incarnation, or a twin: nobody counts on it
+	case !q.gone:
+		p.change(q, func() { q.gone, q.goneAt = true, now })
+		if !q.dead {
+			p.dialSoon(now, q)
+		}
+	}
+}
+
+// hinted counts another member's failed dial and makes us dial too.
+func (p *policy) hinted(now time.Time, ev event) {
+	q, from := p.peers[ev.name], p.current[ev.id]
+	if q == nil || from == nil || !p.isMember(q) || !p.isMember(from) {
+		return
+	}
+	if q.reports == nil {
+		q.reports = map[topology.NodeID]time.Time{}
+	}
+	q.reports[ev.id] = now // bounded: reporters are members
+	p.dialSoon(now, q)
+}
+
+// droppedBy handles the news that another member has dropped a peer. Our own dial still
+// decides: a recent refusal, or the next dial.
+func (p *policy) droppedBy(now time.Time, ev event) {
+	q, by := p.current[ev.id], p.current[ev.by]
+	if q == nil || by == nil || q == by || !p.isMember(q) || !p.isMember(by) {
+		return
+	}
+	q.outAt = now
+	if n := len(q.refusals); n > 0 && now.Sub(q.refusals[n-1]) <= refusalWindow && p.checkRefusals(now, q) {
+		return
+	}
+	p.dialSoon(now, q)
+}
+
+// dialled handles the result of a dial.
+func (p *policy) dialled(now time.Time, ev event) {
+	p.dials--
+	q := p.peers[ev.name]
+	if q == nil || !q.dialing {
+		return
+	}
+	q.dialing = false
+	if ev.result == dialOK {
+		p.measured(&q.dialRTT, ev.rtt)
+		if ev.started.After(q.outAt) {
+			q.outAt = time.Time{} // our evidence is newer
+		}
+	}
+	switch {
+	case p.isTwin(q):
+		p.twinDialled(now, q, ev.result)
+	case ev.result == dialOK:
+		p.dialSucceeded(now, q)
+	case ev.result == dialNone, ev.started.Before(p.pausedAt):
+		q.nextDial, q.forced = now.Add(silentGap), true
+	case q.dead:
+		q.nextDial = now.Add(deadRedial)
+	default:
+		p.dialFailed(now, q, ev)
+	}
+}
+
+// dialFailed handles a failed dial of a peer that is not dead.
+func (p *policy) dialFailed(now time.Time, q *peer, ev event) {
+	p.change(q, func() {
+		if q.fails++; q.fails == 1 {
+			q.failSince = ev.started
+		}
+		q.silent = ev.result == dialSilent
+	})
+	p.sendHints(now, q)
+	if !p.isMember(q) {
+		if ev.result == dialRefused {
+			p.drop(q) // an old incarnation that nobody counts on
+		}
+		return
+	}
+	if ev.result == dialSilent {
+		q.nextDial = now.Add(silentGap)
+		p.checkHoldDown(now, q)
+		return
+	}
+	q.nextDial = q.lastStart.Add(dialGap)
+	q.refusals = append(recent(q.refusals, now, refusalWindow), now)
+	if !p.checkRefusals(now, q) {
+		p.checkHoldDown(now, q)
+	}
+}
+
+// checkRefusals declares q dead if its port has refused refusalProof dials. One is enough
+// if another member has already dropped q, because nobody serves q's slots until all
+// agree.
+func (p *policy) checkRefusals(now time.Time, q *peer) bool {
+	n := len(q.refusals)
+	if n == 0 || n < refusalProof && now.Sub(q.outAt) > refusalWindow {
+		return false
+	}
+	p.declareDead(now, q, "its data port refuses connections")
+	return true
+}
+
+// checkHoldDown declares q dead if memberlist has done so, the hold-down is over, and the
+// dial that has just failed began after it.
+func (p *policy) checkHoldDown(now time.Time, q *peer) {
+	end := p.holdEnd(q)
+	if !q.gone || now.Before(end) || q.lastStart.Before(end) || q.silent && !p.trustsSilence(now) {
+		return
+	}
+	why := "gossip reports it dead and its data port refuses connections"
+	if q.silent {
+		why = "gossip reports it dead and its data port does not answer"
+	}
+	p.declareDead(now, q, why)
+}
+
+// holdEnd is when the hold of a gone peer is over: a dial begun later decides.
+// The mass guard extends it.
+func (p *policy) holdEnd(q *peer) time.Time {
+	end := q.goneAt.Add(p.hold)
+	if p.guard == guardHolding && end.Before(p.guardUntil) {
+		return p.guardUntil
+	}
+	if end.Before(p.guardEnd) && q.goneAt.Before(p.guardEnd) {
+		return p.guardEnd
+	}
+	return end
+}
+
+// checkSilence declares q dead if its data port has long been silent for us and for half
+// of the other members. Gossip may not notice such a fault.
+func (p *policy) checkSilence(now time.Time, q *peer) {
+	if q.fails < silenceDials || now.Sub(q.failSince) < silenceLimit || q.lastStart.Before(p.guardEnd) {
+		return
+	}
+	agree, others := 0, 0
+	for _, o := range p.order {
+		if o == q || !p.isMember(o) || o.gone {
+			continue // hints travel by gossip
+		}
+		others++
+		if at, ok := q.reports[o.member.ID]; ok && now.Sub(at) < silenceLimit {
+			agree++
+		}
+	}
+	if 2*agree >= others && p.trustsSilence(now) {
+		p.declareDead(now, q, fmt.Sprintf("its data port is silent for %s, as %d of %d others say",
+			now.Sub(q.failSince).Round(time.Second), agree, others))
+	}
+}
+
+func (p *policy) declareDead(now time.Time, q *peer, why string) {
+	// Hint once more. When many nodes die together, earlier hints may have gone to dead
+	// ones, and a member that got none has to wait seconds for gossip.
+	q.hintAt = time.Time{}
+	p.sendHints(now, q)
+	q.dead, q.deadAt, q.lastSeen, q.nextDial = true, now, now, time.Time{}
+	q.forgetFailures()
+	q.outAt = time.Time{}
+	clear(q.reports)
+	if !q.gone {
+		q.nextDial = now.Add(deadRedial)
+	}
+	p.actOn(q, actDead, why)
+	p.reindex(q.member.ID)
+}
+
+// dialSucceeded clears a peer of suspicion, and revives a dead one if gossip agrees.
+func (p *policy) dialSucceeded(now time.Time, q *peer) {
+	if !q.forced { // else somebody asked meanwhile: this dial may be older than the trouble
+		q.nextDial = time.Time{}
+	}
+	if q.dead && !q.gone {
+		q.dead = false
+		p.actOn(q, actJoined, "")
+		p.reindex(q.member.ID)
+	}
+	p.acquit(now, q)
+	if (q.watched || q.failing) && !q.forced {
+		q.nextDial = now.Add(p.jitter(watchEvery, 0.25))
+	}
+	if q.gone {
+		p.rejoin(now, q) // memberlist must learn that it lives
+	}
+}
+
+// heard handles a data reply. It keeps a peer and cancels a hold; a dead one
+// comes back only by our own dial, since the reply may be older.
+func (p *policy) heard(now time.Time, q *peer) {
+	if q.dead {
+		p.dialSoon(now, q)
+		return
+	}
+	p.acquit(now, q)
+}
+
+// acquit drops the evidence against q. If memberlist still reports it dead, the hold-down
+// restarts and ends with another dial.
+func (p *policy) acquit(now time.Time, q *peer) {
+	p.change(q, func() {
+		q.forgetFailures()
+		q.lastGood, q.lastSeen = now, now
+		if q.gone && !q.dead {
+			q.goneAt = now
+		}
+	})
+}
+
+// paused handles the end of a pause of this process. Peers may look silent only because we
+// slept, so all evidence is dropped and all hold-downs restart.
+func (p *policy) paused(now time.Time) {
+	gap := now.Sub(p.lastTick)
+	p.pausedAt = now
+	if p.guard == guardHolding {
+		p.guardUntil = p.guardUntil.Add(gap)
+	}
+	for _, q := range p.order {
+		p.change(q, func() {
+			q.forgetFailures()
+			q.outAt = time.Time{}
+			clear(q.reports)
+			q.troubles = q.troubles[:0]
+			if q.gone && !q.dead {
+				q.goneAt = now
+			}
+		})
+		if p.isMember(q) {
+			p.dialSoon(now, q)
+		}
+	}
+	p.act(action{kind: actPaused, text: gap.Round(time.Millisecond).String()})
+}
+
+// trustsSilence reports whether silence counts as evidence. If too many peers are silent
+// at once, this node suspects itself instead.
+func (p *policy) trustsSilence(now time.Time) bool {
+	if p.guard == guardOff {
+		if n := p.silentPeers(); n >= p.massLimit() {
+			p.guard, p.dirty = guardHolding, true
+			p.guardUntil = now.Add(guardMin + time.Duration(p.rng.Float64()*float64(guardJitter)))
+			p.act(action{kind: actGuardOn, text: fmt.Sprintf("%d of %d peers are silent", n, p.members)})
+		}
+	}
+	return p.guard != guardHolding
+}
+
+// updateGuard advances the mass guard. When some peers are silent it dials more of them,
+// so that the guard does not depend on the few watched ones.
+func (p *policy) updateGuard(now time.Time) {
+	n := p.silentPeers()
+	switch {
+	case p.guard == guardHolding && n < p.massLimit():
+		p.guard, p.dirty = guardOff, true
+		p.act(action{kind: actGuardOff, text: "peers answer again"})
+	case p.guard == guardHolding && !now.Before(p.guardUntil):
+		p.guard, p.guardEnd, p.dirty = guardSpent, now, true
+		p.act(action{kind: actGuardOff, text: "the hold is over"})
+	case p.guard == guardSpent && n == 0:
+		p.guard = guardOff
+	}
+	if n < 2 || now.Sub(p.surveyAt) < 2*time.Second {
+		return
+	}
+	p.surveyAt = now
+	unsure := p.where(func(q *peer) bool { return p.isMember(q) && q.fails == 0 && now.Sub(q.lastGood) > 2*time.Second })
+	for _, q := range p.sample(unsure, 2*p.massLimit()) {
+		p.dialSoon(now, q)
+	}
+}
+
+// silentPeers counts the members whose last own dial got no answer. Refusals
+// do not count: a refusal is an answer, so our network works.
+func (p *policy) silentPeers() int {
+	return len(p.where(func(q *peer) bool { return q.silent && p.isMember(q) }))
+}
+
+// massLimit is max(2, 30 % of the members, this node included).
+func (p *policy) massLimit() int { return max(2, (3*(p.members+1)+9)/10) }
+
+func (q *peer) health() Health {
+	switch {
+	case q.dead:
+		return Dead
+	case q.fails > 0, q.gone && q.lastGood.Before(q.goneAt):
+		return Suspect
+	}
+	return Alive
+}
+
+func (q *peer) forgetFailures() {
+	q.fails, q.silent, q.refusals, q.failSince = 0, false, q.refusals[:0], time.Time{}
+}
+
+// change runs f and asks for a new snapshot if that changed q's health.
+func (p *policy) change(q *peer, f func()) {
+	before := q.health()
+	f()
+	if q.health() != before {
+		p.dirty = true
+	}
 }
 
 // flush ends a step with at most one snapshot.
@@ -263,83 +533,11 @@ func (p *policy) flush(now time.Time) {
 
 func (p *policy) act(a action) { p.out = append(p.out, a) }
 
-// jitter returns d, more or less by up to the share given.
-func (p *policy) jitter(d time.Duration, share float64) time.Duration {
-	return time.Duration(float64(d) * (1 + share*(2*p.rng.Float64()-1)))
+func (p *policy) actOn(q *peer, kind actionKind, why string) {
+	p.act(action{kind: kind, name: q.name, member: q.member, text: why})
 }
 
-// twin says that q is another incarnation of this very node.
-func (p *policy) twin(q *peer) bool { return q.member.ID == p.self.ID }
-
-// counts says that q is a member: current, and neither dead nor leaving.
-func (p *policy) counts(q *peer) bool {
-	return p.current[q.member.ID] == q && !q.dead && !q.left
-}
-
-// each visits the peers in the order of their names. visit may remove any of them,
-// and add none.
-func (p *policy) each(visit func(*peer)) {
-	for _, q := range p.order {
-		if !q.removed {
-			visit(q)
-		}
-	}
-}
-
-// snapshot returns the membership as it is believed now.
-func (p *policy) snapshot(now time.Time) Snapshot {
-	s := Snapshot{Version: p.version, SelfSuspect: p.doubt == doubtHolding}
-	if p.superseded != nil {
-		s.Superseded, s.By = true, p.superseded.member
-	}
-	listed := p.listedDead(now)
-	s.Members = make([]Peer, 0, p.members+1+len(listed))
-	selfDone := false
-	p.each(func(q *peer) {
-		if p.current[q.member.ID] != q || q.dead && !listed[q] {
-			return
-		}
-		if !selfDone && p.self.ID.Compare(q.member.ID) < 0 {
-			s.Members, selfDone = append(s.Members, Peer{Member: p.self, Degraded: p.degraded}), true
-		}
-		if q.dead {
-			s.Members = append(s.Members, Peer{Member: q.member, Health: Dead})
-			return
-		}
-		s.Members = append(s.Members, Peer{Member: q.member, Health: q.health(), RTT: q.rtt, DialRTT: q.dialRTT,
-			Degraded: q.degraded, Failing: q.failing})
-	})
-	if !selfDone {
-		s.Members = append(s.Members, Peer{Member: p.self, Degraded: p.degraded})
-	}
-	return s
-}
-
-// listedDead are the dead that a snapshot shows: the latest MaxDeadListed.
-func (p *policy) listedDead(now time.Time) map[*peer]bool {
-	if p.members == len(p.current) {
-		return nil
-	}
-	var dead []*peer
-	p.each(func(q *peer) {
-		if q.dead && p.current[q.member.ID] == q && now.Sub(q.deadAt) < DeadListed {
-			dead = append(dead, q)
-		}
-	})
-	slices.SortStableFunc(dead, func(a, b *peer) int { return b.deadAt.Compare(a.deadAt) })
-	listed := make(map[*peer]bool, MaxDeadListed)
-	for _, q := range dead[:min(len(dead), MaxDeadListed)] {
-		listed[q] = true
-	}
-	return listed
-}
-
-func (q *peer) health() Health {
-	switch {
-	case q.dead:
-		return Dead
-	case q.fails > 0, q.gone && q.lastGood.Before(q.goneAt):
-		return Suspect
-	}
-	return Alive
+// recent drops the times that are more than window ago.
+func recent(times []time.Time, now time.Time, window time.Duration) []time.Time {
+	return slices.DeleteFunc(times, func(t time.Time) bool { return now.Sub(t) > window })
 }

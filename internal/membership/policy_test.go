@@ -199,9 +199,9 @@ func (s *script) step(ev event) {
 			say("dead " + who)
 		case actLeft:
 			say("left " + who)
-		case actDoubt:
+		case actGuardOn:
 			say("doubt")
-		case actTrust:
+		case actGuardOff:
 			say("trust")
 		case actSuperseded:
 			say("superseded " + who)

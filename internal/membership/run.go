@@ -9,7 +9,6 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -21,11 +20,11 @@ import (
 const (
 	updateTimeout = time.Millisecond // the broadcast goes on after it
 	leaveTimeout  = 5 * time.Second  // without a deadline in the context
-	// How long Leave tells its entry, and memberlist's leave behind it: in 20 turns
-	// of gossip everybody hears of it, see docs/scale.md.
-	entryTold  = 20 * gossipEvery
-	leaveTold  = 10 * gossipEvery
-	maxRejoins = 4 // push/pulls and seed rounds at a time
+	// How long Leave spreads its last entry, and then memberlist's leave message.
+	// Twenty rounds of gossip reach everybody, see docs/scale.md.
+	entrySpread = 20 * gossipEvery
+	leaveSpread = 10 * gossipEvery
+	maxRejoins  = 4 // push/pulls and seed rounds at a time
 )
 
 // Membership is a running member of a cluster. Its goroutines, all ended and
@@ -44,9 +43,9 @@ type Membership struct {
 	wg     sync.WaitGroup
 
 	policy *policy // owned by run
-	// unpublished: a snapshot is due; untold: OnChange is to get it. Owned by run.
-	unpublished, untold bool
-	snapshot            atomic.Pointer[Snapshot]
+	// snapshotDue: a snapshot is due; notifyDue: OnChange is to get it. Owned by run.
+	snapshotDue, notifyDue bool
+	snapshot               atomic.Pointer[Snapshot]
 	// flags has one flag per peer for Heard; replaced by run as a whole.
 	flags    atomic.Pointer[map[topology.NodeID]*atomic.Bool]
 	changed  chan struct{} // capacity 1: OnChange is due
@@ -58,53 +57,40 @@ type Membership struct {
 	mu       sync.Mutex
 	self     topology.Member
 	degraded bool
-	leaving  bool
 	left     chan struct{} // closed when Leave has ended; nil: none began
 	closed   bool
 }
 
-// Start opens the gossip port and begins to detect; it contacts nobody (see
-// Join), but the rejoin loop tries the seeds from then on. Peers dial the data
-// port of Self as soon as they know it: open it before Join and keep it open
-// until Leave has returned. Errors of options
-// wrap errs.ErrConfig and name all faults; the host and the zone of Self must
-// together fit into the metadata (44 bytes, 36 with a weight other than 1; a
-// host equal to the gossip IP takes none).
+// Start opens the gossip port and starts failure detection. It contacts nobody at once
+// (see Join), but tries the seeds periodically from then on. Peers dial the data port of
+// Self as soon as they know it, so keep it open from before Join until after Leave.
+// Invalid options give an error that wraps errs.ErrConfig and names all faults.
 func Start(o Options) (*Membership, error) {
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
-	ip, port := "", 0
-	if o.Transport == nil {
-		host, p, _ := net.SplitHostPort(o.Bind) // checked by withDefaults
-		ip = host
-		port, _ = net.LookupPort("udp", p)
-	}
 	logger := newLogger(o.Logger)
-	t, err := newTransport(o.Transport, ip, port, o.TCPOnly, logger)
+	t, err := newTransport(&o, logger)
 	if err != nil {
 		return nil, err
 	}
-	t.leaveFrom(o.Source)
 	m, err := create(o, t, logger)
 	if err != nil {
 		_ = t.Shutdown()
 		return nil, err
 	}
 	m.wg.Go(m.run)
-	m.wg.Go(m.notify)
-	m.wg.Go(m.announcer)
+	m.onSignal(m.changed, m.notify)
+	// A timeout loses nothing, since the broadcast stays queued. Waiting for it would
+	// delay the next change, and Close.
+	m.onSignal(m.announce, func() { _ = m.list.UpdateNode(updateTimeout) })
 	return m, nil
 }
 
 // create makes everything but the goroutines.
 func create(o Options, t *transport, logger *log.Logger) (*Membership, error) {
-	advIP, advPort, err := o.advertise(t.port())
-	if err != nil {
-		return nil, err
-	}
-	ip, port, err := t.FinalAdvertiseAddr(advIP, advPort)
+	ip, port, err := t.FinalAdvertiseAddr(o.Advertise, t.port)
 	if err != nil {
 		return nil, fmt.Errorf("%w: gossip address to advertise: %w", errs.ErrConfig, err)
 	}
@@ -120,7 +106,7 @@ func create(o Options, t *transport, logger *log.Logger) (*Membership, error) {
 	if err := m.setSelf(o.Self); err != nil {
 		return nil, err
 	}
-	c, err := o.config(m.d, t, advIP, advPort, logger)
+	c, err := o.config(m.d, t, logger)
 	if err != nil {
 		return nil, err
 	}
@@ -180,12 +166,11 @@ func (m *Membership) Heard(id topology.NodeID) {
 
 // Check has id dialled at once, for instance because its link broke or because
 // it delays a barrier. Unknown IDs are ignored.
-func (m *Membership) Check(id topology.NodeID) { m.in.putCheck(id) }
+func (m *Membership) Check(id topology.NodeID) { m.in.put(event{kind: evCheck, id: id}) }
 
-// Out says that a member, by, does not count id any more. Then id is dialled at once, and
-// one refusal of its port is proof, where it takes three otherwise. Unknown IDs are
-// ignored.
-func (m *Membership) Out(id, by topology.NodeID) { m.in.putOut(id, by) }
+// Out reports that the member by has dropped id. The peer is dialled at once, and one
+// refusal instead of three then proves it dead. Unknown IDs are ignored.
+func (m *Membership) Out(id, by topology.NodeID) { m.in.put(event{kind: evOut, id: id, by: by}) }
 
 // Update replaces the own entry and announces it. ID and Boot must not change,
 // the sequence is the caller's, Gossip is filled in. It does not block; the
@@ -194,7 +179,7 @@ func (m *Membership) Update(self topology.Member) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
-	case m.closed || m.leaving:
+	case m.closed || m.left != nil:
 		return fmt.Errorf("membership: %w", errs.ErrClosed)
 	case self.ID != m.self.ID || self.Boot != m.self.Boot:
 		return fmt.Errorf("%w: a node cannot change its ID or incarnation", errs.ErrConfig)
@@ -203,7 +188,7 @@ func (m *Membership) Update(self topology.Member) error {
 		return err
 	}
 	m.t.deaf.Store(false)
-	m.in.putSelf(m.self)
+	m.in.put(event{kind: evSelf, member: m.self})
 	signal(m.announce)
 	return nil
 }
@@ -213,21 +198,20 @@ func (m *Membership) Update(self topology.Member) error {
 func (m *Membership) SetDegraded(on bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.closed || m.leaving || m.degraded == on {
+	if m.closed || m.left != nil || m.degraded == on {
 		return
 	}
 	m.degraded = on
 	if err := m.setSelf(m.self); err != nil { // it was taken before, with the same size
 		m.log.Error("own entry", "error", err)
 	}
-	m.in.putDegraded(on)
+	m.in.put(event{kind: evDegraded, degraded: on})
 	signal(m.announce)
 }
 
-// Failed says that a request to id got no answer although it was sent: once more
-// evidence than a heartbeat has. Several of them make the peer Failing, and have it
-// dialled every second. Unknown IDs are ignored.
-func (m *Membership) Failed(id topology.NodeID) { m.in.putTrouble(id) }
+// Failed reports a request to id that was sent and got no answer. Several of them mark the
+// peer as Failing and have it dialled every second. Unknown IDs are ignored.
+func (m *Membership) Failed(id topology.NodeID) { m.in.put(event{kind: evTrouble, id: id}) }
 
 func signal(ch chan struct{}) {
 	select {
@@ -236,39 +220,23 @@ func signal(ch chan struct{}) {
 	}
 }
 
-// announcer gossips changed metadata; it ends at Close.
-func (m *Membership) announcer() {
-	for {
-		select {
-		case <-m.announce:
-			// A timeout is no loss: the broadcast stays queued. Waiting for it
-			// would only hold up the next change, and Close.
-			if err := m.list.UpdateNode(updateTimeout); err != nil {
-				m.log.Debug("own entry is still being announced", "error", err)
+// onSignal starts a goroutine that calls f after each signal, until Close.
+func (m *Membership) onSignal(ch chan struct{}, f func()) {
+	m.wg.Go(func() {
+		for {
+			select {
+			case <-ch:
+				f()
+			case <-m.ctx.Done():
+				return
 			}
-		case <-m.ctx.Done():
-			return
 		}
-	}
+	})
 }
 
-// notify calls OnChange with the latest snapshot; it ends at Close.
-func (m *Membership) notify() {
-	for {
-		select {
-		case <-m.changed:
-			if m.o.OnChange != nil {
-				m.o.OnChange(m.Snapshot())
-			}
-		case <-m.ctx.Done():
-			return
-		}
-	}
-}
-
-// Leave tells the cluster that this node goes on its own will, within ctx, for 3 s
-// at most. Peers drop it at once. The gossip port stays open until Close. A second
-// call waits for the first. An error says that the time was too short to tell it.
+// Leave announces that this node is leaving, and peers drop it at once. It takes at most 3
+// s, and fails if ctx leaves too little time. The gossip port stays open until Close. A
+// second call waits for the first.
 func (m *Membership) Leave(ctx context.Context) error {
 	m.mu.Lock()
 	if m.closed {
@@ -278,16 +246,21 @@ func (m *Membership) Leave(ctx context.Context) error {
 	if m.left != nil {
 		left := m.left
 		m.mu.Unlock()
-		return wait(ctx, left)
+		select {
+		case <-left:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
-	m.leaving, m.left = true, make(chan struct{})
+	m.left = make(chan struct{})
 	self := m.self
 	if self.State != topology.Left {
 		self.State = topology.Left
 		self.Sequence++
 	}
 	err := m.setSelf(self)
-	m.in.putSelf(m.self)
+	m.in.put(event{kind: evSelf, member: m.self})
 	m.mu.Unlock()
 
 	budget := leaveTimeout
@@ -299,8 +272,8 @@ func (m *Membership) Leave(ctx context.Context) error {
 		defer close(m.left)
 		// The entry goes first: it carries the reason, which memberlist's own
 		// leave does not show to its callbacks.
-		e := told(budget/2, entryTold, m.list.UpdateNode)
-		done <- errors.Join(e, told(budget/2, leaveTold, m.list.Leave))
+		e := broadcast(budget/2, entrySpread, m.list.UpdateNode)
+		done <- errors.Join(e, broadcast(budget/2, leaveSpread, m.list.Leave))
 	})
 	select {
 	case e := <-done:
@@ -310,34 +283,23 @@ func (m *Membership) Leave(ctx context.Context) error {
 	}
 }
 
-// told waits until memberlist has told its news as often as it means to, or for as long
-// as is enough. In a large cluster that is soon after a node has joined, which passes on
-// all that it has heard: new news go first, but their last repetition waits for all others.
-func told(budget, enough time.Duration, tell func(timeout time.Duration) error) error {
+// broadcast waits until memberlist has finished repeating a message, or for long enough. A
+// node that has just joined a large cluster has a long queue: a new message goes out
+// first, but its last repetition waits behind all the others.
+func broadcast(budget, enough time.Duration, tell func(timeout time.Duration) error) error {
 	err := tell(max(1, min(budget, enough)))
 	if budget >= enough {
-		return nil // the only error is that it goes on telling
+		return nil // the only error is that the broadcast is still going on
 	}
 	return err
 }
 
 // start runs f on a goroutine that Close waits for, unless Close has begun.
-func (m *Membership) start(f func()) bool {
+func (m *Membership) start(f func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.closed {
-		return false
-	}
-	m.wg.Go(f)
-	return true
-}
-
-func wait(ctx context.Context, ch <-chan struct{}) error {
-	select {
-	case <-ch:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+	if !m.closed {
+		m.wg.Go(f)
 	}
 }
 
@@ -361,19 +323,4 @@ func (m *Membership) Close() error {
 	err := m.list.Shutdown()
 	m.wg.Wait()
 	return err
-}
-
-// classify says what an error of Probe proves.
-func classify(err error) dialResult {
-	switch {
-	case err == nil:
-		return dialOK
-	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, errs.ErrOtherNode), errors.Is(err, errs.ErrMismatch):
-		return dialRefused
-	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE), errors.Is(err, syscall.ENOBUFS),
-		errors.Is(err, syscall.EADDRNOTAVAIL), errors.Is(err, errs.ErrClosed), errors.Is(err, context.Canceled):
-		return dialNone // our own trouble
-	default:
-		return dialSilent
-	}
 }

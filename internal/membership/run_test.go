@@ -19,25 +19,17 @@ import (
 )
 
 func TestAdvertise(t *testing.T) {
-	for _, tc := range []struct {
-		in, ip string
-		port   int
-		bad    bool
-	}{
-		{"", "", 7, false},
-		{"10.1.2.3", "10.1.2.3", 7, false},
-		{"10.1.2.3:99", "10.1.2.3", 99, false},
-		{"10.1.2.3:0", "10.1.2.3", 7, false},
-		{"[fd00::1]:99", "fd00::1", 99, false},
-		{"fd00::1", "fd00::1", 7, false},
-		{"localhost:99", "127.0.0.1", 99, false},
-		{"10.1.2.3:99999", "", 0, true},
-		{"no.such.host.invalid", "", 0, true},
-	} {
-		o := Options{Advertise: tc.in}
-		ip, port, err := o.advertise(7)
-		if ip != tc.ip || port != tc.port || (err != nil) != tc.bad {
-			t.Errorf("%q: %q %d %v", tc.in, ip, port, err)
+	for advertise, want := range map[string]string{"": "127.0.0.1", "127.1.2.3": "127.1.2.3", "::ffff:127.1.2.3": "127.1.2.3", "::1": "::1"} {
+		for _, tcpOnly := range []bool{false, true} {
+			m, err := Start(Options{Bind: "127.0.0.1:0", Advertise: advertise, TCPOnly: tcpOnly, Prober: seedProber{},
+				Self: topology.Member{ID: idOf(1), Weight: 1, Port: 1}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer m.Close()
+			if want := net.JoinHostPort(want, fmt.Sprint(m.t.port)); m.Gossip() != want {
+				t.Errorf("%q, TCP only %v: advertises %s, want %s", advertise, tcpOnly, m.Gossip(), want)
+			}
 		}
 	}
 }
@@ -210,7 +202,7 @@ func TestUnreadableEntriesAreRefused(t *testing.T) {
 	d.NotifyJoin(n)
 	n.Name = "self"
 	d.NotifyJoin(n)
-	if evs, _, _ := d.in.drain(); len(evs) != 1 || evs[0].member.Host != "h" {
+	if evs, _ := d.in.drain(); len(evs) != 1 || evs[0].member.Host != "h" {
 		t.Errorf("%+v", evs)
 	}
 }
@@ -229,7 +221,7 @@ func TestTold(t *testing.T) {
 		{time.Second / 2, 0, time.Second / 2, nil},
 		{-time.Second, time.Hour, 1, slow},
 	} {
-		err := told(tc.budget, time.Second, func(timeout time.Duration) error {
+		err := broadcast(tc.budget, time.Second, func(timeout time.Duration) error {
 			if timeout != tc.asked {
 				t.Errorf("%+v: asked for %v", tc, timeout)
 			}

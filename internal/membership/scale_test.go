@@ -190,7 +190,7 @@ func TestLeaveOfLargeCluster(t *testing.T) {
 			}
 			f.gone[n] = true
 		})
-		if spent := time.Since(began); late > 0 || spent > entryTold+leaveTold+time.Second {
+		if spent := time.Since(began); late > 0 || spent > entrySpread+leaveSpread+time.Second {
 			t.Errorf("after %v %d nodes have not heard of it", spent, late)
 		}
 		if worst := took[len(took)-1]; worst > 2*time.Second {

@@ -53,7 +53,7 @@ func (s *SeedList) Add(addr string) {
 	s.extra = append(s.extra, addr)
 }
 
-// names tells whether a seed is the advertised address of self.
+// names reports whether a seed is the advertised address of self.
 func names(seed string, self *topology.Member) bool {
 	host, port, err := net.SplitHostPort(seed)
 	if err != nil || port != strconv.Itoa(int(self.Port)) {
@@ -134,7 +134,7 @@ func (e *seedsError) Unwrap() []error {
 	return []error{errs.ErrNoSeed}
 }
 
-// answered tells whether a seed answered with an error: something runs there.
+// answered reports whether a seed answered with an error: something runs there.
 func (e *seedsError) answered() bool { return e.outcomes&(seedFailed|seedRefused) != 0 }
 
 // add notes a seed that was not joined; refusals come first.

@@ -11,7 +11,7 @@ import (
 )
 
 func TestKilledProcessIsOutWithinThreeSeconds(t *testing.T) {
-	for _, n := range []int{2, 3, 5, 10} {
+	for _, n := range clusterSizes(2, 3, 5, 10) {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			var worst time.Duration
 			for range runs(2) {
@@ -35,7 +35,7 @@ func TestKilledProcessIsOutWithinThreeSeconds(t *testing.T) {
 }
 
 func TestBlackHoleIsOutWithinFifteenSeconds(t *testing.T) {
-	for _, n := range []int{2, 3, 5, 10} {
+	for _, n := range clusterSizes(2, 3, 5, 10) {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			var worst time.Duration
 			for range runs(2) {
@@ -61,13 +61,23 @@ func TestBlackHoleIsOutWithinFifteenSeconds(t *testing.T) {
 	}
 }
 
-// runs is how often a simulation is repeated; RINGCACHE_SIM_RUNS raises it for
-// the figures in DESIGN.md.
+// runs is how often a simulation is repeated. RINGCACHE_SIM_RUNS overrides it.
 func runs(normal int) int {
 	if n, err := strconv.Atoi(os.Getenv("RINGCACHE_SIM_RUNS")); err == nil {
 		return n
 	}
+	if testing.Short() {
+		return max(1, normal/10)
+	}
 	return normal
+}
+
+// clusterSizes leaves out the last and largest size under -short.
+func clusterSizes(sizes ...int) []int {
+	if testing.Short() {
+		return sizes[:len(sizes)-1]
+	}
+	return sizes
 }
 
 // trouble is a fault that must evict nobody.
@@ -121,7 +131,7 @@ func strike(t *testing.T, n int, seed uint64, tr trouble) (evictions []change) {
 
 func TestTroubleEvictsNobody(t *testing.T) {
 	for _, tr := range troubles {
-		for _, n := range []int{3, 5, 10} {
+		for _, n := range clusterSizes(3, 5, 10) {
 			t.Run(fmt.Sprintf("%s-%d", tr.name, n), func(t *testing.T) {
 				for seed := range uint64(runs(3)) {
 					if got := strike(t, n, seed, tr); len(got) > 0 {

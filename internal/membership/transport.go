@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"maps"
 	"net"
+	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,12 +20,12 @@ import (
 // of seconds. This transport knows every stream and closes them, and cuts
 // dials short, so that Close is quick and leaves little behind.
 type transport struct {
-	memberlist.NodeAwareTransport
-	real    interface{ GetAutoBindPort() int } // nil in tests
-	streams chan net.Conn                      // what memberlist accepts from
-	dials   context.Context                    // of dials, done when Shutdown begins
+	memberlist.Transport
+	port    int // listened on; 0 with Options.Transport
+	dial    dialFunc
+	streams chan net.Conn   // what memberlist accepts from
+	dials   context.Context // of dials, done when Shutdown begins
 	cut     context.CancelFunc
-	source  net.Addr                // streams leave from it; nil: from anywhere
 	stop    chan struct{}           // closed when the network below is shut down
 	packets chan *memberlist.Packet // what memberlist receives from
 	relays  sync.WaitGroup          // relayStreams and relayPackets
@@ -35,30 +38,14 @@ type transport struct {
 	closed bool
 }
 
-// newTransport wraps given, or listens on ip:port if given is nil, over TCP alone if
-// that is asked for.
-func newTransport(given memberlist.Transport, ip string, port int, tcpOnly bool, logger *log.Logger) (*transport, error) {
+// newTransport wraps o.Transport, or listens on o.Bind if there is none.
+func newTransport(o *Options, logger *log.Logger) (*transport, error) {
 	t := &transport{streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), stop: make(chan struct{}),
 		conns: map[*stream]struct{}{}}
-	switch given := given.(type) {
-	case nil:
-		if tcpOnly {
-			st, err := listenStreams(ip, port, logger)
-			if err != nil {
-				return nil, fmt.Errorf("gossip cannot listen on %s port %d (TCP): %w", ip, port, err)
-			}
-			t.real, t.NodeAwareTransport = st, st
-			break
-		}
-		nt, err := listen(ip, port, logger)
-		if err != nil {
-			return nil, fmt.Errorf("gossip cannot listen on %s port %d: %w", ip, port, err)
-		}
-		t.real, t.NodeAwareTransport = nt, nt
-	case memberlist.NodeAwareTransport:
-		t.NodeAwareTransport = given
-	default:
-		t.NodeAwareTransport = plainTransport{given}
+	if o.Transport != nil {
+		t.Transport, t.dial = o.Transport, o.Transport.DialTimeout
+	} else if err := t.listen(o, logger); err != nil {
+		return nil, fmt.Errorf("gossip cannot listen on %s: %w", o.Bind, err)
 	}
 	t.dials, t.cut = context.WithCancel(context.Background())
 	t.relays.Go(t.relayStreams) // ends at Shutdown, which waits for it
@@ -66,37 +53,34 @@ func newTransport(given memberlist.Transport, ip string, port int, tcpOnly bool,
 	return t, nil
 }
 
-// listen opens TCP and UDP on one port. The kernel picks a port for TCP alone,
-// and somebody may have it for UDP: then it is asked again.
-func listen(ip string, port int, logger *log.Logger) (nt *memberlist.NetTransport, err error) {
-	for range 10 {
-		nt, err = memberlist.NewNetTransport(&memberlist.NetTransportConfig{
-			BindAddrs: []string{ip}, BindPort: port, Logger: logger})
-		if err == nil || port != 0 {
-			break
+// listen opens the gossip port.
+func (t *transport) listen(o *Options, logger *log.Logger) error {
+	t.dial = func(addr string, timeout time.Duration) (net.Conn, error) {
+		d := net.Dialer{Timeout: timeout}
+		if o.Source != nil {
+			d.LocalAddr = &net.TCPAddr{IP: o.Source}
+		}
+		return d.DialContext(t.dials, "tcp", addr)
+	}
+	if o.TCPOnly {
+		tcp, err := listenTCP(o.Bind, t.dial, logger)
+		if err == nil {
+			t.Transport, t.port = tcp, tcp.addr().Port
+		}
+		return err
+	}
+	bind, _ := netip.ParseAddrPort(o.Bind) // checked by withDefaults
+	for attempt := 1; ; attempt++ {
+		both, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{
+			BindAddrs: []string{bind.Addr().String()}, BindPort: int(bind.Port()), Logger: logger})
+		if err == nil {
+			t.Transport, t.port = both, both.GetAutoBindPort()
+		}
+		// For port 0 the kernel picks a free TCP port, which may be taken for UDP.
+		if err == nil || bind.Port() != 0 || attempt == 10 {
+			return err
 		}
 	}
-	return nt, err
-}
-
-// leaveFrom says which address streams leave from; nil leaves it to the system. It
-// is called before the first dial, and means nothing to a transport given.
-func (t *transport) leaveFrom(ip net.IP) {
-	if ip == nil {
-		return
-	}
-	t.source = &net.TCPAddr{IP: ip}
-	if st, ok := t.real.(*streamTransport); ok {
-		st.source = t.source
-	}
-}
-
-// port returns the port listened on, or 0 with a transport given.
-func (t *transport) port() int {
-	if t.real == nil {
-		return 0
-	}
-	return t.real.GetAutoBindPort()
 }
 
 // relayStreams passes accepted streams on. After Shutdown has begun it still takes
@@ -104,7 +88,7 @@ func (t *transport) port() int {
 func (t *transport) relayStreams() {
 	for {
 		select {
-		case conn := <-t.NodeAwareTransport.StreamCh():
+		case conn := <-t.Transport.StreamCh():
 			if t.deaf.Load() {
 				_ = conn.Close()
 				continue
@@ -130,7 +114,7 @@ func (t *transport) relayStreams() {
 func (t *transport) relayPackets() {
 	for {
 		select {
-		case p := <-t.NodeAwareTransport.PacketCh():
+		case p := <-t.Transport.PacketCh():
 			if t.deaf.Load() {
 				continue
 			}
@@ -150,7 +134,7 @@ func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 
 // WriteToAddress implements memberlist.NodeAwareTransport.
 func (t *transport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
-	at, err := t.NodeAwareTransport.WriteToAddress(b, a)
+	at, err := t.Transport.WriteTo(b, a.Addr)
 	if err == nil {
 		t.sent.Add(1)
 	}
@@ -167,13 +151,7 @@ func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
 
 // DialAddressTimeout implements memberlist.NodeAwareTransport.
 func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	var conn net.Conn
-	var err error
-	if t.real != nil {
-		conn, err = (&net.Dialer{Timeout: timeout, LocalAddr: t.source}).DialContext(t.dials, "tcp", a.Addr)
-	} else {
-		conn, err = t.NodeAwareTransport.DialAddressTimeout(a, timeout)
-	}
+	conn, err := t.dial(a.Addr, timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -209,16 +187,13 @@ func (t *transport) Shutdown() error {
 		return nil
 	}
 	t.closed = true
-	open := make([]*stream, 0, len(t.conns))
-	for s := range t.conns {
-		open = append(open, s)
-	}
+	open := slices.Collect(maps.Keys(t.conns))
 	t.mu.Unlock()
 	t.cut()
 	for _, s := range open {
 		_ = s.Close()
 	}
-	err := t.NodeAwareTransport.Shutdown() // the relays drain its listeners meanwhile
+	err := t.Transport.Shutdown() // the relays drain its listeners meanwhile
 	close(t.stop)
 	t.relays.Wait()
 	return err
@@ -236,17 +211,4 @@ func (s *stream) Close() error {
 	delete(s.t.conns, s)
 	s.t.mu.Unlock()
 	return s.Conn.Close()
-}
-
-// plainTransport gives a plain Transport the methods with node names.
-type plainTransport struct{ memberlist.Transport }
-
-// WriteToAddress implements memberlist.NodeAwareTransport.
-func (p plainTransport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
-	return p.WriteTo(b, a.Addr)
-}
-
-// DialAddressTimeout implements memberlist.NodeAwareTransport.
-func (p plainTransport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	return p.DialTimeout(a.Addr, timeout)
 }

@@ -25,27 +25,6 @@ func (r *ring) Place(nodes []Node, t *Table) {
 	newCircle(nodes, r.tokens).place(t, r.bound, -1)
 }
 
-// successors computes the same as Successors, with the tokens hashed and sorted
-// once: a node without room is passed over just like one that is not there.
-func (r *ring) successors(nodes []Node, t *Table) *Table {
-	next := new(Table)
-	next.Clear()
-	c := newCircle(nodes, r.tokens)
-	without := new(Table)
-	for gone, owns := range ownersOf(nodes, t) {
-		if !owns {
-			continue
-		}
-		c.place(without, r.bound, gone)
-		for s, i := range t {
-			if int(i) == gone {
-				next[s] = without[s]
-			}
-		}
-	}
-	return next
-}
-
 // nobody ends a queue of slots; no slot has this number.
 const nobody = 0xFFFF
 

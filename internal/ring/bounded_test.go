@@ -69,7 +69,7 @@ func TestRingEqualsSlowRing(t *testing.T) {
 		var got Table
 		mustNew(t, NameRing, Params{Tokens: tokens, Bound: bound}).Place(nodes, &got)
 		if want := slowRing(nodes, tokens, caps); got != want {
-			t.Fatalf("differs: %v", Affected(nodes, &want, nodes, &got)[0])
+			t.Fatalf("differs: %v", affected(nodes, &want, nodes, &got)[0])
 		}
 	})
 }
@@ -244,7 +244,7 @@ func TestJoinOfUnboundedRingMovesToJoinerOnly(t *testing.T) {
 		var before, after Table
 		p.Place(nodes, &before)
 		p.Place(joined, &after)
-		for _, r := range Affected(nodes, &before, joined, &after) {
+		for _, r := range affected(nodes, &before, joined, &after) {
 			if int(r.To) != k {
 				t.Fatalf("slots %d-%d go to %d, not to the joiner %d", r.First, r.Last, r.To, k)
 			}
@@ -268,7 +268,7 @@ func TestJoinMovesFewSlots(t *testing.T) {
 		p.Place(nodes, &before)
 		p.Place(joined, &after)
 		var moved int
-		for _, r := range Affected(nodes, &before, joined, &after) {
+		for _, r := range affected(nodes, &before, joined, &after) {
 			moved += int(r.Last) - int(r.First) + 1
 		}
 		if ideal := Slots / float64(n+1); float64(moved) > 1.5*ideal {

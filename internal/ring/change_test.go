@@ -8,91 +8,6 @@ import (
 	"pgregory.net/rapid"
 )
 
-// idOf names an owner by ID, "" for nobody.
-func idOf(nodes []Node, i uint16) string {
-	if i == NoOwner {
-		return ""
-	}
-	return nodes[i].ID
-}
-
-// drawTable draws a table of runs over the nodes, some of them unowned.
-func drawTable(t *rapid.T, nodes []Node) (table Table) {
-	table.Clear()
-	for range rapid.IntRange(0, 6).Draw(t, "runs") {
-		a, b := rapid.IntRange(0, Slots-1).Draw(t, "a"), rapid.IntRange(0, Slots-1).Draw(t, "b")
-		owner := uint16(NoOwner)
-		if i := rapid.IntRange(-1, len(nodes)-1).Draw(t, "owner"); i >= 0 {
-			owner = uint16(i)
-		}
-		for s := min(a, b); s <= max(a, b); s++ {
-			table[s] = owner
-		}
-	}
-	return table
-}
-
-func TestAffectedEqualsBruteForce(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		all := drawNodes(t, 1, 6)
-		pick := func(label string) (out []Node) {
-			for _, n := range rapid.Permutation(all).Draw(t, label) {
-				if rapid.Bool().Draw(t, "in") {
-					out = append(out, n)
-				}
-			}
-			return out
-		}
-		oldNodes, newNodes := pick("old"), pick("new")
-		before, after := drawTable(t, oldNodes), drawTable(t, newNodes)
-		got := Affected(oldNodes, &before, newNodes, &after)
-		covered := make([]bool, Slots)
-		for k, r := range got {
-			if r.First > r.Last {
-				t.Fatalf("range %v is empty", r)
-			}
-			if k > 0 {
-				p := got[k-1]
-				if p.Last >= r.First {
-					t.Fatalf("ranges %v and %v overlap or are out of order", p, r)
-				}
-				if p.Last+1 == r.First && p.From == r.From && p.To == r.To {
-					t.Fatalf("ranges %v and %v should be one", p, r)
-				}
-			}
-			for s := r.First; s <= r.Last; s++ {
-				covered[s] = true
-				if before[s] != r.From || after[s] != r.To {
-					t.Fatalf("slot %d goes from %d to %d, range says %v", s, before[s], after[s], r)
-				}
-			}
-		}
-		for s := range Slots {
-			if changed := idOf(oldNodes, before[s]) != idOf(newNodes, after[s]); changed != covered[s] {
-				t.Fatalf("slot %d: changed %v, in a range %v", s, changed, covered[s])
-			}
-		}
-	})
-}
-
-func TestAffectedAtTheEnds(t *testing.T) {
-	nodes := testNodes(2)
-	var before, after Table
-	after[0], after[Slots-1] = 1, 1
-	want := []Range{{0, 0, 0, 1}, {Slots - 1, Slots - 1, 0, 1}}
-	if got := Affected(nodes, &before, nodes, &after); !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-	after.Clear()
-	want = []Range{{0, Slots - 1, 0, NoOwner}}
-	if got := Affected(nodes, &before, nil, &after); !slices.Equal(got, want) {
-		t.Errorf("all lost: got %v, want %v", got, want)
-	}
-	if got := Affected(nodes, &before, nodes, &before); got != nil {
-		t.Errorf("no change: got %v", got)
-	}
-}
-
 // userPlacement hides what is inside, as a user's own placement would be.
 type userPlacement struct{ Placement }
 
@@ -120,10 +35,10 @@ func TestSuccessorsEqualBruteForce(t *testing.T) {
 			}
 		}
 		if got := Successors(p, nodes, &table); *got != want {
-			t.Fatalf("%s differs: %v", p.Name(), Affected(nodes, &want, nodes, got)[0])
+			t.Fatalf("%s differs: %v", p.Name(), affected(nodes, &want, nodes, got)[0])
 		}
 		if got := Successors(userPlacement{p}, nodes, &table); *got != want {
-			t.Fatalf("%s of a user differs: %v", p.Name(), Affected(nodes, &want, nodes, got)[0])
+			t.Fatalf("%s of a user differs: %v", p.Name(), affected(nodes, &want, nodes, got)[0])
 		}
 	})
 }
@@ -178,4 +93,39 @@ func TestBalance(t *testing.T) {
 	if f := Balance(nil, &table); f.Unowned != Slots || f.Ranges != 0 || f.SD != 0 {
 		t.Errorf("nobody: %+v", f)
 	}
+}
+
+// move is a run of slots that one change treats alike. First and Last are
+// inclusive. From is an index into the old nodes and To one into the new
+// nodes; NoOwner stands for nobody.
+type move struct {
+	First, Last uint16
+	From, To    uint16
+}
+
+// affected returns exactly the slots whose owner differs between two tables,
+// as maximal ranges in slot order. Owners are compared by node ID, so the
+// indexes of a node in oldNodes and newNodes may differ.
+func affected(oldNodes []Node, old *Table, newNodes []Node, now *Table) []move {
+	index := indexByID(newNodes)
+	same := make([]uint16, len(oldNodes)) // old index -> new index
+	for i := range oldNodes {
+		same[i] = NoOwner
+		if j, ok := index[oldNodes[i].ID]; ok {
+			same[i] = j
+		}
+	}
+	var out []move
+	for s := range old {
+		from, to := old[s], now[s]
+		if from == NoOwner && to == NoOwner || from != NoOwner && to != NoOwner && same[from] == to {
+			continue
+		}
+		if n := len(out); n > 0 && int(out[n-1].Last)+1 == s && out[n-1].From == from && out[n-1].To == to {
+			out[n-1].Last = uint16(s)
+			continue
+		}
+		out = append(out, move{First: uint16(s), Last: uint16(s), From: from, To: to})
+	}
+	return out
 }

@@ -191,7 +191,7 @@ func TestRingIgnoresOrderOfNodes(t *testing.T) {
 		var a, b Table
 		p.Place(nodes, &a)
 		p.Place(shuffled, &b)
-		if changed := Affected(nodes, &a, shuffled, &b); len(changed) > 0 {
+		if changed := affected(nodes, &a, shuffled, &b); len(changed) > 0 {
 			t.Fatalf("the order of nodes changes %v", changed)
 		}
 	})

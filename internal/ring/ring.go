@@ -1,23 +1,18 @@
-// Package ring owns the placement of the 16384 slots on nodes: the slot of a
-// key, the tokens of a node, the bounded-load assignment, pins, the successor
-// of a slot, the exact ranges that a change affects, and the figures that say
-// how even and how stable a placement is.
+// Package ring owns the mapping of keys to the 16384 slots and of slots to nodes. It
+// also measures how even and how stable a placement is.
 //
-// Placement is a pure function of the nodes and their weights: every process
-// that knows the same nodes computes the same table, on every architecture.
-// Everything that decides an owner is therefore integer arithmetic. It is
-// computed once per membership change; the path of a request only reads a
-// table that is already there.
+// Placement is a pure function of the nodes and their weights. It uses only integer
+// arithmetic, so every process computes the same table on every architecture. It runs
+// once per membership change; requests only read the table.
 //
-// The package never reads a clock, opens a connection or starts a goroutine.
-// All values are plain data: whoever shares a Table between goroutines must
-// stop writing it first. A Placement from New is safe for concurrent use.
+// The package never reads a clock, opens a connection or starts a goroutine. A Placement
+// from New is safe for concurrent use, and so is a Table that nobody writes.
 package ring
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/errs"
@@ -50,6 +45,21 @@ type Node struct {
 	Weight float64
 }
 
+// Range is a run of slots. Both ends are included.
+type Range struct{ First, Last uint16 }
+
+// Extend adds slot to r if it directly follows r, and reports whether it did.
+func (r *Range) Extend(slot uint16) bool {
+	if r.Last+1 != slot {
+		return false
+	}
+	r.Last = slot
+	return true
+}
+
+// Single returns the range of one slot.
+func Single(slot uint16) Range { return Range{slot, slot} }
+
 // Table names the owner of every slot as an index into the nodes that were
 // placed, or NoOwner.
 type Table [Slots]uint16
@@ -73,12 +83,8 @@ type Params struct {
 
 // WithDefaults returns p with its zero fields replaced by the defaults.
 func (p Params) WithDefaults() Params {
-	if p.Tokens == 0 {
-		p.Tokens = DefaultTokens
-	}
-	if p.Bound == 0 {
-		p.Bound = DefaultBound
-	}
+	p.Tokens = cmp.Or(p.Tokens, DefaultTokens)
+	p.Bound = cmp.Or(p.Bound, DefaultBound)
 	return p
 }
 
@@ -131,10 +137,6 @@ func New(name string, p Params) (Placement, error) {
 	var place Placement
 	switch name {
 	case NameRing, "":
-		if math.IsInf(p.Bound, 1) {
-			place = &ring{name: NameRing, tokens: p.Tokens}
-			break
-		}
 		place = &ring{name: NameRing, tokens: p.Tokens, bound: boundUnits(p.Bound)}
 	case NameUnbounded:
 		place = &ring{name: NameUnbounded, tokens: p.Tokens}
@@ -153,4 +155,34 @@ func New(name string, p Params) (Placement, error) {
 
 func unknownPlacement(name string) error {
 	return fmt.Errorf("placement %q is unknown, choose one of %s", name, strings.Join(Names(), ", "))
+}
+
+// Pin gives one slot to one node, whatever the placement says.
+type Pin struct {
+	Slot uint16
+	Node string // node ID, 40 hex digits
+}
+
+// Apply lays pins over a placement. A pin whose node is not among nodes, or
+// whose slot does not exist, is ignored; of several pins for one slot the last
+// one counts. Pins do not change where other slots lie, so a pinned node may
+// exceed its bound.
+func Apply(t *Table, nodes []Node, pins []Pin) {
+	if len(pins) == 0 {
+		return
+	}
+	index := indexByID(nodes)
+	for _, p := range pins {
+		if i, ok := index[p.Node]; ok && p.Slot < Slots {
+			t[p.Slot] = i
+		}
+	}
+}
+
+func indexByID(nodes []Node) map[string]uint16 {
+	index := make(map[string]uint16, len(nodes))
+	for i := range nodes {
+		index[nodes[i].ID] = uint16(i)
+	}
+	return index
 }

@@ -1,8 +1,7 @@
 package ring
 
-// modulo gives slot s to the node s mod N of those with positive weight, and
-// knows no other weights. It stands here to be compared with: nearly every
-// slot moves when N changes.
+// modulo gives slot s to node s mod N, counting the nodes of positive weight as equals. It
+// exists for comparison: nearly every slot moves when N changes.
 type modulo struct{}
 
 func (modulo) Name() string { return NameModulo }

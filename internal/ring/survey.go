@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 
@@ -65,12 +66,8 @@ func (o SurveyOptions) withDefaults() SurveyOptions {
 	if len(o.Placements) == 0 {
 		o.Placements = []string{NameModulo, NameUnbounded, NameRing}
 	}
-	if o.Sets == 0 {
-		o.Sets = 100
-	}
-	if o.Seed == 0 {
-		o.Seed = 1
-	}
+	o.Sets = cmp.Or(o.Sets, 100)
+	o.Seed = cmp.Or(o.Seed, 1)
 	return o
 }
 
@@ -115,10 +112,7 @@ func Survey(o SurveyOptions) []SurveyRow {
 		for set := range o.Sets {
 			sample := newSample(random, n)
 			for k, name := range o.Placements {
-				p, err := New(name, Params{Tokens: o.Tokens, Bound: o.Bound})
-				if err != nil {
-					return nil
-				}
+				p, _ := New(name, Params{Tokens: o.Tokens, Bound: o.Bound}) // validated above
 				sample.measure(p, &sums[k])
 			}
 			if o.Progress != nil {
@@ -173,24 +167,24 @@ func (s *sample) measure(p Placement, sum *SurveyRow) {
 	sum.MaxOverMean += f.MaxOverMean
 	sum.Ranges += float64(f.Ranges)
 
-	var moved, survivors int
-	for _, r := range Affected(s.nodes, now, s.joined, joined) {
-		n := int(r.Last) - int(r.First) + 1
-		moved += n
-		if s.joined[r.To].ID != s.joiner {
-			survivors += n
+	var moved, survivors, movedByLeave int
+	for slot, i := range now {
+		owner := s.nodes[i].ID
+		if next := s.joined[joined[slot]].ID; next != owner {
+			moved++
+			if next != s.joiner {
+				survivors++
+			}
+		}
+		if left[slot] == NoOwner || s.left[left[slot]].ID != owner {
+			movedByLeave++
 		}
 	}
 	ideal := Slots / float64(len(s.joined))
 	sum.MovedJoinOverIdeal += float64(moved) / ideal
 	sum.MovedBetweenSurvivors += float64(survivors) / ideal
 	sum.MovedJoinShare += float64(moved) / Slots
-
-	moved = 0
-	for _, r := range Affected(s.nodes, now, s.left, left) {
-		moved += int(r.Last) - int(r.First) + 1
-	}
-	sum.MovedLeaveOverIdeal += float64(moved) / (Slots / float64(len(s.nodes)))
+	sum.MovedLeaveOverIdeal += float64(movedByLeave) / (Slots / float64(len(s.nodes)))
 }
 
 func (r *SurveyRow) average(sets int) {
@@ -202,4 +196,57 @@ func (r *SurveyRow) average(sets int) {
 	r.MovedBetweenSurvivors /= n
 	r.MovedJoinShare /= n
 	r.Ranges /= n
+}
+
+// Figures say how evenly a table spreads the slots.
+type Figures struct {
+	// SD is the standard deviation of load/fair share over the nodes of
+	// positive weight; the fair share is in proportion to the weight.
+	SD float64 `json:"sd"`
+	// MaxOverMean and MinOverMean are the greatest and least load/fair share.
+	MaxOverMean float64 `json:"max_over_mean"`
+	MinOverMean float64 `json:"min_over_mean"`
+	// Ranges is the number of maximal runs of slots with one owner.
+	Ranges int `json:"ranges"`
+	// Unowned is the number of slots without an owner.
+	Unowned int `json:"unowned"`
+}
+
+// Balance measures a table of these nodes.
+func Balance(nodes []Node, t *Table) Figures {
+	load := make([]int, len(nodes))
+	var f Figures
+	for s, i := range t {
+		if i == NoOwner {
+			f.Unowned++
+			continue
+		}
+		if s == 0 || t[s-1] != i {
+			f.Ranges++
+		}
+		load[i]++
+	}
+	var total float64
+	for i := range nodes {
+		total += float64(weightUnits(nodes[i].Weight))
+	}
+	if total == 0 {
+		return f
+	}
+	f.MinOverMean = math.Inf(1)
+	var squares float64
+	var n int
+	for i := range nodes {
+		w := weightUnits(nodes[i].Weight)
+		if w == 0 {
+			continue
+		}
+		ratio := float64(load[i]) / (Slots * float64(w) / total)
+		f.MaxOverMean = max(f.MaxOverMean, ratio)
+		f.MinOverMean = min(f.MinOverMean, ratio)
+		squares += (ratio - 1) * (ratio - 1)
+		n++
+	}
+	f.SD = math.Sqrt(squares / float64(n))
+	return f
 }

@@ -45,7 +45,10 @@ func RoundWeight(w float64) float64 { return float64(weightUnits(w)) / weightUni
 // below 1/(MaxNodes x MaxWeight x weightUnit), so beyond that it can not bite.
 func boundUnits(b float64) uint64 {
 	const most = MaxNodes * MaxWeight * weightUnit
-	if b >= most/weightUnit {
+	switch {
+	case math.IsInf(b, 1):
+		return 0 // no bound
+	case b >= most/weightUnit:
 		return most
 	}
 	return max(weightUnit, uint64(math.Round(b*weightUnit)))

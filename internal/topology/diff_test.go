@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 
@@ -39,24 +40,25 @@ func TestDiffEqualsBruteForce(t *testing.T) {
 					continue
 				}
 			}
-			want.Moves = append(want.Moves, Move{First: s, Last: s, From: from, To: to})
+			want.Moves = append(want.Moves, Move{Range: ring.Range{First: s, Last: s}, From: from, To: to})
 		}
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Fatal(diff)
+		if !reflect.DeepEqual(want, got) {
+			t.Fatal(cmp.Diff(want, got))
 		}
 	})
 }
 
-func TestDiffOfNil(t *testing.T) {
+func TestDiffOfEmptyView(t *testing.T) {
 	m := testMember(1)
 	v := mustView(t, Params{}, []Member{m})
-	first := Diff(nil, v)
-	want := Change{Joined: []NodeID{m.ID}, Moves: []Move{{First: 0, Last: ring.Slots - 1, To: m.ID}}}
+	empty := mustView(t, Params{}, nil)
+	first := Diff(empty, v)
+	want := Change{Joined: []NodeID{m.ID}, Moves: []Move{{Range: ring.Range{First: 0, Last: ring.Slots - 1}, To: m.ID}}}
 	if diff := cmp.Diff(want, first); diff != "" {
 		t.Error(diff)
 	}
-	last := Diff(v, nil)
-	want = Change{Left: []NodeID{m.ID}, Moves: []Move{{First: 0, Last: ring.Slots - 1, From: m.ID}}}
+	last := Diff(v, empty)
+	want = Change{Left: []NodeID{m.ID}, Moves: []Move{{Range: ring.Range{First: 0, Last: ring.Slots - 1}, From: m.ID}}}
 	if diff := cmp.Diff(want, last); diff != "" {
 		t.Error(diff)
 	}

@@ -52,9 +52,8 @@ func (id NodeID) MarshalText() ([]byte, error) {
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (id *NodeID) UnmarshalText(text []byte) error {
 	parsed, err := ParseNodeID(string(text))
-	if err != nil {
-		return err
+	if err == nil {
+		*id = parsed
 	}
-	*id = parsed
-	return nil
+	return err
 }

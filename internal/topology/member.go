@@ -28,7 +28,7 @@ const (
 	// Draining members hand their slots over before they leave, by their
 	// progress, which falls.
 	Draining
-	// Left members have gone on their own will.
+	// Left members have left on purpose.
 	Left
 
 	stateCount
@@ -66,12 +66,10 @@ type Member struct {
 	State    State  `json:"state"`
 	// Weight is 0 to MaxWeight; 0 owns nothing.
 	Weight float64 `json:"weight"`
-	// Progress is 0 to 1: of a Warming member how far its join is, of a Draining
-	// one how much is left of it, of an Active one that is between 0 and 1 how far
-	// it is from OldWeight to Weight.
+	// Progress is 0 to 1. It rises while the member is Warming or moves from OldWeight
+	// to Weight, and falls while it is Draining.
 	Progress float64 `json:"progress"`
-	// OldWeight is the weight that an Active member with a progress between 0 and
-	// 1 comes from, see Weighing; of all others it is 0. Views make it so.
+	// OldWeight is the previous weight during a change of weight, and 0 otherwise.
 	OldWeight float64 `json:"old_weight,omitempty"`
 	Zone      string  `json:"zone,omitempty"`
 	// Host is the advertised IP or host name of the data port.
@@ -81,8 +79,7 @@ type Member struct {
 	Gossip string `json:"gossip,omitempty"`
 }
 
-// Presence is how much of the slots that its weight gives it a member owns: 0 is
-// nothing, 1 is all.
+// Presence is the part of its share of the slots that the member owns, from 0 to 1.
 func (m *Member) Presence() float64 {
 	switch m.State {
 	case Active:
@@ -101,8 +98,8 @@ func (m *Member) inSteps() bool { return m.State == Active && m.Progress > 0 && 
 // the part of all slots that Progress says, and OldWeight in the others.
 func (m *Member) Weighing() bool { return m.inSteps() && m.OldWeight != m.Weight }
 
-// PresentWeight is the member's weight over all slots: the part of it that it is
-// present with, on the way to another one what lies between both.
+// PresentWeight is the member's weight averaged over all slots, which differs from Weight
+// while it joins, drains or changes its weight.
 func (m *Member) PresentWeight() float64 {
 	if m.Weighing() {
 		return m.OldWeight + (m.Weight-m.OldWeight)*m.Progress
@@ -110,7 +107,7 @@ func (m *Member) PresentWeight() float64 {
 	return m.Weight * m.Presence()
 }
 
-// Canonical is m as every View has it: what has no meaning in its state is 0.
+// Canonical returns m as a View stores it: fields without meaning in its state are 0.
 func (m Member) Canonical() Member {
 	if !m.inSteps() {
 		m.OldWeight = 0

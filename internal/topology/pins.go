@@ -24,11 +24,9 @@ const (
 	pinRecordLeast = 1 + 2 + 8 + 20 + 1 + 1
 )
 
-// PinRecord is the latest word about the pin of one slot. Records of one slot
-// are ordered by Stamp, then by Writer, then by their bytes, and the greatest
-// stands: a map of last writers, which nodes may exchange in any order. A
-// record without Nodes says that the slot is not pinned any more; it stays, so
-// that an older pin does not come back.
+// PinRecord is the latest state of one slot's pin. The last writer wins: records are
+// ordered by Stamp, then Writer, then their bytes, so nodes may exchange them in any
+// order. A record without Nodes is a tombstone that keeps an older pin from coming back.
 type PinRecord struct {
 	Slot uint16 `json:"slot"`
 	// Stamp is greater than any that Writer had seen, and at least its clock, in
@@ -80,16 +78,13 @@ func MergePins(a, b []PinRecord) []PinRecord {
 	return slices.CompactFunc(all, func(x, y PinRecord) bool { return x.Slot == y.Slot })
 }
 
-// ResolvePins gives each pinned slot to the nodes that own it, the first choice last,
-// as NewView takes them. Of several nodes of a pin the choice is by the hash of node and
-// slot, the greatest first (rendezvous hashing: Thaler and Ravishankar 1998), among
-// those that are present: when one of them leaves, only the slots that it had move, and
-// they stay among the others. Behind a node that is present in part comes the next
-// choice, for the slots that do not see it: so pinned slots change hands in steps like all
-// others. The second that is present in full is the last: the slot's successor, where
-// the first is its owner. There are maxChoices at most. Without anybody present the pin
-// has no effect, see NewView. It is a pure function of records, which are sorted, and
-// members.
+// ResolvePins turns sorted records into the pins that NewView takes: for each slot up to
+// maxChoices nodes, the first choice last.
+//
+// It ranks the present nodes of a record by rendezvous hashing (Thaler and Ravishankar
+// 1998), so when one leaves, only its slots move, and they stay in the group. The list
+// ends with the second node that is fully present. That leaves a fallback for each node
+// that is joining or draining, and a successor for the owner.
 func ResolvePins(records []PinRecord, members []Member) []ring.Pin {
 	if len(records) == 0 {
 		return nil
@@ -103,20 +98,14 @@ func ResolvePins(records []PinRecord, members []Member) []ring.Pin {
 	for i := range records {
 		r := &records[i]
 		choices = choices[:0]
-		best := choice{} // of all, present or not
 		for _, id := range r.Nodes {
-			c := choice{id, xxh3.HashSeed(id[:], uint64(r.Slot))}
-			if best.id.IsZero() || c.before(best) < 0 {
-				best = c
-			}
-			if presence[id] > 0 {
-				choices = append(choices, c)
-			}
+			choices = append(choices, choice{id, xxh3.HashSeed(id[:], uint64(r.Slot))})
 		}
 		slices.SortFunc(choices, choice.before)
-		choices = slices.Compact(choices)
-		if len(choices) == 0 && len(r.Nodes) > 0 {
-			choices = append(choices, best)
+		if slices.ContainsFunc(choices, func(c choice) bool { return presence[c.id] > 0 }) {
+			choices = slices.DeleteFunc(slices.Compact(choices), func(c choice) bool { return presence[c.id] == 0 })
+		} else {
+			choices = choices[:min(len(choices), 1)] // kept in the View, without effect
 		}
 		count, sure := 0, 0
 		for count < min(len(choices), maxChoices) && sure < 2 {
@@ -198,4 +187,58 @@ func (d *decoder) pin(r *PinRecord) {
 	for range d.count("nodes of a pin", MaxPinNodes, 20) {
 		r.Nodes = append(r.Nodes, NodeID(d.take(20)))
 	}
+}
+
+// maxChoices bounds the pins of one slot in a view, maxViewPins those of all: one for
+// each member that changes, one behind these, and its successor.
+const (
+	maxChoices  = maxChanging + 2
+	maxViewPins = ring.Slots * maxChoices
+)
+
+// canonicalPins sorts by slot, leaves out those that cannot count and writes node IDs
+// in lower case. It runs after the members have been sorted.
+func (v *View) canonicalPins(pins []ring.Pin) ([]ring.Pin, error) {
+	var faults []error
+	if len(pins) > maxViewPins {
+		return nil, fmt.Errorf("%d pins, limit %d", len(pins), maxViewPins)
+	}
+	out := slices.Clone(pins)
+	for i, p := range out {
+		id, err := parseNodeID(p.Node)
+		if err != nil {
+			faults = append(faults, fmt.Errorf("pin of slot %d: %w", p.Slot, err))
+		}
+		if p.Slot >= ring.Slots {
+			faults = append(faults, fmt.Errorf("pin of slot %d: the last slot is %d", p.Slot, ring.Slots-1))
+		}
+		out[i].Node = id.String()
+	}
+	slices.SortStableFunc(out, func(a, b ring.Pin) int { return cmp.Compare(a.Slot, b.Slot) })
+	full := map[string]bool{}
+	for i := range v.members {
+		if m := &v.members[i]; m.Presence() == 1 {
+			full[m.ID.String()] = true
+		}
+	}
+	var kept []ring.Pin
+	for begin := 0; begin < len(out); {
+		end := begin + 1
+		for end < len(out) && out[end].Slot == out[begin].Slot {
+			end++
+		}
+		first, sure := len(kept), 0
+		for k := end - 1; k >= begin && sure < 2; k-- {
+			if slices.Contains(kept[first:], out[k]) {
+				continue // it counts before
+			}
+			kept = append(kept, out[k])
+			if full[out[k].Node] {
+				sure++
+			}
+		}
+		slices.Reverse(kept[first:])
+		begin = end
+	}
+	return kept, errors.Join(faults...)
 }

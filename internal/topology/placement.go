@@ -204,90 +204,9 @@ func (v *View) placeSlots() error {
 			continue
 		}
 		v.counts[i]++
-		if n := len(v.ranges); n > 0 && int(v.ranges[n-1].Last)+1 == s && v.ranges[n-1].Owner == int(i) {
-			v.ranges[n-1].Last = uint16(s)
-			continue
+		if n := len(v.ranges) - 1; n < 0 || v.ranges[n].Owner != int(i) || !v.ranges[n].Extend(uint16(s)) {
+			v.ranges = append(v.ranges, OwnedRange{ring.Single(uint16(s)), int(i)})
 		}
-		v.ranges = append(v.ranges, OwnedRange{First: uint16(s), Last: uint16(s), Owner: int(i)})
 	}
 	return nil
-}
-
-// computeSuccessors asks for each slot who owns it without its owner.
-func (v *View) computeSuccessors() {
-	next := new(ring.Table)
-	next.Clear()
-	v.successors = next
-	r := v.newRoster(-1)
-	for k := range r.sets() {
-		l, err := v.lay(&r, k)
-		if err != nil {
-			return // NewView has had the same placement and refused it
-		}
-		after := ring.Successors(v.place, l.nodes, &l.table)
-		v.pinnedSuccessors(l, after)
-		for s, c := range after {
-			if c != ring.NoOwner && r.sees(s, k) {
-				next[s] = l.member[c]
-			}
-		}
-	}
-	// Without some owner another member may be placed otherwise, in full or in
-	// part (see newRoster): then the placement without it is made as a whole.
-	var without ring.Table
-	for i := range v.members {
-		if v.counts[i] == 0 || !v.partly() {
-			continue
-		}
-		rest := v.newRoster(i)
-		if rest.sameBut(&r, i) {
-			continue
-		}
-		if v.assign(&rest, &without) != nil {
-			return
-		}
-		for s, o := range v.owners {
-			if int(o) == i {
-				next[s] = without[s]
-			}
-		}
-	}
-}
-
-// pinnedSuccessors corrects the successors of a layout: the second choice of a pin owns
-// the slot when the first is gone, and not the owner that the placement gives.
-func (v *View) pinnedSuccessors(l *layout, after *ring.Table) {
-	if len(v.pins) == 0 {
-		return
-	}
-	index := make(map[string]uint16, len(l.nodes))
-	for i := range l.nodes {
-		index[l.nodes[i].ID] = uint16(i)
-	}
-	for _, p := range v.pins { // of each slot the owner's is the last that is there
-		if i, there := index[p.Node]; there && i != l.table[p.Slot] {
-			after[p.Slot] = i
-		}
-	}
-}
-
-// partly tells whether some member is seen in one way by some groups and in another
-// one by others.
-func (v *View) partly() bool {
-	for i := range v.members {
-		if p := v.members[i].Presence(); p > 0 && p < 1 || v.members[i].Weighing() {
-			return true
-		}
-	}
-	return false
-}
-
-// sameBut tells whether two rosters treat all members but i alike.
-func (r *roster) sameBut(other *roster, i int) bool {
-	for j := range r.kinds {
-		if j != i && r.kinds[j] != other.kinds[j] {
-			return false
-		}
-	}
-	return true
 }

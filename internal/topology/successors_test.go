@@ -112,3 +112,13 @@ func TestZonesOfCopies(t *testing.T) {
 		}
 	}
 }
+
+func TestNoOwnerIsFirstOrLastMentionedAsACopy(t *testing.T) {
+	got := fmt.Sprint(FrameByOwners([]HeldRange{
+		{ring.Range{First: 0, Last: 0}, []int{0, 1}},
+		{ring.Range{First: 1, Last: 9}, []int{1, 0}},
+		{ring.Range{First: 10, Last: 19}, []int{0, 1}}}))
+	if want := "[{{0 0} [0]} {{1 1} [1]} {{3 9} [1 0]} {{11 19} [0 1]} {{2 2} [1]} {{10 10} [0]}]"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}

@@ -1,16 +1,12 @@
-// Package topology owns the values that say who is in a cluster and who owns
-// which slot: node IDs, members, and the View, with its canonical encoding,
-// hash, epoch, ranges, successors, merge and difference.
+// Package topology has the values that say who is in a cluster and who owns which slot:
+// node IDs, members, pins, and the View with its encoding and hash.
 //
-// It never opens a connection, reads a clock or starts a goroutine, and it
-// decides nothing about who is alive.
+// It never opens a connection, reads a clock or starts a goroutine, and it does not
+// decide who is alive.
 //
-// A View is immutable and safe for any number of concurrent readers; whoever
-// publishes one does so through an atomic pointer. The table of successors
-// is the only thing that a View computes after NewView: once, at the first
-// question, behind a sync.Once, because it costs one placement per owner and
-// most views are replaced before anybody asks. Members and pins are plain
-// values; the functions on them are pure.
+// A View is immutable and safe for concurrent use. Only its table of successors is
+// computed on first use, because that costs one placement per owner and most views are
+// replaced before anybody asks.
 package topology
 
 import (
@@ -18,7 +14,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"sync"
 
 	"github.com/zeebo/xxh3"
@@ -37,9 +32,7 @@ type Params struct {
 
 // WithDefaults returns p with its zero fields replaced by the defaults.
 func (p Params) WithDefaults() Params {
-	if p.Placement == "" {
-		p.Placement = ring.NameRing
-	}
+	p.Placement = cmp.Or(p.Placement, ring.NameRing)
 	rp := ring.Params{Tokens: p.Tokens, Bound: p.Bound}.WithDefaults()
 	p.Tokens, p.Bound = rp.Tokens, rp.Bound
 	return p
@@ -53,15 +46,13 @@ func (p Params) NewPlacement() (ring.Placement, error) {
 // String names the parameters for messages, as in
 // "placement ring, 160 tokens, bound 1.05".
 func (p Params) String() string {
-	return "placement " + p.Placement + ", " + strconv.Itoa(p.Tokens) + " tokens, bound " +
-		strconv.FormatFloat(p.Bound, 'g', -1, 64)
+	return fmt.Sprintf("placement %s, %d tokens, bound %g", p.Placement, p.Tokens, p.Bound)
 }
 
-// OwnedRange is a maximal run of slots with one owner. First and Last are
-// inclusive; Owner is a member index.
+// OwnedRange is a maximal run of slots with one owner, given as a member index.
 type OwnedRange struct {
-	First, Last uint16
-	Owner       int
+	ring.Range
+	Owner int
 }
 
 // View is one state of the cluster: its members and the owner of every slot.
@@ -82,19 +73,16 @@ type View struct {
 	successors     *ring.Table // member indexes; set by successorsOnce
 }
 
-// NewView sorts and copies members and pins and places the slots. Members own
-// slots by their Presence: Active ones all that the placement gives them,
-// Warming and Draining ones a part that grows with their progress, others
-// nothing. Where nobody with weight is present in full, those that are present in
-// part own all. A member of weight 0 owns only what is pinned to it. A pin whose
-// node is not present is kept and has no effect until it is. Of several pins for
-// one slot the last one counts whose node is present, in each group of slots that
-// changes hands together, and of the others the last one when that node is gone; those
-// before two that are present in full are left out.
+// NewView copies and sorts members and pins, and places the slots.
 //
-// p is what the view tells others and place, which must have the name that p
-// says, is what it uses; nil means the built-in placement that p describes. The
-// error wraps errs.ErrConfig and names every fault of every member and pin.
+// An Active member owns all that the placement gives it, a Warming or Draining one a part
+// that depends on its progress, and any other nothing. If no member with weight is fully
+// present, those that are partly present own everything. A member of weight 0 owns only
+// what is pinned to it. Of several pins for one slot, the last whose node is present
+// decides, and the one before it names the successor.
+//
+// place must have the name given in p; nil means the built-in placement of that name. The
+// error wraps errs.ErrConfig and names every fault.
 func NewView(p Params, place ring.Placement, members []Member, pins []ring.Pin) (*View, error) {
 	v := &View{params: p.WithDefaults(), place: place, members: slices.Clone(members)}
 	slices.SortStableFunc(v.members, func(a, b Member) int { return a.ID.Compare(b.ID) })
@@ -150,56 +138,74 @@ func (v *View) checkMembers() error {
 	return errors.Join(faults...)
 }
 
-// maxChoices bounds the pins of one slot in a view, maxViewPins those of all: one for
-// each member that changes, one behind these, and its successor.
-const (
-	maxChoices  = maxChanging + 2
-	maxViewPins = ring.Slots * maxChoices
-)
+// Members returns all members sorted by ID. The caller must not modify them.
+func (v *View) Members() []Member { return v.members }
 
-// canonicalPins sorts by slot, leaves out those that cannot count and writes node IDs
-// in lower case. It runs after the members have been sorted.
-func (v *View) canonicalPins(pins []ring.Pin) ([]ring.Pin, error) {
-	var faults []error
-	if len(pins) > maxViewPins {
-		return nil, fmt.Errorf("%d pins, limit %d", len(pins), maxViewPins)
-	}
-	out := slices.Clone(pins)
-	for i, p := range out {
-		id, err := parseNodeID(p.Node)
-		if err != nil {
-			faults = append(faults, fmt.Errorf("pin of slot %d: %w", p.Slot, err))
-		}
-		if p.Slot >= ring.Slots {
-			faults = append(faults, fmt.Errorf("pin of slot %d: the last slot is %d", p.Slot, ring.Slots-1))
-		}
-		out[i].Node = id.String()
-	}
-	slices.SortStableFunc(out, func(a, b ring.Pin) int { return cmp.Compare(a.Slot, b.Slot) })
-	full := map[string]bool{}
-	for i := range v.members {
-		if m := &v.members[i]; m.Presence() == 1 {
-			full[m.ID.String()] = true
-		}
-	}
-	var kept []ring.Pin
-	for begin := 0; begin < len(out); {
-		end := begin + 1
-		for end < len(out) && out[end].Slot == out[begin].Slot {
-			end++
-		}
-		first, sure := len(kept), 0
-		for k := end - 1; k >= begin && sure < 2; k-- {
-			if slices.Contains(kept[first:], out[k]) {
-				continue // it counts before
-			}
-			kept = append(kept, out[k])
-			if full[out[k].Node] {
-				sure++
-			}
-		}
-		slices.Reverse(kept[first:])
-		begin = end
-	}
-	return kept, errors.Join(faults...)
+// Len returns the number of members in any state.
+func (v *View) Len() int { return len(v.members) }
+
+// Index returns the index of a member among Members.
+func (v *View) Index(id NodeID) (int, bool) {
+	return slices.BinarySearchFunc(v.members, id, func(m Member, id NodeID) int { return m.ID.Compare(id) })
 }
+
+// Member returns the member of an index, which must be in range. The caller
+// must not modify it.
+func (v *View) Member(i int) *Member { return &v.members[i] }
+
+// Owner returns the index of the member that owns the slot, or -1 when nobody
+// does; a slot beyond the last one has no owner.
+func (v *View) Owner(slot uint16) int {
+	if slot >= ring.Slots || v.owners[slot] == ring.NoOwner {
+		return -1
+	}
+	return int(v.owners[slot])
+}
+
+// OwnerMember returns the member that owns the slot, or nil.
+func (v *View) OwnerMember(slot uint16) *Member {
+	if i := v.Owner(slot); i >= 0 {
+		return &v.members[i]
+	}
+	return nil
+}
+
+// OwnerID returns the ID of the slot's owner, or the zero ID.
+func (v *View) OwnerID(slot uint16) NodeID {
+	if i := v.Owner(slot); i >= 0 {
+		return v.members[i].ID
+	}
+	return NodeID{}
+}
+
+// Hash identifies the view: xxh3-64 of its canonical encoding.
+func (v *View) Hash() uint64 { return v.hash }
+
+// Epoch returns the greatest sequence of the members.
+func (v *View) Epoch() Epoch { return v.epoch }
+
+// Params returns the ring parameters with their defaults filled in.
+func (v *View) Params() Params { return v.params }
+
+// Pins returns the pins sorted by slot. The caller must not modify them.
+func (v *View) Pins() []ring.Pin { return v.pins }
+
+// Ranges returns the owned slots as maximal ranges in slot order. The caller
+// must not modify them.
+func (v *View) Ranges() []OwnedRange { return v.ranges }
+
+// OwnedBy returns the number of slots that member i owns.
+func (v *View) OwnedBy(i int) int { return v.counts[i] }
+
+// Owned returns the number of slots that have an owner: all of them as soon as
+// one member that is present has weight.
+func (v *View) Owned() int {
+	var n int
+	for _, c := range v.counts {
+		n += c
+	}
+	return n
+}
+
+// AppendBinary appends the canonical encoding, of which Hash is the hash.
+func (v *View) AppendBinary(dst []byte) []byte { return append(dst, v.encoding...) }

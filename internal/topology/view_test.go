@@ -94,7 +94,7 @@ func TestViewOfOne(t *testing.T) {
 	if v.Owner(ring.Slots) != -1 || v.Successor(ring.Slots) != -1 {
 		t.Error("the slot behind the last one has an owner")
 	}
-	if want := []OwnedRange{{0, ring.Slots - 1, 0}}; !slices.Equal(v.Ranges(), want) {
+	if want := []OwnedRange{{Range: ring.Range{Last: ring.Slots - 1}}}; !slices.Equal(v.Ranges(), want) {
 		t.Errorf("ranges %v, want %v", v.Ranges(), want)
 	}
 	if v.OwnedBy(0) != ring.Slots || v.Owned() != ring.Slots || v.Len() != 1 || v.Epoch() != 1 {
@@ -161,7 +161,7 @@ func indexOfHex(v *View, text string) (int, bool) {
 	return v.Index(id)
 }
 
-// checkRanges holds Ranges, RangesOf and OwnedBy against Owner and counts.
+// checkRanges holds Ranges and OwnedBy against Owner and counts.
 func checkRanges(t *rapid.T, v *View, counts []int) {
 	var owned int
 	for k, r := range v.Ranges() {
@@ -183,11 +183,13 @@ func checkRanges(t *rapid.T, v *View, counts []int) {
 	}
 	for i, n := range counts {
 		var inRanges int
-		for _, r := range v.RangesOf(i) {
-			inRanges += int(r.Last) - int(r.First) + 1
+		for _, r := range v.Ranges() {
+			if r.Owner == i {
+				inRanges += int(r.Last) - int(r.First) + 1
+			}
 		}
 		if v.OwnedBy(i) != n || inRanges != n {
-			t.Fatalf("member %d owns %d slots, OwnedBy %d, RangesOf %d", i, n, v.OwnedBy(i), inRanges)
+			t.Fatalf("member %d owns %d slots, OwnedBy %d, Ranges %d", i, n, v.OwnedBy(i), inRanges)
 		}
 	}
 }
@@ -235,7 +237,7 @@ func TestSuccessorOfPinnedSlot(t *testing.T) {
 
 func TestConcurrentReaders(t *testing.T) {
 	v := mustView(t, Params{}, testMembers(5))
-	nodes := v.nodes()
+	nodes := ringNodes(v)
 	for i := range nodes {
 		nodes[i].Weight = v.Member(i).Weight
 	}
@@ -340,4 +342,11 @@ func BenchmarkNewView(b *testing.B) {
 			}
 		})
 	}
+}
+
+func ringNodes(v *View) (nodes []ring.Node) {
+	for _, m := range v.Members() {
+		nodes = append(nodes, ring.Node{ID: m.ID.String()})
+	}
+	return nodes
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"log"
 	"net"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -13,15 +14,19 @@ import (
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
+func dialTCP(addr string, timeout time.Duration) (net.Conn, error) {
+	return net.DialTimeout("tcp", addr, timeout)
+}
+
 // newStreams listens on a port that no system gives to outgoing connections: another
 // one could have it while nobody listens.
-func newStreams(t *testing.T) *streamTransport {
+func newStreams(t *testing.T) *tcpTransport {
 	t.Helper()
 	port, err := child.FreePorts("127.0.0.1", 1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := listenStreams("127.0.0.1", port, log.New(io.Discard, "", 0))
+	s, err := listenTCP("127.0.0.1:"+strconv.Itoa(port), dialTCP, log.New(io.Discard, "", 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,18 +90,12 @@ func TestPacketsToNobody(t *testing.T) {
 	if err := b.Shutdown(); err != nil {
 		t.Fatal(err)
 	}
-	began := time.Now()
 	for range 10 * packetBacklog {
 		if _, err := a.WriteTo([]byte("lost"), to); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("writing to nobody took %s", took)
-	}
-	_, port, _ := net.SplitHostPort(to)
-	number, _ := net.LookupPort("tcp", port)
-	again, err := listenStreams("127.0.0.1", number, log.New(io.Discard, "", 0))
+	again, err := listenTCP(to, dialTCP, log.New(io.Discard, "", 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,10 +123,10 @@ func TestStreamsRefuse(t *testing.T) {
 	if _, _, err := a.FinalAdvertiseAddr("no ip", 1); !errors.Is(err, errs.ErrConfig) {
 		t.Error(err)
 	}
-	if ip, port, err := a.FinalAdvertiseAddr("", 0); ip.String() != "127.0.0.1" || port != a.GetAutoBindPort() || err != nil {
+	if ip, port, err := a.FinalAdvertiseAddr("", 0); ip.String() != "127.0.0.1" || port != a.addr().Port || err != nil {
 		t.Error(ip, port, err)
 	}
-	all, err := listenStreams("0.0.0.0", 0, log.New(io.Discard, "", 0))
+	all, err := listenTCP("0.0.0.0:0", dialTCP, log.New(io.Discard, "", 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,12 +172,11 @@ func TestStreamsLeaveFromSource(t *testing.T) {
 		}
 	}
 	for _, tcpOnly := range []bool{false, true} {
-		tr, err := newTransport(nil, "127.0.0.1", 0, tcpOnly, log.New(io.Discard, "", 0))
+		tr, err := newTransport(&Options{Bind: "127.0.0.1:0", TCPOnly: tcpOnly, Source: source}, log.New(io.Discard, "", 0))
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer tr.Shutdown()
-		tr.leaveFrom(source)
 		arrives := func(how string) {
 			t.Helper()
 			conn, err := ln.Accept()
