@@ -30,6 +30,9 @@ func TestPartitionHeals(t *testing.T) {
 		{10, 5, 3 * time.Minute},
 	} {
 		t.Run(fmt.Sprintf("%d-%d-%s", tc.n, tc.k, tc.length), func(t *testing.T) {
+			if testing.Short() && tc.n == 10 {
+				t.Skip("a large cluster")
+			}
 			for range runs(1) {
 				synctest.Test(t, func(t *testing.T) {
 					c := newCluster(t, tc.n, nil)
