@@ -24,7 +24,7 @@ func execute(e *Engine, store *engine.Engine, w *resp.Writer, args ...string) {
 		c.Tx = store.LockAny(c.Slot)
 		defer c.Tx.Unlock()
 	}
-	exec.Keyless(&c)
+	exec.Run(&c)
 }
 
 // run executes a script without keys.

@@ -25,9 +25,6 @@ type RealNode struct {
 // front is a server as its node sees it.
 type front struct{ *server.Server }
 
-// SetNotable is not passed on: nobody looks at the logs of a test's cluster.
-func (front) SetNotable(time.Duration, int64, int64, bool) {}
-
 func (f front) SetMaxClients(n int) int { f.Server.SetMaxClients(n); return n }
 
 func (f front) Stats() node.FrontStats {
@@ -61,7 +58,7 @@ func OpenReal(change func(*node.Options), seeds ...string) (*RealNode, error) {
 	if r.Node, err = node.Open(o); err != nil {
 		return nil, errors.Join(err, ln.Close())
 	}
-	if r.Server, err = server.New(server.Options{Listener: ln, Handler: handler{r.Node}, Logger: o.Logger}); err != nil {
+	if r.Server, err = server.New(server.Options{Listener: ln, Handler: r.Node, Logger: o.Logger}); err != nil {
 		return nil, errors.Join(err, ln.Close(), r.Node.Close())
 	}
 	r.Node.Attach(front{r.Server})

@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"bufio"
 	"fmt"
 	"strings"
 	"testing"
@@ -91,5 +92,28 @@ func TestSuperseded(t *testing.T) {
 		}
 		slot := ownedBy(t, a, "a2", nil)
 		wantText(t, s.Do("a", "GET", keyOf(slot)), fmt.Sprintf("MOVED %d a2:7001", slot))
+	})
+}
+
+// The sim has no interpreter, so the error proves that the script reached the previous owner.
+func TestScriptIsForwardedWhileSomebodyMonitors(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Add("a", "a")
+		s.Rumours.Deaf(s.ID("a"), true)
+		key := keyOf(ownedBy(t, s.Add("b", "a"), "b", nil))
+		monitor, err := s.Net.Dialer("client")(t.Context(), "b:7001")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer monitor.Close()
+		fmt.Fprint(monitor, "MONITOR\r\n")
+		if reply, err := bufio.NewReader(monitor).ReadString('\n'); reply != "+OK\r\n" {
+			t.Fatal(reply, err)
+		}
+		wantText(t, s.Do("b", "EVAL", "return 1", "1", key), "ERR scripts are not served here")
+		wantText(t, s.Do("b", "ACL", "SETUSER", "default", "-flushall"), "OK")
+		if v := s.Do("b", "EVAL", "return 1", "1", key); !strings.HasPrefix(v.Text(), "TRYAGAIN") {
+			t.Errorf("the script of a restricted user was forwarded: %q", v.Text())
+		}
 	})
 }

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/node"
@@ -57,41 +56,6 @@ func NewSim(tb testing.TB) *Sim {
 	return s
 }
 
-// handler gives a server's commands to a node.
-type handler struct{ n *node.Node }
-
-func (h handler) Exec(s *server.Session, cmd *command.Command, args [][]byte, w *resp.Writer) {
-	h.n.Exec(session{s}, cmd, args, w)
-}
-
-func (h handler) TryExec(s *server.Session, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
-	return h.n.TryExec(session{s}, cmd, args, w)
-}
-func (h handler) AwaitFresh(*server.Session) { h.n.AwaitFresh() }
-
-func (h handler) Prefetch(keys [][]byte) { h.n.Prefetch(keys) }
-
-func (h handler) Closed(s *server.Session) { h.n.Closed(session{s}) }
-
-func (h handler) Admit(s *server.Session, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
-	return h.n.Admit(session{s}, cmd, args, w)
-}
-
-func (h handler) Transact(s *server.Session, t *server.Transaction, w *resp.Writer) {
-	h.n.Transact(session{s}, t, w)
-}
-
-func (h handler) TryTransact(s *server.Session, t *server.Transaction, w *resp.Writer) bool {
-	return h.n.TryTransact(session{s}, t, w)
-}
-
-func (h handler) Forget(s *server.Session) { h.n.Forget(session{s}) }
-
-type session struct{ *server.Session }
-
-func (s session) Attachment() any     { return s.Session.Attachment }
-func (s session) SetAttachment(v any) { s.Session.Attachment = v }
-
 // fixed is a Discovery of fixed addresses.
 type fixed []string
 
@@ -124,7 +88,7 @@ func (s *Sim) Open(name string, change func(*node.Options), seeds ...string) *Si
 	if sn.Node, err = node.Open(o); err != nil {
 		s.tb.Fatal(err)
 	}
-	sn.srv, err = server.New(server.Options{Listener: s.Net.Listen(name, sn.Addr), Handler: handler{sn.Node}, Logger: o.Logger, Now: now, MaxValue: o.Engine.MaxValue})
+	sn.srv, err = server.New(server.Options{Listener: s.Net.Listen(name, sn.Addr), Handler: sn.Node, Logger: o.Logger, Now: now, MaxValue: o.Engine.MaxValue})
 	if err != nil {
 		s.tb.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/ring"
 )
 
 // Call is one command to execute. Callers reuse it.
@@ -21,7 +22,7 @@ type Call struct {
 	Cmd *command.Command
 	// Args are all arguments, the name included; borrowed for the call.
 	Args [][]byte
-	// Slot is the slot of all keys, Tx the hold on it; both unused by Keyless.
+	// Slot is the slot of all keys, Tx its lock; nil outside of any slot.
 	Slot uint16
 	Tx   *engine.Txn
 	// W receives exactly one reply.
@@ -43,11 +44,39 @@ type Call struct {
 
 type handler func(c *Call)
 
-// Keyed executes a command whose keys all lie in Slot, with Tx held by the
-// caller. Args must have passed the arity check of the top-level command; the
-// command must be one that Has reports and must have keys.
-func Keyed(c *Call) {
-	if !c.Cmd.Flags.Has(command.ReadOnly) && c.Cmd.Subs == nil {
+// Keys says how the keys of a command are spread over slots.
+type Keys uint8
+
+// The results of SlotOf.
+const (
+	NoKeys Keys = iota
+	OneSlot
+	CrossSlot
+)
+
+// SlotOf returns the slot of a command's first key, and whether all its keys are in that slot.
+func SlotOf(cmd *command.Command, args [][]byte) (uint16, Keys) {
+	if cmd.FirstKey == 1 && cmd.LastKey == 1 && len(args) > 1 {
+		return ring.Slot(args[1]), OneSlot
+	}
+	var room [32]int
+	keys := cmd.AppendKeys(room[:0], args)
+	if len(keys) == 0 {
+		return 0, NoKeys
+	}
+	slot := ring.Slot(args[keys[0]])
+	for _, k := range keys[1:] {
+		if ring.Slot(args[k]) != slot {
+			return slot, CrossSlot
+		}
+	}
+	return slot, OneSlot
+}
+
+// Run executes a command that Has reports and whose arity was checked. If it has keys, they are all
+// in c.Slot, which the caller has locked.
+func Run(c *Call) {
+	if c.Tx != nil && !c.Cmd.Flags.Has(command.ReadOnly) && c.Cmd.Subs == nil && (c.Cmd.FirstKey > 0 || c.Cmd.HasKeys(c.Args)) {
 		c.Tx.Writing()
 	}
 	if IsEval(c.Cmd.ID) {
@@ -61,22 +90,103 @@ func Keyed(c *Call) {
 // to the table.
 func IsEval(id command.ID) bool { return id >= command.Eval && id <= command.EvalSHARO }
 
-// Keyless executes a command without keys over the whole node, or answers HELP
-// and unknown subcommands of a container. It reports false, with nothing
-// written, when the command is not among them.
-func Keyless(c *Call) bool {
-	if IsEval(c.Cmd.ID) { // without keys, or with a number that is wrong
-		eval(c)
-		return true
-	}
-	if h := keyless[c.Cmd.ID]; h != nil {
-		h(c)
+// Has reports whether Run executes the command.
+func Has(id command.ID) bool {
+	return id < command.NumCommands && (handlers[id] != nil || IsEval(id))
+}
+
+// handlers has every command but the scripts.
+var handlers = [command.NumCommands]handler{
+	command.Get:         get,
+	command.GetEx:       getEx,
+	command.GetDel:      getDel,
+	command.GetSet:      getSet,
+	command.MGet:        mget,
+	command.StrLen:      strLen,
+	command.Set:         set,
+	command.SetNX:       setNX,
+	command.SetEx:       setEx,
+	command.PSetEx:      setEx,
+	command.MSet:        mset,
+	command.MSetNX:      msetNX,
+	command.DelIfEq:     delIfEq,
+	command.MSetEx:      msetEx,
+	command.DelEx:       delEx,
+	command.Digest:      digest,
+	command.Append:      appendValue,
+	command.GetRange:    getRange,
+	command.SubStr:      getRange,
+	command.SetRange:    setRange,
+	command.Incr:        incr,
+	command.Decr:        decr,
+	command.IncrBy:      incrBy,
+	command.DecrBy:      decrBy,
+	command.IncrByFloat: incrByFloat,
+	command.IncrEx:      incrEx,
+	command.LCS:         lcs,
+	command.SetBit:      setBit,
+	command.GetBit:      getBit,
+	command.BitCount:    bitCount,
+	command.BitPos:      bitPos,
+	command.BitOp:       bitOp,
+	command.BitField:    bitField,
+	command.BitFieldRO:  bitField,
+	command.Del:         del,
+	command.Unlink:      del,
+	command.Exists:      exists,
+	command.Touch:       touch,
+	command.Type:        typeOf,
+	command.Rename:      rename,
+	command.RenameNX:    renameNX,
+	command.Dump:        dump,
+	command.Restore:     restore,
+	command.Copy:        copyKey,
+	command.Expire:      expire,
+	command.PExpire:     expire,
+	command.ExpireAt:    expire,
+	command.PExpireAt:   expire,
+	command.TTL:         ttl,
+	command.PTTL:        ttl,
+	command.ExpireTime:  ttl,
+	command.PExpireTime: ttl,
+	command.Persist:     persist,
+
+	command.Object:         object,
+	command.ObjectEncoding: object,
+	command.ObjectFreq:     object,
+	command.ObjectIdleTime: object,
+	command.ObjectRefCount: object,
+	command.Memory:         memory,
+	command.MemoryUsage:    memory,
+
+	// Commands without keys.
+	command.Scan:         scan,
+	command.Keys:         keys,
+	command.DBSize:       dbSize,
+	command.RandomKey:    randomKey,
+	command.FlushAll:     flush,
+	command.FlushDB:      flush,
+	command.Wait:         wait,
+	command.Time:         serverTime,
+	command.ObjectHelp:   object,
+	command.MemoryHelp:   memory,
+	command.ScriptCmd:    script,
+	command.ScriptExists: script,
+	command.ScriptFlush:  script,
+	command.ScriptHelp:   script,
+	command.ScriptKill:   script,
+	command.ScriptLoad:   script,
+}
+
+// HoldSafe reports whether a command without keys, or the answer to one whose
+// keys are missing, may be executed while a slot is held: it asks nothing of the
+// Engine that takes a lock.
+func HoldSafe(id command.ID) bool {
+	switch id {
+	case command.Time, command.Wait, command.Object, command.ObjectHelp, command.Memory, command.MemoryHelp, command.MSetEx,
+		command.Eval, command.EvalSHA, command.EvalRO, command.EvalSHARO,
+		command.ScriptCmd, command.ScriptExists, command.ScriptFlush, command.ScriptHelp, command.ScriptKill, command.ScriptLoad:
 		return true
 	}
 	return false
-}
-
-// Has reports whether Keyed or Keyless executes the command.
-func Has(id command.ID) bool {
-	return id < command.NumCommands && (handlers[id] != nil || keyless[id] != nil || IsEval(id))
 }

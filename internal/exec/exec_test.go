@@ -33,7 +33,7 @@ func TestEveryCommandHasAHandler(t *testing.T) {
 		if c.FirstKey != 0 && !elsewhere[c.ID] && handlers[c.ID] == nil {
 			t.Errorf("%s has keys, but no handler for them", c.Name)
 		}
-		if c.FirstKey == 0 && c.Subs == nil && !elsewhere[c.ID] && keyless[c.ID] == nil && !IsEval(c.ID) {
+		if c.FirstKey == 0 && c.Subs == nil && !elsewhere[c.ID] && handlers[c.ID] == nil && !IsEval(c.ID) {
 			t.Errorf("%s has no keys and no handler without", c.Name)
 		}
 		for _, s := range c.Subs {
@@ -70,7 +70,7 @@ func TestSubcommandAsCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.w.Buf = l.w.Buf[:0]
-	Keyed(&Call{Cmd: sub, Args: parseLine("OBJECT ENCODING a"), Slot: testSlot, Tx: tx, W: &l.w, Eng: l.eng})
+	Run(&Call{Cmd: sub, Args: parseLine("OBJECT ENCODING a"), Slot: testSlot, Tx: tx, W: &l.w, Eng: l.eng})
 	tx.Unlock()
 	if got := renderRaw(t, l.w.Buf); got != "\"int\"\n" {
 		t.Error(got)

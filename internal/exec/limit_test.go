@@ -45,10 +45,10 @@ func TestOneReplyIsBoundedByTheOutputLimit(t *testing.T) {
 					t.Fatal(err)
 				}
 				call.Tx = tx
-				Keyed(call)
+				Run(call)
 				tx.Unlock()
 			} else {
-				Keyless(call)
+				Run(call)
 			}
 			if got := string(w.Buf); !strings.HasPrefix(got, "+before\r\n-RCTOOLARGE the reply is above ") || cap(w.Buf) > 4*c.limit+4096 {
 				t.Errorf("reply %.80q in a buffer of %d bytes, limit %d", got, cap(w.Buf), c.limit)

@@ -7,7 +7,6 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/resp"
-	"github.com/ringcache/ringcache/internal/ring"
 )
 
 // Scripts runs the scripts of EVAL and keeps those that EVALSHA names. The
@@ -192,14 +191,14 @@ func (c *Call) fromScript(r *Script) {
 		if cmd.Flags.Has(command.Write) {
 			r.write(c)
 		} else {
-			Keyed(c)
+			Run(c)
 		}
 	case cmd.ID == command.Ping && len(c.Args) == 1:
 		c.W.Simple("PONG")
 	case cmd.ID == command.Echo, cmd.ID == command.Ping && len(c.Args) == 2:
 		c.W.Bulk(c.Args[1])
 	case HoldSafe(cmd.ID):
-		Keyless(c)
+		Run(c)
 	default:
 		c.W.Error(errScriptRefused)
 	}
@@ -215,18 +214,10 @@ func (c *Call) denies(cmd *command.Command, refusal *string) bool {
 	return *refusal != ""
 }
 
-// owns tells whether all keys lie in the slot that is held.
+// owns reports whether all keys are in the locked slot.
 func (c *Call) owns() bool {
-	if c.Tx == nil {
-		return false
-	}
-	var room [32]int
-	for _, k := range c.Cmd.AppendKeys(room[:0], c.Args) {
-		if ring.Slot(c.Args[k]) != c.Slot {
-			return false
-		}
-	}
-	return true
+	slot, keys := SlotOf(c.Cmd, c.Args)
+	return c.Tx != nil && keys == OneSlot && slot == c.Slot
 }
 
 // script: SCRIPT LOAD | EXISTS | FLUSH | KILL | HELP

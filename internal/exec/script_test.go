@@ -76,7 +76,9 @@ func (l *local) do(args ...[]byte) []byte {
 	}
 	l.call = Call{Cmd: cmd, Args: args, Slot: testSlot, W: &l.w, Eng: l.eng}
 	if !cmd.HasKeys(args) {
-		if !Keyless(&l.call) {
+		if Has(cmd.ID) {
+			Run(&l.call)
+		} else {
 			l.w.Error("ERR not executed here")
 		}
 		return l.w.Buf
@@ -87,7 +89,7 @@ func (l *local) do(args ...[]byte) []byte {
 		return l.w.Buf
 	}
 	l.call.Tx = tx
-	Keyed(&l.call)
+	Run(&l.call)
 	tx.Unlock()
 	return l.w.Buf
 }

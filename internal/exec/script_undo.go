@@ -19,7 +19,7 @@ func (r *Script) write(c *Call) {
 	mark := len(c.W.Buf)
 	// Commands such as DEL must work in a full node, even without a way back.
 	if r.undo == nil || r.save(c) || !c.Cmd.Flags.Has(command.DenyOOM) {
-		Keyed(c)
+		Run(c)
 	} else {
 		c.W.Error(errNoMemory)
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"maps"
 	"math"
-	"net"
 	"slices"
 	"strconv"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/latency"
 	"github.com/ringcache/ringcache/internal/ring"
+	"github.com/ringcache/ringcache/internal/server"
 	"github.com/ringcache/ringcache/stats"
 )
 
@@ -34,11 +34,7 @@ const (
 )
 
 // Client is the session that a command came from.
-type Client interface {
-	ID() uint64
-	RemoteAddr() net.Addr
-	Name() string
-}
+type Client = server.Client
 
 // Recorder keeps the statistics of executed commands. It is on the hot path: a command
 // that is neither slow nor large nor failed takes no lock and allocates nothing.

@@ -1,29 +1,45 @@
 package node
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
-// BenchmarkExec measures admission and execution without a server.
-func BenchmarkExec(b *testing.B) {
-	for _, name := range []string{"GET", "SET"} {
-		b.Run(name, func(b *testing.B) {
-			n := alone(b, nil)
-			args := [][]byte{[]byte(name), []byte("key:000000000042"), make([]byte, 64)}
-			run(b, n, 2, "SET", string(args[1]), string(args[2]))
-			if name == "GET" {
-				args = args[:2]
+// repeatable returns a function that executes a command on a node with the key k.
+func repeatable(t testing.TB, line string, mayWait bool) func() {
+	n, s, w := alone(t, nil), &fakeSession{}, &resp.Writer{Proto: 2}
+	run(t, n, 2, "SET", "k", "value")
+	args := bytes.Fields([]byte(line))
+	cmd := command.Lookup(args[0])
+	return func() {
+		w.Buf = w.Buf[:0]
+		n.Exec(s, cmd, args, w, mayWait)
+	}
+}
+
+var hotCommands = []string{"GET k", "GET absent", "SET k value", "MGET k k", "WATCH k"}
+
+func TestRequestsAllocateNothing(t *testing.T) {
+	for _, line := range hotCommands {
+		for _, mayWait := range []bool{false, true} {
+			if n := testing.AllocsPerRun(100, repeatable(t, line, mayWait)); n != 0 {
+				t.Errorf("%s, mayWait %v: %v allocations", line, mayWait, n)
 			}
-			cmd := command.Lookup(args[0])
-			w := resp.Writer{Proto: 2, Buf: make([]byte, 0, 1<<10)}
-			s := &fakeSession{}
+		}
+	}
+}
+
+// BenchmarkExec measures a request as an event loop executes it, without the server.
+func BenchmarkExec(b *testing.B) {
+	for _, line := range hotCommands {
+		b.Run(line, func(b *testing.B) {
+			execute := repeatable(b, line, false)
 			b.ReportAllocs()
 			for b.Loop() {
-				w.Buf = w.Buf[:0]
-				n.Exec(s, cmd, args, &w)
+				execute()
 			}
 		})
 	}

@@ -159,7 +159,7 @@ func TestShutdown(t *testing.T) {
 	}
 	for range 2 {
 		s, w := &fakeSession{}, resp.Writer{Proto: 2}
-		n.Exec(s, command.Lookup([]byte("shutdown")), [][]byte{[]byte("SHUTDOWN"), []byte("NOSAVE")}, &w)
+		n.Exec(s, command.Lookup([]byte("shutdown")), [][]byte{[]byte("SHUTDOWN"), []byte("NOSAVE")}, &w, true)
 		// redis-py takes any reply for a failure.
 		if len(w.Buf) != 0 || !s.closed {
 			t.Fatalf("reply %q, session closed %v; want none and closed", w.Buf, s.closed)
@@ -185,7 +185,7 @@ func TestKeysInSlotIsBoundedByTheOutputLimit(t *testing.T) {
 	ask := func(count string, limit int) string {
 		w := resp.Writer{Proto: 2, Limit: limit}
 		cmd := command.Lookup([]byte("cluster")).Sub([]byte("getkeysinslot"))
-		n.Exec(&fakeSession{}, cmd, [][]byte{[]byte("CLUSTER"), []byte("GETKEYSINSLOT"), []byte(slot), []byte(count)}, &w)
+		n.Exec(&fakeSession{}, cmd, [][]byte{[]byte("CLUSTER"), []byte("GETKEYSINSLOT"), []byte(slot), []byte(count)}, &w, true)
 		return string(w.Buf)
 	}
 	if got := ask("50", 10_000); !strings.HasPrefix(got, "-RCTOOLARGE the reply is above 10000 bytes") {
@@ -215,7 +215,7 @@ func TestExecAllocates(t *testing.T) {
 			s := &fakeSession{}
 			if got := testing.AllocsPerRun(200, func() {
 				w.Buf = w.Buf[:0]
-				n.Exec(s, cmd, args, &w)
+				n.Exec(s, cmd, args, &w, true)
 			}); got > tc.most {
 				t.Errorf("%v allocations, budget %v", got, tc.most)
 			}

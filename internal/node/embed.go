@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,14 +24,8 @@ func (n *Node) Get(ctx context.Context, key string) ([]byte, error) {
 	if err := n.gate.wait(ctx); err != nil {
 		return nil, err
 	}
-	if slot := ring.SlotString(key); !n.incoming(slot) {
-		v, _, err := n.eng.Get(slot, []byte(key), nil)
-		switch {
-		case err == nil:
-			return v, nil
-		case !errors.Is(err, errs.ErrNotServing):
-			return nil, err
-		}
+	if v, err := n.read(ring.SlotString(key), []byte(key), nil); !errors.Is(err, errs.ErrNotServing) {
+		return v, err
 	}
 	return bulk(n.call(ctx, "get", []byte(key)))
 }
@@ -41,7 +36,7 @@ func (n *Node) Set(ctx context.Context, key string, value []byte, ttl time.Durat
 	if ttl < 0 {
 		return fmt.Errorf("%w: the TTL is %v", errs.ErrConfig, ttl)
 	}
-	if err := n.gate.wait(ctx); err != nil {
+	if err := n.admitCall(ctx, command.Set); err != nil {
 		return err
 	}
 	ms := (ttl + time.Millisecond - 1).Milliseconds()
@@ -63,7 +58,7 @@ func (n *Node) Set(ctx context.Context, key string, value []byte, ttl time.Durat
 
 // Delete removes a key and reports whether it was there.
 func (n *Node) Delete(ctx context.Context, key string) (bool, error) {
-	if err := n.gate.wait(ctx); err != nil {
+	if err := n.admitCall(ctx, command.Del); err != nil {
 		return false, err
 	}
 	if !n.incoming(ring.SlotString(key)) {
@@ -114,13 +109,7 @@ func (n *Node) GetMany(ctx context.Context, keys ...string) (map[string][]byte, 
 	out := make(map[string][]byte, len(keys))
 	var remote []string
 	for _, k := range keys {
-		slot := ring.SlotString(k)
-		if n.incoming(slot) {
-			remote = append(remote, k)
-			continue
-		}
-		v, _, err := n.eng.Get(slot, []byte(k), nil)
-		switch {
+		switch v, err := n.read(ring.SlotString(k), []byte(k), nil); {
 		case err == nil:
 			out[k] = v
 		case errors.Is(err, errs.ErrNotServing):
@@ -157,6 +146,19 @@ func (n *Node) GetMany(ctx context.Context, keys ...string) (map[string][]byte, 
 	return out, errors.Join(faults...)
 }
 
+// admitCall makes the checks for an embedded call that a client's command passes on its way in.
+func (n *Node) admitCall(ctx context.Context, id command.ID) error {
+	if err := n.gate.wait(ctx); err != nil {
+		return err
+	}
+	var w resp.Writer
+	if !n.Refuses(command.ByID(id), &w) {
+		return nil
+	}
+	v, err := parseReply(w.Buf)
+	return cmp.Or(err, wireError(v))
+}
+
 // call executes a command where its key lives: here, or by the router, which
 // follows redirects. A value that is an error comes back as an error.
 func (n *Node) call(ctx context.Context, name string, args ...[]byte) (resp.Value, error) {
@@ -166,13 +168,13 @@ func (n *Node) call(ctx context.Context, name string, args ...[]byte) (resp.Valu
 	if n.ctx.Err() != nil {
 		return resp.Value{}, errs.ErrClosed
 	}
-	if err := n.gate.wait(ctx); err != nil {
+	cmd := command.Lookup([]byte(name))
+	if err := n.admitCall(ctx, cmd.ID); err != nil {
 		return resp.Value{}, err
 	}
-	cmd := command.Lookup([]byte(name))
 	all := append([][]byte{[]byte(cmd.Name)}, args...)
 	w := resp.Writer{Proto: 3}
-	n.execute(ctx, nil, cmd, all, &w)
+	n.execute(&request{ctx: ctx, cmd: cmd, args: all, w: &w, mayWait: true})
 	v, err := parseReply(w.Buf)
 	if err != nil {
 		return resp.Value{}, err

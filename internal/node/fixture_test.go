@@ -31,10 +31,12 @@ func (s *fakeSession) SetPeer(v bool)                                 { s.peer =
 func (s *fakeSession) CloseAfterReply()                               { s.closed = true }
 func (s *fakeSession) NoTouch() bool                                  { return false }
 func (s *fakeSession) Tracks() bool                                   { return false }
-func (s *fakeSession) Marked() bool                                   { return false }
+func (*fakeSession) Plain() bool                                      { return true }
+func (*fakeSession) Restricted() bool                                 { return false }
+func (*fakeSession) Library() string                                  { return "" }
 func (s *fakeSession) ReadOnly() bool                                 { return s.readOnly }
 func (s *fakeSession) TriesAgain() bool                               { return false }
-func (*fakeSession) Invalidate([]byte, bool)                          {}
+func (*fakeSession) InvalidateKeys([]string, bool)                    {}
 func (*fakeSession) InvalidateAll()                                   {}
 func (s *fakeSession) Guard() func(*command.Command, [][]byte) string { return nil }
 
@@ -83,7 +85,7 @@ func runAs(t testing.TB, n *Node, s Session, proto int, args ...string) resp.Val
 		}
 	}
 	w := resp.Writer{Proto: proto}
-	n.Exec(s, cmd, raw, &w)
+	n.Exec(s, cmd, raw, &w, true)
 	n.Took(s, cmd.ID, 1, 0)
 	if len(w.Buf) > 0 && w.Buf[0] == '-' {
 		n.Failed(cmd, true, w.Buf)

@@ -8,17 +8,119 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/resp"
-	"github.com/ringcache/ringcache/internal/ring"
 )
 
-// forward sends a request to the nodes that served the slot before, newest
-// first, and appends the answer of the first that still does. False: none does.
-// NOTSERVING means that nothing was executed, so that the next may be asked; a
-// write that was sent and not answered is never repeated.
-func (n *Node) forward(ctx context.Context, p *published, cmd *command.Command, args [][]byte, slot uint16, w *resp.Writer) bool {
+// elsewhere handles a request for a slot that this node does not serve. If another node owns it,
+// the client is redirected. If this node is about to take it over, the request is forwarded to the
+// previous owner, once per View, or waits. It is never redirected back, so redirects cannot loop.
+func (n *Node) elsewhere(r *request) (done bool) {
+	if done = n.redirect(r); done || !r.mayWait {
+		return done
+	}
+	// The previous owner would run a script without its user's ACL rules.
+	mustRunHere := r.session != nil && exec.IsEval(r.cmd.ID) && r.session.Restricted()
+	var asked uint64 // hash of the View whose previous owners were asked
+	n.retry(r, func() bool {
+		for n.lockAndRun(r) != answered && !n.redirect(r) {
+			p := n.pub.Load()
+			if owner := p.view.Owner(r.slot); owner < 0 || !p.isSelf(owner) || asked == p.view.Hash() || mustRunHere {
+				return false
+			}
+			asked = p.view.Hash()
+			if n.answerFromCopy(r.session, r.cmd, r.args, r.slot, r.w) { // the previous owner is gone
+				break
+			}
+			if n.forward(r, p) {
+				invalidateReads(r)
+				break
+			}
+		}
+		return true
+	})
+	return true
+}
+
+// redirect answers a request for a slot that another node owns, from a replica or with MOVED.
+func (n *Node) redirect(r *request) bool {
+	p := n.pub.Load()
+	if !ownedElsewhere(p, r.slot) {
+		return false
+	}
+	if !n.readCopy(r.session, r.cmd, r.args, r.slot, r.w) {
+		r.w.Error(movedError(p, r.slot))
+	}
+	return true
+}
+
+// await locks a slot, and waits for it while it changes its owner. It returns nil if it has
+// answered MOVED or TRYAGAIN.
+func (n *Node) await(slot uint16, w *resp.Writer) (tx *engine.Txn) {
+	n.retry(&request{ctx: n.ctx, slot: slot, w: w}, func() bool {
+		tx, _ = n.eng.Lock(slot)
+		return tx != nil || n.moved(slot, w)
+	})
+	return tx
+}
+
+// retry calls attempt now and after each change of the barrier, until it succeeds. After serveWait,
+// which it makes the deadline of r.ctx, it answers TRYAGAIN.
+func (n *Node) retry(r *request, attempt func() bool) {
+	ctx, cancel := context.WithTimeout(r.ctx, serveWait)
+	defer cancel()
+	r.ctx = ctx
+	for changed := n.barrier.Changed(); !attempt(); changed = n.barrier.Changed() {
+		if !wait(ctx, r.session, changed) {
+			r.w.Error("TRYAGAIN slot " + strconv.Itoa(int(r.slot)) + " is changing its owner; repeat the command")
+			return
+		}
+	}
+}
+
+// wait reports whether changed is closed before ctx ends. A client that retries by itself does not
+// wait: many callers share its session, and their commands would be held up too.
+func wait(ctx context.Context, s Session, changed <-chan struct{}) bool {
+	if s != nil && s.TriesAgain() {
+		return false
+	}
+	select {
+	case <-changed:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// importKeys fetches the keys of a request that are still at the slot's previous owner, releasing
+// the lock meanwhile. It returns the lock again, or nil and the reason.
+func (n *Node) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcome) {
+	if r.session != nil && n.lacks(tx, r.slot, r.cmd, r.args) {
+		if n.putOff(r.session, tx, r.cmd, r.args, r.w) {
+			return nil, answered
+		}
+		if !r.mayWait {
+			return nil, mustWait
+		}
+		tx, _ = n.eng.Lock(r.slot)
+	}
+	if tx != nil && r.mayWait {
+		var late bool
+		if tx, late = n.complete(r.ctx, r.session, tx, r.cmd, r.args); late {
+			keysAreLate(r.slot, r.w)
+			return nil, answered
+		}
+	}
+	return tx, notServed
+}
+
+// forward sends a request to the previous owners of its slot, newest first, and appends the reply
+// of the first that still serves it. It returns false if none does. A write that was sent but not
+// answered is never repeated.
+func (n *Node) forward(r *request, p *published) bool {
+	ctx, cmd, args, slot, w := r.ctx, r.cmd, r.args, r.slot, r.w
 	servers := p.servers(slot)
 	if len(servers) == 0 || n.peers == nil {
 		return false
@@ -69,26 +171,20 @@ func (n *Node) forwarded(args [][]byte, w *resp.Writer) {
 		w.Error("ERR cannot forward this command")
 		return
 	}
-	var room [32]int
-	keys := cmd.AppendKeys(room[:0], args)
-	if len(keys) == 0 {
+	switch slot, keys := exec.SlotOf(cmd, args); {
+	case keys == exec.NoKeys:
 		w.Error("ERR cannot forward a command without keys")
-		return
-	}
-	slot := ring.Slot(args[keys[0]])
-	for _, k := range keys[1:] {
-		if ring.Slot(args[k]) != slot {
-			w.Error(errCrossSlot)
-			return
+	case keys == exec.CrossSlot:
+		w.Error(errCrossSlot)
+	case !n.Refuses(cmd, w):
+		n.AwaitFresh()
+		proto := w.Proto
+		w.Proto = 3 // the sender converts the reply to its client's protocol
+		ctx, cancel := context.WithTimeout(n.ctx, forwardedWait)
+		defer cancel()
+		if n.lockAndRun(&request{ctx: ctx, cmd: cmd, args: args, slot: slot, w: w, mayWait: true}) != answered {
+			w.Error(codeNotServing + " slot " + strconv.Itoa(int(slot)))
 		}
+		w.Proto = proto
 	}
-	n.AwaitFresh()
-	proto := w.Proto
-	w.Proto = 3 // the richer form; the asker turns it into its client's
-	ctx, cancel := context.WithTimeout(n.ctx, forwardedWait)
-	defer cancel()
-	if !n.onSlot(ctx, nil, cmd, args, slot, w) {
-		w.Error(codeNotServing + " slot " + strconv.Itoa(int(slot)))
-	}
-	w.Proto = proto
 }

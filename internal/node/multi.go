@@ -1,32 +1,21 @@
 package node
 
 import (
-	"context"
 	"strconv"
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/resp"
-	"github.com/ringcache/ringcache/internal/ring"
+	"github.com/ringcache/ringcache/internal/server"
 )
 
-// Transaction is the queue between MULTI and EXEC.
-type Transaction interface {
-	exec.Queue
-	// Connection executes command i, which concerns the connection itself, and
-	// appends its reply.
-	Connection(i int)
-	// Failed tells that a command could not be queued.
-	Failed() bool
-	// Denied returns the error for command i if the user may no longer execute it,
-	// "" otherwise.
-	Denied(i int) string
-	// Executing tells that command i is executed next.
-	Executing(i int)
-}
+// Transaction is the commands between MULTI and EXEC.
+type Transaction = server.Transaction
 
 const (
+	// maxLoopCommands is the length of the longest transaction that runs on an event loop.
+	maxLoopCommands = 128
 	// maxWatched bounds the keys that one session watches, maxWatchedBytes what
 	// those of all sessions take together.
 	maxWatched      = 1024
@@ -64,72 +53,18 @@ func openState(s Session) *clientState {
 	return st
 }
 
-// slotOf returns the slot of the keys of a command. one is false if they lie in
-// several; any tells whether there are keys.
-func slotOf(cmd *command.Command, args [][]byte) (slot uint16, any, one bool) {
-	var room [32]int
-	keys := cmd.AppendKeys(room[:0], args)
-	if len(keys) == 0 {
-		return 0, false, true
-	}
-	slot = ring.Slot(args[keys[0]])
-	for _, k := range keys[1:] {
-		if ring.Slot(args[k]) != slot {
-			return 0, true, false
-		}
-	}
-	return slot, true, true
-}
-
-// await takes the hold of a slot, waiting like elsewhere while it changes its
-// owner. It returns nil after it has answered MOVED or TRYAGAIN. Nothing is
-// forwarded: a hold cannot be taken at another node.
-func (n *Node) await(slot uint16, w *resp.Writer) *engine.Txn {
-	if tx, err := n.eng.Lock(slot); err == nil {
-		return tx
-	}
-	ctx, cancel := context.WithTimeout(n.ctx, serveWait)
-	defer cancel()
-	for {
-		changed := n.barrier.Changed() // before the look, so that no change is missed
-		if tx, err := n.eng.Lock(slot); err == nil {
-			return tx
-		}
-		if n.moved(slot, w) {
-			return nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			w.Error("TRYAGAIN slot " + strconv.Itoa(int(slot)) + " is changing its owner; repeat the command")
-			return nil
-		}
-	}
-}
-
-// moved answers MOVED if another node is the owner of the slot.
-func (n *Node) moved(slot uint16, w *resp.Writer) bool {
-	p := n.pub.Load()
-	owner := p.view.Owner(slot)
-	if owner < 0 || p.isSelf(owner) || p.joining() {
-		return false
-	}
-	w.Error("MOVED " + strconv.Itoa(int(slot)) + " " + p.addrs[owner])
-	return true
-}
-
 // watch: WATCH key [key ...]. All watched keys of a session lie in one slot,
 // since EXEC looks at them under one hold. It reports false, having done nothing,
 // if it would have to wait and may not.
-func (n *Node) watch(s Session, args [][]byte, w *resp.Writer, mayWait bool) bool {
+func (n *Node) watch(s Session, cmd *command.Command, args [][]byte, w *resp.Writer, mayWait bool) bool {
 	st := openState(s)
-	slot := ring.Slot(args[1])
+	slot, keys := exec.SlotOf(cmd, args)
+	if keys == exec.CrossSlot || st.watch.Keys() > 0 && st.watch.Slot() != slot {
+		w.Error(errCrossSlot)
+		return true
+	}
 	bytes := int64(0)
 	for _, key := range args[1:] {
-		if ring.Slot(key) != slot || st.watch.Keys() > 0 && st.watch.Slot() != slot {
-			w.Error(errCrossSlot)
-			return true
-		}
 		bytes += int64(2*len(key) + watchCost)
 	}
 	if st.watch.Keys()+len(args)-1 > maxWatched {
@@ -141,16 +76,11 @@ func (n *Node) watch(s Session, args [][]byte, w *resp.Writer, mayWait bool) boo
 		w.Error("RCBUSY the watched keys of all connections take " + strconv.Itoa(maxWatchedBytes) + " bytes, the limit; repeat later")
 		return true
 	}
-	tx, answered := n.hold(slot, w, mayWait), mayWait
-	if tx != nil && n.transfer.Open() {
-		// A key that came from its previous owner later would count as changed.
-		again := false
-		tx, again = n.completeAll(tx, slot, w, mayWait, lackingOfWatch(args))
-		answered = !again
-	}
+	// A key that was imported after the WATCH would count as changed.
+	tx := n.lockWithKeys(slot, w, mayWait, lackingOfWatch(args))
 	if tx == nil {
 		n.watched.Add(-bytes)
-		return answered
+		return mayWait
 	}
 	st.bytes += bytes
 	for _, key := range args[1:] {
@@ -166,13 +96,16 @@ func (n *Node) watch(s Session, args [][]byte, w *resp.Writer, mayWait bool) boo
 	return true
 }
 
-// hold is await, or without waiting: it then returns nil, having answered
-// nothing, where that would be needed.
-func (n *Node) hold(slot uint16, w *resp.Writer, mayWait bool) *engine.Txn {
-	if mayWait {
-		return n.await(slot, w)
+// lockWithKeys locks a slot for WATCH or EXEC, which cannot be forwarded, and imports the keys that
+// it lacks. If it returns nil, it has answered with mayWait and done nothing without.
+func (n *Node) lockWithKeys(slot uint16, w *resp.Writer, mayWait bool, lacks lack) *engine.Txn {
+	tx, _ := n.lock(slot, mayWait)
+	if tx == nil && mayWait {
+		tx = n.await(slot, w)
 	}
-	tx, _ := n.tryHold(slot)
+	if tx != nil && n.transfer.Open() {
+		tx, _ = n.completeAll(tx, slot, w, mayWait, lacks)
+	}
 	return tx
 }
 
@@ -215,14 +148,15 @@ func (n *Node) Forget(s Session) {
 
 // Admit tells whether a command may be queued, and answers if not.
 func (n *Node) Admit(s Session, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
-	slot, any, one := slotOf(cmd, args)
-	switch {
-	case !one:
+	switch slot, keys := exec.SlotOf(cmd, args); {
+	case n.Refuses(cmd, w):
+		return false
+	case keys == exec.CrossSlot:
 		w.Error(errCrossSlot)
 		return false
-	case any:
+	case keys == exec.OneSlot:
 		// Where this node waits to take the slot over, EXEC will wait.
-		if !n.eng.Serving(slot) && n.moved(slot, w) {
+		if n.moved(slot, w) {
 			return false
 		}
 		openState(s).keyed = true
@@ -236,84 +170,64 @@ func (n *Node) Admit(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 	return true
 }
 
-// Transact executes a transaction under one hold of the slot of its keys and
-// ends the watches of the session. It may wait up to about a second for a slot
-// that changes its owner.
-func (n *Node) Transact(s Session, t Transaction, w *resp.Writer) {
-	n.long.Add(1)
-	defer n.long.Add(-1)
-	n.conclude(s, t, w, true)
-}
-
-// TryTransact is Transact for a caller that must not wait. It reports false,
-// having done nothing, for transactions that are long, have scripts or commands
-// over the whole node, or would have to wait for their slot.
-func (n *Node) TryTransact(s Session, t Transaction, w *resp.Writer) bool {
-	return t.Len() <= maxPrompt && n.conclude(s, t, w, false)
-}
-
-func (n *Node) conclude(s Session, t Transaction, w *resp.Writer, mayWait bool) (done bool) {
+// Transact executes a transaction under one lock of its slot; see server.Handler. Without mayWait
+// it declines long transactions and those with a command that Exec would decline.
+func (n *Node) Transact(s Session, t Transaction, w *resp.Writer, mayWait bool) (done bool) {
 	st := openState(s)
-	slot, held := st.watch.Slot(), st.watch.Keys() > 0
-	if !mayWait && st.wide && !t.Failed() {
+	if mayWait {
+		n.long.Add(1)
+		defer n.long.Add(-1)
+	} else if t.Len() > maxLoopCommands || st.wide && !t.Failed() {
 		return false
 	}
+	slot, hasSlot := st.watch.Slot(), st.watch.Keys() > 0
 	for i := range t.Len() {
 		cmd, args := t.Command(i)
-		if !mayWait && (exec.IsEval(cmd.ID) || cmd.Parent != nil && cmd.Parent.ID == command.ScriptCmd) {
+		switch own, keys := exec.SlotOf(cmd, args); {
+		case !mayWait && (exec.IsEval(cmd.ID) || cmd.Parent != nil && cmd.Parent.ID == command.ScriptCmd):
 			return false
-		}
-		own, any, _ := slotOf(cmd, args)
-		if any && held && own != slot {
+		case keys != exec.NoKeys && hasSlot && own != slot:
 			w.Error(errCrossSlot)
+			fallthrough
+		case n.Refuses(cmd, w):
 			n.Forget(s)
 			return true
-		}
-		if any {
-			slot, held = own, true
+		case keys != exec.NoKeys:
+			slot, hasSlot = own, true
 		}
 	}
 	var tx *engine.Txn
-	if held {
-		again := !mayWait
-		if tx = n.hold(slot, w, mayWait); tx != nil && n.transfer.Open() {
-			tx, again = n.completeAll(tx, slot, w, mayWait, lackingOf(t))
-		}
-		if tx == nil && again {
-			return false
+	if hasSlot {
+		if tx = n.lockWithKeys(slot, w, mayWait, lackingOf(t)); tx == nil {
+			if mayWait {
+				n.Forget(s)
+			}
+			return mayWait
 		}
 	}
 	if !exec.ReserveReply(n.eng, tx, t, w) {
 		tx.Unlock()
-		return true // the server comes back with a buffer
+		return true // the server calls again with a larger buffer
 	}
 	defer n.Forget(s)
-	if held && tx == nil {
-		return true // it is answered
-	}
-	if held {
-		// The watches end in the same hold. Without keys there is nothing left
-		// to hold the slot for.
-		changed := tx.Changed(&st.watch)
+	changed := false
+	if tx != nil {
+		changed = tx.Changed(&st.watch)
 		tx.Unwatch(&st.watch)
-		if changed || t.Failed() || !st.keyed {
+		if st.keyed {
+			defer tx.Unlock()
+		} else { // it was locked only for the watches
 			tx.Unlock()
 			tx = nil
 		}
-		if changed && !t.Failed() {
-			w.NullArray()
-			return true
-		}
 	}
-	if t.Failed() {
+	switch {
+	case t.Failed():
 		w.Error(errExecAbort)
-		return true
-	}
-	if exec.Claim(n.eng, tx, t, w) {
+	case changed:
+		w.NullArray()
+	case exec.Claim(n.eng, tx, t, w):
 		n.transact(s, t, slot, tx, w)
-	}
-	if tx != nil {
-		tx.Unlock()
 	}
 	return true
 }
@@ -328,10 +242,7 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 	for i := range t.Len() {
 		cmd, args := t.Command(i)
 		start := len(w.Buf)
-		denied := t.Denied(i)
-		if denied == "" {
-			t.Executing(i)
-		}
+		denied := t.Start(i)
 		switch {
 		case denied != "":
 			w.Error(denied)
@@ -344,9 +255,9 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 		case cmd.ID == command.Wait:
 			n.waitCommand(ended, args, w)
 		case tx == nil:
-			n.Exec(s, cmd, args, w)
+			n.Exec(s, cmd, args, w, true)
 		default:
-			n.underHold(s, cmd, args, slot, tx, w)
+			n.run(&request{session: s, cmd: cmd, args: args, slot: slot, w: w}, tx)
 		}
 		now := n.clock.elapsed()
 		if denied != "" {
@@ -364,21 +275,4 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 		w.Error("RCTOOLARGE the transaction was executed, but its reply is above " + strconv.Itoa(w.Limit) +
 			" bytes, the output limit of a session; use more of them, or raise output-limit")
 	}
-}
-
-// underHold executes a command with or without keys while a slot is held.
-func (n *Node) underHold(s Session, cmd *command.Command, args [][]byte, slot uint16, tx *engine.Txn, w *resp.Writer) {
-	c := n.calls.Get().(*exec.Call)
-	*c = exec.Call{Cmd: cmd, Args: args, Slot: slot, Tx: tx, W: w, Eng: n.eng, Scripts: n.o.Scripts, Publish: n.publish}
-	guard(s, c)
-	if cmd.HasKeys(args) {
-		if n.track.marked.Load() != 0 && s.Marked() {
-			n.attend(s, c)
-		}
-		exec.Keyed(c)
-	} else {
-		exec.Keyless(c)
-	}
-	*c = exec.Call{}
-	n.calls.Put(c)
 }

@@ -16,11 +16,10 @@ type queue struct {
 	failed bool
 }
 
-func (q *queue) Len() int          { return len(q.cmds) }
-func (q *queue) Failed() bool      { return q.failed }
-func (q *queue) Executing(int)     {}
-func (q *queue) Denied(int) string { return "" }
-func (q *queue) Connection(int)    { panic("no connection") }
+func (q *queue) Len() int         { return len(q.cmds) }
+func (q *queue) Failed() bool     { return q.failed }
+func (q *queue) Start(int) string { return "" }
+func (q *queue) Connection(int)   { panic("no connection") }
 func (q *queue) Command(i int) (*command.Command, [][]byte) {
 	var args [][]byte
 	for _, a := range q.cmds[i] {
@@ -44,7 +43,7 @@ func transact(t *testing.T, n *Node, s Session, lines ...string) string {
 		}
 	}
 	var w resp.Writer
-	n.Transact(s, &q, &w)
+	n.Transact(s, &q, &w, true)
 	return string(w.Buf)
 }
 
@@ -119,7 +118,7 @@ func TestLongReplyOfTransaction(t *testing.T) {
 	cmds := [][]string{{"GET", "{a}1"}, {"GET", "{a}1"}, {"SET", "{a}2", "done"}}
 	openState(s).keyed = true
 	w := resp.Writer{Limit: 1500}
-	n.Transact(s, &queue{cmds: cmds}, &w)
+	n.Transact(s, &queue{cmds: cmds}, &w, true)
 	if !strings.HasPrefix(string(w.Buf), "-RCTOOLARGE the transaction was executed") {
 		t.Errorf("%q", w.Buf)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/ringcache/ringcache/internal/introspect"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/membership"
+	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -94,7 +95,7 @@ type Node struct {
 	pings                 pings
 	copies                copies
 	publish               func(channel, message []byte, shard bool) int // deliver, made once
-	track                 *tracking
+	track                 *notify.Notifier
 	pressure              pressure
 	weight                ownWeight
 	drops                 drops

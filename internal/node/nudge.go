@@ -3,14 +3,10 @@ package node
 import (
 	"net"
 	"net/netip"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 
-	"github.com/ringcache/ringcache/internal/command"
-	"github.com/ringcache/ringcache/internal/resp"
-	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
@@ -73,9 +69,9 @@ func ownerDied(old, now *topology.View) bool {
 
 // nudge answers MOVED in place of a command on a slot of this node, once per
 // session and round.
-func (n *Node) nudge(s Session, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
-	round := n.nudges.round.Load()
-	if round == 0 || s.ID() > n.nudges.last.Load() {
+func (n *Node) nudge(r *request) bool {
+	s, slot, round := r.session, r.slot, n.nudges.round.Load()
+	if s == nil || s.ID() > n.nudges.last.Load() {
 		return false
 	}
 	if _, peer := s.Attachment().(*peerSession); peer {
@@ -84,15 +80,9 @@ func (n *Node) nudge(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 	if st := stateOf(s); st != nil && (st.nudged >= round || st.watch.Keys() > 0) {
 		return false // what is watched here would be lost by a client that goes elsewhere
 	}
-	if l, ok := s.(interface{ Library() string }); ok && strings.HasPrefix(l.Library(), "SE.Redis") {
+	if strings.HasPrefix(s.Library(), "SE.Redis") {
 		return false // StackExchange.Redis would reconnect, and fail its commands in flight
 	}
-	var room [32]int
-	keys := cmd.AppendKeys(room[:0], args)
-	if len(keys) == 0 {
-		return false
-	}
-	slot := ring.Slot(args[keys[0]])
 	p := n.pub.Load()
 	owner := p.view.Owner(slot)
 	if owner < 0 || !p.isSelf(owner) || !n.eng.Serving(slot) {
@@ -102,6 +92,6 @@ func (n *Node) nudge(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 		return false
 	}
 	openState(s).nudged = round
-	w.Error("MOVED " + strconv.Itoa(int(slot)) + " " + p.addrs[owner])
+	r.w.Error(movedError(p, slot))
 	return true
 }

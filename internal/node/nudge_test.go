@@ -65,7 +65,7 @@ func TestOneHostIsNudgedOnceAtATime(t *testing.T) {
 	}
 }
 
-// Loops answer without waiting, by TryExec: their sessions hear of it too.
+// Loops answer without waiting: their sessions hear of it too.
 func TestLoopsTellOfADeadOwner(t *testing.T) {
 	n := alone(t, nil)
 	n.nudges.begin(1)
@@ -73,7 +73,7 @@ func TestLoopsTellOfADeadOwner(t *testing.T) {
 	get := [][]byte{[]byte("GET"), []byte("k")}
 	for _, want := range []string{"-MOVED 7629 127.0.0.1:7001\r\n", "$-1\r\n"} {
 		w := resp.Writer{Proto: 2}
-		if !n.TryExec(s, command.Lookup(get[0]), get, &w) || string(w.Buf) != want {
+		if !n.Exec(s, command.Lookup(get[0]), get, &w, false) || string(w.Buf) != want {
 			t.Errorf("%q, want %q", w.Buf, want)
 		}
 	}

@@ -2,12 +2,12 @@ package node
 
 import (
 	"context"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
@@ -47,12 +47,8 @@ type castQueue struct {
 // publishCommand answers PUBLISH and SPUBLISH.
 func (n *Node) publishCommand(cmd *command.Command, args [][]byte, w *resp.Writer) {
 	shard := cmd.ID == command.SPublish
-	if shard {
-		// Where this node waits to take the slot over, those who listen here
-		// already get the message.
-		if slot := ring.Slot(args[1]); !n.eng.Serving(slot) && n.moved(slot, w) {
-			return
-		}
+	if shard && n.moved(ring.Slot(args[1]), w) {
+		return
 	}
 	w.Int(int64(n.deliver(args[1], args[2], shard)))
 }
@@ -192,28 +188,16 @@ func (n *Node) heardFromPeer(args [][]byte, w *resp.Writer) {
 	w.Int(int64(heard))
 }
 
-// KeepsShards tells why shard channels do not belong to this node, "" if they do.
-func (n *Node) KeepsShards(channels [][]byte) (refusal string) {
-	slot := ring.Slot(channels[0])
-	for _, c := range channels[1:] {
-		if ring.Slot(c) != slot {
-			return errCrossSlot
-		}
+// KeepsShards returns the error for an SSUBSCRIBE whose channels belong to another node, or "".
+func (n *Node) KeepsShards(args [][]byte) (refusal string) {
+	slot, keys := exec.SlotOf(command.ByID(command.SSubscribe), args)
+	if keys == exec.CrossSlot {
+		return errCrossSlot
 	}
-	if n.eng.Serving(slot) {
-		return ""
+	if p := n.pub.Load(); ownedElsewhere(p, slot) && !n.eng.Serving(slot) {
+		return movedError(p, slot)
 	}
-	return n.elsewhereOf(slot)
-}
-
-// elsewhereOf is MOVED if another node is the owner of the slot, "" otherwise.
-func (n *Node) elsewhereOf(slot uint16) string {
-	p := n.pub.Load()
-	owner := p.view.Owner(slot)
-	if owner < 0 || p.isSelf(owner) || p.joining() {
-		return ""
-	}
-	return "MOVED " + strconv.Itoa(int(slot)) + " " + p.addrs[owner]
+	return ""
 }
 
 // shardLoop ends the subscriptions to shard channels whose slot has left this
@@ -223,7 +207,7 @@ func (n *Node) shardLoop() {
 		changed := n.barrier.Changed() // before the look, so that no change is missed
 		n.front.LeaveShards(func(channel string) bool {
 			slot := ring.SlotString(channel)
-			return !n.eng.Serving(slot) && n.elsewhereOf(slot) != ""
+			return !n.eng.Serving(slot) && ownedElsewhere(n.pub.Load(), slot)
 		})
 		select {
 		case <-changed:

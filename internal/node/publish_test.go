@@ -96,20 +96,20 @@ func TestPublish(t *testing.T) {
 	if got := run(t, n, 2, "RC.PUBLISH", "a", "b").Text(); got != "ERR unknown command 'rc.publish'" {
 		t.Error(got)
 	}
-	if got := n.KeepsShards([][]byte{[]byte("{a}1"), []byte("{a}2")}); got != "" {
+	if got := n.KeepsShards([][]byte{[]byte("SSUBSCRIBE"), []byte("{a}1"), []byte("{a}2")}); got != "" {
 		t.Error(got)
 	}
-	if got := n.KeepsShards([][]byte{[]byte("a"), []byte("b")}); got != errCrossSlot {
+	if got := n.KeepsShards([][]byte{[]byte("SSUBSCRIBE"), []byte("a"), []byte("b")}); got != errCrossSlot {
 		t.Error(got)
 	}
 	// A slot on its way to this node keeps its listeners here.
 	n.eng.SetServing(ring.Slot([]byte("s")), false)
-	if got := n.KeepsShards([][]byte{[]byte("s")}); got != "" {
+	if got := n.KeepsShards([][]byte{[]byte("SSUBSCRIBE"), []byte("s")}); got != "" {
 		t.Error(got)
 	}
 	n.eng.SetServing(ring.Slot([]byte("s")), true)
 	n.front = nil
-	if !n.TryExec(&fakeSession{}, command.Lookup([]byte("publish")), [][]byte{[]byte("PUBLISH"), []byte("c"), []byte("m")}, &w) {
+	if !n.Exec(&fakeSession{}, command.Lookup([]byte("publish")), [][]byte{[]byte("PUBLISH"), []byte("c"), []byte("m")}, &w, false) {
 		t.Error("PUBLISH leaves its loop")
 	}
 }

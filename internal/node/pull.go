@@ -80,7 +80,7 @@ func (n *Node) putOff(s Session, tx *engine.Txn, cmd *command.Command, args [][]
 		keysAreLate(slot, w)
 		return true
 	}
-	if tx, _ = n.tryHold(slot); tx != nil {
+	if tx, _ = n.lock(slot, false); tx != nil {
 		n.under(s, cmd, args, slot, tx, w)
 	}
 	return tx != nil

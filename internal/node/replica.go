@@ -229,9 +229,9 @@ func (n *Node) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
 // instead asks the router, and answers from the copies that are here if the owner is
 // gone, or has been silent for long and does not answer within a half of the deadline.
 func (n *Node) instead(ctx context.Context, cmd *command.Command, args [][]byte) (resp.Value, error) {
-	slot, any, one := slotOf(cmd, args)
+	slot, keys := exec.SlotOf(cmd, args)
 	all := n.barrier.Copies()
-	if _, here := all.Of(slot); !any || !one || !here || !readOnly(cmd, args) {
+	if _, here := all.Of(slot); keys != exec.OneSlot || !here || !readOnly(cmd, args) {
 		return n.router.Do(ctx, args...)
 	}
 	part, silent := ctx, n.router.Silent(slot)

@@ -18,7 +18,7 @@ import (
 func (n *Node) openIntrospect() {
 	o := &n.o
 	n.introspect, n.Recorder = introspect.New(introspect.Options{
-		Node: host{n}, Engine: n.eng, Notifier: n.track.Notifier, Transfer: n.transfer, Scripts: o.Scripts,
+		Node: host{n}, Engine: n.eng, Notifier: n.track, Transfer: n.transfer, Scripts: o.Scripts,
 		Identity:    stats.Server{ID: n.id.String(), Version: o.Version, Zone: o.Zone, Port: int(o.Port)},
 		Diagnostics: o.Diagnostics, Protected: len(o.Secret) == 0, Password: o.Password, MaxClients: o.MaxClients, MirrorReads: o.MirrorReads,
 		Now: func() time.Time { return time.UnixMilli(n.clock.millis()) }, Done: n.ctx.Done(), Logger: n.log,

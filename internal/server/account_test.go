@@ -9,7 +9,7 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 )
 
-// bookkeeper is an Accountant with one account for each number of arguments.
+// bookkeeper is a Handler with one account for each number of arguments.
 type bookkeeper struct {
 	instant
 	asked   int
@@ -19,12 +19,10 @@ type bookkeeper struct {
 }
 
 func newBookkeeper() *bookkeeper {
-	return &bookkeeper{instant: instant{make([]byte, 64)}, in: map[int32]int{}, out: map[int32]int{}, took: map[int32]time.Duration{}}
+	return &bookkeeper{instant: instant{value: make([]byte, 64)}, in: map[int32]int{}, out: map[int32]int{}, took: map[int32]time.Duration{}}
 }
 
-func (b *bookkeeper) Took(*Session, []Run, time.Duration)                  { b.runs++ }
-func (b *bookkeeper) Failed(*Session, *command.Command, bool, []byte) bool { return false }
-func (b *bookkeeper) Stood(*Session, Notable)                              {}
+func (b *bookkeeper) Took(Client, command.ID, int, time.Duration) { b.runs++ }
 func (b *bookkeeper) Account(cmd *command.Command, args [][]byte) (account int32) {
 	b.asked++
 	if cmd.FirstKey == 0 {
@@ -74,7 +72,7 @@ func TestAccounts(t *testing.T) {
 	if b.asked != 0 || len(b.in) != 0 {
 		t.Fatalf("asked for %d accounts, charged %v, while nobody wants them", b.asked, b.in)
 	}
-	c.srv.SetNotable(Limits{Slow: -1, Request: -1, Reply: -1, Each: true})
+	c.srv.SetNotable(-1, -1, -1, true)
 	b.runs = 0
 	turn()
 	if b.asked != 10 || b.runs != 10 {
@@ -87,26 +85,17 @@ func TestAccounts(t *testing.T) {
 	if b.took[2] != 8*time.Millisecond { // the clock moves with each reading
 		t.Errorf("8 GET took %v", b.took[2])
 	}
-	c.srv.SetNotable(Limits{Slow: -1, Request: -1, Reply: -1})
+	c.srv.SetNotable(-1, -1, -1, false)
 	turn()
 	if b.asked != 10 {
 		t.Error("asked again after the end")
 	}
 }
 
-// A Handler that keeps no accounts is not asked for them.
-func TestAccountsNeedAnAccountant(t *testing.T) {
-	c := detached(t)
-	c.srv.SetNotable(Limits{Slow: -1, Request: -1, Reply: -1, Each: true})
-	if n, v := c.turn(pipeline(3)); n != len(pipeline(3)) || v != needBytes {
-		t.Error(n, v)
-	}
-}
-
 // Accounts take no memory for each command.
 func TestAccountsAllocateNothing(t *testing.T) {
 	c := keeping(t, newBookkeeper())
-	c.srv.SetNotable(Limits{Slow: -1, Request: -1, Reply: -1, Each: true})
+	c.srv.SetNotable(-1, -1, -1, true)
 	in := pipeline(32)
 	at := c.created
 	c.srv.o.Now = func() time.Time { return at } // a new second allocates a sample
@@ -124,7 +113,7 @@ func BenchmarkTurnWithAccounts(b *testing.B) {
 		for _, n := range []int{1, 32} {
 			b.Run(fmt.Sprintf("each-%v/pipeline-%d", each, n), func(b *testing.B) {
 				c := keeping(b, newBookkeeper())
-				c.srv.SetNotable(Limits{Slow: -1, Request: -1, Reply: -1, Each: each})
+				c.srv.SetNotable(-1, -1, -1, each)
 				in := pipeline(n)
 				b.ReportAllocs()
 				for i := 0; i < b.N; i += n {

@@ -248,7 +248,7 @@ func (s *Session) aclFile(cmd *command.Command, args [][]byte) {
 		return
 	}
 	if !s.mayWait && s.multi == nil {
-		s.later, s.laterArgs = cmd, args
+		s.suspend(cmd, args)
 		return
 	}
 	if cmd.ID == command.ACLSave {

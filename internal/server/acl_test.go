@@ -209,7 +209,7 @@ func TestPermitAllocates(t *testing.T) {
 	s.EachSession(func(x *Session) bool { session = x; return false })
 	cmd, args := command.Lookup([]byte("get")), [][]byte{[]byte("get"), []byte("k1")}
 	if n := testing.AllocsPerRun(100, func() {
-		if !session.free() && !session.permit(cmd, args) {
+		if session.Restricted() && !session.permit(cmd, args) {
 			t.Error("refused")
 		}
 	}); n != 0 {
@@ -227,7 +227,7 @@ func BenchmarkPermit(b *testing.B) {
 			s.EachSession(func(x *Session) bool { session = x; return false })
 			cmd, args := command.Lookup([]byte("get")), [][]byte{[]byte("get"), []byte("k1")}
 			for b.Loop() {
-				if !session.free() && !session.permit(cmd, args) {
+				if session.Restricted() && !session.permit(cmd, args) {
 					b.Fatal("refused")
 				}
 			}

@@ -112,7 +112,7 @@ func (s *Session) tarry(cmd *command.Command, args [][]byte) bool {
 		s.w.Error(errAuthLater)
 		return false
 	case !s.mayWait:
-		s.later, s.laterArgs = cmd, args
+		s.suspend(cmd, args)
 		return false
 	}
 	t := time.NewTimer(min(d, maxAuthDelay))

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
@@ -36,10 +37,9 @@ func (s *Session) client(cmd *command.Command, args [][]byte) {
 		s.last.Store(cmd)
 		s.clientList(args)
 	case command.ClientNoEvict:
-		s.clientSwitch(args[2], func(p *profile, on bool) { p.noEvict = on })
+		s.clientSwitch(args[2], &s.noEvict)
 	case command.ClientNoTouch:
-		s.clientSwitch(args[2], func(p *profile, on bool) { p.noTouch = on })
-		s.remark()
+		s.clientSwitch(args[2], &s.noTouch)
 	case command.ClientCapa:
 		s.clientCapa(args[2:])
 	case command.ClientPause:
@@ -99,13 +99,13 @@ func (s *Session) clientCapa(words [][]byte) {
 	s.w.Simple("OK")
 }
 
-func (s *Session) clientSwitch(arg []byte, set func(*profile, bool)) {
+func (s *Session) clientSwitch(arg []byte, flag *atomic.Bool) {
 	on := isWord(arg, "ON")
 	if !on && !isWord(arg, "OFF") {
 		s.w.Error(errSyntax)
 		return
 	}
-	s.change(func(p *profile) { set(p, on) })
+	flag.Store(on)
 	s.w.Simple("OK")
 }
 
@@ -234,8 +234,8 @@ func (s *Session) flags(p *profile, tr *tracking, listens bool) string {
 	add(tr != nil && tr.broken.Load(), 'R')
 	add(tr != nil && tr.broadcast, 'B')
 	add(p.readOnly, 'r')
-	add(p.noEvict, 'e')
-	add(p.noTouch, 'T')
+	add(s.noEvict.Load(), 'e')
+	add(s.NoTouch(), 'T')
 	if len(b) == 0 {
 		return "N"
 	}

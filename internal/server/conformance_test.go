@@ -252,11 +252,11 @@ func TestTurnIsBounded(t *testing.T) {
 	}
 }
 
-// A Handler that cannot tell what blocks is never called on a loop.
+// A Handler may send every command to a worker.
 func TestHandlerThatMayAlwaysBlock(t *testing.T) {
 	eachTransport(t, func(t *testing.T) {
 		node := newFakeNode()
-		s, _ := start(t, Options{Loops: 1, Handler: struct{ Handler }{node}})
+		s, _ := start(t, Options{Loops: 1, Handler: slowNode{node}})
 		blocked, other := dial(t, s), dial(t, s)
 		blocked.send("DEL block\r\nSET k v\r\n")
 		<-node.entered

@@ -106,6 +106,8 @@ func (s *Session) reset() {
 	s.change(func(p *profile) {
 		*p = profile{proto: emptyProfile.proto, libName: p.libName, libVersion: p.libVersion}
 	})
+	s.noTouch.Store(false)
+	s.noEvict.Store(false)
 	s.endTracking()
 	s.asking, s.replyOff, s.skip, s.skipNext = false, false, false, false
 	if s.trusted() {

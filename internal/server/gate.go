@@ -7,20 +7,12 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 )
 
-// Gate is a Handler that may have to look around before anything is executed,
-// because its process was away for a while. See Server.HoldAfter.
-type Gate interface {
-	// AwaitFresh returns when commands may be executed. It may block for a bounded
-	// time and is called on the session's goroutine.
-	AwaitFresh(s *Session)
-}
-
 // HoldAfter sets a time: turns that begin later call the Gate before they let the
 // Handler execute their first command, unless it comes from a peer. The zero time
 // means that none does. It costs a turn one comparison with the time that it reads
 // anyway. Any goroutine may call it.
 func (s *Server) HoldAfter(t time.Time) {
-	if t.IsZero() || s.gate == nil {
+	if t.IsZero() {
 		s.holdAfter.Store(math.MaxInt64)
 		return
 	}
@@ -37,7 +29,7 @@ func (s *Session) fresh(cmd *command.Command) bool {
 	if !s.mayWait {
 		return false
 	}
-	s.srv.gate.AwaitFresh(s)
+	s.srv.o.Handler.AwaitFresh()
 	s.stale = false
 	return true
 }

@@ -12,7 +12,7 @@ type gatedNode struct {
 	looks atomic.Int32
 }
 
-func (g *gatedNode) AwaitFresh(*Session) { g.looks.Add(1) }
+func (g *gatedNode) AwaitFresh() { g.looks.Add(1) }
 
 // A turn that begins after HoldAfter looks around before its first command for the
 // Handler; peers, and turns before that time, do not.
@@ -45,11 +45,4 @@ func TestGateHoldsTurns(t *testing.T) {
 		c.ask("GET a", "1")
 		looks("never", 0, 0)
 	})
-}
-
-// A Handler without a gate is never held.
-func TestHoldAfterWithoutGate(t *testing.T) {
-	srv, _ := start(t, Options{})
-	srv.HoldAfter(time.Now().Add(-time.Hour))
-	dial(t, srv).ask("SET a 1\r\nGET a", "OK", "1")
 }

@@ -20,6 +20,25 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// nopHandler has the methods of a Handler that most tests do not care about.
+type nopHandler struct{}
+
+func (nopHandler) Prefetch([][]byte)                                           {}
+func (nopHandler) AwaitFresh()                                                 {}
+func (nopHandler) Closed(Client)                                               {}
+func (nopHandler) Admit(Client, *command.Command, [][]byte, *resp.Writer) bool { return true }
+func (nopHandler) Transact(Client, Transaction, *resp.Writer, bool) bool       { panic("unexpected EXEC") }
+func (nopHandler) Forget(Client)                                               {}
+func (nopHandler) KeepsShards([][]byte) string                                 { return "" }
+func (nopHandler) Track(Client, []string)                                      {}
+func (nopHandler) Untrack(Client)                                              {}
+func (nopHandler) Took(Client, command.ID, int, time.Duration)                 {}
+func (nopHandler) Failed(*command.Command, bool, []byte) bool                  { return false }
+func (nopHandler) Slow(Client, *command.Command, [][]byte, time.Duration, int) {}
+func (nopHandler) Large(Client, *command.Command, [][]byte, int64, bool)       {}
+func (nopHandler) Account(*command.Command, [][]byte) int32                    { return -1 }
+func (nopHandler) Spent(int32, int, int, time.Duration)                        {}
+
 // fakeNode is a Handler that knows enough commands to try a server with:
 //
 //	SET key value    keeps the value
@@ -29,6 +48,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 //	DEL block        waits until the test lets it go
 //	RC.AUTH ok       makes the session a peer
 type fakeNode struct {
+	nopHandler
 	mu      sync.Mutex
 	values  map[string][]byte
 	closed  []uint64
@@ -40,7 +60,15 @@ func newFakeNode() *fakeNode {
 	return &fakeNode{values: make(map[string][]byte), entered: make(chan struct{}, 16), release: make(chan struct{})}
 }
 
-func (f *fakeNode) Exec(s *Session, cmd *command.Command, args [][]byte, w *resp.Writer) {
+func (f *fakeNode) Exec(c Client, cmd *command.Command, args [][]byte, w *resp.Writer, mayWait bool) bool {
+	if !mayWait && !f.prompt(cmd, args) {
+		return false
+	}
+	f.execute(c.(*Session), cmd, args, w)
+	return true
+}
+
+func (f *fakeNode) execute(s *Session, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	switch cmd.ID {
 	case command.Get:
 		f.get(s, string(args[1]), w)
@@ -75,15 +103,6 @@ func (f *fakeNode) Exec(s *Session, cmd *command.Command, args [][]byte, w *resp
 	default:
 		w.Simple(cmd.FullName())
 	}
-}
-
-// TryExec leaves alone what may block, and GET of keys that begin with "later".
-func (f *fakeNode) TryExec(s *Session, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
-	if !f.prompt(cmd, args) {
-		return false
-	}
-	f.Exec(s, cmd, args, w)
-	return true
 }
 
 func (f *fakeNode) prompt(cmd *command.Command, args [][]byte) bool {
@@ -137,7 +156,7 @@ func (f *fakeNode) ended() []uint64 {
 	return append([]uint64(nil), f.closed...)
 }
 
-func (f *fakeNode) Closed(s *Session) {
+func (f *fakeNode) Closed(s Client) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.closed = append(f.closed, s.ID())

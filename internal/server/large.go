@@ -29,8 +29,8 @@ const (
 // RCBUSY. The session may wait.
 func (s *Session) deferred(cmd *command.Command, args [][]byte) {
 	size := int(s.w.Wanted)
-	s.w.Wanted = 0
 	if !s.awaitBuffer(size) {
+		s.w.Wanted = 0
 		s.w.Error(s.srv.budget.refuse(fmt.Sprintf("no room for a reply of %d bytes, nothing was executed: ask later or for less", size)))
 		if cmd.ID == command.Exec {
 			s.abandon()
@@ -38,15 +38,8 @@ func (s *Session) deferred(cmd *command.Command, args [][]byte) {
 		return
 	}
 	defer func() { <-s.srv.lane }()
-	if s.stale = int64(s.srv.now().Sub(s.srv.made)) > s.srv.holdAfter.Load(); s.stale {
-		s.fresh(cmd)
-	}
-	if cmd.ID == command.Exec {
-		s.srv.transactor.Transact(s, s.multi, &s.w)
-		s.concluded(cmd, args)
-	} else {
-		s.srv.o.Handler.Exec(s, cmd, args, &s.w)
-	}
+	s.stale = int64(s.srv.elapsed()) > s.srv.holdAfter.Load()
+	s.handle(cmd, args)
 }
 
 // awaitBuffer makes room for size bytes in the reply buffer and returns holding the
@@ -119,7 +112,7 @@ func (s *Server) closeStalled(before map[*Session]progress) map[*Session]progres
 		switch was, seen := before[c]; {
 		case !seen:
 			unread[c] = now
-		case now.after(was) || c.IsPeer() || c.profile.Load().noEvict:
+		case now.after(was) || c.IsPeer() || c.noEvict.Load():
 			c.transport.overtake()
 		default:
 			c.unsendable(fmt.Errorf("others wait for its memory: %w", os.ErrDeadlineExceeded), n)

@@ -11,20 +11,22 @@ import (
 )
 
 // measuring answers every command with one value, whose size it announces.
-type measuring struct{ value string }
+type measuring struct {
+	nopHandler
+	value string
+}
 
-func (m measuring) Closed(*Session) {}
-
-func (m measuring) Exec(_ *Session, _ *command.Command, _ [][]byte, w *resp.Writer) {
+func (m measuring) Exec(_ Client, _ *command.Command, _ [][]byte, w *resp.Writer, _ bool) bool {
 	if w.Reserve(len(w.Buf), len(m.value)+resp.BulkOverhead) {
 		w.BulkString(m.value)
 	}
+	return true
 }
 
 func TestUnreadLargeRepliesTakeMemoryOneAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ln, value := newMemListener(), strings.Repeat("v", 2<<20)
-		s, _ := start(t, Options{Listener: ln, Handler: measuring{value}})
+		s, _ := start(t, Options{Listener: ln, Handler: measuring{value: value}})
 		s.SetHeadroom(1 << 20)
 		stalled, reader := ln.dial(t, local), ln.dial(t, local)
 		for _, c := range []*peerConn{stalled, reader} {
@@ -53,7 +55,7 @@ func TestUnreadLargeRepliesTakeMemoryOneAtATime(t *testing.T) {
 }
 
 func TestReplyAboveTheBufferLimitIsRefusedAtOnce(t *testing.T) {
-	s, _ := start(t, Options{BufferLimit: 1 << 20, Handler: measuring{strings.Repeat("v", 2<<20)}})
+	s, _ := start(t, Options{BufferLimit: 1 << 20, Handler: measuring{value: strings.Repeat("v", 2<<20)}})
 	c := dial(t, s)
 	if got := c.try("MGET k"); !strings.HasPrefix(got, "-RCBUSY ") {
 		t.Errorf("%.80q", got)
@@ -64,7 +66,7 @@ func TestReplyAboveTheBufferLimitIsRefusedAtOnce(t *testing.T) {
 func TestLargeRequestsDoNotWaitForEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ln, value := newMemListener(), strings.Repeat("v", 2<<20)
-		s, _ := start(t, Options{Listener: ln, Handler: measuring{value}})
+		s, _ := start(t, Options{Listener: ln, Handler: measuring{value: value}})
 		s.SetHeadroom(1 << 20)
 		clients := []*peerConn{ln.dial(t, local), ln.dial(t, local)}
 		for _, c := range clients {

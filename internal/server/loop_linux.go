@@ -331,7 +331,7 @@ func (l *loop) work() {
 
 // preview shows the Handler the first key of each connection of the batch.
 func (l *loop) preview() {
-	if l.srv.prefetcher == nil || len(l.reads) < 2 {
+	if len(l.reads) < 2 {
 		return
 	}
 	n := 0
@@ -342,12 +342,12 @@ func (l *loop) preview() {
 		}
 		first, _ := resp.Ahead(l.keys[n:n:n+1], t.buf[:t.n])
 		if n += len(first); n == previewKeys {
-			l.srv.prefetcher.Prefetch(l.keys[:])
+			l.srv.o.Handler.Prefetch(l.keys[:])
 			n = 0
 		}
 	}
 	if n > 0 {
-		l.srv.prefetcher.Prefetch(l.keys[:n])
+		l.srv.o.Handler.Prefetch(l.keys[:n])
 	}
 	clear(l.keys[:])
 }

@@ -71,7 +71,7 @@ func TestManyIdleConnections(t *testing.T) {
 	for _, io := range []string{IOEpoll, IOUring} {
 		t.Run(io, func(t *testing.T) {
 			needs(t, io)
-			s, _ := start(t, Options{IO: io, Loops: 1, MaxClients: n, Handler: instant{make([]byte, 64)}})
+			s, _ := start(t, Options{IO: io, Loops: 1, MaxClients: n, Handler: instant{value: make([]byte, 64)}})
 			in := resp.AppendCommandStrings(nil, "GET", "key:000001")
 			in = append(in, "PING\r\n"...)
 			out := make([]byte, 64+len("$64\r\n\r\n+PONG\r\n"))
@@ -120,7 +120,7 @@ func TestLoopAllocations(t *testing.T) {
 	for _, io := range []string{IOEpoll, IOUring} {
 		t.Run(io, func(t *testing.T) {
 			needs(t, io)
-			s, _ := start(t, Options{IO: io, Loops: 1, Handler: instant{make([]byte, 64)}})
+			s, _ := start(t, Options{IO: io, Loops: 1, Handler: instant{value: make([]byte, 64)}})
 			fds := make([]int, 8)
 			for i := range fds {
 				fds[i] = rawClient(t, s)

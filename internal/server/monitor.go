@@ -104,15 +104,6 @@ func (s *Session) showFrom(origin string, cmd *command.Command, args [][]byte) {
 	}
 }
 
-// Executing tells that command i of the transaction is executed next.
-func (t *Transaction) Executing(i int) {
-	if t.s.srv.monitors.n.Load() != 0 {
-		cmd, args := t.Command(i)
-		t.s.showScript(cmd, args)
-		t.s.show(cmd, args)
-	}
-}
-
 // appendQuoted appends an argument in double quotes, with what is not printable
 // escaped as Redis escapes it.
 func appendQuoted(b, arg []byte) []byte {

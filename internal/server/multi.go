@@ -5,34 +5,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/acl"
 	"github.com/ringcache/ringcache/internal/command"
-	"github.com/ringcache/ringcache/internal/resp"
 )
-
-// Transactor is a Handler that executes transactions. Behind a Handler that is
-// none, MULTI is refused.
-type Transactor interface {
-	// Admit is asked before a command is queued. It reports false after it has
-	// appended an error to w; the transaction fails then. args are borrowed.
-	Admit(s *Session, cmd *command.Command, args [][]byte, w *resp.Writer) bool
-	// Transact ends the transaction of the session: it executes the commands
-	// of t in order as one step and appends one reply for all to w, or an
-	// error, or null if a watched key was changed. It also ends the watches.
-	// Before it executes anything it calls w.Reserve, and gives up if that says so.
-	Transact(s *Session, t *Transaction, w *resp.Writer)
-	// Forget ends the watches and drops what Admit noted. It must not block.
-	Forget(s *Session)
-}
-
-// PromptTransactor is a Transactor that can tell the transactions that end at
-// once. Loops hand every session over for EXEC if the Handler is none.
-type PromptTransactor interface {
-	Transactor
-	// TryTransact is Transact if that needs to wait for nobody. Otherwise it
-	// reports false, and has neither changed nor appended anything: Transact
-	// follows on another goroutine, before any other command of the session.
-	TryTransact(s *Session, t *Transaction, w *resp.Writer) bool
-}
 
 const (
 	// maxQueuedBytes bounds the arguments of one transaction together.
@@ -43,9 +18,8 @@ const (
 
 const errNoMulti = "ERR Command not allowed inside a transaction"
 
-// Transaction is the queue between MULTI and EXEC. It belongs to the goroutine
-// of its session.
-type Transaction struct {
+// transaction implements Transaction. It belongs to the goroutine that drives its session.
+type transaction struct {
 	s      *Session
 	cmds   []queuedCommand
 	ends   []int32 // where each argument ends in bytes
@@ -54,7 +28,7 @@ type Transaction struct {
 	booked int64    // what the budget of all sessions counts for it
 	failed bool     // a command could not be queued
 
-	account int32 // of the first command that has one, and one more; see Accountant
+	account int32 // of the first command that has one, and one more; see Handler.Account
 
 	firstScript time.Time // when EXEC started it
 }
@@ -64,14 +38,11 @@ type queuedCommand struct {
 	end int32 // where its arguments end in ends
 }
 
-// Len returns the number of commands.
-func (t *Transaction) Len() int { return len(t.cmds) }
+func (t *transaction) Len() int { return len(t.cmds) }
 
-// Failed tells that a command could not be queued, so that none is executed.
-func (t *Transaction) Failed() bool { return t.failed }
+func (t *transaction) Failed() bool { return t.failed }
 
-// Command returns command i and its arguments, valid until the next call.
-func (t *Transaction) Command(i int) (*command.Command, [][]byte) {
+func (t *transaction) Command(i int) (*command.Command, [][]byte) {
 	first := int32(0)
 	if i > 0 {
 		first = t.cmds[i-1].end
@@ -88,9 +59,27 @@ func (t *Transaction) Command(i int) (*command.Command, [][]byte) {
 	return t.cmds[i].cmd, t.args
 }
 
-// Connection executes command i, which concerns the connection itself, and
-// appends its reply.
-func (t *Transaction) Connection(i int) {
+func (t *transaction) Start(i int) (refusal string) {
+	s := t.s
+	if t.overstays(i) {
+		return errExecScripts
+	}
+	if !s.Restricted() && s.srv.monitors.n.Load() == 0 {
+		return ""
+	}
+	cmd, args := t.Command(i)
+	if d := s.rules().Check(cmd, args); d.Reason != acl.Allowed && !s.peer {
+		s.denied(d, "multi", cmd, args)
+		return noPermLater + execDenials[d.Reason]
+	}
+	if s.srv.monitors.n.Load() != 0 {
+		s.showScript(cmd, args)
+		s.show(cmd, args)
+	}
+	return ""
+}
+
+func (t *transaction) Connection(i int) {
 	cmd, args := t.Command(i)
 	mark := t.s.mark
 	t.s.mark, t.s.watch.inExec = len(t.s.w.Buf), true
@@ -99,7 +88,7 @@ func (t *Transaction) Connection(i int) {
 }
 
 // add queues a command and tells why it cannot.
-func (t *Transaction) add(cmd *command.Command, args [][]byte) (refusal string) {
+func (t *transaction) add(cmd *command.Command, args [][]byte) (refusal string) {
 	size := len(t.bytes)
 	for _, a := range args {
 		size += len(a)
@@ -127,7 +116,7 @@ func (t *Transaction) add(cmd *command.Command, args [][]byte) (refusal string) 
 }
 
 // fail drops the queue: nothing of it will be executed.
-func (t *Transaction) fail() {
+func (t *transaction) fail() {
 	t.failed = true
 	t.cmds, t.ends, t.bytes, t.args = nil, nil, nil, nil
 	t.s.srv.budget.held.Add(-t.booked)
@@ -147,9 +136,7 @@ func (s *Session) endMulti() {
 // abandon drops transaction and watches.
 func (s *Session) abandon() {
 	s.endMulti()
-	if s.srv.transactor != nil {
-		s.srv.transactor.Forget(s)
-	}
+	s.srv.o.Handler.Forget(s)
 }
 
 // queues tells whether the command goes to enqueue if a transaction is open.
@@ -171,7 +158,7 @@ func (s *Session) enqueue(cmd *command.Command, args [][]byte) {
 		s.w.Error(errNoMulti)
 		return
 	}
-	if !cmd.Conn && !s.srv.transactor.Admit(s, cmd, args, &s.w) {
+	if !cmd.Conn && !s.srv.o.Handler.Admit(s, cmd, args, &s.w) {
 		return
 	}
 	if !s.multi.failed {
@@ -179,7 +166,7 @@ func (s *Session) enqueue(cmd *command.Command, args [][]byte) {
 			s.w.Error(refusal)
 			return
 		}
-		if s.srv.notable.Load().Each {
+		if s.srv.notable.Load().each {
 			s.chargeQueued(cmd, args)
 		}
 	}
@@ -194,18 +181,14 @@ func (s *Session) multiFailed(cmd *command.Command) {
 	}
 }
 
-// transaction executes MULTI, EXEC and DISCARD. An EXEC that may have to wait is
-// put off where the session must not, with the transaction as it is.
+// transaction executes MULTI, EXEC and DISCARD.
 func (s *Session) transaction(cmd *command.Command, args [][]byte) {
 	w := &s.w
-	w.Deferrable = cmd.ID == command.Exec && !s.peer
 	switch {
-	case s.srv.transactor == nil:
-		w.Error("ERR transactions are not served here")
 	case cmd.ID == command.Multi && s.multi != nil:
 		w.Error("ERR MULTI calls can not be nested")
 	case cmd.ID == command.Multi:
-		s.multi = &Transaction{s: s}
+		s.multi = &transaction{s: s}
 		s.queued.Store(1)
 		w.Simple("OK")
 	case s.multi == nil:
@@ -213,26 +196,9 @@ func (s *Session) transaction(cmd *command.Command, args [][]byte) {
 	case cmd.ID == command.Discard:
 		s.abandon()
 		w.Simple("OK")
-	case s.stale && !s.fresh(cmd):
-		s.later, s.laterArgs = cmd, args
-	case s.mayWait:
-		s.srv.transactor.Transact(s, s.multi, w)
-		s.concluded(cmd, args)
-	case s.srv.promptTransactor != nil && s.srv.promptTransactor.TryTransact(s, s.multi, w):
-		s.concluded(cmd, args)
 	default:
-		s.later, s.laterArgs = cmd, args
+		s.handle(cmd, args)
 	}
-}
-
-// concluded follows the end of a transaction by EXEC, unless that was deferred.
-func (s *Session) concluded(cmd *command.Command, args [][]byte) {
-	if s.w.Wanted > 0 {
-		s.later, s.laterArgs = cmd, args
-		return
-	}
-	s.watch.paying = s.multi.account
-	s.endMulti()
 }
 
 // wrongArity answers a wrong number of arguments. Redis ends a transaction with

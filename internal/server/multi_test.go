@@ -11,7 +11,7 @@ import (
 // multiNode is a fakeNode that executes transactions.
 type multiNode struct{ *fakeNode }
 
-func (m multiNode) Admit(_ *Session, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
+func (m multiNode) Admit(_ Client, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
 	if cmd.ID == command.Get && string(args[1]) == "moved" {
 		w.Error("MOVED 1 127.0.0.1:1")
 		return false
@@ -19,43 +19,38 @@ func (m multiNode) Admit(_ *Session, cmd *command.Command, args [][]byte, w *res
 	return true
 }
 
-func (m multiNode) Transact(s *Session, t *Transaction, w *resp.Writer) {
-	if t.Failed() {
-		w.Error("EXECABORT Transaction discarded because of previous errors.")
-		return
-	}
-	w.Array(t.Len())
+func (m multiNode) Transact(c Client, t Transaction, w *resp.Writer, mayWait bool) bool {
 	for i := range t.Len() {
-		t.Executing(i)
-		if cmd, args := t.Command(i); cmd.Conn {
-			t.Connection(i)
-		} else {
-			m.Exec(s, cmd, args, w)
-		}
-	}
-}
-
-func (m multiNode) Forget(*Session) {}
-
-// TryTransact leaves alone what TryExec does.
-func (m multiNode) TryTransact(s *Session, t *Transaction, w *resp.Writer) bool {
-	for i := range t.Len() {
-		if cmd, args := t.Command(i); !m.prompt(cmd, args) {
+		if !mayWait && !m.prompt(t.Command(i)) {
 			return false
 		}
 	}
-	m.Transact(s, t, w)
+	if t.Failed() {
+		w.Error("EXECABORT Transaction discarded because of previous errors.")
+		return true
+	}
+	w.Array(t.Len())
+	for i := range t.Len() {
+		t.Start(i)
+		if cmd, args := t.Command(i); cmd.Conn {
+			t.Connection(i)
+		} else {
+			m.Exec(c, cmd, args, w, true)
+		}
+	}
 	return true
 }
 
-// slowNode cannot tell which transactions end at once.
-type slowNode struct{ Transactor }
+// slowNode executes nothing on an event loop.
+type slowNode struct{ Handler }
 
-func (n slowNode) Exec(s *Session, cmd *command.Command, args [][]byte, w *resp.Writer) {
-	n.Transactor.(multiNode).Exec(s, cmd, args, w)
+func (n slowNode) Exec(c Client, cmd *command.Command, args [][]byte, w *resp.Writer, mayWait bool) bool {
+	return mayWait && n.Handler.Exec(c, cmd, args, w, true)
 }
 
-func (n slowNode) Closed(s *Session) { n.Transactor.(multiNode).Closed(s) }
+func (n slowNode) Transact(c Client, t Transaction, w *resp.Writer, mayWait bool) bool {
+	return mayWait && n.Handler.Transact(c, t, w, true)
+}
 
 // A transaction that waits holds up its own session only, which keeps the order
 // of replies and what the connection was told meanwhile.
@@ -83,8 +78,7 @@ func TestBlockingTransaction(t *testing.T) {
 	})
 }
 
-// A Handler that cannot tell which transactions wait is never called on a loop
-// for one.
+// A Handler may send every transaction to a worker.
 func TestTransactionsThatMayAlwaysBlock(t *testing.T) {
 	eachTransport(t, func(t *testing.T) {
 		node := multiNode{newFakeNode()}
@@ -154,12 +148,6 @@ func TestTransactionQueue(t *testing.T) {
 	c.ask("MULTI", "OK")
 	c.ask("RESET", "RESET")
 	c.ask("EXEC", "-ERR EXEC without MULTI")
-}
-
-func TestTransactionNeedsATransactor(t *testing.T) {
-	srv, _ := start(t, Options{})
-	c := dial(t, srv)
-	c.ask("MULTI", "-ERR transactions are not served here")
 }
 
 // What waits for EXEC is counted, bounded, and given back.

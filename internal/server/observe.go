@@ -6,67 +6,17 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 )
 
-// Observer is a Handler that is told what commands did and how long they took.
-// Its methods are called on the goroutine that drives the session, must not
-// block, and borrow what they are given.
-type Observer interface {
-	// Took says that commands of one session took d together, one after the
-	// other. Commands that were refused before they were executed are not among
-	// them.
-	Took(s *Session, runs []Run, d time.Duration)
-	// Failed tells of an error reply to cmd, nil if there is no such command.
-	// executed is false if the server refused the command itself. It returns
-	// true if the Handler refused it, so that it does not count as a call.
-	Failed(s *Session, cmd *command.Command, executed bool, reply []byte) (refused bool)
-	// Stood tells of a command that reached a limit that SetNotable gave.
-	Stood(s *Session, n Notable)
-}
-
-// Accountant is an Observer that charges commands to accounts. It is asked only
-// while Limits.Each is set; the rest is as for Observer.
-type Accountant interface {
-	// Account gives the account of a command by its keys, below 0 if it has none.
-	// It borrows args.
-	Account(cmd *command.Command, args [][]byte) int32
-	// Spent charges an account with bytes of a request and a reply on the wire, and
-	// with the time of a command.
-	Spent(account int32, in, out int, d time.Duration)
-}
-
-// Run is a number of calls of one command.
-type Run struct {
+// tally is a number of calls of one command.
+type tally struct {
 	ID    command.ID
 	Calls uint8
 }
 
-// Kind says why a command is worth a log.
-type Kind uint8
-
-// The kinds of Notable commands.
-const (
-	Slow Kind = iota
-	LargeRequest
-	LargeReply
-)
-
-// Notable is a command that stood out.
-type Notable struct {
-	Kind
-	Cmd  *command.Command
-	Args [][]byte
-	// Size is the bytes of request or reply on the wire, Took the time of the
-	// command or, if there were Others before it in the same run, of all.
-	Size   int64
-	Took   time.Duration
-	Others int
-}
-
-// Limits are the least values for which Stood is called; below 0 it never is.
-type Limits struct {
-	Slow           time.Duration
-	Request, Reply int64 // bytes
-	// Each has every command timed by itself, and charged by an Accountant.
-	Each bool
+// thresholds are the arguments of SetNotable.
+type thresholds struct {
+	slow           time.Duration
+	request, reply int64
+	each           bool
 }
 
 const (
@@ -94,7 +44,7 @@ var brief = func() (set [command.NumCommands]bool) {
 // drives the session.
 type stopwatch struct {
 	since time.Duration // of the server's clock
-	runs  [runKinds]Run
+	runs  [runKinds]tally
 	calls uint8 // since then
 	kinds uint8
 
@@ -104,11 +54,11 @@ type stopwatch struct {
 	paying int32 // the account of the transaction that the current EXEC has ended, and one more; 0: none
 }
 
-// SetNotable sets the limits for Observer.Stood, and whether an Accountant is asked.
-// Any goroutine may call it.
-func (s *Server) SetNotable(l Limits) {
-	l.Each = l.Each && s.accountant != nil
-	s.notable.Store(&l)
+// SetNotable sets the duration, and the sizes of request and reply, from which a command is
+// reported to Handler.Slow or Handler.Large; negative means never. With each, every command is
+// timed by itself and charged to its account.
+func (s *Server) SetNotable(slow time.Duration, request, reply int64, each bool) {
+	s.notable.Store(&thresholds{slow, request, reply, each})
 }
 
 // elapsed is the time since the server was made. It costs one reading of the
@@ -131,26 +81,26 @@ func (s *Server) now() time.Time {
 
 // lap ends a run of brief commands before a command that is timed by itself.
 func (s *Session) lap(cmd *command.Command) {
-	if s.srv.observer != nil && s.watch.calls > 0 && !brief[cmd.ID] {
+	if s.watch.calls > 0 && !brief[cmd.ID] {
 		s.took(nil, nil)
 	}
 }
 
 // count notes a command that was executed, and ends the run if it must. It returns
 // how long the command took, if each is timed by itself.
-func (s *Session) count(l *Limits, cmd *command.Command, args [][]byte) (d time.Duration) {
+func (s *Session) count(l *thresholds, cmd *command.Command, args [][]byte) (d time.Duration) {
 	w := &s.watch
 	i := int(w.kinds) - 1
 	for ; i >= 0 && w.runs[i].ID != cmd.ID; i-- {
 	}
 	if i < 0 {
 		i = int(w.kinds)
-		w.runs[i] = Run{ID: cmd.ID}
+		w.runs[i] = tally{ID: cmd.ID}
 		w.kinds++
 	}
 	w.runs[i].Calls++
 	w.calls++
-	if w.calls == maxRun || w.kinds == runKinds || !brief[cmd.ID] || l.Slow >= 0 && l.Slow < exactBelow || l.Each {
+	if w.calls == maxRun || w.kinds == runKinds || !brief[cmd.ID] || l.slow >= 0 && l.slow < exactBelow || l.each {
 		calls := w.calls // above 1 if Each has just been set
 		d = s.took(cmd, args) / time.Duration(calls)
 	}
@@ -164,7 +114,7 @@ func (s *Session) charge(cmd *command.Command, args [][]byte, size int, d time.D
 		account, s.watch.paying = s.watch.paying-1, 0
 		size += multiSize
 	} else {
-		account = s.srv.accountant.Account(cmd, args)
+		account = s.srv.o.Handler.Account(cmd, args)
 	}
 	if account < 0 {
 		return
@@ -173,7 +123,7 @@ func (s *Session) charge(cmd *command.Command, args [][]byte, size int, d time.D
 	if s.replyOff || s.skip {
 		reply = 0
 	}
-	s.srv.accountant.Spent(account, size, reply, d)
+	s.srv.o.Handler.Spent(account, size, reply, d)
 }
 
 // multiSize is how many bytes MULTI takes.
@@ -182,14 +132,14 @@ const multiSize = len("*1\r\n$5\r\nMULTI\r\n")
 // chargeQueued charges the request of a command that was queued. The account of the
 // first of a transaction pays for EXEC, with its time and its reply.
 func (s *Session) chargeQueued(cmd *command.Command, args [][]byte) {
-	account := s.srv.accountant.Account(cmd, args)
+	account := s.srv.o.Handler.Account(cmd, args)
 	if account < 0 {
 		return
 	}
 	if s.multi.account == 0 {
 		s.multi.account = account + 1
 	}
-	s.srv.accountant.Spent(account, wireSize(args), 0, 0)
+	s.srv.o.Handler.Spent(account, wireSize(args), 0, 0)
 }
 
 // wireSize is how many bytes a command takes as RESP.
@@ -215,14 +165,17 @@ func (s *Session) took(cmd *command.Command, args [][]byte) (d time.Duration) {
 	now := s.srv.elapsed()
 	d = now - w.since
 	w.since = now
-	s.srv.observer.Took(s, w.runs[:w.kinds], d)
-	if slow := s.srv.notable.Load().Slow; slow >= 0 && d >= slow {
+	each := d / time.Duration(w.calls)
+	for _, r := range w.runs[:w.kinds] {
+		s.srv.o.Handler.Took(s, r.ID, int(r.Calls), each)
+	}
+	if slow := s.srv.notable.Load().slow; slow >= 0 && d >= slow {
 		last := cmd
 		if last == nil {
 			last = command.ByID(w.runs[w.kinds-1].ID)
 		}
 		if !last.Flags.Has(command.SkipSlowLog) {
-			s.srv.observer.Stood(s, Notable{Kind: Slow, Cmd: last, Args: args, Took: d, Others: int(w.calls) - 1})
+			s.srv.o.Handler.Slow(s, last, args, d, int(w.calls)-1)
 		}
 	}
 	w.calls, w.kinds = 0, 0
@@ -233,21 +186,21 @@ func (s *Session) took(cmd *command.Command, args [][]byte) (d time.Duration) {
 // request on the wire.
 func (s *Session) observe(cmd *command.Command, args [][]byte, size int) {
 	if len(s.w.Buf) > s.mark && s.w.Buf[s.mark] == '-' {
-		refused := s.srv.observer.Failed(s, cmd, s.watch.ran, s.w.Buf[s.mark:])
+		refused := s.srv.o.Handler.Failed(cmd, s.watch.ran, s.w.Buf[s.mark:])
 		s.watch.ran = s.watch.ran && !refused
 	}
 	if !s.watch.ran || cmd == nil {
 		return
 	}
 	l := s.srv.notable.Load()
-	if l.Request >= 0 && int64(size) >= l.Request {
-		s.srv.observer.Stood(s, Notable{Kind: LargeRequest, Cmd: cmd, Args: args, Size: int64(size)})
+	if l.request >= 0 && int64(size) >= l.request {
+		s.srv.o.Handler.Large(s, cmd, args, int64(size), false)
 	}
-	if reply := int64(len(s.w.Buf) - s.mark); l.Reply >= 0 && reply >= l.Reply {
-		s.srv.observer.Stood(s, Notable{Kind: LargeReply, Cmd: cmd, Args: args, Size: reply})
+	if reply := int64(len(s.w.Buf) - s.mark); l.reply >= 0 && reply >= l.reply {
+		s.srv.o.Handler.Large(s, cmd, args, reply, true)
 	}
 	d := s.count(l, cmd, args)
-	if l.Each {
+	if l.each {
 		s.charge(cmd, args, size, d)
 	}
 }

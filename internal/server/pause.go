@@ -100,7 +100,7 @@ func (p *pause) stir() {
 
 // holds tells whether a command has to wait now: how long, and what tells that it
 // should be asked again.
-func (p *pause) holds(cmd *command.Command, t *Transaction, now time.Time) (d time.Duration, again <-chan struct{}) {
+func (p *pause) holds(cmd *command.Command, t *transaction, now time.Time) (d time.Duration, again <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if d = p.until.Sub(now); d <= 0 {
@@ -125,7 +125,7 @@ func changes(cmd *command.Command) bool {
 	return cmd.Flags.Has(command.Write) || cmd.Name == "publish" || cmd.Name == "spublish"
 }
 
-func (t *Transaction) changes() bool {
+func (t *transaction) changes() bool {
 	for i := range t.cmds {
 		if changes(t.cmds[i].cmd) {
 			return true

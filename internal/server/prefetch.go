@@ -10,20 +10,13 @@ import (
 // waits for memory may overlap.
 const previewKeys = 16
 
-// Prefetcher is a Handler that makes use of the keys of commands that it is about to
-// get, such as by bringing what they name into the processor's caches. keys is
-// a guess, borrowed for the call.
-type Prefetcher interface {
-	Prefetch(keys [][]byte)
-}
-
 // preview shows the Handler the keys of the commands at the start of in, and
 // returns how many bytes they take.
 func (s *Server) preview(in []byte) int {
 	keys := s.previews.Get().(*[]([]byte))
 	found, n := resp.Ahead((*keys)[:0], in)
 	if len(found) > 1 {
-		s.prefetcher.Prefetch(found)
+		s.o.Handler.Prefetch(found)
 	}
 	clear(found)
 	s.previews.Put(keys)

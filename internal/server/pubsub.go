@@ -7,14 +7,6 @@ import (
 	"github.com/ringcache/ringcache/internal/glob"
 )
 
-// ShardKeeper is a Handler that knows where shard channels live. Without one, all
-// live here.
-type ShardKeeper interface {
-	// KeepsShards tells why shard channels do not belong to this server, "" if
-	// they do. It must not block.
-	KeepsShards(s *Session, channels [][]byte) (refusal string)
-}
-
 // subscribing tells what SUBSCRIBE and its relatives do.
 var subscribing = map[command.ID]struct {
 	topic topic
@@ -70,7 +62,7 @@ func (s *Session) subscription(cmd *command.Command, args [][]byte) {
 		s.unsubscribe(does.topic, does.word, names)
 		return
 	}
-	if refusal := s.maySubscribe(does.topic, names); refusal != "" {
+	if refusal := s.maySubscribe(does.topic, args); refusal != "" {
 		s.w.Error(refusal)
 		return
 	}
@@ -78,11 +70,11 @@ func (s *Session) subscription(cmd *command.Command, args [][]byte) {
 		n := s.srv.hub.add(s, does.topic, name)
 		s.subscribed(does.word, name, n)
 	}
-	if does.topic != onShard || s.srv.keeper == nil {
+	if does.topic != onShard {
 		return
 	}
 	// The slot may have left between the look and the subscription.
-	if refusal := s.srv.keeper.KeepsShards(s, names); refusal != "" {
+	if refusal := s.srv.o.Handler.KeepsShards(args); refusal != "" {
 		s.w.Buf = s.w.Buf[:s.mark]
 		for _, name := range names {
 			s.srv.hub.remove(s, onShard, string(name))
@@ -91,17 +83,17 @@ func (s *Session) subscription(cmd *command.Command, args [][]byte) {
 	}
 }
 
-// maySubscribe tells why the session cannot subscribe to names.
-func (s *Session) maySubscribe(t topic, names [][]byte) (refusal string) {
+// maySubscribe tells why the session cannot subscribe.
+func (s *Session) maySubscribe(t topic, args [][]byte) (refusal string) {
 	switch {
 	case t == onShard && s.watch.inExec: // Redis lets the other two kinds pass
 		return "ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client"
-	case t == onShard && s.srv.keeper != nil:
-		if refusal := s.srv.keeper.KeepsShards(s, names); refusal != "" {
+	case t == onShard:
+		if refusal := s.srv.o.Handler.KeepsShards(args); refusal != "" {
 			return refusal
 		}
 	}
-	return s.srv.hub.room(s, names)
+	return s.srv.hub.room(s, args[1:])
 }
 
 // unsubscribe ends the named subscriptions, or all of a kind if none is named.

@@ -22,13 +22,18 @@ func isScript(cmd *command.Command) bool {
 	return cmd.ID >= command.Eval && cmd.ID <= command.EvalSHARO
 }
 
-// overstays tells whether the command is a script that would delay the session's end.
-func (s *Session) overstays(cmd *command.Command) bool {
-	return isScript(cmd) && s.stop.Load() != stopNot && s.srv.now().Sub(s.now) > lastScripts
+// startScript shows a script to monitors, or refuses it if it would delay the session's end.
+func (s *Session) startScript(cmd *command.Command, args [][]byte) bool {
+	if s.stop.Load() != stopNot && s.srv.now().Sub(s.now) > lastScripts {
+		s.w.Error(errLastScripts)
+		return false
+	}
+	s.showScript(cmd, args)
+	return true
 }
 
 // overstays tells whether command i is a script for which no time is left.
-func (t *Transaction) overstays(i int) bool {
+func (t *transaction) overstays(i int) bool {
 	if !isScript(t.cmds[i].cmd) {
 		return false
 	}

@@ -31,35 +31,9 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/acl"
-	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/resp"
 )
-
-// Handler executes the commands that do not concern the connection itself.
-type Handler interface {
-	// Exec executes one command and appends exactly one reply to w. Arity was
-	// checked; for a container such as CONFIG, cmd is the subcommand. It is
-	// called in order for each session, on the goroutine that drives it, and
-	// may block. args and w are borrowed until it returns. A panic closes the
-	// session.
-	Exec(s *Session, cmd *command.Command, args [][]byte, w *resp.Writer)
-	// Closed is called once when a session that was served has ended, after
-	// its last Exec. It must not block.
-	Closed(s *Session)
-}
-
-// PromptHandler is a Handler that can tell the commands that end at once from
-// those that may have to wait. Loops execute the former themselves and hand a
-// session over to a goroutine for the latter. They hand over every command of a
-// Handler that is no PromptHandler.
-type PromptHandler interface {
-	Handler
-	// TryExec is Exec if the command needs to wait for nobody. Otherwise it
-	// reports false, and has neither changed nor appended anything: Exec
-	// follows on another goroutine, before any other command of the session.
-	TryExec(s *Session, cmd *command.Command, args [][]byte, w *resp.Writer) bool
-}
 
 // Options configures a Server. Zero values take the defaults named here.
 type Options struct {
@@ -196,30 +170,20 @@ type Server struct {
 
 	preAuth, normal, peer resp.Limits // never written after New
 
-	counters   counters
-	budget     budget
-	outboxes   outboxPool
-	spares     spares
-	lane       chan struct{} // capacity 1: held while a large reply is made
-	pause      pause
-	prompt     PromptHandler // the Handler, if it is one
-	prefetcher Prefetcher    // the same
-	previews   *sync.Pool
-	observer   Observer    // the Handler, if it is one
-	accountant Accountant  // the same
-	keeper     ShardKeeper // the Handler, if it is one
-	gate       Gate        // the Handler, if it is one
-	hub        hub
-	monitors   monitors
-	notable    atomic.Pointer[Limits]
-	made       time.Time
-	steady     bool // Options.Now is the real clock
+	counters counters
+	budget   budget
+	outboxes outboxPool
+	spares   spares
+	lane     chan struct{} // capacity 1: held while a large reply is made
+	pause    pause
+	previews *sync.Pool
+	hub      hub
+	monitors monitors
+	notable  atomic.Pointer[thresholds]
+	made     time.Time
+	steady   bool // Options.Now is the real clock
 
 	holdAfter atomic.Int64 // of the time since made; see HoldAfter
-
-	tracker          Tracker          // the Handler, if it is one
-	transactor       Transactor       // the same
-	promptTransactor PromptTransactor // the same
 
 	mu         sync.Mutex
 	listener   net.Listener
@@ -265,20 +229,11 @@ func New(o Options) (*Server, error) {
 		made:       o.Now(),
 		steady:     steady,
 	}
-	s.observer, _ = o.Handler.(Observer)
-	s.accountant, _ = o.Handler.(Accountant)
-	s.keeper, _ = o.Handler.(ShardKeeper)
-	s.gate, _ = o.Handler.(Gate)
 	s.HoldAfter(time.Time{})
-	s.SetNotable(Limits{Slow: -1, Request: -1, Reply: -1})
-	s.tracker, _ = o.Handler.(Tracker)
-	s.transactor, _ = o.Handler.(Transactor)
+	s.SetNotable(-1, -1, -1, false)
 	s.peer.MaxArgs += peerExtraArgs
 	s.peer.MaxQuery *= 2
-	s.prompt, _ = o.Handler.(PromptHandler)
-	s.prefetcher, _ = o.Handler.(Prefetcher)
 	s.previews = newPreviews()
-	s.promptTransactor, _ = o.Handler.(PromptTransactor)
 	s.SetUnprotected(o.Unprotected)
 	s.SetMaxClients(o.MaxClients)
 	s.SetHeadroom(o.BufferLimit)

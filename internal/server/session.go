@@ -44,8 +44,7 @@ const (
 // Session is one accepted connection. Methods are for the Handler, during Exec
 // and Closed, unless they say otherwise.
 type Session struct {
-	// Attachment belongs to the Handler.
-	Attachment any
+	attachment any // belongs to the Handler
 
 	srv       *Server
 	transport transport
@@ -78,7 +77,7 @@ type Session struct {
 	later     *command.Command
 	laterArgs [][]byte
 
-	multi    *Transaction   // between MULTI and EXEC
+	multi    *transaction   // between MULTI and EXEC
 	subs     *subscriptions // nil until the first; its maps are the hub's
 	watch    stopwatch
 	unpaid   int32  // bytes of replies while unauthenticated
@@ -91,7 +90,6 @@ type Session struct {
 	replyOff bool // CLIENT REPLY OFF
 	stale    bool // the turn began after HoldAfter
 	caching  bool // CLIENT CACHING was given for the current command or transaction
-	marked   bool // the Tracker was told by Mark
 	tight    bool // w.Buf is beyond the budget: flush and give it back
 
 	amplifies bool // the last reply was far longer than its command
@@ -100,6 +98,8 @@ type Session struct {
 	isPeer   atomic.Bool
 	retired  atomic.Bool              // set under the mutex of the server: see retire
 	monitors atomic.Bool              // MONITOR is on
+	noTouch  atomic.Bool              // CLIENT NO-TOUCH is on
+	noEvict  atomic.Bool              // CLIENT NO-EVICT is on
 	waits    atomic.Bool              // for the end of a pause
 	user     atomic.Pointer[acl.User] // whose session it is; set by the goroutine that drives it
 	stop     atomic.Uint32
@@ -117,8 +117,7 @@ type Session struct {
 type profile struct {
 	name, libName, libVersion string
 	proto                     int
-	readOnly, noEvict         bool
-	noTouch, triesAgain       bool
+	readOnly, triesAgain      bool
 }
 
 var emptyProfile = profile{proto: 2}
@@ -167,6 +166,12 @@ func (s *Session) change(fn func(*profile)) {
 	s.w.Proto = p.proto
 }
 
+// Attachment returns what the Handler has stored with SetAttachment.
+func (s *Session) Attachment() any { return s.attachment }
+
+// SetAttachment stores the Handler's own state of the session.
+func (s *Session) SetAttachment(v any) { s.attachment = v }
+
 // ID is unique in the server and never used again. Any goroutine may call it.
 func (s *Session) ID() uint64 { return s.id }
 
@@ -190,7 +195,7 @@ func (s *Session) ReadOnly() bool { return s.profile.Load().readOnly }
 
 // NoTouch tells whether CLIENT NO-TOUCH is on: commands must not refresh the
 // recency of keys. Any goroutine may call it.
-func (s *Session) NoTouch() bool { return s.profile.Load().noTouch }
+func (s *Session) NoTouch() bool { return s.noTouch.Load() }
 
 // TriesAgain tells whether the client repeats on its own what is answered TRYAGAIN
 // (CLIENT CAPA), so that its commands need not wait. Any goroutine may call it.

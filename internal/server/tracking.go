@@ -9,22 +9,6 @@ import (
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
-// Tracker is a Handler that tells sessions by Invalidate which keys have changed.
-// Behind a Handler that is none, CLIENT TRACKING is refused. The methods are called
-// on the goroutine that drives the session.
-type Tracker interface {
-	// Track tells that the session tracks, or does so in another way: the keys
-	// that a command reads for which Tracks is true, or with broadcast every key
-	// that begins with one of the prefixes.
-	Track(s *Session, broadcast bool, prefixes []string)
-	// Untrack ends Track; it comes at the latest before Closed.
-	Untrack(s *Session)
-	// Mark tells whether the commands of the session need attention: Tracks or
-	// NoTouch may be true. Until it is called they are not, and neither after
-	// the session has ended.
-	Mark(s *Session, on bool)
-}
-
 const (
 	// maxPrefixes and maxPrefixBytes bound what one session broadcasts by.
 	maxPrefixes    = 4096
@@ -76,27 +60,15 @@ func (s *Session) Tracks() bool {
 	return t != nil && !t.broadcast && (!t.optIn || s.caching) && (!t.optOut || !s.caching)
 }
 
-// Marked tells what the Tracker was told last by Mark.
-func (s *Session) Marked() bool { return s.marked }
-
-// remark tells the Tracker whether the session needs attention.
-func (s *Session) remark() {
-	if on := s.tracks.Load() != nil || s.NoTouch(); on != s.marked && s.srv.tracker != nil {
-		s.marked = on
-		s.srv.tracker.Mark(s, on)
-	}
-}
+// Plain reports that neither CLIENT TRACKING nor CLIENT NO-TOUCH is on.
+func (s *Session) Plain() bool { return s.tracks.Load() == nil && !s.NoTouch() }
 
 // endTracking is CLIENT TRACKING OFF. The session may have ended.
 func (s *Session) endTracking() {
 	if s.tracks.Swap(nil) != nil {
-		s.srv.tracker.Untrack(s)
+		s.srv.o.Handler.Untrack(s)
 	}
 	s.caching = false
-	if s.marked {
-		s.marked = false
-		s.srv.tracker.Mark(s, false)
-	}
 }
 
 // keepsCaching tells whether CLIENT CACHING is for the command after cmd.
@@ -107,22 +79,15 @@ func keepsCaching(cmd *command.Command) bool {
 // clientTracking is CLIENT TRACKING ON|OFF [REDIRECT id] [PREFIX prefix ...]
 // [BCAST] [OPTIN] [OPTOUT] [NOLOOP].
 func (s *Session) clientTracking(args [][]byte) {
-	if s.srv.tracker == nil {
-		s.w.Error("ERR client tracking is not served here")
-		return
-	}
 	t, fault := s.parseTracking(args[3:])
 	switch {
 	case fault != "":
 	case isWord(args[2], "OFF"):
 		s.endTracking()
-		s.remark() // for NO-TOUCH
 	case !isWord(args[2], "ON"):
 		fault = errSyntax
 	default:
-		if fault = s.startTracking(t); fault == "" {
-			s.remark()
-		}
+		fault = s.startTracking(t)
 	}
 	if fault != "" {
 		s.w.Error(fault)
@@ -189,7 +154,7 @@ func (s *Session) startTracking(t *tracking) (fault string) {
 		}
 	}
 	s.tracks.Store(t)
-	s.srv.tracker.Track(s, t.broadcast, t.prefixes)
+	s.srv.o.Handler.Track(s, t.prefixes)
 	return ""
 }
 
@@ -305,13 +270,8 @@ func (s *Server) client(id int64) *Session {
 	return nil
 }
 
-// Invalidate tells the client that a key is not what it has read; own says that
-// the client changed it itself. It is ignored unless the session tracks. It never
-// blocks, and any goroutine may call it, also under a lock. A message that comes
-// while a command of the session is executed follows its reply.
-func (s *Session) Invalidate(key []byte, own bool) { s.InvalidateKeys([]string{string(key)}, own) }
-
-// InvalidateKeys is Invalidate for several keys in one message.
+// InvalidateKeys tells a tracking client that keys have changed; own says that it changed them
+// itself. It never blocks, and any goroutine may call it, even under a lock.
 func (s *Session) InvalidateKeys(keys []string, own bool) {
 	t := s.tracks.Load()
 	if t == nil || own && t.noLoop {
@@ -328,7 +288,7 @@ func (s *Session) InvalidateKeys(keys []string, own bool) {
 	}
 }
 
-// InvalidateAll is Invalidate for all keys.
+// InvalidateAll is InvalidateKeys for all keys.
 func (s *Session) InvalidateAll() {
 	t := s.tracks.Load()
 	if t == nil {

@@ -78,7 +78,6 @@ func TestLoops(t *testing.T) {
 		{"UnskippableCommandEndsTheSession", TestUnskippableCommandEndsTheSession},
 		{"PeersAreCountedButNotRefused", TestPeersAreCountedButNotRefused},
 		{"TransactionQueue", TestTransactionQueue},
-		{"TransactionNeedsATransactor", TestTransactionNeedsATransactor},
 		{"TransactionIsBounded", TestTransactionIsBounded},
 	}
 	for _, io := range []string{IOEpoll, IOUring} {

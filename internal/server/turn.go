@@ -63,7 +63,7 @@ func (s *Session) turn(in []byte) (n int, v verdict) {
 	}
 	shown := 1 // the first command is executed at once
 	for n < len(in) {
-		if n >= shown && s.srv.prefetcher != nil {
+		if n >= shown {
 			shown = n + max(1, s.srv.preview(in[n:]))
 		}
 		next, size, err := s.parser.Next(in[n:], s.limits)
@@ -199,30 +199,34 @@ func (s *Session) resume() {
 	s.finish(cmd, args, wireSize(args))
 }
 
-// handle lets the Handler execute a command.
+// handle passes a command, or the transaction of an EXEC, to the Handler. It suspends the command
+// if it would block an event loop or needs a buffer for a large reply.
 func (s *Session) handle(cmd *command.Command, args [][]byte) {
-	s.w.Deferrable = cmd.ID == command.MGet && !s.peer
-	switch p := s.srv.prompt; {
-	case s.stale && !s.fresh(cmd):
-		s.later, s.laterArgs = cmd, args
-		return
-	case s.mayWait && s.overstays(cmd):
-		s.w.Error(errLastScripts)
-	case s.mayWait:
-		s.showScript(cmd, args)
-		s.srv.o.Handler.Exec(s, cmd, args, &s.w)
-	case p == nil || len(args) > promptArgs || !p.TryExec(s, cmd, args, &s.w):
-		s.later, s.laterArgs = cmd, args
-		return
+	w, done := &s.w, true
+	w.Deferrable = (cmd.ID == command.MGet || cmd.ID == command.Exec) && !s.peer && w.Wanted == 0
+	w.Wanted = 0
+	switch {
+	case s.stale && !s.fresh(cmd), len(args) > promptArgs && !s.mayWait:
+		done = false
+	case cmd.ID == command.Exec:
+		done = s.srv.o.Handler.Transact(s, s.multi, w, s.mayWait)
+	case s.mayWait && isScript(cmd) && !s.startScript(cmd, args):
+	default:
+		done = s.srv.o.Handler.Exec(s, cmd, args, w, s.mayWait)
 	}
-	if s.w.Wanted > 0 {
-		s.later, s.laterArgs = cmd, args
-		return
-	}
-	if len(s.w.Buf) == s.mark && !s.closing {
-		s.w.Error("ERR internal error, the command gave no reply")
+	switch {
+	case !done || w.Wanted > 0:
+		s.suspend(cmd, args)
+	case cmd.ID == command.Exec:
+		s.watch.paying = s.multi.account
+		s.endMulti()
+	case len(w.Buf) == s.mark && !s.closing:
+		w.Error("ERR internal error, the command gave no reply")
 	}
 }
+
+// suspend ends the turn. The next one, which may wait, starts with this command.
+func (s *Session) suspend(cmd *command.Command, args [][]byte) { s.later, s.laterArgs = cmd, args }
 
 // begin notes where the reply of the next command starts and whether CLIENT
 // REPLY SKIP drops it.
@@ -235,9 +239,7 @@ func (s *Session) begin() {
 // finish does what follows every command, known (cmd) or not (nil), of size bytes.
 func (s *Session) finish(cmd *command.Command, args [][]byte, size int) {
 	s.commands++
-	if s.srv.observer != nil {
-		s.observe(cmd, args, size)
-	}
+	s.observe(cmd, args, size)
 	if s.srv.monitors.n.Load() != 0 && s.watch.ran && cmd != nil {
 		s.show(cmd, args)
 	}
@@ -295,7 +297,7 @@ func (s *Session) dispatch(args [][]byte) *command.Command {
 		s.closing = true
 	case !s.authed && !s.peer && !cmd.Flags.Has(command.NoAuth):
 		s.w.Error("NOAUTH Authentication required.")
-	case !s.free() && !s.permit(cmd, args):
+	case s.Restricted() && !s.permit(cmd, args):
 	case s.confined() && !mayListen(cmd.ID):
 		s.refuseConfined(cmd)
 	case s.srv.pause.active.Load() && s.paused(cmd):

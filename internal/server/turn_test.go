@@ -11,19 +11,20 @@ import (
 )
 
 // instant is a Handler that answers GET with a value of 64 bytes.
-type instant struct{ value []byte }
+type instant struct {
+	nopHandler
+	value []byte
+}
 
-func (h instant) Exec(_ *Session, _ *command.Command, _ [][]byte, w *resp.Writer) { w.Bulk(h.value) }
-func (h instant) TryExec(_ *Session, _ *command.Command, _ [][]byte, w *resp.Writer) bool {
+func (h instant) Exec(_ Client, _ *command.Command, _ [][]byte, w *resp.Writer, _ bool) bool {
 	w.Bulk(h.value)
 	return true
 }
-func (h instant) Closed(*Session) {}
 
 // detached returns a session without a transport.
 func detached(t testing.TB) *Session {
 	t.Helper()
-	s, err := New(Options{Handler: instant{make([]byte, 64)}})
+	s, err := New(Options{Handler: instant{value: make([]byte, 64)}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +79,7 @@ func BenchmarkTurn(b *testing.B) {
 func BenchmarkRoundTrip(b *testing.B) {
 	for _, n := range []int{1, 32} {
 		b.Run(fmt.Sprint("pipeline-", n), func(b *testing.B) {
-			s, _ := start(b, Options{Handler: instant{make([]byte, 64)}})
+			s, _ := start(b, Options{Handler: instant{value: make([]byte, 64)}})
 			c := dial(b, s)
 			in := pipeline(n)
 			out := make([]byte, n*(64+7))

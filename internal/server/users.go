@@ -23,6 +23,12 @@ const (
 		"This command is no longer allowed for the following reason: "
 )
 
+var execDenials = map[acl.Reason]string{
+	acl.DeniedCommand: "no permission to execute the command or subcommand",
+	acl.DeniedKey:     "no permission to touch the specified keys",
+	acl.DeniedChannel: "no permission to access one of the channels used as arguments",
+}
+
 // CheckUsers tells what is wrong with Options.Users and Options.ACLFile, without
 // reading the file.
 func CheckUsers(lines []string, file string) error {
@@ -113,8 +119,8 @@ func (s *Session) UserName() string {
 	return acl.DefaultName
 }
 
-// free tells whether the session's user may do everything.
-func (s *Session) free() bool { return s.peer || s.rules().Unrestricted }
+// Restricted reports whether ACL rules limit what the session may do.
+func (s *Session) Restricted() bool { return !s.peer && !s.rules().Unrestricted }
 
 // permit tells whether the user may execute a command, and answers if not.
 func (s *Session) permit(cmd *command.Command, args [][]byte) bool {
@@ -160,7 +166,7 @@ func (s *Session) note(r acl.Reason, context, object, user string) {
 // calls: the error for one that is refused, "" for others. It is nil for a user
 // who may do everything. For the goroutine that drives the session.
 func (s *Session) scriptRights() func(cmd *command.Command, args [][]byte) string {
-	if s.free() {
+	if !s.Restricted() {
 		return nil
 	}
 	return func(cmd *command.Command, args [][]byte) string {
@@ -194,31 +200,6 @@ func (s *Session) scriptRights() func(cmd *command.Command, args [][]byte) strin
 func (s *Session) MayUseChannel(channel []byte, pattern bool) bool {
 	u := s.user.Load()
 	return s.IsPeer() || u != nil && u.Rules().Channel(channel, pattern)
-}
-
-// Denied returns the error for a queued command that the user may no longer
-// execute or that comes too late, "" for others.
-func (t *Transaction) Denied(i int) string {
-	if t.overstays(i) {
-		return errExecScripts
-	}
-	s := t.s
-	if s.free() {
-		return ""
-	}
-	cmd, args := t.Command(i)
-	d := s.rules().Check(cmd, args)
-	if d.Reason == acl.Allowed {
-		return ""
-	}
-	s.denied(d, "multi", cmd, args)
-	switch d.Reason {
-	case acl.DeniedKey:
-		return noPermLater + "no permission to touch the specified keys"
-	case acl.DeniedChannel:
-		return noPermLater + "no permission to access one of the channels used as arguments"
-	}
-	return noPermLater + "no permission to execute the command or subcommand"
 }
 
 // cutListeners ends the sessions with a subscription that their user's rules no

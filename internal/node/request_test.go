@@ -1,6 +1,8 @@
 package node
 
 import (
+	"errors"
+	"fmt"
 	"runtime"
 	"slices"
 	"strings"
@@ -8,13 +10,14 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
 )
 
-// TryExec executes what needs nobody else, with the reply of Exec, and leaves the
+// Without mayWait, Exec executes what needs nobody else, and leaves the
 // rest untouched.
-func TestTryExec(t *testing.T) {
+func TestExecWithoutWaiting(t *testing.T) {
 	n := alone(t, nil)
 	s := &fakeSession{}
 	try := func(line string) (string, bool) {
@@ -28,7 +31,7 @@ func TestTryExec(t *testing.T) {
 			cmd = cmd.Sub(args[1])
 		}
 		w := resp.Writer{Buf: []byte("before"), Proto: 2}
-		ok := n.TryExec(s, cmd, args, &w)
+		ok := n.Exec(s, cmd, args, &w, false)
 		return strings.TrimPrefix(string(w.Buf), "before"), ok
 	}
 	for _, tt := range []struct{ line, want string }{
@@ -67,13 +70,13 @@ func tryTransact(n *Node, s Session, lines ...string) (string, bool) {
 		cmd, args := q.Command(i)
 		n.Admit(s, cmd, args, &w)
 	}
-	done := n.TryTransact(s, &q, &w)
+	done := n.Transact(s, &q, &w, false)
 	return string(w.Buf), done
 }
 
-// TryTransact executes short transactions on one slot, and leaves the rest with
+// Without mayWait, Transact executes short transactions on one slot, and leaves the rest with
 // their watches untouched.
-func TestTryTransact(t *testing.T) {
+func TestTransactWithoutWaiting(t *testing.T) {
 	n := alone(t, nil)
 	s := &fakeSession{}
 	if got, done := tryTransact(n, s, "SET {k}a 1", "INCR {k}a", "TIME"); !done || !strings.HasPrefix(got, "*3\r\n+OK\r\n:2\r\n") {
@@ -84,7 +87,7 @@ func TestTryTransact(t *testing.T) {
 	if got, done := tryTransact(n, s, "GET {k}a"); !done || got != "*-1\r\n" {
 		t.Errorf("a watched key was changed: %q, %v", got, done)
 	}
-	long := slices.Repeat([]string{"GET {k}a"}, maxPrompt+1)
+	long := slices.Repeat([]string{"GET {k}a"}, maxLoopCommands+1)
 	for _, lines := range [][]string{{"EVAL return 0"}, {"GET {k}a", "EVAL return 1 {k}a"}, {"DBSIZE"}, {"PING", "FLUSHALL"}, long} {
 		runAs(t, n, s, 2, "WATCH", "{k}a")
 		if got, done := tryTransact(n, s, lines...); done || got != "" {
@@ -103,7 +106,7 @@ func TestTryTransact(t *testing.T) {
 	}
 	n.eng.SetServing(slot, true)
 	var w resp.Writer
-	if n.Transact(s, &queue{cmds: [][]string{{"GET", "{k}a"}}}, &w); string(w.Buf) != "*-1\r\n" {
+	if n.Transact(s, &queue{cmds: [][]string{{"GET", "{k}a"}}}, &w, true); string(w.Buf) != "*-1\r\n" {
 		t.Errorf("the slot was away since WATCH: %q", w.Buf)
 	}
 	if n.watched.Load() != 0 {
@@ -124,7 +127,7 @@ func TestHeldForLong(t *testing.T) {
 	n.long.Add(1)
 	w := resp.Writer{Proto: 2}
 	get := [][]byte{[]byte("GET"), []byte("k")}
-	if n.TryExec(&fakeSession{}, command.Lookup(get[0]), get, &w) || len(w.Buf) > 0 {
+	if n.Exec(&fakeSession{}, command.Lookup(get[0]), get, &w, false) || len(w.Buf) > 0 {
 		t.Errorf("GET: %q", w.Buf)
 	}
 	if got, done := tryTransact(n, &fakeSession{}, "GET k"); done || got != "" {
@@ -145,7 +148,46 @@ func TestHeldForLong(t *testing.T) {
 			runtime.Gosched()
 		}
 	}
-	if !n.TryExec(&fakeSession{}, command.Lookup(get[0]), get, &w) {
+	if !n.Exec(&fakeSession{}, command.Lookup(get[0]), get, &w, false) {
 		t.Error("GET of a slot that nobody holds")
+	}
+}
+
+func TestStoppingClusterRefusesEveryKindOfWrite(t *testing.T) {
+	n, s, ctx := alone(t, func(o *Options) { o.OnShutdown = func(string) {} }), &fakeSession{}, t.Context()
+	run(t, n, 2, "SET", "k", "1")
+	runAs(t, n, s, 2, "WATCH", "k")
+	var w resp.Writer
+	queued := &queue{cmds: [][]string{{"INCR", "k"}}}
+	if cmd, args := queued.Command(0); !n.Admit(s, cmd, args, &w) {
+		t.Fatalf("%q", w.Buf)
+	}
+	peer := proven(n.ID())
+	if why := runAs(t, n, peer, 2, "RC.RING", "FREEZE", "token", fmt.Sprintf("%016x", n.View().Hash())).Text(); why != "" {
+		t.Fatal(why)
+	}
+	n.Transact(s, queued, &w, false)
+	for name, reply := range map[string]string{
+		"queued before": string(w.Buf),
+		"queued after":  transact(t, n, &fakeSession{}, "INCR k"),
+		"direct":        run(t, n, 2, "INCR", "k").Text(),
+		"forwarded":     runAs(t, n, peer, 2, "RC.FORWARD", "0", "INCR", "k").Text(),
+	} {
+		if !strings.Contains(reply, "CLUSTERDOWN") {
+			t.Errorf("%s: %q", name, reply)
+		}
+	}
+	if stateOf(s).watch.Keys() != 0 {
+		t.Error("the refused EXEC has left its watch behind")
+	}
+	_, deleted := n.Delete(ctx, "k")
+	_, counted := n.Incr(ctx, "k", 1)
+	for i, err := range []error{deleted, counted, n.Set(ctx, "k", nil, 0), n.Touch(ctx, "k", time.Hour)} {
+		if !errors.Is(err, errs.ErrUnavailable) {
+			t.Errorf("embedded write %d: %v", i, err)
+		}
+	}
+	if v, err := n.Get(ctx, "k"); string(v) != "1" || transact(t, n, s, "GET k") != "*1\r\n$1\r\n1\r\n" {
+		t.Errorf("reads must go on and find the old value: %q, %v", v, err)
 	}
 }

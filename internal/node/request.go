@@ -1,0 +1,242 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strconv"
+
+	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/exec"
+	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/ring"
+	"github.com/ringcache/ringcache/internal/server"
+)
+
+// This file is the path of a request in a slot that the node serves, from top to bottom. Slots
+// that are changing their owner are in forward.go, transactions in multi.go.
+
+// Session is the connection that a command came from.
+type Session = server.Client
+
+// request is a command on the node's data.
+type request struct {
+	ctx     context.Context
+	session Session // nil for embedded calls and for commands that a peer has forwarded
+	cmd     *command.Command
+	args    [][]byte
+	w       *resp.Writer
+	slot    uint16
+	mayWait bool // false on an event loop
+}
+
+// Exec executes a client's command; see server.Handler. Without mayWait it declines whatever may
+// take long: commands on the whole node, scripts, and commands whose slot is locked by a script or
+// is changing its owner. With mayWait it waits up to about a second for such a slot.
+func (n *Node) Exec(s Session, cmd *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
+	switch {
+	case n.Refuses(cmd, w): // a write while the cluster is stopping
+	case exec.Has(cmd.ID) && cmd.ID != command.Wait:
+		return n.execute(&request{ctx: n.ctx, session: s, cmd: cmd, args: args, w: w, mayWait: mayWait})
+	case cmd.ID == command.Watch:
+		return n.watch(s, cmd, args, w, mayWait)
+	case cmd.ID == command.Unwatch:
+		n.unwatch(s)
+		w.Simple("OK")
+	case cmd.ID == command.Publish || cmd.ID == command.SPublish:
+		n.publishCommand(cmd, args, w)
+	case !mayWait:
+		return false
+	default:
+		n.nodeCommand(s, cmd, args, w)
+	}
+	return true
+}
+
+// execute finds the slot of a request, and runs or redirects it.
+func (n *Node) execute(r *request) (done bool) {
+	slot, keys := exec.SlotOf(r.cmd, r.args)
+	if !r.mayWait && (keys == exec.NoKeys || exec.IsEval(r.cmd.ID)) {
+		return false
+	}
+	if id := r.cmd.ID; (id == command.Eval || id == command.EvalRO) && n.o.Scripts != nil {
+		_, _ = n.o.Scripts.Load(r.args[1]) // compile before locking; running it reports any error
+	}
+	r.slot = slot
+	switch {
+	case keys == exec.CrossSlot:
+		r.w.Error(errCrossSlot)
+	case keys == exec.NoKeys:
+		n.run(r, nil)
+		if r.cmd.ID == command.FlushAll || r.cmd.ID == command.FlushDB {
+			n.flushed()
+		}
+	case n.nudges.round.Load() != 0 && n.nudge(r): // only after an owner has died
+	case r.cmd.ID == command.Get && n.get(r):
+	default:
+		if result := n.lockAndRun(r); result != notServed {
+			return result == answered
+		}
+		return n.elsewhere(r)
+	}
+	return true
+}
+
+// get answers GET without taking a lock. If it returns false, GET runs like any other command.
+func (n *Node) get(r *request) bool {
+	if r.session == nil || !r.session.Plain() || n.long.Load() > 0 {
+		return false
+	}
+	w := r.w
+	mark := w.StartBulk()
+	buf, err := n.read(r.slot, r.args[1], w.Buf)
+	if err == nil {
+		w.Buf = buf
+		w.EndBulk(mark)
+		return true
+	}
+	w.CutBulk(mark)
+	if !errors.Is(err, errs.ErrNotFound) {
+		return false
+	}
+	w.Null()
+	return true
+}
+
+// read appends a key's value to dst by an optimistic read. It returns ErrNotServing if the node
+// does not serve the slot or is still importing it.
+func (n *Node) read(slot uint16, key, dst []byte) ([]byte, error) {
+	if n.incoming(slot) {
+		return nil, errs.ErrNotServing
+	}
+	value, _, err := n.eng.Get(slot, key, dst)
+	if err != nil && n.incoming(slot) { // the import began during the read
+		return nil, errs.ErrNotServing
+	}
+	return value, err
+}
+
+// outcome is the result of an attempt to run a request on this node.
+type outcome uint8
+
+const (
+	answered outcome = iota
+	mustWait
+	notServed
+)
+
+// lockAndRun runs a request if this node serves its slot. Only the slot's serving bit, read under
+// the shard's lock, decides that.
+func (n *Node) lockAndRun(r *request) outcome {
+	if exec.IsEval(r.cmd.ID) {
+		n.long.Add(1)
+		defer n.long.Add(-1)
+	}
+	tx, result := n.lock(r.slot, r.mayWait)
+	if tx != nil && n.transfer.Open() {
+		tx, result = n.importKeys(r, tx)
+	}
+	if tx == nil {
+		return result
+	}
+	n.run(r, tx)
+	tx.Unlock()
+	return answered
+}
+
+// lock locks a slot, or returns nil and the reason. Even without mayWait it waits for an ordinary
+// command, but not while a script or a long transaction may be holding the lock.
+func (n *Node) lock(slot uint16, mayWait bool) (*engine.Txn, outcome) {
+	tx, busy, _ := n.eng.TryLock(slot)
+	if busy && !mayWait && n.long.Load() > 0 {
+		return nil, mustWait
+	}
+	if busy {
+		tx, _ = n.eng.Lock(slot)
+	}
+	return tx, notServed
+}
+
+// run calls the command's handler. tx is the locked slot, or nil outside of any.
+func (n *Node) run(r *request, tx *engine.Txn) {
+	c := n.calls.Get().(*exec.Call)
+	*c = exec.Call{Cmd: r.cmd, Args: r.args, Slot: r.slot, Tx: tx, W: r.w, Eng: n.eng, Scripts: n.o.Scripts, Publish: n.publish}
+	if s := r.session; s != nil {
+		if exec.IsEval(r.cmd.ID) {
+			c.Guard = s.Guard()
+		}
+		if !s.Plain() && r.cmd.HasKeys(r.args) {
+			n.trackReads(s, c)
+		}
+	}
+	exec.Run(c)
+	*c = exec.Call{}
+	n.calls.Put(c)
+}
+
+// under runs a command in a slot that the caller has locked, and unlocks it.
+func (n *Node) under(s Session, cmd *command.Command, args [][]byte, slot uint16, tx *engine.Txn, w *resp.Writer) {
+	n.run(&request{session: s, cmd: cmd, args: args, slot: slot, w: w}, tx)
+	tx.Unlock()
+}
+
+const errCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
+
+// ownedElsewhere reports whether requests for a slot are redirected. A joining node redirects
+// nobody: clients know it only as its previous process, whose slots it will get back.
+func ownedElsewhere(p *published, slot uint16) bool {
+	owner := p.view.Owner(slot)
+	return owner >= 0 && !p.isSelf(owner) && !p.joining()
+}
+
+func movedError(p *published, slot uint16) string {
+	return "MOVED " + strconv.Itoa(int(slot)) + " " + p.addrs[p.view.Owner(slot)]
+}
+
+// moved answers MOVED if this node does not serve the slot and another node owns it.
+func (n *Node) moved(slot uint16, w *resp.Writer) bool {
+	p := n.pub.Load()
+	moved := ownedElsewhere(p, slot) && !n.eng.Serving(slot)
+	if moved {
+		w.Error(movedError(p, slot))
+	}
+	return moved
+}
+
+// nodeCommand executes a command that is about the node or the cluster rather than about keys.
+func (n *Node) nodeCommand(s Session, cmd *command.Command, args [][]byte, w *resp.Writer) {
+	switch id := cmp.Or(cmd.Parent, cmd).ID; {
+	case cmd.Flags.Has(command.Internal):
+		n.peerCommand(s, cmd, args, w)
+	case id == command.Ring:
+		n.control.Execute(cmd, args, w)
+	case id == command.Wait:
+		n.waitCommand(n.copies.waits, args, w)
+	case id == command.Shutdown:
+		n.shutdownCommand(s, args, w)
+	case !n.introspect.Execute(callerOf(s), cmd, args, w):
+		w.Error("ERR command '" + cmd.Name + "' is not served by a node")
+	}
+}
+
+// Prefetch starts loading the keys of the next commands, from memory or from a previous owner.
+func (n *Node) Prefetch(keys [][]byte) {
+	var slots [engine.MaxPrefetch]uint16
+	keys = keys[:min(len(keys), len(slots))]
+	for i, k := range keys {
+		slots[i] = ring.Slot(k)
+	}
+	n.eng.Prefetch(slots[:len(keys)], keys)
+	for i := 0; n.transfer.Open() && i < len(keys); i++ {
+		n.prefetch(slots[i], keys[i])
+	}
+}
+
+// Closed forgets a session that has ended.
+func (n *Node) Closed(s Session) {
+	n.Forget(s)
+	s.SetAttachment(nil)
+	n.track.Closed(s.ID())
+}
