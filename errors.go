@@ -11,13 +11,15 @@ var (
 	ErrUnavailable = errs.ErrUnavailable
 	// ErrTimeout: the deadline passed; always together with ErrUnavailable.
 	ErrTimeout = errs.ErrTimeout
-	// ErrShed: a local limit refused the call before anything was sent.
+	// ErrOverloaded: a local limit refused the call before anything was sent.
+	ErrOverloaded = errs.ErrShed
+	// ErrShed is the older name of ErrOverloaded.
 	ErrShed = errs.ErrShed
 	// ErrTooLarge: a key or value is above its limit.
 	ErrTooLarge = errs.ErrTooLarge
 	// ErrNoMemory: memory is full and the policy is noeviction.
 	ErrNoMemory = errs.ErrNoMemory
-	// ErrNotInteger: the value of a counter is no 64-bit integer.
+	// ErrNotInteger: the value of a counter is not a 64-bit integer.
 	ErrNotInteger = errs.ErrNotInteger
 	// ErrClosed: the node was closed.
 	ErrClosed = errs.ErrClosed

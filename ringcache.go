@@ -24,6 +24,8 @@ import (
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/server"
+	"github.com/ringcache/ringcache/internal/setting"
+	"github.com/ringcache/ringcache/internal/topology"
 	"github.com/ringcache/ringcache/stats"
 )
 
@@ -60,8 +62,8 @@ func Open(o Options) (*Node, error) { return OpenContext(context.Background(), o
 // OpenContext is Open that stops looking for the cluster when ctx ends. The node
 // that it returns does not depend on ctx.
 func OpenContext(ctx context.Context, o Options) (*Node, error) {
-	o = o.withDefaults()
-	if err := o.validate(); err != nil {
+	o = Options(setting.Values(o).WithDefaults())
+	if err := errors.Join(setting.Values(o).Validate(), o.validatePlacement()); err != nil {
 		return nil, err
 	}
 	if o.Addr != "" {
@@ -100,23 +102,26 @@ func OpenContext(ctx context.Context, o Options) (*Node, error) {
 
 // nodeOptions translates the options.
 func (r *Node) nodeOptions(o Options) node.Options {
+	v := setting.Values(o)
+	v.Discovery = seeds{fixed: append([]string(nil), o.Seeds...), more: o.Discovery}
+	v.Weight = max(v.Weight, 0)
+	var stall time.Duration
+	if o.DrainTimeout == 0 {
+		stall = DefaultDrainTimeout
+	}
 	return node.Options{
-		DataDir: o.DataDir, WarmDir: o.WarmDir, Cluster: o.ClusterName, Secret: []byte(o.ClusterSecret),
-		Standalone: o.Standalone, Weight: o.Weight, Zone: o.Zone, Replicas: o.Replicas, Params: o.params(), Placement: o.PlaceSlots,
-		Steps: o.steps(), DrainStall: o.drainStall(),
-		Discovery: seeds{fixed: append([]string(nil), o.Seeds...), more: o.Discovery}, JoinTimeout: o.JoinTimeout, KeepJoining: o.KeepJoining,
-		Seeded: len(o.Seeds) > 0 || o.Discovery != nil,
+		Values: v, Cluster: o.ClusterName, Secret: []byte(o.ClusterSecret),
+		Params:     topology.Params{Placement: o.Placement, Tokens: o.Tokens, Bound: o.Bound},
+		Steps:      node.Steps{Join: o.JoinSteps, MissBudget: o.MissBudget, JoinTime: o.JoinTime, DrainTimeout: v.DrainLimit()},
+		DrainStall: stall, Seeded: len(o.Seeds) > 0 || o.Discovery != nil,
 		Membership: membership.Options{ProbeInterval: o.ProbeInterval, ProbeTimeout: o.ProbeTimeout,
 			SuspicionMult: o.SuspicionMult, HoldDown: o.HoldDown, TCPOnly: o.GossipTCP, Source: net.ParseIP(o.SourceAddr)},
 		Engine: engine.Options{MaxBytes: o.MaxMemory, MaxValue: o.MaxValue, Policy: o.Policy,
-			Classes: o.Classes, Custom: o.Eviction}, WholeProcess: o.WholeProcess,
-		Scripts: o.Scripts, Diagnostics: o.Diagnostics,
-		Version: o.Version, Password: o.Password, MaxClients: o.MaxClients, TrackingKeys: o.TrackingKeys, Logger: o.Logger,
-		WarmRate: o.WarmRate, WarmBytes: o.WarmBytes, MirrorReads: o.MirrorReads,
+			Classes: o.Classes, Custom: o.Eviction},
 		OnShutdown: func(string) {
 			// In good order: the reply of the session that asked, and those
 			// before it, must still be flushed.
-			ctx, cancel := context.WithTimeout(context.Background(), o.steps().DrainTimeout+shutdownSessions)
+			ctx, cancel := context.WithTimeout(context.Background(), v.DrainLimit()+shutdownSessions)
 			defer cancel()
 			// What fails is reported to whoever calls Close again.
 			_ = r.drain(ctx, shutdownSessions)
@@ -156,40 +161,6 @@ func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Op
 		return nil, errors.Join(err, r.Close())
 	}
 	return r, nil
-}
-
-// Get returns a copy of the value of a key, or ErrNotFound.
-func (r *Node) Get(ctx context.Context, key string) ([]byte, error) { return r.n.Get(ctx, key) }
-
-// Set stores a copy of the value. A ttl of 0 keeps it until it is evicted or
-// deleted; others are rounded up to milliseconds; a negative one is ErrConfig.
-// Other errors: ErrTooLarge, ErrNoMemory, ErrUnavailable.
-func (r *Node) Set(ctx context.Context, key string, value []byte, ttl time.Duration) error {
-	return r.n.Set(ctx, key, value, ttl)
-}
-
-// Delete removes a key and reports whether it was there.
-func (r *Node) Delete(ctx context.Context, key string) (bool, error) { return r.n.Delete(ctx, key) }
-
-// Touch gives a key a new TTL and leaves its value; 0 removes the TTL, a
-// negative one is ErrConfig. ErrNotFound if there is no such key. (Client.Touch
-// of package client takes positive TTLs only and reports absence by false.)
-func (r *Node) Touch(ctx context.Context, key string, ttl time.Duration) error {
-	return r.n.Touch(ctx, key, ttl)
-}
-
-// GetMany returns the values of the keys that are there. If some owner did not
-// answer, its keys are missing and the error wraps ErrUnavailable; the values
-// are valid nevertheless.
-func (r *Node) GetMany(ctx context.Context, keys ...string) (map[string][]byte, error) {
-	return r.n.GetMany(ctx, keys...)
-}
-
-// Incr adds delta to the counter at a key, atomically, and returns the sum. An
-// absent key counts as 0; the TTL stays. ErrNotInteger if the value is no 64-bit
-// integer or the sum would overflow.
-func (r *Node) Incr(ctx context.Context, key string, delta int64) (int64, error) {
-	return r.n.Incr(ctx, key, delta)
 }
 
 // Addr is the address that the node listens on, "" without a listener.

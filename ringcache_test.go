@@ -32,16 +32,16 @@ func TestOptionsFaults(t *testing.T) {
 	}{
 		{"seeds without an address", Options{Seeds: []string{"127.0.0.1:1"}}, []string{"Addr"}},
 		{"address without a port", Options{Addr: "localhost"}, []string{"host:port"}},
-		{"beyond loopback without a secret", Options{Addr: "0.0.0.0:0"}, []string{"cluster-secret", "standalone"}},
+		{"beyond loopback without a secret", Options{Addr: "0.0.0.0:0"}, []string{"cluster-secret", "Standalone"}},
 		{"a short secret", Options{Addr: "127.0.0.1:0", ClusterSecret: "fifteen bytes.."}, []string{"15 bytes", "at least 16"}},
-		{"no port for gossip", Options{Addr: "127.0.0.1:55536"}, []string{"65536", "gossip address"}},
+		{"no port for gossip", Options{Addr: "127.0.0.1:55536"}, []string{"65536", "gossip-addr"}},
 		{"every interface without a secret", Options{Addr: ":0"}, []string{"cluster-secret"}},
-		{"gossip beyond loopback without a secret", Options{Addr: "127.0.0.1:0", GossipAddr: "0.0.0.0:0"}, []string{"cluster secret"}},
+		{"gossip beyond loopback without a secret", Options{Addr: "127.0.0.1:0", GossipAddr: "0.0.0.0:0"}, []string{"cluster-secret"}},
 		{"standalone with seeds", Options{Addr: "127.0.0.1:0", Standalone: true, Seeds: []string{"127.0.0.1:1"}}, []string{"standalone"}},
 		{"placement", Options{Placement: "dice"}, []string{"dice", "ring"}},
 		{"several at once", Options{Weight: 1e9, Zone: strings.Repeat("z", 100), MaxMemory: -1}, []string{"weight", "zone", "MaxMemory"}},
 		{"policy", Options{Policy: "guess"}, []string{"guess"}},
-		{"source", Options{Addr: "127.0.0.1:0", SourceAddr: "10.0.0.1:7001"}, []string{"source address", "10.0.0.1:7001", "IP"}},
+		{"source", Options{Addr: "127.0.0.1:0", SourceAddr: "10.0.0.1:7001"}, []string{"SourceAddr", "10.0.0.1:7001", "IP"}},
 		{"seed", Options{Addr: "127.0.0.1:0", Seeds: []string{"nowhere"}}, []string{"nowhere"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringcache/ringcache/internal/config"
+	"github.com/ringcache/ringcache/internal/setting"
 	"github.com/ringcache/ringcache/internal/workload"
 )
 
@@ -109,7 +109,7 @@ func parseBytes(s string) (int, error) {
 	if n, err := strconv.Atoi(s); err == nil {
 		return n, nil
 	}
-	n, err := config.ParseSize(s)
+	n, err := setting.ParseSize(s)
 	return int(n), err
 }
 

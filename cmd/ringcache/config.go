@@ -12,12 +12,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringcache/ringcache/internal/config"
+	"github.com/ringcache/ringcache/internal/setting"
 )
 
 // keyFlag is the flag of one configuration key. It keeps the text: parsing is
 // internal/config's, so that all faults come together.
 type keyFlag struct {
-	key   config.Key
+	key   setting.Key
 	given []string
 }
 
@@ -26,13 +27,13 @@ func (f *keyFlag) Set(s string) error { f.given = append(f.given, s); return nil
 
 // Type is the placeholder in the help text.
 func (f *keyFlag) Type() string {
-	switch f.key.Kind {
+	switch f.key.Type {
 	case "one of":
 		return "name"
 	case "size or per cent":
 		return "size"
 	}
-	return strings.TrimSuffix(f.key.Kind, " or auto")
+	return strings.TrimSuffix(f.key.Type, " or auto")
 }
 
 // configFlags are the flags of every key, and --config.
@@ -50,7 +51,7 @@ func addConfigFlags(cmd *cobra.Command) *configFlags {
 		flag := &keyFlag{key: k}
 		f.keys = append(f.keys, flag)
 		cmd.Flags().Var(flag, k.Name, k.Help())
-		if k.Kind == "switch" {
+		if k.Type == "switch" {
 			cmd.Flags().Lookup(k.Name).NoOptDefVal = "on"
 		}
 	}
@@ -88,9 +89,9 @@ variable, a line of the file, or the default. Secrets are not printed.`,
 		if err != nil {
 			return err
 		}
-		return output.print(cmd.OutOrStdout(), c.Entries(), func(w io.Writer) {
+		return output.print(cmd.OutOrStdout(), c.Entries, func(w io.Writer) {
 			fmt.Fprintln(w, "KEY\tVALUE\tORIGIN")
-			for _, e := range c.Entries() {
+			for _, e := range c.Entries {
 				fmt.Fprintf(w, "%s\t%s\t%s\n", e.Key, e.Value, e.Origin)
 			}
 		})

@@ -16,10 +16,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringcache/ringcache"
-	"github.com/ringcache/ringcache/internal/config"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
+	"github.com/ringcache/ringcache/internal/setting"
 )
 
 // Limits of a development cluster.
@@ -99,7 +99,7 @@ func (o devOptions) validate() (memory int64, err error) {
 	if o.port < 1 || o.port+o.nodes-1 > maxDevPort {
 		faults = append(faults, fmt.Sprintf("--port %d: choose 1 to %d; gossip needs port + %d", o.port, maxDevPort-o.nodes+1, gossipOffset))
 	}
-	memory, err = config.ParseSize(o.maxMemory)
+	memory, err = setting.ParseSize(o.maxMemory)
 	switch {
 	case err != nil:
 		faults = append(faults, "--max-memory: "+err.Error())

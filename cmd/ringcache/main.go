@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ringcache/ringcache"
-	"github.com/ringcache/ringcache/internal/config"
+	"github.com/ringcache/ringcache/internal/setting"
 )
 
 // Exit codes; a second signal exits with 128 + its number.
@@ -168,7 +168,7 @@ func subcommandArgs(cmd *cobra.Command, args []string) error {
 		names = append(names, c.Name())
 	}
 	hint := fmt.Sprintf("`%s --help` lists all commands", cmd.CommandPath())
-	if s := config.Suggest(args[0], names); s != "" {
+	if s := setting.Suggest(args[0], names); s != "" {
 		hint = fmt.Sprintf("did you mean `%s %s`?", cmd.CommandPath(), s)
 	}
 	return usage(fmt.Errorf("unknown command %q; %s", args[0], hint))
@@ -179,7 +179,7 @@ func flagHint(cmd *cobra.Command, err error) string {
 	if unknown, ok := strings.CutPrefix(err.Error(), "unknown flag: --"); ok {
 		var names []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-		if s := config.Suggest(unknown, names); s != "" {
+		if s := setting.Suggest(unknown, names); s != "" {
 			return "did you mean --" + s + "?"
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringcache/ringcache/client"
-	"github.com/ringcache/ringcache/internal/config"
+	"github.com/ringcache/ringcache/internal/setting"
 	"github.com/ringcache/ringcache/internal/workload"
 )
 
@@ -185,7 +185,7 @@ func (f *replayFlags) processes(ctx context.Context) (workload.ProcessOptions, e
 		}
 		total = items * each
 		f.capacity += " items"
-	} else if total, err = config.ParseSize(f.capacity); err != nil {
+	} else if total, err = setting.ParseSize(f.capacity); err != nil {
 		return o, usage(fmt.Errorf("--capacity: %w", err))
 	}
 	perNode := (total + int64(f.nodes) - 1) / int64(f.nodes)

@@ -20,6 +20,7 @@ import (
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/internal/admin"
 	"github.com/ringcache/ringcache/internal/config"
+	"github.com/ringcache/ringcache/internal/setting"
 	"github.com/ringcache/ringcache/lua"
 )
 
@@ -94,7 +95,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 		joined = "seeds by discovery"
 	}
 	fmt.Fprintf(out, "ringcache: serving %s, node %s, cluster %q (%s), max-memory %s, policy %s\n",
-		node.Addr(), node.ID(), o.ClusterName, joined, config.FormatSize(o.MaxMemory), o.Policy)
+		node.Addr(), node.ID(), o.ClusterName, joined, setting.FormatSize(o.MaxMemory), o.Policy)
 	for {
 		select {
 		case <-recheck:
@@ -216,7 +217,9 @@ func startError(err error) error {
 }
 
 func newLogger(w io.Writer, c *config.Config) *slog.Logger {
-	o := &slog.HandlerOptions{Level: c.LogLevel}
+	var level slog.Level
+	_ = level.UnmarshalText([]byte(c.LogLevel)) // Load has checked it
+	o := &slog.HandlerOptions{Level: level}
 	if c.LogFormat == "json" {
 		return slog.New(slog.NewJSONHandler(w, o))
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/server"
+	"github.com/ringcache/ringcache/internal/setting"
 )
 
 // RealNode is a node on loopback sockets with real gossip.
@@ -47,10 +48,11 @@ func OpenReal(change func(*node.Options), seeds ...string) (*RealNode, error) {
 	if err != nil {
 		return nil, errors.Join(err, ln.Close())
 	}
-	o := node.Options{Cluster: "test", Host: "127.0.0.1", Port: uint16(number), Weight: 1,
-		JoinTimeout: time.Minute, // for machines that are busy with other tests
-		Discovery:   fixed(seeds), Membership: membership.Options{Bind: "127.0.0.1:0"}, Version: "7.4.0", MaxClients: 10000,
-		Engine: engine.Options{MaxBytes: 64 << 20}}
+	o := node.Options{Cluster: "test", Host: "127.0.0.1", Port: uint16(number),
+		// The long JoinTimeout is for machines that are busy with other tests.
+		Values:     setting.Values{Weight: 1, JoinTimeout: time.Minute, Discovery: fixed(seeds), Version: "7.4.0", MaxClients: 10000},
+		Membership: membership.Options{Bind: "127.0.0.1:0"},
+		Engine:     engine.Options{MaxBytes: 64 << 20}}
 	if change != nil {
 		change(&o)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/server"
+	"github.com/ringcache/ringcache/internal/setting"
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
@@ -68,9 +69,10 @@ func (s *Sim) Open(name string, change func(*node.Options), seeds ...string) *Si
 	var id topology.NodeID
 	copy(id[:], name)
 	sn := &SimNode{Name: name, Addr: net.JoinHostPort(name, "7001")}
-	o := node.Options{ID: id, Cluster: "test", Host: name, Port: 7001, Weight: 1, JoinTimeout: 2 * time.Second,
-		Discovery: fixed(seeds), StartMembership: s.Rumours.Start, Dialer: s.Net.Dialer(name), Now: time.Now,
-		Engine: engine.Options{MaxBytes: 64 << 20, NoBackground: true}, Logger: slog.New(slog.DiscardHandler)}
+	o := node.Options{ID: id, Cluster: "test", Host: name, Port: 7001,
+		Values:          setting.Values{Weight: 1, JoinTimeout: 2 * time.Second, Discovery: fixed(seeds), Logger: slog.New(slog.DiscardHandler)},
+		StartMembership: s.Rumours.Start, Dialer: s.Net.Dialer(name), Now: time.Now,
+		Engine: engine.Options{MaxBytes: 64 << 20, NoBackground: true}}
 	if s.Gossip != nil {
 		o.StartMembership, o.JoinTimeout = s.Gossip.Start(name), 10*time.Second
 	}

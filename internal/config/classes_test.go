@@ -31,7 +31,7 @@ func TestClasses(t *testing.T) {
 		if !reflect.DeepEqual(c.Options.Classes, want) {
 			t.Errorf("%s: %+v", name, c.Options.Classes)
 		}
-		if got := c.entries["classes"].Value; got != "session:=high,512mb;a=b:=lowest;=low" {
+		if got := shown(c, "classes"); got != "session:=high,512mb;a=b:=lowest;=low" {
 			t.Errorf("%s: shown as %q", name, got)
 		}
 	}

@@ -1,16 +1,13 @@
-// Package config owns the way from text to ringcache.Options: one strict YAML
-// file, RINGCACHE_ variables and command-line flags, each value with its
-// origin. One table of keys (keys.go) drives parsing, help and
-// docs/configuration.md. A flag beats the environment, which beats the file,
-// which beats the default. Every fault is reported, not only the first. It
-// never opens a socket, never starts a node and never prints a secret. Load
-// may be called concurrently; a Config is the caller's.
+// Package config owns the loading of the server's configuration: a YAML file, RINGCACHE_
+// variables and flags, and where each value came from. A flag overrides a variable, which
+// overrides the file. The keys are those of package setting. All faults are reported at
+// once. The package never opens a socket, starts a node or prints a secret. Load is safe
+// for concurrent use.
 package config
 
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"regexp"
 	"slices"
@@ -18,14 +15,12 @@ import (
 
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/discovery"
+	"github.com/ringcache/ringcache/internal/setting"
 	"github.com/ringcache/ringcache/internal/textfile"
 )
 
-// EnvPrefix begins every variable that configures ring-cache.
-const EnvPrefix = "RINGCACHE_"
-
 // FileVariable names the configuration file when the --config flag does not.
-const FileVariable = EnvPrefix + "CONFIG"
+const FileVariable = setting.EnvPrefix + "CONFIG"
 
 // Origin says where a value came from: "default", "ring.yaml:3",
 // "RINGCACHE_ADDR" or "--addr".
@@ -47,19 +42,43 @@ type Input struct {
 
 // Config is a valid configuration.
 type Config struct {
-	Options   ringcache.Options
-	LogLevel  slog.Level
-	LogFormat string // "text" or "json"
+	Options ringcache.Options
+	setting.Process
+	Entries []Entry // the effective values, in the order of the table
 
-	Admin      string // address of the HTTP listener for operators; "" is none
-	AdminPprof bool   // with profiles
+	input Input
+}
 
-	discovery string // description, see findSeeds
-	registry  discovery.Options
+// keys is the table for looking things up. Nothing is set through it.
+var keys = Keys()
 
-	input   Input
-	entries map[string]Entry
-	memory  func() (Memory, error)
+// Keys returns the table of keys.
+func Keys() []setting.Key { return setting.Keys(new(setting.Values), new(setting.Process)) }
+
+// lookup returns the key of that name, or nil.
+func lookup(name string) *setting.Key {
+	if i := slices.IndexFunc(keys, func(k setting.Key) bool { return k.Name == name }); i >= 0 {
+		return &keys[i]
+	}
+	return nil
+}
+
+// nearest returns the name of the key that was probably meant, or "".
+func nearest(word string) string {
+	var names []string
+	for _, k := range keys {
+		names = append(names, k.Name)
+	}
+	return setting.Suggest(word, names)
+}
+
+// unknownKey is the fault for a name that is not in the table.
+func unknownKey(where, name string) Fault {
+	do := "`ringcache config show` lists all keys"
+	if near := nearest(name); near != "" {
+		do = fmt.Sprintf("did you mean %q?", near)
+	}
+	return Fault{Where: where, Key: name, What: "unknown key", Do: do}
 }
 
 // Entry is one effective value for people: secrets are masked.
@@ -69,56 +88,42 @@ type Entry struct {
 	Origin Origin `json:"origin"`
 }
 
-// Entries returns the effective values in the order of the table.
-func (c *Config) Entries() []Entry {
-	out := make([]Entry, 0, len(keys))
-	for i := range keys {
-		out = append(out, c.entries[keys[i].Name])
-	}
-	return out
-}
-
 // Load reads the sources and returns a valid configuration, or Faults with
 // everything that is wrong with them.
 func Load(in Input) (*Config, error) {
-	c := &Config{input: in, entries: make(map[string]Entry, len(keys)), memory: MachineMemory}
+	c := &Config{input: in, Process: setting.Process{Memory: MachineMemory}}
 	if in.Memory != nil {
-		c.memory = func() (Memory, error) { return *in.Memory, nil }
+		c.Memory = func() (Memory, error) { return *in.Memory, nil }
 	}
-	values, faults := gather(in)
-	last := make(map[string]given, len(keys)) // by key; sources come in rising order
-	for i := range keys {
-		last[keys[i].Name] = given{key: &keys[i], text: keys[i].Default, from: Default}
-	}
-	for _, g := range values {
-		if was := last[g.key.Name]; was.from != Default {
-			// The value that loses must be valid too: it would win tomorrow.
-			if _, err := g.key.set(&Config{memory: c.memory}, was.text); err != nil {
-				faults = append(faults, fault(was.where, g.key, err))
-			}
-		}
-		last[g.key.Name] = g
-	}
-	valid := make(map[string]bool, len(keys))
-	for i := range keys {
-		key := &keys[i]
-		g := last[key.Name]
-		shown, err := key.set(c, g.text)
+	values := (*setting.Values)(&c.Options)
+	scratch := setting.Keys(new(setting.Values), &setting.Process{Memory: c.Memory})
+	all, faults := gather(in)
+	set := func(key setting.Key, g given) (shown string, ok bool) {
+		shown, err := key.Set(g.text)
 		if err != nil {
-			faults = append(faults, fault(g.where, key, err))
-			continue
+			faults = append(faults, Fault{Where: g.where, Key: key.Name, What: err.Error()})
 		}
-		if key.Secret && shown != "" {
-			shown = "(set)"
-		}
-		valid[key.Name] = true
-		c.entries[key.Name] = Entry{key.Name, shown, g.from}
+		return shown, err == nil
 	}
-	for _, r := range rules {
-		if !slices.ContainsFunc(r.keys, func(k string) bool { return !valid[k] }) {
-			if what, do := r.check(c); what != "" {
-				faults = append(faults, Fault{Where: last[r.keys[0]].where, Key: r.keys[0], What: what, Do: do})
+	where, invalid := map[string]string{}, map[string]bool{}
+	for i, key := range setting.Keys(values, &c.Process) {
+		last := given{text: key.Default, from: Default}
+		for _, g := range all {
+			if g.key.Name != key.Name {
+				continue
 			}
+			if last.from != Default {
+				set(scratch[i], last) // an overridden value must be valid too: it may apply tomorrow
+			}
+			last = g
+		}
+		shown, ok := set(key, last)
+		where[key.Name], invalid[key.Name] = last.where, !ok
+		c.Entries = append(c.Entries, Entry{key.Name, shown, last.from})
+	}
+	for _, x := range append(c.openDiscovery(), setting.Conflicts(values, &c.Process)...) {
+		if !slices.ContainsFunc(x.Keys, func(k string) bool { return invalid[k] }) {
+			faults = append(faults, Fault{Where: where[x.Keys[0]], Key: x.Keys[0], What: x.Err.Error()})
 		}
 	}
 	if len(faults) > 0 {
@@ -128,6 +133,17 @@ func Load(in Input) (*Config, error) {
 		c.Options.Diagnostics.ConfigFile, c.Options.Diagnostics.Rewrite = in.File, c.Rewrite
 	}
 	return c, nil
+}
+
+// openDiscovery makes Options.Discovery from its five keys.
+func (c *Config) openDiscovery() []setting.Conflict {
+	source, err := discovery.Parse(c.Discovery, discovery.Options{Token: c.DiscoveryToken, CA: c.DiscoveryCA, Cert: c.DiscoveryCert, Key: c.DiscoveryKey})
+	if err != nil {
+		return []setting.Conflict{{Keys: []string{"discovery", "discovery-token", "discovery-ca", "discovery-cert", "discovery-key"},
+			Err: errors.New(strings.TrimPrefix(err.Error(), ringcache.ErrConfig.Error()+": ") + "; docs/discovery.md has examples")}}
+	}
+	c.Options.Discovery = source
+	return nil
 }
 
 // gather collects what the sources give, lowest precedence first.
@@ -149,9 +165,9 @@ func gather(in Input) ([]given, Faults) {
 	fromEnv, envFaults := readEnviron(in.Environ)
 	values, faults = append(values, fromEnv...), append(faults, envFaults...)
 	for _, f := range in.Flags {
-		key := Lookup(f.Name)
+		key := lookup(f.Name)
 		if key == nil {
-			faults = append(faults, Fault{Where: "--" + f.Name, What: "unknown flag", Do: didYouMean(f.Name, keyNames(), "--help lists all flags")})
+			faults = append(faults, unknownKey("--"+f.Name, f.Name))
 			continue
 		}
 		values = append(values, given{key, f.Value, "--" + f.Name, Origin("--" + f.Name)})
@@ -170,17 +186,17 @@ func readEnviron(environ []string) ([]given, Faults) {
 	var faults Faults
 	for _, pair := range environ {
 		name, value, _ := strings.Cut(pair, "=")
-		if !strings.HasPrefix(name, EnvPrefix) || name == FileVariable || value == "" || serviceLink.MatchString(name) {
+		if !strings.HasPrefix(name, setting.EnvPrefix) || name == FileVariable || value == "" || serviceLink.MatchString(name) {
 			continue
 		}
 		if strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://") {
 			continue // a service link too: RINGCACHE_PORT=tcp://10.0.0.1:7001
 		}
-		key := Lookup(strings.ReplaceAll(strings.ToLower(name[len(EnvPrefix):]), "_", "-"))
+		key := lookup(strings.ReplaceAll(strings.ToLower(name[len(setting.EnvPrefix):]), "_", "-"))
 		if key == nil || key.Env() != name {
 			do := "unset it; `ringcache config show` lists all keys"
-			if near := Suggest(name[len(EnvPrefix):], keyNames()); near != "" {
-				do = fmt.Sprintf("did you mean %s?", Lookup(near).Env())
+			if near := nearest(name[len(setting.EnvPrefix):]); near != "" {
+				do = fmt.Sprintf("did you mean %s?", lookup(near).Env())
 			}
 			faults = append(faults, Fault{Where: name, What: "unknown variable", Do: do})
 			continue
@@ -188,13 +204,4 @@ func readEnviron(environ []string) ([]given, Faults) {
 		values = append(values, given{key, value, name, Origin(name)})
 	}
 	return values, faults
-}
-
-// fault attaches a place to an error of a key's parser.
-func fault(where string, key *Key, err error) Fault {
-	var b *badValue
-	if !errors.As(err, &b) {
-		return Fault{Where: where, Key: key.Name, What: err.Error()}
-	}
-	return Fault{Where: where, Key: key.Name, What: b.what, Do: b.do}
 }

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -48,10 +49,10 @@ func TestDefaults(t *testing.T) {
 	if diff := cmp.Diff(want, c.Options); diff != "" {
 		t.Error(diff)
 	}
-	if c.LogFormat != "text" || c.LogLevel != 0 {
+	if c.LogFormat != "text" || c.LogLevel != "info" {
 		t.Errorf("log format %q, level %v", c.LogFormat, c.LogLevel)
 	}
-	for _, e := range c.Entries() {
+	for _, e := range c.Entries {
 		if e.Origin != Default {
 			t.Errorf("%s comes from %s", e.Key, e.Origin)
 		}
@@ -59,16 +60,31 @@ func TestDefaults(t *testing.T) {
 	// Defaults that the root package has too must not differ.
 	if want.MaxValue != ringcache.DefaultMaxValue || want.MaxClients != ringcache.DefaultMaxClients ||
 		want.OutputLimit != ringcache.DefaultOutputLimit || want.TrackingKeys != ringcache.DefaultTracking || want.JoinTimeout != ringcache.DefaultJoinTimeout ||
+		want.WarmRate != ringcache.DefaultWarmRate || want.WarmBytes != ringcache.DefaultWarmBytes || want.JoinSteps != ringcache.DefaultJoinSteps ||
+		want.MissBudget != ringcache.DefaultMissBudget || want.JoinTime != ringcache.DefaultJoinTime ||
 		want.ClusterName != ringcache.DefaultClusterName || want.Tokens != ring.DefaultTokens {
 		t.Error("a default differs from the root package's")
 	}
 }
 
 func TestPoliciesAreTheEngines(t *testing.T) {
-	got, want := slices.Sorted(slices.Values(Lookup("policy").Values)), slices.Sorted(slices.Values(ringcache.Policies()))
+	got, want := slices.Sorted(slices.Values(lookup("policy").Choices)), slices.Sorted(slices.Values(ringcache.Policies()))
 	if !slices.Equal(got, want) {
 		t.Errorf("table has %v, engine %v", got, want)
 	}
+}
+
+func TestTransportsAreTheServers(t *testing.T) {
+	if got := lookup("io").Choices; !slices.Equal(got, ringcache.IOs()) {
+		t.Errorf("table has %v, server %v", got, ringcache.IOs())
+	}
+	if got := lookup("loops").Limit; got != fmt.Sprint("0 to ", ringcache.MaxLoops) {
+		t.Errorf("table has %s loops, server %d", got, ringcache.MaxLoops)
+	}
+}
+
+func shown(c *Config, key string) string {
+	return c.Entries[slices.IndexFunc(c.Entries, func(e Entry) bool { return e.Key == key })].Value
 }
 
 // TestOrigins gives each source the chance to win, and looks at value and origin.
@@ -101,7 +117,7 @@ func TestOrigins(t *testing.T) {
 		"password":       {"password", "(set)", "ring.yaml:9"},
 		"policy":         {"policy", "s3fifo", "default"},
 	}
-	for _, e := range c.Entries() {
+	for _, e := range c.Entries {
 		if w, ok := want[e.Key]; ok && w != e {
 			t.Errorf("got %+v, want %+v", e, w)
 		}
@@ -116,7 +132,7 @@ func TestMaxMemoryShows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := c.entries["max-memory"].Value, "1gb (25% of 4gb, cgroup v2)"; got != want {
+	if got, want := shown(c, "max-memory"), "1gb (25% of 4gb, cgroup v2)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -144,7 +160,7 @@ probe-timeout: 2s
 	}
 	want := []string{
 		`ring.yaml:2:1: max-memry: unknown key; did you mean "max-memory"?`,
-		`ring.yaml:3:12: max-value: "256qb" is not a size; ` + sizeHint,
+		`ring.yaml:3:12: max-value: "256qb" is not a size; write bytes or a unit: 65536, 256kb, 512mb, 1.5gb (kb mb gb are binary, k m g decimal)`,
 		`ring.yaml:4:1: max-value: given twice, first in line 3; remove one`,
 		`ring.yaml:5:9: tokens: is not a single value; write it on one line`,
 		`ring.yaml:6:9: policy: "lur" is unknown; did you mean "lru"? (one of: s3fifo, lru, lfu, ttl, priority, noeviction, volatile-ttl)`,
@@ -186,8 +202,8 @@ func TestRules(t *testing.T) {
 		{"a short secret", []Flag{{"addr", "0.0.0.0:7001"}, {"cluster-secret", "fifteen bytes.."}}, "--cluster-secret: has 15 bytes, at least 16 are needed"},
 		{"no port for gossip", []Flag{{"addr", "127.0.0.1:55536"}}, "--addr: port 55536 has no port for gossip"},
 		{"given for gossip", []Flag{{"addr", "127.0.0.1:55536"}, {"gossip-addr", "127.0.0.1:9"}}, ""},
-		{"a source with a port", []Flag{{"source-addr", "127.0.0.1:7001"}}, `--source-addr: "127.0.0.1:7001" is none; give an IP address of this machine without a port`},
-		{"a source that is no single machine's", []Flag{{"source-addr", "0.0.0.0"}}, `--source-addr: "0.0.0.0" is none`},
+		{"a source with a port", []Flag{{"source-addr", "127.0.0.1:7001"}}, `--source-addr: "127.0.0.1:7001" cannot be used; give an IP address of this machine without a port`},
+		{"a source that is no single machine's", []Flag{{"source-addr", "0.0.0.0"}}, `--source-addr: "0.0.0.0" cannot be used`},
 		{"a source", []Flag{{"source-addr", "127.0.0.9"}}, ""},
 		{"probe slower than its interval", []Flag{{"probe-timeout", "2s"}}, "--probe-timeout: 2s is above probe-interval 1s"},
 		{"a value as large as the memory", []Flag{{"max-value", "2mb"}, {"max-memory", "4mb"}}, "--max-value: 2mb is above a quarter of max-memory 4mb"},
@@ -221,12 +237,12 @@ func TestFiles(t *testing.T) {
 		{"only comments", "# nothing\n", ""},
 		{"one key", "tokens: 10\n", ""},
 		{"flow mapping", "{tokens: 10, weight: 2}\n", ""},
-		{"no mapping", "tokens\n", "ring.yaml:1:1: the file is no mapping"},
-		{"a list", "- tokens\n", "ring.yaml:1:1: the file is no mapping"},
+		{"no mapping", "tokens\n", "ring.yaml:1:1: the file is not a mapping"},
+		{"a list", "- tokens\n", "ring.yaml:1:1: the file is not a mapping"},
 		{"nested", "addr:\n  host: x\n", "is not a single value"},
 		{"two documents", "tokens: 10\n---\ntokens: 20\n", "ring.yaml:3:7: a second document"},
-		{"a tab", "tokens:\t10\n\tweight: 2\n", "ring.yaml:2:1: no valid YAML"},
-		{"open quote", "zone: \"eu\ntokens: 1\n", "no valid YAML"},
+		{"a tab", "tokens:\t10\n\tweight: 2\n", "ring.yaml:2:1: invalid YAML"},
+		{"open quote", "zone: \"eu\ntokens: 1\n", "invalid YAML"},
 		{"anchor", "tokens: &t 10\n", "is not a single value"},
 		{"underscores", "max_memory: 1gb\n", `did you mean "max-memory"?`},
 		{"secret kept out of messages", "cluster-secret: \"a\\u0001b\"\n", "cluster-secret: contains a control character"},
@@ -287,30 +303,8 @@ func TestSuggest(t *testing.T) {
 		{"gossip", ""}, {"gossipaddr", "gossip-addr"}, {"clustername", "cluster-name"}, {"xyz", ""}, {"replcas", "replicas"}, {"slaves", ""}, {"", ""}, {"---", ""},
 	}
 	for _, tt := range tests {
-		if got := Suggest(tt.word, keyNames()); got != tt.want {
+		if got := nearest(tt.word); got != tt.want {
 			t.Errorf("Suggest(%q) = %q, want %q", tt.word, got, tt.want)
-		}
-	}
-}
-
-// TestTable checks the table itself: every default and example is a value,
-// and every row says enough.
-func TestTable(t *testing.T) {
-	seen := map[string]bool{}
-	for _, k := range Keys() {
-		if seen[k.Name] {
-			t.Errorf("%s stands twice", k.Name)
-		}
-		seen[k.Name] = true
-		if k.Usage == "" || k.Example == "" || k.Group == "" || k.Kind == "" || strings.HasSuffix(k.Usage, ".") {
-			t.Errorf("%s says too little, or its usage ends with a full stop", k.Name)
-		}
-		c := &Config{memory: func() (Memory, error) { return *machine, nil }}
-		if _, err := k.set(c, k.Example); err != nil {
-			t.Errorf("%s: example: %v", k.Name, err)
-		}
-		if _, err := k.set(c, k.Default); err != nil {
-			t.Errorf("%s: default: %v", k.Name, err)
 		}
 	}
 }

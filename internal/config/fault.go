@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/setting"
 )
 
 // Fault is one thing wrong with the configuration.
@@ -71,7 +72,7 @@ func (f Fault) rank(file string) (source, line, column int) {
 		line, _ = strconv.Atoi(at)
 		column, _ = strconv.Atoi(col)
 		return 0, line, column
-	case strings.HasPrefix(f.Where, EnvPrefix):
+	case strings.HasPrefix(f.Where, setting.EnvPrefix):
 		return 1, 0, 0
 	case strings.HasPrefix(f.Where, "--"):
 		return 2, 0, 0
@@ -81,12 +82,3 @@ func (f Fault) rank(file string) (source, line, column int) {
 
 // Is reports that faults are a configuration error.
 func (f Faults) Is(target error) bool { return target == errs.ErrConfig }
-
-// badValue is why a text is no value of its key; Load adds where it stands.
-type badValue struct{ what, do string }
-
-func (b *badValue) Error() string { return b.what + "; " + b.do }
-
-func bad(do, format string, args ...any) error {
-	return &badValue{fmt.Sprintf(format, args...), do}
-}

@@ -20,7 +20,7 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		c, err := Load(Input{File: file, Memory: &Memory{8 << 30, "machine"}})
+		c, err := Load(Input{File: file, Memory: machine})
 		var got string
 		if err != nil {
 			got = err.Error()

@@ -9,6 +9,8 @@ import (
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
+
+	"github.com/ringcache/ringcache/internal/setting"
 )
 
 // maxFile bounds the configuration file; a real one has a few dozen lines.
@@ -16,7 +18,7 @@ const maxFile = 1 << 20
 
 // given is one value as a source gave it.
 type given struct {
-	key   *Key
+	key   *setting.Key
 	text  string
 	where string // fault position
 	from  Origin
@@ -40,7 +42,7 @@ func readYAML(name string, text []byte) ([]given, Faults) {
 		fault := Fault{Where: name, What: err.Error(), Do: "write one `key: value` a line"}
 		var syntax yaml.Error
 		if errors.As(err, &syntax) {
-			fault.Where, fault.What = at(syntax.GetToken()), "no valid YAML: "+syntax.GetMessage()
+			fault.Where, fault.What = at(syntax.GetToken()), "invalid YAML: "+syntax.GetMessage()
 		}
 		return nil, Faults{fault}
 	}
@@ -59,16 +61,15 @@ func readYAML(name string, text []byte) ([]given, Faults) {
 		return nil, nil
 	}
 	if !ok {
-		return nil, Faults{{Where: at(root.GetToken()), What: "the file is no mapping", Do: "write one `key: value` a line"}}
+		return nil, Faults{{Where: at(root.GetToken()), What: "the file is not a mapping", Do: "write one `key: value` a line"}}
 	}
 	var values []given
 	lines := map[string]int{}
 	for _, pair := range mapping.Values {
 		tk := pair.Key.GetToken()
-		key := Lookup(tk.Value)
+		key := lookup(tk.Value)
 		if key == nil {
-			faults = append(faults, Fault{Where: at(tk), Key: tk.Value, What: "unknown key",
-				Do: didYouMean(tk.Value, keyNames(), "`ringcache config show` lists all keys")})
+			faults = append(faults, unknownKey(at(tk), tk.Value))
 			continue
 		}
 		if first, twice := lines[key.Name]; twice {
@@ -81,7 +82,7 @@ func readYAML(name string, text []byte) ([]given, Faults) {
 			valueAt = tk
 		}
 		if err != nil {
-			faults = append(faults, fault(at(valueAt), key, err))
+			faults = append(faults, Fault{Where: at(valueAt), Key: key.Name, What: err.Error()})
 			continue
 		}
 		values = append(values, given{key, text, at(valueAt), Origin(fmt.Sprintf("%s:%d", name, valueAt.Position.Line))})
@@ -91,7 +92,7 @@ func readYAML(name string, text []byte) ([]given, Faults) {
 
 // scalar returns the text of a value and its place. A list key also takes a
 // sequence, which becomes the form on one line. list is nil within one.
-func scalar(n ast.Node, list *Key) (string, *token.Token, error) {
+func scalar(n ast.Node, list *setting.Key) (string, *token.Token, error) {
 	switch n := n.(type) {
 	case *ast.StringNode:
 		return n.Value, n.GetToken(), nil
@@ -100,14 +101,10 @@ func scalar(n ast.Node, list *Key) (string, *token.Token, error) {
 	case *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode, *ast.InfinityNode, *ast.NanNode:
 		return n.GetToken().Value, n.GetToken(), nil
 	case *ast.NullNode:
-		return "", nil, bad("give one or remove the line", "has no value")
+		return "", nil, errors.New("has no value; give one or remove the line")
 	case *ast.SequenceNode:
-		if list == nil || !list.list {
+		if list == nil || list.Separator == "" {
 			break
-		}
-		separator := ","
-		if list.separator != "" {
-			separator = list.separator
 		}
 		items := make([]string, 0, len(n.Values))
 		for _, v := range n.Values {
@@ -115,12 +112,12 @@ func scalar(n ast.Node, list *Key) (string, *token.Token, error) {
 			if err != nil {
 				return "", at, err
 			}
-			if strings.Contains(item, separator) {
-				return "", at, bad("give each item its own line", "%q contains %q", item, separator)
+			if strings.Contains(item, list.Separator) {
+				return "", at, fmt.Errorf("%q contains %q; give each item its own line", item, list.Separator)
 			}
 			items = append(items, item)
 		}
-		return strings.Join(items, separator), n.GetToken(), nil
+		return strings.Join(items, list.Separator), n.GetToken(), nil
 	}
-	return "", n.GetToken(), bad("write it on one line", "is not a single value")
+	return "", n.GetToken(), errors.New("is not a single value; write it on one line")
 }

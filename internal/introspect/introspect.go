@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/diagnostics"
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/exec"
@@ -56,7 +57,7 @@ type Options struct {
 	Scripts  exec.Scripts // may be nil
 
 	Identity                stats.Server // ID, Version, Zone and Port
-	Diagnostics             Diagnostics
+	Diagnostics             diagnostics.Options
 	Protected               bool // clients from other machines need a password
 	Password                string
 	MaxClients, MirrorReads int

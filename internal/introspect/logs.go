@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ringcache/ringcache/diagnostics"
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/latency"
 	"github.com/ringcache/ringcache/internal/resp"
@@ -35,7 +36,7 @@ func (s *Service) logCommand(cmd *command.Command, args [][]byte, w *resp.Writer
 			w.Error(fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%.128s'. Try SLOWLOG HELP.", args[1]))
 			return
 		}
-		writeEntries(w, log.Latest(int(min(count, MaxKept))))
+		writeEntries(w, log.Latest(int(min(count, diagnostics.MaxKept))))
 	case command.SlowLogLen, command.CommandLogLen:
 		w.Int(int64(log.Len()))
 	case command.SlowLogReset, command.CommandLogReset:

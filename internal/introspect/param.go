@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ringcache/ringcache/diagnostics"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/latency"
 	"github.com/ringcache/ringcache/internal/resp"
@@ -51,7 +52,7 @@ func logThreshold(key string, log *latency.Log) param {
 }
 
 func logLength(key string, log *latency.Log) param {
-	return variable(key, func() int64 { return int64(log.Max()) }, strictInteger(0, MaxKept), func(v int64) { log.SetMax(int(v)) })
+	return variable(key, func() int64 { return int64(log.Max()) }, strictInteger(0, diagnostics.MaxKept), func(v int64) { log.SetMax(int(v)) })
 }
 
 func format(value any) string {

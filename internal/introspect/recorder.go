@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/diagnostics"
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/latency"
 	"github.com/ringcache/ringcache/internal/ring"
@@ -51,11 +52,11 @@ type Recorder struct {
 	codes map[string]uint64 // error replies by their first word
 }
 
-func newRecorder(d Diagnostics, now func() time.Time) *Recorder {
+func newRecorder(d diagnostics.Options, now func() time.Time) *Recorder {
 	r := &Recorder{now: now, codes: map[string]uint64{}}
 	open := func(log *latency.Log, threshold int64, length int) {
 		log.SetThreshold(max(threshold, -1))
-		log.SetMax(min(max(length, 0), MaxKept))
+		log.SetMax(min(max(length, 0), diagnostics.MaxKept))
 	}
 	open(&r.slow, d.SlowerThan.Microseconds(), d.SlowKept)
 	if d.SlowerThan < 0 { // also by less than a microsecond

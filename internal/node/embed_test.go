@@ -13,6 +13,7 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/setting"
 )
 
 func lookup(t testing.TB, name []byte) *command.Command {
@@ -100,7 +101,7 @@ func TestCallsAfterClose(t *testing.T) {
 
 func TestTTLByInjectedClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, err := Open(Options{Standalone: true, Weight: 1, Now: time.Now, Engine: engine.Options{MaxBytes: 1 << 20}})
+		n, err := Open(Options{Values: setting.Values{Standalone: true, Weight: 1}, Now: time.Now, Engine: engine.Options{MaxBytes: 1 << 20}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -124,11 +125,11 @@ func TestTTLByInjectedClock(t *testing.T) {
 
 func TestIdentity(t *testing.T) {
 	dir := t.TempDir() + "/data"
-	a, err := identify(&Options{DataDir: dir, Cluster: "c", Host: "h", Port: 1})
+	a, err := identify(&Options{Values: setting.Values{DataDir: dir}, Cluster: "c", Host: "h", Port: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := identify(&Options{DataDir: dir, Cluster: "c", Host: "other", Port: 2})
+	b, err := identify(&Options{Values: setting.Values{DataDir: dir}, Cluster: "c", Host: "other", Port: 2})
 	if err != nil || a != b {
 		t.Errorf("a kept ID changed with the address: %s %s %v", a, b, err)
 	}
@@ -148,7 +149,7 @@ func TestIdentity(t *testing.T) {
 func TestDamagedIdentity(t *testing.T) {
 	dir := t.TempDir()
 	writeFile(t, dir+"/"+idFile, "not an ID\n")
-	if _, err := identify(&Options{DataDir: dir}); !errors.Is(err, errs.ErrConfig) || !strings.Contains(err.Error(), idFile) {
+	if _, err := identify(&Options{Values: setting.Values{DataDir: dir}}); !errors.Is(err, errs.ErrConfig) || !strings.Contains(err.Error(), idFile) {
 		t.Errorf("%v", err)
 	}
 }

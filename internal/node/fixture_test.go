@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/setting"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -43,7 +44,7 @@ func (s *fakeSession) Guard() func(*command.Command, [][]byte) string { return n
 // alone opens and starts a node without peers.
 func alone(t testing.TB, change func(*Options)) *Node {
 	t.Helper()
-	o := Options{Cluster: "test", Host: "127.0.0.1", Port: 7001, Standalone: true, Weight: 1, Version: "7.4.0", MaxClients: 10000,
+	o := Options{Cluster: "test", Host: "127.0.0.1", Port: 7001, Values: setting.Values{Standalone: true, Weight: 1, Version: "7.4.0", MaxClients: 10000},
 		Engine: engine.Options{MaxBytes: 64 << 20}}
 	if change != nil {
 		change(&o)

@@ -113,7 +113,7 @@ func Open(o Options) (*Node, error) {
 	if err := o.Steps.Validate(); err != nil {
 		return nil, err
 	}
-	n := &Node{o: o, clock: newClock(o.Now), news: make(chan struct{}, 1), place: o.Placement}
+	n := &Node{o: o, clock: newClock(o.Now), news: make(chan struct{}, 1), place: o.PlaceSlots}
 	n.contents = n
 	n.started = n.clock.time()
 	n.gate = newGate(n.clock, o.Membership.HoldDown)

@@ -2,16 +2,13 @@ package node
 
 import (
 	"context"
-	"log/slog"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/engine"
-	"github.com/ringcache/ringcache/internal/exec"
-	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/introspect"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/membership"
-	"github.com/ringcache/ringcache/internal/ring"
+	"github.com/ringcache/ringcache/internal/setting"
 	"github.com/ringcache/ringcache/internal/topology"
 	"github.com/ringcache/ringcache/stats"
 )
@@ -36,18 +33,6 @@ const (
 	// while it is on its way to become active again.
 	restartHold = 2 * time.Second
 )
-
-// Defaults of Options.
-const (
-	DefaultWarmRate  = handoff.DefaultRate
-	DefaultWarmBytes = handoff.DefaultBytes
-)
-
-// Diagnostics say what a node records about its own work.
-type Diagnostics = introspect.Diagnostics
-
-// MaxKept bounds the entries of one log.
-const MaxKept = introspect.MaxKept
 
 // Members is what the node needs of membership; *membership.Membership is one.
 type Members interface {
@@ -82,62 +67,29 @@ type FrontStats = stats.Sessions
 
 // Options configure a node.
 type Options struct {
-	// ID is the node's ID. Zero: from DataDir, else derived from Cluster and
-	// the advertised address, else random.
-	ID      topology.NodeID
-	DataDir string
-	// WarmDir keeps the entries over a restart; "": DataDir, WarmOff: nowhere.
-	WarmDir string
-	Cluster string
-	Secret  []byte
+	// Values are the user's settings, see ringcache.Options. A new key needs no field here.
+	setting.Values
 
-	// Host and Port are the advertised data address; Port 0: no listener.
+	// ID is the node's ID. If zero it is read from DataDir, else derived from the cluster
+	// name and the advertised address, else random.
+	ID topology.NodeID
+	// Host and Port are the advertised address. Port 0 means that there is no listener.
 	Host string
 	Port uint16
-	// Standalone: no membership, the node is alone.
-	Standalone bool
-	Weight     float64
+
+	Cluster    string
+	Secret     []byte
 	Steps      Steps
-	Zone       string
-	// Replicas is how many other nodes keep copies of what this one serves, 0 to
-	// topology.MaxReplicas.
-	Replicas  int
-	Params    topology.Params
-	Placement ring.Placement // nil: by Params
+	Params     topology.Params
+	Seeded     bool          // Discovery may name other nodes
+	DrainStall time.Duration // ends a drain that has made no progress for so long; 0: nothing does
 
-	Seeded      bool // Discovery may name other nodes
-	Discovery   membership.Discovery
-	Scripts     exec.Scripts // runs EVAL; nil: not served
-	JoinTimeout time.Duration
-	DrainStall  time.Duration // ends a drain that has made no progress for so long; 0: nothing does
-	KeepJoining bool          // beyond JoinTimeout, see membership.Bootstrap
-
+	Engine engine.Options // Now and File are filled in
 	// Membership carries the timings and gossip addresses; the node fills in
 	// the rest.
 	Membership membership.Options
 	// StartMembership replaces membership.Start (tests).
 	StartMembership func(membership.Options) (Members, error)
-
-	Engine engine.Options // Now and File are filled in
-	// WarmRate and WarmBytes bound, per second and previous owner, the keys and bytes
-	// that are taken over with gained slots unasked; 0: the defaults of handoff.
-	WarmRate, WarmBytes int
-	// MirrorReads has no effect; it is kept for CONFIG GET and INFO.
-	MirrorReads int
-
-	// WholeProcess: the process is this node and nothing else, so what the Go
-	// runtime holds counts against Engine.MaxBytes, and not only session buffers.
-	WholeProcess bool
-
-	// Diagnostics say what the node keeps of its own work.
-	Diagnostics Diagnostics
-
-	Version    string // redis_version
-	Password   string // for CONFIG GET
-	MaxClients int
-	// TrackingKeys is how many keys are remembered for clients that track what
-	// they read; 0: notify.DefaultKeys, below 0: any number.
-	TrackingKeys int
 
 	// Dialer reaches peers; nil: TCP.
 	Dialer link.Dialer
@@ -147,5 +99,4 @@ type Options struct {
 	// its process or embedder to close it: SHUTDOWN, or a later incarnation of
 	// its ID appeared.
 	OnShutdown func(reason string)
-	Logger     *slog.Logger
 }

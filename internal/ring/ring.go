@@ -16,13 +16,14 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/placement"
 )
 
 const (
 	// Slots is the number of slots of a cluster, as in Redis Cluster.
-	Slots = 16384
+	Slots = placement.Slots
 	// NoOwner stands in a Table for a slot that belongs to nobody.
-	NoOwner = 0xFFFF
+	NoOwner = placement.NoOwner
 	// MaxNodes is the greatest number of nodes that a Table can name.
 	MaxNodes = NoOwner
 	// DefaultTokens is the number of tokens of a node of weight 1.
@@ -35,15 +36,12 @@ const (
 	MaxWeight = 100
 )
 
-// Node is one candidate owner.
-type Node struct {
-	// ID is the node ID, 40 hex digits; the tokens derive from it alone.
-	ID string
-	// Weight is the node's share relative to the others'. 0 (and anything that
-	// is not positive) owns nothing; above MaxWeight counts as MaxWeight. The
-	// resolution is one millionth.
-	Weight float64
-}
+// These types are public, so that programs can bring their own placement.
+type (
+	Node      = placement.Node
+	Table     = placement.Table
+	Placement = placement.Strategy
+)
 
 // Range is a run of slots. Both ends are included.
 type Range struct{ First, Last uint16 }
@@ -59,17 +57,6 @@ func (r *Range) Extend(slot uint16) bool {
 
 // Single returns the range of one slot.
 func Single(slot uint16) Range { return Range{slot, slot} }
-
-// Table names the owner of every slot as an index into the nodes that were
-// placed, or NoOwner.
-type Table [Slots]uint16
-
-// Clear gives every slot to nobody.
-func (t *Table) Clear() {
-	for i := range t {
-		t[i] = NoOwner
-	}
-}
 
 // Params are the parameters of a placement. The zero value is the default.
 type Params struct {
@@ -99,17 +86,6 @@ func (p Params) Validate() error {
 		faults = append(faults, fmt.Errorf("bound is %v, must be at least 1 (+Inf for no bound)", p.Bound))
 	}
 	return errors.Join(faults...)
-}
-
-// Placement decides the owner of every slot.
-//
-// Place is pure: the same nodes give the same table. The caller sorts nodes by
-// ID, gives every ID once and at most MaxNodes of them. Place overwrites the
-// whole table; a node without positive weight owns nothing, and when no node
-// has positive weight nobody owns anything.
-type Placement interface {
-	Name() string
-	Place(nodes []Node, t *Table)
 }
 
 // The names of the placements of this package.

@@ -1,4 +1,4 @@
-package config
+package setting
 
 import (
 	"fmt"
@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/engine"
 )
 
 // units are the size suffixes, as Redis has them: a bare letter is decimal,
@@ -40,7 +42,7 @@ func ParseSize(text string) (int64, error) {
 	}
 	f, err := strconv.ParseFloat(num, 64)
 	if err != nil || !unit || strings.ContainsAny(num, "einxp") || f < 0 || f*factor >= math.MaxInt64 {
-		return 0, bad(sizeHint, "%q is not a size", text)
+		return 0, fmt.Errorf("%q is not a size; %s", text, sizeHint)
 	}
 	return int64(f * factor), nil
 }
@@ -63,53 +65,31 @@ func FormatSize(n int64) string {
 	return strconv.FormatFloat(f, 'f', 1, 64) + names[i]
 }
 
-// parsePercent reads "60%". ok is false when the text does not end in %.
-func parsePercent(text string) (percent float64, ok bool, err error) {
-	num, ok := strings.CutSuffix(strings.TrimSpace(text), "%")
+// parseMemory reads a size, or a share of the available memory such as "60%".
+func parseMemory(text string, available func() (Memory, error)) (bytes int64, shown string, err error) {
+	num, ok := strings.CutSuffix(text, "%")
 	if !ok {
-		return 0, false, nil
+		bytes, err = ParseSize(text)
+		return bytes, FormatSize(bytes), err
 	}
-	percent, err = strconv.ParseFloat(strings.TrimSpace(num), 64)
+	percent, err := strconv.ParseFloat(strings.TrimSpace(num), 64)
 	if err != nil || !(percent >= 1 && percent <= 90) {
-		return 0, true, bad("write for example 60%; the rest is for buffers, connections and the runtime", "%q is not a share from 1%% to 90%%", text)
+		return 0, "", fmt.Errorf("%q is not a share from 1%% to 90%%; write for example 60%%, since the system needs memory too", text)
 	}
-	return percent, true, nil
-}
-
-func parseDuration(text string, lo, hi time.Duration) (time.Duration, error) {
-	d, err := time.ParseDuration(strings.TrimSpace(text))
+	m, err := available()
 	if err != nil {
-		if _, numErr := strconv.ParseFloat(text, 64); numErr == nil {
-			return 0, bad(fmt.Sprintf("add it: %ss or %sms", text, text), "%q lacks a unit", text)
-		}
-		return 0, bad("write for example 500ms, 5s, 2m", "%q is not a duration", text)
+		return 0, "", fmt.Errorf("%s of what? %w; give max-memory as a size, for example 1gb", text, err)
 	}
-	if d < lo || d > hi {
-		return 0, bad(fmt.Sprintf("choose %s to %s", lo, hi), "%s is out of range", d)
-	}
-	return d, nil
+	bytes = min(int64(float64(m.Bytes)*percent/100), engine.MaxBytesLimit)
+	return bytes, fmt.Sprintf("%s (%s of %s, %s)", FormatSize(bytes), text, FormatSize(m.Bytes), m.Of), nil
 }
 
-func parseInt(text string, lo, hi int) (int, error) {
-	n, err := strconv.Atoi(strings.TrimSpace(text))
-	if err != nil {
-		return 0, bad(fmt.Sprintf("write a whole number from %d to %d", lo, hi), "%q is not a whole number", text)
+func parseDuration(text string) (time.Duration, error) {
+	d, err := time.ParseDuration(strings.ToLower(text))
+	if _, notNumber := strconv.ParseFloat(text, 64); err != nil && notNumber == nil {
+		return 0, fmt.Errorf("%q lacks a unit; add it: %[1]ss or %[1]sms", text)
 	}
-	if n < lo || n > hi {
-		return 0, bad(fmt.Sprintf("choose %d to %d", lo, hi), "%d is out of range", n)
-	}
-	return n, nil
-}
-
-func parseFloat(text string, lo, hi float64) (float64, error) {
-	f, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
-	if err != nil || math.IsNaN(f) {
-		return 0, bad(fmt.Sprintf("write a number from %g to %g", lo, hi), "%q is not a number", text)
-	}
-	if f < lo || f > hi {
-		return 0, bad(fmt.Sprintf("choose %g to %g", lo, hi), "%g is out of range", f)
-	}
-	return f, nil
+	return d, unless(err == nil, "%q is not a duration; write for example 500ms, 5s, 2m", text)
 }
 
 func parseOneOf(text string, values []string) (string, error) {
@@ -120,9 +100,9 @@ func parseOneOf(text string, values []string) (string, error) {
 	}
 	all := strings.Join(values, ", ")
 	if near := Suggest(text, values); near != "" {
-		return "", bad(fmt.Sprintf("did you mean %q? (one of: %s)", near, all), "%q is unknown", text)
+		return "", fmt.Errorf("%q is unknown; did you mean %q? (one of: %s)", text, near, all)
 	}
-	return "", bad("choose one of: "+all, "%q is unknown", text)
+	return "", fmt.Errorf("%q is unknown; choose one of: %s", text, all)
 }
 
 // parseSwitch reads the usual words for true and false, and returns yes or no.
@@ -136,20 +116,18 @@ func parseSwitch(text, yes, no string) (string, error) {
 	return parseOneOf(text, []string{yes, no})
 }
 
-// parseHostPort checks host:port. The host may be empty only where an address
-// is listened on.
-func parseHostPort(text string, emptyHost bool) (string, error) {
-	text = strings.TrimSpace(text)
+// checkHostPort checks an address. Only one to listen on may leave out the host.
+func checkHostPort(text string, listen bool) error {
 	host, port, err := net.SplitHostPort(text)
 	if err != nil {
-		do := "write host:port, for example 127.0.0.1:7001 or [::1]:7001"
-		return "", bad(do, "%q is not an address", text)
+		return notAddress(text)
 	}
-	if n, err := strconv.Atoi(port); err != nil || n < 0 || n > 65535 {
-		return "", bad("choose a port from 1 to 65535", "%q has no valid port", text)
+	if n, err := strconv.Atoi(port); err != nil || n < 0 || n > maxPort {
+		return fmt.Errorf("%q has no valid port; choose a port from 1 to %d", text, maxPort)
 	}
-	if host == "" && !emptyHost {
-		return "", bad("write the address that others reach", "%q has no host", text)
-	}
-	return text, nil
+	return unless(host != "" || listen, "%q has no host; write the address at which other nodes reach it", text)
+}
+
+func notAddress(text string) error {
+	return fmt.Errorf("%q is not an address; write host:port, for example 127.0.0.1:7001 or [::1]:7001", text)
 }

@@ -1,13 +1,45 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"math"
 	"os"
 	"path"
+	"strconv"
 	"strings"
+
+	"github.com/ringcache/ringcache/internal/setting"
 )
+
+// Memory is the most that this process may use.
+type Memory = setting.Memory
+
+// MachineMemory returns the memory of the machine, or of the process's cgroup
+// (v1 or v2, the tightest of its ancestors) where that is less. It reads
+// /proc and /sys, so it knows Linux only; elsewhere it is an error.
+func MachineMemory() (Memory, error) { return memoryFrom(os.DirFS("/")) }
+
+func memoryFrom(root fs.FS) (Memory, error) {
+	var kb int64
+	_, total, _ := strings.Cut(content(root, "proc", "meminfo"), "MemTotal:")
+	if _, err := fmt.Sscan(total, &kb); err != nil || kb <= 0 {
+		return Memory{}, errors.New("this system does not report its memory in /proc/meminfo")
+	}
+	m := Memory{Bytes: kb << 10, Of: "machine"}
+	lower := func(limit, of string) { // "max" and v1's huge number both mean no limit
+		if n, err := strconv.ParseInt(limit, 10, 64); err == nil && n > 0 && n < m.Bytes {
+			m.Bytes, m.Of = n, of
+		}
+	}
+	for _, dir := range cgroups(root, "memory") {
+		lower(content(root, dir, "memory.limit_in_bytes"), "cgroup v1")
+		lower(content(root, dir, "memory.max"), "cgroup v2")
+		lower(content(root, dir, "memory.high"), "cgroup v2") // above it the kernel throttles
+	}
+	return m, nil
+}
 
 // cgroups lists the directories of the process's groups for a controller, v1 and
 // v2, and of their ancestors. In a container a group's path often does not exist

@@ -1,4 +1,4 @@
-package config
+package setting
 
 import "strings"
 
@@ -27,14 +27,6 @@ func Suggest(word string, candidates []string) string {
 		return begins
 	}
 	return best
-}
-
-// didYouMean is the sentence for a fault, or fallback if nothing is near.
-func didYouMean(word string, candidates []string, fallback string) string {
-	if s := Suggest(word, candidates); s != "" {
-		return `did you mean "` + s + `"?`
-	}
-	return fallback
 }
 
 func squeeze(s string) string {

@@ -22,9 +22,9 @@ func Markdown() string {
 				fmt.Fprintf(&b, "- %s: %s\n", name, value)
 			}
 		}
-		kind := k.Kind
-		if len(k.Values) > 0 {
-			kind += " `" + strings.Join(k.Values, "`, `") + "`"
+		kind := k.Type
+		if len(k.Choices) > 0 {
+			kind += " `" + strings.Join(k.Choices, "`, `") + "`"
 		}
 		row("kind", kind)
 		row("limit", k.Limit)

@@ -1,0 +1,84 @@
+package setting
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"strconv"
+)
+
+// By default a node gossips on its data port + GossipOffset, which limits the data port.
+const (
+	GossipOffset = 10000
+	MaxDataPort  = maxPort - GossipOffset
+
+	maxPort = 65535
+)
+
+// Conflict is a combination of values that cannot work.
+type Conflict struct {
+	Keys []string // the keys involved; Err is about the first
+	Err  error
+}
+
+// Conflicts returns the conflicts between the values. p is nil for a Go program.
+func Conflicts(v *Values, p *Process) (found []Conflict) {
+	type keys = []string
+	add := func(k keys, format string, a ...any) { found = append(found, Conflict{k, fmt.Errorf(format, a...)}) }
+	if v.TLSCert == "" && (v.TLSKey != "" || v.TLSCA != "") {
+		add(keys{"tls-cert", "tls-key", "tls-ca"}, "is missing, but other TLS keys are set; give tls-cert and tls-key, or remove the others")
+	}
+	if v.TLSCert != "" && v.TLSKey == "" {
+		add(keys{"tls-cert", "tls-key"}, "has no key; give tls-key as well")
+	}
+	if (v.TLSClientCert == "") != (v.TLSClientKey == "") || v.TLSClientCert != "" && v.TLSCert == "" {
+		add(keys{"tls-client-cert", "tls-client-key", "tls-cert"}, "goes together with tls-client-key and tls-cert; give all three")
+	}
+	if v.TLSCert != "" && v.IO != "auto" && v.IO != "std" {
+		add(keys{"io", "tls-cert"}, "%s does not speak TLS; choose auto or std, or leave tls-cert out", v.IO)
+	}
+	if v.ACLFile != "" && len(v.Users) > 0 {
+		add(keys{"aclfile", "users"}, "cannot be combined with users; choose one of the two")
+	}
+	gossips := v.Addr != "" && !v.Standalone
+	_, port, _ := net.SplitHostPort(v.Addr)
+	if n, _ := strconv.Atoi(port); gossips && v.GossipAddr == "" && n > MaxDataPort {
+		add(keys{"addr", "gossip-addr"}, "port %d has no port for gossip: %d is above %d; choose a port up to %d, or give gossip-addr",
+			n, n+GossipOffset, maxPort, MaxDataPort)
+	}
+	for _, addr := range []string{v.Addr, v.GossipAddr} {
+		if gossips && v.ClusterSecret == "" && Exposed(addr) {
+			how := "best by RINGCACHE_CLUSTER_SECRET or in the file"
+			if p == nil {
+				how = "or set Standalone for a single node"
+			}
+			add(keys{"cluster-secret", "addr", "gossip-addr"},
+				"is missing, but %s can be reached from other machines: anybody could join; set the same secret on every node, %s", addr, how)
+			break
+		}
+	}
+	if p == nil {
+		if !gossips && (len(v.Seeds) > 0 || v.Discovery != nil) {
+			add(keys{"seeds"}, "a node with Seeds or a Discovery needs an Addr and cannot be standalone")
+		}
+		return found
+	}
+	if v.ProbeTimeout > v.ProbeInterval {
+		add(keys{"probe-timeout", "probe-interval"}, "%s is above probe-interval %s; lower it, or raise probe-interval", v.ProbeTimeout, v.ProbeInterval)
+	}
+	if int64(v.MaxValue) > v.MaxMemory/4 {
+		add(keys{"max-value", "max-memory"}, "%s is above a quarter of max-memory %s; lower it, or raise max-memory",
+			FormatSize(int64(v.MaxValue)), FormatSize(v.MaxMemory))
+	}
+	if p.AdminPprof && p.Admin == "" {
+		add(keys{"admin-pprof", "admin"}, "is on, but there is no admin listener; give admin an address, for example 127.0.0.1:8500")
+	}
+	return found
+}
+
+// Exposed reports whether other machines can reach a listener on addr (host:port).
+func Exposed(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	ip, _ := netip.ParseAddr(host)
+	return err == nil && host != "localhost" && !ip.IsLoopback()
+}
