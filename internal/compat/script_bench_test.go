@@ -1,6 +1,7 @@
-package ringcache_test
+package compat
 
 import (
+	"bufio"
 	"net"
 	"os/exec"
 	"slices"
@@ -67,12 +68,13 @@ func scriptTimer(b *testing.B, addr, source, arg string, pipeline int) func() fl
 	sha, err := c.receive()
 	check(err)
 	request := slices.Repeat(resp.AppendCommandStrings(nil, "EVALSHA", sha.Text(), "1", "k", arg), pipeline)
+	r := bufio.NewReaderSize(c, 1<<16)
 	return func() float64 {
 		start := time.Now()
 		_, err := c.Write(request)
 		check(err)
 		for range pipeline {
-			if line, err := c.r.ReadSlice('\n'); err != nil || line[0] != ':' {
+			if line, err := r.ReadSlice('\n'); err != nil || line[0] != ':' {
 				b.Fatalf("%q %v", line, err)
 			}
 		}

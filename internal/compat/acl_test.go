@@ -1,4 +1,4 @@
-package ringcache_test
+package compat
 
 import (
 	"strings"

@@ -1,8 +1,7 @@
-package ringcache_test
+package compat
 
 import (
 	"math/rand/v2"
-	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -60,14 +59,7 @@ func (h *history) transactional(inside bool) []string {
 // the same interleaved history of transactions and watches; every reply must be
 // equal.
 func TestTransactionsAgainstRedis(t *testing.T) {
-	commands := 20_000
-	if s := os.Getenv("RINGCACHE_DIFF_COMMANDS"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil {
-			t.Fatalf("RINGCACHE_DIFF_COMMANDS: %v", err)
-		}
-		commands = n
-	}
+	commands := historyLength(t, 20_000)
 	seed := diffSeed(t)
 	redisAddr := startRedis(t)
 	node, err := ringcache.Open(ringcache.Options{Addr: "127.0.0.1:0", MaxMemory: 64 << 20})

@@ -1,4 +1,4 @@
-package ringcache_test
+package compat
 
 import (
 	"os"
@@ -23,7 +23,7 @@ const describeValues = `local function show(...) local out = {} for i = 1, selec
 // of x, and «a¦b» for two scripts, one with a and one with b.
 func snippets(t *testing.T) (scripts []string) {
 	t.Helper()
-	files, _ := filepath.Glob("lua/testdata/snippets/*.txt")
+	files, _ := filepath.Glob("../../lua/testdata/snippets/*.txt")
 	kinds, lineEnds := 0, strings.NewReplacer("\n", "", "¶", "\n", "¬", "\r")
 	for _, file := range files {
 		text, err := os.ReadFile(file)

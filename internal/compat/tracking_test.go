@@ -1,4 +1,4 @@
-package ringcache_test
+package compat
 
 import (
 	"fmt"
@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/internal/command"
@@ -397,20 +396,6 @@ func asSet(list []string) []string {
 	}
 	slices.Sort(messages)
 	return append(replies, slices.Compact(messages)...)
-}
-
-func poll(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	deadline := time.After(time.Minute)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !done() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("never: %s", what)
-		}
-	}
 }
 
 // TestTrackingAgainstRedis plays stories of clients that track to redis-server

@@ -1,13 +1,11 @@
-package ringcache_test
+package compat
 
 import (
-	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,134 +13,8 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache"
-	"github.com/ringcache/ringcache/internal/child"
 	"github.com/ringcache/ringcache/internal/resp"
 )
-
-// startRedis runs a real redis-server as a one-node Redis Cluster that owns all
-// slots, the peer of the differential test.
-func startRedis(t *testing.T) string {
-	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("redis-server is not installed; `make test` installs it")
-	}
-	addr, err := child.FreeAddr("127.0.0.1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(addr)
-	data, err := strconv.Atoi(port)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(path, "--port", port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no",
-		"--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(data+child.GossipOffset), "--dir", t.TempDir(), "--loglevel", "warning")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
-	poll(t, "redis-server serves", func() bool { return redisReady(addr) })
-	return addr
-}
-
-// redisReady gives all slots to the server and tells whether it serves them.
-func redisReady(addr string) bool {
-	c, err := dialRaw(addr)
-	if err != nil {
-		return false
-	}
-	defer c.Close()
-	if _, err := c.do([]string{"CLUSTER", "ADDSLOTSRANGE", "0", "16383"}); err != nil {
-		return false
-	}
-	reply, err := c.do([]string{"SET", "ready", "1"})
-	if err != nil || reply != "+OK" {
-		return false
-	}
-	_, err = c.do([]string{"DEL", "ready"})
-	return err == nil
-}
-
-// rawConn speaks RESP without any client library in between, so that replies
-// are compared as they are sent.
-type rawConn struct {
-	net.Conn
-	r      *bufio.Reader
-	parser resp.ReplyParser
-	buf    []byte
-}
-
-func dialRaw(addr string) (*rawConn, error) {
-	c, err := net.DialTimeout("tcp", addr, 30*time.Second)
-	if err != nil {
-		return nil, err
-	}
-	return &rawConn{Conn: c, r: bufio.NewReaderSize(c, 1<<16)}, nil
-}
-
-func (c *rawConn) send(cmds [][]string) error {
-	var out []byte
-	for _, args := range cmds {
-		out = resp.AppendCommandStrings(out, args...)
-	}
-	_ = c.SetDeadline(time.Now().Add(time.Minute))
-	_, err := c.Write(out)
-	return err
-}
-
-func (c *rawConn) receive() (resp.Value, error) {
-	chunk := make([]byte, 1<<16)
-	for {
-		v, n, err := c.parser.Next(c.buf, nil)
-		if err != nil {
-			return v, err
-		}
-		if n > 0 {
-			v = v.Clone()
-			c.buf = c.buf[n:]
-			return v, nil
-		}
-		m, err := c.r.Read(chunk)
-		if err != nil {
-			return v, err
-		}
-		c.buf = append(c.buf, chunk[:m]...)
-	}
-}
-
-func (c *rawConn) do(args []string) (string, error) {
-	if err := c.send([][]string{args}); err != nil {
-		return "", err
-	}
-	v, err := c.receive()
-	return show(v), err
-}
-
-// show prints a reply with its RESP type, so that a bulk "1" differs from an
-// integer 1 and from a simple string.
-func show(v resp.Value) string {
-	switch v.Kind {
-	case resp.Null:
-		return "(nil)"
-	case resp.SimpleString:
-		return "+" + string(v.Str)
-	case resp.Error:
-		return "-" + string(v.Str)
-	case resp.Integer:
-		return ":" + v.Text()
-	case resp.Array, resp.Map, resp.Set, resp.Push:
-		parts := make([]string, len(v.Elems))
-		for i, e := range v.Elems {
-			parts[i] = show(e)
-		}
-		return v.Kind.String() + "[" + strings.Join(parts, " ") + "]"
-	}
-	return v.Kind.String() + " " + strconv.Quote(v.Text())
-}
 
 // comparable maps a reply to what both servers must agree on.
 func comparable(args []string, v resp.Value) string {
@@ -226,14 +98,7 @@ func diffSeed(t *testing.T) uint64 {
 // TestDifferentialAgainstRedis sends the same random history to redis-server
 // and to one node of ring-cache; every reply must be equal.
 func TestDifferentialAgainstRedis(t *testing.T) {
-	commands := 60_000 // per protocol
-	if s := os.Getenv("RINGCACHE_DIFF_COMMANDS"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil {
-			t.Fatalf("RINGCACHE_DIFF_COMMANDS: %v", err)
-		}
-		commands = n
-	}
+	commands := historyLength(t, 60_000) // per protocol
 	seed := diffSeed(t)
 	redisAddr := startRedis(t)
 	node, err := ringcache.Open(ringcache.Options{Addr: "127.0.0.1:0", MaxMemory: 64 << 20})
@@ -307,4 +172,16 @@ func report(t *testing.T, past [][]string, args []string, want, got string) {
 	}
 	slices.Reverse(related)
 	t.Errorf("%q\n redis:      %s\n ring-cache: %s\n before: %s", args, want, got, strings.Join(related, "\n         "))
+}
+
+// historyLength is RINGCACHE_DIFF_COMMANDS, or else usual, or a tenth of it with -short.
+func historyLength(t *testing.T, usual int) int {
+	if testing.Short() {
+		usual /= 10
+	}
+	n, err := strconv.Atoi(cmp.Or(os.Getenv("RINGCACHE_DIFF_COMMANDS"), strconv.Itoa(usual)))
+	if err != nil {
+		t.Fatalf("RINGCACHE_DIFF_COMMANDS: %v", err)
+	}
+	return n
 }

@@ -1,9 +1,8 @@
-package ringcache_test
+package compat
 
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -108,14 +107,7 @@ func (h *history) publishing() []string {
 // through the same history; all that the listeners get must be equal, but for the
 // order of what one message brings by several patterns.
 func TestPubSubAgainstRedis(t *testing.T) {
-	steps := 4000
-	if s := os.Getenv("RINGCACHE_DIFF_COMMANDS"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil {
-			t.Fatalf("RINGCACHE_DIFF_COMMANDS: %v", err)
-		}
-		steps = n
-	}
+	steps := historyLength(t, 4000)
 	seed := diffSeed(t)
 	t.Logf("seed %d", seed)
 	redisAddr := startRedis(t)

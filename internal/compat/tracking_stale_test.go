@@ -1,4 +1,4 @@
-package ringcache_test
+package compat
 
 import (
 	"context"
@@ -150,7 +150,11 @@ func TestCachesAreNeverStale(t *testing.T) {
 }
 
 func staleness(t *testing.T, node *ringcache.Node, join bool) {
-	const keys, each, rounds, writes = 300, 3, 60, 1500
+	const keys, each = 300, 3
+	rounds, writes := 60, 1500
+	if testing.Short() {
+		rounds, writes = 10, 500
+	}
 	key := func(i int) string { return "key:" + strconv.Itoa(i) }
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()

@@ -1,4 +1,4 @@
-package ringcache_test
+package compat
 
 import (
 	"math/rand/v2"

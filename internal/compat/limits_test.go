@@ -1,4 +1,4 @@
-package ringcache_test
+package compat
 
 import (
 	"fmt"
@@ -9,65 +9,6 @@ import (
 
 	"github.com/ringcache/ringcache"
 )
-
-// talk is a connection of a test that sends commands as lines of words.
-type talk struct {
-	*rawConn
-	t *testing.T
-}
-
-func talkTo(t *testing.T, addr string) talk {
-	t.Helper()
-	c, err := dialRaw(addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { c.Close() })
-	return talk{c, t}
-}
-
-// say sends the lines at once and returns the last reply.
-func (c talk) say(lines ...string) (last string) {
-	c.t.Helper()
-	var cmds [][]string
-	for _, line := range lines {
-		cmds = append(cmds, strings.Fields(line))
-	}
-	if err := c.send(cmds); err != nil {
-		c.t.Error(err)
-	}
-	for range lines {
-		last = c.next()
-	}
-	return last
-}
-
-func (c talk) next() string {
-	v, err := c.receive()
-	if err != nil {
-		return err.Error()
-	}
-	return show(v)
-}
-
-// want checks that the last reply contains a text.
-func (c talk) want(text string, lines ...string) {
-	c.t.Helper()
-	if got := c.say(lines...); !strings.Contains(got, text) {
-		c.t.Errorf("%.60q: got %.300s, want %.300s", lines[max(0, len(lines)-5):], got, text)
-	}
-}
-
-func standalone(t *testing.T, o ringcache.Options) *ringcache.Node {
-	t.Helper()
-	o.Addr, o.Standalone = "127.0.0.1:0", true
-	n, err := ringcache.Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { n.Close() })
-	return n
-}
 
 // More large replies than the buffers hold wait for each other, and each command
 // takes effect once.
