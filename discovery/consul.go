@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -82,24 +83,15 @@ func (c *consul) Seeds(ctx context.Context) ([]string, error) {
 	if len(out) == 0 {
 		return nil, c.checkNodeRead(ctx)
 	}
-	var addrs []string
-	var slips faults
+	var found answer
 	for _, e := range out {
-		host := e.Service.Address
-		if host == "" { // then it is that of the machine
-			host = e.Node.Address
-		}
+		host := cmp.Or(e.Service.Address, e.Node.Address)
 		addr := net.JoinHostPort(host, strconv.Itoa(e.Service.Port))
-		if err := checkAddr(addr); err != nil {
-			slips.add(fmt.Errorf("consul service %s: %w; register nodes with their data port", c.service, err))
-			continue
+		if err := found.add(addr); err != nil {
+			found.fail(fmt.Errorf("consul service %s: %w; register nodes with their data port", c.service, err))
 		}
-		addrs = append(addrs, addr)
 	}
-	if len(addrs) > 0 {
-		return bounded(addrs), nil
-	}
-	return nil, slips.err()
+	return found.result()
 }
 
 // checkNodeRead tells an empty service from a hidden one. Consul silently leaves out

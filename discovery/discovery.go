@@ -4,18 +4,16 @@
 //	source, err := discovery.Parse("dns:cache.default.svc.cluster.local:7001", discovery.Options{})
 //	node, err := ringcache.Open(ringcache.Options{Addr: ":7001", Discovery: source, ...})
 //
-// Seeds are needed to find the first member only: membership itself depends on no
-// registry, and one that does not answer later costs nothing. Etcd and Consul are
-// Registrars too: they list the node that is opened with them, for as long as it
-// runs.
+// Seeds are only needed to find the first member, so a running cluster does not depend on
+// the registry. The sources for etcd and Consul are also Registrars: they list the node that
+// is opened with them for as long as it runs.
 //
-// Nothing is kept between two calls of Seeds but a token of etcd and which of its
-// endpoints answered: a file that changed, or a new pod behind a name, is seen at the
-// next call. Every answer is bounded: MaxSeeds addresses, MaxBody bytes, and Timeout.
-// All methods are safe for concurrent use.
+// Answers are not cached: a changed file or a new pod is seen at the next call of Seeds. Each
+// is limited by MaxSeeds, MaxBody and Timeout. All methods are safe for concurrent use.
 package discovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,10 +60,10 @@ type Resolver interface {
 	LookupSRV(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
 }
 
-// Options are what a description cannot say. The zero value suits a registry
+// Options supplement the description given to Parse. The zero value suits a registry
 // without authentication.
 type Options struct {
-	// Token proves this node: an ACL token for Consul, "user:password" for etcd.
+	// Token authenticates this node: an ACL token for Consul, "user:password" for etcd.
 	Token string
 	// CA is a PEM file with the authorities of the registry's certificate (default:
 	// the system's); Cert and Key are the node's own for it.
@@ -86,9 +84,7 @@ const Forms = "static, file:PATH, dns:NAME[:PORT], srv:_service._tcp.NAME, etcd:
 // commas. Errors wrap ringcache.ErrConfig.
 func Parse(description string, o Options) (Source, error) {
 	kind, rest, _ := strings.Cut(description, ":")
-	if o.TTL == 0 {
-		o.TTL = DefaultTTL
-	}
+	o.TTL = cmp.Or(o.TTL, DefaultTTL)
 	if o.TTL < minTTL || o.TTL > maxTTL {
 		return nil, fmt.Errorf("%w: TTL of the entry is %s, must be %s to %s", errs.ErrConfig, o.TTL, minTTL, maxTTL)
 	}
@@ -128,34 +124,39 @@ func checkAddr(addr string) error {
 	return nil
 }
 
-// maxFaults is how many slips of one answer an error tells: they are logged at every
-// question.
+// maxFaults limits the bad entries that one error lists, since it is logged at every lookup.
 const maxFaults = 8
 
-// faults collects slips; the zero value has none.
-type faults struct {
-	told []error
-	more int
+// answer collects the addresses and the bad entries of one lookup.
+type answer struct {
+	addrs  []string
+	faults []error // the first maxFaults
+	failed int
 }
 
-func (f *faults) add(err error) {
-	if len(f.told) < maxFaults {
-		f.told = append(f.told, err)
-		return
+func (a *answer) fail(err error) {
+	if a.failed++; a.failed <= maxFaults {
+		a.faults = append(a.faults, err)
 	}
-	f.more++
 }
 
-func (f *faults) err() error {
-	if f.more > 0 {
-		return errors.Join(append(f.told, fmt.Errorf("and %d more", f.more))...)
+// add keeps addr, or returns why it is not an address.
+func (a *answer) add(addr string) error {
+	err := checkAddr(addr)
+	if err == nil {
+		a.addrs = append(a.addrs, addr)
 	}
-	return errors.Join(f.told...)
+	return err
 }
 
-// bounded sorts addresses, drops what stands there twice, and keeps MaxSeeds.
-func bounded(addrs []string) []string {
-	slices.Sort(addrs)
-	addrs = slices.Compact(addrs)
-	return addrs[:min(len(addrs), MaxSeeds)]
+// result returns up to MaxSeeds addresses, sorted and without duplicates. Bad entries do
+// not hide good ones: they are an error only if there is no address at all.
+func (a *answer) result() ([]string, error) {
+	if addrs := slices.Compact(slices.Sorted(slices.Values(a.addrs))); len(addrs) > 0 {
+		return addrs[:min(len(addrs), MaxSeeds)], nil
+	}
+	if a.failed > maxFaults {
+		a.faults = append(a.faults, fmt.Errorf("and %d more", a.failed-maxFaults))
+	}
+	return nil, errors.Join(a.faults...)
 }

@@ -103,7 +103,7 @@ func TestAnswersAreBounded(t *testing.T) {
 	for i := range 2 * MaxSeeds {
 		all = append(all, "h:"+string(rune('a'+i%26))+strings.Repeat("x", i))
 	}
-	if got := bounded(all); len(got) != MaxSeeds {
+	if got, _ := (&answer{addrs: all}).result(); len(got) != MaxSeeds {
 		t.Error(len(got))
 	}
 }

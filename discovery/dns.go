@@ -33,15 +33,19 @@ func newDNS(rest string, o Options) (Source, error) {
 func (d dns) Seeds(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
+	var found answer
+	d.resolve(ctx, &found)
+	return found.result()
+}
+
+func (d dns) resolve(ctx context.Context, found *answer) {
 	ips, err := d.r.LookupNetIP(ctx, "ip", d.name)
 	if err != nil {
-		return nil, dnsError(d.name, err)
+		found.fail(dnsError(strings.TrimSuffix(d.name, "."), err))
 	}
-	addrs := make([]string, 0, len(ips))
 	for _, ip := range ips {
-		addrs = append(addrs, net.JoinHostPort(ip.Unmap().String(), d.port))
+		found.addrs = append(found.addrs, net.JoinHostPort(ip.Unmap().String(), d.port))
 	}
-	return bounded(addrs), nil
 }
 
 // srv are the hosts and ports of one SRV record. The hosts are resolved, so that a
@@ -55,7 +59,7 @@ func newSRV(rest string, o Options) (Source, error) {
 	service, after, ok := strings.Cut(rest, ".")
 	proto, name, ok2 := strings.Cut(after, ".")
 	if !ok || !ok2 || !strings.HasPrefix(service, "_") || !strings.HasPrefix(proto, "_") || name == "" || len(rest) > maxName {
-		return nil, fmt.Errorf("%w: srv:%s is no name of an SRV record; write for example srv:_ringcache._tcp.cache.internal", errs.ErrConfig, rest)
+		return nil, fmt.Errorf("%w: srv:%s is not the name of an SRV record; write for example srv:_ringcache._tcp.cache.internal", errs.ErrConfig, rest)
 	}
 	return srv{rest, o.Resolver}, nil
 }
@@ -68,26 +72,15 @@ func (s srv) Seeds(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, dnsError(s.name, err)
 	}
-	var addrs []string
-	var slips faults
+	var found answer
 	for _, r := range records[:min(len(records), MaxSeeds)] {
 		if r.Port == 0 {
-			slips.add(fmt.Errorf("SRV record %s: the port of %s is 0; nodes need their data port", s.name, strings.TrimSuffix(r.Target, ".")))
+			found.fail(fmt.Errorf("SRV record %s: the port of %s is 0; nodes need their data port", s.name, strings.TrimSuffix(r.Target, ".")))
 			continue
 		}
-		ips, err := s.r.LookupNetIP(ctx, "ip", r.Target)
-		if err != nil {
-			slips.add(dnsError(strings.TrimSuffix(r.Target, "."), err))
-			continue
-		}
-		for _, ip := range ips {
-			addrs = append(addrs, net.JoinHostPort(ip.Unmap().String(), strconv.Itoa(int(r.Port))))
-		}
+		dns{r.Target, strconv.Itoa(int(r.Port)), s.r}.resolve(ctx, &found)
 	}
-	if len(addrs) > 0 {
-		return bounded(addrs), nil
-	}
-	return nil, slips.err()
+	return found.result()
 }
 
 // dnsError says what to do about a name that has no answer.

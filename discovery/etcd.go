@@ -68,10 +68,7 @@ type (
 	grantRequest struct {
 		TTL int64 `json:"TTL,string"`
 	}
-	leaseRequest struct {
-		ID string `json:"ID"`
-	}
-	grantResponse struct {
+	leaseID struct {
 		ID string `json:"ID"`
 	}
 	// keepAliveResponse is one message of a stream. A lease that is gone has the
@@ -103,18 +100,13 @@ func (e *etcd) Seeds(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var addrs []string
+	var found answer
 	for _, kv := range out.Kvs {
-		if err = checkAddr(string(kv.Value)); err != nil {
-			err = fmt.Errorf("etcd key %.200q: %w; keys below %s are for nodes only", kv.Key, err, e.prefix)
-			continue
+		if err := found.add(string(kv.Value)); err != nil {
+			found.fail(fmt.Errorf("etcd key %.200q: %w; keys below %s are for nodes only", kv.Key, err, e.prefix))
 		}
-		addrs = append(addrs, string(kv.Value))
 	}
-	if len(addrs) > 0 {
-		err = nil
-	}
-	return bounded(addrs), err
+	return found.result()
 }
 
 // Register implements Registrar.
@@ -122,7 +114,7 @@ func (e *etcd) Register(ctx context.Context, addr string) error {
 	if err := checkAddr(addr); err != nil {
 		return fmt.Errorf("%w: own address: %w", errs.ErrConfig, err)
 	}
-	var lease grantResponse
+	var lease leaseID
 	if err := e.call(ctx, "/v3/lease/grant", grantRequest{int64(e.ttl / time.Second)}, &lease); err != nil {
 		return done(ctx, err)
 	}
@@ -134,7 +126,7 @@ func (e *etcd) Register(ctx context.Context, addr string) error {
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), Timeout)
 		defer cancel()
-		_ = e.call(ctx, "/v3/lease/revoke", leaseRequest(lease), nil) // else it expires
+		_ = e.call(ctx, "/v3/lease/revoke", lease, nil) // else it expires
 	}()
 	key := []byte(e.prefix + addr)
 	if err := e.call(ctx, "/v3/kv/put", putRequest{key, []byte(addr), lease.ID}, nil); err != nil {
@@ -149,7 +141,7 @@ func (e *etcd) Register(ctx context.Context, addr string) error {
 		case <-tick.C:
 		}
 		var kept keepAliveResponse
-		err := e.call(ctx, "/v3/lease/keepalive", leaseRequest(lease), &kept)
+		err := e.call(ctx, "/v3/lease/keepalive", lease, &kept)
 		switch {
 		case err == nil && kept.Error != nil:
 			return fmt.Errorf("etcd does not keep the lease: %s", kept.Error.Message)

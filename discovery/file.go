@@ -3,7 +3,6 @@ package discovery
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 
@@ -24,34 +23,20 @@ func (path file) Seeds(context.Context) ([]string, error) {
 	if !info.Mode().IsRegular() { // to open a pipe would wait for whoever writes it
 		return nil, fmt.Errorf("seed file: %s is no regular file", string(path))
 	}
-	f, err := os.Open(string(path))
+	text, err := textfile.ReadUpTo(string(path), MaxBody)
 	if err != nil {
 		return nil, fmt.Errorf("seed file: %w", err)
 	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, MaxBody+1))
-	if err != nil {
-		return nil, fmt.Errorf("seed file %s: %w", string(path), err)
-	}
-	if len(text) > MaxBody {
-		return nil, fmt.Errorf("seed file %s has more than %d bytes; a few addresses are enough", string(path), MaxBody)
-	}
-	var addrs []string
-	var slips faults
+	var found answer
 	number := 0
-	for line := range strings.Lines(string(textfile.Decode(text))) {
+	for line := range strings.Lines(string(text)) {
 		number++
 		line, _, _ = strings.Cut(line, "#")
 		for _, addr := range strings.FieldsFunc(line, func(r rune) bool { return r <= ' ' || r == ',' }) {
-			if err := checkAddr(addr); err != nil {
-				slips.add(fmt.Errorf("seed file %s line %d: %w", string(path), number, err))
-				continue
+			if err := found.add(addr); err != nil {
+				found.fail(fmt.Errorf("seed file %s line %d: %w", string(path), number, err))
 			}
-			addrs = append(addrs, addr)
 		}
 	}
-	if len(addrs) > 0 {
-		return bounded(addrs), nil // a slip in one line does not hide the others
-	}
-	return nil, slips.err()
+	return found.result()
 }

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -110,9 +111,7 @@ func (g *registry) do(ctx context.Context, method, target string, header http.He
 	if err != nil {
 		return err
 	}
-	for k, v := range header {
-		req.Header[k] = v
-	}
+	maps.Copy(req.Header, header)
 	if in != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
@@ -159,7 +158,7 @@ func parseRegistry(kind, rest string) (bases []string, path string, err error) {
 	for host := range strings.SplitSeq(hosts, ",") {
 		u, err := url.Parse(scheme + "://" + host)
 		if err != nil || u.Host == "" || u.User != nil {
-			return nil, "", bad("has no valid host (credentials belong into the token)")
+			return nil, "", bad("has no valid host (credentials belong in the token)")
 		}
 		bases = append(bases, scheme+"://"+u.Host)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -19,11 +20,14 @@ import (
 // internal/config's, so that all faults come together.
 type keyFlag struct {
 	key   setting.Key
-	given []string
+	input *config.Input
 }
 
-func (f *keyFlag) String() string     { return f.key.Default }
-func (f *keyFlag) Set(s string) error { f.given = append(f.given, s); return nil }
+func (f *keyFlag) String() string { return f.key.Default }
+func (f *keyFlag) Set(s string) error {
+	f.input.Flags = append(f.input.Flags, config.Flag{Name: f.key.Name, Value: s})
+	return nil
+}
 
 // Type is the placeholder in the help text.
 func (f *keyFlag) Type() string {
@@ -36,40 +40,21 @@ func (f *keyFlag) Type() string {
 	return strings.TrimSuffix(f.key.Type, " or auto")
 }
 
-// configFlags are the flags of every key, and --config.
-type configFlags struct {
-	file string
-	keys []*keyFlag
-}
-
-// addConfigFlags adds the flags to a command.
-func addConfigFlags(cmd *cobra.Command) *configFlags {
-	f := &configFlags{}
-	cmd.Flags().SortFlags = false // the table's order goes by subject
-	cmd.Flags().StringVar(&f.file, "config", "", "YAML file, see docs/configuration.md (or "+config.FileVariable+")")
+// addConfigFlags adds --config and a flag for every key. The function that it returns
+// reads the file, the environment and those flags.
+func addConfigFlags(cmd *cobra.Command) (load func() (*config.Config, error)) {
+	var in config.Input
+	cmd.Flags().SortFlags = false // the table is ordered by subject
+	cmd.Flags().StringVar(&in.File, "config", "", "YAML configuration file (or "+config.FileVariable+"); see docs/configuration.md")
 	for _, k := range config.Keys() {
-		flag := &keyFlag{key: k}
-		f.keys = append(f.keys, flag)
-		cmd.Flags().Var(flag, k.Name, k.Help())
-		if k.Type == "switch" {
-			cmd.Flags().Lookup(k.Name).NoOptDefVal = "on"
+		if flag := cmd.Flags().VarPF(&keyFlag{k, &in}, k.Name, "", k.Help()); k.Type == "switch" {
+			flag.NoOptDefVal = "on"
 		}
 	}
-	return f
-}
-
-// load reads file, environment and flags.
-func (f *configFlags) load() (*config.Config, error) {
-	in := config.Input{File: f.file, Environ: os.Environ()}
-	if in.File == "" {
-		in.File = os.Getenv(config.FileVariable)
+	return func() (*config.Config, error) {
+		in.File, in.Environ = cmp.Or(in.File, os.Getenv(config.FileVariable)), os.Environ()
+		return config.Load(in)
 	}
-	for _, flag := range f.keys {
-		for _, text := range flag.given {
-			in.Flags = append(in.Flags, config.Flag{Name: flag.key.Name, Value: text})
-		}
-	}
-	return config.Load(in)
 }
 
 func newConfig() *cobra.Command {
@@ -82,10 +67,10 @@ variable, a line of the file, or the default. Secrets are not printed.`,
 		Example: `  ringcache config show
   RINGCACHE_MAX_MEMORY=1gb ringcache config show --config ring.yaml -o json`,
 	}
-	flags := addConfigFlags(show)
+	load := addConfigFlags(show)
 	output := addOutput(show)
 	show.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := flags.load()
+		c, err := load()
 		if err != nil {
 			return err
 		}
@@ -98,9 +83,9 @@ variable, a line of the file, or the default. Secrets are not printed.`,
 	}
 	check := &cobra.Command{
 		Use:   "check FILE",
-		Short: "Check a file by itself",
-		Long: `Check one YAML file by itself: of the environment only the secrets count
-(RINGCACHE_CLUSTER_SECRET, RINGCACHE_PASSWORD), which are best kept out of files.
+		Short: "Check a configuration file",
+		Long: `Check one YAML file. The environment is ignored, except for secrets such as
+RINGCACHE_CLUSTER_SECRET and RINGCACHE_PASSWORD, which are best kept out of files.
 All faults are reported at once with line and column; the exit code is then 2.`,
 		Example: `  ringcache config check ring.yaml`,
 		Args:    cobra.ExactArgs(1),
@@ -122,8 +107,9 @@ All faults are reported at once with line and column; the exit code is then 2.`,
 
 // secretsOf keeps the variables that hold secrets.
 func secretsOf(environ []string) []string {
+	keys := config.Keys()
 	return slices.DeleteFunc(environ, func(pair string) bool {
-		return !strings.HasPrefix(pair, "RINGCACHE_CLUSTER_SECRET=") && !strings.HasPrefix(pair, "RINGCACHE_PASSWORD=")
+		return !slices.ContainsFunc(keys, func(k setting.Key) bool { return k.Secret && strings.HasPrefix(pair, k.Env()+"=") })
 	})
 }
 
@@ -132,7 +118,7 @@ type output struct{ format string }
 
 func addOutput(cmd *cobra.Command) *output {
 	o := &output{format: "table"}
-	cmd.Flags().VarP(o, "output", "o", "table or json")
+	cmd.Flags().VarP(o, "output", "o", "output format: table or json")
 	return o
 }
 

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -17,4 +19,25 @@ func TestConfigCheckTakesSecretsFromTheEnvironment(t *testing.T) {
 	contains(t, errOut, "cluster-secret", "RINGCACHE_CLUSTER_SECRET")
 	out, _ := runTo(t, exitOK, command(t, []string{"RINGCACHE_CLUSTER_SECRET=a long random string", "RINGCACHE_NONSENSE=1"}, "config", "check", file))
 	contains(t, out, "is valid")
+}
+
+func TestCommandLineSlipsGetAHint(t *testing.T) {
+	for line, want := range map[string]string{
+		"serv --addr x":                "did you mean `ringcache serve`?",
+		"cluster stauts --addr x":      "did you mean `ringcache cluster status`?",
+		"status":                       "did you mean `ringcache cluster status`?",
+		"config show -addr x":          "did you mean --addr?",
+		"config show --port 1":         "did you mean --addr?",
+		"config show --requirepass=x":  "did you mean --password?",
+		"config show --confg x":        "did you mean --config?",
+		"config show main.go":          "did you mean --config main.go",
+		"config show --gossip-tcp off": "--gossip-tcp=false",
+	} {
+		root := newRoot()
+		root.SetArgs(strings.Fields(line))
+		err := root.Execute()
+		if coded, ok := errors.AsType[*codedError](err); !ok || coded.code != exitUsage || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", line, err, want)
+		}
+	}
 }

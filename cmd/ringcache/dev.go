@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringcache/ringcache"
+	"github.com/ringcache/ringcache/internal/config"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
@@ -24,11 +25,11 @@ import (
 
 // Limits of a development cluster.
 const (
-	maxDevNodes   = 10               // each start changes the view of every node: more take too long in one process
-	gossipOffset  = 10000            // gossip port of a node: data port + 10000
+	maxDevNodes   = 10 // each start changes the view of every node: more take too long in one process
+	gossipOffset  = setting.GossipOffset
 	devReady      = 15 * time.Second // after that the start has failed
 	devPoll       = 5 * time.Millisecond
-	maxDevPort    = 65535 - gossipOffset
+	maxDevPort    = setting.MaxDataPort
 	devSamples    = 10  // keys tried per node before the cluster counts as ready
 	devPortSearch = 200 // base ports tried for a proposal
 )
@@ -45,8 +46,8 @@ func newDev() *cobra.Command {
 		Short: "Run a whole cluster on this machine, for development",
 		Long: `Run a cluster in one process on 127.0.0.1: real nodes with real ports, which any
 Redis Cluster client can use. Nothing is kept: entries are gone when it stops.
-Node i listens on port + i - 1, and for gossip 10000 above. RINGCACHE_ variables
-and configuration files do not count.`,
+The nodes listen on consecutive ports from --port, and gossip 10000 above those.
+RINGCACHE_ variables and configuration files are ignored.`,
 		Example: `  ringcache dev
   ringcache dev --demo
   ringcache dev --nodes 5 --port 7101`,
@@ -55,8 +56,8 @@ and configuration files do not count.`,
 	var o devOptions
 	cmd.Flags().IntVar(&o.nodes, "nodes", 3, fmt.Sprintf("number of nodes (1 to %d)", maxDevNodes))
 	cmd.Flags().IntVar(&o.port, "port", 7001, "data port of the first node")
-	cmd.Flags().StringVar(&o.maxMemory, "max-memory", "128mb", "memory for entries, of each node")
-	cmd.Flags().BoolVar(&o.demo, "demo", false, "send traffic (Zipf) and show its hit ratio and latency")
+	cmd.Flags().StringVar(&o.maxMemory, "max-memory", "128mb", "memory for each node")
+	cmd.Flags().BoolVar(&o.demo, "demo", false, "send sample traffic and show its hit ratio and latency")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return dev(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
@@ -74,10 +75,13 @@ func dev(ctx context.Context, out, errOut io.Writer, o devOptions) error {
 		return &codedError{err, exitStart}
 	}
 	log := slog.New(slog.NewTextHandler(errOut, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	if m, err := config.MachineMemory(); err == nil && memory > m.Bytes/int64(o.nodes) {
+		log.Warn("together the nodes may use more memory than there is: lower --max-memory", "available", setting.FormatSize(m.Bytes))
+	}
 	c, err := startDev(ctx, o, memory, log)
 	if err == nil && ctx.Err() == nil {
 		if err = c.waitReady(ctx); err == nil && ctx.Err() == nil {
-			c.greet(out, time.Since(started))
+			c.greet(out, o.port, time.Since(started))
 			if o.demo {
 				err = demo(ctx, out, c.addrs)
 			} else {
@@ -104,7 +108,7 @@ func (o devOptions) validate() (memory int64, err error) {
 	case err != nil:
 		faults = append(faults, "--max-memory: "+err.Error())
 	case memory < 1<<20:
-		faults = append(faults, "--max-memory "+o.maxMemory+": give at least 1mb")
+		faults = append(faults, "--max-memory "+o.maxMemory+": give at least 1mb, with a unit such as mb or gb")
 	}
 	if len(faults) > 0 {
 		return 0, usage(errors.New(strings.Join(faults, "\n  ")))
@@ -258,25 +262,21 @@ func (c *devNodes) ready(ctx context.Context, router *link.Router) error {
 func devCluster(port int) string { return "dev-" + strconv.Itoa(port) }
 
 // greet says that the cluster is ready and how to use it.
-func (c *devNodes) greet(w io.Writer, took time.Duration) {
-	_, port, _ := net.SplitHostPort(c.addrs[0])
-	last := c.addrs[len(c.addrs)-1]
-	_, lastPort, _ := net.SplitHostPort(last)
-	n, _ := strconv.Atoi(lastPort)
-	firstPort, _ := strconv.Atoi(port)
+func (c *devNodes) greet(w io.Writer, port int, took time.Duration) {
+	last := port + len(c.nodes) - 1
 	noun := "nodes"
 	if len(c.nodes) == 1 {
 		noun = "node"
 	}
 	fmt.Fprintf(w, `%d %s ready in %.2f s: %s
 
-  redis-cli   redis-cli -c -p %s set greeting hello
-              redis-cli -c -p %s get greeting
+  redis-cli   redis-cli -c -p %d set greeting hello
+              redis-cli -c -p %d get greeting
   Go          client.Open(ctx, client.Options{Seeds: []string{"%s"}})
   one more    %s serve --addr %s --seeds %s --cluster-name %s --max-memory 128mb
   look        %s cluster nodes --addr %s
   stop        Ctrl-C (entries are gone then)
-`, len(c.nodes), noun, took.Seconds(), strings.Join(c.addrs, " "), port, lastPort, c.addrs[0], program(), devAddr(n+1), c.addrs[0], devCluster(firstPort),
+`, len(c.nodes), noun, took.Seconds(), strings.Join(c.addrs, " "), port, last, c.addrs[0], program(), devAddr(last+1), c.addrs[0], devCluster(port),
 		program(), c.addrs[0])
 }
 

@@ -5,11 +5,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/signal"
+	"regexp"
 	"strings"
 	"syscall"
 
@@ -17,6 +19,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ringcache/ringcache"
+	"github.com/ringcache/ringcache/internal/config"
 	"github.com/ringcache/ringcache/internal/setting"
 )
 
@@ -93,10 +96,11 @@ protocol, so every Redis Cluster client is a client of it.`,
 		Example: `  ringcache dev                                      three nodes on this machine
   ringcache serve --addr 127.0.0.1:7001              one node
   ringcache serve --config ring.yaml                 one node, configured by a file
-  ringcache cluster status --addr 127.0.0.1:7001     how a running cluster is
+  ringcache cluster status --addr 127.0.0.1:7001     the state of a running cluster
   ringcache placement --nodes 3,5,10,20              how evenly slots are placed`,
 		Args:              subcommandArgs,
 		RunE:              help,
+		Version:           buildVersion().Version,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
@@ -116,12 +120,38 @@ protocol, so every Redis Cluster client is a client of it.`,
 	return root
 }
 
-// checkArgs is usageArgs for a command and all below it.
+// checkArgs makes wrong positional arguments a usage error, for a command and all below it.
 func checkArgs(cmd *cobra.Command) {
-	cmd.Args = usageArgs(cmd.Args)
+	check := cmd.Args
+	if check == nil {
+		check = cobra.NoArgs
+	}
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		err := check(cmd, args)
+		if _, coded := errors.AsType[*codedError](err); err == nil || coded {
+			return err
+		}
+		if strings.HasPrefix(err.Error(), "unknown command") && !cmd.HasSubCommands() {
+			err = fmt.Errorf("unexpected argument %q%s", args[0], argumentHint(cmd, args[0]))
+		}
+		return usage(fmt.Errorf("%w; see `%s --help`", err, cmd.CommandPath()))
+	}
 	for _, sub := range cmd.Commands() {
 		checkArgs(sub)
 	}
+}
+
+// argumentHint guesses which flag a stray argument belongs to.
+func argumentHint(cmd *cobra.Command, arg string) (hint string) {
+	if _, err := os.Stat(arg); err == nil && cmd.Flag("config") != nil {
+		return "; did you mean --config " + arg
+	}
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if f.NoOptDefVal != "" {
+			hint = "; a switch takes its value after an equals sign, as in --" + f.Name + "=false"
+		}
+	})
+	return hint
 }
 
 // commands is the list of subcommands; each has its own file.
@@ -140,21 +170,6 @@ func commands() []*cobra.Command {
 	}
 }
 
-// usageArgs gives faults of positional arguments the exit code of usage.
-func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
-	if check == nil {
-		check = cobra.NoArgs
-	}
-	return func(cmd *cobra.Command, args []string) error {
-		err := check(cmd, args)
-		var coded *codedError
-		if err != nil && !errors.As(err, &coded) {
-			return usage(fmt.Errorf("%w; see `%s --help`", err, cmd.CommandPath()))
-		}
-		return err
-	}
-}
-
 // help is what a command does that only groups others.
 func help(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 
@@ -164,22 +179,33 @@ func subcommandArgs(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	var names []string
+	nested := "" // a command of that name one level down
 	for _, c := range cmd.Commands() {
 		names = append(names, c.Name())
+		if sub, _, _ := c.Find(args[:1]); sub != c {
+			nested = c.Name() + " " + sub.Name()
+		}
 	}
 	hint := fmt.Sprintf("`%s --help` lists all commands", cmd.CommandPath())
-	if s := setting.Suggest(args[0], names); s != "" {
+	if s := cmp.Or(nested, setting.Suggest(args[0], names)); s != "" {
 		hint = fmt.Sprintf("did you mean `%s %s`?", cmd.CommandPath(), s)
 	}
 	return usage(fmt.Errorf("unknown command %q; %s", args[0], hint))
 }
 
+// unknownFlag finds the name in the errors for --name and -name.
+var unknownFlag = regexp.MustCompile(`^unknown (?:flag: --|shorthand flag: .* in -)([^=]+)`)
+
 // flagHint says what to do about a fault of a flag.
 func flagHint(cmd *cobra.Command, err error) string {
-	if unknown, ok := strings.CutPrefix(err.Error(), "unknown flag: --"); ok {
+	if m := unknownFlag.FindStringSubmatch(err.Error()); m != nil {
 		var names []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-		if s := setting.Suggest(unknown, names); s != "" {
+		s := setting.Suggest(m[1], names)
+		if cmd.Flag("config") != nil && s != "config" {
+			s = cmp.Or(config.Nearest(m[1]), s)
+		}
+		if s != "" {
 			return "did you mean --" + s + "?"
 		}
 	}

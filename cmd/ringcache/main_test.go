@@ -216,7 +216,7 @@ func TestUsageErrors(t *testing.T) {
 		{"unknown placement", nil, []string{"placement", "--placements", "rink"}, []string{"rink"}},
 		{"unknown format", nil, []string{"version", "-o", "yaml"}, []string{"table or json"}},
 		{"missing argument", nil, []string{"config", "check"}, []string{"accepts 1 arg(s), received 0"}},
-		{"argument too many", nil, []string{"serve", "here"}, []string{`unknown command "here"`}},
+		{"argument too many", nil, []string{"serve", "here"}, []string{`unexpected argument "here"`}},
 		{"faults of all sources", []string{"RINGCACHE_TOKNS=1"}, []string{"serve", "--weight", "x", "--policy", "lur"},
 			[]string{"3 faults", "RINGCACHE_TOKNS: unknown variable; did you mean RINGCACHE_TOKENS?", `--weight: "x"`, `did you mean "lru"?`}},
 		{"no secret", nil, []string{"serve", "--addr", "0.0.0.0:7001"}, []string{"cluster-secret: is missing"}},

@@ -29,13 +29,14 @@ func newServe() *cobra.Command {
 		Use:   "serve",
 		Short: "Run a node",
 		Long: fmt.Sprintf(`Run one node until SIGINT or SIGTERM. Every flag is also a key of the YAML file
-and a RINGCACHE_ variable; a flag beats the variable, which beats the file. The
-first signal drains: the other nodes take its slots over and fetch their content,
-for drain-timeout at most, then requests at hand are answered, for %s at most;
-without content, or without other nodes, that takes a moment. A second signal stops
-at once. With --data-dir or --warm-dir a node without others keeps its entries for
-the next start; in a cluster the others take them over, unless the command SHUTDOWN
-SAVE says that it will be back.
+and a RINGCACHE_ variable. A flag overrides the variable, which overrides the file.
+
+On the first signal the node hands its slots and entries to the other nodes (see
+--drain-timeout), then gives running requests up to %s to finish. A second signal
+stops it at once.
+
+With --data-dir or --warm-dir, a single node saves its entries for the next start.
+A cluster member does so only when it is stopped with SHUTDOWN SAVE.
 
 %s`, ringcache.SessionTimeout, exitCodes),
 		Example: `  ringcache serve
@@ -43,9 +44,9 @@ SAVE says that it will be back.
   RINGCACHE_CLUSTER_SECRET=... ringcache serve --config ring.yaml --addr 10.0.0.1:7001`,
 		Args: cobra.NoArgs,
 	}
-	flags := addConfigFlags(cmd)
+	load := addConfigFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := flags.load()
+		c, err := load()
 		if err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -63,19 +64,25 @@ func lookup(name string) *setting.Key {
 	return nil
 }
 
-// nearest returns the name of the key that was probably meant, or "".
-func nearest(word string) string {
+// redisNames are Redis's names for keys that are called differently here.
+var redisNames = map[string]string{
+	"bind": "addr", "port": "addr", "requirepass": "password", "maxmemory-policy": "policy", "dir": "data-dir",
+	"cluster-announce-ip": "advertise", "tls-ca-cert-file": "tls-ca",
+}
+
+// Nearest returns the name of the key that was probably meant, or "".
+func Nearest(word string) string {
 	var names []string
 	for _, k := range keys {
 		names = append(names, k.Name)
 	}
-	return setting.Suggest(word, names)
+	return cmp.Or(redisNames[strings.ReplaceAll(strings.ToLower(word), "_", "-")], setting.Suggest(word, names))
 }
 
 // unknownKey is the fault for a name that is not in the table.
 func unknownKey(where, name string) Fault {
 	do := "`ringcache config show` lists all keys"
-	if near := nearest(name); near != "" {
+	if near := Nearest(name); near != "" {
 		do = fmt.Sprintf("did you mean %q?", near)
 	}
 	return Fault{Where: where, Key: name, What: "unknown key", Do: do}
@@ -151,7 +158,7 @@ func gather(in Input) ([]given, Faults) {
 	var values []given
 	var faults Faults
 	if in.File != "" {
-		text, err := textfile.Read(in.File)
+		text, err := textfile.ReadUpTo(in.File, maxFile)
 		if err != nil {
 			var pathErr *os.PathError
 			if errors.As(err, &pathErr) {
@@ -195,7 +202,7 @@ func readEnviron(environ []string) ([]given, Faults) {
 		key := lookup(strings.ReplaceAll(strings.ToLower(name[len(setting.EnvPrefix):]), "_", "-"))
 		if key == nil || key.Env() != name {
 			do := "unset it; `ringcache config show` lists all keys"
-			if near := nearest(name[len(setting.EnvPrefix):]); near != "" {
+			if near := Nearest(name[len(setting.EnvPrefix):]); near != "" {
 				do = fmt.Sprintf("did you mean %s?", lookup(near).Env())
 			}
 			faults = append(faults, Fault{Where: name, What: "unknown variable", Do: do})

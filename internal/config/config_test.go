@@ -266,7 +266,7 @@ func TestFiles(t *testing.T) {
 	})
 	t.Run("huge", func(t *testing.T) {
 		_, err := Load(Input{File: write(t, strings.Repeat("#\n", maxFile)), Memory: machine})
-		if err == nil || !strings.Contains(err.Error(), "limit 1048576") {
+		if err == nil || !strings.Contains(err.Error(), "more than 1048576 bytes") {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -300,10 +300,11 @@ func TestSuggest(t *testing.T) {
 	tests := []struct{ word, want string }{
 		{"max-memry", "max-memory"}, {"maxmemory", "max-memory"}, {"MAX_MEMORY", "max-memory"}, {"max-mem", "max-memory"},
 		{"adr", "addr"}, {"seed", "seeds"}, {"tokns", "tokens"}, {"wieght", "weight"}, {"loglevel", "log-level"},
-		{"gossip", ""}, {"gossipaddr", "gossip-addr"}, {"clustername", "cluster-name"}, {"xyz", ""}, {"replcas", "replicas"}, {"slaves", ""}, {"", ""}, {"---", ""},
+		{"gossip", ""}, {"gossipaddr", "gossip-addr"}, {"clustername", "cluster-name"}, {"xyz", ""}, {"replcas", "replicas"}, {"slaves", ""},
+		{"requirepass", "password"}, {"maxmemory-policy", "policy"}, {"PORT", "addr"}, {"", ""}, {"---", ""},
 	}
 	for _, tt := range tests {
-		if got := nearest(tt.word); got != tt.want {
+		if got := Nearest(tt.word); got != tt.want {
 			t.Errorf("Suggest(%q) = %q, want %q", tt.word, got, tt.want)
 		}
 	}

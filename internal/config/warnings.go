@@ -5,7 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringcache/ringcache"
+	"github.com/ringcache/ringcache/discovery"
 	"github.com/ringcache/ringcache/internal/setting"
+	"github.com/ringcache/ringcache/internal/textfile"
 )
 
 // Warnings lists what is valid, but probably not what was meant.
@@ -18,10 +21,29 @@ func (c *Config) Warnings() (out []string) {
 	if len(o.Classes) > 0 && o.Policy != "priority" {
 		out = append(out, "classes have no effect on eviction under the policy "+o.Policy+": set policy to priority")
 	}
-	if setting.Exposed(o.Addr) && o.Password == "" && o.ACLFile == "" && !slices.ContainsFunc(o.Users, definesDefault) {
+	if len(o.Classes) == 0 && o.Policy == "priority" {
+		out = append(out, "the policy priority has no classes to rank: set classes")
+	}
+	if _, registry := o.Discovery.(discovery.Registrar); !registry && c.DiscoveryToken+c.DiscoveryCA+c.DiscoveryCert+c.DiscoveryKey != "" {
+		out = append(out, "discovery-token, -ca, -cert and -key have no effect unless discovery names etcd or Consul")
+	}
+	if o.MirrorReads != 0 {
+		out = append(out, "mirror-reads has no effect any more: remove it")
+	}
+	if setting.Exposed(o.Addr) && admitsAnybody(o) {
 		out = append(out, "anybody who reaches "+o.Addr+" can read, write and stop the cache, since cluster-secret does not apply to clients: set password")
 	}
 	return out
 }
 
-func definesDefault(rules string) bool { return strings.HasPrefix(rules, "default ") }
+// admitsAnybody reports whether a client gets in without a password.
+func admitsAnybody(o *ringcache.Options) bool {
+	file, _ := textfile.Read(o.ACLFile) // the node reports a file that it cannot read
+	for _, line := range append(strings.Split(string(file), "\n"), o.Users...) {
+		words := strings.Fields(strings.TrimPrefix(strings.TrimSpace(line), "user "))
+		if len(words) > 0 && words[0] == "default" {
+			return slices.Contains(words, "on") && slices.Contains(words, "nopass")
+		}
+	}
+	return o.Password == ""
+}

@@ -11,10 +11,18 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 	const open = "addr: :7001\ncluster-secret: sixteen bytes or more\n"
 	for text, says := range map[string]string{
 		"\ufeffmax-memory: 512Mi\r\nweight: Auto\r\ngossip-tcp: true\r\npolicy: LRU\r\n": "",
-		"max-memory: 60":   "did you mean 60%",
-		"max-memory: 64gb": "above the 8gb",
-		"classes: a:=high": "set policy to priority",
-		open:               "set password",
+		"max-memory: 60":                           "did you mean 60%",
+		"max-memory: 64gb":                         "above the 8gb",
+		"policy: priority":                         "set classes",
+		"discovery-token: t":                       "no effect",
+		"mirror-reads: 5":                          "no effect",
+		"probe-interval: 50ms":                     "choose 100ms",
+		"notify-keyspace-events: Q":                "notify-keyspace-events: ",
+		"users: a on; a off":                       "users: ",
+		open + "users: default on nopass ~* +@all": "set password",
+		open + "users: alice on >secret":           "set password",
+		"classes: a:=high":                         "set policy to priority",
+		open:                                       "set password",
 	} {
 		file := filepath.Join(t.TempDir(), "ring.yaml")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

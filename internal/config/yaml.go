@@ -34,9 +34,6 @@ func readYAML(name string, text []byte) ([]given, Faults) {
 		}
 		return fmt.Sprintf("%s:%d:%d", name, tk.Position.Line, tk.Position.Column)
 	}
-	if len(text) > maxFile {
-		return nil, Faults{{Where: name, What: fmt.Sprintf("the file has %d bytes, limit %d", len(text), maxFile), Do: "is it the right file?"}}
-	}
 	file, err := parser.ParseBytes(text, 0, parser.AllowDuplicateMapKey())
 	if err != nil {
 		fault := Fault{Where: name, What: err.Error(), Do: "write one `key: value` a line"}

@@ -6,13 +6,30 @@ package textfile
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
+	"io"
 	"os"
 	"unicode/utf16"
 )
 
-// Read returns the content of a file, decoded.
-func Read(name string) ([]byte, error) {
-	text, err := os.ReadFile(name)
+// maxBytes is far above any text that people edit. It stops the reading of a device or dump
+// that was named by mistake.
+const maxBytes = 64 << 20
+
+// Read returns the decoded content of a file.
+func Read(name string) ([]byte, error) { return ReadUpTo(name, maxBytes) }
+
+// ReadUpTo is Read for a file of at most limit bytes.
+func ReadUpTo(name string, limit int) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
+	if len(text) > limit {
+		return nil, &os.PathError{Op: "read", Path: name, Err: fmt.Errorf("the file has more than %d bytes", limit)}
+	}
 	return Decode(text), err
 }
 
