@@ -23,7 +23,7 @@ func TestParse(t *testing.T) {
 		{"consul:http://127.0.0.1:8500/ringcache", ""},
 		{"file:", "not one of"}, {"zookeeper:x", "not one of"}, {"dns", "not one of"},
 		{"dns:a:b:c", "name with or without a port"}, {"dns:cache:70000", "name with or without a port"}, {"dns:a b", "name with or without"},
-		{"srv:cache.internal", "not the name of an SRV record"}, {"srv:_ringcache._tcp", "no name of an SRV"},
+		{"srv:cache.internal", "not the name of an SRV record"}, {"srv:_ringcache._tcp", "not the name of an SRV"},
 		{"etcd:10.0.0.1:2379/x", "does not begin with http"}, {"etcd:http://10.0.0.1:2379", "does not end with a name"},
 		{"etcd:http://user:secret@h:2379/x", "credentials belong in the token"}, {"etcd:http://,b:1/x", "no valid host"},
 		{"consul:http://a:1,b:2/x", "several hosts"},
