@@ -2,6 +2,8 @@
 // dispatch, the COMMAND family, routing by keys and the documentation page. It
 // holds no handlers, opens no connections and knows nothing of replies.
 //
+// A new command is a constant in ids.go and a row in one of the table_*.go files.
+//
 // The table is built once when the package is loaded and never written again,
 // so every function may be called from any goroutine. Commands returned by
 // Lookup, Sub and All are shared: callers must not modify them.
@@ -15,6 +17,8 @@ package command
 type Command struct {
 	// ID is the number that handlers dispatch on. Subcommands have their own.
 	ID ID
+	// Usage is the syntax line of the row (usage.go). Name, Args and Arity follow from it.
+	Usage string
 	// Name is lower-case; a subcommand carries only its own part ("encoding").
 	Name string
 	// Arity counts the arguments with the command name and, for subcommands,

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -11,8 +12,8 @@ const sinceFirst = "ring-cache 0.1.0"
 // table is what the data in the table_*.go files becomes when the package is
 // loaded: derived fields filled in, sorted and indexed.
 var table = build(
-	connectionCommands, stringCommands, valueCommands, bitmapCommands, transactionCommands, scriptCommands, keyCommands, ttlCommands,
-	serverCommands, introspectionCommands, aclCommands, pubSubCommands, clusterCommands, ringCommands, internalCommands,
+	connectionCommands, stringCommands, bitmapCommands, transactionCommands, scriptCommands, keyCommands,
+	serverCommands, pubSubCommands, clusterCommands, internalCommands,
 )
 
 type commandTable struct {
@@ -30,9 +31,6 @@ func All() []*Command { return table.all }
 
 func build(groups ...[]*Command) commandTable {
 	all := slices.Concat(groups...)
-	for _, c := range all {
-		complete(c)
-	}
 	slices.SortFunc(all, byName)
 	t := commandTable{all: all, index: newIndex(all)}
 	for _, c := range all {
@@ -46,10 +44,35 @@ func build(groups ...[]*Command) commandTable {
 
 func byName(a, b *Command) int { return strings.Compare(a.Name, b.Name) }
 
-// complete fills in what follows from other fields: legacy key positions from
-// the key specs, implied ACL categories from the flags, and the parents of
-// subcommands.
-func complete(c *Command) {
+// group completes rows that have the Group, Since, Flags, Categories and Conn of shared in common.
+// Subcommands take Group, Since and Conn from their container.
+func group(shared Command, rows []*Command) []*Command {
+	for _, c := range rows {
+		c.Parent = shared.Parent
+		c.Group, c.Since = cmp.Or(c.Group, shared.Group), cmp.Or(c.Since, shared.Since)
+		c.Flags |= shared.Flags
+		c.Conn = c.Conn || shared.Conn
+		if c.Subs != nil {
+			c.Arity, c.Complexity = cmp.Or(c.Arity, -2), cmp.Or(c.Complexity, "Depends on subcommand.")
+			group(Command{Parent: c, Group: c.Group, Since: c.Since, Conn: c.Conn, Categories: shared.Categories}, c.Subs)
+		} else if c.Categories == nil {
+			c.Categories = shared.Categories
+		}
+		if c.Flags&Internal == 0 {
+			c.Categories = categories(c.Flags, c.Categories)
+		}
+		c.Complexity = cmp.Or(c.Complexity, "O(1)")
+		if err := c.parseUsage(); err != nil {
+			panic(err) // a mistake in the table: every test fails
+		}
+		c.locateKeys()
+	}
+	slices.SortFunc(rows, byName)
+	return rows
+}
+
+// locateKeys derives FirstKey, LastKey and Step from the key specs.
+func (c *Command) locateKeys() {
 	for i, s := range c.KeySpecs {
 		if s.KeyNum { // first, last and step cannot say it
 			c.Flags |= MovableKeys
@@ -64,18 +87,6 @@ func complete(c *Command) {
 		} else {
 			c.LastKey = last // further specs follow the first without a gap
 		}
-	}
-	if c.Flags&Internal == 0 {
-		c.Categories = categories(c.Flags, c.Categories)
-	}
-	if c.Subs == nil {
-		return
-	}
-	c.Subs = slices.Clone(c.Subs)
-	slices.SortFunc(c.Subs, byName)
-	for _, s := range c.Subs {
-		s.Parent = c
-		complete(s)
 	}
 }
 
@@ -93,9 +104,9 @@ func categories(f Flag, explicit []string) []string {
 			return f&ReadOnly != 0 && !slices.Contains(explicit, "@scripting") // scripts are a class of their own
 		case "@write":
 			return f&Write != 0
-		case "@admin":
-			return f&Admin != 0 || slices.Contains(explicit, name)
-		case "@dangerous":
+		case "@pubsub":
+			return f&PubSub != 0
+		case "@admin", "@dangerous":
 			return f&Admin != 0 || slices.Contains(explicit, name)
 		case "@fast":
 			return f&Fast != 0
@@ -113,47 +124,42 @@ func categories(f Flag, explicit []string) []string {
 	return out
 }
 
-// The words that the data is written in.
+// Shorthands for the rows.
 
-func keyAt(index int, flags ...string) KeySpec {
-	return KeySpec{Flags: flags, Index: index, Step: 1}
+func keyAt(index int, flags ...string) []KeySpec {
+	return []KeySpec{{Flags: flags, Index: index, Step: 1}}
 }
 
-func keysFrom(index, step int, flags ...string) KeySpec {
-	return KeySpec{Flags: flags, Index: index, LastKey: -1, Step: step}
+func keysFrom(index, step int, flags ...string) []KeySpec {
+	return []KeySpec{{Flags: flags, Index: index, LastKey: -1, Step: step}}
 }
 
 // keysCounted is a number at index with as many keys behind it.
-func keysCounted(index, step int, flags ...string) KeySpec {
-	return KeySpec{Flags: flags, Index: index, Step: step, KeyNum: true}
+func keysCounted(index, step int, flags ...string) []KeySpec {
+	return []KeySpec{{Flags: flags, Index: index, Step: step, KeyNum: true}}
 }
 
 // notKey marks a name that lies in a slot like a key and is none.
 const notKey = "not_key"
 
-var keyArg = arg("key", "key")
+func linear(n string) string { return "O(N) where N is the " + n }
 
-func arg(name, typ string) Arg { return Arg{Name: name, Type: typ} }
-
-// word is an argument that stands for itself: its name in capitals.
-func word(name string) Arg {
-	return Arg{Name: name, Type: "pure-token", Token: strings.ToUpper(name)}
+func help(id ID, since string) *Command {
+	return &Command{ID: id, Usage: "HELP", Flags: Loading | Stale, Summary: "Lists the subcommands.", Since: since}
 }
 
-func oneOf(name string, of ...Arg) Arg { return Arg{Name: name, Type: "oneof", Args: of} }
-
-func block(name string, of ...Arg) Arg { return Arg{Name: name, Type: "block", Args: of} }
-
-func (a Arg) token(t string) Arg { a.Token = t; return a }
-
-func (a Arg) since(v string) Arg { a.Since = v; return a }
-
-func (a Arg) deprecated(v string) Arg { a.DeprecatedSince = v; return a }
-
-func (a Arg) spec(i int) Arg { a.KeySpec = i; return a }
-
-func (a Arg) optional() Arg { a.Optional = true; return a }
-
-func (a Arg) multiple() Arg { a.Multiple = true; return a }
-
-func (a Arg) multipleToken() Arg { a.MultipleToken = true; return a }
+// Tips tell a cluster client where to send a command and how to combine the replies.
+const (
+	outputVaries      = "nondeterministic_output"
+	orderVaries       = "nondeterministic_output_order"
+	toAllNodes        = "request_policy:all_nodes"
+	toAllShards       = "request_policy:all_shards"
+	toMultiShard      = "request_policy:multi_shard"
+	toSpecial         = "request_policy:special"
+	replyLogicalAnd   = "response_policy:agg_logical_and"
+	replyMin          = "response_policy:agg_min"
+	replySum          = "response_policy:agg_sum"
+	replyAllSucceeded = "response_policy:all_succeeded"
+	replyOneSucceeded = "response_policy:one_succeeded"
+	replySpecial      = "response_policy:special"
+)

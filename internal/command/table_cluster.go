@@ -1,188 +1,128 @@
 package command
 
-import "slices"
+// ringFlags: RING is for operators, works on a stale View, and may wait for other members.
+const ringFlags = Admin | NoScript | Loading | Stale | NoMulti
 
-// clusterCommands hold the container CLUSTER.
-var clusterCommands = []*Command{
-	{
-		ID: Cluster, Name: "cluster", Arity: -2, Group: "cluster", Since: "3.0.0",
-		Summary: "Container of the commands about the cluster.", Complexity: "Depends on subcommand.",
-		Subs: slices.Concat(clusterReadSubs, clusterAssignSubs),
-	},
+// clusterCommands are Redis's CLUSTER and our own RING. The subcommands that assign slots by hand
+// are listed so that they can be refused with a clear error.
+var clusterCommands = group(Command{Group: "cluster"}, []*Command{
+	{ID: Cluster, Usage: "CLUSTER", Subs: clusterSubs,
+		Summary: "Container of the commands about the cluster.", Since: "3.0.0"},
+	{ID: Ring, Usage: "RING", Subs: ringSubs,
+		Summary: "Container of the commands that look at a ring and change it.", Since: sinceFirst},
+})
+
+var clusterSubs = []*Command{
+	{ID: ClusterCountKeysInSlot, Usage: "COUNTKEYSINSLOT slot:int", Flags: Stale,
+		Summary: "Counts the keys of a slot on this node."},
+	{ID: ClusterGetKeysInSlot, Usage: "GETKEYSINSLOT slot:int count:int", Flags: Stale, Tips: []string{outputVaries},
+		Summary: "Returns keys of a slot on this node.", Complexity: linear("number of keys asked for")},
+	help(ClusterHelp, "5.0.0"),
+	{ID: ClusterInfo, Usage: "INFO", Flags: Stale, Tips: []string{outputVaries},
+		Summary: "Returns the state of the cluster."},
+	{ID: ClusterKeySlot, Usage: "KEYSLOT key:string", Flags: Stale,
+		Summary: "Returns the slot of a key.", Complexity: linear("length of the key")},
+	{ID: ClusterLinks, Usage: "LINKS", Flags: Stale, Tips: []string{outputVaries},
+		Summary: "Returns the connections between this node and its peers.", Since: "7.0.0",
+		Complexity: linear("total number of Cluster nodes")},
+	{ID: ClusterMeet, Usage: "MEET ip port:int [cluster_bus_port:int]@4.0.0", Flags: Admin | Stale | NoAsyncLoading,
+		Summary: "Brings another node into the cluster."},
+	{ID: ClusterMyID, Usage: "MYID", Flags: Stale,
+		Summary: "Returns the ID of this node."},
+	{ID: ClusterMyShardID, Usage: "MYSHARDID", Flags: Stale, Tips: []string{outputVaries},
+		Summary: "Returns the shard ID of this node.", Since: "7.2.0"},
+	{ID: ClusterNodes, Usage: "NODES", Flags: Stale, Tips: []string{outputVaries},
+		Summary:    "Returns the nodes in the text format of Redis Cluster.",
+		Complexity: linear("total number of Cluster nodes")},
+	{ID: ClusterReplicas, Usage: "REPLICAS node-id", Flags: Admin | Stale, Tips: []string{outputVaries},
+		Summary: "Lists the replicas of a node.", Since: "5.0.0"},
+	{ID: ClusterShards, Usage: "SHARDS", Flags: Stale, Tips: []string{outputVaries},
+		Summary: "Returns nodes with their slot ranges.", Since: "7.0.0",
+		Complexity: linear("total number of cluster nodes")},
+	{ID: ClusterSlaves, Usage: "SLAVES node-id", Flags: Admin | Stale, Tips: []string{outputVaries},
+		Summary: "Lists the replicas of a node.", DeprecatedSince: "5.0.0", ReplacedBy: "CLUSTER REPLICAS"},
+	{ID: ClusterSlotStats, Usage: "SLOT-STATS filter=(SLOTSRANGE slotsrange=(start-slot:int end-slot:int) " +
+		"| ORDERBY orderby=(metric [LIMIT limit:int] order=[ASC | DESC]))",
+		Flags: Loading | Stale, Tips: []string{outputVaries, toAllShards},
+		Summary: "Returns how many keys and bytes slots hold and, with cluster-slot-stats-enabled, the time and traffic of their commands, by number or in order of one of these.",
+		Since:   "8.2.0", Complexity: linear("number of slots; with ORDERBY O(N*log(N)) of all slots")},
+	{ID: ClusterSlots, Usage: "SLOTS", Flags: Stale, Tips: []string{outputVaries},
+		Summary: "Returns slot ranges and their nodes.", Complexity: linear("total number of Cluster nodes"),
+		DeprecatedSince: "7.0.0", ReplacedBy: "CLUSTER SHARDS"},
+	{ID: ClusterAddSlots, Usage: "ADDSLOTS slot:int...", Flags: Admin | Stale | NoAsyncLoading,
+		Summary: "Refused: placement assigns slots.", Complexity: linear("total number of hash slot arguments")},
+	{ID: ClusterAddSlotsRange, Usage: "ADDSLOTSRANGE (start-slot:int end-slot:int)...",
+		Flags:   Admin | Stale | NoAsyncLoading,
+		Summary: "Refused: placement assigns slots.", Since: "7.0.0", Complexity: linear("number of slots in the ranges")},
+	{ID: ClusterBumpEpoch, Usage: "BUMPEPOCH", Flags: Admin | Stale | NoAsyncLoading, Tips: []string{outputVaries},
+		Summary: "Refused: epochs follow the members."},
+	{ID: ClusterCountFailureReports, Usage: "COUNT-FAILURE-REPORTS node-id", Flags: Admin | Stale,
+		Tips:    []string{outputVaries},
+		Summary: "Refused: failure detection keeps no reports per node.", Complexity: linear("number of failure reports")},
+	{ID: ClusterDelSlots, Usage: "DELSLOTS slot:int...", Flags: Admin | Stale | NoAsyncLoading,
+		Summary: "Refused: placement assigns slots.", Complexity: linear("total number of hash slot arguments")},
+	{ID: ClusterDelSlotsRange, Usage: "DELSLOTSRANGE (start-slot:int end-slot:int)...",
+		Flags:   Admin | Stale | NoAsyncLoading,
+		Summary: "Refused: placement assigns slots.", Since: "7.0.0", Complexity: linear("number of slots in the ranges")},
+	{ID: ClusterFailover, Usage: "FAILOVER options=[FORCE | TAKEOVER]", Flags: Admin | Stale | NoAsyncLoading,
+		Summary: "Refused: failover is automatic."},
+	{ID: ClusterFlushSlots, Usage: "FLUSHSLOTS", Flags: Admin | Stale | NoAsyncLoading,
+		Summary: "Refused: placement assigns slots."},
+	{ID: ClusterForget, Usage: "FORGET node-id", Flags: Admin | Stale | NoAsyncLoading,
+		Summary: "Refused: nodes leave by themselves."},
+	{ID: ClusterReplicate, Usage: "REPLICATE node-id", Flags: Admin | Stale | NoAsyncLoading,
+		Summary: "Refused: every node is an owner."},
+	{ID: ClusterReset, Usage: "RESET [HARD | SOFT]", Flags: Admin | NoScript | Stale,
+		Summary: "Refused: nodes leave by themselves.", Complexity: linear("number of known nodes")},
+	{ID: ClusterSaveConfig, Usage: "SAVECONFIG", Flags: Admin | Stale | NoAsyncLoading,
+		Summary: "Refused: there is no cluster file."},
+	{ID: ClusterSetConfigEpoch, Usage: "SET-CONFIG-EPOCH config-epoch:int", Flags: Admin | Stale | NoAsyncLoading,
+		Summary: "Refused: epochs follow the members."},
+	{ID: ClusterSetSlot, Usage: "SETSLOT slot:int subcommand=(IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE)",
+		Flags:   Admin | Stale | NoAsyncLoading,
+		Summary: "Refused: placement assigns slots."},
 }
 
-// clusterReadSubs describe the cluster or bring nodes into it.
-var clusterReadSubs = []*Command{
-	{
-		ID: ClusterCountKeysInSlot, Name: "countkeysinslot", Arity: 3, Flags: Stale, Group: "cluster", Since: "3.0.0",
-		Summary: "Counts the keys of a slot on this node.", Complexity: "O(1)",
-		Args: []Arg{arg("slot", "integer")},
-	},
-	{
-		ID: ClusterGetKeysInSlot, Name: "getkeysinslot", Arity: 4, Flags: Stale, Group: "cluster", Since: "3.0.0",
-		Summary: "Returns keys of a slot on this node.", Complexity: "O(N) where N is the number of keys asked for",
-		Tips: []string{"nondeterministic_output"},
-		Args: []Arg{arg("slot", "integer"), arg("count", "integer")},
-	},
-	{
-		ID: ClusterHelp, Name: "help", Arity: 2, Flags: Loading | Stale, Group: "cluster", Since: "5.0.0",
-		Summary: "Lists the subcommands.", Complexity: "O(1)",
-	},
-	{
-		ID: ClusterInfo, Name: "info", Arity: 2, Flags: Stale, Group: "cluster", Since: "3.0.0",
-		Summary: "Returns the state of the cluster.", Complexity: "O(1)",
-		Tips: []string{"nondeterministic_output"},
-	},
-	{
-		ID: ClusterKeySlot, Name: "keyslot", Arity: 3, Flags: Stale, Group: "cluster", Since: "3.0.0",
-		Summary: "Returns the slot of a key.", Complexity: "O(N) where N is the length of the key",
-		Args: []Arg{arg("key", "string")},
-	},
-	{
-		ID: ClusterLinks, Name: "links", Arity: 2, Flags: Stale, Group: "cluster", Since: "7.0.0",
-		Summary: "Returns the connections between this node and its peers.", Complexity: "O(N) where N is the total number of Cluster nodes",
-		Tips: []string{"nondeterministic_output"},
-	},
-	{
-		ID: ClusterMeet, Name: "meet", Arity: -4, Flags: Admin | Stale | NoAsyncLoading, Group: "cluster", Since: "3.0.0",
-		Summary: "Brings another node into the cluster.", Complexity: "O(1)",
-		Args: []Arg{
-			arg("ip", "string"),
-			arg("port", "integer"),
-			arg("cluster_bus_port", "integer").since("4.0.0").optional(),
-		},
-	},
-	{
-		ID: ClusterMyID, Name: "myid", Arity: 2, Flags: Stale, Group: "cluster", Since: "3.0.0",
-		Summary: "Returns the ID of this node.", Complexity: "O(1)",
-	},
-	{
-		ID: ClusterMyShardID, Name: "myshardid", Arity: 2, Flags: Stale, Group: "cluster", Since: "7.2.0",
-		Summary: "Returns the shard ID of this node.", Complexity: "O(1)",
-		Tips: []string{"nondeterministic_output"},
-	},
-	{
-		ID: ClusterNodes, Name: "nodes", Arity: 2, Flags: Stale, Group: "cluster", Since: "3.0.0",
-		Summary: "Returns the nodes in the text format of Redis Cluster.", Complexity: "O(N) where N is the total number of Cluster nodes",
-		Tips: []string{"nondeterministic_output"},
-	},
-	{
-		ID: ClusterReplicas, Name: "replicas", Arity: 3, Flags: Admin | Stale, Group: "cluster", Since: "5.0.0",
-		Summary: "Lists the replicas of a node.", Complexity: "O(1)",
-		Tips: []string{"nondeterministic_output"},
-		Args: []Arg{arg("node-id", "string")},
-	},
-	{
-		ID: ClusterShards, Name: "shards", Arity: 2, Flags: Stale, Group: "cluster", Since: "7.0.0",
-		Summary: "Returns nodes with their slot ranges.", Complexity: "O(N) where N is the total number of cluster nodes",
-		Tips: []string{"nondeterministic_output"},
-	},
-	{
-		ID: ClusterSlaves, Name: "slaves", Arity: 3, Flags: Admin | Stale, Group: "cluster", Since: "3.0.0",
-		Summary: "Lists the replicas of a node.", Complexity: "O(1)",
-		DeprecatedSince: "5.0.0", ReplacedBy: "CLUSTER REPLICAS",
-		Tips: []string{"nondeterministic_output"},
-		Args: []Arg{arg("node-id", "string")},
-	},
-	{
-		ID: ClusterSlotStats, Name: "slot-stats", Arity: -4, Flags: Loading | Stale, Group: "cluster", Since: "8.2.0",
-		Summary: "Returns how many keys and bytes slots hold and, with cluster-slot-stats-enabled, the time and traffic of their commands, by number or in order of one of these.", Complexity: "O(N) where N is the number of slots; with ORDERBY O(N*log(N)) of all slots",
-		Tips: []string{"nondeterministic_output", "request_policy:all_shards"},
-		Args: []Arg{oneOf("filter",
-			block("slotsrange", arg("start-slot", "integer"), arg("end-slot", "integer")).token("SLOTSRANGE"),
-			block("orderby", arg("metric", "string"), arg("limit", "integer").token("LIMIT").optional(), oneOf("order", word("asc"), word("desc")).optional()).token("ORDERBY"),
-		)},
-	},
-	{
-		ID: ClusterSlots, Name: "slots", Arity: 2, Flags: Stale, Group: "cluster", Since: "3.0.0",
-		Summary: "Returns slot ranges and their nodes.", Complexity: "O(N) where N is the total number of Cluster nodes",
-		DeprecatedSince: "7.0.0", ReplacedBy: "CLUSTER SHARDS",
-		Tips: []string{"nondeterministic_output"},
-	},
-}
-
-// clusterAssignSubs move slots and roles by hand in Redis. They are known here
-// so that they can be refused with a clear error: placement decides.
-var clusterAssignSubs = []*Command{
-	{
-		ID: ClusterAddSlots, Name: "addslots", Arity: -3, Flags: Admin | Stale | NoAsyncLoading, Group: "cluster", Since: "3.0.0",
-		Summary: "Refused: placement assigns slots.", Complexity: "O(N) where N is the total number of hash slot arguments",
-		Args: []Arg{arg("slot", "integer").multiple()},
-	},
-	{
-		ID: ClusterAddSlotsRange, Name: "addslotsrange", Arity: -4, Flags: Admin | Stale | NoAsyncLoading, Group: "cluster", Since: "7.0.0",
-		Summary: "Refused: placement assigns slots.", Complexity: "O(N) where N is the number of slots in the ranges",
-		Args: []Arg{
-			block("start-slot_end-slot", arg("start-slot", "integer"), arg("end-slot", "integer")).multiple(),
-		},
-	},
-	{
-		ID: ClusterBumpEpoch, Name: "bumpepoch", Arity: 2, Flags: Admin | Stale | NoAsyncLoading, Group: "cluster", Since: "3.0.0",
-		Summary: "Refused: epochs follow the members.", Complexity: "O(1)",
-		Tips: []string{"nondeterministic_output"},
-	},
-	{
-		ID: ClusterCountFailureReports, Name: "count-failure-reports", Arity: 3, Flags: Admin | Stale, Group: "cluster", Since: "3.0.0",
-		Summary: "Refused: failure detection keeps no reports per node.", Complexity: "O(N) where N is the number of failure reports",
-		Tips: []string{"nondeterministic_output"},
-		Args: []Arg{arg("node-id", "string")},
-	},
-	{
-		ID: ClusterDelSlots, Name: "delslots", Arity: -3, Flags: Admin | Stale | NoAsyncLoading, Group: "cluster", Since: "3.0.0",
-		Summary: "Refused: placement assigns slots.", Complexity: "O(N) where N is the total number of hash slot arguments",
-		Args: []Arg{arg("slot", "integer").multiple()},
-	},
-	{
-		ID: ClusterDelSlotsRange, Name: "delslotsrange", Arity: -4, Flags: Admin | Stale | NoAsyncLoading, Group: "cluster", Since: "7.0.0",
-		Summary: "Refused: placement assigns slots.", Complexity: "O(N) where N is the number of slots in the ranges",
-		Args: []Arg{
-			block("start-slot_end-slot", arg("start-slot", "integer"), arg("end-slot", "integer")).multiple(),
-		},
-	},
-	{
-		ID: ClusterFailover, Name: "failover", Arity: -2, Flags: Admin | Stale | NoAsyncLoading, Group: "cluster", Since: "3.0.0",
-		Summary: "Refused: failover is automatic.", Complexity: "O(1)",
-		Args: []Arg{oneOf("options", word("force"), word("takeover")).optional()},
-	},
-	{
-		ID: ClusterFlushSlots, Name: "flushslots", Arity: 2, Flags: Admin | Stale | NoAsyncLoading, Group: "cluster", Since: "3.0.0",
-		Summary: "Refused: placement assigns slots.", Complexity: "O(1)",
-	},
-	{
-		ID: ClusterForget, Name: "forget", Arity: 3, Flags: Admin | Stale | NoAsyncLoading, Group: "cluster", Since: "3.0.0",
-		Summary: "Refused: nodes leave by themselves.", Complexity: "O(1)",
-		Args: []Arg{arg("node-id", "string")},
-	},
-	{
-		ID: ClusterReplicate, Name: "replicate", Arity: 3, Flags: Admin | Stale | NoAsyncLoading, Group: "cluster", Since: "3.0.0",
-		Summary: "Refused: every node is an owner.", Complexity: "O(1)",
-		Args: []Arg{arg("node-id", "string")},
-	},
-	{
-		ID: ClusterReset, Name: "reset", Arity: -2, Flags: Admin | NoScript | Stale, Group: "cluster", Since: "3.0.0",
-		Summary: "Refused: nodes leave by themselves.", Complexity: "O(N) where N is the number of known nodes",
-		Args: []Arg{oneOf("hard_soft", word("hard"), word("soft")).optional()},
-	},
-	{
-		ID: ClusterSaveConfig, Name: "saveconfig", Arity: 2, Flags: Admin | Stale | NoAsyncLoading, Group: "cluster", Since: "3.0.0",
-		Summary: "Refused: there is no cluster file.", Complexity: "O(1)",
-	},
-	{
-		ID: ClusterSetConfigEpoch, Name: "set-config-epoch", Arity: 3, Flags: Admin | Stale | NoAsyncLoading, Group: "cluster", Since: "3.0.0",
-		Summary: "Refused: epochs follow the members.", Complexity: "O(1)",
-		Args: []Arg{arg("config-epoch", "integer")},
-	},
-	{
-		ID: ClusterSetSlot, Name: "setslot", Arity: -4, Flags: Admin | Stale | NoAsyncLoading, Group: "cluster", Since: "3.0.0",
-		Summary: "Refused: placement assigns slots.", Complexity: "O(1)",
-		Args: []Arg{
-			arg("slot", "integer"),
-			oneOf("subcommand",
-				arg("node-id", "string").token("IMPORTING"),
-				arg("node-id", "string").token("MIGRATING"),
-				arg("node-id", "string").token("NODE"),
-				word("stable"),
-			),
-		},
-	},
+var ringSubs = []*Command{
+	{ID: RingChanges, Usage: "CHANGES", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary:    "Returns the changes that run in the cluster: slots and keys on their way.",
+		Complexity: linear("number of members")},
+	{ID: RingDrain, Usage: "DRAIN node", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary: "Lets a node hand everything over and leave."},
+	{ID: RingEvents, Usage: "EVENTS which=[count:int | SINCE id:int]", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary:    "Returns the latest events of this node, the oldest first.",
+		Complexity: linear("number of events returned")},
+	{ID: RingGroup, Usage: "GROUP name nodes tag...", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary:    "Pins the slots of hash tags to some nodes, one of them for each slot.",
+		Complexity: linear("number of tags")},
+	help(RingHelp, sinceFirst),
+	{ID: RingMigrate, Usage: "MIGRATE what=(PAUSE | RESUME | RATE rates=(keys-per-second:int [bytes-per-second:int]))",
+		Flags: ringFlags, Tips: []string{outputVaries},
+		Summary:    "Pauses or resumes the transfer of keys on all members, or sets its rates for each source.",
+		Complexity: linear("number of members")},
+	{ID: RingNodes, Usage: "NODES", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary: "Returns all members with what they say of themselves.", Complexity: linear("number of members")},
+	{ID: RingPin, Usage: "PIN slots node", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary: "Lets slots belong to a node, whatever the ring says.", Complexity: linear("number of slots")},
+	{ID: RingPins, Usage: "PINS", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary: "Returns the pins.", Complexity: linear("number of pins")},
+	{ID: RingPlan, Usage: "PLAN change=(ADD add=([COUNT count:int] [WEIGHT weight:double] [ADDR addr]...) " +
+		"| REMOVE node... | WEIGHT weight=(node weight:double)...)",
+		Flags: ringFlags, Tips: []string{outputVaries},
+		Summary:    "Returns what adding, removing or weighting nodes would move, before anything does.",
+		Complexity: linear("number of slots")},
+	{ID: RingSlots, Usage: "SLOTS range=[first-slot:int [last-slot:int]]", Flags: ringFlags,
+		Tips:    []string{outputVaries},
+		Summary: "Returns slots with their owners, keys and bytes.", Complexity: linear("number of slots")},
+	{ID: RingStatus, Usage: "STATUS", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary: "Returns the cluster as a whole.", Complexity: linear("number of members")},
+	{ID: RingStop, Usage: "STOP entries=(KEEP | DISCARD)", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary:    "Stops all members together, and keeps or discards their entries.",
+		Complexity: linear("number of members")},
+	{ID: RingUngroup, Usage: "UNGROUP name", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary: "Takes the pins of a group away.", Complexity: linear("number of pins")},
+	{ID: RingUnpin, Usage: "UNPIN slots", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary: "Takes the pins of slots away.", Complexity: linear("number of slots")},
+	{ID: RingWeight, Usage: "WEIGHT node weight:double", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary: "Sets the weight of a node."},
 }

@@ -1,109 +1,149 @@
 package command
 
-import "slices"
+// serverCommands concern the node: its settings, its users and its statistics.
+var serverCommands = group(Command{Group: "server"}, []*Command{
+	{ID: Memory, Usage: "MEMORY", Subs: memorySubs,
+		Summary: "Container of the commands about memory.", Since: "4.0.0"},
+	{ID: Time, Usage: "TIME", Flags: Loading | Stale | Fast, Tips: []string{outputVaries},
+		Summary: "Returns the time of the node.", Since: "2.6.0"},
+	{ID: Role, Usage: "ROLE", Flags: NoScript | Loading | Stale | Fast, Categories: []string{"@admin", "@dangerous"},
+		Summary: "Returns the replication role of the node.", Since: "2.8.12"},
+	{ID: Info, Usage: "INFO [section...]", Flags: Loading | Stale,
+		Tips: []string{outputVaries, toAllShards, replySpecial}, Categories: []string{"@dangerous"},
+		Summary: "Returns information and statistics.", Since: "1.0.0"},
+	{ID: Config, Usage: "CONFIG", Subs: configSubs,
+		Summary: "Container of the commands about parameters.", Since: "2.0.0"},
+	{ID: Shutdown, Usage: "SHUTDOWN [NOSAVE | SAVE] [NOW]@7.0.0 [FORCE]@7.0.0 [ABORT]@7.0.0",
+		Flags:   Admin | NoScript | Loading | Stale | NoMulti | AllowBusy,
+		Summary: "Stops the node.", Since: "1.0.0"},
+	{ID: ACL, Usage: "ACL", Conn: true, Subs: aclSubs,
+		Summary: "Container of the commands about users and their rules.", Since: "6.0.0"},
+	{ID: SlowLog, Usage: "SLOWLOG", Subs: slowLogSubs,
+		Summary: "Container of the commands about slow commands.", Since: "2.2.12"},
+	{ID: CommandLog, Usage: "COMMANDLOG", Subs: commandLogSubs,
+		Summary: "Container of the commands about slow and large commands.", Since: "Valkey 8.1.0"},
+	{ID: Latency, Usage: "LATENCY", Subs: latencySubs,
+		Summary: "Container of the commands about latency.", Since: "2.8.13"},
+	{ID: HotKeys, Usage: "HOTKEYS", Subs: hotKeysSubs,
+		Summary: "Container of the commands about hot keys, which are not tracked.", Since: "8.6.0", Complexity: "O(1)"},
+	{ID: Monitor, Usage: "MONITOR", Flags: Admin | NoScript | Loading | Stale, Conn: true,
+		Summary: "Shows every command that this node executes, until the connection ends.", Since: "1.0.0"},
+	{ID: Debug, Usage: "DEBUG", Arity: -2, Flags: Admin | NoScript | Loading | Stale,
+		Summary: "Helps tests of clients: SLEEP and PROTOCOL. Refused unless enable-debug-command allows it.",
+		Since:   "1.0.0", Complexity: "Depends on subcommand."},
+})
 
-// serverCommands concern the node.
-var serverCommands = []*Command{
-	{
-		ID: Memory, Name: "memory", Arity: -2, Group: "server", Since: "4.0.0",
-		Summary: "Container of the commands about memory.", Complexity: "Depends on subcommand.",
-		Subs: slices.Concat(memorySubs, memoryFigures),
-	},
-	{
-		ID: Time, Name: "time", Arity: 1, Flags: Loading | Stale | Fast, Group: "server", Since: "2.6.0",
-		Summary: "Returns the time of the node.", Complexity: "O(1)",
-		Tips: []string{"nondeterministic_output"},
-	},
-	{
-		ID: Role, Name: "role", Arity: 1, Flags: NoScript | Loading | Stale | Fast, Group: "server", Since: "2.8.12",
-		Summary: "Returns the replication role of the node.", Complexity: "O(1)",
-		Categories: []string{"@admin", "@dangerous"},
-	},
-	{
-		ID: Info, Name: "info", Arity: -1, Flags: Loading | Stale, Group: "server", Since: "1.0.0",
-		Summary: "Returns information and statistics.", Complexity: "O(1)",
-		Categories: []string{"@dangerous"},
-		Tips:       []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-		Args:       []Arg{arg("section", "string").optional().multiple()},
-	},
-	{
-		ID: Config, Name: "config", Arity: -2, Group: "server", Since: "2.0.0",
-		Summary: "Container of the commands about parameters.", Complexity: "Depends on subcommand.",
-		Subs: configSubs,
-	},
-	{
-		ID: Shutdown, Name: "shutdown", Arity: -1, Flags: Admin | NoScript | Loading | Stale | NoMulti | AllowBusy, Group: "server", Since: "1.0.0",
-		Summary: "Stops the node.", Complexity: "O(1)",
-		Args: []Arg{
-			oneOf("nosave_save", word("nosave"), word("save")).optional(),
-			word("now").since("7.0.0").optional(),
-			word("force").since("7.0.0").optional(),
-			word("abort").since("7.0.0").optional(),
-		},
-	},
-}
-
-// memorySubs are the subcommands of MEMORY.
 var memorySubs = []*Command{
-	{
-		ID: MemoryHelp, Name: "help", Arity: 2, Flags: Loading | Stale, Group: "server", Since: "4.0.0",
-		Summary: "Lists the subcommands.", Complexity: "O(1)",
-	},
-	{
-		ID: MemoryUsage, Name: "usage", Arity: -3, Flags: ReadOnly, Group: "server", Since: "4.0.0",
-		Summary: "Returns the bytes that a key and its value take.", Complexity: "O(1)",
-		KeySpecs: []KeySpec{keyAt(2, "RO")},
-		Args:     []Arg{keyArg, arg("count", "integer").token("SAMPLES").optional()},
-	},
+	help(MemoryHelp, "4.0.0"),
+	{ID: MemoryUsage, Usage: "USAGE key [SAMPLES count:int]", Flags: ReadOnly, KeySpecs: keyAt(2, "RO"),
+		Summary: "Returns the bytes that a key and its value take."},
+	{ID: MemoryDoctor, Usage: "DOCTOR", Tips: []string{outputVaries, toAllShards, replySpecial},
+		Summary: "Says in words whether the memory of the node has a problem."},
+	{ID: MemoryMallocStats, Usage: "MALLOC-STATS", Tips: []string{outputVaries, toAllShards, replySpecial},
+		Summary: "Returns the figures of arena and Go runtime as text."},
+	{ID: MemoryPurge, Usage: "PURGE", Tips: []string{toAllShards, replyAllSucceeded},
+		Summary:    "Gives free memory of the Go runtime back to the system.",
+		Complexity: "Depends on how much memory the runtime holds"},
+	{ID: MemoryStats, Usage: "STATS", Tips: []string{outputVaries, toAllShards, replySpecial},
+		Summary: "Returns the memory of the node by what it is used for."},
 }
 
-// memoryFigures are about the memory of the node.
-var memoryFigures = []*Command{
-	{
-		ID: MemoryDoctor, Name: "doctor", Arity: 2, Group: "server", Since: "4.0.0",
-		Summary: "Says in words whether the memory of the node has a problem.", Complexity: "O(1)",
-		Tips: []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-	},
-	{
-		ID: MemoryMallocStats, Name: "malloc-stats", Arity: 2, Group: "server", Since: "4.0.0",
-		Summary: "Returns the figures of arena and Go runtime as text.", Complexity: "O(1)",
-		Tips: []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-	},
-	{
-		ID: MemoryPurge, Name: "purge", Arity: 2, Group: "server", Since: "4.0.0",
-		Summary: "Gives free memory of the Go runtime back to the system.", Complexity: "Depends on how much memory the runtime holds",
-		Tips: []string{"request_policy:all_shards", "response_policy:all_succeeded"},
-	},
-	{
-		ID: MemoryStats, Name: "stats", Arity: 2, Group: "server", Since: "4.0.0",
-		Summary: "Returns the memory of the node by what it is used for.", Complexity: "O(1)",
-		Tips: []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-	},
-}
-
-// configSubs are the subcommands of CONFIG.
 var configSubs = []*Command{
-	{
-		ID: ConfigGet, Name: "get", Arity: -3, Flags: Admin | NoScript | Loading | Stale, Group: "server", Since: "2.0.0",
-		Summary: "Returns parameters that match patterns.", Complexity: "O(N) where N is the number of patterns",
-		Args: []Arg{block("parameter", arg("parameter", "string")).multiple()},
-	},
-	{
-		ID: ConfigHelp, Name: "help", Arity: 2, Flags: Loading | Stale, Group: "server", Since: "5.0.0",
-		Summary: "Lists the subcommands.", Complexity: "O(1)",
-	},
-	{
-		ID: ConfigResetStat, Name: "resetstat", Arity: 2, Flags: Admin | NoScript | Loading | Stale, Group: "server", Since: "2.0.0",
-		Summary: "Sets the statistics back to zero.", Complexity: "O(1)",
-	},
-	{
-		ID: ConfigRewrite, Name: "rewrite", Arity: 2, Flags: Admin | NoScript | Loading | Stale, Group: "server", Since: "2.8.0",
-		Summary: "Writes parameters that were set to the configuration file.", Complexity: "O(1)",
-	},
-	{
-		ID: ConfigSet, Name: "set", Arity: -4, Flags: Admin | NoScript | Loading | Stale, Group: "server", Since: "2.0.0",
-		Summary: "Sets parameters.", Complexity: "O(N) where N is the number of parameters",
-		Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
-		Args: []Arg{block("parameter_value", arg("parameter", "string"), arg("value", "string")).multiple()},
-	},
+	{ID: ConfigGet, Usage: "GET (parameter)...", Flags: Admin | NoScript | Loading | Stale,
+		Summary: "Returns parameters that match patterns.", Complexity: linear("number of patterns")},
+	help(ConfigHelp, "5.0.0"),
+	{ID: ConfigResetStat, Usage: "RESETSTAT", Flags: Admin | NoScript | Loading | Stale,
+		Summary: "Sets the statistics back to zero."},
+	{ID: ConfigRewrite, Usage: "REWRITE", Flags: Admin | NoScript | Loading | Stale,
+		Summary: "Writes parameters that were set to the configuration file.", Since: "2.8.0"},
+	{ID: ConfigSet, Usage: "SET (parameter value)...", Flags: Admin | NoScript | Loading | Stale,
+		Tips:    []string{toAllNodes, replyAllSucceeded},
+		Summary: "Sets parameters.", Complexity: linear("number of parameters")},
+}
+
+var aclSubs = []*Command{
+	{ID: ACLCat, Usage: "CAT [categoryname]", Flags: NoScript | Loading | Stale,
+		Summary: "Lists the categories, or the commands of one."},
+	{ID: ACLDelUser, Usage: "DELUSER username...", Flags: Admin | NoScript | Loading | Stale,
+		Summary: "Deletes users and ends their connections.", Complexity: linear("number of connections")},
+	{ID: ACLDryRun, Usage: "DRYRUN username command [arg...]", Flags: Admin | NoScript | Loading | Stale,
+		Summary: "Tells whether a user may execute a command.", Since: "7.0.0"},
+	{ID: ACLGenPass, Usage: "GENPASS [bits:int]", Flags: NoScript | Loading | Stale,
+		Summary: "Makes a random password."},
+	{ID: ACLGetUser, Usage: "GETUSER username", Flags: Admin | NoScript | Loading | Stale,
+		Summary: "Returns the rules of a user.", Complexity: linear("number of rules")},
+	help(ACLHelp, "6.0.0"),
+	{ID: ACLList, Usage: "LIST", Flags: Admin | NoScript | Loading | Stale,
+		Summary: "Lists the users in the form of the file.", Complexity: linear("number of users")},
+	{ID: ACLLoad, Usage: "LOAD", Flags: Admin | NoScript | Loading | Stale,
+		Summary: "Reads the users from the file.", Complexity: linear("number of users")},
+	{ID: ACLLog, Usage: "LOG operation=[count:int | RESET]", Flags: Admin | NoScript | Loading | Stale,
+		Summary: "Lists what was refused lately.", Complexity: linear("number of entries")},
+	{ID: ACLSave, Usage: "SAVE", Flags: Admin | NoScript | Loading | Stale,
+		Summary: "Writes the users to the file.", Complexity: linear("number of users")},
+	{ID: ACLSetUser, Usage: "SETUSER username [rule...]", Flags: Admin | NoScript | Loading | Stale,
+		Summary: "Creates a user, or changes its rules.", Complexity: linear("number of rules")},
+	{ID: ACLUsers, Usage: "USERS", Flags: Admin | NoScript | Loading | Stale,
+		Summary: "Lists the names of the users.", Complexity: linear("number of users")},
+	{ID: ACLWhoAmI, Usage: "WHOAMI", Flags: NoScript | Loading | Stale,
+		Summary: "Returns the user of this connection."},
+}
+
+var slowLogSubs = []*Command{
+	{ID: SlowLogGet, Usage: "GET [count:int]", Flags: Admin | Loading | Stale, Tips: []string{toAllNodes, outputVaries},
+		Summary: "Returns the latest slow commands.", Complexity: linear("number of entries returned")},
+	help(SlowLogHelp, "6.2.0"),
+	{ID: SlowLogLen, Usage: "LEN", Flags: Admin | Loading | Stale, Tips: []string{toAllNodes, replySum, outputVaries},
+		Summary: "Counts the slow commands that are kept."},
+	{ID: SlowLogReset, Usage: "RESET", Flags: Admin | Loading | Stale, Tips: []string{toAllNodes, replyAllSucceeded},
+		Summary: "Forgets the slow commands.", Complexity: linear("number of entries in the slowlog")},
+}
+
+var commandLogSubs = []*Command{
+	{ID: CommandLogGet, Usage: "GET count:int type=(SLOW | LARGE-REQUEST | LARGE-REPLY)",
+		Flags: Admin | Loading | Stale, Tips: []string{toAllNodes, outputVaries},
+		Summary:    "Returns the latest commands that were slow, or large in request or reply.",
+		Complexity: linear("number of entries returned")},
+	help(CommandLogHelp, "Valkey 8.1.0"),
+	{ID: CommandLogLen, Usage: "LEN type=(SLOW | LARGE-REQUEST | LARGE-REPLY)", Flags: Admin | Loading | Stale,
+		Tips:    []string{toAllNodes, replySum, outputVaries},
+		Summary: "Counts the entries of a kind."},
+	{ID: CommandLogReset, Usage: "RESET type=(SLOW | LARGE-REQUEST | LARGE-REPLY)", Flags: Admin | Loading | Stale,
+		Tips:    []string{toAllNodes, replyAllSucceeded},
+		Summary: "Forgets the entries of a kind.", Complexity: linear("number of entries in the commandlog")},
+}
+
+var latencySubs = []*Command{
+	{ID: LatencyDoctor, Usage: "DOCTOR", Flags: Admin | NoScript | Loading | Stale,
+		Tips:    []string{outputVaries, toAllNodes, replySpecial},
+		Summary: "Says in words what was slow."},
+	{ID: LatencyGraph, Usage: "GRAPH event", Flags: Admin | NoScript | Loading | Stale,
+		Tips:    []string{outputVaries, toAllNodes, replySpecial},
+		Summary: "Draws the samples of an event."},
+	help(LatencyHelp, "2.8.13"),
+	{ID: LatencyHistogram, Usage: "HISTOGRAM [command...]", Flags: Admin | NoScript | Loading | Stale,
+		Tips:    []string{outputVaries, toAllNodes, replySpecial},
+		Summary: "Returns how long commands took, as cumulative counts.", Since: "7.0.0",
+		Complexity: linear("number of commands with latency information being retrieved.")},
+	{ID: LatencyHistory, Usage: "HISTORY event", Flags: Admin | NoScript | Loading | Stale,
+		Tips:    []string{outputVaries, toAllNodes, replySpecial},
+		Summary: "Returns the samples of an event."},
+	{ID: LatencyLatest, Usage: "LATEST", Flags: Admin | NoScript | Loading | Stale,
+		Tips:    []string{outputVaries, toAllNodes, replySpecial},
+		Summary: "Returns the latest sample of every event."},
+	{ID: LatencyReset, Usage: "RESET [event...]", Flags: Admin | NoScript | Loading | Stale,
+		Tips:    []string{toAllNodes, replyAllSucceeded},
+		Summary: "Forgets the samples of all or of some events."},
+}
+
+var hotKeysSubs = []*Command{
+	{ID: HotKeysGet, Usage: "GET", Flags: Admin | NoScript,
+		Summary: "Returns null: hot keys are not tracked."},
+	help(HotKeysHelp, "8.6.0"),
+	{ID: HotKeysReset, Usage: "RESET", Flags: Admin | NoScript,
+		Summary: "Forgets nothing: hot keys are not tracked."},
+	{ID: HotKeysStart, Usage: "START [option...]", Flags: Admin | NoScript,
+		Summary: "Refused: hot keys are not tracked."},
+	{ID: HotKeysStop, Usage: "STOP", Flags: Admin | NoScript,
+		Summary: "Returns null: hot keys are not tracked."},
 }
