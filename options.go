@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/diagnostics"
+	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/server"
@@ -251,25 +252,25 @@ type Options struct {
 // Eviction by classes, and by a policy of the program.
 type (
 	// Class is a group of keys by prefix, with a rank and a quota.
-	Class = engine.Class
+	Class = eviction.Class
 	// EvictionPolicy decides what leaves when memory is needed.
-	EvictionPolicy = engine.Custom
+	EvictionPolicy = eviction.Policy
 	// EvictionWrite is an entry on its way in, as an EvictionPolicy sees it.
-	EvictionWrite = engine.Write
+	EvictionWrite = eviction.Write
 	// EvictionSegment is a run of entries of one class.
-	EvictionSegment = engine.Segment
+	EvictionSegment = eviction.Segment
 	// EvictionRecord is an entry of a segment that is being emptied.
-	EvictionRecord = engine.Record
+	EvictionRecord = eviction.Record
 	// Verdict is what becomes of such an entry.
-	Verdict = engine.Verdict
+	Verdict = eviction.Verdict
 )
 
 // What an EvictionPolicy may say, and the limit of its classes.
 const (
-	Drop       = engine.Drop
-	Keep       = engine.Keep
-	Demote     = engine.Demote
-	MaxClasses = engine.MaxClasses
+	Drop       = eviction.Drop
+	Keep       = eviction.Keep
+	Demote     = eviction.Demote
+	MaxClasses = eviction.MaxClasses
 )
 
 // DebugCommands lists the values that Diagnostics.DebugCommand takes.

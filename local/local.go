@@ -38,6 +38,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/errs"
 )
@@ -75,11 +76,11 @@ type Options struct {
 	Policy string
 	// Classes of keys by prefix, for the policy "priority". At most MaxClasses,
 	// that of the keys of no other class included.
-	Classes []Class
+	Classes []eviction.Class
 	// Eviction is an eviction policy of the program, in place of Classes. Its
 	// methods are called under locks of the cache. In a typed Cache keys are
 	// what the codec makes of them.
-	Eviction EvictionPolicy
+	Eviction eviction.Policy
 	// Seed of the hash and of sampling; 0 means random, so that whoever chooses
 	// the keys cannot choose ones that collide. Give another only to repeat an
 	// experiment.
@@ -89,7 +90,7 @@ type Options struct {
 	Now func() int64
 	// File keeps the entries over a restart: Close leaves them there, and the
 	// next New with the same file and a like MaxMemory takes them over, with
-	// their deadlines; see Bytes.TakenOver. In a file system that lives in memory,
+	// their deadlines; see Bytes.Restored. In a file system that lives in memory,
 	// such as /dev/shm, the file is the cache's memory itself, and takes
 	// MaxMemory from the start. Elsewhere Close writes it and New reads it. After
 	// a crash the cache starts empty. One cache at a time uses a file; for a
@@ -97,30 +98,30 @@ type Options struct {
 	File string
 }
 
-// Eviction by classes, and by a policy of the program.
+// Aliases of the types of package eviction, which documents their fields.
 type (
 	// Class is a group of keys by prefix, with a rank and a quota.
-	Class = engine.Class
+	Class = eviction.Class
 	// ClassStats are the figures of a class.
-	ClassStats = engine.ClassStats
+	ClassStats = eviction.ClassStats
 	// EvictionPolicy decides what leaves when memory is needed.
-	EvictionPolicy = engine.Custom
+	EvictionPolicy = eviction.Policy
 	// EvictionWrite is an entry on its way in, as an EvictionPolicy sees it.
-	EvictionWrite = engine.Write
+	EvictionWrite = eviction.Write
 	// EvictionSegment is a run of entries of one class.
-	EvictionSegment = engine.Segment
+	EvictionSegment = eviction.Segment
 	// EvictionRecord is an entry of a segment that is being emptied.
-	EvictionRecord = engine.Record
+	EvictionRecord = eviction.Record
 	// Verdict is what becomes of such an entry.
-	Verdict = engine.Verdict
+	Verdict = eviction.Verdict
 )
 
 // What an EvictionPolicy may say, and the limit of its classes.
 const (
-	Drop       = engine.Drop
-	Keep       = engine.Keep
-	Demote     = engine.Demote
-	MaxClasses = engine.MaxClasses
+	Drop       = eviction.Drop
+	Keep       = eviction.Keep
+	Demote     = eviction.Demote
+	MaxClasses = eviction.MaxClasses
 )
 
 // Policies lists the eviction policies that Options.Policy takes.
@@ -182,14 +183,15 @@ func (c *Bytes) Set(key, value []byte, ttl time.Duration) error {
 	return c.e.SetKey(key, value, milliseconds(ttl))
 }
 
-// Delete removes key and says whether it was there.
+// Delete removes key and reports whether it existed. Prefer Remove, which has the same form on
+// a node and a client.
 func (c *Bytes) Delete(key []byte) bool {
 	ok, err := c.e.DeleteKey(key)
 	return ok && err == nil
 }
 
-// Touch makes key the most recently used, gives it a new TTL as Set does, and
-// says whether it was there.
+// Touch counts as a use of key, gives it a new TTL as Set does, and reports whether it
+// existed. To change a TTL, prefer Expire, which has the same form on a node and a client.
 func (c *Bytes) Touch(key []byte, ttl time.Duration) bool {
 	t, err := c.e.LockKey(key)
 	if err != nil {
@@ -199,11 +201,14 @@ func (c *Bytes) Touch(key []byte, ttl time.Duration) bool {
 	if ttl < 0 {
 		return t.Delete(key)
 	}
-	deadline := milliseconds(ttl)
-	if ttl > 0 {
-		deadline += t.Now()
+	return t.SetDeadline(key, deadline(t, ttl)) && t.Touch(key)
+}
+
+func deadline(t *engine.Txn, ttl time.Duration) int64 {
+	if ttl == 0 {
+		return 0
 	}
-	return t.SetDeadline(key, deadline) && t.Touch(key)
+	return t.Now() + milliseconds(ttl)
 }
 
 // milliseconds rounds a TTL, which is not negative, up.
@@ -235,14 +240,28 @@ func (c *Bytes) SetMaxMemory(n int64) error {
 	return nil
 }
 
-// TakenOver says how many entries New took over from Options.File, and if it took
-// none although an earlier process left some, why.
-func (c *Bytes) TakenOver() (entries int64, whyNone string) {
+// Restored describes what New found in Options.File.
+type Restored struct {
+	Entries int64 // entries that were restored
+	Err     error // why an earlier process's entries were lost; nil if none were
+}
+
+// Restored reports what New restored from Options.File.
+func (c *Bytes) Restored() Restored {
 	a := c.e.Attachment()
-	if a.Fresh {
-		return 0, ""
+	if a.Empty != "" && !a.Fresh {
+		return Restored{Err: errors.New(a.Empty)}
 	}
-	return a.Entries, a.Empty
+	return Restored{Entries: a.Entries}
+}
+
+// TakenOver is the older form of Restored, which new code should use.
+func (c *Bytes) TakenOver() (entries int64, whyNone string) {
+	r := c.Restored()
+	if r.Err != nil {
+		return 0, r.Err.Error()
+	}
+	return r.Entries, ""
 }
 
 // Close frees all entries, or leaves them in Options.File, and returns after the cache's goroutine has ended.

@@ -89,8 +89,7 @@ func (c *Cache[K, V]) Set(key K, v V, ttl time.Duration) error {
 	return c.b.Set(s.key, s.value, ttl)
 }
 
-// Delete removes key and says whether it was there. An error is one of the
-// codec's only.
+// Delete removes key and reports whether it existed. Only the codec can fail. Prefer Remove.
 func (c *Cache[K, V]) Delete(key K) (bool, error) {
 	s, err := c.encodeKey(key)
 	if err != nil {
@@ -100,8 +99,7 @@ func (c *Cache[K, V]) Delete(key K) (bool, error) {
 	return c.b.Delete(s.key), nil
 }
 
-// Touch makes key the most recently used, gives it a new TTL and says whether it
-// was there. An error is one of the codec's only.
+// Touch is Bytes.Touch. Only the codec can fail. To change a TTL, prefer Expire.
 func (c *Cache[K, V]) Touch(key K, ttl time.Duration) (bool, error) {
 	s, err := c.encodeKey(key)
 	if err != nil {
@@ -143,6 +141,9 @@ func (c *Cache[K, V]) Stats() Stats { return c.b.Stats() }
 
 // SetMaxMemory is Bytes.SetMaxMemory.
 func (c *Cache[K, V]) SetMaxMemory(n int64) error { return c.b.SetMaxMemory(n) }
+
+// Restored is Bytes.Restored.
+func (c *Cache[K, V]) Restored() Restored { return c.b.Restored() }
 
 // Close is Bytes.Close.
 func (c *Cache[K, V]) Close() error { return c.b.Close() }

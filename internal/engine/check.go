@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/bits"
 
+	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/invariant"
 )
 
@@ -126,9 +127,9 @@ func (s *shard) verifySlot(st *slotState, slot uint16) (keys, bytes int64, err e
 func (s *shard) verifySegments(linked map[loc]bool) error {
 	var live, dead, vols, records, spareVols int64
 	var bytes [queues]int64
-	var blocks [queues][MaxClasses * buckets]uint32
-	var charged [MaxClasses]int64
-	var classed [MaxClasses]int32
+	var blocks [queues][lanes]uint32
+	var charged [eviction.MaxClasses]int64
+	var classed [eviction.MaxClasses]int32
 	full := 0
 	for id := range s.segs {
 		g := &s.segs[id]

@@ -5,42 +5,18 @@ import (
 	"fmt"
 	"math"
 	"sync/atomic"
+
+	"github.com/ringcache/ringcache/eviction"
 )
 
-// Limits of classes.
-const (
-	// MaxClasses is the most classes, that of the keys without one included.
-	MaxClasses = 8
-	// MaxRank bounds Class.Rank on both sides.
-	MaxRank = 100
-	// maxPrefix bounds Class.Prefix in bytes.
-	maxPrefix = 256
-)
-
-// Class is a group of keys under the policy priority. When memory is needed,
-// classes that are over their quota give it first, those of the lowest rank
-// before the others, then classes within their quota in the same order; within
-// a class, s3fifo decides. A quota is no cap: a class may use all memory that
-// nobody else needs. Counted is what Stats counts as Bytes.
-type Class struct {
-	Prefix string // keys that begin with it, up to 256 bytes; the longest one wins; "" = all other keys
-	Rank   int    // -MaxRank to MaxRank; the higher leaves later. Keys of no class have 0
-	Quota  int64  // bytes, of the whole engine; 0 = none, so the class is never over it
-}
-
-// ClassStats are the figures of a class; the first is that of the keys of no
-// other.
-type ClassStats struct {
-	Class
-	Bytes   int64 // charged to its entries
-	Evicted int64 // entries removed to make room
-}
+// maxPrefix bounds the prefix of a class, in bytes.
+const maxPrefix = 256
 
 // classTable is the configuration of classes, and their use by all shards.
 type classTable struct {
-	list   []Class // never changed; 0 is that of all other keys
-	custom Custom  // gives the classes instead
-	use    [MaxClasses]classUse
+	list   []eviction.Class // never changed; 0 is that of all other keys
+	custom eviction.Policy  // gives the classes instead
+	use    [eviction.MaxClasses]classUse
 	faults atomic.Int64 // panics of custom
 }
 
@@ -52,12 +28,12 @@ type classUse struct {
 
 func newClasses(o *Options) *classTable {
 	if o.Custom != nil {
-		return &classTable{list: make([]Class, MaxClasses), custom: o.Custom}
+		return &classTable{list: make([]eviction.Class, eviction.MaxClasses), custom: o.Custom}
 	}
 	if len(o.Classes) == 0 {
 		return nil
 	}
-	t := &classTable{list: make([]Class, 1, MaxClasses)}
+	t := &classTable{list: make([]eviction.Class, 1, eviction.MaxClasses)}
 	for _, c := range o.Classes {
 		if c.Prefix == "" {
 			t.list[0] = c
@@ -68,7 +44,7 @@ func newClasses(o *Options) *classTable {
 	return t
 }
 
-func checkClasses(list []Class) error {
+func checkClasses(list []eviction.Class) error {
 	var faults []error
 	seen := map[string]bool{}
 	others := 1
@@ -78,8 +54,8 @@ func checkClasses(list []Class) error {
 			faults = append(faults, fmt.Errorf("class %q is given twice", c.Prefix))
 		case len(c.Prefix) > maxPrefix:
 			faults = append(faults, fmt.Errorf("the prefix of class %.16q... has %d bytes, limit %d", c.Prefix, len(c.Prefix), maxPrefix))
-		case c.Rank < -MaxRank || c.Rank > MaxRank:
-			faults = append(faults, fmt.Errorf("class %q has rank %d, must be %d to %d", c.Prefix, c.Rank, -MaxRank, MaxRank))
+		case c.Rank < -eviction.MaxRank || c.Rank > eviction.MaxRank:
+			faults = append(faults, fmt.Errorf("class %q has rank %d, must be %d to %d", c.Prefix, c.Rank, -eviction.MaxRank, eviction.MaxRank))
 		case c.Quota < 0:
 			faults = append(faults, fmt.Errorf("class %q has a quota of %d, must not be negative", c.Prefix, c.Quota))
 		}
@@ -87,8 +63,8 @@ func checkClasses(list []Class) error {
 			others = 0
 		}
 	}
-	if n := len(list) + others; n > MaxClasses {
-		faults = append(faults, fmt.Errorf("%d classes, that of all other keys included, limit %d", n, MaxClasses))
+	if n := len(list) + others; n > eviction.MaxClasses {
+		faults = append(faults, fmt.Errorf("%d classes, that of all other keys included, limit %d", n, eviction.MaxClasses))
 	}
 	return errors.Join(faults...)
 }
@@ -124,7 +100,7 @@ func (t *classTable) identity() uint64 {
 // level orders classes: that with the lowest gives memory first.
 func (t *classTable) level(c int) int {
 	if k := &t.list[c]; k.Quota == 0 || t.use[c].bytes.Load() <= k.Quota {
-		return k.Rank + 2*MaxRank + 1
+		return k.Rank + 2*eviction.MaxRank + 1
 	} else {
 		return k.Rank
 	}
@@ -256,14 +232,14 @@ func (e *Engine) lowestShard(t *classTable, first, bar int) (best *shard) {
 }
 
 // classStats returns the figures of all classes.
-func (e *Engine) classStats() []ClassStats {
+func (e *Engine) classStats() []eviction.ClassStats {
 	t := e.classes
 	if t == nil {
 		return nil
 	}
-	r := make([]ClassStats, len(t.list))
+	r := make([]eviction.ClassStats, len(t.list))
 	for c := range r {
-		r[c] = ClassStats{Class: t.list[c], Bytes: t.use[c].bytes.Load(), Evicted: t.use[c].evicted.Load()}
+		r[c] = eviction.ClassStats{Class: t.list[c], Bytes: t.use[c].bytes.Load(), Evicted: t.use[c].evicted.Load()}
 	}
 	return r
 }

@@ -5,27 +5,29 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/ringcache/ringcache/eviction"
 )
 
 // loggedIn is a custom policy: sessions in class 1, which leaves last.
 type loggedIn struct{ judged int }
 
-func (p *loggedIn) Class(w Write) int {
+func (p *loggedIn) Class(w eviction.Write) int {
 	if bytes.HasPrefix(w.Key, []byte("session:")) {
 		return 1
 	}
 	return 0
 }
-func (p *loggedIn) Score(g Segment) int64 { return int64(g.Class)<<48 - int64(g.Age) }
-func (p *loggedIn) Judge(r Record) Verdict {
+func (p *loggedIn) Score(g eviction.Segment) int64 { return int64(g.Class)<<48 - int64(g.Age) }
+func (p *loggedIn) Judge(r eviction.Record) eviction.Verdict {
 	p.judged++
-	return Drop
+	return eviction.Drop
 }
 
 // verdicts says the same about every entry.
 type verdicts struct {
 	class   int
-	verdict Verdict
+	verdict eviction.Verdict
 	panics  string
 }
 
@@ -34,9 +36,9 @@ func (p verdicts) fail(where string) {
 		panic("policy")
 	}
 }
-func (p verdicts) Class(Write) int       { p.fail("class"); return p.class }
-func (p verdicts) Score(g Segment) int64 { p.fail("score"); return -int64(g.Age) }
-func (p verdicts) Judge(Record) Verdict  { p.fail("judge"); return p.verdict }
+func (p verdicts) Class(eviction.Write) int               { p.fail("class"); return p.class }
+func (p verdicts) Score(g eviction.Segment) int64         { p.fail("score"); return -int64(g.Age) }
+func (p verdicts) Judge(eviction.Record) eviction.Verdict { p.fail("judge"); return p.verdict }
 
 // fillOver writes n keys of each prefix, by turns, and returns how many of each
 // are left.
@@ -86,7 +88,7 @@ func TestCustomPolicyIsObeyed(t *testing.T) {
 func TestCustomPolicyCannotBreakTheBound(t *testing.T) {
 	oneGoroutine(t)
 	for _, p := range []verdicts{
-		{verdict: Keep}, {class: 3, verdict: Demote}, {class: -5, verdict: Verdict(9)}, {class: 99, verdict: Keep},
+		{verdict: eviction.Keep}, {class: 3, verdict: eviction.Demote}, {class: -5, verdict: eviction.Verdict(9)}, {class: 99, verdict: eviction.Keep},
 		{panics: "judge"}, {panics: "score"}, {panics: "class", class: 2}, {panics: "class score judge"},
 	} {
 		t.Run(fmt.Sprintf("%+v", p), func(t *testing.T) {
@@ -130,18 +132,18 @@ func TestDemoteMovesToTheClassBelow(t *testing.T) {
 
 type demoter struct{}
 
-func (demoter) Class(Write) int       { return 2 }
-func (demoter) Score(g Segment) int64 { return -int64(g.Age) }
-func (demoter) Judge(r Record) Verdict {
+func (demoter) Class(eviction.Write) int       { return 2 }
+func (demoter) Score(g eviction.Segment) int64 { return -int64(g.Age) }
+func (demoter) Judge(r eviction.Record) eviction.Verdict {
 	if r.Class == 0 {
-		return Drop
+		return eviction.Drop
 	}
-	return Demote
+	return eviction.Demote
 }
 
 func TestPriority(t *testing.T) {
 	oneGoroutine(t)
-	classes := []Class{{Prefix: "session:", Rank: 2}, {Prefix: "session:tmp:", Rank: -1}, {Prefix: "bulk:", Quota: 100 << 10}}
+	classes := []eviction.Class{{Prefix: "session:", Rank: 2}, {Prefix: "session:tmp:", Rank: -1}, {Prefix: "bulk:", Quota: 100 << 10}}
 	for _, shards := range []int{1, 8} {
 		e, _ := newTest(t, Options{MaxBytes: 1 << 20, Shards: shards, Policy: "priority", Classes: classes, Seed: 1})
 		fillOver(t, e, 1000, 100, "session:")
@@ -174,13 +176,13 @@ func TestPriority(t *testing.T) {
 }
 
 func TestClassFaults(t *testing.T) {
-	many := make([]Class, MaxClasses)
+	many := make([]eviction.Class, eviction.MaxClasses)
 	for i := range many {
 		many[i].Prefix = fmt.Sprint(i, ":")
 	}
 	for _, o := range []Options{
-		{Classes: many}, {Classes: []Class{{Prefix: "a"}, {Prefix: "a"}}}, {Classes: []Class{{Rank: MaxRank + 1}}},
-		{Classes: []Class{{Quota: -1}}}, {Classes: []Class{{Prefix: strings.Repeat("x", maxPrefix+1)}}},
+		{Classes: many}, {Classes: []eviction.Class{{Prefix: "a"}, {Prefix: "a"}}}, {Classes: []eviction.Class{{Rank: eviction.MaxRank + 1}}},
+		{Classes: []eviction.Class{{Quota: -1}}}, {Classes: []eviction.Class{{Prefix: strings.Repeat("x", maxPrefix+1)}}},
 		{Classes: many[:1], Custom: verdicts{}}, {Policy: PolicyCustom},
 	} {
 		o.Now = newClock().now
@@ -188,7 +190,7 @@ func TestClassFaults(t *testing.T) {
 			t.Errorf("%+v was accepted", o)
 		}
 	}
-	e, _ := newTest(t, Options{Classes: many[:MaxClasses-1]})
+	e, _ := newTest(t, Options{Classes: many[:eviction.MaxClasses-1]})
 	if err := e.SetPolicy(PolicyCustom); err == nil {
 		t.Error("a policy that is not there was accepted")
 	}

@@ -23,6 +23,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
@@ -64,18 +65,18 @@ const maxValueLimit = 512 << 20
 // Options configures an Engine. They are copied by New. The zero value of every
 // field but Now is the documented default.
 type Options struct {
-	MaxBytes     int64        // memory limit over everything the entries take, up to 1 TiB; 0 = none (16 GiB)
-	MaxValue     int          // bytes of a value; 0 = DefaultMaxValue
-	MaxKey       int          // bytes of a key; 0 = DefaultMaxKey
-	Shards       int          // lock shards, a power of two up to Slots; 0 = DefaultShards, fewer for a limit below 4 GiB (1 GiB with File), by memory and processors
-	Policy       string       // one of Policies; "" = DefaultPolicy
-	Now          func() int64 // milliseconds; required; called under shard locks, so it must not block
-	FeedSize     int          // events that a Feed keeps when Subscribe is given 0; 0 = DefaultFeedSize
-	Seed         uint64       // of the hash and of sampling; 0 = random
-	Classes      []Class      // for the policy priority, see Class; at most MaxClasses, that of all other keys included
-	Custom       Custom       // a policy of the program, named PolicyCustom and the default when given; excludes Classes
-	NoBackground bool         // no goroutines: the caller calls Sweep, and only writers evict
-	File         string       // keeps the entries over a clean Close for the next New (Attachment says what it found); "" = nowhere; needs MaxBytes
+	MaxBytes     int64            // memory limit over everything the entries take, up to 1 TiB; 0 = none (16 GiB)
+	MaxValue     int              // bytes of a value; 0 = DefaultMaxValue
+	MaxKey       int              // bytes of a key; 0 = DefaultMaxKey
+	Shards       int              // lock shards, a power of two up to Slots; 0 = DefaultShards, fewer for a limit below 4 GiB (1 GiB with File), by memory and processors
+	Policy       string           // one of Policies; "" = DefaultPolicy
+	Now          func() int64     // milliseconds; required; called under shard locks, so it must not block
+	FeedSize     int              // events that a Feed keeps when Subscribe is given 0; 0 = DefaultFeedSize
+	Seed         uint64           // of the hash and of sampling; 0 = random
+	Classes      []eviction.Class // for the policy priority, see Class; at most MaxClasses, that of all other keys included
+	Custom       eviction.Policy  // a policy of the program, named PolicyCustom and the default when given; excludes Classes
+	NoBackground bool             // no goroutines: the caller calls Sweep, and only writers evict
+	File         string           // keeps the entries over a clean Close for the next New (Attachment says what it found); "" = nowhere; needs MaxBytes
 }
 
 // Engine is a memory-bounded cache of bytes, split into 16384 slots.

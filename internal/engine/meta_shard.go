@@ -151,7 +151,7 @@ func (g *segment) decode(r *metaReader, c *claims, a *arena, births uint64) {
 	start, blocks := r.num(1<<32-1), r.num(chunkBlocks)
 	r.claim(c, start, blocks)
 	g.start, g.blocks = uint32(start), uint32(blocks)
-	g.lane = uint8(r.num(MaxClasses*buckets - 1))
+	g.lane = uint8(r.num(lanes - 1))
 	g.size = uint32(r.num(blocks << a.blockShift))
 	g.live = uint32(r.num(uint64(g.size)))
 	g.count = uint32(r.num(uint64(g.live) / headBytes))

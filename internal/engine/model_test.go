@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
@@ -33,8 +34,8 @@ type model struct {
 	limit    int64
 	policy   string
 	policies []string // to choose from; some more often
-	custom   Custom
-	classes  []Class
+	custom   eviction.Policy
+	classes  []eviction.Class
 	count    counters
 
 	scanning bool
@@ -76,25 +77,25 @@ type shape struct {
 // then.
 type whims struct{}
 
-func (whims) Class(w Write) int {
+func (whims) Class(w eviction.Write) int {
 	if w.Size%29 == 7 {
 		panic("class")
 	}
 	return w.Size % 5
 }
 
-func (whims) Score(g Segment) int64 {
+func (whims) Score(g eviction.Segment) int64 {
 	if g.Age%31 == 9 {
 		panic("score")
 	}
 	return int64(g.Class) - int64(g.Age/4)
 }
 
-func (whims) Judge(r Record) Verdict {
+func (whims) Judge(r eviction.Record) eviction.Verdict {
 	if r.Size%37 == 5 {
 		panic("judge")
 	}
-	return Verdict((r.Size + r.Reads) % 3)
+	return eviction.Verdict((r.Size + r.Reads) % 3)
 }
 
 // shapes: small blocks with inline records only, the same with chains, the
@@ -128,7 +129,7 @@ func newModelIn(file string, sh shape, seed uint64) (*model, error) {
 		m.custom = whims{}
 		m.policy, m.policies = PolicyCustom, append(m.policies, PolicyCustom, PolicyCustom)
 	case 1, 2:
-		m.classes = []Class{{Prefix: "0/1", Rank: 5, Quota: 3000}, {Prefix: "1/", Rank: -3}, {Prefix: "130/2", Quota: 500}, {Rank: 1}}
+		m.classes = []eviction.Class{{Prefix: "0/1", Rank: 5, Quota: 3000}, {Prefix: "1/", Rank: -3}, {Prefix: "130/2", Quota: 500}, {Rank: 1}}
 		m.policies = append(m.policies, "priority", "priority")
 	}
 	for _, s := range m.slots {

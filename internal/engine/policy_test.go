@@ -3,14 +3,16 @@ package engine
 import (
 	"fmt"
 	"testing"
+
+	"github.com/ringcache/ringcache/eviction"
 )
 
 // evicting are the policies that evict, with options for each.
 func evicting() map[string]Options {
-	all := map[string]Options{PolicyCustom: {Custom: verdicts{verdict: Drop}}}
+	all := map[string]Options{PolicyCustom: {Custom: verdicts{verdict: eviction.Drop}}}
 	for _, name := range Policies() {
 		if policyNamed(name).evicts {
-			all[name] = Options{Policy: name, Classes: []Class{{Prefix: "key-00000", Rank: 1, Quota: 50 << 10}}}
+			all[name] = Options{Policy: name, Classes: []eviction.Class{{Prefix: "key-00000", Rank: 1, Quota: 50 << 10}}}
 		}
 	}
 	return all

@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/bits"
 	"unsafe"
+
+	"github.com/ringcache/ringcache/eviction"
 )
 
 // The queues of a shard. A queue is a list of segments, oldest to newest.
@@ -20,6 +22,7 @@ const (
 const (
 	bucketLarge   = 5
 	buckets       = 6
+	lanes         = eviction.MaxClasses * buckets
 	bucketsFrom   = 48 // segments that a shard needs for more than one bucket
 	segmentsAimed = 32 // how many segments a shard is divided into
 	ownAimed      = 8  // how many segments the part of a queue that shares a bucket is divided into at least
@@ -57,8 +60,8 @@ const maxTime = 1<<63 - 1
 
 type queue struct {
 	newest, oldest uint32
-	bytes          int64                        // blocks and chains
-	blocks         [MaxClasses * buckets]uint32 // by lane, without chains
+	bytes          int64         // blocks and chains
+	blocks         [lanes]uint32 // by lane, without chains
 }
 
 // data is what a shard stores, beside the index.
@@ -66,15 +69,15 @@ type data struct {
 	segs       []segment // 0 is not used
 	spare      []uint32  // of segs
 	queues     [queues]queue
-	open       [queues][MaxClasses * buckets]uint32 // by lane
-	full       int                                  // segments in use
-	classed    [MaxClasses]int32                    // of these, by class
-	classBytes [MaxClasses]int64                    // charges of the entries of a class, where there are classes
-	begun      uint32                               // segments begun since the start, wraps
-	live       int64                                // bytes of live records
-	dead       int64                                // filled bytes that no live record takes
-	vols       int64                                // live records with a deadline
-	keep       loc                                  // the record that the running write replaces: it may move, but leaves last
+	open       [queues][lanes]uint32      // by lane
+	full       int                        // segments in use
+	classed    [eviction.MaxClasses]int32 // of these, by class
+	classBytes [eviction.MaxClasses]int64 // charges of the entries of a class, where there are classes
+	begun      uint32                     // segments begun since the start, wraps
+	live       int64                      // bytes of live records
+	dead       int64                      // filled bytes that no live record takes
+	vols       int64                      // live records with a deadline
+	keep       loc                        // the record that the running write replaces: it may move, but leaves last
 	working    uint32
 }
 

@@ -1,5 +1,7 @@
 package engine
 
+import "github.com/ringcache/ringcache/eviction"
+
 // counters counts what happened in a shard since the start or ResetStats; the
 // shard lock guards them. A removal counts in exactly one of the last four.
 type counters struct {
@@ -50,9 +52,9 @@ type Stats struct {
 	WindowBytes  int64 // filters of pull windows, beside MaxBytes
 	FeedBytes    int64 // events that change feeds can hold, beside MaxBytes
 	Policy       string
-	SmallShare   int          // per cent of a shard that new keys have under s3fifo and priority; it adapts
-	Classes      []ClassStats // nil without Options.Classes and Options.Custom
-	PolicyFaults int64        // panics of Options.Custom
+	SmallShare   int                   // per cent of a shard that new keys have under s3fifo and priority; it adapts
+	Classes      []eviction.ClassStats // nil without Options.Classes and Options.Custom
+	PolicyFaults int64                 // panics of Options.Custom
 	Shards       int
 }
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/acl"
-	"github.com/ringcache/ringcache/internal/engine"
 )
 
 const maxClassPrefix = 256 // bytes
@@ -65,14 +65,14 @@ func users(p *[]string) Kind {
 }
 
 // classes are items of the form prefix=rank[,quota].
-func classes(p *[]engine.Class) Kind {
-	const most = engine.MaxClasses - 1 // the empty prefix is always a class
+func classes(p *[]eviction.Class) Kind {
+	const most = eviction.MaxClasses - 1 // the empty prefix is always a class
 	k := Kind{Type: "classes", Separator: ";",
 		Limit: fmt.Sprintf("up to %d, prefix=rank or prefix=rank,quota each; rank is %s", most, strings.Join(ranks, ", "))}
 	has := func(prefix string) bool {
-		return slices.ContainsFunc(*p, func(c engine.Class) bool { return c.Prefix == prefix })
+		return slices.ContainsFunc(*p, func(c eviction.Class) bool { return c.Prefix == prefix })
 	}
-	return list(k, p, func(item string) (engine.Class, string, error) {
+	return list(k, p, func(item string) (eviction.Class, string, error) {
 		class, shown, err := parseClass(item)
 		switch {
 		case err != nil:
@@ -86,7 +86,7 @@ func classes(p *[]engine.Class) Kind {
 }
 
 // parseClass reads one item. The prefix may contain "=".
-func parseClass(item string) (class engine.Class, shown string, err error) {
+func parseClass(item string) (class eviction.Class, shown string, err error) {
 	at := strings.LastIndexByte(item, '=')
 	if at < 0 {
 		return class, "", fmt.Errorf("class %q has no rank; write prefix=rank or prefix=rank,quota, for example session:=high,512mb", item)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/diagnostics"
+	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/ring"
@@ -51,8 +52,8 @@ type Values struct {
 	WholeProcess bool
 	MaxValue     int
 	Policy       string
-	Classes      []engine.Class
-	Eviction     engine.Custom
+	Classes      []eviction.Class
+	Eviction     eviction.Policy
 
 	Password                         string
 	Users                            []string

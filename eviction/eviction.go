@@ -1,0 +1,98 @@
+// Package eviction declares the types with which a program controls what leaves a full
+// cache: classes of keys for the policy "priority", and the interface of a custom policy.
+// Both ringcache.Options and local.Options take them. The package contains no code.
+//
+// Entries are stored in segments. When memory is needed, the cache picks a segment and
+// decides for each entry in it whether the entry stays.
+package eviction
+
+// Limits of classes.
+const (
+	// MaxClasses is the maximum number of classes, including the default class.
+	MaxClasses = 8
+	// MaxRank bounds Class.Rank in both directions.
+	MaxRank = 100
+)
+
+// Class is a group of keys under the policy "priority". When memory is needed, classes
+// over their quota are evicted first, lowest rank first, and then the other classes in the
+// same order. Within a class, s3fifo decides. A quota is not a cap: a class may use all
+// memory that nobody else needs.
+type Class struct {
+	Prefix string // up to 256 bytes; the longest match wins; "" is the default class
+	Rank   int    // -MaxRank to MaxRank; higher ranks stay longer; keys without a class have 0
+	Quota  int64  // bytes per node or local cache, counted as in ClassStats.Bytes; 0 = none
+}
+
+// ClassStats are the figures of a class.
+type ClassStats struct {
+	Class
+	Bytes   int64 // keys, values and overhead of its entries
+	Evicted int64 // entries removed to make room
+}
+
+// Policy is a custom eviction policy. It is asked about writes and, when memory is needed,
+// about segments and the entries of the chosen one. It is never called for reads.
+//
+// Its methods are called from many goroutines, under a lock of the cache: they must be
+// quick, must not block and must not call the cache. Their arguments are valid during the
+// call only. A panic is recovered and counted (PolicyFaults in the statistics): the write
+// then gets class 0, the segment is evicted first, the entry is dropped.
+//
+// The memory limit overrides the policy: after 16 segments in a row have freed nothing,
+// the next one is evicted without asking.
+type Policy interface {
+	// Class returns the class of an entry that is being written; it is clamped to the
+	// range 0 to MaxClasses-1. All entries of a segment have the same class. An entry
+	// keeps its class until it is written again or demoted.
+	Class(w Write) int
+	// Score orders segments: the lowest score is evicted next, the older one on a tie.
+	Score(g Segment) int64
+	// Judge decides about one entry of the segment that is being evicted.
+	Judge(r Record) Verdict
+}
+
+// Verdict is what becomes of an entry.
+type Verdict uint8
+
+const (
+	// Drop evicts the entry.
+	Drop Verdict = iota
+	// Keep moves the entry to the newest segment of its class and resets its read count.
+	Keep
+	// Demote is Keep in the class below, if there is one. When the segments of both
+	// classes are full, an entry may stay in its class, or follow others into the lower one.
+	Demote
+)
+
+// Write is an entry that is being written.
+type Write struct {
+	Key      []byte // valid during the call
+	Size     int    // bytes of the value
+	Deadline int64  // absolute ms, 0 = none
+	Now      int64  // ms
+}
+
+// Segment is a run of entries of one class that were written, or kept, one after another.
+type Segment struct {
+	Class    int
+	Age      uint64 // segments that the whole cache has begun since this one
+	Entries  int    // live entries
+	Bytes    int64  // memory that it takes
+	Volatile int    // entries with a deadline
+	Soonest  int64  // lower bound of its deadlines; 0 = there are none
+	Latest   int64  // upper bound of its deadlines; 0 = there are none
+	Now      int64  // ms
+}
+
+// Record is an entry of the segment that is being evicted.
+type Record struct {
+	Key        []byte // valid during the call
+	Size       int    // bytes of the value
+	Class      int
+	Reads      int   // accesses since it was written or last kept, 3 at most
+	LastAccess int64 // ms, in whole seconds; wraps after 17 minutes
+	Deadline   int64 // absolute ms, 0 = none
+	Now        int64 // ms
+	Pressure   int   // segments that this eviction has tried without freeing memory: 0 to 15
+}
