@@ -30,7 +30,7 @@ const (
 // arena hands out blocks of one reservation: index pages, ghost tables, runs of
 // blocks for segments and for large values. A run lies within one chunk, so a
 // mask of 64 bits describes it. It does not count against the limit: whoever
-// takes blocks has reserved their bytes before (memory.go), and more blocks
+// takes blocks has reserved their bytes before (evict.go), and more blocks
 // exist than any limit allows.
 type arena struct {
 	mem        backing
@@ -133,9 +133,9 @@ func (a *arena) reset() {
 // reach is the most bytes that the arena can hold.
 func (a *arena) reach() int64 { return int64(len(a.free)-1) << a.chunkShift }
 
-// takeRun takes want contiguous blocks for records of size bytes, or where no chunk has as
-// many in a row the most that one has, without those at their end that no whole record
-// needs; got is 0 if not even one record fits.
+// takeRun takes want contiguous blocks for records of size bytes. If no chunk has that many,
+// it takes the longest run there is, cut to whole records. got is 0 if not even one record
+// fits.
 func (a *arena) takeRun(want, size int) (block uint32, got int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -218,10 +218,8 @@ func (a *arena) chunksFor(limit int64) int {
 	return int((limit+1<<a.chunkShift-1)>>a.chunkShift) + 1
 }
 
-// provide makes sure that there is memory for every chunk that may be open, and
-// for the first n, where it has to be asked for before it is touched (see
-// backing.reserve). As long as chunks are opened from the lowest on, none
-// beyond that number ever is.
+// provide reserves file space for all chunks that may be open, and for the first n at least
+// (see backing.reserve). Chunks are opened lowest first, so no other is ever touched.
 func (a *arena) provide(n int) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -293,8 +291,8 @@ func (a *arena) file(c int) {
 	}
 }
 
-// trim returns the memory of empty chunks to the system, except a part of what
-// is used, which will soon be used again. Who wants blocks waits for one chunk.
+// trim returns empty chunks to the system, except for a few that will soon be needed again. It
+// holds the arena's lock for one chunk at a time.
 func (a *arena) trim(used int64) {
 	a.huge.Lock()
 	defer a.huge.Unlock()
@@ -320,10 +318,9 @@ func (a *arena) trim(used int64) {
 	}
 }
 
-// dry returns the memory of free blocks between others to the system, for a
-// limit that was lowered: more chunks may be in use in part than it allows. They
-// empty in time, since runs are taken where the least is free.
-func (a *arena) dry() {
+// releaseGaps returns the free blocks of partly used chunks to the system, while more chunks
+// are open than a lowered limit allows. Best fit empties those chunks over time.
+func (a *arena) releaseGaps() {
 	a.huge.Lock()
 	defer a.huge.Unlock()
 	for c := range a.free {
@@ -382,7 +379,13 @@ func (a *arena) pad(n int) int { return (n + 1<<a.unit - 1) &^ (1<<a.unit - 1) }
 func (a *arena) close() (left []byte, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	clear(a.taken) // nothing is left to trim or dry
+	clear(a.taken) // nothing is left to trim
 	a.slack, a.open = 0, 0
 	return a.mem.close()
+}
+
+// free returns a run of blocks to the arena, and its bytes to the limit.
+func (e *Engine) free(block uint32, n int) {
+	e.arena.put(block, n)
+	e.used.Add(-int64(n) << e.arena.blockShift)
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -63,44 +64,30 @@ func (l fileLayout) differs(own fileLayout) string {
 	return ""
 }
 
+// fileHeader is the head of the file, in little-endian order. Its checksum follows it.
 type fileHeader struct {
-	version, state uint32
-	process        uint64
-	layout         fileLayout
-	place, length  uint64
-	sum            uint64
+	Magic              [len(fileMagic)]byte
+	Version, State     uint32
+	Process            uint64
+	Layout             fileLayout
+	_                  uint32
+	Place, Length, Sum uint64 // of the section
 }
 
 func (h *fileHeader) encode() []byte {
-	b := make([]byte, headLen)
-	le := binary.LittleEndian
-	copy(b, fileMagic)
-	le.PutUint32(b[16:], h.version)
-	le.PutUint32(b[20:], h.state)
-	le.PutUint64(b[24:], h.process)
-	for i, v := range h.layout {
-		le.PutUint32(b[32+4*i:], v)
-	}
-	le.PutUint64(b[64:], h.place)
-	le.PutUint64(b[72:], h.length)
-	le.PutUint64(b[80:], h.sum)
-	le.PutUint64(b[88:], sumOf(b[:88]))
-	return b
+	copy(h.Magic[:], fileMagic)
+	b, _ := binary.Append(nil, binary.LittleEndian, h) // cannot fail: the size is fixed
+	return binary.LittleEndian.AppendUint64(b, sumOf(b))
 }
 
 func (h *fileHeader) decode(b []byte) error {
-	le := binary.LittleEndian
+	n, err := binary.Decode(b, binary.LittleEndian, h)
 	switch {
-	case len(b) < headLen || string(b[:16]) != fileMagic:
+	case err != nil || len(b) < headLen || string(h.Magic[:]) != fileMagic:
 		return errTruncated
-	case le.Uint64(b[88:]) != sumOf(b[:88]):
+	case binary.LittleEndian.Uint64(b[n:]) != sumOf(b[:n]):
 		return errors.New("its head is damaged")
 	}
-	h.version, h.state, h.process = le.Uint32(b[16:]), le.Uint32(b[20:]), le.Uint64(b[24:])
-	for i := range h.layout {
-		h.layout[i] = le.Uint32(b[32+4*i:])
-	}
-	h.place, h.length, h.sum = le.Uint64(b[64:]), le.Uint64(b[72:]), le.Uint64(b[80:])
 	return nil
 }
 
@@ -130,8 +117,8 @@ func openArenaFile(path string) (*arenaFile, error) {
 		if errors.Is(err, errLocked) {
 			var h fileHeader
 			who := "another process"
-			if h.decode(af.head()) == nil && h.process != 0 {
-				who = fmt.Sprintf("process %d", h.process)
+			if h.decode(af.head()) == nil && h.Process != 0 {
+				who = fmt.Sprintf("process %d", h.Process)
 			}
 			err = fmt.Errorf("%w: arena file: %s is in use by %s: end it, or give this one another directory", errs.ErrConfig, path, who)
 		} else {
@@ -160,7 +147,7 @@ func (af *arenaFile) mark(h fileHeader) error {
 
 // markSoon writes the head.
 func (af *arenaFile) markSoon(h fileHeader) error {
-	h.version, h.process = fileVersion, uint64(os.Getpid())
+	h.Version, h.Process = fileVersion, uint64(os.Getpid())
 	_, err := af.f.WriteAt(h.encode(), 0)
 	return err
 }
@@ -180,17 +167,17 @@ func (af *arenaFile) section(own fileLayout) ([]byte, error) {
 	if err := h.decode(b); err != nil {
 		return nil, err
 	}
-	if h.version != fileVersion {
-		return nil, fmt.Errorf("it has version %d, this process reads %d", h.version, fileVersion)
+	if h.Version != fileVersion {
+		return nil, fmt.Errorf("it has version %d, this process reads %d", h.Version, fileVersion)
 	}
-	switch h.state {
+	switch h.State {
 	case stateClean:
 	case stateDiscarded:
 		return nil, errDiscarded
 	default:
-		return nil, fmt.Errorf("the process before (%d) did not end cleanly", h.process)
+		return nil, fmt.Errorf("the process before (%d) did not end cleanly", h.Process)
 	}
-	if d := h.layout.differs(own); d != "" {
+	if d := h.Layout.differs(own); d != "" {
 		return nil, errors.New(d)
 	}
 	st, err := af.f.Stat()
@@ -198,21 +185,21 @@ func (af *arenaFile) section(own fileLayout) ([]byte, error) {
 		return nil, err
 	}
 	size := uint64(st.Size())
-	if h.length > maxSection || h.place > size || h.length > size-h.place {
+	if h.Length > maxSection || h.Place > size || h.Length > size-h.Place {
 		return nil, errTruncated
 	}
-	section := make([]byte, h.length)
-	if _, err := af.f.ReadAt(section, int64(h.place)); err != nil {
+	section := make([]byte, h.Length)
+	if _, err := af.f.ReadAt(section, int64(h.Place)); err != nil {
 		return nil, err
 	}
-	if sumOf(section) != h.sum {
+	if sumOf(section) != h.Sum {
 		return nil, errMeta
 	}
 	return section, nil
 }
 
-// holdsNothing says whether the file is as short as one that a process has begun and
-// not marked. Longer ones that begin with zeros are somebody's: images of disks do.
+// holdsNothing reports whether the file is short enough to be an unfinished arena. A longer
+// file that begins with zeros, such as a disk image, belongs to somebody else.
 func (af *arenaFile) holdsNothing() bool {
 	st, err := af.f.Stat()
 	return err == nil && st.Size() <= fileHead
@@ -232,19 +219,18 @@ func (a *arena) chunkAt(c int) []byte {
 
 func (a *arena) placeOf(c int) int64 { return fileHead + int64(c)<<a.chunkShift }
 
-// load brings the chunks of an image into memory, if they are not there
-// already, and checks them. Memory that is the file is read by copies all the same:
-// to touch each page of a mapping costs more, and can wait for who uses it.
+// load reads the chunks of an image and verifies their checksums. A file that is mapped is
+// read into a buffer all the same: that is cheaper than faulting in every page.
 func (af *arenaFile) load(a *arena, chunks []keptChunk) error {
 	if !af.live {
-		a.widenFor(chunks)
+		a.makeHugeFor(chunks)
 	}
-	spare := sync.Pool{New: func() any { b := make([]byte, 1<<a.chunkShift); return &b }}
+	buffers := sync.Pool{New: func() any { b := make([]byte, 1<<a.chunkShift); return &b }}
 	return eachChunk(chunks, nil, func(c *keptChunk) error {
 		var b []byte
 		if af.live {
-			p := spare.Get().(*[]byte)
-			defer spare.Put(p)
+			p := buffers.Get().(*[]byte)
+			defer buffers.Put(p)
 			b = *p
 		} else {
 			b = a.chunkAt(c.index)
@@ -304,10 +290,5 @@ func eachChunk(chunks []keptChunk, until <-chan struct{}, fn func(c *keptChunk) 
 		})
 	}
 	wg.Wait()
-	for _, err := range faults {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(faults...)
 }

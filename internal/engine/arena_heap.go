@@ -57,3 +57,7 @@ func (b *backing) close() (left []byte, err error) {
 }
 
 func unmap([]byte) {}
+
+func (b *backing) collapse(int, int) bool { return false }
+
+func (b *backing) resident(int, int) int { return 0 }

@@ -13,7 +13,7 @@ type Attachment struct {
 	// Entries and Bytes (of the arena) were taken over; entries that expired
 	// meanwhile are counted until they are met.
 	Entries, Bytes int64
-	// Note is CloseOptions.Note of the process before.
+	// Note is CloseOptions.Note of the previous process.
 	Note []byte
 	// Stopped is when it ended, in ms.
 	Stopped int64
@@ -34,10 +34,6 @@ type Attachment struct {
 // Attachment returns what New found in Options.File.
 func (e *Engine) Attachment() Attachment { return e.found }
 
-// Seed returns the seed of the hash: Options.Seed, or that of the process whose
-// entries were taken over.
-func (e *Engine) Seed() uint64 { return e.seed }
-
 // openFile opens and locks the file before the arena is laid out.
 func (e *Engine) openFile(path string) (err error) {
 	if path == "" {
@@ -51,7 +47,7 @@ func (e *Engine) openFile(path string) (err error) {
 	return nil
 }
 
-// attach takes over what the process before left in the file, or says why it
+// attach takes over what the previous process left in the file, or says why it
 // cannot. When it returns, the file is marked as in use. Nothing else runs yet.
 func (e *Engine) attach() error {
 	if e.file == nil {
@@ -75,7 +71,7 @@ func (e *Engine) attach() error {
 	if im == nil || !e.file.live {
 		err = e.file.f.Truncate(fileHead)
 	}
-	if err = errors.Join(err, e.file.mark(fileHeader{state: stateInUse, layout: e.layout()})); err != nil {
+	if err = errors.Join(err, e.file.mark(fileHeader{State: stateInUse, Layout: e.layout()})); err != nil {
 		return fmt.Errorf("engine: %w: arena file: %w", errs.ErrConfig, err)
 	}
 	if err := e.arena.provide(0); err != nil {
@@ -125,18 +121,18 @@ func (e *Engine) resume(im *image) {
 	}
 	for i := range e.shards {
 		s := &e.shards[i]
-		s.name()
-		e.found.Entries += s.keys.Load()
+		s.restoreOwners()
+		e.found.Entries += s.keys
 	}
 	e.found.Bytes, e.found.Note, e.found.Stopped = e.used.Load(), im.note, im.stop
 	if used := e.used.Load(); used > e.ceiling.Load() {
 		e.ceiling.Store(used) // a lower limit than before: the rest leaves in steps
-		e.settle(e.policy.Load())
+		e.enforceLimit(e.policy.Load())
 	}
 }
 
-// name writes whom each block of a segment belongs to, which is not kept.
-func (s *shard) name() {
+// restoreOwners rebuilds the map from blocks to segments, which is not stored.
+func (s *shard) restoreOwners() {
 	for id := range s.segs {
 		g := &s.segs[id]
 		for i := range g.blocks {
@@ -171,11 +167,10 @@ func (e *Engine) Close() error {
 	return err
 }
 
-// CloseWith ends sweep and cleaner, switches every serving bit off and frees all
-// entries; with Options.File it leaves them there for the next New. Later calls
-// of Lock, Get, Set and Delete report errs.ErrClosed, and further calls of Close
-// wait for the end of the first one and do nothing. After an error the engine is closed all the same, and the next
-// New starts empty.
+// CloseWith stops sweeper and cleaner, clears all serving bits and frees the entries, or
+// leaves them in Options.File for the next New. Afterwards Lock, Get, Set and Delete report
+// errs.ErrClosed. Further calls wait for the first one and do nothing. After an error the
+// engine is closed too, and the next New starts empty.
 func (e *Engine) CloseWith(o CloseOptions) (Kept, error) {
 	if e.closed.Swap(true) {
 		<-e.ended
@@ -183,8 +178,7 @@ func (e *Engine) CloseWith(o CloseOptions) (Kept, error) {
 	}
 	defer close(e.ended)
 	close(e.stop)
-	<-e.swept
-	<-e.cleaned
+	e.background.Wait()
 	e.clearing.Lock()
 	defer e.clearing.Unlock()
 	e.limitMu.Lock() // a change of the limit gives memory back, also of chunks that are written now
@@ -196,13 +190,14 @@ func (e *Engine) CloseWith(o CloseOptions) (Kept, error) {
 		s.feeds = nil
 		var rest []uint16 // entries of slots that are not served
 		for j := range s.slots {
-			if !s.served(j) && s.slots[j].keys.Load() > 0 && (o.Served == nil || !o.Served(s.slotNumber(j))) {
+			if !s.served(j) && s.slots[j].keys > 0 && (o.Served == nil || !o.Served(s.slotNumber(j))) {
 				rest = append(rest, s.slotNumber(j))
 			}
 			s.mark(j, cellServing, false)
 		}
 		if !keep {
-			s.clear()
+			_, all := s.detach()
+			s.discard(all)
 		}
 		s.unlock()
 		for _, slot := range rest {
@@ -219,7 +214,7 @@ func (e *Engine) CloseWith(o CloseOptions) (Kept, error) {
 		}
 		k, err = e.keep(o)
 	} else if e.file != nil {
-		err = errors.Join(e.file.f.Truncate(fileHead), e.file.mark(fileHeader{state: stateDiscarded, layout: e.layout()}))
+		err = errors.Join(e.file.f.Truncate(fileHead), e.file.mark(fileHeader{State: stateDiscarded, Layout: e.layout()}))
 	}
 	// Nothing is reachable now: every index is empty and stays so, because
 	// writes are refused under the lock.
@@ -262,9 +257,9 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 	for i := range e.shards {
 		s := &e.shards[i]
 		s.mu.Lock()
-		k.Entries += s.keys.Load()
+		k.Entries += s.keys
 		s.encode(&body)
-		s.forget()
+		s.detach()
 		s.unlock()
 	}
 	k.Bytes = e.used.Load()
@@ -280,7 +275,7 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 	}
 	// The mark is not waited for: if a loss of power leaves it on the disk
 	// without the rest, the checksums tell.
-	h := fileHeader{state: stateClean, layout: layout, place: uint64(place), length: uint64(len(section.b)), sum: sumOf(section.b)}
+	h := fileHeader{State: stateClean, Layout: layout, Place: uint64(place), Length: uint64(len(section.b)), Sum: sumOf(section.b)}
 	if err = e.file.markSoon(h); err != nil {
 		return Kept{}, err
 	}

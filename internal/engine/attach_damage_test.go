@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
@@ -32,17 +33,14 @@ func TestAttachDamagedAnywhere(t *testing.T) {
 		if err := h.decode(good); err != nil {
 			t.Fatal(err)
 		}
-		end := int(h.place + h.length)
+		end := int(h.Place + h.Length)
 		r := rand.New(rand.NewPCG(7, 7))
-		whole, files := 0, 60
-		if raceEnabled {
-			files = 16
-		}
+		whole, files := 0, sized(16, 60)
 		for i := range files {
 			b := bytes.Clone(good)
-			at := []int{r.IntN(headLen), headLen + r.IntN(fileHead-headLen), fileHead + r.IntN(int(h.place)-fileHead), int(h.place) + r.IntN(int(h.length))}[i%4]
+			at := []int{r.IntN(headLen), headLen + r.IntN(fileHead-headLen), fileHead + r.IntN(int(h.Place)-fileHead), int(h.Place) + r.IntN(int(h.Length))}[i%4]
 			if i%8 == 3 { // seed and counts, of which any value could be right
-				at = int(h.place) + r.IntN(30)
+				at = int(h.Place) + r.IntN(30)
 			}
 			if i%3 == 0 {
 				b = b[:at]
@@ -102,8 +100,8 @@ func TestSecondCloseWaitsForTheFirst(t *testing.T) {
 		}
 		b, err := os.ReadFile(path)
 		var h fileHeader
-		if err = errors.Join(err, h.decode(b)); err != nil || h.state != stateClean {
-			t.Errorf("the file is in state %d, %v", h.state, err)
+		if err = errors.Join(err, h.decode(b)); err != nil || h.State != stateClean {
+			t.Errorf("the file is in state %d, %v", h.State, err)
 		}
 	})
 	for range 100 {
@@ -117,11 +115,7 @@ func TestSecondCloseWaitsForTheFirst(t *testing.T) {
 // may wait for that, whether Close comes before the limit is lowered or meanwhile.
 func TestLimitOfAClosedEngine(t *testing.T) {
 	for where, dir := range fileDirs(t) {
-		rounds := 6
-		if raceEnabled {
-			rounds = 2
-		}
-		for round := range rounds {
+		for round := range sized(2, 6) {
 			path := filepath.Join(dir, "arena")
 			e := reopen(t, path, Options{Now: newClock().now, MaxBytes: 16 << 20, Shards: 4})
 			for i := range scale(20_000) {
@@ -165,5 +159,24 @@ func TestLimitOfAClosedEngine(t *testing.T) {
 				t.Errorf("%s: after Close: %v", where, err)
 			}
 		}
+	}
+}
+
+func TestDamagedFileChargesNoClass(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "arena")
+	o := Options{Now: newClock().now, MaxBytes: 1 << 20, Policy: "priority", Classes: []eviction.Class{{Prefix: "key"}}}
+	e := reopen(t, path, o)
+	mustSet(t, e, 1, keyFor(1), nil, 0)
+	mustClose(t, e)
+	b, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b[fileHead+9000]++
+	if err := os.WriteFile(path, b, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if st := reopen(t, path, o).Stats(); st.Keys != 0 || st.Classes[1].Bytes != 0 {
+		t.Errorf("%d keys, classes %+v", st.Keys, st.Classes)
 	}
 }

@@ -112,7 +112,7 @@ func holds(t *testing.T, e *Engine, all map[string]stored, now int64) {
 func TestAttach(t *testing.T) {
 	for where, dir := range fileDirs(t) {
 		t.Run(where, func(t *testing.T) {
-			path, n := filepath.Join(dir, "arena"), scale(40_000)
+			path, n := filepath.Join(dir, "arena"), scale(sized(15_000, 40_000))
 			c := newClock()
 			o := Options{Now: c.now, MaxBytes: 64 << 20, Shards: 8}
 			e := reopen(t, path, o)
@@ -307,14 +307,14 @@ func TestAttachRefused(t *testing.T) {
 			want   string
 		}{
 			"head":           {damage: func(b []byte) []byte { b[40]++; return b }, want: "head is damaged"},
-			"version":        {damage: head(func(h *fileHeader) { h.version++ }), want: "version 2"},
-			"byte order":     {damage: head(func(h *fileHeader) { h.layout[0] = 0x01020304 }), want: "byte order"},
-			"no clean end":   {damage: head(func(h *fileHeader) { h.state = stateInUse }), want: "did not end cleanly"},
+			"version":        {damage: head(func(h *fileHeader) { h.Version++ }), want: "version 2"},
+			"byte order":     {damage: head(func(h *fileHeader) { h.Layout[0] = 0x01020304 }), want: "byte order"},
+			"no clean end":   {damage: head(func(h *fileHeader) { h.State = stateInUse }), want: "did not end cleanly"},
 			"section":        {damage: func(b []byte) []byte { b[place+100]++; return b }, want: "damaged"},
 			"content":        {damage: func(b []byte) []byte { b[fileHead+9000]++; return b }, want: "content is damaged"},
 			"cut in section": {damage: func(b []byte) []byte { return b[:place+10] }, want: "truncated"},
-			"cut in content": {damage: head(func(h *fileHeader) { h.place = 1 << 40 }), want: "truncated"},
-			"huge section":   {damage: head(func(h *fileHeader) { h.length = 1 << 60 }), want: "truncated"},
+			"cut in content": {damage: head(func(h *fileHeader) { h.Place = 1 << 40 }), want: "truncated"},
+			"huge section":   {damage: head(func(h *fileHeader) { h.Length = 1 << 60 }), want: "truncated"},
 			"cut in head":    {damage: func(b []byte) []byte { return b[:50] }, want: "truncated"},
 			"shards":         {o: func(o *Options) { o.Shards = 4 }, want: "another layout: shards 2, here 4"},
 			"blocks":         {o: func(o *Options) { o.MaxBytes = 128 << 10 }, want: "bytes of a block"},

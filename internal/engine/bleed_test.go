@@ -196,7 +196,7 @@ func TestOverwritingTenThousandKeysStaysWithinTheLimit(t *testing.T) {
 	e, _ := newTest(t, Options{MaxBytes: limit})
 	r := rand.New(rand.NewPCG(1, 3))
 	value := make([]byte, 200)
-	for range scale(2_000_000) {
+	for range scale(sized(300_000, 2_000_000)) {
 		k := r.IntN(10_000)
 		mustSet(t, e, slotFor(k), keyFor(k), value[:r.IntN(200)], 0)
 		if used := e.used.Load(); used > limit {
@@ -212,7 +212,7 @@ func TestOverwritingTenThousandKeysStaysWithinTheLimit(t *testing.T) {
 // memcached#689: one large item among a million small ones: out of memory.
 func TestOneLargeItemAmongManySmallOnes(t *testing.T) {
 	oneGoroutine(t)
-	limit := int64(max(4<<20, scale(32<<20)))
+	limit := int64(max(4<<20, scale(sized(8<<20, 32<<20))))
 	e, c := newTest(t, Options{MaxBytes: limit})
 	for i := 0; i%1000 != 0 || e.Stats().Evicted == 0; i++ {
 		mustSet(t, e, slotFor(i), keyFor(i), []byte("small"), 0)
@@ -314,7 +314,7 @@ func TestReservationsNeverOvershoot(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 6 {
 		wg.Go(func() {
-			for range scale(2_000_000) {
+			for range scale(sized(500_000, 2_000_000)) {
 				if !e.tryReserve(part) {
 					continue
 				}

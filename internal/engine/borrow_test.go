@@ -7,7 +7,7 @@ import (
 )
 
 // What a Txn lends may come back as key and value of a write: the write, its
-// event and its pull window see the bytes as they were at the call.
+// event and its import window see the bytes as they were at the call.
 func TestBorrowedKeysAndValuesMayBeWritten(t *testing.T) {
 	oneGoroutine(t)
 	for _, size := range []int{0, 1, 5, 40, 3000, 20_000} {
@@ -21,7 +21,7 @@ func TestBorrowedKeysAndValuesMayBeWritten(t *testing.T) {
 }
 
 func testBorrowed(t *testing.T, e *Engine, size int, full bool) {
-	f := subscribe(t, e, 1, nil, 1<<14)
+	f := subscribe(t, e, 1, 1<<14)
 	name := []byte("the name of another key")
 	value := append(append([]byte(nil), name...), bytes.Repeat([]byte("v"), size)...)
 	n := len(name)
@@ -87,7 +87,7 @@ func TestLentValuesDoNotMoveWhenAnEraEnds(t *testing.T) {
 			}
 			mustSet(t, e, 1, keyFor(j), values[j], 0)
 		}
-		c.add(eraMost + 2000)
+		c.add(maxEra + 2000)
 		tx := e.LockAny(1)
 		it, ok := tx.Peek(keyFor(i))
 		err := tx.Set([]byte("copy"), it.Value, tx.Now()+1000)

@@ -28,14 +28,14 @@ func (a *arena) takeChain(n int) uint32 {
 	return first
 }
 
-// fillable is how many bytes n blocks hold in the worst case: every block a run
-// of its own.
+// chainBlocks is how many blocks n bytes need in the worst case, when every block is a run of
+// its own.
 func (a *arena) chainBlocks(n int) int {
 	room := a.blockBytes - headBytes
 	return max(1, (n+room-1)/room)
 }
 
-// write fills the chain with parts one after the other.
+// writeChain fills the chain with parts, one after another.
 func (a *arena) writeChain(block uint32, parts ...[]byte) {
 	run, off := a.run(block)
 	for _, b := range parts {

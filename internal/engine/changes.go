@@ -7,7 +7,7 @@ import "sync/atomic"
 // that arrive from other nodes are no changes. When two nodes have served a slot without
 // knowing of each other, each side's log says which entries of the other are out of date.
 //
-// Keys are listed only on request (ListChanges) and in slots with a pull window. At all
+// Keys are listed only on request (ListChanges) and in slots with an import window. At all
 // other times a change costs one store: the time of the slot's latest unlisted change.
 
 const (
@@ -95,10 +95,10 @@ func (e *Engine) ListChanges(on bool) { e.logs.listing.Store(on) }
 // Listed returns how many keys are listed, how many fit, and how many changes were made
 // while listing since the start.
 func (e *Engine) Listed() (keys, most int64, changes uint64) {
-	return e.logs.keys.Load(), e.listMost(), e.logs.notes.Load()
+	return e.logs.keys.Load(), e.listCapacity(), e.logs.notes.Load()
 }
 
-func (e *Engine) listMost() int64 {
+func (e *Engine) listCapacity() int64 {
 	return min(max(e.limit.Load()/listShare/ChangeBytes, minListed), maxListed)
 }
 
@@ -116,7 +116,7 @@ func (s *shard) changed(slot uint16, key []byte, written bool) {
 func (s *shard) note(i int, key []byte, written bool) {
 	e := s.e
 	if !e.logs.listing.Load() && s.cells[i].Load()&cellWindow == 0 {
-		if s.log.unlisted[i] = e.recent(); e.paced {
+		if s.log.unlisted[i] = e.recent(); e.hasSweeper {
 			s.log.unlisted[i] += clockLag
 		}
 		return
@@ -132,7 +132,7 @@ func (s *shard) note(i int, key []byte, written bool) {
 func (s *shard) list(i int, c Change) {
 	was, known := s.log.listed[i][c.Print]
 	if !known {
-		if s.e.logs.keys.Load() >= s.e.listMost() {
+		if s.e.logs.keys.Load() >= s.e.listCapacity() {
 			s.log.unlisted[i] = max(s.log.unlisted[i], c.At)
 			return
 		}
@@ -200,7 +200,7 @@ func (e *Engine) AddChanges(slot uint16, c Changes) {
 	}
 }
 
-// TrimChanges makes the changes before a time unlisted, except in slots with a pull window.
+// TrimChanges makes the changes before a time unlisted, except in slots with an import window.
 func (e *Engine) TrimChanges(before int64) {
 	for slot := uint16(0); slot < Slots && e.logs.keys.Load() > 0; slot++ {
 		s, st := e.at(slot)
@@ -227,50 +227,4 @@ func (s *shard) trim(i int, before int64) {
 	if len(keys) == 0 {
 		s.log.listed[i] = nil
 	}
-}
-
-// RemoveIf removes the entries of a slot for whose Print gone returns true, and counts them.
-// Their keys stay untouched, so the slot's window may bring other values for them. gone runs
-// under the shard lock.
-func (e *Engine) RemoveIf(slot uint16, gone func(print uint32) bool) int {
-	return e.removeIn(slot, 0, scanEnd, false, func(_ *shard, print uint32) bool { return gone(print) })
-}
-
-// RemoveOlder removes the entries that no client is known to have written since a time, in a
-// part of a slot: keys are spread at random between 0 and 1.
-func (e *Engine) RemoveOlder(slot uint16, since int64, from, to float64) int {
-	now := e.now()
-	return e.removeIn(slot, uint64(from*scanEnd), uint64(min(to, 1)*scanEnd), true, func(s *shard, print uint32) bool {
-		return s.log.listed == nil || timeOf(s.log.listed[e.place(slot)][print].written, now) < since
-	})
-}
-
-// removeIn walks a slot between two positions in short holds, as DropSlot does.
-func (e *Engine) removeIn(slot uint16, at, end uint64, touch bool, gone func(s *shard, print uint32) bool) (removed int) {
-	s, st := e.at(slot)
-	slot &= Slots - 1
-	var some []found
-	for at < end {
-		some = some[:0]
-		s.mu.Lock()
-		if st.keys.Load() == 0 {
-			at = end
-		}
-		for homes := 0; homes < holdHomes && len(some) < holdRecords && at < end; homes++ {
-			at, _ = s.fromHome(slot, at, func(l loc, r record, h uint64) {
-				if h>>32 < end && gone(s, Print(s.key(r))) {
-					some = append(some, found{l, h})
-				}
-			})
-		}
-		s.mark(e.place(slot), cellWindow, touch && st.win != nil)
-		for _, f := range some {
-			s.remove(st, slot, f.h, f.l, byInvalidation)
-		}
-		s.mark(e.place(slot), cellWindow, st.win != nil)
-		removed += len(some)
-		s.unlock()
-		s.mu.letIn()
-	}
-	return removed
 }

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"math/bits"
 
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/invariant"
@@ -18,7 +17,7 @@ const (
 
 // sampleCheck verifies the shard now and then; the shard lock is held.
 func (s *shard) sampleCheck() {
-	if s.checks++; s.checks%checkEvery == 0 && s.keys.Load() <= checkEntries {
+	if s.checks++; s.checks%checkEvery == 0 && s.keys <= checkEntries {
 		err := s.verify()
 		invariant.Check(err == nil, "%v", err)
 	}
@@ -42,15 +41,15 @@ func (s *shard) verify() error {
 		if err != nil {
 			return fmt.Errorf("shard %d slot %d: %w", s.id, s.slotNumber(i), err)
 		}
-		if n != st.keys.Load() || bytes != st.bytes.Load() {
+		if n != st.keys || bytes != st.bytes {
 			return fmt.Errorf("shard %d slot %d: counts %d keys and %d bytes, holds %d and %d",
-				s.id, s.slotNumber(i), st.keys.Load(), st.bytes.Load(), n, bytes)
+				s.id, s.slotNumber(i), st.keys, st.bytes, n, bytes)
 		}
 		keys += n
 	}
-	if keys != s.keys.Load() || int(keys) != len(linked) || pages != s.pages {
+	if keys != s.keys || int(keys) != len(linked) || pages != s.pages {
 		return fmt.Errorf("shard %d: counts %d keys and %d pages, holds %d and %d, links %d",
-			s.id, s.keys.Load(), s.pages, keys, pages, len(linked))
+			s.id, s.keys, s.pages, keys, pages, len(linked))
 	}
 	if keys == 0 && s.e.arenaOf(s) != 0 {
 		return fmt.Errorf("shard %d: is empty and has %d bytes", s.id, s.e.arenaOf(s))
@@ -94,10 +93,10 @@ func (s *shard) verifyPages(linked map[loc]bool) (pages int, err error) {
 }
 
 func (s *shard) verifySlot(st *slotState, slot uint16) (keys, bytes int64, err error) {
-	if st.keys.Load() == 0 {
+	if st.keys == 0 {
 		return 0, 0, nil // a key that is not counted shows in the sum of all
 	}
-	s.step(slot, 0, int(^uint(0)>>1), minTime, func(l loc, r record, h uint64) {
+	s.step(slot, 0, unbounded, minTime, func(l loc, r record, h uint64) {
 		keys++
 		bytes += s.e.arena.chargeOf(r)
 		if r.lo&deadBit != 0 {
@@ -125,7 +124,7 @@ func (s *shard) verifySlot(st *slotState, slot uint16) (keys, bytes int64, err e
 }
 
 func (s *shard) verifySegments(linked map[loc]bool) error {
-	var live, dead, vols, records, spareVols int64
+	var live, dead, vols, records, replicaVols int64
 	var bytes [queues]int64
 	var blocks [queues][lanes]uint32
 	var charged [eviction.MaxClasses]int64
@@ -153,8 +152,8 @@ func (s *shard) verifySegments(linked map[loc]bool) error {
 			seg.count++
 			if r.form() != formNone {
 				seg.vols++
-				if s.slot(r.slot()).spare {
-					spareVols++
+				if s.slot(r.slot()).replica {
+					replicaVols++
 				}
 				if d := s.deadline(r); d < g.soonest && !(s.walkSeg == uint32(id)) || d > g.latest {
 					return fmt.Errorf("segment %d: a deadline of %d is not within %d and %d", id, d, g.soonest, g.latest)
@@ -175,10 +174,10 @@ func (s *shard) verifySegments(linked map[loc]bool) error {
 		blocks[g.queue][g.lane] += g.blocks
 	}
 	for i := range s.slots {
-		spareVols -= int64(s.slots[i].spareVols)
+		replicaVols -= int64(s.slots[i].replicaVols)
 	}
-	if spareVols != 0 {
-		return fmt.Errorf("%d more entries of spare slots have a deadline than are counted", spareVols)
+	if replicaVols != 0 {
+		return fmt.Errorf("%d more entries of replica slots have a deadline than are counted", replicaVols)
 	}
 	if live != s.live || dead != s.dead || vols != s.vols || records != int64(len(linked)) || full != s.full {
 		return fmt.Errorf("%d live, %d dead bytes, %d with a deadline, %d records in %d segments; counted %d, %d, %d, %d, %d",
@@ -195,34 +194,25 @@ func (s *shard) verifySegments(linked map[loc]bool) error {
 	return nil
 }
 
-// verify compares the chunk masks and sets with the bytes in use; nothing else
-// may run.
-func (a *arena) verify(used int64) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	taken := -1 // block 0
-	slack := 0
-	var filed [chunkBlocks]int
-	for c, m := range a.free {
-		taken += chunkBlocks - bits.OnesCount64(m)
-		bit := uint64(1) << (c % 64)
-		longest := longestOf(m)
-		what := int(a.rows.what[c])
-		if (longest == chunkBlocks) != (a.empty[c/64]&bit != 0) || what != longest%chunkBlocks || what != 0 && a.rows.of[what][c/64]&bit == 0 {
-			return fmt.Errorf("chunk %d is in the wrong set", c)
+// eachPage calls fn for every page of the shard.
+func (s *shard) eachPage(fn func(block uint32)) {
+	var last uint32
+	for i := range s.slots {
+		st := &s.slots[i]
+		dir := st.dir.Load()
+		if dir == nil {
+			block := s.blockAt(i)
+			if block != 0 && block != last {
+				fn(block)
+			}
+			last = block
+			continue
 		}
-		if a.taken[c/64]&bit != 0 {
-			slack++
-		}
-		filed[what]++
-	}
-	for n, want := range filed[1:] {
-		if a.rows.n[n+1] != want {
-			return fmt.Errorf("%d chunks with a longest run of %d, counted as %d", want, n+1, a.rows.n[n+1])
+		last = 0
+		for j, b := range dir.pages {
+			if j == 0 || b != dir.pages[j-1] {
+				fn(b & cellBlock)
+			}
 		}
 	}
-	if int64(taken)<<a.blockShift != used || slack != a.slack {
-		return fmt.Errorf("%d blocks are taken for %d bytes; slack %d is counted as %d", taken, used, slack, a.slack)
-	}
-	return nil
 }

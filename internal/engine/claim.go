@@ -53,7 +53,7 @@ func (t *Txn) room(n *Need) int64 {
 	a := &t.s.e.arena
 	segments := min(n.records, len(t.s.open)*buckets)
 	leastKeys := a.blockBytes / bucketBytes * ways / 4 // of an index page
-	pages := min(n.records, (int(t.st.keys.Load())+n.records)/leastKeys) + 2
+	pages := min(n.records, (int(t.st.keys)+n.records)/leastKeys) + 2
 	return (n.bytes>>a.blockShift + int64(segments+pages)) << a.blockShift
 }
 

@@ -99,11 +99,11 @@ func (t *classTable) identity() uint64 {
 
 // level orders classes: that with the lowest gives memory first.
 func (t *classTable) level(c int) int {
-	if k := &t.list[c]; k.Quota == 0 || t.use[c].bytes.Load() <= k.Quota {
+	k := &t.list[c]
+	if k.Quota == 0 || t.use[c].bytes.Load() <= k.Quota {
 		return k.Rank + 2*eviction.MaxRank + 1
-	} else {
-		return k.Rank
 	}
+	return k.Rank
 }
 
 // lowest returns the class among those of a mask that gives memory first.
@@ -181,7 +181,7 @@ func (s *shard) victimOf(class int) uint32 {
 	var oldest [queues]uint32
 	for id := range s.segs {
 		g := &s.segs[id]
-		if g.blocks == 0 || classOfLane(g.lane) != class || s.onlyKeeps(uint32(id)) {
+		if g.blocks == 0 || classOfLane(g.lane) != class || s.holdsOnlyReplaced(uint32(id)) {
 			continue
 		}
 		bytes[g.queue] += s.heldBy(g)
@@ -195,9 +195,9 @@ func (s *shard) victimOf(class int) uint32 {
 	return oldest[main]
 }
 
-// lower evicts from another shard whose class to give memory next is below all
+// evictLowerClass evicts from another shard whose class to give memory next is below all
 // classes of this one, if the lock of one is free.
-func (s *shard) lower(p *policy, now int64) bool {
+func (s *shard) evictLowerClass(p *policy, now int64) bool {
 	t := s.e.classes
 	if t == nil || t.custom != nil {
 		return false
@@ -208,12 +208,8 @@ func (s *shard) lower(p *policy, now int64) bool {
 		if o == nil {
 			return false
 		}
-		if o != s && o.mu.TryLock() {
-			done := o.evictSegment(p, now)
-			o.unlock()
-			if done {
-				return true
-			}
+		if o != s && o.tryEvict(p, now) {
+			return true
 		}
 	}
 	return false

@@ -46,7 +46,7 @@ func TestNothingLeavesBelowTheLimit(t *testing.T) {
 			}
 			t.Run(name, func(t *testing.T) {
 				value := make([]byte, tc.value)
-				for range tc.rounds { // those after the first overwrite
+				for range sized(2, tc.rounds) { // those after the first overwrite
 					for i := range tc.keys {
 						mustSet(t, e, slotFor(i%tc.slots), keyFor(i), value[:tc.value-i%8], 0)
 					}
@@ -65,15 +65,15 @@ func TestNothingLeavesBelowTheLimit(t *testing.T) {
 func TestCleanerKeepsRoomAheadOfWriters(t *testing.T) {
 	const limit = 16 << 20
 	e, _ := newTest(t, Options{MaxBytes: limit, Shards: 16})
-	e.jobs = make(chan *shard, aheadJobs) // the cleaner's work is done here, step by step
+	e.jobs = make(chan *shard, cleanerJobs) // the cleaner's work is done here, step by step
 	value := make([]byte, 100)
 	n := 0
 	set := func() {
 		mustSet(t, e, slotFor(n), keyFor(n), value, 0)
 		n++
 	}
-	for !e.pressed.Load() {
-		if set(); len(e.jobs) > 0 && !e.pressed.Load() {
+	for !e.limitReached.Load() {
+		if set(); len(e.jobs) > 0 && !e.limitReached.Load() {
 			t.Fatalf("the cleaner was asked at %d of %d bytes, before the limit was met", e.used.Load(), limit)
 		}
 	}
@@ -81,7 +81,7 @@ func TestCleanerKeepsRoomAheadOfWriters(t *testing.T) {
 	segment := int64(e.shards[0].target(small, 0, 112)) << e.arena.blockShift
 	evicted := func() (sum int64) {
 		for i := range e.shards {
-			sum += e.shards[i].evicted
+			sum += e.shards[i].removed[EventEvict]
 		}
 		return sum
 	}
@@ -94,8 +94,8 @@ func TestCleanerKeepsRoomAheadOfWriters(t *testing.T) {
 		for len(e.jobs) > 0 {
 			e.cleanFor(<-e.jobs)
 		}
-		if free := limit - e.used.Load(); free > e.ahead()+aheadSteps*(segment+int64(chunkBlocks*e.arena.blockBytes)) {
-			t.Fatalf("%d bytes are free, %d are wanted", free, e.ahead())
+		if free := limit - e.used.Load(); free > e.headroom()+cleanerSteps*(segment+int64(chunkBlocks*e.arena.blockBytes)) {
+			t.Fatalf("%d bytes are free, %d are wanted", free, e.headroom())
 		}
 	}
 	if inline > 10 {
@@ -104,7 +104,7 @@ func TestCleanerKeepsRoomAheadOfWriters(t *testing.T) {
 	for i := range n * 9 / 10 {
 		e.Delete(slotFor(i), keyFor(i))
 	}
-	e.relax()
+	e.idleCleaner()
 	for e.used.Load() < limit-limit/20 {
 		if set(); len(e.jobs) > 0 {
 			t.Fatalf("the cleaner was asked at %d of %d bytes after there was room again", e.used.Load(), limit)

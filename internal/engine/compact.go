@@ -1,10 +1,19 @@
 package engine
 
-import "math"
+// A shard is compacted when its dead bytes exceed 1/share of its live bytes. The share depends
+// on how full the engine is.
+const (
+	compactShare = 2
+	tidyShare    = 4 // for the sweep, from tidyFrom per cent of the limit
+	fullShare    = 8 // from tightFrom per cent, and before anything is evicted
+	tidyFrom     = 80
+	tightFrom    = 95
+	// maxCompactions is how many segments one write, or one sweep of a shard, compacts.
+	maxCompactions = 4
+)
 
-// compaction is where the compaction of a segment stands between two holds. What
-// it has done so far leaves a segment like any other, with a hole that is dead,
-// so it may be given up at any time.
+// compaction is how far the compaction of a segment has come. Between two holds the segment is
+// an ordinary one with a dead hole in it, so the compaction may be dropped at any time.
 type compaction struct {
 	seg    uint32 // 0 = none is under way
 	slid   bool   // the records of seg lie together; others follow
@@ -14,15 +23,15 @@ type compaction struct {
 	gained bool
 }
 
-// reclaim compacts where that gives back the most blocks, if the part of the
-// shard that is dead is worth the work: more than 1/share of what lives.
+// reclaim compacts the segment that frees the most blocks, if the shard's dead bytes exceed
+// 1/share of its live bytes.
 func (s *shard) reclaim(share int64) bool {
-	id := s.wasteful(share)
+	id := s.mostWasteful(share)
 	return id != 0 && s.compact(id)
 }
 
-// wasteful returns the segment that reclaim compacts, 0 if there is none.
-func (s *shard) wasteful(share int64) (best uint32) {
+// mostWasteful returns the segment that reclaim compacts, 0 if there is none.
+func (s *shard) mostWasteful(share int64) (best uint32) {
 	a := &s.e.arena
 	if s.dead*share <= s.live || s.dead < int64(a.blockBytes) {
 		return 0
@@ -44,9 +53,8 @@ func (s *shard) wasteful(share int64) (best uint32) {
 	return best
 }
 
-// partner returns the segment next to g whose records all fit into what of g is
-// not live, 0 if that one does not. It may not be open: g would become newer
-// than what is written next.
+// partner returns the segment after g if all its records fit into g, else 0. An open segment
+// does not qualify.
 func (s *shard) partner(g *segment) uint32 {
 	n := g.newer
 	if n == 0 {
@@ -65,20 +73,24 @@ func (s *shard) partner(g *segment) uint32 {
 func (s *shard) compact(id uint32) bool {
 	s.startCompaction(id)
 	for {
-		if done, gained := s.compactSome(math.MaxInt, math.MaxInt); done {
+		if done, gained := s.compactSome(unbounded, unbounded); done {
 			return gained
 		}
 	}
 }
 
+// compactionDue reports whether a compaction is under way, and starts one if it is worth it.
+func (s *shard) compactionDue(share int64) bool {
+	if s.compacting.seg == 0 {
+		if id := s.mostWasteful(share); id != 0 {
+			s.startCompaction(id)
+		}
+	}
+	return s.compacting.seg != 0
+}
+
 func (s *shard) startCompaction(id uint32) {
-	g := &s.segs[id]
-	if s.open[g.queue][g.lane] == id {
-		s.open[g.queue][g.lane] = 0
-	}
-	if s.thinning.seg == id {
-		s.thinning.seg = 0 // where that stands no record may begin afterwards
-	}
+	s.closeSegment(id)
 	s.compacting = compaction{seg: id}
 }
 
@@ -99,12 +111,15 @@ func (s *shard) compactSome(moves, looks int) (done, gained bool) {
 			return true, true
 		}
 		c.slid = true
-		if moves < math.MaxInt {
+		if moves < unbounded {
 			return false, false
 		}
 	}
 	for moves > 0 && looks > 0 {
-		if c.from == 0 && !s.follow(c, g) || !s.drainSome(c, g, &moves, &looks) {
+		if c.from == 0 {
+			c.from, c.off = s.partner(g), 0
+		}
+		if c.from == 0 || !s.drainSome(c, g, &moves, &looks) {
 			return true, s.endCompaction(c, g)
 		}
 	}
@@ -122,22 +137,7 @@ func (s *shard) slideSome(c *compaction, g *segment, moves, looks int) bool {
 		c.kept += size
 		return moves > 0
 	})
-	if c.off < g.size {
-		if c.off > c.kept {
-			l := a.locOf(g.start, c.kept)
-			a.bury(a.at(l, 1), int(c.off-c.kept))
-		}
-		return false
-	}
-	s.dead -= int64(g.size) - int64(c.kept)
-	g.size = c.kept
-	return true
-}
-
-// follow chooses the segment whose records come next.
-func (s *shard) follow(c *compaction, g *segment) bool {
-	c.from, c.off = s.partner(g), 0
-	return c.from != 0
+	return s.endSlide(g, c.kept, c.off)
 }
 
 // drainSome moves records of one segment behind those of the other, and frees it
@@ -151,9 +151,7 @@ func (s *shard) drainSome(c *compaction, g *segment, moves, looks *int) (fits bo
 		if fits = int(g.size)+size <= int(g.blocks)<<a.blockShift; !fits {
 			return false // some of g died since, and their bytes are no room
 		}
-		at := a.locOf(g.start, g.size)
-		g.size += uint32(size)
-		s.transfer(f, g, l, r, at, size)
+		s.transfer(f, g, l, r, size)
 		*moves--
 		return *moves > 0
 	})
@@ -169,14 +167,41 @@ func (s *shard) drainSome(c *compaction, g *segment, moves, looks *int) (fits bo
 // endCompaction gives back the last blocks of a segment that gave no other back.
 func (s *shard) endCompaction(c *compaction, g *segment) (gained bool) {
 	need := uint32(max(1, s.e.arena.blocksFor(int(g.size))))
-	if spare := g.blocks - need; spare > 0 && !c.gained {
-		s.e.arena.put(g.start+need, int(spare))
-		s.e.used.Add(-int64(spare) << s.e.arena.blockShift)
-		s.queues[g.queue].bytes -= int64(spare) << s.e.arena.blockShift
-		s.queues[g.queue].blocks[g.lane] -= spare
+	if unused := g.blocks - need; unused > 0 && !c.gained {
+		s.e.free(g.start+need, int(unused))
+		s.queues[g.queue].bytes -= int64(unused) << s.e.arena.blockShift
+		s.queues[g.queue].blocks[g.lane] -= unused
 		g.blocks, c.gained = need, true
 	}
 	gained = c.gained
 	s.compacting = compaction{}
 	return gained
+}
+
+// compactHold does one hold of the sweep's compaction and reports whether there is more to do.
+// first marks the shard's first hold in this sweep.
+func (s *shard) compactHold(first bool) (on bool) {
+	if first {
+		s.compacted = 0
+	}
+	if !s.compactionDue(s.sweepShare()) {
+		return false
+	}
+	done, gained := s.compactSome(holdRecords, holdLooks)
+	if !done {
+		return true
+	}
+	s.compacted++
+	return gained && s.compacted < maxCompactions
+}
+
+// sweepShare is the share at which the sweep compacts: the fuller the engine, the earlier.
+func (s *shard) sweepShare() int64 {
+	switch used, limit := s.e.used.Load(), s.e.ceiling.Load(); {
+	case used > limit/100*tightFrom:
+		return fullShare
+	case used > limit/100*tidyFrom:
+		return tidyShare
+	}
+	return compactShare
 }

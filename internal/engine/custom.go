@@ -41,7 +41,7 @@ func byScore(s *shard) uint32 {
 	now := s.e.now()
 	for id := range s.segs {
 		g := &s.segs[id]
-		if g.blocks == 0 || s.onlyKeeps(uint32(id)) {
+		if g.blocks == 0 || s.holdsOnlyReplaced(uint32(id)) {
 			continue
 		}
 		if v := s.score(g, now); best == 0 || v < low || v == low && g.born < s.segs[best].born {
@@ -73,18 +73,18 @@ func leastScore(s *shard) (int64, bool) {
 	return s.score(&s.segs[id], s.e.now()), true
 }
 
-// ask returns the lane and count with which a record stays, if it does.
-func (s *shard) ask(l loc, r record, lane int, now int64, round int) (to, freq int, stay bool) {
+// ask returns the lane in which a record stays, if it does.
+func (s *shard) ask(l loc, r record, lane int, now int64, round int) (to int, stay bool) {
 	if round >= forceAll {
-		return lane, 0, false
+		return lane, false
 	}
 	switch v := s.judge(l, r, now, round); {
 	case v == eviction.Demote && lane >= buckets:
-		return lane - buckets, 0, true
+		return lane - buckets, true
 	case v == eviction.Keep || v == eviction.Demote:
-		return lane, 0, true
+		return lane, true
 	}
-	return lane, 0, false
+	return lane, false
 }
 
 // reclass counts a record in the class of the lane to which it is about to move.

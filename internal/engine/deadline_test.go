@@ -40,7 +40,7 @@ func TestSweepGoesOnInASegmentThatWasCleaned(t *testing.T) {
 			}
 		}
 		s.mu.Lock()
-		s.clean(s.walkSeg, e.policy.Load(), c.now(), 0)
+		s.evictSome(s.walkSeg, e.policy.Load(), c.now(), 0, unbounded, unbounded)
 		s.unlock()
 		for range 30 {
 			e.Sweep()
@@ -57,8 +57,8 @@ func TestSweepGoesOnInASegmentThatWasCleaned(t *testing.T) {
 // borders are TTLs around those at which something changes: an era's age, the
 // reach of a short deadline, the buckets, the end of time.
 func borders(now int64) (ttls []int64) {
-	for _, at := range []int64{1, 8_000, 120_000, 3_600_000, eraMost / 2, eraMost, eraMost + 1000, math.MaxUint32, math.MaxUint32 + 1, 2 * eraMost,
-		3 * eraMost, 5 * eraMost, 365 * 24 * 3_600_000, math.MaxInt64 - now - 2} {
+	for _, at := range []int64{1, 8_000, 120_000, 3_600_000, maxEra / 2, maxEra, maxEra + 1000, math.MaxUint32, math.MaxUint32 + 1, 2 * maxEra,
+		3 * maxEra, 5 * maxEra, 365 * 24 * 3_600_000, math.MaxInt64 - now - 2} {
 		ttls = append(ttls, max(at-1, 0), at, at+1)
 	}
 	return ttls
@@ -80,7 +80,7 @@ func TestDeadlinesAreExactAcrossEras(t *testing.T) {
 				s := &e.shards[i]
 				s.mu.Lock()
 				if id := oldestSegment(s); id != 0 {
-					s.clean(id, policyNamed("noeviction"), e.now(), 0)
+					s.evictSome(id, policyNamed("noeviction"), e.now(), 0, unbounded, unbounded)
 				}
 				s.unlock()
 			}
@@ -109,7 +109,7 @@ func testDeadlines(t *testing.T, between func(e *Engine, r *rand.Rand)) {
 				times = append(times, k.deadline-1, k.deadline, k.deadline+1, k.deadline+2)
 			}
 		}
-		c.add(eraMost/3 + 7)
+		c.add(maxEra/3 + 7)
 	}
 	slices.Sort(times)
 	for _, now := range times {
@@ -152,7 +152,7 @@ func testDeadlines(t *testing.T, between func(e *Engine, r *rand.Rand)) {
 // A shard in which nobody looked for 60 days: what expired meanwhile stays gone,
 // though its lower 32 bits name a time to come by then.
 func TestExpiredKeysDoNotComeBackWithANewEra(t *testing.T) {
-	for _, sleep := range []int64{eraMost - 1, eraMost + 1, math.MaxUint32, math.MaxUint32 + 500, 2*math.MaxUint32 + 500} {
+	for _, sleep := range []int64{maxEra - 1, maxEra + 1, math.MaxUint32, math.MaxUint32 + 500, 2*math.MaxUint32 + 500} {
 		e, c := newTest(t, Options{Shards: 1})
 		for i := range 3000 {
 			mustSet(t, e, uint16(i%5), keyFor(i), nil, c.in(int64(1000+i)))
@@ -211,7 +211,7 @@ func TestEveryWayToLookAgreesOnTheMillisecondOfExpiry(t *testing.T) {
 		"drop":   func(e *Engine, _ []byte) bool { return e.DropSlot(1) == 1 },
 		"sweep":  func(e *Engine, _ []byte) bool { n, _ := e.Sweep(); return n == 0 },
 		"pull": func(e *Engine, key []byte) bool {
-			got, _ := e.AddIfUntouched(2, key, nil, 1_000_010)
+			got, _ := e.AddToWindow(2, 0, key, nil, 1_000_010)
 			return got == Added
 		},
 	}
@@ -237,7 +237,7 @@ func TestChurnWithASecondToLiveIsBoundedByWhatLives(t *testing.T) {
 	limit := int64(4 << 20)
 	e, c := newTest(t, Options{MaxBytes: limit, Shards: 4})
 	var most int64
-	for i := range scale(400_000) {
+	for i := range sized(100_000, 400_000) {
 		mustSet(t, e, slotFor(i), keyFor(i), make([]byte, 32), c.in(1000))
 		if i%perMs == 0 {
 			c.add(1)

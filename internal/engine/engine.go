@@ -1,19 +1,18 @@
-// Package engine owns the entries of one node in memory: keys and values as
-// bytes, their deadlines, recency, the memory limit, and what the rooms above
-// need to know about a slot (serving bit, counts, change feed, pull window).
-// It never knows networks, topology, RESP or how a key maps to a slot: the
-// caller passes the slot with every key. It never aliases the caller's bytes:
-// values are copied in and appended or lent out.
+// Package engine stores the entries of one node in memory: keys, values, deadlines and usage,
+// within a memory limit. For each slot it also keeps what the cluster needs: the serving bit,
+// counts, changes and the import window. It knows nothing of networks, topology or RESP; the
+// caller passes the slot with every key. Values are copied in, and appended or lent out.
 //
-// Concurrency: slots are spread over shards, each with one lock; Get does without
-// it where nobody changes what it reads (glance.go). A caller
-// holds at most one shard (one Txn) at a time, and every method of Engine locks
-// by itself, so none may be called while a Txn is held. Callbacks run without
-// any lock. The engine itself locks a second shard only with TryLock (see
-// DESIGN.md), so no order of calls can deadlock.
+// Start reading at get.go, set.go and evict.go. DESIGN.md lists the other files.
+//
+// Concurrency: slots are spread over shards, each with one lock. The time for which a lock is
+// held is called a hold. Get usually takes no lock. A caller has at most one Txn at a time and
+// calls no method of Engine meanwhile, because those lock by themselves. Iteration callbacks
+// run without a lock. The engine takes a second shard only with TryLock, so it cannot deadlock.
 package engine
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
@@ -39,7 +38,6 @@ const (
 	DefaultMaxValue = 256 << 10
 	DefaultMaxKey   = 64 << 10
 	DefaultShards   = 256
-	DefaultFeedSize = 4096
 	DefaultPolicy   = "s3fifo"
 )
 
@@ -71,7 +69,6 @@ type Options struct {
 	Shards       int              // lock shards, a power of two up to Slots; 0 = DefaultShards, fewer for a limit below 4 GiB (1 GiB with File), by memory and processors
 	Policy       string           // one of Policies; "" = DefaultPolicy
 	Now          func() int64     // milliseconds; required; called under shard locks, so it must not block
-	FeedSize     int              // events that a Feed keeps when Subscribe is given 0; 0 = DefaultFeedSize
 	Seed         uint64           // of the hash and of sampling; 0 = random
 	Classes      []eviction.Class // for the policy priority, see Class; at most MaxClasses, that of all other keys included
 	Custom       eviction.Policy  // a policy of the program, named PolicyCustom and the default when given; excludes Classes
@@ -89,28 +86,27 @@ type Engine struct {
 	bits     uint8  // place in the shard = slot >> bits
 	maxValue int
 	maxKey   int
-	feedSize int
 
-	used      atomic.Int64  // bytes of blocks taken, including reservations under way; never above ceiling
-	births    atomic.Uint64 // segments begun
-	flushes   atomic.Uint64 // calls of Flush
-	_         [120]byte     // writers change used all the time; what follows is read with every hold
-	reads     stripes       // what reads without a lock found
-	glancing  bool          // reads need no lock: the memory of the arena is never taken away
-	paced     bool          // a sweeper renews lately and beat
-	lately    atomic.Int64  // recent time in ms
-	beat      atomic.Uint32 // the same, as tickOf gives it
-	ceiling   atomic.Int64  // what writers hold to: the limit, or above it while SetMaxBytes steps down
-	limit     atomic.Int64  // configured limit, unlimited if none
-	outside   atomic.Int64  // bytes of the process beside the engine that count against the limit
-	debt      atomic.Int64  // bytes that waiting writers need from shards held by others
-	windows   atomic.Int64  // bytes of the filters of pull windows
-	stocked   atomic.Int32  // shards whose spare slots may have entries
-	windowGen atomic.Uint64 // number of the last pull window
-	policy    atomic.Pointer[policy]
-	observer  atomic.Pointer[Observer] // nil: nobody wants to know
-	listener  atomic.Pointer[Listener] // the same
-	picks     atomic.Uint64            // state of sampling outside any shard lock
+	used        atomic.Int64  // bytes of blocks taken, including reservations under way; never above ceiling
+	births      atomic.Uint64 // segments begun
+	flushes     atomic.Uint64 // calls of Flush
+	_           [120]byte     // writers change used all the time; what follows is read with every hold
+	reads       stripes       // what reads without a lock found
+	optimistic  bool          // reads need no lock: the memory of the arena is never taken away
+	hasSweeper  bool          // a sweeper renews coarseNow and coarseTick
+	coarseNow   atomic.Int64  // recent time in ms
+	coarseTick  atomic.Uint32 // the same, as tickOf gives it
+	ceiling     atomic.Int64  // what writers hold to: the limit, or above it while SetMaxBytes steps down
+	limit       atomic.Int64  // configured limit, unlimited if none
+	outside     atomic.Int64  // bytes of the process beside the engine that count against the limit
+	debt        atomic.Int64  // bytes that waiting writers need from shards held by others
+	windows     atomic.Int64  // bytes of the filters of import windows
+	hasReplicas atomic.Int32  // shards whose replica slots may have entries
+	windowGen   atomic.Uint64 // number of the last import window
+	policy      atomic.Pointer[policy]
+	observer    atomic.Pointer[Observer] // nil: nobody wants to know
+	listener    atomic.Pointer[Listener] // the same
+	picks       atomic.Uint64            // state of sampling outside any shard lock
 
 	tally   tally
 	logs    changeLogs
@@ -122,16 +118,15 @@ type Engine struct {
 	file  *arenaFile
 	found Attachment
 
-	scratch sync.Pool // *batch
-	closed  atomic.Bool
-	stop    chan struct{} // closed by Close
-	ended   chan struct{} // closed at its end
-	swept   chan struct{} // closed when the sweep goroutine has ended
-	cleaned chan struct{} // closed when the cleaner has ended
-	jobs    chan *shard   // that took memory, for the cleaner; nil without background
-	wake    chan struct{} // holds one: the cleaner should look at the jobs
-	pressed atomic.Bool   // a writer met the limit
-	met     atomic.Int32  // expired entries that reads removed since the last sweep
+	scratch        sync.Pool // *batch
+	closed         atomic.Bool
+	stop           chan struct{}  // closed by Close
+	ended          chan struct{}  // closed at its end
+	background     sync.WaitGroup // sweeper and cleaner, which end at Close
+	jobs           chan *shard    // that took memory, for the cleaner; nil without background
+	wake           chan struct{}  // holds one: the cleaner should look at the jobs
+	limitReached   atomic.Bool    // a writer met the limit
+	expiredByReads atomic.Int32   // expired entries that reads removed since the last sweep
 
 	clearing sync.Mutex // held by Flush, and by Close: what is detached belongs to no shard
 }
@@ -153,15 +148,15 @@ func New(o Options) (*Engine, error) {
 	e := &Engine{
 		now: o.Now, hash: newHasher(o.Seed),
 		shards: make([]shard, o.Shards), mask: uint16(o.Shards - 1), bits: uint8(bits.TrailingZeros(uint(o.Shards))),
-		classes: newClasses(&o), maxValue: o.MaxValue, maxKey: o.MaxKey, feedSize: o.FeedSize,
-		stop: make(chan struct{}), ended: make(chan struct{}), swept: make(chan struct{}), cleaned: make(chan struct{}),
+		classes: newClasses(&o), maxValue: o.MaxValue, maxKey: o.MaxKey,
+		stop: make(chan struct{}), ended: make(chan struct{}),
 		seed: o.Seed,
 	}
 	e.scratch.New = func() any { return new(batch) }
 	if err := e.openFile(o.File); err != nil {
 		return nil, err
 	}
-	e.reads, e.glancing = newStripes(), e.file == nil || !e.file.live
+	e.reads, e.optimistic = newStripes(), e.file == nil || !e.file.live
 	limit := limitOf(o.MaxBytes)
 	if err := e.arena.init(limit, o.Shards); err != nil {
 		return nil, errors.Join(fmt.Errorf("engine: %w", err), e.closeFile())
@@ -178,32 +173,20 @@ func New(o Options) (*Engine, error) {
 	if err := e.attach(); err != nil {
 		return nil, errors.Join(err, e.closeArena(), e.closeFile())
 	}
-	if o.NoBackground {
-		close(e.swept)
-		close(e.cleaned)
-	} else {
-		e.paced = true
-		e.pace()
-		e.jobs, e.wake = make(chan *shard, aheadJobs), make(chan struct{}, 1)
-		go e.sweeper() // ends at Close
-		go e.cleaner() // ends at Close
+	if !o.NoBackground {
+		e.hasSweeper = true
+		e.updateClock()
+		e.jobs, e.wake = make(chan *shard, cleanerJobs), make(chan struct{}, 1)
+		e.background.Go(e.sweeper)
+		e.background.Go(e.cleaner)
 	}
 	return e, nil
 }
 
 func setDefaults(o *Options) {
-	if o.MaxValue == 0 {
-		o.MaxValue = DefaultMaxValue
-	}
-	if o.MaxKey == 0 {
-		o.MaxKey = DefaultMaxKey
-	}
-	if o.Shards == 0 {
-		o.Shards = defaultShards(o.MaxBytes, o.File != "", runtime.GOMAXPROCS(0))
-	}
-	if o.FeedSize == 0 {
-		o.FeedSize = DefaultFeedSize
-	}
+	o.MaxValue = cmp.Or(o.MaxValue, DefaultMaxValue)
+	o.MaxKey = cmp.Or(o.MaxKey, DefaultMaxKey)
+	o.Shards = cmp.Or(o.Shards, defaultShards(o.MaxBytes, o.File != "", runtime.GOMAXPROCS(0)))
 	if o.Policy == "" {
 		o.Policy = DefaultPolicy
 		if o.Custom != nil {
@@ -244,114 +227,11 @@ func validate(o *Options) error {
 	fault(o.MaxValue < 0 || o.MaxValue > maxValueLimit, "MaxValue is %d, must be 1 to %d", o.MaxValue, maxValueLimit)
 	fault(o.MaxKey < 0 || o.MaxKey > maxKeyLimit, "MaxKey is %d, must be 1 to %d", o.MaxKey, maxKeyLimit)
 	fault(o.Shards < 0 || o.Shards > Slots || o.Shards&(o.Shards-1) != 0, "Shards is %d, must be a power of two up to %d", o.Shards, Slots)
-	fault(o.FeedSize < 0 || o.FeedSize > MaxFeedSize, "FeedSize is %d, must be 1 to %d", o.FeedSize, MaxFeedSize)
 	fault(o.File != "" && o.MaxBytes == 0, "File is given, but no MaxBytes to bound it")
 	fault(policyNamed(o.Policy) == nil, "Policy is %q, must be one of %q", o.Policy, Policies())
 	fault(o.Policy == PolicyCustom && o.Custom == nil, "Policy is %q, but Custom is not set", o.Policy)
 	fault(o.Custom != nil && len(o.Classes) > 0, "Classes and Custom are both set; a custom policy makes its own classes")
-	if err := checkClasses(o.Classes); err != nil {
-		faults = append(faults, err)
-	}
-	return errors.Join(faults...)
-}
-
-// Get appends the value of key to dst and returns it with the key's deadline
-// (absolute ms, 0 = none). It counts a hit or a miss and makes the key the most
-// recent of its shard. Errors: errs.ErrNotFound, errs.ErrNotServing and
-// errs.ErrClosed, unwrapped, with dst as it was. It allocates nothing when dst
-// has room.
-func (e *Engine) Get(slot uint16, key, dst []byte) (val []byte, deadline int64, err error) {
-	return e.get(slot&(Slots-1), e.hash.sum(key), key, dst)
-}
-
-func (e *Engine) get(slot uint16, h uint64, key, dst []byte) (val []byte, deadline int64, err error) {
-	s := &e.shards[slot&e.mask]
-	if unlocked && e.glancing {
-		for range glances {
-			val, deadline, saw := e.glance(s, slot, h, key, dst)
-			switch saw {
-			case sawValue:
-				e.reads.mine().hits.Add(1)
-				return val, deadline, nil
-			case sawNothing:
-				e.reads.mine().misses.Add(1)
-				e.announce(slot, OpMiss, key)
-				return dst, 0, errs.ErrNotFound
-			case sawRefusal:
-				return dst, 0, e.refusal()
-			case sawOther:
-				return e.getHeld(s, slot, h, key, dst)
-			}
-			s.mu.spin()
-		}
-	}
-	return e.getHeld(s, slot, h, key, dst)
-}
-
-// getHeld is get under the lock.
-func (e *Engine) getHeld(s *shard, slot uint16, h uint64, key, dst []byte) (val []byte, deadline int64, err error) {
-	s.mu.Lock()
-	if !s.served(e.place(slot)) {
-		s.unlock()
-		return dst, 0, e.refusal()
-	}
-	l, r := s.find(slot, h, key)
-	if l != 0 && r.form() != formNone && expired(s.deadline(r), e.now()) {
-		if !e.leaves() {
-			e.met.Add(1)
-			s.remove(s.slot(slot), slot, h, l, byExpiry)
-		}
-		l = 0
-	}
-	if uint32(h)&s.shadowMask == 0 {
-		s.sample(h, true)
-	}
-	if l == 0 {
-		s.misses++
-		e.announce(slot, OpMiss, key)
-		s.unlock()
-		return dst, 0, errs.ErrNotFound
-	}
-	s.hits++
-	r.hit(e.tick())
-	if r.large() {
-		dst = e.arena.appendChain(dst, r.chain(), r.klen(), r.vlen())
-	} else {
-		dst = append(dst, view(r.p, r.body()+len(key), int(r.lo&vlenMask))...)
-	}
-	if r.form() != formNone {
-		deadline = s.deadline(r)
-	}
-	s.unlock()
-	return dst, deadline, nil
-}
-
-// Set stores value under key until deadline (absolute ms, 0 = none), as
-// Txn.Set does, under a hold of its own.
-func (e *Engine) Set(slot uint16, key, value []byte, deadline int64) error {
-	h, err := e.admit(key, value)
-	if err != nil {
-		return err
-	}
-	return e.set(slot&(Slots-1), h, key, value, deadline, unread)
-}
-
-func (e *Engine) set(slot uint16, h uint64, key, value []byte, deadline, now int64) error {
-	s := &e.shards[slot&e.mask]
-	s.mu.Lock()
-	if !s.served(e.place(slot)) {
-		s.unlock()
-		return e.refusal()
-	}
-	err := s.put(slot, h, key, value, deadline, now)
-	if err == nil && e.listener.Load() != nil {
-		e.announce(slot, OpSet, key)
-		if deadline != 0 {
-			e.announce(slot, OpExpire, key)
-		}
-	}
-	s.unlock()
-	return err
+	return errors.Join(append(faults, checkClasses(o.Classes))...)
 }
 
 // Delete removes key and says whether it was there.
@@ -411,13 +291,13 @@ func (e *Engine) refusal() error {
 }
 
 // SetServing flips the serving bit of slot under its shard lock: when it
-// returns, no request that saw the old bit is still executing. All bits are off
+// returns, no request that result the old bit is still executing. All bits are off
 // at the start, and stay off after Close.
 func (e *Engine) SetServing(slot uint16, on bool) {
 	s, _ := e.at(slot)
 	s.mu.Lock()
 	if on {
-		s.setSpare(slot&(Slots-1), &s.slots[e.place(slot)], false)
+		s.setReplica(slot&(Slots-1), &s.slots[e.place(slot)], false)
 	}
 	s.mark(e.place(slot), cellServing, on && !e.closed.Load())
 	if !on && s.watched != nil {
@@ -448,7 +328,7 @@ func (e *Engine) MaxKey() int { return e.maxKey }
 // Shards returns the number of lock shards.
 func (e *Engine) Shards() int { return len(e.shards) }
 
-// ShardOf returns the lock shard of slot, for Subscribe.
+// ShardOf returns the lock shard of slot, for SubscribeAll.
 func (e *Engine) ShardOf(slot uint16) int { return int(slot & e.mask) }
 
 func (e *Engine) at(slot uint16) (*shard, *slotState) {

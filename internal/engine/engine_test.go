@@ -12,7 +12,7 @@ import (
 )
 
 func TestOptionsReportAllFaultsAtOnce(t *testing.T) {
-	_, err := New(Options{MaxBytes: -1, MaxValue: -1, MaxKey: 1 << 30, Shards: 3, Policy: "lfu?", FeedSize: -2})
+	_, err := New(Options{MaxBytes: -1, MaxValue: -1, MaxKey: 1 << 30, Shards: 3, Policy: "lfu?"})
 	if !errors.Is(err, errs.ErrConfig) {
 		t.Fatalf("got %v", err)
 	}
@@ -20,7 +20,7 @@ func TestOptionsReportAllFaultsAtOnce(t *testing.T) {
 	if _, err := New(Options{Now: newClock().now, MaxBytes: math.MaxInt64/2 - 1}); !errors.Is(err, errs.ErrConfig) {
 		t.Errorf("a limit of 4 EiB: %v", err)
 	}
-	for _, word := range []string{"Now", "MaxBytes", "MaxValue", "MaxKey", "Shards", "Policy", "FeedSize", "noeviction"} {
+	for _, word := range []string{"Now", "MaxBytes", "MaxValue", "MaxKey", "Shards", "Policy", "noeviction"} {
 		if !strings.Contains(err.Error(), word) {
 			t.Errorf("%q is not in %q", word, err)
 		}
@@ -149,10 +149,10 @@ func TestEvictionPrefersShardsWithOlderEntries(t *testing.T) {
 	cold := int64(0)
 	for shard := range 16 {
 		if shard != 5 {
-			cold += e.shards[shard].keys.Load()
+			cold += e.shards[shard].keys
 		}
 	}
-	if own := e.shards[5].keys.Load(); cold > 800 || own < 7900 {
+	if own := e.shards[5].keys; cold > 800 || own < 7900 {
 		t.Fatalf("%d cold entries stay, the busy shard holds %d", cold, own)
 	}
 }
@@ -181,7 +181,7 @@ func TestClosedEngineRefuses(t *testing.T) {
 	e.SetServing(1, true)
 	_, _, err := e.Get(1, []byte("k"), nil)
 	_, errDelete := e.Delete(1, []byte("k"))
-	_, errFeed := e.Subscribe(0, nil, 0)
+	_, errFeed := e.SubscribeAll(1, nil)
 	if err != errs.ErrClosed || errDelete != errs.ErrClosed || errFeed != errs.ErrClosed {
 		t.Fatalf("%v, %v, %v", err, errDelete, errFeed)
 	}
@@ -314,7 +314,7 @@ func TestAllocations(t *testing.T) {
 	mustSet(t, e, 1, key, value, c.in(1000))
 	feedEngine, _ := newTest(t, Options{})
 	mustSet(t, feedEngine, 1, key, value, 0)
-	feed := subscribe(t, feedEngine, 1, nil, 64)
+	feed := subscribe(t, feedEngine, 1, 64)
 	events := make([]Event, 0, 64)
 	i := 0
 	for name, fn := range map[string]func(){

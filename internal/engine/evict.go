@@ -1,76 +1,265 @@
 package engine
 
-const (
-	// forceFrom and forceAll are after how many segments of one eviction that
-	// gave nothing back the frequency of a record counts less, and no more: so
-	// the time of one write is bounded whatever is hot.
-	forceFrom = 8
-	forceAll  = 16
-	// promoteFrom is how many reads a record of the small queue needs to stay.
-	promoteFrom = 1
-	// compactShare is the part of a shard's live bytes that may be dead, as a
-	// divisor, before segments are compacted even though there is room.
-	compactShare = 2
-	// compactMost is how many segments one write compacts.
-	compactMost = 4
-	// fullShare is the same for a shard that must give memory back.
-	fullShare = 8
+import (
+	"fmt"
+	"runtime"
+
+	"github.com/ringcache/ringcache/internal/errs"
 )
 
-// evictSegment takes back at least one block from this shard and says whether
-// it could. The shard lock is held.
+// Who evicts:
+//
+//   - Usually the cleaner goroutine (cleanFor). Once the limit has been reached, it keeps a
+//     little memory free, so that writers seldom wait.
+//   - A writer that finds no free memory (reserve). If its own shard is empty and all others
+//     are locked, their holders evict for it when they unlock (await, payDebt).
+//   - Whoever lowers the limit (evictHold), in short holds.
+//
+// All of them drop replica entries first (replica.go). Then makeRoom picks a shard, victim
+// picks a segment in it, and evictSome empties that segment.
+
+// olderSamples is how many other shards a writer compares its own with.
+const olderSamples = 4
+
+// reserve takes n bytes for a writer, evicting as much as that needs. least is the minimum
+// that the entry needs. The shard lock is held. DESIGN.md explains why this terminates.
+func (s *shard) reserve(n, least int64) error {
+	e := s.e
+	if s.storingReplica {
+		return s.reserveForReplica(n)
+	}
+	if e.tryReserve(n) {
+		s.notifyCleaner()
+		return nil
+	}
+	e.markLimitReached()
+	now := e.now()
+	if !e.policy.Load().evicts {
+		s.expireAll(now) // room that only expired entries take is no reason to refuse
+		s.reclaim(fullShare)
+	}
+	for !e.tryReserve(n) {
+		if err := e.checkNeed(int(least >> e.arena.blockShift)); err != nil {
+			return err
+		}
+		if s.evictReplicas(now) {
+			continue
+		}
+		if p := e.policy.Load(); p.volatile && s.makeVolatileRoom(p, now) {
+			continue
+		}
+		p, err := e.checkPolicy()
+		if err != nil {
+			return err
+		}
+		if !s.makeRoom(p, now) {
+			return s.await(n, least)
+		}
+	}
+	s.notifyCleaner()
+	return nil
+}
+
+// tryReserve takes n bytes if they fit under the ceiling. The second check closes a race:
+// either enforceLimit sees these bytes, or they are given back here.
+func (e *Engine) tryReserve(n int64) bool {
+	for {
+		used := e.used.Load()
+		if used+n > e.ceiling.Load() {
+			return false
+		}
+		if e.used.CompareAndSwap(used, used+n) {
+			break
+		}
+	}
+	if e.used.Load() > e.ceiling.Load() {
+		e.used.Add(-n)
+		return false
+	}
+	return true
+}
+
+func (e *Engine) checkPolicy() (*policy, error) {
+	p := e.policy.Load()
+	if !p.evicts {
+		return nil, fmt.Errorf("%d of %d bytes are used and the policy is %s: %w",
+			e.used.Load(), e.limit.Load(), p.name, errs.ErrNoMemory)
+	}
+	return p, nil
+}
+
+// cleanFor is the cleaner's job for a shard that has taken memory. It evicts what the writer
+// would have evicted, only earlier.
+func (e *Engine) cleanFor(s *shard) {
+	for range cleanerSteps {
+		p := e.policy.Load()
+		if !p.evicts || e.closed.Load() || e.used.Load() <= e.ceiling.Load()-e.headroom() {
+			return
+		}
+		s.mu.Lock()
+		now := e.now()
+		done := s.evictReplicas(now) || s.makeRoom(p, now)
+		s.unlock()
+		if !done {
+			return
+		}
+	}
+}
+
+// makeRoom evicts one segment. It prefers another shard whose next victim is clearly worse
+// than this shard's, if that shard's lock is free.
+func (s *shard) makeRoom(p *policy, now int64) bool {
+	var other *shard
+	switch {
+	case p.cost != nil:
+		other = s.cheaper(p)
+	case p.classed && s.evictLowerClass(p, now):
+		return true
+	default:
+		other = s.older()
+	}
+	return other != nil && other.tryEvict(p, now) || s.evictSegment(p, now) || s.evictElsewhere(p, now)
+}
+
+// tryEvict is evictSegment in a shard that the caller does not hold, if its lock is free.
+func (s *shard) tryEvict(p *policy, now int64) bool {
+	if !s.mu.TryLock() {
+		return false
+	}
+	defer s.unlock()
+	return s.evictSegment(p, now)
+}
+
+// older returns a sampled shard whose oldest segment is clearly older than this shard's. So a
+// busy shard does not lose warm entries while others keep cold ones, and similar shards leave
+// each other alone.
+func (s *shard) older() *shard {
+	bar := s.oldest.Load()
+	if bar != emptyStamp {
+		bar -= max(0, int64(s.e.births.Load())-bar) / 8
+	}
+	var best *shard
+	for range olderSamples {
+		o := &s.e.shards[s.rand.below(len(s.e.shards))]
+		if stamp := o.oldest.Load(); o != s && stamp < bar {
+			best, bar = o, stamp
+		}
+	}
+	return best
+}
+
+// cheaper returns a sampled shard whose next victim costs less than this shard's.
+func (s *shard) cheaper(p *policy) (best *shard) {
+	low, any := p.cost(s)
+	for range olderSamples {
+		o := &s.e.shards[s.rand.below(len(s.e.shards))]
+		if o == s || o.oldest.Load() == emptyStamp || !o.mu.TryLock() {
+			continue
+		}
+		if c, ok := p.cost(o); ok && (!any || c < low) {
+			best, low, any = o, c, true
+		}
+		o.unlock()
+	}
+	return best
+}
+
+// evictElsewhere evicts a segment of any other shard whose lock is free.
+func (s *shard) evictElsewhere(p *policy, now int64) bool {
+	first := s.rand.below(len(s.e.shards))
+	for i := range s.e.shards {
+		o := &s.e.shards[(first+i)&int(s.e.mask)]
+		if o != s && o.oldest.Load() != emptyStamp && o.tryEvict(p, now) {
+			return true
+		}
+	}
+	return false
+}
+
+// await reserves n bytes for a writer whose shard is empty. It records them as a debt, which
+// the holders of other shards pay when they unlock. So it ends even if it never finds a free
+// lock.
+func (s *shard) await(n, least int64) error {
+	e := s.e
+	e.debt.Add(n)
+	defer e.debt.Add(-n)
+	for !e.tryReserve(n) {
+		if e.closed.Load() {
+			return errs.ErrClosed // Close may keep what others have
+		}
+		if err := e.checkNeed(int(least >> e.arena.blockShift)); err != nil {
+			return err
+		}
+		p, err := e.checkPolicy()
+		if err != nil {
+			return err
+		}
+		if !s.evictElsewhere(p, e.now()) {
+			runtime.Gosched()
+		}
+	}
+	return nil
+}
+
+// payDebt evicts from this shard what waiting writers need.
+func (s *shard) payDebt() {
+	e, p := s.e, s.e.policy.Load()
+	if !p.evicts {
+		return
+	}
+	now := e.now()
+	for {
+		debt := e.debt.Load()
+		if debt <= 0 || e.used.Load()+debt <= e.ceiling.Load() || !s.evictSegment(p, now) {
+			return
+		}
+	}
+}
+
+// evictSegment frees at least one block of this shard, by compaction or eviction, and reports
+// whether it could. The shard lock is held.
 func (s *shard) evictSegment(p *policy, now int64) bool {
 	if s.reclaim(fullShare) {
 		return true
 	}
 	before := s.e.arenaOf(s)
 	for round := 0; ; round++ {
-		id := s.expiredSegment(now)
-		if id == 0 {
-			id = p.victim(s)
-		}
+		id := s.victim(p, now)
 		if id == 0 {
 			return false
 		}
-		if s.onlyKeeps(id) {
+		if s.holdsOnlyReplaced(id) {
 			if s.compact(id) {
 				return true // of a long segment that one record is left of
 			}
-			id = s.beside(id)
+			id = s.oldestExcept(id)
 		}
-		s.clean(id, p, now, round)
-		if p.probes {
-			s.fitGhosts()
-			s.fitShadow()
-		}
+		s.evictSome(id, p, now, round, unbounded, unbounded)
 		if s.e.arenaOf(s) < before {
 			return true
 		}
 	}
 }
 
-// expiredSegment returns a segment in which every deadline has passed, 0 if
-// there is none: it goes before anything that lives.
-func (s *shard) expiredSegment(now int64) uint32 {
-	if s.vols == 0 {
-		return 0
-	}
-	for id := range s.segs {
-		if g := &s.segs[id]; g.vols > 0 && g.vols == g.count && g.latest < now && !s.onlyKeeps(uint32(id)) {
+// victim returns the segment to evict next, 0 if there is none: one whose records have all
+// expired, or else the policy's choice.
+func (s *shard) victim(p *policy, now int64) uint32 {
+	for id := 0; s.vols > 0 && id < len(s.segs); id++ {
+		if g := &s.segs[id]; g.vols > 0 && g.vols == g.count && g.latest < now && !s.holdsOnlyReplaced(uint32(id)) {
 			return uint32(id)
 		}
 	}
-	return 0
+	return p.victim(s)
 }
 
-// onlyKeeps says whether nothing is in a segment but the record that the running
-// write replaces: emptying it gives nothing back.
-func (s *shard) onlyKeeps(id uint32) bool {
-	return s.keep != 0 && s.segs[id].count == 1 && s.segOf(s.keep) == id
+// holdsOnlyReplaced reports whether a segment contains nothing but the record that the current
+// write replaces. Evicting it would free nothing.
+func (s *shard) holdsOnlyReplaced(id uint32) bool {
+	return s.replaced != 0 && s.segs[id].count == 1 && s.segOf(s.replaced) == id
 }
 
-// beside returns the oldest segment but id, or id if it is alone.
-func (s *shard) beside(id uint32) uint32 {
+// oldestExcept returns the oldest segment but id, or id if it is alone.
+func (s *shard) oldestExcept(id uint32) uint32 {
 	for q := range s.queues {
 		for n := s.queues[q].oldest; n != 0; n = s.segs[n].newer {
 			if n != id {
@@ -81,125 +270,117 @@ func (s *shard) beside(id uint32) uint32 {
 	return id
 }
 
-// arenaOf returns the bytes that a shard has taken.
-func (e *Engine) arenaOf(s *shard) int64 {
-	return s.queues[small].bytes + s.queues[main].bytes + int64(s.pages+len(s.ghosts.blocks))<<e.arena.blockShift
+// evictHold is evictSegment for a limit that was lowered: no writer waits for it, so it does
+// one short hold of work. found says that there was work, more that its segment is unfinished.
+func (s *shard) evictHold(p *policy, now int64) (found, more bool) {
+	if !p.evicts {
+		return false, false
+	}
+	id := s.evicting.seg
+	if id == 0 {
+		if s.compactionDue(fullShare) {
+			done, _ := s.compactSome(holdRecords, holdLooks)
+			return true, !done
+		}
+		if id = s.victim(p, now); id == 0 {
+			return false, false
+		}
+		s.evictRound = s.fruitless
+		s.fruitless++
+	}
+	keys := s.keys
+	done := s.evictSome(id, p, now, s.evictRound, holdRecords, holdLooks)
+	if s.keys < keys {
+		s.fruitless = 0
+	}
+	return true, !done
 }
 
-// clean empties a segment: expired records and those that the policy gives up
-// go, the others move to the main queue; if these fill up its open segment, the
-// rest of them slide to the front of this one, which becomes the open one. So
-// cleaning needs no memory of its own.
-func (s *shard) clean(id uint32, p *policy, now int64, round int) {
-	s.unlinkSegment(id)
+// evictCursor is how far the eviction of a segment has come. Between two holds the segment
+// is an ordinary one with a dead hole in it, so the cursor may be dropped at any time.
+type evictCursor struct {
+	seg  uint32 // 0 = no eviction is under way
+	off  uint32 // the next record
+	kept uint32 // bytes of survivors at the front
+}
+
+// evictSome is the evictor. It removes the records of a segment that have expired or that the
+// policy rejects, and moves the survivors to the open segment of the main queue. When that is
+// full they slide to the front of this segment instead, so eviction needs no memory.
+//
+// It changes and looks at the given numbers of records at most, and reports whether the
+// segment is done. round is how many segments in a row have freed nothing.
+func (s *shard) evictSome(id uint32, p *policy, now int64, round, changes, looks int) (done bool) {
+	g, c := &s.segs[id], evictCursor{seg: id}
+	if s.evicting.seg == id {
+		c = s.evicting
+	}
+	s.closeSegment(id)
 	s.working = id
-	g := &s.segs[id]
-	from, b := int(g.queue), int(g.lane)
-	kept, end := uint32(0), g.size
-	home := b // lane of what stays in this segment
-	for off := uint32(0); off < end; {
-		l := s.e.arena.locOf(g.start, off)
-		r := s.e.arena.record(l)
-		if r.lo&deadBit != 0 {
-			off += r.lo &^ deadBit << s.e.arena.unit
-			continue
-		}
-		size := uint32(s.e.arena.sizeOf(r))
-		off += size
+	from, own := int(g.queue), int(g.lane)
+	home := own // the lane of the survivors that stay here
+	c.off, _ = s.someRecords(g, c.off, looks, func(l loc, r record) bool {
+		changes--
 		gone := expired(s.deadline(r), now)
-		lane, freq, stay := b, 0, false
+		lane, freq, stay := own, 0, false
 		switch {
 		case p.custom:
-			lane, freq, stay = s.ask(l, r, b, now, round)
+			lane, stay = s.ask(l, r, own, now, round)
 		case p.volatile:
 			freq, stay = r.freq(), r.form() == formNone
 		default:
 			freq, stay = p.verdict(r.freq(), from, round)
 		}
-		if l == s.keep && round <= forceAll {
-			gone, stay = false, true
-		}
-		if gone || !stay {
+		if (gone || !stay) && (l != s.replaced || round > forceAll) {
 			s.expel(l, r, gone, from)
-			continue
+			return changes > 0
 		}
 		r.setFreq(max(freq, 0))
-		if lane != b && home == b && kept > 0 && !s.hasSpace(main, lane, int(size)) {
-			lane = b // the class below has no room
+		size := s.e.arena.sizeOf(r)
+		// The segment can follow a demoted record into the class below only if no other
+		// survivor is in it yet, and nobody can see it half done.
+		if lane != own && home == own && (c.kept > 0 || looks != unbounded) && !s.hasSpace(main, lane, size) {
+			lane = own
 		}
-		if s.hasSpace(main, lane, int(size)) {
+		if s.hasSpace(main, lane, size) {
 			s.reclass(l, r, lane)
-			s.carry(g, l, r, size, lane)
-			continue
+			s.transfer(g, &s.segs[s.open[main][lane]], l, r, size)
+			return changes > 0
 		}
-		if kept == 0 {
+		if c.kept == 0 {
 			home = lane
 		}
 		s.reclass(l, r, home)
-		s.slide(g, l, kept, size)
-		kept += size
-	}
+		s.slide(g, l, c.kept, uint32(size))
+		c.kept += uint32(size)
+		return changes > 0
+	})
 	s.working = 0
-	if kept == 0 {
-		g.held = 0
-		s.giveBack(id)
-		return
-	}
-	s.dead -= int64(g.size) - int64(kept)
-	g.size = kept
-	if s.walkSeg == id {
-		s.walkSeg = 0 // where the sweep stood no record may begin now
-	}
-	s.pushNewest(id, main, home)
-	s.setOpen(main, home, id)
-}
-
-// expel removes a record that is evicted or found expired by the way.
-func (s *shard) expel(l loc, r record, gone bool, from int) {
-	slot := r.slot()
-	why := byExpiry
-	if !gone {
-		why = byEviction
-	}
-	h := s.hashOf(r)
-	if !gone && from == small {
-		s.addGhost(h)
-	}
-	s.remove(s.slot(slot), slot, h, l, why)
-}
-
-// carry copies a record to the open segment of the main queue.
-func (s *shard) carry(g *segment, l loc, r record, size uint32, b int) {
-	to, _ := s.push(main, b, int(size))
-	s.transfer(g, &s.segs[s.open[main][b]], l, r, to, int(size))
-}
-
-// slide moves a record to byte at of its own segment, and says whether it was
-// elsewhere.
-func (s *shard) slide(g *segment, l loc, at, size uint32) bool {
-	to := s.e.arena.locOf(g.start, at)
-	if to == l {
+	switch {
+	case g.count == 0:
+		s.freeSegment(id)
+	case !s.endSlide(g, c.kept, c.off):
+		s.evicting = c
 		return false
+	default:
+		s.unlinkSegment(id)
+		s.pushNewest(id, main, home)
+		s.setOpen(main, home, id)
 	}
-	r := s.e.arena.record(l)
-	h, slot := s.hashOf(r), r.slot()
-	copy(view(s.e.arena.at(to, int(size)), 0, int(size)), view(r.p, 0, int(size)))
-	s.move(slot, h, l, to)
-	if s.keep == l {
-		s.keep = to
+	if p.probes {
+		s.fitGhosts()
+		s.fitShadow()
 	}
 	return true
 }
 
-// transfer copies a record to a place that was taken for it in x.
-func (s *shard) transfer(g, x *segment, l loc, r record, to loc, size int) {
-	h, slot := s.hashOf(r), r.slot()
-	p := s.e.arena.at(to, size)
-	copy(view(p, 0, size), view(r.p, 0, size))
-	s.move(slot, h, l, to)
-	s.retire(g, l, s.e.arena.record(l), size)
-	s.admitRecord(x, s.e.arena.record(to), size)
-	if s.keep == l {
-		s.keep = to
+// expel removes a record for the evictor. One that leaves the small queue alive leaves a ghost.
+func (s *shard) expel(l loc, r record, expired bool, from int) {
+	h, why := s.hashOf(r), EventEvict
+	if expired {
+		why = EventExpire
+	} else if from == small {
+		s.addGhost(h)
 	}
+	s.remove(r.slot(), h, l, why)
 }

@@ -93,7 +93,7 @@ func goneOf(e *Engine) (n int64) {
 	for i := range e.shards {
 		s := &e.shards[i]
 		s.mu.mu.Lock()
-		n += s.expired
+		n += s.removed[EventExpire]
 		s.mu.mu.Unlock()
 	}
 	return n

@@ -66,7 +66,7 @@ func TestExpiredBytesAmongOthersAreFreed(t *testing.T) {
 // expire at once, reads leave the work to the sweep, and find nothing all the same.
 func TestReadsLeaveManyExpiredKeysToTheSweep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const keys = 3 * metMost
+		const keys = 3 * maxExpiredByReads
 		e := newBackground(t, Options{MaxBytes: 8 << 20, Shards: 4})
 		defer e.Close()
 		for round := range 2 {
@@ -80,8 +80,8 @@ func TestReadsLeaveManyExpiredKeysToTheSweep(t *testing.T) {
 					t.Fatalf("key %d was read after its deadline: %v", i, err)
 				}
 			}
-			if st := e.Stats(); st.Expired-was != metMost || st.Misses != int64(keys*(round+1)) {
-				t.Errorf("reads removed %d expired keys, want %d; %d misses of %d", st.Expired-was, metMost, st.Misses, keys*(round+1))
+			if st := e.Stats(); st.Expired-was != maxExpiredByReads || st.Misses != int64(keys*(round+1)) {
+				t.Errorf("reads removed %d expired keys, want %d; %d misses of %d", st.Expired-was, maxExpiredByReads, st.Misses, keys*(round+1))
 			}
 			<-time.After(2*sweepEvery - sweepEvery*3/4) // virtual time
 			synctest.Wait()

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/errs"
@@ -51,12 +52,11 @@ type Event struct {
 	Key      []byte
 }
 
-// Feed is the ordered record of the changes of one shard since Subscribe. It
+// Feed is the ordered record of the changes of one shard since SubscribeAll. It
 // keeps the latest events; older ones that nobody read are lost, which the
 // reader sees. Writers never wait for it. One goroutine may read at a time.
 type Feed struct {
 	s     *shard
-	slots []uint64 // bit per slot of the shard; nil = all
 	wake  chan struct{}
 	fresh atomic.Bool // events came since the last Fresh
 
@@ -68,42 +68,29 @@ type Feed struct {
 	lost  uint64 // dropped since the last Read
 }
 
-// Subscribe returns a feed of the changes from now on in the given shard, or,
-// if slots is not nil, in those of its slots (slots of other shards are
-// ignored). size is the most events that it keeps; 0 = Options.FeedSize. Memory
-// beside the limit: up to size times (48 + 256) bytes. The caller must Close it.
-func (e *Engine) Subscribe(shard int, slots []uint16, size int) (*Feed, error) {
-	return e.subscribe(shard, slots, size, make(chan struct{}, 1))
-}
-
-func (e *Engine) subscribe(shard int, slots []uint16, size int, wake chan struct{}) (*Feed, error) {
-	if size == 0 {
-		size = e.feedSize
-	}
-	if shard < 0 || shard >= len(e.shards) {
-		return nil, fmt.Errorf("engine: shard is %d, must be below %d: %w", shard, len(e.shards), errs.ErrConfig)
-	}
-	if size < 0 || size > MaxFeedSize {
+// SubscribeAll returns one feed per shard, with the changes from now on. Each keeps up to size
+// events, which take up to 304 bytes each beside the memory limit. wake, which needs a buffer,
+// receives when events have come; Fresh tells in which feeds. The caller must Close them all.
+func (e *Engine) SubscribeAll(size int, wake chan struct{}) ([]*Feed, error) {
+	if size < 1 || size > MaxFeedSize {
 		return nil, fmt.Errorf("engine: feed size is %d, must be 1 to %d: %w", size, MaxFeedSize, errs.ErrConfig)
 	}
-	s := &e.shards[shard]
-	f := &Feed{s: s, wake: wake, ring: make([]Event, size), first: 1, next: 1}
-	if slots != nil {
-		f.slots = make([]uint64, (len(s.slots)+63)/64)
-		for _, slot := range slots {
-			if slot < Slots && e.ShardOf(slot) == shard {
-				i := slot >> e.bits
-				f.slots[i/64] |= 1 << (i % 64)
-			}
-		}
-	}
-	s.mu.Lock()
-	defer s.unlock()
 	if e.closed.Load() {
 		return nil, errs.ErrClosed
 	}
-	s.feeds = append(append([]*Feed(nil), s.feeds...), f)
-	return f, nil
+	feeds := make([]*Feed, len(e.shards))
+	for i := range feeds {
+		feeds[i] = e.shards[i].subscribe(size, wake)
+	}
+	return feeds, nil
+}
+
+func (s *shard) subscribe(size int, wake chan struct{}) *Feed {
+	f := &Feed{s: s, wake: wake, ring: make([]Event, size), first: 1, next: 1}
+	s.mu.Lock()
+	defer s.unlock()
+	s.feeds = append(slices.Clone(s.feeds), f)
+	return f
 }
 
 // holds returns the bytes of the ring and of the keys in it; the shard lock is
@@ -115,20 +102,12 @@ func (f *Feed) Close() {
 	s := f.s
 	s.mu.Lock()
 	defer s.unlock()
-	var rest []*Feed
-	for _, g := range s.feeds {
-		if g != f {
-			rest = append(rest, g)
-		}
-	}
-	s.feeds = rest
+	s.feeds = slices.DeleteFunc(slices.Clone(s.feeds), func(g *Feed) bool { return g == f })
 	f.ring, f.bytes = nil, 0
 }
 
-// Wake returns a channel that receives after events came; it holds one signal,
-// so read until Read returns nothing. It is never closed: the reader needs a
-// stop signal of its own.
-func (f *Feed) Wake() <-chan struct{} { return f.wake }
+// Fresh tells whether events came since the last call. It takes no lock.
+func (f *Feed) Fresh() bool { return f.fresh.Load() && f.fresh.Swap(false) }
 
 // signal never blocks: one signal waiting is enough.
 func (f *Feed) signal() {
@@ -144,7 +123,7 @@ func (f *Feed) signal() {
 // Read appends the oldest unread events to dst, max at most, and returns it.
 // lost is how many events were dropped before the first of them since the last
 // Read: if it is not 0, the reader must start over from the slots' content. The
-// keys are the reader's own; key buffers in dst's spare capacity are reused.
+// keys are the reader's own; key buffers in dst's unused capacity are reused.
 func (f *Feed) Read(dst []Event, max int) (events []Event, lost uint64) {
 	f.s.mu.Lock()
 	defer f.s.unlock()
@@ -190,16 +169,7 @@ func (f *Feed) push(kind EventKind, slot uint16, key []byte, deadline int64) {
 	f.next++
 }
 
-// wants says whether the feed covers slot of its shard.
-func (f *Feed) wants(slot uint16) bool {
-	if f.slots == nil || slot == AllSlots {
-		return true
-	}
-	i := slot >> f.s.e.bits
-	return f.slots[i/64]&(1<<(i%64)) != 0
-}
-
-// emit records a change in every feed that covers it and tells the watches of
+// emit records a change in every feed and tells the watches of
 // the key; the shard lock is held.
 func (s *shard) emit(kind EventKind, slot uint16, key []byte, deadline int64) {
 	if s.watched != nil {
@@ -209,9 +179,7 @@ func (s *shard) emit(kind EventKind, slot uint16, key []byte, deadline int64) {
 		s.tell(o, kind, slot, key)
 	}
 	for _, f := range s.feeds {
-		if f.wants(slot) {
-			f.push(kind, slot, key, deadline)
-			s.pending = true
-		}
+		f.push(kind, slot, key, deadline)
+		s.pending = true
 	}
 }

@@ -11,12 +11,8 @@ import (
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
-func subscribe(t *testing.T, e *Engine, slot uint16, slots []uint16, size int) *Feed {
-	t.Helper()
-	f, err := e.Subscribe(e.ShardOf(slot), slots, size)
-	if err != nil {
-		t.Fatal(err)
-	}
+func subscribe(t *testing.T, e *Engine, slot uint16, size int) *Feed {
+	f := e.shards[e.ShardOf(slot)].subscribe(size, make(chan struct{}, 1))
 	t.Cleanup(f.Close)
 	return f
 }
@@ -24,7 +20,7 @@ func subscribe(t *testing.T, e *Engine, slot uint16, slots []uint16, size int) *
 func TestFeedReportsEveryKindInOrder(t *testing.T) {
 	e, c := newTest(t, Options{Shards: 1, MaxBytes: 1536})
 	mustSet(t, e, 1, []byte("before"), nil, 0)
-	f := subscribe(t, e, 1, nil, 0)
+	f := subscribe(t, e, 1, 4096)
 	mustSet(t, e, 1, []byte("a"), []byte("1"), c.in(5))
 	tx := e.LockAny(1)
 	tx.SetDeadline([]byte("a"), c.in(7))
@@ -74,7 +70,7 @@ func TestFeedShowsAGapAndNeverBlocks(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			e, _ := newTest(t, Options{})
-			f := subscribe(t, e, 1, nil, 10)
+			f := subscribe(t, e, 1, 10)
 			for range tc.writes {
 				mustSet(t, e, 1, []byte(tc.key), nil, 0)
 			}
@@ -93,38 +89,19 @@ func TestFeedShowsAGapAndNeverBlocks(t *testing.T) {
 	}
 }
 
-func TestFeedOfASlotSet(t *testing.T) {
-	e, _ := newTest(t, Options{Shards: 4})
-	f := subscribe(t, e, 1, []uint16{1, 9, 2, 16381}, 0) // 2 is of another shard
-	for _, slot := range []uint16{1, 5, 9, 2, 13, 16381} {
-		mustSet(t, e, slot, []byte("k"), nil, 0)
-	}
-	events, _ := f.Read(nil, 100)
-	var got []uint16
-	for _, ev := range events {
-		got = append(got, ev.Slot)
-	}
-	if fmt.Sprint(got) != "[1 9 16381]" {
-		t.Fatalf("slots %v", got)
-	}
-	if events, _ := subscribe(t, e, 1, []uint16{}, 0).Read(nil, 1); len(events) != 0 {
-		t.Fatal("an empty set reports events")
-	}
-}
-
 func TestFeedWakesAndCloses(t *testing.T) {
 	e, _ := newTest(t, Options{})
-	f := subscribe(t, e, 1, nil, 0)
+	f := subscribe(t, e, 1, 4096)
 	select {
-	case <-f.Wake():
+	case <-f.wake:
 		t.Fatal("woken without an event")
 	default:
 	}
 	mustSet(t, e, 1, []byte("k"), nil, 0)
 	mustSet(t, e, 1, []byte("k"), nil, 0)
-	<-f.Wake()
+	<-f.wake
 	select {
-	case <-f.Wake():
+	case <-f.wake:
 		t.Fatal("two signals wait")
 	default:
 	}
@@ -137,8 +114,8 @@ func TestFeedWakesAndCloses(t *testing.T) {
 	if n := len(e.shards[e.ShardOf(1)].feeds); n != 0 {
 		t.Fatalf("%d feeds are left", n)
 	}
-	for _, bad := range []struct{ shard, size int }{{-1, 1}, {e.Shards(), 1}, {0, -1}, {0, MaxFeedSize + 1}} {
-		if _, err := e.Subscribe(bad.shard, nil, bad.size); !errors.Is(err, errs.ErrConfig) {
+	for _, bad := range []int{-1, 0, MaxFeedSize + 1} {
+		if _, err := e.SubscribeAll(bad, nil); !errors.Is(err, errs.ErrConfig) {
 			t.Errorf("subscribe %+v: %v", bad, err)
 		}
 	}
@@ -147,7 +124,7 @@ func TestFeedWakesAndCloses(t *testing.T) {
 // A follower that reads while writers run ends with what the engine holds.
 func TestFeedReplayEqualsStateUnderParallelWriters(t *testing.T) {
 	e, _ := newTest(t, Options{Shards: 2, MaxBytes: 20_000})
-	f := subscribe(t, e, 1, nil, MaxFeedSize/16)
+	f := subscribe(t, e, 1, MaxFeedSize/16)
 	var writers, reader sync.WaitGroup
 	stop := make(chan struct{})
 	state, number := map[string]bool{}, uint64(0)
@@ -174,7 +151,7 @@ func TestFeedReplayEqualsStateUnderParallelWriters(t *testing.T) {
 	reader.Go(func() {
 		for {
 			select {
-			case <-f.Wake():
+			case <-f.wake:
 				apply()
 			case <-stop:
 				return

@@ -1,7 +1,7 @@
 package engine
 
-// trash is what a shard had before it was cleared: nothing leads there any more,
-// so it is given back without the shard's lock.
+// trash is what a shard held before it was cleared. It is unreachable, so it can be freed
+// without the lock.
 type trash struct {
 	slots  []trashSlot
 	segs   []segment
@@ -14,10 +14,9 @@ type trashSlot struct {
 	dir   *directory
 }
 
-// Flush removes everything, shard by shard, and closes all pull windows: of
-// what was stored before the call nothing is left when it returns, and nothing
-// that was asked of a previous owner before it can still be added. A shard is held
-// for as long as its slots take, however much they hold.
+// Flush removes all entries and closes all import windows, so that an import that began
+// earlier cannot bring anything back. The length of its holds does not depend on the number of
+// entries.
 func (e *Engine) Flush() {
 	e.flushes.Add(1)
 	e.clearing.Lock()
@@ -29,25 +28,16 @@ func (e *Engine) Flush() {
 		s := &e.shards[i]
 		s.mu.Lock()
 		keys, rest := s.detach()
-		s.invalidated += int64(keys)
+		s.removed[EventInvalidate] += int64(keys)
 		s.noteFlush()
 		s.emit(EventFlush, AllSlots, nil, 0)
 		s.unlock()
-		s.mu.letIn()
+		s.mu.yield()
 		s.discard(rest)
 	}
 	if o := e.observer.Load(); o != nil {
 		(*o).Flushed()
 	}
-}
-
-// clear drops every entry, closes every window and returns how many entries
-// there were. It costs what the numbers of slots, pages and segments cost, and
-// one look at each large record.
-func (s *shard) clear() int {
-	keys, rest := s.detach()
-	s.discard(rest)
-	return keys
 }
 
 // detach makes the shard empty and returns how many entries there were, and what is
@@ -67,15 +57,15 @@ func (s *shard) detach() (keys int, rest trash) {
 			st.dir.Store(nil)
 			s.setBlock(i, 0)
 		}
-		keys += int(st.keys.Load())
-		st.keys.Store(0)
-		st.bytes.Store(0)
-		st.spareVols = 0
+		keys += int(st.keys)
+		st.keys = 0
+		st.bytes = 0
+		st.replicaVols = 0
 	}
 	rest.segs, rest.ghosts = s.segs, s.ghosts.blocks
 	s.ghosts = ghosts{}
 	s.pages = 0
-	s.keys.Add(-int64(keys))
+	s.keys = 0
 	for c, n := range s.classBytes {
 		s.charge(c, -n)
 	}
@@ -88,23 +78,19 @@ func (s *shard) detach() (keys int, rest trash) {
 // discard gives back what a shard had. Its memory counts as used until then.
 func (s *shard) discard(t trash) {
 	e, a := s.e, &s.e.arena
-	put := func(block uint32, n int) {
-		a.put(block, n)
-		e.used.Add(-int64(n) << a.blockShift)
-	}
 	for _, slot := range t.slots {
 		if slot.dir == nil {
-			put(slot.block, 1)
+			e.free(slot.block, 1)
 			continue
 		}
 		for j, b := range slot.dir.pages {
 			if j == 0 || b != slot.dir.pages[j-1] {
-				put(b&cellBlock, 1)
+				e.free(b&cellBlock, 1)
 			}
 		}
 	}
 	for _, b := range t.ghosts {
-		put(b, 1)
+		e.free(b, 1)
 	}
 	for i := range t.segs {
 		g := &t.segs[i]
@@ -119,6 +105,84 @@ func (s *shard) discard(t trash) {
 				return true
 			})
 		}
-		put(g.start, int(g.blocks))
+		e.free(g.start, int(g.blocks))
+	}
+}
+
+// Flushes counts the calls of Flush, those under way included.
+func (e *Engine) Flushes() uint64 { return e.flushes.Load() }
+
+// DropSlot removes all entries of slot, closes its import window and returns how many live
+// entries it removed; they count as invalidated. It works in short holds, so entries that are
+// written meanwhile may be removed too.
+func (e *Engine) DropSlot(slot uint16) (dropped int) {
+	slot &= Slots - 1
+	e.slotInHolds(slot, 0, scanEnd, nil, func(s *shard, some []found) {
+		s.closeWindow(e.place(slot))
+		now := e.now()
+		for _, f := range some {
+			if expired(s.deadline(e.arena.record(f.l)), now) {
+				s.remove(slot, f.h, f.l, EventExpire)
+				continue
+			}
+			s.remove(slot, f.h, f.l, EventInvalidate)
+			dropped++
+		}
+	})
+	return dropped
+}
+
+// RemoveIf removes the entries of a slot for whose Print gone returns true, and counts them.
+// Their keys stay untouched, so the slot's window may bring other values for them. gone runs
+// under the shard lock.
+func (e *Engine) RemoveIf(slot uint16, gone func(print uint32) bool) int {
+	return e.removeIn(slot, 0, scanEnd, false, func(_ *shard, print uint32) bool { return gone(print) })
+}
+
+// RemoveOlder removes the entries that no client is known to have written since a time, in a
+// part of a slot: keys are spread at random between 0 and 1.
+func (e *Engine) RemoveOlder(slot uint16, since int64, from, to float64) int {
+	now := e.now()
+	return e.removeIn(slot, uint64(from*scanEnd), uint64(min(to, 1)*scanEnd), true, func(s *shard, print uint32) bool {
+		return s.log.listed == nil || timeOf(s.log.listed[e.place(slot)][print].written, now) < since
+	})
+}
+
+// removeIn invalidates the matching entries between two scan positions. touch says whether
+// their keys count as touched in the slot's window.
+func (e *Engine) removeIn(slot uint16, at, end uint64, touch bool, gone func(s *shard, print uint32) bool) (removed int) {
+	slot &= Slots - 1
+	e.slotInHolds(slot, at, end, gone, func(s *shard, some []found) {
+		st := s.slot(slot)
+		s.mark(e.place(slot), cellWindow, touch && st.win != nil)
+		for _, f := range some {
+			s.remove(slot, f.h, f.l, EventInvalidate)
+		}
+		s.mark(e.place(slot), cellWindow, st.win != nil)
+		removed += len(some)
+	})
+	return removed
+}
+
+// slotInHolds walks a slot between two scan positions in short holds. In each it calls fn with
+// the records that it has met and whose Print matches; a nil match takes all.
+func (e *Engine) slotInHolds(slot uint16, at, end uint64, match func(*shard, uint32) bool, fn func(*shard, []found)) {
+	s, st := e.at(slot)
+	var some []found
+	for at < end {
+		some = some[:0]
+		s.mu.Lock()
+		for homes := 0; homes < holdHomes && len(some) < holdRecords && at < end && st.keys > 0; homes++ {
+			at, _ = s.fromHome(slot, at, func(l loc, r record, h uint64) {
+				if h>>32 < end && (match == nil || match(s, Print(s.key(r)))) {
+					some = append(some, found{l, h})
+				}
+			})
+		}
+		if fn(s, some); st.keys == 0 {
+			at = end
+		}
+		s.unlock()
+		s.mu.yield()
 	}
 }

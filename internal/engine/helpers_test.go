@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"math/bits"
 	"sync/atomic"
 	"testing"
 )
@@ -69,7 +70,17 @@ func verifyAll(tb testing.TB, e *Engine) {
 // slotFor spreads keys over slots as a cluster does, without being CRC16.
 func slotFor(i int) uint16 { return uint16(i * 40503 % Slots) }
 
-func keyFor(i int) []byte { return fmt.Appendf(nil, "key-%08d", i) }
+// keyFor is "key-%08d" without fmt, which would take more time than the engine.
+func keyFor(i int) []byte {
+	if i < 0 || i >= 1e8 {
+		return fmt.Appendf(nil, "key-%08d", i)
+	}
+	key := []byte("key-00000000")
+	for at := len(key) - 1; i > 0; at, i = at-1, i/10 {
+		key[at] += byte(i % 10)
+	}
+	return key
+}
 
 func mustSet(tb testing.TB, e *Engine, slot uint16, key, value []byte, deadline int64) {
 	tb.Helper()
@@ -94,10 +105,53 @@ func oneGoroutine(tb testing.TB) {
 	}
 }
 
-// scale makes the rounds of a test fewer where each of them costs more.
+// scale returns a tenth of n with -short, and in builds in which a step costs more.
 func scale(n int) int {
-	if raceEnabled {
+	if raceEnabled || testing.Short() {
 		return n / 10
 	}
 	return n
+}
+
+// sized chooses between the usual size of a test and the one for RINGCACHE_LONG=1.
+func sized(usual, large int) int {
+	if long() {
+		return large
+	}
+	return usual
+}
+
+// verify compares the chunk masks and sets with the bytes in use; nothing else
+// may run.
+func (a *arena) verify(used int64) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	taken := -1 // block 0
+	slack := 0
+	var filed [chunkBlocks]int
+	for c, m := range a.free {
+		taken += chunkBlocks - bits.OnesCount64(m)
+		bit := uint64(1) << (c % 64)
+		longest := chunkBlocks
+		if m != ^uint64(0) {
+			longest = longestOf(m)
+		}
+		what := int(a.rows.what[c])
+		if (longest == chunkBlocks) != (a.empty[c/64]&bit != 0) || what != longest%chunkBlocks || what != 0 && a.rows.of[what][c/64]&bit == 0 {
+			return fmt.Errorf("chunk %d is in the wrong set", c)
+		}
+		if a.taken[c/64]&bit != 0 {
+			slack++
+		}
+		filed[what]++
+	}
+	for n, want := range filed[1:] {
+		if a.rows.n[n+1] != want {
+			return fmt.Errorf("%d chunks with a longest run of %d, counted as %d", want, n+1, a.rows.n[n+1])
+		}
+	}
+	if int64(taken)<<a.blockShift != used || slack != a.slack {
+		return fmt.Errorf("%d blocks are taken for %d bytes; slack %d is counted as %d", taken, used, slack, a.slack)
+	}
+	return nil
 }

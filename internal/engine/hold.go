@@ -1,15 +1,21 @@
 package engine
 
-// Work that nobody waits for (the sweep, compaction ahead of need, a slot that is
-// dropped, a limit that sinks) holds a shard's lock for a few records at a time:
-// a reader that meets such a hold waits for its rest, so it may not be longer than
-// what the reader can wait for without going to sleep.
+import (
+	"math"
+	"runtime"
+	"time"
+)
+
+// Background work (the sweep, its compaction, dropping a slot, lowering the limit) locks a shard
+// for a few records at a time, so that a reader can spin until the hold ends instead of sleeping.
 const (
 	// holdRecords is the most records that one such hold removes or moves.
 	holdRecords = 5
 	// holdLooks is the most that it looks at, dead ones too. They lie one behind
 	// the other, so a look costs a tenth of a removal.
 	holdLooks = 64
+	// unbounded replaces both where a writer waits for the work: it is done in one hold.
+	unbounded = math.MaxInt
 	// holdHomes is the most homes of an index page that a hold visits for the
 	// entries of one slot: others of the page are passed over one by one.
 	holdHomes = 8
@@ -18,40 +24,102 @@ const (
 	visitHolds = 32
 )
 
-// shardSet is a set of shards that a work in rounds has still to visit.
-type shardSet struct {
-	bits  [Slots / 64]uint64
-	n     int
-	round int
-}
-
-func (v *shardSet) fill(n int) {
-	v.n, v.round = n, 0
-	for i := range n {
-		v.bits[i/64] |= 1 << (i % 64)
-	}
-}
-
-// visit gives every shard of the set some holds of work, which says whether there is
-// more; first is the shard's first one. Between two holds those are let in who wait.
-func (e *Engine) visit(v *shardSet, b *breath, work func(s *shard, first bool) (more bool)) {
-	for i := range e.shards {
-		if v.bits[i/64]&(1<<(i%64)) == 0 {
-			continue
-		}
-		s := &e.shards[i]
-		more := true
-		for n := 0; n < visitHolds && more; n++ {
-			s.mu.Lock()
-			more = work(s, v.round == 0 && n == 0)
-			s.unlock()
-			s.mu.letIn()
-			b.take()
-		}
-		if !more {
-			v.bits[i/64] &^= 1 << (i % 64)
-			v.n--
+// inTurns calls work under the lock of each shard until it reports that nothing is left there.
+// Shards take turns; first marks a shard's first call.
+func (e *Engine) inTurns(p *pacer, work func(s *shard, now int64, first bool) (more bool)) {
+	var done [Slots]bool
+	for round, left := 0, len(e.shards); left > 0 && !e.closed.Load(); round++ {
+		now := e.now()
+		for i := range e.shards {
+			s := &e.shards[i]
+			for n := 0; n < visitHolds && !done[i]; n++ {
+				s.mu.Lock()
+				if done[i] = !work(s, now, round == 0 && n == 0); done[i] {
+					left--
+				}
+				s.unlock()
+				s.mu.yield()
+				p.afterHold()
+			}
 		}
 	}
-	v.round++
+}
+
+const (
+	// turnHolds is how many holds the sweep does before it gives up its processor: about 0.1 ms.
+	turnHolds = 64
+	// minRest is the shortest rest: timers keep no shorter ones.
+	minRest = time.Millisecond
+	// workPerRest is how many times as long as it rests the sweep works: a million
+	// keys with one deadline must be gone within a second where one takes 600 ns.
+	workPerRest = 3
+	// maxCredit is how much work may be saved up while others had the processor,
+	// and the most that is owed after a turn that took longer than it should.
+	maxCredit = workPerRest * minRest
+)
+
+// cpuBudget limits the sweep to three quarters of one processor, so that readers meet fewer of
+// its holds. Time spent waiting for a processor counts as rest and earns credit, so the sweep
+// makes progress on a busy machine too.
+type cpuBudget struct {
+	now    func() time.Duration // does not go back
+	began  time.Duration        // of the turn
+	ended  time.Duration        // of the turn before
+	rest   time.Duration        // that was wanted after it
+	late   time.Duration        // by how much longer the turn was waited for
+	credit time.Duration        // what it may work yet; what it owes if below 0
+}
+
+func (d *cpuBudget) begin() {
+	d.began = d.now()
+	d.late = d.began - d.ended - d.rest
+	d.credit = min(d.credit+workPerRest*(d.began-d.ended), maxCredit)
+}
+
+// over says whether the turn should end: one that came late lasts as long as it was
+// waited for, since the next one may be late too.
+func (d *cpuBudget) over() bool { return d.now()-d.began >= min(d.late, d.credit) }
+
+// end ends a turn and returns how long to rest before the next one; 0 = not at all.
+func (d *cpuBudget) end() time.Duration {
+	d.ended = d.now()
+	d.credit = max(d.credit-(d.ended-d.began), -maxCredit)
+	if d.rest = 0; d.credit <= 0 {
+		d.rest = max(-d.credit/workPerRest, minRest)
+	}
+	return d.rest
+}
+
+// pacer makes the sweeper rest as its budget demands. A nil pacer never rests.
+type pacer struct {
+	e         *Engine
+	cpuBudget cpuBudget
+	timer     *time.Timer
+	holds     int // of the turn
+}
+
+// afterHold counts a hold. At the end of a turn it rests, or yields the processor. Close
+// interrupts a rest.
+func (p *pacer) afterHold() {
+	if p == nil {
+		return
+	}
+	if p.holds++; p.holds < turnHolds {
+		return
+	}
+	p.holds = 0
+	if !p.cpuBudget.over() {
+		return
+	}
+	if rest := p.cpuBudget.end(); rest > 0 {
+		p.timer.Reset(rest)
+		select {
+		case <-p.e.stop:
+		case <-p.timer.C:
+		}
+	} else {
+		runtime.Gosched()
+	}
+	p.e.updateClock()
+	p.cpuBudget.begin()
 }

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/eviction"
 )
 
 // places is where every key of a test lies.
@@ -46,7 +48,7 @@ func TestHoldsOfBackgroundWorkAreBounded(t *testing.T) {
 					_, _ = e.Delete(slotFor(i), keyFor(i))
 				}
 			}
-		}, (*shard).tidyHold},
+		}, (*shard).compactHold},
 		{"eviction", func(e *Engine, c *clock) {
 			for i := range keys {
 				mustSet(t, e, slotFor(i), keyFor(i), value, 0)
@@ -55,7 +57,7 @@ func TestHoldsOfBackgroundWorkAreBounded(t *testing.T) {
 				_, _, _ = e.Get(slotFor(2*i), keyFor(2*i), nil)
 			}
 		}, func(s *shard, _ bool) bool {
-			found, _ := s.thinHold(s.e.policy.Load(), s.e.now())
+			found, _ := s.evictHold(s.e.policy.Load(), s.e.now())
 			return found
 		}},
 	} {
@@ -99,7 +101,7 @@ type holdCount struct {
 }
 
 func (h *holdCount) Changed(shard int, _ EventKind, _ uint16, _ []byte, _ uint64) {
-	if v := h.e.shards[shard].mu.seen(); v != h.version || shard != h.shard {
+	if v := h.e.shards[shard].mu.readBegin(); v != h.version || shard != h.shard {
 		h.shard, h.version, h.n = shard, v, 0
 	}
 	h.total++
@@ -112,7 +114,7 @@ func (h *holdCount) Flushed()         {}
 
 // The same through the methods that others call.
 func TestLongWorkHoldsShardsForFewRecords(t *testing.T) {
-	if !unlocked {
+	if !optimisticReads {
 		t.Skip("holds have no version in this build")
 	}
 	const keys = 20_000
@@ -201,7 +203,11 @@ func TestWorkInHoldsMayBeInterruptedAnywhere(t *testing.T) {
 	oneGoroutine(t)
 	for _, evicts := range []bool{false, true} {
 		for seed := range uint64(4) {
-			e, c := newTest(t, Options{MaxBytes: 1 << 20, Shards: 1, Seed: 1, Policy: []string{"s3fifo", "lru"}[seed%2]})
+			o := Options{MaxBytes: 1 << 20, Shards: 1, Seed: 1, Policy: []string{"s3fifo", "lru"}[seed%2]}
+			if seed == 3 {
+				o.Policy, o.Custom = PolicyCustom, verdicts{class: 3, verdict: eviction.Demote}
+			}
+			e, c := newTest(t, o)
 			r := rand.New(rand.NewPCG(seed, 9))
 			type entry struct {
 				value    []byte
@@ -211,16 +217,16 @@ func TestWorkInHoldsMayBeInterruptedAnywhere(t *testing.T) {
 			s := &e.shards[0]
 			holds := []func(first bool){
 				func(first bool) { s.sweepHold(c.now(), first) },
-				func(first bool) { s.tidyHold(first) },
-				func(first bool) { s.tidyHold(first) },
+				func(first bool) { s.compactHold(first) },
+				func(first bool) { s.compactHold(first) },
 				func(bool) {
 					if evicts {
-						s.thinHold(e.policy.Load(), c.now())
+						s.evictHold(e.policy.Load(), c.now())
 					}
 				},
 				func(bool) {
 					if id := oldestSegment(s); evicts && id != 0 && r.IntN(8) == 0 {
-						s.clean(id, e.policy.Load(), c.now(), 0)
+						s.evictSome(id, e.policy.Load(), c.now(), 0, unbounded, unbounded)
 					}
 				},
 				func(bool) {
@@ -279,7 +285,7 @@ func TestLockCountsWhoWaits(t *testing.T) {
 	}()
 	awaitTrue(func() bool { return l.waiting.Load() == 1 })
 	l.Unlock()
-	l.letIn()
+	l.yield()
 	<-done
 	if n := l.waiting.Load(); n != 0 {
 		t.Errorf("%d wait for a lock that is free", n)
@@ -288,9 +294,9 @@ func TestLockCountsWhoWaits(t *testing.T) {
 
 // The sweep rests a third of the time that it works, whatever a turn takes, and makes
 // up for time in which it had no processor.
-func TestDutyIsAShareOfAProcessor(t *testing.T) {
+func TestSweepTakesAShareOfAProcessor(t *testing.T) {
 	now := time.Second
-	d := duty{now: func() time.Duration { return now }, ended: now}
+	d := cpuBudget{now: func() time.Duration { return now }, ended: now}
 	r := rand.New(rand.NewPCG(1, 5))
 	for _, most := range []time.Duration{10 * time.Microsecond, 100 * time.Microsecond, time.Millisecond, 20 * time.Millisecond} {
 		var worked time.Duration
@@ -304,15 +310,15 @@ func TestDutyIsAShareOfAProcessor(t *testing.T) {
 				t.Fatalf("a turn of %v that came in time is not over", turn)
 			}
 			rest := d.end()
-			if rest != 0 && (rest < dutyRest || rest > dutyMost) {
-				t.Fatalf("a rest of %v, want %v to %v", rest, dutyRest, dutyMost)
+			if rest != 0 && (rest < minRest || rest > maxCredit) {
+				t.Fatalf("a rest of %v, want %v to %v", rest, minRest, maxCredit)
 			}
 			if now += rest; rest > 0 {
 				rests++
 			}
 		}
-		const want = float64(dutyShare) / (dutyShare + 1)
-		if share := float64(worked) / float64(now-start); most <= dutyMost && (share > want+0.02 || share < want-0.05) {
+		const want = float64(workPerRest) / (workPerRest + 1)
+		if share := float64(worked) / float64(now-start); most <= maxCredit && (share > want+0.02 || share < want-0.05) {
 			t.Errorf("turns up to %v: it works %.2f of the time, want %.2f", most, share, want)
 		}
 		if rests == 0 {
@@ -320,9 +326,9 @@ func TestDutyIsAShareOfAProcessor(t *testing.T) {
 		}
 	}
 	for _, tc := range []struct{ away, turn time.Duration }{ // others had the processor
-		{100 * time.Microsecond, 100 * time.Microsecond}, {time.Millisecond, time.Millisecond}, {time.Second, dutyMost},
+		{100 * time.Microsecond, 100 * time.Microsecond}, {time.Millisecond, time.Millisecond}, {time.Second, maxCredit},
 	} {
-		d = duty{now: d.now, ended: now, credit: dutyMost}
+		d = cpuBudget{now: d.now, ended: now, credit: maxCredit}
 		now += tc.away
 		d.begin()
 		start := now

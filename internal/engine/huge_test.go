@@ -11,7 +11,7 @@ func TestWide(t *testing.T) {
 	}
 	defer a.close()
 	a.huge.done = make([]bool, len(a.free)/hugeChunks)
-	if i := a.wide(true); i >= 0 {
+	if i := a.nextHuge(true); i >= 0 {
 		t.Fatalf("stretch %d of an arena with one open chunk", i)
 	}
 	for range 2*hugeChunks - 1 { // chunk 0 was open
@@ -20,25 +20,25 @@ func TestWide(t *testing.T) {
 		}
 	}
 	for want := range 2 {
-		if i := a.wide(want == 0); i != want {
+		if i := a.nextHuge(want == 0); i != want {
 			t.Fatalf("stretch %d, want %d", i, want)
 		}
 		a.huge.done[want] = true
 	}
-	if i := a.wide(true); i >= 0 {
+	if i := a.nextHuge(true); i >= 0 {
 		t.Fatalf("stretch %d is found twice", i)
 	}
 	for c := hugeChunks; c < 2*hugeChunks; c++ {
 		a.put(uint32(c*chunkBlocks), chunkBlocks)
 	}
 	a.trim(0)
-	if i := a.wide(true); i >= 0 {
+	if i := a.nextHuge(true); i >= 0 {
 		t.Fatalf("stretch %d has chunks that were given back", i)
 	}
 	for range hugeChunks {
 		a.takeRun(chunkBlocks, chunkBlocks*a.blockBytes)
 	}
-	if i := a.wide(true); i != 1 {
+	if i := a.nextHuge(true); i != 1 {
 		t.Fatalf("stretch %d is open again, want 1", i)
 	}
 }

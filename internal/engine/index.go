@@ -25,13 +25,13 @@ type directory struct {
 const (
 	cellServing = 1 << 31 // the serving bit
 	cellDir     = 1 << 30 // the slot has a directory, and the cell no block
-	cellWindow  = 1 << 29 // a pull window is open
+	cellWindow  = 1 << 29 // an import window is open
 	cellBlock   = 1<<29 - 1
 
 	// shallowShift is where the difference of depths stands in a directory.
-	// shallowMost is the largest that is kept; it means at least as much.
+	// maxShallow is the largest that is kept; it means at least as much.
 	shallowShift = 29
-	shallowMost  = 1<<(32-shallowShift) - 1
+	maxShallow   = 1<<(32-shallowShift) - 1
 )
 
 // mark sets or clears bits of a cell; the shard lock is held.
@@ -65,7 +65,7 @@ type found struct {
 	h uint64
 }
 
-// slotBitsHere is how many bits number the slots of a shard.
+// slotDepth is how many bits number the slots of a shard.
 func (s *shard) slotDepth() uint8 { return slotBits - s.e.bits }
 
 func (s *shard) prefixOf(g page) uint8 {
@@ -101,18 +101,10 @@ func (s *shard) inDirectory(i int, h uint64) (block uint32, prefix uint8) {
 		return 0, 0
 	}
 	cell := d.pages[h>>(64-d.depth)]
-	if cell>>shallowShift == shallowMost {
+	if cell>>shallowShift == maxShallow {
 		return cell & cellBlock, prefixInPage
 	}
 	return cell & cellBlock, d.depth - uint8(cell>>shallowShift)
-}
-
-// link enters the block of a page in its cells.
-func (d *directory) link(first, cells int, block uint32, prefix uint8) {
-	cell := block | uint32(min(d.depth-prefix, shallowMost))<<shallowShift
-	for i := first; i < first+cells; i++ {
-		d.pages[i] = cell
-	}
 }
 
 // pageFor returns the page of a hash and its home in it; ok is false for a slot
@@ -182,14 +174,14 @@ func (s *shard) hasRoom(slot uint16, h uint64) bool {
 	return ok && g.room(home)
 }
 
-// enter links a record; hasRoom was true.
-func (s *shard) enter(slot uint16, h uint64, l loc) {
+// indexInsert links a record; hasRoom was true.
+func (s *shard) indexInsert(slot uint16, h uint64, l loc) {
 	g, home, _ := s.pageFor(slot, h)
 	g.insert(home, tagOf(h), l)
 }
 
-// leave unlinks a record and joins pages that became sparse.
-func (s *shard) leave(slot uint16, h uint64, l loc) {
+// indexDelete unlinks a record and joins pages that became sparse.
+func (s *shard) indexDelete(slot uint16, h uint64, l loc) {
 	g, home, _ := s.pageFor(slot, h)
 	at, _ := g.locate(home, tagOf(h), l)
 	g.take(home, at)
@@ -205,156 +197,123 @@ func (s *shard) move(slot uint16, h uint64, from, to loc) {
 	g.relocate(at, to)
 }
 
-// grow makes room for a key of slot and hash h: it gives slots without a page
-// one, or splits the page. block is a new block for it.
-func (s *shard) grow(slot uint16, h uint64, block uint32) {
-	s.pages++
-	i := int(slot >> s.e.bits)
-	if old, _ := s.pageBlock(slot, h); old != 0 {
-		g := s.e.arena.page(old)
-		s.narrow(g, i)
-		if now, _ := s.pageBlock(slot, h); now == old {
-			if g.depth() < s.slotDepth() {
-				s.splitSlots(g, i, block)
-			} else {
-				s.splitHash(i, g, old, h, block)
+// remove takes a record out of the index and its segment. why is the event that reports it.
+func (s *shard) remove(slot uint16, h uint64, l loc, why EventKind) {
+	s.countRemoval(slot, h, l, why)
+	s.indexDelete(slot, h, l)
+	s.kill(l)
+	if s.keys == 0 {
+		s.closeAll()
+	}
+}
+
+func (s *shard) countRemoval(slot uint16, h uint64, l loc, why EventKind) {
+	st, r := s.slot(slot), s.e.arena.record(l)
+	s.touch(slot, h)
+	s.removed[why]++
+	if len(s.feeds) > 0 || s.watched != nil || s.e.observer.Load() != nil {
+		s.emit(why, slot, s.key(r), s.deadline(r))
+	}
+	st.keys--
+	s.keys--
+	if st.replica && r.form() != formNone {
+		st.replicaVols--
+	}
+	charge := s.e.arena.chargeOf(r)
+	st.bytes -= charge
+	s.discharge(l, charge, why == EventEvict)
+}
+
+// orphan evicts a record that no index page had room for.
+func (s *shard) orphan(l loc, h uint64) {
+	s.countRemoval(s.e.arena.record(l).slot(), h, l, EventEvict)
+	s.kill(l)
+}
+
+// room says whether a key with this home can be put in.
+func (g page) room(home uint32) bool {
+	if g.free(home) != 0 || g.free(g.next(home)) != 0 {
+		return true
+	}
+	for b := g.homes; b < g.homes+g.stash; b++ {
+		if g.free(b) != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// insert puts l in and says whether there was room.
+func (g page) insert(home uint32, tag byte, l loc) bool {
+	next := g.next(home)
+	at, near := g.free(home), g.free(next)
+	switch {
+	case at != 0 && bits.OnesCount32(at) >= bits.OnesCount32(near):
+		g.put(home, uint32(bits.TrailingZeros32(at)), tag, l)
+	case near != 0:
+		g.put(next, uint32(bits.TrailingZeros32(near)), tag, l)
+		*g.displaced(home)++
+	default:
+		for b := g.homes; ; b++ {
+			if b == g.homes+g.stash {
+				return false
 			}
-			return
+			if f := g.free(b); f != 0 {
+				g.put(b, uint32(bits.TrailingZeros32(f)), tag, l)
+				*g.stashed(home)++
+				break
+			}
 		}
 	}
-	first, n, depth := s.vacant(i)
-	s.e.arena.page(block).clear(depth)
-	s.assign(first, n, block)
-}
-
-func (s *shard) assign(first, n int, block uint32) {
-	for i := first; i < first+n; i++ {
-		s.setBlock(i, block)
-	}
-}
-
-// free says whether a range of slots has no page.
-func (s *shard) free(first, n int) bool {
-	for i := first; i < first+n; i++ {
-		if s.cells[i].Load()&(cellBlock|cellDir) != 0 {
-			return false
-		}
-	}
+	g.add(1)
 	return true
 }
 
-// vacant returns the largest range of slots around slot i without a page, and
-// the depth of a page for it.
-func (s *shard) vacant(i int) (first, n int, depth uint8) {
-	first, n, depth = i, 1, s.slotDepth()
-	for depth > 0 && s.free(first^n, n) {
-		first &^= n
-		n *= 2
-		depth--
-	}
-	return first, n, depth
+// place is where a location stands in a page.
+type place struct{ bucket, way uint32 }
+
+// relocate changes the location at a place.
+func (g page) relocate(at place, l loc) {
+	write32(unsafe.Add(g.p, at.bucket*bucketBytes+locsAt+at.way*4), uint32(l))
 }
 
-// narrow takes those slots off a page that have no key in it, as far as the
-// rest is a range of its own: a page for one huge slot does not need as many
-// empty ones beside it as the slot's number has bits.
-func (s *shard) narrow(g page, i int) {
-	lowest, highest := Slots, 0
-	g.each(func(_ place, _ byte, l loc) {
-		at := int(s.e.arena.record(l).slot() >> s.e.bits)
-		lowest, highest = min(lowest, at), max(highest, at)
-	})
-	d := s.slotDepth() - uint8(bits.Len(uint(lowest^highest)))
-	was := g.depth()
-	if d <= was {
-		return
-	}
-	block := s.blockAt(lowest)
-	span := 1 << (s.slotDepth() - was)
-	s.assign(i&^(span-1), span, 0)
-	n := 1 << (s.slotDepth() - d)
-	s.assign(lowest&^(n-1), n, block)
-	g.setDepth(d)
-}
-
-// splitSlots moves the upper half of a page's slots to a new page. Both begin
-// as copies, so no key changes its bucket and none can fail to fit.
-func (s *shard) splitSlots(g page, slot int, block uint32) {
-	d := g.depth() + 1
-	n := s.e.arena.page(block)
-	copy(s.e.arena.blockBytesAt(block, 1), view(g.p, 0, s.e.arena.blockBytes))
-	g.setDepth(d)
-	n.setDepth(d)
-	bit := s.slotDepth() - d
-	g.each(func(at place, _ byte, l loc) {
-		r := s.e.arena.record(l)
-		home := g.home(s.hashOf(r), 0)
-		if r.slot()>>s.e.bits>>bit&1 == 1 {
-			g.take(home, at)
-		} else {
-			n.take(home, at)
-		}
-	})
-	first := slot &^ (2<<bit - 1)
-	s.assign(first+1<<bit, 1<<bit, block)
-}
-
-// splitHash divides the only page of a slot, or one of them, by the next bit of
-// the hash.
-func (s *shard) splitHash(slot int, g page, old uint32, h uint64, block uint32) {
-	var buf [pagePlaces]found
-	all := s.gather(g, buf[:0])
-	dir := s.slots[slot].dir.Load()
-	if dir == nil {
-		dir = &directory{deep: 1, pages: []uint32{old}}
-		s.setDir(slot, dir)
-	}
-	prefix := s.prefixOf(g)
-	if prefix == dir.depth {
-		dir = dir.doubled()
-		s.slots[slot].dir.Store(dir)
-	}
-	if prefix+1 == dir.depth {
-		dir.deep += 2
-	}
-	n := s.e.arena.page(block)
-	d := g.depth() + 1
-	g.clear(d)
-	n.clear(d)
-	first, cells := dir.span(h, prefix)
-	dir.link(first, cells/2, old, prefix+1)
-	dir.link(first+cells/2, cells/2, block, prefix+1)
-	for _, f := range all {
-		to := g
-		if f.h<<prefix>>63 == 1 {
-			to = n
-		}
-		if !to.insert(to.home(f.h, prefix+1), tagOf(f.h), f.l) {
-			s.orphan(f.l, f.h) // hashes of no even spread: never seen, but nothing may break
+// locate returns the place of l, which must be in.
+func (g page) locate(home uint32, tag byte, l loc) (place, bool) {
+	for _, b := range [2]uint32{home, g.next(home)} {
+		for m := g.matches(b, tag); m != 0; m &= m - 1 {
+			if w := uint32(bits.TrailingZeros32(m)); g.loc(b, w) == l {
+				return place{b, w}, true
+			}
 		}
 	}
-}
-
-func (d *directory) doubled() *directory {
-	wide := make([]uint32, 2*len(d.pages))
-	for i, cell := range d.pages {
-		if cell>>shallowShift < shallowMost {
-			cell += 1 << shallowShift
+	for b := g.homes; b < g.homes+g.stash; b++ {
+		for m := g.matches(b, tag); m != 0; m &= m - 1 {
+			if w := uint32(bits.TrailingZeros32(m)); g.loc(b, w) == l {
+				return place{b, w}, true
+			}
 		}
-		wide[2*i], wide[2*i+1] = cell, cell
 	}
-	return &directory{depth: d.depth + 1, pages: wide}
+	return place{}, false
 }
 
-func (s *shard) gather(g page, to []found) []found {
-	g.each(func(_ place, _ byte, l loc) {
-		to = append(to, found{l, s.hashOf(s.e.arena.record(l))})
-	})
-	return to
+// take removes what stands at a place; home is the home of its key.
+func (g page) take(home uint32, at place) {
+	g.put(at.bucket, at.way, 0, 0)
+	switch {
+	case at.bucket >= g.homes:
+		*g.stashed(home)--
+	case at.bucket != home:
+		*g.displaced(home)--
+	}
+	g.add(-1)
 }
 
-// span returns the cells that share the upper prefix bits of h.
-func (d *directory) span(h uint64, prefix uint8) (first, n int) {
-	n = 1 << (d.depth - prefix)
-	return int(h>>(64-d.depth)) &^ (n - 1), n
+// each calls fn for every location with its tag.
+func (g page) each(fn func(at place, tag byte, l loc)) {
+	for b := range g.homes + g.stash {
+		for m := ^g.free(b) & (1<<ways - 1); m != 0; m &= m - 1 {
+			w := uint32(bits.TrailingZeros32(m))
+			fn(place{b, w}, *g.byteAt(b, w), g.loc(b, w))
+		}
+	}
 }

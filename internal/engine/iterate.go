@@ -96,7 +96,7 @@ func (s *shard) step(slot uint16, at uint64, max int, now int64, visit func(l lo
 func (e *Engine) Scan(cursor uint64, count int, fn func(key []byte, it Item)) uint64 {
 	slot, at := cursor>>positionBits, cursor&(1<<positionBits-1)
 	b := e.newBatch()
-	defer func() { e.freeBatch(b) }()
+	defer e.freeBatch(b)
 	for count = max(count, 1); slot < Slots; {
 		s, st := e.at(uint16(slot))
 		i := int(slot >> e.bits)
@@ -108,7 +108,7 @@ func (e *Engine) Scan(cursor uint64, count int, fn func(key []byte, it Item)) ui
 		seen := 0
 		s.mu.Lock()
 		next := uint64(scanEnd)
-		if now := e.now(); s.served(i) && st.keys.Load() > 0 {
+		if now := e.now(); s.served(i) && st.keys > 0 {
 			next, seen = s.step(uint16(slot), at, min(count, stepEntries), now, func(_ loc, r record, _ uint64) { s.copyTo(b, r, now, false) })
 		}
 		s.unlock()
@@ -132,27 +132,37 @@ func (e *Engine) Scan(cursor uint64, count int, fn func(key []byte, it Item)) ui
 // until fn returns; fn runs without any lock. Keys written meanwhile may or may
 // not be among them.
 func (e *Engine) KeysInSlot(slot uint16, max int, fn func(key []byte)) {
+	for at, done := uint64(0), false; max > 0 && !done; {
+		at, done = e.SlotKeys(slot, at, min(max, stepEntries), func(key []byte) {
+			if max--; max >= 0 {
+				fn(key)
+			}
+		})
+	}
+}
+
+// SlotKeys calls fn for about max keys of slot, served or not, from a position on
+// that an earlier call has returned; 0 is the first. done says that none follow. A
+// key that is there all the while is given at least once. key is borrowed until fn
+// returns; fn runs without any lock.
+func (e *Engine) SlotKeys(slot uint16, at uint64, max int, fn func(key []byte)) (next uint64, done bool) {
 	s, _ := e.at(slot)
-	b := e.newBatch()
-	defer func() { e.freeBatch(b) }()
 	slot &= Slots - 1
-	for at := uint64(0); max > 0; {
+	b := e.newBatch()
+	defer e.freeBatch(b)
+	for max > 0 && at < scanEnd {
 		b.reset()
 		s.mu.Lock()
 		now := e.now()
 		at, _ = s.step(slot, at, min(max, stepEntries), now, func(_ loc, r record, _ uint64) { s.copyTo(b, r, now, false) })
 		s.unlock()
 		for i := range b.items {
-			if max--; max < 0 {
-				break
-			}
 			key, _ := b.get(i, false)
 			fn(key)
 		}
-		if at == scanEnd {
-			return
-		}
+		max -= len(b.items) + 1 // a step over expired keys counts too
 	}
+	return at, at >= scanEnd
 }
 
 // HottestFirst calls fn for the keys of slot, served or not, the most often
@@ -170,7 +180,7 @@ func (e *Engine) HottestFirst(slot uint16, fn func(key []byte, it Item) bool) {
 	s, st := e.at(slot)
 	slot &= Slots - 1
 	s.mu.Lock()
-	places := make([]heat, 0, st.keys.Load())
+	places := make([]heat, 0, st.keys)
 	s.unlock()
 	for at := uint64(0); at != scanEnd; {
 		s.mu.Lock()
@@ -183,7 +193,7 @@ func (e *Engine) HottestFirst(slot uint16, fn func(key []byte, it Item) bool) {
 		return cmp.Or(cmp.Compare(b.heat, a.heat), cmp.Compare(b.l, a.l))
 	})
 	b := e.newBatch()
-	defer func() { e.freeBatch(b) }()
+	defer e.freeBatch(b)
 	for i := 0; i < len(places); {
 		b.reset()
 		s.mu.Lock()
@@ -206,46 +216,6 @@ func (e *Engine) HottestFirst(slot uint16, fn func(key []byte, it Item) bool) {
 	}
 }
 
-// DropSlot removes all entries of slot, closes its pull window and returns how
-// many entries it removed; they count as invalidated. It costs what the slot
-// holds and works in holds of a few entries: other requests run in between, and of
-// what is written to the slot meanwhile some may be removed too.
-func (e *Engine) DropSlot(slot uint16) int {
-	s, st := e.at(slot)
-	slot &= Slots - 1
-	dropped := 0
-	var some []found
-	for at := uint64(0); at != scanEnd; {
-		some = some[:0]
-		s.mu.Lock()
-		s.closeWindow(e.place(slot))
-		now := e.now()
-		for homes := 0; homes < holdHomes && len(some) < holdRecords && at != scanEnd; homes++ {
-			at, _ = s.fromHome(slot, at, func(l loc, _ record, h uint64) { some = append(some, found{l, h}) })
-		}
-		for _, f := range some {
-			if expired(s.deadline(e.arena.record(f.l)), now) {
-				s.remove(st, slot, f.h, f.l, byExpiry)
-				continue
-			}
-			s.remove(st, slot, f.h, f.l, byInvalidation)
-			dropped++
-		}
-		if st.keys.Load() == 0 {
-			at = scanEnd
-		}
-		s.unlock()
-		s.mu.letIn()
-	}
-	return dropped
-}
-
-// minTime is before every deadline: nothing is expired then.
-const minTime = -1 << 63
-
-// Flushes counts the calls of Flush, those under way included.
-func (e *Engine) Flushes() uint64 { return e.flushes.Load() }
-
 // RandomKey appends a random live key of the served slots to dst. All keys are
 // about equally likely: the shard is chosen by its number of keys, the slot in
 // it too, and the key among randomSpread neighbours of a random hash. false
@@ -260,7 +230,7 @@ func (e *Engine) RandomKey(dst []byte) ([]byte, bool) {
 		for i := range e.shards {
 			s := &e.shards[i]
 			s.mu.Lock()
-			n := s.keys.Load()
+			n := s.keys
 			if at >= n {
 				at -= n
 				s.unlock()
@@ -292,7 +262,7 @@ func (e *Engine) RandomKey(dst []byte) ([]byte, bool) {
 func (s *shard) random(nth, now int64) loc {
 	for i := range s.slots {
 		st := &s.slots[i]
-		n := st.keys.Load()
+		n := st.keys
 		if nth >= n {
 			nth -= n
 			continue
@@ -316,4 +286,60 @@ func (s *shard) random(nth, now int64) loc {
 		return l
 	}
 	return 0
+}
+
+// from calls fn for the keys of a slot whose home is the first non-empty one at
+// or after position at (the upper half of a hash), those before at excepted,
+// and returns the position where the next home begins; end means that none
+// follows.
+func (s *shard) from(slot uint16, at uint64, fn func(l loc, r record, h uint64)) (next uint64) {
+	for n := 0; at < scanEnd && n == 0; {
+		at, n = s.fromHome(slot, at, fn)
+	}
+	return at
+}
+
+// fromHome is from for one home, and returns how many keys there were.
+func (s *shard) fromHome(slot uint16, at uint64, fn func(l loc, r record, h uint64)) (next uint64, n int) {
+	g, b, ok := s.pageFor(slot, at<<32)
+	if !ok {
+		return scanEnd, 0
+	}
+	prefix := s.prefixOf(g)
+	n = s.visit(g, b, prefix, slot, at, fn)
+	return at&^(1<<(32-prefix)-1) + g.start(b+1, prefix), n
+}
+
+// scanEnd is behind the last position of a slot.
+const scanEnd = 1 << 32
+
+// visit calls fn for the keys of one home at or after a position.
+func (s *shard) visit(g page, home uint32, prefix uint8, slot uint16, at uint64, fn func(l loc, r record, h uint64)) (n int) {
+	bucket := func(b uint32) {
+		for w := range uint32(ways) {
+			if *g.byteAt(b, w) == 0 {
+				continue
+			}
+			l := g.loc(b, w)
+			r := s.e.arena.record(l)
+			if r.slot() != slot {
+				continue
+			}
+			h := s.hashOf(r)
+			if h>>32 >= at && g.home(h, prefix) == home {
+				fn(l, r, h)
+				n++
+			}
+		}
+	}
+	bucket(home)
+	if *g.displaced(home) > 0 {
+		bucket(g.next(home))
+	}
+	if *g.stashed(home) > 0 {
+		for b := g.homes; b < g.homes+g.stash; b++ {
+			bucket(b)
+		}
+	}
+	return n
 }

@@ -21,7 +21,7 @@ func TestTheReplacedRecordLeavesLast(t *testing.T) {
 				tx.Touch([]byte("replaced"))
 				tx.Unlock()
 			}
-			f := subscribe(t, e, 1, nil, 1<<12)
+			f := subscribe(t, e, 1, 1<<12)
 			for n := 1000; n < 16_000; n += 1000 {
 				mustSet(t, e, 1, []byte("replaced"), make([]byte, n), c.in(10))
 			}
@@ -72,15 +72,15 @@ func TestEvictionPassesOverTheReplacedRecord(t *testing.T) {
 		}
 		s.append(&w, 0)
 		s.freeScratch()
-		s.keep, _ = s.find(1, e.hash.sum(key), key)
+		s.replaced, _ = s.find(1, e.hash.sum(key), key)
 		for range 3 {
 			s.evictSegment(e.policy.Load(), e.now())
-			if s.keys.Load() == 1 {
+			if s.keys == 1 {
 				break
 			}
 		}
-		kept, keys := s.keep != 0, s.keys.Load()
-		s.keep = 0
+		kept, keys := s.replaced != 0, s.keys
+		s.replaced = 0
 		s.unlock()
 		if !kept || keys != 1 {
 			t.Errorf("%d bytes: the replaced record stays: %v, with %d keys", size, kept, keys)

@@ -14,7 +14,8 @@ import (
 // than three times its share.
 func TestKeySlotSpreads(t *testing.T) {
 	oneGoroutine(t)
-	const n = 64 * Slots
+	share := sized(16, 64)
+	n := share * Slots
 	keys := map[string]func(i int) []byte{
 		"decimal":         func(i int) []byte { return fmt.Append(nil, i) },
 		"prefix":          func(i int) []byte { return fmt.Appendf(nil, "user:%d:profile", i) },
@@ -35,8 +36,8 @@ func TestKeySlotSpreads(t *testing.T) {
 					tags[tagOf(h)]++
 				}
 			}
-			if most := slices.Max(count[:]); most > 3*64 {
-				t.Errorf("a slot has %d keys, its share is 64", most)
+			if most := slices.Max(count[:]); most > 3*share {
+				t.Errorf("a slot has %d keys, its share is %d", most, share)
 			}
 			// Tag 1 has the share of 0 too.
 			if most := slices.Max(tags[2:]); most > 2*n/16/256 {

@@ -3,17 +3,17 @@ package engine
 import "testing"
 
 func TestLockVersions(t *testing.T) {
-	needGlances(t)
+	needOptimisticReads(t)
 	var l lock
-	seen := l.seen()
-	if !l.claim(seen) || l.TryLock() || l.claim(seen) {
+	seen := l.readBegin()
+	if !l.tryLockAt(seen) || l.TryLock() || l.tryLockAt(seen) {
 		t.Fatal("claimed, and free")
 	}
-	if !l.still(seen) {
+	if !l.readValid(seen) {
 		t.Error("a claim disturbs readers")
 	}
-	l.disclaim()
-	if !l.still(seen) {
+	l.unlockUnchanged()
+	if !l.readValid(seen) {
 		t.Error("a claim has changed the version")
 	}
 	for _, take := range []func(){l.Lock, func() {
@@ -21,20 +21,20 @@ func TestLockVersions(t *testing.T) {
 			t.Fatal("not free")
 		}
 	}} {
-		seen = l.seen()
+		seen = l.readBegin()
 		if seen&1 != 0 {
 			t.Error("nobody holds the lock, and the version is odd")
 		}
 		take()
-		if l.still(seen) || l.claim(seen) || l.seen()&1 == 0 {
+		if l.readValid(seen) || l.tryLockAt(seen) || l.readBegin()&1 == 0 {
 			t.Error("held, and free")
 		}
 		l.Unlock()
-		if l.still(seen) || l.claim(seen) {
+		if l.readValid(seen) || l.tryLockAt(seen) {
 			t.Error("a hold has not changed the version")
 		}
 	}
-	if !l.claim(l.seen()) {
+	if !l.tryLockAt(l.readBegin()) {
 		t.Error("a claim in vain keeps the lock")
 	}
 }

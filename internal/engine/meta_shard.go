@@ -74,11 +74,7 @@ func (s *shard) decode(r *metaReader, c *claims, births uint64, classed bool) (c
 			if r.err != nil {
 				return 0
 			}
-			if len(s.segs) == 0 {
-				s.segs = append(s.segs, segment{})
-			}
-			id := uint32(len(s.segs))
-			s.segs = append(s.segs, segment{})
+			id := s.newSegmentID()
 			s.link(r, c, id, q, births, classed)
 			keys += int64(s.segs[id].count)
 			chains += s.segs[id].held
@@ -90,7 +86,7 @@ func (s *shard) decode(r *metaReader, c *claims, births uint64, classed bool) (c
 	}
 	s.decodeSlots(r, c)
 	s.countClasses(r, classed)
-	r.check(keys == s.keys.Load(), "shard %d: %d records for %d keys", s.id, keys, s.keys.Load())
+	r.check(keys == s.keys, "shard %d: %d records for %d keys", s.id, keys, s.keys)
 	return chains
 }
 
@@ -98,7 +94,7 @@ func (s *shard) decode(r *metaReader, c *claims, births uint64, classed bool) (c
 func (s *shard) countClasses(r *metaReader, classed bool) {
 	var all, sum int64
 	for i := range s.slots {
-		all += s.slots[i].bytes.Load()
+		all += s.slots[i].bytes
 	}
 	for _, n := range s.classBytes {
 		sum += n
@@ -126,17 +122,8 @@ func (s *shard) link(r *metaReader, c *claims, id uint32, q int, births uint64, 
 	if !classed {
 		g.lane %= buckets
 	}
-	s.classed[classOfLane(g.lane)]++
-	l := &s.queues[q]
-	g.queue, g.older = uint8(q), l.newest
-	if l.newest != 0 {
-		s.segs[l.newest].newer = id
-	} else {
-		l.oldest = id
-	}
-	l.newest = id
-	l.bytes += s.heldBy(g)
-	l.blocks[g.lane] += g.blocks
+	g.queue = uint8(q)
+	s.enqueue(id)
 	if open := &s.open[q][g.lane]; flags&segOpen != 0 && (classed || *open == 0) {
 		r.check(*open == 0, "shard %d: two segments are open side by side", s.id)
 		*open = id
@@ -202,8 +189,8 @@ func (s *shard) encodeSlots(w *metaWriter) {
 			w.num(uint64(n))
 		}
 		for ; n > 0; n-- {
-			w.num(uint64(s.slots[i].keys.Load()))
-			w.num(uint64(s.slots[i].bytes.Load()))
+			w.num(uint64(s.slots[i].keys))
+			w.num(uint64(s.slots[i].bytes))
 			i++
 		}
 	}
@@ -232,13 +219,13 @@ func (s *shard) decodeSlots(r *metaReader, c *claims) {
 		}
 		for ; n > 0 && r.err == nil; n-- {
 			k := int64(r.num(1 << 32))
-			s.slots[i].keys.Store(k)
-			s.slots[i].bytes.Store(int64(r.num(1 << 62)))
+			s.slots[i].keys = k
+			s.slots[i].bytes = int64(r.num(1 << 62))
 			keys += k
 			i++
 		}
 	}
-	s.keys.Store(keys)
+	s.keys = keys
 }
 
 // encode writes the pages with the number of cells that each takes.

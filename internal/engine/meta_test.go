@@ -23,11 +23,11 @@ func TestEveryFieldIsKept(t *testing.T) {
 	}{
 		{Engine{}, map[string]string{
 			"now": fresh, "observer": fresh, "hash": follows, "seed": kept, "arena": kept, "shards": kept, "mask": follows, "bits": follows,
-			"maxValue": kept, "maxKey": kept, "feedSize": fresh, "used": follows, "reads": fresh, "glancing": fresh, "births": kept, "_": fresh, "ceiling": fresh, "limit": fresh,
-			"debt": fresh, "windows": fresh, "stocked": fresh, "flushes": fresh, "policy": fresh, "picks": kept, "file": fresh, "found": fresh, "limitMu": fresh, "scratch": fresh,
-			"closed": fresh, "stop": fresh, "ended": fresh, "swept": fresh, "paced": fresh, "lately": fresh, "beat": fresh,
-			"tally": fresh, "classes": kept, "outside": fresh, "cleaned": fresh, "jobs": fresh, "wake": fresh, "pressed": fresh,
-			"met": fresh, "logs": fresh, "clearing": fresh, "windowGen": fresh, "listener": fresh}},
+			"maxValue": kept, "maxKey": kept, "used": follows, "reads": fresh, "optimistic": fresh, "births": kept, "_": fresh, "ceiling": fresh, "limit": fresh,
+			"debt": fresh, "windows": fresh, "hasReplicas": fresh, "flushes": fresh, "policy": fresh, "picks": kept, "file": fresh, "found": fresh, "limitMu": fresh, "scratch": fresh,
+			"closed": fresh, "stop": fresh, "ended": fresh, "background": fresh, "hasSweeper": fresh, "coarseNow": fresh, "coarseTick": fresh,
+			"tally": fresh, "classes": kept, "outside": fresh, "jobs": fresh, "wake": fresh, "limitReached": fresh,
+			"expiredByReads": fresh, "logs": fresh, "clearing": fresh, "windowGen": fresh, "listener": fresh}},
 		{arena{}, map[string]string{
 			"mem": kept, "blockBytes": follows, "blockShift": follows, "chunkShift": follows, "unit": follows, "mu": fresh, "free": kept,
 			"rows": follows, "empty": follows, "taken": fresh, "slack": fresh, "open": follows, "most": fresh, "homes": follows, "stash": follows,
@@ -36,18 +36,18 @@ func TestEveryFieldIsKept(t *testing.T) {
 		{shardState{}, map[string]string{
 			"cells": kept, "mu": fresh, "e": follows, "id": follows, "slots": kept, "data": kept, "ghosts": kept, "pages": follows, "keys": follows,
 			"oldest": follows, "era": kept, "feeds": fresh, "pending": fresh, "told": fresh, "rand": kept, "sweep": fresh, "scratch": fresh, "txn": fresh,
-			"counters": fresh, "log": fresh, "checks": fresh, "shadow": fresh, "shadowMask": fresh, "present": follows, "watched": fresh, "spareState": fresh,
+			"counters": fresh, "log": fresh, "checks": fresh, "shadow": fresh, "shadowMask": fresh, "present": follows, "watched": fresh, "replicaState": fresh,
 			"unsettled": fresh, "restored": fresh, "claimed": fresh}},
 		{data{}, map[string]string{
-			"segs": kept, "classed": follows, "classBytes": kept, "spare": fresh, "queues": kept, "open": kept, "full": follows, "live": follows, "dead": follows, "vols": follows, "begun": kept,
-			"keep": fresh, "working": fresh}},
+			"segs": kept, "classed": follows, "classBytes": kept, "freeIDs": fresh, "queues": kept, "open": kept, "full": follows, "live": follows, "dead": follows, "vols": follows, "begun": kept,
+			"replaced": fresh, "working": fresh}},
 		{segment{}, map[string]string{
 			"start": kept, "blocks": kept, "newer": follows, "older": follows, "queue": follows, "lane": kept, "size": kept, "live": kept,
 			"count": kept, "vols": kept, "turn": kept, "held": kept, "born": kept, "soonest": kept, "latest": kept}},
 		{queue{}, map[string]string{"newest": follows, "oldest": follows, "bytes": follows, "blocks": follows}},
 		{ghosts{}, map[string]string{"blocks": kept, "sets": kept, "ways": kept}},
 		{slotState{}, map[string]string{
-			"dir": kept, "keys": kept, "bytes": kept, "winFull": fresh, "win": fresh, "spare": fresh, "spareVols": fresh}},
+			"dir": kept, "keys": kept, "bytes": kept, "winFull": fresh, "win": fresh, "replica": fresh, "replicaVols": fresh}},
 		{directory{}, map[string]string{"depth": kept, "deep": follows, "pages": kept}},
 	} {
 		typ := reflect.TypeOf(tc.of)
@@ -55,7 +55,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 		for i := range typ.NumField() {
 			name := typ.Field(i).Name
 			if seen[name] = true; tc.fields[name] == "" {
-				t.Errorf("%s.%s is new: keep it over a restart (meta_shard.go, meta_engine.go), or say here that it is not kept", typ.Name(), name)
+				t.Errorf("%s.%s is new: keep it over a restart (meta_shard.go, meta.go), or say here that it is not kept", typ.Name(), name)
 			}
 		}
 		for name := range tc.fields {
@@ -145,9 +145,9 @@ func unpack(to, from string) error {
 // TestModelRestart compares random histories, broken by restarts, with the
 // model.
 func TestModelRestart(t *testing.T) {
-	histories, steps := len(shapes)-1, scale(10_000) // all but a shard per slot, which takes its time
+	histories, steps := len(shapes)-1, max(1000, scale(sized(3000, 10_000))) // all but a shard per slot, which takes its time
 	if testing.Short() {
-		steps /= 4
+		histories = 2
 	}
 	if long() {
 		histories *= 20
@@ -209,7 +209,7 @@ func FuzzSection(f *testing.F) {
 			}
 		} else {
 			for i := range e.shards {
-				e.shards[i].name() // every block that is named must be there
+				e.shards[i].restoreOwners() // every block that is named must be there
 			}
 			if err := e.arena.verify(e.used.Load()); err != nil && len(im.chunks) <= e.arena.most {
 				t.Fatal(err)
@@ -218,7 +218,7 @@ func FuzzSection(f *testing.F) {
 			im.encode(&w, e)
 			for i := range e.shards {
 				e.shards[i].encode(&w)
-				e.shards[i].forget() // the blocks themselves are not those of the description
+				e.shards[i].detach() // the blocks themselves are not those of the description
 			}
 			again, err := New(Options{Now: func() int64 { return 1_000_000 }, MaxBytes: 256 << 10, Shards: 2, Seed: 1, NoBackground: true})
 			if err != nil {

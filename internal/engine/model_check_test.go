@@ -103,7 +103,7 @@ func (m *model) compare() error {
 		}
 	}
 	st := m.e.Stats()
-	got := counters{st.Hits, st.Misses, st.Sets, st.Added, st.Expired, st.Evicted, st.Deleted, st.Invalidated}
+	got := modelCounts{st.Hits, st.Misses, st.Sets, st.Added, st.Expired, st.Evicted, st.Deleted, st.Invalidated}
 	if got != m.count || st.Keys != keys || st.Bytes != all || st.ServedKeys != served {
 		return fmt.Errorf("stats %+v, want %+v, %d keys (%d served), %d bytes", st, m.count, keys, served, all)
 	}
@@ -136,7 +136,7 @@ func (m *model) sweepAll() error {
 	most := 10 + m.e.Stats().Keys/sweepSample*4
 	for range most {
 		m.e.Sweep()
-		if err := m.settle(); err != nil {
+		if err := m.enforceLimit(); err != nil {
 			return err
 		}
 	}
@@ -149,3 +149,6 @@ func (m *model) sweepAll() error {
 	}
 	return nil
 }
+
+// modelCounts are the counters that the model expects.
+type modelCounts struct{ hits, misses, sets, added, expired, evicted, deleted, invalidated int64 }

@@ -62,11 +62,11 @@ func (t *tape) deadline(m *model) int64 {
 		case 0:
 			return math.MaxInt64 - int64(t.below(2))
 		case 1, 2:
-			return m.clock + eraMost + int64(t.below(3))
+			return m.clock + maxEra + int64(t.below(3))
 		case 3, 4, 5: // where a short deadline ends
 			return m.clock + math.MaxUint32 + int64(t.below(60)) - 40
 		case 6, 7:
-			return m.clock + int64(t.below(1<<15))*(eraMost>>12)
+			return m.clock + int64(t.below(1<<15))*(maxEra>>12)
 		case 8:
 			return int64(t.below(3)) - 1
 		}
@@ -163,7 +163,7 @@ func (m *model) step(t *tape) error {
 	if err := op.run(m, t); err != nil {
 		return fmt.Errorf("%s: %w", op.name, err)
 	}
-	if err := m.settle(); err != nil {
+	if err := m.enforceLimit(); err != nil {
 		return fmt.Errorf("%s: %w", op.name, err)
 	}
 	return nil
@@ -344,7 +344,7 @@ func opDrop(m *model, t *tape) error {
 		return fmt.Errorf("dropped %d, want %d", got, n)
 	}
 	m.count.invalidated += int64(n)
-	if err := m.settle(); err != nil {
+	if err := m.enforceLimit(); err != nil {
 		return err
 	}
 	m.keys[slot] = map[string]*known{}
@@ -373,9 +373,9 @@ func opFlush(m *model, t *tape) error {
 func opLeap(m *model, t *tape) error {
 	switch t.below(12) {
 	case 0:
-		m.clock += eraMost + int64(t.below(3)) - 1
+		m.clock += maxEra + int64(t.below(3)) - 1
 	case 1:
-		m.clock += int64(t.below(200)) * (eraMost / 100)
+		m.clock += int64(t.below(200)) * (maxEra / 100)
 	case 2, 3:
 		m.clock -= int64(t.below(40))
 		m.owed = nil // what was gone for a while is not owed, and may be back

@@ -36,7 +36,7 @@ type model struct {
 	policies []string // to choose from; some more often
 	custom   eviction.Policy
 	classes  []eviction.Class
-	count    counters
+	count    modelCounts
 
 	scanning bool
 	cursor   uint64
@@ -155,9 +155,7 @@ func (m *model) open(sh shape, seed uint64) error {
 	m.feeds = make([]*Feed, sh.shards)
 	for _, slot := range m.slots {
 		if i := e.ShardOf(slot); m.feeds[i] == nil {
-			if m.feeds[i], err = e.Subscribe(i, nil, 1<<13); err != nil {
-				return err
-			}
+			m.feeds[i] = e.shards[i].subscribe(1<<13, nil)
 		}
 	}
 	return nil
@@ -171,7 +169,7 @@ func (m *model) restart(ahead int64) error {
 	if err := m.e.SetMaxBytes(m.limit); err != nil {
 		return err
 	}
-	if err := m.settle(); err != nil { // what is evicted has to be seen
+	if err := m.enforceLimit(); err != nil { // what is evicted has to be seen
 		return err
 	}
 	var kept int64
@@ -201,11 +199,11 @@ func (m *model) restart(ahead int64) error {
 	if a := m.e.Attachment(); k.Entries != kept || a.Entries != kept || a.Empty != "" && kept > 0 {
 		return fmt.Errorf("%d entries, kept %+v, found %+v", kept, k, a)
 	}
-	m.count, m.scanning, m.owed = counters{}, false, nil
+	m.count, m.scanning, m.owed = modelCounts{}, false, nil
 	for slot, on := range m.serving {
 		m.e.SetServing(slot, on)
 	}
-	return m.settle()
+	return m.enforceLimit()
 }
 
 func id(slot uint16, key string) string { return fmt.Sprint(slot, "/", key) }
@@ -247,8 +245,8 @@ func (m *model) forget(slot uint16, key string) {
 	delete(m.owed, key)
 }
 
-// settle replays the feeds after an operation.
-func (m *model) settle() error {
+// enforceLimit replays the feeds after an operation.
+func (m *model) enforceLimit() error {
 	for shard, f := range m.feeds {
 		if f == nil {
 			continue
@@ -294,7 +292,7 @@ func (m *model) replay(shard int, ev Event) error {
 		if m.policy == "noeviction" {
 			return errors.New("the policy is noeviction")
 		}
-		if n := m.e.shards[shard].keys.Load(); string(ev.Key) == m.writing && m.inShard(shard) > 1 {
+		if n := m.e.shards[shard].keys; string(ev.Key) == m.writing && m.inShard(shard) > 1 {
 			return fmt.Errorf("the key being written was evicted, %d others were there, %d are", m.inShard(shard)-1, n)
 		}
 		m.count.evicted++
@@ -347,7 +345,7 @@ func (m *model) set(slot uint16, key string, value []byte, deadline int64, write
 		if len(key) <= m.e.MaxKey() && len(value) <= m.e.MaxValue() {
 			return fmt.Errorf("set: %w", err)
 		}
-		return m.settle()
+		return m.enforceLimit()
 	case errors.Is(err, errs.ErrNoMemory):
 		if past {
 			return fmt.Errorf("set: %w", err)
@@ -355,7 +353,7 @@ func (m *model) set(slot uint16, key string, value []byte, deadline int64, write
 		if err := m.refused(slot, key, len(value), deadline, err); err != nil {
 			return err
 		}
-		if err := m.settle(); err != nil {
+		if err := m.enforceLimit(); err != nil {
 			return err
 		}
 		if before != nil && m.live(slot, key) != before {
@@ -369,7 +367,7 @@ func (m *model) set(slot uint16, key string, value []byte, deadline int64, write
 			m.want(EventDelete, slot, key, before.deadline)
 			m.count.deleted++
 		}
-		if err := m.settle(); err != nil {
+		if err := m.enforceLimit(); err != nil {
 			return err
 		}
 		m.touch(slot, key)
@@ -383,7 +381,7 @@ func (m *model) set(slot uint16, key string, value []byte, deadline int64, write
 		}
 	}
 	m.want(EventWrite, slot, key, deadline)
-	if err := m.settle(); err != nil {
+	if err := m.enforceLimit(); err != nil {
 		return err
 	}
 	m.put(slot, key, value, deadline)

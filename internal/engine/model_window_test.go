@@ -41,7 +41,7 @@ func opAdd(m *model, t *tape) error {
 		want = Expired
 	}
 	m.writing = key
-	got, err := m.e.AddIfUntouched(slot, []byte(key), value, deadline)
+	got, err := m.e.AddToWindow(slot, 0, []byte(key), value, deadline)
 	if err != nil && errors.Is(err, errs.ErrNoMemory) && want == Added {
 		return m.refused(slot, key, len(value), deadline, err)
 	}
@@ -54,7 +54,7 @@ func opAdd(m *model, t *tape) error {
 			return err
 		}
 		m.want(EventWrite, slot, key, deadline)
-		if err := m.settle(); err != nil {
+		if err := m.enforceLimit(); err != nil {
 			return err
 		}
 		m.put(slot, key, value, deadline)
@@ -69,8 +69,8 @@ func opAdd(m *model, t *tape) error {
 // itself if it is expired, and more when the shard's era ends.
 func (m *model) meet(slot uint16, key string) error {
 	tx := m.e.LockAny(slot)
-	tx.s.date(tx.Now())
+	tx.s.writeTime(tx.Now())
 	tx.Has([]byte(key))
 	tx.Unlock()
-	return m.settle()
+	return m.enforceLimit()
 }

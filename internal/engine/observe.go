@@ -35,14 +35,13 @@ func (t *Txn) By(author uint64) { t.author, t.special = author, true }
 
 // LeaveRecency makes the reads of this hold leave the recency of keys, and what
 // the policies count, as they are. Touch and writes do what they always do.
-func (t *Txn) LeaveRecency() { t.still, t.special = true, true }
+func (t *Txn) LeaveRecency() { t.noTouch, t.special = true, true }
 
 // tellKeep is up to how many bytes a shard keeps of the last key told.
 const tellKeep = 256
 
-// tell tells the observer of a change; the shard lock is held. It gets a copy of
-// the key: one that leaves the engine would take the caller's key and value to the
-// heap with every write, observed or not.
+// tell reports a change to the observer, under the shard lock. It passes a copy of the key.
+// Otherwise the key and value of every write would escape to the heap, observed or not.
 func (s *shard) tell(o *Observer, kind EventKind, slot uint16, key []byte) {
 	author := uint64(0)
 	if s.txn.held {
@@ -64,5 +63,54 @@ func (s *shard) settled() {
 	if o := s.unsettled; o != nil {
 		s.unsettled = nil
 		(*o).Settled(s.id)
+	}
+}
+
+// Operation names what a caller did to a key, which the engine cannot tell from
+// the writes that it sees: a rename is a write and a deletion here.
+type Operation string
+
+// The operations that the engine announces by itself.
+const (
+	OpNew    Operation = "new"     // a write made the key
+	OpMiss   Operation = "keymiss" // a read did not find it
+	OpSet    Operation = "set"     // by Engine.Set
+	OpExpire Operation = "expire"  // by Engine.Set with a deadline
+	OpDelete Operation = "del"     // by Engine.Delete, or a write whose deadline has passed
+)
+
+// Listener hears of operations in slots that are served. It may be called under
+// the lock of a shard, with the rules of an Observer.
+type Listener interface {
+	// Wants tells whether Hear is to be called for an operation.
+	Wants(op Operation) bool
+	Hear(op Operation, key []byte)
+}
+
+// Listen makes l the listener; nil for none.
+func (e *Engine) Listen(l Listener) {
+	if l == nil {
+		e.listener.Store(nil)
+		return
+	}
+	e.listener.Store(&l)
+}
+
+// Heard tells whether there is a Listener.
+func (t *Txn) Heard() bool { return t.s.e.listener.Load() != nil }
+
+// Announce tells the Listener, if there is one, of an operation on a key.
+func (t *Txn) Announce(op Operation, key []byte) { t.s.e.announce(t.slot, op, key) }
+
+func (e *Engine) announce(slot uint16, op Operation, key []byte) {
+	if e.listener.Load() != nil {
+		e.tellListener(slot, op, key)
+	}
+}
+
+// tellListener copies the key for the reason given at tell.
+func (e *Engine) tellListener(slot uint16, op Operation, key []byte) {
+	if l := e.listener.Load(); l != nil && (*l).Wants(op) && e.Serving(slot) {
+		(*l).Hear(op, append(make([]byte, 0, len(key)), key...))
 	}
 }

@@ -26,7 +26,7 @@ func TestOutsideCountsAgainstTheLimit(t *testing.T) {
 		if err := e.SetOutside(outside); err != nil {
 			t.Fatal(err)
 		}
-		want := limit - min(outside, limit/outsideMost)
+		want := limit - min(outside, limit/outsideShare)
 		if used := e.used.Load(); used > want {
 			t.Fatalf("%d bytes are used at once with %d outside, want at most %d", used, outside, want)
 		}

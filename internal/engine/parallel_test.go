@@ -90,7 +90,7 @@ func parallelStep(t *testing.T, e *Engine, c *clock, r *rand.Rand, slot uint16, 
 		})
 	case op < 980:
 		e.OpenWindow(slot, 100)
-		_, _ = e.AddIfUntouched(slot, key, checkedValue(key, 5), 0)
+		_, _ = e.AddToWindow(slot, 0, key, checkedValue(key, 5), 0)
 	case op < 990:
 		e.SetServing(slot, op%2 == 0)
 	case op < 996:
@@ -171,13 +171,13 @@ func TestHolderPaysWaitingWritersAtUnlock(t *testing.T) {
 	for e.debt.Load() == 0 {
 		runtime.Gosched()
 	}
-	evicted := e.shards[1].evicted
+	evicted := e.shards[1].removed[EventEvict]
 	holder.Unlock()
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
 	e.shards[1].mu.Lock()
-	evicted = e.shards[1].evicted - evicted
+	evicted = e.shards[1].removed[EventEvict] - evicted
 	e.shards[1].mu.Unlock()
 	if evicted == 0 || !has(e, 2, []byte("k")) {
 		t.Fatalf("%d entries were evicted for the waiting writer", evicted)
@@ -222,7 +222,7 @@ func TestShrinkingEvictsInSteps(t *testing.T) {
 		}
 		var n int64 // the clock is read once per hold of the shrinking
 		for i := range e.shards {
-			n += e.shards[i].keys.Load()
+			n += e.shards[i].keys
 		}
 		most, last = max(most, last-n), n
 		over = max(over, e.used.Load()-e.ceiling.Load())

@@ -1,9 +1,21 @@
 package engine
 
 import (
+	"bytes"
+	"encoding/binary"
 	"fmt"
 
 	"github.com/ringcache/ringcache/internal/errs"
+)
+
+const (
+	// forceFrom and forceAll are after how many segments of one eviction that
+	// gave nothing back the frequency of a record counts less, and no more: so
+	// the time of one write is bounded whatever is hot.
+	forceFrom = 8
+	forceAll  = 16
+	// promoteFrom is how many reads a record of the small queue needs to stay.
+	promoteFrom = 1
 )
 
 // policy decides what leaves when the memory limit is reached. It is asked per
@@ -93,7 +105,7 @@ func soonestSegment(s *shard) uint32 {
 	best, at := uint32(0), int64(maxTime)
 	for id := range s.segs {
 		g := &s.segs[id]
-		if g.blocks > 0 && g.vols == g.count && g.latest < at && !s.onlyKeeps(uint32(id)) {
+		if g.blocks > 0 && g.vols == g.count && g.latest < at && !s.holdsOnlyReplaced(uint32(id)) {
 			best, at = uint32(id), g.latest
 		}
 	}
@@ -169,6 +181,121 @@ func (e *Engine) SetPolicy(name string) error {
 		e.ceiling.Store(used)
 	}
 	e.policy.Store(p)
-	e.settle(p)
+	e.enforceLimit(p)
 	return nil
+}
+
+// ghosts remembers keys that were recently evicted from the small queue, as 16-bit
+// fingerprints in small FIFO sets. It takes blocks of the arena from the first eviction on. It
+// remembers about as many keys as the shard holds; with many more, a repeated scan would look
+// popular. A false positive (1 in 2000) costs one place in the main queue.
+type ghosts struct {
+	blocks []uint32 // a power of two
+	sets   uint32   // in use, a power of two, from the first block on
+	ways   uint32   // fingerprints of each that are in use
+}
+
+const (
+	ghostSet   = 64
+	ghostPrint = 2
+	ghostWays  = ghostSet / ghostPrint
+)
+
+func ghostPrintOf(h uint64) uint16 { return max(1, uint16(h>>8)) }
+
+// ghostSetAt returns set i.
+func (s *shard) ghostSetAt(i uint32) []byte {
+	a := &s.e.arena
+	perBlock := uint32(a.blockBytes / ghostSet)
+	b := a.blockBytesAt(s.ghosts.blocks[i/perBlock], 1)
+	at := i % perBlock * ghostSet
+	return b[at : at+ghostSet : at+ghostSet]
+}
+
+// ghostSet returns the part of a key's set that is in use. It is chosen by bits
+// of the hash that neither the print nor the tag uses.
+func (s *shard) ghostSet(h uint64) []byte {
+	g := &s.ghosts
+	return s.ghostSetAt(uint32(h>>24) & (g.sets - 1))[:g.ways*ghostPrint]
+}
+
+func (s *shard) addGhost(h uint64) {
+	if len(s.ghosts.blocks) == 0 {
+		return
+	}
+	set := s.ghostSet(h)
+	copy(set[ghostPrint:], set)
+	binary.LittleEndian.PutUint16(set, ghostPrintOf(h))
+}
+
+// takeGhost says whether h is remembered, and forgets it.
+func (s *shard) takeGhost(h uint64) bool {
+	if len(s.ghosts.blocks) == 0 {
+		return false
+	}
+	set := s.ghostSet(h)
+	var fp [ghostPrint]byte
+	binary.LittleEndian.PutUint16(fp[:], ghostPrintOf(h))
+	for at := 0; ; {
+		i := bytes.Index(set[at:], fp[:])
+		if i < 0 {
+			return false
+		}
+		if i += at; i%ghostPrint == 0 {
+			copy(set[i:], set[i+ghostPrint:])
+			set[len(set)-1], set[len(set)-2] = 0, 0
+			return true
+		}
+		at = i + 1
+	}
+}
+
+// fitGhosts makes the table remember an eighth more keys than the shard holds.
+// Sets double while they are too few, if the limit has room for their blocks: a
+// copy of a set answers like the original.
+func (s *shard) fitGhosts() {
+	g, a := &s.ghosts, &s.e.arena
+	keys := s.keys
+	if keys == 0 {
+		return // an empty shard has no memory
+	}
+	aim := max(1, uint32(keys+keys/8))
+	perBlock := uint32(a.blockBytes / ghostSet)
+	for aim > g.sets*ghostWays {
+		if g.sets == uint32(len(g.blocks))*perBlock && !s.moreGhosts() {
+			break
+		}
+		for i := range g.sets {
+			copy(s.ghostSetAt(g.sets+i), s.ghostSetAt(i))
+		}
+		g.sets = max(1, g.sets*2)
+	}
+	for g.sets > 1 && aim < g.sets*ghostWays/4 {
+		g.sets /= 2
+	}
+	if g.sets > 0 {
+		g.ways = max(1, min(ghostWays, aim/g.sets))
+	}
+}
+
+// moreGhosts doubles the blocks.
+func (s *shard) moreGhosts() bool {
+	g, a := &s.ghosts, &s.e.arena
+	n := max(1, len(g.blocks))
+	if !s.e.tryReserve(int64(n * a.blockBytes)) {
+		return false
+	}
+	for range n {
+		block, _ := a.takeRun(1, a.blockBytes)
+		clear(a.blockBytesAt(block, 1))
+		g.blocks = append(g.blocks, block)
+	}
+	return true
+}
+
+func (s *shard) dropGhosts() {
+	for _, b := range s.ghosts.blocks {
+		s.e.free(b, 1)
+	}
+	s.ghosts = ghosts{}
 }

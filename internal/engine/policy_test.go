@@ -28,7 +28,7 @@ func TestEvictionTakesNoMoreThanNeeded(t *testing.T) {
 			e, c := newTest(t, o)
 			n := 0
 			s := &e.shards[0] // its sums: Stats looks at every slot
-			for ; s.evicted == 0; n++ {
+			for ; s.removed[EventEvict] == 0; n++ {
 				mustSet(t, e, slotFor(n), keyFor(n), make([]byte, n*131%1200), c.in(int64(1000+n)))
 			}
 			segment := int64(chunkBlocks * e.arena.blockBytes)
@@ -137,10 +137,7 @@ func TestSmallShareAdapts(t *testing.T) {
 				mustSet(t, e, slotFor(i), keyFor(i), make([]byte, 60), 0)
 			}
 		}
-		n := 200_000
-		if raceEnabled {
-			n = 80_000 // enough for a choice
-		}
+		n := sized(80_000, 200_000)
 		for i := range n { // every key twice, so many keys apart
 			get(i)
 			if i >= far {

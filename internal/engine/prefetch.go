@@ -14,15 +14,15 @@ const MaxPrefetch = 32
 // in turn; here the waits of all keys overlap. slots[i] is the slot of keys[i].
 //
 // It is a hint: nothing is locked, changed or counted, and what it reads may be
-// torn or foreign, as in a glance, so it follows nothing out of the arena. It does
+// torn or foreign, as in an optimistic read, so it follows nothing out of the arena. It does
 // nothing where a Get needs the lock, nor for keys beyond MaxPrefetch.
 func (e *Engine) Prefetch(slots []uint16, keys [][]byte) {
-	if !unlocked || !e.glancing {
+	if !optimisticReads || !e.optimistic {
 		return
 	}
 	var at [MaxPrefetch]unsafe.Pointer
 	n := min(len(keys), len(slots), MaxPrefetch)
-	e.foresee(&at, slots[:n], keys[:n])
+	e.guessRecords(&at, slots[:n], keys[:n])
 	sum := uint32(0)
 	for _, p := range at[:n] {
 		sum += read32(p) + read32(unsafe.Add(p, cacheLine))
@@ -31,9 +31,9 @@ func (e *Engine) Prefetch(slots []uint16, keys [][]byte) {
 	runtime.KeepAlive(e)
 }
 
-// foresee finds what are probably the records of the keys, or any place in the arena.
+// guessRecords finds what are probably the records of the keys, or any place in the arena.
 // It is free of branches that the processor would guess wrong.
-func (e *Engine) foresee(at *[MaxPrefetch]unsafe.Pointer, slots []uint16, keys [][]byte) {
+func (e *Engine) guessRecords(at *[MaxPrefetch]unsafe.Pointer, slots []uint16, keys [][]byte) {
 	var (
 		patterns [MaxPrefetch]uint64
 		next     [MaxPrefetch]unsafe.Pointer

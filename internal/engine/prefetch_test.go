@@ -64,9 +64,9 @@ func BenchmarkPrefetch(b *testing.B) {
 }
 
 // Where the hint leads elsewhere it is worth nothing, and nothing else would tell.
-func TestLookAheadFindsTheRecords(t *testing.T) {
-	needGlances(t)
-	for _, keys := range []int{1, 100, 3000, 100_000, 300_000} {
+func TestPrefetchFindsTheRecords(t *testing.T) {
+	needOptimisticReads(t)
+	for _, keys := range []int{1, 100, 3000, scale(sized(100_000, 300_000))} {
 		e, _ := newTest(t, Options{MaxBytes: 256 << 20})
 		key := func(i int) []byte { return fmt.Appendf(nil, "key:%010d", i) }
 		for i := range keys {
@@ -79,7 +79,7 @@ func TestLookAheadFindsTheRecords(t *testing.T) {
 			h := e.hash.sum(key(i))
 			slot := keySlot(h)
 			var at [MaxPrefetch]unsafe.Pointer
-			e.foresee(&at, []uint16{slot}, [][]byte{key(i)})
+			e.guessRecords(&at, []uint16{slot}, [][]byte{key(i)})
 			if _, r := e.shards[slot&e.mask].find(slot, h, key(i)); r.p == at[0] {
 				found++
 			}
@@ -91,7 +91,7 @@ func TestLookAheadFindsTheRecords(t *testing.T) {
 }
 
 // A hint may be given for anything at any time.
-func TestLookAheadIsOnlyAHint(t *testing.T) {
+func TestPrefetchIsOnlyAHint(t *testing.T) {
 	e, _ := newTest(t, Options{MaxBytes: 1 << 20})
 	many := make([][]byte, 2*MaxPrefetch)
 	slots := make([]uint16, 2*MaxPrefetch)

@@ -55,7 +55,7 @@ func (w *scanWorld) mutate(steps int) {
 			s := &w.e.shards[w.e.ShardOf(slot)]
 			s.mu.Lock()
 			if id := oldestSegment(s); id != 0 && w.r.IntN(8) == 0 {
-				s.clean(id, policyNamed("noeviction"), w.e.now(), 0)
+				s.evictSome(id, policyNamed("noeviction"), w.e.now(), 0, unbounded, unbounded)
 			} else {
 				s.reclaim(8)
 			}
@@ -158,10 +158,7 @@ func TestScanReturnsWhatStaysBesideWriters(t *testing.T) {
 	for range 8 {
 		var feeds []*Feed
 		for shard := range e.Shards() {
-			f, err := e.Subscribe(shard, nil, 1<<16)
-			if err != nil {
-				t.Fatal(err)
-			}
+			f := e.shards[shard].subscribe(1<<16, nil)
 			feeds = append(feeds, f)
 		}
 		for i := range stay {

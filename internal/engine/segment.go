@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"math"
 	"math/bits"
 	"unsafe"
 
@@ -67,7 +66,7 @@ type queue struct {
 // data is what a shard stores, beside the index.
 type data struct {
 	segs       []segment // 0 is not used
-	spare      []uint32  // of segs
+	freeIDs    []uint32  // of segs
 	queues     [queues]queue
 	open       [queues][lanes]uint32      // by lane
 	full       int                        // segments in use
@@ -77,18 +76,17 @@ type data struct {
 	live       int64                      // bytes of live records
 	dead       int64                      // filled bytes that no live record takes
 	vols       int64                      // live records with a deadline
-	keep       loc                        // the record that the running write replaces: it may move, but leaves last
-	working    uint32
+	replaced   loc                        // the record that the running write replaces: it may move, but leaves last
+	working    uint32                     // the segment that evictSome is walking: it must not be freed meanwhile
 }
 
 func (s *shard) segOf(l loc) uint32 {
 	return *s.e.arena.mem.owner(s.e.arena.blockOf(l))
 }
 
-// target is how many blocks a new segment of a queue's bucket should have for
-// records of a size: a part of the shard, less where the bucket has little, since
-// open segments are half empty; and where records are large some of them, lest
-// the end of every segment be wasted.
+// target returns the number of blocks for a new segment. It is a fraction of the shard,
+// smaller for a lane with little in it (open segments are half empty), and large enough for
+// several records (the end of a segment is wasted).
 func (s *shard) target(q, b, size int) int {
 	a := &s.e.arena
 	total := int(s.queues[small].bytes + s.queues[main].bytes)
@@ -175,19 +173,21 @@ func (s *shard) hasSpace(q, b, size int) bool {
 	return int(g.size)+size <= int(g.blocks)<<s.e.arena.blockShift
 }
 
-// begin makes the run at block, whose bytes are reserved, the open segment.
-func (s *shard) beginSegment(q, b int, block uint32, blocks int) {
-	var id uint32
-	if n := len(s.spare); n > 0 {
-		id = s.spare[n-1]
-		s.spare = s.spare[:n-1]
-	} else {
-		if len(s.segs) == 0 {
-			s.segs = append(s.segs, segment{})
-		}
-		id = uint32(len(s.segs))
+func (s *shard) newSegmentID() (id uint32) {
+	if n := len(s.freeIDs); n > 0 {
+		id, s.freeIDs = s.freeIDs[n-1], s.freeIDs[:n-1]
+		return id
+	}
+	if len(s.segs) == 0 {
 		s.segs = append(s.segs, segment{})
 	}
+	s.segs = append(s.segs, segment{})
+	return uint32(len(s.segs) - 1)
+}
+
+// beginSegment makes the run at block, whose bytes are reserved, the open segment.
+func (s *shard) beginSegment(q, b int, block uint32, blocks int) {
+	id := s.newSegmentID()
 	s.begun++
 	s.segs[id] = segment{start: block, blocks: uint32(blocks), turn: s.begun}
 	for i := range uint32(blocks) {
@@ -210,12 +210,19 @@ func (s *shard) setOpen(q, b int, id uint32) {
 func (s *shard) pushNewest(id uint32, q, b int) {
 	g := &s.segs[id]
 	g.queue, g.lane = uint8(q), uint8(b)
-	s.classed[classOfLane(g.lane)]++
 	g.born = s.e.births.Add(1)
 	if g.count == 0 {
 		g.soonest, g.latest = maxTime, 0
 	}
-	l := &s.queues[q]
+	s.enqueue(id)
+	s.publish()
+}
+
+// enqueue links a segment as the newest of its queue.
+func (s *shard) enqueue(id uint32) {
+	g := &s.segs[id]
+	l := &s.queues[g.queue]
+	s.classed[classOfLane(g.lane)]++
 	g.newer, g.older = 0, l.newest
 	if l.newest != 0 {
 		s.segs[l.newest].newer = id
@@ -224,8 +231,7 @@ func (s *shard) pushNewest(id uint32, q, b int) {
 	}
 	l.newest = id
 	l.bytes += s.heldBy(g)
-	l.blocks[b] += g.blocks
-	s.publish()
+	l.blocks[g.lane] += g.blocks
 }
 
 func (s *shard) heldBy(g *segment) int64 { return int64(g.blocks)<<s.e.arena.blockShift + g.held }
@@ -246,31 +252,36 @@ func (s *shard) unlinkSegment(id uint32) {
 	l.bytes -= s.heldBy(g)
 	l.blocks[g.lane] -= g.blocks
 	s.classed[classOfLane(g.lane)]--
-	if s.open[g.queue][g.lane] == id {
+	s.closeSegment(id)
+	s.publish()
+}
+
+// closeSegment prepares a segment whose records are about to move or go: it takes no more
+// writes, and the cursors that point into it are dropped.
+func (s *shard) closeSegment(id uint32) {
+	if g := &s.segs[id]; s.open[g.queue][g.lane] == id {
 		s.open[g.queue][g.lane] = 0
 	}
-	s.abandon(id)
-	s.publish()
+	if c := &s.compacting; id == c.seg || id == c.from {
+		*c = compaction{}
+	}
+	if s.evicting.seg == id {
+		s.evicting.seg = 0
+	}
+	if s.walkSeg == id {
+		s.walkSeg = 0
+	}
 }
 
 // freeSegment gives back a segment in which nothing lives.
 func (s *shard) freeSegment(id uint32) {
 	s.unlinkSegment(id)
-	s.giveBack(id)
-}
-
-// giveBack is freeSegment for a segment that is in no queue.
-func (s *shard) giveBack(id uint32) {
 	g := &s.segs[id]
 	s.dead -= int64(g.size) - int64(g.live)
-	s.e.arena.put(g.start, int(g.blocks))
-	s.e.used.Add(-int64(g.blocks) << s.e.arena.blockShift)
+	s.e.free(g.start, int(g.blocks))
 	s.full--
 	*g = segment{}
-	s.spare = append(s.spare, id)
-	if s.walkSeg == id {
-		s.walkSeg = 0
-	}
+	s.freeIDs = append(s.freeIDs, id)
 }
 
 // push takes size bytes of the open segment; hasSpace was true.
@@ -301,7 +312,7 @@ func (s *shard) admitRecord(g *segment, r record, size int) {
 
 // retire takes a record out of the counts and marks its bytes as dead. Its
 // chain stays: it goes with the record, or moves with it.
-func (s *shard) retire(g *segment, l loc, r record, size int) {
+func (s *shard) retire(g *segment, r record, size int) {
 	g.live -= uint32(size)
 	g.count--
 	s.live -= int64(size)
@@ -313,15 +324,13 @@ func (s *shard) retire(g *segment, l loc, r record, size int) {
 	if r.large() {
 		n := int64(s.e.arena.chainLen(r.chain())) << s.e.arena.blockShift
 		g.held -= n
-		if s.working != s.segOf(l) { // that one is in no queue now
-			s.queues[g.queue].bytes -= n
-		}
+		s.queues[g.queue].bytes -= n
 	}
-	s.e.arena.bury(r.p, size)
+	s.e.arena.markDead(r.p, size)
 }
 
-// bury marks size bytes as dead.
-func (a *arena) bury(p unsafe.Pointer, size int) {
+// markDead marks size bytes as dead.
+func (a *arena) markDead(p unsafe.Pointer, size int) {
 	if size > 0 {
 		write32(p, deadBit|uint32(size>>a.unit))
 	}
@@ -337,17 +346,17 @@ func (s *shard) kill(l loc) {
 	if r.large() {
 		chain = r.chain()
 	}
-	s.retire(g, l, r, s.e.arena.sizeOf(r))
+	s.retire(g, r, s.e.arena.sizeOf(r))
 	if chain != 0 {
 		n := s.e.arena.putChain(chain)
 		s.e.used.Add(-int64(n) << s.e.arena.blockShift)
 	}
-	if s.keep == l {
-		s.keep = 0
+	if s.replaced == l {
+		s.replaced = 0
 	}
 	switch {
 	case g.count > 0 || s.working == id:
-	case s.open[g.queue][g.lane] == id && s.keys.Load() > 0:
+	case s.open[g.queue][g.lane] == id && s.keys > 0:
 		s.dead -= int64(g.size)
 		g.size, g.soonest, g.latest = 0, maxTime, 0
 		if s.walkSeg == id {
@@ -361,7 +370,7 @@ func (s *shard) kill(l loc) {
 // eachRecord calls fn for the live records of a segment from byte off on until
 // it returns false, and returns where it stopped.
 func (s *shard) eachRecord(g *segment, off uint32, fn func(l loc, r record) bool) uint32 {
-	off, _ = s.someRecords(g, off, math.MaxInt, fn)
+	off, _ = s.someRecords(g, off, unbounded, fn)
 	return off
 }
 
@@ -383,4 +392,48 @@ func (s *shard) someRecords(g *segment, off uint32, most int, fn func(l loc, r r
 		}
 	}
 	return off, looks
+}
+
+// transfer moves a record of g to the end of x, which has room for it.
+func (s *shard) transfer(g, x *segment, l loc, r record, size int) {
+	h, slot := s.hashOf(r), r.slot()
+	to := s.e.arena.locOf(x.start, x.size)
+	x.size += uint32(size)
+	p := s.e.arena.at(to, size)
+	copy(view(p, 0, size), view(r.p, 0, size))
+	s.move(slot, h, l, to)
+	s.retire(g, s.e.arena.record(l), size)
+	s.admitRecord(x, s.e.arena.record(to), size)
+	if s.replaced == l {
+		s.replaced = to
+	}
+}
+
+// slide moves a record to byte at of its own segment, and says whether it was
+// elsewhere.
+func (s *shard) slide(g *segment, l loc, at, size uint32) bool {
+	to := s.e.arena.locOf(g.start, at)
+	if to == l {
+		return false
+	}
+	r := s.e.arena.record(l)
+	h, slot := s.hashOf(r), r.slot()
+	copy(view(s.e.arena.at(to, int(size)), 0, int(size)), view(r.p, 0, int(size)))
+	s.move(slot, h, l, to)
+	if s.replaced == l {
+		s.replaced = to
+	}
+	return true
+}
+
+// endSlide cuts g off behind its first kept bytes if all records have been looked at, and
+// reports that. Otherwise it marks the hole up to the next record, at off, as dead.
+func (s *shard) endSlide(g *segment, kept, off uint32) (done bool) {
+	if a := &s.e.arena; off < g.size {
+		a.markDead(a.at(a.locOf(g.start, kept), 1), int(off-kept))
+		return false
+	}
+	s.dead -= int64(g.size - kept)
+	g.size = kept
+	return true
 }

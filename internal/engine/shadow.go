@@ -46,7 +46,7 @@ const (
 type shadow struct {
 	nodes [shadowNodes]shadowNode
 	heads [shadowHeads]uint16 // chains of nodes; 0 = none
-	spare uint16              // chain of free nodes
+	free  uint16              // chain of free nodes
 	used  uint16              // nodes that were ever taken
 	caps  int                 // keys that each cache holds now
 	sims  [shadowCount]shadowCache
@@ -123,9 +123,9 @@ func (d *shadow) node(print uint32) uint16 {
 			return i
 		}
 	}
-	i := d.spare
+	i := d.free
 	if i != 0 {
-		d.spare = d.nodes[i].next
+		d.free = d.nodes[i].next
 	} else {
 		d.used++
 		i = d.used
@@ -146,8 +146,8 @@ func (d *shadow) release(i uint16) {
 		at = &d.nodes[*at].next
 	}
 	*at = g.next
-	g.next = d.spare
-	d.spare = i
+	g.next = d.free
+	d.free = i
 }
 
 func (d *shadow) access(k int, i uint16, read bool) {
@@ -180,13 +180,13 @@ func (d *shadow) evict(k int) {
 	c := &d.sims[k]
 	if c.main.n == 0 || int64(c.small.n)*100 > int64(d.caps)*smallShares[k] {
 		i := c.small.pop()
-		if in := &d.nodes[i].in[k]; *in&shadowReads >= promoteFrom {
+		in := &d.nodes[i].in[k]
+		if *in&shadowReads >= promoteFrom {
 			*in = shadowMain
 			c.main.push(i)
 			return
-		} else {
-			*in = shadowGhost
 		}
+		*in = shadowGhost
 		for int(c.ghost.n) >= d.caps {
 			d.forget(k, c.ghost.pop())
 		}
@@ -216,7 +216,7 @@ func (s *shard) fitShadow() {
 	if s.shadow == nil {
 		s.shadow = new(shadow)
 	}
-	keys := int(s.keys.Load())
+	keys := int(s.keys)
 	mask := uint32(0)
 	for keys > shadowKeys {
 		keys /= 2

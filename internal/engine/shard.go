@@ -20,7 +20,7 @@ type shard struct {
 // shardState is a shard without padding. What a read without the lock needs
 // stands first, on one cache line that only holds and what ends them change.
 type shardState struct {
-	mu         lock            // guards everything below; readers without it (glance.go) see what its version tells
+	mu         lock            // guards everything below; readers without it (get.go) see what its version tells
 	cells      []atomic.Uint32 // index.go; written under the lock
 	era        int64           // ms: what short deadlines are relative to; no live one is before it
 	shadowMask uint32          // bits of a hash that are 0 for keys that are sampled; all without shadow
@@ -33,9 +33,9 @@ type shardState struct {
 	data
 	ghosts  ghosts
 	pages   int           // of the index
-	keys    counter       // entries of all its slots
+	keys    int64         // entries of all its slots
 	shadow  *shadow       // nil before the first eviction, and where others have one
-	present atomic.Uint32 // classes of its segments, as bits; for the same choice
+	present atomic.Uint32 // classes of its segments, as bits, for the choice of a shard to evict from
 	oldest  atomic.Int64  // birth of the segment that leaves next, for the choice of a shard to evict from
 
 	log changeLog
@@ -46,10 +46,10 @@ type shardState struct {
 	told  []byte  // the key that the Observer is being told
 	rand  rng
 	sweep
-	spareState
+	replicaState
 	scratch   *batch           // copies of the running write's key and value, once anything may move
 	unsettled *Observer        // who was told of a change in the running hold
-	restored  map[uint64]usage // by hash of the key: usage.go
+	restored  map[uint64]usage // by hash of the key: txn.go
 	claimed   int64            // bytes that the running hold has set aside: claim.go
 	txn       Txn
 	checks    uint32 // holds ended, for the sampling of checked builds
@@ -58,42 +58,25 @@ type shardState struct {
 // slotState is what a slot has beside its cell.
 type slotState struct {
 	dir     atomic.Pointer[directory] // of a slot with several pages
-	keys    counter                   // entries
-	bytes   counter                   // sum of their charges
+	keys    int64                     // entries
+	bytes   int64                     // sum of their charges
 	winFull bool                      // the last window ended because its filter was full
-	spare   bool                      // its entries leave before others: spare.go
+	replica bool                      // its entries leave before others: replica.go
 
-	spareVols int32 // of a spare slot, entries with a deadline
+	replicaVols int32 // of a replica slot, entries with a deadline
 
-	win *window // nil = no pull window is open
+	win *window // nil = no import window is open
 }
-
-// counter is a number that the shard lock guards.
-type counter struct{ n int64 }
-
-func (c *counter) Load() int64   { return c.n }
-func (c *counter) Store(n int64) { c.n = n }
-func (c *counter) Add(n int64)   { c.n += n }
 
 // count returns the number of entries.
 func (s *shard) count() int64 {
 	s.mu.Lock()
 	defer s.unlock()
-	return s.keys.Load()
+	return s.keys
 }
 
 // served returns the serving bit of slot i of the shard.
 func (s *shard) served(i int) bool { return s.cells[i].Load()&cellServing != 0 }
-
-// cause says why an entry leaves; each has its counter and its event.
-type cause uint8
-
-const (
-	byExpiry cause = iota
-	byEviction
-	byDeletion
-	byInvalidation
-)
 
 // emptyStamp is the published age of a shard without segments.
 const emptyStamp = math.MaxInt64
@@ -136,8 +119,8 @@ func (s *shard) unlock() {
 	}
 }
 
-// unread stands for a time that nobody has asked the clock for yet: asking costs
-// as much as the rest of a read.
+// unread stands for the current time before anybody has read the clock, which costs as much as
+// the rest of a GET.
 const unread = minTime
 
 // timed returns now, and asks the clock if nobody has.
@@ -161,19 +144,19 @@ func (s *shard) alive(slot uint16, h uint64, key []byte, now int64) (loc, record
 	}
 	now = s.e.timed(now)
 	if expired(s.deadline(r), now) {
-		s.remove(s.slot(slot), slot, h, l, byExpiry)
+		s.remove(slot, h, l, EventExpire)
 		return 0, record{}, now
 	}
 	return l, r, now
 }
 
-// date returns the time for a write with a deadline. What it calls may remove
-// records, so it comes before they are looked for; it moves none, since key and
-// value of the write may be lent.
-func (s *shard) date(now int64) int64 {
+// writeTime returns the time for a write with a deadline. It may remove expired records, so
+// call it before the lookup. It moves none, because key and value may be borrowed.
+func (s *shard) writeTime(now int64) int64 {
 	now = s.e.timed(now)
-	if now-s.era > eraMost {
-		s.newEra(now)
+	if now-s.era > maxEra {
+		s.expireAll(now) // no live deadline may lie before the era
+		s.era = now
 	}
 	return now
 }
@@ -206,61 +189,6 @@ func (s *shard) publish() {
 	}
 }
 
-// remove takes a record out, for good.
-func (s *shard) remove(st *slotState, slot uint16, h uint64, l loc, why cause) {
-	r := s.e.arena.record(l)
-	s.touch(slot, h)
-	kind := EventDelete
-	switch why {
-	case byExpiry:
-		s.expired++
-		kind = EventExpire
-	case byEviction:
-		s.evicted++
-		kind = EventEvict
-	case byDeletion:
-		s.deleted++
-	case byInvalidation:
-		s.invalidated++
-		kind = EventInvalidate
-	}
-	if len(s.feeds) > 0 || s.watched != nil || s.e.observer.Load() != nil {
-		s.emit(kind, slot, s.key(r), s.deadline(r))
-	}
-	st.keys.Add(-1)
-	s.keys.Add(-1)
-	if st.spare && r.form() != formNone {
-		st.spareVols--
-	}
-	charge := s.e.arena.chargeOf(r)
-	st.bytes.Add(-charge)
-	s.discharge(l, charge, why == byEviction)
-	s.leave(slot, h, l)
-	s.kill(l)
-	if s.keys.Load() == 0 {
-		s.closeAll()
-	}
-}
-
-// orphan is remove for a record that no index page had room for.
-func (s *shard) orphan(l loc, h uint64) {
-	r := s.e.arena.record(l)
-	slot := r.slot()
-	st := s.slot(slot)
-	s.touch(slot, h)
-	s.evicted++
-	s.emit(EventEvict, slot, s.key(r), s.deadline(r))
-	st.keys.Add(-1)
-	s.keys.Add(-1)
-	if st.spare && r.form() != formNone {
-		st.spareVols--
-	}
-	charge := s.e.arena.chargeOf(r)
-	st.bytes.Add(-charge)
-	s.discharge(l, charge, true)
-	s.kill(l)
-}
-
 // closeAll gives back what an empty shard has: a writer that waits for memory
 // looks for it only where there are segments.
 func (s *shard) closeAll() {
@@ -273,3 +201,11 @@ func (s *shard) closeAll() {
 		}
 	}
 }
+
+// arenaOf returns the bytes that a shard has taken.
+func (e *Engine) arenaOf(s *shard) int64 {
+	return s.queues[small].bytes + s.queues[main].bytes + int64(s.pages+len(s.ghosts.blocks))<<e.arena.blockShift
+}
+
+// minTime is before every deadline: nothing is expired then.
+const minTime = -1 << 63

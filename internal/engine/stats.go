@@ -1,23 +1,30 @@
 package engine
 
-import "github.com/ringcache/ringcache/eviction"
+import (
+	"math/bits"
+	"runtime"
+	"sync/atomic"
+	"unsafe"
 
-// counters counts what happened in a shard since the start or ResetStats; the
-// shard lock guards them. A removal counts in exactly one of the last four.
+	"github.com/ringcache/ringcache/eviction"
+)
+
+// counters counts what happened in a shard since the start or ResetStats; the shard lock
+// guards them.
 type counters struct {
-	hits, misses, sets, added              int64
-	expired, evicted, deleted, invalidated int64
+	hits, misses, sets, added int64
+	removed                   [EventFlush]int64 // by cause
 }
 
-func (c *counters) plus(d *counters) {
-	c.hits += d.hits
-	c.misses += d.misses
-	c.sets += d.sets
-	c.added += d.added
-	c.expired += d.expired
-	c.evicted += d.evicted
-	c.deleted += d.deleted
-	c.invalidated += d.invalidated
+func (c *counters) addTo(r *Stats) {
+	r.Hits += c.hits
+	r.Misses += c.misses
+	r.Sets += c.sets
+	r.Added += c.added
+	r.Expired += c.removed[EventExpire]
+	r.Evicted += c.removed[EventEvict]
+	r.Deleted += c.removed[EventDelete]
+	r.Invalidated += c.removed[EventInvalidate]
 }
 
 // Stats describes the engine. Every shard's part is consistent in itself.
@@ -25,15 +32,15 @@ type Stats struct {
 	Keys            int64 // entries, in all slots, expired ones that were not met yet included
 	ServedKeys      int64 // of these, in slots whose serving bit is on
 	Volatile        int64 // of Keys, those with a deadline
-	ReplicaKeys     int64 // of Keys, those in spare slots
+	ReplicaKeys     int64 // of Keys, those in replica slots
 	ReplicaBytes    int64 // of Bytes, their charges
-	ReplicaVolatile int64 // of Volatile, those in spare slots
+	ReplicaVolatile int64 // of Volatile, those in replica slots
 	Bytes           int64 // charged to the entries: keys, values, deadlines, padding and Overhead
 	MaxBytes        int64 // memory limit, 0 = none
 
 	Hits, Misses int64 // Get and Txn.Get
 	Sets         int64 // successful Set
-	Added        int64 // AddIfUntouched that stored
+	Added        int64 // AddToWindow that stored
 	Expired      int64 // removed because their deadline had passed
 	Evicted      int64 // removed to make room
 	Deleted      int64 // removed by Delete or a write with a passed deadline
@@ -49,7 +56,7 @@ type Stats struct {
 	SlackBytes int64 // memory of blocks that are free, beside ArenaBytes: kept, or between others
 
 	OutsideBytes int64 // of MaxBytes, what SetOutside took away
-	WindowBytes  int64 // filters of pull windows, beside MaxBytes
+	WindowBytes  int64 // filters of import windows, beside MaxBytes
 	FeedBytes    int64 // events that change feeds can hold, beside MaxBytes
 	Policy       string
 	SmallShare   int                   // per cent of a shard that new keys have under s3fifo and priority; it adapts
@@ -69,19 +76,20 @@ func (e *Engine) SlotStats(slot uint16) SlotStats {
 	s, st := e.at(slot)
 	s.mu.Lock()
 	defer s.unlock()
-	return SlotStats{Keys: st.keys.Load(), Bytes: st.bytes.Load()}
+	return SlotStats{Keys: st.keys, Bytes: st.bytes}
 }
 
 // Stats returns the figures of the whole engine; it locks one shard after the
 // other.
 func (e *Engine) Stats() Stats {
-	c := e.reads.sum()
 	r := Stats{WindowBytes: e.windows.Load(), Policy: e.Policy(), Shards: len(e.shards)}
+	c := e.reads.sum()
+	c.addTo(&r)
 	for i := range e.shards {
 		s := &e.shards[i]
 		s.mu.Lock()
-		c.plus(&s.counters)
-		r.Keys += s.keys.Load()
+		s.counters.addTo(&r)
+		r.Keys += s.keys
 		r.Volatile += s.vols
 		r.IndexBytes += int64(s.pages) << e.arena.blockShift
 		r.GhostBytes += int64(len(s.ghosts.blocks)) << e.arena.blockShift
@@ -98,14 +106,14 @@ func (e *Engine) Stats() Stats {
 		}
 		for j := range s.slots {
 			st := &s.slots[j]
-			r.Bytes += st.bytes.Load()
-			if st.spare {
-				r.ReplicaKeys += st.keys.Load()
-				r.ReplicaBytes += st.bytes.Load()
-				r.ReplicaVolatile += int64(st.spareVols)
+			r.Bytes += st.bytes
+			if st.replica {
+				r.ReplicaKeys += st.keys
+				r.ReplicaBytes += st.bytes
+				r.ReplicaVolatile += int64(st.replicaVols)
 			}
 			if s.served(j) {
-				r.ServedKeys += st.keys.Load()
+				r.ServedKeys += st.keys
 			}
 		}
 		s.unlock()
@@ -119,8 +127,6 @@ func (e *Engine) Stats() Stats {
 	if limit := e.limit.Load(); limit != unlimited {
 		r.MaxBytes = limit
 	}
-	r.Hits, r.Misses, r.Sets, r.Added = c.hits, c.misses, c.sets, c.added
-	r.Expired, r.Evicted, r.Deleted, r.Invalidated = c.expired, c.evicted, c.deleted, c.invalidated
 	return r
 }
 
@@ -158,4 +164,53 @@ func (e *Engine) StaleShare() float64 {
 		s.unlock()
 	}
 	return stale / max(all, 1)
+}
+
+// Reads without a lock count what they found in stripes: one cache line per
+// processor would be the least, several keep two goroutines from sharing one by
+// chance.
+const (
+	stripesPerProcessor = 16
+	maxStripes          = 1 << 10
+	stackShift          = 11 // log2 of the smallest stack
+)
+
+// tallies are hits and misses; a sum over all stripes is exact.
+type tallies struct {
+	hits, misses atomic.Int64
+	_            [cacheLine - 16]byte
+}
+
+type stripes struct {
+	of    []tallies // a power of two
+	shift uint8
+}
+
+func newStripes() stripes {
+	n := min(maxStripes, 1<<bits.Len(uint(stripesPerProcessor*runtime.GOMAXPROCS(0)-1)))
+	return stripes{make([]tallies, n), 64 - log2(n)}
+}
+
+// mine returns the stripe of the calling goroutine: which one it is depends on
+// where its stack lies, and any would be right.
+func (s *stripes) mine() *tallies {
+	var here byte
+	at := uint64(uintptr(unsafe.Pointer(&here)))
+	return &s.of[at>>stackShift*0x9e3779b97f4a7c15>>s.shift]
+}
+
+// sum returns the totals.
+func (s *stripes) sum() (c counters) {
+	for i := range s.of {
+		c.hits += s.of[i].hits.Load()
+		c.misses += s.of[i].misses.Load()
+	}
+	return c
+}
+
+func (s *stripes) reset() {
+	for i := range s.of {
+		s.of[i].hits.Store(0)
+		s.of[i].misses.Store(0)
+	}
 }

@@ -191,14 +191,10 @@ func (s *stress) disturb(r *rand.Rand, feeds *[]*Feed) {
 			e.Flush()
 		}
 		if r.IntN(50) == 0 {
-			s.c.add(eraMost + 1)
+			s.c.add(maxEra + 1)
 		}
 	case 10, 11:
-		if f, err := e.Subscribe(r.IntN(e.Shards()), nil, 64); err == nil {
-			*feeds = append(*feeds, f)
-		} else {
-			s.expect(err)
-		}
+		*feeds = append(*feeds, e.shards[r.IntN(e.Shards())].subscribe(64, nil))
 	case 12, 13:
 		if n := len(*feeds); n > 0 {
 			f := (*feeds)[n-1]

@@ -11,13 +11,13 @@ const (
 	sweepWalk   = 4 * holdLooks
 	// sweepSteps is the most samples of one shard in one Sweep.
 	sweepSteps = 16
-	// metMost is how many expired entries reads remove on sight between two sweeps;
+	// maxExpiredByReads is how many expired entries reads remove on sight between two sweeps;
 	// where more are met, the sweep will not be long in coming by, and reads leave
 	// the work to it.
-	metMost = 64
-	// eraMost is how old an era may become: a short deadline reaches 2^32 ms
+	maxExpiredByReads = 64
+	// maxEra is how old an era may become: a short deadline reaches 2^32 ms
 	// from the era's beginning, so half of that is left for new ones.
-	eraMost = 1 << 31
+	maxEra = 1 << 31
 )
 
 // sweep is where the search for expired records stands.
@@ -30,7 +30,9 @@ type sweep struct {
 	samples    int    // that this Sweep has taken
 	compacting compaction
 	compacted  int // segments in this Sweep
-	thinning   thinning
+	evicting   evictCursor
+	fruitless  int // segments that evictHold has begun since it last removed a record
+	evictRound int // what that count was when it began the current one
 }
 
 // sample is how many entries with a deadline were seen, of those how many had
@@ -40,69 +42,60 @@ type sample struct{ seen, gone, passed int }
 // sweeper removes expired entries that nobody reads and returns memory that is
 // not used any more. It ends at Close.
 func (e *Engine) sweeper() {
-	defer close(e.swept)
 	t := time.NewTimer(sweepEvery)
 	defer t.Stop()
 	start := time.Now()
-	b := &breath{e: e, timer: time.NewTimer(sweepEvery), duty: duty{now: func() time.Duration { return time.Since(start) }, rest: sweepEvery}}
-	defer b.timer.Stop()
+	p := &pacer{e: e, timer: time.NewTimer(sweepEvery), cpuBudget: cpuBudget{now: func() time.Duration { return time.Since(start) }, rest: sweepEvery}}
+	defer p.timer.Stop()
 	for {
 		select {
 		case <-e.stop:
 			return
 		case <-t.C:
 		}
-		e.met.Store(0)
-		e.pace()
-		b.duty.begin()
+		e.expiredByReads.Store(0)
+		e.updateClock()
+		p.cpuBudget.begin()
 		for more := true; more && !e.closed.Load(); {
-			_, more = e.sweepAll(b)
+			_, more = e.sweepAll(p)
 		}
-		b.duty.end()
-		b.duty.rest = sweepEvery // the pause is no delay of the next turn
-		e.relax()
+		p.cpuBudget.end()
+		p.cpuBudget.rest = sweepEvery // the pause is no delay of the next turn
+		e.idleCleaner()
 		e.arena.trim(e.used.Load())
-		e.arena.widen()
-		e.arena.dry()
+		e.arena.makeHuge()
+		e.arena.releaseGaps()
 		t.Reset(sweepEvery)
 	}
 }
 
-// pace renews the time that accesses are noted with.
-func (e *Engine) pace() {
+// updateClock advances the coarse clock, which accesses are stamped with.
+func (e *Engine) updateClock() {
 	now := e.now()
-	e.lately.Store(now)
-	e.beat.Store(tickOf(now))
+	e.coarseNow.Store(now)
+	e.coarseTick.Store(tickOf(now))
 }
 
-// leaves says whether reads leave expired entries that they meet to the sweep.
-func (e *Engine) leaves() bool { return e.paced && e.met.Load() >= metMost }
+// expiryDeferred says whether reads leave expired entries that they meet to the sweep.
+func (e *Engine) expiryDeferred() bool {
+	return e.hasSweeper && e.expiredByReads.Load() >= maxExpiredByReads
+}
 
-// Sweep removes expired entries, and gives back memory of dead ones. It looks only
-// at segments in which a deadline has passed. As long as more than a quarter of a
-// shard's sample is expired it goes on at once, up to a fixed number of samples.
-// Shards take turns, and each is held for a few records at a time. more says that
-// it stopped at that number, so the caller should go on.
+// Sweep does one round of the sweeper's work, for an engine with NoBackground. It removes
+// expired entries, sampling a shard again while more than a quarter of a sample has expired,
+// and then compacts. more says that it stopped at sweepSteps and should be called again.
 func (e *Engine) Sweep() (removed int, more bool) { return e.sweepAll(nil) }
 
-func (e *Engine) sweepAll(b *breath) (removed int, more bool) {
-	var set shardSet
-	set.fill(len(e.shards))
-	for set.n > 0 && !e.closed.Load() {
-		now := e.now()
-		e.visit(&set, b, func(s *shard, first bool) bool {
-			gone, on := s.sweepHold(now, first)
-			removed += gone
-			if on && s.samples == sweepSteps {
-				more, on = true, false
-			}
-			return on
-		})
-	}
-	set.fill(len(e.shards))
-	for set.n > 0 && !e.closed.Load() {
-		e.visit(&set, b, (*shard).tidyHold)
-	}
+func (e *Engine) sweepAll(p *pacer) (removed int, more bool) {
+	e.inTurns(p, func(s *shard, now int64, first bool) bool {
+		gone, on := s.sweepHold(now, first)
+		removed += gone
+		if on && s.samples == sweepSteps {
+			more, on = true, false
+		}
+		return on
+	})
+	e.inTurns(p, func(s *shard, _ int64, first bool) bool { return s.compactHold(first) })
 	return removed, more
 }
 
@@ -164,8 +157,7 @@ func (s *shard) sweepRecord(l loc, r record, now int64) int {
 		s.walkSoonest = min(s.walkSoonest, d)
 		return 0
 	}
-	slot := r.slot()
-	s.remove(s.slot(slot), slot, s.hashOf(r), l, byExpiry)
+	s.remove(r.slot(), s.hashOf(r), l, EventExpire)
 	return 1
 }
 
@@ -199,9 +191,19 @@ func (s *shard) expireAll(now int64) {
 	}
 }
 
-// newEra moves the beginning of short deadlines up to now, behind which no live
-// one may be.
-func (s *shard) newEra(now int64) {
-	s.expireAll(now)
-	s.era = now
+// tick returns the timestamp of an access. With a sweeper it comes from the coarse clock,
+// which may be one sweep behind.
+func (e *Engine) tick() uint32 {
+	if e.hasSweeper {
+		return e.coarseTick.Load()
+	}
+	return tickOf(e.now())
+}
+
+// recent returns the time that belongs to tick.
+func (e *Engine) recent() int64 {
+	if e.hasSweeper {
+		return e.coarseNow.Load()
+	}
+	return e.now()
 }

@@ -1,11 +1,6 @@
 package engine
 
-import (
-	"fmt"
-
-	"github.com/ringcache/ringcache/internal/errs"
-	"github.com/ringcache/ringcache/internal/invariant"
-)
+import "github.com/ringcache/ringcache/internal/invariant"
 
 // Item is what the engine knows about a key.
 type Item struct {
@@ -29,7 +24,7 @@ type Txn struct {
 	found    bool     // this hold has looked at an entry
 	special  bool     // Unlock has more to do than to unlock
 	writing  bool     // see Writing
-	still    bool     // reads leave recency as it is
+	noTouch  bool     // reads leave recency as it is
 	author   uint64   // who makes the changes, for the Observer
 	borrowed [][]byte // checked builds only: what was lent, to be overwritten
 }
@@ -48,7 +43,7 @@ func (t *Txn) Unlock() {
 	if t.special {
 		t.s.unclaim()
 		t.s.settled()
-		t.special, t.still, t.writing, t.author = false, false, false, 0
+		t.special, t.noTouch, t.writing, t.author = false, false, false, 0
 	}
 	t.s.unlock()
 }
@@ -89,7 +84,7 @@ func (t *Txn) AppendValue(dst, key []byte) []byte {
 // read counts an access and returns the record with its header as it was before.
 func (t *Txn) read(key []byte) (record, bool) {
 	l, r := t.live(key)
-	if t.s.shadow != nil && !t.still {
+	if t.s.shadow != nil && !t.noTouch {
 		if h := t.s.e.hash.sum(key); uint32(h)&t.s.shadowMask == 0 {
 			t.s.sample(h, true)
 		}
@@ -100,7 +95,7 @@ func (t *Txn) read(key []byte) (record, bool) {
 		return r, false
 	}
 	t.s.hits++
-	if !t.still {
+	if !t.noTouch {
 		r.hit(t.s.e.tick())
 	}
 	return r, true
@@ -145,26 +140,6 @@ func (t *Txn) Touch(key []byte) bool {
 	return l != 0
 }
 
-// Set stores value under key until deadline (absolute ms, 0 = none). A deadline
-// that has passed removes the key instead. key and value are copied first, so
-// they may be borrowed from this hold.
-//
-// Errors: errs.ErrTooLarge when key or value is above its limit;
-// errs.ErrNoMemory when the entry alone is above the memory limit, or the
-// policy is noeviction and the limit is reached. After an error the old value
-// is still there. (Only if the memory limit or the policy is changed while the
-// call evicts may the old value have been evicted.)
-func (t *Txn) Set(key, value []byte, deadline int64) error {
-	h, err := t.s.e.admit(key, value)
-	if err != nil {
-		return err
-	}
-	t.check()
-	err = t.s.put(t.slot, h, key, value, deadline, t.now)
-	t.mutated()
-	return err
-}
-
 // SetDeadline changes when key expires (absolute ms, 0 = never) and says
 // whether key was there. A deadline that has passed removes the key, which
 // counts as a deletion. A key that gets its first deadline grows; when the
@@ -174,30 +149,30 @@ func (t *Txn) SetDeadline(key []byte, deadline int64) bool {
 	h := t.s.e.hash.sum(key)
 	t.check()
 	t.s.changed(t.slot, key, false)
-	t.now = t.s.date(t.now)
+	t.now = t.s.writeTime(t.now)
 	l, _, _ := t.s.alive(t.slot, h, key, t.now)
 	if l == 0 {
 		return false
 	}
 	if expired(deadline, t.now) {
-		return t.drop(l, h, byDeletion)
+		return t.drop(l, h, EventDelete)
 	}
 	defer t.mutated()
-	return t.s.redate(t, h, key, l, deadline)
+	return t.s.setDeadline(t, h, key, l, deadline)
 }
 
 // Delete removes key and says whether it was there. An absent key counts as
-// touched for the pull window all the same: its deletion must not be undone.
+// touched for the import window all the same: its deletion must not be undone.
 func (t *Txn) Delete(key []byte) bool {
 	t.s.changed(t.slot, key, false)
-	return t.discard(key, byDeletion)
+	return t.discard(key, EventDelete)
 }
 
 // Invalidate is Delete under another name: it counts and reports an
 // invalidation, for entries that leave because another copy replaces them.
-func (t *Txn) Invalidate(key []byte) bool { return t.discard(key, byInvalidation) }
+func (t *Txn) Invalidate(key []byte) bool { return t.discard(key, EventInvalidate) }
 
-func (t *Txn) discard(key []byte, why cause) bool {
+func (t *Txn) discard(key []byte, why EventKind) bool {
 	h := t.s.e.hash.sum(key)
 	t.check()
 	l, _, _ := t.s.alive(t.slot, h, key, t.now)
@@ -205,12 +180,12 @@ func (t *Txn) discard(key []byte, why cause) bool {
 }
 
 // drop removes l if it is not 0, and marks its key as touched in any case.
-func (t *Txn) drop(l loc, h uint64, why cause) bool {
+func (t *Txn) drop(l loc, h uint64, why EventKind) bool {
 	if l == 0 {
 		t.s.touch(t.slot, h)
 		return false
 	}
-	t.s.remove(t.st, t.slot, h, l, why)
+	t.s.remove(t.slot, h, l, why)
 	t.mutated()
 	return true
 }
@@ -221,7 +196,7 @@ func (t *Txn) Untouched(key []byte) bool {
 	h := t.s.e.hash.sum(key)
 	t.check()
 	l, _, _ := t.s.alive(t.slot, h, key, t.now)
-	return l == 0 && t.st.pulls() && !t.st.win.has(h)
+	return l == 0 && t.st.win != nil && !t.st.win.has(h)
 }
 
 // MarkTouched makes Untouched false for key until the window is opened anew:
@@ -280,9 +255,9 @@ func (s *shard) itemOf(r record, now int64) Item {
 	}
 }
 
-// redate gives a record another deadline: in its place if that is as long as
+// setDeadline gives a record another deadline: in its place if that is as long as
 // the old one, else in a new record.
-func (s *shard) redate(t *Txn, h uint64, key []byte, l loc, deadline int64) bool {
+func (s *shard) setDeadline(t *Txn, h uint64, key []byte, l loc, deadline int64) bool {
 	r := s.e.arena.record(l)
 	w := write{slot: t.slot, h: h, key: key, deadline: deadline, now: t.now, kind: EventTTL}
 	if w.form = s.formOf(deadline); w.form == r.form() {
@@ -296,13 +271,45 @@ func (s *shard) redate(t *Txn, h uint64, key []byte, l loc, deadline int64) bool
 	return s.store(&w, l) == nil
 }
 
-// admit checks the sizes of a write and returns the hash of the key.
-func (e *Engine) admit(key, value []byte) (uint64, error) {
-	if len(key) > e.maxKey {
-		return 0, fmt.Errorf("key is %d bytes, limit %d: %w", len(key), e.maxKey, errs.ErrTooLarge)
+// maxRestored bounds the keys of a shard whose usage is kept beside their records.
+const maxRestored = 256
+
+// usage is what SetUsage was told. A header counts three reads and 17 minutes, which
+// is all that policies ask; the exact figures hold while the header is unchanged.
+type usage struct {
+	header     uint32
+	reads      int
+	lastAccess int64
+}
+
+// Usage tells how often key was read since the policy last asked, and when it was
+// last used (see Item.LastAccess), without counting. Policies but lfu forget reads
+// sooner.
+func (t *Txn) Usage(key []byte) (reads int, last int64) {
+	l, r := t.live(key)
+	if l == 0 {
+		return 0, 0
 	}
-	if len(value) > e.maxValue {
-		return 0, fmt.Errorf("value is %d bytes, limit %d: %w", len(value), e.maxValue, errs.ErrTooLarge)
+	if u, ok := t.s.restored[t.s.e.hash.sum(key)]; ok && u.header == r.lo {
+		return u.reads, u.lastAccess
 	}
-	return e.hash.sum(key), nil
+	return r.freq(), lastAccess(r, t.Now())
+}
+
+// SetUsage gives key the history that it had elsewhere: a number of reads, and the
+// seconds since it was last used.
+func (t *Txn) SetUsage(key []byte, reads int, idle int64) {
+	l, r := t.live(key)
+	if l == 0 {
+		return
+	}
+	s, now := t.s, t.Now()
+	idle = min(idle, now/1000)
+	tick := tickOf(now - 1000*min(idle, 1<<timeBits/2)) // leaves it time to age before it wraps
+	header := r.lo&^(1<<formShift-1<<timeShift) | uint32(min(reads, maxFreq))<<freqShift | tick<<timeShift
+	write32(r.p, header)
+	if s.restored == nil || len(s.restored) == maxRestored {
+		s.restored = map[uint64]usage{}
+	}
+	s.restored[s.e.hash.sum(key)] = usage{header, reads, now - 1000*idle}
 }

@@ -20,7 +20,7 @@ func soonestVolatile(s *shard) (best uint32, at int64) {
 		if g.vols == 0 || best != 0 && g.soonest >= at {
 			continue
 		}
-		if g.vols == 1 && s.keep != 0 && s.segOf(s.keep) == uint32(id) && s.e.arena.record(s.keep).form() != formNone {
+		if g.vols == 1 && s.replaced != 0 && s.segOf(s.replaced) == uint32(id) && s.e.arena.record(s.replaced).form() != formNone {
 			continue // the running write replaces it
 		}
 		best, at = uint32(id), g.soonest
@@ -38,7 +38,7 @@ func volatileCost(s *shard) (int64, bool) {
 func (s *shard) evictVolatile(p *policy, now int64) bool {
 	id, _ := soonestVolatile(s)
 	if id != 0 {
-		s.clean(id, p, now, 0)
+		s.evictSome(id, p, now, 0, unbounded, unbounded)
 	}
 	return id != 0
 }
@@ -72,9 +72,9 @@ func (s *shard) makeVolatileRoom(p *policy, now int64) bool {
 	return false
 }
 
-// shedVolatile evicts keys with a deadline until limit bytes are used or none is
+// shrinkVolatile evicts keys with a deadline until limit bytes are used or none is
 // left. No shard lock may be held.
-func (e *Engine) shedVolatile(p *policy, limit int64) {
+func (e *Engine) shrinkVolatile(p *policy, limit int64) {
 	for found := true; found; {
 		found = false
 		for i := 0; i < len(e.shards) && e.used.Load() > limit && !e.closed.Load(); i++ {
@@ -82,7 +82,7 @@ func (e *Engine) shedVolatile(p *policy, limit int64) {
 			s.mu.Lock()
 			found = s.evictVolatile(p, e.now()) || found
 			s.unlock()
-			s.mu.letIn()
+			s.mu.yield()
 		}
 	}
 }

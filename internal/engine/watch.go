@@ -1,5 +1,7 @@
 package engine
 
+import "slices"
+
 // Watch notes whether keys of one slot were changed since they were added by
 // Txn.Watch: by a write, a new deadline, a deletion, expiry, eviction, a flush
 // of keys that were there, or because the slot is not served any more. It is
@@ -71,16 +73,10 @@ func (t *Txn) Unwatch(w *Watch) {
 	t.check()
 	for _, key := range w.keys {
 		name := watchedKey{w.slot, key}
-		rest := t.s.watched[name][:0]
-		for _, x := range t.s.watched[name] {
-			if x.w != w {
-				rest = append(rest, x)
-			}
-		}
+		rest := slices.DeleteFunc(t.s.watched[name], func(x watcher) bool { return x.w == w })
 		if len(rest) == 0 {
 			delete(t.s.watched, name)
 		} else {
-			clear(t.s.watched[name][len(rest):])
 			t.s.watched[name] = rest
 		}
 	}

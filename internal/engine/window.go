@@ -1,9 +1,9 @@
 package engine
 
-// MaxWindowKeys is the most touched keys that a pull window can be given.
+// MaxWindowKeys is the most touched keys that an import window can be given.
 const MaxWindowKeys = 1 << 20
 
-// AddResult says what AddIfUntouched did.
+// AddResult says what AddToWindow did.
 type AddResult uint8
 
 const (
@@ -24,7 +24,7 @@ var addResultNames = [...]string{"added", "touched", "window closed", "window fu
 
 func (r AddResult) String() string { return addResultNames[r] }
 
-// WindowState describes the pull window of a slot.
+// WindowState describes the import window of a slot.
 type WindowState struct {
 	Open bool
 	Full bool // the last window ended because its filter was full
@@ -102,7 +102,7 @@ const (
 	windowFree  = 256 << 20
 )
 
-func (e *Engine) windowsMost() int64 {
+func (e *Engine) maxWindowBytes() int64 {
 	limit := e.limit.Load()
 	if limit == unlimited {
 		return windowFree
@@ -115,7 +115,7 @@ func (e *Engine) windowsMost() int64 {
 func (s *shard) touchIn(i int, h uint64) {
 	st := &s.slots[i]
 	ok, grown := st.win.add(h)
-	if grown != 0 && s.e.windows.Add(int64(grown)) > s.e.windowsMost() {
+	if grown != 0 && s.e.windows.Add(int64(grown)) > s.e.maxWindowBytes() {
 		ok = false
 	}
 	if !ok {
@@ -134,7 +134,7 @@ func (s *shard) closeWindow(i int) {
 	}
 }
 
-// OpenWindow opens the pull window of slot, or opens it anew and forgets what
+// OpenWindow opens the import window of slot, or opens it anew and forgets what
 // was touched before. maxKeys (1 to MaxWindowKeys, other values are brought into
 // that range) bounds the filter, which takes up to 11 bytes per touched key
 // beside the memory limit; Stats.WindowBytes tells the sum, which is bounded too.
@@ -163,7 +163,7 @@ func (e *Engine) ReplaceInWindow(slot uint16) {
 	s.unlock()
 }
 
-// CloseWindow ends the pull window of slot, if one is open.
+// CloseWindow ends the import window of slot, if one is open.
 func (e *Engine) CloseWindow(slot uint16) {
 	s, _ := e.at(slot)
 	s.mu.Lock()
@@ -171,29 +171,22 @@ func (e *Engine) CloseWindow(slot uint16) {
 	s.unlock()
 }
 
-// Window returns the state of slot's pull window.
+// Window returns the state of slot's import window.
 func (e *Engine) Window(slot uint16) WindowState {
 	s, st := e.at(slot)
 	s.mu.Lock()
 	defer s.unlock()
-	if !st.pulls() {
+	if st.win == nil {
 		return WindowState{Full: st.winFull}
 	}
 	return WindowState{Open: true, Keys: st.win.n}
 }
 
-// AddIfUntouched stores a value that was pulled from the previous owner, but
-// only while slot's window is open and if key is absent and was not touched
-// since the window opened: so a late pull never overwrites or revives anything.
-// It works regardless of the serving bit. A value that arrives past its
-// deadline is not stored, and the key counts as touched. The errors are those
-// of Txn.Set; the result means nothing then.
-func (e *Engine) AddIfUntouched(slot uint16, key, value []byte, deadline int64) (AddResult, error) {
-	return e.AddToWindow(slot, 0, key, value, deadline)
-}
-
-// AddToWindow is AddIfUntouched for one window: when another one is open by now,
-// the answer is WindowClosed. 0 means whichever is open.
+// AddToWindow stores a value that came from the previous owner, if window gen of the slot is
+// still open (0: whichever is) and key is absent and untouched since it opened. So a late
+// import never overwrites or revives anything. The serving bit does not matter. An expired
+// value is not stored, and its key counts as touched. The errors are those of Txn.Set; the
+// result means nothing then.
 func (e *Engine) AddToWindow(slot uint16, gen uint64, key, value []byte, deadline int64) (AddResult, error) {
 	h, err := e.admit(key, value)
 	if err != nil {
@@ -203,13 +196,13 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, key, value []byte, deadlin
 	s.mu.Lock()
 	defer s.unlock()
 	slot &= Slots - 1
-	now := s.date(unread)
+	now := s.writeTime(unread)
 	old, _, _ := s.alive(slot, h, key, now)
 	present := old != 0 // first: an expiry here touches the key
 	switch {
-	case !st.pulls() && st.winFull:
+	case st.win == nil && st.winFull:
 		return WindowFull, nil
-	case !st.pulls() || gen != 0 && st.win.gen != gen:
+	case st.win == nil || gen != 0 && st.win.gen != gen:
 		return WindowClosed, nil
 	case present && !st.win.replace || st.win.has(h):
 		return Touched, nil
@@ -229,14 +222,11 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, key, value []byte, deadlin
 // none is.
 func (t *Txn) Window() uint64 {
 	t.check()
-	if !t.st.pulls() {
+	if t.st.win == nil {
 		return 0
 	}
 	return t.st.win.gen
 }
-
-// pulls says whether a pull window is open.
-func (st *slotState) pulls() bool { return st.win != nil }
 
 // Serving returns the serving bit of the slot held.
 func (t *Txn) Serving() bool { return t.s.served(int(t.slot >> t.s.e.bits)) }

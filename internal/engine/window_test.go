@@ -52,11 +52,11 @@ func TestTouchedKeysAreNeverAdded(t *testing.T) {
 			tx.Unlock()
 		}, Touched},
 		{"an earlier pull that was evicted", func(e *Engine, _ *clock, k []byte) {
-			e.AddIfUntouched(1, k, nil, 0)
+			e.AddToWindow(1, 0, k, nil, 0)
 			e.SetMaxBytes(1)
 			e.SetMaxBytes(0)
 		}, Touched},
-		{"a pull that came expired", func(e *Engine, c *clock, k []byte) { e.AddIfUntouched(1, k, nil, c.in(-1)) }, Touched},
+		{"a pull that came expired", func(e *Engine, c *clock, k []byte) { e.AddToWindow(1, 0, k, nil, c.in(-1)) }, Touched},
 		{"mark", func(e *Engine, _ *clock, k []byte) { tx := e.LockAny(1); tx.MarkTouched(k); tx.Unlock() }, Touched},
 		{"flush", func(e *Engine, _ *clock, k []byte) { e.Flush() }, WindowClosed},
 		{"drop", func(e *Engine, _ *clock, k []byte) { e.DropSlot(1) }, WindowClosed},
@@ -75,7 +75,7 @@ func TestTouchedKeysAreNeverAdded(t *testing.T) {
 			tx := e.LockAny(1)
 			pullable := tx.Untouched(k)
 			tx.Unlock()
-			got, err := e.AddIfUntouched(1, k, []byte("pulled"), c.in(50))
+			got, err := e.AddToWindow(1, 0, k, []byte("pulled"), c.in(50))
 			if got != tc.want || err != nil || pullable != (tc.want == Added) {
 				t.Fatalf("%v %v, untouched %v; want %v", got, err, pullable, tc.want)
 			}

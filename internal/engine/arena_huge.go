@@ -2,17 +2,16 @@ package engine
 
 import "sync"
 
-// Random access to a large arena misses the processor's table of pages more
-// often than its caches. So the sweeper turns stretches of the arena that are
-// used anyway into huge pages: unlike asking for them beforehand, that takes no
-// memory that is not used.
+// Random access to a large arena misses the TLB more often than the caches. So the sweeper
+// collapses ranges that are resident anyway into huge pages. Unlike asking for huge pages up
+// front, this costs no memory.
 const (
 	hugeBytes = 2 << 20
 	// hugeChunks is how many of the largest chunks are a huge page; arenas of
 	// smaller chunks are too small to gain.
 	hugeChunks = hugeBytes >> 18
-	// hugeMost is how many huge pages one sweep makes: each copies its 2 MiB.
-	hugeMost = 8
+	// hugePerSweep is how many huge pages one sweep makes: each copies its 2 MiB.
+	hugePerSweep = 8
 	// hugeSlack is how many bytes of a huge page need not be taken yet: the ends
 	// of open segments and free blocks would count as memory of the process.
 	hugeSlack = hugeBytes / 64
@@ -24,24 +23,29 @@ const (
 type huge struct {
 	sync.Mutex        // held while pages are made or given back; taken before the arena's
 	done       []bool // per huge page: made, or not to be had
-	next, left int    // where wide goes on, and how many it has still to look at
+	next, left int    // where nextHuge goes on, and how many it has still to look at
 	off        bool   // the system makes none
 }
 
-// widen makes huge pages of chunks whose memory is taken, all but a few pages.
-func (a *arena) widen() {
+// hugeReady reports whether huge pages can be made. The lock of huge is held.
+func (a *arena) hugeReady() bool {
+	if a.huge.done == nil && 1<<a.chunkShift*hugeChunks == hugeBytes {
+		a.huge.done = make([]bool, len(a.free)/hugeChunks)
+	}
+	return a.huge.done != nil && !a.huge.off
+}
+
+// makeHuge makes huge pages of chunks whose memory is taken, all but a few pages.
+func (a *arena) makeHuge() {
 	a.huge.Lock()
 	defer a.huge.Unlock()
-	if a.huge.off || 1<<a.chunkShift*hugeChunks != hugeBytes {
+	if !a.hugeReady() {
 		return
-	}
-	if a.huge.done == nil {
-		a.huge.done = make([]bool, len(a.free)/hugeChunks)
 	}
 	made := 0
 	for looks := range hugeLooks {
-		i := a.wide(looks == 0)
-		if i < 0 || made == hugeMost {
+		i := a.nextHuge(looks == 0)
+		if i < 0 || made == hugePerSweep {
 			return
 		}
 		if a.mem.resident(i*hugeBytes, hugeBytes) < hugeBytes-hugeSlack {
@@ -56,17 +60,14 @@ func (a *arena) widen() {
 	}
 }
 
-// widenFor makes huge pages of the stretches of which every chunk is about to be
+// makeHugeFor makes huge pages of the stretches of which every chunk is about to be
 // filled: one fault instead of one for each page of it. Chunks are in order, and
 // not in memory yet.
-func (a *arena) widenFor(chunks []keptChunk) {
+func (a *arena) makeHugeFor(chunks []keptChunk) {
 	a.huge.Lock()
 	defer a.huge.Unlock()
-	if a.huge.off || 1<<a.chunkShift*hugeChunks != hugeBytes {
+	if !a.hugeReady() {
 		return
-	}
-	if a.huge.done == nil {
-		a.huge.done = make([]bool, len(a.free)/hugeChunks)
 	}
 	for i := 0; i+hugeChunks <= len(chunks); i++ {
 		c := chunks[i].index
@@ -83,13 +84,13 @@ func (a *arena) widenFor(chunks []keptChunk) {
 	}
 }
 
-// wide returns the next huge page's worth of chunks that are all open and that
+// nextHuge returns the next huge page's worth of chunks that are all open and that
 // are none yet, once each after a call with first; -1 if there is none left.
-func (a *arena) wide(first bool) int {
+func (a *arena) nextHuge(first bool) int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.open > a.most {
-		return -1 // free blocks were given back, to keep within the limit (dry)
+		return -1 // free blocks were given back, to keep within the limit (releaseGaps)
 	}
 	h := &a.huge
 	if first {

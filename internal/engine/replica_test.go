@@ -8,14 +8,14 @@ import (
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
-// setSpare stores an entry in a spare slot.
-func setSpare(e *Engine, slot uint16, key, value []byte, deadline int64) error {
+// setReplica stores an entry in a replica slot.
+func setReplica(e *Engine, slot uint16, key, value []byte, deadline int64) error {
 	tx := e.LockAny(slot)
 	defer tx.Unlock()
 	return tx.SetReplica(key, value, deadline)
 }
 
-// newHalves returns an engine that serves the lower slots; the upper are spare.
+// newHalves returns an engine that serves the lower slots; the upper are replicas.
 func newHalves(tb testing.TB, o Options) (*Engine, *clock) {
 	e, c := newTest(tb, o)
 	for slot := uint16(Slots / 2); slot < Slots; slot++ {
@@ -33,28 +33,28 @@ const (
 func lower(i int) uint16 { return slotFor(i) % half }
 func upper(i int) uint16 { return slotFor(i)%half + half }
 
-// IsReplica entries leave before any other, under every policy; when they are gone,
+// Replica entries leave before any other, under every policy; when they are gone,
 // the policy decides as ever. noeviction refuses nothing as long as there are any.
-func TestSpareEntriesLeaveFirst(t *testing.T) {
+func TestReplicaEntriesLeaveFirst(t *testing.T) {
 	oneGoroutine(t)
 	const limit = 8 << 20
 	for _, policy := range Policies() {
 		t.Run(policy, func(t *testing.T) {
 			e, _ := newHalves(t, Options{MaxBytes: limit, Policy: policy})
 			value := make([]byte, 200)
-			const spares = 12_000 // 3 MB or so
-			for i := range spares {
-				if err := setSpare(e, upper(i), keyFor(i), value, 0); err != nil {
+			const replicas = 12_000 // 3 MB or so
+			for i := range replicas {
+				if err := setReplica(e, upper(i), keyFor(i), value, 0); err != nil {
 					t.Fatal(err)
 				}
 			}
-			if st := e.Stats(); st.ReplicaKeys != spares || st.ServedKeys != 0 {
-				t.Fatalf("%d spare keys, %d served, of %d", st.ReplicaKeys, st.ServedKeys, spares)
+			if st := e.Stats(); st.ReplicaKeys != replicas || st.ServedKeys != 0 {
+				t.Fatalf("%d replica keys, %d served, of %d", st.ReplicaKeys, st.ServedKeys, replicas)
 			}
 			stored := 0
-			for ; e.stocked.Load() > 0 && stored < 60_000; stored++ {
+			for ; e.hasReplicas.Load() > 0 && stored < 60_000; stored++ {
 				err := e.Set(lower(stored), keyFor(stored), value, 0)
-				if errors.Is(err, errs.ErrNoMemory) && !policyNamed(policy).evicts && e.stocked.Load() == 0 {
+				if errors.Is(err, errs.ErrNoMemory) && !policyNamed(policy).evicts && e.hasReplicas.Load() == 0 {
 					break // now there is nothing left to take
 				}
 				if err != nil {
@@ -63,36 +63,36 @@ func TestSpareEntriesLeaveFirst(t *testing.T) {
 			}
 			st := e.Stats()
 			// The write that found nothing more to take may have evicted a segment.
-			if lost := int64(stored) - st.ServedKeys; lost > lastSegment || st.ReplicaKeys != 0 || st.Evicted != spares+lost {
-				t.Fatalf("%d of %d served keys are left beside %d spare ones, %d evicted", st.ServedKeys, stored, st.ReplicaKeys, st.Evicted)
+			if lost := int64(stored) - st.ServedKeys; lost > lastSegment || st.ReplicaKeys != 0 || st.Evicted != replicas+lost {
+				t.Fatalf("%d of %d served keys are left beside %d replica ones, %d evicted", st.ServedKeys, stored, st.ReplicaKeys, st.Evicted)
 			}
 			if least := int64(limit * 9 / 10); st.LiveBytes < least*9/10 {
-				t.Errorf("the last spare entry left at %d live bytes of %d", st.LiveBytes, limit)
+				t.Errorf("the last replica entry left at %d live bytes of %d", st.LiveBytes, limit)
 			}
 			verifyAll(t, e)
 		})
 	}
 }
 
-// A spare entry is stored only where that takes memory from spare entries: a cache
+// A replica entry is stored only where that takes memory from replica entries: a cache
 // that is full of others takes none, and loses nothing.
-func TestSpareEntriesTakeNothing(t *testing.T) {
+func TestReplicaEntriesTakeNothing(t *testing.T) {
 	oneGoroutine(t)
 	for _, policy := range Policies() {
 		t.Run(policy, func(t *testing.T) {
 			e, _ := newHalves(t, Options{MaxBytes: 4 << 20, Policy: policy})
 			value := make([]byte, 200)
-			if err := setSpare(e, upper(0), []byte("k"), []byte("old"), 0); err != nil {
+			if err := setReplica(e, upper(0), []byte("k"), []byte("old"), 0); err != nil {
 				t.Fatal(err)
 			}
 			n := 0
-			for ; e.used.Load() < e.ceiling.Load()-e.ahead(); n++ {
+			for ; e.used.Load() < e.ceiling.Load()-e.headroom(); n++ {
 				mustSet(t, e, lower(n), keyFor(n), value, 0)
 			}
 			before := e.Stats()
 			refused := 0
 			for i := range 1000 {
-				switch err := setSpare(e, upper(i), keyFor(i), value, 0); {
+				switch err := setReplica(e, upper(i), keyFor(i), value, 0); {
 				case errors.Is(err, errs.ErrNoMemory):
 					refused++
 				case err != nil:
@@ -105,22 +105,22 @@ func TestSpareEntriesTakeNothing(t *testing.T) {
 			if st := e.Stats(); st.ServedKeys != before.ServedKeys {
 				t.Errorf("%d of %d served keys are left", st.ServedKeys, before.ServedKeys)
 			}
-			if err := setSpare(e, lower(1), []byte("k"), nil, 0); !errors.Is(err, errs.ErrNotServing) {
-				t.Errorf("in a slot that is not spare: %v", err)
+			if err := setReplica(e, lower(1), []byte("k"), nil, 0); !errors.Is(err, errs.ErrNotServing) {
+				t.Errorf("in a slot that is not a replica: %v", err)
 			}
 			verifyAll(t, e)
 		})
 	}
 }
 
-// Entries of a spare slot that becomes served stay when memory is needed, as any
+// Entries of a replica slot that becomes served stay when memory is needed, as any
 // others do.
-func TestSpareSlotBecomesServed(t *testing.T) {
+func TestReplicaSlotBecomesServed(t *testing.T) {
 	oneGoroutine(t)
 	e, c := newHalves(t, Options{MaxBytes: 8 << 20})
 	value := make([]byte, 200)
 	for i := range 4000 {
-		if err := setSpare(e, upper(i), keyFor(i), value, c.in(1_000_000)); err != nil {
+		if err := setReplica(e, upper(i), keyFor(i), value, c.in(1_000_000)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -129,21 +129,21 @@ func TestSpareSlotBecomesServed(t *testing.T) {
 	}
 	taken := e.Stats().ServedKeys
 	if st := e.Stats(); taken < 1500 || st.ReplicaKeys != 4000-taken || st.ReplicaVolatile != st.ReplicaKeys || st.Volatile != 4000 {
-		t.Fatalf("%d served, %d spare, of which %d of %d have a deadline", taken, st.ReplicaKeys, st.ReplicaVolatile, st.Volatile)
+		t.Fatalf("%d served, %d replica, of which %d of %d have a deadline", taken, st.ReplicaKeys, st.ReplicaVolatile, st.Volatile)
 	}
 	n := 0
-	for ; e.stocked.Load() > 0; n++ {
+	for ; e.hasReplicas.Load() > 0; n++ {
 		mustSet(t, e, lower(n), keyFor(n), value, 0)
 	}
 	if st := e.Stats(); st.ServedKeys < taken+int64(n)-lastSegment {
-		t.Fatalf("%d of %d served keys are left when the last spare entry has gone", st.ServedKeys, taken+int64(n))
+		t.Fatalf("%d of %d served keys are left when the last replica entry has gone", st.ServedKeys, taken+int64(n))
 	}
 	verifyAll(t, e)
 }
 
-// What spare slots hold is counted right through overwrites, deadlines, expiry,
+// What replica slots hold is counted right through overwrites, deadlines, expiry,
 // removal, eviction and flush, and slots may change their kind at any time.
-func TestSpareCounts(t *testing.T) {
+func TestReplicaCounts(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	e, c := newHalves(t, Options{MaxBytes: 2 << 20, Shards: 16})
 	value := make([]byte, 3000)
@@ -160,7 +160,7 @@ func TestSpareCounts(t *testing.T) {
 		}
 		switch n := r.IntN(100); {
 		case n < 60:
-			if err := setSpare(e, slot, key, value[:size], deadline); err != nil && !errors.Is(err, errs.ErrNoMemory) && !errors.Is(err, errs.ErrNotServing) {
+			if err := setReplica(e, slot, key, value[:size], deadline); err != nil && !errors.Is(err, errs.ErrNoMemory) && !errors.Is(err, errs.ErrNotServing) {
 				t.Fatal(err)
 			}
 		case n < 75:
@@ -182,39 +182,39 @@ func TestSpareCounts(t *testing.T) {
 		}
 		if i%1000 == 0 {
 			verifyAll(t, e)
-			checkSpare(t, e)
+			checkReplicas(t, e)
 		}
 	}
 }
 
-// checkSpare compares the figures with what the slots hold.
-func checkSpare(t *testing.T, e *Engine) {
+// checkReplicas compares the figures with what the slots hold.
+func checkReplicas(t *testing.T, e *Engine) {
 	t.Helper()
 	var keys, volatile int64
-	stocked := map[int]bool{}
+	hasReplicas := map[int]bool{}
 	for slot := range uint16(Slots) {
 		tx := e.LockAny(slot)
 		s, st := e.at(slot)
-		if st.spare {
-			keys += st.keys.Load()
-			volatile += int64(st.spareVols)
-			stocked[s.id] = stocked[s.id] || st.keys.Load() > 0
+		if st.replica {
+			keys += st.keys
+			volatile += int64(st.replicaVols)
+			hasReplicas[s.id] = hasReplicas[s.id] || st.keys > 0
 		}
 		tx.Unlock()
 	}
 	st := e.Stats()
 	if st.ReplicaKeys != keys || st.ReplicaVolatile != volatile || st.ReplicaVolatile > st.ReplicaKeys || st.ReplicaBytes > st.Bytes {
-		t.Fatalf("%d spare keys, %d with a deadline; counted %d, %d", keys, volatile, st.ReplicaKeys, st.ReplicaVolatile)
+		t.Fatalf("%d replica keys, %d with a deadline; counted %d, %d", keys, volatile, st.ReplicaKeys, st.ReplicaVolatile)
 	}
 	n := int32(0)
 	for i := range e.shards {
-		if e.shards[i].stocked.Load() {
+		if e.shards[i].hasReplicas.Load() {
 			n++
-		} else if stocked[i] {
-			t.Fatalf("shard %d has spare entries and does not know", i)
+		} else if hasReplicas[i] {
+			t.Fatalf("shard %d has replica entries and does not know", i)
 		}
 	}
-	if n != e.stocked.Load() {
-		t.Fatalf("%d shards are stocked, counted %d", n, e.stocked.Load())
+	if n != e.hasReplicas.Load() {
+		t.Fatalf("%d shards are hasReplicas, counted %d", n, e.hasReplicas.Load())
 	}
 }

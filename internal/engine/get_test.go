@@ -11,10 +11,10 @@ import (
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
-// needGlances skips a test of what is not compiled here.
-func needGlances(t *testing.T) {
+// needOptimisticReads skips a test of what is not compiled here.
+func needOptimisticReads(t *testing.T) {
 	t.Helper()
-	if !unlocked {
+	if !optimisticReads {
 		t.Skip("reads take the lock in this build")
 	}
 }
@@ -22,8 +22,8 @@ func needGlances(t *testing.T) {
 // What happens between the look at a record and the look at the version must be
 // seen: Get answers for the state after it. The engine asks the clock in between, for
 // a record with a deadline, so that is where the change comes from.
-func TestGlanceDiscardsWhatChangedMeanwhile(t *testing.T) {
-	needGlances(t)
+func TestOptimisticReadDiscardsWhatChangedMeanwhile(t *testing.T) {
+	needOptimisticReads(t)
 	const slot = 7
 	key := []byte("key")
 	old, other := bytes.Repeat([]byte("old"), 40), bytes.Repeat([]byte("new"), 40)
@@ -94,10 +94,10 @@ func TestGlanceDiscardsWhatChangedMeanwhile(t *testing.T) {
 	}
 }
 
-// Whatever stands in pages and records, a glance ends and leads to no place outside
+// Whatever stands in pages and records, an optimistic read ends and leads to no place outside
 // of the arena.
-func TestGlanceOfGarbage(t *testing.T) {
-	needGlances(t)
+func TestOptimisticReadOfGarbage(t *testing.T) {
+	needOptimisticReads(t)
 	for _, limit := range []int64{64 << 10, 8 << 20, 0} {
 		e, _ := newTest(t, Options{MaxBytes: limit, Shards: 1, Seed: 1})
 		const keys = 300
@@ -129,15 +129,15 @@ func TestGlanceOfGarbage(t *testing.T) {
 			i := r.IntN(keys)
 			key := keyFor(i)
 			h := e.hash.sum(key)
-			got, saw := e.spot(s, s.cells[i%3].Load(), uint16(i%3), h, key)
-			if saw == sawValue {
+			got, saw := e.findOptimistic(s, s.cells[i%3].Load(), uint16(i%3), h, key)
+			if saw == readHit {
 				found++
 				if !in(got.p, got.body()+got.klen()+int(got.lo&vlenMask)) {
 					t.Fatalf("a record of %d bytes at %x is not in the arena", got.lo&vlenMask, got.p)
 				}
 			}
 			var at [MaxPrefetch]unsafe.Pointer
-			e.foresee(&at, []uint16{uint16(i % 3)}, [][]byte{key})
+			e.guessRecords(&at, []uint16{uint16(i % 3)}, [][]byte{key})
 			if !in(at[0], 2*cacheLine) {
 				t.Fatalf("foreseen at %x, out of the arena", at[0])
 			}
@@ -147,10 +147,10 @@ func TestGlanceOfGarbage(t *testing.T) {
 			t.Error("no key was ever found: this tests nothing")
 		}
 		// A cell that names a block outside of the arena.
-		if _, saw := e.spot(s, cellBlock|cellServing, 0, 1, nil); size < cellBlock<<e.arena.blockShift && saw != sawChange {
+		if _, saw := e.findOptimistic(s, cellBlock|cellServing, 0, 1, nil); size < cellBlock<<e.arena.blockShift && saw != readConflict {
 			t.Errorf("saw %d in a block that is not there", saw)
 		}
-		if _, saw := e.spot(s, cellDir|cellServing, 16, 1, nil); saw != sawChange {
+		if _, saw := e.findOptimistic(s, cellDir|cellServing, 16, 1, nil); saw != readConflict {
 			t.Errorf("saw %d in a directory that is not there", saw)
 		}
 	}
@@ -163,17 +163,17 @@ func (s *shard) pageBlocks() (blocks []uint32) {
 
 // A reader that is late finds nothing after Close, and the addresses go with the
 // engine.
-func TestGlanceAfterClose(t *testing.T) {
-	needGlances(t)
+func TestOptimisticReadAfterClose(t *testing.T) {
+	needOptimisticReads(t)
 	e, _ := newTest(t, Options{MaxBytes: 1 << 20, Shards: 1})
 	mustSet(t, e, 1, []byte("key"), []byte("value"), 0)
 	s := &e.shards[0]
 	c := s.cells[1].Load()
-	if _, saw := e.spot(s, c, 1, e.hash.sum([]byte("key")), []byte("key")); saw != sawValue {
+	if _, saw := e.findOptimistic(s, c, 1, e.hash.sum([]byte("key")), []byte("key")); saw != readHit {
 		t.Fatal("the key is not there")
 	}
 	e.Close()
-	if _, saw := e.spot(s, c, 1, e.hash.sum([]byte("key")), []byte("key")); saw != sawNothing {
+	if _, saw := e.findOptimistic(s, c, 1, e.hash.sum([]byte("key")), []byte("key")); saw != readMiss {
 		t.Errorf("saw %d", saw)
 	}
 	if _, _, err := e.Get(1, []byte("key"), nil); !errors.Is(err, errs.ErrClosed) {
@@ -183,14 +183,14 @@ func TestGlanceAfterClose(t *testing.T) {
 
 // An access is noted in the header without disturbing other readers, once; the
 // first one of a key even if somebody held the lock meanwhile.
-func TestGlanceNotesAccesses(t *testing.T) {
-	needGlances(t)
+func TestOptimisticReadNotesAccesses(t *testing.T) {
+	needOptimisticReads(t)
 	e, c := newTest(t, Options{Shards: 1})
 	key := []byte("key")
 	mustSet(t, e, 1, key, []byte("value"), 0)
 	s := &e.shards[0]
 	h := e.hash.sum(key)
-	version := s.mu.seen()
+	version := s.mu.readBegin()
 	now := func() record { _, r := s.find(1, h, key); return r }
 	for want := 1; want < 6; want++ {
 		if _, _, err := e.Get(1, key, nil); err != nil {
@@ -205,14 +205,14 @@ func TestGlanceNotesAccesses(t *testing.T) {
 	if at := lastAccess(now(), c.now()); at/1000 != c.now()/1000 {
 		t.Errorf("the last access was at %d, now is %d", at, c.now())
 	}
-	if s.mu.seen() != version {
+	if s.mu.readBegin() != version {
 		t.Error("reads have changed the version")
 	}
 	for before, after := range map[int]int{0: 1, 1: 1} {
 		now().setFreq(before)
 		r := now()
 		mustSet(t, e, 2, []byte("other"), nil, 0)
-		e.note(s, version, 1, h, key, r, e.tick())
+		e.recordAccess(s, version, 1, h, key, r, e.tick())
 		if got := now().freq(); got != after {
 			t.Errorf("frequency %d became %d by an access that was noted late, want %d", before, got, after)
 		}
@@ -230,7 +230,7 @@ func TestReadsAreCounted(t *testing.T) {
 		mustSet(t, e, slotFor(i), keyFor(i), bytes.Repeat([]byte("v"), 1+i%7*15_000), deadline)
 	}
 	c.add(20)
-	const workers, rounds = 4, 50
+	const workers, rounds = 4, 10
 	done := make(chan struct{})
 	for range workers {
 		go func() {

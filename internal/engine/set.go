@@ -7,6 +7,9 @@ import (
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
+// A SET goes put -> store -> append. If the record fits neither in the place of the old one nor
+// in the open segment, prepare reserves memory first, and that may evict (evict.go).
+
 // maxInlineBytes is the largest record that may lie in a segment. Beyond it, or
 // where no run of blocks is long enough, key and value go to a chain.
 const maxInlineBytes = vlenMask
@@ -32,24 +35,70 @@ type write struct {
 	lo     uint32 // frequency and last access, shifted
 }
 
-// shape chooses how the record will be stored.
-func (s *shard) shape(w *write, large bool) {
-	a := &s.e.arena
-	w.form = s.formOf(w.deadline)
-	n := len(w.key) + len(w.value)
-	w.size = a.pad(headBytes + formBytes[w.form] + n)
-	w.large, w.blocks = large || w.size > min(maxInlineBytes, 1<<a.chunkShift/4), 0
-	if w.large {
-		w.size, w.blocks = a.pad(headBytes+formBytes[w.form]+largeBody), a.chainBlocks(n)
+// Set stores value under key until deadline (absolute ms, 0 = none), as
+// Txn.Set does, under a hold of its own.
+func (e *Engine) Set(slot uint16, key, value []byte, deadline int64) error {
+	h, err := e.admit(key, value)
+	if err != nil {
+		return err
 	}
-	w.lane = w.class*buckets + s.bucketOf(w.deadline, w.now, w.large)
+	return e.set(slot&(Slots-1), h, key, value, deadline, unread)
+}
+
+func (e *Engine) set(slot uint16, h uint64, key, value []byte, deadline, now int64) error {
+	s := &e.shards[slot&e.mask]
+	s.mu.Lock()
+	if !s.served(e.place(slot)) {
+		s.unlock()
+		return e.refusal()
+	}
+	err := s.put(slot, h, key, value, deadline, now)
+	if err == nil && e.listener.Load() != nil {
+		e.announce(slot, OpSet, key)
+		if deadline != 0 {
+			e.announce(slot, OpExpire, key)
+		}
+	}
+	s.unlock()
+	return err
+}
+
+// Set stores value under key until deadline (absolute ms, 0 = none). A deadline
+// that has passed removes the key instead. key and value are copied first, so
+// they may be borrowed from this hold.
+//
+// Errors: errs.ErrTooLarge when key or value is above its limit;
+// errs.ErrNoMemory when the entry alone is above the memory limit, or the
+// policy is noeviction and the limit is reached. After an error the old value
+// is still there. (Only if the memory limit or the policy is changed while the
+// call evicts may the old value have been evicted.)
+func (t *Txn) Set(key, value []byte, deadline int64) error {
+	h, err := t.s.e.admit(key, value)
+	if err != nil {
+		return err
+	}
+	t.check()
+	err = t.s.put(t.slot, h, key, value, deadline, t.now)
+	t.mutated()
+	return err
+}
+
+// admit checks the sizes of a write and returns the hash of the key.
+func (e *Engine) admit(key, value []byte) (uint64, error) {
+	if len(key) > e.maxKey {
+		return 0, fmt.Errorf("key is %d bytes, limit %d: %w", len(key), e.maxKey, errs.ErrTooLarge)
+	}
+	if len(value) > e.maxValue {
+		return 0, fmt.Errorf("value is %d bytes, limit %d: %w", len(value), e.maxValue, errs.ErrTooLarge)
+	}
+	return e.hash.sum(key), nil
 }
 
 // put is Set under a hold: it stores value, or removes the key if the deadline has
 // passed. now may be unread.
 func (s *shard) put(slot uint16, h uint64, key, value []byte, deadline, now int64) error {
 	if deadline != 0 {
-		now = s.date(now)
+		now = s.writeTime(now)
 	}
 	old, r, now := s.alive(slot, h, key, now)
 	if deadline != 0 && expired(deadline, now) {
@@ -63,7 +112,7 @@ func (s *shard) put(slot uint16, h uint64, key, value []byte, deadline, now int6
 				s.tell(o, EventDelete, slot, key)
 			}
 		} else {
-			s.remove(s.slot(slot), slot, h, old, byDeletion)
+			s.remove(slot, h, old, EventDelete)
 			s.e.announce(slot, OpDelete, key)
 		}
 		return nil
@@ -85,6 +134,19 @@ func (s *shard) put(slot uint16, h uint64, key, value []byte, deadline, now int6
 		}
 	}
 	return err
+}
+
+// shape chooses how the record will be stored.
+func (s *shard) shape(w *write, large bool) {
+	a := &s.e.arena
+	w.form = s.formOf(w.deadline)
+	n := len(w.key) + len(w.value)
+	w.size = a.pad(headBytes + formBytes[w.form] + n)
+	w.large, w.blocks = large || w.size > min(maxInlineBytes, 1<<a.chunkShift/4), 0
+	if w.large {
+		w.size, w.blocks = a.pad(headBytes+formBytes[w.form]+largeBody), a.chainBlocks(n)
+	}
+	w.lane = w.class*buckets + s.bucketOf(w.deadline, w.now, w.large)
 }
 
 // replace is the common case of overwrite: no deadline before or after, and as
@@ -115,17 +177,17 @@ func (s *shard) store(w *write, old loc) error {
 	if old != 0 {
 		s.inherit(w, old)
 	} else {
-		if w.queue = main; !s.sparing {
+		if w.queue = main; !s.storingReplica {
 			w.queue = s.queueOf(s.e.policy.Load(), w.h)
 		}
-		if uint32(w.h)&s.shadowMask == 0 && !s.sparing {
+		if uint32(w.h)&s.shadowMask == 0 && !s.storingReplica {
 			s.sample(w.h, false)
 		}
 	}
 	if !s.fitsNow(w, old) {
-		s.keep = old
+		s.replaced = old
 		err := s.prepare(w)
-		old, s.keep = s.keep, 0
+		old, s.replaced = s.replaced, 0
 		if err != nil {
 			s.freeScratch()
 			return err
@@ -193,9 +255,9 @@ func (s *shard) overwrite(w *write, old loc) bool {
 		g.live -= uint32(gap)
 		s.live -= int64(gap)
 		s.dead += int64(gap)
-		a.bury(unsafe.Add(r.p, w.size), gap)
+		a.markDead(unsafe.Add(r.p, w.size), gap)
 	}
-	s.slot(w.slot).bytes.Add(int64(w.size - had))
+	s.slot(w.slot).bytes += int64(w.size - had)
 	s.charge(classOfLane(g.lane), int64(w.size-had))
 	return true
 }
@@ -233,17 +295,17 @@ func (s *shard) append(w *write, old loc) {
 	s.charge(classOfLane(uint8(w.lane)), charge)
 	if old != 0 {
 		had := a.chargeOf(a.record(old))
-		s.slot(w.slot).bytes.Add(charge - had)
+		s.slot(w.slot).bytes += charge - had
 		s.discharge(old, had, false)
 		s.move(w.slot, w.h, old, l)
 		s.kill(old)
 		return
 	}
-	s.enter(w.slot, w.h, l)
+	s.indexInsert(w.slot, w.h, l)
 	st := s.slot(w.slot)
-	st.keys.Add(1)
-	st.bytes.Add(charge)
-	s.keys.Add(1)
+	st.keys++
+	st.bytes += charge
+	s.keys++
 }
 
 // needs returns how many blocks w lacks.
@@ -252,7 +314,7 @@ func (s *shard) needs(w *write, want int) int {
 	if !s.hasSpace(w.queue, w.lane, w.size) {
 		n += want
 	}
-	if s.keep == 0 && !s.hasRoom(w.slot, w.h) {
+	if s.replaced == 0 && !s.hasRoom(w.slot, w.h) {
 		n++
 	}
 	return n
@@ -277,7 +339,7 @@ func (s *shard) prepare(w *write) error {
 		if err := s.e.checkNeed(w.blocks + least + 1); err != nil {
 			return err
 		}
-		for i := 0; i < compactMost && s.reclaim(compactShare); i++ {
+		for i := 0; i < maxCompactions && s.reclaim(compactShare); i++ {
 		}
 		w.lane = s.openLane(w)
 		want := max(s.target(w.queue, w.lane, w.size), least)
@@ -301,7 +363,7 @@ func (s *shard) prepare(w *write) error {
 			continue
 		}
 		left, fits := s.build(w, ask, want)
-		ready := fits && s.hasSpace(w.queue, w.lane, w.size) && (s.keep != 0 || s.hasRoom(w.slot, w.h))
+		ready := fits && s.hasSpace(w.queue, w.lane, w.size) && (s.replaced != 0 || s.hasRoom(w.slot, w.h))
 		if ready {
 			left -= w.blocks // append takes them
 		}
@@ -328,7 +390,7 @@ func (s *shard) build(w *write, ask, want int) (left int, fits bool) {
 		s.beginSegment(w.queue, w.lane, block, got)
 		ask -= got
 	}
-	if s.keep == 0 && !s.hasRoom(w.slot, w.h) {
+	if s.replaced == 0 && !s.hasRoom(w.slot, w.h) {
 		block, _ := a.takeRun(1, a.blockBytes)
 		s.grow(w.slot, w.h, block)
 		ask--
