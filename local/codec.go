@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"reflect"
 	"unsafe"
 )
@@ -48,12 +47,30 @@ func defaultCodec[T any]() Codec[T] {
 		if t.Elem().Kind() == reflect.Uint8 {
 			return bytesCodec[T]{}
 		}
-	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		return numberCodec[T]{k}
-	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
-		return numberCodec[T]{k}
+	case reflect.Int:
+		return intCodec[T, int]{}
+	case reflect.Int8:
+		return intCodec[T, int8]{}
+	case reflect.Int16:
+		return intCodec[T, int16]{}
+	case reflect.Int32:
+		return intCodec[T, int32]{}
+	case reflect.Int64:
+		return intCodec[T, int64]{}
+	case reflect.Uint:
+		return uintCodec[T, uint]{}
+	case reflect.Uint8:
+		return uintCodec[T, uint8]{}
+	case reflect.Uint16:
+		return uintCodec[T, uint16]{}
+	case reflect.Uint32:
+		return uintCodec[T, uint32]{}
+	case reflect.Uint64:
+		return uintCodec[T, uint64]{}
+	case reflect.Uintptr:
+		return uintCodec[T, uintptr]{}
 	case reflect.Float32, reflect.Float64, reflect.Bool:
-		return numberCodec[T]{k}
+		return fixedCodec[T]{k}
 	}
 	return nil
 }
@@ -85,117 +102,67 @@ func (bytesCodec[T]) Decode(b []byte) (v T, err error) {
 	return v, nil
 }
 
-// numberCodec writes integers as varints, zigzag for the signed ones, so that a
-// small one takes a byte; floats as their bits, a bool as 0 or 1.
-type numberCodec[T any] struct{ kind reflect.Kind }
+// intCodec writes a T whose underlying type is N as a zigzag varint.
+type intCodec[T any, N int | int8 | int16 | int32 | int64] struct{}
 
-func (c numberCodec[T]) Append(dst []byte, v T) ([]byte, error) {
-	switch c.kind {
-	case reflect.Int:
-		return binary.AppendVarint(dst, int64(*as[int](&v))), nil
-	case reflect.Int8:
-		return binary.AppendVarint(dst, int64(*as[int8](&v))), nil
-	case reflect.Int16:
-		return binary.AppendVarint(dst, int64(*as[int16](&v))), nil
-	case reflect.Int32:
-		return binary.AppendVarint(dst, int64(*as[int32](&v))), nil
-	case reflect.Int64:
-		return binary.AppendVarint(dst, *as[int64](&v)), nil
-	case reflect.Float32:
-		return binary.LittleEndian.AppendUint32(dst, math.Float32bits(*as[float32](&v))), nil
-	case reflect.Float64:
-		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(*as[float64](&v))), nil
-	case reflect.Bool:
-		if *as[bool](&v) {
-			return append(dst, 1), nil
-		}
-		return append(dst, 0), nil
-	}
-	return binary.AppendUvarint(dst, c.unsigned(&v)), nil
+func (intCodec[T, N]) Append(dst []byte, v T) ([]byte, error) {
+	return binary.AppendVarint(dst, int64(*as[N](&v))), nil
 }
 
-func (c numberCodec[T]) unsigned(v *T) uint64 {
-	switch c.kind {
-	case reflect.Uint:
-		return uint64(*as[uint](v))
-	case reflect.Uint8:
-		return uint64(*as[uint8](v))
-	case reflect.Uint16:
-		return uint64(*as[uint16](v))
-	case reflect.Uint32:
-		return uint64(*as[uint32](v))
-	case reflect.Uintptr:
-		return uint64(*as[uintptr](v))
+func (intCodec[T, N]) Decode(b []byte) (v T, err error) {
+	n, size := binary.Varint(b)
+	if size <= 0 || size != len(b) || int64(N(n)) != n {
+		return v, badEncoding[T](b)
 	}
-	return *as[uint64](v)
-}
-
-// errEncoding says that bytes are no encoding of the type that is asked for.
-var errEncoding = errors.New("not an encoding of this type")
-
-func (c numberCodec[T]) Decode(b []byte) (v T, err error) {
-	ok := true
-	switch c.kind {
-	case reflect.Float32:
-		if ok = len(b) == 4; ok {
-			*as[float32](&v) = math.Float32frombits(binary.LittleEndian.Uint32(b))
-		}
-	case reflect.Float64:
-		if ok = len(b) == 8; ok {
-			*as[float64](&v) = math.Float64frombits(binary.LittleEndian.Uint64(b))
-		}
-	case reflect.Bool:
-		if ok = len(b) == 1 && b[0] <= 1; ok {
-			*as[bool](&v) = b[0] == 1
-		}
-	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		n, size := binary.Varint(b)
-		ok = size == len(b) && size > 0 && c.setSigned(&v, n)
-	default:
-		n, size := binary.Uvarint(b)
-		ok = size == len(b) && size > 0 && c.setUnsigned(&v, n)
-	}
-	if !ok {
-		return v, fmt.Errorf("local: %d bytes as %s: %w", len(b), reflect.TypeFor[T](), errEncoding)
-	}
+	*as[N](&v) = N(n)
 	return v, nil
 }
 
-// setSigned stores n and says whether the type holds it.
-func (c numberCodec[T]) setSigned(v *T, n int64) bool {
-	switch c.kind {
-	case reflect.Int:
-		*as[int](v) = int(n)
-		return int64(int(n)) == n
-	case reflect.Int8:
-		*as[int8](v) = int8(n)
-		return int64(int8(n)) == n
-	case reflect.Int16:
-		*as[int16](v) = int16(n)
-		return int64(int16(n)) == n
-	case reflect.Int32:
-		*as[int32](v) = int32(n)
-		return int64(int32(n)) == n
-	}
-	*as[int64](v) = n
-	return true
+// uintCodec writes a T whose underlying type is N as a varint.
+type uintCodec[T any, N uint | uint8 | uint16 | uint32 | uint64 | uintptr] struct{}
+
+func (uintCodec[T, N]) Append(dst []byte, v T) ([]byte, error) {
+	return binary.AppendUvarint(dst, uint64(*as[N](&v))), nil
 }
 
-// setUnsigned stores n and says whether the type holds it.
-func (c numberCodec[T]) setUnsigned(v *T, n uint64) bool {
-	switch c.kind {
-	case reflect.Uint:
-		*as[uint](v) = uint(n)
-	case reflect.Uint8:
-		*as[uint8](v) = uint8(n)
-	case reflect.Uint16:
-		*as[uint16](v) = uint16(n)
-	case reflect.Uint32:
-		*as[uint32](v) = uint32(n)
-	case reflect.Uintptr:
-		*as[uintptr](v) = uintptr(n)
-	default:
-		*as[uint64](v) = n
+func (uintCodec[T, N]) Decode(b []byte) (v T, err error) {
+	n, size := binary.Uvarint(b)
+	if size <= 0 || size != len(b) || uint64(N(n)) != n {
+		return v, badEncoding[T](b)
 	}
-	return c.unsigned(v) == n
+	*as[N](&v) = N(n)
+	return v, nil
+}
+
+// fixedCodec writes a float as its bits, and a bool as 0 or 1.
+type fixedCodec[T any] struct{ kind reflect.Kind }
+
+func (c fixedCodec[T]) Append(dst []byte, v T) ([]byte, error) {
+	switch c.kind {
+	case reflect.Float32:
+		return binary.LittleEndian.AppendUint32(dst, *as[uint32](&v)), nil
+	case reflect.Float64:
+		return binary.LittleEndian.AppendUint64(dst, *as[uint64](&v)), nil
+	}
+	return append(dst, *as[byte](&v)), nil
+}
+
+func (c fixedCodec[T]) Decode(b []byte) (v T, err error) {
+	switch {
+	case c.kind == reflect.Float32 && len(b) == 4:
+		*as[uint32](&v) = binary.LittleEndian.Uint32(b)
+	case c.kind == reflect.Float64 && len(b) == 8:
+		*as[uint64](&v) = binary.LittleEndian.Uint64(b)
+	case c.kind == reflect.Bool && len(b) == 1 && b[0] <= 1:
+		*as[bool](&v) = b[0] == 1
+	default:
+		err = badEncoding[T](b)
+	}
+	return v, err
+}
+
+var errEncoding = errors.New("not an encoding of this type")
+
+func badEncoding[T any](b []byte) error {
+	return fmt.Errorf("local: %d bytes as %s: %w", len(b), reflect.TypeFor[T](), errEncoding)
 }

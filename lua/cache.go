@@ -15,8 +15,8 @@ const (
 	chunkName = "@user_script"
 	// Sources above largeSource are compiled one at a time: a syntax tree can take
 	// a hundred times the memory of its text.
-	largeSource  = 8 << 10
-	loadPatience = 10 * time.Second
+	largeSource = 8 << 10
+	loadTimeout = 10 * time.Second
 )
 
 type digest [sha1.Size]byte
@@ -85,15 +85,15 @@ func cutShebang(source string) (flags shebang, body string, err error) {
 // Load compiles a script and keeps it. It returns its SHA-1 in hexadecimal
 // digits.
 func (e *Engine) Load(source []byte) (string, error) {
-	k, err := e.load(source, loadPatience)
+	k, err := e.load(source, loadTimeout)
 	if err != nil {
 		return "", err
 	}
 	return k.sha, nil
 }
 
-// load waits at most patience for its turn to compile.
-func (e *Engine) load(source []byte, patience time.Duration) (*kept, error) {
+// load waits at most timeout for its turn to compile.
+func (e *Engine) load(source []byte, timeout time.Duration) (*kept, error) {
 	if len(source) > MaxSource {
 		return nil, fmt.Errorf("the script is %d bytes, limit %d", len(source), MaxSource)
 	}
@@ -103,8 +103,8 @@ func (e *Engine) load(source []byte, patience time.Duration) (*kept, error) {
 		select {
 		case e.compiling <- struct{}{}:
 			defer func() { <-e.compiling }()
-		case <-time.After(patience):
-			return nil, fmt.Errorf("waited %v for other large scripts to compile; try again", patience)
+		case <-time.After(timeout):
+			return nil, fmt.Errorf("waited %v for other large scripts to compile; try again", timeout)
 		}
 		k = e.find(sum)
 	}

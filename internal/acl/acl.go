@@ -46,19 +46,10 @@ type Users struct {
 
 // New makes the user "default", who may do everything without a password.
 func New() *Users {
-	u := &Users{def: &User{name: DefaultName}}
-	u.byName = map[string]*User{DefaultName: u.def}
-	u.def.rules.Store(openRules())
+	u := &Users{byName: map[string]*User{}}
+	_ = u.Set(DefaultName, []string{"on", "nopass", "~*", "&*", "+@all"}) // these rules are valid
+	u.def = u.byName[DefaultName]
 	return u
-}
-
-func openRules() *Rules {
-	r := &Rules{root: newSelector()}
-	for _, w := range []string{"on", "nopass", "~*", "&*", "+@all"} {
-		_ = r.apply(w) // all of them are right
-	}
-	_ = r.settle()
-	return r
 }
 
 // Nobody are rules that let nobody in, with one password that is not known.
@@ -121,12 +112,16 @@ func (u *Users) Set(name string, words []string) error {
 	if err := rules.change(words); err != nil {
 		return err
 	}
-	if user == nil {
-		user = &User{name: name}
-		u.byName[name] = user
-	}
-	user.rules.Store(rules)
+	u.store(name, rules)
 	return nil
+}
+
+// store gives a user new rules, and creates the user if necessary.
+func (u *Users) store(name string, rules *Rules) {
+	if u.byName[name] == nil {
+		u.byName[name] = &User{name: name}
+	}
+	u.byName[name].rules.Store(rules)
 }
 
 // change applies words and settles.
@@ -214,12 +209,7 @@ func (u *Users) Load(file, text string) (gone []*User, err error) {
 		}
 	}
 	for name, rules := range loaded {
-		user := u.byName[name]
-		if user == nil {
-			user = &User{name: name}
-			u.byName[name] = user
-		}
-		user.rules.Store(rules)
+		u.store(name, rules)
 	}
 	return gone, nil
 }
@@ -286,19 +276,6 @@ func CheckLine(line string) error {
 	}
 	rules := &Rules{root: newSelector()}
 	return rules.change(words(rest))
-}
-
-// Categories are the names of ACL CAT. Do not modify them.
-func Categories() []string { return categories }
-
-// CommandsIn lists the full names of the commands of a category; false if there
-// is no such category.
-func CommandsIn(category string) ([]string, bool) {
-	category = strings.ToLower(category)
-	if !slices.Contains(categories, category) {
-		return nil, false
-	}
-	return commandNames(category), true
 }
 
 // Log is the log of refusals.

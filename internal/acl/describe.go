@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/command"
@@ -39,11 +40,8 @@ func (r *Rules) Selectors() []Selector {
 }
 
 func (s *selector) describe() Selector {
-	return Selector{Commands: s.commandText(), Keys: s.keyText(), Channels: s.channelText()}
+	return Selector{Commands: strings.Join(s.words, " "), Keys: s.keyText(), Channels: s.channelText()}
 }
-
-// commandText is the rules about commands; +@all needs no -@all in front.
-func (s *selector) commandText() string { return strings.Join(s.words, " ") }
 
 func (s *selector) keyText() string {
 	if s.allKeys {
@@ -80,23 +78,28 @@ func (s *selector) line() string {
 
 // Line is the user as ACL LIST and a file of users have it.
 func (r *Rules) Line(name string) string {
-	var b strings.Builder
-	b.WriteString("user " + name)
-	for _, f := range r.Flags() {
-		b.WriteString(" " + f)
-	}
+	words := append([]string{"user", name}, r.Flags()...)
 	for _, p := range r.passwords {
-		b.WriteString(" #" + p)
+		words = append(words, "#"+p)
 	}
-	b.WriteString(" " + r.root.line())
+	words = append(words, r.root.line())
 	for i := range r.more {
-		b.WriteString(" (" + r.more[i].line() + ")")
+		words = append(words, "("+r.more[i].line()+")")
 	}
-	return b.String()
+	return strings.Join(words, " ")
 }
 
-func commandNames(category string) []string {
+// Categories are the names of ACL CAT. Do not modify them.
+func Categories() []string { return categories }
+
+// CommandsIn lists the full names of the commands of a category; false if there
+// is no such category.
+func CommandsIn(category string) ([]string, bool) {
+	category = strings.ToLower(category)
+	if !slices.Contains(categories, category) {
+		return nil, false
+	}
 	var names []string
 	eachIn(category, func(c *command.Command) { names = append(names, c.FullName()) })
-	return names
+	return names, true
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -249,18 +250,11 @@ func (s *selector) category(on bool, name string) error {
 // eachIn calls fn for the commands and subcommands of a category.
 func eachIn(category string, fn func(*command.Command)) {
 	category = "@" + category
-	visit := func(c *command.Command) {
-		if slices.Contains(c.Categories, category) {
-			fn(c)
-		}
-	}
-	for _, c := range command.All() {
-		if c.Flags.Has(command.Internal) {
-			continue
-		}
-		visit(c)
-		for _, sub := range c.Subs {
-			visit(sub)
+	for _, top := range command.All() {
+		for _, c := range append([]*command.Command{top}, top.Subs...) {
+			if slices.Contains(c.Categories, category) { // internal commands have none
+				fn(c)
+			}
 		}
 	}
 }
@@ -279,9 +273,7 @@ func (s *selector) allow(c *command.Command, on bool) {
 
 func cloneFirst(m map[command.ID][]string) map[command.ID][]string {
 	out := make(map[command.ID][]string, len(m)+1)
-	for id, words := range m {
-		out[id] = words
-	}
+	maps.Copy(out, m)
 	return out
 }
 

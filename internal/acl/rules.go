@@ -217,15 +217,10 @@ type channels struct {
 	all, pattern bool
 }
 
-// channelArgs is filled from the names, since not every table has the commands.
-var channelArgs = func() (at [command.NumCommands]channels) {
-	for name, c := range map[string]channels{
-		"publish": {from: 1}, "spublish": {from: 1},
-		"subscribe": {from: 1, all: true}, "ssubscribe": {from: 1, all: true}, "psubscribe": {from: 1, all: true, pattern: true},
-	} {
-		if cmd := command.Lookup([]byte(name)); cmd != nil {
-			at[cmd.ID] = c
-		}
-	}
-	return at
-}()
+var channelArgs = [command.NumCommands]channels{
+	command.Publish:    {from: 1},
+	command.SPublish:   {from: 1},
+	command.Subscribe:  {from: 1, all: true},
+	command.SSubscribe: {from: 1, all: true},
+	command.PSubscribe: {from: 1, all: true, pattern: true},
+}
