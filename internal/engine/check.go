@@ -30,15 +30,16 @@ func (s *shard) verify() error {
 		return nil
 	}
 	linked := map[loc]bool{}
-	pages, err := s.verifyPages(linked)
+	held := make([]SlotStats, len(s.slots))
+	pages, err := s.verifyPages(linked, held)
 	if err != nil {
 		return fmt.Errorf("shard %d: %w", s.id, err)
 	}
 	var keys int64
 	for i := range s.slots {
 		st := &s.slots[i]
-		n, bytes, err := s.verifySlot(st, s.slotNumber(i))
-		if err != nil {
+		n, bytes := held[i].Keys, held[i].Bytes
+		if err := s.verifyDirectory(i); err != nil {
 			return fmt.Errorf("shard %d slot %d: %w", s.id, s.slotNumber(i), err)
 		}
 		if n != st.keys || bytes != st.bytes {
@@ -60,7 +61,7 @@ func (s *shard) verify() error {
 	return nil
 }
 
-func (s *shard) verifyPages(linked map[loc]bool) (pages int, err error) {
+func (s *shard) verifyPages(linked map[loc]bool, held []SlotStats) (pages int, err error) {
 	s.eachPage(func(block uint32) {
 		pages++
 		g := s.e.arena.page(block)
@@ -68,7 +69,18 @@ func (s *shard) verifyPages(linked map[loc]bool) (pages int, err error) {
 		var off, stash int
 		g.each(func(at place, tag byte, l loc) {
 			n++
-			h := s.hashOf(s.e.arena.record(l))
+			r := s.e.arena.record(l)
+			if r.lo&deadBit != 0 {
+				err = fmt.Errorf("page %d links a dead record", block)
+				return
+			}
+			h := s.hashOf(r)
+			if hit, _ := s.find(r.slot(), h, s.key(r)); hit != l {
+				err = fmt.Errorf("key %q is not found", s.key(r))
+			}
+			slot := &held[s.e.place(r.slot())]
+			slot.Keys++
+			slot.Bytes += s.e.arena.chargeOf(r)
 			home := g.home(h, s.prefixOf(g))
 			switch {
 			case at.bucket >= g.homes:
@@ -92,22 +104,8 @@ func (s *shard) verifyPages(linked map[loc]bool) (pages int, err error) {
 	return pages, err
 }
 
-func (s *shard) verifySlot(st *slotState, slot uint16) (keys, bytes int64, err error) {
-	if st.keys == 0 {
-		return 0, 0, nil // a key that is not counted shows in the sum of all
-	}
-	s.step(slot, 0, unbounded, minTime, func(l loc, r record, h uint64) {
-		keys++
-		bytes += s.e.arena.chargeOf(r)
-		if r.lo&deadBit != 0 {
-			err = fmt.Errorf("a dead record is linked")
-			return
-		}
-		if hit, _ := s.find(slot, h, s.key(r)); hit != l {
-			err = fmt.Errorf("key %q is not found", s.key(r))
-		}
-	})
-	if dir := st.dir.Load(); dir != nil {
+func (s *shard) verifyDirectory(slot int) (err error) {
+	if dir := s.slots[slot].dir.Load(); dir != nil {
 		var deep int32
 		for i := 0; i < len(dir.pages); {
 			d := s.prefixOf(s.e.arena.page(dir.pages[i] & cellBlock))
@@ -116,11 +114,11 @@ func (s *shard) verifySlot(st *slotState, slot uint16) (keys, bytes int64, err e
 			}
 			i += 1 << (dir.depth - d)
 		}
-		if deep != dir.deep || deep == 0 || s.blockAt(int(slot>>s.e.bits)) != 0 {
+		if deep != dir.deep || deep == 0 || s.blockAt(slot) != 0 {
 			err = fmt.Errorf("%d pages at depth %d, counted %d", deep, dir.depth, dir.deep)
 		}
 	}
-	return keys, bytes, err
+	return err
 }
 
 func (s *shard) verifySegments(linked map[loc]bool) error {

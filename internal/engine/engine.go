@@ -1,6 +1,6 @@
-// Package engine stores the entries of one node in memory: keys, values, deadlines and usage,
+// Package engine owns the entries of one node in memory: keys, values, deadlines and usage,
 // within a memory limit. For each slot it also keeps what the cluster needs: the serving bit,
-// counts, changes and the import window. It knows nothing of networks, topology or RESP; the
+// counts, changes and the import window. It never deals with networks, topology or RESP; the
 // caller passes the slot with every key. Values are copied in, and appended or lent out.
 //
 // Start reading at get.go, set.go and evict.go. DESIGN.md lists the other files.
@@ -291,7 +291,7 @@ func (e *Engine) refusal() error {
 }
 
 // SetServing flips the serving bit of slot under its shard lock: when it
-// returns, no request that result the old bit is still executing. All bits are off
+// returns, no request that saw the old bit is still executing. All bits are off
 // at the start, and stay off after Close.
 func (e *Engine) SetServing(slot uint16, on bool) {
 	s, _ := e.at(slot)

@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	roomName = regexp.MustCompile("`((?:internal|cmd)/[a-z/]+|client|local|lua|discovery|stats|placement|diagnostics)`")
+	roomName = regexp.MustCompile("`((?:internal|cmd)/[a-z/]+|client|local|lua|eviction|discovery|stats|placement|diagnostics)`")
 	fence    = regexp.MustCompile("(?ms)^```go\n(.*?)^```$")
 	mdLink   = regexp.MustCompile(`\]\(([^)#:]+)(?:#[^)]*)?\)`)
 )
