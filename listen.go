@@ -56,7 +56,7 @@ func (o Options) advertised(ctx context.Context, ln net.Listener, seeds Discover
 // gossipBind gives the address for gossip.
 func (o Options) gossipBind(ln net.Listener) string {
 	if o.GossipAddr != "" {
-		return o.GossipAddr
+		return setting.GossipBind(o.GossipAddr)
 	}
 	host, port, err := net.SplitHostPort(ln.Addr().String())
 	if err != nil {

@@ -196,3 +196,10 @@ func TestMaxMemoryMeantInMegabytes(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 }
+
+func TestGossipAddrWithoutAnIP(t *testing.T) {
+	open(t, Options{Addr: "127.0.0.1:0", GossipAddr: "localhost:0"})
+	if got := (Options{GossipAddr: ":17001"}).gossipBind(nil); got != "0.0.0.0:17001" {
+		t.Error(got)
+	}
+}

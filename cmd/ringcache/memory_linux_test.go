@@ -24,7 +24,10 @@ const soakVariable = "RINGCACHE_SOAK"
 // watches their resident memory: never above max-memory and 48 MiB.
 func TestMemoryBound(t *testing.T) {
 	const limit, beside = 64 << 20, 48 << 20
-	load := 3 * time.Second
+	load := time.Second
+	if os.Getenv("RINGCACHE_LONG") != "" {
+		load = 3 * time.Second
+	}
 	if text := os.Getenv(soakVariable); text != "" {
 		var err error
 		if load, err = time.ParseDuration(text); err != nil {

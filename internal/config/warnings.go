@@ -27,6 +27,9 @@ func (c *Config) Warnings() (out []string) {
 	if _, registry := o.Discovery.(discovery.Registrar); !registry && c.DiscoveryToken+c.DiscoveryCA+c.DiscoveryCert+c.DiscoveryKey != "" {
 		out = append(out, "discovery-token, -ca, -cert and -key have no effect unless discovery names etcd or Consul")
 	}
+	if o.WarmDir != "off" && slices.Contains([]string{"off", "no", "false", "none"}, strings.ToLower(o.WarmDir)) {
+		out = append(out, "warm-dir names a directory called "+o.WarmDir+": to keep no entries, write off")
+	}
 	if o.MirrorReads != 0 {
 		out = append(out, "mirror-reads has no effect any more: remove it")
 	}

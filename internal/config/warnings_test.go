@@ -10,7 +10,7 @@ import (
 func TestFilesAsPeopleWriteThem(t *testing.T) {
 	const open = "addr: :7001\ncluster-secret: sixteen bytes or more\n"
 	for text, says := range map[string]string{
-		"\ufeffmax-memory: 512Mi\r\nweight: Auto\r\ngossip-tcp: true\r\npolicy: LRU\r\n": "",
+		"\ufeffmax-memory: 512Mi\r\nweight: Auto\r\ngossip-tcp: true\r\nmiss-budget: 2%\r\npolicy: LRU\r\n": "",
 		"max-memory: 60":                           "did you mean 60%",
 		"max-memory: 64gb":                         "above the 8gb",
 		"policy: priority":                         "set classes",
@@ -21,6 +21,12 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 		"users: a on; a off":                       "users: ",
 		open + "users: default on nopass ~* +@all": "set password",
 		open + "users: alice on >secret":           "set password",
+		"warm-dir: false":                          "write off",
+		"advertise: a:x":                           "no valid port",
+		"gossip-addr: a:1":                         "not ip:port",
+		"tokens: 1\nzone:\u00a0a":                  "line 2 has a no-break space",
+		"addr: [::1]:7001":                         "put it in quotes",
+		"max-memory:1gb":                           "space after the colon",
 		"classes: a:=high":                         "set policy to priority",
 		open:                                       "set password",
 	} {
@@ -39,7 +45,7 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 			t.Fatalf("%q: %q, want %q", text, got, says)
 		}
 		if says == "" {
-			if o := c.Options; o.MaxMemory != 512<<20 || o.Weight != 0.5 || !o.GossipTCP || o.Policy != "lru" {
+			if o := c.Options; o.MaxMemory != 512<<20 || o.Weight != 0.5 || !o.GossipTCP || o.MissBudget != 0.02 || o.Policy != "lru" {
 				t.Errorf("%+v", o)
 			}
 			if err := c.Rewrite(map[string]string{"max-memory": "1gb"}); err != nil {

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/goccy/go-yaml"
@@ -36,7 +37,7 @@ func readYAML(name string, text []byte) ([]given, Faults) {
 	}
 	file, err := parser.ParseBytes(text, 0, parser.AllowDuplicateMapKey())
 	if err != nil {
-		fault := Fault{Where: name, What: err.Error(), Do: "write one `key: value` a line"}
+		fault := Fault{Where: name, What: err.Error(), Do: syntaxHint(text)}
 		var syntax yaml.Error
 		if errors.As(err, &syntax) {
 			fault.Where, fault.What = at(syntax.GetToken()), "invalid YAML: "+syntax.GetMessage()
@@ -58,7 +59,7 @@ func readYAML(name string, text []byte) ([]given, Faults) {
 		return nil, nil
 	}
 	if !ok {
-		return nil, Faults{{Where: at(root.GetToken()), What: "the file is not a mapping", Do: "write one `key: value` a line"}}
+		return nil, Faults{{Where: at(root.GetToken()), What: "the file is not a mapping", Do: syntaxHint(text)}}
 	}
 	var values []given
 	lines := map[string]int{}
@@ -85,6 +86,28 @@ func readYAML(name string, text []byte) ([]given, Faults) {
 		values = append(values, given{key, text, at(valueAt), Origin(fmt.Sprintf("%s:%d", name, valueAt.Position.Line))})
 	}
 	return values, faults
+}
+
+// slips are common reasons why a file is not the YAML that was meant.
+var slips = []struct {
+	line   *regexp.Regexp
+	advice string
+}{
+	{regexp.MustCompile(`^[^#]*\x{a0}`), "has a no-break space, as in text copied from a web page: replace it with a plain space"},
+	{regexp.MustCompile(`^[^#"']*\[[[:xdigit:]:]+\]:`), `has an IPv6 address: put it in quotes, as in "[::1]:7001"`},
+	{regexp.MustCompile(`^[a-z-]+:\S`), "needs a space after the colon"},
+}
+
+// syntaxHint says what to do about a file that is not a YAML mapping.
+func syntaxHint(text []byte) string {
+	for i, line := range strings.Split(string(text), "\n") {
+		for _, s := range slips {
+			if s.line.MatchString(line) {
+				return fmt.Sprintf("line %d %s", i+1, s.advice)
+			}
+		}
+	}
+	return "write one `key: value` per line"
 }
 
 // scalar returns the text of a value and its place. A list key also takes a

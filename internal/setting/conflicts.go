@@ -46,6 +46,14 @@ func Conflicts(v *Values, p *Process) (found []Conflict) {
 		add(keys{"addr", "gossip-addr"}, "port %d has no port for gossip: %d is above %d; choose a port up to %d, or give gossip-addr",
 			n, n+GossipOffset, maxPort, MaxDataPort)
 	}
+	if _, err := netip.ParseAddrPort(GossipBind(v.GossipAddr)); gossips && v.GossipAddr != "" && err != nil {
+		add(keys{"gossip-addr"}, "%q is not ip:port; give an IP address of this machine, not a name", v.GossipAddr)
+	}
+	if _, port, err := net.SplitHostPort(v.Advertise); err == nil && v.Addr != "" {
+		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+			add(keys{"advertise"}, "%q has no valid port; choose a port from 1 to %d, or leave it out", v.Advertise, maxPort)
+		}
+	}
 	for _, addr := range []string{v.Addr, v.GossipAddr} {
 		if gossips && v.ClusterSecret == "" && Exposed(addr) {
 			how := "best by RINGCACHE_CLUSTER_SECRET or in the file"
@@ -81,4 +89,15 @@ func Exposed(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	ip, _ := netip.ParseAddr(host)
 	return err == nil && host != "localhost" && !ip.IsLoopback()
+}
+
+// GossipBind turns ":port" and "localhost:port" into the ip:port that gossip needs.
+func GossipBind(addr string) string {
+	switch host, port, err := net.SplitHostPort(addr); {
+	case err == nil && host == "":
+		return "0.0.0.0:" + port
+	case host == "localhost":
+		return "127.0.0.1:" + port
+	}
+	return addr
 }
