@@ -1,0 +1,86 @@
+package upgrade
+
+import (
+	"archive/zip"
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+var record = flag.String("record", "", "write testdata/datadir-COMMIT.zip with the binary of this commit")
+
+// deadline is that of the key "expires": the year 2100, in Unix milliseconds.
+const deadline = 4102444800000
+
+// entries are the content of every recorded data directory.
+func entries() map[string][]byte {
+	all := map[string][]byte{"empty": {}, "counter": []byte("42"), "expires": []byte("later"), "removed": nil,
+		"\x00\xff\r\n": {0, 255, '\r', '\n'}, "large": bytes.Repeat([]byte("0123456789"), 20_000)}
+	for i := range 500 {
+		all[fmt.Sprint("key:", i)] = bytes.Repeat(fmt.Append(nil, i), 1+i%50)
+	}
+	return all
+}
+
+func recordDataDir(t *testing.T, commit string) {
+	binary, addr, dir := oldBinary(t, commit), freeAddr(t), t.TempDir()
+	node := serve(t, binary, addr, "--data-dir", dir)
+	cluster(t, binary, addr, "wait")
+	cluster(t, binary, addr, "pin", "100-199", addr)
+	cluster(t, binary, addr, "group", "tenants", addr, "name") // slot 5798
+	cluster(t, binary, addr, "weight", addr, "2.5")
+	c := connect(t, addr)
+	must(t, c.SetMany(t.Context(), entries(), 0))
+	for _, command := range [][]any{{"DEL", "removed"}, {"PEXPIREAT", "expires", int64(deadline)}} {
+		_, err := c.Do(t.Context(), command...)
+		must(t, err)
+	}
+	must(t, node.Term(t.Context(), limit))
+	var archive bytes.Buffer
+	w := zip.NewWriter(&archive)
+	must(t, w.AddFS(os.DirFS(dir)))
+	must(t, w.Close())
+	must(t, os.WriteFile("testdata/datadir-"+commit+".zip", archive.Bytes(), 0o644))
+}
+
+func TestOldDataDirectoryOpensWhole(t *testing.T) {
+	if *record != "" {
+		recordDataDir(t, *record)
+	}
+	for _, commit := range []string{oldest, "962709e"} {
+		t.Run(commit, func(t *testing.T) {
+			addr, dir := freeAddr(t), unzip(t, "testdata/datadir-"+commit+".zip")
+			id, err := os.ReadFile(filepath.Join(dir, "node.id"))
+			must(t, err)
+			serve(t, current, addr, "--data-dir", dir)
+			cluster(t, current, addr, "wait")
+
+			c := connect(t, addr)
+			holds(t, c, entries())
+			reply, err := c.Do(t.Context(), "PEXPIRETIME", "expires")
+			must(t, err)
+			if at, _ := reply.Int(); at != deadline {
+				t.Errorf("the deadline is %d", at)
+			}
+			var nodes []struct {
+				ID     string
+				Weight float64
+			}
+			must(t, json.Unmarshal([]byte(cluster(t, current, addr, "nodes", "-o", "json")), &nodes))
+			if len(nodes) != 1 || nodes[0].ID != strings.TrimSpace(string(id)) || nodes[0].Weight != 2.5 {
+				t.Errorf("%+v, want ID %s and weight 2.5", nodes, id)
+			}
+			pins := cluster(t, current, addr, "pins")
+			for _, want := range []string{"\n100 ", "\n199 ", "\n5798 ", "tenants"} {
+				if !strings.Contains(pins, want) || strings.Count(pins, "\n") != 1+101 {
+					t.Errorf("want 101 pins, %q among them:\n%s", want, pins)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,86 @@
+package upgrade
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestOldProgramCompilesAndRuns(t *testing.T) {
+	if out := run(t, nil, "go", "run", "./testdata/program"); out != "ok\n" {
+		t.Error(out)
+	}
+}
+
+// recorded returns the lines of the files that match a pattern, without comments.
+func recorded(t *testing.T, pattern string) (lines []string) {
+	t.Helper()
+	files, _ := filepath.Glob("testdata/" + pattern)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		for line := range strings.Lines(string(text)) {
+			if !strings.HasPrefix(line, "#") {
+				lines = append(lines, strings.TrimSpace(line))
+			}
+		}
+	}
+	if len(lines) == 0 {
+		t.Fatalf("nothing is recorded in %s", pattern)
+	}
+	return lines
+}
+
+// With --help a command parses its flags and their values, but does not run.
+func TestOldCommandsAndFlagsAreAccepted(t *testing.T) {
+	for _, line := range recorded(t, "commands-*.txt") {
+		command, _, _ := strings.Cut(line, " -")
+		out := run(t, nil, current, append(strings.Fields(line), "--help")...)
+		if !strings.Contains(out, "Usage:\n  ringcache "+command+" ") {
+			t.Errorf("%q is not a command any more", command)
+		}
+	}
+}
+
+func TestOldKeysAreAcceptedFromEverySource(t *testing.T) {
+	// These two cannot be combined, so each is left out once.
+	for _, without := range []string{"users", "aclfile"} {
+		var yaml []byte
+		var env, flags []string
+		want := map[string]string{}
+		for _, line := range recorded(t, "keys-*.tsv") {
+			f := strings.Split(line, "\t")
+			if key, variable, value, shown := f[0], f[1], f[2], f[3]; key != without {
+				yaml = fmt.Appendf(yaml, "%s: %q\n", key, value)
+				env, flags = append(env, variable+"="+value), append(flags, "--"+key+"="+value)
+				want[key] = shown
+			}
+		}
+		file := filepath.Join(t.TempDir(), "ring.yaml")
+		must(t, os.WriteFile(file, yaml, 0o600))
+		for source, in := range map[string]struct{ env, flags []string }{
+			"flags":            {flags: flags},
+			"variables":        {env: env},
+			"--config":         {flags: []string{"--config", file}},
+			"RINGCACHE_CONFIG": {env: []string{"RINGCACHE_CONFIG=" + file}},
+		} {
+			var entries []struct{ Key, Value, Origin string }
+			out := run(t, in.env, current, append([]string{"config", "show", "-o", "json"}, in.flags...)...)
+			must(t, json.Unmarshal([]byte(out), &entries))
+			got := map[string]string{}
+			for _, e := range entries {
+				if e.Origin != "default" {
+					got[e.Key] = e.Value
+				}
+			}
+			for key := range want {
+				if got[key] != want[key] {
+					t.Errorf("%s: %s is %q, was %q", source, key, got[key], want[key])
+				}
+			}
+		}
+	}
+}
