@@ -5,9 +5,9 @@
 #
 # BIN   the executable (bin/ringcache)     FROM  an older one, for the upgrade
 # ONLY  a pattern of the names to run      ARGS  further flags of every drill
-# JOBS  drills at a time (12)              OUT   where their output stays (bin/drills)
+# JOBS  drills at a time (2 per processor) OUT   where their output stays (bin/drills)
 set -euo pipefail
-BIN=${BIN:-bin/ringcache} JOBS=${JOBS:-12} OUT=${OUT:-bin/drills}
+BIN=${BIN:-bin/ringcache} JOBS=${JOBS:-$((2 * $(getconf _NPROCESSORS_ONLN)))} OUT=${OUT:-bin/drills}
 
 # Each set prints a line for each drill, the longest first: its name, then its flags.
 common="--before 2s --duration 1s --timeout 500ms --serve-arg=--loops=1"

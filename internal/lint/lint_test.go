@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -35,13 +36,14 @@ func TestTree(t *testing.T) {
 		t.Fatal(err)
 	}
 	nested := map[string][]string{}
-	for _, dir := range []string{"interop", "bench", "examples", "discovery/zookeeper"} {
-		if _, err := os.Stat(filepath.Join(root, dir, "go.mod")); err != nil {
-			continue
+	err = fs.WalkDir(os.DirFS(root), ".", func(path string, _ fs.DirEntry, err error) error {
+		if dir, ok := strings.CutSuffix(path, "/go.mod"); ok && !strings.Contains(dir, "testdata") {
+			nested[dir], err = LoadModules(filepath.Join(root, dir), true)
 		}
-		if nested[dir], err = LoadModules(filepath.Join(root, dir), true); err != nil {
-			t.Fatal(err)
-		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 	adr, err := os.ReadFile(filepath.Join(root, "docs/adr/0001-dependencies.md"))
 	if err != nil {

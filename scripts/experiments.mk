@@ -1,0 +1,65 @@
+# Benchmarks, soak tests, drills and simulations. The Makefile includes this file, and
+# "make experiments" lists its targets.
+STEPS ?= 10000000
+SOAK ?= 60s
+DRILL_HTML ?= drill.html
+RUNS ?= 1000
+SIZES ?=
+SETS ?= split kept soak locks
+
+.PHONY: bench bench-hitratio bench-memory bench-engine bench-restart bench-pair soak-model soak-diff soak-memory
+.PHONY: drill drill-all drill-soak drill-matrix drill-clients sim-evictions sim-scale
+
+bench: ## run the benchmarks
+	go test -run='^$$' -bench=. -benchmem ./...
+
+bench-hitratio: ## hit ratios on traces and Zipf beside other caches (ARGS=-quick)
+	@cd bench && go run ./hitratio $(ARGS)
+
+bench-memory: ## bytes per item beside redis-server and memcached
+	@scripts/setup.sh --bench
+	@cd bench && go run ./memory $(ARGS)
+
+bench-engine: ## operations per second and GC pauses beside other Go caches
+	@cd bench && go run ./engine $(ARGS)
+
+bench-restart: ## a real process with 5 million entries, stopped and started again
+	RINGCACHE_RESTART_ITEMS=5000000 go test -run='^$$' -bench=BenchmarkWarmRestart -benchtime=1x -timeout=30m ./cmd/ringcache
+
+bench-pair: ## server CPU per request beside redis-server (ARGS='-pipeline 32')
+	@scripts/setup.sh --bench
+	@go build -o bench/ringcache-pair ./cmd/ringcache && cd bench && \
+		go run ./pair -a './ringcache-pair serve --addr 127.0.0.1:{port} --max-memory 256mb' $(ARGS); \
+		status=$$?; rm -f ringcache-pair; exit $$status
+
+soak-model: ## compare the engine with its model for STEPS operations (10000000), plain and with the race detector
+	RINGCACHE_MODEL_STEPS=$(STEPS) go test -count=1 -timeout 4h -v -run='^TestModel$$' ./internal/engine
+	RINGCACHE_MODEL_STEPS=$(STEPS) go test -race -count=1 -timeout 4h -v -run='^TestModel$$' ./internal/engine
+
+soak-diff: ## new random histories of STEPS commands each against redis-server
+	RINGCACHE_DIFF_SEED=random RINGCACHE_DIFF_COMMANDS=$(STEPS) go test -count=1 -timeout 4h -v -run='^Test(Differential|Transactions|PubSub)AgainstRedis$$' .
+
+soak-memory: ## resident memory of real processes under bad loads, SOAK (60s) each
+	RINGCACHE_SOAK=$(SOAK) go test -count=1 -timeout 30m -run='^TestMemoryBound$$' -v ./cmd/ringcache
+
+drill: build ## a quick drill of every scenario with real processes (ARGS='-v')
+	bin/ringcache drill --scenario all --quick $(ARGS)
+
+drill-all: build ## every scenario on every target at full length, with a page (DRILL_HTML)
+	@scripts/setup.sh
+	bin/ringcache drill --scenario all --target ringcache,modulo,ketama,redis-cluster --html $(DRILL_HTML) $(ARGS)
+
+drill-soak: build ## 200 faults and more than 10 million checked reads (ARGS='--seed 7')
+	bin/ringcache drill --scenario mixed --faults 200 --duration 48m --keys 1000000 --value 64 --html $(DRILL_HTML) $(ARGS)
+
+drill-matrix: build ## SETS of drills side by side, in one table (FROM=an older executable, ONLY=names)
+	scripts/drill-matrix.sh $(SETS)
+
+drill-clients: ## the drill with go-redis and rueidis
+	cd interop && INTEROP_DRILL=join,leave,kill,pause go test -count=1 -timeout 60m -v -run='^TestDrillWithStockClients$$' .
+
+sim-evictions: ## RUNS (1000) pauses and outages in simulation, beside memberlist alone; prints a table
+	RINGCACHE_SIM_EVICTIONS=$(RUNS) RINGCACHE_SIM_SIZES="$(SIZES)" go test -count=1 -timeout 2h -run='^TestSimEvictions$$' -v ./internal/membership
+
+sim-scale: ## clusters of SIZES (10,30,100,300) nodes in simulation, and what a View of up to 1000 costs
+	RINGCACHE_SIM_SCALE=1 RINGCACHE_SIM_SIZES="$(SIZES)" go test -count=1 -timeout 2h -run='^TestSimScale' -v ./internal/membership ./internal/node

@@ -1,0 +1,45 @@
+# Summarises the output of go test: each failed test, panic, data race and build error
+# with its first and last lines. status is the exit code of go test, seconds its duration.
+BEGIN { head = 10; tail = 6; most = 10 }
+
+# flush moves the lines of the current failure to the report of its package.
+function flush(    i) {
+    if (n > 0 && ++failures <= most) {
+        for (i = 1; i <= n; i++) {
+            if (i <= head || (!stack && i > n - tail)) report = report "  " lines[i] "\n"
+            else if (i == head + 1) report = report "      ... see " FILENAME ":" start "\n"
+        }
+    }
+    n = stack = 0
+}
+
+function show(title) {
+    flush()
+    printf "\n=== %s\n%s", title, report
+    if (failures > most) print "  and " failures - most " more failures"
+    report = ""; failures = 0
+}
+
+# Build errors can arrive at any time, so a package that passes must not discard them.
+/^# /     { building = 1 }
+/^(ok  |FAIL|\?   )\t/ || /^(--- FAIL|panic:|=== RUN)/ { if (building) show("Build failed"); building = 0 }
+/^ok  \t/ { passed++; report = ""; n = failures = 0; next }
+/^FAIL\t/ { failed++; show("Failed: " substr($0, 6)); next }
+
+# Logs of nodes would hide the messages of the test.
+/level=(DEBUG|INFO|WARN) / || /^(FAIL|PASS|=*|\?   \t.*|=== .*|go: downloading .*)$/ || /^ *--- (PASS|SKIP)/ { next }
+
+/^ *--- FAIL/ { flush() }
+/^(panic:|fatal error:|WARNING: DATA RACE)/ { flush(); stack = 1 }
+# In a stack trace, only the files outside the runtime tell where it happened.
+stack && n > 0 && (/\/src\/(runtime|testing)\// || /^ *[^ \t]+\(.*\)$/) { next }
+{
+    if (n == 0) start = NR
+    lines[++n] = substr($0, 1, 240)
+}
+
+END {
+    if (status && (n > 0 || !failed)) show("go test failed")
+    printf "\npackages: %d passed, %d failed\n", passed, failed
+    printf "%s after %d s; the full output is in %s\n", status ? "FAILED" : "Passed", seconds, FILENAME
+}
