@@ -31,7 +31,7 @@ func newCachedReader(t *testing.T, f *fleet) *cachedReader {
 
 func (r *cachedReader) get(key string) (value string, found, cached bool) {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(r.t.Context(), waitLimit)
 	defer cancel()
 	v := r.c.DoCache(ctx, r.c.B().Get().Key(key).Cache(), time.Minute)
 	value, err := v.ToString()
@@ -44,7 +44,7 @@ func (r *cachedReader) get(key string) (value string, found, cached bool) {
 // kept reads until the value comes from the cache: what is on its way goes first.
 func (r *cachedReader) kept(f *fleet, key, want string, there bool) {
 	r.t.Helper()
-	f.await(patience, "the cache to keep "+key, func() error {
+	f.await(waitLimit, "the cache to keep "+key, func() error {
 		if v, found, cached := r.get(key); v != want || found != there || !cached {
 			return errors.New("got " + v)
 		}
@@ -62,6 +62,7 @@ func (r *cachedReader) set(key, value string) {
 // rueidis keeps what it reads with DoCache, by CLIENT TRACKING with OPTIN, and
 // refuses to start where that is not served.
 func TestClientSideCacheIsNeverStale(t *testing.T) {
+	t.Parallel()
 	for _, version := range versions {
 		t.Run(version, func(t *testing.T) {
 			f := startFleet(t, 2, "--redis-version", version)
@@ -83,20 +84,20 @@ func TestClientSideCacheIsNeverStale(t *testing.T) {
 			if err := g.Set(ctx, key, "short", 300*time.Millisecond).Err(); err != nil {
 				t.Fatal(err)
 			}
-			f.await(patience, "the key to expire in the cache", func() error {
+			f.await(waitLimit, "the key to expire in the cache", func() error {
 				if _, found, cached := r.get(key); found || !cached {
 					return errors.New("it is still there")
 				}
 				return nil
 			})
-			some := keys[:2000]
+			some := keys[:scaled(500, 2000)]
 			for _, k := range some {
 				r.set(k, "before")
 				r.get(k)
 			}
 			r.kept(f, some[5], "before", true)
 			f.add("--redis-version", version)
-			f.settled(3, patience)
+			f.settled(3, waitLimit)
 			// Slots that moved begin empty. Whatever is there now was not read from
 			// the cache of before.
 			for _, k := range some {
@@ -113,7 +114,7 @@ func TestClientSideCacheIsNeverStale(t *testing.T) {
 				redisCLI(t, "", "-p", port(addr), "FLUSHALL")
 			}
 			r.kept(f, some[7], "", false)
-			r.kept(f, some[1999], "", false)
+			r.kept(f, some[len(some)-1], "", false)
 		})
 	}
 }

@@ -31,6 +31,7 @@ func cliFor(t *testing.T, d time.Duration, args ...string) string {
 
 // TestRedisCLIModes runs the modes that people look at a server with.
 func TestRedisCLIModes(t *testing.T) {
+	t.Parallel()
 	f := startFleet(t, 3, "--policy", "lfu")
 	ctx := t.Context()
 	g := goRedis(t, f)
@@ -72,7 +73,7 @@ func TestRedisCLIModes(t *testing.T) {
 			args, want := append([]string{"-p", port(owner.addr)}, tc.args...), regexp.MustCompile(tc.want)
 			d := tc.d
 			if d == 0 {
-				d = patience
+				d = waitLimit
 			}
 			out := cliFor(t, d, args...)
 			for range 4 { // a busy machine may keep it from what it prints in time

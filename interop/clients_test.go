@@ -68,6 +68,7 @@ func stores(t *testing.T, f *fleet) []store {
 }
 
 func TestEverySlotIsReachable(t *testing.T) {
+	t.Parallel()
 	f := startFleet(t, 3)
 	keys := keyPerSlot()
 	for _, s := range stores(t, f) {
@@ -231,7 +232,7 @@ func TestScanOfAllNodesReturnsEveryKey(t *testing.T) {
 func TestRedisBenchmarkRunsWithoutErrors(t *testing.T) {
 	f := startFleet(t, 3)
 	out, err := exec.CommandContext(t.Context(), "redis-benchmark", "--cluster", "-p", port(f.procs[0].addr),
-		"-t", "set,get,incr,mset", "-n", "100000", "-r", "100000", "-q").CombinedOutput()
+		"-t", "set,get,incr,mset", "-n", scaled("5000", "100000"), "-r", "100000", "-q").CombinedOutput()
 	text := strings.ReplaceAll(string(out), "\r", "\n")
 	if err != nil || strings.Contains(strings.ToLower(text), "error") || !strings.Contains(text, "GET:") {
 		t.Fatalf("redis-benchmark --cluster: %v\n%s", err, text[max(0, len(text)-2000):])

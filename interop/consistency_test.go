@@ -25,7 +25,6 @@ import (
 // Every key has one writer. A write that was sent and not answered may have
 // happened, now or later: its value stays legal.
 const (
-	consistencyTime   = 30 * time.Second
 	consistencyEnv    = "INTEROP_CONSISTENCY" // a longer run, for instance 10m
 	consistencySeed   = "INTEROP_SEED"        // repeats the faults of a run
 	writers           = 6
@@ -300,7 +299,7 @@ func (c *consistency) run(d time.Duration, seed uint64) {
 		<-time.After(500*time.Millisecond + time.Duration(rnd.Int64N(int64(1500*time.Millisecond))))
 		c.harm(rnd)
 	}
-	c.f.settled(len(c.f.procs), patience)
+	c.f.settled(len(c.f.procs), waitLimit)
 	<-time.After(500 * time.Millisecond)
 	close(c.stop)
 	c.wg.Wait()
@@ -312,7 +311,7 @@ func (c *consistency) run(d time.Duration, seed uint64) {
 }
 
 func TestConsistencyWhileTheClusterChanges(t *testing.T) {
-	d, seed := consistencyTime, uint64(time.Now().UnixNano())
+	d, seed := scaled(10*time.Second, time.Minute), uint64(time.Now().UnixNano())
 	if text := os.Getenv(consistencyEnv); text != "" {
 		var err error
 		if d, err = time.ParseDuration(text); err != nil {

@@ -24,6 +24,14 @@ import (
 
 const slots = 16384
 
+// scaled returns the size of a test: long with RINGCACHE_LONG=1, otherwise usual.
+func scaled[T any](usual, long T) T {
+	if os.Getenv("RINGCACHE_LONG") == "1" {
+		return long
+	}
+	return usual
+}
+
 // binary is the server under test, built once from the checkout around this
 // module.
 var binary string
@@ -87,9 +95,9 @@ type fleet struct {
 	procs []*process
 }
 
-// patience bounds what a cluster has to bring about where no test is about its time:
+// waitLimit bounds what a cluster has to bring about where no test is about its time:
 // it is for what never happens, not for what a busy machine delays.
-const patience = time.Minute
+const waitLimit = time.Minute
 
 // freeAddr finds an address whose port is free, as its gossip port is.
 func freeAddr(t *testing.T) string {
@@ -107,7 +115,7 @@ func startFleet(t *testing.T, n int, flags ...string) *fleet {
 	for range n {
 		f.add(flags...)
 	}
-	f.settled(n, patience)
+	f.settled(n, waitLimit)
 	return f
 }
 
@@ -119,7 +127,7 @@ func (f *fleet) add(flags ...string) *process {
 func (f *fleet) addAt(addr string, flags ...string) *process {
 	f.t.Helper()
 	p := f.spawn(addr, f.addrs(), flags...)
-	f.await(patience, "the port of "+addr+" to answer", func() error {
+	f.await(waitLimit, "the port of "+addr+" to answer", func() error {
 		select {
 		case <-p.done:
 			f.t.Fatalf("%s ended at start:\n%s", addr, p.log)

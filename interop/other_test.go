@@ -46,7 +46,7 @@ func ioredis(t *testing.T) string {
 // drive runs a script that ends with the line "fine".
 func drive(t *testing.T, name string, args ...string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*waitLimit)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, name, args...).CombinedOutput()
 	if err != nil || strings.TrimSpace(string(out)) != "fine" {
@@ -55,6 +55,7 @@ func drive(t *testing.T, name string, args ...string) {
 }
 
 func TestIORedis(t *testing.T) {
+	t.Parallel()
 	module := ioredis(t)
 	for _, version := range versions {
 		t.Run(version, func(t *testing.T) {
@@ -65,6 +66,7 @@ func TestIORedis(t *testing.T) {
 }
 
 func TestRedisPy(t *testing.T) {
+	t.Parallel()
 	const python = "/usr/bin/python3" // which sees the packages of Debian
 	if out, err := exec.Command(python, "-c", "import redis.cluster").CombinedOutput(); err != nil {
 		t.Skipf("python3-redis is not installed, redis-py was not tested: %v\n%s", err, out)

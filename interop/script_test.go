@@ -15,7 +15,7 @@ import (
 // TestRedsync takes, extends and releases distributed locks.
 func TestRedsync(t *testing.T) {
 	f := startFleet(t, 3)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
 	defer cancel()
 	rs := redsync.New(redsyncredis.NewPool(goRedis(t, f)))
 	for _, name := range []string{"lock:a", "lock:b", "lock:c", "lock:d"} {
@@ -47,7 +47,7 @@ func TestRedsync(t *testing.T) {
 
 // TestRedlock is the algorithm over independent nodes.
 func TestRedlock(t *testing.T) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
 	defer cancel()
 	f := startFleet(t, 1)
 	g := startFleet(t, 1)
@@ -68,7 +68,7 @@ func TestRedlock(t *testing.T) {
 // TestRedisRate spends a budget and is refused beyond it.
 func TestRedisRate(t *testing.T) {
 	f := startFleet(t, 3)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
 	defer cancel()
 	limiter := redis_rate.NewLimiter(goRedis(t, f))
 	limit := redis_rate.PerHour(10) // so slow that nothing comes back meanwhile
@@ -105,7 +105,7 @@ func TestRedisRate(t *testing.T) {
 func TestOptimisticLocking(t *testing.T) {
 	f := startFleet(t, 3)
 	c := goRedis(t, f)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
 	defer cancel()
 	const workers, rounds = 4, 25
 	errs := make(chan error, workers)

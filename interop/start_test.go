@@ -30,24 +30,25 @@ func together(t *testing.T, n int, seeds func(self int, addrs []string) []string
 // All nodes of a new cluster may have one list of seeds that names all of them.
 func TestFiveStartTogetherWithOneList(t *testing.T) {
 	f := together(t, 5, func(_ int, addrs []string) []string { return addrs })
-	t.Logf("one cluster after %v", f.settled(5, patience).Round(10*time.Millisecond))
+	t.Logf("one cluster after %v", f.settled(5, waitLimit).Round(10*time.Millisecond))
 }
 
 // Neither of two nodes is running when the other one starts.
 func TestTwoStartTogetherSeedingEachOther(t *testing.T) {
 	f := together(t, 2, func(self int, addrs []string) []string { return []string{addrs[1-self]} })
-	t.Logf("one cluster after %v", f.settled(2, patience).Round(10*time.Millisecond))
+	t.Logf("one cluster after %v", f.settled(2, waitLimit).Round(10*time.Millisecond))
 }
 
 func TestDrainedNodeComesBack(t *testing.T) {
+	t.Parallel()
 	f := startFleet(t, 3)
 	p := f.procs[1]
 	start := time.Now()
 	f.leave(p)
 	t.Logf("left within %v", time.Since(start).Round(10*time.Millisecond))
-	f.settled(2, patience)
+	f.settled(2, waitLimit)
 	f.addAt(p.addr)
-	t.Logf("back after %v", f.settled(3, patience).Round(10*time.Millisecond))
+	t.Logf("back after %v", f.settled(3, waitLimit).Round(10*time.Millisecond))
 }
 
 // Whoever does not fit is refused, and told why, with both values.

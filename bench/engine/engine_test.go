@@ -95,17 +95,6 @@ func TestMissesStore(t *testing.T) {
 	}
 }
 
-func TestMedian(t *testing.T) {
-	for _, tt := range []struct {
-		in   []float64
-		want float64
-	}{{[]float64{3}, 3}, {[]float64{3, 1}, 2}, {[]float64{9, 1, 2}, 2}} {
-		if got := median(tt.in); got != tt.want {
-			t.Errorf("median(%v) = %v", tt.in, got)
-		}
-	}
-}
-
 func TestLongest(t *testing.T) {
 	h := func(counts ...uint64) *metrics.Float64Histogram {
 		return &metrics.Float64Histogram{Counts: counts, Buckets: []float64{0, 1, 2, 3}}
@@ -128,7 +117,7 @@ func TestReferencesOwnTheirValues(t *testing.T) {
 		}
 		value := []byte("value")
 		keys := makeKeys(o.items)
-		c, err := filled(o.kinds[1], o, keys, value)
+		c, err := filled(o.kinds[1], o, keyOf, value)
 		if err != nil {
 			t.Fatal(err)
 		}

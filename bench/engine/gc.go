@@ -53,24 +53,12 @@ func measureGC(o options) ([]pause, error) {
 }
 
 func gcOf(k rivals.Kind, o options) (pause, error) {
-	l := limitFor(o.gcItems, gcValue, o.seed)
-	l.Memory = max(l.Memory, k.Least)
-	c, err := k.New(l)
+	o.items, o.own = o.gcItems, true
+	c, err := filled(k, o, keyOf, make([]byte, gcValue))
 	if err != nil {
-		return pause{}, fmt.Errorf("%s: %w", k.Name, err)
+		return pause{}, err
 	}
 	defer c.Close()
-	value := make([]byte, gcValue)
-	for i := range o.gcItems {
-		if !k.Copies {
-			value = make([]byte, gcValue) // as an application's values are
-		}
-		c.Set(keyOf(i), value)
-		if i%1000 == 0 {
-			c.Sync()
-		}
-	}
-	c.Sync()
 	p := collect(k.Name)
 	p.Items = c.Len()
 	return p, nil
@@ -89,7 +77,7 @@ func collect(name string) pause {
 	}
 	after := read()
 	return pause{
-		Cache: name, Forced: median(forced), Stopped: ms(longest(before[0].Value.Float64Histogram(), after[0].Value.Float64Histogram())),
+		Cache: name, Forced: report.Median(forced), Stopped: ms(longest(before[0].Value.Float64Histogram(), after[0].Value.Float64Histogram())),
 		CPU:  ms(after[1].Value.Float64()-before[1].Value.Float64()) / collections,
 		Live: int64(after[2].Value.Uint64()),
 	}

@@ -2,11 +2,10 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
-	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,7 +23,7 @@ type mix struct {
 	spread int
 }
 
-var allMixes = []mix{{"read", 0, 1}, {"75/25", 1, 1}, {"write", 4, 2}}
+var allMixes = map[string]mix{"read": {"read", 0, 1}, "75/25": {"75/25", 1, 1}, "write": {"write", 4, 2}}
 
 // speed is one cache beside the first one in one scenario.
 type speed struct {
@@ -68,44 +67,33 @@ func makeKeys(n int) []string {
 
 func keyOf(i int) string { return fmt.Sprintf("%016x", uint64(i)*0x9e3779b97f4a7c15) }
 
-// makeOrder draws item numbers of n items.
-func makeOrder(dist string, n int, seed uint64) ([]uint32, error) {
-	out := make([]uint32, min(sequence, 16*n))
+// makeOrder draws item numbers below n, which is at least 2.
+func makeOrder(dist string, n int, seed uint64) []uint32 {
 	rng := rand.New(rand.NewPCG(seed, 7))
-	if dist == "uniform" {
-		for i := range out {
-			out[i] = uint32(rng.IntN(n))
-		}
-		return out, nil
+	next := func() uint64 { return rng.Uint64N(uint64(n)) }
+	if dist == "zipf" {
+		z, _ := workload.NewZipf(seed, n, theta)
+		next = z.Next
 	}
-	z, err := workload.NewZipf(seed, n, theta)
-	if err != nil {
-		return nil, err
+	order := make([]uint32, min(sequence, 16*n))
+	for i := range order {
+		order[i] = uint32(next())
 	}
-	for i := range out {
-		out[i] = uint32(z.Next())
-	}
-	return out, nil
-}
-
-// limitFor gives room for items values.
-func limitFor(items, value int, seed uint64) rivals.Limit {
-	return rivals.Limit{Items: items, Memory: int64(items) * int64(keyBytes+value+room), Seed: seed}
+	return order
 }
 
 // filled returns a cache that holds all items.
-func filled(k rivals.Kind, o options, keys []string, value []byte) (rivals.Cache, error) {
-	l := limitFor(o.items, len(value), o.seed)
-	l.Memory = max(l.Memory, k.Least)
-	c, err := k.New(l)
+func filled(k rivals.Kind, o options, key func(int) string, value []byte) (rivals.Cache, error) {
+	memory := max(int64(o.items)*int64(keyBytes+len(value)+room), k.Least)
+	c, err := k.New(rivals.Limit{Items: o.items, Memory: memory, Seed: o.seed})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", k.Name, err)
 	}
 	if !k.Copies && o.own {
 		c = owning{c}
 	}
-	for i, key := range keys[:o.items] {
-		c.Set(key, value)
+	for i := range o.items {
+		c.Set(key(i), value)
 		if i%1000 == 0 {
 			c.Sync()
 		}
@@ -126,14 +114,11 @@ func measureSpeed(o options) ([]speed, error) {
 		return nil, fmt.Errorf("speed needs at least two caches")
 	}
 	keys := makeKeys(2 * o.items)
+	key := func(i int) string { return keys[i] }
 	orders := map[string][]uint32{}
 	for _, d := range o.dists {
 		for _, m := range o.mixes {
-			order, err := makeOrder(d, o.items*m.spread, o.seed)
-			if err != nil {
-				return nil, err
-			}
-			orders[d+m.name] = order
+			orders[d+m.name] = makeOrder(d, o.items*m.spread, o.seed)
 		}
 	}
 	bar := report.NewProgress(len(o.values) * (len(o.kinds) - 1) * len(o.mixes) * len(o.dists) * len(o.threads))
@@ -142,11 +127,11 @@ func measureSpeed(o options) ([]speed, error) {
 	for _, size := range o.values {
 		value := make([]byte, size)
 		for _, k := range o.kinds[1:] {
-			base, err := filled(o.kinds[0], o, keys, value)
+			base, err := filled(o.kinds[0], o, key, value)
 			if err != nil {
 				return nil, err
 			}
-			other, err := filled(k, o, keys, value)
+			other, err := filled(k, o, key, value)
 			if err != nil {
 				base.Close()
 				return nil, err
@@ -154,9 +139,7 @@ func measureSpeed(o options) ([]speed, error) {
 			for _, m := range o.mixes { // reads first: writes change what is held
 				for _, d := range o.dists {
 					for _, threads := range o.threads {
-						if threads == 0 {
-							threads = runtime.GOMAXPROCS(0)
-						}
+						threads = cmp.Or(threads, runtime.GOMAXPROCS(0))
 						bar.Step(fmt.Sprintf("%s %s %s %d B, %d threads", k.Name, m.name, d, size, threads))
 						s := pair(base, other, scenario{keys, orders[d+m.name], value, m, threads, o.time, o.clock, o.aside}, o.rounds)
 						s.Cache, s.Against, s.Mix, s.Dist, s.Value, s.Threads, s.Aside, s.Own = k.Name, o.kinds[0].Name, m.name, d, size, threads, o.aside, o.own
@@ -197,11 +180,7 @@ func pair(a, b rivals.Cache, sc scenario, rounds int) speed {
 		ratios = append(ratios, (a1.rate+a2.rate)/(b1.rate+b2.rate))
 		hits, reads = hits+b1.hits+b2.hits, reads+b1.reads+b2.reads
 	}
-	s := speed{Ops: median(bs), Base: median(as), Ratio: median(ratios)}
-	if reads > 0 {
-		s.Hits = float64(hits) / float64(reads)
-	}
-	return s
+	return speed{Ops: report.Median(bs), Base: report.Median(as), Ratio: report.Median(ratios), Hits: float64(hits) / float64(max(reads, 1))}
 }
 
 // warm runs a cache for one sample, and on until there was a write per key if
@@ -248,7 +227,7 @@ func sample(c rivals.Cache, sc scenario) tally {
 func work(c rivals.Cache, sc scenario, t int, stop *atomic.Bool) (ops, hits, reads int64) {
 	at := t * len(sc.order) / sc.threads
 	dst := make([]byte, 0, len(sc.value))
-	for !stop.Load() {
+	for ops == 0 || !stop.Load() {
 		for i := range 64 {
 			key := sc.keys[sc.order[at]]
 			if at++; at == len(sc.order) {
@@ -270,49 +249,22 @@ func work(c rivals.Cache, sc scenario, t int, stop *atomic.Bool) (ops, hits, rea
 	return ops, hits, reads
 }
 
-func median(v []float64) float64 {
-	v = slices.Clone(v)
-	slices.Sort(v)
-	if n := len(v); n%2 == 0 {
-		return (v[n/2-1] + v[n/2]) / 2
-	}
-	return v[len(v)/2]
-}
-
 // speedTables shows ratios and speeds: scenarios down, caches across.
 func speedTables(o options, results []speed) []*report.Table {
 	first := o.kinds[0].Name
 	ratios := &report.Table{Title: first + " : the other cache, median of paired ratios (above 1: " + first + " is faster; * the other cache answered less than 99 % of the reads)",
 		Head: []string{"mix, keys, value, goroutines"}}
 	speeds := &report.Table{Title: "Million operations per second", Head: []string{"mix, keys, value, goroutines", first}}
-	for _, k := range o.kinds[1:] {
-		ratios.Head = append(ratios.Head, k.Name)
-		speeds.Head = append(speeds.Head, k.Name)
-	}
-	var names []string
-	rows := map[string]map[string]speed{}
+	base := map[string][]float64{}
 	for _, r := range results {
-		name := fmt.Sprintf("%s, %s, %d B, %d", r.Mix, r.Dist, r.Value, r.Threads)
-		if rows[name] == nil {
-			names, rows[name] = append(names, name), map[string]speed{}
+		row, mark := fmt.Sprintf("%s, %s, %d B, %d", r.Mix, r.Dist, r.Value, r.Threads), ""
+		if r.Mix != "write" && r.Hits < fullHits {
+			mark = "*"
 		}
-		rows[name][r.Cache] = r
-	}
-	for _, name := range names {
-		var base []float64
-		ratio, ops := []string{name}, []string{}
-		for _, k := range o.kinds[1:] {
-			r := rows[name][k.Name]
-			base = append(base, r.Base)
-			mark := ""
-			if r.Mix != "write" && r.Hits < fullHits {
-				mark = "*"
-			}
-			ratio = append(ratio, strconv.FormatFloat(r.Ratio, 'f', 2, 64)+mark)
-			ops = append(ops, strconv.FormatFloat(r.Ops/1e6, 'f', 2, 64))
-		}
-		ratios.Add(ratio...)
-		speeds.Add(append([]string{name, strconv.FormatFloat(median(base)/1e6, 'f', 2, 64)}, ops...)...)
+		base[row] = append(base[row], r.Base)
+		ratios.Set(row, r.Cache, "%.2f%s", r.Ratio, mark)
+		speeds.Set(row, first, "%.2f", report.Median(base[row])/1e6)
+		speeds.Set(row, r.Cache, "%.2f", r.Ops/1e6)
 	}
 	return []*report.Table{ratios, speeds}
 }

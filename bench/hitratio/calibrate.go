@@ -126,7 +126,7 @@ func present(c rivals.Cache, n int64) (held int) {
 // calibrateBytes finds the memory with which a memory-bounded cache holds
 // capacity bytes of the load's values.
 func calibrateBytes(o options, k rivals.Kind, l *load, capacity int64) (setting, error) {
-	mean := float64(sum(l.sizes)) / float64(len(l.sizes))
+	mean := float64(l.bytes) / float64(len(l.sizes))
 	s := setting{limit: rivals.Limit{
 		Items: int(float64(capacity) / mean), Weight: capacity / o.scale, Shards: 1, Seed: o.seed, MaxValue: int(l.maxSize),
 	}}
@@ -174,20 +174,15 @@ func fillBytes(o options, k rivals.Kind, l *load, s setting, want float64) (floa
 			}
 		}
 	}
-	var dst []byte
-	held := 0
-	for _, key := range keys {
-		var ok bool
-		if dst, ok = c.Get(dst[:0], key); ok {
-			held += len(dst)
-		}
-	}
-	return float64(held), nil
+	return heldBytes(c, keys), nil
 }
 
-func sum(v []int64) (n int64) {
-	for _, x := range v {
-		n += x
+// heldBytes sums the values of those keys that are in the cache.
+func heldBytes(c rivals.Cache, keys []string) (held float64) {
+	for _, key := range keys {
+		if value, ok := c.Get(nil, key); ok {
+			held += float64(len(value))
+		}
 	}
-	return n
+	return held
 }

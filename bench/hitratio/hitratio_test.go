@@ -13,32 +13,13 @@ import (
 	"github.com/ringcache/ringcache/internal/workload"
 )
 
-// list is a Source of given requests.
-type list []workload.Access
-
-func (s *list) Next() (workload.Access, error) {
-	if len(*s) == 0 {
-		return workload.Access{}, io.EOF
-	}
-	a := (*s)[0]
-	*s = (*s)[1:]
-	return a, nil
-}
-
-func (s *list) Close() error { return nil }
-
 func zipfLoad(sized bool, capacities ...int64) *load {
-	return &load{name: "small", sized: sized, capacities: capacities, open: func() (workload.Source, error) {
-		z, err := workload.NewZipf(1, 5000, 0.9)
-		if err != nil {
-			return nil, err
+	return &load{name: "small", sized: sized, capacities: capacities, trace: func(yield func(workload.Access, error) bool) {
+		for a, err := range zipfTrace(1, 5000, 50_000, 0.9) {
+			if a.Size = uint32(1000 + a.Key%7*1000); !yield(a, err) {
+				return
+			}
 		}
-		var s list
-		for range 50_000 {
-			k := z.Next()
-			s = append(s, workload.Access{Key: k, Size: uint32(1000 + k%7*1000)})
-		}
-		return &s, nil
 	}}
 }
 

@@ -1,9 +1,8 @@
 package main
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -18,12 +17,13 @@ type load struct {
 	name       string
 	capacities []int64 // items, or bytes when sized
 	sized      bool
-	open       func() (workload.Source, error)
+	trace      workload.Trace
 
 	requests []int32
 	keys     []string // of each object
 	sizes    []int64  // of each object when sized
 	maxSize  int64
+	bytes    int64 // sum of sizes
 }
 
 // traceLoads are the traces with the capacities whose hit ratios are known.
@@ -44,12 +44,9 @@ var traceLoads = []struct {
 
 // traceDir finds the folder of the traces.
 func traceDir(flag string) (string, error) {
-	dirs := []string{flag}
-	if flag == "" {
-		dirs = []string{os.Getenv("RINGCACHE_TRACES")}
-		if dirs[0] == "" {
-			dirs = []string{filepath.Join("..", "shared", "data", "traces"), filepath.Join("..", "..", "shared", "data", "traces")}
-		}
+	dirs := []string{cmp.Or(flag, os.Getenv("RINGCACHE_TRACES"))}
+	if dirs[0] == "" {
+		dirs = []string{"../shared/data/traces", "../../shared/data/traces"}
 	}
 	for _, d := range dirs {
 		if _, err := os.Stat(filepath.Join(d, "oltp.gz")); err == nil {
@@ -62,20 +59,15 @@ func traceDir(flag string) (string, error) {
 // openLoads returns the selected loads, unread.
 func openLoads(o options) ([]*load, error) {
 	var loads []*load
-	var dir string
 	for _, t := range traceLoads {
 		if !selected(o.loads, t.name) {
 			continue
 		}
-		if dir == "" {
-			var err error
-			if dir, err = traceDir(o.traces); err != nil {
-				return nil, err
-			}
+		dir, err := traceDir(o.traces)
+		if err != nil {
+			return nil, err
 		}
-		path := filepath.Join(dir, t.file)
-		l := &load{name: t.name, sized: t.sized, capacities: t.capacities,
-			open: func() (workload.Source, error) { return workload.OpenTrace(path, "auto") }}
+		l := &load{name: t.name, sized: t.sized, capacities: t.capacities, trace: workload.OpenTrace(filepath.Join(dir, t.file), "auto")}
 		if t.sized && o.quick {
 			l.capacities = []int64{256 << 20, 768 << 20}
 		}
@@ -91,7 +83,7 @@ func openLoads(o options) ([]*load, error) {
 			continue
 		}
 		loads = append(loads, &load{name: name, capacities: []int64{int64(items / 100), int64(items / 10)},
-			open: func() (workload.Source, error) { return openZipf(o.seed, items, requests, theta) }})
+			trace: zipfTrace(o.seed, items, requests, theta)})
 	}
 	if len(loads) == 0 {
 		return nil, fmt.Errorf("-loads %q names no load", o.loads)
@@ -101,17 +93,8 @@ func openLoads(o options) ([]*load, error) {
 
 // read fills the load from its source.
 func (l *load) read() error {
-	src, err := l.open()
-	if err != nil {
-		return err
-	}
-	defer src.Close()
 	numbers := map[uint64]int32{}
-	for {
-		a, err := src.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
+	for a, err := range l.trace {
 		if err != nil {
 			return err
 		}
@@ -122,11 +105,13 @@ func (l *load) read() error {
 			l.keys = append(l.keys, workload.TraceKey(a.Key))
 			if l.sized {
 				l.sizes = append(l.sizes, int64(a.Size))
+				l.bytes += int64(a.Size)
 				l.maxSize = max(l.maxSize, int64(a.Size))
 			}
 		}
 		l.requests = append(l.requests, n)
 	}
+	return nil
 }
 
 // release lets go of what read filled.
@@ -140,23 +125,17 @@ func (l *load) at(capacity int64) string {
 	return l.name + "@" + strconv.FormatInt(capacity, 10)
 }
 
-// zipf is a Source of requests with a Zipf distribution.
-type zipf struct {
-	z    *workload.Zipf
-	left int
-}
-
-func openZipf(seed uint64, items, requests int, theta float64) (workload.Source, error) {
-	z, err := workload.NewZipf(seed, items, theta)
-	return &zipf{z, requests}, err
-}
-
-func (s *zipf) Next() (workload.Access, error) {
-	if s.left == 0 {
-		return workload.Access{}, io.EOF
+func zipfTrace(seed uint64, items, requests int, theta float64) workload.Trace {
+	return func(yield func(workload.Access, error) bool) {
+		z, err := workload.NewZipf(seed, items, theta)
+		if err != nil {
+			yield(workload.Access{}, err)
+			return
+		}
+		for range requests {
+			if !yield(workload.Access{Key: z.Next()}, nil) {
+				return
+			}
+		}
 	}
-	s.left--
-	return workload.Access{Key: s.z.Next()}, nil
 }
-
-func (s *zipf) Close() error { return nil }

@@ -9,11 +9,8 @@
 package main
 
 import (
-	"errors"
-	"flag"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -26,7 +23,6 @@ import (
 type options struct {
 	traces string
 	loads  string
-	caches string
 	sims   bool
 	quick  bool
 	seed   uint64
@@ -34,34 +30,27 @@ type options struct {
 	out    report.Output
 }
 
-func main() {
-	if err := run(os.Args[1:], os.Stdout, os.Stderr); err != nil && !errors.Is(err, flag.ErrHelp) {
-		fmt.Fprintln(os.Stderr, "hitratio:", err)
-		os.Exit(1)
-	}
-}
+func main() { report.Main("hitratio", run) }
 
 func run(args []string, stdout, stderr io.Writer) error {
 	o := options{out: report.Output{W: stdout}}
-	f := flag.NewFlagSet("hitratio", flag.ContinueOnError)
-	f.SetOutput(stderr)
+	f := o.out.Flags("hitratio", stderr)
 	f.StringVar(&o.traces, "traces", "", "folder of the traces (default $RINGCACHE_TRACES, then shared/data/traces beside the checkout)")
 	f.StringVar(&o.loads, "loads", "", "comma-separated loads, e.g. oltp,web07,zipf,zipf0.9 (default all)")
-	f.StringVar(&o.caches, "caches", "", "comma-separated caches; ring-cache is its default policy, ring-cache/* all of them (default all)")
+	var kinds []rivals.Kind
+	report.Var(f, &kinds, "caches", "", "comma-separated caches; ring-cache is its default policy, ring-cache/* all of them (default all)", rivals.Select)
 	f.BoolVar(&o.sims, "sims", true, "simulate the reference policies too")
 	f.BoolVar(&o.quick, "quick", false, "smaller Zipf loads, and two capacities of the sized trace with sizes divided by 16")
 	f.Uint64Var(&o.seed, "seed", 1, "of Zipf loads and of ring-cache")
 	f.Int64Var(&o.scale, "scale", 1, "divide the sizes and capacities of the sized trace by this for real caches; saves memory")
-	f.StringVar(&o.out.Format, "o", "table", "output: table or json")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
-	if err := errors.Join(o.out.Check(), o.check()); err != nil {
-		return err
+	if o.scale < 1 {
+		return fmt.Errorf("-scale is %d, must be at least 1", o.scale)
 	}
-	kinds, err := rivals.Select(o.caches)
-	if err != nil {
-		return err
+	if o.quick && o.scale == 1 {
+		o.scale = 16
 	}
 	loads, err := openLoads(o)
 	if err != nil {
@@ -72,16 +61,6 @@ func run(args []string, stdout, stderr io.Writer) error {
 		return err
 	}
 	return o.out.Write(report.ThisMachine(), results, tables(results)...)
-}
-
-func (o *options) check() error {
-	if o.scale < 1 {
-		return fmt.Errorf("-scale is %d, must be at least 1", o.scale)
-	}
-	if o.quick && o.scale == 1 {
-		o.scale = 16
-	}
-	return nil
 }
 
 // measure runs every cache and simulation through every load and capacity.

@@ -64,11 +64,8 @@ func replay(o options, k rivals.Kind, l *load, capacity int64) (result, error) {
 		find = func() (setting, error) { return calibrateBytes(o, k, l, capacity) }
 	}
 	s, err := find()
-	if err != nil {
+	if r.Fits = s.fits; err != nil || !r.Fits {
 		return r, err
-	}
-	if r.Fits = s.fits; !r.Fits {
-		return r, nil
 	}
 	if k.Copies {
 		r.Memory, r.Value = s.limit.Memory, s.value
@@ -84,11 +81,9 @@ func replay(o options, k rivals.Kind, l *load, capacity int64) (result, error) {
 	every := max(1, len(l.requests)/(2*samples))
 	for i, n := range l.requests {
 		got, ok := c.Get(dst[:0], l.keys[n])
-		if ok {
-			if k.Copies {
-				dst = got
-			}
-		} else {
+		if ok && k.Copies {
+			dst = got
+		} else if !ok {
 			size := s.value
 			if l.sized {
 				size = max(1, l.sizes[n]/o.scale)
@@ -105,22 +100,10 @@ func replay(o options, k rivals.Kind, l *load, capacity int64) (result, error) {
 	r.Held = float64(held) / float64(max(1, sampled))
 	switch {
 	case l.sized:
-		r.Held = heldBytes(o, c, l)
+		r.Held = heldBytes(c, l.keys) * float64(o.scale)
 	case k.Coarse:
 		r.Held = s.held
 	}
 	r.count(misses)
 	return r, nil
-}
-
-// heldBytes sums the values that are in the cache, in the trace's bytes.
-func heldBytes(o options, c rivals.Cache, l *load) float64 {
-	var dst []byte
-	held := 0
-	for _, key := range l.keys {
-		if got, ok := c.Get(dst[:0], key); ok {
-			held += len(got)
-		}
-	}
-	return float64(held) * float64(o.scale)
 }

@@ -9,105 +9,38 @@ import (
 	"github.com/ringcache/ringcache/local"
 )
 
-// plain are the simulations that ring-cache's default policy is held against.
-var plain = []string{"LRU", "SIEVE", "S3-FIFO/1"}
-
 // tables shows hit ratios of the loads counted in items and misses of the sized
-// ones: caches down, loads across.
+// ones: caches down, loads across. The last row compares the default policy with the
+// simulations, if both were measured.
 func tables(results []result) []*report.Table {
-	var out []*report.Table
-	for _, sized := range []bool{false, true} {
-		var part []result
-		for _, r := range results {
-			if r.Sized == sized {
-				part = append(part, r)
-			}
-		}
-		if len(part) == 0 {
-			continue
-		}
-		title := "Hit ratio in per cent, at a capacity in items"
-		if sized {
-			title = "Misses, at a capacity in bytes of values"
-		}
-		out = append(out, matrix(title, part))
-	}
-	return out
-}
-
-func matrix(title string, results []result) *report.Table {
-	t := &report.Table{Title: title, Head: []string{"cache"}}
-	var caches []string
-	byCell := map[[2]string]result{}
+	items := &report.Table{Title: "Hit ratio in per cent, at a capacity in items", Head: []string{"cache"}}
+	sized := &report.Table{Title: "Misses, at a capacity in bytes of values", Head: []string{"cache"}}
+	simulated := map[[2]string]result{}
 	for _, r := range results {
-		if !slices.Contains(t.Head[1:], r.At) {
-			t.Head = append(t.Head, r.At)
-		}
-		if !slices.Contains(caches, r.Cache) {
-			caches = append(caches, r.Cache)
-		}
-		byCell[[2]string{r.Cache, r.At}] = r
-	}
-	for _, c := range caches {
-		row := []string{c}
-		if r := byCell[[2]string{c, t.Head[1]}]; r.Simulant {
-			row[0] += " (simulated)"
-		}
-		for _, at := range t.Head[1:] {
-			row = append(row, cell(byCell[[2]string{c, at}]))
-		}
-		t.Add(row...)
-	}
-	if row := compare(byCell, t.Head[1:]); row != nil {
-		t.Add(row...)
-	}
-	return t
-}
-
-func cell(r result) string {
-	switch {
-	case !r.Fits:
-		return "-"
-	case r.Sized:
-		return fmt.Sprint(r.Misses)
-	}
-	return fmt.Sprintf("%.2f", 100*r.HitRatio)
-}
-
-// compare is the line that says how far the default policy is from the best of
-// the plain simulations, in points; for sized loads how many more misses than
-// S3-FIFO it has, in per cent. nil when one of them was not measured.
-func compare(byCell map[[2]string]result, ats []string) []string {
-	ours := rivals.Default + "/" + local.DefaultPolicy
-	var row []string
-	for _, at := range ats {
-		r := byCell[[2]string{ours, at}]
-		if r.Requests == 0 {
-			return nil
-		}
+		t, row, cell := items, r.Cache, fmt.Sprintf("%.2f", 100*r.HitRatio)
 		if r.Sized {
-			ref := byCell[[2]string{"S3-FIFO", at}]
-			if ref.Requests == 0 {
-				return nil
-			}
-			if row == nil {
-				row = []string{ours + " against S3-FIFO"}
-			}
-			row = append(row, fmt.Sprintf("%+.2f %%", 100*(float64(r.Misses)/float64(ref.Misses)-1)))
+			t, cell = sized, fmt.Sprint(r.Misses)
+		}
+		if !r.Fits {
+			cell = "-"
+		}
+		if r.Simulant {
+			row += " (simulated)"
+			simulated[[2]string{r.Cache, r.At}] = r
+		}
+		t.Set(row, r.At, "%s", cell)
+	}
+	for _, r := range results {
+		if r.Cache != rivals.Default+"/"+local.DefaultPolicy || len(simulated) == 0 {
 			continue
 		}
-		best := 0.0
-		for _, p := range plain {
-			ref := byCell[[2]string{p, at}]
-			if ref.Requests == 0 {
-				return nil
-			}
-			best = max(best, ref.HitRatio)
+		of := func(policy string) result { return simulated[[2]string{policy, r.At}] }
+		if r.Sized {
+			sized.Set(r.Cache+" against S3-FIFO", r.At, "%+.2f %%", 100*(float64(r.Misses)/float64(of("S3-FIFO").Misses)-1))
+		} else {
+			best := max(of("LRU").HitRatio, of("SIEVE").HitRatio, of("S3-FIFO/1").HitRatio)
+			items.Set(r.Cache+" against the best of LRU, SIEVE, S3-FIFO/1", r.At, "%+.2f", 100*(r.HitRatio-best))
 		}
-		if row == nil {
-			row = []string{ours + " against the best of LRU, SIEVE, S3-FIFO/1"}
-		}
-		row = append(row, fmt.Sprintf("%+.2f", 100*(r.HitRatio-best)))
 	}
-	return row
+	return slices.DeleteFunc([]*report.Table{items, sized}, func(t *report.Table) bool { return len(t.Rows) == 0 })
 }

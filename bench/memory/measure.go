@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/internal/workload"
 )
 
 // result is one server with one number of items.
@@ -52,7 +53,7 @@ func emptyRSS(s server, mib int, settle time.Duration) (int64, error) {
 		return 0, err
 	}
 	defer p.stop()
-	return settledRSS(p.pid(), settle)
+	return settledRSS(p.PID(), settle)
 }
 
 // fill measures one server at every count of items.
@@ -66,18 +67,18 @@ func fill(o options, s server, sh shape, ttl time.Duration, empty int64, bar *re
 	stored := 0
 	for _, count := range o.counts {
 		bar.Step(fmt.Sprintf("%s %s ttl %v, %d items", s.name, sh, ttl, count))
-		if err := s.speak.load(p.conn, stored, count, sh, ttl); err != nil {
-			return nil, errors.Join(err, p.lastWords())
+		if err := p.load(stored, count, sh, ttl); err != nil {
+			return nil, err
 		}
 		stored = count
-		items, err := s.speak.items(p.conn)
+		items, err := p.items()
 		if err != nil {
 			return nil, err
 		}
 		if items != count {
 			return nil, fmt.Errorf("holds %d items after %d were stored; is the limit of %d MiB too small?", items, count, o.limit)
 		}
-		rss, err := settledRSS(p.pid(), o.settle)
+		rss, err := settledRSS(p.PID(), o.settle)
 		if err != nil {
 			return nil, err
 		}
@@ -129,11 +130,9 @@ func readRSS(pid int) (int64, error) {
 }
 
 func parseRSS(status string) (int64, error) {
-	for line := range strings.Lines(status) {
-		if v, ok := strings.CutPrefix(line, "VmRSS:"); ok {
-			kb, err := strconv.ParseInt(strings.TrimSuffix(strings.TrimSpace(v), " kB"), 10, 64)
-			return kb << 10, err
-		}
+	kb, err := strconv.ParseInt(strings.TrimSuffix(workload.Fields(status)["VmRSS"], " kB"), 10, 64)
+	if err != nil {
+		return 0, errors.New("the process has no VmRSS: it has ended")
 	}
-	return 0, errors.New("the process has no VmRSS: it has ended")
+	return kb << 10, nil
 }

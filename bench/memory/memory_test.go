@@ -17,8 +17,7 @@ import (
 func TestServers(t *testing.T) {
 	for _, name := range []string{"redis", "memcached"} {
 		t.Run(name, func(t *testing.T) {
-			servers, cleanup, err := known(name, "", io.Discard)
-			defer cleanup()
+			servers, err := known(name, "", io.Discard)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -41,7 +40,7 @@ func TestServers(t *testing.T) {
 					t.Errorf("%+v", r)
 				}
 			}
-			if got := tables(o, servers, results)[0]; len(got.Rows) != len(o.ttls) || got.Rows[0][1] == "-" {
+			if got := table(o, results); len(got.Rows) != len(o.ttls) || got.Rows[0][1] == "" {
 				t.Errorf("table %+v", got)
 			}
 		})
@@ -52,8 +51,7 @@ func TestTooSmallLimit(t *testing.T) {
 	if _, err := exec.LookPath("memcached"); err != nil {
 		t.Skip("memcached is not installed")
 	}
-	servers, cleanup, err := known("memcached", "", io.Discard)
-	defer cleanup()
+	servers, err := known("memcached", "", io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,10 +63,10 @@ func TestTooSmallLimit(t *testing.T) {
 
 func TestParse(t *testing.T) {
 	s, err := parseServer("valkey=/opt/valkey-server,--port,{port},--maxmemory,{mb}mb")
-	if err != nil || s.name != "valkey" || s.path != "/opt/valkey-server" || len(s.args) != 4 || s.speak != (resp{}) {
+	if err != nil || s.name != "valkey" || s.command[0] != "/opt/valkey-server" || len(s.command) != 5 || s.speak != redis {
 		t.Errorf("%+v, %v", s, err)
 	}
-	if s, err := parseServer("x:memcached=mc,-p,{port}"); err != nil || s.name != "x" || s.speak != (memcache{}) {
+	if s, err := parseServer("x:memcached=mc,-p,{port}"); err != nil || s.name != "x" || s.speak != memcached {
 		t.Errorf("%+v, %v", s, err)
 	}
 	for _, bad := range []string{"", "x", "=y,{port}", "x=", "x=y", "x:http=y,{port}"} {

@@ -1,86 +1,101 @@
 package main
 
 import (
-	"bufio"
+	"cmp"
 	"fmt"
-	"net"
+	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/workload"
 )
-
-// protocol fills a server and asks how much it holds.
-type protocol interface {
-	// load stores the items from first to last - 1.
-	load(c *conn, first, last int, sh shape, ttl time.Duration) error
-	// items returns how many items the server holds.
-	items(c *conn) (int, error)
-}
-
-// conn is one pipelined connection.
-type conn struct {
-	net.Conn
-	r *bufio.Reader
-	w *bufio.Writer
-}
 
 const (
-	dialTimeout = time.Second
-	ioTimeout   = 30 * time.Second
-	// batch is how many writes are sent before their replies are read.
-	batch = 500
+	ioTimeout = 30 * time.Second
+	batch     = 500 // writes that are sent before their replies are read
 )
 
-func dial(addr string) (*conn, error) {
-	c, err := net.DialTimeout("tcp", addr, dialTimeout)
-	if err != nil {
-		return nil, err
-	}
-	return &conn{c, bufio.NewReaderSize(c, 64<<10), bufio.NewWriterSize(c, 256<<10)}, nil
+// protocol says how to store an item and how to ask for the number of items.
+type protocol struct {
+	set    func(dst []byte, it *item, ttl time.Duration) []byte
+	stored string // the reply to set
+	count  string // the request
+	prefix string // of the line that has the number
+	end    string // prefix of the last line of that reply
 }
 
-// line reads one line without its end.
-func (c *conn) line() (string, error) {
-	s, err := c.r.ReadString('\n')
-	return strings.TrimRight(s, "\r\n"), err
-}
-
-// pipeline sends items by write, in batches, and wants one line per item.
-func (c *conn) pipeline(first, last int, want string, write func(i int)) error {
-	for first < last {
-		if err := c.SetDeadline(time.Now().Add(ioTimeout)); err != nil {
-			return err
+var redis = &protocol{
+	stored: "+OK", count: "*1\r\n$6\r\nDBSIZE\r\n", prefix: ":",
+	set: func(dst []byte, it *item, ttl time.Duration) []byte {
+		args := [][]byte{[]byte("SET"), it.key, it.value}
+		if ttl > 0 {
+			args = append(args, []byte("PX"), fmt.Append(nil, ttl.Milliseconds()))
 		}
+		return resp.AppendCommand(dst, args...)
+	},
+}
+
+var memcached = &protocol{
+	stored: "STORED", count: "stats\r\n", prefix: "STAT curr_items ", end: "END",
+	set: func(dst []byte, it *item, ttl time.Duration) []byte {
+		return fmt.Appendf(dst, "set %s 0 %d %d\r\n%s\r\n", it.key, int(ttl.Seconds()), len(it.value), it.value)
+	},
+}
+
+// exchange sends a request and reads lines until complete says that they are all there.
+func (p *process) exchange(request []byte, complete func(lines []string) bool) (lines []string, err error) {
+	_ = p.conn.SetDeadline(time.Now().Add(ioTimeout))
+	_, err = p.conn.Write(request)
+	for err == nil && p.lines.Scan() {
+		if lines = append(lines, p.lines.Text()); complete(lines) {
+			return lines, nil
+		}
+	}
+	return nil, fmt.Errorf("%w; the server's log ends: %s", cmp.Or(err, p.lines.Err(), io.EOF), p.Log())
+}
+
+// load stores the items from first to last - 1.
+func (p *process) load(first, last int, sh shape, ttl time.Duration) error {
+	for it := newItem(sh); first < last; first += batch {
+		var request []byte
 		n := min(batch, last-first)
 		for i := range n {
-			write(first + i)
+			it.set(first + i)
+			request = p.speak.set(request, it, ttl)
 		}
-		if err := c.w.Flush(); err != nil {
+		replies, err := p.exchange(request, func(lines []string) bool { return len(lines) == n })
+		if err != nil {
 			return err
 		}
-		for range n {
-			got, err := c.line()
-			if err != nil {
-				return err
-			}
-			if got != want {
-				return fmt.Errorf("a write was answered by %q, want %q", got, want)
-			}
+		if i := slices.IndexFunc(replies, func(r string) bool { return r != p.speak.stored }); i >= 0 {
+			return fmt.Errorf("a write was answered by %q, want %q", replies[i], p.speak.stored)
 		}
-		first += n
 	}
 	return nil
+}
+
+// items returns how many items the server holds.
+func (p *process) items() (int, error) {
+	lines, err := p.exchange([]byte(p.speak.count), func(l []string) bool { return strings.HasPrefix(l[len(l)-1], p.speak.end) })
+	for _, line := range lines {
+		if n, ok := strings.CutPrefix(line, p.speak.prefix); ok {
+			return strconv.Atoi(n)
+		}
+	}
+	return 0, cmp.Or(err, fmt.Errorf("no number of items in the reply %q", lines))
 }
 
 // item makes keys and values: keys of one length that differ in their last
 // digits, values that do not compress.
 type item struct {
-	shape
 	key, value []byte
 }
 
 func newItem(sh shape) *item {
-	it := &item{shape: sh, key: make([]byte, sh.Key), value: make([]byte, sh.Value)}
+	it := &item{key: make([]byte, sh.Key), value: make([]byte, sh.Value)}
 	copy(it.key, "user:profile:by-identifier:of-the-account:")
 	for i := range it.value {
 		it.value[i] = 'a' + byte((i*7+i>>3)%26)
@@ -91,93 +106,7 @@ func newItem(sh shape) *item {
 // set changes the item to number i.
 func (it *item) set(i int) {
 	digits := it.key[max(0, len(it.key)-12):]
-	for j := len(digits) - 1; j >= 0; j-- {
-		digits[j] = '0' + byte(i%10)
-		i /= 10
-	}
+	copy(digits, "000000000000")
+	workload.PutDigits(digits, i)
 	copy(it.value, digits)
-}
-
-type resp struct{}
-
-func (resp) load(c *conn, first, last int, sh shape, ttl time.Duration) error {
-	it := newItem(sh)
-	head, tail := "*3\r\n$3\r\nSET\r\n$"+strconv.Itoa(sh.Key)+"\r\n", "\r\n"
-	if ttl > 0 {
-		ms := strconv.FormatInt(ttl.Milliseconds(), 10)
-		head = "*5" + head[2:]
-		tail = "\r\n$2\r\nPX\r\n$" + strconv.Itoa(len(ms)) + "\r\n" + ms + "\r\n"
-	}
-	middle := "\r\n$" + strconv.Itoa(sh.Value) + "\r\n"
-	return c.pipeline(first, last, "+OK", func(i int) {
-		it.set(i)
-		c.w.WriteString(head)
-		c.w.Write(it.key)
-		c.w.WriteString(middle)
-		c.w.Write(it.value)
-		c.w.WriteString(tail)
-	})
-}
-
-func (resp) items(c *conn) (int, error) {
-	if err := c.SetDeadline(time.Now().Add(ioTimeout)); err != nil {
-		return 0, err
-	}
-	c.w.WriteString("*1\r\n$6\r\nDBSIZE\r\n")
-	if err := c.w.Flush(); err != nil {
-		return 0, err
-	}
-	s, err := c.line()
-	if err != nil {
-		return 0, err
-	}
-	n, ok := strings.CutPrefix(s, ":")
-	if !ok {
-		return 0, fmt.Errorf("DBSIZE was answered by %q", s)
-	}
-	return strconv.Atoi(n)
-}
-
-type memcache struct{}
-
-func (memcache) load(c *conn, first, last int, sh shape, ttl time.Duration) error {
-	it := newItem(sh)
-	middle := " 0 " + strconv.Itoa(int(ttl.Seconds())) + " " + strconv.Itoa(sh.Value) + "\r\n"
-	return c.pipeline(first, last, "STORED", func(i int) {
-		it.set(i)
-		c.w.WriteString("set ")
-		c.w.Write(it.key)
-		c.w.WriteString(middle)
-		c.w.Write(it.value)
-		c.w.WriteString("\r\n")
-	})
-}
-
-func (memcache) items(c *conn) (int, error) {
-	if err := c.SetDeadline(time.Now().Add(ioTimeout)); err != nil {
-		return 0, err
-	}
-	c.w.WriteString("stats\r\n")
-	if err := c.w.Flush(); err != nil {
-		return 0, err
-	}
-	n, found := 0, false
-	for {
-		s, err := c.line()
-		if err != nil {
-			return 0, err
-		}
-		if s == "END" {
-			if !found {
-				return 0, fmt.Errorf("stats do not tell curr_items")
-			}
-			return n, nil
-		}
-		if v, ok := strings.CutPrefix(s, "STAT curr_items "); ok {
-			if n, err = strconv.Atoi(v); err != nil {
-				return 0, err
-			}
-			found = true
-		}
-	}
 }

@@ -4,13 +4,17 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
-	"net"
+	"net/netip"
 	"os"
 	"runtime"
 	"strconv"
 	"syscall"
 	"time"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/ringcache/ringcache/internal/workload"
 )
 
 const (
@@ -52,17 +56,12 @@ func openGenerator(l load) (*generator, error) {
 }
 
 // dial adds a connection to addr, which is IPv4.
-func (g *generator) dial(addr string) error {
-	to, err := net.ResolveTCPAddr("tcp4", addr)
-	if err != nil {
-		return err
-	}
+func (g *generator) dial(addr netip.AddrPort) error {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return os.NewSyscallError("socket", err)
 	}
-	sa := &syscall.SockaddrInet4{Port: to.Port}
-	copy(sa.Addr[:], to.IP.To4())
+	sa := &syscall.SockaddrInet4{Port: int(addr.Port()), Addr: addr.Addr().As4()}
 	if err = syscall.Connect(fd, sa); err == nil {
 		err = syscall.SetsockoptInt(fd, syscall.IPPROTO_TCP, syscall.TCP_NODELAY, 1)
 	}
@@ -88,33 +87,26 @@ func (g *generator) close() {
 	syscall.Close(g.poll)
 }
 
-// preload stores every key.
-func (g *generator) preload() error {
+// prepare opens the connections and stores every key.
+func (g *generator) prepare(addr string) (err error) {
+	for range g.load.conns {
+		if err := g.dial(netip.MustParseAddrPort(addr)); err != nil {
+			return err
+		}
+	}
 	const batch = 100
 	c := g.conns[0]
-	for k := 0; k < g.load.keys; k += batch {
+	for k := 0; k < g.load.keys && err == nil; k += batch {
 		c.out, c.sent = c.out[:0], 0
 		c.owed = min(batch, g.load.keys-k)
 		for i := range c.owed {
 			g.set(c, k+i)
 		}
-		if err := g.exchange(c); err != nil {
-			return err
+		for err = c.send(); c.owed > 0 && err == nil; {
+			err = g.wait(func(*client) error { return nil })
 		}
 	}
-	return nil
-}
-
-func (g *generator) exchange(c *client) error {
-	if err := c.send(); err != nil {
-		return err
-	}
-	for c.owed > 0 {
-		if err := g.wait(func(*client) error { return nil }); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
 // run keeps every connection busy until the end, and returns how many requests were
@@ -153,7 +145,7 @@ func (g *generator) batch(c *client) error {
 		key := int(r >> 32 * uint64(g.load.keys) >> 32)
 		if int(r&0xffffffff*100>>32) < g.load.reads {
 			c.out = append(c.out, getForm...)
-			number(c.out[:len(c.out)-2], key)
+			workload.PutDigits(c.out[:len(c.out)-2], key)
 		} else {
 			g.set(c, key)
 		}
@@ -163,16 +155,8 @@ func (g *generator) batch(c *client) error {
 
 func (g *generator) set(c *client, key int) {
 	c.out = append(c.out, setForm...)
-	number(c.out[:len(c.out)-2], key)
+	workload.PutDigits(c.out[:len(c.out)-2], key)
 	c.out = append(c.out, g.value...)
-}
-
-// number writes the digits of key to the end of b.
-func number(b []byte, key int) {
-	for i := len(b) - 1; key > 0; i-- {
-		b[i] = byte('0' + key%10)
-		key /= 10
-	}
 }
 
 func (c *client) send() error {
@@ -272,6 +256,27 @@ func (c *client) replies(b []byte) error {
 	}
 	if c.owed < 0 {
 		return fmt.Errorf("%d replies too many", -c.owed)
+	}
+	return nil
+}
+
+// pin moves all threads of this process to one processor; those that start later
+// inherit it.
+func pin(cpu int) error {
+	var mask unix.CPUSet
+	mask.Set(cpu)
+	tasks, err := os.ReadDir("/proc/self/task")
+	if err != nil {
+		return err
+	}
+	for _, t := range tasks {
+		id, err := strconv.Atoi(t.Name())
+		if err != nil {
+			return err
+		}
+		if err := unix.SchedSetaffinity(id, &mask); err != nil && err != unix.ESRCH {
+			return fmt.Errorf("processor %d: %w", cpu, err)
+		}
 	}
 	return nil
 }

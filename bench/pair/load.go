@@ -1,21 +1,22 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/ringcache/ringcache/bench/internal/servers"
+	"github.com/ringcache/ringcache/internal/child"
 )
 
 const (
-	startWait = 10 * time.Second // a server must answer by then
-	stopWait  = 10 * time.Second
+	stopWait = 10 * time.Second
 	// requestWait bounds a batch of requests: a server that stalls fails the run.
 	requestWait = 30 * time.Second
 )
@@ -25,44 +26,23 @@ type load struct{ conns, pipeline, size, keys, reads int }
 
 // side is one of the two servers.
 type side struct {
-	cmd  *exec.Cmd
-	load load
-	gen  *generator
+	server *child.Process
+	gen    *generator
 }
 
 // startSide starts a server on a free port, connects and stores every key.
 func startSide(line string, cpu int, l load) (*side, error) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	gen, err := openGenerator(l)
 	if err != nil {
 		return nil, err
 	}
-	addr := ln.Addr().String()
-	_, port, _ := net.SplitHostPort(addr)
-	ln.Close()
-	args := strings.Fields(strings.ReplaceAll(line, "{port}", port))
-	for i := range args {
-		args[i] = strings.Trim(args[i], "'\"")
-	}
-	s := &side{load: l, cmd: exec.Command("taskset", append([]string{"-c", strconv.Itoa(cpu)}, args...)...)}
-	if err := s.cmd.Start(); err != nil {
+	server, err := servers.Start(servers.Split(fmt.Sprintf("taskset -c %d %s", cpu, line))...)
+	if err != nil {
+		gen.close()
 		return nil, err
 	}
-	if s.gen, err = openGenerator(l); err != nil {
-		s.stop()
-		return nil, err
-	}
-	deadline := time.Now().Add(startWait)
-	for n := 0; n < l.conns; {
-		if err := s.gen.dial(addr); err == nil {
-			n++
-			continue
-		} else if time.Now().After(deadline) {
-			s.stop()
-			return nil, fmt.Errorf("%s does not listen on %s: %w", args[0], addr, err)
-		}
-		<-time.After(20 * time.Millisecond)
-	}
-	if err := s.gen.preload(); err != nil {
+	s := &side{server, gen}
+	if err := gen.prepare(server.Addr); err != nil {
 		s.stop()
 		return nil, err
 	}
@@ -72,14 +52,14 @@ func startSide(line string, cpu int, l load) (*side, error) {
 // block puts load on the server for a time, and returns its CPU-seconds per million
 // requests and the requests per second.
 func (s *side) block(d time.Duration) (cpu, rate float64, err error) {
-	before, err := cpuTime(s.cmd.Process.Pid)
+	before, err := cpuTime(s.server.PID())
 	if err != nil {
 		return 0, 0, err
 	}
 	begin := time.Now()
 	n, err := s.gen.run(begin.Add(d))
 	span := time.Since(begin)
-	after, e := cpuTime(s.cmd.Process.Pid)
+	after, e := cpuTime(s.server.PID())
 	if err = errors.Join(err, e); err != nil {
 		return 0, 0, err
 	}
@@ -88,13 +68,8 @@ func (s *side) block(d time.Duration) (cpu, rate float64, err error) {
 
 // stop ends the server.
 func (s *side) stop() {
-	if s.gen != nil {
-		s.gen.close()
-	}
-	s.cmd.Process.Signal(syscall.SIGTERM)
-	kill := time.AfterFunc(stopWait, func() { s.cmd.Process.Kill() })
-	s.cmd.Wait()
-	kill.Stop()
+	s.gen.close()
+	_ = s.server.Term(context.Background(), stopWait)
 }
 
 // cpuTime is what the threads of a process have run, in system calls too. Threads

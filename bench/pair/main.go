@@ -13,10 +13,8 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
@@ -33,17 +31,11 @@ type options struct {
 	out       report.Output
 }
 
-func main() {
-	if err := run(os.Args[1:], os.Stdout, os.Stderr); err != nil && !errors.Is(err, flag.ErrHelp) {
-		fmt.Fprintln(os.Stderr, "pair:", err)
-		os.Exit(1)
-	}
-}
+func main() { report.Main("pair", run) }
 
 func run(args []string, stdout, stderr io.Writer) error {
 	o := options{out: report.Output{W: stdout}}
-	f := flag.NewFlagSet("pair", flag.ContinueOnError)
-	f.SetOutput(stderr)
+	f := o.out.Flags("pair", stderr)
 	f.StringVar(&o.commands[0], "a", "", "command line of server A; {port} stands for its port")
 	f.StringVar(&o.commands[1], "b", "redis-server --save '' --port {port}", "command line of server B")
 	f.IntVar(&o.load.conns, "conns", 50, "connections")
@@ -55,7 +47,6 @@ func run(args []string, stdout, stderr io.Writer) error {
 	f.IntVar(&o.pairs, "pairs", 10, "pairs of blocks")
 	f.IntVar(&o.serverCPU, "server-cpu", 0, "processor of the servers")
 	f.IntVar(&o.clientCPU, "client-cpu", 1, "processor of the generator")
-	f.StringVar(&o.out.Format, "o", "table", "output: table or json")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
@@ -86,10 +77,10 @@ func (o *options) check() error {
 		return fmt.Errorf("pairs is %d, an interval needs %d", o.pairs, minPairs)
 	case o.block < 100*time.Millisecond:
 		return fmt.Errorf("block is %s, must be at least 100ms", o.block)
-	case o.serverCPU == o.clientCPU:
+	case o.serverCPU == o.clientCPU || min(o.serverCPU, o.clientCPU) < 0:
 		return errors.New("server and generator need a processor each")
 	}
-	return o.out.Check()
+	return nil
 }
 
 // result is what was found.
@@ -136,8 +127,8 @@ func (o *options) measure(progress io.Writer) (*result, error) {
 		fmt.Fprintf(progress, "pair %d of %d: A %.2f, B %.2f, ratio %.3f\n", p+1, o.pairs, cpu[0][p], cpu[1][p], r.Ratios[p])
 	}
 	for i := range 2 {
-		r.CPU[i], _, _ = median(cpu[i])
-		r.Rate[i], _, _ = median(rate[i])
+		r.CPU[i] = report.Median(cpu[i])
+		r.Rate[i] = report.Median(rate[i])
 	}
 	r.Ratio, r.Low, r.High = median(r.Ratios)
 	return &r, nil

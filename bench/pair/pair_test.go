@@ -63,7 +63,7 @@ func TestPair(t *testing.T) {
 			t.Skip(err)
 		}
 	}
-	line := "redis-server --save '' --port {port}"
+	line := "redis-server --save '' --bind 127.0.0.1 --port {port}"
 	o := options{commands: [2]string{line, line}, load: load{conns: 4, pipeline: 8, size: 64, keys: 1000, reads: 80},
 		block: 100 * time.Millisecond, pairs: minPairs, serverCPU: 0, clientCPU: 1}
 	r, err := o.measure(io.Discard)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -97,5 +98,5 @@ func (l load) measure(addr string) ([]time.Duration, error) {
 		case <-time.After(time.Millisecond):
 		}
 	}
-	return []time.Duration{alone[0], median(alone[1:]), time.Since(began), slowest}, err
+	return []time.Duration{alone[0], report.Median(alone[1:]), time.Since(began), slowest}, err
 }

@@ -28,8 +28,8 @@ func newBench() *cobra.Command {
 		Short: "Put a load on a RESP server or cluster and measure latencies",
 		Long: `Put a load of GET and SET on any server that speaks RESP, or on a whole cluster:
 its nodes are found by CLUSTER SLOTS, each request goes to the owner of its slot, and
-MOVED is followed. ADDR is 127.0.0.1:7001 by default; of several the first that
-answers is asked.
+MOVED is followed. ADDR is 127.0.0.1:7001 by default; if you give several, the first
+that answers is used.
 
 With --rate the load is open: requests are due at fixed times, whether or not earlier
 ones were answered, and latency counts from when a request was due. A server that
@@ -38,9 +38,11 @@ stops for 100 ms shows in the latency of every request that was due meanwhile. W
 and says little, the rate is the result.
 
   p50 ... p99.99   at most 1/32 above the true latency; max is exact
-  late             p99 of by how much this program itself sent too late: it needs
-                   processors of its own
-  unanswered       had no reply when the load had ended; their time until then counts
+  reached          replies per second, up to the last reply, as a share of --rate
+  late             how late this program sent its requests (p99); if it is high,
+                   give the program processors of its own
+  unanswered       requests without a reply 2 s after the end; their waiting time
+                   counts as latency
 
 The load ends after --warmup and --duration, or with Ctrl-C, which prints what was
 measured until then.`,
@@ -50,17 +52,17 @@ measured until then.`,
 		Args: cobra.ArbitraryArgs,
 	}
 	flags := cmd.Flags()
-	flags.Float64Var(&f.load.Rate, "rate", 10_000, "requests per second (0: as many as the connections carry)")
+	flags.Float64Var(&f.load.Rate, "rate", 10_000, "requests per second (0: as fast as possible)")
 	flags.IntVar(&f.load.Conns, "conns", 50, "connections, spread over the nodes")
-	flags.IntVar(&f.load.Pipeline, "pipeline", 1, "requests that wait for replies on a connection at most")
-	flags.IntVar(&f.load.Keys, "keys", 100_000, "different keys")
+	flags.IntVar(&f.load.Pipeline, "pipeline", 1, "maximum requests in flight per connection")
+	flags.IntVar(&f.load.Keys, "keys", 100_000, "number of distinct keys")
 	flags.Float64Var(&f.load.Theta, "zipf", 0, "skew of the keys by Zipf's law, 0 to below 1 (0: uniform)")
-	flags.StringVar(&f.size, "size", "64", "bytes of a value, or a range (64-4096)")
+	flags.StringVar(&f.size, "size", "64", "value size in bytes, or a range (64-4096)")
 	flags.Float64Var(&f.reads, "reads", 90, "per cent of GET; the others are SET")
-	flags.DurationVar(&f.load.TTL, "ttl", 0, "time to live of what is stored (0: none)")
+	flags.DurationVar(&f.load.TTL, "ttl", 0, "TTL of stored values (0: none)")
 	flags.BoolVar(&f.load.Preload, "preload", true, "store every key first")
-	flags.DurationVar(&f.load.Warmup, "warmup", time.Second, "time at the start that does not count")
-	flags.DurationVar(&f.load.Duration, "duration", 10*time.Second, "time that counts")
+	flags.DurationVar(&f.load.Warmup, "warmup", time.Second, "how long to run before measuring")
+	flags.DurationVar(&f.load.Duration, "duration", 10*time.Second, "how long to measure")
 	flags.Uint64Var(&f.load.Seed, "seed", 1, "seed of keys and commands")
 	f.access.add(flags)
 	output := addOutput(cmd)
@@ -120,23 +122,25 @@ func (f *benchFlags) run(cmd *cobra.Command) (*workload.LoadReport, error) {
 		kind = fmt.Sprintf("%g requests/s", f.load.Rate)
 	}
 	fmt.Fprintf(stderr, "load on %s: %s, %d connections, pipeline %d\n", strings.Join(f.load.Seeds, ", "), kind, f.load.Conns, f.load.Pipeline)
+	f.load.Progress = phaseProgress(cmd, "")
+	defer newProgress(stderr, "", "").clear()
+	return workload.Load(ctx, f.load)
+}
+
+// phaseProgress shows one bar per phase of a load or a drill.
+func phaseProgress(cmd *cobra.Command, prefix string) func(phase string, done, total int) {
 	var bar *progress
-	phase := ""
-	f.load.Progress = func(name string, done, total int) {
-		if name != phase {
-			noun := "keys"
-			if name == "measuring" {
-				noun = "ms"
+	shown := ""
+	return func(phase string, done, total int) {
+		if phase != shown {
+			unit := "ms"
+			if strings.HasPrefix(phase, "storing") {
+				unit = "keys"
 			}
-			phase, bar = name, newProgress(stderr, name, noun)
+			shown, bar = phase, newProgress(cmd.ErrOrStderr(), prefix+phase, unit)
 		}
-		bar.show(ctx, done, total)
+		bar.show(cmd.Context(), done, total)
 	}
-	report, err := workload.Load(ctx, f.load)
-	if bar != nil {
-		bar.clear()
-	}
-	return report, err
 }
 
 // benchTable prints a report.
@@ -162,8 +166,7 @@ func benchTable(w io.Writer, r *workload.LoadReport) {
 	}
 	fmt.Fprintln(w)
 	if r.Target > 0 {
-		answered := r.All.Rate * (1 - float64(r.Unanswered)/float64(max(r.All.Requests, 1)))
-		fmt.Fprintf(w, "rate\t%.0f asked for\t%.1f%% reached\tlate %s\n", r.Target, 100*answered/r.Target, micros(r.LateP99))
+		fmt.Fprintf(w, "rate\t%.0f asked for\t%.1f%% reached\tlate %s\n", r.Target, 100*r.All.Rate/r.Target, micros(r.LateP99))
 	}
 	if r.Get.Requests > 0 {
 		fmt.Fprintf(w, "hits\t%.2f%%\n", 100*float64(r.Hits)/float64(max(r.Hits+r.Misses, 1)))

@@ -28,7 +28,7 @@ type drillFlags struct {
 // drillReport is the output of `ringcache drill -o json`.
 type drillReport struct {
 	Reports []*drill.Report `json:"reports"`
-	Failed  []string        `json:"failed,omitempty"` // drills that did not come to their end
+	Failed  []string        `json:"failed,omitempty"` // drills that did not finish
 }
 
 func newDrill() *cobra.Command {
@@ -47,7 +47,7 @@ Scenarios:
 Targets: ringcache; modulo and ketama (the client shards over separate nodes);
 redis-cluster (redis-server and redis-cli --cluster).
 
-Exit code 1: an answer was never legal, or a limit that a flag gives was missed.`,
+Exit code 1: an answer was illegal, or one of the limits was missed.`,
 		Example: `  ringcache drill --scenario join --quick
   ringcache drill --scenario kill --nodes 5 --html drill.html
   ringcache drill --scenario join,leave --target ringcache,modulo,ketama,redis-cluster -o json
@@ -80,46 +80,46 @@ func drillScenarios() string {
 
 func (f *drillFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringSliceVar(&f.scenarios, "scenario", []string{"join"}, "scenarios, one after the other; all for all of them")
+	flags.StringSliceVar(&f.scenarios, "scenario", []string{"join"}, "scenarios to run in turn, or all")
 	flags.StringSliceVar(&f.targets, "target", []string{drill.TargetRing}, "what to drill: "+strings.Join(drill.Targets(), ", "))
 	flags.IntVar(&f.o.Nodes, "nodes", 3, fmt.Sprintf("nodes at the start (1 to %d)", drill.MaxNodes))
-	flags.IntVar(&f.o.Replicas, "replicas", 0, "copies of every slot beside the owner's (0 to 2)")
+	flags.IntVar(&f.o.Replicas, "replicas", 0, "replicas of each slot (0 to 2)")
 	flags.BoolVar(&f.o.Lazy, "lazy", false, "keys move only when a request needs them; a join takes two thirds of --duration")
-	flags.StringVar(&f.o.MaxMemory, "max-memory", "256mb", "memory for entries, of each node")
-	flags.StringArrayVar(&f.o.Args, "serve-arg", nil, "further argument of `ringcache serve`, for example --loops=1; repeatable")
-	flags.IntVar(&f.o.Keys, "keys", 0, "different keys (100,000)")
+	flags.StringVar(&f.o.MaxMemory, "max-memory", "256mb", "memory limit of each node")
+	flags.StringArrayVar(&f.o.Args, "serve-arg", nil, "extra argument for ringcache serve, for example --loops=1; repeatable")
+	flags.IntVar(&f.o.Keys, "keys", 0, "number of distinct keys (100,000)")
 	flags.Float64Var(&f.o.Theta, "zipf", 0.99, "skew of the keys by Zipf's law, above 0 to below 1")
 	flags.Float64Var(&f.o.Rate, "rate", 0, "requests per second on each of the two clusters (4,000)")
 	flags.Float64Var(&f.o.Reads, "reads", 0.95, "share of reads")
-	flags.IntVar(&f.o.Value, "value", 100, "bytes of a value")
-	flags.DurationVar(&f.o.TTL, "ttl", 5*time.Minute, "time to live of the values, shortened by up to half from key to key")
+	flags.IntVar(&f.o.Value, "value", 100, "value size in bytes")
+	flags.DurationVar(&f.o.TTL, "ttl", 5*time.Minute, "TTL of the values; each key gets between half and all of it")
 	flags.DurationVar(&f.o.Timeout, "timeout", 50*time.Millisecond, "total deadline of one call")
 	flags.IntVar(&f.o.Clients, "clients", 2, "clients of each cluster")
-	flags.DurationVar(&f.o.Duration, "duration", 0, "load from the first fault on (1m)")
-	flags.DurationVar(&f.o.Before, "before", 0, "load before the first fault (two bins)")
+	flags.DurationVar(&f.o.Duration, "duration", 0, "how long to run after the first fault (1m)")
+	flags.DurationVar(&f.o.Before, "before", 0, "how long to run before the first fault (two bins)")
 	flags.IntVar(&f.o.Faults, "faults", 0, "number of faults (depends on the scenario)")
-	flags.IntVar(&f.o.BinRequests, "bin", 0, "requests of a bin (50,000)")
+	flags.IntVar(&f.o.BinRequests, "bin", 0, "requests per bin (50,000)")
 	flags.BoolVar(&f.o.Quick, "quick", false, "smaller defaults: 10,000 keys, 1,000 requests/s, bins of 2,000, 12 s")
 	flags.DurationVar(&f.o.Away, "away", 0, "how long a node is cut off, frozen or late; in mixed-away, at most (45s)")
 	flags.StringVar(&f.o.From, "from", "", "executable that the scenario upgrade begins with")
 	flags.IntVar(&f.o.Kept, "kept", 0, "further keys that nobody changes, counted after the load (scenarios of absence: as --keys)")
 	flags.IntVar(&f.o.Audit, "audit", 0, "further checked reads per second, pipelined and outside the figures")
-	flags.IntVar(&f.o.Busy, "busy", 0, "processes that keep a processor busy each during the load")
+	flags.IntVar(&f.o.Busy, "busy", 0, "number of processes that burn CPU during the load")
 	flags.IntVar(&f.o.Nice, "nice", 0, "run the nodes with this niceness, so that --busy slows them before the callers")
 	flags.BoolVar(&f.o.NoControl, "no-control", false, "run no control cluster, and compare nothing with it")
 	flags.Uint64Var(&f.o.Seed, "seed", 1, "seed of keys, commands and faults")
 	flags.StringVar(&f.html, "html", "", "write a page with charts to this file")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "print events as they happen")
 	flags.Float64Var(&f.limits.HitDrop, "max-drop", 0, "limit: points of hit ratio below the control, worst bin (0: none)")
-	flags.Float64Var(&f.limits.OriginPeak, "max-origin", 0, "limit: origin load over the control's, worst bin (0: none)")
-	flags.Float64Var(&f.limits.P99Ratio, "max-p99", 0, "limit: p99 over the control's, worst bin (0: none)")
+	flags.Float64Var(&f.limits.OriginPeak, "max-origin", 0, "limit: origin load as a multiple of the control's, worst bin (0: none)")
+	flags.Float64Var(&f.limits.P99Ratio, "max-p99", 0, "limit: p99 as a multiple of the control's, worst bin (0: none)")
 	flags.DurationVar(&f.limits.SlotP99, "max-slot", 0, "limit: first success of a slot after a fault, p99 (0: none)")
-	flags.DurationVar(&f.limits.Out, "max-out", 0, "limit: until a node that is cut off is out (0: none)")
-	flags.DurationVar(&f.limits.Heal, "max-heal", 0, "limit: until all agree after the network is back (0: none)")
+	flags.DurationVar(&f.limits.Out, "max-out", 0, "limit: time to remove a node that is cut off (0: none)")
+	flags.DurationVar(&f.limits.Heal, "max-heal", 0, "limit: time until all nodes agree after the network is back (0: none)")
 	flags.Float64Var(&f.limits.Kept, "min-kept", 0, "limit: per cent of the kept keys that are found again (0: none)")
 	flags.Float64Var(&f.limits.KeptMajority, "min-kept-majority", 0, "limit: the same without the keys of the node that was away (0: none)")
 	flags.Float64Var(&f.limits.HealDrop, "max-heal-drop", 0, "limit: points of hit ratio below the control, 10 to 20 s after a split (0: none)")
-	flags.Float64Var(&f.limits.HealOrigin, "max-heal-origin", 0, "limit: origin load over the control's, 10 to 20 s after a split (0: none)")
+	flags.Float64Var(&f.limits.HealOrigin, "max-heal-origin", 0, "limit: origin load as a multiple of the control's, 10 to 20 s after a split (0: none)")
 	flags.DurationVar(&f.limits.Median, "max-median", 0, "limit: median of reads, worst second (0: none)")
 	flags.BoolVar(&f.limits.NoOverdue, "no-overdue", false, "limit: no call beyond its deadline")
 }
@@ -128,7 +128,7 @@ func (f *drillFlags) add(cmd *cobra.Command) {
 func (f *drillFlags) run(cmd *cobra.Command) (*drillReport, error) {
 	binary, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("finding the own executable: %w", err)
+		return nil, fmt.Errorf("finding this executable: %w", err)
 	}
 	f.o.Binary = binary
 	if f.o.From != "" {
@@ -179,25 +179,12 @@ func (f *drillFlags) run(cmd *cobra.Command) (*drillReport, error) {
 
 func (f *drillFlags) one(cmd *cobra.Command, o drill.Options) (*drill.Report, error) {
 	stderr := cmd.ErrOrStderr()
-	var bar *progress
-	phase := ""
-	o.Progress = func(name string, done, total int) {
-		if name != phase {
-			noun := "ms"
-			if strings.HasSuffix(name, "keys") {
-				noun = "keys"
-			}
-			phase, bar = name, newProgress(stderr, o.Target+": "+name, noun)
-		}
-		bar.show(cmd.Context(), done, total)
-	}
+	o.Progress = phaseProgress(cmd, o.Target+": ")
+	defer newProgress(stderr, "", "").clear()
 	if f.verbose {
 		o.Note = func(text string) { fmt.Fprintf(stderr, "\r%s %s: %s\n", o.Scenario, o.Target, text) }
 	}
 	r, err := drill.Run(cmd.Context(), o)
-	if bar != nil {
-		bar.clear()
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -20,11 +20,9 @@ import (
 
 // replayFlags are the flags of `ringcache replay`.
 type replayFlags struct {
+	o                       workload.ReplayOptions
 	trace, format, capacity string
-	nodes, workers, value   int
-	requests                int64
-	bin                     int64
-	joinAt, killAt, rate    float64
+	nodes                   int
 	seeds                   []string
 	password                string
 	timeout                 time.Duration
@@ -62,7 +60,7 @@ by hash modulo N.
   first, worst hit ratio of the first and of the worst bin of a phase
   origin      loads from the origin
   p50, p99    latency of the reads as the SDK's caller sees it
-  load        reads of the busiest node over the ideal share
+  load        reads of the busiest node divided by its ideal share
 
 Formats: arc (text "start count ignored number"), int64be, int32be, ids (a number
 per line), oracle (libCacheSim oracleGeneral); .gz and .xz are decompressed.`,
@@ -76,18 +74,18 @@ per line), oracle (libCacheSim oracleGeneral); .gz and .xz are decompressed.`,
 	flags.StringVar(&f.trace, "trace", "", "trace file (required)")
 	flags.StringVar(&f.format, "format", "auto", "trace format: auto or one of "+strings.Join(workload.Formats(), ", "))
 	flags.IntVar(&f.nodes, "nodes", 3, "nodes at the start")
-	flags.StringVar(&f.capacity, "capacity", "", "what all nodes at the start hold together: a number of items, or bytes with a unit (64mb)")
-	flags.Float64Var(&f.joinAt, "join-at", 0, "fraction of the trace at which a node joins (0: never)")
-	flags.Float64Var(&f.killAt, "kill-at", 0, "fraction of the trace at which a node is killed (0: never)")
+	flags.StringVar(&f.capacity, "capacity", "", "total capacity of the initial nodes: a number of items, or bytes with a unit (64mb)")
+	flags.Float64Var(&f.o.JoinAt, "join-at", 0, "fraction of the trace at which a node joins (0: never)")
+	flags.Float64Var(&f.o.KillAt, "kill-at", 0, "fraction of the trace at which a node is killed (0: never)")
 	flags.StringSliceVar(&f.seeds, "seeds", nil, "use this running cluster instead of starting nodes")
 	flags.StringVar(&f.password, "password", "", "password of that cluster")
-	flags.Int64Var(&f.requests, "requests", 0, "replay only so many requests (0: all)")
-	flags.Int64Var(&f.bin, "bin", 1000, "requests per bin of FIRST and WORST")
-	flags.IntVar(&f.workers, "workers", 8, "concurrent callers; requests of one key keep their order")
-	flags.IntVar(&f.value, "value-size", 64, "bytes of a value where the trace gives no size")
-	flags.Float64Var(&f.rate, "rate", 0, "requests per second (0: as fast as the cache answers)")
+	flags.Int64Var(&f.o.Requests, "requests", 0, "replay only this many requests (0: all)")
+	flags.Int64Var(&f.o.Bin, "bin", 1000, "requests per bin of FIRST and WORST")
+	flags.IntVar(&f.o.Workers, "workers", 8, "concurrent callers; requests of one key keep their order")
+	flags.IntVar(&f.o.ValueSize, "value-size", 64, "value size in bytes if the trace has no sizes")
+	flags.Float64Var(&f.o.Rate, "rate", 0, "requests per second (0: as fast as the cache answers)")
 	flags.DurationVar(&f.timeout, "timeout", 250*time.Millisecond, "total deadline of one call")
-	flags.BoolVar(&f.modulo, "modulo", true, "run the same trace with hash modulo N beside it")
+	flags.BoolVar(&f.modulo, "modulo", true, "also run the trace with hash modulo N routing")
 	output := addOutput(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := f.validate(); err != nil {
@@ -103,47 +101,29 @@ per line), oracle (libCacheSim oracleGeneral); .gz and .xz are decompressed.`,
 }
 
 func (f *replayFlags) validate() error {
-	var faults []error
-	bad := func(format string, a ...any) { faults = append(faults, fmt.Errorf(format, a...)) }
-	if f.trace == "" {
-		bad("--trace is missing: give the file of a trace")
-	}
-	if len(f.seeds) > 0 {
-		if f.joinAt > 0 || f.killAt > 0 || f.capacity != "" {
-			bad("--join-at, --kill-at and --capacity need nodes that the replay starts itself; leave out --seeds")
-		}
-	} else if f.capacity == "" {
-		bad("--capacity is missing: give a number of items (4000) or bytes with a unit (64mb)")
-	}
-	if f.nodes < 1 || f.nodes > 50 {
-		bad("--nodes %d: must be 1 to 50", f.nodes)
-	}
-	if f.killAt > 0 && f.nodes < 2 {
-		bad("--kill-at needs at least 2 nodes")
-	}
-	if f.workers < 1 || f.workers > 1024 {
-		bad("--workers %d: must be 1 to 1024", f.workers)
-	}
-	if f.value < 8 || f.value > 256<<10 {
-		bad("--value-size %d: must be 8 to %d bytes", f.value, 256<<10)
-	}
-	if f.bin < 1 {
-		bad("--bin %d: must be at least 1", f.bin)
-	}
-	if f.requests < 0 || f.rate < 0 || f.timeout <= 0 {
-		bad("--requests and --rate must not be negative, --timeout must be positive")
-	}
-	return errors.Join(faults...)
+	var bad workload.Faults
+	bad.If(f.trace == "", "--trace is missing: give the file of a trace")
+	bad.If(len(f.seeds) > 0 && (f.o.JoinAt > 0 || f.o.KillAt > 0 || f.capacity != ""),
+		"--join-at, --kill-at and --capacity need nodes that the replay starts itself; leave out --seeds")
+	bad.If(len(f.seeds) == 0 && f.capacity == "", "--capacity is missing: give a number of items (4000) or bytes with a unit (64mb)")
+	bad.If(f.nodes < 1 || f.nodes > 50, "--nodes %d: must be 1 to 50", f.nodes)
+	bad.If(f.o.KillAt > 0 && f.nodes < 2, "--kill-at needs at least 2 nodes")
+	bad.If(f.o.Workers < 1 || f.o.Workers > 1024, "--workers %d: must be 1 to 1024", f.o.Workers)
+	bad.If(f.o.ValueSize < 8 || f.o.ValueSize > workload.MaxReplayValue, "--value-size %d: must be 8 to %d bytes", f.o.ValueSize, workload.MaxReplayValue)
+	bad.If(f.o.Bin < 1, "--bin %d: must be at least 1", f.o.Bin)
+	bad.If(f.o.Requests < 0 || f.o.Rate < 0 || f.timeout <= 0, "--requests and --rate must not be negative, --timeout must be positive")
+	return errors.Join(bad...)
 }
 
 func (f *replayFlags) run(cmd *cobra.Command) (*replayReport, error) {
 	ctx := cmd.Context()
-	requests, objects, _, err := workload.CountTrace(f.trace, f.format)
+	f.o.Trace = workload.OpenTrace(f.trace, f.format)
+	requests, objects, err := workload.CountTrace(f.o.Trace)
 	if err != nil {
 		return nil, usage(err)
 	}
-	if f.requests > 0 {
-		requests = min(requests, f.requests)
+	if f.o.Requests > 0 {
+		requests = min(requests, f.o.Requests)
 	}
 	report := &replayReport{Trace: filepath.Base(f.trace), Requests: requests, Objects: objects}
 	if len(f.seeds) > 0 {
@@ -159,27 +139,32 @@ func (f *replayFlags) run(cmd *cobra.Command) (*replayReport, error) {
 		return nil, err
 	}
 	report.Nodes, report.Capacity = f.nodes, f.capacity
-	if err := f.overRing(cmd, report, o); err != nil {
-		return nil, err
+	if err := f.overProcesses(cmd, report, "ring-cache", o); err != nil || !f.modulo {
+		return report, err
 	}
-	if f.modulo {
-		if err := f.overModulo(cmd, report, o); err != nil {
-			return nil, err
-		}
+	o.Modulo = true
+	return report, f.overProcesses(cmd, report, "hash % N", o)
+}
+
+func (f *replayFlags) overProcesses(cmd *cobra.Command, report *replayReport, routing string, o workload.ProcessOptions) error {
+	fleet, err := workload.StartProcesses(cmd.Context(), o)
+	if err != nil {
+		return err
 	}
-	return report, nil
+	defer fleet.Close()
+	return f.replay(cmd, report, routing, fleet, fleet)
 }
 
 // processes turns the capacity into the arguments of the nodes.
 func (f *replayFlags) processes(ctx context.Context) (workload.ProcessOptions, error) {
 	binary, err := os.Executable()
 	if err != nil {
-		return workload.ProcessOptions{}, fmt.Errorf("finding the own executable: %w", err)
+		return workload.ProcessOptions{}, fmt.Errorf("finding this executable: %w", err)
 	}
 	o := workload.ProcessOptions{Binary: binary, Nodes: f.nodes, Timeout: f.timeout}
 	var total int64
 	if items, err := strconv.ParseInt(f.capacity, 10, 64); err == nil {
-		each, err := workload.ItemBytes(ctx, o, f.value)
+		each, err := workload.ItemBytes(ctx, o, f.o.ValueSize)
 		if err != nil {
 			return o, err
 		}
@@ -197,35 +182,14 @@ func (f *replayFlags) processes(ctx context.Context) (workload.ProcessOptions, e
 	return o, nil
 }
 
-func (f *replayFlags) overRing(cmd *cobra.Command, report *replayReport, o workload.ProcessOptions) error {
-	fleet, err := workload.StartRing(cmd.Context(), o)
-	if err != nil {
-		return err
-	}
-	defer fleet.Close()
-	return f.replay(cmd, report, "ring-cache", fleet, fleet)
-}
-
-func (f *replayFlags) overModulo(cmd *cobra.Command, report *replayReport, o workload.ProcessOptions) error {
-	fleet, err := workload.StartModulo(cmd.Context(), o)
-	if err != nil {
-		return err
-	}
-	defer fleet.Close()
-	return f.replay(cmd, report, "hash % N", fleet, fleet)
-}
-
 func (f *replayFlags) replay(cmd *cobra.Command, report *replayReport, routing string, cache workload.Cache, fleet workload.Fleet) error {
 	bar := newProgress(cmd.ErrOrStderr(), "replaying over "+routing, "requests")
-	phases, err := workload.Replay(cmd.Context(), workload.ReplayOptions{
-		Open:     func() (workload.Source, error) { return workload.OpenTrace(f.trace, f.format) },
-		Requests: report.Requests, Cache: cache, Fleet: fleet, JoinAt: f.joinAt, KillAt: f.killAt,
-		Workers: f.workers, ValueSize: f.value, Rate: f.rate, Bin: f.bin,
-		Progress: func(done, total int64, phase string, hits float64) {
-			bar.noun = fmt.Sprintf("requests, %s, hit ratio %.1f%%", phase, 100*hits)
-			bar.show(cmd.Context(), int(done), int(total))
-		},
-	})
+	f.o.Requests, f.o.Cache, f.o.Fleet = report.Requests, cache, fleet
+	f.o.Progress = func(done, total int64, phase string, hits float64) {
+		bar.noun = fmt.Sprintf("requests, %s, hit ratio %.1f%%", phase, 100*hits)
+		bar.show(cmd.Context(), int(done), int(total))
+	}
+	phases, err := workload.Replay(cmd.Context(), f.o)
 	bar.clear()
 	if err != nil {
 		return fmt.Errorf("over %s: %w", routing, err)

@@ -100,7 +100,9 @@ func TestGroup(t *testing.T) {
 	if text := list[0].log.String(); strings.Contains(text, "RINGCACHE_") {
 		t.Errorf("environment: %s", text)
 	}
-	list[2].Signal(syscall.SIGSTOP)
+	if _, err := list[2].Freeze(); err != nil {
+		t.Error(err)
+	}
 	list[2].Kill() // frozen
 	if err := list[1].Term(t.Context(), time.Minute); err != nil {
 		t.Error(err)

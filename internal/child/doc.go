@@ -1,8 +1,6 @@
-// Package child owns the processes that a program starts for a time, as a drill and a
-// replay do: starting one and waiting until its port answers, signals, what it has
-// printed, and that none is left when the program ends, in whatever way. It never
-// starts a process again, and does not know what they are for.
+// Package child owns the temporary processes of drills, replays and benchmarks. It starts
+// them, waits for their ports, signals them, keeps their output and makes sure that none
+// outlives the program. It never restarts a process and does not know what it is for.
 //
-// A Group is safe for concurrent use, and so is a Process. Each process has one
-// goroutine, which waits for its end and ends with it.
+// Group and Process are safe for concurrent use. One goroutine per process waits for its exit.
 package child

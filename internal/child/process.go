@@ -2,6 +2,7 @@ package child
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -15,7 +16,7 @@ import (
 
 const (
 	maxLog     = 16 << 10 // bytes of a process's output that are kept
-	startLimit = 15 * time.Second
+	startLimit = time.Minute
 )
 
 // Spec says what to start.
@@ -23,12 +24,14 @@ type Spec struct {
 	Binary string
 	Args   []string
 	Addr   string // the process is ready when this TCP port answers
-	Dir    string // its working directory; "": the own one
+	Dir    string // its working directory; "" keeps the current one
 	// Started, if not nil, is called as soon as there is a process; an error of it
 	// ends the process.
 	Started func(pid int) error
 	// Count is a text: Counted tells how many lines of the output have it.
 	Count string
+	// KeepEnv passes the RINGCACHE_ variables on, which would configure a node.
+	KeepEnv bool
 }
 
 // Process is a process of a Group.
@@ -47,12 +50,14 @@ type Group struct {
 	closed bool
 }
 
-// Start runs a server and returns when its port answers, within 15 s. The process gets
-// the own environment without what would configure a node. Errors have the end of what
-// the process has printed.
+// Start runs a server and waits up to a minute for its port to answer. If the process
+// exits instead, the error includes the end of its output.
 func (g *Group) Start(ctx context.Context, s Spec) (*Process, error) {
 	p := &Process{Addr: s.Addr, group: g, cmd: exec.Command(s.Binary, s.Args...), log: tail{count: s.Count}, done: make(chan struct{})}
-	p.cmd.Dir, p.cmd.Env = s.Dir, environment()
+	p.cmd.Dir = s.Dir
+	if !s.KeepEnv {
+		p.cmd.Env = environment()
+	}
 	p.cmd.Stdout, p.cmd.Stderr = &p.log, &p.log
 	p.cmd.SysProcAttr = dieWithParent()
 	if err := g.run(p); err != nil {
@@ -118,44 +123,43 @@ func (g *Group) List() []*Process {
 func (g *Group) Close() {
 	g.mu.Lock()
 	g.closed = true
-	list := slices.Clone(g.list)
 	g.mu.Unlock()
-	for _, p := range list {
+	for _, p := range g.List() {
 		p.Kill()
 	}
-}
-
-func (g *Group) forget(p *Process) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.list = slices.DeleteFunc(g.list, func(o *Process) bool { return o == p })
 }
 
 // Kill ends the process with SIGKILL, frozen or not, and waits for it.
 func (p *Process) Kill() {
 	_ = p.cmd.Process.Kill()
 	<-p.done
-	p.group.forget(p)
+	p.group.mu.Lock()
+	defer p.group.mu.Unlock()
+	p.group.list = slices.DeleteFunc(p.group.list, func(o *Process) bool { return o == p })
 }
 
-// Term ends the process with SIGTERM; if it has not ended after limit, or when ctx ends,
-// with SIGKILL, and says so.
+// Term stops the process with SIGTERM. If it still runs after limit, or when ctx ends,
+// Term kills it and returns an error.
 func (p *Process) Term(ctx context.Context, limit time.Duration) error {
-	p.Signal(syscall.SIGTERM)
-	t := time.NewTimer(limit)
-	defer t.Stop()
+	defer p.Kill()
+	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
+		return fmt.Errorf("sending SIGTERM to node %s: %w", p.Addr, err)
+	}
 	select {
 	case <-p.done:
-		p.group.forget(p)
 		return nil
 	case <-ctx.Done():
-		p.Kill()
 		return ctx.Err()
-	case <-t.C:
-		p.Kill()
-		return fmt.Errorf("node %s had not ended %v after SIGTERM: %s", p.Addr, limit, p.log.String())
+	case <-time.After(limit):
+		return fmt.Errorf("node %s had not ended %v after SIGTERM: %s", p.Addr, limit, p.Log())
 	}
 }
+
+// PID returns the process ID.
+func (p *Process) PID() int { return p.cmd.Process.Pid }
+
+// Log returns the end of what the process has printed.
+func (p *Process) Log() string { return p.log.String() }
 
 // Signal sends a signal and waits for nothing.
 func (p *Process) Signal(sig syscall.Signal) { _ = p.cmd.Process.Signal(sig) }
@@ -175,7 +179,7 @@ func Output(ctx context.Context, binary string, args ...string) ([]byte, error) 
 	return cmd.CombinedOutput()
 }
 
-// environment is the own one without what would configure a node.
+// environment is that of this process without the variables that configure a node.
 func environment() []string {
 	return slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "RINGCACHE_") })
 }

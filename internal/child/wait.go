@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"strconv"
+	"sync"
 	"time"
 )
 
@@ -64,13 +65,33 @@ func Pause(ctx context.Context, d time.Duration) error {
 	if d <= 0 {
 		return ctx.Err()
 	}
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(d):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+}
+
+// Every calls do once per period until ctx ends. It does not catch up after a slow call.
+func Every(ctx context.Context, period time.Duration, do func()) {
+	for tick := time.Tick(period); ; do() {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+		}
+	}
+}
+
+// Watch runs Every in the background. stop ends it and waits for the last call.
+func Watch(ctx context.Context, period time.Duration, do func()) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { Every(ctx, period, do) })
+	return func() {
+		cancel()
+		wg.Wait()
 	}
 }
 

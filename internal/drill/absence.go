@@ -14,96 +14,59 @@ import (
 // same time again is then compared with the control.
 const recoveryTime = 10 * time.Second
 
-// absence is a fault that keeps one node away from the others for d.
-type absence func(r *run, ctx context.Context, d time.Duration) error
-
-// repeated makes a script of Options.Faults absences that last Options.Away.
-func repeated(fault absence) func(*run, context.Context) error {
-	return func(r *run, ctx context.Context) error {
-		return r.each(ctx, func(ctx context.Context) error { return fault(r, ctx, r.o.Away) })
+// markAbsent notes the slots of a node that will be away.
+func (r *run) markAbsent(n *node) {
+	for slot, addr := range r.owners {
+		r.absent[slot] = r.absent[slot] || addr == n.addr
 	}
-}
-
-// ring is the system with the faults, in scenarios that run on no other target.
-func (r *run) ring() *ringSystem { return r.main.sys.(*ringSystem) }
-
-// pickAbsent chooses the node that will be away and notes its slots.
-func (r *run) pickAbsent(ctx context.Context) (*node, error) {
-	n, err := r.pick(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, o := range r.owners {
-		for slot := o.first; slot <= o.last && o.owner == n.addr; slot++ {
-			r.absent[slot] = true
-		}
-	}
-	return n, nil
 }
 
 // rejoined waits until the nodes agree after an absence. It looks twice: when a node
 // returns just as it is given up, they still agree at first.
-func (r *run) rejoined(ctx context.Context, what string) error {
-	if err := r.settle(ctx, what, time.Now()); err != nil {
+func (r *run) rejoined(ctx context.Context, what string, begun time.Time) error {
+	if err := r.settle(ctx, what, begun); err != nil {
 		return err
 	}
 	if err := child.Pause(ctx, calmAfter); err != nil {
 		return err
 	}
-	return child.PollEach(ctx, askEvery, settleLimit, r.main.sys.settled)
+	return await(ctx, r.main.sys.settled)
 }
 
 // freeze stops a process. That is neither a split nor a crash and excuses no old value.
-func (r *run) freeze(ctx context.Context, d time.Duration) error {
-	n, err := r.pickAbsent(ctx)
-	if err != nil {
-		return err
-	}
-	if err := r.suspend(ctx, n, d); err != nil {
+func (r *run) freeze(ctx context.Context, n *node) error {
+	r.markAbsent(n)
+	if err := r.suspend(ctx, n, r.away); err != nil {
 		return err
 	}
 	r.event("%s runs again", n.addr)
-	return r.rejoined(ctx, "freeze")
+	return r.rejoined(ctx, "freeze", time.Now())
 }
 
 // cutOff separates a node from the other nodes and from all clients.
-func (r *run) cutOff(ctx context.Context, d time.Duration) error {
-	return r.separate(ctx, d, "alone", r.ring().net.isolate)
+func (r *run) cutOff(ctx context.Context, n *node) error {
+	return r.separate(ctx, n, "alone", r.ring().net.isolate)
 }
 
 // split separates a node and every second client from the other nodes and clients.
-func (r *run) split(ctx context.Context, d time.Duration) error {
-	return r.separate(ctx, d, "with half of the clients", r.ring().net.split)
+func (r *run) split(ctx context.Context, n *node) error {
+	return r.separate(ctx, n, "with half of the clients", r.ring().net.split)
 }
 
 // separate cuts the network around one node. Old values are excused until the nodes
 // agree again, and no longer.
-func (r *run) separate(ctx context.Context, d time.Duration, how string, cut func(node int)) error {
-	n, err := r.pickAbsent(ctx)
-	if err != nil {
-		return err
-	}
-	r.fault("%s is cut off for %v, %s", n.addr, d.Round(time.Millisecond), how)
+func (r *run) separate(ctx context.Context, n *node, how string, cut func(node int)) error {
+	r.markAbsent(n)
+	r.fault("%s is cut off for %v, %s", n.addr, r.away.Round(time.Millisecond), how)
 	end := r.main.check.Split(r.main.now())
 	defer func() { end(r.main.now()) }()
 	cut(n.front.index)
-	return r.healAfter(ctx, d)
-}
-
-func (r *run) healAfter(ctx context.Context, d time.Duration) error {
-	err := child.Pause(ctx, d)
-	r.ring().net.heal()
-	if err != nil {
-		return err
-	}
-	r.healed = time.Since(r.main.zero)
-	r.event("the network is back")
-	return r.rejoined(ctx, "heal")
+	return r.healAfter(ctx, r.away, r.rejoined)
 }
 
 // splitAndRecover is a split, followed by the time in which its recovery is measured.
-func (r *run) splitAndRecover(ctx context.Context, d time.Duration) error {
-	if err := r.split(ctx, d); err != nil || r.o.NoControl {
+func (r *run) splitAndRecover(ctx context.Context, n *node) error {
+	if err := r.split(ctx, n); err != nil || r.o.NoControl {
 		return err
 	}
 	r.recoveries = append(r.recoveries, r.healed)
@@ -112,43 +75,43 @@ func (r *run) splitAndRecover(ctx context.Context, d time.Duration) error {
 
 // lateNetwork starts a node that reaches nobody at first. Its seeds name all nodes,
 // itself included, as a list that the whole cluster shares does.
-func (r *run) lateNetwork(ctx context.Context, d time.Duration) error {
+func (r *run) lateNetwork(ctx context.Context) error {
 	sys := r.ring()
-	dir, at, err := sys.newNode()
+	at, err := sys.place(sys.host)
 	if err != nil {
 		return err
 	}
-	r.fault("%s starts %v before its network", at.addr, d.Round(time.Millisecond))
+	r.fault("%s starts %v before its network", at.addr, r.away.Round(time.Millisecond))
 	sys.net.isolate(at.front.index)
-	if _, err := sys.launch(ctx, dir, at, append(sys.addrs(), at.addr)); err != nil {
+	if _, err := sys.launch(ctx, at, append(sys.addrs(), at.addr)); err != nil {
 		return err
 	}
-	return r.healAfter(ctx, d)
+	return r.healAfter(ctx, r.away, r.rejoined)
 }
 
 // lateDiscovery starts a node whose discovery lists only the node itself at first.
-func (r *run) lateDiscovery(ctx context.Context, d time.Duration) error {
+func (r *run) lateDiscovery(ctx context.Context) error {
 	sys := r.ring()
-	dir, at, err := sys.newNode()
+	at, err := sys.place(sys.host)
 	if err != nil {
 		return err
 	}
-	r.fault("%s starts %v before its discovery lists the others", at.addr, d.Round(time.Millisecond))
-	file := filepath.Join(dir, "seeds.txt")
+	r.fault("%s starts %v before its discovery lists the others", at.addr, r.away.Round(time.Millisecond))
+	file := filepath.Join(at.dir, "seeds.txt")
 	if err := writeSeeds(file, at.addr); err != nil {
 		return err
 	}
-	if _, err := sys.launch(ctx, dir, at, nil, "--discovery", "file:"+file); err != nil {
+	if _, err := sys.launch(ctx, at, nil, "--discovery", "file:"+file); err != nil {
 		return err
 	}
-	if err := child.Pause(ctx, d); err != nil {
+	if err := child.Pause(ctx, r.away); err != nil {
 		return err
 	}
 	if err := writeSeeds(file, sys.addrs()...); err != nil {
 		return err
 	}
 	r.event("discovery lists all nodes")
-	return r.rejoined(ctx, "discovery")
+	return r.rejoined(ctx, "discovery", time.Now())
 }
 
 // writeSeeds replaces the file in one step, so that no node reads half an address.
@@ -171,29 +134,27 @@ func (r *run) upgrades(ctx context.Context) error {
 	return r.rolls(ctx)
 }
 
-// mixesAbsences draws absences of all kinds. The oldest node restarts without seeds:
+// mixAbsence draws an absence of any kind. The oldest node restarts without seeds:
 // it is a seed of all the others, which therefore find it again.
-func (r *run) mixesAbsences(ctx context.Context) error {
-	return r.each(ctx, func(ctx context.Context) error {
-		nodes := r.ring().nodes()
-		r.ring().seedless = nodes[0].addr
-		d := 1 + time.Duration(r.rnd.Int64N(int64(r.o.Away)))
-		switch kind := r.rnd.IntN(10); {
-		case kind < 2:
-			return r.split(ctx, d)
-		case kind < 3:
-			return r.cutOff(ctx, d)
-		case kind < 5:
-			return r.freeze(ctx, d)
-		case kind < 7:
-			return r.roll(ctx, nodes[r.rnd.IntN(len(nodes))])
-		case kind < 8:
-			return r.replace(ctx)
-		case len(nodes) > r.o.Nodes:
-			return r.leave(ctx)
-		case kind < 9:
-			return r.lateNetwork(ctx, d)
-		}
-		return r.lateDiscovery(ctx, d)
-	})
+func (r *run) mixAbsence(ctx context.Context) error {
+	nodes := r.nodes()
+	r.ring().seedless = nodes[0].addr
+	r.away = 1 + time.Duration(r.rnd.Int64N(int64(r.o.Away)))
+	switch kind := r.rnd.IntN(10); {
+	case kind < 2:
+		return r.hit(ctx, (*run).split)
+	case kind < 3:
+		return r.hit(ctx, (*run).cutOff)
+	case kind < 5:
+		return r.hit(ctx, (*run).freeze)
+	case kind < 7:
+		return r.roll(ctx, nodes[r.rnd.IntN(len(nodes))])
+	case kind < 8:
+		return r.hit(ctx, (*run).replace)
+	case len(nodes) > r.o.Nodes:
+		return r.hit(ctx, (*run).leave)
+	case kind < 9:
+		return r.lateNetwork(ctx)
+	}
+	return r.lateDiscovery(ctx)
 }

@@ -9,11 +9,13 @@ import (
 )
 
 func TestShortSplitKeepsAllKeys(t *testing.T) {
+	t.Parallel()
 	if err := checkHost("127.1.0.1"); err != nil {
 		t.Skip(err)
 	}
 	o := short(t, "split")
 	o.NoControl, o.Away, o.Audit, o.Duration, o.BinRequests = true, time.Second, 4000, time.Second, 100
+	o.Timeout = shortTimeout
 	r, err := Run(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -56,7 +58,9 @@ func TestLostLocksAreSeen(t *testing.T) {
 		}
 	}
 	ctx, o := t.Context(), short(t, "locks")
-	sys, err := newRing(&o, false)
+	f, err := newFleet(&o)
+	must(err)
+	sys, err := newRing(f)
 	must(err)
 	defer sys.close()
 	must(sys.start(ctx, 1))

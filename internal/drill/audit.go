@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/client"
+	"github.com/ringcache/ringcache/internal/child"
 	"github.com/ringcache/ringcache/internal/register"
 	"github.com/ringcache/ringcache/internal/ring"
 )
@@ -63,7 +64,7 @@ func (o *Options) batch() int { return min(batchKeys, batchBytes/o.Value) }
 // that can wait. A batch that fails is repeated.
 func (r *run) inBatches(ctx context.Context, from, to int, do func(c *client.Client, from, to int) error) error {
 	var c *client.Client
-	err := patiently(ctx, func() (err error) {
+	err := retry(ctx, func() (err error) {
 		c, err = client.Open(ctx, client.Options{Seeds: r.ring().addrs(), Timeout: batchTimeout, OwnersOnly: true})
 		return err
 	})
@@ -72,7 +73,7 @@ func (r *run) inBatches(ctx context.Context, from, to int, do func(c *client.Cli
 	}
 	defer c.Close()
 	for ; from < to && err == nil; from += r.o.batch() {
-		err = patiently(ctx, func() error { return do(c, from, min(to, from+r.o.batch())) })
+		err = retry(ctx, func() error { return do(c, from, min(to, from+r.o.batch())) })
 	}
 	return err
 }
@@ -85,8 +86,7 @@ func (r *run) storeKept(ctx context.Context) error {
 		for key := from; key < to; key++ {
 			w, _ := s.check.Begin(key, false) // nobody else writes it
 			writes = append(writes, w)
-			items[s.key(key)] = register.AppendValue(make([]byte, 0, r.o.Value),
-				register.Value{Key: uint64(key), Version: w.Version, At: s.now()}, r.o.Value)
+			items[s.key(key)] = s.value(w, 0)
 		}
 		err := c.SetMany(ctx, items, 0)
 		for _, w := range writes {
@@ -136,16 +136,10 @@ func (s *side) readBatch(ctx context.Context, c *client.Client, from, to int) (m
 // It stores nothing, so an old value stays until it is seen.
 func (s *side) audit(ctx context.Context, n int) {
 	size, keys := s.o.batch(), s.o.firstKept()
-	tick := time.NewTicker(time.Duration(size*s.o.Clients) * time.Second / time.Duration(s.o.Audit))
-	defer tick.Stop()
-	for from := keys * n / s.o.Clients; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	from := keys * n / s.o.Clients
+	child.Every(ctx, time.Duration(size*s.o.Clients)*time.Second/time.Duration(s.o.Audit), func() {
 		to := min(keys, from+size)
 		_, _ = s.readBatch(ctx, s.sdk(n), from, to) // calls fail during faults
 		from = to % keys
-	}
+	})
 }

@@ -2,7 +2,7 @@
 // is killed, frozen or cut off while applications read, write and delete through
 // it, beside a second cluster that gets the same requests and no fault. It owns
 // the processes, the faulty network between them, the load, the bins and the
-// report; whether an answer was legal decides internal/register.
+// report; internal/register decides whether an answer was legal.
 //
 // It reaches a cache through Driver only, over sockets; it never imports a node
 // and never shares memory with one. All choices come from the seed; what the

@@ -123,10 +123,8 @@ func (s *side) request(ctx context.Context, worker int, r request) {
 	case read:
 		s.read(ctx, d, worker, r.key, main)
 		return
-	case write:
-		err = s.set(ctx, d, worker, r.key)
-	case del:
-		err = s.del(ctx, d, r.key)
+	case write, del:
+		err = s.change(ctx, d, worker, r)
 	case increment:
 		err = s.increment(ctx, d, worker)
 	}
@@ -137,7 +135,6 @@ func (s *side) request(ctx context.Context, worker int, r request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.requests++
-	c.writes++
 	if err != nil {
 		c.writeErrors++
 	}
@@ -195,34 +192,32 @@ func (s *side) called(took time.Duration) {
 // errBusy: another worker is writing the key, and this write is left out.
 var errBusy = errors.New("another write of the key is under way")
 
-func (s *side) set(ctx context.Context, d Driver, worker, key int) error {
-	w, ok := s.check.Begin(key, false)
+// change writes or deletes a key, and tells the checker.
+func (s *side) change(ctx context.Context, d Driver, worker int, r request) (err error) {
+	w, ok := s.check.Begin(r.key, r.kind == del)
 	if !ok {
 		return errBusy
 	}
-	began := time.Now()
-	value := register.AppendValue(make([]byte, 0, s.o.Value), register.Value{
-		Key: uint64(key), Writer: uint32(worker), Version: w.Version, At: began.Sub(s.begin)}, s.o.Value)
-	err := d.Set(ctx, s.key(key), value, s.ttl(key))
+	began := s.now()
+	if r.kind == del {
+		err = d.Del(ctx, s.key(r.key))
+	} else {
+		err = d.Set(ctx, s.key(r.key), s.value(w, worker), s.ttl(r.key))
+	}
 	s.check.End(w, err == nil, s.now())
 	if ctx.Err() == nil {
-		s.called(time.Since(began))
+		s.called(s.now() - began)
 	}
 	return err
 }
 
-func (s *side) del(ctx context.Context, d Driver, key int) error {
-	w, ok := s.check.Begin(key, true)
-	if !ok {
-		return errBusy
-	}
-	began := time.Now()
-	err := d.Del(ctx, s.key(key))
-	s.check.End(w, err == nil, s.now())
-	if ctx.Err() == nil {
-		s.called(time.Since(began))
-	}
-	return err
+func (s *side) set(ctx context.Context, d Driver, worker, key int) error {
+	return s.change(ctx, d, worker, request{key, write})
+}
+
+func (s *side) value(w register.Write, worker int) []byte {
+	v := register.Value{Key: uint64(w.Key), Writer: uint32(worker), Version: w.Version, At: s.now()}
+	return register.AppendValue(make([]byte, 0, s.o.Value), v, s.o.Value)
 }
 
 // increment counts on the worker's own counter.

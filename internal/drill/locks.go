@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/client"
+	"github.com/ringcache/ringcache/internal/child"
 )
 
 const (
@@ -49,14 +50,14 @@ func (r *run) contends(ctx context.Context) error {
 	period := time.Duration(2 * contenders / r.o.Rate * float64(time.Second))
 	var wg sync.WaitGroup
 	for n := range contenders {
-		wg.Go(func() { t.contend(running, r.main.sdk(n), n, period) }) // ends with running
-	}
-	err = r.each(ctx, func(ctx context.Context) error {
-		if len(r.main.sys.nodes()) > r.o.Nodes {
-			return r.leave(ctx)
+		c := r.main.sdk(n)
+		attempt := func() {
+			t.attempt(running, c, n)
+			n = (n + contenders) % lockCount
 		}
-		return r.join(ctx)
-	})
+		wg.Go(func() { child.Every(running, period, attempt) }) // ends with running
+	}
+	err = repeated((*run).joinOrLeave)(r, ctx)
 	stop()
 	wg.Wait()
 	if err != nil {
@@ -66,6 +67,13 @@ func (r *run) contends(ctx context.Context) error {
 	return r.inBatches(ctx, 0, lockCount, func(c *client.Client, from, to int) error { return t.verify(ctx, c, from, to) })
 }
 
+func (r *run) joinOrLeave(ctx context.Context) error {
+	if len(r.nodes()) > r.o.Nodes {
+		return r.hit(ctx, (*run).leave)
+	}
+	return r.join(ctx)
+}
+
 func (t *contest) store(ctx context.Context, c *client.Client, from, to int) error {
 	items := map[string][]byte{}
 	for n := from; n < to; n++ {
@@ -73,19 +81,6 @@ func (t *contest) store(ctx context.Context, c *client.Client, from, to int) err
 		t.last[n] = firstCount
 	}
 	return c.SetMany(ctx, items, 0)
-}
-
-func (t *contest) contend(ctx context.Context, c *client.Client, n int, period time.Duration) {
-	tick := time.NewTicker(period)
-	defer tick.Stop()
-	for ; ; n = (n + contenders) % lockCount {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			t.attempt(ctx, c, n)
-		}
-	}
 }
 
 // attempt tries lock n and increments counter n.

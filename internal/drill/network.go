@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"os"
-	"strconv"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -16,7 +17,6 @@ import (
 )
 
 const (
-	gossipOffset = child.GossipOffset
 	maxFlows     = 4096 // connections through one front at a time; further ones are closed
 	flowBuffer   = 32 << 10
 	maxPacket    = 64 << 10
@@ -36,11 +36,10 @@ type network struct {
 	prefix string // of the fronts' addresses, two bytes of an IPv4 address
 
 	mu      sync.Mutex
-	open    *sync.Cond // broadcast when a cut heals, a front goes down or all is closed
+	open    *sync.Cond // broadcast when a cut heals or a front goes down
 	fronts  []*front
-	sources map[string]*front // who connects from where
-	cuts    map[[2]int]bool   // pairs of nodes (or outside) that do not hear each other
-	closed  bool
+	sources map[string]int  // who connects from where
+	cuts    map[[2]int]bool // pairs of nodes (or outside) that do not hear each other
 	wg      sync.WaitGroup
 }
 
@@ -54,13 +53,13 @@ type front struct {
 
 	// guarded by network.mu
 	up    bool
-	tcp   []net.Listener
+	ports []io.Closer
 	udp   *net.UDPConn
 	conns map[net.Conn]struct{}
 }
 
 func newNetwork(prefix string) *network {
-	n := &network{prefix: prefix, cuts: map[[2]int]bool{}, sources: map[string]*front{}}
+	n := &network{prefix: prefix, cuts: map[[2]int]bool{}, sources: map[string]int{prefix + asideHost: aside}}
 	n.open = sync.NewCond(&n.mu)
 	return n
 }
@@ -77,37 +76,37 @@ func (n *network) add(target string) *front {
 	f.addr = net.JoinHostPort(fmt.Sprintf("%s%d.%d", n.prefix, group, last+1), port)
 	f.source = fmt.Sprintf("%s%d.%d", n.prefix, group, last+2)
 	n.fronts = append(n.fronts, f)
-	n.sources[f.source] = f
+	n.sources[f.source] = f.index
 	return f
+}
+
+// gossipAddr returns the gossip address that belongs to a data address.
+func gossipAddr(data string) netip.AddrPort {
+	a := netip.MustParseAddrPort(data)
+	return netip.AddrPortFrom(a.Addr(), a.Port()+child.GossipOffset)
 }
 
 // raise opens the ports of a front.
 func (f *front) raise() error {
-	host, port, _ := net.SplitHostPort(f.addr)
-	number, err := strconv.Atoi(port)
-	if err != nil {
-		return err
-	}
-	gossip := net.JoinHostPort(host, strconv.Itoa(number+gossipOffset))
+	gossip := gossipAddr(f.addr)
 	data, err := net.Listen("tcp", f.addr)
 	if err != nil {
 		return err
 	}
-	stream, err := net.Listen("tcp", gossip)
+	stream, err := net.Listen("tcp", gossip.String())
 	if err != nil {
 		return errors.Join(err, data.Close())
 	}
-	udp, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(host), Port: number + gossipOffset})
+	udp, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(gossip))
 	if err != nil {
 		return errors.Join(err, data.Close(), stream.Close())
 	}
 	n := f.n
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	f.up, f.tcp, f.udp = true, []net.Listener{data, stream}, udp
-	target, _, _ := net.SplitHostPort(f.target)
+	f.up, f.ports, f.udp = true, []io.Closer{data, stream, udp}, udp
 	n.wg.Go(func() { f.accept(data, f.target) })
-	n.wg.Go(func() { f.accept(stream, net.JoinHostPort(target, strconv.Itoa(number+gossipOffset))) })
+	n.wg.Go(func() { f.accept(stream, gossipAddr(f.target).String()) })
 	n.wg.Go(func() { f.packets(udp) })
 	return nil
 }
@@ -117,18 +116,10 @@ func (f *front) raise() error {
 func (f *front) lower() {
 	f.n.mu.Lock()
 	defer f.n.mu.Unlock()
-	f.lowerLocked()
-}
-
-func (f *front) lowerLocked() {
-	if !f.up {
-		return
-	}
 	f.up = false
-	for _, l := range f.tcp {
+	for _, l := range f.ports {
 		l.Close()
 	}
-	f.udp.Close()
 	for c := range f.conns {
 		c.Close()
 	}
@@ -143,27 +134,20 @@ func (n *network) cut(a, b int) {
 }
 
 // isolate separates a node from everybody.
-func (n *network) isolate(a int) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, f := range n.fronts {
-		if f.index != a {
-			n.cuts[pair(a, f.index)] = true
-		}
-	}
-	n.cuts[pair(a, outside)], n.cuts[pair(a, aside)] = true, true
-}
+func (n *network) isolate(a int) { n.separate(a) }
 
 // split separates a node and the clients aside from everybody else.
-func (n *network) split(a int) {
+func (n *network) split(a int) { n.separate(a, aside) }
+
+// separate cuts a group off from all other nodes and clients.
+func (n *network) separate(group ...int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, f := range n.fronts {
-		if f.index != a {
-			n.cuts[pair(a, f.index)], n.cuts[pair(aside, f.index)] = true, true
+	for other := aside; other < len(n.fronts); other++ {
+		for _, member := range group {
+			n.cuts[pair(member, other)] = !slices.Contains(group, other)
 		}
 	}
-	n.cuts[pair(a, outside)] = true
 }
 
 // dialAside connects as one of the clients aside.
@@ -182,15 +166,11 @@ func (n *network) heal() {
 
 func pair(a, b int) [2]int { return [2]int{min(a, b), max(a, b)} }
 
-// close ends everything and waits for it.
+// close ends everything and waits for it. No front may be added or raised meanwhile.
 func (n *network) close() {
-	n.mu.Lock()
-	n.closed = true
 	for _, f := range n.fronts {
-		f.lowerLocked()
+		f.lower()
 	}
-	n.open.Broadcast()
-	n.mu.Unlock()
 	n.wg.Wait()
 }
 
@@ -213,7 +193,7 @@ func (f *front) accept(l net.Listener, target string) {
 func (f *front) track(c net.Conn) bool {
 	f.n.mu.Lock()
 	defer f.n.mu.Unlock()
-	if !f.up || f.n.closed || len(f.conns) >= maxFlows {
+	if !f.up || len(f.conns) >= maxFlows {
 		return false
 	}
 	f.conns[c] = struct{}{}
@@ -322,45 +302,34 @@ func (f *front) pass(from int) bool { return f.wait(from, new(bool)) }
 func (f *front) wait(from int, over *bool) bool {
 	f.n.mu.Lock()
 	defer f.n.mu.Unlock()
-	for f.up && !f.n.closed && !*over && f.n.cuts[pair(from, f.index)] {
+	for f.up && !*over && f.n.cuts[pair(from, f.index)] {
 		f.n.open.Wait()
 	}
-	return f.up && !f.n.closed
+	return f.up
 }
 
 // packets passes datagrams on; it ends when the socket is closed. The receiver
 // sees the announced address of the sender.
 func (f *front) packets(udp *net.UDPConn) {
-	host, port, _ := net.SplitHostPort(f.target)
-	number, _ := strconv.Atoi(port)
-	target := &net.UDPAddr{IP: net.ParseIP(host), Port: number + gossipOffset}
-	buf := make([]byte, maxPacket)
+	target, buf := gossipAddr(f.target), make([]byte, maxPacket)
 	for {
-		n, from, err := udp.ReadFromUDP(buf)
-		if err != nil {
-			if errors.Is(err, net.ErrClosed) {
-				return
-			}
-			continue
+		n, from, err := udp.ReadFromUDPAddrPort(buf)
+		if errors.Is(err, net.ErrClosed) {
+			return
 		}
-		if out := f.sender(from); out != nil {
-			_, _ = out.WriteToUDP(buf[:n], target) // lost if the node is gone
+		if out := f.sender(from); err == nil && out != nil {
+			_, _ = out.WriteToUDPAddrPort(buf[:n], target) // lost if the node is gone
 		}
 	}
 }
 
 // sender returns the socket with the announced address of the node that sent a
 // datagram; nil if the way is cut or nobody is known there.
-func (f *front) sender(from *net.UDPAddr) *net.UDPConn {
+func (f *front) sender(from netip.AddrPort) *net.UDPConn {
 	f.n.mu.Lock()
 	defer f.n.mu.Unlock()
 	for _, s := range f.n.fronts {
-		host, port, _ := net.SplitHostPort(s.target)
-		number, _ := strconv.Atoi(port)
-		if s.up && number+gossipOffset == from.Port && from.IP.Equal(net.ParseIP(host)) {
-			if f.n.cuts[pair(s.index, f.index)] {
-				return nil
-			}
+		if s.up && gossipAddr(s.target) == from && !f.n.cuts[pair(s.index, f.index)] {
 			return s.udp
 		}
 	}
@@ -372,11 +341,8 @@ func (n *network) whoIs(c net.Conn) int {
 	host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if f := n.sources[host]; f != nil {
-		return f.index
-	}
-	if host == n.prefix+asideHost {
-		return aside
+	if from, known := n.sources[host]; known {
+		return from
 	}
 	return outside
 }

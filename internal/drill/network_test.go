@@ -30,7 +30,7 @@ func echo(t *testing.T) (addr string, connections *atomic.Int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	u, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(host), Port: number + gossipOffset})
+	u, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(host), Port: number + child.GossipOffset})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -142,7 +142,7 @@ func TestCutDropsDatagrams(t *testing.T) {
 	gossip := func(addr string) *net.UDPAddr {
 		host, port, _ := net.SplitHostPort(addr)
 		number, _ := strconv.Atoi(port)
-		return &net.UDPAddr{IP: net.ParseIP(host), Port: number + gossipOffset}
+		return &net.UDPAddr{IP: net.ParseIP(host), Port: number + child.GossipOffset}
 	}
 	u, err := net.ListenUDP("udp", gossip(own))
 	if err != nil {

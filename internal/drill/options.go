@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/ringcache/ringcache/client"
 )
 
 // Limits of a drill: it is a load on one machine.
@@ -82,9 +84,6 @@ type Options struct {
 	Note     func(text string)
 }
 
-// Validate returns all faults of the options at once.
-func (o Options) Validate() error { return o.setDefaults() }
-
 func or[T comparable](v *T, value T) {
 	if *v == *new(T) {
 		*v = value
@@ -129,23 +128,25 @@ func (o *Options) setDefaults() error {
 	or(&o.Workers, min(maxWorkers, max(8, int(o.Rate*2*o.Timeout.Seconds()))))
 	or(&o.Before, 2*o.bin())
 	or(&o.Faults, scenarios[o.Scenario].faults)
-	if scenarios[o.Scenario].traits&keeps != 0 {
+	if o.has(keeps) {
 		or(&o.Kept, o.Keys)
 	}
-	if o.Scenario == "leave" || o.Scenario == "kill" {
-		if o.Faults >= o.Nodes {
-			return fmt.Errorf("scenario %s: %d of %d nodes would go; one must stay", o.Scenario, o.Faults, o.Nodes)
-		}
+	if (o.Scenario == "leave" || o.Scenario == "kill") && o.Faults >= o.Nodes {
+		return fmt.Errorf("scenario %s: %d of %d nodes would go; one must stay", o.Scenario, o.Faults, o.Nodes)
 	}
-	if scenarios[o.Scenario].traits&grows != 0 && o.Nodes+o.Faults > MaxNodes {
+	if o.has(grows) && o.Nodes+o.Faults > MaxNodes {
 		return fmt.Errorf("scenario %s: %d nodes and %d more are above the limit of %d", o.Scenario, o.Nodes, o.Faults, MaxNodes)
 	}
 	if o.Open == nil {
-		timeout := o.Timeout
-		o.Open = func(ctx context.Context, seeds []string) (Driver, error) { return OpenSDK(ctx, seeds, timeout) }
+		o.Open = func(ctx context.Context, seeds []string) (Driver, error) {
+			return openSDK(ctx, client.Options{Seeds: seeds, Timeout: o.Timeout})
+		}
 	}
 	return nil
 }
+
+// has tells whether the scenario has a trait.
+func (o *Options) has(t trait) bool { return scenarios[o.Scenario].traits&t != 0 }
 
 // bin is how long a bin takes.
 func (o *Options) bin() time.Duration {
@@ -173,9 +174,7 @@ func (o *Options) faults() error {
 		check(o.Replicas == 0 || o.Target == TargetRedis, "target %s keeps no replicas", o.Target)
 	}
 	check(o.Nodes >= 1 && o.Nodes <= MaxNodes, "%d nodes: choose 1 to %d", o.Nodes, MaxNodes)
-	if known {
-		check(o.Nodes >= s.nodes, "scenario %s needs at least %d nodes", o.Scenario, s.nodes)
-	}
+	check(o.Nodes >= s.nodes, "scenario %s needs at least %d nodes", o.Scenario, s.nodes)
 	check(o.Replicas >= 0 && o.Replicas <= 2, "%d replicas: choose 0 to 2", o.Replicas)
 	check(o.Keys >= 2 && o.Keys <= maxKeys, "%d keys: choose 2 to %d", o.Keys, maxKeys)
 	check(o.Theta > 0 && o.Theta < 1, "Zipf exponent %g: must be above 0 and below 1", o.Theta)

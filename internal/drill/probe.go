@@ -2,12 +2,10 @@ package drill
 
 import (
 	"context"
-	"strconv"
 	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/child"
-	"github.com/ringcache/ringcache/internal/ring"
 )
 
 // slotTimes are the times from a fault to the first call of a slot that succeeded.
@@ -56,35 +54,12 @@ func (r *run) probeSlot(ctx context.Context, key string, begun time.Time) {
 }
 
 // sample draws keys of slots that a node owned before the fault.
-func (r *run) sample(owner *node) []string {
-	r.mu.Lock()
-	table := r.owners
-	r.mu.Unlock()
-	var of []uint16
-	for _, o := range table {
-		for slot := o.first; slot <= o.last && (owner == nil || o.owner == owner.addr); slot++ {
-			of = append(of, uint16(slot))
+func (r *run) sample(owner *node) (keys []string) {
+	for slot, addr := range r.owners {
+		if owner == nil || addr == owner.addr {
+			keys = append(keys, r.probes[slot])
 		}
 	}
-	r.rnd.Shuffle(len(of), func(i, j int) { of[i], of[j] = of[j], of[i] })
-	of = of[:min(len(of), sampledSlots)]
-	keys := make([]string, len(of))
-	for i, slot := range of {
-		keys[i] = r.probes[slot]
-	}
-	return keys
-}
-
-// slotKeys gives a key of every slot. They are stored before the load: of a key that is
-// absent a copy says nothing.
-func slotKeys() []string {
-	keys := make([]string, ring.Slots)
-	for i, left := 0, len(keys); left > 0; i++ {
-		key := "p:" + strconv.Itoa(i)
-		if slot := ring.SlotString(key); keys[slot] == "" {
-			keys[slot] = key
-			left--
-		}
-	}
-	return keys
+	r.rnd.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+	return keys[:min(len(keys), sampledSlots)]
 }

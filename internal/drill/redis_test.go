@@ -8,6 +8,7 @@ import (
 
 // The same script runs on a Redis Cluster.
 func TestRedisCluster(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath(redisServer); err != nil {
 		t.Skip("redis-server is not installed")
 	}

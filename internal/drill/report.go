@@ -67,8 +67,7 @@ type Summary struct {
 	P99Worst    float64 `json:"p99_worst_ms"`      // of a bin
 	Errors      int64   `json:"errors"`            // failed calls of the main load
 	ControlErrs int64   `json:"control_errors"`
-	Retries     uint64  `json:"retries"`
-	Redirects   uint64  `json:"redirects"`
+	DriverStats
 	Overdue     int64   `json:"overdue_calls"` // took longer than the deadline and deadlineSlack
 	ControlOver int64   `json:"control_overdue"`
 	LateTimers  int64   `json:"late_timers"` // wake-ups of idle workers that came deadlineSlack too late: the machine's part in overdue calls
@@ -170,29 +169,19 @@ func (r *run) recovery() *Recovery {
 	return worst
 }
 
-// bins joins cells until both sides have enough requests; what is left over at the
-// end goes to the last bin.
-func (r *run) bins(from, to int) []Pair {
-	var ends []int
-	for i, begin := from, from; i < to; i++ {
-		p := r.pair(begin, i+1)
+// bins joins cells until both sides have enough requests. The last bin also gets the rest.
+func (r *run) bins(from, to int) (bins []Pair) {
+	last := from // first cell of the last bin
+	for begin, end := from, from+1; end <= to; end++ {
+		p := r.pair(begin, end)
 		if full := int64(r.o.BinRequests); p.Fault.Requests >= full && (r.o.NoControl || p.Control.Requests >= full) {
-			ends, begin = append(ends, i+1), i+1
+			bins, last, begin = append(bins, p), begin, end
 		}
 	}
-	if len(ends) == 0 {
-		ends = append(ends, to)
+	if from >= to {
+		return nil
 	}
-	ends[len(ends)-1] = to
-	var out []Pair
-	begin := from
-	for _, end := range ends {
-		if end > begin {
-			out = append(out, r.pair(begin, end))
-		}
-		begin = end
-	}
-	return out
+	return append(bins[:max(len(bins)-1, 0)], r.pair(last, to))
 }
 
 // pair sums cells from <= i < to up.
@@ -220,9 +209,7 @@ func (s *side) figures(from, to int) Figures {
 		latency.Merge(&c.latency)
 		c.mu.Unlock()
 	}
-	if f.Reads > 0 {
-		f.HitRatio = float64(hits) / float64(f.Reads)
-	}
+	f.HitRatio = float64(hits) / float64(max(f.Reads, 1))
 	f.Origin = float64(origin) / (time.Duration(to-from) * s.width).Seconds()
 	f.P50, f.P99 = ms(latency.Quantile(0.5)), ms(latency.Quantile(0.99))
 	return f
@@ -253,15 +240,13 @@ func (r *run) summary(before, after []Pair) Summary {
 		}
 		s.count(p)
 	}
-	stats := r.main.stats()
-	s.Retries, s.Redirects = stats.Retries, stats.Redirects
+	for _, d := range r.main.opened {
+		s.add(d.Stats())
+	}
 	s.Overdue, s.ControlOver = r.main.overdue.Load(), r.control.overdue.Load()
 	s.Longest = ms(time.Duration(r.main.longest.Load()))
 	s.Skipped, s.LateTimers = r.main.skipped.Load(), r.main.lateTimers.Load()
-	s.Deaths = r.main.sys.deaths()
-	if !r.o.NoControl {
-		s.ControlDead = r.control.sys.deaths()
-	}
+	s.Deaths, s.ControlDead = r.main.fleet.deaths(), r.control.fleet.deaths()
 	s.Kept, s.Recovery, s.Locks = r.kept, r.recovery(), r.locks
 	s.Check, s.Control = r.main.check.Summary(), r.control.check.Summary()
 	s.Slots, s.NoAnswer = len(r.slots.times), r.slots.unanswered

@@ -13,7 +13,7 @@ import (
 
 // filled makes a side whose cells hold n requests each, hits of them answered.
 func filled(o *Options, cells int, n, hits int64) *side {
-	s := newSide(o, nil, time.Now(), time.Second)
+	s := newSide(o, time.Now(), time.Second)
 	for i := range cells {
 		c := &cell{requests: n, reads: n, hits: hits, origin: n - hits}
 		c.latency.Record(time.Millisecond)
@@ -61,8 +61,6 @@ func TestSummaryFindsTheWorstBin(t *testing.T) {
 	dip := r.main.cells[7].Load()
 	dip.hits, dip.origin, dip.readErrors = 240, 60, 5
 	dip.latency.Record(30 * time.Millisecond)
-	r.main.sys, r.control.sys = &sharded{fleet: &fleet{}}, &sharded{fleet: &fleet{}}
-	r.main.clients.Store(&[]Driver{})
 	r.slots.times = []time.Duration{300 * time.Millisecond, 100 * time.Millisecond, 200 * time.Millisecond}
 	r.took("out", 12*time.Second)
 	rep := r.report()
@@ -99,8 +97,6 @@ func TestLateFaultSeemedToCostNothing(t *testing.T) {
 	}{{5 * time.Second, 14, 0}, {16 * time.Second, 17, 40}} {
 		r := &run{o: o, main: filled(o, 20, 300, 270), control: filled(o, 20, 300, 270), times: map[string][]time.Duration{}}
 		r.main.cells[16].Load().hits = 150
-		r.main.sys, r.control.sys = &sharded{fleet: &fleet{}}, &sharded{fleet: &fleet{}}
-		r.main.clients.Store(&[]Driver{})
 		r.until = r.lasts(tc.ended)
 		if rep := r.report(); len(rep.Bins) != tc.bins || math.Abs(rep.Summary.WorstDrop-tc.drop) > 0.01 {
 			t.Errorf("ended after %v: %d bins, worst drop %.2f points, want %d and %.2f", tc.ended, len(rep.Bins), rep.Summary.WorstDrop, tc.bins, tc.drop)
@@ -149,8 +145,6 @@ func TestJudge(t *testing.T) {
 func TestPageNeedsNothingElse(t *testing.T) {
 	o := reportOptions(t)
 	r := &run{o: o, main: filled(o, 14, 300, 240), control: filled(o, 14, 300, 270), events: []Event{{4, `a <b> & "c"`}}}
-	r.main.sys, r.control.sys = &sharded{fleet: &fleet{}}, &sharded{fleet: &fleet{}}
-	r.main.clients.Store(&[]Driver{})
 	rep := r.report()
 	rep.Summary.Check = register.Summary{Stale: 1, Examples: []string{"1.000 s: stale: key <x>"}}
 	rep.Judge(Limits{})
@@ -208,12 +202,12 @@ func TestOptions(t *testing.T) {
 		{"several at once", Options{Binary: "x", Nodes: 99, Theta: 2}, "99 nodes"},
 	}
 	for _, tt := range tests {
-		err := tt.o.Validate()
+		err := tt.o.setDefaults()
 		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: %v, want %q", tt.name, err, tt.want)
 		}
 	}
-	if err := (Options{Binary: "x", Nodes: 99, Theta: 2}).Validate(); !strings.Contains(err.Error(), "Zipf") {
+	if err := (&Options{Binary: "x", Nodes: 99, Theta: 2}).setDefaults(); !strings.Contains(err.Error(), "Zipf") {
 		t.Errorf("not all faults at once: %v", err)
 	}
 }

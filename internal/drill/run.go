@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/child"
+	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/workload"
 )
 
@@ -33,21 +34,21 @@ type run struct {
 	o             *Options
 	main, control *side // with Options.NoControl the control has no system and stays empty
 	rnd           *rand.Rand
-	faulty        bool     // the network can be cut
 	flapping      *node    // the node that flap always takes
-	probes        []string // a key of every slot that nobody changes
+	probes        []string // a key of every slot, stored first because a replica does not answer for absent keys
 
 	mu     sync.Mutex
 	events []Event
-	faults int
-	times  map[string][]time.Duration // how long something took, by what it was
-	owners []owned                    // of slots, before the latest fault
 	slots  slotTimes
 
 	// Written by the script, and after it has ended.
-	absent     [slots]bool     // slots of nodes that were cut off or frozen
-	healed     time.Duration   // when the network last came back, from the first request on
-	recoveries []time.Duration // the same of every split whose recovery is measured
+	faults     int
+	times      map[string][]time.Duration // how long something took, by what it was
+	owners     workload.SlotTable         // before the latest fault
+	absent     [ring.Slots]bool           // slots of nodes that were cut off or frozen
+	away       time.Duration              // length of the next absence
+	healed     time.Duration              // when the network last came back, from the first request on
+	recoveries []time.Duration            // the same of every split whose recovery is measured
 	kept       Kept
 	locks      *Locks
 
@@ -66,15 +67,17 @@ func Run(ctx context.Context, o Options) (report *Report, err error) {
 	defer cancel()
 	width := min(mostCell, max(leastCell, (o.bin()/cellsPerBin).Truncate(leastCell)))
 	o.Before = (o.Before + width - 1).Truncate(width)
-	r := &run{o: &o, rnd: rand.New(rand.NewPCG(o.Seed, 1)), faulty: scenarios[o.Scenario].traits&faulty != 0, times: map[string][]time.Duration{}}
+	r := &run{o: &o, away: o.Away, rnd: rand.New(rand.NewPCG(o.Seed, 1)), times: map[string][]time.Duration{}}
 	begin := time.Now()
-	r.main, r.control = newSide(&o, nil, begin, width), newSide(&o, nil, begin, width)
+	r.main, r.control = newSide(&o, begin, width), newSide(&o, begin, width)
 	for _, s := range r.sides() {
-		if s.sys, err = newSystem(&o); err != nil {
+		if s.fleet, err = newFleet(&o); err != nil {
 			return nil, err
 		}
-		defer s.sys.close()
-		defer s.disconnect()
+		defer s.close()
+		if s.sys, err = newSystem(s.fleet); err != nil {
+			return nil, err
+		}
 	}
 	if err := r.prepare(ctx); err != nil {
 		return nil, err
@@ -95,16 +98,6 @@ func Run(ctx context.Context, o Options) (report *Report, err error) {
 	return r.report(), ctx.Err()
 }
 
-func newSystem(o *Options) (system, error) {
-	switch o.Target {
-	case TargetModulo, TargetKetama:
-		return newSharded(o)
-	case TargetRedis:
-		return newRedis(o)
-	}
-	return newRing(o, scenarios[o.Scenario].traits&faulty != 0)
-}
-
 // sides returns the clusters that run.
 func (r *run) sides() []*side {
 	if r.o.NoControl {
@@ -113,21 +106,10 @@ func (r *run) sides() []*side {
 	return []*side{r.main, r.control}
 }
 
-// both does something to the sides at the same time.
-func (r *run) both(do func(s *side) error) error {
-	errs := make([]error, 2)
-	var wg sync.WaitGroup
-	for i, s := range r.sides() {
-		wg.Go(func() { errs[i] = do(s) }) // ends with do
-	}
-	wg.Wait()
-	return errors.Join(errs...)
-}
-
 // prepare starts the clusters and fills them.
 func (r *run) prepare(ctx context.Context) error {
 	r.o.Progress("starting", 0, len(r.sides())*r.o.Nodes)
-	err := r.both(func(s *side) error {
+	err := together(r.sides(), func(s *side) error {
 		if err := s.sys.start(ctx, r.o.Nodes); err != nil {
 			return err
 		}
@@ -136,12 +118,12 @@ func (r *run) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if scenarios[r.o.Scenario].traits&keeps == 0 {
-		r.probes = slotKeys()
+	if !r.o.has(keeps) {
+		r.probes = workload.SlotKeys()
 	}
 	var stored atomic.Int64
-	stop := r.watch("storing keys", len(r.sides())*(r.o.Keys+len(r.probes)), func() int { return int(stored.Load()) })
-	err = r.both(func(s *side) error {
+	stop := r.watch(ctx, "storing keys", len(r.sides())*(r.o.Keys+len(r.probes)), func() int { return int(stored.Load()) })
+	err = together(r.sides(), func(s *side) error {
 		done := func() { stored.Add(1) }
 		if err := s.preload(ctx, r.o.Keys, done, s.set); err != nil {
 			return err
@@ -161,29 +143,12 @@ func (r *run) prepare(ctx context.Context) error {
 	}
 	// A fault that comes before the copies are complete would say nothing about copies.
 	r.o.Progress("waiting for the clusters to settle", 0, 1)
-	return r.both(func(s *side) error { return child.PollEach(ctx, askEvery, settleLimit, s.sys.settled) })
+	return together(r.sides(), func(s *side) error { return await(ctx, s.sys.settled) })
 }
 
-// watch reports progress until stop, which waits for the last report.
-func (r *run) watch(phase string, total int, done func() int) (stop func()) {
-	quit, ended := make(chan struct{}), make(chan struct{})
-	go func() { // ends with stop
-		defer close(ended)
-		tick := time.NewTicker(progressEvery)
-		defer tick.Stop()
-		for {
-			select {
-			case <-quit:
-				return
-			case <-tick.C:
-				r.o.Progress(phase, min(done(), total), total)
-			}
-		}
-	}()
-	return func() {
-		close(quit)
-		<-ended
-	}
+// watch reports progress until stop.
+func (r *run) watch(ctx context.Context, phase string, total int, done func() int) (stop func()) {
+	return child.Watch(ctx, progressEvery, func() { r.o.Progress(phase, min(done(), total), total) })
 }
 
 // load runs the requests of both sides and the script of the scenario.
@@ -200,7 +165,7 @@ func (r *run) load(ctx context.Context, zipf *workload.Zipf) error {
 		wg.Go(func() { r.burn(running) }) // ends with running
 	}
 	total := r.o.Before + r.o.Duration
-	stop := r.watch("measuring "+r.o.Scenario, int(total.Milliseconds()), func() int { return int(time.Since(zero).Milliseconds()) })
+	stop := r.watch(ctx, "measuring "+r.o.Scenario, int(total.Milliseconds()), func() int { return int(time.Since(zero).Milliseconds()) })
 	err := child.Pause(ctx, time.Until(zero.Add(r.o.Before)))
 	if err == nil {
 		err = scenarios[r.o.Scenario].run(r, ctx)
@@ -232,7 +197,7 @@ func (r *run) lasts(done time.Duration) time.Duration {
 
 // sweep reads every probe key once more, through every client.
 func (r *run) sweep(ctx context.Context) {
-	_ = r.both(func(s *side) error {
+	_ = together(r.sides(), func(s *side) error {
 		for i, d := range *s.clients.Load() {
 			if d, ok := d.(*sdk); ok && r.o.Kept > 0 {
 				_, _ = s.readBatch(ctx, d.c, r.o.Keys, r.o.firstKept()) // countKept reads what fails here
@@ -265,18 +230,12 @@ func (r *run) event(format string, args ...any) {
 
 // fault is an event that counts.
 func (r *run) fault(format string, args ...any) {
-	r.mu.Lock()
 	r.faults++
-	r.mu.Unlock()
 	r.event(format, args...)
 }
 
 // took notes how long something took.
-func (r *run) took(what string, d time.Duration) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.times[what] = append(r.times[what], d)
-}
+func (r *run) took(what string, d time.Duration) { r.times[what] = append(r.times[what], d) }
 
 // unclean opens a window in which old values are counted instead of condemned.
 func (r *run) unclean() (end func()) {
@@ -298,7 +257,7 @@ func (r *run) silent() (end func()) {
 // long that took from the fault on. A cluster of ours must; that another one does not
 // is a result.
 func (r *run) settle(ctx context.Context, what string, begun time.Time) error {
-	err := child.PollEach(ctx, askEvery, settleLimit, r.main.sys.settled)
+	err := await(ctx, r.main.sys.settled)
 	switch {
 	case err == nil:
 		took := time.Since(begun)
@@ -316,35 +275,26 @@ func (r *run) settle(ctx context.Context, what string, begun time.Time) error {
 
 // lookAtOwners notes who owns what now.
 func (r *run) lookAtOwners(ctx context.Context) error {
-	var table []owned
-	err := child.PollEach(ctx, askEvery, askLimit, func(ctx context.Context) (err error) {
-		table, err = r.main.sys.owners(ctx)
+	return child.PollEach(ctx, askEvery, askLimit, func(ctx context.Context) (err error) {
+		r.owners, err = r.main.sys.owners(ctx)
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.owners = table
-	return nil
 }
 
-// pick chooses one of the nodes that own slots; where there are no slots, any.
-func (r *run) pick(ctx context.Context) (*node, error) {
+// hit applies a fault to a random node that owns slots, or to any node if there are no slots.
+func (r *run) hit(ctx context.Context, fault nodeFault) error {
 	if err := r.lookAtOwners(ctx); err != nil {
-		return nil, err
+		return err
 	}
-	owners := map[string]bool{}
-	for _, o := range r.owners {
-		owners[o.owner] = true
-	}
-	list := r.main.sys.nodes()
-	if len(owners) > 0 {
-		list = slices.DeleteFunc(list, func(n *node) bool { return !owners[n.addr] })
-	}
+	list := slices.DeleteFunc(r.nodes(), func(n *node) bool { return r.owners != nil && !slices.Contains(r.owners, n.addr) })
 	if len(list) == 0 {
-		return nil, errors.New("no node owns slots")
+		return errors.New("no node owns slots")
 	}
-	return list[r.rnd.IntN(len(list))], nil
+	return fault(r, ctx, list[r.rnd.IntN(len(list))])
 }
+
+// nodes returns the running nodes of the side with the faults.
+func (r *run) nodes() []*node { return r.main.fleet.nodes() }
+
+// ring is the system with the faults, in scenarios that run on no other target.
+func (r *run) ring() *ringSystem { return r.main.sys.(*ringSystem) }

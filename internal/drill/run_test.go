@@ -51,16 +51,19 @@ func server(t *testing.T) string {
 	return path
 }
 
+// shortTimeout lets calls fail during a brief cut. Other tests wait out a busy machine.
+const shortTimeout = 250 * time.Millisecond
+
 func short(t *testing.T, scenario string) Options {
 	return Options{
-		Scenario: scenario, Binary: server(t), Keys: 2000, Rate: 400, BinRequests: 400, Timeout: 250 * time.Millisecond,
+		Scenario: scenario, Binary: server(t), Keys: 2000, Rate: 400, BinRequests: 400, Timeout: 2 * time.Second, Workers: 200,
 		Before: time.Second, Duration: 3 * time.Second, MaxMemory: "16mb", Args: []string{"--loops", "1"}, Seed: 3,
 	}
 }
 
 func drilled(t *testing.T, o Options) *Report {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	r, err := Run(ctx, o)
 	if err != nil {
@@ -89,6 +92,7 @@ func drilled(t *testing.T, o Options) *Report {
 }
 
 func TestJoin(t *testing.T) {
+	t.Parallel()
 	r := drilled(t, short(t, "join"))
 	if _, ok := r.Summary.Took["join"]; !ok {
 		t.Error("it is not told how long the join took")
@@ -96,7 +100,10 @@ func TestJoin(t *testing.T) {
 	contentFollows(t, r)
 }
 
-func TestLeave(t *testing.T) { contentFollows(t, drilled(t, short(t, "leave"))) }
+func TestLeave(t *testing.T) {
+	t.Parallel()
+	contentFollows(t, drilled(t, short(t, "leave")))
+}
 
 // contentFollows: without it the slots that move cost a tenth and more of the
 // hits. Where calls ran into their deadlines, the machine was too busy to tell.
@@ -108,6 +115,7 @@ func contentFollows(t *testing.T, r *Report) {
 }
 
 func TestKill(t *testing.T) {
+	t.Parallel()
 	o := short(t, "kill")
 	o.Kept = 3000
 	r := drilled(t, o)
@@ -123,6 +131,7 @@ func TestKill(t *testing.T) {
 }
 
 func TestPause(t *testing.T) {
+	t.Parallel()
 	o := short(t, "pause")
 	o.Faults = 2
 	if r := drilled(t, o); r.Summary.Deaths > 0 {
@@ -130,14 +139,18 @@ func TestPause(t *testing.T) {
 	}
 }
 
-func TestMassRestart(t *testing.T) { drilled(t, short(t, "mass-restart")) }
+func TestMassRestart(t *testing.T) {
+	t.Parallel()
+	drilled(t, short(t, "mass-restart"))
+}
 
 func TestFlap(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("the faulty network needs Linux")
 	}
 	o := short(t, "flap")
-	o.Faults = 1
+	o.Faults, o.Timeout = 1, shortTimeout
 	r := drilled(t, o)
 	if r.Summary.Deaths > 0 {
 		t.Errorf("a node that was cut off for less than 2 s was taken for dead %d times", r.Summary.Deaths)
@@ -148,11 +161,11 @@ func TestFlap(t *testing.T) {
 }
 
 func TestShardedTargets(t *testing.T) {
+	t.Parallel()
 	drops := map[string]float64{}
 	for _, target := range []string{TargetModulo, TargetKetama} {
 		o := short(t, "join")
 		o.Target = target
-		o.Timeout = time.Second // a client does without a server that was late once: a busy machine is no fault
 		r := drilled(t, o)
 		drops[target] = r.Summary.WorstDrop
 	}

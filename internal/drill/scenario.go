@@ -2,7 +2,6 @@ package drill
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"syscall"
@@ -18,8 +17,14 @@ type scenario struct {
 	nodes   int // the fewest at the start
 	traits  trait
 	targets []string // beside TargetRing
-	run     func(r *run, ctx context.Context) error
+	run     script
 }
+
+// A script changes the cluster of a run, and a nodeFault one of its nodes.
+type (
+	script    func(*run, context.Context) error
+	nodeFault func(*run, context.Context, *node) error
+)
 
 // trait is something that a scenario needs or does.
 type trait uint8
@@ -35,13 +40,13 @@ const (
 var everywhere = []string{TargetModulo, TargetKetama, TargetRedis}
 
 var scenarios = map[string]scenario{
-	"join":          {"nodes are added", 1, 1, grows, everywhere, (*run).joins},
-	"leave":         {"nodes leave in good order (SIGTERM)", 1, 2, 0, everywhere, (*run).leaves},
-	"kill":          {"nodes are killed (SIGKILL) and stay away", 1, 2, 0, everywhere, (*run).kills},
-	"pause":         {"nodes are frozen for 0.2 to 2 s (SIGSTOP, SIGCONT)", 10, 2, 0, everywhere, (*run).pauses},
-	"blackhole":     {"a node is cut off from nodes and clients until it is out, then comes back", 1, 3, faulty, nil, (*run).blackholes},
-	"partition":     {"half of the nodes do not hear the other half, clients reach all; then it heals", 1, 2, faulty, nil, (*run).partitions},
-	"flap":          {"a node is cut off for 0.5 to 2 s, again and again", 8, 2, faulty, nil, (*run).flaps},
+	"join":          {"nodes are added", 1, 1, grows, everywhere, repeated((*run).join)},
+	"leave":         {"nodes leave in good order (SIGTERM)", 1, 2, 0, everywhere, repeated(onOwner((*run).leave))},
+	"kill":          {"nodes are killed (SIGKILL) and stay away", 1, 2, 0, everywhere, repeated(onOwner((*run).kill))},
+	"pause":         {"nodes are frozen for 0.2 to 2 s (SIGSTOP, SIGCONT)", 10, 2, 0, everywhere, repeated(onOwner((*run).pause))},
+	"blackhole":     {"a node is cut off from nodes and clients until it is out, then comes back", 1, 3, faulty, nil, repeated(onOwner((*run).blackhole))},
+	"partition":     {"half of the nodes do not hear the other half, clients reach all; then it heals", 1, 2, faulty, nil, repeated((*run).partition)},
+	"flap":          {"a node is cut off for 0.5 to 2 s, again and again", 8, 2, faulty, nil, repeated((*run).flap)},
 	"rolling":       {"every node is stopped (SIGTERM) and started again, with 2 s between them", 1, 2, 0, []string{TargetModulo, TargetKetama}, (*run).rolls},
 	"mass-restart":  {"all nodes are killed and come back at other addresses under the same IDs", 1, 2, 0, nil, (*run).restartsAll},
 	"mixed":         {"joins, leaves, kills, restarts and pauses in random order", 20, 3, 0, []string{TargetModulo, TargetKetama}, (*run).mixes},
@@ -51,10 +56,10 @@ var scenarios = map[string]scenario{
 	"upgrade":          {"as rolling, from another executable (--from) to this one", 1, 2, keeps, nil, (*run).upgrades},
 	"late-network":     {"a node joins whose network comes up late (--away)", 1, 1, faulty | keeps | grows, nil, repeated((*run).lateNetwork)},
 	"late-discovery":   {"a node joins whose discovery lists the others late (--away)", 1, 1, keeps | grows, nil, repeated((*run).lateDiscovery)},
-	"cutoff":           {"a node is cut off (--away); all clients stay with the majority", 1, 3, faulty | keeps, nil, repeated((*run).cutOff)},
-	"split":            {"a node is cut off (--away) together with half of the clients", 1, 3, faulty | sided | keeps, nil, repeated((*run).splitAndRecover)},
-	"freeze":           {"a node is stopped by SIGSTOP (--away), then continues", 1, 2, keeps, nil, repeated((*run).freeze)},
-	"mixed-away":       {"splits, cuts, freezes, restarts, crashes, late joins and leaves in random order", 10, 3, faulty | sided | keeps, nil, (*run).mixesAbsences},
+	"cutoff":           {"a node is cut off (--away); all clients stay with the majority", 1, 3, faulty | keeps, nil, repeated(onOwner((*run).cutOff))},
+	"split":            {"a node is cut off (--away) together with half of the clients", 1, 3, faulty | sided | keeps, nil, repeated(onOwner((*run).splitAndRecover))},
+	"freeze":           {"a node is stopped by SIGSTOP (--away), then continues", 1, 2, keeps, nil, repeated(onOwner((*run).freeze))},
+	"mixed-away":       {"splits, cuts, freezes, restarts, crashes, late joins and leaves in random order", 10, 3, faulty | sided | keeps, nil, repeated((*run).mixAbsence)},
 	"locks":            {"nodes join and leave in turn while clients try held locks and count", 2, 1, ownClient, nil, (*run).contends},
 }
 
@@ -74,22 +79,28 @@ const (
 	blackTime     = 20 * time.Second // of a black hole, at least until the node is out
 )
 
-// each calls do for every fault, evenly spread over the time.
-func (r *run) each(ctx context.Context, do func(ctx context.Context) error) error {
-	start := time.Now()
-	for i := range r.o.Faults {
-		at := start.Add(r.o.Duration * time.Duration(i) / time.Duration(r.o.Faults))
-		if err := child.Pause(ctx, time.Until(at)); err != nil {
-			return err
+// repeated runs a script Options.Faults times, evenly spread over the duration.
+func repeated(step script) script {
+	return func(r *run, ctx context.Context) (err error) {
+		start := time.Now()
+		for i := 0; i < r.o.Faults && err == nil; i++ {
+			if err = child.Pause(ctx, r.due(start, i)); err == nil {
+				err = step(r, ctx)
+			}
 		}
-		if err := do(ctx); err != nil {
-			return err
-		}
+		return err
 	}
-	return nil
 }
 
-func (r *run) joins(ctx context.Context) error { return r.each(ctx, r.join) }
+// due returns the time left until fault number i.
+func (r *run) due(start time.Time, i int) time.Duration {
+	return time.Until(start.Add(r.o.Duration * time.Duration(i) / time.Duration(r.o.Faults)))
+}
+
+// onOwner makes a script that applies a fault to a random owner.
+func onOwner(fault nodeFault) script {
+	return func(r *run, ctx context.Context) error { return r.hit(ctx, fault) }
+}
 
 func (r *run) join(ctx context.Context) error {
 	r.fault("a node joins")
@@ -102,13 +113,7 @@ func (r *run) join(ctx context.Context) error {
 	return r.settle(ctx, "join", begun)
 }
 
-func (r *run) leaves(ctx context.Context) error { return r.each(ctx, r.leave) }
-
-func (r *run) leave(ctx context.Context) error {
-	n, err := r.pick(ctx)
-	if err != nil {
-		return err
-	}
+func (r *run) leave(ctx context.Context, n *node) error {
 	r.fault("%s leaves", n.addr)
 	begun := time.Now()
 	if err := r.main.sys.leave(ctx, n); err != nil {
@@ -118,45 +123,35 @@ func (r *run) leave(ctx context.Context) error {
 	return r.settle(ctx, "leave", begun)
 }
 
-func (r *run) kills(ctx context.Context) error { return r.each(ctx, r.kill) }
-
 // kill ends a node; until all agree again, old values have an excuse.
-func (r *run) kill(ctx context.Context) error {
-	n, err := r.pick(ctx)
-	if err != nil {
-		return err
-	}
+func (r *run) kill(ctx context.Context, n *node) error {
 	r.fault("%s is killed", n.addr)
 	end := r.unclean()
 	begun := time.Now()
-	r.main.sys.kill(n)
+	r.main.fleet.kill(n)
 	stop := r.probe(ctx, n, begun)
 	defer stop()
-	err = r.settle(ctx, "kill", begun)
-	end()
-	return err
+	defer end()
+	return r.settle(ctx, "kill", begun)
 }
 
-func (r *run) pauses(ctx context.Context) error { return r.each(ctx, r.pause) }
-
-func (r *run) pause(ctx context.Context) error {
-	n, err := r.pick(ctx)
-	if err != nil {
-		return err
-	}
+func (r *run) pause(ctx context.Context, n *node) error {
 	return r.suspend(ctx, n, shortestPause+time.Duration(r.rnd.Int64N(int64(longestPause-shortestPause))))
 }
 
 func (r *run) suspend(ctx context.Context, n *node, d time.Duration) error {
 	r.fault("%s is frozen for %v", n.addr, d.Round(time.Millisecond))
 	defer r.silent()()
-	n.pause()
-	defer n.resume()
+	resume, err := n.proc.Freeze()
+	if err != nil {
+		return err
+	}
+	defer resume()
 	return child.Pause(ctx, d)
 }
 
 func (r *run) rolls(ctx context.Context) error {
-	for _, n := range r.main.sys.nodes() {
+	for _, n := range r.nodes() {
 		if err := r.roll(ctx, n); err != nil {
 			return err
 		}
@@ -170,11 +165,10 @@ func (r *run) rolls(ctx context.Context) error {
 func (r *run) roll(ctx context.Context, n *node) error {
 	r.fault("%s is stopped", n.addr)
 	begun := time.Now()
-	if err := n.proc.Term(ctx, leaveLimit); err != nil {
+	if err := r.main.fleet.leave(ctx, n); err != nil {
 		return err
 	}
-	r.main.sys.ended(n)
-	if _, err := r.main.sys.restart(ctx, n, false); err != nil {
+	if err := r.main.sys.restart(ctx, n); err != nil {
 		return err
 	}
 	r.event("%s is back after %v", n.addr, time.Since(begun).Round(time.Millisecond))
@@ -185,10 +179,7 @@ func (r *run) roll(ctx context.Context, n *node) error {
 // their directories, with the IDs, are left. Applications learn the new addresses
 // as they would from a DNS name.
 func (r *run) restartsAll(ctx context.Context) error {
-	sys, ok := r.main.sys.(*ringSystem)
-	if !ok {
-		return fmt.Errorf("only a ring-cache cluster restarts at other addresses")
-	}
+	sys := r.ring()
 	nodes := sys.nodes()
 	if err := r.lookAtOwners(ctx); err != nil {
 		return err
@@ -211,7 +202,6 @@ func (r *run) restartsAll(ctx context.Context) error {
 	}
 	stop := r.probe(ctx, nil, begun)
 	defer stop()
-	err := r.settle(ctx, "mass restart", begun)
-	end()
-	return err
+	defer end()
+	return r.settle(ctx, "mass restart", begun)
 }

@@ -1,20 +1,19 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/binary"
 	"errors"
-	"fmt"
-	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/child"
+	"github.com/ringcache/ringcache/internal/workload"
 )
 
 // What a client that shards by itself does about a node that fails: after so many
@@ -32,73 +31,47 @@ const (
 // killed they find out.
 type sharded struct {
 	*fleet
-	name    string
-	choose  func(addrs []string) func(key string) int
-	started int
-	view    atomic.Pointer[[]string] // the nodes that clients are told of
-	filled  atomic.Bool              // all keys are stored
+	choose func(addrs []string) func(key string) int
+	view   atomic.Pointer[[]string] // the nodes that clients are told of
+	filled atomic.Bool              // all keys are stored
 }
 
-func newSharded(o *Options) (*sharded, error) {
-	f, err := newFleet(o)
-	if err != nil {
-		return nil, err
-	}
-	s := &sharded{fleet: f, name: fmt.Sprintf("drill-%d", rand.Uint64()), choose: modulo}
-	if o.Target == TargetKetama {
-		s.choose = ketama
-	}
+func newSharded(f *fleet, choose func([]string) func(string) int) *sharded {
+	s := &sharded{fleet: f, choose: choose}
 	s.view.Store(&[]string{})
-	return s, nil
+	return s
 }
 
-func (s *sharded) start(ctx context.Context, n int) error {
-	for range n {
-		if _, err := s.join(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
+func (s *sharded) start(ctx context.Context, nodes int) error { return addNodes(ctx, nodes, s.join) }
+
+func (s *sharded) launch(ctx context.Context, n node) (*node, error) {
+	args := []string{"serve", "--addr", n.addr, "--cluster-name", s.name + "-" + filepath.Base(n.dir),
+		"--max-memory", s.o.MaxMemory, "--log-level", "warn"}
+	return s.run(ctx, n, s.o.Binary, append(args, s.o.Args...)...)
 }
 
 func (s *sharded) join(ctx context.Context) (*node, error) {
-	addr, err := child.FreeAddr("127.0.0.1")
+	at, err := s.place("127.0.0.1")
 	if err != nil {
 		return nil, err
 	}
-	s.started++
-	return s.launch(ctx, addr, s.name+"-"+strconv.Itoa(s.started))
-}
-
-func (s *sharded) launch(ctx context.Context, addr, cluster string) (*node, error) {
-	args := []string{"serve", "--addr", addr, "--cluster-name", cluster, "--max-memory", s.o.MaxMemory, "--log-level", "warn"}
-	p, err := s.run(ctx, addr, s.root, nil, s.o.Binary, append(args, s.o.Args...)...)
-	if err != nil {
-		return nil, err
-	}
-	n := &node{addr: addr, proc: p, id: cluster}
-	s.add(n)
+	n, err := s.launch(ctx, at)
 	view := *s.view.Load()
-	if !slices.Contains(view, addr) {
-		view = append(slices.Clone(view), addr)
-		s.view.Store(&view)
+	if err == nil && !slices.Contains(view, n.addr) {
+		s.view.Store(new(append(slices.Clone(view), n.addr)))
 	}
-	return n, nil
+	return n, err
 }
 
 func (s *sharded) leave(ctx context.Context, n *node) error {
 	view := slices.DeleteFunc(slices.Clone(*s.view.Load()), func(a string) bool { return a == n.addr })
 	s.view.Store(&view)
-	err := n.proc.Term(ctx, leaveLimit)
-	s.ended(n)
-	return err
+	return s.fleet.leave(ctx, n)
 }
 
-func (s *sharded) restart(ctx context.Context, n *node, elsewhere bool) (*node, error) {
-	if elsewhere {
-		return nil, errors.New("nodes of a sharding client keep their addresses")
-	}
-	return s.launch(ctx, n.addr, n.id)
+func (s *sharded) restart(ctx context.Context, n *node) error {
+	_, err := s.launch(ctx, *n)
+	return err
 }
 
 // settled is asked when all keys are stored: from then on clients leave nodes out that
@@ -108,9 +81,9 @@ func (s *sharded) settled(context.Context) error {
 	return nil
 }
 
-func (s *sharded) owners(context.Context) ([]owned, error) { return nil, nil }
+func (s *sharded) owners(context.Context) (workload.SlotTable, error) { return nil, nil }
 
-func (s *sharded) open(ctx context.Context) (Driver, error) {
+func (s *sharded) open(ctx context.Context, _ int) (Driver, error) {
 	d := &shardDriver{s: s, clients: map[string]*shard{}}
 	d.rebuild(ctx, s.view.Load(), time.Now())
 	if len(d.live) == 0 {
@@ -121,13 +94,7 @@ func (s *sharded) open(ctx context.Context) (Driver, error) {
 
 // modulo is hash modulo N.
 func modulo(addrs []string) func(string) int {
-	return func(key string) int {
-		var h uint64 = 14695981039346656037 // FNV-1a
-		for i := range len(key) {
-			h = (h ^ uint64(key[i])) * 1099511628211
-		}
-		return int(h % uint64(len(addrs)))
-	}
+	return func(key string) int { return int(workload.Hash(key) % uint64(len(addrs))) }
 }
 
 // ketama is the continuum of libketama (R. Jones, 2007): 160 points per node, from
@@ -148,15 +115,12 @@ func ketama(addrs []string) func(string) int {
 		}
 	}
 	slices.SortFunc(circle, func(a, b point) int {
-		if a.at != b.at {
-			return int(int64(a.at) - int64(b.at))
-		}
-		return strings.Compare(addrs[a.node], addrs[b.node])
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(addrs[a.node], addrs[b.node]))
 	})
 	return func(key string) int {
 		sum := md5.Sum([]byte(key))
 		at := binary.LittleEndian.Uint32(sum[:])
-		i, _ := slices.BinarySearchFunc(circle, at, func(p point, at uint32) int { return int(int64(p.at) - int64(at)) })
+		i, _ := slices.BinarySearchFunc(circle, at, func(p point, at uint32) int { return cmp.Compare(p.at, at) })
 		return circle[i%len(circle)].node
 	}
 }
@@ -222,57 +186,45 @@ func (d *shardDriver) rebuild(ctx context.Context, view *[]string, now time.Time
 	}
 }
 
-// done notes how a call went, and leaves a node out that failed too often.
-func (d *shardDriver) done(c *shard, err error) {
+// call runs do on the node of a key, and ejects a node that has failed too often.
+func (d *shardDriver) call(ctx context.Context, key string, do func(Driver) error) error {
+	c, err := d.client(ctx, key)
+	if err != nil {
+		return err
+	}
+	err = do(c.Driver)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil {
 		c.failures = 0
-		return
-	}
-	if c.failures++; c.failures >= ejectAfter && d.s.filled.Load() {
+	} else if c.failures++; c.failures >= ejectAfter && d.s.filled.Load() {
 		c.failures, c.out = 0, time.Now().Add(ejectFor)
-		d.view = nil // chooses anew
+		d.view = nil // forces a rebuild
 	}
+	return err
 }
 
-func (d *shardDriver) Get(ctx context.Context, key string) ([]byte, bool, error) {
-	c, err := d.client(ctx, key)
-	if err != nil {
-		return nil, false, err
-	}
-	v, found, err := c.Driver.Get(ctx, key)
-	d.done(c, err)
-	return v, found, err
+func (d *shardDriver) Get(ctx context.Context, key string) (value []byte, found bool, err error) {
+	err = d.call(ctx, key, func(c Driver) error {
+		value, found, err = c.Get(ctx, key)
+		return err
+	})
+	return value, found, err
 }
 
 func (d *shardDriver) Set(ctx context.Context, key string, value []byte, ttl time.Duration) error {
-	c, err := d.client(ctx, key)
-	if err != nil {
-		return err
-	}
-	err = c.Driver.Set(ctx, key, value, ttl)
-	d.done(c, err)
-	return err
+	return d.call(ctx, key, func(c Driver) error { return c.Set(ctx, key, value, ttl) })
 }
 
 func (d *shardDriver) Del(ctx context.Context, key string) error {
-	c, err := d.client(ctx, key)
-	if err != nil {
-		return err
-	}
-	err = c.Driver.Del(ctx, key)
-	d.done(c, err)
-	return err
+	return d.call(ctx, key, func(c Driver) error { return c.Del(ctx, key) })
 }
 
-func (d *shardDriver) Incr(ctx context.Context, key string) (int64, error) {
-	c, err := d.client(ctx, key)
-	if err != nil {
-		return 0, err
-	}
-	n, err := c.Driver.Incr(ctx, key)
-	d.done(c, err)
+func (d *shardDriver) Incr(ctx context.Context, key string) (n int64, err error) {
+	err = d.call(ctx, key, func(c Driver) error {
+		n, err = c.Incr(ctx, key)
+		return err
+	})
 	return n, err
 }
 

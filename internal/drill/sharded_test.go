@@ -82,7 +82,7 @@ func TestShardingClientLeavesFailingNodesOut(t *testing.T) {
 	}}
 	s := &sharded{fleet: &fleet{o: o}, choose: modulo}
 	s.view.Store(&[]string{"a", "b"})
-	d, err := s.open(t.Context())
+	d, err := s.open(t.Context(), 0)
 	if err != nil {
 		t.Fatal(err)
 	}

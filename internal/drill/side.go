@@ -28,6 +28,7 @@ const (
 // control. Both get the same requests at the same times.
 type side struct {
 	o     *Options
+	fleet *fleet
 	sys   system
 	check *register.Checker
 	begin time.Time // of the run: instants are counted from it
@@ -36,8 +37,7 @@ type side struct {
 	width time.Duration // of a cell
 
 	clients atomic.Pointer[[]Driver]
-	mu      sync.Mutex // guards past
-	past    DriverStats
+	opened  []Driver // all clients so far, closed ones too
 
 	overdue atomic.Int64 // calls that took longer than their deadline allows
 	longest atomic.Int64 // nanoseconds of the longest call
@@ -49,18 +49,19 @@ type side struct {
 
 // cell is what happened to the main load in a short time.
 type cell struct {
-	mu                              sync.Mutex
-	requests, reads, hits, origin   int64
-	readErrors, writes, writeErrors int64
-	latency                         workload.Histogram // of reads
+	mu                            sync.Mutex
+	requests, reads, hits, origin int64
+	readErrors, writeErrors       int64
+	latency                       workload.Histogram // of reads
 }
 
-func newSide(o *Options, sys system, begin time.Time, width time.Duration) *side {
+func newSide(o *Options, begin time.Time, width time.Duration) *side {
 	n := int(o.longest() / width)
-	s := &side{o: o, sys: sys, begin: begin, width: width, cells: make([]atomic.Pointer[cell], n)}
+	s := &side{o: o, fleet: &fleet{}, begin: begin, width: width, cells: make([]atomic.Pointer[cell], n)}
+	s.clients.Store(&[]Driver{})
 	s.check = register.New(register.Options{
 		Keys: o.firstKept() + o.Kept, Counters: o.Workers, Slack: expirySlack, Call: max(longestWrite, 2*o.Timeout),
-		TTL: func(key int) time.Duration { return s.ttl(key) }, Name: s.key,
+		TTL: s.ttl, Name: s.key,
 	})
 	return s
 }
@@ -83,38 +84,22 @@ func (s *side) key(n int) string { return workload.TraceKey(uint64(n)) }
 
 func counterKey(n int) string { return "n:" + strconv.Itoa(n) }
 
-// connect opens the clients anew: at the start, and when all addresses are others.
+// connect replaces the clients: at the start, and when all addresses have changed.
 func (s *side) connect(ctx context.Context) error {
-	list := make([]Driver, 0, s.o.Clients)
-	for n := range s.o.Clients {
-		open := s.sys.open
-		if sys, ok := s.sys.(*ringSystem); ok && n%2 == 1 && sys.sided {
-			open = sys.openAside
-		}
-		var d Driver
-		err := patiently(ctx, func() (err error) {
-			d, err = open(ctx)
+	list := make([]Driver, s.o.Clients)
+	for n := range list {
+		err := retry(ctx, func() (err error) {
+			list[n], err = s.sys.open(ctx, n)
 			return err
 		})
 		if err != nil {
-			closeAll(list)
+			closeAll(list[:n])
 			return fmt.Errorf("opening a client: %w", err)
 		}
-		list = append(list, d)
 	}
-	if old := s.clients.Swap(&list); old != nil {
-		s.retire(*old)
-	}
+	s.opened = append(s.opened, list...)
+	closeAll(*s.clients.Swap(&list))
 	return nil
-}
-
-func (s *side) retire(list []Driver) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, d := range list {
-		s.past.add(d.Stats())
-	}
-	closeAll(list)
 }
 
 func closeAll(list []Driver) {
@@ -123,11 +108,9 @@ func closeAll(list []Driver) {
 	}
 }
 
-// disconnect closes the clients; no call may be under way.
-func (s *side) disconnect() {
-	if old := s.clients.Swap(&[]Driver{}); old != nil {
-		s.retire(*old)
-	}
+func (s *side) close() {
+	closeAll(*s.clients.Load())
+	s.fleet.close()
 }
 
 func (s *side) client(n int) Driver {
@@ -138,25 +121,13 @@ func (s *side) client(n int) Driver {
 // sdk is client n, where the options admit no other Driver.
 func (s *side) sdk(n int) *client.Client { return s.client(n).(*sdk).c }
 
-func (s *side) stats() DriverStats {
-	s.mu.Lock()
-	sum := s.past
-	s.mu.Unlock()
-	for _, d := range *s.clients.Load() {
-		sum.add(d.Stats())
-	}
-	return sum
-}
-
 // cell returns the present one; a load that goes on too long fills the last.
 func (s *side) cell() *cell {
-	i := min(int(time.Since(s.zero)/s.width), len(s.cells)-1)
-	for {
-		if c := s.cells[max(i, 0)].Load(); c != nil {
-			return c
-		}
-		s.cells[max(i, 0)].CompareAndSwap(nil, &cell{})
+	c := &s.cells[min(max(int(time.Since(s.zero)/s.width), 0), len(s.cells)-1)]
+	if c.Load() == nil {
+		c.CompareAndSwap(nil, &cell{})
 	}
+	return c.Load()
 }
 
 // How keys are stored before the load. The deadline of a call is that of the load, short,
@@ -164,7 +135,7 @@ func (s *side) cell() *cell {
 // fails waits, longer each time, so that fewer call at once.
 const (
 	preloadCallers  = 64
-	preloadPatience = time.Minute // for one key; a cluster that answers none for so long is broken
+	preloadTimeout  = time.Minute // for one key; a cluster that answers none for so long is broken
 	preloadPause    = 10 * time.Millisecond
 	preloadMaxPause = 500 * time.Millisecond
 )
@@ -182,7 +153,7 @@ func (s *side) preload(ctx context.Context, n int, done func(), store func(ctx c
 				if i >= n {
 					return
 				}
-				if err := patiently(ctx, func() error { return store(ctx, s.client(w), w, i) }); err != nil {
+				if err := retry(ctx, func() error { return store(ctx, s.client(w), w, i) }); err != nil {
 					cancel(fmt.Errorf("storing the keys: %w", err))
 				}
 				done()
@@ -196,9 +167,9 @@ func (s *side) preload(ctx context.Context, n int, done func(), store func(ctx c
 	return context.Cause(ctx)
 }
 
-// patiently repeats call until it succeeds or preloadPatience is over.
-func patiently(ctx context.Context, call func() error) error {
-	end := time.Now().Add(preloadPatience)
+// retry repeats call until it succeeds or preloadTimeout is over.
+func retry(ctx context.Context, call func() error) error {
+	end := time.Now().Add(preloadTimeout)
 	for pause := preloadPause; ; pause = min(2*pause, preloadMaxPause) {
 		err := call()
 		if err == nil || !time.Now().Before(end) || child.Pause(ctx, pause) != nil {

@@ -43,7 +43,7 @@ func TestPreloadIsPatient(t *testing.T) {
 	}{
 		{0, 0, 0, false},
 		{8 * time.Second, 8 * time.Second, 9 * time.Second, false},
-		{time.Hour, preloadPatience, preloadPatience + time.Second, true},
+		{time.Hour, preloadTimeout, preloadTimeout + time.Second, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			o := Options{Binary: "none", Keys: 500}
@@ -52,7 +52,7 @@ func TestPreloadIsPatient(t *testing.T) {
 			}
 			began := time.Now()
 			d := &deafDriver{until: began.Add(tc.deaf)}
-			s := newSide(&o, nil, began, time.Second)
+			s := newSide(&o, began, time.Second)
 			s.clients.Store(&[]Driver{d})
 			err := s.preload(t.Context(), o.Keys, func() {}, s.set)
 			took := time.Since(began)

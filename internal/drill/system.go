@@ -2,77 +2,80 @@ package drill
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/child"
-	"github.com/ringcache/ringcache/internal/link"
-	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/workload"
 )
 
-// system is what a drill runs against: a set of real processes. What changes it is
-// called from one goroutine; the questions may be asked from others meanwhile.
+// system is a target of drills: a fleet of processes and the way its members change.
+// Only the script changes it; other goroutines may ask questions meanwhile.
 type system interface {
-	// start starts n nodes and returns when all slots are served.
-	start(ctx context.Context, n int) error
-	// open makes a client of the system as it is.
-	open(ctx context.Context) (Driver, error)
-	// nodes returns the nodes that run, in the order in which they were started.
-	nodes() []*node
-	// join adds a node, leave removes one in good order; both return when the
-	// system has been told, which may be before it has settled.
+	// start starts the first nodes.
+	start(ctx context.Context, nodes int) error
+	// open returns client number n.
+	open(ctx context.Context, n int) (Driver, error)
+	// join and leave add and remove a node gracefully. They may return before the
+	// system has settled.
 	join(ctx context.Context) (*node, error)
 	leave(ctx context.Context, n *node) error
-	// kill ends a process with SIGKILL; restart starts a process for the same
-	// node again: at the same address, or at a new one.
-	kill(n *node)
-	ended(n *node) // its process has been stopped otherwise
-	restart(ctx context.Context, n *node, elsewhere bool) (*node, error)
-	// settled says why the system does not serve all slots by the nodes that
-	// run, all of which agree; nil when it does.
+	// restart starts a stopped node again at its address.
+	restart(ctx context.Context, n *node) error
+	// settled returns nil if the running nodes agree and serve all slots, or else the reason.
 	settled(ctx context.Context) error
-	// owners returns the owners of all slots in their order; nil: no slots.
-	owners(ctx context.Context) ([]owned, error)
-	// deaths counts how often a node took another one for dead.
-	deaths() int
-	close()
+	// owners returns the slot table, or nil if the system has no slots.
+	owners(ctx context.Context) (workload.SlotTable, error)
 }
 
-// node is one server of a system; it never changes. A restart makes a new one.
+func newSystem(f *fleet) (system, error) {
+	switch f.o.Target {
+	case TargetModulo:
+		return newSharded(f, modulo), nil
+	case TargetKetama:
+		return newSharded(f, ketama), nil
+	case TargetRedis:
+		return newRedis(f)
+	}
+	return newRing(f)
+}
+
+// node is one server of a system; it does not change once it runs. A restart makes a new one.
 type node struct {
-	addr  string // what clients are told
-	dir   string // its own directory
-	proc  *child.Process
-	front *front // nil without a faulty network
-	id    string // of a Redis node
+	addr   string // what clients are told
+	listen string // where the process listens, behind any cut
+	dir    string // its own directory
+	proc   *child.Process
+	front  *front // nil without a faulty network
 }
-
-func (n *node) pause()  { n.proc.Signal(syscall.SIGSTOP) }
-func (n *node) resume() { n.proc.Signal(syscall.SIGCONT) }
 
 // fleet is what the systems have in common: directories, processes, and a way to ask nodes.
 type fleet struct {
 	o    *Options
 	root string // directory of this system
-	ask  *link.Router
+	name string // of the cluster
+	ask  *workload.Inspector
+	net  *network // nil if the nodes reach each other directly
 	// children are the processes of list, and those on their way into it.
 	children child.Group
 
 	mu   sync.Mutex
 	list []*node
-	dead int // deaths that processes noticed which have ended
+	dead int // deaths logged by processes that have exited
 }
 
 const (
-	askTimeout = time.Second
-	askEvery   = 100 * time.Millisecond // between questions that cost the nodes of the cluster time
+	askTimeout  = time.Second
+	askEvery    = 100 * time.Millisecond // questions cost the nodes time
+	settleLimit = 3 * time.Minute
+	leaveLimit  = 5 * time.Minute // for a drain
+	deadLine    = "peer is dead"  // what a node logs when it declares a peer dead
 )
 
 func newFleet(o *Options) (*fleet, error) {
@@ -80,13 +83,11 @@ func newFleet(o *Options) (*fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	ask, err := link.NewRouter(link.RouterOptions{Manual: true, Timeout: askTimeout, NoRetry: true})
-	if err != nil {
-		return nil, err
-	}
-	return &fleet{o: o, root: root, ask: ask}, nil
+	ask, err := workload.NewInspector(askTimeout)
+	return &fleet{o: o, root: root, name: fmt.Sprint("drill-", rand.Uint64()), ask: ask}, err
 }
 
+// nodes returns the running nodes, oldest first.
 func (f *fleet) nodes() []*node {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -101,14 +102,47 @@ func (f *fleet) addrs() []string {
 	return out
 }
 
-func (f *fleet) add(n *node) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.list = append(f.list, n)
+// place finds an address on host and a directory for a new node.
+func (f *fleet) place(host string) (n node, err error) {
+	if n.listen, err = child.FreeAddr(host); err != nil {
+		return n, err
+	}
+	n.addr = n.listen
+	if f.net != nil {
+		n.front = f.net.add(n.listen)
+		n.addr = n.front.addr
+	}
+	n.dir, err = os.MkdirTemp(f.root, "node")
+	return n, err
 }
 
-// ended takes a node off the list whose process has ended.
-func (f *fleet) ended(n *node) {
+// run starts the process of a node and adds the node to the fleet.
+func (f *fleet) run(ctx context.Context, n node, binary string, args ...string) (_ *node, err error) {
+	if f.o.Nice > 0 {
+		binary, args = "nice", append([]string{"-n", strconv.Itoa(f.o.Nice), binary}, args...)
+	}
+	spec := child.Spec{Binary: binary, Args: args, Addr: n.listen, Dir: n.dir, Count: deadLine}
+	if n.front != nil {
+		spec.Started = func(int) error { return n.front.raise() }
+	}
+	if n.proc, err = f.children.Start(ctx, spec); err != nil {
+		return nil, err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.list = append(f.list, &n)
+	return &n, nil
+}
+
+// leave stops a node with SIGTERM.
+func (f *fleet) leave(ctx context.Context, n *node) error {
+	defer f.kill(n)
+	return n.proc.Term(ctx, leaveLimit)
+}
+
+// kill stops a node with SIGKILL and removes it from the fleet.
+func (f *fleet) kill(n *node) {
+	n.proc.Kill()
 	if n.front != nil {
 		n.front.lower()
 	}
@@ -118,11 +152,7 @@ func (f *fleet) ended(n *node) {
 	f.list = slices.DeleteFunc(f.list, func(o *node) bool { return o == n })
 }
 
-func (f *fleet) kill(n *node) {
-	n.proc.Kill()
-	f.ended(n)
-}
-
+// deaths counts how often a node declared another one dead.
 func (f *fleet) deaths() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -133,105 +163,77 @@ func (f *fleet) deaths() int {
 	return sum
 }
 
-func (f *fleet) directory(name string) (string, error) {
-	dir := filepath.Join(f.root, name)
-	return dir, os.MkdirAll(dir, 0o700)
-}
-
-// run starts a process of this system. It counts the peers that it takes for dead.
-func (f *fleet) run(ctx context.Context, addr, dir string, started func(pid int) error, binary string, args ...string) (*child.Process, error) {
-	if f.o.Nice > 0 {
-		binary, args = "nice", append([]string{"-n", strconv.Itoa(f.o.Nice), binary}, args...)
-	}
-	return f.children.Start(ctx, child.Spec{Binary: binary, Args: args, Addr: addr, Dir: dir, Started: started, Count: deadLine})
-}
-
-// deadLine is what a node logs when it takes a peer for dead.
-const deadLine = "peer is dead"
-
 // close ends all processes and removes what they left.
 func (f *fleet) close() {
 	f.children.Close()
-	_ = f.ask.Close()
+	f.ask.Close()
+	if f.net != nil {
+		f.net.close()
+	}
 	_ = os.RemoveAll(f.root)
 }
 
-// command asks the process of a node itself, past any cut.
-func (f *fleet) command(ctx context.Context, n *node, args ...string) (resp.Value, error) {
-	v, err := f.ask.DoNode(ctx, n.proc.Addr, resp.AppendCommandStrings(nil, args...))
-	if err == nil {
-		err = v.Err()
-	}
-	if err != nil {
-		return v, fmt.Errorf("%s of %s: %w", args[0], n.addr, err)
-	}
-	return v, nil
+func (f *fleet) open(ctx context.Context, _ int) (Driver, error) { return f.o.Open(ctx, f.addrs()) }
+
+func (f *fleet) owners(ctx context.Context) (workload.SlotTable, error) {
+	return f.ask.Slots(ctx, f.nodes()[0].listen)
 }
 
-// owned is a run of slots with one owner.
-type owned struct {
-	first, last int
-	owner       string
-}
-
-// slotTable reads CLUSTER SLOTS of a node: who owns which slots, in their order, and
-// how many owners there are.
-func (f *fleet) slotTable(ctx context.Context, n *node) (table []owned, owners int, err error) {
-	v, err := f.command(ctx, n, "CLUSTER", "SLOTS")
-	if err != nil {
-		return nil, 0, err
-	}
-	names := map[string]bool{}
-	for _, r := range v.Elems {
-		if len(r.Elems) < 3 || len(r.Elems[2].Elems) < 2 {
-			return nil, 0, fmt.Errorf("%s: malformed CLUSTER SLOTS", n.addr)
-		}
-		owner := r.Elems[2].Elems[0].Text() + ":" + r.Elems[2].Elems[1].Text()
-		names[owner] = true
-		table = append(table, owned{int(r.Elems[0].Int), int(r.Elems[1].Int), owner})
-	}
-	slices.SortFunc(table, func(a, b owned) int { return a.first - b.first })
-	return table, len(names), nil
-}
-
-// agree says why not all nodes show the same owners, as many as given, of all slots.
-func (f *fleet) agree(ctx context.Context, nodes []*node, owners int) error {
-	var first []owned
-	runs := map[string]bool{}
-	for _, n := range nodes {
-		runs[n.addr] = true
-	}
-	for _, n := range nodes {
-		table, count, err := f.slotTable(ctx, n)
+// askAll sends a command to every node and returns the first objection to a reply.
+func (f *fleet) askAll(ctx context.Context, objection func(reply string) string, args ...string) error {
+	for _, n := range f.nodes() {
+		v, err := f.ask.Do(ctx, n.listen, args...)
 		if err != nil {
 			return err
 		}
-		shown := 0
-		for _, o := range table {
-			shown += o.last - o.first + 1
-			if !runs[o.owner] {
-				return fmt.Errorf("slot %d: %s says %s, which does not run", o.first, n.addr, o.owner)
-			}
-		}
-		switch {
-		case count != owners || shown != slots:
-			return fmt.Errorf("%s shows %d slots on %d nodes, %d run", n.addr, shown, count, owners)
-		case first == nil:
-			first = table
-		case !slices.Equal(first, table):
-			return fmt.Errorf("%s and %s show different owners", nodes[0].addr, n.addr)
+		if why := objection(v.Text()); why != "" {
+			return fmt.Errorf("%s: %s", n.addr, why)
 		}
 	}
 	return nil
 }
 
-// fields returns the lines name:value of an INFO reply.
-func fields(text string) map[string]string {
-	out := map[string]string{}
-	for line := range strings.SplitSeq(text, "\n") {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
-			out[name] = value
-		}
+// agree checks that all nodes show the same owners, at least so many, and that every
+// slot has an owner that runs.
+func (f *fleet) agree(ctx context.Context, least int) error {
+	var listen []string
+	for _, n := range f.nodes() {
+		listen = append(listen, n.listen)
 	}
-	return out
+	table, err := f.ask.Slots(ctx, listen...)
+	if err != nil {
+		return err
+	}
+	running := f.addrs()
+	if slot := slices.IndexFunc(table, func(owner string) bool { return !slices.Contains(running, owner) }); slot >= 0 {
+		return fmt.Errorf("slot %d has no owner that runs (%q)", slot, table[slot])
+	}
+	if n := len(table.Owners()); n < least {
+		return fmt.Errorf("%d nodes own slots, %d run", n, least)
+	}
+	return nil
+}
+
+// await polls check until it passes, for as long as a cluster may take to settle.
+func await(ctx context.Context, check func(context.Context) error) error {
+	return child.PollEach(ctx, askEvery, settleLimit, check)
+}
+
+// addNodes calls add n times.
+func addNodes(ctx context.Context, n int, add func(context.Context) (*node, error)) (err error) {
+	for ; n > 0 && err == nil; n-- {
+		_, err = add(ctx)
+	}
+	return err
+}
+
+// together calls do for all items at the same time.
+func together[T any](items []T, do func(T) error) error {
+	errs := make([]error, len(items))
+	var wg sync.WaitGroup
+	for i, item := range items {
+		wg.Go(func() { errs[i] = do(item) }) // ends with do
+	}
+	wg.Wait()
+	return errors.Join(errs...)
 }

@@ -1,16 +1,15 @@
-// Package workload drives a cache the way applications do: it owns the readers
-// of real access traces, the synthetic generators, the latency histogram,
-// the cache-aside replay behind `ringcache replay` and `ringcache dev --demo`, and
-// the open-loop load behind `ringcache bench`.
+// Package workload drives a cache the way applications do. It owns the readers of access
+// traces, the Zipf generator, the latency histogram and three kinds of traffic:
 //
-// It reaches a cache through small interfaces that it declares (Cache, Fleet),
-// through the public client or, for a load, by RESP over connections of its own; it never starts a node and never imports one,
-// so that every figure it prints crossed a real socket. All randomness comes
-// from a seed that the caller gives.
+//   - load*.go: the open-loop load of `ringcache bench`
+//   - replay*.go, fleet.go: the cache-aside replay of `ringcache replay`
+//   - demo.go: the steady traffic of `ringcache dev --demo`
 //
-// Concurrency: a Source, a Zipf and a Histogram belong to one goroutine; Replay
-// gives each worker its own histogram and merges them at the end of a phase, Load each
-// connection. In a load one goroutine makes the requests when they are due and one per
-// connection reads the replies; who finds a connection free for a request that
-// waits writes it.
+// It never imports a node, so every figure has crossed a real socket. All randomness
+// comes from the caller's seed.
+//
+// A Zipf and a Histogram belong to one goroutine. Each worker of a replay and each
+// connection of a load has its own histogram, and they are merged at the end. In a load,
+// one goroutine creates requests when they are due and one per connection reads replies;
+// whichever finds a free connection for a waiting request writes it.
 package workload

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"math"
 	"math/bits"
 	"time"
 )
@@ -21,10 +22,7 @@ const (
 )
 
 func histBucket(d time.Duration) int {
-	if d < 0 {
-		d = 0
-	}
-	v := uint64(d)
+	v := uint64(max(d, 0))
 	if v < histSub {
 		return int(v)
 	}
@@ -64,13 +62,7 @@ func (h *Histogram) Count() uint64 { return h.total }
 // Quantile returns an upper bound of the q-quantile (0 < q <= 1), at most 1/32
 // above the true value and never above the greatest recorded latency.
 func (h *Histogram) Quantile(q float64) time.Duration {
-	if h.total == 0 {
-		return 0
-	}
-	rank := uint64(q * float64(h.total))
-	if float64(rank) < q*float64(h.total) || rank == 0 {
-		rank++
-	}
+	rank := max(1, uint64(math.Ceil(q*float64(h.total))))
 	var seen uint64
 	for b, n := range h.counts {
 		if seen += n; seen >= rank {

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,6 +50,16 @@ type LoadOptions struct {
 	Progress func(phase string, done, total int)
 }
 
+// Faults collects what is wrong with options, so that all of it is reported at once.
+type Faults []error
+
+// If adds a fault if wrong is true.
+func (f *Faults) If(wrong bool, format string, a ...any) {
+	if wrong {
+		*f = append(*f, fmt.Errorf(format, a...))
+	}
+}
+
 // Validate returns all faults of the options at once.
 func (o LoadOptions) Validate() error { return o.setDefaults() }
 
@@ -60,33 +71,23 @@ func (o *LoadOptions) setDefaults() error {
 	if o.Progress == nil {
 		o.Progress = func(string, int, int) {}
 	}
-	set := func(v *int, def int) {
-		if *v == 0 {
-			*v = def
-		}
-	}
-	set(&o.Conns, 50)
-	set(&o.Pipeline, 1)
-	set(&o.Keys, 100_000)
-	set(&o.MinValue, 64)
-	set(&o.MaxValue, o.MinValue)
-	var faults []error
-	bad := func(wrong bool, format string, a ...any) {
-		if wrong {
-			faults = append(faults, fmt.Errorf(format, a...))
-		}
-	}
-	bad(len(o.Seeds) == 0, "no address of a server")
-	bad(!(o.Rate >= 0 && o.Rate <= 1e8), "rate %g: must be 0 to 100 million requests per second", o.Rate)
-	bad(o.Conns < 1 || o.Conns > maxLoadConns, "%d connections: must be 1 to %d", o.Conns, maxLoadConns)
-	bad(o.Pipeline < 1 || o.Pipeline > maxLoadPipeline, "pipeline %d: must be 1 to %d", o.Pipeline, maxLoadPipeline)
-	bad(o.Keys < 2 || o.Keys > maxLoadKeys, "%d keys: must be 2 to %d", o.Keys, maxLoadKeys)
-	bad(!(o.Theta >= 0 && o.Theta < 1), "Zipf %g: must be 0 to below 1", o.Theta)
-	bad(o.MinValue < 1 || o.MaxValue > maxLoadValue || o.MinValue > o.MaxValue, "values of %d to %d bytes: must be 1 to %d", o.MinValue, o.MaxValue, maxLoadValue)
-	bad(!(o.Reads >= 0 && o.Reads <= 1), "share of reads %g: must be 0 to 1", o.Reads)
-	bad(o.TTL < 0 || o.TTL%time.Millisecond != 0, "TTL %s: must be whole milliseconds", o.TTL)
-	bad(o.Duration <= 0 || o.Warmup < 0, "duration %s, warm-up %s: must be positive, warm-up may be 0", o.Duration, o.Warmup)
-	return errors.Join(faults...)
+	o.Conns = cmp.Or(o.Conns, 50)
+	o.Pipeline = cmp.Or(o.Pipeline, 1)
+	o.Keys = cmp.Or(o.Keys, 100_000)
+	o.MinValue = cmp.Or(o.MinValue, 64)
+	o.MaxValue = cmp.Or(o.MaxValue, o.MinValue)
+	var f Faults
+	f.If(len(o.Seeds) == 0, "no address of a server")
+	f.If(!(o.Rate >= 0 && o.Rate <= 1e8), "rate %g: must be 0 to 100 million requests per second", o.Rate)
+	f.If(o.Conns < 1 || o.Conns > maxLoadConns, "%d connections: must be 1 to %d", o.Conns, maxLoadConns)
+	f.If(o.Pipeline < 1 || o.Pipeline > maxLoadPipeline, "pipeline %d: must be 1 to %d", o.Pipeline, maxLoadPipeline)
+	f.If(o.Keys < 2 || o.Keys > maxLoadKeys, "%d keys: must be 2 to %d", o.Keys, maxLoadKeys)
+	f.If(!(o.Theta >= 0 && o.Theta < 1), "Zipf %g: must be 0 to below 1", o.Theta)
+	f.If(o.MinValue < 1 || o.MaxValue > maxLoadValue || o.MinValue > o.MaxValue, "values of %d to %d bytes: must be 1 to %d", o.MinValue, o.MaxValue, maxLoadValue)
+	f.If(!(o.Reads >= 0 && o.Reads <= 1), "share of reads %g: must be 0 to 1", o.Reads)
+	f.If(o.TTL < 0 || o.TTL%time.Millisecond != 0, "TTL %s: must be whole milliseconds", o.TTL)
+	f.If(o.Duration <= 0 || o.Warmup < 0, "duration %s, warm-up %s: must be positive, warm-up may be 0", o.Duration, o.Warmup)
+	return errors.Join(f...)
 }
 
 // Latencies sum up a number of requests, in microseconds. With a rate a latency counts
@@ -94,22 +95,13 @@ func (o *LoadOptions) setDefaults() error {
 // stalls does to those behind is in it. A quantile is at most 1/32 above the true one.
 type Latencies struct {
 	Requests uint64  `json:"requests"`
-	Rate     float64 `json:"requests_per_second"`
+	Rate     float64 `json:"requests_per_second"` // answered ones, over the time until the last reply
 	P50      float64 `json:"p50_us"`
 	P90      float64 `json:"p90_us"`
 	P99      float64 `json:"p99_us"`
 	P999     float64 `json:"p99_9_us"`
 	P9999    float64 `json:"p99_99_us"`
 	Max      float64 `json:"max_us"`
-}
-
-func latencies(h *Histogram, span time.Duration) Latencies {
-	at := func(q float64) float64 { return float64(h.Quantile(q)) / 1e3 }
-	l := Latencies{Requests: h.Count(), P50: at(0.5), P90: at(0.9), P99: at(0.99), P999: at(0.999), P9999: at(0.9999), Max: at(1)}
-	if span > 0 {
-		l.Rate = float64(l.Requests) / span.Seconds()
-	}
-	return l
 }
 
 // NodeLatencies are those of one server.
@@ -136,8 +128,8 @@ type LoadReport struct {
 	Moved       uint64          `json:"moved"` // replies that sent a request elsewhere
 	Errors      uint64          `json:"errors"`
 	FirstError  string          `json:"first_error,omitempty"`
-	// Unanswered are requests that were due and have no reply; their latency
-	// until the end is among the others'.
+	// Unanswered are requests that were due and have no reply. The latencies include
+	// their time until the end, unless they did not even fit into the backlog.
 	Unanswered uint64 `json:"unanswered"`
 	// LateP99 is by how much the generator itself sent too late, in microseconds:
 	// the part of the latencies that is not the servers'.
@@ -150,15 +142,15 @@ func Load(ctx context.Context, o LoadOptions) (*LoadReport, error) {
 	if err := o.setDefaults(); err != nil {
 		return nil, err
 	}
-	e, err := openLoad(ctx, &o)
-	if err != nil {
+	e := newLoadEngine(ctx, &o)
+	defer e.close()
+	if err := e.connect(ctx); err != nil {
 		return nil, err
 	}
-	defer e.close()
 	if o.Preload {
 		if err := e.preload(ctx); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("storing the keys: %w", err)
 		}
 	}
-	return e.run(ctx)
+	return e.run(ctx), nil
 }

@@ -2,14 +2,16 @@ package workload
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
-	"math/rand/v2"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/ring"
+	"github.com/ringcache/ringcache/internal/child"
 )
 
 const (
@@ -55,18 +57,24 @@ func (q *loadFIFO) pop() loadRequest {
 	return r
 }
 
+// drain empties the queue and returns what it held.
+func (q *loadFIFO) drain() []loadRequest {
+	rest := q.items[q.head:]
+	*q = loadFIFO{}
+	return rest
+}
+
 // loadNode is one server.
 type loadNode struct {
-	e    *loadEngine
-	addr string
+	e      *loadEngine
+	addr   string
+	errors atomic.Uint64
 
 	mu     sync.Mutex // guards what follows, and the fields of its connections named there
 	queue  loadFIFO   // requests that no connection has taken
 	ready  []*loadConn
 	conns  []*loadConn
-	rng    *rand.Rand
-	zipf   *Zipf
-	errors uint64
+	source loadSource
 }
 
 // loadConn is a connection. Its reader ends with the connection.
@@ -86,7 +94,7 @@ type loadConn struct {
 	in       *bufio.Reader
 	get, set Histogram
 	hits     uint64
-	misses   uint64
+	last     time.Duration // when the latest counted reply arrived
 }
 
 // offer puts a request into the queue of a node. The caller pumps.
@@ -102,19 +110,9 @@ func (n *loadNode) pump() {
 	dirty := buf[:0]
 	n.mu.Lock()
 	for len(n.ready) > 0 {
-		var r loadRequest
-		switch {
-		case n.queue.len() > 0:
-			r = n.queue.pop()
-		case n.e.saturates():
-			var ok bool
-			if r, ok = n.draw(); !ok {
-				n.write(dirty)
-				return
-			}
-		default:
-			n.write(dirty)
-			return
+		r, ok := n.next()
+		if !ok {
+			break
 		}
 		c := n.ready[0]
 		n.ready = n.ready[:copy(n.ready, n.ready[1:])]
@@ -136,34 +134,27 @@ func (c *loadConn) room() {
 	}
 }
 
-// draw makes a request for a node of a load without a rate. n.mu is held.
-func (n *loadNode) draw() (loadRequest, bool) {
+// next returns a queued request or, in a load without a rate, a new one. n.mu is held.
+func (n *loadNode) next() (loadRequest, bool) {
 	e := n.e
-	r := loadRequest{due: e.since(), set: n.rng.Float64() >= e.o.Reads}
-	var key [loadKey]byte
-	for range maxDraws {
-		if r.key = drawKey(n.rng, n.zipf, e.o.Keys); !e.cluster || e.slots[ring.Slot(appendKey(key[:0], r.key))].Load() == n {
-			e.open.Add(1)
-			return r, true
+	if n.queue.len() > 0 {
+		return n.queue.pop(), true
+	}
+	if e.saturates() {
+		r := loadRequest{due: e.since(), set: n.source.set()}
+		for range maxDraws {
+			if r.key = n.source.key(); !e.cluster || e.route(r) == n {
+				e.open.Add(1)
+				return r, true
+			}
 		}
 	}
-	return r, false
-}
-
-func drawKey(rng *rand.Rand, zipf *Zipf, keys int) int {
-	if zipf != nil {
-		return int(zipf.Next())
-	}
-	return rng.IntN(keys)
+	return loadRequest{}, false
 }
 
 func appendKey(b []byte, key int) []byte {
-	at := len(b)
 	b = append(b, "key:000000000000"...)
-	for i := at + loadKey - 1; key > 0; i-- {
-		b[i] = byte('0' + key%10)
-		key /= 10
-	}
+	PutDigits(b, key)
 	return b
 }
 
@@ -237,7 +228,7 @@ func (c *loadConn) flush() {
 }
 
 // read takes the replies of a connection until it ends, and says why.
-func (c *loadConn) read(nc net.Conn) error {
+func (c *loadConn) read() error {
 	for {
 		line, err := c.in.ReadSlice('\n')
 		if err != nil {
@@ -268,62 +259,59 @@ func (c *loadConn) reply(line []byte) error {
 		e.refused(n, r, line)
 		return nil
 	}
-	null := false
-	if line[0] == '$' {
-		size, err := strconv.Atoi(string(line[1 : len(line)-2]))
-		if err != nil {
-			return fmt.Errorf("reply %.80q", line)
-		}
-		if null = size < 0; !null {
-			if _, err := c.in.Discard(size + 2); err != nil {
-				return err
-			}
-		}
-	} else if line[0] != '+' && line[0] != '_' {
-		return fmt.Errorf("reply %.80q", line)
+	found, err := c.skipValue(line)
+	if err != nil {
+		n.fail(1, err)
+		return err
 	}
 	e.open.Add(-1)
 	if !e.counts(r.due) {
 		return nil
 	}
-	took := e.since() - r.due
-	switch {
-	case r.set:
-		c.set.Record(took)
+	c.last = e.since()
+	if r.set {
+		c.set.Record(c.last - r.due)
 		return nil
-	case null || line[0] == '_':
-		c.misses++
-	default:
+	}
+	c.get.Record(c.last - r.due)
+	if found {
 		c.hits++
 	}
-	c.get.Record(took)
 	return nil
 }
 
-// serve reads a connection and, when it breaks, fails its requests and makes another,
-// until the load ends.
-func (c *loadConn) serve() {
+// skipValue reads the rest of the reply that begins with line. found is false for a null.
+func (c *loadConn) skipValue(line []byte) (found bool, err error) {
+	if line[0] == '+' || line[0] == '_' {
+		return line[0] == '+', nil
+	}
+	size, err := strconv.Atoi(string(bytes.TrimSpace(line[1:])))
+	if line[0] != '$' || err != nil {
+		return false, fmt.Errorf("reply %.80q", line)
+	}
+	if size >= 0 {
+		_, err = c.in.Discard(size + 2)
+	}
+	return size >= 0, err
+}
+
+// serve reads replies from nc, and reconnects whenever there is no connection, until the
+// load ends.
+func (c *loadConn) serve(nc net.Conn) {
 	n, e := c.n, c.n.e
 	for {
-		n.mu.Lock()
-		nc := c.nc
-		n.mu.Unlock()
 		if nc != nil {
-			err := c.read(nc)
+			err := c.read()
 			nc.Close()
-			if e.ended.Load() {
-				return
+			if e.ctx.Err() == nil {
+				c.lost(err)
 			}
-			c.lost(fmt.Errorf("%s: %w", n.addr, err))
 		}
-		for nc = nil; nc == nil; {
-			if !e.pause(loadRetry) {
-				return
-			}
-			e.refresh()
-			nc, _ = e.dial(e.ctx, n.addr)
+		if child.Pause(e.ctx, loadRetry) != nil {
+			return
 		}
-		if !c.adopt(nc) {
+		e.refresh()
+		if nc, _ = e.dial(e.ctx, n.addr); nc != nil && !c.adopt(nc) {
 			return
 		}
 		n.pump()
@@ -335,7 +323,7 @@ func (c *loadConn) adopt(nc net.Conn) bool {
 	n := c.n
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.e.ended.Load() {
+	if n.e.ctx.Err() != nil {
 		nc.Close()
 		return false
 	}
@@ -349,19 +337,8 @@ func (c *loadConn) adopt(nc net.Conn) bool {
 func (c *loadConn) lost(err error) {
 	n := c.n
 	n.mu.Lock()
-	failed := uint64(c.pending.len())
-	c.nc, c.out, c.bytes, c.pending = nil, nil, 0, loadFIFO{}
-	if c.isReady {
-		c.isReady = false
-		for i, x := range n.ready {
-			if x == c {
-				n.ready = append(n.ready[:i], n.ready[i+1:]...)
-				break
-			}
-		}
-	}
-	n.errors += failed
-	n.mu.Unlock()
-	n.e.open.Add(-int64(failed))
-	n.e.note(err)
+	defer n.mu.Unlock()
+	n.fail(len(c.pending.drain()), err)
+	c.nc, c.out, c.bytes, c.isReady = nil, nil, 0, false
+	n.ready = slices.DeleteFunc(n.ready, func(o *loadConn) bool { return o == c })
 }

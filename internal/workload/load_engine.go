@@ -1,6 +1,8 @@
 package workload
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -25,6 +27,12 @@ const (
 	preloadAhead = 64 // requests for each connection
 )
 
+// loadSource draws the key of a request and whether it is a SET.
+type loadSource struct {
+	key func() int
+	set func() bool
+}
+
 // loadEngine is a load under way.
 type loadEngine struct {
 	o       *LoadOptions
@@ -33,25 +41,26 @@ type loadEngine struct {
 	cluster bool
 	value   []byte
 	ttl     string
+	zipf    *Zipf // nil if all keys are equally likely
 	start   time.Time
 	from    time.Duration // since start: what is due from here on is counted
 	until   atomic.Int64  // and until here, a Duration
 	slots   [ring.Slots]atomic.Pointer[loadNode]
-	open    atomic.Int64 // requests that were made and have come to no end
+	open    atomic.Int64 // requests that were made and have neither a reply nor an error
 	depth   atomic.Int64 // requests on a connection at most
 	busy    atomic.Bool  // a load without a rate is on
-	ended   atomic.Bool
+	first   atomic.Pointer[error]
+	unsent  uint64 // counted requests that were never made because the backlog was full
 	moved   atomic.Uint64
 	late    Histogram
 	work    sync.WaitGroup // readers, writers and a refresh
 
 	mu        sync.Mutex
 	nodes     []*loadNode // guarded by mu, as what follows
-	first     error
 	refreshed time.Time
 }
 
-func openLoad(ctx context.Context, o *LoadOptions) (*loadEngine, error) {
+func newLoadEngine(ctx context.Context, o *LoadOptions) *loadEngine {
 	e := &loadEngine{o: o, value: pattern(o.MaxValue), start: time.Now()}
 	e.ctx, e.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	e.depth.Store(int64(o.Pipeline))
@@ -59,40 +68,53 @@ func openLoad(ctx context.Context, o *LoadOptions) (*loadEngine, error) {
 		ms := fmt.Sprint(o.TTL.Milliseconds())
 		e.ttl = fmt.Sprintf("$2\r\nPX\r\n$%d\r\n%s\r\n", len(ms), ms)
 	}
-	seed, slots, err := e.discover(ctx)
-	if err != nil {
-		e.cancel()
-		return nil, err
+	if o.Theta > 0 {
+		e.zipf, _ = NewZipf(o.Seed, o.Keys, o.Theta) // the options are valid
 	}
-	if e.cluster = slots != nil; !e.cluster {
-		slots = []slotRange{{0, ring.Slots - 1, seed}}
-	}
-	var addrs []string
-	for _, r := range slots {
-		if !slices.Contains(addrs, r.addr) {
-			addrs = append(addrs, r.addr)
-		}
-	}
-	if len(addrs) > maxLoadNodes {
-		e.cancel()
-		return nil, fmt.Errorf("the cluster has %d nodes, at most %d are possible", len(addrs), maxLoadNodes)
-	}
-	for i, addr := range addrs {
-		conns := o.Conns*(i+1)/len(addrs) - o.Conns*i/len(addrs)
-		if err := e.connect(ctx, e.newNode(addr, max(conns, 1))); err != nil {
-			e.close()
-			return nil, err
-		}
-	}
-	e.adoptSlots(slots)
-	return e, nil
+	return e
 }
 
-// newNode adds a server. e.mu need not be held: nobody else adds yet, or it is.
+// connect finds the servers and opens all connections.
+func (e *loadEngine) connect(ctx context.Context) error {
+	slots, err := e.discover(ctx)
+	if err != nil {
+		return err
+	}
+	addrs := slots.Owners()
+	if len(addrs) > maxLoadNodes {
+		return fmt.Errorf("the cluster has %d nodes, at most %d are possible", len(addrs), maxLoadNodes)
+	}
+	for i, addr := range addrs {
+		e.newNode(addr, max(e.o.Conns*(i+1)/len(addrs)-e.o.Conns*i/len(addrs), 1))
+	}
+	e.adoptSlots(slots)
+	for _, n := range e.all() {
+		for _, c := range n.conns {
+			nc, err := e.dial(ctx, n.addr)
+			if err != nil {
+				return fmt.Errorf("%s: %w", n.addr, err)
+			}
+			c.adopt(nc)
+			e.work.Go(func() { c.serve(nc) })
+		}
+	}
+	return nil
+}
+
+// newSource returns generator number i of keys and commands.
+func (e *loadEngine) newSource(i uint64) loadSource {
+	rng := rand.New(rand.NewPCG(e.o.Seed, i))
+	s := loadSource{key: func() int { return rng.IntN(e.o.Keys) }, set: func() bool { return rng.Float64() >= e.o.Reads }}
+	if e.zipf != nil {
+		zipf := e.zipf.Fork(e.o.Seed + i)
+		s.key = func() int { return int(zipf.Next()) }
+	}
+	return s
+}
+
+// newNode adds a server. e.mu must be held once connections are open.
 func (e *loadEngine) newNode(addr string, conns int) *loadNode {
-	i := uint64(len(e.nodes))
-	n := &loadNode{e: e, addr: addr, rng: rand.New(rand.NewPCG(e.o.Seed, i+1))}
-	n.zipf = e.newZipf(i + 1)
+	n := &loadNode{e: e, addr: addr, source: e.newSource(uint64(len(e.nodes)) + 1)}
 	for range conns {
 		n.conns = append(n.conns, &loadConn{n: n})
 	}
@@ -100,74 +122,44 @@ func (e *loadEngine) newNode(addr string, conns int) *loadNode {
 	return n
 }
 
-// newZipf is the generator of keys number i, nil if all keys are equally likely.
-func (e *loadEngine) newZipf(i uint64) *Zipf {
-	if e.o.Theta == 0 {
-		return nil
-	}
-	z, err := NewZipf(e.o.Seed+i, e.o.Keys, e.o.Theta)
-	if err != nil {
-		panic(err) // the options were checked
-	}
-	return z
-}
-
-// connect opens the connections of a server, which their goroutines then serve.
-func (e *loadEngine) connect(ctx context.Context, n *loadNode) error {
-	for _, c := range n.conns {
-		nc, err := e.dial(ctx, n.addr)
-		if err != nil {
-			return fmt.Errorf("%s: %w", n.addr, err)
+// adoptSlots installs a slot table and routes all queued requests again. Requests for a
+// slot without an owner go to a known server, which answers with MOVED or an error.
+func (e *loadEngine) adoptSlots(slots SlotTable) {
+	for slot, addr := range slots {
+		n := cmp.Or(e.find(addr), e.slots[slot].Load())
+		if n == nil {
+			n = e.all()[0]
 		}
-		c.adopt(nc)
-		e.work.Go(c.serve)
+		e.slots[slot].Store(n)
 	}
-	return nil
-}
-
-// adoptSlots takes over who owns what. Requests that wait for a server which has lost
-// its slots go to the new owners. Nodes that are new are connected to as if
-// their connections had broken.
-func (e *loadEngine) adoptSlots(slots []slotRange) {
-	e.mu.Lock()
-	for _, r := range slots {
-		n := e.find(r.addr)
-		for s := r.first; n != nil && s <= r.last; s++ {
-			e.slots[s].Store(n)
-		}
-	}
-	nodes := slices.Clone(e.nodes)
-	e.mu.Unlock()
-	for _, n := range nodes {
+	for _, n := range e.all() {
 		n.mu.Lock()
-		var left []loadRequest
-		for n.queue.len() > 0 {
-			left = append(left, n.queue.pop())
-		}
+		queued := n.queue.drain()
 		n.mu.Unlock()
-		for _, r := range left {
+		for _, r := range queued {
 			e.route(r).offer(r)
 		}
 	}
-	for _, n := range nodes {
+	for _, n := range e.all() {
 		n.pump()
 	}
 }
 
-// find returns the server at addr, a new one if need be; nil if there are too many.
-// e.mu is held.
+// find returns the server at addr, and connects to it if it is new; nil if there are too many.
 func (e *loadEngine) find(addr string) *loadNode {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	for _, n := range e.nodes {
 		if n.addr == addr {
 			return n
 		}
 	}
-	if len(e.nodes) >= maxLoadNodes || e.ended.Load() {
+	if addr == "" || len(e.nodes) >= maxLoadNodes || e.ctx.Err() != nil {
 		return nil
 	}
 	n := e.newNode(addr, max(e.o.Conns/(len(e.nodes)+1), 1))
 	for _, c := range n.conns {
-		e.work.Go(c.serve)
+		e.work.Go(func() { c.serve(nil) })
 	}
 	return n
 }
@@ -179,13 +171,12 @@ func (e *loadEngine) refresh() {
 	if !soon {
 		e.refreshed = time.Now()
 	}
-	nodes := slices.Clone(e.nodes)
 	e.mu.Unlock()
 	if soon || !e.cluster {
 		return
 	}
-	for _, n := range nodes {
-		v, err := e.ask(e.ctx, n.addr, "CLUSTER", "SLOTS")
+	for _, n := range e.all() {
+		v, err := e.askSlots(e.ctx, n.addr)
 		if err != nil || v.Err() != nil {
 			continue
 		}
@@ -212,10 +203,7 @@ func (e *loadEngine) route(r loadRequest) *loadNode {
 func (e *loadEngine) refused(n *loadNode, r loadRequest, line []byte) {
 	if slot, addr, ok := moved(line, n.addr); ok && r.hops < maxHops {
 		e.moved.Add(1)
-		e.mu.Lock()
-		to := e.find(addr)
-		e.mu.Unlock()
-		if to != nil {
+		if to := e.find(addr); to != nil {
 			e.slots[slot].Store(to)
 			r.hops++
 			to.offer(r)
@@ -223,20 +211,15 @@ func (e *loadEngine) refused(n *loadNode, r loadRequest, line []byte) {
 			return
 		}
 	}
-	n.mu.Lock()
-	n.errors++
-	n.mu.Unlock()
-	e.open.Add(-1)
-	e.note(fmt.Errorf("%s: %.200s", n.addr, line[1:len(line)-2]))
+	n.fail(1, fmt.Errorf("%.200s", bytes.TrimSpace(line[1:])))
 }
 
-// note keeps the first error.
-func (e *loadEngine) note(err error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.first == nil {
-		e.first = err
-	}
+// fail counts failed requests and keeps the first error of the load.
+func (n *loadNode) fail(requests int, err error) {
+	err = fmt.Errorf("%s: %w", n.addr, err)
+	n.e.first.CompareAndSwap(nil, &err)
+	n.errors.Add(uint64(requests))
+	n.e.open.Add(-int64(requests))
 }
 
 func (e *loadEngine) since() time.Duration { return time.Since(e.start) }
@@ -251,21 +234,9 @@ func (e *loadEngine) saturates() bool {
 	return e.busy.Load() && int64(e.since()) < e.until.Load()
 }
 
-// pause waits, and reports false if the load has ended.
-func (e *loadEngine) pause(d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-e.ctx.Done():
-	case <-t.C:
-	}
-	return !e.ended.Load()
-}
-
 // close ends all connections and waits for what runs. Requests without a reply stay
 // where they are.
 func (e *loadEngine) close() {
-	e.ended.Store(true)
 	e.cancel()
 	for _, n := range e.all() {
 		n.mu.Lock()

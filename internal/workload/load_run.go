@@ -2,68 +2,41 @@ package workload
 
 import (
 	"context"
-	"fmt"
-	"math/rand/v2"
+	"math"
 	"runtime"
+	"slices"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/child"
 )
 
 // preload stores every key once.
 func (e *loadEngine) preload(ctx context.Context) error {
 	e.depth.Store(max(preloadDepth, int64(e.o.Pipeline)))
 	defer e.depth.Store(int64(e.o.Pipeline))
-	e.reopen()
-	ahead := int64(e.o.Conns * preloadAhead)
 	touched := map[*loadNode]bool{}
-	for key := 0; key < e.o.Keys; {
-		for ; key < e.o.Keys && e.open.Load() < ahead; key++ {
-			r := loadRequest{due: -1, key: key, set: true}
-			n := e.route(r)
-			e.open.Add(1)
-			n.offer(r)
-			touched[n] = true
-			if key%loadBurst == 0 {
-				pumpAll(touched)
-			}
+	for key := 0; ; {
+		for ; key < e.o.Keys && e.open.Load() < int64(e.o.Conns*preloadAhead); key++ {
+			touched[e.submit(loadRequest{due: -1, key: key, set: true})] = true
 		}
 		pumpAll(touched)
-		if err := e.check(ctx); err != nil {
-			return err
-		}
 		e.o.Progress("storing", key, e.o.Keys)
-		e.pause(time.Millisecond)
-	}
-	for e.open.Load() > 0 {
-		if err := e.check(ctx); err != nil {
-			return err
+		done := key == e.o.Keys && e.open.Load() == 0
+		if err := e.first.Load(); err != nil {
+			return *err
 		}
-		e.pause(time.Millisecond)
+		if done || child.Pause(ctx, time.Millisecond) != nil {
+			return context.Cause(ctx)
+		}
 	}
-	return e.check(ctx)
 }
 
-// check returns why a preload cannot go on.
-func (e *loadEngine) check(ctx context.Context) error {
-	if ctx.Err() != nil {
-		return fmt.Errorf("storing the keys: %w", context.Cause(ctx))
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.first != nil {
-		return fmt.Errorf("storing the keys: %w", e.first)
-	}
-	return nil
-}
-
-// reopen lets connections take as many requests as they may now.
-func (e *loadEngine) reopen() {
-	for _, n := range e.all() {
-		n.mu.Lock()
-		for _, c := range n.conns {
-			c.room()
-		}
-		n.mu.Unlock()
-	}
+// submit queues a new request at its server, which the caller must pump.
+func (e *loadEngine) submit(r loadRequest) *loadNode {
+	n := e.route(r)
+	e.open.Add(1)
+	n.offer(r)
+	return n
 }
 
 func pumpAll(touched map[*loadNode]bool) {
@@ -74,17 +47,14 @@ func pumpAll(touched map[*loadNode]bool) {
 }
 
 // run measures.
-func (e *loadEngine) run(ctx context.Context) (*LoadReport, error) {
+func (e *loadEngine) run(ctx context.Context) *LoadReport {
 	o := e.o
-	e.trimReady()
 	e.from = e.since() + o.Warmup
 	e.until.Store(int64(e.from + o.Duration))
-	stop := make(chan struct{})
-	done := make(chan struct{})
-	go func() { // ends with the load
-		defer close(done)
-		e.watch(ctx, stop)
-	}()
+	stop := child.Watch(ctx, loadProgress, func() {
+		done := o.Warmup + min(e.since()-e.from, o.Duration)
+		o.Progress("measuring", int(done.Milliseconds()), int((o.Warmup + o.Duration).Milliseconds()))
+	})
 	if o.Rate > 0 {
 		e.schedule(ctx)
 	} else {
@@ -92,64 +62,20 @@ func (e *loadEngine) run(ctx context.Context) (*LoadReport, error) {
 		for _, n := range e.all() {
 			n.pump()
 		}
-		e.waitUntil(ctx)
+		_ = child.Pause(ctx, e.from+o.Duration-e.since())
 	}
 	interrupted := e.since() < time.Duration(e.until.Load()) && ctx.Err() != nil
 	if interrupted {
 		e.until.Store(int64(e.since()))
 	}
 	e.busy.Store(false)
-	close(stop)
-	<-done
+	stop()
 	for limit := time.Now().Add(loadDrain); e.open.Load() > 0 && time.Now().Before(limit); {
-		e.pause(time.Millisecond)
+		time.Sleep(time.Millisecond)
 	}
 	end := e.since()
 	e.close()
-	return e.report(end, interrupted), nil
-}
-
-// trimReady forgets that connections had room for more before.
-func (e *loadEngine) trimReady() {
-	for _, n := range e.all() {
-		n.mu.Lock()
-		kept := n.ready[:0]
-		for _, c := range n.ready {
-			if c.pending.len() < e.o.Pipeline {
-				kept = append(kept, c)
-			} else {
-				c.isReady = false
-			}
-		}
-		n.ready = kept
-		n.mu.Unlock()
-	}
-}
-
-// watch shows progress until stop.
-func (e *loadEngine) watch(ctx context.Context, stop <-chan struct{}) {
-	begin, tick := e.from-e.o.Warmup, time.NewTicker(loadProgress)
-	defer tick.Stop()
-	total := int((e.o.Warmup + e.o.Duration) / time.Millisecond)
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-stop:
-			return
-		case <-tick.C:
-			e.o.Progress("measuring", min(int((e.since()-begin)/time.Millisecond), total), total)
-		}
-	}
-}
-
-func (e *loadEngine) waitUntil(ctx context.Context) {
-	t := time.NewTimer(time.Duration(e.until.Load()) - e.since())
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
-	}
+	return e.report(end, interrupted)
 }
 
 // schedule makes the requests of a load with a rate when they are due. It keeps its
@@ -161,20 +87,17 @@ func (e *loadEngine) schedule(ctx context.Context) {
 	defer restore()
 	o := e.o
 	begin, end := e.from-o.Warmup, time.Duration(e.until.Load())
-	rng, zipf := rand.New(rand.NewPCG(o.Seed, 0)), e.newZipf(0)
+	source := e.newSource(0)
 	touched := map[*loadNode]bool{}
 	due := func(i int64) time.Duration { return begin + time.Duration(float64(i)/o.Rate*1e9) }
 	for i := int64(0); ctx.Err() == nil; {
 		now := e.since()
 		for burst := 0; due(i) <= now && due(i) < end && burst < loadBurst && e.open.Load() < loadBacklog; burst++ {
-			r := loadRequest{due: due(i), key: drawKey(rng, zipf, o.Keys), set: rng.Float64() >= o.Reads}
+			r := loadRequest{due: due(i), key: source.key(), set: source.set()}
 			if e.counts(r.due) {
 				e.late.Record(now - r.due)
 			}
-			n := e.route(r)
-			e.open.Add(1)
-			n.offer(r)
-			touched[n] = true
+			touched[e.submit(r)] = true
 			i++
 		}
 		pumpAll(touched)
@@ -184,6 +107,7 @@ func (e *loadEngine) schedule(ctx context.Context) {
 			return
 		case e.open.Load() >= loadBacklog:
 			if now >= end {
+				e.unsent = uint64(math.Round((end - max(next, e.from)).Seconds() * o.Rate))
 				return
 			}
 			shortSleep(time.Millisecond)
@@ -193,47 +117,62 @@ func (e *loadEngine) schedule(ctx context.Context) {
 	}
 }
 
-// report sums up; everything has ended.
+// tally holds the latencies of requests, answered or not.
+type tally struct {
+	Histogram
+	unanswered uint64
+}
+
+func (t *tally) latencies(span time.Duration) Latencies {
+	at := func(q float64) float64 { return float64(t.Quantile(q)) / 1e3 }
+	l := Latencies{Requests: t.Count(), P50: at(0.5), P90: at(0.9), P99: at(0.99), P999: at(0.999), P9999: at(0.9999), Max: at(1)}
+	if span > 0 {
+		l.Rate = float64(l.Requests-t.unanswered) / span.Seconds()
+	}
+	return l
+}
+
+// report sums up a load whose goroutines have ended.
 func (e *loadEngine) report(end time.Duration, interrupted bool) *LoadReport {
 	span := max(time.Duration(e.until.Load())-e.from, 0)
 	r := &LoadReport{Cluster: e.cluster, Target: e.o.Rate, Seconds: span.Seconds(), Interrupted: interrupted, Moved: e.moved.Load(),
 		LateP99: float64(e.late.Quantile(0.99)) / 1e3}
-	if e.first != nil {
-		r.FirstError = e.first.Error()
+	if err := e.first.Load(); err != nil {
+		r.FirstError = (*err).Error()
 	}
-	var get, set Histogram
-	for _, n := range e.nodes {
-		var nodeGet, nodeSet Histogram
-		unanswered := func(q *loadFIFO) {
-			for q.len() > 0 {
-				x := q.pop()
-				if !e.counts(x.due) {
-					continue
-				}
-				r.Unanswered++
-				if x.set {
-					nodeSet.Record(end - x.due)
-				} else {
-					nodeGet.Record(end - x.due)
-				}
+	var all, get, set tally
+	nodes := make([]tally, len(e.nodes))
+	for i, n := range e.nodes {
+		unanswered := n.queue.drain()
+		for _, c := range n.conns {
+			unanswered = append(unanswered, c.pending.drain()...)
+			get.Merge(&c.get)
+			set.Merge(&c.set)
+			nodes[i].Merge(&c.get)
+			nodes[i].Merge(&c.set)
+			r.Hits += c.hits
+			r.Misses += c.get.Count() - c.hits
+			if r.Target > 0 { // a server that catches up afterwards has not kept the rate
+				span = max(span, c.last-e.from)
 			}
 		}
-		unanswered(&n.queue)
-		for _, c := range n.conns {
-			nodeGet.Merge(&c.get)
-			nodeSet.Merge(&c.set)
-			unanswered(&c.pending)
-			r.Hits += c.hits
-			r.Misses += c.misses
+		all.Merge(&nodes[i].Histogram)
+		for _, x := range slices.DeleteFunc(unanswered, func(x loadRequest) bool { return !e.counts(x.due) }) {
+			kind := &get
+			if x.set {
+				kind = &set
+			}
+			for _, t := range []*tally{&all, kind, &nodes[i]} {
+				t.Record(end - x.due)
+				t.unanswered++
+			}
 		}
-		get.Merge(&nodeGet)
-		set.Merge(&nodeSet)
-		nodeGet.Merge(&nodeSet)
-		r.Errors += n.errors
-		r.Nodes = append(r.Nodes, NodeLatencies{Addr: n.addr, Latencies: latencies(&nodeGet, span), Errors: n.errors})
 	}
-	r.Get, r.Set = latencies(&get, span), latencies(&set, span)
-	get.Merge(&set)
-	r.All = latencies(&get, span)
+	for i, n := range e.nodes {
+		r.Errors += n.errors.Load()
+		r.Nodes = append(r.Nodes, NodeLatencies{Addr: n.addr, Latencies: nodes[i].latencies(span), Errors: n.errors.Load()})
+	}
+	r.All, r.Get, r.Set = all.latencies(span), get.latencies(span), set.latencies(span)
+	r.Unanswered = all.unanswered + e.unsent
 	return r
 }

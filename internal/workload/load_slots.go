@@ -1,10 +1,12 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,59 +18,26 @@ import (
 const (
 	// maxLoadNodes bounds the servers of a cluster.
 	maxLoadNodes = 256
-	// loadTimeout bounds a dial with what is said first.
+	// loadTimeout bounds a dial and the commands that follow it.
 	loadTimeout = 5 * time.Second
 )
 
-// slotRange is a line of CLUSTER SLOTS: who owns what.
-type slotRange struct {
-	first, last int
-	addr        string
-}
-
-// discover asks the seeds for the slots of their cluster. nil means that the first
-// that answers is a server by itself.
-func (e *loadEngine) discover(ctx context.Context) (seed string, slots []slotRange, err error) {
+// discover returns the slot table of the first seed that answers. A server that is
+// not part of a cluster owns all slots.
+func (e *loadEngine) discover(ctx context.Context) (SlotTable, error) {
 	var faults []error
 	for _, addr := range e.o.Seeds {
-		v, err := e.ask(ctx, addr, "CLUSTER", "SLOTS")
-		switch {
-		case err != nil:
+		v, err := e.askSlots(ctx, addr)
+		if err != nil {
 			faults = append(faults, fmt.Errorf("%s: %w", addr, err))
 			continue
-		case v.Kind == resp.Error:
-			return addr, nil, nil // no cluster, or none that says so
 		}
-		slots, err := parseSlots(v, addr)
-		return addr, slots, err
+		if e.cluster = v.Kind != resp.Error; e.cluster {
+			return parseSlots(v, addr)
+		}
+		return slices.Repeat(SlotTable{addr}, ring.Slots), nil
 	}
-	return "", nil, fmt.Errorf("no server answers: %w", errors.Join(faults...))
-}
-
-// parseSlots reads the reply of CLUSTER SLOTS. A host that is not told is that of
-// who was asked.
-func parseSlots(v resp.Value, asked string) ([]slotRange, error) {
-	var slots []slotRange
-	host, _, _ := net.SplitHostPort(asked)
-	for _, line := range v.Elems {
-		if len(line.Elems) < 3 || len(line.Elems[2].Elems) < 2 {
-			return nil, fmt.Errorf("%s: a line of CLUSTER SLOTS has no owner", asked)
-		}
-		owner := line.Elems[2].Elems
-		r := slotRange{first: int(line.Elems[0].Int), last: int(line.Elems[1].Int), addr: owner[0].Text()}
-		if r.first < 0 || r.last >= ring.Slots || r.first > r.last {
-			return nil, fmt.Errorf("%s: CLUSTER SLOTS names slots %d to %d", asked, r.first, r.last)
-		}
-		if owner[0].IsNull() || r.addr == "" || r.addr == "?" {
-			r.addr = host
-		}
-		r.addr = net.JoinHostPort(r.addr, strconv.FormatInt(owner[1].Int, 10))
-		slots = append(slots, r)
-	}
-	if len(slots) == 0 {
-		return nil, fmt.Errorf("%s: the cluster has no slots", asked)
-	}
-	return slots, nil
+	return nil, fmt.Errorf("no server answers: %w", errors.Join(faults...))
 }
 
 // dial opens a connection and authenticates.
@@ -84,24 +53,21 @@ func (e *loadEngine) dial(ctx context.Context, addr string) (net.Conn, error) {
 		args = []string{"AUTH", e.o.User, e.o.Password}
 	}
 	v, err := roundTrip(nc, args)
-	if err == nil {
-		err = v.Err()
-	}
-	if err != nil {
+	if err = cmp.Or(err, v.Err()); err != nil {
 		nc.Close()
 		return nil, err
 	}
 	return nc, nil
 }
 
-// ask sends one command over a connection of its own.
-func (e *loadEngine) ask(ctx context.Context, addr string, args ...string) (resp.Value, error) {
+// askSlots sends CLUSTER SLOTS over a separate connection.
+func (e *loadEngine) askSlots(ctx context.Context, addr string) (resp.Value, error) {
 	nc, err := e.dial(ctx, addr)
 	if err != nil {
 		return resp.Value{}, err
 	}
 	defer nc.Close()
-	return roundTrip(nc, args)
+	return roundTrip(nc, []string{"CLUSTER", "SLOTS"})
 }
 
 func roundTrip(nc net.Conn, args []string) (resp.Value, error) {
@@ -119,12 +85,8 @@ func roundTrip(nc net.Conn, args []string) (resp.Value, error) {
 			return resp.Value{}, err
 		}
 		in = append(in, buf[:n]...)
-		v, size, err := parser.Next(in, nil)
-		if err != nil {
-			return resp.Value{}, err
-		}
-		if size > 0 {
-			return v.Clone(), nil
+		if v, size, err := parser.Next(in, nil); err != nil || size > 0 {
+			return v.Clone(), err
 		}
 	}
 }
@@ -140,11 +102,5 @@ func moved(line []byte, asked string) (slot int, addr string, ok bool) {
 		return 0, "", false
 	}
 	host, port, err := net.SplitHostPort(f[2])
-	if err != nil {
-		return 0, "", false
-	}
-	if host == "" {
-		host, _, _ = net.SplitHostPort(asked)
-	}
-	return slot, net.JoinHostPort(host, port), true
+	return slot, joinHost(host, port, asked), err == nil
 }

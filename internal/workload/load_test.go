@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"strconv"
 	"strings"
@@ -171,6 +172,7 @@ func load(t *testing.T, ctx context.Context, o LoadOptions) *LoadReport {
 // A rate is kept, whatever the machine does meanwhile: every request that was due is
 // counted.
 func TestLoadKeepsTheRate(t *testing.T) {
+	t.Parallel()
 	s := startTarget(t)
 	s.set(func() { s.password = "secret" })
 	sizes := map[int]bool{}
@@ -204,6 +206,7 @@ func TestLoadKeepsTheRate(t *testing.T) {
 // A stop of the server is in the latency of all requests that were due meanwhile, not
 // only of those that were on their way.
 func TestLoadShowsStalls(t *testing.T) {
+	t.Parallel()
 	const stall = 300 * time.Millisecond
 	s := startTarget(t)
 	var once sync.Once
@@ -232,6 +235,7 @@ func TestLoadShowsStalls(t *testing.T) {
 
 // The nodes of a cluster are found, and MOVED is followed.
 func TestLoadOnCluster(t *testing.T) {
+	t.Parallel()
 	a, b := startTarget(t), startTarget(t)
 	_, port, _ := net.SplitHostPort(a.addr())
 	half := ring.Slots / 2
@@ -267,6 +271,7 @@ func TestLoadOnCluster(t *testing.T) {
 
 // Connections that break cost their requests and nothing else.
 func TestLoadReconnects(t *testing.T) {
+	t.Parallel()
 	s := startTarget(t)
 	var once sync.Once
 	s.set(func() {
@@ -301,8 +306,38 @@ func TestLoadInterrupted(t *testing.T) {
 	}
 }
 
+// Neither missing replies nor those that arrive after the end count as a rate that was reached.
+func TestSlowServerSeemedToReachTheRate(t *testing.T) {
+	for _, rate := range []float64{1000, 20_000, 5e6} { // caught up late, never, and beyond the backlog
+		t.Run(fmt.Sprint(rate), func(t *testing.T) {
+			t.Parallel()
+			s := startTarget(t)
+			s.set(func() { s.onSet = func(int, []string) { <-time.After(4 * time.Millisecond) } })
+			r := load(t, t.Context(), LoadOptions{Seeds: []string{s.addr()}, Rate: rate, Conns: 1, Keys: 100, Duration: 100 * time.Millisecond})
+			if max(r.All.Rate, r.Set.Rate, r.Nodes[0].Rate) > 250 {
+				t.Errorf("a server that answers 250 requests/s at most: %+v", r)
+			}
+			if got := float64(r.Unanswered) + float64(s.requests.Load()); math.Abs(got-rate/10) > 3 {
+				t.Errorf("%g requests are accounted for, %g were due", got, rate/10)
+			}
+		})
+	}
+}
+
+func TestSlotsWithoutAnOwnerCrashedTheLoad(t *testing.T) {
+	s := startTarget(t)
+	_, port, _ := net.SplitHostPort(s.addr())
+	s.set(func() {
+		s.slots = func() string { return "*1\r\n*3\r\n:0\r\n:99\r\n*2\r\n$0\r\n\r\n:" + port + "\r\n" }
+	})
+	if r := load(t, t.Context(), LoadOptions{Seeds: []string{s.addr()}, Rate: 1000, Conns: 1, Duration: 50 * time.Millisecond}); r.All.Requests != 50 {
+		t.Errorf("%+v", r)
+	}
+}
+
 // A server that answers nothing any more is in the report.
 func TestLoadUnanswered(t *testing.T) {
+	t.Parallel()
 	s := startTarget(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

@@ -1,13 +1,16 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"iter"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/child"
 )
 
 // ErrWrongValue says that the cache answered with another value than the one
@@ -19,12 +22,12 @@ type binCell struct{ requests, hits atomic.Int64 }
 
 // phaseRun is the state of the running phase, shared by the workers.
 type phaseRun struct {
-	name                        string
-	start, end                  int64
-	requests, hits, loads, errs atomic.Int64
-	bins                        []binCell
-	before                      []NodeLoad
-	settle                      time.Duration
+	name                 string
+	start, end           int64
+	requests, hits, errs atomic.Int64
+	bins                 []binCell
+	change               func(context.Context) error // of the fleet, before the phase; nil for the first
+	settle               time.Duration
 }
 
 type job struct {
@@ -38,11 +41,10 @@ const (
 )
 
 type replayer struct {
-	o      ReplayOptions
-	value  []byte
-	mu     sync.Mutex
-	err    error // first fatal error
-	cancel context.CancelFunc
+	o     ReplayOptions
+	next  func() (Access, error, bool)
+	value []byte
+	fail  context.CancelCauseFunc
 }
 
 // Replay runs a trace as cache-aside traffic: read; on a miss load the object
@@ -53,20 +55,14 @@ func Replay(ctx context.Context, o ReplayOptions) ([]Phase, error) {
 	if err := o.setDefaults(); err != nil {
 		return nil, err
 	}
-	src, err := o.Open()
-	if err != nil {
-		return nil, err
-	}
-	defer src.Close()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	r := &replayer{o: o, value: pattern(o.MaxValue), cancel: cancel}
+	next, stop := iter.Pull2(o.Trace)
+	defer stop()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	r := &replayer{o: o, next: next, value: pattern(MaxReplayValue), fail: cancel}
 	var phases []Phase
 	for _, p := range o.plan() {
-		if err := r.change(ctx, p); err != nil {
-			return phases, err
-		}
-		done, err := r.run(ctx, src, p)
+		done, err := r.run(ctx, p)
 		if err != nil {
 			return phases, err
 		}
@@ -75,33 +71,20 @@ func Replay(ctx context.Context, o ReplayOptions) ([]Phase, error) {
 	return phases, nil
 }
 
-// change applies the change that opens a phase and reads the loads before it.
-func (r *replayer) change(ctx context.Context, p *phaseRun) error {
-	begin := time.Now()
-	var err error
-	switch p.name {
-	case "after join":
-		err = r.o.Fleet.Join(ctx)
-	case "after kill":
-		err = r.o.Fleet.Kill(ctx)
-	}
-	if err != nil {
-		return fmt.Errorf("replay: %s: %w", p.name, err)
-	}
-	if p.name != "start" {
-		p.settle = time.Since(begin)
-	}
-	if r.o.Fleet != nil {
-		if p.before, err = r.o.Fleet.Loads(ctx); err != nil {
-			return fmt.Errorf("replay: reading the nodes' loads: %w", err)
-		}
-	}
-	return nil
-}
-
 // run replays one phase: this goroutine reads the trace, the workers, which
 // end with the phase, do the requests.
-func (r *replayer) run(ctx context.Context, src Source, p *phaseRun) (Phase, error) {
+func (r *replayer) run(ctx context.Context, p *phaseRun) (Phase, error) {
+	if p.change != nil {
+		begin := time.Now()
+		if err := p.change(ctx); err != nil {
+			return Phase{}, fmt.Errorf("replay: %s: %w", p.name, err)
+		}
+		p.settle = time.Since(begin)
+	}
+	before, err := r.loads(ctx)
+	if err != nil {
+		return Phase{}, err
+	}
 	queues := make([]chan []job, r.o.Workers)
 	hists := make([]Histogram, r.o.Workers)
 	var wg sync.WaitGroup
@@ -115,44 +98,45 @@ func (r *replayer) run(ctx context.Context, src Source, p *phaseRun) (Phase, err
 			}
 		})
 	}
-	err := r.feed(ctx, src, p, queues)
+	err = r.feed(ctx, p, queues)
 	for _, q := range queues {
 		close(q)
 	}
 	wg.Wait()
-	r.mu.Lock()
-	err = errors.Join(r.err, err)
-	r.mu.Unlock()
-	if err != nil {
+	if err := cmp.Or(context.Cause(ctx), err); err != nil {
 		return Phase{}, err
 	}
-	return r.summarise(ctx, p, hists)
+	after, err := r.loads(ctx)
+	return r.summarise(p, hists, shares(before, after)), err
 }
 
-func (r *replayer) feed(ctx context.Context, src Source, p *phaseRun, queues []chan []job) error {
+func (r *replayer) loads(ctx context.Context) ([]NodeLoad, error) {
+	if r.o.Fleet == nil {
+		return nil, nil
+	}
+	return r.o.Fleet.Loads(ctx)
+}
+
+// feed hands the accesses of a phase to the workers, which drain their queues even after ctx ends.
+func (r *replayer) feed(ctx context.Context, p *phaseRun, queues []chan []job) error {
 	batches := make([][]job, len(queues))
 	begin := time.Now()
-	for i := p.start; i < p.end; i++ {
-		a, err := src.Next()
+	for i := p.start; i < p.end && ctx.Err() == nil; i++ {
+		a, err, ok := r.next()
 		if err != nil {
-			if err == io.EOF {
-				return fmt.Errorf("replay: the trace ends after %d requests, %d were asked for", i, r.o.Requests)
-			}
 			return err
 		}
-		w := int(mix(a.Key) % uint64(len(queues)))
-		batches[w] = append(batches[w], job{index: i, Access: a})
-		full := len(batches[w]) >= jobBatch
-		if r.o.Rate > 0 {
-			full = true
-			if err := pace(ctx, begin, i-p.start, r.o.Rate); err != nil {
-				return err
-			}
+		if !ok {
+			return fmt.Errorf("replay: the trace ends after %d requests, %d were asked for", i, r.o.Requests)
 		}
-		if full {
-			if err := send(ctx, queues[w], batches[w]); err != nil {
-				return err
-			}
+		if r.o.Rate > 0 {
+			due := time.Duration(float64(i-p.start) / r.o.Rate * float64(time.Second))
+			_ = child.Pause(ctx, due-time.Since(begin))
+		}
+		w := mix(a.Key) % uint64(len(queues))
+		batches[w] = append(batches[w], job{index: i, Access: a})
+		if r.o.Rate > 0 || len(batches[w]) >= jobBatch {
+			queues[w] <- batches[w]
 			batches[w] = make([]job, 0, jobBatch)
 		}
 		if i%1024 == 0 {
@@ -160,41 +144,10 @@ func (r *replayer) feed(ctx context.Context, src Source, p *phaseRun, queues []c
 			r.o.Progress(p.start+n, r.o.Requests, p.name, ratio(p.hits.Load(), n))
 		}
 	}
-	for w, b := range batches {
-		if err := send(ctx, queues[w], b); err != nil {
-			return err
-		}
+	for w, batch := range batches {
+		queues[w] <- batch
 	}
 	return nil
-}
-
-func send(ctx context.Context, q chan<- []job, batch []job) error {
-	if len(batch) == 0 {
-		return nil
-	}
-	select {
-	case q <- batch:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// pace waits until request number n of a phase is due.
-func pace(ctx context.Context, begin time.Time, n int64, rate float64) error {
-	due := begin.Add(time.Duration(float64(n) / rate * float64(time.Second)))
-	wait := time.Until(due)
-	if wait <= 0 {
-		return nil
-	}
-	t := time.NewTimer(wait)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 func (r *replayer) request(ctx context.Context, p *phaseRun, j job, h *Histogram) {
@@ -208,7 +161,8 @@ func (r *replayer) request(ctx context.Context, p *phaseRun, j job, h *Histogram
 	h.Record(time.Since(begin))
 	p.requests.Add(1)
 	bin.requests.Add(1)
-	want := r.valueOf(j.Access)
+	size := cmp.Or(int(j.Size), r.o.ValueSize)
+	want := r.value[:min(max(size, 8), len(r.value))]
 	switch {
 	case err != nil:
 		p.errs.Add(1)
@@ -221,27 +175,51 @@ func (r *replayer) request(ctx context.Context, p *phaseRun, j job, h *Histogram
 		bin.hits.Add(1)
 		return
 	}
-	p.loads.Add(1)
-	stamped := append(make([]byte, 0, len(want)), want...)
-	stamp(stamped, j.Key)
-	if err := r.o.Cache.Set(ctx, key, stamped); err != nil && ctx.Err() == nil {
+	if err := r.o.Cache.Set(ctx, key, stamped(want, j.Key), 0); err != nil && ctx.Err() == nil {
 		p.errs.Add(1)
 	}
 }
 
-func (r *replayer) fail(err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.err == nil {
-		r.err = err
+func (r *replayer) summarise(p *phaseRun, hists []Histogram, nodes []NodeShare) Phase {
+	var all Histogram
+	for i := range hists {
+		all.Merge(&hists[i])
 	}
-	r.cancel()
+	out := Phase{
+		Name: p.name, Requests: p.requests.Load(), Hits: p.hits.Load(), OriginLoads: p.requests.Load() - p.hits.Load(),
+		Errors: p.errs.Load(), HitRatio: ratio(p.hits.Load(), p.requests.Load()), Settle: p.settle,
+		P50: all.Quantile(0.5), P99: all.Quantile(0.99), WorstBin: 1, Nodes: nodes,
+	}
+	for i := range p.bins {
+		n := p.bins[i].requests.Load()
+		if i > 0 && n < r.o.Bin { // a cut-off last bin is no measure
+			continue
+		}
+		q := ratio(p.bins[i].hits.Load(), n)
+		if i == 0 {
+			out.FirstBin = q
+		}
+		out.WorstBin = min(out.WorstBin, q)
+	}
+	return out
 }
 
-func (r *replayer) valueOf(a Access) []byte {
-	n := r.o.ValueSize
-	if a.Size > 0 {
-		n = int(a.Size)
+func shares(before, after []NodeLoad) []NodeShare {
+	start := make(map[string]uint64, len(before))
+	for _, b := range before {
+		start[b.Node] = b.Reads
 	}
-	return r.value[:min(max(n, 8), len(r.value))]
+	var total float64
+	out := make([]NodeShare, 0, len(after))
+	for _, a := range after {
+		n := float64(a.Reads - min(start[a.Node], a.Reads))
+		total += n
+		out = append(out, NodeShare{Node: a.Node, Share: n, Ideal: a.Ideal})
+	}
+	for i := range out {
+		out[i].Share /= max(total, 1)
+	}
+	return out
 }
+
+func ratio(part, whole int64) float64 { return float64(part) / float64(max(whole, 1)) }

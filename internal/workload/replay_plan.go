@@ -1,17 +1,18 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"time"
 )
 
-// Cache is what a replay needs of a cache: a read that tells an absent key
-// (found false, err nil) from a failure, and a write.
+// Cache reads and writes keys. Get returns found false without an error for a miss.
+// Set may keep the value; a ttl of 0 means none.
 type Cache interface {
 	Get(ctx context.Context, key string) (value []byte, found bool, err error)
-	Set(ctx context.Context, key string, value []byte) error
+	Set(ctx context.Context, key string, value []byte, ttl time.Duration) error
 }
 
 // Fleet changes the set of nodes behind a Cache. Join and Kill return when the
@@ -19,7 +20,7 @@ type Cache interface {
 type Fleet interface {
 	// Join adds one node.
 	Join(ctx context.Context) error
-	// Kill ends one node's process without a farewell.
+	// Kill ends one node's process without warning.
 	Kill(ctx context.Context) error
 	// Loads returns, per live node, its name, the reads that it has answered
 	// since it started, and the share of the keys that it should hold.
@@ -35,15 +36,14 @@ type NodeLoad struct {
 
 // ReplayOptions configures Replay.
 type ReplayOptions struct {
-	Open      func() (Source, error) // the trace
-	Requests  int64                  // how many of its requests to replay; required
+	Trace     Trace
+	Requests  int64 // how many of its requests to replay; required
 	Cache     Cache
 	Fleet     Fleet   // may be nil when JoinAt and KillAt are 0
 	JoinAt    float64 // fraction of the trace at which a node joins; 0 = never
 	KillAt    float64 // fraction of the trace at which a node is killed; 0 = never
 	Workers   int     // concurrent callers; requests of one key keep their order; default 8
 	ValueSize int     // bytes of a value where the trace gives no size; default 64
-	MaxValue  int     // sizes above are cut to this; default 256 KiB
 	Rate      float64 // requests per second; 0 = as fast as the cache answers
 	Bin       int64   // requests per bin for WorstBin; default 1000
 	Progress  func(done, total int64, phase string, hitRatio float64)
@@ -75,61 +75,38 @@ type NodeShare struct {
 
 const maxBins = 1_000_000 // more bins than this mean a bin size that is too small
 
+// MaxReplayValue is the size to which larger objects of a trace are cut.
+const MaxReplayValue = 256 << 10
+
 func (o *ReplayOptions) setDefaults() error {
-	def := func(v *int, d int) {
-		if *v <= 0 {
-			*v = d
-		}
-	}
-	def(&o.Workers, 8)
-	def(&o.ValueSize, 64)
-	def(&o.MaxValue, 256<<10)
-	if o.Bin <= 0 {
-		o.Bin = 1000
-	}
+	o.Workers, o.ValueSize, o.Bin = cmp.Or(o.Workers, 8), cmp.Or(o.ValueSize, 64), cmp.Or(o.Bin, 1000)
 	if o.Progress == nil {
 		o.Progress = func(int64, int64, string, float64) {}
 	}
-	var faults []error
-	if o.Requests <= 0 {
-		faults = append(faults, errors.New("replay: no requests to replay"))
+	var f Faults
+	f.If(o.Requests <= 0, "replay: no requests to replay")
+	f.If(o.Requests/o.Bin > maxBins, "replay: %d requests in bins of %d give more than %d bins", o.Requests, o.Bin, maxBins)
+	moment := func(name string, at float64) {
+		f.If(at < 0 || at >= 1, "replay: %s is %g, want a fraction of the trace from 0 (never) to below 1", name, at)
+		f.If(at > 0 && o.Fleet == nil, "replay: %s needs nodes that the replay starts itself", name)
 	}
-	if o.Requests/o.Bin > maxBins {
-		faults = append(faults, fmt.Errorf("replay: %d requests in bins of %d give more than %d bins", o.Requests, o.Bin, maxBins))
-	}
-	for _, at := range []struct {
-		name string
-		f    float64
-	}{{"join-at", o.JoinAt}, {"kill-at", o.KillAt}} {
-		name, f := at.name, at.f
-		if f < 0 || f >= 1 {
-			faults = append(faults, fmt.Errorf("replay: %s is %g, want a fraction of the trace from 0 (never) to below 1", name, f))
-		} else if f > 0 && o.Fleet == nil {
-			faults = append(faults, fmt.Errorf("replay: %s needs nodes that the replay starts itself", name))
-		}
-	}
-	if o.JoinAt > 0 && o.JoinAt == o.KillAt {
-		faults = append(faults, fmt.Errorf("replay: join-at and kill-at are both %g; they need different moments", o.JoinAt))
-	}
-	return errors.Join(faults...)
+	moment("join-at", o.JoinAt)
+	moment("kill-at", o.KillAt)
+	f.If(o.JoinAt > 0 && o.JoinAt == o.KillAt, "replay: join-at and kill-at are both %g; they need different moments", o.JoinAt)
+	return errors.Join(f...)
 }
 
 // plan cuts the trace into phases.
 func (o *ReplayOptions) plan() []*phaseRun {
 	cut := func(f float64) int64 { return int64(f * float64(o.Requests)) }
 	plan := []*phaseRun{{name: "start"}}
-	add := func(name string, at float64) {
-		if at > 0 {
-			plan = append(plan, &phaseRun{name: name, start: cut(at)})
-		}
+	if o.JoinAt > 0 {
+		plan = append(plan, &phaseRun{name: "after join", start: cut(o.JoinAt), change: o.Fleet.Join})
 	}
-	if o.KillAt > 0 && o.KillAt < o.JoinAt {
-		add("after kill", o.KillAt)
-		add("after join", o.JoinAt)
-	} else {
-		add("after join", o.JoinAt)
-		add("after kill", o.KillAt)
+	if o.KillAt > 0 {
+		plan = append(plan, &phaseRun{name: "after kill", start: cut(o.KillAt), change: o.Fleet.Kill})
 	}
+	slices.SortStableFunc(plan, func(a, b *phaseRun) int { return cmp.Compare(a.start, b.start) })
 	for i, p := range plan {
 		p.end = o.Requests
 		if i+1 < len(plan) {

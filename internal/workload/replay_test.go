@@ -55,7 +55,7 @@ func (f *mapFleet) Get(_ context.Context, key string) ([]byte, bool, error) {
 	return v, ok, nil
 }
 
-func (f *mapFleet) Set(_ context.Context, key string, value []byte) error {
+func (f *mapFleet) Set(_ context.Context, key string, value []byte, _ time.Duration) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.nodes[f.node(key)][key] = value
@@ -86,23 +86,18 @@ func (f *mapFleet) Loads(context.Context) ([]NodeLoad, error) {
 	return out, nil
 }
 
-// loopSource repeats objects 0..n-1.
-type loopSource struct{ i, n uint64 }
-
-func (s *loopSource) Next() (Access, error) {
-	s.i++
-	return Access{Key: (s.i - 1) % s.n}, nil
-}
-func (s *loopSource) Close() error { return nil }
-
-func loop(n uint64) func() (Source, error) {
-	return func() (Source, error) { return &loopSource{n: n}, nil }
+// loop repeats objects 0..n-1.
+func loop(n uint64) Trace {
+	return func(yield func(Access, error) bool) {
+		for i := uint64(0); yield(Access{Key: i % n}, nil); i++ {
+		}
+	}
 }
 
 func TestReplayCountsEveryRequestOnce(t *testing.T) {
 	f := newMapFleet(3)
 	phases, err := Replay(t.Context(), ReplayOptions{
-		Open: loop(1000), Requests: 40_000, Cache: f, Fleet: f, JoinAt: 0.5, KillAt: 0.75, Bin: 1000,
+		Trace: loop(1000), Requests: 40_000, Cache: f, Fleet: f, JoinAt: 0.5, KillAt: 0.75, Bin: 1000,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -138,7 +133,7 @@ func TestReplayCountsEveryRequestOnce(t *testing.T) {
 func TestReplayCountsAnErrorAsAMiss(t *testing.T) {
 	f := newMapFleet(1)
 	f.broken = errors.New("down")
-	phases, err := Replay(t.Context(), ReplayOptions{Open: loop(10), Requests: 100, Cache: f})
+	phases, err := Replay(t.Context(), ReplayOptions{Trace: loop(10), Requests: 100, Cache: f})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,14 +145,14 @@ func TestReplayCountsAnErrorAsAMiss(t *testing.T) {
 func TestReplayStopsAtAWrongValue(t *testing.T) {
 	f := newMapFleet(1)
 	f.wrong = true
-	_, err := Replay(t.Context(), ReplayOptions{Open: loop(10), Requests: 1_000_000, Cache: f})
+	_, err := Replay(t.Context(), ReplayOptions{Trace: loop(10), Requests: 1_000_000, Cache: f})
 	if !errors.Is(err, ErrWrongValue) {
 		t.Fatalf("got %v, want ErrWrongValue", err)
 	}
 }
 
 func TestReplayRefusesBadOptionsTogether(t *testing.T) {
-	_, err := Replay(t.Context(), ReplayOptions{Open: loop(1), JoinAt: 1.5, KillAt: 0.5})
+	_, err := Replay(t.Context(), ReplayOptions{Trace: loop(1), JoinAt: 1.5, KillAt: 0.5})
 	for _, want := range []string{"no requests", "join-at is 1.5", "kill-at needs nodes"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v does not contain %q", err, want)
@@ -168,7 +163,7 @@ func TestReplayRefusesBadOptionsTogether(t *testing.T) {
 func TestReplayOfAShortTraceSaysSo(t *testing.T) {
 	path := write(t, "ids.txt", []byte("1\n2\n"))
 	_, err := Replay(t.Context(), ReplayOptions{
-		Open:     func() (Source, error) { return OpenTrace(path, "ids") },
+		Trace:    OpenTrace(path, "ids"),
 		Requests: 5, Cache: newMapFleet(1),
 	})
 	if err == nil || !strings.Contains(err.Error(), "ends after 2 requests, 5 were asked for") {
@@ -179,7 +174,7 @@ func TestReplayOfAShortTraceSaysSo(t *testing.T) {
 func TestReplayEndsWhenCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	_, err := Replay(ctx, ReplayOptions{
-		Open: loop(10), Requests: math.MaxInt32, Bin: 1 << 20, Cache: newMapFleet(1),
+		Trace: loop(10), Requests: math.MaxInt32, Bin: 1 << 20, Cache: newMapFleet(1),
 		Progress: func(done, _ int64, _ string, _ float64) { cancel() },
 	})
 	if !errors.Is(err, context.Canceled) {

@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -23,11 +23,8 @@ type Access struct {
 	Size uint32
 }
 
-// Source yields the accesses of a trace in order; io.EOF ends it.
-type Source interface {
-	Next() (Access, error)
-	Close() error
-}
+// Trace yields accesses in order, from the start each time it is used. An error ends it.
+type Trace = iter.Seq2[Access, error]
 
 // Formats lists the trace formats that OpenTrace reads.
 func Formats() []string { return []string{"arc", "int64be", "int32be", "ids", "oracle"} }
@@ -35,7 +32,7 @@ func Formats() []string { return []string{"arc", "int64be", "int32be", "ids", "o
 // maxExpand bounds the block count of one line of the arc format.
 const maxExpand = 1 << 20
 
-// OpenTrace opens a trace file. A name that ends in .gz or .xz is decompressed
+// OpenTrace reads a trace file. A name that ends in .gz or .xz is decompressed
 // while it is read. Format is one of Formats or "auto", which decides by the
 // file's name:
 //
@@ -44,36 +41,49 @@ const maxExpand = 1 << 20
 //   - int64be, int32be: big-endian keys (Caffeine's Corda, cache2k's web traces)
 //   - ids: one decimal number per line (Jiang and Zhang, LIRS, SIGMETRICS 2002)
 //   - oracle: libCacheSim's oracleGeneral, 24-byte little-endian records
-func OpenTrace(path, format string) (Source, error) {
-	if _, err := os.Stat(path); err != nil {
-		return nil, fmt.Errorf("trace: %w; check --trace", err)
-	}
-	if format == "" || format == "auto" {
-		format = guessFormat(path)
-		if format == "" {
-			return nil, fmt.Errorf("trace %s: its name does not tell the format; give --format, one of %s",
-				path, strings.Join(Formats(), ", "))
+func OpenTrace(path, format string) Trace {
+	return func(yield func(Access, error) bool) {
+		if err := readTrace(path, format, func(a Access) bool { return yield(a, nil) }); err != nil {
+			yield(Access{}, fmt.Errorf("trace %s: %w", path, err))
 		}
 	}
-	if !slices.Contains(Formats(), format) {
-		return nil, fmt.Errorf("trace format %q is unknown; use one of %s", format, strings.Join(Formats(), ", "))
-	}
+}
+
+func readTrace(path, format string, yield func(Access) bool) error {
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, fmt.Errorf("trace: %w", err)
+		return fmt.Errorf("%w; check --trace", errors.Unwrap(err))
+	}
+	defer f.Close()
+	if format == "" || format == "auto" {
+		format = guessFormat(path)
 	}
 	var r io.Reader = bufio.NewReaderSize(f, 256<<10)
-	switch {
-	case strings.HasSuffix(path, ".gz"):
+	switch filepath.Ext(path) {
+	case ".gz":
 		r, err = gzip.NewReader(r)
-	case strings.HasSuffix(path, ".xz"):
+	case ".xz":
 		r, err = xz.NewReader(r)
 	}
 	if err != nil {
-		f.Close()
-		return nil, fmt.Errorf("trace %s: %w", path, err)
+		return err
 	}
-	return newSource(path, format, r, f), nil
+	r = bufio.NewReaderSize(r, 256<<10)
+	switch format {
+	case "arc", "ids":
+		return readLines(r, format == "arc", yield)
+	case "int64be":
+		return readRecords(r, 8, func(b []byte) bool { return yield(Access{Key: binary.BigEndian.Uint64(b)}) })
+	case "int32be":
+		return readRecords(r, 4, func(b []byte) bool { return yield(Access{Key: uint64(binary.BigEndian.Uint32(b))}) })
+	case "oracle":
+		return readRecords(r, 24, func(b []byte) bool {
+			return yield(Access{Key: binary.LittleEndian.Uint64(b[4:]), Size: binary.LittleEndian.Uint32(b[12:])})
+		})
+	case "":
+		return fmt.Errorf("its name does not tell the format; give --format, one of %s", strings.Join(Formats(), ", "))
+	}
+	return fmt.Errorf("format %q is unknown; use one of %s", format, strings.Join(Formats(), ", "))
 }
 
 func guessFormat(path string) string {
@@ -90,134 +100,69 @@ func guessFormat(path string) string {
 		return "arc"
 	}
 	for _, p := range []string{"gli", "loop", "multi", "cs", "cpp", "2_pools", "sprite", "ps"} {
-		if name == p || strings.HasPrefix(name, p) {
+		if strings.HasPrefix(name, p) {
 			return "ids"
 		}
 	}
 	return ""
 }
 
-func newSource(path, format string, r io.Reader, c io.Closer) Source {
-	br := bufio.NewReaderSize(r, 256<<10)
-	switch format {
-	case "int64be":
-		return &fixedSource{path: path, r: br, c: c, width: 8, decode: func(b []byte) Access {
-			return Access{Key: binary.BigEndian.Uint64(b)}
-		}}
-	case "int32be":
-		return &fixedSource{path: path, r: br, c: c, width: 4, decode: func(b []byte) Access {
-			return Access{Key: uint64(binary.BigEndian.Uint32(b))}
-		}}
-	case "oracle":
-		return &fixedSource{path: path, r: br, c: c, width: 24, decode: func(b []byte) Access {
-			return Access{Key: binary.LittleEndian.Uint64(b[4:]), Size: binary.LittleEndian.Uint32(b[12:])}
-		}}
-	}
-	return &textSource{path: path, s: bufio.NewScanner(br), c: c, arc: format == "arc"}
-}
-
-// fixedSource reads records of one width.
-type fixedSource struct {
-	path   string
-	r      *bufio.Reader
-	c      io.Closer
-	width  int
-	decode func([]byte) Access
-	n      int64
-	buf    [24]byte
-}
-
-func (s *fixedSource) Next() (Access, error) {
-	b := s.buf[:s.width]
-	if _, err := io.ReadFull(s.r, b); err != nil {
-		if errors.Is(err, io.EOF) {
-			return Access{}, io.EOF
+// readRecords reads records of a fixed width.
+func readRecords(r io.Reader, width int, yield func([]byte) bool) error {
+	record := make([]byte, width)
+	for n := 1; ; n++ {
+		_, err := io.ReadFull(r, record)
+		if err != nil && err != io.EOF {
+			return fmt.Errorf("record %d is cut short (records have %d bytes): %w", n, width, err)
 		}
-		return Access{}, fmt.Errorf("trace %s: record %d is cut short (records have %d bytes): %w", s.path, s.n+1, s.width, err)
-	}
-	s.n++
-	return s.decode(b), nil
-}
-
-func (s *fixedSource) Close() error { return s.c.Close() }
-
-// textSource reads one request, or one run of blocks, per line.
-type textSource struct {
-	path string
-	s    *bufio.Scanner
-	c    io.Closer
-	arc  bool
-	line int
-	next uint64 // first block of the current run that was not yet returned
-	left uint64
-}
-
-func (s *textSource) Next() (Access, error) {
-	for s.left == 0 {
-		if !s.s.Scan() {
-			if err := s.s.Err(); err != nil {
-				return Access{}, fmt.Errorf("trace %s: line %d: %w", s.path, s.line+1, err)
-			}
-			return Access{}, io.EOF
+		if err == io.EOF || !yield(record) {
+			return nil
 		}
-		s.line++
-		fields := strings.Fields(s.s.Text())
+	}
+}
+
+// readLines reads one request per line or, in the arc format, one run of blocks.
+func readLines(r io.Reader, arc bool, yield func(Access) bool) error {
+	s, line := bufio.NewScanner(r), 1
+	for ; s.Scan(); line++ {
+		fields := strings.Fields(strings.TrimPrefix(s.Text(), "\ufeff"))
 		if len(fields) == 0 || fields[0] == "*" { // "*" ends some LIRS traces
 			continue
 		}
-		if err := s.parse(fields); err != nil {
-			return Access{}, fmt.Errorf("trace %s: line %d: %w", s.path, s.line, err)
+		key, err := strconv.ParseUint(fields[0], 10, 64)
+		if err != nil {
+			return fmt.Errorf("line %d: %q is not a number", line, fields[0])
+		}
+		count := uint64(1)
+		if arc {
+			if len(fields) < 2 {
+				return fmt.Errorf(`line %d: want "start count ignored number"`, line)
+			}
+			if count, err = strconv.ParseUint(fields[1], 10, 64); err != nil || count > maxExpand {
+				return fmt.Errorf("line %d: block count %q is not a number up to %d", line, fields[1], maxExpand)
+			}
+		}
+		for i := range count {
+			if !yield(Access{Key: key + i}) {
+				return nil
+			}
 		}
 	}
-	a := Access{Key: s.next}
-	s.next++
-	s.left--
-	return a, nil
-}
-
-func (s *textSource) parse(fields []string) error {
-	key, err := strconv.ParseUint(fields[0], 10, 64)
-	if err != nil {
-		return fmt.Errorf("%q is not a number", fields[0])
+	if err := s.Err(); err != nil {
+		return fmt.Errorf("line %d: %w", line, err)
 	}
-	s.next, s.left = key, 1
-	if !s.arc {
-		return nil
-	}
-	if len(fields) < 2 {
-		return errors.New("want \"start count ignored number\"")
-	}
-	n, err := strconv.ParseUint(fields[1], 10, 64)
-	if err != nil || n > maxExpand {
-		return fmt.Errorf("block count %q is not a number up to %d", fields[1], maxExpand)
-	}
-	s.left = n
 	return nil
 }
 
-func (s *textSource) Close() error { return s.c.Close() }
-
-// CountTrace reads a whole trace once and returns the number of its requests,
-// of its distinct objects, and the sum of the distinct objects' sizes.
-func CountTrace(path, format string) (requests, objects, bytes int64, err error) {
-	src, err := OpenTrace(path, format)
-	if err != nil {
-		return 0, 0, 0, err
-	}
-	defer src.Close()
-	seen := make(map[uint64]struct{})
-	for {
-		a, err := src.Next()
-		if err == io.EOF {
-			return requests, int64(len(seen)), bytes, nil
-		}
+// CountTrace returns the number of requests and of distinct objects in a trace.
+func CountTrace(trace Trace) (requests, objects int64, err error) {
+	seen := map[uint64]struct{}{}
+	for a, err := range trace {
 		if err != nil {
-			return 0, 0, 0, err
+			return 0, 0, err
 		}
 		requests++
-		if _, ok := seen[a.Key]; !ok {
-			seen[a.Key] = struct{}{}
-			bytes += int64(a.Size)
-		}
+		seen[a.Key] = struct{}{}
 	}
+	return requests, int64(len(seen)), nil
 }

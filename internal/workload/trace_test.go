@@ -5,7 +5,6 @@ import (
 	"compress/gzip"
 	"container/list"
 	"encoding/binary"
-	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -44,22 +43,14 @@ func write(t *testing.T, name string, data []byte) string {
 
 func readAll(t *testing.T, path, format string) ([]Access, error) {
 	t.Helper()
-	src, err := OpenTrace(path, format)
-	if err != nil {
-		return nil, err
-	}
-	defer src.Close()
 	var all []Access
-	for {
-		a, err := src.Next()
-		if err == io.EOF {
-			return all, nil
-		}
+	for a, err := range OpenTrace(path, format) {
 		if err != nil {
 			return all, err
 		}
 		all = append(all, a)
 	}
+	return all, nil
 }
 
 func oracleRecord(key uint64, size uint32) []byte {
@@ -80,6 +71,7 @@ func TestOpenTraceReadsEveryFormat(t *testing.T) {
 		{"64-bit keys", "corda_x", "auto", []byte{0, 0, 0, 0, 0, 0, 1, 2}, []Access{{Key: 258}}},
 		{"32-bit keys", "web07.trace", "auto", []byte{0, 0, 1, 2, 255, 255, 255, 255}, []Access{{Key: 258}, {Key: math.MaxUint32}}},
 		{"sized records", "a.oracleGeneral.bin", "auto", oracleRecord(42, 512), []Access{{Key: 42, Size: 512}}},
+		{"saved on Windows", "anything", "ids", []byte("\ufeff1\r\n2\r\n"), []Access{{Key: 1}, {Key: 2}}},
 		{"format by flag", "anything", "ids", []byte("1\n2\n"), []Access{{Key: 1}, {Key: 2}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -119,7 +111,7 @@ func TestOpenTraceTellsWhatIsWrong(t *testing.T) {
 			}
 		})
 	}
-	if _, err := OpenTrace(filepath.Join(t.TempDir(), "oltp.gz"), "auto"); err == nil {
+	if _, err := readAll(t, filepath.Join(t.TempDir(), "oltp.gz"), "auto"); err == nil {
 		t.Error("a missing file opened")
 	}
 }
@@ -167,9 +159,9 @@ func TestTracesGivePublishedLRURatios(t *testing.T) {
 			t.Errorf("%s@%d: %d of %d hits = %.2f %%, want %.2f %%", c.file, c.capacity, hits, total, got, c.want)
 		}
 	}
-	requests, objects, bytes, err := CountTrace(filepath.Join(dir, "cloudPhysicsIO.oracleGeneral.bin"), "auto")
-	if err != nil || requests != 113872 || objects != 48974 || bytes == 0 {
-		t.Errorf("cloudPhysicsIO: %d requests, %d objects, %d bytes, %v; want 113872 and 48974", requests, objects, bytes, err)
+	requests, objects, err := CountTrace(OpenTrace(filepath.Join(dir, "cloudPhysicsIO.oracleGeneral.bin"), "auto"))
+	if err != nil || requests != 113872 || objects != 48974 {
+		t.Errorf("cloudPhysicsIO: %d requests, %d objects, %v; want 113872 and 48974", requests, objects, err)
 	}
 }
 
@@ -177,15 +169,12 @@ func FuzzTextTrace(f *testing.F) {
 	f.Add([]byte("1 2 0 0\n7 1 0 0\n"), true)
 	f.Add([]byte("1\n*\n2"), false)
 	f.Fuzz(func(t *testing.T, data []byte, arc bool) {
-		format := "ids"
-		if arc {
-			format = "arc"
-		}
-		src := newSource("fuzz", format, bytes.NewReader(data), io.NopCloser(nil))
-		for range 10_000 {
-			if _, err := src.Next(); err != nil {
-				return
+		left := 10_000
+		_ = readLines(bytes.NewReader(data), arc, func(Access) bool {
+			if left--; left < 0 {
+				t.Fatal("the reader went on after it was told to stop")
 			}
-		}
+			return left > 0
+		})
 	})
 }

@@ -1,20 +1,24 @@
-// Package report owns how a benchmark shows its results: tables, JSON, a
-// progress bar, and the machine that they were measured on. It measures nothing.
+// Package report owns what all benchmarks share: their command line, medians, tables,
+// JSON, a progress bar and the description of the machine. It measures nothing.
 package report
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"golang.org/x/term"
+
+	"github.com/ringcache/ringcache/internal/workload"
 )
 
 // Machine describes where a benchmark ran.
@@ -45,18 +49,10 @@ func ThisMachine() Machine {
 	return m
 }
 
-// field returns the first value of a "name: value" file of /proc.
+// field returns a value of a "name: value" file of /proc.
 func field(path, name string) string {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return "unknown"
-	}
-	for line := range strings.Lines(string(text)) {
-		if k, v, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(k) == name {
-			return strings.TrimSpace(v)
-		}
-	}
-	return "unknown"
+	text, _ := os.ReadFile(path)
+	return cmp.Or(workload.Fields(string(text))[name], "unknown")
 }
 
 // String is the machine in one line.
@@ -74,58 +70,46 @@ type Table struct {
 // Add appends a row.
 func (t *Table) Add(cells ...string) { t.Rows = append(t.Rows, cells) }
 
-// WriteTo writes the table as Markdown, which also reads well in a terminal.
-func (t *Table) WriteTo(w io.Writer) (int64, error) {
-	widths := make([]int, len(t.Head))
-	for _, row := range append([][]string{t.Head}, t.Rows...) {
+// Set fills a cell, and adds its row and column if they are new.
+func (t *Table) Set(row, column, format string, a ...any) {
+	if !slices.Contains(t.Head, column) {
+		t.Head = append(t.Head, column)
+	}
+	i := slices.IndexFunc(t.Rows, func(r []string) bool { return r[0] == row })
+	if i < 0 {
+		i = len(t.Rows)
+		t.Add(row)
+	}
+	t.Rows[i] = append(t.Rows[i], make([]string, len(t.Head)-len(t.Rows[i]))...)
+	t.Rows[i][slices.Index(t.Head, column)] = fmt.Sprintf(format, a...)
+}
+
+// String returns the table as Markdown, which also reads well in a terminal.
+func (t *Table) String() string {
+	rows, widths := append([][]string{t.Head}, t.Rows...), make([]int, len(t.Head))
+	for _, row := range rows {
 		for i, c := range row {
 			widths[i] = max(widths[i], utf8.RuneCountInString(c), 3)
 		}
 	}
-	var b strings.Builder
-	if t.Title != "" {
-		fmt.Fprintf(&b, "%s\n\n", t.Title)
-	}
-	line := func(cells []string) {
-		for i, c := range cells {
-			pad := strings.Repeat(" ", widths[i]-utf8.RuneCountInString(c))
-			if i == 0 {
-				b.WriteString("| " + c + pad + " |")
-			} else {
-				b.WriteString(" " + pad + c + " |")
-			}
-		}
-		b.WriteByte('\n')
-	}
-	line(t.Head)
-	for i, n := range widths {
-		if i == 0 {
-			b.WriteString("|" + strings.Repeat("-", n+2) + "|")
-		} else {
-			b.WriteString(strings.Repeat("-", n+1) + ":|")
+	lines := make([]string, len(rows))
+	for n, row := range rows {
+		lines[n] = fmt.Sprintf("| %-*s |", widths[0], row[0])
+		for i, c := range row[1:] {
+			lines[n] += fmt.Sprintf(" %*s |", widths[i+1], c)
 		}
 	}
-	b.WriteByte('\n')
-	for _, row := range t.Rows {
-		line(row)
+	rule := "|" + strings.Repeat("-", widths[0]+2) + "|"
+	for _, w := range widths[1:] {
+		rule += strings.Repeat("-", w+1) + ":|"
 	}
-	b.WriteByte('\n')
-	n, err := io.WriteString(w, b.String())
-	return int64(n), err
+	return t.Title + "\n\n" + strings.Join(slices.Insert(lines, 1, rule), "\n") + "\n\n"
 }
 
 // Output is where and how results go.
 type Output struct {
 	Format string // "table" or "json"
 	W      io.Writer
-}
-
-// Check says whether the format exists.
-func (o Output) Check() error {
-	if o.Format != "table" && o.Format != "json" {
-		return fmt.Errorf("output format %q is unknown; use table or json", o.Format)
-	}
-	return nil
 }
 
 // Write writes the tables, or the machine and results as one JSON object.
@@ -138,58 +122,45 @@ func (o Output) Write(m Machine, results any, tables ...*Table) error {
 			Results any     `json:"results"`
 		}{m, results})
 	}
-	if _, err := fmt.Fprintf(o.W, "%s\n\n", m); err != nil {
-		return err
-	}
+	text := m.String() + "\n\n"
 	for _, t := range tables {
-		if _, err := t.WriteTo(o.W); err != nil {
-			return err
-		}
+		text += t.String()
 	}
-	return nil
+	_, err := io.WriteString(o.W, text)
+	return err
 }
 
 // barWidth is the number of characters of a progress bar.
 const barWidth = 30
 
-// Progress is a bar on a terminal, and nothing elsewhere. A nil one is silent.
-// It belongs to one goroutine.
+// Progress is a bar on a terminal, and silent elsewhere. It belongs to one goroutine.
 type Progress struct {
-	w     io.Writer
-	total int
-	done  int
-	shown int // columns of the last line
+	w           io.Writer
+	done, total int
 }
 
-// NewProgress returns a bar of total steps on stderr if that is a terminal,
-// otherwise nil.
+// NewProgress returns a bar of total steps on stderr.
 func NewProgress(total int) *Progress {
 	if !term.IsTerminal(int(os.Stderr.Fd())) {
-		return nil
+		return &Progress{w: io.Discard}
 	}
 	return &Progress{w: os.Stderr, total: total}
 }
 
-// Step shows what is being done now and counts the step before as done.
+// Step shows what is being done now and counts the previous step as done.
 func (p *Progress) Step(what string) {
-	if p == nil {
-		return
-	}
-	full := 0
-	if p.total > 0 {
-		full = min(barWidth, barWidth*p.done/p.total)
-	}
-	line := fmt.Sprintf("[%s%s] %d/%d %s", strings.Repeat("=", full), strings.Repeat(" ", barWidth-full), p.done, p.total, what)
-	fmt.Fprintf(p.w, "\r%s%s", line, strings.Repeat(" ", max(0, p.shown-len(line))))
-	p.shown = len(line)
+	full := min(barWidth, barWidth*p.done/max(p.total, 1))
+	fmt.Fprintf(p.w, "\r\x1b[K[%-*s] %d/%d %s", barWidth, strings.Repeat("=", full), p.done, p.total, what)
 	p.done++
 }
 
 // End removes the bar.
-func (p *Progress) End() {
-	if p != nil {
-		fmt.Fprintf(p.w, "\r%s\r", strings.Repeat(" ", p.shown))
-	}
+func (p *Progress) End() { fmt.Fprint(p.w, "\r\x1b[K") }
+
+// Median returns the median of one or more values.
+func Median[T float64 | time.Duration](values []T) T {
+	v := slices.Sorted(slices.Values(values))
+	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
 }
 
 // Bytes writes a number of bytes with a unit.

@@ -3,6 +3,7 @@ package report
 import (
 	"bytes"
 	"encoding/json"
+	"io"
 	"strings"
 	"testing"
 )
@@ -33,13 +34,13 @@ func TestJSON(t *testing.T) {
 	if err := json.Unmarshal(b.Bytes(), &got); err != nil || got.Machine.Cores < 1 || len(got.Results) != 1 {
 		t.Errorf("%v: %s", err, b.String())
 	}
-	if err := (Output{Format: "xml"}).Check(); err == nil {
+	if err := new(Output).Flags("x", io.Discard).Parse([]string{"-o", "xml"}); err == nil {
 		t.Error("xml is no format")
 	}
 }
 
 func TestProgress(t *testing.T) {
-	var none *Progress
+	none := NewProgress(0)
 	none.Step("x")
 	none.End()
 	var b bytes.Buffer
@@ -47,7 +48,7 @@ func TestProgress(t *testing.T) {
 	p.Step("first thing")
 	p.Step("next")
 	p.End()
-	if s := b.String(); !strings.Contains(s, "0/2 first thing") || !strings.Contains(s, "1/2 next       ") {
+	if s := b.String(); !strings.Contains(s, "0/2 first thing") || !strings.Contains(s, "1/2 next\r\x1b[K") {
 		t.Errorf("%q", s)
 	}
 }
@@ -56,6 +57,17 @@ func TestBytes(t *testing.T) {
 	for n, want := range map[int64]string{0: "0 B", 1 << 20: "1 MiB", 3 << 29: "1.5 GiB", 2000: "1.953 KiB"} {
 		if got := Bytes(n); got != want {
 			t.Errorf("Bytes(%d) = %q, want %q", n, got, want)
+		}
+	}
+}
+
+func TestMedian(t *testing.T) {
+	for _, tt := range []struct {
+		in   []float64
+		want float64
+	}{{[]float64{3}, 3}, {[]float64{3, 1}, 2}, {[]float64{9, 1, 2}, 2}} {
+		if got := Median(tt.in); got != tt.want {
+			t.Errorf("Median(%v) = %v", tt.in, got)
 		}
 	}
 }

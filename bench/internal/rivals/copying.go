@@ -1,6 +1,7 @@
 package rivals
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -15,10 +16,7 @@ type ours struct{ c *local.Bytes }
 
 func newOurs(l Limit, policy string) (Cache, error) {
 	c, err := local.New(local.Options{MaxMemory: l.Memory, Policy: policy, Seed: l.Seed, MaxValue: l.MaxValue})
-	if err != nil {
-		return nil, err
-	}
-	return ours{c}, nil
+	return ours{c}, err
 }
 
 func (o ours) Get(dst []byte, key string) ([]byte, bool) { return o.c.Get(dst, bytesOf(key)) }
@@ -45,27 +43,17 @@ func (f free) Len() int                     { return int(f.c.EntryCount()) }
 func (f free) Sync()                        {}
 func (f free) Close()                       { f.c.Clear() }
 
-type big struct {
-	c    *bigcache.BigCache
-	stop context.CancelFunc
-}
+type big struct{ c *bigcache.BigCache }
 
 func newBigcache(l Limit) (Cache, error) {
 	cfg := bigcache.DefaultConfig(24 * time.Hour)
 	cfg.Verbose, cfg.CleanWindow = false, 0
 	cfg.HardMaxCacheSize = int(max(1, l.Memory>>20))
-	if l.Shards > 0 {
-		cfg.Shards = l.Shards
-	}
+	cfg.Shards = cmp.Or(l.Shards, cfg.Shards)
 	cfg.MaxEntriesInWindow = max(l.Items, cfg.Shards)
 	cfg.MaxEntrySize = int(min(l.Memory/int64(max(l.Items, 1)), 64<<10))
-	ctx, stop := context.WithCancel(context.Background())
-	c, err := bigcache.New(ctx, cfg)
-	if err != nil {
-		stop()
-		return nil, err
-	}
-	return big{c, stop}, nil
+	c, err := bigcache.New(context.Background(), cfg)
+	return big{c}, err
 }
 
 func (b big) Get(_ []byte, key string) ([]byte, bool) {
@@ -75,10 +63,7 @@ func (b big) Get(_ []byte, key string) ([]byte, bool) {
 func (b big) Set(key string, value []byte) { _ = b.c.Set(key, value) }
 func (b big) Len() int                     { return b.c.Len() }
 func (b big) Sync()                        {}
-func (b big) Close() {
-	b.c.Close()
-	b.stop()
-}
+func (b big) Close()                       { b.c.Close() }
 
 type fast struct{ c *fastcache.Cache }
 

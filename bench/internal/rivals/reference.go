@@ -1,6 +1,8 @@
 package rivals
 
 import (
+	"cmp"
+
 	"github.com/Yiling-J/theine-go"
 	"github.com/dgraph-io/ristretto/v2"
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -18,10 +20,7 @@ func newOtter(l Limit) (Cache, error) {
 		o.Weigher = func(_ string, v []byte) uint32 { return uint32(len(v)) }
 	}
 	c, err := otter.New(o)
-	if err != nil {
-		return nil, err
-	}
-	return ott{c}, nil
+	return ott{c}, err
 }
 
 func (o ott) Get(_ []byte, key string) ([]byte, bool) { return o.c.GetIfPresent(key) }
@@ -33,33 +32,28 @@ func (o ott) Close() {
 	o.c.StopAllGoroutines()
 }
 
+// cost is what a value counts against the limit.
+func cost(value []byte, weighted bool) int64 {
+	if weighted {
+		return int64(len(value))
+	}
+	return 1
+}
+
 type rist struct {
 	c      *ristretto.Cache[string, []byte]
 	weight bool
 }
 
 func newRistretto(l Limit) (Cache, error) {
-	cost := int64(l.Items)
-	if l.Weight > 0 {
-		cost = l.Weight
-	}
 	c, err := ristretto.NewCache(&ristretto.Config[string, []byte]{
-		NumCounters: 10 * int64(max(l.Items, 100)), MaxCost: cost, BufferItems: 64, IgnoreInternalCost: true,
+		NumCounters: 10 * int64(max(l.Items, 100)), MaxCost: cmp.Or(l.Weight, int64(l.Items)), BufferItems: 64, IgnoreInternalCost: true,
 	})
-	if err != nil {
-		return nil, err
-	}
-	return rist{c, l.Weight > 0}, nil
+	return rist{c, l.Weight > 0}, err
 }
 
 func (r rist) Get(_ []byte, key string) ([]byte, bool) { return r.c.Get(key) }
-func (r rist) Set(key string, value []byte) {
-	cost := int64(1)
-	if r.weight {
-		cost = int64(len(value))
-	}
-	r.c.Set(key, value, cost)
-}
+func (r rist) Set(key string, value []byte)            { r.c.Set(key, value, cost(value, r.weight)) }
 func (r rist) Len() int {
 	n := 0
 	r.c.IterValues(func([]byte) bool {
@@ -77,28 +71,15 @@ type thei struct {
 }
 
 func newTheine(l Limit) (Cache, error) {
-	size := int64(l.Items)
-	if l.Weight > 0 {
-		size = l.Weight
-	}
-	c, err := theine.NewBuilder[string, []byte](size).Build()
-	if err != nil {
-		return nil, err
-	}
-	return thei{c, l.Weight > 0}, nil
+	c, err := theine.NewBuilder[string, []byte](cmp.Or(l.Weight, int64(l.Items))).Build()
+	return thei{c, l.Weight > 0}, err
 }
 
 func (t thei) Get(_ []byte, key string) ([]byte, bool) { return t.c.Get(key) }
-func (t thei) Set(key string, value []byte) {
-	cost := int64(1)
-	if t.weight {
-		cost = int64(len(value))
-	}
-	t.c.Set(key, value, cost)
-}
-func (t thei) Len() int { return t.c.Len() }
-func (t thei) Sync()    { t.c.Wait() }
-func (t thei) Close()   { t.c.Close() }
+func (t thei) Set(key string, value []byte)            { t.c.Set(key, value, cost(value, t.weight)) }
+func (t thei) Len() int                                { return t.c.Len() }
+func (t thei) Sync()                                   { t.c.Wait() }
+func (t thei) Close()                                  { t.c.Close() }
 
 type hashi struct {
 	c *lru.Cache[string, []byte]
@@ -106,10 +87,7 @@ type hashi struct {
 
 func newLRU(l Limit) (Cache, error) {
 	c, err := lru.New[string, []byte](l.Items)
-	if err != nil {
-		return nil, err
-	}
-	return hashi{c}, nil
+	return hashi{c}, err
 }
 
 func (h hashi) Get(_ []byte, key string) ([]byte, bool) { return h.c.Get(key) }
@@ -124,10 +102,7 @@ type twoQ struct {
 
 func new2Q(l Limit) (Cache, error) {
 	c, err := lru.New2Q[string, []byte](l.Items)
-	if err != nil {
-		return nil, err
-	}
-	return twoQ{c}, nil
+	return twoQ{c}, err
 }
 
 func (h twoQ) Get(_ []byte, key string) ([]byte, bool) { return h.c.Get(key) }

@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"errors"
-	"io"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -22,22 +20,14 @@ func openTrace(t *testing.T, file string) []workload.Access {
 	if _, err := os.Stat(dir); err != nil {
 		t.Skipf("no trace files at %s; set RINGCACHE_TRACES to the folder that holds oltp.gz and others", dir)
 	}
-	src, err := workload.OpenTrace(filepath.Join(dir, file), "auto")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer src.Close()
 	var all []workload.Access
-	for {
-		a, err := src.Next()
-		if errors.Is(err, io.EOF) {
-			return all
-		}
+	for a, err := range workload.OpenTrace(filepath.Join(dir, file), "auto") {
 		if err != nil {
 			t.Fatal(err)
 		}
 		all = append(all, a)
 	}
+	return all
 }
 
 func misses(t *testing.T, policy string, capacity int64, trace []workload.Access, sized bool) int {
