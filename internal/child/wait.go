@@ -1,6 +1,7 @@
 package child
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,21 +42,25 @@ func Poll(ctx context.Context, limit time.Duration, check func(context.Context) 
 
 // PollEach repeats check now and then until it gives nil or an error of Fatal, limit has
 // passed (then the last error is returned) or the context ends.
-func PollEach(ctx context.Context, every, limit time.Duration, check func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+func PollEach(parent context.Context, every, limit time.Duration, check func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(parent, limit)
 	defer cancel()
 	tick := time.NewTicker(every)
 	defer tick.Stop()
+	var reason error
 	for {
 		err := check(ctx)
 		var fatal *fatalError
 		if err == nil || errors.As(err, &fatal) {
 			return err
 		}
+		if reason == nil || ctx.Err() == nil { // a check that was cut short explains nothing
+			reason = err
+		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("not within %v: %w", limit, err)
+			return fmt.Errorf("not within %v: %w", limit, cmp.Or(parent.Err(), reason))
 		}
 	}
 }

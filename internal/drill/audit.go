@@ -16,7 +16,7 @@ import (
 const (
 	batchKeys    = 1000
 	batchBytes   = 1 << 20
-	batchTimeout = 5 * time.Second // before and after the load
+	batchTimeout = 20 * time.Second // before and after the load
 )
 
 // Kept says what became of the keys that were stored before the load and that nobody
@@ -62,18 +62,18 @@ func (o *Options) batch() int { return min(batchKeys, batchBytes/o.Value) }
 
 // inBatches calls do for the numbers from <= n < to, a batch at a time, with a client
 // that can wait. A batch that fails is repeated.
-func (r *run) inBatches(ctx context.Context, from, to int, do func(c *client.Client, from, to int) error) error {
+func (s *side) inBatches(ctx context.Context, from, to int, do func(c *client.Client, from, to int) error) error {
 	var c *client.Client
 	err := retry(ctx, func() (err error) {
-		c, err = client.Open(ctx, client.Options{Seeds: r.ring().addrs(), Timeout: batchTimeout, OwnersOnly: true})
+		c, err = client.Open(ctx, client.Options{Seeds: s.fleet.addrs(), Timeout: batchTimeout, OwnersOnly: true})
 		return err
 	})
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	for ; from < to && err == nil; from += r.o.batch() {
-		err = retry(ctx, func() error { return do(c, from, min(to, from+r.o.batch())) })
+	for ; from < to && err == nil; from += s.o.batch() {
+		err = retry(ctx, func() error { return do(c, from, min(to, from+s.o.batch())) })
 	}
 	return err
 }
@@ -81,7 +81,7 @@ func (r *run) inBatches(ctx context.Context, from, to int, do func(c *client.Cli
 // storeKept stores the kept keys, without a TTL.
 func (r *run) storeKept(ctx context.Context) error {
 	s, first := r.main, r.o.firstKept()
-	return r.inBatches(ctx, first, first+r.o.Kept, func(c *client.Client, from, to int) error {
+	return s.inBatches(ctx, first, first+r.o.Kept, func(c *client.Client, from, to int) error {
 		items, writes := make(map[string][]byte, to-from), make([]register.Write, 0, to-from)
 		for key := from; key < to; key++ {
 			w, _ := s.check.Begin(key, false) // nobody else writes it
@@ -99,7 +99,7 @@ func (r *run) storeKept(ctx context.Context) error {
 // countKept reads and checks every key, those of the load too, and counts the kept ones.
 func (r *run) countKept(ctx context.Context) error {
 	s, first := r.main, r.o.firstKept()
-	return r.inBatches(ctx, 0, first+r.o.Kept, func(c *client.Client, from, to int) error {
+	return s.inBatches(ctx, 0, first+r.o.Kept, func(c *client.Client, from, to int) error {
 		values, err := s.readBatch(ctx, c, from, to)
 		for key := max(from, first); key < to && err == nil; key++ {
 			name := s.key(key)

@@ -172,7 +172,7 @@ func (s *side) read(ctx context.Context, d Driver, worker, key int, main bool) {
 		c.mu.Unlock()
 	}
 	if err == nil && !found {
-		_ = s.set(ctx, d, worker, key)
+		_ = s.change(ctx, d, worker, request{key, write})
 	}
 }
 
@@ -209,10 +209,6 @@ func (s *side) change(ctx context.Context, d Driver, worker int, r request) (err
 		s.called(s.now() - began)
 	}
 	return err
-}
-
-func (s *side) set(ctx context.Context, d Driver, worker, key int) error {
-	return s.change(ctx, d, worker, request{key, write})
 }
 
 func (s *side) value(w register.Write, worker int) []byte {

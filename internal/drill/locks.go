@@ -42,7 +42,7 @@ func tallyKey(n int) string { return "tally:" + strconv.Itoa(n) }
 // contends lets nodes join and leave in turn while locks are tried and counters counted.
 func (r *run) contends(ctx context.Context) error {
 	t := &contest{}
-	err := r.inBatches(ctx, 0, lockCount, func(c *client.Client, from, to int) error { return t.store(ctx, c, from, to) })
+	err := r.main.inBatches(ctx, 0, lockCount, func(c *client.Client, from, to int) error { return t.store(ctx, c, from, to) })
 	if err != nil {
 		return fmt.Errorf("storing the locks: %w", err)
 	}
@@ -64,7 +64,7 @@ func (r *run) contends(ctx context.Context) error {
 		return err
 	}
 	r.locks = &t.sum
-	return r.inBatches(ctx, 0, lockCount, func(c *client.Client, from, to int) error { return t.verify(ctx, c, from, to) })
+	return r.main.inBatches(ctx, 0, lockCount, func(c *client.Client, from, to int) error { return t.verify(ctx, c, from, to) })
 }
 
 func (r *run) joinOrLeave(ctx context.Context) error {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/client"
 	"github.com/ringcache/ringcache/internal/child"
 )
 
@@ -62,4 +63,14 @@ func (r *run) sample(owner *node) (keys []string) {
 	}
 	r.rnd.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
 	return keys[:min(len(keys), sampledSlots)]
+}
+
+func (s *side) storeProbes(ctx context.Context, keys []string) error {
+	return s.inBatches(ctx, 0, len(keys), func(c *client.Client, from, to int) error {
+		items := map[string][]byte{}
+		for _, key := range keys[from:to] {
+			items[key] = []byte("probe")
+		}
+		return c.SetMany(ctx, items, 0)
+	})
 }

@@ -118,19 +118,16 @@ func (r *run) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !r.o.has(keeps) {
+	if _, noSlots := r.main.sys.(*sharded); !noSlots && !r.o.has(keeps) {
 		r.probes = workload.SlotKeys()
 	}
 	var stored atomic.Int64
-	stop := r.watch(ctx, "storing keys", len(r.sides())*(r.o.Keys+len(r.probes)), func() int { return int(stored.Load()) })
+	stop := r.watch(ctx, "storing keys", len(r.sides())*r.o.Keys, func() int { return int(stored.Load()) })
 	err = together(r.sides(), func(s *side) error {
-		done := func() { stored.Add(1) }
-		if err := s.preload(ctx, r.o.Keys, done, s.set); err != nil {
+		if err := s.preload(ctx, &stored); err != nil || r.probes == nil {
 			return err
 		}
-		return s.preload(ctx, len(r.probes), done, func(ctx context.Context, d Driver, _, n int) error {
-			return d.Set(ctx, r.probes[n], []byte("probe"), 0)
-		})
+		return s.storeProbes(ctx, r.probes)
 	})
 	stop()
 	if err != nil {

@@ -140,8 +140,8 @@ const (
 	preloadMaxPause = 500 * time.Millisecond
 )
 
-// preload calls store for n keys before the load begins.
-func (s *side) preload(ctx context.Context, n int, done func(), store func(ctx context.Context, d Driver, worker, n int) error) error {
+// preload stores the keys of the main load, and counts them in stored.
+func (s *side) preload(ctx context.Context, stored *atomic.Int64) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var next atomic.Int64
@@ -150,13 +150,13 @@ func (s *side) preload(ctx context.Context, n int, done func(), store func(ctx c
 		wg.Go(func() { // ends when all keys are stored, or at the first fault
 			for ctx.Err() == nil {
 				i := int(next.Add(1)) - 1
-				if i >= n {
+				if i >= s.o.Keys {
 					return
 				}
-				if err := retry(ctx, func() error { return store(ctx, s.client(w), w, i) }); err != nil {
+				if err := retry(ctx, func() error { return s.change(ctx, s.client(w), w, request{i, write}) }); err != nil {
 					cancel(fmt.Errorf("storing the keys: %w", err))
 				}
-				done()
+				stored.Add(1)
 			}
 		})
 	}

@@ -54,7 +54,7 @@ func TestPreloadIsPatient(t *testing.T) {
 			d := &deafDriver{until: began.Add(tc.deaf)}
 			s := newSide(&o, began, time.Second)
 			s.clients.Store(&[]Driver{d})
-			err := s.preload(t.Context(), o.Keys, func() {}, s.set)
+			err := s.preload(t.Context(), new(atomic.Int64))
 			took := time.Since(began)
 			if (err != nil) != tc.fails || took < tc.least || took > tc.most {
 				t.Errorf("deaf for %v: %v after %v", tc.deaf, err, took)

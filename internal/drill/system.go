@@ -71,7 +71,7 @@ type fleet struct {
 }
 
 const (
-	askTimeout  = time.Second
+	askTimeout  = 10 * time.Second
 	askEvery    = 100 * time.Millisecond // questions cost the nodes time
 	settleLimit = 3 * time.Minute
 	leaveLimit  = 5 * time.Minute // for a drain
