@@ -146,7 +146,7 @@ func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Op
 		if err != nil {
 			return nil, errors.Join(err, ln.Close(), r.n.Close())
 		}
-		r.n.Attach(front{r.srv, r.tls, o.Logger})
+		r.n.Attach(r.srv)
 		events, _ := notify.ParseEvents(o.KeyspaceEvents) // validated
 		r.n.Notifier().SetEvents(events)
 		if r.tls != nil {

@@ -23,16 +23,6 @@ type RealNode struct {
 	Server *server.Server
 }
 
-// front is a server as its node sees it.
-type front struct{ *server.Server }
-
-func (f front) SetMaxClients(n int) int { f.Server.SetMaxClients(n); return n }
-
-func (f front) Stats() node.FrontStats {
-	s := f.Server.Stats()
-	return node.FrontStats{Connected: int64(s.Clients), Peers: int64(s.Peers), Total: s.Total, Commands: s.Commands}
-}
-
 // OpenReal starts a node on free ports; change may alter its options. It
 // returns once the node is a member of the cluster of its seeds.
 func OpenReal(change func(*node.Options), seeds ...string) (*RealNode, error) {
@@ -63,7 +53,7 @@ func OpenReal(change func(*node.Options), seeds ...string) (*RealNode, error) {
 	if r.Server, err = server.New(server.Options{Listener: ln, Handler: r.Node, Logger: o.Logger}); err != nil {
 		return nil, errors.Join(err, ln.Close(), r.Node.Close())
 	}
-	r.Node.Attach(front{r.Server})
+	r.Node.Attach(r.Server)
 	if err = r.Server.Start(); err == nil {
 		err = r.Node.Start(context.Background())
 	}

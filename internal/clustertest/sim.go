@@ -95,7 +95,7 @@ func (s *Sim) Open(name string, change func(*node.Options), seeds ...string) *Si
 		s.tb.Fatal(err)
 	}
 	if now != nil {
-		sn.Node.Attach(front{sn.srv})
+		sn.Node.Attach(sn.srv)
 	}
 	if err := sn.srv.Start(); err != nil {
 		s.tb.Fatal(err)

@@ -58,8 +58,7 @@ func (c *Call) announceDeadline(key []byte, deadline int64) {
 // reports false when it has answered that the value was refused.
 func (c *Call) replace(key, value []byte, deadline int64) bool {
 	existed := c.Tx.Heard() && c.Tx.Has(key)
-	if err := c.Tx.Set(key, value, deadline); err != nil {
-		refused(c, err, key, len(value))
+	if !c.put(key, value, deadline) {
 		return false
 	}
 	if existed && c.Tx.Has(key) {

@@ -59,7 +59,7 @@ func bitField(c *Call) {
 		c.W.Error(errBitFieldRO)
 		return
 	}
-	it, found := c.Tx.Peek(c.Args[1])
+	it, _ := c.Tx.Peek(c.Args[1])
 	size := max(reach>>3+1, int64(len(it.Value)))
 	if !fits(c, size) {
 		return
@@ -77,16 +77,10 @@ func bitField(c *Call) {
 			changed = true
 		}
 	}
-	var err error
 	if changed {
-		err = c.Tx.Set(c.Args[1], value, deadlineOf(it.Deadline, found))
-	}
-	if err != nil {
-		c.W.Buf = c.W.Buf[:mark]
-		refused(c, err, c.Args[1], int(size))
-		return
-	}
-	if changed {
+		if !c.putAt(mark, c.Args[1], value, it.Deadline) {
+			return
+		}
 		c.Tx.Announce(opSetBit, c.Args[1])
 	}
 	c.W.Buf = append(c.W.Buf[:mark], c.W.Buf[reply:]...)

@@ -1,6 +1,9 @@
 package exec
 
-import "encoding/binary"
+import (
+	"crypto/subtle"
+	"encoding/binary"
+)
 
 // word reads eight bytes; their order does not matter to those who call it.
 func word(b []byte) uint64 { return binary.LittleEndian.Uint64(b) }
@@ -72,15 +75,7 @@ func bitOr(dst, src []byte) {
 	}
 }
 
-func bitXor(dst, src []byte) {
-	i := 0
-	for ; i+8 <= len(src); i += 8 {
-		binary.LittleEndian.PutUint64(dst[i:], word(dst[i:])^word(src[i:]))
-	}
-	for ; i < len(src); i++ {
-		dst[i] ^= src[i]
-	}
-}
+func bitXor(dst, src []byte) { subtle.XORBytes(dst, dst, src) }
 
 func bitNot(dst []byte) {
 	i := 0

@@ -41,7 +41,7 @@ func setBit(c *Call) {
 		return
 	}
 	key := c.Args[1]
-	it, found := c.Tx.Peek(key)
+	it, _ := c.Tx.Peek(key)
 	index, shift := int(at>>3), 7-uint(at&7)
 	var old byte
 	if index < len(it.Value) {
@@ -57,7 +57,7 @@ func setBit(c *Call) {
 	mark := len(c.W.Buf)
 	buf := padded(c.W.Buf, it.Value, index+1)
 	buf[mark+index] = buf[mark+index]&^(1<<shift) | byte(on)<<shift
-	if c.storeComposed(key, buf, mark, deadlineOf(it.Deadline, found)) {
+	if c.storeComposed(key, buf, mark, it.Deadline) {
 		c.Tx.Announce(opSetBit, key)
 		c.W.Int(int64(old))
 	}
@@ -72,24 +72,11 @@ func padded(buf, value []byte, size int) []byte {
 	return buf
 }
 
-func deadlineOf(deadline int64, found bool) int64 {
-	if !found {
-		return 0
-	}
-	return deadline
-}
-
 // storeComposed stores buf[mark:] and keeps the grown buffer for later replies.
 // It reports false when it has answered that the value was refused.
 func (c *Call) storeComposed(key, buf []byte, mark int, deadline int64) bool {
-	size := len(buf) - mark
-	err := c.Tx.Set(key, buf[mark:], deadline)
 	c.W.Buf = buf[:mark]
-	if err != nil {
-		refused(c, err, key, size)
-		return false
-	}
-	return true
+	return c.put(key, buf[mark:], deadline)
 }
 
 // getBit: GETBIT key offset
@@ -153,23 +140,10 @@ func (r *bitRange) unit(c *Call, arg []byte) bool {
 // is left if from is not below to.
 func (r *bitRange) bits(size int64) (from, to int64) {
 	if r.bit {
-		size *= 8
+		return clampRange(r.start, r.end, size*8)
 	}
-	start, end := r.start, r.end
-	if start < 0 {
-		start = max(start+size, 0)
-	}
-	if end < 0 {
-		end = max(end+size, 0)
-	}
-	end = min(end, size-1)
-	if start > end {
-		return 0, 0
-	}
-	if r.bit {
-		return start, end + 1
-	}
-	return start * 8, (end + 1) * 8
+	from, to = clampRange(r.start, r.end, size)
+	return from * 8, to * 8
 }
 
 // bitCount: BITCOUNT key [start end [BYTE | BIT]]
@@ -223,12 +197,8 @@ func countBits(v []byte, from, to int64) int64 {
 
 // bitPos: BITPOS key bit [start [end [BYTE | BIT]]]
 func bitPos(c *Call) {
-	bit, ok := c.integer(c.Args[2])
+	bit, ok := c.integerIn(c.Args[2], 0, 1, errBitArgument)
 	if !ok {
-		return
-	}
-	if bit&^1 != 0 {
-		c.W.Error(errBitArgument)
 		return
 	}
 	it, found := c.Tx.Get(c.Args[1])

@@ -118,30 +118,7 @@ func msetEx(c *Call) {
 	if !o.parse(c, end, forMSetEx) {
 		return
 	}
-	deadline, ok := o.deadline(c)
-	if !ok || !c.pairsFit(2, end) {
-		return
+	if deadline, ok := o.deadline(c); ok && c.setPairs(c.Args[2:end], &o, deadline) {
+		c.W.Int(1)
 	}
-	for i := 2; i < end && (o.nx || o.xx); i += 2 {
-		if c.Tx.Has(c.Args[i]) == o.nx {
-			c.W.Int(0)
-			return
-		}
-	}
-	if !c.claimPairs(c.Args[2:end]) {
-		return
-	}
-	for i := 2; i < end; i += 2 {
-		until := deadline
-		if o.keepTTL {
-			it, _ := c.Tx.Peek(c.Args[i])
-			until = it.Deadline
-		}
-		if err := c.Tx.Set(c.Args[i], c.Args[i+1], until); err != nil {
-			refused(c, err, c.Args[i], len(c.Args[i+1]))
-			return
-		}
-		c.announceSet(c.Args[i], deadline)
-	}
-	c.W.Int(1)
 }

@@ -22,15 +22,9 @@ func incrBy(c *Call) {
 
 // decrBy: DECRBY key decrement
 func decrBy(c *Call) {
-	by, ok := c.integer(c.Args[2])
-	if !ok {
-		return
+	if by, ok := c.integerIn(c.Args[2], -math.MaxInt64, math.MaxInt64, errDecrOverflow); ok {
+		c.add(-by)
 	}
-	if by == math.MinInt64 { // has no negative
-		c.W.Error(errDecrOverflow)
-		return
-	}
-	c.add(-by)
 }
 
 // add adds to the integer at the key, an absent key counting as 0, and keeps
@@ -38,13 +32,10 @@ func decrBy(c *Call) {
 func (c *Call) add(by int64) {
 	key := c.Args[1]
 	it, found := c.Tx.Peek(key)
-	var n int64
-	if found {
-		var ok bool
-		if n, ok = resp.ParseInt(it.Value); !ok {
-			c.W.Error(errNotInteger)
-			return
-		}
+	n, ok := resp.ParseInt(it.Value)
+	if found && !ok {
+		c.W.Error(errNotInteger)
+		return
 	}
 	if by > 0 && n > math.MaxInt64-by || by < 0 && n < math.MinInt64-by {
 		c.W.Error(errOverflow)
@@ -53,28 +44,19 @@ func (c *Call) add(by int64) {
 	n += by
 	var room [20]byte
 	value := strconv.AppendInt(room[:0], n, 10)
-	if err := c.Tx.Set(key, value, it.Deadline); err != nil {
-		refused(c, err, key, len(value))
-		return
+	if c.put(key, value, it.Deadline) {
+		c.Tx.Announce(opIncrBy, key)
+		c.W.Int(n)
 	}
-	c.Tx.Announce(opIncrBy, key)
-	c.W.Int(n)
 }
 
 // incrByFloat: INCRBYFLOAT key increment
 func incrByFloat(c *Call) {
 	key := c.Args[1]
 	it, found := c.Tx.Peek(key)
-	var old extended
-	if found {
-		var ok bool
-		if old, ok = parseExtended(it.Value); !ok {
-			c.W.Error(errNotFloat)
-			return
-		}
-	}
+	old, isNumber := parseExtended(it.Value)
 	by, ok := parseExtended(c.Args[2])
-	if !ok {
+	if !ok || found && !isNumber {
 		c.W.Error(errNotFloat)
 		return
 	}
@@ -84,10 +66,8 @@ func incrByFloat(c *Call) {
 		return
 	}
 	value := sum.append(nil)
-	if err := c.Tx.Set(key, value, it.Deadline); err != nil {
-		refused(c, err, key, len(value))
-		return
+	if c.put(key, value, it.Deadline) {
+		c.Tx.Announce(opIncrByFloat, key)
+		c.W.Bulk(value)
 	}
-	c.Tx.Announce(opIncrByFloat, key)
-	c.W.Bulk(value)
 }

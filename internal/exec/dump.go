@@ -5,8 +5,6 @@ import (
 	"math"
 
 	"github.com/zeebo/xxh3"
-
-	"github.com/ringcache/ringcache/internal/resp"
 )
 
 // A dumped value is dumpHead, the value, and the XXH3 hash of both. It is a
@@ -63,20 +61,12 @@ func (o *restoreOptions) parse(c *Call) bool {
 		case is(a, "ABSTTL"):
 			o.absolute = true
 		case is(a, "IDLETIME") && more && freq < 0:
-			if idle, ok = c.integer(c.Args[i+1]); !ok {
-				return false
-			}
-			if idle < 0 {
-				c.W.Error(errIdleTime)
+			if idle, ok = c.integerIn(c.Args[i+1], 0, math.MaxInt64, errIdleTime); !ok {
 				return false
 			}
 			i++
 		case is(a, "FREQ") && more && idle < 0:
-			if freq, ok = c.integer(c.Args[i+1]); !ok {
-				return false
-			}
-			if freq < 0 || freq > 255 {
-				c.W.Error(errFreq)
+			if freq, ok = c.integerIn(c.Args[i+1], 0, 255, errFreq); !ok {
 				return false
 			}
 			i++
@@ -100,12 +90,8 @@ func restore(c *Call) {
 		c.W.Error(errBusyKey)
 		return
 	}
-	ttl, ok := c.integer(c.Args[2])
+	ttl, ok := c.integerIn(c.Args[2], 0, math.MaxInt64, errTTL)
 	if !ok {
-		return
-	}
-	if ttl < 0 {
-		c.W.Error(errTTL)
 		return
 	}
 	value, ok := undump(c.Args[3])
@@ -132,19 +118,4 @@ func restore(c *Call) {
 		c.Tx.Announce(opRestore, key)
 	}
 	c.W.Simple("OK")
-}
-
-// wait: WAIT numreplicas timeout. There are no replicas to wait for.
-func wait(c *Call) {
-	if _, ok := c.integer(c.Args[1]); !ok {
-		return
-	}
-	switch timeout, ok := resp.ParseInt(c.Args[2]); {
-	case !ok:
-		c.W.Error("ERR timeout is not an integer or out of range")
-	case timeout < 0:
-		c.W.Error("ERR timeout is negative")
-	default:
-		c.W.Int(0)
-	}
 }

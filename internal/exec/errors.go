@@ -1,11 +1,10 @@
 package exec
 
 import (
-	"errors"
 	"strconv"
+	"strings"
 
 	"github.com/ringcache/ringcache/internal/command"
-	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -71,15 +70,6 @@ func aboveLimit(w *resp.Writer, mark int) {
 		" bytes, the output limit of a session; ask for fewer keys at once, or raise output-limit")
 }
 
-// invalidExpire answers a time to live that is no time to live.
-func invalidExpire(c *Call) {
-	c.W.Error("ERR invalid expire time in '" + c.Cmd.FullName() + "' command")
-}
-
-func unsupportedOption(c *Call, option []byte) {
-	c.W.Error("ERR Unsupported option " + echo(option))
-}
-
 // WrongArity writes Redis's answer to a wrong number of arguments; name is the
 // full name as in "object|encoding".
 func WrongArity(w *resp.Writer, name string) {
@@ -88,17 +78,7 @@ func WrongArity(w *resp.Writer, name string) {
 
 // UnknownSubcommand writes Redis's answer to an unknown subcommand.
 func UnknownSubcommand(w *resp.Writer, container *command.Command, sub []byte) {
-	w.Error("ERR unknown subcommand '" + echo(sub) + "'. Try " + upper(container.Name) + " HELP.")
-}
-
-func upper(s string) string {
-	b := []byte(s)
-	for i, c := range b {
-		if 'a' <= c && c <= 'z' {
-			b[i] = c - ('a' - 'A')
-		}
-	}
-	return string(b)
+	w.Error("ERR unknown subcommand '" + echo(sub) + "'. Try " + strings.ToUpper(container.Name) + " HELP.")
 }
 
 // tooLarge answers a key, value or pattern that is above its limit.
@@ -112,18 +92,11 @@ const (
 	hintPattern = "use a shorter pattern"
 )
 
-// refused answers an error of Txn.Set. The reply of the command must not have
-// been begun, or must have been cut off.
-func refused(c *Call, err error, key []byte, size int) {
-	switch {
-	case errors.Is(err, errs.ErrTooLarge) && len(key) > c.Eng.MaxKey():
+func (c *Call) entryTooLarge(key, value []byte) {
+	if len(key) > c.Eng.MaxKey() {
 		tooLarge(c, "key", len(key), c.Eng.MaxKey(), hintKey)
-	case errors.Is(err, errs.ErrTooLarge):
-		tooLarge(c, "value", size, c.Eng.MaxValue(), hintValue)
-	case errors.Is(err, errs.ErrNoMemory):
-		c.W.Error(errNoMemory)
-	default:
-		c.W.Error("ERR " + err.Error())
+	} else {
+		tooLarge(c, "value", len(value), c.Eng.MaxValue(), hintValue)
 	}
 }
 

@@ -166,7 +166,6 @@ var handlers = [command.NumCommands]handler{
 	command.RandomKey:    randomKey,
 	command.FlushAll:     flush,
 	command.FlushDB:      flush,
-	command.Wait:         wait,
 	command.Time:         serverTime,
 	command.ObjectHelp:   object,
 	command.MemoryHelp:   memory,
@@ -189,4 +188,40 @@ func HoldSafe(id command.ID) bool {
 		return true
 	}
 	return false
+}
+
+// is compares an argument with a word in capitals, ignoring case.
+func is(arg []byte, word string) bool {
+	if len(arg) != len(word) {
+		return false
+	}
+	for i := range arg {
+		c := arg[i]
+		if 'a' <= c && c <= 'z' {
+			c -= 'a' - 'A'
+		}
+		if c != word[i] {
+			return false
+		}
+	}
+	return true
+}
+
+// integerIn is integer that answers with outside unless the number is within [least, most].
+func (c *Call) integerIn(arg []byte, least, most int64, outside string) (int64, bool) {
+	n, ok := c.integer(arg)
+	if ok && (n < least || n > most) {
+		c.W.Error(outside)
+		return 0, false
+	}
+	return n, ok
+}
+
+// integer parses an argument by Redis's strict rule and answers if it is none.
+func (c *Call) integer(arg []byte) (int64, bool) {
+	n, ok := resp.ParseInt(arg)
+	if !ok {
+		c.W.Error(errNotInteger)
+	}
+	return n, ok
 }

@@ -36,25 +36,24 @@ func parseExtended(b []byte) (extended, bool) {
 	if len(b) == 0 || len(b) >= maxFloatText {
 		return extended{}, false
 	}
-	digits := bytes.TrimLeft(b, "+-")
-	if len(b)-len(digits) > 1 {
-		return extended{}, false
-	}
-	if is(digits, "INF") || is(digits, "INFINITY") {
+	text := strings.ToLower(string(b))
+	if word := trimSign(text); (word == "inf" || word == "infinity") && len(text) == len(b) {
 		return extended{inf: true}, true
 	}
-	var x extended
-	text, base := string(b), 10
-	if len(digits) > 2 && digits[0] == '0' && digits[1]|0x20 == 'x' {
-		if !wellFormed(digits[2:], isHexDigit, 'p') {
-			return extended{}, false
-		}
-		// big.Float wants the prefix dropped when the base is given.
-		text, base = strings.Replace(strings.ToLower(text), "0x", "", 1), 16
-	} else if !wellFormed(digits, isDigit, 'e') {
+	const decimal = "0123456789"
+	base, alphabet, marker := 10, decimal, "e"
+	number, isHex := strings.CutPrefix(trimSign(text), "0x")
+	if isHex {
+		base, alphabet, marker = 16, decimal+"abcdef", "p"
+		text = strings.Replace(text, "0x", "", 1) // big.Float takes a prefix or a base, not both
+	}
+	mantissa, exponent, hasExponent := strings.Cut(number, marker)
+	digits := strings.Replace(mantissa, ".", "", 1)
+	if !madeOf(digits, alphabet) || hasExponent && !madeOf(trimSign(exponent), decimal) {
 		return extended{}, false
 	}
-	if isZero(digits) {
+	var x extended
+	if madeOf(digits, "0") {
 		return x, true // whatever the exponent
 	}
 	if _, _, err := x.f.SetPrec(parsePrec).Parse(text, base); err != nil || x.f.IsInf() || underflows(&x.f) {
@@ -64,68 +63,21 @@ func parseExtended(b []byte) (extended, bool) {
 	return x, x.f.MantExp(nil) <= maxExtendedExp
 }
 
+func madeOf(s, alphabet string) bool { return s != "" && strings.TrimLeft(s, alphabet) == "" }
+
+func trimSign(s string) string {
+	if rest, ok := strings.CutPrefix(s, "-"); ok {
+		return rest
+	}
+	return strings.TrimPrefix(s, "+")
+}
+
 // underflows reports whether f, which is not written as zero, rounds to zero in
 // the extended format.
 func underflows(f *big.Float) bool {
 	exp := f.MantExp(nil)
 	return f.Sign() == 0 || exp < minExtendedExp || exp == minExtendedExp && f.MinPrec() == 1
 }
-
-// isZero reports whether the significand of a well-formed number is zero.
-func isZero(digits []byte) bool {
-	for _, c := range digits {
-		switch c {
-		case '0', '.', 'x', 'X':
-		case 'e', 'E', 'p', 'P':
-			// In a hexadecimal number e is a digit, but then it is not zero.
-			return !(c|0x20 == 'e' && len(digits) > 1 && digits[1]|0x20 == 'x')
-		default:
-			return false
-		}
-	}
-	return true
-}
-
-// wellFormed checks digits, at most one point among them, and an exponent
-// after the given letter. Underscores, which Go would accept, fail.
-func wellFormed(b []byte, digit func(byte) bool, exponent byte) bool {
-	i, seen, point := 0, false, false
-	for ; i < len(b); i++ {
-		if b[i] == '.' && !point {
-			point = true
-		} else if digit(b[i]) {
-			seen = true
-		} else {
-			break
-		}
-	}
-	if !seen {
-		return false
-	}
-	if i == len(b) {
-		return true
-	}
-	if b[i]|0x20 != exponent {
-		return false
-	}
-	i++
-	if i < len(b) && (b[i] == '+' || b[i] == '-') {
-		i++
-	}
-	if i == len(b) {
-		return false
-	}
-	for ; i < len(b); i++ {
-		if !isDigit(b[i]) {
-			return false
-		}
-	}
-	return true
-}
-
-func isDigit(c byte) bool { return c-'0' <= 9 }
-
-func isHexDigit(c byte) bool { return c-'0' <= 9 || c|0x20-'a' <= 5 }
 
 // add gives the rounded sum; false if it is infinite or no number.
 func (x *extended) add(y extended) (extended, bool) {

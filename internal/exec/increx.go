@@ -190,8 +190,7 @@ func (o *incrExOptions) store(c *Call, op engine.Operation, value []byte, presen
 			return true
 		}
 	}
-	if err := c.Tx.Set(key, value, deadline); err != nil {
-		refused(c, err, key, len(value))
+	if !c.put(key, value, deadline) {
 		return false
 	}
 	c.Tx.Announce(op, key)

@@ -2,42 +2,34 @@ package exec
 
 import (
 	"bytes"
+	"math"
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
 // del: DEL key [key ...], UNLINK key [key ...]
-func del(c *Call) {
-	n := 0
-	for _, key := range c.Args[1:] {
-		if c.remove(key) {
-			n++
-		}
-	}
-	c.W.Int(int64(n))
-}
+func del(c *Call) { c.countKeys(c.remove) }
 
 // exists: EXISTS key [key ...]; a key that is named twice counts twice.
 func exists(c *Call) {
-	n := 0
-	for _, key := range c.Args[1:] {
-		if c.found(key, c.Tx.Has(key)) {
-			n++
-		}
-	}
-	c.W.Int(int64(n))
+	c.countKeys(func(key []byte) bool { return c.found(key, c.Tx.Has(key)) })
 }
 
 // touch: TOUCH key [key ...]
 func touch(c *Call) {
-	n := 0
+	c.countKeys(func(key []byte) bool { return c.found(key, c.Tx.Touch(key)) })
+}
+
+// countKeys answers for how many of the command's keys do returns true.
+func (c *Call) countKeys(do func(key []byte) bool) {
+	n := int64(0)
 	for _, key := range c.Args[1:] {
-		if c.found(key, c.Tx.Touch(key)) {
+		if do(key) {
 			n++
 		}
 	}
-	c.W.Int(int64(n))
+	c.W.Int(n)
 }
 
 // typeOf: TYPE key
@@ -132,12 +124,8 @@ func copyKey(c *Call) {
 }
 
 func (c *Call) database(arg []byte) (int64, bool) {
-	db, ok := c.integer(arg)
+	db, ok := c.integerIn(arg, math.MinInt32, math.MaxInt32, errIntRange)
 	if !ok {
-		return 0, false
-	}
-	if db != int64(int32(db)) {
-		c.W.Error(errIntRange)
 		return 0, false
 	}
 	if db < 0 || db >= databases {
@@ -147,8 +135,8 @@ func (c *Call) database(arg []byte) (int64, bool) {
 	return db, true
 }
 
-// subcommand resolves the subcommand of a container and answers when there is
-// none or when its arity is wrong.
+// subcommand returns the subcommand of a container. It answers HELP, an unknown subcommand and a
+// wrong arity itself, and returns nil then.
 func (c *Call) subcommand() *command.Command {
 	sub := c.Cmd
 	if sub.Parent == nil {
@@ -161,26 +149,21 @@ func (c *Call) subcommand() *command.Command {
 		WrongArity(c.W, sub.FullName())
 		return nil
 	}
-	return sub
-}
-
-// help answers HELP of the container of sub.
-func help(w *resp.Writer, sub *command.Command) {
-	lines := sub.Parent.HelpLines()
-	w.Array(len(lines))
-	for _, l := range lines {
-		w.Simple(l)
+	if sub.Name == "help" {
+		lines := sub.Parent.HelpLines()
+		c.W.Array(len(lines))
+		for _, l := range lines {
+			c.W.Simple(l)
+		}
+		return nil
 	}
+	return sub
 }
 
 // object: OBJECT ENCODING | FREQ | IDLETIME | REFCOUNT key, OBJECT HELP
 func object(c *Call) {
 	sub := c.subcommand()
 	if sub == nil {
-		return
-	}
-	if sub.ID == command.ObjectHelp {
-		help(c.W, sub)
 		return
 	}
 	it, ok := c.Tx.Peek(c.Args[2])
@@ -232,21 +215,12 @@ func memory(c *Call) {
 	if sub == nil {
 		return
 	}
-	if sub.ID == command.MemoryHelp {
-		help(c.W, sub)
-		return
-	}
 	for i := 3; i < len(c.Args); i += 2 {
 		if !is(c.Args[i], "SAMPLES") || i+1 >= len(c.Args) {
 			c.W.Error(errSyntax)
 			return
 		}
-		n, ok := c.integer(c.Args[i+1])
-		if !ok {
-			return
-		}
-		if n < 0 {
-			c.W.Error(errSyntax)
+		if _, ok := c.integerIn(c.Args[i+1], 0, math.MaxInt64, errSyntax); !ok {
 			return
 		}
 	}

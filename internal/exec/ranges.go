@@ -1,6 +1,10 @@
 package exec
 
-import "github.com/ringcache/ringcache/internal/engine"
+import (
+	"math"
+
+	"github.com/ringcache/ringcache/internal/engine"
+)
 
 // Values are composed in the free room of the reply buffer and cut off again
 // before the reply is written, so that no other buffer is needed.
@@ -27,12 +31,8 @@ func (c *Call) setComposed(op engine.Operation, key, buf []byte, mark int, deadl
 
 // setRange: SETRANGE key offset value. The gap is filled with zero bytes.
 func setRange(c *Call) {
-	offset, ok := c.integer(c.Args[2])
+	offset, ok := c.integerIn(c.Args[2], 0, math.MaxInt64, errOffset)
 	if !ok {
-		return
-	}
-	if offset < 0 {
-		c.W.Error(errOffset)
 		return
 	}
 	key, part := c.Args[1], c.Args[3]
@@ -52,10 +52,7 @@ func setRange(c *Call) {
 		return
 	}
 	mark := len(c.W.Buf)
-	buf := append(c.W.Buf, it.Value...)
-	if grow := size - len(it.Value); grow > 0 {
-		buf = append(buf, make([]byte, grow)...)
-	}
+	buf := padded(c.W.Buf, it.Value, size)
 	copy(buf[mark+int(offset):], part)
 	c.setComposed(opSetRange, key, buf, mark, it.Deadline)
 }
@@ -72,21 +69,23 @@ func getRange(c *Call) {
 		return
 	}
 	it, _ := c.Tx.Get(c.Args[1])
-	n := int64(len(it.Value))
+	from, to := clampRange(start, end, int64(len(it.Value)))
 	if start < 0 && end < 0 && start > end {
-		c.W.BulkString("")
-		return
+		to = from
 	}
+	c.W.Bulk(it.Value[from:to])
+}
+
+// clampRange turns inclusive indexes, negative from the end, into a range [from, to) within size.
+func clampRange(start, end, size int64) (from, to int64) {
 	if start < 0 {
-		start = max(start+n, 0)
+		start = max(start+size, 0)
 	}
 	if end < 0 {
-		end = max(end+n, 0)
+		end = max(end+size, 0)
 	}
-	end = min(end, n-1)
-	if start > end || n == 0 {
-		c.W.BulkString("")
-		return
+	if end = min(end, size-1); start > end {
+		return 0, 0
 	}
-	c.W.Bulk(it.Value[start : end+1])
+	return start, end + 1
 }

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"bytes"
 	"math"
 	"strconv"
 
@@ -32,11 +33,7 @@ func scan(c *Call) {
 		value := c.Args[i+1]
 		switch {
 		case is(c.Args[i], "COUNT"):
-			if count, ok = c.integer(value); !ok {
-				return
-			}
-			if count < 1 {
-				c.W.Error(errSyntax)
+			if count, ok = c.integerIn(value, 1, math.MaxInt64, errSyntax); !ok {
 				return
 			}
 		case is(c.Args[i], "MATCH"):
@@ -70,28 +67,18 @@ func scan(c *Call) {
 // parseCursor reads what C's strtoul reads: an optional sign, digits, and
 // nothing for 0. A negative number wraps around.
 func parseCursor(b []byte) (uint64, bool) {
-	neg := false
-	if len(b) > 0 && (b[0] == '+' || b[0] == '-') {
-		neg = b[0] == '-'
-		if b = b[1:]; len(b) == 0 {
-			return 0, false
-		}
+	if len(b) == 0 {
+		return 0, true
 	}
-	var v uint64
-	for _, d := range b {
-		if !isDigit(d) || v > math.MaxUint64/10 {
-			return 0, false
-		}
-		v *= 10
-		if v > math.MaxUint64-uint64(d-'0') {
-			return 0, false
-		}
-		v += uint64(d - '0')
+	digits, negative := bytes.CutPrefix(b, []byte("-"))
+	if !negative {
+		digits = bytes.TrimPrefix(b, []byte("+"))
 	}
-	if neg {
+	v, err := strconv.ParseUint(string(digits), 10, 64)
+	if negative {
 		v = -v
 	}
-	return v, true
+	return v, err == nil
 }
 
 // keys: KEYS pattern
@@ -148,4 +135,13 @@ func serverTime(c *Call) {
 	c.W.Array(2)
 	c.W.Bulk(strconv.AppendInt(room[:0], now/1000, 10))
 	c.W.Bulk(strconv.AppendInt(room[:0], now%1000*1000, 10))
+}
+
+// tooCostly replaces the reply since mark by an error if the pattern gave up.
+func tooCostly(c *Call, p *glob.Pattern, mark int) bool {
+	if p.Exhausted() {
+		c.W.Buf = c.W.Buf[:mark]
+		tooLarge(c, "a pattern that backtracks this much", len(p.Text()), glob.MaxPattern, hintPattern)
+	}
+	return p.Exhausted()
 }

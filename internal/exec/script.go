@@ -197,7 +197,7 @@ func (c *Call) fromScript(r *Script) {
 		c.W.Simple("PONG")
 	case cmd.ID == command.Echo, cmd.ID == command.Ping && len(c.Args) == 2:
 		c.W.Bulk(c.Args[1])
-	case HoldSafe(cmd.ID):
+	case HoldSafe(cmd.ID) && Has(cmd.ID):
 		Run(c)
 	default:
 		c.W.Error(errScriptRefused)
@@ -225,8 +225,6 @@ func script(c *Call) {
 	sub := c.subcommand()
 	switch {
 	case sub == nil:
-	case sub.ID == command.ScriptHelp:
-		help(c.W, sub)
 	case c.Scripts == nil:
 		c.W.Error(errNoScripts)
 	case sub.ID == command.ScriptKill:

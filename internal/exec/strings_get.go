@@ -95,12 +95,9 @@ func getDel(c *Call) {
 func getSet(c *Call) {
 	mark := len(c.W.Buf)
 	writeValue(c, c.Args[1])
-	if err := c.Tx.Set(c.Args[1], c.Args[2], 0); err != nil {
-		c.W.Buf = c.W.Buf[:mark]
-		refused(c, err, c.Args[1], len(c.Args[2]))
-		return
+	if c.putAt(mark, c.Args[1], c.Args[2], 0) {
+		c.announceSet(c.Args[1], 0)
 	}
-	c.announceSet(c.Args[1], 0)
 }
 
 // getEx: GETEX key [EX s | PX ms | EXAT s | PXAT ms | PERSIST]

@@ -2,9 +2,11 @@ package exec
 
 import (
 	"bytes"
+	"errors"
 	"math"
 
 	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/errs"
 )
 
 // setOptions are the options of SET and GETEX.
@@ -27,6 +29,12 @@ const (
 	absMillis
 )
 
+// units has the commands whose name says the unit.
+var units = [command.NumCommands]expireUnit{
+	command.SetEx: relSeconds, command.Expire: relSeconds, command.ExpireAt: absSeconds,
+	command.PSetEx: relMillis, command.PExpire: relMillis, command.PExpireAt: absMillis,
+}
+
 // setKind says which options are allowed.
 type setKind uint8
 
@@ -42,15 +50,11 @@ func (o *setOptions) parse(c *Call, first int, kind setKind) bool {
 	writes := kind != forGetEx
 	for i := first; i < len(c.Args); i++ {
 		a := c.Args[i]
-		var next []byte
 		hasNext := i+1 < len(c.Args)
-		if hasNext {
-			next = c.Args[i+1]
-		}
 		compare := comparisonOf(a)
 		switch unit := unitOf(a); {
 		case unit != noExpire && hasNext && !o.keepTTL && !o.persist && (o.unit == noExpire || o.unit == unit):
-			o.unit, o.expire = unit, next
+			o.unit, o.expire = unit, c.Args[i+1]
 			i++
 		case kind == forGetEx && is(a, "PERSIST") && o.unit == noExpire:
 			o.persist = true
@@ -59,7 +63,7 @@ func (o *setOptions) parse(c *Call, first int, kind setKind) bool {
 		case writes && is(a, "XX") && !o.nx && o.compare == always:
 			o.xx = true
 		case kind == forSet && compare != always && hasNext && !o.nx && !o.xx && (o.compare == always || o.compare == compare):
-			o.compare, o.with = compare, next
+			o.compare, o.with = compare, c.Args[i+1]
 			i++
 		case kind == forSet && is(a, "GET"):
 			o.get = true
@@ -93,32 +97,29 @@ func (o *setOptions) deadline(c *Call) (int64, bool) {
 	if o.unit == noExpire {
 		return 0, true
 	}
-	return c.deadline(o.expire, o.unit)
+	return c.deadline(o.expire, o.unit, 1)
 }
 
-// deadline parses a time to live or a point in time that must be positive.
-func (c *Call) deadline(arg []byte, unit expireUnit) (int64, bool) {
+// deadline parses a TTL or a point in time, not below least, into Unix milliseconds.
+func (c *Call) deadline(arg []byte, unit expireUnit, least int64) (int64, bool) {
 	n, ok := c.integer(arg)
 	if !ok {
 		return 0, false
 	}
-	seconds := unit == relSeconds || unit == absSeconds
-	if n <= 0 || seconds && n > math.MaxInt64/1000 {
-		invalidExpire(c)
-		return 0, false
-	}
-	if seconds {
+	ok = n >= least
+	if unit == relSeconds || unit == absSeconds {
+		ok = ok && math.MinInt64/1000 <= n && n <= math.MaxInt64/1000
 		n *= 1000
 	}
 	if unit == relSeconds || unit == relMillis {
 		now := c.Tx.Now()
-		if n > math.MaxInt64-now {
-			invalidExpire(c)
-			return 0, false
-		}
+		ok = ok && n <= math.MaxInt64-now
 		n += now
 	}
-	return n, true
+	if !ok {
+		c.W.Error("ERR invalid expire time in '" + c.Cmd.FullName() + "' command")
+	}
+	return n, ok
 }
 
 // set: SET key value [NX | XX | IFEQ v | IFNE v | IFDEQ d | IFDNE d] [GET] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL].
@@ -159,9 +160,7 @@ func set(c *Call) {
 			deadline = it.Deadline
 		}
 	}
-	if err := c.Tx.Set(key, value, deadline); err != nil {
-		c.W.Buf = c.W.Buf[:mark]
-		refused(c, err, key, len(value))
+	if !c.putAt(mark, key, value, deadline) {
 		return
 	}
 	if o.keepTTL {
@@ -175,12 +174,33 @@ func set(c *Call) {
 
 // store sets a key and answers OK or why not.
 func (c *Call) store(key, value []byte, deadline int64) {
-	if err := c.Tx.Set(key, value, deadline); err != nil {
-		refused(c, err, key, len(value))
-		return
+	if c.put(key, value, deadline) {
+		c.announceSet(key, deadline)
+		c.W.Simple("OK")
 	}
-	c.announceSet(key, deadline)
-	c.W.Simple("OK")
+}
+
+// put stores an entry, or answers why it cannot and returns false.
+func (c *Call) put(key, value []byte, deadline int64) bool {
+	return c.putAt(len(c.W.Buf), key, value, deadline)
+}
+
+// putAt is put for a command that has begun its reply at mark: an error replaces that.
+func (c *Call) putAt(mark int, key, value []byte, deadline int64) bool {
+	err := c.Tx.Set(key, value, deadline)
+	if err == nil {
+		return true
+	}
+	c.W.Buf = c.W.Buf[:mark]
+	switch {
+	case errors.Is(err, errs.ErrTooLarge):
+		c.entryTooLarge(key, value)
+	case errors.Is(err, errs.ErrNoMemory):
+		c.W.Error(errNoMemory)
+	default:
+		c.W.Error("ERR " + err.Error())
+	}
+	return false
 }
 
 // setNX: SETNX key value
@@ -189,81 +209,65 @@ func setNX(c *Call) {
 		c.W.Int(0)
 		return
 	}
-	if err := c.Tx.Set(c.Args[1], c.Args[2], 0); err != nil {
-		refused(c, err, c.Args[1], len(c.Args[2]))
-		return
+	if c.put(c.Args[1], c.Args[2], 0) {
+		c.announceSet(c.Args[1], 0)
+		c.W.Int(1)
 	}
-	c.announceSet(c.Args[1], 0)
-	c.W.Int(1)
 }
 
 // setEx: SETEX key seconds value, PSETEX key milliseconds value
 func setEx(c *Call) {
-	unit := relSeconds
-	if c.Cmd.ID == command.PSetEx {
-		unit = relMillis
-	}
-	if deadline, ok := c.deadline(c.Args[2], unit); ok {
+	if deadline, ok := c.deadline(c.Args[2], units[c.Cmd.ID], 1); ok {
 		c.store(c.Args[1], c.Args[3], deadline)
 	}
 }
 
 // mset: MSET key value [key value ...]
 func mset(c *Call) {
-	if c.pairsFit(1, len(c.Args)) && c.setPairs() {
+	if c.setPairs(c.Args[1:], &setOptions{}, 0) {
 		c.W.Simple("OK")
 	}
 }
 
-// msetNX: MSETNX key value [key value ...]; a key that is named twice takes
-// its last value.
+// msetNX: MSETNX key value [key value ...]
 func msetNX(c *Call) {
-	if !c.pairsFit(1, len(c.Args)) {
-		return
-	}
-	for i := 1; i < len(c.Args); i += 2 {
-		if c.Tx.Has(c.Args[i]) {
-			c.W.Int(0)
-			return
-		}
-	}
-	if c.setPairs() {
+	if c.setPairs(c.Args[1:], &setOptions{nx: true}, 0) {
 		c.W.Int(1)
 	}
 }
 
-// pairsFit checks the pairs in args [from, to) before the first is set, so that
-// a value above the limit leaves all keys as they were.
-func (c *Call) pairsFit(from, to int) bool {
-	if (to-from)%2 != 0 {
+// setPairs sets all keys, or sets none, answers and returns false. A key that is named twice gets
+// its last value.
+func (c *Call) setPairs(pairs [][]byte, o *setOptions, deadline int64) bool {
+	if len(pairs)%2 != 0 {
 		WrongArity(c.W, c.Cmd.FullName())
 		return false
 	}
-	maxKey, maxValue := c.Eng.MaxKey(), c.Eng.MaxValue()
-	for i := from; i < to; i += 2 {
-		if n := len(c.Args[i]); n > maxKey {
-			tooLarge(c, "key", n, maxKey, hintKey)
-			return false
-		}
-		if n := len(c.Args[i+1]); n > maxValue {
-			tooLarge(c, "value", n, maxValue, hintValue)
+	for i := 0; i < len(pairs); i += 2 {
+		if len(pairs[i]) > c.Eng.MaxKey() || len(pairs[i+1]) > c.Eng.MaxValue() {
+			c.entryTooLarge(pairs[i], pairs[i+1])
 			return false
 		}
 	}
-	return true
-}
-
-// setPairs sets every pair or, without memory for all, answers and sets none.
-func (c *Call) setPairs() bool {
-	if !c.claimPairs(c.Args[1:]) {
+	for i := 0; i < len(pairs) && (o.nx || o.xx); i += 2 {
+		if c.Tx.Has(pairs[i]) == o.nx {
+			c.W.Int(0)
+			return false
+		}
+	}
+	if !c.claimPairs(pairs) {
 		return false
 	}
-	for i := 1; i < len(c.Args); i += 2 {
-		if err := c.Tx.Set(c.Args[i], c.Args[i+1], 0); err != nil {
-			refused(c, err, c.Args[i], len(c.Args[i+1]))
+	for i := 0; i < len(pairs); i += 2 {
+		until := deadline
+		if o.keepTTL {
+			it, _ := c.Tx.Peek(pairs[i])
+			until = it.Deadline
+		}
+		if !c.put(pairs[i], pairs[i+1], until) {
 			return false
 		}
-		c.announceSet(c.Args[i], 0)
+		c.announceSet(pairs[i], deadline)
 	}
 	return true
 }
@@ -271,10 +275,5 @@ func (c *Call) setPairs() bool {
 // delIfEq: DELIFEQ key value
 func delIfEq(c *Call) {
 	it, ok := c.Tx.Peek(c.Args[1])
-	if !ok || !bytes.Equal(it.Value, c.Args[2]) {
-		c.W.Int(0)
-		return
-	}
-	c.remove(c.Args[1])
-	c.W.Int(1)
+	c.writeBool(ok && bytes.Equal(it.Value, c.Args[2]) && c.remove(c.Args[1]))
 }

@@ -21,7 +21,7 @@ func (f *expireFlags) parse(c *Call) bool {
 		case is(a, "LT"):
 			f.lt = true
 		default:
-			unsupportedOption(c, a)
+			c.W.Error("ERR Unsupported option " + echo(a))
 			return false
 		}
 	}
@@ -57,7 +57,7 @@ func expire(c *Call) {
 	if !f.parse(c) {
 		return
 	}
-	when, ok := c.when()
+	when, ok := c.deadline(c.Args[2], units[c.Cmd.ID], math.MinInt64)
 	if !ok {
 		return
 	}
@@ -69,42 +69,16 @@ func expire(c *Call) {
 			return
 		}
 	}
-	done := false
-	if when <= c.Tx.Now() {
-		done = c.remove(key)
-	} else {
-		if done = c.setDeadline(key, when); !done && c.Tx.Has(key) {
-			c.W.Error(errNoMemory) // the key's first deadline takes room; see Txn.SetDeadline
-			return
-		}
+	switch {
+	case when <= c.Tx.Now():
+		c.writeBool(c.remove(key))
+	case c.setDeadline(key, when):
+		c.W.Int(1)
+	case c.Tx.Has(key):
+		c.W.Error(errNoMemory) // a key's first deadline takes memory; see Txn.SetDeadline
+	default:
+		c.W.Int(0)
 	}
-	c.writeBool(done)
-}
-
-// when parses the time argument into absolute milliseconds; unlike SET's it may
-// be 0 or negative.
-func (c *Call) when() (int64, bool) {
-	n, ok := c.integer(c.Args[2])
-	if !ok {
-		return 0, false
-	}
-	seconds := c.Cmd.ID == command.Expire || c.Cmd.ID == command.ExpireAt
-	if seconds {
-		if n > math.MaxInt64/1000 || n < math.MinInt64/1000 {
-			invalidExpire(c)
-			return 0, false
-		}
-		n *= 1000
-	}
-	if c.Cmd.ID == command.Expire || c.Cmd.ID == command.PExpire {
-		now := c.Tx.Now()
-		if n > math.MaxInt64-now {
-			invalidExpire(c)
-			return 0, false
-		}
-		n += now
-	}
-	return n, true
 }
 
 // ttl: TTL, PTTL, EXPIRETIME, PEXPIRETIME key. -2 without the key, -1 without a

@@ -10,7 +10,6 @@ import (
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/setting"
 	"github.com/ringcache/ringcache/internal/topology"
-	"github.com/ringcache/ringcache/stats"
 )
 
 // Bounds of waiting; each is the longest time that one request is held.
@@ -61,9 +60,6 @@ type Front interface {
 	// executed; the zero time: never.
 	HoldAfter(t time.Time)
 }
-
-// FrontStats are the figures of the server.
-type FrontStats = stats.Sessions
 
 // Options configure a node.
 type Options struct {

@@ -38,7 +38,7 @@ type request struct {
 func (n *Node) Exec(s Session, cmd *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
 	switch {
 	case n.Refuses(cmd, w): // a write while the cluster is stopping
-	case exec.Has(cmd.ID) && cmd.ID != command.Wait:
+	case exec.Has(cmd.ID):
 		return n.execute(&request{ctx: n.ctx, session: s, cmd: cmd, args: args, w: w, mayWait: mayWait})
 	case cmd.ID == command.Watch:
 		return n.watch(s, cmd, args, w, mayWait)

@@ -1,6 +1,9 @@
 package resp
 
-import "bytes"
+import (
+	"bytes"
+	"strings"
+)
 
 // inline parses a command given as a plain line. The line ends with LF or CRLF.
 func (p *Parser) inline(buf []byte, lim *Limits) ([][]byte, int, error) {
@@ -92,17 +95,8 @@ func unquote(line []byte, i, out int) (int, int, bool) {
 }
 
 func unescape(c byte) byte {
-	switch c {
-	case 'n':
-		return '\n'
-	case 'r':
-		return '\r'
-	case 't':
-		return '\t'
-	case 'b':
-		return '\b'
-	case 'a':
-		return '\a'
+	if i := strings.IndexByte("nrtba", c); i >= 0 {
+		return "\n\r\t\b\a"[i]
 	}
 	return c
 }

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"strconv"
 )
@@ -36,18 +37,10 @@ func (l *ReplyLimits) orDefault() ReplyLimits {
 	if l != nil {
 		r = *l
 	}
-	if r.MaxDepth == 0 {
-		r.MaxDepth = defaultDepth
-	}
-	if r.MaxElems == 0 {
-		r.MaxElems = defaultElems
-	}
-	if r.MaxBulk == 0 {
-		r.MaxBulk = MaxProtoBulk
-	}
-	if r.MaxBytes == 0 {
-		r.MaxBytes = defaultBytes
-	}
+	r.MaxDepth = cmp.Or(r.MaxDepth, defaultDepth)
+	r.MaxElems = cmp.Or(r.MaxElems, defaultElems)
+	r.MaxBulk = cmp.Or(r.MaxBulk, MaxProtoBulk)
+	r.MaxBytes = cmp.Or(r.MaxBytes, defaultBytes)
 	return r
 }
 
@@ -105,12 +98,10 @@ func (p *ReplyParser) Next(buf []byte, lim *ReplyLimits) (v Value, n int, err er
 			return Value{}, 0, err
 		}
 		if complete {
-			break
+			n = p.pos
+			return p.finish(buf), n, nil
 		}
 	}
-	n = p.pos
-	v = p.finish(buf)
-	return v, n, nil
 }
 
 // Need returns how many bytes the reply lacks at least, as far as its headers
@@ -366,10 +357,8 @@ func parseDouble(text []byte) (float64, bool) {
 	case "nan", "-nan":
 		return math.NaN(), true
 	}
-	for _, c := range text {
-		if c-'0' > 9 && c != '+' && c != '-' && c != '.' && c != 'e' && c != 'E' {
-			return 0, false
-		}
+	if len(bytes.TrimLeft(text, "0123456789+-.eE")) > 0 {
+		return 0, false
 	}
 	f, err := strconv.ParseFloat(string(text), 64)
 	return f, err == nil
@@ -379,10 +368,5 @@ func isBigNumber(text []byte) bool {
 	if len(text) > 0 && (text[0] == '-' || text[0] == '+') {
 		text = text[1:]
 	}
-	for _, c := range text {
-		if c-'0' > 9 {
-			return false
-		}
-	}
-	return len(text) > 0
+	return len(text) > 0 && len(bytes.TrimLeft(text, "0123456789")) == 0
 }

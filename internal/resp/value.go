@@ -3,6 +3,7 @@ package resp
 import (
 	"bytes"
 	"strconv"
+	"strings"
 )
 
 // Kind is the type of a reply value.
@@ -92,12 +93,8 @@ func (e ReplyError) Error() string { return string(e) }
 
 // Code returns the first word of the text: "ERR", "MOVED", "WRONGTYPE" ...
 func (e ReplyError) Code() string {
-	for i := range len(e) {
-		if e[i] == ' ' {
-			return string(e[:i])
-		}
-	}
-	return string(e)
+	code, _, _ := strings.Cut(string(e), " ")
+	return code
 }
 
 // Err returns an error of type ReplyError, owned by the caller, if v is an error

@@ -213,9 +213,7 @@ func (w *Writer) Decimal(text []byte) {
 		w.Bulk(text)
 		return
 	}
-	b := append(w.Buf, ',')
-	b = append(b, text...)
-	w.Buf = append(b, '\r', '\n')
+	w.Buf = appendLine(w.Buf, ',', text)
 }
 
 // AppendDouble appends f as Redis prints a double: %.17g, and "inf", "-inf",
@@ -289,11 +287,7 @@ func (w *Writer) Value(v Value) {
 	case Boolean:
 		w.Bool(v.Int != 0)
 	case BigNumber:
-		if w.Proto != 3 {
-			w.Bulk(v.Str)
-			return
-		}
-		w.Buf = appendLine(w.Buf, '(', v.Str)
+		w.BigNumber(string(v.Str))
 	case Verbatim:
 		w.Verbatim(string(v.Format[:]), string(v.Str))
 	case Array:

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"cmp"
 	"errors"
+	"maps"
 	"net"
 	"slices"
 	"time"
@@ -32,19 +34,11 @@ const (
 		"NOTE: You only need to do one of the above things in order for the node to start accepting connections from the outside."
 )
 
-// arrival is a connection that was accepted: a net.Conn, or a descriptor for a
-// loop.
-type arrival interface {
-	RemoteAddr() net.Addr
-	LocalAddr() net.Addr
-	Close() error
-}
-
-// accept runs until the listener that next asks is closed.
-func (s *Server) accept(next func() (arrival, error)) {
+// accept runs until the listener is closed.
+func (s *Server) accept(ln acceptor) {
 	var delay time.Duration
 	for {
-		a, err := next()
+		a, err := ln.next()
 		if err == nil {
 			delay = 0
 			s.admit(a)
@@ -71,39 +65,30 @@ func (s *Server) accept(next func() (arrival, error)) {
 
 // admit decides about a new connection and starts its session.
 func (s *Server) admit(a arrival) {
-	if !s.unprotected.Load() && s.users.Default().Rules().NoPass() && !isLocal(a.RemoteAddr()) {
+	if !s.o.Unprotected && s.users.Default().Rules().NoPass() && !isLocal(a.RemoteAddr()) {
 		s.reject(a, errProtected)
 		return
 	}
 	c := newSession(s, a)
-	serve := s.transportFor(c, a)
 	s.mu.Lock()
-	if s.stopping {
-		s.mu.Unlock()
-		a.Close()
-		return
-	}
-	if s.crowded(a.RemoteAddr()) {
-		s.mu.Unlock()
-		s.reject(a, errAddressClients)
-		return
-	}
 	over := int64(len(s.sessions)-s.peers) - s.maxClients.Load() + 1 // if accepted
-	if over > int64(s.o.PeerReserve) {
-		s.mu.Unlock()
-		s.reject(a, errMaxClients)
-		return
+	switch perAddress := s.o.MaxClientsPerAddress; {
+	case s.stopping:
+		defer a.Close()
+	case perAddress > 0 && s.perAddress[host(c.remote)] >= perAddress:
+		defer s.reject(a, errAddressClients)
+	case over > int64(s.o.PeerReserve):
+		defer s.reject(a, errMaxClients)
+	default:
+		s.lastID++
+		c.id, c.surplus = s.lastID, over > 0
+		c.prepare()
+		s.sessions[c.id] = c
+		s.countAddress(c, 1)
+		s.counters.total.Add(1)
+		a.serve(c)
 	}
-	s.lastID++
-	c.id = s.lastID
-	c.surplus = over > 0
-	c.prepare()
-	s.sessions[c.id] = c
-	s.countAddress(c, 1)
-	s.counters.total.Add(1)
-	// Serves until the session ends; Drain and Close make it end.
-	serve()
-	s.mu.Unlock()
+	s.mu.Unlock() // before the deferred I/O
 }
 
 // retire makes a session that is ending invisible to other clients at once; its
@@ -121,6 +106,7 @@ func (s *Server) retire(c *Session) {
 
 // remove forgets a session that has ended.
 func (s *Server) remove(c *Session) {
+	s.o.Handler.Closed(c)
 	c.endMulti()
 	s.hub.forget(c)
 	c.endMonitor()
@@ -153,26 +139,13 @@ func (s *Server) promote(c *Session, peer bool) {
 	}
 }
 
+// snapshot returns the sessions in the order of their IDs.
 func (s *Server) snapshot() []*Session {
 	s.mu.Lock()
-	all := make([]*Session, 0, len(s.sessions))
-	for _, c := range s.sessions {
-		all = append(all, c)
-	}
+	all := slices.Collect(maps.Values(s.sessions))
 	s.mu.Unlock()
-	slices.SortFunc(all, func(a, b *Session) int {
-		if a.id < b.id {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(all, func(a, b *Session) int { return cmp.Compare(a.id, b.id) })
 	return all
-}
-
-// isLocal tells whether a connection cannot come from another machine.
-func isLocal(a net.Addr) bool {
-	tcp, ok := a.(*net.TCPAddr)
-	return !ok || tcp.IP.IsLoopback()
 }
 
 // reject tells a connection why it is refused and closes it, without holding up
@@ -187,7 +160,7 @@ func (s *Server) reject(a arrival, why string) {
 	// Ends after at most two times lingerTime.
 	s.work.Go(func() {
 		defer s.rejecting.Add(-1)
-		conn, err := connOf(a)
+		conn, err := a.conn()
 		if err != nil {
 			return
 		}
@@ -199,15 +172,6 @@ func (s *Server) reject(a arrival, why string) {
 			linger(conn, make([]byte, 512))
 		}
 	})
-}
-
-// connOf makes a net.Conn of a connection that was accepted. If it fails, the
-// connection is closed.
-func connOf(a arrival) (net.Conn, error) {
-	if conn, ok := a.(net.Conn); ok {
-		return conn, nil
-	}
-	return a.(*rawArrival).conn()
 }
 
 // linger shuts down the sending side and drops what the other side still sends,

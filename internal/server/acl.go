@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/acl"
@@ -18,9 +19,9 @@ func (s *Session) acl(cmd *command.Command, args [][]byte) {
 	case command.ACLWhoAmI:
 		w.BulkString(s.UserName())
 	case command.ACLUsers:
-		writeTexts(w, users.Names())
+		s.put(users.Names())
 	case command.ACLList:
-		writeTexts(w, users.Lines())
+		s.put(users.Lines())
 		s.tooLong()
 	case command.ACLCat:
 		s.aclCat(args)
@@ -45,33 +46,20 @@ func (s *Session) acl(cmd *command.Command, args [][]byte) {
 	}
 }
 
-func writeTexts(w *resp.Writer, texts []string) {
-	w.Array(len(texts))
-	for _, t := range texts {
-		w.BulkString(t)
-	}
-}
-
 func (s *Session) aclCat(args [][]byte) {
 	switch len(args) {
 	case 2:
-		writeTexts(&s.w, acl.Categories())
+		s.put(acl.Categories())
 	case 3:
 		names, ok := acl.CommandsIn(string(args[2]))
 		if !ok {
 			s.w.Error("ERR Unknown category '" + string(args[2]) + "'")
 			return
 		}
-		writeTexts(&s.w, names)
+		s.put(names)
 	default:
 		s.subcommandSyntax("ACL", args)
 	}
-}
-
-// subcommandSyntax answers a number of arguments that the arity allows and the
-// subcommand does not.
-func (s *Session) subcommandSyntax(name string, args [][]byte) {
-	s.w.Error("ERR unknown subcommand or wrong number of arguments for '" + string(args[1][:min(len(args[1]), 128)]) + "'. Try " + name + " HELP.")
 }
 
 func (s *Session) aclSetUser(args [][]byte) {
@@ -100,31 +88,12 @@ func (s *Session) aclGetUser(args [][]byte) {
 		return
 	}
 	r := u.Rules()
-	w.Map(6)
-	w.BulkString("flags")
-	w.Set(len(r.Flags()))
-	for _, f := range r.Flags() {
-		w.BulkString(f)
+	var selectors []any
+	for _, sel := range r.Selectors() {
+		selectors = append(selectors, fields{"commands", sel.Commands, "keys", sel.Keys, "channels", sel.Channels})
 	}
-	w.BulkString("passwords")
-	writeTexts(w, r.Passwords())
-	all := r.Selectors()
-	writeSelector(w, all[0])
-	w.BulkString("selectors")
-	w.Array(len(all) - 1)
-	for _, sel := range all[1:] {
-		w.Map(3)
-		writeSelector(w, sel)
-	}
-}
-
-func writeSelector(w *resp.Writer, sel acl.Selector) {
-	w.BulkString("commands")
-	w.BulkString(sel.Commands)
-	w.BulkString("keys")
-	w.BulkString(sel.Keys)
-	w.BulkString("channels")
-	w.BulkString(sel.Channels)
+	user := fields{"flags", stringSet(r.Flags()), "passwords", r.Passwords()}
+	s.put(slices.Concat(user, selectors[0].(fields), fields{"selectors", selectors[1:]}))
 }
 
 func (s *Session) aclDelUser(args [][]byte) {
@@ -156,7 +125,7 @@ func (s *Session) aclGenPass(args [][]byte) {
 	if len(args) == 3 {
 		var ok bool
 		if bits, ok = resp.ParseInt(args[2]); !ok {
-			s.w.Error("ERR value is not an integer or out of range")
+			s.w.Error(errNotInteger)
 			return
 		}
 		if bits <= 0 || bits > maxPassBits {
@@ -177,10 +146,7 @@ func (s *Session) aclDryRun(args [][]byte) {
 		return
 	}
 	run := args[3:]
-	cmd := command.Lookup(run[0])
-	if cmd != nil && cmd.Subs != nil && len(run) > 1 {
-		cmd = cmd.Sub(run[1])
-	}
+	cmd := resolve(run)
 	switch {
 	case cmd == nil || cmd.Flags.Has(command.Internal):
 		s.w.Error("ERR Command '" + string(run[0]) + "' not found")
@@ -215,7 +181,7 @@ func (s *Session) aclLog(args [][]byte) {
 	case len(args) == 3:
 		var ok bool
 		if count, ok = resp.ParseInt(args[2]); !ok {
-			w.Error("ERR value is not an integer or out of range")
+			w.Error(errNotInteger)
 			return
 		}
 	}
@@ -224,17 +190,9 @@ func (s *Session) aclLog(args [][]byte) {
 	now := s.srv.o.Now()
 	w.Array(len(list))
 	for _, e := range list {
-		w.Map(7)
-		w.BulkString("count")
-		w.Int(int64(e.Count))
-		for _, f := range [][2]string{{"reason", e.Reason.String()}, {"context", e.Context}, {"object", e.Object}, {"username", e.User}} {
-			w.BulkString(f[0])
-			w.BulkString(f[1])
-		}
-		w.BulkString("age-seconds")
-		w.Double(float64(max(0, now.Sub(e.Latest).Milliseconds())) / 1000)
-		w.BulkString("client-info")
-		w.BulkString(e.Client)
+		age := float64(max(0, now.Sub(e.Latest).Milliseconds())) / 1000
+		s.put(fields{"count", int64(e.Count), "reason", e.Reason.String(), "context", e.Context, "object", e.Object,
+			"username", e.User, "age-seconds", age, "client-info", e.Client})
 	}
 }
 

@@ -112,10 +112,10 @@ func TestRulesActAtOnce(t *testing.T) {
 func TestSubscribersLoseTheirChannels(t *testing.T) {
 	s, _ := start(t, Options{Users: []string{"a on nopass +@all &news &sport* &b*"}})
 	admin, a, b, p := dial(t, s), dial(t, s), dial(t, s), dial(t, s)
-	a.ask("AUTH a x\r\nSUBSCRIBE other", "OK", "-"+noPermChan)
+	a.ask("AUTH a x\r\nSUBSCRIBE other", "OK", "-"+noPerm+"access one of the channels used as arguments")
 	a.ask("SUBSCRIBE news", "[subscribe news 1]")
 	b.ask("AUTH a x\r\nSUBSCRIBE sport1", "OK", "[subscribe sport1 1]")
-	p.ask("AUTH a x\r\nPSUBSCRIBE b1*\r\nPSUBSCRIBE b*", "OK", "-"+noPermChan, "[psubscribe b* 1]")
+	p.ask("AUTH a x\r\nPSUBSCRIBE b1*\r\nPSUBSCRIBE b*", "OK", "-"+noPerm+"access one of the channels used as arguments", "[psubscribe b* 1]")
 	admin.ask("ACL SETUSER a resetchannels &sport*", "OK")
 	a.ended()
 	p.ended()

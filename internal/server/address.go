@@ -1,6 +1,7 @@
 package server
 
 import (
+	"maps"
 	"net"
 	"net/netip"
 	"sync"
@@ -28,12 +29,10 @@ const (
 // host is the address without its port; not valid where it has none, or for the
 // loopback interface, whose programs are told apart by nothing.
 func host(a net.Addr) netip.Addr {
-	tcp, ok := a.(*net.TCPAddr)
-	if !ok || tcp.IP.IsLoopback() {
+	if isLocal(a) {
 		return netip.Addr{}
 	}
-	ip, _ := netip.AddrFromSlice(tcp.IP)
-	return ip.Unmap()
+	return a.(*net.TCPAddr).AddrPort().Addr().Unmap().WithZone("")
 }
 
 // failures remembers from where logins failed.
@@ -74,11 +73,7 @@ func (f *failures) note(a netip.Addr, now time.Time) {
 }
 
 func (f *failures) makeRoom(now time.Time) {
-	for a, e := range f.of {
-		if now.Sub(e.last) > forgetFailures {
-			delete(f.of, a)
-		}
-	}
+	maps.DeleteFunc(f.of, func(_ netip.Addr, e failing) bool { return now.Sub(e.last) > forgetFailures })
 	for a := range f.of {
 		if len(f.of) < maxFailing {
 			return
@@ -115,10 +110,8 @@ func (s *Session) tarry(cmd *command.Command, args [][]byte) bool {
 		s.suspend(cmd, args)
 		return false
 	}
-	t := time.NewTimer(min(d, maxAuthDelay))
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(min(d, maxAuthDelay)):
 	case <-s.srv.quit:
 	}
 	return true
@@ -135,9 +128,8 @@ func (s *Server) countAddress(c *Session, n int) {
 	}
 }
 
-// crowded tells whether an address has all the sessions that it may have. s.mu is
-// held.
-func (s *Server) crowded(a net.Addr) bool {
-	limit := s.o.MaxClientsPerAddress
-	return limit > 0 && s.perAddress[host(a)] >= limit
+// isLocal reports whether a connection cannot come from another machine.
+func isLocal(a net.Addr) bool {
+	tcp, ok := a.(*net.TCPAddr)
+	return !ok || tcp.IP.IsLoopback()
 }

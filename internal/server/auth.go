@@ -1,12 +1,13 @@
 package server
 
 import (
+	"time"
+
 	"github.com/ringcache/ringcache/internal/acl"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
 const (
-	errSyntax      = "ERR syntax error"
 	errWrongPass   = "WRONGPASS invalid username-password pair or user is disabled."
 	errNoPassword  = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
 	errHelloNoAuth = "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time"
@@ -27,14 +28,13 @@ func (s *Session) login(word, user, password []byte) bool {
 		rules = u.Rules()
 	}
 	if !rules.Login(password) {
-		s.srv.counters.authFailures.Add(1)
 		s.srv.failures.note(host(s.remote), s.srv.o.Now())
 		s.note(acl.DeniedAuth, s.context(), string(word), string(user))
 		s.srv.log.Debug("authentication failed", "session", s.id, "remote", addrText(s.remote))
 		return false
 	}
 	s.srv.failures.forget(host(s.remote))
-	s.setUser(u)
+	s.user.Store(u)
 	s.setAuthed(true)
 	return true
 }
@@ -114,34 +114,8 @@ func (s *Session) hello(args [][]byte) {
 			}
 		})
 	}
-	s.helloReply()
-}
-
-func (s *Session) helloReply() {
-	w := &s.w
-	fields, zone := 7, s.srv.o.Zone
-	if zone != "" {
-		fields++
-	}
-	w.Map(fields)
-	w.BulkString("server")
-	w.BulkString("redis")
-	w.BulkString("version")
-	w.BulkString(s.srv.o.Version)
-	w.BulkString("proto")
-	w.Int(int64(w.Proto))
-	w.BulkString("id")
-	w.Int(int64(s.id))
-	w.BulkString("mode")
-	w.BulkString("cluster")
-	w.BulkString("role")
-	w.BulkString("master")
-	w.BulkString("modules")
-	w.Array(0)
-	if zone != "" {
-		w.BulkString("availability_zone")
-		w.BulkString(zone)
-	}
+	s.put(fields{"server", "redis", "version", s.srv.o.Version, "proto", s.w.Proto, "id", int64(s.id),
+		"mode", "cluster", "role", "master", "modules", []any{}}.text("availability_zone", s.srv.o.Zone))
 }
 
 // nameFault returns why a name is refused, or "". Names stay on one line of
@@ -156,4 +130,23 @@ func nameFault(name []byte, bad string) string {
 		return errLongName
 	}
 	return ""
+}
+
+// authDeadline is when the session must have authenticated.
+func (s *Session) authDeadline() time.Time {
+	limit := s.srv.o.PreAuthTimeout
+	if s.surplus {
+		limit = min(limit, surplusTime)
+	}
+	return s.created.Add(s.since + limit)
+}
+
+// authTimedOut handles a session that has missed authDeadline. It reports whether there is a last
+// reply to send.
+func (s *Session) authTimedOut() bool {
+	if s.surplus {
+		s.srv.counters.rejected.Add(1)
+		s.w.Error(errMaxClients)
+	}
+	return s.surplus
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"net"
 	"syscall"
 	"unsafe"
 
@@ -76,4 +77,31 @@ func sendVector(fd int32, parts []unix.Iovec) (int, syscall.Errno) {
 func populate(b []byte) {
 	skip := -uintptr(unsafe.Pointer(&b[0])) % uintptr(unix.Getpagesize())
 	_ = unix.Madvise(b[skip:], unix.MADV_POPULATE_WRITE)
+}
+
+func bytesAcked(fd int) uint64 {
+	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil {
+		return 0
+	}
+	return info.Bytes_acked
+}
+
+func (c *loopConn) acked() uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return bytesAcked(int(c.fd))
+}
+
+func (t *stdTransport) acked() (n uint64) {
+	conn := t.conn
+	if secure, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		conn = secure.NetConn()
+	}
+	if socket, ok := conn.(syscall.Conn); ok {
+		if raw, err := socket.SyscallConn(); err == nil {
+			_ = raw.Control(func(fd uintptr) { n = bytesAcked(int(fd)) }) // fails once it is closed
+		}
+	}
+	return n
 }

@@ -251,7 +251,6 @@ func (s *Session) replyGrew() {
 		was := s.w.Buf[:s.mark]
 		s.w.Buf = append(make([]byte, 0, len(was)+len(text)+len("-\r\n")), was...)
 		s.w.Error(text)
-		s.errors++
 	}
 	s.tight = true
 	s.transport.book(true)
@@ -260,7 +259,7 @@ func (s *Session) replyGrew() {
 // maxWaiting is how many bytes may wait for the flusher when the session goes
 // on executing.
 func (t *buffers) maxWaiting() int {
-	limit := t.srv.OutputLimit() / 2
+	limit := t.srv.o.OutputLimit / 2
 	if b := &t.srv.budget; !t.s.peer && (b.scarce() || t.s.amplifies && b.held.Load() > b.headroom.Load()) {
 		return min(limit, allowance)
 	}

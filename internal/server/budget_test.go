@@ -55,8 +55,8 @@ func TestManyUnfinishedCommandsAreBoundedTogether(t *testing.T) {
 		all = append(all, c)
 	}
 	eventually(t, "everything is read", func() bool { return s.Stats().NetIn >= uint64(sessions*most) })
-	if st := s.Stats(); st.BufferBytes > limit || st.BufferBytes < limit/2 || st.BufferRefusals == 0 || st.Clients != sessions+1 {
-		t.Errorf("%d bytes, limit %d, %d refusals, %d clients", st.BufferBytes, limit, st.BufferRefusals, st.Clients)
+	if st := s.Stats(); st.BufferBytes > limit || st.BufferBytes < limit/2 || st.BufferRefusals == 0 || st.Connected != sessions+1 {
+		t.Errorf("%d bytes, limit %d, %d refusals, %d clients", st.BufferBytes, limit, st.BufferRefusals, st.Connected)
 	}
 	small := strings.Repeat("v", 10_000)
 	for range 3 {
@@ -154,7 +154,7 @@ func TestRepliesWithoutRoomCloseTheSession(t *testing.T) {
 		silent.send("ECHO " + strings.Repeat("e", 15_000) + "\r\n")
 		pass(3 * stallAfter)
 		synctest.Wait()
-		if st := s.Stats(); st.Clients != 2 || st.BufferRefusals != 1 || st.OutputLimit != 0 {
+		if st := s.Stats(); st.Connected != 2 || st.BufferRefusals != 1 || st.OutputLimit != 0 {
 			t.Errorf("%+v", st)
 		}
 		if !strings.Contains(log.String(), "RCBUSY session buffers hold ") {
@@ -235,8 +235,8 @@ func TestBufferBudgetReturnsToZero(t *testing.T) {
 				t.Errorf("%d bytes", st.BufferBytes)
 			}
 			s.Close()
-			if st := s.Stats(); st.BufferBytes != 0 || st.Connected() != 0 {
-				t.Errorf("%d bytes in %d sessions", st.BufferBytes, st.Connected())
+			if st := s.Stats(); st.BufferBytes != 0 || st.Connected+st.Peers != 0 {
+				t.Errorf("%d bytes in %d sessions", st.BufferBytes, st.Connected+st.Peers)
 			}
 		})
 	}

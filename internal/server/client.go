@@ -1,7 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -123,83 +127,89 @@ func (s *Session) clientReply(mode []byte) {
 	}
 }
 
-// clientKind is a type of CLIENT LIST and KILL.
-type clientKind uint8
-
-const (
-	normalClient clientKind = iota + 1
-	pubSubClient
-	otherClient // a type that no session has
-)
-
-// clientType reads a type; false if there is none of that name.
-func clientType(arg []byte) (clientKind, bool) {
-	switch {
-	case isWord(arg, "NORMAL"):
-		return normalClient, true
-	case isWord(arg, "PUBSUB"):
-		return pubSubClient, true
-	case isWord(arg, "MASTER"), isWord(arg, "REPLICA"), isWord(arg, "SLAVE"):
-		return otherClient, true
-	}
-	return 0, false
+// subscribes reports whether the session has any subscription. Any goroutine may call it.
+func (s *Session) subscribes() bool {
+	channels, shards, patterns := s.srv.hub.counts(s)
+	return channels+shards+patterns > 0
 }
 
-// kind tells the type of a session. Any goroutine may call it.
-func (s *Session) kind() clientKind {
-	if channels, shards, patterns := s.srv.hub.counts(s); channels+shards+patterns > 0 {
-		return pubSubClient
+// clients returns the sessions that match all filters, without those of peers. A session that is
+// ending counts only while it has unread replies, so that it can be found and killed.
+func (s *Server) clients(filters ...filter) []*Session {
+	return slices.DeleteFunc(s.snapshot(), func(c *Session) bool {
+		return c.IsPeer() || c.stop.Load() == stopCut || c.retired.Load() && c.transport.queued() <= flushSlice ||
+			slices.ContainsFunc(filters, func(matches filter) bool { return !matches(c) })
+	})
+}
+
+// filter selects sessions for CLIENT LIST and CLIENT KILL.
+type filter func(*Session) bool
+
+// parseFilter reads one option, whose name is in upper case.
+func (s *Server) parseFilter(name string, value []byte) (_ filter, fault string) {
+	n, isInt := resp.ParseInt(value)
+	switch name {
+	case "ID":
+		if n < 1 {
+			return nil, "ERR client-id should be greater than 0"
+		}
+		return func(c *Session) bool { return c.id == uint64(n) }, ""
+	case "TYPE":
+		kind := strings.ToUpper(string(value))
+		if !slices.Contains([]string{"NORMAL", "PUBSUB", "MASTER", "REPLICA", "SLAVE"}, kind) {
+			return nil, "ERR Unknown client type '" + string(value) + "'"
+		}
+		return func(c *Session) bool {
+			return kind == "PUBSUB" && c.subscribes() || kind == "NORMAL" && !c.subscribes()
+		}, ""
+	case "MAXAGE":
+		if !isInt {
+			return nil, "ERR maxage is not an integer or out of range"
+		} else if n < 1 {
+			return nil, "ERR maxage must be greater than 0"
+		}
+		return func(c *Session) bool { return int64(s.o.Now().Sub(c.created)/time.Second) >= n }, ""
+	case "ADDR":
+		return func(c *Session) bool { return addrText(c.remote) == string(value) }, ""
+	case "LADDR":
+		return func(c *Session) bool { return addrText(c.local) == string(value) }, ""
+	case "USER":
+		if s.users.Get(string(value)) == nil {
+			return nil, "ERR No such user '" + string(value) + "'"
+		}
+		return func(c *Session) bool { return c.UserName() == string(value) }, ""
 	}
-	return normalClient
+	return nil, errSyntax
 }
 
 func (s *Session) clientList(args [][]byte) {
-	var text []byte
+	matches, fault := filter(func(*Session) bool { return true }), ""
 	switch {
 	case len(args) == 2:
-		s.eachClient(func(c *Session) { text = c.appendInfo(text) })
 	case len(args) == 4 && isWord(args[2], "TYPE"):
-		kind, ok := clientType(args[3])
-		if !ok {
-			s.w.Error("ERR Unknown client type '" + string(args[3]) + "'")
-			return
-		}
-		s.eachClient(func(c *Session) {
-			if c.kind() == kind {
-				text = c.appendInfo(text)
-			}
-		})
+		matches, fault = s.srv.parseFilter("TYPE", args[3])
 	case len(args) > 3 && isWord(args[2], "ID"):
-		wanted := make(map[uint64]bool, len(args)-3)
+		wanted := map[uint64]bool{}
 		for _, a := range args[3:] {
 			id, ok := resp.ParseInt(a)
 			if !ok {
-				s.w.Error("ERR Invalid client ID")
-				return
+				fault = "ERR Invalid client ID"
 			}
 			wanted[uint64(id)] = true
 		}
-		s.eachClient(func(c *Session) {
-			if wanted[c.id] {
-				text = c.appendInfo(text)
-			}
-		})
+		matches = func(c *Session) bool { return wanted[c.id] }
 	default:
-		s.w.Error(errSyntax)
+		fault = errSyntax
+	}
+	if fault != "" {
+		s.w.Error(fault)
 		return
 	}
+	var text []byte
+	for _, c := range s.srv.clients(matches) {
+		text = c.appendInfo(text)
+	}
 	s.w.Verbatim("txt", string(text))
-}
-
-// eachClient calls fn for every session that is not a peer's. One that is ending
-// counts only while its client has replies to read, so that it can be found and killed.
-func (s *Session) eachClient(fn func(*Session)) {
-	s.srv.EachSession(func(c *Session) bool {
-		if !c.isPeer.Load() && c.stop.Load() != stopCut && (!c.retired.Load() || c.transport.queued() > flushSlice) {
-			fn(c)
-		}
-		return true
-	})
 }
 
 // appendInfo appends the session's line of CLIENT LIST. Any goroutine may call it.
@@ -208,9 +218,9 @@ func (s *Session) appendInfo(b []byte) []byte {
 	p := s.profile.Load()
 	tr := s.tracks.Load()
 	channels, shards, patterns := s.srv.hub.counts(s)
-	b = fmt.Appendf(b, "id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=%d flags=%s db=0 sub=%d psub=%d ssub=%d multi=%s",
+	b = fmt.Appendf(b, "id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=%d flags=%s db=0 sub=%d psub=%d ssub=%d multi=%d",
 		s.id, addrText(s.remote), addrText(s.local), p.name, int64(now.Seconds()),
-		max(0, (now.Milliseconds()-s.active.Load())/1000), s.flags(p, tr, channels+shards+patterns > 0), channels, patterns, shards, s.queuedText())
+		max(0, (now.Milliseconds()-s.active.Load())/1000), s.flags(p, tr, channels+shards+patterns > 0), channels, patterns, shards, s.queued.Load()-1)
 	out := s.transport.queued() + s.pushBytes()
 	held := s.held.Load()
 	return fmt.Appendf(b, " qbuf=%d qbuf-free=%d argv-mem=0 multi-mem=0 rbs=%d rbp=%d obl=0 oll=0 omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s\n",
@@ -220,131 +230,121 @@ func (s *Session) appendInfo(b []byte) []byte {
 
 // flags are the letters of CLIENT LIST, in Redis's order.
 func (s *Session) flags(p *profile, tr *tracking, listens bool) string {
-	var b []byte
-	add := func(on bool, letter byte) {
-		if on {
-			b = append(b, letter)
-		}
-	}
-	add(s.monitors.Load(), 'O')
-	add(listens, 'P')
-	add(s.queued.Load() > 0, 'x')
-	add(s.waits.Load(), 'b')
-	add(tr != nil, 't')
-	add(tr != nil && tr.broken.Load(), 'R')
-	add(tr != nil && tr.broadcast, 'B')
-	add(p.readOnly, 'r')
-	add(s.noEvict.Load(), 'e')
-	add(s.NoTouch(), 'T')
-	if len(b) == 0 {
-		return "N"
-	}
-	return string(b)
-}
-
-// killFilter says which sessions CLIENT KILL ends.
-type killFilter struct {
-	id            uint64
-	addr, laddr   []byte
-	kinds         []clientKind  // of all that are given, a session must have each
-	minAge        time.Duration // 0: any
-	now           time.Time     // for minAge
-	user          []byte
-	includeMyself bool
-}
-
-func (f *killFilter) matches(c *Session) bool {
-	for _, k := range f.kinds {
-		if c.kind() != k {
-			return false
-		}
-	}
-	return (f.minAge == 0 || f.now.Sub(c.created) >= f.minAge) && (f.id == 0 || f.id == c.id) &&
-		(f.addr == nil || string(f.addr) == addrText(c.remote)) &&
-		(f.user == nil || string(f.user) == c.UserName()) &&
-		(f.laddr == nil || string(f.laddr) == addrText(c.local))
+	letters := enabled([]option{
+		{"O", s.monitors.Load()},
+		{"P", listens},
+		{"x", s.queued.Load() > 0},
+		{"b", s.waits.Load()},
+		{"t", tr != nil},
+		{"R", tr != nil && tr.broken.Load()},
+		{"B", tr != nil && tr.broadcast},
+		{"r", p.readOnly},
+		{"e", s.noEvict.Load()},
+		{"T", s.NoTouch()},
+	})
+	return cmp.Or(strings.Join(letters, ""), "N")
 }
 
 func (s *Session) clientKill(args [][]byte) {
 	if len(args) == 3 { // the old form, by address; it may hit the caller
-		f := killFilter{addr: args[2], includeMyself: true}
-		if s.kill(&f) == 0 {
+		if byAddr, _ := s.srv.parseFilter("ADDR", args[2]); s.kill(s.srv.clients(byAddr)) == 0 {
 			s.w.Error("ERR No such client")
+		} else {
+			s.w.Simple("OK")
+		}
+		return
+	}
+	if len(args)%2 != 0 {
+		s.w.Error(errSyntax)
+		return
+	}
+	skipMe := true
+	filters := map[string]filter{"SKIPME": func(c *Session) bool { return c != s || !skipMe }}
+	for pair := range slices.Chunk(args[2:], 2) {
+		name, value := strings.ToUpper(string(pair[0])), pair[1]
+		if name == "SKIPME" && (isWord(value, "YES") || isWord(value, "NO")) {
+			skipMe = isWord(value, "YES")
+			continue
+		}
+		f, fault := s.srv.parseFilter(name, value)
+		if fault != "" {
+			s.w.Error(fault)
 			return
 		}
-		s.w.Simple("OK")
-		return
+		if name == "TYPE" { // all types must match; of any other option the last one counts
+			name += strings.ToUpper(string(value))
+		}
+		filters[name] = f
 	}
-	f, fault := s.parseKill(args)
-	if fault != "" {
-		s.w.Error(fault)
-		return
-	}
-	f.now = s.srv.o.Now()
-	s.w.Int(int64(s.kill(f)))
+	s.put(s.kill(s.srv.clients(slices.Collect(maps.Values(filters))...)))
 }
 
-// kill ends the sessions that match. The caller's own ends after its reply.
-func (s *Session) kill(f *killFilter) (n int) {
-	s.eachClient(func(c *Session) {
-		switch {
-		case !f.matches(c):
-		case c != s:
-			c.Close()
-			n++
-		case f.includeMyself:
+// kill ends sessions and counts them. The caller's own ends after its reply.
+func (s *Session) kill(sessions []*Session) int {
+	for _, c := range sessions {
+		if c == s {
 			s.closing = true
-			n++
+		} else {
+			c.Close()
 		}
-	})
-	return n
+	}
+	return len(sessions)
 }
 
-// parseKill reads the options of CLIENT KILL.
-func (s *Session) parseKill(args [][]byte) (*killFilter, string) {
-	f := &killFilter{}
-	if len(args)%2 != 0 {
-		return nil, errSyntax
-	}
-	for i := 2; i < len(args); i += 2 {
-		value := args[i+1]
-		switch opt := args[i]; {
-		case isWord(opt, "ID"):
-			id, ok := resp.ParseInt(value)
-			if !ok || id < 1 {
-				return nil, "ERR client-id should be greater than 0"
-			}
-			f.id = uint64(id)
-		case isWord(opt, "TYPE"):
-			kind, ok := clientType(value)
-			if !ok {
-				return nil, "ERR Unknown client type '" + string(value) + "'"
-			}
-			f.kinds = append(f.kinds, kind)
-		case isWord(opt, "MAXAGE"):
-			age, ok := resp.ParseInt(value)
-			switch {
-			case !ok:
-				return nil, "ERR maxage is not an integer or out of range"
-			case age < 1:
-				return nil, "ERR maxage must be greater than 0"
-			}
-			f.minAge = time.Duration(min(age, maxPause/1000)) * time.Second
-		case isWord(opt, "ADDR"):
-			f.addr = value
-		case isWord(opt, "LADDR"):
-			f.laddr = value
-		case isWord(opt, "USER"):
-			if f.user = value; s.srv.users.Get(string(value)) == nil {
-				return nil, "ERR No such user '" + string(value) + "'"
-			}
-		case isWord(opt, "SKIPME") && isWord(value, "YES"):
-			f.includeMyself = false
-		case isWord(opt, "SKIPME") && isWord(value, "NO"):
-			f.includeMyself = true
-		default:
-			return nil, errSyntax
-		}
-	}
-	return f, ""
+var clientHelp = []string{
+	"CACHING (YES|NO)",
+	"    Enable/disable tracking of the keys for next command in OPTIN/OPTOUT modes.",
+	"GETREDIR",
+	"    Return the client ID we are redirecting to when tracking is enabled.",
+	"GETNAME",
+	"    Return the name of the current connection.",
+	"ID",
+	"    Return the ID of the current connection.",
+	"INFO",
+	"    Return information about the current client connection.",
+	"KILL <ip:port>",
+	"    Kill connection made from <ip:port>.",
+	"KILL <option> <value> [<option> <value> [...]]",
+	"    Kill connections. Options are:",
+	"    * ADDR (<ip:port>|<unixsocket>:0)",
+	"      Kill connections made from the specified address",
+	"    * LADDR (<ip:port>|<unixsocket>:0)",
+	"      Kill connections made to specified local address",
+	"    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
+	"      Kill connections by type.",
+	"    * USER <username>",
+	"      Kill connections authenticated by <username>.",
+	"    * SKIPME (YES|NO)",
+	"      Skip killing current connection (default: yes).",
+	"    * MAXAGE <seconds>",
+	"      Kill connections that are at least this old.",
+	"LIST [options ...]",
+	"    Return information about client connections. Options:",
+	"    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
+	"      Return clients of specified type.",
+	"    * ID <id> [<id> ...]",
+	"      Return clients of these IDs.",
+	"UNPAUSE",
+	"    Stop the current client pause, resuming traffic.",
+	"PAUSE <timeout> [WRITE|ALL]",
+	"    Suspend all, or just write, clients for <timeout> milliseconds.",
+	"REPLY (ON|OFF|SKIP)",
+	"    Control the replies sent to the current connection.",
+	"SETINFO <option> <value>",
+	"    Set client meta attr. Options are:",
+	"    * LIB-NAME: the client lib name.",
+	"    * LIB-VER: the client lib version.",
+	"SETNAME <name>",
+	"    Assign the name <name> to the current connection.",
+	"UNBLOCK <clientid> [TIMEOUT|ERROR]",
+	"    Unblock the specified blocked client.",
+	"TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> [...]]",
+	"         [OPTIN] [OPTOUT] [NOLOOP]",
+	"    Control server assisted client side caching.",
+	"TRACKINGINFO",
+	"    Report tracking status for the current connection.",
+	"NO-EVICT (ON|OFF)",
+	"    Protect current client connection from eviction.",
+	"NO-TOUCH (ON|OFF)",
+	"    Will not touch LRU/LFU stats when this mode is on.",
 }

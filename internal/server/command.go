@@ -2,23 +2,20 @@ package server
 
 import (
 	"bytes"
-	"fmt"
+	"slices"
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/glob"
-	"github.com/ringcache/ringcache/internal/resp"
 )
 
 // command executes a subcommand of COMMAND. What it tells comes from the command
 // table; internal commands are never shown.
 func (s *Session) command(cmd *command.Command, args [][]byte) {
 	switch cmd.ID {
+	case command.CommandCmd:
+		s.commandInfo(nil)
 	case command.CommandCount:
-		n := 0
-		for range public {
-			n++
-		}
-		s.w.Int(int64(n))
+		s.put(len(public()))
 	case command.CommandInfo:
 		s.commandInfo(args[2:])
 	case command.CommandDocs:
@@ -34,13 +31,9 @@ func (s *Session) command(cmd *command.Command, args [][]byte) {
 	}
 }
 
-// public yields the commands that clients may know of, sorted by name.
-func public(yield func(*command.Command) bool) {
-	for _, c := range command.All() {
-		if !c.Flags.Has(command.Internal) && !yield(c) {
-			return
-		}
-	}
+// public returns the commands that clients may know of, sorted by name.
+func public() []*command.Command {
+	return slices.DeleteFunc(slices.Clone(command.All()), func(c *command.Command) bool { return c.Flags.Has(command.Internal) })
 }
 
 // find returns the public command or subcommand ("client|list") of a name, or
@@ -57,114 +50,103 @@ func find(name []byte) *command.Command {
 	return c
 }
 
-// commandAll is COMMAND without arguments.
-func (s *Session) commandAll() { s.commandInfo(nil) }
-
 func (s *Session) commandInfo(names [][]byte) {
-	if len(names) > 0 {
-		s.w.Array(len(names))
-		for _, name := range names {
-			if c := find(name); c != nil {
-				writeInfo(&s.w, c)
-			} else {
-				s.w.Null()
-			}
-			if s.tooLong() {
-				return
-			}
-		}
+	if len(names) == 0 {
+		aggregate(s.w.Array, public(), s.writeInfo)
 		return
 	}
-	var all []*command.Command
-	for c := range public {
-		all = append(all, c)
+	s.w.Array(len(names))
+	for _, name := range names {
+		if c := find(name); c != nil {
+			s.writeInfo(c)
+		} else {
+			s.w.Null()
+		}
+		if s.tooLong() {
+			return
+		}
 	}
-	s.w.Array(len(all))
-	for _, c := range all {
-		writeInfo(&s.w, c)
-	}
-}
-
-// tooLong replaces the reply of the current command by an error if it is above
-// the output limit: one short argument may ask for kilobytes, and 64 Ki of them
-// for more than memory holds.
-func (s *Session) tooLong() bool {
-	if !s.w.Over(s.mark) {
-		return false
-	}
-	s.w.Buf = s.w.Buf[:s.mark]
-	s.w.Error(fmt.Sprintf("RCTOOLARGE the reply is above %d bytes, the output limit of a session; ask for fewer names at once", s.w.Limit))
-	return true
 }
 
 // writeInfo appends the ten elements that describe a command.
-func writeInfo(w *resp.Writer, c *command.Command) {
-	w.Array(10)
-	w.BulkString(c.FullName())
-	w.Int(int64(c.Arity))
-	writeWords(w, c.Flags.AppendNames(nil))
-	w.Int(int64(c.FirstKey))
-	w.Int(int64(c.LastKey))
-	w.Int(int64(c.Step))
-	writeWords(w, c.Categories)
-	w.Set(len(c.Tips))
-	for _, tip := range c.Tips {
-		w.BulkString(tip)
+func (s *Session) writeInfo(c *command.Command) {
+	s.w.Array(10)
+	for _, v := range []any{c.FullName(), c.Arity, wordSet(c.Flags.AppendNames(nil)),
+		c.FirstKey, c.LastKey, c.Step, wordSet(c.Categories), stringSet(c.Tips)} {
+		s.put(v)
 	}
-	w.Set(len(c.KeySpecs))
-	for i := range c.KeySpecs {
-		writeKeySpec(w, &c.KeySpecs[i])
-	}
-	w.Set(len(c.Subs))
-	for _, sub := range c.Subs {
-		writeInfo(w, sub)
-	}
+	aggregate(s.w.Set, c.KeySpecs, s.writeKeySpec)
+	aggregate(s.w.Set, c.Subs, s.writeInfo)
 }
 
-// writeWords appends a set of simple strings.
-func writeWords(w *resp.Writer, words []string) {
-	w.Set(len(words))
-	for _, word := range words {
-		w.Simple(word)
-	}
-}
-
-func writeKeySpec(w *resp.Writer, k *command.KeySpec) {
-	w.Map(3)
-	w.BulkString("flags")
-	writeWords(w, k.Flags)
-	w.BulkString("begin_search")
-	w.Map(2)
-	w.BulkString("type")
-	w.BulkString("index")
-	w.BulkString("spec")
-	w.Map(1)
-	w.BulkString("index")
-	w.Int(int64(k.Index))
-	w.BulkString("find_keys")
-	w.Map(2)
-	w.BulkString("type")
+func (s *Session) writeKeySpec(k command.KeySpec) {
+	begin := fields{"type", "index", "spec", fields{"index", k.Index}}
+	keys := fields{"type", "range", "spec", fields{"lastkey", k.LastKey, "keystep", k.Step, "limit", 0}}
 	if k.KeyNum {
-		w.BulkString("keynum")
-		w.BulkString("spec")
-		w.Map(3)
-		w.BulkString("keynumidx")
-		w.Int(0)
-		w.BulkString("firstkey")
-		w.Int(1)
-		w.BulkString("keystep")
-		w.Int(int64(k.Step))
-		return
+		keys = fields{"type", "keynum", "spec", fields{"keynumidx", 0, "firstkey", 1, "keystep", k.Step}}
 	}
-	w.BulkString("range")
-	w.BulkString("spec")
-	w.Map(3)
-	w.BulkString("lastkey")
-	w.Int(int64(k.LastKey))
-	w.BulkString("keystep")
-	w.Int(int64(k.Step))
-	w.BulkString("limit")
-	w.Int(0)
+	s.put(fields{"flags", wordSet(k.Flags), "begin_search", begin, "find_keys", keys})
+}
+
+// commandDocs is COMMAND DOCS. Unknown names are left out.
+func (s *Session) commandDocs(names [][]byte) {
+	var cmds []*command.Command
+	if len(names) == 0 {
+		cmds = public()
+	}
+	for _, name := range names {
+		if c := find(name); c != nil {
+			cmds = append(cmds, c)
+		}
+	}
+	s.w.Map(len(cmds))
+	for _, c := range cmds {
+		s.put(c.FullName())
+		s.put(commandDoc(c))
+		if s.tooLong() {
+			return
+		}
+	}
+}
+
+func commandDoc(c *command.Command) fields {
+	var subs fields
+	for _, sub := range c.Subs {
+		subs = append(subs, sub.FullName(), commandDoc(sub))
+	}
+	return fields{}.text("summary", c.Summary).
+		text("since", c.Since).
+		text("group", c.Group).
+		text("complexity", c.Complexity).
+		with(c.DeprecatedSince != "", "doc_flags", wordSet{"deprecated"}).
+		text("deprecated_since", c.DeprecatedSince).
+		text("replaced_by", c.ReplacedBy).
+		with(len(c.Args) > 0, "arguments", argumentDocs(c.Args)).
+		with(len(subs) > 0, "subcommands", subs)
+}
+
+func argumentDocs(args []command.Arg) (docs []any) {
+	for _, a := range args {
+		flags := enabled([]option{{"optional", a.Optional}, {"multiple", a.Multiple}, {"multiple_token", a.MultipleToken}})
+		docs = append(docs, fields{}.text("name", a.Name).
+			text("type", a.Type).
+			with(a.Type == "key", "key_spec_index", a.KeySpec).
+			text("token", a.Token).
+			text("since", a.Since).
+			text("deprecated_since", a.DeprecatedSince).
+			with(len(flags) > 0, "flags", wordSet(flags)).
+			with(len(a.Args) > 0, "arguments", argumentDocs(a.Args)))
+	}
+	return docs
+}
+
+// resolve returns the command or subcommand that args name, or nil.
+func resolve(args [][]byte) *command.Command {
+	c := command.Lookup(args[0])
+	if c != nil && c.Subs != nil && len(args) > 1 {
+		return c.Sub(args[1])
+	}
+	return c
 }
 
 func (s *Session) commandList(opts [][]byte) {
@@ -178,14 +160,7 @@ func (s *Session) commandList(opts [][]byte) {
 		keep = func(*command.Command) bool { return false }
 	case isWord(opts[1], "ACLCAT"):
 		category := "@" + string(bytes.ToLower(opts[2]))
-		keep = func(c *command.Command) bool {
-			for _, have := range c.Categories {
-				if have == category {
-					return true
-				}
-			}
-			return false
-		}
+		keep = func(c *command.Command) bool { return slices.Contains(c.Categories, category) }
 	case isWord(opts[1], "PATTERN"):
 		pattern := string(bytes.ToLower(opts[2]))
 		keep = func(c *command.Command) bool { return glob.Match(pattern, c.FullName()) }
@@ -194,7 +169,7 @@ func (s *Session) commandList(opts [][]byte) {
 		return
 	}
 	var names []string
-	for c := range public {
+	for _, c := range public() {
 		if keep(c) {
 			names = append(names, c.FullName())
 		}
@@ -204,19 +179,13 @@ func (s *Session) commandList(opts [][]byte) {
 			}
 		}
 	}
-	s.w.Array(len(names))
-	for _, name := range names {
-		s.w.BulkString(name)
-	}
+	s.put(names)
 }
 
 // commandGetKeys is GETKEYS and GETKEYSANDFLAGS.
 func (s *Session) commandGetKeys(args [][]byte, flags bool) {
 	w := &s.w
-	c := command.Lookup(args[0])
-	if c != nil && c.Subs != nil && len(args) > 1 {
-		c = c.Sub(args[1])
-	}
+	c := resolve(args)
 	switch {
 	case c == nil || c.Flags.Has(command.Internal):
 		w.Error("ERR Invalid command specified")
@@ -241,7 +210,7 @@ func (s *Session) commandGetKeys(args [][]byte, flags bool) {
 		}
 		w.Array(2)
 		w.Bulk(args[pos])
-		writeWords(w, c.KeyFlags(args, pos))
+		s.put(wordSet(c.KeyFlags(args, pos)))
 	}
 }
 

@@ -42,7 +42,7 @@ func TestLateReader(t *testing.T) {
 		}
 		late.ask("PING", "PONG")
 		eventually(t, "nothing waits", func() bool { return waiting(s) == 0 && s.Stats().BufferBytes == 0 })
-		if st := s.Stats(); st.OutputLimit != 0 || st.Clients != 2 {
+		if st := s.Stats(); st.OutputLimit != 0 || st.Connected != 2 {
 			t.Errorf("%+v", st)
 		}
 	})
@@ -70,7 +70,7 @@ func TestStalledClient(t *testing.T) {
 					}
 				}
 				eventually(t, "it is cut off", func() bool { other.ask("PING", "PONG"); return s.Stats().OutputLimit == 1 })
-				eventually(t, "its memory is free", func() bool { st := s.Stats(); return st.Clients == 1 && st.BufferBytes == 0 })
+				eventually(t, "its memory is free", func() bool { st := s.Stats(); return st.Connected == 1 && st.BufferBytes == 0 })
 			})
 		})
 	}
@@ -175,7 +175,7 @@ func TestHandOver(t *testing.T) {
 			})
 		}
 		clients.Wait()
-		eventually(t, "the sessions end", func() bool { st := s.Stats(); return st.Clients == 0 && st.BufferBytes == 0 })
+		eventually(t, "the sessions end", func() bool { st := s.Stats(); return st.Connected == 0 && st.BufferBytes == 0 })
 		if n := len(node.ended()); n != 20 {
 			t.Errorf("Closed was called %d times", n)
 		}
@@ -208,9 +208,6 @@ func TestLateAuthentication(t *testing.T) {
 				return true
 			}
 			late.ended()
-			if n := s.Stats().PreAuthTimeouts; n != 1 {
-				t.Errorf("PreAuthTimeouts = %d", n)
-			}
 			good.ask("PING\r\nRESET\r\nGET k", "PONG", "RESET", "-NOAUTH Authentication required.")
 			good.ended() // unauthenticated again, with a new deadline
 			return false

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"bytes"
+	"cmp"
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/command"
@@ -10,7 +12,7 @@ import (
 // connection executes a command that concerns the connection itself.
 func (s *Session) connection(cmd *command.Command, args [][]byte) {
 	w := &s.w
-	switch cmd.ID {
+	switch cmp.Or(cmd.Parent, cmd).ID {
 	case command.Ping:
 		s.ping(args)
 	case command.Echo:
@@ -31,29 +33,20 @@ func (s *Session) connection(cmd *command.Command, args [][]byte) {
 	case command.Reset:
 		s.reset()
 		w.Simple("RESET")
-	case command.ReadOnlyCmd:
-		s.change(func(p *profile) { p.readOnly = true })
+	case command.ReadOnlyCmd, command.ReadWrite:
+		s.change(func(p *profile) { p.readOnly = cmd.ID == command.ReadOnlyCmd })
 		w.Simple("OK")
-	case command.ReadWrite:
-		s.change(func(p *profile) { p.readOnly = false })
-		w.Simple("OK")
-	case command.Asking:
-		s.asking = true
+	case command.Asking: // this server never answers ASK
 		w.Simple("OK")
 	case command.Multi, command.Exec, command.Discard:
 		s.transaction(cmd, args)
-	case command.ACL, command.ACLCat, command.ACLDelUser, command.ACLDryRun, command.ACLGenPass, command.ACLGetUser, command.ACLHelp,
-		command.ACLList, command.ACLLoad, command.ACLLog, command.ACLSave, command.ACLSetUser, command.ACLUsers, command.ACLWhoAmI:
+	case command.ACL:
 		s.acl(cmd, args)
 	case command.CommandCmd:
-		s.commandAll()
-	case command.CommandCount, command.CommandDocs, command.CommandInfo, command.CommandList,
-		command.CommandGetKeys, command.CommandGetKeysAndFlags, command.CommandHelp:
 		s.command(cmd, args)
 	case command.Subscribe, command.Unsubscribe, command.PSubscribe, command.PUnsubscribe, command.SSubscribe, command.SUnsubscribe:
 		s.subscription(cmd, args)
-	case command.PubSubChannels, command.PubSubNumPat, command.PubSubNumSub, command.PubSubShardChannels,
-		command.PubSubShardNumSub, command.PubSubHelp:
+	case command.PubSubCmd:
 		s.pubSub(cmd, args)
 	case command.Monitor:
 		s.monitor()
@@ -63,30 +56,22 @@ func (s *Session) connection(cmd *command.Command, args [][]byte) {
 }
 
 func (s *Session) ping(args [][]byte) {
-	if s.confined() && len(args) <= 2 { // where replies look like messages
-		s.w.Array(2)
-		s.w.BulkString("pong")
-		if len(args) == 2 {
-			s.w.Bulk(args[1])
-		} else {
-			s.w.BulkString("")
-		}
-		return
-	}
-	switch len(args) {
-	case 1:
-		s.w.Simple("PONG")
-	case 2:
+	switch {
+	case len(args) > 2:
+		s.w.Error("ERR wrong number of arguments for 'ping' command")
+	case s.confined(): // the reply looks like a message
+		s.put([]string{"pong", string(bytes.Join(args[1:], nil))})
+	case len(args) == 2:
 		s.w.Bulk(args[1])
 	default:
-		s.w.Error("ERR wrong number of arguments for 'ping' command")
+		s.w.Simple("PONG")
 	}
 }
 
 func (s *Session) selectDB(args [][]byte) {
 	switch db, ok := resp.ParseInt(args[1]); {
 	case !ok:
-		s.w.Error("ERR value is not an integer or out of range")
+		s.w.Error(errNotInteger)
 	case db != int64(int32(db)):
 		s.w.Error("ERR value is out of range, value must between -2147483648 and 2147483647")
 	case db != 0:
@@ -109,7 +94,7 @@ func (s *Session) reset() {
 	s.noTouch.Store(false)
 	s.noEvict.Store(false)
 	s.endTracking()
-	s.asking, s.replyOff, s.skip, s.skipNext = false, false, false, false
+	s.replyOff, s.skip, s.skipNext = false, false, false
 	if s.trusted() {
 		s.prepare()
 	}
@@ -118,15 +103,4 @@ func (s *Session) reset() {
 // isWord compares an argument with a word in upper case, in any case.
 func isWord(arg []byte, word string) bool {
 	return len(arg) == len(word) && strings.EqualFold(string(arg), word)
-}
-
-// help appends the reply of a HELP subcommand.
-func (s *Session) help(name string, lines []string) {
-	s.w.Array(len(lines) + 3)
-	s.w.Simple(name + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")
-	for _, l := range lines {
-		s.w.Simple(l)
-	}
-	s.w.Simple("HELP")
-	s.w.Simple("    Prints this help.")
 }

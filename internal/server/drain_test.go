@@ -84,26 +84,8 @@ func TestCloseCutsSessionsOff(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	if n := s.Stats().Connected(); n != 0 {
+	if n := len(s.snapshot()); n != 0 {
 		t.Errorf("%d sessions are left", n)
-	}
-}
-
-func TestServe(t *testing.T) {
-	s, err := New(Options{Addr: "127.0.0.1:0", Handler: newFakeNode()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if s.Addr() != nil {
-		t.Error("an address before Start")
-	}
-	done := make(chan error, 1)
-	go func() { done <- s.Serve() }()
-	eventually(t, "it listens", func() bool { return s.Addr() != nil })
-	dial(t, s).ask("PING", "PONG")
-	s.Close()
-	if err := <-done; err != nil {
-		t.Error(err)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -43,7 +44,7 @@ func (nopHandler) Spent(int32, int, int, time.Duration)                        {
 //
 //	SET key value    keeps the value
 //	GET key          gives it back
-//	GET asking|readonly|peer|triesagain  tells what the session says
+//	GET readonly|peer|triesagain  tells what the session says
 //	DEL panic        panics, after half a reply
 //	DEL block        waits until the test lets it go
 //	RC.AUTH ok       makes the session a peer
@@ -117,8 +118,6 @@ func (f *fakeNode) prompt(cmd *command.Command, args [][]byte) bool {
 
 func (f *fakeNode) get(s *Session, key string, w *resp.Writer) {
 	switch key {
-	case "asking":
-		w.Bool(s.Asking())
 	case "readonly":
 		w.Bool(s.ReadOnly())
 	case "peer":
@@ -173,8 +172,8 @@ func start(t testing.TB, o Options) (*Server, *fakeNode) {
 	if o.Handler == nil {
 		o.Handler = node
 	}
-	if o.Addr == "" {
-		o.Addr = "127.0.0.1:0"
+	if o.Listener == nil {
+		o.Listener = loopback(t)
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -192,7 +191,7 @@ func start(t testing.TB, o Options) (*Server, *fakeNode) {
 	if err := s.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if o.Listener == nil && o.IO != IOAuto && s.IO() != o.IO {
+	if o.IO != IOAuto && s.IO() != o.IO {
 		t.Fatalf("the server uses %s", s.IO())
 	}
 	t.Cleanup(func() {
@@ -413,3 +412,17 @@ func (l *logBuffer) String() string {
 
 // pass lets the clock of a synctest bubble run.
 func pass(d time.Duration) { <-time.After(d) }
+
+// EachSession calls fn for the sessions in the order of their IDs, until it returns false.
+func (s *Server) EachSession(fn func(*Session) bool) {
+	slices.Values(s.snapshot())(fn)
+}
+
+func loopback(t testing.TB) net.Listener {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ln
+}

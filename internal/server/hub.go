@@ -42,7 +42,6 @@ type hub struct {
 	bytes int64 // see maxNames
 
 	listening atomic.Int64 // sessions with a subscription
-	shards    atomic.Int64 // shard channels with an audience
 }
 
 // subscriptions are those of one session. The maps are guarded by the hub's mu;
@@ -95,9 +94,6 @@ func (h *hub) add(s *Session, t topic, name []byte) int64 {
 	}
 	key := string(name)
 	own[key] = struct{}{}
-	if h.names[t] == nil {
-		h.names[t] = map[string]audience{}
-	}
 	if h.names[t][key] == nil {
 		h.names[t][key] = audience{}
 	}
@@ -106,7 +102,6 @@ func (h *hub) add(s *Session, t topic, name []byte) int64 {
 	if s.subs.total.Add(1) == 1 {
 		h.listening.Add(1)
 	}
-	h.shards.Store(int64(len(h.names[onShard])))
 	return s.subs.count(t)
 }
 
@@ -134,7 +129,6 @@ func (h *hub) drop(s *Session, t topic, name string) int64 {
 		if s.subs.total.Add(-1) == 0 {
 			h.listening.Add(-1)
 		}
-		h.shards.Store(int64(len(h.names[onShard])))
 	}
 	return s.subs.count(t)
 }
@@ -172,7 +166,11 @@ func (h *hub) evict(s *Session) {
 
 // publish hands a message to everybody who listens, and counts them; who listens
 // in two ways gets it twice.
-func (h *hub) publish(channel, message []byte, shard bool) (n int) {
+func (s *Server) Publish(channel, message []byte, shard bool) (n int) {
+	h := &s.hub
+	if h.listening.Load() == 0 {
+		return 0
+	}
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	t, word := onChannel, "message"
@@ -226,7 +224,11 @@ func (a audience) push(msg []byte) (n int) {
 
 // leave ends the subscriptions to the shard channels for which gone says so, and
 // tells the listeners.
-func (h *hub) leave(gone func(channel string) bool) {
+func (s *Server) LeaveShards(gone func(channel string) bool) {
+	h := &s.hub
+	if _, shards, _ := h.counts(nil); shards == 0 {
+		return
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for name, all := range h.names[onShard] {
@@ -273,22 +275,4 @@ func (h *hub) counts(s *Session) (channels, shards, patterns int) {
 		return 0, 0, 0
 	}
 	return len(s.subs.of[onChannel]), len(s.subs.of[onShard]), len(s.subs.of[onPattern])
-}
-
-// Publish hands a message to the sessions of this server that listen to the
-// channel, by name or by a pattern, or to the shard channel of that name. It
-// returns how many got it. Any goroutine may call it; it never blocks.
-func (s *Server) Publish(channel, message []byte, shard bool) int {
-	if s.hub.listening.Load() == 0 {
-		return 0
-	}
-	return s.hub.publish(channel, message, shard)
-}
-
-// LeaveShards ends the subscriptions to the shard channels for which gone says
-// so, and tells those who listen. gone must not block.
-func (s *Server) LeaveShards(gone func(channel string) bool) {
-	if s.hub.shards.Load() > 0 {
-		s.hub.leave(gone)
-	}
 }

@@ -33,8 +33,8 @@ func TestUnreadLargeRepliesTakeMemoryOneAtATime(t *testing.T) {
 			c.send("MGET k\r\n")
 			pass(time.Second)
 		}
-		if st := s.Stats(); st.BufferBytes > 3<<20 || st.Clients != 2 {
-			t.Errorf("%d bytes for %d clients, want one reply for two", st.BufferBytes, st.Clients)
+		if st := s.Stats(); st.BufferBytes > 3<<20 || st.Connected != 2 {
+			t.Errorf("%d bytes for %d clients, want one reply for two", st.BufferBytes, st.Connected)
 		}
 		reader.expect(value)
 		stalled.ended()

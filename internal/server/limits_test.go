@@ -129,7 +129,7 @@ func TestMaxClients(t *testing.T) {
 		t.Errorf("rejected %d", n)
 	}
 	b.Close()
-	eventually(t, "the place is free again", func() bool { return s.Stats().Clients == 1 })
+	eventually(t, "the place is free again", func() bool { return s.Stats().Connected == 1 })
 	dial(t, s).ask("PING", "PONG")
 	s.SetMaxClients(3)
 	dial(t, s).ask("PING", "PONG")
@@ -145,7 +145,7 @@ func TestPeerReserve(t *testing.T) {
 	c := dial(t, s)
 	c.ask("PING", "-"+errMaxClients)
 	c.ended()
-	eventually(t, "the client is gone", func() bool { return s.Stats().Clients == 1 })
+	eventually(t, "the client is gone", func() bool { return s.Stats().Connected == 1 })
 	silent := dial(t, s)
 	over := dial(t, s)
 	over.expect("-" + errMaxClients) // at once: the reserve is used
@@ -205,9 +205,6 @@ func TestPreAuthTimeout(t *testing.T) {
 		good.ended() // unauthenticated again, with a new deadline
 		if d := time.Since(begin); d != 10*time.Second {
 			t.Errorf("closed %v after RESET", d)
-		}
-		if n := s.Stats().PreAuthTimeouts; n != 2 {
-			t.Errorf("PreAuthTimeouts = %d", n)
 		}
 		s.Close()
 	})

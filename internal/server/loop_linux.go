@@ -1,9 +1,9 @@
 package server
 
 import (
-	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -74,106 +74,6 @@ type loop struct {
 	closed bool      // the loop has ended
 }
 
-// message is what other goroutines tell a loop.
-type message struct {
-	c    *loopConn
-	what messageKind
-}
-
-type messageKind uint8
-
-const (
-	arrived   messageKind = iota // a new connection
-	returned                     // its goroutine has executed what might have waited
-	disturbed                    // look at its stop flag
-	nudged                       // look at its outbox
-)
-
-// openLoops starts the loops of a server that is about to accept, and returns
-// them with what they use. They end when the server has stopped and their last
-// connection is gone.
-func openLoops(s *Server) (all []multiplexer, io string, err error) {
-	kind := s.o.IO
-	io = IOEpoll
-	if kind == IOUring || kind == IOAuto {
-		switch err := tryUring(); {
-		case err == nil:
-			io = IOUring
-		case kind == IOUring:
-			return nil, "", fmt.Errorf("%w: %w", errNoLoops, err)
-		default:
-			s.log.Debug("there is no io_uring", "why", err)
-		}
-	}
-	for range loopCount(s.o.Loops) {
-		l, err := openLoop(s, io)
-		if err != nil {
-			for _, m := range all {
-				m.(*loop).release()
-			}
-			return nil, "", err
-		}
-		all = append(all, l)
-	}
-	for _, m := range all {
-		s.work.Go(m.(*loop).run)
-	}
-	s.log.Debug("connections are served by loops", "io", io, "loops", len(all))
-	return all, io, nil
-}
-
-func openLoop(s *Server, kind string) (*loop, error) {
-	l := &loop{srv: s, io: plainIO{}, workers: workers{next: make(chan *loopConn)}}
-	if kind == IOUring {
-		u, err := openUring()
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", errNoLoops, err)
-		}
-		l.io = u
-	}
-	if err := l.poller.open(s.o.HoldProcessor); err != nil {
-		l.io.close()
-		return nil, fmt.Errorf("%w: %w", errNoLoops, err)
-	}
-	return l, nil
-}
-
-// release closes what the loop has of the kernel, and ends its workers.
-func (l *loop) release() {
-	l.mu.Lock()
-	l.closed = true
-	l.mu.Unlock()
-	close(l.workers.next)
-	l.poller.close()
-	l.io.close()
-}
-
-func (l *loop) serving() int64 { return l.load.Load() }
-
-func (l *loop) wake() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.signal()
-}
-
-// signal wakes the loop unless that is under way. l.mu is held.
-func (l *loop) signal() {
-	if l.awake || l.closed {
-		return
-	}
-	l.awake = true
-	l.poller.wake()
-}
-
-// post leaves a message. The inbox is bounded by the number of connections: each
-// has at most one message of a kind in it.
-func (l *loop) post(c *loopConn, what messageKind) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.inbox = append(l.inbox, message{c, what})
-	l.signal()
-}
-
 // run is the loop's goroutine. It keeps its thread where it holds a processor.
 func (l *loop) run() {
 	if l.poller.hold {
@@ -202,57 +102,6 @@ func (l *loop) run() {
 			return
 		}
 	}
-}
-
-// timeout is how many milliseconds the loop may wait, -1 for any time.
-func (l *loop) timeout() int {
-	switch {
-	case len(l.more) > 0:
-		return 0
-	case l.nextScan.IsZero():
-		return -1
-	}
-	return int(max(l.nextScan.Sub(l.srv.now()), 0)/time.Millisecond) + 1
-}
-
-// finished tells whether the server has stopped and nobody is left.
-func (l *loop) finished() bool {
-	select {
-	case <-l.srv.quit:
-	default:
-		return false
-	}
-	// The server admits nobody after quit was closed: who is not in the inbox
-	// now will never be.
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.left == 0 && len(l.inbox) == 0
-}
-
-// hear reads the inbox.
-func (l *loop) hear() {
-	l.mu.Lock()
-	messages := l.inbox
-	l.inbox = l.taken[:0]
-	l.awake = false
-	l.mu.Unlock()
-	for i, m := range messages {
-		switch m.what {
-		case arrived:
-			l.left++
-			m.c.begin()
-		case returned:
-			m.c.back()
-		case disturbed:
-			m.c.disturbed.Store(false)
-			m.c.heed()
-		case nudged:
-			m.c.nudged.Store(false)
-			m.c.deliver()
-		}
-		messages[i] = message{}
-	}
-	l.taken = messages
 }
 
 // sort decides what is to be done about an event.
@@ -288,7 +137,9 @@ func (l *loop) goOn() {
 	for _, c := range l.hasMore {
 		c.inMore = false
 		c.goOn()
-		l.batched()
+		if len(l.dirty) >= maxBatch {
+			l.flush()
+		}
 	}
 	clear(l.hasMore)
 	l.flush()
@@ -365,10 +216,108 @@ func (l *loop) slot(i int) []byte {
 	return l.slots[i]
 }
 
-// batched flushes when a whole batch of replies waits.
-func (l *loop) batched() {
-	if len(l.dirty) >= maxBatch {
-		l.flush()
+// room returns where to read to: the i-th buffer of the loop unless the session
+// has one; nil if it cannot read, and is ending.
+func (c *loopConn) room(i int) []byte {
+	if len(c.in) == 0 || c.state == lingering {
+		return c.l.slot(i)
+	}
+	if !c.grow() && !c.drop() {
+		c.s.closing = true
+		c.finish()
+		c.reply()
+		return nil
+	}
+	return c.in[c.filled:min(len(c.in), c.filled+maxRead)]
+}
+
+// received handles the result of a read; i is the position of t in its batch.
+func (c *loopConn) received(t *transfer, i int) {
+	switch {
+	case t.errno == unix.EAGAIN:
+	case t.errno != 0, t.n == 0 && c.state != serving:
+		c.cut()
+	case t.n == 0:
+		c.silent = true
+		c.finish()
+	case c.state == lingering:
+		if c.slice -= t.n; c.slice <= 0 {
+			c.cut()
+		}
+	case len(c.in) > 0:
+		c.filled += t.n
+		c.execute(c.in[:c.filled], -1)
+	default:
+		c.execute(t.buf[:t.n], i)
+	}
+}
+
+// execute lets the session execute data, which is in[:filled] or, if slot is not
+// negative, in that buffer of the loop.
+func (c *loopConn) execute(data []byte, slot int) {
+	s := c.s
+	s.pending.Store(int64(len(data)))
+	c.borrowReplyBuffer()
+	s.parser.Lend(&c.l.lists)
+	n, v := s.turn(data)
+	c.settle(data, n, v, slot)
+}
+
+// borrowReplyBuffer gives the session a reply buffer from the pool, unless it has one.
+func (c *loopConn) borrowReplyBuffer() {
+	if cap(c.s.w.Buf) == 0 {
+		c.s.w.Buf = c.l.pool.get(poolMedium)
+		c.s.paid = cap(c.s.w.Buf)
+	}
+}
+
+// settle does what follows a turn that consumed n bytes of data.
+func (c *loopConn) settle(data []byte, n int, v verdict, slot int) {
+	switch {
+	case v == handOff:
+		if slot >= 0 { // the command's arguments are in it
+			c.in, c.filled = data[:cap(data)], len(data)
+			c.l.slots[slot] = nil
+		}
+		c.taken, c.away = n, true
+		c.l.leaving = append(c.l.leaving, c)
+		c.reply()
+		return
+	case v == endSession:
+		n = len(data)
+		c.finish()
+	}
+	c.s.parser.Return(&c.l.lists)
+	c.used = len(data)
+	rest := data[n:]
+	switch {
+	case slot < 0:
+		c.filled = copy(c.in, rest)
+	case len(rest) > 0:
+		in := c.l.pool.get(len(rest))
+		c.in = in[:cap(in)]
+		c.filled = copy(c.in, rest)
+	}
+	c.hasRest = v == runAgain
+	if c.hasRest && !c.inMore {
+		c.inMore = true
+		c.l.more = append(c.l.more, c)
+	}
+	if !c.hasRest && c.state == serving && c.s.stop.Load() == stopDrain {
+		c.finish()
+	}
+	c.reply()
+}
+
+// reply lets the replies in s.w.Buf be flushed with those of others.
+func (c *loopConn) reply() {
+	if len(c.s.w.Buf) == 0 {
+		c.rest()
+		return
+	}
+	if !c.inDirty {
+		c.inDirty = true
+		c.l.dirty = append(c.l.dirty, c)
 	}
 }
 
@@ -380,7 +329,11 @@ func (l *loop) flush() {
 		l.sends = l.sends[:0]
 		for _, c := range l.dirty[:n] {
 			c.inDirty = false
-			if c.fd >= 0 && c.offer() {
+			switch {
+			case c.fd < 0:
+			case c.waiting > 0: // behind earlier replies
+				c.sendLater(0)
+			case len(c.s.w.Buf) > 0:
 				l.sends = append(l.sends, transfer{c: c, fd: c.fd, buf: c.s.w.Buf})
 			}
 		}
@@ -394,15 +347,60 @@ func (l *loop) flush() {
 			t.c.sent(t)
 			*t = transfer{}
 		}
-		left := copy(l.dirty, l.dirty[n:])
-		clear(l.dirty[left:])
-		l.dirty = l.dirty[:left]
+		l.dirty = slices.Delete(l.dirty, 0, n)
 	}
 	for i, c := range l.leaving {
 		c.leave()
 		l.leaving[i] = nil
 	}
 	l.leaving = l.leaving[:0]
+}
+
+// sent handles the result of a send.
+func (c *loopConn) sent(t *transfer) {
+	switch {
+	case t.errno != 0 && t.errno != unix.EAGAIN:
+		c.cut()
+	case t.n < len(t.buf):
+		c.sendLater(t.n)
+	default:
+		c.s.w.Buf = c.s.w.Buf[:0]
+		c.rest()
+	}
+}
+
+// rest gives back what the session needs no more once its replies are sent or
+// wait, and goes on to end it if that is due.
+func (c *loopConn) rest() {
+	if c.fd < 0 {
+		return
+	}
+	if cap(c.s.w.Buf) > 0 && !c.s.tight {
+		c.l.pool.put(c.s.w.Buf)
+		c.srv.spares.put(c.s.w.Buf) // each takes its own sizes only
+		c.s.w.Buf = nil
+	}
+	if c.away {
+		c.s.w.Buf, c.s.tight = nil, false
+		c.book(true)
+		return
+	}
+	if c.s.parser.Need() > 0 && c.filled == 0 {
+		c.lists, c.s.most = 0, 0 // they are the loop's again
+	}
+	if len(c.in) > 0 || c.own > 0 || c.lists > 0 || c.s.tight || c.s.most > keepArgs {
+		c.relax(c.used)
+		c.giveBack()
+		c.idleUntil = c.l.now.Add(idleAfter)
+	}
+	if c.state == finishing && c.waiting == 0 {
+		c.linger()
+		return
+	}
+	if c.watched&unix.EPOLLIN == 0 {
+		c.interest()
+	}
+	c.l.watch(c)
 }
 
 // count publishes what this turn moved.
@@ -416,54 +414,4 @@ func (l *loop) count() {
 		l.srv.counters.writes.Add(l.writes)
 	}
 	l.netIn, l.netOut, l.received, l.writes = 0, 0, 0, 0
-}
-
-// watch makes expire look at a connection that has a deadline.
-func (l *loop) watch(c *loopConn) {
-	due := c.due()
-	if due.IsZero() {
-		return
-	}
-	if !c.timed {
-		c.timed = true
-		l.timed = append(l.timed, c)
-	}
-	if l.nextScan.IsZero() || due.Before(l.nextScan) {
-		l.nextScan = due
-	}
-}
-
-// expire acts on the deadlines that have passed. It looks at no connection more
-// often than every scanEvery.
-func (l *loop) expire() {
-	if l.nextScan.IsZero() || l.now.Before(l.nextScan) {
-		return
-	}
-	l.nextScan = time.Time{}
-	kept := l.timed[:0]
-	for _, c := range l.timed {
-		due := c.due()
-		if !due.IsZero() && !l.now.Before(due) {
-			c.expired()
-			due = c.due()
-		}
-		if due.IsZero() {
-			c.timed = false
-			continue
-		}
-		kept = append(kept, c)
-		if due = latest(due, l.now.Add(scanEvery)); l.nextScan.IsZero() || due.Before(l.nextScan) {
-			l.nextScan = due
-		}
-	}
-	clear(l.timed[len(kept):])
-	l.timed = kept
-	l.flush()
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

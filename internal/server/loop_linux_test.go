@@ -101,7 +101,7 @@ func TestManyIdleConnections(t *testing.T) {
 				busy(fds[len(fds)-1])
 			}
 			each := (heap() - before) / int64(n-1)
-			if st := s.Stats(); st.Clients != n || st.BufferBytes != 0 {
+			if st := s.Stats(); st.Connected != int64(n) || st.BufferBytes != 0 {
 				t.Fatalf("%+v", st)
 			}
 			t.Logf("%d idle connections, %d bytes each", n, each)

@@ -59,17 +59,6 @@ type loopConn struct {
 	nudged    atomic.Bool  // the same about the outbox
 }
 
-// transport makes the transport of a session. What it returns hands it to the
-// loop.
-func (l *loop) transport(s *Session, a *rawArrival) func() {
-	c := &loopConn{buffers: buffers{srv: l.srv, s: s}, l: l, fd: int32(a.fd)}
-	s.transport = c
-	return func() {
-		l.load.Add(1)
-		l.post(c, arrived)
-	}
-}
-
 func (c *loopConn) interrupt(bool) {
 	if !c.disturbed.Swap(true) {
 		c.l.post(c, disturbed)
@@ -88,17 +77,9 @@ func (c *loopConn) deliver() {
 	if c.fd < 0 || c.away || c.state != serving || !c.s.pushed() {
 		return
 	}
-	c.takePushes()
-	c.reply()
-}
-
-// takePushes is that of the session, with a buffer to put them into.
-func (c *loopConn) takePushes() {
-	if cap(c.s.w.Buf) == 0 {
-		c.s.w.Buf = c.l.pool.get(poolMedium)
-		c.s.paid = cap(c.s.w.Buf)
-	}
+	c.borrowReplyBuffer()
 	c.s.takePushes()
+	c.reply()
 }
 
 func (c *loopConn) queued() int { return int(c.waits.Load()) }
@@ -115,14 +96,10 @@ func (c *loopConn) begin() {
 	}
 	l.conns[c.token] = c
 	c.generation = int32(c.s.id)
-	c.watched = unix.EPOLLIN
-	if err := l.poller.control(unix.EPOLL_CTL_ADD, int(c.fd), c.watched, c.token, c.generation); err != nil {
-		l.srv.log.Warn("session closed: the loop cannot watch it", "session", c.s.id, "err", err)
-		c.cut()
-		return
+	if c.control(unix.EPOLL_CTL_ADD, unix.EPOLLIN) {
+		l.watch(c)
+		c.heed()
 	}
-	l.watch(c)
-	c.heed()
 }
 
 // readable tells whether the loop should read: the session executes what comes,
@@ -149,156 +126,20 @@ func (c *loopConn) interest() {
 	if c.waiting > 0 {
 		want |= unix.EPOLLOUT
 	}
-	if want == c.watched || c.fd < 0 {
-		return
+	if want != c.watched && c.fd >= 0 {
+		c.control(unix.EPOLL_CTL_MOD, want)
 	}
-	c.watched = want
-	if err := c.l.poller.control(unix.EPOLL_CTL_MOD, int(c.fd), want, c.token, c.generation); err != nil {
-		c.l.srv.log.Warn("session closed: the loop cannot watch it", "session", c.s.id, "err", err)
+}
+
+// control sets the events that epoll reports, and closes the connection if that fails.
+func (c *loopConn) control(op int, events uint32) bool {
+	c.watched = events
+	err := c.l.poller.control(op, int(c.fd), events, c.token, c.generation)
+	if err != nil {
+		c.srv.log.Warn("session closed: epoll cannot watch its socket", "session", c.s.id, "err", err)
 		c.cut()
 	}
-}
-
-// room returns where to read to: the i-th buffer of the loop unless the session
-// has one; nil if it cannot read, and is ending.
-func (c *loopConn) room(i int) []byte {
-	if len(c.in) == 0 || c.state == lingering {
-		return c.l.slot(i)
-	}
-	if !c.grow() && !c.drop() {
-		c.s.closing = true
-		c.finish()
-		c.reply()
-		return nil
-	}
-	return c.in[c.filled:min(len(c.in), c.filled+maxRead)]
-}
-
-// received executes what was read; i is the place of t in its batch.
-func (c *loopConn) received(t *transfer, i int) {
-	switch {
-	case t.errno == unix.EAGAIN:
-		return
-	case t.errno != 0:
-		c.cut()
-		return
-	case t.n == 0:
-		c.silent = true
-		if c.state == serving {
-			c.finish()
-		} else {
-			c.cut()
-		}
-		return
-	case c.state == lingering:
-		if c.slice -= t.n; c.slice <= 0 {
-			c.cut()
-		}
-		return
-	case len(c.in) > 0:
-		c.filled += t.n
-		c.execute(c.in[:c.filled], -1)
-		return
-	}
-	c.execute(t.buf[:t.n], i)
-}
-
-// execute lets the session execute data, which is in[:filled] or, if slot is not
-// negative, in that buffer of the loop.
-func (c *loopConn) execute(data []byte, slot int) {
-	s := c.s
-	s.pending.Store(int64(len(data)))
-	if cap(s.w.Buf) == 0 {
-		s.w.Buf = c.l.pool.get(poolMedium)
-		s.paid = cap(s.w.Buf)
-	}
-	s.parser.Lend(&c.l.lists)
-	n, v := s.turn(data)
-	c.settle(data, n, v, slot)
-}
-
-// settle does what follows a turn that consumed n bytes of data.
-func (c *loopConn) settle(data []byte, n int, v verdict, slot int) {
-	switch {
-	case v == handOff:
-		if slot >= 0 { // the command's arguments are in it
-			c.in, c.filled = data[:cap(data)], len(data)
-			c.l.slots[slot] = nil
-		}
-		c.taken, c.away = n, true
-		c.l.leaving = append(c.l.leaving, c)
-		c.reply()
-		return
-	case v == endSession:
-		n = len(data)
-		c.finish()
-	}
-	c.s.parser.Return(&c.l.lists)
-	c.used = len(data)
-	rest := data[n:]
-	switch {
-	case slot < 0:
-		c.filled = copy(c.in, rest)
-	case len(rest) > 0:
-		in := c.l.pool.get(len(rest))
-		c.in = in[:cap(in)]
-		c.filled = copy(c.in, rest)
-	}
-	c.hasRest = v == runAgain
-	if c.hasRest && !c.inMore {
-		c.inMore = true
-		c.l.more = append(c.l.more, c)
-	}
-	if !c.hasRest && c.state == serving && c.s.stop.Load() == stopDrain {
-		c.finish()
-	}
-	c.reply()
-}
-
-// reply lets the replies in s.w.Buf be flushed with those of others.
-func (c *loopConn) reply() {
-	if len(c.s.w.Buf) == 0 {
-		c.rest()
-		return
-	}
-	if !c.inDirty {
-		c.inDirty = true
-		c.l.dirty = append(c.l.dirty, c)
-	}
-}
-
-// rest gives back what the session needs no more once its replies are sent or
-// wait, and goes on to end it if that is due.
-func (c *loopConn) rest() {
-	if c.fd < 0 {
-		return
-	}
-	if cap(c.s.w.Buf) > 0 && !c.s.tight {
-		c.l.pool.put(c.s.w.Buf)
-		c.srv.spares.put(c.s.w.Buf) // each takes its own sizes only
-		c.s.w.Buf = nil
-	}
-	if c.away {
-		c.s.w.Buf, c.s.tight = nil, false
-		c.book(true)
-		return
-	}
-	if c.s.parser.Need() > 0 && c.filled == 0 {
-		c.lists, c.s.most = 0, 0 // they are the loop's again
-	}
-	if len(c.in) > 0 || c.own > 0 || c.lists > 0 || c.s.tight || c.s.most > keepArgs {
-		c.relax(c.used)
-		c.giveBack()
-		c.idleUntil = c.l.now.Add(idleAfter)
-	}
-	if c.state == finishing && c.waiting == 0 {
-		c.linger()
-		return
-	}
-	if c.watched&unix.EPOLLIN == 0 {
-		c.interest()
-	}
-	c.l.watch(c)
+	return err == nil
 }
 
 // giveBack returns a small read buffer without anything in it.
@@ -340,7 +181,8 @@ func (c *loopConn) back() {
 		return
 	}
 	if c.s.pushed() {
-		c.takePushes()
+		c.borrowReplyBuffer()
+		c.s.takePushes()
 	}
 	c.settle(c.in[:c.filled], c.taken+c.used, c.verdict, -1)
 	c.interest()
@@ -407,73 +249,7 @@ func (c *loopConn) end() {
 	c.discard()
 	c.l.left--
 	c.l.load.Add(-1)
-	c.srv.o.Handler.Closed(c.s)
 	c.srv.remove(c.s)
-}
-
-// due is the next deadline of the connection; zero if it has none.
-func (c *loopConn) due() time.Time {
-	if c.fd < 0 {
-		return time.Time{}
-	}
-	if c.state == lingering || c.waiting > 0 {
-		if c.state == serving && !c.away && !c.s.trusted() {
-			return earliest(c.until, c.authUntil())
-		}
-		return c.until
-	}
-	if c.state != serving || c.away {
-		return time.Time{}
-	}
-	if !c.s.trusted() {
-		return c.authUntil()
-	}
-	if len(c.in) > firstRead || c.lists > 0 {
-		return c.idleUntil
-	}
-	return time.Time{}
-}
-
-func earliest(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
-}
-
-// authUntil is when the session must have authenticated.
-func (c *loopConn) authUntil() time.Time {
-	limit := c.srv.o.PreAuthTimeout
-	if c.s.surplus {
-		limit = min(limit, surplusTime)
-	}
-	return c.s.created.Add(c.s.since + limit)
-}
-
-// expired acts on a deadline that has passed.
-func (c *loopConn) expired() {
-	now := c.l.now
-	switch {
-	case c.state == lingering:
-		c.cut()
-	case c.waiting > 0 && !now.Before(c.until):
-		c.failed(errNotRead)
-	case c.state != serving || c.away:
-	case !c.s.trusted() && !now.Before(c.authUntil()):
-		if !c.s.surplus {
-			c.srv.counters.preAuthTimeouts.Add(1)
-			c.cut()
-			return
-		}
-		c.srv.counters.rejected.Add(1)
-		c.s.w.Error(errMaxClients)
-		c.finish()
-		c.reply()
-	default:
-		c.idleUntil = now.Add(idleAfter)
-		c.shrink(firstRead)
-		c.giveBack()
-	}
 }
 
 // failed ends a session whose replies cannot be sent.

@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"os"
+	"slices"
 
 	"golang.org/x/sys/unix"
 )
@@ -27,38 +28,14 @@ type chunk struct {
 	from []byte // the reply buffer that rest is the end of, if it was handed over
 }
 
-// offer tells whether the replies in s.w.Buf should be sent: if others wait
-// already, they join the queue.
-func (c *loopConn) offer() bool {
-	if c.waiting == 0 {
-		return len(c.s.w.Buf) > 0
-	}
-	if err := c.enqueue(0); err != nil {
+// sendLater queues the replies in s.w.Buf, of which n bytes were sent.
+func (c *loopConn) sendLater(n int) {
+	if err := c.enqueue(n); err != nil {
 		c.failed(err)
-		return false
+		return
 	}
 	c.rest()
 	c.interest()
-	return false
-}
-
-// sent looks at what became of the replies in s.w.Buf.
-func (c *loopConn) sent(t *transfer) {
-	switch {
-	case t.errno != 0 && t.errno != unix.EAGAIN:
-		c.cut()
-		return
-	case t.n < len(t.buf):
-		if err := c.enqueue(t.n); err != nil {
-			c.failed(err)
-			return
-		}
-		c.rest()
-		c.interest()
-		return
-	}
-	c.s.w.Buf = c.s.w.Buf[:0]
-	c.rest()
 }
 
 // enqueue lets the replies in s.w.Buf wait, without their first n bytes. Small
@@ -68,7 +45,7 @@ func (c *loopConn) enqueue(n int) error {
 	buf := c.s.w.Buf
 	b := buf[n:]
 	c.s.w.Buf = buf[:0]
-	if c.waiting+len(b) > c.srv.OutputLimit() {
+	if c.waiting+len(b) > c.srv.o.OutputLimit {
 		return errOutputLimit
 	}
 	if c.waiting == 0 {
@@ -146,7 +123,7 @@ func (c *loopConn) sendQueue() bool {
 	c.l.netOut += int64(n)
 	c.l.writes++
 	c.took(n)
-	if c.state == serving && c.hasRest && !c.inMore && c.mayAddNow() {
+	if c.state == serving && c.hasRest && !c.inMore && !c.away && c.mayAdd() {
 		c.inMore = true
 		c.l.more = append(c.l.more, c)
 	}
@@ -157,9 +134,6 @@ func (c *loopConn) sendQueue() bool {
 	}
 	return c.fd >= 0
 }
-
-// mayAddNow is mayAdd for a session that may be away.
-func (c *loopConn) mayAddNow() bool { return !c.away && c.mayAdd() }
 
 // took removes n bytes from the front of the queue.
 func (c *loopConn) took(n int) {
@@ -182,9 +156,7 @@ func (c *loopConn) took(n int) {
 	if done == 0 {
 		return
 	}
-	left := copy(c.queue, c.queue[done:])
-	clear(c.queue[left:])
-	if c.queue = c.queue[:left]; left == 0 {
+	if c.queue = slices.Delete(c.queue, 0, done); len(c.queue) == 0 {
 		c.queue = nil
 	}
 	c.mu.Lock()

@@ -2,7 +2,7 @@ package server
 
 import (
 	"fmt"
-	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -15,7 +15,7 @@ type monitors struct {
 	n atomic.Int32
 
 	mu  sync.Mutex
-	all map[*Session]struct{}
+	all audience
 }
 
 // monitor executes MONITOR: a second one is ignored, as in Redis.
@@ -29,9 +29,6 @@ func (s *Session) monitor() {
 	defer m.mu.Unlock()
 	if s.monitors.Swap(true) {
 		return
-	}
-	if m.all == nil {
-		m.all = map[*Session]struct{}{}
 	}
 	m.all[s] = struct{}{}
 	m.n.Store(int32(len(m.all)))
@@ -65,25 +62,6 @@ func (s *Session) showScript(cmd *command.Command, args [][]byte) {
 	}
 }
 
-// Guard is asked about each command of a script: it returns the error for one that
-// the user may not execute, and shows the others to monitors. It is nil if neither
-// is needed. With a nil cmd the script only asks: nothing is logged or shown.
-func (s *Session) Guard() func(cmd *command.Command, args [][]byte) string {
-	rights := s.scriptRights()
-	if s.srv.monitors.n.Load() == 0 {
-		return rights
-	}
-	return func(cmd *command.Command, args [][]byte) (refusal string) {
-		if rights != nil {
-			refusal = rights(cmd, args)
-		}
-		if refusal == "" && cmd != nil && !cmd.Flags.Has(command.Admin) {
-			s.showFrom("lua", cmd, args)
-		}
-		return refusal
-	}
-}
-
 func (s *Session) showFrom(origin string, cmd *command.Command, args [][]byte) {
 	now := s.srv.o.Now()
 	line := fmt.Appendf(nil, "+%d.%06d [0 %s]", now.Unix(), now.Nanosecond()/1000, origin)
@@ -99,9 +77,7 @@ func (s *Session) showFrom(origin string, cmd *command.Command, args [][]byte) {
 	m := &s.srv.monitors
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for to := range m.all {
-		to.Push(line)
-	}
+	m.all.push(line)
 }
 
 // appendQuoted appends an argument in double quotes, with what is not printable
@@ -110,20 +86,10 @@ func appendQuoted(b, arg []byte) []byte {
 	const hex = "0123456789abcdef"
 	b = append(b, '"')
 	for _, c := range arg {
-		switch {
-		case c == '"' || c == '\\':
-			b = append(b, '\\', c)
-		case c == '\n':
-			b = append(b, `\n`...)
-		case c == '\r':
-			b = append(b, `\r`...)
-		case c == '\t':
-			b = append(b, `\t`...)
-		case c == '\a':
-			b = append(b, `\a`...)
-		case c == '\b':
-			b = append(b, `\b`...)
-		case strconv.IsPrint(rune(c)) && c < 0x7f:
+		switch i := strings.IndexByte("\"\\\n\r\t\a\b", c); {
+		case i >= 0:
+			b = append(b, '\\', `"\nrtab`[i])
+		case ' ' <= c && c <= '~':
 			b = append(b, c)
 		default:
 			b = append(b, '\\', 'x', hex[c>>4], hex[c&15])

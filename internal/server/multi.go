@@ -2,10 +2,9 @@ package server
 
 import (
 	"fmt"
-	"strconv"
+	"strings"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/acl"
 	"github.com/ringcache/ringcache/internal/command"
 )
 
@@ -68,15 +67,12 @@ func (t *transaction) Start(i int) (refusal string) {
 		return ""
 	}
 	cmd, args := t.Command(i)
-	if d := s.rules().Check(cmd, args); d.Reason != acl.Allowed && !s.peer {
-		s.denied(d, "multi", cmd, args)
-		return noPermLater + execDenials[d.Reason]
-	}
-	if s.srv.monitors.n.Load() != 0 {
+	refusal = s.check(cmd, args, "multi").queued
+	if refusal == "" && s.srv.monitors.n.Load() != 0 {
 		s.showScript(cmd, args)
 		s.show(cmd, args)
 	}
-	return ""
+	return refusal
 }
 
 func (t *transaction) Connection(i int) {
@@ -192,7 +188,7 @@ func (s *Session) transaction(cmd *command.Command, args [][]byte) {
 		s.queued.Store(1)
 		w.Simple("OK")
 	case s.multi == nil:
-		w.Error("ERR " + map[command.ID]string{command.Exec: "EXEC", command.Discard: "DISCARD"}[cmd.ID] + " without MULTI")
+		w.Error("ERR " + strings.ToUpper(cmd.Name) + " without MULTI")
 	case cmd.ID == command.Discard:
 		s.abandon()
 		w.Simple("OK")
@@ -200,20 +196,3 @@ func (s *Session) transaction(cmd *command.Command, args [][]byte) {
 		s.handle(cmd, args)
 	}
 }
-
-// wrongArity answers a wrong number of arguments. Redis ends a transaction with
-// an EXEC that has some.
-func (s *Session) wrongArity(cmd *command.Command) {
-	if cmd.ID == command.Exec {
-		s.w.Error("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command")
-		s.abandon()
-		return
-	}
-	s.w.Error("ERR wrong number of arguments for '" + cmd.FullName() + "' command")
-	if s.multi != nil {
-		s.multi.fail()
-	}
-}
-
-// queuedText is the number of queued commands as CLIENT LIST shows it.
-func (s *Session) queuedText() string { return strconv.FormatInt(s.queued.Load()-1, 10) }

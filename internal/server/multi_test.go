@@ -59,7 +59,7 @@ func TestBlockingTransaction(t *testing.T) {
 		node := multiNode{newFakeNode()}
 		s, _ := start(t, Options{Loops: 1, Handler: node})
 		blocked, other := dial(t, s), dial(t, s)
-		blocked.send("MULTI\r\nSET a 1\r\nDEL block\r\nHELLO 3\r\nGET none\r\nEXEC\r\nASKING\r\nGET asking\r\nMULTI\r\nGET a\r\n")
+		blocked.send("MULTI\r\nSET a 1\r\nDEL block\r\nHELLO 3\r\nGET none\r\nEXEC\r\nASKING\r\nGET readonly\r\nMULTI\r\nGET a\r\n")
 		<-node.entered
 		for range 100 {
 			other.ask("PING\r\nMULTI\r\nGET a\r\nEXEC", "PONG", "OK", "QUEUED", "[1]")
@@ -109,7 +109,7 @@ func TestConnectionEndsWithinItsTransaction(t *testing.T) {
 		}
 		s.EachSession(func(x *Session) bool { x.Close(); return true })
 		node.release <- struct{}{}
-		eventually(t, "it ends", func() bool { st := s.Stats(); return st.Clients == 0 && st.BufferBytes == 0 })
+		eventually(t, "it ends", func() bool { st := s.Stats(); return st.Connected == 0 && st.BufferBytes == 0 })
 		if n := len(node.ended()); n != 1 {
 			t.Errorf("Closed was called %d times", n)
 		}

@@ -61,52 +61,6 @@ func (s *Server) SetNotable(slow time.Duration, request, reply int64, each bool)
 	s.notable.Store(&thresholds{slow, request, reply, each})
 }
 
-// elapsed is the time since the server was made. It costs one reading of the
-// monotonic clock, half of time.Now.
-func (s *Server) elapsed() time.Duration {
-	if s.steady {
-		return time.Since(s.made)
-	}
-	return s.o.Now().Sub(s.made)
-}
-
-// now is the time, from one reading of the monotonic clock where time.Now takes
-// two. Steps of the wall clock since the server was made do not show in it.
-func (s *Server) now() time.Time {
-	if s.steady {
-		return s.made.Add(time.Since(s.made))
-	}
-	return s.o.Now()
-}
-
-// lap ends a run of brief commands before a command that is timed by itself.
-func (s *Session) lap(cmd *command.Command) {
-	if s.watch.calls > 0 && !brief[cmd.ID] {
-		s.took(nil, nil)
-	}
-}
-
-// count notes a command that was executed, and ends the run if it must. It returns
-// how long the command took, if each is timed by itself.
-func (s *Session) count(l *thresholds, cmd *command.Command, args [][]byte) (d time.Duration) {
-	w := &s.watch
-	i := int(w.kinds) - 1
-	for ; i >= 0 && w.runs[i].ID != cmd.ID; i-- {
-	}
-	if i < 0 {
-		i = int(w.kinds)
-		w.runs[i] = tally{ID: cmd.ID}
-		w.kinds++
-	}
-	w.runs[i].Calls++
-	w.calls++
-	if w.calls == maxRun || w.kinds == runKinds || !brief[cmd.ID] || l.slow >= 0 && l.slow < exactBelow || l.each {
-		calls := w.calls // above 1 if Each has just been set
-		d = s.took(cmd, args) / time.Duration(calls)
-	}
-	return d
-}
-
 // charge charges a command that was executed to its account.
 func (s *Session) charge(cmd *command.Command, args [][]byte, size int, d time.Duration) {
 	var account int32
@@ -156,51 +110,4 @@ func wireSize(args [][]byte) int {
 		size += 5 + digits(len(a)) + len(a)
 	}
 	return size
-}
-
-// took ends a run and returns its time; cmd is its last command, nil if its arguments
-// are gone.
-func (s *Session) took(cmd *command.Command, args [][]byte) (d time.Duration) {
-	w := &s.watch
-	now := s.srv.elapsed()
-	d = now - w.since
-	w.since = now
-	each := d / time.Duration(w.calls)
-	for _, r := range w.runs[:w.kinds] {
-		s.srv.o.Handler.Took(s, r.ID, int(r.Calls), each)
-	}
-	if slow := s.srv.notable.Load().slow; slow >= 0 && d >= slow {
-		last := cmd
-		if last == nil {
-			last = command.ByID(w.runs[w.kinds-1].ID)
-		}
-		if !last.Flags.Has(command.SkipSlowLog) {
-			s.srv.o.Handler.Slow(s, last, args, d, int(w.calls)-1)
-		}
-	}
-	w.calls, w.kinds = 0, 0
-	return d
-}
-
-// observe does what follows a command for the Observer: size is that of the
-// request on the wire.
-func (s *Session) observe(cmd *command.Command, args [][]byte, size int) {
-	if len(s.w.Buf) > s.mark && s.w.Buf[s.mark] == '-' {
-		refused := s.srv.o.Handler.Failed(cmd, s.watch.ran, s.w.Buf[s.mark:])
-		s.watch.ran = s.watch.ran && !refused
-	}
-	if !s.watch.ran || cmd == nil {
-		return
-	}
-	l := s.srv.notable.Load()
-	if l.request >= 0 && int64(size) >= l.request {
-		s.srv.o.Handler.Large(s, cmd, args, int64(size), false)
-	}
-	if reply := int64(len(s.w.Buf) - s.mark); l.reply >= 0 && reply >= l.reply {
-		s.srv.o.Handler.Large(s, cmd, args, reply, true)
-	}
-	d := s.count(l, cmd, args)
-	if l.each {
-		s.charge(cmd, args, size, d)
-	}
 }

@@ -11,6 +11,15 @@ const flushSlice = 64 << 10
 
 var errOutputLimit = errors.New("output limit reached")
 
+// send is flush that closes the connection if it fails.
+func (t *stdTransport) send() bool {
+	err := t.flush()
+	if err != nil {
+		t.sendFailed(err)
+	}
+	return err == nil
+}
+
 // flush sends the replies of a turn. Normally it writes them itself. If the
 // client does not take them within stallAfter, what is left goes to a flusher,
 // so that the session can go on reading: a client may send a long pipeline
@@ -46,7 +55,7 @@ func (t *stdTransport) flush() error {
 // bytes, and starts it if there is none.
 func (t *stdTransport) enqueue(buf []byte, n int) error {
 	b := buf[n:]
-	limit := t.srv.OutputLimit()
+	limit := t.srv.o.OutputLimit
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.sendErr != nil {
@@ -98,37 +107,29 @@ func (t *stdTransport) growQueue(size int) bool {
 
 // flushQueue is the flusher.
 func (t *stdTransport) flushQueue() {
-	var spare []byte
-	for {
-		t.mu.Lock()
-		if len(t.queue) == 0 {
-			t.queue = nil
-			t.srv.spares.put(spare)
-			t.account(t.own, 0, 0, true)
-			t.flushing.Store(false)
-			t.room.Broadcast()
-			t.mu.Unlock()
-			return
-		}
+	var batch []byte // its array becomes the next queue
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for len(t.queue) > 0 && t.sendErr == nil {
 		if t.batchHeld > keepSize {
-			spare, t.batchHeld = nil, 0
+			batch, t.batchHeld = nil, 0
 		}
-		batch := t.queue
-		t.queue, t.inHand = spare[:0], len(batch)
+		batch, t.queue = t.queue, batch[:0]
+		t.inHand = len(batch)
 		t.account(t.own, t.batchHeld, t.queueHeld, true)
 		t.mu.Unlock()
-		spare = batch
-		if err := t.writeAll(batch); err != nil {
+		err := t.writeAll(batch)
+		if err != nil {
 			t.sendFailed(err)
-			t.mu.Lock()
-			t.queue, t.inHand, t.sendErr = nil, 0, err
-			t.account(t.own, 0, 0, true)
-			t.flushing.Store(false)
-			t.room.Broadcast()
-			t.mu.Unlock()
-			return
 		}
+		t.mu.Lock()
+		t.sendErr = err
 	}
+	t.queue, t.inHand = nil, 0
+	t.srv.spares.put(batch)
+	t.account(t.own, 0, 0, true)
+	t.flushing.Store(false)
+	t.room.Broadcast()
 }
 
 // writeAll writes b in slices; each must be taken by the client in time.
@@ -182,6 +183,6 @@ func (s *Session) unsendable(err error, waiting int) {
 	case err == errOutputLimit || errors.Is(err, os.ErrDeadlineExceeded):
 		s.srv.counters.outputLimit.Add(1)
 		s.srv.log.Warn("client does not read its replies; session closed", "session", s.id,
-			"remote", addrText(s.remote), "waiting", waiting, "limit", s.srv.OutputLimit(), "err", err)
+			"remote", addrText(s.remote), "waiting", waiting, "limit", s.srv.o.OutputLimit, "err", err)
 	}
 }

@@ -69,8 +69,8 @@ func TestStalledReader(t *testing.T) {
 		stalled.send("PING\r\n") // it is still read
 		pass(31 * time.Second)
 		synctest.Wait()
-		if st := s.Stats(); st.OutputLimit != 1 || st.Clients != 1 {
-			t.Errorf("output limit %d, clients %d", st.OutputLimit, st.Clients)
+		if st := s.Stats(); st.OutputLimit != 1 || st.Connected != 1 {
+			t.Errorf("output limit %d, clients %d", st.OutputLimit, st.Connected)
 		}
 		other.ask("PING", "PONG")
 		s.Close()
@@ -129,8 +129,8 @@ func TestOutputLimit(t *testing.T) {
 		begin := time.Now()
 		c.send("GET large\r\n") // 100 KiB wait, 200 KiB more are too many
 		synctest.Wait()
-		if st := s.Stats(); st.OutputLimit != 1 || st.Clients != 0 {
-			t.Errorf("output limit %d, clients %d", st.OutputLimit, st.Clients)
+		if st := s.Stats(); st.OutputLimit != 1 || st.Connected != 0 {
+			t.Errorf("output limit %d, clients %d", st.OutputLimit, st.Connected)
 		}
 		if d := time.Since(begin); d != 0 {
 			t.Errorf("it took %v", d)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,7 +31,7 @@ func (s *Session) clientPause(args [][]byte) {
 	all := true
 	switch {
 	case len(args) > 4:
-		s.tooMany(args)
+		s.subcommandSyntax("CLIENT", args)
 		return
 	case len(args) < 4 || isWord(args[3], "ALL"):
 	case isWord(args[3], "WRITE"):
@@ -50,11 +51,6 @@ func (s *Session) clientPause(args [][]byte) {
 	}
 	s.srv.pause.begin(s.srv.o.Now(), time.Duration(min(ms, maxPause))*time.Millisecond, all)
 	s.w.Simple("OK")
-}
-
-// tooMany answers more arguments than a subcommand with options takes.
-func (s *Session) tooMany(args [][]byte) {
-	s.w.Error("ERR unknown subcommand or wrong number of arguments for '" + string(args[1]) + "'. Try CLIENT HELP.")
 }
 
 // begin pauses, or makes a pause longer and stricter, never shorter or milder.
@@ -119,19 +115,14 @@ func (p *pause) holds(cmd *command.Command, t *transaction, now time.Time) (d ti
 // changes tells whether a command may change something or send a message.
 func changes(cmd *command.Command) bool {
 	switch cmd.ID {
-	case command.Eval, command.EvalSHA:
+	case command.Eval, command.EvalSHA, command.Publish, command.SPublish:
 		return true
 	}
-	return cmd.Flags.Has(command.Write) || cmd.Name == "publish" || cmd.Name == "spublish"
+	return cmd.Flags.Has(command.Write)
 }
 
 func (t *transaction) changes() bool {
-	for i := range t.cmds {
-		if changes(t.cmds[i].cmd) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.cmds, func(q queuedCommand) bool { return changes(q.cmd) })
 }
 
 // paused tells whether the command has to wait for the end of a pause. Peers never
@@ -159,15 +150,12 @@ func (s *Session) outwait(cmd *command.Command) bool {
 			s.now = s.srv.o.Now()
 			return true
 		}
-		timer := time.NewTimer(d)
 		select {
-		case <-timer.C:
+		case <-time.After(d):
 		case <-again:
 		case <-s.srv.quit:
-			timer.Stop()
 			return s.stop.Load() != stopCut
 		}
-		timer.Stop()
 		if s.stop.Load() == stopCut {
 			return false
 		}
@@ -180,11 +168,11 @@ func (s *Session) clientUnblock(args [][]byte) {
 	_, ok := resp.ParseInt(args[2])
 	switch {
 	case len(args) > 4:
-		s.tooMany(args)
+		s.subcommandSyntax("CLIENT", args)
 	case len(args) == 4 && !isWord(args[3], "TIMEOUT") && !isWord(args[3], "ERROR"):
 		s.w.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
 	case !ok:
-		s.w.Error("ERR value is not an integer or out of range")
+		s.w.Error(errNotInteger)
 	default:
 		s.w.Int(0)
 	}

@@ -92,7 +92,7 @@ func pauseEverything(t *testing.T, length time.Duration) (early bool) {
 		return true
 	}
 	killed.ended()
-	eventually(t, "it has ended", func() bool { return s.Stats().Clients == 2 })
+	eventually(t, "it has ended", func() bool { return s.Stats().Connected == 2 })
 	b.expect("PONG", "(null)")
 	if d := time.Since(began); d < length {
 		t.Errorf("the pause took %v", d)

@@ -181,10 +181,7 @@ func (s *Session) listChannels(t topic, args [][]byte) {
 		s.w.Error("RCTOOLARGE the pattern is longer than 1024 bytes and backtracks too much; use a shorter one")
 		return
 	}
-	s.w.Array(len(names))
-	for _, name := range names {
-		s.w.BulkString(name)
-	}
+	s.put(names)
 	s.tooLong()
 }
 

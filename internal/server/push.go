@@ -24,7 +24,7 @@ type outbox struct {
 
 	mu      sync.Mutex
 	buf     []byte // whole messages, each a RESP3 push
-	ends    []int  // where each message in buf ends
+	starts  []int  // where each message in buf starts
 	booked  int64  // what the budget counts for buf
 	turning bool   // the session is in a turn, at whose end it looks
 	closed  bool   // the session has ended, or is being cut off
@@ -45,14 +45,10 @@ var noOutbox = &outbox{closed: true}
 // false if the session has ended, or is cut off because what it has not sent
 // exceeds the output limit or the buffer limit.
 func (s *Session) Push(msg []byte) bool {
-	o := s.outbox.Load()
-	if o == nil {
-		if fresh := new(outbox); s.outbox.CompareAndSwap(nil, fresh) {
-			o = fresh
-		} else {
-			o = s.outbox.Load()
-		}
+	if s.outbox.Load() == nil {
+		s.outbox.CompareAndSwap(nil, new(outbox))
 	}
+	o := s.outbox.Load()
 	o.mu.Lock()
 	if o.closed {
 		o.mu.Unlock()
@@ -65,8 +61,8 @@ func (s *Session) Push(msg []byte) bool {
 		s.interrupt(stopCut)
 		return false
 	}
+	o.starts = append(o.starts, len(o.buf))
 	o.buf = append(o.buf, msg...)
-	o.ends = append(o.ends, len(o.buf))
 	wake := !o.turning && !o.waiting.Load()
 	o.waiting.Store(true)
 	o.mu.Unlock()
@@ -80,7 +76,7 @@ func (s *Session) Push(msg []byte) bool {
 // o.mu is held.
 func (s *Session) admitPush(o *outbox, size int) error {
 	need := len(o.buf) + size
-	if need > outboxCheck && need+s.transport.queued() > s.srv.OutputLimit() {
+	if need > outboxCheck && need+s.transport.queued() > s.srv.o.OutputLimit {
 		return errOutputLimit
 	}
 	if need <= cap(o.buf) {
@@ -118,7 +114,7 @@ func (s *Session) admitPush(o *outbox, size int) error {
 func (o *outbox) drop(srv *Server) {
 	srv.outboxes.put(o.buf)
 	srv.budget.held.Add(-o.booked)
-	o.buf, o.ends, o.booked = nil, nil, 0
+	o.buf, o.starts, o.booked = nil, nil, 0
 	o.waiting.Store(false)
 }
 
@@ -161,10 +157,9 @@ func (s *Session) takeFrom(o *outbox) bool {
 	}
 	start := len(s.w.Buf)
 	s.w.Buf = append(s.w.Buf, o.buf...)
-	if s.w.Proto != 3 {
-		s.asArray(start)
-		for _, end := range o.ends[:len(o.ends)-1] {
-			s.asArray(start + end)
+	for _, at := range o.starts {
+		if s.w.Proto != 3 && o.buf[at] == '>' { // a line of MONITOR is no push
+			s.w.Buf[start+at] = '*'
 		}
 	}
 	s.mark = len(s.w.Buf)
@@ -172,16 +167,9 @@ func (s *Session) takeFrom(o *outbox) bool {
 		o.drop(s.srv)
 		return true
 	}
-	o.buf, o.ends = o.buf[:0], o.ends[:0]
+	o.buf, o.starts = o.buf[:0], o.starts[:0]
 	o.waiting.Store(false)
 	return true
-}
-
-// asArray turns the push at an offset into an array; a line of MONITOR stays.
-func (s *Session) asArray(at int) {
-	if s.w.Buf[at] == '>' {
-		s.w.Buf[at] = '*'
-	}
 }
 
 // pushesGrew books the growth of the reply buffer by messages. Beyond the budget

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/stats"
 )
 
 // pushOf is a RESP3 push of two words.
@@ -229,10 +230,10 @@ func TestPushToStalledClient(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		o       Options
-		counted func(Stats) uint64
+		counted func(stats.Sessions) uint64
 	}{
-		{"output limit", Options{Loops: 1, OutputLimit: 4 << 20}, func(st Stats) uint64 { return st.OutputLimit }},
-		{"buffer limit", Options{Loops: 1, BufferLimit: 1 << 20}, func(st Stats) uint64 { return st.BufferRefusals }},
+		{"output limit", Options{Loops: 1, OutputLimit: 4 << 20}, func(st stats.Sessions) uint64 { return st.OutputLimit }},
+		{"buffer limit", Options{Loops: 1, BufferLimit: 1 << 20}, func(st stats.Sessions) uint64 { return st.BufferRefusals }},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			eachTransport(t, func(t *testing.T) {
@@ -249,7 +250,7 @@ func TestPushToStalledClient(t *testing.T) {
 						t.Fatal("never refused")
 					}
 				}
-				eventually(t, "it is gone", func() bool { st := s.Stats(); return st.Clients == 1 && st.BufferBytes == 0 })
+				eventually(t, "it is gone", func() bool { st := s.Stats(); return st.Connected == 1 && st.BufferBytes == 0 })
 				if n := tt.counted(s.Stats()); n == 0 {
 					t.Error("not counted")
 				}
@@ -281,7 +282,7 @@ func TestPushAboveTheLimit(t *testing.T) {
 		if _, err := io.Copy(io.Discard, c); err != nil && !isReset(err) {
 			t.Error(err)
 		}
-		eventually(t, "it is gone", func() bool { st := s.Stats(); return st.Clients == 0 && st.BufferBytes == 0 && st.OutputLimit == 1 })
+		eventually(t, "it is gone", func() bool { st := s.Stats(); return st.Connected == 0 && st.BufferBytes == 0 && st.OutputLimit == 1 })
 	})
 }
 
@@ -297,7 +298,7 @@ func TestPushAfterTheEnd(t *testing.T) {
 				c.expect("[a b]")
 			}
 			c.Close()
-			eventually(t, "it ends", func() bool { return s.Stats().Clients == 0 })
+			eventually(t, "it ends", func() bool { return s.Stats().Connected == 0 })
 			if x.Push(make([]byte, 100<<10)) {
 				t.Error("accepted")
 			}

@@ -1,10 +1,12 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"os"
+	"runtime"
 	"slices"
 	"syscall"
 
@@ -20,13 +22,20 @@ const keepAliveSeconds = 15
 type rawArrival struct {
 	fd            int
 	remote, local net.Addr
+	loop          *loop
 }
 
 func (a *rawArrival) RemoteAddr() net.Addr { return a.remote }
 func (a *rawArrival) LocalAddr() net.Addr  { return a.local }
 func (a *rawArrival) Close() error         { return unix.Close(a.fd) }
 
-// conn gives the connection to the net package.
+func (a *rawArrival) serve(s *Session) {
+	c := &loopConn{buffers: buffers{srv: s.srv, s: s}, l: a.loop, fd: int32(a.fd)}
+	s.transport = c
+	a.loop.load.Add(1)
+	a.loop.post(c, arrived)
+}
+
 func (a *rawArrival) conn() (net.Conn, error) {
 	f := os.NewFile(uintptr(a.fd), "session")
 	defer f.Close() // FileConn duplicates the descriptor
@@ -36,26 +45,69 @@ func (a *rawArrival) conn() (net.Conn, error) {
 // rawListener accepts rawArrivals, which inherit the options of its socket.
 type rawListener struct {
 	*net.TCPListener
-	file *os.File // the same socket, without what the net package adds
-	raw  syscall.RawConn
-	last *net.TCPAddr // local address of the last connection; most have the same
+	loops []*loop
+	file  *os.File // the same socket, without what the net package adds
+	raw   syscall.RawConn
+	last  *net.TCPAddr // local address of the last connection; most have the same
 }
 
-// openRaw takes over a listener; if it fails, ln is as before.
-func openRaw(ln *net.TCPListener) (_ *rawListener, err error) {
-	l := &rawListener{TCPListener: ln}
-	if l.file, err = ln.File(); err != nil {
+// startLoops starts the event loops for a listener and sets s.io. They end when the server has
+// stopped and their last connection is gone. If it fails, ln is still usable.
+func (s *Server) startLoops(ln net.Listener) (_ acceptor, err error) {
+	tcp, ok := ln.(*net.TCPListener)
+	if !ok {
+		return nil, fmt.Errorf("they need a TCP listener, not a %T", ln)
+	}
+	io := IOEpoll
+	if s.o.IO != IOEpoll {
+		switch err := tryUring(); {
+		case err == nil:
+			io = IOUring
+		case s.o.IO == IOUring:
+			return nil, err
+		default:
+			s.log.Debug("io_uring is not available", "why", err)
+		}
+	}
+	l := &rawListener{TCPListener: tcp}
+	if l.file, err = tcp.File(); err != nil {
 		return nil, err
 	}
 	if l.raw, err = l.file.SyscallConn(); err == nil {
 		fault := l.raw.Control(func(fd uintptr) { err = inherit(int(fd)) })
 		err = errors.Join(fault, err)
 	}
-	if err != nil {
-		l.file.Close()
-		return nil, err
+	count := cmp.Or(s.o.Loops, min(runtime.GOMAXPROCS(0), runtime.NumCPU(), MaxLoops))
+	for err == nil && len(l.loops) < count {
+		err = l.addLoop(s, io)
 	}
+	if err != nil {
+		for _, loop := range l.loops {
+			loop.release()
+		}
+		return nil, errors.Join(err, l.file.Close())
+	}
+	for _, loop := range l.loops {
+		s.work.Go(loop.run)
+	}
+	s.io = io
+	s.log.Debug("using event loops", "io", io, "loops", count)
 	return l, nil
+}
+
+func (l *rawListener) addLoop(s *Server, io string) (err error) {
+	added := &loop{srv: s, io: plainIO{}, workers: workers{next: make(chan *loopConn)}}
+	if io == IOUring {
+		if added.io, err = openUring(); err != nil {
+			return err
+		}
+	}
+	if err := added.poller.open(s.o.HoldProcessor); err != nil {
+		added.io.close()
+		return err
+	}
+	l.loops = append(l.loops, added)
+	return nil
 }
 
 // inherit sets the options that accepted connections should have.
@@ -73,11 +125,13 @@ func inherit(fd int) (err error) {
 	return err
 }
 
-// release gives the listener back.
-func (l *rawListener) release() error { return l.file.Close() }
-
-// Close ends next.
-func (l *rawListener) Close() error { return errors.Join(l.TCPListener.Close(), l.file.Close()) }
+// Close ends next, and makes the loops notice that the server is stopping.
+func (l *rawListener) Close() error {
+	for _, loop := range l.loops {
+		loop.wake()
+	}
+	return errors.Join(l.TCPListener.Close(), l.file.Close())
+}
 
 // next waits for a connection.
 func (l *rawListener) next() (arrival, error) {
@@ -107,7 +161,8 @@ func (l *rawListener) next() (arrival, error) {
 	if l.last == nil || l.last.Port != local.Port || l.last.Zone != local.Zone || !slices.Equal(l.last.IP, local.IP) {
 		l.last = local
 	}
-	return &rawArrival{fd: fd, remote: tcpAddr(sa), local: l.last}, nil
+	idlest := slices.MinFunc(l.loops, func(a, b *loop) int { return cmp.Compare(a.load.Load(), b.load.Load()) })
+	return &rawArrival{fd: fd, remote: tcpAddr(sa), local: l.last, loop: idlest}, nil
 }
 
 // tcpAddr is the net package's form of an address.

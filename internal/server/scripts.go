@@ -43,3 +43,23 @@ func (t *transaction) overstays(i int) bool {
 	}
 	return now.Sub(t.firstScript) > execScripts
 }
+
+// Guard returns the hook for each command that a script calls, or nil if none is needed. The hook
+// returns the error for a command that the user may not execute, and shows the others to monitors.
+// With a nil cmd the script is only asking, so nothing is logged or shown.
+func (s *Session) Guard() func(cmd *command.Command, args [][]byte) string {
+	monitored := s.srv.monitors.n.Load() != 0
+	if !monitored && !s.Restricted() {
+		return nil
+	}
+	return func(cmd *command.Command, args [][]byte) string {
+		if cmd == nil {
+			return s.check(resolve(args), args, "").script
+		}
+		refusal := s.check(cmd, args, "lua").script
+		if refusal == "" && monitored && !cmd.Flags.Has(command.Admin) {
+			s.showFrom("lua", cmd, args)
+		}
+		return refusal
+	}
+}

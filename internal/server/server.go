@@ -18,10 +18,12 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/netip"
 	"slices"
@@ -37,9 +39,7 @@ import (
 
 // Options configures a Server. Zero values take the defaults named here.
 type Options struct {
-	// Addr is the TCP address to listen on. Default "127.0.0.1:7001".
-	Addr string
-	// Listener is used instead of Addr; the Server closes it.
+	// Listener is what Start accepts from. The Server closes it.
 	Listener net.Listener
 	// Handler is required.
 	Handler Handler
@@ -108,27 +108,18 @@ type Options struct {
 }
 
 func (o Options) withDefaults() (Options, error) {
-	if o.Addr == "" {
-		o.Addr = "127.0.0.1:7001"
-	}
-	if o.IO == "" {
-		o.IO = IOAuto
-	}
-	setDefault(&o.MaxClients, 10_000)
-	setDefault(&o.MaxValue, 256<<10)
-	setDefault(&o.OutputLimit, 64<<20)
-	setDefault(&o.BufferLimit, 256<<20)
-	setDefault(&o.PreAuthTimeout, 10*time.Second)
-	setDefault(&o.WriteTimeout, 30*time.Second)
-	if o.Version == "" {
-		o.Version = "7.4.0"
-	}
+	o.IO = cmp.Or(o.IO, IOAuto)
+	o.MaxClients = cmp.Or(o.MaxClients, 10_000)
+	o.MaxValue = cmp.Or(o.MaxValue, 256<<10)
+	o.OutputLimit = cmp.Or(o.OutputLimit, 64<<20)
+	o.BufferLimit = cmp.Or(o.BufferLimit, 256<<20)
+	o.PreAuthTimeout = cmp.Or(o.PreAuthTimeout, 10*time.Second)
+	o.WriteTimeout = cmp.Or(o.WriteTimeout, 30*time.Second)
+	o.Version = cmp.Or(o.Version, "7.4.0")
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	var faults []error
 	check := func(ok bool, format string, a ...any) {
 		if !ok {
@@ -150,23 +141,15 @@ func (o Options) withDefaults() (Options, error) {
 	return o, errors.Join(faults...)
 }
 
-func setDefault[T int | int64 | time.Duration](v *T, def T) {
-	if *v == 0 {
-		*v = def
-	}
-}
-
 // Server accepts sessions and serves them. Its methods may be called from any
 // goroutine.
 type Server struct {
 	o   Options
 	log *slog.Logger
 
-	users       *acl.Users
-	failures    failures // of logins
-	unprotected atomic.Bool
-	maxClients  atomic.Int64
-	outputLimit atomic.Int64
+	users      *acl.Users
+	failures   failures // of logins
+	maxClients atomic.Int64
 
 	preAuth, normal, peer resp.Limits // never written after New
 
@@ -176,7 +159,7 @@ type Server struct {
 	spares   spares
 	lane     chan struct{} // capacity 1: held while a large reply is made
 	pause    pause
-	previews *sync.Pool
+	keyLists sync.Pool // of *[previewKeys][]byte
 	hub      hub
 	monitors monitors
 	notable  atomic.Pointer[thresholds]
@@ -188,7 +171,6 @@ type Server struct {
 	mu         sync.Mutex
 	listener   net.Listener
 	io         string              // the transport in use
-	loops      []multiplexer       // set once, before the first connection
 	sessions   map[uint64]*Session // every session that is being served
 	peers      int                 // how many of sessions are peers
 	retired    int                 // and how many are clients that are ending
@@ -226,6 +208,9 @@ func New(o Options) (*Server, error) {
 		preAuth:    resp.PreAuthLimits(),
 		normal:     resp.DefaultLimits(max(o.MaxValue, maxKey)),
 		peer:       resp.DefaultLimits(max(o.MaxValue, maxPeerBulk)),
+		keyLists:   sync.Pool{New: func() any { return new([previewKeys][]byte) }},
+		hub:        hub{names: [topics]map[string]audience{{}, {}, {}}},
+		monitors:   monitors{all: audience{}},
 		made:       o.Now(),
 		steady:     steady,
 	}
@@ -233,11 +218,8 @@ func New(o Options) (*Server, error) {
 	s.SetNotable(-1, -1, -1, false)
 	s.peer.MaxArgs += peerExtraArgs
 	s.peer.MaxQuery *= 2
-	s.previews = newPreviews()
-	s.SetUnprotected(o.Unprotected)
-	s.SetMaxClients(o.MaxClients)
+	s.maxClients.Store(int64(o.MaxClients))
 	s.SetHeadroom(o.BufferLimit)
-	s.SetOutputLimit(o.OutputLimit)
 	return s, nil
 }
 
@@ -247,85 +229,36 @@ const (
 	peerExtraArgs = 64       // what a forwarded command has in front
 )
 
-// Start listens and begins to accept; it does not block.
+// Start begins to accept connections. It does not block.
 func (s *Server) Start() error {
-	s.mu.Lock()
-	ln, stopping := s.listener, s.stopping
-	s.mu.Unlock()
-	if stopping {
-		return fmt.Errorf("server: %w", errs.ErrClosed)
-	}
-	if ln == nil {
-		var err error
-		if ln, err = net.Listen("tcp", s.o.Addr); err != nil {
-			return fmt.Errorf("server: %w", err)
-		}
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stopping {
-		ln.Close()
 		return fmt.Errorf("server: %w", errs.ErrClosed)
 	}
-	next, now, err := s.listening(ln)
+	ln, err := s.chooseTransport(s.listener)
 	if err != nil {
-		ln.Close()
+		s.listener.Close()
 		return err
 	}
-	s.listener = now
-	// Accepts until the listener is closed by Drain or Close, which wait for it.
-	s.work.Go(func() { s.accept(next) })
+	s.listener = ln
+	s.work.Go(func() { s.accept(ln) }) // ends when Drain or Close closes the listener
 	return nil
 }
 
-// Serve is Start, and then blocks until the server was drained or closed.
-func (s *Server) Serve() error {
-	if err := s.Start(); err != nil {
-		return err
-	}
-	<-s.quit
-	s.work.Wait()
-	return nil
-}
-
-// Addr returns the address that the server listens on; nil before Start unless
-// a Listener was given.
-func (s *Server) Addr() net.Addr {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.listener == nil {
-		return nil
-	}
-	return s.listener.Addr()
-}
+// Addr returns the address that the server listens on.
+func (s *Server) Addr() net.Addr { return s.o.Listener.Addr() }
 
 // SetPassword changes the password of the user "default"; empty means none.
 // Sessions that are authenticated stay so.
 func (s *Server) SetPassword(password string) { s.users.SetPassword(password) }
 
-// SetUnprotected switches protected mode off (true) or on for new sessions.
-func (s *Server) SetUnprotected(off bool) { s.unprotected.Store(off) }
-
-// SetMaxClients changes Options.MaxClients. Sessions above a lower limit stay.
-func (s *Server) SetMaxClients(n int) { s.maxClients.Store(int64(max(n, 1))) }
-
-// MaxClients returns the limit of client sessions.
-func (s *Server) MaxClients() int { return int(s.maxClients.Load()) }
-
-// SetOutputLimit changes Options.OutputLimit, in bytes.
-func (s *Server) SetOutputLimit(n int) { s.outputLimit.Store(int64(max(n, 1))) }
-
-// OutputLimit returns the limit of waiting replies of one session, in bytes.
-func (s *Server) OutputLimit() int { return int(s.outputLimit.Load()) }
-
-// EachSession calls fn for every session, in the order of their IDs, until it
-// returns false. Sessions that begin or end meanwhile may be missed or included.
-func (s *Server) EachSession(fn func(*Session) bool) {
-	for _, c := range s.snapshot() {
-		if !fn(c) {
-			return
-		}
-	}
+// SetMaxClients changes Options.MaxClients, within the limit of open files, and returns the value in
+// effect. Sessions above a lower limit stay.
+func (s *Server) SetMaxClients(n int) int {
+	n = OpenFiles().Clients(n, s.log)
+	s.maxClients.Store(int64(max(n, 1)))
+	return n
 }
 
 // stop ends accepting. It returns the sessions that are being served.
@@ -333,15 +266,12 @@ func (s *Server) stop() []*Session {
 	s.mu.Lock()
 	first := !s.stopping
 	s.stopping = true
-	ln, loops := s.listener, s.loops
+	ln := s.listener
 	s.mu.Unlock()
 	if first {
 		close(s.quit)
 		if ln != nil {
 			ln.Close()
-		}
-		for _, l := range loops {
-			l.wake()
 		}
 	}
 	return s.snapshot()
@@ -356,19 +286,11 @@ func (s *Server) Drain(ctx context.Context) error {
 	for _, c := range s.stop() {
 		c.interrupt(stopDrain)
 	}
-	done := make(chan struct{})
-	// Ends when every session has; after the cut-off below that is at once.
-	go func() {
-		s.work.Wait()
-		close(done)
-	}()
+	cancelCut := context.AfterFunc(ctx, s.cut)
+	s.work.Wait()
 	var err error
-	select {
-	case <-done:
-	case <-ctx.Done():
+	if !cancelCut() {
 		err = fmt.Errorf("server: drain: %w", context.Cause(ctx))
-		s.cut()
-		<-done
 	}
 	s.mu.Lock()
 	s.closed = true
@@ -395,3 +317,27 @@ func (s *Server) cut() {
 		c.interrupt(stopCut)
 	}
 }
+
+// HoldAfter sets a time: turns that begin later call the Gate before they let the
+// Handler execute their first command, unless it comes from a peer. The zero time
+// means that none does. It costs a turn one comparison with the time that it reads
+// anyway. Any goroutine may call it.
+func (s *Server) HoldAfter(t time.Time) {
+	if t.IsZero() {
+		s.holdAfter.Store(math.MaxInt64)
+		return
+	}
+	s.holdAfter.Store(int64(t.Sub(s.made)))
+}
+
+// elapsed is the time since the server was made. It costs one reading of the
+// monotonic clock, half of time.Now.
+func (s *Server) elapsed() time.Duration {
+	if s.steady {
+		return time.Since(s.made)
+	}
+	return s.o.Now().Sub(s.made)
+}
+
+// now is the time according to elapsed, so it ignores steps of the wall clock.
+func (s *Server) now() time.Time { return s.made.Add(s.elapsed()) }

@@ -10,30 +10,6 @@ import (
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
-// transport is what a session and its server need of whatever moves the bytes.
-type transport interface {
-	// interrupt makes the goroutine that drives the session look at its stop
-	// flag. With cut set the connection is closed at once. It never blocks and
-	// may be called from any goroutine.
-	interrupt(cut bool)
-	// nudge makes the goroutine that drives the session, or would when there is
-	// something to do, call takePushes and send what it got. It never blocks and
-	// may be called from any goroutine.
-	nudge()
-	// queued returns how many bytes of replies wait; from any goroutine.
-	queued() int
-	// book books the session's buffers as they are now. Without force it
-	// reports false if the budget is used up. For the session's goroutine.
-	book(force bool) bool
-	// heavy is what the session adds to budget.heavy; from any goroutine.
-	heavy() int64
-	// overtake lets others wait no longer for its large replies; from any goroutine.
-	overtake()
-	// acked is how many bytes the client's machine has acknowledged, 0 if that is
-	// not known; from any goroutine.
-	acked() uint64
-}
-
 // How a session is asked to end, by increasing force.
 const (
 	stopNot   uint32 = iota
@@ -65,7 +41,6 @@ type Session struct {
 	authed   bool
 	peer     bool
 	surplus  bool // accepted for a peer beyond MaxClients
-	asking   bool
 	closing  bool // close after the replies were flushed
 	skip     bool // the reply of the current command is dropped
 	skipNext bool // CLIENT REPLY SKIP: that of the next one
@@ -85,7 +60,6 @@ type Session struct {
 	paid     int    // the capacity of w.Buf that is booked
 	busy     string // the answer to the command that is being skipped for want of memory
 	commands uint32 // in this turn
-	errors   uint32
 	lastSeen *command.Command
 	replyOff bool // CLIENT REPLY OFF
 	stale    bool // the turn began after HoldAfter
@@ -129,7 +103,7 @@ func newSession(srv *Server, ends interface {
 }) *Session {
 	s := &Session{srv: srv, remote: ends.RemoteAddr(), local: ends.LocalAddr(), created: srv.o.Now()}
 	s.profile.Store(&emptyProfile)
-	s.w.Proto = 2
+	s.w = resp.Writer{Proto: 2, Limit: srv.o.OutputLimit}
 	s.now = s.created
 	return s
 }
@@ -139,7 +113,7 @@ func newSession(srv *Server, ends interface {
 func (s *Session) prepare() {
 	s.since = s.now.Sub(s.created)
 	s.unpaid = 0
-	s.setUser(s.srv.users.Default())
+	s.user.Store(s.srv.users.Default())
 	s.setAuthed(s.srv.openDefault())
 }
 
@@ -178,9 +152,6 @@ func (s *Session) ID() uint64 { return s.id }
 // RemoteAddr is the address of the other side. Any goroutine may call it.
 func (s *Session) RemoteAddr() net.Addr { return s.remote }
 
-// LocalAddr is the address that was dialed. Any goroutine may call it.
-func (s *Session) LocalAddr() net.Addr { return s.local }
-
 // Name is the name that the client gave itself. Any goroutine may call it.
 func (s *Session) Name() string { return s.profile.Load().name }
 
@@ -203,12 +174,6 @@ func (s *Session) TriesAgain() bool { return s.profile.Load().triesAgain }
 
 // IsPeer tells whether the session is a proven peer. Any goroutine may call it.
 func (s *Session) IsPeer() bool { return s.isPeer.Load() }
-
-// Authed tells whether commands other than those of authentication are allowed.
-func (s *Session) Authed() bool { return s.authed || s.peer }
-
-// Asking tells whether the command before this one was ASKING.
-func (s *Session) Asking() bool { return s.asking }
 
 // SetPeer says that the other side has proven to be a peer (or no longer is):
 // it needs no password, may use internal commands, does not count as a client

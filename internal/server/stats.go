@@ -4,56 +4,17 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/acl"
+	"github.com/ringcache/ringcache/stats"
 )
-
-// Stats is a snapshot of the counters. They count since the start or the last
-// ResetStats, except where a comment says otherwise.
-type Stats struct {
-	Clients      int // sessions of clients now
-	Peers        int // sessions of peers now
-	MaxClients   int // the limit now
-	Waiting      int // sessions that wait for the end of CLIENT PAUSE now
-	Total        uint64
-	Rejected     uint64 // by MaxClients or protected mode
-	Commands     uint64
-	ErrorReplies uint64
-	NetIn        uint64 // bytes
-	NetOut       uint64 // bytes
-	Reads        uint64 // that gave bytes
-	Writes       uint64
-	// The largest unparsed input and unsent replies of one session, in bytes,
-	// within the last second or two.
-	RecentInput, RecentOutput int64
-
-	BufferBytes    int64  // what the buffers of all sessions hold beyond their allowance, now
-	BufferLimit    int64  // Options.BufferLimit
-	BufferRefusals uint64 // commands and replies dropped, and sessions closed, because of it
-
-	OutputLimit     uint64 // sessions closed because their client did not read
-	PreAuthTimeouts uint64
-	AuthFailures    uint64
-	ProtocolErrors  uint64
-	TooLarge        uint64
-	Panics          uint64
-
-	// What somebody listens to now, and who listens.
-	Channels, ShardChannels, Patterns, Listening int
-
-	// Rates over the last full second.
-	CommandsPerSec, NetInPerSec, NetOutPerSec float64
-}
-
-// Connected is the number of all sessions now.
-func (s Stats) Connected() int { return s.Clients + s.Peers }
 
 // counters are added to by all sessions.
 type counters struct {
-	total, rejected, commands, errorReplies atomic.Int64
-	netIn, netOut, reads, writes            atomic.Int64
-	largest                                 [2]recent // input, output
-	outputLimit, preAuthTimeouts            atomic.Int64
-	authFailures, protocolErrors, tooLarge  atomic.Int64
-	panics                                  atomic.Int64
+	total, rejected, commands    atomic.Int64
+	netIn, netOut, reads, writes atomic.Int64
+	largest                      [2]recent // input, output
+	outputLimit                  atomic.Int64
 
 	// Rates need no goroutine: the first turn of a second notes the sample.
 	second atomic.Int64 // unix time of cur
@@ -68,12 +29,9 @@ type sample struct {
 }
 
 // turn adds what one turn of a session did.
-func (c *counters) turn(now time.Time, commands, errors uint64) {
+func (c *counters) turn(now time.Time, commands int64) {
 	if commands > 0 {
-		c.commands.Add(int64(commands))
-	}
-	if errors > 0 {
-		c.errorReplies.Add(int64(errors))
+		c.commands.Add(commands)
 	}
 	if sec := now.Unix(); sec != c.second.Load() {
 		c.tick(sec, now)
@@ -126,33 +84,33 @@ func (c *counters) rates(now time.Time) (commands, in, out float64) {
 }
 
 // Stats returns the counters.
-func (s *Server) Stats() Stats {
+func (s *Server) Stats() stats.Sessions {
 	s.mu.Lock()
 	peers, all := s.peers, len(s.sessions)-s.retired
 	s.mu.Unlock()
 	c := &s.counters
-	st := Stats{
-		Clients:         all - peers,
-		Peers:           peers,
-		MaxClients:      s.MaxClients(),
-		Waiting:         int(s.pause.waiting.Load()),
-		Total:           uint64(c.total.Load()),
-		Rejected:        uint64(c.rejected.Load()),
-		Commands:        uint64(c.commands.Load()),
-		ErrorReplies:    uint64(c.errorReplies.Load()),
-		NetIn:           uint64(c.netIn.Load()),
-		NetOut:          uint64(c.netOut.Load()),
-		Reads:           uint64(c.reads.Load()),
-		Writes:          uint64(c.writes.Load()),
-		OutputLimit:     uint64(c.outputLimit.Load()),
-		PreAuthTimeouts: uint64(c.preAuthTimeouts.Load()),
-		AuthFailures:    uint64(c.authFailures.Load()),
-		ProtocolErrors:  uint64(c.protocolErrors.Load()),
-		TooLarge:        uint64(c.tooLarge.Load()),
-		Panics:          uint64(c.panics.Load()),
-		BufferBytes:     s.budget.held.Load(),
-		BufferLimit:     s.budget.limit,
-		BufferRefusals:  uint64(s.budget.refusals.Load()),
+	st := stats.Sessions{
+		Connected:      int64(all - peers),
+		Peers:          int64(peers),
+		Waiting:        s.pause.waiting.Load(),
+		Total:          uint64(c.total.Load()),
+		Rejected:       uint64(c.rejected.Load()),
+		Commands:       uint64(c.commands.Load()),
+		NetIn:          uint64(c.netIn.Load()),
+		NetOut:         uint64(c.netOut.Load()),
+		Reads:          uint64(c.reads.Load()),
+		Writes:         uint64(c.writes.Load()),
+		OutputLimit:    uint64(c.outputLimit.Load()),
+		DeniedAuth:     s.users.Denials(acl.DeniedAuth),
+		DeniedCommand:  s.users.Denials(acl.DeniedCommand),
+		DeniedKey:      s.users.Denials(acl.DeniedKey),
+		DeniedChannel:  s.users.Denials(acl.DeniedChannel),
+		BufferBytes:    s.budget.held.Load(),
+		BufferLimit:    s.budget.limit,
+		BufferRefusals: uint64(s.budget.refusals.Load()),
+	}
+	if s.o.TLS != nil {
+		st.CertExpiry = s.o.TLS.Expiry().Unix()
 	}
 	st.Channels, st.ShardChannels, st.Patterns = s.hub.counts(nil)
 	st.Listening = int(s.hub.listening.Load())
@@ -164,8 +122,8 @@ func (s *Server) Stats() Stats {
 // ResetStats sets all counters to zero.
 func (s *Server) ResetStats() {
 	c := &s.counters
-	for _, v := range []*atomic.Int64{&c.total, &c.rejected, &c.commands, &c.errorReplies, &c.netIn, &c.netOut, &c.reads, &c.writes,
-		&c.outputLimit, &c.preAuthTimeouts, &c.authFailures, &c.protocolErrors, &c.tooLarge, &c.panics, &s.budget.refusals} {
+	for _, v := range []*atomic.Int64{&c.total, &c.rejected, &c.commands, &c.netIn, &c.netOut, &c.reads, &c.writes,
+		&c.outputLimit, &s.budget.refusals} {
 		v.Store(0)
 	}
 	c.cur.Store(nil)

@@ -33,6 +33,18 @@ const (
 	surplusTime = time.Second
 )
 
+type stdListener struct{ net.Listener }
+
+func (l stdListener) next() (arrival, error) {
+	c, err := l.Accept()
+	return stdArrival{c}, err
+}
+
+type stdArrival struct{ net.Conn }
+
+func (a stdArrival) conn() (net.Conn, error) { return a.Conn, nil }
+func (a stdArrival) serve(s *Session)        { s.srv.work.Go(newStdTransport(s.srv, s, a.Conn).run) }
+
 // readMode says which read deadline is set.
 type readMode uint8
 
@@ -108,7 +120,6 @@ func (t *stdTransport) run() {
 	t.mu.Lock()
 	t.account(0, 0, 0, true)
 	t.mu.Unlock()
-	t.srv.o.Handler.Closed(t.s)
 	t.srv.remove(t.s)
 }
 
@@ -127,8 +138,7 @@ func (t *stdTransport) loop() bool {
 			used := max(t.filled, len(t.s.w.Buf))
 			for v == handOff {
 				// The replies so far go first; what waits has its arguments in t.in.
-				if err := t.flush(); err != nil {
-					t.sendFailed(err)
+				if !t.send() {
 					return false
 				}
 				var more int
@@ -139,8 +149,7 @@ func (t *stdTransport) loop() bool {
 			if n > 0 {
 				t.filled = copy(t.in, t.in[n:t.filled])
 			}
-			if err := t.flush(); err != nil {
-				t.sendFailed(err)
+			if !t.send() {
 				return false
 			}
 			t.relax(used)
@@ -186,7 +195,7 @@ func (t *stdTransport) read() bool {
 		case t.mode == readForever, early: // a nudge; the deadline has to be set again
 			t.mode = readNudged
 		case t.mode == readPreAuth:
-			t.tooLate()
+			t.s.closing = t.s.authTimedOut() && t.flush() == nil
 			return false
 		default:
 			t.readUntil = time.Time{}
@@ -200,8 +209,7 @@ func (t *stdTransport) deliver() bool {
 	t.s.now = t.srv.o.Now()
 	if t.s.takePushes() {
 		used := len(t.s.w.Buf)
-		if err := t.flush(); err != nil {
-			t.sendFailed(err)
+		if !t.send() {
 			return false
 		}
 		t.relax(used)
@@ -215,12 +223,8 @@ func (t *stdTransport) armRead() {
 	s := t.s
 	switch {
 	case !s.trusted():
-		limit := t.srv.o.PreAuthTimeout
-		if s.surplus {
-			limit = min(limit, surplusTime)
-		}
 		if t.mode != readPreAuth {
-			t.mode, t.readUntil = readPreAuth, s.created.Add(s.since+limit)
+			t.mode, t.readUntil = readPreAuth, s.authDeadline()
 			t.conn.SetReadDeadline(t.readUntil)
 		}
 	case len(t.in) > firstRead || cap(s.w.Buf) > firstRead || t.lists > 0:
@@ -233,15 +237,4 @@ func (t *stdTransport) armRead() {
 		t.mode = readForever
 		t.conn.SetReadDeadline(time.Time{})
 	}
-}
-
-// tooLate ends a session that did not authenticate in time.
-func (t *stdTransport) tooLate() {
-	if t.s.surplus {
-		t.srv.counters.rejected.Add(1)
-		t.s.w.Error(errMaxClients)
-		t.s.closing = t.flush() == nil
-		return
-	}
-	t.srv.counters.preAuthTimeouts.Add(1)
 }

@@ -68,12 +68,9 @@ type fileMark struct {
 // NewTLS reads the files. Its error wraps errs.ErrConfig and names the file. Zero
 // now and log are time.Now and slog.Default().
 func NewTLS(files TLSFiles, now func() time.Time, log *slog.Logger) (*TLS, error) {
-	t := &TLS{files: files, now: now, log: log}
+	t := &TLS{files: files, now: now, log: cmp.Or(log, slog.Default())}
 	if t.now == nil {
 		t.now = time.Now
-	}
-	if t.log == nil {
-		t.log = slog.Default()
 	}
 	return t, t.Reload()
 }

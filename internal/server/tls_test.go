@@ -215,7 +215,7 @@ func TestTLSHandshakeThatStalls(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		eventually(t, "it is cut off", func() bool { return s.Stats().PreAuthTimeouts == 1 })
+		eventually(t, "it is cut off", func() bool { return s.Stats().Total > 0 && s.Stats().Connected == 0 })
 		good, err := a.dial(s, true)
 		if err != nil {
 			t.Logf("within %v: %v", limit, err)

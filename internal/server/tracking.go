@@ -108,7 +108,7 @@ func (s *Session) parseTracking(opts [][]byte) (t *tracking, fault string) {
 			i++
 			id, ok := resp.ParseInt(opts[i])
 			if !ok {
-				return nil, "ERR value is not an integer or out of range"
+				return nil, errNotInteger
 			}
 			if t.redirect = s.srv.client(id); t.redirect == nil {
 				return nil, errNoRedirect
@@ -225,39 +225,17 @@ func (s *Session) clientCaching(arg []byte) {
 // trackingInfo is CLIENT TRACKINGINFO.
 func (s *Session) trackingInfo() {
 	t := s.tracks.Load()
-	var flags []string
-	add := func(on bool, name string) {
-		if on {
-			flags = append(flags, name)
-		}
+	flags, prefixes := stringSet{"off"}, []string{}
+	if t != nil {
+		prefixes = t.prefixes
+		flags = enabled([]option{
+			{"on", true}, {"bcast", t.broadcast},
+			{"optin", t.optIn}, {"caching-yes", t.optIn && s.caching},
+			{"optout", t.optOut}, {"caching-no", t.optOut && s.caching},
+			{"noloop", t.noLoop}, {"broken_redirect", t.broken.Load()},
+		})
 	}
-	var prefixes []string
-	if t == nil {
-		flags = append(flags, "off")
-	} else {
-		flags, prefixes = append(flags, "on"), t.prefixes
-		add(t.broadcast, "bcast")
-		add(t.optIn, "optin")
-		add(t.optIn && s.caching, "caching-yes")
-		add(t.optOut, "optout")
-		add(t.optOut && s.caching, "caching-no")
-		add(t.noLoop, "noloop")
-		add(t.broken.Load(), "broken_redirect")
-	}
-	w := &s.w
-	w.Map(3)
-	w.BulkString("flags")
-	w.Set(len(flags))
-	for _, f := range flags {
-		w.BulkString(f)
-	}
-	w.BulkString("redirect")
-	w.Int(t.redirection())
-	w.BulkString("prefixes")
-	w.Array(len(prefixes))
-	for _, p := range prefixes {
-		w.BulkString(p)
-	}
+	s.put(fields{"flags", flags, "redirect", t.redirection(), "prefixes", prefixes})
 }
 
 // client returns the session of a client by its ID; nil if there is none.
@@ -323,7 +301,7 @@ func (s *Session) invalidating(t *tracking, w *resp.Writer) *Session {
 	case to.Proto() == 3:
 		w.Push(2)
 		w.BulkString("invalidate")
-	case to != s && to.kind() == pubSubClient:
+	case to != s && to.subscribes():
 		w.Push(3)
 		w.BulkString("message")
 		w.BulkString(invalidateChannel)

@@ -1,10 +1,8 @@
 package server
 
 import (
-	"errors"
 	"fmt"
 	"net"
-	"runtime"
 
 	"github.com/ringcache/ringcache/internal/errs"
 )
@@ -23,84 +21,65 @@ func IOs() []string { return []string{IOAuto, IOUring, IOEpoll, IOStd} }
 // MaxLoops bounds Options.Loops.
 const MaxLoops = 256
 
-// errNoLoops says why a platform, kernel or listener has no loops.
-var errNoLoops = errors.New("loops are not available")
-
-// multiplexer serves many connections on one goroutine.
-type multiplexer interface {
-	// transport makes the transport of a session over a connection.
-	transport(s *Session, a *rawArrival) (serve func())
-	// serving is how many connections it has; from any goroutine.
-	serving() int64
-	// wake makes it look whether the server stops.
-	wake()
+// transport is what a session and its server need of whatever moves the bytes.
+type transport interface {
+	// interrupt makes the goroutine that drives the session look at its stop
+	// flag. With cut set the connection is closed at once. It never blocks and
+	// may be called from any goroutine.
+	interrupt(cut bool)
+	// nudge makes the goroutine that drives the session, or would when there is
+	// something to do, call takePushes and send what it got. It never blocks and
+	// may be called from any goroutine.
+	nudge()
+	// queued returns how many bytes of replies wait; from any goroutine.
+	queued() int
+	// book books the session's buffers as they are now. Without force it
+	// reports false if the budget is used up. For the session's goroutine.
+	book(force bool) bool
+	// heavy is what the session adds to budget.heavy; from any goroutine.
+	heavy() int64
+	// overtake lets others wait no longer for its large replies; from any goroutine.
+	overtake()
+	// acked is how many bytes the client's machine has acknowledged, 0 if that is
+	// not known; from any goroutine.
+	acked() uint64
 }
 
-// listening decides on the transports that serve the connections of ln, and
-// returns what waits for the next one and the listener to close instead of ln.
-// Loops run until the server stops.
-func (s *Server) listening(ln net.Listener) (next func() (arrival, error), _ net.Listener, err error) {
-	std := func() (arrival, error) { return ln.Accept() }
+// acceptor is a listener together with the transport of its connections.
+type acceptor interface {
+	net.Listener
+	next() (arrival, error)
+}
+
+// arrival is an accepted connection that has no session yet.
+type arrival interface {
+	RemoteAddr() net.Addr
+	LocalAddr() net.Addr
+	Close() error
+	// serve sets the session's transport and starts it. It does not block.
+	serve(*Session)
+	// conn turns it into a net.Conn, or closes it.
+	conn() (net.Conn, error)
+}
+
+// chooseTransport returns the acceptor that replaces ln. s.mu is held.
+func (s *Server) chooseTransport(ln net.Listener) (acceptor, error) {
 	s.io = IOStd
-	if s.o.TLS != nil {
-		ln = s.o.TLS.listener(ln)
+	switch {
+	case s.o.TLS != nil:
+		return stdListener{s.o.TLS.listener(ln)}, nil
+	case s.o.IO == IOStd:
+		return stdListener{ln}, nil
 	}
-	if s.o.TLS != nil || s.o.IO == IOStd {
-		return std, ln, nil
-	}
-	raw, err := s.openLoops(ln)
+	loops, err := s.startLoops(ln)
 	switch {
 	case err == nil:
-		return raw.next, raw, nil
+		return loops, nil
 	case s.o.IO != IOAuto:
-		return nil, nil, fmt.Errorf("server: io %s: %w; choose io auto or std: %w", s.o.IO, err, errs.ErrConfig)
+		return nil, fmt.Errorf("server: io %s: event loops are not available: %w; choose io auto or std: %w", s.o.IO, err, errs.ErrConfig)
 	}
-	s.log.Debug("connections are served by goroutines", "io", IOStd, "why", err)
-	return std, ln, nil
-}
-
-// openLoops makes the loops for a listener and starts them.
-func (s *Server) openLoops(ln net.Listener) (*rawListener, error) {
-	tcp, ok := ln.(*net.TCPListener)
-	if !ok {
-		return nil, fmt.Errorf("%w: they need a TCP listener, this is %T", errNoLoops, ln)
-	}
-	raw, err := openRaw(tcp)
-	if err != nil {
-		return nil, err
-	}
-	loops, io, err := openLoops(s)
-	if err != nil {
-		return nil, errors.Join(err, raw.release())
-	}
-	s.loops, s.io = loops, io
-	return raw, nil
-}
-
-// transportFor makes the transport of a new session and returns what starts it.
-// The latter is called with s.mu held, and neither blocks nor fails.
-func (s *Server) transportFor(c *Session, a arrival) (serve func()) {
-	raw, ok := a.(*rawArrival)
-	if !ok {
-		t := newStdTransport(s, c, a.(net.Conn))
-		return func() { s.work.Go(t.run) }
-	}
-	best := s.loops[0]
-	for _, l := range s.loops[1:] {
-		if l.serving() < best.serving() {
-			best = l
-		}
-	}
-	return best.transport(c, raw)
-}
-
-// loopCount is how many loops there are by default: one for each processor that
-// the process may use.
-func loopCount(asked int) int {
-	if asked > 0 {
-		return asked
-	}
-	return min(runtime.GOMAXPROCS(0), runtime.NumCPU(), MaxLoops)
+	s.log.Debug("event loops are not available; using a goroutine per connection", "io", IOStd, "why", err)
+	return stdListener{ln}, nil
 }
 
 // IO returns the transport in use: IOStd, IOEpoll or IOUring; "" before Start.

@@ -24,7 +24,7 @@ func needs(t *testing.T, io string) {
 	if io == IOStd {
 		return
 	}
-	s, err := New(Options{Addr: "127.0.0.1:0", Handler: newFakeNode(), IO: io, Loops: 1})
+	s, err := New(Options{Listener: loopback(t), Handler: newFakeNode(), IO: io, Loops: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,6 @@ func TestLoops(t *testing.T) {
 	}{
 		{"PipelineInPieces", TestPipelineInPieces},
 		{"TooLargeValueLeavesTheSessionUsable", TestTooLargeValueLeavesTheSessionUsable},
-		{"AskingLastsForOneCommand", TestAskingLastsForOneCommand},
 		{"ReadOnly", TestReadOnly},
 		{"ContainersReachTheHandlerAsSubcommands", TestContainersReachTheHandlerAsSubcommands},
 		{"InternalCommandsAreForPeers", TestInternalCommandsAreForPeers},

@@ -1,0 +1,95 @@
+package server
+
+import "time"
+
+// timeout is how many milliseconds the loop may wait, -1 for any time.
+func (l *loop) timeout() int {
+	switch {
+	case len(l.more) > 0:
+		return 0
+	case l.nextScan.IsZero():
+		return -1
+	}
+	return int(max(l.nextScan.Sub(l.srv.now()), 0)/time.Millisecond) + 1
+}
+
+// watch makes expire look at a connection that has a deadline.
+func (l *loop) watch(c *loopConn) {
+	due := c.due()
+	if due.IsZero() {
+		return
+	}
+	if !c.timed {
+		c.timed = true
+		l.timed = append(l.timed, c)
+	}
+	if l.nextScan.IsZero() || due.Before(l.nextScan) {
+		l.nextScan = due
+	}
+}
+
+// expire acts on the deadlines that have passed. It looks at no connection more
+// often than every scanEvery.
+func (l *loop) expire() {
+	if l.nextScan.IsZero() || l.now.Before(l.nextScan) {
+		return
+	}
+	l.nextScan = time.Time{}
+	kept := l.timed[:0]
+	for _, c := range l.timed {
+		due := c.due()
+		if !due.IsZero() && !l.now.Before(due) {
+			c.expired()
+			due = c.due()
+		}
+		if due.IsZero() {
+			c.timed = false
+			continue
+		}
+		kept = append(kept, c)
+		if due = l.now.Add(max(due.Sub(l.now), scanEvery)); l.nextScan.IsZero() || due.Before(l.nextScan) {
+			l.nextScan = due
+		}
+	}
+	clear(l.timed[len(kept):])
+	l.timed = kept
+	l.flush()
+}
+
+// due returns the connection's next deadline, or zero.
+func (c *loopConn) due() time.Time {
+	reading := c.state == serving && !c.away
+	switch {
+	case c.fd < 0:
+	case reading && !c.s.trusted() && (c.waiting == 0 || c.s.authDeadline().Before(c.until)):
+		return c.s.authDeadline()
+	case c.state == lingering || c.waiting > 0:
+		return c.until
+	case reading && (len(c.in) > firstRead || c.lists > 0):
+		return c.idleUntil
+	}
+	return time.Time{}
+}
+
+// expired acts on a deadline that has passed.
+func (c *loopConn) expired() {
+	now := c.l.now
+	switch {
+	case c.state == lingering:
+		c.cut()
+	case c.waiting > 0 && !now.Before(c.until):
+		c.failed(errNotRead)
+	case c.state != serving || c.away:
+	case !c.s.trusted() && !now.Before(c.s.authDeadline()):
+		if !c.s.authTimedOut() {
+			c.cut()
+			return
+		}
+		c.finish()
+		c.reply()
+	default:
+		c.idleUntil = now.Add(idleAfter)
+		c.shrink(firstRead)
+		c.giveBack()
+	}
+}
