@@ -117,3 +117,26 @@ func TestScriptIsForwardedWhileSomebodyMonitors(t *testing.T) {
 		}
 	})
 }
+
+func TestClientsHearOfADeadOwnerAfterResetStat(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Clock = NewClocks().Of // attaches the servers to their nodes
+		a := s.Add("a", "a")
+		s.Add("b", "a")
+		s.Settled(watched()...)
+		key := keyOf(ownedBy(t, a, "a", nil))
+		client, err := s.Net.Dialer("client")(t.Context(), "a:7001")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+		wantText(t, s.Do("a", "CONFIG", "RESETSTAT"), "OK")
+		s.Kill("b")
+		s.Rumours.Bury(s.ID("a"), s.ID("b"))
+		s.Settled(watched()...)
+		fmt.Fprintf(client, "GET %s\r\n", key)
+		if reply, err := bufio.NewReader(client).ReadString('\n'); !strings.HasPrefix(reply, "-MOVED") {
+			t.Errorf("no hint to reload the slots: %q, %v", reply, err)
+		}
+	})
+}

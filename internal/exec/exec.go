@@ -1,12 +1,9 @@
-// Package exec owns the command handlers: what a command does to the keys of
-// one slot that the caller holds, and the few commands that look at all keys
-// of the node. Replies and error texts are those of Redis 7.0, and every error
-// text is made in errors.go.
+// Package exec owns the command handlers: what a command does to the keys of one slot, and the few
+// commands that look at all keys of a node. Replies and error texts are those of Redis 7.0. The
+// table in this file leads from a command to its handler.
 //
-// It never chooses a slot, takes a lock, blocks or opens a connection: the
-// caller checks arity, slot and ownership and holds the transaction for the
-// whole call. Functions keep no state, so they may run on any goroutine; a
-// Call belongs to one goroutine at a time.
+// It never locks a slot, blocks or opens a connection: the caller checks arity and ownership, and
+// holds the slot's lock for the whole call. A Call belongs to one goroutine at a time.
 package exec
 
 import (
@@ -86,8 +83,7 @@ func Run(c *Call) {
 	handlers[c.Cmd.ID](c)
 }
 
-// IsEval tells the commands that call others: a table cannot hold what refers
-// to the table.
+// IsEval reports whether a command runs a script. These are not in handlers, because they use it.
 func IsEval(id command.ID) bool { return id >= command.Eval && id <= command.EvalSHARO }
 
 // Has reports whether Run executes the command.
@@ -177,9 +173,8 @@ var handlers = [command.NumCommands]handler{
 	command.ScriptLoad:   script,
 }
 
-// HoldSafe reports whether a command without keys, or the answer to one whose
-// keys are missing, may be executed while a slot is held: it asks nothing of the
-// Engine that takes a lock.
+// HoldSafe reports whether a command without keys may run while a slot is locked, because it takes
+// no lock itself.
 func HoldSafe(id command.ID) bool {
 	switch id {
 	case command.Time, command.Wait, command.Object, command.ObjectHelp, command.Memory, command.MemoryHelp, command.MSetEx,

@@ -54,7 +54,7 @@ func expect(t *testing.T, l *local, line, want string) {
 	}
 }
 
-func TestKeylessRefusesOthers(t *testing.T) {
+func TestCommandsOfTheNodeHaveNoHandler(t *testing.T) {
 	l := newLocal(t, engine.Options{})
 	expect(t, l, "INFO", "-ERR not executed here")
 	expect(t, l, "CLUSTER INFO", "-ERR not executed here")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"testing"
 )
@@ -73,7 +74,11 @@ func FuzzParseExtended(f *testing.F) {
 func TestIncrByFloatAgainstRedis(t *testing.T) {
 	r := startRedis(t, false)
 	rng := rand.New(rand.NewPCG(20, 26))
-	for range 4000 {
+	rounds := 500
+	if os.Getenv("RINGCACHE_LONG") == "1" {
+		rounds = 4000
+	}
+	for range rounds {
 		a, b := randomNumber(rng), randomNumber(rng)
 		r.send(t, []byte("SET"), []byte("f"), []byte(a))
 		r.reply(t)

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
@@ -100,8 +102,8 @@ func (n *Node) Incr(ctx context.Context, key string, delta int64) (int64, error)
 	return v.Int, err
 }
 
-// GetMany returns the values that are there. Keys that could not be asked for
-// are missing too; the error then says why.
+// GetMany returns the values that exist. If some keys could not be fetched, they are missing too
+// and the error says why.
 func (n *Node) GetMany(ctx context.Context, keys ...string) (map[string][]byte, error) {
 	if err := n.gate.wait(ctx); err != nil {
 		return map[string][]byte{}, err
@@ -118,28 +120,19 @@ func (n *Node) GetMany(ctx context.Context, keys ...string) (map[string][]byte, 
 			return out, err
 		}
 	}
-	type answer struct {
-		key   string
-		value []byte
-		err   error
-	}
 	var faults []error
-	for len(remote) > 0 {
-		batch := remote[:min(len(remote), maxBatch)]
-		remote = remote[len(batch):]
-		answers := make(chan answer, len(batch))
-		for _, k := range batch {
-			go func() { // ends with its call, which the loop below waits for
-				v, err := bulk(n.call(ctx, "get", []byte(k)))
-				answers <- answer{k, v, err}
-			}()
+	for batch := range slices.Chunk(remote, maxBatch) {
+		values, results := make([][]byte, len(batch)), make([]error, len(batch))
+		var calls sync.WaitGroup
+		for i, k := range batch {
+			calls.Go(func() { values[i], results[i] = bulk(n.call(ctx, "get", []byte(k))) })
 		}
-		for range batch {
-			switch a := <-answers; {
-			case a.err == nil:
-				out[a.key] = a.value
-			case !errors.Is(a.err, errs.ErrNotFound):
-				faults = append(faults, fmt.Errorf("key %.64q: %w", a.key, a.err))
+		calls.Wait()
+		for i, err := range results {
+			if err == nil {
+				out[batch[i]] = values[i]
+			} else if !errors.Is(err, errs.ErrNotFound) {
+				faults = append(faults, fmt.Errorf("key %.64q: %w", batch[i], err))
 			}
 		}
 	}
@@ -159,8 +152,7 @@ func (n *Node) admitCall(ctx context.Context, id command.ID) error {
 	return cmp.Or(err, wireError(v))
 }
 
-// call executes a command where its key lives: here, or by the router, which
-// follows redirects. A value that is an error comes back as an error.
+// call executes a command on the node that owns its key, and turns an error reply into an error.
 func (n *Node) call(ctx context.Context, name string, args ...[]byte) (resp.Value, error) {
 	if err := ctx.Err(); err != nil {
 		return resp.Value{}, err

@@ -26,7 +26,7 @@ const (
 
 const (
 	errExecAbort = "EXECABORT Transaction discarded because of previous errors."
-	errMixed     = "ERR this command looks at the whole node and cannot stand in a transaction with keys"
+	errMixed     = "ERR this command works on the whole node and cannot be used in a transaction with keys"
 )
 
 // clientState is the node's state of a client's session.
@@ -36,7 +36,7 @@ type clientState struct {
 	keys   int    // counted in Node.watchedKeys
 	keyed  bool   // the open transaction has commands with keys
 	wide   bool   // it has commands over the whole node
-	nudged uint64 // the last round of nudges that it had its own in
+	hinted uint64 // the last round in which it got a refresh hint
 }
 
 func stateOf(s Session) *clientState {
@@ -53,9 +53,8 @@ func openState(s Session) *clientState {
 	return st
 }
 
-// watch: WATCH key [key ...]. All watched keys of a session lie in one slot,
-// since EXEC looks at them under one hold. It reports false, having done nothing,
-// if it would have to wait and may not.
+// watch is WATCH key [key ...]. All watched keys of a session must be in one slot, because EXEC
+// checks them under one lock.
 func (n *Node) watch(s Session, cmd *command.Command, args [][]byte, w *resp.Writer, mayWait bool) bool {
 	st := openState(s)
 	slot, keys := exec.SlotOf(cmd, args)
@@ -73,7 +72,7 @@ func (n *Node) watch(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 	}
 	if n.watched.Add(bytes) > maxWatchedBytes {
 		n.watched.Add(-bytes)
-		w.Error("RCBUSY the watched keys of all connections take " + strconv.Itoa(maxWatchedBytes) + " bytes, the limit; repeat later")
+		w.Error("RCBUSY the watched keys of all connections take " + strconv.Itoa(maxWatchedBytes) + " bytes, the limit; try again later")
 		return true
 	}
 	// A key that was imported after the WATCH would count as changed.
@@ -109,15 +108,15 @@ func (n *Node) lockWithKeys(slot uint16, w *resp.Writer, mayWait bool, lacks lac
 	return tx
 }
 
-// unwatch ends the watches of a session. It waits for no script or long
-// transaction: a loop calls it.
+// unwatch ends the watches of a session. It runs on event loops, so it does not wait for a script
+// or a long transaction.
 func (n *Node) unwatch(s Session) {
 	st := stateOf(s)
 	if st == nil {
 		return
 	}
 	if st.watch.Keys() > 0 && n.long.Load() > 0 {
-		s.SetAttachment(&clientState{keyed: st.keyed, wide: st.wide, nudged: st.nudged})
+		s.SetAttachment(&clientState{keyed: st.keyed, wide: st.wide, hinted: st.hinted})
 		n.wg.Go(func() { n.endWatch(st) }) // ends when the shard is free
 		return
 	}
@@ -232,8 +231,8 @@ func (n *Node) Transact(s Session, t Transaction, w *resp.Writer, mayWait bool) 
 	return true
 }
 
-// transact executes the commands and appends the reply of all of them. If it
-// grows above the limit of a session the rest is executed without replies.
+// transact executes the queued commands. Once the reply exceeds the output limit, the rest are
+// executed without replies.
 func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w *resp.Writer) {
 	mark := len(w.Buf)
 	w.Array(t.Len())
@@ -273,6 +272,6 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 	if over {
 		w.Buf = w.Buf[:mark]
 		w.Error("RCTOOLARGE the transaction was executed, but its reply is above " + strconv.Itoa(w.Limit) +
-			" bytes, the output limit of a session; use more of them, or raise output-limit")
+			" bytes, the output limit of a session; split the transaction, or raise output-limit")
 	}
 }

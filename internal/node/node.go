@@ -78,18 +78,18 @@ type Node struct {
 	selfMu sync.Mutex                   // guards self
 	self   topology.Member
 
-	ramp     ramp
-	contents contents
-	nudges   nudges
-	calls    sync.Pool // of *exec.Call
-	contact  contacts
-	differs  difference
-	watched  atomic.Int64 // bytes of the keys that sessions watch
+	ramp         ramp
+	contents     contents
+	refreshHints refreshHints
+	calls        sync.Pool // of *exec.Call
+	contact      contacts
+	differs      difference
+	watched      atomic.Int64 // bytes of the keys that sessions watch
 	// For INFO: the sessions that watch keys, and those keys.
 	watchers, watchedKeys atomic.Int64
 	long                  atomic.Int32 // scripts and transactions that hold a slot, or are about to
 	waiting               atomic.Int64 // clients in WAIT
-	casts                 casts
+	messageRelay          messageRelay
 	check                 selfCheck              // owned by checkLoop
 	degraded              atomic.Pointer[string] // why this node is; nil: it is not
 	pings                 pings
@@ -241,7 +241,7 @@ func (n *Node) Close() error {
 		if n.stay.Load() {
 			n.lastCopies()
 		}
-		n.casts.close()
+		n.messageRelay.close()
 		n.ramp.start.Lock() // so that nothing begins behind the end of n.ctx
 		n.cancel()
 		n.ramp.start.Unlock()

@@ -50,6 +50,7 @@ type Members interface {
 // Front is the server in front of the node.
 type Front interface {
 	introspect.Server
+	LastSessionID() uint64
 	SetHeadroom(bytes int64) // what buffers can hold before entries have to go
 	// Publish hands a message to the sessions that listen to a channel, or to a
 	// shard channel, and counts them. LeaveShards ends the subscriptions to the

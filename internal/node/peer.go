@@ -37,7 +37,7 @@ func (n *Node) openLinks() (err error) {
 	if n.peers, err = link.NewPeers(o); err != nil {
 		return err
 	}
-	if n.casts.links, err = link.NewPeers(o); err != nil {
+	if n.messageRelay.links, err = link.NewPeers(o); err != nil {
 		return err
 	}
 	if n.copies.links, err = link.NewPeers(o); err != nil {
@@ -59,7 +59,7 @@ const strayLinks = 16
 
 // linkSets are the sets of links to other nodes.
 func (n *Node) linkSets() []*link.Peers {
-	return []*link.Peers{n.peers, n.casts.links, n.copies.links, n.takes.single, n.takes.many}
+	return []*link.Peers{n.peers, n.messageRelay.links, n.copies.links, n.takes.single, n.takes.many}
 }
 
 // dropLinks gives up the links that lead to no member any more, once they are many:
@@ -112,7 +112,7 @@ func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *re
 	case cmd.ID == command.RCForward:
 		n.forwarded(args, w)
 	case cmd.ID == command.RCPublish:
-		n.heardFromPeer(args, w)
+		n.publishFromPeer(args, w)
 	case cmd.ID == command.RCTake || cmd.ID == command.RCTakeMany || cmd.ID == command.RCTaken || cmd.ID == command.RCHave:
 		handoff.Giver{Transfer: n.transfer, Runner: n.barrier}.Serve(st.id, cmd, args, w)
 	case cmd.ID == command.RCPins || cmd.ID == command.RCRing:

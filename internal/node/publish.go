@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -14,32 +15,32 @@ import (
 )
 
 const (
-	// maxCast bounds, in bytes, the messages that wait for one peer; beyond it
-	// they are dropped and counted. maxCastBatch and maxCastPairs bound what is
+	// maxRelayBytes bounds, in bytes, the messages that wait for one peer; beyond it
+	// they are dropped and counted. maxRelayBatch and maxRelayMessages bound what is
 	// sent at once.
-	maxCast      = 8 << 20
-	maxCastBatch = 256 << 10
-	maxCastPairs = 4096
-	// castCost is what a message takes beside its bytes.
-	castCost = 48
-	// castWait is how long a peer may take to accept a batch.
-	castWait = time.Second
+	maxRelayBytes    = 8 << 20
+	maxRelayBatch    = 256 << 10
+	maxRelayMessages = 4096
+	// messageOverhead is what a message takes beside its bytes.
+	messageOverhead = 48
+	// relayTimeout is how long a peer may take to accept a batch.
+	relayTimeout = time.Second
 )
 
-// casts carries messages to the peers. Each peer with messages that wait has a
-// goroutine, which ends when there are none.
-type casts struct {
+// messageRelay forwards published messages to the other members. Each peer has a queue and a
+// goroutine only while messages are waiting for it.
+type messageRelay struct {
 	links *link.Peers // of its own: messages never stand before a RELEASE
 
 	mu     sync.Mutex
 	closed bool
-	peers  map[string]*castQueue // by address; only those with something to send
+	peers  map[string]*relayQueue // by address; only those with something to send
 
 	sent, dropped atomic.Uint64 // messages, once for each peer
 }
 
-// castQueue is what waits for one peer: channels and messages, in turns.
-type castQueue struct {
+// relayQueue holds the messages for one peer: channel, message, channel, message ...
+type relayQueue struct {
 	parts [][]byte
 	bytes int
 }
@@ -53,8 +54,8 @@ func (n *Node) publishCommand(cmd *command.Command, args [][]byte, w *resp.Write
 	w.Int(int64(n.deliver(args[1], args[2], shard)))
 }
 
-// deliver hands a message to those who listen at this node, counts them, and lets
-// the other members have it.
+// deliver sends a message to this node's subscribers, whom it counts, and relays it unless its
+// channel is a shard channel.
 func (n *Node) deliver(channel, message []byte, shard bool) (heard int) {
 	if n.front != nil {
 		heard = n.front.Publish(channel, message, shard)
@@ -62,21 +63,21 @@ func (n *Node) deliver(channel, message []byte, shard bool) (heard int) {
 	if shard {
 		n.SpentOnMessage(channel, message, heard)
 	} else {
-		n.cast(channel, message)
+		n.relay(channel, message)
 	}
 	return heard
 }
 
-// cast lets every other member have a message, without waiting for any.
-func (n *Node) cast(channel, message []byte) {
+// relay queues a message for every other member.
+func (n *Node) relay(channel, message []byte) {
 	p := n.pub.Load()
-	if p.view.Len() < 2 || n.casts.links == nil {
+	if p.view.Len() < 2 || n.messageRelay.links == nil {
 		return
 	}
 	pair := make([]byte, 0, len(channel)+len(message))
 	pair = append(append(pair, channel...), message...)
 	channel, message = pair[:len(channel):len(channel)], pair[len(channel):]
-	c := &n.casts
+	c := &n.messageRelay
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -84,25 +85,25 @@ func (n *Node) cast(channel, message []byte) {
 	}
 	for i := range p.view.Len() {
 		if m := p.view.Member(i); m.ID != p.self {
-			n.castTo(m.Addr(), channel, message)
+			n.relayTo(m.Addr(), channel, message)
 		}
 	}
 }
 
-// castTo queues a message for one peer. casts.mu is held.
-func (n *Node) castTo(addr string, channel, message []byte) {
-	c := &n.casts
+// relayTo queues a message for one peer. The relay's mutex is held.
+func (n *Node) relayTo(addr string, channel, message []byte) {
+	c := &n.messageRelay
 	q := c.peers[addr]
 	if q == nil {
-		q = new(castQueue)
+		q = new(relayQueue)
 		if c.peers == nil {
-			c.peers = map[string]*castQueue{}
+			c.peers = map[string]*relayQueue{}
 		}
 		c.peers[addr] = q
-		n.wg.Go(func() { n.carry(addr, q) }) // ends when nothing waits, or with n.ctx
+		n.wg.Go(func() { n.relayLoop(addr, q) }) // ends when nothing waits, or with n.ctx
 	}
-	size := len(channel) + len(message) + castCost
-	if q.bytes+size > maxCast {
+	size := len(channel) + len(message) + messageOverhead
+	if q.bytes+size > maxRelayBytes {
 		c.dropped.Add(1)
 		return
 	}
@@ -110,17 +111,17 @@ func (n *Node) castTo(addr string, channel, message []byte) {
 	q.parts = append(q.parts, channel, message)
 }
 
-// carry sends what waits for a peer, a batch at a time, until nothing does. What
-// cannot be sent is dropped: messages are sent at most once.
-func (n *Node) carry(addr string, q *castQueue) {
+// relayLoop sends a peer's queue in batches until it is empty. A batch that fails is dropped, since
+// delivery is at most once.
+func (n *Node) relayLoop(addr string, q *relayQueue) {
 	for {
-		batch := n.casts.take(addr, q)
+		batch := n.messageRelay.nextBatch(addr, q)
 		if batch == nil {
 			return
 		}
 		args := append(make([][]byte, 0, len(batch)+1), []byte("RC.PUBLISH"))
-		ctx, cancel := context.WithTimeout(n.ctx, castWait)
-		v, err := n.casts.links.Do(ctx, addr, resp.AppendCommand(nil, append(args, batch...)...))
+		ctx, cancel := context.WithTimeout(n.ctx, relayTimeout)
+		v, err := n.messageRelay.links.Do(ctx, addr, resp.AppendCommand(nil, append(args, batch...)...))
 		cancel()
 		switch id, ok := n.memberAt(addr); {
 		case !ok:
@@ -130,21 +131,17 @@ func (n *Node) carry(addr string, q *castQueue) {
 			n.failed(n.ctx, id, err)
 		}
 		if err == nil && v.Kind != resp.Error {
-			n.casts.sent.Add(uint64(len(batch) / 2))
+			n.messageRelay.sent.Add(uint64(len(batch) / 2))
 			continue
 		}
-		n.casts.dropped.Add(uint64(len(batch) / 2))
-		if err == nil {
-			n.log.Debug("a peer refused messages", "peer", addr, "answer", v.Text())
-			continue
-		}
-		n.log.Debug("messages for a peer are lost", "peer", addr, "messages", len(batch)/2, "error", err)
+		n.messageRelay.dropped.Add(uint64(len(batch) / 2))
+		n.log.Debug("published messages did not reach a peer", "peer", addr, "messages", len(batch)/2, "error", cmp.Or(err, v.Err()))
 	}
 }
 
-// take gives the next batch for a peer; nil, and the queue is gone, if there is
-// none.
-func (c *casts) take(addr string, q *castQueue) [][]byte {
+// nextBatch takes the next batch from a queue. If there is none, it removes the queue and returns
+// nil.
+func (c *messageRelay) nextBatch(addr string, q *relayQueue) [][]byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(q.parts) == 0 || c.closed {
@@ -153,8 +150,8 @@ func (c *casts) take(addr string, q *castQueue) [][]byte {
 		return nil
 	}
 	size, n := 0, 0
-	for n < len(q.parts) && n < 2*maxCastPairs && (n == 0 || size < maxCastBatch) {
-		size += len(q.parts[n]) + len(q.parts[n+1]) + castCost
+	for n < len(q.parts) && n < 2*maxRelayMessages && (n == 0 || size < maxRelayBatch) {
+		size += len(q.parts[n]) + len(q.parts[n+1]) + messageOverhead
 		n += 2
 	}
 	batch := q.parts[:n:n]
@@ -166,15 +163,15 @@ func (c *casts) take(addr string, q *castQueue) [][]byte {
 	return batch
 }
 
-// close lets no message in any more.
-func (c *casts) close() {
+// close rejects all further messages.
+func (c *messageRelay) close() {
 	c.mu.Lock()
 	c.closed = true
 	c.mu.Unlock()
 }
 
-// heardFromPeer answers RC.PUBLISH <channel> <message> [<channel> <message> ...].
-func (n *Node) heardFromPeer(args [][]byte, w *resp.Writer) {
+// publishFromPeer answers RC.PUBLISH <channel> <message> [<channel> <message> ...].
+func (n *Node) publishFromPeer(args [][]byte, w *resp.Writer) {
 	if len(args)%2 != 1 {
 		w.Error("ERR a channel without a message")
 		return

@@ -21,15 +21,15 @@ func TestMessagesForASilentPeerAreBounded(t *testing.T) {
 	n := alone(t, nil)
 	const messages = 30
 	message := make([]byte, 1<<20)
-	c := &n.casts
+	c := &n.messageRelay
 	c.mu.Lock()
 	for range messages {
-		n.castTo(ln.Addr().String(), []byte("channel"), message)
+		n.relayTo(ln.Addr().String(), []byte("channel"), message)
 	}
 	q := c.peers[ln.Addr().String()]
 	waiting, dropped := q.bytes, c.dropped.Load()
 	c.mu.Unlock()
-	if waiting > maxCast || waiting < maxCast/2 || dropped < messages-8 {
+	if waiting > maxRelayBytes || waiting < maxRelayBytes/2 || dropped < messages-8 {
 		t.Errorf("%d bytes wait, %d messages are dropped", waiting, dropped)
 	}
 	if err := n.Close(); err != nil {
@@ -74,12 +74,12 @@ func TestPublish(t *testing.T) {
 		}
 	}
 	w := resp.Writer{Proto: 2}
-	n.heardFromPeer([][]byte{[]byte("RC.PUBLISH"), []byte("a"), []byte("1"), []byte("b"), []byte("2")}, &w)
+	n.publishFromPeer([][]byte{[]byte("RC.PUBLISH"), []byte("a"), []byte("1"), []byte("b"), []byte("2")}, &w)
 	if string(w.Buf) != ":4\r\n" {
 		t.Errorf("%q", w.Buf)
 	}
 	w.Buf = nil
-	n.heardFromPeer([][]byte{[]byte("RC.PUBLISH"), []byte("a"), []byte("1"), []byte("b")}, &w)
+	n.publishFromPeer([][]byte{[]byte("RC.PUBLISH"), []byte("a"), []byte("1"), []byte("b")}, &w)
 	if string(w.Buf) != "-ERR a channel without a message\r\n" {
 		t.Errorf("%q", w.Buf)
 	}

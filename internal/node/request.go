@@ -73,7 +73,7 @@ func (n *Node) execute(r *request) (done bool) {
 		if r.cmd.ID == command.FlushAll || r.cmd.ID == command.FlushDB {
 			n.flushed()
 		}
-	case n.nudges.round.Load() != 0 && n.nudge(r): // only after an owner has died
+	case n.refreshHints.round.Load() != 0 && n.hintRefresh(r): // only after an owner has died
 	case r.cmd.ID == command.Get && n.get(r):
 	default:
 		if result := n.lockAndRun(r); result != notServed {

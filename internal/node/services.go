@@ -27,7 +27,7 @@ func (n *Node) openIntrospect() {
 
 func (n *Node) openControl() {
 	o := control.Options{ID: n.id, Cluster: n.o.Cluster, DataDir: n.o.DataDir, Engine: n.eng, Barrier: n.barrier, Transfer: n.transfer,
-		Links: n.casts.links, Weight: n.weight.Weight, Now: n.clock.millis, Logger: n.log}
+		Links: n.messageRelay.links, Weight: n.weight.Weight, Now: n.clock.millis, Logger: n.log}
 	if n.o.OnShutdown != nil {
 		o.Shutdown = n.shutdown
 	}
@@ -109,7 +109,7 @@ func (n host) FillFigures(f *operate.Figures, probe bool) {
 func (n host) FillStats(st *stats.Node, want info.Selection) {
 	c := &st.Clients
 	c.Waiting, c.Watching, c.WatchedKeys = n.waiting.Load(), n.watchers.Load(), n.watchedKeys.Load()
-	c.MessagesSent, c.MessagesDropped = uint64(n.casts.sent.Load()), uint64(n.casts.dropped.Load())
+	c.MessagesSent, c.MessagesDropped = uint64(n.messageRelay.sent.Load()), uint64(n.messageRelay.dropped.Load())
 	if m := n.membership(); m != nil {
 		st.Cluster.GossipSent, st.Cluster.GossipReceived = m.Messages()
 	}

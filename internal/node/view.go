@@ -151,8 +151,8 @@ func (n *Node) rebuild() (again time.Duration) {
 	}
 	n.gate.arm(v.Len() > 1 && n.peers != nil)
 	if old == nil || old.view.Hash() != v.Hash() {
-		if old != nil && ownerDied(old.view, v) {
-			n.nudges.begin(n.introspect.Sessions().Total)
+		if old != nil && ownerDied(old.view, v) && n.front != nil {
+			n.refreshHints.begin(n.front.LastSessionID())
 		}
 		n.installRoutes(p)
 		n.logChange(old, v)

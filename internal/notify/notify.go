@@ -1,10 +1,9 @@
-// Package notify owns what clients are told about changes of keys: invalidations
-// for CLIENT TRACKING, and keyspace notifications. It observes one engine, and only
-// while somebody has asked for either.
+// Package notify owns messages about changed keys: invalidations for CLIENT TRACKING, and keyspace
+// notifications. It observes one engine, and only while one of the two is in use.
 //
-// It never knows sockets, Views or other nodes, and starts no goroutine. Any
-// goroutine may call it. Most of its work is done under the engine's shard locks,
-// so a message is queued before anybody can see the change that it tells of.
+// It never deals with sockets, Views or other nodes, and starts no goroutine. Any goroutine may
+// call it. It works under the engine's shard locks, so a message is queued before the change that
+// it reports becomes visible.
 package notify
 
 import (
@@ -40,8 +39,8 @@ type Notifier struct {
 
 	prefixes atomic.Pointer[prefixTable] // replaced under mu; nil: none
 
-	mu   sync.RWMutex         // taken under shard locks
-	byID map[uint64]*follower // the open sessions that track or once did
+	mu   sync.RWMutex        // taken under shard locks
+	byID map[uint64]*tracker // the open sessions that track or once did
 }
 
 // shard is what belongs to one shard of the engine, whose lock guards it.
@@ -52,8 +51,8 @@ type shard struct {
 	order   []audience            // of pending
 }
 
-// follower is a session that tracks.
-type follower struct {
+// tracker is a session that tracks.
+type tracker struct {
 	id       uint64
 	items    atomic.Int64
 	ended    atomic.Bool
@@ -65,7 +64,7 @@ type follower struct {
 // (0: DefaultKeys, below 0: any number). publish hands a message to the subscribers
 // at this node; it must not block or keep its arguments.
 func New(eng *engine.Engine, maxKeys int, publish func(channel, message []byte)) *Notifier {
-	n := &Notifier{eng: eng, publish: publish, shards: make([]shard, eng.Shards()), byID: map[uint64]*follower{}}
+	n := &Notifier{eng: eng, publish: publish, shards: make([]shard, eng.Shards()), byID: map[uint64]*tracker{}}
 	if maxKeys == 0 {
 		maxKeys = DefaultKeys
 	}
@@ -94,7 +93,7 @@ func (n *Notifier) Track(c Client, prefixes []string) {
 	defer n.mu.Unlock()
 	f := n.byID[c.ID()]
 	if f == nil {
-		f = &follower{id: c.ID()}
+		f = &tracker{id: c.ID()}
 		n.byID[f.id] = f
 		n.attach()
 	}

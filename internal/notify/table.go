@@ -27,7 +27,7 @@ const (
 // readers are the sessions that have read a key, sorted by ID.
 type readers struct {
 	key string
-	all []*follower
+	all []*tracker
 }
 
 // Read notes that a session read a key. The slot is held, as it is for a change, so
@@ -38,7 +38,7 @@ func (n *Notifier) Read(id uint64, slot uint16, key []byte) {
 	if r == nil {
 		r = &readers{key: string(key)}
 	}
-	at, has := slices.BinarySearchFunc(r.all, id, func(f *follower, id uint64) int { return cmp.Compare(f.id, id) })
+	at, has := slices.BinarySearchFunc(r.all, id, func(f *tracker, id uint64) int { return cmp.Compare(f.id, id) })
 	if has {
 		return
 	}
@@ -73,7 +73,7 @@ func (n *Notifier) add(s *shard, slot uint16, r *readers) {
 	n.bytes.Add(int64(len(r.key)) + keyCost)
 }
 
-func (n *Notifier) count(f *follower, items int64) {
+func (n *Notifier) count(f *tracker, items int64) {
 	f.items.Add(items)
 	n.items.Add(items)
 	n.bytes.Add(items * itemCost)

@@ -1,16 +1,14 @@
 package resp
 
-// aheadKey is the longest argument that Ahead gives: it is for keys, and scripts
-// stand in the same place.
-const aheadKey = 256
+// maxPeekedKey keeps PeekKeys from returning scripts, which stand where other commands have a key.
+const maxPeekedKey = 256
 
-// Ahead looks at the commands at the start of buf, which nobody has parsed yet, and
-// appends their second arguments, in most commands the first key, to dst until that
-// is full. It returns how many bytes those commands take.
+// PeekKeys fills dst with the first argument, usually a key, of each unparsed command at the start
+// of buf, and returns the length of those commands.
 //
-// What it gives is a hint, borrowed from buf: nothing is checked against limits,
-// and it stops at whatever is not a complete array of bulk strings.
-func Ahead(dst [][]byte, buf []byte) (_ [][]byte, n int) {
+// The result is only a hint and points into buf. No limits are checked, and it stops at anything
+// but a complete array of bulk strings.
+func PeekKeys(dst [][]byte, buf []byte) (_ [][]byte, n int) {
 	for len(dst) < cap(dst) {
 		b := buf[n:]
 		args, at := shortHeader(b, '*')
@@ -23,7 +21,7 @@ func Ahead(dst [][]byte, buf []byte) (_ [][]byte, n int) {
 			if size == 0 || end+2 > len(b) {
 				return dst, n
 			}
-			if i == 1 && length <= aheadKey {
+			if i == 1 && length <= maxPeekedKey {
 				dst = append(dst, b[at+size:end])
 			}
 			at = end + 2

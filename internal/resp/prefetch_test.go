@@ -14,7 +14,7 @@ func TestAheadGivesTheFirstKeys(t *testing.T) {
 		}
 		return AppendCommand(nil, b...)
 	}
-	long := string(bytes.Repeat([]byte("s"), aheadKey+1))
+	long := string(bytes.Repeat([]byte("s"), maxPeekedKey+1))
 	all := func(parts ...[]byte) []byte { return bytes.Join(parts, nil) }
 	for _, tc := range []struct {
 		name  string
@@ -38,7 +38,7 @@ func TestAheadGivesTheFirstKeys(t *testing.T) {
 		{"a huge length", []byte("*2\r\n$999999\r\nx\r\n"), nil, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			got, n := Ahead(make([][]byte, 0, 8), tc.in)
+			got, n := PeekKeys(make([][]byte, 0, 8), tc.in)
 			if fmt.Sprintf("%q", got) != fmt.Sprintf("%q", tc.keys) && len(got)+len(tc.keys) > 0 {
 				t.Fatalf("keys %q, want %q", got, tc.keys)
 			}
@@ -47,7 +47,7 @@ func TestAheadGivesTheFirstKeys(t *testing.T) {
 			}
 		})
 	}
-	if got, n := Ahead(make([][]byte, 0, 1), all(command("GET", "a"), command("GET", "b"))); len(got) != 1 || n != len(command("GET", "a")) {
+	if got, n := PeekKeys(make([][]byte, 0, 1), all(command("GET", "a"), command("GET", "b"))); len(got) != 1 || n != len(command("GET", "a")) {
 		t.Fatalf("a full list holds %d keys of %d bytes", len(got), n)
 	}
 }
@@ -55,7 +55,7 @@ func TestAheadGivesTheFirstKeys(t *testing.T) {
 func TestAheadAllocatesNothing(t *testing.T) {
 	in := bytes.Repeat(AppendCommand(nil, []byte("GET"), []byte("key")), 16)
 	keys := make([][]byte, 0, 16)
-	if n := testing.AllocsPerRun(100, func() { Ahead(keys, in) }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { PeekKeys(keys, in) }); n != 0 {
 		t.Fatalf("%v allocations", n)
 	}
 }
@@ -69,7 +69,7 @@ func FuzzAhead(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, in []byte) {
-		got, n := Ahead(make([][]byte, 0, 16), in)
+		got, n := PeekKeys(make([][]byte, 0, 16), in)
 		if n < 0 || n > len(in) {
 			t.Fatalf("%d of %d bytes", n, len(in))
 		}
@@ -80,7 +80,7 @@ func FuzzAhead(f *testing.F) {
 			if err != nil || size == 0 {
 				return
 			}
-			if len(args) > 1 && len(args[1]) <= aheadKey {
+			if len(args) > 1 && len(args[1]) <= maxPeekedKey {
 				if !bytes.Equal(args[1], got[0]) {
 					t.Fatalf("key %q, the parser says %q", got[0], args[1])
 				}

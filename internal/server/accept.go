@@ -190,3 +190,10 @@ func linger(conn net.Conn, scratch []byte) {
 		left -= n
 	}
 }
+
+// LastSessionID returns the ID of the newest session. Unlike the count in Stats it is never reset.
+func (s *Server) LastSessionID() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lastID
+}

@@ -61,20 +61,20 @@ func TestAccounts(t *testing.T) {
 	c.srv.steady, c.srv.made = false, clock
 	c.srv.o.Now = func() time.Time { clock = clock.Add(time.Millisecond); return clock }
 	in := append(pipeline(8), "PING\r\nECHO abc\r\n"...)
-	turn := func() {
+	process := func() {
 		t.Helper()
 		c.w.Buf = c.w.Buf[:0]
-		if n, v := c.turn(in); n != len(in) || v != needBytes {
+		if n, v := c.process(in); n != len(in) || v != needBytes {
 			t.Fatal(n, v)
 		}
 	}
-	turn()
+	process()
 	if b.asked != 0 || len(b.in) != 0 {
 		t.Fatalf("asked for %d accounts, charged %v, while nobody wants them", b.asked, b.in)
 	}
 	c.srv.SetNotable(-1, -1, -1, true)
 	b.runs = 0
-	turn()
+	process()
 	if b.asked != 10 || b.runs != 10 {
 		t.Errorf("asked for %d accounts, told of %d runs, of 10 commands", b.asked, b.runs)
 	}
@@ -86,7 +86,7 @@ func TestAccounts(t *testing.T) {
 		t.Errorf("8 GET took %v", b.took[2])
 	}
 	c.srv.SetNotable(-1, -1, -1, false)
-	turn()
+	process()
 	if b.asked != 10 {
 		t.Error("asked again after the end")
 	}
@@ -101,14 +101,14 @@ func TestAccountsAllocateNothing(t *testing.T) {
 	c.srv.o.Now = func() time.Time { return at } // a new second allocates a sample
 	if n := testing.AllocsPerRun(100, func() {
 		c.w.Buf = c.w.Buf[:0]
-		c.turn(in)
+		c.process(in)
 	}); n != 0 {
 		t.Errorf("%v allocations for 32 commands", n)
 	}
 }
 
-// What a turn costs with an observer, without accounts and with them.
-func BenchmarkTurnWithAccounts(b *testing.B) {
+// What a pass costs with an observer, without accounts and with them.
+func BenchmarkProcessWithAccounts(b *testing.B) {
 	for _, each := range []bool{false, true} {
 		for _, n := range []int{1, 32} {
 			b.Run(fmt.Sprintf("each-%v/pipeline-%d", each, n), func(b *testing.B) {
@@ -118,7 +118,7 @@ func BenchmarkTurnWithAccounts(b *testing.B) {
 				b.ReportAllocs()
 				for i := 0; i < b.N; i += n {
 					c.w.Buf = c.w.Buf[:0]
-					c.turn(in)
+					c.process(in)
 				}
 			})
 		}

@@ -75,7 +75,7 @@ func (s *Session) aclSetUser(args [][]byte) {
 	case err != nil:
 		s.w.Error("ERR " + err.Error())
 	default:
-		s.cutListeners()
+		s.killSubscribers()
 		s.w.Simple("OK")
 	}
 }
@@ -106,7 +106,7 @@ func (s *Session) aclDelUser(args [][]byte) {
 	n := 0
 	for _, name := range args[2:] {
 		if u, _ := s.srv.users.Delete(string(name)); u != nil {
-			s.cutUser(u)
+			s.killUser(u)
 			n++
 		}
 	}
@@ -211,7 +211,7 @@ func (s *Session) aclFile(cmd *command.Command, args [][]byte) {
 	}
 	if cmd.ID == command.ACLSave {
 		if err := writeUsers(path, s.srv.users.Lines()); err != nil {
-			s.srv.log.Error("users cannot be written", "file", path, "err", err)
+			s.srv.log.Error("cannot write the ACL file", "file", path, "err", err)
 			s.w.Error("ERR There was an error trying to save the ACLs. Please check the server logs for more information")
 			return
 		}
@@ -228,9 +228,9 @@ func (s *Session) aclFile(cmd *command.Command, args [][]byte) {
 		return
 	}
 	for _, u := range gone {
-		s.cutUser(u)
+		s.killUser(u)
 	}
-	s.cutListeners()
+	s.killSubscribers()
 	s.w.Simple("OK")
 }
 

@@ -12,7 +12,7 @@ import (
 
 const (
 	errAddressClients = "ERR max number of clients of this address reached"
-	errAuthLater      = "ERR too many failed logins from this address; repeat later"
+	errAuthLater      = "ERR too many failed logins from this address; try again later"
 
 	// freeFailures logins may fail from one address before the next one waits:
 	// minAuthDelay, then twice as long each time, up to maxAuthDelay.
@@ -26,8 +26,8 @@ const (
 	maxFailing = 4096
 )
 
-// host is the address without its port; not valid where it has none, or for the
-// loopback interface, whose programs are told apart by nothing.
+// host returns the IP address of a remote client. It is invalid for local ones, which cannot be
+// told apart.
 func host(a net.Addr) netip.Addr {
 	if isLocal(a) {
 		return netip.Addr{}
@@ -96,9 +96,9 @@ func (f *failures) wait(a netip.Addr, now time.Time) time.Duration {
 	return f.of[a].until.Sub(now)
 }
 
-// tarry lets a login wait after others from its address have failed. It reports
-// false if the command was put off, because a loop must not wait, or refused.
-func (s *Session) tarry(cmd *command.Command, args [][]byte) bool {
+// throttleLogin delays a login after failures from the same address. It returns false if it has
+// suspended or refused the command instead.
+func (s *Session) throttleLogin(cmd *command.Command, args [][]byte) bool {
 	d := s.srv.failures.wait(host(s.remote), s.srv.o.Now())
 	switch {
 	case d <= 0:

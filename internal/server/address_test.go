@@ -89,7 +89,7 @@ func TestLoginsWaitAfterFailures(t *testing.T) {
 func TestFailuresAreBounded(t *testing.T) {
 	var f failures
 	now := time.Unix(1000, 0)
-	for i := range 3 * maxFailing {
+	for i := range scaled(maxFailing+100, 3*maxFailing) {
 		a := netip.MustParseAddr(fmt.Sprintf("2001:db8::%x", i+1))
 		for range freeFailures + 1 {
 			f.note(a, now)

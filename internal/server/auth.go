@@ -19,8 +19,8 @@ const (
 	maxName = 1024
 )
 
-// login checks user and password, in a time that does not depend on how much of
-// them is right, and authenticates the session. word is the command as given.
+// login checks user and password in constant time and authenticates the session. word is the
+// command's name as sent.
 func (s *Session) login(word, user, password []byte) bool {
 	u := s.srv.users.Get(string(user))
 	rules := nobody
@@ -39,8 +39,7 @@ func (s *Session) login(word, user, password []byte) bool {
 	return true
 }
 
-// nobody stands for users that do not exist: it has one password, that nobody
-// knows, so that looking at it takes as long.
+// nobody stands in for unknown users, so that checking their password takes as long as any other.
 var nobody = acl.Nobody()
 
 // auth is AUTH [user] password.

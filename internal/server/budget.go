@@ -30,12 +30,9 @@ const (
 // errBufferLimit ends a session whose replies cannot wait.
 var errBufferLimit = errors.New("buffer limit of all sessions reached")
 
-// budget bounds what the buffers of all sessions hold together beyond the
-// allowance of each: read buffers, replies that are being made or wait, and the
-// lists of arguments. It is asked before a read buffer or a queue grows, and
-// when a command has made the reply buffer grow, so only when a capacity
-// changes. Peers are counted, and never refused: they are few, have proven the
-// cluster's secret, and slots move by what they say.
+// budget limits the memory of all sessions together, beyond the allowance of each: read buffers,
+// argument lists and replies. It is consulted only when a buffer's capacity changes. Peers are
+// counted but never refused, because moving slots depends on them.
 type budget struct {
 	limit    int64 // never written after New
 	held     atomic.Int64
@@ -49,7 +46,7 @@ type budget struct {
 // and pipelines wait until their clients have read.
 func (s *Server) SetHeadroom(n int64) { s.budget.headroom.Store(n) }
 
-// admits tells whether a large reply of n bytes may be made now: within the
+// admits reports whether a large reply of n bytes may be made now: within the
 // headroom, or as the only one. own is what its session adds to heavy.
 func (b *budget) admits(n, own int64) bool {
 	total := b.held.Load() + n
@@ -77,7 +74,7 @@ func (t *buffers) heavy() int64 {
 	return t.weight
 }
 
-func (t *buffers) overtake() {
+func (t *buffers) markSlow() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.slow = true
@@ -97,11 +94,11 @@ func (b *budget) take(n int64) bool {
 	}
 }
 
-// scarce tells that sessions should give back at once what they do not need,
-// and wait for their readers.
+// scarce reports that sessions should release unused buffers at once, and stop executing until
+// their clients have read.
 func (b *budget) scarce() bool { return b.held.Load() > b.limit/4*3 }
 
-// refuse counts a refusal and returns the error that tells it.
+// refuse counts a refusal and returns its error reply.
 func (b *budget) refuse(what string) string {
 	b.refusals.Add(1)
 	return fmt.Sprintf("RCBUSY session buffers hold %d bytes, limit %d; %s", b.held.Load(), b.limit, what)
@@ -140,13 +137,13 @@ func (t *buffers) bookAs(size, lists int, force bool) bool {
 			return false
 		}
 	}
-	t.lists, t.s.paid = lists, cap(t.s.w.Buf)
+	t.lists, t.s.bookedCap = lists, cap(t.s.w.Buf)
 	return true
 }
 
 func (t *buffers) book(force bool) bool { return t.bookAs(len(t.in), t.lists, force) }
 
-// hold books and publishes the size of the buffers at the end of a turn.
+// hold books and publishes the size of the buffers at the end of a pass.
 func (t *buffers) hold() {
 	lists := t.lists
 	if t.s.most > keepArgs {
@@ -183,8 +180,8 @@ func (t *buffers) reserve(size, lists int) bool {
 	return t.bookAs(size, lists, false)
 }
 
-// announced returns how many arguments the command that begins in b may get
-// before it fills size bytes: what its header tells, within what fits.
+// announced returns the number of arguments in the header of the command in b, but no more than fit
+// into size bytes.
 func announced(b []byte, size int) int {
 	const header, shortest = 24, 6 // "*<20 digits>\r\n", "$0\r\n\r\n"
 	if b[0] != '*' {
@@ -198,10 +195,9 @@ func announced(b []byte, size int) int {
 	return int(min(n, int64(size/shortest)))
 }
 
-// drop refuses the unfinished command in the read buffer, for which the budget
-// has no room: what is there goes, what still comes is skipped, and the error
-// follows when the command ends. If that cannot be, the error is left in the
-// reply buffer and drop reports false: the session ends.
+// drop discards the unfinished command, for which the budget has no room. The rest of it is skipped
+// as it arrives, and then answered with an error. If it cannot be skipped, drop appends the error
+// and returns false: the session must end.
 func (t *buffers) drop() bool {
 	n, ok := t.s.skipCommand(t.in[:t.filled])
 	if !ok {
@@ -234,30 +230,29 @@ func (s *Session) skipCommand(in []byte) (n int, ok bool) {
 
 // replyGrew books the growth of the reply buffer by the current command. If the
 // budget is used up, a reply above the allowance becomes an error, although its
-// command was executed, and the turn ends, so that the buffer is sent and given
+// command was executed, and the pass ends, so that the buffer is sent and given
 // back.
 func (s *Session) replyGrew() {
 	if s.transport.book(false) {
 		return
 	}
-	if b, n := &s.srv.budget, len(s.w.Buf); n > largeSize && b.held.Load()+int64(n-s.paid) <= b.limit {
+	if b, n := &s.srv.budget, len(s.w.Buf); n > largeSize && b.held.Load()+int64(n-s.bookedCap) <= b.limit {
 		// Only the unused end of the buffer is too much.
 		if s.w.Buf = bytes.Clone(s.w.Buf); s.transport.book(false) {
 			return
 		}
 	}
 	if size := len(s.w.Buf) - s.mark; size > allowance {
-		text := s.srv.budget.refuse(fmt.Sprintf("a reply of %d bytes was dropped: ask later or for less", size))
+		text := s.srv.budget.refuse(fmt.Sprintf("a reply of %d bytes was dropped: retry later or ask for less", size))
 		was := s.w.Buf[:s.mark]
 		s.w.Buf = append(make([]byte, 0, len(was)+len(text)+len("-\r\n")), was...)
 		s.w.Error(text)
 	}
-	s.tight = true
+	s.overBudget = true
 	s.transport.book(true)
 }
 
-// maxWaiting is how many bytes may wait for the flusher when the session goes
-// on executing.
+// maxWaiting is how many bytes of replies may be queued before the session stops executing.
 func (t *buffers) maxWaiting() int {
 	limit := t.srv.o.OutputLimit / 2
 	if b := &t.srv.budget; !t.s.peer && (b.scarce() || t.s.amplifies && b.held.Load() > b.headroom.Load()) {
@@ -266,13 +261,12 @@ func (t *buffers) maxWaiting() int {
 	return limit
 }
 
-// discard gives back the buffers of the session's goroutine, which needs them
-// no more.
+// discard releases the buffers of a session that has ended.
 func (t *buffers) discard() {
 	t.s.endTracking()
 	t.s.endPushes()
 	t.in, t.filled, t.lists = nil, 0, 0
-	t.srv.spares.put(t.s.w.Buf)
+	t.srv.largePool.put(t.s.w.Buf)
 	t.s.w.Buf, t.s.parser = nil, resp.Parser{}
 	t.book(true)
 }

@@ -23,7 +23,7 @@ func holds(t *testing.T, s *Server) int64 {
 		if x.own != len(x.in)+cap(c.w.Buf)+x.lists {
 			t.Errorf("session %d: %d bytes of buffers, counted %d", c.id, len(x.in)+cap(c.w.Buf)+x.lists, x.own)
 		}
-		if least := max(cap(x.queue), len(x.queue)+x.inHand); x.queueHeld+x.batchHeld < least {
+		if least := max(cap(x.queue), len(x.queue)+x.inFlight); x.queueHeld+x.batchHeld < least {
 			t.Errorf("session %d: %d bytes wait, counted %d", c.id, least, x.queueHeld+x.batchHeld)
 		}
 		sum += int64(max(0, x.own+x.queueHeld+x.batchHeld-allowance))
@@ -339,14 +339,14 @@ func TestPeersAreCountedButNotRefused(t *testing.T) {
 func TestBudgetIsLeftAloneOnTheFastPath(t *testing.T) {
 	c := detached(t)
 	in := pipeline(600)
-	c.turn(in) // makes the buffer
+	c.process(in) // makes the buffer
 	x := c.transport.(*stdTransport)
 	x.hold()
 	x.mu.Lock() // whoever asks the budget waits for this
 	defer x.mu.Unlock()
 	for range 100 {
 		c.w.Buf = c.w.Buf[:0]
-		c.turn(in)
+		c.process(in)
 		x.hold()
 	}
 }

@@ -2,8 +2,7 @@ package server
 
 import "sync"
 
-// buffers are the bytes that a transport keeps for one session, and what the
-// budget counts for them.
+// buffers is the memory that a transport holds for one session, and its share of the budget.
 type buffers struct {
 	srv *Server
 	s   *Session
@@ -12,7 +11,7 @@ type buffers struct {
 	in     []byte // in[:filled] is read and not consumed
 	filled int
 	lists  int // bytes that the parser's lists of arguments may hold
-	quiet  int // turns in a row that needed little of large buffers
+	quiet  int // passes in a row that needed little of large buffers
 
 	// What the budget counts (account). own is written by the goroutine that
 	// drives the session only, under mu, so it may read it without.
@@ -57,20 +56,20 @@ func (t *buffers) grow() bool {
 	return true
 }
 
-// relax gives large buffers back when many turns in a row needed little of them,
-// and very large ones, or any when memory is scarce, at once; used is what this
-// turn needed. The replies are flushed.
-func (t *buffers) relax(used int) {
+// shrinkIfIdle releases large buffers after many passes that used little of them, and at once if
+// they are very large or memory is scarce. used is what this pass needed. The replies must have
+// been flushed.
+func (t *buffers) shrinkIfIdle(used int) {
 	t.hold()
 	large := max(len(t.in), cap(t.s.w.Buf), t.lists)
 	switch {
-	case t.s.tight || large > largeSize || t.own > allowance && t.srv.budget.scarce():
-		t.s.tight = false
-		t.srv.spares.put(t.s.w.Buf)
+	case t.s.overBudget || large > largeSize || t.own > allowance && t.srv.budget.scarce():
+		t.s.overBudget = false
+		t.srv.largePool.put(t.s.w.Buf)
 		t.s.w.Buf = nil
 		t.shrink(readSize)
 	case large > keepSize && used < large/4:
-		if t.quiet++; t.quiet < quietTurns {
+		if t.quiet++; t.quiet < quietPasses {
 			return
 		}
 		t.shrink(readSize)

@@ -92,8 +92,7 @@ func (s *Session) clientSetInfo(args [][]byte) {
 	s.w.Simple("OK")
 }
 
-// clientCapa takes what a client says of itself. As in Valkey, from which the command
-// is, unknown words are ignored: a client tells every server all that it can do.
+// clientCapa is Valkey's CLIENT CAPA. Unknown capabilities are ignored.
 func (s *Session) clientCapa(words [][]byte) {
 	for _, word := range words {
 		if isWord(word, "TRYAGAIN") {

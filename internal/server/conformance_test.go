@@ -234,15 +234,15 @@ func TestIdleSessionKeepsNothing(t *testing.T) {
 	})
 }
 
-// A turn ends after some commands, so that tiny ones in great number hold up
+// A pass ends after some commands, so that tiny ones in great number hold up
 // nobody.
 func TestTurnIsBounded(t *testing.T) {
 	c := detached(t)
-	in := []byte(strings.Repeat("PING\r\n", 3*turnCommands))
+	in := []byte(strings.Repeat("PING\r\n", 3*maxPassCommands))
 	for i := range 3 {
 		c.w.Buf = c.w.Buf[:0]
-		n, v := c.turn(in)
-		if want := turnCommands * len("PING\r\n"); n != want || v == runAgain != (i < 2) {
+		n, v := c.process(in)
+		if want := maxPassCommands * len("PING\r\n"); n != want || v == runAgain != (i < 2) {
 			t.Fatalf("turn %d consumed %d bytes, want %d; %v", i, n, want, v)
 		}
 		in = in[n:]

@@ -18,11 +18,11 @@ func (s *Session) connection(cmd *command.Command, args [][]byte) {
 	case command.Echo:
 		w.Bulk(args[1])
 	case command.Hello:
-		if len(args) < 4 || s.tarry(cmd, args) {
+		if len(args) < 4 || s.throttleLogin(cmd, args) {
 			s.hello(args)
 		}
 	case command.Auth:
-		if s.tarry(cmd, args) {
+		if s.throttleLogin(cmd, args) {
 			s.auth(args)
 		}
 	case command.Select:
@@ -59,7 +59,7 @@ func (s *Session) ping(args [][]byte) {
 	switch {
 	case len(args) > 2:
 		s.w.Error("ERR wrong number of arguments for 'ping' command")
-	case s.confined(): // the reply looks like a message
+	case s.inSubscribeMode(): // the reply looks like a message
 		s.put([]string{"pong", string(bytes.Join(args[1:], nil))})
 	case len(args) == 2:
 		s.w.Bulk(args[1])
@@ -81,11 +81,10 @@ func (s *Session) selectDB(args [][]byte) {
 	}
 }
 
-// reset puts the session back into its first state, as RESET does: it has to
-// authenticate again if there is a password. What a session that never
-// authenticated has used of its allowance stays used.
+// reset is RESET: the session must authenticate again if there is a password. It does not renew the
+// limits of a session that never authenticated.
 func (s *Session) reset() {
-	s.abandon()
+	s.discardMulti()
 	s.srv.hub.forget(s)
 	s.endMonitor()
 	s.change(func(p *profile) {

@@ -12,10 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// patience is how many times in a row the runtime may interrupt a wait that
-// holds its processor before the loop is idle and waits without. The runtime
-// interrupts whoever holds a processor for 10 ms.
-const patience = 3
+// maxInterruptions is after how many interrupted waits in a row a loop counts as idle and gives up
+// its processor. The runtime interrupts every 10 ms.
+const maxInterruptions = 3
 
 // poller waits for the descriptors of a loop.
 //
@@ -49,7 +48,7 @@ func (p *poller) open(hold bool) (err error) {
 	return err
 }
 
-// preemptsBySignal tells whether the runtime will interrupt a raw wait. Without
+// preemptsBySignal reports whether the runtime will interrupt a raw wait. Without
 // that, a loop that held its processor would stop the next collection, and with it
 // the process, until a client sends something.
 func preemptsBySignal() bool {
@@ -82,8 +81,8 @@ func (p *poller) control(op, fd int, events uint32, token, generation int32) err
 	return os.NewSyscallError("epoll_ctl", unix.EpollCtl(p.fd, op, fd, &e))
 }
 
-// gather returns at least that many events, or those that are there after a nap.
-func (p *poller) gather(least int) []unix.EpollEvent {
+// awaitBatch returns at least that many events, or those that are there after a short sleep.
+func (p *poller) awaitBatch(least int) []unix.EpollEvent {
 	for looks := 0; ; looks++ {
 		n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(p.fd), uintptr(unsafe.Pointer(&p.events[0])),
 			uintptr(len(p.events)), 0, 0, 0)
@@ -93,7 +92,7 @@ func (p *poller) gather(least int) []unix.EpollEvent {
 		case int(n) >= least || looks > 0:
 			return p.events[:n]
 		}
-		nap()
+		batchSleep()
 	}
 }
 
@@ -106,18 +105,18 @@ func (p *poller) wake() {
 	syscall.RawSyscall(unix.SYS_WRITE, uintptr(p.wakeFD), uintptr(unsafe.Pointer(&one)), uintptr(len(one)))
 }
 
-// wait returns the events that are there, after at most timeout milliseconds (-1:
-// any time). If there are any, but less than least, and it may hold its processor, it
-// looks again after a nap. They are valid until the next call. There may be none.
+// wait returns the ready events, valid until the next call, after at most timeout ms (-1: no
+// limit). If there are fewer than least and the loop holds its processor, it sleeps briefly and
+// polls again.
 func (p *poller) wait(timeout, least int) ([]unix.EpollEvent, error) {
 	if p.hold && least > 1 && timeout != 0 {
-		if events := p.gather(least); len(events) > 0 {
+		if events := p.awaitBatch(least); len(events) > 0 {
 			p.idle = 0
 			return events, nil
 		}
 	}
 	raw := timeout
-	if !p.hold || p.idle >= patience {
+	if !p.hold || p.idle >= maxInterruptions {
 		raw = 0 // look first: a busy loop need not tell the scheduler
 	}
 	n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(p.fd), uintptr(unsafe.Pointer(&p.events[0])),
@@ -141,29 +140,29 @@ func (p *poller) wait(timeout, least int) ([]unix.EpollEvent, error) {
 }
 
 const (
-	// gatherNanos is how long a busy loop waits for more than one request. A turn by
+	// batchDelayNanos is how long a busy loop waits for more than one request. An iteration by
 	// itself, with its system calls, falling asleep and being woken, costs more CPU
 	// than a request, and the sooner a loop is done, the fewer requests it finds
 	// the next time.
-	gatherNanos = 20_000
-	// gatherMost is with how many requests it does not wait for more.
-	gatherMost = 32
-	// gatherTurns is how many turns count the connections that are busy.
-	gatherTurns = 64
+	batchDelayNanos = 20_000
+	// maxBatchTarget is with how many requests it does not wait for more.
+	maxBatchTarget = 32
+	// batchWindow is how many iterations count the connections that are busy.
+	batchWindow = 64
 )
 
-// crowd decides for how many requests a loop waits: a part of the connections that
-// have been busy, so that those of one or a few clients are never held up.
-type crowd struct {
-	turns  int
-	window uint32 // number of the current window, never 0
-	seen   int    // connections with requests in it
-	active int    // in the window before
-	last   int    // requests of the turn before
+// batchDelay decides how many requests a loop waits for: a third of the recently busy connections,
+// so that a few clients are never delayed.
+type batchDelay struct {
+	iterations int
+	window     uint32 // number of the current window, never 0
+	seen       int    // connections with requests in it
+	active     int    // in the window before
+	last       int    // requests of the iteration before
 }
 
-// note counts the requests of a turn; busy are their connections.
-func (w *crowd) note(busy []*loopConn) {
+// note counts the requests of an iteration; busy are their connections.
+func (w *batchDelay) note(busy []*loopConn) {
 	w.window = max(w.window, 1)
 	for _, c := range busy {
 		if c.window != w.window {
@@ -172,30 +171,29 @@ func (w *crowd) note(busy []*loopConn) {
 		}
 	}
 	w.last = len(busy)
-	if w.turns++; w.turns < gatherTurns {
+	if w.iterations++; w.iterations < batchWindow {
 		return
 	}
-	w.active, w.seen, w.turns = w.seen, 0, 0
+	w.active, w.seen, w.iterations = w.seen, 0, 0
 	w.window++
 }
 
-// least is for how many requests the loop should wait.
-func (w *crowd) least() int {
+// least returns how many requests the loop should wait for.
+func (w *batchDelay) least() int {
 	if w.last < 2 {
 		return 1
 	}
-	return min(max(w.active/3, 1), gatherMost)
+	return min(max(w.active/3, 1), maxBatchTarget)
 }
 
-// exactSleep lets sleeps of the calling thread be no longer than asked for, until
-// restore.
+// exactSleep removes the timer slack of the calling thread until restore is called.
 func exactSleep() (restore func()) {
 	syscall.RawSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, 1, 0)
 	return func() { syscall.RawSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, 0, 0) } // the default
 }
 
-// nap sleeps for gatherNanos, less if a signal comes. The scheduler is not told.
-func nap() {
-	t := unix.Timespec{Nsec: gatherNanos}
+// batchSleep sleeps for batchDelayNanos, less if a signal comes. The scheduler is not told.
+func batchSleep() {
+	t := unix.Timespec{Nsec: batchDelayNanos}
 	syscall.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&t)), 0, 0)
 }

@@ -16,7 +16,7 @@ func TestNoProcessorIsHeldWithoutPreemptionSignals(t *testing.T) {
 }
 
 // A loop waits for more than one request only while several connections are busy.
-func TestCrowd(t *testing.T) {
+func TestBatchDelay(t *testing.T) {
 	batch := func(from, n int, conns []*loopConn) []*loopConn {
 		var ts []*loopConn
 		for i := range n {
@@ -26,7 +26,7 @@ func TestCrowd(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		name             string
-		conns, each, now int // connections, requests in each turn of a window, and in the last
+		conns, each, now int // connections, requests in each iteration of a window, and in the last
 		want             int
 	}{
 		{"one client", 1, 1, 1, 1},
@@ -34,10 +34,10 @@ func TestCrowd(t *testing.T) {
 		{"three clients at once", 3, 3, 3, 1},
 		{"some clients", 12, 3, 2, 4},
 		{"fifty clients", 50, 4, 2, 16},
-		{"many clients", 1000, 100, 100, gatherMost},
+		{"many clients", 1000, 100, 100, maxBatchTarget},
 		{"nothing came", 50, 4, 0, 1},
 	} {
-		var w crowd
+		var w batchDelay
 		conns := make([]*loopConn, tt.conns)
 		for i := range conns {
 			conns[i] = new(loopConn)
@@ -45,7 +45,7 @@ func TestCrowd(t *testing.T) {
 		if tt.each > 1 && w.least() != 1 {
 			t.Errorf("%s: waits before anything is known", tt.name)
 		}
-		for i := range gatherTurns {
+		for i := range batchWindow {
 			w.note(batch(i*tt.each, tt.each, conns))
 		}
 		w.note(batch(0, tt.now, conns))

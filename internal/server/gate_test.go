@@ -14,8 +14,8 @@ type gatedNode struct {
 
 func (g *gatedNode) AwaitFresh() { g.looks.Add(1) }
 
-// A turn that begins after HoldAfter looks around before its first command for the
-// Handler; peers, and turns before that time, do not.
+// A pass that begins after HoldAfter looks around before its first command for the
+// Handler; peers, and passes before that time, do not.
 func TestGateHoldsTurns(t *testing.T) {
 	eachTransport(t, func(t *testing.T) {
 		g := &gatedNode{fakeNode: newFakeNode()}
@@ -31,7 +31,7 @@ func TestGateHoldsTurns(t *testing.T) {
 		looks("no time is set", 0, 0)
 		srv.HoldAfter(time.Now().Add(-time.Second))
 		c.ask("GET a\r\nGET a\r\nGET a\r\nGET a\r\nGET a", "1", "1", "1", "1", "1")
-		looks("a batch", 1, 5) // bytes may come in several turns
+		looks("a batch", 1, 5) // bytes may come in several passes
 		c.ask("PING", "PONG")
 		looks("a command of the connection", 0, 0)
 		peer := dial(t, srv)

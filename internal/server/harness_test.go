@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +21,14 @@ import (
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// scaled picks the size of a test: the long one only with RINGCACHE_LONG=1.
+func scaled(usual, long int) int {
+	if os.Getenv("RINGCACHE_LONG") == "1" {
+		return long
+	}
+	return usual
+}
 
 // nopHandler has the methods of a Handler that most tests do not care about.
 type nopHandler struct{}
@@ -248,11 +257,13 @@ func (c *peerConn) value() (resp.Value, error) {
 			c.buf = c.buf[n:]
 			return v, nil
 		}
-		piece := make([]byte, 32<<10)
-		if n, err = c.Read(piece); err != nil {
+		if cap(c.buf)-len(c.buf) < 32<<10 {
+			c.buf = slices.Grow(c.buf, max(64<<10, len(c.buf)))
+		}
+		if n, err = c.Read(c.buf[len(c.buf):][:32<<10]); err != nil {
 			return v, err
 		}
-		c.buf = append(c.buf, piece[:n]...)
+		c.buf = c.buf[:len(c.buf)+n]
 	}
 }
 

@@ -30,15 +30,14 @@ const (
 	topics
 )
 
-// audience are the sessions that listen to one name.
-type audience map[*Session]struct{}
+// subscribers are the sessions that listen to one name.
+type subscribers map[*Session]struct{}
 
-// hub knows who listens to what. Publishing holds mu for reading and pushes to
-// the listeners, which never blocks; subscribing holds it for writing. A session
-// leaves the hub before it ends.
+// hub holds all subscriptions. Publishing takes mu for reading, subscribing for writing; nothing
+// blocks under it.
 type hub struct {
 	mu    sync.RWMutex
-	names [topics]map[string]audience
+	names [topics]map[string]subscribers
 	bytes int64 // see maxNames
 
 	listening atomic.Int64 // sessions with a subscription
@@ -60,7 +59,7 @@ func (s *subscriptions) count(t topic) int64 {
 	return int64(len(s.of[onChannel]) + len(s.of[onPattern]))
 }
 
-// room tells why a session cannot have names as well.
+// room returns the error if the session cannot subscribe to these names as well, or "".
 func (h *hub) room(s *Session, names [][]byte) (refusal string) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
@@ -72,7 +71,7 @@ func (h *hub) room(s *Session, names [][]byte) (refusal string) {
 		return fmt.Sprintf("RCTOOLARGE a connection has at most %d subscriptions; use patterns, or more connections", maxSubscriptions)
 	}
 	if h.bytes+need > maxNames {
-		return fmt.Sprintf("RCBUSY the subscriptions of all connections would take %d bytes, limit %d; repeat later", h.bytes+need, maxNames)
+		return fmt.Sprintf("RCBUSY the subscriptions of all connections would take %d bytes, limit %d; try again later", h.bytes+need, maxNames)
 	}
 	return ""
 }
@@ -95,7 +94,7 @@ func (h *hub) add(s *Session, t topic, name []byte) int64 {
 	key := string(name)
 	own[key] = struct{}{}
 	if h.names[t][key] == nil {
-		h.names[t][key] = audience{}
+		h.names[t][key] = subscribers{}
 	}
 	h.names[t][key][s] = struct{}{}
 	h.bytes += int64(len(key) + nameCost)
@@ -164,8 +163,8 @@ func (h *hub) evict(s *Session) {
 	}
 }
 
-// publish hands a message to everybody who listens, and counts them; who listens
-// in two ways gets it twice.
+// Publish sends a message to this server's subscribers of a channel or shard channel, once per
+// matching subscription, and counts them. It never blocks.
 func (s *Server) Publish(channel, message []byte, shard bool) (n int) {
 	h := &s.hub
 	if h.listening.Load() == 0 {
@@ -213,7 +212,7 @@ func matchName(pattern, name string) bool {
 	return glob.Match(pattern, name)
 }
 
-func (a audience) push(msg []byte) (n int) {
+func (a subscribers) push(msg []byte) (n int) {
 	for s := range a {
 		if s.Push(msg) {
 			n++
@@ -222,8 +221,8 @@ func (a audience) push(msg []byte) (n int) {
 	return n
 }
 
-// leave ends the subscriptions to the shard channels for which gone says so, and
-// tells the listeners.
+// LeaveShards unsubscribes everybody from the shard channels that are gone, and tells them. gone
+// must not block.
 func (s *Server) LeaveShards(gone func(channel string) bool) {
 	h := &s.hub
 	if _, shards, _ := h.counts(nil); shards == 0 {
@@ -247,8 +246,8 @@ func (s *Server) LeaveShards(gone func(channel string) bool) {
 	}
 }
 
-// audiences calls fn for every name of a kind with its number of listeners.
-func (h *hub) audiences(t topic, fn func(name string, n int)) {
+// eachName calls fn for every name of a kind with its number of listeners.
+func (h *hub) eachName(t topic, fn func(name string, n int)) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	for _, name := range slices.Sorted(maps.Keys(h.names[t])) {
@@ -263,8 +262,8 @@ func (h *hub) size(t topic, name []byte) int {
 	return len(h.names[t][string(name)])
 }
 
-// counts tells how many channels, shard channels and patterns somebody listens
-// to, or for a session how many it has.
+// counts returns how many channels, shard channels and patterns a session subscribes to or, for
+// nil, anybody does.
 func (h *hub) counts(s *Session) (channels, shards, patterns int) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()

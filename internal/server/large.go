@@ -21,8 +21,8 @@ const (
 	// stalledAfter is how long a client may read nothing of a large reply while
 	// others wait for its memory.
 	stalledAfter = 5 * time.Second
-	// maxSpares is how many large buffers are remembered for reuse.
-	maxSpares = 8
+	// maxPooledLarge is how many large buffers are remembered for reuse.
+	maxPooledLarge = 8
 )
 
 // deferred executes a command again whose reply needs s.w.Wanted bytes, or answers
@@ -31,13 +31,13 @@ func (s *Session) deferred(cmd *command.Command, args [][]byte) {
 	size := int(s.w.Wanted)
 	if !s.awaitBuffer(size) {
 		s.w.Wanted = 0
-		s.w.Error(s.srv.budget.refuse(fmt.Sprintf("no room for a reply of %d bytes, nothing was executed: ask later or for less", size)))
+		s.w.Error(s.srv.budget.refuse(fmt.Sprintf("no room for a reply of %d bytes, nothing was executed: retry later or ask for less", size)))
 		if cmd.ID == command.Exec {
-			s.abandon()
+			s.discardMulti()
 		}
 		return
 	}
-	defer func() { <-s.srv.lane }()
+	defer func() { <-s.srv.largeReplyLock }()
 	s.stale = int64(s.srv.elapsed()) > s.srv.holdAfter.Load()
 	s.handle(cmd, args)
 }
@@ -48,16 +48,16 @@ func (s *Session) awaitBuffer(size int) bool {
 	if int64(size) > s.srv.budget.limit {
 		return false
 	}
-	s.srv.spares.wait(1)
-	defer s.srv.spares.wait(-1)
+	s.srv.largePool.wait(1)
+	defer s.srv.largePool.wait(-1)
 	var unread map[*Session]progress
 	began, check := time.Now(), stalledAfter/5
 	for s.stop.Load() != stopCut {
-		s.srv.lane <- struct{}{}
+		s.srv.largeReplyLock <- struct{}{}
 		if s.takeBuffer(size) {
 			return true
 		}
-		<-s.srv.lane
+		<-s.srv.largeReplyLock
 		waited := time.Since(began)
 		if waited > s.srv.o.WriteTimeout {
 			break
@@ -77,7 +77,7 @@ func (s *Session) takeBuffer(size int) bool {
 	if !s.srv.budget.admits(int64(size), s.transport.heavy()) {
 		return false
 	}
-	s.w.Buf = append(s.srv.spares.get(size), was...)
+	s.w.Buf = append(s.srv.largePool.get(size), was...)
 	if s.transport.book(false) {
 		return true
 	}
@@ -92,7 +92,7 @@ type progress struct {
 	acked  uint64
 }
 
-// after tells whether more has gone since was than may trickle into the socket
+// after reports whether more has gone since was than may trickle into the socket
 // buffer of a client that reads nothing.
 func (p progress) after(was progress) bool {
 	return p.queued != was.queued || p.acked > was.acked+allowance
@@ -113,20 +113,20 @@ func (s *Server) closeStalled(before map[*Session]progress) map[*Session]progres
 		case !seen:
 			unread[c] = now
 		case now.after(was) || c.IsPeer() || c.noEvict.Load():
-			c.transport.overtake()
+			c.transport.markSlow()
 		default:
-			c.unsendable(fmt.Errorf("others wait for its memory: %w", os.ErrDeadlineExceeded), n)
+			c.logSendFailure(fmt.Errorf("others wait for its memory: %w", os.ErrDeadlineExceeded), n)
 			c.Close()
 		}
 	}
 	return unread
 }
 
-// spares remembers large buffers that were sent. They are garbage, and can be used
+// largePool remembers large buffers that were sent. They are garbage, and can be used
 // again until the collector takes them.
-type spares struct {
+type largePool struct {
 	mu   sync.Mutex
-	bufs [maxSpares]weak.Pointer[[]byte]
+	bufs [maxPooledLarge]weak.Pointer[[]byte]
 	next int
 
 	waiters int
@@ -134,7 +134,7 @@ type spares struct {
 }
 
 // wait counts the sessions that are about to call get.
-func (p *spares) wait(more int) {
+func (p *largePool) wait(more int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.waiters += more; p.waiters == 0 {
@@ -143,7 +143,7 @@ func (p *spares) wait(more int) {
 }
 
 // put takes a buffer that nobody uses any more.
-func (p *spares) put(b []byte) {
+func (p *largePool) put(b []byte) {
 	if cap(b) <= largeSize {
 		return
 	}
@@ -154,11 +154,11 @@ func (p *spares) put(b []byte) {
 	if p.waiters > 0 {
 		p.kept = &empty
 	}
-	p.next = (p.next + 1) % maxSpares
+	p.next = (p.next + 1) % maxPooledLarge
 }
 
 // get returns an empty buffer of at least size bytes.
-func (p *spares) get(size int) []byte {
+func (p *largePool) get(size int) []byte {
 	p.mu.Lock()
 	for i, w := range p.bufs {
 		if b := w.Value(); b != nil && size <= cap(*b) && cap(*b) <= size+size/4 {

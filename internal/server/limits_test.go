@@ -29,7 +29,7 @@ func TestCVE202521605OutputBeforeAuthentication(t *testing.T) {
 	if err != nil && !isReset(err) {
 		t.Fatal(err)
 	}
-	if len(replies) > maxUnpaid+1000 {
+	if len(replies) > maxPreAuthOutput+1000 {
 		t.Errorf("%d bytes of replies before authentication", len(replies))
 	}
 	other.ask("AUTH secret\r\nPING", "OK", "PONG")

@@ -13,8 +13,11 @@ import (
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
+// This file is the path of bytes through an event loop, from top to bottom: wait, read, execute,
+// send.
+
 const (
-	// slotSize is how much a loop reads from one connection in one turn, unless
+	// slotSize is how much a loop reads from one connection in one iteration, unless
 	// a long command needs more. Its buffers begin slotShift bytes later from one
 	// to the next: at equal offsets within their pages they would all compete
 	// for the same sets of the processor's cache.
@@ -29,41 +32,39 @@ const (
 	wakeToken = -1
 )
 
-// loop serves its connections on one goroutine: it waits for those that are
-// ready, reads them, executes what they ask and flushes the replies, each step
-// for up to maxBatch of them at once. It never waits for one of them: replies
-// that a client does not take wait in a queue, and a session whose command may
-// have to wait is driven by a goroutine of its own until it has been executed.
+// loop is an event loop. It waits for connections to become ready, and then reads, executes and
+// sends for up to maxBatch of them at a time. It never blocks on one connection: replies that a
+// client does not read are queued, and a command that may block moves its session to a worker.
 type loop struct {
-	srv     *Server
-	poller  poller
-	io      batchIO
-	crowd   crowd
-	workers workers
+	srv        *Server
+	poller     poller
+	io         batchIO
+	batchDelay batchDelay
+	workers    workers
 
 	// Owned by the loop's goroutine.
-	now      time.Time // of this turn
-	conns    []*loopConn
-	vacant   []int32 // positions in conns that are free
-	ready    []*loopConn
-	more     []*loopConn // have unexecuted commands at hand
-	hasMore  []*loopConn // the same, being worked on
-	dirty    []*loopConn // have replies in s.w.Buf
-	leaving  []*loopConn // are handed over once the batch is flushed
-	timed    []*loopConn // have a deadline
-	nextScan time.Time   // when timed is looked at; zero: never
-	reads    []transfer
-	keys     [previewKeys][]byte // room of preview
-	sends    []transfer
-	slots    [maxBatch][]byte
-	pool     pool
-	lists    resp.Lists
-	vector   [maxVector]unix.Iovec
-	netIn    int64
-	netOut   int64
-	received int64 // reads that gave bytes
-	writes   int64
-	left     int // connections of the loop, those in the inbox not included
+	now        time.Time // of this iteration
+	conns      []*loopConn
+	vacant     []int32 // positions in conns that are free
+	ready      []*loopConn
+	backlog    []*loopConn // have unexecuted commands at hand
+	oldBacklog []*loopConn // the same, being worked on
+	dirty      []*loopConn // have replies in s.w.Buf
+	leaving    []*loopConn // are handed over once the batch is flushed
+	timed      []*loopConn // have a deadline
+	nextScan   time.Time   // when timed is looked at; zero: never
+	reads      []transfer
+	keys       [prefetchKeys][]byte // scratch space of prefetch
+	sends      []transfer
+	slots      [maxBatch][]byte
+	pool       pool
+	lists      resp.Lists
+	vector     [maxVector]unix.Iovec
+	netIn      int64
+	netOut     int64
+	received   int64 // reads that gave bytes
+	writes     int64
+	left       int // connections of the loop, those in the inbox not included
 
 	load atomic.Int64 // connections, those in the inbox included
 
@@ -82,21 +83,21 @@ func (l *loop) run() {
 		defer exactSleep()()
 	}
 	for {
-		events, err := l.poller.wait(l.timeout(), l.crowd.least())
+		events, err := l.poller.wait(l.timeout(), l.batchDelay.least())
 		if err != nil {
 			// Only a descriptor or an address that is not the loop's leads here.
 			panic(os.NewSyscallError("epoll_wait", err))
 		}
 		l.now = l.srv.now()
-		l.hear()
+		l.readInbox()
 		for i := range events {
-			l.sort(&events[i])
+			l.handleEvent(&events[i])
 		}
-		l.crowd.note(l.ready)
-		l.goOn()
-		l.work()
+		l.batchDelay.note(l.ready)
+		l.resumeBacklog()
+		l.serveReady()
 		l.expire()
-		l.count()
+		l.flushStats()
 		if l.finished() {
 			l.release()
 			return
@@ -104,14 +105,14 @@ func (l *loop) run() {
 	}
 }
 
-// sort decides what is to be done about an event.
-func (l *loop) sort(e *unix.EpollEvent) {
+// handleEvent sends queued replies to a writable connection, and adds a readable one to l.ready.
+func (l *loop) handleEvent(e *unix.EpollEvent) {
 	if e.Fd == wakeToken {
 		return // the inbox was read
 	}
 	c := l.conns[e.Fd]
 	if c == nil || c.generation != e.Pad {
-		return // it ended earlier in this turn
+		return // it ended earlier in this iteration
 	}
 	if e.Events&(unix.EPOLLOUT|unix.EPOLLERR|unix.EPOLLHUP) != 0 && c.waiting > 0 {
 		if !c.sendQueue() {
@@ -126,27 +127,27 @@ func (l *loop) sort(e *unix.EpollEvent) {
 		l.ready = append(l.ready, c)
 	case e.Events&(unix.EPOLLERR|unix.EPOLLHUP) != 0:
 		c.cut() // these events cannot be switched off, and nothing can be sent
-	case !c.inMore: // otherwise it will be readable soon
-		c.interest()
+	case !c.inBacklog: // otherwise it will be readable soon
+		c.updateEvents()
 	}
 }
 
-// goOn lets connections execute what an earlier turn left over.
-func (l *loop) goOn() {
-	l.hasMore, l.more = l.more, l.hasMore[:0]
-	for _, c := range l.hasMore {
-		c.inMore = false
-		c.goOn()
+// resumeBacklog continues the sessions whose last pass left commands over.
+func (l *loop) resumeBacklog() {
+	l.oldBacklog, l.backlog = l.backlog, l.oldBacklog[:0]
+	for _, c := range l.oldBacklog {
+		c.inBacklog = false
+		c.resumeBacklog()
 		if len(l.dirty) >= maxBatch {
 			l.flush()
 		}
 	}
-	clear(l.hasMore)
+	clear(l.oldBacklog)
 	l.flush()
 }
 
-// work reads and executes the connections that are ready.
-func (l *loop) work() {
+// serveReady reads from the ready connections, executes their commands and sends the replies.
+func (l *loop) serveReady() {
 	for start := 0; start < len(l.ready); start += maxBatch {
 		batch := l.ready[start:min(start+maxBatch, len(l.ready))]
 		l.reads = l.reads[:0]
@@ -154,7 +155,7 @@ func (l *loop) work() {
 			if c.fd < 0 {
 				continue
 			}
-			if buf := c.room(len(l.reads)); buf != nil {
+			if buf := c.readBuffer(len(l.reads)); buf != nil {
 				l.reads = append(l.reads, transfer{c: c, fd: c.fd, buf: buf})
 			}
 		}
@@ -167,8 +168,8 @@ func (l *loop) work() {
 				l.received++
 			}
 		}
-		l.count()
-		l.preview()
+		l.flushStats()
+		l.prefetch()
 		for i := range l.reads {
 			t := &l.reads[i]
 			t.c.received(t, i)
@@ -180,8 +181,8 @@ func (l *loop) work() {
 	l.ready = l.ready[:0]
 }
 
-// preview shows the Handler the first key of each connection of the batch.
-func (l *loop) preview() {
+// prefetch passes the first key of each connection in the batch to Handler.Prefetch.
+func (l *loop) prefetch() {
 	if len(l.reads) < 2 {
 		return
 	}
@@ -191,8 +192,8 @@ func (l *loop) preview() {
 		if t.n <= 0 || t.c.filled > 0 {
 			continue
 		}
-		first, _ := resp.Ahead(l.keys[n:n:n+1], t.buf[:t.n])
-		if n += len(first); n == previewKeys {
+		first, _ := resp.PeekKeys(l.keys[n:n:n+1], t.buf[:t.n])
+		if n += len(first); n == prefetchKeys {
 			l.srv.o.Handler.Prefetch(l.keys[:])
 			n = 0
 		}
@@ -207,7 +208,7 @@ func (l *loop) preview() {
 func (l *loop) slot(i int) []byte {
 	switch {
 	case l.slots[i] != nil:
-	case l.pool.has(slotSize): // a session that went away with one has put it there
+	case l.pool.has(slotSize): // a session that moved to a worker with one has put it there
 		l.slots[i] = l.pool.get(slotSize)[:slotSize:slotSize]
 	default:
 		at := i * slotShift % (slotRoom - slotSize)
@@ -216,16 +217,16 @@ func (l *loop) slot(i int) []byte {
 	return l.slots[i]
 }
 
-// room returns where to read to: the i-th buffer of the loop unless the session
-// has one; nil if it cannot read, and is ending.
-func (c *loopConn) room(i int) []byte {
+// readBuffer returns the session's own buffer or, if it has none, the loop's i-th. It returns nil
+// if the session has to end for lack of memory.
+func (c *loopConn) readBuffer(i int) []byte {
 	if len(c.in) == 0 || c.state == lingering {
 		return c.l.slot(i)
 	}
 	if !c.grow() && !c.drop() {
 		c.s.closing = true
 		c.finish()
-		c.reply()
+		c.scheduleFlush()
 		return nil
 	}
 	return c.in[c.filled:min(len(c.in), c.filled+maxRead)]
@@ -238,7 +239,7 @@ func (c *loopConn) received(t *transfer, i int) {
 	case t.errno != 0, t.n == 0 && c.state != serving:
 		c.cut()
 	case t.n == 0:
-		c.silent = true
+		c.eof = true
 		c.finish()
 	case c.state == lingering:
 		if c.slice -= t.n; c.slice <= 0 {
@@ -252,36 +253,36 @@ func (c *loopConn) received(t *transfer, i int) {
 	}
 }
 
-// execute lets the session execute data, which is in[:filled] or, if slot is not
-// negative, in that buffer of the loop.
+// execute makes a pass over data, which is in the loop's buffer slot or, if slot is negative, in
+// c.in.
 func (c *loopConn) execute(data []byte, slot int) {
 	s := c.s
 	s.pending.Store(int64(len(data)))
 	c.borrowReplyBuffer()
 	s.parser.Lend(&c.l.lists)
-	n, v := s.turn(data)
-	c.settle(data, n, v, slot)
+	n, v := s.process(data)
+	c.afterPass(data, n, v, slot)
 }
 
 // borrowReplyBuffer gives the session a reply buffer from the pool, unless it has one.
 func (c *loopConn) borrowReplyBuffer() {
 	if cap(c.s.w.Buf) == 0 {
 		c.s.w.Buf = c.l.pool.get(poolMedium)
-		c.s.paid = cap(c.s.w.Buf)
+		c.s.bookedCap = cap(c.s.w.Buf)
 	}
 }
 
-// settle does what follows a turn that consumed n bytes of data.
-func (c *loopConn) settle(data []byte, n int, v verdict, slot int) {
+// afterPass keeps the bytes behind the n that a pass has consumed, and acts on its verdict.
+func (c *loopConn) afterPass(data []byte, n int, v verdict, slot int) {
 	switch {
-	case v == handOff:
+	case v == needWorker:
 		if slot >= 0 { // the command's arguments are in it
 			c.in, c.filled = data[:cap(data)], len(data)
 			c.l.slots[slot] = nil
 		}
-		c.taken, c.away = n, true
+		c.taken, c.onWorker = n, true
 		c.l.leaving = append(c.l.leaving, c)
-		c.reply()
+		c.scheduleFlush()
 		return
 	case v == endSession:
 		n = len(data)
@@ -299,20 +300,20 @@ func (c *loopConn) settle(data []byte, n int, v verdict, slot int) {
 		c.filled = copy(c.in, rest)
 	}
 	c.hasRest = v == runAgain
-	if c.hasRest && !c.inMore {
-		c.inMore = true
-		c.l.more = append(c.l.more, c)
+	if c.hasRest && !c.inBacklog {
+		c.inBacklog = true
+		c.l.backlog = append(c.l.backlog, c)
 	}
 	if !c.hasRest && c.state == serving && c.s.stop.Load() == stopDrain {
 		c.finish()
 	}
-	c.reply()
+	c.scheduleFlush()
 }
 
-// reply lets the replies in s.w.Buf be flushed with those of others.
-func (c *loopConn) reply() {
+// scheduleFlush adds the replies in s.w.Buf to the next batch of sends.
+func (c *loopConn) scheduleFlush() {
 	if len(c.s.w.Buf) == 0 {
-		c.rest()
+		c.afterFlush()
 		return
 	}
 	if !c.inDirty {
@@ -321,8 +322,7 @@ func (c *loopConn) reply() {
 	}
 }
 
-// flush sends the replies of a batch, each connection's by one call, and then
-// hands over the sessions that cannot go on here.
+// flush sends the scheduled replies, and then moves suspended sessions to workers.
 func (l *loop) flush() {
 	for len(l.dirty) > 0 {
 		n := min(len(l.dirty), maxBatch)
@@ -350,7 +350,7 @@ func (l *loop) flush() {
 		l.dirty = slices.Delete(l.dirty, 0, n)
 	}
 	for i, c := range l.leaving {
-		c.leave()
+		c.moveToWorker()
 		l.leaving[i] = nil
 	}
 	l.leaving = l.leaving[:0]
@@ -365,31 +365,31 @@ func (c *loopConn) sent(t *transfer) {
 		c.sendLater(t.n)
 	default:
 		c.s.w.Buf = c.s.w.Buf[:0]
-		c.rest()
+		c.afterFlush()
 	}
 }
 
-// rest gives back what the session needs no more once its replies are sent or
-// wait, and goes on to end it if that is due.
-func (c *loopConn) rest() {
+// afterFlush releases the buffers that the session no longer needs, and continues closing it if it
+// is ending.
+func (c *loopConn) afterFlush() {
 	if c.fd < 0 {
 		return
 	}
-	if cap(c.s.w.Buf) > 0 && !c.s.tight {
+	if cap(c.s.w.Buf) > 0 && !c.s.overBudget {
 		c.l.pool.put(c.s.w.Buf)
-		c.srv.spares.put(c.s.w.Buf) // each takes its own sizes only
+		c.srv.largePool.put(c.s.w.Buf) // each takes its own sizes only
 		c.s.w.Buf = nil
 	}
-	if c.away {
-		c.s.w.Buf, c.s.tight = nil, false
+	if c.onWorker {
+		c.s.w.Buf, c.s.overBudget = nil, false
 		c.book(true)
 		return
 	}
 	if c.s.parser.Need() > 0 && c.filled == 0 {
 		c.lists, c.s.most = 0, 0 // they are the loop's again
 	}
-	if len(c.in) > 0 || c.own > 0 || c.lists > 0 || c.s.tight || c.s.most > keepArgs {
-		c.relax(c.used)
+	if len(c.in) > 0 || c.own > 0 || c.lists > 0 || c.s.overBudget || c.s.most > keepArgs {
+		c.shrinkIfIdle(c.used)
 		c.giveBack()
 		c.idleUntil = c.l.now.Add(idleAfter)
 	}
@@ -398,13 +398,13 @@ func (c *loopConn) rest() {
 		return
 	}
 	if c.watched&unix.EPOLLIN == 0 {
-		c.interest()
+		c.updateEvents()
 	}
 	c.l.watch(c)
 }
 
-// count publishes what this turn moved.
-func (l *loop) count() {
+// flushStats adds the loop's traffic to the server's counters.
+func (l *loop) flushStats() {
 	if l.netIn != 0 {
 		l.srv.counters.netIn.Add(l.netIn)
 		l.srv.counters.reads.Add(l.received)

@@ -65,9 +65,7 @@ func TestManyIdleConnections(t *testing.T) {
 		}
 		t.Logf("%d open files are allowed: %d connections", limit, n)
 	}
-	if testing.Short() {
-		n = least
-	}
+	n = scaled(least, n)
 	for _, io := range []string{IOEpoll, IOUring} {
 		t.Run(io, func(t *testing.T) {
 			needs(t, io)

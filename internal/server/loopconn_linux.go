@@ -18,32 +18,30 @@ const (
 	over
 )
 
-// loopConn is the transport of a session on a loop. While the session has nothing
-// at hand it owns no buffer: it is read into one of the loop's, and its replies
-// are made in one of the pool's. Except where a comment says otherwise,
-// everything belongs to the loop's goroutine.
+// loopConn is the transport of a session on an event loop. An idle session owns no buffers; it
+// borrows the loop's. All fields belong to the loop's goroutine unless they say otherwise.
 //
-// While it is away, a goroutine of its own drives the session, which owns the
-// session and the buffers; the loop keeps the connection and its queue.
+// While the session is on a worker, the worker owns the session and its buffers. The loop keeps the
+// socket and the queue of replies.
 type loopConn struct {
 	buffers
 	l *loop
 
-	fd         int32 // -1 when it is closed; written under mu
-	token      int32 // position in loop.conns
-	generation int32 // tells it from those that had the token before
-	watched    uint32
-	window     uint32 // of crowd, in which it had requests
-	state      connState
-	away       bool
-	silent     bool // the client sends nothing more: end without lingering
-	hasRest    bool // in holds commands that were not executed yet
-	inMore     bool
-	inDirty    bool
-	timed      bool
+	fd          int32 // -1 when it is closed; written under mu
+	token       int32 // position in loop.conns
+	generation  int32 // tells it from those that had the token before
+	watched     uint32
+	window      uint32 // of batchDelay, in which it had requests
+	state       connState
+	onWorker    bool
+	eof         bool // the client sends nothing more: end without lingering
+	hasRest     bool // in holds commands that were not executed yet
+	inBacklog   bool
+	inDirty     bool
+	hasDeadline bool
 
-	taken   int     // bytes of in that were consumed before it went away
-	used    int     // and by its goroutine since; otherwise what the last turn needed of in
+	taken   int     // bytes of in that were consumed before it moved to a worker
+	used    int     // and by its goroutine since; otherwise what the last pass needed of in
 	verdict verdict // of its goroutine
 
 	queue   []chunk // replies that the client did not take yet
@@ -54,37 +52,37 @@ type loopConn struct {
 	// lingering ends.
 	idleUntil time.Time // when buffers are given back
 
-	waits     atomic.Int64 // waiting, for other goroutines
-	disturbed atomic.Bool  // a message about the stop flag is on its way
-	nudged    atomic.Bool  // the same about the outbox
+	waits         atomic.Int64 // waiting, for other goroutines
+	stopRequested atomic.Bool  // a message about the stop flag is on its way
+	pushPending   atomic.Bool  // the same about the outbox
 }
 
 func (c *loopConn) interrupt(bool) {
-	if !c.disturbed.Swap(true) {
-		c.l.post(c, disturbed)
+	if !c.stopRequested.Swap(true) {
+		c.l.post(c, stopRequested)
 	}
 }
 
-func (c *loopConn) nudge() {
-	if !c.nudged.Swap(true) {
-		c.l.post(c, nudged)
+func (c *loopConn) wake() {
+	if !c.pushPending.Swap(true) {
+		c.l.post(c, pushPending)
 	}
 }
 
-// deliver sends the messages that were pushed to a session that has nothing to
-// do here. One that is away takes them itself, or does when it is back.
+// deliver sends pushed messages to an idle session. One that is on a worker gets them there, or
+// when it returns.
 func (c *loopConn) deliver() {
-	if c.fd < 0 || c.away || c.state != serving || !c.s.pushed() {
+	if c.fd < 0 || c.onWorker || c.state != serving || !c.s.pushed() {
 		return
 	}
 	c.borrowReplyBuffer()
 	c.s.takePushes()
-	c.reply()
+	c.scheduleFlush()
 }
 
 func (c *loopConn) queued() int { return int(c.waits.Load()) }
 
-// begin starts to serve.
+// begin registers a new connection.
 func (c *loopConn) begin() {
 	l := c.l
 	if n := len(l.vacant); n > 0 {
@@ -98,27 +96,26 @@ func (c *loopConn) begin() {
 	c.generation = int32(c.s.id)
 	if c.control(unix.EPOLL_CTL_ADD, unix.EPOLLIN) {
 		l.watch(c)
-		c.heed()
+		c.checkStop()
 	}
 }
 
-// readable tells whether the loop should read: the session executes what comes,
-// or the connection lingers.
+// readable reports whether the loop should read from the connection.
 func (c *loopConn) readable() bool {
 	switch c.state {
 	case serving:
-		return !c.away && !c.hasRest && c.mayAdd()
+		return !c.onWorker && !c.hasRest && c.mayAdd()
 	case lingering:
 		return true
 	}
 	return false
 }
 
-// mayAdd tells whether so few replies wait that the session may make more.
+// mayAdd reports whether the queue is short enough for the session to execute more commands.
 func (c *loopConn) mayAdd() bool { return c.waiting == 0 || c.waiting <= c.maxWaiting() }
 
-// interest tells the kernel what the loop waits for.
-func (c *loopConn) interest() {
+// updateEvents tells epoll which events the connection needs now.
+func (c *loopConn) updateEvents() {
 	var want uint32
 	if c.readable() {
 		want = unix.EPOLLIN
@@ -142,7 +139,7 @@ func (c *loopConn) control(op int, events uint32) bool {
 	return err == nil
 }
 
-// giveBack returns a small read buffer without anything in it.
+// giveBack returns an empty, small read buffer to the pool.
 func (c *loopConn) giveBack() {
 	if c.filled > 0 || len(c.in) == 0 || len(c.in) > readSize {
 		return
@@ -152,20 +149,19 @@ func (c *loopConn) giveBack() {
 	c.book(true)
 }
 
-// goOn executes what an earlier turn left over, unless too many replies wait.
-func (c *loopConn) goOn() {
-	if c.fd < 0 || c.state != serving || c.away || !c.hasRest || !c.mayAdd() {
+// resumeBacklog executes what an earlier pass left over, unless too many replies wait.
+func (c *loopConn) resumeBacklog() {
+	if c.fd < 0 || c.state != serving || c.onWorker || !c.hasRest || !c.mayAdd() {
 		return
 	}
 	c.hasRest = false
 	c.execute(c.in[:c.filled], -1)
 }
 
-// leave hands the session to a goroutine that may wait, for the command that
-// was put off and what was read behind it.
-func (c *loopConn) leave() {
+// moveToWorker lets a worker execute the suspended command and those that were read behind it.
+func (c *loopConn) moveToWorker() {
 	if c.fd < 0 {
-		c.away = false
+		c.onWorker = false
 		c.end()
 		return
 	}
@@ -173,9 +169,9 @@ func (c *loopConn) leave() {
 	c.l.workers.run(c)
 }
 
-// back takes the session back.
-func (c *loopConn) back() {
-	c.away, c.s.mayWait = false, false
+// returnFromWorker takes the session back onto the loop.
+func (c *loopConn) returnFromWorker() {
+	c.onWorker, c.s.mayWait = false, false
 	if c.fd < 0 {
 		c.end()
 		return
@@ -184,45 +180,44 @@ func (c *loopConn) back() {
 		c.borrowReplyBuffer()
 		c.s.takePushes()
 	}
-	c.settle(c.in[:c.filled], c.taken+c.used, c.verdict, -1)
-	c.interest()
+	c.afterPass(c.in[:c.filled], c.taken+c.used, c.verdict, -1)
+	c.updateEvents()
 }
 
-// heed looks at the stop flag.
-func (c *loopConn) heed() {
+// checkStop acts on the session's stop flag.
+func (c *loopConn) checkStop() {
 	switch c.s.stop.Load() {
 	case stopCut:
 		c.cut()
 	case stopDrain:
-		if c.state == serving && !c.away && !c.hasRest {
+		if c.state == serving && !c.onWorker && !c.hasRest {
 			c.finish()
-			c.reply()
+			c.scheduleFlush()
 		}
 	}
 }
 
-// finish lets nothing more be executed.
+// finish stops executing commands. The connection closes once its replies are sent.
 func (c *loopConn) finish() {
 	c.state = finishing
 	c.filled, c.hasRest = 0, false
-	if c.silent && len(c.s.w.Buf) == 0 {
-		c.rest()
+	if c.eof && len(c.s.w.Buf) == 0 {
+		c.afterFlush()
 	}
 }
 
-// linger shuts down the sending side and drops what the client still sends, for
-// a short time, as the function of that name does.
+// linger is the function linger without blocking.
 func (c *loopConn) linger() {
-	if c.silent || unix.Shutdown(int(c.fd), unix.SHUT_WR) != nil {
+	if c.eof || unix.Shutdown(int(c.fd), unix.SHUT_WR) != nil {
 		c.cut()
 		return
 	}
 	c.state, c.slice, c.until = lingering, lingerBytes, c.l.now.Add(lingerTime)
-	c.interest()
+	c.updateEvents()
 	c.l.watch(c)
 }
 
-// cut closes the connection. The session ends at once or, if it is away, when it
+// cut closes the connection. The session ends at once or, if it is on a worker, when it
 // comes back.
 func (c *loopConn) cut() {
 	if c.fd < 0 {
@@ -235,7 +230,7 @@ func (c *loopConn) cut() {
 	c.l.conns[c.token] = nil
 	c.l.vacant = append(c.l.vacant, c.token)
 	c.dropQueue()
-	if c.away {
+	if c.onWorker {
 		c.s.stop.Store(stopCut) // what it waits for is of no use any more
 		return
 	}
@@ -245,7 +240,7 @@ func (c *loopConn) cut() {
 // end forgets the session.
 func (c *loopConn) end() {
 	c.state = over
-	c.s.later, c.s.laterArgs = nil, nil
+	c.s.suspended, c.s.suspendedArgs = nil, nil
 	c.discard()
 	c.l.left--
 	c.l.load.Add(-1)
@@ -255,7 +250,7 @@ func (c *loopConn) end() {
 // failed ends a session whose replies cannot be sent.
 func (c *loopConn) failed(err error) {
 	if _, broken := err.(syscall.Errno); !broken {
-		c.s.unsendable(err, c.waiting)
+		c.s.logSendFailure(err, c.waiting)
 	}
 	c.cut()
 }

@@ -5,7 +5,7 @@ import "time"
 // timeout is how many milliseconds the loop may wait, -1 for any time.
 func (l *loop) timeout() int {
 	switch {
-	case len(l.more) > 0:
+	case len(l.backlog) > 0:
 		return 0
 	case l.nextScan.IsZero():
 		return -1
@@ -13,14 +13,14 @@ func (l *loop) timeout() int {
 	return int(max(l.nextScan.Sub(l.srv.now()), 0)/time.Millisecond) + 1
 }
 
-// watch makes expire look at a connection that has a deadline.
+// watch schedules the connection's deadline, if it has one.
 func (l *loop) watch(c *loopConn) {
 	due := c.due()
 	if due.IsZero() {
 		return
 	}
-	if !c.timed {
-		c.timed = true
+	if !c.hasDeadline {
+		c.hasDeadline = true
 		l.timed = append(l.timed, c)
 	}
 	if l.nextScan.IsZero() || due.Before(l.nextScan) {
@@ -43,7 +43,7 @@ func (l *loop) expire() {
 			due = c.due()
 		}
 		if due.IsZero() {
-			c.timed = false
+			c.hasDeadline = false
 			continue
 		}
 		kept = append(kept, c)
@@ -58,7 +58,7 @@ func (l *loop) expire() {
 
 // due returns the connection's next deadline, or zero.
 func (c *loopConn) due() time.Time {
-	reading := c.state == serving && !c.away
+	reading := c.state == serving && !c.onWorker
 	switch {
 	case c.fd < 0:
 	case reading && !c.s.trusted() && (c.waiting == 0 || c.s.authDeadline().Before(c.until)):
@@ -79,14 +79,14 @@ func (c *loopConn) expired() {
 		c.cut()
 	case c.waiting > 0 && !now.Before(c.until):
 		c.failed(errNotRead)
-	case c.state != serving || c.away:
+	case c.state != serving || c.onWorker:
 	case !c.s.trusted() && !now.Before(c.s.authDeadline()):
 		if !c.s.authTimedOut() {
 			c.cut()
 			return
 		}
 		c.finish()
-		c.reply()
+		c.scheduleFlush()
 	default:
 		c.idleUntil = now.Add(idleAfter)
 		c.shrink(firstRead)

@@ -14,10 +14,10 @@ type message struct {
 type messageKind uint8
 
 const (
-	arrived   messageKind = iota // a new connection
-	returned                     // its goroutine has executed what might have waited
-	disturbed                    // look at its stop flag
-	nudged                       // look at its outbox
+	arrived       messageKind = iota // a new connection
+	returned                         // its goroutine has executed what might have waited
+	stopRequested                    // look at its stop flag
+	pushPending                      // look at its outbox
 )
 
 // post leaves a message. The inbox is bounded by the number of connections: each
@@ -44,8 +44,8 @@ func (l *loop) signal() {
 	l.poller.wake()
 }
 
-// hear reads the inbox.
-func (l *loop) hear() {
+// readInbox reads the inbox.
+func (l *loop) readInbox() {
 	l.mu.Lock()
 	messages := l.inbox
 	l.inbox = l.taken[:0]
@@ -57,12 +57,12 @@ func (l *loop) hear() {
 			l.left++
 			m.c.begin()
 		case returned:
-			m.c.back()
-		case disturbed:
-			m.c.disturbed.Store(false)
-			m.c.heed()
-		case nudged:
-			m.c.nudged.Store(false)
+			m.c.returnFromWorker()
+		case stopRequested:
+			m.c.stopRequested.Store(false)
+			m.c.checkStop()
+		case pushPending:
+			m.c.pushPending.Store(false)
 			m.c.deliver()
 		}
 		messages[i] = message{}
@@ -70,7 +70,7 @@ func (l *loop) hear() {
 	l.taken = messages
 }
 
-// finished tells whether the server has stopped and nobody is left.
+// finished reports whether the server has stopped and nobody is left.
 func (l *loop) finished() bool {
 	select {
 	case <-l.srv.quit:
@@ -97,19 +97,19 @@ func (l *loop) release() {
 const (
 	// maxIdleWorkers bounds the goroutines that a loop keeps.
 	maxIdleWorkers = 64
-	// shortTurn is the longest turn after which a worker is kept: a longer one may
+	// shortPass is the longest pass after which a worker is kept: a longer one may
 	// have grown its stack by megabytes.
-	shortTurn = time.Millisecond
+	shortPass = time.Millisecond
 )
 
-// workers drive the sessions that are away from a loop. They are reused because
+// workers drive the sessions whose command may block. They are reused because
 // growing the stack of a new goroutine costs more than a short script.
 type workers struct {
 	next chan *loopConn // unbuffered; closed when the loop ends
 	idle atomic.Int32
 }
 
-// run starts a turn of c and never waits for a worker.
+// run starts a pass of c and never waits for a worker.
 func (w *workers) run(c *loopConn) {
 	select {
 	case w.next <- c:
@@ -120,8 +120,8 @@ func (w *workers) run(c *loopConn) {
 
 func (w *workers) serve(c *loopConn) {
 	for c != nil {
-		c.used, c.verdict = c.s.turn(c.in[c.taken:c.filled])
-		short := c.srv.now().Sub(c.s.now) <= shortTurn
+		c.used, c.verdict = c.s.process(c.in[c.taken:c.filled])
+		short := c.srv.now().Sub(c.s.now) <= shortPass
 		c.l.post(c, returned)
 		if c = nil; w.idle.Add(1) <= maxIdleWorkers && short {
 			c = <-w.next

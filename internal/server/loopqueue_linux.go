@@ -34,8 +34,8 @@ func (c *loopConn) sendLater(n int) {
 		c.failed(err)
 		return
 	}
-	c.rest()
-	c.interest()
+	c.afterFlush()
+	c.updateEvents()
 }
 
 // enqueue lets the replies in s.w.Buf wait, without their first n bytes. Small
@@ -54,7 +54,7 @@ func (c *loopConn) enqueue(n int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case c.s.tight:
+	case c.s.overBudget:
 		// The buffer is beyond the budget; what waits must find room in it.
 		c.s.w.Buf = nil
 		c.account(len(c.in)+c.lists, c.queueHeld, 0, true)
@@ -122,21 +122,21 @@ func (c *loopConn) sendQueue() bool {
 	}
 	c.l.netOut += int64(n)
 	c.l.writes++
-	c.took(n)
-	if c.state == serving && c.hasRest && !c.inMore && !c.away && c.mayAdd() {
-		c.inMore = true
-		c.l.more = append(c.l.more, c)
+	c.dequeue(n)
+	if c.state == serving && c.hasRest && !c.inBacklog && !c.onWorker && c.mayAdd() {
+		c.inBacklog = true
+		c.l.backlog = append(c.l.backlog, c)
 	}
 	if c.waiting == 0 && c.state == finishing && !c.inDirty {
 		c.linger()
 	} else {
-		c.interest()
+		c.updateEvents()
 	}
 	return c.fd >= 0
 }
 
-// took removes n bytes from the front of the queue.
-func (c *loopConn) took(n int) {
+// dequeue removes n bytes from the front of the queue.
+func (c *loopConn) dequeue(n int) {
 	c.addWaiting(-n)
 	if c.slice -= n; c.slice <= 0 {
 		c.until, c.slice = c.l.now.Add(c.srv.o.WriteTimeout), flushSlice
@@ -150,7 +150,7 @@ func (c *loopConn) took(n int) {
 		}
 		n -= len(q.rest)
 		freed += q.size
-		c.srv.spares.put(q.from)
+		c.srv.largePool.put(q.from)
 		done++
 	}
 	if done == 0 {
@@ -167,7 +167,7 @@ func (c *loopConn) took(n int) {
 // dropQueue forgets the replies that wait.
 func (c *loopConn) dropQueue() {
 	for _, q := range c.queue {
-		c.srv.spares.put(q.from)
+		c.srv.largePool.put(q.from)
 	}
 	c.queue = nil
 	c.addWaiting(-c.waiting)

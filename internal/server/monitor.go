@@ -15,7 +15,7 @@ type monitors struct {
 	n atomic.Int32
 
 	mu  sync.Mutex
-	all audience
+	all subscribers
 }
 
 // monitor executes MONITOR: a second one is ignored, as in Redis.

@@ -60,7 +60,7 @@ func (t *transaction) Command(i int) (*command.Command, [][]byte) {
 
 func (t *transaction) Start(i int) (refusal string) {
 	s := t.s
-	if t.overstays(i) {
+	if t.outOfTime(i) {
 		return errExecScripts
 	}
 	if !s.Restricted() && s.srv.monitors.n.Load() == 0 {
@@ -90,7 +90,7 @@ func (t *transaction) add(cmd *command.Command, args [][]byte) (refusal string) 
 		size += len(a)
 	}
 	if size > maxQueuedBytes {
-		return fmt.Sprintf("RCTOOLARGE a transaction holds at most %d bytes of commands; use more of them", maxQueuedBytes)
+		return fmt.Sprintf("RCTOOLARGE a transaction holds at most %d bytes of commands; split it", maxQueuedBytes)
 	}
 	const perArg, perCommand = 4 + 24, 16
 	need := int64(size + (len(t.ends)+len(args))*perArg + (len(t.cmds)+1)*perCommand)
@@ -98,7 +98,7 @@ func (t *transaction) add(cmd *command.Command, args [][]byte) (refusal string) 
 	if more := need - t.booked; more > 0 {
 		more = (more + queueStep - 1) / queueStep * queueStep
 		if !t.s.srv.budget.take(more) {
-			return t.s.srv.budget.refuse("the transaction is dropped: repeat it later")
+			return t.s.srv.budget.refuse("the transaction was discarded: try again later")
 		}
 		t.booked += more
 	}
@@ -129,13 +129,13 @@ func (s *Session) endMulti() {
 	s.queued.Store(0)
 }
 
-// abandon drops transaction and watches.
-func (s *Session) abandon() {
+// discardMulti drops transaction and watches.
+func (s *Session) discardMulti() {
 	s.endMulti()
 	s.srv.o.Handler.Forget(s)
 }
 
-// queues tells whether the command goes to enqueue if a transaction is open.
+// queues reports whether the command goes to enqueue if a transaction is open.
 func queues(id command.ID) bool {
 	switch id {
 	case command.Multi, command.Exec, command.Discard, command.Quit, command.Reset:
@@ -190,7 +190,7 @@ func (s *Session) transaction(cmd *command.Command, args [][]byte) {
 	case s.multi == nil:
 		w.Error("ERR " + strings.ToUpper(cmd.Name) + " without MULTI")
 	case cmd.ID == command.Discard:
-		s.abandon()
+		s.discardMulti()
 		w.Simple("OK")
 	default:
 		s.handle(cmd, args)

@@ -109,7 +109,7 @@ func TestConnectionEndsWithinItsTransaction(t *testing.T) {
 		}
 		s.EachSession(func(x *Session) bool { x.Close(); return true })
 		node.release <- struct{}{}
-		eventually(t, "it ends", func() bool { st := s.Stats(); return st.Connected == 0 && st.BufferBytes == 0 })
+		eventually(t, "it ends", func() bool { return len(s.snapshot()) == 0 && s.Stats().BufferBytes == 0 })
 		if n := len(node.ended()); n != 1 {
 			t.Errorf("Closed was called %d times", n)
 		}

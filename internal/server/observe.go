@@ -29,9 +29,8 @@ const (
 	exactBelow = time.Millisecond
 )
 
-// brief are the commands that take little longer than reading a clock: those on
-// one key, and PING. In a pipeline up to maxRun of them are timed together and
-// count as equally long. All others are timed by themselves.
+// brief marks the commands that take little longer than reading the clock: PING and those with one
+// key. In a pipeline, up to maxRun of them are timed together and share the time equally.
 var brief = func() (set [command.NumCommands]bool) {
 	for _, c := range command.All() {
 		set[c.ID] = c.FirstKey == 1 && c.LastKey == 1 && !c.Flags.Has(command.MovableKeys)
@@ -83,8 +82,8 @@ func (s *Session) charge(cmd *command.Command, args [][]byte, size int, d time.D
 // multiSize is how many bytes MULTI takes.
 const multiSize = len("*1\r\n$5\r\nMULTI\r\n")
 
-// chargeQueued charges the request of a command that was queued. The account of the
-// first of a transaction pays for EXEC, with its time and its reply.
+// chargeQueued charges the request of a queued command. The first account in a transaction also
+// pays for EXEC.
 func (s *Session) chargeQueued(cmd *command.Command, args [][]byte) {
 	account := s.srv.o.Handler.Account(cmd, args)
 	if account < 0 {

@@ -65,7 +65,7 @@ func (p *pause) begin(now time.Time, d time.Duration, all bool) {
 	}
 	p.all = p.all || all
 	p.active.Store(true)
-	p.stir()
+	p.wakeWaiters()
 }
 
 // end is CLIENT UNPAUSE.
@@ -74,7 +74,7 @@ func (p *pause) end() {
 	defer p.mu.Unlock()
 	p.until, p.all = time.Time{}, false
 	p.active.Store(false)
-	p.stir()
+	p.wakeWaiters()
 }
 
 // look makes the sessions that wait look at their stop flags.
@@ -82,20 +82,19 @@ func (p *pause) look() {
 	if p.active.Load() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.stir()
+		p.wakeWaiters()
 	}
 }
 
-// stir wakes the sessions that wait. p.mu is held.
-func (p *pause) stir() {
+// wakeWaiters wakes the sessions that wait. p.mu is held.
+func (p *pause) wakeWaiters() {
 	if p.changed != nil {
 		close(p.changed)
 		p.changed = nil
 	}
 }
 
-// holds tells whether a command has to wait now: how long, and what tells that it
-// should be asked again.
+// holds returns how long a command has to wait, and a channel that is closed if that changes.
 func (p *pause) holds(cmd *command.Command, t *transaction, now time.Time) (d time.Duration, again <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -112,7 +111,7 @@ func (p *pause) holds(cmd *command.Command, t *transaction, now time.Time) (d ti
 	return d, p.changed
 }
 
-// changes tells whether a command may change something or send a message.
+// changes reports whether a command may change something or send a message.
 func changes(cmd *command.Command) bool {
 	switch cmd.ID {
 	case command.Eval, command.EvalSHA, command.Publish, command.SPublish:
@@ -125,7 +124,7 @@ func (t *transaction) changes() bool {
 	return slices.ContainsFunc(t.cmds, func(q queuedCommand) bool { return changes(q.cmd) })
 }
 
-// paused tells whether the command has to wait for the end of a pause. Peers never
+// paused reports whether the command has to wait for the end of a pause. Peers never
 // do.
 func (s *Session) paused(cmd *command.Command) bool {
 	if s.peer {
@@ -135,9 +134,9 @@ func (s *Session) paused(cmd *command.Command) bool {
 	return d > 0
 }
 
-// outwait waits until the command may be executed. It reports false if the session
+// awaitUnpause waits until the command may be executed. It reports false if the session
 // is cut off meanwhile; a server that drains lets it be executed.
-func (s *Session) outwait(cmd *command.Command) bool {
+func (s *Session) awaitUnpause(cmd *command.Command) bool {
 	s.waits.Store(true)
 	s.srv.pause.waiting.Add(1)
 	defer func() {

@@ -44,7 +44,7 @@ func (p *pool) get(size int) []byte {
 	return make([]byte, 0, size)
 }
 
-// has tells whether get would allocate nothing.
+// has reports whether get would allocate nothing.
 func (p *pool) has(size int) bool {
 	i, _ := class(size)
 	return len(p.free[i]) > 0

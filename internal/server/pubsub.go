@@ -21,11 +21,13 @@ var subscribing = map[command.ID]struct {
 	command.PUnsubscribe: {onPattern, "punsubscribe", true},
 }
 
-// confined tells whether the session may execute nothing but what concerns its
-// subscriptions: it has some and speaks RESP2.
-func (s *Session) confined() bool { return s.subs != nil && s.w.Proto != 3 && s.subs.total.Load() > 0 }
+// inSubscribeMode reports whether the session speaks RESP2 and has subscriptions, which rules out
+// most commands.
+func (s *Session) inSubscribeMode() bool {
+	return s.subs != nil && s.w.Proto != 3 && s.subs.total.Load() > 0
+}
 
-// confirms tells whether the reply to cmd confirms subscriptions. These are
+// confirms reports whether the reply to cmd confirms subscriptions. These are
 // messages, which CLIENT REPLY does not hold back.
 func (s *Session) confirms(cmd *command.Command) bool {
 	if cmd == nil || len(s.w.Buf) == s.mark {
@@ -35,21 +37,20 @@ func (s *Session) confirms(cmd *command.Command) bool {
 	return ok && (s.w.Buf[s.mark] == '>' || s.w.Buf[s.mark] == '*')
 }
 
-// mayListen lists what a confined session may execute.
-func mayListen(id command.ID) bool {
+// allowedInSubscribeMode lists the commands that remain.
+func allowedInSubscribeMode(id command.ID) bool {
 	if _, ok := subscribing[id]; ok {
 		return true
 	}
 	return id == command.Ping || id == command.Quit || id == command.Reset
 }
 
-// refuseConfined answers what a confined session may not execute. As for any EXEC
-// that is refused, the transaction ends.
-func (s *Session) refuseConfined(cmd *command.Command) {
+// refuseInSubscribeMode answers any other command. A refused EXEC discards the transaction.
+func (s *Session) refuseInSubscribeMode(cmd *command.Command) {
 	code := "ERR "
 	if cmd.ID == command.Exec {
 		code = "EXECABORT Transaction discarded because of: "
-		s.abandon()
+		s.discardMulti()
 	}
 	s.w.Error(code + "Can't execute '" + cmd.FullName() + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 }
@@ -96,9 +97,8 @@ func (s *Session) maySubscribe(t topic, args [][]byte) (refusal string) {
 	return s.srv.hub.room(s, args[1:])
 }
 
-// unsubscribe ends the named subscriptions, or all of a kind if none is named.
-// Messages that came before are put in front of the reply: afterwards there may
-// be none.
+// unsubscribe ends the named subscriptions, or all of a kind. Waiting messages go out first, so
+// that none follows the reply.
 func (s *Session) unsubscribe(t topic, word string, names [][]byte) {
 	all := len(names) == 0
 	if all {
@@ -171,7 +171,7 @@ func (s *Session) listChannels(t topic, args [][]byte) {
 	}
 	var names []string
 	size := 0
-	s.srv.hub.audiences(t, func(name string, _ int) {
+	s.srv.hub.eachName(t, func(name string, _ int) {
 		if size <= s.w.Limit && (all || (name != "" || len(args[2]) == 0) && pattern.Match([]byte(name))) {
 			names = append(names, name)
 			size += len(name)

@@ -30,7 +30,7 @@ func TestNothingFollowsUnsubscribe(t *testing.T) {
 			})
 			defer wg.Wait()
 			defer close(stop)
-			for range 200 {
+			for range scaled(20, 200) {
 				c.ask("SUBSCRIBE c", "[subscribe c 1]")
 				c.send("UNSUBSCRIBE c\r\nECHO end\r\n")
 				last := ""

@@ -16,19 +16,19 @@ const (
 	outboxCheck = flushSlice
 )
 
-// outbox holds the messages that were pushed to a session and that its goroutine
-// has not put between two replies yet. A session has none before its first.
+// outbox holds pushed messages until the session can put them between two replies. It is allocated
+// for the first message.
 type outbox struct {
 	// waiting tells that buf is not empty, for a look without mu.
 	waiting atomic.Bool
 
-	mu      sync.Mutex
-	buf     []byte // whole messages, each a RESP3 push
-	starts  []int  // where each message in buf starts
-	booked  int64  // what the budget counts for buf
-	turning bool   // the session is in a turn, at whose end it looks
-	closed  bool   // the session has ended, or is being cut off
-	why     error  // why it is cut off: errOutputLimit or errBufferLimit
+	mu         sync.Mutex
+	buf        []byte // whole messages, each a RESP3 push
+	starts     []int  // where each message in buf starts
+	booked     int64  // what the budget counts for buf
+	processing bool   // the session is in a pass, at whose end it looks
+	closed     bool   // the session has ended, or is being cut off
+	why        error  // why it is cut off: errOutputLimit or errBufferLimit
 }
 
 // noOutbox is the outbox of a session that ended without ever having had one.
@@ -63,11 +63,11 @@ func (s *Session) Push(msg []byte) bool {
 	}
 	o.starts = append(o.starts, len(o.buf))
 	o.buf = append(o.buf, msg...)
-	wake := !o.turning && !o.waiting.Load()
+	wake := !o.processing && !o.waiting.Load()
 	o.waiting.Store(true)
 	o.mu.Unlock()
 	if wake {
-		s.transport.nudge()
+		s.transport.wake()
 	}
 	return true
 }
@@ -118,7 +118,7 @@ func (o *outbox) drop(srv *Server) {
 	o.waiting.Store(false)
 }
 
-// pushed tells whether messages wait.
+// pushed reports whether messages wait.
 func (s *Session) pushed() bool {
 	o := s.outbox.Load()
 	return o != nil && o.waiting.Load()
@@ -173,32 +173,32 @@ func (s *Session) takeFrom(o *outbox) bool {
 }
 
 // pushesGrew books the growth of the reply buffer by messages. Beyond the budget
-// the turn ends, so that the buffer is sent and given back.
+// the pass ends, so that the buffer is sent and given back.
 func (s *Session) pushesGrew() {
-	if cap(s.w.Buf) > s.paid && !s.transport.book(false) {
-		s.tight = true
+	if cap(s.w.Buf) > s.bookedCap && !s.transport.book(false) {
+		s.overBudget = true
 		s.transport.book(true)
 	}
 }
 
-// enterTurn and leaveTurn are around a turn: what is pushed meanwhile wakes
-// nobody, because the session takes it before each command and in leaveTurn.
-func (s *Session) enterTurn() {
+// deferWakeups and resumeWakeups enclose a pass. A push needs no wake-up meanwhile: the session
+// checks its outbox before each command and at the end.
+func (s *Session) deferWakeups() {
 	if o := s.outbox.Load(); o != nil {
 		o.mu.Lock()
-		o.turning = true
+		o.processing = true
 		o.mu.Unlock()
 	}
 }
 
-func (s *Session) leaveTurn() {
+func (s *Session) resumeWakeups() {
 	o := s.outbox.Load()
 	if o == nil {
 		return
 	}
 	o.mu.Lock()
 	s.takeFrom(o)
-	o.turning = false
+	o.processing = false
 	o.mu.Unlock()
 	s.pushesGrew()
 }
@@ -217,7 +217,7 @@ func (s *Session) endPushes() {
 	o.drop(s.srv)
 	o.mu.Unlock()
 	if why != nil {
-		s.unsendable(why, waiting+s.transport.queued())
+		s.logSendFailure(why, waiting+s.transport.queued())
 	}
 }
 

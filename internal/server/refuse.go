@@ -15,9 +15,9 @@ const (
 	errNotInteger = "ERR value is not an integer or out of range"
 )
 
-// unreadable answers a parser's error about a command of n bytes.
-func (s *Session) unreadable(err error, n int) {
-	s.begin()
+// parseError answers a parser's error about a command of n bytes.
+func (s *Session) parseError(err error, n int) {
+	s.beginCommand()
 	var large *resp.TooLargeError
 	if errors.As(err, &large) {
 		if s.busy != "" {
@@ -26,7 +26,7 @@ func (s *Session) unreadable(err error, n int) {
 		} else {
 			s.refuse(large)
 		}
-		s.finish(nil, nil, n)
+		s.endCommand(nil, nil, n)
 		return
 	}
 	s.w.Error("ERR " + err.Error())
@@ -75,7 +75,7 @@ func (s *Session) unknown(args [][]byte) {
 func (s *Session) wrongArity(cmd *command.Command) {
 	if cmd.ID == command.Exec {
 		s.w.Error("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command")
-		s.abandon()
+		s.discardMulti()
 		return
 	}
 	s.w.Error("ERR wrong number of arguments for '" + cmd.FullName() + "' command")
@@ -90,9 +90,8 @@ func (s *Session) subcommandSyntax(name string, args [][]byte) {
 	s.w.Error("ERR unknown subcommand or wrong number of arguments for '" + string(args[1][:min(len(args[1]), 128)]) + "'. Try " + name + " HELP.")
 }
 
-// tooLong replaces the reply of the current command by an error if it is above
-// the output limit: one short argument may ask for kilobytes, and 64 Ki of them
-// for more than memory holds.
+// tooLong replaces the current reply by an error if it exceeds the output limit. A short request
+// can ask for a huge reply.
 func (s *Session) tooLong() bool {
 	if !s.w.Over(s.mark) {
 		return false
@@ -104,7 +103,7 @@ func (s *Session) tooLong() bool {
 
 // panicked replaces the reply of a command that has panicked, and ends the session.
 func (s *Session) panicked(cause any) {
-	s.later, s.laterArgs = nil, nil
+	s.suspended, s.suspendedArgs = nil, nil
 	s.watch = stopwatch{}
 	s.srv.log.Error("command panicked; session closed", "session", s.id, "remote", addrText(s.remote),
 		"command", commandName(s.lastSeen), "panic", fmt.Sprint(cause), "stack", string(debug.Stack()))

@@ -8,7 +8,7 @@ import (
 
 // Each script has a time limit, but a pipeline or transaction can hold thousands.
 const (
-	// lastScripts is how long a turn goes on starting scripts in a session that was
+	// lastScripts is how long a pass goes on starting scripts in a session that was
 	// told to end.
 	lastScripts = time.Second
 	// execScripts is how long a transaction, which holds a shard, goes on starting them.
@@ -32,8 +32,8 @@ func (s *Session) startScript(cmd *command.Command, args [][]byte) bool {
 	return true
 }
 
-// overstays tells whether command i is a script for which no time is left.
-func (t *transaction) overstays(i int) bool {
+// outOfTime reports whether command i is a script for which no time is left.
+func (t *transaction) outOfTime(i int) bool {
 	if !isScript(t.cmds[i].cmd) {
 		return false
 	}

@@ -1,20 +1,13 @@
-// Package server owns the connections that clients and peers open to a node:
-// listening, sessions, authentication, limits, pipelining, flushing and
-// draining. It executes the commands that concern the connection itself and
-// gives every other one to a Handler.
+// Package server owns the connections that clients and peers open to a node: accepting, sessions,
+// authentication, limits, pipelining and draining. It executes the commands that are about the
+// connection and passes all others to a Handler. It never decides which node owns a key.
 //
-// It never looks at keys and never decides which node owns one.
+// A transport only moves bytes. It hands what it has read to Session.process, which executes whole
+// pipelines and leaves the replies in one buffer; one such call is a pass. On Linux a few event
+// loops serve all connections. Elsewhere, and with TLS, each has its own goroutine.
 //
-// Each session is driven by one goroutine at a time, that its transport chooses:
-// parsing, execution and replies of one session need no locks. What other
-// goroutines may ask of a session is kept in atomics or behind its mutex. No
-// lock is held while a Handler runs or a connection is read or written.
-//
-// A transport moves bytes and nothing else. It gives a session all bytes that it
-// has read, once per turn (Session.turn); the session parses whole pipelines,
-// executes them in order and leaves all replies in one buffer, which the
-// transport flushes once. The std transport has a goroutine per connection; on
-// Linux a few loops serve all connections, over epoll, with transfers one by one or in batches by io_uring.
+// One goroutine at a time drives a session, so a pass needs no locks. What other goroutines read
+// of a session is atomic. No lock is held during I/O. DESIGN.md says which file does what.
 package server
 
 import (
@@ -153,18 +146,18 @@ type Server struct {
 
 	preAuth, normal, peer resp.Limits // never written after New
 
-	counters counters
-	budget   budget
-	outboxes outboxPool
-	spares   spares
-	lane     chan struct{} // capacity 1: held while a large reply is made
-	pause    pause
-	keyLists sync.Pool // of *[previewKeys][]byte
-	hub      hub
-	monitors monitors
-	notable  atomic.Pointer[thresholds]
-	made     time.Time
-	steady   bool // Options.Now is the real clock
+	counters       counters
+	budget         budget
+	outboxes       outboxPool
+	largePool      largePool
+	largeReplyLock chan struct{} // capacity 1: held while a large reply is made
+	pause          pause
+	keyLists       sync.Pool // of *[prefetchKeys][]byte
+	hub            hub
+	monitors       monitors
+	notable        atomic.Pointer[thresholds]
+	made           time.Time
+	steady         bool // Options.Now is the real clock
 
 	holdAfter atomic.Int64 // of the time since made; see HoldAfter
 
@@ -196,23 +189,23 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		o:          o,
-		users:      users,
-		log:        o.Logger,
-		listener:   o.Listener,
-		sessions:   make(map[uint64]*Session),
-		perAddress: make(map[netip.Addr]int),
-		quit:       make(chan struct{}),
-		lane:       make(chan struct{}, 1),
-		budget:     budget{limit: o.BufferLimit},
-		preAuth:    resp.PreAuthLimits(),
-		normal:     resp.DefaultLimits(max(o.MaxValue, maxKey)),
-		peer:       resp.DefaultLimits(max(o.MaxValue, maxPeerBulk)),
-		keyLists:   sync.Pool{New: func() any { return new([previewKeys][]byte) }},
-		hub:        hub{names: [topics]map[string]audience{{}, {}, {}}},
-		monitors:   monitors{all: audience{}},
-		made:       o.Now(),
-		steady:     steady,
+		o:              o,
+		users:          users,
+		log:            o.Logger,
+		listener:       o.Listener,
+		sessions:       make(map[uint64]*Session),
+		perAddress:     make(map[netip.Addr]int),
+		quit:           make(chan struct{}),
+		largeReplyLock: make(chan struct{}, 1),
+		budget:         budget{limit: o.BufferLimit},
+		preAuth:        resp.PreAuthLimits(),
+		normal:         resp.DefaultLimits(max(o.MaxValue, maxKey)),
+		peer:           resp.DefaultLimits(max(o.MaxValue, maxPeerBulk)),
+		keyLists:       sync.Pool{New: func() any { return new([prefetchKeys][]byte) }},
+		hub:            hub{names: [topics]map[string]subscribers{{}, {}, {}}},
+		monitors:       monitors{all: subscribers{}},
+		made:           o.Now(),
+		steady:         steady,
 	}
 	s.HoldAfter(time.Time{})
 	s.SetNotable(-1, -1, -1, false)
@@ -261,7 +254,7 @@ func (s *Server) SetMaxClients(n int) int {
 	return n
 }
 
-// stop ends accepting. It returns the sessions that are being served.
+// stop stops accepting and returns the open sessions.
 func (s *Server) stop() []*Session {
 	s.mu.Lock()
 	first := !s.stopping
@@ -277,11 +270,9 @@ func (s *Server) stop() []*Session {
 	return s.snapshot()
 }
 
-// Drain stops accepting, lets every session finish the commands that it has
-// already read, flush its replies and close, and waits until all have ended. If
-// ctx ends first the remaining sessions are cut off and its error is returned;
-// only the commands that are being executed are still waited for, so a Handler
-// must bound its own waits. The server stays closed.
+// Drain stops accepting and waits until every session has executed what it has read, sent its
+// replies and closed. If ctx ends first, it closes the remaining sessions, waits for their running
+// commands and returns the context's error.
 func (s *Server) Drain(ctx context.Context) error {
 	for _, c := range s.stop() {
 		c.interrupt(stopDrain)
@@ -298,8 +289,8 @@ func (s *Server) Drain(ctx context.Context) error {
 	return err
 }
 
-// Close stops accepting, cuts off every session and waits for all goroutines, and
-// so for the commands that are being executed. A second Close returns errs.ErrClosed.
+// Close closes the listener and all sessions, and waits for running commands. A second call returns
+// errs.ErrClosed.
 func (s *Server) Close() error {
 	s.cut()
 	s.work.Wait()
@@ -318,10 +309,8 @@ func (s *Server) cut() {
 	}
 }
 
-// HoldAfter sets a time: turns that begin later call the Gate before they let the
-// Handler execute their first command, unless it comes from a peer. The zero time
-// means that none does. It costs a turn one comparison with the time that it reads
-// anyway. Any goroutine may call it.
+// HoldAfter makes every pass that begins after t call Handler.AwaitFresh before it executes a
+// client's command. The zero time switches that off.
 func (s *Server) HoldAfter(t time.Time) {
 	if t.IsZero() {
 		s.holdAfter.Store(math.MaxInt64)

@@ -17,8 +17,8 @@ const (
 	stopCut          // at once
 )
 
-// Session is one accepted connection. Methods are for the Handler, during Exec
-// and Closed, unless they say otherwise.
+// Session is one accepted connection. Unless they say otherwise, its methods may be called only by
+// the goroutine that drives it.
 type Session struct {
 	attachment any // belongs to the Handler
 
@@ -35,7 +35,7 @@ type Session struct {
 	limits *resp.Limits
 	w      resp.Writer
 	mark   int           // where the reply of the current command begins in w.Buf
-	now    time.Time     // of the current turn
+	now    time.Time     // of the current pass
 	since  time.Duration // after created, since when it is unauthenticated
 
 	authed   bool
@@ -47,27 +47,27 @@ type Session struct {
 
 	// mayWait tells that the goroutine that drives the session is its own, so
 	// that a command may block. Without it a command that might is kept in
-	// later and laterArgs, and the turn ends (handOff).
-	mayWait   bool
-	later     *command.Command
-	laterArgs [][]byte
+	// suspended and suspendedArgs, and the pass ends (needWorker).
+	mayWait       bool
+	suspended     *command.Command
+	suspendedArgs [][]byte
 
-	multi    *transaction   // between MULTI and EXEC
-	subs     *subscriptions // nil until the first; its maps are the hub's
-	watch    stopwatch
-	unpaid   int32  // bytes of replies while unauthenticated
-	most     int32  // the most arguments of a command in this turn
-	paid     int    // the capacity of w.Buf that is booked
-	busy     string // the answer to the command that is being skipped for want of memory
-	commands uint32 // in this turn
-	lastSeen *command.Command
-	replyOff bool // CLIENT REPLY OFF
-	stale    bool // the turn began after HoldAfter
-	caching  bool // CLIENT CACHING was given for the current command or transaction
-	tight    bool // w.Buf is beyond the budget: flush and give it back
+	multi         *transaction   // between MULTI and EXEC
+	subs          *subscriptions // nil until the first; its maps are the hub's
+	watch         stopwatch
+	preAuthOutput int32  // bytes of replies while unauthenticated
+	most          int32  // the most arguments of a command in this pass
+	bookedCap     int    // the capacity of w.Buf that is booked
+	busy          string // the answer to the command that is being skipped for want of memory
+	commands      uint32 // in this pass
+	lastSeen      *command.Command
+	replyOff      bool // CLIENT REPLY OFF
+	stale         bool // the pass began after HoldAfter
+	caching       bool // CLIENT CACHING was given for the current command or transaction
+	overBudget    bool // w.Buf is beyond the budget: flush and give it back
 
-	amplifies bool // the last reply was far longer than its command
-	postponed bool // later waits for the end of a pause
+	amplifies     bool // the last reply was far longer than its command
+	awaitsUnpause bool // suspended waits for the end of a pause
 
 	isPeer   atomic.Bool
 	retired  atomic.Bool              // set under the mutex of the server: see retire
@@ -79,7 +79,7 @@ type Session struct {
 	stop     atomic.Uint32
 	outbox   atomic.Pointer[outbox]   // nil: nothing was ever pushed
 	tracks   atomic.Pointer[tracking] // nil: CLIENT TRACKING is off
-	active   atomic.Int64             // ms since created, at the last turn
+	active   atomic.Int64             // ms since created, at the last pass
 	queued   atomic.Int64             // commands of the open transaction and one more; 0 without
 	pending  atomic.Int64             // bytes read and not yet parsed
 	held     atomic.Int64             // bytes of both buffers and the parser's lists
@@ -87,7 +87,7 @@ type Session struct {
 	profile  atomic.Pointer[profile]
 }
 
-// profile is what a client told about itself. It is replaced, never changed.
+// profile is what a client has declared about itself. It is immutable.
 type profile struct {
 	name, libName, libVersion string
 	proto                     int
@@ -108,11 +108,10 @@ func newSession(srv *Server, ends interface {
 	return s
 }
 
-// prepare puts a session into its first state: authenticated if there is no
-// password.
+// prepare logs the session in as the default user, authenticated if that user needs no password.
 func (s *Session) prepare() {
 	s.since = s.now.Sub(s.created)
-	s.unpaid = 0
+	s.preAuthOutput = 0
 	s.user.Store(s.srv.users.Default())
 	s.setAuthed(s.srv.openDefault())
 }
@@ -129,7 +128,7 @@ func (s *Session) setAuthed(ok bool) {
 	}
 }
 
-// trusted tells whether the limits of unauthenticated sessions are lifted.
+// trusted reports whether the limits of unauthenticated sessions are lifted.
 func (s *Session) trusted() bool { return (s.authed || s.peer) && !s.surplus }
 
 // change replaces the profile.
@@ -161,23 +160,22 @@ func (s *Session) Library() string { return s.profile.Load().libName }
 // Proto is the protocol version, 2 or 3. Any goroutine may call it.
 func (s *Session) Proto() int { return s.profile.Load().proto }
 
-// ReadOnly tells whether READONLY is in force. Any goroutine may call it.
+// ReadOnly reports whether READONLY is in force. Any goroutine may call it.
 func (s *Session) ReadOnly() bool { return s.profile.Load().readOnly }
 
-// NoTouch tells whether CLIENT NO-TOUCH is on: commands must not refresh the
+// NoTouch reports whether CLIENT NO-TOUCH is on: commands must not refresh the
 // recency of keys. Any goroutine may call it.
 func (s *Session) NoTouch() bool { return s.noTouch.Load() }
 
-// TriesAgain tells whether the client repeats on its own what is answered TRYAGAIN
-// (CLIENT CAPA), so that its commands need not wait. Any goroutine may call it.
+// TriesAgain reports whether the client retries after TRYAGAIN (CLIENT CAPA), so that its commands
+// need not wait. Any goroutine may call it.
 func (s *Session) TriesAgain() bool { return s.profile.Load().triesAgain }
 
-// IsPeer tells whether the session is a proven peer. Any goroutine may call it.
+// IsPeer reports whether the session is a proven peer. Any goroutine may call it.
 func (s *Session) IsPeer() bool { return s.isPeer.Load() }
 
-// SetPeer says that the other side has proven to be a peer (or no longer is):
-// it needs no password, may use internal commands, does not count as a client
-// and is not listed as one.
+// SetPeer marks the session as another node's. It needs no password, may use internal commands, and
+// is neither counted nor listed as a client.
 func (s *Session) SetPeer(peer bool) {
 	s.peer = peer
 	s.srv.promote(s, peer)

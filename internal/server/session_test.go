@@ -14,8 +14,8 @@ func TestPipelineInPieces(t *testing.T) {
 	s, _ := start(t, Options{})
 	var in []byte
 	var want []string
-	for i := range 100 {
-		k, v := fmt.Sprint("key", i), strings.Repeat("v", i*13)
+	for i := range scaled(12, 100) {
+		k, v := fmt.Sprint("key", i), strings.Repeat("v", i*scaled(109, 13))
 		in = resp.AppendCommandStrings(in, "SET", k, v)
 		in = resp.AppendCommandStrings(in, "GET", k)
 		in = append(in, "PING\r\n"...)
@@ -169,7 +169,7 @@ func TestStats(t *testing.T) {
 	s, _ := start(t, Options{})
 	c := dial(t, s)
 	c.ask("PING\r\nFOO\r\nECHO abc", "PONG", "-ERR unknown command 'FOO', with args beginning with: ", "abc")
-	// Counters are settled after the reply of the turn; the next turn sees them.
+	// Counters are settled after the reply of the pass; the next pass sees them.
 	c.ask("PING", "PONG")
 	st := s.Stats()
 	if st.Connected != 1 || st.Total != 1 || st.Commands < 3 || st.Connected+st.Peers != 1 {

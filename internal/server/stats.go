@@ -16,7 +16,7 @@ type counters struct {
 	largest                      [2]recent // input, output
 	outputLimit                  atomic.Int64
 
-	// Rates need no goroutine: the first turn of a second notes the sample.
+	// Rates need no goroutine: the first pass of a second notes the sample.
 	second atomic.Int64 // unix time of cur
 	cur    atomic.Pointer[sample]
 	prev   atomic.Pointer[sample]
@@ -28,8 +28,8 @@ type sample struct {
 	commands, netIn, netOut int64
 }
 
-// turn adds what one turn of a session did.
-func (c *counters) turn(now time.Time, commands int64) {
+// addCommands adds what one pass of a session did.
+func (c *counters) addCommands(now time.Time, commands int64) {
 	if commands > 0 {
 		c.commands.Add(commands)
 	}

@@ -16,10 +16,10 @@ const (
 	firstRead = 1 << 10
 	readSize  = 16 << 10
 	// keepSize is the buffer size up to which a busy session keeps its buffers
-	// without asking; larger ones go after quietTurns turns that needed less
+	// without asking; larger ones go after quietPasses passes that needed less
 	// than a quarter.
-	keepSize   = 64 << 10
-	quietTurns = 128
+	keepSize    = 64 << 10
+	quietPasses = 128
 	// largeSize is the buffer size above which a buffer goes as soon as its
 	// command is finished.
 	largeSize = 1 << 20
@@ -52,7 +52,7 @@ const (
 	readForever readMode = iota
 	readPreAuth
 	readIdle
-	readNudged // none that counts
+	readInterrupted // none that counts
 )
 
 // stdTransport drives one session by a goroutine of its own over a net.Conn. A
@@ -60,8 +60,8 @@ const (
 // replies fast enough.
 type stdTransport struct {
 	buffers
-	conn    net.Conn
-	patient bool // the connection does not survive a write that times out
+	conn  net.Conn
+	isTLS bool // the connection does not survive a write that times out
 
 	// Owned by the session's goroutine.
 	mode      readMode
@@ -70,15 +70,15 @@ type stdTransport struct {
 
 	flushing atomic.Bool // a flusher exists; set by the session only
 
-	room    sync.Cond // signalled when queue shrinks; uses mu
-	queue   []byte    // replies that the flusher has not taken yet
-	inHand  int       // bytes that the flusher has taken and not written yet
-	sendErr error     // why the flusher gave up
+	room     sync.Cond // signalled when queue shrinks; uses mu
+	queue    []byte    // replies that the flusher has not taken yet
+	inFlight int       // bytes that the flusher has taken and not written yet
+	sendErr  error     // why the flusher gave up
 }
 
 func newStdTransport(srv *Server, s *Session, conn net.Conn) *stdTransport {
 	t := &stdTransport{buffers: buffers{srv: srv, s: s}, conn: conn}
-	_, t.patient = conn.(*tls.Conn)
+	_, t.isTLS = conn.(*tls.Conn)
 	t.room.L = &t.mu
 	s.transport, s.mayWait = t, true
 	return t
@@ -94,17 +94,17 @@ func (t *stdTransport) interrupt(cut bool) {
 		}
 		return
 	}
-	t.nudge()
+	t.wake()
 }
 
-// nudge ends the session's read. Its goroutine looks at the stop flag and at the
+// wake ends the session's read. Its goroutine looks at the stop flag and at the
 // outbox after it has set a deadline of its own, so this one is never lost.
-func (t *stdTransport) nudge() { t.conn.SetReadDeadline(time.Unix(1, 0)) }
+func (t *stdTransport) wake() { t.conn.SetReadDeadline(time.Unix(1, 0)) }
 
 func (t *stdTransport) queued() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return len(t.queue) + t.inHand
+	return len(t.queue) + t.inFlight
 }
 
 // run serves the session until it ends.
@@ -134,15 +134,15 @@ func (t *stdTransport) loop() bool {
 			}
 			t.s.pending.Store(int64(t.filled))
 			var n int
-			n, v = t.s.turn(t.in[:t.filled])
+			n, v = t.s.process(t.in[:t.filled])
 			used := max(t.filled, len(t.s.w.Buf))
-			for v == handOff {
+			for v == needWorker {
 				// The replies so far go first; what waits has its arguments in t.in.
 				if !t.send() {
 					return false
 				}
 				var more int
-				more, v = t.s.turn(t.in[n:t.filled])
+				more, v = t.s.process(t.in[n:t.filled])
 				n += more
 				used = max(used, len(t.s.w.Buf))
 			}
@@ -152,7 +152,7 @@ func (t *stdTransport) loop() bool {
 			if !t.send() {
 				return false
 			}
-			t.relax(used)
+			t.shrinkIfIdle(used)
 		}
 		if v == endSession {
 			return true
@@ -192,8 +192,8 @@ func (t *stdTransport) read() bool {
 			return false
 		}
 		switch early := t.srv.o.Now().Before(t.readUntil); {
-		case t.mode == readForever, early: // a nudge; the deadline has to be set again
-			t.mode = readNudged
+		case t.mode == readForever, early: // a wake-up; the deadline has to be set again
+			t.mode = readInterrupted
 		case t.mode == readPreAuth:
 			t.s.closing = t.s.authTimedOut() && t.flush() == nil
 			return false
@@ -212,7 +212,7 @@ func (t *stdTransport) deliver() bool {
 		if !t.send() {
 			return false
 		}
-		t.relax(used)
+		t.shrinkIfIdle(used)
 	}
 	return true
 }

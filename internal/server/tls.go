@@ -116,7 +116,7 @@ func (t *TLS) load() (*tlsState, error) {
 	s.client.RootCAs = pool
 	s.ends.note(t.files.CA, lastToEnd(text))
 	if use := client.Leaf.ExtKeyUsage; len(use) > 0 && !slices.Contains(use, x509.ExtKeyUsageClientAuth) && !slices.Contains(use, x509.ExtKeyUsageAny) {
-		t.log.Warn("the TLS certificate is not valid for clients, so other nodes will reject this one: give one that is as tls-client-cert",
+		t.log.Warn("the TLS certificate is not valid for clients, so other nodes will reject this one: set tls-client-cert to a client certificate",
 			"file", cmp.Or(t.files.ClientCert, t.files.Cert))
 	}
 	return s, nil
@@ -155,7 +155,7 @@ func (t *TLS) current() *tlsState {
 		return s
 	}
 	if err := t.Reload(); err != nil {
-		t.log.Error("changed TLS files are not used", "err", err)
+		t.log.Error("cannot load the changed TLS files; keeping the old ones", "err", err)
 		return s
 	}
 	t.log.Info("TLS files changed and were read again")

@@ -53,7 +53,7 @@ func (t *tracking) redirection() int64 {
 	return t.redirectID
 }
 
-// Tracks tells whether the keys that the current command reads are to be
+// Tracks reports whether the keys that the current command reads are to be
 // remembered for the session.
 func (s *Session) Tracks() bool {
 	t := s.tracks.Load()
@@ -71,7 +71,7 @@ func (s *Session) endTracking() {
 	s.caching = false
 }
 
-// keepsCaching tells whether CLIENT CACHING is for the command after cmd.
+// keepsCaching reports whether CLIENT CACHING is for the command after cmd.
 func keepsCaching(cmd *command.Command) bool {
 	return cmd != nil && (cmd.ID == command.Asking || cmd.Parent != nil && cmd.Parent.ID == command.Client)
 }
@@ -311,7 +311,7 @@ func (s *Session) invalidating(t *tracking, w *resp.Writer) *Session {
 	return to
 }
 
-// gone tells whether the session has ended or is about to. Any goroutine may
+// gone reports whether the session has ended or is about to. Any goroutine may
 // call it.
 func (s *Session) gone() bool {
 	if s.stop.Load() == stopCut || s.retired.Load() {

@@ -21,16 +21,16 @@ func IOs() []string { return []string{IOAuto, IOUring, IOEpoll, IOStd} }
 // MaxLoops bounds Options.Loops.
 const MaxLoops = 256
 
-// transport is what a session and its server need of whatever moves the bytes.
+// transport moves the bytes of one session.
 type transport interface {
 	// interrupt makes the goroutine that drives the session look at its stop
 	// flag. With cut set the connection is closed at once. It never blocks and
 	// may be called from any goroutine.
 	interrupt(cut bool)
-	// nudge makes the goroutine that drives the session, or would when there is
+	// wake makes the goroutine that drives the session, or would when there is
 	// something to do, call takePushes and send what it got. It never blocks and
 	// may be called from any goroutine.
-	nudge()
+	wake()
 	// queued returns how many bytes of replies wait; from any goroutine.
 	queued() int
 	// book books the session's buffers as they are now. Without force it
@@ -38,8 +38,8 @@ type transport interface {
 	book(force bool) bool
 	// heavy is what the session adds to budget.heavy; from any goroutine.
 	heavy() int64
-	// overtake lets others wait no longer for its large replies; from any goroutine.
-	overtake()
+	// markSlow lets others wait no longer for its large replies; from any goroutine.
+	markSlow()
 	// acked is how many bytes the client's machine has acknowledged, 0 if that is
 	// not known; from any goroutine.
 	acked() uint64

@@ -24,6 +24,9 @@ func needs(t *testing.T, io string) {
 	if io == IOStd {
 		return
 	}
+	if io == IOUring && testing.Short() {
+		t.Skip("short: epoll runs the same loops, and TestUringAsPlainCalls covers the difference")
+	}
 	s, err := New(Options{Listener: loopback(t), Handler: newFakeNode(), IO: io, Loops: 1})
 	if err != nil {
 		t.Fatal(err)

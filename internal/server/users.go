@@ -28,7 +28,7 @@ type denial struct{ direct, script, queued string }
 // reading the file.
 func CheckUsers(lines []string, file string) error {
 	if file != "" && len(lines) > 0 {
-		return errors.New("users are given in a file and beside it; choose one")
+		return errors.New("users are configured both directly and in an ACL file; choose one")
 	}
 	_, err := acl.New().Load("users", userLines(lines))
 	return err
@@ -92,7 +92,7 @@ func writeUsers(path string, lines []string) error {
 	return err
 }
 
-// openDefault tells whether the user "default" needs no password.
+// openDefault reports whether the user "default" needs no password.
 func (s *Server) openDefault() bool {
 	r := s.users.Default().Rules()
 	return r.NoPass() && r.On()
@@ -160,9 +160,9 @@ func (s *Session) note(r acl.Reason, context, object, user string) {
 	s.srv.users.Note(s.srv.o.Now(), acl.Entry{Reason: r, Context: context, Object: object, User: user, Client: client})
 }
 
-// cutListeners ends the sessions with a subscription that their user's rules no
+// killSubscribers ends the sessions with a subscription that their user's rules no
 // longer allow.
-func (s *Session) cutListeners() {
+func (s *Session) killSubscribers() {
 	var cut []*Session
 	h := &s.srv.hub
 	h.mu.RLock()
@@ -179,8 +179,8 @@ func (s *Session) cutListeners() {
 	s.kill(cut)
 }
 
-// cutUser ends the sessions of a user who is gone. The caller's own ends after its
+// killUser ends the sessions of a user who is gone. The caller's own ends after its
 // reply.
-func (s *Session) cutUser(u *acl.User) {
+func (s *Session) killUser(u *acl.User) {
 	s.kill(slices.DeleteFunc(s.srv.snapshot(), func(c *Session) bool { return c.user.Load() != u }))
 }

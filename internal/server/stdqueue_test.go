@@ -186,7 +186,7 @@ func TestBuffersShrink(t *testing.T) {
 		}
 		c.send(string(resp.AppendCommandStrings(nil, "SET", "k", value)))
 		c.expect("OK")
-		for range quietTurns + 1 {
+		for range quietPasses + 1 {
 			c.ask("PING", "PONG")
 		}
 		if n := held(); n > 2*readSize {

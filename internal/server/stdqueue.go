@@ -20,7 +20,7 @@ func (t *stdTransport) send() bool {
 	return err == nil
 }
 
-// flush sends the replies of a turn. Normally it writes them itself. If the
+// flush sends the replies of a pass. Normally it writes them itself. If the
 // client does not take them within stallAfter, what is left goes to a flusher,
 // so that the session can go on reading: a client may send a long pipeline
 // before it reads the first reply. A TLS connection cannot be written to any more
@@ -32,7 +32,7 @@ func (t *stdTransport) flush() error {
 	}
 	t.s.w.Buf = buf[:0]
 	n := 0
-	if !t.patient && !t.flushing.Load() {
+	if !t.isTLS && !t.flushing.Load() {
 		if t.sendUntil.Sub(t.s.now) < stallAfter {
 			t.sendUntil = t.srv.o.Now().Add(2 * stallAfter)
 			t.conn.SetWriteDeadline(t.sendUntil)
@@ -61,11 +61,11 @@ func (t *stdTransport) enqueue(buf []byte, n int) error {
 	if t.sendErr != nil {
 		return t.sendErr
 	}
-	if len(t.queue)+t.inHand+len(b) > limit {
+	if len(t.queue)+t.inFlight+len(b) > limit {
 		return errOutputLimit
 	}
 	switch {
-	case t.s.tight:
+	case t.s.overBudget:
 		// The buffer is beyond the budget; what waits must find room in it.
 		t.s.w.Buf = nil
 		t.account(len(t.in)+t.lists, t.queueHeld, t.batchHeld, true)
@@ -115,7 +115,7 @@ func (t *stdTransport) flushQueue() {
 			batch, t.batchHeld = nil, 0
 		}
 		batch, t.queue = t.queue, batch[:0]
-		t.inHand = len(batch)
+		t.inFlight = len(batch)
 		t.account(t.own, t.batchHeld, t.queueHeld, true)
 		t.mu.Unlock()
 		err := t.writeAll(batch)
@@ -125,8 +125,8 @@ func (t *stdTransport) flushQueue() {
 		t.mu.Lock()
 		t.sendErr = err
 	}
-	t.queue, t.inHand = nil, 0
-	t.srv.spares.put(batch)
+	t.queue, t.inFlight = nil, 0
+	t.srv.largePool.put(batch)
 	t.account(t.own, 0, 0, true)
 	t.flushing.Store(false)
 	t.room.Broadcast()
@@ -142,7 +142,7 @@ func (t *stdTransport) writeAll(b []byte) error {
 		t.srv.counters.sent(n)
 		b = b[n:]
 		t.mu.Lock()
-		t.inHand = len(b)
+		t.inFlight = len(b)
 		t.room.Broadcast()
 		t.mu.Unlock()
 		if err != nil {
@@ -161,7 +161,7 @@ func (t *stdTransport) awaitRoom(limit int) bool {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for len(t.queue)+t.inHand > limit && t.sendErr == nil {
+	for len(t.queue)+t.inFlight > limit && t.sendErr == nil {
 		t.room.Wait()
 	}
 	return t.sendErr == nil
@@ -169,16 +169,16 @@ func (t *stdTransport) awaitRoom(limit int) bool {
 
 // sendFailed ends the connection because replies cannot be sent.
 func (t *stdTransport) sendFailed(err error) {
-	t.s.unsendable(err, t.queued())
+	t.s.logSendFailure(err, t.queued())
 	t.conn.Close()
 }
 
-// unsendable counts and logs why a session ends whose replies cannot be sent;
+// logSendFailure counts and logs why a session ends whose replies cannot be sent;
 // waiting is how many bytes of them there are.
-func (s *Session) unsendable(err error, waiting int) {
+func (s *Session) logSendFailure(err error, waiting int) {
 	switch {
 	case err == errBufferLimit:
-		s.srv.log.Warn("replies cannot wait; session closed", "session", s.id, "remote", addrText(s.remote),
+		s.srv.log.Warn("no memory left to queue replies; session closed", "session", s.id, "remote", addrText(s.remote),
 			"waiting", waiting, "err", s.srv.budget.refuse("close sessions that do not read, or raise the buffer limit"))
 	case err == errOutputLimit || errors.Is(err, os.ErrDeadlineExceeded):
 		s.srv.counters.outputLimit.Add(1)

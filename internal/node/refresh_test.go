@@ -30,7 +30,7 @@ func TestClientsHearOfADeadOwner(t *testing.T) {
 		t.Fatalf("before: %q", v.Text())
 	}
 	for round := int64(1); round <= 2; round++ {
-		n.nudges.begin(3)
+		n.refreshHints.begin(3)
 		if v := runAs(t, n, old, 2, "DBSIZE"); v.Int != 1 {
 			t.Errorf("without a key: %q", v.Text())
 		}
@@ -48,19 +48,19 @@ func TestClientsHearOfADeadOwner(t *testing.T) {
 
 // The repetition of a command that got its MOVED may come by another session of
 // the same client: that is not answered by one more.
-func TestOneHostIsNudgedOnceAtATime(t *testing.T) {
+func TestOneHostIsHintedOnceAtATime(t *testing.T) {
 	var later atomic.Int64 // the node's own goroutines look at the clock too
 	n := alone(t, func(o *Options) {
 		o.Now = func() time.Time { return time.Unix(1_000_000, 0).Add(time.Duration(later.Load())) }
 	})
 	a, b, other := &numbered{id: 1}, &numbered{id: 2}, &numbered{id: 3, host: 1}
-	n.nudges.begin(3)
-	nudged := func(s Session) bool { return runAs(t, n, s, 2, "INCR", "k").Kind == resp.Error }
-	if !nudged(a) || nudged(b) || !nudged(other) {
-		t.Error("want one nudge for each of the two hosts")
+	n.refreshHints.begin(3)
+	hinted := func(s Session) bool { return runAs(t, n, s, 2, "INCR", "k").Kind == resp.Error }
+	if !hinted(a) || hinted(b) || !hinted(other) {
+		t.Error("want one hint for each of the two hosts")
 	}
-	later.Store(int64(nudgeEvery * time.Millisecond))
-	if nudged(a) || !nudged(b) || nudged(b) {
+	later.Store(int64(hintInterval * time.Millisecond))
+	if hinted(a) || !hinted(b) || hinted(b) {
 		t.Error("later, want one for the other session of the first host")
 	}
 }
@@ -68,7 +68,7 @@ func TestOneHostIsNudgedOnceAtATime(t *testing.T) {
 // Loops answer without waiting: their sessions hear of it too.
 func TestLoopsTellOfADeadOwner(t *testing.T) {
 	n := alone(t, nil)
-	n.nudges.begin(1)
+	n.refreshHints.begin(1)
 	s := &numbered{id: 1}
 	get := [][]byte{[]byte("GET"), []byte("k")}
 	for _, want := range []string{"-MOVED 7629 127.0.0.1:7001\r\n", "$-1\r\n"} {
@@ -80,11 +80,11 @@ func TestLoopsTellOfADeadOwner(t *testing.T) {
 }
 
 // A client that is sent elsewhere would lose what it watches here.
-func TestNobodyIsNudgedWhileItWatches(t *testing.T) {
+func TestNobodyIsHintedWhileItWatches(t *testing.T) {
 	n := alone(t, nil)
 	s := &numbered{id: 1}
 	runAs(t, n, s, 2, "WATCH", "k")
-	n.nudges.begin(1)
+	n.refreshHints.begin(1)
 	if v := runAs(t, n, s, 2, "GET", "k"); v.Kind == resp.Error {
 		t.Errorf("while it watches: %q", v.Text())
 	}
@@ -98,9 +98,9 @@ type stackExchange struct{ numbered }
 
 func (*stackExchange) Library() string { return "SE.Redis-suffix" }
 
-func TestClientsThatWouldReconnectAreNotNudged(t *testing.T) {
+func TestClientsThatWouldReconnectAreNotHinted(t *testing.T) {
 	n := alone(t, nil)
-	n.nudges.begin(1)
+	n.refreshHints.begin(1)
 	if v := runAs(t, n, &stackExchange{numbered{id: 1}}, 2, "INCR", "k"); v.Int != 1 {
 		t.Errorf("%q", v.Text())
 	}

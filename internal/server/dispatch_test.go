@@ -43,15 +43,15 @@ func pipeline(n int) (in []byte) {
 	return in
 }
 
-// A turn allocates nothing, whatever the length of the pipeline.
-func TestTurnAllocations(t *testing.T) {
+// A pass allocates nothing, whatever the length of the pipeline.
+func TestProcessAllocatesNothing(t *testing.T) {
 	c := detached(t)
 	in := append(pipeline(32), "PING\r\nASKING\r\nECHO abc\r\n"...)
 	at := c.created
 	c.srv.o.Now = func() time.Time { return at } // a new second allocates a sample
 	run := func() {
 		c.w.Buf = c.w.Buf[:0]
-		if n, v := c.turn(in); n != len(in) || v != needBytes {
+		if n, v := c.process(in); n != len(in) || v != needBytes {
 			t.Fatal(n, v)
 		}
 	}
@@ -60,7 +60,7 @@ func TestTurnAllocations(t *testing.T) {
 	}
 }
 
-func BenchmarkTurn(b *testing.B) {
+func BenchmarkProcess(b *testing.B) {
 	for _, n := range []int{1, 32} {
 		b.Run(fmt.Sprint("pipeline-", n), func(b *testing.B) {
 			c := detached(b)
@@ -68,7 +68,7 @@ func BenchmarkTurn(b *testing.B) {
 			b.ReportAllocs()
 			for i := 0; i < b.N; i += n {
 				c.w.Buf = c.w.Buf[:0]
-				c.turn(in)
+				c.process(in)
 			}
 		})
 	}

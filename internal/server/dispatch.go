@@ -12,46 +12,42 @@ import (
 // This file is the path from a session's bytes to its replies, from top to bottom.
 
 const (
-	// A pass ends after flushAt bytes of replies or turnCommands commands, so that one client
+	// A pass ends after flushAt bytes of replies or maxPassCommands commands, so that one client
 	// cannot hold up the others on its event loop.
-	flushAt      = 64 << 10
-	turnCommands = 1024
-	// promptArgs is the most arguments of a command that runs on an event loop.
-	promptArgs = 4096
-	// maxUnpaid bounds the bytes of replies to a session that has not authenticated.
-	maxUnpaid = 64 << 10
-	// previewKeys is how many keys are prefetched together.
-	previewKeys = 16
+	flushAt         = 64 << 10
+	maxPassCommands = 1024
+	// maxLoopArgs is the most arguments of a command that runs on an event loop.
+	maxLoopArgs = 4096
+	// maxPreAuthOutput bounds the bytes of replies to a session that has not authenticated.
+	maxPreAuthOutput = 64 << 10
+	// prefetchKeys is how many keys are prefetched together.
+	prefetchKeys = 16
 )
 
-// verdict is what a turn leaves for the transport to do, after it has flushed
-// the replies.
+// verdict tells the transport what to do after a pass, once it has flushed the replies.
 type verdict uint8
 
 const (
 	needBytes  verdict = iota // read more
-	runAgain                  // the rest of the bytes waits for another turn
+	runAgain                  // the rest of the bytes waits for another pass
 	endSession                // close
-	handOff                   // a command may have to wait: call turn on another goroutine
+	needWorker                // a command may have to wait: call process on another goroutine
 )
 
-// turn parses and executes the commands in in, which holds everything read and
-// not consumed yet. It returns how many bytes it consumed; the transport moves
-// the rest to the front for the next turn. Replies are appended to s.w.Buf, which
-// the transport flushes and empties.
+// process makes one pass over in, the bytes that were read and not yet consumed: it executes their
+// commands, appends the replies to s.w.Buf and returns how many bytes it consumed.
 //
-// If it returns handOff, one command was read and not executed. Its arguments are
-// borrowed from in, which must stay as it is until the next turn, called with
-// mayWait set, has executed it.
-func (s *Session) turn(in []byte) (n int, v verdict) {
+// After needWorker one command is parsed but not executed. Its arguments point into in, which must
+// not change until the next pass, with mayWait set, has executed it.
+func (s *Session) process(in []byte) (n int, v verdict) {
 	s.now = s.srv.now()
-	s.enterTurn()
+	s.deferWakeups()
 	s.srv.counters.largest[0].note(len(in))
 	s.watch.since = s.now.Sub(s.srv.made)
 	s.stale = int64(s.watch.since) > s.srv.holdAfter.Load()
 	var args [][]byte // of the last command
-	defer s.settle(&v, &args)
-	if s.later != nil {
+	defer s.endPass(&v, &args)
+	if s.suspended != nil {
 		s.takePushes()
 		s.resume()
 		if s.closing {
@@ -64,13 +60,13 @@ func (s *Session) turn(in []byte) (n int, v verdict) {
 	shown := 1 // the first command is executed at once
 	for n < len(in) {
 		if n >= shown {
-			shown = n + max(1, s.srv.preview(in[n:]))
+			shown = n + max(1, s.srv.prefetch(in[n:]))
 		}
 		next, size, err := s.parser.Next(in[n:], s.limits)
 		n += size
 		switch {
 		case err != nil:
-			s.unreadable(err, size)
+			s.parseError(err, size)
 		case size == 0:
 			return n, needBytes
 		case len(next) > 0:
@@ -84,38 +80,38 @@ func (s *Session) turn(in []byte) (n int, v verdict) {
 		if s.closing {
 			return n, endSession
 		}
-		if s.later != nil {
-			return n, handOff
+		if s.suspended != nil {
+			return n, needWorker
 		}
-		if n < len(in) && (s.tight || len(s.w.Buf) >= flushAt || s.commands >= turnCommands) {
+		if n < len(in) && (s.overBudget || len(s.w.Buf) >= flushAt || s.commands >= maxPassCommands) {
 			return n, runAgain
 		}
 	}
 	return n, needBytes
 }
 
-// execute runs one command of size bytes and settles its reply.
+// execute runs one command, whose request has size bytes.
 func (s *Session) execute(args [][]byte, size int) {
-	s.begin()
+	s.beginCommand()
 	cmd := s.dispatch(args)
-	if s.later == nil {
-		s.finish(cmd, args, size)
+	if s.suspended == nil {
+		s.endCommand(cmd, args, size)
 		return
 	}
 	if s.watch.calls > 0 {
-		s.took(nil, nil)
+		s.stopTimer(nil, nil)
 	}
 }
 
-// begin notes where the reply of the next command starts and whether CLIENT
+// beginCommand notes where the reply of the next command starts and whether CLIENT
 // REPLY SKIP drops it.
-func (s *Session) begin() {
+func (s *Session) beginCommand() {
 	s.mark, s.watch.ran = len(s.w.Buf), false
 	s.skip, s.skipNext = s.skipNext, false
 }
 
-// dispatch finds the command, checks what may be checked without executing it
-// in Redis's order, and executes it. It returns the command, nil if unknown.
+// dispatch looks the command up, checks it in the same order as Redis, and performs it. It returns
+// nil for an unknown command.
 func (s *Session) dispatch(args [][]byte) *command.Command {
 	cmd := command.Lookup(args[0])
 	if cmd == nil || cmd.Flags.Has(command.Internal) && !s.mayUse(cmd) {
@@ -141,18 +137,18 @@ func (s *Session) dispatch(args [][]byte) *command.Command {
 	case !s.authed && !s.peer && !cmd.Flags.Has(command.NoAuth):
 		s.w.Error("NOAUTH Authentication required.")
 	case s.Restricted() && !s.permit(cmd, args):
-	case s.confined() && !mayListen(cmd.ID):
-		s.refuseConfined(cmd)
+	case s.inSubscribeMode() && !allowedInSubscribeMode(cmd.ID):
+		s.refuseInSubscribeMode(cmd)
 	case s.srv.pause.active.Load() && s.paused(cmd):
-		s.later, s.laterArgs, s.postponed = cmd, args, true
+		s.suspended, s.suspendedArgs, s.awaitsUnpause = cmd, args, true
 	default:
 		s.perform(cmd, args)
 	}
 	return cmd
 }
 
-// mayUse tells whether the session may use an internal command: a peer may use
-// all, anybody the two that prove a peer.
+// mayUse reports whether the session may use an internal command. Only the handshake is open to
+// everybody.
 func (s *Session) mayUse(cmd *command.Command) bool {
 	return s.peer || cmd.ID == command.RCHello || cmd.ID == command.RCAuth
 }
@@ -164,7 +160,7 @@ func (s *Session) perform(cmd *command.Command, args [][]byte) {
 		return
 	}
 	if s.watch.calls > 0 && !brief[cmd.ID] { // it is timed by itself
-		s.took(nil, nil)
+		s.stopTimer(nil, nil)
 	}
 	s.watch.ran = true
 	if cmd.Conn {
@@ -181,7 +177,7 @@ func (s *Session) handle(cmd *command.Command, args [][]byte) {
 	w.Deferrable = (cmd.ID == command.MGet || cmd.ID == command.Exec) && !s.peer && w.Wanted == 0
 	w.Wanted = 0
 	switch {
-	case s.stale && !s.fresh(cmd), len(args) > promptArgs && !s.mayWait:
+	case s.stale && !s.fresh(cmd), len(args) > maxLoopArgs && !s.mayWait:
 		done = false
 	case cmd.ID == command.Exec:
 		done = s.srv.o.Handler.Transact(s, s.multi, w, s.mayWait)
@@ -200,9 +196,8 @@ func (s *Session) handle(cmd *command.Command, args [][]byte) {
 	}
 }
 
-// fresh lets the Gate look around, once in a turn. It reports false if the session
-// may not wait here: the command has to be put off. Peers do not wait: what they
-// ask may be what they wait for.
+// fresh calls Handler.AwaitFresh, once per pass, or returns false if the session may not wait.
+// Peers skip it: the Handler may be waiting for them.
 func (s *Session) fresh(cmd *command.Command) bool {
 	if s.peer || cmd.Flags.Has(command.Internal) {
 		return true
@@ -215,19 +210,21 @@ func (s *Session) fresh(cmd *command.Command) bool {
 	return true
 }
 
-// suspend ends the turn. The next one, which may wait, starts with this command.
-func (s *Session) suspend(cmd *command.Command, args [][]byte) { s.later, s.laterArgs = cmd, args }
+// suspend ends the pass. The next one, which may wait, starts with this command.
+func (s *Session) suspend(cmd *command.Command, args [][]byte) {
+	s.suspended, s.suspendedArgs = cmd, args
+}
 
-// resume executes the command that was put off.
+// resume executes the suspended command.
 func (s *Session) resume() {
-	cmd, args := s.later, s.laterArgs
-	s.later, s.laterArgs = nil, nil
+	cmd, args := s.suspended, s.suspendedArgs
+	s.suspended, s.suspendedArgs = nil, nil
 	s.mark, s.watch.ran = len(s.w.Buf), true
 	switch {
 	case s.w.Wanted > 0:
-	case s.postponed:
-		s.postponed = false
-		if s.outwait(cmd) {
+	case s.awaitsUnpause:
+		s.awaitsUnpause = false
+		if s.awaitUnpause(cmd) {
 			s.perform(cmd, args)
 		} else {
 			s.closing = true
@@ -238,14 +235,14 @@ func (s *Session) resume() {
 		s.handle(cmd, args)
 	}
 	if s.w.Wanted > 0 {
-		s.later, s.laterArgs = nil, nil
+		s.suspended, s.suspendedArgs = nil, nil
 		s.deferred(cmd, args)
 	}
-	s.finish(cmd, args, wireSize(args))
+	s.endCommand(cmd, args, wireSize(args))
 }
 
-// finish does what follows every command, known (cmd) or not (nil), of size bytes.
-func (s *Session) finish(cmd *command.Command, args [][]byte, size int) {
+// endCommand does the bookkeeping after every command. cmd is nil for an unknown one.
+func (s *Session) endCommand(cmd *command.Command, args [][]byte, size int) {
 	s.commands++
 	s.observe(cmd, args, size)
 	if s.srv.monitors.n.Load() != 0 && s.watch.ran && cmd != nil {
@@ -261,20 +258,19 @@ func (s *Session) finish(cmd *command.Command, args [][]byte, size int) {
 		s.w.Buf = s.w.Buf[:s.mark]
 	}
 	s.amplifies = len(s.w.Buf)-s.mark > amplification*size
-	if cap(s.w.Buf) > s.paid {
+	if cap(s.w.Buf) > s.bookedCap {
 		s.replyGrew()
 	}
 	if s.trusted() {
 		return
 	}
-	if s.unpaid += int32(len(s.w.Buf) - s.mark); s.unpaid > maxUnpaid {
+	if s.preAuthOutput += int32(len(s.w.Buf) - s.mark); s.preAuthOutput > maxPreAuthOutput {
 		s.srv.counters.outputLimit.Add(1)
 		s.closing = true
 	}
 }
 
-// observe does what follows a command for the Observer: size is that of the
-// request on the wire.
+// observe reports a command to the Handler's statistics.
 func (s *Session) observe(cmd *command.Command, args [][]byte, size int) {
 	if len(s.w.Buf) > s.mark && s.w.Buf[s.mark] == '-' {
 		refused := s.srv.o.Handler.Failed(cmd, s.watch.ran, s.w.Buf[s.mark:])
@@ -290,15 +286,15 @@ func (s *Session) observe(cmd *command.Command, args [][]byte, size int) {
 	if reply := int64(len(s.w.Buf) - s.mark); l.reply >= 0 && reply >= l.reply {
 		s.srv.o.Handler.Large(s, cmd, args, reply, true)
 	}
-	d := s.count(l, cmd, args)
+	d := s.countCall(l, cmd, args)
 	if l.each {
 		s.charge(cmd, args, size, d)
 	}
 }
 
-// count notes a command that was executed, and ends the run if it must. It returns
-// how long the command took, if each is timed by itself.
-func (s *Session) count(l *thresholds, cmd *command.Command, args [][]byte) (d time.Duration) {
+// countCall adds a command to the group that is being timed. If that ends the group, it returns the
+// time per command.
+func (s *Session) countCall(l *thresholds, cmd *command.Command, args [][]byte) (d time.Duration) {
 	w := &s.watch
 	i := int(w.kinds) - 1
 	for ; i >= 0 && w.runs[i].ID != cmd.ID; i-- {
@@ -312,14 +308,14 @@ func (s *Session) count(l *thresholds, cmd *command.Command, args [][]byte) (d t
 	w.calls++
 	if w.calls == maxRun || w.kinds == runKinds || !brief[cmd.ID] || l.slow >= 0 && l.slow < exactBelow || l.each {
 		calls := w.calls // above 1 if Each has just been set
-		d = s.took(cmd, args) / time.Duration(calls)
+		d = s.stopTimer(cmd, args) / time.Duration(calls)
 	}
 	return d
 }
 
-// took ends a run and returns its time; cmd is its last command, nil if its arguments
-// are gone.
-func (s *Session) took(cmd *command.Command, args [][]byte) (d time.Duration) {
+// stopTimer reports the group of commands that was being timed and returns its duration. cmd is the
+// last of them, or nil if its arguments are gone.
+func (s *Session) stopTimer(cmd *command.Command, args [][]byte) (d time.Duration) {
 	w := &s.watch
 	now := s.srv.elapsed()
 	d = now - w.since
@@ -341,18 +337,17 @@ func (s *Session) took(cmd *command.Command, args [][]byte) (d time.Duration) {
 	return d
 }
 
-// settle ends a turn: it turns a panic of the Handler into an error reply and
-// the end of the session, and publishes what others may see of it. args are those
-// of the last command.
-func (s *Session) settle(v *verdict, args *[][]byte) {
+// endPass recovers from a panic, and publishes the session's state and counters. args are those of
+// the last command.
+func (s *Session) endPass(v *verdict, args *[][]byte) {
 	if cause := recover(); cause != nil {
 		s.panicked(cause)
 		*v = endSession
 	}
 	if s.watch.calls > 0 {
-		s.took(s.lastSeen, *args)
+		s.stopTimer(s.lastSeen, *args)
 	}
-	s.leaveTurn()
+	s.resumeWakeups()
 	if s.closing {
 		s.srv.retire(s)
 		s.endTracking()
@@ -360,15 +355,15 @@ func (s *Session) settle(v *verdict, args *[][]byte) {
 	s.srv.counters.largest[1].note(len(s.w.Buf))
 	s.active.Store(s.now.Sub(s.created).Milliseconds())
 	s.last.Store(s.lastSeen)
-	s.srv.counters.turn(s.now, int64(s.commands))
+	s.srv.counters.addCommands(s.now, int64(s.commands))
 	s.commands = 0
 }
 
-// preview passes the keys of the commands at the start of in to Handler.Prefetch, and returns the
+// prefetch passes the keys of the commands at the start of in to Handler.Prefetch, and returns the
 // length of those commands.
-func (s *Server) preview(in []byte) int {
-	keys := s.keyLists.Get().(*[previewKeys][]byte)
-	found, n := resp.Ahead(keys[:0], in)
+func (s *Server) prefetch(in []byte) int {
+	keys := s.keyLists.Get().(*[prefetchKeys][]byte)
+	found, n := resp.PeekKeys(keys[:0], in)
 	if len(found) > 1 {
 		s.o.Handler.Prefetch(found)
 	}

@@ -1,0 +1,94 @@
+package node
+
+import (
+	"net"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/ringcache/ringcache/internal/topology"
+)
+
+// refreshHints make clients reload their slot table after an owner has died. Some, such as
+// go-redis, reload it only on MOVED or once a minute, and a dead node sends no MOVED. So every
+// session that is older than the death gets one MOVED to this same node, and the client repeats the
+// command here. Hints to one host are spaced out, because the repetition may arrive on another
+// session and clients follow only a few redirects.
+type refreshHints struct {
+	round atomic.Uint64 // deaths so far
+	last  atomic.Uint64 // ID of the newest session at the last death
+
+	mu    sync.Mutex
+	hosts map[netip.Addr]int64 // each host's last hint in this round, in ms
+}
+
+// hintInterval is the minimum time between two hints to one host, in ms.
+const hintInterval = 50
+
+// begin starts a round for the sessions up to an ID.
+func (g *refreshHints) begin(last uint64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.hosts = map[netip.Addr]int64{}
+	g.last.Store(last)
+	g.round.Add(1)
+}
+
+// due reports whether the host may get a hint now, and records it if so.
+func (g *refreshHints) due(from net.Addr, now int64) bool {
+	var host netip.Addr
+	if a, ok := from.(*net.TCPAddr); ok {
+		host = a.AddrPort().Addr()
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if at, ok := g.hosts[host]; ok && now-at < hintInterval {
+		return false
+	}
+	g.hosts[host] = now
+	return true
+}
+
+// ownerDied reports whether an owner in old is missing from now. A node that left gracefully owned
+// nothing by then.
+func ownerDied(old, now *topology.View) bool {
+	for i := range old.Len() {
+		if old.OwnedBy(i) == 0 {
+			continue
+		}
+		if _, ok := now.Index(old.Member(i).ID); !ok {
+			return true
+		}
+	}
+	return false
+}
+
+// hintRefresh answers a request for one of this node's slots with MOVED, once per session and
+// round.
+func (n *Node) hintRefresh(r *request) bool {
+	s, slot, round := r.session, r.slot, n.refreshHints.round.Load()
+	if s == nil || s.ID() > n.refreshHints.last.Load() {
+		return false
+	}
+	if _, peer := s.Attachment().(*peerSession); peer {
+		return false // it hears of Views by gossip
+	}
+	if st := stateOf(s); st != nil && (st.hinted >= round || st.watch.Keys() > 0) {
+		return false // a client that changes its connection would lose its watches
+	}
+	if strings.HasPrefix(s.Library(), "SE.Redis") {
+		return false // StackExchange.Redis would reconnect, and fail its commands in flight
+	}
+	p := n.pub.Load()
+	owner := p.view.Owner(slot)
+	if owner < 0 || !p.isSelf(owner) || !n.eng.Serving(slot) {
+		return false // it gets its MOVED from elsewhere, or waits
+	}
+	if !n.refreshHints.due(s.RemoteAddr(), n.clock.millis()) {
+		return false
+	}
+	openState(s).hinted = round
+	r.w.Error(movedError(p, slot))
+	return true
+}
