@@ -123,7 +123,7 @@ func TestTransactionsAgainstRedis(t *testing.T) {
 		}
 	}
 	t.Logf("%d transactions executed, %d aborted, %d with a changed key", executed, aborted, null)
-	if executed < 50 || aborted < 10 || null < 10 {
+	if executed < commands/400 || min(aborted, null) < commands/2000 {
 		t.Error("the history tests too little")
 	}
 }

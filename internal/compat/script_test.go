@@ -43,6 +43,10 @@ func snippets(t *testing.T) (scripts []string) {
 	if t.Logf("%d kinds of snippets, %d scripts", kinds, len(scripts)); kinds < 400 {
 		t.Fatal("snippets are missing")
 	}
+	if testing.Short() {
+		n := 0
+		return slices.DeleteFunc(scripts, func(string) bool { n++; return n%10 != 0 })
+	}
 	return scripts
 }
 

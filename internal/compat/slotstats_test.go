@@ -16,11 +16,15 @@ import (
 // traffic asks for the bytes of all slots that have some: "in/out" by slot.
 func traffic(t *testing.T, c *rawConn) map[int]string {
 	t.Helper()
-	if err := c.send([][]string{{"CLUSTER", "SLOT-STATS", "SLOTSRANGE", "0", "16383"}}); err != nil {
+	query, slots := "SLOTSRANGE 0 16383", ring.Slots
+	if testing.Short() {
+		query, slots = "ORDERBY network-bytes-in LIMIT 8", 8
+	}
+	if err := c.send([][]string{strings.Fields("CLUSTER SLOT-STATS " + query)}); err != nil {
 		t.Fatal(err)
 	}
 	v, err := c.receive()
-	if err != nil || len(v.Elems) != ring.Slots {
+	if err != nil || len(v.Elems) != slots {
 		t.Fatalf("%s, %v", show(v), err)
 	}
 	out := map[int]string{}
