@@ -112,7 +112,6 @@ func (r *Node) nodeOptions(o Options) node.Options {
 	return node.Options{
 		Values: v, Cluster: o.ClusterName, Secret: []byte(o.ClusterSecret),
 		Params:     topology.Params{Placement: o.Placement, Tokens: o.Tokens, Bound: o.Bound},
-		Steps:      node.Steps{Join: o.JoinSteps, MissBudget: o.MissBudget, JoinTime: o.JoinTime, DrainTimeout: v.DrainLimit()},
 		DrainStall: stall, Seeded: len(o.Seeds) > 0 || o.Discovery != nil,
 		Membership: membership.Options{ProbeInterval: o.ProbeInterval, ProbeTimeout: o.ProbeTimeout,
 			SuspicionMult: o.SuspicionMult, HoldDown: o.HoldDown, TCPOnly: o.GossipTCP, Source: net.ParseIP(o.SourceAddr)},

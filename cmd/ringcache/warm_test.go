@@ -61,7 +61,7 @@ func TestServeWarmRestart(t *testing.T) {
 			_, stderr := runTo(t, exitUsage, command(t, nil, "serve", "--addr", devAddr(freePorts(t, 1)), "--max-memory", "16mb", "--data-dir", dir))
 			contains(t, stderr, fmt.Sprintf("is in use by process %d", p.cmd.Process.Pid))
 			p.kill()
-			contains(t, p.stderr.String(), "took over the entries of the process before", "entries=")
+			contains(t, p.stderr.String(), "took over the entries of the previous process", "entries=")
 
 			p = serve()
 			if got := call(t, addr, "DBSIZE"); got != ":0" {
@@ -178,7 +178,7 @@ func TestServeRestartInCluster(t *testing.T) {
 		t.Errorf("the others have %d entries after it has left, want all %d", got, total)
 	}
 	nodes[1] = serve(1)
-	if log := nodes[1].stderr.String(); strings.Contains(log, "took over the entries of the process before") {
+	if log := nodes[1].stderr.String(); strings.Contains(log, "took over the entries of the previous process") {
 		t.Errorf("it took entries back that it had handed over:\n%s", log)
 	}
 	for _, p := range nodes {

@@ -29,8 +29,8 @@ func wantKeys(t *testing.T, s *Sim, want int64) {
 	pass(time.Second)
 	s.quiet(t)
 	for _, n := range s.Nodes {
-		if !n.dead && (s.keys() != want || n.Node.BarrierCounts().Fading > 0) {
-			t.Errorf("%d keys, want %d; %s has %+v and dropped %v", s.keys(), want, n.Name, n.Node.BarrierCounts(), n.Node.HandoffFigures().Dropped)
+		if !n.dead && (s.keys() != want || n.Node.Barrier().Counts().Fading > 0) {
+			t.Errorf("%d keys, want %d; %s has %+v and dropped %v", s.keys(), want, n.Name, n.Node.Barrier().Counts(), n.Node.Transfer().Figures().Dropped)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func TestRestartOfFirstNodeEmptiedTheCluster(t *testing.T) {
 func TestCutOffNodeEmptiedTheCluster(t *testing.T) {
 	for replicas := range 2 {
 		simulate(t, func(t *testing.T, s *Sim) {
-			s.Change = func(o *node.Options) { o.Replicas, o.Steps.Join = replicas, 2 }
+			s.Change = func(o *node.Options) { o.Replicas, o.JoinSteps = replicas, 2 }
 			filled(t, s, "a", "b", "c")
 			key := keyOf(placedAt(t, s, "c"))
 			s.Do("c", "SET", key, "old")
@@ -128,7 +128,7 @@ func TestLeaveRightAfterJoinLostKeys(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		a := s.Add("a")
 		fill(t, s, a)
-		s.Change = func(o *node.Options) { o.Steps.Join, o.WarmRate = 1, 500 }
+		s.Change = func(o *node.Options) { o.JoinSteps, o.WarmRate = 1, 500 }
 		b := s.Add("b", "a")
 		deleted := int64(0)
 		for slot := range slotsOf(a, "b") {
@@ -153,7 +153,7 @@ func TestJoinCalledOffLostKeys(t *testing.T) {
 		s.Net.Rate(2 << 20)
 		c := s.Open("c", atOnce, "a:7001")
 		started := start(c)
-		for s.Get("a").Node.ExportedSlots() == 0 {
+		for s.Get("a").Node.Barrier().Counts().Exported == 0 {
 			pass(50 * time.Microsecond)
 		}
 		if err := errors.Join(c.Node.Drain(t.Context()), <-started); err != nil {

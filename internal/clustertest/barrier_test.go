@@ -219,3 +219,14 @@ func TestSplitAndHeal(t *testing.T) {
 		}
 	})
 }
+
+// scaled chooses the size of a test: for -short, for the usual run, for RINGCACHE_LONG=1.
+func scaled[T any](short, usual, long T) T {
+	switch {
+	case os.Getenv("RINGCACHE_LONG") != "":
+		return long
+	case testing.Short():
+		return short
+	}
+	return usual
+}

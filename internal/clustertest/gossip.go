@@ -214,6 +214,9 @@ func (m *rumourMember) Heard(topology.NodeID) {}
 func (m *rumourMember) Check(topology.NodeID) {}
 
 func (m *rumourMember) Out(_, _ topology.NodeID) {}
+func (m *rumourMember) Failed(topology.NodeID)   {}
+func (m *rumourMember) SetDegraded(bool)         {}
+func (m *rumourMember) Exchange(string)          {}
 
 func (m *rumourMember) Snapshot() membership.Snapshot {
 	m.r.mu.Lock()

@@ -21,12 +21,12 @@ func TestWarmRestartKeepsNothingExported(t *testing.T) {
 			}
 		}
 		b := s.Open("b", nil, "a:7001")
-		b.Node.PauseTransfer(true)
+		b.Node.Transfer().SetPaused(true)
 		if err := b.Node.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		s.Settled(watched()...)
-		gone := s.Get("a").Node.HandoffFigures().Exported
+		gone := s.Get("a").Node.Transfer().Figures().Exported
 		if gone == 0 {
 			t.Fatal("no slot with keys has moved")
 		}
@@ -60,7 +60,7 @@ func TestDrainWaitsForTheTaker(t *testing.T) {
 	inMove(t, set(), func(t *testing.T, m *move) {
 		m.release(t)
 		wantText(t, m.Do("b", "SET", m.key, "new"), "OK")
-		m.a.Node.PauseTransfer(true)
+		m.a.Node.Transfer().SetPaused(true)
 		done := make(chan error, 1)
 		go func() { done <- m.b.Node.Drain(t.Context()) }()
 		pass(5 * time.Second)
@@ -69,7 +69,7 @@ func TestDrainWaitsForTheTaker(t *testing.T) {
 			t.Fatalf("it left before its keys were taken: %v", err)
 		default:
 		}
-		m.a.Node.PauseTransfer(false)
+		m.a.Node.Transfer().SetPaused(false)
 		if err := <-done; err != nil {
 			t.Fatal(err)
 		}

@@ -29,7 +29,7 @@ func TestPausedOwnerDoesNotSlowDown(t *testing.T) {
 // TestExportedKeysAreCountedOnce: no command of the old owner shows them.
 func TestExportedKeysAreCountedOnce(t *testing.T) {
 	inMove(t, set(), func(t *testing.T, m *move) {
-		if n := m.a.Node.HandoffFigures().Exported; n != 1 {
+		if n := m.a.Node.Transfer().Figures().Exported; n != 1 {
 			t.Fatalf("a keeps %d slots, want 1", n)
 		}
 		slot := fmt.Sprint(m.slot)

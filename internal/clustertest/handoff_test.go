@@ -90,7 +90,7 @@ func TestNoKeyIsLost(t *testing.T) {
 			count(name + " has joined")
 			readAll(name + " has everything")
 		}
-		if f := s.Get("b").Node.HandoffFigures(); f.Pulled == 0 || f.Moved == 0 {
+		if f := s.Get("b").Node.Transfer().Figures(); f.Pulled == 0 || f.Moved == 0 {
 			t.Errorf("b took %d keys for requests and %d in the background, both should have happened", f.Pulled, f.Moved)
 		}
 		if err := s.Get("b").Node.Drain(t.Context()); err != nil {
@@ -108,7 +108,7 @@ func TestNoKeyIsLost(t *testing.T) {
 				t.Fatalf("%s lives %d ms more, set for %d ms %v ago", key(i), got, ttl(i), time.Since(set[i]))
 			}
 		}
-		if n := a.Node.ExportedSlots(); n != 0 {
+		if n := a.Node.Barrier().Counts().Exported; n != 0 {
 			t.Errorf("a still keeps %d slots", n)
 		}
 	})
@@ -121,7 +121,7 @@ func (s *Sim) quiet(t *testing.T) {
 		moving := 0
 		for _, n := range s.Nodes {
 			if !n.dead {
-				moving += n.Node.WindowsOpen() + n.Node.ExportedSlots()
+				moving += n.Node.Transfer().WindowsOpen() + n.Node.Barrier().Counts().Exported
 			}
 		}
 		if moving == 0 {
@@ -142,14 +142,14 @@ type move struct {
 }
 
 // atOnce makes a node join and leave in one step.
-func atOnce(o *node.Options) { o.Steps.Join = 1 }
+func atOnce(o *node.Options) { o.JoinSteps = 1 }
 
 // inMove gives a the keys of a slot (setup writes them there by their names
 // {tag}:...), lets b join, and calls fn when b serves the slot.
 func inMove(t *testing.T, setup func(m *move), fn func(t *testing.T, m *move)) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		m := &move{Sim: s, a: s.Add("a", "a"), b: s.Open("b", atOnce, "a:7001")}
-		m.b.Node.PauseTransfer(true)
+		m.b.Node.Transfer().SetPaused(true)
 		// Where it will be: the same two nodes in a View.
 		m.slot = slotsOfSecond(t)[0]
 		m.key = keyOf(m.slot)
@@ -190,7 +190,7 @@ func (m *move) named(name string) string { return "{" + m.key + "}" + name }
 
 // release lets b take everything.
 func (m *move) release(t *testing.T) {
-	m.b.Node.PauseTransfer(false)
+	m.b.Node.Transfer().SetPaused(false)
 	m.quiet(t)
 }
 
@@ -242,7 +242,7 @@ func TestFirstUseAfterMove(t *testing.T) {
 	}
 	simulate(t, func(t *testing.T, s *Sim) { // one cluster: a case has a slot of its own
 		a, b := s.Add("a", "a"), s.Open("b", atOnce, "a:7001")
-		b.Node.PauseTransfer(true)
+		b.Node.Transfer().SetPaused(true)
 		slots := slotsOfSecond(t)
 		moves := make([]*move, len(cases))
 		for i := range cases {

@@ -15,10 +15,7 @@ import (
 // leave, and are killed and replaced before anybody notices. A read finds the latest
 // value that was acknowledged, or none.
 func TestValuesWhileNodesComeAndGo(t *testing.T) {
-	seeds, rounds := uint64(6), 24
-	if testing.Short() {
-		seeds, rounds = 1, 12
-	}
+	seeds, rounds := scaled[uint64](1, 2, 12), scaled(12, 24, 24)
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { valuesWhileNodesComeAndGo(t, seed, rounds, nil) })
 	}
@@ -81,7 +78,7 @@ func valuesWhileNodesComeAndGo(t *testing.T, seed uint64, rounds int, change fun
 			switch {
 			case !alive[name]:
 				n := s.Open(name, nil, "a:7001")
-				n.Node.PauseTransfer(rnd.IntN(2) == 0)
+				n.Node.Transfer().SetPaused(rnd.IntN(2) == 0)
 				alive[name] = true
 				go func() { done <- n.Node.Start(context.Background()) }()
 			case rnd.IntN(2) == 0:

@@ -96,7 +96,7 @@ func healed(t *testing.T, cut time.Duration, from ...string) {
 		if calls < 10_000 || errors > 0 || misses > calls/200 {
 			t.Errorf("%d calls, %d misses, %d errors after the heal", calls, misses, errors)
 		}
-		if c := s.Get("c").Node.BarrierCounts(); c.Returned == 0 || c.Unreturned+c.Fading > 0 {
+		if c := s.Get("c").Node.Barrier().Counts(); c.Returned == 0 || c.Unreturned+c.Fading > 0 {
 			t.Errorf("c has %+v", c)
 		}
 	})

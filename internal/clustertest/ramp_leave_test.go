@@ -60,7 +60,7 @@ func TestHurriedDrain(t *testing.T) {
 		b := s.Add("b", "a")
 		s.Settled(watched()...)
 		fill(t, s, a, b)
-		b.Node.Hurry()
+		b.Node.Stepper().Hurry()
 		var m moves
 		done := make(chan error, 1)
 		go func() { done <- b.Node.Drain(context.Background()) }()

@@ -115,7 +115,7 @@ func TestJoinInSteps(t *testing.T) {
 				t.Fatalf("slot %d has not moved and %s has %d keys of it", slot, owner, keys)
 			}
 		}
-		if r := c.Node.Ramp(); r.What != "" {
+		if r := c.Node.Stepper().Status(); r.What != "" {
 			t.Errorf("a change is still under way: %+v", r)
 		}
 	})
@@ -299,14 +299,14 @@ func TestStandstillDoesNotLast(t *testing.T) {
 		s.Settled(watched()...)
 		fill(t, s, a, b)
 		halfway(t, s, "c") // its own bound is ten minutes
-		d := s.Open("d", func(o *node.Options) { o.Steps.JoinTime = 5 * time.Second }, "a:7001")
+		d := s.Open("d", func(o *node.Options) { o.JoinTime = 5 * time.Second }, "a:7001")
 		if err := d.Node.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if err := d.Node.Ready(); err == nil {
 			t.Error("a node without slots says that it is ready")
 		}
-		if r := d.Node.Ramp(); r.What != "join" || r.WaitingFor != s.ID("c") || r.Progress != 0 {
+		if r := d.Node.Stepper().Status(); r.What != "join" || r.WaitingFor != s.ID("c") || r.Progress != 0 {
 			t.Errorf("it waits: %+v", r)
 		}
 		pass(4 * time.Second)

@@ -23,7 +23,7 @@ func TestCopiesAreKept(t *testing.T) {
 		if err := c.Node.Drain(context.Background()); err != nil {
 			t.Fatal(err)
 		}
-		fa, fb := s.Get("a").Node.HandoffFigures(), s.Get("b").Node.HandoffFigures()
+		fa, fb := s.Get("a").Node.Transfer().Figures(), s.Get("b").Node.Transfer().Figures()
 		fetched := fa.Pulled + fa.Moved + fb.Pulled + fb.Moved
 		if gives < keys/6 || fetched > uint64(gives)/5 {
 			t.Errorf("%d of %d keys were fetched", fetched, gives)

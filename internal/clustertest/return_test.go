@@ -76,7 +76,7 @@ func TestReturn(t *testing.T) {
 				s.quiet(t)
 				node := s.Get("c").Node
 				had := node.Engine().Stats().Keys
-				if fading := node.BarrierCounts().Fading; fading > 0 != tc.fades || had < keys/2 {
+				if fading := node.Barrier().Counts().Fading; fading > 0 != tc.fades || had < keys/2 {
 					t.Fatalf("%d slots fade, %d keys are there", fading, had)
 				}
 				for i := 0; tc.fades && i < 20; i++ {
@@ -88,8 +88,8 @@ func TestReturn(t *testing.T) {
 					had = now
 				}
 				lost := lostOf(t, s, latest, tc.fades)
-				if lost > 0 != tc.fades || lost > keys*2/3 || uint64(lost) != node.HandoffFigures().Dropped[handoff.Faded] {
-					t.Errorf("%d keys are lost; dropped: %v", lost, node.HandoffFigures().Dropped)
+				if lost > 0 != tc.fades || lost > keys*2/3 || uint64(lost) != node.Transfer().Figures().Dropped[handoff.Faded] {
+					t.Errorf("%d keys are lost; dropped: %v", lost, node.Transfer().Figures().Dropped)
 				}
 			})
 		})
@@ -144,10 +144,7 @@ func back(s *Sim, name string) {
 // node is away too, starts again or joins. A read finds the latest value that was
 // acknowledged, or none.
 func TestValuesWhileNodesAreAway(t *testing.T) {
-	seeds := uint64(12)
-	if testing.Short() {
-		seeds = 2
-	}
+	seeds := scaled[uint64](2, 3, 24)
 	kept, survived := 0, 0
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -280,7 +277,7 @@ func (w *awayValues) run(t *testing.T, rounds int) {
 	}
 	for _, n := range s.Nodes {
 		if !n.dead {
-			w.kept += n.Node.BarrierCounts().Returned
+			w.kept += n.Node.Barrier().Counts().Returned
 		}
 	}
 }

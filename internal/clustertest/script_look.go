@@ -109,7 +109,7 @@ func (r *scriptRun) moving() string {
 		return err.Error()
 	}
 	for _, n := range nodes {
-		if w, c := n.Node.WindowsOpen(), n.Node.ExportedSlots(); w+c > 0 {
+		if w, c := n.Node.Transfer().WindowsOpen(), n.Node.Barrier().Counts().Exported; w+c > 0 {
 			return fmt.Sprintf("%s has %d windows open and keeps %d slots for others", n.Name, w, c)
 		}
 	}

@@ -96,7 +96,7 @@ func (r *scriptRun) cluster(c *scriptCall) (string, error) {
 		return nil
 	}
 	seed := 1
-	err := errors.Join(number("replicas", &r.replicas, 0, topology.MaxReplicas), number("steps", &r.steps, 1, node.MaxJoinSteps), number("seed", &seed, 0, 1<<30))
+	err := errors.Join(number("replicas", &r.replicas, 0, topology.MaxReplicas), number("steps", &r.steps, 1, 64), number("seed", &seed, 0, 1<<30))
 	r.rnd = rand.New(rand.NewPCG(uint64(seed), 1))
 	if text := c.opts["maxvalue"]; text != "" {
 		n, bad := size(text)
@@ -140,12 +140,12 @@ func (r *scriptRun) start(c *scriptCall) (job, error) {
 			}
 		}
 		n := r.s.Open(name, func(o *node.Options) {
-			o.Replicas, o.Params, o.Steps.Join, o.Engine.MaxValue = r.replicas, r.params, r.steps, r.maxValue
+			o.Replicas, o.Params, o.JoinSteps, o.Engine.MaxValue = r.replicas, r.params, r.steps, r.maxValue
 			if c.opts["id"] != "" {
 				o.ID = r.s.ID(c.opts["id"])
 			}
 		}, seeds...)
-		n.Node.PauseTransfer(c.flag("hold"))
+		n.Node.Transfer().SetPaused(c.flag("hold"))
 		if r.watch != nil {
 			r.watch.Add(n)
 		}
@@ -374,7 +374,7 @@ func (r *scriptRun) release(c *scriptCall) (string, error) { return r.setHold(c,
 func (r *scriptRun) setHold(c *scriptCall, on bool) (string, error) {
 	nodes, err := r.nodes(c.words)
 	for _, n := range nodes {
-		n.Node.PauseTransfer(on)
+		n.Node.Transfer().SetPaused(on)
 	}
 	return "", err
 }

@@ -61,7 +61,7 @@ func TestSlowPreviousOwnerDelayedAllRequests(t *testing.T) {
 		}
 		wg.Wait()
 		slices.Sort(took)
-		pulled := s.Get("b").Node.HandoffFigures().Pulled
+		pulled := s.Get("b").Node.Transfer().Figures().Pulled
 		t.Logf("p75 %v, p99 %v, %d keys pulled, %d reads failed", took[reads*3/4], took[reads*99/100], pulled, failed.Load())
 		if took[reads*99/100] > 25*time.Millisecond || pulled < 100 || failed.Load() > 0 {
 			t.Error("want a p99 of at most 25 ms, 100 keys pulled and no failure")

@@ -138,7 +138,7 @@ func TestWarmRestartWitnessRestarted(t *testing.T) {
 		s.Add("c", "a")
 		b := openWarm(t, s, "b", dir, "a")
 		s.Settled(watched()...)
-		if keys := keysOf(b, ofB); keys != len(ofB) || b.Node.BarrierCounts().Fading > 0 {
+		if keys := keysOf(b, ofB); keys != len(ofB) || b.Node.Barrier().Counts().Fading > 0 {
 			t.Errorf("%d keys came back", keys)
 		}
 	})

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/transfer"
 )
 
 // The kinds of running changes.
@@ -52,7 +52,7 @@ func (s *Service) changeLoop() {
 	t := time.NewTicker(time.Second)
 	defer t.Stop()
 	s.takeSample(time.Now())
-	var transfers map[uint64]handoff.Change // that were running at the last look
+	var transfers map[uint64]transfer.Change // that were running at the last look
 	for {
 		changed := s.o.Barrier.Changed() // before the look, so that no change is missed
 		opening, releasing := s.o.Barrier.Progress()
@@ -129,10 +129,10 @@ func (c *changes) follow(at **running, left int, now int64) (began, ended *runni
 }
 
 // noteTransfers records which transfers have begun and ended, and returns those that run.
-func (s *Service) noteTransfers(before map[uint64]handoff.Change) map[uint64]handoff.Change {
+func (s *Service) noteTransfers(before map[uint64]transfer.Change) map[uint64]transfer.Change {
 	v := s.node.View()
-	verb := map[string]string{handoff.Gain: "taken over from", handoff.Give: "handed over to"}
-	note := func(t handoff.Change, tense, result string) {
+	verb := map[string]string{transfer.Importing: "taken over from", transfer.Exporting: "handed over to"}
+	note := func(t transfer.Change, tense, result string) {
 		text := fmt.Sprintf("the content of %d slots %s %s it%s", t.Slots, tense, verb[t.Kind], result)
 		if i, ok := v.Index(t.Peer); ok {
 			s.Event("change", v.Member(i), text)
@@ -140,7 +140,7 @@ func (s *Service) noteTransfers(before map[uint64]handoff.Change) map[uint64]han
 			s.Event("change", nil, text+" (a node that is gone)")
 		}
 	}
-	now := map[uint64]handoff.Change{}
+	now := map[uint64]transfer.Change{}
 	for _, t := range s.o.Transfer.Changes() {
 		now[t.ID] = t
 		if _, known := before[t.ID]; !known {
@@ -177,7 +177,7 @@ func (s *Service) ownChanges() []operate.Change {
 	for _, c := range s.o.Transfer.Changes() {
 		e := operate.Change{ID: fmt.Sprint("t", c.ID), Kind: c.Kind, Peer: c.Peer.String(), PeerAddr: operate.AddrIn(state.View, c.Peer),
 			Slots: c.Slots, Done: c.SlotsDone, Keys: int64(c.Keys), Bytes: int64(c.Bytes), Left: int64(c.LeftKeys), Rate: c.Rate,
-			BeganMS: c.Started.UnixMilli(), ETAMS: -1, Paused: paused && c.Kind == handoff.Gain}
+			BeganMS: c.Started.UnixMilli(), ETAMS: -1, Paused: paused && c.Kind == transfer.Importing}
 		estimate(&e)
 		out = append(out, e)
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/textfile"
 	"github.com/ringcache/ringcache/internal/topology"
+	"github.com/ringcache/ringcache/internal/transfer"
 	"github.com/ringcache/ringcache/stats"
 )
 
@@ -67,7 +68,7 @@ type Options struct {
 	DataDir  string // keeps the pins; "" for none
 	Engine   *engine.Engine
 	Barrier  *handoff.Runner
-	Transfer *handoff.Transfer
+	Transfer *transfer.Transfer
 	Links    *link.Peers // not the barrier's, which must not wait; nil without a listener
 	Weight   *Weight
 	Shutdown func(reason string) // nil if the node may not end itself

@@ -9,11 +9,11 @@ import (
 	"github.com/ringcache/ringcache/internal/lineage"
 )
 
-// doubt notes that this node did not run since a time. Others may have served its slots and
+// markStopped notes that this node did not run since a time. Others may have served its slots and
 // vanished; only a member that was there before can know. Until one has agreed, all fades.
-func (b *Barrier) doubt(since int64) {
+func (b *Barrier) markStopped(since int64) {
 	now := b.millis()
-	b.elders = nil
+	b.survivors = nil
 	for slot, old := range b.history {
 		if old != nil {
 			h := old.With(lineage.Gap{Since: since, Node: nodeOf(b.self), At: now, Due: now + lineage.FadeFor.Milliseconds()})
@@ -24,11 +24,11 @@ func (b *Barrier) doubt(since int64) {
 
 // vouch notes the agreement of a member that has been there since a time.
 func (b *Barrier) vouch(p Peer, since int64) {
-	if slices.ContainsFunc(b.elders, func(e elder) bool { return e.node == nodeOf(p) }) || len(b.elders) == 2 && b.elders[1].since <= since {
+	if slices.ContainsFunc(b.survivors, func(e survivor) bool { return e.node == nodeOf(p) }) || len(b.survivors) == 2 && b.survivors[1].since <= since {
 		return
 	}
-	b.elders = append(slices.Clone(b.elders[:min(len(b.elders), 1)]), elder{nodeOf(p), since})
-	slices.SortFunc(b.elders, func(x, y elder) int { return cmp.Compare(x.since, y.since) })
+	b.survivors = append(slices.Clone(b.survivors[:min(len(b.survivors), 1)]), survivor{nodeOf(p), since})
+	slices.SortFunc(b.survivors, func(x, y survivor) int { return cmp.Compare(x.since, y.since) })
 	for _, slot := range slices.Collect(maps.Keys(b.fading)) {
 		if h := b.history[slot].Without(b.isVouched); len(h.Gaps) < len(b.history[slot].Gaps) {
 			b.setHistory(slot, &h)
@@ -37,12 +37,12 @@ func (b *Barrier) vouch(p Peer, since int64) {
 }
 
 func (b *Barrier) isVouched(g lineage.Gap) bool {
-	vouches := func(e elder) bool { return e.node != g.Node && e.since <= g.Since }
-	return g.Since != 0 && (vouches(elder{nodeOf(b.self), b.started}) || slices.ContainsFunc(b.elders, vouches))
+	vouches := func(e survivor) bool { return e.node != g.Node && e.since <= g.Since }
+	return g.Since != 0 && (vouches(survivor{nodeOf(b.self), b.started}) || slices.ContainsFunc(b.survivors, vouches))
 }
 
-// elder is a node that has been there since a time.
-type elder struct {
+// survivor is a node that has been there since a time.
+type survivor struct {
 	node  uint64
 	since int64
 }
@@ -58,7 +58,7 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 		return nil
 	}
 	if stood > 0 && b.owning {
-		b.doubt(b.millis() - stood.Milliseconds())
+		b.markStopped(b.millis() - stood.Milliseconds())
 	}
 	b.mergeReported()
 	b.rechecking, b.suspended = true, false
@@ -76,7 +76,7 @@ func (b *Barrier) suspend() []Ask {
 func (b *Barrier) askEverybody() []Ask {
 	for _, m := range b.cur.Members {
 		if m.ID != b.self.ID {
-			b.strangers[m.ID] = struct{}{}
+			b.unasked[m.ID] = struct{}{}
 		}
 	}
 	return b.askAnew()
@@ -96,7 +96,7 @@ func (b *Barrier) Save() *lineage.Report {
 	return r
 }
 
-// Restore parks the branches that the process before has saved; clustered says that it had
+// Restore parks the branches that the previous process has saved; clustered says that it had
 // other members. Call it before the first Adopt.
 func (b *Barrier) Restore(r *lineage.Report, clustered bool) {
 	if b.started = r.Started; clustered {

@@ -44,10 +44,10 @@ type Barrier struct {
 	pending map[topology.NodeID]pendingAsk
 	gained  Set // owned by cur, bit still off
 	lost    Set // bit still on, owned by another member of cur
-	// strangers are members that came (back) into cur without having agreed
+	// unasked are members that came (back) into cur without having agreed
 	// since to the slots that this node serves: they may serve them as well,
 	// from the time when neither side knew of the other.
-	strangers map[topology.NodeID]struct{}
+	unasked map[topology.NodeID]struct{}
 
 	// The entries of a slot are in one state: served, parked, exported or copies.
 	history  []*lineage.History // per slot; not nil if it is served or parked
@@ -58,16 +58,16 @@ type Barrier struct {
 	stamps   []uint64               // per slot: lastAsk when it was last opened or given up here
 	holders  holders
 
-	started    int64   // see lineage.Report
-	stopped    int64   // when the process before ended in a cluster, until this one owns slots
-	elders     []elder // the two oldest that have agreed since doubt: none vouches for itself
-	rechecking bool    // from Recheck until every member has agreed
-	suspended  bool    // a member has objected since
+	started    int64      // see lineage.Report
+	stopped    int64      // when the previous process ended in a cluster, until this one owns slots
+	survivors  []survivor // the two oldest that have agreed since markStopped: none vouches for itself
+	rechecking bool       // from Recheck until every member has agreed
+	suspended  bool       // a member has objected since
 
 	copies *Copies
-	syncer Syncer              // nil: copies at a taker are never known to be the latest
-	sealed map[uint16]sealed   // of slots with copies: what their process has said of them when it gave the slot up
-	agreed map[Peer]*agreement // those of the last copyHold, and some older ones
+	syncer Syncer                  // nil: copies at a taker are never known to be the latest
+	inSync map[uint16]syncedCopies // of slots with copies: what their process has said of them when it gave the slot up
+	agreed map[Peer]*agreement     // those of the last copyHold, and some older ones
 }
 
 // Counts are the figures of a Barrier, in slots.
@@ -109,10 +109,10 @@ type pendingAsk struct {
 func NewBarrier(self Peer, slots Slots, count int, now func() time.Time) *Barrier {
 	return &Barrier{
 		self: self, slots: slots, now: now, opening: func() {}, started: now().UnixMilli(),
-		pending: map[topology.NodeID]pendingAsk{}, strangers: map[topology.NodeID]struct{}{},
+		pending: map[topology.NodeID]pendingAsk{}, unasked: map[topology.NodeID]struct{}{},
 		history: make([]*lineage.History, count), stamps: make([]uint64, count),
 		parked: map[uint16]parkedSlot{}, exported: map[uint16]exportedSlot{}, fading: map[uint16]fading{},
-		copies: new(Copies), sealed: map[uint16]sealed{}, agreed: map[Peer]*agreement{},
+		copies: new(Copies), inSync: map[uint16]syncedCopies{}, agreed: map[Peer]*agreement{},
 	}
 }
 
@@ -148,7 +148,7 @@ func (b *Barrier) askAnew() []Ask {
 	b.gained, b.lost, b.reports = Set{}, Set{}, nil
 	owned := t.owned(t.index(b.self.ID))
 	if b.owning = owned.Len() > 0; b.owning && b.stopped != 0 {
-		b.doubt(b.stopped)
+		b.markStopped(b.stopped)
 		b.stopped = 0
 	}
 	for s := range t.Owner {
@@ -166,7 +166,7 @@ func (b *Barrier) askAnew() []Ask {
 		if m.ID == b.self.ID {
 			continue
 		}
-		_, whole := b.strangers[m.ID]
+		_, whole := b.unasked[m.ID]
 		want := &b.gained
 		if whole {
 			want = &owned
@@ -183,12 +183,12 @@ func (b *Barrier) askAnew() []Ask {
 func (b *Barrier) meet(t *Targets) {
 	for _, m := range t.Members {
 		if !b.alive(m) && m.ID != b.self.ID {
-			b.strangers[m.ID] = struct{}{}
+			b.unasked[m.ID] = struct{}{}
 		}
 	}
-	for id := range b.strangers {
+	for id := range b.unasked {
 		if t.index(id) < 0 {
-			delete(b.strangers, id)
+			delete(b.unasked, id)
 		}
 	}
 }
@@ -252,7 +252,7 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 		delete(b.pending, a.To)
 	}
 	if p.whole {
-		delete(b.strangers, a.To)
+		delete(b.unasked, a.To)
 	}
 	peer, _ := b.cur.peer(a.To)
 	clash := b.noteReport(peer, &answer)

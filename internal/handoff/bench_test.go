@@ -14,7 +14,9 @@ func BenchmarkHandover(b *testing.B) {
 	const slots = 1024
 	var nodes [2]*Barrier
 	for i := range nodes {
-		nodes[i] = NewBarrier(Peer{nodeID(i), 1}, NewTransfer(TransferOptions{Engine: newEngine(b, engine.Options{})}), slots, time.Now)
+		s := RealSlots(newEngine(b, engine.Options{}))
+		b.Cleanup(s.(interface{ Close() }).Close)
+		nodes[i] = NewBarrier(Peer{nodeID(i), 1}, s, slots, time.Now)
 	}
 	for to := 0; b.Loop(); to = 1 - to {
 		t := targets([]int{0, 1}, slices.Repeat([]int{to}, slots))

@@ -169,7 +169,7 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 	if tag == 0 {
 		return "too many processes"
 	}
-	delete(b.sealed, slot)
+	delete(b.inSync, slot)
 	if second {
 		tag |= secondCopy
 	}
@@ -205,7 +205,7 @@ func (b *Barrier) Owns(p Peer, slot uint16) bool {
 }
 
 func (b *Barrier) dropCopies(slot uint16) {
-	delete(b.sealed, slot)
+	delete(b.inSync, slot)
 	b.copies.change(slot, 0, func() {
 		b.slots.DropSlot(slot, Redundant)
 		b.slots.SetReplica(slot, false)
@@ -216,10 +216,10 @@ func (b *Barrier) dropCopies(slot uint16) {
 // behind what the process that they are of had last.
 func (b *Barrier) keepCopies(slot uint16) {
 	b.copies.change(slot, 0, func() {
-		b.slots.RemoveKeys(slot, b.sealed[slot].behind)
+		b.slots.RemoveKeys(slot, b.inSync[slot].lagging)
 		b.slots.SetReplica(slot, false)
 	})
-	delete(b.sealed, slot)
+	delete(b.inSync, slot)
 }
 
 // parkCopies makes the copies of a process that is gone a branch.
@@ -247,10 +247,10 @@ func (b *Barrier) yieldCopies(slot uint16, asker Peer, wanted bool) {
 // settleCopies decides what becomes of the copies of a slot that is being opened. Nobody but
 // their process can have served it since they were accepted; ADR 12 says why. If that process
 // is gone, they take its place. If it lives, they stay only as a part of the branch that it
-// has sealed them with, which settleCopies then names.
+// has declared them in sync with, which settleCopies then names.
 func (b *Barrier) settleCopies(slot uint16, parts []reported) Export {
 	of, ok := b.copies.Of(slot)
-	switch from := b.sealed[slot].from; {
+	switch from := b.inSync[slot].from; {
 	case !ok:
 	case !b.alive(of):
 		b.parkCopies(slot, of)

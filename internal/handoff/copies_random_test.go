@@ -298,10 +298,7 @@ func (l *life) live(steps int) {
 // nobody but the process that they are of has served the slot since.
 func TestCopiesInRandomLives(t *testing.T) {
 	oneGoroutine(t)
-	lives := uint64(1500)
-	if testing.Short() {
-		lives = 300
-	}
+	lives := scaled[uint64](100, 500, 5000)
 	takeovers, pulls := 0, 0
 	for seed := range lives {
 		l := newLife(rand.New(rand.NewPCG(seed, 3)))

@@ -150,15 +150,13 @@ func TestExhaustiveTwoNodes(t *testing.T) {
 // TestExhaustiveThreeNodes is the same for three nodes with two targets each:
 // three different views at once are among them.
 func TestExhaustiveThreeNodes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long")
-	}
+	oneGoroutine(t)
 	states := 0
 	lists := everyList(3, 2)
 	for _, a := range lists[:2] { // node 0 starts as the owner or with the others: the rest is symmetric
 		for _, b := range lists {
 			for _, c := range [][]int{{0}, {1}, {2}} {
-				e := explore(3, [][]int{a, b, c}, false, 20_000)
+				e := explore(3, [][]int{a, b, c}, false, scaled(100, 1500, 50_000))
 				states += len(e.seen)
 				if e.failure != nil {
 					t.Fatalf("owners %v, %v, %v: two nodes serve one slot after\n%q", a, b, c, e.failure)
@@ -198,19 +196,12 @@ var valueRuns = []struct {
 func TestExhaustiveValues(t *testing.T) {
 	oneGoroutine(t)
 	for _, r := range valueRuns {
-		e := exploreValues(r.nodes, r.owners, r.writes, valueStates(), nil)
+		e := exploreValues(r.nodes, r.owners, r.writes, scaled(1000, 8000, 100_000), nil)
 		if e.failure != nil {
 			t.Fatalf("owners %v: after\n%q", r.owners, e.failure)
 		}
 		t.Logf("owners %v: %d states", r.owners, len(e.seen))
 	}
-}
-
-func valueStates() int {
-	if testing.Short() {
-		return 5_000
-	}
-	return 40_000
 }
 
 // TestExplorerFindsOldValues proves that the exploration of values can fail.

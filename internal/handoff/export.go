@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// keepFor is how long a branch that is not served waits for somebody to take any of it.
-	keepFor = 10 * time.Minute
+	// KeepFor is how long a branch that is not served waits for somebody to take any of it.
+	KeepFor = 10 * time.Minute
 	// reportKeys bounds the changed keys of one answer, to about 5 MB. If that has not
 	// arrived after reportWait, a sixteenth has to do.
 	reportKeys = 1 << 19
@@ -39,9 +39,9 @@ type exportedSlot struct {
 	// passed: somebody else may have served the slot since. A window that the taker has open
 	// goes on, but the entries are offered no more.
 	passed bool
-	// sealed: the taker's copies are the latest, but for those of the keys behind.
-	sealed bool
-	behind [][]byte
+	// inSync: the taker's copies are the latest, but for those of the keys behind.
+	inSync  bool
+	lagging [][]byte
 }
 
 // park clears the bit of a slot and keeps its branch, window included.
@@ -82,8 +82,8 @@ func (b *Barrier) branch(slot uint16, take bool) lineage.Branch {
 	return own
 }
 
-// cede gives a parked branch to the asker, with its entries if they are wanted.
-func (b *Barrier) cede(slot uint16, q *Request, wanted bool) exportedSlot {
+// export gives a parked branch to the asker, with its entries if they are wanted.
+func (b *Barrier) export(slot uint16, q *Request, wanted bool) exportedSlot {
 	p := b.parked[slot]
 	c := exportedSlot{Export: Export{q.From, q.Ask}, since: b.now(), legacy: q.Legacy}
 	c.Slot, c.Rests = slot, b.slots.Rests(slot)
@@ -171,7 +171,7 @@ func (b *Barrier) endExports(gone func(taker Peer) bool) {
 
 // Taken forgets the branches of which a process has all that it wants.
 func (b *Barrier) Taken(by Peer, ranges []Range) {
-	for slot := range each(ranges) {
+	for slot := range SlotsOf(ranges) {
 		if c := b.exported[slot]; c.Peer == by || c.told == by {
 			b.dropExported(slot)
 		}
@@ -182,7 +182,7 @@ func (b *Barrier) Taken(by Peer, ranges []Range) {
 func (b *Barrier) expire(now time.Time) bool {
 	had := len(b.exported) + len(b.parked)
 	for slot, c := range b.exported {
-		if now.Sub(c.since) >= keepFor && now.Sub(b.slots.LastGiven(c.Peer)) >= keepFor {
+		if now.Sub(c.since) >= KeepFor && now.Sub(b.slots.LastGiven(c.Peer)) >= KeepFor {
 			b.dropExported(slot)
 		}
 	}
@@ -190,7 +190,7 @@ func (b *Barrier) expire(now time.Time) bool {
 		if len(b.cur.Members) == 1 || b.gained.Has(slot) { // it is this node that waits
 			p.since = now
 			b.parked[slot] = p
-		} else if now.Sub(p.since) >= keepFor {
+		} else if now.Sub(p.since) >= KeepFor {
 			b.dropParked(slot)
 		}
 	}

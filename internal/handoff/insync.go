@@ -14,10 +14,10 @@ type SlotKey struct {
 }
 
 // InSync is what a member that gives slots up says of the copies that the asker
-// has: those of Slots are the latest, but for the keys Behind.
+// has: those of Slots are the latest, but for the keys Lagging.
 type InSync struct {
-	Slots  []Range
-	Behind []SlotKey
+	Slots   []Range
+	Lagging []SlotKey
 }
 
 // Syncer knows what copies of this node's slots another process has. Streams is one.
@@ -26,31 +26,31 @@ type Syncer interface {
 	// before it is told so. It returns those of which the process has copies that are
 	// kept up to date, and their keys whose latest value may not be there. From then
 	// on nothing of what has changed later may be sent, nor that the copies end.
-	FinalSync(p Peer, slots *Set) (exact Set, behind []SlotKey)
+	FinalSync(p Peer, slots *Set) (exact Set, lagging []SlotKey)
 }
 
-// sealed is what was said of the copies of a slot, with the export to one Ask.
-type sealed struct {
-	from   Export
-	behind [][]byte
+// syncedCopies is what was said of the copies of a slot, with the export to one Ask.
+type syncedCopies struct {
+	from    Export
+	lagging [][]byte
 }
 
-// seal notes, with the exports that were made just now, which copies of the asker
+// finalSync notes, with the exports that were made just now, which copies of the asker
 // are the latest.
-func (b *Barrier) seal(taker Peer, exported *Set) {
+func (b *Barrier) finalSync(taker Peer, exported *Set) {
 	if b.syncer == nil || exported.Len() == 0 {
 		return
 	}
-	exact, behind := b.syncer.FinalSync(taker, exported)
+	exact, lagging := b.syncer.FinalSync(taker, exported)
 	exact.Each(func(slot uint16) {
 		if c, ok := b.exported[slot]; ok {
-			c.sealed = true
+			c.inSync = true
 			b.exported[slot] = c
 		}
 	})
-	for _, k := range behind {
+	for _, k := range lagging {
 		if c, ok := b.exported[k.Slot]; ok {
-			c.behind = append(c.behind, k.Key)
+			c.lagging = append(c.lagging, k.Key)
 			b.exported[k.Slot] = c
 		}
 	}
@@ -61,25 +61,25 @@ func (b *Barrier) seal(taker Peer, exported *Set) {
 // would know what they lack.
 func (b *Barrier) noteInSync(of Peer, asked []Range, s InSync) {
 	exact := SetOf(s.Slots)
-	for slot := range each(asked) {
+	for slot := range SlotsOf(asked) {
 		if p, ok := b.copies.Of(slot); !ok || p != of {
 			continue
 		}
 		parts := b.reports[slot].parts
 		if i := slices.IndexFunc(parts, func(r reported) bool { return r.from.Peer == of && r.from.Ask != 0 }); i >= 0 && exact.Has(slot) {
-			b.sealed[slot] = sealed{from: parts[i].from}
+			b.inSync[slot] = syncedCopies{from: parts[i].from}
 		} else {
 			b.dropCopies(slot)
 		}
 	}
-	for _, k := range s.Behind {
-		if was := b.sealed[k.Slot]; was.from.Peer == of {
-			was.behind = append(was.behind, k.Key)
-			b.sealed[k.Slot] = was
+	for _, k := range s.Lagging {
+		if was := b.inSync[k.Slot]; was.from.Peer == of {
+			was.lagging = append(was.lagging, k.Key)
+			b.inSync[k.Slot] = was
 		}
 	}
 }
 
-// Behind tells whether a slot has copies whose process has given it up, with keys whose
+// Lagging tells whether a slot has copies whose process has given it up, with keys whose
 // latest value it lacks.
-func (b *Barrier) Behind(slot uint16) bool { return len(b.sealed[slot].behind) > 0 }
+func (b *Barrier) Lagging(slot uint16) bool { return len(b.inSync[slot].lagging) > 0 }

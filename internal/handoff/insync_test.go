@@ -18,8 +18,8 @@ type copyWorld struct {
 	last    int                       // stream number
 
 	// Broken on purpose:
-	noFlight bool // what is under way does not count as behind
-	noQueue  bool // what waits does not count as behind
+	noFlight bool // what is under way does not count as lagging
+	noQueue  bool // what waits does not count as lagging
 	noReset  bool // copies count as the latest before the receiver has agreed to a reset
 }
 
@@ -70,7 +70,7 @@ type modelSyncer struct {
 	node int
 }
 
-func (m modelSyncer) FinalSync(p Peer, slots *Set) (exact Set, behind []SlotKey) {
+func (m modelSyncer) FinalSync(p Peer, slots *Set) (exact Set, lagging []SlotKey) {
 	slots.Each(func(slot uint16) {
 		st := m.c.streams[streamOf{m.c.self(m.node), p, slot}]
 		if st == nil || !st.live && !m.c.noReset {
@@ -78,11 +78,11 @@ func (m modelSyncer) FinalSync(p Peer, slots *Set) (exact Set, behind []SlotKey)
 		}
 		exact.Add(slot)
 		if st.queued && !m.c.noQueue || st.flight && !m.c.noFlight {
-			behind = append(behind, SlotKey{Slot: slot})
+			lagging = append(lagging, SlotKey{Slot: slot})
 		}
 		st.live, st.known, st.under = false, false, nil
 	})
-	return exact, behind
+	return exact, lagging
 }
 
 // restart replaces a process; what it has sent may arrive all the same.
@@ -282,10 +282,7 @@ func walkCopies(r *rand.Rand, steps int, breakIt func(c *copyWorld)) (kept int, 
 // what the owner before had last.
 func TestRandomCopies(t *testing.T) {
 	oneGoroutine(t)
-	walks := uint64(1500)
-	if testing.Short() {
-		walks = 300
-	}
+	walks := scaled[uint64](100, 500, 5000)
 	kept := 0
 	for seed := range walks {
 		n, what := walkCopies(rand.New(rand.NewPCG(seed, 13)), 800, nil)
@@ -324,11 +321,11 @@ func TestRandomCopiesCanFail(t *testing.T) {
 // for the export that came with it, and for nothing else.
 func TestOnlySealedCopiesStay(t *testing.T) {
 	for name, spoil := range map[string]func(b *Barrier, a *Answer){
-		"sealed":             func(*Barrier, *Answer) {},
-		"not sealed":         func(_ *Barrier, a *Answer) { a.InSync = InSync{} },
-		"the key is behind":  func(_ *Barrier, a *Answer) { a.InSync.Behind = []SlotKey{{0, []byte("k")}} },
+		"inSync":             func(*Barrier, *Answer) {},
+		"not inSync":         func(_ *Barrier, a *Answer) { a.InSync = InSync{} },
+		"the key is behind":  func(_ *Barrier, a *Answer) { a.InSync.Lagging = []SlotKey{{0, []byte("k")}} },
 		"nothing is offered": func(_ *Barrier, a *Answer) { a.Offers = nil },
-		"an earlier export was sealed": func(b *Barrier, a *Answer) {
+		"an earlier export was inSync": func(b *Barrier, a *Answer) {
 			b.Answered(b.pending[nodeID(1)].Ask, *a)
 			b.askAnew()
 			a.Offers, a.InSync = []Offer{{b.lastAsk, slot0}}, InSync{}
@@ -344,7 +341,7 @@ func TestOnlySealedCopiesStay(t *testing.T) {
 			spoil(b, &a)
 			b.Answered(b.pending[nodeID(1)].Ask, a)
 			agreeAll(b, nil)
-			if _, tagged := b.copies.Of(0); tagged || !s.on[0] || s.content[0] == 7 != (name == "sealed") {
+			if _, tagged := b.copies.Of(0); tagged || !s.on[0] || s.content[0] == 7 != (name == "inSync") {
 				t.Errorf("served: %v, content: %d, still copies: %v", s.on[0], s.content[0], tagged)
 			}
 		})

@@ -97,7 +97,7 @@ func (s *bitSlots) AddChanges(slot uint16, log engine.Changes) {
 	}
 }
 
-func (s *bitSlots) OpenWindow(slot uint16, in Intake) {
+func (s *bitSlots) OpenWindow(slot uint16, in Import) {
 	c := s.cell(slot)
 	c.gen++
 	c.open, c.from, c.rests = true, in.From, in.Rests

@@ -256,7 +256,7 @@ func (w *world) fingerprint(b []byte) string {
 		}
 		for j := range w.barriers {
 			p := x.pending[nodeID(j)]
-			_, stranger := x.strangers[nodeID(j)]
+			_, stranger := x.unasked[nodeID(j)]
 			b = strconv.AppendUint(append(b, ','), p.ID, 10)
 			for _, bit := range []bool{p.opens, p.ready, p.agreed, stranger} {
 				b = strconv.AppendBool(b, bit)
@@ -286,8 +286,8 @@ func (w *world) clone() *world {
 	for i, b := range w.barriers {
 		s := &bitSlots{on: slices.Clone(w.slots[i].on), cells: slices.Clone(w.slots[i].cells), deaf: w.slots[i].deaf}
 		nb := *b
-		nb.slots, nb.pending, nb.strangers = s, maps.Clone(b.pending), maps.Clone(b.strangers)
-		nb.sealed = maps.Clone(b.sealed)
+		nb.slots, nb.pending, nb.unasked = s, maps.Clone(b.pending), maps.Clone(b.unasked)
+		nb.inSync = maps.Clone(b.inSync)
 		nb.exported, nb.reports, nb.stamps = maps.Clone(b.exported), maps.Clone(b.reports), slices.Clone(b.stamps)
 		nb.history, nb.parked, nb.fading = slices.Clone(b.history), maps.Clone(b.parked), maps.Clone(b.fading)
 		nb.holders.of, nb.holders.lost = slices.Clone(b.holders.of), maps.Clone(b.holders.lost)

@@ -27,7 +27,7 @@ type reported struct {
 func (b *Barrier) noteReport(from Peer, a *Answer) (clash Set) {
 	asks := map[uint16]uint64{}
 	for _, o := range a.Offers {
-		for slot := range each(o.Ranges) {
+		for slot := range SlotsOf(o.Ranges) {
 			asks[slot] = o.Ask
 		}
 	}
@@ -148,7 +148,7 @@ func (b *Barrier) merge(slot uint16, blank *lineage.History) {
 	if t, ok := b.holders.replace(slot, b.self, b.lastAsk, b.cur, b.now()); ok {
 		lost = withLost(lost, t)
 	}
-	parts, local, sealed := b.gather(slot)
+	parts, local, inSync := b.gather(slot)
 	if len(parts)+len(lost) == 0 {
 		b.setHistory(slot, blank)
 		return
@@ -176,20 +176,20 @@ func (b *Barrier) merge(slot uint16, blank *lineage.History) {
 	}
 	if source >= 0 {
 		p := &parts[source]
-		b.slots.OpenWindow(slot, Intake{From: p.from, Filter: fates[source].Filter, Legacy: p.legacy, InSync: sealed && local == source,
+		b.slots.OpenWindow(slot, Import{From: p.from, Filter: fates[source].Filter, Legacy: p.legacy, InSync: inSync && local == source,
 			Replace: local >= 0 && fates[local].Unsure && parts[local].Born < p.Born,
 			Rests:   append(slices.Clone(p.Rests), lineage.Rest{Holder: p.Term()})})
 	}
 }
 
 // gather returns the branches of a slot of which none continues another, and the index of the
-// one that the entries here belong to, or -1. sealed says that they are copies of it.
-func (b *Barrier) gather(slot uint16) (parts []reported, local int, sealed bool) {
+// one that the entries here belong to, or -1. inSync says that they are copies of it.
+func (b *Barrier) gather(slot uint16) (parts []reported, local int, inSync bool) {
 	all := slices.Clip(b.reports[slot].parts)
 	from := b.settleCopies(slot, all)
-	sealed = from != Export{}
+	inSync = from != Export{}
 	if c, ok := b.exported[slot]; ok {
-		if !sealed {
+		if !inSync {
 			from = b.takeBack(&c, all)
 		}
 		if delete(b.exported, slot); !c.legacy {
@@ -215,7 +215,7 @@ func (b *Barrier) gather(slot uint16) (parts []reported, local int, sealed bool)
 		}
 		parts = append(parts, p)
 	}
-	return parts, local, sealed
+	return parts, local, inSync
 }
 
 // continued tells whether a branch is an earlier state of another.

@@ -2,6 +2,7 @@ package handoff
 
 import (
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
 )
@@ -171,7 +172,7 @@ func TestRandomOrders(t *testing.T) {
 		partitions bool
 	}{{"everybody connected", false}, {"members come and go", true}} {
 		t.Run(tc.name, func(t *testing.T) {
-			for seed := range uint64(800) {
+			for seed := range scaled[uint64](100, 400, 4000) {
 				r := rand.New(rand.NewPCG(seed, 7))
 				w, p, slot, a, b, bad := walk(r, 300, tc.partitions, false)
 				if bad {
@@ -200,4 +201,15 @@ func TestRandomOrdersCanFail(t *testing.T) {
 		}
 	}
 	t.Fatal("accepting stale answers went unnoticed in 200 walks")
+}
+
+// scaled chooses the size of a test: for -short, for the usual run, for RINGCACHE_LONG=1.
+func scaled[T any](short, usual, long T) T {
+	switch {
+	case os.Getenv("RINGCACHE_LONG") != "":
+		return long
+	case testing.Short():
+		return short
+	}
+	return usual
 }

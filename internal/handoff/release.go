@@ -54,7 +54,7 @@ func (b *Barrier) Release(q Request) (Answer, []Ask) {
 		return Answer{Agreed: true}, b.remind(q.From.ID)
 	}
 	var held Set
-	for slot := range each(q.Ranges) {
+	for slot := range SlotsOf(q.Ranges) {
 		owner, ok := b.cur.owner(slot)
 		if !ok || owner != q.From.ID || owner == b.self.ID {
 			return Answer{Why: fmt.Sprintf("slot %d belongs to %s in view %016x", slot, ownerName(owner, ok), b.cur.Hash)}, nil
@@ -83,7 +83,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 	pull := SetOf(q.Pull)
 	term := b.lastAsk + 1 // those that end here are later than all before
 	var used, exported Set
-	for slot := range each(q.Ranges) {
+	for slot := range SlotsOf(q.Ranges) {
 		if lost, ok := b.holders.replace(slot, q.From, q.Ask, b.cur, b.now()); ok {
 			report.Lost = append(report.Lost, lineage.Loss{Slot: slot, Holder: lost})
 		}
@@ -94,7 +94,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 		}
 		if p, ok := b.parked[slot]; ok && b.offers(p) {
 			b.lastAsk = term
-			c := b.cede(slot, q, pull.Has(slot))
+			c := b.export(slot, q, pull.Has(slot))
 			if p.live && c.Used() {
 				used.Add(slot)
 			}
@@ -103,7 +103,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 			}
 		}
 	}
-	b.seal(q.From, &exported)
+	b.finalSync(q.From, &exported)
 	a := b.offer(q, &pull, report)
 	if a.Served = used.Ranges(); !q.Legacy {
 		a.Report = report
@@ -117,7 +117,7 @@ func (b *Barrier) offer(q *Request, pull *Set, report *lineage.Report) Answer {
 	a := Answer{Agreed: true}
 	by, room := map[uint64]*Set{}, reportKeys
 	var exact Set
-	for slot := range each(q.Ranges) {
+	for slot := range SlotsOf(q.Ranges) {
 		c, ok := b.exported[slot]
 		if !ok {
 			continue
@@ -135,10 +135,10 @@ func (b *Barrier) offer(q *Request, pull *Set, report *lineage.Report) Answer {
 		if by[c.Ask] == nil {
 			by[c.Ask] = new(Set)
 		}
-		if by[c.Ask].Add(slot); c.sealed {
+		if by[c.Ask].Add(slot); c.inSync {
 			exact.Add(slot)
-			for _, k := range c.behind {
-				a.InSync.Behind = append(a.InSync.Behind, SlotKey{slot, k})
+			for _, k := range c.lagging {
+				a.InSync.Lagging = append(a.InSync.Lagging, SlotKey{slot, k})
 			}
 		}
 	}
@@ -155,7 +155,7 @@ func (b *Barrier) remind(from topology.NodeID) []Ask {
 	if b.cur.index(from) < 0 || from == b.self.ID {
 		return nil
 	}
-	b.strangers[from] = struct{}{}
+	b.unasked[from] = struct{}{}
 	if p := b.pending[from]; p.whole && !p.agreed || !b.owning {
 		return nil
 	}

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/lineage"
 )
 
@@ -54,7 +54,7 @@ type Runner struct {
 	flying map[uint64]bool // Asks that are under way, to members that have not failed
 	quiet  int             // callers of Quiesce that have not resumed
 
-	changed atomic.Pointer[chan struct{}] // closed and replaced, under mu, whenever bits or targets changed
+	changed await.Broadcast // notified, under mu, whenever bits or targets change
 }
 
 // NewRunner starts a Runner for a node that serves nothing yet.
@@ -62,9 +62,7 @@ func NewRunner(o RunnerOptions) *Runner {
 	now := func() time.Time { return time.UnixMilli(o.Log.Now()) }
 	r := &Runner{o: o, flying: map[uint64]bool{},
 		b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: lineage.NewRecorder(o.Log, o.Seeded)}
-	changed := make(chan struct{})
-	r.changed.Store(&changed)
-	r.b.opening = r.wake
+	r.b.opening = r.changed.Notify
 	if r.o.Logger == nil {
 		r.o.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -92,7 +90,7 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 	r.rec.Suspect(suspects)
 	asks := r.b.Adopt(t)
 	then()
-	r.wake()
+	r.changed.Notify()
 	r.start(asks)
 }
 
@@ -110,7 +108,7 @@ func (r *Runner) Quiesce() (resume func()) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.quiet--
-		r.wake()
+		r.changed.Notify()
 	}
 }
 
@@ -119,10 +117,7 @@ func (r *Runner) waitWhile(ctx context.Context, cond func() bool) {
 	for ; cond() && ctx.Err() == nil; r.mu.Lock() {
 		changed := r.Changed()
 		r.mu.Unlock()
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
+		await.Receive(ctx, changed)
 	}
 }
 
@@ -152,7 +147,7 @@ func (r *Runner) Release(q Request) Answer {
 		a.Report.Absent = r.rec.Absent()
 	}
 	if a.Agreed {
-		r.wake()
+		r.changed.Notify()
 	}
 	return a
 }
@@ -163,7 +158,7 @@ func (r *Runner) Recheck(stood time.Duration) {
 	defer r.mu.Unlock()
 	if !r.closed {
 		r.start(r.b.Recheck(stood))
-		r.wake()
+		r.changed.Notify()
 	}
 }
 
@@ -172,7 +167,7 @@ func (r *Runner) Taken(by Peer, ranges []Range) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.b.Taken(by, ranges)
-	r.wake()
+	r.changed.Notify()
 }
 
 // DropExported drops all content that is kept for other nodes.
@@ -180,7 +175,7 @@ func (r *Runner) DropExported() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.b.DropExported()
-	r.wake()
+	r.changed.Notify()
 }
 
 // Counts returns the figures of the barrier.
@@ -199,7 +194,7 @@ func (r *Runner) Save() *lineage.Report {
 	return report
 }
 
-// Restore is Barrier.Restore; members are the others that the process before had.
+// Restore is Barrier.Restore; members are the others that the previous process had.
 func (r *Runner) Restore(report *lineage.Report, members []Peer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -218,12 +213,11 @@ func (r *Runner) Retire() {
 	defer r.mu.Unlock()
 	r.void()
 	r.b.Retire()
-	r.wake()
+	r.changed.Notify()
 }
 
-// Changed returns a channel that is closed at the next change of serving bits
-// or targets. It never waits.
-func (r *Runner) Changed() <-chan struct{} { return *r.changed.Load() }
+// Changed returns a channel that is closed at the next change of serving bits or targets.
+func (r *Runner) Changed() <-chan struct{} { return r.changed.Changed() }
 
 // Progress returns how many slots wait to be opened here and how many are still
 // served for another owner.
@@ -239,12 +233,6 @@ func (r *Runner) Close() {
 	r.mu.Unlock()
 	r.cancel()
 	r.wg.Wait()
-}
-
-// wake runs under mu.
-func (r *Runner) wake() {
-	next := make(chan struct{})
-	close(*r.changed.Swap(&next))
 }
 
 // start runs under mu; each goroutine ends when its Ask is agreed to or void.
@@ -277,7 +265,7 @@ func (r *Runner) askLoop(ctx context.Context, a Ask) {
 		}
 		next, changed, ok := r.answered(a, answer)
 		if ok && answer.Agreed {
-			if !pause(ctx, renewAfter) {
+			if !await.Sleep(ctx, renewAfter) {
 				return
 			}
 			next, ok = r.renew(a)
@@ -291,7 +279,7 @@ func (r *Runner) askLoop(ctx context.Context, a Ask) {
 		}
 		// Members that wait for each other's news are many when a whole cluster
 		// starts: at a fixed pace their questions alone would keep them busy.
-		if next, ok = r.await(ctx, next, changed, wait+rand.N(repeatJitter)); !ok {
+		if next, ok = r.backOff(ctx, next, changed, wait+rand.N(repeatJitter)); !ok {
 			return
 		}
 		a, wait = next, min(longest, wait*3/2)
@@ -314,7 +302,7 @@ func (r *Runner) answered(a Ask, answer Answer) (next Ask, changed <-chan struct
 	before, _ := r.b.Current(a)
 	r.start(r.b.Answered(a, answer))
 	if next, ok = r.b.Current(a); !ok || answer.Agreed || r.quiet > 0 || next.Last != before.Last {
-		r.wake() // bits have changed, or another may send its last Ask now
+		r.changed.Notify() // bits have changed, or another may send its last Ask now
 	}
 	return next, r.Changed(), ok
 }
@@ -325,8 +313,8 @@ func (r *Runner) renew(a Ask) (Ask, bool) {
 	return r.b.Renew(a)
 }
 
-// await waits before an Ask is repeated, and less if it has become the last one.
-func (r *Runner) await(ctx context.Context, a Ask, changed <-chan struct{}, d time.Duration) (next Ask, ok bool) {
+// backOff waits before an Ask is repeated, and less if it has become the last one.
+func (r *Runner) backOff(ctx context.Context, a Ask, changed <-chan struct{}, d time.Duration) (next Ask, ok bool) {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	for {
@@ -349,27 +337,15 @@ func (r *Runner) await(ctx context.Context, a Ask, changed <-chan struct{}, d ti
 }
 
 func (r *Runner) remindLoop() {
-	for pause(r.ctx, remindInterval) {
+	for await.Sleep(r.ctx, remindInterval) {
 		r.mu.Lock()
 		if !r.closed {
 			r.start(r.b.Reminders())
 			dropped, since := r.b.Tick()
 			if r.rec.Tick(since); dropped {
-				r.wake()
+				r.changed.Notify()
 			}
 		}
 		r.mu.Unlock()
-	}
-}
-
-// pause waits and reports whether the context is still alive.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -17,11 +17,11 @@ func (r *Runner) Alive(p Peer) bool {
 	return r.b.alive(p)
 }
 
-// Behind is Barrier.Behind.
-func (r *Runner) Behind(slot uint16) bool {
+// Lagging is Barrier.Lagging.
+func (r *Runner) Lagging(slot uint16) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.b.Behind(slot)
+	return r.b.Lagging(slot)
 }
 
 // SetSyncer says who knows which copies at a taker are the latest. It must be called

@@ -9,16 +9,38 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/engine"
-	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+// RealSlots makes a transfer.Transfer, which tests inside this package cannot import.
+var RealSlots func(*engine.Engine) Slots
+
+func newEngine(tb testing.TB, o engine.Options) *engine.Engine {
+	tb.Helper()
+	o.Now = func() int64 { return time.Now().UnixMilli() }
+	o.NoBackground = true
+	if o.MaxBytes == 0 {
+		o.MaxBytes = 16 << 20
+	}
+	o.Shards = 1
+	e, err := engine.New(o)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	e.TrackChanges()
+	tb.Cleanup(func() {
+		if err := e.Close(); err != nil {
+			tb.Error(err)
+		}
+	})
+	return e
+}
 
 // group is some Runners that reach each other by calls which take a moment.
 type group struct {
 	mu      sync.Mutex
 	runners []*Runner
-	slots   []*Transfer
+	slots   []Slots
+	engines []*engine.Engine
 	cut     map[[2]int]bool // pairs that do not reach each other, lower first
 	calls   int
 }
@@ -28,9 +50,12 @@ var errCut = errors.New("the link is cut")
 func newGroup(t *testing.T, n int) *group {
 	g := &group{cut: map[[2]int]bool{}}
 	for i := range n {
-		s := NewTransfer(TransferOptions{Engine: newEngine(t, engine.Options{})})
+		e := newEngine(t, engine.Options{})
+		s := RealSlots(e)
+		t.Cleanup(s.(interface{ Close() }).Close)
+		g.engines = append(g.engines, e)
 		g.slots = append(g.slots, s)
-		g.runners = append(g.runners, NewRunner(RunnerOptions{Self: Peer{nodeID(i), 1}, Log: s.eng, Slots: s, Send: g.sender(i)}))
+		g.runners = append(g.runners, NewRunner(RunnerOptions{Self: Peer{nodeID(i), 1}, Log: e, Slots: s, Send: g.sender(i)}))
 	}
 	return g
 }
@@ -161,14 +186,14 @@ func TestRunnerUnnoticedAbsence(t *testing.T) {
 		if by := g.servers(0); len(by) != 2 {
 			t.Fatalf("a split cluster serves the slot on %v, want on both sides", by)
 		}
-		_ = g.slots[0].eng.Set(0, []byte("kept"), nil, 0)
-		_ = g.slots[0].eng.Set(0, []byte("deleted"), nil, 0)
-		_, _ = g.slots[1].eng.Delete(0, []byte("deleted"))
+		_ = g.engines[0].Set(0, []byte("kept"), nil, 0)
+		_ = g.engines[0].Set(0, []byte("deleted"), nil, 0)
+		_, _ = g.engines[1].Delete(0, []byte("deleted"))
 		g.setCut(0, 1, false)
 		g.adopt(1, both)
 		pass(2 * time.Second)
 		want(t, g, 0, 0)
-		if _, _, err := g.slots[0].eng.Get(0, []byte("kept"), nil); err != nil || g.slots[0].Keys(0) != 1 {
+		if _, _, err := g.engines[0].Get(0, []byte("kept"), nil); err != nil || g.slots[0].Keys(0) != 1 {
 			t.Errorf("the owner has %d keys (%v), want the one that the other side did not delete", g.slots[0].Keys(0), err)
 		}
 	})

@@ -31,8 +31,8 @@ func (s *Set) Add(slot uint16) {
 	}
 }
 
-// each yields the slots of ranges; those that do not exist are left out.
-func each(rs []Range) iter.Seq[uint16] {
+// SlotsOf yields the slots of ranges; those that do not exist are left out.
+func SlotsOf(rs []Range) iter.Seq[uint16] {
 	return func(yield func(uint16) bool) {
 		for _, r := range rs {
 			for slot := r.First; slot <= min(r.Last, MaxSlots-1); slot++ {
@@ -45,7 +45,7 @@ func each(rs []Range) iter.Seq[uint16] {
 }
 
 func (s *Set) addRanges(rs []Range) {
-	for slot := range each(rs) {
+	for slot := range SlotsOf(rs) {
 		s.Add(slot)
 	}
 }

@@ -111,10 +111,7 @@ func splitWalk(r *rand.Rand, listed bool, breakIt func(w *world)) *world {
 // acknowledged. If changes were not listed it may be older, but only while its slot fades.
 func TestRandomSplits(t *testing.T) {
 	oneGoroutine(t)
-	walks, hits := uint64(2000), 0
-	if testing.Short() {
-		walks = 300
-	}
+	walks, hits := scaled[uint64](100, 500, 5000), 0
 	if n, err := strconv.ParseUint(os.Getenv("RINGCACHE_SPLIT_WALKS"), 10, 64); err == nil {
 		walks = n
 	}

@@ -3,6 +3,7 @@ package handoff
 import (
 	"encoding/binary"
 	"math/bits"
+	"slices"
 
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -51,20 +52,13 @@ func TargetsOf(v *topology.View) *Targets {
 
 // index returns the position of a member, or -1.
 func (t *Targets) index(id topology.NodeID) int {
-	for i := range t.Members {
-		if t.Members[i].ID == id {
-			return i
-		}
-	}
-	return -1
+	return slices.IndexFunc(t.Members, func(p Peer) bool { return p.ID == id })
 }
 
 // owner returns the owner of a slot.
 func (t *Targets) owner(slot uint16) (topology.NodeID, bool) {
-	if int(slot) >= len(t.Owner) || t.Owner[slot] == NoOwner {
-		return topology.NodeID{}, false
-	}
-	return t.Members[t.Owner[slot]].ID, true
+	p, ok := t.ownerPeer(slot)
+	return p.ID, ok
 }
 
 // ownerPeer returns the process that owns a slot.

@@ -85,10 +85,7 @@ func (w *world) pick(r *rand.Rand) int {
 // TestRandomValues: a read finds the latest value that was acknowledged, or none.
 func TestRandomValues(t *testing.T) {
 	oneGoroutine(t)
-	walks := uint64(1500)
-	if testing.Short() {
-		walks = 300
-	}
+	walks := scaled[uint64](100, 500, 5000)
 	hits := 0
 	for seed := range walks {
 		n, what := valueWalk(rand.New(rand.NewPCG(seed, 11)), 400, nil)

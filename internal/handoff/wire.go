@@ -29,8 +29,8 @@ import (
 // CodeNotYet begins the refusal of an Ask.
 const CodeNotYet = "RCNOTYET"
 
-// lineMost is up to which length an OK is a simple string: a peer reads lines of 64 KiB.
-const lineMost = 60 << 10
+// maxLine is up to which length an OK is a simple string: a peer reads lines of 64 KiB.
+const maxLine = 60 << 10
 
 // Command encodes the Ask of the process with that boot.
 func (a *Ask) Command(boot uint64) []byte {
@@ -59,11 +59,11 @@ func ParseRequest(from topology.NodeID, args [][]byte) (q Request, err error) {
 		case word == "PREPARE":
 			q.Last = false
 		case word == "BOOT":
-			err = numbers(rest, &q.From.Boot)
+			err = ParseNumbers(rest, &q.From.Boot)
 		case word == "REPORT":
-			q.Legacy, err = false, numbers(rest, &q.Ask)
+			q.Legacy, err = false, ParseNumbers(rest, &q.Ask)
 		case word == "PULL" && len(rest) >= 3:
-			if q.Pull, err = q.Ranges, numbers(rest, &q.From.Boot, &q.Ask); err == nil && string(rest[2]) != "=" {
+			if q.Pull, err = q.Ranges, ParseNumbers(rest, &q.From.Boot, &q.Ask); err == nil && string(rest[2]) != "=" {
 				q.Pull, err = ParseRanges(string(rest[2]))
 			}
 		}
@@ -71,8 +71,8 @@ func ParseRequest(from topology.NodeID, args [][]byte) (q Request, err error) {
 	return q, err
 }
 
-// numbers reads unsigned numbers.
-func numbers(args [][]byte, into ...*uint64) (err error) {
+// ParseNumbers reads unsigned numbers.
+func ParseNumbers(args [][]byte, into ...*uint64) (err error) {
 	for i, p := range into {
 		if i < len(args) {
 			*p, err = strconv.ParseUint(string(args[i]), 10, 64)
@@ -97,7 +97,7 @@ func (a *Answer) Write(w *resp.Writer) {
 		w.Array(2)
 		w.BulkString(text)
 		w.Bulk(a.Report.Encode())
-	case len(text) > lineMost:
+	case len(text) > maxLine:
 		w.BulkString(text)
 	default:
 		w.Simple(text)
@@ -118,7 +118,7 @@ func (a *Answer) text() string {
 	if len(a.InSync.Slots) > 0 {
 		words = append(words, "SEALED", FormatRanges(a.InSync.Slots))
 	}
-	for _, k := range a.InSync.Behind {
+	for _, k := range a.InSync.Lagging {
 		words = append(words, strconv.Itoa(int(k.Slot))+":"+base64.RawStdEncoding.EncodeToString(k.Key))
 	}
 	return strings.Join(words, " ")
@@ -174,7 +174,7 @@ func parseInSync(slots []Range, words []string) InSync {
 		if !both || err != nil || bad != nil {
 			return InSync{}
 		}
-		s.Behind = append(s.Behind, SlotKey{uint16(number), key})
+		s.Lagging = append(s.Lagging, SlotKey{uint16(number), key})
 	}
 	return s
 }

@@ -19,7 +19,7 @@ func TestAgreementRoundTrip(t *testing.T) {
 		{Served: some, Offers: []Offer{{Ask: 7, Ranges: some}, {Ask: 18446744073709551615, Ranges: more}}},
 		{Served: some, Offers: []Offer{{Ask: 7, Ranges: some}}, InSync: InSync{Slots: some}},
 		{Offers: []Offer{{Ask: 7, Ranges: some}}, InSync: InSync{Slots: some,
-			Behind: []SlotKey{{Slot: 5, Key: []byte("a b:\r\n\x00")}, {Slot: 9, Key: []byte{}}, {Slot: 9, Key: []byte("=")}}}},
+			Lagging: []SlotKey{{Slot: 5, Key: []byte("a b:\r\n\x00")}, {Slot: 9, Key: []byte{}}, {Slot: 9, Key: []byte("=")}}}},
 	} {
 		v.Agreed = true
 		w := resp.Writer{Proto: 2}

@@ -18,10 +18,10 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/exec"
-	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/info"
 	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/transfer"
 	"github.com/ringcache/ringcache/stats"
 )
 
@@ -53,7 +53,7 @@ type Options struct {
 	Node     Node
 	Engine   *engine.Engine
 	Notifier *notify.Notifier
-	Transfer *handoff.Transfer
+	Transfer *transfer.Transfer
 	Scripts  exec.Scripts // may be nil
 
 	Identity                stats.Server // ID, Version, Zone and Port

@@ -27,7 +27,7 @@ const (
 
 // Support lists the rooms that any floor may import; they import the standard
 // library only.
-var Support = []string{"internal/errs", "internal/invariant", "internal/metrics"}
+var Support = []string{"internal/await", "internal/errs", "internal/invariant", "internal/metrics"}
 
 // Rooms is the floors table of ARCHITECTURE.md.
 var Rooms = []Room{
@@ -37,6 +37,9 @@ var Rooms = []Room{
 	{Path: "internal/metrics", Floor: 0, Why: "counters stand in every hot path and in every embedder"},
 	{Path: "placement", Floor: 0, NoGo: true, Why: "public types that the rooms use as they are"},
 	{Path: "diagnostics", Floor: 0, NoGo: true, Why: "public types that the rooms use as they are"},
+	{Path: "internal/await", Floor: 0, NoGo: true, Why: "every room waits in the same few ways"},
+	{Path: "internal/health", Floor: 0, Modules: []string{xSys}, NoGo: true, NoStd: []string{"net"},
+		Why: "a process watches itself here; others are judged by membership"},
 	{Path: "internal/ring", Floor: 0, Same: []string{"placement"}, Modules: []string{xxh3}, NoGo: true,
 		NoStd: []string{"time", "net", "context"},
 		Why:   "placement is a pure function: two nodes that know the same members must compute the same owners"},
@@ -92,12 +95,18 @@ var Rooms = []Room{
 	{Path: "stats", Floor: 0, NoGo: true, Why: "public types that the rooms fill in"},
 	{Path: "internal/info", Floor: 1, Never: []string{"internal/engine"}, NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "INFO and /metrics read one table, so that they cannot disagree"},
-	{Path: "internal/introspect", Floor: 2, Same: []string{"internal/handoff", "internal/server"}, NoGo: true,
+	{Path: "internal/introspect", Floor: 2, Same: []string{"internal/handoff", "internal/transfer", "internal/server"}, NoGo: true,
 		Why: "what Redis's tools ask for is no concern of views and requests"},
-	{Path: "internal/control", Floor: 2, Same: []string{"internal/handoff", "internal/link", "internal/operate"},
+	{Path: "internal/control", Floor: 2, Same: []string{"internal/handoff", "internal/transfer", "internal/link", "internal/operate"},
 		Why: "operators see a node through snapshots, and ask it for every change"},
 	{Path: "internal/handoff", Floor: 2, Same: []string{"internal/link"}, Never: []string{"internal/membership"},
 		Why: "moving slots follows Views, not rumours"},
+	{Path: "internal/transfer", Floor: 2, Same: []string{"internal/handoff"}, Never: []string{"internal/membership"},
+		Why: "entries move here; the barrier, which decides whose are valid, knows nothing of how"},
+	{Path: "internal/rebalance", Floor: 2, Never: []string{"internal/membership", "internal/engine"},
+		Why: "a gradual change only announces progress; slots and entries follow from the View"},
+	{Path: "internal/peer", Floor: 2, Same: []string{"internal/link"}, Never: []string{"internal/engine"},
+		Why: "every call to another member reports its result to membership in the same way"},
 	{Path: "internal/replica", Floor: 2, Same: []string{"internal/handoff"}, Never: []string{"internal/membership"},
 		Why: "copies are sent and stored here; the barrier, which decides what becomes of them, knows nothing of streams"},
 	{Path: "internal/node", Floor: 3, Modules: []string{xSys}, NoStd: []string{"net/http"},

@@ -24,7 +24,7 @@ func (n *Node) reportDrops(last bool) {
 			continue
 		}
 		name, text := handoff.Reason(why).Explain()
-		self := n.selfMember()
+		self := n.self.get()
 		n.log.Warn("dropped entries: "+text, "reason", name, "keys", total-told.keys)
 		n.control.Event("dropped", &self, fmt.Sprintf("dropped %d entries (%s): %s", total-told.keys, name, text))
 		told.keys, told.at = total, time.Now()

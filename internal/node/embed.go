@@ -23,7 +23,7 @@ const maxBatch = 64
 
 // Get returns a copy of the value, or ErrNotFound.
 func (n *Node) Get(ctx context.Context, key string) ([]byte, error) {
-	if err := n.gate.wait(ctx); err != nil {
+	if err := n.gate.Wait(ctx); err != nil {
 		return nil, err
 	}
 	if v, err := n.read(ring.SlotString(key), []byte(key), nil); !errors.Is(err, errs.ErrNotServing) {
@@ -63,7 +63,7 @@ func (n *Node) Delete(ctx context.Context, key string) (bool, error) {
 	if err := n.admitCall(ctx, command.Del); err != nil {
 		return false, err
 	}
-	if !n.incoming(ring.SlotString(key)) {
+	if !n.importing(ring.SlotString(key)) {
 		ok, err := n.eng.Delete(ring.SlotString(key), []byte(key))
 		if !errors.Is(err, errs.ErrNotServing) {
 			return ok, err
@@ -105,7 +105,7 @@ func (n *Node) Incr(ctx context.Context, key string, delta int64) (int64, error)
 // GetMany returns the values that exist. If some keys could not be fetched, they are missing too
 // and the error says why.
 func (n *Node) GetMany(ctx context.Context, keys ...string) (map[string][]byte, error) {
-	if err := n.gate.wait(ctx); err != nil {
+	if err := n.gate.Wait(ctx); err != nil {
 		return map[string][]byte{}, err
 	}
 	out := make(map[string][]byte, len(keys))
@@ -141,7 +141,7 @@ func (n *Node) GetMany(ctx context.Context, keys ...string) (map[string][]byte, 
 
 // admitCall makes the checks for an embedded call that a client's command passes on its way in.
 func (n *Node) admitCall(ctx context.Context, id command.ID) error {
-	if err := n.gate.wait(ctx); err != nil {
+	if err := n.gate.Wait(ctx); err != nil {
 		return err
 	}
 	var w resp.Writer
@@ -172,7 +172,7 @@ func (n *Node) call(ctx context.Context, name string, args ...[]byte) (resp.Valu
 		return resp.Value{}, err
 	}
 	if v.Kind == resp.Error && strings.HasPrefix(string(v.Str), "MOVED ") && n.router != nil {
-		if v, err = n.instead(ctx, cmd, all); err != nil {
+		if v, err = n.ownerOrCopy(ctx, cmd, all); err != nil {
 			return resp.Value{}, err
 		}
 	}

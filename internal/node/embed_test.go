@@ -153,21 +153,3 @@ func TestDamagedIdentity(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
-
-// TestClockIgnoresSteps: the clock follows the monotonic clock; what the machine
-// slept is added and never taken back.
-func TestClock(t *testing.T) {
-	c := newClock(nil)
-	before := c.millis()
-	c.boot -= int64(time.Hour) // as if the boot-time clock had gone on for an hour more
-	c.refresh()
-	if moved := c.millis() - before; c.boot != 0 && bootTime() != 0 && (moved < 3_599_990 || moved > 3_660_000) {
-		t.Errorf("after an hour of suspension the clock has moved by %d ms", moved)
-	}
-	c.boot += int64(time.Hour)
-	now := c.millis()
-	c.refresh()
-	if c.millis() < now {
-		t.Error("the clock went back")
-	}
-}

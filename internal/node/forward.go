@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/peer"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -98,7 +99,7 @@ func wait(ctx context.Context, s Session, changed <-chan struct{}) bool {
 // the lock meanwhile. It returns the lock again, or nil and the reason.
 func (n *Node) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcome) {
 	if r.session != nil && n.lacks(tx, r.slot, r.cmd, r.args) {
-		if n.putOff(r.session, tx, r.cmd, r.args, r.w) {
+		if n.deferImport(r.session, tx, r.cmd, r.args, r.w) {
 			return nil, answered
 		}
 		if !r.mayWait {
@@ -108,7 +109,7 @@ func (n *Node) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcome) {
 	}
 	if tx != nil && r.mayWait {
 		var late bool
-		if tx, late = n.complete(r.ctx, r.session, tx, r.cmd, r.args); late {
+		if tx, late = n.fetchKeys(r.ctx, r.session, tx, r.cmd, r.args); late {
 			keysAreLate(r.slot, r.w)
 			return nil, answered
 		}
@@ -122,16 +123,15 @@ func (n *Node) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcome) {
 func (n *Node) forward(r *request, p *published) bool {
 	ctx, cmd, args, slot, w := r.ctx, r.cmd, r.args, r.slot, r.w
 	servers := p.servers(slot)
-	if len(servers) == 0 || n.peers == nil {
+	if len(servers) == 0 {
 		return false
 	}
 	all := make([][]byte, 0, len(args)+2)
 	all = append(all, []byte("RC.FORWARD"), []byte(viewHash(p.view)))
 	req := resp.AppendCommand(nil, append(all, args...)...)
 	for i := range servers {
-		v, err := n.peers.Do(ctx, servers[i].Addr(), req)
+		v, err := n.links.CallAt(ctx, peer.Control, servers[i].ID, servers[i].Addr(), req)
 		if err != nil {
-			n.failed(ctx, servers[i].ID, err)
 			var le *link.Error
 			if errors.As(err, &le) && !le.Sent || readOnly(cmd, args) {
 				continue
@@ -140,7 +140,6 @@ func (n *Node) forward(r *request, p *published) bool {
 				"the command may have been executed")
 			return true
 		}
-		n.heard(servers[i].ID)
 		if v.Kind == resp.Error && strings.HasPrefix(string(v.Str), codeNotServing) {
 			continue
 		}

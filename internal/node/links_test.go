@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/peer"
 )
 
 // TestManyNodesCameAndWent: in its life a node has met far more addresses than it has room
@@ -28,8 +29,8 @@ func TestManyNodesCameAndWent(t *testing.T) {
 			}
 		})
 		for i := range 2 * link.DefaultMaxLinks {
-			for _, set := range n.linkSets() {
-				if _, err := set.Conn(t.Context(), fmt.Sprintf("pod-%d:7001", i)); !errors.Is(err, gone) {
+			for lane := range peer.Lanes {
+				if _, err := n.links.Lane(lane).Conn(t.Context(), fmt.Sprintf("pod-%d:7001", i)); !errors.Is(err, gone) {
 					t.Fatalf("address %d: %v", i, err)
 				}
 			}
@@ -37,9 +38,9 @@ func TestManyNodesCameAndWent(t *testing.T) {
 				<-time.After(2 * time.Second)
 			}
 		}
-		for i, set := range n.linkSets() {
-			if _, err := set.Conn(t.Context(), "next:7001"); !errors.Is(err, there) {
-				t.Errorf("set %d: %v", i, err)
+		for lane := range peer.Lanes {
+			if _, err := n.links.Lane(lane).Conn(t.Context(), "next:7001"); !errors.Is(err, there) {
+				t.Errorf("lane %d: %v", lane, err)
 			}
 		}
 	})

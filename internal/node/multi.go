@@ -70,15 +70,15 @@ func (n *Node) watch(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 		w.Error("RCTOOLARGE a connection watches at most " + strconv.Itoa(maxWatched) + " keys; watch fewer")
 		return true
 	}
-	if n.watched.Add(bytes) > maxWatchedBytes {
-		n.watched.Add(-bytes)
+	if n.watches.bytes.Add(bytes) > maxWatchedBytes {
+		n.watches.bytes.Add(-bytes)
 		w.Error("RCBUSY the watched keys of all connections take " + strconv.Itoa(maxWatchedBytes) + " bytes, the limit; try again later")
 		return true
 	}
 	// A key that was imported after the WATCH would count as changed.
 	tx := n.lockWithKeys(slot, w, mayWait, lackingOfWatch(args))
 	if tx == nil {
-		n.watched.Add(-bytes)
+		n.watches.bytes.Add(-bytes)
 		return mayWait
 	}
 	st.bytes += bytes
@@ -87,9 +87,9 @@ func (n *Node) watch(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 	}
 	tx.Unlock()
 	if st.keys == 0 {
-		n.watchers.Add(1)
+		n.watches.sessions.Add(1)
 	}
-	n.watchedKeys.Add(int64(st.watch.Keys() - st.keys))
+	n.watches.keys.Add(int64(st.watch.Keys() - st.keys))
 	st.keys = st.watch.Keys()
 	w.Simple("OK")
 	return true
@@ -103,7 +103,7 @@ func (n *Node) lockWithKeys(slot uint16, w *resp.Writer, mayWait bool, lacks lac
 		tx = n.await(slot, w)
 	}
 	if tx != nil && n.transfer.Open() {
-		tx, _ = n.completeAll(tx, slot, w, mayWait, lacks)
+		tx, _ = n.importAll(tx, slot, w, mayWait, lacks)
 	}
 	return tx
 }
@@ -129,10 +129,10 @@ func (n *Node) endWatch(st *clientState) {
 		tx.Unwatch(&st.watch)
 		tx.Unlock()
 	}
-	n.watched.Add(-st.bytes)
+	n.watches.bytes.Add(-st.bytes)
 	if st.keys > 0 {
-		n.watchers.Add(-1)
-		n.watchedKeys.Add(-int64(st.keys))
+		n.watches.sessions.Add(-1)
+		n.watches.keys.Add(-int64(st.keys))
 	}
 	st.bytes, st.keys = 0, 0
 }
@@ -237,7 +237,7 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 	mark := len(w.Buf)
 	w.Array(t.Len())
 	over := false
-	since := n.clock.elapsed()
+	since := n.clock.Elapsed()
 	for i := range t.Len() {
 		cmd, args := t.Command(i)
 		start := len(w.Buf)
@@ -258,7 +258,7 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 		default:
 			n.run(&request{session: s, cmd: cmd, args: args, slot: slot, w: w}, tx)
 		}
-		now := n.clock.elapsed()
+		now := n.clock.Elapsed()
 		if denied != "" {
 			n.Failed(cmd, false, w.Buf[start:])
 		} else {

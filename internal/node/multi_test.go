@@ -96,17 +96,17 @@ func TestWatchIsBounded(t *testing.T) {
 	if v := runAs(t, n, s, 2, "WATCH", "{a}x"); !strings.HasPrefix(string(v.Str), "RCTOOLARGE") {
 		t.Errorf("%s", v.Str)
 	}
-	if n.watched.Load() < maxWatched*watchCost {
-		t.Errorf("%d bytes are counted", n.watched.Load())
+	if n.watches.bytes.Load() < maxWatched*watchCost {
+		t.Errorf("%d bytes are counted", n.watches.bytes.Load())
 	}
-	n.watched.Add(maxWatchedBytes)
+	n.watches.bytes.Add(maxWatchedBytes)
 	if v := run(t, n, 2, "WATCH", "{a}x"); !strings.HasPrefix(string(v.Str), "RCBUSY") {
 		t.Errorf("%s", v.Str)
 	}
-	n.watched.Add(-maxWatchedBytes)
+	n.watches.bytes.Add(-maxWatchedBytes)
 	n.Closed(s)
-	if n.watched.Load() != 0 {
-		t.Errorf("%d bytes are left", n.watched.Load())
+	if n.watches.bytes.Load() != 0 {
+		t.Errorf("%d bytes are left", n.watches.bytes.Load())
 	}
 }
 

@@ -8,98 +8,81 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/control"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/health"
 	"github.com/ringcache/ringcache/internal/introspect"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/notify"
+	"github.com/ringcache/ringcache/internal/peer"
+	"github.com/ringcache/ringcache/internal/rebalance"
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/topology"
+	"github.com/ringcache/ringcache/internal/transfer"
 )
 
-// Node is one node. Open makes it, Start brings it into its cluster, Close ends
-// it.
+// Node is one node. Open makes it, Start brings it into its cluster, Close ends it.
 type Node struct {
-	*introspect.Recorder // the server reports executed commands to it
+	o       Options
+	id      topology.NodeID
+	boot    uint64
+	started time.Time
+	log     *slog.Logger
+	clock   *health.Clock
 
-	introspect *introspect.Service // answers Redis's tools
-	control    *control.Service    // answers operators
-
-	o        Options
-	id       topology.NodeID
-	boot     uint64
-	log      *slog.Logger
-	clock    *clock
-	eng      *engine.Engine
-	place    ring.Placement
-	barrier  *handoff.Runner
-	gate     *gate
-	transfer *handoff.Transfer
-	takes    takes
-	auth     *link.PeerAuth
-	peers    *link.Peers
-	router   *link.Router // nil for a node without a listener
-	seeds    *membership.SeedList
-	mem      atomic.Pointer[Members] // nil for a node that is alone; set once by Start
-	front    Front                   // nil without a server
-	started  time.Time
-
+	// Life: start.go, join.go, stop.go, restart.go, health.go.
+	lifecycle
 	ctx    context.Context // ends at Close
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // viewLoop, tickLoop, control.Run, gateLoop, contacts, OnShutdown, ends of watches
+	wg     sync.WaitGroup
+	steps  *rebalance.Stepper
+	warm   warmStart
+	gate   *health.Gate
+	check  health.Check
 
-	pub        atomic.Pointer[published]
-	latest     atomic.Pointer[membership.Snapshot]
-	news       chan struct{} // capacity 1: there is a newer snapshot than viewLoop has seen
-	superseded atomic.Bool
-	draining   atomic.Bool
-	hurry      atomic.Bool // see Hurry
-	handedOver atomic.Bool // Drain had others to hand the slots over to
+	// Views: view.go, compare.go.
+	pub     atomic.Pointer[published]
+	views   viewWriter
+	self    ownEntry
+	weight  ownWeight
+	place   ring.Placement
+	mem     atomic.Pointer[Members] // nil for a node that is alone; set once by Start
+	seeds   *membership.SeedList
+	contact contacts
+	differs difference
 
-	refusals    atomic.Int64 // of peers, since the last line about one in the log
-	lastRefusal atomic.Int64 // when that was, in ms
+	// Entries, and how they move: import.go, replica.go.
+	eng      *engine.Engine
+	barrier  *handoff.Runner
+	transfer *transfer.Transfer
+	copies   copies
+	drops    drops
 
-	former   []string    // the other members that the warm file names; set by Open
-	restored bool        // entries were found in the warm file; set by Open
-	active   atomic.Bool // was active once, so that its engine may have changed
-	running  atomic.Bool // Start has ended well
-	stay     atomic.Bool // see Stay
-	forget   atomic.Bool // see ForgetEntries
+	// Other members: peer.go.
+	auth     *link.PeerAuth
+	links    *peer.Links
+	router   *link.Router // for embedded calls; nil for a node without a listener
+	refusals refusals
+	pings    pings
 
-	stopping sync.Once // OnShutdown
-	closing  sync.Once
-	closeErr error
-
-	viewMu sync.Mutex                   // one View at a time is built and adopted
-	held   map[topology.NodeID]heldTill // members whose place is kept; guarded by viewMu
-	selfMu sync.Mutex                   // guards self
-	self   topology.Member
-
-	ramp         ramp
-	contents     contents
+	// Requests: request.go.
+	front        Front        // nil without a server
+	calls        sync.Pool    // of *exec.Call
+	long         atomic.Int32 // scripts and transactions that hold a slot, or are about to
+	watches      struct{ sessions, keys, bytes atomic.Int64 }
+	track        *notify.Notifier
+	publish      func(channel, message []byte, shard bool) int // deliver, made once
+	messageRelay messageRelay
 	refreshHints refreshHints
-	calls        sync.Pool // of *exec.Call
-	contact      contacts
-	differs      difference
-	watched      atomic.Int64 // bytes of the keys that sessions watch
-	// For INFO: the sessions that watch keys, and those keys.
-	watchers, watchedKeys atomic.Int64
-	long                  atomic.Int32 // scripts and transactions that hold a slot, or are about to
-	waiting               atomic.Int64 // clients in WAIT
-	messageRelay          messageRelay
-	check                 selfCheck              // owned by checkLoop
-	degraded              atomic.Pointer[string] // why this node is; nil: it is not
-	pings                 pings
-	copies                copies
-	publish               func(channel, message []byte, shard bool) int // deliver, made once
-	track                 *notify.Notifier
-	pressure              pressure
-	weight                ownWeight
-	drops                 drops
-	replicated            atomic.Bool // see Replicated
+
+	// Who answers for the node: services.go.
+	*introspect.Recorder                     // the server reports executed commands to it
+	introspect           *introspect.Service // Redis's tools
+	control              *control.Service    // operators
 }
 
 // Open makes a node that serves nothing yet: it answers peers, and clients
@@ -109,14 +92,9 @@ func Open(o Options) (*Node, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	o.Steps = o.Steps.WithDefaults()
-	if err := o.Steps.Validate(); err != nil {
-		return nil, err
-	}
-	n := &Node{o: o, clock: newClock(o.Now), news: make(chan struct{}, 1), place: o.PlaceSlots}
-	n.contents = n
-	n.started = n.clock.time()
-	n.gate = newGate(n.clock, o.Membership.HoldDown)
+	n := &Node{o: o, clock: health.NewClock(o.Now), views: viewWriter{news: await.NewSignal()}, place: o.PlaceSlots}
+	n.started = n.clock.Now()
+	n.gate = health.NewGate(n.clock, o.Membership.HoldDown)
 	n.boot = newBoot(n.started)
 	var err error
 	if n.id, err = identify(&n.o); err != nil {
@@ -128,7 +106,7 @@ func Open(o Options) (*Node, error) {
 			return nil, err
 		}
 	}
-	n.o.Engine.Now = n.clock.millis
+	n.o.Engine.Now = n.clock.Millis
 	if n.o.Engine.File, err = warmFile(&n.o, n.id); err != nil {
 		return nil, err
 	}
@@ -141,9 +119,9 @@ func Open(o Options) (*Node, error) {
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.seeds = &membership.SeedList{Base: o.Discovery}
 	n.calls.New = func() any { return new(exec.Call) }
-	n.self = topology.Member{ID: n.id, Boot: n.boot, Sequence: 1, State: topology.Joining,
+	n.self.m = topology.Member{ID: n.id, Boot: n.boot, Sequence: 1, State: topology.Joining,
 		Zone: o.Zone, Host: o.Host, Port: o.Port}
-	n.weight.Weight, n.self.Weight = control.OpenWeight(o.DataDir, o.Weight, n.log)
+	n.weight.Weight, n.self.m.Weight = control.OpenWeight(o.DataDir, o.Weight, n.log)
 	n.publish = n.deliver
 	n.openHandoff()
 	n.restore(took)
@@ -154,7 +132,7 @@ func Open(o Options) (*Node, error) {
 	}
 	n.rebuild()
 	if n.pub.Load() == nil {
-		_, err := topology.NewView(n.o.Params, n.place, []topology.Member{n.self}, nil)
+		_, err := topology.NewView(n.o.Params, n.place, []topology.Member{n.self.m}, nil)
 		return nil, errors.Join(err, n.Close())
 	}
 	n.wg.Go(n.viewLoop) // ends with n.ctx
@@ -169,11 +147,12 @@ func (n *Node) openHandoff() {
 	if !o.Standalone && o.Port != 0 {
 		n.eng.TrackChanges()
 	}
-	n.takes.n = n
-	n.transfer = handoff.NewTransfer(handoff.TransferOptions{Engine: n.eng, Caller: handoff.Remote{Boot: n.boot, Do: n.takes.do}, Rate: o.WarmRate, Bytes: o.WarmBytes, Logger: n.log})
+	n.transfer = transfer.New(transfer.Options{Engine: n.eng, Boot: n.boot, Send: n.sendImport, Rate: o.WarmRate, Bytes: o.WarmBytes,
+		OnImported: func(by handoff.Peer, slots []handoff.Range) { n.barrier.Taken(by, slots) }})
 	n.openIntrospect()
 	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: countedSlots{n.transfer, n.Recorder},
 		Log: n.eng, Seeded: o.Seeded, Send: n.sendRelease, Logger: n.log})
+	n.steps = n.newStepper()
 	n.openCopies()
 }
 
@@ -181,7 +160,7 @@ func (n *Node) openHandoff() {
 // before that server executes commands.
 func (n *Node) Attach(f Front) {
 	n.front = f
-	n.gate.attach(f.HoldAfter)
+	n.gate.Attach(f.HoldAfter)
 	n.introspect.Attach(f)
 }
 
@@ -197,6 +176,15 @@ func (n *Node) Serving(slot uint16) bool { return n.eng.Serving(slot) }
 // Engine is the store of the node.
 func (n *Node) Engine() *engine.Engine { return n.eng }
 
+// Barrier decides which slots the node serves.
+func (n *Node) Barrier() *handoff.Runner { return n.barrier }
+
+// Transfer moves entries to and from the node.
+func (n *Node) Transfer() *transfer.Transfer { return n.transfer }
+
+// Stepper runs the node's gradual changes.
+func (n *Node) Stepper() *rebalance.Stepper { return n.steps }
+
 // membership is nil before Start and for a node that is alone.
 func (n *Node) membership() Members {
 	if m := n.mem.Load(); m != nil {
@@ -208,18 +196,11 @@ func (n *Node) membership() Members {
 // tickLoop keeps the clock right over suspensions, and links to members only. It
 // ends with n.ctx.
 func (n *Node) tickLoop() {
-	t := time.NewTicker(time.Second)
-	defer t.Stop()
-	for {
-		select {
-		case <-t.C:
-			n.clock.refresh()
-			n.dropLinks()
-			n.reportDrops(false)
-		case <-n.ctx.Done():
-			return
-		}
-	}
+	await.Every(n.ctx, time.Second, func() {
+		n.clock.Refresh()
+		n.links.Prune()
+		n.reportDrops(false)
+	})
 }
 
 // shutdown asks whoever runs the node to close it.
@@ -238,13 +219,12 @@ func (n *Node) shutdown(reason string) {
 // of this node. It may be called more than once.
 func (n *Node) Close() error {
 	n.closing.Do(func() {
-		if n.stay.Load() {
-			n.lastCopies()
+		if n.Staying() {
+			n.flushCopies()
 		}
 		n.messageRelay.close()
-		n.ramp.start.Lock() // so that nothing begins behind the end of n.ctx
 		n.cancel()
-		n.ramp.start.Unlock()
+		n.steps.Stop()
 		n.copies.close()
 		var all []error
 		if n.membership() != nil {
@@ -258,12 +238,7 @@ func (n *Node) Close() error {
 		if n.router != nil {
 			all = append(all, n.router.Close())
 		}
-		for _, p := range n.linkSets() {
-			if p != nil {
-				all = append(all, p.Close())
-			}
-		}
-		n.closeErr = errors.Join(append(all, n.closeEngine())...)
+		n.closeErr = errors.Join(append(all, n.links.Close(), n.closeEngine())...)
 	})
 	return n.closeErr
 }

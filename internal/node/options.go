@@ -8,6 +8,7 @@ import (
 	"github.com/ringcache/ringcache/internal/introspect"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/membership"
+	"github.com/ringcache/ringcache/internal/peer"
 	"github.com/ringcache/ringcache/internal/setting"
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -37,8 +38,9 @@ const (
 type Members interface {
 	Join(ctx context.Context) (int, error)
 	Update(self topology.Member) error
-	Heard(id topology.NodeID)
-	Check(id topology.NodeID)
+	peer.Monitor
+	SetDegraded(on bool)
+	Exchange(gossip string)
 	Out(id, by topology.NodeID)
 	Snapshot() membership.Snapshot
 	Gossip() string
@@ -76,7 +78,6 @@ type Options struct {
 
 	Cluster    string
 	Secret     []byte
-	Steps      Steps
 	Params     topology.Params
 	Seeded     bool          // Discovery may name other nodes
 	DrainStall time.Duration // ends a drain that has made no progress for so long; 0: nothing does

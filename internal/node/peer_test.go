@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -117,13 +116,5 @@ func TestPeerInfo(t *testing.T) {
 	}
 	if v := runAs(t, n, proven(topology.NodeID{9}), 2, "RC.PING"); v.Text() != "PONG" {
 		t.Errorf("%q", v.Text())
-	}
-	info := resp.Value{Kind: resp.Array}
-	for _, s := range []string{"placement", "ring", "tokens", "512", "bound", "1.05"} {
-		info.Elems = append(info.Elems, resp.Value{Kind: resp.Bulk, Str: []byte(s)})
-	}
-	if err := n.checkParams(info, "10.0.0.1:7001"); err == nil || !strings.Contains(err.Error(), "512 tokens") ||
-		!strings.Contains(err.Error(), "160 tokens") || !strings.Contains(err.Error(), errs.ErrMismatch.Error()) {
-		t.Errorf("%v", err)
 	}
 }

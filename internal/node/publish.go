@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/exec"
-	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/peer"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
 )
@@ -30,8 +30,6 @@ const (
 // messageRelay forwards published messages to the other members. Each peer has a queue and a
 // goroutine only while messages are waiting for it.
 type messageRelay struct {
-	links *link.Peers // of its own: messages never stand before a RELEASE
-
 	mu     sync.Mutex
 	closed bool
 	peers  map[string]*relayQueue // by address; only those with something to send
@@ -71,7 +69,7 @@ func (n *Node) deliver(channel, message []byte, shard bool) (heard int) {
 // relay queues a message for every other member.
 func (n *Node) relay(channel, message []byte) {
 	p := n.pub.Load()
-	if p.view.Len() < 2 || n.messageRelay.links == nil {
+	if p.view.Len() < 2 {
 		return
 	}
 	pair := make([]byte, 0, len(channel)+len(message))
@@ -121,14 +119,12 @@ func (n *Node) relayLoop(addr string, q *relayQueue) {
 		}
 		args := append(make([][]byte, 0, len(batch)+1), []byte("RC.PUBLISH"))
 		ctx, cancel := context.WithTimeout(n.ctx, relayTimeout)
-		v, err := n.messageRelay.links.Do(ctx, addr, resp.AppendCommand(nil, append(args, batch...)...))
+		v, err := n.links.Lane(peer.Messages).Do(ctx, addr, resp.AppendCommand(nil, append(args, batch...)...))
 		cancel()
-		switch id, ok := n.memberAt(addr); {
-		case !ok:
-		case err == nil:
-			n.heard(id)
-		default:
-			n.failed(n.ctx, id, err)
+		for _, m := range n.View().Members() {
+			if m.Addr() == addr {
+				n.links.Report(n.ctx, m.ID, err)
+			}
 		}
 		if err == nil && v.Kind != resp.Error {
 			n.messageRelay.sent.Add(uint64(len(batch) / 2))

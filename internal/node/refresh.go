@@ -85,7 +85,7 @@ func (n *Node) hintRefresh(r *request) bool {
 	if owner < 0 || !p.isSelf(owner) || !n.eng.Serving(slot) {
 		return false // it gets its MOVED from elsewhere, or waits
 	}
-	if !n.refreshHints.due(s.RemoteAddr(), n.clock.millis()) {
+	if !n.refreshHints.due(s.RemoteAddr(), n.clock.Millis()) {
 		return false
 	}
 	openState(s).hinted = round

@@ -3,16 +3,20 @@ package node
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/peer"
 	"github.com/ringcache/ringcache/internal/replica"
 	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
@@ -20,19 +24,19 @@ const (
 	// copyGather is how long changes of bits and Views gather before the places of
 	// copies follow them.
 	copyGather = 10 * time.Millisecond
-	// waitMost is how long WAIT waits at most; so long does 0, for ever in Redis.
-	waitMost = 10 * time.Minute
+	// maxWait is how long WAIT waits at most; so long does 0, for ever in Redis.
+	maxWait = 10 * time.Minute
 )
 
 // copies are those that this node keeps at others, and those of others here.
 type copies struct {
-	links    *link.Peers // of its own: copies never stand before a RELEASE
 	streams  *replica.Streams
 	receiver *replica.Receiver
 
 	reads  atomic.Uint64 // that copies have answered
 	routed *published    // whose routes have copies; for copyLoop only
 
+	waiting  atomic.Int64    // clients in WAIT
 	waits    context.Context // of WAIT: ends before the node does
 	endWaits context.CancelFunc
 }
@@ -64,20 +68,10 @@ func (c *copies) close() {
 // copyLoop keeps the places of copies in line with Views and serving bits. It ends
 // with n.ctx.
 func (n *Node) copyLoop() {
-	t := time.NewTimer(time.Hour)
-	defer t.Stop()
 	for {
 		changed := n.barrier.Changed() // before the look, so that no change is missed
 		n.placeCopies()
-		select {
-		case <-changed:
-		case <-n.ctx.Done():
-			return
-		}
-		t.Reset(copyGather)
-		select {
-		case <-t.C:
-		case <-n.ctx.Done():
+		if !await.Receive(n.ctx, changed) || !await.Sleep(n.ctx, copyGather) {
 			return
 		}
 	}
@@ -101,12 +95,7 @@ func (n *Node) placeCopies() {
 				return true // the next agreement or opening decides
 			}
 			var room [topology.MaxReplicas]int
-			for _, i := range v.Successors(room[:0], slot, topology.MaxReplicas) {
-				if p.isSelf(i) {
-					return true
-				}
-			}
-			return false
+			return slices.ContainsFunc(v.Successors(room[:0], slot, topology.MaxReplicas), p.isSelf)
 		})
 	}
 	if n.copies.streams == nil || n.o.Replicas == 0 {
@@ -132,13 +121,11 @@ func (n *Node) placeCopies() {
 	})
 }
 
-func (n *Node) sendCopies(ctx context.Context, to handoff.Peer, addr string, b *replica.CopyBatch) (replica.Taken, error) {
-	v, err := n.copies.links.Do(ctx, addr, b.Command(to.ID, n.boot))
+func (n *Node) sendCopies(ctx context.Context, to handoff.Peer, addr string, b *replica.Batch) (replica.Ack, error) {
+	v, err := n.links.CallAt(ctx, peer.Copies, to.ID, addr, b.Command(to.ID, n.boot))
 	if err != nil {
-		n.failed(ctx, to.ID, err)
-		return replica.Taken{}, err
+		return replica.Ack{}, err
 	}
-	n.heard(to.ID)
 	return replica.ParseAnswer(v)
 }
 
@@ -160,14 +147,14 @@ func (n *Node) waitCommand(ctx context.Context, args [][]byte, w *resp.Writer) {
 	case n.copies.streams == nil || n.o.Replicas == 0:
 		w.Int(0)
 	default:
-		d := waitMost
-		if timeout > 0 && timeout < waitMost.Milliseconds() {
+		d := maxWait
+		if timeout > 0 && timeout < maxWait.Milliseconds() {
 			d = time.Duration(timeout) * time.Millisecond
 		}
 		ctx, cancel := context.WithTimeout(ctx, d)
 		defer cancel()
-		n.waiting.Add(1)
-		defer n.waiting.Add(-1)
+		n.copies.waiting.Add(1)
+		defer n.copies.waiting.Add(-1)
 		w.Int(int64(n.copies.streams.Wait(ctx, int(max(min(enough, topology.MaxReplicas+1), 0)))))
 	}
 }
@@ -220,15 +207,15 @@ func (n *Node) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
 		return false, false
 	case owner.ID == n.id:
 		i, in := p.view.Index(of.ID)
-		last = (!in || p.view.Member(i).Boot != of.Boot) && !n.barrier.Behind(slot)
+		last = (!in || p.view.Member(i).Boot != of.Boot) && !n.barrier.Lagging(slot)
 		return last, last
 	}
 	return owner.ID == of.ID && owner.Boot == of.Boot, false
 }
 
-// instead asks the router, and answers from the copies that are here if the owner is
+// ownerOrCopy asks the router, and answers from the copies that are here if the owner is
 // gone, or has been silent for long and does not answer within a half of the deadline.
-func (n *Node) instead(ctx context.Context, cmd *command.Command, args [][]byte) (resp.Value, error) {
+func (n *Node) ownerOrCopy(ctx context.Context, cmd *command.Command, args [][]byte) (resp.Value, error) {
 	slot, keys := exec.SlotOf(cmd, args)
 	all := n.barrier.Copies()
 	if _, here := all.Of(slot); keys != exec.OneSlot || !here || !readOnly(cmd, args) {
@@ -262,7 +249,7 @@ func parseReply(b []byte) (resp.Value, error) {
 }
 
 // installCopies gives the router the table of a View with the places of copies.
-// Those here are not among them: see instead.
+// Those here are not among them: see ownerOrCopy.
 func (n *Node) installCopies(p *published) {
 	if n.router == nil || n.o.Replicas == 0 {
 		return
@@ -285,12 +272,36 @@ func (n *Node) installCopies(p *published) {
 			runs = append(runs, link.Owned{First: uint16(slot), Last: uint16(slot), Addr: addrs[r.Owner], Copy: next})
 		}
 	}
-	n.viewMu.Lock()
-	defer n.viewMu.Unlock()
+	n.views.mu.Lock()
+	defer n.views.mu.Unlock()
 	if n.pub.Load() != p {
 		return // there is a later View, and its routes
 	}
 	if err := n.router.Install(runs); err != nil {
 		n.log.Warn("routes of the new view", "error", err)
 	}
+}
+
+// copiesMissing counts the copies of this node's slots that are not complete.
+func (n *Node) copiesMissing() int {
+	v := n.View()
+	if n.copies.streams == nil || n.o.Replicas == 0 {
+		return 0
+	}
+	want, missing := make([]int, v.Len()), 0
+	var room [topology.MaxReplicas]int
+	for slot := range uint16(ring.Slots) {
+		if m := v.OwnerMember(slot); m != nil && m.ID == n.id {
+			for _, i := range v.Successors(room[:0], slot, n.o.Replicas) {
+				want[i]++
+				missing++
+			}
+		}
+	}
+	for _, to := range n.copies.streams.Figures().Targets {
+		if i, ok := v.Index(to.Peer.ID); ok && v.Member(i).Boot == to.Peer.Boot {
+			missing -= min(to.Full, want[i])
+		}
+	}
+	return missing
 }

@@ -108,11 +108,11 @@ func (n *Node) get(r *request) bool {
 // read appends a key's value to dst by an optimistic read. It returns ErrNotServing if the node
 // does not serve the slot or is still importing it.
 func (n *Node) read(slot uint16, key, dst []byte) ([]byte, error) {
-	if n.incoming(slot) {
+	if n.importing(slot) {
 		return nil, errs.ErrNotServing
 	}
 	value, _, err := n.eng.Get(slot, key, dst)
-	if err != nil && n.incoming(slot) { // the import began during the read
+	if err != nil && n.importing(slot) { // the import began during the read
 		return nil, errs.ErrNotServing
 	}
 	return value, err

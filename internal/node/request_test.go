@@ -51,7 +51,7 @@ func TestExecWithoutWaiting(t *testing.T) {
 	// A slot that this node owns and does not serve yet needs waiting.
 	n.eng.SetServing(ring.Slot([]byte("k")), false)
 	for _, line := range []string{"GET k", "WATCH k"} {
-		if got, ok := try(line); ok || got != "" || n.watched.Load() != 0 {
+		if got, ok := try(line); ok || got != "" || n.watches.bytes.Load() != 0 {
 			t.Errorf("%s in a slot that is not served: %q, %v", line, got, ok)
 		}
 	}
@@ -93,7 +93,7 @@ func TestTransactWithoutWaiting(t *testing.T) {
 		if got, done := tryTransact(n, s, lines...); done || got != "" {
 			t.Errorf("%q: %q, %v", lines[0], got, done)
 		}
-		if st := stateOf(s); st.watch.Keys() != 1 || n.watched.Load() == 0 {
+		if st := stateOf(s); st.watch.Keys() != 1 || n.watches.bytes.Load() == 0 {
 			t.Errorf("%q: the watch is lost", lines[0])
 		}
 		n.Forget(s)
@@ -109,8 +109,8 @@ func TestTransactWithoutWaiting(t *testing.T) {
 	if n.Transact(s, &queue{cmds: [][]string{{"GET", "{k}a"}}}, &w, true); string(w.Buf) != "*-1\r\n" {
 		t.Errorf("the slot was away since WATCH: %q", w.Buf)
 	}
-	if n.watched.Load() != 0 {
-		t.Errorf("%d bytes of watches are left", n.watched.Load())
+	if n.watches.bytes.Load() != 0 {
+		t.Errorf("%d bytes of watches are left", n.watches.bytes.Load())
 	}
 }
 
@@ -134,13 +134,13 @@ func TestHeldForLong(t *testing.T) {
 		t.Errorf("a transaction: %q, %v", got, done)
 	}
 	n.Closed(s) // waits for nobody
-	if n.watched.Load() == 0 {
+	if n.watches.bytes.Load() == 0 {
 		t.Error("the watch ended while the slot was held by another")
 	}
 	tx.Unlock()
 	n.long.Add(-1)
 	deadline := time.After(time.Minute)
-	for n.watched.Load() != 0 {
+	for n.watches.bytes.Load() != 0 {
 		select {
 		case <-deadline:
 			t.Fatal("the watch never ended")

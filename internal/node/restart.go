@@ -21,15 +21,18 @@ import (
 // next process; beyond it they are given up.
 const keepLimit = 30 * time.Second
 
-// lastCopiesWait is how long a process that is to be back at once waits until its
+// flushCopiesWait is how long a process that is to be back at once waits until its
 // copies are up to date.
-const lastCopiesWait = time.Second
-
-// finishWait bounds finishMoves.
-const finishWait = 10 * time.Second
+const flushCopiesWait = time.Second
 
 // WarmOff as Options.WarmDir keeps no entries over a restart.
 const WarmOff = "off"
+
+// warmStart is what Open found in the warm file.
+type warmStart struct {
+	restored bool     // there were entries
+	members  []string // the addresses of the others then
+}
 
 // warmNote is what a process says of itself to the next one, with the entries.
 type warmNote struct {
@@ -86,11 +89,11 @@ func (n *Node) restore(took time.Duration) {
 		n.log.Info("started empty", append(args, "why", a.Empty)...)
 		return
 	case a.Empty != "":
-		n.log.Warn("started empty: the entries of the process before are not usable", append(args, "why", a.Empty)...)
+		n.log.Warn("started empty: the entries of the previous process are not usable", append(args, "why", a.Empty)...)
 		return
 	}
 	if a.ClockBack > 0 {
-		n.log.Warn("the clock was set back since the process before ended; its time goes on", "by", (time.Duration(a.ClockBack) * time.Millisecond).String())
+		n.log.Warn("the clock was set back since the previous process ended; its time goes on", "by", (time.Duration(a.ClockBack) * time.Millisecond).String())
 	}
 	var note warmNote
 	unreadable := json.Unmarshal(a.Note, &note)
@@ -102,17 +105,17 @@ func (n *Node) restore(took time.Duration) {
 		return
 	}
 	n.barrier.Restore(report, note.Members)
-	n.restored, n.former = true, note.Addrs
-	n.log.Info("took over the entries of the process before", append(args, "entries", a.Entries, "bytes", a.Bytes, "other_members_then", len(note.Members))...)
+	n.warm = warmStart{true, note.Addrs}
+	n.log.Info("took over the entries of the previous process", append(args, "entries", a.Entries, "bytes", a.Bytes, "other_members_then", len(note.Members))...)
 }
 
-// rejoin tries the members of the process before, for a node that its seeds have left alone:
+// rejoin tries the members of the previous process, for a node that its seeds have left alone:
 // it would serve entries that they may have changed.
 func (n *Node) rejoin(ctx context.Context) {
-	if len(n.former) == 0 || n.o.Seeded || n.View().Len() > 1 {
+	if len(n.warm.members) == 0 || n.o.Seeded || n.View().Len() > 1 {
 		return
 	}
-	for _, addr := range n.former {
+	for _, addr := range n.warm.members {
 		n.seeds.Add(addr)
 	}
 	round, cancel := context.WithTimeout(ctx, startWait)
@@ -122,26 +125,10 @@ func (n *Node) rejoin(ctx context.Context) {
 	}
 }
 
-// finishMoves gives entries on their way from or to a node that stays the time to arrive: no
-// file holds them.
-func (n *Node) finishMoves(ctx context.Context) {
-	end := time.Now().Add(finishWait)
-	for f := n.transfer.Figures(); f.Windows+f.Exported > 0 && ctx.Err() == nil && time.Now().Before(end); f = n.transfer.Figures() {
-		<-time.After(rampTick)
-	}
-}
-
-// Stay says that this node ends to come back at once: Drain hands nothing over,
-// and the entries stay in their file, if there is one.
-func (n *Node) Stay() { n.stay.Store(true) }
-
-// Staying says whether Stay was called.
-func (n *Node) Staying() bool { return n.stay.Load() }
-
-// lastCopies is for a process that is to be back at once, with its entries: until then
+// flushCopies is for a process that is to be back at once, with its entries: until then
 // its copies answer reads, so they get what has changed in the last milliseconds, as
 // far as that is possible in a moment. What is served here ends before.
-func (n *Node) lastCopies() {
+func (n *Node) flushCopies() {
 	if n.copies.streams == nil || n.o.Replicas == 0 || n.View().Len() == 1 {
 		return
 	}
@@ -151,15 +138,12 @@ func (n *Node) lastCopies() {
 			n.eng.SetServing(slot, false)
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), lastCopiesWait)
+	ctx, cancel := context.WithTimeout(context.Background(), flushCopiesWait)
 	defer cancel()
 	if !n.copies.streams.Flush(ctx, stop) {
-		n.log.Warn("not all copies have the last changes of this node: until it is back, reads may be answered with older values", "waited", lastCopiesWait.String())
+		n.log.Warn("not all copies have the last changes of this node: until it is back, reads may be answered with older values", "waited", flushCopiesWait.String())
 	}
 }
-
-// ForgetEntries makes Close leave no entries for the next process.
-func (n *Node) ForgetEntries() { n.forget.Store(true) }
 
 // closeEngine ends the engine and leaves the entries in their file, as far as
 // the next process can make use of them. The View does not change any more.
@@ -173,7 +157,7 @@ func (n *Node) closeEngine() error {
 	o := engine.CloseOptions{Until: until}
 	why := ""
 	switch {
-	case n.forget.Load():
+	case n.discardEntries.Load():
 		why = "NOSAVE"
 	case n.superseded.Load():
 		why = "another process has taken over"

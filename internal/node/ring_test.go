@@ -63,7 +63,7 @@ func TestRingReplies(t *testing.T) {
 	}
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	for n.Ramp().What != "" { // the weight is set in the background
+	for n.steps.Status().What != "" { // the weight is set in the background
 		<-tick.C
 	}
 	if help := flat(run(t, n, 2, "RING", "HELP")); !strings.HasPrefix(help, "[RING <subcommand> ") || !strings.Contains(help, "PLAN <ADD [COUNT count]") {

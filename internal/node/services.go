@@ -8,7 +8,9 @@ import (
 	"github.com/ringcache/ringcache/internal/info"
 	"github.com/ringcache/ringcache/internal/introspect"
 	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/peer"
 	"github.com/ringcache/ringcache/internal/topology"
+	"github.com/ringcache/ringcache/internal/transfer"
 	"github.com/ringcache/ringcache/stats"
 )
 
@@ -21,13 +23,13 @@ func (n *Node) openIntrospect() {
 		Node: host{n}, Engine: n.eng, Notifier: n.track, Transfer: n.transfer, Scripts: o.Scripts,
 		Identity:    stats.Server{ID: n.id.String(), Version: o.Version, Zone: o.Zone, Port: int(o.Port)},
 		Diagnostics: o.Diagnostics, Protected: len(o.Secret) == 0, Password: o.Password, MaxClients: o.MaxClients, MirrorReads: o.MirrorReads,
-		Now: func() time.Time { return time.UnixMilli(n.clock.millis()) }, Done: n.ctx.Done(), Logger: n.log,
+		Now: func() time.Time { return time.UnixMilli(n.clock.Millis()) }, Done: n.ctx.Done(), Logger: n.log,
 	})
 }
 
 func (n *Node) openControl() {
 	o := control.Options{ID: n.id, Cluster: n.o.Cluster, DataDir: n.o.DataDir, Engine: n.eng, Barrier: n.barrier, Transfer: n.transfer,
-		Links: n.messageRelay.links, Weight: n.weight.Weight, Now: n.clock.millis, Logger: n.log}
+		Links: n.links.Lane(peer.Messages), Weight: n.weight.Weight, Now: n.clock.Millis, Logger: n.log}
 	if n.o.OnShutdown != nil {
 		o.Shutdown = n.shutdown
 	}
@@ -41,13 +43,13 @@ func (n *Node) Introspect() *introspect.Service { return n.introspect }
 func (n *Node) Info() string { return n.introspect.Info("everything") }
 
 func callerOf(s Session) introspect.Caller {
-	_, peer := s.Attachment().(*peerSession)
-	return introspect.Caller{Addr: s.RemoteAddr(), ReadOnly: s.ReadOnly(), Native: peer || s.TriesAgain()}
+	_, isPeer := s.Attachment().(*peerSession)
+	return introspect.Caller{Addr: s.RemoteAddr(), ReadOnly: s.ReadOnly(), Native: isPeer || s.TriesAgain()}
 }
 
 // countedSlots resets the statistics of a slot whenever the node begins to serve it.
 type countedSlots struct {
-	*handoff.Transfer
+	*transfer.Transfer
 	rec *introspect.Recorder
 }
 
@@ -63,12 +65,7 @@ type host struct{ *Node }
 
 func (n host) Topology() *introspect.Topology { return n.pub.Load().topology }
 
-func (n host) Linked() []string {
-	if n.peers == nil {
-		return nil
-	}
-	return n.peers.Addrs()
-}
+func (n host) Linked() []string { return n.links.Lane(peer.Control).Addrs() }
 
 func (n host) Meet(addr string) bool {
 	if n.membership() == nil {
@@ -79,8 +76,8 @@ func (n host) Meet(addr string) bool {
 }
 
 func (n host) State() control.State {
-	p, r := n.pub.Load(), n.Ramp()
-	return control.State{View: p.view, Peers: p.snap.Members, Self: n.selfMember(), Sessions: n.introspect.Sessions(),
+	p, r := n.pub.Load(), n.steps.Status()
+	return control.State{View: p.view, Peers: p.snap.Members, Self: n.self.get(), Sessions: n.introspect.Sessions(),
 		Standalone: n.membership() == nil, Draining: n.draining.Load(), Change: r.What, Began: r.Started, WaitingFor: r.WaitingFor}
 }
 
@@ -93,22 +90,19 @@ func (n host) Rebuild(wait bool) {
 		n.rebuild()
 		return
 	}
-	select {
-	case n.news <- struct{}{}:
-	default: // viewLoop has not taken the last signal yet and will see this too
-	}
+	n.views.news.Notify()
 }
 
 func (n host) FillFigures(f *operate.Figures, probe bool) {
-	f.DrainLimitMS, f.KeepsEntries, f.CopiesMissing = max(n.o.Steps.DrainTimeout.Milliseconds(), 1), n.o.Engine.File != "", n.copiesMissing()
+	f.DrainLimitMS, f.KeepsEntries, f.CopiesMissing = max(n.o.DrainLimit().Milliseconds(), 1), n.o.Engine.File != "", n.copiesMissing()
 	if probe {
-		f.Unreached = prober{n.Node}.unreached()
+		f.Unreached = n.links.Unreached(control.GatherWait * 3 / 4)
 	}
 }
 
 func (n host) FillStats(st *stats.Node, want info.Selection) {
 	c := &st.Clients
-	c.Waiting, c.Watching, c.WatchedKeys = n.waiting.Load(), n.watchers.Load(), n.watchedKeys.Load()
+	c.Waiting, c.Watching, c.WatchedKeys = n.copies.waiting.Load(), n.watches.sessions.Load(), n.watches.keys.Load()
 	c.MessagesSent, c.MessagesDropped = uint64(n.messageRelay.sent.Load()), uint64(n.messageRelay.dropped.Load())
 	if m := n.membership(); m != nil {
 		st.Cluster.GossipSent, st.Cluster.GossipReceived = m.Messages()
@@ -123,13 +117,11 @@ func (n host) FillStats(st *stats.Node, want info.Selection) {
 }
 
 func (n host) memberStats() stats.Member {
-	self := n.selfMember()
+	self := n.self.get()
 	m := stats.Member{State: self.State.String(), Presence: self.Presence(),
-		Rechecks: uint64(n.gate.looks.Load()), RechecksFailed: n.barrier.Counts().Suspensions}
+		Rechecks: n.gate.Standstills(), RechecksFailed: n.barrier.Counts().Suspensions}
 	m.SlotsOpening, m.SlotsReleasing = n.barrier.Progress()
-	if why := n.degraded.Load(); why != nil {
-		m.Degraded = *why
-	}
+	m.Degraded = n.check.Degraded()
 	return m
 }
 
@@ -137,7 +129,7 @@ func (n host) handoffStats() stats.Handoff {
 	f, c := n.transfer.Figures(), n.barrier.Counts()
 	h := stats.Handoff{
 		ImportingSlots: f.Windows, ExportedSlots: f.Exported,
-		PulledKeys: f.Pulled, PullMisses: f.Missed, PullTimeouts: f.Timeouts, PullFailures: f.Failures, PullShare: n.missPressure(),
+		PulledKeys: f.Pulled, PullMisses: f.Missed, PullTimeouts: f.Timeouts, PullFailures: f.Failures, PullShare: f.PullShare,
 		TransferredKeys: f.Moved, TransferredBytes: f.MovedBytes, GivenKeys: f.Given, GivenBytes: f.GivenBytes,
 		ReturnKeptSlots: c.Returned, ReturnDroppedSlots: c.Unreturned, FadingSlots: c.Fading, Dropped: map[string]uint64{},
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -14,7 +15,7 @@ import (
 // Start brings the node into its cluster and returns once it is a member that
 // owns slots and serves them (or others have kept it waiting too long). Where the
 // owners have content these are its first slots, and it takes over the others in
-// the background, see Steps. The server in front must accept connections already:
+// the background, see takeShare. The server in front must accept connections already:
 // peers call back.
 // On an error the node is not usable; close it.
 func (n *Node) Start(ctx context.Context) error {
@@ -37,13 +38,15 @@ func (n *Node) begin(ctx context.Context) error {
 		n.active.Store(true)
 		return n.setState(topology.Active)
 	}
-	n.wg.Go(n.pressureLoop) // ends with n.ctx
-	n.wg.Go(n.copyLoop)     // ends with n.ctx
+	n.wg.Go(func() { // ends with n.ctx
+		await.Every(n.ctx, time.Second, func() { n.transfer.Sample(n.introspect.Sessions().Commands) })
+	})
+	n.wg.Go(n.copyLoop) // ends with n.ctx
 	began := time.Now()
 	o := n.o.Membership
-	o.Self, o.Cluster, o.Secret = n.selfMember(), n.o.Cluster, n.o.Secret
-	o.Discovery, o.Prober, o.OnChange = n.seeds, prober{n}, n.onSnapshot
-	o.Now, o.Logger = n.clock.time, n.log
+	o.Self, o.Cluster, o.Secret = n.self.get(), n.o.Cluster, n.o.Secret
+	o.Discovery, o.Prober, o.OnChange = n.seeds, n.links, n.onSnapshot
+	o.Now, o.Logger = n.clock.Now, n.log
 	start := n.o.StartMembership
 	if start == nil {
 		start = func(o membership.Options) (Members, error) { return membership.Start(o) }
@@ -56,9 +59,7 @@ func (n *Node) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.selfMu.Lock()
-	n.self.Gossip = mem.Gossip()
-	n.selfMu.Unlock()
+	n.self.update(func(m *topology.Member) { m.Gossip = mem.Gossip() })
 	n.mem.Store(&mem)
 	if err := n.join(ctx); err != nil {
 		return err
@@ -66,10 +67,10 @@ func (n *Node) begin(ctx context.Context) error {
 	n.rejoin(ctx)
 	n.control.LearnPins(ctx)
 	n.active.Store(true)
-	if err := n.enter(ctx); err != nil {
+	if err := n.takeShare(ctx); err != nil {
 		return err
 	}
-	if n.selfMember().State == topology.Warming {
+	if n.self.get().State == topology.Warming {
 		n.wg.Go(n.control.CheckWeight) // ends with one question to all members
 	}
 	n.awaitShare(ctx)
@@ -83,7 +84,7 @@ func (n *Node) begin(ctx context.Context) error {
 // gossipIP is the IP behind the advertised host, see membership.OwnName.
 func (n *Node) gossipIP(ctx context.Context) (string, error) {
 	name := membership.OwnName{Host: n.o.Membership.Advertise, Bind: n.o.Membership.Bind, Lookup: net.DefaultResolver.LookupNetIP,
-		LeadsHere: prober{n}.leadsHere, Wait: n.o.JoinTimeout, Logger: n.log}
+		LeadsHere: n.links.LeadsHere, Wait: n.o.JoinTimeout, Logger: n.log}
 	if n.o.KeepJoining {
 		name.Wait = membership.StaleDNS
 	}
@@ -92,7 +93,7 @@ func (n *Node) gossipIP(ctx context.Context) (string, error) {
 
 // join reaches a member by the seeds, unless this node is to start alone.
 func (n *Node) join(ctx context.Context) error {
-	joined, err := membership.Bootstrap{Self: n.selfMember(), Discovery: n.seeds, Join: n.membership().Join,
+	joined, err := membership.Bootstrap{Self: n.self.get(), Discovery: n.seeds, Join: n.membership().Join,
 		Timeout: n.o.JoinTimeout, KeepTrying: n.o.KeepJoining, Logger: n.log}.Run(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot join cluster %q: %w", n.o.Cluster, err)
@@ -108,17 +109,7 @@ func (n *Node) join(ctx context.Context) error {
 func (n *Node) awaitPeers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, serveWait)
 	defer cancel()
-	for {
-		changed := n.barrier.Changed()
-		if n.View().Len() > 1 {
-			return
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
-	}
+	await.Until(ctx, n.barrier.Changed, func() bool { return n.View().Len() > 1 })
 }
 
 // contacts runs the attempts to reach nodes that membership does not know, one

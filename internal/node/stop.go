@@ -1,11 +1,68 @@
 package node
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"strings"
+	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/transfer"
 )
+
+// Drain hands every slot and its entries over to the other members and leaves the cluster; see
+// rebalance.Stepper.Drain. Requests are answered all the while. Call Close afterwards.
+func (n *Node) Drain(ctx context.Context) error {
+	if n.Staying() && !n.control.Frozen() && !n.steps.Hurried() {
+		n.steps.Stop()
+		n.finishMoves(ctx)
+	}
+	if n.membership() == nil || n.superseded.Load() || n.Staying() || n.control.Frozen() || n.draining.Swap(true) {
+		return nil
+	}
+	if n.steps.Stop(); n.View().Len() == 1 { // the entries may stay for the next start
+		return n.membership().Leave(ctx)
+	}
+	n.copies.endWaits()
+	n.log.Info("leaving: the other members take the slots over")
+	n.handedOver.Store(true)
+	why, err := n.steps.Drain(ctx)
+	n.reportLoss(ctx, why)
+	n.barrier.Retire() // an owner that has not asked for its slots by now finds nobody to ask
+	if err = errors.Join(err, n.membership().Leave(ctx)); err == nil {
+		n.log.Info("left the cluster")
+	}
+	return err
+}
+
+// reportLoss names what a drain leaves behind, also in the events of the other members.
+func (n *Node) reportLoss(ctx context.Context, why string) {
+	keys := n.eng.Stats().ServedKeys
+	for _, c := range n.transfer.Changes() {
+		if c.Kind == transfer.Exporting {
+			keys += int64(c.LeftKeys)
+		}
+	}
+	if keys == 0 {
+		return
+	}
+	text := fmt.Sprintf("left without handing over %d keys: %s", keys, why)
+	if n.log.Warn(text, "keys", keys); ctx.Err() == nil {
+		n.control.ReportLoss(text)
+	}
+}
+
+// finishMoves gives entries that are on their way ten seconds to arrive: no warm file holds them.
+func (n *Node) finishMoves(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for f := n.transfer.Figures(); f.Windows+f.Exported > 0 && await.Sleep(ctx, 50*time.Millisecond); {
+		f = n.transfer.Figures()
+	}
+}
 
 // Refuses answers a command with an error, and says so, if it may write while the
 // cluster stops.
@@ -21,10 +78,9 @@ func refuseWrite(cmd *command.Command, w *resp.Writer) bool {
 	return write
 }
 
-// shutdownCommand executes SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [ABORT]. Without a
-// word it is the stop that SIGTERM is. NOW hands the slots over at once, without
-// their content. SAVE is one to come back from at once: the slots are not handed
-// over, and the entries stay in their file. NOSAVE leaves none. Success has no reply, as in Redis: the connection ends.
+// shutdownCommand executes SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [ABORT]. By itself it drains, like
+// SIGTERM. NOW hands the slots over without their entries. SAVE hands nothing over and keeps the
+// entries in the warm file; NOSAVE keeps none. As in Redis, success closes the connection.
 func (n *Node) shutdownCommand(s Session, args [][]byte, w *resp.Writer) {
 	seen := map[string]bool{}
 	for _, a := range args[1:] {
@@ -51,7 +107,7 @@ func (n *Node) shutdownCommand(s Session, args [][]byte, w *resp.Writer) {
 			n.Stay()
 		}
 		if seen["now"] {
-			n.Hurry()
+			n.steps.Hurry()
 		}
 		if seen["nosave"] {
 			n.ForgetEntries()

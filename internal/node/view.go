@@ -5,8 +5,11 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/introspect"
 	"github.com/ringcache/ringcache/internal/membership"
@@ -63,33 +66,31 @@ func (p *published) suspects() bool {
 // its owners in earlier Views, newest first, this process excepted.
 func (p *published) servers(slot uint16) []topology.Member {
 	var out []topology.Member
-next:
 	for _, v := range p.previous {
 		m := v.OwnerMember(slot)
 		if m == nil || m.ID == p.self {
 			continue
 		}
-		i, ok := p.view.Index(m.ID)
-		if !ok {
-			continue
+		if i, ok := p.view.Index(m.ID); ok && !slices.Contains(out, *p.view.Member(i)) {
+			out = append(out, *p.view.Member(i))
 		}
-		for _, have := range out {
-			if have.ID == m.ID {
-				continue next
-			}
-		}
-		out = append(out, *p.view.Member(i))
 	}
 	return out
 }
 
+// viewWriter is the state of rebuild, the only function that replaces a node's View.
+type viewWriter struct {
+	latest atomic.Pointer[membership.Snapshot]
+	news   await.Signal // wakes viewLoop
+
+	mu   sync.Mutex                   // one View at a time is built and adopted
+	held map[topology.NodeID]heldTill // see keepPlace
+}
+
 // onSnapshot takes news from membership; the latest wins.
 func (n *Node) onSnapshot(s membership.Snapshot) {
-	n.latest.Store(&s)
-	select {
-	case n.news <- struct{}{}:
-	default: // viewLoop has not taken the last signal yet and will see this one
-	}
+	n.views.latest.Store(&s)
+	n.views.news.Notify()
 }
 
 // viewLoop makes Views of news, a burst at a time. It ends when the node closes.
@@ -100,7 +101,7 @@ func (n *Node) viewLoop() {
 	gathering := false
 	for {
 		select {
-		case <-n.news:
+		case <-n.views.news:
 			if !gathering {
 				gathering = true
 				t.Reset(newsWait)
@@ -121,10 +122,10 @@ func (n *Node) viewLoop() {
 // 0: need not.
 func (n *Node) rebuild() (again time.Duration) {
 	defer n.barrier.Quiesce()()
-	n.viewMu.Lock()
-	defer n.viewMu.Unlock()
+	n.views.mu.Lock()
+	defer n.views.mu.Unlock()
 	var snap membership.Snapshot
-	if s := n.latest.Load(); s != nil {
+	if s := n.views.latest.Load(); s != nil {
 		snap = *s
 	}
 	if m := n.membership(); m != nil { // it may know more than it has told
@@ -149,7 +150,7 @@ func (n *Node) rebuild() (again time.Duration) {
 	if old != nil {
 		n.control.ViewChanged(old.view, v, old.snap.Members, snap.Members)
 	}
-	n.gate.arm(v.Len() > 1 && n.peers != nil)
+	n.gate.Arm(v.Len() > 1)
 	if old == nil || old.view.Hash() != v.Hash() {
 		if old != nil && ownerDied(old.view, v) && n.front != nil {
 			n.refreshHints.begin(n.front.LastSessionID())
@@ -174,7 +175,7 @@ func (n *Node) viewOf(members []topology.Member, old *published) (*topology.View
 // members lists who belongs to the View: the snapshot without the dead, with
 // this node's own latest entry. again is when a kept place ends.
 func (n *Node) members(snap membership.Snapshot, old *published) (out []topology.Member, again time.Duration) {
-	self := n.selfMember()
+	self := n.self.get()
 	now := time.Now()
 	for _, p := range snap.Members {
 		switch {
@@ -191,9 +192,9 @@ func (n *Node) members(snap membership.Snapshot, old *published) (out []topology
 	if snap.Superseded {
 		self = snap.By
 	}
-	for id := range n.held {
+	for id := range n.views.held {
 		if !slices.ContainsFunc(out, func(m topology.Member) bool { return m.ID == id }) {
-			delete(n.held, id) // it has died again before it was back
+			delete(n.views.held, id) // it has died again before it was back
 		}
 	}
 	return append(out, self), again
@@ -212,7 +213,7 @@ type heldTill struct {
 // keys would be lost on nodes that never failed. So its old entry stays until
 // it owns slots again, for restartHold at most (left is what remains of that). It
 // makes requests wait meanwhile, see elsewhere, and takes its place as it was, see
-// standing.
+// firstProgress.
 func (n *Node) keepPlace(m topology.Member, old *published, now time.Time) (_ topology.Member, left time.Duration) {
 	var before *topology.Member
 	if old != nil {
@@ -222,16 +223,16 @@ func (n *Node) keepPlace(m topology.Member, old *published, now time.Time) (_ to
 	}
 	back := m.State > topology.Warming || m.Presence() > 0
 	if before == nil || before.Presence() == 0 || back || m.Boot <= before.Boot {
-		delete(n.held, m.ID)
+		delete(n.views.held, m.ID)
 		return m, 0
 	}
-	h, ok := n.held[m.ID]
+	h, ok := n.views.held[m.ID]
 	if !ok || h.boot != m.Boot {
 		h = heldTill{m.Boot, now.Add(restartHold)}
-		if n.held == nil {
-			n.held = map[topology.NodeID]heldTill{}
+		if n.views.held == nil {
+			n.views.held = map[topology.NodeID]heldTill{}
 		}
-		n.held[m.ID] = h
+		n.views.held[m.ID] = h
 		n.log.Info("a member has restarted; it keeps its slots while it joins", "peer", m.Addr(), "limit", restartHold.String())
 	}
 	if left = h.end.Sub(now); left <= 0 {
@@ -285,16 +286,7 @@ func (n *Node) logChange(old *published, v *topology.View) {
 	n.log.Log(n.ctx, level, "new view", args...)
 }
 
-func viewHash(v *topology.View) string {
-	const digits = "0123456789abcdef"
-	var b [16]byte
-	h := v.Hash()
-	for i := range b {
-		b[15-i] = digits[h&15]
-		h >>= 4
-	}
-	return string(b[:])
-}
+func viewHash(v *topology.View) string { return fmt.Sprintf("%016x", v.Hash()) }
 
 // supersede gives everything up for a later incarnation of this node's ID.
 func (n *Node) supersede(by topology.Member) {
@@ -302,14 +294,24 @@ func (n *Node) supersede(by topology.Member) {
 		return
 	}
 	n.log.Error("another process has taken over the ID of this node; leaving (a copied data directory has the same node.id)", "id", n.id.String(), "other", by.Addr())
+	n.steps.Abort()
 	n.barrier.Retire()
 	n.shutdown("superseded by the node at " + by.Addr())
 }
 
-func (n *Node) selfMember() topology.Member {
-	n.selfMu.Lock()
-	defer n.selfMu.Unlock()
-	return n.self
+// ownEntry is what this node tells the others about itself.
+type ownEntry struct {
+	mu sync.Mutex
+	m  topology.Member
+}
+
+func (e *ownEntry) get() topology.Member { return e.update(func(*topology.Member) {}) }
+
+func (e *ownEntry) update(change func(*topology.Member)) topology.Member {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	change(&e.m)
+	return e.m
 }
 
 // setState changes this node's own entry, tells membership and adopts the View
@@ -318,7 +320,7 @@ func (n *Node) setState(s topology.State) error {
 	return n.announce(func(m *topology.Member) { m.State, m.Progress, m.OldWeight = s, 0, 0 })
 }
 
-// announce is setState for any change of the own entry. change runs under selfMu.
+// announce is setState for any change of the own entry. change runs under its lock.
 func (n *Node) announce(change func(*topology.Member)) error {
 	var seen uint64
 	if n.membership() != nil {
@@ -326,11 +328,10 @@ func (n *Node) announce(change func(*topology.Member)) error {
 			seen = max(seen, p.Sequence)
 		}
 	}
-	n.selfMu.Lock()
-	change(&n.self)
-	n.self.Sequence = max(n.self.Sequence, seen) + 1
-	self := n.self
-	n.selfMu.Unlock()
+	self := n.self.update(func(m *topology.Member) {
+		change(m)
+		m.Sequence = max(m.Sequence, seen) + 1
+	})
 	var err error
 	if n.membership() != nil {
 		err = n.membership().Update(self)

@@ -2,46 +2,15 @@ package node
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
 
+	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/operate"
-	"github.com/ringcache/ringcache/internal/topology"
 )
-
-func TestWeighStep(t *testing.T) {
-	active := func(weight, old, progress float64) topology.Member {
-		return topology.Member{State: topology.Active, Weight: weight, OldWeight: old, Progress: progress}
-	}
-	for _, tc := range []struct {
-		name  string
-		from  topology.Member
-		to    float64
-		steps int
-		want  []topology.Member
-	}{
-		{"up", active(1, 0, 0), 2, 4, []topology.Member{active(2, 1, 0.25), active(2, 1, 0.5), active(2, 1, 0.75), active(2, 0, 0)}},
-		{"down to nothing", active(1, 0, 0), 0, 2, []topology.Member{active(0, 1, 0.5), active(0, 0, 0)}},
-		{"from nothing", active(0, 0, 0), 3, 2, []topology.Member{active(3, 0, 0.5), active(3, 0, 0)}},
-		{"at once", active(1, 0, 0), 2, 1, []topology.Member{active(2, 0, 0)}},
-		{"as it is", active(2, 0, 0), 2, 4, []topology.Member{active(2, 0, 0)}},
-		{"goes on", active(2, 1, 0.5), 2, 4, []topology.Member{active(2, 1, 0.75), active(2, 0, 0)}},
-		{"goes on in other steps", active(2, 1, 0.5), 2, 3, []topology.Member{active(2, 1, 2.0/3), active(2, 0, 0)}},
-		{"back", active(2, 1, 0.5), 1, 4, []topology.Member{active(2, 1, 0.25), active(1, 0, 0)}},
-		{"back and on", active(2, 1, 0.25), 0.5, 2, []topology.Member{active(1, 0, 0), active(0.5, 1, 0.5), active(0.5, 0, 0)}},
-		{"on and further", active(2, 1, 0.5), 3, 2, []topology.Member{active(2, 0, 0), active(3, 2, 0.5), active(3, 0, 0)}},
-		{"on, then back a little", active(2, 1, 0.5), 1.75, 2, []topology.Member{active(2, 0, 0), active(1.75, 2, 0.5), active(1.75, 0, 0)}},
-	} {
-		m := tc.from
-		for i, want := range tc.want {
-			if last := weighStep(&m, tc.to, tc.steps); m != want || last != (i == len(tc.want)-1) {
-				t.Errorf("%s: step %d gives %+v, last %v, want %+v", tc.name, i+1, m, last, want)
-			}
-		}
-	}
-}
 
 // A weight that was set goes on after a restart with a data directory, until the
 // configuration is another one, or has it itself.
@@ -113,6 +82,24 @@ func TestTheWeightThatStandsIsKept(t *testing.T) {
 		}
 		if err := n.Close(); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+// A node that is alone gets its weight at once, and one that leaves none.
+func TestWeightAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := alone(t, nil)
+		if err := n.SetWeight(3); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		if m := n.View().Member(0); m.Weight != 3 || m.Progress != 0 {
+			t.Errorf("%+v", m)
+		}
+		n.draining.Store(true)
+		if err := n.SetWeight(2); !errors.Is(err, errs.ErrUnavailable) {
+			t.Errorf("while it leaves: %v", err)
 		}
 	})
 }

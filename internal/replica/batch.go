@@ -15,8 +15,8 @@ const (
 	hotFirst = 256
 	// restKeys is how many of the rest are looked up at a time.
 	restKeys = 512
-	// sortMost is up to how many keys of a slot are sorted for that.
-	sortMost = 1 << 14
+	// maxSort is up to how many keys of a slot are sorted for that.
+	maxSort = 1 << 14
 )
 
 // fill is how far a receiver has what was there before the stream.
@@ -38,8 +38,8 @@ type fill struct {
 
 // build makes the next Batch; upTo is the position that it brings the receiver to.
 // Without anything to send it returns nil, and when to look again at the latest.
-func (t *target) build() (b *CopyBatch, upTo uint64, wait time.Duration) {
-	b = &CopyBatch{Sent: t.s.eng.Now()}
+func (t *target) build() (b *Batch, upTo uint64, wait time.Duration) {
+	b = &Batch{Sent: t.s.eng.Now()}
 	t.mu.Lock()
 	w := &writer{t: t, b: b, end: t.queued}
 	t.mu.Unlock()
@@ -57,7 +57,7 @@ func (t *target) build() (b *CopyBatch, upTo uint64, wait time.Duration) {
 		}
 		t.mu.Unlock()
 		if w.skipped {
-			t.s.progress()
+			t.s.moved.Notify()
 		}
 		return nil, upTo, wait
 	}
@@ -67,9 +67,9 @@ func (t *target) build() (b *CopyBatch, upTo uint64, wait time.Duration) {
 	return b, upTo, 0
 }
 
-// beat makes a Batch without records.
-func (t *target) beat() (*CopyBatch, uint64) {
-	b := &CopyBatch{Sent: t.s.eng.Now()}
+// heartbeat makes a Batch without records.
+func (t *target) heartbeat() (*Batch, uint64) {
+	b := &Batch{Sent: t.s.eng.Now()}
 	t.mu.Lock()
 	var held handoff.Set
 	for s := range t.slots {
@@ -84,7 +84,7 @@ func (t *target) beat() (*CopyBatch, uint64) {
 	return b, upTo
 }
 
-func (t *target) stamp(b *CopyBatch) {
+func (t *target) stamp(b *Batch) {
 	t.number++
 	b.Stream, b.Number = t.stream, t.number
 }
@@ -92,7 +92,7 @@ func (t *target) stamp(b *CopyBatch) {
 // writer puts records into a Batch.
 type writer struct {
 	t       *target
-	b       *CopyBatch
+	b       *Batch
 	n       int // keys
 	bytes   int
 	seen    map[string]struct{} // slot and key
@@ -156,7 +156,7 @@ func (t *target) changes(w *writer) {
 		}
 		c := t.queue[0]
 		t.queue = t.queue[1:]
-		t.flight = append(t.flight, c) // before its value is read; see seal
+		t.flight = append(t.flight, c) // before its value is read; see finalSync
 		t.bytes -= len(c.key) + changeCost
 		state := t.slots[c.slot]
 		if t.oldest == 0 {
@@ -177,7 +177,7 @@ func (t *target) changes(w *writer) {
 			w.seen = nil // a key before it must be looked at again
 		default:
 			if !w.key(c.slot, c.key) {
-				t.missed(c)
+				t.unsent(c)
 			}
 		}
 	}
@@ -199,7 +199,7 @@ func (t *target) open(w *writer) {
 		if t.slots[slot] != copyWaits {
 			continue
 		}
-		t.set(slot, copyOpening)
+		t.slots[slot] = copyOpening
 		kind := int64(resetFirst)
 		if t.seconds.Has(slot) {
 			kind = resetSecond
@@ -228,7 +228,7 @@ func (t *target) fillUp(w *writer) time.Duration {
 	f.bytesLeft = min(f.bytesLeft+passed*float64(o.Bytes), max(copyBytes, float64(o.Bytes)/10))
 	for w.room() {
 		if len(f.keys) == 0 && !t.nextKeys() {
-			return beatEvery
+			return heartbeatEvery
 		}
 		if f.keysLeft < 1 || f.bytesLeft < 1 {
 			return 5 * time.Millisecond
@@ -241,7 +241,7 @@ func (t *target) fillUp(w *writer) time.Duration {
 		before := w.bytes
 		if state != copyFills || !w.key(f.slot, key) {
 			if state == copyFills {
-				t.missed(change{kind: recordSet, slot: f.slot, key: key})
+				t.unsent(change{kind: recordSet, slot: f.slot, key: key})
 			}
 			f.keys, f.on = nil, false // it begins anew, or is not served any more
 			continue
@@ -252,7 +252,7 @@ func (t *target) fillUp(w *writer) time.Duration {
 		t.filled++
 		t.mu.Unlock()
 	}
-	return beatEvery
+	return heartbeatEvery
 }
 
 // nextKeys finds the next keys to send; false if there are none.
@@ -260,7 +260,7 @@ func (t *target) nextKeys() bool {
 	f := &t.fill
 	for {
 		switch {
-		case f.on && !f.part && !f.more, f.on && f.part && !f.more:
+		case f.on && !f.more:
 			f.done = append(f.done, f.slot)
 			f.on = false
 		case f.on && !f.part:
@@ -302,7 +302,7 @@ func (t *target) takeFirst() bool {
 func (t *target) hottest(slot uint16) (keys [][]byte, more bool) {
 	if n := t.s.eng.SlotStats(slot).Keys; n == 0 {
 		return nil, false
-	} else if n > sortMost {
+	} else if n > maxSort {
 		return nil, true // sorting them would take long
 	}
 	t.s.eng.HottestFirst(slot, func(key []byte, _ engine.Item) bool {

@@ -7,7 +7,7 @@ import (
 	"github.com/ringcache/ringcache/internal/handoff"
 )
 
-// The records of a CopyBatch of copies.
+// The records of a Batch of copies.
 const (
 	recordReset  = 'R' // a slot: from here on copies of it follow, from nothing
 	recordEnd    = 'E' // a slot: no more copies of it
@@ -26,12 +26,12 @@ const (
 	resetMirror = 2 // only of keys that are read, from an earlier release; refused
 )
 
-// MaxRecords is the most records of a CopyBatch.
+// MaxRecords is the most records of a Batch.
 const MaxRecords = 1024
 
-// CopyBatch is a part of a stream of copies. A value is what the key had when the
+// Batch is a part of a stream of copies. A value is what the key had when the
 // Batch was made, so that Batches in their order never lead back.
-type CopyBatch struct {
+type Batch struct {
 	Stream uint64 // of one sender to one receiver; a later one is greater
 	Number uint64 // counts the Batches of the Stream from 1
 	Sent   int64  // ms by the sender's clock, before the first value was read
@@ -46,7 +46,7 @@ type CopyBatch struct {
 
 var errCopyBatch = errors.New("malformed batch of copies")
 
-func (b *CopyBatch) add(kind byte, slot uint16, ttl int64, data ...[]byte) {
+func (b *Batch) add(kind byte, slot uint16, ttl int64, data ...[]byte) {
 	b.Heads = append(b.Heads, kind)
 	b.Heads = binary.BigEndian.AppendUint16(b.Heads, slot)
 	b.Heads = binary.BigEndian.AppendUint64(b.Heads, uint64(ttl))
@@ -54,7 +54,7 @@ func (b *CopyBatch) add(kind byte, slot uint16, ttl int64, data ...[]byte) {
 }
 
 // Len is the number of records.
-func (b *CopyBatch) Len() int { return len(b.Heads) / headBytes }
+func (b *Batch) Len() int { return len(b.Heads) / headBytes }
 
 // record is one record as the receiver reads it.
 type record struct {
@@ -65,7 +65,7 @@ type record struct {
 }
 
 // records checks the Batch and calls fn for each record.
-func (b *CopyBatch) records(fn func(r record)) error {
+func (b *Batch) records(fn func(r record)) error {
 	if len(b.Heads)%headBytes != 0 || b.Len() > MaxRecords {
 		return errCopyBatch
 	}
@@ -106,7 +106,7 @@ func (b *CopyBatch) records(fn func(r record)) error {
 	}
 }
 
-// sumOf is what CopyBatch.Sum has of a set of slots.
+// sumOf is what Batch.Sum has of a set of slots.
 func sumOf(s *handoff.Set) (sum uint64) {
 	s.Each(func(slot uint16) { sum = sum*0x9e3779b97f4a7c15 + uint64(slot) + 1 })
 	return sum

@@ -3,23 +3,23 @@ package replica
 import "github.com/ringcache/ringcache/internal/handoff"
 
 const (
-	// sealKeys and sealBytes bound the keys of one agreement that may be behind. A
+	// maxLaggingKeys and maxLaggingBytes bound the keys of one agreement that may be behind. A
 	// slot with more gives its copies up.
-	sealKeys  = 1024
-	sealBytes = 16 << 10
-	// lateMost bounds changes of slots that are not served any more.
-	lateMost = 4096
+	maxLaggingKeys  = 1024
+	maxLaggingBytes = 16 << 10
+	// maxLate bounds changes of slots that are not served any more.
+	maxLate = 4096
 )
 
-// missed notes a change that could not be sent because its slot is not served any
+// unsent notes a change that could not be sent because its slot is not served any
 // more: whoever takes the slot over has to know.
-func (t *target) missed(c change) {
+func (t *target) unsent(c change) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
 	case t.slots[c.slot] < copyOpening:
-	case len(t.late) >= lateMost:
-		t.anew(c.slot)
+	case len(t.late) >= maxLate:
+		t.resyncLocked(c.slot)
 	default:
 		t.late = append(t.late, c)
 	}
@@ -27,7 +27,7 @@ func (t *target) missed(c change) {
 
 // FinalSync implements handoff.Syncer: it puts all changes into the queue, of which those that
 // were not acknowledged tell what is behind.
-func (s *Streams) FinalSync(p handoff.Peer, slots *handoff.Set) (exact handoff.Set, behind []handoff.SlotKey) {
+func (s *Streams) FinalSync(p handoff.Peer, slots *handoff.Set) (exact handoff.Set, lagging []handoff.SlotKey) {
 	// While mu is held the plan stays, so every change up to now finds its queue.
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -42,13 +42,13 @@ func (s *Streams) FinalSync(p handoff.Peer, slots *handoff.Set) (exact handoff.S
 		s.readFeed(shard, s.feeds[shard], nil)
 	}
 	s.reading.Unlock()
-	t.wakeUp()
-	return t.seal(slots)
+	t.kick.Notify()
+	return t.finalSync(slots)
 }
 
-// seal ends the copies of slots without a word to the receiver, which decides what
+// finalSync ends the copies of slots without a word to the receiver, which decides what
 // becomes of them.
-func (t *target) seal(slots *handoff.Set) (exact handoff.Set, behind []handoff.SlotKey) {
+func (t *target) finalSync(slots *handoff.Set) (exact handoff.Set, lagging []handoff.SlotKey) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	slots.Each(func(slot uint16) {
@@ -61,16 +61,16 @@ func (t *target) seal(slots *handoff.Set) (exact handoff.Set, behind []handoff.S
 		for _, c := range changes {
 			switch {
 			case !exact.Has(c.slot):
-			case c.kind != recordSet, len(behind) >= sealKeys, bytes+len(c.key) > sealBytes:
+			case c.kind != recordSet, len(lagging) >= maxLaggingKeys, bytes+len(c.key) > maxLaggingBytes:
 				exact.Remove(c.slot)
 			default:
-				behind = append(behind, handoff.SlotKey{Slot: c.slot, Key: c.key})
+				lagging = append(lagging, handoff.SlotKey{Slot: c.slot, Key: c.key})
 				bytes += len(c.key)
 			}
 		}
 	}
-	exact.Each(func(slot uint16) { t.set(slot, copyInSync) })
-	return exact, behind
+	exact.Each(func(slot uint16) { t.slots[slot] = copyInSync })
+	return exact, lagging
 }
 
 // Keeps tells whether a process is to have all copies of a slot, by the last Plan.

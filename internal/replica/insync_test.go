@@ -13,7 +13,7 @@ import (
 // hold makes calls wait until the channel that it returns is closed.
 func (m *moveTest) hold() chan struct{} {
 	gate := make(chan struct{})
-	m.setFault(func(*CopyBatch) (error, error) { <-gate; return nil, nil })
+	m.setFault(func(*Batch) (error, error) { <-gate; return nil, nil })
 	return gate
 }
 
@@ -25,14 +25,14 @@ func (m *moveTest) write(slot uint16, key, value string) {
 }
 
 // TestSealTellsWhatIsBehind: wherever a change is when a slot is given up, it is
-// told; where that is not known, the copies are not sealed.
+// told; where that is not known, the copies are not inSync.
 func TestSealTellsWhatIsBehind(t *testing.T) {
 	const slot = 5
 	for _, tc := range []struct {
 		name   string
 		change func(m *moveTest)
 		exact  bool
-		behind string
+		lagging string
 	}{
 		{"nothing has changed", func(*moveTest) {}, true, "[]"},
 		{"it has arrived", func(m *moveTest) { m.write(slot, "k", "2"); <-time.After(20 * time.Millisecond) }, true, "[]"},
@@ -54,14 +54,14 @@ func TestSealTellsWhatIsBehind(t *testing.T) {
 			<-time.After(20 * time.Millisecond)
 		}, true, "[k]"},
 		{"lost by the feed", func(m *moveTest) {
-			for i := range feedMost {
+			for i := range maxFeed {
 				m.write(slot, fmt.Sprint("x", i%100), "2")
 			}
 		}, false, "[]"},
 		{"flushed", func(m *moveTest) { m.from.Flush() }, false, "[]"},
 		{"more than an answer can name", func(m *moveTest) {
-			m.setFault(func(*CopyBatch) (error, error) { return errors.New("away"), nil })
-			for i := range 3 * sealKeys {
+			m.setFault(func(*Batch) (error, error) { return errors.New("away"), nil })
+			for i := range 3 * maxLaggingKeys {
 				m.write(slot, fmt.Sprint("n", i), "2")
 				if i%100 == 0 {
 					<-time.After(5 * time.Millisecond)
@@ -75,7 +75,7 @@ func TestSealTellsWhatIsBehind(t *testing.T) {
 			in.number += 5
 			in.mu.Unlock()
 			m.write(slot, "k", "2")
-			m.setFault(func(b *CopyBatch) (error, error) {
+			m.setFault(func(b *Batch) (error, error) {
 				if b.Number == 1 {
 					return errors.New("away"), nil
 				}
@@ -97,18 +97,18 @@ func TestSealTellsWhatIsBehind(t *testing.T) {
 				tc.change(m)
 				var slots handoff.Set
 				slots.Add(slot)
-				exact, behind := m.streams.FinalSync(handoff.Peer{ID: nodeID(0), Boot: 1}, &slots)
+				exact, lagging := m.streams.FinalSync(handoff.Peer{ID: nodeID(0), Boot: 1}, &slots)
 				var keys []string
-				for _, k := range behind {
+				for _, k := range lagging {
 					if k.Slot == slot && exact.Has(slot) {
 						keys = append(keys, string(k.Key))
 					}
 				}
-				if exact.Has(slot) != tc.exact || fmt.Sprint(keys) != tc.behind {
-					t.Errorf("sealed: %v, behind: %v; want %v, %v", exact.Has(slot), keys, tc.exact, tc.behind)
+				if exact.Has(slot) != tc.exact || fmt.Sprint(keys) != tc.lagging {
+					t.Errorf("inSync: %v, behind: %v; want %v, %v", exact.Has(slot), keys, tc.exact, tc.lagging)
 				}
 				if again, _ := m.streams.FinalSync(handoff.Peer{ID: nodeID(0), Boot: 1}, &slots); again.Has(slot) {
-					t.Error("sealed twice, though nothing is sent any more")
+					t.Error("inSync twice, though nothing is sent any more")
 				}
 			})
 		})

@@ -5,14 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/transfer"
 )
 
 // moveTest is a node 1, from, that serves all slots, copies the
@@ -20,7 +22,7 @@ import (
 type moveTest struct {
 	*streamTest
 	giver     *handoff.Runner
-	transfers [2]*handoff.Transfer
+	transfers [2]*transfer.Transfer
 	r         *rand.Rand
 	truth     map[string]kept // by slot and key; ttl is the deadline
 	lost      func() bool     // an answer to RELEASE
@@ -46,7 +48,8 @@ func newMoveTest(tb testing.TB, seed uint64, o StreamOptions) *moveTest {
 		return e
 	}
 	s.from, s.to = open(), open()
-	m.transfers = [2]*handoff.Transfer{handoff.NewTransfer(handoff.TransferOptions{Engine: s.to, Caller: m}), handoff.NewTransfer(handoff.TransferOptions{Engine: s.from})}
+	m.transfers = [2]*transfer.Transfer{transfer.New(transfer.Options{Engine: s.to, Boot: 1, Send: m.fetch}),
+		transfer.New(transfer.Options{Engine: s.from, OnImported: func(by handoff.Peer, slots []handoff.Range) { m.giver.Taken(by, slots) }})}
 	m.transfers[0].SetPaused(true)
 	m.giver = handoff.NewRunner(handoff.RunnerOptions{Self: s.owner, Log: s.from, Slots: m.transfers[1], Send: func(_ context.Context, a handoff.Ask) (handoff.Answer, error) {
 		return s.run.Release(requestOf(a, 1)), nil
@@ -199,37 +202,16 @@ func (m *moveTest) look() (keys int) {
 	return keys
 }
 
-// Take, TakeMany, Have and Taken are the Caller of node 0.
-func (m *moveTest) Take(_ context.Context, _ handoff.Peer, slot uint16, ask uint64, keys [][]byte) (out []handoff.Entry, err error) {
-	m.calls++
-	<-time.After(100 * time.Microsecond)
-	if !m.transfers[1].Give(slot, handoff.Export{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Ask: ask}, keys, func(_ int, e handoff.Entry) bool {
-		out = append(out, clone(e))
-		return true
-	}) {
-		return nil, handoff.ErrNotExported
+// fetch carries the commands of node 0's import.
+func (m *moveTest) fetch(_ context.Context, _ handoff.Peer, urgent bool, args [][]byte) (resp.Value, error) {
+	if urgent {
+		m.calls++
 	}
-	return out, nil
-}
-
-func (m *moveTest) TakeMany(_ context.Context, _ handoff.Peer, q handoff.Many) (out []handoff.Batch, err error) {
 	<-time.After(100 * time.Microsecond)
-	var entries []handoff.Entry
-	m.transfers[1].GiveMany(handoff.Peer{ID: nodeID(0), Boot: 1}, q, func(uint16) { entries = nil }, func(e handoff.Entry) { entries = append(entries, clone(e)) },
-		func(b handoff.Batch) { b.Entries = entries; out = append(out, b) })
-	return out, nil
-}
-
-func (m *moveTest) Have(_ context.Context, _ handoff.Peer, slot uint16, ask uint64, keys [][]byte) error {
-	if !m.transfers[1].Forget(slot, handoff.Export{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Ask: ask}, keys) {
-		return handoff.ErrNotExported
-	}
-	return nil
-}
-
-func (m *moveTest) Taken(_ context.Context, _ handoff.Peer, ranges []handoff.Range) error {
-	m.giver.Taken(handoff.Peer{ID: nodeID(0), Boot: 1}, ranges)
-	return nil
+	w := resp.Writer{Proto: 2}
+	m.transfers[1].Serve(nodeID(0), command.Lookup(args[0]), args, &w)
+	v, _, err := new(resp.ReplyParser).Next(w.Buf, nil)
+	return v, err
 }
 
 // settled waits until node 0 serves the slots that move.
@@ -271,7 +253,7 @@ func (m *moveTest) once() (kept, found int) {
 	slow := time.Duration(m.r.IntN(8)) * time.Millisecond
 	faults := rand.New(rand.NewPCG(m.r.Uint64(), 7))
 	lossy := faults.IntN(2) == 0
-	m.setFault(func(b *CopyBatch) (before, after error) {
+	m.setFault(func(b *Batch) (before, after error) {
 		<-time.After(slow)
 		switch {
 		case lossy && faults.IntN(12) == 0:
@@ -380,9 +362,4 @@ func (m *moveTest) get(slot uint16, key string) string {
 		m.tb.Fatal(err)
 	}
 	return string(v)
-}
-
-func clone(e handoff.Entry) handoff.Entry {
-	e.Key, e.Value = slices.Clone(e.Key), slices.Clone(e.Value)
-	return e
 }

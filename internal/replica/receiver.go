@@ -38,14 +38,14 @@ type inbound struct {
 	peer   handoff.Peer
 	stream uint64
 	number uint64
-	answer Taken // to the last Batch
+	answer Ack   // to the last Batch
 	best   int64 // least difference between arrival and Sent
 	bestAt int64 // when it was seen
 	used   int64 // ms; guarded by Receiver.mu
 }
 
-// Taken is what a receiver answers to a Batch.
-type Taken struct {
+// Ack is what a receiver answers to a Batch.
+type Ack struct {
 	// Refused are slots of records that were not taken: no copies of them are kept.
 	Refused []handoff.Range
 	// Differs says that Held, the slots that copies are kept of, are not those
@@ -88,9 +88,9 @@ func (v *Receiver) inbound(p handoff.Peer) *inbound {
 	return in
 }
 
-// Take takes a Batch of a stream in. A Batch that was taken before is answered as
+// Receive stores a Batch. A Batch that was taken before is answered as
 // it was then. Errors: *GapError, or what is wrong with the Batch.
-func (v *Receiver) Take(p handoff.Peer, b *CopyBatch) (Taken, error) {
+func (v *Receiver) Receive(p handoff.Peer, b *Batch) (Ack, error) {
 	v.dropFlushed()
 	in := v.inbound(p)
 	in.mu.Lock()
@@ -98,7 +98,7 @@ func (v *Receiver) Take(p handoff.Peer, b *CopyBatch) (Taken, error) {
 	if in.peer != p || in.stream != b.Stream {
 		if b.Number != 1 || in.peer == p && b.Stream < in.stream || in.peer.Boot > p.Boot && !v.run.Alive(p) {
 			v.gaps.Add(1)
-			return Taken{}, &GapError{1}
+			return Ack{}, &GapError{1}
 		}
 		in.peer, in.stream, in.number, in.bestAt = p, b.Stream, 0, 0
 		// What the streams before have left is not kept up to date any more.
@@ -110,7 +110,7 @@ func (v *Receiver) Take(p handoff.Peer, b *CopyBatch) (Taken, error) {
 	case in.number + 1:
 	default:
 		v.gaps.Add(1)
-		return Taken{}, &GapError{in.number + 1}
+		return Ack{}, &GapError{in.number + 1}
 	}
 	t, err := v.take(p, b, in.late(v.eng.Now(), b))
 	if err == nil {
@@ -123,7 +123,7 @@ func (v *Receiver) Take(p handoff.Peer, b *CopyBatch) (Taken, error) {
 // as others of the last minutes were quicker there, in ms. So a time to live does
 // not grow by that, though the clocks of two nodes have nothing in common but
 // their pace.
-func (in *inbound) late(now int64, b *CopyBatch) int64 {
+func (in *inbound) late(now int64, b *Batch) int64 {
 	way := now - b.Sent - b.Age
 	if in.bestAt == 0 || way < in.best || now-in.bestAt > bestFor.Milliseconds() {
 		in.best, in.bestAt = way, now
@@ -132,7 +132,7 @@ func (in *inbound) late(now int64, b *CopyBatch) int64 {
 }
 
 // take stores what a Batch carries.
-func (v *Receiver) take(p handoff.Peer, b *CopyBatch, late int64) (t Taken, err error) {
+func (v *Receiver) take(p handoff.Peer, b *Batch, late int64) (t Ack, err error) {
 	var refused handoff.Set
 	var some []record // to be stored in one go
 	store := func() {

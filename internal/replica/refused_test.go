@@ -16,7 +16,7 @@ func TestClockSetBackOverARestart(t *testing.T) {
 		s := newStreamTest(t, StreamOptions{})
 		defer s.close()
 		before := handoff.Peer{ID: s.owner.ID, Boot: s.owner.Boot + 8}
-		if _, err := s.receiver.Take(before, &CopyBatch{Stream: 1, Number: 1}); err != nil {
+		if _, err := s.receiver.Receive(before, &Batch{Stream: 1, Number: 1}); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.from.Set(7, []byte("k"), []byte("v"), 0); err != nil {
@@ -36,7 +36,7 @@ func TestRefusedStreamRests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStreamTest(t, StreamOptions{})
 		defer s.close()
-		s.setFault(func(*CopyBatch) (error, error) {
+		s.setFault(func(*Batch) (error, error) {
 			<-time.After(100 * time.Microsecond)
 			return &GapError{1}, nil
 		})
@@ -61,18 +61,18 @@ func TestRefusedCopiesGo(t *testing.T) {
 		defer s.close()
 		const slot = 5
 		number := uint64(0)
-		take := func(fill func(b *CopyBatch)) Taken {
+		take := func(fill func(b *Batch)) Ack {
 			t.Helper()
 			number++
-			b := &CopyBatch{Stream: 1, Number: number}
+			b := &Batch{Stream: 1, Number: number}
 			fill(b)
-			taken, err := s.receiver.Take(s.owner, b)
+			taken, err := s.receiver.Receive(s.owner, b)
 			if err != nil {
 				t.Fatal(err)
 			}
 			return taken
 		}
-		take(func(b *CopyBatch) {
+		take(func(b *Batch) {
 			b.add(recordReset, slot, resetFirst)
 			b.add(recordSet, slot, 0, []byte("k"), []byte("old"))
 		})
@@ -86,7 +86,7 @@ func TestRefusedCopiesGo(t *testing.T) {
 		owner[slot] = 2
 		s.run.Adopt(targets([]int{0, 1, 2}, owner), false, func() {})
 		// Changes were lost at the owner, which serves on until 2 asks for the slot.
-		if taken := take(func(b *CopyBatch) { b.add(recordReset, slot, resetFirst) }); len(taken.Refused) != 1 {
+		if taken := take(func(b *Batch) { b.add(recordReset, slot, resetFirst) }); len(taken.Refused) != 1 {
 			t.Fatalf("refused: %v", taken.Refused)
 		}
 		if of, ok := s.run.Copies().Of(slot); ok || hasKey(s.to, slot, "k") {

@@ -1,13 +1,16 @@
 package replica
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/topology"
@@ -19,20 +22,20 @@ const (
 	gatherFor = time.Millisecond
 	// sendWait is how long a receiver may take for a Batch.
 	sendWait = time.Second
-	// beatEvery is how often an idle stream asks whether all is well.
-	beatEvery = time.Second
-	// resendMin and resendMost are the pauses before a Batch is sent again.
-	resendMin  = 20 * time.Millisecond
-	resendMost = time.Second
+	// heartbeatEvery is how often an idle stream asks whether all is well.
+	heartbeatEvery = time.Second
+	// resendMin and maxResend are the pauses before a Batch is sent again.
+	resendMin = 20 * time.Millisecond
+	maxResend = time.Second
 	// refusedWait is when a slot is offered again that the receiver refused.
 	refusedWait = 250 * time.Millisecond
-	// feedLeast and feedMost bound the changes that wait to be read, of all shards
+	// minFeed and maxFeed bound the changes that wait to be read, of all shards
 	// together; between, there is one for each feedPer bytes of memory.
-	feedLeast = 8 << 10
-	feedMost  = 128 << 10
-	feedPer   = 2 << 10
-	// readMost is how many events of a shard are read at once.
-	readMost = 512
+	minFeed = 8 << 10
+	maxFeed = 128 << 10
+	feedPer = 2 << 10
+	// maxRead is how many events of a shard are read at once.
+	maxRead = 512
 )
 
 // StreamOptions configure Streams.
@@ -40,7 +43,7 @@ type StreamOptions struct {
 	Engine *engine.Engine
 	// Send hands a Batch to a receiver and returns its answer; a *GapError says
 	// that the stream has to begin anew. addr is that of the last Plan.
-	Send func(ctx context.Context, to handoff.Peer, addr string, b *CopyBatch) (Taken, error)
+	Send func(ctx context.Context, to handoff.Peer, addr string, b *Batch) (Ack, error)
 	// Rate and Bytes bound, per second and receiver, what is sent because it is
 	// there and not because it has changed; 0: DefaultCopyRate, DefaultCopyBytes.
 	Rate, Bytes int
@@ -69,8 +72,8 @@ type Streams struct {
 	wg     sync.WaitGroup
 
 	plan  atomic.Pointer[plan]
-	final atomic.Bool   // Flush has begun: the plan stays, and slots that are not served are sent too
-	wake  chan struct{} // events, or somebody waits for a pass
+	final atomic.Bool  // Flush has begun: the plan stays, and slots that are not served are sent too
+	wake  await.Signal // events, or somebody waits for a pass
 
 	// reading is held from when events are read until they are queued: after it was
 	// held, what has changed before is in the queues. It comes after mu.
@@ -78,11 +81,11 @@ type Streams struct {
 
 	mu      sync.Mutex
 	targets map[handoff.Peer]*target
-	last    uint64         // stream number
-	feeds   []*engine.Feed // nil without receivers
-	asked   uint64         // passes over the feeds that somebody waits for
-	passed  uint64         // those that were made
-	moved   chan struct{}  // closed and replaced at each acknowledgement and pass
+	last    uint64          // stream number
+	feeds   []*engine.Feed  // nil without receivers
+	asked   uint64          // passes over the feeds that somebody waits for
+	passed  uint64          // those that were made
+	moved   await.Broadcast // notified at each acknowledgement and pass
 	closed  bool
 
 	resyncs, lost atomic.Uint64
@@ -105,16 +108,9 @@ type Target struct {
 
 // NewStreams makes Streams without receivers.
 func NewStreams(o StreamOptions) *Streams {
-	if o.Rate == 0 {
-		o.Rate = DefaultCopyRate
-	}
-	if o.Bytes == 0 {
-		o.Bytes = DefaultCopyBytes
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	s := &Streams{o: o, eng: o.Engine, wake: make(chan struct{}, 1), targets: map[handoff.Peer]*target{}, moved: make(chan struct{})}
+	o.Rate, o.Bytes = cmp.Or(o.Rate, DefaultCopyRate), cmp.Or(o.Bytes, DefaultCopyBytes)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	s := &Streams{o: o, eng: o.Engine, wake: await.NewSignal(), targets: map[handoff.Peer]*target{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.plan.Store(&noPlan)
 	return s
@@ -127,6 +123,8 @@ func (s *Streams) Close() {
 	s.mu.Unlock()
 	s.cancel()
 	s.wg.Wait()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.endFeeds()
 }
 
@@ -161,16 +159,16 @@ func (s *Streams) Plan(targets []Target, want int, to func(slot uint16, room []i
 	s.plan.Store(next)
 	for p, t := range s.targets {
 		if wanted[p] == nil {
-			t.end() // its copies there are dropped by the receiver's own View
+			t.cancel() // its copies there are dropped by the receiver's own View
 			delete(s.targets, p)
 			continue
 		}
 		t.want(wanted[p])
 	}
 	if len(wanted) == 0 {
-		s.endFeedsLocked()
+		s.endFeeds()
 	}
-	s.stir()
+	s.moved.Notify()
 }
 
 // target finds or makes the queue of a receiver. mu is held.
@@ -178,7 +176,7 @@ func (s *Streams) target(to Target) *target {
 	t := s.targets[to.Peer]
 	if t == nil {
 		s.last++
-		t = &target{s: s, peer: to.Peer, stream: s.last, kick: make(chan struct{}, 1), since: s.eng.Now()}
+		t = &target{s: s, peer: to.Peer, stream: s.last, kick: await.NewSignal()}
 		t.ctx, t.cancel = context.WithCancel(s.ctx)
 		s.targets[to.Peer] = t
 		s.wg.Go(t.run) // ends with t.ctx
@@ -190,9 +188,9 @@ func (s *Streams) target(to Target) *target {
 // beginFeeds subscribes to the changes of the engine.
 func (s *Streams) beginFeeds() bool {
 	shards := s.eng.Shards()
-	total := int64(feedMost)
+	total := int64(maxFeed)
 	if limit := s.eng.Stats().MaxBytes; limit > 0 {
-		total = min(max(limit/feedPer, feedLeast), feedMost)
+		total = min(max(limit/feedPer, minFeed), maxFeed)
 	}
 	feeds, err := s.eng.SubscribeAll(max(int(total)/shards, 16), s.wake)
 	if err != nil {
@@ -204,61 +202,24 @@ func (s *Streams) beginFeeds() bool {
 	return true
 }
 
+// endFeeds runs under mu.
 func (s *Streams) endFeeds() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.endFeedsLocked()
-}
-
-func (s *Streams) endFeedsLocked() {
 	for _, f := range s.feeds {
 		f.Close()
 	}
 	s.feeds = nil
-	s.nudge() // the reader looks whether it is still wanted
-}
-
-func (s *Streams) nudge() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
-
-// stir wakes whoever waits for progress. mu is held.
-func (s *Streams) stir() {
-	close(s.moved)
-	s.moved = make(chan struct{})
-}
-
-func (s *Streams) progress() {
-	s.mu.Lock()
-	s.stir()
-	s.mu.Unlock()
+	s.wake.Notify() // the reader looks whether it is still wanted
 }
 
 // read gives changes to the queues.
 func (s *Streams) read(feeds []*engine.Feed) {
 	var events []engine.Event
-	gather := time.NewTimer(time.Hour)
-	defer gather.Stop()
-	for {
-		select {
-		case <-s.wake:
-		case <-s.ctx.Done():
-			return
-		}
-		gather.Reset(gatherFor)
-		select {
-		case <-gather.C:
-		case <-s.ctx.Done():
-			return
-		}
+	for await.Receive(s.ctx, s.wake) && await.Sleep(s.ctx, gatherFor) {
 		s.mu.Lock()
 		pass, mine := s.asked, len(s.feeds) > 0 && s.feeds[0] == feeds[0]
 		s.mu.Unlock()
 		if !mine {
-			s.nudge() // for the reader of the feeds that took their place
+			s.wake.Notify() // for the reader of the feeds that took their place
 			return
 		}
 		for shard, f := range feeds {
@@ -269,12 +230,12 @@ func (s *Streams) read(feeds []*engine.Feed) {
 			}
 		}
 		for _, t := range s.all() {
-			t.wakeUp()
+			t.kick.Notify()
 		}
 		s.mu.Lock()
 		if s.passed < pass {
 			s.passed = pass
-			s.stir()
+			s.moved.Notify()
 		}
 		s.mu.Unlock()
 	}
@@ -284,7 +245,7 @@ func (s *Streams) read(feeds []*engine.Feed) {
 func (s *Streams) readFeed(shard int, f *engine.Feed, events []engine.Event) []engine.Event {
 	for {
 		var lost uint64
-		events, lost = f.Read(events[:0], readMost)
+		events, lost = f.Read(events[:0], maxRead)
 		p := s.plan.Load() // after the events: see Plan
 		if lost > 0 {
 			s.lost.Add(lost)
@@ -303,7 +264,7 @@ func (s *Streams) readFeed(shard int, f *engine.Feed, events []engine.Event) []e
 				}
 			}
 		}
-		if len(events) < readMost {
+		if len(events) < maxRead {
 			return events
 		}
 	}
@@ -323,11 +284,7 @@ func (s *Streams) eachSlot(shard int, p *plan, fn func(slot uint16, t *target)) 
 func (s *Streams) all() []*target {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	all := make([]*target, 0, len(s.targets))
-	for _, t := range s.targets {
-		all = append(all, t)
-	}
-	return all
+	return slices.Collect(maps.Values(s.targets))
 }
 
 // TargetFigures are those of one receiver.
@@ -354,10 +311,4 @@ func (s *Streams) Figures() StreamFigures {
 		f.Targets = append(f.Targets, t.figures())
 	}
 	return f
-}
-
-// isGap tells whether the stream has to begin anew.
-func isGap(err error) bool {
-	var gap *GapError
-	return errors.As(err, &gap)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/topology"
+	"github.com/ringcache/ringcache/internal/transfer"
 )
 
 // streamTest is a node 1 that serves all slots and keeps copies at node 0.
@@ -25,7 +26,7 @@ type streamTest struct {
 	owner    handoff.Peer
 
 	mu    sync.Mutex
-	fault func(b *CopyBatch) (before, after error) // of a call; the Batch is taken if before is nil
+	fault func(b *Batch) (before, after error) // of a call; the Batch is taken if before is nil
 	calls int
 }
 
@@ -44,7 +45,7 @@ func newStreamTest(tb testing.TB, o StreamOptions) *streamTest {
 	for slot := range uint16(handoff.MaxSlots) {
 		s.from.SetServing(slot, true)
 	}
-	s.run = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: nodeID(0), Boot: 1}, Log: s.to, Slots: handoff.NewTransfer(handoff.TransferOptions{Engine: s.to}), Send: func(context.Context, handoff.Ask) (handoff.Answer, error) {
+	s.run = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: nodeID(0), Boot: 1}, Log: s.to, Slots: transfer.New(transfer.Options{Engine: s.to}), Send: func(context.Context, handoff.Ask) (handoff.Answer, error) {
 		return handoff.Answer{}, errors.New("nobody is asked")
 	}})
 	owner := make([]int, handoff.MaxSlots)
@@ -64,7 +65,7 @@ func (s *streamTest) close() {
 	s.run.Close()
 }
 
-func (s *streamTest) send(_ context.Context, _ handoff.Peer, _ string, b *CopyBatch) (Taken, error) {
+func (s *streamTest) send(_ context.Context, _ handoff.Peer, _ string, b *Batch) (Ack, error) {
 	s.mu.Lock()
 	s.calls++
 	fault := s.fault
@@ -74,17 +75,17 @@ func (s *streamTest) send(_ context.Context, _ handoff.Peer, _ string, b *CopyBa
 		before, after = fault(b)
 	}
 	if before != nil {
-		return Taken{}, before
+		return Ack{}, before
 	}
 	<-time.After(200 * time.Microsecond)
-	t, err := s.receiver.Take(s.owner, b)
+	t, err := s.receiver.Receive(s.owner, b)
 	if after != nil {
-		return Taken{}, after
+		return Ack{}, after
 	}
 	return t, err
 }
 
-func (s *streamTest) setFault(f func(b *CopyBatch) (error, error)) {
+func (s *streamTest) setFault(f func(b *Batch) (error, error)) {
 	s.mu.Lock()
 	s.fault = f
 	s.mu.Unlock()
@@ -219,18 +220,18 @@ func TestStreamFaults(t *testing.T) {
 	lost := errors.New("lost")
 	for _, tc := range []struct {
 		name  string
-		fault func(r *rand.Rand) func(b *CopyBatch) (error, error)
+		fault func(r *rand.Rand) func(b *Batch) (error, error)
 	}{
-		{"calls are lost", func(r *rand.Rand) func(*CopyBatch) (error, error) {
-			return func(*CopyBatch) (error, error) {
+		{"calls are lost", func(r *rand.Rand) func(*Batch) (error, error) {
+			return func(*Batch) (error, error) {
 				if r.IntN(3) == 0 {
 					return lost, nil
 				}
 				return nil, nil
 			}
 		}},
-		{"answers are lost", func(r *rand.Rand) func(*CopyBatch) (error, error) {
-			return func(*CopyBatch) (error, error) {
+		{"answers are lost", func(r *rand.Rand) func(*Batch) (error, error) {
+			return func(*Batch) (error, error) {
 				if r.IntN(3) == 0 {
 					return nil, lost
 				}
@@ -295,13 +296,13 @@ func TestStreamOverflow(t *testing.T) {
 		r := rand.New(rand.NewPCG(1, 1))
 		s.plan()
 		s.wait(1)
-		s.setFault(func(*CopyBatch) (error, error) { return errors.New("away"), nil })
+		s.setFault(func(*Batch) (error, error) { return errors.New("away"), nil })
 		for range 300 {
 			s.churn(r, 500)
 			<-time.After(2 * time.Millisecond)
 		}
 		f := s.streams.Figures().Targets[0]
-		if f.LagKeys > queueMost+copyKeys || f.LagKeys < queueMost/2 || f.LagMs < 400 {
+		if f.LagKeys > maxQueue+copyKeys || f.LagKeys < maxQueue/2 || f.LagMs < 400 {
 			t.Errorf("%+v", f)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
@@ -361,7 +362,7 @@ func TestStreamDelay(t *testing.T) {
 		defer s.close()
 		s.plan()
 		s.wait(1)
-		s.setFault(func(b *CopyBatch) (error, error) {
+		s.setFault(func(b *Batch) (error, error) {
 			<-time.After(700 * time.Millisecond)
 			return nil, nil
 		})
@@ -380,15 +381,15 @@ func TestStreamDelay(t *testing.T) {
 
 // TestCopyBatch: a batch that makes no sense changes nothing.
 func TestCopyBatch(t *testing.T) {
-	for name, change := range map[string]func(b *CopyBatch){
-		"half a record":   func(b *CopyBatch) { b.Heads = b.Heads[:len(b.Heads)-1] },
-		"unknown kind":    func(b *CopyBatch) { b.Heads[headBytes] = 'X' },
-		"too high a slot": func(b *CopyBatch) { b.Heads[headBytes+1] = 0xff },
-		"negative TTL":    func(b *CopyBatch) { b.Heads[headBytes+3] = 0xff },
-		"no value":        func(b *CopyBatch) { b.Data = b.Data[:1] },
-		"one too many":    func(b *CopyBatch) { b.Data = append(b.Data, []byte("x")) },
+	for name, change := range map[string]func(b *Batch){
+		"half a record":   func(b *Batch) { b.Heads = b.Heads[:len(b.Heads)-1] },
+		"unknown kind":    func(b *Batch) { b.Heads[headBytes] = 'X' },
+		"too high a slot": func(b *Batch) { b.Heads[headBytes+1] = 0xff },
+		"negative TTL":    func(b *Batch) { b.Heads[headBytes+3] = 0xff },
+		"no value":        func(b *Batch) { b.Data = b.Data[:1] },
+		"one too many":    func(b *Batch) { b.Data = append(b.Data, []byte("x")) },
 	} {
-		b := &CopyBatch{}
+		b := &Batch{}
 		b.add(recordReset, 5, 0)
 		b.add(recordSet, 5, 0, []byte("k"), []byte("v"))
 		change(b)

@@ -2,18 +2,20 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/handoff"
 )
 
 // Bounds of one receiver.
 const (
-	// queueMost and queueBytes bound the changes that wait for a receiver; a slot
+	// maxQueue and queueBytes bound the changes that wait for a receiver; a slot
 	// with a change beyond them is sent anew.
-	queueMost  = 64 << 10
+	maxQueue   = 64 << 10
 	queueBytes = 8 << 20
 	// copyKeys and copyBytes bound a Batch; a single value may be larger.
 	copyKeys  = 512
@@ -43,7 +45,7 @@ type target struct {
 	addr   atomic.Pointer[string]
 	ctx    context.Context
 	cancel context.CancelFunc
-	kick   chan struct{} // capacity 1: there may be something to send
+	kick   await.Signal // there may be something to send
 
 	// Of the goroutine that sends:
 	stream, number uint64
@@ -53,8 +55,6 @@ type target struct {
 	mu      sync.Mutex
 	slots   [handoff.MaxSlots]slotCopy
 	seconds handoff.Set // of which somebody else has the first copies
-	wanted  int         // slots that are to have copies
-	full    int         // slots that are copyFull
 	begin   []uint16    // slots that wait, in the order in which they are begun
 	again   []uint16    // slots that were refused
 	at      int64       // ms: when again becomes begin
@@ -66,7 +66,6 @@ type target struct {
 	flight  []change // taken from the queue for the Batch that is under way
 	late    []change // their slots were not served any more
 	oldest  int64    // ms: when the first that is under way was queued; 0: none
-	since   int64    // ms: beginning of the stream
 
 	sent, filled uint64
 }
@@ -80,15 +79,6 @@ type change struct {
 }
 
 const changeCost = 48 // bytes of a change beside its key
-
-func (t *target) end() { t.cancel() }
-
-func (t *target) wakeUp() {
-	select {
-	case t.kick <- struct{}{}:
-	default:
-	}
-}
 
 // wants are the slots that a receiver is to have copies of.
 type wants struct {
@@ -104,43 +94,23 @@ func (t *target) want(w *wants) {
 		kind := t.seconds.Has(slot) != w.seconds.Has(slot)
 		switch has := t.slots[s] > copyInSync; {
 		case w.slots.Has(slot) && !has:
-			t.set(slot, copyWaits)
+			t.slots[slot] = copyWaits
 			t.begin = append(t.begin, slot)
 		case !w.slots.Has(slot) && has:
-			t.set(slot, copyNone)
+			t.slots[slot] = copyNone
 			t.enqueue(recordEnd, slot, nil, t.s.eng.Now())
 		case has && kind && t.slots[s] >= copyOpening:
-			t.anew(slot) // the receiver has to know what its copies are
+			t.resyncLocked(slot) // the receiver has to know what its copies are
 		}
 	}
 	for _, c := range t.late {
 		if t.slots[c.slot] >= copyOpening {
-			t.anew(c.slot) // it is served again, and a change was not sent
+			t.resyncLocked(c.slot) // it is served again, and a change was not sent
 		}
 	}
 	t.late, t.seconds = nil, w.seconds
 	t.mu.Unlock()
-	t.wakeUp()
-}
-
-// set changes the state of a slot. mu is held.
-func (t *target) set(slot uint16, to slotCopy) {
-	was := t.counts(slot)
-	if t.slots[slot] == copyFull {
-		t.full--
-	}
-	if t.slots[slot] = to; to == copyFull {
-		t.full++
-	}
-	t.wanted += t.counts(slot) - was
-}
-
-// counts is 1 for a slot that is to have all copies. mu is held.
-func (t *target) counts(slot uint16) int {
-	if t.slots[slot] > copyInSync {
-		return 1
-	}
-	return 0
+	t.kick.Notify()
 }
 
 // push queues a change of a slot that the receiver has.
@@ -150,8 +120,8 @@ func (t *target) push(kind byte, slot uint16, key []byte, now int64) {
 	if t.slots[slot] < copyOpening {
 		return
 	}
-	if len(t.queue) >= queueMost || t.bytes+len(key)+changeCost > queueBytes {
-		t.anew(slot)
+	if len(t.queue) >= maxQueue || t.bytes+len(key)+changeCost > queueBytes {
+		t.resyncLocked(slot)
 		return
 	}
 	t.enqueue(kind, slot, key, now)
@@ -174,13 +144,13 @@ func (t *target) resync(slot uint16) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.slots[slot] >= copyOpening {
-		t.anew(slot)
+		t.resyncLocked(slot)
 	}
 }
 
-// anew runs under mu.
-func (t *target) anew(slot uint16) {
-	t.set(slot, copyWaits)
+// resyncLocked runs under mu.
+func (t *target) resyncLocked(slot uint16) {
+	t.slots[slot] = copyWaits
 	t.begin = append(t.begin, slot)
 	t.s.resyncs.Add(1)
 }
@@ -211,7 +181,15 @@ func (t *target) figures() TargetFigures {
 	now := t.s.eng.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f := TargetFigures{Peer: t.peer, Addr: *t.addr.Load(), Slots: t.wanted, Full: t.full, LagKeys: t.queued - t.acked, Sent: t.sent, Filled: t.filled}
+	f := TargetFigures{Peer: t.peer, Addr: *t.addr.Load(), LagKeys: t.queued - t.acked, Sent: t.sent, Filled: t.filled}
+	for _, state := range &t.slots {
+		if state > copyInSync {
+			f.Slots++
+		}
+		if state == copyFull {
+			f.Full++
+		}
+	}
 	if t.oldest != 0 {
 		f.LagMs = max(now-t.oldest, 0)
 	} else if len(t.queue) > 0 {
@@ -222,13 +200,11 @@ func (t *target) figures() TargetFigures {
 
 // run sends what waits, a Batch at a time, until the receiver is not one any more.
 func (t *target) run() {
-	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
-	for beat := t.s.eng.Now() + beatEvery.Milliseconds(); t.ctx.Err() == nil; {
+	for beat := t.s.eng.Now() + heartbeatEvery.Milliseconds(); t.ctx.Err() == nil; {
 		left := time.Duration(beat-t.s.eng.Now()) * time.Millisecond
 		if left <= 0 {
-			t.deliver(t.beat())
-			beat = t.s.eng.Now() + beatEvery.Milliseconds()
+			t.deliver(t.heartbeat())
+			beat = t.s.eng.Now() + heartbeatEvery.Milliseconds()
 			continue
 		}
 		b, upTo, wait := t.build()
@@ -236,18 +212,13 @@ func (t *target) run() {
 			t.deliver(b, upTo)
 			continue
 		}
-		timer.Reset(min(wait, left))
-		select {
-		case <-t.kick:
-		case <-timer.C:
-		case <-t.ctx.Done():
-		}
+		await.Within(t.ctx, min(wait, left), t.kick)
 	}
 }
 
 // deliver sends a Batch until it is answered.
-func (t *target) deliver(b *CopyBatch, upTo uint64) {
-	for pause := resendMin; t.ctx.Err() == nil; pause = min(2*pause, resendMost) {
+func (t *target) deliver(b *Batch, upTo uint64) {
+	for pause := resendMin; t.ctx.Err() == nil; pause = min(2*pause, maxResend) {
 		b.Age = max(t.s.eng.Now()-b.Sent, 0)
 		began := time.Now()
 		ctx, cancel := context.WithTimeout(t.ctx, sendWait)
@@ -255,35 +226,25 @@ func (t *target) deliver(b *CopyBatch, upTo uint64) {
 		cancel()
 		switch {
 		case err == nil:
-			t.took(time.Since(began))
+			t.noteRoundTrip(time.Since(began))
 			t.answered(b, upTo, answer)
 			return
-		case isGap(err):
+		case errors.As(err, new(*GapError)):
 			t.s.o.Logger.Debug("copies begin anew", "peer", t.peer.ID.String(), "batch", b.Number, "why", err)
 			t.restart()
 			if b.Number == 1 { // it knows a later process of this node, and nothing else will do
-				t.rest(refusedWait)
+				await.Sleep(t.ctx, refusedWait)
 			}
 			return
 		}
 		t.s.o.Logger.Debug("copies wait for a receiver", "peer", t.peer.ID.String(), "batch", b.Number, "why", err)
-		t.rest(pause)
+		await.Sleep(t.ctx, pause)
 	}
 }
 
-// rest waits, until the receiver is not one any more.
-func (t *target) rest(d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-t.ctx.Done():
-	}
-}
-
-// took notes how long a Batch took to be answered. The least of late counts; it
+// noteRoundTrip notes how long a Batch took to be answered. The least of late counts; it
 // follows a way that has become longer sooner than the receiver does (bestFor).
-func (t *target) took(d time.Duration) {
+func (t *target) noteRoundTrip(d time.Duration) {
 	way := d.Milliseconds() + 1
 	if t.way == 0 || way < t.way {
 		t.way = way
@@ -293,16 +254,14 @@ func (t *target) took(d time.Duration) {
 }
 
 // answered takes the answer to a Batch.
-func (t *target) answered(b *CopyBatch, upTo uint64, answer Taken) {
+func (t *target) answered(b *Batch, upTo uint64, answer Ack) {
 	now := t.s.eng.Now()
 	t.mu.Lock()
-	for _, r := range answer.Refused {
-		for s := int(r.First); s <= int(r.Last) && s < handoff.MaxSlots; s++ {
-			if t.slots[s] >= copyOpening {
-				t.set(uint16(s), copyWaits)
-				t.again = append(t.again, uint16(s))
-				t.at = now + refusedWait.Milliseconds()
-			}
+	for slot := range handoff.SlotsOf(answer.Refused) {
+		if t.slots[slot] >= copyOpening {
+			t.slots[slot] = copyWaits
+			t.again = append(t.again, slot)
+			t.at = now + refusedWait.Milliseconds()
 		}
 	}
 	if answer.Differs {
@@ -310,21 +269,21 @@ func (t *target) answered(b *CopyBatch, upTo uint64, answer Taken) {
 	}
 	for h := b.Heads; len(h) > 0; h = h[headBytes:] {
 		if slot := uint16(h[1])<<8 | uint16(h[2]); h[0] == recordReset && t.slots[slot] == copyOpening {
-			t.set(slot, copyFills)
+			t.slots[slot] = copyFills
 			t.fill.first = append(t.fill.first, slot)
 		}
 	}
 	t.acked, t.oldest, t.flight = upTo, 0, t.flight[:0]
 	t.filledUp()
 	t.mu.Unlock()
-	t.s.progress()
+	t.s.moved.Notify()
 }
 
 // filledUp notes that the receiver has all of some slots. mu is held.
 func (t *target) filledUp() {
 	for _, slot := range t.fill.done {
 		if t.slots[slot] == copyFills {
-			t.set(slot, copyFull)
+			t.slots[slot] = copyFull
 		}
 	}
 	t.fill.done = nil
@@ -337,9 +296,9 @@ func (t *target) compare(held []handoff.Range) {
 	for s := range t.slots {
 		switch is := has.Has(uint16(s)); {
 		case !is && t.slots[s] >= copyFills:
-			t.anew(uint16(s))
+			t.resyncLocked(uint16(s))
 		case !is && t.slots[s] == copyInSync:
-			t.set(uint16(s), copyNone)
+			t.slots[s] = copyNone
 		case is && t.slots[s] == copyNone:
 			t.enqueue(recordEnd, uint16(s), nil, t.s.eng.Now())
 		}
@@ -360,9 +319,9 @@ func (t *target) restart() {
 	for s := range t.slots {
 		switch {
 		case t.slots[s] > copyInSync:
-			t.anew(uint16(s))
+			t.resyncLocked(uint16(s))
 		case t.slots[s] == copyInSync:
-			t.set(uint16(s), copyNone) // the receiver has lost that, too
+			t.slots[s] = copyNone // the receiver has lost that, too
 		}
 	}
 }

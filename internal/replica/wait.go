@@ -44,11 +44,11 @@ func (s *Streams) await(ctx context.Context, done func(goals map[*target]uint64)
 	s.asked++
 	pass := s.asked
 	s.mu.Unlock()
-	s.nudge()
+	s.wake.Notify()
 	var goals map[*target]uint64
 	for {
 		s.mu.Lock()
-		moved, queued := s.moved, s.passed >= pass
+		moved, queued := s.moved.Changed(), s.passed >= pass
 		s.mu.Unlock()
 		if queued && goals == nil {
 			goals = map[*target]uint64{}

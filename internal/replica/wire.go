@@ -21,7 +21,7 @@ const (
 
 // Command encodes a batch of the process with that boot: RC.COPY <ID of the receiver> <boot>
 // <stream> <number> <sent> <age> <count> <sum> <heads> [<key> [<value>] ...].
-func (b *CopyBatch) Command(to topology.NodeID, boot uint64) []byte {
+func (b *Batch) Command(to topology.NodeID, boot uint64) []byte {
 	args := append(make([][]byte, 0, 10+len(b.Data)), []byte("RC.COPY"), []byte(to.String()))
 	for _, n := range []uint64{boot, b.Stream, b.Number, uint64(b.Sent), uint64(b.Age), uint64(b.Count), b.Sum} {
 		args = append(args, strconv.AppendUint(nil, n, 10))
@@ -41,7 +41,7 @@ func (v *Receiver) Serve(from topology.NodeID, args [][]byte, w *resp.Writer) {
 			return
 		}
 	}
-	t, err := v.Take(handoff.Peer{ID: from, Boot: nums[0]}, &CopyBatch{Stream: nums[1], Number: nums[2], Sent: int64(nums[3]), Age: int64(nums[4]),
+	t, err := v.Receive(handoff.Peer{ID: from, Boot: nums[0]}, &Batch{Stream: nums[1], Number: nums[2], Sent: int64(nums[3]), Age: int64(nums[4]),
 		Count: int(nums[5]), Sum: nums[6], Heads: args[9], Data: args[10:]})
 	switch gap := (*GapError)(nil); {
 	case errors.As(err, &gap):
@@ -62,7 +62,7 @@ func (v *Receiver) Serve(from topology.NodeID, args [][]byte, w *resp.Writer) {
 }
 
 // ParseAnswer reads what Serve writes.
-func ParseAnswer(v resp.Value) (t Taken, err error) {
+func ParseAnswer(v resp.Value) (t Ack, err error) {
 	words := strings.Fields(v.Text())
 	switch {
 	case v.Kind == resp.Error && len(words) > 1 && words[0] == codeGap:

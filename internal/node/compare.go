@@ -1,0 +1,98 @@
+package node
+
+import (
+	"hash/maphash"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/topology"
+)
+
+// compare looks for what a peer's View knows better: members unknown here are
+// contacted, members that it lacks are dialled at once; where its pins differ, they
+// are exchanged. It never blocks.
+func (n *Node) compare(from topology.NodeID, encoded []byte) {
+	if n.membership() == nil {
+		return
+	}
+	_, members, pins, err := topology.DecodeView(encoded)
+	if err != nil {
+		n.log.Debug("a peer's view", "error", err)
+		return
+	}
+	own := n.View()
+	if !slices.Equal(pins, own.Pins()) {
+		n.control.PinsDiffer(from)
+	}
+	n.catchUp(from, encoded, members)
+	theirs := make(map[topology.NodeID]bool, len(members))
+	for i := range members {
+		theirs[members[i].ID] = true
+		if _, known := own.Index(members[i].ID); !known {
+			n.meet(members[i].Addr())
+		}
+	}
+	for _, m := range own.Members() {
+		if !theirs[m.ID] && m.ID != n.id {
+			n.membership().Out(m.ID, from)
+		}
+	}
+}
+
+// Gossip can miss a member. Until the next full exchange, seconds later, two members then
+// disagree about owners, and a slot waits for both. A node notices that when it answers
+// RC.RELEASE, and if it lasts, exchanges its whole state with the asker.
+const (
+	// differsFor is longer than news are on their way in the largest cluster: there
+	// thousands answer one node, and few of them may come back to it.
+	differsFor = 2 * time.Second
+	differsGap = time.Second // without such a question for so long, it is over
+)
+
+// difference is since when a member asks by a View with other entries than this node's.
+type difference struct {
+	mu          sync.Mutex
+	seed        maphash.Seed // made at first use
+	view        uint64       // the last such View
+	since, last time.Time
+}
+
+// lasts notes a question by a View, encoded, that has another entry of somebody, and
+// tells whether it has been that View for long; then it begins to count anew.
+func (d *difference) lasts(encoded []byte, now time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.since.IsZero() {
+		d.seed = maphash.MakeSeed()
+	}
+	view := maphash.Bytes(d.seed, encoded)
+	if view != d.view || now.Sub(d.last) >= differsGap {
+		d.since = now // what was missed before has come, or there is something newer
+	}
+	d.view, d.last = view, now
+	if now.Sub(d.since) < differsFor {
+		return false
+	}
+	d.since = now
+	return true
+}
+
+// catchUp is called with a peer's View, encoded, and its members while it disagrees
+// with this node.
+func (n *Node) catchUp(from topology.NodeID, encoded []byte, theirs []topology.Member) {
+	own, gossip, differs := n.View(), "", false
+	for i := range theirs {
+		m := &theirs[i]
+		if m.ID == from {
+			gossip = m.Gossip
+		}
+		if j, known := own.Index(m.ID); known {
+			o := own.Member(j)
+			differs = differs || o.Boot != m.Boot || o.Sequence != m.Sequence
+		}
+	}
+	if differs && gossip != "" && n.differs.lasts(encoded, time.Now()) {
+		n.membership().Exchange(gossip)
+	}
+}

@@ -1,0 +1,104 @@
+package node
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/await"
+	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/health"
+	"github.com/ringcache/ringcache/internal/resp"
+)
+
+// A node may be a member by every heartbeat and serve badly all the same. Three
+// things make that visible, and none of them moves a slot by itself:
+//
+//   - it looks at itself once a second and tells the others when it is degraded;
+//   - requests of nodes to each other that get no answer are reported to
+//     membership, which shows the peer as failing and dials it every second;
+//   - that dial has to get at the data of the peer, not only at its port.
+//
+// Whether a peer is dead stays with the dials.
+
+// checkLoop runs the self-check until the node closes.
+func (n *Node) checkLoop() {
+	n.check.Run(n.ctx, n.clock, func() health.Vitals {
+		f, st := n.introspect.Sessions(), n.eng.Stats()
+		return health.Vitals{Buffers: f.BufferBytes, BufferLimit: f.BufferLimit, Refused: f.BufferRefusals, Outside: st.OutsideBytes, Granted: st.MaxBytes / 2}
+	}, func(why string) {
+		if why != "" {
+			n.log.Warn("this node is degraded; it stays a member, and the others are told", "why", why)
+		} else {
+			n.log.Info("this node is healthy again")
+		}
+		if m := n.membership(); m != nil {
+			m.SetDegraded(why != "")
+		}
+	})
+}
+
+// AwaitFresh returns at once unless this process has stood still; then it returns when the
+// members have been asked, after two seconds at the latest.
+func (n *Node) AwaitFresh() { _ = n.gate.Wait(n.ctx) }
+
+// gateLoop keeps the gate open until the node closes.
+func (n *Node) gateLoop() {
+	n.gate.Run(n.ctx, func() (int, bool) {
+		p := n.pub.Load()
+		return p.view.Len(), p.suspects()
+	}, n.recheck)
+}
+
+// recheck asks the members for this node's slots, and waits until all agree or one objects.
+func (n *Node) recheck(stood time.Duration) {
+	ctx, cancel := context.WithTimeout(n.ctx, health.RecheckWait)
+	defer cancel()
+	before := n.barrier.Counts().Suspensions
+	n.barrier.Recheck(stood)
+	await.Until(ctx, n.barrier.Changed, func() bool { return !n.barrier.Counts().Unconfirmed })
+	if n.barrier.Counts().Suspensions > before {
+		n.log.Warn("this node was away and others have taken its slots over; it rejoins and keeps every entry that they did not change",
+			"stood_still", stood.Round(time.Millisecond).String())
+	}
+}
+
+// pings counts those that look at the data.
+type pings struct {
+	turn    atomic.Uint32
+	waiting atomic.Int32
+}
+
+// maxPings bounds the pings that wait for a shard.
+const maxPings = 8
+
+// ping answers RC.PING, with data only after it has held one slot, another one each
+// time. A shard that is held by a script or a long transaction is no trouble.
+func (n *Node) ping(data bool, w *resp.Writer) {
+	if data && !n.reachData() {
+		w.Error("RCBUSY the data of this node is held by something for long")
+		return
+	}
+	w.Simple("PONG")
+}
+
+// reachData takes a slot's hold, and waits for it as long as it takes.
+func (n *Node) reachData() bool {
+	slot := uint16(n.pings.turn.Add(1021) % engine.Slots)
+	tx, busy, _ := n.eng.TryLock(slot)
+	switch {
+	case tx != nil:
+		tx.Unlock()
+		return true
+	case !busy || n.long.Load() > 0:
+		return true
+	case n.pings.waiting.Load() >= maxPings:
+		return false
+	}
+	n.pings.waiting.Add(1)
+	defer n.pings.waiting.Add(-1)
+	if tx, err := n.eng.Lock(slot); err == nil {
+		tx.Unlock()
+	}
+	return true
+}

@@ -1,0 +1,86 @@
+package node
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/membership"
+	"github.com/ringcache/ringcache/internal/resp"
+)
+
+// reporter is membership that takes note of what it is told.
+type reporter struct {
+	Members
+	degraded atomic.Bool
+}
+
+func (*reporter) Messages() (sent, received uint64) { return 0, 0 }
+
+func (r *reporter) SetDegraded(on bool) { r.degraded.Store(on) }
+func (r *reporter) Snapshot() membership.Snapshot {
+	return membership.Snapshot{}
+}
+func (r *reporter) Close() error { return nil }
+
+// A node whose timers are late tells its peers and INFO, and takes that back when it recovers.
+func TestDegradedIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var skipped atomic.Int64
+		n := alone(t, func(o *Options) {
+			o.Engine.NoBackground = true
+			o.Now = func() time.Time { return time.Now().Add(time.Duration(skipped.Load())) }
+		})
+		r := &reporter{}
+		n.mem.Store(new(Members(r)))
+		n.wg.Go(n.checkLoop)
+		for range 5 {
+			skipped.Add(int64(time.Second))
+			<-time.After(time.Second)
+		}
+		if !r.degraded.Load() || !strings.Contains(n.Info(), "ringcache_degraded:its timers") {
+			t.Errorf("peers were told %v; INFO says nothing", r.degraded.Load())
+		}
+		if <-time.After(10 * time.Second); r.degraded.Load() || !strings.Contains(n.Info(), "ringcache_degraded:no") {
+			t.Error("the node is still degraded")
+		}
+	})
+}
+
+// A dial that asks for the data is answered only when a slot can be held: heartbeats
+// and handshakes say nothing of that.
+func TestPingReachesTheData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := alone(t, func(o *Options) { o.Engine.Shards, o.Engine.NoBackground = 1, true; o.Now = time.Now })
+		ping := func() string {
+			var w resp.Writer
+			n.ping(true, &w)
+			return string(w.Buf)
+		}
+		if got := ping(); got != "+PONG\r\n" {
+			t.Error(got)
+		}
+		tx, err := n.eng.Lock(0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.long.Add(1) // a script, of which everybody knows that it may take its time
+		if got := ping(); got != "+PONG\r\n" {
+			t.Error(got)
+		}
+		n.long.Add(-1)
+		n.pings.waiting.Add(maxPings)
+		if got := ping(); !strings.HasPrefix(got, "-RCBUSY") {
+			t.Error(got)
+		}
+		n.pings.waiting.Add(-maxPings)
+		var w resp.Writer
+		n.ping(false, &w)
+		if string(w.Buf) != "+PONG\r\n" {
+			t.Errorf("a ping that does not ask for data waits: %q", w.Buf)
+		}
+		tx.Unlock()
+	})
+}

@@ -1,0 +1,205 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/exec"
+	"github.com/ringcache/ringcache/internal/resp"
+)
+
+// While a slot is being imported, a command first fetches those of its keys that may still be
+// at the previous owner. If no slot is, that costs one atomic load.
+
+// blind tells whether a command replaces its keys whatever they hold.
+func blind(cmd *command.Command, args [][]byte) bool {
+	switch cmd.ID {
+	case command.MSet, command.SetEx, command.PSetEx:
+		return true
+	case command.Set:
+		for i := 3; i < len(args); i += 2 {
+			if w := args[i]; !isWord(w, "ex") && !isWord(w, "px") && !isWord(w, "exat") && !isWord(w, "pxat") {
+				return false
+			}
+		}
+		return true
+	}
+	return false
+}
+
+// lacking appends the keys of a command that may still be at the previous owner of
+// the slot that is held.
+func lacking(dst [][]byte, tx *engine.Txn, cmd *command.Command, args [][]byte) [][]byte {
+	if blind(cmd, args) {
+		return dst
+	}
+	var room [32]int
+	for _, k := range cmd.AppendKeys(room[:0], args) {
+		if tx.Untouched(args[k]) {
+			dst = append(dst, args[k])
+		}
+	}
+	return dst
+}
+
+// lacks tells whether there is any such key.
+func (n *Node) lacks(tx *engine.Txn, slot uint16, cmd *command.Command, args [][]byte) bool {
+	if !n.transfer.Open() || n.transfer.Window(slot) == nil {
+		return false
+	}
+	var room [8][]byte
+	return len(lacking(room[:0], tx, cmd, args)) > 0
+}
+
+// decides tells whether a command acts on the absence of a key: a lock would get a second
+// holder, a counter would begin anew. A read may miss, and a deletion holds either way.
+func decides(cmd *command.Command, args [][]byte) bool {
+	return exec.IsEval(cmd.ID) || !readOnly(cmd, args) && cmd.ID != command.Del && cmd.ID != command.Unlink
+}
+
+// deferImport keeps a slow previous owner from holding up a session that many callers share, one
+// round trip for each key. If its client repeats commands, the keys that this one lacks are
+// sent for, and it is answered TRYAGAIN, or executed without them once a read has waited long
+// enough. It ends the hold; false: nothing was done.
+func (n *Node) deferImport(s Session, tx *engine.Txn, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
+	slot, firm := tx.Slot(), decides(cmd, args)
+	keys, win := lacking(nil, tx, cmd, args), n.transfer.Window(slot)
+	if tx.Unlock(); win == nil || !s.TriesAgain() || !win.Slow() {
+		return false
+	}
+	if n.transfer.Request(win, keys, firm) || firm {
+		keysAreLate(slot, w)
+		return true
+	}
+	if tx, _ = n.lock(slot, false); tx != nil {
+		n.under(s, cmd, args, slot, tx, w)
+	}
+	return tx != nil
+}
+
+// prefetch sends for a key that a later command of a pipeline may lack, so that the commands
+// wait for the previous owner together instead of in turn.
+func (n *Node) prefetch(slot uint16, key []byte) {
+	if w := n.transfer.Window(slot); w != nil {
+		if tx, _, _ := n.eng.TryLock(slot); tx != nil {
+			lacks := tx.Untouched(key)
+			if tx.Unlock(); lacks {
+				n.transfer.Request(w, [][]byte{key}, false)
+			}
+		}
+	}
+}
+
+// lack appends the keys of a request that may still be at the previous owner of the slot held.
+type lack func(dst [][]byte, tx *engine.Txn) [][]byte
+
+// fetchKeys takes over what a command lacks; see pull. A client that repeats by itself does not
+// wait long, since other commands wait behind its own.
+func (n *Node) fetchKeys(ctx context.Context, s Session, tx *engine.Txn, cmd *command.Command, args [][]byte) (held *engine.Txn, late bool) {
+	var timeout time.Duration
+	switch {
+	case s != nil && s.TriesAgain():
+		timeout = pullRetry
+	case decides(cmd, args):
+		timeout = serveWait
+		if deadline, ok := ctx.Deadline(); ok {
+			timeout = max(min(timeout, time.Until(deadline)), 1)
+		}
+	}
+	return n.pull(tx, timeout, func(dst [][]byte, tx *engine.Txn) [][]byte { return lacking(dst, tx, cmd, args) })
+}
+
+// pull takes keys from the previous owner, and returns the hold of the slot, which it ends and
+// takes again for that; nil if the slot has gone meanwhile, or if the keys are late after
+// timeout. With no timeout, what does not come at once counts as absent.
+func (n *Node) pull(tx *engine.Txn, timeout time.Duration, lacks lack) (held *engine.Txn, late bool) {
+	var end time.Time
+	for slot := tx.Slot(); tx.Window() != 0; {
+		keys := lacks(nil, tx)
+		if len(keys) == 0 {
+			break
+		}
+		tx.Unlock()
+		if end.IsZero() {
+			end = time.Now().Add(timeout)
+		} else if timeout = time.Until(end) - pullRetry; timeout <= 0 {
+			return nil, true
+		} else {
+			<-time.After(pullRetry) // the call has failed
+		}
+		if w := n.transfer.Window(slot); w != nil {
+			n.transfer.Pull(w, keys, timeout)
+		}
+		if tx, _ = n.eng.Lock(slot); tx == nil || timeout == 0 {
+			break
+		}
+	}
+	return tx, false
+}
+
+// pullRetry is the pause before a previous owner is asked again.
+const pullRetry = 5 * time.Millisecond
+
+func keysAreLate(slot uint16, w *resp.Writer) {
+	w.Error("TRYAGAIN slot " + strconv.Itoa(int(slot)) + " has moved and its previous owner has not sent the key yet; nothing was executed, repeat the command")
+}
+
+// importAll takes over what lack says may still be at the previous owner of the
+// slot that is held, and returns the hold, which it ends and takes again for that;
+// nil if that was answered or, with again, would have to be waited for.
+func (n *Node) importAll(tx *engine.Txn, slot uint16, w *resp.Writer, mayWait bool, lacks lack) (held *engine.Txn, again bool) {
+	if !mayWait && tx.Window() != 0 && len(lacks(nil, tx)) > 0 {
+		tx.Unlock()
+		return nil, true
+	}
+	for late := false; tx != nil; tx = n.await(slot, w) { // it has moved on already
+		if held, late = n.pull(tx, serveWait, lacks); late {
+			keysAreLate(slot, w)
+		}
+		if late || held != nil {
+			break
+		}
+	}
+	return held, false
+}
+
+// lackingOfWatch returns what the keys of a WATCH lack.
+func lackingOfWatch(args [][]byte) lack {
+	watch := command.ByID(command.Watch)
+	return func(dst [][]byte, tx *engine.Txn) [][]byte { return lacking(dst, tx, watch, args) }
+}
+
+// lackingOf returns what the commands of a transaction lack.
+func lackingOf(t Transaction) lack {
+	return func(dst [][]byte, tx *engine.Txn) [][]byte {
+		var room [8][]byte
+		for i := range t.Len() {
+			cmd, args := t.Command(i)
+			for _, k := range lacking(room[:0], tx, cmd, args) { // valid until the next command is asked for
+				dst = append(dst, slices.Clone(k))
+			}
+		}
+		return dst
+	}
+}
+
+// importing tells whether keys of the slot may still be at its previous owner.
+func (n *Node) importing(slot uint16) bool {
+	return n.transfer.Open() && n.transfer.Window(slot) != nil
+}
+
+// flushed follows a flush of this node: what it kept for others is gone, and it
+// takes nothing from before.
+func (n *Node) flushed() {
+	n.transfer.CloseAll()
+	n.barrier.DropExported()
+}
+
+func isWord(arg []byte, word string) bool {
+	return len(arg) == len(word) && strings.EqualFold(string(arg), word)
+}

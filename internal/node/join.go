@@ -1,0 +1,108 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/await"
+	"github.com/ringcache/ringcache/internal/peer"
+	"github.com/ringcache/ringcache/internal/rebalance"
+	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/topology"
+)
+
+// joinInfoWait limits a joining node's question to the owners.
+const joinInfoWait = time.Second
+
+func (n *Node) newStepper() *rebalance.Stepper {
+	o := &n.o
+	return rebalance.New(rebalance.Options{
+		Steps: o.JoinSteps, MissBudget: o.MissBudget, JoinTime: o.JoinTime, DrainTimeout: o.DrainLimit(), DrainStall: o.DrainStall,
+		Self: n.self.get, Announce: n.announce, View: n.View, Changed: n.barrier.Changed, Now: n.clock.Now, Logger: n.log,
+		HasKeys: func() bool { return n.eng.Stats().ServedKeys > 0 },
+		Moves: func() rebalance.Moves {
+			c, f := n.barrier.Counts(), n.transfer.Figures()
+			return rebalance.Moves{Gained: c.Gained, Lost: c.Lost, Importing: f.Windows, Exporting: c.Exported,
+				Given: f.Given, MissShare: f.PullShare, Paused: n.transfer.Paused()}
+		},
+	})
+}
+
+// takeShare makes a new member an owner: at once if steps would protect nothing, else gradually
+// in the background.
+func (n *Node) takeShare(ctx context.Context) error {
+	from := n.firstProgress(ctx)
+	if from == 1 || n.warm.restored && from == 0 || n.o.JoinSteps == 1 || n.self.get().Weight == 0 && !n.control.PinnedHere() {
+		return n.setState(topology.Active)
+	}
+	err := n.announce(func(m *topology.Member) { m.State, m.Progress = topology.Warming, from })
+	if err == nil {
+		n.steps.Join()
+	}
+	return err
+}
+
+// awaitShare waits until this node serves its first slots. A silent member, or one that changes
+// before it, delays the start by startWait at most.
+func (n *Node) awaitShare(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, startWait)
+	defer cancel()
+	var self topology.Member
+	var waiting int
+	if !await.Until(ctx, n.barrier.Changed, func() bool {
+		waiting, self = n.barrier.Counts().Gained, n.self.get()
+		return self.Presence() > 0 && waiting == 0
+	}) {
+		n.log.Info("started, but without all of its slots yet", "waiting", waiting, "progress", self.Presence())
+	}
+}
+
+// firstProgress asks the owners where this node's join begins. If they still hold the place of
+// its previous process (see keepPlace), it goes on from there. If none has a key, it is complete
+// at once; an owner that does not answer may have keys.
+func (n *Node) firstProgress(ctx context.Context) float64 {
+	ctx, cancel := context.WithTimeout(ctx, joinInfoWait)
+	defer cancel()
+	owners := slices.DeleteFunc(slices.Clone(n.View().Members()), func(m topology.Member) bool { return m.ID == n.id || m.Presence() == 0 })
+	answers := make([]resp.Value, len(owners))
+	var wg sync.WaitGroup
+	for i, m := range owners {
+		wg.Go(func() { // ends with ctx
+			answers[i], _ = n.links.Lane(peer.Control).Do(ctx, m.Addr(), resp.AppendCommandStrings(nil, "RC.STANDING"))
+		})
+	}
+	wg.Wait()
+	keys, place, silent := int64(0), 0.0, 0
+	for _, a := range answers {
+		if len(a.Elems) < 2 {
+			silent++
+			continue
+		}
+		keys += a.Elems[0].Int
+		if p, err := strconv.ParseFloat(a.Elems[1].Text(), 64); err == nil && p <= 1 {
+			place = max(place, p)
+		}
+	}
+	switch {
+	case place > 0:
+		return place
+	case keys == 0 && silent == 0:
+		return 1
+	}
+	n.log.Info("joining step by step: the owners have content", "steps", n.o.JoinSteps, "owners", len(owners), "silent", silent)
+	return 0
+}
+
+// joinInfo answers RC.STANDING: how many keys this node serves, and the asker's presence in its View.
+func (n *Node) joinInfo(asker topology.NodeID, w *resp.Writer) {
+	v, place := n.View(), 0.0
+	if i, ok := v.Index(asker); ok {
+		place = v.Member(i).Presence()
+	}
+	w.Array(2)
+	w.Int(n.eng.Stats().ServedKeys)
+	w.BulkString(strconv.FormatFloat(place, 'g', -1, 64))
+}

@@ -1,0 +1,108 @@
+package transfer
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/lineage"
+)
+
+// Dropped counts entries that are gone for a reason.
+func (t *Transfer) Dropped(why handoff.Reason, entries int) {
+	t.figures.dropped[why].Add(uint64(entries))
+}
+
+// Serving implements Slots, as do the methods below.
+func (t *Transfer) Serving(slot uint16) bool                      { return t.eng.Serving(slot) }
+func (t *Transfer) SetServing(slot uint16, on bool)               { t.eng.SetServing(slot, on) }
+func (t *Transfer) SetReplica(slot uint16, on bool)               { t.eng.SetReplica(slot, on) }
+func (t *Transfer) Keys(slot uint16) int64                        { return t.eng.SlotStats(slot).Keys }
+func (t *Transfer) Changed(slot uint16, take bool) engine.Changes { return t.eng.Changes(slot, take) }
+func (t *Transfer) AddChanges(slot uint16, c engine.Changes)      { t.eng.AddChanges(slot, c) }
+
+func (t *Transfer) DropSlot(slot uint16, why handoff.Reason) {
+	t.Export(slot, handoff.Export{}) // first: whoever gives looks at the export under the hold of the slot
+	t.closeWindow(slot)
+	t.Dropped(why, t.eng.DropSlot(slot))
+}
+
+func (t *Transfer) Remove(slot uint16, f lineage.Filter, why handoff.Reason) {
+	if f.IsZero() {
+		return
+	}
+	if w := t.Window(slot); w != nil {
+		w.mu.Lock()
+		w.filters = append(w.filters, f)
+		w.mu.Unlock()
+	}
+	if f.Only != nil {
+		why = handoff.Redundant
+	}
+	t.Dropped(why, t.eng.RemoveIf(slot, f.Rejects))
+}
+
+func (t *Transfer) RemoveKeys(slot uint16, keys [][]byte) {
+	for part := range slices.Chunk(keys, keysPerLock) {
+		tx := t.eng.LockAny(slot)
+		for _, k := range part {
+			tx.Invalidate(k)
+		}
+		tx.Unlock()
+	}
+}
+
+func (t *Transfer) Fade(slot uint16, since int64, from, to float64) {
+	if to >= 1 {
+		t.closeWindow(slot)
+	}
+	t.Dropped(handoff.Faded, t.eng.RemoveOlder(slot, since, from, to))
+}
+
+func (t *Transfer) Export(slot uint16, c handoff.Export) {
+	if c != (handoff.Export{}) {
+		t.beginExport(slot, c.Peer)
+		t.table().exported[slot].Store(&c)
+	} else if tab := t.tables.Load(); tab != nil {
+		if old := tab.exported[slot].Swap(nil); old != nil {
+			t.endExport(old.Peer, slot)
+		}
+	}
+}
+
+func (t *Transfer) Taking(slot uint16) handoff.Export {
+	if w := t.Window(slot); w != nil {
+		return w.From
+	}
+	return handoff.Export{}
+}
+
+func (t *Transfer) Rests(slot uint16) (out []lineage.Rest) {
+	w := t.Window(slot)
+	if w == nil {
+		return nil
+	}
+	log := t.eng.Changes(slot, false)
+	if log.Unlisted > w.opened || !t.eng.Window(slot).Open {
+		return nil // nobody knows which of their entries are still good
+	}
+	var changed []uint32
+	for _, c := range log.Keys {
+		if c.At >= w.opened {
+			changed = append(changed, c.Print)
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, f := range w.filters {
+		if f.Only != nil {
+			return nil
+		}
+		changed = slices.AppendSeq(changed, maps.Keys(f.Changed))
+	}
+	for _, r := range w.Rests[max(0, len(w.Rests)-lineage.MaxRests):] {
+		out = append(out, lineage.Rest{Holder: r.Holder, Changed: slices.Concat(r.Changed, changed)})
+	}
+	return out
+}

@@ -1,0 +1,232 @@
+// Package transfer moves the entries of a slot from its previous owner to its new one.
+//
+// The new owner serves the slot at once and imports while it does: keys that requests need
+// right away (import.go), the rest in the background, hottest first (source.go). The previous
+// owner answers from its export (export.go, which also lists the messages). The rules and their
+// proof are in ../handoff/DESIGN.md.
+//
+// It never decides who serves a slot or whose entries are valid; package handoff does, and
+// calls slots.go. A Transfer is safe for concurrent use. The lock order is handoff.Runner,
+// Transfer, Window, engine shard. Its goroutines, one per source and per fetch, end at Close.
+package transfer
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/ringcache/ringcache/internal/await"
+	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/resp"
+)
+
+// Options configure a Transfer.
+type Options struct {
+	Engine *engine.Engine
+	Boot   uint64 // of this process
+	// Send sends a command to the Serve of another process. urgent says that a request waits.
+	Send func(ctx context.Context, to handoff.Peer, urgent bool, args [][]byte) (resp.Value, error)
+	// OnImported is called when a process needs nothing more of the slots exported to it.
+	OnImported func(by handoff.Peer, slots []handoff.Range)
+	// Rate and Bytes limit the background import, per second and source; 0: the defaults.
+	Rate, Bytes int
+}
+
+// Transfer holds the import windows and exports of one node. It implements handoff.Slots.
+type Transfer struct {
+	o       Options
+	eng     *engine.Engine
+	ctx     context.Context
+	cancel  context.CancelFunc
+	wg      sync.WaitGroup
+	windows atomic.Int64 // how many are open
+	tables  atomic.Pointer[tables]
+	figures counters
+	rate    atomic.Int64 // keys per second and source
+	bytes   atomic.Int64
+	paused  atomic.Bool
+
+	rateChanged await.Broadcast
+	batches     atomic.Uint64 // the number of the last RC.TAKEMANY
+
+	mu        sync.Mutex
+	closed    bool
+	sample    sample
+	sources   map[handoff.Peer]*source
+	importers map[handoff.Peer]*importer
+	changes   uint64 // the last ID of a Change
+}
+
+// tables have a place per slot. They are made when the first slot moves.
+type tables struct {
+	windows  [handoff.MaxSlots]atomic.Pointer[Window]
+	exported [handoff.MaxSlots]atomic.Pointer[handoff.Export]
+}
+
+// New makes a Transfer.
+func New(o Options) *Transfer {
+	t := &Transfer{o: o, eng: o.Engine, sources: map[handoff.Peer]*source{}, importers: map[handoff.Peer]*importer{}}
+	t.SetRate(o.Rate, o.Bytes)
+	t.ctx, t.cancel = context.WithCancel(context.Background())
+	return t
+}
+
+// Close ends what is under way and waits for it. Windows stay as they are.
+func (t *Transfer) Close() {
+	t.mu.Lock()
+	t.closed = true
+	t.mu.Unlock()
+	t.cancel()
+	t.wg.Wait()
+}
+
+// spawn runs fn on a goroutine, unless the Transfer is closed.
+func (t *Transfer) spawn(fn func()) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.closed {
+		return false
+	}
+	t.wg.Go(fn)
+	return true
+}
+
+// Background runs fn, unless the Transfer is closed. fn must end soon after its
+// context, which Close ends; Close waits for it.
+func (t *Transfer) Background(fn func(ctx context.Context)) { t.spawn(func() { fn(t.ctx) }) }
+
+func (t *Transfer) table() *tables {
+	if tab := t.tables.Load(); tab != nil {
+		return tab
+	}
+	t.tables.CompareAndSwap(nil, new(tables))
+	return t.tables.Load()
+}
+
+// OpenWindow implements Slots.
+func (t *Transfer) OpenWindow(slot uint16, in handoff.Import) {
+	if old := t.Window(slot); old != nil {
+		t.end(old, old.From.Peer != in.From.Peer)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.closed {
+		return
+	}
+	gen := t.eng.OpenWindow(slot, engine.MaxWindowKeys) // all filters together are bounded
+	if gen == 0 {
+		return
+	}
+	if in.Replace {
+		t.eng.ReplaceInWindow(slot)
+	}
+	w := &Window{Import: in, t: t, slot: slot, gen: gen, opened: t.eng.Now()}
+	if !in.Filter.IsZero() {
+		w.filters = append(w.filters, in.Filter)
+	}
+	t.windows.Add(1)
+	t.sourceOf(in.From.Peer).add(w)
+	t.table().windows[slot].Store(w)
+}
+
+func (t *Transfer) closeWindow(slot uint16) {
+	if w := t.Window(slot); w != nil {
+		t.end(w, true)
+	}
+}
+
+// Decline implements Slots.
+func (t *Transfer) Decline(slot uint16, c handoff.Export) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if w := t.Window(slot); w != nil && w.From == c {
+		return // it is being taken
+	}
+	if !t.closed {
+		s := t.sourceOf(c.Peer)
+		s.done.Add(slot)
+		s.wake.Notify()
+	}
+}
+
+// Open reports whether any window is open: one atomic load.
+func (t *Transfer) Open() bool { return t.windows.Load() != 0 }
+
+// WindowsOpen is the number of open windows.
+func (t *Transfer) WindowsOpen() int { return int(t.windows.Load()) }
+
+// Window returns the open window of a slot, nil without one.
+func (t *Transfer) Window(slot uint16) *Window {
+	tab := t.tables.Load()
+	if tab == nil {
+		return nil
+	}
+	return tab.windows[slot].Load()
+}
+
+// end closes a window; tell: the source need not keep the slot any more.
+func (t *Transfer) end(w *Window, tell bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.table().windows[w.slot].CompareAndSwap(w, nil) {
+		return
+	}
+	t.windows.Add(-1)
+	w.src.remove(w, tell)
+	// The same lock is held where windows are opened: this one is the latest.
+	t.eng.CloseWindow(w.slot)
+}
+
+// CloseAll closes all windows.
+func (t *Transfer) CloseAll() {
+	for _, w := range t.openOf(func(handoff.Peer) bool { return true }) {
+		t.end(w, true)
+	}
+}
+
+// Adopted closes the windows whose source is gone.
+func (t *Transfer) Adopted(targets *handoff.Targets) {
+	if !t.Open() {
+		return
+	}
+	for _, w := range t.openOf(func(p handoff.Peer) bool { return !slices.Contains(targets.Members, p) }) {
+		t.end(w, false)
+	}
+}
+
+func (t *Transfer) openOf(match func(handoff.Peer) bool) (out []*Window) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for p, s := range t.sources {
+		if match(p) {
+			for _, w := range s.windows {
+				out = append(out, w)
+			}
+		}
+	}
+	return out
+}
+
+// errNotExported says that the source does not keep the slot for this process.
+var errNotExported = errors.New("the slot is not exported to this node")
+
+// call sends a command, whose arguments are numbers and then strings, to a source.
+func (t *Transfer) call(ctx context.Context, to handoff.Peer, name string, numbers []uint64, rest ...[]byte) (resp.Value, error) {
+	args := append(make([][]byte, 0, 1+len(numbers)+len(rest)), []byte(name))
+	for _, n := range numbers {
+		args = append(args, strconv.AppendUint(nil, n, 10))
+	}
+	v, err := t.o.Send(ctx, to, name == "RC.TAKE", append(args, rest...))
+	switch {
+	case err != nil || v.Kind != resp.Error:
+		return v, err
+	case strings.HasPrefix(v.Text(), codeNotExported):
+		return v, errNotExported
+	}
+	return v, v.Err()
+}
