@@ -58,7 +58,7 @@ func TestAccounts(t *testing.T) {
 	b := newBookkeeper()
 	c := keeping(t, b)
 	clock := c.created
-	c.srv.steady, c.srv.made = false, clock
+	c.srv.realClock, c.srv.started = false, clock
 	c.srv.o.Now = func() time.Time { clock = clock.Add(time.Millisecond); return clock }
 	in := append(pipeline(8), "PING\r\nECHO abc\r\n"...)
 	process := func() {

@@ -143,13 +143,13 @@ func (t *buffers) bookAs(size, lists int, force bool) bool {
 
 func (t *buffers) book(force bool) bool { return t.bookAs(len(t.in), t.lists, force) }
 
-// hold books and publishes the size of the buffers at the end of a pass.
-func (t *buffers) hold() {
+// bookAfterPass books and publishes the size of the buffers at the end of a pass.
+func (t *buffers) bookAfterPass() {
 	lists := t.lists
-	if t.s.most > keepArgs {
-		lists = max(lists, int(t.s.most)*argCost)
+	if t.s.peakArgs > keepArgs {
+		lists = max(lists, int(t.s.peakArgs)*argCost)
 	}
-	t.s.most = 0
+	t.s.peakArgs = 0
 	if t.bookAs(len(t.in), lists, false) {
 		return
 	}

@@ -341,12 +341,12 @@ func TestBudgetIsLeftAloneOnTheFastPath(t *testing.T) {
 	in := pipeline(600)
 	c.process(in) // makes the buffer
 	x := c.transport.(*stdTransport)
-	x.hold()
+	x.bookAfterPass()
 	x.mu.Lock() // whoever asks the budget waits for this
 	defer x.mu.Unlock()
 	for range 100 {
 		c.w.Buf = c.w.Buf[:0]
 		c.process(in)
-		x.hold()
+		x.bookAfterPass()
 	}
 }

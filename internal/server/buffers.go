@@ -60,7 +60,7 @@ func (t *buffers) grow() bool {
 // they are very large or memory is scarce. used is what this pass needed. The replies must have
 // been flushed.
 func (t *buffers) shrinkIfIdle(used int) {
-	t.hold()
+	t.bookAfterPass()
 	large := max(len(t.in), cap(t.s.w.Buf), t.lists)
 	switch {
 	case t.s.overBudget || large > largeSize || t.own > allowance && t.srv.budget.scarce():
@@ -88,5 +88,5 @@ func (t *buffers) shrink(size int) {
 		t.s.w.Buf = nil
 	}
 	t.trim()
-	t.hold()
+	t.bookAfterPass()
 }

@@ -43,8 +43,8 @@ func (s *Session) process(in []byte) (n int, v verdict) {
 	s.now = s.srv.now()
 	s.deferWakeups()
 	s.srv.counters.largest[0].note(len(in))
-	s.watch.since = s.now.Sub(s.srv.made)
-	s.stale = int64(s.watch.since) > s.srv.holdAfter.Load()
+	s.timer.since = s.now.Sub(s.srv.started)
+	s.stale = int64(s.timer.since) > s.srv.holdAfter.Load()
 	var args [][]byte // of the last command
 	defer s.endPass(&v, &args)
 	if s.suspended != nil {
@@ -71,7 +71,7 @@ func (s *Session) process(in []byte) (n int, v verdict) {
 			return n, needBytes
 		case len(next) > 0:
 			args = next
-			s.most = max(s.most, int32(len(args)))
+			s.peakArgs = max(s.peakArgs, int32(len(args)))
 			if s.outbox.Load() != nil {
 				s.takePushes()
 			}
@@ -98,7 +98,7 @@ func (s *Session) execute(args [][]byte, size int) {
 		s.endCommand(cmd, args, size)
 		return
 	}
-	if s.watch.calls > 0 {
+	if s.timer.calls > 0 {
 		s.stopTimer(nil, nil)
 	}
 }
@@ -106,7 +106,7 @@ func (s *Session) execute(args [][]byte, size int) {
 // beginCommand notes where the reply of the next command starts and whether CLIENT
 // REPLY SKIP drops it.
 func (s *Session) beginCommand() {
-	s.mark, s.watch.ran = len(s.w.Buf), false
+	s.mark, s.timer.ran = len(s.w.Buf), false
 	s.skip, s.skipNext = s.skipNext, false
 }
 
@@ -159,10 +159,10 @@ func (s *Session) perform(cmd *command.Command, args [][]byte) {
 		s.enqueue(cmd, args)
 		return
 	}
-	if s.watch.calls > 0 && !brief[cmd.ID] { // it is timed by itself
+	if s.timer.calls > 0 && !brief[cmd.ID] { // it is timed by itself
 		s.stopTimer(nil, nil)
 	}
-	s.watch.ran = true
+	s.timer.ran = true
 	if cmd.Conn {
 		s.connection(cmd, args)
 	} else {
@@ -189,7 +189,7 @@ func (s *Session) handle(cmd *command.Command, args [][]byte) {
 	case !done || w.Wanted > 0:
 		s.suspend(cmd, args)
 	case cmd.ID == command.Exec:
-		s.watch.paying = s.multi.account
+		s.timer.paying = s.multi.account
 		s.endMulti()
 	case len(w.Buf) == s.mark && !s.closing:
 		w.Error("ERR internal error, the command gave no reply")
@@ -219,7 +219,7 @@ func (s *Session) suspend(cmd *command.Command, args [][]byte) {
 func (s *Session) resume() {
 	cmd, args := s.suspended, s.suspendedArgs
 	s.suspended, s.suspendedArgs = nil, nil
-	s.mark, s.watch.ran = len(s.w.Buf), true
+	s.mark, s.timer.ran = len(s.w.Buf), true
 	switch {
 	case s.w.Wanted > 0:
 	case s.awaitsUnpause:
@@ -245,7 +245,7 @@ func (s *Session) resume() {
 func (s *Session) endCommand(cmd *command.Command, args [][]byte, size int) {
 	s.commands++
 	s.observe(cmd, args, size)
-	if s.srv.monitors.n.Load() != 0 && s.watch.ran && cmd != nil {
+	if s.srv.monitors.n.Load() != 0 && s.timer.ran && cmd != nil {
 		s.show(cmd, args)
 	}
 	if s.multi != nil && len(s.w.Buf) > s.mark && s.w.Buf[s.mark] == '-' {
@@ -273,10 +273,10 @@ func (s *Session) endCommand(cmd *command.Command, args [][]byte, size int) {
 // observe reports a command to the Handler's statistics.
 func (s *Session) observe(cmd *command.Command, args [][]byte, size int) {
 	if len(s.w.Buf) > s.mark && s.w.Buf[s.mark] == '-' {
-		refused := s.srv.o.Handler.Failed(cmd, s.watch.ran, s.w.Buf[s.mark:])
-		s.watch.ran = s.watch.ran && !refused
+		refused := s.srv.o.Handler.Failed(cmd, s.timer.ran, s.w.Buf[s.mark:])
+		s.timer.ran = s.timer.ran && !refused
 	}
-	if !s.watch.ran || cmd == nil {
+	if !s.timer.ran || cmd == nil {
 		return
 	}
 	l := s.srv.notable.Load()
@@ -295,7 +295,7 @@ func (s *Session) observe(cmd *command.Command, args [][]byte, size int) {
 // countCall adds a command to the group that is being timed. If that ends the group, it returns the
 // time per command.
 func (s *Session) countCall(l *thresholds, cmd *command.Command, args [][]byte) (d time.Duration) {
-	w := &s.watch
+	w := &s.timer
 	i := int(w.kinds) - 1
 	for ; i >= 0 && w.runs[i].ID != cmd.ID; i-- {
 	}
@@ -307,7 +307,7 @@ func (s *Session) countCall(l *thresholds, cmd *command.Command, args [][]byte) 
 	w.runs[i].Calls++
 	w.calls++
 	if w.calls == maxRun || w.kinds == runKinds || !brief[cmd.ID] || l.slow >= 0 && l.slow < exactBelow || l.each {
-		calls := w.calls // above 1 if Each has just been set
+		calls := w.calls // above 1 if l.each has just been set
 		d = s.stopTimer(cmd, args) / time.Duration(calls)
 	}
 	return d
@@ -316,7 +316,7 @@ func (s *Session) countCall(l *thresholds, cmd *command.Command, args [][]byte) 
 // stopTimer reports the group of commands that was being timed and returns its duration. cmd is the
 // last of them, or nil if its arguments are gone.
 func (s *Session) stopTimer(cmd *command.Command, args [][]byte) (d time.Duration) {
-	w := &s.watch
+	w := &s.timer
 	now := s.srv.elapsed()
 	d = now - w.since
 	w.since = now
@@ -344,7 +344,7 @@ func (s *Session) endPass(v *verdict, args *[][]byte) {
 		s.panicked(cause)
 		*v = endSession
 	}
-	if s.watch.calls > 0 {
+	if s.timer.calls > 0 {
 		s.stopTimer(s.lastSeen, *args)
 	}
 	s.resumeWakeups()

@@ -42,8 +42,8 @@ func (s *Session) deferred(cmd *command.Command, args [][]byte) {
 	s.handle(cmd, args)
 }
 
-// awaitBuffer makes room for size bytes in the reply buffer and returns holding the
-// lane. It gives up after the write timeout, or when the session is told to end.
+// awaitBuffer makes room for size bytes in the reply buffer and returns holding
+// largeReplyLock. It gives up after the write timeout, or when the session is told to end.
 func (s *Session) awaitBuffer(size int) bool {
 	if int64(size) > s.srv.budget.limit {
 		return false

@@ -64,7 +64,7 @@ type loop struct {
 	netOut     int64
 	received   int64 // reads that gave bytes
 	writes     int64
-	left       int // connections of the loop, those in the inbox not included
+	registered int // connections of the loop, those in the inbox not included
 
 	load atomic.Int64 // connections, those in the inbox included
 
@@ -386,9 +386,9 @@ func (c *loopConn) afterFlush() {
 		return
 	}
 	if c.s.parser.Need() > 0 && c.filled == 0 {
-		c.lists, c.s.most = 0, 0 // they are the loop's again
+		c.lists, c.s.peakArgs = 0, 0 // they are the loop's again
 	}
-	if len(c.in) > 0 || c.own > 0 || c.lists > 0 || c.s.overBudget || c.s.most > keepArgs {
+	if len(c.in) > 0 || c.own > 0 || c.lists > 0 || c.s.overBudget || c.s.peakArgs > keepArgs {
 		c.shrinkIfIdle(c.used)
 		c.giveBack()
 		c.idleUntil = c.l.now.Add(idleAfter)

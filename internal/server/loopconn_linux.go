@@ -29,9 +29,9 @@ type loopConn struct {
 
 	fd          int32 // -1 when it is closed; written under mu
 	token       int32 // position in loop.conns
-	generation  int32 // tells it from those that had the token before
+	generation  int32 // distinguishes it from earlier users of the token
 	watched     uint32
-	window      uint32 // of batchDelay, in which it had requests
+	window      uint32 // the last window of batchDelay in which it was busy
 	state       connState
 	onWorker    bool
 	eof         bool // the client sends nothing more: end without lingering
@@ -41,15 +41,13 @@ type loopConn struct {
 	hasDeadline bool
 
 	taken   int     // bytes of in that were consumed before it moved to a worker
-	used    int     // and by its goroutine since; otherwise what the last pass needed of in
-	verdict verdict // of its goroutine
+	used    int     // bytes that the worker consumed, or that the last pass needed
+	verdict verdict // of the worker's pass
 
-	queue   []chunk // replies that the client did not take yet
-	waiting int     // bytes of it
-	slice   int     // bytes that the client has to take until the deadline
-	until   time.Time
-	// until is when the client must have taken a slice of the queue, or when
-	// lingering ends.
+	queue     []chunk   // replies that the client has not read yet
+	waiting   int       // bytes of it
+	slice     int       // bytes that the client must read before the deadline
+	until     time.Time // the deadline for slice, or the end of lingering
 	idleUntil time.Time // when buffers are given back
 
 	waits         atomic.Int64 // waiting, for other goroutines
@@ -242,7 +240,7 @@ func (c *loopConn) end() {
 	c.state = over
 	c.s.suspended, c.s.suspendedArgs = nil, nil
 	c.discard()
-	c.l.left--
+	c.l.registered--
 	c.l.load.Add(-1)
 	c.srv.remove(c.s)
 }

@@ -54,7 +54,7 @@ func (l *loop) readInbox() {
 	for i, m := range messages {
 		switch m.what {
 		case arrived:
-			l.left++
+			l.registered++
 			m.c.begin()
 		case returned:
 			m.c.returnFromWorker()
@@ -81,7 +81,7 @@ func (l *loop) finished() bool {
 	// now will never be.
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.left == 0 && len(l.inbox) == 0
+	return l.registered == 0 && len(l.inbox) == 0
 }
 
 // release closes what the loop has of the kernel, and ends its workers.

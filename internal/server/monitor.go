@@ -20,7 +20,7 @@ type monitors struct {
 
 // monitor executes MONITOR: a second one is ignored, as in Redis.
 func (s *Session) monitor() {
-	if s.watch.inExec {
+	if s.timer.inExec {
 		s.w.Error("ERR MONITOR isn't allowed for DENY BLOCKING client")
 		return
 	}

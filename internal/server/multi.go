@@ -78,9 +78,9 @@ func (t *transaction) Start(i int) (refusal string) {
 func (t *transaction) Connection(i int) {
 	cmd, args := t.Command(i)
 	mark := t.s.mark
-	t.s.mark, t.s.watch.inExec = len(t.s.w.Buf), true
+	t.s.mark, t.s.timer.inExec = len(t.s.w.Buf), true
 	t.s.connection(cmd, args)
-	t.s.mark, t.s.watch.inExec = mark, false
+	t.s.mark, t.s.timer.inExec = mark, false
 }
 
 // add queues a command and tells why it cannot.

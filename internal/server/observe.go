@@ -64,7 +64,7 @@ func (s *Server) SetNotable(slow time.Duration, request, reply int64, each bool)
 func (s *Session) charge(cmd *command.Command, args [][]byte, size int, d time.Duration) {
 	var account int32
 	if cmd.ID == command.Exec {
-		account, s.watch.paying = s.watch.paying-1, 0
+		account, s.timer.paying = s.timer.paying-1, 0
 		size += multiSize
 	} else {
 		account = s.srv.o.Handler.Account(cmd, args)

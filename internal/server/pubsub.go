@@ -87,7 +87,7 @@ func (s *Session) subscription(cmd *command.Command, args [][]byte) {
 // maySubscribe tells why the session cannot subscribe.
 func (s *Session) maySubscribe(t topic, args [][]byte) (refusal string) {
 	switch {
-	case t == onShard && s.watch.inExec: // Redis lets the other two kinds pass
+	case t == onShard && s.timer.inExec: // Redis lets the other two kinds pass
 		return "ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client"
 	case t == onShard:
 		if refusal := s.srv.o.Handler.KeepsShards(args); refusal != "" {
@@ -110,7 +110,7 @@ func (s *Session) unsubscribe(t topic, word string, names [][]byte) {
 	for i, name := range names {
 		left[i] = s.srv.hub.remove(s, t, string(name))
 	}
-	if !s.watch.inExec {
+	if !s.timer.inExec {
 		s.takePushes()
 	}
 	for i, name := range names {

@@ -104,7 +104,7 @@ func (s *Session) tooLong() bool {
 // panicked replaces the reply of a command that has panicked, and ends the session.
 func (s *Session) panicked(cause any) {
 	s.suspended, s.suspendedArgs = nil, nil
-	s.watch = stopwatch{}
+	s.timer = stopwatch{}
 	s.srv.log.Error("command panicked; session closed", "session", s.id, "remote", addrText(s.remote),
 		"command", commandName(s.lastSeen), "panic", fmt.Sprint(cause), "stack", string(debug.Stack()))
 	s.w.Buf = s.w.Buf[:s.mark]

@@ -156,10 +156,10 @@ type Server struct {
 	hub            hub
 	monitors       monitors
 	notable        atomic.Pointer[thresholds]
-	made           time.Time
-	steady         bool // Options.Now is the real clock
+	started        time.Time
+	realClock      bool // Options.Now is the real clock
 
-	holdAfter atomic.Int64 // of the time since made; see HoldAfter
+	holdAfter atomic.Int64 // of the time since started; see HoldAfter
 
 	mu         sync.Mutex
 	listener   net.Listener
@@ -179,7 +179,7 @@ type Server struct {
 
 // New makes a server that does not listen yet.
 func New(o Options) (*Server, error) {
-	steady := o.Now == nil
+	realClock := o.Now == nil
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
@@ -204,8 +204,8 @@ func New(o Options) (*Server, error) {
 		keyLists:       sync.Pool{New: func() any { return new([prefetchKeys][]byte) }},
 		hub:            hub{names: [topics]map[string]subscribers{{}, {}, {}}},
 		monitors:       monitors{all: subscribers{}},
-		made:           o.Now(),
-		steady:         steady,
+		started:        o.Now(),
+		realClock:      realClock,
 	}
 	s.HoldAfter(time.Time{})
 	s.SetNotable(-1, -1, -1, false)
@@ -316,17 +316,17 @@ func (s *Server) HoldAfter(t time.Time) {
 		s.holdAfter.Store(math.MaxInt64)
 		return
 	}
-	s.holdAfter.Store(int64(t.Sub(s.made)))
+	s.holdAfter.Store(int64(t.Sub(s.started)))
 }
 
 // elapsed is the time since the server was made. It costs one reading of the
 // monotonic clock, half of time.Now.
 func (s *Server) elapsed() time.Duration {
-	if s.steady {
-		return time.Since(s.made)
+	if s.realClock {
+		return time.Since(s.started)
 	}
-	return s.o.Now().Sub(s.made)
+	return s.o.Now().Sub(s.started)
 }
 
 // now is the time according to elapsed, so it ignores steps of the wall clock.
-func (s *Server) now() time.Time { return s.made.Add(s.elapsed()) }
+func (s *Server) now() time.Time { return s.started.Add(s.elapsed()) }

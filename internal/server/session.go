@@ -36,7 +36,7 @@ type Session struct {
 	w      resp.Writer
 	mark   int           // where the reply of the current command begins in w.Buf
 	now    time.Time     // of the current pass
-	since  time.Duration // after created, since when it is unauthenticated
+	since  time.Duration // from created until the time to authenticate began
 
 	authed   bool
 	peer     bool
@@ -45,18 +45,17 @@ type Session struct {
 	skip     bool // the reply of the current command is dropped
 	skipNext bool // CLIENT REPLY SKIP: that of the next one
 
-	// mayWait tells that the goroutine that drives the session is its own, so
-	// that a command may block. Without it a command that might is kept in
-	// suspended and suspendedArgs, and the pass ends (needWorker).
+	// mayWait is set while the session has a goroutine to itself. Otherwise a command that
+	// might block is suspended, and the pass ends with needWorker.
 	mayWait       bool
 	suspended     *command.Command
 	suspendedArgs [][]byte
 
 	multi         *transaction   // between MULTI and EXEC
 	subs          *subscriptions // nil until the first; its maps are the hub's
-	watch         stopwatch
+	timer         stopwatch
 	preAuthOutput int32  // bytes of replies while unauthenticated
-	most          int32  // the most arguments of a command in this pass
+	peakArgs      int32  // the most arguments of a command in this pass
 	bookedCap     int    // the capacity of w.Buf that is booked
 	busy          string // the answer to the command that is being skipped for want of memory
 	commands      uint32 // in this pass
@@ -67,7 +66,7 @@ type Session struct {
 	overBudget    bool // w.Buf is beyond the budget: flush and give it back
 
 	amplifies     bool // the last reply was far longer than its command
-	awaitsUnpause bool // suspended waits for the end of a pause
+	awaitsUnpause bool // the suspended command waits for CLIENT PAUSE to end
 
 	isPeer   atomic.Bool
 	retired  atomic.Bool              // set under the mutex of the server: see retire
@@ -80,7 +79,7 @@ type Session struct {
 	outbox   atomic.Pointer[outbox]   // nil: nothing was ever pushed
 	tracks   atomic.Pointer[tracking] // nil: CLIENT TRACKING is off
 	active   atomic.Int64             // ms since created, at the last pass
-	queued   atomic.Int64             // commands of the open transaction and one more; 0 without
+	queued   atomic.Int64             // 1 + the length of the open transaction; 0 without one
 	pending  atomic.Int64             // bytes read and not yet parsed
 	held     atomic.Int64             // bytes of both buffers and the parser's lists
 	last     atomic.Pointer[command.Command]

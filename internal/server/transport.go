@@ -21,27 +21,22 @@ func IOs() []string { return []string{IOAuto, IOUring, IOEpoll, IOStd} }
 // MaxLoops bounds Options.Loops.
 const MaxLoops = 256
 
-// transport moves the bytes of one session.
+// transport moves the bytes of one session. No method blocks, and all but book may be called from
+// any goroutine.
 type transport interface {
-	// interrupt makes the goroutine that drives the session look at its stop
-	// flag. With cut set the connection is closed at once. It never blocks and
-	// may be called from any goroutine.
+	// interrupt makes the session check its stop flag. With cut it closes the connection at once.
 	interrupt(cut bool)
-	// wake makes the goroutine that drives the session, or would when there is
-	// something to do, call takePushes and send what it got. It never blocks and
-	// may be called from any goroutine.
+	// wake makes an idle session send its pushed messages.
 	wake()
-	// queued returns how many bytes of replies wait; from any goroutine.
+	// queued returns the bytes of replies that wait to be sent.
 	queued() int
-	// book books the session's buffers as they are now. Without force it
-	// reports false if the budget is used up. For the session's goroutine.
+	// book charges the session's buffers to the budget. Without force it fails if there is no room.
 	book(force bool) bool
-	// heavy is what the session adds to budget.heavy; from any goroutine.
+	// heavy returns the session's share of budget.heavy.
 	heavy() int64
-	// markSlow lets others wait no longer for its large replies; from any goroutine.
+	// markSlow stops other sessions from waiting for this one's large replies.
 	markSlow()
-	// acked is how many bytes the client's machine has acknowledged, 0 if that is
-	// not known; from any goroutine.
+	// acked returns the bytes that the client's TCP stack has acknowledged, or 0 if unknown.
 	acked() uint64
 }
 
