@@ -110,7 +110,7 @@ func (r *Node) nodeOptions(o Options) node.Options {
 		stall = DefaultDrainTimeout
 	}
 	return node.Options{
-		Values: v, Cluster: o.ClusterName, Secret: []byte(o.ClusterSecret),
+		Values:     v,
 		Params:     topology.Params{Placement: o.Placement, Tokens: o.Tokens, Bound: o.Bound},
 		DrainStall: stall, Seeded: len(o.Seeds) > 0 || o.Discovery != nil,
 		Membership: membership.Options{ProbeInterval: o.ProbeInterval, ProbeTimeout: o.ProbeTimeout,

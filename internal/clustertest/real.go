@@ -38,9 +38,9 @@ func OpenReal(change func(*node.Options), seeds ...string) (*RealNode, error) {
 	if err != nil {
 		return nil, errors.Join(err, ln.Close())
 	}
-	o := node.Options{Cluster: "test", Host: "127.0.0.1", Port: uint16(number),
+	o := node.Options{Host: "127.0.0.1", Port: uint16(number),
 		// The long JoinTimeout is for machines that are busy with other tests.
-		Values: setting.Values{Weight: 1, JoinTimeout: time.Minute, Discovery: fixed(seeds), Version: "7.4.0", MaxClients: 10000,
+		Values: setting.Values{ClusterName: "test", Weight: 1, JoinTimeout: time.Minute, Discovery: fixed(seeds), Version: "7.4.0", MaxClients: 10000,
 			JoinSteps: 8, MissBudget: 0.05, JoinTime: 10 * time.Minute, DrainTimeout: time.Minute},
 		Membership: membership.Options{Bind: "127.0.0.1:0"},
 		Engine:     engine.Options{MaxBytes: 64 << 20}}

@@ -107,8 +107,8 @@ func TestMismatchIsRefused(t *testing.T) {
 		texts  []string
 	}{
 		{"ring parameters", func(o *node.Options) { o.Params.Tokens = 200 }, errs.ErrMismatch, []string{"160 tokens", "200 tokens"}},
-		{"cluster name", func(o *node.Options) { o.Cluster = "other" }, errs.ErrMismatch, []string{"test", "other"}},
-		{"secret", func(o *node.Options) { o.Secret = []byte("x") }, errs.ErrAuth, []string{"secret"}},
+		{"cluster name", func(o *node.Options) { o.ClusterName = "other" }, errs.ErrMismatch, []string{"test", "other"}},
+		{"secret", func(o *node.Options) { o.ClusterSecret = "x" }, errs.ErrAuth, []string{"secret"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			other, err := OpenReal(tc.change, n.Addr)

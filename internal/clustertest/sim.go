@@ -69,8 +69,8 @@ func (s *Sim) Open(name string, change func(*node.Options), seeds ...string) *Si
 	var id topology.NodeID
 	copy(id[:], name)
 	sn := &SimNode{Name: name, Addr: net.JoinHostPort(name, "7001")}
-	o := node.Options{ID: id, Cluster: "test", Host: name, Port: 7001,
-		Values: setting.Values{Weight: 1, JoinTimeout: 2 * time.Second, Discovery: fixed(seeds), Logger: slog.New(slog.DiscardHandler),
+	o := node.Options{ID: id, Host: name, Port: 7001,
+		Values: setting.Values{ClusterName: "test", Weight: 1, JoinTimeout: 2 * time.Second, Discovery: fixed(seeds), Logger: slog.New(slog.DiscardHandler),
 			JoinSteps: 8, MissBudget: 0.05, JoinTime: 10 * time.Minute, DrainTimeout: time.Minute},
 		StartMembership: s.Rumours.Start, Dialer: s.Net.Dialer(name), Now: time.Now,
 		Engine: engine.Options{MaxBytes: 64 << 20, NoBackground: true}}

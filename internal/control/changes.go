@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/rebalance"
 	"github.com/ringcache/ringcache/internal/transfer"
 )
 
@@ -181,14 +182,14 @@ func (s *Service) ownChanges() []operate.Change {
 		estimate(&e)
 		out = append(out, e)
 	}
-	if state.Change != "" {
-		done, began := state.Self.Progress, state.Began.UnixMilli()
-		if state.Change == "drain" {
+	if c := state.Change; c.What != "" {
+		done, began := state.Self.Progress, c.Started.UnixMilli()
+		if c.What == rebalance.Drain {
 			done = 1 - state.Self.Presence()
 		}
-		e := operate.Change{ID: fmt.Sprint("r", began), Kind: state.Change, Percent: 100 * done, BeganMS: began, ETAMS: remaining(now-began, done, 1-done)}
-		if !state.WaitingFor.IsZero() {
-			e.WaitsFor, e.ETAMS = operate.AddrIn(state.View, state.WaitingFor), -1
+		e := operate.Change{ID: fmt.Sprint("r", began), Kind: c.What, Percent: 100 * done, BeganMS: began, ETAMS: remaining(now-began, done, 1-done)}
+		if !c.WaitingFor.IsZero() {
+			e.WaitsFor, e.ETAMS = operate.AddrIn(state.View, c.WaitingFor), -1
 		}
 		out = append(out, e)
 	}

@@ -15,7 +15,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
@@ -23,6 +22,7 @@ import (
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/rebalance"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/textfile"
 	"github.com/ringcache/ringcache/internal/topology"
@@ -53,12 +53,7 @@ type State struct {
 	Self                 topology.Member
 	Sessions             stats.Sessions
 	Standalone, Draining bool
-
-	// The gradual change that is under way: "join", "drain", "weight" or "" for none;
-	// when it began, and the member that goes first, if any.
-	Change     string
-	Began      time.Time
-	WaitingFor topology.NodeID
+	Change               rebalance.Status // the gradual change that is under way
 }
 
 // Options are the parts of a node that the service reads and steers.

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
+	"github.com/ringcache/ringcache/internal/textfile"
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
@@ -23,8 +25,8 @@ const maxPinFile = 32 << 20
 // the members. While members differ, their Views do, and the barrier waits for
 // agreement slot by slot, so a difference delays and never serves twice.
 type pinBoard struct {
-	wake chan struct{} // capacity 1: there is something for pinLoop
-	path string        // file that keeps them; "": none
+	wake await.Signal // there is something for pinLoop
+	path string       // file that keeps them; "": none
 
 	mu       sync.Mutex
 	records  []topology.PinRecord // sorted by slot; replaced, never written
@@ -37,7 +39,7 @@ type pinBoard struct {
 }
 
 func (b *pinBoard) open(path string) error {
-	b.wake, b.path, b.meet = make(chan struct{}, 1), path, map[topology.NodeID]bool{}
+	b.wake, b.path, b.meet = await.NewSignal(), path, map[topology.NodeID]bool{}
 	b.digest = topology.PinsDigest(nil)
 	if path == "" {
 		return nil
@@ -59,7 +61,7 @@ func loadPins(path string) ([]topology.PinRecord, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, err
 	}
@@ -80,13 +82,6 @@ func (b *pinBoard) set(records []topology.PinRecord) {
 	b.records, b.digest = records, topology.PinsDigest(records)
 	for i := range records {
 		b.greatest = max(b.greatest, records[i].Stamp)
-	}
-}
-
-func (b *pinBoard) signal() {
-	select {
-	case b.wake <- struct{}{}:
-	default: // pinLoop has not taken the last signal yet and will see this too
 	}
 }
 
@@ -120,7 +115,7 @@ func (b *pinBoard) write(by topology.NodeID, now int64, slots []uint16, nodes []
 	b.set(topology.MergePins(b.records, news))
 	b.out, b.unsaved = topology.MergePins(b.out, news), true
 	b.mu.Unlock()
-	b.signal()
+	b.wake.Notify()
 }
 
 // merge takes records of a peer and tells whether any was new.
@@ -133,7 +128,7 @@ func (b *pinBoard) merge(records []topology.PinRecord) (changed bool) {
 	}
 	if before != b.digest {
 		b.unsaved = true
-		b.signal() // to have them saved
+		b.wake.Notify() // to have them saved
 	}
 	return before != b.digest
 }
@@ -143,7 +138,7 @@ func (b *pinBoard) exchangeWith(id topology.NodeID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.meet[id] = true
-	b.signal()
+	b.wake.Notify()
 }
 
 // take gives what pinLoop has to do, once.

@@ -82,7 +82,7 @@ func (s *Service) PinsDiffer(id topology.NodeID) {
 	defer b.mu.Unlock()
 	if time.Since(b.hinted) >= pinHints {
 		b.hinted, b.meet[id] = time.Now(), true
-		b.signal()
+		b.wake.Notify()
 	}
 }
 

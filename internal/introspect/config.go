@@ -66,9 +66,9 @@ func (s *Service) params() map[string]param {
 		"cluster-slot-stats-enabled": variable("cluster-slot-stats-enabled", rec.countsSlots, parseYesNo, rec.countSlots),
 
 		"enable-debug-command": fixed(s.o.Diagnostics.DebugCommand),
-		"protected-mode":       fixed(s.o.Protected),
-		"port":                 fixed(s.o.Identity.Port),
-		"availability-zone":    fixed(s.o.Identity.Zone),
+		"protected-mode":       fixed(s.o.ClusterSecret == ""),
+		"port":                 fixed(s.o.Port),
+		"availability-zone":    fixed(s.o.Zone),
 	}
 }
 

@@ -14,13 +14,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringcache/ringcache/diagnostics"
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
-	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/info"
 	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/setting"
+	"github.com/ringcache/ringcache/internal/topology"
 	"github.com/ringcache/ringcache/internal/transfer"
 	"github.com/ringcache/ringcache/stats"
 )
@@ -50,17 +50,14 @@ type Server interface {
 
 // Options are the parts of a node that the service reads and configures.
 type Options struct {
+	setting.Values // as at the start
+	ID             topology.NodeID
+	Port           int // advertised
+
 	Node     Node
 	Engine   *engine.Engine
 	Notifier *notify.Notifier
 	Transfer *transfer.Transfer
-	Scripts  exec.Scripts // may be nil
-
-	Identity                stats.Server // ID, Version, Zone and Port
-	Diagnostics             diagnostics.Options
-	Protected               bool // clients from other machines need a password
-	Password                string
-	MaxClients, MirrorReads int
 
 	Now    func() time.Time
 	Done   <-chan struct{} // ends DEBUG SLEEP

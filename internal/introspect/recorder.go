@@ -34,9 +34,6 @@ const (
 	eventFast    = "fast-command" // O(1) or O(log N)
 )
 
-// Client is the session that a command came from.
-type Client = server.Client
-
 // Recorder keeps the statistics of executed commands. It is on the hot path: a command
 // that is neither slow nor large nor failed takes no lock and allocates nothing.
 type Recorder struct {
@@ -70,16 +67,16 @@ func newRecorder(d diagnostics.Options, now func() time.Time) *Recorder {
 }
 
 // configure tells a server which commands to report.
-func (r *Recorder) configure(server Server) {
+func (r *Recorder) configure(srv Server) {
 	slow := time.Duration(-1)
 	if t := r.slow.Threshold(); t >= 0 {
 		slow = time.Duration(min(t, int64(math.MaxInt64/time.Microsecond))) * time.Microsecond
 	}
-	server.SetNotable(slow, r.requests.Threshold(), r.replies.Threshold(), r.countsSlots())
+	srv.SetNotable(slow, r.requests.Threshold(), r.replies.Threshold(), r.countsSlots())
 }
 
 // Took counts calls of a command that took the same time each.
-func (r *Recorder) Took(c Client, id command.ID, calls int, each time.Duration) {
+func (r *Recorder) Took(c server.Client, id command.ID, calls int, each time.Duration) {
 	h := &r.took[c.ID()%countLanes][id]
 	if h.Load() == nil {
 		h.CompareAndSwap(nil, new(latency.Histogram))
@@ -122,12 +119,12 @@ func (r *Recorder) Failed(cmd *command.Command, executed bool, reply []byte) (re
 }
 
 // Slow logs a command that took long, timed together with others before it in a pipeline.
-func (r *Recorder) Slow(c Client, cmd *command.Command, args [][]byte, took time.Duration, others int) {
+func (r *Recorder) Slow(c server.Client, cmd *command.Command, args [][]byte, took time.Duration, others int) {
 	r.keep(&r.slow, c, cmd, args, took.Microseconds(), others)
 }
 
 // Large logs a command with a large request or reply.
-func (r *Recorder) Large(c Client, cmd *command.Command, args [][]byte, size int64, reply bool) {
+func (r *Recorder) Large(c server.Client, cmd *command.Command, args [][]byte, size int64, reply bool) {
 	log := &r.requests
 	if reply {
 		log = &r.replies
@@ -136,7 +133,7 @@ func (r *Recorder) Large(c Client, cmd *command.Command, args [][]byte, size int
 }
 
 // keep adds an entry to a log, unless it is about a command between peers.
-func (r *Recorder) keep(log *latency.Log, c Client, cmd *command.Command, args [][]byte, value int64, others int) {
+func (r *Recorder) keep(log *latency.Log, c server.Client, cmd *command.Command, args [][]byte, value int64, others int) {
 	if cmd.Flags.Has(command.Internal) || !log.Wants(value) {
 		return
 	}
@@ -155,7 +152,7 @@ func (r *Recorder) keep(log *latency.Log, c Client, cmd *command.Command, args [
 }
 
 // Ran records a command of a transaction.
-func (r *Recorder) Ran(c Client, cmd *command.Command, args [][]byte, reply []byte, d time.Duration) {
+func (r *Recorder) Ran(c server.Client, cmd *command.Command, args [][]byte, reply []byte, d time.Duration) {
 	r.Took(c, cmd.ID, 1, d)
 	if len(reply) > 0 && reply[0] == '-' {
 		r.Failed(cmd, true, reply)

@@ -34,11 +34,11 @@ func (s *Service) Sessions() (st stats.Sessions) {
 // snapshot reads the figures of the wanted sections. It skips what is costly or takes
 // the engine's locks unless a section needs it, so INFO server never waits for a script.
 func (s *Service) snapshot(want info.Selection) *stats.Node {
-	st := &stats.Node{Server: s.o.Identity, Sessions: s.Sessions(), Errors: s.rec.errorCodes(), Cluster: s.o.Node.Topology().stats()}
-	srv, c := &st.Server, &st.Clients
-	srv.ConfigFile, srv.Time = s.o.Diagnostics.ConfigFile, s.o.Now()
-	srv.Uptime = srv.Time.Sub(s.started)
-	srv.UserCPU, srv.SystemCPU = cpuTime()
+	st := &stats.Node{Sessions: s.Sessions(), Errors: s.rec.errorCodes(), Cluster: s.o.Node.Topology().stats()}
+	now, c := s.o.Now(), &st.Clients
+	st.Server = stats.Server{ID: s.o.ID.String(), Version: s.o.Version, Zone: s.o.Zone, Port: s.o.Port,
+		ConfigFile: s.o.Diagnostics.ConfigFile, Time: now, Uptime: now.Sub(s.started)}
+	st.Server.UserCPU, st.Server.SystemCPU = cpuTime()
 	c.Tracking, c.TrackedKeys, c.TrackedItems, c.TrackedPrefixes = s.o.Notifier.Figures()
 	if want["Stats"] || want["Keyspace"] || want["Memory"] {
 		e := s.o.Engine.Stats()

@@ -125,17 +125,17 @@ func TestTTLByInjectedClock(t *testing.T) {
 
 func TestIdentity(t *testing.T) {
 	dir := t.TempDir() + "/data"
-	a, err := identify(&Options{Values: setting.Values{DataDir: dir}, Cluster: "c", Host: "h", Port: 1})
+	a, err := identify(&Options{Values: setting.Values{DataDir: dir, ClusterName: "c"}, Host: "h", Port: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := identify(&Options{Values: setting.Values{DataDir: dir}, Cluster: "c", Host: "other", Port: 2})
+	b, err := identify(&Options{Values: setting.Values{DataDir: dir, ClusterName: "c"}, Host: "other", Port: 2})
 	if err != nil || a != b {
 		t.Errorf("a kept ID changed with the address: %s %s %v", a, b, err)
 	}
-	c, _ := identify(&Options{Cluster: "c", Host: "h", Port: 1})
-	d, _ := identify(&Options{Cluster: "c", Host: "h", Port: 1})
-	e, _ := identify(&Options{Cluster: "c", Host: "h", Port: 2})
+	c, _ := identify(&Options{Values: setting.Values{ClusterName: "c"}, Host: "h", Port: 1})
+	d, _ := identify(&Options{Values: setting.Values{ClusterName: "c"}, Host: "h", Port: 1})
+	e, _ := identify(&Options{Values: setting.Values{ClusterName: "c"}, Host: "h", Port: 2})
 	if c != d || c == e || c == a {
 		t.Errorf("derived IDs %s %s %s", c, d, e)
 	}

@@ -45,7 +45,7 @@ func (s *fakeSession) Guard() func(*command.Command, [][]byte) string { return n
 // alone opens and starts a node without peers.
 func alone(t testing.TB, change func(*Options)) *Node {
 	t.Helper()
-	o := Options{Cluster: "test", Host: "127.0.0.1", Port: 7001, Values: setting.Values{Standalone: true, Weight: 1, Version: "7.4.0", MaxClients: 10000,
+	o := Options{Host: "127.0.0.1", Port: 7001, Values: setting.Values{ClusterName: "test", Standalone: true, Weight: 1, Version: "7.4.0", MaxClients: 10000,
 		JoinSteps: 8, MissBudget: 0.05, JoinTime: 10 * time.Minute, DrainTimeout: time.Minute},
 		Engine: engine.Options{MaxBytes: 64 << 20}}
 	if change != nil {

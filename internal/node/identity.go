@@ -29,7 +29,7 @@ func identify(o *Options) (topology.NodeID, error) {
 	case o.DataDir != "":
 		return keptID(o.DataDir)
 	case o.Port != 0:
-		return operate.DerivedID(o.Cluster, o.Host, o.Port), nil
+		return operate.DerivedID(o.ClusterName, o.Host, o.Port), nil
 	}
 	return randomID(), nil
 }

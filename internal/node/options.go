@@ -13,7 +13,6 @@ import (
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
-// Bounds of waiting; each is the longest time that one request is held.
 const (
 	// serveWait is how long a request for a slot that this node is about to
 	// serve is held before it is answered with TRYAGAIN.
@@ -59,8 +58,8 @@ type Front interface {
 	// shard channels that are gone. Neither blocks.
 	Publish(channel, message []byte, shard bool) int
 	LeaveShards(gone func(channel string) bool)
-	// HoldAfter sets from when on a batch of commands calls AwaitFresh before it is
-	// executed; the zero time: never.
+	// HoldAfter makes every batch of commands after t call AwaitFresh first. The zero
+	// time turns that off.
 	HoldAfter(t time.Time)
 }
 
@@ -76,8 +75,6 @@ type Options struct {
 	Host string
 	Port uint16
 
-	Cluster    string
-	Secret     []byte
 	Params     topology.Params
 	Seeded     bool          // Discovery may name other nodes
 	DrainStall time.Duration // ends a drain that has made no progress for so long; 0: nothing does

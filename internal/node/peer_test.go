@@ -10,7 +10,7 @@ import (
 )
 
 func TestPeerHandshakeRefusals(t *testing.T) {
-	n := alone(t, func(o *Options) { o.Secret = []byte("s") })
+	n := alone(t, func(o *Options) { o.ClusterSecret = "s" })
 	id, nonce := strings.Repeat("ab", 20), strings.Repeat("cd", 16)
 	for _, tc := range []struct {
 		name string

@@ -98,7 +98,7 @@ func (n *Node) restore(took time.Duration) {
 	var note warmNote
 	unreadable := json.Unmarshal(a.Note, &note)
 	report, err := note.report(n.eng)
-	if unreadable != nil || err != nil || note.ID != n.id || note.Cluster != n.o.Cluster {
+	if unreadable != nil || err != nil || note.ID != n.id || note.Cluster != n.o.ClusterName {
 		n.eng.Flush()
 		n.transfer.Dropped(handoff.ForeignFile, int(a.Entries))
 		n.log.Warn("started empty: the entries belong to another node", append(args, "entries", a.Entries, "owner", note.ID.String())...)
@@ -172,7 +172,7 @@ func (n *Node) closeEngine() error {
 			saved.Add(p.Slot)
 		}
 		o.Served = saved.Has
-		note := warmNote{ID: n.id, Cluster: n.o.Cluster, Boot: n.boot, Report: report.Encode()}
+		note := warmNote{ID: n.id, Cluster: n.o.ClusterName, Boot: n.boot, Report: report.Encode()}
 		for _, m := range n.View().Members() {
 			if m.ID != n.id {
 				note.Members = append(note.Members, handoff.Peer{ID: m.ID, Boot: m.Boot})

@@ -170,7 +170,7 @@ func TestPinsKept(t *testing.T) {
 	now := time.Now
 	keep := func(o *Options) { o.DataDir, o.WarmDir, o.Now = dir, WarmOff, now }
 	open := func() *Node {
-		o := Options{Cluster: "test", Host: "127.0.0.1", Port: 7001, Values: setting.Values{Standalone: true, Weight: 1}}
+		o := Options{Host: "127.0.0.1", Port: 7001, Values: setting.Values{ClusterName: "test", Standalone: true, Weight: 1}}
 		keep(&o)
 		o.Engine.MaxBytes = 64 << 20
 		n, err := Open(o)

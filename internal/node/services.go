@@ -18,17 +18,15 @@ import (
 // introspect for Redis's tools, and control for operators.
 
 func (n *Node) openIntrospect() {
-	o := &n.o
 	n.introspect, n.Recorder = introspect.New(introspect.Options{
-		Node: host{n}, Engine: n.eng, Notifier: n.track, Transfer: n.transfer, Scripts: o.Scripts,
-		Identity:    stats.Server{ID: n.id.String(), Version: o.Version, Zone: o.Zone, Port: int(o.Port)},
-		Diagnostics: o.Diagnostics, Protected: len(o.Secret) == 0, Password: o.Password, MaxClients: o.MaxClients, MirrorReads: o.MirrorReads,
+		Node: host{n}, Engine: n.eng, Notifier: n.track, Transfer: n.transfer,
+		Values: n.o.Values, ID: n.id, Port: int(n.o.Port),
 		Now: func() time.Time { return time.UnixMilli(n.clock.Millis()) }, Done: n.ctx.Done(), Logger: n.log,
 	})
 }
 
 func (n *Node) openControl() {
-	o := control.Options{ID: n.id, Cluster: n.o.Cluster, DataDir: n.o.DataDir, Engine: n.eng, Barrier: n.barrier, Transfer: n.transfer,
+	o := control.Options{ID: n.id, Cluster: n.o.ClusterName, DataDir: n.o.DataDir, Engine: n.eng, Barrier: n.barrier, Transfer: n.transfer,
 		Links: n.links.Lane(peer.Messages), Weight: n.weight.Weight, Now: n.clock.Millis, Logger: n.log}
 	if n.o.OnShutdown != nil {
 		o.Shutdown = n.shutdown
@@ -76,9 +74,9 @@ func (n host) Meet(addr string) bool {
 }
 
 func (n host) State() control.State {
-	p, r := n.pub.Load(), n.steps.Status()
+	p := n.pub.Load()
 	return control.State{View: p.view, Peers: p.snap.Members, Self: n.self.get(), Sessions: n.introspect.Sessions(),
-		Standalone: n.membership() == nil, Draining: n.draining.Load(), Change: r.What, Began: r.Started, WaitingFor: r.WaitingFor}
+		Standalone: n.membership() == nil, Draining: n.draining.Load(), Change: n.steps.Status()}
 }
 
 func (n host) Place(members []topology.Member) (*topology.View, error) {

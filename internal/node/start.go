@@ -44,7 +44,7 @@ func (n *Node) begin(ctx context.Context) error {
 	n.wg.Go(n.copyLoop) // ends with n.ctx
 	began := time.Now()
 	o := n.o.Membership
-	o.Self, o.Cluster, o.Secret = n.self.get(), n.o.Cluster, n.o.Secret
+	o.Self, o.Cluster, o.Secret = n.self.get(), n.o.ClusterName, []byte(n.o.ClusterSecret)
 	o.Discovery, o.Prober, o.OnChange = n.seeds, n.links, n.onSnapshot
 	o.Now, o.Logger = n.clock.Now, n.log
 	start := n.o.StartMembership
@@ -76,7 +76,7 @@ func (n *Node) begin(ctx context.Context) error {
 	n.awaitShare(ctx)
 	v := n.View()
 	self, _ := v.Index(n.id)
-	n.log.Info("member of the cluster", "cluster", n.o.Cluster, "members", v.Len(), "state", v.Member(self).State.String(), "slots", v.OwnedBy(self),
+	n.log.Info("member of the cluster", "cluster", n.o.ClusterName, "members", v.Len(), "state", v.Member(self).State.String(), "slots", v.OwnedBy(self),
 		"gossip", mem.Gossip(), "took", time.Since(began).Round(time.Millisecond).String())
 	return nil
 }
@@ -96,7 +96,7 @@ func (n *Node) join(ctx context.Context) error {
 	joined, err := membership.Bootstrap{Self: n.self.get(), Discovery: n.seeds, Join: n.membership().Join,
 		Timeout: n.o.JoinTimeout, KeepTrying: n.o.KeepJoining, Logger: n.log}.Run(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot join cluster %q: %w", n.o.Cluster, err)
+		return fmt.Errorf("cannot join cluster %q: %w", n.o.ClusterName, err)
 	}
 	if joined {
 		n.awaitPeers(ctx)
