@@ -65,7 +65,11 @@ func TestTheWeightThatStandsIsKept(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		n := alone(t, func(o *Options) { o.DataDir, o.WarmDir, o.Weight = dir, WarmOff, 1 })
-		for round := range 20 {
+		rounds := 20
+		if testing.Short() {
+			rounds = 4
+		}
+		for round := range rounds {
 			for i := range 8 {
 				go func() { // ends at once
 					if err := n.SetWeight(float64(2 + i + round%2)); err != nil {
