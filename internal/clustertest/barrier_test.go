@@ -16,19 +16,17 @@ import (
 	"github.com/ringcache/ringcache/internal/ring"
 )
 
-// shortRaceTests between them do everything that nodes do to each other; with the race
-// detector all simulations take longer than the tests of all other rooms. A short run
-// with it makes these, unless -run chooses others.
-const shortRaceTests = `^Test(Real|Mismatch|Away|JoinAndLeave|Split|NoKeyIsLost|Transactions|Embedded|Migrate|PinsConverge|StepsUnder|` +
-	`DrainInSteps|WeightIn|OwnerDiesDuring|OwnerDiesWhile|ReadOnlyClients|WaitAnd|WarmRestart$)|` +
-	`^TestScripts$/^(crashinjoin|flush|halves|lateanswer|restart|silentdrop)$`
+// shortTests between them do everything that nodes do to each other. -short runs only these,
+// unless -run chooses others.
+const shortTests = `^Test(Real|Mismatch|AwayProcess|JoinAndLeave|Transactions|Embedded|Migrate|PinsConverge|` +
+	`DrainInSteps|OwnerDiesDuring|ReadOnlyClients|WaitAnd|WarmRestart$)|^TestScripts$/^(flush|halves|lateanswer|restart)$`
 
 // TestMain looks for goroutines that were left behind. memberlist ends a probe
 // that is under way by its timeout only, so that it gets some time.
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if run := flag.Lookup("test.run"); raceEnabled && testing.Short() && run.Value.String() == "" {
-		if err := run.Value.Set(shortRaceTests); err != nil {
+	if run := flag.Lookup("test.run"); testing.Short() && run.Value.String() == "" {
+		if err := run.Value.Set(shortTests); err != nil {
 			panic(err)
 		}
 	}

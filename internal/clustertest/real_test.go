@@ -175,10 +175,7 @@ func TestMeet(t *testing.T) {
 // TestOpenAndCloseLeavesNothing opens and closes many clusters, a few at a time;
 // goleak looks at what is left when the tests of this package are done.
 func TestOpenAndCloseLeavesNothing(t *testing.T) {
-	clusters := 50
-	if testing.Short() {
-		clusters = 5
-	}
+	clusters := scaled(2, 8, 50)
 	var wg sync.WaitGroup
 	running := make(chan struct{}, 2*runtime.GOMAXPROCS(0))
 	for range clusters {

@@ -297,8 +297,8 @@ func (l *life) live(steps int) {
 // TestCopiesInRandomLives: whatever happens, copies become content only where
 // nobody but the process that they are of has served the slot since.
 func TestCopiesInRandomLives(t *testing.T) {
-	oneGoroutine(t)
-	lives := scaled[uint64](100, 500, 5000)
+	modelTest(t)
+	lives := scaled[uint64](500, 5000)
 	takeovers, pulls := 0, 0
 	for seed := range lives {
 		l := newLife(rand.New(rand.NewPCG(seed, 3)))
@@ -316,7 +316,7 @@ func TestCopiesInRandomLives(t *testing.T) {
 
 // TestRandomLivesCanFail shows that the lives find broken rules.
 func TestRandomLivesCanFail(t *testing.T) {
-	oneGoroutine(t)
+	modelTest(t)
 	for _, tc := range []struct {
 		name   string
 		break_ func(l *life)

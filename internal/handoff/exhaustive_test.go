@@ -133,7 +133,7 @@ func exploreValues(nodes int, owners [][]int, writes, limit int, breakIt func(w 
 // loss and repetition) of two nodes that adopt three targets each, whatever
 // these name.
 func TestExhaustiveTwoNodes(t *testing.T) {
-	oneGoroutine(t)
+	modelTest(t)
 	states := 0
 	for _, a := range everyList(2, 3) {
 		for _, b := range everyList(2, 3) {
@@ -150,13 +150,13 @@ func TestExhaustiveTwoNodes(t *testing.T) {
 // TestExhaustiveThreeNodes is the same for three nodes with two targets each:
 // three different views at once are among them.
 func TestExhaustiveThreeNodes(t *testing.T) {
-	oneGoroutine(t)
+	modelTest(t)
 	states := 0
 	lists := everyList(3, 2)
 	for _, a := range lists[:2] { // node 0 starts as the owner or with the others: the rest is symmetric
 		for _, b := range lists {
 			for _, c := range [][]int{{0}, {1}, {2}} {
-				e := explore(3, [][]int{a, b, c}, false, scaled(100, 1500, 50_000))
+				e := explore(3, [][]int{a, b, c}, false, scaled(1500, 50_000))
 				states += len(e.seen)
 				if e.failure != nil {
 					t.Fatalf("owners %v, %v, %v: two nodes serve one slot after\n%q", a, b, c, e.failure)
@@ -170,7 +170,7 @@ func TestExhaustiveThreeNodes(t *testing.T) {
 // TestExplorerFindsStaleAnswers proves that the exploration can fail: when
 // answers to void Asks count, it finds two nodes that serve one slot.
 func TestExplorerFindsStaleAnswers(t *testing.T) {
-	oneGoroutine(t)
+	modelTest(t)
 	e := explore(2, [][]int{{0, 1, 0}, {1, 0, 1}}, true, 1_000_000)
 	if e.failure == nil {
 		t.Fatalf("accepting stale answers went unnoticed in %d states", len(e.seen))
@@ -194,9 +194,9 @@ var valueRuns = []struct {
 // and reads: no node ever serves a value that is older than the last one that was
 // acknowledged, or a deleted key.
 func TestExhaustiveValues(t *testing.T) {
-	oneGoroutine(t)
+	modelTest(t)
 	for _, r := range valueRuns {
-		e := exploreValues(r.nodes, r.owners, r.writes, scaled(1000, 8000, 100_000), nil)
+		e := exploreValues(r.nodes, r.owners, r.writes, scaled(8000, 100_000), nil)
 		if e.failure != nil {
 			t.Fatalf("owners %v: after\n%q", r.owners, e.failure)
 		}
@@ -206,7 +206,7 @@ func TestExhaustiveValues(t *testing.T) {
 
 // TestExplorerFindsOldValues proves that the exploration of values can fail.
 func TestExplorerFindsOldValues(t *testing.T) {
-	oneGoroutine(t)
+	modelTest(t)
 	for name, breakIt := range map[string]func(w *world){
 		"writes and deletes do not keep answers out": func(w *world) { w.untouched = true },
 	} {

@@ -281,8 +281,8 @@ func walkCopies(r *rand.Rand, steps int, breakIt func(c *copyWorld)) (kept int, 
 // TestRandomCopies: copies that a next owner has become content only where they are
 // what the owner before had last.
 func TestRandomCopies(t *testing.T) {
-	oneGoroutine(t)
-	walks := scaled[uint64](100, 500, 5000)
+	modelTest(t)
+	walks := scaled[uint64](500, 5000)
 	kept := 0
 	for seed := range walks {
 		n, what := walkCopies(rand.New(rand.NewPCG(seed, 13)), 800, nil)
@@ -299,7 +299,7 @@ func TestRandomCopies(t *testing.T) {
 
 // TestRandomCopiesCanFail shows that the walks see what is broken on purpose.
 func TestRandomCopiesCanFail(t *testing.T) {
-	oneGoroutine(t)
+	modelTest(t)
 	for name, breakIt := range map[string]func(c *copyWorld){
 		"a change that is under way does not count": func(c *copyWorld) { c.noFlight = true },
 		"a change that waits does not count":        func(c *copyWorld) { c.noQueue = true },

@@ -7,12 +7,11 @@ import (
 	"testing"
 )
 
-// oneGoroutine keeps a long test out of the short run with the race detector, which
-// finds nothing where nothing runs beside; the run without it makes the test.
-func oneGoroutine(tb testing.TB) {
-	tb.Helper()
-	if raceEnabled && testing.Short() {
-		tb.Skip("one goroutine, long")
+// modelTest keeps the models out of -short. They have one goroutine, so the race detector, which
+// runs the short tests, could find nothing in them.
+func modelTest(tb testing.TB) {
+	if testing.Short() {
+		tb.Skip("a model")
 	}
 }
 
@@ -166,13 +165,13 @@ func settle(w *world, t *Targets) {
 }
 
 func TestRandomOrders(t *testing.T) {
-	oneGoroutine(t)
+	modelTest(t)
 	for _, tc := range []struct {
 		name       string
 		partitions bool
 	}{{"everybody connected", false}, {"members come and go", true}} {
 		t.Run(tc.name, func(t *testing.T) {
-			for seed := range scaled[uint64](100, 400, 4000) {
+			for seed := range scaled[uint64](400, 4000) {
 				r := rand.New(rand.NewPCG(seed, 7))
 				w, p, slot, a, b, bad := walk(r, 300, tc.partitions, false)
 				if bad {
@@ -194,7 +193,7 @@ func TestRandomOrders(t *testing.T) {
 
 // TestRandomOrdersCanFail shows that the walk sees a broken barrier.
 func TestRandomOrdersCanFail(t *testing.T) {
-	oneGoroutine(t)
+	modelTest(t)
 	for seed := range uint64(200) {
 		if _, _, _, _, _, bad := walk(rand.New(rand.NewPCG(seed, 7)), 300, false, true); bad {
 			return
@@ -203,13 +202,10 @@ func TestRandomOrdersCanFail(t *testing.T) {
 	t.Fatal("accepting stale answers went unnoticed in 200 walks")
 }
 
-// scaled chooses the size of a test: for -short, for the usual run, for RINGCACHE_LONG=1.
-func scaled[T any](short, usual, long T) T {
-	switch {
-	case os.Getenv("RINGCACHE_LONG") != "":
+// scaled chooses the size of a model: the usual one, or that of RINGCACHE_LONG=1.
+func scaled[T any](usual, long T) T {
+	if os.Getenv("RINGCACHE_LONG") != "" {
 		return long
-	case testing.Short():
-		return short
 	}
 	return usual
 }

@@ -110,8 +110,8 @@ func splitWalk(r *rand.Rand, listed bool, breakIt func(w *world)) *world {
 // TestRandomSplits: when all have met again, a value is the latest that any side has
 // acknowledged. If changes were not listed it may be older, but only while its slot fades.
 func TestRandomSplits(t *testing.T) {
-	oneGoroutine(t)
-	walks, hits := scaled[uint64](100, 500, 5000), 0
+	modelTest(t)
+	walks, hits := scaled[uint64](500, 5000), 0
 	if n, err := strconv.ParseUint(os.Getenv("RINGCACHE_SPLIT_WALKS"), 10, 64); err == nil {
 		walks = n
 	}
@@ -137,7 +137,7 @@ func TestRandomSplits(t *testing.T) {
 }
 
 func TestRandomSplitsCanFail(t *testing.T) {
-	oneGoroutine(t)
+	modelTest(t)
 	for seed := range uint64(500) {
 		if _, _, bad := splitWalk(rand.New(rand.NewPCG(seed, 17)), true, func(w *world) { w.slots[0].deaf = true }).stale(); bad {
 			return
@@ -150,7 +150,7 @@ func TestRandomSplitsCanFail(t *testing.T) {
 // commands on any sides and every later owner, the key has its latest value afterwards, unless
 // two sides have changed it at about the same time: then it is gone.
 func TestEverySplitOfThree(t *testing.T) {
-	oneGoroutine(t)
+	modelTest(t)
 	all := []int{0, 1, 2}
 	for _, sides := range [][][]int{{{0}, {1, 2}}, {{0, 1}, {2}}, {{1, 0}, {2}}, {{0}, {1}, {2}}} {
 		choices := 1 + 2*len(sides) // nothing, or a write or a delete on a side

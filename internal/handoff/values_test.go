@@ -84,8 +84,8 @@ func (w *world) pick(r *rand.Rand) int {
 
 // TestRandomValues: a read finds the latest value that was acknowledged, or none.
 func TestRandomValues(t *testing.T) {
-	oneGoroutine(t)
-	walks := scaled[uint64](100, 500, 5000)
+	modelTest(t)
+	walks := scaled[uint64](500, 5000)
 	hits := 0
 	for seed := range walks {
 		n, what := valueWalk(rand.New(rand.NewPCG(seed, 11)), 400, nil)
@@ -102,7 +102,7 @@ func TestRandomValues(t *testing.T) {
 
 // TestRandomValuesCanFail shows that the walks see what is broken on purpose.
 func TestRandomValuesCanFail(t *testing.T) {
-	oneGoroutine(t)
+	modelTest(t)
 	for name, breakIt := range map[string]func(w *world){
 		"answers to void Asks count":                 func(w *world) { w.acceptStale = true },
 		"writes and deletes do not keep answers out": func(w *world) { w.untouched = true },

@@ -188,10 +188,6 @@ func lackingOf(t Transaction) lack {
 	}
 }
 
-// importing tells whether keys of the slot may still be at its previous owner.
-func (n *Node) importing(slot uint16) bool {
-	return n.transfer.Open() && n.transfer.Window(slot) != nil
-}
 
 // flushed follows a flush of this node: what it kept for others is gone, and it
 // takes nothing from before.

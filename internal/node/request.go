@@ -240,3 +240,9 @@ func (n *Node) Closed(s Session) {
 	s.SetAttachment(nil)
 	n.track.Closed(s.ID())
 }
+
+// importing tells whether keys of the slot may still be at its previous owner.
+func (n *Node) importing(slot uint16) bool {
+	return n.transfer.Open() && n.transfer.Window(slot) != nil
+}
+
