@@ -95,28 +95,6 @@ func wait(ctx context.Context, s Session, changed <-chan struct{}) bool {
 	}
 }
 
-// importKeys fetches the keys of a request that are still at the slot's previous owner, releasing
-// the lock meanwhile. It returns the lock again, or nil and the reason.
-func (n *Node) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcome) {
-	if r.session != nil && n.lacks(tx, r.slot, r.cmd, r.args) {
-		if n.deferImport(r.session, tx, r.cmd, r.args, r.w) {
-			return nil, answered
-		}
-		if !r.mayWait {
-			return nil, mustWait
-		}
-		tx, _ = n.eng.Lock(r.slot)
-	}
-	if tx != nil && r.mayWait {
-		var late bool
-		if tx, late = n.fetchKeys(r.ctx, r.session, tx, r.cmd, r.args); late {
-			keysAreLate(r.slot, r.w)
-			return nil, answered
-		}
-	}
-	return tx, notServed
-}
-
 // forward sends a request to the previous owners of its slot, newest first, and appends the reply
 // of the first that still serves it. It returns false if none does. A write that was sent but not
 // answered is never repeated.

@@ -36,6 +36,7 @@ func TestDegradedIsReported(t *testing.T) {
 		r := &reporter{}
 		n.mem.Store(new(Members(r)))
 		n.wg.Go(n.checkLoop)
+		<-time.After(50 * time.Millisecond) // between two ticks
 		for range 5 {
 			skipped.Add(int64(time.Second))
 			<-time.After(time.Second)

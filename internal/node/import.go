@@ -16,6 +16,92 @@ import (
 // While a slot is being imported, a command first fetches those of its keys that may still be
 // at the previous owner. If no slot is, that costs one atomic load.
 
+// importKeys fetches the keys of a request that are still at the slot's previous owner, releasing
+// the lock meanwhile. It returns the lock again, or nil and the reason.
+func (n *Node) importKeys(r *request, tx *engine.Txn) (*engine.Txn, outcome) {
+	if r.session != nil && n.lacks(tx, r.slot, r.cmd, r.args) {
+		if n.deferImport(r.session, tx, r.cmd, r.args, r.w) {
+			return nil, answered
+		}
+		if !r.mayWait {
+			return nil, mustWait
+		}
+		tx, _ = n.eng.Lock(r.slot)
+	}
+	if tx != nil && r.mayWait {
+		var late bool
+		if tx, late = n.fetchKeys(r.ctx, r.session, tx, r.cmd, r.args); late {
+			keysAreLate(r.slot, r.w)
+			return nil, answered
+		}
+	}
+	return tx, notServed
+}
+
+// fetchKeys chooses how long a command waits in pull. A client that repeats by itself does not
+// wait long, since other commands wait behind its own.
+func (n *Node) fetchKeys(ctx context.Context, s Session, tx *engine.Txn, cmd *command.Command, args [][]byte) (held *engine.Txn, late bool) {
+	var timeout time.Duration
+	switch {
+	case s != nil && s.TriesAgain():
+		timeout = pullRetry
+	case decides(cmd, args):
+		timeout = serveWait
+		if deadline, ok := ctx.Deadline(); ok {
+			timeout = max(min(timeout, time.Until(deadline)), 1)
+		}
+	}
+	return n.pull(tx, timeout, func(dst [][]byte, tx *engine.Txn) [][]byte { return lacking(dst, tx, cmd, args) })
+}
+
+// pull fetches keys from the previous owner. It unlocks the slot meanwhile and returns the lock
+// again, or nil if the slot has moved on or the keys are late. With a timeout of 0 nothing is
+// late: a key that does not come at once counts as absent.
+func (n *Node) pull(tx *engine.Txn, timeout time.Duration, lacks lack) (held *engine.Txn, late bool) {
+	var end time.Time
+	for slot := tx.Slot(); tx.Window() != 0; {
+		keys := lacks(nil, tx)
+		if len(keys) == 0 {
+			break
+		}
+		tx.Unlock()
+		if end.IsZero() {
+			end = time.Now().Add(timeout)
+		} else if timeout = time.Until(end) - pullRetry; timeout <= 0 {
+			return nil, true
+		} else {
+			<-time.After(pullRetry) // the call has failed
+		}
+		if w := n.transfer.Window(slot); w != nil {
+			n.transfer.Pull(w, keys, timeout)
+		}
+		if tx, _ = n.eng.Lock(slot); tx == nil || timeout == 0 {
+			break
+		}
+	}
+	return tx, false
+}
+
+// deferImport keeps a slow previous owner from holding up a session that many callers share, one
+// round trip for each key. If its client repeats commands, the keys that this one lacks are
+// sent for, and it is answered TRYAGAIN, or executed without them once a read has waited long
+// enough. It ends the hold; false: nothing was done.
+func (n *Node) deferImport(s Session, tx *engine.Txn, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
+	slot, firm := tx.Slot(), decides(cmd, args)
+	keys, win := lacking(nil, tx, cmd, args), n.transfer.Window(slot)
+	if tx.Unlock(); win == nil || !s.TriesAgain() || !win.Slow() {
+		return false
+	}
+	if n.transfer.Request(win, keys, firm) || firm {
+		keysAreLate(slot, w)
+		return true
+	}
+	if tx, _ = n.lock(slot, false); tx != nil {
+		n.under(s, cmd, args, slot, tx, w)
+	}
+	return tx != nil
+}
+
 // blind tells whether a command replaces its keys whatever they hold.
 func blind(cmd *command.Command, args [][]byte) bool {
 	switch cmd.ID {
@@ -62,26 +148,6 @@ func decides(cmd *command.Command, args [][]byte) bool {
 	return exec.IsEval(cmd.ID) || !readOnly(cmd, args) && cmd.ID != command.Del && cmd.ID != command.Unlink
 }
 
-// deferImport keeps a slow previous owner from holding up a session that many callers share, one
-// round trip for each key. If its client repeats commands, the keys that this one lacks are
-// sent for, and it is answered TRYAGAIN, or executed without them once a read has waited long
-// enough. It ends the hold; false: nothing was done.
-func (n *Node) deferImport(s Session, tx *engine.Txn, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
-	slot, firm := tx.Slot(), decides(cmd, args)
-	keys, win := lacking(nil, tx, cmd, args), n.transfer.Window(slot)
-	if tx.Unlock(); win == nil || !s.TriesAgain() || !win.Slow() {
-		return false
-	}
-	if n.transfer.Request(win, keys, firm) || firm {
-		keysAreLate(slot, w)
-		return true
-	}
-	if tx, _ = n.lock(slot, false); tx != nil {
-		n.under(s, cmd, args, slot, tx, w)
-	}
-	return tx != nil
-}
-
 // prefetch sends for a key that a later command of a pipeline may lack, so that the commands
 // wait for the previous owner together instead of in turn.
 func (n *Node) prefetch(slot uint16, key []byte) {
@@ -98,50 +164,6 @@ func (n *Node) prefetch(slot uint16, key []byte) {
 // lack appends the keys of a request that may still be at the previous owner of the slot held.
 type lack func(dst [][]byte, tx *engine.Txn) [][]byte
 
-// fetchKeys takes over what a command lacks; see pull. A client that repeats by itself does not
-// wait long, since other commands wait behind its own.
-func (n *Node) fetchKeys(ctx context.Context, s Session, tx *engine.Txn, cmd *command.Command, args [][]byte) (held *engine.Txn, late bool) {
-	var timeout time.Duration
-	switch {
-	case s != nil && s.TriesAgain():
-		timeout = pullRetry
-	case decides(cmd, args):
-		timeout = serveWait
-		if deadline, ok := ctx.Deadline(); ok {
-			timeout = max(min(timeout, time.Until(deadline)), 1)
-		}
-	}
-	return n.pull(tx, timeout, func(dst [][]byte, tx *engine.Txn) [][]byte { return lacking(dst, tx, cmd, args) })
-}
-
-// pull takes keys from the previous owner, and returns the hold of the slot, which it ends and
-// takes again for that; nil if the slot has gone meanwhile, or if the keys are late after
-// timeout. With no timeout, what does not come at once counts as absent.
-func (n *Node) pull(tx *engine.Txn, timeout time.Duration, lacks lack) (held *engine.Txn, late bool) {
-	var end time.Time
-	for slot := tx.Slot(); tx.Window() != 0; {
-		keys := lacks(nil, tx)
-		if len(keys) == 0 {
-			break
-		}
-		tx.Unlock()
-		if end.IsZero() {
-			end = time.Now().Add(timeout)
-		} else if timeout = time.Until(end) - pullRetry; timeout <= 0 {
-			return nil, true
-		} else {
-			<-time.After(pullRetry) // the call has failed
-		}
-		if w := n.transfer.Window(slot); w != nil {
-			n.transfer.Pull(w, keys, timeout)
-		}
-		if tx, _ = n.eng.Lock(slot); tx == nil || timeout == 0 {
-			break
-		}
-	}
-	return tx, false
-}
-
 // pullRetry is the pause before a previous owner is asked again.
 const pullRetry = 5 * time.Millisecond
 
@@ -149,9 +171,8 @@ func keysAreLate(slot uint16, w *resp.Writer) {
 	w.Error("TRYAGAIN slot " + strconv.Itoa(int(slot)) + " has moved and its previous owner has not sent the key yet; nothing was executed, repeat the command")
 }
 
-// importAll takes over what lack says may still be at the previous owner of the
-// slot that is held, and returns the hold, which it ends and takes again for that;
-// nil if that was answered or, with again, would have to be waited for.
+// importAll is pull for transactions. It returns nil if it has answered with an error or, with
+// again, if it would have to wait.
 func (n *Node) importAll(tx *engine.Txn, slot uint16, w *resp.Writer, mayWait bool, lacks lack) (held *engine.Txn, again bool) {
 	if !mayWait && tx.Window() != 0 && len(lacks(nil, tx)) > 0 {
 		tx.Unlock()
@@ -187,7 +208,6 @@ func lackingOf(t Transaction) lack {
 		return dst
 	}
 }
-
 
 // flushed follows a flush of this node: what it kept for others is gone, and it
 // takes nothing from before.

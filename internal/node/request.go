@@ -245,4 +245,3 @@ func (n *Node) Closed(s Session) {
 func (n *Node) importing(slot uint16) bool {
 	return n.transfer.Open() && n.transfer.Window(slot) != nil
 }
-
