@@ -19,13 +19,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/server"
 	"github.com/ringcache/ringcache/internal/setting"
-	"github.com/ringcache/ringcache/internal/topology"
 	"github.com/ringcache/ringcache/stats"
 )
 
@@ -50,13 +48,13 @@ type Node struct {
 	closeErr error
 }
 
-// Open starts a node and returns once it serves: with seeds, once it is a
-// member of their cluster (or, see Options.Seeds, has started its own). Where that
-// cluster has content the node takes its slots over in steps, see
-// Options.JoinSteps, and Open returns after the first of them, or after two
-// seconds if other nodes join or leave before it. Errors
-// wrap ErrConfig (all faults at once), ErrNoSeed, ErrMismatch or ErrAuth, or say
-// that the address is taken. Close the node after use.
+// Open starts a node and returns once it serves: it has then joined the cluster of its
+// seeds, or started a new one. If the cluster holds data, the node takes its slots in
+// steps (Options.JoinSteps). Open returns after the first step, or after two seconds if
+// another node has to finish joining or leaving first.
+//
+// Errors wrap ErrConfig (listing all faults), ErrNoSeed, ErrMismatch or ErrAuth, or say
+// that the address is in use. Close the node when you are done.
 func Open(o Options) (*Node, error) { return OpenContext(context.Background(), o) }
 
 // OpenContext is Open that stops looking for the cluster when ctx ends. The node
@@ -100,23 +98,12 @@ func OpenContext(ctx context.Context, o Options) (*Node, error) {
 	return r.start(ctx, no, ln, o)
 }
 
-// nodeOptions translates the options.
+// nodeOptions adds to the options what only this package knows.
 func (r *Node) nodeOptions(o Options) node.Options {
 	v := setting.Values(o)
 	v.Discovery = seeds{fixed: append([]string(nil), o.Seeds...), more: o.Discovery}
-	v.Weight = max(v.Weight, 0)
-	var stall time.Duration
-	if o.DrainTimeout == 0 {
-		stall = DefaultDrainTimeout
-	}
 	return node.Options{
-		Values:     v,
-		Params:     topology.Params{Placement: o.Placement, Tokens: o.Tokens, Bound: o.Bound},
-		DrainStall: stall, Seeded: len(o.Seeds) > 0 || o.Discovery != nil,
-		Membership: membership.Options{ProbeInterval: o.ProbeInterval, ProbeTimeout: o.ProbeTimeout,
-			SuspicionMult: o.SuspicionMult, HoldDown: o.HoldDown, TCPOnly: o.GossipTCP, Source: net.ParseIP(o.SourceAddr)},
-		Engine: engine.Options{MaxBytes: o.MaxMemory, MaxValue: o.MaxValue, Policy: o.Policy,
-			Classes: o.Classes, Custom: o.Eviction},
+		Values: v, Seeded: len(o.Seeds) > 0 || o.Discovery != nil,
 		OnShutdown: func(string) {
 			// In good order: the reply of the session that asked, and those
 			// before it, must still be flushed.
@@ -214,11 +201,10 @@ func (r *Node) ID() string { return r.n.ID().String() }
 // SHUTDOWN, or because another process took over its ID.
 func (r *Node) Done() <-chan struct{} { return r.done }
 
-// Drain leaves the cluster in good order: the other members take over the slots
-// and fetch their content, for Options.DrainTimeout at most, then sessions end, for
-// SessionTimeout at most, then the node is closed. When ctx ends first, what is
-// left is cut off and the error says so. A node without others keeps its entries
-// for the next start, see Options.WarmDir.
+// Drain leaves the cluster gracefully and closes the node. The other members take over its
+// slots and entries within Options.DrainTimeout, then connections get SessionTimeout to
+// finish. If ctx ends first, the rest is cut off and the error says so. A node that is
+// alone saves its entries for the next start, see Options.WarmDir.
 func (r *Node) Drain(ctx context.Context) error { return r.drain(ctx, SessionTimeout) }
 
 func (r *Node) drain(ctx context.Context, sessions time.Duration) error {
@@ -240,10 +226,9 @@ func (r *Node) drain(ctx context.Context, sessions time.Duration) error {
 	return errors.Join(err, r.Close())
 }
 
-// Close ends the node at once. The others find out by themselves. The entries stay
-// in their file, if there is one (Options.WarmDir), for a node that is back
-// before anybody has taken its slots over. It waits for everything that the node
-// started and may be called more than once.
+// Close stops the node at once, without telling the other members. With Options.WarmDir
+// it saves the entries for the next start. It waits for all goroutines of the node and
+// may be called more than once.
 func (r *Node) Close() error {
 	r.closing.Do(func() {
 		r.reg.end()

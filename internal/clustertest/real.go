@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/ring"
@@ -40,10 +39,8 @@ func OpenReal(change func(*node.Options), seeds ...string) (*RealNode, error) {
 	}
 	o := node.Options{Host: "127.0.0.1", Port: uint16(number),
 		// The long JoinTimeout is for machines that are busy with other tests.
-		Values: setting.Values{ClusterName: "test", Weight: 1, JoinTimeout: time.Minute, Discovery: fixed(seeds), Version: "7.4.0", MaxClients: 10000,
-			JoinSteps: 8, MissBudget: 0.05, JoinTime: 10 * time.Minute, DrainTimeout: time.Minute},
-		Membership: membership.Options{Bind: "127.0.0.1:0"},
-		Engine:     engine.Options{MaxBytes: 64 << 20}}
+		Values:     setting.Values{ClusterName: "test", MaxMemory: 64 << 20, JoinTimeout: time.Minute, DrainTimeout: time.Minute, Discovery: fixed(seeds)},
+		Membership: membership.Options{Bind: "127.0.0.1:0"}}
 	if change != nil {
 		change(&o)
 	}

@@ -106,7 +106,7 @@ func TestMismatchIsRefused(t *testing.T) {
 		want   error
 		texts  []string
 	}{
-		{"ring parameters", func(o *node.Options) { o.Params.Tokens = 200 }, errs.ErrMismatch, []string{"160 tokens", "200 tokens"}},
+		{"ring parameters", func(o *node.Options) { o.Tokens = 200 }, errs.ErrMismatch, []string{"160 tokens", "200 tokens"}},
 		{"cluster name", func(o *node.Options) { o.ClusterName = "other" }, errs.ErrMismatch, []string{"test", "other"}},
 		{"secret", func(o *node.Options) { o.ClusterSecret = "x" }, errs.ErrAuth, []string{"secret"}},
 	} {

@@ -472,7 +472,7 @@ func TestTwoOwnersHalfway(t *testing.T) {
 func TestEdgeSlots(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		open := func(name string) *SimNode {
-			return s.Open(name, func(o *node.Options) { o.Params.Placement = ring.NameContiguous }, "m:7001")
+			return s.Open(name, func(o *node.Options) { o.Placement = ring.NameContiguous }, "m:7001")
 		}
 		m := open("m")
 		if err := m.Node.Start(t.Context()); err != nil {

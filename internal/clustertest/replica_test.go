@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/ring"
 )
@@ -491,7 +490,7 @@ func TestCopiesLeaveFirst(t *testing.T) {
 		for _, name := range []string{"a", "b"} {
 			n := s.Open(name, func(o *node.Options) {
 				o.Replicas = 1
-				o.Engine = engine.Options{MaxBytes: 4 << 20, NoBackground: true}
+				o.MaxMemory = 4 << 20
 			}, "a:7001")
 			if err := n.Node.Start(t.Context()); err != nil {
 				t.Fatal(err)

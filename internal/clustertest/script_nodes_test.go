@@ -140,7 +140,8 @@ func (r *scriptRun) start(c *scriptCall) (job, error) {
 			}
 		}
 		n := r.s.Open(name, func(o *node.Options) {
-			o.Replicas, o.Params, o.JoinSteps, o.Engine.MaxValue = r.replicas, r.params, r.steps, r.maxValue
+			o.Replicas, o.JoinSteps, o.MaxValue = r.replicas, r.steps, r.maxValue
+			o.Placement, o.Tokens, o.Bound = r.params.Placement, r.params.Tokens, r.params.Bound
 			if c.opts["id"] != "" {
 				o.ID = r.s.ID(c.opts["id"])
 			}

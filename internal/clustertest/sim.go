@@ -70,10 +70,10 @@ func (s *Sim) Open(name string, change func(*node.Options), seeds ...string) *Si
 	copy(id[:], name)
 	sn := &SimNode{Name: name, Addr: net.JoinHostPort(name, "7001")}
 	o := node.Options{ID: id, Host: name, Port: 7001,
-		Values: setting.Values{ClusterName: "test", Weight: 1, JoinTimeout: 2 * time.Second, Discovery: fixed(seeds), Logger: slog.New(slog.DiscardHandler),
-			JoinSteps: 8, MissBudget: 0.05, JoinTime: 10 * time.Minute, DrainTimeout: time.Minute},
+		Values: setting.Values{ClusterName: "test", JoinTimeout: 2 * time.Second, Discovery: fixed(seeds), Logger: slog.New(slog.DiscardHandler),
+			MaxMemory: 64 << 20, DrainTimeout: time.Minute},
 		StartMembership: s.Rumours.Start, Dialer: s.Net.Dialer(name), Now: time.Now,
-		Engine: engine.Options{MaxBytes: 64 << 20, NoBackground: true}}
+		Engine: engine.Options{NoBackground: true}}
 	if s.Gossip != nil {
 		o.StartMembership, o.JoinTimeout = s.Gossip.Start(name), 10*time.Second
 	}
@@ -91,7 +91,7 @@ func (s *Sim) Open(name string, change func(*node.Options), seeds ...string) *Si
 	if sn.Node, err = node.Open(o); err != nil {
 		s.tb.Fatal(err)
 	}
-	sn.srv, err = server.New(server.Options{Listener: s.Net.Listen(name, sn.Addr), Handler: sn.Node, Logger: o.Logger, Now: now, MaxValue: o.Engine.MaxValue})
+	sn.srv, err = server.New(server.Options{Listener: s.Net.Listen(name, sn.Addr), Handler: sn.Node, Logger: o.Logger, Now: now, MaxValue: o.MaxValue})
 	if err != nil {
 		s.tb.Fatal(err)
 	}

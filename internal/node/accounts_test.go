@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
-	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/ring"
 )
@@ -97,7 +96,7 @@ func TestAccountsAllocateNothing(t *testing.T) {
 }
 
 func BenchmarkAccount(b *testing.B) {
-	n := alone(b, func(o *Options) { o.Diagnostics.SlotStats, o.Engine = true, engine.Options{MaxBytes: 1 << 20} })
+	n := alone(b, func(o *Options) { o.Diagnostics.SlotStats, o.MaxMemory = true, 1<<20 })
 	get, args := command.ByID(command.Get), [][]byte{[]byte("GET"), []byte("key:0000012345")}
 	for b.Loop() {
 		n.Spent(n.Account(get, args), 20, 10, time.Microsecond)

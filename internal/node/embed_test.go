@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
-	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/setting"
 )
@@ -26,7 +25,7 @@ func lookup(t testing.TB, name []byte) *command.Command {
 }
 
 func TestEmbeddedCalls(t *testing.T) {
-	n := alone(t, func(o *Options) { o.Port = 0; o.Engine.MaxValue = 1024 })
+	n := alone(t, func(o *Options) { o.Port = 0; o.MaxValue = 1024 })
 	ctx := t.Context()
 	if _, err := n.Get(ctx, "k"); !errors.Is(err, errs.ErrNotFound) {
 		t.Fatalf("absent: %v", err)
@@ -101,7 +100,7 @@ func TestCallsAfterClose(t *testing.T) {
 
 func TestTTLByInjectedClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, err := Open(Options{Values: setting.Values{Standalone: true, Weight: 1}, Now: time.Now, Engine: engine.Options{MaxBytes: 1 << 20}})
+		n, err := Open(Options{Values: setting.Values{Standalone: true, MaxMemory: 1 << 20}, Now: time.Now})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,7 +10,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ringcache/ringcache/internal/command"
-	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/setting"
 )
@@ -45,9 +44,7 @@ func (s *fakeSession) Guard() func(*command.Command, [][]byte) string { return n
 // alone opens and starts a node without peers.
 func alone(t testing.TB, change func(*Options)) *Node {
 	t.Helper()
-	o := Options{Host: "127.0.0.1", Port: 7001, Values: setting.Values{ClusterName: "test", Standalone: true, Weight: 1, Version: "7.4.0", MaxClients: 10000,
-		JoinSteps: 8, MissBudget: 0.05, JoinTime: 10 * time.Minute, DrainTimeout: time.Minute},
-		Engine: engine.Options{MaxBytes: 64 << 20}}
+	o := Options{Host: "127.0.0.1", Port: 7001, Values: setting.Values{Standalone: true, ClusterName: "test", MaxMemory: 64 << 20, DrainTimeout: time.Minute}}
 	if change != nil {
 		change(&o)
 	}

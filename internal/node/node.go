@@ -88,13 +88,10 @@ type Node struct {
 // Open makes a node that serves nothing yet: it answers peers, and clients
 // about the cluster, so that a server may be put in front of it before Start.
 func Open(o Options) (*Node, error) {
-	o.Params = o.Params.WithDefaults()
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.complete()
 	n := &Node{o: o, clock: health.NewClock(o.Now), views: viewWriter{news: await.NewSignal()}, place: o.PlaceSlots}
 	n.started = n.clock.Now()
-	n.gate = health.NewGate(n.clock, o.Membership.HoldDown)
+	n.gate = health.NewGate(n.clock, o.HoldDown)
 	n.boot = newBoot(n.started)
 	var err error
 	if n.id, err = identify(&n.o); err != nil {
@@ -102,7 +99,7 @@ func Open(o Options) (*Node, error) {
 	}
 	n.log = o.Logger.With("node", n.id.String()[:8])
 	if n.place == nil {
-		if n.place, err = n.o.Params.NewPlacement(); err != nil {
+		if n.place, err = n.o.params().NewPlacement(); err != nil {
 			return nil, err
 		}
 	}
@@ -132,7 +129,7 @@ func Open(o Options) (*Node, error) {
 	}
 	n.rebuild()
 	if n.pub.Load() == nil {
-		_, err := topology.NewView(n.o.Params, n.place, []topology.Member{n.self.m}, nil)
+		_, err := topology.NewView(n.o.params(), n.place, []topology.Member{n.self.m}, nil)
 		return nil, errors.Join(err, n.Close())
 	}
 	n.wg.Go(n.viewLoop) // ends with n.ctx

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"net"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/engine"
@@ -75,13 +76,15 @@ type Options struct {
 	Host string
 	Port uint16
 
-	Params     topology.Params
-	Seeded     bool          // Discovery may name other nodes
-	DrainStall time.Duration // ends a drain that has made no progress for so long; 0: nothing does
+	// Seeded says that Discovery, which includes the fixed Seeds here, may name other nodes.
+	Seeded bool
+	// DrainStall ends a drain that has made no progress for so long. By default it applies
+	// only if there is no DrainTimeout.
+	DrainStall time.Duration
 
-	Engine engine.Options // Now and File are filled in
-	// Membership carries the timings and gossip addresses; the node fills in
-	// the rest.
+	// Engine and Membership carry what no user sets, such as shards and the bound gossip
+	// address. Open overwrites the fields that follow from Values.
+	Engine     engine.Options
 	Membership membership.Options
 	// StartMembership replaces membership.Start (tests).
 	StartMembership func(membership.Options) (Members, error)
@@ -94,4 +97,23 @@ type Options struct {
 	// its process or embedder to close it: SHUTDOWN, or a later incarnation of
 	// its ID appeared.
 	OnShutdown func(reason string)
+}
+
+// complete applies the defaults and passes the settings on to engine and membership.
+func (o *Options) complete() {
+	o.Values = o.WithDefaults()
+	o.Weight = max(o.Weight, 0)
+	if o.DrainTimeout == 0 && o.DrainStall == 0 {
+		o.DrainStall = setting.DefaultDrainStall
+	}
+	e, m := &o.Engine, &o.Membership
+	e.MaxBytes, e.MaxValue = o.MaxMemory, o.MaxValue
+	e.Policy, e.Classes, e.Custom = o.Policy, o.Classes, o.Eviction
+	m.ProbeInterval, m.ProbeTimeout = o.ProbeInterval, o.ProbeTimeout
+	m.SuspicionMult, m.HoldDown = o.SuspicionMult, o.HoldDown
+	m.TCPOnly, m.Source = o.GossipTCP, net.ParseIP(o.SourceAddr)
+}
+
+func (o *Options) params() topology.Params {
+	return topology.Params{Placement: o.Placement, Tokens: o.Tokens, Bound: o.Bound}
 }

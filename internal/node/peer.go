@@ -31,7 +31,7 @@ type peerSession struct {
 // openLinks makes the links to other nodes.
 func (n *Node) openLinks() (err error) {
 	n.auth = &link.PeerAuth{Cluster: n.o.ClusterName, Secret: []byte(n.o.ClusterSecret), Self: n.id}
-	n.links, err = peer.Open(n.ctx, peer.Options{Link: link.Options{Dialer: n.o.Dialer, Peer: n.auth, Proto: 2}, Params: n.o.Params,
+	n.links, err = peer.Open(n.ctx, peer.Options{Link: link.Options{Dialer: n.o.Dialer, Peer: n.auth, Proto: 2}, Params: n.o.params(),
 		Self: n.self.get, View: n.View, Monitor: func() peer.Monitor { return n.membership() }, OnContact: n.gate.Contact, Logger: n.log})
 	if err != nil || n.o.Port == 0 {
 		return err

@@ -170,9 +170,9 @@ func TestPinsKept(t *testing.T) {
 	now := time.Now
 	keep := func(o *Options) { o.DataDir, o.WarmDir, o.Now = dir, WarmOff, now }
 	open := func() *Node {
-		o := Options{Host: "127.0.0.1", Port: 7001, Values: setting.Values{ClusterName: "test", Standalone: true, Weight: 1}}
+		o := Options{Host: "127.0.0.1", Port: 7001, Values: setting.Values{Standalone: true, ClusterName: "test"}}
 		keep(&o)
-		o.Engine.MaxBytes = 64 << 20
+		o.MaxMemory = 64 << 20
 		n, err := Open(o)
 		if err != nil {
 			t.Fatal(err)

@@ -80,7 +80,7 @@ func (n host) State() control.State {
 }
 
 func (n host) Place(members []topology.Member) (*topology.View, error) {
-	return topology.NewView(n.o.Params, n.place, members, n.control.Pins(members))
+	return topology.NewView(n.o.params(), n.place, members, n.control.Pins(members))
 }
 
 func (n host) Rebuild(wait bool) {

@@ -169,7 +169,7 @@ func (n *Node) viewOf(members []topology.Member, old *published) (*topology.View
 	if old != nil && slices.Equal(members, old.view.Members()) && slices.Equal(pins, old.view.Pins()) {
 		return old.view, nil
 	}
-	return topology.NewView(n.o.Params, n.place, members, pins)
+	return topology.NewView(n.o.params(), n.place, members, pins)
 }
 
 // members lists who belongs to the View: the snapshot without the dead, with

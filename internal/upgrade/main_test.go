@@ -85,6 +85,11 @@ func serve(t *testing.T, binary, addr string, flags ...string) *child.Process {
 	args := append([]string{"serve", "--addr", addr, "--password", password, "--max-memory", "16mb"}, flags...)
 	p, err := g.Start(t.Context(), child.Spec{Binary: binary, Addr: addr, Args: args})
 	must(t, err)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("%s at %s:\n%s", filepath.Base(binary), addr, p.Log())
+		}
+	})
 	return p
 }
 
