@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/client"
+	"github.com/ringcache/ringcache/internal/handoff"
 )
 
 // TestReadsWhileSurvivorsDisagree: b dies, and c, its successor, hears of it a second
@@ -89,5 +90,26 @@ func TestReadsWhileSurvivorsDisagree(t *testing.T) {
 		if failed.Load() > 0 {
 			t.Errorf("%d of %d reads failed in the end", failed.Load(), reads.Load())
 		}
+	})
+}
+
+// Taking thousands of slots over keeps the barrier locked for longer than a client waits.
+// Copies answer meanwhile; a read that needed the lock would never return here.
+func TestReadsTimedOutDuringTakeover(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		replicaCluster(t, s, 1, "a", "b", "c")
+		v := s.Get("b").Node.View()
+		key := keyOf(ownedBy(t, s.Get("b"), "b", func(slot uint16) bool { return v.Member(v.Successor(slot)).Host == "c" }))
+		s.Do("b", "SET", key, "v")
+		copied(t, s, 1, "a", "b", "c")
+		s.Kill("b")
+		s.Rumours.Bury(s.ID("c"), s.ID("b"))
+		pass(100 * time.Millisecond)
+		c := s.Get("c").Node
+		c.Barrier().Adopt(handoff.TargetsOf(c.View()), false, func() {
+			if got, err := c.Get(t.Context(), key); string(got) != "v" {
+				t.Errorf("%q, %v", got, err)
+			}
+		})
 	})
 }

@@ -31,3 +31,26 @@ func BenchmarkHandover(b *testing.B) {
 		nodes[1-to].Taken(nodes[to].self, ask.Ranges)
 	}
 }
+
+// BenchmarkTakeover is how long the barrier is busy when the copies of 4,096 slots become their content.
+func BenchmarkTakeover(b *testing.B) {
+	const slots = 4096
+	s := RealSlots(newEngine(b, engine.Options{}))
+	before, after := targets([]int{0, 1}, slices.Repeat([]int{1}, slots)), targets([]int{0}, make([]int, slots))
+	for b.Loop() {
+		b.StopTimer()
+		node := NewBarrier(Peer{nodeID(0), 1}, s, slots, time.Now)
+		node.Adopt(before)
+		node.Release(Request{From: before.Members[1], Ask: 1, Ranges: []Range{{First: 0, Last: slots - 1}}, Last: true})
+		for slot := range uint16(slots) {
+			node.AcceptCopies(before.Members[1], slot, false)
+		}
+		b.StartTimer()
+		node.Adopt(after)
+		b.StopTimer()
+		if node.Retire(); node.Counts().TakenOver != slots {
+			b.Fatalf("%+v", node.Counts())
+		}
+		b.StartTimer()
+	}
+}

@@ -19,8 +19,12 @@ const copyHold = 3 * time.Second
 // none of further ones.
 const maxCopied = 1 << 16
 
-// secondCopy marks the tag of copies whose first are at another node.
-const secondCopy = 1 << 31
+// Flags in the tag of a slot's copies.
+const (
+	secondCopy  = 1 << 31 // another node has the first copies
+	laggingCopy = 1 << 30 // see Lagging
+	copyFlags   = secondCopy | laggingCopy
+)
 
 // Copies says which of the slots that this node does not serve hold copies, and
 // of whose content. Barrier decides what becomes of them. Of is for any goroutine.
@@ -32,12 +36,16 @@ type Copies struct {
 
 // Of returns the process whose content a slot holds copies of.
 func (c *Copies) Of(slot uint16) (Peer, bool) {
-	tag := c.tags[slot%MaxSlots].Load() &^ secondCopy
+	tag := c.tags[slot%MaxSlots].Load() &^ copyFlags
 	if tag == 0 {
 		return Peer{}, false
 	}
 	return (*c.peers.Load())[tag-1], true
 }
+
+// Lagging tells whether the process of a slot's copies has given the slot up and named keys whose
+// latest value they lack. It takes no lock: reads ask it while the barrier is busy taking over.
+func (c *Copies) Lagging(slot uint16) bool { return c.tags[slot].Load()&laggingCopy != 0 }
 
 // second tells whether copies are those of the second successor.
 func (c *Copies) second(slot uint16) bool { return c.tags[slot].Load()&secondCopy != 0 }
@@ -48,7 +56,7 @@ func (c *Copies) Write(p Peer, fn func(holds func(slot uint16) bool)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	tag := c.find(p)
-	fn(func(slot uint16) bool { return tag != 0 && c.tags[slot%MaxSlots].Load()&^secondCopy == tag })
+	fn(func(slot uint16) bool { return tag != 0 && c.tags[slot%MaxSlots].Load()&^copyFlags == tag })
 }
 
 // Held returns the slots with copies of p.
@@ -57,7 +65,7 @@ func (c *Copies) Held(p Peer) (s Set) {
 	defer c.mu.Unlock()
 	tag := c.find(p)
 	for i := range c.tags {
-		if tag != 0 && c.tags[i].Load()&^secondCopy == tag {
+		if tag != 0 && c.tags[i].Load()&^copyFlags == tag {
 			s.Add(uint16(i))
 		}
 	}

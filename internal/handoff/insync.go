@@ -76,10 +76,8 @@ func (b *Barrier) noteInSync(of Peer, asked []Range, s InSync) {
 		if was := b.inSync[k.Slot]; was.from.Peer == of {
 			was.lagging = append(was.lagging, k.Key)
 			b.inSync[k.Slot] = was
+			b.copies.tags[k.Slot].Or(laggingCopy)
 		}
 	}
 }
 
-// Lagging tells whether a slot has copies whose process has given it up, with keys whose
-// latest value it lacks.
-func (b *Barrier) Lagging(slot uint16) bool { return len(b.inSync[slot].lagging) > 0 }

@@ -17,12 +17,6 @@ func (r *Runner) Alive(p Peer) bool {
 	return r.b.alive(p)
 }
 
-// Lagging is Barrier.Lagging.
-func (r *Runner) Lagging(slot uint16) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.b.Lagging(slot)
-}
 
 // SetSyncer says who knows which copies at a taker are the latest. It must be called
 // before the first Adopt.

@@ -207,7 +207,7 @@ func (n *Node) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
 		return false, false
 	case owner.ID == n.id:
 		i, in := p.view.Index(of.ID)
-		last = (!in || p.view.Member(i).Boot != of.Boot) && !n.barrier.Lagging(slot)
+		last = (!in || p.view.Member(i).Boot != of.Boot) && !n.barrier.Copies().Lagging(slot)
 		return last, last
 	}
 	return owner.ID == of.ID && owner.Boot == of.Boot, false
