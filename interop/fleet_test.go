@@ -26,7 +26,7 @@ const slots = 16384
 
 // scaled returns the size of a test: long with RINGCACHE_LONG=1, otherwise usual.
 func scaled[T any](usual, long T) T {
-	if os.Getenv("RINGCACHE_LONG") == "1" {
+	if os.Getenv("RINGCACHE_LONG") != "" {
 		return long
 	}
 	return usual
@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	binary = filepath.Join(dir, "ringcache")
-	build := exec.Command("go", "build", "-o", binary, "./cmd/ringcache")
+	build := exec.Command("go", "build", "-ldflags=-s", "-o", binary, "./cmd/ringcache")
 	build.Dir = ".."
 	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "building the server: %v\n%s", err, out)
@@ -150,6 +150,7 @@ func (f *fleet) spawn(addr string, seeds []string, flags ...string) *process {
 		args = append(args, "--seeds", strings.Join(seeds, ","))
 	}
 	p := &process{addr: addr, cmd: exec.Command(binary, append(args, flags...)...), log: &output{}, done: make(chan struct{})}
+	p.cmd.Env = slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "RINGCACHE_LONG=") })
 	p.cmd.Stdout, p.cmd.Stderr = p.log, p.log
 	if err := p.cmd.Start(); err != nil {
 		f.t.Fatal(err)

@@ -14,7 +14,7 @@ read -r main nested <<<"${MODULES:-.}"
 mkdir -p bin
 
 # These packages take longest. They start first, so that none runs alone at the end.
-slow='/(ringcache|clustertest|compat|drill|engine|handoff|server)$'
+slow='/(ringcache|clustertest|compat|drill|engine|handoff|server|upgrade)$'
 
 # run tests the given modules one after the other.
 run() {

@@ -44,7 +44,7 @@ func server(t *testing.T) string {
 	}
 	built.dir = dir
 	path := filepath.Join(dir, "ringcache")
-	if out, err := exec.Command("go", "build", "-o", path, "github.com/ringcache/ringcache/cmd/ringcache").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags=-s", "-o", path, "github.com/ringcache/ringcache/cmd/ringcache").CombinedOutput(); err != nil {
 		t.Fatalf("building the server: %v\n%s", err, out)
 	}
 	built.path = path
