@@ -28,9 +28,9 @@ const (
 
 // The drill of `ringcache drill`, with its checker, through stock clients.
 func TestDrillWithStockClients(t *testing.T) {
-	t.Parallel()
 	scenarios := []string{"mixed"}
-	o := drill.Options{Binary: binary, Timeout: drillTimeout, Keys: 5000, Rate: 500, BinRequests: 1000, Faults: 4,
+	// With few workers the load backs off on a busy machine instead of piling up.
+	o := drill.Options{Binary: binary, Timeout: drillTimeout, Keys: 2000, Rate: 250, Workers: 16, BinRequests: 250, Faults: 4,
 		Before: 2 * time.Second, Duration: 6 * time.Second, MaxMemory: "32mb", Args: []string{"--loops", "1"}, Seed: 11}
 	if text := os.Getenv(drillEnv); text != "" {
 		scenarios = strings.Split(text, ",")

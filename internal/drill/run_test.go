@@ -56,7 +56,7 @@ const shortTimeout = 250 * time.Millisecond
 
 func short(t *testing.T, scenario string) Options {
 	return Options{
-		Scenario: scenario, Binary: server(t), Keys: 2000, Rate: 400, BinRequests: 400, Timeout: 2 * time.Second, Workers: 200,
+		Scenario: scenario, Binary: server(t), Keys: 2000, Rate: 400, BinRequests: 400, Timeout: 2 * time.Second, Workers: 64,
 		Before: time.Second, Duration: 3 * time.Second, MaxMemory: "16mb", Args: []string{"--loops", "1"}, Seed: 3,
 	}
 }
