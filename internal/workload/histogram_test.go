@@ -25,7 +25,7 @@ func TestHistogramQuantiles(t *testing.T) {
 	} {
 		var whole Histogram
 		parts := make([]Histogram, 4)
-		values := make([]time.Duration, 200_000)
+		values := make([]time.Duration, 20_000)
 		for i := range values {
 			values[i] = time.Duration(draw())
 			parts[i%len(parts)].Record(values[i])

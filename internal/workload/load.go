@@ -48,6 +48,8 @@ type LoadOptions struct {
 
 	// Progress is called now and then with what is done of a phase.
 	Progress func(phase string, done, total int)
+
+	drain time.Duration // replaces loadDrain in tests
 }
 
 // Faults collects what is wrong with options, so that all of it is reported at once.

@@ -264,7 +264,7 @@ func (c *loadConn) reply(line []byte) error {
 		n.fail(1, err)
 		return err
 	}
-	e.open.Add(-1)
+	defer e.open.Add(-1) // last: once nothing is open, the next phase changes what counts
 	if !e.counts(r.due) {
 		return nil
 	}

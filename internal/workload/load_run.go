@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"runtime"
@@ -70,7 +71,7 @@ func (e *loadEngine) run(ctx context.Context) *LoadReport {
 	}
 	e.busy.Store(false)
 	stop()
-	for limit := time.Now().Add(loadDrain); e.open.Load() > 0 && time.Now().Before(limit); {
+	for limit := time.Now().Add(cmp.Or(o.drain, loadDrain)); e.open.Load() > 0 && time.Now().Before(limit); {
 		time.Sleep(time.Millisecond)
 	}
 	end := e.since()

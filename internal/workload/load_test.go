@@ -2,6 +2,7 @@ package workload
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -159,6 +160,7 @@ func (s *loadTarget) answer(args []string, authed *bool) string {
 
 func load(t *testing.T, ctx context.Context, o LoadOptions) *LoadReport {
 	t.Helper()
+	o.drain = cmp.Or(o.drain, time.Minute)
 	r, err := Load(ctx, o)
 	if err != nil {
 		t.Fatal(err)
@@ -308,12 +310,11 @@ func TestLoadInterrupted(t *testing.T) {
 
 // Neither missing replies nor those that arrive after the end count as a rate that was reached.
 func TestSlowServerSeemedToReachTheRate(t *testing.T) {
-	for _, rate := range []float64{1000, 20_000, 5e6} { // caught up late, never, and beyond the backlog
+	for rate, drain := range map[float64]time.Duration{1000: time.Minute, 20_000: 1, 5e6: 1} { // caught up late, never, and beyond the backlog
 		t.Run(fmt.Sprint(rate), func(t *testing.T) {
-			t.Parallel()
 			s := startTarget(t)
 			s.set(func() { s.onSet = func(int, []string) { <-time.After(4 * time.Millisecond) } })
-			r := load(t, t.Context(), LoadOptions{Seeds: []string{s.addr()}, Rate: rate, Conns: 1, Keys: 100, Duration: 100 * time.Millisecond})
+			r := load(t, t.Context(), LoadOptions{Seeds: []string{s.addr()}, Rate: rate, Conns: 1, Keys: 100, Duration: 100 * time.Millisecond, drain: drain})
 			if max(r.All.Rate, r.Set.Rate, r.Nodes[0].Rate) > 250 {
 				t.Errorf("a server that answers 250 requests/s at most: %+v", r)
 			}
@@ -352,9 +353,9 @@ func TestLoadUnanswered(t *testing.T) {
 			}
 		}
 	})
-	r := load(t, ctx, LoadOptions{Seeds: []string{s.addr()}, Rate: 1000, Conns: 2, Keys: 100, Duration: time.Hour})
+	r := load(t, ctx, LoadOptions{Seeds: []string{s.addr()}, Rate: 1000, Conns: 2, Keys: 100, Duration: time.Hour, drain: 200 * time.Millisecond})
 	s.gate.Unlock()
-	if r.Unanswered == 0 || r.All.Max < float64(loadDrain/2/time.Microsecond) {
+	if r.Unanswered == 0 || r.All.Max < 200e3 {
 		t.Errorf("%+v", r)
 	}
 }

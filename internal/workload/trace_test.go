@@ -143,6 +143,9 @@ func lruHits(t *testing.T, path string, capacity int) (hits, total int) {
 // The readers are right when a plain LRU over them gives the hit ratios that
 // were published for these traces.
 func TestTracesGivePublishedLRURatios(t *testing.T) {
+	if testing.Short() {
+		t.Skip("reads millions of requests")
+	}
 	dir := traceDir(t)
 	for _, c := range []struct {
 		file     string
