@@ -41,7 +41,7 @@ func TestDocs(t *testing.T) {
 		}
 	}
 	if programs < 2 {
-		t.Errorf("only %d programs were found: the README has two", programs)
+		t.Errorf("only %d programs were found: docs/embedding.md has two", programs)
 	}
 	for _, f := range faults {
 		t.Error(f)
