@@ -8,6 +8,7 @@ import (
 // TestLimitsAboveSixteenGiB: the arena reaches as far as the limit, and what lies at its
 // far end, where a location counts in larger units, is found.
 func TestLimitsAboveSixteenGiB(t *testing.T) {
+	oneGoroutine(t)
 	limits := []int64{15 << 30, 64 << 30, 14 << 30, 16 << 30, 17 << 30, MaxBytesLimit}
 	if raceEnabled {
 		limits = limits[:2] // the tables of chunks are on the heap there

@@ -18,6 +18,7 @@ import (
 // TestAttachDamagedAnywhere: wherever a file is damaged or cut, the start is empty
 // and says why, or nothing that matters was there and all entries are right.
 func TestAttachDamagedAnywhere(t *testing.T) {
+	oneGoroutine(t)
 	for where, dir := range fileDirs(t) {
 		path := filepath.Join(dir, "arena")
 		c := newClock()
@@ -118,7 +119,7 @@ func TestLimitOfAClosedEngine(t *testing.T) {
 		for round := range sized(2, 6) {
 			path := filepath.Join(dir, "arena")
 			e := reopen(t, path, Options{Now: newClock().now, MaxBytes: 16 << 20, Shards: 4})
-			for i := range scale(20_000) {
+			for i := range scale(sized(8000, 20_000)) {
 				mustSet(t, e, slotFor(i), keyFor(i), make([]byte, 500), 0)
 			}
 			ended := make(chan error, 1)

@@ -33,9 +33,7 @@ func reopen(tb testing.TB, path string, o Options) *Engine {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { e.Close() })
-	for slot := range Slots {
-		e.SetServing(uint16(slot), true)
-	}
+	serveAll(e)
 	return e
 }
 
@@ -152,6 +150,7 @@ func TestAttach(t *testing.T) {
 // TestAttachWithEviction: queues, evicted keys and the limit come back, also
 // with a limit below what is used.
 func TestAttachWithEviction(t *testing.T) {
+	oneGoroutine(t)
 	for where, dir := range fileDirs(t) {
 		t.Run(where, func(t *testing.T) {
 			path := filepath.Join(dir, "arena")

@@ -65,6 +65,7 @@ func TestFullTmpfs(t *testing.T) {
 // TestLowerLimitFreesTmpfs: what a lower limit does not need goes back to the
 // file system.
 func TestLowerLimitFreesTmpfs(t *testing.T) {
+	oneGoroutine(t)
 	dir, err := os.MkdirTemp("/dev/shm", "ringcache-test")
 	if err != nil {
 		t.Skip(err)

@@ -37,6 +37,7 @@ func TestIndexGrowthAtTheLimitEvictsOnlyWhatTheWriteNeeds(t *testing.T) {
 // groupcache#64: 2 GB configured, 4 to 6 used. What entries are charged must be
 // what they really take of the arena, and the heap must not grow beside it.
 func TestChargeIsWhatTheArenaTakes(t *testing.T) {
+	oneGoroutine(t)
 	if raceEnabled || invariant.Enabled {
 		t.Skip("the build changes allocations")
 	}
@@ -166,6 +167,7 @@ func TestSweepFindsEveryExpiredKeyInOneRound(t *testing.T) {
 
 // bigcache#109: overwriting the same keys grew.
 func TestOverwritingTheSameKeysDoesNotGrow(t *testing.T) {
+	slowUnderRace(t)
 	for _, limit := range []int64{0, 1 << 20} {
 		e, _ := newTest(t, Options{MaxBytes: limit, Shards: 4})
 		value := make([]byte, 2000)
@@ -339,7 +341,7 @@ func TestDeleteNeverLosesToAnEarlierSet(t *testing.T) {
 	var wg sync.WaitGroup
 	for w := range 4 {
 		wg.Go(func() {
-			for i := range 3000 {
+			for i := range scale(3000) {
 				k := keyFor(w*1_000_000 + i%50)
 				if err := e.Set(7, k, []byte("v"), 0); err != nil {
 					t.Error(err)
@@ -358,6 +360,7 @@ func TestDeleteNeverLosesToAnEarlierSet(t *testing.T) {
 
 // redis#15410: a client that scans all the time kept expiry from running.
 func TestScanDoesNotStarveExpiry(t *testing.T) {
+	slowUnderRace(t)
 	e, c := newTest(t, Options{Shards: 4})
 	for i := range 20_000 {
 		mustSet(t, e, slotFor(i%3), keyFor(i), nil, c.in(10))
@@ -413,6 +416,7 @@ func TestScanSkipsNoKeyWhileTheIndexGrowsAndShrinks(t *testing.T) {
 // A slot of one hash tag that holds everything: each call costs about its
 // count, and a full scan returns every key once.
 func TestScanOfAHugeSlotIsLinear(t *testing.T) {
+	slowUnderRace(t)
 	e, _ := newTest(t, Options{Seed: 1})
 	const keys, count = 50_000, 10
 	for i := range keys {

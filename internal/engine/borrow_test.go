@@ -76,6 +76,7 @@ func testBorrowed(t *testing.T, e *Engine, size int, full bool) {
 // A write with a deadline may be the one that ends the shard's era, and what
 // expired is removed for that: what the same hold has lent does not move.
 func TestLentValuesDoNotMoveWhenAnEraEnds(t *testing.T) {
+	slowUnderRace(t)
 	const sources = 14
 	for i := range sources {
 		e, c := newTest(t, Options{MaxBytes: 64 << 10, Shards: 1, Seed: 1})

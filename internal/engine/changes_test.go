@@ -16,6 +16,7 @@ func logged(t *testing.T) (*Engine, *clock) {
 }
 
 func TestWhatCountsAsAChange(t *testing.T) {
+	slowUnderRace(t)
 	k, absent := []byte("key"), []byte("absent")
 	for _, tc := range []struct {
 		name    string

@@ -11,6 +11,7 @@ import (
 
 // Writes that were claimed succeed although another shard takes all other memory.
 func TestClaimedWritesSucceed(t *testing.T) {
+	oneGoroutine(t)
 	value, granted := make([]byte, 1<<17), 0
 	for seed := range uint64(100) {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -45,6 +46,7 @@ func TestClaimedWritesSucceed(t *testing.T) {
 }
 
 func TestVolatileTTLKeepsKeysWithoutDeadline(t *testing.T) {
+	slowUnderRace(t)
 	e, c := newTest(t, Options{MaxBytes: 2 << 20, Policy: "volatile-ttl", Shards: 4})
 	value := make([]byte, 200)
 	for i := range 30_000 {
@@ -64,6 +66,7 @@ func TestVolatileTTLKeepsKeysWithoutDeadline(t *testing.T) {
 }
 
 func TestRollbackSucceedsInFullMemory(t *testing.T) {
+	slowUnderRace(t)
 	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		e, c := newTest(t, Options{MaxBytes: 512 << 10, Policy: "noeviction", Shards: 2})

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"testing"
 	"time"
 )
@@ -30,21 +31,22 @@ func TestNothingLeavesBelowTheLimit(t *testing.T) {
 		slots       int
 		rounds      int
 	}{
-		{"20,000 small keys over all slots", 20_000, 32, Slots, 3},
-		{"20,000 small keys in one slot", 20_000, 32, 1, 3},
+		{"small keys over all slots", scale(20_000), 32, Slots, 3},
+		{"small keys in one slot", scale(20_000), 32, 1, 3},
 		{"one key per slot", Slots, 100, Slots, 4},
 		{"85 per cent of small keys", scale(345_000), 44, Slots, 2},
 		{"80 per cent of values of 4 KiB", scale(6_400), 4096, Slots, 3},
 		{"half of large values", scale(100), 160 << 10, Slots, 4},
 	} {
 		for _, background := range []bool{false, true} {
-			e, _ := newTest(t, Options{MaxBytes: limit})
-			name := tc.name
-			if background {
-				e = newBackground(t, Options{MaxBytes: limit})
-				name += ", background"
-			}
-			t.Run(name, func(t *testing.T) {
+			t.Run(fmt.Sprint(tc.name, ", background ", background), func(t *testing.T) {
+				var e *Engine
+				if background {
+					e = newBackground(t, Options{MaxBytes: limit})
+				} else {
+					slowUnderRace(t)
+					e, _ = newTest(t, Options{MaxBytes: limit})
+				}
 				value := make([]byte, tc.value)
 				for range sized(2, tc.rounds) { // those after the first overwrite
 					for i := range tc.keys {
@@ -63,6 +65,7 @@ func TestNothingLeavesBelowTheLimit(t *testing.T) {
 // The cleaner keeps memory free once the limit was met, no more than it should,
 // and rests when there is room again.
 func TestCleanerKeepsRoomAheadOfWriters(t *testing.T) {
+	oneGoroutine(t)
 	const limit = 16 << 20
 	e, _ := newTest(t, Options{MaxBytes: limit, Shards: 16})
 	e.jobs = make(chan *shard, cleanerJobs) // the cleaner's work is done here, step by step
@@ -85,7 +88,7 @@ func TestCleanerKeepsRoomAheadOfWriters(t *testing.T) {
 		}
 		return sum
 	}
-	for range 100_000 {
+	for range sized(30_000, 100_000) {
 		before := evicted()
 		set()
 		if evicted() > before {

@@ -38,6 +38,7 @@ func walkCounts(t *testing.T, e *Engine) {
 
 // The counts of each slot are exact after everything that can happen to a key.
 func TestCountsAreExactAfterEverything(t *testing.T) {
+	oneGoroutine(t)
 	e, c := newTest(t, Options{MaxBytes: 1 << 20, Shards: 8, Seed: 2})
 	r := rand.New(rand.NewPCG(8, 8))
 	value := make([]byte, 60_000)
@@ -103,6 +104,7 @@ func expireAllNow(e *Engine) {
 // One slot with tens of thousands of keys beside slots with one each, in the same
 // shard: each has its own, before and after it shrinks.
 func TestHugeSlotBesideSmallOnes(t *testing.T) {
+	oneGoroutine(t)
 	for _, shards := range []int{1, 16} {
 		e, _ := newTest(t, Options{MaxBytes: 256 << 20, Shards: shards})
 		const huge = 4096
@@ -164,7 +166,7 @@ func TestAKeyInEverySlot(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%d shards %d bytes", tc.shards, tc.limit), func(t *testing.T) {
 			e, _ := newTest(t, Options{MaxBytes: tc.limit, Shards: tc.shards, Seed: 5})
-			for round := range 2 {
+			for round := range sized(1, 2) {
 				for i := range Slots {
 					slot := slotFor(i)
 					key := fmt.Appendf(nil, "%d", slot)

@@ -62,6 +62,7 @@ func fillOver(t *testing.T, e *Engine, n, size int, prefixes ...string) map[stri
 }
 
 func TestCustomPolicyIsObeyed(t *testing.T) {
+	slowUnderRace(t)
 	for _, shards := range []int{1, 4} {
 		p := &loggedIn{}
 		e, _ := newTest(t, Options{MaxBytes: 1 << 20, Shards: shards, Custom: p, Seed: 1})

@@ -15,6 +15,7 @@ import (
 // what stays slides to its front: the walk must neither read from where no
 // record begins nor pass over deadlines that slid behind it.
 func TestSweepGoesOnInASegmentThatWasCleaned(t *testing.T) {
+	oneGoroutine(t)
 	e, c := newTest(t, Options{MaxBytes: 1 << 20, Shards: 1, Seed: 1, Policy: "lru"})
 	const keys = 400
 	set := func(i int) {
@@ -67,6 +68,7 @@ func borders(now int64) (ttls []int64) {
 // Every deadline is exact, however far, and stays so when the shard's era moves:
 // after 24 days, after 49, after a year in which nobody looked.
 func TestDeadlinesAreExactAcrossEras(t *testing.T) {
+	slowUnderRace(t)
 	for name, between := range map[string]func(e *Engine, r *rand.Rand){
 		"nobody looks": func(*Engine, *rand.Rand) {},
 		"sweeps":       func(e *Engine, _ *rand.Rand) { e.Sweep() },
@@ -152,6 +154,7 @@ func testDeadlines(t *testing.T, between func(e *Engine, r *rand.Rand)) {
 // A shard in which nobody looked for 60 days: what expired meanwhile stays gone,
 // though its lower 32 bits name a time to come by then.
 func TestExpiredKeysDoNotComeBackWithANewEra(t *testing.T) {
+	slowUnderRace(t)
 	for _, sleep := range []int64{maxEra - 1, maxEra + 1, math.MaxUint32, math.MaxUint32 + 500, 2*math.MaxUint32 + 500} {
 		e, c := newTest(t, Options{Shards: 1})
 		for i := range 3000 {
@@ -174,6 +177,7 @@ func TestExpiredKeysDoNotComeBackWithANewEra(t *testing.T) {
 // In the millisecond of its deadline a key is there for every way to look, and
 // one later for none.
 func TestEveryWayToLookAgreesOnTheMillisecondOfExpiry(t *testing.T) {
+	slowUnderRace(t)
 	looks := map[string]func(e *Engine, key []byte) bool{
 		"get": func(e *Engine, key []byte) bool { _, _, err := e.Get(1, key, nil); return err == nil },
 		"has": func(e *Engine, key []byte) bool { return has(e, 1, key) },

@@ -38,6 +38,7 @@ func TestOneDeadlineForAllFreesTheirMemory(t *testing.T) {
 // Where a shard has few segments, keys that expire lie beside others that do
 // not: what they took is given back too, without a write.
 func TestExpiredBytesAmongOthersAreFreed(t *testing.T) {
+	oneGoroutine(t)
 	e, c := newTest(t, Options{MaxBytes: 64 << 20})
 	const keys = 60_000
 	value := make([]byte, 100)

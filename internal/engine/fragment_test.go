@@ -99,6 +99,7 @@ func TestChainsNeedNoRunOfFreeBlocks(t *testing.T) {
 // A record that would lie in a segment, where no run for one is left, becomes a
 // chain too, and a record again when it shrinks.
 func TestRecordsWithoutARunBecomeChains(t *testing.T) {
+	slowUnderRace(t)
 	e, _ := newTest(t, Options{MaxBytes: 512 << 10, Shards: 1, Seed: 1})
 	const slot = 5
 	_, mend := fragment(e)
@@ -162,7 +163,7 @@ func TestLargeValuesLoseNoMemoryToGaps(t *testing.T) {
 		r := rand.New(rand.NewPCG(1, 2))
 		z := rand.NewZipf(r, 1.01, 10, uint64(10*keys))
 		value := make([]byte, size)
-		for range 25 * keys {
+		for range sized(10, 25) * keys {
 			k := int(z.Uint64())
 			if _, _, err := e.Get(slotFor(k%3000), keyFor(k), nil); err != nil {
 				mustSet(t, e, slotFor(k%3000), keyFor(k), value, 0)

@@ -113,7 +113,7 @@ func TestReadersSeeOneState(t *testing.T) {
 			writers.Add(1)
 			go func() {
 				defer writers.Done()
-				disturb(e, c, slot, tc.limit, scale(2000))
+				disturb(e, c, slot, tc.limit, scale(sized(1000, 2000)))
 			}()
 			writers.Wait()
 			for reads.Load() == 0 && !t.Failed() { // on a busy machine the writers may be through before a reader begins
@@ -135,7 +135,7 @@ func TestReadersSeeOneState(t *testing.T) {
 func (k *signedKeys) write(t *testing.T, e *Engine, slot func(int) uint16, keys, most, w int) {
 	r := rand.New(rand.NewPCG(uint64(w), 2))
 	var b []byte
-	for n := range scale(2_000_000/(most+100) + 2000) {
+	for n := range scale(sized(1_000_000, 2_000_000)/(most+100) + 2000) {
 		i := r.IntN(keys)/2*2 + w
 		if i >= keys {
 			continue

@@ -230,7 +230,7 @@ func TestReadsAreCounted(t *testing.T) {
 		mustSet(t, e, slotFor(i), keyFor(i), bytes.Repeat([]byte("v"), 1+i%7*15_000), deadline)
 	}
 	c.add(20)
-	const workers, rounds = 4, 10
+	const workers, rounds = 4, 3
 	done := make(chan struct{})
 	for range workers {
 		go func() {

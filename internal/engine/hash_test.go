@@ -12,7 +12,7 @@ import (
 func TestHashSpreadsSimilarKeys(t *testing.T) {
 	oneGoroutine(t)
 	shapes := []string{"%d", "key-%08d", "user:%d:profile", "%016x", "a-long-prefix-that-all-keys-share/%d", "%d-and-a-long-suffix-of-all-keys"}
-	keys, seeds := scale(1<<14), uint64(8)
+	keys, seeds := scale(1<<14), uint64(sized(3, 8))
 	for _, shape := range shapes {
 		low, high := 0, 0
 		for seed := range seeds {

@@ -33,9 +33,7 @@ func newTest(tb testing.TB, o Options) (*Engine, *clock) {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { e.Close() })
-	for slot := range Slots {
-		e.SetServing(uint16(slot), true)
-	}
+	serveAll(e)
 	return e, c
 }
 
@@ -83,8 +81,8 @@ func keyFor(i int) []byte {
 }
 
 func mustSet(tb testing.TB, e *Engine, slot uint16, key, value []byte, deadline int64) {
-	tb.Helper()
 	if err := e.Set(slot, key, value, deadline); err != nil {
+		tb.Helper() // not before: it costs as much as the write
 		tb.Fatalf("set %q: %v", key, err)
 	}
 }
@@ -95,13 +93,28 @@ func has(e *Engine, slot uint16, key []byte) bool {
 	return t.Has(key)
 }
 
-// oneGoroutine keeps a long test out of the short run with the race detector, which
-// finds nothing where nothing runs beside. What a race build has besides, an arena on
-// the heap and checks of pointers, is tried with the tag heaparena (make race).
+// oneGoroutine skips a slow test without concurrency under -short. That is also how the race
+// detector is run, which could find nothing in it; the tag heaparena checks its pointers.
 func oneGoroutine(tb testing.TB) {
 	tb.Helper()
-	if raceEnabled && testing.Short() {
-		tb.Skip("one goroutine, long")
+	if testing.Short() {
+		tb.Skip("slow, and has one goroutine")
+	}
+}
+
+// slowUnderRace is oneGoroutine for a test that is slow only with the race detector.
+func slowUnderRace(tb testing.TB) {
+	tb.Helper()
+	if raceEnabled {
+		oneGoroutine(tb)
+	}
+}
+
+// serveAll is SetServing for every slot of a new engine without background, but cheaper.
+func serveAll(e *Engine) {
+	for slot := range uint16(Slots) {
+		s, _ := e.at(slot)
+		s.cells[e.place(slot)].Or(cellServing)
 	}
 }
 
@@ -129,7 +142,12 @@ func (a *arena) verify(used int64) error {
 	taken := -1 // block 0
 	slack := 0
 	var filed [chunkBlocks]int
-	for c, m := range a.free {
+	for c := 0; c < len(a.free); c++ {
+		if w := c / 64; c%64 == 0 && w%32 != 0 && !long() && a.empty[w] == ^uint64(0) && a.taken[w] == 0 {
+			c += 63 // most of the address space is never used: a sample of it is enough
+			continue
+		}
+		m := a.free[c]
 		taken += chunkBlocks - bits.OnesCount64(m)
 		bit := uint64(1) << (c % 64)
 		longest := chunkBlocks

@@ -235,7 +235,7 @@ func TestWorkInHoldsMayBeInterruptedAnywhere(t *testing.T) {
 					}
 				},
 			}
-			for n := range scale(20_000) {
+			for n := range scale(sized(10_000, 100_000)) {
 				i := r.IntN(800)
 				slot := uint16(i % 5)
 				switch r.IntN(10) {

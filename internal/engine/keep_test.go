@@ -8,6 +8,7 @@ import (
 // is left, also where the policy would take it first: alone in its segment,
 // with the soonest deadline of all.
 func TestTheReplacedRecordLeavesLast(t *testing.T) {
+	slowUnderRace(t)
 	for _, policy := range Policies() {
 		if !policyNamed(policy).evicts {
 			continue

@@ -145,6 +145,7 @@ func unpack(to, from string) error {
 // TestModelRestart compares random histories, broken by restarts, with the
 // model.
 func TestModelRestart(t *testing.T) {
+	slowUnderRace(t)
 	histories, steps := len(shapes)-1, max(1000, scale(sized(3000, 10_000))) // all but a shard per slot, which takes its time
 	if testing.Short() {
 		histories = 2

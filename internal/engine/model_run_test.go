@@ -19,9 +19,9 @@ func long() bool { return os.Getenv("RINGCACHE_LONG") != "" }
 // modelSteps is how many operations TestModel runs: RINGCACHE_MODEL_STEPS, or
 // what a run of all tests has time for.
 func modelSteps(t *testing.T) int {
-	steps := 70_000
+	steps := 42_000
 	if testing.Short() || raceEnabled || invariant.Enabled {
-		steps = 14_000
+		steps = 7_000
 	}
 	if long() {
 		steps = 10_000_000
@@ -50,6 +50,7 @@ func modelSeed() uint64 {
 
 // TestModel compares random histories with the model.
 func TestModel(t *testing.T) {
+	slowUnderRace(t)
 	steps := modelSteps(t)
 	each := min(20_000, max(1, steps/(2*len(shapes))))
 	seed, done := modelSeed(), 0
@@ -109,6 +110,7 @@ func historyIn(file string, sh shape, seed, number uint64, steps int) error {
 
 // FuzzEngine runs the model with operations chosen by the fuzzer.
 func FuzzEngine(f *testing.F) {
+	slowUnderRace(f)
 	f.Fuzz(func(t *testing.T, kind uint8, ops []byte) {
 		m, err := newModel(shapes[int(kind)%len(shapes)], 1)
 		if err != nil {

@@ -35,7 +35,7 @@ func TestParallelOperations(t *testing.T) {
 	for w := range 8 {
 		wg.Go(func() {
 			r := rand.New(rand.NewPCG(uint64(w), 9))
-			for range scale(6000) {
+			for range scale(sized(3000, 6000)) {
 				k := r.IntN(600)
 				parallelStep(t, e, c, r, slotFor(k%40), keyFor(k), limit)
 				expiredSeen.Add(1)
@@ -122,7 +122,7 @@ func TestWriterWithAnEmptyShardTakesRoomFromOthers(t *testing.T) {
 // for the room that the other one guards.
 func TestTwoGrowingWritersDoNotWaitForEachOther(t *testing.T) {
 	e, _ := newTest(t, Options{MaxBytes: 12_000, Shards: 2})
-	for range 200 {
+	for range scale(200) {
 		mustSet(t, e, 0, []byte("k"), make([]byte, 1000), 0)
 		mustSet(t, e, 1, []byte("k"), make([]byte, 1000), 0)
 		var held, done sync.WaitGroup
@@ -214,6 +214,7 @@ func TestWaitingWriterEndsWhenItCanNeverBeServed(t *testing.T) {
 
 // Shrinking evicts a segment or so per hold, while others go on.
 func TestShrinkingEvictsInSteps(t *testing.T) {
+	slowUnderRace(t)
 	var e *Engine
 	var last, most, over int64
 	e, _ = newTest(t, Options{MaxBytes: 8 << 20, Shards: 4, Now: func() int64 {

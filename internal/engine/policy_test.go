@@ -57,6 +57,7 @@ func TestEvictionTakesNoMoreThanNeeded(t *testing.T) {
 }
 
 func TestTTLEvictsTheSoonestFirst(t *testing.T) {
+	slowUnderRace(t)
 	for _, shards := range []int{1, 4} {
 		e, c := newTest(t, Options{MaxBytes: 1 << 20, Shards: shards, Policy: "ttl", Seed: 1})
 		times := []int64{5_000, 100_000, 3_000_000, 9_000_000, 0}
@@ -87,6 +88,7 @@ func TestTTLEvictsTheSoonestFirst(t *testing.T) {
 
 // lfu keeps what is read often through a scan, and lets go of what was.
 func TestLFUResistsScansAndForgets(t *testing.T) {
+	slowUnderRace(t)
 	e, _ := newTest(t, Options{MaxBytes: 1 << 20, Shards: 1, Policy: "lfu", Seed: 1})
 	count := func(from int) (n int) {
 		for i := range 500 {
@@ -159,6 +161,7 @@ func TestSmallShareAdapts(t *testing.T) {
 }
 
 func TestShadowsAllocateNothing(t *testing.T) {
+	slowUnderRace(t)
 	e, _ := newTest(t, Options{MaxBytes: 256 << 10, Shards: 1, Seed: 1})
 	dst, n := make([]byte, 0, 128), 0
 	value := make([]byte, 60)

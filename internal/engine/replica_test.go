@@ -37,13 +37,13 @@ func upper(i int) uint16 { return slotFor(i)%half + half }
 // the policy decides as ever. noeviction refuses nothing as long as there are any.
 func TestReplicaEntriesLeaveFirst(t *testing.T) {
 	oneGoroutine(t)
-	const limit = 8 << 20
+	limit := int64(sized(4<<20, 8<<20))
 	for _, policy := range Policies() {
 		t.Run(policy, func(t *testing.T) {
 			e, _ := newHalves(t, Options{MaxBytes: limit, Policy: policy})
 			value := make([]byte, 200)
-			const replicas = 12_000 // 3 MB or so
-			for i := range replicas {
+			replicas := limit / 700 // a third of the memory
+			for i := range int(replicas) {
 				if err := setReplica(e, upper(i), keyFor(i), value, 0); err != nil {
 					t.Fatal(err)
 				}
@@ -66,7 +66,7 @@ func TestReplicaEntriesLeaveFirst(t *testing.T) {
 			if lost := int64(stored) - st.ServedKeys; lost > lastSegment || st.ReplicaKeys != 0 || st.Evicted != replicas+lost {
 				t.Fatalf("%d of %d served keys are left beside %d replica ones, %d evicted", st.ServedKeys, stored, st.ReplicaKeys, st.Evicted)
 			}
-			if least := int64(limit * 9 / 10); st.LiveBytes < least*9/10 {
+			if least := limit * 9 / 10; st.LiveBytes < least*9/10 {
 				t.Errorf("the last replica entry left at %d live bytes of %d", st.LiveBytes, limit)
 			}
 			verifyAll(t, e)
@@ -144,6 +144,7 @@ func TestReplicaSlotBecomesServed(t *testing.T) {
 // What replica slots hold is counted right through overwrites, deadlines, expiry,
 // removal, eviction and flush, and slots may change their kind at any time.
 func TestReplicaCounts(t *testing.T) {
+	oneGoroutine(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	e, c := newHalves(t, Options{MaxBytes: 2 << 20, Shards: 16})
 	value := make([]byte, 3000)

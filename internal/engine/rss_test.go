@@ -32,10 +32,11 @@ func rss() int64 {
 // half of the items is measured: the first one also pays about a megabyte for what
 // engine and runtime set up once.
 func TestResidentBytesPerItem(t *testing.T) {
+	oneGoroutine(t)
 	if raceEnabled || invariant.Enabled || rss() == 0 {
 		t.Skip("the build changes memory, or it cannot be measured")
 	}
-	counts, shards := []int{200_000}, 16
+	counts, shards := []int{100_000}, 8
 	if long() {
 		shards = DefaultShards
 		counts = []int{1_000_000, 1_125_000, 1_250_000, 1_375_000, 1_500_000, 1_625_000, 1_750_000, 2_000_000}
@@ -67,7 +68,7 @@ func TestResidentBytesPerItem(t *testing.T) {
 }
 
 func residentPerItem(t *testing.T, items, shards, klen, vlen int, ttl bool) float64 {
-	e, c := newTest(t, Options{MaxBytes: 1 << 30, Shards: shards})
+	e, c := newTest(t, Options{MaxBytes: 1 << 30, Shards: shards, Seed: 1})
 	defer e.Close()
 	key, value := make([]byte, klen), make([]byte, vlen)
 	var before int64

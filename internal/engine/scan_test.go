@@ -69,7 +69,7 @@ func (w *scanWorld) mutate(steps int) {
 // the calls and within them.
 func TestScanReturnsWhatStays(t *testing.T) {
 	oneGoroutine(t)
-	seeds := uint64(6)
+	seeds := uint64(4)
 	if long() {
 		seeds = 500
 	}

@@ -68,6 +68,7 @@ func TestOpenSegmentsOfManyDeadlinesWasteLittle(t *testing.T) {
 
 // Segments of records of one size end with them.
 func TestEndsOfSegmentsWasteLittle(t *testing.T) {
+	slowUnderRace(t)
 	for _, size := range []int{300, 320, 324, 400, 500, 700, 1000, 1500} {
 		e, _ := newTest(t, Options{MaxBytes: 64 << 20, Shards: 1, MaxValue: 64 << 10})
 		value := make([]byte, size-headBytes-12)
@@ -86,6 +87,7 @@ func TestEndsOfSegmentsWasteLittle(t *testing.T) {
 // The last record of a chunk may have an empty value, which then begins where the chunk's
 // memory ends. With the race detector the runtime checks pointers, and ended the process.
 func TestEmptyValueAtTheEndOfAChunk(t *testing.T) {
+	slowUnderRace(t)
 	e, _ := newTest(t, Options{MaxBytes: 1 << 20, Shards: 1})
 	key := func(i int) []byte { return fmt.Appendf(nil, "%024d", i) } // records of 32 bytes fill every block
 	const n = 10_000

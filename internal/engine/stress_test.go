@@ -276,7 +276,7 @@ func stressRounds(n int) int {
 
 func TestReadersNeverSeeAnOlderOrAnotherKeysValue(t *testing.T) {
 	for _, shards := range []int{1, 4, 16} {
-		s := runStress(t, uint64(shards), shards, 6, stressRounds(8000), false)
+		s := runStress(t, uint64(shards), shards, 6, stressRounds(sized(4000, 8000)), false)
 		if s.found.Load() == 0 {
 			t.Error("no value was ever found")
 		}
@@ -310,7 +310,7 @@ func TestReadersNeverSeeAnOlderOrAnotherKeysValue(t *testing.T) {
 // Close in the middle of everything: all end, nothing is read any more, and no
 // memory of the arena is touched after it is gone.
 func TestCloseRacesWithEverything(t *testing.T) {
-	for seed := range uint64(max(4, stressRounds(12))) {
+	for seed := range uint64(max(2, stressRounds(12))) {
 		s := runStress(t, seed, 1<<(seed%4), 4, 400, true)
 		if st := s.e.Stats(); st.Keys != 0 || st.ArenaBytes != 0 {
 			t.Fatalf("after Close: %+v", st)

@@ -6,6 +6,7 @@ import (
 )
 
 func TestWatch(t *testing.T) {
+	slowUnderRace(t)
 	const slot = 77
 	a, b := []byte("a"), []byte("b")
 	cases := []struct {

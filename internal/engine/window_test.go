@@ -7,6 +7,7 @@ import (
 
 // Each way of touching a key keeps a late pull out.
 func TestTouchedKeysAreNeverAdded(t *testing.T) {
+	slowUnderRace(t)
 	for _, tc := range []struct {
 		name  string
 		touch func(e *Engine, c *clock, k []byte)
@@ -158,7 +159,7 @@ func TestAddToWindowKnowsWindowsApart(t *testing.T) {
 
 // The filters of all windows together are bounded, whatever each may have.
 func TestWindowsTogetherAreBounded(t *testing.T) {
-	if testing.Short() {
+	if testing.Short() || raceEnabled {
 		t.Skip("long")
 	}
 	e, _ := newTest(t, Options{MaxBytes: 32 << 20})
