@@ -3,7 +3,6 @@ package engine
 import (
 	"encoding/binary"
 	"os"
-	"runtime/debug"
 	"strconv"
 	"strings"
 	"testing"
@@ -29,11 +28,10 @@ func rss() int64 {
 
 // Resident memory per item beside key and value, the worst of several counts,
 // since pages of the index are emptiest just after they split. Only the second
-// half of the items is measured: the first one also pays about a megabyte for what
-// engine and runtime set up once.
+// half of the items is measured: the first one also pays for opening segments.
 func TestResidentBytesPerItem(t *testing.T) {
 	oneGoroutine(t)
-	if raceEnabled || invariant.Enabled || rss() == 0 {
+	if !optimisticReads || invariant.Enabled {
 		t.Skip("the build changes memory, or it cannot be measured")
 	}
 	counts, shards := []int{100_000}, 8
@@ -60,8 +58,8 @@ func TestResidentBytesPerItem(t *testing.T) {
 				worst = max(worst, residentPerItem(t, n, shards, tc.key, tc.value, tc.ttl))
 			}
 			t.Logf("%.1f bytes per item", worst)
-			if worst > tc.most+1 { // what the test itself and the collector add
-				t.Errorf("%.1f bytes per item beside key and value, want at most %.0f", worst, tc.most)
+			if worst > tc.most || worst < headBytes {
+				t.Errorf("%.1f bytes per item beside key and value, want %d to %.0f", worst, headBytes, tc.most)
 			}
 		})
 	}
@@ -74,8 +72,7 @@ func residentPerItem(t *testing.T, items, shards, klen, vlen int, ttl bool) floa
 	var before int64
 	for i := range items {
 		if i == items/2 {
-			debug.FreeOSMemory()
-			before = rss()
+			before = residentOf(e)
 		}
 		binary.LittleEndian.PutUint64(key, uint64(i)*0x9e3779b97f4a7c15)
 		deadline := int64(0)
@@ -84,10 +81,20 @@ func residentPerItem(t *testing.T, items, shards, klen, vlen int, ttl bool) floa
 		}
 		mustSet(t, e, slotFor(i), key, value, deadline)
 	}
-	debug.FreeOSMemory()
-	grown := rss() - before
+	grown := residentOf(e) - before
 	if n := e.Stats().Keys; n != int64(items) {
 		t.Fatalf("%d of %d items are there", n, items)
 	}
 	return float64(grown)/float64(items-items/2) - float64(klen+vlen)
+}
+
+// residentOf returns the resident pages of the arena, an owner word for each block, and the
+// live heap. The size of the process would also count the runtime, which grows by some hundred
+// kilobytes during its first collections.
+func residentOf(e *Engine) int64 {
+	n := 0
+	for off := 0; int64(off) < e.arena.touched(); off += hugeBytes {
+		n += e.arena.mem.resident(off, hugeBytes)
+	}
+	return int64(n+4*e.arena.blocksFor(n)) + heap()
 }
