@@ -57,7 +57,9 @@ func opAdd(m *model, t *tape) error {
 		if err := m.enforceLimit(); err != nil {
 			return err
 		}
+		m.windows[slot] = &modelWindow{} // an import touches nothing
 		m.put(slot, key, value, deadline)
+		m.windows[slot] = w
 		m.count.added++
 	case Expired:
 		m.touch(slot, key)

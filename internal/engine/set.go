@@ -24,6 +24,7 @@ type write struct {
 	now        int64
 	kind       EventKind // of the event that reports it
 	client     bool      // a client stores the value: it goes into the change log
+	untouched  bool      // an import; see window
 
 	class  int
 	form   int
@@ -213,7 +214,9 @@ func (s *shard) report(w *write) {
 	if w.client {
 		s.changed(w.slot, w.key, true)
 	}
-	s.touch(w.slot, w.h)
+	if !w.untouched {
+		s.touch(w.slot, w.h)
+	}
 	s.emit(w.kind, w.slot, w.key, w.deadline)
 }
 

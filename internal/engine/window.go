@@ -10,7 +10,7 @@ const (
 	// Added says that the key was stored.
 	Added AddResult = iota
 	// Touched says that the key is present, or was touched since the window
-	// opened (or, rarely, that its fingerprint equals that of such a key).
+	// opened.
 	Touched
 	// WindowClosed says that no window is open.
 	WindowClosed
@@ -31,25 +31,24 @@ type WindowState struct {
 	Keys int  // touched keys in the filter
 }
 
-// window is the filter of the keys of one slot that were touched (written,
-// deleted, TTL changed, expired, evicted or added) since it opened: an open
-// addressing set of 32-bit fingerprints, so a false positive is one in four
-// thousand millions per touched key, and a false negative does not exist.
+// window is the filter of the keys of one slot that were touched (written, deleted, given a TTL,
+// expired or evicted) since it opened: an open addressing set of their hashes. An imported key
+// needs no place in it, because it is refused while it is present and touched when it goes.
 type window struct {
 	gen     uint64 // tells windows apart; never 0
 	max     int
 	n       int
-	sets    []uint32 // power of two, 0 = free
+	sets    []uint64 // power of two, 0 = free
 	replace bool     // see ReplaceInWindow
 }
 
 const minWindowSet = 8
 
-func fingerprint(h uint64) uint32 { return max(1, uint32(h)) }
+func fingerprint(h uint64) uint64 { return max(1, h) }
 
-func (w *window) find(fp uint32) int {
+func (w *window) find(fp uint64) int {
 	mask := uint32(len(w.sets) - 1)
-	i := fp * 0x9e3779b1 & mask
+	i := uint32(fp) * 0x9e3779b1 & mask
 	for w.sets[i] != 0 && w.sets[i] != fp {
 		i = (i + 1) & mask
 	}
@@ -73,13 +72,13 @@ func (w *window) add(h uint64) (ok bool, grown int) {
 	}
 	if (w.n+1)*4 > len(w.sets)*3 {
 		old := w.sets
-		w.sets = make([]uint32, max(minWindowSet, 2*len(old)))
+		w.sets = make([]uint64, max(minWindowSet, 2*len(old)))
 		for _, fp := range old {
 			if fp != 0 {
 				w.sets[w.find(fp)] = fp
 			}
 		}
-		grown = 4 * (len(w.sets) - len(old))
+		grown = 8 * (len(w.sets) - len(old))
 	}
 	fp := fingerprint(h)
 	w.sets[w.find(fp)] = fp
@@ -128,7 +127,7 @@ func (s *shard) closeWindow(i int) {
 	st := &s.slots[i]
 	st.winFull = false
 	if st.win != nil {
-		s.e.windows.Add(-4 * int64(len(st.win.sets)))
+		s.e.windows.Add(-8 * int64(len(st.win.sets)))
 		st.win = nil
 		s.mark(i, cellWindow, false)
 	}
@@ -136,7 +135,7 @@ func (s *shard) closeWindow(i int) {
 
 // OpenWindow opens the import window of slot, or opens it anew and forgets what
 // was touched before. maxKeys (1 to MaxWindowKeys, other values are brought into
-// that range) bounds the filter, which takes up to 11 bytes per touched key
+// that range) bounds the filter, which takes up to 22 bytes per touched key
 // beside the memory limit; Stats.WindowBytes tells the sum, which is bounded too.
 // It returns the number of the window, 0 for a closed engine.
 func (e *Engine) OpenWindow(slot uint16, maxKeys int) (gen uint64) {
@@ -210,7 +209,7 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, key, value []byte, deadlin
 		s.touch(slot, h)
 		return Expired, nil
 	}
-	w := write{slot: slot, h: h, key: key, value: value, deadline: deadline, now: now, kind: EventWrite}
+	w := write{slot: slot, h: h, key: key, value: value, deadline: deadline, now: now, kind: EventWrite, untouched: !st.win.replace}
 	if err := s.store(&w, old); err != nil {
 		return Touched, err
 	}

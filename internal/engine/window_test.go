@@ -100,7 +100,7 @@ func TestWindowFilterHasNoFalseNegatives(t *testing.T) {
 	if got := e.Window(3); got != (WindowState{Open: true, Keys: keys}) {
 		t.Fatalf("%+v", got)
 	}
-	if b := e.Stats().WindowBytes; b < 4*keys || b > 11*keys {
+	if b := e.Stats().WindowBytes; b < 8*keys || b > 22*keys {
 		t.Errorf("%d keys take %d bytes", keys, b)
 	}
 	tx := e.LockAny(3)
@@ -116,7 +116,7 @@ func TestWindowFilterHasNoFalseNegatives(t *testing.T) {
 		}
 	}
 	tx.Unlock()
-	if untouched < keys-5 {
+	if untouched < keys {
 		t.Errorf("only %d of %d other keys are untouched", untouched, keys)
 	}
 	e.Delete(3, []byte("one more"))
@@ -168,7 +168,7 @@ func TestWindowsTogetherAreBounded(t *testing.T) {
 		e.OpenWindow(slot, MaxWindowKeys)
 	}
 	var most int64
-	for i := range 800_000 {
+	for i := range 400_000 {
 		k := keyFor(i)
 		for slot := range uint16(slots) {
 			_, _ = e.Delete(slot, k)
@@ -183,5 +183,22 @@ func TestWindowsTogetherAreBounded(t *testing.T) {
 	}
 	if full == 0 || full == slots || most > windowBytes {
 		t.Errorf("%d of %d windows ended, the filters took up to %d bytes, limit %d", full, slots, most, windowBytes)
+	}
+}
+
+// With 32 bits for each key, about ten of these imports were taken for touched keys. And they
+// filled the filter, which ended the window.
+func TestLargeSlotLostKeysInMove(t *testing.T) {
+	oneGoroutine(t)
+	const keys = 200_000
+	e, _ := newTest(t, Options{MaxBytes: 64 << 20})
+	e.OpenWindow(1, keys)
+	for i := range keys {
+		e.Delete(1, keyFor(i))
+	}
+	for i := range keys {
+		if got, err := e.AddToWindow(1, 0, keyFor(keys+i), nil, 0); got != Added || err != nil {
+			t.Fatalf("import %d: %v, %v", i, got, err)
+		}
 	}
 }
