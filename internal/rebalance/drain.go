@@ -28,8 +28,7 @@ func (s *Stepper) Hurried() bool { return s.hurried.Load() }
 // why explains any entries that are left afterwards. An error says that slots are left.
 func (s *Stepper) Drain(ctx context.Context) (why string, err error) {
 	s.Stop()
-	s.status.Store(&Status{What: Drain, Started: s.o.Now()})
-	defer s.status.Store(new(Status))
+	s.status.Store(&Status{What: Drain, Started: s.o.Now()}) // until the node closes
 	limit := s.o.DrainTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)
@@ -49,7 +48,7 @@ func (s *Stepper) Drain(ctx context.Context) (why string, err error) {
 	if s.awaitRelease(ctx, time.Now().Add(drainReserve)) || s.awaitRelease(moving, end) {
 		s.awaitFetched(moving, end)
 	} else {
-		err = cmp.Or(ctx.Err(), context.DeadlineExceeded)
+		err = cmp.Or(moving.Err(), context.DeadlineExceeded)
 	}
 	switch staying, _ := s.others(); {
 	case staying == 0:

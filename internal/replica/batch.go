@@ -199,7 +199,7 @@ func (t *target) open(w *writer) {
 		if t.slots[slot] != copyWaits {
 			continue
 		}
-		t.slots[slot] = copyOpening
+		t.set(slot, copyOpening)
 		kind := int64(resetFirst)
 		if t.seconds.Has(slot) {
 			kind = resetSecond

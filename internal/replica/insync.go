@@ -69,7 +69,7 @@ func (t *target) finalSync(slots *handoff.Set) (exact handoff.Set, lagging []han
 			}
 		}
 	}
-	exact.Each(func(slot uint16) { t.slots[slot] = copyInSync })
+	exact.Each(func(slot uint16) { t.set(slot, copyInSync) })
 	return exact, lagging
 }
 

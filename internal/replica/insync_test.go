@@ -29,9 +29,9 @@ func (m *moveTest) write(slot uint16, key, value string) {
 func TestSealTellsWhatIsBehind(t *testing.T) {
 	const slot = 5
 	for _, tc := range []struct {
-		name   string
-		change func(m *moveTest)
-		exact  bool
+		name    string
+		change  func(m *moveTest)
+		exact   bool
 		lagging string
 	}{
 		{"nothing has changed", func(*moveTest) {}, true, "[]"},

@@ -54,10 +54,11 @@ type target struct {
 
 	mu      sync.Mutex
 	slots   [handoff.MaxSlots]slotCopy
-	seconds handoff.Set // of which somebody else has the first copies
-	begin   []uint16    // slots that wait, in the order in which they are begun
-	again   []uint16    // slots that were refused
-	at      int64       // ms: when again becomes begin
+	counts  [copyFull + 1]int // of slots in each state but copyNone
+	seconds handoff.Set       // of which somebody else has the first copies
+	begin   []uint16          // slots that wait, in the order in which they are begun
+	again   []uint16          // slots that were refused
+	at      int64             // ms: when again becomes begin
 	queue   []change
 	bytes   int
 	room    []byte   // for keys
@@ -94,10 +95,10 @@ func (t *target) want(w *wants) {
 		kind := t.seconds.Has(slot) != w.seconds.Has(slot)
 		switch has := t.slots[s] > copyInSync; {
 		case w.slots.Has(slot) && !has:
-			t.slots[slot] = copyWaits
+			t.set(slot, copyWaits)
 			t.begin = append(t.begin, slot)
 		case !w.slots.Has(slot) && has:
-			t.slots[slot] = copyNone
+			t.set(slot, copyNone)
 			t.enqueue(recordEnd, slot, nil, t.s.eng.Now())
 		case has && kind && t.slots[s] >= copyOpening:
 			t.resyncLocked(slot) // the receiver has to know what its copies are
@@ -111,6 +112,13 @@ func (t *target) want(w *wants) {
 	t.late, t.seconds = nil, w.seconds
 	t.mu.Unlock()
 	t.kick.Notify()
+}
+
+// set changes the state of a slot. mu is held.
+func (t *target) set(slot uint16, to slotCopy) {
+	t.counts[t.slots[slot]]--
+	t.counts[to]++
+	t.slots[slot] = to
 }
 
 // push queues a change of a slot that the receiver has.
@@ -150,7 +158,7 @@ func (t *target) resync(slot uint16) {
 
 // resyncLocked runs under mu.
 func (t *target) resyncLocked(slot uint16) {
-	t.slots[slot] = copyWaits
+	t.set(slot, copyWaits)
 	t.begin = append(t.begin, slot)
 	t.s.resyncs.Add(1)
 }
@@ -182,14 +190,8 @@ func (t *target) figures() TargetFigures {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := TargetFigures{Peer: t.peer, Addr: *t.addr.Load(), LagKeys: t.queued - t.acked, Sent: t.sent, Filled: t.filled}
-	for _, state := range &t.slots {
-		if state > copyInSync {
-			f.Slots++
-		}
-		if state == copyFull {
-			f.Full++
-		}
-	}
+	f.Full = t.counts[copyFull]
+	f.Slots = t.counts[copyWaits] + t.counts[copyOpening] + t.counts[copyFills] + f.Full
 	if t.oldest != 0 {
 		f.LagMs = max(now-t.oldest, 0)
 	} else if len(t.queue) > 0 {
@@ -259,7 +261,7 @@ func (t *target) answered(b *Batch, upTo uint64, answer Ack) {
 	t.mu.Lock()
 	for slot := range handoff.SlotsOf(answer.Refused) {
 		if t.slots[slot] >= copyOpening {
-			t.slots[slot] = copyWaits
+			t.set(slot, copyWaits)
 			t.again = append(t.again, slot)
 			t.at = now + refusedWait.Milliseconds()
 		}
@@ -269,7 +271,7 @@ func (t *target) answered(b *Batch, upTo uint64, answer Ack) {
 	}
 	for h := b.Heads; len(h) > 0; h = h[headBytes:] {
 		if slot := uint16(h[1])<<8 | uint16(h[2]); h[0] == recordReset && t.slots[slot] == copyOpening {
-			t.slots[slot] = copyFills
+			t.set(slot, copyFills)
 			t.fill.first = append(t.fill.first, slot)
 		}
 	}
@@ -283,7 +285,7 @@ func (t *target) answered(b *Batch, upTo uint64, answer Ack) {
 func (t *target) filledUp() {
 	for _, slot := range t.fill.done {
 		if t.slots[slot] == copyFills {
-			t.slots[slot] = copyFull
+			t.set(slot, copyFull)
 		}
 	}
 	t.fill.done = nil
@@ -298,7 +300,7 @@ func (t *target) compare(held []handoff.Range) {
 		case !is && t.slots[s] >= copyFills:
 			t.resyncLocked(uint16(s))
 		case !is && t.slots[s] == copyInSync:
-			t.slots[s] = copyNone
+			t.set(uint16(s), copyNone)
 		case is && t.slots[s] == copyNone:
 			t.enqueue(recordEnd, uint16(s), nil, t.s.eng.Now())
 		}
@@ -321,7 +323,7 @@ func (t *target) restart() {
 		case t.slots[s] > copyInSync:
 			t.resyncLocked(uint16(s))
 		case t.slots[s] == copyInSync:
-			t.slots[s] = copyNone // the receiver has lost that, too
+			t.set(uint16(s), copyNone) // the receiver has lost that, too
 		}
 	}
 }
