@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -41,6 +42,9 @@ func (c *Config) Warnings() (out []string) {
 
 // admitsAnybody reports whether a client gets in without a password.
 func admitsAnybody(o *ringcache.Options) bool {
+	if st, err := os.Stat(o.ACLFile); err == nil && !st.Mode().IsRegular() {
+		return false // a pipe can be read only once, and the node must get it
+	}
 	file, _ := textfile.Read(o.ACLFile) // the node reports a file that it cannot read
 	for _, line := range append(strings.Split(string(file), "\n"), o.Users...) {
 		words := strings.Fields(strings.TrimPrefix(strings.TrimSpace(line), "user "))
