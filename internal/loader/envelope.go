@@ -1,0 +1,83 @@
+package loader
+
+import (
+	"encoding/binary"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// format1 is the first byte of every entry. No UTF-8 text or MessagePack value
+// begins with it. The layout, given in DESIGN.md, must stay readable for ever.
+const format1 = 0xC1
+
+type kind byte
+
+const (
+	kindValue    kind = 'v'
+	kindAbsent   kind = 'a' // the origin has no such row
+	kindLease    kind = 'l' // somebody is loading it
+	kindManifest kind = 'm' // the value is in parts
+)
+
+const (
+	fixedHeader = 11
+	maxHeader   = fixedHeader + 2*binary.MaxVarintLen64
+)
+
+var errEnvelope = errors.New("the entry is damaged, or was not written by a typed cache of a known release")
+
+// envelope is the stored form of an entry.
+type envelope struct {
+	kind        kind
+	compression Compression
+	version     uint64 // random and never 0, so that no two writes store equal bytes
+	written     uint64 // Unix milliseconds
+	life        uint64 // milliseconds until it expires; 0: when the server drops it
+	body        []byte
+}
+
+func newEnvelope(k kind) envelope {
+	return envelope{kind: k, version: max(rand.Uint64(), 1), written: uint64(time.Now().UnixMilli())}
+}
+
+func (e *envelope) marshal() []byte {
+	b := append(make([]byte, 0, maxHeader+len(e.body)), format1, byte(e.kind), byte(e.compression))
+	b = binary.BigEndian.AppendUint64(b, e.version)
+	b = binary.AppendUvarint(b, e.written)
+	b = binary.AppendUvarint(b, e.life)
+	return append(b, e.body...)
+}
+
+// parseEnvelope returns an envelope whose body points into b.
+func parseEnvelope(b []byte) (envelope, error) {
+	if len(b) < fixedHeader || b[0] != format1 {
+		return envelope{}, errEnvelope
+	}
+	e := envelope{kind: kind(b[1]), compression: Compression(b[2]), version: binary.BigEndian.Uint64(b[3:])}
+	body, ok := uvarints(b[fixedHeader:], &e.written, &e.life)
+	if !ok || e.version == 0 || !slices.Contains([]kind{kindValue, kindAbsent, kindLease, kindManifest}, e.kind) {
+		return envelope{}, errEnvelope
+	}
+	e.body = body
+	return e, nil
+}
+
+// uvarints reads numbers from the front of b.
+func uvarints(b []byte, fields ...*uint64) (rest []byte, ok bool) {
+	for _, f := range fields {
+		v, n := binary.Uvarint(b)
+		if n <= 0 {
+			return nil, false
+		}
+		*f, b = v, b[n:]
+	}
+	return b, true
+}
+
+// jittered shortens d by up to the given fraction. All readers of an entry get the
+// same result.
+func (e *envelope) jittered(d time.Duration, fraction float64) time.Duration {
+	return d - time.Duration(float64(d)*fraction*float64(uint16(e.version))/(1<<16))
+}

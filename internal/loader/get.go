@@ -1,0 +1,267 @@
+package loader
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/errs"
+)
+
+// maxBatch is how many keys of a GetMany are read and loaded together.
+const maxBatch = 8192
+
+// Result is the outcome of a read. Err is ErrNotFound if there is no value.
+type Result[V any] struct {
+	Value   V
+	Source  Event
+	Written time.Time
+	Err     error
+}
+
+// answer is a Result with its value encoded. Callers share it, and each decodes a
+// value of its own.
+type answer struct {
+	data    []byte
+	absent  bool
+	source  Event
+	written time.Time
+	err     error
+}
+
+// state is what a read found.
+type state uint8
+
+const (
+	missing state = iota // or unreadable
+	leased
+	fresh
+	aging   // past SoftTTL: served, and refreshed in the background
+	expired // past TTL: served only if the load fails
+	failed  // the cluster did not answer
+)
+
+// lookup is one read of one key.
+type lookup struct {
+	state   state
+	raw     []byte // as stored; nil if there is no entry
+	version uint64 // of the entry; 0 if unknown
+	node    string
+	answer
+}
+
+func (l *lookup) hit() bool { return l.state == fresh || l.state == aging }
+
+// request is one caller's wish for one key.
+type request[K comparable, V any] struct {
+	flightID
+	key    K
+	began  moment
+	seen   lookup
+	value  V          // of seen
+	flight *flight[K] // that it waits for
+	result Result[V]
+}
+
+// Get returns the value of a key, and loads it if need be.
+func (c *Cache[K, V]) Get(ctx context.Context, key K) Result[V] {
+	q, err := c.read(ctx, key)
+	if err != nil {
+		return Result[V]{Err: err}
+	}
+	if q.seen.state == aging {
+		c.prefetch(ctx, new(q))
+	}
+	if q.seen.hit() {
+		return c.result(q.name, q.seen.answer, q.value)
+	}
+	miss := new(q) // only a miss allocates
+	c.await(ctx, miss)
+	return miss.result
+}
+
+// Peek is Get without loads and without the policy.
+func (c *Cache[K, V]) Peek(ctx context.Context, key K) Result[V] {
+	q, err := c.read(ctx, key)
+	if err = cmp.Or(err, q.seen.err); err != nil {
+		return Result[V]{Err: err}
+	}
+	if q.seen.hit() {
+		return c.result(q.name, q.seen.answer, q.value)
+	}
+	if a, ok := c.filling(q.flightID, q.seen.version); ok {
+		return c.decode(q.name, a)
+	}
+	if q.seen.state == leased { // the fill may have ended between the two looks
+		if q, _ = c.read(ctx, key); q.seen.hit() {
+			return c.result(q.name, q.seen.answer, q.value)
+		}
+	}
+	return Result[V]{Err: errs.ErrNotFound}
+}
+
+// Refresh loads a key whatever the cache holds, and returns once the old value is gone.
+func (c *Cache[K, V]) Refresh(ctx context.Context, key K) Result[V] {
+	name, err := c.StoredKey(key)
+	if c.Load == nil {
+		err = fmt.Errorf("%w: cache %s has no Loader to refresh with", errs.ErrConfig, c.Name)
+	}
+	if err != nil {
+		return Result[V]{Err: err}
+	}
+	q := &request[K, V]{flightID: flightID{name, true}, key: key, began: c.rt.now()}
+	c.await(ctx, q)
+	return q.result
+}
+
+// GetMany is Get for many keys, with results in their order.
+func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) ([]Result[V], error) {
+	results := make([]Result[V], 0, len(keys))
+	for keys := range slices.Chunk(keys, maxBatch) {
+		names, err := c.storedKeys(keys)
+		if err != nil {
+			return nil, err
+		}
+		all, began := make([]request[K, V], len(keys)), c.rt.now()
+		var old, misses []*request[K, V]
+		for i, op := range c.rt.readAll(ctx, names) {
+			q := &all[i]
+			q.name, q.key, q.began = op.Key, keys[i], began
+			if q.seen, q.value = c.inspect(ctx, q.name, began, op.Reply); !q.seen.hit() {
+				misses = append(misses, q)
+				continue
+			}
+			q.result = c.result(q.name, q.seen.answer, q.value)
+			if q.seen.state == aging {
+				old = append(old, q)
+			}
+		}
+		c.prefetch(ctx, old...)
+		c.await(ctx, misses...)
+		for i := range all {
+			results = append(results, all[i].result)
+		}
+	}
+	return results, nil
+}
+
+func (c *Cache[K, V]) storedKeys(keys []K) (names []string, err error) {
+	names = make([]string, len(keys))
+	for i, key := range keys {
+		if names[i], err = c.StoredKey(key); err != nil {
+			return nil, err
+		}
+	}
+	return names, nil
+}
+
+// read looks a key up. A failure of the cluster is a state, not an error.
+func (c *Cache[K, V]) read(ctx context.Context, key K) (q request[K, V], err error) {
+	if q.name, err = c.StoredKey(key); err != nil {
+		return q, err
+	}
+	q.key, q.began = key, c.rt.now()
+	if c.HotTTL > 0 && c.rt.ctx.Err() == nil {
+		if m, ok := c.rt.memory.get(q.name); ok && m.hot() && q.began.time.Sub(m.confirmed) < c.HotTTL {
+			q.seen = lookup{state: fresh, answer: m.answer}
+			q.seen.source = FromNear
+			q.value, err = c.Decode(m.data)
+			return q, err
+		}
+	}
+	q.seen, q.value = c.inspect(ctx, q.name, q.began, c.rt.read(ctx, q.name))
+	return q, nil
+}
+
+var errOnlyCopy = fmt.Errorf("%w: the owner does not answer and its replica has no current value", errs.ErrUnavailable)
+
+// inspect interprets the reply to a read that began at the given moment.
+func (c *Cache[K, V]) inspect(ctx context.Context, name string, began moment, r Reply) (l lookup, value V) {
+	if r.Err != nil {
+		return failure(r), value
+	}
+	if r.Data != nil {
+		var err error
+		if l, err = c.unpack(ctx, r.Data, began.time); err == nil && l.source == FromCluster {
+			value, err = c.Decode(l.data)
+		}
+		if err != nil {
+			c.note(Unreadable, name, err)
+			l = lookup{raw: r.Data}
+		}
+	}
+	switch {
+	case r.Copy && !l.hit():
+		return failure(Reply{Node: r.Node, Err: errOnlyCopy}), value
+	case r.Copy && !l.absent:
+		l.source = FromCopy
+	}
+	switch {
+	case !c.Remember:
+	case l.hit():
+		c.rt.memory.put(name, l.answer, began)
+	case l.state == missing:
+		c.rt.memory.drop(name) // another process may have invalidated it
+	}
+	return l, value
+}
+
+func failure(r Reply) lookup { return lookup{state: failed, node: r.Node, answer: answer{err: r.Err}} }
+
+// unpack opens an entry. An error means that it is unreadable.
+func (c *Cache[K, V]) unpack(ctx context.Context, raw []byte, now time.Time) (lookup, error) {
+	e, err := parseEnvelope(raw)
+	if err != nil {
+		return lookup{}, err
+	}
+	l := lookup{state: fresh, raw: raw, version: e.version, answer: answer{written: time.UnixMilli(int64(e.written))}}
+	switch e.kind {
+	case kindLease:
+		l.state = leased
+		return l, nil
+	case kindAbsent:
+		l.absent, l.source = true, FromNegative
+		return l, nil
+	case kindManifest:
+		whole, damage := c.readParts(ctx, &e)
+		if whole.Err != nil || damage != nil {
+			return failure(whole), damage
+		}
+		e.body = whole.Data
+	}
+	switch age := max(now.Sub(l.written), 0); {
+	case e.life > 0 && uint64(age.Milliseconds()) >= e.life:
+		l.state = expired
+	case c.SoftTTL > 0 && age >= e.jittered(c.SoftTTL, c.Jitter):
+		l.state = aging
+	}
+	l.source = FromCluster
+	l.data, err = c.rt.decompress(e.compression, e.body, c.MaxSize)
+	return l, err
+}
+
+// decode gives a caller its own value of a shared answer.
+func (c *Cache[K, V]) decode(name string, a answer) Result[V] {
+	var value V
+	if a.err != nil {
+		return Result[V]{Err: a.err}
+	}
+	if !a.absent {
+		var err error
+		if value, err = c.Decode(a.data); err != nil {
+			return Result[V]{Err: fmt.Errorf("decode %.64q: %w", name, err)}
+		}
+	}
+	return c.result(name, a, value)
+}
+
+func (c *Cache[K, V]) result(name string, a answer, value V) Result[V] {
+	c.note(a.source, name, nil)
+	r := Result[V]{Value: value, Source: a.source, Written: a.written}
+	if a.absent {
+		r.Err = errs.ErrNotFound
+	}
+	return r
+}

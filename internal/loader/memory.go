@@ -1,0 +1,142 @@
+package loader
+
+import (
+	"hash/maphash"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	memoryShards   = 8
+	writeStripes   = 256 // per shard
+	memoryOverhead = 224 // bytes per entry beside key and value
+
+	// A key is hot after hotReads reads from the cluster, each within hotGap of the last.
+	hotReads = 3
+	hotGap   = 2 * time.Second
+)
+
+// memory keeps the last known answers of a process. Each shard has two generations: when
+// the young one is full, the old one is dropped. That approximates LRU without a list.
+type memory struct {
+	seed       maphash.Seed
+	generation int // bytes
+	shards     [memoryShards]memoryShard
+}
+
+type memoryShard struct {
+	mu         sync.Mutex
+	young, old map[string]memo
+	bytes      int // of young
+	// written has the tick at which the last write ended, by hash of the key. A read that
+	// began before it may have seen the previous value and is not remembered.
+	written [writeStripes]uint64
+}
+
+type memo struct {
+	answer
+	confirmed time.Time // when it was last known to be current
+	reads     int
+}
+
+func (m *memo) hot() bool            { return m.reads >= hotReads && !m.absent }
+func (m *memo) size(name string) int { return len(name) + cap(m.data) + memoryOverhead }
+
+func newMemory(bytes int) *memory {
+	return &memory{seed: maphash.MakeSeed(), generation: bytes / memoryShards / 2}
+}
+
+// lock returns the locked shard of a key and its stripe of written.
+func (m *memory) lock(name string) (*memoryShard, *uint64) {
+	h := maphash.String(m.seed, name)
+	s := &m.shards[h%memoryShards]
+	s.mu.Lock()
+	return s, &s.written[h/memoryShards%writeStripes]
+}
+
+func (m *memory) get(name string) (memo, bool) {
+	s, _ := m.lock(name)
+	defer s.mu.Unlock()
+	e, ok := s.young[name]
+	if !ok {
+		e, ok = s.old[name]
+	}
+	return e, ok
+}
+
+// put remembers the answer to a read or load.
+func (m *memory) put(name string, a answer, began moment) {
+	s, written := m.lock(name)
+	defer s.mu.Unlock()
+	if began.tick < *written {
+		return
+	}
+	e := memo{a, began.time, 1}
+	if last := s.take(name); last.confirmed.After(began.time) {
+		e = last
+	} else if began.time.Sub(last.confirmed) < hotGap {
+		e.reads = min(last.reads+1, hotReads)
+	}
+	s.add(name, e, m.generation)
+}
+
+// overwrite follows a write. Its value, if any, is kept unless another write overlapped.
+func (m *memory) overwrite(name string, a *answer, began, ended moment) {
+	s, written := m.lock(name)
+	defer s.mu.Unlock()
+	s.take(name)
+	if a != nil && began.tick >= *written {
+		s.add(name, memo{answer: *a, confirmed: began.time}, m.generation)
+	}
+	*written = max(*written, ended.tick)
+}
+
+func (m *memory) drop(name string) {
+	s, _ := m.lock(name)
+	defer s.mu.Unlock()
+	s.take(name)
+}
+
+// clear follows the deletion of all keys with a prefix.
+func (m *memory) clear(prefix string, ended moment) {
+	for i := range m.shards {
+		s := &m.shards[i]
+		s.mu.Lock()
+		for _, generation := range []map[string]memo{s.young, s.old} {
+			for name := range generation {
+				if strings.HasPrefix(name, prefix) {
+					s.take(name)
+				}
+			}
+		}
+		for j, tick := range s.written {
+			s.written[j] = max(tick, ended.tick)
+		}
+		s.mu.Unlock()
+	}
+}
+
+// take removes a key and returns what it had.
+func (s *memoryShard) take(name string) memo {
+	e, ok := s.young[name]
+	if ok {
+		s.bytes -= e.size(name)
+		delete(s.young, name)
+	} else if e, ok = s.old[name]; ok {
+		delete(s.old, name)
+	}
+	return e
+}
+
+func (s *memoryShard) add(name string, e memo, limit int) {
+	size := e.size(name)
+	if size > limit {
+		return
+	}
+	if s.young == nil || s.bytes+size > limit {
+		s.young, s.old, s.bytes = map[string]memo{}, s.young, 0
+	}
+	s.young[name] = e
+	s.bytes += size
+}

@@ -1,0 +1,40 @@
+package loader
+
+import (
+	"strconv"
+	"testing"
+)
+
+func TestMemoryIsBoundedAndKeepsWhatIsRead(t *testing.T) {
+	const limit = 256 << 10
+	m, a := newMemory(limit), answer{data: make([]byte, 1000)}
+	for i := range 5000 {
+		m.put("popular", a, moment{})
+		m.put(strconv.Itoa(i), a, moment{})
+		if _, ok := m.get("popular"); !ok {
+			t.Fatal("lost after ", i)
+		}
+	}
+	entries := 0
+	for i := range m.shards {
+		entries += len(m.shards[i].young) + len(m.shards[i].old)
+	}
+	if entries*len(a.data) > limit {
+		t.Errorf("%d entries", entries)
+	}
+}
+
+func TestMemoryIgnoresAReadThatAWriteOvertook(t *testing.T) {
+	for name, write := range map[string]func(*memory){
+		"delete": func(m *memory) { m.overwrite("c:k", nil, moment{tick: 1}, moment{tick: 2}) },
+		"clear":  func(m *memory) { m.clear("c:", moment{tick: 2}) },
+	} {
+		m := newMemory(1 << 20)
+		m.put("c:k", answer{}, moment{})
+		write(m)
+		m.put("c:k", answer{}, moment{tick: 1})
+		if _, ok := m.get("c:k"); ok {
+			t.Errorf("remembered after a %s", name)
+		}
+	}
+}

@@ -1,0 +1,197 @@
+package loader
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/errs"
+)
+
+const (
+	maxBatches    = 16384 // that run or wait; more are shed
+	maxBackground = 1024  // above so many, no refresh starts in the background
+	maxNesting    = 8     // of loaders that read other caches; deeper ones share the last level
+)
+
+// Runtime is what the caches of one client share: the bound on loads, the last known
+// values, and the work that waits for a node to come back.
+type Runtime struct {
+	store   Store
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	ticks   atomic.Uint64
+	loads   [maxNesting]chan struct{} // one token per running loader, by nesting
+	wake    chan struct{}             // capacity 1: the backlog has work
+	memory  *memory
+	deletes pendingDeletes
+	fills   pendingFills
+	zstd    zstdCodec
+
+	mu      sync.Mutex // orders spawn and Close
+	batches atomic.Int64
+	wg      sync.WaitGroup
+}
+
+// NewRuntime starts a Runtime. By default it runs 64 loads at a time and remembers 16 MiB;
+// negative memoryBytes remember nothing.
+func NewRuntime(store Store, maxLoads, memoryBytes int) *Runtime {
+	r := &Runtime{store: store, wake: make(chan struct{}, 1), memory: newMemory(cmp.Or(memoryBytes, 16<<20))}
+	for i := range r.loads {
+		r.loads[i] = make(chan struct{}, cmp.Or(maxLoads, 64))
+	}
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.wg.Go(r.workOffBacklog) // ends with Close
+	return r
+}
+
+// Close cancels the loads, lets running fills end and tries the pending deletes once
+// more. It does not wait for a loader that ignores its context.
+func (r *Runtime) Close() {
+	r.mu.Lock()
+	r.cancel()
+	r.mu.Unlock()
+	r.wg.Wait()
+	r.repeatDeletes(context.Background())
+}
+
+// moment orders the events of one process. Whatever advances the clock after another
+// event has read it gets a greater tick.
+type moment struct {
+	tick uint64
+	time time.Time
+}
+
+func (r *Runtime) now() moment     { return moment{r.ticks.Load(), time.Now()} }
+func (r *Runtime) advance() moment { return moment{r.ticks.Add(1), time.Now()} }
+
+// spawn runs work in a goroutine that Close waits for, unless limit are running.
+func (r *Runtime) spawn(limit int, work func()) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.ctx.Err() != nil {
+		return errs.ErrClosed
+	}
+	if r.batches.Load() >= int64(limit) {
+		return fmt.Errorf("%w: %d loads are waiting for the origin", errs.ErrShed, limit)
+	}
+	r.batches.Add(1)
+	r.wg.Go(func() {
+		defer r.batches.Add(-1)
+		work()
+	})
+	return nil
+}
+
+// loaderKey marks the context of a running loader.
+type loaderKey struct{ *Runtime }
+
+// nesting returns how many loaders wait for the caller.
+func (r *Runtime) nesting(ctx context.Context) int {
+	n, _ := ctx.Value(loaderKey{r}).(int)
+	return min(n, maxNesting-1)
+}
+
+// acquire takes a place among the running loads and returns its level. Each level of
+// nesting has places of its own: if loaders waited for loads that wait for their places,
+// none would end. nested brings the levels of callers that join later.
+func (r *Runtime) acquire(level int, nested chan int, timeout time.Duration) (_ int, queued bool, err error) {
+	select {
+	case r.loads[level] <- struct{}{}:
+		return level, false, nil
+	default:
+	}
+	for late := time.After(timeout); ; {
+		select {
+		case r.loads[level] <- struct{}{}:
+			return level, true, nil
+		case n := <-nested:
+			level = max(level, n)
+		case <-late:
+			return 0, true, fmt.Errorf("%w: no place among MaxLoads (%d) within LoadTimeout (%v)", errs.ErrShed, cap(r.loads[0]), timeout)
+		case <-r.ctx.Done():
+			return 0, true, errs.ErrClosed
+		}
+	}
+}
+
+func (r *Runtime) free(level int) { <-r.loads[level] }
+
+func (r *Runtime) do(ctx context.Context, ops []Op) {
+	if len(ops) > 0 {
+		r.store.Do(ctx, ops)
+	}
+}
+
+// read is readAll for one key.
+func (r *Runtime) read(ctx context.Context, name string) Reply {
+	if r.deletes.has(name) {
+		return r.readAll(ctx, []string{name})[0].Reply
+	}
+	return r.store.Read(ctx, name)
+}
+
+// readAll reads keys. One with a pending delete is deleted instead, and so is missing.
+func (r *Runtime) readAll(ctx context.Context, names []string) []Op {
+	ops := make([]Op, len(names))
+	for i, name := range names {
+		if ops[i].Key = name; r.deletes.has(name) {
+			ops[i].Verb = Delete
+		}
+	}
+	began := r.now()
+	r.do(ctx, ops)
+	for _, op := range ops {
+		if op.Verb == Delete && op.Err == nil {
+			r.deletes.settle(op.Key, began)
+		}
+	}
+	return ops
+}
+
+// offer sends v unless c is full.
+func offer[T any](c chan T, v T) {
+	select {
+	case c <- v:
+	default:
+	}
+}
+
+// Sleep pauses for d and tells whether ctx is still alive.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// Limiter allows a number of events in any one second. A token bucket would allow its
+// burst on top of that.
+type Limiter struct {
+	perSecond int
+
+	mu   sync.Mutex
+	past []time.Time // of the last second, oldest first
+}
+
+// NewLimiter returns a Limiter; one for 0 events allows none.
+func NewLimiter(perSecond int) *Limiter { return &Limiter{perSecond: perSecond} }
+
+// Allow counts an event if there is room for it.
+func (l *Limiter) Allow() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := time.Now()
+	for len(l.past) > 0 && now.Sub(l.past[0]) >= time.Second {
+		l.past = l.past[1:]
+	}
+	if len(l.past) >= l.perSecond {
+		return false
+	}
+	l.past = append(l.past, now)
+	return true
+}
