@@ -3,7 +3,11 @@
 // redirects. It works unchanged against ring-cache, Redis Cluster, Valkey and a
 // single Redis.
 //
-// What it promises:
+// [NewCache] puts a typed cache in front of a database: it loads a missing value
+// once for the whole cluster and protects the database when the cluster fails
+// (docs/sdk.md). The methods of [Client] read and write plain bytes.
+//
+// What every request to the cluster promises:
 //
 //   - Options.Timeout (50 ms by default) is the total time of one call:
 //     waiting for a connection, writing, reading, redirects and the one retry.
@@ -20,19 +24,24 @@
 // been executed, or may be executed a little later.
 //
 // It owns the typed operations, splitting many keys over nodes and the errors.
-// It never places slots and never stores values. A Client is safe for
+// It never places slots. A Client is safe for
 // concurrent use; use one for the whole process.
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/loader"
 )
 
 // Client talks to one cluster, or to one server without cluster support.
@@ -40,6 +49,16 @@ type Client struct {
 	router *link.Router
 	bufs   sync.Pool // of *buffer
 	closed atomic.Bool
+
+	// What the typed caches share.
+	store    *store
+	loads    *loader.Runtime
+	remember bool
+	policies policies
+	hooks    hooks
+	log      *slog.Logger
+	stop     context.CancelFunc // ends the watchers
+	watchers sync.WaitGroup
 }
 
 // Open connects to the cluster that the seeds belong to and learns its table
@@ -49,7 +68,8 @@ type Client struct {
 // causes, such as ErrAuth. After Open, call Close to release the connections.
 func Open(ctx context.Context, o Options) (*Client, error) {
 	ro, err := o.router()
-	if err != nil {
+	rules, fault := readPolicyFile(o.PolicyFile)
+	if err = errors.Join(err, fault); err != nil {
 		return nil, err
 	}
 	r, err := link.NewRouter(ro)
@@ -60,17 +80,42 @@ func Open(ctx context.Context, o Options) (*Client, error) {
 		r.Close()
 		return nil, fmt.Errorf("open: %w", err)
 	}
-	return &Client{router: r}, nil
+	ro.Manual, ro.Seeds, ro.Timeout = true, nil, max(ro.Timeout, partsTimeout)
+	parts, err := link.NewRouter(ro) // dials nothing until it is used
+	if err != nil {
+		r.Close()
+		return nil, err
+	}
+	c := &Client{router: r, remember: o.StaleBytes >= 0, hooks: slices.Clone(o.Hooks), log: cmp.Or(o.Logger, slog.Default()),
+		policies: policies{file: rules, set: map[string]Policy{}}}
+	c.store = &store{c: c, parts: parts, suspects: make(chan suspect, 1),
+		breakers: breakers{failing: map[string]*breaker{}, changed: c.breakerChanged}}
+	c.loads = loader.NewRuntime(c.store, o.MaxLoads, o.StaleBytes)
+	ctx, c.stop = context.WithCancel(context.Background())
+	c.watchers.Go(func() { c.store.watch(ctx) })
+	if o.PolicyFile != "" {
+		c.watchers.Go(func() { c.watchPolicyFile(ctx, o.PolicyFile) })
+	}
+	return c, nil
 }
 
-// Close breaks the connections and waits for the goroutines of the client.
+// Close cancels running loads, lets running fills end and tries failed deletes once
+// more. Then it breaks the connections and waits for the goroutines of the client.
 // Calls under way and later ones fail with ErrClosed. It always returns nil;
 // closing twice does nothing.
 func (c *Client) Close() error {
-	if c.closed.CompareAndSwap(false, true) {
-		return c.router.Close()
+	if !c.closed.CompareAndSwap(false, true) {
+		return nil
 	}
-	return nil
+	c.stop()
+	c.watchers.Wait()
+	c.store.breakers.keepOnly(nil) // the last deletes get a chance at every node
+	c.loads.Close()
+	c.store.breakers.keepOnly(nil)
+	if n := c.loads.PendingDeletes(); n > 0 {
+		c.log.Warn("cache closed with failed deletes; old values may be served until they expire", "keys", n)
+	}
+	return errors.Join(c.store.parts.Close(), c.router.Close())
 }
 
 // Nodes returns the addresses of the nodes that own slots, sorted.

@@ -87,3 +87,35 @@ func ExampleClient_Do() {
 	fmt.Println(n, err)
 	// Output: 3 <nil>
 }
+
+func ExampleNewCache() {
+	c, done := demo()
+	defer done()
+	type User struct{ Name string }
+	query := func(_ context.Context, id int64) (User, error) {
+		fmt.Println("query", id)
+		if id != 42 {
+			return User{}, client.ErrNotFound
+		}
+		return User{"Ada"}, nil
+	}
+
+	users, err := client.NewCache(c, client.CacheOptions[int64, User]{
+		Name: "user", TTL: 5 * time.Minute,
+		Loader: client.LoaderFunc[int64, User](query),
+	})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	for _, id := range []int64{42, 42, 7, 7} {
+		fmt.Println(users.Get(context.Background(), id))
+	}
+	// Output:
+	// query 42
+	// {Ada} <nil>
+	// {Ada} <nil>
+	// query 7
+	// {} not found
+	// {} not found
+}

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"time"
 
@@ -77,6 +78,25 @@ type Options struct {
 	// Dialer replaces the TCP dialer, for example to go through a tunnel or to
 	// map addresses. It must heed its context.
 	Dialer func(ctx context.Context, addr string) (net.Conn, error)
+
+	// The remaining options concern typed caches, all of this Client together.
+
+	// MaxLoads bounds the calls of Loaders that run at a time, 64 by default. Others
+	// wait for their turn. Where Loaders read other caches, each level has as many.
+	MaxLoads int
+	// StaleBytes bounds the last known values that are kept in this process for
+	// ServeStale: 16 MiB by default, negative for none. A value above a sixteenth of
+	// it is not kept.
+	StaleBytes int
+	// PolicyFile names a file of policies by key prefix, with lines such as
+	// "user:* serve-stale 10m, rate-limited 100/s". It must be valid at Open. Changes
+	// apply within a second; invalid ones are logged and ignored.
+	PolicyFile string
+	// Hooks watch calls and events.
+	Hooks []Hook
+	// Logger gets changes of policies and breakers, and failures that callers may
+	// not notice; slog.Default() by default.
+	Logger *slog.Logger
 }
 
 // router translates the options; all faults at once.
@@ -93,6 +113,9 @@ func (o Options) router() (link.RouterOptions, error) {
 		ro.Link.Dialer = tlsDialer(o.Dialer, o.TLS)
 	}
 	faults := []error{ro.Validate()}
+	if o.MaxLoads < 0 {
+		faults = append(faults, fmt.Errorf("%w: MaxLoads %d is negative", errs.ErrConfig, o.MaxLoads))
+	}
 	if o.Retry > NoRetry {
 		faults = append(faults, fmt.Errorf("%w: retry policy %d", errs.ErrConfig, o.Retry))
 	}

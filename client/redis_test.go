@@ -91,6 +91,7 @@ func TestAgainstRedis(t *testing.T) {
 		t.Errorf("overflow: %v", err)
 	}
 	testDo(t, c)
+	cacheOnForeignServer(t, addr)
 }
 
 func testSetWith(t *testing.T, c *client.Client) {
@@ -204,4 +205,5 @@ func TestAgainstRedisCluster(t *testing.T) {
 	if n, err := c.Del(t.Context(), keys...); n != len(keys) || err != nil {
 		t.Errorf("deleted %d, %v", n, err)
 	}
+	cacheOnForeignServer(t, addrs[0])
 }

@@ -24,7 +24,8 @@ type MemNet struct {
 	blocked   map[[2]string]bool
 	changed   chan struct{} // closed and replaced when blocked changes
 
-	rate atomic.Int64 // bytes per second of each connection and direction; 0: no limit
+	delays sync.Map     // time.Duration by [2]string{from, to}
+	rate   atomic.Int64 // bytes per second of each connection and direction; 0: no limit
 }
 
 // NewMemNet makes an empty network.
@@ -43,6 +44,9 @@ func (n *MemNet) Block(a, b string, on bool) {
 	close(n.changed)
 	n.changed = make(chan struct{})
 }
+
+// Delay makes each write from one node to another take d longer.
+func (n *MemNet) Delay(from, to string, d time.Duration) { n.delays.Store([2]string{from, to}, d) }
 
 // Rate sets how many bytes per second each direction of a connection carries; 0: as
 // many as there are.
@@ -217,7 +221,11 @@ type memConn struct {
 }
 
 func (c *memConn) Write(b []byte) (int, error) {
-	if err := c.pause(c.net.carrying(len(b)), nil); err != nil {
+	d := c.net.carrying(len(b))
+	if delay, ok := c.net.delays.Load([2]string{c.from, c.to}); ok {
+		d += delay.(time.Duration)
+	}
+	if err := c.pause(d, nil); err != nil {
 		return 0, err
 	}
 	for gate := c.net.gate(c.from, c.to); gate != nil; gate = c.net.gate(c.from, c.to) {

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -101,6 +102,20 @@ func (r *Router) Silent(slot uint16) bool {
 func Refused(err error) bool {
 	k := kindOf(err)
 	return k == kindRefused || k == kindDial && (isNoRoute(err) || isCutShort(err))
+}
+
+// ReadsCopy tells whether reads of a slot go to a replica at present.
+func (r *Router) ReadsCopy(slot uint16) bool {
+	o := op{slot: int(slot), read: true, now: time.Now()}
+	e := r.Table().owner(slot)
+	return e != nil && e.wasDown(o.now) && r.replicaFor(&o, e) != nil
+}
+
+// Unanswered tells whether a call failed by a timeout, a broken connection or a failed
+// dial. A node that refuses a password has answered.
+func Unanswered(err error) bool {
+	k := kindOf(err)
+	return Broke(err) || k == kindTimeout || k == kindRefused || k == kindDial && !errors.Is(err, errs.ErrAuth)
 }
 
 // Broke tells whether a call failed because its connection broke.
@@ -206,6 +221,7 @@ func (r *Router) afterCopy(o *op, res *Result) bool {
 	switch {
 	case res.Err != nil, res.Value.Kind == resp.Null:
 	case res.Value.Kind != resp.Error:
+		res.Copy = true
 		return false
 	default:
 		text := string(res.Value.Str)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -82,6 +83,8 @@ type Router struct {
 
 	mu      sync.Mutex // orders the writers of table
 	refresh refreshState
+
+	followed atomic.Pointer[Table] // see Follow
 }
 
 type routerCounters struct {
@@ -106,6 +109,8 @@ type Result struct {
 	Value resp.Value
 	// Addr is the node that answered or failed last.
 	Addr string
+	// Copy says that a replica answered.
+	Copy bool
 	// Err says why there is no reply: an *Error.
 	Err error
 }
@@ -203,6 +208,31 @@ func (r *Router) Install(runs []Owned) error {
 	r.dropLinks(old, t)
 	return nil
 }
+
+// Follow gives a Manual router the table of another, with links of its own.
+func (r *Router) Follow(other *Router) {
+	theirs := other.Table()
+	if r.followed.Load() == theirs {
+		return
+	}
+	t := *theirs
+	t.nodes, t.holders = slices.Clone(t.nodes), slices.Clone(t.holders)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, list := range [][]*endpoint{t.nodes, t.holders} {
+		for i, e := range list {
+			var err error
+			if list[i], err = r.pool.endpoint(e.addr); err != nil {
+				return // closed, or out of links: the old table stays
+			}
+		}
+	}
+	r.dropLinks(r.table.Swap(&t), &t)
+	r.followed.Store(theirs)
+}
+
+// RefreshSoon asks for a new table in the background, unless the present one is recent.
+func (r *Router) RefreshSoon() { r.refreshSoon("", true) }
 
 // RouterStats counts since the router was made.
 type RouterStats struct {

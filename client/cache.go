@@ -1,0 +1,177 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/loader"
+)
+
+// Cache holds values of one type in front of their origin, usually a database. It is
+// safe for concurrent use and ends with its Client.
+//
+// Change the origin first, then call Invalidate. A Get that begins after Invalidate has
+// returned nil, in any process, never sees a value whose load began before. docs/sdk.md
+// lists the exceptions: ServeStale, crashes with replicas, and split clusters.
+type Cache[K comparable, V any] struct {
+	client *Client
+	core   *loader.Cache[K, V]
+	policy atomic.Pointer[Policy]
+}
+
+// NewCache returns a typed cache on c. It sends nothing. Errors: all invalid options at
+// once (ErrConfig), ErrClosed.
+func NewCache[K comparable, V any](c *Client, o CacheOptions[K, V]) (*Cache[K, V], error) {
+	if c == nil {
+		return nil, fmt.Errorf("%w: NewCache needs a Client from Open", ErrConfig)
+	}
+	if c.closed.Load() {
+		return nil, ErrClosed
+	}
+	cache := &Cache[K, V]{client: c}
+	cache.policy.Store(&o.Policy)
+	config, fault := o.config(c.hooks)
+	config.Remember, config.Observe = c.remember, c.observer(o.Name)
+	config.Decide = func(ctx context.Context, f loader.Failure) loader.Decision {
+		return loader.Decision(c.policies.find(f.Key, *cache.policy.Load()).OnFailure(ctx, Failure(f)))
+	}
+	var err error
+	cache.core, err = loader.New(c.loads, config)
+	if err = errors.Join(err, fault); err != nil {
+		return nil, err
+	}
+	return cache, nil
+}
+
+// Source says where an answer came from. Later releases may add sources.
+type Source string
+
+// The sources of answers.
+const (
+	SourceCluster  Source = "cluster"  // the key's owner
+	SourceCopy     Source = "copy"     // a replica, because the owner did not answer
+	SourceLoader   Source = "loader"   // the origin
+	SourceStale    Source = "stale"    // an old value, by StaleIfError or ServeStale
+	SourceNegative Source = "negative" // a cached ErrNotFound
+)
+
+// Item is a value with its provenance.
+type Item[V any] struct {
+	Value  V
+	Source Source
+	Age    time.Duration // since it was loaded or set
+}
+
+// Get returns the value of key, loading it on a miss. Every caller gets a value of its
+// own. Errors: ErrNotFound if the origin has no such row (without a Loader: on a miss);
+// the loader's error; ErrOverloaded; the cluster's error, if the Policy allows no load.
+func (c *Cache[K, V]) Get(ctx context.Context, key K) (V, error) {
+	r := c.read(ctx, "get", key, c.core.Get)
+	return r.Value, r.Err
+}
+
+// Fetch is Get with the source and age of the answer, which ErrNotFound has too.
+func (c *Cache[K, V]) Fetch(ctx context.Context, key K) (Item[V], error) {
+	r := c.read(ctx, "get", key, c.core.Get)
+	item := Item[V]{Value: r.Value, Source: sources[r.Source]}
+	if item.Source != "" {
+		item.Age = max(time.Since(r.Written), 0)
+	}
+	return item, r.Err
+}
+
+// Peek returns the cached value of key, or ErrNotFound. It never loads, and returns a
+// failure of the cluster without asking the Policy.
+func (c *Cache[K, V]) Peek(ctx context.Context, key K) (V, error) {
+	r := c.read(ctx, "peek", key, c.core.Peek)
+	return r.Value, r.Err
+}
+
+// Refresh loads key now, replaces the cached value and returns the new one. Readers get
+// the old value meanwhile, and it stays if the load fails. If the cluster fails, Refresh
+// returns that error and the key is deleted later, as after a failed Invalidate.
+func (c *Cache[K, V]) Refresh(ctx context.Context, key K) (V, error) {
+	r := c.read(ctx, "refresh", key, c.core.Refresh)
+	return r.Value, r.Err
+}
+
+func (c *Cache[K, V]) read(ctx context.Context, op string, key K, read func(context.Context, K) loader.Result[V]) loader.Result[V] {
+	ctx, span := c.client.hooks.start(ctx, c.core.Name, op, 1)
+	r := read(ctx, key)
+	span.end(sources[r.Source], r.Err)
+	return r
+}
+
+// GetMany returns the values of the keys that exist. A BatchLoader loads the missing ones
+// in one call for every 8192 keys. If some keys fail, the other values come with a
+// *BatchError that names the failed ones as [Cache.Key] does.
+func (c *Cache[K, V]) GetMany(ctx context.Context, keys ...K) (map[K]V, error) {
+	ctx, span := c.client.hooks.start(ctx, c.core.Name, "get_many", len(keys))
+	keys = distinct(keys)
+	results, err := c.core.GetMany(ctx, keys)
+	values, failed := make(map[K]V, len(results)), map[string]error{}
+	for i, r := range results {
+		if r.Err == nil {
+			values[keys[i]] = r.Value
+		} else if r.Err != ErrNotFound {
+			name, _ := c.Key(keys[i]) // GetMany has checked it
+			failed[name] = r.Err
+		}
+	}
+	if len(failed) > 0 {
+		err = &BatchError{Op: "GET", Total: len(keys), Failed: failed}
+	}
+	return values, span.end("", err)
+}
+
+func distinct[K comparable](keys []K) []K {
+	seen := make(map[K]bool, len(keys))
+	return slices.DeleteFunc(slices.Clone(keys), func(k K) bool {
+		again := seen[k]
+		seen[k] = true
+		return again
+	})
+}
+
+// Set stores a value; no load that is under way can overwrite it. If Set fails, for
+// example with ErrTooLarge, the outdated value is deleted as after a failed Invalidate.
+// Where several writers change one row, prefer Invalidate: their Sets may arrive in
+// another order than their commits.
+func (c *Cache[K, V]) Set(ctx context.Context, key K, value V) error {
+	ctx, span := c.client.hooks.start(ctx, c.core.Name, "set", 1)
+	return span.end("", c.core.Set(ctx, key, value))
+}
+
+// Invalidate deletes keys and keeps loads that are under way from storing their results.
+// Deletes that fail are named by a *BatchError and repeated in the background. Until they
+// succeed this Client does not read those keys from the cluster, but others still may.
+func (c *Cache[K, V]) Invalidate(ctx context.Context, keys ...K) error {
+	ctx, span := c.client.hooks.start(ctx, c.core.Name, "invalidate", len(keys))
+	keys = distinct(keys)
+	failed, err := c.core.Invalidate(ctx, keys)
+	if len(failed) > 0 {
+		err = errors.Join(err, &BatchError{Op: "DEL", Total: len(keys), Failed: failed})
+	}
+	return span.end("", err)
+}
+
+// Clear invalidates every key that begins with the cache's name and a colon. It scans all
+// keys of all nodes, and returns ErrUnavailable if slots moved meanwhile.
+func (c *Cache[K, V]) Clear(ctx context.Context) error {
+	ctx, span := c.client.hooks.start(ctx, c.core.Name, "clear", 0)
+	return span.end("", c.core.Clear(ctx))
+}
+
+// Key returns the name of key in the cluster, such as "user:42". A DEL of that name from
+// any Redis client invalidates the key.
+func (c *Cache[K, V]) Key(key K) (string, error) { return c.core.StoredKey(key) }
+
+// SetPolicy replaces CacheOptions.Policy and logs the change.
+func (c *Cache[K, V]) SetPolicy(p Policy) {
+	c.policy.Store(&p)
+	c.client.log.Info("cache policy changed", "cache", c.core.Name, "policy", describe(p))
+}

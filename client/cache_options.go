@@ -1,0 +1,148 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/loader"
+)
+
+// CacheOptions configure a Cache. Only Name is required.
+type CacheOptions[K comparable, V any] struct {
+	// Name and a colon go in front of every key: letters, digits and -_.:/. Choose a new
+	// name when V changes incompatibly.
+	Name string
+	// Loader reads the origin. It may also be a BatchLoader. Without one, a miss is
+	// ErrNotFound.
+	Loader Loader[K, V]
+	// Key turns a key into text, a different one for each key. It is needed unless K is a
+	// string, an integer or an encoding.TextMarshaler.
+	Key func(K) string
+	// Codec encodes values. By default string and []byte are stored as they are, and
+	// everything else as JSON.
+	Codec Codec[V]
+
+	// TTL is how long a value is served; 5 minutes by default.
+	TTL time.Duration
+	// SoftTTL, if set, is the age from which a read also refreshes the value in the
+	// background. It must be shorter than TTL.
+	SoftTTL time.Duration
+	// StaleIfError, if set, keeps a value that long beyond its TTL, to be served when
+	// loading fails or outlasts the caller's deadline.
+	StaleIfError time.Duration
+	// NegativeTTL is how long a loader's ErrNotFound is cached: by default 30 s or TTL,
+	// whichever is shorter. Negative: not at all.
+	NegativeTTL time.Duration
+	// Jitter shortens every life by a random fraction up to this one, so that entries
+	// written together do not expire together; 0.1 by default. Negative: none.
+	Jitter float64
+
+	// LoadTimeout bounds a call of the Loader; 10 s by default. It also bounds, each by
+	// itself, the waits for another process's load and for a place among Options.MaxLoads.
+	LoadTimeout time.Duration
+	// LoadRate, if set, is how many keys this Cache may load in any second; further misses
+	// are ErrOverloaded. Unlike RateLimited it also holds while the cluster is healthy but
+	// empty.
+	LoadRate int
+	// NoLease loads a missing key at once instead of waiting for another process that is
+	// loading it. Invalidated values still cannot come back.
+	NoLease bool
+	// Policy decides what a read does when the cluster fails; QueryOrigin by default.
+	Policy Policy
+
+	// Compression applies to values of 1 KiB and more if it saves a tenth; S2 by default.
+	// Every Cache reads all forms.
+	Compression Compression
+	// Chunk stores entries above MaxValue in parts. Without it Set refuses them with
+	// ErrTooLarge, and Get returns them uncached.
+	Chunk bool
+	// MaxValue is the servers' max-value in bytes; 256 KiB by default.
+	MaxValue int
+	// MaxSize bounds an encoded value before compression, and so the memory that reading
+	// one can take; 64 MiB by default.
+	MaxSize int
+}
+
+// Compression is a method of compressing values.
+type Compression uint8
+
+// The methods of compression.
+const (
+	S2   Compression = iota // fast
+	Zstd                    // smaller, but slower
+	NoCompression
+)
+
+// Loader reads from the origin.
+type Loader[K comparable, V any] interface {
+	// Load returns the value of key, or an error that wraps ErrNotFound if there is none.
+	// ctx has the values of the first caller's context, but ends only with LoadTimeout or
+	// Close. A panic becomes an error of the waiting callers.
+	Load(ctx context.Context, key K) (V, error)
+}
+
+// BatchLoader is a Loader that can also read several keys at once.
+type BatchLoader[K comparable, V any] interface {
+	Loader[K, V]
+	// LoadMany returns the values that exist; a key left out counts as ErrNotFound.
+	LoadMany(ctx context.Context, keys []K) (map[K]V, error)
+}
+
+// LoaderFunc makes a function a Loader.
+type LoaderFunc[K comparable, V any] func(ctx context.Context, key K) (V, error)
+
+// Load calls f.
+func (f LoaderFunc[K, V]) Load(ctx context.Context, key K) (V, error) { return f(ctx, key) }
+
+// BatchLoaderFunc makes a function a BatchLoader.
+type BatchLoaderFunc[K comparable, V any] func(ctx context.Context, keys []K) (map[K]V, error)
+
+// LoadMany calls f.
+func (f BatchLoaderFunc[K, V]) LoadMany(ctx context.Context, keys []K) (map[K]V, error) {
+	return f(ctx, keys)
+}
+
+// Load calls f with one key.
+func (f BatchLoaderFunc[K, V]) Load(ctx context.Context, key K) (V, error) {
+	rows, err := f(ctx, []K{key})
+	row, found := rows[key]
+	if err == nil && !found {
+		err = ErrNotFound
+	}
+	return row, err
+}
+
+// config translates the options, and checks those that package loader does not know.
+func (o CacheOptions[K, V]) config(h hooks) (loader.Config[K, V], error) {
+	if o.Codec == nil {
+		o.Codec = defaultCodec[V]()
+	}
+	c := loader.Config[K, V]{
+		Name: o.Name, Encode: o.Codec.Append, Decode: o.Codec.Decode,
+		TTL: o.TTL, SoftTTL: o.SoftTTL, StaleIfError: o.StaleIfError, NegativeTTL: o.NegativeTTL, Jitter: o.Jitter,
+		LoadTimeout: o.LoadTimeout, LoadRate: o.LoadRate, NoLease: o.NoLease,
+		Chunk: o.Chunk, MaxValue: o.MaxValue, MaxSize: o.MaxSize,
+	}
+	if o.Loader != nil {
+		c.Load = func(ctx context.Context, key K) (V, error) { return hookedLoad(ctx, h, o.Name, 1, key, o.Loader.Load) }
+	}
+	if batch, ok := o.Loader.(BatchLoader[K, V]); ok {
+		c.LoadMany = func(ctx context.Context, keys []K) (map[K]V, error) {
+			return hookedLoad(ctx, h, o.Name, len(keys), keys, batch.LoadMany)
+		}
+	}
+	var err error
+	c.Key, err = keyEncoder(o.Key)
+	switch o.Compression {
+	case S2:
+		c.Compression = loader.S2
+	case Zstd:
+		c.Compression = loader.Zstd
+	case NoCompression:
+	default:
+		err = errors.Join(err, fmt.Errorf("%w: Compression is %d; it must be S2, Zstd or NoCompression", ErrConfig, o.Compression))
+	}
+	return c, err
+}

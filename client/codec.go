@@ -1,0 +1,101 @@
+package client
+
+import (
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strconv"
+)
+
+// Codec turns values into bytes and back. It must be safe for concurrent use. The codecs
+// of package local fit here too.
+type Codec[V any] interface {
+	// Append appends the encoding of v to dst.
+	Append(dst []byte, v V) ([]byte, error)
+	// Decode returns the value that b encodes. It must neither change nor keep b. A
+	// cached entry that it refuses counts as a miss.
+	Decode(b []byte) (V, error)
+}
+
+type codec[V any] struct {
+	encode func([]byte, V) ([]byte, error)
+	decode func([]byte) (V, error)
+}
+
+func (c *codec[V]) Append(dst []byte, v V) ([]byte, error) { return c.encode(dst, v) }
+func (c *codec[V]) Decode(b []byte) (V, error)             { return c.decode(b) }
+
+// JSON returns the codec of encoding/json, which leaves out unexported fields.
+func JSON[V any]() Codec[V] {
+	return &codec[V]{
+		func(dst []byte, v V) ([]byte, error) {
+			b, err := json.Marshal(&v) // by pointer, to find methods of either receiver
+			return append(dst, b...), err
+		},
+		func(b []byte) (v V, err error) {
+			err = json.Unmarshal(b, &v)
+			return v, err
+		},
+	}
+}
+
+// Raw returns the codec that stores strings and byte slices as they are.
+func Raw[V ~string | ~[]byte]() Codec[V] {
+	isString := reflect.TypeFor[V]().Kind() == reflect.String
+	return &codec[V]{
+		func(dst []byte, v V) ([]byte, error) { return append(dst, v...), nil },
+		func(b []byte) (V, error) {
+			if isString {
+				return V(b), nil // the conversion copies
+			}
+			return V(append([]byte{}, b...)), nil
+		},
+	}
+}
+
+// Binary returns the codec of a type with AppendBinary and UnmarshalBinary, as in
+// Binary[time.Time]().
+func Binary[V any, P interface {
+	*V
+	encoding.BinaryAppender
+	encoding.BinaryUnmarshaler
+}]() Codec[V] {
+	return &codec[V]{
+		func(dst []byte, v V) ([]byte, error) { return P(&v).AppendBinary(dst) },
+		func(b []byte) (v V, err error) {
+			err = P(&v).UnmarshalBinary(b)
+			return v, err
+		},
+	}
+}
+
+func defaultCodec[V any]() Codec[V] {
+	for _, raw := range []any{Raw[string](), Raw[[]byte]()} {
+		if c, ok := raw.(Codec[V]); ok {
+			return c
+		}
+	}
+	return JSON[V]()
+}
+
+// keyEncoder returns the function that turns keys into text.
+func keyEncoder[K comparable](own func(K) string) (func(K) (string, error), error) {
+	t := reflect.TypeFor[K]()
+	switch zero := reflect.Zero(t); {
+	case own != nil:
+		return func(k K) (string, error) { return own(k), nil }, nil
+	case t.Kind() == reflect.String:
+		return func(k K) (string, error) { return reflect.ValueOf(k).String(), nil }, nil
+	case zero.CanInt():
+		return func(k K) (string, error) { return strconv.FormatInt(reflect.ValueOf(k).Int(), 10), nil }, nil
+	case zero.CanUint():
+		return func(k K) (string, error) { return strconv.FormatUint(reflect.ValueOf(k).Uint(), 10), nil }, nil
+	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextMarshaler]()):
+		return func(k K) (string, error) {
+			text, err := any(&k).(encoding.TextMarshaler).MarshalText()
+			return string(text), err
+		}, nil
+	}
+	return nil, fmt.Errorf("%w: keys of type %v have no text form; set CacheOptions.Key", ErrConfig, t)
+}
