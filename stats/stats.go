@@ -81,6 +81,7 @@ type Keys struct {
 	Hits, Misses    int64
 	Expired         int64
 	Evicted         int64   // to make room; includes copies
+	Refused         uint64  // writes of a value above max-value
 	ExpiredShare    float64 // of the keys with a TTL, those expired but still stored; an estimate, 0 to 1
 }
 

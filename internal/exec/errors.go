@@ -92,11 +92,22 @@ const (
 	hintPattern = "use a shorter pattern"
 )
 
+// RefusedValue is a value that was too large to be stored.
+type RefusedValue struct {
+	Key  string
+	Size int64
+}
+
+func (c *Call) valueTooLarge(key []byte, size int64) {
+	c.Refused = &RefusedValue{string(key), size}
+	tooLarge(c, "value", int(size), c.Eng.MaxValue(), hintValue)
+}
+
 func (c *Call) entryTooLarge(key, value []byte) {
 	if len(key) > c.Eng.MaxKey() {
 		tooLarge(c, "key", len(key), c.Eng.MaxKey(), hintKey)
 	} else {
-		tooLarge(c, "value", len(value), c.Eng.MaxValue(), hintValue)
+		c.valueTooLarge(key, int64(len(value)))
 	}
 }
 
@@ -107,8 +118,8 @@ func fits(c *Call, size int64) bool {
 		c.W.Error(errStringTooLong)
 		return false
 	}
-	if limit := c.Eng.MaxValue(); size > int64(limit) {
-		tooLarge(c, "value", int(size), limit, hintValue)
+	if size > int64(c.Eng.MaxValue()) {
+		c.valueTooLarge(c.Args[1], size)
 		return false
 	}
 	return true

@@ -37,6 +37,8 @@ type Call struct {
 	// for one that is refused, "" for others. nil: nothing is. With a nil cmd the
 	// script only asks about the valid command in args, which leaves no trace.
 	Guard func(cmd *command.Command, args [][]byte) string
+	// Refused is set by a command that met a value above the limit.
+	Refused *RefusedValue
 }
 
 type handler func(c *Call)

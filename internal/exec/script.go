@@ -135,6 +135,7 @@ func eval(c *Call) {
 		return
 	}
 	r := Script{Keys: rest[:n], Args: rest[n:], W: c.W, ReadOnly: c.Cmd.Flags.Has(command.ReadOnly), inner: *c}
+	defer func() { c.Refused = r.inner.Refused }()
 	if id := c.Cmd.ID; id == command.Eval || id == command.EvalRO {
 		r.Source = c.Args[1]
 	} else {

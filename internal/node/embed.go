@@ -47,6 +47,9 @@ func (n *Node) Set(ctx context.Context, key string, value []byte, ttl time.Durat
 		deadline = n.eng.Now() + ms
 	}
 	err := n.eng.Set(ring.SlotString(key), []byte(key), value, deadline)
+	if len(value) > n.eng.MaxValue() && errors.Is(err, errs.ErrTooLarge) {
+		n.ValueRefused(nil, key, int64(len(value)))
+	}
 	if !errors.Is(err, errs.ErrNotServing) {
 		return err
 	}

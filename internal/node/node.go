@@ -69,6 +69,9 @@ type Node struct {
 	refusals refusals
 	pings    pings
 
+	// Each in the file of its name.
+	refusedValues refusedValues
+
 	// Requests: request.go.
 	front        Front        // nil without a server
 	calls        sync.Pool    // of *exec.Call
@@ -132,6 +135,8 @@ func Open(o Options) (*Node, error) {
 		_, err := topology.NewView(n.o.params(), n.place, []topology.Member{n.self.m}, nil)
 		return nil, errors.Join(err, n.Close())
 	}
+	n.refusedValues.lines = make(chan []any, 1)
+	n.wg.Go(n.logRefusedValues)
 	n.wg.Go(n.viewLoop) // ends with n.ctx
 	n.wg.Go(n.tickLoop) // ends with n.ctx
 	n.wg.Go(n.gateLoop) // ends with n.ctx

@@ -172,6 +172,9 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 		}
 	}
 	exec.Run(c)
+	if c.Refused != nil {
+		n.ValueRefused(r.session, c.Refused.Key, c.Refused.Size)
+	}
 	*c = exec.Call{}
 	n.calls.Put(c)
 }

@@ -99,6 +99,7 @@ func (n host) FillFigures(f *operate.Figures, probe bool) {
 }
 
 func (n host) FillStats(st *stats.Node, want info.Selection) {
+	st.Keys.Refused = n.refusedValues.count.Load()
 	c := &st.Clients
 	c.Waiting, c.Watching, c.WatchedKeys = n.copies.waiting.Load(), n.watches.sessions.Load(), n.watches.keys.Load()
 	c.MessagesSent, c.MessagesDropped = uint64(n.messageRelay.sent.Load()), uint64(n.messageRelay.dropped.Load())

@@ -276,6 +276,11 @@ func (p *Parser) tooLarge(buf []byte, pos, length int, lim *Limits) ([][]byte, i
 	if len(p.spans) > 0 {
 		name := p.spans[0]
 		p.over.Command = string(buf[name.off : name.off+min(name.len, 32)])
+		text := func(s span) string { return string(buf[s.off : s.off+min(s.len, 128)]) }
+		for _, s := range p.spans[1:min(len(p.spans), 4)] {
+			p.over.Head = append(p.over.Head, text(s))
+		}
+		p.over.Previous = text(p.spans[len(p.spans)-1])
 	}
 	p.body, p.bulk, p.pos, p.drained = true, length, 0, int64(pos)
 	n, err := p.drain(buf[pos:], lim)

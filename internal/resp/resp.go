@@ -85,6 +85,10 @@ type TooLargeError struct {
 	// Command is the command name as sent, cut to 32 bytes; empty if it was
 	// itself too long.
 	Command string
+	// Head has up to three arguments after the name, and Previous the one before the
+	// argument that broke the limit, each cut to 128 bytes.
+	Head     []string
+	Previous string
 	// Size is the length of the first argument above the limit, or of the
 	// whole command if Query is set.
 	Size int64

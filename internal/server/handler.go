@@ -50,6 +50,8 @@ type Handler interface {
 	// the others that were timed together with it; size is that of the request or the reply.
 	Slow(c Client, cmd *command.Command, args [][]byte, took time.Duration, others int)
 	Large(c Client, cmd *command.Command, args [][]byte, size int64, reply bool)
+	// ValueRefused reports a write whose value was too large to be read.
+	ValueRefused(c Client, key string, size int64)
 	// Account returns the account that pays for a command, negative if there is none, and Spent
 	// charges it with bytes and time. They are called only if SetNotable asks for it.
 	Account(cmd *command.Command, args [][]byte) int32

@@ -45,6 +45,7 @@ func (nopHandler) Untrack(Client)                                              {
 func (nopHandler) Took(Client, command.ID, int, time.Duration)                 {}
 func (nopHandler) Failed(*command.Command, bool, []byte) bool                  { return false }
 func (nopHandler) Slow(Client, *command.Command, [][]byte, time.Duration, int) {}
+func (nopHandler) ValueRefused(Client, string, int64)                          {}
 func (nopHandler) Large(Client, *command.Command, [][]byte, int64, bool)       {}
 func (nopHandler) Account(*command.Command, [][]byte) int32                    { return -1 }
 func (nopHandler) Spent(int32, int, int, time.Duration)                        {}

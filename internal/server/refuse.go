@@ -45,6 +45,24 @@ func (s *Session) refuse(e *resp.TooLargeError) {
 		limit = s.srv.o.MaxValue
 	}
 	s.w.Error(fmt.Sprintf("RCTOOLARGE value is %d bytes, limit %d; raise max-value on every node or store the value in parts", e.Size, limit))
+	if key, ok := refusedKey(e); ok {
+		s.srv.o.Handler.ValueRefused(s, key, e.Size)
+	}
+}
+
+// refusedKey returns the key that an oversized argument was meant for. Arguments of other
+// commands may be secrets, and must stay out of the log.
+func refusedKey(e *resp.TooLargeError) (key string, ok bool) {
+	switch cmd := command.Lookup([]byte(e.Command)); {
+	case cmd == nil || len(e.Head) == 0:
+	case cmd.ID == command.MSet || cmd.ID == command.MSetNX || cmd.ID == command.MSetEx:
+		return e.Previous, true
+	case isScript(cmd) && len(e.Head) == 3 && e.Head[1] != "0":
+		return e.Head[2], true
+	case cmd.FirstKey == 1 && cmd.Flags.Has(command.Write):
+		return e.Head[0], true
+	}
+	return "", false
 }
 
 // unknown answers a command that does not exist. A browser that was tricked

@@ -1,0 +1,48 @@
+package node
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+const maxLoggedKey = 128 // bytes
+
+// refusedValues counts the values above max-value. They are noticed under a slot's lock or on an
+// event loop, so a goroutine writes the log.
+type refusedValues struct {
+	count atomic.Uint64
+	lines chan []any // capacity 1; more are dropped
+}
+
+// ValueRefused notes a value that is too large; see server.Handler. s is nil for embedded calls
+// and forwarded commands.
+func (n *Node) ValueRefused(s Session, key string, size int64) {
+	n.refusedValues.count.Add(1)
+	line := []any{"key", strings.Clone(key[:min(len(key), maxLoggedKey)]), "size", size, "limit", n.eng.MaxValue()}
+	if s != nil {
+		line = append(line, "client", fmt.Sprint(s.RemoteAddr()), "client_name", s.Name())
+	}
+	select {
+	case n.refusedValues.lines <- line:
+	default:
+	}
+}
+
+// logRefusedValues writes at most one line a second. It ends with n.ctx.
+func (n *Node) logRefusedValues() {
+	lines := n.refusedValues.lines
+	var pause <-chan time.Time
+	for {
+		select {
+		case line := <-lines:
+			n.log.Warn("refused a value above max-value", append(line, "total", n.refusedValues.count.Load())...)
+			lines, pause = nil, time.After(time.Second)
+		case <-pause:
+			lines = n.refusedValues.lines
+		case <-n.ctx.Done():
+			return
+		}
+	}
+}
