@@ -232,6 +232,7 @@ func (r *Node) drain(ctx context.Context, sessions time.Duration) error {
 func (r *Node) Close() error {
 	r.closing.Do(func() {
 		r.reg.end()
+		r.n.CloseGroups()
 		var err error
 		if r.srv != nil {
 			// Closed already by Drain is no failure.

@@ -124,6 +124,7 @@ const (
 	RCStanding
 	RCTenure
 	RCCopy
+	RCLoad
 
 	// Scripts.
 	Eval

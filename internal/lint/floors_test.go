@@ -88,6 +88,7 @@ var Rooms = []Room{
 		Why:   "who is alive is decided without knowing what anybody stores"},
 	{Path: "internal/setting", Floor: 2, NoStd: []string{"os", "flag"}, NoGo: true,
 		Why: "the server and embedded nodes share one table of keys, and embedders link neither YAML nor flags"},
+	{Path: "internal/group", Floor: 2, NoStd: []string{"net"}, Why: "a group reaches the cluster through its node alone"},
 	{Path: "internal/link", Floor: 2, Never: []string{"internal/engine"},
 		Why: "reaching a node is the same for a client, a proxy and a peer; a client stores nothing"},
 	{Path: "internal/operate", Floor: 2, Same: []string{"internal/link"}, Never: []string{"internal/engine", "internal/membership"}, NoGo: true,

@@ -71,6 +71,7 @@ type Node struct {
 
 	// Each in the file of its name.
 	refusedValues refusedValues
+	groups        groups
 
 	// Requests: request.go.
 	front        Front        // nil without a server

@@ -63,6 +63,8 @@ func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *re
 		n.ping(len(args) > 1, w)
 	case cmd.ID == command.RCView:
 		w.Bulk(n.View().AppendBinary(nil))
+	case cmd.ID == command.RCLoad:
+		n.loadForPeer(args, w)
 	case cmd.ID == command.RCTenure:
 		w.Int(n.memberFor(st.id, string(args[1])))
 	case cmd.ID == command.RCRelease:

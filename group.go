@@ -1,0 +1,116 @@
+package ringcache
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/group"
+	"github.com/ringcache/ringcache/internal/loader"
+)
+
+// Group is a named cache that fills itself, as in groupcache: the owner of a missing key
+// loads it, once for the whole cluster. Make the same group on every node. It is safe for
+// concurrent use and ends with its Node.
+type Group struct{ g *group.Group }
+
+// LoadFunc reads a value from its origin, or returns an error that wraps ErrNotFound. It
+// runs for all who wait, often on another node, so ctx does not end with any one caller's.
+// Other errors are not cached, and reach other nodes as text only.
+type LoadFunc func(ctx context.Context, key string) ([]byte, error)
+
+// GroupOptions configure a Group; zero values are the defaults.
+type GroupOptions struct {
+	// TTL is how long a value is kept, less up to a tenth at random; 5 minutes by default.
+	TTL time.Duration
+	// NegativeTTL is how long ErrNotFound is cached: by default 30 s or TTL, whichever is
+	// shorter. Negative: not at all.
+	NegativeTTL time.Duration
+	// LoadTimeout bounds a load; 10 s by default.
+	LoadTimeout time.Duration
+	// MaxLoads bounds the group's loads that run on this node at a time; 64 by default.
+	MaxLoads int
+	// HotTTL is how long this node answers from its hot cache, which has the keys of other
+	// nodes that it reads often. It may miss another node's Set or Invalidate for that
+	// long. 500 ms by default; negative switches the hot cache off.
+	HotTTL time.Duration
+	// HotBytes bounds the hot cache, beside Options.MaxMemory; 16 MiB by default.
+	HotBytes int
+}
+
+// NewGroup is NewGroupWith with the default options.
+func NewGroup(n *Node, name string, load LoadFunc) (*Group, error) {
+	return NewGroupWith(n, name, load, GroupOptions{})
+}
+
+// NewGroupWith adds a group to a node. name consists of letters, digits and -_.:/. Entries
+// are stored as "name:key", and a client.Cache[string, []byte] of that name shares them.
+// Errors: ErrConfig, also if the node has such a group already; ErrClosed.
+func NewGroupWith(n *Node, name string, load LoadFunc, o GroupOptions) (*Group, error) {
+	if n == nil || load == nil {
+		return nil, fmt.Errorf("%w: a group needs a node and a LoadFunc", ErrConfig)
+	}
+	if o.MaxLoads < 0 || o.HotBytes < 0 {
+		return nil, fmt.Errorf("%w: MaxLoads is %d and HotBytes %d; neither may be negative", ErrConfig, o.MaxLoads, o.HotBytes)
+	}
+	g, err := group.New(n.n, loader.Config[string, []byte]{
+		Name: name, Load: load, TTL: o.TTL, NegativeTTL: o.NegativeTTL, LoadTimeout: o.LoadTimeout,
+		HotTTL: cmp.Or(o.HotTTL, 500*time.Millisecond), Compression: loader.S2, Chunk: true, MaxValue: n.n.MaxValue(),
+	}, o.MaxLoads, o.HotBytes)
+	if err != nil {
+		return nil, err
+	}
+	if err := n.n.AddGroup(name, g); err != nil {
+		g.Close()
+		return nil, err
+	}
+	return &Group{g}, nil
+}
+
+// Get returns a copy of the value of key. If the key's owner cannot be reached or lacks
+// the group, this node loads it.
+func (g *Group) Get(ctx context.Context, key string) ([]byte, error) { return g.g.Get(ctx, key) }
+
+// Set stores a value of up to 64 MiB; no load that is under way can overwrite it.
+func (g *Group) Set(ctx context.Context, key string, value []byte) error {
+	return g.g.Own.Set(ctx, key, value)
+}
+
+// Invalidate deletes keys and keeps loads that are under way from storing their results.
+// Deletes that fail are reported, and repeated in the background.
+func (g *Group) Invalidate(ctx context.Context, keys ...string) error {
+	failed, err := g.g.Own.Invalidate(ctx, keys)
+	return errors.Join(slices.AppendSeq([]error{err}, maps.Values(failed))...)
+}
+
+// Clear invalidates every key that begins with the group's name and a colon. It scans all
+// keys of all nodes, and returns ErrUnavailable if slots moved meanwhile.
+func (g *Group) Clear(ctx context.Context) error { return g.g.Own.Clear(ctx) }
+
+// GroupStats counts what a group has done on one node.
+type GroupStats struct {
+	LocalHits     uint64 // answers from this node's main cache
+	PeerHits      uint64 // answers from another node's main cache
+	HotHits       uint64 // answers from the hot cache
+	Loads         uint64 // calls of the LoadFunc, also for other nodes
+	LoadsFailed   uint64 // by an error, a panic or LoadTimeout
+	LoadsShared   uint64 // misses that joined another caller
+	ValuesRefused uint64 // too large to be cached
+}
+
+// Stats returns the counters. They are read one by one.
+func (g *Group) Stats() GroupStats {
+	own, remote := g.g.Own.Count, g.g.Remote.Count
+	both := func(e loader.Event) uint64 { return own(e) + remote(e) }
+	return GroupStats{
+		LocalHits: own(loader.FromCluster) + own(loader.FromNegative),
+		PeerHits:  remote(loader.FromCluster) + remote(loader.FromNegative),
+		HotHits:   remote(loader.FromNear),
+		Loads:     both(loader.LoadStarted), LoadsFailed: both(loader.LoadFailed),
+		LoadsShared: both(loader.LoadShared), ValuesRefused: both(loader.ValueRefused),
+	}
+}

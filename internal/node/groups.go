@@ -1,0 +1,114 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/exec"
+	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/ring"
+)
+
+// Group loads keys for other nodes; see package group, which uses the methods of this file.
+type Group interface {
+	Serve(key, ticket string, w *resp.Writer)
+	Close()
+}
+
+type groups struct {
+	mu     sync.Mutex
+	byName map[string]Group
+	closed bool
+}
+
+// AddGroup serves a group until CloseGroups.
+func (n *Node) AddGroup(name string, g Group) error {
+	n.groups.mu.Lock()
+	defer n.groups.mu.Unlock()
+	switch {
+	case n.groups.closed:
+		return errs.ErrClosed
+	case n.groups.byName[name] != nil:
+		return fmt.Errorf("%w: this node already has a group %q", errs.ErrConfig, name)
+	case n.groups.byName == nil:
+		n.groups.byName = map[string]Group{}
+	}
+	n.groups.byName[name] = g
+	return nil
+}
+
+// CloseGroups closes all groups. Call it before Close, so that they can release their leases.
+func (n *Node) CloseGroups() {
+	n.groups.mu.Lock()
+	all := n.groups.byName
+	n.groups.byName, n.groups.closed = nil, true
+	n.groups.mu.Unlock()
+	for _, g := range all {
+		g.Close()
+	}
+}
+
+// loadForPeer answers RC.LOAD <group> <key> <ticket>.
+func (n *Node) loadForPeer(args [][]byte, w *resp.Writer) {
+	n.groups.mu.Lock()
+	g := n.groups.byName[string(args[1])]
+	n.groups.mu.Unlock()
+	if g == nil {
+		w.Error("ERR this node has no such group")
+		return
+	}
+	g.Serve(string(args[2]), string(args[3]), w)
+}
+
+// Call executes a command at the owner of its key.
+func (n *Node) Call(ctx context.Context, args ...[]byte) (resp.Value, error) {
+	return n.call(ctx, string(args[0]), args[1:]...)
+}
+
+// CallAt executes a command at one member. "" is this node, which answers INFO and commands
+// on its data.
+func (n *Node) CallAt(ctx context.Context, addr string, args ...string) (resp.Value, error) {
+	if addr != "" {
+		v, err := n.router.DoNode(ctx, addr, resp.AppendCommandStrings(nil, args...))
+		return v, cmp.Or(err, wireError(v))
+	}
+	raw := make([][]byte, len(args))
+	for i, arg := range args {
+		raw[i] = []byte(arg)
+	}
+	switch id := command.Lookup(raw[0]).ID; {
+	case id == command.Info:
+		return resp.Value{Kind: resp.Bulk, Str: []byte(n.Info())}, nil
+	case !exec.Has(id):
+		return resp.Value{}, fmt.Errorf("%s needs a connection: %w", args[0], errors.ErrUnsupported)
+	}
+	return n.Call(ctx, raw...)
+}
+
+// OwnerAddr returns the address of a key's owner; "" unless that is another node.
+func (n *Node) OwnerAddr(key string) string {
+	p, slot := n.pub.Load(), ring.SlotString(key)
+	if !ownedElsewhere(p, slot) {
+		return ""
+	}
+	return p.addrs[p.view.Owner(slot)]
+}
+
+// MemberAddrs returns the addresses of all members, with "" for this node.
+func (n *Node) MemberAddrs() []string {
+	p, addrs := n.pub.Load(), []string{""}
+	for i, addr := range p.addrs {
+		if !p.isSelf(i) {
+			addrs = append(addrs, addr)
+		}
+	}
+	return addrs
+}
+
+// MaxValue is the size of the largest value that the node stores.
+func (n *Node) MaxValue() int { return n.eng.MaxValue() }
