@@ -137,7 +137,7 @@ func TestLeasesMoveWithTheirSlots(t *testing.T) {
 	})
 }
 
-func TestDeadLeaseHolderCostsASecond(t *testing.T) {
+func TestDeadLeaseHolderCostsThreeSeconds(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		dying := w.connect(client.Options{})
 		w.takes(time.Hour)
@@ -147,9 +147,24 @@ func TestDeadLeaseHolderCostsASecond(t *testing.T) {
 		w.Heal()
 		w.takes(0)
 		c := w.process(options{})
-		_, err := c.Get(w.within(1100*ms), "k")
+		_, err := c.Get(w.within(3100*ms), "k")
 		w.ok(err)
 		w.equal("lease waits", c.Stats().LeaseWaits, 1)
+	})
+}
+
+func TestLeaseThatWasGrantedTooLateBlocksNobody(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		c, other := w.process(options{}), w.process(options{})
+		w.Delay(10 * ms)
+		wait := start(1, func(int) { w.gets(c, "k", "v") })
+		pass(5 * ms) // the miss is on its way
+		w.Delay(60 * ms)
+		wait()
+		w.Heal()
+		w.equal("degraded", c.Stats().Degraded, 1)
+		_, err := other.Get(w.within(50*ms), "k")
+		w.ok(err)
 	})
 }
 
@@ -286,11 +301,11 @@ func TestSoftTTLRefreshesOnceInTheBackground(t *testing.T) {
 		w.takes(0)
 		w.rows.Store("k", errOrigin)
 		pass(5 * time.Second)
-		for range 250 {
+		for range 450 {
 			w.gets(all[0], "k", "v")
 			pass(10 * ms)
 		}
-		w.loaded(4) // a failing origin is asked once a second
+		w.loaded(3) // a failing origin is asked once per lease
 	})
 }
 

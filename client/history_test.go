@@ -139,6 +139,9 @@ func TestNoResurrection(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inWorld(t, 2, func(w *world) {
 				h, ops := &history{world: w, keys: numbered(48), table: map[string]*row{}}, size(10000, 100000)
+				if testing.Short() {
+					ops = 2000
+				}
 				for _, key := range h.keys {
 					h.table[key] = &row{}
 				}
@@ -160,7 +163,7 @@ func TestNoResurrection(t *testing.T) {
 					rejected += c.Stats().FillsRejected
 				}
 				w.Logf("%d operations, %d values checked, %d faults, %d late fills rejected", ops, h.read.Load(), faults, rejected)
-				w.equal("the history has substance", rejected > 0 && faults >= 2 && h.read.Load() > int64(ops/2), true)
+				w.equal("the history has substance", rejected > 0 && (faults >= 2 || testing.Short()) && h.read.Load() > int64(ops/2), true)
 			})
 		})
 	}

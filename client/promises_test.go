@@ -65,7 +65,7 @@ func TestOriginAbsentKeyIsLoadedOncePerLife(t *testing.T) {
 }
 
 func TestOriginRateLimitedWhileTheCacheIsGone(t *testing.T) {
-	inWorld(t, 3, func(w *world) {
+	underLoad(t, 3, func(w *world) {
 		c := w.process(options{Policy: client.RateLimited(100, nil)})
 		w.Drop()
 		slowest := openLoop(3*time.Second, size(1, 10), func(i int) {
@@ -79,7 +79,7 @@ func TestOriginRateLimitedWhileTheCacheIsGone(t *testing.T) {
 }
 
 func TestOriginStaysBoundedWhileAllNodesDieAndReturn(t *testing.T) {
-	inWorld(t, 3, func(w *world) {
+	underLoad(t, 3, func(w *world) {
 		perMilli := size(1, 10)
 		c := w.process(options{LoadRate: 100 * perMilli, Policy: client.ServeStale(time.Minute, client.QueryOrigin)})
 		w.takes(2 * ms)
@@ -109,7 +109,7 @@ func TestOriginStaysBoundedWhileAllNodesDieAndReturn(t *testing.T) {
 
 func TestTimeSlowOrHungServerCostsOneTimeout(t *testing.T) {
 	for name, fault := range map[string]func(*world){"slow": func(w *world) { w.Delay(200 * ms) }, "hung": func(w *world) { w.Freeze() }} {
-		inWorld(t, 3, func(w *world) {
+		underLoad(t, 3, func(w *world) {
 			raw := w.connect(client.Options{})
 			c := w.cacheOn(raw, options{})
 			get := func(i int) { w.gets(c, fmt.Sprint(i%50), "v") }
@@ -136,7 +136,7 @@ func TestTimeSlowOrHungServerCostsOneTimeout(t *testing.T) {
 }
 
 func TestTimeBlackHoleLeavesTheOtherNodesAlone(t *testing.T) {
-	inWorld(t, 5, func(w *world) {
+	underLoad(t, 5, func(w *world) {
 		c, keys, victim := w.process(options{}), numbered(100), w.Nodes()[0]
 		others := slices.DeleteFunc(slices.Clone(keys), func(k string) bool { return w.Owner("c:"+k) == victim })
 		together(100, func(i int) { w.gets(c, keys[i], "v") })

@@ -191,6 +191,14 @@ func size(usual, long int) int {
 	return usual
 }
 
+// underLoad is inWorld for tests with thousands of calls, which -short leaves out.
+func underLoad(t *testing.T, nodes int, test func(*world)) {
+	if testing.Short() {
+		t.Skip("a load test")
+	}
+	inWorld(t, nodes, test)
+}
+
 func numbered(n int) (keys []string) {
 	for i := range n {
 		keys = append(keys, strconv.Itoa(i))

@@ -1,9 +1,9 @@
-// Package loader reads through a cache to its origin, usually a database: shared
+// Package loader owns reading through a cache to its origin, usually a database: shared
 // loads, leases, guarded fills, large values, and what happens while the cluster does
 // not answer. The typed caches of package client and the groups of the root package
 // are built on it. DESIGN.md explains why an invalidated value cannot come back.
 //
-// It reaches the cluster through a Store only. Everything is safe for concurrent use,
+// It never opens a connection: a Store does. Everything is safe for concurrent use,
 // and no lock is held over I/O or a user's function.
 package loader
 

@@ -12,8 +12,10 @@ import (
 )
 
 const (
-	leaseLife  = time.Second // how long a dead holder keeps the others waiting
-	renewEvery = leaseLife / 4
+	// leaseLife is how long a dead holder keeps the others waiting. It must outlast the
+	// pauses of an overloaded process, which is when a lease matters most.
+	leaseLife  = 3 * time.Second
+	renewEvery = leaseLife / 6
 
 	firstPoll = time.Millisecond
 	lastPoll  = 50 * time.Millisecond
@@ -45,6 +47,7 @@ func (c *Cache[K, V]) run(ctx context.Context, batch []*flight[K]) {
 		// What a caller saw may be outdated, so round 0 never goes without a lease.
 		mine, others := c.claim(ctx, open, round > 0 && (eager || time.Now().After(giveUp)))
 		c.loadAndFill(ctx, mine)
+		c.release(ctx, open)
 		if len(others) == 0 || !Sleep(c.rt.ctx, pause) {
 			return
 		}
@@ -96,19 +99,18 @@ func (c *Cache[K, V]) claim(ctx context.Context, flights []*flight[K], eager boo
 	}
 	c.rt.do(ctx, ops)
 	for i, f := range claiming {
-		switch op := ops[i]; {
-		case op.Err != nil:
+		op := ops[i]
+		switch {
+		case op.Err != nil: // it may still be executed, so it is released like any lease
 			f.seen = failure(op.Reply)
 		case !op.Stored:
 			others = append(others, f)
 			continue
-		default:
-			f.lease = Op{Verb: Swap, Key: op.Key, Old: op.Value, Value: op.Value, TTL: leaseLife}
-			if op.Key == f.name {
-				marker, _ := parseEnvelope(op.Value) // made above
-				f.seen = lookup{state: leased, raw: op.Value, version: marker.version}
-			}
+		case op.Key == f.name:
+			marker, _ := parseEnvelope(op.Value) // made above
+			f.seen = lookup{state: leased, raw: op.Value, version: marker.version}
 		}
+		f.lease = Op{Verb: Swap, Key: op.Key, Old: op.Value, Value: op.Value, TTL: leaseLife}
 		mine = append(mine, f)
 	}
 	return slices.DeleteFunc(mine, func(f *flight[K]) bool { return f.seen.state == failed && !c.degrade(ctx, f) }), others

@@ -19,7 +19,6 @@ func (c *Cache[K, V]) loadAndFill(ctx context.Context, all []*flight[K]) {
 	if len(all) == 0 {
 		return
 	}
-	defer c.release(ctx, all)
 	defer c.renew(ctx, all)()
 	flights, level := c.admit(ctx, all)
 	if len(flights) == 0 {
