@@ -2,12 +2,13 @@ package promhook
 
 import (
 	"context"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/ringcache/ringcache/client"
 	"github.com/ringcache/ringcache/client/clienttest"
@@ -31,18 +32,15 @@ func TestALoadAndAnOutage(t *testing.T) {
 		for range 3 {
 			c.Peek(t.Context(), 2)
 		}
-		families, err := registry.Gather()
-		var text strings.Builder
-		for _, f := range families {
-			expfmt.MetricFamilyToText(&text, f)
-		}
+		page := httptest.NewRecorder()
+		promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
 		for _, want := range []string{
 			`answers_total{cache="c",source="loader"} 1`, `events_total{cache="c",kind="load"} 1`, "open_breakers 1",
 			`call_duration_seconds_count{cache="c",op="get",outcome="not_found"} 1`,
 			`call_duration_seconds_count{cache="c",op="peek",outcome="error"} 3`,
 		} {
-			if !strings.Contains(text.String(), "ringcache_client_"+want) {
-				t.Errorf("no %s in\n%s%v", want, &text, err)
+			if !strings.Contains(page.Body.String(), "ringcache_client_"+want) {
+				t.Errorf("no %s in\n%s", want, page.Body)
 			}
 		}
 		if _, err := New(registry); err == nil {

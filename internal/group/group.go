@@ -1,8 +1,8 @@
-// Package group loads missing keys at their owner, for programs that embed a node. A
+// Package group owns loading missing keys at their owner, for embedded nodes. A
 // group is two caches of package loader under one name: one for the keys that this node
 // owns, and one for the others, which delegates its loads and keeps hot values.
 //
-// Delegation only chooses where a load runs. If the owner cannot do it, the asking node
+// Correctness never depends on delegation. If the owner cannot do it, the asking node
 // does, and the lease still makes it the only one. Everything is safe for concurrent use.
 package group
 

@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	roomName = regexp.MustCompile("`((?:internal|cmd)/[a-z/]+|client|local|lua|eviction|discovery|stats|placement|diagnostics)`")
+	roomName = regexp.MustCompile("`((?:internal|cmd)/[a-z/]+|client|client/clienttest|local|lua|eviction|discovery|stats|placement|diagnostics)`")
 	fence    = regexp.MustCompile("(?ms)^```go\n(.*?)^```$")
 	mdLink   = regexp.MustCompile(`\]\(([^)#:]+)(?:#[^)]*)?\)`)
 )
@@ -53,7 +53,7 @@ func Snippets(markdown string) []string {
 // file is its path relative to root.
 func CheckLinks(root, file, markdown string) []Fault {
 	var faults []Fault
-	for _, m := range mdLink.FindAllStringSubmatch(markdown, -1) {
+	for _, m := range mdLink.FindAllStringSubmatch(fence.ReplaceAllString(markdown, ""), -1) { // F[T](x) is no link
 		if _, err := os.Stat(filepath.Join(root, filepath.Dir(file), m[1])); err != nil {
 			faults = append(faults, Fault{file, "links", "links to " + m[1] + ", which does not exist", "mend or remove it"})
 		}
