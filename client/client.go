@@ -99,8 +99,9 @@ func Open(ctx context.Context, o Options) (*Client, error) {
 	return c, nil
 }
 
-// Close cancels running loads, lets running fills end and tries failed deletes once
-// more. Then it breaks the connections and waits for the goroutines of the client.
+// Close cancels running loads and gives them a second to return, lets running fills
+// end and tries failed deletes once more.
+// Then it breaks the connections and waits for the goroutines of the client.
 // Calls under way and later ones fail with ErrClosed. It always returns nil;
 // closing twice does nothing.
 func (c *Client) Close() error {

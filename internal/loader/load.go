@@ -11,6 +11,9 @@ import (
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
+// closeGrace is how long Close waits for a cancelled loader to return.
+const closeGrace = time.Second
+
 var errExited = errors.New("the loader ended its goroutine without returning")
 
 // loadAndFill asks the origin for the keys of flights, answers their callers and then
@@ -103,6 +106,11 @@ func (c *Cache[K, V]) load(ctx context.Context, name string, keys []K, level int
 	case <-ctx.Done():
 		return allFail(fmt.Errorf("the loader took longer than LoadTimeout (%v): %w", c.LoadTimeout, ctx.Err()))
 	case <-c.rt.ctx.Done():
+		cancel()
+		select {
+		case <-done:
+		case <-time.After(closeGrace):
+		}
 		return allFail(errs.ErrClosed)
 	}
 }

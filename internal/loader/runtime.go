@@ -49,7 +49,7 @@ func NewRuntime(store Store, maxLoads, memoryBytes int) *Runtime {
 }
 
 // Close cancels the loads, lets running fills end and tries the pending deletes once
-// more. It does not wait for a loader that ignores its context.
+// more. A loader that ignores its context is left behind after closeGrace.
 func (r *Runtime) Close() {
 	r.mu.Lock()
 	r.cancel()
