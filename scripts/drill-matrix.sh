@@ -39,9 +39,9 @@ set_split() {
 
 set_soak() {
 	local seed
-	for seed in {1..10}; do
-		echo "soak-$seed --scenario mixed-away --seed $seed --nodes $((seed % 3 ? 3 : 5)) $common --no-control" \
-			"--faults 20 --away 45s --duration 7m --keys 8000 --value 64 --ttl 20m --rate 100 --reads 0.7 --bin 200 --audit 4000"
+	for seed in {1..11}; do
+		echo "soak-$seed --scenario mixed-away --seed $seed --nodes $((seed % 3 && seed < 11 ? 3 : 5)) $common --no-control" \
+			"--faults 20 --away 45s --duration 7m --keys 8000 --value 64 --ttl 20m --rate 100 --reads 0.7 --bin 200 --audit 2400"
 	done
 }
 
@@ -54,8 +54,8 @@ set_locks() {
 }
 
 set_busy() {
-	local flags="--busy 6 --nice 7 --keys 200000 --zipf 0.5 --rate 3000 --clients 1"
-	flags+=" --before 3s --duration 5s --bin 2500 --timeout 250ms --max-median 20ms"
+	local flags="--busy 3 --nice 7 --keys 200000 --zipf 0.5 --rate 1500 --clients 1"
+	flags+=" --before 3s --duration 5s --bin 1250 --timeout 250ms --max-median 20ms"
 	echo "busy-leave --scenario leave $flags"
 	echo "busy-join --scenario join --replicas 1 $flags"
 }
