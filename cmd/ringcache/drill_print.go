@@ -69,6 +69,9 @@ func drillEvents(w io.Writer, d *drill.Report) {
 	if more := len(d.Events) - maxDrillEvents; more > 0 {
 		fmt.Fprintf(w, "  and %d more events\n", more)
 	}
+	for _, text := range d.Summary.Control.Examples {
+		fmt.Fprintf(w, "  violation in the control at %s\n", text)
+	}
 	for _, text := range d.Summary.Check.Examples {
 		fmt.Fprintf(w, "  violation at %s\n", text)
 	}
