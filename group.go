@@ -32,7 +32,8 @@ type GroupOptions struct {
 	NegativeTTL time.Duration
 	// LoadTimeout bounds a load; 10 s by default.
 	LoadTimeout time.Duration
-	// MaxLoads bounds the group's loads that run on this node at a time; 64 by default.
+	// MaxLoads bounds the group's loads that run on this node at a time, for each level
+	// of loaders that read groups; 64 by default.
 	MaxLoads int
 	// HotTTL is how long this node answers from its hot cache, which has the keys of other
 	// nodes that it reads often. It may miss another node's Set or Invalidate for that
@@ -47,7 +48,7 @@ func NewGroup(n *Node, name string, load LoadFunc) (*Group, error) {
 	return NewGroupWith(n, name, load, GroupOptions{})
 }
 
-// NewGroupWith adds a group to a node. name consists of letters, digits and -_.:/. Entries
+// NewGroupWith adds a group to a node. name consists of letters, digits and -_./. Entries
 // are stored as "name:key", and a client.Cache[string, []byte] of that name shares them.
 // Errors: ErrConfig, also if the node has such a group already; ErrClosed.
 func NewGroupWith(n *Node, name string, load LoadFunc, o GroupOptions) (*Group, error) {
@@ -58,7 +59,7 @@ func NewGroupWith(n *Node, name string, load LoadFunc, o GroupOptions) (*Group, 
 		return nil, fmt.Errorf("%w: MaxLoads is %d and HotBytes %d; neither may be negative", ErrConfig, o.MaxLoads, o.HotBytes)
 	}
 	g, err := group.New(n.n, loader.Config[string, []byte]{
-		Name: name, Load: load, TTL: o.TTL, NegativeTTL: o.NegativeTTL, LoadTimeout: o.LoadTimeout,
+		Name: name, Load: load, Log: n.n.Logger(), TTL: o.TTL, NegativeTTL: o.NegativeTTL, LoadTimeout: o.LoadTimeout,
 		HotTTL: cmp.Or(o.HotTTL, 500*time.Millisecond), Compression: loader.S2, Chunk: true, MaxValue: n.n.MaxValue(),
 	}, o.MaxLoads, o.HotBytes)
 	if err != nil {

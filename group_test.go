@@ -165,3 +165,27 @@ func TestGroupOnANodeWithoutAListener(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestGroupNestedLoadersDoNotDeadlockAcrossNodes(t *testing.T) {
+	withGroups(t, func(c *groupCluster) {
+		onA, onB := "{g:"+c.key("k", "a")+"}", "{g:"+c.key("k", "b")+"}"
+		needs := map[string]string{onA + "top": onB + "leaf", onB + "top": onA + "leaf"}
+		var groups [2]*Group
+		for i, node := range []string{"a", "b"} {
+			var err error
+			groups[i], err = NewGroupWith(&Node{n: c.sim.Get(node).Node}, "tree", func(ctx context.Context, key string) ([]byte, error) {
+				<-time.After(100 * time.Millisecond)
+				if leaf, ok := needs[key]; ok {
+					return groups[i].Get(ctx, leaf)
+				}
+				return []byte("row"), nil
+			}, GroupOptions{MaxLoads: 1})
+			c.ok(err)
+		}
+		var wg sync.WaitGroup
+		for key := range needs {
+			wg.Go(func() { c.gets(groups[0], key, "row") })
+		}
+		wg.Wait()
+	})
+}

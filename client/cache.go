@@ -35,9 +35,9 @@ func NewCache[K comparable, V any](c *Client, o CacheOptions[K, V]) (*Cache[K, V
 	cache := &Cache[K, V]{client: c}
 	cache.policy.Store(&o.Policy)
 	config, fault := o.config(c.hooks)
-	config.Remember, config.Observe = c.remember, c.observer(o.Name)
+	config.Remember, config.Observe, config.Log = c.remember, c.observer(o.Name), c.log
 	config.Decide = func(ctx context.Context, f loader.Failure) loader.Decision {
-		return loader.Decision(c.policies.find(f.Key, *cache.policy.Load()).OnFailure(ctx, Failure(f)))
+		return decide(ctx, c.policies.find(f.Key, *cache.policy.Load()), Failure(f))
 	}
 	var err error
 	cache.core, err = loader.New(c.loads, config)
@@ -93,7 +93,8 @@ func (c *Cache[K, V]) Peek(ctx context.Context, key K) (V, error) {
 
 // Refresh loads key now, replaces the cached value and returns the new one. Readers get
 // the old value meanwhile, and it stays if the load fails. If the cluster fails, Refresh
-// returns that error and the key is deleted later, as after a failed Invalidate.
+// returns that error and the key is deleted later, as after a failed Invalidate. If ctx ends
+// first, the key is deleted.
 func (c *Cache[K, V]) Refresh(ctx context.Context, key K) (V, error) {
 	r := c.read(ctx, "refresh", key, c.core.Refresh)
 	return r.Value, r.Err
@@ -112,16 +113,20 @@ func (c *Cache[K, V]) read(ctx context.Context, op string, key K, read func(cont
 func (c *Cache[K, V]) GetMany(ctx context.Context, keys ...K) (map[K]V, error) {
 	ctx, span := c.client.hooks.start(ctx, c.core.Name, "get_many", len(keys))
 	keys = distinct(keys)
-	results, err := c.core.GetMany(ctx, keys)
+	results := c.core.GetMany(ctx, keys)
 	values, failed := make(map[K]V, len(results)), map[string]error{}
 	for i, r := range results {
 		if r.Err == nil {
 			values[keys[i]] = r.Value
 		} else if r.Err != ErrNotFound {
-			name, _ := c.Key(keys[i]) // GetMany has checked it
+			name, err := c.Key(keys[i])
+			if err != nil {
+				name = fmt.Sprintf("%s:%v", c.core.Name, keys[i])
+			}
 			failed[name] = r.Err
 		}
 	}
+	var err error
 	if len(failed) > 0 {
 		err = &BatchError{Op: "GET", Total: len(keys), Failed: failed}
 	}
@@ -149,6 +154,7 @@ func (c *Cache[K, V]) Set(ctx context.Context, key K, value V) error {
 // Invalidate deletes keys and keeps loads that are under way from storing their results.
 // Deletes that fail are named by a *BatchError and repeated in the background. Until they
 // succeed this Client does not read those keys from the cluster, but others still may.
+// The deletes are sent even if ctx has ended.
 func (c *Cache[K, V]) Invalidate(ctx context.Context, keys ...K) error {
 	ctx, span := c.client.hooks.start(ctx, c.core.Name, "invalidate", len(keys))
 	keys = distinct(keys)
@@ -160,7 +166,7 @@ func (c *Cache[K, V]) Invalidate(ctx context.Context, keys ...K) error {
 }
 
 // Clear invalidates every key that begins with the cache's name and a colon. It scans all
-// keys of all nodes, and returns ErrUnavailable if slots moved meanwhile.
+// keys of all nodes, and returns ErrUnavailable if a node is down or slots moved meanwhile.
 func (c *Cache[K, V]) Clear(ctx context.Context) error {
 	ctx, span := c.client.hooks.start(ctx, c.core.Name, "clear", 0)
 	return span.end("", c.core.Clear(ctx))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/loader"
@@ -11,7 +12,7 @@ import (
 
 // CacheOptions configure a Cache. Only Name is required.
 type CacheOptions[K comparable, V any] struct {
-	// Name and a colon go in front of every key: letters, digits and -_.:/. Choose a new
+	// Name and a colon go in front of every key: letters, digits and -_./. Choose a new
 	// name when V changes incompatibly.
 	Name string
 	// Loader reads the origin. It may also be a BatchLoader. Without one, a miss is
@@ -46,6 +47,9 @@ type CacheOptions[K comparable, V any] struct {
 	// are ErrOverloaded. Unlike RateLimited it also holds while the cluster is healthy but
 	// empty.
 	LoadRate int
+	// MaxLoads, if set, is how many of Options.MaxLoads this Cache may use, so that a hung
+	// origin leaves room for other caches. Both count each level of nested loaders apart.
+	MaxLoads int
 	// NoLease loads a missing key at once instead of waiting for another process that is
 	// loading it. Invalidated values still cannot come back.
 	NoLease bool
@@ -86,7 +90,8 @@ type Loader[K comparable, V any] interface {
 // BatchLoader is a Loader that can also read several keys at once.
 type BatchLoader[K comparable, V any] interface {
 	Loader[K, V]
-	// LoadMany returns the values that exist; a key left out counts as ErrNotFound.
+	// LoadMany returns the values that exist; a key left out counts as ErrNotFound. Any
+	// error fails all keys, even one that wraps ErrNotFound.
 	LoadMany(ctx context.Context, keys []K) (map[K]V, error)
 }
 
@@ -116,13 +121,17 @@ func (f BatchLoaderFunc[K, V]) Load(ctx context.Context, key K) (V, error) {
 
 // config translates the options, and checks those that package loader does not know.
 func (o CacheOptions[K, V]) config(h hooks) (loader.Config[K, V], error) {
+	var loaderFault, codecFault error
+	if v := reflect.ValueOf(o.Loader); v.Kind() == reflect.Func && v.IsNil() {
+		loaderFault = fmt.Errorf("%w: Loader is a nil function", ErrConfig)
+	}
 	if o.Codec == nil {
-		o.Codec = defaultCodec[V]()
+		o.Codec, codecFault = defaultCodec[V](), checkJSON(reflect.TypeFor[V]())
 	}
 	c := loader.Config[K, V]{
 		Name: o.Name, Encode: o.Codec.Append, Decode: o.Codec.Decode,
 		TTL: o.TTL, SoftTTL: o.SoftTTL, StaleIfError: o.StaleIfError, NegativeTTL: o.NegativeTTL, Jitter: o.Jitter,
-		LoadTimeout: o.LoadTimeout, LoadRate: o.LoadRate, NoLease: o.NoLease,
+		LoadTimeout: o.LoadTimeout, LoadRate: o.LoadRate, MaxLoads: o.MaxLoads, NoLease: o.NoLease,
 		Chunk: o.Chunk, MaxValue: o.MaxValue, MaxSize: o.MaxSize,
 	}
 	if o.Loader != nil {
@@ -144,5 +153,5 @@ func (o CacheOptions[K, V]) config(h hooks) (loader.Config[K, V], error) {
 	default:
 		err = errors.Join(err, fmt.Errorf("%w: Compression is %d; it must be S2, Zstd or NoCompression", ErrConfig, o.Compression))
 	}
-	return c, err
+	return c, errors.Join(err, loaderFault, codecFault)
 }

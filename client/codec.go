@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
+	"time"
 )
 
 // Codec turns values into bytes and back. It must be safe for concurrent use. The codecs
@@ -92,10 +94,40 @@ func keyEncoder[K comparable](own func(K) string) (func(K) (string, error), erro
 	case zero.CanUint():
 		return func(k K) (string, error) { return strconv.FormatUint(reflect.ValueOf(k).Uint(), 10), nil }, nil
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextMarshaler]()):
-		return func(k K) (string, error) {
-			text, err := any(&k).(encoding.TextMarshaler).MarshalText()
-			return string(text), err
-		}, nil
+		return func(k K) (string, error) { return keyText(&k) }, nil
+	case t.Kind() == reflect.Pointer && t.Implements(reflect.TypeFor[encoding.TextMarshaler]()):
+		return func(k K) (string, error) { return keyText(k) }, nil
 	}
 	return nil, fmt.Errorf("%w: keys of type %v have no text form; set CacheOptions.Key", ErrConfig, t)
+}
+
+// keyText encodes a pointer that is a TextMarshaler.
+func keyText(key any) (string, error) {
+	if reflect.ValueOf(key).IsNil() {
+		return "", fmt.Errorf("%w: the key is nil", ErrConfig)
+	}
+	if t, ok := key.(*time.Time); ok {
+		key = t.UTC() // one instant is one key in every time zone
+	}
+	text, err := key.(encoding.TextMarshaler).MarshalText()
+	return string(text), err
+}
+
+// checkJSON refuses types that plainly cannot come back from JSON.
+func checkJSON(t reflect.Type) error {
+	for seen := map[reflect.Type]bool{}; !seen[t]; t = t.Elem() {
+		seen[t] = true
+		p := reflect.PointerTo(t)
+		switch k := t.Kind(); {
+		case p.Implements(reflect.TypeFor[json.Unmarshaler]()), p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):
+		case k == reflect.Pointer, k == reflect.Slice, k == reflect.Array, k == reflect.Map:
+			continue
+		case k == reflect.Interface && t.NumMethod() > 0, k == reflect.Func, k == reflect.Chan:
+			return fmt.Errorf("%w: JSON cannot decode a %v; use a concrete data type or set CacheOptions.Codec", ErrConfig, t)
+		case k == reflect.Struct && t.NumField() > 0 && !slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported):
+			return fmt.Errorf("%w: %v has no exported fields for JSON to store; export them or set CacheOptions.Codec", ErrConfig, t)
+		}
+		break
+	}
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/loader"
@@ -51,7 +52,8 @@ func (d Decision) String() string {
 }
 
 // RateLimited loads up to perSecond keys in any second and leaves the others to then; nil
-// means FailFast. Caches that share the returned Policy share its limit.
+// means FailFast. Caches that share the returned Policy share its limit. A refusal matches
+// both ErrOverloaded and the cluster's error.
 func RateLimited(perSecond int, then Policy) Policy {
 	limit := loader.NewLimiter(perSecond)
 	return newStep(fmt.Sprintf("rate-limited %d/s", perSecond), QueryOrigin, then, func(Failure) bool { return limit.Allow() })
@@ -83,7 +85,26 @@ func (s *step) OnFailure(ctx context.Context, f Failure) Decision {
 	if s.applies(f) {
 		return s.decision
 	}
+	if limited, ok := ctx.Value(limitedKey{}).(*atomic.Bool); ok && s.decision == QueryOrigin {
+		limited.Store(true)
+	}
 	return s.then.OnFailure(ctx, f)
+}
+
+// limitedKey holds the flag that RateLimited sets when it is used up. The context carries
+// it through users' own policies.
+type limitedKey struct{}
+
+// decide asks p, and tells the refusal of a rate limit from others.
+func decide(ctx context.Context, p Policy, f Failure) loader.Decision {
+	var limited atomic.Bool
+	switch d := p.OnFailure(context.WithValue(ctx, limitedKey{}, &limited), f); {
+	case d == QueryOrigin, d == UseStale && f.HasStale:
+		return loader.Decision(d)
+	case limited.Load():
+		return loader.Shed
+	}
+	return loader.FailFast
 }
 
 func (s *step) String() string { return s.name + ", " + describe(s.then) }

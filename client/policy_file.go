@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/loader"
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/textfile"
 )
 
@@ -23,7 +23,7 @@ const (
 // reads agree, so a file that is being rewritten does not lift the rules for a moment.
 func (c *Client) watchPolicyFile(ctx context.Context, path string) {
 	applied := fmt.Sprint(c.policies.file, nil)
-	for previous := applied; loader.Sleep(ctx, policyFileEvery); {
+	for previous := applied; await.Sleep(ctx, policyFileEvery); {
 		rules, err := readPolicyFile(path)
 		current := fmt.Sprint(rules, err)
 		if current != previous || current == applied {
@@ -66,6 +66,7 @@ func readPolicyFile(path string) (rules map[string]Policy, err error) {
 // parseRules reads lines such as "user:* serve-stale 10m, rate-limited 100/s".
 func parseRules(text string) (map[string]Policy, error) {
 	rules := map[string]Policy{}
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	for i, line := range strings.Split(text, "\n") {
 		words := strings.Fields(line)
 		if n := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); n >= 0 {
@@ -81,7 +82,9 @@ func parseRules(text string) (map[string]Policy, error) {
 		case err != nil:
 		case p == nil:
 			err = errors.New(`expected a key prefix and a policy, such as "* fail-fast"`)
-		case strings.ContainsAny(prefix, `*"`):
+		case words[0] == prefix && strings.EqualFold(strings.TrimSuffix(prefix, ":"), "default"):
+			err = errors.New(`write "*" for all keys, or "default:*" for a cache of that name`)
+		case strings.ContainsAny(prefix, `*"`), strings.IndexAny(prefix, "'`‘’“”„") == 0:
 			err = errors.New("write the prefix without quotes, and * only at its end")
 		case rules[prefix] != nil:
 			err = fmt.Errorf("%.64q already has a rule", words[0])

@@ -92,9 +92,10 @@ func TestFailedWritesAreRepeatedAsDeletes(t *testing.T) {
 		for _, key := range keys {
 			w.ok(c.Set(w.Context(), key, "old"))
 		}
-		w.equal("cancelled", c.Invalidate(w.within(0), "0") != nil, true)
+		tooLarge := noise(1, 300<<10)
+		w.matches(c.Set(w.Context(), "0", tooLarge), client.ErrTooLarge)
 		w.gets(c, "0", "v") // before the repetition
-		c.Invalidate(w.within(0), "1")
+		w.matches(c.Set(w.Context(), "1", tooLarge), client.ErrTooLarge)
 		w.ok(c.Set(w.Context(), "1", "v")) // settles it
 		w.Refuse()
 		w.equal("Set", errors.Is(c.Set(w.Context(), "2", "v"), client.ErrUnavailable), true)
@@ -113,11 +114,11 @@ func TestFailedWritesAreRepeatedAsDeletes(t *testing.T) {
 func TestPendingDeletesAreBounded(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		c := w.process(options{})
+		w.Refuse()
 		for i := range 4100 {
-			c.Invalidate(w.within(0), fmt.Sprintf("%3998d", i))
+			c.Invalidate(w.Context(), fmt.Sprintf("%3998d", i))
 		}
 		w.equal("kept, dropped, logged", []any{c.Stats().PendingDeletes, c.Stats().DeletesDropped, w.log.count("gave up")}, "[4096 4 1]")
-		w.Refuse()
 	})
 }
 

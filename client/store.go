@@ -1,8 +1,10 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +16,13 @@ import (
 
 // partsTimeout is the least deadline for one window of parts of a large value.
 const partsTimeout = time.Second
+
+// A large batch goes to each node in windows, each with a Timeout of its own.
+const (
+	firstWindow = 64 // operations, while the size of replies is unknown
+	maxWindow   = 256
+	windowBytes = 512 << 10
+)
 
 // store is the cluster as typed caches reach it: behind circuit breakers, and with
 // separate connections for the parts of large values. It implements loader.Store.
@@ -47,7 +56,7 @@ func (s *store) Read(ctx context.Context, key string) loader.Reply {
 
 func (s *store) Do(ctx context.Context, ops []loader.Op) {
 	script := s.script.Load()
-	s.send(ctx, s.c.router, ops, script)
+	s.sendAll(ctx, ops, script)
 	var again []loader.Op
 	var at []int
 	for i, op := range ops {
@@ -57,7 +66,7 @@ func (s *store) Do(ctx context.Context, ops []loader.Op) {
 	}
 	if again != nil {
 		s.script.Store(true)
-		s.send(ctx, s.c.router, again, true)
+		s.sendAll(ctx, again, true)
 		for n, i := range at {
 			ops[i] = again[n]
 		}
@@ -67,6 +76,66 @@ func (s *store) Do(ctx context.Context, ops []loader.Op) {
 func (s *store) DoParts(ctx context.Context, ops []loader.Op) {
 	s.parts.Follow(s.c.router)
 	s.send(ctx, s.parts, ops, false)
+}
+
+// window returns how many of ops to send together: at least one, at most limit.
+func window(ops []loader.Op, limit int) (n int) {
+	for size := 0; n < min(len(ops), limit) && size < windowBytes; n++ {
+		size += len(ops[n].Key) + len(ops[n].Old) + len(ops[n].Value)
+	}
+	return n
+}
+
+// sendAll sends any number of ops. No node waits for another.
+func (s *store) sendAll(ctx context.Context, ops []loader.Op, script bool) {
+	if window(ops, firstWindow) == len(ops) {
+		s.send(ctx, s.c.router, ops, script)
+		return
+	}
+	table, byNode := s.c.router.Table(), map[string][]int{}
+	for i := range ops {
+		node := table.Addr(ring.SlotString(ops[i].Key))
+		byNode[node] = append(byNode[node], i)
+	}
+	var wg sync.WaitGroup
+	for _, at := range byNode {
+		wg.Go(func() { // ends with its last window
+			own := make([]loader.Op, len(at))
+			for n, i := range at {
+				own[n] = ops[i]
+			}
+			s.sendWindows(ctx, own, script)
+			for n, i := range at {
+				ops[i].Reply = own[n].Reply
+			}
+		})
+	}
+	wg.Wait()
+}
+
+// sendWindows sends the ops of one node. After a window without any answer the rest fail
+// unsent, unless a replica takes over, so a dead node costs one Timeout.
+func (s *store) sendWindows(ctx context.Context, ops []loader.Op, script bool) {
+	for limit := firstWindow; len(ops) > 0; {
+		sent := ops[:window(ops, limit)]
+		ops = ops[len(sent):]
+		s.send(ctx, s.c.router, sent, script)
+		received, dead := 1, true
+		for _, op := range sent {
+			received += len(op.Data)
+			dead = dead && errors.Is(op.Err, ErrTimeout)
+		}
+		limit = min(max(len(sent)*windowBytes/received, 1), maxWindow)
+		first := sent[0]
+		replica := first.Verb == loader.Read && s.c.router.ReadsCopy(ring.SlotString(first.Key)) &&
+			first.Node == s.c.router.Table().Addr(ring.SlotString(first.Key))
+		if dead && !replica {
+			for i, op := range ops {
+				ops[i].Reply = storeReply(op.Verb, op.Key, &link.Result{Addr: first.Node, Err: errors.Unwrap(first.Err)})
+			}
+			return
+		}
+	}
 }
 
 func (s *store) send(ctx context.Context, router *link.Router, ops []loader.Op, script bool) {
@@ -99,7 +168,8 @@ func (s *store) send(ctx context.Context, router *link.Router, ops []loader.Op, 
 func storeReply(verb loader.Verb, key string, res *link.Result) loader.Reply {
 	r := loader.ReplyOf(res.Value)
 	r.Node, r.Copy = res.Addr, res.Copy
-	if res.Err != nil || res.Value.Kind == resp.Error {
+	r.Foreign = verb == loader.Read && res.Value.Kind == resp.Error && bytes.HasPrefix(res.Value.Str, []byte("WRONGTYPE"))
+	if res.Err != nil || res.Value.Kind == resp.Error && !r.Foreign {
 		names := [...]string{loader.Read: "GET", loader.Write: "SET", loader.Swap: "SET", loader.Delete: "DEL"}
 		r.Err = failure(names[verb], key, res)
 	}

@@ -42,6 +42,6 @@ var internalCommands = group(Command{Group: "internal", Since: sinceFirst, Flags
 	{ID: RCCopy, Usage: "RC.COPY node-id boot:int stream:int number:int sent:int age:int count:int sum:int heads [data...]",
 		Flags:   Loading | Stale,
 		Summary: "Gives this node copies of what the peer serves.", Complexity: linear("number of records")},
-	{ID: RCLoad, Usage: "RC.LOAD group name ticket", Flags: Loading | Stale | Fast,
+	{ID: RCLoad, Usage: "RC.LOAD group name ticket level", Flags: Loading | Stale | Fast,
 		Summary: "Starts loading a key of a group for the peer, or returns the result."},
 })

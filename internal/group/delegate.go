@@ -9,15 +9,18 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/loader"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
-// A node asks the owner with RC.LOAD <group> <key> <ticket>. Requests between two nodes
-// share a connection, so the owner never waits for its loader: it answers +PENDING, and
-// the asker repeats the command until it gets the value, null for a row that does not
-// exist, or one of these errors. After any other error the asker loads by itself.
+// A node asks the owner with RC.LOAD <group> <key> <ticket> <level>, where level counts the
+// loaders that wait for the answer (see loader.Nesting).
+//
+// Requests between two nodes share a connection, so the owner never waits for its loader: it
+// answers +PENDING, and the asker repeats the command until it gets the value, null for a row
+// that does not exist, or one of these errors. After any other error the asker loads by itself.
 const (
 	codeFailed     = "RCLOADFAILED"
 	codeOverloaded = "RCLOADSHED"
@@ -39,7 +42,7 @@ func (g *Group) askOwner(ctx context.Context, key string) ([]byte, error) {
 	addr, ticket := g.owner(key), strconv.FormatUint(rand.Uint64(), 16)
 	giveUp := time.Now().Add(3 * g.Own.LoadTimeout) // the waits for a lease, a place and the loader
 	for pause := loader.NextPoll(0); addr != "" && time.Now().Before(giveUp); pause = loader.NextPoll(pause) {
-		v, err := g.node.CallAt(ctx, addr, "RC.LOAD", g.Own.Name, key, ticket)
+		v, err := g.node.CallAt(ctx, addr, "RC.LOAD", g.Own.Name, key, ticket, strconv.Itoa(loader.Nesting(ctx)))
 		reply, _ := errors.AsType[resp.ReplyError](err)
 		switch code, text, _ := strings.Cut(string(reply), " "); {
 		case code == codeFailed:
@@ -52,7 +55,7 @@ func (g *Group) askOwner(ctx context.Context, key string) ([]byte, error) {
 			return v.Str, nil
 		case v.Kind == resp.Null:
 			return nil, errs.ErrNotFound
-		case !loader.Sleep(g.ctx, pause):
+		case !await.Sleep(g.ctx, pause):
 			return nil, errs.ErrClosed
 		}
 	}
@@ -60,8 +63,8 @@ func (g *Group) askOwner(ctx context.Context, key string) ([]byte, error) {
 }
 
 // Serve answers RC.LOAD.
-func (g *Group) Serve(key, ticket string, w *resp.Writer) {
-	switch r := g.poll(key, ticket); {
+func (g *Group) Serve(key, ticket string, level int, w *resp.Writer) {
+	switch r := g.poll(key, ticket, level); {
 	case r == nil:
 		w.Simple("PENDING")
 	case r.Err == nil:
@@ -80,7 +83,7 @@ func (g *Group) Serve(key, ticket string, w *resp.Writer) {
 }
 
 // poll starts the job of a ticket, or returns its result if it has one.
-func (g *Group) poll(key, ticket string) *loader.Result[[]byte] {
+func (g *Group) poll(key, ticket string, level int) *loader.Result[[]byte] {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch j := g.jobs[ticket]; {
@@ -91,7 +94,7 @@ func (g *Group) poll(key, ticket string) *loader.Result[[]byte] {
 	case j == nil:
 		j = &job{collected: make(chan struct{})}
 		g.jobs[ticket] = j
-		g.wg.Go(func() { g.run(j, key, ticket) }) // ends collectTime after its Get at the latest
+		g.wg.Go(func() { g.run(j, key, ticket, level) }) // ends collectTime after its Get at the latest
 	case j.result != nil:
 		delete(g.jobs, ticket)
 		close(j.collected)
@@ -100,8 +103,8 @@ func (g *Group) poll(key, ticket string) *loader.Result[[]byte] {
 	return nil
 }
 
-func (g *Group) run(j *job, key, ticket string) {
-	r := g.Own.Get(g.ctx, key)
+func (g *Group) run(j *job, key, ticket string, level int) {
+	r := g.Own.Get(loader.WithNesting(g.ctx, level), key)
 	g.mu.Lock()
 	j.result = &r
 	g.mu.Unlock()

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/await"
 )
 
 const (
@@ -27,7 +29,7 @@ func (r *Runtime) workOffBacklog() {
 		case <-r.ctx.Done():
 			return
 		}
-		for more := true; more && Sleep(r.ctx, backlogEvery); {
+		for more := true; more && await.Sleep(r.ctx, backlogEvery); {
 			r.repeatDeletes(r.ctx)
 			more = r.repeatFills() || r.PendingDeletes() > 0
 		}
@@ -134,7 +136,7 @@ type pendingFills struct {
 type pendingFill struct {
 	name    string
 	until   time.Time
-	try     func(context.Context) (done bool)
+	try     func() (done bool)
 	dropped func()
 }
 
@@ -166,11 +168,11 @@ func (q *pendingFills) popAbove(n int) (f pendingFill, ok bool) {
 func (r *Runtime) repeatFills() bool {
 	for range fillsPerTurn {
 		switch f, ok := r.fills.popAbove(0); {
-		case !ok:
+		case !ok || r.ctx.Err() != nil:
 			return false
 		case time.Now().After(f.until):
 			f.dropped()
-		case !f.try(r.ctx):
+		case !f.try():
 			r.queueFill(f)
 			return true
 		}

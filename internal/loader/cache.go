@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -32,7 +33,7 @@ type Config[K comparable, V any] struct {
 	TTL, SoftTTL, NegativeTTL, StaleIfError time.Duration
 	Jitter                                  float64
 	LoadTimeout                             time.Duration
-	LoadRate                                int
+	LoadRate, MaxLoads                      int
 	NoLease                                 bool
 	Compression                             Compression
 	Chunk                                   bool
@@ -55,6 +56,8 @@ type Config[K comparable, V any] struct {
 	Decide func(context.Context, Failure) Decision
 	// Observe, if set, is told of every event that is counted.
 	Observe func(e Event, key string, err error)
+	// Log gets the stacks of panics; nil means slog.Default.
+	Log *slog.Logger
 }
 
 // ErrNoDelegate is how Config.Delegate declines.
@@ -75,6 +78,7 @@ const (
 	QueryOrigin Decision = iota
 	UseStale
 	FailFast
+	Shed // FailFast because of a rate limit
 )
 
 // Event is something that a cache counts. The first ones are the sources of answers.
@@ -108,6 +112,8 @@ type Cache[K comparable, V any] struct {
 	Config[K, V] // with defaults; never written
 	rt           *Runtime
 	rate         *Limiter
+	stacks       *Limiter // of panics in the log
+	loads        places
 	counts       [NumEvents]atomic.Uint64
 
 	mu      sync.Mutex
@@ -132,10 +138,10 @@ func New[K comparable, V any](rt *Runtime, o Config[K, V]) (*Cache[K, V], error)
 		}
 	}
 	odd := func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_.:/", r)
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_./", r)
 	}
 	const duration = "at least 1ms (write 5*time.Second, not 5)"
-	need(o.Name != "" && len(o.Name) <= 128 && !strings.ContainsFunc(o.Name, odd), "Name", fmt.Sprintf("%.130q", o.Name), "1 to 128 bytes of letters, digits and -_.:/")
+	need(o.Name != "" && len(o.Name) <= 128 && !strings.ContainsFunc(o.Name, odd), "Name", fmt.Sprintf("%.130q", o.Name), "1 to 128 bytes of letters, digits and -_./ (a colon separates the name from the key)")
 	need(o.TTL >= time.Millisecond, "TTL", o.TTL, duration)
 	need(o.SoftTTL == 0 || o.SoftTTL >= time.Millisecond && o.SoftTTL < o.TTL, "SoftTTL", o.SoftTTL, "at least 1ms and shorter than TTL")
 	need(o.NegativeTTL < 0 || o.NegativeTTL >= min(time.Millisecond, o.TTL), "NegativeTTL", o.NegativeTTL, duration)
@@ -143,17 +149,22 @@ func New[K comparable, V any](rt *Runtime, o Config[K, V]) (*Cache[K, V], error)
 	need(o.LoadTimeout >= time.Millisecond, "LoadTimeout", o.LoadTimeout, duration)
 	need(o.Jitter < 1, "Jitter", o.Jitter, "a fraction below 1, such as 0.1")
 	need(o.LoadRate >= 0, "LoadRate", o.LoadRate, "positive, or 0 for no limit")
+	need(o.MaxLoads >= 0, "MaxLoads", o.MaxLoads, "positive, or 0 for no limit of its own")
 	need(o.MaxValue >= minPart, "MaxValue", o.MaxValue, "at least 1024 bytes")
 	need(o.MaxSize > 0 && o.MaxSize <= 1<<30, "MaxSize", o.MaxSize, "between 1 byte and 1 GiB")
 	if faults != nil {
 		return nil, errors.Join(faults...)
 	}
-	return &Cache[K, V]{Config: o, rt: rt, rate: NewLimiter(o.LoadRate), flights: map[flightID]*flight[K]{}}, nil
+	return &Cache[K, V]{Config: o, rt: rt, rate: NewLimiter(o.LoadRate), stacks: NewLimiter(1),
+		loads: newPlaces(o.MaxLoads), flights: map[flightID]*flight[K]{}}, nil
 }
 
 // StoredKey returns the name under which a key is stored. Names with a single # after
 // the colon are the cache's own, so a leading # of the key is doubled.
 func (c *Cache[K, V]) StoredKey(key K) (string, error) {
+	if same := key; same != key { // no map of results could hold it
+		return "", fmt.Errorf("cache %s: %w: a key must not be or contain NaN", c.Name, errs.ErrConfig)
+	}
 	text, err := c.Key(key)
 	if err != nil {
 		return "", fmt.Errorf("cache %s: encode the key: %w", c.Name, err)

@@ -21,7 +21,8 @@ type flight[K comparable] struct {
 	flightID
 	key    K
 	done   chan struct{}
-	nested chan int // of its batch; see Runtime.acquire
+	nested chan int // of its batch; see Cache.acquire
+	level  int      // of nesting, of the caller that started it
 
 	// Guarded by Cache.mu; all but waiters are final once done is closed.
 	waiters  int
@@ -45,8 +46,11 @@ func (f *flight[K]) current(began moment, seen *lookup) bool {
 
 // await sets the results of requests that the cluster could not answer.
 func (c *Cache[K, V]) await(ctx context.Context, all ...*request[K, V]) {
+	c.failCycles(ctx, all)
 	all = slices.DeleteFunc(all, func(q *request[K, V]) bool {
 		switch {
+		case c.staleAtDeadline(ctx, q):
+			return true
 		case ctx.Err() != nil || errors.Is(q.seen.err, errs.ErrClosed):
 			q.result.Err = cmp.Or(ctx.Err(), q.seen.err)
 		case c.Load == nil && q.seen.state != failed:
@@ -63,14 +67,22 @@ func (c *Cache[K, V]) await(ctx context.Context, all ...*request[K, V]) {
 // join gives every request a flight and returns the new ones.
 func (c *Cache[K, V]) join(ctx context.Context, all []*request[K, V]) (created []*flight[K]) {
 	var shared []string
+	parent, level := ancestorOf(ctx), Nesting(ctx)
 	c.mu.Lock()
 	for _, q := range all {
 		f := c.flights[q.flightID]
-		// A flight whose guard is gone has been invalidated and is not worth waiting for.
-		if f == nil || !f.current(q.began, &q.seen) && (f.finished || f.guard != 0 && !f.forced && q.seen.state != failed) {
-			created = c.addFlight(created, q)
-			f = created[len(created)-1]
-		} else if q.flight == nil {
+		switch {
+		case c.heldBy(parent, q.name, f): // so it gets an unlisted flight that waits for no lease
+			f, created = c.addFlight(created, q, level)
+			f.passed = maxPassed
+		case f == nil,
+			// A flight whose guard is gone has been invalidated and is not worth waiting for.
+			!f.current(q.began, &q.seen) && (f.finished || f.guard != 0 && !f.forced && q.seen.state != failed),
+			// The delegate must learn of a deeper level.
+			c.Delegate != nil && level > f.level:
+			f, created = c.addFlight(created, q, level)
+			c.flights[f.flightID] = f
+		case q.flight == nil:
 			shared = append(shared, q.name)
 		}
 		f.waiters++
@@ -80,7 +92,7 @@ func (c *Cache[K, V]) join(ctx context.Context, all []*request[K, V]) (created [
 	for _, name := range shared {
 		c.note(LoadShared, name, nil)
 	}
-	if level := c.rt.nesting(ctx); level > 0 {
+	if level > 0 {
 		for _, q := range all {
 			offer(q.flight.nested, level)
 		}
@@ -88,16 +100,15 @@ func (c *Cache[K, V]) join(ctx context.Context, all []*request[K, V]) (created [
 	return created
 }
 
-// addFlight appends a new flight for q to those that start together. The caller holds mu.
-func (c *Cache[K, V]) addFlight(created []*flight[K], q *request[K, V]) []*flight[K] {
-	f := &flight[K]{flightID: q.flightID, key: q.key, seen: q.seen, done: make(chan struct{})}
+// addFlight appends a new flight for q to those that start together.
+func (c *Cache[K, V]) addFlight(created []*flight[K], q *request[K, V], level int) (*flight[K], []*flight[K]) {
+	f := &flight[K]{flightID: q.flightID, key: q.key, level: level, seen: q.seen, done: make(chan struct{})}
 	if c.LoadMany != nil && len(created) > 0 {
 		f.nested = created[0].nested
 	} else {
 		f.nested = make(chan int, maxNesting)
 	}
-	c.flights[f.flightID] = f
-	return append(created, f)
+	return f, append(created, f)
 }
 
 // collect waits for the flight of q. It returns false if the answer is too old for q.
@@ -115,6 +126,9 @@ func (c *Cache[K, V]) collect(ctx context.Context, q *request[K, V]) bool {
 		if ctx.Err() == nil {
 			return false
 		}
+		if c.staleAtDeadline(ctx, q) {
+			return true
+		}
 		a = answer{err: fmt.Errorf("wait for the load of %.64q: %w", q.name, ctx.Err())}
 	}
 	if a.err != nil && q.seen.state == expired && c.StaleIfError > 0 && ctx.Err() != context.Canceled {
@@ -122,6 +136,22 @@ func (c *Cache[K, V]) collect(ctx context.Context, q *request[K, V]) bool {
 		a.source = FromStale
 	}
 	q.result = c.decode(q.name, a)
+	return true
+}
+
+// staleAtDeadline answers q from memory if the cluster has used up the caller's time and
+// the policy says so.
+func (c *Cache[K, V]) staleAtDeadline(ctx context.Context, q *request[K, V]) bool {
+	deadline, _ := ctx.Deadline()
+	if q.seen.state != failed || ctx.Err() != context.DeadlineExceeded || !q.began.time.Before(deadline) {
+		return false
+	}
+	why, last := c.describe(q.name, &q.seen)
+	if !why.HasStale || c.decide(context.WithoutCancel(ctx), why) != UseStale {
+		return false
+	}
+	c.note(Degraded, q.name, q.seen.err)
+	q.result = c.decode(q.name, last)
 	return true
 }
 
@@ -134,11 +164,11 @@ func (c *Cache[K, V]) prefetch(ctx context.Context, all ...*request[K, V]) {
 	c.mu.Lock()
 	for _, q := range all {
 		if c.flights[q.flightID] == nil {
-			created = c.addFlight(created, q)
+			c.flights[q.flightID], created = c.addFlight(created, q, Nesting(ctx))
 		}
 	}
 	c.mu.Unlock()
-	c.launch(ctx, created, maxBackground)
+	c.launch(WithNesting(ctx, Nesting(ctx)), created, maxBackground)
 }
 
 // launch runs new flights, in one batch if the origin can load many keys at once. They

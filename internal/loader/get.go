@@ -3,6 +3,7 @@ package loader
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,7 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
-// maxBatch is how many keys of a GetMany are read and loaded together.
+// maxBatch is how many keys of a GetMany are loaded together.
 const maxBatch = 8192
 
 // Result is the outcome of a read. Err is ErrNotFound if there is no value.
@@ -48,6 +49,7 @@ type lookup struct {
 	state   state
 	raw     []byte // as stored; nil if there is no entry
 	version uint64 // of the entry; 0 if unknown
+	foreign bool   // see Reply.Foreign
 	node    string
 	answer
 }
@@ -113,48 +115,46 @@ func (c *Cache[K, V]) Refresh(ctx context.Context, key K) Result[V] {
 	}
 	q := &request[K, V]{flightID: flightID{name, true}, key: key, began: c.rt.now()}
 	c.await(ctx, q)
+	if ctx.Err() != nil && errors.Is(q.result.Err, ctx.Err()) {
+		c.remove(ctx, []string{name}) // repeated if it fails
+	}
 	return q.result
 }
 
 // GetMany is Get for many keys, with results in their order.
-func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) ([]Result[V], error) {
-	results := make([]Result[V], 0, len(keys))
-	for keys := range slices.Chunk(keys, maxBatch) {
-		names, err := c.storedKeys(keys)
-		if err != nil {
-			return nil, err
-		}
-		all, began := make([]request[K, V], len(keys)), c.rt.now()
-		var old, misses []*request[K, V]
-		for i, op := range c.rt.readAll(ctx, names) {
-			q := &all[i]
-			q.name, q.key, q.began = op.Key, keys[i], began
-			if q.seen, q.value = c.inspect(ctx, q.name, began, op.Reply); !q.seen.hit() {
-				misses = append(misses, q)
-				continue
-			}
-			q.result = c.result(q.name, q.seen.answer, q.value)
-			if q.seen.state == aging {
-				old = append(old, q)
-			}
-		}
-		c.prefetch(ctx, old...)
-		c.await(ctx, misses...)
-		for i := range all {
-			results = append(results, all[i].result)
-		}
-	}
-	return results, nil
-}
-
-func (c *Cache[K, V]) storedKeys(keys []K) (names []string, err error) {
-	names = make([]string, len(keys))
+func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) []Result[V] {
+	all, began := make([]request[K, V], len(keys)), c.rt.now()
+	var names []string
+	var valid, old, misses []*request[K, V]
 	for i, key := range keys {
-		if names[i], err = c.StoredKey(key); err != nil {
-			return nil, err
+		q := &all[i]
+		q.key, q.began = key, began
+		if q.name, q.result.Err = c.StoredKey(key); q.result.Err == nil {
+			names, valid = append(names, q.name), append(valid, q)
 		}
 	}
-	return names, nil
+	for i, op := range c.rt.readAll(ctx, names) {
+		q := valid[i]
+		if q.seen, q.value = c.inspect(ctx, q.name, began, op.Reply); !q.seen.hit() {
+			misses = append(misses, q)
+			continue
+		}
+		q.result = c.result(q.name, q.seen.answer, q.value)
+		if q.seen.state == aging {
+			old = append(old, q)
+		}
+	}
+	for batch := range slices.Chunk(old, maxBatch) {
+		c.prefetch(ctx, batch...)
+	}
+	for batch := range slices.Chunk(misses, maxBatch) {
+		c.await(ctx, batch...)
+	}
+	results := make([]Result[V], len(keys))
+	for i := range all {
+		results[i] = all[i].result
+	}
+	return results
 }
 
 // read looks a key up. A failure of the cluster is a state, not an error.
@@ -181,6 +181,9 @@ var errOnlyCopy = fmt.Errorf("%w: the owner does not answer and its replica has 
 func (c *Cache[K, V]) inspect(ctx context.Context, name string, began moment, r Reply) (l lookup, value V) {
 	if r.Err != nil {
 		return failure(r), value
+	}
+	if l.foreign = r.Foreign; l.foreign {
+		c.note(Unreadable, name, errEnvelope)
 	}
 	if r.Data != nil {
 		var err error

@@ -1,6 +1,7 @@
 package loader
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
@@ -32,7 +34,7 @@ func NextPoll(d time.Duration) time.Duration { return min(max(d+d/2, firstPoll),
 // of different processes cannot block each other.
 func (c *Cache[K, V]) run(ctx context.Context, batch []*flight[K]) {
 	defer func() {
-		err := panicError(recover(), errs.ErrClosed) // in a policy, codec or hook
+		err := c.panicError(recover(), errs.ErrClosed) // in a policy, codec or hook
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for _, f := range batch {
@@ -48,7 +50,10 @@ func (c *Cache[K, V]) run(ctx context.Context, batch []*flight[K]) {
 		mine, others := c.claim(ctx, open, round > 0 && (eager || time.Now().After(giveUp)))
 		c.loadAndFill(ctx, mine)
 		c.release(ctx, open)
-		if len(others) == 0 || !Sleep(c.rt.ctx, pause) {
+		if !slices.ContainsFunc(others, func(f *flight[K]) bool { return f.seen.state != aging }) {
+			pause = lastPoll // meanwhile, reads of these keys do not ask for the lease again
+		}
+		if len(others) == 0 || !await.Sleep(c.rt.ctx, pause) {
 			return
 		}
 		open, pause = c.poll(ctx, others), NextPoll(pause)
@@ -94,6 +99,9 @@ func (c *Cache[K, V]) claim(ctx context.Context, flights []*flight[K], eager boo
 			if s != missing { // the old value stays readable, so the lease needs a key of its own
 				op.Key, op.Old = fmt.Sprintf("%s:#lease:%016x", c.Name, f.seen.version), nil
 			}
+			if f.seen.foreign { // no Swap can replace it
+				op.Verb = Write
+			}
 			claiming, ops = append(claiming, f), append(ops, op)
 		}
 	}
@@ -118,6 +126,7 @@ func (c *Cache[K, V]) claim(ctx context.Context, flights []*flight[K], eager boo
 
 // poll reads the keys of waiting flights and returns those that still have no answer.
 func (c *Cache[K, V]) poll(ctx context.Context, flights []*flight[K]) (open []*flight[K]) {
+	flights = slices.DeleteFunc(flights, c.abandon)
 	names := make([]string, len(flights))
 	for i, f := range flights {
 		names[i] = f.name
@@ -125,6 +134,10 @@ func (c *Cache[K, V]) poll(ctx context.Context, flights []*flight[K]) (open []*f
 	began := c.rt.advance()
 	for i, op := range c.rt.readAll(ctx, names) {
 		f := flights[i]
+		if op.Data != nil && !op.Copy && bytes.Equal(op.Data, f.seen.raw) { // its parts need no second download
+			open = append(open, f)
+			continue
+		}
 		seen, _ := c.inspect(ctx, f.name, began, op.Reply)
 		changed := seen.version != f.seen.version
 		if seen.hit() && changed && !f.forced {
@@ -134,7 +147,7 @@ func (c *Cache[K, V]) poll(ctx context.Context, flights []*flight[K]) (open []*f
 		if changed && f.seen.version != 0 {
 			f.passed++
 		}
-		if f.seen = seen; seen.state == aging || !c.abandon(f) {
+		if f.seen = seen; !c.abandon(f) {
 			open = append(open, f)
 		}
 	}
@@ -152,7 +165,7 @@ func (c *Cache[K, V]) renew(ctx context.Context, flights []*flight[K]) (stop fun
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() { // ends with stop
-		for len(ops) > 0 && Sleep(ctx, renewEvery) {
+		for len(ops) > 0 && await.Sleep(ctx, renewEvery) {
 			c.rt.do(ctx, ops)
 			ops = slices.DeleteFunc(ops, func(op Op) bool { return op.Err == nil && !op.Stored })
 		}
@@ -187,19 +200,16 @@ func (c *Cache[K, V]) degrade(ctx context.Context, f *flight[K]) bool {
 	}
 	c.note(Degraded, f.name, f.seen.err)
 	began := c.rt.advance()
-	last, known := c.rt.memory.get(f.name)
-	why := Failure{Cache: c.Name, Key: f.name, Node: f.seen.node, Err: f.seen.err, HasStale: known}
-	if known {
-		why.StaleFor = began.time.Sub(last.confirmed)
-	}
+	why, last := c.describe(f.name, &f.seen)
 	switch d := c.decide(ctx, why); {
-	case d == UseStale && known:
-		last.source = FromStale
-		c.finish(f, last.answer, began.tick)
+	case d == UseStale && why.HasStale:
+		c.finish(f, last, began.tick)
 	case c.Load == nil:
 		c.finish(f, f.seen.answer, 0)
 	case d == QueryOrigin:
 		return true
+	case d == Shed:
+		c.shed(f, fmt.Errorf("%w: the policy's rate is used up and the cache failed: %w", errs.ErrShed, f.seen.err))
 	default:
 		c.shed(f, fmt.Errorf("refused by the policy because the cache failed: %w", f.seen.err))
 	}
@@ -211,4 +221,14 @@ func (c *Cache[K, V]) decide(ctx context.Context, why Failure) Decision {
 		return QueryOrigin
 	}
 	return c.Decide(ctx, why)
+}
+
+// describe returns what the policy is told of a failed read, and the last known answer.
+func (c *Cache[K, V]) describe(name string, seen *lookup) (Failure, answer) {
+	last, known := c.rt.memory.get(name)
+	why := Failure{Cache: c.Name, Key: name, Node: seen.node, Err: seen.err, HasStale: known}
+	if known {
+		why.StaleFor, last.source = time.Since(last.confirmed), FromStale
+	}
+	return why, last.answer
 }

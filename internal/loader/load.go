@@ -1,9 +1,11 @@
 package loader
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"runtime/debug"
 	"slices"
 	"time"
@@ -23,7 +25,7 @@ func (c *Cache[K, V]) loadAndFill(ctx context.Context, all []*flight[K]) {
 		return
 	}
 	defer c.renew(ctx, all)()
-	flights, level := c.admit(ctx, all)
+	flights, place := c.admit(ctx, all)
 	if len(flights) == 0 {
 		return
 	}
@@ -35,7 +37,7 @@ func (c *Cache[K, V]) loadAndFill(ctx context.Context, all []*flight[K]) {
 	}
 	c.mu.Unlock()
 
-	answers := c.load(ctx, flights[0].name, keys, level)
+	answers := c.load(ctx, flights, keys, place)
 	for i, f := range flights {
 		switch a := answers[i]; {
 		case a.err != nil:
@@ -61,29 +63,34 @@ func (c *Cache[K, V]) loadAndFill(ctx context.Context, all []*flight[K]) {
 
 // admit waits for a place among the running loads and applies LoadRate. If it returns
 // any flights, the place must be freed.
-func (c *Cache[K, V]) admit(ctx context.Context, all []*flight[K]) (flights []*flight[K], level int) {
-	level, queued, err := c.rt.acquire(c.rt.nesting(ctx), all[0].nested, c.LoadTimeout)
+func (c *Cache[K, V]) admit(ctx context.Context, all []*flight[K]) (flights []*flight[K], p *place) {
+	p, err := c.acquire(Nesting(ctx), all[0].nested)
 	for _, f := range all {
 		switch {
 		case err != nil:
 			c.shed(f, err)
-		case queued && c.abandon(f):
+		case p.queued && c.abandon(f):
 		case c.LoadRate > 0 && !c.rate.Allow():
 			c.shed(f, fmt.Errorf("%w: LoadRate allows %d loads a second", errs.ErrShed, c.LoadRate))
 		default:
 			flights = append(flights, f)
 		}
 	}
-	if len(flights) == 0 && err == nil {
-		c.rt.free(level)
+	if len(flights) == 0 {
+		p.free()
 	}
-	return flights, level
+	return flights, p
 }
 
 // load runs the loader within LoadTimeout. One that overruns it loses its callers but
 // keeps its place, since the origin is still working for it.
-func (c *Cache[K, V]) load(ctx context.Context, name string, keys []K, level int) []answer {
-	ctx, cancel := context.WithTimeout(context.WithValue(ctx, loaderKey{c.rt}, level+1), c.LoadTimeout)
+func (c *Cache[K, V]) load(ctx context.Context, flights []*flight[K], keys []K, p *place) []answer {
+	self := &ancestor{parent: ancestorOf(ctx), level: p.level + 1, rt: c.rt, names: map[string]bool{}, batch: flights[0].nested}
+	for _, f := range flights {
+		self.names[f.name] = true
+	}
+	defer self.ended.Store(true)
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, ancestorKey{}, self), c.LoadTimeout)
 	defer cancel()
 	allFail := func(err error) []answer { return slices.Repeat([]answer{{err: err}}, len(keys)) }
 	done := make(chan []answer, 1)
@@ -91,13 +98,13 @@ func (c *Cache[K, V]) load(ctx context.Context, name string, keys []K, level int
 		var answers []answer
 		err := errExited
 		defer func() {
-			c.rt.free(level)
-			if err = panicError(recover(), err); err != nil {
+			p.free()
+			if err = c.panicError(recover(), err); err != nil {
 				answers = allFail(err)
 			}
 			done <- answers
 		}()
-		c.note(LoadStarted, name, nil)
+		c.note(LoadStarted, flights[0].name, nil)
 		answers, err = c.query(ctx, keys)
 	}()
 	select {
@@ -115,19 +122,33 @@ func (c *Cache[K, V]) load(ctx context.Context, name string, keys []K, level int
 	}
 }
 
-// panicError describes a recovered panic; without one it returns err.
-func panicError(p any, err error) error {
+// panicError describes a recovered panic and logs its stack; without one it returns err.
+func (c *Cache[K, V]) panicError(p any, err error) error {
 	if p == nil {
 		return err
 	}
-	return fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+	if c.stacks.Allow() {
+		cmp.Or(c.Log, slog.Default()).Error("cache recovered from a panic", "cache", c.Name, "panic", p, "stack", string(debug.Stack()))
+	}
+	return fmt.Errorf("panic: %v", p)
 }
+
+// batchFailure is the error of a load of several keys. It matches what its cause matches
+// but for ErrNotFound, since it does not tell which rows are missing.
+type batchFailure struct{ error }
+
+func (e batchFailure) Is(target error) bool {
+	return target != errs.ErrNotFound && errors.Is(e.error, target)
+}
+func (e batchFailure) As(target any) bool { return errors.As(e.error, target) }
 
 // query calls the loader and encodes what it finds.
 func (c *Cache[K, V]) query(ctx context.Context, keys []K) (answers []answer, err error) {
 	var rows map[K]V
 	if len(keys) > 1 {
-		rows, err = c.LoadMany(ctx, slices.Clone(keys))
+		if rows, err = c.LoadMany(ctx, slices.Clone(keys)); err != nil {
+			return nil, batchFailure{err}
+		}
 	} else {
 		var row V
 		if row, err = c.Load(ctx, keys[0]); err == nil {
@@ -161,7 +182,7 @@ func (c *Cache[K, V]) fill(ctx context.Context, flights []*flight[K], answers []
 			op, err = c.pack(ctx, f.name, answers[i])
 		}
 		if err != nil {
-			c.fillFailed(f, err)
+			c.fillFailed(ctx, f, err)
 			continue
 		}
 		op.Verb, op.Old = Swap, f.seen.raw
@@ -171,7 +192,7 @@ func (c *Cache[K, V]) fill(ctx context.Context, flights []*flight[K], answers []
 	for i, f := range filling {
 		switch {
 		case ops[i].Err != nil:
-			c.fillFailed(f, ops[i].Err)
+			c.fillFailed(ctx, f, ops[i].Err)
 		case ops[i].Stored:
 			f.lease = Op{}
 			stored++
@@ -183,12 +204,12 @@ func (c *Cache[K, V]) fill(ctx context.Context, flights []*flight[K], answers []
 	return stored
 }
 
-func (c *Cache[K, V]) fillFailed(f *flight[K], err error) {
+func (c *Cache[K, V]) fillFailed(ctx context.Context, f *flight[K], err error) {
 	switch {
 	case errors.Is(err, errs.ErrTooLarge):
 		c.note(ValueRefused, f.name, err)
 	case errors.Is(err, errs.ErrUnavailable):
-		c.fillLater(f.key, Failure{Cache: c.Name, Key: f.name, Node: f.seen.node, Err: err})
+		c.fillLater(ctx, f.key, Failure{Cache: c.Name, Key: f.name, Node: f.seen.node, Err: err})
 	default:
 		c.note(FillDropped, f.name, err)
 	}
@@ -196,12 +217,18 @@ func (c *Cache[K, V]) fillFailed(f *flight[K], err error) {
 
 // fillLater queues a key to be loaded again when its owner is back. The value at hand
 // cannot be kept for that: nothing would tell whether it was invalidated meanwhile.
-func (c *Cache[K, V]) fillLater(key K, why Failure) {
+func (c *Cache[K, V]) fillLater(ctx context.Context, key K, why Failure) {
 	c.rt.queueFill(pendingFill{
 		name:    why.Key,
 		until:   time.Now().Add(c.TTL),
 		dropped: func() { c.note(FillDropped, why.Key, why.Err) },
-		try: func(ctx context.Context) bool {
+		try: func() (done bool) {
+			defer func() {
+				if c.panicError(recover(), nil) != nil { // in a policy, Key, codec or hook
+					c.counts[FillDropped].Add(1)
+					done = true
+				}
+			}()
 			q, err := c.read(ctx, key)
 			if err != nil || q.seen.hit() {
 				return true

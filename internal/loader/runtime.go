@@ -14,7 +14,6 @@ import (
 const (
 	maxBatches    = 16384 // that run or wait; more are shed
 	maxBackground = 1024  // above so many, no refresh starts in the background
-	maxNesting    = 8     // of loaders that read other caches; deeper ones share the last level
 )
 
 // Runtime is what the caches of one client share: the bound on loads, the last known
@@ -24,8 +23,8 @@ type Runtime struct {
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
 	ticks   atomic.Uint64
-	loads   [maxNesting]chan struct{} // one token per running loader, by nesting
-	wake    chan struct{}             // capacity 1: the backlog has work
+	loads   places
+	wake    chan struct{} // capacity 1: the backlog has work
 	memory  *memory
 	deletes pendingDeletes
 	fills   pendingFills
@@ -40,9 +39,7 @@ type Runtime struct {
 // negative memoryBytes remember nothing.
 func NewRuntime(store Store, maxLoads, memoryBytes int) *Runtime {
 	r := &Runtime{store: store, wake: make(chan struct{}, 1), memory: newMemory(cmp.Or(memoryBytes, 16<<20))}
-	for i := range r.loads {
-		r.loads[i] = make(chan struct{}, cmp.Or(maxLoads, 64))
-	}
+	r.loads = newPlaces(cmp.Or(maxLoads, 64))
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.wg.Go(r.workOffBacklog) // ends with Close
 	return r
@@ -86,40 +83,6 @@ func (r *Runtime) spawn(limit int, work func()) error {
 	return nil
 }
 
-// loaderKey marks the context of a running loader.
-type loaderKey struct{ *Runtime }
-
-// nesting returns how many loaders wait for the caller.
-func (r *Runtime) nesting(ctx context.Context) int {
-	n, _ := ctx.Value(loaderKey{r}).(int)
-	return min(n, maxNesting-1)
-}
-
-// acquire takes a place among the running loads and returns its level. Each level of
-// nesting has places of its own: if loaders waited for loads that wait for their places,
-// none would end. nested brings the levels of callers that join later.
-func (r *Runtime) acquire(level int, nested chan int, timeout time.Duration) (_ int, queued bool, err error) {
-	select {
-	case r.loads[level] <- struct{}{}:
-		return level, false, nil
-	default:
-	}
-	for late := time.After(timeout); ; {
-		select {
-		case r.loads[level] <- struct{}{}:
-			return level, true, nil
-		case n := <-nested:
-			level = max(level, n)
-		case <-late:
-			return 0, true, fmt.Errorf("%w: no place among MaxLoads (%d) within LoadTimeout (%v)", errs.ErrShed, cap(r.loads[0]), timeout)
-		case <-r.ctx.Done():
-			return 0, true, errs.ErrClosed
-		}
-	}
-}
-
-func (r *Runtime) free(level int) { <-r.loads[level] }
-
 func (r *Runtime) do(ctx context.Context, ops []Op) {
 	if len(ops) > 0 {
 		r.store.Do(ctx, ops)
@@ -153,20 +116,13 @@ func (r *Runtime) readAll(ctx context.Context, names []string) []Op {
 }
 
 // offer sends v unless c is full.
-func offer[T any](c chan T, v T) {
+func offer[T any](c chan T, v T) (sent bool) {
 	select {
 	case c <- v:
+		return true
 	default:
+		return false
 	}
-}
-
-// Sleep pauses for d and tells whether ctx is still alive.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 // Limiter allows a number of events in any one second. A token bucket would allow its

@@ -44,11 +44,12 @@ type Op struct {
 
 // Reply is the outcome of an Op.
 type Reply struct {
-	Data   []byte // what Read found; nil if the key is missing
-	Stored bool   // a Write or Swap took effect
-	Copy   bool   // a replica answered
-	Node   string
-	Err    error
+	Data    []byte // what Read found; nil if the key is missing
+	Stored  bool   // a Write or Swap took effect
+	Copy    bool   // a replica answered
+	Foreign bool   // Read found a list, a hash or the like
+	Node    string
+	Err     error
 }
 
 // ReplyOf interprets a server's answer that is not an error.

@@ -33,7 +33,11 @@ func (c *Cache[K, V]) Set(ctx context.Context, key K, value V) error {
 	if errors.Is(err, errs.ErrTooLarge) {
 		c.note(ValueRefused, name, err)
 	}
-	c.wrote(name, began, &a, err)
+	if err != nil && ctx.Err() != nil {
+		c.remove(ctx, []string{name})
+	} else {
+		c.wrote(name, began, &a, err)
+	}
 	return err
 }
 
@@ -49,13 +53,14 @@ func (c *Cache[K, V]) Invalidate(ctx context.Context, keys []K) (failures map[st
 	return c.remove(ctx, names), err
 }
 
+// remove deletes keys even if ctx has ended: the origin has changed all the same.
 func (c *Cache[K, V]) remove(ctx context.Context, names []string) map[string]error {
 	ops := make([]Op, len(names))
 	for i, name := range names {
 		ops[i] = Op{Verb: Delete, Key: name}
 	}
 	began := c.rt.now()
-	c.rt.do(ctx, ops)
+	c.rt.do(context.WithoutCancel(ctx), ops)
 	failures := map[string]error{}
 	for _, op := range ops {
 		if c.wrote(op.Key, began, nil, op.Err); op.Err != nil {
@@ -87,28 +92,44 @@ var errMoving = fmt.Errorf("%w: slots moved, so keys may have been missed; call 
 // Clear deletes every key of the cache, leases included, by scanning all nodes.
 func (c *Cache[K, V]) Clear(ctx context.Context) error {
 	defer func() { c.rt.memory.clear(c.Name+":", c.rt.advance()) }()
-	nodes, err := c.rt.store.Nodes(ctx)
-	faults := []error{err}
-	before, moving := c.layout(ctx, nodes)
-	for _, addr := range nodes {
-		faults = append(faults, c.clearNode(ctx, addr))
-	}
-	if after, still := c.layout(ctx, nodes); moving || still || before != after {
-		faults = append(faults, errMoving)
-	}
-	if err := cmp.Or(faults...); err != nil {
+	if err := c.clearNodes(ctx); err != nil {
 		return fmt.Errorf("clear %s: %w", c.Name, err)
 	}
 	return nil
 }
 
+// clearNodes stops at the first node that fails.
+func (c *Cache[K, V]) clearNodes(ctx context.Context) error {
+	nodes, err := c.rt.store.Nodes(ctx)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errs.ErrUnavailable, err)
+	}
+	before, moving, err := c.layout(ctx, nodes)
+	if err != nil {
+		return err
+	}
+	for _, addr := range nodes {
+		if err := c.clearNode(ctx, addr); err != nil {
+			return err
+		}
+	}
+	after, still, err := c.layout(ctx, nodes)
+	if err == nil && (moving || still || before != after) {
+		return errMoving
+	}
+	return err
+}
+
 // layout returns the slot ranges and their owners as the nodes know them, and whether
 // entries are on their way to a new owner, where no scan finds them. A server that does
 // not tell counts as unchanging.
-func (c *Cache[K, V]) layout(ctx context.Context, nodes []string) (digest uint64, moving bool) {
+func (c *Cache[K, V]) layout(ctx context.Context, nodes []string) (digest uint64, moving bool, err error) {
 	h := fnv.New64()
 	for _, addr := range nodes {
-		slots, _ := c.rt.store.DoNode(ctx, addr, "CLUSTER", "SLOTS")
+		slots, err := c.rt.store.DoNode(ctx, addr, "CLUSTER", "SLOTS")
+		if errors.Is(err, errs.ErrUnavailable) {
+			return 0, false, err
+		}
 		for _, r := range slots.Elems {
 			fmt.Fprint(h, r.Elems[:min(len(r.Elems), 3)])
 		}
@@ -118,7 +139,7 @@ func (c *Cache[K, V]) layout(ctx context.Context, nodes []string) (digest uint64
 			moving = moving || found && !strings.HasPrefix(count, "0")
 		}
 	}
-	return h.Sum64(), moving
+	return h.Sum64(), moving, nil
 }
 
 func (c *Cache[K, V]) clearNode(ctx context.Context, addr string) error {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"strconv"
 	"sync"
 
 	"github.com/ringcache/ringcache/internal/command"
@@ -16,7 +18,7 @@ import (
 
 // Group loads keys for other nodes; see package group, which uses the methods of this file.
 type Group interface {
-	Serve(key, ticket string, w *resp.Writer)
+	Serve(key, ticket string, level int, w *resp.Writer)
 	Close()
 }
 
@@ -53,7 +55,7 @@ func (n *Node) CloseGroups() {
 	}
 }
 
-// loadForPeer answers RC.LOAD <group> <key> <ticket>.
+// loadForPeer answers RC.LOAD <group> <key> <ticket> <level>.
 func (n *Node) loadForPeer(args [][]byte, w *resp.Writer) {
 	n.groups.mu.Lock()
 	g := n.groups.byName[string(args[1])]
@@ -62,7 +64,12 @@ func (n *Node) loadForPeer(args [][]byte, w *resp.Writer) {
 		w.Error("ERR this node has no such group")
 		return
 	}
-	g.Serve(string(args[2]), string(args[3]), w)
+	level, err := strconv.Atoi(string(args[4]))
+	if err != nil {
+		w.Error("ERR the nesting level is not an integer")
+		return
+	}
+	g.Serve(string(args[2]), string(args[3]), level, w)
 }
 
 // Call executes a command at the owner of its key.
@@ -112,3 +119,6 @@ func (n *Node) MemberAddrs() []string {
 
 // MaxValue is the size of the largest value that the node stores.
 func (n *Node) MaxValue() int { return n.eng.MaxValue() }
+
+// Logger returns the node's logger.
+func (n *Node) Logger() *slog.Logger { return n.log }
