@@ -13,6 +13,11 @@ help: ## list these targets
 build: ## build bin/ringcache
 	go build -o bin/ringcache ./cmd/ringcache
 
+.PHONY: demo
+demo: build ## a short-link service with three nodes, traffic and a live page (DEMOFLAGS=-h)
+	go build -C examples/shortlink -o ../../bin/shortlink-demo ./demo
+	@exec bin/shortlink-demo $(DEMOFLAGS)
+
 quick: setup fmt-check build ## before a commit: build, go vet, lint and the short tests
 	go vet ./...
 	@scripts/test.sh quick -short $(TESTFLAGS)

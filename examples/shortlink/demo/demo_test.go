@@ -1,0 +1,197 @@
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+)
+
+var binary = flag.String("ringcache", "", "the ringcache program; built if empty")
+
+// startDemo runs the demo until stop is called or the test ends. It sends the page's
+// address once that is served.
+func startDemo(t *testing.T) (url <-chan string, stop func()) {
+	// With this timeout a busy machine does not look like a failed cache.
+	c := config{binary: *binary, rate: 100, timeout: 20 * time.Second}
+	if c.binary == "" {
+		c.binary = filepath.Join(t.TempDir(), "ringcache")
+		if out, err := exec.Command("go", "build", "-C", "../../..", "-o", c.binary, "./cmd/ringcache").CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	ready := make(chan string)
+	go func() {
+		defer close(ready)
+		if err := run(ctx, c, func(url string) { ready <- url }); err != nil {
+			t.Error(err)
+		}
+	}()
+	stop = func() {
+		cancel()
+		for range ready {
+		}
+	}
+	t.Cleanup(stop)
+	return ready, stop
+}
+
+func TestPage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a browser and real nodes")
+	}
+	ready, stop := startDemo(t)
+	b := openBrowser(t)
+	url, ok := <-ready
+	if !ok {
+		t.FailNow()
+	}
+	b.do(chromedp.Navigate(url))
+	b.await(`document.body.dataset.state == 'ready'`)
+	eval[bool](b, `!addEventListener('click', e => e.target.dataset.pressed = '')`)
+	checkCharts(b)
+	checkProtections(b)
+	checkCut(b)
+	checkNodes(b)
+	b.screenshot("desktop")
+	checkForm(b)
+	b.screenshot("phone")
+	if id := eval[string](b, `$(':is(button, [role=switch]):not([data-pressed])')?.id ?? ''`); id != "" {
+		t.Errorf("the test never pressed %s", id)
+	}
+
+	pids := nodePIDs(b)
+	stop()
+	for _, pid := range pids {
+		if running(pid) {
+			t.Errorf("node process %d outlived the demo", pid)
+		}
+	}
+	b.await(`!$('#offline').hidden`)
+}
+
+func checkCharts(b browser) {
+	for _, id := range []string{"queries", "hits", "latency"} {
+		b.await(fmt.Sprintf(`parseFloat($('#%s strong').textContent) > 0 && $('#%[1]s polyline').points.length`, id))
+	}
+}
+
+var none = between{0, 0}
+
+func checkProtections(b browser) {
+	b.expect("crawl", "on", between{1, 999}, between{1, 999})
+	b.press("load-rate") // stays off, so that no other count depends on the pace of the test
+	b.expect("crawl", "off", between{1000, 1000}, none)
+
+	for _, c := range []struct {
+		button, protection string
+		on, off, failedOff between
+	}{
+		{"viral", "lease", between{10, 10}, between{11, 10 * instances}, none},
+		{"missing", "negative", between{10, 10}, between{100, 200}, none},
+		{"large", "chunk", between{1, 1}, between{instances, 8}, none},
+		{"outage", "stale-if-error", between{50, 50}, between{50, 50}, between{50, 50}},
+	} {
+		b.press(c.protection)
+		b.expect(c.button, "off", c.off, c.failedOff)
+		b.press(c.protection)
+		b.expect(c.button, "on", c.on, none)
+	}
+}
+
+func checkCut(b browser) {
+	b.expect("cut", "on, on", none, none)
+	b.await(`$('#cut').textContent == 'Reconnect the cache' && $('#add').disabled`)
+	b.press("cut")
+	b.press("serve-stale")
+	b.expect("cut", "off, on", between{0, 199}, between{1, 200})
+	b.await(`parseFloat($('#hits strong').textContent) == 0`)
+	b.screenshot("cut")
+	b.press("cut")
+	b.press("rate-limited")
+	b.expect("cut", "off, off", between{200, 200}, none)
+	b.press("cut")
+	b.await(`parseFloat($('#hits strong').textContent) > 0`)
+}
+
+func checkNodes(b browser) {
+	b.press("add")
+	b.await(`/ [1-9][\d,]* keys/.test($('#nodes li:nth-child(4)').textContent)`)
+	oldest := nodePIDs(b)[0]
+	if !running(oldest) {
+		b.Fatalf("process %d is shown but does not run", oldest)
+	}
+	b.press("kill")
+	if left := nodePIDs(b); len(left) != 3 || running(oldest) {
+		b.Errorf("after killing %d (running: %t), the nodes are %v", oldest, running(oldest), left)
+	}
+	b.await(`parseFloat($('#hits strong').textContent) > 0`)
+	for _, id := range []string{"load-rate", "serve-stale", "rate-limited"} {
+		b.press(id)
+	}
+	b.await(`!$('[role=switch]:not(:checked)')`)
+}
+
+func checkForm(b browser) {
+	b.do(chromedp.EmulateViewport(360, 740))
+	b.do(chromedp.SetValue(chromedp.CSS("#url"), "javascript:alert(1)"), chromedp.Click(chromedp.CSS("#shorten")))
+	b.await(`$('#link').textContent.includes('must start with http') && !$('#link a')`)
+
+	target := eval[string](b, "location.origin") + "/page/style.css?<b>" + strings.Repeat("x", 80) + "</b>"
+	b.do(chromedp.SetValue(chromedp.CSS("#url"), target), chromedp.Click(chromedp.CSS("#shorten")))
+	b.await(fmt.Sprintf(`$('#link').textContent.endsWith(%q) && !$('#link b')`, target))
+	reply, err := http.Get(eval[string](b, `$('#link a').href`))
+	if err != nil {
+		b.Fatal(err)
+	}
+	reply.Body.Close()
+	if got := reply.Request.URL.String(); got != target {
+		b.Errorf("the short link leads to %s, want %s", got, target)
+	}
+	if width := eval[int](b, "document.documentElement.scrollWidth"); width > 360 {
+		b.Errorf("the page is %d pixels wide on a screen of 360", width)
+	}
+}
+
+func nodePIDs(b browser) []int {
+	return eval[[]int](b, `[...$('#nodes').children].map(item => +item.title.split(' ').pop())`)
+}
+
+func running(pid int) bool {
+	p, err := os.FindProcess(pid)
+	return err == nil && p.Signal(syscall.Signal(0)) == nil
+}
+
+func TestOtherSitesCannotPressButtons(t *testing.T) {
+	d := new(demo)
+	d.acting.Lock() // requests that get through are told to wait
+	handler := d.handler(t.Context())
+	for name := range d.actions() {
+		for _, c := range []struct {
+			host, header, value string
+			want                int
+		}{
+			{"localhost:8080", "Origin", "http://localhost:8080", http.StatusConflict},
+			{"localhost:8080", "Origin", "http://localhost:8081", http.StatusForbidden},
+			{"localhost:8080", "Sec-Fetch-Site", "cross-site", http.StatusForbidden},
+			{"other.test:8080", "Sec-Fetch-Site", "same-origin", http.StatusForbidden},
+		} {
+			w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "http://"+c.host+"/demo/"+name, nil)
+			r.Header.Set(c.header, c.value)
+			if handler.ServeHTTP(w, r); w.Code != c.want {
+				t.Errorf("%s with %v: status %d", name, c, w.Code)
+			}
+		}
+	}
+}

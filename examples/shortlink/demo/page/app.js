@@ -1,0 +1,111 @@
+const $ = (selector, parent = document) => parent.querySelector(selector);
+const buttons = document.querySelectorAll('[data-action]');
+const switches = document.querySelectorAll('[role=switch]');
+const cutLabel = $('#cut').textContent;
+const number = (n, digits = 0) => n.toLocaleString('en', {maximumFractionDigits: digits});
+const percent = (part, whole) => whole ? 100 * part / whole : 0;
+
+// Strings become text nodes, never markup.
+function element(tag, ...children) {
+  const e = document.createElement(tag);
+  e.append(...children);
+  return e;
+}
+
+const charts = {
+  queries: {value: s => s.Queries, note: s => `for ${number(s.Requests)} requests/s`},
+  hits: {value: s => percent(s.Hits, s.Requests), unit: ' %', digits: 1, note: s => `${number(s.Hits)} hits/s`},
+  latency: {value: s => s.P99, unit: ' ms', digits: 1, note: s => `median ${number(s.P50, 1)} ms`},
+  failures: {value: s => s.Failed, note: s => `${number(percent(s.Failed, s.Requests), 1)} % of requests`},
+};
+
+function drawChart(card, {value, note, unit = '', digits}, samples) {
+  if (!samples.length) return;
+  const values = samples.map(value);
+  const top = Math.ceil(Math.round(Math.max(50, ...values)) / 50) * 50;
+  const left = 60 - values.length;
+  const points = values.map((v, i) => `${left + i},${100 - percent(v, top)}`).join(' ');
+  $('strong', card).textContent = number(values.at(-1), digits) + unit;
+  $('p', card).textContent = note(samples.at(-1));
+  $('.scale', card).textContent = `0–${number(top)}${unit}`;
+  $('polyline', card).setAttribute('points', points);
+  $('polygon', card).setAttribute('points', `${left},100 ${points} 59,100`);
+}
+
+function drawResults(body, results) {
+  const rows = Object.entries(results).reverse().map(([setting, r]) => {
+    const cells = [setting, number(r.Requests), number(r.Queries), number(r.Failed)];
+    const row = element('tr', ...cells.map(text => element('td', text)));
+    row.dataset.setting = setting;
+    return row;
+  });
+  // Screen readers announce every replacement.
+  if (rows.some((row, i) => !row.isEqualNode(body.rows[i]))) body.replaceChildren(...rows);
+}
+
+let acting = false; // a button or switch is taking effect
+let asked = 0, drawn = 0; // numbers of requests for the state, which may overtake each other
+
+function draw(state) {
+  for (const [id, chart] of Object.entries(charts)) drawChart($('#' + id), chart, state.Samples);
+  for (const [id, results] of Object.entries(state.Results)) drawResults($(`#${id}-results`), results);
+  $('#nodes').replaceChildren(...state.Nodes.map(node => {
+    const item = element('li', element('b', ':' + node.Addr.split(':')[1]),
+      node.Keys < 0 ? ' silent' : ` ${number(node.Keys)} keys`);
+    item.title = `${node.Addr}, process ${node.PID}`;
+    return item;
+  }));
+  if (acting) return;
+  document.body.classList.toggle('cut', state.Cut);
+  $('#connection').textContent = state.Cut ? 'Cache cut off' : 'Cache nodes';
+  $('#cut').textContent = state.Cut ? 'Reconnect the cache' : cutLabel;
+  $('#cut').dataset.action = state.Cut ? 'reconnect' : 'cut';
+  for (const button of buttons) button.disabled = state.Cut && button.id !== 'cut';
+  for (const input of switches) input.checked = !state.Off[input.id];
+  document.body.dataset.state = 'ready';
+}
+
+async function request(path, options) {
+  const response = await fetch(path, options);
+  if (!response.ok) throw new Error((await response.text()).replace(/^./, c => c.toUpperCase()));
+  return response;
+}
+
+async function refresh() {
+  const turn = ++asked;
+  const state = await request('/demo/state').then(response => response.json()).catch(() => null);
+  if (turn <= drawn) return;
+  drawn = turn;
+  $('#offline').hidden = state !== null;
+  if (state) draw(state);
+}
+
+async function act(event, path) {
+  if (acting) return event.preventDefault();
+  acting = true;
+  document.body.dataset.state = 'acting';
+  $('#error').textContent = '';
+  await request('/demo/' + path, {method: 'POST'}).catch(error => $('#error').textContent = error.message);
+  acting = false;
+  drawn = asked; // answers still on their way are from before the action
+  await refresh();
+}
+
+for (const button of buttons) button.onclick = event => act(event, button.dataset.action);
+for (const input of switches) input.onclick = event => act(event, `${input.id}/${input.checked ? 'on' : 'off'}`);
+
+$('form').onsubmit = async event => {
+  event.preventDefault();
+  const url = $('#url').value;
+  try {
+    const response = await request('/links', {method: 'POST', body: new URLSearchParams({url})});
+    const link = element('a', location.origin + response.headers.get('Location'));
+    link.href = link.textContent;
+    $('#link').replaceChildren(link, ' → ', url);
+  } catch (error) {
+    $('#link').replaceChildren(element('em', error.message));
+  }
+};
+
+const poll = () => refresh().finally(() => setTimeout(poll, 1000));
+poll();
