@@ -18,7 +18,8 @@ demo: build ## a short-link service with three nodes, traffic and a live page (D
 	go build -C examples/shortlink -o ../../bin/shortlink-demo ./demo
 	@exec bin/shortlink-demo $(DEMOFLAGS)
 
-quick: setup fmt-check build ## before a commit: build, go vet, lint and the short tests
+quick: fmt-check build ## before a commit: build, go vet, lint and the short tests
+	@scripts/setup.sh --no-browser
 	go vet ./...
 	@scripts/test.sh quick -short $(TESTFLAGS)
 

@@ -9,7 +9,9 @@ missing=()
 command -v redis-server >/dev/null || missing+=(redis-server)
 command -v redis-cli >/dev/null || missing+=(redis-tools)
 # The browser test of examples/shortlink takes Chromium or Chrome.
-command -v chromium chromium-browser google-chrome >/dev/null || [ -d '/Applications/Google Chrome.app' ] || missing+=(chromium)
+if [ -z "${1:-}" ]; then
+    command -v chromium chromium-browser google-chrome >/dev/null || [ -d '/Applications/Google Chrome.app' ] || missing+=(chromium)
+fi
 if [ "${1:-}" = --race ]; then
     command -v gcc >/dev/null || command -v cc >/dev/null || missing+=(gcc libc6-dev)
 fi
