@@ -7,7 +7,7 @@ RUNS ?= 1000
 SIZES ?=
 SETS ?= split kept soak locks
 
-.PHONY: bench bench-hitratio bench-memory bench-engine bench-restart bench-pair soak-model soak-diff soak-memory
+.PHONY: bench bench-hitratio bench-memory bench-engine bench-restart bench-pair bench-sdk soak-model soak-diff soak-memory
 .PHONY: drill drill-all drill-soak drill-matrix drill-clients sim-evictions sim-scale
 
 bench: ## run the benchmarks
@@ -31,6 +31,9 @@ bench-pair: ## server CPU per request beside redis-server (ARGS='-pipeline 32')
 	@go build -o bench/ringcache-pair ./cmd/ringcache && cd bench && \
 		go run ./pair -a './ringcache-pair serve --addr 127.0.0.1:{port} --max-memory 256mb' $(ARGS); \
 		status=$$?; rm -f ringcache-pair; exit $$status
+
+bench-sdk: build ## the Go SDK beside go-redis and rueidis: origin load, waits, speed (ARGS='-run speed')
+	@cd bench && go run ./sdk $(ARGS)
 
 soak-model: ## compare the engine with its model for STEPS operations (10000000), plain and with the race detector
 	RINGCACHE_MODEL_STEPS=$(STEPS) go test -count=1 -timeout 4h -v -run='^TestModel$$' ./internal/engine

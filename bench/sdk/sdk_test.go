@@ -1,0 +1,89 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"testing/iotest"
+	"time"
+
+	"github.com/redis/go-redis/v9/logging"
+
+	"github.com/ringcache/ringcache/bench/internal/report"
+)
+
+func TestMain(m *testing.M) {
+	if os.Getenv(workerEnv) != "" {
+		main()
+		return
+	}
+	logging.Disable()
+	m.Run()
+}
+
+func TestPeakSlides(t *testing.T) {
+	var times []time.Time
+	for _, ms := range []int64{0, 800, 900, 1100, 1200, 1800, 5000} {
+		times = append(times, time.UnixMilli(ms))
+	}
+	if got := peak(times); got != 4 {
+		t.Errorf("peak = %d, want 4", got)
+	}
+}
+
+func TestProxyCountsCommands(t *testing.T) {
+	var p proxy
+	stream := strings.Repeat("*2\r\n$3\r\nGET\r\n$2\r\n*1\r\n", 3)
+	p.count(strings.NewReader(stream))
+	p.count(iotest.OneByteReader(strings.NewReader(stream)))
+	if got := p.commands.Load(); got != 6 {
+		t.Errorf("%d commands, want 6", got)
+	}
+}
+
+func TestBadArguments(t *testing.T) {
+	for _, args := range [][]string{{"-run", "x"}, {"-phase", "0"}, {"-goroutines", "1,0"}, {"speed"}, {"-binary", t.TempDir()}} {
+		if err := run(args, io.Discard, io.Discard); err == nil || !strings.Contains(err.Error(), args[0]) {
+			t.Errorf("%q: %v", args, err)
+		}
+	}
+}
+
+// Every experiment runs at a tiny size. Only what a busy machine cannot change is checked.
+func TestExperiments(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the server and takes seconds")
+	}
+	binary := filepath.Join(t.TempDir(), "ringcache")
+	if out, err := exec.Command("go", "build", "-C", "../..", "-o", binary, "./cmd/ringcache").CombinedOutput(); err != nil {
+		t.Fatalf("building the server: %v\n%s", err, out)
+	}
+	var all sync.WaitGroup // they mostly wait, so all run at once
+	for name := range experiments {
+		all.Go(func() { t.Run(name, func(t *testing.T) { smoke(t, binary, name) }) })
+	}
+	all.Wait()
+}
+
+func smoke(t *testing.T, binary, name string) {
+	args := strings.Fields("-o json -calls 500 -processes 2 -keys 20 -phase 50ms -goroutines 4 -sizes 64 -rounds 1 -block 5ms")
+	var out bytes.Buffer
+	if err := run(append(args, "-binary", binary, "-run", name), &out, io.Discard); err != nil {
+		t.Fatal(err)
+	}
+	var got struct{ Results [1]report.Table }
+	err := json.Unmarshal(out.Bytes(), &got)
+	table := got.Results[0]
+	if err != nil || len(table.Rows) < 2 || len(table.Rows[0]) != len(table.Head) {
+		t.Fatalf("incomplete table: %v\n%s", err, &out)
+	}
+	if longTimeout := table.Rows[1]; name == "stampede" && (longTimeout[1] != "[1 1 1 1 1]" || longTimeout[3] != "0") {
+		t.Errorf("want one load per cold key and no errors, got %q", longTimeout)
+	}
+}
