@@ -16,13 +16,21 @@ const (
 	abandoned        // by the caller: the connection drops the reply
 )
 
+// maxAlarm bounds how long its timer keeps an unused call from being collected.
+const maxAlarm = time.Second
+
 // call is one request that waits for its reply. After a caller abandoned it, it
 // belongs to the connection; otherwise the caller releases it.
 type call struct {
 	calls *callPool
 	state atomic.Uint32
-	done  chan struct{} // capacity 1; one token, sent after state became finished
-	timer *time.Timer   // stopped between waits
+	wake  chan struct{} // capacity 1: look at state and the clock again; may be spurious
+
+	// The timer keeps running from one use of the call to the next. A later deadline then
+	// needs no timer operation, which would often wake another thread.
+	timer *time.Timer
+	armed atomic.Bool // the timer has yet to fire
+	alarm time.Time   // when it does
 
 	skip    int       // replies to drop before the one that counts (ASKING's)
 	sent    time.Time // when it was given to the connection
@@ -38,7 +46,11 @@ type callPool struct{ pool sync.Pool }
 func (p *callPool) get() *call {
 	c, ok := p.pool.Get().(*call)
 	if !ok {
-		c = &call{calls: p, done: make(chan struct{}, 1), timer: time.NewTimer(time.Hour)}
+		c = &call{calls: p, wake: make(chan struct{}, 1)}
+		c.timer = time.AfterFunc(time.Hour, func() {
+			c.armed.Store(false)
+			c.signal()
+		})
 		c.timer.Stop()
 	}
 	c.state.Store(pending)
@@ -59,7 +71,7 @@ func (c *call) finish(v resp.Value, err error) {
 	}
 	c.v, c.err = v.Clone(), err
 	if c.state.CompareAndSwap(pending, finished) {
-		c.done <- struct{}{}
+		c.signal() // harmless if the call is in its next use already
 		return
 	}
 	c.release()
@@ -69,29 +81,44 @@ func (c *call) finish(v resp.Value, err error) {
 // given, if it is not zero. After false the call is still pending: wait again
 // or abandon it.
 func (c *call) wait(ctx context.Context, until time.Time) bool {
-	select {
-	case <-c.done:
-		return true
-	default:
-	}
-	var expired <-chan time.Time
-	if !until.IsZero() {
-		d := time.Until(until)
-		if d <= 0 {
+	canceled := ctx.Done()
+	for c.state.Load() != finished {
+		if !until.IsZero() && !c.wakeBy(until) {
 			return false
 		}
-		c.timer.Reset(d)
-		expired = c.timer.C
+		if canceled == nil {
+			<-c.wake
+			continue
+		}
+		select {
+		case <-c.wake:
+		case <-canceled:
+			return false
+		}
 	}
-	select {
-	case <-c.done:
-		c.timer.Stop()
+	return true
+}
+
+// wakeBy arranges a signal at until or earlier. It returns false if that time has passed.
+func (c *call) wakeBy(until time.Time) bool {
+	if c.armed.Load() && !c.alarm.After(until) {
 		return true
-	case <-ctx.Done():
-		c.timer.Stop()
+	}
+	now := time.Now()
+	d := min(until.Sub(now), maxAlarm)
+	if d <= 0 {
 		return false
-	case <-expired:
-		return false
+	}
+	c.alarm = now.Add(d)
+	c.armed.Store(true)
+	c.timer.Reset(d)
+	return true
+}
+
+func (c *call) signal() {
+	select {
+	case c.wake <- struct{}{}:
+	default: // signaled already
 	}
 }
 
@@ -104,13 +131,7 @@ func (c *call) take() (resp.Value, error) {
 
 // abandon leaves the call. It returns false if the outcome arrived meanwhile:
 // then the caller takes it.
-func (c *call) abandon() bool {
-	if c.state.CompareAndSwap(pending, abandoned) {
-		return true
-	}
-	<-c.done
-	return false
-}
+func (c *call) abandon() bool { return c.state.CompareAndSwap(pending, abandoned) }
 
 // callQueue is a first-in first-out ring of calls. It grows up to what its
 // owner allows.

@@ -262,6 +262,7 @@ func (c *Conn) arm(at, now time.Time) {
 // and runs again when that one would be due.
 func (c *Conn) checkStall() {
 	c.mu.Lock()
+	c.trim()
 	if c.err == nil && c.pend.n > 0 {
 		if d := time.Until(c.pend.front().breakAt); d > 0 {
 			c.watch.Reset(d)

@@ -11,8 +11,10 @@ import (
 )
 
 const (
-	readBuffer = 16 << 10  // bytes; what an idle connection keeps
-	keepBuffer = 256 << 10 // larger buffers are given back when they are empty
+	readBuffer = 16 << 10  // bytes; what a connection starts with
+	fullRead   = 64 << 10  // the read buffer grows to this while reads fill it
+	keepBuffer = 256 << 10 // an idle connection keeps no larger buffer
+	busyBuffer = 4 << 20   // nor does a busy one keep a larger write buffer
 )
 
 // reader parses replies off a socket. The buffer grows with received bytes, up
@@ -52,6 +54,7 @@ func (rd *reader) next() (resp.Value, error) {
 
 // fill reads at least one more byte.
 func (rd *reader) fill() error {
+	crowded := rd.w == len(rd.buf) && len(rd.buf) < fullRead // the last read may have left bytes behind
 	switch {
 	case rd.r == rd.w:
 		rd.r, rd.w = 0, 0
@@ -62,7 +65,7 @@ func (rd *reader) fill() error {
 		rd.w = copy(rd.buf, rd.buf[rd.r:rd.w])
 		rd.r = 0
 	}
-	if rd.w == len(rd.buf) {
+	if crowded || rd.w == len(rd.buf) {
 		grown := make([]byte, 2*len(rd.buf))
 		copy(grown, rd.buf[:rd.w])
 		rd.buf = grown
@@ -164,15 +167,23 @@ func (c *Conn) takeOut() []byte {
 	return buf
 }
 
+// giveBack keeps a written buffer for reuse, a large one only until the watchdog next runs.
 func (c *Conn) giveBack(buf []byte) {
-	if cap(buf) > keepBuffer {
-		return
-	}
 	c.mu.Lock()
-	if c.err == nil {
+	if c.err == nil && (cap(buf) <= keepBuffer || c.armed && cap(buf) <= busyBuffer) {
 		c.spare = buf[:0]
 	}
 	c.mu.Unlock()
+}
+
+// trim drops large write buffers that are empty. The caller holds mu.
+func (c *Conn) trim() {
+	if cap(c.spare) > keepBuffer {
+		c.spare = nil
+	}
+	if len(c.out) == 0 && cap(c.out) > keepBuffer {
+		c.out = nil
+	}
 }
 
 // writeDirect writes a request from its caller's goroutine, without blocking.
