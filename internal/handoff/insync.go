@@ -80,4 +80,3 @@ func (b *Barrier) noteInSync(of Peer, asked []Range, s InSync) {
 		}
 	}
 }
-

@@ -17,7 +17,6 @@ func (r *Runner) Alive(p Peer) bool {
 	return r.b.alive(p)
 }
 
-
 // SetSyncer says who knows which copies at a taker are the latest. It must be called
 // before the first Adopt.
 func (r *Runner) SetSyncer(s Syncer) {

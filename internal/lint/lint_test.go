@@ -35,10 +35,16 @@ func TestTree(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	direct, err := LoadModules(root, true)
+	if err != nil {
+		t.Fatal(err)
+	}
 	nested := map[string][]string{}
 	err = fs.WalkDir(os.DirFS(root), ".", func(path string, _ fs.DirEntry, err error) error {
 		if dir, ok := strings.CutSuffix(path, "/go.mod"); ok && !strings.Contains(dir, "testdata") {
 			nested[dir], err = LoadModules(filepath.Join(root, dir), true)
+			// An indirect requirement of the main module is there for one of its own dependencies.
+			nested[dir] = slices.DeleteFunc(nested[dir], func(m string) bool { return !slices.Contains(direct, m) })
 		}
 		return err
 	})
