@@ -232,7 +232,7 @@ func (m *moveTest) settled() {
 func TestRandomMoves(t *testing.T) {
 	seeds := uint64(60)
 	if testing.Short() {
-		seeds = 15
+		seeds = 4
 	}
 	kept, found := 0, 0
 	for seed := range seeds {

@@ -45,6 +45,9 @@ func pipeline(n int) (in []byte) {
 
 // A pass allocates nothing, whatever the length of the pipeline.
 func TestProcessAllocatesNothing(t *testing.T) {
+	if raceEnabled {
+		t.Skip("the race detector makes sync.Pool drop items")
+	}
 	c := detached(t)
 	in := append(pipeline(32), "PING\r\nASKING\r\nECHO abc\r\n"...)
 	at := c.created

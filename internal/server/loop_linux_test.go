@@ -115,6 +115,9 @@ func TestManyIdleConnections(t *testing.T) {
 
 // A loop allocates nothing for a command.
 func TestLoopAllocations(t *testing.T) {
+	if raceEnabled {
+		t.Skip("the race detector makes sync.Pool drop items")
+	}
 	for _, io := range []string{IOEpoll, IOUring} {
 		t.Run(io, func(t *testing.T) {
 			needs(t, io)
