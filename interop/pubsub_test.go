@@ -181,7 +181,10 @@ func TestShardChannelMovesWithItsSlot(t *testing.T) {
 		conns[p.addr] = plain(t, p).SSubscribe(ctx)
 		t.Cleanup(func() { conns[p.addr].Close() })
 	}
-	sample := keyPerSlot()[:400]
+	var sample []string // from all over the ring: a joiner may get none of some neighbouring slots
+	for keys := range slices.Chunk(keyPerSlot(), 40) {
+		sample = append(sample, keys[0])
+	}
 	for _, ch := range sample {
 		if err := conns[owners[slotOf(ch)]].SSubscribe(ctx, ch); err != nil {
 			t.Fatal(err)
