@@ -109,7 +109,7 @@ func TestCancelledWriteLeavesNoOldValue(t *testing.T) {
 
 func TestBatchLoaderDoesNotWaitForItself(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
-		parents := map[string]string{"child": "root", "x": "y", "y": "x"}
+		parents := map[string]string{"child": "top", "x": "y", "y": "x"}
 		var c *cache
 		c = w.process(options{MaxLoads: 1, Loader: loadBatch(func(ctx context.Context, keys []string) (rows map[string]string, err error) {
 			rows = map[string]string{}
@@ -121,9 +121,9 @@ func TestBatchLoaderDoesNotWaitForItself(t *testing.T) {
 			}
 			return rows, err
 		})})
-		rows, err := c.GetMany(w.within(time.Second), "child", "root")
+		rows, err := c.GetMany(w.within(time.Second), "child", "top")
 		w.ok(err)
-		w.equal("rows", rows, "map[child:/root/child root:/root]")
+		w.equal("rows", rows, "map[child:/top/child top:/top]")
 		if _, err = c.GetMany(w.within(time.Second), "x", "y"); !strings.Contains(fmt.Sprint(err), "cycle") {
 			w.Errorf("got %v, want a cycle", err)
 		}

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/await"
 )
 
 // GossipOffset is how far a node's gossip port is above its data port.
@@ -67,15 +69,10 @@ func PollEach(parent context.Context, every, limit time.Duration, check func(con
 
 // Pause returns after d, or with the error of the context that ended first.
 func Pause(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return ctx.Err()
-	}
-	select {
-	case <-time.After(d):
+	if d > 0 && await.Sleep(ctx, d) {
 		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
+	return ctx.Err()
 }
 
 // Every calls do once per period until ctx ends. It does not catch up after a slow call.

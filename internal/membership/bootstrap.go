@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/topology"
 )
 
@@ -130,9 +131,5 @@ func (b Bootstrap) giveUp(e *seedsError) error {
 
 // sleep waits for d or the end of ctx, and reports whether ctx goes on.
 func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
+	return await.Sleep(ctx, d) && ctx.Err() == nil
 }

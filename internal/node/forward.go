@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/exec"
@@ -87,12 +88,7 @@ func wait(ctx context.Context, s Session, changed <-chan struct{}) bool {
 	if s != nil && s.TriesAgain() {
 		return false
 	}
-	select {
-	case <-changed:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return await.Receive(ctx, changed)
 }
 
 // forward sends a request to the previous owners of its slot, newest first, and appends the reply
