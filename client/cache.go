@@ -70,6 +70,10 @@ type Item[V any] struct {
 // own. Errors: ErrNotFound if the origin has no such row (without a Loader: on a miss);
 // the loader's error; ErrOverloaded; the cluster's error, if the Policy allows no load.
 func (c *Cache[K, V]) Get(ctx context.Context, key K) (V, error) {
+	if len(c.client.hooks) == 0 {
+		r := c.core.Get(ctx, key)
+		return r.Value, r.Err
+	}
 	r := c.read(ctx, "get", key, c.core.Get)
 	return r.Value, r.Err
 }

@@ -142,6 +142,12 @@ func (o CacheOptions[K, V]) config(h hooks) (loader.Config[K, V], error) {
 			return hookedLoad(ctx, h, o.Name, len(keys), keys, batch.LoadMany)
 		}
 	}
+	if own, ok := o.Codec.(*codec[V]); ok && own.adopt != nil {
+		c.Decode = own.adopt
+	}
+	if o.Key == nil && reflect.Zero(reflect.TypeFor[K]()).CanInt() {
+		c.Number = func(k K) int64 { return reflect.ValueOf(k).Int() }
+	}
 	var err error
 	c.Key, err = keyEncoder(o.Key)
 	switch o.Compression {

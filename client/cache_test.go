@@ -474,7 +474,7 @@ func TestTypedGetAllocations(t *testing.T) {
 	w := &world{T: t}
 	c := w.cacheOn(open(t, constServer(t, "$18\r\n\xc1v\x00version!\x01\x00hello\r\n"), nil), options{})
 	w.gets(c, "key", "hello")
-	w.equal("allocations", testing.AllocsPerRun(300, func() { c.Get(context.Background(), "key") }), 3)
+	w.equal("allocations", testing.AllocsPerRun(300, func() { c.Get(context.Background(), "key") }), 2)
 }
 
 // cacheOnForeignServer tries every kind of write on Redis or Valkey, in real time.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"time"
+	"unsafe"
 )
 
 // Codec turns values into bytes and back. It must be safe for concurrent use. The codecs
@@ -23,6 +24,7 @@ type Codec[V any] interface {
 type codec[V any] struct {
 	encode func([]byte, V) ([]byte, error)
 	decode func([]byte) (V, error)
+	adopt  func([]byte) (V, error) // optional: decode for bytes that will never change
 }
 
 func (c *codec[V]) Append(dst []byte, v V) ([]byte, error) { return c.encode(dst, v) }
@@ -31,11 +33,11 @@ func (c *codec[V]) Decode(b []byte) (V, error)             { return c.decode(b) 
 // JSON returns the codec of encoding/json, which leaves out unexported fields.
 func JSON[V any]() Codec[V] {
 	return &codec[V]{
-		func(dst []byte, v V) ([]byte, error) {
+		encode: func(dst []byte, v V) ([]byte, error) {
 			b, err := json.Marshal(&v) // by pointer, to find methods of either receiver
 			return append(dst, b...), err
 		},
-		func(b []byte) (v V, err error) {
+		decode: func(b []byte) (v V, err error) {
 			err = json.Unmarshal(b, &v)
 			return v, err
 		},
@@ -44,16 +46,15 @@ func JSON[V any]() Codec[V] {
 
 // Raw returns the codec that stores strings and byte slices as they are.
 func Raw[V ~string | ~[]byte]() Codec[V] {
-	isString := reflect.TypeFor[V]().Kind() == reflect.String
-	return &codec[V]{
-		func(dst []byte, v V) ([]byte, error) { return append(dst, v...), nil },
-		func(b []byte) (V, error) {
-			if isString {
-				return V(b), nil // the conversion copies
-			}
-			return V(append([]byte{}, b...)), nil
-		},
+	c := &codec[V]{
+		encode: func(dst []byte, v V) ([]byte, error) { return append(dst, v...), nil },
+		decode: func(b []byte) (V, error) { return V(append([]byte{}, b...)), nil },
 	}
+	if reflect.TypeFor[V]().Kind() == reflect.String {
+		c.decode = func(b []byte) (V, error) { return V(b), nil } // the conversion copies
+		c.adopt = func(b []byte) (V, error) { return V(unsafe.String(unsafe.SliceData(b), len(b))), nil }
+	}
+	return c
 }
 
 // Binary returns the codec of a type with AppendBinary and UnmarshalBinary, as in
@@ -64,8 +65,8 @@ func Binary[V any, P interface {
 	encoding.BinaryUnmarshaler
 }]() Codec[V] {
 	return &codec[V]{
-		func(dst []byte, v V) ([]byte, error) { return P(&v).AppendBinary(dst) },
-		func(b []byte) (v V, err error) {
+		encode: func(dst []byte, v V) ([]byte, error) { return P(&v).AppendBinary(dst) },
+		decode: func(b []byte) (v V, err error) {
 			err = P(&v).UnmarshalBinary(b)
 			return v, err
 		},

@@ -136,7 +136,9 @@ func (c *Cache[K, V]) Stats() CacheStats {
 func (c *Client) observer(cache string) func(loader.Event, string, error) {
 	var quietUntil [loader.NumEvents]atomic.Int64
 	return func(e loader.Event, key string, err error) {
-		c.hooks.event(Event{Kind: cmp.Or(events[e].kind, EventAnswer), Cache: cache, Key: key, Source: sources[e], Err: err})
+		if len(c.hooks) > 0 {
+			c.hooks.event(Event{Kind: cmp.Or(events[e].kind, EventAnswer), Cache: cache, Key: key, Source: sources[e], Err: err})
+		}
 		if events[e].warning == "" || errors.Is(err, ErrClosed) {
 			return
 		}

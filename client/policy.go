@@ -26,7 +26,7 @@ type Failure struct {
 	Node  string // the address that failed, if known
 	Err   error
 	// HasStale tells whether this process remembers a value (see Options.StaleBytes), and
-	// StaleFor how long ago it last read, loaded or set it.
+	// StaleFor how long ago it last read, loaded or set it, or up to 34 ms more.
 	HasStale bool
 	StaleFor time.Duration
 }
@@ -56,14 +56,14 @@ func (d Decision) String() string {
 // both ErrOverloaded and the cluster's error.
 func RateLimited(perSecond int, then Policy) Policy {
 	limit := loader.NewLimiter(perSecond)
-	return newStep(fmt.Sprintf("rate-limited %d/s", perSecond), QueryOrigin, then, func(Failure) bool { return limit.Allow() })
+	return newStep(fmt.Sprintf("rate-limited %d/s", perSecond), QueryOrigin, then, func(ctx context.Context, _ Failure) bool { return limit.Allow(ctx) })
 }
 
 // ServeStale answers with a value that this process has read, loaded or set within maxAge
 // and leaves other keys to then; nil means FailFast. Another process may have invalidated
 // the value since.
 func ServeStale(maxAge time.Duration, then Policy) Policy {
-	return newStep(fmt.Sprint("serve-stale ", maxAge), UseStale, then, func(f Failure) bool { return f.HasStale && f.StaleFor <= maxAge })
+	return newStep(fmt.Sprint("serve-stale ", maxAge), UseStale, then, func(_ context.Context, f Failure) bool { return f.HasStale && f.StaleFor <= maxAge })
 }
 
 // step is a link in a chain of policies.
@@ -71,10 +71,10 @@ type step struct {
 	name     string
 	decision Decision
 	then     Policy
-	applies  func(Failure) bool
+	applies  func(context.Context, Failure) bool
 }
 
-func newStep(name string, d Decision, then Policy, applies func(Failure) bool) *step {
+func newStep(name string, d Decision, then Policy, applies func(context.Context, Failure) bool) *step {
 	if then == nil {
 		then = FailFast
 	}
@@ -82,7 +82,7 @@ func newStep(name string, d Decision, then Policy, applies func(Failure) bool) *
 }
 
 func (s *step) OnFailure(ctx context.Context, f Failure) Decision {
-	if s.applies(f) {
+	if s.applies(ctx, f) {
 		return s.decision
 	}
 	if limited, ok := ctx.Value(limitedKey{}).(*atomic.Bool); ok && s.decision == QueryOrigin {

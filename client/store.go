@@ -40,11 +40,11 @@ type suspect struct {
 	slot   int
 }
 
-func (s *store) Read(ctx context.Context, key string) loader.Reply {
+func (s *store) Read(ctx context.Context, key string, now time.Time) loader.Reply {
 	buf := s.c.buffer()
 	defer s.c.recycle(buf)
 	buf.b = buf.b.begin(2).str("GET").str(key)
-	q := link.Request{Slot: int(ring.SlotString(key)), Read: true, Bytes: buf.b}
+	q := link.Request{Slot: int(ring.SlotString(key)), Read: true, Tolerant: true, Now: now, Bytes: buf.b}
 	p, ok := s.admit(q)
 	res := link.Result{Addr: p.node, Err: errBreakerOpen}
 	if ok {
@@ -144,7 +144,7 @@ func (s *store) send(ctx context.Context, router *link.Router, ops []loader.Op, 
 	var requests []link.Request
 	for i := range ops {
 		op := &ops[i]
-		q := link.Request{Slot: int(ring.SlotString(op.Key)), Read: op.Verb == loader.Read}
+		q := link.Request{Slot: int(ring.SlotString(op.Key)), Read: op.Verb == loader.Read, Tolerant: true}
 		p, ok := s.admit(q)
 		if !ok {
 			op.Reply = storeReply(op.Verb, op.Key, &link.Result{Addr: p.node, Err: errBreakerOpen})

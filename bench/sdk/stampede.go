@@ -19,7 +19,7 @@ import (
 const (
 	// workerEnv holds a job as JSON, and turns this program into a client process.
 	workerEnv = "SDK_BENCH_WORKER"
-	coldKeys  = 5
+	coldKeys  = 10
 )
 
 func stampeders(negativeTTL time.Duration) []contender {

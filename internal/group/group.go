@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/loader"
 	"github.com/ringcache/ringcache/internal/resp"
@@ -103,7 +104,7 @@ func (s store) do(ctx context.Context, op *loader.Op) loader.Reply {
 	return loader.ReplyOf(v)
 }
 
-func (s store) Read(ctx context.Context, key string) loader.Reply {
+func (s store) Read(ctx context.Context, key string, _ time.Time) loader.Reply {
 	return s.do(ctx, &loader.Op{Key: key})
 }
 

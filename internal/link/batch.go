@@ -18,6 +18,7 @@ const (
 type batch struct {
 	r    *Router
 	ctx  context.Context
+	lag  *lagMeter
 	reqs []Request
 	ops  []op
 	out  []Result
@@ -31,7 +32,9 @@ func (r *Router) CallAll(ctx context.Context, reqs []Request) []Result {
 	b := &batch{r: r, ctx: ctx, reqs: reqs, ops: make([]op, len(reqs)), out: make([]Result, len(reqs))}
 	r.stats.calls.Add(uint64(len(reqs)))
 	r.retries.earn(int64(len(reqs)))
-	first := r.newOp(ctx, Request{})
+	tolerant := len(reqs) > 0 && reqs[0].Tolerant
+	first := r.newOp(ctx, Request{Tolerant: tolerant})
+	b.lag = first.lag
 	all := make([]int, len(reqs))
 	for i, q := range reqs {
 		b.ops[i] = first
@@ -221,10 +224,10 @@ func (b *batch) pipeline(p *part, idx []int) {
 	late := false
 	for n, i := range idx {
 		cl := cls[n]
-		done := !late && cl.wait(b.ctx, by)
+		done := !late && b.lag.wait(b.ctx, cl, by)
 		if !done && !late && movable && b.ctx.Err() == nil && !e.isSilent(time.Now()) {
 			by, movable = until, false
-			done = cl.wait(b.ctx, by)
+			done = b.lag.wait(b.ctx, cl, by)
 		}
 		if !done && cl.abandon() {
 			late = true
@@ -256,10 +259,10 @@ func (b *batch) move(i int, e *endpoint, sent bool) Result {
 func (b *batch) sendAll(p *part, cls []*call, reqs [][]byte, size int, until, by time.Time) error {
 	e := p.e
 	for again := true; ; again = false {
-		if b.ctx.Err() != nil || !time.Now().Before(until) {
+		if _, ahead := b.lag.extend(until); !ahead || b.ctx.Err() != nil {
 			return endError(b.ctx, e.addr, false)
 		}
-		c, err := e.get(b.ctx, by)
+		c, err := b.lag.connect(b.ctx, e, by)
 		if err != nil {
 			return err
 		}

@@ -32,6 +32,8 @@ type call struct {
 	armed atomic.Bool // the timer has yet to fire
 	alarm time.Time   // when it does
 
+	solo    bool      // its caller has the time to read the reply itself
+	behind  int       // requests ahead of it when it was sent
 	skip    int       // replies to drop before the one that counts (ASKING's)
 	sent    time.Time // when it was given to the connection
 	breakAt time.Time // an unanswered call this old breaks the connection
@@ -58,7 +60,7 @@ func (p *callPool) get() *call {
 }
 
 func (c *call) release() {
-	c.skip, c.v, c.err = 0, resp.Value{}, nil
+	c.solo, c.skip, c.v, c.err = false, 0, resp.Value{}, nil
 	c.calls.pool.Put(c)
 }
 
@@ -150,6 +152,7 @@ func (q *callQueue) push(c *call) {
 		q.ring, q.head = ring, 0
 	}
 	q.ring[(q.head+q.n)&(len(q.ring)-1)] = c
+	c.behind = q.n
 	q.n++
 }
 

@@ -26,13 +26,15 @@ type Conn struct {
 	addr   string
 	o      *Options
 	nc     net.Conn
-	direct *direct // nil where a write could block
-	rd     reader  // used by the handshake, then by the reader goroutine alone
+	direct *direct     // nil where a write could block
+	rd     reader      // used by the handshake, then as role says
+	solo   soloRequest // of the caller that reads
 	calls  *callPool
 	peerID topology.NodeID
 	peer   resp.Value
 
 	wake   chan struct{} // capacity 1: the writer has work
+	resume chan struct{} // capacity 1: the pause of the reader is over
 	dead   chan struct{} // closed when the connection broke
 	gone   chan struct{} // closed when all goroutines of the connection ended
 	onGone func(*Conn)
@@ -47,9 +49,11 @@ type Conn struct {
 	out     []byte    // bytes not yet given to the socket
 	spare   []byte    // the buffer to swap out with
 	busy    bool      // somebody writes and will look at out again
-	armed   bool      // the watchdog runs
-	retired bool      // break when the last reply is in
-	err     *Error    // why it broke
+	role    readerRole
+	alone   int    // requests in a row that could have read their own reply, up to soloAfter
+	armed   bool   // the watchdog runs
+	retired bool   // break when the last reply is in
+	err     *Error // why it broke
 	watch   *time.Timer
 }
 
@@ -72,6 +76,10 @@ func (c *Conn) start() {
 	c.watch = time.AfterFunc(time.Hour, c.checkStall)
 	c.watch.Stop()
 	c.born, c.rd.heard = time.Now(), c.hear
+	if c.direct != nil {
+		c.rd.read = c.direct.read
+		c.solo.write = c.writeSolo
+	}
 	c.live.Store(2)
 	go c.readLoop()  // ends when the socket is closed
 	go c.writeLoop() // ends when dead is closed
@@ -146,6 +154,7 @@ func (c *Conn) await(ctx context.Context, cl *call, until time.Time) (resp.Value
 func (c *Conn) send(cl *call, req []byte, until, now time.Time, ask bool) error {
 	cl.sent, cl.breakAt = now, c.breakAt(until, now)
 	c.mu.Lock()
+	c.checkHangUp(now)
 	if err := c.refuse(1, len(req)); err != nil {
 		c.mu.Unlock()
 		return err
@@ -155,8 +164,21 @@ func (c *Conn) send(cl *call, req []byte, until, now time.Time, ask bool) error 
 	c.arm(cl.breakAt, now)
 	if idle && !c.busy && !ask && c.direct != nil {
 		c.busy = true
+		if cl.solo && c.o.OnPush == nil {
+			c.alone = min(c.alone+1, soloAfter)
+		} else {
+			c.resumeReader()
+		}
+		solo := c.role == nobodyReads
+		if solo {
+			c.role = callerReads
+		}
 		c.mu.Unlock()
-		c.writeDirect(req)
+		if solo {
+			c.exchange(req, now)
+		} else if err := c.writeDirect(req); err != nil {
+			c.fail(err)
+		}
 		return nil
 	}
 	if ask {
@@ -172,6 +194,7 @@ func (c *Conn) send(cl *call, req []byte, until, now time.Time, ask bool) error 
 func (c *Conn) sendAll(cls []*call, reqs [][]byte, size int, until, now time.Time) error {
 	breakAt := c.breakAt(until, now)
 	c.mu.Lock()
+	c.checkHangUp(now)
 	if err := c.refuse(len(cls), size); err != nil {
 		c.mu.Unlock()
 		return err
@@ -236,6 +259,7 @@ func (c *Conn) refuse(n, size int) error {
 
 // wakeWriter releases mu and makes sure that the writer looks at out.
 func (c *Conn) wakeWriter() {
+	c.resumeReader()
 	wake := !c.busy
 	c.busy = true
 	c.mu.Unlock()
@@ -263,6 +287,7 @@ func (c *Conn) arm(at, now time.Time) {
 func (c *Conn) checkStall() {
 	c.mu.Lock()
 	c.trim()
+	c.resumeReader()
 	if c.err == nil && c.pend.n > 0 {
 		if d := time.Until(c.pend.front().breakAt); d > 0 {
 			c.watch.Reset(d)

@@ -3,18 +3,49 @@
 package link
 
 import (
+	"io"
 	"net"
+	"sync/atomic"
 	"syscall"
 )
 
-// direct writes to a socket without ever waiting for it: the deadline of a call
-// must not depend on the peer's reading. One caller at a time uses it.
+// direct makes the system calls on a socket. Its writes never wait: the deadline of a call must
+// not depend on the peer's reading. One goroutine at a time reads, and one writes.
 type direct struct {
-	raw syscall.RawConn
-	try func(fd uintptr) bool // made once, so that writing allocates nothing
+	raw     syscall.RawConn
+	in, out transfer
+	peek    func(fd uintptr)
+	ended   atomic.Bool // as peek has found
+}
+
+// transfer is one direction of a socket.
+type transfer struct {
+	try func(fd uintptr) bool // made once, so that a call allocates nothing
 	buf []byte
 	n   int
 	err error
+}
+
+func (t *transfer) bind(call func(int, []byte) (int, error), wait bool) {
+	t.try = func(fd uintptr) bool {
+		for {
+			if t.n, t.err = call(int(fd), t.buf); t.err != syscall.EINTR {
+				return !wait || t.err != syscall.EAGAIN
+			}
+		}
+	}
+}
+
+// result ends a transfer for which the RawConn has returned err.
+func (t *transfer) result(err error) (int, error) {
+	t.buf = nil
+	if err == nil && t.err != syscall.EAGAIN {
+		err = t.err
+	}
+	if err != nil {
+		return 0, err
+	}
+	return max(t.n, 0), nil
 }
 
 // newDirect returns nil for connections that are no plain sockets (TLS, pipes):
@@ -34,12 +65,13 @@ func newDirect(nc net.Conn) *direct {
 		return nil
 	}
 	d := &direct{raw: raw}
-	d.try = func(fd uintptr) bool {
-		for {
-			d.n, d.err = syscall.Write(int(fd), d.buf)
-			if d.err != syscall.EINTR {
-				return true
-			}
+	d.in.bind(sysRead, true)
+	d.out.bind(sysWrite, false)
+	d.peek = func(fd uintptr) {
+		var b [1]byte
+		n, _, err := syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK)
+		if n <= 0 && err != syscall.EAGAIN && err != syscall.EINTR {
+			d.ended.Store(true)
 		}
 	}
 	return d
@@ -47,17 +79,19 @@ func newDirect(nc net.Conn) *direct {
 
 // write returns how much the socket took at once, which may be nothing.
 func (d *direct) write(b []byte) (int, error) {
-	d.buf = b
-	err := d.raw.Write(d.try)
-	n, werr := d.n, d.err
-	d.buf, d.n, d.err = nil, 0, nil
-	switch {
-	case err != nil:
-		return 0, err
-	case werr == syscall.EAGAIN:
-		return 0, nil
-	case werr != nil:
-		return 0, werr
-	}
-	return n, nil
+	d.out.buf = b
+	return d.out.result(d.raw.Write(d.out.try))
 }
+
+// read is net.Conn.Read.
+func (d *direct) read(b []byte) (int, error) {
+	d.in.buf = b
+	n, err := d.in.result(d.raw.Read(d.in.try))
+	if n == 0 && err == nil {
+		err = io.EOF
+	}
+	return n, err
+}
+
+// hungUp tells whether the peer has closed the connection. Anybody may call it.
+func (d *direct) hungUp() bool { return d.raw.Control(d.peek) != nil || d.ended.Load() }

@@ -50,7 +50,7 @@ func TestDirectWriteKeepsOrder(t *testing.T) {
 	c.writeDirect(first) // the other side does not read yet: it cannot take all
 	got <- nil
 	idle := func() bool { c.mu.Lock(); defer c.mu.Unlock(); return !c.busy }
-	if !await(t, idle) {
+	if !eventually(t, idle) {
 		t.Fatal("the writer never finished")
 	}
 	c.Close()

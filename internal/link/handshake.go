@@ -22,7 +22,7 @@ func dial(ctx context.Context, addr string, o *Options, calls *callPool, onGone 
 		return nil, err
 	}
 	c := &Conn{addr: addr, o: o, nc: nc, calls: calls, onGone: onGone, rd: newReader(nc, o.MaxReply),
-		wake: make(chan struct{}, 1), dead: make(chan struct{}), gone: make(chan struct{})}
+		wake: make(chan struct{}, 1), resume: make(chan struct{}, 1), dead: make(chan struct{}), gone: make(chan struct{})}
 	// The handshake is ordinary blocking I/O; the end of ctx interrupts it.
 	stop := context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })
 	err = c.handshake()

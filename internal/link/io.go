@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"runtime"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/resp"
@@ -20,17 +21,24 @@ const (
 // reader parses replies off a socket. The buffer grows with received bytes, up
 // to the limit of one reply.
 type reader struct {
-	nc     net.Conn
-	heard  func() // after every read that brought something; nil during the handshake
-	parser resp.ReplyParser
-	limits resp.ReplyLimits
-	buf    []byte
-	r, w   int // the unread bytes are buf[r:w]
+	nc       net.Conn
+	read     func([]byte) (int, error)
+	deadline time.Time // of reads
+	heard    func()    // after every read that brought something; nil during the handshake
+	parser   resp.ReplyParser
+	limits   resp.ReplyLimits
+	buf      []byte
+	r, w     int // the unread bytes are buf[r:w]
 }
 
 func newReader(nc net.Conn, maxReply int) reader {
-	return reader{nc: nc, buf: make([]byte, readBuffer), limits: resp.ReplyLimits{
+	return reader{nc: nc, read: nc.Read, buf: make([]byte, readBuffer), limits: resp.ReplyLimits{
 		MaxDepth: maxReplyDepth, MaxElems: maxReplyElems, MaxBulk: maxReply, MaxBytes: maxReply}}
+}
+
+func (rd *reader) setDeadline(t time.Time) {
+	rd.deadline = t
+	rd.nc.SetReadDeadline(t) // if it fails, so does the next read
 }
 
 // next returns the next reply or push frame, borrowed until the next call.
@@ -70,7 +78,7 @@ func (rd *reader) fill() error {
 		copy(grown, rd.buf[:rd.w])
 		rd.buf = grown
 	}
-	n, err := rd.nc.Read(rd.buf[rd.w:])
+	n, err := rd.read(rd.buf[rd.w:])
 	rd.w += n
 	if n > 0 {
 		if rd.heard != nil {
@@ -99,33 +107,37 @@ func (c *Conn) readLoop() {
 			}
 			continue
 		}
-		if err := c.deliver(v); err != nil {
+		alone, err := c.deliver(v)
+		if err != nil {
 			c.fail(err)
+			return
+		}
+		if alone && !c.pauseReader() {
 			return
 		}
 	}
 }
 
-// deliver gives a reply to the oldest call.
-func (c *Conn) deliver(v resp.Value) error {
+// deliver gives a reply to the oldest call, and tells whether callers come one at a time.
+func (c *Conn) deliver(v resp.Value) (alone bool, err error) {
 	c.mu.Lock()
 	if c.pend.n == 0 {
 		c.mu.Unlock()
-		return errSpurious
+		return false, errSpurious
 	}
 	if cl := c.pend.front(); cl.skip > 0 {
 		cl.skip--
 		c.mu.Unlock()
-		return nil
+		return false, nil
 	}
 	cl := c.pend.pop()
-	last := c.retired && c.pend.n == 0
+	if c.retired && c.pend.n == 0 {
+		err = errRetired
+	}
+	alone = c.alone == soloAfter
 	c.mu.Unlock()
 	cl.finish(v, nil)
-	if last {
-		return errRetired
-	}
-	return nil
+	return alone, err
 }
 
 // writeLoop writes what callers queued, all of it in one call, until the
@@ -189,11 +201,10 @@ func (c *Conn) trim() {
 // writeDirect writes a request from its caller's goroutine, without blocking.
 // What the socket does not take at once goes to the writer, in front of what
 // was queued meanwhile. The caller set busy.
-func (c *Conn) writeDirect(req []byte) {
+func (c *Conn) writeDirect(req []byte) error {
 	n, err := c.direct.write(req)
 	if err != nil {
-		c.fail(fmt.Errorf("write: %w", err))
-		return
+		return fmt.Errorf("write: %w", err)
 	}
 	c.mu.Lock()
 	if n < len(req) && c.err == nil {
@@ -203,8 +214,9 @@ func (c *Conn) writeDirect(req []byte) {
 	if len(c.out) == 0 {
 		c.busy = false
 		c.mu.Unlock()
-		return
+		return nil
 	}
 	c.busy = false // so that the writer is woken
 	c.wakeWriter()
+	return nil
 }

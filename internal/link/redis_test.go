@@ -36,14 +36,14 @@ func startRedis(t *testing.T, args ...string) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-	if !await(t, func() bool { return pingable(addr) }) {
+	if !eventually(t, func() bool { return pingable(addr) }) {
 		t.Fatal("redis-server does not answer at ", addr)
 	}
 	return addr
 }
 
-// await polls until ok, for at most a minute.
-func await(t *testing.T, ok func() bool) bool {
+// eventually polls until ok, for at most a minute.
+func eventually(t *testing.T, ok func() bool) bool {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -85,7 +85,7 @@ func startRedisCluster(t *testing.T) []string {
 		t.Fatalf("redis-cli --cluster create: %v\n%s", err, out)
 	}
 	for _, a := range addrs {
-		if !await(t, func() bool { return strings.Contains(cli1(t, a, "CLUSTER", "INFO"), "cluster_state:ok") }) {
+		if !eventually(t, func() bool { return strings.Contains(cli1(t, a, "CLUSTER", "INFO"), "cluster_state:ok") }) {
 			t.Fatal("the cluster did not come up")
 		}
 	}

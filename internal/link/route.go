@@ -20,6 +20,7 @@ type op struct {
 	read      bool
 	now       time.Time // when the present attempt began
 	until     time.Time // the total deadline
+	lag       *lagMeter // extends it; nil unless the call is tolerant
 	at        *endpoint // where the next attempt goes; nil: as the table says
 	ask       bool      // with ASKING in front
 	redirects int
@@ -33,10 +34,16 @@ type op struct {
 }
 
 func (r *Router) newOp(ctx context.Context, q Request) op {
-	now := time.Now()
+	now := q.Now
+	if now.IsZero() {
+		now = time.Now()
+	}
 	o := op{slot: q.Slot, read: q.Read, now: now, until: now.Add(r.o.Timeout)}
 	if d, ok := ctx.Deadline(); ok && d.Before(o.until) {
 		o.until = d
+	}
+	if q.Tolerant {
+		o.lag = &r.lag
 	}
 	return o
 }
@@ -82,6 +89,7 @@ func (r *Router) attempt(ctx context.Context, o *op, req []byte) Result {
 		}
 	}
 	cl := r.pool.calls.get()
+	cl.solo = half.Sub(o.now) >= soloWait
 	c, err := r.sendTo(ctx, e, cl, o, req, by)
 	if err != nil && replica != nil && kindOf(err) == kindTimeout && ctx.Err() == nil {
 		if e.isSilent(time.Now()) {
@@ -97,7 +105,7 @@ func (r *Router) attempt(ctx context.Context, o *op, req []byte) Result {
 	o.at, o.ask = nil, false
 	done := false
 	if fromTable && o.read && !o.retried && !r.o.NoRetry {
-		if done = cl.wait(ctx, half); !done && ctx.Err() == nil && (r.shouldReroute(o, e, c) || replica != nil && e.isSilent(time.Now())) {
+		if done = o.lag.wait(ctx, cl, half); !done && ctx.Err() == nil && (r.shouldReroute(o, e, c) || replica != nil && e.isSilent(time.Now())) {
 			if cl.abandon() {
 				if !o.retried {
 					return r.leave(o, e, replica, true)
@@ -107,7 +115,7 @@ func (r *Router) attempt(ctx context.Context, o *op, req []byte) Result {
 			done = true
 		}
 	}
-	if !done && !cl.wait(ctx, o.until) && cl.abandon() {
+	if !done && !o.lag.wait(ctx, cl, o.until) && cl.abandon() {
 		return Result{Addr: e.addr, Err: endError(ctx, e.addr, true)}
 	}
 	res := finishedCall(cl, e)
@@ -138,7 +146,7 @@ func finishedCall(cl *call, e *endpoint) Result {
 // by is until when it waits for one.
 func (r *Router) sendTo(ctx context.Context, e *endpoint, cl *call, o *op, req []byte, by time.Time) (*Conn, error) {
 	for again := true; ; again = false {
-		c, err := e.get(ctx, by)
+		c, err := o.lag.connect(ctx, e, by)
 		if err != nil {
 			return nil, err
 		}
@@ -345,7 +353,7 @@ func (r *Router) ready(ctx context.Context, o *op, res *Result) bool {
 		}
 	}
 	o.now = time.Now()
-	if o.now.Before(o.until) {
+	if _, ahead := o.lag.extend(o.until); ahead {
 		return true
 	}
 	giveUp(ctx, res)
@@ -365,7 +373,8 @@ func giveUp(ctx context.Context, res *Result) {
 // hold waits for the pause and the refresh, within the deadline. A copy waits for the
 // refresh no longer than half of that.
 func (r *Router) hold(ctx context.Context, o *op) bool {
-	left := time.Until(o.until)
+	until, _ := o.lag.extend(o.until)
+	left := time.Until(until)
 	if o.pause >= left {
 		return false
 	}

@@ -74,6 +74,7 @@ type Router struct {
 	ops     sync.Pool // of *scratch
 	next    atomic.Uint32
 	retries budget
+	lag     lagMeter
 	stats   routerCounters
 
 	ctx  context.Context // ends with the router
@@ -98,6 +99,11 @@ type Request struct {
 	Slot int
 	// Read says that executing the command twice, or late, does no harm.
 	Read bool
+	// Tolerant says that Timeout does not end the call while this process is behind with its
+	// own work (see lagMeter). In a batch, the first request decides.
+	Tolerant bool
+	// Now saves a look at the clock if the caller has just had one.
+	Now time.Time
 	// Bytes is the encoded command. It is not kept after the call.
 	Bytes []byte
 }
@@ -152,6 +158,7 @@ func NewRouter(o RouterOptions) (*Router, error) {
 		r.pool, r.own = newPool(o.Link), true
 	}
 	r.ctx, r.stop = context.WithCancel(context.Background())
+	r.lag.ctx = r.ctx
 	r.table.Store(&Table{})
 	r.refresh.next = newPromise()
 	r.retries.fill()

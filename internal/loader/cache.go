@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -39,6 +40,8 @@ type Config[K comparable, V any] struct {
 	Chunk                                   bool
 	MaxValue, MaxSize                       int
 
+	// Number, if set, replaces Key for keys that are integers.
+	Number   func(K) int64
 	Key      func(K) (string, error)
 	Encode   func([]byte, V) ([]byte, error)
 	Decode   func([]byte) (V, error)
@@ -112,6 +115,7 @@ type Cache[K comparable, V any] struct {
 	Config[K, V] // with defaults; never written
 	rt           *Runtime
 	rate         *Limiter
+	errRate      error
 	stacks       *Limiter // of panics in the log
 	loads        places
 	counts       [NumEvents]atomic.Uint64
@@ -156,12 +160,17 @@ func New[K comparable, V any](rt *Runtime, o Config[K, V]) (*Cache[K, V], error)
 		return nil, errors.Join(faults...)
 	}
 	return &Cache[K, V]{Config: o, rt: rt, rate: NewLimiter(o.LoadRate), stacks: NewLimiter(1),
-		loads: newPlaces(o.MaxLoads), flights: map[flightID]*flight[K]{}}, nil
+		errRate: fmt.Errorf("%w: LoadRate allows %d loads a second", errs.ErrShed, o.LoadRate),
+		loads:   newPlaces(o.MaxLoads), flights: map[flightID]*flight[K]{}}, nil
 }
 
 // StoredKey returns the name under which a key is stored. Names with a single # after
 // the colon are the cache's own, so a leading # of the key is doubled.
 func (c *Cache[K, V]) StoredKey(key K) (string, error) {
+	if c.Number != nil {
+		var digits [20]byte
+		return c.Name + ":" + string(strconv.AppendInt(digits[:0], c.Number(key), 10)), nil
+	}
 	if same := key; same != key { // no map of results could hold it
 		return "", fmt.Errorf("cache %s: %w: a key must not be or contain NaN", c.Name, errs.ErrConfig)
 	}

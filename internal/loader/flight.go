@@ -19,10 +19,11 @@ type flightID struct {
 // flight is the work of getting one missing key, shared by the callers of a process.
 type flight[K comparable] struct {
 	flightID
-	key    K
-	done   chan struct{}
-	nested chan int // of its batch; see Cache.acquire
-	level  int      // of nesting, of the caller that started it
+	key     K
+	done    chan struct{}
+	nested  chan int // of its batch; see Cache.acquire
+	level   int      // of nesting, of the caller that started it
+	tickets tickets
 
 	// Guarded by Cache.mu; all but waiters are final once done is closed.
 	waiters  int

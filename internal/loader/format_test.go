@@ -46,7 +46,8 @@ var format1Entries = []struct {
 
 func TestFormat1StaysReadable(t *testing.T) {
 	for _, e := range format1Entries {
-		l, err := reader().unpack(t.Context(), []byte(e.raw), time.Unix(2, 0))
+		l := lookup{raw: []byte(e.raw)}
+		err := reader().unpack(t.Context(), &l, time.Unix(2, 0))
 		if err != nil || l.state != e.state || string(l.data) != e.value || l.absent != (e.raw[1] == 'a') || l.written.Unix() != 1 {
 			t.Errorf("%q: state %d, %.20q, %v", e.raw, l.state, l.data, err)
 		}
@@ -65,7 +66,7 @@ func TestDecompressionBomb(t *testing.T) {
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		_, err := c.unpack(t.Context(), []byte(raw), time.Now())
+		err := c.unpack(t.Context(), &lookup{raw: []byte(raw)}, time.Now())
 		runtime.ReadMemStats(&after)
 		if took := after.TotalAlloc - before.TotalAlloc; err == nil || took > 2<<20 {
 			t.Errorf("%s: took %d bytes, %v", name, took, err)
@@ -81,7 +82,8 @@ func FuzzEnvelope(f *testing.F) {
 	}
 	c := reader()
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		l, err := c.unpack(t.Context(), raw, time.Now())
+		l := lookup{raw: raw}
+		err := c.unpack(t.Context(), &l, time.Now())
 		if err != nil {
 			return
 		}

@@ -23,7 +23,7 @@ type Result[V any] struct {
 }
 
 // answer is a Result with its value encoded. Callers share it, and each decodes a
-// value of its own.
+// value of its own. The bytes of data never change: decoded strings point into them.
 type answer struct {
 	data    []byte
 	absent  bool
@@ -67,38 +67,66 @@ type request[K comparable, V any] struct {
 	result Result[V]
 }
 
-// Get returns the value of a key, and loads it if need be.
-func (c *Cache[K, V]) Get(ctx context.Context, key K) Result[V] {
-	q, err := c.read(ctx, key)
-	if err != nil {
-		return Result[V]{Err: err}
+// Get returns the value of a key, and loads it if need be. It keeps its frame small: many callers
+// wait here at once, and the size of their stacks is much of what a hit costs.
+func (c *Cache[K, V]) Get(ctx context.Context, key K) (r Result[V]) {
+	name, err := c.StoredKey(key)
+	if r.Err = err; err != nil {
+		return r
 	}
+	began := c.rt.now()
+	if c.HotTTL > 0 && c.fromMemory(name, began, &r) {
+		return r
+	}
+	reply := c.rt.read(ctx, name, began.time)
+	c.resolve(ctx, key, name, began, &reply, &r)
+	return r
+}
+
+// fromMemory answers for a key that is read often.
+func (c *Cache[K, V]) fromMemory(name string, began moment, r *Result[V]) bool {
+	m, ok := c.rt.memory.get(name)
+	if !ok || !m.hot() || began.time.Sub(m.confirmed) >= c.HotTTL || c.rt.ctx.Err() != nil {
+		return false
+	}
+	m.source = FromNear
+	*r = c.decode(name, m.answer)
+	return true
+}
+
+// resolve turns the cluster's reply into the result of a Get.
+func (c *Cache[K, V]) resolve(ctx context.Context, key K, name string, began moment, reply *Reply, r *Result[V]) {
+	var q request[K, V]
+	q.key, q.name, q.began = key, name, began
+	c.inspect(ctx, &q, reply)
 	if q.seen.state == aging {
 		c.prefetch(ctx, new(q))
 	}
 	if q.seen.hit() {
-		return c.result(q.name, q.seen.answer, q.value)
+		*r = c.result(name, &q.seen.answer, q.value)
+		return
 	}
 	miss := new(q) // only a miss allocates
 	c.await(ctx, miss)
-	return miss.result
+	*r = miss.result
 }
 
 // Peek is Get without loads and without the policy.
 func (c *Cache[K, V]) Peek(ctx context.Context, key K) Result[V] {
-	q, err := c.read(ctx, key)
+	var q request[K, V]
+	err := c.read(ctx, key, &q)
 	if err = cmp.Or(err, q.seen.err); err != nil {
 		return Result[V]{Err: err}
 	}
 	if q.seen.hit() {
-		return c.result(q.name, q.seen.answer, q.value)
+		return c.result(q.name, &q.seen.answer, q.value)
 	}
 	if a, ok := c.filling(q.flightID, q.seen.version); ok {
 		return c.decode(q.name, a)
 	}
 	if q.seen.state == leased { // the fill may have ended between the two looks
-		if q, _ = c.read(ctx, key); q.seen.hit() {
-			return c.result(q.name, q.seen.answer, q.value)
+		if c.read(ctx, key, &q) == nil && q.seen.hit() {
+			return c.result(q.name, &q.seen.answer, q.value)
 		}
 	}
 	return Result[V]{Err: errs.ErrNotFound}
@@ -135,11 +163,11 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) []Result[V] {
 	}
 	for i, op := range c.rt.readAll(ctx, names) {
 		q := valid[i]
-		if q.seen, q.value = c.inspect(ctx, q.name, began, op.Reply); !q.seen.hit() {
+		if c.inspect(ctx, q, &op.Reply); !q.seen.hit() {
 			misses = append(misses, q)
 			continue
 		}
-		q.result = c.result(q.name, q.seen.answer, q.value)
+		q.result = c.result(q.name, &q.seen.answer, q.value)
 		if q.seen.state == aging {
 			old = append(old, q)
 		}
@@ -158,91 +186,88 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) []Result[V] {
 }
 
 // read looks a key up. A failure of the cluster is a state, not an error.
-func (c *Cache[K, V]) read(ctx context.Context, key K) (q request[K, V], err error) {
+func (c *Cache[K, V]) read(ctx context.Context, key K, q *request[K, V]) (err error) {
 	if q.name, err = c.StoredKey(key); err != nil {
-		return q, err
+		return err
 	}
 	q.key, q.began = key, c.rt.now()
-	if c.HotTTL > 0 && c.rt.ctx.Err() == nil {
-		if m, ok := c.rt.memory.get(q.name); ok && m.hot() && q.began.time.Sub(m.confirmed) < c.HotTTL {
-			q.seen = lookup{state: fresh, answer: m.answer}
-			q.seen.source = FromNear
-			q.value, err = c.Decode(m.data)
-			return q, err
-		}
-	}
-	q.seen, q.value = c.inspect(ctx, q.name, q.began, c.rt.read(ctx, q.name))
-	return q, nil
+	r := c.rt.read(ctx, q.name, q.began.time)
+	c.inspect(ctx, q, &r)
+	return nil
 }
 
 var errOnlyCopy = fmt.Errorf("%w: the owner does not answer and its replica has no current value", errs.ErrUnavailable)
 
-// inspect interprets the reply to a read that began at the given moment.
-func (c *Cache[K, V]) inspect(ctx context.Context, name string, began moment, r Reply) (l lookup, value V) {
+// inspect sets q.seen and q.value from the reply to its read.
+func (c *Cache[K, V]) inspect(ctx context.Context, q *request[K, V], r *Reply) {
+	l := &q.seen
 	if r.Err != nil {
-		return failure(r), value
+		*l = failure(*r)
+		return
 	}
-	if l.foreign = r.Foreign; l.foreign {
-		c.note(Unreadable, name, errEnvelope)
+	if *l = (lookup{raw: r.Data, foreign: r.Foreign}); l.foreign {
+		c.note(Unreadable, q.name, errEnvelope)
 	}
 	if r.Data != nil {
-		var err error
-		if l, err = c.unpack(ctx, r.Data, began.time); err == nil && l.source == FromCluster {
-			value, err = c.Decode(l.data)
+		err := c.unpack(ctx, l, q.began.time)
+		if err == nil && l.source == FromCluster {
+			q.value, err = c.Decode(l.data)
 		}
 		if err != nil {
-			c.note(Unreadable, name, err)
-			l = lookup{raw: r.Data}
+			c.note(Unreadable, q.name, err)
+			*l = lookup{raw: r.Data}
 		}
 	}
 	switch {
 	case r.Copy && !l.hit():
-		return failure(Reply{Node: r.Node, Err: errOnlyCopy}), value
+		*l = failure(Reply{Node: r.Node, Err: errOnlyCopy})
 	case r.Copy && !l.absent:
 		l.source = FromCopy
 	}
 	switch {
 	case !c.Remember:
 	case l.hit():
-		c.rt.memory.put(name, l.answer, began)
+		if c.HotTTL > 0 || !c.rt.memory.confirmedRecently(l.version, q.began) {
+			c.rt.memory.put(q.name, &l.answer, l.version, q.began)
+		}
 	case l.state == missing:
-		c.rt.memory.drop(name) // another process may have invalidated it
+		c.rt.memory.drop(q.name) // another process may have invalidated it
 	}
-	return l, value
 }
 
 func failure(r Reply) lookup { return lookup{state: failed, node: r.Node, answer: answer{err: r.Err}} }
 
-// unpack opens an entry. An error means that it is unreadable.
-func (c *Cache[K, V]) unpack(ctx context.Context, raw []byte, now time.Time) (lookup, error) {
-	e, err := parseEnvelope(raw)
+// unpack opens l.raw. An error means that it is unreadable.
+func (c *Cache[K, V]) unpack(ctx context.Context, l *lookup, now time.Time) error {
+	e, err := parseEnvelope(l.raw)
 	if err != nil {
-		return lookup{}, err
+		return err
 	}
-	l := lookup{state: fresh, raw: raw, version: e.version, answer: answer{written: time.UnixMilli(int64(e.written))}}
+	l.state, l.version, l.written = fresh, e.version, time.UnixMilli(int64(e.written))
 	switch e.kind {
 	case kindLease:
 		l.state = leased
-		return l, nil
+		return nil
 	case kindAbsent:
 		l.absent, l.source = true, FromNegative
-		return l, nil
+		return nil
 	case kindManifest:
 		whole, damage := c.readParts(ctx, &e)
 		if whole.Err != nil || damage != nil {
-			return failure(whole), damage
+			*l = failure(whole)
+			return damage
 		}
 		e.body = whole.Data
 	}
-	switch age := max(now.Sub(l.written), 0); {
-	case e.life > 0 && uint64(age.Milliseconds()) >= e.life:
+	switch {
+	case e.life > 0 && uint64(max(now.Sub(l.written), 0).Milliseconds()) >= e.life:
 		l.state = expired
-	case c.SoftTTL > 0 && age >= e.jittered(c.SoftTTL, c.Jitter):
+	case c.SoftTTL > 0 && now.Sub(l.written) >= e.jittered(c.SoftTTL, c.Jitter):
 		l.state = aging
 	}
 	l.source = FromCluster
 	l.data, err = c.rt.decompress(e.compression, e.body, c.MaxSize)
-	return l, err
+	return err
 }
 
 // decode gives a caller its own value of a shared answer.
@@ -257,10 +282,10 @@ func (c *Cache[K, V]) decode(name string, a answer) Result[V] {
 			return Result[V]{Err: fmt.Errorf("decode %.64q: %w", name, err)}
 		}
 	}
-	return c.result(name, a, value)
+	return c.result(name, &a, value)
 }
 
-func (c *Cache[K, V]) result(name string, a answer, value V) Result[V] {
+func (c *Cache[K, V]) result(name string, a *answer, value V) Result[V] {
 	c.note(a.source, name, nil)
 	r := Result[V]{Value: value, Source: a.source, Written: a.written}
 	if a.absent {

@@ -35,6 +35,7 @@ func NextPoll(d time.Duration) time.Duration { return min(max(d+d/2, firstPoll),
 func (c *Cache[K, V]) run(ctx context.Context, batch []*flight[K]) {
 	defer func() {
 		err := c.panicError(recover(), errs.ErrClosed) // in a policy, codec or hook
+		redeem(batch...)
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for _, f := range batch {
@@ -93,6 +94,8 @@ func (c *Cache[K, V]) claim(ctx context.Context, flights []*flight[K], eager boo
 			mine = append(mine, f)
 		case s == leased:
 			others = append(others, f)
+		case s == missing && c.LoadRate > 0 && c.rate.full(): // a lease would only hold others up
+			c.shed(f, c.errRate)
 		default:
 			marker := newEnvelope(kindLease)
 			op := Op{Verb: Swap, Key: f.name, Old: f.seen.raw, Value: marker.marshal(), TTL: leaseLife}
@@ -138,7 +141,9 @@ func (c *Cache[K, V]) poll(ctx context.Context, flights []*flight[K]) (open []*f
 			open = append(open, f)
 			continue
 		}
-		seen, _ := c.inspect(ctx, f.name, began, op.Reply)
+		q := request[K, V]{flightID: f.flightID, began: began}
+		c.inspect(ctx, &q, &op.Reply)
+		seen := q.seen
 		changed := seen.version != f.seen.version
 		if seen.hit() && changed && !f.forced {
 			c.finish(f, seen.answer, began.tick)
@@ -201,7 +206,7 @@ func (c *Cache[K, V]) degrade(ctx context.Context, f *flight[K]) bool {
 	c.note(Degraded, f.name, f.seen.err)
 	began := c.rt.advance()
 	why, last := c.describe(f.name, &f.seen)
-	switch d := c.decide(ctx, why); {
+	switch d := c.decide(context.WithValue(ctx, ticketsKey{}, &f.tickets), why); {
 	case d == UseStale && why.HasStale:
 		c.finish(f, last, began.tick)
 	case c.Load == nil:

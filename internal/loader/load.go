@@ -45,7 +45,7 @@ func (c *Cache[K, V]) loadAndFill(ctx context.Context, all []*flight[K]) {
 			c.fail(f, a.err)
 		case !f.forced:
 			if c.Remember {
-				c.rt.memory.put(f.name, a, began)
+				c.rt.memory.put(f.name, &a, 0, began)
 			}
 			c.finish(f, a, began.tick)
 		}
@@ -70,8 +70,8 @@ func (c *Cache[K, V]) admit(ctx context.Context, all []*flight[K]) (flights []*f
 		case err != nil:
 			c.shed(f, err)
 		case p.queued && c.abandon(f):
-		case c.LoadRate > 0 && !c.rate.Allow():
-			c.shed(f, fmt.Errorf("%w: LoadRate allows %d loads a second", errs.ErrShed, c.LoadRate))
+		case c.LoadRate > 0 && !c.rate.reserve(&f.tickets):
+			c.shed(f, c.errRate)
 		default:
 			flights = append(flights, f)
 		}
@@ -105,6 +105,8 @@ func (c *Cache[K, V]) load(ctx context.Context, flights []*flight[K], keys []K, 
 			done <- answers
 		}()
 		c.note(LoadStarted, flights[0].name, nil)
+		defer time.AfterFunc(reachOrigin, func() { redeem(flights...) }).Stop()
+		defer redeem(flights...)
 		answers, err = c.query(ctx, keys)
 	}()
 	select {
@@ -127,7 +129,7 @@ func (c *Cache[K, V]) panicError(p any, err error) error {
 	if p == nil {
 		return err
 	}
-	if c.stacks.Allow() {
+	if c.stacks.reserve(nil) {
 		cmp.Or(c.Log, slog.Default()).Error("cache recovered from a panic", "cache", c.Name, "panic", p, "stack", string(debug.Stack()))
 	}
 	return fmt.Errorf("panic: %v", p)
@@ -229,8 +231,8 @@ func (c *Cache[K, V]) fillLater(ctx context.Context, key K, why Failure) {
 					done = true
 				}
 			}()
-			q, err := c.read(ctx, key)
-			if err != nil || q.seen.hit() {
+			var q request[K, V]
+			if c.read(ctx, key, &q) != nil || q.seen.hit() {
 				return true
 			}
 			if q.seen.state == failed || q.seen.state == leased || c.decide(ctx, why) != QueryOrigin {

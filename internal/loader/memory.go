@@ -1,9 +1,11 @@
 package loader
 
 import (
+	"cmp"
 	"hash/maphash"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -15,6 +17,10 @@ const (
 	// A key is hot after hotReads reads from the cluster, each within hotGap of the last.
 	hotReads = 3
 	hotGap   = 2 * time.Second
+
+	// A version is confirmed at most once in a period of 2^confirmBits ns (34 ms).
+	confirmBits  = 25
+	recentStamps = 4096
 )
 
 // memory keeps the last known answers of a process. Each shard has two generations: when
@@ -23,11 +29,13 @@ type memory struct {
 	seed       maphash.Seed
 	generation int // bytes
 	shards     [memoryShards]memoryShard
+	// recent has stamps of confirmations, by version, so that frequent reads take no lock.
+	recent [recentStamps]atomic.Uint32
 }
 
 type memoryShard struct {
 	mu         sync.Mutex
-	young, old map[string]memo
+	young, old map[string]*memo
 	bytes      int // of young
 	// written has the tick at which the last write ended, by hash of the key. A read that
 	// began before it may have seen the previous value and is not remembered.
@@ -35,9 +43,10 @@ type memoryShard struct {
 }
 
 type memo struct {
-	answer
+	version   uint64    // of the entry; 0 if unknown
 	confirmed time.Time // when it was last known to be current
 	reads     int
+	answer
 }
 
 func (m *memo) hot() bool            { return m.reads >= hotReads && !m.absent }
@@ -58,27 +67,43 @@ func (m *memory) lock(name string) (*memoryShard, *uint64) {
 func (m *memory) get(name string) (memo, bool) {
 	s, _ := m.lock(name)
 	defer s.mu.Unlock()
-	e, ok := s.young[name]
-	if !ok {
-		e, ok = s.old[name]
+	if e := cmp.Or(s.young[name], s.old[name]); e != nil {
+		return *e, true
 	}
-	return e, ok
+	return memo{}, false
 }
 
-// put remembers the answer to a read or load.
-func (m *memory) put(name string, a answer, began moment) {
+// confirmedRecently tells whether a read of this version has reached put in the current period,
+// with no write by this process since. If not, the caller must call put.
+func (m *memory) confirmedRecently(version uint64, began moment) bool {
+	stamp := uint32(version>>32) + uint32(began.time.UnixNano()>>confirmBits) + uint32(began.tick)
+	last := &m.recent[version%recentStamps]
+	return last.Load() == stamp || last.Swap(stamp) == stamp
+}
+
+// put remembers the answer to a read or load. A version that it has is only confirmed.
+func (m *memory) put(name string, a *answer, version uint64, began moment) {
 	s, written := m.lock(name)
 	defer s.mu.Unlock()
 	if began.tick < *written {
 		return
 	}
-	e := memo{a, began.time, 1}
-	if last := s.take(name); last.confirmed.After(began.time) {
-		e = last
-	} else if began.time.Sub(last.confirmed) < hotGap {
-		e.reads = min(last.reads+1, hotReads)
+	e := s.young[name]
+	if e == nil || e.version != version || version == 0 {
+		if e = s.take(name); e == nil {
+			e = new(memo)
+		}
+		if !e.confirmed.After(began.time) {
+			e.answer, e.version = *a, version
+		}
+		s.add(name, e, m.generation)
 	}
-	s.add(name, e, m.generation)
+	switch gap := began.time.Sub(e.confirmed); {
+	case gap >= hotGap:
+		e.confirmed, e.reads = began.time, 1
+	case gap >= 0:
+		e.confirmed, e.reads = began.time, min(e.reads+1, hotReads)
+	}
 }
 
 // overwrite follows a write. Its value, if any, is kept unless another write overlapped.
@@ -87,7 +112,7 @@ func (m *memory) overwrite(name string, a *answer, began, ended moment) {
 	defer s.mu.Unlock()
 	s.take(name)
 	if a != nil && began.tick >= *written {
-		s.add(name, memo{answer: *a, confirmed: began.time}, m.generation)
+		s.add(name, &memo{answer: *a, confirmed: began.time}, m.generation)
 	}
 	*written = max(*written, ended.tick)
 }
@@ -103,7 +128,7 @@ func (m *memory) clear(prefix string, ended moment) {
 	for i := range m.shards {
 		s := &m.shards[i]
 		s.mu.Lock()
-		for _, generation := range []map[string]memo{s.young, s.old} {
+		for _, generation := range []map[string]*memo{s.young, s.old} {
 			for name := range generation {
 				if strings.HasPrefix(name, prefix) {
 					s.take(name)
@@ -118,7 +143,7 @@ func (m *memory) clear(prefix string, ended moment) {
 }
 
 // take removes a key and returns what it had.
-func (s *memoryShard) take(name string) memo {
+func (s *memoryShard) take(name string) *memo {
 	e, ok := s.young[name]
 	if ok {
 		s.bytes -= e.size(name)
@@ -129,13 +154,13 @@ func (s *memoryShard) take(name string) memo {
 	return e
 }
 
-func (s *memoryShard) add(name string, e memo, limit int) {
+func (s *memoryShard) add(name string, e *memo, limit int) {
 	size := e.size(name)
 	if size > limit {
 		return
 	}
 	if s.young == nil || s.bytes+size > limit {
-		s.young, s.old, s.bytes = map[string]memo{}, s.young, 0
+		s.young, s.old, s.bytes = map[string]*memo{}, s.young, 0
 	}
 	s.young[name] = e
 	s.bytes += size

@@ -9,8 +9,8 @@ func TestMemoryIsBoundedAndKeepsWhatIsRead(t *testing.T) {
 	const limit = 256 << 10
 	m, a := newMemory(limit), answer{data: make([]byte, 1000)}
 	for i := range 5000 {
-		m.put("popular", a, moment{})
-		m.put(strconv.Itoa(i), a, moment{})
+		m.put("popular", &a, 0, moment{})
+		m.put(strconv.Itoa(i), &a, 0, moment{})
 		if _, ok := m.get("popular"); !ok {
 			t.Fatal("lost after ", i)
 		}
@@ -30,9 +30,9 @@ func TestMemoryIgnoresAReadThatAWriteOvertook(t *testing.T) {
 		"clear":  func(m *memory) { m.clear("c:", moment{tick: 2}) },
 	} {
 		m := newMemory(1 << 20)
-		m.put("c:k", answer{}, moment{})
+		m.put("c:k", &answer{}, 0, moment{})
 		write(m)
-		m.put("c:k", answer{}, moment{tick: 1})
+		m.put("c:k", &answer{}, 0, moment{tick: 1})
 		if _, ok := m.get("c:k"); ok {
 			t.Errorf("remembered after a %s", name)
 		}

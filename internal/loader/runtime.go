@@ -90,11 +90,11 @@ func (r *Runtime) do(ctx context.Context, ops []Op) {
 }
 
 // read is readAll for one key.
-func (r *Runtime) read(ctx context.Context, name string) Reply {
+func (r *Runtime) read(ctx context.Context, name string, now time.Time) Reply {
 	if r.deletes.has(name) {
 		return r.readAll(ctx, []string{name})[0].Reply
 	}
-	return r.store.Read(ctx, name)
+	return r.store.Read(ctx, name, now)
 }
 
 // readAll reads keys. One with a pending delete is deleted instead, and so is missing.
@@ -123,31 +123,4 @@ func offer[T any](c chan T, v T) (sent bool) {
 	default:
 		return false
 	}
-}
-
-// Limiter allows a number of events in any one second. A token bucket would allow its
-// burst on top of that.
-type Limiter struct {
-	perSecond int
-
-	mu   sync.Mutex
-	past []time.Time // of the last second, oldest first
-}
-
-// NewLimiter returns a Limiter; one for 0 events allows none.
-func NewLimiter(perSecond int) *Limiter { return &Limiter{perSecond: perSecond} }
-
-// Allow counts an event if there is room for it.
-func (l *Limiter) Allow() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	now := time.Now()
-	for len(l.past) > 0 && now.Sub(l.past[0]) >= time.Second {
-		l.past = l.past[1:]
-	}
-	if len(l.past) >= l.perSecond {
-		return false
-	}
-	l.past = append(l.past, now)
-	return true
 }

@@ -11,7 +11,7 @@ import (
 // Store is the cluster as a cache sees it. Its methods bound their own time.
 type Store interface {
 	// Read is Do for one read, without allocations.
-	Read(ctx context.Context, key string) Reply
+	Read(ctx context.Context, key string, now time.Time) Reply
 	// Do executes ops, in any order, and sets their replies.
 	Do(ctx context.Context, ops []Op)
 	// DoParts is Do for the parts of large values.
