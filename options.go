@@ -203,6 +203,14 @@ type Options struct {
 	// in Redis's notify-keyspace-events, for example "Ex"; default none.
 	KeyspaceEvents string
 
+	// HotKeySample makes the node count one access in so many to find hot keys; default 16,
+	// and fewer under heavy load. 1 counts all, and a negative value turns detection off.
+	HotKeySample int
+	// HotKeyRules say what is done about hot keys, for example "pay:* never"; see
+	// docs/hot-keys.md. They apply after the rules that operators have set for the cluster,
+	// and should be the same on all nodes. By default hot keys are relieved automatically.
+	HotKeyRules []string
+
 	// WarmRate and WarmBytes limit the background import of slots, per second and
 	// previous owner; default 5000 keys and 64 MiB. Keys that requests need are fetched
 	// at once. They are unrelated to WarmDir.

@@ -22,6 +22,7 @@ type Node struct {
 	Peers       []Peer // the other members
 	Handoff     Handoff
 	Replication Replication
+	HotKeys     HotKeys
 }
 
 // Server describes the node and its process.

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
+	"slices"
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/command"
@@ -121,6 +122,12 @@ func (r *Rules) Check(cmd *command.Command, args [][]byte) Denial {
 		}
 	}
 	return best
+}
+
+// Reads reports whether the user's key patterns allow reading a key, by whichever command.
+func (r *Rules) Reads(key []byte) bool {
+	allows := func(s selector) bool { return s.allKeys || s.key(key, reads) }
+	return allows(r.root) || slices.ContainsFunc(r.more, allows)
 }
 
 // Channel tells whether the user may publish to a channel, or subscribe to it.

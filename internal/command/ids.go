@@ -120,6 +120,7 @@ const (
 	RCTaken
 	RCHave
 	RCPins
+	RCRules
 	RCRing
 	RCStanding
 	RCTenure
@@ -174,6 +175,7 @@ const (
 	ClientUnblock
 	ClientHelp
 	ClientCapa
+	ClientLease
 
 	// Subcommands of COMMAND.
 	CommandCount
@@ -262,6 +264,8 @@ const (
 	HotKeysStop
 	HotKeysReset
 	HotKeysHelp
+	HotKeysReport
+	HotKeysCopy
 	Debug
 	Monitor
 
@@ -297,6 +301,9 @@ const (
 	RingSlots
 	RingStatus
 	RingStop
+	RingHot
+	RingHotKeys
+	RingBigKeys
 	RingUngroup
 	RingUnpin
 	RingWeight

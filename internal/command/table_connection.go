@@ -62,6 +62,8 @@ var clientSubs = []*Command{
 		Summary: "Names this connection.", Since: "2.6.9"},
 	{ID: ClientCaching, Usage: "CACHING mode=(YES | NO)", Flags: NoScript | Loading | Stale,
 		Summary: "Says whether the keys of the next command are tracked.", Since: "6.0.0"},
+	{ID: ClientLease, Usage: "LEASE token", Flags: NoScript | Loading | Stale,
+		Summary: "Pushes the token with the number of earlier pushes, so that a client knows that it has missed none.", Since: sinceFirst},
 	{ID: ClientGetRedir, Usage: "GETREDIR", Flags: NoScript | Loading | Stale,
 		Summary: "Returns the ID of the connection that gets the invalidations of this one.", Since: "6.0.0"},
 	{ID: ClientTracking, Usage: "TRACKING status=(ON | OFF) [REDIRECT client-id:int] [PREFIX prefix]... [BCAST] [OPTIN] " +

@@ -25,7 +25,7 @@ var serverCommands = group(Command{Group: "server"}, []*Command{
 	{ID: Latency, Usage: "LATENCY", Subs: latencySubs,
 		Summary: "Container of the commands about latency.", Since: "2.8.13"},
 	{ID: HotKeys, Usage: "HOTKEYS", Subs: hotKeysSubs,
-		Summary: "Container of the commands about hot keys, which are not tracked.", Since: "8.6.0", Complexity: "O(1)"},
+		Summary: "Container of the commands about hot keys.", Since: "8.6.0", Complexity: "O(1)"},
 	{ID: Monitor, Usage: "MONITOR", Flags: Admin | NoScript | Loading | Stale, Conn: true,
 		Summary: "Shows every command that this node executes, until the connection ends.", Since: "1.0.0"},
 	{ID: Debug, Usage: "DEBUG", Arity: -2, Flags: Admin | NoScript | Loading | Stale,
@@ -137,13 +137,18 @@ var latencySubs = []*Command{
 }
 
 var hotKeysSubs = []*Command{
+	{ID: HotKeysCopy, Usage: "COPY key", Flags: ReadOnly | NoScript | NoMulti, KeySpecs: keyAt(2, "RO", "access"), Tips: []string{outputVaries},
+		Summary: "Returns the value of a key at level 2 with its TTL and age, on any node.", Since: sinceFirst},
 	{ID: HotKeysGet, Usage: "GET", Flags: Admin | NoScript,
-		Summary: "Returns null: hot keys are not tracked."},
+		Summary: "Returns this node's busiest keys: of the last second as Valkey does, or after START as Redis does."},
 	help(HotKeysHelp, "8.6.0"),
+	{ID: HotKeysReport, Usage: "REPORT source [rates=(name reads:int writes:int bytes:int)]...", Flags: NoScript | NoMulti | SkipMonitor,
+		Categories: []string{"@connection"}, Tips: []string{outputVaries}, Since: sinceFirst, Complexity: linear("number of hot keys"),
+		Summary: "Reports accesses that the node has not seen, and returns the keys that have a level."},
 	{ID: HotKeysReset, Usage: "RESET", Flags: Admin | NoScript,
-		Summary: "Forgets nothing: hot keys are not tracked."},
+		Summary: "Forgets what GET would return."},
 	{ID: HotKeysStart, Usage: "START [option...]", Flags: Admin | NoScript,
-		Summary: "Refused: hot keys are not tracked."},
+		Summary: "Starts recording time and bytes per key. The options are Redis's: METRICS, COUNT, DURATION, SAMPLE and SLOTS."},
 	{ID: HotKeysStop, Usage: "STOP", Flags: Admin | NoScript,
-		Summary: "Returns null: hot keys are not tracked."},
+		Summary: "Ends the recording and keeps its results."},
 }

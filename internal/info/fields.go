@@ -33,6 +33,7 @@ var sections = []struct {
 	{"Latencystats", false, latencies},
 	{"Cluster", true, cluster},
 	{"Peers", false, peers},
+	{"Hotkeys", false, hotKeys},
 	{"Keyspace", true, keyspace},
 }
 

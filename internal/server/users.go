@@ -106,6 +106,12 @@ func (s *Session) UserName() string { return s.user.Load().Name() }
 // Restricted reports whether ACL rules limit what the session may do.
 func (s *Session) Restricted() bool { return !s.peer && !s.rules().Unrestricted }
 
+// MayRead reports whether the session's user has read access to a key. Any goroutine may call it.
+func (s *Session) MayRead(key string) bool {
+	r := s.rules()
+	return s.IsPeer() || r.Unrestricted || r.Reads([]byte(key))
+}
+
 // check applies the user's rules to a command, and adds a refusal to the ACL log unless context
 // is empty.
 func (s *Session) check(cmd *command.Command, args [][]byte, context string) (texts denial) {

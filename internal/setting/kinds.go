@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringcache/ringcache/diagnostics"
 	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/hotkey"
 	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -241,6 +242,13 @@ func threshold[T ~int64](p *T, unit T) Kind {
 func logLength(p *int) Kind {
 	return converted(p, 0, diagnostics.MaxKept, func(n int) int { return cmp.Or(n, -1) }).checked(func() error {
 		return unless(*p <= diagnostics.MaxKept, "%d is out of range; a log keeps at most %d entries", *p, diagnostics.MaxKept)
+	})
+}
+
+// sampling stores 0 as -1, because a zero field would select the default.
+func sampling(p *int) Kind {
+	return converted(p, 0, hotkey.MaxSample, func(n int) int { return cmp.Or(n, -1) }).checked(func() error {
+		return unless(*p <= hotkey.MaxSample, "%d is out of range; choose at most %d", *p, hotkey.MaxSample)
 	})
 }
 

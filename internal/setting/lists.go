@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/acl"
+	"github.com/ringcache/ringcache/internal/hotkey"
 )
 
 const maxClassPrefix = 256 // bytes
@@ -60,6 +61,14 @@ func users(p *[]string) Kind {
 			return nil
 		}
 		_, err := acl.New().Load("users", "user "+strings.Join(*p, "\nuser "))
+		return err
+	})
+}
+
+func hotKeyRules(p *[]string) Kind {
+	k := Kind{Type: "rules", Limit: fmt.Sprintf("up to %d, each a key or prefix* followed by never, ask, auto or pin", hotkey.MaxRules), Separator: ";"}
+	return list(k, p, func(line string) (string, string, error) { return line, line, nil }).checked(func() error {
+		_, err := hotkey.ParseRules(strings.Join(*p, "\n"))
 		return err
 	})
 }

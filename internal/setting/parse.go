@@ -2,68 +2,20 @@ package setting
 
 import (
 	"fmt"
-	"math"
 	"net"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/bytesize"
 	"github.com/ringcache/ringcache/internal/engine"
 )
 
-// units are the size suffixes, as Redis has them: a bare letter is decimal,
-// with b it is binary; kib and the like say the same without doubt.
-var units = []struct {
-	suffix string
-	bytes  float64
-}{
-	{"kib", 1 << 10}, {"mib", 1 << 20}, {"gib", 1 << 30}, {"tib", 1 << 40},
-	{"kb", 1 << 10}, {"mb", 1 << 20}, {"gb", 1 << 30}, {"tb", 1 << 40},
-	{"ki", 1 << 10}, {"mi", 1 << 20}, {"gi", 1 << 30}, {"ti", 1 << 40}, // as in Kubernetes
-	{"k", 1e3}, {"m", 1e6}, {"g", 1e9}, {"t", 1e12}, {"b", 1},
-}
+// ParseSize reads the value of a key that is a size.
+func ParseSize(text string) (int64, error) { return bytesize.Parse(text) }
 
-const sizeHint = "write bytes or a unit: 65536, 256kb, 512mb, 1.5gb (kb mb gb are binary, k m g decimal)"
-
-// ParseSize reads a number of bytes with an optional unit, in any case:
-// b, k m g t (powers of 1000), kb mb gb tb and kib mib gib tib (powers of
-// 1024). Fractions need a unit and are rounded down to bytes.
-func ParseSize(text string) (int64, error) {
-	num, factor := strings.ToLower(strings.TrimSpace(text)), 1.0
-	unit := false
-	for _, u := range units {
-		if rest, ok := strings.CutSuffix(num, u.suffix); ok {
-			num, factor, unit = strings.TrimSpace(rest), u.bytes, true
-			break
-		}
-	}
-	if n, err := strconv.ParseInt(num, 10, 64); err == nil && n >= 0 && float64(n)*factor < math.MaxInt64 {
-		return n * int64(factor), nil
-	}
-	f, err := strconv.ParseFloat(num, 64)
-	if err != nil || !unit || strings.ContainsAny(num, "einxp") || f < 0 || f*factor >= math.MaxInt64 {
-		return 0, fmt.Errorf("%q is not a size; %s", text, sizeHint)
-	}
-	return int64(f * factor), nil
-}
-
-// FormatSize writes a number of bytes for people: the largest binary unit
-// that keeps it exact, else one decimal with the largest unit below it.
-func FormatSize(n int64) string {
-	names := []string{"", "kb", "mb", "gb", "tb"}
-	i, exact := 0, n
-	for exact != 0 && exact%1024 == 0 && i < len(names)-1 {
-		exact, i = exact/1024, i+1
-	}
-	if exact < 10_000 {
-		return strconv.FormatInt(exact, 10) + names[i]
-	}
-	f := float64(exact)
-	for f >= 1024 && i < len(names)-1 {
-		f, i = f/1024, i+1
-	}
-	return strconv.FormatFloat(f, 'f', 1, 64) + names[i]
-}
+// FormatSize writes the value of such a key.
+func FormatSize(n int64) string { return bytesize.Format(n) }
 
 // parseMemory reads a size, or a share of the available memory such as "60%".
 func parseMemory(text string, available func() (Memory, error)) (bytes int64, shown string, err error) {

@@ -63,6 +63,8 @@ type Values struct {
 	BufferLimit                      int64
 	TrackingKeys                     int
 	KeyspaceEvents                   string
+	HotKeySample                     int
+	HotKeyRules                      []string
 	WarmRate, WarmBytes, MirrorReads int
 
 	IO             string
@@ -107,6 +109,7 @@ func Keys(v *Values, p *Process) []Key {
 		group("Memory", memoryKeys(v, p)),
 		group("Placement", placementKeys(v)),
 		group("Clients", clientKeys(v)),
+		group("Hot keys", hotKeyKeys(v)),
 		group("Diagnostics", diagnosticKeys(v)),
 		group("TLS", tlsKeys(v)),
 		group("Failure detection", detectionKeys(v)),
@@ -232,6 +235,15 @@ func clientKeys(v *Values) []Key {
 			Usage: "how connections are served: uring (Linux 5.19 or later) and epoll (Linux) use event loops, std uses one goroutine per connection; auto picks the first that works, and std with TLS"},
 		{Name: "loops", Default: "0", Example: "2", Kind: count(&v.Loops, 0, 256), strict: true,
 			Usage: "number of event loops for epoll and uring; 0 means one per available CPU"},
+	}
+}
+
+func hotKeyKeys(v *Values) []Key {
+	return []Key{
+		{Name: "hotkey-sample", Default: "16", Example: "64", Kind: sampling(&v.HotKeySample),
+			Usage: "count one access in this many to find hot keys, and fewer under heavy load; 1 counts all, 0 turns detection off"},
+		{Name: "hotkey-rules", Example: "pay:* never;sku:* ask reads=1000", Kind: hotKeyRules(&v.HotKeyRules),
+			Usage: "rules for hot keys, separated by semicolons; they apply after those set with ringcache hotkeys rule, and should be the same on all nodes; see docs/hot-keys.md"},
 	}
 }
 
