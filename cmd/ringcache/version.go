@@ -16,9 +16,16 @@ type versionInfo struct {
 	Platform string `json:"platform"`
 }
 
-// buildVersion is what the Go tool wrote into the binary.
+// Set by the linker in make dist, whose binaries must not depend on the state of a checkout.
+var releaseVersion, releaseRevision string
+
+// buildVersion is what make dist or the Go tool wrote into the binary.
 func buildVersion() versionInfo {
 	v := versionInfo{Version: "devel", Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	if releaseVersion != "" {
+		v.Version, v.Revision = releaseVersion, releaseRevision
+		return v
+	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v

@@ -64,6 +64,7 @@ type Server struct {
 	addr   net.Addr
 	http   *http.Server
 	source atomic.Pointer[Source]
+	refill refill
 	done   sync.WaitGroup // the goroutine that serves
 }
 
@@ -137,8 +138,12 @@ func (s *Server) routes(profiles bool) http.Handler {
 		ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn),
 	}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "ok") })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if err := s.ready(); err != nil {
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
+		err := s.ready()
+		if err == nil && r.URL.Query().Has("refilled") {
+			err = s.refill.check(*s.source.Load())
+		}
+		if err != nil {
 			say(w, http.StatusServiceUnavailable, "not ready: "+err.Error())
 			return
 		}

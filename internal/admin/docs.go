@@ -30,6 +30,9 @@ The values are the same as in INFO and CLUSTER INFO. A program that embeds a nod
 them as a struct from ` + "`Node.Stats()`" + `. A scrape also has the
 metrics of the Go runtime and of the process (` + "`go_*`, `process_*`" + `).
 
+Rollouts should wait for ` + "`/readyz?refilled`" + `, which a new process passes once it has all its slots
+and their keys.
+
 ## Own names
 `
 

@@ -106,6 +106,10 @@ func labelled(s *stats.Node) []family {
 	// The classes of a custom policy have no prefixes to tell them apart: the first is shown.
 	classes := slices.CompactFunc(slices.Clone(s.Memory.Classes), func(a, b stats.Class) bool { return a.Prefix == b.Prefix })
 	changes := s.Member.Changes // by kind: their IDs would make ever new series
+	missing, lag := 0, time.Duration(0)
+	for _, t := range s.Replication.Targets {
+		missing, lag = missing+t.Slots-t.Complete, max(lag, t.Lag)
+	}
 	return []family{
 		{"ringcache_info", gauge, "1; the labels describe the node.",
 			single(1, "node", s.Server.ID, "version", s.Server.Version, "policy", s.Memory.Policy)},
@@ -122,6 +126,8 @@ func labelled(s *stats.Node) []family {
 			sumBy("prefix", classes, func(c stats.Class) (string, int64) { return c.Prefix, c.Quota })},
 		{"ringcache_class_evicted_total", counter, "Keys of a class that were evicted.",
 			sumBy("prefix", classes, func(c stats.Class) (string, int64) { return c.Prefix, c.Evicted })},
+		{"ringcache_replica_missing_slots", gauge, "Copies of this node's slots that are not complete at other members.", single(missing)},
+		{"ringcache_replica_lag_seconds", gauge, "Age of the oldest change that a copy has not acknowledged.", single(seconds(lag))},
 		{"ringcache_change_slots", gauge, "Slots of the changes of a kind that run.",
 			sumBy("kind", changes, func(c stats.Change) (string, int) { return c.Kind, c.Slots })},
 		{"ringcache_change_slots_done", gauge, "Of these, slots that are done.",
