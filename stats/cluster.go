@@ -24,7 +24,9 @@ type Member struct {
 	RechecksFailed int     // times that they had been taken over
 	Changes        []Change
 
-	HitsPerSec, MissesPerSec float64 // over the last ten seconds
+	HitsPerSec, MissesPerSec float64       // over the last ten seconds
+	P99                      time.Duration // of commands, in the worst of the last ten seconds
+	MembersLost              uint64        // members that it has taken for dead
 }
 
 // Change is a move of slots or keys that is running on this node.

@@ -291,10 +291,13 @@ const (
 	RingChanges
 	RingDrain
 	RingEvents
+	RingGauge
 	RingGroup
 	RingHelp
+	RingHistory
 	RingMigrate
 	RingNodes
+	RingNote
 	RingPin
 	RingPins
 	RingPlan

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/rebalance"
 	"github.com/ringcache/ringcache/internal/transfer"
@@ -57,8 +58,8 @@ func (s *Service) changeLoop() {
 	for {
 		changed := s.o.Barrier.Changed() // before the look, so that no change is missed
 		opening, releasing := s.o.Barrier.Progress()
-		s.notePhase(&s.changes.open, opening, "are to be served here and wait for the agreement of all members", "are served here")
-		s.notePhase(&s.changes.release, releasing, "go to other nodes and are served here until these ask", "have gone to other nodes")
+		s.notePhase(&s.changes.open, opening, event.Opening, event.Opened)
+		s.notePhase(&s.changes.release, releasing, event.Releasing, event.Released)
 		transfers = s.noteTransfers(transfers)
 		select {
 		case <-changed:
@@ -97,13 +98,13 @@ func (c *changes) rates() (r rates) {
 }
 
 // notePhase records the beginning and the end of a phase of the barrier.
-func (s *Service) notePhase(phase **running, left int, begins, ends string) {
+func (s *Service) notePhase(phase **running, left int, begins, ends event.Code) {
 	now := s.o.Now()
 	switch began, ended := s.changes.follow(phase, left, now); {
 	case began != nil:
-		s.ownEvent("change", fmt.Sprintf("%d slots %s", began.total, begins))
+		s.Record(event.New(begins, began.total))
 	case ended != nil:
-		s.ownEvent("change", fmt.Sprintf("%d slots %s, after %s", ended.total, ends, millis(now-ended.began)))
+		s.Record(event.New(ends, ended.total, millis(now-ended.began)))
 	}
 }
 
@@ -132,25 +133,28 @@ func (c *changes) follow(at **running, left int, now int64) (began, ended *runni
 // noteTransfers records which transfers have begun and ended, and returns those that run.
 func (s *Service) noteTransfers(before map[uint64]transfer.Change) map[uint64]transfer.Change {
 	v := s.node.View()
-	verb := map[string]string{transfer.Importing: "taken over from", transfer.Exporting: "handed over to"}
-	note := func(t transfer.Change, tense, result string) {
-		text := fmt.Sprintf("the content of %d slots %s %s it%s", t.Slots, tense, verb[t.Kind], result)
+	note := func(t transfer.Change, code, ifExport event.Code, args ...any) {
+		if t.Kind == transfer.Exporting {
+			code = ifExport
+		}
+		e := event.New(code, args...)
 		if i, ok := v.Index(t.Peer); ok {
-			s.Event("change", v.Member(i), text)
+			s.record(v.Member(i), e)
 		} else {
-			s.Event("change", nil, text+" (a node that is gone)")
+			e.Text += " (a node that is gone)"
+			s.record(nil, e)
 		}
 	}
 	now := map[uint64]transfer.Change{}
 	for _, t := range s.o.Transfer.Changes() {
 		now[t.ID] = t
 		if _, known := before[t.ID]; !known {
-			note(t, "is", "")
+			note(t, event.Importing, event.Exporting, t.Slots)
 		}
 	}
 	for id, t := range before {
 		if _, still := now[id]; !still {
-			note(t, "was", fmt.Sprintf(": %d keys, %d bytes, after %s", t.Keys, t.Bytes, millis(s.o.Now()-t.Started.UnixMilli())))
+			note(t, event.Imported, event.Exported, t.Slots, t.Keys, t.Bytes, millis(s.o.Now()-t.Started.UnixMilli()))
 		}
 	}
 	return now

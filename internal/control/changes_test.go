@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -16,7 +17,7 @@ func TestEventLog(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 	for i := range int64(maxEvents + 10) {
-		l.add(i, "kind", m, "text")
+		l.add(i, m, event.New(event.Left))
 	}
 	for _, tc := range []struct {
 		since         int64

@@ -15,9 +15,11 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/membership"
@@ -68,6 +70,7 @@ type Options struct {
 	Weight   *Weight
 	Shutdown func(reason string) // nil if the node may not end itself
 	Now      func() int64        // Unix ms
+	OnEvent  func(event.Event)   // may be nil; must not call back
 	Logger   *slog.Logger
 }
 
@@ -79,6 +82,7 @@ type Service struct {
 	started int64           // Unix ms
 	pins    pinBoard
 	events  eventLog
+	lost    atomic.Uint64 // members taken for dead
 	changes changes
 	freeze  freeze
 }
@@ -113,8 +117,8 @@ const (
 )
 
 // Execute appends the reply to a subcommand of RING, to RC.RING or to RC.PINS. The caller
-// has checked the arity, and that the last two come from a peer.
-func (s *Service) Execute(cmd *command.Command, args [][]byte, w *resp.Writer) {
+// has checked the arity, and that the last two come from a peer. user is the author of its events.
+func (s *Service) Execute(user string, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	if cmd.ID == command.RingHelp {
 		lines := cmd.Parent.HelpLines()
 		w.Array(len(lines))
@@ -127,12 +131,12 @@ func (s *Service) Execute(cmd *command.Command, args [][]byte, w *resp.Writer) {
 	for i := range words {
 		words[i] = string(args[i+1])
 	}
-	reply, err := s.answer(cmd, words[0], words[1:])
+	reply, err := s.answer(user, cmd, words[0], words[1:])
 	write(w, reply, err)
 }
 
 // answer returns a value for write.
-func (s *Service) answer(cmd *command.Command, first string, args []string) (any, error) {
+func (s *Service) answer(user string, cmd *command.Command, first string, args []string) (any, error) {
 	switch cmd.ID {
 	case command.RingStatus:
 		return s.status(), nil
@@ -144,29 +148,31 @@ func (s *Service) answer(cmd *command.Command, first string, args []string) (any
 		return s.plan(args)
 	case command.RingEvents:
 		return s.listEvents(args)
+	case command.RingNote:
+		return nil, s.note(user, args)
 	case command.RingChanges:
 		return s.allChanges(), nil
 	case command.RingPins:
 		return s.listPins(), nil
 	case command.RingPin:
-		return nil, s.pinRange(args[0], args[1])
+		return nil, s.pinRange(user, args[0], args[1])
 	case command.RingUnpin:
-		return s.unpinRange(args[0])
+		return s.unpinRange(user, args[0])
 	case command.RingGroup:
-		return s.group(args[0], args[1], args[2:])
+		return s.group(user, args[0], args[1], args[2:])
 	case command.RingUngroup:
-		return s.ungroup(args[0])
+		return s.ungroup(user, args[0])
 	case command.RingWeight:
 		if _, err := operate.ParseWeight(args[1]); err != nil {
 			return nil, err
 		}
-		return s.passOn(args[0], "WEIGHT", args[1])
+		return s.passOn(args[0], "AS", user, "WEIGHT", args[1])
 	case command.RingDrain:
-		return s.passOn(args[0], "DRAIN")
+		return s.passOn(args[0], "AS", user, "DRAIN")
 	case command.RingStop:
-		return s.stop(strings.ToUpper(args[0]))
+		return s.stop(user, strings.ToUpper(args[0]))
 	case command.RingMigrate:
-		return nil, s.migrateAll(args)
+		return nil, s.migrateAll(user, args)
 	case command.RCRing:
 		return s.answerPeer(first, args)
 	case command.RCPins:

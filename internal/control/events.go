@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/resp"
@@ -25,16 +26,16 @@ type eventLog struct {
 }
 
 // add notes an event at a time in ms; m is whom it is about, nil for the cluster.
-func (l *eventLog) add(at int64, kind string, m *topology.Member, text string) {
-	e := &operate.Event{AtMS: at, Kind: kind, Text: text}
+func (l *eventLog) add(at int64, m *topology.Member, e event.Event) event.Event {
 	if m != nil {
 		e.Node, e.Addr = m.ID.String(), m.Addr()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.last++
-	e.ID = l.last
-	l.ring[e.ID%maxEvents] = e
+	e.ID, e.AtMS = l.last, at
+	l.ring[e.ID%maxEvents] = &e
+	return e
 }
 
 // since lists the events behind an ID that are still known, count of them at most,
@@ -50,18 +51,30 @@ func (l *eventLog) since(id int64, count int) []operate.Event {
 	return out
 }
 
-// Event records something about a member, or about the cluster if m is nil.
-func (s *Service) Event(kind string, m *topology.Member, text string) {
-	s.events.add(s.o.Now(), kind, m, text)
+// record records something about a member, or about the cluster if m is nil.
+func (s *Service) record(m *topology.Member, e event.Event) {
+	if e = s.events.add(s.o.Now(), m, e); s.o.OnEvent != nil {
+		s.o.OnEvent(e)
+	}
 }
 
-// ownEvent records something about this node.
-func (s *Service) ownEvent(kind, text string) { s.Event(kind, new(s.node.State().Self), text) }
+// Record records something about this node.
+func (s *Service) Record(e event.Event) { s.record(new(s.node.State().Self), e) }
 
 // warn records something about this node and logs it.
-func (s *Service) warn(kind, text string) {
-	s.ownEvent(kind, text)
-	s.o.Logger.Warn(text)
+func (s *Service) warn(e event.Event) {
+	s.Record(e)
+	s.o.Logger.Warn(e.Text)
+}
+
+// note answers NOTE <text> ...
+func (s *Service) note(user string, words []string) error {
+	text := strings.TrimSpace(strings.Join(words, " "))
+	if text == "" || len(text) > event.MaxArg {
+		return fmt.Errorf("the note has %d bytes; give 1 to %d", len(text), event.MaxArg)
+	}
+	s.record(nil, event.New(event.Note, text).By(user))
+	return nil
 }
 
 // listEvents answers EVENTS [count | SINCE id].
@@ -92,7 +105,7 @@ func (s *Service) ViewChanged(old, now *topology.View, oldPeers, peers []members
 	for i := range peers {
 		p := &peers[i]
 		if was := before[p.ID]; was != nil && healthWord(was) != healthWord(p) {
-			s.Event("health", &p.Member, fmt.Sprintf("%s, was %s", healthWord(p), healthWord(was)))
+			s.record(&p.Member, event.New(event.Health, healthWord(p), healthWord(was)))
 		}
 	}
 }
@@ -104,15 +117,18 @@ func (s *Service) noteMembers(old, now *topology.View, peers map[topology.NodeID
 		i, _ := now.Index(id)
 		m := now.Member(i)
 		s.pins.exchangeWith(id)
-		s.Event("member", m, "is a member now, "+m.State.String())
+		s.record(m, event.New(event.Joined, m.State))
 	}
 	for _, id := range c.Left {
 		i, _ := old.Index(id)
-		what := "has left"
+		what := event.New(event.Left)
 		if p := peers[id]; p != nil && p.Health == membership.Dead {
-			what = operate.TextDead
+			s.lost.Add(1)
+			if what = event.New(event.Dead).Because(event.CauseSilent); p.Refused {
+				what.Cause = event.CauseRefused
+			}
 		}
-		s.Event("member", old.Member(i), what)
+		s.record(old.Member(i), what)
 	}
 	for _, id := range c.Changed {
 		i, _ := old.Index(id)
@@ -120,18 +136,18 @@ func (s *Service) noteMembers(old, now *topology.View, peers map[topology.NodeID
 		a, b := old.Member(i), now.Member(j)
 		if a.Boot != b.Boot {
 			s.pins.exchangeWith(id)
-			s.Event("member", b, "has restarted")
+			s.record(b, event.New(event.Restarted))
 		}
 		if a.State != b.State {
-			s.Event("state", b, fmt.Sprintf("%s, was %s", b.State, a.State))
+			s.record(b, event.New(event.State, b.State, a.State))
 		}
 		switch {
 		case b.Weighing() && !a.Weighing():
-			s.Event("weight", b, fmt.Sprintf("weight %g, was %g: in steps", b.Weight, b.OldWeight))
+			s.record(b, event.New(event.WeightBegan, b.Weight, b.OldWeight))
 		case a.Weighing() && !b.Weighing() && b.State == topology.Active:
-			s.Event("weight", b, fmt.Sprintf("weight %g in all slots", b.Weight))
+			s.record(b, event.New(event.WeightReached, b.Weight))
 		case a.Weight != b.Weight:
-			s.Event("weight", b, fmt.Sprintf("weight %g, was %g", b.Weight, a.Weight))
+			s.record(b, event.New(event.WeightChanged, b.Weight, a.Weight))
 		}
 	}
 	moved := 0
@@ -139,6 +155,6 @@ func (s *Service) noteMembers(old, now *topology.View, peers map[topology.NodeID
 		moved += int(m.Last-m.First) + 1
 	}
 	if moved > 0 {
-		s.Event("view", nil, fmt.Sprintf("view %s: %d slots change their owner, %d members", hex(now.Hash()), moved, now.Len()))
+		s.record(nil, event.New(event.View, hex(now.Hash()), moved, now.Len()))
 	}
 }

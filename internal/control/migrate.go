@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -16,13 +17,13 @@ const (
 )
 
 // migrateAll answers MIGRATE: all members pause or resume their transfers, or set their rates.
-func (s *Service) migrateAll(args []string) error {
+func (s *Service) migrateAll(user string, args []string) error {
 	if _, err := s.parseMigrate(args); err != nil {
 		return err
 	}
 	v := s.node.View()
 	var lacking []string
-	for i, reply := range s.gather(v, append([]string{"MIGRATE"}, args...)...) {
+	for i, reply := range s.gather(v, append([]string{"AS", user, "MIGRATE"}, args...)...) {
 		if reply == nil {
 			lacking = append(lacking, v.Member(i).Addr())
 		}
@@ -35,11 +36,11 @@ func (s *Service) migrateAll(args []string) error {
 }
 
 // migrate does this node's part of MIGRATE.
-func (s *Service) migrate(args []string) error {
+func (s *Service) migrate(user string, args []string) error {
 	apply, err := s.parseMigrate(args)
 	if err == nil {
 		apply()
-		s.ownEvent("migrate", strings.ToLower(strings.Join(args, " ")))
+		s.Record(event.New(event.Migrate, strings.ToLower(strings.Join(args, " "))).By(user))
 	}
 	return err
 }

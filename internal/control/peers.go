@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/topology"
@@ -34,7 +36,11 @@ func (s *Service) askMember(m *topology.Member, args ...string) (resp.Value, err
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, GatherWait)
 	defer cancel()
-	return s.o.Links.Do(ctx, m.Addr(), resp.AppendCommandStrings(nil, append([]string{"RC.RING"}, args...)...))
+	reply, err := s.o.Links.Do(ctx, m.Addr(), resp.AppendCommandStrings(nil, append([]string{"RC.RING"}, args...)...))
+	if args[0] == "AS" && strings.HasSuffix(reply.Text(), "does not know RC.RING AS") { // an earlier release
+		return s.askMember(m, args[2:]...)
+	}
+	return reply, err
 }
 
 // forEach calls f for all members, so many at a time, and waits for the calls.
@@ -80,7 +86,12 @@ func (s *Service) passOn(name string, args ...string) (any, error) {
 }
 
 // answerPeer answers RC.RING <what> [<arg> ...]: this node's part of a RING command.
+// AS <user> before it names who gave the order.
 func (s *Service) answerPeer(what string, args []string) (any, error) {
+	user := ""
+	if what == "AS" && len(args) > 1 {
+		user, what, args = args[0], args[1], args[2:]
+	}
 	switch {
 	case what == "FIGURES":
 		return s.figures(len(args) > 0), nil
@@ -89,16 +100,18 @@ func (s *Service) answerPeer(what string, args []string) (any, error) {
 	case what == "SLOTS":
 		return string(s.packSlots()), nil
 	case what == "WEIGHT" && len(args) == 1:
-		return nil, s.setWeight(args[0])
+		return nil, s.setWeight(user, args[0])
 	case what == "DRAIN":
-		return nil, s.drain()
+		return nil, s.drain(user)
 	case what == "MIGRATE" && len(args) > 0:
-		return nil, s.migrate(args)
+		return nil, s.migrate(user, args)
 	case (what == "FREEZE" || what == "THAW" || what == "STOP") && len(args) == 2:
-		return s.stopPhase(what, args[0], args[1]), nil
+		return s.stopPhase(user, what, args[0], args[1]), nil
 	case what == "LOSS" && len(args) == 2:
 		m, _ := operate.FindMember(s.node.View(), args[0]) // if it is gone, the event is about the cluster
-		s.Event(operate.EventLoss, m, args[1])
+		e := event.New(event.Loss, args[1])
+		e.Text = args[1] // in full
+		s.record(m, e)
 		return nil, nil
 	}
 	return nil, fmt.Errorf("this node does not know RC.RING %.32s", what)
@@ -108,14 +121,14 @@ func (s *Service) answerPeer(what string, args []string) (any, error) {
 func (s *Service) ReportLoss(text string) { s.gather(s.node.View(), "LOSS", s.o.ID.String(), text) }
 
 // drain does what SIGTERM does.
-func (s *Service) drain() error {
+func (s *Service) drain(user string) error {
 	switch {
 	case s.o.Shutdown == nil:
 		return errors.New("this node belongs to another program, which has to drain it")
 	case s.node.State().Standalone:
 		return errors.New("this node stands alone: there is nobody to take its slots over")
 	}
-	s.ownEvent("drain", "is asked to hand everything over and leave")
+	s.Record(event.New(event.Drain).By(user))
 	s.o.Logger.Info("drain requested by a client")
 	s.o.Shutdown("RING DRAIN")
 	return nil

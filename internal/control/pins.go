@@ -2,11 +2,11 @@ package control
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/topology"
@@ -62,7 +62,7 @@ func slotList(text string) (first, last uint16, ok bool) {
 }
 
 // pinRange answers PIN <slots> <node>.
-func (s *Service) pinRange(list, name string) error {
+func (s *Service) pinRange(user, list, name string) error {
 	first, last, ok := slotList(list)
 	if !ok {
 		return errSlotList
@@ -76,24 +76,24 @@ func (s *Service) pinRange(list, name string) error {
 		slots = append(slots, slot)
 	}
 	s.pin(slots, []topology.NodeID{m.ID}, "")
-	s.Event("pins", m, fmt.Sprintf("slots %d-%d are pinned to it", first, last))
+	s.record(m, event.New(event.Pinned, first, last).By(user))
 	s.o.Logger.Info("slots pinned by a client", "first", first, "last", last, "to", m.Addr())
 	return nil
 }
 
 // unpinRange answers UNPIN <slots> with the number of slots that were pinned.
-func (s *Service) unpinRange(list string) (int, error) {
+func (s *Service) unpinRange(user, list string) (int, error) {
 	first, last, ok := slotList(list)
 	if !ok {
 		return 0, errSlotList
 	}
-	return s.unpin(slices.DeleteFunc(s.pins.slots(""), func(slot uint16) bool { return slot < first || slot > last })), nil
+	return s.unpin(user, slices.DeleteFunc(s.pins.slots(""), func(slot uint16) bool { return slot < first || slot > last })), nil
 }
 
-func (s *Service) unpin(slots []uint16) int {
+func (s *Service) unpin(user string, slots []uint16) int {
 	if len(slots) > 0 {
 		s.pin(slots, nil, "")
-		s.Event("pins", nil, fmt.Sprintf("%d slots are not pinned any more", len(slots)))
+		s.record(nil, event.New(event.Unpinned, len(slots)).By(user))
 		s.o.Logger.Info("slots unpinned by a client", "slots", len(slots))
 	}
 	return len(slots)
@@ -101,7 +101,7 @@ func (s *Service) unpin(slots []uint16) int {
 
 // group answers GROUP <name> <node>[,<node>...] <tag> [<tag> ...] with the number
 // of slots that the tags lie in. It replaces a group of the same name.
-func (s *Service) group(name, members string, tags []string) (int, error) {
+func (s *Service) group(user, name, members string, tags []string) (int, error) {
 	var nodes []topology.NodeID
 	var faults []string
 	for text := range strings.SplitSeq(members, ",") {
@@ -131,15 +131,15 @@ func (s *Service) group(name, members string, tags []string) (int, error) {
 		s.pins.write(s.o.ID, s.o.Now(), gone, nil, "")
 	}
 	s.pin(slots, nodes, name)
-	s.Event("pins", nil, fmt.Sprintf("group %s: %d slots are pinned to %d nodes", name, len(slots), len(nodes)))
+	s.record(nil, event.New(event.Grouped, name, len(slots), len(nodes)).By(user))
 	s.o.Logger.Info("group of nodes set by a client", "group", name, "slots", len(slots), "nodes", len(nodes))
 	return len(slots), nil
 }
 
 // ungroup answers UNGROUP <name> with the number of slots that the group had.
-func (s *Service) ungroup(name string) (int, error) {
+func (s *Service) ungroup(user, name string) (int, error) {
 	if name == "" {
 		return 0, errors.New("a group has a name")
 	}
-	return s.unpin(s.pins.slots(name)), nil
+	return s.unpin(user, s.pins.slots(name)), nil
 }

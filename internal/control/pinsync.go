@@ -2,12 +2,12 @@ package control
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -119,7 +119,7 @@ func (s *Service) exchangePins(ctx context.Context, addr string, records []topol
 // mergePins takes a peer's records, has a View made if any was new, and returns the result.
 func (s *Service) mergePins(records []topology.PinRecord) (all []topology.PinRecord, digest uint64) {
 	if s.pins.merge(records) {
-		s.Event("pins", nil, fmt.Sprintf("pins came from another member: %d slots are pinned", len(s.pins.slots(""))))
+		s.record(nil, event.New(event.PinsLearned, len(s.pins.slots(""))))
 		s.node.Rebuild(false)
 	}
 	return s.pins.now()

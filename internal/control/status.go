@@ -76,6 +76,7 @@ func (s *Service) figures(probe bool) operate.Figures {
 func (s *Service) FillStats(st *stats.Node) {
 	m, r := &st.Member, s.changes.rates()
 	m.HitsPerSec, m.MissesPerSec, m.Pins = r.hits, r.misses, len(s.pins.slots(""))
+	m.MembersLost = s.lost.Load()
 	for _, c := range s.ownChanges() {
 		m.Changes = append(m.Changes, stats.Change{ID: c.ID, Kind: c.Kind, Percent: c.Percent, Slots: c.Slots, SlotsDone: c.Done,
 			Keys: c.Keys, Bytes: c.Bytes, KeysLeft: c.Left, KeysPerSec: c.Rate, Remaining: millis(c.ETAMS)})

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/operate"
 )
 
@@ -29,13 +30,13 @@ type freeze struct {
 func (s *Service) Frozen() bool { return s.freeze.on.Load() }
 
 // stop answers STOP KEEP|DISCARD with the number of members that stop.
-func (s *Service) stop(mode string) (int, error) {
+func (s *Service) stop(user, mode string) (int, error) {
 	v, token := s.node.View(), rand.Text()
 	if mode != "KEEP" && mode != "DISCARD" {
 		return 0, errSyntax
 	}
 	phase := func(what, arg string) (faults []string) {
-		for i, reply := range s.gather(v, what, token, arg) {
+		for i, reply := range s.gather(v, "AS", user, what, token, arg) {
 			if reply == nil {
 				faults = append(faults, v.Member(i).Addr()+" does not answer")
 			} else if reply.Text() != "" {
@@ -61,7 +62,7 @@ func (s *Service) stop(mode string) (int, error) {
 
 // stopPhase does this node's part of FREEZE <token> <view>, THAW <token> or STOP
 // <token> <mode>, or returns why not.
-func (s *Service) stopPhase(what, token, arg string) (refusal string) {
+func (s *Service) stopPhase(user, what, token, arg string) (refusal string) {
 	f := &s.freeze
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -74,13 +75,13 @@ func (s *Service) stopPhase(what, token, arg string) (refusal string) {
 		return "has another view of the members"
 	case what == "FREEZE":
 		f.token = token
-		s.warn("stop", "the cluster is about to stop: writes are refused")
-		s.after(freezeLimit, func() { s.stopPhase("THAW", token, "") })
+		s.warn(event.New(event.Stopping).By(user))
+		s.after(freezeLimit, func() { s.stopPhase("", "THAW", token, "") })
 	case f.token != token || f.committed:
 		return "has given this stop up"
 	case what == "THAW":
 		f.token = ""
-		s.warn("stop", "the stop of the cluster is called off: writes are accepted again")
+		s.warn(event.New(event.StopCancelled))
 	default:
 		f.committed = true
 		if s.node.Stay(); arg != "KEEP" {

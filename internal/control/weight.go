@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/textfile"
@@ -86,12 +87,13 @@ func (w *Weight) Keep(weight float64) {
 func (w *Weight) origin() string { return w.from.Load().(string) }
 
 // setWeight does this node's part of WEIGHT.
-func (s *Service) setWeight(text string) error {
+func (s *Service) setWeight(user, text string) error {
 	weight, err := operate.ParseWeight(text)
 	if err == nil {
 		err = s.node.SetWeight(weight)
 	}
 	if err == nil {
+		s.Record(event.New(event.WeightOrdered, weight).By(user))
 		s.o.Logger.Info("weight set by a client", "weight", weight)
 	}
 	return err
@@ -102,7 +104,9 @@ func (s *Service) CheckWeight() {
 	nodes := s.Nodes()
 	if i := slices.IndexFunc(nodes, func(e operate.Node) bool { return e.Self }); i >= 0 {
 		if note := operate.MemoryNote(&nodes[i], nodes); note != "" {
-			s.warn("weight", note)
+			e := event.New(event.WeightTooHigh, nodes[i].Addr, nodes[i].Weight)
+			e.Text = note // with the advice
+			s.warn(e)
 		}
 	}
 }

@@ -37,7 +37,8 @@ type Vitals struct {
 
 // Check decides whether this node is degraded. The zero value is healthy.
 type Check struct {
-	why atomic.Pointer[string]
+	why  atomic.Pointer[string]
+	late atomic.Int64 // ns
 
 	bad, good int // these belong to Run
 	degraded  bool
@@ -47,11 +48,15 @@ type Check struct {
 // Degraded returns why the node is degraded; "" if it is not.
 func (c *Check) Degraded() string { return *cmp.Or(c.why.Load(), new(string)) }
 
+// TakeLate returns the worst delay of a timer since the last call.
+func (c *Check) TakeLate() time.Duration { return time.Duration(c.late.Swap(0)) }
+
 // Run reads the vitals once a second, and calls changed when Degraded has changed.
 func (c *Check) Run(ctx context.Context, clk *Clock, read func() Vitals, changed func(why string)) {
 	late, last, ticks := time.Duration(0), clk.Elapsed(), 0
 	await.Every(ctx, checkTick, func() {
 		now := clk.Elapsed()
+		c.late.Store(max(c.late.Load(), int64(now-last-checkTick)))
 		late, last = max(late, now-last-checkTick), now
 		if ticks++; ticks%checkEvery != 0 {
 			return

@@ -382,12 +382,20 @@ func cluster(s *stats.Node) []Field {
 		field("ringcache_pins", m.Pins).metric("ringcache_pins", "Slots that are pinned."),
 		field("ringcache_changes", len(m.Changes)).
 			metric("ringcache_changes_running", "Changes that run at this node: slots and keys on their way, as RING CHANGES lists them."),
-	}, changes(m.Changes), []Field{
+	}, changes(m.Changes), condition(s))
+}
+
+func condition(s *stats.Node) []Field {
+	m := &s.Member
+	return []Field{
 		field("ringcache_view_looks", m.Rechecks),
 		field("ringcache_view_losses", m.RechecksFailed),
 		field("ringcache_degraded", cmp.Or(m.Degraded, "no")),
 		field("ringcache_degraded_peers", degraded(s.Peers)),
-	})
+		counter("ringcache_members_lost", m.MembersLost).metric("ringcache_members_lost_total", "Members that this node has taken for dead."),
+		field("ringcache_latency_p99_usec", decimal{Micros(m.P99), 3}).times(1e-6).
+			metric("ringcache_latency_p99_seconds", "99th percentile of the time that commands took, in the worst of the last ten seconds."),
+	}
 }
 
 // ClusterInfo is the table of CLUSTER INFO. The state is always ok: each part of a

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/resp"
@@ -125,12 +126,12 @@ var configHelp = []string{
 }
 
 // configCommand answers CONFIG.
-func (s *Service) configCommand(cmd *command.Command, args [][]byte, w *resp.Writer) {
+func (s *Service) configCommand(c Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	switch cmd.ID {
 	case command.ConfigGet:
 		s.configGet(args[2:], w)
 	case command.ConfigSet:
-		s.configSet(args[2:], w)
+		s.configSet(c.User, cmd, args, w)
 	case command.ConfigResetStat:
 		s.o.Engine.ResetStats()
 		s.rec.reset()
@@ -169,14 +170,14 @@ func (s *Service) configGet(patterns [][]byte, w *resp.Writer) {
 }
 
 // configSet sets all the given parameters or, if one is wrong, none.
-func (s *Service) configSet(args [][]byte, w *resp.Writer) {
+func (s *Service) configSet(user string, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	if len(args)%2 != 0 {
 		w.Error(errSyntax)
 		return
 	}
 	var names []string
 	var changes []func() error
-	for pair := range slices.Chunk(args, 2) {
+	for pair := range slices.Chunk(args[2:], 2) {
 		name := strings.ToLower(string(pair[0]))
 		p, ok := s.config.params[name]
 		if !ok {
@@ -202,6 +203,11 @@ func (s *Service) configSet(args [][]byte, w *resp.Writer) {
 			return
 		}
 		s.config.changed.Store(names[i], true)
+		value := "(hidden)"
+		if !cmd.Secret(args, 3+2*i) {
+			value = string(args[3+2*i])
+		}
+		s.o.Node.Record(event.New(event.Configured, names[i], value).By(user))
 	}
 	w.Simple("OK")
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/info"
 	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/resp"
@@ -35,6 +36,8 @@ type Node interface {
 	Linked() []string
 	// Meet contacts another node in the background; false if this one is standalone.
 	Meet(addr string) bool
+	// Record records an event about the node.
+	Record(event.Event)
 }
 
 // Server is the server in front of the node.
@@ -91,6 +94,7 @@ func (s *Service) Attach(server Server) {
 
 // Caller is what replies need to know about the session that asks.
 type Caller struct {
+	User     string
 	Addr     net.Addr
 	ReadOnly bool // it has sent READONLY
 	Native   bool // it is a peer or the SDK
@@ -103,7 +107,7 @@ func (s *Service) Execute(c Caller, cmd *command.Command, args [][]byte, w *resp
 	case command.Info:
 		w.Verbatim("txt", s.Info(texts(args[1:])...))
 	case command.Config:
-		s.configCommand(cmd, args, w)
+		s.configCommand(c, cmd, args, w)
 	case command.Cluster:
 		s.cluster(c, cmd, args, w)
 	case command.SlowLog, command.CommandLog:

@@ -85,6 +85,19 @@ func (s *Summary) Add(h *Histogram) {
 	}
 }
 
+// Since returns what was added after an earlier summary of the same histograms; all of s if
+// they were reset meanwhile.
+func (s *Summary) Since(earlier *Summary) Summary {
+	d := Summary{Count: s.Count - earlier.Count, Sum: s.Sum - earlier.Sum}
+	for i, n := range s.count {
+		if n < earlier.count[i] {
+			return *s
+		}
+		d.count[i] = n - earlier.count[i]
+	}
+	return d
+}
+
 // Percentile gives the duration that p per cent of the calls did not exceed,
 // rounded up to its bucket. 0 if there are none.
 func (s *Summary) Percentile(p float64) time.Duration {

@@ -66,6 +66,8 @@ type Peer struct {
 	// this node to it got no answer lately, although its port answers. Either stays a
 	// member; whether it is dead is for the dials to decide.
 	Degraded, Failing bool
+	// Refused: it is dead because its port refuses connections, not because it is silent.
+	Refused bool
 }
 
 // Snapshot is the membership at one moment. It is immutable: do not modify

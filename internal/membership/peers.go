@@ -198,7 +198,7 @@ func (p *policy) snapshot(now time.Time) Snapshot {
 	}
 	slices.SortStableFunc(dead, func(a, b *peer) int { return b.deadAt.Compare(a.deadAt) })
 	for _, q := range dead[:min(len(dead), MaxDeadListed)] {
-		s.insert(Peer{Member: q.member, Health: Dead})
+		s.insert(Peer{Member: q.member, Health: Dead, Refused: q.diedRefusing})
 	}
 	s.insert(Peer{Member: p.self, Degraded: p.degraded})
 	return s

@@ -87,11 +87,12 @@ type peer struct {
 	member  topology.Member
 	counted bool // in policy.members
 
-	gone   bool      // memberlist reports it dead
-	goneAt time.Time // start of the hold-down
-	left   bool      // it announced its leave
-	dead   bool      // our verdict
-	deadAt time.Time // zero once snapshots no longer list it
+	gone         bool      // memberlist reports it dead
+	goneAt       time.Time // start of the hold-down
+	left         bool      // it announced its leave
+	dead         bool      // our verdict
+	deadAt       time.Time // zero once snapshots no longer list it
+	diedRefusing bool      // its port refused the last dial before its death
 
 	fails     int // own dials failed in a row
 	silent    bool
@@ -371,6 +372,7 @@ func (p *policy) declareDead(now time.Time, q *peer, why string) {
 	// ones, and a member that got none has to wait seconds for gossip.
 	q.hintAt = time.Time{}
 	p.sendHints(now, q)
+	q.diedRefusing = !q.silent
 	q.dead, q.deadAt, q.lastSeen, q.nextDial = true, now, now, time.Time{}
 	q.forgetFailures()
 	q.outAt = time.Time{}

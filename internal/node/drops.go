@@ -1,9 +1,9 @@
 package node
 
 import (
-	"fmt"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/handoff"
 )
 
@@ -24,9 +24,8 @@ func (n *Node) reportDrops(last bool) {
 			continue
 		}
 		name, text := handoff.Reason(why).Explain()
-		self := n.self.get()
 		n.log.Warn("dropped entries: "+text, "reason", name, "keys", total-told.keys)
-		n.control.Event("dropped", &self, fmt.Sprintf("dropped %d entries (%s): %s", total-told.keys, name, text))
+		n.Record(event.New(event.Dropped, total-told.keys, name, text))
 		told.keys, told.at = total, time.Now()
 	}
 }

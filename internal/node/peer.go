@@ -76,7 +76,7 @@ func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *re
 	case cmd.ID == command.RCTake || cmd.ID == command.RCTakeMany || cmd.ID == command.RCTaken || cmd.ID == command.RCHave:
 		n.transfer.Serve(st.id, cmd, args, w)
 	case cmd.ID == command.RCPins || cmd.ID == command.RCRing:
-		n.control.Execute(cmd, args, w)
+		n.control.Execute("", cmd, args, w)
 	case cmd.ID == command.RCStanding:
 		n.joinInfo(st.id, w)
 	case cmd.ID == command.RCCopy && string(args[1]) != n.id.String():

@@ -69,9 +69,11 @@ func (n *Node) execute(r *request) (done bool) {
 	case keys == exec.CrossSlot:
 		r.w.Error(errCrossSlot)
 	case keys == exec.NoKeys:
+		from := len(r.w.Buf)
 		n.run(r, nil)
 		if r.cmd.ID == command.FlushAll || r.cmd.ID == command.FlushDB {
 			n.flushed()
+			n.recordFlush(r, from)
 		}
 	case n.refreshHints.round.Load() != 0 && n.hintRefresh(r): // only after an owner has died
 	case r.cmd.ID == command.Get && n.get(r):
@@ -214,7 +216,7 @@ func (n *Node) nodeCommand(s Session, cmd *command.Command, args [][]byte, w *re
 	case cmd.Flags.Has(command.Internal):
 		n.peerCommand(s, cmd, args, w)
 	case id == command.Ring:
-		n.control.Execute(cmd, args, w)
+		n.control.Execute(userOf(s), cmd, args, w)
 	case id == command.Wait:
 		n.waitCommand(n.copies.waits, args, w)
 	case id == command.Shutdown:

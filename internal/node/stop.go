@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/transfer"
 )
@@ -113,6 +114,7 @@ func (n *Node) shutdownCommand(s Session, args [][]byte, w *resp.Writer) {
 			n.ForgetEntries()
 		}
 		n.log.Info("shutdown requested by a client")
+		n.Record(event.New(event.Shutdown).By(userOf(s)))
 		s.CloseAfterReply()
 		n.shutdown("SHUTDOWN")
 	}

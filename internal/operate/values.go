@@ -1,5 +1,7 @@
 package operate
 
+import "github.com/ringcache/ringcache/internal/event"
+
 // The values of the replies. Each is a map on the wire with the names of its JSON
 // tags as keys, in RESP2 a flat array; keys may be added later, none is taken
 // away. Times are ms since 1970, durations ms, rates per second.
@@ -148,14 +150,7 @@ const (
 )
 
 // Event is something that a node has noticed.
-type Event struct {
-	ID   int64  `json:"id"` // 1, 2, 3 ... of this process
-	AtMS int64  `json:"at_ms"`
-	Kind string `json:"kind"`
-	Node string `json:"node"` // whom it is about; "": the cluster
-	Addr string `json:"addr"`
-	Text string `json:"text"`
-}
+type Event = event.Event
 
 // Change is a change that runs: slots or keys on their way.
 type Change struct {

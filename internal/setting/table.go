@@ -90,6 +90,8 @@ type Process struct {
 	AdminPprof          bool
 	LogLevel, LogFormat string
 
+	AlertURL, AlertFormat, AlertSecret, AlertLanguage string
+
 	Memory func() (Memory, error) // what a percentage in max-memory refers to
 }
 
@@ -114,6 +116,7 @@ func Keys(v *Values, p *Process) []Key {
 		group("TLS", tlsKeys(v)),
 		group("Failure detection", detectionKeys(v)),
 		group("Operation", operationKeys(p)),
+		group("Alerts", alertKeys(p)),
 	)
 }
 

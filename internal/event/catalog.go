@@ -1,0 +1,113 @@
+package event
+
+// Code names what happened. The part before the dot is the event's kind. Codes and the order
+// of their arguments never change.
+type Code string
+
+// The codes. The catalog shows their arguments.
+const (
+	Joined        Code = "member.joined"
+	Left          Code = "member.left"
+	Dead          Code = "member.dead"
+	Restarted     Code = "member.restarted"
+	Health        Code = "health.changed"
+	State         Code = "state.changed"
+	View          Code = "view.changed"
+	WeightOrdered Code = "weight.ordered"
+	WeightBegan   Code = "weight.began"
+	WeightReached Code = "weight.reached"
+	WeightChanged Code = "weight.changed"
+	WeightTooHigh Code = "weight.too_high"
+	Opening       Code = "change.opening"
+	Opened        Code = "change.opened"
+	Releasing     Code = "change.releasing"
+	Released      Code = "change.released"
+	Importing     Code = "change.importing"
+	Imported      Code = "change.imported"
+	Exporting     Code = "change.exporting"
+	Exported      Code = "change.exported"
+	Drain         Code = "drain.ordered"
+	Loss          Code = "loss.reported"
+	Dropped       Code = "dropped.entries"
+	Migrate       Code = "migrate.set"
+	Stopping      Code = "stop.began"
+	Shutdown      Code = "stop.ordered"
+	StopCancelled Code = "stop.cancelled"
+	Pinned        Code = "pins.set"
+	Unpinned      Code = "pins.removed"
+	Grouped       Code = "pins.grouped"
+	PinsLearned   Code = "pins.learned"
+	Note          Code = "note.added"
+	Configured    Code = "config.set"
+	Flushed       Code = "flush.ordered"
+	MemoryFull    Code = "memory.full"
+	MachineLow    Code = "memory.machine_low"
+	LoginsFailed  Code = "login.failed"
+	Login         Code = "login.console"
+	ValueRefused  Code = "refused.value"
+	HotKey        Code = "hotkey.found"
+)
+
+const (
+	shared = 1 << iota
+	detail
+	hasTerms // its arguments are translated
+)
+
+// Shared reports whether every member records the event, so that a few need be asked for it.
+func (c Code) Shared() bool { return catalog[c].flags&shared != 0 }
+
+// Detail reports whether the event is a small step of a change. History leaves those out.
+func (c Code) Detail() bool { return catalog[c].flags&detail != 0 }
+
+var catalog = map[Code]struct {
+	flags  int
+	en, zh string
+}{
+	Joined:        {shared | hasTerms, "is a member now, {0}", "已加入集群，{0}"},
+	Left:          {shared, "has left", "已离开集群"},
+	Dead:          {shared, "is out: taken for dead", "已下线：被判定为故障"},
+	Restarted:     {shared, "has restarted", "已重启"},
+	Health:        {shared | hasTerms, "{0}, was {1}", "{0}，此前为{1}"},
+	State:         {shared | hasTerms, "{0}, was {1}", "{0}，此前为{1}"},
+	View:          {shared | detail, "view {0}: {1} slots change their owner, {2} members", "视图 {0}：{1} 个槽更换归属，共 {2} 个成员"},
+	WeightOrdered: {0, "is asked to take weight {0}", "收到指令：权重改为 {0}"},
+	WeightBegan:   {shared, "weight {0}, was {1}: in steps", "权重由 {1} 逐步调整为 {0}"},
+	WeightReached: {shared, "weight {0} in all slots", "权重 {0} 已在所有槽生效"},
+	WeightChanged: {shared, "weight {0}, was {1}", "权重由 {1} 改为 {0}"},
+	WeightTooHigh: {0, "{0} has too little memory for weight {1}", "{0} 的内存不足以承担权重 {1}"},
+	Opening:       {detail, "{0} slots are to be served here and wait for the agreement of all members", "{0} 个槽将由本节点服务，等待所有成员同意"},
+	Opened:        {detail, "{0} slots are served here, after {1}", "{0} 个槽已由本节点服务，用时 {1}"},
+	Releasing:     {detail, "{0} slots go to other nodes and are served here until these ask", "{0} 个槽将交给其他节点，接管前仍由本节点服务"},
+	Released:      {detail, "{0} slots have gone to other nodes, after {1}", "{0} 个槽已交给其他节点，用时 {1}"},
+	Importing:     {detail, "the content of {0} slots is taken over from it", "正在从该节点接收 {0} 个槽的数据"},
+	Imported:      {detail, "the content of {0} slots was taken over from it: {1} keys, {2} bytes, after {3}", "已从该节点接收 {0} 个槽的数据：{1} 个键，{2} 字节，用时 {3}"},
+	Exporting:     {detail, "the content of {0} slots is handed over to it", "正在向该节点移交 {0} 个槽的数据"},
+	Exported:      {detail, "the content of {0} slots was handed over to it: {1} keys, {2} bytes, after {3}", "已向该节点移交 {0} 个槽的数据：{1} 个键，{2} 字节，用时 {3}"},
+	Drain:         {0, "is asked to hand everything over and leave", "收到指令：移交全部数据并离开集群"},
+	Loss:          {shared, "{0}", "离开时未能移交全部数据：{0}"},
+	Dropped:       {0, "dropped {0} entries ({1}): {2}", "丢弃了 {0} 个条目（{1}）：{2}"},
+	Migrate:       {shared | hasTerms, "{0}", "迁移设置：{0}"},
+	Stopping:      {shared, "the cluster is about to stop: writes are refused", "集群即将停止：拒绝写入"},
+	Shutdown:      {0, "is asked to shut down", "收到指令：关闭"},
+	StopCancelled: {shared, "the stop of the cluster is called off: writes are accepted again", "集群停止已取消：恢复写入"},
+	Pinned:        {0, "slots {0}-{1} are pinned to it", "槽 {0}-{1} 已固定到该节点"},
+	Unpinned:      {0, "{0} slots are not pinned any more", "{0} 个槽已取消固定"},
+	Grouped:       {0, "group {0}: {1} slots are pinned to {2} nodes", "分组 {0}：{1} 个槽已固定到 {2} 个节点"},
+	PinsLearned:   {detail, "pins came from another member: {0} slots are pinned", "从其他成员同步了固定规则：共 {0} 个槽"},
+	Note:          {0, "{0}", "{0}"},
+	Configured:    {0, "{0} is set to {1}", "{0} 已设为 {1}"},
+	Flushed:       {0, "all keys were deleted by {0}", "所有键已被 {0} 清空"},
+	MemoryFull:    {0, "is full and begins to evict", "内存已满，开始淘汰"},
+	MachineLow:    {0, "its machine is short of memory: {0} MiB free", "所在机器内存不足：剩余 {0} MiB"},
+	LoginsFailed:  {0, "failed logins: {0}", "登录失败 {0} 次"},
+	Login:         {0, "{0} logged in to the console from {1}", "{0} 从 {1} 登录了控制台"},
+	ValueRefused:  {0, "refused a value of {1} bytes in slot {0} from {2}", "拒绝了来自 {2} 的大值：槽 {0}，{1} 字节"},
+	HotKey:        {0, "a key of slot {0} is hot: {1} requests a second", "槽 {0} 出现热点键：每秒 {1} 次请求"},
+}
+
+var terms = map[string]string{
+	"joining": "加入中", "warming": "预热中", "active": "服务中", "draining": "迁出中",
+	"alive": "正常", "degraded": "降级", "suspect": "疑似故障", "dead": "故障",
+	"pause": "暂停", "resume": "继续",
+}

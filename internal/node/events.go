@@ -1,0 +1,25 @@
+package node
+
+import (
+	"strings"
+
+	"github.com/ringcache/ringcache/internal/event"
+)
+
+// Record records an event about this node.
+func (n *Node) Record(e event.Event) { n.control.Record(e) }
+
+// userOf names the user of a session; "" for an embedded call.
+func userOf(s Session) string {
+	if named, ok := s.(interface{ UserName() string }); ok {
+		return named.UserName()
+	}
+	return ""
+}
+
+// recordFlush records FLUSHALL or FLUSHDB, unless its reply, which begins at from, is an error.
+func (n *Node) recordFlush(r *request, from int) {
+	if from < len(r.w.Buf) && r.w.Buf[from] != '-' {
+		n.Record(event.New(event.Flushed, strings.ToUpper(r.cmd.Name)).By(userOf(r.session)))
+	}
+}
