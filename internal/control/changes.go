@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/rebalance"
@@ -48,12 +49,10 @@ type changes struct {
 // rates are per second.
 type rates struct{ hits, misses, commands float64 }
 
-// changeLoop notes when changes begin and end, and once a second how busy the node
-// is. It ends with s.ctx.
+// changeLoop notes when changes begin and end. It ends with s.ctx.
 func (s *Service) changeLoop() {
 	t := time.NewTicker(time.Second)
 	defer t.Stop()
-	s.takeSample(time.Now())
 	var transfers map[uint64]transfer.Change // that were running at the last look
 	for {
 		changed := s.o.Barrier.Changed() // before the look, so that no change is missed
@@ -63,16 +62,16 @@ func (s *Service) changeLoop() {
 		transfers = s.noteTransfers(transfers)
 		select {
 		case <-changed:
-		case now := <-t.C:
-			s.takeSample(now)
+		case <-t.C:
 		case <-s.ctx.Done():
 			return
 		}
 	}
 }
 
-func (s *Service) takeSample(now time.Time) {
-	st, commands := s.o.Engine.Stats(), s.node.State().Sessions.Commands
+// TakeSample notes how busy the node is. The node calls it once a second.
+func (s *Service) TakeSample(st *engine.Stats) {
+	now, commands := time.Now(), s.node.State().Sessions.Commands
 	c := &s.changes
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -174,9 +173,9 @@ func (s *Service) allChanges() []operate.Change {
 	return out
 }
 
-// ownChanges lists the changes that run at this node: phases of the barrier, transfers
+// OwnChanges lists the changes that run at this node: phases of the barrier, transfers
 // of keys, and its gradual change.
-func (s *Service) ownChanges() []operate.Change {
+func (s *Service) OwnChanges() []operate.Change {
 	now, state, paused := s.o.Now(), s.node.State(), s.o.Transfer.Paused()
 	out := s.changes.phases(now)
 	for _, c := range s.o.Transfer.Changes() {

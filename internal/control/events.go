@@ -104,8 +104,8 @@ func (s *Service) ViewChanged(old, now *topology.View, oldPeers, peers []members
 	before := byID(oldPeers)
 	for i := range peers {
 		p := &peers[i]
-		if was := before[p.ID]; was != nil && healthWord(was) != healthWord(p) {
-			s.record(&p.Member, event.New(event.Health, healthWord(p), healthWord(was)))
+		if was := before[p.ID]; was != nil && HealthWord(was) != HealthWord(p) {
+			s.record(&p.Member, event.New(event.Health, HealthWord(p), HealthWord(was)))
 		}
 	}
 }

@@ -96,7 +96,7 @@ func (s *Service) answerPeer(what string, args []string) (any, error) {
 	case what == "FIGURES":
 		return s.figures(len(args) > 0), nil
 	case what == "CHANGES":
-		return s.ownChanges(), nil
+		return s.OwnChanges(), nil
 	case what == "SLOTS":
 		return string(s.packSlots()), nil
 	case what == "WEIGHT" && len(args) == 1:

@@ -38,7 +38,7 @@ func (s *Service) Nodes(words ...string) []operate.Node {
 			e.OldWeight = m.OldWeight
 		}
 		if peer := peers[m.ID]; peer != nil {
-			e.Health, e.Degraded, e.RTTUs = healthWord(peer), degradedWord(peer), peer.RTT.Microseconds()
+			e.Health, e.Degraded, e.RTTUs = HealthWord(peer), degradedWord(peer), peer.RTT.Microseconds()
 		}
 		if fair := ring.Slots * m.PresentWeight(); fair > 0 {
 			e.Share = float64(e.Slots) * total / fair
@@ -55,7 +55,7 @@ func (s *Service) figures(probe bool) operate.Figures {
 	keysLimit, bytesLimit := s.o.Transfer.Rates()
 	_, digest := s.pins.now()
 	f := operate.Figures{
-		View: hex(state.View.Hash()), PinsDigest: hex(digest), ChangesOpen: len(s.ownChanges()), UptimeMS: s.o.Now() - s.started,
+		View: hex(state.View.Hash()), PinsDigest: hex(digest), ChangesOpen: len(s.OwnChanges()), UptimeMS: s.o.Now() - s.started,
 		Keys: st.ServedKeys, Bytes: st.Bytes, MemoryLimit: st.MaxBytes, Clients: state.Sessions.Connected,
 		CommandsPerSecond: r.commands, HitsPerSecond: r.hits, MissesPerSecond: r.misses,
 		Transfers: true, Paused: s.o.Transfer.Paused(), KeysLimit: float64(keysLimit), BytesLimit: float64(bytesLimit),
@@ -63,11 +63,7 @@ func (s *Service) figures(probe bool) operate.Figures {
 		WeightOrigin: s.o.Weight.origin(), WeightConfigured: s.o.Weight.configured, WeightKeeps: s.o.Weight.path != "",
 	}
 	f.Opening, f.Releasing = s.o.Barrier.Progress()
-	for slot := range uint16(ring.Slots) {
-		if s.o.Engine.Serving(slot) {
-			f.Serving++
-		}
-	}
+	f.Serving = st.ServedSlots
 	s.node.FillFigures(&f, probe)
 	return f
 }
@@ -77,7 +73,7 @@ func (s *Service) FillStats(st *stats.Node) {
 	m, r := &st.Member, s.changes.rates()
 	m.HitsPerSec, m.MissesPerSec, m.Pins = r.hits, r.misses, len(s.pins.slots(""))
 	m.MembersLost = s.lost.Load()
-	for _, c := range s.ownChanges() {
+	for _, c := range s.OwnChanges() {
 		m.Changes = append(m.Changes, stats.Change{ID: c.ID, Kind: c.Kind, Percent: c.Percent, Slots: c.Slots, SlotsDone: c.Done,
 			Keys: c.Keys, Bytes: c.Bytes, KeysLeft: c.Left, KeysPerSec: c.Rate, Remaining: millis(c.ETAMS)})
 	}
@@ -97,9 +93,9 @@ func byID(peers []membership.Peer) map[topology.NodeID]*membership.Peer {
 	return index
 }
 
-// healthWord is the health of a peer as operators see it: one that lives and serves
+// HealthWord is the health of a peer as operators see it: one that lives and serves
 // badly is degraded.
-func healthWord(p *membership.Peer) string {
+func HealthWord(p *membership.Peer) string {
 	if p.Health == membership.Alive && (p.Degraded || p.Failing) {
 		return "degraded"
 	}

@@ -51,15 +51,16 @@ const (
 
 // Finding is what one rule says.
 type Finding struct {
-	Rule    string  `json:"rule"`
-	Level   string  `json:"level"`
-	Node    string  `json:"node"` // "": the cluster
-	Addr    string  `json:"addr"`
-	Cause   string  `json:"cause"`    // the first one; "" unless the rule proves it
-	SinceMS int64   `json:"since_ms"` // 0: does not apply
-	Title   Words   `json:"title"`
-	Details []Words `json:"details"` // whole sentences, the cause first
-	Steps   []Step  `json:"steps"`   // at most three
+	Rule    string   `json:"rule"`
+	Level   string   `json:"level"`
+	Node    string   `json:"node"` // "": the cluster
+	Addr    string   `json:"addr"`
+	Addrs   []string `json:"addrs"`    // of all members that the rule fits
+	Cause   string   `json:"cause"`    // the first one; "" unless the rule proves it
+	SinceMS int64    `json:"since_ms"` // 0: does not apply
+	Title   Words    `json:"title"`
+	Details []Words  `json:"details"` // whole sentences, the cause first
+	Steps   []Step   `json:"steps"`   // at most three
 }
 
 // Incident reports whether somebody should look at it.

@@ -31,6 +31,7 @@ func (c *counters) addTo(r *Stats) {
 type Stats struct {
 	Keys            int64 // entries, in all slots, expired ones that were not met yet included
 	ServedKeys      int64 // of these, in slots whose serving bit is on
+	ServedSlots     int
 	Volatile        int64 // of Keys, those with a deadline
 	ReplicaKeys     int64 // of Keys, those in replica slots
 	ReplicaBytes    int64 // of Bytes, their charges
@@ -114,6 +115,7 @@ func (e *Engine) Stats() Stats {
 			}
 			if s.served(j) {
 				r.ServedKeys += st.keys
+				r.ServedSlots++
 			}
 		}
 		s.unlock()

@@ -41,7 +41,8 @@ type Recorder struct {
 
 	took                    [countLanes][command.NumCommands]atomic.Pointer[latency.Histogram] // made at first use
 	failed, rejected        [command.NumCommands]atomic.Uint64
-	slow, requests, replies latency.Log // µs, bytes, bytes
+	errors                  atomic.Int64 // replies to clients, without redirects; never reset
+	slow, requests, replies latency.Log  // µs, bytes, bytes
 	events                  latency.Events
 	slots                   atomic.Pointer[[ring.Slots]slotAccount] // nil unless cluster-slot-stats-enabled
 
@@ -104,6 +105,9 @@ func (r *Recorder) Failed(cmd *command.Command, executed bool, reply []byte) (re
 		r.failed[cmd.ID].Add(1)
 	default:
 		r.rejected[cmd.ID].Add(1)
+	}
+	if !redirected && (cmd == nil || !cmd.Flags.Has(command.Internal)) {
+		r.errors.Add(1)
 	}
 	code := reply[1:]
 	if i := bytes.IndexAny(code, " \r"); i >= 0 {

@@ -17,6 +17,7 @@ import (
 	"github.com/ringcache/ringcache/internal/introspect"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/membership"
+	"github.com/ringcache/ringcache/internal/monitor"
 	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/peer"
 	"github.com/ringcache/ringcache/internal/rebalance"
@@ -87,6 +88,7 @@ type Node struct {
 	*introspect.Recorder                     // the server reports executed commands to it
 	introspect           *introspect.Service // Redis's tools
 	control              *control.Service    // operators
+	monitor              *monitor.Service    // history.go
 }
 
 // Open makes a node that serves nothing yet: it answers peers, and clients
@@ -128,6 +130,7 @@ func Open(o Options) (*Node, error) {
 	n.restore(took)
 	err = n.openLinks()
 	n.openControl()
+	n.openMonitor()
 	if err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
@@ -225,6 +228,7 @@ func (n *Node) Close() error {
 		if n.Staying() {
 			n.flushCopies()
 		}
+		n.monitor.Flush()
 		n.messageRelay.close()
 		n.cancel()
 		n.steps.Stop()

@@ -215,6 +215,8 @@ func (n *Node) nodeCommand(s Session, cmd *command.Command, args [][]byte, w *re
 	switch id := cmp.Or(cmd.Parent, cmd).ID; {
 	case cmd.Flags.Has(command.Internal):
 		n.peerCommand(s, cmd, args, w)
+	case cmd.ID == command.RingHistory || cmd.ID == command.RingGauge:
+		n.monitor.Execute(cmd, args, w)
 	case id == command.Ring:
 		n.control.Execute(userOf(s), cmd, args, w)
 	case id == command.Wait:

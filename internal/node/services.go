@@ -27,7 +27,7 @@ func (n *Node) openIntrospect() {
 
 func (n *Node) openControl() {
 	o := control.Options{ID: n.id, Cluster: n.o.ClusterName, DataDir: n.o.DataDir, Engine: n.eng, Barrier: n.barrier, Transfer: n.transfer,
-		Links: n.links.Lane(peer.Messages), Weight: n.weight.Weight, Now: n.clock.Millis, Logger: n.log}
+		Links: n.links.Lane(peer.Messages), Weight: n.weight.Weight, OnEvent: n.keepEvent, Now: n.clock.Millis, Logger: n.log}
 	if n.o.OnShutdown != nil {
 		o.Shutdown = n.shutdown
 	}
@@ -120,7 +120,7 @@ func (n host) memberStats() stats.Member {
 	m := stats.Member{State: self.State.String(), Presence: self.Presence(),
 		Rechecks: n.gate.Standstills(), RechecksFailed: n.barrier.Counts().Suspensions}
 	m.SlotsOpening, m.SlotsReleasing = n.barrier.Progress()
-	m.Degraded = n.check.Degraded()
+	m.Degraded, m.P99 = n.check.Degraded(), n.monitor.P99()
 	return m
 }
 

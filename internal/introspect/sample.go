@@ -1,0 +1,53 @@
+package introspect
+
+import (
+	"cmp"
+
+	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/history"
+	"github.com/ringcache/ringcache/internal/latency"
+)
+
+// Sampler reads the figures of a node's history. It belongs to one goroutine.
+type Sampler struct {
+	s      *Service
+	before latency.Summary
+}
+
+// Sampler returns a new one.
+func (s *Service) Sampler() *Sampler { return &Sampler{s: s} }
+
+// Read fills in the figures of commands, sessions, entries and the process. Counts are totals;
+// times are those of the commands since the last call.
+func (sm *Sampler) Read(v *history.Values, e *engine.Stats) {
+	var timed, untimed latency.Summary
+	rec := sm.s.rec
+	for lane := range rec.took {
+		for id := range rec.took[lane] {
+			h := rec.took[lane][id].Load()
+			if h == nil {
+				continue
+			}
+			switch c := command.ByID(command.ID(id)); {
+			case c.Flags.Has(command.Internal), cmp.Or(c.Parent, c).ID == command.Ring: // looking is no load
+			case c.ID == command.Wait, c.Flags.Has(command.NoAuth): // these wait on purpose
+				untimed.Add(h)
+			default:
+				timed.Add(h)
+			}
+		}
+	}
+	latest := timed.Since(&sm.before)
+	sm.before = timed
+	v[history.Commands], v[history.Errors] = int64(timed.Count+untimed.Count), rec.errors.Load()
+	v[history.P99], v[history.Slowest] = latest.Percentile(99).Microseconds(), latest.Percentile(100).Microseconds()
+
+	c := sm.s.Sessions()
+	v[history.Clients], v[history.Rejected], v[history.LoginsFailed] = c.Connected, int64(c.Rejected), int64(c.DeniedAuth)
+	v[history.BytesIn], v[history.BytesOut] = int64(c.NetIn), int64(c.NetOut)
+	v[history.Hits], v[history.Misses], v[history.Evicted], v[history.Expired] = e.Hits, e.Misses, e.Evicted, e.Expired
+	v[history.Keys], v[history.Memory], v[history.MemoryLimit] = e.ServedKeys, e.ArenaBytes+e.OutsideBytes, e.MaxBytes
+	user, system := cpuTime()
+	v[history.CPU], v[history.Resident] = (user + system).Microseconds(), residentBytes()
+}

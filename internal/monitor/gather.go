@@ -1,0 +1,196 @@
+package monitor
+
+import (
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/diagnose"
+	"github.com/ringcache/ringcache/internal/history"
+	"github.com/ringcache/ringcache/internal/operate"
+)
+
+const (
+	// A round waits so long for the members that answered the last one in time; the first
+	// longer, because it dials them and fetches their past.
+	roundWait = 100 * time.Millisecond
+	firstWait = 600 * time.Millisecond
+	// witnesses is how many other members are asked for the events that all of them record.
+	witnesses = 4
+	// clockSlack is by how many ms an offset may turn out wrong before a question is repeated.
+	clockSlack = 100
+	maxPending = 2048
+)
+
+// gatherer asks members for pieces of their tracks, and keepers for those of nodes that do not
+// answer. An answer that comes late counts in the next round. One goroutine at a time may use it.
+type gatherer struct {
+	s *Service
+	// want returns the query for a node, on our clock; nil for none. take gets the reply, whose
+	// Clock compares the node's with ours.
+	want   func(id, addr string) *query
+	take   func(*reply)
+	lately bool // as in a query
+
+	peers   map[string]*peer // by ID
+	fetched map[string]int64 // by ID: the Heard of the offer that was taken up
+	answers chan *answer
+	round   int
+	awaited int // answers of this round
+}
+
+// peer is a member as the gatherer knows it.
+type peer struct {
+	addr    string
+	clock   history.Clock
+	round   int   // the last in which it was a member
+	asked   int64 // since when it has not answered; 0: it has
+	pending bool
+	slow    bool // its last answer came too late
+	legacy  bool
+	changes []operate.Change
+	offers  []offer
+}
+
+type answer struct {
+	from  *peer
+	of    string // as in the query
+	round int    // that waits for it; 0: none does
+	took  time.Duration
+	clock history.Clock
+	reply *reply
+	err   error
+}
+
+func (s *Service) newGatherer(want func(id, addr string) *query, take func(*reply)) *gatherer {
+	return &gatherer{s: s, want: want, take: take, peers: map[string]*peer{}, fetched: map[string]int64{}, answers: make(chan *answer, maxPending)}
+}
+
+// gather runs one round.
+func (g *gatherer) gather(members []diagnose.Member, wait time.Duration) {
+	for len(g.answers) > 0 {
+		g.receive(<-g.answers)
+	}
+	g.round++
+	now, witnessed := g.s.o.Now(), 0
+	for i := range members {
+		m := &members[i]
+		p := g.peers[m.ID]
+		if p == nil || p.addr != m.Addr {
+			p = &peer{addr: m.Addr}
+			g.peers[m.ID] = p
+		}
+		if p.round = g.round; p.pending {
+			continue
+		}
+		var q query // an empty one still brings its offers
+		if wanted := g.want(m.ID, m.Addr); wanted != nil {
+			q = *wanted
+		}
+		q.Lately = g.lately
+		if q.Shared = m.Self || witnessed < witnesses; !m.Self && !p.legacy && p.asked == 0 {
+			witnessed++
+		}
+		if q.Shared && q.Events > 0 {
+			q.Events = allEvents
+		}
+		g.ask(p, q, m.Self || p.asked == 0 && !p.slow && m.Health != "suspect")
+		if p.pending = true; p.asked == 0 {
+			p.asked = now
+		}
+	}
+	maps.DeleteFunc(g.peers, func(_ string, p *peer) bool { return p.round != g.round })
+	g.collect(wait)
+	g.askKeepers()
+	g.collect(wait)
+}
+
+// askKeepers takes up the freshest offer of each node that has not answered, once.
+func (g *gatherer) askKeepers() {
+	type choice struct {
+		offer
+		keeper *peer
+	}
+	best := map[string]choice{}
+	for _, p := range g.peers {
+		for _, o := range p.offers {
+			if own := g.peers[o.ID]; own == nil || own.asked != 0 && !own.slow {
+				if o.Heard -= p.clock.Offset; o.Heard > best[o.ID].Heard {
+					best[o.ID] = choice{o, p}
+				}
+			}
+		}
+	}
+	maps.DeleteFunc(g.fetched, func(id string, _ int64) bool { return best[id].keeper == nil })
+	for id, c := range best {
+		if q := g.want(id, c.Addr); q != nil && c.Heard > g.fetched[id] {
+			g.fetched[id], q.Of, q.Shared = c.Heard, id, true
+			g.ask(c.keeper, *q, c.keeper.asked == 0)
+		}
+	}
+}
+
+func (g *gatherer) ask(p *peer, q query, awaited bool) {
+	a, s := &answer{from: p, of: q.Of, clock: p.clock}, g.s
+	if awaited {
+		a.round = g.round
+		g.awaited++
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.start(func() {
+		began := time.Now()
+		for range 2 {
+			assumed, theirs := a.clock.Offset, q
+			theirs.From, theirs.To = q.From+assumed, q.To+assumed
+			a.reply, a.err = s.call(s.ctx, p.addr, &a.clock, request{Read: &theirs})
+			if max(a.clock.Offset-assumed, assumed-a.clock.Offset) <= clockSlack {
+				break
+			}
+		}
+		a.took = time.Since(began)
+		select {
+		case g.answers <- a:
+		default: // there are never so many
+		}
+	})
+}
+
+// collect takes answers until those that are awaited are in, or the time is up and none is waiting.
+func (g *gatherer) collect(wait time.Duration) {
+	t := time.NewTimer(wait)
+	defer t.Stop()
+	for g.awaited > 0 || len(g.answers) > 0 {
+		select {
+		case a := <-g.answers:
+			if g.receive(a); a.round == g.round {
+				g.awaited--
+			}
+		case <-t.C:
+			g.awaited = 0
+		}
+	}
+	g.round++
+	g.awaited = 0
+}
+
+func (g *gatherer) receive(a *answer) {
+	p := a.from
+	if a.of == "" {
+		p.pending, p.clock, p.changes, p.offers = false, a.clock, nil, nil
+		p.slow, p.legacy = a.err == nil && a.took > roundWait, errors.Is(a.err, errLegacy)
+		if a.err == nil || p.legacy {
+			p.asked = 0
+		}
+	}
+	if a.err != nil {
+		delete(g.fetched, a.of)
+		return
+	}
+	if a.of == "" {
+		p.changes, p.offers = a.reply.Changes, a.reply.Offers
+	}
+	if a.reply.Clock = through(a.clock, a.reply.Clock); a.reply.ID != "" {
+		g.take(a.reply)
+	}
+}

@@ -1,0 +1,82 @@
+package node
+
+import (
+	"os"
+	"sync/atomic"
+
+	"github.com/ringcache/ringcache/internal/control"
+	"github.com/ringcache/ringcache/internal/diagnose"
+	"github.com/ringcache/ringcache/internal/event"
+	"github.com/ringcache/ringcache/internal/health"
+	"github.com/ringcache/ringcache/internal/history"
+	"github.com/ringcache/ringcache/internal/monitor"
+	"github.com/ringcache/ringcache/internal/peer"
+)
+
+// This file connects the node with the service that keeps its history.
+
+// Monitor keeps the node's history, and makes pictures of the cluster.
+func (n *Node) Monitor() *monitor.Service { return n.monitor }
+
+func (n *Node) openMonitor() {
+	self := n.self.get()
+	n.monitor = monitor.New(n.ctx, monitor.Options{ID: n.id.String(), Addr: self.Addr(), Cluster: n.o.ClusterName, Replicas: n.o.Replicas,
+		Now: n.clock.Millis, Members: n.memberLister(), Sample: n.sampler(), Changes: n.control.OwnChanges, Record: n.Record,
+		Call: n.links.Lane(peer.Messages).Do})
+}
+
+// keepEvent leaves out what a starting node says of the others: they are not joining, it is.
+func (n *Node) keepEvent(e event.Event) {
+	if n.active.Load() || !e.Code.Shared() {
+		n.monitor.AddEvent(e)
+	}
+}
+
+// memberLister returns a function that lists the members, anew only after a change.
+func (n *Node) memberLister() func() []diagnose.Member {
+	type listing struct {
+		of      *published
+		members []diagnose.Member
+	}
+	var latest atomic.Pointer[listing]
+	return func() []diagnose.Member {
+		p, l := n.pub.Load(), latest.Load()
+		if l != nil && l.of == p {
+			return l.members
+		}
+		l = &listing{of: p}
+		for _, m := range p.view.Members() {
+			l.members = append(l.members, diagnose.Member{ID: m.ID.String(), Addr: m.Addr(), Zone: m.Zone, Self: m.ID == n.id,
+				State: m.State.String(), Health: "alive", Weight: m.Weight})
+		}
+		for i := range p.snap.Members {
+			if j, ok := p.view.Index(p.snap.Members[i].ID); ok {
+				l.members[j].Health = control.HealthWord(&p.snap.Members[i])
+			}
+		}
+		latest.Store(l)
+		return l.members
+	}
+}
+
+// sampler returns the function that reads a row.
+func (n *Node) sampler() func(*history.Values) {
+	commands, machine := n.introspect.Sampler(), health.Machine{Root: os.DirFS("/")}
+	return func(v *history.Values) {
+		*v = history.Values{}
+		entries, moved := n.eng.Stats(), n.transfer.Figures()
+		n.control.TakeSample(&entries)
+		commands.Read(v, &entries)
+		v[history.Refused], v[history.Stall] = int64(n.refusedValues.count.Load()), n.check.TakeLate().Microseconds()
+		v[history.MovedKeys], v[history.MovedBytes] = int64(moved.Moved+moved.Pulled), int64(moved.MovedBytes)
+		for _, keys := range moved.Dropped {
+			v[history.Dropped] += int64(keys)
+		}
+		v[history.Slots] = int64(entries.ServedSlots)
+		if n.o.Now == nil { // a simulated node has no machine
+			r := machine.Read()
+			v[history.MachineFree], v[history.MachineMemory] = r.Free, r.Total
+			v[history.MemoryPressure], v[history.CPUPressure] = r.MemoryPressure, r.CPUPressure
+		}
+	}
+}
