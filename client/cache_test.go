@@ -120,6 +120,7 @@ func TestKeyChangedDuringTheLoad(t *testing.T) {
 }
 
 func TestLeasesMoveWithTheirSlots(t *testing.T) {
+	needsOwnNodes(t)
 	inWorld(t, 1, func(w *world) {
 		a, b, keys := w.process(options{}), w.process(options{}), numbered(40)
 		w.takes(8 * time.Second)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -117,12 +118,13 @@ func (h *history) step(c *cache, r *rand.Rand) {
 
 // disturb changes the cluster until the operations are used up.
 func (h *history) disturb(r *rand.Rand) (faults int) {
+	own := os.Getenv(foreignEnv) == ""
 	for ; h.left.Load() > 0; faults++ {
 		pass(time.Duration(r.IntN(size(500, 4000))) * ms)
-		switch node := h.Nodes()[r.IntN(len(h.Nodes()))]; faults % 3 {
-		case 0:
+		switch node := h.Nodes()[r.IntN(len(h.Nodes()))]; {
+		case faults%3 == 0 && own:
 			h.Add()
-		case 1:
+		case faults%3 == 1 && own:
 			h.Kill(node)
 		default:
 			[]func(...string){h.Freeze, h.Refuse, h.Drop}[r.IntN(3)](node)

@@ -63,7 +63,7 @@ func TestPoliciesByPrefixAndFile(t *testing.T) {
 		save("")
 		raw := w.connect(client.Options{PolicyFile: file})
 		c := w.cacheOn(raw, options{Policy: policyFunc(func(f client.Failure) client.Decision {
-			w.equal("failure", []any{f.Cache, f.Key, f.Node}, "[c c:k node1:7001]")
+			w.equal("failure", []any{f.Cache, f.Key, f.Node}, []any{"c", "c:k", w.Nodes()[0]})
 			return client.FailFast
 		})})
 		w.Refuse()
@@ -97,6 +97,7 @@ func TestFailedWritesAreRepeatedAsDeletes(t *testing.T) {
 		w.gets(c, "0", "v") // before the repetition
 		w.matches(c.Set(w.Context(), "1", tooLarge), client.ErrTooLarge)
 		w.ok(c.Set(w.Context(), "1", "v")) // settles it
+		pass(5 * ms)                       // for the fill
 		w.Refuse()
 		w.equal("Set", errors.Is(c.Set(w.Context(), "2", "v"), client.ErrUnavailable), true)
 		w.equal("Invalidate", errors.Is(c.Invalidate(w.Context(), keys[3:]...), client.ErrUnavailable), true)
@@ -154,7 +155,7 @@ func TestBreakerCountsOnlyWhatTheNodeDid(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		c := w.process(options{MaxValue: 1 << 20})
 		for range 5 {
-			w.equal("error reply", errors.Is(c.Set(w.Context(), "big", noise(1, 300<<10)), client.ErrTooLarge), true)
+			w.equal("error reply", errors.Is(c.Set(w.Context(), "big", noise(1, 300<<10)), client.ErrTooLarge), os.Getenv(foreignEnv) == "")
 		}
 		impatient := func() {
 			for range 10 {
@@ -191,6 +192,7 @@ func TestOpenBreakersCauseNoMovedStorm(t *testing.T) {
 }
 
 func TestNotStuckOnADeadNode(t *testing.T) {
+	needsOwnNodes(t)
 	inWorld(t, 2, func(w *world) {
 		c, owner := w.process(options{Policy: client.FailFast}), w.Owner("c:k")
 		w.Refuse(owner)
@@ -204,6 +206,7 @@ func TestNotStuckOnADeadNode(t *testing.T) {
 }
 
 func TestReplicasAnswerBehindAnOpenBreaker(t *testing.T) {
+	needsOwnNodes(t)
 	inWorldOf(t, clienttest.Options{Nodes: 2, Replicas: 1}, func(w *world) {
 		w.gets(w.process(options{}), "k", "v")
 		pass(10 * time.Second)

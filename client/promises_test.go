@@ -79,6 +79,7 @@ func TestOriginRateLimitedWhileTheCacheIsGone(t *testing.T) {
 }
 
 func TestOriginStaysBoundedWhileAllNodesDieAndReturn(t *testing.T) {
+	needsOwnNodes(t)
 	underLoad(t, 3, func(w *world) {
 		perMilli := size(1, 10)
 		c := w.process(options{LoadRate: 100 * perMilli, Policy: client.ServeStale(time.Minute, client.QueryOrigin)})
@@ -150,5 +151,17 @@ func TestTimeBlackHoleLeavesTheOtherNodesAlone(t *testing.T) {
 		after := measure()
 		w.Logf("slowest call to the others: %v before, %v after", before, after)
 		w.equal("within one round trip", after <= before+400*time.Microsecond, true)
+	})
+}
+
+// Loads that a slow origin has kept waiting must not arrive together with the next second's.
+func TestQueuedLoadsExceededTheRateLimit(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		c := w.cacheOn(w.connect(client.Options{MaxLoads: 1}), options{Policy: client.RateLimited(10, nil)})
+		w.Refuse()
+		w.takes(1500 * ms)
+		time.AfterFunc(time.Second, func() { w.takes(0) })
+		together(200, func(i int) { pass(time.Duration(i) * 20 * ms); c.Get(w.Context(), fmt.Sprint(i)) })
+		w.equal("loads in the busiest second", w.busiestSecond(), 10)
 	})
 }

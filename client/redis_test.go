@@ -1,12 +1,12 @@
 package client_test
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
-	"strings"
 	"testing"
 	"time"
 
@@ -18,7 +18,7 @@ import (
 // test is skipped if there is none on this machine.
 func startRedis(t *testing.T, args ...string) string {
 	t.Helper()
-	bin, err := exec.LookPath("redis-server")
+	bin, err := exec.LookPath(cmp.Or(os.Getenv(foreignEnv), "redis-server"))
 	if err != nil {
 		t.Skip("no redis-server on this machine")
 	}
@@ -164,25 +164,8 @@ func testDo(t *testing.T, c *client.Client) {
 }
 
 func TestAgainstRedisCluster(t *testing.T) {
-	cli, err := exec.LookPath("redis-cli")
-	if err != nil {
-		t.Skip("no redis-cli on this machine")
-	}
-	var addrs []string
-	for range 3 {
-		addrs = append(addrs, startRedis(t, "--cluster-enabled", "yes", "--cluster-config-file", "nodes.conf"))
-	}
-	args := append([]string{"--cluster", "create"}, addrs...)
-	if out, err := exec.Command(cli, append(args, "--cluster-replicas", "0", "--cluster-yes")...).CombinedOutput(); err != nil {
-		t.Fatalf("redis-cli --cluster create: %v\n%s", err, out)
-	}
+	addrs := startRedisCluster(t, 3)
 	c := open(t, addrs[0], nil)
-	if !await(func() bool {
-		v, err := c.Do(context.Background(), "CLUSTER", "INFO")
-		return err == nil && strings.Contains(v.Text(), "cluster_state:ok") && len(c.Nodes()) == 3
-	}) {
-		t.Fatal("the cluster did not come up")
-	}
 	items := map[string][]byte{}
 	var keys []string
 	for i := range 5000 {

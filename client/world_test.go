@@ -33,9 +33,24 @@ var errOrigin = errors.New("the database is down")
 // world is a cluster in virtual time with a database behind it.
 type world struct {
 	*testing.T
-	*clienttest.Cluster
+	cluster
 	database
 	log logBuffer
+}
+
+// cluster is a clienttest.Cluster, or foreign servers in its place.
+type cluster interface {
+	Client(client.Options) *client.Client
+	Nodes() []string
+	Owner(key string) string
+	Add() string
+	Delay(d time.Duration, nodes ...string)
+	Kill(nodes ...string)
+	Freeze(nodes ...string)
+	Drop(nodes ...string)
+	Reset(nodes ...string)
+	Refuse(nodes ...string)
+	Heal(nodes ...string)
 }
 
 func inWorld(t *testing.T, nodes int, test func(*world)) {
@@ -43,7 +58,11 @@ func inWorld(t *testing.T, nodes int, test func(*world)) {
 }
 
 func inWorldOf(t *testing.T, o clienttest.Options, test func(*world)) {
-	synctest.Test(t, func(t *testing.T) { test(&world{T: t, Cluster: clienttest.New(t, o)}) })
+	if os.Getenv(foreignEnv) != "" {
+		inForeignWorld(t, o, test)
+		return
+	}
+	synctest.Test(t, func(t *testing.T) { test(&world{T: t, cluster: clienttest.New(t, o)}) })
 }
 
 func (w *world) connect(o client.Options) *client.Client {

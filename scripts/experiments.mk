@@ -35,6 +35,11 @@ bench-pair: ## server CPU per request beside redis-server (ARGS='-pipeline 32')
 bench-sdk: build ## the Go SDK beside go-redis and rueidis: origin load, waits, speed (ARGS='-run speed')
 	@cd bench && go run ./sdk $(ARGS)
 
+.PHONY: test-foreign
+test-foreign: ## the SDK's tests on clusters of SERVER (redis-server, or a valkey-server)
+	@command -v $(or $(SERVER),redis-server)
+	RINGCACHE_FOREIGN=$(or $(SERVER),redis-server) go test -count=1 -timeout 30m $(TESTFLAGS) ./client
+
 soak-model: ## compare the engine with its model for STEPS operations (10000000), plain and with the race detector
 	RINGCACHE_MODEL_STEPS=$(STEPS) go test -count=1 -timeout 4h -v -run='^TestModel$$' ./internal/engine
 	RINGCACHE_MODEL_STEPS=$(STEPS) go test -race -count=1 -timeout 4h -v -run='^TestModel$$' ./internal/engine

@@ -16,7 +16,7 @@ const callerDeadline = 250 * time.Millisecond
 func outage(ctx context.Context, o options, c *cluster) (*report.Table, error) {
 	t := &report.Table{
 		Title: fmt.Sprintf("All nodes down for %v: %d Gets/s of %d keys, deadline %v", o.phase, o.calls, o.keys, callerDeadline),
-		Head:  []string{"client", "down: peak loads/s", "served", "median", "back: peak loads/s", "served", "slowest call"},
+		Head:  []string{"client", "down: peak loads/s", "served", "median", "slowest", "back: peak loads/s", "served", "slowest"},
 	}
 	stale := client.ServeStale(time.Minute, client.RateLimited(100, client.FailFast))
 	for _, who := range []contender{
@@ -62,6 +62,6 @@ func (c contender) outage(ctx context.Context, o options, nodes *cluster) ([]str
 		pause(ctx, 2*o.phase)
 	})
 	down, back := all.between(killed, restarted), all.between(restarted, time.Now())
-	return []string{c.name, fmt.Sprint(peak(loadsDown)), down.served(), down.quantile(0.5),
-		fmt.Sprint(peak(db.take())), back.served(), all.quantile(1)}, err
+	return []string{c.name, fmt.Sprint(peak(loadsDown)), down.served(), down.quantile(0.5), down.quantile(1),
+		fmt.Sprint(peak(db.take())), back.served(), back.quantile(1)}, err
 }
