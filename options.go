@@ -98,6 +98,9 @@ type Options struct {
 	GossipTCP bool
 	// Standalone turns gossip off: the node listens but never has peers.
 	Standalone bool
+	// Single makes a standalone node stand in for a Redis without cluster support: commands,
+	// transactions and scripts may use any keys together. It implies Standalone.
+	Single bool
 
 	// ClusterName is shared by all members; default "ringcache".
 	ClusterName string

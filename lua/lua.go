@@ -87,7 +87,7 @@ func (e *Engine) Run(r *exec.Script) {
 		r.W.Error(oneLine(exec.LoadErrorReply(err)))
 	case k == nil:
 		r.W.Error("NOSCRIPT No matching script. Please use EVAL.")
-	case k.noCluster:
+	case k.noCluster && r.Clustered():
 		r.W.Error("ERR Can not run script on cluster, 'no-cluster' flag is set.")
 	case k.declared && !k.noWrites && r.ReadOnly:
 		r.W.Error("ERR Can not execute a script with write flag using *_ro command.")

@@ -23,6 +23,13 @@ bench-memory: ## bytes per item beside redis-server and memcached
 bench-engine: ## operations per second and GC pauses beside other Go caches
 	@cd bench && go run ./engine $(ARGS)
 
+.PHONY: bench-why bench-single
+bench-why: ## the engine with and without the record behind RING WHY
+	go test -run='^$$' -bench=BenchmarkDepartures -benchtime=2s ./internal/engine
+
+bench-single: build ## commands over several slots: serve --single beside redis-server
+	@scripts/bench-single.sh bin/ringcache
+
 bench-restart: ## a real process with 5 million entries, stopped and started again
 	RINGCACHE_RESTART_ITEMS=5000000 go test -run='^$$' -bench=BenchmarkWarmRestart -benchtime=1x -timeout=30m ./cmd/ringcache
 

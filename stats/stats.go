@@ -35,6 +35,7 @@ type Server struct {
 	Time               time.Time // of the snapshot
 	Uptime             time.Duration
 	UserCPU, SystemCPU time.Duration // of the whole process
+	Single             bool          // it stands in for a Redis without cluster support
 }
 
 // Sessions describes the accepted connections. It is zero without a listener.

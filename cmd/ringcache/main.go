@@ -163,7 +163,7 @@ func commands() []*cobra.Command {
 		newReplay(),
 		newBench(),
 		newDrill(),
-		newCluster(),
+		newCluster(), newWhy(),
 		newMigrate(),
 		newConfig(),
 		newVersion(),

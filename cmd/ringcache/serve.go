@@ -35,11 +35,15 @@ On the first signal the node hands its slots and entries to the other nodes (see
 --drain-timeout), then gives running requests up to %s to finish. A second signal
 stops it at once.
 
-With --data-dir or --warm-dir, a single node saves its entries for the next start.
+A node is a cluster even while it is alone, and answers CROSSSLOT to a command with
+keys of several slots. With --single it stands in for one Redis instead.
+
+With --data-dir or --warm-dir, a lone node saves its entries for the next start.
 A cluster member does so only when it is stopped with SHUTDOWN SAVE.
 
 %s`, ringcache.SessionTimeout, exitCodes),
 		Example: `  ringcache serve
+  ringcache serve --single --addr 127.0.0.1:6379
   ringcache serve --addr 127.0.0.1:7002 --seeds 127.0.0.1:7001
   RINGCACHE_CLUSTER_SECRET=... ringcache serve --config ring.yaml --addr 10.0.0.1:7001`,
 		Args: cobra.NoArgs,
@@ -94,6 +98,8 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 		joined = "seeds " + strings.Join(o.Seeds, ",")
 	} else if o.Discovery != nil {
 		joined = "seeds by discovery"
+	} else if o.Single {
+		joined = "single: stands in for one Redis, takes no members"
 	}
 	fmt.Fprintf(out, "ringcache: serving %s, node %s, cluster %q (%s), max-memory %s, policy %s\n",
 		node.Addr(), node.ID(), o.ClusterName, joined, setting.FormatSize(o.MaxMemory), o.Policy)

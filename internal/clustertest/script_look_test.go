@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -303,4 +304,17 @@ func (r *scriptRun) evict(c *scriptCall) (string, error) {
 	defer tx.Unlock()
 	tx.Invalidate([]byte(words[0]))
 	return "", nil
+}
+
+// why prints what a node answers to RING WHY, a line for each key.
+func (r *scriptRun) why(c *scriptCall) (string, error) {
+	keys, err := r.expand(c.words[1:])
+	var lines []string
+	for i, key := range keys {
+		var w operate.Why
+		err = errors.Join(err, operate.Read(r.s.Do(c.words[0], "RING", "WHY", key), &w))
+		host, _, _ := strings.Cut(w.Node, ":")
+		lines = append(lines, strings.Join(strings.Fields(fmt.Sprintln(c.words[1+i], w.Cause, w.Reason, w.Sure, host)), " "))
+	}
+	return strings.Join(lines, "\n"), err
 }

@@ -66,6 +66,7 @@ var scriptCommands = map[string]scriptCommand{
 	"unwatch": {usage: "", do: (*scriptRun).lookAway},
 	"excuse":  {usage: "NODE NODE", least: 2, do: (*scriptRun).excuse},
 	"owner":   {usage: "KEY", least: 1, do: (*scriptRun).owner},
+	"why":     {usage: "NODE KEY...", least: 2, do: (*scriptRun).why},
 	"served":  {usage: "KEY", least: 1, do: (*scriptRun).served},
 	"view":    {usage: "NODE...", least: 1, do: (*scriptRun).view},
 	"keys":    {usage: "[NODE...]", do: (*scriptRun).keysOf},

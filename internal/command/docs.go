@@ -29,7 +29,8 @@ introduced the command, so that you can tell whether your client knows it.
 
 - All values are strings, all keys live in database 0.
 - The keys of one command must lie in one slot (use a hash tag such as
-  ` + "`{user:1}`" + `); otherwise the answer is CROSSSLOT. Commands marked *splits*
+  ` + "`{user:1}`" + `); otherwise the answer is CROSSSLOT, even from a node that is alone.
+  [` + "`serve --single`" + `](single.md) has no such rule. Commands marked *splits*
   carry the tip that lets cluster clients split them by slot.
 - A transaction works on the keys of one slot, the watched ones included, and
   EXEC is one step for everybody else; commands that look at the whole node

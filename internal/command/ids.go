@@ -310,6 +310,7 @@ const (
 	RingUngroup
 	RingUnpin
 	RingWeight
+	RingWhy
 
 	// NumCommands is the number of IDs, None included.
 	NumCommands

@@ -142,4 +142,6 @@ var ringSubs = []*Command{
 		Summary: "Takes the pins of slots away.", Complexity: linear("number of slots")},
 	{ID: RingWeight, Usage: "WEIGHT node weight:double", Flags: ringFlags, Tips: []string{outputVaries},
 		Summary: "Sets the weight of a node."},
+	{ID: RingWhy, Usage: "WHY key", Flags: ringFlags, KeySpecs: keyAt(2, "RO", "access"), Tips: []string{outputVaries},
+		Summary: "Says why a key is missing. Any member answers.", Complexity: linear("number of members")},
 }

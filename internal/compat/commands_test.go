@@ -109,12 +109,12 @@ func TestDifferentialAgainstRedis(t *testing.T) {
 	for _, proto := range []string{"2", "3"} {
 		t.Run("RESP"+proto, func(t *testing.T) {
 			t.Logf("seed %d, %d commands", seed, commands)
-			compareHistories(t, redisAddr, node.Addr(), proto, seed, commands)
+			compareHistories(t, redisAddr, node.Addr(), proto, history{Rand: rand.New(rand.NewPCG(seed, 1))}, commands)
 		})
 	}
 }
 
-func compareHistories(t *testing.T, redisAddr, ourAddr, proto string, seed uint64, commands int) {
+func compareHistories(t *testing.T, redisAddr, ourAddr, proto string, h history, commands int) {
 	t.Helper()
 	var conns [2]*rawConn
 	for i, addr := range []string{redisAddr, ourAddr} {
@@ -130,14 +130,13 @@ func compareHistories(t *testing.T, redisAddr, ourAddr, proto string, seed uint6
 			}
 		}
 	}
-	h := history{Rand: rand.New(rand.NewPCG(seed, 1))}
 	const batch = 50
 	var past [][]string
 	differing := map[string]bool{} // names of commands that were reported
 	for done := 0; done < commands; done += batch {
 		cmds := make([][]string, batch)
 		for i := range cmds {
-			cmds[i] = h.next()
+			cmds[i] = h.adapt(h.next())
 		}
 		past = append(past, cmds...)
 		if err := errors.Join(conns[0].send(cmds), conns[1].send(cmds)); err != nil {

@@ -15,7 +15,10 @@ import (
 
 // startRedis runs a real redis-server as a one-node Redis Cluster that owns all
 // slots, the peer of the differential test.
-func startRedis(t *testing.T) string {
+func startRedis(t *testing.T) string { return launchRedis(t) }
+
+// launchRedis is startRedis with flags that override its own.
+func launchRedis(t *testing.T, flags ...string) string {
 	t.Helper()
 	path, err := exec.LookPath("redis-server")
 	if err != nil {
@@ -32,6 +35,7 @@ func startRedis(t *testing.T) string {
 	}
 	cmd := exec.Command(path, "--port", port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no",
 		"--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(data+child.GossipOffset), "--dir", t.TempDir(), "--loglevel", "warning")
+	cmd.Args = append(cmd.Args, flags...)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -11,6 +12,21 @@ type history struct {
 	*rand.Rand
 	queued [][]string // commands that must follow the last one
 	one    bool       // all keys in one slot
+	spread bool       // for a single node: see adapt
+}
+
+// adapt removes the hash tags of a command if keys are to be spread over all slots.
+func (h *history) adapt(args []string) []string {
+	if !h.spread {
+		return args
+	}
+	if slices.Contains([]string{"READONLY", "READWRITE", "ASKING"}, args[0]) {
+		return []string{"PING"} // a single node accepts them, and Redis does not
+	}
+	for i := range args {
+		args[i] = strings.ReplaceAll(args[i], "{", "(")
+	}
+	return args
 }
 
 func (h *history) pick(choices ...string) string { return choices[h.IntN(len(choices))] }

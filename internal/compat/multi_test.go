@@ -68,8 +68,12 @@ func TestTransactionsAgainstRedis(t *testing.T) {
 	}
 	defer node.Close()
 	t.Logf("seed %d", seed)
+	compareTransactions(t, redisAddr, node.Addr(), history{Rand: rand.New(rand.NewPCG(seed, 2)), one: true}, commands)
+}
+
+func compareTransactions(t *testing.T, redisAddr, ourAddr string, h history, commands int) {
 	var conns [2][2]*rawConn // of Redis, of ring-cache
-	for i, addr := range []string{redisAddr, node.Addr()} {
+	for i, addr := range []string{redisAddr, ourAddr} {
 		for j := range conns[i] {
 			c, err := dialRaw(addr)
 			if err != nil {
@@ -82,13 +86,12 @@ func TestTransactionsAgainstRedis(t *testing.T) {
 			conns[i][j] = c
 		}
 	}
-	h := history{Rand: rand.New(rand.NewPCG(seed, 2)), one: true}
 	var past []string
 	var inside [2]bool
 	executed, aborted, null := 0, 0, 0
 	for range commands {
 		who := h.IntN(2)
-		args := h.transactional(inside[who])
+		args := h.adapt(h.transactional(inside[who]))
 		past = append(past, strconv.Itoa(who)+" "+strings.Join(args, " "))
 		var replies [2]string
 		for i := range conns {

@@ -29,6 +29,7 @@ import (
 	"github.com/ringcache/ringcache/internal/textfile"
 	"github.com/ringcache/ringcache/internal/topology"
 	"github.com/ringcache/ringcache/internal/transfer"
+	"github.com/ringcache/ringcache/internal/why"
 	"github.com/ringcache/ringcache/stats"
 )
 
@@ -68,6 +69,7 @@ type Options struct {
 	Transfer *transfer.Transfer
 	Links    *link.Peers // not the barrier's, which must not wait; nil without a listener
 	Weight   *Weight
+	Witness  *why.Witness
 	Shutdown func(reason string) // nil if the node may not end itself
 	Now      func() int64        // Unix ms
 	OnEvent  func(event.Event)   // may be nil; must not call back
@@ -152,6 +154,8 @@ func (s *Service) answer(user string, cmd *command.Command, first string, args [
 		return nil, s.note(user, args)
 	case command.RingChanges:
 		return s.allChanges(), nil
+	case command.RingWhy:
+		return s.why(args[0]), nil
 	case command.RingPins:
 		return s.listPins(), nil
 	case command.RingPin:

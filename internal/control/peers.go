@@ -101,6 +101,8 @@ func (s *Service) answerPeer(what string, args []string) (any, error) {
 		return string(s.packSlots()), nil
 	case what == "WEIGHT" && len(args) == 1:
 		return nil, s.setWeight(user, args[0])
+	case what == "WHY" && len(args) == 1:
+		return s.o.Witness.Testify([]byte(args[0])), nil
 	case what == "DRAIN":
 		return nil, s.drain(user)
 	case what == "MIGRATE" && len(args) > 0:

@@ -92,7 +92,7 @@ func TestRemoveOlder(t *testing.T) {
 	tx.SetDeadline([]byte("2"), c.in(100))
 	tx.Unlock()
 	for i := range 10 {
-		if n := e.RemoveOlder(1, e.Now(), float64(i)/10, float64(i+1)/10); n < 350 || n > 650 {
+		if n := e.RemoveOlder(1, 0, e.Now(), float64(i)/10, float64(i+1)/10); n < 350 || n > 650 {
 			t.Errorf("part %d has %d entries", i, n)
 		}
 	}

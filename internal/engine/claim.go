@@ -54,6 +54,13 @@ func (t *Txn) room(n *Need) int64 {
 	segments := min(n.records, len(t.s.open)*buckets)
 	leastKeys := a.blockBytes / bucketBytes * ways / 4 // of an index page
 	pages := min(n.records, (int(t.st.keys)+n.records)/leastKeys) + 2
+	if t.span != nil { // each shard may begin segments, and each of its pages may split
+		segments, pages = min(n.records, segments*len(t.span.held)), n.records/leastKeys
+		for _, s := range t.span.held {
+			pages += s.pages + 2
+		}
+		pages = min(n.records, pages) + 2
+	}
 	return (n.bytes>>a.blockShift + int64(segments+pages)) << a.blockShift
 }
 

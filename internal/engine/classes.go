@@ -208,7 +208,7 @@ func (s *shard) evictLowerClass(p *policy, now int64) bool {
 		if o == nil {
 			return false
 		}
-		if o != s && o.tryEvict(p, now) {
+		if o != s && s.tryEvict(o, p, now) {
 			return true
 		}
 	}

@@ -8,7 +8,7 @@
 // Concurrency: slots are spread over shards, each with one lock. The time for which a lock is
 // held is called a hold. Get usually takes no lock. A caller has at most one Txn at a time and
 // calls no method of Engine meanwhile, because those lock by themselves. Iteration callbacks
-// run without a lock. The engine takes a second shard only with TryLock, so it cannot deadlock.
+// run without a lock. Only a Span waits for a second shard, in ascending order, so nothing deadlocks.
 package engine
 
 import (
@@ -72,6 +72,7 @@ type Options struct {
 	Seed         uint64           // of the hash and of sampling; 0 = random
 	Classes      []eviction.Class // for the policy priority, see Class; at most MaxClasses, that of all other keys included
 	Custom       eviction.Policy  // a policy of the program, named PolicyCustom and the default when given; excludes Classes
+	Departures   bool             // log why keys leave, for Trace; takes 1/256 of MaxBytes, 4 MiB at most
 	NoBackground bool             // no goroutines: the caller calls Sweep, and only writers evict
 	File         string           // keeps the entries over a clean Close for the next New (Attachment says what it found); "" = nowhere; needs MaxBytes
 }
@@ -114,6 +115,8 @@ type Engine struct {
 
 	limitMu sync.Mutex // serialises changes of limit and policy; never taken under a shard lock
 
+	logsDepartures bool
+
 	seed  uint64 // of the hash
 	file  *arenaFile
 	found Attachment
@@ -150,7 +153,7 @@ func New(o Options) (*Engine, error) {
 		shards: make([]shard, o.Shards), mask: uint16(o.Shards - 1), bits: uint8(bits.TrailingZeros(uint(o.Shards))),
 		classes: newClasses(&o), maxValue: o.MaxValue, maxKey: o.MaxKey,
 		stop: make(chan struct{}), ended: make(chan struct{}),
-		seed: o.Seed,
+		seed: o.Seed, logsDepartures: o.Departures,
 	}
 	e.scratch.New = func() any { return new(batch) }
 	if err := e.openFile(o.File); err != nil {
@@ -172,6 +175,10 @@ func New(o Options) (*Engine, error) {
 	}
 	if err := e.attach(); err != nil {
 		return nil, errors.Join(err, e.closeArena(), e.closeFile())
+	}
+	if o.Departures { // after attach: a warm file may fill the whole limit
+		e.fitDepartures()
+		e.ceiling.Store(e.allowed())
 	}
 	if !o.NoBackground {
 		e.hasSweeper = true
@@ -298,6 +305,11 @@ func (e *Engine) SetServing(slot uint16, on bool) {
 	s.mu.Lock()
 	if on {
 		s.setReplica(slot&(Slots-1), &s.slots[e.place(slot)], false)
+	}
+	if was := s.served(e.place(slot)); on && !was {
+		s.serving++
+	} else if was && !on {
+		s.serving--
 	}
 	s.mark(e.place(slot), cellServing, on && !e.closed.Load())
 	if !on && s.watched != nil {

@@ -118,16 +118,13 @@ func (s *shard) makeRoom(p *policy, now int64) bool {
 	default:
 		other = s.older()
 	}
-	return other != nil && other.tryEvict(p, now) || s.evictSegment(p, now) || s.evictElsewhere(p, now)
+	return other != nil && s.tryEvict(other, p, now) || s.evictSegment(p, now) || s.evictElsewhere(p, now)
 }
 
-// tryEvict is evictSegment in a shard that the caller does not hold, if its lock is free.
-func (s *shard) tryEvict(p *policy, now int64) bool {
-	if !s.mu.TryLock() {
-		return false
-	}
-	defer s.unlock()
-	return s.evictSegment(p, now)
+// tryEvict is evictSegment in another shard, if that can be borrowed.
+func (s *shard) tryEvict(o *shard, p *policy, now int64) (done bool) {
+	s.borrow(o, func() { done = o.evictSegment(p, now) })
+	return done
 }
 
 // older returns a sampled shard whose oldest segment is clearly older than this shard's. So a
@@ -153,13 +150,14 @@ func (s *shard) cheaper(p *policy) (best *shard) {
 	low, any := p.cost(s)
 	for range olderSamples {
 		o := &s.e.shards[s.rand.below(len(s.e.shards))]
-		if o == s || o.oldest.Load() == emptyStamp || !o.mu.TryLock() {
+		if o == s || o.oldest.Load() == emptyStamp {
 			continue
 		}
-		if c, ok := p.cost(o); ok && (!any || c < low) {
-			best, low, any = o, c, true
-		}
-		o.unlock()
+		s.borrow(o, func() {
+			if c, ok := p.cost(o); ok && (!any || c < low) {
+				best, low, any = o, c, true
+			}
+		})
 	}
 	return best
 }
@@ -169,7 +167,7 @@ func (s *shard) evictElsewhere(p *policy, now int64) bool {
 	first := s.rand.below(len(s.e.shards))
 	for i := range s.e.shards {
 		o := &s.e.shards[(first+i)&int(s.e.mask)]
-		if o != s && o.oldest.Load() != emptyStamp && o.tryEvict(p, now) {
+		if o != s && o.oldest.Load() != emptyStamp && s.tryEvict(o, p, now) {
 			return true
 		}
 	}

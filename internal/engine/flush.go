@@ -18,20 +18,29 @@ type trashSlot struct {
 // earlier cannot bring anything back. The length of its holds does not depend on the number of
 // entries.
 func (e *Engine) Flush() {
+	e.Keyspace(nil).Flush()
+}
+
+// Flush is described at Engine.Flush.
+func (k Keyspace) Flush() {
+	e := k.e
 	e.flushes.Add(1)
-	e.clearing.Lock()
-	defer e.clearing.Unlock()
+	if !k.held { // else Close waits for the shards
+		e.clearing.Lock()
+		defer e.clearing.Unlock()
+	}
 	for i := range e.shards {
 		if e.closed.Load() {
 			return
 		}
 		s := &e.shards[i]
-		s.mu.Lock()
+		k.lock(s)
+		s.listFlushed()
 		keys, rest := s.detach()
 		s.removed[EventInvalidate] += int64(keys)
 		s.noteFlush()
 		s.emit(EventFlush, AllSlots, nil, 0)
-		s.unlock()
+		k.unlock(s)
 		s.mu.yield()
 		s.discard(rest)
 	}
@@ -115,7 +124,10 @@ func (e *Engine) Flushes() uint64 { return e.flushes.Load() }
 // DropSlot removes all entries of slot, closes its import window and returns how many live
 // entries it removed; they count as invalidated. It works in short holds, so entries that are
 // written meanwhile may be removed too.
-func (e *Engine) DropSlot(slot uint16) (dropped int) {
+func (e *Engine) DropSlot(slot uint16) int { return e.DropSlotFor(slot, 0) }
+
+// DropSlotFor is DropSlot with a cause for the departure log.
+func (e *Engine) DropSlotFor(slot uint16, cause Cause) (dropped int) {
 	slot &= Slots - 1
 	e.slotInHolds(slot, 0, scanEnd, nil, func(s *shard, some []found) {
 		s.closeWindow(e.place(slot))
@@ -126,6 +138,7 @@ func (e *Engine) DropSlot(slot uint16) (dropped int) {
 				continue
 			}
 			s.remove(slot, f.h, f.l, EventInvalidate)
+			s.depart(f.h, cause)
 			dropped++
 		}
 	})
@@ -135,28 +148,29 @@ func (e *Engine) DropSlot(slot uint16) (dropped int) {
 // RemoveIf removes the entries of a slot for whose Print gone returns true, and counts them.
 // Their keys stay untouched, so the slot's window may bring other values for them. gone runs
 // under the shard lock.
-func (e *Engine) RemoveIf(slot uint16, gone func(print uint32) bool) int {
-	return e.removeIn(slot, 0, scanEnd, false, func(_ *shard, print uint32) bool { return gone(print) })
+func (e *Engine) RemoveIf(slot uint16, cause Cause, gone func(print uint32) bool) int {
+	return e.removeIn(slot, cause, 0, scanEnd, false, func(_ *shard, print uint32) bool { return gone(print) })
 }
 
 // RemoveOlder removes the entries that no client is known to have written since a time, in a
 // part of a slot: keys are spread at random between 0 and 1.
-func (e *Engine) RemoveOlder(slot uint16, since int64, from, to float64) int {
+func (e *Engine) RemoveOlder(slot uint16, cause Cause, since int64, from, to float64) int {
 	now := e.now()
-	return e.removeIn(slot, uint64(from*scanEnd), uint64(min(to, 1)*scanEnd), true, func(s *shard, print uint32) bool {
+	return e.removeIn(slot, cause, uint64(from*scanEnd), uint64(min(to, 1)*scanEnd), true, func(s *shard, print uint32) bool {
 		return s.log.listed == nil || timeOf(s.log.listed[e.place(slot)][print].written, now) < since
 	})
 }
 
 // removeIn invalidates the matching entries between two scan positions. touch says whether
 // their keys count as touched in the slot's window.
-func (e *Engine) removeIn(slot uint16, at, end uint64, touch bool, gone func(s *shard, print uint32) bool) (removed int) {
+func (e *Engine) removeIn(slot uint16, cause Cause, at, end uint64, touch bool, gone func(s *shard, print uint32) bool) (removed int) {
 	slot &= Slots - 1
 	e.slotInHolds(slot, at, end, gone, func(s *shard, some []found) {
 		st := s.slot(slot)
 		s.mark(e.place(slot), cellWindow, touch && st.win != nil)
 		for _, f := range some {
 			s.remove(slot, f.h, f.l, EventInvalidate)
+			s.depart(f.h, cause)
 		}
 		s.mark(e.place(slot), cellWindow, st.win != nil)
 		removed += len(some)

@@ -116,6 +116,9 @@ func serveAll(e *Engine) {
 		s, _ := e.at(slot)
 		s.cells[e.place(slot)].Or(cellServing)
 	}
+	for i := range e.shards {
+		e.shards[i].serving = len(e.shards[i].slots)
+	}
 }
 
 // scale returns a tenth of n with -short, and in builds in which a step costs more.

@@ -187,8 +187,8 @@ func TestFlushHoldsAShardForItsSlotsOnly(t *testing.T) {
 	keys, rest := s.detach()
 	left := e.used.Load()
 	s.unlock()
-	if keys < 4000 || left != used || s.count() != 0 || len(rest.ghosts) == 0 {
-		t.Fatalf("%d keys were detached, %d remain; of %d bytes %d are left; %d blocks of ghosts", keys, s.count(), used, left, len(rest.ghosts))
+	if keys < 4000 || left != used || e.Stats().Keys != 0 || len(rest.ghosts) == 0 {
+		t.Fatalf("%d keys were detached, %d remain; of %d bytes %d are left; %d blocks of ghosts", keys, e.Stats().Keys, used, left, len(rest.ghosts))
 	}
 	mustSet(t, e, 1, []byte("written since"), nil, 0)
 	s.discard(rest)

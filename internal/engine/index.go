@@ -211,6 +211,9 @@ func (s *shard) countRemoval(slot uint16, h uint64, l loc, why EventKind) {
 	st, r := s.slot(slot), s.e.arena.record(l)
 	s.touch(slot, h)
 	s.removed[why]++
+	if s.departed.size != 0 && !st.replica {
+		s.noteRemoval(h, r, why)
+	}
 	if len(s.feeds) > 0 || s.watched != nil || s.e.observer.Load() != nil {
 		s.emit(why, slot, s.key(r), s.deadline(r))
 	}

@@ -94,6 +94,12 @@ func (s *shard) step(slot uint16, at uint64, max int, now int64, visit func(l lo
 // runs without any lock. A cursor is slot and hash position: it stays valid
 // whatever the index does, and invalid cursors end the iteration.
 func (e *Engine) Scan(cursor uint64, count int, fn func(key []byte, it Item)) uint64 {
+	return e.Keyspace(nil).Scan(cursor, count, fn)
+}
+
+// Scan is described at Engine.Scan.
+func (k Keyspace) Scan(cursor uint64, count int, fn func(key []byte, it Item)) uint64 {
+	e := k.e
 	slot, at := cursor>>positionBits, cursor&(1<<positionBits-1)
 	b := e.newBatch()
 	defer e.freeBatch(b)
@@ -106,12 +112,12 @@ func (e *Engine) Scan(cursor uint64, count int, fn func(key []byte, it Item)) ui
 		}
 		b.reset()
 		seen := 0
-		s.mu.Lock()
+		k.lock(s)
 		next := uint64(scanEnd)
 		if now := e.now(); s.served(i) && st.keys > 0 {
 			next, seen = s.step(uint16(slot), at, min(count, stepEntries), now, func(_ loc, r record, _ uint64) { s.copyTo(b, r, now, false) })
 		}
-		s.unlock()
+		k.unlock(s)
 		if at = next; at == scanEnd {
 			slot, at = slot+1, 0
 		}
@@ -221,26 +227,29 @@ func (e *Engine) HottestFirst(slot uint16, fn func(key []byte, it Item) bool) {
 // it too, and the key among randomSpread neighbours of a random hash. false
 // means that there is no such key.
 func (e *Engine) RandomKey(dst []byte) ([]byte, bool) {
-	var total int64
-	for i := range e.shards {
-		total += e.shards[i].count()
-	}
+	return e.Keyspace(nil).RandomKey(dst)
+}
+
+// RandomKey is described at Engine.RandomKey.
+func (k Keyspace) RandomKey(dst []byte) ([]byte, bool) {
+	e := k.e
+	total := k.entries()
 	for try := 0; try < randomTries && total > 0; try++ {
 		at := int64(e.pick(int(total)))
 		for i := range e.shards {
 			s := &e.shards[i]
-			s.mu.Lock()
+			k.lock(s)
 			n := s.keys
 			if at >= n {
 				at -= n
-				s.unlock()
+				k.unlock(s)
 				continue
 			}
 			l := s.random(at, e.now())
 			if l != 0 {
 				dst = append(dst, s.key(e.arena.record(l))...)
 			}
-			s.unlock()
+			k.unlock(s)
 			if l != 0 {
 				return dst, true
 			}
@@ -249,7 +258,7 @@ func (e *Engine) RandomKey(dst []byte) ([]byte, bool) {
 	}
 	found, n := false, len(dst)
 	for cursor := uint64(0); !found; {
-		cursor = e.Scan(cursor, 1, func(key []byte, _ Item) { dst, found = append(dst[:n], key...), true })
+		cursor = k.Scan(cursor, 1, func(key []byte, _ Item) { dst, found = append(dst[:n], key...), true })
 		if cursor == 0 {
 			break
 		}

@@ -50,6 +50,7 @@ func (e *Engine) SetMaxBytes(n int64) error {
 		return fmt.Errorf("engine: %w", err)
 	}
 	e.limit.Store(limitOf(n))
+	e.fitDepartures()
 	e.enforceLimit(e.policy.Load())
 	if e.used.Load() <= e.ceiling.Load() { // else the policy let it stand, and may be changed
 		e.arena.shrink(e.arena.chunksFor(min(limitOf(n), e.arena.reach())))
@@ -152,8 +153,11 @@ func (e *Engine) allowed() int64 {
 	if e.limit.Load() == unlimited {
 		return limit
 	}
-	return limit - min(e.outside.Load(), limit/outsideShare)
+	return limit - min(e.outside.Load()+e.departureRoom(limit), limit/outsideShare)
 }
 
 // Unused is how many bytes SetOutside can be told without evicting anything.
-func (e *Engine) Unused() int64 { return max(0, e.limit.Load()-e.used.Load()) }
+func (e *Engine) Unused() int64 {
+	limit := e.limit.Load()
+	return max(0, limit-e.departureRoom(limit)-e.used.Load())
+}

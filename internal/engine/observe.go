@@ -15,7 +15,7 @@ type Observer interface {
 	Settled(shard int)
 	// Lost: the slot is not served any more.
 	Lost(shard int, slot uint16)
-	// Flushed is called, without a lock, when Flush has removed everything.
+	// Flushed is called when Flush has removed everything, with no shard locked or with all.
 	Flushed()
 }
 

@@ -230,8 +230,17 @@ func (s *shard) addGhost(h uint64) {
 
 // takeGhost says whether h is remembered, and forgets it.
 func (s *shard) takeGhost(h uint64) bool {
+	rest := s.ghostOf(h)
+	if rest != nil {
+		clear(rest[copy(rest, rest[ghostPrint:]):])
+	}
+	return rest != nil
+}
+
+// ghostOf returns the set of h from its print on, or nil if it is not remembered.
+func (s *shard) ghostOf(h uint64) []byte {
 	if len(s.ghosts.blocks) == 0 {
-		return false
+		return nil
 	}
 	set := s.ghostSet(h)
 	var fp [ghostPrint]byte
@@ -239,12 +248,10 @@ func (s *shard) takeGhost(h uint64) bool {
 	for at := 0; ; {
 		i := bytes.Index(set[at:], fp[:])
 		if i < 0 {
-			return false
+			return nil
 		}
 		if i += at; i%ghostPrint == 0 {
-			copy(set[i:], set[i+ghostPrint:])
-			set[len(set)-1], set[len(set)-2] = 0, 0
-			return true
+			return set[i:]
 		}
 		at = i + 1
 	}

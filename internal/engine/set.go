@@ -79,6 +79,7 @@ func (t *Txn) Set(key, value []byte, deadline int64) error {
 		return err
 	}
 	t.check()
+	t.turn(key)
 	err = t.s.put(t.slot, h, key, value, deadline, t.now)
 	t.mutated()
 	return err
@@ -116,6 +117,7 @@ func (s *shard) put(slot uint16, h uint64, key, value []byte, deadline, now int6
 			s.remove(slot, h, old, EventDelete)
 			s.e.announce(slot, OpDelete, key)
 		}
+		s.depart(h, CauseExpired)
 		return nil
 	}
 	if old != 0 && deadline == 0 && !s.e.reclasses() && s.replace(r, len(key), value) {
@@ -133,6 +135,8 @@ func (s *shard) put(slot uint16, h uint64, key, value []byte, deadline, now int6
 		if old == 0 {
 			s.e.announce(slot, OpNew, key)
 		}
+	} else {
+		s.depart(h, CauseNoMemory)
 	}
 	return err
 }

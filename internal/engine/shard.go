@@ -53,6 +53,11 @@ type shardState struct {
 	claimed   int64            // bytes that the running hold has set aside: claim.go
 	txn       Txn
 	checks    uint32 // holds ended, for the sampling of checked builds
+
+	span     *Span       // that holds the shard and has entered it
+	lendable atomic.Bool // a span holds it and waits; whoever clears this may evict here
+	serving  int         // slots whose bit is on
+	departed departures
 }
 
 // slotState is what a slot has beside its cell.
@@ -68,13 +73,6 @@ type slotState struct {
 	win *window // nil = no import window is open
 }
 
-// count returns the number of entries.
-func (s *shard) count() int64 {
-	s.mu.Lock()
-	defer s.unlock()
-	return s.keys
-}
-
 // served returns the serving bit of slot i of the shard.
 func (s *shard) served(i int) bool { return s.cells[i].Load()&cellServing != 0 }
 
@@ -88,6 +86,7 @@ func (s *shard) init(e *Engine, id int, seed uint64) {
 	s.rand = rng{seed ^ uint64(id+1)*0xd1342543de82ef95}
 	s.oldest.Store(emptyStamp)
 	s.era = e.now()
+	s.departed.epoch = s.era/1000 - epochLead
 	s.walkSoonest = maxTime
 	s.shadowMask = math.MaxUint32
 	s.txn.s = s

@@ -18,6 +18,7 @@ type Item struct {
 type Txn struct {
 	s        *shard
 	st       *slotState
+	span     *Span // if not nil, s, st and slot follow the keys
 	now      int64 // unread until it is needed
 	slot     uint16
 	held     bool
@@ -41,6 +42,10 @@ func (t *Txn) Unlock() {
 	t.mutated()
 	t.held = false
 	if t.special {
+		if t.span != nil {
+			t.span.release()
+			return
+		}
 		t.s.unclaim()
 		t.s.settled()
 		t.special, t.noTouch, t.writing, t.author = false, false, false, 0
@@ -146,6 +151,7 @@ func (t *Txn) Touch(key []byte) bool {
 // policy is noeviction and there is no room for that, the deadline stays as it
 // was and the answer is false.
 func (t *Txn) SetDeadline(key []byte, deadline int64) bool {
+	t.turn(key)
 	h := t.s.e.hash.sum(key)
 	t.check()
 	t.s.changed(t.slot, key, false)
@@ -164,13 +170,17 @@ func (t *Txn) SetDeadline(key []byte, deadline int64) bool {
 // Delete removes key and says whether it was there. An absent key counts as
 // touched for the import window all the same: its deletion must not be undone.
 func (t *Txn) Delete(key []byte) bool {
+	t.turn(key)
 	t.s.changed(t.slot, key, false)
 	return t.discard(key, EventDelete)
 }
 
 // Invalidate is Delete under another name: it counts and reports an
 // invalidation, for entries that leave because another copy replaces them.
-func (t *Txn) Invalidate(key []byte) bool { return t.discard(key, EventInvalidate) }
+func (t *Txn) Invalidate(key []byte) bool {
+	t.turn(key)
+	return t.discard(key, EventInvalidate)
+}
 
 func (t *Txn) discard(key []byte, why EventKind) bool {
 	h := t.s.e.hash.sum(key)
@@ -193,6 +203,7 @@ func (t *Txn) drop(l loc, h uint64, why EventKind) bool {
 // Untouched says whether key may still be pulled from the previous owner: the
 // window is open, and the key is absent and was not touched since it opened.
 func (t *Txn) Untouched(key []byte) bool {
+	t.turn(key)
 	h := t.s.e.hash.sum(key)
 	t.check()
 	l, _, _ := t.s.alive(t.slot, h, key, t.now)
@@ -202,11 +213,13 @@ func (t *Txn) Untouched(key []byte) bool {
 // MarkTouched makes Untouched false for key until the window is opened anew:
 // for a key that the previous owner is known not to have.
 func (t *Txn) MarkTouched(key []byte) {
+	t.turn(key)
 	t.check()
 	t.s.touch(t.slot, t.s.e.hash.sum(key))
 }
 
 func (t *Txn) live(key []byte) (loc, record) {
+	t.turn(key)
 	t.check()
 	l, r, now := t.s.alive(t.slot, t.s.e.hash.sum(key), key, t.now)
 	t.now = now

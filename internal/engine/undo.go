@@ -84,6 +84,9 @@ func (u *Undo) Rollback() (complete bool) {
 	return complete
 }
 
+// Abandon makes Rollback fail, after a change that Save was not told of.
+func (u *Undo) Abandon() { u.size = maxUndo + 1 }
+
 // Close gives back the memory that was set aside.
 func (u *Undo) Close() {
 	u.t.s.e.used.Add(-u.reserved)

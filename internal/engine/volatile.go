@@ -46,13 +46,11 @@ func (s *shard) evictVolatile(p *policy, now int64) bool {
 // makeVolatileRoom is makeRoom for volatile-ttl.
 func (s *shard) makeVolatileRoom(p *policy, now int64) bool {
 	busy := false
-	from := func(o *shard) bool {
-		if !o.mu.TryLock() {
+	from := func(o *shard) (done bool) {
+		if !s.borrow(o, func() { done = o.evictVolatile(p, now) }) {
 			busy = true
-			return false
 		}
-		defer o.unlock()
-		return o.evictVolatile(p, now)
+		return done
 	}
 	if o := s.cheaper(p); o != nil && from(o) || s.evictVolatile(p, now) {
 		return true

@@ -1,24 +1,30 @@
 package engine
 
-import "slices"
+import (
+	"slices"
+	"sync/atomic"
+)
 
-// Watch notes whether keys of one slot were changed since they were added by
+// Watch notes whether keys were changed since they were added by
 // Txn.Watch: by a write, a new deadline, a deletion, expiry, eviction, a flush
 // of keys that were there, or because the slot is not served any more. It is
-// exact for whoever holds the slot. The zero value watches nothing. All fields
-// are guarded by the shard's lock; the methods of Txn are given the same Watch
-// by one caller at a time.
+// exact for whoever holds their slots. The zero value watches nothing. It belongs
+// to one caller at a time.
 type Watch struct {
-	slot    uint16
-	keys    []string
-	changed bool
+	keys    []watchedKey
+	changed atomic.Bool // set under the lock of any of its shards
 }
 
 // Keys returns how many keys are watched. For the caller that owns the Watch.
 func (w *Watch) Keys() int { return len(w.keys) }
 
-// Slot returns the slot of the watched keys; meaningless without any.
-func (w *Watch) Slot() uint16 { return w.slot }
+// Slot returns the slot of the first watched key, 0 without any.
+func (w *Watch) Slot() uint16 {
+	if len(w.keys) == 0 {
+		return 0
+	}
+	return w.keys[0].slot
+}
 
 // watchedKey is a key that somebody watches. Engines do not know which slot a
 // key belongs to, so it is a part of the name.
@@ -33,15 +39,14 @@ type watcher struct {
 	there bool // the key existed when the watch began: a flush changes it
 }
 
-// Watch adds key, which must lie in the slot that is held, as must all keys of
-// w. A key that is watched already stays as it is. Memory beside the limit: the
+// Watch adds key, which must lie in a slot that is held.
+// A key that is watched already stays as it is. Memory beside the limit: the
 // key and about 100 bytes; callers bound the number of keys and give them back
 // by Unwatch.
 func (t *Txn) Watch(w *Watch, key []byte) {
 	t.check()
-	w.slot = t.slot
-	s := t.s
 	l, _ := t.live(key)
+	s := t.s
 	name := watchedKey{t.slot, string(key)}
 	for _, x := range s.watched[name] {
 		if x.w == w {
@@ -52,36 +57,41 @@ func (t *Txn) Watch(w *Watch, key []byte) {
 		s.watched = map[watchedKey][]watcher{}
 	}
 	s.watched[name] = append(s.watched[name], watcher{w, l != 0})
-	w.keys = append(w.keys, name.key)
+	w.keys = append(w.keys, name)
 }
 
-// Changed says whether one of the keys of w, which lie in the slot that is
+// Changed says whether one of the keys of w, which lie in slots that are
 // held, was changed since it is watched.
 func (t *Txn) Changed(w *Watch) bool {
 	t.check()
-	for _, key := range w.keys {
-		if w.changed {
+	for _, name := range w.keys {
+		if w.changed.Load() {
 			break
 		}
-		t.live([]byte(key)) // an expired key goes now, which is a change
+		t.live([]byte(name.key)) // an expired key goes now, which is a change
 	}
-	return w.changed
+	return w.changed.Load()
 }
 
-// Unwatch ends w, whose keys lie in the slot that is held; it may be used anew.
+// Unwatch ends w, whose keys lie in slots that are held; it may be used anew.
 func (t *Txn) Unwatch(w *Watch) {
 	t.check()
-	for _, key := range w.keys {
-		name := watchedKey{w.slot, key}
-		rest := slices.DeleteFunc(t.s.watched[name], func(x watcher) bool { return x.w == w })
-		if len(rest) == 0 {
-			delete(t.s.watched, name)
-		} else {
-			t.s.watched[name] = rest
+	Keyspace{t.s.e, true}.unwatch(w)
+}
+
+// Unwatch is Txn.Unwatch for a caller that holds nothing.
+func (e *Engine) Unwatch(w *Watch) { e.Keyspace(nil).unwatch(w) }
+
+func (k Keyspace) unwatch(w *Watch) {
+	for _, name := range w.keys {
+		s, _ := k.e.at(name.slot)
+		k.lock(s)
+		if rest := slices.DeleteFunc(s.watched[name], func(x watcher) bool { return x.w == w }); len(rest) > 0 {
+			s.watched[name] = rest
+		} else if delete(s.watched, name); len(s.watched) == 0 {
+			s.watched = nil
 		}
-	}
-	if len(t.s.watched) == 0 {
-		t.s.watched = nil
+		k.unlock(s)
 	}
 	*w = Watch{}
 }
@@ -92,13 +102,13 @@ func (s *shard) noteChange(kind EventKind, slot uint16, key []byte) {
 	if kind == EventFlush {
 		for _, list := range s.watched {
 			for _, x := range list {
-				x.w.changed = x.w.changed || x.there
+				x.w.changed.CompareAndSwap(false, x.there)
 			}
 		}
 		return
 	}
 	for _, x := range s.watched[watchedKey{slot, string(key)}] {
-		x.w.changed = true
+		x.w.changed.Store(true)
 	}
 }
 
@@ -109,7 +119,7 @@ func (s *shard) noteLoss(slot uint16) {
 			continue
 		}
 		for _, x := range list {
-			x.w.changed = true
+			x.w.changed.Store(true)
 		}
 	}
 }

@@ -207,6 +207,7 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, key, value []byte, deadlin
 		return Touched, nil
 	case expired(deadline, now):
 		s.touch(slot, h)
+		s.departed.add(h, CauseExpired, deadline)
 		return Expired, nil
 	}
 	w := write{slot: slot, h: h, key: key, value: value, deadline: deadline, now: now, kind: EventWrite, untouched: !st.win.replace}

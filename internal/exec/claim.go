@@ -79,6 +79,10 @@ func Claim(eng *engine.Engine, tx *engine.Txn, q Queue, w *resp.Writer) bool {
 		tx.Plan(&need, again) // old and new exist side by side for a moment
 	}
 	if tx.Claim(&need) != nil {
+		for i := range q.Len() {
+			cmd, args := q.Command(i)
+			noteNoMemory(tx, cmd, args)
+		}
 		w.Error("EXECABORT Transaction discarded because of: " + errNoMemory)
 		return false
 	}
@@ -95,10 +99,18 @@ func (c *Call) claimPairs(pairs [][]byte) bool {
 		c.Tx.Plan(&need, len(pairs[i])+len(pairs[i+1]))
 	}
 	if c.Tx.Claim(&need) != nil {
+		noteNoMemory(c.Tx, c.Cmd, c.Args)
 		c.W.Error(errNoMemory)
 		return false
 	}
 	return true
+}
+
+// noteNoMemory tells the departure log of the keys that a refused command would have written.
+func noteNoMemory(tx *engine.Txn, cmd *command.Command, args [][]byte) {
+	if !IsEval(cmd.ID) {
+		eachWrite(cmd, args, func([]byte) int { return 0 }, func(key []byte, _ int) { tx.Rejected(key, engine.CauseNoMemory) })
+	}
 }
 
 // eachWrite calls write for every entry that a command may store, with an upper

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -99,12 +100,14 @@ type RefusedValue struct {
 }
 
 func (c *Call) valueTooLarge(key []byte, size int64) {
+	c.Tx.Rejected(key, engine.CauseTooLarge)
 	c.Refused = &RefusedValue{string(key), size}
 	tooLarge(c, "value", int(size), c.Eng.MaxValue(), hintValue)
 }
 
 func (c *Call) entryTooLarge(key, value []byte) {
 	if len(key) > c.Eng.MaxKey() {
+		c.Tx.Rejected(key, engine.CauseTooLarge)
 		tooLarge(c, "key", len(key), c.Eng.MaxKey(), hintKey)
 	} else {
 		c.valueTooLarge(key, int64(len(value)))

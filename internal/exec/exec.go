@@ -19,7 +19,8 @@ type Call struct {
 	Cmd *command.Command
 	// Args are all arguments, the name included; borrowed for the call.
 	Args [][]byte
-	// Slot is the slot of all keys, Tx its lock; nil outside of any slot.
+	// Slot is the slot of all keys, Tx its lock; nil outside of any slot. On a single node Tx may
+	// be a span of several slots, and Slot is only the first key's.
 	Slot uint16
 	Tx   *engine.Txn
 	// W receives exactly one reply.
@@ -37,6 +38,8 @@ type Call struct {
 	// for one that is refused, "" for others. nil: nothing is. With a nil cmd the
 	// script only asks about the valid command in args, which leaves no trace.
 	Guard func(cmd *command.Command, args [][]byte) string
+	// Single says that the node stands in for a Redis without cluster support.
+	Single bool
 	// Refused is set by a command that met a value above the limit.
 	Refused *RefusedValue
 }
@@ -72,8 +75,8 @@ func SlotOf(cmd *command.Command, args [][]byte) (uint16, Keys) {
 	return slot, OneSlot
 }
 
-// Run executes a command that Has reports and whose arity was checked. If it has keys, they are all
-// in c.Slot, which the caller has locked.
+// Run executes a command that Has reports and whose arity was checked. If it has keys, the caller
+// has locked their slots.
 func Run(c *Call) {
 	if c.Tx != nil && !c.Cmd.Flags.Has(command.ReadOnly) && c.Cmd.Subs == nil && (c.Cmd.FirstKey > 0 || c.Cmd.HasKeys(c.Args)) {
 		c.Tx.Writing()
@@ -185,6 +188,16 @@ func HoldSafe(id command.ID) bool {
 		return true
 	}
 	return false
+}
+
+// OverAllKeys reports whether a command may reach keys that it does not name. Under a lock it
+// can do so only if that is engine.Txn.Whole.
+func OverAllKeys(id command.ID) bool {
+	switch id {
+	case command.Scan, command.Keys, command.DBSize, command.RandomKey, command.FlushAll, command.FlushDB:
+		return true
+	}
+	return IsEval(id)
 }
 
 // is compares an argument with a word in capitals, ignoring case.

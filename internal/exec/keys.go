@@ -128,7 +128,7 @@ func (c *Call) database(arg []byte) (int64, bool) {
 	if !ok {
 		return 0, false
 	}
-	if db < 0 || db >= databases {
+	if db < 0 || db >= databases || c.Single && db > 0 {
 		c.W.Error(errDBIndex)
 		return 0, false
 	}

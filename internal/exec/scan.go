@@ -46,7 +46,7 @@ func scan(c *Call) {
 		}
 	}
 	mark, n, pat := len(c.W.Buf), 0, glob.New(pattern)
-	next := c.Eng.Scan(cursor, int(min(count, maxScanCount)), func(key []byte, _ engine.Item) {
+	next := c.Eng.Keyspace(c.Tx).Scan(cursor, int(min(count, maxScanCount)), func(key []byte, _ engine.Item) {
 		if typed && !c.W.Over(mark) && pat.Match(key) {
 			c.W.Bulk(key)
 			n++
@@ -90,8 +90,8 @@ func keys(c *Call) {
 			n++
 		}
 	}
-	for next := c.Eng.Scan(0, maxScanCount, add); next != 0 && !c.W.Over(mark); {
-		next = c.Eng.Scan(next, maxScanCount, add)
+	for next := c.Eng.Keyspace(c.Tx).Scan(0, maxScanCount, add); next != 0 && !c.W.Over(mark); {
+		next = c.Eng.Keyspace(c.Tx).Scan(next, maxScanCount, add)
 	}
 	if tooCostly(c, &pat, mark) || TooLong(c.W, mark) {
 		return
@@ -103,12 +103,12 @@ func keys(c *Call) {
 }
 
 // dbSize: DBSIZE
-func dbSize(c *Call) { c.W.Int(c.Eng.Stats().ServedKeys) }
+func dbSize(c *Call) { c.W.Int(c.Eng.Keyspace(c.Tx).Len()) }
 
 // randomKey: RANDOMKEY
 func randomKey(c *Call) {
 	mark := c.W.StartBulk()
-	buf, ok := c.Eng.RandomKey(c.W.Buf)
+	buf, ok := c.Eng.Keyspace(c.Tx).RandomKey(c.W.Buf)
 	if !ok {
 		c.W.CutBulk(mark)
 		c.W.Null()
@@ -124,7 +124,7 @@ func flush(c *Call) {
 		c.W.Error(errSyntax)
 		return
 	}
-	c.Eng.Flush()
+	c.Eng.Keyspace(c.Tx).Flush()
 	c.W.Simple("OK")
 }
 

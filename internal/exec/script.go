@@ -73,6 +73,9 @@ func (r *Script) Call(args [][]byte, w *resp.Writer) {
 	r.inner.fromScript(r)
 }
 
+// Clustered reports whether the script runs on a node with cluster support.
+func (r *Script) Clustered() bool { return !r.inner.Single }
+
 // Permits reports whether the user of the script may run a command, and whether
 // there is such a command.
 func (r *Script) Permits(args [][]byte) (permitted, known bool) {
@@ -114,8 +117,8 @@ const (
 )
 
 // eval: EVAL script numkeys [key ...] [arg ...], and EVALSHA, EVAL_RO and
-// EVALSHA_RO. Without keys it runs without a hold, and can call nothing that
-// needs one.
+// EVALSHA_RO. Without keys a cluster node runs it without a hold, and it can call
+// nothing that needs one.
 func eval(c *Call) {
 	if c.Scripts == nil {
 		c.W.Error(errNoScripts)
@@ -177,7 +180,7 @@ func (c *Call) fromScript(r *Script) {
 		c.W.Error(refusal)
 	case r.ReadOnly && (cmd.Flags.Has(command.Write) || publishes(cmd.ID)):
 		c.W.Error(errScriptWrite)
-	case hasKeys && !c.owns():
+	case hasKeys && !c.Tx.Whole() && !c.owns():
 		c.W.Error(errScriptSlot)
 	case cmd.ID == command.BitOp && valuesSize(c.Tx, c.Args[3:]) > maxScriptBitOp:
 		c.W.Error(errScriptBitOp)
@@ -185,7 +188,7 @@ func (c *Call) fromScript(r *Script) {
 		c.W.Error("ERR " + ScriptKilled)
 	case publishes(cmd.ID) && c.Publish != nil:
 		c.W.Int(int64(c.Publish(c.Args[1], c.Args[2], cmd.ID == command.SPublish)))
-	case hasKeys && Has(cmd.ID):
+	case hasKeys && Has(cmd.ID), OverAllKeys(cmd.ID) && c.Tx.Whole():
 		if c.Read != nil {
 			c.Read(cmd, c.Args)
 		}

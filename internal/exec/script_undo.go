@@ -21,6 +21,7 @@ func (r *Script) write(c *Call) {
 	if r.undo == nil || r.save(c) || !c.Cmd.Flags.Has(command.DenyOOM) {
 		Run(c)
 	} else {
+		noteNoMemory(c.Tx, c.Cmd, c.Args)
 		c.W.Error(errNoMemory)
 	}
 	r.starved = r.starved || bytes.HasPrefix(c.W.Buf[mark:], []byte("-OOM "))
@@ -28,6 +29,9 @@ func (r *Script) write(c *Call) {
 
 // save reports whether the command can be undone.
 func (r *Script) save(c *Call) bool {
+	if OverAllKeys(c.Cmd.ID) {
+		r.undo.Abandon()
+	}
 	var room [32]int
 	ok := true
 	for _, k := range c.Cmd.AppendKeys(room[:0], c.Args) {

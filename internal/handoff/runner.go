@@ -349,3 +349,13 @@ func (r *Runner) remindLoop() {
 		r.mu.Unlock()
 	}
 }
+
+// History returns the history of the slot's branch on this node; zero if there is none.
+func (r *Runner) History(slot uint16) (h lineage.History) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if own := r.b.history[slot]; own != nil {
+		h = *own
+	}
+	return h
+}

@@ -77,3 +77,11 @@ var reasons = [Redundant][2]string{
 
 // Explain returns the name of a reason in figures and logs, and what it means.
 func (r Reason) Explain() (name, text string) { return reasons[r][0], reasons[r][1] }
+
+// Cause is the reason in the engine's departure log; none for Redundant.
+func (r Reason) Cause() engine.Cause {
+	if r == Redundant {
+		return 0
+	}
+	return engine.CauseDropped + engine.Cause(r)
+}

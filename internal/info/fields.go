@@ -38,14 +38,17 @@ var sections = []struct {
 }
 
 func server(s *stats.Node) []Field {
-	up := int64(s.Server.Uptime / time.Second)
+	up, mode := int64(s.Server.Uptime/time.Second), "cluster"
+	if s.Server.Single {
+		mode = "standalone"
+	}
 	return []Field{
 		field("redis_version", s.Server.Version),
 		field("redis_git_sha1", "00000000"),
 		field("redis_git_dirty", 0),
 		field("redis_build_id", "ringcache"),
 		field("server_name", "ringcache"),
-		field("redis_mode", "cluster"),
+		field("redis_mode", mode),
 		field("os", runtime.GOOS+" "+runtime.GOARCH),
 		field("arch_bits", 64),
 		field("monotonic_clock", "go"),
@@ -324,9 +327,12 @@ func cpu(s *stats.Node) []Field {
 }
 
 func cluster(s *stats.Node) []Field {
-	m, h := &s.Member, &s.Handoff
+	m, h, enabled := &s.Member, &s.Handoff, 1
+	if s.Server.Single {
+		enabled = 0
+	}
 	return slices.Concat([]Field{
-		field("cluster_enabled", 1).exporter("redis_cluster_enabled"),
+		field("cluster_enabled", enabled).exporter("redis_cluster_enabled"),
 		field("ringcache_state", m.State),
 		field("ringcache_presence", m.Presence),
 		field("ringcache_slots_opening", m.SlotsOpening).

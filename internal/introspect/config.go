@@ -91,6 +91,9 @@ func (s *Service) openConfig() {
 	for name, value := range fixedParams {
 		s.config.params[name] = fixed(value)
 	}
+	if s.o.Single {
+		s.config.params["cluster-enabled"] = fixed("no")
+	}
 	s.setPassword(s.o.Password)
 	s.setMaxClients(int64(s.o.MaxClients))
 	s.setMirrorReads(int64(s.o.MirrorReads))

@@ -109,6 +109,10 @@ func (s *Service) Execute(c Caller, cmd *command.Command, args [][]byte, w *resp
 	case command.Config:
 		s.configCommand(c, cmd, args, w)
 	case command.Cluster:
+		if s.o.Single && !c.Native { // the SDK always routes by slots
+			w.Error("ERR This instance has cluster support disabled")
+			break
+		}
 		s.cluster(c, cmd, args, w)
 	case command.SlowLog, command.CommandLog:
 		s.logCommand(cmd, args, w)

@@ -27,8 +27,8 @@ const (
 	// Grace is how long fading waits for a process that may still bring the missing changes.
 	Grace = 5 * time.Minute
 
-	// maxTerms and maxGaps bound a History.
-	maxTerms = 8
+	// MaxTerms and maxGaps bound a History.
+	MaxTerms = 8
 	maxGaps  = 4
 )
 
@@ -90,7 +90,7 @@ func (h History) HeldBy(t Term) History {
 			t.Ask = max(t.Ask, old.Ask)
 		}
 	}
-	h.Terms = append(terms[max(0, len(terms)+1-maxTerms):], t)
+	h.Terms = append(terms[max(0, len(terms)+1-MaxTerms):], t)
 	return h
 }
 

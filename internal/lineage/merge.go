@@ -83,7 +83,7 @@ func termsOf(branches []Branch) []Term {
 		return branches[0].Terms
 	}
 	var h History
-	for back := maxTerms; back > 0; back-- {
+	for back := MaxTerms; back > 0; back-- {
 		for i := range branches {
 			if terms := branches[i].Terms; len(terms) >= back {
 				h = h.HeldBy(terms[len(terms)-back])

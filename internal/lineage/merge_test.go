@@ -73,7 +73,7 @@ func TestHistoryIsBounded(t *testing.T) {
 	for p := range uint64(100) {
 		h = h.HeldBy(Term{p + 1, 1}).With(Gap{Holder: Term{p + 500, 1}, At: int64(p), Due: int64(p) + 1000})
 	}
-	if f, _ := h.Fade(); len(h.Terms) != maxTerms || len(h.Gaps) > maxGaps || f.Due != 1000 || f.Before != 99 {
+	if f, _ := h.Fade(); len(h.Terms) != MaxTerms || len(h.Gaps) > maxGaps || f.Due != 1000 || f.Before != 99 {
 		t.Errorf("%+v, %+v", h, f)
 	}
 	if h = h.Faded(); h.Born != 99 || slices.ContainsFunc(h.Gaps, func(g Gap) bool { return g.Due != 0 }) {

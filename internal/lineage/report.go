@@ -137,7 +137,7 @@ func (c *coder) part(p *Part) {
 	c.flag(&p.Stored)
 	c.flag(&p.Giving)
 	c.time(&p.Born)
-	list(c, &p.Terms, maxTerms, c.term)
+	list(c, &p.Terms, MaxTerms, c.term)
 	list(c, &p.Gaps, maxGaps, func(g *Gap) {
 		c.term(&g.Holder)
 		c.time(&g.At)

@@ -57,7 +57,7 @@ func stable(t *testing.T, b []byte) {
 		t.Fatalf("%+v became %+v, %v", r, again, err)
 	}
 	for _, p := range r.Parts {
-		if h, _ := Merge(r.Now, []Branch{p.Branch, sample().Parts[0].Branch}, nil); len(h.Gaps) > maxGaps || len(h.Terms) > maxTerms {
+		if h, _ := Merge(r.Now, []Branch{p.Branch, sample().Parts[0].Branch}, nil); len(h.Gaps) > maxGaps || len(h.Terms) > MaxTerms {
 			t.Fatalf("%+v", h)
 		}
 	}

@@ -53,12 +53,12 @@ func openState(s Session) *clientState {
 	return st
 }
 
-// watch is WATCH key [key ...]. All watched keys of a session must be in one slot, because EXEC
-// checks them under one lock.
+// watch is WATCH key [key ...]. In a cluster all watched keys of a session must be in one slot,
+// because EXEC checks them under one lock.
 func (n *Node) watch(s Session, cmd *command.Command, args [][]byte, w *resp.Writer, mayWait bool) bool {
 	st := openState(s)
 	slot, keys := exec.SlotOf(cmd, args)
-	if keys == exec.CrossSlot || st.watch.Keys() > 0 && st.watch.Slot() != slot {
+	if !n.o.Single && (keys == exec.CrossSlot || st.watch.Keys() > 0 && st.watch.Slot() != slot) {
 		w.Error(errCrossSlot)
 		return true
 	}
@@ -75,8 +75,14 @@ func (n *Node) watch(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 		w.Error("RCBUSY the watched keys of all connections take " + strconv.Itoa(maxWatchedBytes) + " bytes, the limit; try again later")
 		return true
 	}
-	// A key that was imported after the WATCH would count as changed.
-	tx := n.lockWithKeys(slot, w, mayWait, lackingOfWatch(args))
+	var tx *engine.Txn
+	if keys == exec.CrossSlot {
+		span := n.spans.Get().(*engine.Span)
+		defer n.spans.Put(span)
+		tx = n.lockSpan(span, w, mayWait, func() { include(span, cmd, args) })
+	} else { // a key that was imported after the WATCH would count as changed
+		tx = n.lockWithKeys(slot, w, mayWait, lackingOfWatch(args))
+	}
 	if tx == nil {
 		n.watches.bytes.Add(-bytes)
 		return mayWait
@@ -124,11 +130,7 @@ func (n *Node) unwatch(s Session) {
 }
 
 func (n *Node) endWatch(st *clientState) {
-	if st.watch.Keys() > 0 {
-		tx := n.eng.LockAny(st.watch.Slot())
-		tx.Unwatch(&st.watch)
-		tx.Unlock()
-	}
+	n.eng.Unwatch(&st.watch)
 	n.watches.bytes.Add(-st.bytes)
 	if st.keys > 0 {
 		n.watches.sessions.Add(-1)
@@ -150,6 +152,8 @@ func (n *Node) Admit(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 	switch slot, keys := exec.SlotOf(cmd, args); {
 	case n.Refuses(cmd, w):
 		return false
+	case n.o.Single:
+		return true
 	case keys == exec.CrossSlot:
 		w.Error(errCrossSlot)
 		return false
@@ -159,7 +163,7 @@ func (n *Node) Admit(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 			return false
 		}
 		openState(s).keyed = true
-	case !exec.HoldSafe(cmd.ID) && cmd.ID != command.Unwatch && cmd.ID != command.Publish:
+	case !holdSafe(cmd):
 		openState(s).wide = true
 	}
 	if st := stateOf(s); st != nil && st.keyed && st.wide {
@@ -167,6 +171,16 @@ func (n *Node) Admit(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 		return false
 	}
 	return true
+}
+
+// holdSafe reports whether a command without keys may run while a slot is locked.
+func holdSafe(cmd *command.Command) bool {
+	return cmd.Conn || exec.HoldSafe(cmd.ID) || cmd.ID == command.Unwatch || cmd.ID == command.Publish
+}
+
+// aboutScripts reports whether a command may compile or run a script, which takes too long for a loop.
+func aboutScripts(cmd *command.Command) bool {
+	return exec.IsEval(cmd.ID) || cmd.Parent != nil && cmd.Parent.ID == command.ScriptCmd
 }
 
 // Transact executes a transaction under one lock of its slot; see server.Handler. Without mayWait
@@ -179,11 +193,14 @@ func (n *Node) Transact(s Session, t Transaction, w *resp.Writer, mayWait bool) 
 	} else if t.Len() > maxLoopCommands || st.wide && !t.Failed() {
 		return false
 	}
+	if n.o.Single {
+		return n.transactSingle(s, t, w, mayWait)
+	}
 	slot, hasSlot := st.watch.Slot(), st.watch.Keys() > 0
 	for i := range t.Len() {
 		cmd, args := t.Command(i)
 		switch own, keys := exec.SlotOf(cmd, args); {
-		case !mayWait && (exec.IsEval(cmd.ID) || cmd.Parent != nil && cmd.Parent.ID == command.ScriptCmd):
+		case !mayWait && aboutScripts(cmd):
 			return false
 		case keys != exec.NoKeys && hasSlot && own != slot:
 			w.Error(errCrossSlot)
@@ -204,36 +221,47 @@ func (n *Node) Transact(s Session, t Transaction, w *resp.Writer, mayWait bool) 
 			return mayWait
 		}
 	}
+	n.commit(s, t, slot, tx, w)
+	return true
+}
+
+// commit checks the watches and executes a transaction, and unlocks tx. That is nil if the
+// transaction needs no lock.
+func (n *Node) commit(s Session, t Transaction, slot uint16, tx *engine.Txn, w *resp.Writer) {
 	if !exec.ReserveReply(n.eng, tx, t, w) {
 		tx.Unlock()
-		return true // the server calls again with a larger buffer
+		return // the server calls again with a larger buffer
 	}
 	defer n.Forget(s)
 	changed := false
-	if tx != nil {
+	if st := stateOf(s); tx != nil {
 		changed = tx.Changed(&st.watch)
-		tx.Unwatch(&st.watch)
-		if st.keyed {
-			defer tx.Unlock()
-		} else { // it was locked only for the watches
+		if tx.Unwatch(&st.watch); !st.keyed { // it was locked only for the watches
 			tx.Unlock()
 			tx = nil
 		}
 	}
+	var later []postponed
+	mark := len(w.Buf)
 	switch {
 	case t.Failed():
 		w.Error(errExecAbort)
 	case changed:
 		w.NullArray()
 	case exec.Claim(n.eng, tx, t, w):
-		n.transact(s, t, slot, tx, w)
+		later = n.transact(s, t, slot, tx, w)
 	}
-	return true
+	if tx != nil {
+		tx.Unlock()
+	}
+	if later != nil {
+		n.runPostponed(s, t, later, mark, w)
+	}
 }
 
 // transact executes the queued commands. Once the reply exceeds the output limit, the rest are
 // executed without replies.
-func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w *resp.Writer) {
+func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w *resp.Writer) (later []postponed) {
 	mark := len(w.Buf)
 	w.Array(t.Len())
 	over := false
@@ -255,6 +283,9 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 			n.waitCommand(ended, args, w)
 		case tx == nil:
 			n.Exec(s, cmd, args, w, true)
+		case n.o.Single && aboutNode(cmd, args):
+			later = append(later, postponed{i, start})
+			continue
 		default:
 			n.run(&request{session: s, cmd: cmd, args: args, slot: slot, w: w}, tx)
 		}
@@ -270,8 +301,14 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 		}
 	}
 	if over {
-		w.Buf = w.Buf[:mark]
-		w.Error("RCTOOLARGE the transaction was executed, but its reply is above " + strconv.Itoa(w.Limit) +
-			" bytes, the output limit of a session; split the transaction, or raise output-limit")
+		replyTooLarge(w, mark)
 	}
+	return later
+}
+
+// replyTooLarge replaces the reply of a transaction, which starts at mark.
+func replyTooLarge(w *resp.Writer, mark int) {
+	w.Buf = w.Buf[:mark]
+	w.Error("RCTOOLARGE the transaction was executed, but its reply is above " + strconv.Itoa(w.Limit) +
+		" bytes, the output limit of a session; split the transaction, or raise output-limit")
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/topology"
 	"github.com/ringcache/ringcache/internal/transfer"
+	"github.com/ringcache/ringcache/internal/why"
 )
 
 // Node is one node. Open makes it, Start brings it into its cluster, Close ends it.
@@ -62,6 +63,7 @@ type Node struct {
 	transfer *transfer.Transfer
 	copies   copies
 	drops    drops
+	witness  *why.Witness
 
 	// Other members: peer.go.
 	auth     *link.PeerAuth
@@ -77,6 +79,7 @@ type Node struct {
 	// Requests: request.go.
 	front        Front        // nil without a server
 	calls        sync.Pool    // of *exec.Call
+	spans        sync.Pool    // of *engine.Span
 	long         atomic.Int32 // scripts and transactions that hold a slot, or are about to
 	watches      struct{ sessions, keys, bytes atomic.Int64 }
 	track        *notify.Notifier
@@ -121,6 +124,7 @@ func Open(o Options) (*Node, error) {
 	n.openTracking()
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.seeds = &membership.SeedList{Base: o.Discovery}
+	n.spans.New = func() any { return n.eng.NewSpan(ring.Slot) }
 	n.calls.New = func() any { return new(exec.Call) }
 	n.self.m = topology.Member{ID: n.id, Boot: n.boot, Sequence: 1, State: topology.Joining,
 		Zone: o.Zone, Host: o.Host, Port: o.Port}
@@ -158,6 +162,7 @@ func (n *Node) openHandoff() {
 	n.openIntrospect()
 	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: countedSlots{n.transfer, n.Recorder},
 		Log: n.eng, Seeded: o.Seeded, Send: n.sendRelease, Logger: n.log})
+	n.witness = why.NewWitness(n.eng, n.barrier, n.transfer)
 	n.steps = n.newStepper()
 	n.openCopies()
 }

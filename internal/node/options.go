@@ -102,12 +102,13 @@ type Options struct {
 // complete applies the defaults and passes the settings on to engine and membership.
 func (o *Options) complete() {
 	o.Values = o.WithDefaults()
+	o.Standalone = o.Standalone || o.Single
 	o.Weight = max(o.Weight, 0)
 	if o.DrainTimeout == 0 && o.DrainStall == 0 {
 		o.DrainStall = setting.DefaultDrainStall
 	}
 	e, m := &o.Engine, &o.Membership
-	e.MaxBytes, e.MaxValue = o.MaxMemory, o.MaxValue
+	e.MaxBytes, e.MaxValue, e.Departures = o.MaxMemory, o.MaxValue, o.Port != 0
 	e.Policy, e.Classes, e.Custom = o.Policy, o.Classes, o.Eviction
 	m.ProbeInterval, m.ProbeTimeout = o.ProbeInterval, o.ProbeTimeout
 	m.SuspicionMult, m.HoldDown = o.SuspicionMult, o.HoldDown

@@ -48,6 +48,9 @@ func (n *Node) openLinks() (err error) {
 func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	st, _ := s.Attachment().(*peerSession)
 	switch {
+	case cmd.ID == command.RCHello && n.o.Single:
+		w.Error("RCMISMATCH " + errNoPeers.Error())
+		n.refusedPeer(s, errNoPeers)
 	case cmd.ID == command.RCHello:
 		h, err := n.auth.ServerHello(args, w)
 		if err != nil {

@@ -184,7 +184,7 @@ func (n *Node) publishFromPeer(args [][]byte, w *resp.Writer) {
 // KeepsShards returns the error for an SSUBSCRIBE whose channels belong to another node, or "".
 func (n *Node) KeepsShards(args [][]byte) (refusal string) {
 	slot, keys := exec.SlotOf(command.ByID(command.SSubscribe), args)
-	if keys == exec.CrossSlot {
+	if keys == exec.CrossSlot && !n.o.Single {
 		return errCrossSlot
 	}
 	if p := n.pub.Load(); ownedElsewhere(p, slot) && !n.eng.Serving(slot) {

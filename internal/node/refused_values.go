@@ -5,6 +5,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/ring"
 )
 
 const maxLoggedKey = 128 // bytes
@@ -19,6 +22,15 @@ type refusedValues struct {
 // ValueRefused notes a value that is too large; see server.Handler. s is nil for embedded calls
 // and forwarded commands.
 func (n *Node) ValueRefused(s Session, key string, size int64) {
+	if tx, _ := n.lock(ring.SlotString(key), false); tx != nil {
+		tx.Rejected([]byte(key), engine.CauseTooLarge)
+		tx.Unlock()
+	}
+	n.countRefused(s, key, size)
+}
+
+// countRefused is the part of ValueRefused that takes no lock.
+func (n *Node) countRefused(s Session, key string, size int64) {
 	n.refusedValues.count.Add(1)
 	line := []any{"key", strings.Clone(key[:min(len(key), maxLoggedKey)]), "size", size, "limit", n.eng.MaxValue()}
 	if s != nil {

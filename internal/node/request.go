@@ -66,6 +66,8 @@ func (n *Node) execute(r *request) (done bool) {
 	}
 	r.slot = slot
 	switch {
+	case n.o.Single && (keys == exec.CrossSlot || exec.OverAllKeys(r.cmd.ID)):
+		return n.runSpanning(r)
 	case keys == exec.CrossSlot:
 		r.w.Error(errCrossSlot)
 	case keys == exec.NoKeys:
@@ -164,18 +166,18 @@ func (n *Node) lock(slot uint16, mayWait bool) (*engine.Txn, outcome) {
 // run calls the command's handler. tx is the locked slot, or nil outside of any.
 func (n *Node) run(r *request, tx *engine.Txn) {
 	c := n.calls.Get().(*exec.Call)
-	*c = exec.Call{Cmd: r.cmd, Args: r.args, Slot: r.slot, Tx: tx, W: r.w, Eng: n.eng, Scripts: n.o.Scripts, Publish: n.publish}
+	*c = exec.Call{Cmd: r.cmd, Args: r.args, Slot: r.slot, Tx: tx, W: r.w, Eng: n.eng, Scripts: n.o.Scripts, Publish: n.publish, Single: n.o.Single}
 	if s := r.session; s != nil {
 		if exec.IsEval(r.cmd.ID) {
 			c.Guard = s.Guard()
 		}
-		if !s.Plain() && r.cmd.HasKeys(r.args) {
+		if !s.Plain() && (r.cmd.HasKeys(r.args) || tx.Whole()) {
 			n.trackReads(s, c)
 		}
 	}
 	exec.Run(c)
 	if c.Refused != nil {
-		n.ValueRefused(r.session, c.Refused.Key, c.Refused.Size)
+		n.countRefused(r.session, c.Refused.Key, c.Refused.Size)
 	}
 	*c = exec.Call{}
 	n.calls.Put(c)

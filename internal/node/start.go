@@ -28,6 +28,9 @@ func (n *Node) Start(ctx context.Context) error {
 }
 
 func (n *Node) begin(ctx context.Context) error {
+	if n.o.Single && len(n.warm.members) > 0 {
+		return n.errWasMember()
+	}
 	if n.front != nil {
 		n.wg.Go(n.checkLoop)  // ends with n.ctx
 		n.wg.Go(n.memoryLoop) // ends with n.ctx

@@ -4,6 +4,7 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/notify"
+	"github.com/ringcache/ringcache/internal/ring"
 )
 
 func (n *Node) openTracking() {
@@ -35,23 +36,23 @@ func (n *Node) trackReads(s Session, c *exec.Call) {
 	case exec.IsEval(c.Cmd.ID):
 		// What the script reads, and as in Redis all keys that it was given once
 		// it reads any.
-		eval, given, slot := c.Cmd, c.Args, c.Slot
+		eval, given := c.Cmd, c.Args
 		c.Read = func(cmd *command.Command, args [][]byte) {
 			if cmd.Flags.Has(command.ReadOnly) {
-				n.noteRead(s, cmd, args, slot)
-				n.noteRead(s, eval, given, slot)
+				n.noteRead(s, cmd, args)
+				n.noteRead(s, eval, given)
 			}
 		}
 	case c.Cmd.Flags.Has(command.ReadOnly):
-		n.noteRead(s, c.Cmd, c.Args, c.Slot)
+		n.noteRead(s, c.Cmd, c.Args)
 	}
 }
 
-// noteRead remembers the keys of a command that reads. Their slot is held.
-func (n *Node) noteRead(s Session, cmd *command.Command, args [][]byte, slot uint16) {
+// noteRead remembers the keys of a command that reads. Their slots are held.
+func (n *Node) noteRead(s Session, cmd *command.Command, args [][]byte) {
 	var room [32]int
 	for _, k := range cmd.AppendKeys(room[:0], args) {
-		n.track.Read(s.ID(), slot, args[k])
+		n.track.Read(s.ID(), ring.Slot(args[k]), args[k])
 	}
 }
 

@@ -114,7 +114,7 @@ func (s *Session) hello(args [][]byte) {
 		})
 	}
 	s.put(fields{"server", "redis", "version", s.srv.o.Version, "proto", s.w.Proto, "id", int64(s.id),
-		"mode", "cluster", "role", "master", "modules", []any{}}.text("availability_zone", s.srv.o.Zone))
+		"mode", s.srv.mode(), "role", "master", "modules", []any{}}.text("availability_zone", s.srv.o.Zone))
 }
 
 // nameFault returns why a name is refused, or "". Names stay on one line of
@@ -148,4 +148,11 @@ func (s *Session) authTimedOut() bool {
 		s.w.Error(errMaxClients)
 	}
 	return s.surplus
+}
+
+func (srv *Server) mode() string {
+	if srv.o.Single {
+		return "standalone"
+	}
+	return "cluster"
 }

@@ -74,6 +74,8 @@ func (s *Session) selectDB(args [][]byte) {
 		s.w.Error(errNotInteger)
 	case db != int64(int32(db)):
 		s.w.Error("ERR value is out of range, value must between -2147483648 and 2147483647")
+	case db != 0 && s.srv.o.Single:
+		s.w.Error("ERR DB index is out of range")
 	case db != 0:
 		s.w.Error("ERR SELECT is not allowed in cluster mode")
 	default:

@@ -81,6 +81,8 @@ type Options struct {
 	Version string
 	// Zone is the availability zone that HELLO tells, if it is not empty.
 	Zone string
+	// Single makes HELLO and SELECT answer as a Redis without cluster support does.
+	Single bool
 	// Now is the clock. Default time.Now.
 	Now func() time.Time
 	// IO is the transport of connections: IOAuto (default), IOUring, IOEpoll or

@@ -40,7 +40,10 @@ func Conflicts(v *Values, p *Process) (found []Conflict) {
 	if v.ACLFile != "" && len(v.Users) > 0 {
 		add(keys{"aclfile", "users"}, "cannot be combined with users; choose one of the two")
 	}
-	gossips := v.Addr != "" && !v.Standalone
+	if v.Single && (len(v.Seeds) > 0 || v.Discovery != nil || v.Replicas > 0 || p != nil && p.Discovery != "" && p.Discovery != "static") {
+		add(keys{"single", "seeds", "discovery", "replicas"}, "a single node is in no cluster; remove seeds, discovery and replicas, or turn single off")
+	}
+	gossips := v.Addr != "" && !v.Standalone && !v.Single
 	_, port, _ := net.SplitHostPort(v.Addr)
 	if n, _ := strconv.Atoi(port); gossips && v.GossipAddr == "" && n > MaxDataPort {
 		add(keys{"addr", "gossip-addr"}, "port %d has no port for gossip: %d is above %d; choose a port up to %d, or give gossip-addr",
@@ -66,7 +69,7 @@ func Conflicts(v *Values, p *Process) (found []Conflict) {
 		}
 	}
 	if p == nil {
-		if !gossips && (len(v.Seeds) > 0 || v.Discovery != nil) {
+		if !gossips && !v.Single && (len(v.Seeds) > 0 || v.Discovery != nil) {
 			add(keys{"seeds"}, "a node with Seeds or a Discovery needs an Addr and cannot be standalone")
 		}
 		return found

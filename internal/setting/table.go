@@ -30,9 +30,9 @@ type Values struct {
 	Discovery interface {
 		Seeds(context.Context) ([]string, error)
 	}
-	Scripts                            exec.Scripts
-	JoinTimeout                        time.Duration
-	KeepJoining, GossipTCP, Standalone bool
+	Scripts                                    exec.Scripts
+	JoinTimeout                                time.Duration
+	KeepJoining, GossipTCP, Standalone, Single bool
 
 	ClusterName, ClusterSecret string
 	DataDir, WarmDir           string
@@ -138,6 +138,8 @@ func addressKeys(v *Values) []Key {
 
 func clusterKeys(v *Values, p *Process) []Key {
 	return []Key{
+		{Name: "single", Default: "off", Example: "on", Kind: toggle(&v.Single),
+			Usage: "stand in for a single Redis: no cluster, and commands, transactions and scripts may use any keys together; see docs/single.md"},
 		{Name: "seeds", Example: "10.0.0.1:7001,10.0.0.2:7001", Kind: seeds(&v.Seeds),
 			Usage: "addresses of nodes to join, ideally the same list everywhere; a node starts a new cluster only if the list is empty or includes the node itself"},
 		{Name: "discovery", Default: "static", Example: "dns:ringcache.default.svc.cluster.local:7001", Kind: text(&p.Discovery, maxText),

@@ -247,7 +247,7 @@ func (t *Transfer) add(w *Window, e entry, at int64, background bool) engine.Add
 	w.mu.Lock() // so that a filter is either seen here or applied to the entry later
 	if i := slices.IndexFunc(w.filters, func(f lineage.Filter) bool { return f.Rejects(engine.Print(e.key)) }); i >= 0 {
 		if w.filters[i].Only == nil && background {
-			t.Dropped(handoff.ChangedElsewhere, 1)
+			t.reject(w.slot, e.key, handoff.ChangedElsewhere)
 		}
 		w.mu.Unlock()
 		w.mark(e.key)
@@ -257,7 +257,7 @@ func (t *Transfer) add(w *Window, e entry, at int64, background bool) engine.Add
 	w.mu.Unlock()
 	switch {
 	case err != nil: // too large for this node, or no room under noeviction: it is lost
-		t.Dropped(handoff.NoRoom, 1)
+		t.reject(w.slot, e.key, handoff.NoRoom)
 		w.mark(e.key)
 		return engine.Touched
 	case r == engine.WindowFull || r == engine.WindowClosed:

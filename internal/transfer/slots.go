@@ -14,6 +14,14 @@ func (t *Transfer) Dropped(why handoff.Reason, entries int) {
 	t.figures.dropped[why].Add(uint64(entries))
 }
 
+// reject counts an entry that arrived and is not stored, and notes it in the departure log.
+func (t *Transfer) reject(slot uint16, key []byte, why handoff.Reason) {
+	t.Dropped(why, 1)
+	tx := t.eng.LockAny(slot)
+	tx.Rejected(key, why.Cause())
+	tx.Unlock()
+}
+
 // Serving implements Slots, as do the methods below.
 func (t *Transfer) Serving(slot uint16) bool                      { return t.eng.Serving(slot) }
 func (t *Transfer) SetServing(slot uint16, on bool)               { t.eng.SetServing(slot, on) }
@@ -25,7 +33,7 @@ func (t *Transfer) AddChanges(slot uint16, c engine.Changes)      { t.eng.AddCha
 func (t *Transfer) DropSlot(slot uint16, why handoff.Reason) {
 	t.Export(slot, handoff.Export{}) // first: whoever gives looks at the export under the hold of the slot
 	t.closeWindow(slot)
-	t.Dropped(why, t.eng.DropSlot(slot))
+	t.Dropped(why, t.eng.DropSlotFor(slot, why.Cause()))
 }
 
 func (t *Transfer) Remove(slot uint16, f lineage.Filter, why handoff.Reason) {
@@ -40,7 +48,7 @@ func (t *Transfer) Remove(slot uint16, f lineage.Filter, why handoff.Reason) {
 	if f.Only != nil {
 		why = handoff.Redundant
 	}
-	t.Dropped(why, t.eng.RemoveIf(slot, f.Rejects))
+	t.Dropped(why, t.eng.RemoveIf(slot, why.Cause(), f.Rejects))
 }
 
 func (t *Transfer) RemoveKeys(slot uint16, keys [][]byte) {
@@ -57,7 +65,7 @@ func (t *Transfer) Fade(slot uint16, since int64, from, to float64) {
 	if to >= 1 {
 		t.closeWindow(slot)
 	}
-	t.Dropped(handoff.Faded, t.eng.RemoveOlder(slot, since, from, to))
+	t.Dropped(handoff.Faded, t.eng.RemoveOlder(slot, handoff.Faded.Cause(), since, from, to))
 }
 
 func (t *Transfer) Export(slot uint16, c handoff.Export) {

@@ -22,6 +22,7 @@ import (
 	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/lineage"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -60,6 +61,8 @@ type Transfer struct {
 	sources   map[handoff.Peer]*source
 	importers map[handoff.Peer]*importer
 	changes   uint64 // the last ID of a Change
+
+	cut map[uint16]lineage.Gap // by slot, under mu: see CutOff
 }
 
 // tables have a place per slot. They are made when the first slot moves.
@@ -195,8 +198,26 @@ func (t *Transfer) Adopted(targets *handoff.Targets) {
 		return
 	}
 	for _, w := range t.openOf(func(p handoff.Peer) bool { return !slices.Contains(targets.Members, p) }) {
+		t.cutOff(w)
 		t.end(w, false)
 	}
+}
+
+// cutOff notes that a window ends because its source is gone.
+func (t *Transfer) cutOff(w *Window) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.cut == nil {
+		t.cut = map[uint16]lineage.Gap{}
+	}
+	t.cut[w.slot] = lineage.Gap{Holder: lineage.Final(w.From.Peer.Process()), At: t.eng.Now()}
+}
+
+// CutOff returns the latest source that vanished while the slot imported from it; zero if none did.
+func (t *Transfer) CutOff(slot uint16) lineage.Gap {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.cut[slot]
 }
 
 func (t *Transfer) openOf(match func(handoff.Peer) bool) (out []*Window) {

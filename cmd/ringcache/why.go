@@ -1,0 +1,38 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringcache/ringcache/internal/operate"
+)
+
+func newWhy() *cobra.Command {
+	return query(&cobra.Command{
+		Use: "why KEY", Short: "Say why a key is missing", Args: cobra.ExactArgs(1),
+		Example: "  ringcache why user:42\n  ringcache why user:42 --addr 10.0.0.1:7001 -o json",
+		Long: `Say what became of a key: it is present, was never written, expired, was evicted,
+deleted, flushed, refused, lost with a node or dropped. The answer says when, and how
+sure it is. Any member can be asked. See docs/why.md.`,
+	}, question[operate.Why]("WHY"), printWhy)
+}
+
+func printWhy(w io.Writer, v operate.Why) {
+	fmt.Fprintf(w, "%s\n\n", strings.TrimSpace(v.Text+"\n"+v.Advice))
+	fmt.Fprintf(w, "cause\t%s (%s)\nslot\t%d on %s\n", v.Cause, v.Sure, v.Slot, v.Owner)
+	away := func(ms int64) time.Duration { return time.Since(time.UnixMilli(ms)).Abs().Truncate(time.Second) }
+	if v.At != 0 {
+		fmt.Fprintf(w, "when\t%s ago\n", away(v.At))
+	}
+	if v.Deadline != 0 {
+		fmt.Fprintf(w, "expires\tin %s\n", away(v.Deadline))
+	}
+	fmt.Fprintf(w, "records\treach back %s\n", away(v.Since))
+	if len(v.Silent) > 0 {
+		fmt.Fprintf(w, "no answer\t%s\n", strings.Join(v.Silent, ", "))
+	}
+}

@@ -1,0 +1,188 @@
+package engine
+
+import (
+	"math/bits"
+	"runtime"
+)
+
+// Span is a set of shards that are held together, for a node that serves all slots and runs
+// commands over any keys. Its Txn turns to the slot of each key that it is given.
+//
+// All shards are locked before the first access and until the last, so optimistic readers see the
+// hold as one step too. They are locked in ascending order, so spans cannot deadlock. A Span
+// belongs to one goroutine, and is empty again after Unlock or a failed Lock.
+type Span struct {
+	e      *Engine
+	slotOf func(key []byte) uint16
+	set    []uint64 // a bit for each shard
+	held   []*shard
+	key    []byte // a copy for slotOf, lest all keys escape to the heap
+	txn    Txn
+}
+
+// NewSpan returns an empty span for keys whose slots slotOf tells.
+func (e *Engine) NewSpan(slotOf func(key []byte) uint16) *Span {
+	return &Span{e: e, slotOf: slotOf, set: make([]uint64, (len(e.shards)+63)/64)}
+}
+
+func (p *Span) add(shard int)      { p.set[shard/64] |= 1 << (shard % 64) }
+func (p *Span) has(shard int) bool { return p != nil && p.set[shard/64]&(1<<(shard%64)) != 0 }
+
+// Add includes a key.
+func (p *Span) Add(key []byte) { p.add(p.e.ShardOf(p.slotOf(key))) }
+
+// AddWatched includes the keys of a watch.
+func (p *Span) AddWatched(w *Watch) {
+	for _, k := range w.keys {
+		p.add(p.e.ShardOf(k.slot))
+	}
+}
+
+// AddAll includes every key.
+func (p *Span) AddAll() {
+	for i := range p.e.shards {
+		p.add(i)
+	}
+}
+
+// Lock holds the shards, of which there must be one at least. It asks mayBlock before it waits
+// for one, and reports busy if it may not. Unless all their slots are served, it fails as
+// Engine.Lock does.
+func (p *Span) Lock(mayBlock func() bool) (tx *Txn, busy bool, err error) {
+	for i, word := range p.set {
+		for ; word != 0; word &= word - 1 {
+			s := &p.e.shards[i*64+bits.TrailingZeros64(word)]
+			if !s.mu.TryLock() {
+				if !mayBlock() {
+					p.release()
+					return nil, true, nil
+				}
+				p.waitFor(s)
+			}
+			if p.held = append(p.held, s); s.serving < len(s.slots) || p.e.closed.Load() {
+				p.release()
+				return nil, false, p.e.refusal()
+			}
+		}
+	}
+	p.txn = Txn{span: p, now: unread, held: true, special: true}
+	p.enter(p.held[0].slotNumber(0))
+	return &p.txn, false, nil
+}
+
+// waitFor locks a shard that somebody holds. That may be a writer who waits for memory which lies
+// in the shards that are held here, so others may evict from them meanwhile.
+func (p *Span) waitFor(next *shard) {
+	for _, s := range p.held {
+		s.lendable.Store(true)
+	}
+	next.mu.Lock()
+	for _, s := range p.held {
+		for !s.lendable.CompareAndSwap(true, false) {
+			runtime.Gosched()
+		}
+	}
+}
+
+// release ends the holds.
+func (p *Span) release() {
+	for _, s := range p.held {
+		if s.span != nil {
+			s.span, s.txn.special = nil, true
+			s.txn.Unlock()
+		} else {
+			s.unlock()
+		}
+	}
+	clear(p.set)
+	p.held = p.held[:0]
+}
+
+// enter points the Txn at a slot. Memory that it has claimed goes with it.
+func (p *Span) enter(slot uint16) {
+	t := &p.txn
+	s, st := p.e.at(slot)
+	if !p.has(s.id) {
+		panic("engine: a key outside of the span")
+	}
+	if t.s != nil && t.s != s {
+		s.claimed, t.s.claimed = t.s.claimed, 0
+	}
+	t.s, t.st, t.slot = s, st, slot
+	s.span, s.txn.held, s.txn.author = p, true, t.author
+}
+
+func (p *Span) enterKey(key []byte) {
+	p.key = append(p.key[:0], key...)
+	p.enter(p.slotOf(p.key))
+}
+
+// turn begins every method of Txn that takes a key.
+func (t *Txn) turn(key []byte) {
+	if t.span != nil {
+		t.span.enterKey(key)
+	}
+}
+
+// Whole reports whether t is a span of all shards. t may be nil.
+func (t *Txn) Whole() bool {
+	return t != nil && t.span != nil && len(t.span.held) == len(t.s.e.shards)
+}
+
+// borrow runs work, which evicts from another shard or looks at it, if that needs no waiting: the
+// lock is free, or the caller's own span holds it, or a span that waits. s is held.
+func (s *shard) borrow(o *shard, work func()) bool {
+	switch {
+	case s.span.has(o.id):
+		work()
+	case o.mu.TryLock():
+		work()
+		o.unlock()
+	case o.lendable.CompareAndSwap(true, false):
+		work()
+		o.lendable.Store(true)
+	default:
+		return false
+	}
+	return true
+}
+
+// Keyspace is the operations on all keys. They lock shard by shard, unless the caller holds all.
+type Keyspace struct {
+	e    *Engine
+	held bool
+}
+
+// Keyspace returns those operations for a caller whose hold t is nil or Whole.
+func (e *Engine) Keyspace(t *Txn) Keyspace { return Keyspace{e, t.Whole()} }
+
+func (k Keyspace) lock(s *shard) {
+	if !k.held {
+		s.mu.Lock()
+	}
+}
+
+func (k Keyspace) unlock(s *shard) {
+	if !k.held {
+		s.unlock()
+	}
+}
+
+// Len returns the number of entries in slots that are served.
+func (k Keyspace) Len() int64 {
+	if k.held {
+		return k.entries()
+	}
+	return k.e.Stats().ServedKeys
+}
+
+// entries returns the number of entries in all slots.
+func (k Keyspace) entries() (n int64) {
+	for i := range k.e.shards {
+		s := &k.e.shards[i]
+		k.lock(s)
+		n += s.keys
+		k.unlock(s)
+	}
+	return n
+}
