@@ -43,10 +43,20 @@ func (f *keyFlag) Type() string {
 // addConfigFlags adds --config and a flag for every key. The function that it returns
 // reads the file, the environment and those flags.
 func addConfigFlags(cmd *cobra.Command) (load func() (*config.Config, error)) {
-	var in config.Input
+	return addFlagsOf(cmd, config.Input{})
+}
+
+// addFlagsOf is addConfigFlags for a node or, with in.Proxy, for a proxy.
+func addFlagsOf(cmd *cobra.Command, in config.Input) (load func() (*config.Config, error)) {
 	cmd.Flags().SortFlags = false // the table is ordered by subject
 	cmd.Flags().StringVar(&in.File, "config", "", "YAML configuration file (or "+config.FileVariable+"); see docs/configuration.md")
 	for _, k := range config.Keys() {
+		if in.Proxy {
+			var used bool
+			if k, used = k.ForProxy(); !used {
+				continue
+			}
+		}
 		if flag := cmd.Flags().VarPF(&keyFlag{k, &in}, k.Name, "", k.Help()); k.Type == "switch" {
 			flag.NoOptDefVal = "on"
 		}

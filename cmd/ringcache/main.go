@@ -158,6 +158,7 @@ func argumentHint(cmd *cobra.Command, arg string) (hint string) {
 func commands() []*cobra.Command {
 	return []*cobra.Command{
 		newServe(),
+		newProxy(),
 		newDev(),
 		newPlacement(),
 		newReplay(),
@@ -202,7 +203,7 @@ func flagHint(cmd *cobra.Command, err error) string {
 		var names []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 		s := setting.Suggest(m[1], names)
-		if cmd.Flag("config") != nil && s != "config" {
+		if cmd.Flag("config") != nil && s != "config" && cmd.Flag(config.Nearest(m[1])) != nil {
 			s = cmp.Or(config.Nearest(m[1]), s)
 		}
 		if s != "" {

@@ -54,6 +54,9 @@ A cluster member does so only when it is stopped with SHUTDOWN SAVE.
 		if err != nil {
 			return err
 		}
+		if c.Proxy.Alone {
+			return usage(errors.New("upstream is a key of the proxy; add proxy-addr, or run `ringcache proxy`"))
+		}
 		c.Options.Logger = newLogger(cmd.ErrOrStderr(), c)
 		return serve(cmd.Context(), cmd.OutOrStdout(), c)
 	}
@@ -89,6 +92,11 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 	if err != nil || node == nil {
 		return err
 	}
+	stopProxy, err := proxyBeside(ctx, out, c, node, ops)
+	if err != nil {
+		return err
+	}
+	defer stopProxy()
 	if ops != nil {
 		ops.Attach(probed{node})
 		fmt.Fprintf(out, "ringcache: admin http://%s/ (metrics, healthz, readyz)\n", ops.Addr())
@@ -113,6 +121,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 		case <-reload:
 			hangUp(node, o)
 		case <-ctx.Done():
+			stopProxy()
 			return shutdown(node, cmp.Or(o.DrainTimeout, ringcache.DefaultDrainLimit))
 		case <-node.Done():
 			fmt.Fprintln(out, "ringcache: stopped by SHUTDOWN or `ringcache cluster`, or because a later node took over its ID (a copied data directory: remove node.id from the copy); the log says which")

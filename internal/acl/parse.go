@@ -227,7 +227,7 @@ func patternFault(pattern string) error {
 
 // base begins the rules about commands anew.
 func (s *selector) base(all bool) {
-	s.allCommands, s.first = all, nil
+	s.allCommands, s.first, s.classes = all, nil, nil
 	s.words = []string{"-@all"}
 	fill := uint64(0)
 	if all {
@@ -244,6 +244,8 @@ func (s *selector) category(on bool, name string) error {
 	}
 	eachIn(name, func(c *command.Command) { s.allow(c, on) })
 	s.note(on, "@"+name)
+	rule := s.words[len(s.words)-1]
+	s.classes = append(slices.DeleteFunc(slices.Clone(s.classes), func(w string) bool { return w[1:] == rule[1:] }), rule)
 	return nil
 }
 
@@ -379,7 +381,8 @@ func (r *Rules) settle() error {
 	if r.size > MaxRules {
 		return fmt.Errorf("the rules of the user are %d bytes, limit %d", r.size, MaxRules)
 	}
-	r.Unrestricted = r.root.allCommands && len(r.root.words) == 1 && r.root.allKeys && r.root.allChannels
+	r.Unrestricted = r.root.allCommands && len(r.root.words) == 1 && r.root.allKeys && r.root.allChannels &&
+		!slices.ContainsFunc(r.root.classes, func(rule string) bool { return rule[0] == '-' })
 	return nil
 }
 

@@ -64,6 +64,7 @@ type selector struct {
 	commands    bits
 	allCommands bool     // also those that do not exist yet
 	words       []string // the rules about commands in force, oldest first, with their sign
+	classes     []string // those of them that name categories, never pruned; see runsForeign
 	// first holds the first arguments that are allowed where the command is not.
 	first map[command.ID][]string
 
@@ -148,6 +149,9 @@ func (s *selector) check(cmd *command.Command, args [][]byte) Denial {
 	if !s.runs(cmd, args) {
 		return Denial{Reason: DeniedCommand}
 	}
+	if !s.allKeys && cmd.ID == command.None && cmd.Flags.Has(command.MovableKeys) {
+		return Denial{Reason: DeniedCommand} // not all its keys can be found
+	}
 	if !s.allKeys && cmd.TakesKeys() {
 		var room [32]int
 		for _, pos := range cmd.AppendKeys(room[:0], args) {
@@ -169,6 +173,9 @@ func (s *selector) check(cmd *command.Command, args [][]byte) Denial {
 // runs tells whether the command itself is allowed. Those that come before a
 // login always are.
 func (s *selector) runs(cmd *command.Command, args [][]byte) bool {
+	if cmd.ID == command.None {
+		return s.runsForeign(cmd)
+	}
 	if s.commands.has(cmd.ID) || cmd.Flags.Has(command.NoAuth) {
 		return true
 	}
@@ -180,6 +187,16 @@ func (s *selector) runs(cmd *command.Command, args [][]byte) bool {
 		}
 	}
 	return false
+}
+
+// runsForeign judges a command that only the server behind a proxy has, by its categories.
+func (s *selector) runsForeign(cmd *command.Command) bool {
+	for _, rule := range slices.Backward(s.classes) {
+		if slices.Contains(cmd.Categories, rule[1:]) {
+			return rule[0] == '+'
+		}
+	}
+	return s.commands.has(command.None) // set by +@all alone
 }
 
 func (s *selector) key(key []byte, need access) bool {

@@ -54,6 +54,8 @@ type Options struct {
 	Addr string
 	// Pprof adds /debug/pprof, whose profiles cost time and show the program.
 	Pprof bool
+	// Listen replaces net.Listen.
+	Listen func(addr string) (net.Listener, error)
 	// Logger receives what an operator should know. Default slog.Default().
 	Logger *slog.Logger
 }
@@ -65,6 +67,7 @@ type Server struct {
 	http   *http.Server
 	source atomic.Pointer[Source]
 	refill refill
+	proxy  atomic.Pointer[Proxy]
 	done   sync.WaitGroup // the goroutine that serves
 }
 
@@ -83,7 +86,10 @@ func Start(o Options) (*Server, error) {
 	if s.log == nil {
 		s.log = slog.Default()
 	}
-	ln, err := net.Listen("tcp", net.JoinHostPort(host, port))
+	if o.Listen == nil {
+		o.Listen = func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
+	}
+	ln, err := o.Listen(net.JoinHostPort(host, port))
 	if err != nil {
 		return nil, fmt.Errorf("cannot listen on %s for admin: %w; stop what uses the port (ss -ltnp shows it) or choose another admin address", o.Addr, err)
 	}
@@ -140,8 +146,8 @@ func (s *Server) routes(profiles bool) http.Handler {
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		err := s.ready()
-		if err == nil && r.URL.Query().Has("refilled") {
-			err = s.refill.check(*s.source.Load())
+		if src := s.source.Load(); err == nil && src != nil && r.URL.Query().Has("refilled") {
+			err = s.refill.check(*src)
 		}
 		if err != nil {
 			say(w, http.StatusServiceUnavailable, "not ready: "+err.Error())
@@ -180,6 +186,11 @@ var errStarting = errors.New("the node is starting")
 
 func (s *Server) ready() error {
 	src := s.source.Load()
+	if p := s.proxy.Load(); p != nil {
+		if err := (*p).Ready(); err != nil || src == nil {
+			return err
+		}
+	}
 	if src == nil {
 		return errStarting
 	}

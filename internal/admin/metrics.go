@@ -27,6 +27,11 @@ func (collector) Describe(chan<- *prometheus.Desc) {}
 // Collect implements prometheus.Collector.
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	src := c.s.source.Load()
+	if p := c.s.proxy.Load(); p != nil {
+		if collectProxy(*p, ch); src == nil {
+			return
+		}
+	}
 	all := health(src != nil, c.s.ready() == nil)
 	if src != nil {
 		s := (*src).Stats()

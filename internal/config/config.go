@@ -39,6 +39,7 @@ type Input struct {
 	Environ []string // NAME=value, as os.Environ; nil reads none
 	Flags   []Flag   // flags that were given; a later one replaces an earlier one
 	Memory  *Memory  // what max-memory in per cent refers to; nil asks the machine
+	Proxy   bool     // it is for `ringcache proxy`; upstream without proxy-addr says so too
 }
 
 // Config is a valid configuration.
@@ -105,6 +106,8 @@ func Load(in Input) (*Config, error) {
 	values := (*setting.Values)(&c.Options)
 	scratch := setting.Keys(new(setting.Values), &setting.Process{Memory: c.Memory})
 	all, faults := gather(in)
+	c.Proxy.Alone = in.Proxy || gives(all, "upstream") && !gives(all, "proxy-addr")
+	c.Options.Standalone = c.Proxy.Alone // a proxy does not gossip
 	set := func(key setting.Key, g given) (shown string, ok bool) {
 		shown, err := key.Set(g.text)
 		if err != nil {
@@ -114,6 +117,9 @@ func Load(in Input) (*Config, error) {
 	}
 	where, invalid := map[string]string{}, map[string]bool{}
 	for i, key := range setting.Keys(values, &c.Process) {
+		if c.Proxy.Alone {
+			key, _ = key.ForProxy()
+		}
 		last := given{text: key.Default, from: Default}
 		for _, g := range all {
 			if g.key.Name != key.Name {
@@ -140,6 +146,10 @@ func Load(in Input) (*Config, error) {
 		c.Options.Diagnostics.ConfigFile, c.Options.Diagnostics.Rewrite = in.File, c.Rewrite
 	}
 	return c, nil
+}
+
+func gives(all []given, name string) bool {
+	return slices.ContainsFunc(all, func(g given) bool { return g.key.Name == name && g.text != "" })
 }
 
 // openDiscovery makes Options.Discovery from its five keys.

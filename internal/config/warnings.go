@@ -15,6 +15,9 @@ import (
 // Warnings lists what is valid, but probably not what was meant.
 func (c *Config) Warnings() (out []string) {
 	o := &c.Options
+	if c.Proxy.Alone {
+		return c.proxyWarnings()
+	}
 	if m, err := c.Memory(); err == nil && o.MaxMemory > m.Bytes {
 		out = append(out, fmt.Sprintf("max-memory %s is above the %s that this process may use (%s): memory runs out before anything is evicted; lower it",
 			setting.FormatSize(o.MaxMemory), setting.FormatSize(m.Bytes), m.Of))
@@ -36,6 +39,23 @@ func (c *Config) Warnings() (out []string) {
 	}
 	if setting.Exposed(o.Addr) && admitsAnybody(o) {
 		out = append(out, "anybody who reaches "+o.Addr+" can read, write and stop the cache, since cluster-secret does not apply to clients: set password")
+	}
+	return out
+}
+
+// proxyWarnings is Warnings for a proxy without a node.
+func (c *Config) proxyWarnings() (out []string) {
+	for _, e := range c.Entries {
+		if _, used := lookup(e.Key).ForProxy(); !used && e.Origin != Default {
+			out = append(out, fmt.Sprintf("%s (%s) has no effect on a proxy", e.Key, e.Origin))
+		}
+	}
+	switch o := &c.Options; {
+	case !setting.Exposed(o.Addr) || !admitsAnybody(o) || c.Proxy.Auth == "client":
+	case o.ClusterSecret == "":
+		out = append(out, "clients of other machines are refused (protected mode): set password")
+	default:
+		out = append(out, "anybody who reaches "+o.Addr+" can read and write the cache: set password")
 	}
 	return out
 }

@@ -101,7 +101,7 @@ func (f *failures) wait(a netip.Addr, now time.Time) time.Duration {
 func (s *Session) throttleLogin(cmd *command.Command, args [][]byte) bool {
 	d := s.srv.failures.wait(host(s.remote), s.srv.o.Now())
 	switch {
-	case d <= 0:
+	case d <= 0 && s.srv.o.Login == nil:
 		return true
 	case s.multi != nil:
 		s.w.Error(errAuthLater)

@@ -19,24 +19,37 @@ const (
 	maxName = 1024
 )
 
-// login checks user and password in constant time and authenticates the session. word is the
-// command's name as sent.
+// login authenticates the session, or appends the error. word is the command's name as sent.
 func (s *Session) login(word, user, password []byte) bool {
-	u := s.srv.users.Get(string(user))
-	rules := nobody
-	if u != nil {
-		rules = u.Rules()
-	}
-	if !rules.Login(password) {
+	u, refusal := s.checkPassword(string(user), password)
+	if refusal == errWrongPass {
 		s.srv.failures.note(host(s.remote), s.srv.o.Now())
 		s.note(acl.DeniedAuth, s.context(), string(word), string(user))
 		s.srv.log.Debug("authentication failed", "session", s.id, "remote", addrText(s.remote))
+	}
+	if refusal != "" {
+		s.w.Error(refusal)
 		return false
 	}
 	s.srv.failures.forget(host(s.remote))
 	s.user.Store(u)
 	s.setAuthed(true)
 	return true
+}
+
+// checkPassword checks user and password in constant time.
+func (s *Session) checkPassword(name string, password []byte) (u *acl.User, refusal string) {
+	if s.srv.o.Login != nil {
+		return s.loginElsewhere(name, string(password))
+	}
+	rules := nobody
+	if u = s.srv.users.Get(name); u != nil {
+		rules = u.Rules()
+	}
+	if !rules.Login(password) {
+		return nil, errWrongPass
+	}
+	return u, ""
 }
 
 // nobody stands in for unknown users, so that checking their password takes as long as any other.
@@ -51,12 +64,11 @@ func (s *Session) auth(args [][]byte) {
 		return
 	case len(args) == 3:
 		user = args[1]
-	case s.srv.users.Default().Rules().NoPass():
+	case s.srv.users.Default().Rules().NoPass() && s.srv.o.Login == nil:
 		s.w.Error(errNoPassword)
 		return
 	}
 	if !s.login(args[0], user, password) {
-		s.w.Error(errWrongPass)
 		return
 	}
 	s.w.Simple("OK")
@@ -96,7 +108,6 @@ func (s *Session) hello(args [][]byte) {
 		}
 	}
 	if user != nil && !s.login(args[0], user, password) {
-		s.w.Error(errWrongPass)
 		return
 	}
 	if !s.authed && !s.peer {

@@ -214,17 +214,19 @@ func (t *buffers) drop() bool {
 func (s *Session) skipCommand(in []byte) (n int, ok bool) {
 	text := s.srv.budget.refuse(fmt.Sprintf("a command of more than %d bytes was dropped: send it later or in parts", len(in)))
 	s.srv.log.Debug("command dropped: session buffers are full", "session", s.id, "remote", addrText(s.remote), "bytes", len(in))
-	if s.trusted() && s.busy == "" {
+	if s.trusted() && s.busy == nil {
 		// A new parser finds the command above this limit, and keeps nothing.
 		limits := *s.limits
 		limits.MaxQuery = skipAt
 		s.parser = resp.Parser{}
 		if _, n, err := s.parser.Next(in, &limits); err == nil && n > 0 {
-			s.busy = text
+			s.busy = &text
 			return n, true
 		}
 	}
+	s.mark = len(s.w.Buf)
 	s.w.Error(text)
+	s.queueBehind()
 	return 0, false
 }
 
@@ -255,6 +257,9 @@ func (s *Session) replyGrew() {
 // maxWaiting is how many bytes of replies may be queued before the session stops executing.
 func (t *buffers) maxWaiting() int {
 	limit := t.srv.o.OutputLimit / 2
+	if d := t.s.owed; d != nil {
+		return d.maxUnread(&t.srv.budget, limit)
+	}
 	if b := &t.srv.budget; !t.s.peer && (b.scarce() || t.s.amplifies && b.held.Load() > b.headroom.Load()) {
 		return min(limit, allowance)
 	}
@@ -265,6 +270,7 @@ func (t *buffers) maxWaiting() int {
 func (t *buffers) discard() {
 	t.s.endTracking()
 	t.s.endPushes()
+	t.s.dropOwed()
 	t.in, t.filled, t.lists = nil, 0, 0
 	t.srv.largePool.put(t.s.w.Buf)
 	t.s.w.Buf, t.s.parser = nil, resp.Parser{}

@@ -40,7 +40,7 @@ func (t *buffers) grow() bool {
 	default:
 		size = min(max(t.filled+t.s.parser.Need(), size+size/2), 2*size)
 	}
-	if t.filled > firstRead && t.s.busy == "" {
+	if t.filled > firstRead && t.s.busy == nil {
 		if n := announced(t.in[:t.filled], size); n > keepArgs {
 			lists = max(lists, n*argCost)
 		}

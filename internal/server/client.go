@@ -95,6 +95,7 @@ func (s *Session) clientSetInfo(args [][]byte) {
 // clientCapa is Valkey's CLIENT CAPA. Unknown capabilities are ignored.
 func (s *Session) clientCapa(words [][]byte) {
 	for _, word := range words {
+		s.declareOrder(word)
 		if isWord(word, "TRYAGAIN") {
 			s.change(func(p *profile) { p.triesAgain = true })
 		}
@@ -223,7 +224,7 @@ func (s *Session) appendInfo(b []byte) []byte {
 	out := s.transport.queued() + s.pushBytes()
 	held := s.held.Load()
 	return fmt.Appendf(b, " qbuf=%d qbuf-free=%d argv-mem=0 multi-mem=0 rbs=%d rbp=%d obl=0 oll=0 omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s\n",
-		s.pending.Load(), max(0, held-s.pending.Load()), held, held, out, held+int64(out),
+		s.pending.Load(), max(0, held-int64(s.pending.Load())), held, held, out, held+int64(out),
 		commandName(s.last.Load()), s.UserName(), tr.redirection(), p.proto, p.libName, p.libVersion)
 }
 

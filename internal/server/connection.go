@@ -92,6 +92,7 @@ func (s *Session) reset() {
 	s.change(func(p *profile) {
 		*p = profile{proto: emptyProfile.proto, libName: p.libName, libVersion: p.libVersion}
 	})
+	s.refused = nil
 	s.noTouch.Store(false)
 	s.noEvict.Store(false)
 	s.endTracking()

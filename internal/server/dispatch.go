@@ -58,6 +58,9 @@ func (s *Session) process(in []byte) (n int, v verdict) {
 		}
 	}
 	shown := 1 // the first command is executed at once
+	if s.owed != nil {
+		shown = len(in) // a Relay has nothing to prefetch
+	}
 	for n < len(in) {
 		if n >= shown {
 			shown = n + max(1, s.srv.prefetch(in[n:]))
@@ -83,7 +86,7 @@ func (s *Session) process(in []byte) (n int, v verdict) {
 		if s.suspended != nil {
 			return n, needWorker
 		}
-		if n < len(in) && (s.overBudget || len(s.w.Buf) >= flushAt || s.commands >= maxPassCommands) {
+		if n < len(in) && (s.overBudget || len(s.w.Buf) >= flushAt || s.commands >= maxPassCommands || s.windowFull()) {
 			return n, runAgain
 		}
 	}
@@ -114,6 +117,9 @@ func (s *Session) beginCommand() {
 // nil for an unknown command.
 func (s *Session) dispatch(args [][]byte) *command.Command {
 	cmd := command.Lookup(args[0])
+	if cmd == nil && s.owed != nil {
+		cmd = s.srv.o.Relay.Lookup(args[0])
+	}
 	if cmd == nil || cmd.Flags.Has(command.Internal) && !s.mayUse(cmd) {
 		s.unknown(args)
 		return nil
@@ -139,6 +145,7 @@ func (s *Session) dispatch(args [][]byte) *command.Command {
 	case s.Restricted() && !s.permit(cmd, args):
 	case s.inSubscribeMode() && !allowedInSubscribeMode(cmd.ID):
 		s.refuseInSubscribeMode(cmd)
+	case len(s.refused) > 0 && s.overtakes(cmd, args):
 	case s.srv.pause.active.Load() && s.paused(cmd):
 		s.suspended, s.suspendedArgs, s.awaitsUnpause = cmd, args, true
 	default:
@@ -150,7 +157,7 @@ func (s *Session) dispatch(args [][]byte) *command.Command {
 // mayUse reports whether the session may use an internal command. Only the handshake is open to
 // everybody.
 func (s *Session) mayUse(cmd *command.Command) bool {
-	return s.peer || cmd.ID == command.RCHello || cmd.ID == command.RCAuth
+	return s.peer || s.owed == nil && (cmd.ID == command.RCHello || cmd.ID == command.RCAuth)
 }
 
 // perform executes a command that has passed all checks, or queues it after MULTI.
@@ -163,11 +170,16 @@ func (s *Session) perform(cmd *command.Command, args [][]byte) {
 		s.stopTimer(nil, nil)
 	}
 	s.timer.ran = true
-	if cmd.Conn {
+	if s.isOwn(cmd) {
 		s.connection(cmd, args)
 	} else {
 		s.handle(cmd, args)
 	}
+}
+
+// isOwn reports whether the server executes a command itself.
+func (s *Session) isOwn(cmd *command.Command) bool {
+	return cmd.Conn && (s.owed == nil || !s.srv.o.Relay.Takes(cmd))
 }
 
 // handle passes a command, or the transaction of an EXEC, to the Handler. It suspends the command
@@ -191,7 +203,7 @@ func (s *Session) handle(cmd *command.Command, args [][]byte) {
 	case cmd.ID == command.Exec:
 		s.timer.paying = s.multi.account
 		s.endMulti()
-	case len(w.Buf) == s.mark && !s.closing:
+	case len(w.Buf) == s.mark && !s.closing && !s.owes():
 		w.Error("ERR internal error, the command gave no reply")
 	}
 }
@@ -229,7 +241,7 @@ func (s *Session) resume() {
 		} else {
 			s.closing = true
 		}
-	case cmd.Conn: // EXEC
+	case s.isOwn(cmd):
 		s.connection(cmd, args)
 	default:
 		s.handle(cmd, args)
@@ -257,6 +269,9 @@ func (s *Session) endCommand(cmd *command.Command, args [][]byte, size int) {
 	if (s.replyOff || s.skip) && !s.confirms(cmd) {
 		s.w.Buf = s.w.Buf[:s.mark]
 	}
+	if s.owed != nil {
+		s.queueBehind()
+	}
 	s.amplifies = len(s.w.Buf)-s.mark > amplification*size
 	if cap(s.w.Buf) > s.bookedCap {
 		s.replyGrew()
@@ -273,6 +288,9 @@ func (s *Session) endCommand(cmd *command.Command, args [][]byte, size int) {
 // observe reports a command to the Handler's statistics.
 func (s *Session) observe(cmd *command.Command, args [][]byte, size int) {
 	if len(s.w.Buf) > s.mark && s.w.Buf[s.mark] == '-' {
+		if s.refused != nil {
+			s.refused.note(s.w.Buf[s.mark:])
+		}
 		refused := s.srv.o.Handler.Failed(cmd, s.timer.ran, s.w.Buf[s.mark:])
 		s.timer.ran = s.timer.ran && !refused
 	}
@@ -348,6 +366,9 @@ func (s *Session) endPass(v *verdict, args *[][]byte) {
 		s.stopTimer(s.lastSeen, *args)
 	}
 	s.resumeWakeups()
+	if s.owed != nil {
+		s.endRelayedPass()
+	}
 	if s.closing {
 		s.srv.retire(s)
 		s.endTracking()

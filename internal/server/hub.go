@@ -36,6 +36,8 @@ type subscribers map[*Session]struct{}
 // hub holds all subscriptions. Publishing takes mu for reading, subscribing for writing; nothing
 // blocks under it.
 type hub struct {
+	relay Relay // or nil
+
 	mu    sync.RWMutex
 	names [topics]map[string]subscribers
 	bytes int64 // see maxNames
@@ -95,6 +97,7 @@ func (h *hub) add(s *Session, t topic, name []byte) int64 {
 	own[key] = struct{}{}
 	if h.names[t][key] == nil {
 		h.names[t][key] = subscribers{}
+		h.interest(t, key, true)
 	}
 	h.names[t][key][s] = struct{}{}
 	h.bytes += int64(len(key) + nameCost)
@@ -123,6 +126,7 @@ func (h *hub) drop(s *Session, t topic, name string) int64 {
 		delete(all, s)
 		if len(all) == 0 {
 			delete(h.names[t], name)
+			h.interest(t, name, false)
 		}
 		h.bytes -= int64(len(name) + nameCost)
 		if s.subs.total.Add(-1) == 0 {

@@ -41,6 +41,8 @@ type loop struct {
 	io         batchIO
 	batchDelay batchDelay
 	workers    workers
+	lane       int      // its position among the loops
+	sockets    sync.Map // the ready functions of adopted connections, by descriptor
 
 	// Owned by the loop's goroutine.
 	now        time.Time // of this iteration
@@ -82,6 +84,7 @@ func (l *loop) run() {
 		defer runtime.UnlockOSThread()
 		defer exactSleep()()
 	}
+	relay := l.srv.o.Relay
 	for {
 		events, err := l.poller.wait(l.timeout(), l.batchDelay.least())
 		if err != nil {
@@ -89,6 +92,9 @@ func (l *loop) run() {
 			panic(os.NewSyscallError("epoll_wait", err))
 		}
 		l.now = l.srv.now()
+		if relay != nil {
+			l.serveSockets(events)
+		}
 		l.readInbox()
 		for i := range events {
 			l.handleEvent(&events[i])
@@ -96,6 +102,9 @@ func (l *loop) run() {
 		l.batchDelay.note(l.ready)
 		l.resumeBacklog()
 		l.serveReady()
+		if relay != nil {
+			relay.Flush(l.lane)
+		}
 		l.expire()
 		l.flushStats()
 		if l.finished() {
@@ -107,8 +116,8 @@ func (l *loop) run() {
 
 // handleEvent sends queued replies to a writable connection, and adds a readable one to l.ready.
 func (l *loop) handleEvent(e *unix.EpollEvent) {
-	if e.Fd == wakeToken {
-		return // the inbox was read
+	if e.Fd < 0 {
+		return // the inbox and adopted connections were served
 	}
 	c := l.conns[e.Fd]
 	if c == nil || c.generation != e.Pad {
@@ -183,7 +192,7 @@ func (l *loop) serveReady() {
 
 // prefetch passes the first key of each connection in the batch to Handler.Prefetch.
 func (l *loop) prefetch() {
-	if len(l.reads) < 2 {
+	if len(l.reads) < 2 || l.srv.o.Relay != nil {
 		return
 	}
 	n := 0
@@ -257,7 +266,7 @@ func (c *loopConn) received(t *transfer, i int) {
 // c.in.
 func (c *loopConn) execute(data []byte, slot int) {
 	s := c.s
-	s.pending.Store(int64(len(data)))
+	s.pending.Store(int32(len(data)))
 	c.borrowReplyBuffer()
 	s.parser.Lend(&c.l.lists)
 	n, v := s.process(data)
@@ -393,7 +402,7 @@ func (c *loopConn) afterFlush() {
 		c.giveBack()
 		c.idleUntil = c.l.now.Add(idleAfter)
 	}
-	if c.state == finishing && c.waiting == 0 {
+	if c.state == finishing && c.waiting == 0 && !c.s.owes() {
 		c.linger()
 		return
 	}

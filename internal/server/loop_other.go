@@ -4,6 +4,7 @@ package server
 
 import (
 	"errors"
+	"io"
 	"net"
 )
 
@@ -13,3 +14,10 @@ func (*Server) startLoops(net.Listener) (acceptor, error) { return nil, errors.N
 func populate([]byte) {}
 
 func (*stdTransport) acked() uint64 { return 0 }
+
+func adopt(net.Listener, int, net.Conn, func()) io.ReadWriteCloser { return nil }
+
+// ListenShared listens. Only on Linux can another process share the port.
+func ListenShared(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
+
+func emptyBacklog(net.Listener) {}

@@ -32,6 +32,9 @@ func (a *rawArrival) Close() error         { return unix.Close(a.fd) }
 func (a *rawArrival) serve(s *Session) {
 	c := &loopConn{buffers: buffers{srv: s.srv, s: s}, l: a.loop, fd: int32(a.fd)}
 	s.transport = c
+	if s.owed != nil {
+		s.owed.lane = a.loop.lane
+	}
 	a.loop.load.Add(1)
 	a.loop.post(c, arrived)
 }
@@ -96,7 +99,7 @@ func (s *Server) startLoops(ln net.Listener) (_ acceptor, err error) {
 }
 
 func (l *rawListener) addLoop(s *Server, io string) (err error) {
-	added := &loop{srv: s, io: plainIO{}, workers: workers{next: make(chan *loopConn)}}
+	added := &loop{srv: s, lane: len(l.loops), io: plainIO{}, workers: workers{next: make(chan *loopConn)}}
 	if io == IOUring {
 		if added.io, err = openUring(); err != nil {
 			return err

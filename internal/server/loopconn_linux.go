@@ -67,9 +67,12 @@ func (c *loopConn) wake() {
 	}
 }
 
-// deliver sends pushed messages to an idle session. One that is on a worker gets them there, or
-// when it returns.
+// deliver sends deferred replies and pushed messages to an idle session. One that is on a worker
+// gets them when it returns, at the latest.
 func (c *loopConn) deliver() {
+	if c.s.owed != nil {
+		c.sendOwed()
+	}
 	if c.fd < 0 || c.onWorker || c.state != serving || !c.s.pushed() {
 		return
 	}
@@ -109,8 +112,18 @@ func (c *loopConn) readable() bool {
 	return false
 }
 
-// mayAdd reports whether the queue is short enough for the session to execute more commands.
-func (c *loopConn) mayAdd() bool { return c.waiting == 0 || c.waiting <= c.maxWaiting() }
+// mayAdd reports whether the queues are short enough for the session to execute more commands.
+func (c *loopConn) mayAdd() bool {
+	return (c.waiting == 0 || c.waiting <= c.maxWaiting()) && !c.s.windowFull()
+}
+
+// goOn schedules the commands that a paused session has left over, if it may execute them now.
+func (c *loopConn) goOn() {
+	if c.state == serving && c.hasRest && !c.inBacklog && !c.onWorker && c.mayAdd() {
+		c.inBacklog = true
+		c.l.backlog = append(c.l.backlog, c)
+	}
+}
 
 // updateEvents tells epoll which events the connection needs now.
 func (c *loopConn) updateEvents() {
@@ -178,6 +191,9 @@ func (c *loopConn) returnFromWorker() {
 		c.borrowReplyBuffer()
 		c.s.takePushes()
 	}
+	if c.s.owes() {
+		c.wake()
+	}
 	c.afterPass(c.in[:c.filled], c.taken+c.used, c.verdict, -1)
 	c.updateEvents()
 }
@@ -199,6 +215,9 @@ func (c *loopConn) checkStop() {
 func (c *loopConn) finish() {
 	c.state = finishing
 	c.filled, c.hasRest = 0, false
+	if c.s.owes() {
+		c.srv.o.Relay.Leaving(c.s)
+	}
 	if c.eof && len(c.s.w.Buf) == 0 {
 		c.afterFlush()
 	}

@@ -63,6 +63,8 @@ func (c *loopConn) due() time.Time {
 	case c.fd < 0:
 	case reading && !c.s.trusted() && (c.waiting == 0 || c.s.authDeadline().Before(c.until)):
 		return c.s.authDeadline()
+	case c.waiting > 0 && !c.deadlockAt().IsZero():
+		return c.deadlockAt()
 	case c.state == lingering || c.waiting > 0:
 		return c.until
 	case reading && (len(c.in) > firstRead || c.lists > 0):
@@ -79,6 +81,9 @@ func (c *loopConn) expired() {
 		c.cut()
 	case c.waiting > 0 && !now.Before(c.until):
 		c.failed(errNotRead)
+	case !c.deadlockAt().IsZero():
+		c.s.owed.writesFirst.Store(true)
+		c.wake()
 	case c.state != serving || c.onWorker:
 	case !c.s.trusted() && !now.Before(c.s.authDeadline()):
 		if !c.s.authTimedOut() {

@@ -45,7 +45,7 @@ func (c *loopConn) enqueue(n int) error {
 	buf := c.s.w.Buf
 	b := buf[n:]
 	c.s.w.Buf = buf[:0]
-	if c.waiting+len(b) > c.srv.o.OutputLimit {
+	if c.waiting+len(b) > c.srv.o.OutputLimit && !c.s.paced() {
 		return errOutputLimit
 	}
 	if c.waiting == 0 {
@@ -82,7 +82,7 @@ func (c *loopConn) copyToQueue(b []byte) error {
 		}
 		size := chunkSize
 		if !c.account(c.own, c.queueHeld+size, 0, false) {
-			if size = min(len(b), chunkSize); !c.account(c.own, c.queueHeld+size, 0, false) {
+			if size = min(len(b), chunkSize); !c.account(c.own, c.queueHeld+size, 0, c.s.paced()) {
 				return errBufferLimit
 			}
 		}
@@ -123,11 +123,11 @@ func (c *loopConn) sendQueue() bool {
 	c.l.netOut += int64(n)
 	c.l.writes++
 	c.dequeue(n)
-	if c.state == serving && c.hasRest && !c.inBacklog && !c.onWorker && c.mayAdd() {
-		c.inBacklog = true
-		c.l.backlog = append(c.l.backlog, c)
+	c.goOn()
+	if !c.onWorker && c.s.canCollect() {
+		c.wake()
 	}
-	if c.waiting == 0 && c.state == finishing && !c.inDirty {
+	if c.waiting == 0 && c.state == finishing && !c.inDirty && !c.s.owes() {
 		c.linger()
 	} else {
 		c.updateEvents()

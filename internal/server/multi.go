@@ -107,7 +107,7 @@ func (t *transaction) add(cmd *command.Command, args [][]byte) (refusal string) 
 		t.ends = append(t.ends, int32(len(t.bytes)))
 	}
 	t.cmds = append(t.cmds, queuedCommand{cmd, int32(len(t.ends))})
-	t.s.queued.Store(int64(len(t.cmds)) + 1)
+	t.s.queued.Store(int32(len(t.cmds)) + 1)
 	return ""
 }
 
@@ -154,7 +154,7 @@ func (s *Session) enqueue(cmd *command.Command, args [][]byte) {
 		s.w.Error(errNoMulti)
 		return
 	}
-	if !cmd.Conn && !s.srv.o.Handler.Admit(s, cmd, args, &s.w) {
+	if (!cmd.Conn || s.owed != nil) && !s.srv.o.Handler.Admit(s, cmd, args, &s.w) {
 		return
 	}
 	if !s.multi.failed {

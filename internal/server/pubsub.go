@@ -63,6 +63,17 @@ func (s *Session) subscription(cmd *command.Command, args [][]byte) {
 		s.unsubscribe(does.topic, does.word, names)
 		return
 	}
+	if relay := s.srv.o.Relay; relay != nil {
+		if !s.mayWait {
+			s.suspend(cmd, args)
+			return
+		}
+		if refusal := relay.MaySubscribe(s, args); refusal != "" {
+			s.w.Error(refusal)
+			return
+		}
+		defer relay.Subscribed()
+	}
 	if refusal := s.maySubscribe(does.topic, args); refusal != "" {
 		s.w.Error(refusal)
 		return

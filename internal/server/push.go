@@ -162,6 +162,10 @@ func (s *Session) takeFrom(o *outbox) bool {
 			s.w.Buf[start+at] = '*'
 		}
 	}
+	if s.owed != nil && s.owed.behind > 0 { // they must not overtake the reply to SUBSCRIBE
+		s.mark = start
+		s.queueBehind()
+	}
 	s.mark = len(s.w.Buf)
 	if cap(o.buf) > outboxFree {
 		o.drop(s.srv)

@@ -20,9 +20,9 @@ func (s *Session) parseError(err error, n int) {
 	s.beginCommand()
 	var large *resp.TooLargeError
 	if errors.As(err, &large) {
-		if s.busy != "" {
-			s.w.Error(s.busy)
-			s.busy = ""
+		if s.busy != nil {
+			s.w.Error(*s.busy)
+			s.busy = nil
 		} else {
 			s.refuse(large)
 		}
@@ -30,6 +30,7 @@ func (s *Session) parseError(err error, n int) {
 		return
 	}
 	s.w.Error("ERR " + err.Error())
+	s.queueBehind()
 	s.srv.log.Debug("protocol error", "session", s.id, "remote", addrText(s.remote), "err", err)
 	s.closing = true
 }
@@ -127,6 +128,7 @@ func (s *Session) panicked(cause any) {
 		"command", commandName(s.lastSeen), "panic", fmt.Sprint(cause), "stack", string(debug.Stack()))
 	s.w.Buf = s.w.Buf[:s.mark]
 	s.w.Error("ERR internal error, see the log of the node")
+	s.queueBehind()
 	s.commands++
 	s.closing = true
 }

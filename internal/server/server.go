@@ -36,6 +36,13 @@ type Options struct {
 	Listener net.Listener
 	// Handler is required.
 	Handler Handler
+	// Relay is set if the Handler defers replies; InFlight then bounds those of one
+	// session. Default 1,024.
+	Relay    Relay
+	InFlight int
+	// Login, if set, checks passwords instead of the server, and every session must
+	// authenticate. It may block. refusal replaces the error for a wrong password.
+	Login func(s *Session, user, password string) (ok bool, refusal string)
 	// Password of the user "default"; empty means that none is needed.
 	Password string
 	// Users are further users, one line of ACL rules each, without the word "user"
@@ -102,9 +109,11 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-func (o Options) withDefaults() (Options, error) {
+// WithDefaults returns o with its zero values set, and all that is wrong with it.
+func (o Options) WithDefaults() (Options, error) {
 	o.IO = cmp.Or(o.IO, IOAuto)
 	o.MaxClients = cmp.Or(o.MaxClients, 10_000)
+	o.InFlight = cmp.Or(o.InFlight, 1024)
 	o.MaxValue = cmp.Or(o.MaxValue, 256<<10)
 	o.OutputLimit = cmp.Or(o.OutputLimit, 64<<20)
 	o.BufferLimit = cmp.Or(o.BufferLimit, 256<<20)
@@ -182,7 +191,7 @@ type Server struct {
 // New makes a server that does not listen yet.
 func New(o Options) (*Server, error) {
 	realClock := o.Now == nil
-	o, err := o.withDefaults()
+	o, err := o.WithDefaults()
 	if err != nil {
 		return nil, err
 	}
@@ -204,7 +213,7 @@ func New(o Options) (*Server, error) {
 		normal:         resp.DefaultLimits(max(o.MaxValue, maxKey)),
 		peer:           resp.DefaultLimits(max(o.MaxValue, maxPeerBulk)),
 		keyLists:       sync.Pool{New: func() any { return new([prefetchKeys][]byte) }},
-		hub:            hub{names: [topics]map[string]subscribers{{}, {}, {}}},
+		hub:            hub{relay: o.Relay, names: [topics]map[string]subscribers{{}, {}, {}}},
 		monitors:       monitors{all: subscribers{}},
 		started:        o.Now(),
 		realClock:      realClock,

@@ -51,14 +51,16 @@ type Session struct {
 	suspended     *command.Command
 	suspendedArgs [][]byte
 
+	owed          *owed          // nil without a Relay
+	refused       refusedSlots   // nil without CLIENT CAPA ordered
 	multi         *transaction   // between MULTI and EXEC
 	subs          *subscriptions // nil until the first; its maps are the hub's
 	timer         stopwatch
-	preAuthOutput int32  // bytes of replies while unauthenticated
-	peakArgs      int32  // the most arguments of a command in this pass
-	bookedCap     int    // the capacity of w.Buf that is booked
-	busy          string // the answer to the command that is being skipped for want of memory
-	commands      uint32 // in this pass
+	preAuthOutput int32   // bytes of replies while unauthenticated
+	peakArgs      int32   // the most arguments of a command in this pass
+	bookedCap     int     // the capacity of w.Buf that is booked
+	busy          *string // the answer to the command that is being skipped for want of memory
+	commands      uint32  // in this pass
 	lastSeen      *command.Command
 	replyOff      bool // CLIENT REPLY OFF
 	stale         bool // the pass began after HoldAfter
@@ -79,8 +81,8 @@ type Session struct {
 	outbox   atomic.Pointer[outbox]   // nil: nothing was ever pushed
 	tracks   atomic.Pointer[tracking] // nil: CLIENT TRACKING is off
 	active   atomic.Int64             // ms since created, at the last pass
-	queued   atomic.Int64             // 1 + the length of the open transaction; 0 without one
-	pending  atomic.Int64             // bytes read and not yet parsed
+	queued   atomic.Int32             // 1 + the length of the open transaction; 0 without one
+	pending  atomic.Int32             // bytes read and not yet parsed
 	held     atomic.Int64             // bytes of both buffers and the parser's lists
 	last     atomic.Pointer[command.Command]
 	profile  atomic.Pointer[profile]
@@ -104,6 +106,9 @@ func newSession(srv *Server, ends interface {
 	s.profile.Store(&emptyProfile)
 	s.w = resp.Writer{Proto: 2, Limit: srv.o.OutputLimit}
 	s.now = s.created
+	if srv.o.Relay != nil {
+		s.owed = new(owed)
+	}
 	return s
 }
 

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/await"
 )
 
 const (
@@ -81,10 +83,16 @@ func newStdTransport(srv *Server, s *Session, conn net.Conn) *stdTransport {
 	_, t.isTLS = conn.(*tls.Conn)
 	t.room.L = &t.mu
 	s.transport, s.mayWait = t, true
+	if d := s.owed; d != nil {
+		d.lane, d.signal = int(s.id%uint64(max(srv.o.Loops, 1))), await.NewSignal()
+	}
 	return t
 }
 
 func (t *stdTransport) interrupt(cut bool) {
+	if d := t.s.owed; d != nil {
+		d.signal.Notify()
+	}
 	if cut {
 		// A TLS connection says goodbye when it is closed, for which it may wait.
 		if c, ok := t.conn.(*tls.Conn); ok {
@@ -110,6 +118,10 @@ func (t *stdTransport) queued() int {
 // run serves the session until it ends.
 func (t *stdTransport) run() {
 	polite := t.loop()
+	if t.s.owes() { // the client may have closed only its sending side
+		t.srv.o.Relay.Leaving(t.s)
+		polite = t.awaitOwed(t.s.owes)
+	}
 	t.discard()
 	if polite {
 		t.awaitRoom(0)
@@ -129,10 +141,10 @@ func (t *stdTransport) loop() bool {
 	for t.read() {
 		v := runAgain
 		for v == runAgain {
-			if t.s.stop.Load() == stopCut || t.flushing.Load() && !t.awaitRoom(t.maxWaiting()) {
+			if t.s.stop.Load() == stopCut || !t.awaitOwed(t.s.windowFull) || !t.awaitReader() {
 				return false
 			}
-			t.s.pending.Store(int64(t.filled))
+			t.s.pending.Store(int32(t.filled))
 			var n int
 			n, v = t.s.process(t.in[:t.filled])
 			used := max(t.filled, len(t.s.w.Buf))
@@ -171,6 +183,12 @@ func (t *stdTransport) read() bool {
 		t.armRead()
 		if t.s.stop.Load() != stopNot {
 			return false
+		}
+		if t.s.canCollect() {
+			if !t.sendOwed() {
+				return false
+			}
+			continue
 		}
 		if t.s.pushed() {
 			if !t.deliver() {

@@ -61,7 +61,7 @@ func (t *stdTransport) enqueue(buf []byte, n int) error {
 	if t.sendErr != nil {
 		return t.sendErr
 	}
-	if len(t.queue)+t.inFlight+len(b) > limit {
+	if len(t.queue)+t.inFlight+len(b) > limit && !t.s.paced() {
 		return errOutputLimit
 	}
 	switch {
@@ -97,7 +97,7 @@ func (t *stdTransport) growQueue(size int) bool {
 	}
 	room := max(size, cap(t.queue)+cap(t.queue)/2)
 	if !t.account(t.own, room, t.batchHeld, false) {
-		if room = size; !t.account(t.own, room, t.batchHeld, false) {
+		if room = size; !t.account(t.own, room, t.batchHeld, t.s.paced()) {
 			return false
 		}
 	}

@@ -95,7 +95,7 @@ func writeUsers(path string, lines []string) error {
 // openDefault reports whether the user "default" needs no password.
 func (s *Server) openDefault() bool {
 	r := s.users.Default().Rules()
-	return r.NoPass() && r.On()
+	return r.NoPass() && r.On() && s.o.Login == nil
 }
 
 func (s *Session) rules() *acl.Rules { return s.user.Load().Rules() }

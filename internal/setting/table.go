@@ -92,6 +92,8 @@ type Process struct {
 
 	AlertURL, AlertFormat, AlertSecret, AlertLanguage string
 
+	Proxy Proxy
+
 	Memory func() (Memory, error) // what a percentage in max-memory refers to
 }
 
@@ -115,6 +117,7 @@ func Keys(v *Values, p *Process) []Key {
 		group("Diagnostics", diagnosticKeys(v)),
 		group("TLS", tlsKeys(v)),
 		group("Failure detection", detectionKeys(v)),
+		group(proxyGroup, proxyKeys(&p.Proxy)),
 		group("Operation", operationKeys(p)),
 		group("Alerts", alertKeys(p)),
 	)

@@ -1,0 +1,189 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/signal"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringcache/ringcache"
+	"github.com/ringcache/ringcache/internal/admin"
+	"github.com/ringcache/ringcache/internal/await"
+	"github.com/ringcache/ringcache/internal/config"
+	"github.com/ringcache/ringcache/internal/proxy"
+	"github.com/ringcache/ringcache/internal/server"
+	"github.com/ringcache/ringcache/internal/setting"
+)
+
+const (
+	// proxyNotice is how long /readyz fails before a proxy stops listening.
+	proxyNotice = 2 * time.Second
+	// proxyGrace is how long it then serves clients that stay busy.
+	proxyGrace = 5 * time.Second
+)
+
+func newProxy() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "proxy",
+		Short: "Give a cluster one address that any Redis client can use",
+		Long: `Run a proxy that looks like a single Redis server, in front of a ring-cache, Redis or
+Valkey cluster, or of a single server. It keeps no data, so you can run as many as you
+like. Every flag is also a key of the YAML file and a RINGCACHE_ variable.
+
+To restart without a gap, start the new proxy on the same address and then send SIGTERM
+to the old one. See docs/proxy.md.
+
+` + exitCodes,
+		Example: `  ringcache proxy --upstream 127.0.0.1:7001
+  RINGCACHE_PASSWORD=... ringcache proxy --addr :6379 --upstream 10.0.0.1:7001,10.0.0.2:7001`,
+	}
+	load := addFlagsOf(cmd, config.Input{Proxy: true})
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		c, err := load()
+		if err != nil {
+			return err
+		}
+		if len(c.Proxy.Upstream.Addrs) == 0 {
+			return usage(errors.New("upstream is missing; name a node behind the proxy, as in --upstream 127.0.0.1:7001"))
+		}
+		c.Options.Logger = newLogger(cmd.ErrOrStderr(), c)
+		return runProxy(cmd.Context(), cmd.OutOrStdout(), c)
+	}
+	return cmd
+}
+
+// runProxy runs a proxy until ctx ends.
+func runProxy(ctx context.Context, out io.Writer, c *config.Config) error {
+	signal.Ignore(syscall.SIGPIPE)
+	for _, text := range c.Warnings() {
+		c.Options.Logger.Warn(text)
+	}
+	holdProcessors(&c.Options)
+	limitRuntime(c.Options, os.Getenv("GOMEMLIMIT"), debug.SetMemoryLimit)
+	p, err := startProxy(ctx, c, "")
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	var ops *admin.Server
+	if c.Admin != "" {
+		if ops, err = admin.Start(admin.Options{Addr: c.Admin, Pprof: c.AdminPprof, Logger: c.Options.Logger, Listen: server.ListenShared}); err != nil {
+			return startError(err)
+		}
+		ops.AttachProxy(p)
+		fmt.Fprintf(out, "ringcache: admin http://%s/ (metrics, healthz, readyz)\n", ops.Addr())
+	}
+	fmt.Fprintf(out, "ringcache: proxy serving %s, upstream %s\n", p.Addr(), strings.Join(c.Proxy.Upstream.Addrs, ","))
+	<-ctx.Done()
+	if p.Unready(); ops != nil {
+		<-time.After(proxyNotice)
+		_ = ops.Close() // a successor may share its port
+	}
+	p.Drain(cmp.Or(c.Options.DrainTimeout, proxyGrace))
+	return nil
+}
+
+// startProxy starts the proxy of a configuration: by itself, or beside the node at an address.
+func startProxy(ctx context.Context, c *config.Config, node string) (p *proxy.Proxy, err error) {
+	o, keys, alone := &c.Options, &c.Proxy, node == ""
+	po := proxy.Options{Addr: o.Addr, Timeout: keys.Timeout, MissOnFailure: keys.OnFailure == "miss", Links: keys.Links,
+		ClientAuth: keys.Auth == "client", WholeProcess: alone,
+		Server: server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: o.ClusterSecret != "",
+			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
+			BufferLimit: o.Buffers(), InFlight: keys.InFlight, Version: o.Version, Logger: o.Logger,
+			IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors && alone}}
+	if po.Server.TLS, err = proxyTLS(ctx, o); err != nil {
+		return nil, err
+	}
+	if po.Upstream, err = upstreamOf("upstream", keys.Upstream); err != nil {
+		return nil, err
+	}
+	if !alone {
+		po.Addr = keys.Addr
+	}
+	if u := &po.Upstream; len(u.Addrs) == 0 {
+		u.Addrs, u.Password = []string{node}, cmp.Or(u.Password, o.Password)
+		if po.Server.TLS != nil && u.Dialer == nil {
+			u.Dialer = po.Server.TLS.Dialer(new(net.Dialer))
+		}
+	}
+	p, err = proxy.Start(po)
+	return p, startError(err)
+}
+
+// proxyTLS reads the listener's certificate, if there is one, and again on SIGHUP until ctx ends.
+func proxyTLS(ctx context.Context, o *ringcache.Options) (*server.TLS, error) {
+	reload := make(chan os.Signal, 1)
+	signal.Notify(reload, syscall.SIGHUP)
+	if o.TLSCert == "" {
+		return nil, nil
+	}
+	t, err := server.NewTLS(server.TLSFiles{Cert: o.TLSCert, Key: o.TLSKey, CA: o.TLSCA, ClientCert: o.TLSClientCert, ClientKey: o.TLSClientKey}, nil, o.Logger)
+	if err != nil {
+		return nil, err
+	}
+	go t.WatchExpiry(ctx.Done()) // ends with ctx
+	go func() {                  // ends with ctx
+		for await.Receive(ctx, reload) {
+			if err := t.Reload(); err != nil {
+				o.Logger.Error("TLS files are not used", "err", err)
+			}
+		}
+	}()
+	return t, nil
+}
+
+// upstreamOf turns the keys that begin with name into an upstream.
+func upstreamOf(name string, u setting.Upstream) (proxy.Upstream, error) {
+	up := proxy.Upstream{Addrs: u.Addrs, Username: u.Username, Password: u.Password}
+	access := accessFlags{tls: u.TLS || u.TLSCA+u.TLSCert+u.TLSName != "", tlsCA: u.TLSCA, tlsCert: u.TLSCert, tlsKey: u.TLSKey, tlsName: u.TLSName}
+	first, err := access.dialer()
+	if err != nil {
+		return up, usage(fmt.Errorf("%s-tls: %s", name, strings.ReplaceAll(err.Error(), "--tls", name+"-tls")))
+	}
+	if first != nil {
+		up.Dialer = func(ctx context.Context, addr string) (net.Conn, error) {
+			if current, err := access.dialer(); err == nil { // the files may have been renewed
+				return current(ctx, addr)
+			}
+			return first(ctx, addr)
+		}
+	}
+	return up, nil
+}
+
+// proxyBeside starts the proxy of proxy-addr, if there is one. stop drains it.
+func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *ringcache.Node, ops *admin.Server) (stop func(), err error) {
+	if c.Proxy.Addr == "" {
+		return func() {}, nil
+	}
+	host, port, _ := net.SplitHostPort(node.Addr())
+	if net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	p, err := startProxy(ctx, c, net.JoinHostPort(host, port))
+	if err != nil {
+		return nil, errors.Join(err, shutdown(node, ringcache.DefaultDrainLimit))
+	}
+	if ops != nil {
+		ops.AttachProxy(p)
+	}
+	fmt.Fprintf(out, "ringcache: proxy on %s\n", p.Addr())
+	return sync.OnceFunc(func() {
+		if p.Unready(); ops != nil && ctx.Err() != nil {
+			<-time.After(proxyNotice)
+		}
+		p.Drain(proxyGrace)
+	}), nil
+}

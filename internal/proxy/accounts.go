@@ -1,0 +1,168 @@
+package proxy
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/server"
+)
+
+// maxAccounts bounds the users of the upstream that have links at one time.
+const maxAccounts = 64
+
+type credentials struct{ user, password string }
+
+// account is a user of the upstream, with the links that its clients share.
+type account struct {
+	credentials
+	routes   [][2][2]route // by lane, which guards them, side and protocol
+	peers    []*link.Peers // by side: for commands on whole nodes, which would hold up the others
+	sessions int           // guarded by accounts.mu
+	closed   atomic.Bool
+}
+
+type route struct {
+	shape *shape
+	pipe  *link.Pipeline
+}
+
+// accounts has those of Options.ClientAuth.
+type accounts struct {
+	mu  sync.Mutex
+	all map[credentials]*account
+}
+
+func (p *Proxy) newAccount(as credentials) (*account, error) {
+	a := &account{credentials: as, routes: make([][2][2]route, len(p.lanes))}
+	for _, u := range p.sides {
+		o := u.linkOptions(&as, 2)
+		o.MaxReply = max(o.MaxReply, link.DefaultMaxReply) // a longer reply breaks the link
+		peers, err := link.NewPeers(o)
+		if err != nil {
+			return nil, err
+		}
+		a.peers = append(a.peers, peers)
+	}
+	return a, nil
+}
+
+// pipeline returns the shared links for a protocol version. The lane is locked.
+func (a *account) pipeline(l *lane, u *upstream, sh *shape, proto int) *link.Pipeline {
+	r := &a.routes[l.index][u.side][proto-2]
+	if r.shape != sh {
+		if r.pipe != nil {
+			r.pipe.Close()
+		}
+		*r = route{sh, l.NewPipeline(link.PipelineOptions{Link: u.linkOptions(&a.credentials, proto),
+			Router: u.table(sh), Addr: sh.addr, Ordered: sh.native && sh.cluster})}
+		if a.closed.Load() {
+			r.pipe.Close()
+		}
+	}
+	return r.pipe
+}
+
+// login lets the upstream check a client's password; see server.Options.Login.
+func (p *Proxy) login(s *server.Session, user, password string) (ok bool, refusal string) {
+	as := credentials{user, password}
+	if user == "default" {
+		as.user = "" // servers before Redis 6 have no names
+	}
+	if password == "" {
+		return false, ""
+	}
+	x, err := p.sides[New].dialAny(&as)
+	switch {
+	case errors.Is(err, errs.ErrAuth):
+		return false, ""
+	case err != nil:
+		return false, unavailable(err)
+	}
+	x.Close()
+	a, unused, err := p.openAccount(as)
+	if p.closeAccount(unused); err != nil {
+		return false, "RCBUSY " + err.Error()
+	}
+	c := p.clientOf(s)
+	p.accounts.release(c.account)
+	c.account = a
+	return true, ""
+}
+
+// dialAny connects to the first of a few servers that answers.
+func (u *upstream) dialAny(as *credentials) (x *link.Exclusive, err error) {
+	const tries = 3
+	addrs := u.candidates()
+	for _, addr := range addrs[:min(len(addrs), tries)] {
+		if x, err = link.DialExclusive(u.p.ctx, addr, u.linkOptions(as, 2)); err == nil || errors.Is(err, errs.ErrAuth) {
+			break
+		}
+	}
+	return x, err
+}
+
+// openAccount finds or makes an account for one more session. The caller closes unused, which has
+// made room for it.
+func (p *Proxy) openAccount(as credentials) (a, unused *account, err error) {
+	t := &p.accounts
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if a = t.all[as]; a == nil {
+		for key, old := range t.all {
+			if len(t.all) == maxAccounts && old.sessions == 0 {
+				unused = old
+				delete(t.all, key)
+			}
+		}
+		if len(t.all) == maxAccounts {
+			return nil, nil, fmt.Errorf("%d users are signed in, the limit of upstream-auth client; try again later", maxAccounts)
+		}
+		if a, err = p.newAccount(as); err != nil {
+			return nil, unused, err
+		}
+		if t.all == nil {
+			t.all = map[credentials]*account{}
+		}
+		t.all[as] = a
+	}
+	a.sessions++
+	return a, unused, nil
+}
+
+func (t *accounts) release(a *account) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	a.sessions--
+}
+
+func (p *Proxy) closeAccount(a *account) {
+	if a == nil || a.closed.Swap(true) {
+		return
+	}
+	for i, l := range p.lanes {
+		l.Lock()
+		for _, side := range a.routes[i] {
+			for _, r := range side {
+				if r.pipe != nil {
+					r.pipe.Close()
+				}
+			}
+		}
+		l.Unlock()
+	}
+	for _, peers := range a.peers {
+		peers.Close()
+	}
+}
+
+// closeAccounts is called when no session is left.
+func (p *Proxy) closeAccounts() {
+	p.closeAccount(p.own)
+	for _, a := range p.accounts.all {
+		p.closeAccount(a)
+	}
+}

@@ -1,0 +1,179 @@
+package proxy
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+)
+
+// behaviours are what a client of a single server relies on. Each starts with an empty cluster.
+var behaviours = map[string]func(*testing.T, *Proxy, *conn){
+	"AcrossSlots": func(t *testing.T, _ *Proxy, c *conn) {
+		n := scaled(500, 50_000)
+		keys := numbered(" k%d", n)
+		c.want("MSET"+numbered(" k%d v%[1]d", n)+"; DBSIZE; MGET"+keys+" none", fmt.Sprintf("OK; %d; [%snil]", n, numbered("v%d ", n)))
+		c.want("KEYS k1; RANDOMKEY; EXISTS k1 k2 k1 none; TOUCH k1 k2; UNLINK k1 k2 k2", "[k1]; k...; 3; 2; 2")
+		c.want("DEL"+keys+"; RANDOMKEY; MSET a 1 b 2 a 3; GET a; FLUSHDB; DBSIZE", fmt.Sprint(n-2, "; nil; OK; 3; OK; 0"))
+		c.want("MSET a 1 b; MSETNX a 1 b 2; RENAME a b; MSETNX {a}1 1 {a}2 2; RENAME {a}1 {a}3", "-ERR wrong number...; -CROSSSLOT...; -CROSSSLOT...; 1; OK")
+	},
+	"ScanIsCompleteAndItsCursorKeepsItsDigits": func(t *testing.T, _ *Proxy, c *conn) { // envoy#42889, node-redis#2765
+		c.want("MSET other 1"+numbered(" k%d v k{a}%[1]d v", 300), "OK")
+		seen := map[string]bool{}
+		for cursor, more := 0.0, true; more; more = cursor != 0 {
+			c.send(fmt.Sprintf("SCAN %.0f MATCH k* COUNT 20", cursor))
+			v := decode(c.raw())
+			if cursor = float64(cursorOf(v)); cursor >= maxCursor {
+				t.Fatalf("cursor %v", cursor)
+			}
+			for _, key := range texts(elem(v, 1)) {
+				seen[key] = true
+			}
+		}
+		if len(seen) != 600 {
+			t.Errorf("%d of 600 keys", len(seen))
+		}
+		c.want("SCAN x; SCAN 0 COUNT 0", "-ERR invalid cursor; -ERR syntax error")
+	},
+	"Hello": func(t *testing.T, _ *Proxy, c *conn) { // envoy#17571
+		c.want("SET a 1; HELLO 3; INCR a; HELLO 2; INCR a; HELLO 3", "OK; [...proto 3...mode standalone...]; 2; [...proto 2...]; 3; [...]")
+		c.send("GET none; MGET none b")
+		if got := string(c.raw()); got+string(c.raw()) != "_\r\n*2\r\n_\r\n_\r\n" {
+			t.Errorf("nulls are not RESP3's: %q", got)
+		}
+	},
+	"InfoHasWhatSidekiqReads": func(_ *testing.T, _ *Proxy, c *conn) { // predixy#204
+		c.want("MSET a 1 b 2; EXPIRE a 100; INFO", "OK; 1; # Server\r\nredis_version:...redis_mode:standalone...uptime_in_days:0...connected_clients:"+
+			"...used_memory_human:...used_memory_peak_human:...maxmemory_policy:...loading:0...role:master...cluster_enabled:0...db0:keys=2,expires=1,...")
+		c.want("INFO cluster; ROLE; CONFIG GET data* SAVE; SELECT 0; TIME; COMMAND INFO get", "# Cluster\r\ncluster_enabled:0\r\n; [master 0 []]; [databases 1 save ]; OK; [1...]; [[get 2 ...")
+	},
+	"UnsupportedCommandKeepsTheConnection": func(_ *testing.T, _ *Proxy, c *conn) { // twemproxy#113
+		for _, line := range []string{"SHUTDOWN", "ACL SETUSER x", "CLIENT TRACKING ON", "WAIT 1 0", "DEBUG SLEEP 0", "RING STATUS"} {
+			c.want(line, "-ERR the proxy does not support ...")
+		}
+		c.want("GET a; NOPE x; CLUSTER SLOTS; SELECT 1; CONFIG SET maxmemory 1; RC.HELLO; PING",
+			"nil; -ERR unknown command 'NOPE'...; -ERR This instance has cluster support disabled; -ERR DB index...; -ERR CONFIG SET failed...; -ERR unknown...; PONG")
+	},
+	"ClientReply": func(_ *testing.T, _ *Proxy, c *conn) {
+		c.send("INCR a; CLIENT REPLY SKIP; INCR a; INCR a; CLIENT REPLY OFF; INCR a; DBSIZE; CLIENT REPLY ON; GET a; QUIT")
+		c.expect(5, "1; 3; OK; 4; OK")
+	},
+	"RepliesOutliveTheEndOfInput": func(t *testing.T, p *Proxy, c *conn) {
+		c.send("INCR a; DBSIZE; INCR b")
+		check(t, c.Conn.(*net.TCPConn).CloseWrite())
+		c.expect(3, "1; 1; 1")
+		c = dial(t, p.Addr())
+		c.Write([]byte("GET a\r\n*x\r\n"))
+		c.expect(2, "1; -ERR Protocol error...")
+	},
+	"Transactions": func(t *testing.T, p *Proxy, c *conn) {
+		c.want("MULTI; INCR {a}1; PING; MGET {a}1 {a}2; EXEC; MULTI; EXEC", "OK; QUEUED; QUEUED; QUEUED; [1 PONG [1 nil]]; OK; []")
+		c.want("MULTI; INCR a; INCR b; EXEC; MULTI; INCR a; DBSIZE; EXEC; GET a", "OK...; -CROSSSLOT...; OK; QUEUED; -ERR the proxy...; -EXECABORT...; nil")
+		c.want("WATCH a; WATCH {a}1; WATCH b; GET a; MULTI; INCR a; EXEC; WATCH a", "OK; OK; -CROSSSLOT...; nil; OK; QUEUED; [1]; OK")
+		dial(t, p.Addr()).want("INCR a", "2")
+		c.want("MULTI; INCR a; EXEC", "OK; QUEUED; nil")
+		c.want("WATCH a; INCR a; UNWATCH; WATCH a; MULTI; INCR a; EXEC", "OK; 3; OK; OK; OK; QUEUED; [4]")
+		c.want("WATCH a; INCR a; MULTI; DISCARD; MULTI; INCR a; EXEC; WATCH a", "OK; 5; OK; OK; OK; QUEUED; [6]; OK")
+		c.Close()
+		eventually(t, "the link to come back", func() bool { return p.metric("pinned_links") == 0 })
+	},
+	"Scripts": func(_ *testing.T, _ *Proxy, c *conn) {
+		sha := c.do("SCRIPT LOAD return(redis.call('incr',KEYS[1]))")
+		c.want(numbered("EVALSHA "+sha+" 1 k%d;", 9)+"EVALSHA "+sha+" 2 a b", strings.Repeat("1; ", 9)+"-CROSSSLOT...")
+		c.want("SCRIPT EXISTS "+sha+" ff; SCRIPT FLUSH; SCRIPT EXISTS "+sha+"; EVAL return(7) 0", "[1 0]; OK; [0]; 7")
+	},
+	"PublishAlsoInMulti": func(t *testing.T, p *Proxy, c *conn) { // camellia#343
+		one, two := dial(t, p.Addr()), dial(t, p.Addr())
+		one.want("GET a; SUBSCRIBE news; SSUBSCRIBE a", "nil; [subscribe news 1]; [ssubscribe a 1]")
+		two.want("SUBSCRIBE news; PSUBSCRIBE n*", "[subscribe news 1]; [psubscribe n* 2]")
+		dial(t, p.sides[New].owner(0)).want("PUBSUB NUMSUB news", "[news 1]")
+		c.want("PUBLISH news 1; PUBLISH other 1", "3; 0")
+		two.expect(2, "[message news 1]; [pmessage n* news 1]")
+		c.want("MULTI; SET a 1; PUBLISH news 2; EXEC", "OK; QUEUED; QUEUED; [OK ...]")
+		one.expect(2, "[message news 1]; [message news 2]")
+		c.want("SPUBLISH a 3", "1")
+		one.expect(1, "[smessage a 3]")
+		one.Close()
+		two.Close()
+		eventually(t, "the subscriptions to end", func() bool { return c.do("PUBLISH news 4; SPUBLISH a 4") == "0; 0" })
+	},
+	"LargeValues": func(_ *testing.T, _ *Proxy, c *conn) {
+		value := strings.Repeat("v", 200_000)
+		c.want(numbered("SET k%d "+value+";", 12)+"GET k0; PING; MGET k1 k2", strings.Repeat("OK; ", 12)+value+"; PONG; ["+value+" "+value+"]")
+	},
+}
+
+func behaves(t *testing.T, p *Proxy) {
+	for name, test := range behaviours {
+		t.Run(name, func(t *testing.T) {
+			for _, addr := range p.sides[New].nodes() {
+				dial(t, addr).want("FLUSHALL", "OK")
+			}
+			test(t, p, dial(t, p.Addr()))
+		})
+	}
+	eventually(t, "all buffers to come back", func() bool { return p.metric("buffer_bytes")+p.metric("in_flight") == 0 })
+}
+
+func TestRing(t *testing.T) {
+	nodes := startRing(t, 3)
+	transports(t, func(t *testing.T, o Options) {
+		o.Server.Loops = 2
+		behaves(t, startProxy(t, o, nodes[0].Addr))
+	})
+}
+
+func TestRedisCluster(t *testing.T) {
+	t.Parallel()
+	first, second := dial(t, startRedis(t, "--cluster-enabled", "yes")), dial(t, startRedis(t, "--cluster-enabled", "yes"))
+	first.want("CLUSTER ADDSLOTSRANGE 0 8191; CLUSTER SET-CONFIG-EPOCH 1", "OK; OK")
+	second.want("CLUSTER ADDSLOTSRANGE 8192 16383; CLUSTER SET-CONFIG-EPOCH 2; CLUSTER MEET "+strings.Replace(first.Addr, ":", " ", 1), "OK; OK; OK")
+	eventually(t, "the cluster", func() bool {
+		return strings.Count(first.do("CLUSTER INFO")+second.do("CLUSTER INFO"), "cluster_state:ok") == 2
+	})
+	p := startProxy(t, Options{}, first.Addr)
+	behaves(t, p)
+
+	t.Run("CommandsComeFromTheServer", func(t *testing.T) {
+		c := dial(t, p.Addr())
+		c.want("FLUSHALL; hset a f 1; HGETALL a; MGET a b; HGET a; SAVE", "OK; 1; [f 1]; [nil nil]; -ERR wrong number...; -ERR the proxy does not...")
+		c.want("XADD {a}s 1-1 f v; XREAD STREAMS {a}s 0; XINFO GROUPS {a}s; ZADD {a}z 1 m; ZUNION 1 {a}z; FUNCTION FLUSH", "1-1; [[{a}s ...]]; []; 1; [m]; OK")
+	})
+	t.Run("KeyspaceEventsOfAllNodes", func(t *testing.T) {
+		c := dial(t, p.Addr())
+		c.want("SUBSCRIBE __keyevent@0__:set", "[subscribe ...]")
+		for key, node := range map[string]string{"b": first.Addr, "a": second.Addr} {
+			dial(t, node).want("CONFIG SET notify-keyspace-events EA; SET "+key+" 1", "OK; OK")
+			c.expect(1, "[message __keyevent@0__:set "+key+"]")
+		}
+	})
+	t.Run("NoTryAgainAskOrMovedReachesTheClient", func(t *testing.T) { // envoy#31038, envoy#21564
+		c, migrate := dial(t, p.Addr()), "MIGRATE "+strings.Replace(second.Addr, ":", " ", 1)
+		c.want("FLUSHALL; MSET {b}1 1 {b}2 2", "OK; OK")
+		to := second.do("CLUSTER MYID")
+		second.want("CLUSTER SETSLOT 3300 IMPORTING "+first.do("CLUSTER MYID"), "OK")
+		first.want("CLUSTER SETSLOT 3300 MIGRATING "+to+";"+migrate+" {b}1 0 30000", "OK; OK")
+		c.want("MGET {b}1 {b}2", "[1 2]")
+		c.want("INCR {b}1; INCR {b}2; INCR {b}1; MULTI; INCR {b}1; EXEC; RPUSH {b}l x; BLPOP {b}l 0", "2; 3; 3; OK; QUEUED; [4]; 1; [{b}l x]")
+		first.want(migrate+" {b}2 0 30000", "OK")
+		second.want("CLUSTER SETSLOT 3300 NODE "+to, "OK")
+		first.want("CLUSTER SETSLOT 3300 NODE "+to, "OK")
+		c.want("MULTI; INCR {b}1; EXEC; MGET {b}1 {b}2", "OK; QUEUED; [5]; [5 3]")
+	})
+}
+
+func TestSingleServerAndBlockingCommands(t *testing.T) {
+	addr := startRedis(t)
+	transports(t, func(t *testing.T, o Options) {
+		p := startProxy(t, o, addr)
+		c, waiter := dial(t, p.Addr()), dial(t, p.Addr())
+		c.want("FLUSHALL; MSETNX a 1 b 2; MULTI; RENAME a b; DBSIZE; EXEC; SCAN 0", "OK; 1; OK; QUEUED; QUEUED; [OK 1]; [0 [b]]")
+		waiter.send("GET b; BRPOP q1 q2 0; GET b; BLPOP q1 0")
+		waiter.expect(1, "1")
+		c.want("INCR b; RPUSH q2 job", "2; 1")
+		waiter.expect(2, "[q2 job]; 2")
+		eventually(t, "BLPOP to block", func() bool { return p.blocked.Load() == 1 })
+		waiter.Close()
+		eventually(t, "BLPOP to end with its client", func() bool { return p.metric("pinned_links") == 0 })
+	})
+}

@@ -1,0 +1,149 @@
+package proxy
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/ring"
+)
+
+const (
+	// maxParts bounds the keys of a command across slots, which holds up its lane while it is split.
+	maxParts = 1 << 17
+	// keepParts and keepValues bound a split that is used again.
+	keepParts, keepValues = 1 << 13, 1 << 20
+)
+
+// split is a command across slots. Each key is a call of its own, so it keeps its place in the
+// order of its slot and is redirected by itself; the calls for one node leave as one batch.
+type split struct {
+	r        *request
+	parts    []part
+	requests []byte
+	values   []byte // the replies of MGET, as they arrive
+	left     int
+	done     int64  // keys that succeeded
+	sum      int64  // of their replies
+	failure  string // the first error
+}
+
+type part struct {
+	call     link.Call
+	of       *split
+	from, to int // in values; equal for a miss
+}
+
+func (r *request) split(args [][]byte) {
+	step, pipe := r.cmd.Step, r.c.pipe
+	n := (len(args) - 1) / step
+	if n > maxParts {
+		r.fail(fmt.Sprintf("RCTOOLARGE the command has %d keys in several slots, limit %d; send fewer at once", n, maxParts))
+		r.land()
+		return
+	}
+	s, ok := r.c.p.splits.Get().(*split)
+	if !ok {
+		s = new(split)
+	}
+	*s = split{r: r, parts: slices.Grow(s.parts[:0], n)[:n], requests: s.requests[:0], values: s.values[:0], left: n + 1}
+	w := resp.Writer{Buf: s.requests}
+	if w.Array(1 + step); r.cmd.ID == command.MGet {
+		w.BulkString("GET")
+	} else {
+		w.Bulk(args[0])
+	}
+	head, read := w.Buf, r.cmd.Flags.Has(command.ReadOnly)
+	for i := range s.parts {
+		own, start := args[1+i*step:][:step], len(w.Buf)
+		w.Raw(head)
+		for _, a := range own {
+			w.Bulk(a)
+		}
+		p := &s.parts[i]
+		*p = part{of: s}
+		p.call.Bytes, p.call.To, p.call.Deadline, p.call.Slot, p.call.Read = w.Buf[start:], p, r.call.Deadline, ring.Slot(own[0]), read
+		pipe.Submit(&p.call)
+	}
+	s.requests = w.Buf
+	s.partEnded()
+}
+
+// Receive implements link.Receiver.
+func (p *part) Receive(reply []byte, err error) {
+	s := p.of
+	switch mget := s.r.cmd.ID == command.MGet; {
+	case mget && (s.failure != "" || err != nil && s.r.c.p.miss.Load()):
+	case err != nil:
+		if s.failure == "" {
+			s.failure = unavailable(err)
+		}
+	case reply[0] == '-':
+		if !mget || !bytes.HasPrefix(reply, []byte("-WRONGTYPE")) { // a miss for MGET
+			s.failure = cmp.Or(s.failure, string(reply[1:len(reply)-2]))
+		}
+	case mget:
+		p.keep(reply)
+	default:
+		n, _ := resp.ParseInt(reply[1 : len(reply)-2])
+		s.done, s.sum = s.done+1, s.sum+n
+	}
+	s.partEnded()
+}
+
+// keep stores a value of MGET.
+func (p *part) keep(reply []byte) {
+	s, c := p.of, p.of.r.c
+	switch o, size := &c.p.o.Server, len(s.values)+len(reply); {
+	case reply[1] == '-': // RESP2's null
+	case size > o.OutputLimit:
+		s.failure = fmt.Sprintf("RCTOOLARGE the reply is above %d bytes, the output-limit; ask for fewer keys", o.OutputLimit)
+	case size > 16<<10 && int64(c.lane.merging-len(s.values))*int64(o.Loops) > o.BufferLimit:
+		s.failure = fmt.Sprintf("RCBUSY unfinished replies have used up buffer-limit, %d bytes; retry later or ask for less", o.BufferLimit)
+	default:
+		p.from, p.to = len(s.values), size
+		s.values = append(s.values, reply...)
+		c.lane.merging += len(reply)
+	}
+}
+
+func (s *split) partEnded() {
+	if s.left--; s.left > 0 {
+		return
+	}
+	r := s.r
+	r.reply.Buf, r.call.Written = s.merge(r.writer()), s.parts[0].call.Written
+	r.c.lane.merging -= len(s.values)
+	if s.r = nil; len(s.parts) <= keepParts && cap(s.values)+cap(s.requests) <= keepValues {
+		r.c.p.splits.Put(s)
+	}
+	r.land()
+}
+
+func (s *split) merge(w resp.Writer) []byte {
+	switch id := s.r.cmd.ID; {
+	case s.failure != "" && id == command.MSet:
+		w.Error(fmt.Sprintf("%s; %d of %d keys were stored", s.failure, s.done, len(s.parts)))
+	case s.failure != "":
+		w.Error(s.failure)
+	case id == command.MSet:
+		w.Simple("OK")
+	case id != command.MGet:
+		w.Int(s.sum)
+	default:
+		w.Reserve(0, len(s.values)+resp.BulkOverhead)
+		w.Array(len(s.parts))
+		for i := range s.parts {
+			if p := &s.parts[i]; p.from < p.to {
+				w.Raw(s.values[p.from:p.to])
+			} else {
+				w.Null()
+			}
+		}
+	}
+	return w.Buf
+}

@@ -1,0 +1,122 @@
+package server
+
+import (
+	"io"
+	"net"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// socketToken marks the events of adopted connections.
+const socketToken = -2
+
+// socket is an outgoing connection that a loop watches; see Server.Adopt.
+type socket struct {
+	l       *loop
+	fd      int32
+	blocked bool // the last write was short
+}
+
+func adopt(ln net.Listener, lane int, conn net.Conn, ready func()) io.ReadWriteCloser {
+	loops, _ := ln.(*rawListener)
+	tcp, _ := conn.(*net.TCPConn)
+	if loops == nil || tcp == nil {
+		return nil
+	}
+	// A duplicate is unknown to the runtime's poller, which every packet would wake.
+	fd := -1
+	if raw, err := tcp.SyscallConn(); err == nil {
+		_ = raw.Control(func(own uintptr) { fd, _ = unix.FcntlInt(own, unix.F_DUPFD_CLOEXEC, 0) })
+	}
+	if fd < 0 {
+		return nil
+	}
+	k := &socket{l: loops.loops[lane], fd: int32(fd)}
+	k.l.sockets.Store(k.fd, ready)
+	if k.watch(unix.EPOLL_CTL_ADD, unix.EPOLLIN) != nil {
+		k.Close()
+		return nil
+	}
+	conn.Close()
+	return k
+}
+
+func (k *socket) watch(op int, events uint32) error {
+	k.l.mu.Lock()
+	defer k.l.mu.Unlock()
+	if k.l.closed {
+		return net.ErrClosed
+	}
+	return k.l.poller.control(op, int(k.fd), events, socketToken, k.fd)
+}
+
+func (k *socket) Read(b []byte) (int, error) {
+	t := transfer{fd: k.fd, buf: b}
+	switch plain(unix.SYS_RECVFROM, &t, unix.MSG_DONTWAIT); {
+	case t.n > 0 || t.errno == unix.EAGAIN:
+		return t.n, nil
+	case t.errno == 0:
+		return 0, io.EOF
+	}
+	return 0, os.NewSyscallError("read", t.errno)
+}
+
+func (k *socket) Write(b []byte) (int, error) {
+	t := transfer{fd: k.fd, buf: b}
+	switch plain(unix.SYS_SENDTO, &t, unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL); {
+	case t.errno != 0 && t.errno != unix.EAGAIN:
+		return 0, os.NewSyscallError("write", t.errno)
+	case k.blocked == (t.n < len(b)):
+		return t.n, nil
+	}
+	events := uint32(unix.EPOLLIN)
+	if k.blocked = !k.blocked; k.blocked {
+		events |= unix.EPOLLOUT
+	}
+	return t.n, k.watch(unix.EPOLL_CTL_MOD, events)
+}
+
+func (k *socket) Close() error {
+	k.l.sockets.Delete(k.fd)
+	return unix.Close(int(k.fd))
+}
+
+// serveSockets serves the adopted connections. The replies that this finishes reach their sessions
+// through the inbox, which is read next, so they need not wake the loop.
+func (l *loop) serveSockets(events []unix.EpollEvent) {
+	l.mu.Lock()
+	l.awake = true
+	l.mu.Unlock()
+	for i := range events {
+		if events[i].Fd != socketToken {
+			continue
+		}
+		if ready, ok := l.sockets.Load(events[i].Pad); ok {
+			ready.(func())()
+		}
+	}
+}
+
+// sendOwed sends the deferred replies that are finished, and lets a paused session go on.
+func (c *loopConn) sendOwed() {
+	if c.fd < 0 || c.onWorker || c.state > finishing || c.waiting > 0 && c.waiting > c.maxWaiting() {
+		return
+	}
+	if c.waiting == 0 && c.s.owed.writesFirst.Load() {
+		c.s.owed.writesFirst.Store(false)
+	}
+	c.borrowReplyBuffer()
+	c.s.collect()
+	c.goOn()
+	c.scheduleFlush()
+}
+
+// deadlockAt returns when a paused client is taken for one that writes first, or zero.
+func (c *loopConn) deadlockAt() time.Time {
+	if c.waiting <= maxUnread || c.s.owed == nil || c.s.owed.writesFirst.Load() {
+		return time.Time{}
+	}
+	return c.until.Add(deadlockAfter - c.srv.o.WriteTimeout)
+}

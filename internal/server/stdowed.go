@@ -1,0 +1,60 @@
+package server
+
+import "time"
+
+// awaitOwed sends deferred replies for as long as cond holds. It reports false if the session is
+// cut off.
+func (t *stdTransport) awaitOwed(cond func() bool) bool {
+	for cond() {
+		switch stop := t.s.stop.Load(); {
+		case stop == stopCut:
+			return false
+		case !t.s.canCollect():
+			if stop == stopDrain {
+				t.srv.o.Relay.Leaving(t.s)
+			}
+			<-t.s.owed.signal
+		case !t.sendOwed():
+			return false
+		}
+	}
+	return true
+}
+
+// sendOwed sends the deferred replies that are finished.
+func (t *stdTransport) sendOwed() bool {
+	if !t.awaitReader() {
+		return false
+	}
+	t.s.now = t.srv.now()
+	t.s.collect()
+	used := len(t.s.w.Buf)
+	ok := t.send()
+	t.shrinkIfIdle(used)
+	return ok
+}
+
+// awaitReader waits until the queue of replies is short enough for more, and reports false if they
+// cannot be sent.
+func (t *stdTransport) awaitReader() bool {
+	d := t.s.owed
+	if d == nil {
+		return !t.flushing.Load() || t.awaitRoom(t.maxWaiting())
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.queue)+t.inFlight == 0 {
+		d.writesFirst.Store(false)
+	}
+	for len(t.queue)+t.inFlight > t.maxWaiting() && t.sendErr == nil {
+		stalled := time.AfterFunc(deadlockAfter, func() {
+			t.mu.Lock()
+			defer t.mu.Unlock()
+			d.writesFirst.Store(true)
+			t.room.Broadcast()
+		})
+		t.room.Wait()
+		stalled.Stop()
+	}
+	return t.sendErr == nil
+}

@@ -1,0 +1,105 @@
+package setting
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Proxy holds the settings of `ringcache proxy` and of a node's proxy-addr.
+type Proxy struct {
+	Alone           bool // the process has no node
+	Addr            string
+	Upstream        Upstream
+	Auth, OnFailure string
+	Timeout         time.Duration
+	InFlight, Links int
+}
+
+// Upstream says how a proxy reaches the servers behind it.
+type Upstream struct {
+	Addrs                           []string
+	Username, Password              string
+	TLS                             bool
+	TLSCA, TLSCert, TLSKey, TLSName string
+}
+
+const proxyGroup = "Proxy"
+
+func proxyKeys(p *Proxy) []Key {
+	return slices.Concat([]Key{
+		{Name: "proxy-addr", Example: "10.0.0.1:6379", Kind: address(&p.Addr),
+			Usage: "second address of a node, on which it is a proxy for the whole cluster; see docs/proxy.md"},
+	}, upstreamKeys("upstream", "addresses of some nodes of the cluster behind the proxy, or of a single server; with proxy-addr it defaults to the node itself", &p.Upstream), []Key{
+		{Name: "upstream-auth", Default: "proxy", Example: "client", Kind: oneOf(&p.Auth, "proxy", "client"),
+			Usage: "whose user runs the commands upstream; with client, the upstream checks each client's password, for up to 64 users at a time"},
+		{Name: "timeout", Default: "1s", Example: "250ms", Kind: duration(&p.Timeout, 10*time.Millisecond, 10*time.Minute),
+			Usage: "time limit for a command in the proxy, including redirects and waiting for a failover"},
+		{Name: "on-failure", Default: "error", Example: "miss", Kind: oneOf(&p.OnFailure, "error", "miss"),
+			Usage: "what MGET through the proxy answers when a node fails: an error, or null for that node's keys"},
+		{Name: "in-flight", Default: "1024", Example: "256", Kind: count(&p.InFlight, 1, 65536),
+			Usage: "maximum number of unanswered commands of one client of the proxy; then it is not read until replies arrive"},
+		{Name: "links", Default: "1024", Example: "4096", Kind: count(&p.Links, 1, 65536),
+			Usage: "maximum number of upstream connections that the proxy lends to single clients, for WATCH and blocking commands"},
+	})
+}
+
+// upstreamKeys are a key with addresses, and the keys that begin with its name.
+func upstreamKeys(name, usage string, u *Upstream) []Key {
+	return []Key{
+		{Name: name, Example: "10.0.0.1:7001,10.0.0.2:7001", Kind: seeds(&u.Addrs), Usage: usage},
+		{Name: name + "-username", Example: "proxy", Kind: text(&u.Username, maxText),
+			Usage: "the proxy's user on the " + name + " servers"},
+		{Name: name + "-password", Secret: true, Example: "a long random string", Kind: text(&u.Password, maxText),
+			Usage: "the proxy's password on the " + name + " servers"},
+		{Name: name + "-tls", Default: "off", Example: "on", Kind: toggle(&u.TLS),
+			Usage: "connect to the " + name + " servers with TLS; the other " + name + "-tls keys imply it"},
+		{Name: name + "-tls-ca", Example: "ca.pem", Kind: text(&u.TLSCA, maxText),
+			Usage: "PEM file with the CA certificates that verify the " + name + " servers; defaults to the system's"},
+		{Name: name + "-tls-cert", Example: "proxy.pem", Kind: text(&u.TLSCert, maxText),
+			Usage: "PEM file with the client certificate for the " + name + " servers"},
+		{Name: name + "-tls-key", Example: "proxy-key.pem", Kind: text(&u.TLSKey, maxText),
+			Usage: "PEM file with the private key for " + name + "-tls-cert"},
+		{Name: name + "-tls-name", Example: "cache.internal", Kind: text(&u.TLSName, maxText),
+			Usage: "name to expect in the certificates of the " + name + " servers; defaults to the host of each address"},
+	}
+}
+
+// conflicts are those between the keys of upstreamKeys.
+func (u *Upstream) conflicts(name string) (found []Conflict) {
+	needs := func(fails bool, key, other string) {
+		if fails {
+			found = append(found, Conflict{[]string{name + key, name + other}, fmt.Errorf("needs %s as well", name+other)})
+		}
+	}
+	needs(u.Username != "" && u.Password == "", "-username", "-password")
+	needs(u.TLSCert != "" && u.TLSKey == "", "-tls-cert", "-tls-key")
+	needs(u.TLSKey != "" && u.TLSCert == "", "-tls-key", "-tls-cert")
+	return found
+}
+
+// sharedWithProxy are the keys of a node that `ringcache proxy` has too.
+const sharedWithProxy = "addr cluster-secret drain-timeout max-value password users aclfile max-clients max-clients-per-address " +
+	"output-limit buffer-limit redis-version io loops tls-cert tls-key tls-ca admin admin-pprof log-level log-format"
+
+// ForProxy returns the key as `ringcache proxy` understands it, and whether it uses it.
+func (k Key) ForProxy() (Key, bool) {
+	switch k.Name {
+	case "proxy-addr":
+		return k, false
+	case "addr":
+		k.Default, k.Usage = "127.0.0.1:6379", "address to listen on; a second proxy of the same user can listen there too"
+	case "cluster-secret":
+		k.Usage = "as on a node, any secret ends protected mode: clients of other machines then need no password"
+	case "drain-timeout":
+		k.Usage = "how long busy clients are served after SIGTERM; auto is 5s"
+	case "max-value":
+		k.Default, k.Usage = "32mb", "maximum size of an argument; the nodes apply their own limit"
+	case "output-limit":
+		k.Usage = "maximum size of a reply, and of the unsent messages to a subscriber"
+	case "buffer-limit":
+		k.Default, k.Usage = "256mb", "maximum memory for commands and replies across all connections"
+	}
+	return k, k.Group == proxyGroup || slices.Contains(strings.Fields(sharedWithProxy), k.Name)
+}
