@@ -70,6 +70,16 @@ drill-soak: build ## 200 faults and more than 10 million checked reads (ARGS='--
 drill-matrix: build ## SETS of drills side by side, in one table (FROM=an older executable, ONLY=names)
 	scripts/drill-matrix.sh $(SETS)
 
+.PHONY: hot-cost hot-recall hot-levels
+hot-cost: ## what finding hot keys costs: on against off, embedded and over the wire
+	go test -run='^$$' -bench=Detection -benchtime=15s ./internal/relief
+
+hot-recall: ## how many of each second's 20 hottest keys are found (TRACES=folder with oltp.gz and web07.trace.xz)
+	RINGCACHE_TRACES=$(abspath $(or $(TRACES),../shared/data/traces)) go test -count=1 -run='^TestRecallOnTraces$$' -v ./internal/relief
+
+hot-levels: ## changes of level under 75 constant loads, half a simulated hour each
+	RINGCACHE_LONG=1 go test -count=1 -run='^TestConstantLoad' -v ./internal/hotkey
+
 drill-clients: ## the drill with go-redis and rueidis
 	cd interop && INTEROP_DRILL=join,leave,kill,pause go test -count=1 -timeout 60m -v -run='^TestDrillWithStockClients$$' .
 

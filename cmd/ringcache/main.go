@@ -166,6 +166,8 @@ func commands() []*cobra.Command {
 		newDrill(),
 		newCluster(), newWhy(),
 		newMigrate(),
+		newHotKeys(),
+		newBigKeys(),
 		newConfig(),
 		newVersion(),
 	}

@@ -83,6 +83,8 @@ type Service struct {
 	ctx     context.Context // ends with the node
 	started int64           // Unix ms
 	pins    pinBoard
+	boards  []board                                // with pins
+	topics  map[string]func([]string) (any, error) // extend.go
 	events  eventLog
 	lost    atomic.Uint64 // members taken for dead
 	changes changes
@@ -92,16 +94,17 @@ type Service struct {
 // New returns the service of a node that lives until ctx ends.
 func New(ctx context.Context, node Node, o Options) *Service {
 	s := &Service{o: o, node: node, ctx: ctx, started: o.Now()}
-	if err := s.pins.open(fileIn(o.DataDir, pinFile)); err != nil {
-		o.Logger.Warn("cannot read the saved pins; the other members will supply theirs", "error", err)
-	}
+	s.topics = map[string]func([]string) (any, error){}
+	s.openPins()
 	return s
 }
 
-// Run exchanges pins and follows running changes until the node ends.
+// Run exchanges boards and follows running changes until the node ends.
 func (s *Service) Run() {
 	var wg sync.WaitGroup
-	wg.Go(s.pinLoop) // ends with s.ctx
+	for _, b := range s.boards {
+		wg.Go(b.run) // ends with s.ctx
+	}
 	s.changeLoop()
 	wg.Wait()
 }
@@ -134,10 +137,10 @@ func (s *Service) Execute(user string, cmd *command.Command, args [][]byte, w *r
 		words[i] = string(args[i+1])
 	}
 	reply, err := s.answer(user, cmd, words[0], words[1:])
-	write(w, reply, err)
+	Write(w, reply, err)
 }
 
-// answer returns a value for write.
+// answer returns a value for Write.
 func (s *Service) answer(user string, cmd *command.Command, first string, args []string) (any, error) {
 	switch cmd.ID {
 	case command.RingStatus:
@@ -180,13 +183,13 @@ func (s *Service) answer(user string, cmd *command.Command, first string, args [
 	case command.RCRing:
 		return s.answerPeer(first, args)
 	case command.RCPins:
-		return s.pinsFromPeer(first, args)
+		return s.pins.Answer(first, args)
 	}
 	return nil, replyError(fmt.Sprintf("ERR unknown subcommand '%.128s'. Try RING HELP.", first))
 }
 
-// write appends an error, OK for nil, another member's reply, or a value of package operate.
-func write(w *resp.Writer, reply any, err error) {
+// Write appends an error, OK for nil, another member's reply, or a value of package operate.
+func Write(w *resp.Writer, reply any, err error) {
 	relayed, isRelayed := reply.(resp.Value)
 	switch {
 	case errors.As(err, new(replyError)):

@@ -96,7 +96,7 @@ func (s *Service) listEvents(args []string) (any, error) {
 }
 
 // ViewChanged records the differences between two Views and between the health of their
-// members, and has pins exchanged with the processes that are new.
+// members, and has the boards compared with the processes that are new.
 func (s *Service) ViewChanged(old, now *topology.View, oldPeers, peers []membership.Peer) {
 	if old.Hash() != now.Hash() {
 		s.noteMembers(old, now, byID(peers))
@@ -116,7 +116,7 @@ func (s *Service) noteMembers(old, now *topology.View, peers map[topology.NodeID
 	for _, id := range c.Joined {
 		i, _ := now.Index(id)
 		m := now.Member(i)
-		s.pins.exchangeWith(id)
+		s.exchangeWith(id)
 		s.record(m, event.New(event.Joined, m.State))
 	}
 	for _, id := range c.Left {
@@ -135,7 +135,7 @@ func (s *Service) noteMembers(old, now *topology.View, peers map[topology.NodeID
 		j, _ := now.Index(id)
 		a, b := old.Member(i), now.Member(j)
 		if a.Boot != b.Boot {
-			s.pins.exchangeWith(id)
+			s.exchangeWith(id)
 			s.record(b, event.New(event.Restarted))
 		}
 		if a.State != b.State {

@@ -27,7 +27,7 @@ func (s *Service) askMember(m *topology.Member, args ...string) (resp.Value, err
 	if m.ID == s.o.ID {
 		var w resp.Writer
 		reply, err := s.answerPeer(args[0], args[1:])
-		write(&w, reply, err)
+		Write(&w, reply, err)
 		v, _, err := new(resp.ReplyParser).Next(w.Buf, nil)
 		return v, err
 	}
@@ -95,6 +95,8 @@ func (s *Service) answerPeer(what string, args []string) (any, error) {
 	switch {
 	case what == "FIGURES":
 		return s.figures(len(args) > 0), nil
+	case s.topics[what] != nil:
+		return s.topics[what](args)
 	case what == "CHANGES":
 		return s.OwnChanges(), nil
 	case what == "SLOTS":

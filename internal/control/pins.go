@@ -27,7 +27,7 @@ func (s *Service) PinnedHere() bool {
 // pin writes pins and adopts the View that follows. No nodes: the slots are not
 // pinned any more.
 func (s *Service) pin(slots []uint16, nodes []topology.NodeID, group string) {
-	s.pins.write(s.o.ID, s.o.Now(), slots, nodes, group)
+	s.pins.write(slots, nodes, group)
 	s.node.Rebuild(true)
 }
 
@@ -128,7 +128,7 @@ func (s *Service) group(user, name, members string, tags []string) (int, error) 
 	}
 	slots := slices.Sorted(maps.Keys(taken))
 	if gone := slices.DeleteFunc(s.pins.slots(name), func(slot uint16) bool { return taken[slot] }); len(gone) > 0 {
-		s.pins.write(s.o.ID, s.o.Now(), gone, nil, "")
+		s.pins.write(gone, nil, "")
 	}
 	s.pin(slots, nodes, name)
 	s.record(nil, event.New(event.Grouped, name, len(slots), len(nodes)).By(user))

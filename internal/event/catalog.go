@@ -46,6 +46,8 @@ const (
 	Login         Code = "login.console"
 	ValueRefused  Code = "refused.value"
 	HotKey        Code = "hotkey.found"
+	HotKeyLevel   Code = "hotkey.level"
+	HotKeyRules   Code = "hotkey.rules"
 )
 
 const (
@@ -103,6 +105,8 @@ var catalog = map[Code]struct {
 	LoginsFailed:  {0, "failed logins: {0}", "登录失败 {0} 次"},
 	Login:         {0, "{0} logged in to the console from {1}", "{0} 从 {1} 登录了控制台"},
 	ValueRefused:  {0, "refused a value of {1} bytes in slot {0} from {2}", "拒绝了来自 {2} 的大值：槽 {0}，{1} 字节"},
+	HotKeyLevel:   {0, "a hot key of slot {0} is set to level {1}", "槽 {0} 的热点键已设为级别 {1}"},
+	HotKeyRules:   {0, "rules for hot keys changed: {0}", "已修改 {0} 条热点键规则"},
 	HotKey:        {0, "a key of slot {0} is hot: {1} requests a second", "槽 {0} 出现热点键：每秒 {1} 次请求"},
 }
 

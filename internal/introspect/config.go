@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/exec"
+	"github.com/ringcache/ringcache/internal/hotkey"
 	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/resp"
 )
@@ -39,6 +40,7 @@ func (s *Service) params() map[string]param {
 	limit := func() int64 { return eng.Stats().MaxBytes }
 	policy := fallible("policy", eng.Policy, parsePolicy, eng.SetPolicy)
 	policy.get = func() string { return policyName(eng.Policy()) }
+	sample := func() int64 { return int64(s.o.Detector.Sample()) }
 	warmRate := func() int64 { keys, _ := moves.Rates(); return int64(keys) }
 	warmBytes := func() int64 { _, bytes := moves.Rates(); return int64(bytes) }
 	return map[string]param{
@@ -50,6 +52,8 @@ func (s *Service) params() map[string]param {
 		"warm-rate":    variable("warm-rate", warmRate, upTo(math.MaxInt32), func(v int64) { moves.SetRate(int(v), int(warmBytes())) }),
 		"warm-bytes":   variable("warm-bytes", warmBytes, parseMemory, func(v int64) { moves.SetRate(int(warmRate()), int(v)) }),
 		"mirror-reads": variable("mirror-reads", c.mirrorReads.Load, upTo(100), s.setMirrorReads),
+
+		"hotkey-sample": variable("hotkey-sample", sample, upTo(hotkey.MaxSample), func(v int64) { s.o.Detector.SetSample(int(v)) }),
 
 		"notify-keyspace-events":  variable("notify-keyspace-events", notifier.Events, notify.ParseEvents, notifier.SetEvents),
 		"tracking-table-max-keys": variable("", notifier.MaxKeys, integer(0, math.MaxInt64), notifier.SetMaxKeys),

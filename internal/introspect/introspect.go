@@ -17,6 +17,7 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/event"
+	"github.com/ringcache/ringcache/internal/hotkey"
 	"github.com/ringcache/ringcache/internal/info"
 	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/resp"
@@ -60,6 +61,7 @@ type Options struct {
 	Node     Node
 	Engine   *engine.Engine
 	Notifier *notify.Notifier
+	Detector *hotkey.Detector
 	Transfer *transfer.Transfer
 
 	Now    func() time.Time
@@ -122,8 +124,8 @@ func (s *Service) Execute(c Caller, cmd *command.Command, args [][]byte, w *resp
 		return s.memoryCommand(cmd, w)
 	case command.Debug:
 		s.debug(c, args, w)
-	case command.HotKeys:
-		hotKeys(cmd, w)
+	case command.HotKeys: // package relief answers the other subcommands
+		help(w, cmd.Parent.HelpLines())
 	case command.Role:
 		role(w)
 	default:
@@ -138,20 +140,6 @@ func role(w *resp.Writer) {
 	w.BulkString("master")
 	w.Int(0)
 	w.Array(0)
-}
-
-// hotKeys answers HOTKEYS: the node does not track any.
-func hotKeys(cmd *command.Command, w *resp.Writer) {
-	switch cmd.ID {
-	case command.HotKeysGet, command.HotKeysStop:
-		w.Null() // as where it was never started
-	case command.HotKeysReset:
-		w.Simple("OK")
-	case command.HotKeysStart:
-		w.Error("ERR hot keys are off: this node does not track them")
-	case command.HotKeysHelp:
-		help(w, cmd.Parent.HelpLines())
-	}
 }
 
 func help(w *resp.Writer, lines []string) {

@@ -6,5 +6,5 @@ import (
 	"time"
 )
 
-// cpuTime is not known on this system.
-func cpuTime() (user, system time.Duration) { return 0, 0 }
+// CPUTime is not known on this system.
+func CPUTime() (user, system time.Duration) { return 0, 0 }

@@ -48,6 +48,6 @@ func (sm *Sampler) Read(v *history.Values, e *engine.Stats) {
 	v[history.BytesIn], v[history.BytesOut] = int64(c.NetIn), int64(c.NetOut)
 	v[history.Hits], v[history.Misses], v[history.Evicted], v[history.Expired] = e.Hits, e.Misses, e.Evicted, e.Expired
 	v[history.Keys], v[history.Memory], v[history.MemoryLimit] = e.ServedKeys, e.ArenaBytes+e.OutsideBytes, e.MaxBytes
-	user, system := cpuTime()
+	user, system := CPUTime()
 	v[history.CPU], v[history.Resident] = (user + system).Microseconds(), residentBytes()
 }

@@ -77,9 +77,9 @@ func kib(n int) string { return fmt.Sprintf("%.1f KiB", float64(n)/1024) }
 func best(run func()) time.Duration {
 	least := time.Hour
 	for range 15 {
-		user, system := cpuTime()
+		user, system := CPUTime()
 		run()
-		user2, system2 := cpuTime()
+		user2, system2 := CPUTime()
 		least = min(least, user2+system2-user-system)
 	}
 	return least.Round(10 * time.Microsecond)

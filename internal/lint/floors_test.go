@@ -113,6 +113,8 @@ var Rooms = []Room{
 		Why: "the verdict on a key is a function of what the members say"},
 	{Path: "internal/control", Floor: 2, Same: []string{"internal/why", "internal/rebalance", "internal/handoff", "internal/transfer", "internal/link", "internal/operate"},
 		Why: "operators see a node through snapshots, and ask it for every change"},
+	{Path: "internal/relief", Floor: 2, Same: []string{"internal/control", "internal/operate"}, NoStd: []string{"net"},
+		Why: "what is done about hot keys reaches clients and peers through the node alone"},
 	{Path: "internal/handoff", Floor: 2, Same: []string{"internal/link"}, Never: []string{"internal/membership"},
 		Why: "moving slots follows Views, not rumours"},
 	{Path: "internal/transfer", Floor: 2, Same: []string{"internal/handoff"}, Never: []string{"internal/membership"},

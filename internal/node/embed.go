@@ -46,7 +46,12 @@ func (n *Node) Set(ctx context.Context, key string, value []byte, ttl time.Durat
 	if ms > 0 {
 		deadline = n.eng.Now() + ms
 	}
-	err := n.eng.Set(ring.SlotString(key), []byte(key), value, deadline)
+	slot := ring.SlotString(key)
+	s := n.startSample(n.detector.Pick(slot))
+	err := n.eng.Set(slot, []byte(key), value, deadline)
+	if s.weight > 0 && err == nil {
+		n.count(s, slot, key, true, len(key)+len(value), 1)
+	}
 	if len(value) > n.eng.MaxValue() && errors.Is(err, errs.ErrTooLarge) {
 		n.ValueRefused(nil, key, int64(len(value)))
 	}
@@ -66,8 +71,12 @@ func (n *Node) Delete(ctx context.Context, key string) (bool, error) {
 	if err := n.admitCall(ctx, command.Del); err != nil {
 		return false, err
 	}
-	if !n.importing(ring.SlotString(key)) {
-		ok, err := n.eng.Delete(ring.SlotString(key), []byte(key))
+	if slot := ring.SlotString(key); !n.importing(slot) {
+		s := n.startSample(n.detector.Pick(slot))
+		ok, err := n.eng.Delete(slot, []byte(key))
+		if s.weight > 0 && err == nil {
+			n.count(s, slot, key, true, len(key), 1)
+		}
 		if !errors.Is(err, errs.ErrNotServing) {
 			return ok, err
 		}

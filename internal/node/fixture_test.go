@@ -38,6 +38,10 @@ func (*fakeSession) Library() string                                  { return "
 func (s *fakeSession) ReadOnly() bool                                 { return s.readOnly }
 func (s *fakeSession) TriesAgain() bool                               { return false }
 func (*fakeSession) InvalidateKeys([]string, bool)                    {}
+func (*fakeSession) Proto() int                                       { return 2 }
+func (*fakeSession) UserName() string                                 { return "" }
+func (*fakeSession) MayRead(string) bool                              { return true }
+func (*fakeSession) Push([]byte) bool                                 { return false }
 func (*fakeSession) InvalidateAll()                                   {}
 func (s *fakeSession) Guard() func(*command.Command, [][]byte) string { return nil }
 

@@ -49,7 +49,6 @@ func TestSlowLogHidesSecrets(t *testing.T) {
 		{"CONFIG SET enable-debug-command yes", "ERR CONFIG SET failed (possibly related to argument 'enable-debug-command') - can't set immutable config"},
 		{"DEBUG SLEEP 0", "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it from a local connection, " +
 			"otherwise you need to set this option in the configuration file, and then restart the server."},
-		{"HOTKEYS GET", ""}, {"HOTKEYS START METRICS 1 CPU", "ERR hot keys are off: this node does not track them"},
 		{"CONFIG REWRITE", "ERR The server is running without a config file"},
 	} {
 		if got := run(t, n, 2, strings.Fields(tc.line)...).Text(); got != tc.want {

@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/health"
+	"github.com/ringcache/ringcache/internal/hotkey"
 	"github.com/ringcache/ringcache/internal/introspect"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/membership"
@@ -21,6 +22,7 @@ import (
 	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/peer"
 	"github.com/ringcache/ringcache/internal/rebalance"
+	"github.com/ringcache/ringcache/internal/relief"
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/topology"
 	"github.com/ringcache/ringcache/internal/transfer"
@@ -83,6 +85,8 @@ type Node struct {
 	long         atomic.Int32 // scripts and transactions that hold a slot, or are about to
 	watches      struct{ sessions, keys, bytes atomic.Int64 }
 	track        *notify.Notifier
+	detector     *hotkey.Detector // hot.go
+	relief       *relief.Service
 	publish      func(channel, message []byte, shard bool) int // deliver, made once
 	messageRelay messageRelay
 	refreshHints refreshHints
@@ -122,6 +126,7 @@ func Open(o Options) (*Node, error) {
 	}
 	took := time.Since(began)
 	n.openTracking()
+	n.detector = hotkey.NewDetector(o.HotKeySample)
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.seeds = &membership.SeedList{Base: o.Discovery}
 	n.spans.New = func() any { return n.eng.NewSpan(ring.Slot) }
@@ -135,7 +140,7 @@ func Open(o Options) (*Node, error) {
 	err = n.openLinks()
 	n.openControl()
 	n.openMonitor()
-	if err != nil {
+	if err = errors.Join(err, n.openRelief()); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
 	n.rebuild()

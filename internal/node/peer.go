@@ -83,6 +83,8 @@ func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *re
 		n.monitor.Serve(args[2], w)
 	case cmd.ID == command.RCPins || cmd.ID == command.RCRing:
 		n.control.Execute("", cmd, args, w)
+	case cmd.ID == command.RCRules:
+		n.relief.Execute(nil, cmd, args, w)
 	case cmd.ID == command.RCStanding:
 		n.joinInfo(st.id, w)
 	case cmd.ID == command.RCCopy && string(args[1]) != n.id.String():

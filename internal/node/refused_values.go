@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/ring"
 )
 
@@ -33,9 +34,12 @@ func (n *Node) ValueRefused(s Session, key string, size int64) {
 func (n *Node) countRefused(s Session, key string, size int64) {
 	n.refusedValues.count.Add(1)
 	line := []any{"key", strings.Clone(key[:min(len(key), maxLoggedKey)]), "size", size, "limit", n.eng.MaxValue()}
+	var who operate.Refusal
 	if s != nil {
-		line = append(line, "client", fmt.Sprint(s.RemoteAddr()), "client_name", s.Name())
+		who = operate.Refusal{Client: fmt.Sprint(s.RemoteAddr()), ClientName: s.Name(), User: userOf(s)}
+		line = append(line, "client", who.Client, "client_name", who.ClientName)
 	}
+	n.relief.Refused(key, size, who)
 	select {
 	case n.refusedValues.lines <- line:
 	default:

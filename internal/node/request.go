@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/exec"
+	"github.com/ringcache/ringcache/internal/relief"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/server"
@@ -47,6 +48,8 @@ func (n *Node) Exec(s Session, cmd *command.Command, args [][]byte, w *resp.Writ
 		w.Simple("OK")
 	case cmd.ID == command.Publish || cmd.ID == command.SPublish:
 		n.publishCommand(cmd, args, w)
+	case cmd.ID == command.HotKeysCopy:
+		return n.hotCopy(args[2], w, mayWait)
 	case !mayWait:
 		return false
 	default:
@@ -115,9 +118,13 @@ func (n *Node) read(slot uint16, key, dst []byte) ([]byte, error) {
 	if n.importing(slot) {
 		return nil, errs.ErrNotServing
 	}
+	s := n.startSample(n.detector.Pick(slot))
 	value, _, err := n.eng.Get(slot, key, dst)
 	if err != nil && n.importing(slot) { // the import began during the read
 		return nil, errs.ErrNotServing
+	}
+	if s.weight > 0 && (err == nil || errors.Is(err, errs.ErrNotFound)) {
+		n.count(s, slot, borrow(key), false, len(key)+len(value)-len(dst), 1)
 	}
 	return value, err
 }
@@ -175,7 +182,13 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 			n.trackReads(s, c)
 		}
 	}
+	picked, mark := n.startSample(n.detector.Pick(r.slot)), len(r.w.Buf)
 	exec.Run(c)
+	if r.cmd.ID == command.ObjectFreq {
+		n.rankFrequency(r, mark)
+	} else if picked.weight > 0 && tx != nil {
+		n.countCommand(picked, r, tx, len(r.w.Buf)-mark)
+	}
 	if c.Refused != nil {
 		n.countRefused(r.session, c.Refused.Key, c.Refused.Size)
 	}
@@ -219,6 +232,8 @@ func (n *Node) nodeCommand(s Session, cmd *command.Command, args [][]byte, w *re
 		n.peerCommand(s, cmd, args, w)
 	case cmd.ID == command.RingHistory || cmd.ID == command.RingGauge:
 		n.monitor.Execute(cmd, args, w)
+	case relief.Serves(cmd):
+		n.relief.Execute(s.(relief.Client), cmd, args, w)
 	case id == command.Ring:
 		n.control.Execute(userOf(s), cmd, args, w)
 	case id == command.Wait:
@@ -248,6 +263,7 @@ func (n *Node) Closed(s Session) {
 	n.Forget(s)
 	s.SetAttachment(nil)
 	n.track.Closed(s.ID())
+	n.relief.Closed(s.ID())
 }
 
 // importing tells whether keys of the slot may still be at its previous owner.

@@ -19,7 +19,7 @@ import (
 
 func (n *Node) openIntrospect() {
 	n.introspect, n.Recorder = introspect.New(introspect.Options{
-		Node: host{n}, Engine: n.eng, Notifier: n.track, Transfer: n.transfer,
+		Node: host{n}, Engine: n.eng, Notifier: n.track, Detector: n.detector, Transfer: n.transfer,
 		Values: n.o.Values, ID: n.id, Port: int(n.o.Port),
 		Now: func() time.Time { return time.UnixMilli(n.clock.Millis()) }, Done: n.ctx.Done(), Logger: n.log,
 	})
@@ -109,6 +109,9 @@ func (n host) FillStats(st *stats.Node, want info.Selection) {
 	if want["Cluster"] || want["Peers"] {
 		st.Member, st.Handoff = n.memberStats(), n.handoffStats()
 		n.control.FillStats(st)
+	}
+	if want["Hotkeys"] {
+		st.HotKeys = n.relief.Stats()
 	}
 	if want["Replication"] {
 		st.Replication = n.replicationStats()

@@ -36,6 +36,7 @@ func (n *Node) begin(ctx context.Context) error {
 		n.wg.Go(n.memoryLoop) // ends with n.ctx
 		n.wg.Go(n.shardLoop)  // ends with n.ctx
 	}
+	n.wg.Go(n.relief.Run)  // ends with n.ctx
 	n.wg.Go(n.control.Run) // ends with n.ctx
 	n.wg.Go(n.monitor.Run) // ends with n.ctx
 	if n.o.Standalone || n.o.Port == 0 {
@@ -69,7 +70,7 @@ func (n *Node) begin(ctx context.Context) error {
 		return err
 	}
 	n.rejoin(ctx)
-	n.control.LearnPins(ctx)
+	n.control.Learn(ctx)
 	n.active.Store(true)
 	if err := n.takeShare(ctx); err != nil {
 		return err

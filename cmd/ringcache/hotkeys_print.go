@@ -1,0 +1,110 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/ringcache/ringcache/internal/hotkey"
+	"github.com/ringcache/ringcache/internal/operate"
+)
+
+func hotTable(w io.Writer, hot operate.Hot) {
+	hotRows(w, hot.Keys, "SINCE")
+	if hot.Sample == 0 {
+		fmt.Fprintln(w, "detection is off on this node: hotkey-sample is 0")
+	}
+	unheard, written := false, false
+	for _, k := range hot.Keys {
+		unheard = unheard || k.State == string(hotkey.Relieved) && k.Remedy.Processes == 0
+		written = written || k.State == string(hotkey.Written)
+		if r := k.Remedy; k.State == string(hotkey.Proposed) {
+			fmt.Fprintf(w, "\nLevel %s would leave about %d of %d reads/s at the owner; %d processes take part, and a read may be %d ms old:\n"+
+				"  ringcache hotkeys approve '%s'\n", r.Level, r.OwnerReads, k.WantedReads, r.Processes, r.StalenessMS, strings.ReplaceAll(k.Key, "'", `\x27`))
+		}
+	}
+	if unheard {
+		fmt.Fprintln(w, "\nNo client follows the level of some keys. The Go SDK and embedded nodes do; other clients keep asking the owner.")
+	}
+	if written {
+		fmt.Fprintln(w, "\nNo level helps a key that is mostly written. Split it, as client.Counter does for sums.")
+	}
+	silentLine(w, hot.Silent)
+}
+
+func hotRows(w io.Writer, keys []operate.HotKey, when string) {
+	if len(keys) == 0 {
+		fmt.Fprintln(w, "no hot keys")
+		return
+	}
+	fmt.Fprintln(w, "KEY\tOWNER\tWANTED/S\tAT OWNER/S\tWRITES/S\tBYTES/S\tLEVEL\tSTATE\tRULE\t"+when)
+	for _, k := range keys {
+		reached := fmt.Sprint(k.OwnerReads)
+		if k.Source != "" {
+			reached = "-"
+		}
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%d\t%s\t%s\t%s\t%d %s\t%s\n", k.Key, cmp.Or(k.Source, k.Addr), k.WantedReads, reached,
+			k.Writes, bytesText(k.Bytes), k.Level, k.State, k.Rule, k.Mode, timeText(k.SinceMS))
+	}
+}
+
+func silentLine(w io.Writer, addrs []string) {
+	if len(addrs) > 0 {
+		fmt.Fprintln(w, "\nMissing, because they did not answer or run an earlier release:", strings.Join(addrs, ", "))
+	}
+}
+
+func trialTable(w io.Writer, t operate.HotTrial) {
+	fmt.Fprintf(w, "With rule %d (%s), since %s:\n", t.Rule.Position, t.Rule.Text, timeText(t.SinceMS))
+	hotRows(w, t.Keys, "PEAK")
+	silentLine(w, t.Silent)
+}
+
+func rulesTable(w io.Writer, rules []operate.HotRule) {
+	fmt.Fprintln(w, "#\tKEYS\tMODE\tHOT FROM\tLEVEL\tORIGIN\tUSER\tLAST 24 HOURS")
+	for _, r := range rules {
+		rule, _ := hotkey.ParseRule(r.Text) // a node has written it
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%d hot, %d level changes\n", r.Position, r.Keys, r.Mode, cmp.Or(rule.Thresholds.String(), "-"),
+			r.Level, r.Origin, cmp.Or(r.User, "-"), r.HotKeys, r.Changes)
+	}
+}
+
+func rulesFile(w io.Writer, rules []operate.HotRule) {
+	for _, r := range rules {
+		if r.Origin == "cluster" {
+			fmt.Fprintln(w, r.Text)
+		}
+	}
+}
+
+func hotLogTable(w io.Writer, log []operate.HotAction) {
+	fmt.Fprintln(w, "TIME\tKEY\tWHAT\tLEVEL\tUSER\tRULE")
+	for _, a := range slices.Backward(log) {
+		level := cmp.Or(a.To, "-")
+		if a.From != a.To {
+			level = a.From + " -> " + a.To
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", timeText(a.AtMS), a.Key, a.What, level, cmp.Or(a.User, "-"), cmp.Or(a.Rule, "-"))
+	}
+}
+
+func bigTable(w io.Writer, big operate.Big) {
+	list := func(title string, keys []operate.BigKey) {
+		fmt.Fprintln(w, title+"\nKEY\tOWNER\tSIZE\tREADS/S\tBYTES/S")
+		for _, k := range keys {
+			fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\n", k.Key, k.Addr, bytesText(k.Size), k.Reads, bytesText(k.Traffic))
+		}
+	}
+	list(fmt.Sprintf("Largest of %d keys:", big.Scanned), big.BySize)
+	list("\nBy size times reads:", big.ByTraffic)
+	if len(big.Refused) > 0 {
+		fmt.Fprintf(w, "\nRefused, above max-value (%s):\nKEY\tSIZE\tTIMES\tCLIENT\tNAME\tUSER\tLAST\n", bytesText(big.MaxValue))
+	}
+	for _, r := range big.Refused {
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\n", r.Key, bytesText(r.Size), r.Count, cmp.Or(r.Client, "-"), cmp.Or(r.ClientName, "-"),
+			cmp.Or(r.User, "-"), timeText(r.LastMS))
+	}
+	silentLine(w, big.Silent)
+}

@@ -1,0 +1,123 @@
+package node
+
+import (
+	"errors"
+	"math"
+	"strings"
+	"time"
+	"unsafe"
+
+	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/hotkey"
+	"github.com/ringcache/ringcache/internal/introspect"
+	"github.com/ringcache/ringcache/internal/relief"
+	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/ring"
+	"github.com/ringcache/ringcache/internal/server"
+)
+
+// This file feeds the detector of hot keys, and connects the node with package relief.
+
+func (n *Node) openRelief() error {
+	rules, err := hotkey.ParseRules(strings.Join(n.o.HotKeyRules, "\n"))
+	n.relief = relief.New(n.ctx, relief.Options{ID: n.id, Addr: n.self.m.Addr(), Rules: rules, Node: n, Engine: n.eng, Control: n.control,
+		Detector: n.detector, CPUTime: introspect.CPUTime, Now: n.clock.Now,
+		Connections: func() int { return int(n.introspect.Sessions().Connected) }})
+	return err
+}
+
+// sample is a command that the detector has picked.
+type sample struct {
+	weight uint32        // 0: it was not picked
+	began  time.Duration // only while HOTKEYS START records
+}
+
+// startSample takes the result of Detector.Pick, before the command runs.
+func (n *Node) startSample(weight uint32) (s sample) {
+	if weight > 0 {
+		s = n.picked(weight)
+	}
+	return s
+}
+
+func (n *Node) picked(weight uint32) sample {
+	if n.relief.Recording() {
+		return sample{weight, max(n.clock.Elapsed(), 1)}
+	}
+	return sample{weight: weight}
+}
+
+// count adds a picked command that has run. keys is how many share its time.
+func (n *Node) count(s sample, slot uint16, key string, write bool, size, keys int) {
+	n.detector.Add(slot, key, s.weight, write, size)
+	if s.began > 0 {
+		n.relief.Record(key, s.weight, size, (n.clock.Elapsed()-s.began)/time.Duration(keys))
+	}
+}
+
+// countCommand counts the keys of a picked command whose slot is locked.
+func (n *Node) countCommand(s sample, r *request, tx *engine.Txn, replySize int) {
+	if r.cmd.Parent != nil || r.cmd.Subs != nil { // OBJECT and MEMORY only inspect
+		return
+	}
+	var room [32]int
+	keys, size := r.cmd.AppendKeys(room[:0], r.args), max(replySize, 0)
+	for _, arg := range r.args {
+		size += len(arg)
+	}
+	for _, k := range keys {
+		own := size
+		if len(keys) > 1 {
+			stored, _ := tx.Size(r.args[k])
+			own = min(size, len(r.args[k])+stored)
+		}
+		n.count(s, r.slot, borrow(r.args[k]), !r.cmd.Flags.Has(command.ReadOnly), own, len(keys))
+	}
+}
+
+// borrow returns bytes as a string, for a callee that does not keep it.
+func borrow(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+// rankFrequency raises the reply to OBJECT FREQ, which begins at mark, for one of the busiest keys.
+func (n *Node) rankFrequency(r *request, mark int) {
+	reply := r.w.Buf[mark:]
+	if len(reply) < 4 || reply[0] != ':' {
+		return
+	}
+	stored, _ := resp.ParseInt(reply[1 : len(reply)-2])
+	r.w.Buf = r.w.Buf[:mark]
+	r.w.Int(max(stored, n.relief.Frequency(borrow(r.args[2]))))
+}
+
+// hotCopy answers HOTKEYS COPY without waiting.
+func (n *Node) hotCopy(key []byte, w *resp.Writer, mayWait bool) (done bool) {
+	slot := ring.Slot(key)
+	var c hotkey.Copy
+	var ok bool
+	switch {
+	case !n.eng.Serving(slot):
+		c, ok = n.relief.Copy(key)
+	case !mayWait && n.long.Load() > 0:
+		return false
+	case n.relief.Copied(borrow(key)) && n.gate.Passed() && !n.importing(slot): // the server holds no peer at the gate
+		s := n.startSample(n.detector.Pick(slot))
+		value, deadline, err := n.eng.Get(slot, key, nil)
+		c, ok = hotkey.Copy{Value: value, Found: err == nil}, err == nil || errors.Is(err, errs.ErrNotFound) && !n.importing(slot)
+		if deadline > 0 {
+			c.TTL = time.Duration(min(max(deadline-n.eng.Now(), 1), math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
+		}
+		if s.weight > 0 {
+			n.count(s, slot, borrow(key), false, len(key)+len(value), 1)
+		}
+	}
+	if ok {
+		c.Write(w)
+	} else {
+		w.Error(relief.NoCopy)
+	}
+	return true
+}
+
+var _ relief.Client = (*server.Session)(nil)

@@ -1,0 +1,154 @@
+package relief
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/await"
+	"github.com/ringcache/ringcache/internal/control"
+	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/hotkey"
+	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/ring"
+)
+
+const (
+	// maxBigKeys bounds each list of large values.
+	maxBigKeys = 100
+	// A scan reads the sizes of scanStep keys, and then rests scanRest times as long as that took.
+	scanStep = 4096
+	scanRest = 19
+	// scanKept is how long the result of a scan serves those who do not ask for a new one.
+	scanKept = 10 * time.Minute
+	// scanWait is how long the question that starts a scan waits for its end.
+	scanWait = 100 * time.Millisecond
+)
+
+// sizeScan finds the largest values. It runs only when somebody asks.
+type sizeScan struct {
+	wake await.Signal
+
+	mu           sync.Mutex
+	running      chan struct{} // closed at the end; nil between scans
+	began, ended time.Time
+	scanned      int64
+	largest      []sized // replaced, never written
+}
+
+type sized struct {
+	key  string
+	size int64
+}
+
+// scanLoop ends with s.ctx.
+func (s *Service) scanLoop() {
+	for sc := &s.scan; await.Receive(s.ctx, sc.wake); {
+		s.scanSizes()
+		sc.mu.Lock()
+		close(sc.running)
+		sc.running, sc.ended = nil, s.o.Now()
+		sc.mu.Unlock()
+	}
+}
+
+func (s *Service) scanSizes() {
+	var largest []sized
+	var scanned int64
+	for cursor, least := uint64(0), int64(-1); ; {
+		began := time.Now()
+		cursor = s.o.Engine.Scan(cursor, scanStep, func(key []byte, it engine.Item) {
+			if scanned++; int64(it.Size) <= least {
+				return
+			}
+			at, _ := slices.BinarySearchFunc(largest, int64(it.Size), func(k sized, size int64) int { return cmp.Compare(size, k.size) })
+			if largest = slices.Insert(largest, at, sized{string(key), int64(it.Size)}); len(largest) > maxBigKeys {
+				largest, least = largest[:maxBigKeys], largest[maxBigKeys-1].size
+			}
+		})
+		s.scan.mu.Lock()
+		s.scan.largest, s.scan.scanned = slices.Clone(largest), scanned
+		s.scan.mu.Unlock()
+		if cursor == 0 || !await.Sleep(s.ctx, min(scanRest*time.Since(began), time.Second)) {
+			return
+		}
+	}
+}
+
+// start begins a scan, unless one is running or the last will do. It returns nil if it did not.
+func (sc *sizeScan) start(now time.Time, anew bool) (done <-chan struct{}) {
+	sc.mu.Lock()
+	defer sc.mu.Unlock()
+	kept := scanKept
+	if sc.scanned < scanStep { // it costs next to nothing
+		kept = time.Second
+	}
+	if sc.running != nil || !anew && now.Sub(sc.ended) < kept {
+		return nil
+	}
+	sc.running, sc.began = make(chan struct{}), now
+	sc.wake.Notify()
+	return sc.running
+}
+
+// ownBigKeys is this node's part of RING BIGKEYS.
+func (s *Service) ownBigKeys(anew bool) operate.Big {
+	sc := &s.scan
+	if done := sc.start(s.o.Now(), anew); done != nil {
+		await.Within(s.ctx, scanWait, done)
+	}
+	big := operate.Big{Refused: s.refusals.list(), MaxValue: int64(s.o.Engine.MaxValue())}
+	sc.mu.Lock()
+	big.Scanning, big.Scanned, big.ScannedMS = sc.running != nil, sc.scanned, sc.began.UnixMilli()
+	largest := sc.largest
+	sc.mu.Unlock()
+	reads := map[string]int64{}
+	add := func(list *[]operate.BigKey, key string, size int64) {
+		if size, ok := s.sizeNow(key, size); ok {
+			*list = append(*list, operate.BigKey{Key: hotkey.Quote(key[:min(len(key), hotkey.MaxKeyLen)]), Addr: s.o.Addr,
+				Size: size, Reads: reads[key], Traffic: size * reads[key]})
+		}
+	}
+	read := slices.DeleteFunc(slices.Clone(*s.window.Load()), func(c hotkey.Count) bool { return c.Reads == 0 })
+	for _, c := range greatest(read, maxBigKeys, func(c hotkey.Count) int64 { return c.Bytes }) {
+		reads[c.Key] = c.Reads
+		add(&big.ByTraffic, c.Key, c.Bytes/c.Accesses())
+	}
+	for _, k := range largest {
+		add(&big.BySize, k.key, k.size)
+	}
+	return big
+}
+
+// sizeNow returns the size of a value, or the one that was known if its shard is busy.
+func (s *Service) sizeNow(key string, known int64) (_ int64, exists bool) {
+	tx, busy, _ := s.o.Engine.TryLock(ring.SlotString(key))
+	if tx == nil {
+		return known, busy
+	}
+	defer tx.Unlock()
+	size, ok := tx.Size([]byte(key))
+	return int64(size), ok
+}
+
+// bigKeys answers RING BIGKEYS [SCAN].
+func (s *Service) bigKeys(c Client, args []string) (any, error) {
+	if len(args) > 1 || len(args) == 1 && !strings.EqualFold(args[0], "SCAN") {
+		return nil, errors.New("syntax error; RING BIGKEYS takes nothing, or SCAN")
+	}
+	parts, silent := control.Gather[operate.Big](s.o.Control, peerTopic, append([]string{"BIG"}, args...)...)
+	all := operate.Big{Silent: silent, MaxValue: int64(s.o.Engine.MaxValue()), ScannedMS: s.o.Now().UnixMilli()}
+	for _, p := range parts {
+		all.BySize, all.ByTraffic, all.Refused = append(all.BySize, p.BySize...), append(all.ByTraffic, p.ByTraffic...), append(all.Refused, p.Refused...)
+		all.Scanning, all.Scanned, all.ScannedMS = all.Scanning || p.Scanning, all.Scanned+p.Scanned, min(all.ScannedMS, p.ScannedMS)
+	}
+	key := func(k operate.BigKey) string { return k.Key }
+	all.BySize = greatest(readable(c, all.BySize, key), maxBigKeys, func(k operate.BigKey) int64 { return k.Size })
+	all.ByTraffic = greatest(readable(c, all.ByTraffic, key), maxBigKeys, func(k operate.BigKey) int64 { return k.Traffic })
+	all.Refused = readable(c, all.Refused, func(r operate.Refusal) string { return r.Key })
+	all.Refused = greatest(all.Refused, maxRefusals, func(r operate.Refusal) int64 { return r.LastMS })
+	return all, nil
+}

@@ -1,0 +1,131 @@
+package relief_test
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/ringcache/ringcache/internal/hotkey"
+	"github.com/ringcache/ringcache/internal/ring"
+	"github.com/ringcache/ringcache/internal/workload"
+)
+
+const hottest = 20
+
+// recall compares the detector with exact counts, second by second. Each second's threshold is the
+// true rate of its 20th key.
+type recall struct {
+	d      *hotkey.Detector
+	counts map[string]int64
+
+	wanted    int
+	listed    int // of the 20, how many the detector has counted
+	ranked    int // of its own first 20, how many belong there
+	hot       int // of the 20, how many it calls hot
+	wrong     int // called hot with less than half of the threshold
+	threshold int64
+}
+
+func (r *recall) add(id uint64) {
+	key := strconv.FormatUint(id, 10)
+	r.counts[key]++
+	slot := ring.SlotString(key)
+	if w := r.d.Pick(slot); w > 0 {
+		r.d.Add(slot, key, w, false, 100)
+	}
+}
+
+func (r *recall) endSecond() {
+	rule := hotkey.DefaultRule()
+	rule.Reads = slices.Sorted(maps.Values(r.counts))[len(r.counts)-hottest]
+	top, _ := r.d.Rotate(hotkey.Window)
+	var listed, hot int
+	for i, c := range top {
+		isHot := rule.Hot(hotkey.Load{Wanted: c.Rates, Error: c.Error})
+		if isHot && 2*r.counts[c.Key] < rule.Reads {
+			r.wrong++
+		}
+		if r.counts[c.Key] < rule.Reads {
+			continue
+		}
+		if i < 2*hottest {
+			listed++
+		}
+		if i < hottest {
+			r.ranked++
+		}
+		if isHot {
+			hot++
+		}
+	}
+	r.wanted, r.listed, r.hot, r.threshold = r.wanted+hottest, r.listed+min(listed, hottest), r.hot+min(hot, hottest), r.threshold+rule.Reads
+	clear(r.counts)
+}
+
+func measureRecall(t *testing.T, name string, trace workload.Trace, rate, runs int) recall {
+	r := recall{counts: map[string]int64{}}
+	for range runs {
+		n := 0
+		r.d = hotkey.NewDetector(hotkey.DefaultSample)
+		clear(r.counts)
+		for a, err := range trace {
+			if err != nil {
+				t.Fatal(err)
+			}
+			r.add(a.Key)
+			if n++; n%rate == 0 {
+				r.endSecond()
+			}
+		}
+	}
+	percent := func(n int) float64 { return 100 * float64(n) / float64(r.wanted) }
+	t.Logf("%-5s %7d/s, 20th key %4d/s: in the first 40 %5.1f%%, in the first 20 %5.1f%%, called hot %5.1f%%; hot below half: %d in %d s",
+		name, rate, r.threshold*hottest/int64(r.wanted), percent(r.listed), percent(r.ranked), percent(r.hot), r.wrong, r.wanted/hottest)
+	return r
+}
+
+func zipfTrace(t *testing.T, length int) workload.Trace {
+	z, err := workload.NewZipf(1, 1_000_000, 0.99)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func(yield func(workload.Access, error) bool) {
+		for i := 0; i < length && yield(workload.Access{Key: z.Next()}, nil); i++ {
+		}
+	}
+}
+
+func TestRecall(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a million accesses")
+	}
+	if r := measureRecall(t, "zipf", zipfTrace(t, 1_000_000), 200_000, 1); 100*r.listed < 95*r.wanted || r.wrong > 0 {
+		t.Error("the target is 95%, and none below half")
+	}
+}
+
+// TestRecallOnTraces prints the table of docs/hot-keys.md.
+func TestRecallOnTraces(t *testing.T) {
+	dir := os.Getenv("RINGCACHE_TRACES")
+	if dir == "" {
+		t.Skip("run make hot-recall")
+	}
+	oltp, web := workload.OpenTrace(filepath.Join(dir, "oltp.gz"), "arc"), workload.OpenTrace(filepath.Join(dir, "web07.trace.xz"), "int32be")
+	for _, r := range []recall{
+		measureRecall(t, "oltp", oltp, 10_000, 1),
+		measureRecall(t, "oltp", oltp, 50_000, 2),
+		measureRecall(t, "oltp", oltp, 200_000, 3),
+		measureRecall(t, "web07", web, 10_000, 10),
+		measureRecall(t, "web07", web, 25_000, 10),
+		measureRecall(t, "web07", web, 76_000, 10),
+		measureRecall(t, "zipf", zipfTrace(t, 2_000_000), 50_000, 1),
+		measureRecall(t, "zipf", zipfTrace(t, 6_000_000), 1_000_000, 1),
+	} {
+		if 100*r.listed < 95*r.wanted || r.wrong > 0 {
+			t.Error("the target is 95%, and none below half")
+		}
+	}
+}

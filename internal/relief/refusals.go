@@ -1,0 +1,74 @@
+package relief
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/event"
+	"github.com/ringcache/ringcache/internal/hotkey"
+	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/ring"
+)
+
+const (
+	// maxRefusals bounds the log of refused values, and maxRefusedKey the bytes kept of a key.
+	maxRefusals   = 128
+	maxRefusedKey = 256
+	// refusalEvents is the least time between two events about them.
+	refusalEvents = 10 * time.Second
+)
+
+// refusals is the log of values above max-value, by key and client.
+type refusals struct {
+	mu     sync.Mutex
+	log    []operate.Refusal // the latest last
+	slot   uint16            // of the latest
+	untold bool
+	told   time.Time
+}
+
+// Refused notes a value that was too large; who has the fields about its client. It may be called
+// under a slot's lock.
+func (s *Service) Refused(key string, size int64, who operate.Refusal) {
+	now := s.o.Now().UnixMilli()
+	r := operate.Refusal{Key: hotkey.Quote(strings.Clone(key[:min(len(key), maxRefusedKey)])), Addr: s.o.Addr, Size: size,
+		Client: who.Client, ClientName: event.Printable(who.ClientName), User: event.Printable(who.User), Count: 1, FirstMS: now, LastMS: now}
+	host := func(addr string) string { return addr[:strings.LastIndexByte(addr, ':')+1] }
+	l := &s.refusals
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	i := slices.IndexFunc(l.log, func(o operate.Refusal) bool {
+		return o.Key == r.Key && o.ClientName == r.ClientName && o.User == r.User && host(o.Client) == host(r.Client)
+	})
+	if i >= 0 {
+		r.Count, r.FirstMS, r.Size = l.log[i].Count+1, l.log[i].FirstMS, max(size, l.log[i].Size)
+		l.log = slices.Delete(l.log, i, i+1)
+	}
+	l.log, l.slot, l.untold = append(l.log[one(len(l.log) == maxRefusals):], r), ring.SlotString(key), true
+}
+
+// list returns the log, the latest first.
+func (l *refusals) list() []operate.Refusal {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	list := slices.Clone(l.log)
+	slices.Reverse(list)
+	return list
+}
+
+// reportRefusal makes an event of the latest refusal, if one is due.
+func (s *Service) reportRefusal(now time.Time) {
+	l := &s.refusals
+	l.mu.Lock()
+	if !l.untold || now.Sub(l.told) < refusalEvents {
+		l.mu.Unlock()
+		return
+	}
+	r, slot := l.log[len(l.log)-1], l.slot
+	l.untold, l.told = false, now
+	l.mu.Unlock()
+	s.o.Node.Record(event.New(event.ValueRefused, slot, r.Size, cmp.Or(strings.TrimSpace(r.ClientName+" "+r.Client), s.o.Addr)))
+}
