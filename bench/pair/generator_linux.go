@@ -140,11 +140,15 @@ func (g *generator) run(end time.Time) (n int, err error) {
 // batch sends the next requests of a connection.
 func (g *generator) batch(c *client) error {
 	c.out, c.sent, c.owed = c.out[:0], 0, g.load.pipeline
+	get := getForm
+	if g.load.mget {
+		c.out, get = fmt.Appendf(c.out, "*%d\r\n$4\r\nMGET\r\n", 1+c.owed), getForm[len("*2\r\n$3\r\nGET\r\n"):]
+	}
 	for range c.owed {
 		r := g.rnd.Uint64()
 		key := int(r >> 32 * uint64(g.load.keys) >> 32)
 		if int(r&0xffffffff*100>>32) < g.load.reads {
-			c.out = append(c.out, getForm...)
+			c.out = append(c.out, get...)
 			workload.PutDigits(c.out[:len(c.out)-2], key)
 		} else {
 			g.set(c, key)
@@ -242,6 +246,7 @@ func (c *client) replies(b []byte) error {
 			c.line = c.line[:0]
 		}
 		switch {
+		case line[0] == '*': // the values of MGET follow
 		case line[0] == '+':
 			c.owed--
 		case line[0] == '$' && len(line) > 3 && line[1] != '-':

@@ -22,7 +22,10 @@ const (
 )
 
 // load is what the generator asks for.
-type load struct{ conns, pipeline, size, keys, reads int }
+type load struct {
+	conns, pipeline, size, keys, reads int
+	mget                               bool // the GETs of a pipeline go as one MGET
+}
 
 // side is one of the two servers.
 type side struct {

@@ -23,6 +23,7 @@ import (
 // options are the command line.
 type options struct {
 	commands  [2]string
+	proxies   string
 	load      load
 	block     time.Duration
 	pairs     int
@@ -38,6 +39,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 	f := o.out.Flags("pair", stderr)
 	f.StringVar(&o.commands[0], "a", "", "command line of server A; {port} stands for its port")
 	f.StringVar(&o.commands[1], "b", "redis-server --save '' --port {port}", "command line of server B")
+	f.StringVar(&o.proxies, "proxies", "", "a ringcache binary: compare its proxy with predixy and nutcracker, instead of A with B")
 	f.IntVar(&o.load.conns, "conns", 50, "connections")
 	f.IntVar(&o.load.pipeline, "pipeline", 1, "commands that a connection sends at once")
 	f.IntVar(&o.load.size, "size", 64, "bytes of a value")
@@ -52,6 +54,9 @@ func run(args []string, stdout, stderr io.Writer) error {
 	}
 	if err := o.check(); err != nil {
 		return err
+	}
+	if o.proxies != "" {
+		return o.compareProxies(stderr)
 	}
 	r, err := o.measure(stderr)
 	if err != nil {
@@ -69,7 +74,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 
 func (o *options) check() error {
 	switch {
-	case o.commands[0] == "" || o.commands[1] == "":
+	case o.proxies == "" && (o.commands[0] == "" || o.commands[1] == ""):
 		return errors.New("give the command lines of both servers, -a and -b")
 	case o.load.conns < 1 || o.load.pipeline < 1 || o.load.keys < 1 || o.load.size < 1 || o.load.reads < 0 || o.load.reads > 100:
 		return errors.New("conns, pipeline, keys and size must be positive, reads 0 to 100")
