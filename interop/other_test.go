@@ -13,21 +13,23 @@ import (
 // ioredisVersion is what the test installs; a newer one is another test.
 const ioredisVersion = "5.8.0"
 
-// ioredis returns where ioredis is: in the user's cache, installed there by npm
+func ioredis(t *testing.T) string { return npmModule(t, "ioredis", ioredisVersion) }
+
+// npmModule returns where a package is: in the user's cache, installed there by npm
 // once. The test is skipped where that is not possible.
-func ioredis(t *testing.T) string {
+func npmModule(t *testing.T, name, version string) string {
 	t.Helper()
 	for _, tool := range []string{"node", "npm"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("%s is not installed: ioredis was not tested", tool)
+			t.Skipf("%s is not installed: %s was not tested", tool, name)
 		}
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		cache = os.TempDir()
 	}
-	dir := filepath.Join(cache, "ringcache-interop", "ioredis-"+ioredisVersion)
-	module := filepath.Join(dir, "node_modules", "ioredis")
+	dir := filepath.Join(cache, "ringcache-interop", name+"-"+version)
+	module := filepath.Join(dir, "node_modules", name)
 	if _, err := os.Stat(filepath.Join(module, "package.json")); err == nil {
 		return module
 	}
@@ -36,9 +38,9 @@ func ioredis(t *testing.T) string {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, "npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", dir, "ioredis@"+ioredisVersion).CombinedOutput()
+	out, err := exec.CommandContext(ctx, "npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", dir, name+"@"+version).CombinedOutput()
 	if err != nil {
-		t.Skipf("npm cannot install ioredis, which was not tested: %v\n%s", err, out)
+		t.Skipf("npm cannot install %s, which was not tested: %v\n%s", name, err, out)
 	}
 	return module
 }

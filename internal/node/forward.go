@@ -60,8 +60,8 @@ func (n *Node) redirect(r *request) bool {
 
 // await locks a slot, and waits for it while it changes its owner. It returns nil if it has
 // answered MOVED or TRYAGAIN.
-func (n *Node) await(slot uint16, w *resp.Writer) (tx *engine.Txn) {
-	n.retry(&request{ctx: n.ctx, slot: slot, w: w}, func() bool {
+func (n *Node) await(s Session, slot uint16, w *resp.Writer) (tx *engine.Txn) {
+	n.retry(&request{ctx: n.ctx, session: s, slot: slot, w: w}, func() bool {
 		tx, _ = n.eng.Lock(slot)
 		return tx != nil || n.moved(slot, w)
 	})

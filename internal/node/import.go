@@ -178,7 +178,7 @@ func (n *Node) importAll(tx *engine.Txn, slot uint16, w *resp.Writer, mayWait bo
 		tx.Unlock()
 		return nil, true
 	}
-	for late := false; tx != nil; tx = n.await(slot, w) { // it has moved on already
+	for late := false; tx != nil; tx = n.await(nil, slot, w) { // it has moved on already
 		if held, late = n.pull(tx, serveWait, lacks); late {
 			keysAreLate(slot, w)
 		}

@@ -81,7 +81,7 @@ func (n *Node) watch(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 		defer n.spans.Put(span)
 		tx = n.lockSpan(span, w, mayWait, func() { include(span, cmd, args) })
 	} else { // a key that was imported after the WATCH would count as changed
-		tx = n.lockWithKeys(slot, w, mayWait, lackingOfWatch(args))
+		tx = n.lockWithKeys(s, slot, w, mayWait, lackingOfWatch(args))
 	}
 	if tx == nil {
 		n.watches.bytes.Add(-bytes)
@@ -103,10 +103,10 @@ func (n *Node) watch(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 
 // lockWithKeys locks a slot for WATCH or EXEC, which cannot be forwarded, and imports the keys that
 // it lacks. If it returns nil, it has answered with mayWait and done nothing without.
-func (n *Node) lockWithKeys(slot uint16, w *resp.Writer, mayWait bool, lacks lack) *engine.Txn {
+func (n *Node) lockWithKeys(s Session, slot uint16, w *resp.Writer, mayWait bool, lacks lack) *engine.Txn {
 	tx, _ := n.lock(slot, mayWait)
 	if tx == nil && mayWait {
-		tx = n.await(slot, w)
+		tx = n.await(s, slot, w)
 	}
 	if tx != nil && n.transfer.Open() {
 		tx, _ = n.importAll(tx, slot, w, mayWait, lacks)
@@ -214,7 +214,7 @@ func (n *Node) Transact(s Session, t Transaction, w *resp.Writer, mayWait bool) 
 	}
 	var tx *engine.Txn
 	if hasSlot {
-		if tx = n.lockWithKeys(slot, w, mayWait, lackingOf(t)); tx == nil {
+		if tx = n.lockWithKeys(s, slot, w, mayWait, lackingOf(t)); tx == nil {
 			if mayWait {
 				n.Forget(s)
 			}

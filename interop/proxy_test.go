@@ -1,0 +1,88 @@
+package interop
+
+import (
+	"fmt"
+	"net"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/ringcache/ringcache/internal/child"
+)
+
+const nodeRedisVersion = "5.8.2"
+
+// Clients for a single server, with their default options, use a cluster through the proxy.
+func TestProxyClients(t *testing.T) {
+	t.Parallel()
+	f, addr := startFleet(t, 3), freeAddr(t)
+	var g child.Group
+	t.Cleanup(g.Close)
+	if _, err := g.Start(t.Context(), child.Spec{Binary: binary, Addr: addr,
+		Args: []string{"proxy", "--addr", addr, "--upstream", f.addrs()[0], "--timeout", "1m"}}); err != nil {
+		t.Fatal(err)
+	}
+	_, port, _ := net.SplitHostPort(addr)
+	needs := func(t *testing.T, name string, args ...string) {
+		if err := exec.Command(name, args...).Run(); err != nil {
+			t.Skipf("not installed: %v", err)
+		}
+	}
+	t.Run("redis-cli and redis-benchmark", func(t *testing.T) {
+		needs(t, "redis-benchmark", "--version")
+		drive(t, "bash", "testdata/proxy.sh", port)
+	})
+	t.Run("redis-py", func(t *testing.T) {
+		needs(t, "/usr/bin/python3", "-c", "import redis")
+		drive(t, "/usr/bin/python3", "testdata/proxy.py", port)
+	})
+	t.Run("phpredis", func(t *testing.T) {
+		needs(t, "php", "--ri", "redis")
+		drive(t, "php", "testdata/proxy.php", port)
+	})
+	t.Run("node-redis", func(t *testing.T) {
+		if scaled(true, false) {
+			t.Skip("is installed only with RINGCACHE_LONG=1")
+		}
+		drive(t, "node", "testdata/proxy.js", npmModule(t, "redis", nodeRedisVersion), port)
+	})
+	t.Run("go-redis", func(t *testing.T) { goRedisThroughProxy(t, addr) })
+}
+
+func goRedisThroughProxy(t *testing.T, addr string) {
+	c, ctx, keys := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: waitLimit}), t.Context(), keyPerSlot()
+	defer c.Close()
+	want := func(got redis.Cmder, suffix string) {
+		t.Helper()
+		if text := got.String(); !strings.HasSuffix(text, suffix) {
+			t.Fatalf("%s: ...%s", got.Name(), text[max(0, len(text)-200):])
+		}
+	}
+	var pairs []string
+	for _, k := range keys {
+		pairs = append(pairs, k, k)
+	}
+	want(c.FlushAll(ctx), "OK")
+	want(c.MSet(ctx, pairs), "OK")
+	want(c.MGet(ctx, keys...), fmt.Sprint(keys))
+	seen := map[string]bool{}
+	for it := c.Scan(ctx, 0, "", 1000).Iterator(); it.Next(ctx); {
+		seen[it.Val()] = true
+	}
+	want(c.Del(ctx, keys...), fmt.Sprint(": ", len(seen)))
+	if err := c.Watch(ctx, func(tx *redis.Tx) error {
+		_, err := tx.TxPipelined(ctx, func(p redis.Pipeliner) error { return p.Incr(ctx, "n").Err() })
+		return err
+	}, "n"); err != nil {
+		t.Fatal(err)
+	}
+	want(redis.NewScript("return redis.call('incr', KEYS[1])").Run(ctx, c, []string{"n"}), ": 2")
+	sub := c.Subscribe(ctx, "go")
+	defer sub.Close()
+	_, _ = sub.Receive(ctx)
+	want(c.Publish(ctx, "go", "hello"), ": 1")
+	if m, err := sub.ReceiveMessage(ctx); err != nil || m.Payload != "hello" {
+		t.Errorf("%v, %v", m, err)
+	}
+}
