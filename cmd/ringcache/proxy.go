@@ -19,7 +19,6 @@ import (
 
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/internal/admin"
-	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/config"
 	"github.com/ringcache/ringcache/internal/proxy"
 	"github.com/ringcache/ringcache/internal/server"
@@ -122,7 +121,7 @@ func startProxy(ctx context.Context, c *config.Config, node string) (p *proxy.Pr
 	return p, startError(err)
 }
 
-// proxyTLS reads the listener's certificate, if there is one, and again on SIGHUP until ctx ends.
+// proxyTLS reads the listener's certificate, if there is one, and again on SIGHUP.
 func proxyTLS(ctx context.Context, o *ringcache.Options) (*server.TLS, error) {
 	reload := make(chan os.Signal, 1)
 	signal.Notify(reload, syscall.SIGHUP)
@@ -134,8 +133,8 @@ func proxyTLS(ctx context.Context, o *ringcache.Options) (*server.TLS, error) {
 		return nil, err
 	}
 	go t.WatchExpiry(ctx.Done()) // ends with ctx
-	go func() {                  // ends with ctx
-		for await.Receive(ctx, reload) {
+	go func() {                  // ends with the process
+		for range reload {
 			if err := t.Reload(); err != nil {
 				o.Logger.Error("TLS files are not used", "err", err)
 			}
