@@ -9,8 +9,8 @@ import (
 	"github.com/ringcache/ringcache/client"
 )
 
-// await polls in real time.
-func await(t *testing.T, what string, ok func() bool) {
+// pollUntil polls in real time.
+func pollUntil(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -53,7 +53,7 @@ func TestServeReplicas(t *testing.T) {
 			return true
 		}
 	}
-	await(t, "the cluster does not copy", settled(addrs))
+	pollUntil(t, "the cluster does not copy", settled(addrs))
 	const keys = 3000
 	for i := range keys {
 		key, ttl := fmt.Sprint("k", i), time.Duration(i%2)*time.Hour
@@ -68,7 +68,7 @@ func TestServeReplicas(t *testing.T) {
 			}
 		}
 	}
-	await(t, "the last writes are not copied", settled(addrs))
+	pollUntil(t, "the last writes are not copied", settled(addrs))
 	if sum := call(t, addrs[0], "DBSIZE") + call(t, addrs[1], "DBSIZE") + call(t, addrs[2], "DBSIZE"); strings.Contains(sum, ":0") {
 		t.Fatalf("keys per node: %s", sum)
 	}
@@ -98,7 +98,7 @@ func TestServeReplicas(t *testing.T) {
 	if there < keys*9/10-3 || failed > keys/10 {
 		t.Errorf("%d of %d keys, %d calls failed", there, keys*9/10, failed)
 	}
-	await(t, "writes are not taken over", func() bool {
+	pollUntil(t, "writes are not taken over", func() bool {
 		err = c.Set(t.Context(), "after", []byte("x"), 0)
 		for i := 0; err == nil && i < 50; i++ {
 			err = c.Set(t.Context(), fmt.Sprint("after", i), []byte("x"), 0)
@@ -119,5 +119,5 @@ func TestServeReplicas(t *testing.T) {
 	if ms, err := v.Int(); err != nil || ms > time.Hour.Milliseconds() || ms < (50*time.Minute).Milliseconds() {
 		t.Errorf("k1 has %v ms left: %v", ms, err)
 	}
-	await(t, "the next copies are not made", settled(addrs[:2]))
+	pollUntil(t, "the next copies are not made", settled(addrs[:2]))
 }
