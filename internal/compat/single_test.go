@@ -189,3 +189,18 @@ func TestSingleGrowsIntoACluster(t *testing.T) {
 		open(o, ringcache.ErrConfig, "member of a cluster")
 	}
 }
+
+func TestSingleRecordsEveryFlush(t *testing.T) {
+	for _, lines := range [][]string{{"FLUSHALL"}, {"MULTI", "FLUSHDB", "EXEC"}, {"EVAL redis.call('flushall') 0"}} {
+		talkTo(t, single(t, ringcache.Options{}).Addr()).want("FLUSHALL", append(lines, "RING EVENTS")...)
+	}
+}
+
+func TestSingleBoundsPostponedReplies(t *testing.T) {
+	c := talkTo(t, single(t, ringcache.Options{OutputLimit: 1 << 20}).Addr())
+	c.say("SETRANGE big 200000 v")
+	for i, many := range []string{"GET big", "INFO"} {
+		c.want("-RCTOOLARGE", slices.Concat([]string{"MULTI", "INFO"}, slices.Repeat([]string{many}, 400), []string{"INCR n", "INFO", "EXEC"})...)
+		c.want(fmt.Sprint(i+1), "GET n")
+	}
+}

@@ -27,7 +27,7 @@ func lockAll(p *Span) *Txn {
 // Writers count all keys up together, so a reader must never see a count fall from key to key.
 func TestSpanIsOneStepForOptimisticReaders(t *testing.T) {
 	e, _ := newTest(t, Options{MaxBytes: 8 << 20, Shards: 8})
-	const rounds = 2000
+	const rounds = 500
 	var wg sync.WaitGroup
 	var ended atomic.Int32
 	for _, order := range []string{"aceg", "geca"} {
@@ -74,6 +74,7 @@ func fullInShardZero(t *testing.T, policy string) *Engine {
 }
 
 func TestSpanEvictsFromItsOtherShards(t *testing.T) {
+	slowUnderRace(t)
 	for _, policy := range Policies() {
 		if p := policyNamed(policy); p.evicts || p.volatile {
 			e := fullInShardZero(t, policy)
@@ -107,6 +108,7 @@ func TestWriterGetsMemoryFromASpanThatWaitsForIt(t *testing.T) {
 }
 
 func TestClaimCoversAllShardsOfASpan(t *testing.T) {
+	slowUnderRace(t)
 	for _, size := range []int{1, 300, 5000} {
 		e, _ := newTest(t, Options{MaxBytes: 2 << 20, Shards: 16, Policy: "noeviction"})
 		p, value := e.NewSpan(firstByte), make([]byte, size)

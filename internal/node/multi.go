@@ -242,7 +242,7 @@ func (n *Node) commit(s Session, t Transaction, slot uint16, tx *engine.Txn, w *
 		}
 	}
 	var later []postponed
-	mark := len(w.Buf)
+	mark, flushes := len(w.Buf), n.eng.Flushes()
 	switch {
 	case t.Failed():
 		w.Error(errExecAbort)
@@ -252,7 +252,7 @@ func (n *Node) commit(s Session, t Transaction, slot uint16, tx *engine.Txn, w *
 		later = n.transact(s, t, slot, tx, w)
 	}
 	if tx != nil {
-		tx.Unlock()
+		n.unlock(s, tx, flushes)
 	}
 	if later != nil {
 		n.runPostponed(s, t, later, mark, w)

@@ -8,6 +8,7 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/resp"
 )
@@ -67,9 +68,18 @@ func (n *Node) runSpanning(r *request) (done bool) {
 	if tx == nil {
 		return r.mayWait
 	}
+	flushes := n.eng.Flushes()
 	n.run(r, tx)
-	tx.Unlock()
+	n.unlock(r.session, tx, flushes)
 	return true
+}
+
+// unlock ends a hold that began after so many flushes, and records one that was done within it.
+func (n *Node) unlock(s Session, tx *engine.Txn, flushes uint64) {
+	flushed := tx.Whole() && n.eng.Flushes() != flushes
+	if tx.Unlock(); flushed {
+		n.Record(event.New(event.Flushed, "FLUSHALL/FLUSHDB").By(userOf(s)))
+	}
 }
 
 // transactSingle is Transact under a span.
