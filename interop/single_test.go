@@ -28,7 +28,7 @@ func TestPlainClientsOnASingleNode(t *testing.T) {
 		}
 	})
 	t.Run("SDK", func(t *testing.T) {
-		c, err := client.Open(t.Context(), client.Options{Seeds: []string{addr}, Timeout: waitLimit})
+		c, err := client.Open(t.Context(), client.Options{Seeds: []string{addr}, Timeout: waitLimit, Retry: client.NoRetry})
 		if err != nil {
 			t.Fatal(err)
 		}

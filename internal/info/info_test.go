@@ -30,6 +30,8 @@ func fill(v reflect.Value, path string, leaves map[string]reflect.Value) {
 func set(v reflect.Value, n int64) {
 	if v.Kind() == reflect.String {
 		v.SetString(fmt.Sprint(n))
+	} else if v.Kind() == reflect.Bool {
+		v.SetBool(n > 1)
 	} else {
 		v.Set(reflect.ValueOf(n).Convert(v.Type()))
 	}

@@ -111,7 +111,7 @@ func (s *Service) Execute(c Caller, cmd *command.Command, args [][]byte, w *resp
 	case command.Config:
 		s.configCommand(c, cmd, args, w)
 	case command.Cluster:
-		if s.o.Single && !c.Native { // the SDK always routes by slots
+		if s.o.Single && !c.Native && !c.ReadOnly { // the SDK always routes by slots, and asks after READONLY
 			w.Error("ERR This instance has cluster support disabled")
 			break
 		}

@@ -73,7 +73,7 @@ func (n *Node) countCommand(s sample, r *request, tx *engine.Txn, replySize int)
 			stored, _ := tx.Size(r.args[k])
 			own = min(size, len(r.args[k])+stored)
 		}
-		n.count(s, r.slot, borrow(r.args[k]), !r.cmd.Flags.Has(command.ReadOnly), own, len(keys))
+		n.count(s, ring.Slot(r.args[k]), borrow(r.args[k]), !r.cmd.Flags.Has(command.ReadOnly), own, len(keys))
 	}
 }
 
