@@ -51,6 +51,13 @@ test-foreign: ## the SDK's tests on clusters of SERVER (redis-server, or a valke
 	@command -v $(or $(SERVER),redis-server)
 	RINGCACHE_FOREIGN=$(or $(SERVER),redis-server) go test -count=1 -timeout 30m $(TESTFLAGS) ./client
 
+.PHONY: bench-import drill-move
+bench-import: build ## peak memory of importing RDB files of 100 MB and 1 GB
+	@scripts/bench-import.sh
+
+drill-move: ## move 200,000 keys from Redis under load and back, beside a Redis that stays
+	RINGCACHE_LONG=1 go test -count=1 -v -run='^TestMoveUnderLoad$$' ./cmd/ringcache
+
 soak-model: ## compare the engine with its model for STEPS operations (10000000), plain and with the race detector
 	RINGCACHE_MODEL_STEPS=$(STEPS) go test -count=1 -timeout 4h -v -run='^TestModel$$' ./internal/engine
 	RINGCACHE_MODEL_STEPS=$(STEPS) go test -race -count=1 -timeout 4h -v -run='^TestModel$$' ./internal/engine

@@ -20,6 +20,7 @@ type Node struct {
 	Cluster     Cluster
 	Member      Member
 	Peers       []Peer // the other members
+	Intake      Intake
 	Handoff     Handoff
 	Replication Replication
 	HotKeys     HotKeys
@@ -36,6 +37,14 @@ type Server struct {
 	Uptime             time.Duration
 	UserCPU, SystemCPU time.Duration // of the whole process
 	Single             bool          // it stands in for a Redis without cluster support
+}
+
+// Intake counts the keys that were offered from an old cache.
+type Intake struct {
+	Stored  int64
+	Refused int64 // present or changed here, or the window was closed
+	Skipped int64 // not strings, too large or expired
+	Bytes   int64 // of the keys and values that were stored
 }
 
 // Sessions describes the accepted connections. It is zero without a listener.

@@ -168,6 +168,7 @@ func commands() []*cobra.Command {
 		newMigrate(),
 		newHotKeys(),
 		newBigKeys(),
+		newImport(),
 		newConfig(),
 		newVersion(),
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/internal/admin"
 	"github.com/ringcache/ringcache/internal/config"
+	"github.com/ringcache/ringcache/internal/cutover"
 	"github.com/ringcache/ringcache/internal/proxy"
 	"github.com/ringcache/ringcache/internal/server"
 	"github.com/ringcache/ringcache/internal/setting"
@@ -107,6 +108,14 @@ func startProxy(ctx context.Context, c *config.Config, node string) (p *proxy.Pr
 	}
 	if po.Upstream, err = upstreamOf("upstream", keys.Upstream); err != nil {
 		return nil, err
+	}
+	if len(keys.Old.Addrs) > 0 {
+		old, err := upstreamOf("old", keys.Old)
+		if err != nil {
+			return nil, err
+		}
+		po.Old, po.Plan = &old, cutover.New(keys.Step, keys.Timeout)
+		o.Logger.Info("the proxy is moving from an old cache", "old", strings.Join(old.Addrs, ","), "step", keys.Step)
 	}
 	if !alone {
 		po.Addr = keys.Addr

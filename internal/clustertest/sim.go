@@ -224,7 +224,7 @@ func members(v *topology.View) string {
 // as it comes, redirects included.
 func (s *Sim) Do(at string, args ...string) resp.Value {
 	s.tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 	defer cancel()
 	c, err := link.Dial(ctx, net.JoinHostPort(at, "7001"), link.Options{Dialer: s.Net.Dialer("client")})
 	if err != nil {

@@ -298,11 +298,13 @@ const (
 	RingMigrate
 	RingNodes
 	RingNote
+	RingOffer
 	RingPin
 	RingPins
 	RingPlan
 	RingSlots
 	RingStatus
+	RingStep
 	RingStop
 	RingHot
 	RingHotKeys
@@ -311,6 +313,7 @@ const (
 	RingUnpin
 	RingWeight
 	RingWhy
+	RingWindow
 
 	// NumCommands is the number of IDs, None included.
 	NumCommands

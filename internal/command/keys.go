@@ -126,3 +126,17 @@ func setKeyFlags(args [][]byte) []string {
 	}
 	return setFlagsPlain
 }
+
+// Overwrites reports whether the command is a blind write: it replaces its keys whatever they hold.
+func (c *Command) Overwrites(args [][]byte) bool {
+	if c.ID != Set {
+		return c.ID == MSet || c.ID == SetEx || c.ID == PSetEx
+	}
+	for i := 3; i < len(args); i += 2 {
+		is := func(word string) bool { return len(args[i]) == len(word) && equalFold(args[i], word) }
+		if !is("ex") && !is("px") && !is("exat") && !is("pxat") {
+			return false
+		}
+	}
+	return true
+}

@@ -144,4 +144,12 @@ var ringSubs = []*Command{
 		Summary: "Sets the weight of a node."},
 	{ID: RingWhy, Usage: "WHY key", Flags: ringFlags, KeySpecs: keyAt(2, "RO", "access"), Tips: []string{outputVaries},
 		Summary: "Says why a key is missing. Any member answers.", Complexity: linear("number of members")},
+	{ID: RingWindow, Usage: "WINDOW what=(OPEN | CLOSE | STATUS | SKIPPED count:int)", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary:    "Opens, closes or describes the window for values from an old cache. OPEN returns its ID after 10 seconds.",
+		Complexity: linear("number of members")},
+	{ID: RingOffer, Usage: "OFFER id:int key ttl:int value [PXAT unix-time-milliseconds:int]", Flags: Write | DenyOOM | NoScript | NoMulti,
+		KeySpecs: keyAt(3, "RW", "insert"),
+		Summary:  "Stores a value from an old cache, unless the key exists or was changed since the window opened."},
+	{ID: RingStep, Usage: "STEP", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary: "Returns a proxy's step in the move from an old cache, and its counters."},
 }

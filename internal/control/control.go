@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/engine"
@@ -70,6 +71,7 @@ type Options struct {
 	Links    *link.Peers // not the barrier's, which must not wait; nil without a listener
 	Weight   *Weight
 	Witness  *why.Witness
+	Settle   time.Duration       // 0 is operate.Settle
 	Shutdown func(reason string) // nil if the node may not end itself
 	Now      func() int64        // Unix ms
 	OnEvent  func(event.Event)   // may be nil; must not call back
@@ -89,6 +91,7 @@ type Service struct {
 	lost    atomic.Uint64 // members taken for dead
 	changes changes
 	freeze  freeze
+	window  window
 }
 
 // New returns the service of a node that lives until ctx ends.
@@ -178,6 +181,10 @@ func (s *Service) answer(user string, cmd *command.Command, first string, args [
 		return s.passOn(args[0], "AS", user, "DRAIN")
 	case command.RingStop:
 		return s.stop(user, strings.ToUpper(args[0]))
+	case command.RingWindow:
+		return s.windowAll(args)
+	case command.RingStep:
+		return nil, errors.New("this is a node; only a proxy has a step")
 	case command.RingMigrate:
 		return nil, s.migrateAll(user, args)
 	case command.RCRing:

@@ -105,6 +105,8 @@ func (s *Service) answerPeer(what string, args []string) (any, error) {
 		return nil, s.setWeight(user, args[0])
 	case what == "WHY" && len(args) == 1:
 		return s.o.Witness.Testify([]byte(args[0])), nil
+	case what == "WINDOW" && len(args) >= 2:
+		return s.windowFromPeer(args[0], args[1])
 	case what == "DRAIN":
 		return nil, s.drain(user)
 	case what == "MIGRATE" && len(args) > 0:

@@ -108,13 +108,18 @@ func (t *Txn) Writing() { t.writing, t.special = true, true }
 
 // changed notes a client's change of key. The shard lock is held.
 func (s *shard) changed(slot uint16, key []byte, written bool) {
-	if s.log.unlisted != nil {
-		s.note(int(slot>>s.e.bits), key, written)
+	if s.log.unlisted != nil || s.fenced {
+		s.note(slot, key, written)
 	}
 }
 
-func (s *shard) note(i int, key []byte, written bool) {
-	e := s.e
+func (s *shard) note(slot uint16, key []byte, written bool) {
+	e, i := s.e, int(slot>>s.e.bits)
+	if s.fenced {
+		if s.fenceOff(i, key); s.log.unlisted == nil {
+			return
+		}
+	}
 	if !e.logs.listing.Load() && s.cells[i].Load()&cellWindow == 0 {
 		if s.log.unlisted[i] = e.recent(); e.hasSweeper {
 			s.log.unlisted[i] += clockLag

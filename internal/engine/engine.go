@@ -111,6 +111,7 @@ type Engine struct {
 
 	tally   tally
 	logs    changeLogs
+	offers  offerCounts
 	classes *classTable // nil = all entries are of class 0
 
 	limitMu sync.Mutex // serialises changes of limit and policy; never taken under a shard lock
@@ -305,6 +306,8 @@ func (e *Engine) SetServing(slot uint16, on bool) {
 	s.mu.Lock()
 	if on {
 		s.setReplica(slot&(Slots-1), &s.slots[e.place(slot)], false)
+	} else {
+		s.endFences(e.place(slot))
 	}
 	if was := s.served(e.place(slot)); on && !was {
 		s.serving++

@@ -57,6 +57,7 @@ func (s *shard) detach() (keys int, rest trash) {
 	for i := range s.slots {
 		st := &s.slots[i]
 		s.closeWindow(i)
+		s.endFences(i)
 		dir, block := st.dir.Load(), s.blockAt(i)
 		if dir != nil || block != 0 && block != last {
 			rest.slots = append(rest.slots, trashSlot{block, dir})

@@ -38,7 +38,9 @@ type shardState struct {
 	present atomic.Uint32 // classes of its segments, as bits, for the choice of a shard to evict from
 	oldest  atomic.Int64  // birth of the segment that leaves next, for the choice of a shard to evict from
 
-	log changeLog
+	log    changeLog
+	fenced bool // one of the fences may be open
+	fences [2]fence
 
 	watched map[watchedKey][]watcher // nil if there is none
 

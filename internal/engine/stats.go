@@ -83,7 +83,7 @@ func (e *Engine) SlotStats(slot uint16) SlotStats {
 // Stats returns the figures of the whole engine; it locks one shard after the
 // other.
 func (e *Engine) Stats() Stats {
-	r := Stats{WindowBytes: e.windows.Load(), Policy: e.Policy(), Shards: len(e.shards)}
+	r := Stats{WindowBytes: e.windows.Load() + e.offers.filterBytes.Load(), Policy: e.Policy(), Shards: len(e.shards)}
 	c := e.reads.sum()
 	c.addTo(&r)
 	for i := range e.shards {

@@ -151,6 +151,7 @@ var handlers = [command.NumCommands]handler{
 	command.ExpireTime:  ttl,
 	command.PExpireTime: ttl,
 	command.Persist:     persist,
+	command.RingOffer:   offer,
 
 	command.Object:         object,
 	command.ObjectEncoding: object,

@@ -192,6 +192,12 @@ func (c *Call) putAt(mark int, key, value []byte, deadline int64) bool {
 		return true
 	}
 	c.W.Buf = c.W.Buf[:mark]
+	c.notStored(err, key, value)
+	return false
+}
+
+// notStored answers with the reason why the engine has refused an entry.
+func (c *Call) notStored(err error, key, value []byte) {
 	switch {
 	case errors.Is(err, errs.ErrTooLarge):
 		c.entryTooLarge(key, value)
@@ -200,7 +206,6 @@ func (c *Call) putAt(mark int, key, value []byte, deadline int64) bool {
 	default:
 		c.W.Error("ERR " + err.Error())
 	}
-	return false
 }
 
 // setNX: SETNX key value

@@ -32,6 +32,7 @@ var sections = []struct {
 	{"Errorstats", true, errorCodes},
 	{"Latencystats", false, latencies},
 	{"Cluster", true, cluster},
+	{"Intake", false, intake},
 	{"Peers", false, peers},
 	{"Hotkeys", false, hotKeys},
 	{"Keyspace", true, keyspace},

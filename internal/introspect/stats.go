@@ -39,6 +39,7 @@ func (s *Service) snapshot(want info.Selection) *stats.Node {
 	st.Server = stats.Server{ID: s.o.ID.String(), Version: s.o.Version, Zone: s.o.Zone, Port: s.o.Port, Single: s.o.Single,
 		ConfigFile: s.o.Diagnostics.ConfigFile, Time: now, Uptime: now.Sub(s.started)}
 	st.Server.UserCPU, st.Server.SystemCPU = CPUTime()
+	st.Intake = stats.Intake(s.o.Engine.Offers())
 	c.Tracking, c.TrackedKeys, c.TrackedItems, c.TrackedPrefixes = s.o.Notifier.Figures()
 	if want["Stats"] || want["Keyspace"] || want["Memory"] {
 		e := s.o.Engine.Stats()

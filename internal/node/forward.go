@@ -140,6 +140,9 @@ const forwardedWait = 100 * time.Millisecond
 func (n *Node) forwarded(args [][]byte, w *resp.Writer) {
 	args = args[2:]
 	cmd := command.Lookup(args[0])
+	if cmd != nil && cmd.ID == command.Ring && len(args) > 1 {
+		cmd = cmd.Sub(args[1])
+	}
 	if cmd == nil || cmd.Conn || cmd.Flags.Has(command.Internal) || !exec.Has(cmd.ID) || !cmd.ArityOK(len(args)) {
 		w.Error("ERR cannot forward this command")
 		return

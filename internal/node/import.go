@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
@@ -102,26 +101,10 @@ func (n *Node) deferImport(s Session, tx *engine.Txn, cmd *command.Command, args
 	return tx != nil
 }
 
-// blind tells whether a command replaces its keys whatever they hold.
-func blind(cmd *command.Command, args [][]byte) bool {
-	switch cmd.ID {
-	case command.MSet, command.SetEx, command.PSetEx:
-		return true
-	case command.Set:
-		for i := 3; i < len(args); i += 2 {
-			if w := args[i]; !isWord(w, "ex") && !isWord(w, "px") && !isWord(w, "exat") && !isWord(w, "pxat") {
-				return false
-			}
-		}
-		return true
-	}
-	return false
-}
-
 // lacking appends the keys of a command that may still be at the previous owner of
 // the slot that is held.
 func lacking(dst [][]byte, tx *engine.Txn, cmd *command.Command, args [][]byte) [][]byte {
-	if blind(cmd, args) {
+	if cmd.Overwrites(args) {
 		return dst
 	}
 	var room [32]int
@@ -214,8 +197,4 @@ func lackingOf(t Transaction) lack {
 func (n *Node) flushed() {
 	n.transfer.CloseAll()
 	n.barrier.DropExported()
-}
-
-func isWord(arg []byte, word string) bool {
-	return len(arg) == len(word) && strings.EqualFold(string(arg), word)
 }

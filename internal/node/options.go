@@ -81,6 +81,8 @@ type Options struct {
 	// DrainStall ends a drain that has made no progress for so long. By default it applies
 	// only if there is no DrainTimeout.
 	DrainStall time.Duration
+	// WindowSettle replaces operate.Settle in tests.
+	WindowSettle time.Duration
 
 	// Engine and Membership carry what no user sets, such as shards and the bound gossip
 	// address. Open overwrites the fields that follow from Values.

@@ -28,6 +28,7 @@ func (n *Node) openIntrospect() {
 func (n *Node) openControl() {
 	o := control.Options{ID: n.id, Cluster: n.o.ClusterName, DataDir: n.o.DataDir, Engine: n.eng, Barrier: n.barrier, Transfer: n.transfer,
 		Links: n.links.Lane(peer.Messages), Weight: n.weight.Weight, Witness: n.witness, OnEvent: n.keepEvent, Now: n.clock.Millis, Logger: n.log}
+	o.Settle = n.o.WindowSettle
 	if n.o.OnShutdown != nil {
 		o.Shutdown = n.shutdown
 	}

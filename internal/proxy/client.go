@@ -88,7 +88,7 @@ func (c *client) work() {
 			switch u, direct := c.p.route(); {
 			case j.r == nil:
 				c.unwatch()
-			case direct || j.kind == local:
+			case direct || j.kind == local || j.kind == blocking: // what blocks is no string, so it does not move
 				// Waiting behind one's own commands, such as BLPOP, is not the upstream's fault.
 				j.r.call.Deadline = max(j.r.began, c.progress) + c.p.o.Timeout
 				c.execute(u, j)

@@ -39,7 +39,7 @@ var kinds = func() (of [command.NumCommands]kind) {
 		forwarded: {command.Exec, command.Publish, command.ObjectHelp, command.ScriptHelp, command.CommandCmd, command.CommandCount,
 			command.CommandInfo, command.CommandDocs, command.CommandList, command.CommandGetKeys, command.CommandGetKeysAndFlags},
 		splittable: {command.MGet, command.MSet, command.Del, command.Unlink, command.Exists, command.Touch},
-		local:      {command.Info, command.Time, command.Role, command.ConfigGet, command.ConfigSet},
+		local:      {command.Info, command.Time, command.Role, command.ConfigGet, command.ConfigSet, command.RingStep},
 		everywhere: {command.DBSize, command.Keys, command.RandomKey, command.FlushAll, command.FlushDB,
 			command.ScriptLoad, command.ScriptExists, command.ScriptFlush, command.ScriptKill},
 		scanning: {command.Scan},

@@ -31,6 +31,8 @@ func (p *Proxy) answerLocally(ctx context.Context, u *upstream, j *job) {
 		w.Array(0)
 	case command.Info:
 		w.Verbatim("txt", p.info(u, nodes, j.Args[1:]))
+	case command.RingStep:
+		p.answerStep(&w)
 	case command.ConfigGet:
 		p.configGet(nodes, j.Args[2:], &w)
 	case command.ConfigSet:

@@ -1,10 +1,18 @@
 package proxy
 
 import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/ring"
 )
 
 // Side names one of the two upstreams of a proxy that moves from one cache to another.
@@ -35,7 +43,16 @@ type Plan interface {
 	// Run executes what one client has pipelined and returns a reply for each command. It has a
 	// goroutine to itself. The client's earlier commands have ended, and its later ones wait.
 	Run(do Do, batch []Command) []resp.Value
+	// Retry repeats failed deletes until ctx ends.
+	Retry(ctx context.Context, do Do)
+	// SetStep executes CONFIG SET step.
+	SetStep(step int) error
+	// Status answers RING STEP. With a nil do it does not block.
+	Status(do Do) operate.Step
 }
+
+// maxBatch bounds the commands of one Run. Their replies count against the buffer limit only afterwards.
+const maxBatch = 128
 
 func (p *Proxy) route() (first *upstream, direct bool) {
 	if p.o.Plan == nil {
@@ -49,8 +66,8 @@ func (p *Proxy) route() (first *upstream, direct bool) {
 func (c *client) runPlan(jobs []job) int {
 	as, proto := jobs[0].r.account, jobs[0].r.proto
 	var batch []Command
-	for i, j := range jobs {
-		if j.r == nil || j.kind == local || j.r.account != as || j.r.proto != proto || j.kind == blocking && i > 0 {
+	for _, j := range jobs[:min(len(jobs), maxBatch)] {
+		if j.r == nil || j.kind == local || j.r.account != as || j.r.proto != proto || j.kind == blocking {
 			break
 		}
 		batch = append(batch, j.Command)
@@ -68,6 +85,16 @@ func (c *client) runPlan(jobs []job) int {
 
 // do implements Do.
 func (c *client) do(u *upstream, cmds []Command, as *account, proto int) []resp.Value {
+	if first, _ := c.p.route(); u != first {
+		if err := u.health(); err != nil { // every miss would wait for the timeout
+			return slices.Repeat([]resp.Value{errorValue(unavailable(err))}, len(cmds))
+		}
+	}
+	if cmds[0].Spec.ID == command.RingWindow { // it waits for all members, and would hold up a shared link
+		ctx, cancel := context.WithTimeout(c.p.ctx, c.p.o.Timeout)
+		defer cancel()
+		return u.ask(ctx, c.p.own, []string{u.owner(rand.N[uint16](ring.Slots))}, cmds[0].Args...)
+	}
 	requests := make([]request, len(cmds))
 	for i, cmd := range cmds {
 		r := &requests[i]
@@ -81,4 +108,49 @@ func (c *client) do(u *upstream, cmds []Command, as *account, proto int) []resp.
 		replies[i] = decode(requests[i].reply.Buf)
 	}
 	return replies
+}
+
+// ownDo returns a Do for one goroutine that has no client.
+func (p *Proxy) ownDo() Do {
+	c := &client{p: p, lane: p.lanes[0], running: true}
+	c.landed.L = c.lane
+	return func(side Side, cmds []Command) []resp.Value { return c.do(p.sides[side], cmds, p.own, 2) }
+}
+
+// addPlanParams adds the rows of CONFIG that exist only during a move.
+func (p *Proxy) addPlanParams() {
+	p.params["old"] = param{get: func(census) any { return strings.Join(p.o.Old.Addrs, ",") }}
+	p.params["step"] = param{func(census) any { return p.o.Plan.Status(nil).Step }, func(value string) error {
+		step, err := strconv.Atoi(value)
+		if err != nil {
+			return errors.New("argument must be a number from 0 to 5")
+		}
+		if err = p.o.Plan.SetStep(step); err == nil {
+			p.log.Info("the step was set; put it into the configuration too, or a restart will undo it", "step", step)
+		}
+		return err
+	}}
+}
+
+func (p *Proxy) answerStep(w *resp.Writer) {
+	if p.o.Plan == nil {
+		w.Error("ERR this proxy has no old cache to move from; start it with --old")
+		return
+	}
+	operate.Write(w, p.o.Plan.Status(p.ownDo()))
+}
+
+func (p *Proxy) planFigures() []figure {
+	if p.o.Plan == nil {
+		return nil
+	}
+	s := p.o.Plan.Status(nil)
+	return []figure{
+		{"step", int64(s.Step), "Step of the move from the old cache, 0 to 5."},
+		{"second_reads_total", s.SecondReads, "Keys that were looked for on the other side after a miss."},
+		{"second_hits_total", s.SecondHits, "Keys that were found there."},
+		{"failed_deletes_total", s.FailedDeletes, "Deletes on the other side that failed after a write."},
+		{"spooled_deletes", int64(s.Spooled), "Failed deletes that are still being repeated."},
+		{"lost_deletes_total", s.LostDeletes, "Failed deletes for which the spool had no room."},
+	}
 }

@@ -111,7 +111,9 @@ func Start(o Options) (_ *Proxy, err error) {
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.catalog.Store(new(catalog))
 	p.miss.Store(o.MissOnFailure)
-	p.params = p.newParams()
+	if p.params = p.newParams(); o.Plan != nil {
+		p.addPlanParams()
+	}
 	for i := range s.Loops {
 		adopt := func(conn net.Conn, ready func()) io.ReadWriteCloser { return p.srv.Adopt(i, conn, ready) }
 		p.lanes = append(p.lanes, &lane{Mux: link.NewMux(adopt, p.started), index: i})
@@ -128,6 +130,9 @@ func Start(o Options) (_ *Proxy, err error) {
 		p.wg.Go(u.subs.run)
 	}
 	p.wg.Go(p.tidy)
+	if o.Plan != nil {
+		p.wg.Go(func() { o.Plan.Retry(p.ctx, p.ownDo()) }) // ends with p.ctx
+	}
 	return p, nil
 }
 
@@ -165,9 +170,6 @@ func (p *Proxy) listen() error {
 
 // Addr returns the address that the proxy listens on.
 func (p *Proxy) Addr() string { return p.srv.Addr().String() }
-
-// Router returns the slot table of a side.
-func (p *Proxy) Router(side Side) *link.Router { return p.sides[side].router }
 
 // Ready returns nil while new clients should come here, otherwise why they should not.
 func (p *Proxy) Ready() error {

@@ -63,7 +63,7 @@ func (p *Proxy) figures() []figure {
 	if p.Ready() == nil {
 		ready = 1
 	}
-	return []figure{
+	return append([]figure{
 		{"ready", ready, "1 while the upstream answers and the proxy is not draining."},
 		{"nodes", int64(len(p.sides[New].nodes())), "Upstream nodes that serve slots."},
 		{"clients", st.Connected, "Connected clients."},
@@ -72,7 +72,7 @@ func (p *Proxy) figures() []figure {
 		{"pinned_links", int64(len(p.pins.taken)), "Upstream connections that one client has to itself."},
 		{"buffer_bytes", st.BufferBytes, "Memory that counts against buffer-limit."},
 		{"buffer_refusals_total", int64(st.BufferRefusals), "Commands and replies dropped because of buffer-limit."},
-	}
+	}, p.planFigures()...)
 }
 
 // Metrics reports each sample, with its labels as name, value, name, value.

@@ -78,6 +78,7 @@ func Conflicts(v *Values, p *Process) (found []Conflict) {
 		add(keys{"probe-timeout", "probe-interval"}, "%s is above probe-interval %s; lower it, or raise probe-interval", v.ProbeTimeout, v.ProbeInterval)
 	}
 	found = append(found, p.Proxy.Upstream.conflicts("upstream")...)
+	found = append(found, p.Proxy.moveConflicts()...)
 	if int64(v.MaxValue) > v.MaxMemory/4 && !p.Proxy.Alone {
 		add(keys{"max-value", "max-memory"}, "%s is above a quarter of max-memory %s; lower it, or raise max-memory",
 			FormatSize(int64(v.MaxValue)), FormatSize(v.MaxMemory))

@@ -1,6 +1,7 @@
 package setting
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +12,8 @@ import (
 type Proxy struct {
 	Alone           bool // the process has no node
 	Addr            string
-	Upstream        Upstream
+	Upstream, Old   Upstream
+	Step            int
 	Auth, OnFailure string
 	Timeout         time.Duration
 	InFlight, Links int
@@ -42,6 +44,9 @@ func proxyKeys(p *Proxy) []Key {
 			Usage: "maximum number of unanswered commands of one client of the proxy; then it is not read until replies arrive"},
 		{Name: "links", Default: "1024", Example: "4096", Kind: count(&p.Links, 1, 65536),
 			Usage: "maximum number of upstream connections that the proxy lends to single clients, for WATCH and blocking commands"},
+	}, upstreamKeys("old", "address of the cache that the proxy moves away from: a Redis server, nodes of a Redis Cluster, Twemproxy or Codis; see docs/moving-in.md", &p.Old), []Key{
+		{Name: "step", Default: "0", Example: "3", Kind: count(&p.Step, 0, 5),
+			Usage: "step of the move at which the proxy starts, from 0 (only old is used) to 5 (only upstream); ringcache import step changes it at run time"},
 	})
 }
 
@@ -76,6 +81,18 @@ func (u *Upstream) conflicts(name string) (found []Conflict) {
 	needs(u.Username != "" && u.Password == "", "-username", "-password")
 	needs(u.TLSCert != "" && u.TLSKey == "", "-tls-cert", "-tls-key")
 	needs(u.TLSKey != "" && u.TLSCert == "", "-tls-key", "-tls-cert")
+	return found
+}
+
+// moveConflicts are those of the keys old and step.
+func (p *Proxy) moveConflicts() []Conflict {
+	found := p.Old.conflicts("old")
+	if p.Step > 0 && p.Step < 5 && len(p.Old.Addrs) == 0 {
+		found = append(found, Conflict{[]string{"step", "old"}, errors.New("needs old as well, the address of the cache to move from")})
+	}
+	if slices.ContainsFunc(p.Old.Addrs, func(addr string) bool { return slices.Contains(p.Upstream.Addrs, addr) }) {
+		found = append(found, Conflict{[]string{"old", "upstream"}, errors.New("shares an address with upstream, so every write would delete itself")})
+	}
 	return found
 }
 

@@ -1,0 +1,130 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/ringcache/ringcache/internal/cutover"
+	"github.com/ringcache/ringcache/internal/dumpfile"
+	"github.com/ringcache/ringcache/internal/intake"
+	"github.com/ringcache/ringcache/internal/link"
+)
+
+// importFlags name the three parties of a move: the new cluster, the old cache and the proxies.
+type importFlags struct {
+	access, oldAccess, proxyAccess accessFlags
+
+	from, proxies          []string
+	through                string
+	db, rate               int
+	needsFrom, ignoreFlags bool
+}
+
+// addFor adds the access flags under a prefix. They are hidden; the flag of that name mentions them.
+func (f *accessFlags) addFor(flags *pflag.FlagSet, prefix string) (usage string) {
+	var own pflag.FlagSet
+	f.add(&own)
+	own.VisitAll(func(flag *pflag.Flag) {
+		flag.Name, flag.Hidden = prefix+"-"+flag.Name, true
+		flags.AddFlag(flag)
+	})
+	variable := "RINGCACHE_" + strings.ToUpper(prefix) + "_PASSWORD"
+	f.password = os.Getenv(variable)
+	return fmt.Sprintf(";\nsign in with --%[1]s-user, --%[1]s-password (%[2]s), --%[1]s-tls, --%[1]s-tls-ca and so on", prefix, variable)
+}
+
+func (f *accessFlags) linkOptions() (link.Options, error) {
+	dial, err := f.dialer()
+	return link.Options{Dialer: dial, Username: f.user, Password: f.password}, err
+}
+
+func (f *importFlags) addFrom(flags *pflag.FlagSet, usage string) {
+	flags.StringSliceVar(&f.from, "from", nil, usage+f.oldAccess.addFor(flags, "from"))
+}
+
+func (f *importFlags) addSources(flags *pflag.FlagSet) {
+	f.needsFrom = true
+	f.addFrom(flags, "the old cache: host:port of each server (one node of a cluster), memcached://host:port,\nRDB or AOF files, or an AOF directory")
+	flags.StringVar(&f.through, "through", "", "address of the Twemproxy or Codis in front of those servers; values are read through it")
+	flags.IntVar(&f.db, "db", 0, "database to read from files")
+	flags.IntVar(&f.rate, "rate", 0, "maximum keys per second; the cluster's warm-rate if not given")
+	flags.BoolVar(&f.ignoreFlags, "ignore-flags", false, "also take memcached values whose client flags are not 0, without the flags")
+}
+
+func (f *importFlags) addProxies(flags *pflag.FlagSet, usage string) {
+	flags.StringSliceVar(&f.proxies, "proxy", nil, usage+f.proxyAccess.addFor(flags, "proxy"))
+}
+
+func (f *importFlags) check() error {
+	switch {
+	case f.needsFrom && len(f.from) == 0:
+		return errors.New("--from is missing: name the servers or files of the old cache")
+	case f.rate < 0 || f.db < 0:
+		return errors.New("--rate and --db cannot be negative")
+	}
+	for prefix, access := range map[string]*accessFlags{"--from-": &f.oldAccess, "--proxy-": &f.proxyAccess} {
+		if _, err := access.dialer(); err != nil {
+			return errors.New(strings.ReplaceAll(err.Error(), "--", prefix))
+		}
+	}
+	return cmp.Or(checkAddrs(f.proxies), checkAddrs(strings.Fields(f.through)))
+}
+
+// fleet returns the proxies. Without access flags of their own they are reached like the nodes.
+func (f *importFlags) fleet() cutover.Fleet {
+	access := cmp.Or(f.proxyAccess, f.access)
+	o, _ := access.linkOptions() // checked before
+	return cutover.Fleet{Addrs: f.proxies, Link: o}
+}
+
+// open returns the sources of --from, each once. The caller closes them, also after an error.
+func (f *importFlags) open(ctx context.Context) (sources []intake.Source, err error) {
+	for _, name := range f.from {
+		some, err := f.openOne(ctx, strings.TrimSpace(name))
+		if err != nil {
+			return sources, fmt.Errorf("--from: %w", err)
+		}
+		if slices.ContainsFunc(sources, func(s intake.Source) bool { return s.String() == some[0].String() }) {
+			_ = some[0].Close() // another node of the same cluster
+			continue
+		}
+		sources = append(sources, some...)
+	}
+	return sources, nil
+}
+
+func (f *importFlags) openOne(ctx context.Context, name string) (sources []intake.Source, err error) {
+	o, _ := f.oldAccess.linkOptions() // checked before
+	addr, memcached := strings.CutPrefix(strings.TrimPrefix(name, "redis://"), "memcached://")
+	switch _, notFile := os.Stat(name); {
+	case f.through != "" && (notFile == nil || memcached):
+		return nil, usage(errors.New("--through is for Redis servers, not for files or memcached"))
+	case notFile == nil:
+		file, err := dumpfile.Open(ctx, name, f.db)
+		return []intake.Source{file}, err
+	case strings.Contains(name, "@") || strings.HasPrefix(name, "rediss:"):
+		return nil, usage(errors.New("give host:port, and the rest as --from-user, --from-password and --from-tls"))
+	case checkAddrs([]string{addr}) != nil:
+		return nil, usage(fmt.Errorf("%q is neither host:port nor a file: %w", name, errors.Unwrap(notFile)))
+	case f.db != 0:
+		return nil, usage(errors.New("--db is for files; a server is read in database 0"))
+	case memcached:
+		m, err := intake.OpenMemcached(ctx, o.Dialer, addr)
+		if err == nil {
+			m.IgnoreFlags = f.ignoreFlags
+		}
+		return []intake.Source{m}, err
+	}
+	servers, err := intake.OpenRedis(ctx, o, addr, f.through)
+	for _, s := range servers {
+		sources = append(sources, s)
+	}
+	return sources, err
+}

@@ -1,0 +1,185 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/await"
+	"github.com/ringcache/ringcache/internal/clustertest"
+	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/register"
+	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/workload"
+)
+
+// application reads through a cache, fills what it misses, and changes and deletes keys.
+type application struct {
+	checker                 *register.Checker
+	doors                   []string
+	start                   time.Time
+	reads, misses, failures atomic.Int64
+}
+
+// A tenth of the keys expire during the move, and a tenth never.
+func moveTTL(key int) time.Duration {
+	switch key % 10 {
+	case 0:
+		return 0
+	case 1:
+		return time.Duration(5+key/10%60) * time.Second
+	}
+	return time.Hour
+}
+
+func newApplication(keys int, doors ...string) *application {
+	return &application{doors: doors, start: time.Now(),
+		checker: register.New(register.Options{Keys: keys, TTL: moveTTL, Slack: 2 * time.Millisecond, Call: time.Minute})}
+}
+
+// connect returns a function that sends a command to any of the addresses.
+func (a *application) connect(t *testing.T, addrs ...string) func(...string) (resp.Value, bool) {
+	links, _ := link.NewPeers(link.Options{Proto: 2, DialTimeout: time.Minute})
+	t.Cleanup(func() { links.Close() })
+	return func(args ...string) (resp.Value, bool) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		v, err := links.Do(ctx, addrs[rand.N(len(addrs))], resp.AppendCommandStrings(nil, args...))
+		ok := err == nil && v.Err() == nil
+		if !ok && a.failures.Add(1) == 1 {
+			t.Errorf("%s: %v %s", args[0], err, v.Str)
+		}
+		return v, ok
+	}
+}
+
+func (a *application) write(send func(...string) (resp.Value, bool), key int, del bool) {
+	w, ok := a.checker.Begin(key, del)
+	if !ok {
+		return
+	}
+	value := register.AppendValue(nil, register.Value{Key: uint64(key), Version: w.Version, At: time.Since(a.start)}, 100)
+	args := []string{"SET", strconv.Itoa(key), string(value), "PX", fmt.Sprint(moveTTL(key).Milliseconds())}
+	if del {
+		args = []string{"DEL", args[1]}
+	} else if moveTTL(key) == 0 {
+		args = args[:3]
+	}
+	_, ok = send(args...)
+	a.checker.End(w, ok, time.Since(a.start))
+}
+
+// request writes for 8 of 100 dice, deletes for 2, and otherwise reads.
+func (a *application) request(send func(...string) (resp.Value, bool), key, dice int) {
+	if dice < 10 {
+		a.write(send, key, dice < 2)
+		return
+	}
+	mark := a.checker.Look(key, time.Since(a.start))
+	if v, ok := send("GET", strconv.Itoa(key)); ok {
+		if a.reads.Add(1); a.checker.Judge(mark, v.Str, !v.IsNull()) == register.Absent {
+			a.misses.Add(1)
+			a.write(send, key, false)
+		}
+	}
+}
+
+// TestMoveUnderLoad follows docs/moving-in.md with real processes. Every request also goes to a
+// second Redis that does not move. `make drill-move` runs it at full size.
+func TestMoveUnderLoad(t *testing.T) {
+	command(t, nil) // skips a short run
+	t.Parallel()
+	keys, stay, think, long := 2000, 100*time.Millisecond, 40*time.Millisecond, os.Getenv("RINGCACHE_LONG") == "1"
+	if long {
+		keys, stay, think = 200_000, 3*time.Second, time.Millisecond
+	}
+	old, still := clustertest.StartRedis(t).Addr, clustertest.StartRedis(t).Addr
+	serve := func(args string) string {
+		return clustertest.StartProgram(t, binary, strings.Fields(args+" --addr 127.0.0.1:{port}")...).Addr
+	}
+	run := func(code int, format string, args ...any) string {
+		stdout, stderr := runTo(t, code, command(t, nil, strings.Fields(fmt.Sprintf(format, args...))...))
+		return stdout + stderr
+	}
+	node := serve("serve --max-memory 256mb")
+	serve("serve --max-memory 256mb --seeds " + node)
+	serve("serve --max-memory 256mb --seeds " + node)
+	run(0, "cluster wait --nodes 3 --addr %s", node)
+	proxy := fmt.Sprintf("proxy --upstream %s --old %s --step 0 --timeout 3s", node, old)
+	moving, control := newApplication(keys, serve(proxy), serve(proxy)), newApplication(keys, still)
+	proxies := strings.Join(moving.doors, ",")
+
+	var workers sync.WaitGroup
+	toOld, toStill := moving.connect(t, old), control.connect(t, still)
+	for first := range 100 {
+		workers.Go(func() {
+			for key := first; key < keys; key += 100 {
+				moving.write(toOld, key, false)
+				control.write(toStill, key, false)
+			}
+		})
+	}
+	workers.Wait()
+	ctx, stop := context.WithCancel(t.Context())
+	defer workers.Wait()
+	defer stop()
+	popular, _ := workload.NewZipf(1, keys, 0.9)
+	for i := range uint64(8) {
+		zipf, toProxies, toStill := popular.Fork(i), moving.connect(t, moving.doors...), control.connect(t, still)
+		workers.Go(func() {
+			for await.Sleep(ctx, think) {
+				key, dice := int(zipf.Next())%keys, rand.N(100)
+				moving.request(toProxies, key, dice)
+				control.request(toStill, key, dice)
+			}
+		})
+	}
+
+	var before [3]int64
+	report := func(name string) (points, load float64) {
+		now := [3]int64{control.reads.Load(), moving.misses.Load(), control.misses.Load()}
+		reads, misses, usual := float64(now[0]-before[0]), float64(now[1]-before[1]), float64(now[2]-before[2])
+		t.Logf("%-8s %7.0f reads, hits %.2f%% (no move: %.2f%%), origin load x%.2f", name, reads, 100-100*misses/reads, 100-100*usual/reads, misses/usual)
+		before = now
+		return 100 * (misses - usual) / reads, misses / usual
+	}
+	walk := func(steps ...int) {
+		for _, step := range steps {
+			for _, door := range moving.doors { // one at a time, so that steps are mixed
+				run(0, "import step %d --proxy %s", step, door)
+				await.Sleep(ctx, stay/2)
+			}
+			report(fmt.Sprint("step ", step))
+		}
+	}
+	parties := fmt.Sprintf("--addr %s --from %s", node, old)
+	contains(t, run(1, "import step 2 --proxy %s", proxies), "cannot skip")
+	contains(t, run(1, "import copy %s --proxy %s", parties, proxies), "is at step 0")
+	walk(0, 1, 2, 3, 2, 3)
+	t.Log(run(0, "import copy %s --proxy %s --rate 20000", parties, proxies), run(0, "import verify %s", parties))
+	contains(t, run(0, "import status %s --proxy %s --for 200ms", parties, proxies), "open in 16384", "step 3", " 0 writes other than deletes")
+	report("copy")
+	walk(4, 3, 4, 5)
+	contains(t, run(1, "import step 4 --proxy %s", proxies), "flush it first")
+	before = [3]int64{}
+	if points, load := report("in all"); long && (points > 0.5 || load > 1.2) || points > 5 {
+		t.Errorf("the move costs %.2f points of hit ratio and %.2f times the origin load", points, load)
+	}
+	toOld("FLUSHALL")
+	walk(4, 3, 2)
+	if long {
+		walk(1, 0)
+	}
+	s := moving.checker.Summary()
+	t.Logf("%d reads checked: %d stale, %d resurrected, %d over their TTL; %d requests failed", s.Reads, s.Stale, s.Resurrected, s.OverTTL, moving.failures.Load())
+	if s.Violations() > 0 || s.Values == 0 {
+		t.Error(strings.Join(s.Examples, "\n"))
+	}
+}

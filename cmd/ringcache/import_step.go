@@ -1,0 +1,93 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringcache/ringcache/internal/cutover"
+	"github.com/ringcache/ringcache/internal/intake"
+)
+
+func newImportStep() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "step STEP", Short: "Take all proxies one step forward or back", Args: cobra.ExactArgs(1),
+		Long: `Take all proxies one step forward or back. None is changed unless all can go there.
+
+  step  reads                             writes
+  0     old                               old
+  1     old                               old, then delete on new
+  2     old, on a miss new                old, then delete on new
+  3     new, on a miss old (and copy it)  new, then delete on old
+  4     new                               new, then delete on old
+  5     new                               new
+
+A proxy that restarts takes its step from its configuration, so change it there too.`,
+		Example: "  ringcache import step 1 --proxy proxy1:6380,proxy2:6380",
+	}
+	f := &importFlags{}
+	f.access.add(cmd.Flags())
+	f.addProxies(cmd.Flags(), "address of every proxy, not of a load balancer")
+	force := cmd.Flags().Bool("force", false, "leave step 0 or 5 although the other side is not known to be empty")
+	cmd.RunE = func(_ *cobra.Command, args []string) error {
+		to, err := strconv.Atoi(args[0])
+		if err != nil || to < 0 || to > cutover.LastStep {
+			return usage(fmt.Errorf("step %q must be 0 to %d", args[0], cutover.LastStep))
+		}
+		if _, err = f.access.dialer(); len(f.proxies) == 0 {
+			err = errors.New("--proxy is missing: name every proxy")
+		}
+		if err = cmp.Or(err, f.check()); err != nil {
+			return usage(err)
+		}
+		before, err := f.fleet().SetStep(cmd.Context(), to, *force)
+		for _, p := range before {
+			fmt.Fprintf(cmd.OutOrStdout(), "%s: step %d -> %d\n", p.Addr, p.Step.Step, to)
+		}
+		if err == nil {
+			fmt.Fprintf(cmd.OutOrStdout(), "Set `step: %d` in the proxies' configuration too, so that a restart keeps it.\n", to)
+		}
+		return err
+	}
+	return cmd
+}
+
+func newImportStatus() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "status", Short: "Show the window, the proxies' steps, and who still writes to the old cache",
+		Example: "  ringcache import status --addr 127.0.0.1:7001 --proxy proxy1:6380,proxy2:6380 --from redis:6379",
+	}
+	f := &importFlags{}
+	f.addFrom(cmd.Flags(), "host:port of each old server (one node of a cluster), to count its writes")
+	f.addProxies(cmd.Flags(), "address of every proxy")
+	span := cmd.Flags().Duration("for", 2*time.Second, "how long to count writes to the old servers")
+	table := func(w io.Writer, o *cutover.Overview) {
+		windowTable(w, &o.Window)
+		fmt.Fprintf(w, "offers\t%d stored (%s), %d refused, %d skipped\n", o.Window.Stored, bytesText(o.Window.Bytes), o.Window.Refused, o.Window.Skipped)
+		for _, p := range o.Proxies {
+			fmt.Fprintf(w, "proxy %s\tstep %d, %d second reads (%d hits), %d failed deletes (%d spooled)\n",
+				p.Addr, p.Step.Step, p.SecondReads, p.SecondHits, p.FailedDeletes, p.Spooled)
+		}
+		for _, s := range o.Old {
+			fmt.Fprintf(w, "old %s\t%d writes other than deletes in %v", s.Addr, s.Writes, *span)
+			for _, name := range slices.Sorted(maps.Keys(s.Commands)) {
+				fmt.Fprintf(w, ", %s %d", name, s.Commands[name])
+			}
+			fmt.Fprintln(w)
+		}
+		for _, text := range o.Problems {
+			fmt.Fprintln(w, "problem\t"+text)
+		}
+	}
+	return importer(cmd, f, table, func(ctx context.Context, c *intake.Cluster, from []intake.Source) (*cutover.Overview, error) {
+		return f.fleet().Overview(ctx, c, from, *span)
+	})
+}

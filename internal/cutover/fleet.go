@@ -1,0 +1,99 @@
+package cutover
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/resp"
+)
+
+// Fleet is all proxies of a move, as the operator reaches them.
+type Fleet struct {
+	Addrs []string
+	Link  link.Options
+}
+
+// ProxyStatus is where one of them stands.
+type ProxyStatus struct {
+	Addr string `json:"addr"`
+	operate.Step
+}
+
+func (f Fleet) ask(ctx context.Context, addr string, args ...string) (resp.Value, error) {
+	ctx, cancel := context.WithTimeout(ctx, 3*operate.Settle)
+	defer cancel()
+	c, err := link.Dial(ctx, addr, f.Link)
+	if err != nil {
+		return resp.Value{}, err
+	}
+	defer c.Close()
+	v, err := c.Do(ctx, resp.AppendCommandStrings(nil, args...))
+	if err == nil && v.Err() != nil {
+		err = fmt.Errorf("%s: %w", addr, v.Err())
+	}
+	return v, err
+}
+
+// Status asks every proxy.
+func (f Fleet) Status(ctx context.Context) (all []ProxyStatus, err error) {
+	for _, addr := range f.Addrs {
+		s := ProxyStatus{Addr: addr}
+		v, err := f.ask(ctx, addr, "RING", "STEP")
+		if err == nil {
+			err = operate.Read(v, &s.Step)
+		}
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, s)
+	}
+	return all, nil
+}
+
+// SetStep brings all proxies to a step, and returns where they were. It changes none unless all
+// can go there. Leaving an end needs the other side empty; force says that it has no old values.
+func (f Fleet) SetStep(ctx context.Context, to int, force bool) ([]ProxyStatus, error) {
+	before, err := f.Status(ctx)
+	for i := 0; err == nil && i < len(before); i++ {
+		if err = before[i].mayGo(to, force); err != nil {
+			err = fmt.Errorf("%s: %w", before[i].Addr, err)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("no proxy was changed: %w", err)
+	}
+	for i, addr := range f.Addrs {
+		if _, err := f.ask(ctx, addr, "CONFIG", "SET", "step", strconv.Itoa(to)); err != nil {
+			return before[:i], fmt.Errorf("%w; neighbouring steps may be mixed, so just repeat the command", err)
+		}
+	}
+	return before, nil
+}
+
+func (s *ProxyStatus) mayGo(to int, force bool) error {
+	from := s.Step.Step
+	if err := checkStep(from, to); err != nil || !s.atEnd() || from == to || force || s.IdleKeys == 0 {
+		return err
+	}
+	idle := sideNames[steps[from].other]
+	if s.IdleKeys < 0 {
+		return fmt.Errorf("%s must be empty to leave step %d, and does not answer DBSIZE; flush its servers, then add --force", idle, from)
+	}
+	return fmt.Errorf("%s has %d keys that nobody kept up to date at step %d; flush it first, or add --force if they are another application's", idle, s.IdleKeys, from)
+}
+
+func (s *ProxyStatus) atEnd() bool { return s.Step.Step == 0 || s.Step.Step == LastStep }
+
+// CheckCopy returns an error if a proxy writes to one side only, so that a copy could revive values.
+func (f Fleet) CheckCopy(ctx context.Context) error {
+	all, err := f.Status(ctx)
+	for _, s := range all {
+		if s.atEnd() {
+			return fmt.Errorf("proxy %s is at step %d, where a copy could bring back deleted values; copy at step 3", s.Addr, s.Step.Step)
+		}
+	}
+	return err
+}

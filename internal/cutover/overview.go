@@ -1,0 +1,92 @@
+package cutover
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/await"
+	"github.com/ringcache/ringcache/internal/intake"
+	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/ring"
+)
+
+// Overview is the state of a move.
+type Overview struct {
+	Window   operate.Window `json:"window"`
+	Proxies  []ProxyStatus  `json:"proxies,omitempty"`
+	Old      []OldServer    `json:"old,omitempty"`
+	Problems []string       `json:"problems,omitempty"`
+}
+
+// OldServer counts the writes, other than deletes, that a server got while it was watched.
+type OldServer struct {
+	Addr     string           `json:"addr"`
+	Writes   int64            `json:"writes"`
+	Commands map[string]int64 `json:"commands"`
+}
+
+// Overview asks the cluster and the proxies, and watches the old servers for a while.
+func (f Fleet) Overview(ctx context.Context, c *intake.Cluster, old []intake.Source, span time.Duration) (*Overview, error) {
+	w, err := c.Window(ctx)
+	if err != nil {
+		return nil, err
+	}
+	o := &Overview{Window: w.Window}
+	if o.Proxies, err = f.Status(ctx); err == nil && len(old) > 0 {
+		o.Old, err = watch(ctx, old, span)
+	}
+	o.findProblems()
+	return o, err
+}
+
+func watch(ctx context.Context, old []intake.Source, span time.Duration) (servers []OldServer, err error) {
+	before := make([]map[string]int64, len(old))
+	for i, source := range old {
+		server, ok := source.(*intake.Redis)
+		if !ok {
+			return nil, fmt.Errorf("%s: only Redis servers can be watched for writes", source)
+		}
+		if before[i], err = server.Writes(ctx); err != nil {
+			return nil, err
+		}
+	}
+	await.Sleep(ctx, span)
+	for i, source := range old {
+		after, err := source.(*intake.Redis).Writes(ctx)
+		if err != nil {
+			return nil, err
+		}
+		s := OldServer{Addr: source.String(), Commands: map[string]int64{}}
+		for name, calls := range after {
+			if calls -= before[i][name]; calls > 0 {
+				s.Commands[name], s.Writes = calls, s.Writes+calls
+			}
+		}
+		servers = append(servers, s)
+	}
+	return servers, nil
+}
+
+func (o *Overview) findProblems() {
+	note := func(when bool, format string, args ...any) {
+		if when && len(o.Proxies) > 0 {
+			o.Problems = append(o.Problems, fmt.Sprintf(format, args...))
+		}
+	}
+	lowest, highest := LastStep, 0
+	for _, p := range o.Proxies {
+		lowest, highest = min(lowest, p.Step.Step), max(highest, p.Step.Step)
+		note(p.Step.Step == 3 && o.Window.ID != 0 && o.Window.ReadyMS-operate.Settle.Milliseconds() < p.SwitchedMS,
+			"the window was opened before %s reached step 3, so keys written until then are not copied; run `ringcache import window`", p.Addr)
+		note(p.Spooled > 0, "%s is still repeating %d deletes; check that it reaches both sides", p.Addr, p.Spooled)
+		note(p.LostDeletes > 0, "%s has given up %d deletes; their clients got errors", p.Addr, p.LostDeletes)
+	}
+	note(highest-lowest > 1, "proxies are at steps %d and %d, so old values can be read; was one restarted with an outdated step?", lowest, highest)
+	note(lowest == 3 && o.Window.Slots < ring.Slots,
+		"the window is closed in %d slots, where nothing is copied and counters can start anew; run `ringcache import window`", ring.Slots-o.Window.Slots)
+	note(lowest == LastStep && o.Window.Slots > 0, "the window still takes memory; run `ringcache import window --close`")
+	for _, s := range o.Old {
+		note(lowest >= 3 && s.Writes > 0, "a client writes to %s past the proxies; find it with CLIENT LIST or MONITOR there", s.Addr)
+	}
+}
