@@ -84,6 +84,7 @@ drill-matrix: build ## SETS of drills side by side, in one table (FROM=an older 
 .PHONY: hot-cost hot-recall hot-levels
 hot-cost: ## what finding hot keys costs: on against off, embedded and over the wire
 	go test -run='^$$' -bench=Detection -benchtime=15s ./internal/relief
+	go test -run='^$$' -bench=Window -benchtime=30x ./internal/hotkey
 
 hot-recall: ## how many of each second's 20 hottest keys are found (TRACES=folder with oltp.gz and web07.trace.xz)
 	RINGCACHE_TRACES=$(abspath $(or $(TRACES),../shared/data/traces)) go test -count=1 -run='^TestRecallOnTraces$$' -v ./internal/relief

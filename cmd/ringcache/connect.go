@@ -109,6 +109,9 @@ func plain(err error) error {
 	if strings.HasPrefix(err.Error(), "ERR unknown command") {
 		return errors.New("the server does not know the command RING: it is no ring-cache node, or an older one")
 	}
+	if strings.HasPrefix(err.Error(), "ERR unknown subcommand") {
+		return errors.New("this node runs an earlier release, which lacks the command; give a newer one with --addr")
+	}
 	if text, ok := strings.CutPrefix(err.Error(), "ERR "); ok {
 		return errors.New(text)
 	}

@@ -18,7 +18,7 @@ func hotTable(w io.Writer, hot operate.Hot) {
 	}
 	unheard, written := false, false
 	for _, k := range hot.Keys {
-		unheard = unheard || k.State == string(hotkey.Relieved) && k.Remedy.Processes == 0
+		unheard = unheard || k.Remedy.Level != hotkey.None.String() && k.Remedy.Processes == 0
 		written = written || k.State == string(hotkey.Written)
 		if r := k.Remedy; k.State == string(hotkey.Proposed) {
 			fmt.Fprintf(w, "\nLevel %s would leave about %d of %d reads/s at the owner; %d processes take part, and a read may be %d ms old:\n"+

@@ -2,14 +2,14 @@ package hotkey
 
 import (
 	"cmp"
+	"hash/maphash"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 	"unsafe"
-
-	"github.com/zeebo/xxh3"
 
 	"github.com/ringcache/ringcache/internal/await"
 )
@@ -21,17 +21,18 @@ const (
 
 	// A detector that takes more than sampleBudget samples a second thins them out, to one in
 	// sparsest at most.
-	sampleBudget = 12_000
+	sampleBudget = 4000
 	sparsest     = 256
 
-	// A key that stands out has the next watchAccesses accesses to its group of slots counted
-	// exactly. In each window that goes to the hottest keys of the last one, and to the first
-	// that get watchAfter samples.
-	slotGroups    = 4096
-	watchAccesses = 128
-	watchHottest  = 48
-	watchRising   = 48
-	watchAfter    = 3
+	// A key that stands out is watched: its group of slots is sampled densely enough to give about
+	// watchSamples a window. That goes to the hottest keys of the last window, and to the first
+	// others that get watchAfter samples.
+	slotGroups   = 2048
+	watchSamples = 128
+	watchHottest = 40
+	watchRising  = 32
+	watchAfter   = 3
+	unwatched    = math.MaxUint32
 
 	shards  = 16
 	dieBits = 6
@@ -39,8 +40,8 @@ const (
 
 // Detector estimates the traffic of the hottest keys from a random sample of accesses.
 type Detector struct {
-	every   atomic.Uint32 // the sampling interval in force; 0: off
-	watched [slotGroups / 64]atomic.Uint64
+	every   atomic.Uint32             // the sampling interval in force; 0: off
+	watched [slotGroups]atomic.Uint32 // the interval of each group, where it is less
 	dice    [1 << dieBits]struct {
 		_     [56]byte
 		state uint64
@@ -52,9 +53,9 @@ type Detector struct {
 	load     atomic.Int64  // accesses per second in the last window
 	trigger  atomic.Int64  // reads in one window that raise the alarm
 	alarm    await.Signal
-	seed     uint64
+	seed     maphash.Seed
 
-	left    [slotGroups]atomic.Int32 // exact accesses of a watched group
+	left    [slotGroups]atomic.Int32 // samples until a watched group is thinned out
 	rising  atomic.Int32             // watches granted during this window
 	dropped atomic.Uint64
 	shards  [shards]summary
@@ -62,13 +63,14 @@ type Detector struct {
 
 // NewDetector returns a detector that counts one access in sample; none if that is not positive.
 func NewDetector(sample int) *Detector {
-	d := &Detector{alarm: await.NewSignal(), seed: rand.Uint64()}
+	d := &Detector{alarm: await.NewSignal(), seed: maphash.MakeSeed()}
 	for i := range d.dice {
 		d.dice[i].state = rand.Uint64()
 	}
 	for i := range d.shards {
 		d.shards[i].open()
 	}
+	d.endWatches()
 	d.trigger.Store(DefaultRule().Reads)
 	d.SetSample(sample)
 	return d
@@ -108,20 +110,20 @@ func (d *Detector) adapt() {
 // Pick decides whether an access is counted. It returns the number of accesses that it stands for,
 // or 0. slot is any hash of the key.
 func (d *Detector) Pick(slot uint16) (weight uint32) {
-	if weight = d.every.Load(); weight == 0 {
-		return 0
+	if d.every.Load() != 0 {
+		weight = d.draw(slot)
 	}
-	return d.draw(slot, weight)
+	return
 }
 
 // draw uses a generator that the goroutine's stack address chooses, so that processors seldom share
-// one. It is not synchronized, because a lost update only repeats a random number.
+// one. It is not synchronized, because a lost update only repeats a random number. Inlining it
+// would make Pick too large to be inlined.
 //
 //go:norace
-func (d *Detector) draw(slot uint16, every uint32) uint32 {
-	if d.watched[slot%slotGroups/64].Load()>>(slot%64)&1 != 0 {
-		return 1
-	}
+//go:noinline
+func (d *Detector) draw(slot uint16) uint32 {
+	every := min(d.every.Load(), d.watched[slot%slotGroups].Load())
 	var here byte
 	state := &d.dice[uint64(uintptr(unsafe.Pointer(&here)))>>11*0x9e3779b97f4a7c15>>(64-dieBits)].state
 	x := *state
@@ -136,8 +138,9 @@ func (d *Detector) draw(slot uint16, every uint32) uint32 {
 // keep key.
 func (d *Detector) Add(slot uint16, key string, weight uint32, write bool, size int) {
 	group := slot % slotGroups
-	if weight == 1 && d.left[group].Load() > 0 && d.left[group].Add(-1) <= 0 {
-		d.watched[group/64].And(^(1 << (group % 64)))
+	watched := weight < d.every.Load()
+	if watched && d.left[group].Add(-1) <= 0 {
+		d.watch(group, 4*weight, watchSamples/4)
 	}
 	if len(key) > MaxKeyLen {
 		return
@@ -149,10 +152,11 @@ func (d *Detector) Add(slot uint16, key string, weight uint32, write bool, size 
 	}
 	c := s.add(hash, key, int64(weight), write, int64(size))
 	c.group = group
-	rises, alarms := c.samples == watchAfter && weight > 1, c.raiseAlarm(d.trigger.Load())
+	rises, alarms := c.samples == watchAfter && !watched, c.raiseAlarm(d.trigger.Load())
+	s.alarms = s.alarms || alarms
 	s.mu.Unlock()
 	if rises && d.rising.Add(1) <= watchRising {
-		d.watch(group)
+		d.watch(group, max(weight/16, 1), watchSamples/2)
 	}
 	if alarms {
 		d.alarm.Notify()
@@ -160,13 +164,22 @@ func (d *Detector) Add(slot uint16, key string, weight uint32, write bool, size 
 }
 
 func (d *Detector) summaryOf(key string) (*summary, uint64) {
-	hash := xxh3.HashStringSeed(key, d.seed)
+	hash := maphash.String(d.seed, key)
 	return &d.shards[hash%shards], hash / shards
 }
 
-func (d *Detector) watch(group uint16) {
-	d.left[group].Store(watchAccesses)
-	d.watched[group/64].Or(1 << (group % 64))
+func (d *Detector) watch(group uint16, every uint32, samples int32) {
+	d.left[group].Store(samples)
+	d.watched[group].Store(every)
+}
+
+func (d *Detector) endWatches() {
+	for i := range d.watched {
+		if d.watched[i].Load() != unwatched {
+			d.watched[i].Store(unwatched)
+		}
+	}
+	d.rising.Store(0)
 }
 
 // Accesses returns the accesses to a key in the open window.
@@ -190,16 +203,15 @@ func (d *Detector) Rotate(length time.Duration) (top []Count, total int64) {
 		total += accesses
 	}
 	slices.SortFunc(all, func(a, b tally) int { return cmp.Compare(b.load(), a.load()) })
-	for i := range d.watched {
-		d.watched[i].Store(0)
+	if d.load.Load() > 0 || total > 0 {
+		d.endWatches()
 	}
-	d.rising.Store(0)
 	perSecond := 1 / length.Seconds()
 	top = make([]Count, min(len(all), 2*MaxKeys))
 	for i := range top {
 		top[i] = Count{all[i].Key, all[i].times(perSecond), all[i].Error * perSecond}
 		if i < watchHottest {
-			d.watch(all[i].group)
+			d.watch(all[i].group, uint32(1+top[i].Accesses()/watchSamples), 2*watchSamples)
 		}
 	}
 	total = int64(float64(total) * perSecond)

@@ -20,13 +20,19 @@ type summary struct {
 	mu                sync.Mutex
 	samples, accesses int64 // of the open window
 	used              bool  // the last window had samples
+	alarms            bool  // some counter has raised one
 	index             [sets * ways]struct{ tag, rank uint32 }
 	counters          [sets * ways]counter
 }
 
 // counter holds the weighted samples of a key in the open window.
 type counter struct {
-	key []byte
+	key  []byte // in room, unless it has outgrown that
+	room [keyRoom]byte
+	figures
+}
+
+type figures struct {
 	Rates
 	variance int64
 	before   int64 // reads in the last window
@@ -48,9 +54,8 @@ func (c *counter) tally() tally {
 }
 
 func (s *summary) open() {
-	room := make([]byte, len(s.counters)*keyRoom)
 	for i := range s.counters {
-		s.counters[i].key = room[i*keyRoom:][:0:keyRoom]
+		s.counters[i].key = s.counters[i].room[:0]
 	}
 }
 
@@ -73,7 +78,7 @@ func (s *summary) add(hash uint64, key string, weight int64, write bool, size in
 	i, found := s.find(hash, key)
 	e, c := &s.index[i], &s.counters[i]
 	if !found {
-		e.tag, *c = tagOf(hash), counter{key: append(c.key[:0], key...)}
+		e.tag, c.key, c.figures = tagOf(hash), append(c.key[:0], key...), figures{}
 	}
 	e.rank += uint32(weight * (1 + size/bytesPerAccess))
 	if write {
@@ -106,11 +111,12 @@ func (c *counter) raiseAlarm(trigger int64) bool {
 func (s *summary) alarmed(dst []tally) []tally {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i := range s.counters {
+	for i := 0; s.alarms && i < len(s.counters); i++ {
 		if c := &s.counters[i]; c.alarm {
 			dst, c.alarm = append(dst, c.tally()), false
 		}
 	}
+	s.alarms = false
 	return dst
 }
 
@@ -127,7 +133,7 @@ func (s *summary) rotate(dst []tally) (_ []tally, accesses int64) {
 			dst = append(dst, c.tally())
 		}
 		s.index[i].rank = uint32(c.load() / 4)
-		*c = counter{key: c.key, before: c.Reads}
+		c.figures = figures{before: c.Reads}
 	}
 	accesses, s.used = s.accesses, s.samples > 0
 	s.samples, s.accesses = 0, 0

@@ -61,8 +61,12 @@ func (t *Tracker) Run(ctx context.Context, d *Detector) {
 			t.early(d.alarmed(), t.o.Now().Sub(began))
 		case <-timer.C:
 			now := t.o.Now()
+			if rest := Window - now.Sub(began); rest > Window/50 { // the clock is slower than the timer
+				timer.Reset(min(rest, Window))
+				continue
+			}
 			timer.Reset(Window)
-			top, total := d.Rotate(max(now.Sub(began), Window))
+			top, total := d.Rotate(now.Sub(began))
 			began = now
 			if t.Tick(top, total); t.o.OnWindow != nil {
 				t.o.OnWindow(top)

@@ -253,3 +253,17 @@ func TestCountingNeitherAllocatesNorWaits(t *testing.T) {
 		t.Errorf("%d samples were dropped, want 7", d.Dropped())
 	}
 }
+
+// BenchmarkWindow measures what a busy node does once a second.
+func BenchmarkWindow(b *testing.B) {
+	d, tr := NewDetector(DefaultSample), NewTracker(Options{})
+	z := rand.NewZipf(rand.New(rand.NewPCG(1, 2)), 1.01, 1, 100_000)
+	for b.Loop() {
+		b.StopTimer()
+		for range 200_000 {
+			access(d, strconv.FormatUint(z.Uint64(), 10), 1, 0, 100)
+		}
+		b.StartTimer()
+		tr.Tick(d.Rotate(Window))
+	}
+}

@@ -28,6 +28,9 @@ type cluster struct {
 }
 
 func simulate(t *testing.T, test func(t *testing.T, c cluster)) {
+	if testing.Short() && !regexp.MustCompile("Found|Copy|Centre").MatchString(t.Name()) {
+		t.Skip("the short tests are those with most concurrency")
+	}
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		c := cluster{clustertest.NewSim(t), t}

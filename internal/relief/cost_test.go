@@ -11,16 +11,23 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/clustertest"
+	"github.com/ringcache/ringcache/internal/hotkey"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/workload"
 )
 
-// BenchmarkDetection measures detection on against off in one node. The two alternate every 20 ms,
-// so that changes in the speed of the machine cancel out. The node sees
-// half of the load and therefore samples more densely than it would: the figures err on the high side.
+const turn = 5 * time.Millisecond
+
+// BenchmarkDetection measures detection on against off in one node. The two alternate every turn,
+// so that changes in the speed of the machine cancel out. The node's clock runs at half speed,
+// so that a window holds a second of detection. Ending a window is in hotkey's BenchmarkWindow.
 func BenchmarkDetection(b *testing.B) {
-	r, err := clustertest.OpenReal(func(o *node.Options) { o.Standalone, o.Logger = true, slog.New(slog.DiscardHandler) })
+	start := time.Now()
+	r, err := clustertest.OpenReal(func(o *node.Options) {
+		o.Standalone, o.Logger = true, slog.New(slog.DiscardHandler)
+		o.Now = func() time.Time { return start.Add(time.Since(start) / 2) }
+	})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -64,7 +71,7 @@ func BenchmarkDetection(b *testing.B) {
 			comparePaired(b, func(sample string) float64 {
 				exchange(resp.AppendCommandStrings(nil, "CONFIG", "SET", "hotkey-sample", sample), len("+OK\r\n"))
 				began, first := time.Now(), i
-				for time.Since(began) < 20*time.Millisecond {
+				for time.Since(began) < turn {
 					for end := i + 128; i < end; i += c.depth {
 						c.run(i % len(keys))
 					}
@@ -77,8 +84,9 @@ func BenchmarkDetection(b *testing.B) {
 
 // comparePaired reports the mean difference of the middle 80% of the pairs, with its standard error.
 func comparePaired(b *testing.B, nanos func(sample string) float64) {
-	for range 75 { // the sampling settles
+	for range 4 * hotkey.Window / (2 * turn) { // the sampling settles
 		nanos("16")
+		nanos("0")
 	}
 	var extra, base []float64
 	for b.Loop() {
