@@ -67,6 +67,10 @@ docs: ## regenerate docs/configuration.md, docs/commands.md and docs/metrics.md
 	go test -count=1 -run='Docs' ./internal/command -update
 	go test -count=1 -run='^TestDocsCurrent$$' ./internal/admin -update
 
+.PHONY: console
+console: ## bundle the console's pages into internal/console/assets
+	go run -C internal/console/web -tags bundle ./bundle
+
 fmt: ## format the code
 	gofmt -w $(GOFILES)
 

@@ -133,6 +133,7 @@ func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Op
 			return nil, errors.Join(err, ln.Close(), r.n.Close())
 		}
 		r.n.Attach(r.srv)
+		r.n.ShareParts(ctx, r.srv)
 		events, _ := notify.ParseEvents(o.KeyspaceEvents) // validated
 		r.n.Notifier().SetEvents(events)
 		if r.tls != nil {

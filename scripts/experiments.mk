@@ -95,6 +95,16 @@ hot-levels: ## changes of level under 75 constant loads, half a simulated hour e
 drill-clients: ## the drill with go-redis and rueidis
 	cd interop && INTEROP_DRILL=join,leave,kill,pause go test -count=1 -timeout 60m -v -run='^TestDrillWithStockClients$$' .
 
+.PHONY: console-test console-cost
+console-test: console build ## the console under faults, with axe (needs npm), and screenshots in bin/console (ONLY=tests)
+	mkdir -p bin/console && cd bin/console && tar -xzf $$(npm pack --silent axe-core@4.14.1) package/axe.min.js
+	RINGCACHE_LONG=1 go test -C internal/console/web -count=1 -timeout 30m -v -run='$(ONLY)' . -ringcache $(CURDIR)/bin/ringcache \
+		-screenshots $(CURDIR)/bin/console -axe $(CURDIR)/bin/console/package/axe.min.js
+
+console-cost: ## the console's size, first paint, and the cost of ten pages at 100 members (Linux)
+	go test -count=1 -v -run='^TestSize$$' ./internal/console
+	go test -C internal/console/web -count=1 -v -run='^TestCost$$' . -phase 20s
+
 sim-evictions: ## RUNS (1000) pauses and outages in simulation, beside memberlist alone; prints a table
 	RINGCACHE_SIM_EVICTIONS=$(RUNS) RINGCACHE_SIM_SIZES="$(SIZES)" go test -count=1 -timeout 2h -run='^TestSimEvictions$$' -v ./internal/membership
 

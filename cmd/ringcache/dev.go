@@ -16,8 +16,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringcache/ringcache"
+	"github.com/ringcache/ringcache/internal/admin"
 	"github.com/ringcache/ringcache/internal/config"
 	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/setting"
@@ -27,6 +29,7 @@ import (
 const (
 	maxDevNodes   = 10 // each start changes the view of every node: more take too long in one process
 	gossipOffset  = setting.GossipOffset
+	adminOffset   = 1500
 	devReady      = 15 * time.Second // after that the start has failed
 	devPoll       = 5 * time.Millisecond
 	maxDevPort    = setting.MaxDataPort
@@ -47,6 +50,7 @@ func newDev() *cobra.Command {
 		Long: `Run a cluster in one process on 127.0.0.1: real nodes with real ports, which any
 Redis Cluster client can use. Nothing is kept: entries are gone when it stops.
 The nodes listen on consecutive ports from --port, and gossip 10000 above those.
+Their consoles are 1500 above, or on any free port. The first line links to one.
 RINGCACHE_ variables and configuration files are ignored.`,
 		Example: `  ringcache dev
   ringcache dev --demo
@@ -159,18 +163,20 @@ func devAddr(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Ito
 // devNodes is the running cluster. Whatever drives traffic against it needs no
 // more than addrs.
 type devNodes struct {
-	nodes []*ringcache.Node
-	addrs []string
+	nodes    []*ringcache.Node
+	addrs    []string
+	parts    []node.Parts
+	consoles sync.WaitGroup
 }
 
 // startDev opens the first node alone and then the others through it, all at
 // the same time. Nodes that started are returned with the error, to be closed.
 func startDev(ctx context.Context, o devOptions, memory int64, log *slog.Logger) (*devNodes, error) {
-	c := &devNodes{}
+	c := &devNodes{parts: make([]node.Parts, o.nodes)}
 	options := func(i int) ringcache.Options {
 		return ringcache.Options{Addr: devAddr(o.port + i), ClusterName: devCluster(o.port), MaxMemory: memory, Logger: log}
 	}
-	first, err := open(ctx, options(0))
+	first, err := c.open(ctx, options(0), &c.parts[0], o.port+adminOffset)
 	if err != nil || first == nil {
 		return c, err
 	}
@@ -181,7 +187,7 @@ func startDev(ctx context.Context, o devOptions, memory int64, log *slog.Logger)
 		wg.Go(func() { // ends with Open or ctx
 			opts := options(i)
 			opts.Seeds = []string{first.Addr()}
-			nodes[i], errs[i] = open(ctx, opts)
+			nodes[i], errs[i] = c.open(ctx, opts, &c.parts[i], o.port+i+adminOffset)
 		})
 	}
 	wg.Wait()
@@ -191,6 +197,29 @@ func startDev(ctx context.Context, o devOptions, memory int64, log *slog.Logger)
 		}
 	}
 	return c, errors.Join(errs...)
+}
+
+// open starts a node with an admin listener, on that port if it is free.
+func (c *devNodes) open(ctx context.Context, o ringcache.Options, parts *node.Parts, port int) (*ringcache.Node, error) {
+	n, err := open(node.WithParts(ctx, parts), o)
+	if n == nil {
+		return nil, err
+	}
+	ops, err := admin.Start(admin.Options{Addr: devAddr(port), Logger: o.Logger})
+	if err != nil {
+		ops, err = admin.Start(admin.Options{Addr: devAddr(0), Logger: o.Logger})
+	}
+	if err != nil {
+		return nil, errors.Join(err, n.Close())
+	}
+	stop := attachConsole(ops, parts, &config.Config{Options: o, Process: setting.Process{Console: true}})
+	ops.Attach(probed{n})
+	c.consoles.Go(func() { // ends with the node
+		<-n.Done()
+		_ = ops.Close() // it cuts off what is left
+		stop()
+	})
+	return n, nil
 }
 
 // waitReady returns once every node, asked over its port, has the same View with
@@ -268,6 +297,8 @@ func (c *devNodes) greet(w io.Writer, port int, took time.Duration) {
 	if len(c.nodes) == 1 {
 		noun = "node"
 	}
+	link, _ := c.parts[0].Control.ConsoleLink("default") // its console is on
+	fmt.Fprintln(w, "console:", link)
 	fmt.Fprintf(w, `%d %s ready in %.2f s: %s
 
   redis-cli   redis-cli -c -p %d set greeting hello
@@ -317,5 +348,6 @@ func (c *devNodes) close() error {
 		wg.Go(func() { errs[i] = n.Close() })
 	}
 	wg.Wait()
+	c.consoles.Wait()
 	return errors.Join(errs...)
 }

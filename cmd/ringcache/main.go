@@ -169,6 +169,7 @@ func commands() []*cobra.Command {
 		newHotKeys(),
 		newBigKeys(),
 		newImport(),
+		newConsole(),
 		newConfig(),
 		newVersion(),
 	}

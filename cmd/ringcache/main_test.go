@@ -125,16 +125,17 @@ func start(t testing.TB, cmd *exec.Cmd) *process {
 	return p
 }
 
-// stop sends a signal and checks that the process ends well.
-func (p *process) stop(t *testing.T, sig syscall.Signal) {
+// stop sends a signal and checks that the process ends well. It returns the rest of its output.
+func (p *process) stop(t *testing.T, sig syscall.Signal) string {
 	t.Helper()
 	if err := p.cmd.Process.Signal(sig); err != nil {
 		t.Fatal(err)
 	}
-	<-p.rest
+	rest := <-p.rest
 	if err := p.cmd.Wait(); err != nil {
 		t.Errorf("%v\nstderr: %s", err, p.stderr.String())
 	}
+	return rest
 }
 
 // callLimit is for answers that never come, not for those that a busy machine delays.

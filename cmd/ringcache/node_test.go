@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"net"
+	"net/http"
 	"strings"
 	"syscall"
 	"testing"
@@ -55,7 +56,8 @@ func TestServeRefused(t *testing.T) {
 func TestDev(t *testing.T) {
 	base := freePorts(t, 3)
 	p := start(t, command(t, []string{"RINGCACHE_NONSENSE=1"}, "dev", "--port", fmt.Sprint(base), "--max-memory", "16mb"))
-	contains(t, p.first, "3 nodes ready in ", devAddr(base), devAddr(base+2))
+	contains(t, p.first, "console: http://127.0.0.1:")
+	contains(t, redeem(t, http.DefaultClient, strings.Fields(p.first)[1]), `"weight":true`)
 	accepted, moved := 0, 0
 	for i := range 3 {
 		switch got := call(t, devAddr(base+i), "SET greeting hello"); {
@@ -72,7 +74,7 @@ func TestDev(t *testing.T) {
 	}
 	_, stderr := runTo(t, exitStart, command(t, nil, "dev", "--port", fmt.Sprint(base+2)))
 	contains(t, stderr, fmt.Sprintf("port %d", base+2), fmt.Sprintf("port %d (UDP)", base+2+gossipOffset), "try --port ")
-	p.stop(t, syscall.SIGINT)
+	contains(t, p.stop(t, syscall.SIGINT), "3 nodes ready in ", devAddr(base), devAddr(base+2))
 }
 
 func TestSIGHUPDoesNotEndANode(t *testing.T) {

@@ -20,6 +20,7 @@ import (
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/internal/admin"
 	"github.com/ringcache/ringcache/internal/config"
+	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/setting"
 	"github.com/ringcache/ringcache/lua"
 )
@@ -83,12 +84,13 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 	var ops *admin.Server
 	if c.Admin != "" {
 		var err error
-		if ops, err = admin.Start(admin.Options{Addr: c.Admin, Pprof: c.AdminPprof, Logger: o.Logger}); err != nil {
+		if ops, err = admin.Start(admin.Options{Addr: c.Admin, Pprof: c.AdminPprof, TLS: c.AdminTLS, Logger: o.Logger}); err != nil {
 			return startError(err)
 		}
 		defer ops.Close()
 	}
-	node, err := open(ctx, o)
+	var parts node.Parts
+	node, err := open(node.WithParts(ctx, &parts), o)
 	if err != nil || node == nil {
 		return err
 	}
@@ -98,6 +100,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 	}
 	defer stopProxy()
 	if ops != nil {
+		defer attachConsole(ops, &parts, c)()
 		ops.Attach(probed{node})
 		fmt.Fprintf(out, "ringcache: admin http://%s/ (metrics, healthz, readyz)\n", ops.Addr())
 	}

@@ -1,6 +1,6 @@
 // Package admin owns the HTTP listener for operators: /metrics for Prometheus,
-// /healthz, /readyz and, where asked for, the profiles of /debug/pprof. It reads
-// a node through its Source interface and changes nothing.
+// /healthz, /readyz, /sd and, where asked for, the profiles of /debug/pprof. It reads
+// a node through its Source interface, and passes /console/ on to the console.
 //
 // It never knows keys or values, and nothing that a client of the cache can
 // send reaches it. A Server may be used from any goroutine.
@@ -8,6 +8,7 @@ package admin
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -29,7 +30,6 @@ import (
 
 // Bounds of what callers may cost.
 const (
-	maxConns      = 64               // open at a time; further ones are closed at once
 	maxScrapes    = 2                // of /metrics at a time; further ones get 503
 	maxHeader     = 8 << 10          // bytes of request headers
 	headerTimeout = 5 * time.Second  // to send them
@@ -56,6 +56,8 @@ type Options struct {
 	Pprof bool
 	// Listen replaces net.Listen.
 	Listen func(addr string) (net.Listener, error)
+	// TLS accepts HTTPS beside HTTP on the same port, with Cluster.Certificate.
+	TLS bool
 	// Logger receives what an operator should know. Default slog.Default().
 	Logger *slog.Logger
 }
@@ -69,6 +71,9 @@ type Server struct {
 	refill refill
 	proxy  atomic.Pointer[Proxy]
 	done   sync.WaitGroup // the goroutine that serves
+
+	cluster     atomic.Pointer[Cluster]
+	discovering atomic.Int32 // requests for /sd
 }
 
 // Start listens and serves at once; until Attach the node counts as starting.
@@ -95,10 +100,16 @@ func Start(o Options) (*Server, error) {
 	}
 	s.addr = ln.Addr()
 	if tcp, ok := s.addr.(*net.TCPAddr); ok && !tcp.IP.IsLoopback() {
-		s.log.Warn("the admin listener has no authentication and can be reached from other machines: whoever reaches it reads metrics"+
+		s.log.Warn("the admin listener can be reached from other machines: without a login, whoever reaches it reads metrics"+
 			" and, with admin-pprof, profiles", "addr", s.Addr())
 	}
+	conns := &limited{Listener: ln}
+	if o.TLS {
+		conns.tls = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: s.certificate}
+	}
 	s.http = &http.Server{
+		ConnContext:       withConn,
+		ConnState:         conns.track,
 		Handler:           s.routes(o.Pprof),
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       headerTimeout,
@@ -109,7 +120,7 @@ func Start(o Options) (*Server, error) {
 	}
 	// Ends with Close, which waits for it.
 	s.done.Go(func() {
-		if err := s.http.Serve(&limited{Listener: ln}); !errors.Is(err, http.ErrServerClosed) {
+		if err := s.http.Serve(conns); !errors.Is(err, http.ErrServerClosed) {
 			s.log.Error("admin listener ended", "err", err)
 		}
 	})
@@ -165,7 +176,9 @@ func (s *Server) routes(profiles bool) http.Handler {
 		mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 		mux.HandleFunc("GET /debug/pprof/trace", brief(pprof.Trace))
 	}
-	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, index) })
+	mux.HandleFunc("GET /{$}", s.index(index))
+	mux.HandleFunc("GET /sd", s.discovery)
+	mux.HandleFunc("/console/", s.console)
 	return mux
 }
 
@@ -206,36 +219,4 @@ func say(w http.ResponseWriter, status int, text string) {
 	w.WriteHeader(status)
 	// A caller that has gone misses nothing that could be done about it.
 	_, _ = w.Write([]byte(text + "\n"))
-}
-
-// limited is a listener with at most maxConns open connections.
-type limited struct {
-	net.Listener
-	open atomic.Int64
-}
-
-func (l *limited) Accept() (net.Conn, error) {
-	for {
-		c, err := l.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
-		if l.open.Add(1) <= maxConns {
-			return &counted{Conn: c, open: &l.open}, nil
-		}
-		l.open.Add(-1)
-		c.Close()
-	}
-}
-
-// counted gives its place back when it is closed, once.
-type counted struct {
-	net.Conn
-	open *atomic.Int64
-	once sync.Once
-}
-
-func (c *counted) Close() error {
-	c.once.Do(func() { c.open.Add(-1) })
-	return c.Conn.Close()
 }

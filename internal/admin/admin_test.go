@@ -266,37 +266,6 @@ func TestBounds(t *testing.T) {
 	if line, _ := bufio.NewReader(c).ReadString('\n'); !strings.Contains(line, "431") {
 		t.Errorf("64 KiB of headers: %q", line)
 	}
-	// Idle connections take all places; further ones are closed at once.
-	var idle []net.Conn
-	for range maxConns {
-		c, err := net.Dial("tcp", s.Addr())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		idle = append(idle, c)
-	}
-	over, err := net.Dial("tcp", s.Addr())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer over.Close()
-	_ = over.SetReadDeadline(time.Now().Add(time.Minute))
-	if n, err := over.Read(make([]byte, 1)); n != 0 || errors.Is(err, net.ErrClosed) || err == nil || strings.Contains(err.Error(), "timeout") {
-		t.Errorf("connection %d: %d bytes, %v", maxConns+1, n, err)
-	}
-	idle[0].Close()
-	deadline := time.Now().Add(time.Minute)
-	for {
-		r, err := http.Get("http://" + s.Addr() + "/healthz")
-		if err == nil {
-			r.Body.Close()
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("no place was given back")
-		}
-	}
 }
 
 func TestAddresses(t *testing.T) {

@@ -16,8 +16,8 @@ const docsHead = `# Metrics
 
 ` + "`/metrics`" + ` is for Prometheus, ` + "`/healthz`" + ` answers 200 while the process runs, ` + "`/readyz`" + ` 200 while the
 node serves and 503, with the reason, while it starts, joins, drains or stops.
-` + "`--admin-pprof`" + ` adds ` + "`/debug/pprof`" + `. The listener is read-only and has no authentication:
-it binds to loopback unless the address has a host, and logs a warning if other machines
+` + "`--admin-pprof`" + ` adds ` + "`/debug/pprof`" + `. Only [the console](console.md) has a login, so the listener
+binds to loopback unless the address has a host, and logs a warning if other machines
 can reach it. It serves 64 connections and two scrapes at a time. The cost of a scrape
 does not depend on the number of keys or clients.
 

@@ -289,12 +289,14 @@ const (
 	// The ring, for operators.
 	Ring
 	RingChanges
+	RingConsole
 	RingDrain
 	RingEvents
 	RingGauge
 	RingGroup
 	RingHelp
 	RingHistory
+	RingInspect
 	RingMigrate
 	RingNodes
 	RingNote

@@ -27,6 +27,7 @@ import (
 	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/rebalance"
 	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/textfile"
 	"github.com/ringcache/ringcache/internal/topology"
 	"github.com/ringcache/ringcache/internal/transfer"
@@ -76,6 +77,9 @@ type Options struct {
 	Now      func() int64        // Unix ms
 	OnEvent  func(event.Event)   // may be nil; must not call back
 	Logger   *slog.Logger
+
+	Recorder  Recorder
+	Placement ring.Placement // nil: the one that the View names
 }
 
 // Service answers operators for one node.
@@ -92,6 +96,9 @@ type Service struct {
 	changes changes
 	freeze  freeze
 	window  window
+
+	listeners listeners
+	inherited inheritance
 }
 
 // New returns the service of a node that lives until ctx ends.
@@ -158,6 +165,8 @@ func (s *Service) answer(user string, cmd *command.Command, first string, args [
 		return s.listEvents(args)
 	case command.RingNote:
 		return nil, s.note(user, args)
+	case command.RingConsole:
+		return s.ConsoleLink(user)
 	case command.RingChanges:
 		return s.allChanges(), nil
 	case command.RingWhy:

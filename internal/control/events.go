@@ -113,6 +113,7 @@ func (s *Service) ViewChanged(old, now *topology.View, oldPeers, peers []members
 // noteMembers records who came, went and changed, and how many slots move.
 func (s *Service) noteMembers(old, now *topology.View, peers map[topology.NodeID]*membership.Peer) {
 	c := topology.Diff(old, now)
+	s.inherited.note(s.o.Now(), c.Moves, peers)
 	for _, id := range c.Joined {
 		i, _ := now.Index(id)
 		m := now.Member(i)

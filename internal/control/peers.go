@@ -99,6 +99,12 @@ func (s *Service) answerPeer(what string, args []string) (any, error) {
 		return s.topics[what](args)
 	case what == "CHANGES":
 		return s.OwnChanges(), nil
+	case what == "ADMIN":
+		return s.Admin(), nil
+	case what == "LOGS":
+		return s.ownLogs(), nil
+	case what == "CELLS":
+		return string(s.packCells()), nil
 	case what == "SLOTS":
 		return string(s.packSlots()), nil
 	case what == "WEIGHT" && len(args) == 1:

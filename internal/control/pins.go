@@ -143,3 +143,27 @@ func (s *Service) ungroup(user, name string) (int, error) {
 	}
 	return s.unpin(user, s.pins.slots(name)), nil
 }
+
+// propose adds PIN <slots> <node> and UNPIN <slots> to the changes that operate can plan.
+func (s *Service) propose(v *topology.View, args []string) (*operate.Proposal, error) {
+	pinning := strings.EqualFold(args[0], "PIN") && len(args) == 3
+	if !pinning && !(strings.EqualFold(args[0], "UNPIN") && len(args) == 2) {
+		return operate.Planner{Cluster: s.o.Cluster, View: v, Place: s.node.Place}.Propose(args)
+	}
+	first, last, ok := slotList(args[1])
+	if !ok {
+		return nil, errSlotList
+	}
+	pins := slices.DeleteFunc(slices.Clone(v.Pins()), func(p ring.Pin) bool { return first <= p.Slot && p.Slot <= last })
+	if pinning {
+		m, err := operate.FindMember(v, args[2])
+		if err != nil {
+			return nil, err
+		}
+		for slot, id := first, m.ID.String(); slot <= last; slot++ {
+			pins = append(pins, ring.Pin{Slot: slot, Node: id})
+		}
+	}
+	next, err := topology.NewView(v.Params(), s.o.Placement, v.Members(), pins)
+	return operate.Between(strings.ToLower(strings.Join(args, " ")), v, next), err
+}

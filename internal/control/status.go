@@ -155,7 +155,7 @@ func (s *Service) packSlots() (out []byte) {
 // plan answers PLAN.
 func (s *Service) plan(args []string) (any, error) {
 	v := s.node.View()
-	p, err := operate.Planner{Cluster: s.o.Cluster, View: v, Place: s.node.Place}.Propose(args)
+	p, err := s.propose(v, args)
 	if err != nil {
 		return nil, err
 	}

@@ -234,6 +234,8 @@ func (n *Node) nodeCommand(s Session, cmd *command.Command, args [][]byte, w *re
 		n.monitor.Execute(cmd, args, w)
 	case relief.Serves(cmd):
 		n.relief.Execute(s.(relief.Client), cmd, args, w)
+	case cmd.ID == command.RingInspect:
+		n.control.Inspect(args, s.(relief.Client).MayRead, w)
 	case id == command.Ring:
 		n.control.Execute(userOf(s), cmd, args, w)
 	case id == command.Wait:

@@ -32,6 +32,7 @@ func (n *Node) openControl() {
 	if n.o.OnShutdown != nil {
 		o.Shutdown = n.shutdown
 	}
+	o.Recorder, o.Placement = n.Recorder, n.place
 	n.control = control.New(n.ctx, host{n}, o)
 }
 

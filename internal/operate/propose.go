@@ -73,7 +73,7 @@ func (pl Planner) Propose(args []string) (*Proposal, error) {
 			p.change += fmt.Sprintf(" %s %g", m.Addr(), weight)
 		}
 	default:
-		return nil, errors.New("syntax error: PLAN ADD [COUNT n] [WEIGHT w] [ADDR host:port ...] | REMOVE node [node ...] | WEIGHT node w [node w ...]")
+		return nil, errors.New("syntax error: PLAN ADD [COUNT n] [WEIGHT w] [ADDR host:port ...] | REMOVE node [node ...] | WEIGHT node w [node w ...] | PIN slots node | UNPIN slots")
 	}
 	if err != nil {
 		return nil, err

@@ -23,9 +23,7 @@ const (
 func (s *Session) login(word, user, password []byte) bool {
 	u, refusal := s.checkPassword(string(user), password)
 	if refusal == errWrongPass {
-		s.srv.failures.note(host(s.remote), s.srv.o.Now())
-		s.note(acl.DeniedAuth, s.context(), string(word), string(user))
-		s.srv.log.Debug("authentication failed", "session", s.id, "remote", addrText(s.remote))
+		s.loginFailed(word, user)
 	}
 	if refusal != "" {
 		s.w.Error(refusal)
@@ -50,6 +48,12 @@ func (s *Session) checkPassword(name string, password []byte) (u *acl.User, refu
 		return nil, errWrongPass
 	}
 	return u, ""
+}
+
+func (s *Session) loginFailed(word, user []byte) {
+	s.srv.failures.note(host(s.remote), s.srv.o.Now())
+	s.note(acl.DeniedAuth, s.context(), string(word), string(user))
+	s.srv.log.Debug("authentication failed", "session", s.id, "remote", addrText(s.remote))
 }
 
 // nobody stands in for unknown users, so that checking their password takes as long as any other.

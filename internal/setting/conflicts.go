@@ -83,6 +83,9 @@ func Conflicts(v *Values, p *Process) (found []Conflict) {
 		add(keys{"max-value", "max-memory"}, "%s is above a quarter of max-memory %s; lower it, or raise max-memory",
 			FormatSize(int64(v.MaxValue)), FormatSize(v.MaxMemory))
 	}
+	if p.AdminTLS && (p.Admin == "" || v.TLSCert == "") {
+		add(keys{"admin-tls", "admin", "tls-cert"}, "is on, which needs admin, tls-cert and tls-key")
+	}
 	if p.AdminPprof && p.Admin == "" {
 		add(keys{"admin-pprof", "admin"}, "is on, but there is no admin listener; give admin an address, for example 127.0.0.1:8500")
 	}

@@ -3,6 +3,7 @@ package setting
 import (
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -47,6 +48,22 @@ func seeds(p *[]string) Kind {
 		return nil
 	}}
 	return list(k, p, func(s string) (string, string, error) { return s, s, checkHostPort(s, false) })
+}
+
+func hostNames(p *[]string) Kind {
+	return list(Kind{Type: "list", Limit: "a host name each", Separator: ","}, p, func(s string) (string, string, error) {
+		return s, s, unless(!strings.ContainsAny(s, ":/* "), "%.64q is not a host name; leave out scheme, port and wildcards", s)
+	})
+}
+
+func networks(p *[]netip.Prefix) Kind {
+	return list(Kind{Type: "list", Limit: "an IP address or network each", Separator: ","}, p, func(s string) (netip.Prefix, string, error) {
+		if a, err := netip.ParseAddr(s); err == nil {
+			return netip.PrefixFrom(a.Unmap(), a.Unmap().BitLen()), s, nil
+		}
+		network, err := netip.ParsePrefix(s)
+		return network, s, unless(err == nil, "%.64q is neither an IP address nor a network such as 10.1.0.0/16", s)
+	})
 }
 
 // users are lines of ACL rules.

@@ -3,6 +3,7 @@ package setting
 import (
 	"context"
 	"log/slog"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -87,6 +88,9 @@ type Process struct {
 	Discovery, DiscoveryToken, DiscoveryCA, DiscoveryCert, DiscoveryKey string
 
 	Admin               string
+	AdminHosts          []string
+	AdminProxies        []netip.Prefix
+	AdminTLS, Console   bool
 	AdminPprof          bool
 	LogLevel, LogFormat string
 
@@ -312,7 +316,15 @@ func detectionKeys(v *Values) []Key {
 func operationKeys(p *Process) []Key {
 	return []Key{
 		{Name: "admin", Example: "127.0.0.1:8500", Kind: address(&p.Admin),
-			Usage: "address of the HTTP listener for /metrics, /healthz and /readyz; it is read-only and has no authentication, so without a host it listens on loopback only"},
+			Usage: "address of the HTTP listener for the console, /metrics, /healthz, /readyz and /sd; only the console has a login, so without a host it listens on loopback only"},
+		{Name: "console", Default: "on", Example: "off", Kind: toggle(&p.Console),
+			Usage: "serve the web console on the admin listener"},
+		{Name: "admin-tls", Default: "off", Example: "on", Kind: toggle(&p.AdminTLS),
+			Usage: "also accept HTTPS on the admin listener, with tls-cert; other machines need this or admin-proxies for the console"},
+		{Name: "admin-hosts", Example: "cache.example.com", Kind: hostNames(&p.AdminHosts),
+			Usage: "names that the console answers to, beside localhost, IP addresses and the node's own name"},
+		{Name: "admin-proxies", Example: "10.0.0.5,10.1.0.0/16", Kind: networks(&p.AdminProxies),
+			Usage: "reverse proxies that may forward to the console over plain HTTP"},
 		{Name: "admin-pprof", Default: "off", Example: "on", Kind: toggle(&p.AdminPprof),
 			Usage: "serve Go profiles at /debug/pprof on the admin listener"},
 		{Name: "log-level", Default: "info", Example: "debug", Kind: oneOf(&p.LogLevel, "debug", "info", "warn", "error"),

@@ -1,0 +1,71 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringcache/ringcache/internal/admin"
+	"github.com/ringcache/ringcache/internal/config"
+	"github.com/ringcache/ringcache/internal/console"
+	"github.com/ringcache/ringcache/internal/control"
+	"github.com/ringcache/ringcache/internal/event"
+	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/operate"
+)
+
+func newConsole() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "console", Short: "Print a link that logs you in to the web console", Args: cobra.NoArgs,
+		Long: `Log in to a node's data port and print a link to that node's console. The link logs one
+browser in as the same user, within a minute. The node needs --admin.
+
+The node's ACL decides what a user can do there. These rules make the two usual roles:
+
+  viewer    ` + console.Viewer + `
+  operator  ` + console.Operator,
+		Example: "  ringcache console\n  ringcache console --addr 10.0.0.1:7001 --user li --url http://localhost:8500",
+	}
+	base := cmd.Flags().String("url", "", "where your browser reaches this node's admin listener, if through a tunnel or proxy")
+	return operator(cmd, func(c *operate.Client, _ []string) error {
+		if u, err := url.Parse(*base); *base != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
+			return usage(fmt.Errorf("--url %q: must look like http://localhost:8500", *base))
+		}
+		link, err := c.Order(cmd.Context(), "CONSOLE")
+		if err != nil {
+			return err
+		}
+		if _, ticket, _ := strings.Cut(link, "#"); *base != "" {
+			link = strings.TrimSuffix(strings.TrimRight(*base, "/"), "/console") + "/console/#" + ticket
+		}
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), link)
+		return err
+	})
+}
+
+// attachConsole gives a node's admin listener /sd and, unless it is off, the console.
+func attachConsole(ops *admin.Server, n *node.Parts, c *config.Config) (stop func()) {
+	o := c.Options
+	cluster := admin.Cluster{Name: o.ClusterName, Admins: n.Control.Admins, Certificate: n.Local.Certificate}
+	listener := control.Listener{Addr: ops.Addr()}
+	stop = func() {}
+	if c.Console {
+		addr := n.Control.Admin().Addr
+		advertised, _, _ := net.SplitHostPort(addr)
+		bound, _, _ := net.SplitHostPort(c.Admin)
+		pages := console.New(n.Local, console.Options{Cluster: o.ClusterName, Secret: o.ClusterSecret, Addr: addr, TLS: o.TLSCert != "",
+			Hosts: append([]string{advertised, bound}, c.AdminHosts...), Proxies: c.AdminProxies,
+			OnLogin: func(user string, from netip.Addr) { n.Node.Record(event.New(event.Login, user, from)) }})
+		cluster.Console, listener.Ticket, listener.Scheme, stop = pages, pages.Ticket, "http", pages.Close
+		if c.AdminTLS {
+			listener.Scheme = "https"
+		}
+	}
+	n.Control.SetListener(listener)
+	ops.AttachCluster(cluster)
+	return stop
+}

@@ -1,0 +1,137 @@
+// Package console owns the web console: its pages, its sessions, and the JSON API between
+// them. Every figure and every change is a RING command, run through Source as the user
+// who has logged in.
+//
+// It never keeps users of its own, shows a value, or does anything while nobody looks. A
+// Console may be used from any goroutine. DESIGN.md says which file does what.
+package console
+
+import (
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/acl"
+	"github.com/ringcache/ringcache/internal/resp"
+)
+
+// Bounds of what pages may cost.
+const (
+	maxRequests = 16        // at a time
+	maxLogins   = 4         // of those, since a login may be made to wait
+	maxSessions = 32        // that have asked within seatTime
+	maxAnswer   = 256 << 10 // bytes of JSON
+	maxBody     = 64 << 10  // bytes of a request
+)
+
+// Source is the node. Its methods are documented on server.Local.
+type Source interface {
+	Open() bool
+	Login(from netip.AddrPort, user, password string) bool
+	Rules(user string) *acl.Rules
+	May(user string, words ...string) bool
+	Ring(from netip.AddrPort, user string, words ...string) (resp.Value, error)
+}
+
+// Options configure a Console.
+type Options struct {
+	Cluster string
+	// Secret seals sessions, so that every member accepts them. Without it they hold for
+	// this process only.
+	Secret string
+	// Addr and TLS describe the node's data port, for the commands that pages offer to copy.
+	Addr string
+	TLS  bool
+	// Hosts are the names that the console answers to, beside localhost and IP addresses.
+	Hosts []string
+	// Proxies are trusted to protect what they forward.
+	Proxies []netip.Prefix
+	// OnLogin is told of every login that succeeds.
+	OnLogin func(user string, from netip.Addr)
+}
+
+// Console serves the paths below /console/.
+type Console struct {
+	o        Options
+	node     Source
+	origins  http.CrossOriginProtection
+	sealer   sealer
+	assets   func() map[string]*answer
+	cache    cache
+	seats    expiring     // sessions that are in use
+	tickets  expiring     // sealed sessions, by the word in a link
+	spent    expiring     // sessions that have logged out, and plans that were confirmed
+	period   atomic.Int64 // between two pictures, in ns
+	requests atomic.Int32
+	logins   atomic.Int32
+}
+
+// New returns the console of a node.
+func New(node Source, o Options) *Console {
+	return &Console{o: o, node: node, sealer: newSealer(o.Cluster, o.Secret), assets: sync.OnceValue(loadAssets),
+		seats:   expiring{limit: maxSessions, life: seatTime},
+		tickets: expiring{limit: maxTickets, life: time.Minute},
+		spent:   expiring{limit: maxSpent, life: sessionTime}}
+}
+
+// Close waits for the commands that are still running for pages.
+func (c *Console) Close() { c.cache.close() }
+
+// call is a request that has passed the guard.
+type call struct {
+	*http.Request
+	w http.ResponseWriter
+	visitor
+	session
+}
+
+func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	protect(w.Header())
+	defer c.requests.Add(-1)
+	if c.requests.Add(1) > maxRequests {
+		refuse(w, r, busy("requests at a time", maxRequests))
+		return
+	}
+	a, err := c.route(&call{Request: r, w: w})
+	if err != nil {
+		refuse(w, r, err)
+		return
+	}
+	a.send(w, r)
+}
+
+func (c *Console) route(r *call) (a *answer, err error) {
+	if r.visitor, err = c.admit(r.Request); err != nil {
+		return nil, err
+	}
+	name, api := strings.CutPrefix(strings.TrimPrefix(r.URL.Path, "/console/"), "api/")
+	if !api {
+		if a = c.assets()[name]; a == nil || r.Method == http.MethodPost {
+			return nil, errNotFound
+		}
+		return a, nil
+	}
+	switch r.Method + " " + name {
+	case "POST login":
+		return c.login(r)
+	case "POST logout":
+		return c.logout(r)
+	}
+	if err := c.authenticate(r); err != nil {
+		return nil, err
+	}
+	switch r.Method + " " + name {
+	case "GET session":
+		return c.describe(r)
+	case "POST plan":
+		return c.plan(r)
+	case "POST confirm":
+		return c.confirm(r)
+	case "GET " + name:
+		return c.read(r, name)
+	}
+	return nil, errNotFound
+}

@@ -1,0 +1,9 @@
+package console
+
+// The ACL rules of the two roles. Both may learn the names of all keys, and neither can
+// read or write a value.
+const (
+	Viewer = "%R~* +ring|console +ring|history +ring|inspect +ring|status +ring|nodes +ring|slots +ring|plan " +
+		"+ring|pins +ring|changes +ring|events +ring|hotkeys +ring|bigkeys +ring|why"
+	Operator = "%R~* +ring -ring|stop"
+)

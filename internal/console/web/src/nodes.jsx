@@ -1,0 +1,105 @@
+// Nodes: all side by side with the cluster's capacity, or one of them.
+import { useState } from 'preact/hooks'
+import { useData } from './api.js'
+import { PlanFacts } from './change.jsx'
+import { fullness, gone, Members, State } from './members.jsx'
+import { Totals } from './now.jsx'
+import { Act, Card, Empty, Events, Facts, Filter, Key, Meter, Pending, Table, usePage } from './parts.jsx'
+import { History } from './past.jsx'
+import { href } from './route.js'
+import { bytes, count, micros, say, t, term, when } from './text.js'
+
+function Capacity() {
+  const { picture: { capacity, total }, past } = usePage()
+  const [asked, setAsked] = useState()
+  const plan = useData(asked && 'growth', {}, 0)
+  return (
+    <div class="columns even">
+      <Card title={t('capacity')} id="capacity">
+        <p class="lead">{say(capacity.text)}</p>
+        <Facts of={[
+          [t('figure.memory'), <Meter ratio={fullness(total)}>{bytes(total.memory)} / {bytes(total.memory_limit)}</Meter>],
+          capacity.bytes_per_day > 0 && [t('growth'), bytes(capacity.bytes_per_day)],
+        ]} />
+      </Card>
+      <Card title={t('oneMore')} id="growth" actions={!past && !asked && <button onClick={() => setAsked(true)}>{t('showPlan')}</button>}>
+        <p class="lead">{say(capacity.one_more)}</p>
+        {asked && (plan.data ? <PlanFacts plan={plan.data} /> : <Pending {...plan} />)}
+      </Card>
+    </div>
+  )
+}
+
+export const Client = ({ name, addr }) => <>{name && <Key name={name} />} <span class="dim">{addr}</span></>
+
+function Commands({ addr }) {
+  const { at } = usePage().route, { data, error } = useData('logs', { node: addr }, 3)
+  const columns = [
+    { name: t('time'), left: true, cell: e => when(e.at_ms) },
+    { name: t('command'), left: true, cell: e => <><b>{e.command}</b> <Key name={e.key} /></> },
+    { name: t('client'), left: true, cell: e => <Client name={e.name} addr={e.client} /> },
+    { name: t('why'), cell: e => `${term('logged', e.kind)} ${(e.kind == 'slow' ? micros : bytes)(e.value)}` },
+  ]
+  return (
+    <Card title={t('commands')} id="commands">
+      {data ? <Table label={t('commands')} columns={columns} rows={data.filter(e => !at || e.at_ms <= at)} empty={t('noCommands')} /> : <Pending error={error} />}
+    </Card>
+  )
+}
+
+function Node({ member: m }) {
+  const { picture, route } = usePage(), f = m.figures
+  const until = gone(m) && m.seen_ms ? m.seen_ms + 10000 : route.at
+  return (
+    <>
+      <div class="title">
+        <h1><a href={href('nodes')}>{t('screen.nodes')}</a> / {m.addr}</h1>
+        <State member={m} />
+        {!gone(m) && <div class="row"><Act kind="weight" preset={m} /><Act kind="drain" args={[m.addr]} class="danger" /></div>}
+      </div>
+      {!m.old && <Totals of={f} />}
+      <div class="columns">
+        <History title={gone(m) ? t('lastMinutes') : t('curves')} node={m.id} until={until} since={until && until - 900000} />
+        <Card title={t('node')}>
+          <Facts of={[
+            ['ID', <Key name={m.id} />],
+            m.zone && [t('zone'), m.zone],
+            [t('weight'), m.weight],
+            [t('slots'), count(f.slots)],
+            f.machine_memory > 0 && [t('machine'), t('free', bytes(f.machine_free), bytes(f.machine_memory))],
+            f.machine_memory > 0 && [t('pressure'), t('pressures', f.memory_pressure, f.cpu_pressure)],
+          ]} />
+          <h3>{t('latest')}</h3>
+          <Events of={picture.events.filter(e => e.addr == m.addr).slice(-8)} />
+        </Card>
+      </div>
+      {!gone(m) && <Commands addr={m.addr} />}
+    </>
+  )
+}
+
+function All() {
+  const { picture } = usePage()
+  const [filter, setFilter] = useState('')
+  const rank = m => (m.health == 'left' ? 2 : m.health == 'alive' ? 1 : 0)
+  const members = picture.members.filter(m => `${m.addr} ${m.zone ?? ''}`.toLowerCase().includes(filter) || m.id.startsWith(filter))
+  return (
+    <>
+      <div class="title"><h1>{t('screen.nodes')}</h1></div>
+      <Totals of={picture.total} />
+      <Card title={t('sideBySide')} actions={<Filter set={setFilter} />}>
+        <Members members={members.sort((a, b) => rank(a) - rank(b))} />
+        {members.some(m => m.unlike) && <p class="note">▲ {t('unlike')}</p>}
+        {picture.omitted && <p class="note">{t('omitted', picture.omitted)}</p>}
+      </Card>
+      <Capacity />
+    </>
+  )
+}
+
+export function Nodes() {
+  const { picture, route } = usePage()
+  if (!route.node) return <All />
+  const named = picture.members.filter(m => m.addr == route.node), member = named.find(m => !gone(m)) ?? named[0]
+  return member ? <Node member={member} /> : <Empty>{t('noNode')}</Empty>
+}

@@ -1,0 +1,115 @@
+// Now: what is wrong, since when, what came first and what to do.
+import { useData } from './api.js'
+import { Curves, SlotMap } from './charts.jsx'
+import { SaveIncident } from './incident.jsx'
+import { conspicuous, fullness, Members } from './members.jsx'
+import { Card, Command, Copy, Events, Facts, Headline, Sign, Since, usePage } from './parts.jsx'
+import { href } from './route.js'
+import { bytes, count, fullTime, micros, percent, say, t, term, when, zone } from './text.js'
+
+// screenOf is where a finding can be looked into.
+export const screenOf = ({ rule, addr }) =>
+  ({ hot: 'hot', overloaded: 'hot', large_values: 'large', refusals: 'large', changing: 'slots', capacity: 'nodes' })[rule] ?? (addr ? 'nodes' : 'past')
+
+const linkOf = f => href(screenOf(f), { node: screenOf(f) == 'nodes' && f.addr ? f.addr : null })
+
+function asText({ cluster, at_ms, sentence: s, timeline, order }) {
+  return [
+    `[${cluster} ${fullTime(at_ms)} ${zone()}] ${say(s.title)}`,
+    s.since_ms && `${t('from')} ${fullTime(s.since_ms)}`,
+    ...s.details.map(say),
+    ...timeline.map(m => `${m.mark} ${when(m.at_ms)} ${say(m.text)}`),
+    say(order),
+    ...s.steps.map((step, i) => `${i + 1}. ${say(step.text)} ${step.command}`),
+  ].filter(Boolean).join('\n')
+}
+
+export function Sentence() {
+  const { picture } = usePage(), s = picture.sentence
+  const steps = s.steps.length > 0 && (
+    <>
+      <h2>{t('todo')}</h2>
+      <ol class="steps">{s.steps.map(step => <li>{say(step.text)}{step.command && <Command text={step.command} />}</li>)}</ol>
+    </>
+  )
+  return (
+    <Headline level={s.level} title={say(s.title)} aside={steps}>
+      <p><Since ms={s.since_ms} />{say(s.details[0])}</p>
+      {s.details.slice(1).map(words => <p>{say(words)}</p>)}
+      {s.level != 'ok' && (
+        <div class="row">
+          <a class="button primary" href={linkOf(s)}>{t('open', screenOf(s) == 'nodes' ? s.addr : term('screen', screenOf(s)))}</a>
+          <Copy text={() => asText(picture)}>{t('copyAll')}</Copy>
+        </div>
+      )}
+    </Headline>
+  )
+}
+
+export const Totals = ({ of: f }) => (
+  <Facts kind="totals" of={[
+    [t('figure.commands'), count(f.commands)],
+    [t('figure.hit_ratio'), f.hits + f.misses ? percent(f.hit_ratio) : '–'],
+    [t('figure.p99_us'), f.p99_us ? micros(f.p99_us) : '–'],
+    [t('figure.memory'), <>{percent(fullness(f))} <small>{t('of', bytes(f.memory_limit))}</small></>],
+    [t('figure.keys'), count(f.keys)],
+    [t('clients'), count(f.clients)],
+  ]} />
+)
+
+function Timeline({ picture: p }) {
+  const last = p.last_change, incident = p.timeline.length > 0
+  return (
+    <Card id="timeline" title={incident ? t('first') : t('latest')}>
+      {incident ? (
+        <>
+          <ol class="timeline">
+            {p.timeline.map(m => (
+              <li><span class="mark">{m.mark}</span><time>{when(m.at_ms)}</time><span>{say(m.text)}{m.same_time && <small> {t('sameTime')}</small>}</span></li>
+            ))}
+          </ol>
+          <p class="note"><b>{say(p.order)}</b> {t('clocks', count(Math.max(p.clock_ms, 1)))}</p>
+        </>
+      ) : <Events of={p.events.slice(-6)} />}
+      <p class="note">{last ? t('lastChange', when(last.at_ms), say(last.says)) : t('noChange')}</p>
+      <div class="row"><a class="button" href={href('past')}>{t('allEvents')}</a><SaveIncident /></div>
+    </Card>
+  )
+}
+
+const maxRows = 12
+
+export function Now() {
+  const { picture: p, also, route } = usePage()
+  const members = p.members.filter(m => m.health != 'left'), odd = members.filter(conspicuous), alike = members.filter(m => !conspicuous(m))
+  const out = odd.filter(m => m.health == 'out'), few = alike.length < 2 || members.length <= 5
+  const troubled = p.changes.length > 0 || p.total.slots != 16384 || odd.some(m => m.old && p.at_ms - m.seen_ms < 600000)
+  const map = useData(troubled && !route.at && 'map', { by: 'state' }, 2).data
+  const summary = [out.length && t('nOut', out.length), odd.length > out.length && t('nUnlike', odd.length - out.length), alike.length && t('nAlike', alike.length + (p.omitted ?? 0))]
+  const rows = [...new Set([...out, ...odd])].slice(0, maxRows)
+  return (
+    <>
+      <Sentence />
+      {!p.timeline.length && <Totals of={p.total} />}
+      <div class="columns first-aside">
+        <Card title={p.curves.some(c => c.since_ms) ? t('curvesUnlike') : t('curves')}>
+          <Curves curves={p.curves} marks={p.timeline} named />
+          <p class="note">{say(p.database)}</p>
+        </Card>
+        <Timeline picture={p} />
+      </div>
+      <div class="columns">
+        <Card title={t('nodesAre', summary.filter(Boolean).join(' · '))}>
+          <Members members={few ? rows.concat(alike) : rows} alike={few ? [] : alike} />
+        </Card>
+        <Card title={t('also')}>
+          <ul class="also">
+            {also.map(f => <li><Sign level={f.level} /><a href={linkOf(f)}>{say(f.title)}</a></li>)}
+            {!also.length && <li class="dim">{t('nothingElse')}</li>}
+          </ul>
+          {map && <><h3>{t('map')}</h3><SlotMap cells={map.cells} byState width={256} /></>}
+        </Card>
+      </div>
+    </>
+  )
+}

@@ -1,0 +1,41 @@
+// Logging in, by password or by the link that `ringcache console` prints.
+import { useEffect, useState } from 'preact/hooks'
+import { get, news, post } from './api.js'
+import { Command, Failure, Field, Form } from './parts.jsx'
+import { t } from './text.js'
+
+// useSession returns {session, error}. The session is undefined at first, and null if a login is needed.
+export function useSession() {
+  const [state, setState] = useState({})
+  const refresh = error => get('session').then(session => setState({ session, error }), refusal => {
+    if (refusal.code == 'login') return setState({ session: null, error })
+    setState(before => ({ ...before, error: refusal }))
+    setTimeout(refresh, 3000)
+  })
+  function redeem() {
+    const [, ticket] = location.hash.match(/^#ticket=(.+)/) ?? []
+    if (!ticket) return false
+    history.replaceState(null, '', '#/now')
+    return post('login', { ticket }).then(session => setState({ session }), refresh)
+  }
+  useEffect(() => {
+    if (!redeem()) refresh()
+    addEventListener('hashchange', redeem)
+    news.addEventListener('login', () => refresh())
+  }, [])
+  return [state, session => setState({ session }), () => post('logout').then(() => refresh(), refresh)]
+}
+
+export function Login({ addr, error: earlier, done }) {
+  const [error, setError] = useState()
+  return (
+    <Form id="login" class="stack" submit={form => post('login', form).then(done, setError)}>
+      <Field label={t('user')} name="user" placeholder="default" autocomplete="username" required={false} autofocus />
+      <Field label={t('password')} name="password" type="password" autocomplete="current-password" />
+      <Failure error={error ?? earlier} />
+      <button class="primary">{t('login')}</button>
+      <p class="note">{t('loginHint')}</p>
+      <Command text={'ringcache console' + (addr ? ' --addr ' + addr : '')} />
+    </Form>
+  )
+}

@@ -1,0 +1,119 @@
+// Slots and moves: who has how many, what is on its way, and what earlier changes cost.
+import { useState } from 'preact/hooks'
+import { useData } from './api.js'
+import { SlotMap } from './charts.jsx'
+import { gone } from './members.jsx'
+import { Act, Card, Choice, Empty, Facts, Meter, NodeLink, Pending, Table, Tag, usePage } from './parts.jsx'
+import { href } from './route.js'
+import { bandwidth, bytes, count, duration, micros, say, t, term, when } from './text.js'
+
+export function Running() {
+  const { picture } = usePage()
+  const ends = c => (c.paused ? t('paused') : c.waits_for ? t('waitsFor', c.waits_for) : c.eta_ms < 0 ? '–' : when(picture.at_ms + c.eta_ms))
+  return <Table label={t('running')} rows={picture.changes} id={c => c.id} empty={t('nothingMoves')} columns={[
+    { name: t('node'), left: true, cell: c => c.addr },
+    { name: t('change'), left: true, cell: c => `${term('move', c.kind)} ${c.peer_addr}` },
+    { name: t('progress'), cell: c => <Meter ratio={c.percent / 100} /> },
+    { name: t('keysRate'), cell: c => (c.rate ? count(c.rate) : '–') },
+    { name: t('ends'), cell: ends },
+  ]} />
+}
+
+function Shares() {
+  const { picture, session, past } = usePage(), members = picture.members.filter(m => !gone(m))
+  const most = Math.max(...members.map(m => m.figures.slots))
+  return (
+    <Card title={t('shares')} id="shares">
+      <Table label={t('shares')} rows={members} id={m => m.id} rowClass={m => (m.old ? 'old' : null)} columns={[
+        { name: t('node'), left: true, cell: m => <NodeLink addr={m.addr} /> },
+        { name: t('slots'), left: true, by: m => m.figures.slots, cell: m => <Meter ratio={m.figures.slots / most}>{count(m.figures.slots)}</Meter> },
+        { name: t('weight'), cell: m => m.weight },
+        { name: t('figure.keys'), by: m => m.figures.keys, cell: m => count(m.figures.keys) },
+        (session.may.weight || session.may.drain) && !past && { name: t('actions'), cell: m => <><Act kind="weight" preset={m} /> <Act kind="drain" args={[m.addr]} /></> },
+      ]} />
+    </Card>
+  )
+}
+
+function MapCard() {
+  const { route } = usePage()
+  const [by, setBy] = useState('state')
+  const { data, error } = useData(!route.at && 'map', { by }, by == 'state' ? 2 : 5)
+  if (route.at) return <Card title={t('map')}><Empty>{t('liveOnly')}</Empty></Card>
+  return (
+    <Card id="map" title={t('map')} actions={<Choice of={['state', 'keys', 'bytes', 'time'].map(v => [v, term('by', v)])} value={by} set={setBy} />}>
+      {data ? <SlotMap cells={data.cells} byState={by == 'state'} /> : <Pending error={error} />}
+      {data && by != 'state' && <Table label={t('most')} rows={data.top} empty={by == 'time' ? t('noSlotTime') : t('nothing')} columns={[
+        { name: t('slot'), left: true, cell: f => <a href={href('slots', { slot: f.slot })}>{t('slotN', f.slot)}</a> },
+        { name: t('node'), left: true, cell: f => f.addr },
+        { name: term('by', by), cell: f => ({ keys: count, bytes, time: micros })[by](f.value) },
+      ]} />}
+    </Card>
+  )
+}
+
+function Slot({ slot }) {
+  const { data, error } = useData('slot', { slot }, 0), s = data?.[0]
+  return (
+    <Card id="slot" title={t('slotN', parseInt(slot))} actions={s?.pinned ? <Act kind="unpin" args={[slot]} /> : <Act kind="pin" preset={{ slots: slot }} />}>
+      {s ? <Facts of={[
+        [t('node'), <NodeLink addr={s.addr} />],
+        [t('state'), term('cell', !s.served ? 'waiting' : s.pinned ? 'pinned' : 'served')],
+        [t('figure.keys'), `${count(s.keys)} (${bytes(s.bytes)})`],
+      ]} /> : <Pending error={error} />}
+    </Card>
+  )
+}
+
+function Pins({ pins }) {
+  const slots = run => (run.first == run.last ? `${run.first}` : `${run.first}-${run.last}`)
+  return (
+    <Card id="pins" title={t('pins')} actions={<Act kind="pin" preset={{}} />}>
+      <Table label={t('pins')} rows={pins} id={slots} empty={t('noPins')} columns={[
+        { name: t('slots'), left: true, cell: slots },
+        { name: t('node'), left: true, cell: run => <><NodeLink addr={run.addr} /> {run.group && <Tag>{run.group}</Tag>}</> },
+        usePage().session.may.unpin && { name: t('actions'), cell: run => <Act kind="unpin" args={[slots(run)]} /> },
+      ]} />
+    </Card>
+  )
+}
+
+const Reports = ({ reports }) => (
+  <Card id="reports" title={t('reports')}>
+    <Table label={t('reports')} rows={reports} empty={t('noReports')} columns={[
+      { name: t('time'), left: true, cell: r => when(r.began_ms) },
+      { name: t('change'), left: true, cell: r => <span title={say(r.text)}>{term('move', r.kind)} <NodeLink addr={r.addr} /></span> },
+      { name: t('user'), left: true, cell: r => r.user || '–' },
+      { name: t('takes'), cell: r => (r.ended_ms ? duration(r.ended_ms - r.began_ms) : <Tag level="info">{t('running')}</Tag>) },
+      { name: t('slots'), cell: r => count(r.slots) },
+      { name: t('moved'), cell: r => `${count(r.keys)} (${bytes(r.bytes)})` },
+      { name: t('dropped'), cell: r => (r.dropped ? <b class="odd">▲ {count(r.dropped)}</b> : 0) },
+      { name: t('missesPeak'), cell: r => `${count(r.misses_before)} → ${count(r.misses_peak)}` },
+    ]} />
+  </Card>
+)
+
+export function Slots() {
+  const { picture, route } = usePage(), view = useData(!route.at && 'view', {}, 2).data
+  const steering = view && <><Act kind={view.paused ? 'resume' : 'pause'} args={[]} /><Act kind="rate" preset={view} /></>
+  return (
+    <>
+      <div class="title"><h1>{t('screen.slots')}</h1>{view?.paused && <Tag level="warning">{t('paused')}</Tag>}</div>
+      <div class="columns">
+        <div class="stack">
+          {route.slot && !route.at && <Slot slot={route.slot} />}
+          {!route.at && (
+            <Card id="running" title={t('running')} actions={steering}>
+              <Running />
+              {view && <p class="note">{t('limits', count(view.keys_limit), bandwidth(view.bytes_limit))}</p>}
+            </Card>
+          )}
+          <Shares />
+          {view && <Pins pins={view.pins} />}
+        </div>
+        <MapCard />
+      </div>
+      <Reports reports={picture.reports} />
+    </>
+  )
+}
