@@ -1,14 +1,19 @@
+# The image of `make dist`, for those who prefer to build with a container engine.
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -o /ringcache ./cmd/ringcache
+RUN CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o /ringcache ./cmd/ringcache && mkdir /data
 
 FROM scratch
-COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /ringcache /ringcache
+COPY --from=build --chown=65532:65532 /data /data
+COPY deploy/image/ringcache.yaml /etc/ringcache/ringcache.yaml
+COPY LICENSE /licenses/LICENSE
+ENV PATH=/ RINGCACHE_CONFIG=/etc/ringcache/ringcache.yaml
 USER 65532:65532
-EXPOSE 7001 17001 17001/udp
+EXPOSE 7001/tcp 17001/tcp 17001/udp
 ENTRYPOINT ["/ringcache"]
 CMD ["serve"]

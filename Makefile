@@ -62,6 +62,10 @@ cross: ## build for Windows and macOS into bin/
 	GOOS=windows GOARCH=amd64 go build -o bin/windows-amd64/ ./cmd/ringcache
 	GOOS=darwin GOARCH=arm64 go build -o bin/darwin-arm64/ ./cmd/ringcache
 
+.PHONY: dist
+dist: ## archives, deb, rpm, images and the Helm chart in dist/ (VERSION=1.2.3 PLATFORMS=linux/amd64)
+	go run -C deploy ./pack -version '$(VERSION)' -platforms '$(PLATFORMS)'
+
 docs: ## regenerate docs/configuration.md, docs/commands.md and docs/metrics.md
 	go test -count=1 -run='^TestDocsCurrent$$' ./internal/config -update
 	go test -count=1 -run='Docs' ./internal/command -update

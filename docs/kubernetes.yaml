@@ -1,4 +1,4 @@
-# A cluster of three nodes. discovery.md says how to build the image and create the secret.
+# A cluster of three nodes. install.md says how to build the image and create the secret.
 apiVersion: v1
 kind: Service
 metadata:
@@ -47,7 +47,7 @@ spec:
             requests: {cpu: 500m, memory: 2Gi}
             limits: {memory: 2Gi} # max-memory is 60% of this by default
           readinessProbe:
-            httpGet: {path: /readyz, port: 8500}
+            httpGet: {path: "/readyz?refilled", port: 8500}
             periodSeconds: 2
             timeoutSeconds: 2
           env:

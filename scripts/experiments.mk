@@ -110,3 +110,15 @@ sim-evictions: ## RUNS (1000) pauses and outages in simulation, beside memberlis
 
 sim-scale: ## clusters of SIZES (10,30,100,300) nodes in simulation, and what a View of up to 1000 costs
 	RINGCACHE_SIM_SCALE=1 RINGCACHE_SIM_SIZES="$(SIZES)" go test -count=1 -timeout 2h -run='^TestSimScale' -v ./internal/membership ./internal/introspect
+
+.PHONY: try-packages try-chart try-alerts
+
+try-packages: ## after make dist, as root: install the packages into empty roots and start the image
+	deploy/try-packages.sh
+
+try-chart: ## after make dist, as root: the chart and the manifest against a kube-apiserver of their own
+	go test -C deploy -count=1 -timeout 30m -v -exec 'unshare --net' -run '^TestChart' . -try $(ARGS)
+
+try-alerts: build ## promtool's tests, a drill for each alert, and the dashboard's queries in Prometheus
+	promtool test rules deploy/testdata/alerts_test.yaml
+	go test -C deploy -count=1 -timeout 30m -v -parallel 6 -run '^TestAlertDrills' . -try $(ARGS)

@@ -1,0 +1,213 @@
+package deploy
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/child"
+)
+
+const (
+	binary  = "../bin/ringcache"
+	speedup = 30 // divides every duration in the rules
+)
+
+// drills cause the fault of each alert.
+var drills = map[string]func(*cluster){
+	"RingCacheNodeDown": func(c *cluster) { c.start("").Kill() },
+	"RingCacheNodeLost": func(c *cluster) {
+		c.start("")
+		c.join("").Kill()
+	},
+	"RingCacheNodeNotReady": func(c *cluster) { c.launch("--seeds " + freeAddr(c.t)) },
+	"RingCacheClusterSplit": func(c *cluster) {
+		c.start("")
+		c.start("")
+	},
+	"RingCacheSlotsUnavailable": func(c *cluster) {
+		c.start("--hold-down 1m")
+		sh(c.t, "kill -STOP %d", c.join("").PID())
+	},
+	"RingCacheMissesDoubled": func(c *cluster) {
+		c.start("")
+		c.load("--reads 100")
+		c.await(`job:ringcache_misses:rate2m{job="$job"} offset 20s`)
+		sh(c.t, "%s flushall", c.cli())
+	},
+	"RingCacheMemoryTooSmall": func(c *cluster) {
+		c.start("")
+		c.load("--size 60000 --reads 70 --rate 50")
+	},
+	"RingCacheOutOfMemory": func(c *cluster) {
+		c.start("--policy noeviction")
+		c.load("--size 60000 --reads 0 --preload=false")
+	},
+	"RingCacheValuesRefused": func(c *cluster) {
+		c.start("")
+		sh(c.t, "head -c 300000 /dev/zero | %s -x set large", c.cli())
+	},
+	"RingCacheTooManyClients": func(c *cluster) {
+		c.start("--max-clients 40")
+		c.load("--conns 38")
+	},
+	"RingCacheSlowCommands": func(c *cluster) {
+		c.start("--enable-debug-command local")
+		daemon(c.t, c.first, "%s -r 2000 -i 0.1 debug sleep 0.05", c.cli())
+	},
+	"RingCacheHotKey": func(c *cluster) {
+		c.start("")
+		c.load("--keys 1 --reads 100 --rate 20000 --pipeline 256")
+	},
+	"RingCacheMoveStalled": func(c *cluster) {
+		c.start("")
+		c.join("")
+		c.load("")
+		c.await(`sum(ringcache_keys{job="$job"}) == 1000`)
+		sh(c.t, "%s migrate pause --addr %s; %[1]s cluster pin 0-999 %[2]s --addr %[2]s", binary, c.first)
+	},
+	"RingCacheCopiesBehind": func(c *cluster) {
+		c.start("--replicas 1 --hold-down 1m")
+		sh(c.t, "kill -STOP %d", c.join("--replicas 1").PID())
+		sh(c.t, "seq -f 'set %%g v' 100 | %s", c.cli())
+	},
+	"RingCacheCertificateExpires": func(c *cluster) {
+		c.start(fmt.Sprintf("--tls-cert %s/tls.crt --tls-key %[1]s/tls.key", certificate(c.t)))
+	},
+}
+
+func TestAlertDrills(t *testing.T) {
+	needs(t, binary, "prometheus", "redis-cli", "openssl")
+	p := startPrometheus(t)
+	t.Run("alerts", func(t *testing.T) {
+		for name, drill := range drills {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				c := &cluster{prometheus: p, t: t, job: name}
+				drill(c)
+				c.await(`ALERTS{job="$job",alertname="$job",alertstate="firing"}`)
+			})
+		}
+		t.Run("healthy", func(t *testing.T) {
+			t.Parallel()
+			c := &cluster{prometheus: p, t: t, job: "healthy"}
+			c.start("--replicas 1")
+			c.load("")
+			c.join("--replicas 1")
+			third := c.join("--replicas 1")
+			check(t, os.Remove(p.targetFile(third.Addr)))
+			check(t, third.Term(t.Context(), time.Minute))
+			c.await(`ringcache_members{job="$job"} offset 35s == 3`) // longer than any rule waits
+			if fired := p.query(t, `last_over_time(ALERTS{job="healthy",alertstate="firing"}[1h])`); len(fired) > 0 {
+				t.Errorf("a join and a drain raised %s", fired)
+			}
+		})
+	})
+	t.Run("dashboard", func(t *testing.T) {
+		for _, q := range dashboardQueries(t) {
+			job := "healthy"
+			if strings.Contains(q, "ALERTS") || strings.Contains(q, "members_lost") {
+				job = "RingCacheNodeLost"
+			}
+			q = strings.NewReplacer("$job", job, "$instance", ".*", "$__rate_interval", "4s").Replace(q)
+			if len(p.query(t, "max_over_time(("+q+")[30m:500ms]) >= 0")) == 0 {
+				t.Errorf("no data for %s", q)
+			}
+		}
+	})
+}
+
+type prometheus struct{ addr, dir string }
+
+func startPrometheus(t *testing.T) prometheus {
+	p := prometheus{freeAddr(t), t.TempDir()}
+	rules := regexp.MustCompile(`\b\d+[mh]\b`).ReplaceAllStringFunc(read(t, rulesFile), func(text string) string {
+		d, err := time.ParseDuration(text)
+		check(t, err)
+		return (d / speedup).String()
+	})
+	check(t, save(p.dir+"/rules.yaml", rules))
+	check(t, save(p.dir+"/config.yaml", `
+global: {scrape_interval: 1s, evaluation_interval: 1s}
+rule_files: [rules.yaml]
+scrape_configs: [{job_name: drills, file_sd_configs: [{files: ["*.json"]}]}]`))
+	daemon(t, p.addr, "prometheus --web.listen-address %s --config.file %s/config.yaml --storage.tsdb.path %[2]s/data", p.addr, p.dir)
+	return p
+}
+
+func (p prometheus) targetFile(addr string) string { return p.dir + "/" + addr + ".json" }
+
+func (p prometheus) query(t *testing.T, expr string) []json.RawMessage {
+	t.Helper()
+	r, err := http.PostForm("http://"+p.addr+"/api/v1/query", url.Values{"query": {expr}})
+	check(t, err)
+	defer r.Body.Close()
+	if r.StatusCode == http.StatusServiceUnavailable { // still starting
+		return nil
+	}
+	var reply struct {
+		Error string
+		Data  struct{ Result []json.RawMessage }
+	}
+	if check(t, json.NewDecoder(r.Body).Decode(&reply)); reply.Error != "" {
+		t.Fatalf("%s: %s", expr, reply.Error)
+	}
+	return reply.Data.Result
+}
+
+func freeAddr(t *testing.T) string {
+	addr, err := child.FreeAddr("127.0.0.1")
+	check(t, err)
+	return addr
+}
+
+// cluster is the nodes of one Prometheus job.
+type cluster struct {
+	prometheus
+	t     *testing.T
+	job   string
+	first string // the data address of its first node
+}
+
+// launch starts a node and makes it a target. The process has the admin address.
+func (c *cluster) launch(flags string) *child.Process {
+	addr, admin := freeAddr(c.t), freeAddr(c.t)
+	if c.first == "" {
+		c.first = addr
+	}
+	p := daemon(c.t, admin, "%s serve --addr %s --admin %s --cluster-name %s --max-memory 16mb --loops 1 %s", binary, addr, admin, c.job, flags)
+	check(c.t, save(c.targetFile(admin), fmt.Sprintf(`[{"targets": [%q], "labels": {"job": %q}}]`, admin, c.job)))
+	c.t.Cleanup(func() { os.Remove(c.targetFile(admin)) })
+	return p
+}
+
+// start also waits until Prometheus has seen the node ready.
+func (c *cluster) start(flags string) *child.Process {
+	p := c.launch(flags)
+	c.await(`ringcache_ready{job="$job",instance="` + p.Addr + `"} == 1`)
+	return p
+}
+
+func (c *cluster) join(flags string) *child.Process {
+	p := c.start("--seeds " + c.first + " " + flags)
+	sh(c.t, "%s cluster wait --healthy --addr %s", binary, c.first)
+	return p
+}
+
+func (c *cluster) load(flags string) {
+	daemon(c.t, c.first, "%s bench --duration 5m --rate 200 --conns 2 --keys 1000 %s %s", binary, flags, c.first)
+}
+
+func (c *cluster) cli() string { return "redis-cli -u redis://" + c.first }
+
+func (c *cluster) await(expr string) {
+	c.t.Helper()
+	expr = strings.ReplaceAll(expr, "$job", c.job)
+	eventually(c.t, expr, func() bool { return len(c.query(c.t, expr)) > 0 })
+}

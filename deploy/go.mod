@@ -1,0 +1,18 @@
+module github.com/ringcache/ringcache/deploy
+
+go 1.26.0
+
+require (
+	github.com/google/rpmpack v0.7.1
+	github.com/ringcache/ringcache v0.0.0
+	golang.org/x/crypto/x509roots/fallback v0.0.0-20261202032733-168022f7de66
+)
+
+require (
+	github.com/cavaliergopher/cpio v1.0.1 // indirect
+	github.com/klauspost/compress v1.20.1 // indirect
+	github.com/klauspost/pgzip v1.2.6 // indirect
+	github.com/ulikunitz/xz v0.5.17 // indirect
+)
+
+replace github.com/ringcache/ringcache => ..

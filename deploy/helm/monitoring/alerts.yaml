@@ -1,0 +1,148 @@
+# Alerts for ring-cache. They expect one Prometheus job per cluster, under any name, and a
+# scrape at least every minute.
+groups:
+  - name: ringcache
+    rules:
+      - record: job:ringcache_misses:rate2m
+        expr: sum by (job) (rate(ringcache_misses_total[2m]))
+
+      - alert: RingCacheNodeDown
+        expr: up == 0 and last_over_time(ringcache_ready[1d])
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus"
+          description: "Run `ringcache top` against another node. If this one is out, read its log and start it again."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachenodedown
+
+      - alert: RingCacheNodeLost
+        expr: max by (job) (increase(ringcache_members_lost_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has lost a node without a handover"
+          description: "`ringcache top` names the node and the cause. Watch the database while the lost keys are loaded again."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachenodelost
+
+      - alert: RingCacheNodeNotReady
+        expr: ringcache_ready == 0 unless ringcache_changes_running > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} runs but does not serve"
+          description: "Its log says why. Check the seeds, the cluster secret and the gossip port."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachenodenotready
+
+      - alert: RingCacheClusterSplit
+        expr: |
+          min by (job) (ringcache_members and ringcache_ready == 1)
+          < count by (job) (redis_cluster_enabled == 1 and ringcache_ready == 1)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The nodes of {{ $labels.job }} do not all see each other"
+          description: "Compare `ringcache cluster nodes` on several nodes, and restore the data and gossip ports between them."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcacheclustersplit
+
+      - alert: RingCacheSlotsUnavailable
+        expr: max by (job) (redis_cluster_slots_pfail + ringcache_slots_opening) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Slots of {{ $labels.job }} wait for a node that does not answer"
+          description: "`ringcache cluster status` names the node. Repair its network, or kill its process to free the slots."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcacheslotsunavailable
+
+      - alert: RingCacheMissesDoubled
+        expr: |
+          job:ringcache_misses:rate2m > 50
+          and job:ringcache_misses:rate2m > 2 * avg_over_time(job:ringcache_misses:rate2m[1h] offset 10m)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} misses more than twice as often as usual"
+          description: "Check the database's load. `ringcache top` shows what came first, and `ringcache why KEY` explains one miss."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachemissesdoubled
+
+      - alert: RingCacheMemoryTooSmall
+        expr: |
+          rate(ringcache_evicted_keys_total[5m]) > 1
+          and rate(ringcache_hits_total[5m]) < 4 * rate(ringcache_misses_total[5m])
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} evicts keys and hits less than 80% of its reads"
+          description: "Raise max-memory or add a node. `ringcache cluster plan add` shows the effect."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachememorytoosmall
+
+      - alert: RingCacheOutOfMemory
+        expr: sum without (code) (rate(ringcache_errors_total{code="OOM"}[2m])) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes for lack of memory"
+          description: "Raise the limit with `CONFIG SET maxmemory`, add a node, or choose a policy that evicts."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcacheoutofmemory
+
+      - alert: RingCacheValuesRefused
+        expr: increase(ringcache_values_refused_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses values above max-value"
+          description: "`ringcache bigkeys` names the keys and their clients. Shrink the values or raise max-value."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachevaluesrefused
+
+      - alert: RingCacheTooManyClients
+        expr: |
+          ringcache_clients / ringcache_clients_limit > 0.9
+          or rate(ringcache_sessions_rejected_total[2m]) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses connections, or soon will"
+          description: "Look for a leaking pool in `CLIENT LIST`, or raise max-clients."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachetoomanyclients
+
+      - alert: RingCacheSlowCommands
+        expr: ringcache_latency_p99_seconds > 0.025
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} takes over 25 ms for one command in a hundred"
+          description: "`SLOWLOG GET` names the commands and their clients. If they are simple ones, check for CPU throttling and swapping."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcacheslowcommands
+
+      - alert: RingCacheHotKey
+        expr: ringcache_hot_key_top_share > 0.25 and ringcache_hot_keys > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "One key takes over a quarter of the requests to {{ $labels.instance }}"
+          description: "`ringcache hotkeys` names the key and proposes a remedy."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachehotkey
+
+      - alert: RingCacheMoveStalled
+        expr: ringcache_handoff_windows > 0 and rate(ringcache_handoff_transferred_keys_total[2m]) == 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "Keys have stopped moving to {{ $labels.instance }}"
+          description: "Run `ringcache migrate watch`. If the move is paused, run `ringcache migrate resume`."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachemovestalled
+
+      - alert: RingCacheCopiesBehind
+        expr: ringcache_replica_missing_slots > 0 or ringcache_replica_lag_seconds > 5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A crash of {{ $labels.instance }} would lose keys in spite of replicas"
+          description: "`INFO replication` names the member that is behind. Check its network and memory, and postpone restarts."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachecopiesbehind
+
+      - alert: RingCacheCertificateExpires
+        expr: (ringcache_tls_expiry_timestamp_seconds > 0) - time() < 7 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A TLS certificate of {{ $labels.instance }} expires within a week"
+          description: "Replace the files. The node reads them within ten seconds, without a restart."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachecertificateexpires

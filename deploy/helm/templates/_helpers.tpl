@@ -1,0 +1,59 @@
+{{/* A StatefulSet with a name above 52 characters cannot create pods. */}}
+{{- define "ringcache.name" -}}
+{{- $name := contains "ringcache" .Release.Name | ternary .Release.Name (print .Release.Name "-ringcache") -}}
+{{- .Values.fullnameOverride | default $name | replace "." "-" | trunc 52 | trimSuffix "-" -}}
+{{- end }}
+
+{{- define "ringcache.secret" -}}
+{{- .Values.existingSecret | default (include "ringcache.name" .) -}}
+{{- end }}
+
+{{- define "ringcache.selector" -}}
+app.kubernetes.io/name: ringcache
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{/* All metadata but the name. It ends within the labels, so that more can follow. */}}
+{{- define "ringcache.metadata" -}}
+namespace: {{ .Release.Namespace | quote }}
+labels:
+  {{- include "ringcache.selector" . | nindent 2 }}
+  app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+  app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{- define "ringcache.config" -}}
+{{- $name := include "ringcache.name" . -}}
+{{- $config := dict "addr" ":7001" "admin" "0.0.0.0:8500"
+      "cluster-name" (print $name "." .Release.Namespace)
+      "discovery" (printf "dns:%s-headless.%s.svc.%s.:7001" $name .Release.Namespace .Values.clusterDomain) -}}
+{{- if .Values.tlsSecret -}}
+  {{- $config = merge $config (dict "tls-cert" "/tls/tls.crt" "tls-key" "/tls/tls.key" "tls-ca" "/tls/ca.crt") -}}
+{{- end -}}
+{{- range $key, $value := .Values.config -}}
+  {{- if has $key (list "addr" "admin" "advertise" "gossip-addr") -}}
+    {{- fail (printf "config.%s: the chart sets the addresses, because its services and probes depend on them; remove the key" $key) -}}
+  {{- else if has $key (list "cluster-secret" "password" "users" "discovery-token" "alert-url" "alert-secret") -}}
+    {{- fail (printf "config.%s would be readable in a ConfigMap: use existingSecret for cluster-secret and password, and extraEnv for other secrets" $key) -}}
+  {{- else if kindIs "bool" $value -}}
+    {{- /* Helm reads on, off, yes and no as booleans. */ -}}
+    {{- $redis := has $key (list "enable-debug-command" "cluster-slot-stats-enabled") -}}
+    {{- $value = ternary (ternary "yes" "no" $value) (ternary "on" "off" $value) $redis -}}
+  {{- end -}}
+  {{- if not (kindIs "invalid" $value) -}}
+    {{- $_ := set $config $key $value -}}
+  {{- end -}}
+{{- end -}}
+{{- toYaml $config -}}
+{{- end }}
+
+{{/* The longest drain in seconds, and time to close connections. */}}
+{{- define "ringcache.grace" -}}
+{{- $drain := get (.Values.config | default dict) "drain-timeout" | default "auto" | toString | lower | replace "auto" "1h" -}}
+{{- $start := toDate "2006" "2000" -}}
+{{- $seconds := sub (dateModify $drain $start | unixEpoch) (unixEpoch $start) -}}
+{{- if lt $seconds 1 -}}
+  {{- fail (printf "config.drain-timeout is %q: it must be auto, or at least 1s with a unit, as in 90s or 10m" $drain) -}}
+{{- end -}}
+{{- add $seconds 30 -}}
+{{- end }}

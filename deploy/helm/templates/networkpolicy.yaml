@@ -1,0 +1,28 @@
+{{- if .Values.networkPolicy.enabled }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "ringcache.name" . }}
+  {{- include "ringcache.metadata" . | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "ringcache.selector" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 7001}, {port: 17001}, {port: 17001, protocol: UDP}]
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "ringcache.selector" . | nindent 14 }}
+    {{- with .Values.networkPolicy.clients }}
+    - ports: [{port: 7001}]
+      from:
+        {{- toYaml . | nindent 8 }}
+    {{- end }}
+    {{- with .Values.networkPolicy.monitoring }}
+    - ports: [{port: 8500}]
+      from:
+        {{- toYaml . | nindent 8 }}
+    {{- end }}
+{{- end }}

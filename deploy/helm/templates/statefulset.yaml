@@ -1,0 +1,94 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ include "ringcache.name" . }}
+  {{- include "ringcache.metadata" . | nindent 2 }}
+spec:
+  serviceName: {{ include "ringcache.name" . }}-headless
+  replicas: {{ .Values.replicaCount }}
+  # A pod that cannot start must not keep the others from being replaced. Updates still go one
+  # pod at a time, and nodes that join or leave together take turns by themselves.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      {{- include "ringcache.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- merge (include "ringcache.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+      annotations:
+        {{- merge (dict "checksum/config" (include "ringcache.config" . | sha256sum)) .Values.podAnnotations | toYaml | nindent 8 }}
+    spec:
+      # SIGTERM starts the drain, so no hook is needed.
+      terminationGracePeriodSeconds: {{ include "ringcache.grace" . }}
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      {{- range $key := list "imagePullSecrets" "priorityClassName" "nodeSelector" "affinity" "tolerations" "topologySpreadConstraints" }}
+      {{- with get $.Values $key }}
+      {{- dict $key . | toYaml | nindent 6 }}
+      {{- end }}
+      {{- end }}
+      {{- if not .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              {{- include "ringcache.selector" . | nindent 14 }}
+      {{- end }}
+      containers:
+        - name: ringcache
+          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion | toJson | trimAll "\"" }}"
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args: [serve, --config, /etc/ringcache/ringcache.yaml]
+          terminationMessagePolicy: FallbackToLogsOnError
+          ports:
+            - {name: redis, containerPort: 7001}
+            - {name: admin, containerPort: 8500}
+          env:
+            - name: RINGCACHE_ADVERTISE
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: RINGCACHE_CLUSTER_SECRET
+              valueFrom: {secretKeyRef: {name: {{ include "ringcache.secret" . | quote }}, key: secret}}
+            - name: RINGCACHE_PASSWORD
+              valueFrom: {secretKeyRef: {name: {{ include "ringcache.secret" . | quote }}, key: password}}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          readinessProbe:
+            httpGet: {path: "/readyz?refilled", port: 8500}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          # Patient, because a restart loses the node's keys.
+          livenessProbe:
+            httpGet: {path: /healthz, port: 8500}
+            timeoutSeconds: 5
+            failureThreshold: 12
+            terminationGracePeriodSeconds: 30
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: config, mountPath: /etc/ringcache, readOnly: true}
+            {{- if .Values.tlsSecret }}
+            - {name: tls, mountPath: /tls, readOnly: true}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        - name: config
+          configMap: {name: {{ include "ringcache.name" . }}}
+        {{- with .Values.tlsSecret }}
+        - name: tls
+          secret: {secretName: {{ quote . }}}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}

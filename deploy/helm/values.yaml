@@ -1,0 +1,61 @@
+# The number of nodes. For copies of the entries, set config.replicas.
+replicaCount: 3
+
+image:
+  repository: ringcache
+  tag: "" # the chart's version if empty; may end in @sha256:...
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# Keys of docs/configuration.md, such as {replicas: 1, drain-timeout: 10m}. A change restarts the
+# pods one at a time. Their grace period is drain-timeout plus 30 seconds.
+config: {}
+
+# A Secret with the keys "secret" (between nodes, 16 bytes or more) and "password" (for clients).
+# If empty, the chart generates one and keeps it across upgrades. Set it if you deploy with
+# `helm template` or Argo CD, which would generate new values every time.
+existingSecret: ""
+
+# A Secret with tls.crt, tls.key and ca.crt turns on mutual TLS. Its certificate must be valid for
+# servers and clients.
+tlsSecret: ""
+
+# max-memory is 60% of the limit unless config sets it.
+resources:
+  requests: {cpu: 500m}
+  limits: {memory: 2Gi}
+
+networkPolicy:
+  enabled: true
+  # Who may reach the data port.
+  clients:
+    - podSelector:
+        matchLabels: {ringcache-client: "true"}
+  # Who may reach /metrics.
+  monitoring:
+    - namespaceSelector: {}
+      podSelector:
+        matchLabels: {app.kubernetes.io/name: prometheus}
+
+monitoring:
+  podMonitor: false # needs the Prometheus operator
+  rules: false # likewise; the rules cover all clusters, so enable them in one release only
+  dashboard: false # a ConfigMap for Grafana's sidecar
+  labels: {} # by which the operator selects them
+
+podSecurityContext:
+  runAsNonRoot: true
+  seccompProfile: {type: RuntimeDefault} # where this forbids io_uring, the node uses epoll
+
+fullnameOverride: ""
+clusterDomain: cluster.local
+podLabels: {}
+podAnnotations: {}
+priorityClassName: ""
+nodeSelector: {}
+affinity: {}
+tolerations: []
+topologySpreadConstraints: [] # by host name if empty
+extraEnv: [] # for further secrets, such as RINGCACHE_USERS
+extraVolumes: []
+extraVolumeMounts: []

@@ -1,0 +1,2 @@
+# The image's default. Flags and RINGCACHE_ variables override it; or mount your own file here.
+addr: ":7001"

@@ -1,0 +1,14 @@
+# As installed, this is one node for this machine only. To form a cluster, set addr and seeds
+# here, and the secret and the password in ringcache.env. `ringcache serve --help` lists all keys.
+
+addr: 127.0.0.1:7001
+#seeds: [10.0.0.1:7001, 10.0.0.2:7001, 10.0.0.3:7001]
+
+# A size such as 4gb, or a share of the machine's memory.
+max-memory: 60%
+
+# The node's ID, pins and weight, and the entries that it keeps across a clean restart.
+data-dir: /var/lib/ringcache
+
+# The console, /metrics and /readyz.
+admin: 127.0.0.1:8500

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// sample is a release whose binaries are a few bytes; make try-packages tries real ones.
+func sample(t *testing.T) *release {
+	t.Chdir("../..")
+	return &release{version: "1.2.3-rc.1", revision: "0123456789", time: time.Unix(1e9, 0).UTC(), binaries: []binary{
+		{os: "linux", arch: "amd64", data: []byte("a")}, {os: "linux", arch: "arm64", data: []byte("bc")}, {os: "darwin", arch: "arm64"}}}
+}
+
+func TestArtifactsAreReproducible(t *testing.T) {
+	r := sample(t)
+	first, second := r.artifacts(), r.artifacts()
+	if len(first) != 11 {
+		t.Errorf("%d artifacts, want 11", len(first))
+	}
+	for name := range first {
+		if !bytes.Equal(first[name], second[name]) {
+			t.Errorf("%s differs", name)
+		}
+	}
+}
+
+func TestDpkgReadsThePackage(t *testing.T) {
+	if _, err := exec.LookPath("dpkg-deb"); err != nil {
+		t.Skip(err)
+	}
+	r, path := sample(t), filepath.Join(t.TempDir(), "p.deb")
+	check(os.WriteFile(path, r.deb(r.binaries[1]), 0o600))
+	for flag, want := range map[string]string{"--field": "Version: 1.2.3~rc.1-1\nArchitecture: arm64", "--contents": "./usr/bin/ringcache"} {
+		if out, err := exec.Command("dpkg-deb", flag, path).CombinedOutput(); err != nil || !strings.Contains(string(out), want) {
+			t.Errorf("%s: %v, want %q in\n%s", flag, err, want, out)
+		}
+	}
+}
+
+func TestDockerfileMakesTheSameImage(t *testing.T) {
+	r := sample(t)
+	var img struct {
+		Config struct {
+			User                 string
+			Env, Entrypoint, Cmd []string
+			ExposedPorts         object
+		}
+	}
+	check(json.Unmarshal(r.image(r.binaries[0]).config, &img))
+	c := img.Config
+	want := []string{"USER " + c.User, "ENV " + strings.Join(c.Env, " "), "ENTRYPOINT " + string(encode(c.Entrypoint)), "CMD " + string(encode(c.Cmd))}
+	for port := range c.ExposedPorts {
+		want = append(want, " "+port)
+	}
+	for _, f := range imageFiles(r.binaries[0]) {
+		want = append(want, " /"+strings.TrimSuffix(f.path, "/")+"\n")
+	}
+	_, stage, _ := strings.Cut(string(read("Dockerfile")), "FROM scratch")
+	for _, part := range want {
+		if !strings.Contains(stage, part) {
+			t.Errorf("the Dockerfile lacks %q", part)
+		}
+	}
+}
+
+func TestVersions(t *testing.T) {
+	r := sample(t)
+	for tag, want := range map[string]string{"": "0.0.0-", "v1.2.9": "1.2.10-DEV.", "v2.0.0-rc.1": "v2.0.0-rc.1."} {
+		if got := r.snapshotAfter(tag); got != want+"20010909014640.g0123456" || !semver.MatchString(got) {
+			t.Errorf("after %q comes %s", tag, got)
+		}
+	}
+	for version, valid := range map[string]bool{"v1.2.3": true, "1.2.3-rc.1": true, "1.2": false, "latest": false, "1.2.3+x": false, "1.2.3-": false} {
+		if _, err := identify(version); (err == nil) != valid {
+			t.Errorf("%s: %v", version, err)
+		}
+	}
+}
