@@ -170,6 +170,7 @@ func commands() []*cobra.Command {
 		newBigKeys(),
 		newImport(),
 		newConsole(),
+		newTop(),
 		newConfig(),
 		newVersion(),
 	}

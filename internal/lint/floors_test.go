@@ -144,6 +144,8 @@ var Rooms = []Room{
 		Why:   "whoever wants the engine alone compiles nothing of the cluster"},
 	{Path: "internal/console", Floor: 4, Never: []string{"internal/node", "internal/engine"},
 		Why: "the console reads through its own Source interface"},
+	{Path: "internal/top", Floor: 4, Modules: []string{"golang.org/x/term", "golang.org/x/text"}, Never: []string{"internal/node", "internal/server"},
+		Why: "top reads a cluster over the data port, as any operator's tool does"},
 	{Path: "internal/workload", Floor: 4, Same: []string{"client"}, Modules: []string{xz, xTime, xSync},
 		Never: []string{"internal/node", "internal/server"},
 		Why:   "load comes from outside, over the wire, as a user's does"},
