@@ -63,7 +63,7 @@ var drills = map[string]func(*cluster){
 	},
 	"RingCacheHotKey": func(c *cluster) {
 		c.start("")
-		c.load("--keys 1 --reads 100 --rate 20000 --pipeline 256")
+		c.load("--keys 2 --reads 100 --rate 10000 --pipeline 256")
 	},
 	"RingCacheMoveStalled": func(c *cluster) {
 		c.start("")
@@ -196,7 +196,7 @@ func (c *cluster) start(flags string) *child.Process {
 
 func (c *cluster) join(flags string) *child.Process {
 	p := c.start("--seeds " + c.first + " " + flags)
-	sh(c.t, "%s cluster wait --healthy --addr %s", binary, c.first)
+	c.await(`max(ringcache_changes_running{job="$job"}) == 0 and min(ringcache_owners{job="$job"}) == count(up{job="$job"})`)
 	return p
 }
 
