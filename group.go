@@ -37,7 +37,8 @@ type GroupOptions struct {
 	MaxLoads int
 	// HotTTL is how long this node answers from its hot cache, which has the keys of other
 	// nodes that it reads often. It may miss another node's Set or Invalidate for that
-	// long. 500 ms by default; negative switches the hot cache off.
+	// long. 500 ms by default; negative switches the hot cache off. With the default, a key that
+	// its owner finds hot moves to the node's near cache, which usually hears of changes at once.
 	HotTTL time.Duration
 	// HotBytes bounds the hot cache, beside Options.MaxMemory; 16 MiB by default.
 	HotBytes int
@@ -60,7 +61,7 @@ func NewGroupWith(n *Node, name string, load LoadFunc, o GroupOptions) (*Group, 
 	}
 	g, err := group.New(n.n, loader.Config[string, []byte]{
 		Name: name, Load: load, Log: n.n.Logger(), TTL: o.TTL, NegativeTTL: o.NegativeTTL, LoadTimeout: o.LoadTimeout,
-		HotTTL: cmp.Or(o.HotTTL, 500*time.Millisecond), Compression: loader.S2, Chunk: true, MaxValue: n.n.MaxValue(),
+		HotTTL: cmp.Or(o.HotTTL, group.DefaultHotTTL), Compression: loader.S2, Chunk: true, MaxValue: n.n.MaxValue(),
 	}, o.MaxLoads, o.HotBytes)
 	if err != nil {
 		return nil, err

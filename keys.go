@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/near"
 	"github.com/ringcache/ringcache/internal/ring"
 )
 
@@ -18,7 +19,12 @@ const (
 	maxTTL      = math.MaxInt64 - time.Millisecond // can be rounded up without overflow
 )
 
-// Get returns a copy of the value of a key, or ErrNotFound.
+// Fresh returns a context whose reads go to the key's owner, past the near cache and the hot
+// caches of groups. The context of a LoadFunc is one.
+func Fresh(ctx context.Context) context.Context { return near.Fresh(ctx) }
+
+// Get returns a copy of the value of a key, or ErrNotFound. A hot key of another node may come
+// from the near cache; see Options.NearBytes.
 func (r *Node) Get(ctx context.Context, key string) ([]byte, error) { return r.n.Get(ctx, key) }
 
 // Set stores a copy of the value. With a ttl of 0 it stays until it is evicted or

@@ -256,6 +256,10 @@ type Options struct {
 	Diagnostics Diagnostics
 	// Version is the redis_version that HELLO and INFO report; default "7.4.0".
 	Version string
+	// NearBytes bounds the near cache, beside MaxMemory; default 64 MiB, and a negative value turns
+	// it off. It answers this node's calls for hot keys of other nodes, at most 600 ms behind the
+	// writes of others (1 s at level 2) and never behind its own. See docs/near-cache.md.
+	NearBytes int
 	// Logger receives the log; by default nothing is logged.
 	Logger *slog.Logger
 }

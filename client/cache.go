@@ -16,7 +16,8 @@ import (
 //
 // Change the origin first, then call Invalidate. A Get that begins after Invalidate has
 // returned nil, in any process, never sees a value whose load began before. docs/sdk.md
-// lists the exceptions: ServeStale, crashes with replicas, and split clusters.
+// lists the exceptions: ServeStale, crashes with replicas, split clusters, and hot keys, which
+// other processes may answer from memory for a moment longer (see [Near]).
 type Cache[K comparable, V any] struct {
 	client *Client
 	core   *loader.Cache[K, V]
@@ -36,6 +37,9 @@ func NewCache[K comparable, V any](c *Client, o CacheOptions[K, V]) (*Cache[K, V
 	cache.policy.Store(&o.Policy)
 	config, fault := o.config(c.hooks)
 	config.Remember, config.Observe, config.Log = c.remember, c.observer(o.Name), c.log
+	if c.near != nil {
+		config.Near, config.Clone = c.nearEntry, o.Clone
+	}
 	config.Decide = func(ctx context.Context, f loader.Failure) loader.Decision {
 		return decide(ctx, c.policies.find(f.Key, *cache.policy.Load()), Failure(f))
 	}
@@ -53,6 +57,7 @@ type Source string
 // The sources of answers.
 const (
 	SourceCluster  Source = "cluster"  // the key's owner
+	SourceNear     Source = "near"     // this process's near cache
 	SourceCopy     Source = "copy"     // a replica, because the owner did not answer
 	SourceLoader   Source = "loader"   // the origin
 	SourceStale    Source = "stale"    // an old value, by StaleIfError or ServeStale

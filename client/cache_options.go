@@ -24,6 +24,10 @@ type CacheOptions[K comparable, V any] struct {
 	// Codec encodes values. By default string and []byte are stored as they are, and
 	// everything else as JSON.
 	Codec Codec[V]
+	// Clone returns a deep copy of a value. With it the near cache keeps values decoded, and
+	// clones one for each caller instead of decoding it. If nobody changes values, it may return
+	// its argument.
+	Clone func(V) V
 
 	// TTL is how long a value is served; 5 minutes by default.
 	TTL time.Duration

@@ -21,7 +21,9 @@
 //     nothing was sent to, writes are retried too.
 //
 // What it does not promise: a write that failed with ErrUnavailable may have
-// been executed, or may be executed a little later.
+// been executed, or may be executed a little later. And a hot key is answered
+// from this process's memory, so it may briefly lag behind the writes of other
+// clients; see [Near].
 //
 // It owns the typed operations, splitting many keys over nodes and the errors.
 // It never places slots. A Client is safe for
@@ -42,6 +44,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/loader"
+	"github.com/ringcache/ringcache/internal/near"
 )
 
 // Client talks to one cluster, or to one server without cluster support.
@@ -49,6 +52,7 @@ type Client struct {
 	router *link.Router
 	bufs   sync.Pool // of *buffer
 	closed atomic.Bool
+	near   *near.Cache // nil with NearOff
 
 	// What the typed caches share.
 	store    *store
@@ -69,7 +73,8 @@ type Client struct {
 func Open(ctx context.Context, o Options) (*Client, error) {
 	ro, err := o.router()
 	rules, fault := readPolicyFile(o.PolicyFile)
-	if err = errors.Join(err, fault); err != nil {
+	no, nearFault := o.near()
+	if err = errors.Join(err, fault, nearFault); err != nil {
 		return nil, err
 	}
 	r, err := link.NewRouter(ro)
@@ -88,6 +93,10 @@ func Open(ctx context.Context, o Options) (*Client, error) {
 	}
 	c := &Client{router: r, remember: o.StaleBytes >= 0, hooks: slices.Clone(o.Hooks), log: cmp.Or(o.Logger, slog.Default()),
 		policies: policies{file: rules, set: map[string]Policy{}}}
+	if o.Near != NearOff {
+		no.Router, no.Link = r, ro.Link
+		c.near = near.New(no)
+	}
 	c.store = &store{c: c, parts: parts, suspects: make(chan suspect, 1),
 		breakers: breakers{failing: map[string]*breaker{}, changed: c.breakerChanged}}
 	c.loads = loader.NewRuntime(c.store, o.MaxLoads, o.StaleBytes)
@@ -109,6 +118,7 @@ func (c *Client) Close() error {
 		return nil
 	}
 	c.stop()
+	c.near.Close()
 	c.watchers.Wait()
 	c.store.breakers.keepOnly(nil) // the last deletes get a chance at every node
 	c.loads.Close()

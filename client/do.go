@@ -32,6 +32,7 @@ func (c *Client) Do(ctx context.Context, args ...any) (Value, error) {
 	if len(raw) > 1 {
 		key = string(raw[1])
 	}
+	defer c.near.Ran(raw)
 	return reply(raw, key, c.router.CallArgs(ctx, raw))
 }
 
@@ -44,6 +45,7 @@ func (c *Client) DoNode(ctx context.Context, addr string, args ...any) (Value, e
 	if err != nil {
 		return Value{}, err
 	}
+	defer c.near.Ran(raw)
 	return reply(raw, "", c.router.CallNode(ctx, addr, raw))
 }
 

@@ -68,7 +68,7 @@ const (
 
 var sources = [loader.NumEvents]Source{
 	loader.FromCluster: SourceCluster, loader.FromCopy: SourceCopy, loader.FromLoader: SourceLoader,
-	loader.FromStale: SourceStale, loader.FromNegative: SourceNegative,
+	loader.FromStale: SourceStale, loader.FromNegative: SourceNegative, loader.FromNear: SourceNear,
 }
 
 // events has the kind of every other event, and a warning for those that no caller may notice.
@@ -211,5 +211,5 @@ func hookedLoad[In, Out any](ctx context.Context, h hooks, cache string, keys in
 	ctx, span := h.start(ctx, cache, "load", keys)
 	err = errLoaderPanicked // unless it returns
 	defer func() { span.end("", err) }()
-	return load(ctx, in)
+	return load(Fresh(ctx), in) // what it makes of a stale value would stay for a whole TTL
 }

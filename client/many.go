@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"time"
 
@@ -96,7 +97,9 @@ func (c *Client) MGet(ctx context.Context, keys ...string) ([][]byte, error) {
 // GetMany is MGet with the values in a map that leaves out missing keys. Prefer
 // [Client.MGet], which has the same form on an embedded node and in package local.
 func (c *Client) GetMany(ctx context.Context, keys []string) (map[string][]byte, error) {
-	groups, total := bySlot(keys)
+	hot, cold := c.beginManyNear(ctx, keys)
+	groups, total := bySlot(cold)
+	total += len(hot)
 	found := make(map[string][]byte, total)
 	results := c.router.CallAll(ctx, requests(groups, true, func(q request, g *group) request {
 		if len(g.keys) == 1 {
@@ -121,6 +124,17 @@ func (c *Client) GetMany(ctx context.Context, keys []string) (map[string][]byte,
 			}
 		default:
 			f.add(g.keys, res)
+		}
+	}
+	for _, key := range cold {
+		c.near.Saw(key, len(found[key]))
+	}
+	for key, r := range hot {
+		res := r.result(ctx)
+		if value, err := valueOf(key, &res); err == nil {
+			found[key] = bytes.Clone(value)
+		} else if err != ErrNotFound {
+			f.add([]string{key}, &res)
 		}
 	}
 	return found, f.err()
@@ -151,6 +165,7 @@ func (c *Client) SetMany(ctx context.Context, items map[string][]byte, ttl time.
 	}))
 	f := faults{op: "SET", total: len(items)}
 	for i := range results {
+		c.near.Wrote(groups[i].keys[0])
 		if res := &results[i]; res.Err != nil || res.Value.Kind != resp.SimpleString {
 			f.add(groups[i].keys, res)
 		}
@@ -175,6 +190,9 @@ func (c *Client) Remove(ctx context.Context, keys ...string) (int, error) {
 	results := c.router.CallAll(ctx, requests(groups, false, func(q request, g *group) request {
 		return q.keyed("DEL", g.keys)
 	}))
+	for _, key := range keys {
+		c.near.Wrote(key)
+	}
 	f, n := faults{op: "DEL", total: total}, 0
 	for i := range results {
 		if res := &results[i]; res.Err != nil || res.Value.Kind != resp.Integer {

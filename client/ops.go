@@ -13,6 +13,11 @@ import (
 func (c *Client) call(ctx context.Context, key string, read bool, s *buffer) link.Result {
 	res := c.router.Call(ctx, link.Request{Slot: int(ring.SlotString(key)), Read: read, Bytes: s.b})
 	c.recycle(s)
+	if read {
+		c.near.Saw(key, len(res.Value.Str))
+	} else {
+		c.near.Wrote(key)
+	}
 	return res
 }
 
@@ -28,9 +33,17 @@ func (c *Client) integer(ctx context.Context, op, key string, s *buffer) (int64,
 // Get returns the value of key, owned by the caller; never nil without an
 // error. Errors: ErrNotFound if the key is absent; otherwise an *OpError.
 func (c *Client) Get(ctx context.Context, key string) ([]byte, error) {
+	if r := c.beginNear(ctx, key); r.entry != nil {
+		return r.get(ctx, key)
+	}
 	s := c.buffer()
 	s.b = s.b.begin(2).str("GET").str(key)
 	res := c.call(ctx, key, true, s)
+	return valueOf(key, &res)
+}
+
+// valueOf interprets the outcome of a GET.
+func valueOf(key string, res *link.Result) ([]byte, error) {
 	if res.Err == nil {
 		switch res.Value.Kind {
 		case resp.Bulk:
@@ -39,7 +52,7 @@ func (c *Client) Get(ctx context.Context, key string) ([]byte, error) {
 			return nil, ErrNotFound
 		}
 	}
-	return nil, failure("GET", key, &res)
+	return nil, failure("GET", key, res)
 }
 
 // Set stores value under key. ttl is the time to live, rounded up to a

@@ -80,6 +80,13 @@ type Options struct {
 	// map addresses. It must heed its context.
 	Dialer func(ctx context.Context, addr string) (net.Conn, error)
 
+	// Near says which values are kept in this process: those of hot keys by default.
+	Near Near
+	// NearBytes bounds them, 64 MiB by default. A value above half of it is not kept.
+	NearBytes int
+	// Foreign applies if the servers are Redis or Valkey.
+	Foreign ForeignOptions
+
 	// The remaining options concern typed caches, all of this Client together.
 
 	// MaxLoads bounds the calls of Loaders that run at a time, 64 by default. Others

@@ -189,4 +189,7 @@ func TestAgainstRedisCluster(t *testing.T) {
 		t.Errorf("deleted %d, %v", n, err)
 	}
 	cacheOnForeignServer(t, addrs[0])
+	if !testing.Short() {
+		variantsOnCluster(t, addrs[0])
+	}
 }

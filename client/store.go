@@ -51,10 +51,12 @@ func (s *store) Read(ctx context.Context, key string, now time.Time) loader.Repl
 		res = s.c.router.Call(ctx, q)
 		s.report(ctx, p, q, &res)
 	}
+	s.c.near.Saw(key, len(res.Value.Str))
 	return storeReply(loader.Read, key, &res)
 }
 
 func (s *store) Do(ctx context.Context, ops []loader.Op) {
+	defer s.c.tellNear(ops)
 	script := s.script.Load()
 	s.sendAll(ctx, ops, script)
 	var again []loader.Op

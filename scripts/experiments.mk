@@ -58,6 +58,16 @@ bench-import: build ## peak memory of importing RDB files of 100 MB and 1 GB
 drill-move: ## move 200,000 keys from Redis under load and back, beside a Redis that stays
 	RINGCACHE_LONG=1 go test -count=1 -v -run='^TestMoveUnderLoad$$' ./cmd/ringcache
 
+.PHONY: bench-near drill-near soak-near
+bench-near: build ## one key at 50,000 reads/s: the SDK, go-redis and rueidis, on ring-cache and Redis Cluster
+	@cd bench && go run ./hot $(ARGS)
+
+drill-near: build ## the ages of over ten million reads of hot keys, with faults on real processes
+	@cd bench && go run ./hot -run staleness $(ARGS)
+
+soak-near: ## the near cache at full size in virtual time: a scan of a million keys, 130 clients, staleness
+	RINGCACHE_LONG=1 go test -count=1 -v -run='^TestNear(Scan|TrackingEntries|Staleness)' ./client
+
 soak-model: ## compare the engine with its model for STEPS operations (10000000), plain and with the race detector
 	RINGCACHE_MODEL_STEPS=$(STEPS) go test -count=1 -timeout 4h -v -run='^TestModel$$' ./internal/engine
 	RINGCACHE_MODEL_STEPS=$(STEPS) go test -race -count=1 -timeout 4h -v -run='^TestModel$$' ./internal/engine

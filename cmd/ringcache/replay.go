@@ -127,7 +127,7 @@ func (f *replayFlags) run(cmd *cobra.Command) (*replayReport, error) {
 	}
 	report := &replayReport{Trace: filepath.Base(f.trace), Requests: requests, Objects: objects}
 	if len(f.seeds) > 0 {
-		c, err := client.Open(ctx, client.Options{Seeds: f.seeds, Password: f.password, Timeout: f.timeout})
+		c, err := client.Open(ctx, client.Options{Near: client.NearOff, Seeds: f.seeds, Password: f.password, Timeout: f.timeout})
 		if err != nil {
 			return nil, err
 		}

@@ -139,7 +139,7 @@ func (o *Options) setDefaults() error {
 	}
 	if o.Open == nil {
 		o.Open = func(ctx context.Context, seeds []string) (Driver, error) {
-			return openSDK(ctx, client.Options{Seeds: seeds, Timeout: o.Timeout})
+			return openSDK(ctx, client.Options{Near: client.NearOff, Seeds: seeds, Timeout: o.Timeout})
 		}
 	}
 	return nil

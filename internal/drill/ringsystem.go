@@ -83,7 +83,7 @@ func (s *ringSystem) launch(ctx context.Context, n node, seeds []string, more ..
 // open puts every second client on the single node's side of a split.
 func (s *ringSystem) open(ctx context.Context, n int) (Driver, error) {
 	if n%2 == 1 && s.o.has(sided) {
-		return openSDK(ctx, client.Options{Seeds: s.addrs(), Timeout: s.o.Timeout, Dialer: s.net.dialAside})
+		return openSDK(ctx, client.Options{Near: client.NearOff, Seeds: s.addrs(), Timeout: s.o.Timeout, Dialer: s.net.dialAside})
 	}
 	return s.fleet.open(ctx, n)
 }

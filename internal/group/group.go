@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/loader"
+	"github.com/ringcache/ringcache/internal/near"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -26,7 +27,12 @@ type Node interface {
 	// OwnerAddr and MemberAddrs return addresses for CallAt.
 	OwnerAddr(key string) string
 	MemberAddrs() []string
+	// Near returns the near cache, which may be nil.
+	Near() *near.Cache
 }
+
+// DefaultHotTTL is how long the hot cache answers unless the user says otherwise.
+const DefaultHotTTL = 500 * time.Millisecond
 
 // Cache is a cache of byte values.
 type Cache = loader.Cache[string, []byte]
@@ -50,11 +56,17 @@ func New(n Node, o loader.Config[string, []byte], maxLoads, hotBytes int) (*Grou
 	o.Key = func(key string) (string, error) { return key, nil }
 	o.Encode = func(dst, value []byte) ([]byte, error) { return append(dst, value...), nil }
 	o.Decode = func(b []byte) ([]byte, error) { return append([]byte{}, b...), nil }
+	load := o.Load
+	o.Load = func(ctx context.Context, key string) ([]byte, error) { return load(near.Fresh(ctx), key) }
+	o.Fresh = near.IsFresh
 	g := &Group{node: n, rt: loader.NewRuntime(store{n}, maxLoads, hotBytes), jobs: map[string]*job{}}
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	own, remote := o, o
 	own.HotTTL = 0
 	remote.Remember, remote.Delegate = o.HotTTL > 0, g.askOwner
+	if o.HotTTL == DefaultHotTTL { // any other is the user's own choice of staleness
+		remote.Near, remote.Observe = g.nearEntry, g.observe
+	}
 	var err error
 	if g.Own, err = loader.New(g.rt, own); err == nil {
 		g.Remote, err = loader.New(g.rt, remote)
@@ -74,6 +86,26 @@ func (g *Group) Get(ctx context.Context, key string) ([]byte, error) {
 	}
 	r := c.Get(ctx, key)
 	return r.Value, r.Err
+}
+
+// nearEntry leaves a key to the node's near cache once its owner has announced it.
+func (g *Group) nearEntry(ctx context.Context, name string) (loader.NearEntry, bool) {
+	if k := g.node.Near().Find(ctx, name); k != nil && k.Keeps() && !k.Silent() {
+		if e, cached := k.Read(); e != nil {
+			return e, cached
+		}
+	}
+	return nil, false
+}
+
+// observe lets the owner know how much a key is wanted.
+func (g *Group) observe(e loader.Event, name string, _ error) {
+	switch e {
+	case loader.FromNear:
+		g.node.Near().Absorbed(name)
+	case loader.FromCluster, loader.FromNegative:
+		g.node.Near().Saw(name, 0)
+	}
 }
 
 func (g *Group) owner(key string) string {

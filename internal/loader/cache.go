@@ -45,6 +45,7 @@ type Config[K comparable, V any] struct {
 	Key      func(K) (string, error)
 	Encode   func([]byte, V) ([]byte, error)
 	Decode   func([]byte) (V, error)
+	Clone    func(V) V                                   // optional
 	Load     func(context.Context, K) (V, error)         // nil: never loads
 	LoadMany func(context.Context, []K) (map[K]V, error) // optional
 
@@ -52,6 +53,11 @@ type Config[K comparable, V any] struct {
 	Remember bool
 	// HotTTL is how long that memory answers for a key that is read often.
 	HotTTL time.Duration
+	// Near, if set, returns a key's entry in the near cache, or nil for an ordinary read. Unless
+	// it is cached, it is being fetched.
+	Near func(ctx context.Context, name string) (e NearEntry, cached bool)
+	// Fresh, if set, tells the reads to which HotTTL does not apply.
+	Fresh func(context.Context) bool
 	// Delegate, if set, gets a missing value from another process, which also stores
 	// it. After ErrNoDelegate this one loads.
 	Delegate func(context.Context, K) ([]byte, error)

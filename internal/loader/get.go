@@ -75,7 +75,7 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K) (r Result[V]) {
 		return r
 	}
 	began := c.rt.now()
-	if c.HotTTL > 0 && c.fromMemory(name, began, &r) {
+	if c.fromProcess(ctx, key, name, &began, &r) {
 		return r
 	}
 	reply := c.rt.read(ctx, name, began.time)
@@ -152,15 +152,15 @@ func (c *Cache[K, V]) Refresh(ctx context.Context, key K) Result[V] {
 // GetMany is Get for many keys, with results in their order.
 func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K) []Result[V] {
 	all, began := make([]request[K, V], len(keys)), c.rt.now()
-	var names []string
 	var valid, old, misses []*request[K, V]
 	for i, key := range keys {
 		q := &all[i]
 		q.key, q.began = key, began
 		if q.name, q.result.Err = c.StoredKey(key); q.result.Err == nil {
-			names, valid = append(names, q.name), append(valid, q)
+			valid = append(valid, q)
 		}
 	}
+	valid, names := c.manyFromNear(ctx, valid)
 	for i, op := range c.rt.readAll(ctx, names) {
 		q := valid[i]
 		if c.inspect(ctx, q, &op.Reply); !q.seen.hit() {
@@ -259,15 +259,20 @@ func (c *Cache[K, V]) unpack(ctx context.Context, l *lookup, now time.Time) erro
 		}
 		e.body = whole.Data
 	}
-	switch {
-	case e.life > 0 && uint64(max(now.Sub(l.written), 0).Milliseconds()) >= e.life:
-		l.state = expired
-	case c.SoftTTL > 0 && now.Sub(l.written) >= e.jittered(c.SoftTTL, c.Jitter):
-		l.state = aging
-	}
-	l.source = FromCluster
+	l.state, l.source = c.stateAt(&e, l.written, now), FromCluster
 	l.data, err = c.rt.decompress(e.compression, e.body, c.MaxSize)
 	return err
+}
+
+// stateAt tells how far a value has aged.
+func (c *Cache[K, V]) stateAt(e *envelope, written, now time.Time) state {
+	switch {
+	case e.life > 0 && uint64(max(now.Sub(written), 0).Milliseconds()) >= e.life:
+		return expired
+	case c.SoftTTL > 0 && now.Sub(written) >= e.jittered(c.SoftTTL, c.Jitter):
+		return aging
+	}
+	return fresh
 }
 
 // decode gives a caller its own value of a shared answer.

@@ -29,7 +29,7 @@ func (n *Node) Get(ctx context.Context, key string) ([]byte, error) {
 	if v, err := n.read(ring.SlotString(key), []byte(key), nil); !errors.Is(err, errs.ErrNotServing) {
 		return v, err
 	}
-	return bulk(n.call(ctx, "get", []byte(key)))
+	return n.getElsewhere(ctx, key)
 }
 
 // Set stores a value. ttl 0 keeps it until it is evicted or deleted; another
@@ -56,6 +56,7 @@ func (n *Node) Set(ctx context.Context, key string, value []byte, ttl time.Durat
 		n.ValueRefused(nil, key, int64(len(value)))
 	}
 	if !errors.Is(err, errs.ErrNotServing) {
+		n.near.Wrote(key) // the slot may have come only now, and leave again
 		return err
 	}
 	args := [][]byte{[]byte(key), value}
@@ -78,6 +79,7 @@ func (n *Node) Delete(ctx context.Context, key string) (bool, error) {
 			n.count(s, slot, key, true, len(key), 1)
 		}
 		if !errors.Is(err, errs.ErrNotServing) {
+			n.near.Wrote(key)
 			return ok, err
 		}
 	}
@@ -137,7 +139,7 @@ func (n *Node) GetMany(ctx context.Context, keys ...string) (map[string][]byte, 
 		values, results := make([][]byte, len(batch)), make([]error, len(batch))
 		var calls sync.WaitGroup
 		for i, k := range batch {
-			calls.Go(func() { values[i], results[i] = bulk(n.call(ctx, "get", []byte(k))) })
+			calls.Go(func() { values[i], results[i] = n.getElsewhere(ctx, k) })
 		}
 		calls.Wait()
 		for i, err := range results {
@@ -177,6 +179,7 @@ func (n *Node) call(ctx context.Context, name string, args ...[]byte) (resp.Valu
 		return resp.Value{}, err
 	}
 	all := append([][]byte{[]byte(cmd.Name)}, args...)
+	defer n.near.Ran(all)
 	w := resp.Writer{Proto: 3}
 	n.execute(&request{ctx: ctx, cmd: cmd, args: all, w: &w, mayWait: true})
 	v, err := parseReply(w.Buf)

@@ -19,6 +19,7 @@ import (
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/monitor"
+	"github.com/ringcache/ringcache/internal/near"
 	"github.com/ringcache/ringcache/internal/notify"
 	"github.com/ringcache/ringcache/internal/peer"
 	"github.com/ringcache/ringcache/internal/rebalance"
@@ -71,6 +72,7 @@ type Node struct {
 	auth     *link.PeerAuth
 	links    *peer.Links
 	router   *link.Router // for embedded calls; nil for a node without a listener
+	near     *near.Cache  // for embedded reads of hot keys; nil without a router
 	refusals refusals
 	pings    pings
 
@@ -252,6 +254,7 @@ func (n *Node) Close() error {
 		n.transfer.Close()
 		n.barrier.DropExported() // it is no entry of this node any more, and must not be kept in its file
 		n.reportDrops(true)
+		n.near.Close()
 		if n.router != nil {
 			all = append(all, n.router.Close())
 		}

@@ -41,6 +41,7 @@ func (n *Node) openLinks() (err error) {
 	// before a RELEASE.
 	n.router, err = link.NewRouter(link.RouterOptions{Link: link.Options{Dialer: n.o.Dialer, Peer: n.auth},
 		Manual: true, Timeout: serveWait + serveWait/2})
+	n.openNear()
 	return err
 }
 

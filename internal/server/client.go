@@ -57,6 +57,8 @@ func (s *Session) client(cmd *command.Command, args [][]byte) {
 		s.clientTracking(args)
 	case command.ClientCaching:
 		s.clientCaching(args[2])
+	case command.ClientLease:
+		s.clientLease(args[2])
 	case command.ClientTrackingInfo:
 		s.trackingInfo()
 	case command.ClientGetRedir:

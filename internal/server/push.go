@@ -21,6 +21,7 @@ const (
 type outbox struct {
 	// waiting tells that buf is not empty, for a look without mu.
 	waiting atomic.Bool
+	taken   int64 // messages put between replies so far; belongs to the session
 
 	mu         sync.Mutex
 	buf        []byte // whole messages, each a RESP3 push
@@ -155,6 +156,7 @@ func (s *Session) takeFrom(o *outbox) bool {
 	if len(o.buf) == 0 {
 		return false
 	}
+	o.taken += int64(len(o.starts))
 	start := len(s.w.Buf)
 	s.w.Buf = append(s.w.Buf, o.buf...)
 	for _, at := range o.starts {

@@ -34,7 +34,7 @@ const (
 const invalidateChannel = "__redis__:invalidate"
 
 // tracking is what CLIENT TRACKING asked for. It is replaced, never changed, but
-// for broken.
+// for broken and lease.
 type tracking struct {
 	broadcast, optIn, optOut, noLoop bool
 	redirectID                       int64
@@ -42,6 +42,7 @@ type tracking struct {
 	prefixes                         []string // sorted
 
 	broken atomic.Bool // redirect has ended, which a message found out
+	lease  atomic.Pointer[lease]
 }
 
 // redirection is the ID that messages go to: 0 for the session itself, -1 without
@@ -57,7 +58,11 @@ func (t *tracking) redirection() int64 {
 // remembered for the session.
 func (s *Session) Tracks() bool {
 	t := s.tracks.Load()
-	return t != nil && !t.broadcast && (!t.optIn || s.caching) && (!t.optOut || !s.caching)
+	if t == nil {
+		return false
+	}
+	t.lease.Load().reads()
+	return !t.broadcast && (!t.optIn || s.caching) && (!t.optOut || !s.caching)
 }
 
 // Plain reports that neither CLIENT TRACKING nor CLIENT NO-TOUCH is on.
@@ -252,7 +257,7 @@ func (s *Server) client(id int64) *Session {
 // itself. It never blocks, and any goroutine may call it, even under a lock.
 func (s *Session) InvalidateKeys(keys []string, own bool) {
 	t := s.tracks.Load()
-	if t == nil || own && t.noLoop {
+	if t == nil || own && t.noLoop || t.lease.Load().covers(s) {
 		return
 	}
 	var room [256]byte

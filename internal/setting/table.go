@@ -80,6 +80,7 @@ type Values struct {
 
 	Diagnostics diagnostics.Options
 	Version     string
+	NearBytes   int
 	Logger      *slog.Logger
 }
 

@@ -90,7 +90,7 @@ func (f *Processes) grow(ctx context.Context, nodes int) error {
 			return err
 		}
 		if f.o.Modulo || left == 0 && f.clients == nil { // a cluster's client has all first nodes as seeds
-			c, err := client.Open(ctx, client.Options{Seeds: append(seeds, addr), Timeout: f.o.Timeout})
+			c, err := client.Open(ctx, client.Options{Near: client.NearOff, Seeds: append(seeds, addr), Timeout: f.o.Timeout})
 			if err != nil {
 				return err
 			}

@@ -57,6 +57,7 @@ func (c *cluster) add(ctx context.Context) error {
 	args := []string{
 		"serve", "--addr", addr, "--cluster-name", c.name, "--max-memory", "128mb", "--loops", "1", "--join-steps", "1",
 		"--hold-down", "1m", // a slow node keeps its slots; a killed one still loses them at once
+		"--hotkey-rules", "link:* auto reads=1000", // a third of the default, for slow machines
 	}
 	if len(seeds) > 0 {
 		args = append(args, "--seeds", strings.Join(seeds, ","))

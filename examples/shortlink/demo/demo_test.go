@@ -64,6 +64,7 @@ func TestPage(t *testing.T) {
 	checkProtections(b)
 	checkCut(b)
 	checkNodes(b)
+	checkHeat(b)
 	b.screenshot("desktop")
 	checkForm(b)
 	b.screenshot("phone")
@@ -141,6 +142,17 @@ func checkNodes(b browser) {
 		b.press(id)
 	}
 	b.await(`!$('[role=switch]:not(:checked)')`)
+}
+
+func checkHeat(b browser) {
+	b.press("hot")
+	text := eval[string](b, `$('#heat output').textContent.replace(/,(?=\d)/g, '')`)
+	b.Log("hot:", text)
+	var peak, last, visits int
+	_, err := fmt.Sscanf(text, "%d at the peak, then %d for %d visits/s (level 1)", &peak, &last, &visits)
+	if err != nil || last > peak/2 || last > visits/2 || !eval[bool](b, `$('#heat .owner').points.length > 1`) {
+		b.Errorf("the owner's load did not fall: %v", err)
+	}
 }
 
 func checkForm(b browser) {

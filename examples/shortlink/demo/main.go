@@ -34,6 +34,7 @@ type demo struct {
 	cluster *cluster
 	fleet   *fleet
 	meter   meter
+	heat    heat
 
 	acting sync.Mutex // held while a button or switch takes effect
 

@@ -21,6 +21,7 @@ type state struct {
 	Samples []sample
 	Nodes   []node
 	Cut     bool
+	Heat    []heatSample
 	Off     map[string]bool
 	Results map[string]map[string]result
 }
@@ -55,6 +56,7 @@ func (d *demo) actions() map[string]action {
 	all := map[string]action{
 		"add":       d.unlessCut(d.cluster.add),
 		"kill":      d.unlessCut(d.cluster.kill),
+		"hot":       d.unlessCut(d.makeHot),
 		"reconnect": d.fleet.reconnect,
 	}
 	for _, e := range experiments {
@@ -78,7 +80,7 @@ func (d *demo) unlessCut(act action) action {
 
 func (d *demo) serveState(w http.ResponseWriter, r *http.Request) {
 	s := state{
-		Nodes: d.cluster.nodes(r.Context()), Samples: d.meter.history(),
+		Nodes: d.cluster.nodes(r.Context()), Samples: d.meter.history(), Heat: d.heat.history(),
 		Cut: d.fleet.network.isCut(), Off: d.fleet.current.Load().off,
 	}
 	d.mu.Lock()

@@ -32,6 +32,19 @@ function drawChart(card, {value, note, unit = '', digits}, samples) {
   $('polygon', card).setAttribute('points', `${left},100 ${points} 59,100`);
 }
 
+function drawHeat(samples) {
+  if (samples.length < 2) return;
+  const top = Math.max(...samples.flatMap(s => [s.Visits, s.Owner]));
+  const line = field => samples.map((s, i) => `${59 * i / (samples.length - 1)},${100 - percent(s[field], top)}`).join(' ');
+  $('#heat .visits').setAttribute('points', line('Visits'));
+  $('#heat .owner').setAttribute('points', line('Owner'));
+  $('#heat polygon').setAttribute('points', `0,100 ${line('Owner')} 59,100`);
+  const peak = Math.max(...samples.map(s => s.Owner)), last = samples.at(-1), output = $('#heat output');
+  const text = `${number(peak)} at the peak, then ${number(last.Owner)} for ${number(last.Visits)} visits/s`
+    + (last.Level ? ` (level ${last.Level})` : '');
+  if (output.textContent !== text) output.textContent = text;
+}
+
 function drawResults(body, results) {
   const rows = Object.entries(results).reverse().map(([setting, r]) => {
     const cells = [setting, number(r.Requests), number(r.Queries), number(r.Failed)];
@@ -49,6 +62,7 @@ let asked = 0, drawn = 0; // numbers of requests for the state, which may overta
 function draw(state) {
   for (const [id, chart] of Object.entries(charts)) drawChart($('#' + id), chart, state.Samples);
   for (const [id, results] of Object.entries(state.Results)) drawResults($(`#${id}-results`), results);
+  drawHeat(state.Heat);
   $('#nodes').replaceChildren(...state.Nodes.map(node => {
     const item = element('li', element('b', ':' + node.Addr.split(':')[1]),
       node.Keys < 0 ? ' silent' : ` ${number(node.Keys)} keys`);

@@ -1,0 +1,15 @@
+package main
+
+import (
+	"io"
+	"strings"
+	"testing"
+)
+
+func TestBadArguments(t *testing.T) {
+	for _, args := range [][]string{{"-run", "x"}, {"-phase", "0"}, {"-rate", "1"}, {"relief"}} {
+		if err := run(args, io.Discard, io.Discard); err == nil || !strings.Contains(err.Error(), args[0]) {
+			t.Errorf("%q: %v", args, err)
+		}
+	}
+}

@@ -1,0 +1,168 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/hotkey"
+	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/loader"
+	"github.com/ringcache/ringcache/internal/near"
+)
+
+// Near says which values a Client keeps in its own memory. Such a value is at most 600 ms behind
+// the writes of others (1 s if it came from a copy on another node), and never behind those of
+// this Client. See docs/near-cache.md.
+type Near uint8
+
+const (
+	NearHot Near = iota // the default: keys that are hot, for as long as they are
+	NearOff             // none: every read goes to the cluster
+	NearAll             // every key that is read
+)
+
+// Fresh returns a context whose reads bypass the near cache. The context of a Loader is one.
+func Fresh(ctx context.Context) context.Context { return near.Fresh(ctx) }
+
+// ForeignOptions concern hot keys in Redis and Valkey, where the Client has to find them itself.
+type ForeignOptions struct {
+	// Rules are hot-key rules, one a line as in docs/hot-keys.md. They apply to this Client's own
+	// rates while no Centre answers.
+	Rules string
+	// Centre is a ring-cache cluster that adds up the counts of all clients and applies its rules.
+	// Only its connection options count. It need not be up at Open.
+	Centre *Options
+	// Name tells these servers from others at the Centre; "redis" by default.
+	Name string
+	// Variants is the number of other nodes, up to 16, that get a short-lived copy of a hot key
+	// that is not tracked. By default only level 2 makes copies. Negative: never.
+	Variants int
+}
+
+// NearStats describes the near cache. The counters run since Open.
+type NearStats struct {
+	Hits          uint64 // reads answered from memory
+	Shared        uint64 // reads that used another caller's request
+	Fetches       uint64 // requests for the others
+	Invalidations uint64 // changes that servers have reported
+	Resets        uint64 // times that all of one node's values were dropped
+	Evictions     uint64 // keys dropped for lack of room; never hot ones
+
+	Entries, Bytes int
+	Links          int               // connections for notices and invalidations, beside Stats.Links
+	Hot            map[string]string // the level of each hot key: "0", "1", "1t" or "2"
+	Centre         bool              // ForeignOptions.Centre answers
+}
+
+// NearStats returns the state of the near cache.
+func (c *Client) NearStats() NearStats { return NearStats(c.near.Stats()) }
+
+const minNearBytes = 4 << 10
+
+// near translates the options of the near cache; all faults at once.
+func (o Options) near() (near.Options, error) {
+	f := o.Foreign
+	no := near.Options{Bytes: o.NearBytes, All: o.Near == NearAll, Log: cmp.Or(o.Logger, slog.Default()),
+		Variants: f.Variants, Source: cmp.Or(f.Name, "redis")}
+	var faults []error
+	need := func(ok bool, format string, a ...any) {
+		if !ok {
+			faults = append(faults, fmt.Errorf("%w: %s", ErrConfig, fmt.Sprintf(format, a...)))
+		}
+	}
+	need(o.Near <= NearAll, "Near is %d; it must be NearHot, NearOff or NearAll", o.Near)
+	need(o.NearBytes == 0 || o.NearBytes >= minNearBytes, "NearBytes is %d; it must be at least %d (NearOff keeps nothing)", o.NearBytes, minNearBytes)
+	need(f.Variants <= hotkey.MaxSpread, "Foreign.Variants is %d, limit %d", f.Variants, hotkey.MaxSpread)
+	_, err := hotkey.ParseReport([][]byte{[]byte(no.Source)})
+	need(err == nil, "Foreign.Name: %v", err)
+	no.Rules, err = hotkey.ParseRules(f.Rules)
+	need(err == nil, "Foreign.Rules: %v", err)
+	if f.Centre != nil {
+		centre, err := f.Centre.router()
+		if no.Centre = &centre; err != nil {
+			faults = append(faults, fmt.Errorf("in Foreign.Centre: %w", err))
+		}
+	}
+	return no, errors.Join(faults...)
+}
+
+// nearRead is a read through the near cache that has begun; the zero value is none.
+type nearRead struct {
+	entry *near.Entry
+	began time.Time // zero for a hit
+}
+
+func (c *Client) beginNear(ctx context.Context, key string) (r nearRead) {
+	if k := c.near.Find(ctx, key); k != nil {
+		if r.entry = k.Cached(); r.entry == nil {
+			r.began, r.entry = time.Now(), k.Fetch()
+		}
+	}
+	return r
+}
+
+// beginManyNear begins the reads that go through the near cache, and returns the other keys.
+func (c *Client) beginManyNear(ctx context.Context, keys []string) (hot map[string]nearRead, cold []string) {
+	for _, key := range keys {
+		if r := c.beginNear(ctx, key); r.entry != nil {
+			if hot == nil {
+				hot = map[string]nearRead{}
+			}
+			hot[key] = r
+		}
+	}
+	if hot == nil {
+		return nil, keys
+	}
+	return hot, slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return hot[key].entry != nil })
+}
+
+// result waits for the outcome, whose bytes are shared.
+func (r nearRead) result(ctx context.Context) link.Result {
+	if r.began.IsZero() {
+		return r.entry.Result()
+	}
+	return r.entry.Wait(ctx, r.began)
+}
+
+// get returns what Client.Get does.
+func (r nearRead) get(ctx context.Context, key string) ([]byte, error) {
+	res := r.result(ctx)
+	value, err := valueOf(key, &res)
+	return bytes.Clone(value), err
+}
+
+// nearEntry is loader.Config.Near. Requests to a node that is failing are left to its breaker.
+func (c *Client) nearEntry(ctx context.Context, key string) (loader.NearEntry, bool) {
+	k := c.near.Find(ctx, key)
+	if k == nil {
+		return nil, false
+	}
+	if e := k.Cached(); e != nil {
+		return e, true
+	}
+	if b := &c.store.breakers; b.count.Load() > 0 && slices.Contains(b.nodes(1), c.router.Table().Addr(k.Slot())) {
+		return nil, false
+	}
+	if e := k.Fetch(); e != nil {
+		return e, false
+	}
+	return nil, false
+}
+
+// tellNear follows the operations of typed caches.
+func (c *Client) tellNear(ops []loader.Op) {
+	for i := range ops {
+		if op := &ops[i]; op.Verb == loader.Read {
+			c.near.Saw(op.Key, len(op.Data))
+		} else {
+			c.near.Wrote(op.Key)
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/near"
+)
+
+func (n *Node) openNear() {
+	if n.router != nil && n.o.NearBytes >= 0 {
+		n.near = near.New(near.Options{Router: n.router, Link: link.Options{Dialer: n.o.Dialer, Peer: n.auth}, Bytes: n.o.NearBytes, Log: n.log})
+	}
+}
+
+// Near returns the cache for hot keys of other nodes, or nil.
+func (n *Node) Near() *near.Cache { return n.near }
+
+// getElsewhere is Get for a slot that is not served here. A failing owner is left to call, which
+// knows this node's replicas.
+func (n *Node) getElsewhere(ctx context.Context, key string) ([]byte, error) {
+	if n.OwnerAddr(key) == "" {
+		return bulk(n.call(ctx, "get", []byte(key)))
+	}
+	if k := n.near.Find(ctx, key); k != nil && !k.Silent() {
+		var res link.Result
+		if e, cached := k.Read(); cached {
+			res = e.Result()
+		} else if e != nil {
+			res = e.Wait(ctx, time.Now())
+		}
+		if res.Addr != "" && res.Err == nil && res.Value.Err() == nil || errors.Is(res.Err, errs.ErrTimeout) {
+			value, err := bulk(res.Value, res.Err)
+			return bytes.Clone(value), err
+		}
+	}
+	value, err := bulk(n.call(ctx, "get", []byte(key)))
+	n.near.Saw(key, len(value))
+	return value, err
+}
