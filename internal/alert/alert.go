@@ -94,8 +94,8 @@ func (s *sender) follow(p *diagnose.Picture) {
 		switch i := slices.IndexFunc(s.Open, func(o message) bool { return o.about(f) && (o.Addr == f.Addr || f.Level != diagnose.Critical) }); {
 		case i < 0:
 			s.Open, s.Queue = append(s.Open, m), append(s.Queue, m)
-		case s.Open[i].Rule != m.Rule:
-			m.ID, m.SinceMS = s.Open[i].ID, s.Open[i].SinceMS
+		case !slices.Contains(s.Open[i].Told, m.Rule):
+			m.ID, m.SinceMS, m.Told = s.Open[i].ID, s.Open[i].SinceMS, append(m.Told, s.Open[i].Told...)
 			s.Open[i], s.Queue = m, append(s.Queue, m)
 		}
 	}

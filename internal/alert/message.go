@@ -32,6 +32,7 @@ type message struct {
 	Details []string `json:"details"`
 	Steps   []step   `json:"steps"`
 	Text    string   `json:"text,omitempty"` // set when it is posted
+	Told    []string `json:"told,omitempty"` // the rules of this incident so far; not posted
 }
 
 type step struct {
@@ -42,7 +43,7 @@ type step struct {
 func newMessage(p *diagnose.Picture, lang string) message {
 	f := &p.Sentence
 	m := message{Status: firing, Cluster: p.Cluster, Rule: f.Rule, Level: f.Level, Cause: f.Cause, Node: f.Node, Addr: f.Addr,
-		SinceMS: cmp.Or(f.SinceMS, p.AtMS), AtMS: p.AtMS, Title: f.Title.In(lang), Details: []string{}, Steps: []step{}}
+		SinceMS: cmp.Or(f.SinceMS, p.AtMS), AtMS: p.AtMS, Title: f.Title.In(lang), Details: []string{}, Steps: []step{}, Told: []string{f.Rule}}
 	m.ID = fmt.Sprint(cmp.Or(f.Addr, f.Rule), "@", m.SinceMS/1000)
 	for _, d := range f.Details {
 		m.Details = append(m.Details, d.In(lang))

@@ -81,7 +81,7 @@ func (o *Options) send(ctx context.Context, m message) error {
 	if format == "auto" || format == "" {
 		format = cmp.Or(formatOf[strings.ToLower(u.Hostname())], "json")
 	}
-	m.Text = m.text(o.Language)
+	m.Text, m.Told = m.text(o.Language), nil
 	text, _ := json.Marshal(body(format, o.Secret, u, m, time.Now())) // numbers and strings
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, u.String(), bytes.NewReader(text))
 	if err != nil {

@@ -35,6 +35,7 @@ type episode struct {
 	until         int64 // 0 while it lasts
 	usual, width  float64
 	peak          float64
+	slight        bool // it was too small or too short to open, and is only told beside an incident
 }
 
 // band learns what is usual for one series, in constant time per row.
@@ -46,9 +47,10 @@ type band struct {
 	value                float64 // the latest
 	end                  int64   // of the latest row
 
-	left, leftWithin int64 // when the present run outside the band began; 0: inside
-	strictRows       int
-	calm             int64
+	left, leftWithin      int64 // when the present run outside the band began; 0: inside
+	strictRows, looseRows int
+	worst                 float64 // of the run
+	calm                  int64
 }
 
 func (b *band) open() bool { return b.since != 0 && b.until == 0 }
@@ -93,15 +95,25 @@ func (b *band) feed(t *test, kind history.Kind, at, end int64, v float64) {
 		b.learn(t, span)
 	default:
 		if b.left == 0 {
-			b.left, b.leftWithin = at, span
+			b.left, b.leftWithin, b.looseRows, b.worst = at, span, 0, v
 		}
+		if b.looseRows++; away > math.Abs(b.worst-b.mean) {
+			b.worst = v
+		}
+		run := episode{since: b.left, within: b.leftWithin, usual: b.mean, width: loose, peak: b.worst}
 		if b.strictRows++; away < strict {
 			b.strictRows = 0
 		}
 		// Two long rows prove as much as four short ones, unless each stands for its worst moment.
 		if b.strictRows >= openRows || b.strictRows >= 2 && span >= history.CoarseStep && kind != history.Peak {
-			b.episode, b.calm = episode{since: b.left, within: b.leftWithin, usual: b.mean, width: loose, peak: v}, 0
-		} else if end-b.left > min(patience, b.age) {
+			b.episode, b.calm = run, 0
+			return
+		}
+		if (b.strictRows >= 2 || b.looseRows >= openRows) && (b.slight || b.until < end-newNormal) {
+			run.until, run.slight = end, true
+			b.episode = run
+		}
+		if end-b.left > min(patience, b.age) {
 			b.learn(t, span)
 		}
 	}
@@ -158,7 +170,7 @@ var (
 		gaugeTest, gaugeTest, gaugeTest, gaugeTest, gaugeTest, gaugeTest, gaugeTest, gaugeTest,
 		history.Commands: {floor: 100, ratio: 0.6, needsReads: true},
 		history.Misses:   {floor: 20, ratio: 0.6, needsReads: true},
-		history.Expired:  {floor: 20, ratio: 2},
+		history.Expired:  {floor: 20, ratio: 2, needsReads: true},
 		history.Errors:   {floor: 10, ratio: 2},
 		history.P99:      {floor: 2000, ratio: 2},
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"sort"
+	"strings"
 
 	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/history"
@@ -50,7 +51,9 @@ func (a *Analysis) addEvent(src *history.Source, e event.Event) {
 		}
 	}
 	says := e.Words()
-	if e.Addr != "" {
+	if e.Addr != "" && (strings.HasPrefix(says.EN, "is ") || strings.HasPrefix(says.EN, "has ")) {
+		says = say("{0} {1}", "{0} {1}", e.Addr, says)
+	} else if e.Addr != "" {
 		says = say("{0}: {1}", "{0}：{1}", e.Addr, says)
 	}
 	if e.User != "" {

@@ -75,19 +75,26 @@ func flushed(s *scene, m *member) *Finding {
 // evicting is a warning only if hits suffer: a full cache is normal.
 func evicting(s *scene, m *member) *Finding {
 	w, missed := m.watch(history.Evicted), s.missesOf(m)
-	since := w.since
-	if !w.open() {
-		e := s.find(event.MemoryFull, m.ID, s.AtMS-recentFor, s.AtMS)
-		if e == nil {
-			return nil
-		}
-		since = e.AtMS - second
+	since, recent := w.since, s.AtMS-recentFor
+	if missed.open() {
+		recent = min(recent, missed.since-recentFor)
 	}
-	f := finding(Info, since, say("is full and evicts", "内存已满，正在淘汰"))
-	limit, before := amount(float64(m.Figures.MemoryLimit), "B"), m.track.At(since - 3*causeSlack).V[history.MemoryLimit]
-	order := s.find(event.Configured, m.ID, since-3*causeSlack, since+history.CoarseStep)
+	if w.open() {
+		recent = min(recent, w.since-recentFor)
+	}
+	order, before := s.lowered(m, recent)
+	switch full := s.find(event.MemoryFull, m.ID, recent, s.AtMS); {
+	case order != nil:
+		since = order.AtMS
+	case w.open():
+	case full != nil:
+		since = full.AtMS - second
+	default:
+		return nil
+	}
+	f, limit := finding(Info, since, say("is full and evicts", "内存已满，正在淘汰")), amount(float64(m.Figures.MemoryLimit), "B")
 	switch {
-	case order != nil && before > m.Figures.MemoryLimit:
+	case order != nil:
 		f.because("limit_lowered", say("User {0} lowered maxmemory from {1} to {2}.", "用户 {0} 将 maxmemory 从 {1} 调低到 {2}。", order.User, amount(float64(before), "B"), limit)).
 			step(say("Undo that, if the machine has the memory.", "若机器内存充足，请撤销该修改。"), m.redisCLI(fmt.Sprint("CONFIG SET maxmemory ", before)))
 	case missed.left != 0 && (missed.left < since-2*second || w.mean >= 1 && missed.left <= since+w.within):
@@ -103,6 +110,24 @@ func evicting(s *scene, m *member) *Finding {
 		s.withDatabase(f).Level = Warning
 	}
 	return f.step(say("See what one more node would change.", "评估增加一个节点的效果。"), s.ringcache("cluster plan add"))
+}
+
+// lowered finds an order after a time that took memory which a member was using, and the limit before.
+func (s *scene) lowered(m *member, after int64) (order *sighting, limit int64) {
+	for _, e := range slices.Backward(s.events) {
+		if e.AtMS < after {
+			break
+		}
+		if e.Code == event.Configured && e.Node == m.ID && e.Arg(0) == "maxmemory" {
+			for r := range m.track.Rows(e.AtMS-minute, e.AtMS-second/10) {
+				if order, limit = nil, r.V[history.MemoryLimit]; min(r.V[history.Memory], limit) > m.Figures.MemoryLimit {
+					order = e
+				}
+			}
+			break
+		}
+	}
+	return order, limit
 }
 
 func slowCommands(s *scene, m *member) *Finding {

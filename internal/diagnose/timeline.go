@@ -18,7 +18,9 @@ const (
 // unusual returns the series that were out of their band after a time, earliest first: of each
 // series one, by preference that of the cluster, or else of the node that the sentence names.
 func (s *scene) unusual(after int64) (out []watched) {
-	recent := func(b *band) bool { return b != nil && b.since != 0 && cmp.Or(b.until, b.end) >= after }
+	recent := func(b *band) bool {
+		return b != nil && b.since != 0 && cmp.Or(b.until, b.end) >= after && (!b.slight || s.Sentence.Incident() && b.accompanies(s.Sentence.SinceMS))
+	}
 	for series := range history.NumSeries {
 		var best watched
 		for _, m := range s.all {
@@ -161,7 +163,7 @@ func (s *scene) tellEvents(since int64) {
 
 // order says whether a node's trouble or the database's load came first.
 func (s *scene) order(node Moment) {
-	if d := s.database; d.since == 0 || d.since > node.AtMS+leadTime || cmp.Or(d.until, s.AtMS) < node.AtMS-minute {
+	if d := s.database; d.since == 0 || d.since > node.AtMS+leadTime || cmp.Or(d.until, s.AtMS) < node.AtMS-minute || d.slight && !d.accompanies(node.AtMS) {
 		return
 	}
 	switch load := s.departure(s.database); {
@@ -173,3 +175,6 @@ func (s *scene) order(node Moment) {
 		s.First, s.Order = "same_time", say("The node's trouble and the database's load began at the same time, as far as can be told.", "在可分辨的精度内，节点问题与数据库负载上升同时发生。")
 	}
 }
+
+// accompanies reports whether an episode was under way at a time, or began soon after.
+func (e *episode) accompanies(at int64) bool { return e.until >= at && e.since < at+minute }

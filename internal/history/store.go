@@ -118,7 +118,7 @@ func (s *Store) burden(k *Kept, now int64) int {
 	case k.Heard > now-Minute:
 		return 2 * k.Bytes()
 	}
-	return 16 * k.Bytes()
+	return 40 * k.Bytes()
 }
 
 // All returns every track, our own first.

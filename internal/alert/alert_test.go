@@ -1,0 +1,99 @@
+package alert
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/diagnose"
+)
+
+// hook stands in for the network: no request leaves the process.
+type hook func(r *http.Request, body string) (status int, answer string)
+
+func (h hook) RoundTrip(r *http.Request) (*http.Response, error) {
+	body, _ := io.ReadAll(r.Body)
+	status, answer := h(r, string(body))
+	if status == 0 {
+		return nil, errors.New("connection refused")
+	}
+	return &http.Response{StatusCode: status, Header: http.Header{"Location": {"/login"}}, Body: io.NopCloser(strings.NewReader(answer))}, nil
+}
+
+func TestFormats(t *testing.T) {
+	for format, want := range map[string][]string{
+		"auto":     {`"status":"firing"`, `"addr":"a:1"`, `"text":"[ring-cache shop] 严重：`},
+		"wecom":    {`?token=t {"msgtype":"text","text":{"content":"[ring-cache`},
+		"dingtalk": {`?sign=NjC%2BhaozhDVjO9Xzyr%2FD8X4hVSsFas3R%2FaMeuxFJ6t0%3D&timestamp=946684800000&token=t {"msgtype":"text","text":{"content":"[ring-cache`},
+		"feishu":   {`{"content":{"text":"[ring-cache`, `"msg_type":"text","sign":"i/p2bAF+tGxN8l5KNDcHWsdhsRXu/45S0PTTY1Tavwo=","timestamp":"946684800"}`},
+		"slack":    {` {"text":"[ring-cache`, `lt;!here`},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			got := ""
+			o := Options{URL: "http://127.0.0.1/?token=t", Format: format, Secret: "s3", Language: "zh",
+				Transport: hook(func(r *http.Request, body string) (int, string) { got = r.URL.String() + " " + body; return 200, "ok" })}
+			err := o.send(t.Context(), message{Status: firing, Level: diagnose.Critical, Cluster: "shop", Addr: "a:1", Title: "<!here>"})
+			for _, part := range want {
+				if err != nil || !strings.Contains(got, part) {
+					t.Errorf("%s: %s lacks %s (%v)", format, got, part, err)
+				}
+			}
+		})
+	}
+}
+
+func TestRefusalsAreLoggedWithoutTheToken(t *testing.T) {
+	for answer, status := range map[string]int{"down": 0, "moved": 302, "broken": 500, `{"errcode":310000}`: 200, `{"code":19021}`: 200} {
+		var log strings.Builder
+		o := Options{URL: "http://127.0.0.1/?token=hush", Format: "feishu", Logger: slog.New(slog.NewTextHandler(&log, nil)),
+			Transport: hook(func(*http.Request, string) (int, string) { return status, answer })}
+		if o.post(t.Context(), message{}) || !strings.Contains(log.String(), "WARN") || strings.Contains(log.String(), "hush") {
+			t.Errorf("%s: %s", answer, &log)
+		}
+	}
+}
+
+// story has a rule for each five seconds; after that all is well.
+type story struct {
+	rules []string
+	began time.Time
+	notes []byte
+}
+
+func (s *story) OnDuty() ([]byte, bool)  { return s.notes, true }
+func (s *story) LeaveNotes(notes []byte) { s.notes = notes }
+func (s *story) Picture(int64) (*diagnose.Picture, error) {
+	p := &diagnose.Picture{AtMS: time.Now().UnixMilli()}
+	if i := int(time.Since(s.began).Seconds() / 5); i < len(s.rules) && s.rules[i] != "ok" {
+		p.Sentence = diagnose.Finding{Rule: s.rules[i], Level: diagnose.Critical, Addr: "a:1", Addrs: []string{"a:1"}}
+	}
+	return p, nil
+}
+
+func TestAFlappingIncidentIsToldOnceThroughAnOutageOfTheWebhook(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &story{rules: []string{"silent", "ok", "silent", "out", "silent", "out"}, began: time.Now()}
+		var got, ids []string
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		Run(ctx, s, Options{URL: "http://127.0.0.1/", Logger: slog.New(slog.DiscardHandler), Transport: hook(func(_ *http.Request, body string) (int, string) {
+			var m message
+			if time.Since(s.began) < time.Minute || json.Unmarshal([]byte(body), &m) != nil {
+				return 503, ""
+			}
+			got, ids = append(got, m.Status+" "+m.Rule), append(ids, m.ID)
+			return 204, ""
+		})})
+		if !slices.Equal(got, []string{"firing silent", "firing out", "resolved out"}) || len(slices.Compact(ids)) != 1 {
+			t.Error(got, ids)
+		}
+	})
+}

@@ -1,0 +1,288 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/client"
+	"github.com/ringcache/ringcache/internal/child"
+	"github.com/ringcache/ringcache/internal/diagnose"
+	"github.com/ringcache/ringcache/internal/ring"
+)
+
+const (
+	sentenceKeys  = 3000
+	sentenceCalm  = 12 * time.Second // before the fault
+	sentenceLimit = 10 * time.Second
+)
+
+// trial is three processes under a light cache-aside load, one of which is about to suffer.
+type trial struct {
+	*ringSystem
+	ctx            context.Context
+	loads          sync.WaitGroup
+	cache          Driver
+	victim, viewer *node
+	tag            string // of keys that the victim owns
+	gauge          atomic.Int64
+}
+
+// trouble is a fault, with the cause that the sentence must give.
+type trouble struct {
+	name, cause string
+	cluster     bool   // no node is to blame
+	first       string // what the picture must say came first
+	gauge       bool
+	inject      func(*trial)
+}
+
+var troubles = []trouble{
+	{name: "kill", cause: "process_ended", inject: func(t *trial) { t.kill(t.victim) }},
+	{name: "freeze", cause: "unresponsive", inject: func(t *trial) { _, _ = t.victim.proc.Freeze() }},
+	{name: "crash-restart", cause: "process_ended", inject: func(t *trial) { t.kill(t.victim); _ = t.restart(t.ctx, t.victim) }},
+	{name: "load-then-kill", cause: "process_ended", first: "database", gauge: true, inject: func(t *trial) {
+		t.gauge.Store(3000)
+		_ = child.Pause(t.ctx, 3*time.Second)
+		t.kill(t.victim)
+	}},
+	{name: "kill-then-load", cause: "process_ended", first: "node", gauge: true, inject: func(t *trial) {
+		t.kill(t.victim)
+		_ = child.Pause(t.ctx, 2*time.Second)
+		t.gauge.Store(3000)
+	}},
+	{name: "starve", cause: "cpu_starved", inject: func(t *trial) {
+		t.every(480, func() {
+			if resume, err := t.victim.proc.Freeze(); err == nil {
+				_ = child.Pause(t.ctx, 400*time.Millisecond)
+				resume()
+			}
+		})
+	}},
+	{name: "flush", cause: "flush", inject: func(t *trial) { t.send("FLUSHALL") }},
+	{name: "shrink", cause: "limit_lowered", inject: func(t *trial) { t.send("CONFIG", "SET", "maxmemory", "512kb") }},
+	{name: "fill", cause: "memory_full", inject: func(t *trial) {
+		t.every(10, func() { t.send("SET", fmt.Sprint(t.tag, rand.Int()), strings.Repeat("x", 60_000)) })
+	}},
+	{name: "slow-script", cause: "slow_commands", inject: func(t *trial) {
+		t.every(700, func() { t.send("EVAL", "local n = 0 for i = 1, 4e6 do n = n + i % 7 end return n", "1", t.tag) })
+	}},
+	{name: "hot-key", cause: "hot_key", inject: func(t *trial) {
+		t.send("SET", t.tag, "v")
+		t.flood(strings.Repeat("GET "+t.tag+"\r\n", 2000))
+	}},
+	{name: "large-values", cause: "max_value", inject: func(t *trial) {
+		t.every(300, func() { t.send("SET", t.tag, strings.Repeat("x", 300<<10)) })
+	}},
+	{name: "wrong-password", cause: "wrong_password", inject: func(t *trial) { t.every(200, func() { t.dial("AUTH app old\r\n") }) }},
+	{name: "client-limit", cause: "max_clients", inject: func(t *trial) {
+		t.send("CONFIG", "SET", "maxclients", "1")
+		t.every(200, func() { t.dial("PING\r\n") })
+	}},
+	{name: "surge", cause: "traffic", cluster: true, inject: func(t *trial) { t.read(); t.read(); t.read() }},
+	{name: "expiry", cause: "expiry", cluster: true, inject: func(t *trial) { t.preload(time.Second) }},
+	{name: "database", cause: "outside", cluster: true, gauge: true, inject: func(t *trial) { t.gauge.Store(3000) }},
+}
+
+func (t *trial) every(ms time.Duration, do func()) {
+	t.loads.Go(func() { child.Every(t.ctx, ms*time.Millisecond, do) })
+}
+
+func (t *trial) send(args ...string) { _, _ = t.ask.Do(t.ctx, t.victim.addr, args...) }
+
+// dial sends text on a connection of its own, and reads until the node is done with it.
+func (t *trial) dial(text string) {
+	t.loads.Go(func() {
+		c, err := net.Dial("tcp", t.victim.addr)
+		if err != nil {
+			return
+		}
+		defer c.Close()
+		_ = c.SetDeadline(time.Now().Add(time.Second))
+		buf := make([]byte, 32<<10)
+		for _, err = c.Write([]byte(text + "QUIT\r\n")); err == nil; {
+			_, err = c.Read(buf)
+		}
+	})
+}
+
+func (t *trial) flood(text string) { t.every(100, func() { t.dial(text) }) }
+
+var sentenceValue = make([]byte, 1000)
+
+func (t *trial) preload(ttl time.Duration) {
+	_ = together(rand.Perm(sentenceKeys/100), func(part int) error {
+		for i := range 100 {
+			_ = t.cache.Set(t.ctx, strconv.Itoa(100*part+i), sentenceValue, ttl)
+		}
+		return nil
+	})
+}
+
+// read adds 300 reads a second, a tenth of them for keys that are not cached.
+func (t *trial) read() {
+	t.every(200, func() {
+		for range 60 {
+			t.loads.Go(func() {
+				n := rand.IntN(sentenceKeys * 10 / 9)
+				if _, found, err := t.cache.Get(t.ctx, strconv.Itoa(n)); err == nil && !found && n < sentenceKeys {
+					_ = t.cache.Set(t.ctx, strconv.Itoa(n), sentenceValue, 0)
+				}
+			})
+		}
+	})
+}
+
+func (t *trial) prepare(gauge bool) (err error) {
+	if err := t.start(t.ctx, 3); err != nil {
+		return err
+	}
+	order := rand.Perm(3)
+	t.victim, t.viewer = t.nodes()[order[0]], t.nodes()[order[1]]
+	owners, err := t.owners(t.ctx)
+	if err != nil {
+		return err
+	}
+	for i := 0; t.tag == "" || owners[ring.Slot([]byte(t.tag))] != t.victim.addr; i++ {
+		t.tag = fmt.Sprint("{", i, "}")
+	}
+	if t.cache, err = t.open(t.ctx, 0); err != nil {
+		return err
+	}
+	t.preload(0)
+	t.read()
+	if t.gauge.Store(1000); gauge {
+		t.every(500, func() {
+			_, _ = t.ask.Do(t.ctx, t.viewer.addr, "RING", "GAUGE", "db_qps", fmt.Sprint(t.gauge.Load()+rand.Int64N(100)))
+		})
+	}
+	return nil
+}
+
+// watch reads the picture twice a second for a time, or until see returns false.
+func (t *trial) watch(d time.Duration, see func(*diagnose.Picture) bool) error {
+	for end := time.Now().Add(d); time.Now().Before(end); _ = child.Pause(t.ctx, 500*time.Millisecond) {
+		var p diagnose.Picture
+		v, err := t.ask.Do(t.ctx, t.viewer.addr, "RING", "HISTORY", "PICTURE")
+		if err = cmp.Or(err, json.Unmarshal(v.Str, &p)); err != nil || !see(&p) {
+			return err
+		}
+	}
+	return nil
+}
+
+// verdict is the result of one drill. A sentence is wrong if it tells of an incident before the
+// fault, or at any time after it names another node, cause or order.
+type verdict struct {
+	right       time.Duration // until node and cause were named; 0: never
+	wrong, last string
+}
+
+func (tr *trouble) drill(ctx context.Context, o Options, calm, limit time.Duration) (v verdict, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	f, err := newFleet(&o)
+	if err != nil {
+		return v, err
+	}
+	defer f.close()
+	t := &trial{ctx: ctx, ringSystem: &ringSystem{fleet: f, host: ownHost(), binary: o.Binary}}
+	if err := t.prepare(tr.gauge); err != nil {
+		return v, err
+	}
+	defer func() { cancel(); t.loads.Wait(); t.cache.Close() }()
+	err = t.watch(calm, func(p *diagnose.Picture) bool {
+		if p.Sentence.Incident() {
+			v.wrong = "before the fault: " + p.Sentence.Title.EN
+		}
+		return true
+	})
+	_ = child.Pause(ctx, rand.N(time.Second))
+	began, addr := time.Now(), t.victim.addr
+	if tr.cluster {
+		addr = ""
+	}
+	t.loads.Go(func() { tr.inject(t) })
+	err = cmp.Or(err, t.watch(limit, func(p *diagnose.Picture) bool {
+		s := &p.Sentence
+		v.last = fmt.Sprintf("%s [%s, %s, first: %s]", strings.ReplaceAll(s.Title.EN, t.victim.addr, "VICTIM"), s.Rule, s.Cause, p.First)
+		disorder := p.First != "" && p.First != "same_time" && p.First != cmp.Or(tr.first, "node")
+		if s.Addr != "" && s.Addr != addr || s.Cause != "" && s.Cause != tr.cause || disorder {
+			v.wrong = v.last
+		} else if v.right == 0 && s.Addr == addr && s.Cause == tr.cause && (tr.first == "" || tr.first == p.First) {
+			v.right = time.Since(began)
+		}
+		return v.right == 0 || calm > 0
+	}))
+	return v, err
+}
+
+func sentenceOptions(t *testing.T) Options {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs signals")
+	}
+	o := short(t, "kill")
+	o.Open = func(ctx context.Context, seeds []string) (Driver, error) {
+		return openSDK(ctx, client.Options{Seeds: seeds, Timeout: time.Second})
+	}
+	return o
+}
+
+func TestSentenceNamesAKilledProcess(t *testing.T) {
+	if v, err := troubles[0].drill(t.Context(), sentenceOptions(t), 0, time.Minute); err != nil || v.right == 0 {
+		t.Errorf("%+v, %v", v, err)
+	}
+}
+
+// TestSentenceDrills is `make drill-sentence`. It needs a machine with time to spare.
+func TestSentenceDrills(t *testing.T) {
+	rounds, _ := strconv.Atoi(os.Getenv("RINGCACHE_SENTENCE_ROUNDS"))
+	if rounds == 0 {
+		t.Skip("set RINGCACHE_SENTENCE_ROUNDS")
+	}
+	o, only := sentenceOptions(t), os.Getenv("RINGCACHE_SENTENCE_ONLY")
+	var all, right, wrong atomic.Int64
+	var kinds sync.WaitGroup
+	for _, tr := range troubles {
+		if only != "" && !slices.Contains(strings.Split(only, ","), tr.name) {
+			continue
+		}
+		kinds.Go(func() {
+			var times []time.Duration
+			var last string
+			for range rounds {
+				v, err := tr.drill(t.Context(), o, sentenceCalm, sentenceLimit)
+				all.Add(1)
+				switch last = v.last; {
+				case v.wrong != "":
+					wrong.Add(1)
+					t.Errorf("%s: WRONG: %s", tr.name, v.wrong)
+				case err != nil || v.right == 0 || v.right > sentenceLimit:
+					t.Logf("%s: MISSED: %s (%v)", tr.name, v.last, err)
+				default:
+					right.Add(1)
+					times = append(times, v.right.Round(100*time.Millisecond))
+				}
+			}
+			slices.Sort(times)
+			t.Logf("%-15s %v  %s", tr.name, times, last)
+		})
+		_ = child.Pause(t.Context(), 700*time.Millisecond)
+	}
+	kinds.Wait()
+	if t.Logf("%d drills: %d right within %v, %d wrong", all.Load(), right.Load(), sentenceLimit, wrong.Load()); 100*right.Load() < 95*all.Load() {
+		t.Error("fewer than 95 % are right")
+	}
+}
