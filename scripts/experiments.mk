@@ -8,7 +8,7 @@ SIZES ?=
 SETS ?= split kept soak locks
 
 .PHONY: bench bench-hitratio bench-memory bench-engine bench-restart bench-pair bench-sdk soak-model soak-diff soak-memory
-.PHONY: drill drill-all drill-soak drill-matrix drill-clients sim-evictions sim-scale
+.PHONY: drill drill-all drill-soak drill-matrix drill-clients sim-evictions sim-scale drill-sentence history-day history-cost
 
 bench: ## run the benchmarks
 	go test -run='^$$' -bench=. -benchmem ./...
@@ -101,6 +101,19 @@ hot-recall: ## how many of each second's 20 hottest keys are found (TRACES=folde
 
 hot-levels: ## changes of level under 75 constant loads, half a simulated hour each
 	RINGCACHE_LONG=1 go test -count=1 -run='^TestConstantLoad' -v ./internal/hotkey
+
+drill-sentence: ## does the sentence name node and cause? ROUNDS (6) of 17 faults, 25 s a round (ONLY=kill,flush)
+	RINGCACHE_SENTENCE_ROUNDS=$(or $(ROUNDS),6) RINGCACHE_SENTENCE_ONLY=$(ONLY) go test -count=1 -timeout 60m -v -run='^TestSentenceDrills$$' ./internal/drill
+
+history-day: ## simulated days: no false sentence at any second, and the memory of history
+	RINGCACHE_LONG=1 go test -count=1 -v -run='ADay' ./internal/diagnose ./internal/history
+
+history-cost: ## idle nodes with and without history, and gathering from 100 members (Linux)
+	mkdir -p bin && grep -v 'monitor.Run' internal/node/start.go > bin/start.txt
+	echo '{"Replace": {"internal/node/start.go": "bin/start.txt"}}' > bin/overlay.json
+	go build -o bin/with-history ./cmd/ringcache && go build -overlay bin/overlay.json -o bin/without-history ./cmd/ringcache
+	RINGCACHE_IDLE_COST="$(CURDIR)/bin/with-history $(CURDIR)/bin/without-history" RINGCACHE_HISTORY_COST=1 \
+		go test -p 1 -count=1 -v -run='^Test(IdleCost|CostOfLooking)$$' ./internal/drill ./internal/monitor
 
 drill-clients: ## the drill with go-redis and rueidis
 	cd interop && INTEROP_DRILL=join,leave,kill,pause go test -count=1 -timeout 60m -v -run='^TestDrillWithStockClients$$' .

@@ -13,6 +13,7 @@ const (
 
 	warmRows  = 8           // before a band is trusted
 	openRows  = 4           // in a row beyond the strict limit open an episode
+	maxPause  = 2 * second  // in a run of stalls, slow commands or refusals, which come in fits
 	calmFor   = 10 * second // back near the band ends it
 	memory    = 10 * minute // the time constant of the usual value
 	patience  = 5 * minute  // a small departure is learned after this
@@ -46,6 +47,8 @@ type band struct {
 	rows, age            int64
 	value                float64 // the latest
 	end                  int64   // of the latest row
+	high                 float64 // the latest outside the band
+	highAt               int64
 
 	left, leftWithin      int64 // when the present run outside the band began; 0: inside
 	strictRows, looseRows int
@@ -84,9 +87,13 @@ func (b *band) feed(t *test, kind history.Kind, at, end int64, v float64) {
 		away = -away
 	}
 	loose, strict := b.limits(t, kind)
+	if away > loose {
+		b.high, b.highAt = v, end
+	}
 	switch {
 	case b.open():
 		b.follow(t, span, away, (loose+strict)/2)
+	case away <= loose && b.left != 0 && (t.fixed || kind == history.Peak) && end-b.highAt <= maxPause:
 	case away <= loose || b.rows < warmRows && !t.fixed:
 		b.left, b.strictRows = 0, 0
 		if away < -strict {

@@ -113,6 +113,7 @@ type Member struct {
 	Self    bool     `json:"self,omitempty"` // it made the picture
 	State   string   `json:"state"`          // joining, warming, active or draining; "" once it is gone
 	Health  string   `json:"health"`
+	Symptom string   `json:"-"` // of a silent one: event.CauseSilent, event.CauseRefused or ""
 	Weight  float64  `json:"weight"`
 	SeenMS  int64    `json:"seen_ms"`          // the end of its latest row; 0 if it has none
 	Old     bool     `json:"old,omitempty"`    // its figures are older than 5 s, or missing

@@ -23,6 +23,8 @@ func isolated(s *scene) *Finding {
 		switch {
 		case m.Self:
 			self = m
+		case m.Health == Silent && m.Symptom == event.CauseRefused: // the network works
+			return nil
 		case m.Health == Silent, m.Health == Out && m.fate.Cause == event.CauseSilent && s.AtMS-m.fate.AtMS < outFor:
 			since, unheard = max(since, s.failure(m).AtMS), unheard+1
 		case m.present && m.SeenMS > s.AtMS-silentAfter+second || m.Legacy:
@@ -47,7 +49,7 @@ func silent(s *scene, m *member) *Finding {
 		return nil
 	}
 	f := finding(Critical, s.failure(m).AtMS, say("does not answer", "没有响应"))
-	s.whyGone(f, m, &m.last, event.CauseSilent)
+	s.whyGone(f, m, &m.last, m.Symptom)
 	return s.withDatabase(f).detail(say("Requests for its slots fail until it answers or the others take over.", "在它恢复或被其他节点接管之前，发往其槽的请求会失败。"))
 }
 
@@ -100,9 +102,11 @@ func (s *scene) whyGone(f *Finding, m *member, last *history.Row, verdict string
 	case verdict == event.CauseRefused:
 		f.because("process_ended", say("Its port refused connections: the process ended without handing over.", "其端口拒绝连接：进程未移交数据就已退出。")).
 			step(say("On {0}, read why it ended, then start it again.", "在 {0} 上查看退出原因，然后重启节点。", m.Addr), "journalctl -u ringcache -n 50; "+start)
+	case verdict == event.CauseSilent:
+		f.because("unresponsive", say("It went silent: the process is frozen, or its machine or network is down.", "它不再应答：进程卡住，或者机器、网络故障。"))
+		fallthrough
 	default:
-		f.because("unresponsive", say("It went silent: the process is frozen, or its machine or network is down.", "它不再应答：进程卡住，或者机器、网络故障。")).
-			step(say("Check the machine and network of {0}. Restart the node if it hangs.", "检查 {0} 的机器和网络；若进程卡住则重启节点。", m.Addr), m.redisCLI("PING"))
+		f.step(say("Check the machine and network of {0}. Restart the node if it hangs.", "检查 {0} 的机器和网络；若进程卡住则重启节点。", m.Addr), m.redisCLI("PING"))
 	}
 }
 

@@ -97,7 +97,7 @@ func evicting(s *scene, m *member) *Finding {
 	case order != nil:
 		f.because("limit_lowered", say("User {0} lowered maxmemory from {1} to {2}.", "用户 {0} 将 maxmemory 从 {1} 调低到 {2}。", order.User, amount(float64(before), "B"), limit)).
 			step(say("Undo that, if the machine has the memory.", "若机器内存充足，请撤销该修改。"), m.redisCLI(fmt.Sprint("CONFIG SET maxmemory ", before)))
-	case missed.left != 0 && (missed.left < since-2*second || w.mean >= 1 && missed.left <= since+w.within):
+	case missed.open() && missed.since < since-2*second, w.mean >= 1 && missed.left != 0 && missed.left <= since+w.within:
 		return nil // the fills after the misses may be what evicts
 	default:
 		f.because("memory_full", say("More is written than fits into {0}.", "写入的数据超过了 {0} 的容量。", limit)).
@@ -140,7 +140,7 @@ func slowCommands(s *scene, m *member) *Finding {
 	}
 	return s.while(w, func(since int64) *Finding {
 		f := finding(Warning, since, say("runs slow commands", "正在执行慢命令"))
-		if m.last.Value(history.CPU) > max(w.value/2, memberTests[history.Slowest].floor/2) {
+		if float64(m.track.At(w.highAt - 1).V[history.CPU]) > max(w.high/2, memberTests[history.Slowest].floor/2) {
 			f.because("slow_commands", say("The process is not stalled: the time goes into the commands themselves.", "进程没有停顿：时间消耗在命令本身。"))
 		}
 		return f.step(say("See which commands, and who sends them.", "查看是哪些命令、来自哪个客户端。"), m.redisCLI("SLOWLOG GET 10"))

@@ -53,6 +53,10 @@ var scenarios = []struct {
 	{"evicting", victim, "memory_full", "", set(h.Values{h.Evicted: 900, h.Misses: 2000})},
 	{"evicting", victim, "limit_lowered", "", set(h.Values{h.Evicted: 900, h.MemoryLimit: 1 << 30}, event.New(event.Configured, "maxmemory", "1gb").By("chen"))},
 	{"slow_commands", victim, "slow_commands", "", set(h.Values{h.Slowest: 3e5})},
+	{"slow_commands", victim, "slow_commands", "", func(c *cluster) {
+		c.run(8, func(v *h.Values) { v[h.Slowest] = 3e5 * (1 - c.AtMS/second%2) })
+	}},
+	{"out", victim, "process_ended", "node", func(c *cluster) { c.kill(event.CauseRefused); c.gauge *= 1.4; c.run(6, nil) }},
 	{"overloaded", victim, "", "", set(h.Values{h.Commands: 40_000})},
 	{"overloaded", victim, "hot_key", "", set(h.Values{h.Commands: 40_000}, event.New(event.HotKey, 12, 35_000))},
 	{"late", victim, "", "", set(h.Values{h.RTT: 62_000})},

@@ -87,7 +87,7 @@ func (s *scene) muster(today []Member) {
 	for _, t := range today {
 		m := s.a.member(t.ID, t.Addr)
 		if m.Member, m.present = t, true; s.Past {
-			m.State = ""
+			m.State, m.Symptom = "", ""
 		}
 	}
 	for _, e := range s.events {

@@ -30,7 +30,7 @@ func newCluster(seed uint64) *cluster {
 	c := &cluster{Analysis: New(2 * hour), rng: rand.New(rand.NewPCG(seed, 0)), reads: 5000, State: State{AtMS: 20_000 * h.Day, EveryMS: second}}
 	for i := range 4 {
 		addr := fmt.Sprint("n", i, ":7001")
-		c.Members = append(c.Members, Member{ID: addr, Addr: addr, Self: i == 0, State: "active", Health: "alive"})
+		c.Members = append(c.Members, Member{ID: addr, Addr: addr, Self: i == 0, State: "active", Health: "alive", Symptom: event.CauseSilent})
 	}
 	return c
 }

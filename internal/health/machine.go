@@ -28,7 +28,7 @@ type Room struct {
 // What changes slowly is read at every so many calls.
 const (
 	limitEvery    = 60
-	pressureEvery = 4
+	pressureEvery = 5
 )
 
 // Read is meant to be called once a second.

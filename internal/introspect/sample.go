@@ -11,8 +11,9 @@ import (
 
 // Sampler reads the figures of a node's history. It belongs to one goroutine.
 type Sampler struct {
-	s      *Service
-	before latency.Summary
+	s               *Service
+	before          latency.Summary
+	reads, resident int64
 }
 
 // Sampler returns a new one.
@@ -48,6 +49,9 @@ func (sm *Sampler) Read(v *history.Values, e *engine.Stats) {
 	v[history.BytesIn], v[history.BytesOut] = int64(c.NetIn), int64(c.NetOut)
 	v[history.Hits], v[history.Misses], v[history.Evicted], v[history.Expired] = e.Hits, e.Misses, e.Evicted, e.Expired
 	v[history.Keys], v[history.Memory], v[history.MemoryLimit] = e.ServedKeys, e.ArenaBytes+e.OutsideBytes, e.MaxBytes
+	if sm.reads++; sm.reads%4 == 1 { // it changes slowly, and costs a file
+		sm.resident = residentBytes()
+	}
 	user, system := CPUTime()
-	v[history.CPU], v[history.Resident] = (user + system).Microseconds(), residentBytes()
+	v[history.CPU], v[history.Resident] = (user + system).Microseconds(), sm.resident
 }

@@ -112,7 +112,7 @@ func serveMembers(t *testing.T) {
 					buf = append(buf, chunk[:n]...)
 					continue
 				case args.Elems[0].Text() == "RC.RING":
-					s.Serve(args.Elems[2].Str, &w)
+					s.Serve(words(args), &w, true)
 				default:
 					w.Simple("OK")
 				}

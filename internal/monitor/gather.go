@@ -3,9 +3,11 @@ package monitor
 import (
 	"errors"
 	"maps"
+	"syscall"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/diagnose"
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/history"
 	"github.com/ringcache/ringcache/internal/operate"
 )
@@ -46,7 +48,8 @@ type peer struct {
 	round   int   // the last in which it was a member
 	asked   int64 // since when it has not answered; 0: it has
 	pending bool
-	slow    bool // its last answer came too late
+	symptom string // how its last call failed; see diagnose.Member
+	slow    bool   // its last answer came too late
 	legacy  bool
 	changes []operate.Change
 	offers  []offer
@@ -56,6 +59,7 @@ type answer struct {
 	from  *peer
 	of    string // as in the query
 	round int    // that waits for it; 0: none does
+	first bool   // the call before it was answered
 	took  time.Duration
 	clock history.Clock
 	reply *reply
@@ -77,7 +81,7 @@ func (g *gatherer) gather(members []diagnose.Member, wait time.Duration) {
 		m := &members[i]
 		p := g.peers[m.ID]
 		if p == nil || p.addr != m.Addr {
-			p = &peer{addr: m.Addr}
+			p = &peer{addr: m.Addr, symptom: event.CauseSilent}
 			g.peers[m.ID] = p
 		}
 		if p.round = g.round; p.pending {
@@ -131,7 +135,7 @@ func (g *gatherer) askKeepers() {
 }
 
 func (g *gatherer) ask(p *peer, q query, awaited bool) {
-	a, s := &answer{from: p, of: q.Of, clock: p.clock}, g.s
+	a, s := &answer{from: p, of: q.Of, first: p.asked == 0, clock: p.clock}, g.s
 	if awaited {
 		a.round = g.round
 		g.awaited++
@@ -180,7 +184,11 @@ func (g *gatherer) receive(a *answer) {
 		p.pending, p.clock, p.changes, p.offers = false, a.clock, nil, nil
 		p.slow, p.legacy = a.err == nil && a.took > roundWait, errors.Is(a.err, errLegacy)
 		if a.err == nil || p.legacy {
-			p.asked = 0
+			p.asked, p.symptom = 0, event.CauseSilent
+		} else if errors.Is(a.err, syscall.ECONNREFUSED) {
+			p.symptom = event.CauseRefused
+		} else if a.took < roundWait && a.first && p.symptom != event.CauseRefused { // a broken connection proves neither
+			p.symptom = ""
 		}
 	}
 	if a.err != nil {

@@ -39,8 +39,9 @@ type keeper struct {
 type progress struct {
 	clock    history.Clock
 	recalled bool
-	started  int64 // its process
-	from, to int64 // it has been sent these rows
+	told     history.Source // what it has been told of this node
+	started  int64          // its process
+	from, to int64          // it has been sent these rows
 	rtt      time.Duration
 	pause    int64 // until
 }
@@ -115,14 +116,14 @@ func (s *Service) exchange(k *keeper) (err error) {
 	first, end := s.store.Own.Span()
 	s.mu.Unlock()
 	from, began := max(k.to, end-minute), time.Now()
-	r, err := s.push(s.ctx, k, from, end+second)
+	started, err := s.push(s.ctx, k, from, end+second)
 	if err != nil {
 		return err
 	}
-	if r.Started != k.started || from > k.to { // it has restarted, or has a gap
+	if started != k.started || from > k.to { // it has restarted, or has a gap
 		k.from = from
 	}
-	k.started, k.to, k.rtt = r.Started, end, time.Since(began)
+	k.started, k.to, k.rtt = started, end, time.Since(began)
 	for i := 0; i < piecesPerSecond && k.from > first; i++ {
 		from = (k.from - pieceSpan) / minute * minute
 		if _, err := s.push(s.ctx, k, from, k.from); err != nil {
@@ -134,12 +135,22 @@ func (s *Service) exchange(k *keeper) (err error) {
 	return nil
 }
 
-func (s *Service) push(ctx context.Context, k *keeper, from, to int64) (*reply, error) {
+func (s *Service) push(ctx context.Context, k *keeper, from, to int64) (started int64, err error) {
 	s.mu.Lock()
 	p := cut(&s.store.Own, query{From: from, To: to, Before: second, Events: allEvents, Shared: true})
 	s.mu.Unlock()
 	p.Clock = history.Clock{Offset: -k.clock.Offset, Error: k.clock.Error}
-	return s.call(ctx, k.addr, &k.clock, request{Keep: &p})
+	if p.Events == nil && len(p.Rows) <= fewRows && p.Clock == k.told.Clock && slices.Equal(p.Gauges, k.told.Gauges) {
+		if started, err = s.sendRow(ctx, k, p.Rows); started != 0 || err != nil {
+			return started, err
+		}
+	}
+	r, err := s.call(ctx, k.addr, &k.clock, request{Keep: &p})
+	if err != nil {
+		return 0, err
+	}
+	k.told = p.Source
+	return r.Started, nil
 }
 
 // recall fetches what a neighbour has kept of this node's earlier processes.

@@ -60,7 +60,7 @@ func (f *fleet) call(ctx context.Context, addr string, command []byte) (resp.Val
 	var w resp.Writer
 	args, _, _ := new(resp.ReplyParser).Next(command, nil)
 	if s, ok := f.services.Load(addr); ok {
-		s.(*Service).Serve(args.Elems[2].Str, &w)
+		s.(*Service).Serve(words(args), &w, true)
 	} else if w.Error("ERR this node does not know RC.RING HISTORY"); addr != "old" {
 		return resp.Value{}, net.ErrClosed
 	}
@@ -128,4 +128,11 @@ func TestOldAndFarMembersAreNoIncident(t *testing.T) {
 			t.Error("rows are held although nobody looks")
 		}
 	})
+}
+
+func words(command resp.Value) (args [][]byte) {
+	for _, e := range command.Elems {
+		args = append(args, e.Str)
+	}
+	return args
 }

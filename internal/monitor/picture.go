@@ -142,7 +142,7 @@ func (s *Service) refresh(v *viewer, at int64, past bool) {
 	for i := range members {
 		m, p := &members[i], v.peers[members[i].ID]
 		if m.Legacy = p.legacy; p.asked != 0 && (at-p.asked >= unanswered || m.Health == "suspect") {
-			m.Health = diagnose.Silent
+			m.Health, m.Symptom = diagnose.Silent, p.symptom
 		}
 		for _, c := range p.changes {
 			if c.BeganMS -= p.clock.Offset; !past {

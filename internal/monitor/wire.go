@@ -14,14 +14,27 @@ import (
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
-// PeerWord is the first argument of RC.RING in a request of this package. The second is a
-// request in JSON, and the answer a reply.
-const PeerWord = "HISTORY"
+// Members send each other two commands:
+//
+//	RC.RING HISTORY <request in JSON>    answered by a reply in JSON
+//	RC.RING ROW <node ID> <rows>         answered by Now and Started; the latter is 0 for an unknown node
+//
+// The second is the cheap form of Keep, for a second in which only the row is new.
+const (
+	requestWord = "HISTORY"
+	rowWord     = "ROW"
+)
+
+// Serves reports whether the arguments of RC.RING are for Serve.
+func Serves(args [][]byte) bool {
+	return len(args) == 3 && string(args[1]) == requestWord || len(args) == 4 && string(args[1]) == rowWord
+}
 
 const (
 	callWait = 2 * time.Second
 	// staleAfter is how long a node has sent nothing when its keeper begins to offer its track.
 	staleAfter = 1500
+	fewRows    = 1024 // bytes
 )
 
 // errLegacy is the answer of a release that keeps no history.
@@ -82,7 +95,7 @@ func (s *Service) call(ctx context.Context, addr string, clock *history.Clock, r
 	defer cancel()
 	text, _ := json.Marshal(&req) // numbers and strings
 	sent := s.o.Now()
-	v, err := s.o.Call(ctx, addr, resp.AppendCommandStrings(nil, "RC.RING", PeerWord, string(text)))
+	v, err := s.o.Call(ctx, addr, resp.AppendCommandStrings(nil, "RC.RING", requestWord, string(text)))
 	received := s.o.Now()
 	if err = errors.Join(err, v.Err()); err != nil {
 		if strings.Contains(v.Text(), "does not know") {
@@ -98,8 +111,43 @@ func (s *Service) call(ctx context.Context, addr string, clock *history.Clock, r
 	return r, nil
 }
 
-// Serve answers the request of another member.
-func (s *Service) Serve(text []byte, w *resp.Writer) {
+// Serve answers another member. Without mayWait it declines what may take long.
+func (s *Service) Serve(args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
+	if len(args) == 3 {
+		if mayWait {
+			s.serveRequest(args[2], w)
+		}
+		return mayWait
+	}
+	if mayWait {
+		s.mu.Lock()
+	} else if !s.mu.TryLock() {
+		return false
+	}
+	defer s.mu.Unlock()
+	now, started := s.o.Now(), int64(0)
+	if i := slices.IndexFunc(s.store.Others, func(k *history.Kept) bool { return k.ID == string(args[2]) }); i >= 0 {
+		s.merge(s.store.Keep(s.store.Others[i].Source, now), &piece{Rows: args[3]}, 0)
+		started = s.started
+	}
+	w.Array(2)
+	w.Int(now)
+	w.Int(started)
+	return true
+}
+
+// sendRow has no deadline of its own: the link gives up a call that is not answered.
+func (s *Service) sendRow(ctx context.Context, k *keeper, rows []byte) (started int64, err error) {
+	sent := s.o.Now()
+	v, err := s.o.Call(ctx, k.addr, resp.AppendCommandStrings(nil, "RC.RING", rowWord, s.o.ID, string(rows)))
+	if err != nil || len(v.Elems) < 2 {
+		return 0, err
+	}
+	k.clock.Observe(sent, v.Elems[0].Int, s.o.Now())
+	return v.Elems[1].Int, nil
+}
+
+func (s *Service) serveRequest(text []byte, w *resp.Writer) {
 	var req request
 	err := json.Unmarshal(text, &req)
 	if err == nil {
@@ -170,7 +218,7 @@ func (s *Service) merge(k *history.Kept, p *piece, shift int64) {
 		k.AddEvent(e)
 		s.spareAround(&e, k.Clock.Offset)
 	}
-	if len(p.Rows) > 1024 || len(p.Events) > 4 { // more than the news of a second
+	if len(p.Rows) > fewRows || len(p.Events) > 4 {
 		s.store.Tidy(s.o.Now())
 	}
 }

@@ -25,6 +25,12 @@ func (n *Node) openMonitor() {
 		Call: n.links.Lane(peer.Messages).Do})
 }
 
+// forMonitor reports whether RC.RING is about history, and comes from a proven member.
+func forMonitor(s Session, args [][]byte) bool {
+	st, _ := s.Attachment().(*peerSession)
+	return st != nil && st.proven && monitor.Serves(args)
+}
+
 // keepEvent leaves out what a starting node says of the others: they are not joining, it is.
 func (n *Node) keepEvent(e event.Event) {
 	if n.active.Load() || !e.Code.Shared() {

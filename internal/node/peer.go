@@ -9,7 +9,6 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/handoff"
 	"github.com/ringcache/ringcache/internal/link"
-	"github.com/ringcache/ringcache/internal/monitor"
 	"github.com/ringcache/ringcache/internal/peer"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
@@ -80,8 +79,6 @@ func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *re
 		n.publishFromPeer(args, w)
 	case cmd.ID == command.RCTake || cmd.ID == command.RCTakeMany || cmd.ID == command.RCTaken || cmd.ID == command.RCHave:
 		n.transfer.Serve(st.id, cmd, args, w)
-	case cmd.ID == command.RCRing && len(args) == 3 && string(args[1]) == monitor.PeerWord:
-		n.monitor.Serve(args[2], w)
 	case cmd.ID == command.RCPins || cmd.ID == command.RCRing:
 		n.control.Execute("", cmd, args, w)
 	case cmd.ID == command.RCRules:

@@ -50,6 +50,8 @@ func (n *Node) Exec(s Session, cmd *command.Command, args [][]byte, w *resp.Writ
 		n.publishCommand(cmd, args, w)
 	case cmd.ID == command.HotKeysCopy:
 		return n.hotCopy(args[2], w, mayWait)
+	case cmd.ID == command.RCRing && forMonitor(s, args):
+		return n.monitor.Serve(args, w, mayWait)
 	case !mayWait:
 		return false
 	default:
