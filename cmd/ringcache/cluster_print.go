@@ -138,7 +138,7 @@ func eventsTable(w io.Writer, events []operate.Event) {
 
 func eventLine(e *operate.Event, sep string) string {
 	node := cmp.Or(e.Addr, "-")
-	return strings.Join([]string{time.UnixMilli(e.AtMS).Format("2006-01-02 15:04:05.000"), e.Kind, node, e.Text + yes(e.User != "", " (by "+e.User+")")}, sep)
+	return strings.Join([]string{time.UnixMilli(e.AtMS).Format("2006-01-02 15:04:05.000"), e.Kind, node, e.Text + yes(e.User != "", " (by user "+e.User+")")}, sep)
 }
 
 func planTable(w io.Writer, p operate.Plan) {

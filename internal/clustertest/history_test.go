@@ -72,7 +72,7 @@ func TestTheDeadCanBeAskedAndGetTheirPastBack(t *testing.T) {
 			if err != nil || i < 0 || len(h.Gone) != gone || len(h.Gauges) != 1 || !slices.Equal(h.Gauges[0].Values, []float64{12.5}) {
 				t.Errorf("%s: %v, %+v", when, err, h)
 			}
-			if text := s.ring("c", "HISTORY EVENTS"); strings.Count(text, "deploy v2 (by default)") != 1 {
+			if text := s.ring("c", "HISTORY EVENTS"); strings.Count(text, "deploy v2 (by user default)") != 1 {
 				t.Errorf("%s: %s", when, text)
 			}
 			if text := s.ring("c", "HISTORY CURVES SINCE -60000"); !strings.Contains(text, ",17,") || !strings.Contains(text, "12.5") {

@@ -198,6 +198,17 @@ func (a *Analysis) sumOver(s history.Series, from, to int64) (sum, peak int64) {
 	return int64(math.Round(all)), peak
 }
 
+// mean is that of the seconds that are known.
+func (a *Analysis) mean(s history.Series, from, to int64) float64 {
+	var sum, seconds float64
+	for sec := from / second; sec*second < to; sec++ {
+		if t := a.at(sec); t != nil {
+			sum, seconds = sum+float64(t.v[s]), seconds+1
+		}
+	}
+	return sum / max(seconds, 1)
+}
+
 // horizon is the earliest time of which the analysis has rows.
 func (a *Analysis) horizon(now int64) int64 { return now - int64(len(a.totals)-60)*second }
 

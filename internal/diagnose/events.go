@@ -51,13 +51,16 @@ func (a *Analysis) addEvent(src *history.Source, e event.Event) {
 		}
 	}
 	says := e.Words()
+	if e.Code == event.Migrate {
+		says.EN = "transfer of keys: " + says.EN
+	}
 	if e.Addr != "" && (strings.HasPrefix(says.EN, "is ") || strings.HasPrefix(says.EN, "has ")) {
 		says = say("{0} {1}", "{0} {1}", e.Addr, says)
 	} else if e.Addr != "" {
 		says = say("{0}: {1}", "{0}：{1}", e.Addr, says)
 	}
 	if e.User != "" {
-		says = say("{0} (by {1})", "{0}（操作者 {1}）", says, e.User)
+		says = say("{0} (by user {1})", "{0}（操作者 {1}）", says, e.User)
 	}
 	a.lastID++
 	e.ID = a.lastID
@@ -165,27 +168,31 @@ func (s *scene) reports() []Report {
 				r.EndedMS = s.AtMS
 			}
 		}
-		s.measure(&r)
+		limit := s.AtMS/second + 1
+		if n := len(out); n > 0 && out[n-1].BeganMS/second > r.EndedMS/second {
+			limit = out[n-1].BeganMS / second
+		}
+		s.measure(&r, limit)
 		out = append(out, r)
 	}
 	return out
 }
 
-// measure extends a report until nothing moves any more, and fills in its figures.
-func (s *scene) measure(r *Report) {
-	for sec := r.BeganMS / second; sec <= r.EndedMS/second+quietFor; sec++ {
+// measure extends a report until nothing moves any more, or until the second in which the next
+// change begins, and fills in its figures.
+func (s *scene) measure(r *Report, limit int64) {
+	for sec := r.BeganMS / second; sec <= r.EndedMS/second+quietFor && sec < limit; sec++ {
 		if t := s.a.at(sec); t != nil && t.gained+t.v[history.MovedKeys] > 0 {
 			r.Slots, r.EndedMS = r.Slots+int64(t.gained), max(r.EndedMS, sec*second)
 		}
 	}
-	to := r.EndedMS + quietFor*second
+	to := min(r.EndedMS+quietFor*second, limit*second)
 	r.Keys, _ = s.a.sumOver(history.MovedKeys, r.BeganMS, to)
 	r.Bytes, _ = s.a.sumOver(history.MovedBytes, r.BeganMS, to)
 	r.Dropped, _ = s.a.sumOver(history.Dropped, r.BeganMS, to)
 	_, r.MissesPeak = s.a.sumOver(history.Misses, r.BeganMS, to)
 	start := r.BeganMS / second * second
-	before, _ := s.a.sumOver(history.Misses, start-10*second, start)
-	r.MissesBefore = before / 10
+	r.MissesBefore = int64(s.a.mean(history.Misses, start-10*second, start))
 	if r.EndedMS >= s.AtMS-2*second || slices.ContainsFunc(s.Changes, func(c change) bool { return c.BeganMS >= r.BeganMS && c.BeganMS <= to }) {
 		r.EndedMS = 0
 	}

@@ -79,9 +79,12 @@ func out(s *scene, m *member) *Finding {
 	f := finding(Critical, s.failure(m).AtMS, say("is out", "已下线"))
 	s.whyGone(f, m, &m.last, m.fate.Cause)
 	if s.Total.Slots >= ring.Slots {
-		f.detail(say("All slots are served again. The hit ratio is {0}.", "所有槽均已恢复服务，命中率 {0}。", percent(s.Total.HitRatio)))
+		f.detail(say("All slots are served again.", "所有槽均已恢复服务。"))
 	} else if !slices.ContainsFunc(s.all, func(o *member) bool { return o.present && o.Old }) {
 		f.detail(say("{0} slots are not served yet.", "还有 {0} 个槽未恢复服务。", number(ring.Slots-s.Total.Slots)))
+	}
+	if s.Total.Hits+s.Total.Misses > 0 {
+		f.detail(say("The hit ratio is {0}.", "命中率 {0}。", percent(s.Total.HitRatio)))
 	}
 	if s.withDatabase(f); s.replicas == 0 {
 		return f.step(say("The cache refills by itself. With replicas: 1 it would have kept these keys.", "缓存会自行回填。设置 replicas: 1 可避免丢失这些键。"), "")

@@ -15,17 +15,18 @@ func misses(s *scene) *Finding {
 	}
 	f := finding(Warning, w.since, say("Misses are {0}", "未命中次数{0}", rise(w)))
 	// The cause is judged on the first seconds, so that it does not change as the curves fall.
-	const first = 10 * second
-	excess := func(series history.Series, from int64) float64 {
-		to := min(w.since+w.within+first, s.a.fed*second)
-		now, _ := s.a.sumOver(series, from, to)
-		then, _ := s.a.sumOver(series, 2*from-to, from)
-		return float64(now - then)
+	const window = 10 * second
+	end := min(w.since+w.within+window, s.a.fed*second)
+	around := func(series history.Series, from int64) (before, after float64) {
+		return s.a.mean(series, from-window, from), s.a.mean(series, from, end)
 	}
-	switch missed := excess(history.Misses, w.since); {
-	case commands.near(w.since, causeSlack) && commands.peak*w.usual > 0.7*w.peak*commands.usual:
-		f.because("traffic", say("Clients send more requests; the hit ratio is about as usual.", "客户端请求量增加，命中率基本不变。")).detail(s.reading(commands))
-	case missed > 0 && excess(history.Expired, w.since-2*second) > 0.7*missed:
+	hit0, hit1 := around(history.Hits, w.since)
+	missed0, missed1 := around(history.Misses, w.since)
+	expired0, expired1 := around(history.Expired, w.since-2*second)
+	switch {
+	case commands.near(w.since, causeSlack) && hit1 > 1.2*hit0 && hit1*missed0 > 0.7*missed1*hit0:
+		f.because("traffic", say("Clients read more; the hit ratio is about as usual.", "客户端读请求增加，命中率基本不变。")).detail(s.reading(commands))
+	case missed1 > missed0 && hit1 < 1.2*hit0 && expired1-expired0 > 0.7*(missed1-missed0):
 		f.because("expiry", say("Many keys expired together.", "大量键同时过期。")).
 			step(say("Add a random part to the TTLs, so that keys expire at different times.", "给 TTL 加上随机抖动，避免同时过期。"), "")
 	default:
@@ -84,7 +85,8 @@ func unusualCurves(s *scene) *Finding {
 		return nil
 	}
 	open := slices.DeleteFunc(s.unusual(s.AtMS-history.CoarseStep), func(w watched) bool {
-		return !w.open() || w.calm > 0 || w.of != nil && w.series != history.Misses // a member's others have rules of their own
+		// The cluster's p99 is that of another member each second, and members have rules of their own.
+		return !w.open() || w.calm > 0 || w.series == history.P99 || w.of != nil && w.series != history.Misses
 	})
 	if len(open) == 0 {
 		return nil

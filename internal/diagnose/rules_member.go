@@ -175,7 +175,7 @@ func late(s *scene, m *member) *Finding {
 func clientLimit(s *scene, m *member) *Finding {
 	return s.while(m.watch(history.Rejected), func(since int64) *Finding {
 		return finding(Warning, since, say("turns connections away", "正在拒绝新连接")).
-			because("max_clients", say("It is at its limit, with {0} clients.", "连接数已达上限，当前 {0} 个客户端。", number(m.Figures.Clients))).
+			because("max_clients", say("A limit on connections is reached, with {0} clients.", "连接数已达上限，当前 {0} 个客户端。", number(m.Figures.Clients))).
 			step(say("On {0}, see who holds the connections, or raise max-clients.", "在 {0} 上查看连接来源，或调高 max-clients。", m.Addr), "ss -tn state established")
 	})
 }

@@ -69,6 +69,10 @@ var scenarios = []struct {
 	}},
 	{"misses", "", "traffic", "", func(c *cluster) { c.reads *= 2; c.run(6, nil) }},
 	{"misses", "", "expiry", "", set(h.Values{h.Misses: 3000, h.Expired: 4000})},
+	{"misses", "", "expiry", "", func(c *cluster) { // a burst of writes is no rise of the traffic that misses
+		c.run(2, func(v *h.Values) { v[h.Commands] = 2e5 })
+		set(h.Values{h.Misses: 3000, h.Expired: 4000})(c)
+	}},
 	{"misses", "", "", "", set(h.Values{h.Misses: 3000})},
 	{"gauge", "", "outside", "", func(c *cluster) { c.gauge *= 2; c.run(6, nil) }},
 	{"errors", "", "", "", set(h.Values{h.Errors: 500})},

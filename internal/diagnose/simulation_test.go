@@ -92,12 +92,21 @@ func (c *cluster) kill(cause string) {
 	c.Members = slices.Delete(c.Members, 1, 2)
 }
 
+// anyEpisode tells the seconds in which a rule could fire.
+func (c *cluster) anyEpisode() (open bool) {
+	c.advance(c.AtMS)
+	for _, m := range c.members {
+		open = open || slices.ContainsFunc(m.bands[:], func(b *band) bool { return b != nil && b.open() })
+	}
+	return open || slices.ContainsFunc(c.bands[:], func(b band) bool { return b.open() })
+}
+
 // A day has a night at a fifth of its peak, a rush at lunch, a wandering load, bursts of a second
 // or two, spikes of latency, and a cache that is full and evicts.
 func TestNoFalseSentenceInADay(t *testing.T) {
-	peaks, seconds, lookEvery := []float64{5000}, 86400, 30
+	peaks, seconds := []float64{5000}, 86400
 	if os.Getenv("RINGCACHE_LONG") == "1" {
-		peaks, lookEvery = []float64{10, 300, 5000, 200_000}, 1
+		peaks = []float64{10, 300, 5000, 200_000}
 	} else if testing.Short() {
 		seconds = 3000
 	}
@@ -114,13 +123,13 @@ func TestNoFalseSentenceInADay(t *testing.T) {
 				c.reads *= 3
 			}
 			c.gauge = 50 + c.reads/4
-			if c.run(1, func(v *h.Values) { v[h.Evicted] = v[h.Misses] / 2 }); sec%lookEvery != 0 {
+			if c.run(1, func(v *h.Values) { v[h.Evicted] = v[h.Misses] / 2 }); sec%60 != 0 && !c.anyEpisode() {
 				continue
 			}
 			if f := c.Picture(c.State).Sentence; f.Level != OK {
 				t.Fatalf("%g reads, at %.2f h: %s %v", peak, hours, f.Title.EN, f.Details)
 			}
 		}
-		t.Logf("up to %g reads a second and node: all was well in %d pictures", peak, seconds/lookEvery)
+		t.Logf("up to %g reads a second and node: all was well for %d s", peak, seconds)
 	}
 }

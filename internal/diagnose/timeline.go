@@ -167,7 +167,7 @@ func (s *scene) order(node Moment) {
 		return
 	}
 	switch load := s.departure(s.database); {
-	case s.before(node, load):
+	case s.before(node, load), s.Sentence.Cause == "flush" && s.database.series == history.Misses && s.database.near(node.AtMS, second):
 		s.First, s.Order = "node", say("The node's trouble came first; the database's load followed.", "先是节点出现问题，随后数据库负载上升。")
 	case s.before(load, node):
 		s.First, s.Order = "database", say("The database's load rose first, {0} before the node's trouble.", "数据库负载先上升，{0}后节点才出现问题。", duration(node.AtMS-load.AtMS))

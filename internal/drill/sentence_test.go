@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"runtime"
 	"slices"
@@ -171,14 +174,15 @@ func (t *trial) prepare(gauge bool) (err error) {
 	return nil
 }
 
-// watch reads the picture twice a second for a time, or until see returns false.
-func (t *trial) watch(d time.Duration, see func(*diagnose.Picture) bool) error {
+// watch reads the picture twice a second for a time.
+func (t *trial) watch(d time.Duration, see func(*diagnose.Picture)) error {
 	for end := time.Now().Add(d); time.Now().Before(end); _ = child.Pause(t.ctx, 500*time.Millisecond) {
 		var p diagnose.Picture
 		v, err := t.ask.Do(t.ctx, t.viewer.addr, "RING", "HISTORY", "PICTURE")
-		if err = cmp.Or(err, json.Unmarshal(v.Str, &p)); err != nil || !see(&p) {
+		if err = cmp.Or(err, json.Unmarshal(v.Str, &p)); err != nil {
 			return err
 		}
+		see(&p)
 	}
 	return nil
 }
@@ -190,7 +194,7 @@ type verdict struct {
 	wrong, last string
 }
 
-func (tr *trouble) drill(ctx context.Context, o Options, calm, limit time.Duration) (v verdict, err error) {
+func (tr *trouble) drill(ctx context.Context, o Options) (v verdict, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	f, err := newFleet(&o)
@@ -203,11 +207,10 @@ func (tr *trouble) drill(ctx context.Context, o Options, calm, limit time.Durati
 		return v, err
 	}
 	defer func() { cancel(); t.loads.Wait(); t.cache.Close() }()
-	err = t.watch(calm, func(p *diagnose.Picture) bool {
+	err = t.watch(sentenceCalm, func(p *diagnose.Picture) {
 		if p.Sentence.Incident() {
 			v.wrong = "before the fault: " + p.Sentence.Title.EN
 		}
-		return true
 	})
 	_ = child.Pause(ctx, rand.N(time.Second))
 	began, addr := time.Now(), t.victim.addr
@@ -215,7 +218,7 @@ func (tr *trouble) drill(ctx context.Context, o Options, calm, limit time.Durati
 		addr = ""
 	}
 	t.loads.Go(func() { tr.inject(t) })
-	err = cmp.Or(err, t.watch(limit, func(p *diagnose.Picture) bool {
+	err = cmp.Or(err, t.watch(sentenceLimit, func(p *diagnose.Picture) {
 		s := &p.Sentence
 		v.last = fmt.Sprintf("%s [%s, %s, first: %s]", strings.ReplaceAll(s.Title.EN, t.victim.addr, "VICTIM"), s.Rule, s.Cause, p.First)
 		disorder := p.First != "" && p.First != "same_time" && p.First != cmp.Or(tr.first, "node")
@@ -224,7 +227,6 @@ func (tr *trouble) drill(ctx context.Context, o Options, calm, limit time.Durati
 		} else if v.right == 0 && s.Addr == addr && s.Cause == tr.cause && (tr.first == "" || tr.first == p.First) {
 			v.right = time.Since(began)
 		}
-		return v.right == 0 || calm > 0
 	}))
 	return v, err
 }
@@ -240,9 +242,33 @@ func sentenceOptions(t *testing.T) Options {
 	return o
 }
 
-func TestSentenceNamesAKilledProcess(t *testing.T) {
-	if v, err := troubles[0].drill(t.Context(), sentenceOptions(t), 0, time.Minute); err != nil || v.right == 0 {
-		t.Errorf("%+v, %v", v, err)
+func TestAnAlertNamesAKilledProcess(t *testing.T) {
+	o := sentenceOptions(t)
+	var posted sync.Map
+	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var m struct{ Status, Rule, Addr string }
+		_ = json.NewDecoder(r.Body).Decode(&m)
+		posted.Store(m.Status+" "+m.Rule+" "+m.Addr, true)
+	}))
+	defer hook.Close()
+	o.Args = append(o.Args, "--alert-url", hook.URL)
+	f, err := newFleet(&o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.close()
+	if err := (&ringSystem{fleet: f, host: ownHost(), binary: o.Binary}).start(t.Context(), 3); err != nil {
+		t.Fatal(err)
+	}
+	victim := f.nodes()[0]
+	f.kill(victim)
+	if err := await(t.Context(), func(context.Context) error {
+		if _, ok := posted.Load("firing out " + victim.addr); !ok {
+			return errors.New("no alert names it")
+		}
+		return nil
+	}); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -263,7 +289,7 @@ func TestSentenceDrills(t *testing.T) {
 			var times []time.Duration
 			var last string
 			for range rounds {
-				v, err := tr.drill(t.Context(), o, sentenceCalm, sentenceLimit)
+				v, err := tr.drill(t.Context(), o)
 				all.Add(1)
 				switch last = v.last; {
 				case v.wrong != "":

@@ -8,6 +8,8 @@ const (
 	// maxKept bounds the tracks of other nodes, maxSpared the minutes that keep their seconds.
 	maxKept   = 64
 	maxSpared = 45
+	// lastMinutes of a node are as precious as our own rows.
+	lastMinutes = 5
 )
 
 // Source describes the node that a track is about.
@@ -113,7 +115,7 @@ func (s *Store) Tidy(now int64) {
 // burden says which track gives up its oldest rows: those of absent nodes first, our own last.
 func (s *Store) burden(k *Kept, now int64) int {
 	switch {
-	case k == &s.Own:
+	case k == &s.Own, len(k.blocks) <= lastMinutes:
 		return k.Bytes()
 	case k.Heard > now-Minute:
 		return 2 * k.Bytes()

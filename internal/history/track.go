@@ -137,6 +137,9 @@ func (t *Track) Forget(before int64) {
 	for len(t.events) > 0 && t.events[0].AtMS < before {
 		t.dropEvent(0)
 	}
+	if cap(t.events) > 2*len(t.events) {
+		t.events = append([]event.Event(nil), t.events...)
+	}
 }
 
 // Shift moves everything in time, for a node whose clock has been set.
