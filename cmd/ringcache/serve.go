@@ -94,6 +94,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 	if err != nil || node == nil {
 		return err
 	}
+	defer sendAlerts(parts.Node.Monitor(), c)()
 	stopProxy, err := proxyBeside(ctx, out, c, node, ops)
 	if err != nil {
 		return err

@@ -46,7 +46,7 @@ func (s *Service) OnDuty() (notes []byte, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.duty.watched, s.duty.alone, s.duty.last = watched, alone, now
-	return s.duty.Notes, alone >= takeOverAfter
+	return s.duty.Notes, alone >= takeOverAfter && s.ctx.Err() == nil
 }
 
 // canvass adopts the latest notes of some members, and returns the address of the last candidate

@@ -1,0 +1,23 @@
+package main
+
+import (
+	"context"
+	"sync"
+
+	"github.com/ringcache/ringcache/internal/alert"
+	"github.com/ringcache/ringcache/internal/config"
+)
+
+// sendAlerts serves alert-url until stop is called, so also while the node drains.
+func sendAlerts(src alert.Source, c *config.Config) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	if c.AlertURL != "" {
+		o := alert.Options{URL: c.AlertURL, Format: c.AlertFormat, Secret: c.AlertSecret, Language: c.AlertLanguage, Logger: c.Options.Logger}
+		wg.Go(func() { alert.Run(ctx, src, o) }) // ends with ctx
+	}
+	return func() {
+		cancel()
+		wg.Wait()
+	}
+}
