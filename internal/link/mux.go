@@ -115,6 +115,7 @@ func (m *Mux) tick() {
 	m.recheck = true
 	m.Flush()
 	for p := range m.pipelines {
+		p.settle()
 		held += len(p.held)
 		for _, w := range p.wires {
 			sent += len(w.pending) - w.head

@@ -55,14 +55,6 @@ func (c *Call) setback() *retryState {
 	return c.retry
 }
 
-// slotOrder keeps the calls of one slot in order: those in flight are all on one link, and none
-// follows them once one was refused or is held.
-type slotOrder struct {
-	sent int32
-	via  uint16 // wire.id; 0 after a refusal
-	held bool
-}
-
 // PipelineOptions says where the calls of a Pipeline go.
 type PipelineOptions struct {
 	Link Options
@@ -85,7 +77,10 @@ type Pipeline struct {
 	held   []*Call // wait for a link, a pause, or earlier calls of their slot
 	stale  bool    // a held call needs a new table
 	closed bool
-	slots  *[ring.Slots]slotOrder
+
+	slots   *[ring.Slots]slotOrder // nil while it is steady; see order.go
+	table   *Table                 // of the steady state
+	byOwner []*wire                // by the numbers in its chunks
 }
 
 // NewPipeline makes a Pipeline. It dials on demand.
@@ -100,6 +95,11 @@ func (m *Mux) NewPipeline(o PipelineOptions) *Pipeline {
 func (p *Pipeline) Submit(c *Call) {
 	p.seq++
 	c.seq = p.seq
+	if w := p.steadyWire(c.Slot); w != nil {
+		w.append(c, c.Bytes, c.Skip)
+		return
+	}
+	p.track()
 	p.place(c)
 }
 
@@ -128,7 +128,7 @@ func (p *Pipeline) place(c *Call) {
 	case slot.sent > 0 && slot.via != w.id, len(w.out) > maxWireQueue:
 		p.hold(c)
 	default:
-		slot.sent, slot.via = slot.sent+1, w.id
+		slot.add(w)
 		if c.retry != nil && c.retry.alone {
 			slot.via = 0
 		}
@@ -199,15 +199,6 @@ func (p *Pipeline) whyHeld(c *Call) error {
 	}
 }
 
-// landed notes that a call is no longer in flight.
-func (p *Pipeline) landed(c *Call) {
-	const cheap = 256 // with more held calls, the next tick is soon enough
-	slot := &p.slots[c.Slot]
-	if slot.sent--; slot.sent == 0 && slot.held && len(p.held) <= cheap {
-		p.m.recheck = true
-	}
-}
-
 // answered ends a call with its reply, or holds it for another attempt.
 func (p *Pipeline) answered(w *wire, c *Call, reply []byte) {
 	if reply[0] != '-' || !p.refused(w, c, reply) {
@@ -216,6 +207,10 @@ func (p *Pipeline) answered(w *wire, c *Call, reply []byte) {
 		return
 	}
 	w.count.Redirects++
+	if p.slots == nil {
+		p.track()
+		p.slots[c.Slot].add(w) // it has left the link already
+	}
 	if slot := &p.slots[c.Slot]; slot.via != 0 {
 		slot.via = 0
 		w.resume(c.Slot)

@@ -16,7 +16,7 @@ const (
 	maxWireQueue = 1 << 20
 	// eagerWrite is how many bytes are written without waiting for Flush, so that a node can
 	// start on a long batch.
-	eagerWrite = 16 << 10
+	eagerWrite = 8 << 10
 	// maxDialFails caps the back-off: calls are waiting.
 	maxDialFails = 3
 )
@@ -218,6 +218,7 @@ func (w *wire) fail(cause error) {
 		return
 	}
 	w.conn.Close()
+	w.p.track()
 	lost, unsent := w.pending[w.head:], w.unsent-w.head
 	w.conn, w.out, w.pending, w.head, w.unsent, w.silent = nil, nil, nil, 0, 0, 0
 	w.in, w.run = frames{}, runState{}

@@ -179,7 +179,7 @@ func (r *request) pass(reply []byte) {
 	if r.convert {
 		r.answer(decode(reply))
 	} else {
-		r.reply.Buf = append(r.reply.Buf[:0], reply...)
+		r.reply.Buf = append(r.c.p.srv.ReplyBuffer(r.reply.Buf, len(reply)), reply...)
 	}
 }
 

@@ -135,7 +135,7 @@ func (s *split) merge(w resp.Writer) []byte {
 	case id != command.MGet:
 		w.Int(s.sum)
 	default:
-		w.Reserve(0, len(s.values)+resp.BulkOverhead)
+		w.Buf = s.r.c.p.srv.ReplyBuffer(w.Buf, len(s.values)+len("$-1\r\n")*len(s.parts)+resp.BulkOverhead)
 		w.Array(len(s.parts))
 		for i := range s.parts {
 			if p := &s.parts[i]; p.from < p.to {

@@ -29,7 +29,8 @@ const maxInterruptions = 3
 type poller struct {
 	fd, wakeFD int
 	hold       bool
-	idle       int // interrupted waits in a row
+	delay      int64 // ns that it waits for a batch
+	idle       int   // interrupted waits in a row
 	events     [maxBatch]unix.EpollEvent
 }
 
@@ -41,7 +42,7 @@ func (p *poller) open(hold bool) (err error) {
 		unix.Close(p.fd)
 		return os.NewSyscallError("eventfd", err)
 	}
-	p.hold = hold && preemptsBySignal()
+	p.hold, p.delay = hold && preemptsBySignal(), batchDelayNanos
 	if err = p.control(unix.EPOLL_CTL_ADD, p.wakeFD, unix.EPOLLIN|unix.EPOLLET, wakeToken, 0); err != nil {
 		p.close()
 	}
@@ -89,10 +90,10 @@ func (p *poller) awaitBatch(least int) []unix.EpollEvent {
 		switch {
 		case errno != 0:
 			return nil
-		case int(n) >= least || looks > 0:
+		case int(n) >= least || looks > 0 || n == 1 && p.events[0].Fd == wakeToken: // that event comes only once
 			return p.events[:n]
 		}
-		batchSleep()
+		batchSleep(p.delay)
 	}
 }
 
@@ -192,8 +193,8 @@ func exactSleep() (restore func()) {
 	return func() { syscall.RawSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, 0, 0) } // the default
 }
 
-// batchSleep sleeps for batchDelayNanos, less if a signal comes. The scheduler is not told.
-func batchSleep() {
-	t := unix.Timespec{Nsec: batchDelayNanos}
+// batchSleep sleeps for nanos, less if a signal comes. The scheduler is not told.
+func batchSleep(nanos int64) {
+	t := unix.NsecToTimespec(nanos)
 	syscall.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&t)), 0, 0)
 }

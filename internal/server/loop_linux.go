@@ -40,6 +40,7 @@ type loop struct {
 	poller     poller
 	io         batchIO
 	batchDelay batchDelay
+	score      int // see quickScore
 	workers    workers
 	lane       int      // its position among the loops
 	sockets    sync.Map // the ready functions of adopted connections, by descriptor
@@ -86,7 +87,7 @@ func (l *loop) run() {
 	}
 	relay := l.srv.o.Relay
 	for {
-		events, err := l.poller.wait(l.timeout(), l.batchDelay.least())
+		events, err := l.wait()
 		if err != nil {
 			// Only a descriptor or an address that is not the loop's leads here.
 			panic(os.NewSyscallError("epoll_wait", err))
@@ -112,6 +113,13 @@ func (l *loop) run() {
 			return
 		}
 	}
+}
+
+func (l *loop) wait() ([]unix.EpollEvent, error) {
+	if l.srv.o.Relay != nil && l.poller.hold {
+		return l.waitAsRelay()
+	}
+	return l.poller.wait(l.timeout(), l.batchDelay.least())
 }
 
 // handleEvent sends queued replies to a writable connection, and adds a readable one to l.ready.
@@ -297,7 +305,9 @@ func (c *loopConn) afterPass(data []byte, n int, v verdict, slot int) {
 		n = len(data)
 		c.finish()
 	}
-	c.s.parser.Return(&c.l.lists)
+	if !c.keepsLists() {
+		c.s.parser.Return(&c.l.lists)
+	}
 	c.used = len(data)
 	rest := data[n:]
 	switch {
@@ -387,6 +397,9 @@ func (c *loopConn) afterFlush() {
 	if cap(c.s.w.Buf) > 0 && !c.s.overBudget {
 		c.l.pool.put(c.s.w.Buf)
 		c.srv.largePool.put(c.s.w.Buf) // each takes its own sizes only
+		if c.s.owed != nil {
+			c.srv.recycle(c.s.w.Buf)
+		}
 		c.s.w.Buf = nil
 	}
 	if c.onWorker {
@@ -394,7 +407,7 @@ func (c *loopConn) afterFlush() {
 		c.book(true)
 		return
 	}
-	if c.s.parser.Need() > 0 && c.filled == 0 {
+	if c.s.parser.Need() > 0 && c.filled == 0 && !c.keepsLists() {
 		c.lists, c.s.peakArgs = 0, 0 // they are the loop's again
 	}
 	if len(c.in) > 0 || c.own > 0 || c.lists > 0 || c.s.overBudget || c.s.peakArgs > keepArgs {

@@ -109,6 +109,9 @@ func (l *rawListener) addLoop(s *Server, io string) (err error) {
 		added.io.close()
 		return err
 	}
+	if s.o.Relay != nil {
+		added.poller.delay = relayDelayNanos
+	}
 	l.loops = append(l.loops, added)
 	return nil
 }

@@ -120,3 +120,9 @@ func (c *loopConn) deadlockAt() time.Time {
 	}
 	return c.until.Add(deadlockAfter - c.srv.o.WriteTimeout)
 }
+
+// keepsLists reports whether the parser keeps its long lists of arguments until the session falls
+// idle: clients of a Relay send commands with thousands of keys again and again.
+func (c *loopConn) keepsLists() bool {
+	return c.s.owed != nil && (c.lists > 0 || c.s.peakArgs > keepArgs)
+}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -251,4 +252,22 @@ func (s *Server) Owed() (replies, paused int) {
 		}
 	}
 	return replies, paused
+}
+
+// ReplyBuffer returns an empty buffer for a deferred reply of size bytes: own, or a larger one.
+func (s *Server) ReplyBuffer(own []byte, size int) []byte {
+	if size > keepSize && size > cap(own) {
+		if b, ok := s.replyBuffers.Get().(*[]byte); ok && size <= cap(*b) && cap(*b) <= 2*size {
+			return *b
+		}
+	}
+	return slices.Grow(own[:0], size)
+}
+
+// recycle keeps a buffer that has been sent for ReplyBuffer.
+func (s *Server) recycle(b []byte) {
+	if cap(b) > keepSize && cap(b) <= largeSize {
+		empty := b[:0]
+		s.replyBuffers.Put(&empty)
+	}
 }

@@ -161,6 +161,7 @@ type Server struct {
 	budget         budget
 	outboxes       outboxPool
 	largePool      largePool
+	replyBuffers   sync.Pool     // of *[]byte; see ReplyBuffer
 	largeReplyLock chan struct{} // capacity 1: held while a large reply is made
 	pause          pause
 	keyLists       sync.Pool // of *[prefetchKeys][]byte
