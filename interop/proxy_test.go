@@ -1,6 +1,7 @@
 package interop
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os/exec"
@@ -13,16 +14,27 @@ import (
 
 const nodeRedisVersion = "5.8.2"
 
+func startProxy(t *testing.T, addr string, f *fleet, flags ...string) *child.Process {
+	var g child.Group
+	t.Cleanup(g.Close)
+	p, err := g.Start(t.Context(), child.Spec{Binary: binary, Addr: addr, Count: "proxy serving",
+		Args: append([]string{"proxy", "--addr", addr, "--upstream", f.addrs()[0]}, flags...)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.await(waitLimit, "the proxy", func() error { // its port may be shared
+		if p.Counted() == 0 {
+			return errors.New(p.Log())
+		}
+		return nil
+	})
+	return p
+}
+
 // Clients for a single server, with their default options, use a cluster through the proxy.
 func TestProxyClients(t *testing.T) {
 	t.Parallel()
-	f, addr := startFleet(t, 3), freeAddr(t)
-	var g child.Group
-	t.Cleanup(g.Close)
-	if _, err := g.Start(t.Context(), child.Spec{Binary: binary, Addr: addr,
-		Args: []string{"proxy", "--addr", addr, "--upstream", f.addrs()[0], "--timeout", "1m"}}); err != nil {
-		t.Fatal(err)
-	}
+	addr := startProxy(t, freeAddr(t), startFleet(t, 3), "--timeout", "1m").Addr
 	_, port, _ := net.SplitHostPort(addr)
 	needs := func(t *testing.T, name string, args ...string) {
 		if err := exec.Command(name, args...).Run(); err != nil {

@@ -39,7 +39,10 @@ bench-pair: ## server CPU per request beside redis-server (ARGS='-pipeline 32')
 		go run ./pair -a './ringcache-pair serve --addr 127.0.0.1:{port} --max-memory 256mb' $(ARGS); \
 		status=$$?; rm -f ringcache-pair; exit $$status
 
-.PHONY: bench-proxy
+.PHONY: bench-proxy drill-proxy
+drill-proxy: ## real clients through the proxy; nodes added, drained, killed and frozen; restarts; memory
+	cd interop && RINGCACHE_LONG=1 go test -count=1 -v -run='^TestProxy' .
+
 bench-proxy: build ## the proxy beside predixy and nutcracker, if they are on the PATH: CPU, latency, MGET
 	@cd bench && go run ./pair -proxies ../bin/ringcache -block 250ms $(ARGS)
 

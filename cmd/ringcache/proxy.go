@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -175,6 +176,9 @@ func upstreamOf(name string, u setting.Upstream) (proxy.Upstream, error) {
 func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *ringcache.Node, ops *admin.Server) (stop func(), err error) {
 	if c.Proxy.Addr == "" {
 		return func() {}, nil
+	}
+	if os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) > runtime.NumCPU() { // the node's loops hold all but one
+		runtime.GOMAXPROCS(2 * runtime.NumCPU())
 	}
 	host, port, _ := net.SplitHostPort(node.Addr())
 	if net.ParseIP(host).IsUnspecified() {

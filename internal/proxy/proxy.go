@@ -54,7 +54,7 @@ const (
 	// tidyEvery is how often idle buffers and connections are given back.
 	tidyEvery = time.Second
 	// idleHeap is how much heap an idle process keeps without returning it.
-	idleHeap = 16 << 20
+	idleHeap = 8 << 20
 	// quietFor is how long a draining proxy must see no command to stop early.
 	quietFor = time.Second
 )
@@ -228,8 +228,8 @@ func (p *Proxy) Close() {
 // tidy gives back what is no longer needed.
 func (p *Proxy) tidy() {
 	const idleCommands, idleTicks = 100, 3 // health checks and monitoring do not count as load
-	var commands uint64
-	idle := 0
+	var commands, kept uint64
+	idle, was := 0, p.srv.Stats()
 	await.Every(p.ctx, tidyEvery, func() {
 		for _, l := range p.lanes {
 			l.Lock()
@@ -237,21 +237,31 @@ func (p *Proxy) tidy() {
 			l.Unlock()
 		}
 		p.pins.closeIdle(pinIdle)
-		now := p.srv.Stats().Commands
-		if idle++; now > commands+idleCommands {
+		st := p.srv.Stats()
+		if idle++; st.Commands > commands+idleCommands {
 			idle = 0
 		}
-		if commands = now; idle%idleTicks == idleTicks-1 && p.o.WholeProcess {
-			p.releaseMemory()
+		if commands = st.Commands; idle%idleTicks == idleTicks-1 && p.o.WholeProcess {
+			if st.BufferBytes < was.BufferBytes || st.Connected < was.Connected/2 {
+				kept = 0 // what was in use then is garbage now
+			}
+			kept, was = releaseMemory(kept), st
 		}
 	})
 }
 
-// releaseMemory returns garbage to the system. An idle process would not collect it for minutes.
-func (p *Proxy) releaseMemory() {
-	var m runtime.MemStats
-	if runtime.ReadMemStats(&m); m.HeapSys-m.HeapReleased > idleHeap {
-		runtime.GC() // pooled objects survive one collection
-		debug.FreeOSMemory()
+// releaseMemory returns garbage to the system if the heap has grown since it last kept that many
+// bytes. An idle process would not collect it for minutes.
+func releaseMemory(kept uint64) uint64 {
+	heap := func() uint64 {
+		var m runtime.MemStats
+		runtime.ReadMemStats(&m)
+		return m.HeapSys - m.HeapReleased
 	}
+	if now := heap(); now < kept+idleHeap {
+		return min(now, kept)
+	}
+	runtime.GC() // pooled objects survive one collection
+	debug.FreeOSMemory()
+	return heap()
 }

@@ -49,6 +49,9 @@ func (s *Server) accept(ln acceptor) {
 			return
 		default:
 		}
+		if s.deaf.Load() {
+			return
+		}
 		if errors.Is(err, net.ErrClosed) {
 			s.log.Error("listener closed", "err", err)
 			return

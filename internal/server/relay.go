@@ -109,5 +109,9 @@ func (s *Session) loginElsewhere(name, password string) (u *acl.User, refusal st
 // on the same port (see ListenShared), new connections go there and none is reset.
 func (s *Server) StopAccepting() {
 	emptyBacklog(s.o.Listener)
-	s.stop()
+	s.mu.Lock()
+	ln := s.listener
+	s.mu.Unlock()
+	s.deaf.Store(true)
+	ln.Close()
 }

@@ -184,6 +184,7 @@ type Server struct {
 	stopping   bool // no new sessions
 	closed     bool
 
+	deaf      atomic.Bool    // StopAccepting has closed the listener
 	rejecting atomic.Int32   // connections that are being refused
 	quit      chan struct{}  // closed when the server stops accepting
 	work      sync.WaitGroup // accept loop, sessions, flushers and refusals

@@ -21,33 +21,42 @@ func ListenShared(addr string) (net.Listener, error) {
 		config.Control = nil // the kernel could pick a port that another process shares
 	}
 	config.SetMultipathTCP(false) // it has no socket filters
-	return config.Listen(context.Background(), "tcp", addr)
+	ln, err := config.Listen(context.Background(), "tcp", addr)
+	withSocket(ln, func(fd int) { _ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_DETACH_REUSEPORT_BPF, 0) }) // of emptyBacklog
+	return ln, err
+}
+
+// withSocket calls fn if ln is an open TCP listener.
+func withSocket(ln net.Listener, fn func(fd int)) {
+	if tcp, ok := ln.(*net.TCPListener); ok {
+		if raw, err := tcp.SyscallConn(); err == nil {
+			_ = raw.Control(func(fd uintptr) { fn(int(fd)) })
+		}
+	}
 }
 
 // emptyBacklog prepares a listener for Close, which resets the connections that have not been
-// accepted yet. It drops new SYNs, which their senders repeat, and waits for the others.
+// accepted yet. It steers new ones to the port's second listener, normally the successor; drops the
+// SYNs that still come here, which their senders repeat; and waits for the rest. All of this is
+// best effort.
 func emptyBacklog(ln net.Listener) {
-	const flagsAt, syn, handshake, looks = 13, 0x02, 2 * time.Millisecond, 100
-	tcp, ok := ln.(*net.TCPListener)
-	if !ok {
-		return
-	}
-	raw, err := tcp.SyscallConn()
-	if err != nil {
-		return
-	}
-	dropSYN := []unix.SockFilter{
-		{Code: unix.BPF_LD | unix.BPF_B | unix.BPF_ABS, K: flagsAt},
-		{Code: unix.BPF_JMP | unix.BPF_JSET | unix.BPF_K, K: syn, Jf: 1},
-		{Code: unix.BPF_RET | unix.BPF_K},
-		{Code: unix.BPF_RET | unix.BPF_K, K: ^uint32(0)},
-	}
-	_ = raw.Control(func(fd uintptr) { // all of this is best effort
-		_ = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(dropSYN)), Filter: &dropSYN[0]})
-		for look, empty := 0, 0; look < looks && empty < 2; look++ { // the last one must also be admitted
+	const flagsAt, syn, handshake, looks = 13, 0x02, 5 * time.Millisecond, 100
+	const result = unix.BPF_RET | unix.BPF_K
+	withSocket(ln, func(fd int) {
+		attach := func(option int, code []unix.SockFilter) {
+			_ = unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, option, &unix.SockFprog{Len: uint16(len(code)), Filter: &code[0]})
+		}
+		attach(unix.SO_ATTACH_REUSEPORT_CBPF, []unix.SockFilter{{Code: result, K: 1}})
+		attach(unix.SO_ATTACH_FILTER, []unix.SockFilter{
+			{Code: unix.BPF_LD | unix.BPF_B | unix.BPF_ABS, K: flagsAt},
+			{Code: unix.BPF_JMP | unix.BPF_JSET | unix.BPF_K, K: syn, Jf: 1},
+			{Code: result},
+			{Code: result, K: ^uint32(0)},
+		})
+		for range looks {
 			<-time.After(handshake)
-			if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err != nil || info.Unacked == 0 {
-				empty++
+			if info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO); err != nil || info.Unacked == 0 {
+				return
 			}
 		}
 	})
