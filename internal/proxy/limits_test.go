@@ -52,6 +52,23 @@ func TestClientThatDoesNotReadHoldsLittleAndGivesItBack(t *testing.T) { // twemp
 	})
 }
 
+func TestStalledClientDoesNotKeepTheBudget(t *testing.T) {
+	if t.Parallel(); testing.Short() {
+		t.Skip("moves many megabytes")
+	}
+	var o Options
+	o.Server.BufferLimit, o.Server.WriteTimeout = 8<<20, patience
+	p := startProxy(t, o, startRing(t, 1)[0].Addr)
+	c := dial(t, p.Addr())
+	c.want("SETRANGE k 200000 x", "200001")
+	for range 8 {
+		dial(t, p.Addr()).send(strings.Repeat("GET k;", 300))
+	}
+	eventually(t, "the budget to run out", func() bool { return p.metric("buffer_refusals_total") > 0 })
+	c.want("STRLEN k", "200001")
+	c.until("GET k", "x")
+}
+
 func TestClientThatWritesAllBeforeItReads(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for the deadlock to be noticed")

@@ -51,6 +51,8 @@ type Options struct {
 const (
 	// A paused client holds little memory, so it may take long to read.
 	writeTimeout = 5 * time.Minute
+	// When memory runs out it has only this part of that time.
+	shedShare = 60
 	// tidyEvery is how often idle buffers and connections are given back.
 	tidyEvery = time.Second
 	// idleHeap is how much heap an idle process keeps without returning it.
@@ -130,6 +132,7 @@ func Start(o Options) (_ *Proxy, err error) {
 		p.wg.Go(u.subs.run)
 	}
 	p.wg.Go(p.tidy)
+	p.wg.Go(func() { p.srv.ShedStalled(p.ctx, s.WriteTimeout/shedShare) })
 	if o.Plan != nil {
 		p.wg.Go(func() { o.Plan.Retry(p.ctx, p.ownDo()) }) // ends with p.ctx
 	}

@@ -105,7 +105,7 @@ func (s *Server) closeStalled(before map[*Session]progress) map[*Session]progres
 	unread := map[*Session]progress{}
 	for _, c := range s.snapshot() {
 		n := c.transport.queued()
-		if n == 0 || c.transport.heavy() == 0 || c.stop.Load() == stopCut {
+		if n == 0 || c.transport.heavy() == 0 && c.owed == nil || c.stop.Load() == stopCut {
 			continue
 		}
 		now := progress{n, c.transport.acked()}

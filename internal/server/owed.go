@@ -16,9 +16,12 @@ const (
 	maxUnread    = 1 << 20
 	maxOwedBytes = 4 << 20
 	// Replies arrive whether the client reads or not, so the commands in flight are limited to
-	// those that are expected to bring windowBytes. A new pipeline starts from firstEstimate.
+	// those that are expected to bring windowBytes. A new pipeline starts from firstEstimate, or
+	// from coldEstimate if the last one began more than coldAfter ago.
 	windowBytes   = 2 << 20
 	firstEstimate = 16 << 10
+	coldEstimate  = 64 << 10
+	coldAfter     = 100 * time.Millisecond
 	minWindow     = 4
 	// replyCost is what a deferred reply takes beside its request; up to that size it is not
 	// booked by itself.
@@ -60,12 +63,13 @@ type owed struct {
 	lane       int
 	head, tail *Reply
 	count      int
-	bytes      int   // of requests and of Reply.behind
-	behind     int   // the latter alone
-	booked     int64 // what the budget counts for bytes
-	estimate   int   // of the size of the next replies
-	in, out    int   // bytes of the requests and replies of this pipeline
-	cutShort   bool  // the last pass filled the window
+	bytes      int           // of requests and of Reply.behind
+	behind     int           // the latter alone
+	booked     int64         // what the budget counts for bytes
+	estimate   int           // of the size of the next replies
+	in, out    int           // bytes of the requests and replies of this pipeline
+	warmUntil  time.Duration // of the server's clock; see coldAfter
+	cutShort   bool          // the last pass filled the window
 
 	signal      await.Signal // without an event loop: a reply is ready, or the session is cut
 	shown       atomic.Int32 // count, negated if the window is full
@@ -79,7 +83,7 @@ func (s *Session) Defer(r *Reply, size int) {
 	r.s, r.size, r.silent = s, size, s.replyOff || s.skip
 	if d.head == nil {
 		if !d.cutShort {
-			d.estimate, d.in, d.out = max(d.estimate, firstEstimate), 0, 0
+			d.restart(s.timer.since)
 		}
 		d.head = r
 		r.state.Store(replyAwaited)
@@ -90,6 +94,14 @@ func (s *Session) Defer(r *Reply, size int) {
 	d.tail = r
 	d.count++
 	d.bytes += size + replyCost
+}
+
+// restart begins a new pipeline, whose replies may be larger than those so far.
+func (d *owed) restart(now time.Duration) {
+	if now >= d.warmUntil {
+		d.estimate = max(d.estimate, coldEstimate)
+	}
+	d.estimate, d.in, d.out, d.warmUntil = max(d.estimate, firstEstimate), 0, 0, now+coldAfter
 }
 
 // Finish hands Buf over. Any goroutine may call it, once; it does not block.

@@ -2,11 +2,13 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"io"
 	"net"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/acl"
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/command"
 )
 
@@ -114,4 +116,17 @@ func (s *Server) StopAccepting() {
 	s.mu.Unlock()
 	s.deaf.Store(true)
 	ln.Close()
+}
+
+// ShedStalled closes the sessions that read nothing while the budget is used up, until ctx ends.
+// Otherwise a paused session would keep its replies until the write timeout.
+func (s *Server) ShedStalled(ctx context.Context, every time.Duration) {
+	var unread map[*Session]progress
+	await.Every(ctx, every, func() {
+		if s.budget.held.Load() > s.budget.limit/8*7 {
+			unread = s.closeStalled(unread)
+		} else {
+			unread = nil
+		}
+	})
 }
