@@ -102,6 +102,9 @@ func TestTheDeadCanBeAskedAndGetTheirPastBack(t *testing.T) {
 }
 
 func TestASilentMemberDelaysNoPicture(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short")
+	}
 	withHistory(t, func(t *testing.T, s watchedSim) {
 		cut := func(on bool) { s.Net.Block("a", "c", on); s.Net.Block("b", "c", on) }
 		s.picture("a", "")
@@ -131,6 +134,9 @@ func TestASilentMemberDelaysNoPicture(t *testing.T) {
 }
 
 func TestChangesHaveAuthorsAndReports(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short")
+	}
 	withHistory(t, func(t *testing.T, s watchedSim) {
 		for i := range 200 {
 			s.Follow(2, "a", "SET", fmt.Sprint(i), "v")
@@ -155,6 +161,9 @@ func TestChangesHaveAuthorsAndReports(t *testing.T) {
 }
 
 func TestHistoryCommandsExplainBadArguments(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short")
+	}
 	withHistory(t, func(t *testing.T, s watchedSim) {
 		for i := range 8 {
 			s.ring("a", fmt.Sprint("GAUGE g", i, " 1"))

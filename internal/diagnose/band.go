@@ -99,7 +99,7 @@ func (b *band) feed(t *test, kind history.Kind, at, end int64, v float64) {
 		if away < -strict {
 			span /= 8 // or the end of a lull would look like a surge
 		}
-		b.learn(t, span)
+		b.learn(t, kind, span)
 	default:
 		if b.left == 0 {
 			b.left, b.leftWithin, b.looseRows, b.worst = at, span, 0, v
@@ -121,7 +121,7 @@ func (b *band) feed(t *test, kind history.Kind, at, end int64, v float64) {
 			b.episode = run
 		}
 		if end-b.left > min(patience, b.age) {
-			b.learn(t, span)
+			b.learn(t, kind, span)
 		}
 	}
 }
@@ -141,20 +141,24 @@ func (b *band) follow(t *test, span int64, away, back float64) {
 	}
 }
 
-func (b *band) learn(t *test, span int64) {
+func (b *band) learn(t *test, kind history.Kind, span int64) {
 	if t.fixed {
 		return
 	}
+	v := b.value
+	if kind == history.Peak { // one spike must not blind a young band
+		v = min(v, 3*b.mean+t.floor/4)
+	}
 	if b.rows == 0 {
-		b.learned = b.value
+		b.learned = v
 	}
 	b.rows++
 	b.age += span
 	// While the band is young the latest rows weigh most, so a cold start is soon forgotten.
 	weight := min(1, max(float64(span)/memory, 4*float64(span)/float64(b.age+3*span+1)))
-	b.mean += weight * (b.value - b.mean)
-	b.noise += weight * (math.Abs(b.value-b.learned) - b.noise)
-	b.learned = b.value
+	b.mean += weight * (v - b.mean)
+	b.noise += weight * (math.Abs(v-b.learned) - b.noise)
+	b.learned = v
 }
 
 // The series that are watched. Floors are in the unit of the series, counts per second.

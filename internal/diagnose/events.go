@@ -187,6 +187,19 @@ func (s *scene) measure(r *Report, limit int64) {
 		}
 	}
 	to := min(r.EndedMS+quietFor*second, limit*second)
+	if m := s.a.members[r.Node]; m != nil && m.SeenMS > 0 && r.Kind != "pin" { // exact even if changes overlap
+		var before, after int64
+		for row := range m.track.Rows(r.BeganMS-2*history.CoarseStep, r.BeganMS) {
+			before = row.V[history.Slots]
+		}
+		switch after = m.track.At(min(to, m.SeenMS) - 1).V[history.Slots]; {
+		case r.Kind == "join":
+			before = 0
+		case r.Kind == "drain" && r.EndedMS < s.AtMS:
+			after = 0
+		}
+		r.Slots = max(after-before, before-after)
+	}
 	r.Keys, _ = s.a.sumOver(history.MovedKeys, r.BeganMS, to)
 	r.Bytes, _ = s.a.sumOver(history.MovedBytes, r.BeganMS, to)
 	r.Dropped, _ = s.a.sumOver(history.Dropped, r.BeganMS, to)

@@ -156,7 +156,7 @@ type Capacity struct {
 	OneMore     Words   `json:"one_more"` // what one more node would change
 }
 
-// Report sums up a change. Its figures are those of the whole cluster while it ran.
+// Report sums up a change. Apart from Slots, its figures are those of the whole cluster while it ran.
 type Report struct {
 	Kind         string `json:"kind"` // join, drain, weight or pin
 	Node         string `json:"node"`

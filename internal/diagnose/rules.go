@@ -157,7 +157,7 @@ func (m *member) redisCLI(args string) string {
 // reading gives the present value of an unusual series beside the usual one.
 func (s *scene) reading(w watched) Words {
 	unit, value := labels[w.series].unit, w.value
-	if w.end-w.highAt <= maxPause {
+	if w.open() { // it may come in fits
 		value = w.high
 	}
 	return say("{0}: {1}, usually {2}.", "{0}：{1}，平时 {2}。", s.title(w), amount(value, unit), amount(w.usual, unit))

@@ -141,6 +141,16 @@ func TestStoryOfAMachineThatRunsOutOfMemory(t *testing.T) {
 	}
 }
 
+func TestASpikeAtTheStartHidSlowCommands(t *testing.T) {
+	c := newCluster(1)
+	c.run(6, nil)
+	c.run(1, func(v *h.Values) { v[h.Slowest] = 2e5 })
+	c.run(3, nil)
+	if set(h.Values{h.Slowest: 1e5})(c); c.Picture(c.State).Sentence.Rule != "slow_commands" {
+		t.Error(c.Picture(c.State).Sentence)
+	}
+}
+
 func TestWhatIsNoIncident(t *testing.T) {
 	for name, happen := range map[string]func(*cluster){
 		"a load begins":   func(c *cluster) { c.reads = 0; c.run(100, nil); c.reads = 5000 },

@@ -221,6 +221,9 @@ func (tr *trouble) drill(ctx context.Context, o Options) (v verdict, err error) 
 	err = cmp.Or(err, t.watch(sentenceLimit, func(p *diagnose.Picture) {
 		s := &p.Sentence
 		v.last = fmt.Sprintf("%s [%s, %s, first: %s]", strings.ReplaceAll(s.Title.EN, t.victim.addr, "VICTIM"), s.Rule, s.Cause, p.First)
+		if tr.first == "database" && s.Cause == "outside" && v.right == 0 {
+			return // true, until the second fault shows
+		}
 		disorder := p.First != "" && p.First != "same_time" && p.First != cmp.Or(tr.first, "node")
 		if s.Addr != "" && s.Addr != addr || s.Cause != "" && s.Cause != tr.cause || disorder {
 			v.wrong = v.last
@@ -305,7 +308,7 @@ func TestSentenceDrills(t *testing.T) {
 			slices.Sort(times)
 			t.Logf("%-15s %v  %s", tr.name, times, last)
 		})
-		_ = child.Pause(t.Context(), 700*time.Millisecond)
+		_ = child.Pause(t.Context(), 1400*time.Millisecond) // spreads their starts over a round
 	}
 	kinds.Wait()
 	if t.Logf("%d drills: %d right within %v, %d wrong", all.Load(), right.Load(), sentenceLimit, wrong.Load()); 100*right.Load() < 95*all.Load() {

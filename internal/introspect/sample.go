@@ -31,7 +31,7 @@ func (sm *Sampler) Read(v *history.Values, e *engine.Stats) {
 				continue
 			}
 			switch c := command.ByID(command.ID(id)); {
-			case c.Flags.Has(command.Internal), cmp.Or(c.Parent, c).ID == command.Ring, c.ID == command.Hello: // probes and onlookers
+			case c.Flags.Has(command.Internal), cmp.Or(c.Parent, c).ID == command.Ring, c.ID == command.Hello, c.ID == command.Ping: // probes and onlookers
 			case c.ID == command.Wait, c.Flags.Has(command.NoAuth): // these wait on purpose
 				untimed.Add(h)
 			default:
