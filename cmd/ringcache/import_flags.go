@@ -35,9 +35,8 @@ func (f *accessFlags) addFor(flags *pflag.FlagSet, prefix string) (usage string)
 		flag.Name, flag.Hidden = prefix+"-"+flag.Name, true
 		flags.AddFlag(flag)
 	})
-	variable := "RINGCACHE_" + strings.ToUpper(prefix) + "_PASSWORD"
-	f.password = os.Getenv(variable)
-	return fmt.Sprintf(";\nsign in with --%[1]s-user, --%[1]s-password (%[2]s), --%[1]s-tls, --%[1]s-tls-ca and so on", prefix, variable)
+	f.password = ""
+	return fmt.Sprintf(";\nsign in with --%[1]s-user, --%[1]s-password, --%[1]s-tls, --%[1]s-tls-ca and so on", prefix)
 }
 
 func (f *accessFlags) linkOptions() (link.Options, error) {
@@ -46,7 +45,8 @@ func (f *accessFlags) linkOptions() (link.Options, error) {
 }
 
 func (f *importFlags) addFrom(flags *pflag.FlagSet, usage string) {
-	flags.StringSliceVar(&f.from, "from", nil, usage+f.oldAccess.addFor(flags, "from"))
+	flags.StringSliceVar(&f.from, "from", nil, usage+f.oldAccess.addFor(flags, "from")+"; or set RINGCACHE_OLD_PASSWORD")
+	f.oldAccess.password = os.Getenv("RINGCACHE_OLD_PASSWORD") // as for the proxy
 }
 
 func (f *importFlags) addSources(flags *pflag.FlagSet) {

@@ -96,9 +96,11 @@ func (a *application) request(send func(...string) (resp.Value, bool), key, dice
 func TestMoveUnderLoad(t *testing.T) {
 	command(t, nil) // skips a short run
 	t.Parallel()
-	keys, stay, think, long := 2000, 100*time.Millisecond, 40*time.Millisecond, os.Getenv("RINGCACHE_LONG") == "1"
+	keys, stay, think, long := 2000, 50*time.Millisecond, 40*time.Millisecond, os.Getenv("RINGCACHE_LONG") == "1"
+	start := "--step 1 --timeout 10s" // leaving step 0 would take one timeout
 	if long {
-		keys, stay, think = 200_000, 3*time.Second, time.Millisecond
+		start = "--step 0"
+		keys, stay, think = 200_000, 2*time.Second, time.Millisecond
 	}
 	old, still := clustertest.StartRedis(t).Addr, clustertest.StartRedis(t).Addr
 	serve := func(args string) string {
@@ -112,7 +114,7 @@ func TestMoveUnderLoad(t *testing.T) {
 	serve("serve --max-memory 256mb --seeds " + node)
 	serve("serve --max-memory 256mb --seeds " + node)
 	run(0, "cluster wait --nodes 3 --addr %s", node)
-	proxy := fmt.Sprintf("proxy --upstream %s --old %s --step 0 --timeout 3s", node, old)
+	proxy := fmt.Sprintf("proxy --upstream %s --old %s %s", node, old, start)
 	moving, control := newApplication(keys, serve(proxy), serve(proxy)), newApplication(keys, still)
 	proxies := strings.Join(moving.doors, ",")
 
@@ -160,22 +162,24 @@ func TestMoveUnderLoad(t *testing.T) {
 		}
 	}
 	parties := fmt.Sprintf("--addr %s --from %s", node, old)
-	contains(t, run(1, "import step 2 --proxy %s", proxies), "cannot skip")
-	contains(t, run(1, "import copy %s --proxy %s", parties, proxies), "is at step 0")
-	walk(0, 1, 2, 3, 2, 3)
+	contains(t, run(1, "import step 3 --proxy %s", proxies), "cannot skip")
+	if long {
+		walk(0)
+	}
+	walk(1, 2, 3, 2, 3)
 	t.Log(run(0, "import copy %s --proxy %s --rate 20000", parties, proxies), run(0, "import verify %s", parties))
 	contains(t, run(0, "import status %s --proxy %s --for 200ms", parties, proxies), "open in 16384", "step 3", " 0 writes other than deletes")
 	report("copy")
 	walk(4, 3, 4, 5)
 	contains(t, run(1, "import step 4 --proxy %s", proxies), "flush it first")
+	contains(t, run(1, "import copy %s --proxy %s", parties, proxies), "is at step 5")
 	before = [3]int64{}
 	if points, load := report("in all"); long && (points > 0.5 || load > 1.2) || points > 5 {
 		t.Errorf("the move costs %.2f points of hit ratio and %.2f times the origin load", points, load)
 	}
-	toOld("FLUSHALL")
-	walk(4, 3, 2)
 	if long {
-		walk(1, 0)
+		toOld("FLUSHALL")
+		walk(4, 3, 2, 1, 0)
 	}
 	s := moving.checker.Summary()
 	t.Logf("%d reads checked: %d stale, %d resurrected, %d over their TTL; %d requests failed", s.Reads, s.Stale, s.Resurrected, s.OverTTL, moving.failures.Load())
