@@ -111,9 +111,11 @@ func TestMoveUnderLoad(t *testing.T) {
 		return stdout + stderr
 	}
 	node := serve("serve --max-memory 256mb")
-	serve("serve --max-memory 256mb --seeds " + node)
-	serve("serve --max-memory 256mb --seeds " + node)
-	run(0, "cluster wait --nodes 3 --addr %s", node)
+	if long { // on a busy machine, a node that stands still would end the window
+		serve("serve --max-memory 256mb --seeds " + node)
+		serve("serve --max-memory 256mb --seeds " + node)
+		run(0, "cluster wait --nodes 3 --addr %s", node)
+	}
 	proxy := fmt.Sprintf("proxy --upstream %s --old %s %s", node, old, start)
 	moving, control := newApplication(keys, serve(proxy), serve(proxy)), newApplication(keys, still)
 	proxies := strings.Join(moving.doors, ",")

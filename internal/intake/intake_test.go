@@ -150,7 +150,7 @@ func (s snapshot) Read(_ context.Context, _ int, yield func(Entry) error) error 
 
 func overtakenBy(t *testing.T, command, report, value string) {
 	c, ours := newCluster(t)
-	wantCopy(t, c, []Source{snapshot{taken: time.Now(), meanwhile: func() { ours(command) }}}, false, report)
+	wantCopy(t, c, []Source{snapshot{taken: time.Now().Add(time.Second), meanwhile: func() { ours(command) }}}, false, report)
 	if got := ours("get k").Text(); got != value {
 		t.Errorf("after %s the key is %q", command, got)
 	}
