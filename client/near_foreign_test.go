@@ -21,9 +21,7 @@ func (p *process) awaitRelief(key string) {
 }
 
 func inRealTime(t *testing.T) *world {
-	if testing.Short() {
-		t.Skip("waits for real seconds")
-	}
+	notShort(t)
 	t.Parallel()
 	return &world{T: t}
 }

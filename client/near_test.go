@@ -15,6 +15,7 @@ import (
 )
 
 func TestNearOwnSetThenTheOldValue(t *testing.T) {
+	notShort(t)
 	inHotWorld(t, func(w *hotWorld) {
 		for _, key := range []string{"0:k", "1:k", "1t:k", "2:k"} {
 			p, ctx, two, gone := w.reader("p", key), w.Context(), []byte("2"), client.ErrNotFound
@@ -70,6 +71,7 @@ func TestNearInvalidationBetweenReadAndStore(t *testing.T) {
 }
 
 func TestNearBoundUnderEachFault(t *testing.T) {
+	notShort(t)
 	const key = "1:k"
 	for name, c := range map[string]struct {
 		fault func(*hotWorld, *process)
@@ -119,6 +121,7 @@ func TestNearCallersShareOneRequest(t *testing.T) {
 }
 
 func TestNearEveryFillTellsEverybody(t *testing.T) {
+	notShort(t)
 	inHotWorld(t, func(w *hotWorld) {
 		p := w.reader("p", "1:k")
 		for range 3 {
@@ -134,6 +137,7 @@ func TestNearEveryFillTellsEverybody(t *testing.T) {
 }
 
 func TestNearTrackingEntriesPileUpOrOutliveClients(t *testing.T) {
+	notShort(t)
 	inHotWorld(t, func(w *hotWorld) {
 		all := make([]*process, size(13, 130))
 		together(len(all), func(i int) {
@@ -159,6 +163,7 @@ func TestNearTrackingEntriesPileUpOrOutliveClients(t *testing.T) {
 }
 
 func TestNearOneDisconnectEmptiesAllClients(t *testing.T) {
+	notShort(t)
 	inHotWorld(t, func(w *hotWorld) {
 		other := "1:k"
 		for w.owner(other) == w.owner("1:k") {
@@ -171,13 +176,26 @@ func TestNearOneDisconnectEmptiesAllClients(t *testing.T) {
 	})
 }
 
+func TestNearSubscriberLearnsKeysThatItMayNotRead(t *testing.T) {
+	notShort(t)
+	inHotWorld(t, func(w *hotWorld) {
+		for _, addr := range w.writer.Nodes() {
+			_, err := w.writer.DoNode(w.Context(), addr, "ACL", "SETUSER", "u", "on", ">p", "~1:{k}own", "+@read", "+@connection", "+cluster|slots")
+			w.ok(err)
+		}
+		p := w.open("p", client.Options{Username: "u", Password: "p"})
+		p.heat("1:{k}own")
+		w.reader("q", "1:{k}secret")
+		pass(2 * time.Second)
+		w.equal("hot keys and GETs", []any{p.NearStats().Hot, p.cost("1:{k}own", 9)}, "[map[1:{k}own:1] 0]")
+	})
+}
+
 func TestNearScanPushesHotKeysOut(t *testing.T) {
+	notShort(t)
 	inHotWorld(t, func(w *hotWorld) {
 		for _, mode := range []client.Near{client.NearHot, client.NearAll} {
 			p := w.open("p", client.Options{Near: mode, NearBytes: 256 << 10})
-			for _, n := range w.sim.Nodes {
-				n.Node.Notifier().SetMaxKeys(0)
-			}
 			w.writer.set("1:k", "v")
 			p.heat("1:k")
 			p.cost("often", 2)
@@ -193,6 +211,7 @@ func TestNearScanPushesHotKeysOut(t *testing.T) {
 }
 
 func TestNearMemoryPerConnectionAndInvisible(t *testing.T) {
+	notShort(t)
 	inHotWorld(t, func(w *hotWorld) {
 		p := w.open("p", client.Options{Near: client.NearAll, NearBytes: 100_000})
 		for i, key := range numbered(40) {
@@ -229,6 +248,7 @@ func TestNearValueOfAnotherKey(t *testing.T) {
 }
 
 func TestNearExpiryAbsenceAndFresh(t *testing.T) {
+	notShort(t)
 	inHotWorld(t, func(w *hotWorld) {
 		for _, key := range []string{"1:k", "1t:k", "2:k"} {
 			p := w.reader("p", key)
@@ -252,6 +272,7 @@ func TestNearExpiryAbsenceAndFresh(t *testing.T) {
 }
 
 func TestNearLevelTwoReadsCopies(t *testing.T) {
+	notShort(t)
 	inHotWorld(t, func(w *hotWorld) {
 		p, gets := w.reader("p", "2:k"), int64(0)
 		for range 100 {
@@ -265,6 +286,7 @@ func TestNearLevelTwoReadsCopies(t *testing.T) {
 }
 
 func TestNearLevelsFollowTheLoad(t *testing.T) {
+	notShort(t)
 	inHotWorld(t, func(w *hotWorld) {
 		p, levels := w.reader("p"), []string{}
 		for _, phase := range []struct{ seconds, reads, writes int }{{70, 30, 0}, {8, 30, 20}, {30, 30, 0}, {20, 1, 0}} {
@@ -283,6 +305,7 @@ func TestNearLevelsFollowTheLoad(t *testing.T) {
 }
 
 func TestNearSecondSetIgnored(t *testing.T) {
+	notShort(t)
 	inHotWorld(t, func(w *hotWorld) {
 		for _, name := range []string{"1", "1t"} {
 			p, ctx := w.reader("p", name+":k"), w.Context()
@@ -340,6 +363,7 @@ func TestNearTypedPromisesHold(t *testing.T) {
 }
 
 func TestNearCloneReplacesDecoding(t *testing.T) {
+	notShort(t)
 	inHotWorld(t, func(w *hotWorld) {
 		type row = map[string]int
 		p, clones := w.reader("p", "1:k"), 0
@@ -357,6 +381,7 @@ func TestNearCloneReplacesDecoding(t *testing.T) {
 }
 
 func TestNearStalenessUnderFaults(t *testing.T) {
+	notShort(t)
 	inHotWorld(t, func(w *hotWorld) {
 		var all []*process
 		for i := range staleness.Processes {

@@ -118,3 +118,9 @@ func (p *process) cost(key string, n int) int64 {
 	}
 	return p.Gets.Load() - before
 }
+
+func notShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
+}

@@ -18,7 +18,7 @@ import (
 const (
 	tag           = "{hot}" // puts all keys on one node
 	readsPerWrite = 1000
-	onsetLength   = 310 * time.Millisecond // so that onsets fall anywhere in the owner's window
+	onsetLength   = 410 * time.Millisecond // so that onsets fall anywhere in the owner's window
 )
 
 func relief(ctx context.Context, o options) (*report.Table, error) {

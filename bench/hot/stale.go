@@ -17,7 +17,7 @@ import (
 func (w *Worker) Record(o Order, h **staleness.History) error {
 	c, err := openSDK(w.ctx, client.Options{Seeds: o.Seeds, Timeout: time.Second, Dialer: w.wire.Dialer(nil)})
 	if err == nil {
-		*h = staleness.Run(w.ctx, c, o.Process, 120, 20*time.Millisecond)
+		*h = staleness.Run(w.ctx, c, o.Process, 250, 20*time.Millisecond)
 	}
 	return err
 }

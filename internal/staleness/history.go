@@ -23,7 +23,7 @@ import (
 const Processes = 4
 
 // Rules give the keys of the load their levels.
-const Rules = "0:* pin level=0;1:* pin level=1;1t:* pin level=1t;2:* pin level=2"
+const Rules = "0:* pin level=0;1:* pin level=1;1t:* pin level=1t;2:* pin level=2;auto:* auto reads=200 level=1t"
 
 var kinds = [...]struct {
 	name  string

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -76,7 +77,7 @@ func (d *demo) makeHot(ctx context.Context) error {
 
 // ownerReads returns how many GETs the owner of a key has served.
 func (c *cluster) ownerReads(ctx context.Context, key string) (n float64, err error) {
-	for _, addr := range c.addrs() {
+	for _, addr := range slices.Repeat(c.addrs(), 2) { // after a death, even the owner redirects once
 		if _, err = c.admin.DoNode(ctx, addr, "EXISTS", key); err == nil { // the others redirect
 			stats, err := c.admin.DoNode(ctx, addr, "INFO", "commandstats")
 			_, calls, _ := strings.Cut(stats.Text(), "cmdstat_get:")
