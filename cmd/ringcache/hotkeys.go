@@ -160,6 +160,9 @@ func loadWords(args []string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	if strings.TrimSpace(string(text)) == "" {
+		return nil, fmt.Errorf("%s is empty; to remove all rules, load a file with only a # comment", args[0])
+	}
 	if _, err := hotkey.ParseRules(string(text)); err != nil {
 		return nil, fmt.Errorf("%s: %w", args[0], err)
 	}

@@ -72,6 +72,7 @@ func rulesTable(w io.Writer, rules []operate.HotRule) {
 }
 
 func rulesFile(w io.Writer, rules []operate.HotRule) {
+	fmt.Fprintln(w, "# Rules for hot keys. The first that fits a key counts.")
 	for _, r := range rules {
 		if r.Origin == "cluster" {
 			fmt.Fprintln(w, r.Text)

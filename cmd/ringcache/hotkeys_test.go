@@ -22,6 +22,7 @@ func TestHotKeysAndBigKeys(t *testing.T) {
 	}
 	contains(t, cli(0, "hotkeys", "rule", "load", file), "reads=5", "cluster")
 	contains(t, cli(exitUsage, "hotkeys", "rule", "set", "pay:*", "sometimes"), "never, ask, auto or pin")
+	contains(t, cli(exitUsage, "hotkeys", "rule", "load", os.DevNull), "is empty")
 	cli(0, "hotkeys", "rule", "set", "my key", "pin")
 	contains(t, cli(0, "hotkeys", "rule", "export"), "\"my key\" pin\n* ask reads=5\n")
 	for _, addr := range addrs {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/ringcache/ringcache/internal/bytesize"
 )
@@ -157,6 +158,9 @@ func ParseRule(line string) (Rule, error) {
 		quoted, _ = strconv.QuotedPrefix(line) // ParsePattern reports the fault
 	}
 	end := len(quoted) + strings.IndexFunc(line[len(quoted):]+" ", unicode.IsSpace)
+	if !utf8.ValidString(line[:end]) {
+		return Rule{}, fmt.Errorf("%.64q is not UTF-8; save the rules as UTF-8, or write the key with these escapes", line[:end])
+	}
 	pattern, err := ParsePattern(line[:end])
 	if err != nil {
 		return Rule{}, err

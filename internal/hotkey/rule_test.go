@@ -13,6 +13,7 @@ var ruleTexts = map[string]string{
 	"商品:1\u3000pin":                   "商品:1 pin",
 	"* auto share=2.5% bytes=1234567": "* auto bytes=1234567 share=2.5%",
 	"a":                               "must be followed by never, ask",
+	"caf\xe9:* never":                 "not UTF-8",
 	"a*b auto":                        "neither a key nor a prefix",
 	"'a*' auto":                       "double quotes",
 	`"a*" auto`:                       "ambiguous",

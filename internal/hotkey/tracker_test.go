@@ -128,7 +128,7 @@ func TestLevelsGoUpAtOnceAndDownSlowly(t *testing.T) {
 func TestConstantLoadChangesLevelAtMostOnceAMinute(t *testing.T) {
 	loads, changes, seconds := 0, 0, 90
 	if testing.Short() {
-		seconds = 4
+		t.Skip("25 million accesses")
 	} else if os.Getenv("RINGCACHE_LONG") != "" {
 		seconds = 1800
 	}
@@ -217,6 +217,9 @@ func TestBurstIsKnownWithinTheWindow(t *testing.T) {
 
 // redis#9231, valkey#4143
 func TestReportsAreBoundedAndLeaveNothingBehind(t *testing.T) {
+	if testing.Short() {
+		t.Skip("16 MB of reports")
+	}
 	r := newRig(t, "")
 	for client := range 130 {
 		keys := make([]Count, MaxKeys)

@@ -112,7 +112,9 @@ func (s *Service) ownBigKeys(anew bool) operate.Big {
 				Size: size, Reads: reads[key], Traffic: size * reads[key]})
 		}
 	}
-	read := slices.DeleteFunc(slices.Clone(*s.window.Load()), func(c hotkey.Count) bool { return c.Reads == 0 })
+	read := slices.DeleteFunc(slices.Clone(*s.window.Load()), func(c hotkey.Count) bool {
+		return c.Reads == 0 || 2*c.Error > float64(c.Accesses()) // a few samples give no rate
+	})
 	for _, c := range greatest(read, maxBigKeys, func(c hotkey.Count) int64 { return c.Bytes }) {
 		reads[c.Key] = c.Reads
 		add(&big.ByTraffic, c.Key, c.Bytes/c.Accesses())

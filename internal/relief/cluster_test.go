@@ -306,6 +306,7 @@ func TestLargeValues(t *testing.T) {
 	simulate(t, func(t *testing.T, c cluster) {
 		for i := range 300 {
 			_ = c.Get("a").Node.Set(t.Context(), fmt.Sprint(i), make([]byte, 100*i), 0)
+			_, _ = c.Get("a").Node.Get(t.Context(), fmt.Sprint(i))
 		}
 		read, app := c.key("read"), c.connect("")
 		app.do("SET", read, strings.Repeat("v", 500))
@@ -315,6 +316,9 @@ func TestLargeValues(t *testing.T) {
 		c.heat(read, 2000)
 		big := ask[operate.Big](c, "BIGKEYS")
 		equal(t, []any{big.Scanned, big.BySize[0].Key, big.BySize[99].Size, big.ByTraffic[0].Key, big.ByTraffic[0].Size}, "[301 299 20000 %s 500]", read)
+		for _, k := range big.ByTraffic[1:] {
+			equal(t, k.Reads, "1") // not one sample times 16
+		}
 		r := big.Refused[0]
 		equal(t, []any{len(big.Refused), r.Key, r.Size, r.Count, r.ClientName, r.User}, "[1 %s 70000 2 shop default]", read)
 		for i := range 200 {

@@ -22,7 +22,7 @@ type recall struct {
 	counts map[string]int64
 
 	wanted    int
-	listed    int // of the 20, how many the detector has counted
+	listed    int // of the 20, how many are among the detector's first 40
 	ranked    int // of its own first 20, how many belong there
 	hot       int // of the 20, how many it calls hot
 	wrong     int // called hot with less than half of the threshold
@@ -65,11 +65,11 @@ func (r *recall) endSecond() {
 	clear(r.counts)
 }
 
-func measureRecall(t *testing.T, name string, trace []uint64, rate, runs int) recall {
+func measureRecall(t *testing.T, name string, trace []uint64, rate, runs, sample int) recall {
 	r := recall{counts: map[string]int64{}}
 	for range runs {
 		n := 0
-		r.d = hotkey.NewDetector(hotkey.DefaultSample)
+		r.d = hotkey.NewDetector(sample)
 		clear(r.counts)
 		for _, id := range trace {
 			r.add(id)
@@ -79,7 +79,7 @@ func measureRecall(t *testing.T, name string, trace []uint64, rate, runs int) re
 		}
 	}
 	percent := func(n int) float64 { return 100 * float64(n) / float64(r.wanted) }
-	t.Logf("%-5s %7d/s, 20th key %4d/s: in the first 40 %5.1f%%, in the first 20 %5.1f%%, called hot %5.1f%%; hot below half: %d in %d s",
+	t.Logf("%-18s %7d/s, 20th key %4d/s: in the first 40 %5.1f%%, in the first 20 %5.1f%%, called hot %5.1f%%; hot below half: %d in %d s",
 		name, rate, r.threshold*hottest/int64(r.wanted), percent(r.listed), percent(r.ranked), percent(r.hot), r.wrong, r.wanted/hottest)
 	return r
 }
@@ -109,7 +109,7 @@ func TestRecall(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a million accesses")
 	}
-	if r := measureRecall(t, "zipf", zipfTrace(t, 1_000_000), 200_000, 1); 100*r.listed < 95*r.wanted || r.wrong > 0 {
+	if r := measureRecall(t, "zipf", zipfTrace(t, 1_000_000), 200_000, 1, hotkey.DefaultSample); 100*r.listed < 95*r.wanted || r.wrong > 0 {
 		t.Error("the target is 95%, and none below half")
 	}
 }
@@ -122,14 +122,16 @@ func TestRecallOnTraces(t *testing.T) {
 	}
 	oltp, web := readTrace(t, filepath.Join(dir, "oltp.gz"), "arc"), readTrace(t, filepath.Join(dir, "web07.trace.xz"), "int32be")
 	for _, r := range []recall{
-		measureRecall(t, "oltp", oltp, 10_000, 1),
-		measureRecall(t, "oltp", oltp, 50_000, 2),
-		measureRecall(t, "oltp", oltp, 200_000, 3),
-		measureRecall(t, "web07", web, 10_000, 10),
-		measureRecall(t, "web07", web, 25_000, 10),
-		measureRecall(t, "web07", web, 76_000, 10),
-		measureRecall(t, "zipf", zipfTrace(t, 1_000_000), 50_000, 1),
-		measureRecall(t, "zipf", zipfTrace(t, 4_000_000), 1_000_000, 1),
+		measureRecall(t, "oltp", oltp, 10_000, 1, hotkey.DefaultSample),
+		measureRecall(t, "oltp", oltp, 50_000, 2, hotkey.DefaultSample),
+		measureRecall(t, "oltp", oltp, 200_000, 3, hotkey.DefaultSample),
+		measureRecall(t, "web07", web, 10_000, 10, hotkey.DefaultSample),
+		measureRecall(t, "web07", web, 25_000, 10, hotkey.DefaultSample),
+		measureRecall(t, "web07", web, 76_000, 10, hotkey.DefaultSample),
+		measureRecall(t, "oltp, all counted", oltp, 10_000, 1, 1),
+		measureRecall(t, "web07, all counted", web, 10_000, 1, 1),
+		measureRecall(t, "zipf", zipfTrace(t, 1_000_000), 50_000, 1, hotkey.DefaultSample),
+		measureRecall(t, "zipf", zipfTrace(t, 4_000_000), 1_000_000, 1, hotkey.DefaultSample),
 	} {
 		// Recall is printed, not asserted: it misses 95% at the lowest rates, as the page says.
 		if r.wrong > 0 {

@@ -16,7 +16,7 @@ import (
 const (
 	// maxRefusals bounds the log of refused values, and maxRefusedKey the bytes kept of a key.
 	maxRefusals   = 128
-	maxRefusedKey = 256
+	maxRefusedKey = 127 // the parser hands on 128
 	// refusalEvents is the least time between two events about them.
 	refusalEvents = 10 * time.Second
 )
@@ -34,7 +34,11 @@ type refusals struct {
 // under a slot's lock.
 func (s *Service) Refused(key string, size int64, who operate.Refusal) {
 	now := s.o.Now().UnixMilli()
-	r := operate.Refusal{Key: hotkey.Quote(strings.Clone(key[:min(len(key), maxRefusedKey)])), Addr: s.o.Addr, Size: size,
+	name := strings.Clone(key[:min(len(key), maxRefusedKey)])
+	if len(key) > maxRefusedKey {
+		name += "…"
+	}
+	r := operate.Refusal{Key: hotkey.Quote(name), Addr: s.o.Addr, Size: size,
 		Client: who.Client, ClientName: event.Printable(who.ClientName), User: event.Printable(who.User), Count: 1, FirstMS: now, LastMS: now}
 	host := func(addr string) string { return addr[:strings.LastIndexByte(addr, ':')+1] }
 	l := &s.refusals
