@@ -30,6 +30,10 @@ type request struct {
 	heard   int  // what PUBLISH adds to the upstream's count
 	convert bool // the reply comes in RESP2, and the client speaks RESP3
 	inner   bool // it is a step of a Plan, and no session waits for it
+
+	// Short requests and replies stay here, which saves two cache misses.
+	shortRequest [64]byte
+	shortReply   [128]byte
 }
 
 func (c *client) newRequest(cmd *command.Command, as *account, proto int, began time.Duration) *request {
@@ -46,6 +50,7 @@ func (c *client) newRequest(cmd *command.Command, as *account, proto int, began 
 
 func (p *Proxy) allocate() *request {
 	r := new(request)
+	r.call.Bytes, r.reply.Buf = r.shortRequest[:0], r.shortReply[:0]
 	r.reply.Release = func() {
 		r.c, r.reply.Buf, r.call.Bytes = nil, reusable(r.reply.Buf), reusable(r.call.Bytes)
 		p.requests.Put(r)

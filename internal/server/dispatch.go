@@ -86,7 +86,7 @@ func (s *Session) process(in []byte) (n int, v verdict) {
 		if s.suspended != nil {
 			return n, needWorker
 		}
-		if n < len(in) && (s.overBudget || len(s.w.Buf) >= flushAt || s.commands >= maxPassCommands || s.windowFull()) {
+		if n < len(in) && (s.overBudget || len(s.w.Buf) >= flushAt || s.commands >= maxPassCommands || s.owed != nil && s.windowFull()) {
 			return n, runAgain
 		}
 	}
@@ -170,17 +170,15 @@ func (s *Session) perform(cmd *command.Command, args [][]byte) {
 		s.stopTimer(nil, nil)
 	}
 	s.timer.ran = true
-	if s.isOwn(cmd) {
+	if cmd.Conn && !s.relays(cmd) {
 		s.connection(cmd, args)
 	} else {
 		s.handle(cmd, args)
 	}
 }
 
-// isOwn reports whether the server executes a command itself.
-func (s *Session) isOwn(cmd *command.Command) bool {
-	return cmd.Conn && (s.owed == nil || !s.srv.o.Relay.Takes(cmd))
-}
+// relays reports whether a command about the connection goes to the Handler.
+func (s *Session) relays(cmd *command.Command) bool { return s.owed != nil && s.srv.o.Relay.Takes(cmd) }
 
 // handle passes a command, or the transaction of an EXEC, to the Handler. It suspends the command
 // if it would block an event loop or needs a buffer for a large reply.
@@ -241,7 +239,7 @@ func (s *Session) resume() {
 		} else {
 			s.closing = true
 		}
-	case s.isOwn(cmd):
+	case cmd.Conn && !s.relays(cmd):
 		s.connection(cmd, args)
 	default:
 		s.handle(cmd, args)

@@ -89,7 +89,6 @@ func (s *Session) Defer(r *Reply, size int) {
 		r.state.Store(replyAwaited)
 	} else {
 		d.tail.next = r
-		r.state.Store(replyPending)
 	}
 	d.tail = r
 	d.count++
@@ -141,6 +140,7 @@ func (r *Reply) release() {
 		r.s.srv.budget.held.Add(-r.booked)
 	}
 	r.s, r.next, r.behind, r.booked = nil, nil, nil, 0
+	r.state = atomic.Uint32{} // replyPending; nobody else has r now, and a Store costs more
 	r.Release()
 }
 
