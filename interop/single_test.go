@@ -1,7 +1,10 @@
 package interop
 
 import (
+	"fmt"
 	"os/exec"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -60,4 +63,25 @@ r.multi().mset("x", 1, "y", 2).mget("x", "y").del("x", "y").exec().then(replies 
   r.quit();
 });`, ioredis(t), addr)
 	})
+}
+
+// The steps of docs/single.md: the client keeps its address and its keys.
+func TestSingleNodeGrowsBehindTheProxy(t *testing.T) {
+	t.Parallel()
+	dir, ctx := t.TempDir(), t.Context()
+	single := (&fleet{t: t, name: "grows"}).add("--single", "--data-dir", dir)
+	c := redis.NewClient(&redis.Options{Addr: single.addr})
+	defer c.Close()
+	keys := strings.Split("abcdefghijklmnopqrstuvwxyz", "")
+	for _, key := range keys {
+		c.Set(ctx, key, key, 0)
+	}
+	single.stop(syscall.SIGTERM)
+	f := &fleet{t: t, name: "grows"}
+	f.add("--data-dir", dir, "--proxy-addr", single.addr)
+	f.add("--join-steps", "1")
+	f.settled(2, waitLimit)
+	if values, err := c.MGet(ctx, keys...).Result(); fmt.Sprint(values) != fmt.Sprint(keys) {
+		t.Error(values, err)
+	}
 }

@@ -155,6 +155,9 @@ func TestSingleTracksAndGuardsEveryKey(t *testing.T) {
 }
 
 func TestSingleGrowsIntoACluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
 	o := ringcache.Options{Addr: "127.0.0.1:0", DataDir: t.TempDir(), MaxMemory: 16 << 20}
 	open := func(o ringcache.Options, want error, text string) *ringcache.Node {
 		t.Helper()
@@ -197,6 +200,9 @@ func TestSingleRecordsEveryFlush(t *testing.T) {
 }
 
 func TestSingleBoundsPostponedReplies(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
 	c := talkTo(t, single(t, ringcache.Options{OutputLimit: 1 << 20}).Addr())
 	c.say("SETRANGE big 200000 v")
 	for i, many := range []string{"GET big", "INFO"} {

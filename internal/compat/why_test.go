@@ -9,6 +9,9 @@ import (
 )
 
 func TestWhyOnOneNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow under the race detector")
+	}
 	c := talkTo(t, standalone(t, ringcache.Options{MaxMemory: 2 << 20, MaxValue: 100_000}).Addr())
 	for _, tc := range [][2]string{
 		{"DEL k", "has not been written"},
