@@ -210,7 +210,7 @@ type Options struct {
 	// and fewer under heavy load. 1 counts all, and a negative value turns detection off.
 	HotKeySample int
 	// HotKeyRules say what is done about hot keys, for example "pay:* never"; see
-	// docs/hot-keys.md. They apply after the rules that operators have set for the cluster,
+	// docs/hot-keys.md. They apply beside the rules that operators have set for the cluster,
 	// and should be the same on all nodes. By default hot keys are relieved automatically.
 	HotKeyRules []string
 

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringcache/ringcache/internal/bytesize"
+	"github.com/ringcache/ringcache/internal/textfile"
 )
 
 // MaxRules bounds a list of rules.
@@ -50,10 +51,13 @@ func (p Pattern) String() string {
 	return Quote(p.Key) + "*"
 }
 
+// needQuotes are characters that a user more likely means as a glob or as quotes than as part of a key.
+const needQuotes = "*?[“”‘’"
+
 // Quote spells a key so that it is one word of a rule, and harmless on a terminal.
 func Quote(key string) string {
 	quoted := strconv.Quote(key)
-	if key == "" || len(quoted) != len(key)+2 || strings.ContainsAny(key, " *#;'") {
+	if key == "" || len(quoted) != len(key)+2 || strings.ContainsAny(key, " #;'"+needQuotes) {
 		// A semicolon separates rules in the configuration, and a final star looks like a prefix.
 		return strings.ReplaceAll(strings.Replace(quoted, `*"`, `\x2a"`, 1), ";", `\x3b`)
 	}
@@ -79,14 +83,16 @@ func ParsePattern(word string) (p Pattern, err error) {
 		if !p.Prefix && strings.HasSuffix(word, `*"`) {
 			return p, fmt.Errorf(`%.64s is ambiguous: put the * of a prefix after the quotes, and write \x2a for a key that ends in one`, word)
 		}
-	case word == "" || word[0] == '\'' || strings.Contains(p.Key, "*"):
-		return p, fmt.Errorf("%.64q is neither a key nor a prefix followed by *; put a key with special characters in double quotes", word)
+	case word == "" || word[0] == '\'' || strings.ContainsAny(p.Key, needQuotes) || strings.ContainsFunc(word, invisible):
+		return p, fmt.Errorf("%.64q is neither a key nor a prefix followed by *; there are no other wildcards, and special characters go in plain double quotes", word)
 	}
 	if len(p.Key) > MaxKeyLen {
 		return p, fmt.Errorf("the key has %d bytes, limit %d; use a prefix", len(p.Key), MaxKeyLen)
 	}
 	return p, nil
 }
+
+func invisible(r rune) bool { return !strconv.IsPrint(r) }
 
 // Thresholds make a key hot when it reaches one of them. Those that are 0 do not apply.
 type Thresholds struct {
@@ -222,7 +228,7 @@ func (r *Rule) set(name, value string) (err error) {
 func ParseRules(text string) ([]Rule, error) {
 	var rules []Rule
 	number := 0
-	for line := range strings.Lines(text) {
+	for line := range strings.Lines(string(textfile.Decode([]byte(text)))) {
 		number++
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
@@ -237,6 +243,19 @@ func ParseRules(text string) ([]Rule, error) {
 			return nil, fmt.Errorf("line %d: too many rules, limit %d; use prefixes", number, MaxRules)
 		}
 		rules = append(rules, r)
+		if err := CheckPlace(rules, len(rules)-1); err != nil {
+			return nil, fmt.Errorf("line %d: %w", number, err)
+		}
 	}
 	return rules, nil
+}
+
+// CheckPlace returns an error if the rule at index hides a later one, or an earlier one hides it.
+func CheckPlace(rules []Rule, index int) error {
+	for i := range rules {
+		if first, second := rules[min(i, index)].Pattern, rules[max(i, index)].Pattern; i != index && first.Covers(second) {
+			return fmt.Errorf("the rule for %.64s would never apply, because that for %.64s comes first; put the narrower one first", second, first)
+		}
+	}
+	return nil
 }

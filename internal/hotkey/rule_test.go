@@ -14,6 +14,11 @@ var ruleTexts = map[string]string{
 	"* auto share=2.5% bytes=1234567": "* auto bytes=1234567 share=2.5%",
 	"a":                               "must be followed by never, ask",
 	"caf\xe9:* never":                 "not UTF-8",
+	"\ufeff# c\rpay:* never":          "pay:* never",
+	"user:[0-9]* never":               "no other wildcards",
+	"“pay”* never":                    "plain double quotes",
+	"\u200bpay* never":                "special characters",
+	"* auto\npay:* never":             "line 2: the rule for pay:* would never apply",
 	"a*b auto":                        "neither a key nor a prefix",
 	"'a*' auto":                       "double quotes",
 	`"a*" auto`:                       "ambiguous",
@@ -48,7 +53,7 @@ func roundTrip(t *testing.T, text string) {
 }
 
 func TestEveryKeyHasASpelling(t *testing.T) {
-	const alphabet = "a *#;'\"\\\n\x00\xff`="
+	const alphabet = "a ?[*#;'\"\\\n\x00\xff`="
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 3000 {
 		key := make([]byte, random.IntN(5))

@@ -95,7 +95,7 @@ func TestRulesAndLevels(t *testing.T) {
 		{"share", "* auto share=5%", traffic{reads: 4000, others: 36_000}, "relieved 1"},
 		{"share of an idle node", "* auto share=5%", traffic{reads: 4000}, "cold none"},
 		{"low threshold", "k* auto reads=100", traffic{reads: 120}, "relieved 1"},
-		{"first rule counts", "k* never\nk pin", traffic{reads: 6000}, "ignored none"},
+		{"first rule counts", "k never\nk* pin", traffic{reads: 6000}, "ignored none"},
 		{"ask", "* ask", traffic{reads: 6000}, "proposed none"},
 		{"pinned key", "k pin level=2", traffic{}, "pinned 2"},
 		{"pinned prefix", "k* pin", traffic{reads: 100}, "pinned 1"},

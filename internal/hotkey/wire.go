@@ -53,7 +53,7 @@ func ParseReport(args [][]byte) (Report, error) {
 		return Report{}, errors.New("a report is a source, and then for each key its name, reads, writes and bytes per second")
 	case len(args)/4 > MaxKeys:
 		return Report{}, fmt.Errorf("the report has %d keys, limit %d; send the hottest", len(args)/4, MaxKeys)
-	case len(args[0]) > maxSource || strings.ContainsFunc(string(args[0]), func(r rune) bool { return !strconv.IsPrint(r) }):
+	case len(args[0]) > maxSource || strings.ContainsFunc(string(args[0]), invisible):
 		return Report{}, fmt.Errorf("the name of a source must be printable and at most %d bytes long", maxSource)
 	}
 	r := Report{Source: string(args[0])}

@@ -69,7 +69,7 @@ var Rooms = []Room{
 	{Path: "internal/engine", Floor: 0, Same: []string{"eviction"}, Modules: []string{xSys, xxh3}, NoStd: []string{"net", "context"},
 		Why: "memory and eviction are tested without a cluster or a socket"},
 	{Path: "internal/bytesize", Floor: 0, NoGo: true, Why: "sizes are written alike in the configuration and in rules"},
-	{Path: "internal/hotkey", Floor: 0, Same: []string{"internal/resp", "internal/bytesize"}, Modules: []string{xxh3}, NoStd: []string{"net"}, NoGo: true,
+	{Path: "internal/hotkey", Floor: 0, Same: []string{"internal/resp", "internal/bytesize", "internal/textfile"}, Modules: []string{xxh3}, NoStd: []string{"net"}, NoGo: true,
 		Why: "detection runs inside the request path and is measured by itself"},
 	{Path: "internal/register", Floor: 0, NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "whether an answer was legal is decided from what is handed in, so that a test can feed it every violation"},

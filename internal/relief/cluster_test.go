@@ -165,7 +165,7 @@ func TestPersonDecides(t *testing.T) {
 	simulate(t, func(t *testing.T, c cluster) {
 		key, app := c.key("a key\n"), c.connect("")
 		app.report("", key, 0)
-		c.expect("is not hot", "b", "RING", "HOT", "APPROVE", key)
+		c.expect("is not hot", "b", "RING", "HOT", "APPROVE", hotkey.Quote(key))
 		c.expect("OK", "b", "RING", "HOT", "RULE", "SET", "* ask")
 		c.heat(key, 6000)
 		k := ask[operate.Hot](c, "HOTKEYS").Keys[0]
@@ -174,10 +174,11 @@ func TestPersonDecides(t *testing.T) {
 			c.expect("OK", "b", "RING", "HOT", step[0], k.Key)
 			equal(t, app.pushed(), "[{%s %s 0}]", key, step[1])
 		}
-		c.expect("does not allow", "b", "RING", "HOT", "APPROVE", key)
-		c.expect("no pin was set", "b", "RING", "HOT", "UNPIN", key)
+		c.expect("does not allow", "b", "RING", "HOT", "APPROVE", hotkey.Quote(key))
+		c.expect("no pin was set", "b", "RING", "HOT", "UNPIN", k.Key)
+		c.expect("would never apply", "b", "RING", "HOT", "RULE", "SET", "* auto", "1")
 		hot := ask[operate.Hot](c, "HOTKEYS")
-		equal(t, []any{hot.Rules[0].Mode, hot.Rules[1].Proposals, hot.Rules[1].Approved, hot.Rules[2].Origin}, "[never 1 1 configuration]")
+		equal(t, []any{hot.Rules[0].Mode, hot.Rules[2].Proposals, hot.Rules[2].Approved, hot.Rules[1].Origin}, "[never 1 1 configuration]")
 		equal(t, len(slices.DeleteFunc(hot.Log, func(a operate.HotAction) bool { return a.User != "default" })), "5")
 	})
 }
@@ -291,7 +292,7 @@ func TestRulesSurviveASplitAndARestart(t *testing.T) {
 		equal(t, ask[operate.Hot](c, "HOTKEYS").Silent, "[a:7001]")
 		c.Net.Block("a", "b", false)
 		<-time.After(15 * time.Second)
-		const rules = `position 1 text pay\* never .*position 2 text \* ask .*position 3 text configured`
+		const rules = `position 1 text pay\* never .*position 2 text configured.*position 3 text \* ask `
 		c.Add("c", "a")
 		for _, name := range []string{"a", "b", "c"} {
 			c.expect(rules, name, "RING", "HOTKEYS")

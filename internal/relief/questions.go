@@ -1,6 +1,7 @@
 package relief
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -103,12 +104,13 @@ func (s *Service) keysAt(ms int64) (keys []operate.HotKey) {
 	return keys
 }
 
-// withRule returns the cluster's rules as they would be after RULE SET, and the new one's index.
+// withRule returns the rules as they would be after RULE SET, and the new one's index.
 func (s *Service) withRule(args []string) ([]hotkey.Rule, int, error) {
 	r, position, err := placedRule(args)
 	_, rules := live(s.rules.board.Records())
-	rules, index := insertRule(rules, r, position)
-	return rules, index, err
+	rules, index := s.place(rules, r, position)
+	all := s.withConfigured(rules)
+	return all, slices.Index(all, r), cmp.Or(err, hotkey.CheckPlace(rules, index))
 }
 
 // trial applies a new rule to the journal.
@@ -194,16 +196,19 @@ func (s *Service) overview(c Client, until int64, ask ...string) operate.Hot {
 	}
 	records, rules := live(s.rules.board.Records())
 	var listed []operate.HotRule
-	for i, rule := range slices.Concat(rules, s.o.Rules, []hotkey.Rule{hotkey.DefaultRule()}) {
+	for i, rule := range s.withConfigured(rules) {
 		r := describeRule(rule, i, uses[rule.Pattern.String()])
 		delete(uses, r.Keys)
-		if r.Origin = s.origin(i, len(rules)); i < len(records) {
-			r.User, r.AtMS = records[i].User, records[i].AtMS
+		r.Origin = s.origin(rule, rules)
+		if j := slices.Index(rules, rule); j >= 0 {
+			r.User, r.AtMS = records[j].User, records[j].AtMS
 		}
 		listed = append(listed, r)
 	}
+	last := describeRule(hotkey.DefaultRule(), len(listed), uses["*"])
+	last.Origin = "default"
 	return operate.Hot{Keys: all.Keys, Log: log, Sample: s.o.Detector.Sample(), Silent: silent,
-		Rules: readable(c, listed, func(r operate.HotRule) string { return r.Keys })}
+		Rules: readable(c, append(listed, last), func(r operate.HotRule) string { return r.Keys })}
 }
 
 func describeRule(r hotkey.Rule, index int, u ruleUse) operate.HotRule {

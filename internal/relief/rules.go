@@ -14,14 +14,13 @@ import (
 	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/hotkey"
 	"github.com/ringcache/ringcache/internal/operate"
-	"github.com/ringcache/ringcache/internal/textfile"
 )
 
 // ruleBook holds the cluster's rules.
 type ruleBook struct {
 	board    *control.Board[record]
 	applying sync.Mutex
-	inForce  atomic.Pointer[[]hotkey.Rule] // followed by those of the configuration
+	inForce  atomic.Pointer[[]hotkey.Rule] // with those of the configuration
 }
 
 func (s *Service) openRules() {
@@ -37,11 +36,32 @@ func (s *Service) applyRules() {
 	s.rules.applying.Lock()
 	defer s.rules.applying.Unlock()
 	_, rules := live(s.rules.board.Records())
-	rules = append(rules, s.o.Rules...)
+	rules = s.withConfigured(rules)
 	s.rules.inForce.Store(&rules)
 	for _, t := range s.trackers() {
 		t.SetRules(rules)
 	}
+}
+
+// withConfigured adds the rules of the configuration to the cluster's, each before any wider one: a
+// program may depend on its "never". The cluster's rule for the very same keys wins.
+func (s *Service) withConfigured(shared []hotkey.Rule) []hotkey.Rule {
+	rules := slices.Clone(shared)
+	for _, r := range s.o.Rules {
+		if !slices.ContainsFunc(shared, func(o hotkey.Rule) bool { return o.Pattern == r.Pattern }) {
+			rules, _ = insertRule(rules, r, 0)
+		}
+	}
+	return rules
+}
+
+// place is insertRule for a position as listings show it, which counts configured rules too.
+func (s *Service) place(shared []hotkey.Rule, r hotkey.Rule, position int) (_ []hotkey.Rule, index int) {
+	configured := 0
+	for i, o := range s.withConfigured(shared) {
+		configured += one(i+1 < position && !slices.Contains(shared, o))
+	}
+	return insertRule(shared, r, position-configured)
 }
 
 // editRules replaces the cluster's rules by what edit makes of them, and returns when the members
@@ -85,8 +105,8 @@ func permit(c Client, p hotkey.Pattern) error {
 
 func (s *Service) setRule(c Client, r hotkey.Rule, position int) error {
 	return s.editRules(c, func(rules []hotkey.Rule) ([]hotkey.Rule, error) {
-		rules, _ = insertRule(rules, r, position)
-		return rules, permit(c, r.Pattern)
+		rules, index := s.place(rules, r, position)
+		return rules, cmp.Or(permit(c, r.Pattern), hotkey.CheckPlace(rules, index))
 	})
 }
 
@@ -100,18 +120,18 @@ func (s *Service) removeRule(c Client, p hotkey.Pattern, mode hotkey.Mode) error
 		if i >= 0 {
 			return slices.Delete(rules, i, i+1), nil
 		}
-		fits, i := hotkey.Match(append(rules, s.o.Rules...), p.Key)
+		fits, i := hotkey.Match(s.withConfigured(rules), p.Key)
 		return nil, fmt.Errorf("no %s was set for exactly %.200s; it falls under rule %d (%.200s, origin: %s)",
-			cmp.Or(mode, "rule"), p, i+1, fits, s.origin(i, len(rules)))
+			cmp.Or(mode, "rule"), p, i+1, fits, s.origin(fits, rules))
 	})
 }
 
-// origin says where the rule with an index comes from, given the number of the cluster's rules.
-func (s *Service) origin(index, shared int) string {
+// origin says where a rule comes from, given the cluster's.
+func (s *Service) origin(r hotkey.Rule, shared []hotkey.Rule) string {
 	switch {
-	case index < shared:
+	case slices.Contains(shared, r):
 		return "cluster"
-	case index < shared+len(s.o.Rules):
+	case slices.Contains(s.o.Rules, r):
 		return "configuration"
 	}
 	return "default"
@@ -144,7 +164,7 @@ func (s *Service) changeRules(c Client, verb string, args []string) error {
 		}
 		return s.removeRule(c, p, "")
 	case verb == "LOAD" && len(args) == 1:
-		rules, err := hotkey.ParseRules(string(textfile.Decode([]byte(args[0]))))
+		rules, err := hotkey.ParseRules(args[0])
 		return s.editRules(c, func([]hotkey.Rule) ([]hotkey.Rule, error) {
 			return rules, cmp.Or(permit(c, hotkey.Pattern{Prefix: true}), err)
 		})

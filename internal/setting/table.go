@@ -256,7 +256,7 @@ func hotKeyKeys(v *Values) []Key {
 		{Name: "hotkey-sample", Default: "16", Example: "64", Kind: sampling(&v.HotKeySample),
 			Usage: "count one access in this many to find hot keys, and fewer under heavy load; 1 counts all, 0 turns detection off"},
 		{Name: "hotkey-rules", Example: "pay:* never;sku:* ask reads=1000", Kind: hotKeyRules(&v.HotKeyRules),
-			Usage: "rules for hot keys, separated by semicolons; they apply after those set with ringcache hotkeys rule, and should be the same on all nodes; see docs/hot-keys.md"},
+			Usage: "rules for hot keys, separated by semicolons; they apply beside those set with ringcache hotkeys rule, and should be the same on all nodes; see docs/hot-keys.md"},
 	}
 }
 
