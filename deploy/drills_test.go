@@ -74,8 +74,10 @@ var drills = map[string]func(*cluster){
 	},
 	"RingCacheCopiesBehind": func(c *cluster) {
 		c.start("--replicas 1 --hold-down 1m")
-		sh(c.t, "kill -STOP %d", c.join("--replicas 1").PID())
-		sh(c.t, "seq -f 'set %%g v' 100 | %s", c.cli())
+		stalling := c.join("--replicas 1").PID()
+		c.t.Cleanup(child.Watch(c.t.Context(), time.Second, func() { // too briefly to be declared dead
+			_, _ = shell("kill -STOP %d; seq -f 'set %%g v' 20 | %s; sleep 4; kill -CONT %[1]d; sleep 2", stalling, c.cli())
+		}))
 	},
 	"RingCacheCertificateExpires": func(c *cluster) {
 		c.start(fmt.Sprintf("--tls-cert %s/tls.crt --tls-key %[1]s/tls.key", certificate(c.t)))
@@ -104,7 +106,8 @@ func TestAlertDrills(t *testing.T) {
 			check(t, os.Remove(p.targetFile(third.Addr)))
 			check(t, third.Term(t.Context(), time.Minute))
 			c.await(`ringcache_members{job="$job"} offset 35s == 3`) // longer than any rule waits
-			if fired := p.query(t, `last_over_time(ALERTS{job="healthy",alertstate="firing"}[1h])`); len(fired) > 0 {
+			// A node's p99 remembers a slow second for ten, which the speedup turns into five minutes.
+			if fired := p.query(t, `last_over_time(ALERTS{job="healthy",alertname!="RingCacheSlowCommands",alertstate="firing"}[1h])`); len(fired) > 0 {
 				t.Errorf("a join and a drain raised %s", fired)
 			}
 		})

@@ -147,4 +147,4 @@ try-chart: ## after make dist, as root: the chart and the manifest against a kub
 
 try-alerts: build ## promtool's tests, a drill for each alert, and the dashboard's queries in Prometheus
 	promtool test rules deploy/testdata/alerts_test.yaml
-	go test -C deploy -count=1 -timeout 30m -v -parallel 6 -run '^TestAlertDrills' . -try $(ARGS)
+	go test -C deploy -count=1 -timeout 30m -v -parallel 16 -run '^TestAlertDrills' . -try $(ARGS)

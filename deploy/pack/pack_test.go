@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -81,5 +82,11 @@ func TestVersions(t *testing.T) {
 		if _, err := identify(version); (err == nil) != valid {
 			t.Errorf("%s: %v", version, err)
 		}
+	}
+}
+
+func TestGoInstallAcceptsTheModule(t *testing.T) {
+	if directive := regexp.MustCompile(`(?m)^(replace|exclude)\b`).Find(read("../../go.mod")); directive != nil {
+		t.Errorf("go install refuses a version whose go.mod has %s", directive)
 	}
 }

@@ -55,10 +55,11 @@ tests:
   - name: RingCacheSlotsUnavailable
     interval: 1m
     input_series:
-      - {series: 'redis_cluster_slots_pfail{job="bad",instance="a"}', values: 0+0x27 5461x3}
-      - {series: 'ringcache_slots_opening{job="bad",instance="a"}', values: 0+0x30}
-      - {series: 'redis_cluster_slots_pfail{job="fine",instance="a"}', values: 0+0x30}
-      - {series: 'ringcache_slots_opening{job="fine",instance="a"}', values: 0+0x29 512}
+      - {series: 'ringcache_view_epoch{job="bad",instance="a"}', values: 7x30}
+      - {series: 'ringcache_slots_opening{job="bad",instance="a"}', values: 512x30}
+      - {series: 'redis_cluster_slots_pfail{job="fine",instance="a"}', values: 0+0x29 5461}
+      - {series: 'ringcache_view_epoch{job="fine",instance="a"}', values: 1+1x30}
+      - {series: 'ringcache_slots_opening{job="fine",instance="a"}', values: 512x30}
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 30m
@@ -160,7 +161,7 @@ tests:
     input_series:
       - {series: 'ringcache_replica_missing_slots{job="bad",instance="a"}', values: 9x30}
       - {series: 'ringcache_replica_missing_slots{job="fine",instance="a"}', values: 0+0x25 9x5}
-      - {series: 'ringcache_replica_lag_seconds{job="fine",instance="a"}', values: 0.01x30}
+      - {series: 'ringcache_replica_lag_seconds{job="fine",instance="a"}', values: 0.01x22 8 0.01x7}
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 30m

@@ -44,7 +44,9 @@ groups:
           runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcacheclustersplit
 
       - alert: RingCacheSlotsUnavailable
-        expr: max by (job) (redis_cluster_slots_pfail + ringcache_slots_opening) > 0
+        expr: |
+          max by (job) (redis_cluster_slots_pfail > 0
+            or ringcache_slots_opening > 0 and changes(ringcache_view_epoch[2m]) == 0)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -107,7 +109,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} takes over 25 ms for one command in a hundred"
+          summary: "{{ $labels.instance }} keeps taking over 25 ms for its slowest commands"
           description: "`SLOWLOG GET` names the commands and their clients. If they are simple ones, check for CPU throttling and swapping."
           runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcacheslowcommands
 
@@ -130,12 +132,12 @@ groups:
           runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachemovestalled
 
       - alert: RingCacheCopiesBehind
-        expr: ringcache_replica_missing_slots > 0 or ringcache_replica_lag_seconds > 5
+        expr: ringcache_replica_missing_slots > 0 or max_over_time(ringcache_replica_lag_seconds[5m]) > 2
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "A crash of {{ $labels.instance }} would lose keys in spite of replicas"
-          description: "`INFO replication` names the member that is behind. Check its network and memory, and postpone restarts."
+          description: "`INFO replication` names the member that is behind. Check its network and CPU, and postpone restarts."
           runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachecopiesbehind
 
       - alert: RingCacheCertificateExpires
