@@ -56,7 +56,7 @@ func TestTopOutlivesItsNodeAndRestoresTheTerminal(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cmd.Process.Kill()
-	shows(b + " +ok")
+	shows("K " + b + " ")
 	user.WriteString("s")
 	shows("sort: addr")
 	unix.IoctlSetWinsize(int(user.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 40, Col: 160})
