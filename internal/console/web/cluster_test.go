@@ -25,7 +25,8 @@ type cluster struct {
 	*testing.T
 	binary string
 	nodes  []*child.Process
-	url    string // of the first node's console
+	url    string    // of the first node's console
+	whole  time.Time // a time at which all nodes ran
 	router *link.Router
 }
 

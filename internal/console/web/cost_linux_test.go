@@ -38,7 +38,7 @@ func TestCost(t *testing.T) {
 	self, err := os.Executable()
 	check(t, err)
 	var group child.Group
-	dir := t.TempDir()
+	dir, began := t.TempDir(), time.Now()
 	t.Cleanup(group.Close)
 	var hosts []*child.Process
 	for _, count := range []int{1, 33, 33, 33} {
@@ -56,6 +56,7 @@ func TestCost(t *testing.T) {
 		}
 		return nil
 	}))
+	t.Logf("%d members serve all slots after %.0f s", members, time.Since(began).Seconds())
 	firstPaint(b, url)
 	for _, screen := range []string{"now", "nodes"} {
 		b.js("location.hash = a[0]", "#/"+screen)

@@ -51,7 +51,7 @@ const Moves = ({ plan }) => (
   <>
     <PlanFacts plan={plan} />
     {plan.warnings.map(text => <p class="failure" lang="en">{text}</p>)}
-    {plan.nodes.length > 0 && <Table label={t('moves')} rows={plan.nodes} columns={[
+    {plan.nodes.length > 0 && <Table label={t('moves')} rows={plan.nodes.toSorted((a, b) => Math.abs(b.slots_after - b.slots_before) - Math.abs(a.slots_after - a.slots_before))} columns={[
       { name: t('node'), left: true, cell: n => n.addr },
       { name: t('slots'), cell: n => `${count(n.slots_before)} → ${count(n.slots_after)}` },
       { name: t('figure.memory'), cell: n => `${bytes(n.bytes_before)} → ${bytes(n.bytes_after)}` },

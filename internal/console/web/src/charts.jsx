@@ -70,8 +70,15 @@ export function Curves({ curves, marks = [], at, named }) {
   const ticks = []
   for (let ms = Math.ceil((from + step / 4) / step) * step; ms < to - step / 4; ms += step) ticks.push(ms)
   const place = ms => ({ left: ((ms - from) / (to - from)) * 100 + '%' })
+  const groups = [] // of marks that are too close for a letter each
+  for (const m of marks.filter(m => m.mark && m.at_ms >= from)) {
+    if (m.at_ms - groups.at(-1)?.[0].at_ms < (to - from) / 20) groups.at(-1).push(m)
+    else groups.push([m])
+  }
+  const letters = groups.map(([first, ...rest]) => <span style={place(first.at_ms)}>{first.mark}{rest.length > 0 && '–' + rest.at(-1).mark}</span>)
   return (
     <div class="curves">
+      {letters.length > 0 && <div class="curve axis letters"><div /><div class="ticks">{letters}</div></div>}
       {curves.map(curve => <Curve key={curve.series + curve.node} cursor={hover ?? at} {...{ curve, from, to, marks, named, events }} />)}
       <div class="curve axis">
         <div>{curves.some(c => c.high > 0) && <><i class="swatch band" />{t('usual')}</>}</div>

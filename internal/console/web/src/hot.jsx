@@ -9,8 +9,8 @@ import { bandwidth, count, duration, lang, percent, rich, t, term, visible } fro
 const offers = {
   proposed: ['hot-approve', 'hot-never'],
   relieved: ['hot-pin', 'hot-cool', 'hot-never'],
-  cooling: ['hot-pin'],
-  held: ['hot-approve', 'hot-pin'],
+  cooling: ['hot-pin', 'hot-never'],
+  held: ['hot-approve', 'hot-pin', 'hot-never'],
   pinned: ['hot-unpin'],
 }
 
@@ -18,7 +18,7 @@ const unhelped = k => k.state == 'proposed' || k.state == 'writes'
 
 // hotFindings points the other screens to a key that needs a person.
 export const hotFindings = hot => (hot?.keys ?? []).filter(unhelped).slice(0, 1).map(k => ({
-  rule: 'hot', level: 'warning', title: { [lang]: k.state == 'writes' ? t('hotWrites', percent(k.share), k.addr) : t('hotWaits', percent(k.share), k.addr) },
+  rule: 'hot', level: 'warning', key: k.key, title: { [lang]: k.state == 'writes' ? t('hotWrites', percent(k.share), k.addr) : t('hotWaits', percent(k.share), k.addr) },
 }))
 
 export const Remedy = ({ of: { remedy: r, wanted_reads, state } }) => (

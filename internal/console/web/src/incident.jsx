@@ -18,7 +18,9 @@ async function collect({ picture, session, route: { at } }) {
   ]
   const answers = { [savedName('picture')]: { ...picture, news_ms: 0 }, [savedName('session')]: { cluster: session.cluster, may: {} } }
   for (const question of questions) {
-    answers[savedName(...question)] = await get(...question).catch(() => null) // the file says what it lacks
+    const answer = await get(...question).catch(refusal => refusal)
+    if (answer.code == 'offline') break // the file says what it lacks
+    if (!answer.code) answers[savedName(...question)] = answer
   }
   return answers
 }

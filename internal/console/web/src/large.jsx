@@ -35,7 +35,8 @@ export function Large() {
       {refused.length > 0 && (
         <Card id="refused" title={t('refused')}>
           <Table label={t('refused')} rows={refused} columns={[
-            ...key,
+            { ...key[0], cell: r => <Key name={r.key} /> }, // no link: the node may have cut it
+            key[1],
             { name: t('client'), left: true, cell: r => <Client name={r.client_name} addr={r.client} /> },
             { name: t('user'), left: true, cell: r => <Key name={r.user} /> },
             size,

@@ -36,7 +36,7 @@ function cell(m, figure) {
   const value = valueOf(m, figure)
   if (value < 0) return '–'
   const text = figure.id == 'memory' ? <Meter ratio={value} /> : figure.show(value)
-  return m.unlike?.includes(figure.id) ? <b class="odd" title={t('unlike')}>▲ {text}</b> : text
+  return m.unlike?.includes(figure.id) ? <b class="odd" title={t('unlike')}>{figure.id == 'hit_ratio' ? '▼' : '▲'} {text}</b> : text
 }
 
 function range(members, figure) {

@@ -101,5 +101,5 @@ export function Nodes() {
   const { picture, route } = usePage()
   if (!route.node) return <All />
   const named = picture.members.filter(m => m.addr == route.node), member = named.find(m => !gone(m)) ?? named[0]
-  return member ? <Node member={member} /> : <Empty>{t('noNode')}</Empty>
+  return member ? <Node key={member.id} member={member} /> : <Empty>{t('noNode')}</Empty>
 }

@@ -3,13 +3,13 @@ import { useData } from './api.js'
 import { Curves, SlotMap } from './charts.jsx'
 import { SaveIncident } from './incident.jsx'
 import { conspicuous, fullness, Members } from './members.jsx'
-import { Card, Command, Copy, Events, Facts, Headline, Sign, Since, usePage } from './parts.jsx'
+import { Card, Command, Copy, Events, Facts, Headline, Key, Sign, Since, usePage } from './parts.jsx'
 import { href } from './route.js'
 import { bytes, count, fullTime, micros, percent, say, t, term, when, zone } from './text.js'
 
 // screenOf is where a finding can be looked into.
-export const screenOf = ({ rule, addr }) =>
-  ({ hot: 'hot', overloaded: 'hot', large_values: 'large', refusals: 'large', changing: 'slots', capacity: 'nodes' })[rule] ?? (addr ? 'nodes' : 'past')
+export const screenOf = ({ rule, addr, cause }) =>
+  ({ hot: 'hot', overloaded: cause ? 'hot' : 'nodes', large_values: 'large', refusals: 'large', changing: 'slots', capacity: 'nodes' })[rule] ?? (addr ? 'nodes' : 'past')
 
 const linkOf = f => href(screenOf(f), { node: screenOf(f) == 'nodes' && f.addr ? f.addr : null })
 
@@ -35,7 +35,7 @@ export function Sentence() {
   return (
     <Headline level={s.level} title={say(s.title)} aside={steps}>
       <p><Since ms={s.since_ms} />{say(s.details[0])}</p>
-      {s.details.slice(1).map(words => <p>{say(words)}</p>)}
+      <p>{s.details.slice(1).map(say).join(' ')}</p>
       {s.level != 'ok' && (
         <div class="row">
           <a class="button primary" href={linkOf(s)}>{t('open', screenOf(s) == 'nodes' ? s.addr : term('screen', screenOf(s)))}</a>
@@ -59,13 +59,15 @@ export const Totals = ({ of: f }) => (
 
 function Timeline({ picture: p }) {
   const last = p.last_change, incident = p.timeline.length > 0
+  // What merely came earlier is not stressed, or it would read as the cause.
+  const onset = p.timeline.find(m => m.at_ms + m.within_ms >= p.sentence.since_ms && (!p.sentence.node || m.node == p.sentence.node))
   return (
     <Card id="timeline" title={incident ? t('first') : t('latest')}>
       {incident ? (
         <>
           <ol class="timeline">
             {p.timeline.map(m => (
-              <li><span class="mark">{m.mark}</span><time>{when(m.at_ms)}</time><span>{say(m.text)}{m.same_time && <small> {t('sameTime')}</small>}</span></li>
+              <li class={m == onset ? 'onset' : null}><span class="mark">{m.mark}</span><time>{when(m.at_ms)}</time><span>{say(m.text)}{m.same_time && <small> {t('sameTime')}</small>}</span></li>
             ))}
           </ol>
           <p class="note"><b>{say(p.order)}</b> {t('clocks', count(Math.max(p.clock_ms, 1)))}</p>
@@ -104,7 +106,7 @@ export function Now() {
         </Card>
         <Card title={t('also')}>
           <ul class="also">
-            {also.map(f => <li><Sign level={f.level} /><a href={linkOf(f)}>{say(f.title)}</a></li>)}
+            {also.map(f => <li><Sign level={f.level} /><a href={linkOf(f)}>{say(f.title)}{f.key && <><br /><Key name={f.key} /></>}</a></li>)}
             {!also.length && <li class="dim">{t('nothingElse')}</li>}
           </ul>
           {map && <><h3>{t('map')}</h3><SlotMap cells={map.cells} byState width={256} /></>}

@@ -10,7 +10,8 @@ import { bandwidth, bytes, count, duration, micros, say, t, term, when } from '.
 export function Running() {
   const { picture } = usePage()
   const ends = c => (c.paused ? t('paused') : c.waits_for ? t('waitsFor', c.waits_for) : c.eta_ms < 0 ? '–' : when(picture.at_ms + c.eta_ms))
-  return <Table label={t('running')} rows={picture.changes} id={c => c.id} empty={t('nothingMoves')} columns={[
+  const taken = new Set(picture.changes.map(c => c.kind == 'gain' && c.peer + c.node)) // both sides report a transfer
+  return <Table label={t('running')} rows={picture.changes.filter(c => c.kind != 'cede' || !taken.has(c.node + c.peer))} id={c => c.id} empty={t('nothingMoves')} columns={[
     { name: t('node'), left: true, cell: c => c.addr },
     { name: t('change'), left: true, cell: c => `${term('move', c.kind)} ${c.peer_addr}` },
     { name: t('progress'), cell: c => <Meter ratio={c.percent / 100} /> },
@@ -82,7 +83,7 @@ const Reports = ({ reports }) => (
   <Card id="reports" title={t('reports')}>
     <Table label={t('reports')} rows={reports} empty={t('noReports')} columns={[
       { name: t('time'), left: true, cell: r => when(r.began_ms) },
-      { name: t('change'), left: true, cell: r => <span title={say(r.text)}>{term('move', r.kind)} <NodeLink addr={r.addr} /></span> },
+      { name: t('change'), left: true, cell: r => <span title={say(r.text)}>{term('move', r.kind)} {r.addr && <NodeLink addr={r.addr} />}</span> },
       { name: t('user'), left: true, cell: r => r.user || '–' },
       { name: t('takes'), cell: r => (r.ended_ms ? duration(r.ended_ms - r.began_ms) : <Tag level="info">{t('running')}</Tag>) },
       { name: t('slots'), cell: r => count(r.slots) },
@@ -90,6 +91,7 @@ const Reports = ({ reports }) => (
       { name: t('dropped'), cell: r => (r.dropped ? <b class="odd">▲ {count(r.dropped)}</b> : 0) },
       { name: t('missesPeak'), cell: r => `${count(r.misses_before)} → ${count(r.misses_peak)}` },
     ]} />
+    {reports.length > 1 && <p class="note">{t('reportsNote')}</p>}
   </Card>
 )
 
