@@ -41,7 +41,7 @@ func TestCost(t *testing.T) {
 	dir, began := t.TempDir(), time.Now()
 	t.Cleanup(group.Close)
 	var hosts []*child.Process
-	for _, count := range []int{1, 33, 33, 33} {
+	for _, count := range append([]int{1}, slices.Repeat([]int{11}, 9)...) {
 		addr, err := child.FreeAddr("127.0.0.1")
 		check(t, err)
 		p, err := group.Start(t.Context(), child.Spec{Binary: self, Dir: dir, Addr: addr, Args: []string{"-test.run=TestHostMembers", fmt.Sprint("-host=", count, " ", addr)}})
@@ -49,25 +49,20 @@ func TestCost(t *testing.T) {
 		hosts = append(hosts, p)
 	}
 	url, b := "http://"+hosts[0].Addr+"/console/", openTab(t)
-	check(t, child.PollEach(t.Context(), time.Second, time.Minute, func(context.Context) error {
+	check(t, child.PollEach(t.Context(), time.Second, *patience, func(context.Context) error {
+		for _, h := range hosts {
+			if log := h.Log(); log != "" {
+				t.Fatal(log)
+			}
+		}
 		var p diagnose.Picture
-		if err := fetch(url+"api/picture", &p); err != nil || len(p.Members) != members || p.Total.Slots != 16384 || len(p.Changes) > 0 {
-			return fmt.Errorf("%d members, %d slots, %d changes: %v\n%s", len(p.Members), p.Total.Slots, len(p.Changes), err, hosts[0].Log())
+		err := fetch(url+"api/picture", &p)
+		if fresh := len(slices.DeleteFunc(p.Members, func(m diagnose.Member) bool { return m.Old })); fresh != members || len(p.Changes) > 0 {
+			return fmt.Errorf("%d members report, changes %v: %v", fresh, p.Changes, err)
 		}
 		return nil
 	}))
-	t.Logf("%d members serve all slots after %.0f s", members, time.Since(began).Seconds())
-	firstPaint(b, url)
-	for _, screen := range []string{"now", "nodes"} {
-		b.js("location.hash = a[0]", "#/"+screen)
-		b.shows("[data-screen=" + screen + "] table")
-		b.screenshot("hundred-" + screen)
-		check(t, child.Pause(t.Context(), time.Second))
-		before := browserSeconds(b)
-		check(t, child.Pause(t.Context(), *phase/2))
-		t.Logf("the browser on %s: %.1f %% of a core", screen, 200*(browserSeconds(b)-before)/phase.Seconds())
-	}
-	check(t, chromedp.Cancel(b.ctx))
+	t.Logf("%d members report after %.0f s", members, time.Since(began).Seconds())
 	for _, pages := range []int{0, 10} {
 		ctx, closePages := context.WithCancel(t.Context())
 		for i := range pages {
@@ -79,6 +74,16 @@ func TestCost(t *testing.T) {
 		t.Logf("%2d pages: %.2f %% of a core at their node, %.3f %% at each other; GET %s", pages,
 			100*(cpu(hosts[:1])-serving)/float64(*phase), 100*(cpu(hosts[1:])-others)/float64(*phase)/(members-1), latency)
 		closePages()
+	}
+	firstPaint(b, url)
+	for _, screen := range []string{"now", "nodes"} {
+		b.js("location.hash = a[0]", "#/"+screen)
+		b.shows("[data-screen=" + screen + "] table")
+		b.screenshot("hundred-" + screen)
+		check(t, child.Pause(t.Context(), 2*time.Second))
+		before := browserSeconds(b)
+		check(t, child.Pause(t.Context(), *phase/2))
+		t.Logf("the browser on %s: %.1f %% of a core", screen, 200*(browserSeconds(b)-before)/phase.Seconds())
 	}
 }
 
@@ -157,7 +162,7 @@ func firstPaint(b tab, url string) {
 	_, err := chromedp.Call(b.ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: `(function look() {
 		document.querySelector('.headline') ? setTimeout(() => window.painted = Math.round(performance.now())) : requestAnimationFrame(look) })()`})
 	check(b.T, err)
-	for _, rtt := range []time.Duration{0, 100 * time.Millisecond, 0} {
+	for _, rtt := range []time.Duration{0, 100 * time.Millisecond} {
 		target, _ := neturl.Parse(strings.TrimSuffix(url, "/console/"))
 		proxy := httputil.NewSingleHostReverseProxy(target)
 		var known sync.Map

@@ -1,12 +1,14 @@
 package web
 
 import (
-	"encoding/json"
+	"bytes"
+	"encoding/gob"
 	"flag"
 	"fmt"
 	"log/slog"
 	"net"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -56,21 +58,22 @@ func TestHostMembers(t *testing.T) {
 	rosters := make([]roster, count)
 	for i := range rosters {
 		rosters[i].all = &all
-		parts := startMember(t, &rosters[i])
+		parts := startMember(t, &rosters[i], count == 1)
 		if parts.Control.SetListener(control.Listener{Addr: adminAddr}); i == 0 {
 			ops.AttachCluster(admin.Cluster{Console: console.New(parts.Local, console.Options{Cluster: "shop", Addr: parts.Control.Admin().Addr})})
 		}
-		self, _ := json.Marshal(rosters[i].Snapshot().Members[0].Member)
-		check(t, textfile.Replace(parts.Node.ID().String()+".json", self))
+		var self bytes.Buffer
+		check(t, gob.NewEncoder(&self).Encode(rosters[i].Snapshot().Members[0].Member))
+		check(t, textfile.Replace(parts.Node.ID().String()+".gob", self.Bytes()))
 	}
 	var files []string
-	for ; len(files) < members; files, _ = filepath.Glob("*.json") {
+	for ; len(files) < members; files, _ = filepath.Glob("*.gob") {
 		check(t, child.Pause(t.Context(), 100*time.Millisecond))
 	}
 	snapshot := rosters[0].Snapshot()
 	snapshot.Members = make([]membership.Peer, members)
 	for i, file := range files {
-		check(t, json.Unmarshal([]byte(readFile(t, file)), &snapshot.Members[i].Member))
+		check(t, gob.NewDecoder(strings.NewReader(readFile(t, file))).Decode(&snapshot.Members[i].Member))
 	}
 	snapshot.Version++
 	all.Store(&snapshot)
@@ -80,11 +83,16 @@ func TestHostMembers(t *testing.T) {
 	check(t, child.Pause(t.Context(), 10*time.Minute))
 }
 
-func startMember(t *testing.T, r *roster) (parts node.Parts) {
+// startMember gives slots to one member only, which spares a merge of a hundred clusters.
+func startMember(t *testing.T, r *roster, owner bool) (parts node.Parts) {
+	weight := -1.0
+	if owner {
+		weight = 1
+	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
 	log := slog.New(slog.DiscardHandler)
-	n, err := node.Open(node.Options{Values: setting.Values{ClusterName: "shop", MaxMemory: 64 << 20, Logger: log},
+	n, err := node.Open(node.Options{Values: setting.Values{ClusterName: "shop", Weight: weight, MaxMemory: 64 << 20, Logger: log},
 		Host: "127.0.0.1", Port: uint16(ln.Addr().(*net.TCPAddr).Port),
 		StartMembership: func(o membership.Options) (_ node.Members, err error) {
 			r.onChange = o.OnChange

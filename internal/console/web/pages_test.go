@@ -14,6 +14,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringcache/ringcache/internal/child"
+	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/ring"
 )
 
@@ -63,8 +65,18 @@ func logins(b tab, c *cluster) {
 	b.click("#login .primary")
 	b.shows("#user", "chen · viewer")
 	b.until("$('#pins') && !$('[data-kind]') && !document.cookie")
+	data, err := operate.NewClient(link.Options{}, c.nodes[0].Addr) // one connection, which stays logged in
+	check(b.T, err)
+	defer data.Close()
+	require := func(password string) {
+		_, err := data.Ask(b.ctx, "CONFIG", "SET", "requirepass", password)
+		check(b.T, err)
+	}
+	require("closed")
 	b.click("#logout")
-	b.shows("#enter")
+	b.until("$('main #login') && !$('nav, table')")
+	b.screenshot("closed")
+	require("")
 	b.js("location = a[0]", c.cli("console", "--user", "li", "--password", "li-pw"))
 	b.shows("#user", "li · operator")
 	b.until("location.hash == '#/now' && $('.curves')")
@@ -229,7 +241,7 @@ func incident(b tab, c *cluster) {
 	b.shows(".live")
 
 	c.nodes[0].Kill()
-	b.shows("#offline", c.nodes[1].Addr)
+	b.shows(".stale #offline", c.nodes[1].Addr)
 	b.screenshot("offline")
 	b.do(chromedp.Navigate(b.js("[...document.querySelectorAll('#offline a')].find(link => link.text == a[0]).href", c.nodes[1].Addr)))
 	b.shows("footer", c.nodes[1].Addr)

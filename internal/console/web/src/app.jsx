@@ -52,6 +52,7 @@ function useNow(picture) {
 function Tabs() {
   const { picture, also, route } = usePage()
   const findings = picture ? [picture.sentence, ...also].filter(f => f.level == 'warning' || f.level == 'critical') : []
+  useEffect(() => void document.querySelector('nav [aria-current]')?.scrollIntoView({ block: 'nearest' }), [route.screen])
   const tab = name => {
     const finding = findings.find(f => (name == 'now' ? f == picture.sentence : name != 'past' && screenOf(f) == name))
     return <a href={href(name)} aria-current={name == route.screen ? 'page' : null}>{term('screen', name)}{finding && <Sign level={finding.level} />}</a>
@@ -65,9 +66,9 @@ function Banner({ stale, error }) {
   const admins = useData(!saved && picture && 'admins', {}, 10).data ?? []
   const others = admins.filter(a => a.addr != session.addr && /^https?:/.test(a.console)).slice(0, 8)
   if (saved) return picture && <p class="banner info">{t('savedAt', fullTime(picture.at_ms), zone())}</p>
-  if (picture && (stale || error?.code == 'offline')) return (
+  if (stale && error) return (
     <p class="banner critical" id="offline" role="alert">
-      <b>{t('offline', session.addr, when(picture.at_ms))}</b> {error?.code == 'busy' && t('error.busy')} {others.length > 0 && t('others')}
+      <b>{t('offline', session.addr, when(picture.at_ms))}</b> {error.code != 'offline' && term('error', error.code, error.error)} {others.length > 0 && t('others')}
       {others.map(a => <a href={a.console + location.hash}>{a.addr}</a>)}
     </p>
   )
@@ -84,7 +85,7 @@ function App() {
   const [theme, switchTheme] = useTheme(), [, redraw] = useState(), [dialog, open] = useState()
   if (saved) route.at = null
   const past = !!(saved || route.at), { data: picture, error } = usePicture(route.at, session)
-  const stale = useStale(picture, past), now = useNow(picture), close = () => open()
+  const stale = useStale(picture, past) || (!!picture && error?.code == 'offline'), now = useNow(picture), close = () => open()
   const hints = useData(picture && (saved ? 'hot' : 'hints'), { at: route.at }, route.at ? 0 : 5).data
   const also = [...hotFindings(hints), ...(picture?.also ?? [])]
   useKeys(tabs, open)

@@ -25,7 +25,7 @@ function asText({ cluster, at_ms, sentence: s, timeline, order }) {
 }
 
 export function Sentence() {
-  const { picture } = usePage(), s = picture.sentence
+  const { picture, route } = usePage(), s = picture.sentence
   const steps = s.steps.length > 0 && (
     <>
       <h2>{t('todo')}</h2>
@@ -38,7 +38,7 @@ export function Sentence() {
       <p>{s.details.slice(1).map(say).join(' ')}</p>
       {s.level != 'ok' && (
         <div class="row">
-          <a class="button primary" href={linkOf(s)}>{t('open', screenOf(s) == 'nodes' ? s.addr : term('screen', screenOf(s)))}</a>
+          {screenOf(s) != route.screen && <a class="button primary" href={linkOf(s)}>{t('open', (screenOf(s) == 'nodes' && s.addr) || term('screen', screenOf(s)))}</a>}
           <Copy text={() => asText(picture)}>{t('copyAll')}</Copy>
         </div>
       )}
