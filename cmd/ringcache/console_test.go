@@ -34,7 +34,7 @@ func TestConsoleLinksAndDiscovery(t *testing.T) {
 	base := freePorts(t, 4)
 	a, b, adminA, adminB := devAddr(base), devAddr(base+1), devAddr(base+2), devAddr(base+3)
 	start(t, command(t, nil, "serve", "--addr", a, "--admin", adminA, "--max-memory", "16mb", "--password", "secret"))
-	start(t, command(t, nil, "serve", "--addr", b, "--admin", adminB, "--max-memory", "16mb", "--seeds", a, "--console", "off"))
+	start(t, command(t, nil, "serve", "--addr", b, "--admin", adminB, "--max-memory", "16mb", "--seeds", a, "--console=off"))
 
 	runTo(t, exitFailed, command(t, nil, "console", "--addr", a))
 	link, _ := runTo(t, exitOK, command(t, nil, "console", "--addr", a, "--password", "secret"))
@@ -60,7 +60,7 @@ func TestConsoleOverTLSBesidePlainProbes(t *testing.T) {
 	}
 	base := freePorts(t, 2)
 	addr, admin := devAddr(base), devAddr(base+1)
-	start(t, command(t, nil, "serve", "--addr", addr, "--admin", admin, "--max-memory", "16mb", "--admin-tls", "on", "--tls-cert", file, "--tls-key", file))
+	start(t, command(t, nil, "serve", "--addr", addr, "--admin", admin, "--max-memory", "16mb", "--admin-tls", "--tls-cert", file, "--tls-key", file))
 	link, _ := runTo(t, exitOK, command(t, nil, "console", "--addr", addr, "--tls", "--tls-ca", file))
 	contains(t, link, "https://"+admin)
 	contains(t, redeem(t, donor.Client(), link), "200 OK", "HttpOnly; Secure; SameSite=Strict")

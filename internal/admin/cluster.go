@@ -56,7 +56,7 @@ func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 	switch c := s.attached(w, r); {
 	case c == nil:
 	case c.Console == nil:
-		say(w, http.StatusNotFound, "the console is off; start the node with --console on")
+		say(w, http.StatusNotFound, "the console is off; start the node with --console=on")
 	default:
 		if t := conn.secure.Load(); t != nil {
 			r = r.Clone(r.Context())

@@ -32,8 +32,9 @@ type answer struct {
 	body       []byte
 	zipped     func() []byte
 
-	news      *answer // suffices for a page that has an answer from newsSince (Unix ms) or later
-	newsSince int64
+	// If whole is set, body is only for pages that have an answer from since (Unix ms) or later.
+	whole func() (*answer, error)
+	since int64
 }
 
 // zippers are shared because each takes a megabyte.

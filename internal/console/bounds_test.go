@@ -63,14 +63,16 @@ func TestAHugeClusterKeepsItsTroubledMembers(t *testing.T) {
 		p.Members = append(p.Members, diagnose.Member{Health: "alive", State: "active"})
 	}
 	p.Members[999].Health = diagnose.Out
-	body, _ := json.Marshal(p)
-	a, err := new(Console).picture(body)
+	a, err := news(&p)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var news picture
-	if err := json.Unmarshal(a.news.body, &news); err != nil || len(a.body) > maxAnswer || news.Members[0].Health != diagnose.Out || len(news.Members)+news.Omitted != 1000 {
+	if err := json.Unmarshal(a.body, &news); err != nil || len(a.body) > maxAnswer || news.Members[0].Health != diagnose.Out || len(news.Members)+news.Omitted != 1000 {
 		t.Errorf("%d bytes, %d members, %d omitted: %v", len(a.body), len(news.Members), news.Omitted, err)
+	}
+	if p.Members[999].Health != diagnose.Out || len(p.Curves[0].Values) != 300 {
+		t.Error("the node's picture was changed")
 	}
 	if len(news.Curves[0].Values) != 25 || news.Skipped[0] != 275 {
 		t.Errorf("the news have %d values after %v", len(news.Curves[0].Values), news.Skipped)

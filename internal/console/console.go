@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/acl"
+	"github.com/ringcache/ringcache/internal/diagnose"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -49,6 +50,9 @@ type Options struct {
 	Hosts []string
 	// Proxies are trusted to protect what they forward.
 	Proxies []netip.Prefix
+	// Picture is RING HISTORY PICTURE before it is encoded, which every poll would pay for
+	// twice. It is called only for users who may run that command.
+	Picture func(atMS int64) (*diagnose.Picture, error)
 	// OnLogin is told of every login that succeeds.
 	OnLogin func(user string, from netip.Addr)
 }

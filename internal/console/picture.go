@@ -3,6 +3,7 @@ package console
 import (
 	"encoding/json"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/diagnose"
@@ -24,32 +25,48 @@ type picture struct {
 	Omitted int   `json:"omitted,omitempty"` // members for which there is no room
 }
 
-// picture makes two answers of the node's picture: all of it, and its news for the pages
-// that have the rest.
-func (c *Console) picture(body []byte) (*answer, error) {
-	var p picture
-	if err := json.Unmarshal(body, &p); err != nil {
-		return nil, err
-	}
-	whole, err := jsonAnswer(body)
-	for err != nil && len(p.Members) > 1 {
-		p.shorten()
-		whole, err = marshal(&p)
-	}
-	if err != nil || p.Past {
-		return whole, err
-	}
-	c.period.Store(p.EveryMS * int64(time.Millisecond))
-	p.NewsMS = p.AtMS - newsMS
-	p.Events = slices.DeleteFunc(p.Events, func(e diagnose.Event) bool { return e.AtMS < p.NewsMS })
+// news encodes the recent part of a live picture, for the pages that have the rest. The
+// whole is encoded only if a page needs it.
+func news(live *diagnose.Picture) (*answer, error) {
+	p := picture{Picture: *live, NewsMS: live.AtMS - newsMS}
+	p.Events = slices.DeleteFunc(slices.Clone(p.Events), func(e diagnose.Event) bool { return e.AtMS < p.NewsMS })
+	p.Curves = slices.Clone(p.Curves)
 	for i := range p.Curves {
 		curve := &p.Curves[i]
 		skip := min(max(int((p.NewsMS-curve.FromMS)/max(curve.StepMS, 1)), 0), len(curve.Values))
 		curve.Values, p.Skipped = curve.Values[skip:], append(p.Skipped, skip)
 	}
-	whole.newsSince = p.NewsMS + lateMS
-	whole.news, _ = marshal(&p) // without news, pages get all of it
-	return whole, nil
+	a, err := p.encode()
+	if err == nil {
+		a.since, a.whole = p.NewsMS+lateMS, sync.OnceValues(picture{Picture: *live}.encode)
+	}
+	return a, err
+}
+
+func (c *Console) livePicture() (*answer, error) {
+	live, err := c.o.Picture(0)
+	if err != nil {
+		return nil, err
+	}
+	c.period.Store(live.EveryMS * int64(time.Millisecond))
+	return news(live)
+}
+
+func pastPicture(body []byte) (*answer, error) {
+	var p picture
+	if err := json.Unmarshal(body, &p); err != nil {
+		return nil, err
+	}
+	return p.encode()
+}
+
+func (p picture) encode() (*answer, error) {
+	a, err := marshal(&p)
+	for err != nil && len(p.Members) > 1 {
+		p.shorten()
+		a, err = marshal(&p)
+	}
+	return a, err
 }
 
 // shorten leaves out a third of the members, the inconspicuous ones first, and of the changes.
@@ -63,7 +80,7 @@ func (p *picture) shorten() {
 		}
 		return 0
 	}
-	slices.SortStableFunc(p.Members, func(a, b diagnose.Member) int { return rank(a) - rank(b) })
+	p.Members = slices.SortedStableFunc(slices.Values(p.Members), func(a, b diagnose.Member) int { return rank(a) - rank(b) })
 	keep := len(p.Members) * 2 / 3
 	p.Omitted += len(p.Members) - keep
 	p.Members, p.Changes = p.Members[:keep], p.Changes[:min(len(p.Changes), keep)]

@@ -86,19 +86,22 @@ func (c *Console) read(r *call, name string) (*answer, error) {
 		case err != nil:
 			return nil, err
 		case name == "picture":
-			return c.picture(v.Str)
+			return pastPicture(v.Str)
 		case v.Kind == resp.Bulk: // JSON already
 			return jsonAnswer(v.Str)
 		}
 		return fitted(v)
 	}
+	if name == "picture" && len(words) == 2 {
+		load = c.livePicture
+	}
 	if age == 0 {
 		return load()
 	}
 	a, err := c.cache.get(key, age, load)
-	if err == nil && a.news != nil {
-		if since, _ := strconv.ParseInt(r.URL.Query().Get("since"), 10, 64); since >= a.newsSince {
-			return a.news, nil
+	if err == nil && a.whole != nil {
+		if since, _ := strconv.ParseInt(r.URL.Query().Get("since"), 10, 64); since < a.since {
+			return a.whole()
 		}
 	}
 	return a, err

@@ -104,7 +104,7 @@ func (s *Service) Admins() []operate.Admin {
 func (s *Service) ConsoleLink(user string) (string, error) {
 	l, _ := s.listener()
 	if l.Scheme == "" {
-		return "", errors.New("this node has no console: start it with --admin 127.0.0.1:8500, and leave --console on")
+		return "", errors.New("this node has no console: start it with --admin 127.0.0.1:8500, and without --console=off")
 	}
 	return s.Admin().Console + "#ticket=" + l.Ticket(user), nil
 }

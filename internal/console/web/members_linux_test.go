@@ -60,7 +60,7 @@ func TestHostMembers(t *testing.T) {
 		rosters[i].all = &all
 		parts := startMember(t, &rosters[i], count == 1)
 		if parts.Control.SetListener(control.Listener{Addr: adminAddr}); i == 0 {
-			ops.AttachCluster(admin.Cluster{Console: console.New(parts.Local, console.Options{Cluster: "shop", Addr: parts.Control.Admin().Addr})})
+			ops.AttachCluster(admin.Cluster{Console: console.New(parts.Local, console.Options{Cluster: "shop", Addr: parts.Control.Admin().Addr, Picture: parts.Node.Monitor().Picture})})
 		}
 		var self bytes.Buffer
 		check(t, gob.NewEncoder(&self).Encode(rosters[i].Snapshot().Members[0].Member))

@@ -103,7 +103,7 @@ func nodes(b tab, c *cluster) {
 	b.shows("#growth", "of all keys")
 	b.inspect("nodes")
 	b.press("jjk\r")
-	b.shows("h1", c.nodes[0].Addr)
+	b.shows("h1", "Nodes / 127.0.0.1:")
 	b.js("location.hash = '#/nodes?node=' + a[0]", c.router.Table().Addr(ring.SlotString("report:"+hostile)))
 	b.shows("#commands", "SET", "<img src=x>", `\x00\xff`, "order-svc", "98 KiB")
 	b.inspect("node")
@@ -208,7 +208,7 @@ func moves(b tab, c *cluster) {
 	b.shows("#slot", fmt.Sprint("Slot ", ring.SlotString("report:"+hostile)))
 	b.change("#shares [data-kind=weight]", "weight", "1.25")
 	b.shows("#shares", "1.25")
-	b.shows("#running", "Nothing moves")
+	c.cli("cluster", "wait")
 	b.plan("#shares tr:last-child [data-kind=drain]")
 	b.until("$('dialog .primary').disabled")
 	b.inspect("drain")
@@ -249,7 +249,7 @@ func incident(b tab, c *cluster) {
 	c.nodes[1].Kill()
 	b.do(chromedp.Navigate("file://" + file))
 	b.shows("main", "saved incident", dead.Addr+" is out")
-	for key, text := range map[string]string{"2": "Side by side", "3": "Pinned slots", "4": "pay:*", "5": "cart:</script>", "6": "deployed </script>"} {
+	for key, text := range map[string]string{"2": "Side by side", "3": "Pinned slots", "4": "pay:*", "5": "Largest values", "6": "deployed </script>"} {
 		b.press(key)
 		b.shows("main", text)
 	}

@@ -81,7 +81,7 @@ function Node({ member: m }) {
 function All() {
   const { picture } = usePage()
   const [filter, setFilter] = useState('')
-  const rank = m => (m.health == 'left' ? 2 : m.health == 'alive' ? 1 : 0)
+  const rank = m => (m.health == 'left' ? 2 : m.health != 'alive' || (m.unlike && picture.members.length > 25) ? 0 : 1)
   const members = picture.members.filter(m => `${m.addr} ${m.zone ?? ''}`.toLowerCase().includes(filter) || m.id.startsWith(filter))
   return (
     <>

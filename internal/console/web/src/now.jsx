@@ -92,7 +92,7 @@ export function Now() {
   return (
     <>
       <Sentence />
-      {!p.timeline.length && <Totals of={p.total} />}
+      {(p.sentence.level == 'ok' || !p.timeline.length) && <Totals of={p.total} />}
       <div class="columns first-aside">
         <Card title={p.curves.some(c => c.since_ms) ? t('curvesUnlike') : t('curves')}>
           <Curves curves={p.curves} marks={p.timeline} named />

@@ -81,7 +81,7 @@ export function Act({ kind, args, preset, children = term('do', kind), ...rest }
 
 // Table takes columns of the form {name, cell, left, by}. One that has "by" can be sorted.
 export function Table({ label, columns, rows, id, rowClass, empty, children }) {
-  const [[at, sign], setOrder] = useState([])
+  const [[at, sign], setOrder] = useState([]), [limit, setLimit] = useState(25) // rows are redrawn with every picture
   columns = columns.filter(Boolean)
   const by = columns[at]?.by
   if (by) rows = rows.toSorted((a, b) => sign * (by(a) - by(b)))
@@ -96,12 +96,13 @@ export function Table({ label, columns, rows, id, rowClass, empty, children }) {
       <table>
         <thead><tr>{columns.map(heading)}</tr></thead>
         <tbody>
-          {rows.map(row => (
+          {rows.slice(0, limit).map(row => (
             <tr key={id?.(row)} class={rowClass?.(row)} tabindex="-1" data-row>{columns.map(c => <td class={c.left && 'left'}>{c.cell(row)}</td>)}</tr>
           ))}
           {children}
         </tbody>
       </table>
+      {rows.length > limit && <button class="quiet" onClick={() => setLimit(Infinity)}>{t('showAll', rows.length)}</button>}
     </div>
   )
 }
