@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/diagnose"
+	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/operate"
 )
 
@@ -117,7 +118,7 @@ func (o Options) tables(all *Snapshot) []table {
 	hot := table{name: "hot keys", columns: []column{{"HOT KEY", 0}, {"STATE", 0}, {"WANTED/S", 6}, {"READS/S", 6}, {"WRITES/S", 6},
 		{"OWNER", 0}, {"SHARE", 5}, {"BYTES/S", 6}, {"LEVEL", 4}, {"SLOT", 5}, {"SOURCE", 0}}}
 	for _, k := range s.HotKeys {
-		hot.add(k.Source+" "+k.Key, normal, k.Key, k.State, short(k.WantedReads), short(k.OwnerReads), short(k.Writes),
+		hot.add(k.Source+" "+k.Key, normal, event.Printable(k.Key), k.State, short(k.WantedReads), short(k.OwnerReads), short(k.Writes),
 			k.Addr, percent(k.Share), size(k.Bytes), k.Level, fmt.Sprint(k.Slot), k.Source)
 	}
 	moves := table{name: "moves", columns: []column{{"MOVE", 0}, {"NODE", 0}, {"DONE", 6}, {"SLOTS", 6}, {"KEYS/S", 6}, {"LEFT", 7}, {"WITH", 0}}}
@@ -194,6 +195,9 @@ func (o Options) sentence(s *Snapshot, width int) (lines []line) {
 		say(normal, d.In(o.Lang))
 	}
 	say(normal, s.Order.In(o.Lang))
+	if len(s.Timeline) > 0 {
+		say(dim, diagnose.Words{EN: "What changed, earliest first:", ZH: "变化（按时间先后）："}.In(o.Lang))
+	}
 	for _, m := range s.Timeline {
 		at := clock(m.AtMS, s.AtMS)
 		if m.SameTime {
@@ -216,7 +220,7 @@ func (s *Snapshot) totals() line {
 		s.present(), short(t.Commands), short(t.Misses), short(t.Keys), percent(memoryShare(t)), clean(s.Cluster)), normal}
 }
 
-// Text is a snapshot for a file or a pipe: nothing is cut, and there are no escape sequences.
+// Text is a snapshot for a file or a pipe: no column is left out, and there are no escape sequences.
 func (o Options) Text(s *Snapshot) string {
 	const unlimited, latestEvents = 1 << 20, 10
 	lines := append(o.sentence(s, unlimited), line{}, s.totals())

@@ -124,8 +124,9 @@ func TestAnyKeysAndSizeGiveAHarmlessScreen(t *testing.T) {
 }
 
 func TestFormats(t *testing.T) {
-	got := fmt.Sprintln(cut("商品商品", 6), textWidth("e\u0301商🔥"), short(999.6), short(999_600.0), size(12_345.0), micros(1500), percent(0.9996))
-	if want := "商品~ 5 1k 1M 12.3kB 1.5ms 100%\n"; got != want {
+	got := fmt.Sprintln(cut("商品商品", 6), textWidth("e\u0301商🔥"), short(999.6), short(999_600.0), size(12_345.0), micros(1500), percent(0.9996),
+		micros(0), clean("\u3164\ufe0f\u00a0"))
+	if want := "商品~ 5 1k 1M 12.3kB 1.5ms 100% - \\u3164\\ufe0f\\u00a0\n"; got != want {
 		t.Errorf("got %swant %s", got, want)
 	}
 }

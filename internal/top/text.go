@@ -2,13 +2,12 @@ package top
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
 	"golang.org/x/text/width"
-
-	"github.com/ringcache/ringcache/internal/event"
 )
 
 // style is the parameter of an ANSI SGR sequence.
@@ -29,14 +28,14 @@ type line struct {
 	style style
 }
 
-// clean writes as codes whatever a terminal might obey. Keys and notes come from clients.
+// clean writes as codes whatever a terminal might obey or hide. Keys and notes come from clients.
 func clean(s string) string {
 	var b strings.Builder
 	for _, r := range s {
-		if unicode.IsGraphic(r) {
+		if unicode.IsPrint(r) && !unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector) {
 			b.WriteRune(r)
 		} else {
-			b.WriteString(event.Printable(string(r)))
+			b.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
 		}
 	}
 	return b.String()
@@ -114,6 +113,8 @@ func percent(share float64) string {
 
 func micros(us float64) string {
 	switch {
+	case us == 0: // not measured
+		return "-"
 	case us < 999.5:
 		return fmt.Sprintf("%.0fus", us)
 	case us < 999_500:
