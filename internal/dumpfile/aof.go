@@ -3,6 +3,7 @@ package dumpfile
 import (
 	"bytes"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,6 +38,9 @@ type log struct {
 	multi    uint32 // the number of the MULTI that has no EXEC yet
 }
 
+// commandStart tells a wrong length from a last command that is still being written.
+var commandStart = regexp.MustCompile(`\r\n\*\d+\r\n\$\d+\r\n`)
+
 // read reads one part. The last one may end within a command, as the file of a running server does.
 func (l *log) read(r *reader, last bool) error {
 	var parser resp.Parser
@@ -47,11 +51,17 @@ func (l *log) read(r *reader, last bool) error {
 		if len(buf) < need {
 			if len(buf) > 0 && !last {
 				r.fail("%w", errTruncated)
+			} else if commandStart.Match(buf) {
+				r.fail("the file is damaged: a length reaches beyond its end, over further commands")
 			}
 			break
 		}
 		if buf[0] != '*' && buf[0] != '#' {
 			r.fail("the file is damaged: expected a command, found %.12q", buf)
+			break
+		}
+		if end := bytes.IndexByte(buf, '\n'); end > 0 && buf[end-1] != '\r' {
+			r.fail("the file is damaged: a line ends without CR; was it edited, or copied as text?")
 			break
 		}
 		args, n, err := parser.Next(buf, &limits)

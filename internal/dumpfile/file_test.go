@@ -95,6 +95,8 @@ func TestFaultyFilesYieldNothing(t *testing.T) {
 		"ends too early":         good[:len(good)-20],
 		"unknown record type 99": "REDIS0099\x63",
 		"at byte 27":             aof("set a 1") + "junk" + aof("del a"),
+		"copied as text":         strings.ReplaceAll(aof("set a 1"), "\r", ""),
+		"over further commands":  strings.Replace(aof("set a 1; set b 0123456789; del a"), "$10", "$90", 1),
 		"SWAPDB":                 aof("set a 1; swapdb 0 1"),
 	} {
 		if got, err := contents(t, save(t, "f", data), 0); len(got) > 0 || !strings.Contains(fmt.Sprint(err), says) {
@@ -206,4 +208,11 @@ func FuzzFile(f *testing.F) {
 			return nil
 		})
 	})
+}
+
+func TestSnapshotFromAPipeIsCalledDamaged(t *testing.T) {
+	got, err := contents(t, save(t, "f", fixture(t, "redis-7.0")+strings.Repeat("6a", 20)), 0)
+	if got["plain"] != "value@0" || err != nil {
+		t.Errorf("%v, %v", got, err)
+	}
 }

@@ -3,6 +3,7 @@ package dumpfile
 import (
 	"bytes"
 	"encoding/binary"
+	"regexp"
 	"strconv"
 	"time"
 
@@ -148,6 +149,11 @@ func (d *rdb) entry(op byte, maxValue int) (e intake.Entry, isKey bool) {
 	return e, rec.kind != ""
 }
 
+// transferMark ends a snapshot that is sent to a replica. `redis-cli --rdb -` leaves it in its output.
+var transferMark = regexp.MustCompile(`^[0-9a-f]{40}$`)
+
+const markSize = 40
+
 func (d *rdb) checksum() error {
 	if d.version >= 5 {
 		sum := d.sum()
@@ -155,7 +161,9 @@ func (d *rdb) checksum() error {
 			d.fail("the file is damaged: its checksum is wrong")
 		}
 	}
-	d.summing = false
+	if d.summing = false; transferMark.Match(d.peek(markSize + 1)) {
+		d.take(markSize)
+	}
 	return d.err
 }
 
