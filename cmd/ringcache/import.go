@@ -123,7 +123,7 @@ after the window was opened; an older one needs an empty cluster and --force.`,
 	cmd.Flags().BoolVar(&o.Force, "force", false, "load files from before the window into an empty cluster")
 	list := cmd.Flags().String("skipped", "", "file to create with the reason and name of every skipped key")
 	return importer(cmd, f, copyTable, func(ctx context.Context, c *intake.Cluster, from []intake.Source) (r *intake.Report, err error) {
-		if err := f.fleet().CheckCopy(ctx); err != nil {
+		if err := f.fleet().CheckCopy(ctx, from); err != nil {
 			return nil, err
 		}
 		if *list != "" {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cutover"
 	"github.com/ringcache/ringcache/internal/dumpfile"
+	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/intake"
 	"github.com/ringcache/ringcache/internal/link"
 )
@@ -88,6 +89,9 @@ func (f *importFlags) fleet() cutover.Fleet {
 func (f *importFlags) open(ctx context.Context) (sources []intake.Source, err error) {
 	for _, name := range f.from {
 		some, err := f.openOne(ctx, strings.TrimSpace(name))
+		if errors.Is(err, errs.ErrAuth) {
+			err = fmt.Errorf("%w; check --from-user and --from-password", err)
+		}
 		if err != nil {
 			return sources, fmt.Errorf("--from: %w", err)
 		}
@@ -103,6 +107,7 @@ func (f *importFlags) open(ctx context.Context) (sources []intake.Source, err er
 func (f *importFlags) openOne(ctx context.Context, name string) (sources []intake.Source, err error) {
 	o, _ := f.oldAccess.linkOptions() // checked before
 	addr, memcached := strings.CutPrefix(strings.TrimPrefix(name, "redis://"), "memcached://")
+	addr = strings.TrimSuffix(strings.TrimSuffix(addr, "/0"), "/")
 	switch _, notFile := os.Stat(name); {
 	case f.through != "" && (notFile == nil || memcached):
 		return nil, usage(errors.New("--through is for Redis servers, not for files or memcached"))

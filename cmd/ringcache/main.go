@@ -44,7 +44,7 @@ func run() int {
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintln(os.Stderr, "ringcache: "+err.Error())
+	fmt.Fprintln(os.Stderr, "ringcache: "+urlPassword.ReplaceAllString(err.Error(), "$1:xxxxx@"))
 	var coded *codedError
 	switch {
 	case errors.Is(err, ringcache.ErrConfig):
@@ -54,6 +54,9 @@ func run() int {
 	}
 	return exitFailed
 }
+
+// urlPassword finds the password in a URL that was given for an address, and that an error quotes.
+var urlPassword = regexp.MustCompile(`(://[^\s:/@"]*):[^\s"]*@`)
 
 // codedError is an error that chooses the exit code.
 type codedError struct {
@@ -189,7 +192,7 @@ func subcommandArgs(cmd *cobra.Command, args []string) error {
 	for _, c := range cmd.Commands() {
 		names = append(names, c.Name())
 		if sub, _, _ := c.Find(args[:1]); sub != c {
-			nested = c.Name() + " " + sub.Name()
+			nested = cmp.Or(nested, c.Name()+" "+sub.Name())
 		}
 	}
 	hint := fmt.Sprintf("`%s --help` lists all commands", cmd.CommandPath())

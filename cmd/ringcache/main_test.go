@@ -210,6 +210,8 @@ func TestUsageErrors(t *testing.T) {
 		want []string
 	}{
 		{"unknown command", nil, []string{"serv"}, []string{`unknown command "serv"`, "did you mean `ringcache serve`?"}},
+		{"password in a URL", nil, []string{"proxy", "--upstream", "redis://app:secret@127.0.0.1:0"}, []string{`"redis://app:xxxxx@127.0.0.1:0"`}},
+		{"old cache without the clients' rules", nil, []string{"proxy", "--old", "127.0.0.1:0", "--upstream-auth", "client"}, []string{"cannot be combined with old"}},
 		{"unknown subcommand", nil, []string{"config", "shwo"}, []string{"did you mean `ringcache config show`?"}},
 		{"unknown flag", nil, []string{"serve", "--max-memry", "1gb"}, []string{"unknown flag: --max-memry; did you mean --max-memory?"}},
 		{"bad flag of a tool", nil, []string{"placement", "--sets", "x"}, []string{"--sets", "`ringcache placement --help` lists all flags"}},

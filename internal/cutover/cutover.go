@@ -136,6 +136,9 @@ func (p *Plan) enter() int32 {
 func (p *Plan) Status(do proxy.Do) operate.Step {
 	s := operate.Step{Step: int(p.step.Load()), SwitchedMS: p.switched.Load(), SecondReads: p.secondReads.Load(), SecondHits: p.secondHits.Load(),
 		FailedDeletes: p.failedDeletes.Load(), LostDeletes: p.lostDeletes.Load(), Spooled: p.spools[0].len() + p.spools[1].len(), IdleKeys: -1}
+	p.changing.Lock()
+	s.BothSinceMS = max(p.leftEnd.UnixMilli(), 0)
+	p.changing.Unlock()
 	if r := steps[s.Step]; r.direct && do != nil {
 		if v := do(r.other, []proxy.Command{newCommand([]byte("DBSIZE"))})[0]; v.Kind == resp.Integer {
 			s.IdleKeys = v.Int

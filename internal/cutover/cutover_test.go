@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/clustertest"
+	"github.com/ringcache/ringcache/internal/intake"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/proxy"
@@ -203,6 +204,58 @@ func TestOldCacheIsDown(t *testing.T) {
 	}
 }
 
+func TestExpireDestroysAHash(t *testing.T) {
+	c := newCaches(t)
+	c.talk[proxy.Old]("hset h f v")
+	c.play(`
+		new: ring window open
+		3: expire h 100; set h 1 nx; eval return_redis.call('hlen',KEYS[1]) 1 h => WRONGTYPE WRONGTYPE WRONGTYPE
+		3: type h; del h; type h => hash 1 none`)
+}
+
+func TestKeysHidesASideThatFails(t *testing.T) {
+	c := newCaches(t)
+	c.before = func(side proxy.Side, _ string) bool { return side == proxy.Old }
+	c.play("3: keys * => RCUNAVAILABLE")
+}
+
+func TestLongMGetReadsWithoutBound(t *testing.T) {
+	const keys = 20 * readKeys
+	for name, value := range map[string]resp.Value{"large": {Kind: resp.Bulk, Str: make([]byte, 1<<20)}, "silent": unavailable("timeout")} {
+		replies := map[string]resp.Value{"mget": {Kind: resp.Array, Elems: make([]resp.Value, keys)}, "pttl": {Kind: resp.Integer, Int: -1}, "get": value}
+		calls := map[string]int{}
+		New(2, 0).Run(func(_ proxy.Side, cmds []proxy.Command) (out []resp.Value) {
+			for _, c := range cmds {
+				out = append(out, replies[c.Spec.Name])
+				calls[c.Spec.Name]++
+			}
+			return out
+		}, pipeline("mget"+strings.Repeat(" k", keys)))
+		if n := calls["get"]; n == 0 || n > 2*readKeys {
+			t.Errorf("%s: %d values were read", name, n)
+		}
+	}
+}
+
+type snapshot struct {
+	intake.Source
+	intake.Snapshot
+	taken time.Time
+}
+
+func (s snapshot) String() string   { return "dump.rdb" }
+func (s snapshot) Taken() time.Time { return s.taken }
+
+func TestSnapshotFromStep0RevivesValues(t *testing.T) {
+	p, before := New(0, 0), time.Now().Add(-time.Second)
+	p.SetStep(1)
+	s := ProxyStatus{Step: p.Status(nil)}
+	early, late := s.mayCopy([]intake.Source{snapshot{taken: before}}), s.mayCopy([]intake.Source{snapshot{taken: time.Now()}})
+	if early == nil || late != nil {
+		t.Errorf("from step 0: %v; from step 1: %v", early, late)
+	}
+}
+
 func TestSpoolIsBounded(t *testing.T) {
 	var s spool
 	key := make([]byte, maxSpoolBytes/4)
@@ -290,7 +343,7 @@ func TestThroughAProxy(t *testing.T) {
 	expect("mset a 1 b 2 n 5; hset h f v; publish ch X; config set step 4; config set step 3; config get step", "OK 1 1 ERR OK [step 3]")
 	hear('X')
 	c.play("new: ring window open")
-	expect("mget a b c; watch n; multi; incr n; exec; hset h g w; hget h f; publish ch Y", "[1 2 nil] OK OK QUEUED [6] ERR v 1")
+	expect("mget a b c; watch n; multi; incr n; exec; hset h g w; hget h f; publish ch Y", "[1 2 nil] OK OK QUEUED [6] WRONGTYPE v 1")
 	hear('Y')
 	c.play("old: acl setuser default -del")
 	expect("set a 2", "RCUNAVAILABLE")

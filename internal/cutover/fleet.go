@@ -1,10 +1,12 @@
 package cutover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
 
+	"github.com/ringcache/ringcache/internal/intake"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/resp"
@@ -87,13 +89,24 @@ func (s *ProxyStatus) mayGo(to int, force bool) error {
 
 func (s *ProxyStatus) atEnd() bool { return s.Step.Step == 0 || s.Step.Step == LastStep }
 
-// CheckCopy returns an error if a proxy writes to one side only, so that a copy could revive values.
-func (f Fleet) CheckCopy(ctx context.Context) error {
+// CheckCopy returns an error if a copy could revive values, because a proxy writes to one side
+// only, or has done so since a snapshot began.
+func (f Fleet) CheckCopy(ctx context.Context, from []intake.Source) error {
 	all, err := f.Status(ctx)
 	for _, s := range all {
-		if s.atEnd() {
-			return fmt.Errorf("proxy %s is at step %d, where a copy could bring back deleted values; copy at step 3", s.Addr, s.Step.Step)
-		}
+		err = cmp.Or(err, s.mayCopy(from))
 	}
 	return err
+}
+
+func (s *ProxyStatus) mayCopy(from []intake.Source) error {
+	if s.atEnd() {
+		return fmt.Errorf("proxy %s is at step %d, where a copy could bring back deleted values; copy at step 3", s.Addr, s.Step.Step)
+	}
+	for _, source := range from {
+		if file, ok := source.(intake.Snapshot); ok && file.Taken().UnixMilli() < s.BothSinceMS {
+			return fmt.Errorf("%s may have values that were deleted while proxy %s was at step 0 or %d; take a new snapshot", source, s.Addr, LastStep)
+		}
+	}
+	return nil
 }

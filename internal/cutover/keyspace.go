@@ -31,7 +31,12 @@ func (r *round) repeatOnOther(o *op) {
 	case id == command.ScriptLoad || id == command.ScriptFlush:
 		r.call(r.other, o.Command) // a client that gets NOSCRIPT later loads it again
 	case id == command.Keys && r.fallBack:
-		keys := slices.Concat(o.reply.Elems, r.call(r.other, o.Command).Elems)
+		more := r.call(r.other, o.Command)
+		if more.Kind == resp.Error { // a client that deletes by pattern would leave values behind
+			o.reply = more
+			return
+		}
+		keys := slices.Concat(o.reply.Elems, more.Elems)
 		slices.SortFunc(keys, func(a, b resp.Value) int { return bytes.Compare(a.Str, b.Str) })
 		o.reply.Elems = slices.CompactFunc(keys, func(a, b resp.Value) bool { return bytes.Equal(a.Str, b.Str) })
 	}

@@ -11,12 +11,22 @@ import (
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
+const (
+	// The other side is asked for readKeys values at a time, and a round keeps about maxFilled bytes of them.
+	readKeys  = 128
+	maxFilled = 128 << 20
+
+	errNotString = "WRONGTYPE the key is not a string, so it cannot move from the old cache; it can be changed up to step 2"
+)
+
 // round is a run of commands that go through the phases together, under the rules of one step.
 type round struct {
 	*Plan
 	rules
 	do  proxy.Do
 	ops []op
+
+	readErr error // of a read on the other side that timed out; each further one would wait as long
 }
 
 func (r *round) run() {
@@ -76,8 +86,11 @@ func (r *round) locate() {
 			missing = append(missing, keys[i])
 		}
 	}
-	for _, l := range r.readOther(missing, urgent) {
-		found[string(l.Key)] = l
+	for some := range slices.Chunk(missing, readKeys) {
+		for _, l := range r.readOther(some, urgent) {
+			l.Value = nil
+			found[string(l.Key)] = l
+		}
 	}
 	for i := range r.ops {
 		o := &r.ops[i]
@@ -85,15 +98,19 @@ func (r *round) locate() {
 			o.side = r.other
 		}
 		for _, key := range o.keys {
-			if err := found[string(key)].err; err != nil && o.kind == modifies && r.offer {
-				o.failed, o.reply = true, unavailable("nothing was executed, because the key could not be brought over from the old cache: %v", err)
+			switch l := found[string(key)]; {
+			case o.kind != modifies || !r.offer:
+			case l.err != nil:
+				o.failed, o.reply = true, unavailable("nothing was executed, because the key could not be brought over from the old cache: %v", l.err)
+			case l.Skip == intake.NotString: // the delete that follows a write would destroy it
+				o.failed, o.reply = true, resp.Value{Kind: resp.Error, Str: []byte(errNotString)}
 			}
 		}
 	}
 }
 
-// fillMisses replaces the nulls of GET and MGET with what the other side has. If that fails they
-// remain misses.
+// fillMisses replaces the nulls of GET and MGET with what the other side has. If that fails, or
+// exceeds maxFilled, they remain misses.
 func (r *round) fillMisses() {
 	var keys [][]byte
 	var misses []*resp.Value
@@ -109,9 +126,15 @@ func (r *round) fillMisses() {
 			}
 		}
 	}
-	for i, l := range r.readOther(keys, false) {
-		if l.Skip == "" {
-			*misses[i] = resp.Value{Kind: resp.Bulk, Str: l.Value}
+	filled := 0
+	for some := range slices.Chunk(keys, readKeys) {
+		for i, l := range r.readOther(some, false) {
+			if l.Skip == "" {
+				*misses[i], filled = resp.Value{Kind: resp.Bulk, Str: l.Value}, filled+len(l.Value)
+			}
+		}
+		if misses = misses[len(some):]; filled > maxFilled {
+			return
 		}
 	}
 }
@@ -125,11 +148,18 @@ type lookup struct {
 
 // readOther reads keys on the other side and, at step 3, offers them to the first.
 func (r *round) readOther(keys [][]byte, urgent bool) []lookup {
-	if len(keys) == 0 {
-		return nil
+	if r.readErr != nil {
+		failed := make([]lookup, len(keys))
+		for i, key := range keys {
+			failed[i] = lookup{Entry: intake.Entry{Key: key, Skip: intake.Gone}, err: r.readErr}
+		}
+		return failed
 	}
-	w := r.window.Load() // before the read
+	w, began := r.window.Load(), time.Now() // before the read
 	found := read(r.do, r.other, keys)
+	if i := slices.IndexFunc(found, func(l lookup) bool { return l.err != nil }); i >= 0 && time.Since(began) >= r.timeout {
+		r.readErr = found[i].err
+	}
 	if r.offer && !offer(r.do, w, found) {
 		if fresh := r.askWindow(r.do, urgent); fresh.ID != w.ID && fresh.ID != 0 {
 			found = read(r.do, r.other, keys)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/ring"
 )
 
@@ -130,7 +131,12 @@ func (c *Cluster) windowFor(ctx context.Context, sources []Source, o CopyOptions
 		if !ok {
 			continue
 		}
-		if w.Slots > 0 && file.Taken().UnixMilli() >= w.ReadyMS {
+		ahead := file.Taken().Sub(time.UnixMilli(w.NowMS))
+		if ahead > operate.Settle && !o.Force {
+			return w, fmt.Errorf("%s is dated %v ahead of the cluster's clock, so it may be older than the window; set the clocks and take a new snapshot",
+				source, ahead.Round(time.Second))
+		}
+		if w.Slots > 0 && file.Taken().UnixMilli() >= w.ReadyMS && ahead <= operate.Settle {
 			open = false // a new window would be younger than the file
 		} else if err := c.allowOld(ctx, file.Taken(), o.Force); err != nil {
 			return w, fmt.Errorf("%s: %w", source, err)

@@ -215,3 +215,11 @@ func TestPace(t *testing.T) {
 		}
 	})
 }
+
+func TestFastClockMakesAnOldSnapshotLookNew(t *testing.T) {
+	c, _ := newCluster(t)
+	from := []Source{snapshot{taken: time.Now().Add(time.Hour), meanwhile: func() {}}}
+	wantCopy(t, c, from, false, "ahead of the cluster's clock")
+	wantCopy(t, c, from, true, "1 stored")
+	wantCopy(t, c, from, true, "needs an empty cluster")
+}

@@ -29,9 +29,10 @@ type Window struct {
 // Step is a proxy's reply to RING STEP: where it is in the move from an old cache.
 type Step struct {
 	Step          int   `json:"step"`
-	SwitchedMS    int64 `json:"switched_ms"`  // when it last went from step 2 to 3; 0 if this process has not
-	SecondReads   int64 `json:"second_reads"` // keys that were missing on the side that is read first
-	SecondHits    int64 `json:"second_hits"`  // those that the other side had
+	SwitchedMS    int64 `json:"switched_ms"`   // when it last went from step 2 to 3; 0 if this process has not
+	BothSinceMS   int64 `json:"both_since_ms"` // when it last left step 0 or 5; 0 if this process has not
+	SecondReads   int64 `json:"second_reads"`  // keys that were missing on the side that is read first
+	SecondHits    int64 `json:"second_hits"`   // those that the other side had
 	FailedDeletes int64 `json:"failed_deletes"`
 	Spooled       int   `json:"spooled_deletes"` // failed deletes that are still being repeated
 	LostDeletes   int64 `json:"lost_deletes"`    // those for which the spool had no room

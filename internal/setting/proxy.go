@@ -90,6 +90,10 @@ func (p *Proxy) moveConflicts() []Conflict {
 	if p.Step > 0 && p.Step < 5 && len(p.Old.Addrs) == 0 {
 		found = append(found, Conflict{[]string{"step", "old"}, errors.New("needs old as well, the address of the cache to move from")})
 	}
+	if p.Auth == "client" && len(p.Old.Addrs) > 0 {
+		found = append(found, Conflict{[]string{"upstream-auth", "old"},
+			errors.New("client cannot be combined with old, where every client would have the proxy's rights; give the proxy users or an aclfile during the move")})
+	}
 	if slices.ContainsFunc(p.Old.Addrs, func(addr string) bool { return slices.Contains(p.Upstream.Addrs, addr) }) {
 		found = append(found, Conflict{[]string{"old", "upstream"}, errors.New("shares an address with upstream, so every write would delete itself")})
 	}
