@@ -36,7 +36,8 @@ func (r *Node) Set(ctx context.Context, key string, value []byte, ttl time.Durat
 
 // MGet returns the values of the keys in order: nil for a missing key, an empty slice for
 // an empty value. The keys may be in any slots. If an owner does not answer, its keys
-// are nil and the error wraps ErrUnavailable; the other values are still valid.
+// are nil and the error wraps ErrUnavailable; the other values are still valid. Hot keys
+// may lag as with Get.
 //
 // MGet, Remove and Expire have the same form in the packages client and local.
 func (r *Node) MGet(ctx context.Context, keys ...string) ([][]byte, error) {

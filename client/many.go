@@ -84,7 +84,8 @@ func (f *faults) err() error {
 // MGet returns the values of keys in their order: nil for a missing key, non-nil
 // for an empty value. All owners are asked at once, under one total deadline. Keys
 // that could not be read are nil too and are named by a *BatchError; the other
-// values are valid. A repeated key gets the same slice each time.
+// values are valid. A repeated key gets the same slice each time. Hot keys may lag as
+// with [Client.Get], unless they share a hash tag with another of the keys.
 func (c *Client) MGet(ctx context.Context, keys ...string) ([][]byte, error) {
 	found, err := c.GetMany(ctx, keys)
 	values := make([][]byte, len(keys))

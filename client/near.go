@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/hotkey"
@@ -33,7 +34,7 @@ func Fresh(ctx context.Context) context.Context { return near.Fresh(ctx) }
 // ForeignOptions concern hot keys in Redis and Valkey, where the Client has to find them itself.
 type ForeignOptions struct {
 	// Rules are hot-key rules, one a line as in docs/hot-keys.md. They apply to this Client's own
-	// rates while no Centre answers.
+	// rates while no Centre answers. A rule that says never holds with a Centre too.
 	Rules string
 	// Centre is a ring-cache cluster that adds up the counts of all clients and applies its rules.
 	// Only its connection options count. It need not be up at Open.
@@ -98,26 +99,56 @@ type nearRead struct {
 	began time.Time // zero for a hit
 }
 
-func (c *Client) beginNear(ctx context.Context, key string) (r nearRead) {
+func (c *Client) beginNear(ctx context.Context, key string) nearRead {
 	if k := c.near.Find(ctx, key); k != nil {
-		if r.entry = k.Cached(); r.entry == nil {
-			r.began, r.entry = time.Now(), k.Fetch()
-		}
+		return beginRead(k)
+	}
+	return nearRead{}
+}
+
+func beginRead(k *near.Key) (r nearRead) {
+	if r.entry = k.Cached(); r.entry == nil {
+		r.began, r.entry = time.Now(), k.Fetch()
 	}
 	return r
 }
 
+// tiedSlots returns the slots in which a hash tag joins several of the keys. Those are read by one
+// command, so that a write to all of them is seen whole.
+func tiedSlots(keys []string) map[uint16]bool {
+	tagged := func(key string) bool { return strings.Contains(key, "{") }
+	if !slices.ContainsFunc(keys, tagged) {
+		return nil
+	}
+	tied := map[uint16]bool{}
+	groups, _ := bySlot(keys)
+	for _, g := range groups {
+		if len(g.keys) > 1 && slices.ContainsFunc(g.keys, tagged) {
+			tied[g.slot] = true
+		}
+	}
+	return tied
+}
+
 // beginManyNear begins the reads that go through the near cache, and returns the other keys.
 func (c *Client) beginManyNear(ctx context.Context, keys []string) (hot map[string]nearRead, cold []string) {
+	var tied map[uint16]bool
 	for _, key := range keys {
-		if r := c.beginNear(ctx, key); r.entry != nil {
-			if hot == nil {
-				hot = map[string]nearRead{}
-			}
+		k := c.near.Find(ctx, key)
+		if k == nil {
+			continue
+		}
+		if hot == nil {
+			hot, tied = map[string]nearRead{}, tiedSlots(keys)
+		}
+		if tied[k.Slot()] {
+			continue
+		}
+		if r := beginRead(k); r.entry != nil {
 			hot[key] = r
 		}
 	}
-	if hot == nil {
+	if len(hot) == 0 {
 		return nil, keys
 	}
 	return hot, slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return hot[key].entry != nil })

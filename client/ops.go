@@ -32,6 +32,7 @@ func (c *Client) integer(ctx context.Context, op, key string, s *buffer) (int64,
 
 // Get returns the value of key, owned by the caller; never nil without an
 // error. Errors: ErrNotFound if the key is absent; otherwise an *OpError.
+// A hot key may briefly lag behind the writes of other clients; see [Near] and [Fresh].
 func (c *Client) Get(ctx context.Context, key string) ([]byte, error) {
 	if r := c.beginNear(ctx, key); r.entry != nil {
 		return r.get(ctx, key)

@@ -46,3 +46,18 @@ func TestBurstOfCallersIsNotBlamedOnTheNode(t *testing.T) {
 		}
 	}
 }
+
+func TestBurstOnAHotKeyIsNotBlamedOnTheNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := newFakeCluster(t, 1)
+		defer cluster.close()
+		r := cluster.router(nil)
+		defer r.Close()
+		began := time.Now()
+		r.lag.due = began // a beat that never gets its turn
+		r.AwaitShared(t.Context(), nil, lagCrowd, began.Add(DefaultTimeout))
+		if took := time.Since(began); took != DefaultTimeout+lagMost || !r.lag.crowded.Load() {
+			t.Errorf("waited %v; crowd noticed: %v", took, r.lag.crowded.Load())
+		}
+	})
+}

@@ -5,12 +5,13 @@ import (
 	"context"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
-// DoAll is Do for several requests, which are sent together and in order.
-func (c *Conn) DoAll(ctx context.Context, reqs ...[]byte) ([]resp.Value, error) {
-	until, _ := ctx.Deadline()
+// DoAllOn sends requests together and in order on a connection that is not the router's. It waits
+// for their replies as for a tolerant Request.
+func (r *Router) DoAllOn(ctx context.Context, c *Conn, until time.Time, reqs ...[]byte) ([]resp.Value, error) {
 	calls, size := make([]*call, len(reqs)), 0
 	for i, req := range reqs {
 		calls[i] = c.calls.get()
@@ -21,9 +22,28 @@ func (c *Conn) DoAll(ctx context.Context, reqs ...[]byte) ([]resp.Value, error) 
 	}
 	replies, faults := make([]resp.Value, len(reqs)), make([]error, len(reqs))
 	for i, cl := range calls {
-		replies[i], faults[i] = c.await(ctx, cl, until)
+		if !r.lag.wait(ctx, cl, until) && cl.abandon() {
+			faults[i] = endError(ctx, c.addr, true)
+		} else {
+			replies[i], faults[i] = cl.take()
+		}
 	}
 	return replies, cmp.Or(faults...)
+}
+
+// AwaitShared waits for the end of a request that so many callers share, as for a tolerant Request.
+func (r *Router) AwaitShared(ctx context.Context, done <-chan struct{}, callers int, until time.Time) {
+	if callers >= lagCrowd {
+		r.lag.watch()
+	}
+	for by, ahead := until, true; ahead && ctx.Err() == nil; by, ahead = r.lag.extend(until) {
+		await.Within(ctx, time.Until(by), done)
+		select {
+		case <-done:
+			return
+		default:
+		}
+	}
 }
 
 // Done is closed when the connection has broken.

@@ -14,7 +14,7 @@ const rememberEvery = 100 * time.Millisecond
 // NearEntry is a key's stored bytes in the near cache, or on their way there. near.Entry documents
 // the methods.
 type NearEntry interface {
-	Await(ctx context.Context, began time.Time) bool
+	Await(ctx context.Context, began time.Time) (replied, good bool)
 	Data() (data []byte, ok bool)
 	Age() time.Duration
 	Memo() any
@@ -50,10 +50,13 @@ func (c *Cache[K, V]) nearEntry(ctx context.Context, name string) (e NearEntry, 
 // follows gets its full time; otherwise only the rest.
 func (c *Cache[K, V]) fromNear(ctx context.Context, key K, name string, e NearEntry, cached bool, began *moment, r *Result[V]) bool {
 	if !cached {
-		if !e.Await(ctx, began.time) {
+		replied, good := e.Await(ctx, began.time)
+		if replied {
+			began.time = time.Now()
+		}
+		if !good {
 			return false
 		}
-		began.time = time.Now()
 	}
 	data, ok := e.Data()
 	if !ok || c.HotTTL > 0 && e.Age() >= c.HotTTL {

@@ -10,9 +10,10 @@ import (
 
 // Entry is one fetch of a key: a placeholder until done is closed, and then its outcome.
 type Entry struct {
-	key  *Key
-	done chan struct{}
-	memo atomic.Pointer[memo] // changed under Cache.mu
+	key     *Key
+	done    chan struct{}
+	memo    atomic.Pointer[memo] // changed under Cache.mu
+	callers atomic.Int32         // of Await
 
 	// Set under Cache.mu before the request is sent.
 	sent       instant
@@ -21,12 +22,13 @@ type Entry struct {
 	dead       bool   // set later if the outcome must not be kept or joined any more
 
 	// Set by the fetch.
-	result link.Result
-	owner  string
-	lag    time.Duration // how old the value may have been at sent
-	until  instant       // the end of its life; 0: it is not to be kept
-	line   *line         // that reports changes, if any
-	epoch  uint64        // of line, before the request
+	result   link.Result
+	owner    string
+	lag      time.Duration // how old the value may have been at sent
+	until    instant       // the end of its life; 0: it has none
+	unleased bool          // it is shared, but not kept
+	line     *line         // that reports changes, if any
+	epoch    uint64        // of line, before the request
 }
 
 // memo is a decoded form of a value.

@@ -36,14 +36,22 @@ func (c *Cache) fetch(e *Entry, unwritten time.Duration) {
 		}
 	}
 	switch {
-	case level < hotkey.Timed:
-		e.result = c.o.Router.Call(c.ctx, link.Request{Slot: int(k.slot), Read: true, Bytes: encode("GET", k.name)})
-	case p.foreign.Load() && unwritten > variantLife && c.fetchVariant(e):
+	case level < hotkey.Tracked:
+		e.result = c.get(c.ctx, k, time.Now())
+	case level == hotkey.Tracked:
+		e.unleased = true
+		e.set(c.readWithTTL(c.ctx, k.name, leaseTime))
+	case p.counted.Load() && unwritten > variantLife && c.fetchVariant(e):
 	case !p.foreign.Load() && level == hotkey.Copied && unwritten > hotkey.MaxCopyAge && c.fetchCopy(e):
 	default:
 		res, life := c.readWithTTL(c.ctx, k.name, hotkey.TimedLife)
 		e.set(res, life)
 	}
+}
+
+// get is an ordinary read that began at the given time.
+func (c *Cache) get(ctx context.Context, k *Key, began time.Time) link.Result {
+	return c.o.Router.Call(ctx, link.Request{Slot: int(k.slot), Read: true, Tolerant: true, Now: began, Bytes: encode("GET", k.name)})
 }
 
 func (e *Entry) set(res link.Result, life time.Duration) {
@@ -56,7 +64,7 @@ func (e *Entry) set(res link.Result, life time.Duration) {
 func (c *Cache) readWithTTL(ctx context.Context, name string, limit time.Duration) (link.Result, time.Duration) {
 	slot := int(ring.SlotString(name))
 	out := c.o.Router.CallAll(ctx, []link.Request{
-		{Slot: slot, Read: true, Bytes: encode("GET", name)},
+		{Slot: slot, Read: true, Tolerant: true, Bytes: encode("GET", name)},
 		{Slot: slot, Read: true, Bytes: encode("PTTL", name)},
 	})
 	if out[0].Err != nil || out[1].Err != nil || out[0].Copy || out[1].Copy {
@@ -89,16 +97,18 @@ func (c *Cache) fetchTracked(e *Entry, l *line) bool {
 	if first { // not earlier, because a server's writes cost more while anybody tracks
 		requests = append([][]byte{encode("CLIENT", "TRACKING", "ON")}, requests...)
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, c.o.Router.Timeout())
-	defer cancel()
-	epoch := l.epoch.Load()
-	replies, err := l.conn.DoAll(ctx, requests...)
+	epoch, wait := l.epoch.Load(), c.o.Router.Timeout()
+	spare := wait > 2*slowLine // the router has time to turn to a replica
+	if spare {
+		wait = slowLine
+	}
+	replies, err := c.o.Router.DoAllOn(c.ctx, l.conn, time.Now().Add(wait), requests...)
 	switch {
 	case errors.Is(err, errs.ErrTimeout):
 		l.late.Store(true)
 		c.o.Router.RefreshSoon()
 		e.result = link.GaveUp(c.ctx, e.owner)
-		return true
+		return !spare
 	case err != nil:
 		return false
 	case first && replies[0].Kind == resp.Error:

@@ -93,7 +93,7 @@ func (c *Cache) fly(e, previous *Entry) {
 	if k.size = len(e.result.Value.Str); k.flight != e {
 		return
 	}
-	if k.flight = nil; e.dead || k.removed || e.until == 0 {
+	if k.flight = nil; e.dead || k.removed || e.until == 0 || e.unleased {
 		return
 	}
 	if old := k.kept.Load(); old != nil && k.size > 0 && bytes.Equal(old.result.Value.Str, e.result.Value.Str) {
@@ -112,38 +112,46 @@ func (e *Entry) Result() link.Result { return e.result }
 // Wait returns the outcome for a call that began at the given time, within the router's timeout.
 // All its readers share the bytes.
 func (e *Entry) Wait(ctx context.Context, began time.Time) link.Result {
-	k := e.key
-	for e.finished(ctx, began) {
-		if k.c.ctx.Err() != nil {
+	k, c := e.key, e.key.c
+	until := began.Add(c.o.Router.Timeout())
+	for ; e != nil; e = k.Fetch() {
+		await.Within(ctx, time.Until(until), e.done)
+		switch {
+		case !e.finished():
+			return link.GaveUp(ctx, c.owner(k.slot))
+		case c.ctx.Err() != nil:
 			return link.Result{Err: errs.ErrClosed}
+		case e.answers(began):
+			return e.result
 		}
-		// A request that is older than the call runs out of time before the call does.
-		if errors.Is(e.result.Err, errs.ErrTimeout) && e.sent < began.Sub(k.c.born) && time.Since(began) < k.c.o.Router.Timeout() {
-			if next := k.Fetch(); next != nil {
-				e = next
-				continue
-			}
-		}
-		return e.result
 	}
-	return link.GaveUp(ctx, k.c.owner(k.slot))
+	return c.get(ctx, k, began)
 }
 
-func (e *Entry) finished(ctx context.Context, began time.Time) bool {
-	c := e.key.c
-	await.Within(ctx, c.o.Router.Timeout()-time.Since(began), e.done)
+// answers reports whether a finished entry is the outcome for a call. If its request is older than
+// the call, the key may have expired in between, or the request has run out of time sooner.
+func (e *Entry) answers(began time.Time) bool {
+	at := e.key.c.instant(began)
+	return at <= e.sent || at < e.until || e.result.Err != nil && !errors.Is(e.result.Err, errs.ErrTimeout)
+}
+
+func (e *Entry) finished() bool {
 	select {
 	case <-e.done:
-		c.Saw(e.key.name, len(e.result.Value.Str))
+		e.key.c.Saw(e.key.name, len(e.result.Value.Str))
 		return true
 	default:
 		return false
 	}
 }
 
-// Await waits as Wait does, and reports whether a server has answered.
-func (e *Entry) Await(ctx context.Context, began time.Time) bool {
-	return e.finished(ctx, began) && e.result.Err == nil
+// Await reports whether a server has replied, and whether that reply is good for a call that began
+// at the given time. It waits beyond the router's timeout while this process is behind with its work.
+func (e *Entry) Await(ctx context.Context, began time.Time) (replied, good bool) {
+	router := e.key.c.o.Router
+	router.AwaitShared(ctx, e.done, int(e.callers.Add(1)), began.Add(router.Timeout()))
+	replied = e.finished() && e.result.Err == nil
+	return replied, replied && e.answers(began)
 }
 
 // Data returns the value of a finished entry, nil for a missing key. ok is false for a failure, an

@@ -11,8 +11,12 @@ import (
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
-// lineTimeout is the silence after which a line is replaced.
-const lineTimeout = 2 * time.Second
+const (
+	// slowLine is the silence after which reads avoid a line.
+	slowLine = leaseTime / 2
+	// lineTimeout is the silence after which it is replaced.
+	lineTimeout = 2 * time.Second
+)
 
 // line is the connection on which a node sends notices and invalidations, with its lease.
 type line struct {
@@ -24,6 +28,8 @@ type line struct {
 	since  atomicInstant // the lease covers the entries sent from then on
 	pushes int64         // received; belongs to the connection's reader
 
+	nextReport instant // after a refusal; belongs to peer.run
+
 	needed   atomicInstant // until when entries want a lease
 	asked    atomicInstant // when the unanswered ping or report was sent, or 0
 	late     atomic.Bool   // a fetch has timed out since the last answer
@@ -34,7 +40,7 @@ type line struct {
 // usable reports whether a tracked read can be expected to succeed.
 func (l *line) usable() bool {
 	asked := l.asked.load()
-	return !l.mute.Load() && !l.late.Load() && (asked == 0 || l.peer.c.now()-asked < leaseTime/2)
+	return !l.mute.Load() && !l.late.Load() && (asked == 0 || l.peer.c.now()-asked < slowLine)
 }
 
 func (l *line) ask(request []byte) (resp.Value, error) {

@@ -48,7 +48,7 @@ func (c *Cache) detectLocally() {
 // foreign is the scope of local and central decisions.
 func (l *local) foreign(slot uint16) bool {
 	p, ok := l.c.peers.Load(l.c.owner(slot))
-	return ok && p.(*peer).foreign.Load()
+	return ok && p.(*peer).counted.Load()
 }
 
 func (l *local) decide() {
@@ -77,6 +77,12 @@ func (l *local) counted(top []hotkey.Count) {
 	l.news.Notify()
 }
 
+// forbidden reports whether the program's own rules say never, which no centre overrides.
+func (l *local) forbidden(n hotkey.Notice) bool {
+	rule, _ := hotkey.Match(l.c.o.Rules, n.Key)
+	return rule.Mode == hotkey.Never
+}
+
 // followCentre keeps a connection to the centre until Close.
 func (l *local) followCentre() {
 	c := l.c
@@ -98,7 +104,7 @@ func (l *local) followCentre() {
 func (l *local) consult(router *link.Router) error {
 	c, o := l.c, l.c.o.Centre.Link
 	o.OnPush = func(_ string, v resp.Value) {
-		if n, ok := hotkey.ParsePush(v); ok {
+		if n, ok := hotkey.ParsePush(v); ok && !l.forbidden(n) {
 			c.announce(n, l.foreign)
 		}
 	}
@@ -128,7 +134,7 @@ func (l *local) consult(router *link.Router) error {
 		if l.guided.Store(true); l.alone.Swap(false) {
 			c.o.Log.Info("the centre for hot keys answers", "node", conn.Addr())
 		}
-		c.announceAll(notices, l.foreign, asked)
+		c.announceAll(slices.DeleteFunc(notices, l.forbidden), l.foreign, asked)
 		await.Within(c.ctx, hotkey.Window*3/2, l.news)
 	}
 }

@@ -119,6 +119,8 @@ type instant = time.Duration
 
 func (c *Cache) now() instant { return time.Since(c.born) + 1 }
 
+func (c *Cache) instant(t time.Time) instant { return t.Sub(c.born) + 1 }
+
 type atomicInstant struct{ v atomic.Int64 }
 
 func (a *atomicInstant) load() instant   { return instant(a.v.Load()) }

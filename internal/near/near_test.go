@@ -1,6 +1,11 @@
 package near
 
 import (
+	"cmp"
+	"context"
+	"io"
+	"net"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -66,5 +71,45 @@ func BenchmarkColdRead(b *testing.B) {
 			}
 		})
 		c.announceAll(nil, c.peer("node:1").owns, c.now()+1)
+	}
+}
+
+// answering dials a server that has one reply for each command, and OK for the others.
+func answering(replies map[string]string) link.Dialer {
+	return func(context.Context, string) (net.Conn, error) {
+		ours, theirs := net.Pipe()
+		go func() { // ends with the connection
+			buf := make([]byte, 1024)
+			for n, err := theirs.Read(buf); err == nil; n, err = theirs.Read(buf) {
+				name := strings.Fields(string(buf[:n]))[2]
+				io.WriteString(theirs, cmp.Or(replies[name], "+OK")+"\r\n")
+			}
+		}()
+		return ours, nil
+	}
+}
+
+func TestNeverIsIgnoredOnOldNodesAndProxies(t *testing.T) {
+	const unknown, proxy = "-ERR unknown command", "-ERR the proxy does not support that"
+	for name, tc := range map[string]struct {
+		report, ring string
+		rules        []hotkey.Rule
+		decides      bool
+	}{
+		"Redis":            {unknown, unknown, nil, true},
+		"old node":         {"-ERR unknown subcommand", "*0", nil, false},
+		"old node, ACL":    {"-ERR unknown subcommand", "-NOPERM no", nil, false},
+		"proxy":            {proxy, proxy, nil, false},
+		"proxy with rules": {proxy, proxy, []hotkey.Rule{hotkey.DefaultRule()}, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := offline(t)
+			c.o.Rules, c.o.Link.Dialer = tc.rules, answering(map[string]string{"HELLO": "%0", "HOTKEYS": tc.report, "RING": tc.ring})
+			p := c.peer("node:1")
+			c.spawn(p.run)
+			if <-p.tried; p.line.Load() == nil || (c.local.Load() != nil) != tc.decides {
+				t.Errorf("%s: connected %t, decides alone %t", name, p.line.Load() != nil, c.local.Load() != nil)
+			}
+		})
 	}
 }

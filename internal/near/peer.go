@@ -19,6 +19,8 @@ const (
 	watchAfter = 4
 	// idleAfter is the time without reads after which the line is closed.
 	idleAfter = 2 * coldLife
+	// refusedPause is the time between reports that a node refuses, and perhaps logs.
+	refusedPause = time.Minute
 
 	firstRedial = 50 * time.Millisecond
 	lastRedial  = 2 * time.Second
@@ -31,6 +33,7 @@ type peer struct {
 	samples atomic.Int64
 	used    atomic.Bool // since wanted last looked
 	foreign atomic.Bool // it announces no hot keys
+	counted atomic.Bool // so this process finds them
 	line    atomic.Pointer[line]
 	start   sync.Once
 	tried   chan struct{} // closed after the first attempt at a line
@@ -125,7 +128,7 @@ func (p *peer) serve(l *line, ready func()) {
 		case unneeded > hotkey.TrackedLife && l.tracking.Load():
 			return // only the end of the connection frees what the node keeps for it
 		case elapsed%hotkey.Window != 0:
-		case !p.wanted(), !p.foreign.Load() && p.report(l) != nil:
+		case !p.wanted(), !p.counted.Load() && p.report(l) != nil:
 			return
 		}
 	}
@@ -134,6 +137,10 @@ func (p *peer) serve(l *line, ready func()) {
 // report tells the node of the reads that it has not seen, and learns its hot keys.
 func (p *peer) report(l *line) error {
 	c, now := p.c, p.c.now()
+	if now < l.nextReport {
+		c.announceAll(nil, p.owns, now) // keys may have come with their slots
+		return nil
+	}
 	span := hotkey.Window
 	if p.reported != 0 {
 		span = max(now-p.reported, pingEvery)
@@ -143,11 +150,33 @@ func (p *peer) report(l *line) error {
 	if err != nil {
 		return err
 	}
-	if p.foreign.Store(v.Kind == resp.Error && strings.HasPrefix(v.Text(), "ERR")); p.foreign.Load() {
+	foreign := isError(v, "ERR")
+	p.foreign.Store(foreign)
+	if p.counted.Store(foreign && p.mayCount(l, v)); p.counted.Load() {
 		c.detectLocally()
 		return nil
+	}
+	if foreign || isError(v, "NOPERM") {
+		l.nextReport = now + refusedPause
 	}
 	notices, _ := hotkey.ParseNotices(v) // a user who may not ask has no hot keys
 	c.announceAll(notices, p.owns, now)
 	return nil
+}
+
+func isError(v resp.Value, prefix string) bool {
+	return v.Kind == resp.Error && strings.HasPrefix(v.Text(), prefix)
+}
+
+// mayCount reports whether this process decides for a server that has refused a report. Behind our
+// proxy or an older node there may be a cluster whose rules say never, so there the user must ask.
+func (p *peer) mayCount(l *line, refusal resp.Value) bool {
+	switch o := &p.c.o; {
+	case len(o.Rules) > 0 || o.Centre != nil:
+		return true
+	case o.Link.Peer != nil || isError(refusal, "ERR the proxy"):
+		return false
+	}
+	v, err := l.ask(encode("RING", "HELP"))
+	return err == nil && isError(v, "ERR")
 }

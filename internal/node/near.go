@@ -28,10 +28,10 @@ func (n *Node) getElsewhere(ctx context.Context, key string) ([]byte, error) {
 	}
 	if k := n.near.Find(ctx, key); k != nil && !k.Silent() {
 		var res link.Result
-		if e, cached := k.Read(); cached {
+		if e := k.Cached(); e != nil {
 			res = e.Result()
-		} else if e != nil {
-			res = e.Wait(ctx, time.Now())
+		} else if began, e := time.Now(), k.Fetch(); e != nil {
+			res = e.Wait(ctx, began)
 		}
 		if res.Addr != "" && res.Err == nil && res.Value.Err() == nil || errors.Is(res.Err, errs.ErrTimeout) {
 			value, err := bulk(res.Value, res.Err)

@@ -1,0 +1,66 @@
+package client_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/client"
+	"github.com/ringcache/ringcache/client/clienttest"
+)
+
+func TestNearLateReplyRevivesAnExpiredKey(t *testing.T) {
+	inHotWorld(t, func(w *hotWorld) {
+		for _, key := range []string{"1:k", "1t:k", "2:k"} {
+			p := w.reader("p", key)
+			w.ok(p.Set(w.Context(), key, []byte("v"), 10*ms))
+			p.Delay.Store(int64(80 * ms))
+			wait := start(1, func(int) { p.get(key) })
+			pass(50 * ms)
+			w.equal(key, p.get(key), client.ErrNotFound)
+			wait()
+		}
+		p := w.reader("p", "1:k")
+		c := w.cacheOn(p.Client, options{Name: "1", TTL: 10 * ms})
+		w.ok(c.Set(w.Context(), "k", "expires"))
+		p.Delay.Store(int64(80 * ms))
+		wait := start(1, func(int) { p.get("1:k") })
+		pass(50 * ms)
+		w.gets(c, "k", "v")
+		wait()
+	})
+}
+
+func TestNearMGetTearsAnMSet(t *testing.T) {
+	inHotWorld(t, func(w *hotWorld) {
+		p := w.reader("p", "1t:{u}")
+		w.writer.do("MSET", "1t:{u}", "new", "cold:{u}", "new")
+		got, err := p.MGet(w.Context(), "1t:{u}", "cold:{u}")
+		w.ok(err)
+		w.equal("hot key", string(got[0]), string(got[1]))
+	})
+}
+
+func TestNearRefusedReportsFillTheACLLog(t *testing.T) {
+	notShort(t)
+	inWorld(t, 1, func(w *world) {
+		admin := &process{Client: w.connect(client.Options{}), w: w}
+		admin.do("ACL", "SETUSER", "u", "on", ">p", "~*", "+@all", "-hotkeys")
+		p := &process{Client: w.connect(client.Options{Username: "u", Password: "p"}), w: w}
+		w.equal("connected", await(func() bool { p.cost("k", 20); return p.NearStats().Links > 0 }), true)
+		pass(10 * time.Second)
+		w.equal("refusals", admin.do("ACL", "LOG").Array()[0].Map()["count"].Text(), 1)
+	})
+}
+
+func TestNearFrozenOwnerHidesItsReplica(t *testing.T) {
+	notShort(t)
+	needsOwnNodes(t)
+	inWorldOf(t, clienttest.Options{Nodes: 2, Replicas: 1}, func(w *world) {
+		p := &process{Client: w.connect(client.Options{Near: client.NearAll, Timeout: time.Second}), w: w}
+		p.set("k", "v")
+		pass(10 * time.Second)
+		p.get("{k}")
+		w.Freeze(w.Owner("k"))
+		w.equal("read", p.get("k"), "v")
+	})
+}
