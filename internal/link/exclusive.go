@@ -1,6 +1,7 @@
 package link
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -87,6 +88,9 @@ func (r *runState) end(last []byte) []byte {
 	if r.refusal != nil {
 		if last[0] == '-' {
 			last = r.refusal
+		}
+		if bytes.HasPrefix(last, []byte("-NOPERM")) && bytes.Contains(last, []byte("'multi'")) {
+			last = append(last[:len(last)-2], "; the commands may have run outside a transaction\r\n"...)
 		}
 		r.refusal = nil
 	}

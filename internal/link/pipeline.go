@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/errs"
@@ -246,6 +248,10 @@ type Refusal struct {
 	Cause      *Error // for a caller who gives up
 }
 
+// notExecuted matches the servers' own words. The code alone may come from a script that has run.
+var notExecuted = regexp.MustCompile(`^((MOVED|ASK) \d+ \S*:\d+$|TRYAGAIN (slot \d|Multiple keys)|LOADING (\w+ is loading|the node is starting)|` +
+	`CLUSTERDOWN (The cluster is (down|stopping)|Hash slot not served)|MASTERDOWN Link with|READONLY You can't write)`)
+
 // Pause returns how long to wait after the nth refusal of a command.
 func (r Refusal) Pause(n int) time.Duration {
 	if n <= MaxRedirects && (r.Moved != "" || r.Ask != "") {
@@ -262,6 +268,8 @@ func (r *Router) Refusal(addr string, reply []byte) (next Refusal, ok bool) {
 	}
 	text := resp.ReplyError(reply[1 : len(reply)-2])
 	switch code := text.Code(); {
+	case !notExecuted.MatchString(string(text)) || strings.Contains(string(text), " script: "):
+		return next, false
 	case code == "LOADING", r == nil && code == "MOVED": // the single server has become a node
 	case r == nil:
 		return next, false
@@ -275,8 +283,6 @@ func (r *Router) Refusal(addr string, reply []byte) (next Refusal, ok bool) {
 		}
 	case code == "CLUSTERDOWN" || code == "MASTERDOWN" || code == "READONLY":
 		r.refreshSoon("", false)
-	case code != "TRYAGAIN":
-		return next, false
 	}
 	next.Cause = &Error{Addr: addr, Err: errors.New("refused until the deadline: " + string(text)), kind: kindReply}
 	return next, true

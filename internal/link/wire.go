@@ -1,6 +1,7 @@
 package link
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"slices"
@@ -164,6 +165,9 @@ func (w *wire) read() error {
 		case w.pending[w.head].skip > 0:
 			w.pending[w.head].skip--
 			w.run.skip(reply)
+		case reply[0] == '-' && bytes.HasPrefix(reply, []byte("-NOPERM")) && bytes.Contains(reply, []byte("'exec'")):
+			w.deliver(w.run.end(reply))
+			return errors.New("EXEC is not allowed, so a transaction stayed open")
 		default:
 			w.deliver(w.run.end(reply))
 		}

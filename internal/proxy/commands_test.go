@@ -82,6 +82,11 @@ var behaviours = map[string]func(*testing.T, *Proxy, *conn){
 		c.want(numbered("EVALSHA "+sha+" 1 k%d;", 9)+"EVALSHA "+sha+" 2 a b", strings.Repeat("1; ", 9)+"-CROSSSLOT...")
 		c.want("SCRIPT EXISTS "+sha+" ff; SCRIPT FLUSH; SCRIPT EXISTS "+sha+"; EVAL return(7) 0", "[1 0]; OK; [0]; 7")
 	},
+	"ScriptThatSaysTryAgainRunsOnce": func(_ *testing.T, _ *Proxy, c *conn) {
+		for _, code := range []string{"TRYAGAIN", "LOADING", "READONLY", "CLUSTERDOWN", "MOVED"} {
+			c.want(`DEL n; EVAL redis.call('incr',KEYS[1])return{err='`+code+`\32later'} 1 n; GET n`, "...; -"+code+" later; 1")
+		}
+	},
 	"PublishAlsoInMulti": func(t *testing.T, p *Proxy, c *conn) { // camellia#343
 		one, two := dial(t, p.Addr()), dial(t, p.Addr())
 		one.want("GET a; SUBSCRIBE news; SSUBSCRIBE a", "nil; [subscribe news 1]; [ssubscribe a 1]")
@@ -173,6 +178,7 @@ func TestSingleServerAndBlockingCommands(t *testing.T) {
 		c.want("INCR b; RPUSH q2 job", "2; 1")
 		waiter.expect(2, "[q2 job]; 2")
 		eventually(t, "BLPOP to block", func() bool { return p.blocked.Load() == 1 })
+		waiter.send(strings.Repeat("GET b;", 2000)) // it is paused, and must notice all the same
 		waiter.Close()
 		eventually(t, "BLPOP to end with its client", func() bool { return p.metric("pinned_links") == 0 })
 	})

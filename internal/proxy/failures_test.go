@@ -116,7 +116,7 @@ func TestExpireDoesNotOvertakeARedirectedSet(t *testing.T) { // envoy#13625
 		case node == 0:
 			return fmt.Sprint("-ASK 3300 ", target.Load())
 		case strings.HasPrefix(line, "SET") && tries.Add(1) < 6:
-			return "-TRYAGAIN"
+			return "-TRYAGAIN Multiple keys request during rehashing of slot"
 		default:
 			executed <- line
 		}
@@ -237,4 +237,15 @@ func TestRestartWithoutAGap(t *testing.T) {
 		drained.Wait()
 		dial(t, o.Addr).want("GET a", "a")
 	})
+}
+
+func TestOneBrokenConnectionDoesNotHideACluster(t *testing.T) {
+	t.Parallel()
+	var asked atomic.Bool
+	s := startScripted(t, func(_ int, line string) string {
+		return map[bool]string{true: hangUp}[line == "CLUSTER SLOTS" && !asked.Swap(true)]
+	})
+	if n := startProxy(t, Options{}, s.addrs[0]).metric("nodes"); n != 2 {
+		t.Errorf("%v nodes", n)
+	}
 }

@@ -52,7 +52,7 @@ func (p *Proxy) newParams() map[string]param {
 	return map[string]param{
 		"upstream":      fixed(strings.Join(p.o.Upstream.Addrs, ",")),
 		"upstream-auth": fixed(map[bool]string{false: "proxy", true: "client"}[p.o.ClientAuth]),
-		"timeout":       fixed(p.o.Timeout),
+		"timeout":       fixed(0), // Redis's: idle clients are never closed
 		"in-flight":     fixed(p.o.Server.InFlight),
 		"links":         fixed(p.o.Links),
 		"buffer-limit":  fixed(p.o.Server.BufferLimit),

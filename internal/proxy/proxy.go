@@ -18,6 +18,7 @@ import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/await"
@@ -159,6 +160,11 @@ func (p *Proxy) connect() (err error) {
 }
 
 func (p *Proxy) listen() error {
+	if alone, err := net.Listen("tcp", p.o.Addr); err == nil {
+		alone.Close()
+	} else if errors.Is(err, syscall.EADDRINUSE) {
+		p.log.Warn("another process listens on this port; if it is a proxy, the two share the clients until one stops", "addr", p.o.Addr)
+	}
 	ln, err := server.ListenShared(p.o.Addr)
 	if err != nil {
 		return fmt.Errorf("cannot listen on %s for the proxy: %w; stop what uses the port or choose another", p.o.Addr, err)

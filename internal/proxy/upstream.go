@@ -188,15 +188,22 @@ func (u *upstream) discover(addr string) error {
 		return err
 	}
 	sh := shape{addr: addr}
-	reply, err := x.Ask(minStall, "CLUSTER", "SLOTS")
-	switch {
-	case errors.Is(err, os.ErrDeadlineExceeded):
-	case err != nil || bytes.Contains(reply, []byte("not allowed")): // as Codis says before it closes
+	var reply []byte
+	for range 2 { // one broken connection proves nothing
+		reply, err = x.Ask(minStall, "CLUSTER", "SLOTS")
+		// "not allowed" is what Codis says before it closes.
+		if sh.fragile = err != nil && !errors.Is(err, os.ErrDeadlineExceeded) || bytes.Contains(reply, []byte("not allowed")); !sh.fragile {
+			break
+		}
 		x.Close()
 		if x, err = link.DialExclusive(u.p.ctx, addr, o); err != nil {
 			return err
 		}
-		sh.fragile = true
+	}
+	switch was := u.shape.Load(); {
+	case sh.fragile && was != nil && was.cluster:
+		err = fmt.Errorf("%s closes the connection on CLUSTER SLOTS", addr)
+	case err != nil, sh.fragile:
 	case reply[0] == '*':
 		sh = shape{cluster: true}
 		err = cmp.Or(u.interview(x, &sh), u.router.Refresh(u.p.ctx))

@@ -45,3 +45,13 @@ func TestClientsAsUsersOfTheUpstream(t *testing.T) {
 	c.want("GET k63; AUTH u64 pw; AUTH u0 pw", "nil; -RCBUSY 64 users...; OK")
 	c.want("AUTH u64 pw; SET k64 1", "OK; OK")
 }
+
+func TestUpstreamUserWithoutTransactions(t *testing.T) {
+	t.Parallel()
+	addr := startRing(t, 1)[0].Addr
+	for denied, reply := range map[string]string{"multi": "outside a transaction", "exec": "'exec' command"} {
+		dial(t, addr).want("ACL SETUSER "+denied+" on >pw ~* +@all -"+denied, "OK")
+		c := dial(t, startProxy(t, Options{Upstream: Upstream{Username: denied, Password: "pw"}}, addr).Addr())
+		c.want("MULTI; INCR a; EXEC; GET b", "OK; QUEUED; -NOPERM..."+reply+"; nil")
+	}
+}

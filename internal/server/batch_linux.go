@@ -94,14 +94,18 @@ func (c *loopConn) acked() uint64 {
 }
 
 func (t *stdTransport) acked() (n uint64) {
+	t.withSocket(func(fd uintptr) { n = bytesAcked(int(fd)) })
+	return n
+}
+
+func (t *stdTransport) withSocket(fn func(fd uintptr)) {
 	conn := t.conn
 	if secure, ok := conn.(interface{ NetConn() net.Conn }); ok {
 		conn = secure.NetConn()
 	}
 	if socket, ok := conn.(syscall.Conn); ok {
 		if raw, err := socket.SyscallConn(); err == nil {
-			_ = raw.Control(func(fd uintptr) { n = bytesAcked(int(fd)) }) // fails once it is closed
+			_ = raw.Control(fn) // fails once it is closed
 		}
 	}
-	return n
 }

@@ -144,6 +144,10 @@ func (l *loop) handleEvent(e *unix.EpollEvent) {
 		l.ready = append(l.ready, c)
 	case e.Events&(unix.EPOLLERR|unix.EPOLLHUP) != 0:
 		c.cut() // these events cannot be switched off, and nothing can be sent
+	case e.Events&unix.EPOLLRDHUP != 0 && c.awaitsHangUp():
+		c.s.owed.hungUp = true
+		l.srv.o.Relay.Leaving(c.s)
+		c.updateEvents()
 	case !c.inBacklog: // otherwise it will be readable soon
 		c.updateEvents()
 	}

@@ -21,3 +21,5 @@ func adopt(net.Listener, int, net.Conn, func()) io.ReadWriteCloser { return nil 
 func ListenShared(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
 
 func emptyBacklog(net.Listener) {}
+
+func (*stdTransport) hungUp() bool { return false }

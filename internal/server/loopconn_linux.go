@@ -130,6 +130,8 @@ func (c *loopConn) updateEvents() {
 	var want uint32
 	if c.readable() {
 		want = unix.EPOLLIN
+	} else if c.awaitsHangUp() {
+		want = unix.EPOLLRDHUP
 	}
 	if c.waiting > 0 {
 		want |= unix.EPOLLOUT

@@ -126,3 +126,17 @@ func (c *loopConn) deadlockAt() time.Time {
 func (c *loopConn) keepsLists() bool {
 	return c.s.owed != nil && (c.lists > 0 || c.s.peakArgs > keepArgs)
 }
+
+// awaitsHangUp reports whether a session that is not being read must still notice that its client
+// has gone: a deferred reply may wait for ever.
+func (c *loopConn) awaitsHangUp() bool {
+	return c.state == serving && !c.onWorker && c.s.owes() && !c.s.owed.hungUp
+}
+
+func (t *stdTransport) hungUp() (gone bool) {
+	t.withSocket(func(fd uintptr) {
+		n, _ := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
+		gone = n > 0
+	})
+	return gone
+}

@@ -69,6 +69,7 @@ type owed struct {
 	estimate   int           // of the size of the next replies
 	in, out    int           // bytes of the requests and replies of this pipeline
 	warmUntil  time.Duration // of the server's clock; see coldAfter
+	hungUp     bool          // the client sends nothing more, though not all is read
 	cutShort   bool          // the last pass filled the window
 
 	signal      await.Signal // without an event loop: a reply is ready, or the session is cut

@@ -2,6 +2,9 @@ package server
 
 import "time"
 
+// hangUpPoll is how often a session that is not being read looks whether its client has gone.
+const hangUpPoll = 100 * time.Millisecond
+
 // awaitOwed sends deferred replies for as long as cond holds. It reports false if the session is
 // cut off.
 func (t *stdTransport) awaitOwed(cond func() bool) bool {
@@ -13,7 +16,13 @@ func (t *stdTransport) awaitOwed(cond func() bool) bool {
 			if stop == stopDrain {
 				t.srv.o.Relay.Leaving(t.s)
 			}
-			<-t.s.owed.signal
+			select {
+			case <-t.s.owed.signal:
+			case <-time.After(hangUpPoll):
+				if t.hungUp() {
+					t.srv.o.Relay.Leaving(t.s)
+				}
+			}
 		case !t.sendOwed():
 			return false
 		}
