@@ -3,7 +3,6 @@ package hotkey
 import (
 	"cmp"
 	"hash/maphash"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -21,18 +20,21 @@ const (
 
 	// A detector that takes more than sampleBudget samples a second thins them out, to one in
 	// sparsest at most.
-	sampleBudget = 4000
-	sparsest     = 256
+	sampleBudget = 1500
+	sparsest     = 1024
+	// Above busyLoad accesses a second, watched keys get fewer samples too.
+	busyLoad = 100_000
+	// A threshold below the default multiplies all sampling in proportion, by maxDetail at most.
+	maxDetail = 16
 
 	// A key that stands out is watched: its group of slots is sampled densely enough to give about
 	// watchSamples a window. That goes to the hottest keys of the last window, and to the first
 	// others that get watchAfter samples.
 	slotGroups   = 2048
 	watchSamples = 128
-	watchHottest = 40
+	watchHottest = 32
 	watchRising  = 32
 	watchAfter   = 3
-	unwatched    = math.MaxUint32
 
 	shards  = 16
 	dieBits = 6
@@ -40,18 +42,19 @@ const (
 
 // Detector estimates the traffic of the hottest keys from a random sample of accesses.
 type Detector struct {
-	every   atomic.Uint32             // the sampling interval in force; 0: off
-	watched [slotGroups]atomic.Uint32 // the interval of each group, where it is less
-	dice    [1 << dieBits]struct {
-		_     [56]byte
-		state uint64
-	}
+	every atomic.Uint32 // the sampling interval in force; 0: off
+	best  atomic.Uint32 // the greatest of odds, so that most accesses need not read that table
+	// odds has, for each group of slots, 2^31 divided by its sampling interval.
+	odds [slotGroups]atomic.Uint32
+	dice [1 << dieBits][16]uint32 // the last word of each is a generator
 
 	adapting sync.Mutex    // orders the stores to every
+	base     uint32        // the odds of groups that are not watched
 	sample   atomic.Uint32 // as configured
 	forced   atomic.Uint32 // overrides sample and budget unless 0
 	load     atomic.Int64  // accesses per second in the last window
 	trigger  atomic.Int64  // reads in one window that raise the alarm
+	detail   atomic.Uint32 // 1 to maxDetail
 	alarm    await.Signal
 	seed     maphash.Seed
 
@@ -65,13 +68,12 @@ type Detector struct {
 func NewDetector(sample int) *Detector {
 	d := &Detector{alarm: await.NewSignal(), seed: maphash.MakeSeed()}
 	for i := range d.dice {
-		d.dice[i].state = rand.Uint64()
+		d.dice[i][15] = rand.Uint32()
 	}
 	for i := range d.shards {
 		d.shards[i].open()
 	}
-	d.endWatches()
-	d.trigger.Store(DefaultRule().Reads)
+	d.SetThreshold(DefaultRule().Reads)
 	d.SetSample(sample)
 	return d
 }
@@ -80,6 +82,15 @@ func NewDetector(sample int) *Detector {
 func (d *Detector) SetSample(sample int) {
 	d.sample.Store(uint32(max(sample, 0)))
 	d.adapt()
+}
+
+// SetThreshold names the lowest rate of reads that the detector has to recognize.
+func (d *Detector) SetThreshold(reads int64) {
+	d.trigger.Store(max(reads, minTrigger))
+	detail := uint32(min(max(DefaultRule().Reads/max(reads, 1), 1), maxDetail))
+	if d.detail.Swap(detail) != detail {
+		d.adapt()
+	}
 }
 
 // Sample returns what was set.
@@ -103,36 +114,37 @@ func (d *Detector) adapt() {
 	every := d.sample.Load()
 	if every > 1 {
 		every = max(every, uint32(min(d.load.Load()/sampleBudget, sparsest)))
+		every = max(every/d.detail.Load(), 1)
 	}
-	d.every.Store(cmp.Or(d.forced.Load(), every))
+	every = cmp.Or(d.forced.Load(), every)
+	if every > 0 && oddsOf(every) != d.base {
+		d.base = oddsOf(every)
+		d.endWatches()
+	}
+	d.every.Store(every)
 }
 
-// Pick decides whether an access is counted. It returns the number of accesses that it stands for,
-// or 0. slot is any hash of the key.
-func (d *Detector) Pick(slot uint16) (weight uint32) {
-	if d.every.Load() != 0 {
-		weight = d.draw(slot)
-	}
-	return
-}
+// oddsOf converts an interval to odds, and odds to an interval.
+func oddsOf(n uint32) uint32 { return max(1<<31/n, 1) }
 
-// draw uses a generator that the goroutine's stack address chooses, so that processors seldom share
-// one. It is not synchronized, because a lost update only repeats a random number. Inlining it
-// would make Pick too large to be inlined.
+// Pick decides whether an access is counted; slot is any hash of the key. It must stay small enough
+// to be inlined.
+//
+// The goroutine's stack address chooses the generator, so that processors seldom share one. That is
+// not synchronized, because a lost update only repeats a random number.
 //
 //go:norace
-//go:noinline
-func (d *Detector) draw(slot uint16) uint32 {
-	every := min(d.every.Load(), d.watched[slot%slotGroups].Load())
-	var here byte
-	state := &d.dice[uint64(uintptr(unsafe.Pointer(&here)))>>11*0x9e3779b97f4a7c15>>(64-dieBits)].state
-	x := *state
-	*state = x*6364136223846793005 + 1442695040888963407
-	if x>>32*uint64(every)>>32 != 0 {
-		return 0
+func (d *Detector) Pick(slot uint16) (picked bool) {
+	if d.every.Load() == 0 {
+		return
 	}
-	return every
+	x := &d.dice[uint32(uintptr(unsafe.Pointer(&picked)))*0x9e3779b1>>(32-dieBits)][15]
+	*x = *x*747796405 + 1
+	return *x>>1 < d.best.Load() && *x>>1 < d.odds[slot%slotGroups].Load()
 }
+
+// Weight returns the number of accesses that one stands for which Pick has just chosen.
+func (d *Detector) Weight(slot uint16) uint32 { return oddsOf(d.odds[slot%slotGroups].Load()) }
 
 // Add counts an access that Pick has chosen, which moved size bytes. It never waits, and does not
 // keep key.
@@ -140,7 +152,7 @@ func (d *Detector) Add(slot uint16, key string, weight uint32, write bool, size 
 	group := slot % slotGroups
 	watched := weight < d.every.Load()
 	if watched && d.left[group].Add(-1) <= 0 {
-		d.watch(group, 4*weight, watchSamples/4)
+		d.watch(group, 4*weight, d.perWatch()/4)
 	}
 	if len(key) > MaxKeyLen {
 		return
@@ -155,8 +167,8 @@ func (d *Detector) Add(slot uint16, key string, weight uint32, write bool, size 
 	rises, alarms := c.samples == watchAfter && !watched, c.raiseAlarm(d.trigger.Load())
 	s.alarms = s.alarms || alarms
 	s.mu.Unlock()
-	if rises && d.rising.Add(1) <= watchRising {
-		d.watch(group, max(weight/16, 1), watchSamples/2)
+	if rises && d.rising.Add(1) <= watchRising*int32(d.detail.Load()) {
+		d.watch(group, max(weight/16, 1), d.perWatch()/2)
 	}
 	if alarms {
 		d.alarm.Notify()
@@ -168,15 +180,32 @@ func (d *Detector) summaryOf(key string) (*summary, uint64) {
 	return &d.shards[hash%shards], hash / shards
 }
 
-func (d *Detector) watch(group uint16, every uint32, samples int32) {
-	d.left[group].Store(samples)
-	d.watched[group].Store(every)
+// perWatch is how many samples a watched key should get in a window.
+func (d *Detector) perWatch() int32 {
+	n := watchSamples * int32(d.detail.Load())
+	if d.load.Load() > busyLoad {
+		return n / 2
+	}
+	return n
 }
 
+func (d *Detector) watch(group uint16, every uint32, samples int32) {
+	d.left[group].Store(samples)
+	if base := d.every.Load(); base > 0 {
+		odds := oddsOf(min(every, base))
+		d.odds[group].Store(odds)
+		for best := d.best.Load(); best < odds && !d.best.CompareAndSwap(best, odds); {
+			best = d.best.Load()
+		}
+	}
+}
+
+// endWatches is called with d.adapting held.
 func (d *Detector) endWatches() {
-	for i := range d.watched {
-		if d.watched[i].Load() != unwatched {
-			d.watched[i].Store(unwatched)
+	d.best.Store(d.base)
+	for i := range d.odds {
+		if d.odds[i].Load() != d.base {
+			d.odds[i].Store(d.base)
 		}
 	}
 	d.rising.Store(0)
@@ -203,20 +232,22 @@ func (d *Detector) Rotate(length time.Duration) (top []Count, total int64) {
 		total += accesses
 	}
 	slices.SortFunc(all, func(a, b tally) int { return cmp.Compare(b.load(), a.load()) })
-	if d.load.Load() > 0 || total > 0 {
-		d.endWatches()
-	}
 	perSecond := 1 / length.Seconds()
+	total = int64(float64(total) * perSecond)
+	if d.load.Swap(total) > 0 || total > 0 {
+		d.adapt()
+		d.adapting.Lock()
+		d.endWatches()
+		d.adapting.Unlock()
+	}
+	samples := d.perWatch()
 	top = make([]Count, min(len(all), 2*MaxKeys))
 	for i := range top {
 		top[i] = Count{all[i].Key, all[i].times(perSecond), all[i].Error * perSecond}
-		if i < watchHottest {
-			d.watch(all[i].group, uint32(1+top[i].Accesses()/watchSamples), 2*watchSamples)
+		if i < watchHottest*int(d.detail.Load()) {
+			d.watch(all[i].group, uint32(1+top[i].Accesses()/int64(samples)), 2*samples)
 		}
 	}
-	total = int64(float64(total) * perSecond)
-	d.load.Store(total)
-	d.adapt()
 	return top, total
 }
 

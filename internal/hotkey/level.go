@@ -71,14 +71,14 @@ func (t Thresholds) reached(l Load, factor float64) bool {
 		l.Busy && t.Percent > 0 && 100*l.BusyShare*factor >= t.Percent
 }
 
-// Hot reports whether a load reaches a threshold, and is above half of it by three standard
-// deviations of the sampling.
+// Hot reports whether a load is within one standard deviation of the sampling of a threshold,
+// and above half of it by three.
 func (r Rule) Hot(l Load) bool {
 	if r.Mode == Pin {
 		return l.Wanted.Reads > 0
 	}
-	least := 1 - 3*l.Error/float64(max(l.Wanted.Accesses(), 1))
-	return r.reached(l, min(1, 2*least))
+	deviation := l.Error / float64(max(l.Wanted.Accesses(), 1))
+	return r.reached(l, min(1+deviation, 2*(1-3*deviation)))
 }
 
 // warm reports whether a load keeps a key hot.

@@ -53,7 +53,7 @@ func (t *Tracker) Run(ctx context.Context, d *Detector) {
 	timer := time.NewTimer(Window)
 	defer timer.Stop()
 	for began := t.o.Now(); ; {
-		d.trigger.Store(t.trigger())
+		d.SetThreshold(t.trigger())
 		select {
 		case <-ctx.Done():
 			return
@@ -86,7 +86,7 @@ func (t *Tracker) trigger() int64 {
 	for i := range t.rules {
 		least = min(least, cmp.Or(t.rules[i].Reads, least))
 	}
-	return max(least, minTrigger)
+	return least
 }
 
 // early admits the keys that have had a second's worth of reads in a window of the given age. The

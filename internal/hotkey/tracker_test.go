@@ -42,7 +42,8 @@ func newRig(t *testing.T, rules string) *rig {
 func access(d *Detector, key string, reads, writes, size int) {
 	slot, n := uint16(xxh3.HashString(key)), reads+writes
 	for i := range n {
-		if w := d.Pick(slot); w > 0 {
+		if d.Pick(slot) {
+			w := d.Weight(slot)
 			d.Add(slot, key, w, (i+1)*writes/n > i*writes/n, size)
 		}
 	}

@@ -47,7 +47,7 @@ func (n *Node) Set(ctx context.Context, key string, value []byte, ttl time.Durat
 		deadline = n.eng.Now() + ms
 	}
 	slot := ring.SlotString(key)
-	s := n.startSample(n.detector.Pick(slot))
+	s := n.startSample(n.detector.Pick(slot), slot)
 	err := n.eng.Set(slot, []byte(key), value, deadline)
 	if s.weight > 0 && err == nil {
 		n.count(s, slot, key, true, len(key)+len(value), 1)
@@ -73,7 +73,7 @@ func (n *Node) Delete(ctx context.Context, key string) (bool, error) {
 		return false, err
 	}
 	if slot := ring.SlotString(key); !n.importing(slot) {
-		s := n.startSample(n.detector.Pick(slot))
+		s := n.startSample(n.detector.Pick(slot), slot)
 		ok, err := n.eng.Delete(slot, []byte(key))
 		if s.weight > 0 && err == nil {
 			n.count(s, slot, key, true, len(key), 1)

@@ -35,14 +35,15 @@ type sample struct {
 }
 
 // startSample takes the result of Detector.Pick, before the command runs.
-func (n *Node) startSample(weight uint32) (s sample) {
-	if weight > 0 {
-		s = n.picked(weight)
+func (n *Node) startSample(picked bool, slot uint16) (s sample) {
+	if picked {
+		s = n.picked(slot)
 	}
 	return s
 }
 
-func (n *Node) picked(weight uint32) sample {
+func (n *Node) picked(slot uint16) sample {
+	weight := n.detector.Weight(slot)
 	if n.relief.Recording() {
 		return sample{weight, max(n.clock.Elapsed(), 1)}
 	}
@@ -102,7 +103,7 @@ func (n *Node) hotCopy(key []byte, w *resp.Writer, mayWait bool) (done bool) {
 	case !mayWait && n.long.Load() > 0:
 		return false
 	case n.relief.Copied(borrow(key)) && n.gate.Passed() && !n.importing(slot): // the server holds no peer at the gate
-		s := n.startSample(n.detector.Pick(slot))
+		s := n.startSample(n.detector.Pick(slot), slot)
 		value, deadline, err := n.eng.Get(slot, key, nil)
 		c, ok = hotkey.Copy{Value: value, Found: err == nil}, err == nil || errors.Is(err, errs.ErrNotFound) && !n.importing(slot)
 		if deadline > 0 {

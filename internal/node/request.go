@@ -120,7 +120,7 @@ func (n *Node) read(slot uint16, key, dst []byte) ([]byte, error) {
 	if n.importing(slot) {
 		return nil, errs.ErrNotServing
 	}
-	s := n.startSample(n.detector.Pick(slot))
+	s := n.startSample(n.detector.Pick(slot), slot)
 	value, _, err := n.eng.Get(slot, key, dst)
 	if err != nil && n.importing(slot) { // the import began during the read
 		return nil, errs.ErrNotServing
@@ -184,7 +184,7 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 			n.trackReads(s, c)
 		}
 	}
-	picked, mark := n.startSample(n.detector.Pick(r.slot)), len(r.w.Buf)
+	picked, mark := n.startSample(n.detector.Pick(r.slot), r.slot), len(r.w.Buf)
 	exec.Run(c)
 	if r.cmd.ID == command.ObjectFreq {
 		n.rankFrequency(r, mark)

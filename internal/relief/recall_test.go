@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/hotkey"
@@ -21,6 +22,7 @@ type recall struct {
 	d      *hotkey.Detector
 	counts map[string]int64
 
+	ruled     bool // the detector knows the threshold
 	wanted    int
 	listed    int // of the 20, how many are among the detector's first 40
 	ranked    int // of its own first 20, how many belong there
@@ -33,7 +35,8 @@ func (r *recall) add(id uint64) {
 	key := strconv.FormatUint(id, 10)
 	r.counts[key]++
 	slot := ring.SlotString(key)
-	if w := r.d.Pick(slot); w > 0 {
+	if r.d.Pick(slot) {
+		w := r.d.Weight(slot)
 		r.d.Add(slot, key, w, false, 100)
 	}
 }
@@ -65,11 +68,18 @@ func (r *recall) endSecond() {
 	clear(r.counts)
 }
 
-func measureRecall(t *testing.T, name string, trace []uint64, rate, runs, sample int) recall {
-	r := recall{counts: map[string]int64{}}
+func measureRecall(t *testing.T, name string, trace []uint64, rate, runs int) recall {
+	r := recall{counts: map[string]int64{}, ruled: !strings.Contains(name, "default rule")}
 	for range runs {
 		n := 0
-		r.d = hotkey.NewDetector(sample)
+		r.d = hotkey.NewDetector(hotkey.DefaultSample)
+		if r.ruled {
+			first := map[uint64]int64{}
+			for _, id := range trace[:rate] {
+				first[id]++
+			}
+			r.d.SetThreshold(slices.Sorted(maps.Values(first))[len(first)-hottest]) // as a rule for such keys does
+		}
 		clear(r.counts)
 		for _, id := range trace {
 			r.add(id)
@@ -109,7 +119,7 @@ func TestRecall(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a million accesses")
 	}
-	if r := measureRecall(t, "zipf", zipfTrace(t, 1_000_000), 200_000, 1, hotkey.DefaultSample); 100*r.listed < 95*r.wanted || r.wrong > 0 {
+	if r := measureRecall(t, "zipf", zipfTrace(t, 1_000_000), 200_000, 1); 100*r.listed < 95*r.wanted || r.wrong > 0 {
 		t.Error("the target is 95%, and none below half")
 	}
 }
@@ -122,18 +132,21 @@ func TestRecallOnTraces(t *testing.T) {
 	}
 	oltp, web := readTrace(t, filepath.Join(dir, "oltp.gz"), "arc"), readTrace(t, filepath.Join(dir, "web07.trace.xz"), "int32be")
 	for _, r := range []recall{
-		measureRecall(t, "oltp", oltp, 10_000, 1, hotkey.DefaultSample),
-		measureRecall(t, "oltp", oltp, 50_000, 2, hotkey.DefaultSample),
-		measureRecall(t, "oltp", oltp, 200_000, 3, hotkey.DefaultSample),
-		measureRecall(t, "web07", web, 10_000, 10, hotkey.DefaultSample),
-		measureRecall(t, "web07", web, 25_000, 10, hotkey.DefaultSample),
-		measureRecall(t, "web07", web, 76_000, 10, hotkey.DefaultSample),
-		measureRecall(t, "oltp, all counted", oltp, 10_000, 1, 1),
-		measureRecall(t, "web07, all counted", web, 10_000, 1, 1),
-		measureRecall(t, "zipf", zipfTrace(t, 1_000_000), 50_000, 1, hotkey.DefaultSample),
-		measureRecall(t, "zipf", zipfTrace(t, 4_000_000), 1_000_000, 1, hotkey.DefaultSample),
+		measureRecall(t, "oltp", oltp, 10_000, 1),
+		measureRecall(t, "oltp", oltp, 50_000, 2),
+		measureRecall(t, "oltp", oltp, 200_000, 3),
+		measureRecall(t, "web07", web, 10_000, 10),
+		measureRecall(t, "web07", web, 25_000, 10),
+		measureRecall(t, "web07", web, 76_000, 10),
+		measureRecall(t, "oltp, default rule", oltp, 50_000, 2),
+		measureRecall(t, "web07, default rule", web, 25_000, 10),
+		measureRecall(t, "zipf, default rule", zipfTrace(t, 1_000_000), 50_000, 1),
+		measureRecall(t, "zipf", zipfTrace(t, 1_000_000), 50_000, 1),
+		measureRecall(t, "zipf", zipfTrace(t, 4_000_000), 1_000_000, 10),
 	} {
-		// Recall is printed, not asserted: it misses 95% at the lowest rates, as the page says.
+		if r.ruled && 100*r.hot < 95*r.wanted {
+			t.Error("recall is below 95%")
+		}
 		if r.wrong > 0 {
 			t.Error("a key below half of the threshold was called hot")
 		}
