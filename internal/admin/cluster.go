@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/operate"
 )
@@ -42,6 +43,7 @@ func (s *Server) attached(w http.ResponseWriter, r *http.Request) *Cluster {
 
 // later refuses a request for now, and frees its connection.
 func later(w http.ResponseWriter, why string) {
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now()) // or a slow body would hold it
 	w.Header().Set("Retry-After", "3")
 	w.Header().Set("Connection", "close")
 	say(w, http.StatusServiceUnavailable, why+"; try again in 3 seconds")

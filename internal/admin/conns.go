@@ -21,7 +21,7 @@ const (
 )
 
 // limited is a listener with at most maxConns open connections. When it is full, the
-// oldest one that has not sent a request gives way, so silence cannot lock probes out.
+// oldest one without a request under way gives way, so silence cannot lock probes out.
 type limited struct {
 	net.Listener
 	tls *tls.Config // nil: plain HTTP only
@@ -52,7 +52,7 @@ func (l *limited) Accept() (net.Conn, error) {
 		var surplus *conn
 		l.mu.Lock()
 		if l.conns = append(l.conns, c); len(l.conns) > maxConns {
-			surplus = l.conns[slices.IndexFunc(l.conns, func(c *conn) bool { return !c.asked })]
+			surplus = l.conns[slices.IndexFunc(l.conns, func(c *conn) bool { return !c.asked || !c.idleSince.IsZero() })]
 		}
 		l.mu.Unlock()
 		if surplus != nil {

@@ -37,6 +37,11 @@ func TestPagesAndSilenceLeaveRoomForProbes(t *testing.T) {
 		}
 	}
 	for range 2 * maxConns {
+		c := dial()
+		fmt.Fprint(c, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
+		if _, err := http.ReadResponse(bufio.NewReader(c), nil); err != nil {
+			t.Fatal(err)
+		}
 		dial()
 	}
 	for _, path := range []string{"/readyz", "/metrics"} {

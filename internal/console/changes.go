@@ -134,7 +134,10 @@ var shellWord = regexp.MustCompile(`^[\w./:,%+@-][\w./:=,%+@-]*$`)
 func (p *planner) command(name string, args ...string) string {
 	flags := []string{"--addr", p.c.o.Addr}
 	if name == setRule {
-		args, flags = args[:1], append([]string{"--position", args[1]}, flags...)
+		if args[1] != "" {
+			flags = append([]string{"--position", args[1]}, flags...)
+		}
+		args = args[:1]
 	}
 	if p.r.User != defaultUser {
 		flags = append(flags, "--user", p.r.User)

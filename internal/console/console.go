@@ -22,7 +22,8 @@ import (
 // Bounds of what pages may cost.
 const (
 	maxRequests = 16        // at a time
-	maxLogins   = 4         // of those, since a login may be made to wait
+	maxLogins   = 2         // of those in one lane, since a login may be made to wait
+	loginLanes  = 7         // chosen by address; together they leave room for pages
 	maxSessions = 32        // that have asked within seatTime
 	maxAnswer   = 256 << 10 // bytes of JSON
 	maxBody     = 64 << 10  // bytes of a request
@@ -40,6 +41,7 @@ type Source interface {
 // Options configure a Console.
 type Options struct {
 	Cluster string
+	Single  bool // the node takes no members
 	// Secret seals sessions, so that every member accepts them. Without it they hold for
 	// this process only.
 	Secret string
@@ -70,7 +72,7 @@ type Console struct {
 	spent    expiring     // sessions that have logged out, and plans that were confirmed
 	period   atomic.Int64 // between two pictures, in ns
 	requests atomic.Int32
-	logins   atomic.Int32
+	logins   [loginLanes]atomic.Int32
 }
 
 // New returns the console of a node.

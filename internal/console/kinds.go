@@ -42,7 +42,16 @@ var kinds = map[string]kind{
 	"scan":        {ring: "BIGKEYS SCAN", cli: "bigkeys", anyView: true, prepare: func(*planner) error { return nil }},
 }
 
-func (k kind) words(args []string) []string { return append(strings.Fields(k.ring), args...) }
+func (k kind) words(args []string) []string {
+	if k.cli == setRule && args[1] == "" { // the node picks the position
+		args = args[:1]
+	}
+	return append(strings.Fields(k.ring), args...)
+}
+
+func (k kind) movesSlots() bool {
+	return strings.HasPrefix(k.cli, "cluster") || strings.HasPrefix(k.cli, "migrate")
+}
 
 func undoneBy(command string) func(*planner) error {
 	return func(p *planner) error {
@@ -142,7 +151,7 @@ func (p *planner) restoreRule(keys string) error {
 
 func (p *planner) setRule() error {
 	p.Trial = new(operate.HotTrial)
-	if err := p.ask(p.Trial, "HOTKEYS", "TRY", p.Args[0], p.Args[1]); err != nil {
+	if err := p.ask(p.Trial, append([]string{"HOTKEYS", "TRY", p.Args[0]}, strings.Fields(p.Args[1])...)...); err != nil {
 		return err
 	}
 	p.Trial.Keys = p.Trial.Keys[:min(len(p.Trial.Keys), maxListed)]

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -73,7 +74,7 @@ func TestRolesHoldAgainstTheAPI(t *testing.T) {
 	token := object{"token": s.propose(op, "pause").Token}
 	s.expect(401, request(nil, "confirm", token))
 	s.expect(409, request(viewer, "confirm", token))
-	if strings.Contains(s.expect(200, request(op, "session", nil)).Body.String(), "false") {
+	if regexp.MustCompile(`"may":{[^}]*false`).Match(s.expect(200, request(op, "session", nil)).Body.Bytes()) {
 		t.Error("an operator lacks a button")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"net/url"
 	"time"
@@ -41,7 +42,11 @@ func (c *Console) newSession(user string) string {
 
 // openSession returns the zero session unless text is a valid one.
 func (c *Console) openSession(text string) (s session) {
-	if !c.sealer.open("session", text, &s) || s.Rules == "" || s.Rules != c.fingerprint(s.User) || c.spent.has(s.ID) {
+	if !c.sealer.open("session", text, &s) || s.Rules == "" || c.spent.has(s.ID) {
+		return session{}
+	}
+	if s.Rules != c.fingerprint(s.User) {
+		c.spent.put(s.ID, "", true) // also if the change is undone
 		return session{}
 	}
 	return s
@@ -92,10 +97,6 @@ func (c *Console) seat(r *call) error {
 }
 
 func (c *Console) login(r *call) (*answer, error) {
-	defer c.logins.Add(-1)
-	if c.logins.Add(1) > maxLogins {
-		return nil, busy("logins at a time", maxLogins)
-	}
 	var form struct{ User, Password, Ticket string }
 	if err := r.decode(&form); err != nil {
 		return nil, err
@@ -104,6 +105,12 @@ func (c *Console) login(r *call) (*answer, error) {
 	if form.Ticket != "" {
 		text, refusal = c.tickets.take(form.Ticket), failf(http.StatusUnauthorized, "ticket", "the link has been used, is older than a minute, or is another node's; run `ringcache console` again")
 	} else {
+		ip := r.from.Addr().As16()
+		waiting := &c.logins[crc32.ChecksumIEEE(ip[:])%loginLanes]
+		defer waiting.Add(-1)
+		if waiting.Add(1) > maxLogins {
+			return nil, busy("logins at a time from one address", maxLogins)
+		}
 		// Sealed first: if the password changes during the check, the session is void.
 		user := cmp.Or(form.User, defaultUser)
 		if text = c.newSession(user); !c.node.Login(r.from, user, form.Password) {
@@ -135,7 +142,7 @@ func (c *Console) logout(r *call) (*answer, error) {
 func (c *Console) describe(r *call) (*answer, error) {
 	may := map[string]bool{}
 	for name, k := range kinds {
-		may[name] = r.ID != "" && c.node.May(r.User, k.words(make([]string, k.args))...)
+		may[name] = r.ID != "" && !(c.o.Single && k.movesSlots()) && c.node.May(r.User, k.words(make([]string, k.args))...)
 	}
-	return marshal(map[string]any{"cluster": c.o.Cluster, "addr": c.o.Addr, "user": r.User, "logged_in": r.ID != "", "may": may})
+	return marshal(map[string]any{"cluster": c.o.Cluster, "addr": c.o.Addr, "user": r.User, "logged_in": r.ID != "", "single": c.o.Single, "may": may})
 }

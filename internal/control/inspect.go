@@ -106,7 +106,11 @@ func (s *Service) ConsoleLink(user string) (string, error) {
 	if l.Scheme == "" {
 		return "", errors.New("this node has no console: start it with --admin 127.0.0.1:8500, and without --console=off")
 	}
-	return s.Admin().Console + "#ticket=" + l.Ticket(user), nil
+	base := s.Admin().Console
+	if host, port, _ := net.SplitHostPort(l.Addr); l.Scheme == "http" && net.ParseIP(host).IsUnspecified() {
+		base = "http://127.0.0.1:" + port + "/console/" // plain HTTP is answered on loopback only
+	}
+	return base + "#ticket=" + l.Ticket(user), nil
 }
 
 // Inspect appends the reply to RING INSPECT, without the keys that the caller may not read.

@@ -24,7 +24,7 @@ const forms = {
   ], f => [String(+f.keys), String(Math.round(f.mib * MiB))]],
   'rule-set': rule => [[
     { name: 'keys', label: t('keyOrPrefix'), defaultValue: rule.keys },
-    number('position', t('position'), rule.position, { min: 1 }),
+    optional('position', t('position'), rule.position, { min: 1 }),
     { name: 'mode', label: t('decides'), defaultValue: rule.mode, options: ['never', 'ask', 'auto', 'pin'].map(m => [m, term('mode', m)]) },
     { name: 'level', label: t('atMost'), defaultValue: rule.level, options: ['0', '1', '1t', '2'].map(l => [l, term('tier', l)]) },
     optional('reads', t('reads'), rule.reads),

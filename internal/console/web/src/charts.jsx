@@ -36,7 +36,7 @@ function Curve({ curve, from, to, cursor, marks, named, events }) {
   return (
     <div class={'curve' + (curve.since_ms ? ' unlike' : '')}>
       <div class="label">
-        <span>{say(curve.title)}{named && curve.addr && <small>{curve.addr}</small>}</span>
+        <span>{say(curve.title)}{named && <small>{curve.addr || t('cluster')}</small>}</span>
         <b>{value >= 0 ? inUnit(value, curve.unit) : t('noData')}</b>
       </div>
       <div class="plot" {...events}>

@@ -32,15 +32,16 @@ export const Remedy = ({ of: { remedy: r, wanted_reads, state } }) => (
 )
 
 function Chosen({ hot: k, rule }) {
-  const { at } = usePage().route
+  const { route: { at }, session, past, ask } = usePage()
   const curves = useData('curves', { node: k.node, until: at, since: at && at - 900000 }, at ? 0 : 3).data ?? []
-  const always = k.state == 'proposed' && rule && [rule.keys + rule.text.slice(rule.keys.length).replace('ask', 'auto'), String(rule.position)]
+  const always = k.state == 'proposed' && rule && [rule.keys + rule.text.slice(rule.keys.length).replace('ask', 'auto'), '']
   const aside = (
     <>
       <h2>{k.state == 'proposed' ? t('proposes', k.rule) : t('byRule', k.rule, term('hot', k.state))}</h2>
       {k.state == 'writes' ? <p>{t('splitCounter')}</p> : k.state != 'ignored' && <Remedy of={k} />}
       <div class="row">
         {offers[k.state]?.map(kind => <Act kind={kind} args={[k.key]} class={kind == 'hot-approve' ? 'primary' : null} />)}
+        {!session.logged_in && !past && offers[k.state] && <button onClick={() => ask('login')}>{t('loginToChange')}</button>}
         {always && <Act kind="rule-set" args={always}>{rich('always', <Key name={rule.keys} />)}</Act>}
       </div>
     </>
@@ -54,7 +55,7 @@ function Chosen({ hot: k, rule }) {
 }
 
 export const HotState = ({ of: k }) => (
-  <><Tag level={unhelped(k) ? 'warning' : k.level == 'none' ? '' : 'ok'}>{term('hot', k.state)}</Tag> {k.level != 'none' && term('tier', k.level)}</>
+  <><Tag level={unhelped(k) ? 'warning' : k.level == 'none' || !k.remedy.processes ? '' : 'ok'}>{term('hot', k.state)}</Tag> {k.level != 'none' && term('tier', k.level)}</>
 )
 
 function Keys({ hot }) {
@@ -87,7 +88,7 @@ function Rules({ rules }) {
   const { session, past } = usePage()
   const actions = r => <><Act kind="rule-set" preset={r}>{t('edit')}</Act> {r.origin == 'cluster' && <Act kind="rule-remove" args={[r.keys]}>{t('remove')}</Act>}</>
   return (
-    <Card id="rules" title={t('rules')} actions={<Act kind="rule-set" preset={{ mode: 'ask', level: '1', reads: 1000, position: 1 }}>{t('newRule')}</Act>}>
+    <Card id="rules" title={t('rules')} actions={<Act kind="rule-set" preset={{ mode: 'ask', level: '1', reads: 1000 }}>{t('newRule')}</Act>}>
       <Table label={t('rules')} rows={rules} id={r => r.origin + r.keys} empty={t('nothing')} columns={[
         { name: '#', left: true, cell: r => r.position },
         { name: t('key'), left: true, cell: r => <Key name={r.keys} /> },

@@ -10,7 +10,7 @@ import { href } from './route.js'
 import { bytes, count, micros, say, t, term, when } from './text.js'
 
 function Capacity() {
-  const { picture: { capacity, total }, past } = usePage()
+  const { picture: { capacity, total }, past, session } = usePage()
   const [asked, setAsked] = useState()
   const plan = useData(asked && 'growth', {}, 0)
   return (
@@ -22,7 +22,7 @@ function Capacity() {
           capacity.bytes_per_day > 0 && [t('growth'), bytes(capacity.bytes_per_day)],
         ]} />
       </Card>
-      <Card title={t('oneMore')} id="growth" actions={!past && !asked && <button onClick={() => setAsked(true)}>{t('showPlan')}</button>}>
+      <Card title={t('oneMore')} id="growth" hidden={session.single} actions={!past && !asked && <button onClick={() => setAsked(true)}>{t('showPlan')}</button>}>
         <p class="lead">{say(capacity.one_more)}</p>
         {asked && (plan.data ? <PlanFacts plan={plan.data} /> : <Pending {...plan} />)}
       </Card>

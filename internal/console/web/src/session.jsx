@@ -23,6 +23,11 @@ export function useSession() {
     addEventListener('hashchange', redeem)
     news.addEventListener('login', () => refresh())
   }, [])
+  // Somebody who can look anyway needs to hear of a stale link only briefly.
+  useEffect(() => {
+    const timer = state.session && state.error && setTimeout(setState, 15000, { session: state.session })
+    return () => clearTimeout(timer)
+  }, [state])
   return [state, session => setState({ session }), () => post('logout').then(() => refresh(), refresh)]
 }
 
