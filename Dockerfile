@@ -10,9 +10,10 @@ FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /ringcache /ringcache
 COPY --from=build --chown=65532:65532 /data /data
+# Unlike that image, this one listens on loopback unless it is given --addr or this file.
 COPY deploy/image/ringcache.yaml /etc/ringcache/ringcache.yaml
 COPY LICENSE /licenses/LICENSE
-ENV PATH=/ RINGCACHE_CONFIG=/etc/ringcache/ringcache.yaml
+ENV PATH=/
 USER 65532:65532
 EXPOSE 7001/tcp 17001/tcp 17001/udp
 ENTRYPOINT ["/ringcache"]

@@ -51,7 +51,7 @@ func (r *release) tar(prefix string, files ...file) []byte {
 
 func gzipped(data []byte) []byte {
 	var out bytes.Buffer
-	w := gzip.NewWriter(&out)
+	w, _ := gzip.NewWriterLevel(&out, gzip.BestCompression) // the level is valid
 	must(w.Write(data))
 	check(w.Close())
 	return out.Bytes()

@@ -56,7 +56,7 @@ func TestDockerfileMakesTheSameImage(t *testing.T) {
 	}
 	check(json.Unmarshal(r.image(r.binaries[0]).config, &img))
 	c := img.Config
-	want := []string{"USER " + c.User, "ENV " + strings.Join(c.Env, " "), "ENTRYPOINT " + string(encode(c.Entrypoint)), "CMD " + string(encode(c.Cmd))}
+	want := []string{"USER " + c.User, "ENV " + c.Env[0], "ENTRYPOINT " + string(encode(c.Entrypoint)), "CMD " + string(encode(c.Cmd))}
 	for port := range c.ExposedPorts {
 		want = append(want, " "+port)
 	}

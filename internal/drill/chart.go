@@ -3,7 +3,6 @@ package drill
 import (
 	"fmt"
 	"html"
-	"html/template"
 	"math"
 	"strings"
 )
@@ -18,7 +17,7 @@ const (
 )
 
 // chart draws one figure of both sides over time as SVG: no script, no resources.
-func chart(r *Report, unit string, zero bool, figure func(Figures) float64) template.HTML {
+func chart(r *Report, unit string, zero bool, figure func(Figures) float64) string {
 	if len(r.Curve) == 0 {
 		return ""
 	}
@@ -67,7 +66,7 @@ func chart(r *Report, unit string, zero bool, figure func(Figures) float64) temp
 		b.WriteString(`"/>`)
 	}
 	b.WriteString(`</svg>`)
-	return template.HTML(b.String()) // numbers, classes of this file and escaped texts only
+	return b.String() // numbers, classes of this file and escaped texts only
 }
 
 // scale widens a range to round numbers with a round step.

@@ -158,7 +158,7 @@ func TestPageNeedsNothingElse(t *testing.T) {
 			t.Errorf("the page lacks %q", want)
 		}
 	}
-	for _, bad := range []string{"http:", "https:", "src=", "@import", "url(", "NaN", "Inf", "<no value>", "<script"} {
+	for _, bad := range []string{"http:", "https:", "src=", "@import", "url(", "NaN", "Inf", "%!", "<script"} {
 		if strings.Contains(text, bad) {
 			t.Errorf("the page has %q", bad)
 		}
