@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -17,8 +18,10 @@ func newWhy() *cobra.Command {
 		Example: "  ringcache why user:42\n  ringcache why user:42 --addr 10.0.0.1:7001 -o json",
 		Long: `Say what became of a key: it is present, was never written, expired, was evicted,
 deleted, flushed, refused, lost with a node or dropped. The answer says when, and how
-sure it is. Any member can be asked. See docs/why.md.`,
-	}, question[operate.Why]("WHY"), printWhy)
+sure it is. Any member can be asked. Write a binary key as '"a\x00b"'. See docs/why.md.`,
+	}, func(ctx context.Context, c *operate.Client, args []string) (operate.Why, error) {
+		return operate.Get[operate.Why](ctx, c, "WHY", operate.TypedKey(args[0]))
+	}, printWhy)
 }
 
 func printWhy(w io.Writer, v operate.Why) {

@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -64,10 +65,8 @@ func (c *Console) read(r *call, name string) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if name == "why" && strings.HasPrefix(words[1], `"`) { // a key as the pages spell it
-		if key, err := strconv.Unquote(words[1]); err == nil {
-			words[1] = key
-		}
+	if name == "why" {
+		words[1] = operate.TypedKey(words[1])
 	}
 	if !c.node.May(r.User, words...) {
 		return nil, forbidden(r.User, words[0])

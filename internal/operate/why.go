@@ -1,5 +1,20 @@
 package operate
 
+import (
+	"strings"
+
+	"github.com/ringcache/ringcache/internal/hotkey"
+)
+
+// TypedKey reads a key that a person has typed, or copied from a list that quotes special ones.
+// Quotes that the key would not need are part of it, as JSON serializers write them.
+func TypedKey(word string) string {
+	if key := hotkey.Unquote(word); hotkey.Quote(key) != key || strings.Contains(word, `\`) {
+		return key
+	}
+	return word
+}
+
 // The causes in a Why.
 const (
 	WhyPresent      = "present"

@@ -15,7 +15,7 @@ var sentences = map[[2]string][2]string{
 	{operate.WhyPresent}: {"The key is present on {node}, with a value of {size} bytes.",
 		"If a client misses it, check the exact key that it sends, with any prefix."},
 	{operate.WhyNeverWritten}: {"The key has not been written since the start at {since}.",
-		"Check the exact key that the writer uses, with any prefix, and that it writes to this cache."},
+		"If it is older, it was lost in that restart. Otherwise check the writer's exact key, its errors, and that it uses this cache."},
 	{operate.WhyExpired}:                       {"The key expired {when}.", "If that is too early, check the TTL that its writer sets."},
 	{operate.WhyEvicted}:                       {"The key was evicted from {node} {when}, because memory was full.", "Raise max-memory or add a node."},
 	{operate.WhyDeleted}:                       {"A client deleted or renamed the key {when}."},
