@@ -44,3 +44,27 @@ func TestCopiedCommandsKeepKeysAsText(t *testing.T) {
 		}
 	}
 }
+
+func TestUndoDoesNotLoseTheRuleThatAKeyHad(t *testing.T) {
+	s := newSite(t)
+	op := s.as("op")
+	s.redis("RING", "HOT", "RULE", "SET", "sku ask reads=5")
+	for change, want := range map[string]string{
+		"hot-pin sku": "rule set 'sku ask reads=5' --position 1", `hot-never "sku"`: "rule set 'sku ask reads=5' --position 1",
+		"hot-approve sku": "cool sku", "hot-pin other": "unpin other",
+	} {
+		kind, key, _ := strings.Cut(change, " ")
+		if undo := s.propose(op, kind, key).Undo; len(undo) != 1 || !strings.HasPrefix(undo[0], "ringcache hotkeys "+want) {
+			t.Errorf("%s: undo %q, want %s", change, undo, want)
+		}
+	}
+}
+
+func TestNoControlCharacterInAKeyToCopy(t *testing.T) {
+	s := newSite(t)
+	op := s.as("op")
+	s.expect(400, request(op, "plan", order{"hot-pin", []string{"a\n\x1b"}}))
+	if command := s.propose(op, "hot-pin", "\"a\x1b\"").Command; !strings.Contains(command, `'"a\x1b"'`) {
+		t.Errorf("%q", command)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ringcache/ringcache/internal/hotkey"
 	"github.com/ringcache/ringcache/internal/operate"
 )
 
@@ -127,12 +128,22 @@ func (p *planner) rate() error {
 
 func hotKey(undo string) func(*planner) error {
 	return func(p *planner) error {
+		pattern, err := hotkey.ParsePattern(p.Args[0])
+		if err != nil {
+			return invalid("%v", err)
+		}
+		p.Args[0] = pattern.String() // as the lists spell it, and harmless in a terminal
 		var hot operate.Hot
-		err := p.ask(&hot, "HOTKEYS")
+		err = p.ask(&hot, "HOTKEYS")
 		if i := slices.IndexFunc(hot.Keys, func(k operate.HotKey) bool { return k.Key == p.Args[0] }); i >= 0 {
 			p.Key = &hot.Keys[i]
 		}
-		p.undo(undo, p.Args[0])
+		if err == nil && p.Kind != "hot-approve" && p.Kind != "hot-cool" { // the others replace the key's rule
+			err = p.restoreRule(p.Args[0])
+		}
+		if len(p.Undo) == 0 {
+			p.undo(undo, p.Args[0])
+		}
 		return err
 	}
 }
