@@ -29,6 +29,7 @@ type breakers struct {
 
 type breaker struct {
 	failures int
+	failedAt time.Time // of the last one that counted
 	probeAt  time.Time
 	probing  bool
 }
@@ -36,7 +37,7 @@ type breaker struct {
 // permit lets one call through to a node.
 type permit struct {
 	node     string
-	failures int      // when it was given
+	failures int      // when it was given; 0 if the call overlaps the last of them
 	probe    *breaker // that it probes, if any
 }
 
@@ -49,8 +50,9 @@ const (
 	unreachable
 )
 
-// admit tells whether a call may go to node. If so, report must follow.
-func (s *breakers) admit(node string) (permit, bool) {
+// admit tells whether a call may go to node. If so, report must follow. began is set if the call
+// may have waited already, as for the shared request of a hot key.
+func (s *breakers) admit(node string, began time.Time) (permit, bool) {
 	p := permit{node: node}
 	if s.count.Load() == 0 {
 		return p, true
@@ -67,7 +69,9 @@ func (s *breakers) admit(node string) (permit, bool) {
 		}
 		b.probing, p.probe = true, b
 	}
-	p.failures = b.failures
+	if began.IsZero() || !began.Before(b.failedAt) {
+		p.failures = b.failures
+	}
 	return p, true
 }
 
@@ -85,9 +89,10 @@ func (s *breakers) report(p permit, v verdict, err error) {
 		delete(s.failing, p.node)
 		changed, err = b.failures >= breakerTrips, nil
 	case v == unreachable && b == nil:
-		s.failing[p.node] = &breaker{failures: 1}
+		s.failing[p.node] = &breaker{failures: 1, failedAt: time.Now()}
 	case v == unreachable && b.failures == p.failures:
 		b.failures++
+		b.failedAt = time.Now()
 		b.probeAt = time.Now().Add(breakerPause)
 		changed = b.failures == breakerTrips
 	}

@@ -64,3 +64,13 @@ func TestNearFrozenOwnerHidesItsReplica(t *testing.T) {
 		w.equal("read", p.get("k"), "v")
 	})
 }
+
+func TestNearOneSlowReplyOpensTheBreaker(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		c := w.cacheOn(w.connect(client.Options{Near: client.NearAll}), options{Policy: client.FailFast})
+		w.ok(c.Set(w.Context(), "k", "v"))
+		w.Freeze()
+		together(20, func(i int) { pass(time.Duration(i) * ms); c.Get(w.Context(), "k") })
+		w.equal("open breakers", c.Stats().OpenBreakers, "[]")
+	})
+}

@@ -180,7 +180,7 @@ func storeReply(verb loader.Verb, key string, res *link.Result) loader.Reply {
 
 // admit asks the breaker of the slot's owner. A read that goes to a replica passes anyway.
 func (s *store) admit(q link.Request) (permit, bool) {
-	p, ok := s.breakers.admit(s.c.router.Table().Addr(uint16(q.Slot)))
+	p, ok := s.breakers.admit(s.c.router.Table().Addr(uint16(q.Slot)), q.Now)
 	return p, ok || q.Read && s.c.router.ReadsCopy(uint16(q.Slot))
 }
 
