@@ -31,6 +31,7 @@ type member struct {
 	growth int64
 	// Set for each picture.
 	present bool
+	entered int64     // when it joined as a new node; 0: before the events begin
 	fate    *sighting // its latest death or departure
 	back    *sighting // its latest return or restart
 }

@@ -60,6 +60,7 @@ func (s *scene) judge() {
 		if f == nil {
 			continue
 		}
+		s.fitSteps(f)
 		if f.Rule = r.name; r.aside {
 			s.Also = append(s.Also, *f)
 		} else {
@@ -71,6 +72,19 @@ func (s *scene) judge() {
 	}
 	slices.SortStableFunc(s.found, graver)
 	s.Sentence, s.Also = s.found[0], append(s.found[1:], s.Also...)
+}
+
+// fitSteps leaves out what a single node cannot do, and makes commands speak TLS if the nodes do.
+func (s *scene) fitSteps(f *Finding) {
+	f.Steps = slices.DeleteFunc(f.Steps, func(st Step) bool { return s.single && strings.HasPrefix(st.Command, "ringcache cluster ") })
+	for i := 0; s.tls && i < len(f.Steps); i++ {
+		switch program, args, _ := strings.Cut(f.Steps[i].Command, " "); program {
+		case "redis-cli":
+			f.Steps[i].Command = "redis-cli --tls " + args
+		case "ringcache":
+			f.Steps[i].Command += " --tls"
+		}
+	}
 }
 
 // apply makes one finding of a rule, however many members it fits: that of the latest.
@@ -143,7 +157,7 @@ func (s *scene) explained(w watched) bool {
 // ringcache is a command line that reaches the cluster.
 func (s *scene) ringcache(args string) string {
 	if i := slices.IndexFunc(s.live, func(m *member) bool { return m.Health == "alive" }); i >= 0 {
-		args += " --addr " + s.live[i].Addr
+		args += " --addr " + shellWord(s.live[i].Addr)
 	}
 	return "ringcache " + args
 }
@@ -151,7 +165,7 @@ func (s *scene) ringcache(args string) string {
 func (m *member) redisCLI(args string) string {
 	colon := strings.LastIndexByte(m.Addr, ':')
 	host, port := strings.Trim(m.Addr[:max(colon, 0)], "[]"), m.Addr[colon+1:]
-	return "redis-cli -h " + host + " -p " + port + " " + args
+	return "redis-cli -h " + shellWord(host) + " -p " + port + " " + args
 }
 
 // reading gives the present value of an unusual series beside the usual one.

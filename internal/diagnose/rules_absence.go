@@ -61,11 +61,11 @@ func (s *scene) missing(m *member) bool {
 	vacant := 0
 	for _, o := range s.all {
 		switch {
-		case o.present && o.Addr == m.Addr:
+		case o.Addr == m.Addr && (o.present || o.fate.AtMS > m.fate.AtMS):
 			return false
 		case o.Health == Out && o.fate.AtMS <= m.fate.AtMS && o.fate.AtMS > m.fate.AtMS-outFor:
 			vacant++
-		case o.present && o.fate == nil && o.back != nil && o.back.Code == event.Joined && o.back.AtMS > m.fate.AtMS:
+		case o.present && o.entered >= m.fate.AtMS:
 			vacant--
 		}
 	}
@@ -87,15 +87,33 @@ func out(s *scene, m *member) *Finding {
 		f.detail(say("The hit ratio is {0}.", "命中率 {0}。", percent(s.Total.HitRatio)))
 	}
 	if s.withDatabase(f); s.replicas == 0 {
-		return f.step(say("The cache refills by itself. With replicas: 1 it would have kept these keys.", "缓存会自行回填。设置 replicas: 1 可避免丢失这些键。"), "")
+		return f.step(say("The cache refills by itself. With the setting replicas: 1, these keys would have survived.", "缓存会自行回填。设置 replicas: 1 可避免丢失这些键。"), "")
+	}
+	together := 0
+	for _, o := range s.all {
+		if o.Health == Out && max(o.fate.AtMS-m.fate.AtMS, m.fate.AtMS-o.fate.AtMS) < recentFor {
+			together++
+		}
+	}
+	if together > s.replicas {
+		return f.step(say("{0} nodes failed together, so some keys may have no copy left. The cache refills by itself.", "{0} 个节点同时故障，部分键可能已无副本。缓存会自行回填。", together), "")
 	}
 	return f.step(say("The cache needs nothing: copies take the place of its keys.", "缓存无需操作：副本会接替它的键。"), "")
+}
+
+// shutdownOf finds the order that ended a member's process at a time, but not an earlier process.
+func (s *scene) shutdownOf(m *member, at int64) *sighting {
+	order := s.find(event.Shutdown, m.ID, at-minute, at+newsSpread)
+	if order == nil || s.find(event.Joined, m.ID, order.AtMS, at) != nil || s.find(event.Restarted, m.ID, order.AtMS, at) != nil {
+		return nil
+	}
+	return order
 }
 
 // whyGone adds the cause of an absence and the first step, from the member's last row.
 func (s *scene) whyGone(f *Finding, m *member, last *history.Row, verdict string) {
 	const start = "systemctl start ringcache"
-	switch order := s.find(event.Shutdown, m.ID, f.SinceMS-minute, f.SinceMS+newsSpread); {
+	switch order := s.shutdownOf(m, f.SinceMS); {
 	case order != nil:
 		f.because("shutdown", say("User {0} shut it down.", "用户 {0} 关闭了它。", order.User)).
 			step(say("Start {0} again when that work is done.", "维护完成后重新启动 {0}。", m.Addr), start)

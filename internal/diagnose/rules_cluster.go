@@ -43,7 +43,10 @@ func gauge(s *scene) *Finding {
 	}
 	f := finding(Warning, w.since, say("{0} is {1}", "{0} {1}", s.title(w), rise(w)))
 	whole := !slices.ContainsFunc(s.all, func(m *member) bool { return m.present && m.Old })
-	if missed := s.watch(history.Misses); whole && len(s.found) == 0 && missed.left == 0 && !missed.near(w.since, minute) {
+	// The band of a cache that was idle has seen nothing, so look at the misses themselves too.
+	began := w.since - causeSlack
+	steady := s.a.mean(history.Misses, w.since, w.since+w.within+causeSlack) < 1.25*s.a.mean(history.Misses, began-minute, began)+2*idleReads
+	if missed := s.watch(history.Misses); whole && steady && len(s.found) == 0 && missed.left == 0 && !missed.near(w.since, minute) {
 		f.because("outside", say("Misses are as usual: the load does not come through the cache.", "未命中次数正常：负载并非来自缓存。"))
 	}
 	return f.detail(s.reading(w)).step(say("Look at the database's running queries and its other clients.", "检查数据库正在执行的查询及其他客户端。"), "")

@@ -3,6 +3,7 @@ package diagnose
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/event"
@@ -22,12 +23,18 @@ func (s *scene) while(w watched, then func(since int64) *Finding) *Finding {
 	return then(w.since).detail(s.reading(w))
 }
 
+// worthShrinking is the size from which a smaller cache would help its machine.
+const worthShrinking = 64 << 20
+
 func machineMemory(s *scene, m *member) *Finding {
 	pressure, short := m.watch(history.MemoryPressure), ShortOfMemory(&m.last)
 	if !short && !pressure.open() {
 		return nil
 	}
-	f := finding(Warning, pressure.since, say("is on a machine that is short of memory", "所在机器内存不足"))
+	f := finding(Warning, 0, say("is on a machine that is short of memory", "所在机器内存不足"))
+	if pressure.open() {
+		f.SinceMS = pressure.since
+	}
 	if !short {
 		f.because("machine_memory", s.reading(pressure))
 	} else if f.because("machine_memory", memoryUse(m, &m.last)); m.bands[history.MachineFree].open() {
@@ -35,9 +42,12 @@ func machineMemory(s *scene, m *member) *Finding {
 	} else if e := s.find(event.MachineLow, m.ID, 0, s.AtMS); e != nil {
 		f.SinceMS = e.AtMS
 	}
-	return f.step(say("On {0}, find what takes the memory.", "在 {0} 上查明是什么占用了内存。", m.Addr), "ps -eo rss,pid,comm --sort=-rss | head").
-		step(say("To make room at once, shrink the cache. That evicts keys.", "如需立即腾出内存，可缩小缓存，但会淘汰部分键。"),
-			m.redisCLI(fmt.Sprintf("CONFIG SET maxmemory %dmb", max(1, m.Figures.MemoryLimit*3/4>>20))))
+	f.step(say("On {0}, find what takes the memory.", "在 {0} 上查明是什么占用了内存。", m.Addr), "ps -eo rss,pid,comm --sort=-rss | head")
+	if m.Figures.Memory < worthShrinking {
+		return f
+	}
+	return f.step(say("To make room at once, shrink the cache. That evicts keys.", "如需立即腾出内存，可缩小缓存，但会淘汰部分键。"),
+		m.redisCLI(fmt.Sprintf("CONFIG SET maxmemory %dmb", m.Figures.Memory*3/4>>20)))
 }
 
 func starved(s *scene, m *member) *Finding {
@@ -45,7 +55,7 @@ func starved(s *scene, m *member) *Finding {
 		return finding(Warning, since, say("keeps stalling", "反复停顿")).
 			because("cpu_starved", say("Its timers fire late: the process does not get enough processor time.", "其定时器触发延迟：进程得不到足够的 CPU 时间。")).
 			step(say("On {0}, look for a CPU limit, a busy neighbour or swapping.", "在 {0} 上检查 CPU 限额、其他繁忙进程或换页。", m.Addr), "top -b -n 1 | head -20").
-			step(say("If that takes long, see what draining it would move.", "若短时间无法解决，可评估迁出该节点。"), s.ringcache("cluster plan remove "+m.Addr))
+			step(say("If that takes long, see what draining it would move.", "若短时间无法解决，可评估迁出该节点。"), s.ringcache("cluster plan remove "+shellWord(m.Addr)))
 	})
 }
 
@@ -95,7 +105,11 @@ func evicting(s *scene, m *member) *Finding {
 	f, limit := finding(Info, since, say("is full and evicts", "内存已满，正在淘汰")), amount(float64(m.Figures.MemoryLimit), "B")
 	switch {
 	case order != nil:
-		f.because("limit_lowered", say("User {0} lowered maxmemory from {1} to {2}.", "用户 {0} 将 maxmemory 从 {1} 调低到 {2}。", order.User, amount(float64(before), "B"), limit)).
+		was := say("{0}", "{0}", amount(float64(before), "B"))
+		if before == 0 {
+			was = say("unlimited", "无上限")
+		}
+		f.because("limit_lowered", say("User {0} lowered maxmemory from {1} to {2}.", "用户 {0} 将 maxmemory 从 {1} 调低到 {2}。", order.User, was, limit)).
 			step(say("Undo that, if the machine has the memory.", "若机器内存充足，请撤销该修改。"), m.redisCLI(fmt.Sprint("CONFIG SET maxmemory ", before)))
 	case missed.open() && missed.since < since-2*second, w.mean >= 1 && missed.left != 0 && missed.left <= since+w.within:
 		return nil // the fills after the misses may be what evicts
@@ -115,12 +129,12 @@ func evicting(s *scene, m *member) *Finding {
 // lowered finds an order after a time that took memory which a member was using, and the limit before.
 func (s *scene) lowered(m *member, after int64) (order *sighting, limit int64) {
 	for _, e := range slices.Backward(s.events) {
-		if e.AtMS < after {
+		if e.AtMS < after || m.Figures.MemoryLimit == 0 { // 0 is no limit
 			break
 		}
 		if e.Code == event.Configured && e.Node == m.ID && e.Arg(0) == "maxmemory" {
 			for r := range m.track.Rows(e.AtMS-minute, e.AtMS-second/10) {
-				if order, limit = nil, r.V[history.MemoryLimit]; min(r.V[history.Memory], limit) > m.Figures.MemoryLimit {
+				if order, limit = nil, r.V[history.MemoryLimit]; min(r.V[history.Memory], cmp.Or(limit, math.MaxInt64)) > m.Figures.MemoryLimit {
 					order = e
 				}
 			}
@@ -210,5 +224,5 @@ func fullAlone(s *scene, m *member) *Finding {
 		return nil
 	}
 	return finding(Info, 0, say("is full while the others have room", "内存已满，而其他节点仍有空间")).
-		step(say("Plan a lower weight.", "规划更低的权重。"), s.ringcache(fmt.Sprintf("cluster plan weight %s %.2g", m.Addr, cmp.Or(m.Weight, 1)*0.75)))
+		step(say("Plan a lower weight.", "规划更低的权重。"), s.ringcache(fmt.Sprintf("cluster plan weight %s %.2g", shellWord(m.Addr), cmp.Or(m.Weight, 1)*0.75)))
 }

@@ -45,6 +45,13 @@ var scenarios = []struct {
 	{"out", victim, "process_ended", "node", func(c *cluster) { c.kill(event.CauseRefused); c.gauge *= 3; c.run(6, nil) }},
 	{"out", victim, "process_ended", "database", func(c *cluster) { c.gauge *= 2; c.run(2, nil); c.kill(event.CauseRefused) }},
 	{"out", victim, "process_ended", "same_time", func(c *cluster) { c.gauge *= 2; c.kill(event.CauseRefused); c.run(4, nil) }},
+	{"out", victim, "process_ended", "node", func(c *cluster) { // misses, from the next second on
+		c.Members[1].Health, c.gauge, c.gauges = Silent, 0, [h.MaxGauges]h.GaugeName{}
+		c.run(1, nil)
+		c.reads *= 3
+		c.kill(event.CauseRefused)
+		c.run(4, nil)
+	}},
 	{"returned", victim, "process_ended", "", set(h.Values{}, event.New(event.Restarted))},
 	{"machine_memory", victim, "machine_memory", "", set(h.Values{h.MachineFree: 1e8})},
 	{"machine_memory", victim, "machine_memory", "", set(h.Values{h.MemoryPressure: 60})},

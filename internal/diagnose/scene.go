@@ -25,6 +25,7 @@ type State struct {
 	AtMS, EveryMS int64
 	Past          bool
 	Replicas      int
+	TLS, Single   bool
 	// Members are those of today, without figures. Their Health is Silent if they have not
 	// answered for a while.
 	Members []Member
@@ -34,13 +35,14 @@ type State struct {
 // scene is a picture in the making.
 type scene struct {
 	*Picture
-	a        *Analysis
-	replicas int
-	events   []*sighting
-	all      []*member // by address
-	live     []*member // those with fresh rows
-	database watched
-	found    []Finding // so far
+	a           *Analysis
+	replicas    int
+	tls, single bool
+	events      []*sighting
+	all         []*member // by address
+	live        []*member // those with fresh rows
+	database    watched
+	found       []Finding // so far
 }
 
 // watched is a series of a member, or of the cluster if of is nil.
@@ -56,7 +58,7 @@ func (s *scene) watch(series history.Series) watched { return watched{&s.a.bands
 
 // Picture returns the cluster at st.AtMS. Nothing later may have been added.
 func (a *Analysis) Picture(st State) *Picture {
-	s := &scene{a: a, replicas: st.Replicas, events: a.credible(), Picture: &Picture{Cluster: st.Cluster, AtMS: st.AtMS,
+	s := &scene{a: a, replicas: st.Replicas, tls: st.TLS, single: st.Single, events: a.credible(), Picture: &Picture{Cluster: st.Cluster, AtMS: st.AtMS,
 		Past: st.Past, EveryMS: st.EveryMS, Changes: append([]change{}, st.Changes...), Timeline: []Moment{}}}
 	s.muster(st.Members)
 	complete := s.AtMS
@@ -82,7 +84,7 @@ func (a *Analysis) Picture(st State) *Picture {
 // muster finds out who was a member at the time, and what became of the others.
 func (s *scene) muster(today []Member) {
 	for _, m := range s.a.members {
-		m.present, m.fate, m.back = false, nil, nil
+		m.present, m.entered, m.fate, m.back = false, 0, nil, nil
 	}
 	for _, t := range today {
 		m := s.a.member(t.ID, t.Addr)
@@ -95,7 +97,10 @@ func (s *scene) muster(today []Member) {
 		case e.Code == event.Dead || e.Code == event.Left:
 			s.a.member(e.Node, e.Addr).fate = e
 		case e.Code == event.Joined || e.Code == event.Restarted:
-			s.a.member(e.Node, e.Addr).back = e
+			m := s.a.member(e.Node, e.Addr)
+			if m.back = e; e.Code == event.Joined && m.fate == nil {
+				m.entered = e.AtMS
+			}
 		case e.byPerson():
 			s.LastChange = new(e.Event)
 		}

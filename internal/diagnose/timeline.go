@@ -13,6 +13,8 @@ const (
 	maxTold    = 6 // events in a timeline
 	// leadTime is how long before an incident something still belongs to its story.
 	leadTime = 5 * minute
+	// closeClocks is by how many ms clocks may differ for their rows to cover the same seconds.
+	closeClocks = 20
 )
 
 // unusual returns the series that were out of their band after a time, earliest first: of each
@@ -166,8 +168,11 @@ func (s *scene) order(node Moment) {
 	if d := s.database; d.since == 0 || d.since > node.AtMS+leadTime || cmp.Or(d.until, s.AtMS) < node.AtMS-minute || d.slight && !d.accompanies(node.AtMS) {
 		return
 	}
-	switch load := s.departure(s.database); {
-	case s.before(node, load), s.Sentence.Cause == "flush" && s.database.series == history.Misses && s.database.near(node.AtMS, second):
+	load := s.departure(s.database)
+	// Misses that were still as usual in the second of a death came after it.
+	nextSecond := s.database.series == history.Misses && s.Sentence.Level == Critical && s.ClockMS <= closeClocks && node.AtMS+node.WithinMS <= load.AtMS+closeClocks
+	switch {
+	case s.before(node, load), nextSecond, s.Sentence.Cause == "flush" && s.database.series == history.Misses && s.database.near(node.AtMS, second):
 		s.First, s.Order = "node", say("The node's trouble came first; the database's load followed.", "先是节点出现问题，随后数据库负载上升。")
 	case s.before(load, node):
 		s.First, s.Order = "database", say("The database's load rose first, {0} before the node's trouble.", "数据库负载先上升，{0}后节点才出现问题。", duration(node.AtMS-load.AtMS))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 
 	"github.com/ringcache/ringcache/internal/history"
 )
@@ -83,4 +84,12 @@ func duration(ms int64) Words {
 		return say("{0} hours", "{0} 小时", (ms+hour/2)/hour)
 	}
 	return say("{0} days", "{0} 天", (ms+history.Day/2)/history.Day)
+}
+
+// shellWord quotes what a shell would interpret, such as the brackets of an IPv6 address.
+func shellWord(s string) string {
+	if strings.Trim(strings.ToLower(s), "abcdefghijklmnopqrstuvwxyz0123456789.:_-") == "" {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
