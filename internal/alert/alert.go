@@ -60,20 +60,31 @@ type sender struct {
 
 // Run sends the cluster's alerts whenever it is this node's turn, until ctx ends.
 func Run(ctx context.Context, src Source, o Options) {
-	s := &sender{Options: o, absent: map[string]int64{}}
+	// leftover ends the incidents that this node reported while the cluster was split.
+	s, leftover := &sender{Options: o}, &sender{Options: o}
 	await.Every(ctx, time.Second, func() {
 		before, ok := src.OnDuty()
 		if !ok {
 			clear(s.absent)
-			return
+			var own notes
+			_ = json.Unmarshal(before, &own) // mostly none
+			leftover.Open, leftover.Queue = append(leftover.Open, own.Open...), append(leftover.Queue, own.Queue...)
+			if len(leftover.Open)+len(leftover.Queue) == 0 {
+				return
+			}
 		}
 		p, err := src.Picture(0)
 		if err != nil {
 			return // the node is closing
 		}
+		leftover.resolve(p)
+		if leftover.deliver(ctx, p.AtMS); !ok {
+			return
+		}
 		s.notes = notes{}
 		_ = json.Unmarshal(before, &s.notes) // none yet
-		s.follow(p)
+		s.announce(p)
+		s.resolve(p)
 		s.deliver(ctx, p.AtMS)
 		if after, _ := json.Marshal(s.notes); !slices.Equal(before, after) && (before != nil || s.Open != nil) {
 			src.LeaveNotes(after)
@@ -86,19 +97,23 @@ func (m *message) about(f diagnose.Finding) bool {
 	return (f.Incident() || f.Rule == "lost") && (m.Addr != "" && slices.Contains(f.Addrs, m.Addr) || f.Rule == m.Rule && (m.Addr == "" || f.Addr == ""))
 }
 
-// follow queues a message when the sentence is a new incident, when a node's incident turns into
-// another, and when one has ended.
-func (s *sender) follow(p *diagnose.Picture) {
+// announce queues a message when the sentence is a new incident, and when a node's incident turns
+// into another or becomes critical again.
+func (s *sender) announce(p *diagnose.Picture) {
 	if f := p.Sentence; f.Incident() {
 		m := newMessage(p, s.Language)
 		switch i := slices.IndexFunc(s.Open, func(o message) bool { return o.about(f) && (o.Addr == f.Addr || f.Level != diagnose.Critical) }); {
 		case i < 0:
 			s.Open, s.Queue = append(s.Open, m), append(s.Queue, m)
-		case !slices.Contains(s.Open[i].Told, m.Rule):
+		case !slices.Contains(s.Open[i].Told, m.Rule), m.Level == diagnose.Critical && s.Open[i].Level != m.Level:
 			m.ID, m.SinceMS, m.Told = s.Open[i].ID, s.Open[i].SinceMS, append(m.Told, s.Open[i].Told...)
 			s.Open[i], s.Queue = m, append(s.Queue, m)
 		}
 	}
+}
+
+// resolve queues a message for each incident that has ended.
+func (s *sender) resolve(p *diagnose.Picture) {
 	absent := map[string]int64{}
 	s.Open = slices.DeleteFunc(s.Open, func(m message) bool {
 		if m.about(p.Sentence) || slices.ContainsFunc(p.Also, m.about) {

@@ -31,9 +31,9 @@ func (h hook) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestFormats(t *testing.T) {
 	for format, want := range map[string][]string{
 		"auto":     {`"status":"firing"`, `"addr":"a:1"`, `"text":"[ring-cache shop] 严重：`},
-		"wecom":    {`?token=t {"msgtype":"text","text":{"content":"[ring-cache`},
+		"wecom":    {"‹!here", `?token=t {"msgtype":"text","text":{"content":"[ring-cache`},
 		"dingtalk": {`?sign=NjC%2BhaozhDVjO9Xzyr%2FD8X4hVSsFas3R%2FaMeuxFJ6t0%3D&timestamp=946684800000&token=t {"msgtype":"text","text":{"content":"[ring-cache`},
-		"feishu":   {`{"content":{"text":"[ring-cache`, `"msg_type":"text","sign":"i/p2bAF+tGxN8l5KNDcHWsdhsRXu/45S0PTTY1Tavwo=","timestamp":"946684800"}`},
+		"feishu":   {"‹!here", `{"content":{"text":"[ring-cache`, `"msg_type":"text","sign":"i/p2bAF+tGxN8l5KNDcHWsdhsRXu/45S0PTTY1Tavwo=","timestamp":"946684800"}`},
 		"slack":    {` {"text":"[ring-cache`, `lt;!here`},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -51,9 +51,9 @@ func TestFormats(t *testing.T) {
 }
 
 func TestRefusalsAreLoggedWithoutTheToken(t *testing.T) {
-	for answer, status := range map[string]int{"down": 0, "moved": 302, "broken": 500, `{"errcode":310000}`: 200, `{"code":19021}`: 200} {
+	for answer, status := range map[string]int{"down": 0, "moved": 302, "broken": 500, `{"errcode":310000}`: 200, `{"code":19021,"msg":"no robot hush0123"}`: 200} {
 		var log strings.Builder
-		o := Options{URL: "http://127.0.0.1/?token=hush", Format: "feishu", Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		o := Options{URL: "http://127.0.0.1/?token=hush0123", Format: "feishu", Logger: slog.New(slog.NewTextHandler(&log, nil)),
 			Transport: hook(func(*http.Request, string) (int, string) { return status, answer })}
 		if o.post(t.Context(), message{}) || !strings.Contains(log.String(), "WARN") || strings.Contains(log.String(), "hush") {
 			t.Errorf("%s: %s", answer, &log)
@@ -96,4 +96,17 @@ func TestAFlappingIncidentIsToldOnceThroughAnOutageOfTheWebhook(t *testing.T) {
 			t.Error(got, ids)
 		}
 	})
+}
+
+func TestASecondDeathWentUntoldAfterAReturn(t *testing.T) {
+	var s sender
+	for range 3 {
+		for _, f := range []diagnose.Finding{{Rule: "out", Level: diagnose.Critical}, {Rule: "returned", Level: diagnose.Warning}} {
+			f.Addr, f.Addrs = "a:1", []string{"a:1"}
+			s.announce(&diagnose.Picture{Sentence: f})
+		}
+	}
+	if len(s.Queue) != 3 || s.Queue[2].Rule != "out" {
+		t.Errorf("%+v", s.Queue)
+	}
 }

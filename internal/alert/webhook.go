@@ -32,6 +32,7 @@ type object = map[string]any
 
 // body returns what a service expects, and signs u if it wants that.
 func body(format, secret string, u *url.URL, m message, now time.Time) any {
+	plain := strings.ReplaceAll(m.Text, "<", "‹") // a gauge's name must not become a mention or a link
 	switch format {
 	case "dingtalk", "wecom":
 		if stamp, q := fmt.Sprint(now.UnixMilli()), u.Query(); secret != "" && format == "dingtalk" {
@@ -39,9 +40,9 @@ func body(format, secret string, u *url.URL, m message, now time.Time) any {
 			q.Set("sign", sign(secret, stamp+"\n"+secret))
 			u.RawQuery = q.Encode()
 		}
-		return object{"msgtype": "text", "text": object{"content": m.Text}}
+		return object{"msgtype": "text", "text": object{"content": plain}}
 	case "feishu":
-		b := object{"msg_type": "text", "content": object{"text": m.Text}}
+		b := object{"msg_type": "text", "content": object{"text": plain}}
 		if stamp := fmt.Sprint(now.Unix()); secret != "" {
 			b["timestamp"], b["sign"] = stamp, sign(stamp+"\n"+secret, "")
 		}
@@ -67,9 +68,22 @@ func (o *Options) post(ctx context.Context, m message) bool {
 	if err == nil {
 		o.Logger.Info("sent an alert", "status", m.Status, "rule", m.Rule, "addr", m.Addr)
 	} else if ctx.Err() == nil {
-		o.Logger.Warn("alert-url did not take an alert; it will be sent again", "rule", m.Rule, "error", err)
+		o.Logger.Warn("alert-url did not take an alert; it will be sent again", "rule", m.Rule, "error", fmt.Sprintf("%.300s", o.redact(err.Error())))
 	}
 	return err == nil
+}
+
+// redact hides the parts of the URL that may be a token, in case an answer repeats them.
+func (o *Options) redact(text string) string {
+	const minToken = 8
+	if u, err := url.Parse(o.URL); err == nil {
+		for part := range strings.FieldsFuncSeq(u.User.String()+u.RequestURI(), func(r rune) bool { return strings.ContainsRune("/?&=:", r) }) {
+			if len(part) >= minToken {
+				text = strings.ReplaceAll(text, part, "(hidden)")
+			}
+		}
+	}
+	return text
 }
 
 func (o *Options) send(ctx context.Context, m message) error {
@@ -101,7 +115,7 @@ func (o *Options) send(ctx context.Context, m message) error {
 	case res.StatusCode/100 != 2:
 		return fmt.Errorf("it answered %s", res.Status)
 	case format != "json" && json.Unmarshal(answer, &robot) == nil && cmp.Or(robot.Errcode, robot.Code) != 0:
-		return fmt.Errorf("it answered %.200s", answer)
+		return fmt.Errorf("it answered %s", answer)
 	}
 	return nil
 }

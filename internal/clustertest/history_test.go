@@ -172,6 +172,7 @@ func TestHistoryCommandsExplainBadArguments(t *testing.T) {
 			"GAUGE ninth 1": "limit of 8", "GAUGE g0 NaN": "from 0 to", "GAUGE g0 1,5": "from 0 to", "GAUGE \x1b 1": "printable",
 			"NOTE " + strings.Repeat("x", 201): "1 to 200", "HISTORY NODE": "syntax", "HISTORY AT 5": "expected NODE", "HISTORY STEP 0": "1 to 3600",
 			"HISTORY NODE 6": "several", "HISTORY NODE z": "no member", "history picture at 5": "24 hours", "HISTORY SINCE -1 UNTIL -2": "after",
+			fmt.Sprint("HISTORY SINCE ", time.Now().UnixMicro()): "milliseconds", fmt.Sprint("HISTORY UNTIL ", time.Now().UnixNano()): "milliseconds", "HISTORY CURVE": "CURVES",
 			fmt.Sprint("HISTORY SINCE ", time.Now().Unix()): "milliseconds", "HISTORY CURVES UNTIL 1": "[", "HISTORY CURVES SINCE 9223372036854775807": "[",
 		} {
 			if got := s.ring("a", args); !strings.Contains(got, want) {
@@ -194,38 +195,62 @@ func (in inbox) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: 200, Body: io.NopCloser(strings.NewReader(""))}, err
 }
 
+// alerts returns what the nodes post during a story, which may start and stop their senders.
+func (s watchedSim) alerts(story func(run func(string), stop map[string]func())) (all []string) {
+	var senders sync.WaitGroup
+	got, stop := make(chan string, 100), map[string]func(){}
+	run := func(name string) {
+		ctx, cancel := context.WithCancel(s.t.Context())
+		src := s.Get(name).Node.Monitor()
+		stop[name] = cancel
+		senders.Go(func() {
+			alert.Run(ctx, src, alert.Options{URL: "http://127.0.0.1/", Transport: inbox{name, got}, Logger: slog.New(slog.DiscardHandler)})
+		})
+	}
+	run("a")
+	run("b")
+	run("c")
+	s.pass(5)
+	story(run, stop)
+	for _, cancel := range stop {
+		cancel()
+	}
+	senders.Wait()
+	for len(got) > 0 {
+		all = append(all, <-got)
+	}
+	return all
+}
+
 func TestOneNodeSendsAlertsAndAnotherIfItDies(t *testing.T) {
 	withHistory(t, func(t *testing.T, s watchedSim) {
-		var senders sync.WaitGroup
-		got, stop := make(chan string, 100), map[string]func(){}
-		run := func(name string) {
-			ctx, cancel := context.WithCancel(t.Context())
-			src := s.Get(name).Node.Monitor()
-			stop[name] = cancel
-			senders.Go(func() {
-				alert.Run(ctx, src, alert.Options{URL: "http://127.0.0.1/", Transport: inbox{name, got}, Logger: slog.New(slog.DiscardHandler)})
-			})
+		all := s.alerts(func(run func(string), stop map[string]func()) {
+			stop["a"]()
+			s.Kill("a")
+			s.pass(10)
+			s.Add("a", "b")
+			run("a")
+			s.pass(25)
+		})
+		if !slices.Equal(all, []string{"b: firing a:7001", "a: resolved a:7001"}) {
+			t.Error(all)
 		}
-		run("a")
-		run("b")
-		run("c")
-		s.pass(5)
-		stop["a"]()
-		s.Kill("a")
-		s.pass(10)
-		s.Add("a", "b")
-		run("a")
-		s.pass(25)
-		for _, cancel := range stop {
-			cancel()
-		}
-		senders.Wait()
-		close(got)
-		all := ""
-		for m := range got {
-			all += m + "; "
-		}
-		if all != "b: firing a:7001; a: resolved a:7001; " {
+	})
+}
+
+func TestAnAlertFromASplitWasNeverResolved(t *testing.T) {
+	if testing.Short() {
+		t.Skip("not with -short")
+	}
+	withHistory(t, func(t *testing.T, s watchedSim) {
+		all := s.alerts(func(func(string), map[string]func()) {
+			for _, cut := range []bool{true, false} {
+				s.Net.Block("a", "b", cut)
+				s.Net.Block("a", "c", cut)
+				s.pass(45)
+			}
+		})
+		if want := []string{"a: firing a:7001", "a: resolved a:7001", "b: firing a:7001", "b: resolved a:7001"}; !slices.Equal(slices.Compact(slices.Sorted(slices.Values(all))), want) {
 			t.Error(all)
 		}
 	})

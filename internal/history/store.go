@@ -33,14 +33,14 @@ type Clock struct {
 }
 
 // Observe takes a reading of the other clock that was made between sent and received. It counts if
-// it is at least as precise as the best so far, or contradicts it. An offset that the reading cannot
+// it is more precise than the best so far, or contradicts it. An offset that the reading cannot
 // tell from none is taken as none, so that clocks which agree are not made to differ.
 func (c *Clock) Observe(sent, theirs, received int64) {
 	next := Clock{theirs - (sent+received)/2, max(received-sent, 0)/2 + 1}
 	if size := max(next.Offset, -next.Offset); size <= next.Error {
 		next = Clock{0, next.Error + size}
 	}
-	if c.Error == 0 || next.Error <= c.Error || c.Differs(next, 0) {
+	if c.Error == 0 || next.Error < c.Error || c.Differs(next, 0) {
 		*c = next
 	}
 }

@@ -55,7 +55,11 @@ func parseSelection(args [][]byte, now int64) (sel selection, err error) {
 	for pair := range slices.Chunk(args, 2) {
 		name := strings.ToUpper(string(pair[0]))
 		if len(pair) < 2 || !slices.Contains(forms[sel.form], name) {
-			return sel, fmt.Errorf("syntax error at %.32q: expected %s, with a value", pair[0], strings.Join(forms[sel.form], " or "))
+			expected := strings.Join(forms[sel.form], " or ") + ", with a value"
+			if sel.form == "" {
+				expected += "; or begin with PICTURE, CURVES or EVENTS"
+			}
+			return sel, fmt.Errorf("syntax error at %.32q: expected %s", pair[0], expected)
 		}
 		switch n, ok := resp.ParseInt(pair[1]); {
 		case name == "NODE":
@@ -64,7 +68,7 @@ func parseSelection(args [][]byte, now int64) (sel selection, err error) {
 			return sel, fmt.Errorf("STEP %.32q must be 1 to 3600 seconds", pair[1])
 		case name == "STEP":
 			sel.step = n * second
-		case !ok || n > now/2000 && n < now/500: // seconds
+		case !ok || n > now/2000 && n < now/500 || n > now*500 && n/2e6 < now: // seconds, microseconds, nanoseconds
 			return sel, fmt.Errorf("%s %.32q must be Unix milliseconds, such as %d, or negative for milliseconds ago", name, pair[1], now)
 		case n < 0:
 			times[name] = max(now+n, 1)

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -17,7 +18,7 @@ import (
 const (
 	keepers = 2
 	// neighbours are the members after this one by ID, among which the keepers are chosen. A new
-	// process asks them all for its past, for up to recallFor.
+	// process asks them all for its past, for up to recallFor after it has met the first.
 	neighbours = 6
 	recallFor  = 30 * second
 	// A new keeper gets the latest rows first, and then the older ones in pieces.
@@ -74,12 +75,13 @@ func (s *Service) send(now int64) {
 		return !slices.ContainsFunc(near, func(m *diagnose.Member) bool { return m.ID == id && m.Addr == k.addr })
 	})
 	for _, m := range near {
+		s.met = cmp.Or(s.met, now)
 		k := s.keepers[m.ID]
 		if k == nil {
 			k = &keeper{addr: m.Addr}
 			s.keepers[m.ID] = k
 		}
-		k.recalled = k.recalled || now-s.started > recallFor
+		k.recalled = k.recalled || now-s.met > recallFor
 		if k.chosen = chosen < keepers && k.pause <= now; k.chosen {
 			chosen++
 		}

@@ -34,6 +34,7 @@ const (
 type Options struct {
 	ID, Addr, Cluster string
 	Replicas          int
+	TLS, Single       bool
 	Now               func() int64 // Unix ms
 	// Members lists the members by ID, without figures. The list is never modified.
 	Members func() []diagnose.Member
@@ -58,6 +59,7 @@ type Service struct {
 	gauges   [history.MaxGauges]struct{ value, at int64 } // value is 0 once it is in a row
 	growth   struct{ value, at int64 }
 	keepers  map[string]*keeper // by ID
+	met      int64              // when it first had a neighbour
 	restores int                // how often its past has come back
 	ordered  int64              // when a user last ordered something
 	duty     duty

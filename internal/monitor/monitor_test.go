@@ -136,3 +136,21 @@ func words(command resp.Value) (args [][]byte) {
 	}
 	return args
 }
+
+func TestANodeThatJoinedLateLostItsPast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fleet{addrs: []string{"a", "b"}}
+		f.start(t, 0, minute)
+		f.start(t, 1, 0)
+		await.Sleep(t.Context(), 3*time.Second)
+		f.stops[0]()
+		s := simulated(t.Context(), f.addrs, 0, 0, f.call)
+		members := s.o.Members()
+		s.o.Members = func() []diagnose.Member { return members[:1+(s.o.Now()-s.started)/minute] }
+		go s.Run()
+		await.Sleep(t.Context(), 63*time.Second)
+		if len(s.answer(&request{Read: &query{To: s.started}}).Rows) == 0 {
+			t.Error("nothing came back")
+		}
+	})
+}

@@ -138,7 +138,7 @@ func (s *Service) refresh(v *viewer, at int64, past bool) {
 	}
 	v.until, v.made = at, s.o.Now()
 	v.gather(members, wait)
-	state := diagnose.State{Cluster: s.o.Cluster, AtMS: at, EveryMS: every, Past: past, Replicas: s.o.Replicas, Members: members}
+	state := diagnose.State{Cluster: s.o.Cluster, AtMS: at, EveryMS: every, Past: past, Replicas: s.o.Replicas, TLS: s.o.TLS, Single: s.o.Single, Members: members}
 	for i := range members {
 		m, p := &members[i], v.peers[members[i].ID]
 		if m.Legacy = p.legacy; p.asked != 0 && (at-p.asked >= unanswered || m.Health == "suspect") {

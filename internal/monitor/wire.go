@@ -174,6 +174,7 @@ func (s *Service) answer(req *request) *reply {
 		r.Started = s.started
 	case req.Duty:
 		r.Duty = new(s.duty)
+		r.Duty.Served = s.duty.Served && r.Now-s.duty.last <= standstill
 	case q != nil && q.Of != "":
 		if i := slices.IndexFunc(s.store.Others, func(k *history.Kept) bool { return k.ID == q.Of }); i >= 0 {
 			r.piece = cut(s.store.Others[i], *q)
