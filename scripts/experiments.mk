@@ -105,7 +105,7 @@ hot-recall: ## how many of each second's 20 hottest keys are found (TRACES=folde
 hot-levels: ## changes of level under 75 constant loads, half a simulated hour each
 	RINGCACHE_LONG=1 go test -count=1 -run='^TestConstantLoad' -v ./internal/hotkey
 
-drill-sentence: ## does the sentence name node and cause? ROUNDS (6) of 17 faults, 25 s a round (ONLY=kill,flush)
+drill-sentence: ## does the sentence name node and cause? ROUNDS (6) of 24 faults, 45 s a round (ONLY=kill,flush)
 	RINGCACHE_SENTENCE_ROUNDS=$(or $(ROUNDS),6) RINGCACHE_SENTENCE_ONLY=$(ONLY) go test -count=1 -timeout 60m -v -run='^TestSentenceDrills$$' ./internal/drill
 
 history-day: ## simulated days: no false sentence at any second, and the memory of history

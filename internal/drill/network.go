@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -20,6 +21,7 @@ const (
 	maxFlows     = 4096 // connections through one front at a time; further ones are closed
 	flowBuffer   = 32 << 10
 	maxPacket    = 64 << 10
+	slowBy       = 40 * time.Millisecond
 	addressPairs = 125
 	outside      = -1        // who is no node: the clients
 	aside        = -2        // clients that a split leaves with the single node
@@ -34,6 +36,8 @@ const (
 // other and from clients.
 type network struct {
 	prefix string // of the fronts' addresses, two bytes of an IPv4 address
+
+	slow atomic.Pointer[front] // its connections with other nodes take slowBy each way
 
 	mu      sync.Mutex
 	open    *sync.Cond // broadcast when a cut heals or a front goes down
@@ -282,6 +286,9 @@ func (f *front) pump(dst, src net.Conn, from int) {
 	for {
 		n, err := src.Read(buf)
 		if n > 0 {
+			if slow := f.n.slow.Load(); slow != nil && from >= 0 && (slow == f || slow.index == from) {
+				_ = child.Pause(context.Background(), slowBy)
+			}
 			if !f.pass(from) {
 				return
 			}

@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
@@ -23,13 +25,15 @@ import (
 	"github.com/ringcache/ringcache/client"
 	"github.com/ringcache/ringcache/internal/child"
 	"github.com/ringcache/ringcache/internal/diagnose"
+	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
 )
 
 const (
-	sentenceKeys  = 3000
-	sentenceCalm  = 12 * time.Second // before the fault
-	sentenceLimit = 10 * time.Second
+	sentenceAtOnce = 14 // drills
+	sentenceKeys   = 3000
+	sentenceCalm   = 12 * time.Second // before the fault
+	sentenceLimit  = 10 * time.Second
 )
 
 // trial is three processes under a light cache-aside load, one of which is about to suffer.
@@ -40,6 +44,7 @@ type trial struct {
 	cache          Driver
 	victim, viewer *node
 	tag            string // of keys that the victim owns
+	dir            string // for files of the drill
 	gauge          atomic.Int64
 }
 
@@ -48,7 +53,9 @@ type trouble struct {
 	name, cause string
 	cluster     bool   // no node is to blame
 	first       string // what the picture must say came first
+	rule        string // must be the sentence's, where there is no cause to name
 	gauge       bool
+	setup       func(*trial) error // before the nodes start
 	inject      func(*trial)
 }
 
@@ -97,6 +104,50 @@ var troubles = []trouble{
 	{name: "surge", cause: "traffic", cluster: true, inject: func(t *trial) { t.read(); t.read(); t.read() }},
 	{name: "expiry", cause: "expiry", cluster: true, inject: func(t *trial) { t.preload(time.Second) }},
 	{name: "database", cause: "outside", cluster: true, gauge: true, inject: func(t *trial) { t.gauge.Store(3000) }},
+	{name: "isolate", rule: "isolated", setup: (*trial).behindNetwork, inject: func(t *trial) { t.net.isolate(t.victim.front.index) }},
+	{name: "slow-network", rule: "late", setup: (*trial).behindNetwork, inject: func(t *trial) { t.net.slow.Store(t.victim.front) }},
+	{name: "machine-memory", cause: "machine_memory", setup: (*trial).withOwnMeminfo, inject: func(t *trial) {
+		_ = os.WriteFile(filepath.Join(t.dir, t.victim.listen), []byte(meminfo(100<<10)), 0o600)
+	}},
+	{name: "full-buffers", rule: "degraded", setup: func(t *trial) error {
+		t.o.Args = append(slices.Clone(t.o.Args), "--buffer-limit", "1mb")
+		return nil
+	}, inject: func(t *trial) {
+		large := string(resp.AppendCommandStrings(nil, append([]string{"MSET"}, slices.Repeat([]string{t.tag, strings.Repeat("x", 100<<10)}, 12)...)...))
+		t.every(400, func() { t.dial(large) })
+	}},
+	{name: "bad-commands", rule: "errors", cluster: true, inject: func(t *trial) { t.flood(strings.Repeat("INCRBY "+t.tag+" x\r\n", 5)) }},
+	{name: "weight", rule: "changing", inject: func(t *trial) { t.send("RING", "WEIGHT", t.victim.addr, "2") }},
+	{name: "short-lived-keys", rule: "unusual", cluster: true, inject: func(t *trial) {
+		t.every(10, func() { t.send("SET", fmt.Sprint(t.tag, rand.Int()), "v", "PX", "1") })
+	}},
+}
+
+func (t *trial) behindNetwork() error {
+	t.net = newNetwork(fmt.Sprintf("127.%d.", 1+rand.IntN(250)))
+	if err := checkHost(t.net.prefix + "0.1"); err != nil {
+		return errors.Join(errors.ErrUnsupported, err)
+	}
+	return nil
+}
+
+func meminfo(freeKiB int) string {
+	return fmt.Sprintf("MemTotal: 8388608 kB\nMemAvailable: %d kB\n", freeKiB)
+}
+
+// withOwnMeminfo shows each node a file named after its address as /proc/meminfo, so that the
+// machine need not really run out of memory.
+func (t *trial) withOwnMeminfo() error {
+	if err := exec.Command("unshare", "-Urm", "true").Run(); err != nil {
+		return fmt.Errorf("%w: needs user namespaces: %w", errors.ErrUnsupported, err)
+	}
+	script := fmt.Sprintf(`#!/bin/sh
+file="$(dirname "$0")/$3"
+printf '%s' > "$file"
+exec unshare -Urm sh -c 'mount --bind "$0" /proc/meminfo && exec "$@"' "$file" '%s' "$@"
+`, meminfo(4<<20), t.binary)
+	t.binary = filepath.Join(t.dir, "node")
+	return os.WriteFile(t.binary, []byte(script), 0o700)
 }
 
 func (t *trial) every(ms time.Duration, do func()) {
@@ -178,7 +229,7 @@ func (t *trial) prepare(gauge bool) (err error) {
 func (t *trial) watch(d time.Duration, see func(*diagnose.Picture)) error {
 	for end := time.Now().Add(d); time.Now().Before(end); _ = child.Pause(t.ctx, 500*time.Millisecond) {
 		var p diagnose.Picture
-		v, err := t.ask.Do(t.ctx, t.viewer.addr, "RING", "HISTORY", "PICTURE")
+		v, err := t.ask.Do(t.ctx, t.viewer.listen, "RING", "HISTORY", "PICTURE")
 		if err = cmp.Or(err, json.Unmarshal(v.Str, &p)); err != nil {
 			return err
 		}
@@ -194,7 +245,7 @@ type verdict struct {
 	wrong, last string
 }
 
-func (tr *trouble) drill(ctx context.Context, o Options) (v verdict, err error) {
+func (tr *trouble) drill(ctx context.Context, o Options, dir string) (v verdict, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	f, err := newFleet(&o)
@@ -202,11 +253,19 @@ func (tr *trouble) drill(ctx context.Context, o Options) (v verdict, err error) 
 		return v, err
 	}
 	defer f.close()
-	t := &trial{ctx: ctx, ringSystem: &ringSystem{fleet: f, host: ownHost(), binary: o.Binary}}
+	t := &trial{ctx: ctx, dir: dir, ringSystem: &ringSystem{fleet: f, host: ownHost(), binary: o.Binary}}
+	if tr.setup != nil {
+		if err := tr.setup(t); err != nil {
+			return v, err
+		}
+	}
 	if err := t.prepare(tr.gauge); err != nil {
 		return v, err
 	}
 	defer func() { cancel(); t.loads.Wait(); t.cache.Close() }()
+	if tr.rule == "isolated" {
+		t.viewer = t.victim
+	}
 	err = t.watch(sentenceCalm, func(p *diagnose.Picture) {
 		if p.Sentence.Incident() {
 			v.wrong = "before the fault: " + p.Sentence.Title.EN
@@ -227,7 +286,7 @@ func (tr *trouble) drill(ctx context.Context, o Options) (v verdict, err error) 
 		disorder := p.First != "" && p.First != "same_time" && p.First != cmp.Or(tr.first, "node")
 		if s.Addr != "" && s.Addr != addr || s.Cause != "" && s.Cause != tr.cause || disorder {
 			v.wrong = v.last
-		} else if v.right == 0 && s.Addr == addr && s.Cause == tr.cause && (tr.first == "" || tr.first == p.First) {
+		} else if v.right == 0 && s.Addr == addr && s.Cause == tr.cause && s.Rule == cmp.Or(tr.rule, s.Rule) && (tr.first == "" || tr.first == p.First) {
 			v.right = time.Since(began)
 		}
 	}))
@@ -284,6 +343,7 @@ func TestSentenceDrills(t *testing.T) {
 	o, only := sentenceOptions(t), os.Getenv("RINGCACHE_SENTENCE_ONLY")
 	var all, right, wrong atomic.Int64
 	var kinds sync.WaitGroup
+	places := make(chan struct{}, sentenceAtOnce)
 	for _, tr := range troubles {
 		if only != "" && !slices.Contains(strings.Split(only, ","), tr.name) {
 			continue
@@ -292,7 +352,12 @@ func TestSentenceDrills(t *testing.T) {
 			var times []time.Duration
 			var last string
 			for range rounds {
-				v, err := tr.drill(t.Context(), o)
+				places <- struct{}{}
+				v, err := tr.drill(t.Context(), o, t.TempDir())
+				if <-places; errors.Is(err, errors.ErrUnsupported) {
+					t.Logf("%s: SKIPPED: %v", tr.name, err)
+					return
+				}
 				all.Add(1)
 				switch last = v.last; {
 				case v.wrong != "":
