@@ -149,6 +149,7 @@ func (d *delegate) news(kind eventKind, n *memberlist.Node) {
 // run owns the policy: it feeds events with their time and carries out the
 // actions. It ends at Close.
 func (m *Membership) run() {
+	m.policy.onTheSecond = m.o.OnTheSecond
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
 	for {
@@ -158,6 +159,9 @@ func (m *Membership) run() {
 		case <-m.in.wake:
 			m.turn()
 		case <-tick.C:
+			if m.o.OnTheSecond {
+				tick.Reset(tickEvery - time.Duration(m.o.Now().UnixMilli())*time.Millisecond%tickEvery)
+			}
 			for id, flag := range *m.flags.Load() {
 				m.takeHeard(id, flag)
 			}

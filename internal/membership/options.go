@@ -69,6 +69,10 @@ type Options struct {
 	Logger    *slog.Logger         // default: discards
 
 	record func(now time.Time, ev event, actions []action) // for tests: every step of the policy
+
+	// OnTheSecond puts every tenth tick, and the dial of one watched peer, on the full second.
+	// Rows of history wake both processes then, and a wake-up costs more than either job.
+	OnTheSecond bool
 }
 
 // withDefaults returns o with defaults filled in, or all its faults at once.

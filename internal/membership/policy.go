@@ -70,6 +70,8 @@ type policy struct {
 	dirty, rttDirty      bool
 	publishedAt          time.Time
 	out                  []action
+
+	onTheSecond bool // see Options
 }
 
 // guardState is the state of the mass guard.
@@ -396,7 +398,7 @@ func (p *policy) dialSucceeded(now time.Time, q *peer) {
 	}
 	p.acquit(now, q)
 	if (q.watched || q.failing) && !q.forced {
-		q.nextDial = now.Add(p.jitter(watchEvery, 0.25))
+		q.nextDial = p.nextWatch(now, q)
 	}
 	if q.gone {
 		p.rejoin(now, q) // memberlist must learn that it lives

@@ -309,3 +309,21 @@ func (s *script) check(checks []scriptLine) {
 		s.t.Errorf("verdicts that nobody wants: %v", s.got)
 	}
 }
+
+func TestOneWatcherSteersForTheFullSecond(t *testing.T) {
+	for ms := range time.Duration(1000) {
+		now, q := time.Unix(1e9, 0).Add(ms*time.Millisecond), new(peer)
+		p := newPolicy(topology.Member{}, 3*time.Second, false, 1, now)
+		p.watches, p.onTheSecond = []*peer{q}, true
+		for range 3 {
+			next := p.nextWatch(now, q)
+			if (next.Sub(now) - watchEvery).Abs() > watchEvery/4 {
+				t.Fatalf("after %v comes %v", now, next)
+			}
+			now = next
+		}
+		if now.Nanosecond() != 0 {
+			t.Fatalf("from %d ms it has got to %v", ms, now)
+		}
+	}
+}

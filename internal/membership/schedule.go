@@ -44,13 +44,24 @@ func (p *policy) dialIfDue(now time.Time, q *peer) {
 			return
 		}
 		if !q.failing && now.Sub(q.lastGood) < watchEvery*3/4 {
-			q.nextDial = now.Add(p.jitter(watchEvery, 0.25))
+			q.nextDial = p.nextWatch(now, q)
 			return
 		}
 	}
 	q.dialing, q.forced, q.lastStart, q.nextDial = true, false, now, time.Time{}
 	p.dials++
 	p.actOn(q, actDial, "")
+}
+
+// nextWatch is when a healthy peer is dialled again: after watchEvery, give or take a quarter. With
+// Options.OnTheSecond one watcher of each peer steers for the full second. The others stay at
+// random times, so that a death is noticed no later.
+func (p *policy) nextWatch(now time.Time, q *peer) time.Time {
+	wait := p.jitter(watchEvery, 0.25)
+	if p.onTheSecond && len(p.watches) > 0 && p.watches[0] == q {
+		wait = max(now.Add(watchEvery*5/4).Truncate(time.Second).Sub(now), watchEvery*3/4)
+	}
+	return now.Add(wait)
 }
 
 // dialTwin plans the dial of a later twin.

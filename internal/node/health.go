@@ -24,7 +24,10 @@ import (
 // checkLoop runs the self-check until the node closes.
 func (n *Node) checkLoop() {
 	n.check.Run(n.ctx, n.clock, func() health.Vitals {
-		f, st := n.introspect.Sessions(), n.eng.Stats()
+		f, st := n.introspect.Sessions(), n.sampled.Swap(nil)
+		if st == nil {
+			st = new(n.eng.Stats()) // this visits every slot
+		}
 		return health.Vitals{Buffers: f.BufferBytes, BufferLimit: f.BufferLimit, Refused: f.BufferRefusals, Outside: st.OutsideBytes, Granted: st.MaxBytes / 2}
 	}, func(why string) {
 		if why != "" {

@@ -22,7 +22,7 @@ func (n *Node) openMonitor() {
 	self := n.self.get()
 	n.monitor = monitor.New(n.ctx, monitor.Options{ID: n.id.String(), Addr: self.Addr(), Cluster: n.o.ClusterName, Replicas: n.o.Replicas,
 		Now: n.clock.Millis, Members: n.memberLister(), Sample: n.sampler(), Changes: n.control.OwnChanges, Record: n.Record,
-		Call: n.links.Lane(peer.Messages).Do})
+		Call: n.links.Lane(peer.Messages).Do, TLS: n.o.TLSCert != "", Single: n.o.Single})
 }
 
 // forMonitor reports whether RC.RING is about history, and comes from a proven member.
@@ -71,6 +71,7 @@ func (n *Node) sampler() func(*history.Values) {
 	return func(v *history.Values) {
 		*v = history.Values{}
 		entries, moved := n.eng.Stats(), n.transfer.Figures()
+		n.sampled.Store(&entries)
 		n.control.TakeSample(&entries)
 		commands.Read(v, &entries)
 		v[history.Refused], v[history.Stall] = int64(n.refusedValues.count.Load()), n.check.TakeLate().Microseconds()

@@ -94,10 +94,11 @@ type Node struct {
 	refreshHints refreshHints
 
 	// Who answers for the node: services.go.
-	*introspect.Recorder                     // the server reports executed commands to it
-	introspect           *introspect.Service // Redis's tools
-	control              *control.Service    // operators
-	monitor              *monitor.Service    // history.go
+	*introspect.Recorder                              // the server reports executed commands to it
+	introspect           *introspect.Service          // Redis's tools
+	control              *control.Service             // operators
+	monitor              *monitor.Service             // history.go
+	sampled              atomic.Pointer[engine.Stats] // for the latest row, until checkLoop takes it
 }
 
 // Open makes a node that serves nothing yet: it answers peers, and clients

@@ -9,8 +9,8 @@ import (
 
 // Parts are the parts of a node that the admin listener of its process works with.
 type Parts struct {
-	Node *Node
-	Local server.Local
+	Node    *Node
+	Local   server.Local
 	Control *control.Service
 }
 

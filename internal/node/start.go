@@ -52,6 +52,7 @@ func (n *Node) begin(ctx context.Context) error {
 	o.Self, o.Cluster, o.Secret = n.self.get(), n.o.ClusterName, []byte(n.o.ClusterSecret)
 	o.Discovery, o.Prober, o.OnChange = n.seeds, n.links, n.onSnapshot
 	o.Now, o.Logger = n.clock.Now, n.log
+	o.OnTheSecond = n.o.Now == nil // in virtual time every fault would coincide with a dial
 	start := n.o.StartMembership
 	if start == nil {
 		start = func(o membership.Options) (Members, error) { return membership.Start(o) }

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -31,6 +32,8 @@ type poller struct {
 	hold       bool
 	delay      int64 // ns that it waits for a batch
 	idle       int   // interrupted waits in a row
+	wakes      int   // while idle, since
+	since      time.Time
 	events     [maxBatch]unix.EpollEvent
 }
 
@@ -106,6 +109,18 @@ func (p *poller) wake() {
 	syscall.RawSyscall(unix.SYS_WRITE, uintptr(p.wakeFD), uintptr(unsafe.Pointer(&one)), uintptr(len(one)))
 }
 
+// busyAgain counts a wake-up of an idle loop, and reports whether they come faster than the runtime
+// would interrupt it. Probes and rows of history do not, and are not worth holding a processor for.
+func (p *poller) busyAgain() bool {
+	const wakes, each = 32, 10 * time.Millisecond
+	if p.wakes++; p.wakes < wakes {
+		return false
+	}
+	began := p.since
+	p.wakes, p.since = 0, time.Now()
+	return p.since.Sub(began) < wakes*each
+}
+
 // wait returns the ready events, valid until the next call, after at most timeout ms (-1: no
 // limit). If there are fewer than least and the loop holds its processor, it sleeps briefly and
 // polls again.
@@ -128,7 +143,7 @@ func (p *poller) wait(timeout, least int) ([]unix.EpollEvent, error) {
 	}
 	switch errno {
 	case 0:
-		if n > 0 {
+		if n > 0 && (p.idle < maxInterruptions || p.busyAgain()) {
 			p.idle = 0
 		}
 		return p.events[:n], nil
