@@ -35,8 +35,8 @@ check: fmt-check vet lint race fuzz ## fmt-check, vet, lint, race and fuzz
 ci: setup fmt-check build ## what a merge must pass: build, test and check
 	@nice $(MAKE) vet >bin/vet.log 2>&1 & status=0; $(MAKE) test || status=1; \
 		wait $$! || { cat bin/vet.log; status=1; }; exit $$status
-	@$(MAKE) fuzz FUZZTIME=3s
-	@$(MAKE) race
+	@$(MAKE) fuzz FUZZTIME=2s
+	@$(MAKE) race RACE_SKIP='$(SEQUENTIAL)|$(SLOW_TO_RACE)'
 
 vet: ## go vet in all modules, and staticcheck
 	for dir in $(MODULES); do go vet -C $$dir ./...; done
@@ -48,7 +48,7 @@ lint: ## the project's own rules: imports, names, lengths, links
 race: ## the short tests with the race detector, and the engine with pointer checks
 	@scripts/setup.sh --race
 	@ONLY='/internal/engine$$' scripts/test.sh checkptr -tags heaparena -gcflags=-d=checkptr $(TESTFLAGS) & status=0; \
-		SKIP='/internal/($(SEQUENTIAL))$$' scripts/test.sh race -short -race $(TESTFLAGS) || status=1; \
+		SKIP='/internal/($(RACE_SKIP))$$' scripts/test.sh race -short -race $(TESTFLAGS) || status=1; \
 		wait $$! && exit $$status
 
 race-all: ## all tests with the race detector
@@ -97,6 +97,9 @@ GOFILES = $$($(FIND) '*.go')
 MODULES = $(sort $(patsubst %/go.mod,%,$(shell $(FIND) go.mod)))
 # These packages and their tests start no goroutines, so the race detector skips them.
 SEQUENTIAL = acl|command|glob|invariant|lineage|lint|register|resp|ring|textfile
+RACE_SKIP = $(SEQUENTIAL)
+# These have no concurrency of their own. CI leaves them to `make check`, to stay within its time.
+SLOW_TO_RACE = compat|diagnose|dumpfile|exec|topology|upgrade
 
 # An old Go only reports a syntax error in go.mod.
 ifneq ($(filter-out help experiments setup,$(MAKECMDGOALS)),)

@@ -26,7 +26,8 @@ type Failure struct {
 	Node  string // the address that failed, if known
 	Err   error
 	// HasStale tells whether this process remembers a value (see Options.StaleBytes), and
-	// StaleFor how long ago it last read, loaded or set it, or up to 34 ms more.
+	// StaleFor how long ago it last read, loaded or set it. It errs on the old
+	// side, usually by less than 34 ms and never by more than 1.1 s.
 	HasStale bool
 	StaleFor time.Duration
 }

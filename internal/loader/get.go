@@ -79,7 +79,9 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K) (r Result[V]) {
 		return r
 	}
 	reply := c.rt.read(ctx, name, began.time)
-	c.resolve(ctx, key, name, began, &reply, &r)
+	if !c.plainHit(name, &began, &reply, &r) {
+		c.resolve(ctx, key, name, began, &reply, &r)
+	}
 	return r
 }
 
@@ -92,6 +94,33 @@ func (c *Cache[K, V]) fromMemory(name string, began moment, r *Result[V]) bool {
 	m.source = FromNear
 	*r = c.decode(name, m.answer)
 	return true
+}
+
+// plainHit is resolve for the usual reply: a fresh, uncompressed value from its owner.
+func (c *Cache[K, V]) plainHit(name string, began *moment, reply *Reply, r *Result[V]) bool {
+	e, err := parseEnvelope(reply.Data)
+	if err != nil || reply.Copy || e.kind != kindValue || e.compression != Uncompressed {
+		return false
+	}
+	r.Source, r.Written = FromCluster, time.UnixMilli(int64(e.written))
+	if c.stateAt(&e, r.Written, began.time) != fresh {
+		return false
+	}
+	if r.Value, err = c.Decode(e.body); err != nil {
+		return false
+	}
+	if c.Remember {
+		c.remember(name, &answer{data: e.body, source: FromCluster, written: r.Written}, e.version, began)
+	}
+	c.note(FromCluster, name, nil)
+	return true
+}
+
+// remember keeps a hit as the key's last known answer.
+func (c *Cache[K, V]) remember(name string, a *answer, version uint64, began *moment) {
+	if c.HotTTL > 0 || !c.rt.memory.confirmedRecently(version, *began) {
+		c.rt.memory.put(name, a, version, *began)
+	}
 }
 
 // resolve turns the cluster's reply into the result of a Get.
@@ -227,9 +256,7 @@ func (c *Cache[K, V]) inspect(ctx context.Context, q *request[K, V], r *Reply) {
 	switch {
 	case !c.Remember:
 	case l.hit():
-		if c.HotTTL > 0 || !c.rt.memory.confirmedRecently(l.version, q.began) {
-			c.rt.memory.put(q.name, &l.answer, l.version, q.began)
-		}
+		c.remember(q.name, &l.answer, l.version, &q.began)
 	case l.state == missing:
 		c.rt.memory.drop(q.name) // another process may have invalidated it
 	}

@@ -18,9 +18,11 @@ const (
 	hotReads = 3
 	hotGap   = 2 * time.Second
 
-	// A version is confirmed at most once in a period of 2^confirmBits ns (34 ms).
-	confirmBits  = 25
-	recentStamps = 4096
+	// A stamp packs 24 bits of a version, 16 of the changes to the memory, and 24 of the time in
+	// units of 2^unitBits ns (17 ms). A period has 2^periodBits units (1.07 s).
+	unitBits, periodBits = 24, 6
+	timeMask             = 1<<24 - 1
+	recentStamps         = 16384
 )
 
 // memory keeps the last known answers of a process. Each shard has two generations: when
@@ -30,7 +32,8 @@ type memory struct {
 	generation int // bytes
 	shards     [memoryShards]memoryShard
 	// recent has stamps of confirmations, by version, so that frequent reads take no lock.
-	recent [recentStamps]atomic.Uint32
+	recent [recentStamps]atomic.Uint64
+	turns  atomic.Uint64 // of generations
 }
 
 type memoryShard struct {
@@ -68,17 +71,29 @@ func (m *memory) get(name string) (memo, bool) {
 	s, _ := m.lock(name)
 	defer s.mu.Unlock()
 	if e := cmp.Or(s.young[name], s.old[name]); e != nil {
-		return *e, true
+		return m.updated(*e), true
 	}
 	return memo{}, false
 }
 
-// confirmedRecently tells whether a read of this version has reached put in the current period,
-// with no write by this process since. If not, the caller must call put.
+func stampOf(version, changes uint64, at time.Time) uint64 {
+	return version>>40<<40 | changes&0xffff<<24 | uint64(at.UnixNano()>>unitBits)&timeMask
+}
+
+// confirmedRecently notes a read, and tells whether one of this version has reached put in the
+// current period, with no write and no new generation since. If not, the caller must call put.
 func (m *memory) confirmedRecently(version uint64, began moment) bool {
-	stamp := uint32(version>>32) + uint32(began.time.UnixNano()>>confirmBits) + uint32(began.tick)
-	last := &m.recent[version%recentStamps]
-	return last.Load() == stamp || last.Swap(stamp) == stamp
+	stamp, last := stampOf(version, began.tick+m.turns.Load(), began.time), &m.recent[version%recentStamps]
+	return last.Load() == stamp || last.Swap(stamp)>>periodBits == stamp>>periodBits
+}
+
+// updated returns e with the time of the last read that only left a stamp.
+func (m *memory) updated(e memo) memo {
+	last := m.recent[e.version%recentStamps].Load()
+	if own := stampOf(e.version, last>>24, e.confirmed); last > own && last>>periodBits == own>>periodBits {
+		e.confirmed = e.confirmed.Add(time.Duration(last-own-1) << unitBits)
+	}
+	return e
 }
 
 // put remembers the answer to a read or load. A version that it has is only confirmed.
@@ -96,7 +111,7 @@ func (m *memory) put(name string, a *answer, version uint64, began moment) {
 		if !e.confirmed.After(began.time) {
 			e.answer, e.version = *a, version
 		}
-		s.add(name, e, m.generation)
+		m.add(s, name, e)
 	}
 	switch gap := began.time.Sub(e.confirmed); {
 	case gap >= hotGap:
@@ -112,7 +127,7 @@ func (m *memory) overwrite(name string, a *answer, began, ended moment) {
 	defer s.mu.Unlock()
 	s.take(name)
 	if a != nil && began.tick >= *written {
-		s.add(name, &memo{answer: *a, confirmed: began.time}, m.generation)
+		m.add(s, name, &memo{answer: *a, confirmed: began.time})
 	}
 	*written = max(*written, ended.tick)
 }
@@ -154,13 +169,14 @@ func (s *memoryShard) take(name string) *memo {
 	return e
 }
 
-func (s *memoryShard) add(name string, e *memo, limit int) {
+func (m *memory) add(s *memoryShard, name string, e *memo) {
 	size := e.size(name)
-	if size > limit {
+	if size > m.generation {
 		return
 	}
-	if s.young == nil || s.bytes+size > limit {
+	if s.young == nil || s.bytes+size > m.generation {
 		s.young, s.old, s.bytes = map[string]*memo{}, s.young, 0
+		m.turns.Add(1)
 	}
 	s.young[name] = e
 	s.bytes += size

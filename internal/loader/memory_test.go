@@ -3,6 +3,7 @@ package loader
 import (
 	"strconv"
 	"testing"
+	"time"
 )
 
 func TestMemoryIsBoundedAndKeepsWhatIsRead(t *testing.T) {
@@ -35,6 +36,22 @@ func TestMemoryIgnoresAReadThatAWriteOvertook(t *testing.T) {
 		m.put("c:k", &answer{}, 0, moment{tick: 1})
 		if _, ok := m.get("c:k"); ok {
 			t.Errorf("remembered after a %s", name)
+		}
+	}
+}
+
+func TestReadsWithoutTheLockStillConfirm(t *testing.T) {
+	const version = 0xabcdef0123456789
+	m, puts := newMemory(1<<20), 0
+	for ms := range int64(5000) {
+		now := moment{time: time.UnixMilli(1e12 + ms)}
+		if !m.confirmedRecently(version, now) {
+			m.put("k", &answer{}, version, now)
+			puts++
+		}
+		e, _ := m.get("k")
+		if age := now.time.Sub(e.confirmed); age < 0 || age > 34*time.Millisecond || puts > 7 {
+			t.Fatalf("after %d ms: confirmed %v ago, %d puts", ms, age, puts)
 		}
 	}
 }
