@@ -100,7 +100,7 @@ hot-cost: ## what finding hot keys costs: on against off, embedded and over the 
 	go test -run='^$$' -bench=Window -benchtime=30x ./internal/hotkey
 
 hot-recall: ## how many of each second's 20 hottest keys are found (TRACES=folder with oltp.gz and web07.trace.xz)
-	RINGCACHE_TRACES=$(abspath $(or $(TRACES),../shared/data/traces)) go test -count=1 -run='^TestRecallOnTraces$$' -v ./internal/relief
+	RINGCACHE_TRACES=$(abspath $(or $(TRACES),$(error set TRACES))) go test -count=1 -run='^TestRecallOnTraces$$' -v ./internal/relief
 
 hot-levels: ## changes of level under 75 constant loads, half a simulated hour each
 	RINGCACHE_LONG=1 go test -count=1 -run='^TestConstantLoad' -v ./internal/hotkey

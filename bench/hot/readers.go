@@ -76,6 +76,9 @@ func (w *Worker) Read(o Order, out *Outcome) error {
 	for i := range callers {
 		all.Go(func() {
 			for range due {
+				if o.Key == "" { // the work of the generator alone
+					continue
+				}
 				if err := w.reader.get(o.Key); err != nil {
 					faults[i] = err
 				}

@@ -64,9 +64,11 @@ func (t trial) run(ctx context.Context, name string) ([]string, error) {
 	if _, err := begin[bool](t.workers, "Connect", Order{Client: name, Seeds: t.cluster.addrs()})(); err != nil {
 		return nil, err
 	}
+	// The generators share the processors with the probe, so they run before as well.
+	idle := begin[Outcome](t.workers, "Read", Order{Rate: t.rate / len(t.workers), At: time.Now(), Length: t.phase})
 	before, _, err := t.probe(ctx)
-	if err != nil {
-		return nil, err
+	if _, fault := idle(); err != nil || fault != nil {
+		return nil, errors.Join(err, fault)
 	}
 	length := t.phase + 2*onsetLength
 	wait := t.heat(ctx, tag+name, length)

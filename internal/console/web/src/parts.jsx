@@ -97,7 +97,7 @@ export function Table({ label, columns, rows, id, rowClass, empty, children }) {
         <thead><tr>{columns.map(heading)}</tr></thead>
         <tbody>
           {rows.slice(0, limit).map(row => (
-            <tr key={id?.(row)} class={rowClass?.(row)} tabindex="-1" data-row>{columns.map(c => <td class={c.left && 'left'}>{c.cell(row)}</td>)}</tr>
+            <tr key={id?.(row)} class={rowClass?.(row)} tabindex="-1" data-row>{columns.map(c => <td class={c.left && 'left'} data-label={typeof c.name == 'string' ? c.name : null}>{c.cell(row)}</td>)}</tr>
           ))}
           {children}
         </tbody>
