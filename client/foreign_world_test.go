@@ -27,7 +27,7 @@ import (
 // world. `make test-foreign` sets it.
 const foreignEnv = "RINGCACHE_FOREIGN"
 
-// needsOwnNodes skips a test on foreign servers: it adds or kills nodes, or needs their replicas.
+// needsOwnNodes skips a test on foreign servers: it adds or kills nodes, or needs their features.
 func needsOwnNodes(t *testing.T) {
 	if os.Getenv(foreignEnv) != "" {
 		t.Skip("needs ring-cache nodes")

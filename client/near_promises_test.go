@@ -41,6 +41,7 @@ func TestNearMGetTearsAnMSet(t *testing.T) {
 }
 
 func TestNearRefusedReportsFillTheACLLog(t *testing.T) {
+	needsOwnNodes(t)
 	notShort(t)
 	inWorld(t, 1, func(w *world) {
 		admin := &process{Client: w.connect(client.Options{}), w: w}
