@@ -35,7 +35,7 @@ check: fmt-check vet lint race fuzz ## fmt-check, vet, lint, race and fuzz
 ci: setup fmt-check build ## what a merge must pass: build, test and check
 	@nice $(MAKE) vet >bin/vet.log 2>&1 & status=0; $(MAKE) test || status=1; \
 		wait $$! || { cat bin/vet.log; status=1; }; exit $$status
-	@$(MAKE) fuzz FUZZTIME=2s
+	@$(MAKE) fuzz FUZZTIME=3s
 	@$(MAKE) race RACE_SKIP='$(SEQUENTIAL)|$(SLOW_TO_RACE)'
 
 vet: ## go vet in all modules, and staticcheck
@@ -98,7 +98,7 @@ MODULES = $(sort $(patsubst %/go.mod,%,$(shell $(FIND) go.mod)))
 # These packages and their tests start no goroutines, so the race detector skips them.
 SEQUENTIAL = acl|command|glob|invariant|lineage|lint|register|resp|ring|textfile
 RACE_SKIP = $(SEQUENTIAL)
-# These have no concurrency of their own. CI leaves them to `make check`, to stay within its time.
+# CI leaves the race runs of these to `make check`, to stay within its time.
 SLOW_TO_RACE = compat|diagnose|dumpfile|exec|topology|upgrade
 
 # An old Go only reports a syntax error in go.mod.
