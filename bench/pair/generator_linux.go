@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
@@ -103,7 +104,7 @@ func (g *generator) prepare(addr string) (err error) {
 			g.set(c, k+i)
 		}
 		for err = c.send(); c.owed > 0 && err == nil; {
-			err = g.wait(func(*client) error { return nil })
+			err = g.wait(requestWait, rest)
 		}
 	}
 	return err
@@ -114,6 +115,9 @@ func (g *generator) prepare(addr string) (err error) {
 func (g *generator) run(end time.Time) (n int, err error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
+	if g.load.rate > 0 {
+		return g.runAtRate(end)
+	}
 	busy := 0
 	next := func(c *client) error {
 		n += g.load.pipeline
@@ -130,21 +134,43 @@ func (g *generator) run(end time.Time) (n int, err error) {
 		busy++
 	}
 	for busy > 0 {
-		if err := g.wait(next); err != nil {
+		if err := g.wait(requestWait, next); err != nil {
 			return 0, err
 		}
 	}
 	return n, nil
 }
 
+// runAtRate sends as a Poisson process does, on each connection in turn. It polls in between,
+// because a sleep would gather the requests into bursts.
+func (g *generator) runAtRate(end time.Time) (n int, err error) {
+	gap := float64(g.load.pipeline) / float64(g.load.rate) * float64(time.Second)
+	for due := time.Now(); due.Before(end) && err == nil; {
+		if !time.Now().Before(due) {
+			err = g.batch(g.conns[n%len(g.conns)])
+			n, due = n+1, due.Add(time.Duration(g.rnd.ExpFloat64()*gap))
+		}
+		err = cmp.Or(err, g.wait(0, rest))
+	}
+	for _, c := range g.conns {
+		for c.owed > 0 && err == nil {
+			err = g.wait(requestWait, rest)
+		}
+	}
+	return n * g.load.pipeline, err
+}
+
+// rest leaves a connection without further requests.
+func rest(*client) error { return nil }
+
 // batch sends the next requests of a connection.
 func (g *generator) batch(c *client) error {
-	c.out, c.sent, c.owed = c.out[:0], 0, g.load.pipeline
+	c.out, c.sent, c.owed = c.out[:0], 0, c.owed+g.load.pipeline
 	get := getForm
 	if g.load.mget {
-		c.out, get = fmt.Appendf(c.out, "*%d\r\n$4\r\nMGET\r\n", 1+c.owed), getForm[len("*2\r\n$3\r\nGET\r\n"):]
+		c.out, get = fmt.Appendf(c.out, "*%d\r\n$4\r\nMGET\r\n", 1+g.load.pipeline), getForm[len("*2\r\n$3\r\nGET\r\n"):]
 	}
-	for range c.owed {
+	for range g.load.pipeline {
 		r := g.rnd.Uint64()
 		key := int(r >> 32 * uint64(g.load.keys) >> 32)
 		if int(r&0xffffffff*100>>32) < g.load.reads {
@@ -182,17 +208,17 @@ func (c *client) send() error {
 // wait waits for replies, reads them, and calls done for each connection that has all
 // of its batch. The waiting is a raw call: giving the processor back to the runtime
 // around each would cost more than a request.
-func (g *generator) wait(done func(*client) error) error {
+func (g *generator) wait(limit time.Duration, done func(*client) error) error {
 	n, _, errno := syscall.RawSyscall6(syscall.SYS_EPOLL_PWAIT, uintptr(g.poll), uintptr(unsafe.Pointer(&g.ready)), turn,
-		uintptr(requestWait.Milliseconds()), 0, 0)
+		uintptr(limit.Milliseconds()), 0, 0)
 	switch {
 	case errno == syscall.EINTR:
 		runtime.Gosched()
 		return nil
 	case errno != 0:
 		return os.NewSyscallError("epoll_pwait", errno)
-	case n == 0:
-		return fmt.Errorf("no reply within %s", requestWait)
+	case n == 0 && limit > 0:
+		return fmt.Errorf("no reply within %s", limit)
 	}
 	for i := range g.ready[:n] {
 		c := g.conns[g.ready[i].Fd]

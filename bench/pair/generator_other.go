@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-type generator struct{}
+type generator struct{ load load }
 
 func openGenerator(load) (*generator, error)        { return nil, errors.New("the generator needs Linux") }
 func (*generator) prepare(string) error             { return nil }

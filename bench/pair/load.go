@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -25,9 +26,12 @@ const (
 type load struct {
 	conns, pipeline, size, keys, reads int
 	mget                               bool // the GETs of a pipeline go as one MGET
+	rate                               int  // requests a second in an open loop; 0: a closed loop
+	stock                              bool // redis-benchmark sends the requests
+	idle                               bool
 }
 
-// side is one of the two servers.
+// side is one of the servers.
 type side struct {
 	server *child.Process
 	gen    *generator
@@ -60,13 +64,31 @@ func (s *side) block(d time.Duration) (cpu, rate float64, err error) {
 		return 0, 0, err
 	}
 	begin := time.Now()
-	n, err := s.gen.run(begin.Add(d))
+	n, err := s.drive(d)
 	span := time.Since(begin)
 	after, e := cpuTime(s.server.PID())
 	if err = errors.Join(err, e); err != nil {
 		return 0, 0, err
 	}
 	return (after - before).Seconds() / float64(n) * 1e6, float64(n) / span.Seconds(), nil
+}
+
+// drive sends the load for about d, and returns the number of requests.
+func (s *side) drive(d time.Duration) (n int, err error) {
+	l := s.gen.load
+	if !l.stock {
+		return s.gen.run(time.Now().Add(d))
+	}
+	const batchesPerSecond = 40_000 // redis-benchmark takes a count, not a time
+	n = int(d.Seconds()*batchesPerSecond/(1+float64(l.pipeline)/16)) * l.pipeline
+	_, port, _ := net.SplitHostPort(s.server.Addr)
+	args := fmt.Sprintf("-h 127.0.0.1 -p %s -q -n %d -c %d -P %d -d %d -r %d -t %s", port, n, l.conns, l.pipeline, l.size, l.keys, []string{"set", "get"}[l.reads/100])
+	ctx, cancel := context.WithTimeout(context.Background(), d+requestWait)
+	defer cancel()
+	if out, err := child.Output(ctx, "redis-benchmark", strings.Fields(args)...); err != nil {
+		return 0, fmt.Errorf("redis-benchmark: %w: %s", err, out)
+	}
+	return n, nil
 }
 
 // stop ends the server.

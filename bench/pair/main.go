@@ -1,10 +1,11 @@
-// Command pair compares the CPU time that two RESP servers spend on a request. Both
-// run at the same time, pinned to one processor, and are preloaded; the generator
-// has another. Blocks of load alternate A B B A, so that what changes on the
-// machine meets both; the result is the median of the ratios of neighbouring
-// blocks with a confidence interval.
+// Command pair compares the CPU time that RESP servers spend on a request. The servers share one
+// processor and the generator has another. They take turns in the order A B B A, so that what changes
+// on the machine meets all; one that is not under load is stopped by a signal. The result is the
+// median of the ratios of neighbouring blocks, with a confidence interval.
 //
-//	go run ./pair -a 'ringcache serve --addr 127.0.0.1:{port}' -b 'redis-server --port {port}'
+//	go run ./pair -loads all -a 'ringcache serve --addr 127.0.0.1:{port}' \
+//		-b 'redis-server --port {port}' -b 'valkey-server --port {port}' \
+//		-b 'pogocache -p {port} --threads 1 --uring yes'
 //
 // CPU time is field 1 of /proc/PID/task/*/schedstat, summed over the threads:
 // what the scheduler gave to the process, system calls and the network's work in them
@@ -15,14 +16,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
 )
 
+const defaultPeer = "redis-server --save '' --port {port}"
+
 // options are the command line.
 type options struct {
-	commands  [2]string
+	commands  []string // A, then the others
+	loads     string
 	proxies   string
 	load      load
 	block     time.Duration
@@ -35,10 +40,15 @@ type options struct {
 func main() { report.Main("pair", run) }
 
 func run(args []string, stdout, stderr io.Writer) error {
-	o := options{out: report.Output{W: stdout}}
+	o := options{commands: make([]string, 1), out: report.Output{W: stdout}}
 	f := o.out.Flags("pair", stderr)
 	f.StringVar(&o.commands[0], "a", "", "command line of server A; {port} stands for its port")
-	f.StringVar(&o.commands[1], "b", "redis-server --save '' --port {port}", "command line of server B")
+	f.Func("b", "command line of another server; may be repeated (default "+defaultPeer+")", func(line string) error {
+		o.commands = append(o.commands, line)
+		return nil
+	})
+	f.StringVar(&o.loads, "loads", "", "a table of loads: all, or some of "+allLoads+"; a number is a fixed rate")
+	f.IntVar(&o.load.rate, "rate", 0, "requests a second, at random moments, whether or not replies come; 0: as many as are answered")
 	f.StringVar(&o.proxies, "proxies", "", "a ringcache binary: compare its proxy with predixy and nutcracker, instead of A with B")
 	f.IntVar(&o.load.conns, "conns", 50, "connections")
 	f.IntVar(&o.load.pipeline, "pipeline", 1, "commands that a connection sends at once")
@@ -52,16 +62,23 @@ func run(args []string, stdout, stderr io.Writer) error {
 	if err := f.Parse(args); err != nil {
 		return err
 	}
+	if len(o.commands) == 1 {
+		o.commands = append(o.commands, defaultPeer)
+	}
 	if err := o.check(); err != nil {
 		return err
 	}
 	if o.proxies != "" {
 		return o.compareProxies(stderr)
 	}
-	r, err := o.measure(stderr)
+	if o.loads != "" || len(o.commands) > 2 {
+		return o.compareLoads(stderr)
+	}
+	all, err := o.measure(stderr, o.load)
 	if err != nil {
 		return err
 	}
+	r := all[0][0]
 	t := report.Table{Title: fmt.Sprintf("%d connections, pipeline %d, %d%% GET, %d B, %d pairs of %s",
 		o.load.conns, o.load.pipeline, o.load.reads, o.load.size, o.pairs, o.block),
 		Head: []string{"server", "CPU s per million requests", "requests/s"}}
@@ -74,10 +91,12 @@ func run(args []string, stdout, stderr io.Writer) error {
 
 func (o *options) check() error {
 	switch {
-	case o.proxies == "" && (o.commands[0] == "" || o.commands[1] == ""):
+	case o.proxies == "" && slices.Contains(o.commands, ""):
 		return errors.New("give the command lines of both servers, -a and -b")
 	case o.load.conns < 1 || o.load.pipeline < 1 || o.load.keys < 1 || o.load.size < 1 || o.load.reads < 0 || o.load.reads > 100:
 		return errors.New("conns, pipeline, keys and size must be positive, reads 0 to 100")
+	case o.load.rate < 0:
+		return errors.New("rate must not be negative")
 	case o.pairs < minPairs:
 		return fmt.Errorf("pairs is %d, an interval needs %d", o.pairs, minPairs)
 	case o.block < 100*time.Millisecond:
@@ -86,55 +105,4 @@ func (o *options) check() error {
 		return errors.New("server and generator need a processor each")
 	}
 	return nil
-}
-
-// result is what was found.
-type result struct {
-	CPU    [2]float64 `json:"cpu_seconds_per_million"` // medians over the blocks
-	Rate   [2]float64 `json:"requests_per_second"`
-	Ratio  float64    `json:"ratio"` // median of the paired ratios A / B
-	Low    float64    `json:"low"`   // 95% confidence interval
-	High   float64    `json:"high"`
-	Ratios []float64  `json:"ratios"`
-}
-
-// measure starts the servers and lets them take turns.
-func (o *options) measure(progress io.Writer) (*result, error) {
-	if err := pin(o.clientCPU); err != nil {
-		return nil, fmt.Errorf("cannot pin the generator: %w", err)
-	}
-	var sides [2]*side
-	for i, line := range o.commands {
-		s, err := startSide(line, o.serverCPU, o.load)
-		if err != nil {
-			return nil, fmt.Errorf("server %c: %w", 'A'+i, err)
-		}
-		defer s.stop()
-		sides[i] = s
-	}
-	for _, s := range sides { // caches and branch predictors know both
-		if _, _, err := s.block(o.block / 2); err != nil {
-			return nil, err
-		}
-	}
-	var r result
-	var cpu, rate [2][]float64
-	for p := range o.pairs {
-		for n := range 2 {
-			i := (n + p) % 2
-			c, q, err := sides[i].block(o.block)
-			if err != nil {
-				return nil, fmt.Errorf("server %c: %w", 'A'+i, err)
-			}
-			cpu[i], rate[i] = append(cpu[i], c), append(rate[i], q)
-		}
-		r.Ratios = append(r.Ratios, cpu[0][p]/cpu[1][p])
-		fmt.Fprintf(progress, "pair %d of %d: A %.2f, B %.2f, ratio %.3f\n", p+1, o.pairs, cpu[0][p], cpu[1][p], r.Ratios[p])
-	}
-	for i := range 2 {
-		r.CPU[i] = report.Median(cpu[i])
-		r.Rate[i] = report.Median(rate[i])
-	}
-	r.Ratio, r.Low, r.High = median(r.Ratios)
-	return &r, nil
 }

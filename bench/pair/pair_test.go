@@ -46,7 +46,7 @@ func TestCPUTime(t *testing.T) {
 
 func TestFaults(t *testing.T) {
 	for _, args := range [][]string{{}, {"-a", "x", "-pairs", "2"}, {"-a", "x", "-server-cpu", "1"}, {"-a", "x", "-block", "1ms"},
-		{"-a", "x", "-conns", "0"}, {"-a", "x", "-reads", "101"}} {
+		{"-a", "x", "-conns", "0"}, {"-a", "x", "-reads", "101"}, {"-a", "x", "-loads", "gte"}, {"-a", "x", "-loads", "stock-2000"}} {
 		if err := run(args, io.Discard, io.Discard); err == nil {
 			t.Errorf("%q is accepted", args)
 		}
@@ -64,15 +64,20 @@ func TestPair(t *testing.T) {
 		}
 	}
 	line := "redis-server --save '' --bind 127.0.0.1 --port {port}"
-	o := options{commands: [2]string{line, line}, load: load{conns: 4, pipeline: 8, size: 64, keys: 1000, reads: 80},
+	o := options{commands: []string{line, line}, load: load{conns: 4, pipeline: 8, size: 64, keys: 1000, reads: 80},
 		block: 100 * time.Millisecond, pairs: minPairs, serverCPU: 0, clientCPU: 1}
-	r, err := o.measure(io.Discard)
+	paced, _ := o.load.named("2000-x1")
+	all, err := o.measure(io.Discard, o.load, paced)
 	if err != nil {
 		if strings.Contains(err.Error(), "pin") {
 			t.Skip(err)
 		}
 		t.Fatal(err)
 	}
+	if rate := all[1][0].Rate[0]; rate <= 0 || rate > 2500 {
+		t.Errorf("asked for 2000 requests a second, got %.0f", rate)
+	}
+	r := all[0][0]
 	if r.Low > r.Ratio || r.Ratio > r.High || r.CPU[0] <= 0 || r.Rate[1] <= 0 || len(r.Ratios) != minPairs {
 		t.Errorf("%+v", r)
 	}

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/ringcache/ringcache/bench/internal/report"
+)
+
+// result compares A with one other server. Without load, CPU is in per cent of a core.
+type result struct {
+	CPU    [2]float64 `json:"cpu_seconds_per_million"` // medians over the blocks
+	Rate   [2]float64 `json:"requests_per_second"`
+	Ratio  float64    `json:"ratio"` // median of the paired ratios A / B
+	Low    float64    `json:"low"`   // 95% confidence interval
+	High   float64    `json:"high"`
+	Ratios []float64  `json:"ratios"`
+}
+
+// measure starts the servers and returns, for each load, the comparisons of A with the others.
+func (o *options) measure(progress io.Writer, loads ...load) (all [][]result, err error) {
+	if err := pin(o.clientCPU); err != nil {
+		return nil, fmt.Errorf("cannot pin the generator: %w", err)
+	}
+	var sides []*side
+	for i, line := range o.commands {
+		s, err := startSide(line, o.serverCPU, o.load)
+		if err != nil {
+			return nil, fmt.Errorf("server %c: %w", 'A'+i, err)
+		}
+		defer s.stop()
+		sides = append(sides, s)
+	}
+	for _, l := range loads {
+		measure := o.alternate
+		if l.idle {
+			measure = o.rest
+		}
+		results, err := measure(progress, sides, l)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, results)
+	}
+	return all, nil
+}
+
+// alternate lets the servers take turns under one load.
+func (o *options) alternate(progress io.Writer, sides []*side, l load) (results []result, err error) {
+	cpu, rate := make([][]float64, len(sides)), make([][]float64, len(sides))
+	resume := make([]func(), len(sides))
+	for i, s := range sides {
+		if resume[i], err = s.server.Freeze(); err != nil {
+			return nil, err
+		}
+		defer resume[i]()
+	}
+	for p := range o.pairs {
+		fmt.Fprintf(progress, "pair %d of %d:", p+1, o.pairs)
+		for i := range sides {
+			if p%2 == 1 {
+				i = len(sides) - 1 - i
+			}
+			resume[i]()
+			c, q, err := sides[i].turn(l, o.block)
+			if err != nil {
+				return nil, fmt.Errorf("server %c: %w", 'A'+i, err)
+			}
+			cpu[i], rate[i] = append(cpu[i], c), append(rate[i], q)
+			fmt.Fprintf(progress, " %c %.2f", 'A'+i, c)
+		}
+		fmt.Fprintln(progress)
+	}
+	for i := 1; i < len(sides); i++ {
+		r := result{CPU: [2]float64{report.Median(cpu[0]), report.Median(cpu[i])}, Rate: [2]float64{report.Median(rate[0]), report.Median(rate[i])}}
+		for p := range o.pairs {
+			r.Ratios = append(r.Ratios, cpu[0][p]/cpu[i][p])
+		}
+		r.Ratio, r.Low, r.High = median(r.Ratios)
+		results = append(results, r)
+	}
+	return results, nil
+}
+
+// turn warms the server up, measures one block and stops the process.
+func (s *side) turn(l load, d time.Duration) (cpu, rate float64, err error) {
+	s.gen.load = l
+	if _, err = s.gen.run(time.Now().Add(d / 5)); err != nil {
+		return 0, 0, err
+	}
+	cpu, rate, err = s.block(d)
+	_, fault := s.server.Freeze()
+	return cpu, rate, errors.Join(err, fault)
+}
+
+// rest measures the servers while their connections are silent. It takes one long span, since a
+// median of short ones would hide work that is done rarely.
+func (o *options) rest(_ io.Writer, sides []*side, _ load) (results []result, err error) {
+	span := o.block * time.Duration(o.pairs*len(sides))
+	used := make([]time.Duration, len(sides))
+	for _, wait := range []time.Duration{span / 2, span} {
+		<-time.After(wait)
+		for i, s := range sides {
+			total, err := cpuTime(s.server.PID())
+			if err != nil {
+				return nil, err
+			}
+			used[i] = total - used[i]
+		}
+	}
+	for _, other := range used[1:] {
+		a, b := 100*float64(used[0])/float64(span), 100*float64(max(other, 1))/float64(span)
+		results = append(results, result{CPU: [2]float64{a, b}, Ratio: a / b, Low: a / b, High: a / b})
+	}
+	return results, nil
+}
