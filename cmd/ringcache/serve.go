@@ -19,6 +19,7 @@ import (
 
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/internal/admin"
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/config"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/setting"
@@ -75,7 +76,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 	limitRuntime(o, os.Getenv("GOMEMLIMIT"), debug.SetMemoryLimit)
 	var recheck <-chan time.Time
 	if holdProcessors(&o) {
-		recheck = time.Tick(cpuRecheck)
+		recheck = time.After(await.ToBeat(cpuRecheck))
 	}
 	cpus := config.CPULimit()
 	for _, text := range c.Warnings() {
@@ -118,6 +119,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 	for {
 		select {
 		case <-recheck:
+			recheck = time.After(await.ToBeat(cpuRecheck))
 			if now := config.CPULimit(); now != cpus {
 				cpus = now
 				followCPULimit(min(now, runtime.NumCPU()), o)

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -32,12 +33,13 @@ type board interface {
 // member that cannot be reached catches up in a later comparison. It ends with the service, after
 // it has saved.
 func (b *Board[R]) run() {
-	s, t := b.s, time.NewTicker(boardPeriod)
+	s, t := b.s, time.NewTimer(await.ToBeat(boardPeriod))
 	defer t.Stop()
 	for {
 		select {
 		case <-b.wake:
 		case <-t.C:
+			t.Reset(await.ToBeat(boardPeriod))
 			if others := s.others(); len(others) > 0 {
 				b.exchangeWith(others[rand.IntN(len(others))].ID)
 			}

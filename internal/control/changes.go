@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/operate"
@@ -51,8 +52,6 @@ type rates struct{ hits, misses, commands float64 }
 
 // changeLoop notes when changes begin and end. It ends with s.ctx.
 func (s *Service) changeLoop() {
-	t := time.NewTicker(time.Second)
-	defer t.Stop()
 	var transfers map[uint64]transfer.Change // that were running at the last look
 	for {
 		changed := s.o.Barrier.Changed() // before the look, so that no change is missed
@@ -60,9 +59,13 @@ func (s *Service) changeLoop() {
 		s.notePhase(&s.changes.open, opening, event.Opening, event.Opened)
 		s.notePhase(&s.changes.release, releasing, event.Releasing, event.Released)
 		transfers = s.noteTransfers(transfers)
+		var tick <-chan time.Time
+		if len(transfers) > 0 || opening+releasing > 0 || s.node.View().Len() > 1 {
+			tick = time.After(await.ToBeat(time.Second))
+		}
 		select {
 		case <-changed:
-		case <-t.C:
+		case <-tick:
 		case <-s.ctx.Done():
 			return
 		}

@@ -337,8 +337,11 @@ func (r *Runner) backOff(ctx context.Context, a Ask, changed <-chan struct{}, d 
 }
 
 func (r *Runner) remindLoop() {
-	for await.Sleep(r.ctx, remindInterval) {
+	for every := remindInterval; await.Beat(r.ctx, every); {
 		r.mu.Lock()
+		if every = remindInterval; r.b.cur != nil && len(r.b.cur.Members) == 1 {
+			every = time.Second // there is nobody to remind
+		}
 		if !r.closed {
 			r.start(r.b.Reminders())
 			dropped, since := r.b.Tick()

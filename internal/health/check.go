@@ -20,7 +20,6 @@ import (
 // checkGood good ones in a row end it.
 const (
 	checkTick    = 100 * time.Millisecond
-	checkEvery   = 10 // ticks
 	checkBad     = 3
 	checkGood    = 5
 	lateLimit    = 250 * time.Millisecond // a tick so late means that requests wait too
@@ -30,6 +29,7 @@ const (
 // Vitals are the figures of one second.
 type Vitals struct {
 	Late                 time.Duration // the worst delay of a timer
+	Commands             uint64        // ever executed
 	Buffers, BufferLimit int64         // bytes of session buffers; limit 0: none
 	Refused              uint64        // commands ever refused for lack of buffers
 	Outside, Granted     int64         // bytes held outside the arena, and how many entries may give up for them
@@ -51,23 +51,32 @@ func (c *Check) Degraded() string { return *cmp.Or(c.why.Load(), new(string)) }
 // TakeLate returns the worst delay of a timer since the last call.
 func (c *Check) TakeLate() time.Duration { return time.Duration(c.late.Swap(0)) }
 
-// Run reads the vitals once a second, and calls changed when Degraded has changed.
+// Run reads the vitals once a second, and calls changed when Degraded has changed. It tries a timer
+// every checkTick, but only once a second while no commands come.
 func (c *Check) Run(ctx context.Context, clk *Clock, read func() Vitals, changed func(why string)) {
-	late, last, ticks := time.Duration(0), clk.Elapsed(), 0
-	await.Every(ctx, checkTick, func() {
-		now := clk.Elapsed()
-		c.late.Store(max(c.late.Load(), int64(now-last-checkTick)))
-		late, last = max(late, now-last-checkTick), now
-		if ticks++; ticks%checkEvery != 0 {
-			return
+	for tick, commands := checkTick, uint64(0); ; {
+		var late time.Duration
+		for end := time.Now().Add(await.ToBeat(time.Second)); ; {
+			wait, began := await.ToBeat(tick), clk.Elapsed()
+			if !await.Sleep(ctx, wait) {
+				return
+			}
+			by := clk.Elapsed() - began - wait
+			c.late.Store(max(c.late.Load(), int64(by)))
+			if late = max(late, by); time.Until(end) < checkTick/2 {
+				break
+			}
 		}
 		v := read()
-		v.Late, late = late, 0
+		if tick = checkTick; v.Commands == commands && late < checkTick {
+			tick = time.Second
+		}
+		v.Late, commands = late, v.Commands
 		if why, news := c.look(v); news {
 			c.why.Store(&why)
 			changed(why)
 		}
-	})
+	}
 }
 
 // look takes a second's figures and returns why the node is degraded, "" if it is

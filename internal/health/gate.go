@@ -19,7 +19,7 @@ import (
 // they wait until the members have been asked (handoff.Barrier.Recheck). A node that nobody
 // answers serves on, as each part of a split cluster does.
 const (
-	gateTick     = 250 * time.Millisecond
+	gateTick     = 200 * time.Millisecond
 	minGateLimit = 2 * time.Second // least limit; membership dials every second
 	// defaultHoldDown is membership's.
 	defaultHoldDown = 3 * time.Second
@@ -88,6 +88,7 @@ func (g *Gate) Arm(others bool) {
 		g.ran = g.clock.Now()
 		g.open(int64(g.clock.Elapsed() + g.limit))
 		g.Contact()
+		g.wake.Notify()
 	case armed && !others && g.Passed():
 		g.open(gateOpen)
 	}
@@ -153,7 +154,7 @@ func (g *Gate) Standstills() uint64 { return g.standstills.Load() }
 // and with 0 at the first contact after an isolation. cluster returns the number of members and
 // whether any is suspected.
 func (g *Gate) Run(ctx context.Context, cluster func() (int, bool), recheck func(stood time.Duration)) {
-	for await.Within(ctx, gateTick, g.wake) {
+	for g.rest(ctx) {
 		for stood := g.renew(); stood > 0; stood = g.renew() {
 			g.standstills.Add(1)
 			recheck(stood)
@@ -166,4 +167,12 @@ func (g *Gate) Run(ctx context.Context, cluster func() (int, bool), recheck func
 			recheck(0)
 		}
 	}
+}
+
+// rest waits for the next tick or, while there are no other members, until there are.
+func (g *Gate) rest(ctx context.Context) bool {
+	if g.until.Load() == gateOpen {
+		return await.Receive(ctx, g.wake)
+	}
+	return await.Within(ctx, await.ToBeat(gateTick), g.wake)
 }

@@ -178,7 +178,10 @@ func (m *Membership) rejoin(gossip string) {
 
 // pushPull exchanges state once. It ends within streamTimeout, or at Close.
 func (m *Membership) pushPull(gossip string) error {
-	_, err := m.list.Join([]string{gossip})
+	list, err := m.list.start()
+	if err == nil {
+		_, err = list.Join([]string{gossip})
+	}
 	if err != nil {
 		m.log.Debug("state exchange failed", "gossip", gossip, "error", err)
 	}

@@ -146,29 +146,38 @@ func (d *delegate) news(kind eventKind, n *memberlist.Node) {
 	d.in.put(event{kind: kind, name: n.Name, member: m, degraded: metaDegraded(n.Meta)})
 }
 
-// run owns the policy: it feeds events with their time and carries out the
-// actions. It ends at Close.
+// run owns the policy: it feeds events with their time and carries out the actions. While it knows
+// of no peer it ticks only once a second. It ends at Close.
 func (m *Membership) run() {
 	m.policy.onTheSecond = m.o.OnTheSecond
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
-	for {
+	for alone := false; ; m.publish() {
+		ticked := false
 		select {
 		case <-m.ctx.Done():
 			return
 		case <-m.in.wake:
-			m.turn()
 		case <-tick.C:
-			if m.o.OnTheSecond {
-				tick.Reset(tickEvery - time.Duration(m.o.Now().UnixMilli())*time.Millisecond%tickEvery)
-			}
+			ticked = true
 			for id, flag := range *m.flags.Load() {
 				m.takeHeard(id, flag)
 			}
-			m.turn()
+		}
+		if alone {
+			m.policy.rested(m.o.Now())
+		}
+		m.turn()
+		if ticked {
 			m.step(event{kind: evTick})
 		}
-		m.publish()
+		if m.o.OnTheSecond && (ticked || alone) {
+			every := tickEvery
+			if alone = len(m.policy.peers) == 0; alone {
+				every = aloneEvery
+			}
+			tick.Reset(every - time.Duration(m.o.Now().UnixNano())%every)
+		}
 	}
 }
 
@@ -307,7 +316,7 @@ func (m *Membership) hint(about string, targets []topology.Member) {
 	msg := appendHint(nil, m.o.Self.ID, about)
 	for _, t := range targets {
 		to := memberlist.Address{Addr: t.Gossip, Name: nodeName(t.ID, t.Boot)}
-		if err := m.list.SendToAddress(to, msg); err != nil {
+		if err := m.list.running().SendToAddress(to, msg); err != nil {
 			m.log.Debug("hint not sent", "to", t.Gossip, "error", err)
 		}
 	}

@@ -203,6 +203,9 @@ func (p *policy) tick(now time.Time) {
 	}
 }
 
+// rested says that ticks were left out on purpose: the gap is no pause, and the seeds are due.
+func (p *policy) rested(now time.Time) { p.lastTick, p.nextRejoin = now, now }
+
 // gone handles memberlist's verdict that ev.name is dead or has left.
 func (p *policy) gone(now time.Time, ev event) {
 	q := p.peers[ev.name]

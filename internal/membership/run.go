@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/topology"
 )
@@ -33,7 +34,7 @@ const (
 type Membership struct {
 	o      Options
 	log    *slog.Logger
-	list   *memberlist.Memberlist
+	list   lazyList
 	t      *transport
 	d      *delegate
 	in     *inbox
@@ -84,7 +85,19 @@ func Start(o Options) (*Membership, error) {
 	m.onSignal(m.changed, m.notify)
 	// A timeout loses nothing, since the broadcast stays queued. Waiting for it would
 	// delay the next change, and Close.
-	m.onSignal(m.announce, func() { _ = m.list.UpdateNode(updateTimeout) })
+	m.onSignal(m.announce, func() {
+		if list := m.list.running(); list != nil {
+			_ = list.UpdateNode(updateTimeout)
+		}
+	})
+	m.wg.Go(func() {
+		if !await.Receive(m.ctx, t.called) {
+			return
+		}
+		if _, err := m.list.start(); err != nil && m.ctx.Err() == nil {
+			m.log.Error("gossip cannot start", "error", err)
+		}
+	})
 	return m, nil
 }
 
@@ -106,12 +119,8 @@ func create(o Options, t *transport, logger *log.Logger) (*Membership, error) {
 	if err := m.setSelf(o.Self); err != nil {
 		return nil, err
 	}
-	c, err := o.config(m.d, t, logger)
-	if err != nil {
+	if m.list.config, err = o.config(m.d, t, logger); err != nil {
 		return nil, err
-	}
-	if m.list, err = memberlist.Create(c); err != nil {
-		return nil, fmt.Errorf("gossip: %w", err)
 	}
 	now := o.Now()
 	m.policy = newPolicy(m.self, o.HoldDown, o.Discovery != nil, o.Seed, now)
@@ -270,10 +279,15 @@ func (m *Membership) Leave(ctx context.Context) error {
 	done := make(chan error, 1)
 	m.wg.Go(func() {
 		defer close(m.left)
+		list := m.list.running()
+		if list == nil {
+			done <- nil
+			return
+		}
 		// The entry goes first: it carries the reason, which memberlist's own
 		// leave does not show to its callbacks.
-		e := broadcast(budget/2, entrySpread, m.list.UpdateNode)
-		done <- errors.Join(e, broadcast(budget/2, leaveSpread, m.list.Leave))
+		e := broadcast(budget/2, entrySpread, list.UpdateNode)
+		done <- errors.Join(e, broadcast(budget/2, leaveSpread, list.Leave))
 	})
 	select {
 	case e := <-done:
@@ -320,7 +334,7 @@ func (m *Membership) Close() error {
 		<-left // memberlist must not be shut down while it leaves
 	}
 	m.cancel()
-	err := m.list.Shutdown()
+	err := m.list.shutdown()
 	m.wg.Wait()
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+	"github.com/ringcache/ringcache/internal/await"
 )
 
 // transport stands between memberlist and the network. memberlist does not
@@ -28,6 +29,7 @@ type transport struct {
 	cut     context.CancelFunc
 	stop    chan struct{}           // closed when the network below is shut down
 	packets chan *memberlist.Packet // what memberlist receives from
+	called  await.Signal            // a packet or a stream has come
 	relays  sync.WaitGroup          // relayStreams and relayPackets
 
 	sent, received atomic.Uint64 // packets and streams
@@ -41,7 +43,7 @@ type transport struct {
 // newTransport wraps o.Transport, or listens on o.Bind if there is none.
 func newTransport(o *Options, logger *log.Logger) (*transport, error) {
 	t := &transport{streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), stop: make(chan struct{}),
-		conns: map[*stream]struct{}{}}
+		called: await.NewSignal(), conns: map[*stream]struct{}{}}
 	if o.Transport != nil {
 		t.Transport, t.dial = o.Transport, o.Transport.DialTimeout
 	} else if err := t.listen(o, logger); err != nil {
@@ -94,13 +96,14 @@ func (t *transport) relayStreams() {
 				continue
 			}
 			t.received.Add(1)
+			t.called.Notify()
 			s, err := t.track(conn)
 			if err != nil {
 				continue
 			}
 			select {
 			case t.streams <- s:
-			case <-t.stop:
+			case <-t.dials.Done():
 				_ = s.Close()
 			}
 		case <-t.stop:
@@ -119,6 +122,7 @@ func (t *transport) relayPackets() {
 				continue
 			}
 			t.received.Add(1)
+			t.called.Notify()
 			select {
 			case t.packets <- p:
 			case <-t.dials.Done():

@@ -28,7 +28,7 @@ func (n *Node) checkLoop() {
 		if st == nil {
 			st = new(n.eng.Stats()) // this visits every slot
 		}
-		return health.Vitals{Buffers: f.BufferBytes, BufferLimit: f.BufferLimit, Refused: f.BufferRefusals, Outside: st.OutsideBytes, Granted: st.MaxBytes / 2}
+		return health.Vitals{Commands: f.Commands, Buffers: f.BufferBytes, BufferLimit: f.BufferLimit, Refused: f.BufferRefusals, Outside: st.OutsideBytes, Granted: st.MaxBytes / 2}
 	}, func(why string) {
 		if why != "" {
 			n.log.Warn("this node is degraded; it stays a member, and the others are told", "why", why)

@@ -212,14 +212,16 @@ func (n *Node) membership() Members {
 	return nil
 }
 
-// tickLoop keeps the clock right over suspensions, and links to members only. It
-// ends with n.ctx.
+// tickLoop does the small chores of every second. It ends with n.ctx.
 func (n *Node) tickLoop() {
-	await.Every(n.ctx, time.Second, func() {
+	for await.Beat(n.ctx, time.Second) {
 		n.clock.Refresh()
 		n.links.Prune()
 		n.reportDrops(false)
-	})
+		if n.membership() != nil {
+			n.transfer.Sample(n.introspect.Sessions().Commands)
+		}
+	}
 }
 
 // shutdown asks whoever runs the node to close it.

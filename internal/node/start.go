@@ -43,9 +43,6 @@ func (n *Node) begin(ctx context.Context) error {
 		n.active.Store(true)
 		return n.setState(topology.Active)
 	}
-	n.wg.Go(func() { // ends with n.ctx
-		await.Every(n.ctx, time.Second, func() { n.transfer.Sample(n.introspect.Sessions().Commands) })
-	})
 	n.wg.Go(n.copyLoop) // ends with n.ctx
 	began := time.Now()
 	o := n.o.Membership
