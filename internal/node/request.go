@@ -12,7 +12,6 @@ import (
 	"github.com/ringcache/ringcache/internal/exec"
 	"github.com/ringcache/ringcache/internal/relief"
 	"github.com/ringcache/ringcache/internal/resp"
-	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/server"
 )
 
@@ -60,6 +59,21 @@ func (n *Node) Exec(s Session, cmd *command.Command, args [][]byte, w *resp.Writ
 	return true
 }
 
+var _ server.Store = (*Node)(nil)
+
+// ExecIn is the short form of Exec for a command on one key; see server.Store. It leaves everything
+// unusual to Exec.
+func (n *Node) ExecIn(slot uint16, s Session, cmd *command.Command, args [][]byte, w *resp.Writer) (done bool) {
+	if n.refreshHints.round.Load() != 0 {
+		return false
+	}
+	if cmd.ID == command.Get {
+		return n.get(s, slot, args[1], w)
+	}
+	return exec.Has(cmd.ID) && !n.control.Frozen() && !n.transfer.Open() &&
+		n.lockAndRun(&request{ctx: n.ctx, session: s, cmd: cmd, args: args, w: w, slot: slot}) == answered
+}
+
 // execute finds the slot of a request, and runs or redirects it.
 func (n *Node) execute(r *request) (done bool) {
 	slot, keys := exec.SlotOf(r.cmd, r.args)
@@ -83,7 +97,7 @@ func (n *Node) execute(r *request) (done bool) {
 			n.recordFlush(r, from)
 		}
 	case n.refreshHints.round.Load() != 0 && n.hintRefresh(r): // only after an owner has died
-	case r.cmd.ID == command.Get && n.get(r):
+	case r.cmd.ID == command.Get && n.get(r.session, slot, r.args[1], r.w):
 	default:
 		if result := n.lockAndRun(r); result != notServed {
 			return result == answered
@@ -94,13 +108,12 @@ func (n *Node) execute(r *request) (done bool) {
 }
 
 // get answers GET without taking a lock. If it returns false, GET runs like any other command.
-func (n *Node) get(r *request) bool {
-	if r.session == nil || !r.session.Plain() || n.long.Load() > 0 {
+func (n *Node) get(s Session, slot uint16, key []byte, w *resp.Writer) bool {
+	if s == nil || !s.Plain() || n.long.Load() > 0 {
 		return false
 	}
-	w := r.w
 	mark := w.StartBulk()
-	buf, err := n.read(r.slot, r.args[1], w.Buf)
+	buf, err := n.read(slot, key, w.Buf)
 	if err == nil {
 		w.Buf = buf
 		w.EndBulk(mark)
@@ -250,13 +263,8 @@ func (n *Node) nodeCommand(s Session, cmd *command.Command, args [][]byte, w *re
 }
 
 // Prefetch starts loading the keys of the next commands, from memory or from a previous owner.
-func (n *Node) Prefetch(keys [][]byte) {
-	var slots [engine.MaxPrefetch]uint16
-	keys = keys[:min(len(keys), len(slots))]
-	for i, k := range keys {
-		slots[i] = ring.Slot(k)
-	}
-	n.eng.Prefetch(slots[:len(keys)], keys)
+func (n *Node) Prefetch(slots []uint16, keys [][]byte) {
+	n.eng.Prefetch(slots, keys)
 	for i := 0; n.transfer.Open() && i < len(keys); i++ {
 		n.prefetch(slots[i], keys[i])
 	}

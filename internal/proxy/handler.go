@@ -121,7 +121,6 @@ func (h handler) Failed(cmd *command.Command, _ bool, _ []byte) (refused bool) {
 
 // The rest of server.Handler is about data, of which a proxy has none.
 
-func (handler) Prefetch([][]byte)                                                  {}
 func (handler) AwaitFresh()                                                        {}
 func (handler) KeepsShards([][]byte) string                                        { return "" }
 func (handler) Track(server.Client, []string)                                      {}

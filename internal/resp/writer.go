@@ -2,6 +2,7 @@ package resp
 
 import (
 	"math"
+	"slices"
 	"strconv"
 )
 
@@ -19,6 +20,7 @@ type Writer struct {
 	// Deferrable is set by an owner that would rather provide the room for a large
 	// reply itself and have the command executed again. See Reserve.
 	Deferrable bool
+	moreDigits uint8 // than one, in the length of the last StartBulk
 	// Wanted is the size that Reserve asked that owner for.
 	Wanted int32
 }
@@ -124,38 +126,38 @@ func (w *Writer) BulkString(s string) {
 	w.Buf = append(b, '\r', '\n')
 }
 
-// bulkGuess is the room that StartBulk leaves for a header: "$", three digits
-// and CRLF, right without any move for values of 100 to 999 bytes.
-const bulkGuess = 6
-
 // StartBulk begins a bulk string whose length is not known yet: append the
 // value to Buf, then call EndBulk with the mark. To give up instead, call
 // CutBulk.
 func (w *Writer) StartBulk() (mark int) {
-	w.Buf = append(w.Buf, "$000\r\n"...)
+	w.Buf = append(w.Buf, "$000000000000000"[:w.headerRoom()]...)
 	return len(w.Buf)
 }
 
-// EndBulk ends what StartBulk began. The value moves by a few bytes if its
-// length has more or fewer than three digits.
+// headerRoom is what StartBulk leaves for a header: as much as the last one took.
+func (w *Writer) headerRoom() int { return len("$0\r\n") + int(w.moreDigits) }
+
+// EndBulk ends what StartBulk began. The value moves by a few bytes if its header does not fit.
 func (w *Writer) EndBulk(mark int) {
-	var head [24]byte
-	size := len(w.Buf) - mark
-	h := appendHeader(head[:0], '$', size)
-	start := mark - bulkGuess
-	if d := len(h) - bulkGuess; d > 0 {
-		w.Buf = append(w.Buf, head[:d]...)
-		copy(w.Buf[mark+d:], w.Buf[mark:mark+size])
-	} else if d < 0 {
-		copy(w.Buf[mark+d:], w.Buf[mark:])
-		w.Buf = w.Buf[:mark+d+size]
+	size, more := len(w.Buf)-mark, 0
+	for n := uint(size); n >= 10; n /= 10 {
+		more++
 	}
-	copy(w.Buf[start:], h)
+	if d := more - int(w.moreDigits); d != 0 {
+		w.Buf = slices.Grow(w.Buf, max(d, 0))[:mark+d+size]
+		copy(w.Buf[mark+d:], w.Buf[mark:mark+size])
+		mark, w.moreDigits = mark+d, uint8(more)
+	}
+	head := w.Buf[mark-more-3 : mark]
+	head[more+1], head[more+2] = '\r', '\n'
+	for n := uint(size); more >= 0; more, n = more-1, n/10 {
+		head[more] = byte('0' + n%10)
+	}
 	w.Buf = append(w.Buf, '\r', '\n')
 }
 
 // CutBulk takes back StartBulk and what was appended since.
-func (w *Writer) CutBulk(mark int) { w.Buf = w.Buf[:mark-bulkGuess] }
+func (w *Writer) CutBulk(mark int) { w.Buf = w.Buf[:mark-w.headerRoom()] }
 
 // Null appends the null value (RESP2: the null bulk string).
 func (w *Writer) Null() {

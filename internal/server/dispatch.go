@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
-	"github.com/ringcache/ringcache/internal/resp"
 )
 
 // This file is the path from a session's bytes to its replies, from top to bottom.
@@ -20,8 +19,6 @@ const (
 	maxLoopArgs = 4096
 	// maxPreAuthOutput bounds the bytes of replies to a session that has not authenticated.
 	maxPreAuthOutput = 64 << 10
-	// prefetchKeys is how many keys are prefetched together.
-	prefetchKeys = 16
 )
 
 // verdict tells the transport what to do after a pass, once it has flushed the replies.
@@ -57,44 +54,43 @@ func (s *Session) process(in []byte) (n int, v verdict) {
 			return 0, runAgain
 		}
 	}
-	shown := 1 // the first command is executed at once
-	if s.owed != nil {
-		shown = len(in) // a Relay has nothing to prefetch
-	}
 	for n < len(in) {
-		if n >= shown {
-			shown = n + max(1, s.srv.prefetch(in[n:]))
-		}
-		next, size, err := s.parser.Next(in[n:], s.limits)
-		n += size
-		switch {
-		case err != nil:
-			s.parseError(err, size)
-		case size == 0:
-			return n, needBytes
-		case len(next) > 0:
-			args = next
-			s.peakArgs = max(s.peakArgs, int32(len(args)))
-			if s.outbox.Load() != nil {
-				s.takePushes()
+		size := s.executeBatch(in[n:])
+		if size == 0 {
+			next, taken, err := s.parser.Next(in[n:], s.limits)
+			switch size = taken; {
+			case err != nil:
+				s.parseError(err, size)
+			case size == 0:
+				return n, needBytes
+			case len(next) > 0:
+				args = next
+				s.peakArgs = max(s.peakArgs, int32(len(args)))
+				s.execute(args, size)
 			}
-			s.execute(args, size)
 		}
-		if s.closing {
+		if n += size; s.closing {
 			return n, endSession
 		}
 		if s.suspended != nil {
 			return n, needWorker
 		}
-		if n < len(in) && (s.overBudget || len(s.w.Buf) >= flushAt || s.commands >= maxPassCommands || s.owed != nil && s.windowFull()) {
+		if n < len(in) && (s.passIsFull() || s.windowFull()) {
 			return n, runAgain
 		}
 	}
 	return n, needBytes
 }
 
+func (s *Session) passIsFull() bool {
+	return s.overBudget || len(s.w.Buf) >= flushAt || s.commands >= maxPassCommands
+}
+
 // execute runs one command, whose request has size bytes.
 func (s *Session) execute(args [][]byte, size int) {
+	if s.outbox.Load() != nil {
+		s.takePushes()
+	}
 	s.beginCommand()
 	cmd := s.dispatch(args)
 	if s.suspended == nil {
@@ -270,16 +266,21 @@ func (s *Session) endCommand(cmd *command.Command, args [][]byte, size int) {
 	if s.owed != nil {
 		s.queueBehind()
 	}
-	s.amplifies = len(s.w.Buf)-s.mark > amplification*size
-	if cap(s.w.Buf) > s.bookedCap {
-		s.replyGrew()
-	}
+	s.bookReply(size)
 	if s.trusted() {
 		return
 	}
 	if s.preAuthOutput += int32(len(s.w.Buf) - s.mark); s.preAuthOutput > maxPreAuthOutput {
 		s.srv.counters.outputLimit.Add(1)
 		s.closing = true
+	}
+}
+
+// bookReply accounts for the reply to a request of size bytes.
+func (s *Session) bookReply(size int) {
+	s.amplifies = len(s.w.Buf)-s.mark > amplification*size
+	if cap(s.w.Buf) > s.bookedCap {
+		s.replyGrew()
 	}
 }
 
@@ -376,17 +377,4 @@ func (s *Session) endPass(v *verdict, args *[][]byte) {
 	s.last.Store(s.lastSeen)
 	s.srv.counters.addCommands(s.now, int64(s.commands))
 	s.commands = 0
-}
-
-// prefetch passes the keys of the commands at the start of in to Handler.Prefetch, and returns the
-// length of those commands.
-func (s *Server) prefetch(in []byte) int {
-	keys := s.keyLists.Get().(*[prefetchKeys][]byte)
-	found, n := resp.PeekKeys(keys[:0], in)
-	if len(found) > 1 {
-		s.o.Handler.Prefetch(found)
-	}
-	clear(found)
-	s.keyLists.Put(keys)
-	return n
 }

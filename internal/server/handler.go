@@ -19,8 +19,6 @@ type Handler interface {
 	// Exec executes a command and appends exactly one reply to w. Arity and permissions have
 	// been checked. For a container such as CONFIG, cmd is the subcommand.
 	Exec(c Client, cmd *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool)
-	// Prefetch announces what are probably the keys of the next commands.
-	Prefetch(keys [][]byte)
 	// AwaitFresh returns, in bounded time, when commands may run again. See Server.HoldAfter.
 	AwaitFresh()
 	// Closed is the last call for a session.

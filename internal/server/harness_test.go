@@ -18,6 +18,7 @@ import (
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/ring"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -33,7 +34,6 @@ func scaled(usual, long int) int {
 // nopHandler has the methods of a Handler that most tests do not care about.
 type nopHandler struct{}
 
-func (nopHandler) Prefetch([][]byte)                                           {}
 func (nopHandler) AwaitFresh()                                                 {}
 func (nopHandler) Closed(Client)                                               {}
 func (nopHandler) Admit(Client, *command.Command, [][]byte, *resp.Writer) bool { return true }
@@ -77,6 +77,15 @@ func (f *fakeNode) Exec(c Client, cmd *command.Command, args [][]byte, w *resp.W
 	}
 	f.execute(c.(*Session), cmd, args, w)
 	return true
+}
+
+func (*fakeNode) Prefetch([]uint16, [][]byte) {}
+
+func (f *fakeNode) ExecIn(slot uint16, c Client, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
+	if slot != ring.Slot(args[1]) {
+		panic("the slot of another key")
+	}
+	return c.(*Session).srv.o.Handler.Exec(c, cmd, args, w, false) // of the type that embeds f
 }
 
 func (f *fakeNode) execute(s *Session, cmd *command.Command, args [][]byte, w *resp.Writer) {

@@ -57,7 +57,6 @@ type loop struct {
 	timed      []*loopConn // have a deadline
 	nextScan   time.Time   // when timed is looked at; zero: never
 	reads      []transfer
-	keys       [prefetchKeys][]byte // scratch space of prefetch
 	sends      []transfer
 	slots      [maxBatch][]byte
 	pool       pool
@@ -67,6 +66,7 @@ type loop struct {
 	netOut     int64
 	received   int64 // reads that gave bytes
 	writes     int64
+	batch      batch
 	registered int // connections of the loop, those in the inbox not included
 
 	load atomic.Int64 // connections, those in the inbox included
@@ -202,27 +202,23 @@ func (l *loop) serveReady() {
 	l.ready = l.ready[:0]
 }
 
-// prefetch passes the first key of each connection in the batch to Handler.Prefetch.
+// prefetch announces the first key of each connection that was read.
 func (l *loop) prefetch() {
-	if len(l.reads) < 2 || l.srv.o.Relay != nil {
+	if len(l.reads) < 2 || l.srv.store == nil {
 		return
 	}
 	n := 0
 	for i := range l.reads {
-		t := &l.reads[i]
-		if t.n <= 0 || t.c.filled > 0 {
-			continue
+		if t := &l.reads[i]; t.n > 0 && t.c.filled == 0 {
+			if l.batch.keys[n] = resp.PeekKey(t.buf[:t.n]); l.batch.keys[n] != nil {
+				n++
+			}
 		}
-		first, _ := resp.PeekKeys(l.keys[n:n:n+1], t.buf[:t.n])
-		if n += len(first); n == prefetchKeys {
-			l.srv.o.Handler.Prefetch(l.keys[:])
+		if n == resp.MaxBatch || i == len(l.reads)-1 {
+			l.batch.prefetch(l.srv.store, n)
 			n = 0
 		}
 	}
-	if n > 0 {
-		l.srv.o.Handler.Prefetch(l.keys[:n])
-	}
-	clear(l.keys[:])
 }
 
 // slot is the i-th read buffer of a batch.
@@ -281,7 +277,9 @@ func (c *loopConn) execute(data []byte, slot int) {
 	s.pending.Store(int32(len(data)))
 	c.borrowReplyBuffer()
 	s.parser.Lend(&c.l.lists)
+	s.batch = &c.l.batch
 	n, v := s.process(data)
+	s.batch = nil
 	c.afterPass(data, n, v, slot)
 }
 

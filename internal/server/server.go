@@ -164,7 +164,7 @@ type Server struct {
 	replyBuffers   sync.Pool     // of *[]byte; see ReplyBuffer
 	largeReplyLock chan struct{} // capacity 1: held while a large reply is made
 	pause          pause
-	keyLists       sync.Pool // of *[prefetchKeys][]byte
+	store          Store // the Handler, if it is one
 	hub            hub
 	monitors       monitors
 	notable        atomic.Pointer[thresholds]
@@ -214,12 +214,12 @@ func New(o Options) (*Server, error) {
 		preAuth:        resp.PreAuthLimits(),
 		normal:         resp.DefaultLimits(max(o.MaxValue, maxKey)),
 		peer:           resp.DefaultLimits(max(o.MaxValue, maxPeerBulk)),
-		keyLists:       sync.Pool{New: func() any { return new([prefetchKeys][]byte) }},
 		hub:            hub{relay: o.Relay, names: [topics]map[string]subscribers{{}, {}, {}}},
 		monitors:       monitors{all: subscribers{}},
 		started:        o.Now(),
 		realClock:      realClock,
 	}
+	s.store, _ = o.Handler.(Store)
 	s.HoldAfter(time.Time{})
 	s.SetNotable(-1, -1, -1, false)
 	s.peer.MaxArgs += peerExtraArgs

@@ -33,6 +33,7 @@ type Session struct {
 	// there are many idle sessions.
 	parser resp.Parser
 	limits *resp.Limits
+	batch  *batch // lent by a loop for one pass
 	w      resp.Writer
 	mark   int           // where the reply of the current command begins in w.Buf
 	now    time.Time     // of the current pass
