@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/loader"
+	"github.com/ringcache/ringcache/internal/standby"
 )
 
 // Cache holds values of one type in front of their origin, usually a database. It is
@@ -37,7 +38,7 @@ func NewCache[K comparable, V any](c *Client, o CacheOptions[K, V]) (*Cache[K, V
 	cache.policy.Store(&o.Policy)
 	config, fault := o.config(c.hooks)
 	config.Remember, config.Observe, config.Log = c.remember, c.observer(o.Name), c.log
-	if c.near != nil {
+	if c.nears[standby.Home] != nil {
 		config.Near, config.Clone = c.nearEntry, o.Clone
 	}
 	config.Decide = func(ctx context.Context, f loader.Failure) loader.Decision {
@@ -155,8 +156,17 @@ func distinct[K comparable](keys []K) []K {
 // example with ErrTooLarge, the outdated value is deleted as after a failed Invalidate.
 // Where several writers change one row, prefer Invalidate: their Sets may arrive in
 // another order than their commits.
+//
+// With a Loader and Options.Standby, Set deletes the key first. A cluster link would otherwise
+// take the write of an absent key for a fill, and leave the other cluster's old value alone.
 func (c *Cache[K, V]) Set(ctx context.Context, key K, value V) error {
 	ctx, span := c.client.hooks.start(ctx, c.core.Name, "set", 1)
+	if c.client.standby != nil && c.core.Load != nil {
+		failed, _ := c.core.Invalidate(ctx, []K{key}) // Set reports an invalid key
+		for _, err := range failed {
+			return span.end("", err)
+		}
+	}
 	return span.end("", c.core.Set(ctx, key, value))
 }
 

@@ -45,14 +45,20 @@ import (
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/loader"
 	"github.com/ringcache/ringcache/internal/near"
+	"github.com/ringcache/ringcache/internal/standby"
 )
 
-// Client talks to one cluster, or to one server without cluster support.
+// Client talks to one cluster, or to one server without cluster support, and to
+// Options.Standby when that fails.
 type Client struct {
-	router *link.Router
-	bufs   sync.Pool // of *buffer
-	closed atomic.Bool
-	near   *near.Cache // nil with NearOff
+	// By standby.Side; the second of each is nil without a standby.
+	routers standby.Routers
+	parts   standby.Routers // for the parts of large values
+	nears   [2]*near.Cache  // nil with NearOff
+
+	standby *standby.Switch // nil without one
+	bufs    sync.Pool       // of *buffer
+	closed  atomic.Bool
 
 	// What the typed caches share.
 	store    *store
@@ -70,34 +76,21 @@ type Client struct {
 // fails or stays silent for 100 ms, and gives up after 2 s or when ctx ends.
 // Errors: every invalid option at once (ErrConfig), or ErrNoSeed with the
 // causes, such as ErrAuth. After Open, call Close to release the connections.
+// With Options.Standby it is enough that one of the two clusters answers.
 func Open(ctx context.Context, o Options) (*Client, error) {
 	ro, err := o.router()
 	rules, fault := readPolicyFile(o.PolicyFile)
 	no, nearFault := o.near()
-	if err = errors.Join(err, fault, nearFault); err != nil {
+	if err = errors.Join(err, fault, nearFault, o.standbyFaults()); err != nil {
 		return nil, err
 	}
-	r, err := link.NewRouter(ro)
-	if err != nil {
-		return nil, err
-	}
-	if err := r.Refresh(ctx); err != nil {
-		r.Close()
+	c := &Client{remember: o.StaleBytes >= 0, hooks: slices.Clone(o.Hooks), log: cmp.Or(o.Logger, slog.Default()),
+		policies: policies{file: rules, set: map[string]Policy{}}}
+	if err := c.connect(ctx, o, ro, no); err != nil {
+		c.disconnect()
 		return nil, fmt.Errorf("open: %w", err)
 	}
-	ro.Manual, ro.Seeds, ro.Timeout = true, nil, max(ro.Timeout, partsTimeout)
-	parts, err := link.NewRouter(ro) // dials nothing until it is used
-	if err != nil {
-		r.Close()
-		return nil, err
-	}
-	c := &Client{router: r, remember: o.StaleBytes >= 0, hooks: slices.Clone(o.Hooks), log: cmp.Or(o.Logger, slog.Default()),
-		policies: policies{file: rules, set: map[string]Policy{}}}
-	if o.Near != NearOff {
-		no.Router, no.Link = r, ro.Link
-		c.near = near.New(no)
-	}
-	c.store = &store{c: c, parts: parts, suspects: make(chan suspect, 1),
+	c.store = &store{c: c, suspects: make(chan suspect, 1),
 		breakers: breakers{failing: map[string]*breaker{}, changed: c.breakerChanged}}
 	c.loads = loader.NewRuntime(c.store, o.MaxLoads, o.StaleBytes)
 	ctx, c.stop = context.WithCancel(context.Background())
@@ -106,6 +99,43 @@ func Open(ctx context.Context, o Options) (*Client, error) {
 		c.watchers.Go(func() { c.watchPolicyFile(ctx, o.PolicyFile) })
 	}
 	return c, nil
+}
+
+// connect prepares the way to each cluster, and learns the slots of one.
+func (c *Client) connect(ctx context.Context, o Options, ro link.RouterOptions, no near.Options) (err error) {
+	clusters := [][]string{ro.Seeds}
+	if len(o.Standby) > 0 {
+		c.standby, clusters = standby.New(), append(clusters, slices.Clone(o.Standby))
+	}
+	parts := ro // dials nothing until it is used
+	parts.Manual, parts.Seeds, parts.Timeout = true, nil, max(ro.Timeout, partsTimeout)
+	for side, seeds := range clusters {
+		if ro.Seeds = seeds; c.standby != nil {
+			ro.OnFailure = c.standby.OnFailure(standby.Side(side))
+		}
+		if c.routers[side], err = link.NewRouter(ro); err != nil {
+			return err
+		}
+		if c.parts[side], err = link.NewRouter(parts); err != nil {
+			return err
+		}
+		if o.Near != NearOff {
+			no.Router, no.Link = c.routers[side], ro.Link
+			c.nears[side] = near.New(no)
+		}
+	}
+	if c.standby == nil {
+		return c.routers[standby.Home].Refresh(ctx)
+	}
+	return c.standby.Start(ctx, standby.Options{Routers: c.routers, Spares: c.parts, Log: c.log, Moved: c.moved, Deleted: c.wrote})
+}
+
+func (c *Client) disconnect() {
+	for _, r := range slices.Concat(c.parts[:], c.routers[:]) {
+		if r != nil {
+			r.Close()
+		}
+	}
 }
 
 // Close cancels running loads and gives them a second to return, lets running fills
@@ -118,7 +148,9 @@ func (c *Client) Close() error {
 		return nil
 	}
 	c.stop()
-	c.near.Close()
+	for _, n := range c.nears {
+		n.Close()
+	}
 	c.watchers.Wait()
 	c.store.breakers.keepOnly(nil) // the last deletes get a chance at every node
 	c.loads.Close()
@@ -126,11 +158,23 @@ func (c *Client) Close() error {
 	if n := c.loads.PendingDeletes(); n > 0 {
 		c.log.Warn("cache closed with failed deletes; old values may be served until they expire", "keys", n)
 	}
-	return errors.Join(c.store.parts.Close(), c.router.Close())
+	c.standby.Close()
+	c.disconnect()
+	return nil
 }
 
-// Nodes returns the addresses of the nodes that own slots, sorted.
-func (c *Client) Nodes() []string { return c.router.Nodes() }
+// Nodes returns the addresses of the nodes that own slots, sorted. With a standby they are those of
+// the cluster in use, and of both during a return.
+func (c *Client) Nodes() []string {
+	nodes := []string{}
+	for side, r := range c.routers {
+		if c.standby.Uses(standby.Side(side)) {
+			nodes = append(nodes, r.Nodes()...)
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
+}
 
 // Stats counts since Open. The counters are read one by one.
 type Stats struct {
@@ -150,8 +194,14 @@ type Stats struct {
 	Links         int    // connections open now
 }
 
-// Stats returns the counters.
-func (c *Client) Stats() Stats { return Stats(c.router.Stats()) }
+// Stats returns the counters, of both clusters together if there is a standby.
+func (c *Client) Stats() Stats {
+	s := c.routers[standby.Home].Stats()
+	if c.standby != nil {
+		addCounters(&s, c.routers[standby.Away].Stats())
+	}
+	return Stats(s)
+}
 
 // buffer holds the encoding of one request. Buffers are recycled unless they
 // grew large.
@@ -173,12 +223,12 @@ func (c *Client) recycle(s *buffer) {
 	}
 }
 
+func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+}
+
 // tlsDialer wraps the connections of a dialer in TLS, inside the same context.
 func tlsDialer(dial link.Dialer, conf *tls.Config) link.Dialer {
-	if dial == nil {
-		d := &net.Dialer{}
-		dial = func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
-	}
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		own := conf.Clone()
 		if own.ServerName == "" {

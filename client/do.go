@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/standby"
 )
 
 // Do sends any command, for what has no method of its own:
@@ -32,8 +33,11 @@ func (c *Client) Do(ctx context.Context, args ...any) (Value, error) {
 	if len(raw) > 1 {
 		key = string(raw[1])
 	}
-	defer c.near.Ran(raw)
-	return reply(raw, key, c.router.CallArgs(ctx, raw))
+	defer c.ran(raw)
+	if c.standby != nil {
+		return reply(raw, key, c.standby.CallArgs(ctx, raw))
+	}
+	return reply(raw, key, c.routers[standby.Home].CallArgs(ctx, raw))
 }
 
 // DoNode sends a command to one node by its address, whatever the slots say:
@@ -45,8 +49,8 @@ func (c *Client) DoNode(ctx context.Context, addr string, args ...any) (Value, e
 	if err != nil {
 		return Value{}, err
 	}
-	defer c.near.Ran(raw)
-	return reply(raw, "", c.router.CallNode(ctx, addr, raw))
+	defer c.ran(raw)
+	return reply(raw, "", c.routers[c.sideOf(addr)].CallNode(ctx, addr, raw))
 }
 
 // reply turns a result into what Do returns.

@@ -18,7 +18,8 @@ type Hook struct {
 	Start func(ctx context.Context, call Call) context.Context
 	// End ends it, with the context that Start returned.
 	End func(ctx context.Context, call Call)
-	// Event reports what CacheStats counts, and changes of circuit breakers.
+	// Event reports what CacheStats counts, changes of circuit breakers, and moves between home
+	// and the standby.
 	Event func(Event)
 }
 
@@ -37,7 +38,7 @@ type Call struct {
 // Event is something that happened to one key or node.
 type Event struct {
 	Kind   EventKind
-	Cache  string // empty for breakers
+	Cache  string // empty for breakers and the standby
 	Key    string // as stored
 	Node   string // for breakers
 	Source Source // for EventAnswer
@@ -64,6 +65,11 @@ const (
 	EventDeleteDropped  EventKind = "delete_dropped"
 	EventBreakerOpened  EventKind = "breaker_opened"
 	EventBreakerClosed  EventKind = "breaker_closed"
+
+	EventSwitched    EventKind = "switched"     // all slots went to Options.Standby
+	EventReturning   EventKind = "returning"    // the first of them went home
+	EventSteppedBack EventKind = "stepped_back" // a step of the return was undone
+	EventReturned    EventKind = "returned"     // all are at home; Err is set if the standby failed
 )
 
 var sources = [loader.NumEvents]Source{

@@ -8,6 +8,7 @@ import (
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
+	"github.com/ringcache/ringcache/internal/standby"
 )
 
 // maxGroup bounds the keys of one MGET or DEL: a server works one command off
@@ -58,6 +59,17 @@ func requests(groups []group, read bool, encode func(request, *group) request) [
 	return list
 }
 
+// callAll sends the requests of groups. effect is asked with a group's first key.
+func (c *Client) callAll(ctx context.Context, groups []group, effect func(key string) standby.Effect, reqs []link.Request) []link.Result {
+	if c.standby == nil {
+		return c.routers[standby.Home].CallAll(ctx, reqs)
+	}
+	return c.standby.CallAll(ctx, c.routers, reqs, func(i int) ([]string, standby.Effect) { return groups[i].keys, effect(groups[i].keys[0]) })
+}
+
+func reading(string) standby.Effect  { return standby.Effect{} }
+func deleting(string) standby.Effect { return standby.Changes() }
+
 // faults collects failures by key.
 type faults struct {
 	op     string
@@ -102,7 +114,7 @@ func (c *Client) GetMany(ctx context.Context, keys []string) (map[string][]byte,
 	groups, total := bySlot(cold)
 	total += len(hot)
 	found := make(map[string][]byte, total)
-	results := c.router.CallAll(ctx, requests(groups, true, func(q request, g *group) request {
+	results := c.callAll(ctx, groups, reading, requests(groups, true, func(q request, g *group) request {
 		if len(g.keys) == 1 {
 			return q.begin(2).str("GET").str(g.keys[0])
 		}
@@ -128,7 +140,7 @@ func (c *Client) GetMany(ctx context.Context, keys []string) (map[string][]byte,
 		}
 	}
 	for _, key := range cold {
-		c.near.Saw(key, len(found[key]))
+		c.near(key).Saw(key, len(found[key]))
 	}
 	for key, r := range hot {
 		res := r.result(ctx)
@@ -161,12 +173,13 @@ func (c *Client) SetMany(ctx context.Context, items map[string][]byte, ttl time.
 	for k := range items {
 		groups = append(groups, group{slot: ring.SlotString(k), keys: []string{k}})
 	}
-	results := c.router.CallAll(ctx, requests(groups, false, func(q request, g *group) request {
+	storing := func(key string) standby.Effect { return c.standby.Stores(items[key]) }
+	results := c.callAll(ctx, groups, storing, requests(groups, false, func(q request, g *group) request {
 		return q.set(g.keys[0], items[g.keys[0]], ttl)
 	}))
 	f := faults{op: "SET", total: len(items)}
 	for i := range results {
-		c.near.Wrote(groups[i].keys[0])
+		c.wrote(groups[i].keys[0])
 		if res := &results[i]; res.Err != nil || res.Value.Kind != resp.SimpleString {
 			f.add(groups[i].keys, res)
 		}
@@ -184,15 +197,15 @@ func (c *Client) Remove(ctx context.Context, keys ...string) (int, error) {
 	if len(keys) == 1 {
 		s := c.buffer()
 		s.b = s.b.begin(2).str("DEL").str(keys[0])
-		n, err := c.integer(ctx, "DEL", keys[0], s)
+		n, err := c.integer(ctx, "DEL", keys[0], standby.Changes(), s)
 		return int(n), err
 	}
 	groups, total := bySlot(keys)
-	results := c.router.CallAll(ctx, requests(groups, false, func(q request, g *group) request {
+	results := c.callAll(ctx, groups, deleting, requests(groups, false, func(q request, g *group) request {
 		return q.keyed("DEL", g.keys)
 	}))
 	for _, key := range keys {
-		c.near.Wrote(key)
+		c.wrote(key)
 	}
 	f, n := faults{op: "DEL", total: total}, 0
 	for i := range results {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/loader"
 	"github.com/ringcache/ringcache/internal/near"
+	"github.com/ringcache/ringcache/internal/standby"
 )
 
 // Near says which values a Client keeps in its own memory. Such a value is at most 600 ms behind
@@ -62,7 +64,16 @@ type NearStats struct {
 }
 
 // NearStats returns the state of the near cache.
-func (c *Client) NearStats() NearStats { return NearStats(c.near.Stats()) }
+func (c *Client) NearStats() NearStats {
+	s := c.nears[standby.Home].Stats()
+	if c.standby != nil {
+		away := c.nears[standby.Away].Stats()
+		addCounters(&s, away)
+		maps.Copy(s.Hot, away.Hot)
+		s.Centre = s.Centre || away.Centre
+	}
+	return NearStats(s)
+}
 
 const minNearBytes = 4 << 10
 
@@ -100,7 +111,7 @@ type nearRead struct {
 }
 
 func (c *Client) beginNear(ctx context.Context, key string) nearRead {
-	if k := c.near.Find(ctx, key); k != nil {
+	if k := c.near(key).Find(ctx, key); k != nil {
 		return beginRead(k)
 	}
 	return nearRead{}
@@ -134,7 +145,7 @@ func tiedSlots(keys []string) map[uint16]bool {
 func (c *Client) beginManyNear(ctx context.Context, keys []string) (hot map[string]nearRead, cold []string) {
 	var tied map[uint16]bool
 	for _, key := range keys {
-		k := c.near.Find(ctx, key)
+		k := c.near(key).Find(ctx, key)
 		if k == nil {
 			continue
 		}
@@ -171,14 +182,14 @@ func (r nearRead) get(ctx context.Context, key string) ([]byte, error) {
 
 // nearEntry is loader.Config.Near. Requests to a node that is failing are left to its breaker.
 func (c *Client) nearEntry(ctx context.Context, key string) (loader.NearEntry, bool) {
-	k := c.near.Find(ctx, key)
+	k := c.near(key).Find(ctx, key)
 	if k == nil {
 		return nil, false
 	}
 	if e := k.Cached(); e != nil {
 		return e, true
 	}
-	if b := &c.store.breakers; b.count.Load() > 0 && slices.Contains(b.nodes(1), c.router.Table().Addr(k.Slot())) {
+	if b := &c.store.breakers; b.count.Load() > 0 && slices.Contains(b.nodes(1), c.owner(k.Slot())) {
 		return nil, false
 	}
 	if e := k.Fetch(); e != nil {
@@ -191,9 +202,9 @@ func (c *Client) nearEntry(ctx context.Context, key string) (loader.NearEntry, b
 func (c *Client) tellNear(ops []loader.Op) {
 	for i := range ops {
 		if op := &ops[i]; op.Verb == loader.Read {
-			c.near.Saw(op.Key, len(op.Data))
+			c.near(op.Key).Saw(op.Key, len(op.Data))
 		} else {
-			c.near.Wrote(op.Key)
+			c.wrote(op.Key)
 		}
 	}
 }

@@ -7,23 +7,28 @@ import (
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
+	"github.com/ringcache/ringcache/internal/standby"
 )
 
 // call sends the request in s to the owner of key and recycles s.
-func (c *Client) call(ctx context.Context, key string, read bool, s *buffer) link.Result {
-	res := c.router.Call(ctx, link.Request{Slot: int(ring.SlotString(key)), Read: read, Bytes: s.b})
+func (c *Client) call(ctx context.Context, key string, read bool, e standby.Effect, s *buffer) (res link.Result) {
+	if q := (link.Request{Slot: int(ring.SlotString(key)), Read: read, Bytes: s.b}); c.standby == nil {
+		res = c.routers[standby.Home].Call(ctx, q)
+	} else {
+		res = c.standby.Call(ctx, q, key, e)
+	}
 	c.recycle(s)
 	if read {
-		c.near.Saw(key, len(res.Value.Str))
+		c.near(key).Saw(key, len(res.Value.Str))
 	} else {
-		c.near.Wrote(key)
+		c.wrote(key)
 	}
 	return res
 }
 
 // integer is call for a write that answers with a number.
-func (c *Client) integer(ctx context.Context, op, key string, s *buffer) (int64, error) {
-	res := c.call(ctx, key, false, s)
+func (c *Client) integer(ctx context.Context, op, key string, e standby.Effect, s *buffer) (int64, error) {
+	res := c.call(ctx, key, false, e, s)
 	if res.Err == nil && res.Value.Kind == resp.Integer {
 		return res.Value.Int, nil
 	}
@@ -39,7 +44,7 @@ func (c *Client) Get(ctx context.Context, key string) ([]byte, error) {
 	}
 	s := c.buffer()
 	s.b = s.b.begin(2).str("GET").str(key)
-	res := c.call(ctx, key, true, s)
+	res := c.call(ctx, key, true, standby.Effect{}, s)
 	return valueOf(key, &res)
 }
 
@@ -66,7 +71,7 @@ func (c *Client) Set(ctx context.Context, key string, value []byte, ttl time.Dur
 	}
 	s := c.buffer()
 	s.b = s.b.set(key, value, ttl)
-	res := c.call(ctx, key, false, s)
+	res := c.call(ctx, key, false, c.standby.Stores(value), s)
 	if res.Err == nil && res.Value.Kind == resp.SimpleString {
 		return nil
 	}
@@ -126,7 +131,11 @@ func (c *Client) SetWith(ctx context.Context, key string, value []byte, o SetOpt
 	}
 	s := c.buffer()
 	s.b = s.b.setWith(key, value, &o)
-	res := c.call(ctx, key, false, s)
+	var e standby.Effect
+	if !o.IfAbsent {
+		e = c.standby.Stores(value)
+	}
+	res := c.call(ctx, key, false, e, s)
 	if res.Err != nil {
 		return SetResult{}, failure("SET", key, &res)
 	}
@@ -185,14 +194,15 @@ func (c *Client) Expire(ctx context.Context, key string, ttl time.Duration) (boo
 	}
 	s := c.buffer()
 	s.b = s.b.begin(3).str("PEXPIRE").str(key).int(millis(ttl))
-	n, err := c.integer(ctx, "PEXPIRE", key, s)
+	n, err := c.integer(ctx, "PEXPIRE", key, standby.Changes(), s)
 	return n == 1, err
 }
 
 // persist removes a time to live. PERSIST answers 0 both for a missing key and for
 // one that has none; EXISTS tells them apart.
 func (c *Client) persist(ctx context.Context, key string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.router.Timeout())
+	r := c.router(ring.SlotString(key))
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout()+r.Distance())
 	defer cancel()
 	v, err := c.Do(ctx, "PERSIST", key)
 	if err == nil && !v.Bool() {
@@ -217,5 +227,5 @@ func (c *Client) Touch(ctx context.Context, key string, ttl time.Duration) (bool
 func (c *Client) Incr(ctx context.Context, key string, delta int64) (int64, error) {
 	s := c.buffer()
 	s.b = s.b.begin(3).str("INCRBY").str(key).int(delta)
-	return c.integer(ctx, "INCRBY", key, s)
+	return c.integer(ctx, "INCRBY", key, standby.Effect{}, s)
 }

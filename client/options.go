@@ -42,6 +42,11 @@ type Options struct {
 	// Seeds are addresses (host:port) of some nodes; one that answers is
 	// enough.
 	Seeds []string
+	// Standby are seeds of a second cluster, usually in another data centre and kept warm by a
+	// cluster link. The Client switches to it when all owners at home refuse connections, or more
+	// than half are silent for 2 s, and returns in steps once home has been whole for a minute. All
+	// other options apply to each of the two. See docs/two-data-centres.md.
+	Standby []string
 	// Username and Password authenticate the connections. A password alone is
 	// that of the default user.
 	Username, Password string
@@ -117,8 +122,14 @@ func (o Options) router() (link.RouterOptions, error) {
 			DialTimeout: o.DialTimeout, StallAfter: o.StallAfter, MaxInFlight: o.MaxInFlight, MaxReply: o.MaxReply,
 		},
 	}
+	if o.Dialer == nil {
+		ro.Link.Dialer = dialTCP
+	}
+	if len(o.Standby) > 0 {
+		ro.Link.Dialer = abortive(ro.Link.Dialer)
+	}
 	if o.TLS != nil {
-		ro.Link.Dialer = tlsDialer(o.Dialer, o.TLS)
+		ro.Link.Dialer = tlsDialer(ro.Link.Dialer, o.TLS)
 	}
 	faults := []error{ro.Validate()}
 	if o.MaxLoads < 0 {

@@ -2,8 +2,10 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/loader"
 	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/ring"
+	"github.com/ringcache/ringcache/internal/standby"
 )
 
 // partsTimeout is the least deadline for one window of parts of a large value.
@@ -28,7 +31,6 @@ const (
 // separate connections for the parts of large values. It implements loader.Store.
 type store struct {
 	c        *Client
-	parts    *link.Router
 	breakers breakers
 	suspects chan suspect // capacity 1; more are dropped
 	script   atomic.Bool  // the servers lack SET IFEQ
@@ -48,10 +50,14 @@ func (s *store) Read(ctx context.Context, key string, now time.Time) loader.Repl
 	p, ok := s.admit(q)
 	res := link.Result{Addr: p.node, Err: errBreakerOpen}
 	if ok {
-		res = s.c.router.Call(ctx, q)
+		if s.c.standby == nil {
+			res = s.c.routers[standby.Home].Call(ctx, q)
+		} else {
+			res = s.c.standby.Call(ctx, q, key, standby.Effect{})
+		}
 		s.report(ctx, p, q, &res)
 	}
-	s.c.near.Saw(key, len(res.Value.Str))
+	s.c.near(key).Saw(key, len(res.Value.Str))
 	return storeReply(loader.Read, key, &res)
 }
 
@@ -76,8 +82,12 @@ func (s *store) Do(ctx context.Context, ops []loader.Op) {
 }
 
 func (s *store) DoParts(ctx context.Context, ops []loader.Op) {
-	s.parts.Follow(s.c.router)
-	s.send(ctx, s.parts, ops, false)
+	for side, r := range s.c.routers {
+		if r != nil {
+			s.c.parts[side].Follow(r)
+		}
+	}
+	s.send(ctx, s.c.parts, ops, false)
 }
 
 // window returns how many of ops to send together: at least one, at most limit.
@@ -91,12 +101,12 @@ func window(ops []loader.Op, limit int) (n int) {
 // sendAll sends any number of ops. No node waits for another.
 func (s *store) sendAll(ctx context.Context, ops []loader.Op, script bool) {
 	if window(ops, firstWindow) == len(ops) {
-		s.send(ctx, s.c.router, ops, script)
+		s.send(ctx, s.c.routers, ops, script)
 		return
 	}
-	table, byNode := s.c.router.Table(), map[string][]int{}
+	byNode := map[string][]int{}
 	for i := range ops {
-		node := table.Addr(ring.SlotString(ops[i].Key))
+		node := s.c.owner(ring.SlotString(ops[i].Key))
 		byNode[node] = append(byNode[node], i)
 	}
 	var wg sync.WaitGroup
@@ -121,7 +131,7 @@ func (s *store) sendWindows(ctx context.Context, ops []loader.Op, script bool) {
 	for limit := firstWindow; len(ops) > 0; {
 		sent := ops[:window(ops, limit)]
 		ops = ops[len(sent):]
-		s.send(ctx, s.c.router, sent, script)
+		s.send(ctx, s.c.routers, sent, script)
 		received, dead := 1, true
 		for _, op := range sent {
 			received += len(op.Data)
@@ -129,8 +139,8 @@ func (s *store) sendWindows(ctx context.Context, ops []loader.Op, script bool) {
 		}
 		limit = min(max(len(sent)*windowBytes/received, 1), maxWindow)
 		first := sent[0]
-		replica := first.Verb == loader.Read && s.c.router.ReadsCopy(ring.SlotString(first.Key)) &&
-			first.Node == s.c.router.Table().Addr(ring.SlotString(first.Key))
+		slot := ring.SlotString(first.Key)
+		replica := first.Verb == loader.Read && s.c.router(slot).ReadsCopy(slot) && first.Node == s.c.owner(slot)
 		if dead && !replica {
 			for i, op := range ops {
 				ops[i].Reply = storeReply(op.Verb, op.Key, &link.Result{Addr: first.Node, Err: errors.Unwrap(first.Err)})
@@ -140,7 +150,7 @@ func (s *store) sendWindows(ctx context.Context, ops []loader.Op, script bool) {
 	}
 }
 
-func (s *store) send(ctx context.Context, router *link.Router, ops []loader.Op, script bool) {
+func (s *store) send(ctx context.Context, via standby.Routers, ops []loader.Op, script bool) {
 	var admitted []*loader.Op
 	var permits []permit
 	var requests []link.Request
@@ -156,15 +166,30 @@ func (s *store) send(ctx context.Context, router *link.Router, ops []loader.Op, 
 		admitted, permits, requests = append(admitted, op), append(permits, p), append(requests, q)
 	}
 	var results []link.Result
-	if len(requests) == 1 {
-		results = append(results, router.Call(ctx, requests[0]))
-	} else {
-		results = router.CallAll(ctx, requests)
+	switch {
+	case s.c.standby != nil:
+		results = s.c.standby.CallAll(ctx, via, requests, func(i int) ([]string, standby.Effect) {
+			return []string{admitted[i].Key}, s.effect(admitted[i])
+		})
+	case len(requests) == 1:
+		results = append(results, via[standby.Home].Call(ctx, requests[0]))
+	default:
+		results = via[standby.Home].CallAll(ctx, requests)
 	}
 	for i, op := range admitted {
 		s.report(ctx, permits[i], requests[i], &results[i])
 		op.Reply = storeReply(op.Verb, op.Key, &results[i])
 	}
+}
+
+func (s *store) effect(op *loader.Op) standby.Effect {
+	switch {
+	case op.Verb == loader.Delete:
+		return standby.Changes()
+	case op.StoresAnswer():
+		return s.c.standby.Stores(op.Value)
+	}
+	return standby.Effect{}
 }
 
 func storeReply(verb loader.Verb, key string, res *link.Result) loader.Reply {
@@ -180,8 +205,9 @@ func storeReply(verb loader.Verb, key string, res *link.Result) loader.Reply {
 
 // admit asks the breaker of the slot's owner. A read that goes to a replica passes anyway.
 func (s *store) admit(q link.Request) (permit, bool) {
-	p, ok := s.breakers.admit(s.c.router.Table().Addr(uint16(q.Slot)), q.Now)
-	return p, ok || q.Read && s.c.router.ReadsCopy(uint16(q.Slot))
+	r := s.c.router(uint16(q.Slot))
+	p, ok := s.breakers.admit(r.Table().Addr(uint16(q.Slot)), q.Now)
+	return p, ok || q.Read && r.ReadsCopy(uint16(q.Slot))
 }
 
 // report tells the breaker how a call went.
@@ -220,24 +246,35 @@ func (s *store) watch(ctx context.Context) {
 			return
 		case <-tick:
 			if s.breakers.count.Load() > 0 {
-				s.c.router.RefreshSoon() // failures of parts do not ask for a new table
+				for _, node := range s.breakers.nodes(1) {
+					s.c.routers[s.c.sideOf(node)].RefreshSoon() // failures of parts do not ask for a new table
+				}
 				s.breakers.keepOnly(s.c.Nodes())
 			}
 		case x := <-s.suspects:
 			q := link.Request{Slot: x.slot, Bytes: ping}
-			res := s.c.router.Call(ctx, q)
+			res := s.c.router(uint16(x.slot)).Call(ctx, q)
 			s.report(ctx, x.permit, q, &res)
 		}
 	}
 }
 
-func (s *store) Nodes(ctx context.Context) ([]string, error) {
-	err := s.c.router.Refresh(ctx)
-	return s.c.Nodes(), err
+// Nodes includes a cluster that is not in use, if it answers: it may have keys that the other lacks.
+func (s *store) Nodes(ctx context.Context) (nodes []string, err error) {
+	for i, r := range s.c.routers {
+		if side := standby.Side(i); s.c.standby.Uses(side) {
+			err = cmp.Or(err, r.Refresh(ctx))
+		} else if !s.c.standby.Answers(side) || r.Refresh(ctx) != nil {
+			continue
+		}
+		nodes = append(nodes, r.Nodes()...)
+	}
+	slices.Sort(nodes)
+	return nodes, err
 }
 
 func (s *store) DoNode(ctx context.Context, addr string, args ...string) (resp.Value, error) {
-	v, err := s.parts.DoNode(ctx, addr, resp.AppendCommandStrings(nil, args...))
+	v, err := s.c.parts[s.c.sideOf(addr)].DoNode(ctx, addr, resp.AppendCommandStrings(nil, args...))
 	if err != nil || v.Kind == resp.Error {
 		return resp.Value{}, failure(args[0], "", &link.Result{Value: v, Addr: addr, Err: err})
 	}

@@ -42,6 +42,11 @@ func (r *Router) CallAll(ctx context.Context, reqs []Request) []Result {
 		all[i] = i
 	}
 	b.run(all)
+	for i := range b.out {
+		if err := b.out[i].Err; err != nil {
+			r.failed(ctx, err)
+		}
+	}
 	return b.out
 }
 
@@ -131,6 +136,11 @@ func (b *batch) runPart(p *part) {
 			b.pipeline(p, rest[:n])
 			for _, i := range rest[:n] {
 				settle(i)
+			}
+			if d := b.r.Distance(); d > 0 && b.out[rest[n-1]].Err == nil { // each window is a round trip
+				for _, i := range rest[n:] {
+					b.ops[i].until = b.ops[i].until.Add(d)
+				}
 			}
 			rest = rest[n:]
 		}

@@ -38,7 +38,7 @@ func (r *Router) newOp(ctx context.Context, q Request) op {
 	if now.IsZero() {
 		now = time.Now()
 	}
-	o := op{slot: q.Slot, read: q.Read, now: now, until: now.Add(r.o.Timeout)}
+	o := op{slot: q.Slot, read: q.Read, now: now, until: now.Add(r.Timeout())}
 	if d, ok := ctx.Deadline(); ok && d.Before(o.until) {
 		o.until = d
 	}
@@ -59,6 +59,9 @@ func (r *Router) Call(ctx context.Context, q Request) Result {
 	for {
 		res := r.attempt(ctx, &o, q.Bytes)
 		if !r.again(&o, &res) || !r.ready(ctx, &o, &res) {
+			if res.Err != nil {
+				r.failed(ctx, res.Err)
+			}
 			return res
 		}
 	}

@@ -58,6 +58,8 @@ type RouterOptions struct {
 	OwnersOnly bool
 	// RefreshEvery is the period of background refreshes; negative is never.
 	RefreshEvery time.Duration
+	// OnFailure, if set, follows each request that the cluster has failed. It must not block.
+	OnFailure func()
 }
 
 // Router sends each request to the owner of its slot and follows what the
@@ -86,6 +88,7 @@ type Router struct {
 	refresh refreshState
 
 	followed atomic.Pointer[Table] // see Follow
+	distance atomic.Int64          // see SetDistance
 }
 
 type routerCounters struct {
@@ -194,7 +197,7 @@ func (r *Router) Table() *Table { return r.table.Load() }
 func (r *Router) Nodes() []string { return r.table.Load().Nodes() }
 
 // Timeout returns the total deadline of one call.
-func (r *Router) Timeout() time.Duration { return r.o.Timeout }
+func (r *Router) Timeout() time.Duration { return r.o.Timeout + r.Distance() }
 
 // Install publishes a table. Slots outside the runs have no owner. It is for
 // routers whose owner knows the truth itself (Manual).
@@ -218,6 +221,7 @@ func (r *Router) Install(runs []Owned) error {
 
 // Follow gives a Manual router the table of another, with links of its own.
 func (r *Router) Follow(other *Router) {
+	r.SetDistance(other.Distance())
 	theirs := other.Table()
 	if r.followed.Load() == theirs {
 		return

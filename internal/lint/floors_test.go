@@ -101,6 +101,8 @@ var Rooms = []Room{
 		Why: "the server and embedded nodes share one table of keys, and embedders link neither YAML nor flags"},
 	{Path: "internal/near", Floor: 2, Same: []string{"internal/link"}, Modules: []string{xxh3}, Never: []string{"internal/engine"},
 		Why: "the SDK and embedded nodes keep one bound on staleness in one way"},
+	{Path: "internal/standby", Floor: 2, Same: []string{"internal/link", "internal/operate"}, Never: []string{"internal/engine"},
+		Why: "every kind of call chooses between two clusters in one way"},
 	{Path: "internal/staleness", Floor: 5, Never: []string{"internal/node"},
 		Why: "the same check runs in virtual time and on real processes"},
 	{Path: "internal/group", Floor: 2, Same: []string{"internal/near"}, NoStd: []string{"net"}, Why: "a group reaches the cluster through its node alone"},

@@ -42,6 +42,12 @@ type Op struct {
 	Reply
 }
 
+// StoresAnswer tells whether the operation stores what readers will be given, and not a lease.
+func (o *Op) StoresAnswer() bool {
+	e, err := parseEnvelope(o.Value)
+	return err == nil && e.kind != kindLease
+}
+
 // Reply is the outcome of an Op.
 type Reply struct {
 	Data    []byte // what Read found; nil if the key is missing
