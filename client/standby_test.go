@@ -42,7 +42,7 @@ func TestStandbyAtOpen(t *testing.T) {
 
 func TestStandbyServesEveryKindOfCall(t *testing.T) {
 	inCentres(t, func(w *centres) {
-		w.net.Delay("w1", "app", 70*ms) // more than Timeout
+		w.net.Distance("w1", "app", 35*ms) // a round trip takes longer than Timeout
 		c := w.open(client.Options{})
 		users := w.cacheOn(c, options{Policy: client.FailFast})
 		w.east.kill(w.east.names...)
@@ -55,7 +55,6 @@ func TestStandbyServesEveryKindOfCall(t *testing.T) {
 		w.equal("a read from afar", w.read(c, "k"), "")
 		_, err := c.MGet(w.Context(), numbered(size(600, 5000))...) // more than one window
 		w.ok(err)
-		w.net.Delay("w1", "app", 0)
 		w.everyKindOfCall(c)
 		pass(time.Second)
 		w.equal("open breakers", users.Stats().OpenBreakers, "[]")
@@ -86,7 +85,7 @@ func (w *centres) everyKindOfCall(c *client.Client) {
 	together(10, func(int) { w.equal("Add", counter.Add(ctx, 2), nil) })
 	w.equal("Sum", must(counter.Sum(ctx)), 20)
 
-	typed, large := w.cacheOn(c, options{Name: "t", Policy: client.FailFast}), noise(1, 600<<10)
+	typed, large := w.cacheOn(c, options{Name: "t", Chunk: true, Policy: client.FailFast}), noise(1, 600<<10)
 	w.equal("typed GetMany", len(must(typed.GetMany(ctx, keys...)).(map[string]string)), len(keys))
 	w.ok(typed.Set(ctx, "large", large))
 	w.gets(typed, "large", large, client.SourceCluster)
@@ -153,6 +152,7 @@ func TestStandbyIgnoresPausesAndSlowness(t *testing.T) {
 
 func TestStandbyKeepsOwnWrites(t *testing.T) {
 	inCentres(t, func(w *centres) {
+		w.net.Distance("w1", "app", 15*ms) // so that the reads come before the background has paid
 		ctx, c := w.Context(), w.open(client.Options{Near: client.NearAll})
 		users := w.cacheOn(c, options{})
 		w.gets(w.cacheOn(w.open(client.Options{Seeds: w.west.seeds()}), options{}), "u", "v")
@@ -171,7 +171,6 @@ func TestStandbyKeepsOwnWrites(t *testing.T) {
 		c.Incr(ctx, "counter", 5)
 		w.silence(true, w.east.names...)
 		c.Remove(ctx, "failed")
-		w.net.Delay("w1", "app", 15*ms) // so that the reads come before the background has paid
 		w.away(c, 16, 2500*ms)
 		w.equal("keys are pending", c.StandbyStats().PendingKeys > 0, true)
 		delete(want, "unread")

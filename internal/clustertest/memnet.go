@@ -26,6 +26,9 @@ type MemNet struct {
 
 	delays sync.Map     // time.Duration by [2]string{from, to}
 	rate   atomic.Int64 // bytes per second of each connection and direction; 0: no limit
+
+	distances sync.Map // time.Duration by pair
+	carried   atomic.Int64
 }
 
 // NewMemNet makes an empty network.
@@ -217,7 +220,8 @@ type memConn struct {
 	lost     atomic.Bool // see MemNet.Drop
 
 	mu       sync.Mutex
-	deadline time.Time // of writes
+	deadline time.Time     // of writes
+	lastFar  chan struct{} // closed when the latest sendFar has ended
 }
 
 func (c *memConn) Write(b []byte) (int, error) {
@@ -234,6 +238,10 @@ func (c *memConn) Write(b []byte) (int, error) {
 		}
 	}
 	if c.lost.Load() {
+		return len(b), nil
+	}
+	if d, far := c.net.distances.Load(pair(c.from, c.to)); far {
+		c.sendFar(b, d.(time.Duration))
 		return len(b), nil
 	}
 	return c.Conn.Write(b)
