@@ -29,7 +29,7 @@ See docs/moving-in.md.`,
 		Args: subcommandArgs,
 		RunE: help,
 	}
-	cmd.AddCommand(newImportWindow(), newImportCopy(), newImportVerify(), newImportStep(), newImportStatus())
+	cmd.AddCommand(newImportWindow(), newImportCopy(), newImportVerify(), newImportStep(), newImportStatus(), newImportBack(), newImportForget())
 	return cmd
 }
 

@@ -22,10 +22,10 @@ import (
 type importFlags struct {
 	access, oldAccess, proxyAccess accessFlags
 
-	from, proxies          []string
-	through                string
-	db, rate               int
-	needsFrom, ignoreFlags bool
+	from, proxies                     []string
+	through                           string
+	db, rate                          int
+	needsFrom, ignoreFlags, keepFlags bool
 }
 
 // addFor adds the access flags under a prefix. They are hidden; the flag of that name mentions them.
@@ -57,6 +57,7 @@ func (f *importFlags) addSources(flags *pflag.FlagSet) {
 	flags.IntVar(&f.db, "db", 0, "database to read from files")
 	flags.IntVar(&f.rate, "rate", 0, "maximum keys per second; the cluster's warm-rate if not given")
 	flags.BoolVar(&f.ignoreFlags, "ignore-flags", false, "also take memcached values whose client flags are not 0, without the flags")
+	flags.BoolVar(&f.keepFlags, "keep-flags", false, "take such values with their flags, for clients of the proxy's memcached-addr")
 }
 
 func (f *importFlags) addProxies(flags *pflag.FlagSet, usage string) {
@@ -67,6 +68,8 @@ func (f *importFlags) check() error {
 	switch {
 	case f.needsFrom && len(f.from) == 0:
 		return errors.New("--from is missing: name the servers or files of the old cache")
+	case f.ignoreFlags && f.keepFlags:
+		return errors.New("--ignore-flags and --keep-flags contradict each other; choose one")
 	case f.rate < 0 || f.db < 0:
 		return errors.New("--rate and --db cannot be negative")
 	}
@@ -123,7 +126,7 @@ func (f *importFlags) openOne(ctx context.Context, name string) (sources []intak
 	case memcached:
 		m, err := intake.OpenMemcached(ctx, o.Dialer, addr)
 		if err == nil {
-			m.IgnoreFlags = f.ignoreFlags
+			m.IgnoreFlags, m.KeepFlags = f.ignoreFlags, f.keepFlags
 		}
 		return []intake.Source{m}, err
 	}

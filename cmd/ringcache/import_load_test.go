@@ -172,16 +172,28 @@ func TestMoveUnderLoad(t *testing.T) {
 	t.Log(run(0, "import copy %s --proxy %s --rate 20000", parties, proxies), run(0, "import verify %s", parties))
 	contains(t, run(0, "import status %s --proxy %s --for 200ms", parties, proxies), "open in 16384", "step 3", " 0 writes other than deletes")
 	report("copy")
-	walk(4, 3, 4, 5)
+	walk(4, 3, 4)
+	contains(t, run(0, "import back --proxy %s --rate 100000", proxies), "keys read")
+	walk(5)
+	contains(t, run(0, "import status --addr %s --proxy %s", node, serve(proxy)), "step 5") // as after a restart
 	contains(t, run(1, "import step 4 --proxy %s", proxies), "flush it first")
 	contains(t, run(1, "import copy %s --proxy %s", parties, proxies), "is at step 5")
-	before = [3]int64{}
-	if points, load := report("in all"); long && (points > 0.5 || load > 1.2) || points > 5 {
-		t.Errorf("the move costs %.2f points of hit ratio and %.2f times the origin load", points, load)
+	judge := func(name string) {
+		before = [3]int64{}
+		if points, load := report(name); long && (points > 0.5 || load > 1.2) || points > 5 {
+			t.Errorf("the move costs %.2f points of hit ratio and %.2f times the origin load", points, load)
+		}
 	}
-	if long {
+	judge("in all")
+	if forth := before; long {
 		toOld("FLUSHALL")
-		walk(4, 3, 2, 1, 0)
+		walk(4)
+		t.Log(run(0, "import back --proxy %s --rate 20000", proxies))
+		report("back")
+		walk(3, 2, 1, 0)
+		before = forth
+		report("way back")
+		judge("both ways")
 	}
 	s := moving.checker.Summary()
 	t.Logf("%d reads checked: %d stale, %d resurrected, %d over their TTL; %d requests failed", s.Reads, s.Stale, s.Resurrected, s.OverTTL, moving.failures.Load())

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cutover"
 	"github.com/ringcache/ringcache/internal/intake"
+	"github.com/ringcache/ringcache/internal/operate"
 )
 
 func newImportStep() *cobra.Command {
@@ -30,7 +31,7 @@ func newImportStep() *cobra.Command {
   4     new                               new, then delete on old
   5     new                               new
 
-A proxy that restarts takes its step from its configuration, so change it there too.`,
+The cluster remembers the step, so a proxy that restarts resumes it.`,
 		Example: "  ringcache import step 1 --proxy proxy1:6380,proxy2:6380",
 	}
 	f := &importFlags{}
@@ -42,22 +43,76 @@ A proxy that restarts takes its step from its configuration, so change it there 
 		if err != nil || to < 0 || to > cutover.LastStep {
 			return usage(fmt.Errorf("step %q must be 0 to %d", args[0], cutover.LastStep))
 		}
-		if _, err = f.access.dialer(); len(f.proxies) == 0 {
-			err = errors.New("--proxy is missing: name every proxy")
-		}
-		if err = cmp.Or(err, f.check()); err != nil {
+		if err := f.checkFleet(); err != nil {
 			return usage(err)
 		}
 		before, err := f.fleet().SetStep(cmd.Context(), to, *force)
 		for _, p := range before {
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: step %d -> %d\n", p.Addr, p.Step.Step, to)
 		}
-		if err == nil {
-			fmt.Fprintf(cmd.OutOrStdout(), "Set `step: %d` in the proxies' configuration too, so that a restart keeps it.\n", to)
+		if err != nil {
+			return err
+		}
+		after, _ := f.fleet().Status(cmd.Context()) // the step is set either way
+		if !slices.ContainsFunc(after, func(p cutover.ProxyStatus) bool { return !p.Unsaved }) {
+			fmt.Fprintf(cmd.OutOrStdout(), "The cluster has not saved the step. Set `step: %d` in the proxies' configuration too, so that a restart keeps it.\n", to)
+		}
+		return nil
+	}
+	return cmd
+}
+
+// checkFleet is check for a command that needs the proxies and nothing else.
+func (f *importFlags) checkFleet() error {
+	if len(f.proxies) == 0 {
+		return errors.New("--proxy is missing: name every proxy")
+	}
+	_, err := f.access.dialer()
+	return cmp.Or(err, f.check())
+}
+
+func newImportBack() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "back", Short: "Copy the cluster's values to the old cache, before going back to it",
+		Long: `Copy the values that the old cache lacks from the cluster, with their TTLs, so that it is warm
+when you go back to step 0. All proxies must be at step 4, and cannot leave it meanwhile.
+The copy runs beside live traffic and can be repeated. Run one at a time.`,
+		Example: "  ringcache import back --proxy proxy1:6380,proxy2:6380",
+	}
+	f := &importFlags{}
+	f.access.add(cmd.Flags())
+	f.addProxies(cmd.Flags(), "address of every proxy, not of a load balancer")
+	const defaultRate = 5000
+	cmd.Flags().IntVar(&f.rate, "rate", defaultRate, "maximum keys per second")
+	cmd.RunE = func(*cobra.Command, []string) error {
+		if err := f.checkFleet(); err != nil {
+			return usage(err)
+		}
+		text := func(c operate.CopiedBack) string { return fmt.Sprintf("%d keys read, %d stored", c.Read, c.Stored) }
+		bar := newProgress(cmd.ErrOrStderr(), "", "")
+		sum, err := f.fleet().CopyBack(cmd.Context(), cmp.Or(f.rate, defaultRate), func(c operate.CopiedBack) { bar.say(text(c)) })
+		if bar.clear(); err == nil || sum.Read > 0 {
+			fmt.Fprintln(cmd.OutOrStdout(), text(sum))
 		}
 		return err
 	}
 	return cmd
+}
+
+func newImportForget() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "forget", Short: "Make the cluster forget the steps of all moves, for example after a rehearsal",
+		Long: `Make the cluster forget the steps of all moves. Proxies then start at their configured step
+again, so do this only when no proxy with --old is in use.`,
+		Example: "  ringcache import forget --addr 127.0.0.1:7001",
+	}
+	table := func(w io.Writer, _ *struct{}) { fmt.Fprintln(w, "Proxies start at their configured step again.") }
+	return importer(cmd, &importFlags{}, table, func(ctx context.Context, c *intake.Cluster, _ []intake.Source) (*struct{}, error) {
+		if err := c.ForgetSteps(ctx); err != nil {
+			return nil, err
+		}
+		return &struct{}{}, nil
+	})
 }
 
 func newImportStatus() *cobra.Command {

@@ -85,6 +85,7 @@ func runProxy(ctx context.Context, out io.Writer, c *config.Config) error {
 		ops.AttachProxy(p)
 		fmt.Fprintf(out, "ringcache: admin http://%s/ (metrics, healthz, readyz)\n", ops.Addr())
 	}
+	sayMemcached(out, p)
 	fmt.Fprintf(out, "ringcache: proxy serving %s, upstream %s\n", p.Addr(), strings.Join(c.Proxy.Upstream.Addrs, ","))
 	<-ctx.Done()
 	if p.Unready(); ops != nil {
@@ -95,11 +96,17 @@ func runProxy(ctx context.Context, out io.Writer, c *config.Config) error {
 	return nil
 }
 
+func sayMemcached(out io.Writer, p *proxy.Proxy) {
+	if addr := p.MemcachedAddr(); addr != "" {
+		fmt.Fprintf(out, "ringcache: memcached protocol on %s\n", addr)
+	}
+}
+
 // startProxy starts the proxy of a configuration: by itself, or beside the node at an address.
 func startProxy(ctx context.Context, c *config.Config, node string) (p *proxy.Proxy, err error) {
 	o, keys, alone := &c.Options, &c.Proxy, node == ""
 	po := proxy.Options{Addr: o.Addr, Timeout: keys.Timeout, MissOnFailure: keys.OnFailure == "miss", Links: keys.Links,
-		ClientAuth: keys.Auth == "client", WholeProcess: alone,
+		ClientAuth: keys.Auth == "client", WholeProcess: alone, NearBytes: keys.NearBytes, MemcachedAddr: keys.Memcached,
 		Server: server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: o.ClusterSecret != "",
 			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
 			BufferLimit: o.Buffers(), InFlight: keys.InFlight, Version: o.Version, Logger: o.Logger,
@@ -115,7 +122,7 @@ func startProxy(ctx context.Context, c *config.Config, node string) (p *proxy.Pr
 		if err != nil {
 			return nil, err
 		}
-		po.Old, po.Plan = &old, cutover.New(keys.Step, keys.Timeout)
+		po.Old, po.Plan = &old, cutover.New(keys.Step, keys.Timeout).Remember(old.Addrs, o.Logger)
 		o.Logger.Info("the proxy is moving from an old cache", "old", strings.Join(old.Addrs, ","), "step", keys.Step)
 	}
 	if !alone {
@@ -191,6 +198,7 @@ func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *rin
 	if ops != nil {
 		ops.AttachProxy(p)
 	}
+	sayMemcached(out, p)
 	fmt.Fprintf(out, "ringcache: proxy on %s\n", p.Addr())
 	return sync.OnceFunc(func() {
 		if p.Unready(); ops != nil && ctx.Err() != nil {

@@ -119,6 +119,8 @@ const (
 	RCTakeMany
 	RCTaken
 	RCHave
+	RCKeys
+	RCMoves
 	RCPins
 	RCRules
 	RCRing
@@ -297,6 +299,7 @@ const (
 	RingHelp
 	RingHistory
 	RingInspect
+	RingMeta
 	RingMigrate
 	RingNodes
 	RingNote

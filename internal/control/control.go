@@ -96,6 +96,7 @@ type Service struct {
 	changes changes
 	freeze  freeze
 	window  window
+	moves   *Board[moveRecord]
 
 	listeners listeners
 	inherited inheritance
@@ -106,6 +107,7 @@ func New(ctx context.Context, node Node, o Options) *Service {
 	s := &Service{o: o, node: node, ctx: ctx, started: o.Now()}
 	s.topics = map[string]func([]string) (any, error){}
 	s.openPins()
+	s.openMoves()
 	return s
 }
 
@@ -198,6 +200,8 @@ func (s *Service) answer(user string, cmd *command.Command, first string, args [
 		return nil, s.migrateAll(user, args)
 	case command.RCRing:
 		return s.answerPeer(first, args)
+	case command.RCMoves:
+		return s.moves.Answer(first, args)
 	case command.RCPins:
 		return s.pins.Answer(first, args)
 	}

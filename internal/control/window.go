@@ -31,7 +31,7 @@ type opening struct {
 // maxWindowID keeps IDs exact in JavaScript and Lua.
 const maxWindowID = 1 << 46
 
-// windowAll answers WINDOW OPEN | CLOSE | STATUS | SKIPPED count.
+// windowAll answers RING WINDOW.
 func (s *Service) windowAll(args []string) (any, error) {
 	switch what := strings.ToUpper(args[0]); {
 	case what == "OPEN" && len(args) == 1:
@@ -40,6 +40,11 @@ func (s *Service) windowAll(args []string) (any, error) {
 		return nil, s.windowPhase("CLOSE", 0)
 	case what == "STATUS" && len(args) == 1:
 		return s.windowStatus(), nil
+	case what == "STEP" && (len(args) == 2 || len(args) == 4):
+		return s.moveStep(args[1], args[2:])
+	case what == "FORGET" && len(args) == 1:
+		s.forgetMoves()
+		return nil, nil
 	case what == "SKIPPED" && len(args) == 2:
 		n, err := strconv.ParseUint(args[1], 10, 40)
 		if err != nil {
@@ -48,7 +53,7 @@ func (s *Service) windowAll(args []string) (any, error) {
 		s.o.Engine.SkipOffers(int64(n))
 		return nil, nil
 	}
-	return nil, errors.New("syntax error: WINDOW OPEN | CLOSE | STATUS | SKIPPED count")
+	return nil, errors.New("syntax error: WINDOW OPEN | CLOSE | STATUS | SKIPPED count | STEP old [step furthest] | FORGET")
 }
 
 // joinOpening gives importers that start together one window.

@@ -69,6 +69,9 @@ func (o *op) addKeys(c proxy.Command) {
 
 // Run implements proxy.Plan.
 func (p *Plan) Run(do proxy.Do, batch []proxy.Command) []resp.Value {
+	if err := p.Ready(); err != nil {
+		return slices.Repeat([]resp.Value{unavailable("%v", err)}, len(batch))
+	}
 	ops := make([]op, 0, len(batch))
 	for i, c := range batch {
 		switch c.Spec.ID {

@@ -29,7 +29,7 @@ type rules struct {
 }
 
 // LastStep is the step at which only the cluster is used. At 0 only the old cache is.
-const LastStep = 5
+const LastStep = operate.LastStep
 
 var steps = [LastStep + 1]rules{
 	{first: proxy.Old, other: proxy.New, direct: true},
@@ -48,8 +48,10 @@ type Plan struct {
 
 	switched atomic.Int64 // Unix ms at which writes last turned to the cluster
 
-	changing sync.Mutex
-	leftEnd  time.Time // when the step last ceased to be a direct one
+	changing  sync.Mutex
+	leftEnd   time.Time // when the step last ceased to be a direct one
+	heldUntil time.Time // see holdFor
+	memory    memory
 
 	window  atomic.Pointer[intake.Window] // never nil; its ID is 0 if none is known
 	asking  chan struct{}                 // holds a token while the cluster is asked for the window
@@ -70,24 +72,16 @@ func New(step int, timeout time.Duration) *Plan {
 
 // Route implements proxy.Plan.
 func (p *Plan) Route() (first proxy.Side, direct bool) {
+	decided := !p.memory.undecided.Load()
 	r := &steps[p.step.Load()]
-	return r.first, r.direct
+	return r.first, r.direct && decided
 }
 
 // SetStep goes to a neighbouring step. It returns when the requests of the previous one have ended,
 // so that steps that are two apart never meet, however quickly the operator goes on.
 func (p *Plan) SetStep(to int) error {
 	p.changing.Lock()
-	from := int(p.step.Load())
-	err := checkStep(from, to)
-	if err == nil && to != from {
-		if p.step.Store(int32(to)); steps[from].direct {
-			p.leftEnd = time.Now() // direct requests are not counted, but end with their timeout
-		}
-		if steps[from].first == proxy.Old && steps[to].first == proxy.New {
-			p.switched.Store(time.Now().UnixMilli())
-		}
-	}
+	err := p.change(to)
 	quiet := p.leftEnd.Add(min(p.timeout, operate.Settle))
 	if p.changing.Unlock(); err != nil {
 		return err
@@ -99,6 +93,30 @@ func (p *Plan) SetStep(to int) error {
 			return errors.New("the step is set, but requests of the previous one are still running; repeat this before going on")
 		}
 	}
+	return nil
+}
+
+// change is called with p.changing held. A proxy that does not know its step takes any.
+func (p *Plan) change(to int) error {
+	from, m := int(p.step.Load()), &p.memory
+	if m.undecided.Load() {
+		from = to
+	}
+	if err := checkStep(from, to); err != nil {
+		return err
+	}
+	if left := time.Until(p.heldUntil); left > 0 && to != from {
+		return fmt.Errorf("values are being copied back; wait until `ringcache import back` ends, or %v if it was interrupted", left.Round(time.Second))
+	}
+	if p.step.Store(int32(to)); steps[from].direct && to != from {
+		p.leftEnd = time.Now() // direct requests are not counted, but end with their timeout
+	}
+	if steps[from].first == proxy.Old && steps[to].first == proxy.New {
+		p.switched.Store(time.Now().UnixMilli())
+	}
+	m.furthest.Store(max(m.furthest.Load(), int32(from)))
+	m.changes.Add(1)
+	m.undecided.Store(false)
 	return nil
 }
 
@@ -137,6 +155,7 @@ func (p *Plan) Status(do proxy.Do) operate.Step {
 	s := operate.Step{Step: int(p.step.Load()), SwitchedMS: p.switched.Load(), SecondReads: p.secondReads.Load(), SecondHits: p.secondHits.Load(),
 		FailedDeletes: p.failedDeletes.Load(), LostDeletes: p.lostDeletes.Load(), Spooled: p.spools[0].len() + p.spools[1].len(), IdleKeys: -1}
 	p.changing.Lock()
+	s.Undecided, s.Unsaved = p.memory.undecided.Load(), p.memory.unsaved()
 	s.BothSinceMS = max(p.leftEnd.UnixMilli(), 0)
 	p.changing.Unlock()
 	if r := steps[s.Step]; r.direct && do != nil {

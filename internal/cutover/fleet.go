@@ -77,6 +77,9 @@ func (f Fleet) SetStep(ctx context.Context, to int, force bool) ([]ProxyStatus, 
 
 func (s *ProxyStatus) mayGo(to int, force bool) error {
 	from := s.Step.Step
+	if s.Undecided {
+		from = to
+	}
 	if err := checkStep(from, to); err != nil || !s.atEnd() || from == to || force || s.IdleKeys == 0 {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/command"
 	"github.com/ringcache/ringcache/internal/intake"
@@ -30,7 +31,7 @@ type point struct {
 }
 
 type request struct {
-	text         string // a command, or "copy"
+	text         string // a command, "copy" or "back"
 	step, window uint8
 }
 
@@ -53,6 +54,8 @@ func reach(q request, replies [][]resp.Value) (at *point) {
 	p, w := New(int(q.step), 0), &intake.Window{Window: knownWindow(q.window)}
 	if p.window.Store(w); q.text == "copy" {
 		offer(do, w, read(do, proxy.Old, [][]byte{[]byte("k")}))
+	} else if q.text == "back" {
+		copyBack(do, [][]byte{[]byte("k")}, time.Now().Add(time.Hour))
 	} else {
 		at.result = p.Run(do, []proxy.Command{newCommand(bytes.Fields([]byte(q.text))...)})[0]
 	}
@@ -98,6 +101,9 @@ func (m *model) serve(w *world, at *point) uint8 {
 	number := func(i int) uint8 { n, _ := strconv.Atoi(string(c.Args[i])); return uint8(n) }
 	switch c.Spec.ID {
 	case command.Set, command.Del:
+		if len(c.Args) > 3 && *value != 0 { // NX
+			return 1
+		}
 		if *value = 0; c.Spec.ID == command.Set {
 			*value = number(2)
 		}
@@ -126,6 +132,8 @@ func replies(call []proxy.Command, outcome uint8) (out []resp.Value) {
 			operate.Write(&w, knownWindow(outcome))
 		case id == command.RingOffer && outcome == 2:
 			w.Error("RCWINDOW closed")
+		case id == command.Set && outcome == 0:
+			w.Simple("OK")
 		case id == command.PTTL:
 			w.Int(int64(min(outcome, 1)) - 2)
 		case id == command.Get && outcome == 0:
@@ -167,7 +175,12 @@ func (m *model) highest(w *world) uint8 {
 }
 
 // allowed reports whether all requests under way fit the steps. Nobody copies while an end is in use.
+// Values go back only while all proxies are held at their step.
 func (m *model) allowed(w *world) bool {
+	if c := w.clients[2]; c.point != nil && c.text == "back" &&
+		slices.ContainsFunc(w.clients[:], func(c client) bool { return c.point != nil && c.step != backStep }) {
+		return false
+	}
 	return w.lowest <= LastStep && m.highest(w) <= LastStep && !slices.ContainsFunc(w.clients[:], func(c client) bool {
 		if c.point != nil && c.text == "copy" {
 			return w.lowest == 0 || m.highest(w) == LastStep
@@ -179,6 +192,9 @@ func (m *model) allowed(w *world) bool {
 // begin starts every request that idle client i can make.
 func (m *model) begin(w world, i int, visit func(world, any)) {
 	texts, c := []string{"GET k", "copy"}, client{before: w.dead}
+	if w.lowest == backStep-1 { // above it, the old cache is flushed before anybody reads it
+		texts = append(texts, "back")
+	}
 	if i < 2 {
 		if w.writes++; w.writes > m.writes || i == 1 && w.clients[0].point == nil {
 			return

@@ -79,10 +79,12 @@ func (o *Overview) findProblems() {
 		lowest, highest = min(lowest, p.Step.Step), max(highest, p.Step.Step)
 		note(p.Step.Step == 3 && o.Window.ID != 0 && o.Window.ReadyMS-operate.Settle.Milliseconds() < p.SwitchedMS,
 			"the window was opened before %s reached step 3, so keys written until then are not copied; run `ringcache import window`", p.Addr)
+		note(p.Undecided, "%s serves nothing, because the cluster has not told it the step; check that it reaches the cluster", p.Addr)
+		note(p.Unsaved, "the cluster has not saved the step of %s, so a restart would undo it; see that proxy's log", p.Addr)
 		note(p.Spooled > 0, "%s is still repeating %d deletes; check that it reaches both sides", p.Addr, p.Spooled)
 		note(p.LostDeletes > 0, "%s has given up %d deletes; their clients got errors", p.Addr, p.LostDeletes)
 	}
-	note(highest-lowest > 1, "proxies are at steps %d and %d, so old values can be read; was one restarted with an outdated step?", lowest, highest)
+	note(highest-lowest > 1, "proxies are at steps %d and %d, so old values can be read; was one left out of --proxy?", lowest, highest)
 	note(lowest == 3 && o.Window.Slots < ring.Slots,
 		"the window is closed in %d slots, where nothing is copied and counters can start anew; run `ringcache import window`", ring.Slots-o.Window.Slots)
 	note(lowest == LastStep && o.Window.Slots > 0, "the window still takes memory; run `ringcache import window --close`")

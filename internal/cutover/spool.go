@@ -71,9 +71,10 @@ func (s *spool) len() int {
 	return len(s.keys)
 }
 
-// Retry repeats failed deletes until ctx ends.
+// Retry repeats failed deletes, and Sync, until ctx ends.
 func (p *Plan) Retry(ctx context.Context, do proxy.Do) {
 	await.Every(ctx, retryEvery, func() {
+		_ = p.Sync(do) // Status shows the outcome
 		for side := range p.spools {
 			for ctx.Err() == nil && p.retrySome(do, proxy.Side(side)) > maxRound/2 {
 			}

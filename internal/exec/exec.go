@@ -151,6 +151,7 @@ var handlers = [command.NumCommands]handler{
 	command.ExpireTime:  ttl,
 	command.PExpireTime: ttl,
 	command.Persist:     persist,
+	command.RingMeta:    meta,
 	command.RingOffer:   offer,
 
 	command.Object:         object,

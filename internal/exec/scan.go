@@ -18,7 +18,10 @@ const (
 )
 
 // scan: SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]
-func scan(c *Call) {
+func scan(c *Call) { ScanBy(c, c.Eng.Keyspace(c.Tx).Scan) }
+
+// ScanBy executes SCAN with another walk than Engine.Scan.
+func ScanBy(c *Call, walk func(cursor uint64, count int, fn func(key []byte, it engine.Item)) uint64) {
 	cursor, ok := parseCursor(c.Args[1])
 	if !ok {
 		c.W.Error(errInvalidCursor)
@@ -46,7 +49,7 @@ func scan(c *Call) {
 		}
 	}
 	mark, n, pat := len(c.W.Buf), 0, glob.New(pattern)
-	next := c.Eng.Keyspace(c.Tx).Scan(cursor, int(min(count, maxScanCount)), func(key []byte, _ engine.Item) {
+	next := walk(cursor, int(min(count, maxScanCount)), func(key []byte, _ engine.Item) {
 		if typed && !c.W.Over(mark) && pat.Match(key) {
 			c.W.Bulk(key)
 			n++

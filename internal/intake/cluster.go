@@ -62,6 +62,12 @@ func (c *Cluster) CloseWindow(ctx context.Context) error {
 	return err
 }
 
+// ForgetSteps lets proxies start at their configured step again.
+func (c *Cluster) ForgetSteps(ctx context.Context) error {
+	_, err := c.ringWindow(ctx, "FORGET")
+	return err
+}
+
 // Keys counts the keys of all nodes.
 func (c *Cluster) Keys(ctx context.Context) (keys int64, err error) {
 	for _, addr := range c.Nodes() {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/clustertest"
 	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/memcache"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/resp"
 )
@@ -130,6 +131,11 @@ func TestCopyFromMemcached(t *testing.T) {
 	wantCopy(t, c, []Source{m}, false, "2 stored, 0 refused, map[client flags:[pickled]] <nil>")
 	if ttl := ours("ttl a+%&é").Int; ttl < 800 || ttl > 900 || ours("get a+%&é").Text() != "END\r\n" || ours("ttl forever").Int != -1 {
 		t.Errorf("value or TTL (%d) is wrong", ttl)
+	}
+	m.KeepFlags = true
+	wantCopy(t, c, []Source{m}, false, "1 stored, 2 refused, map[] <nil>")
+	if got := ours("get pickled").Text(); got != string(memcache.Stored([]byte("x"), 1)) {
+		t.Errorf("the flags are lost: %q", got)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/memcache"
 )
 
 // Memcached is one memcached server, 1.4.31 or later.
@@ -24,6 +25,8 @@ type Memcached struct {
 	// IgnoreFlags copies values whose client flags are not 0. Clients use those to mark values as
 	// compressed or serialized, and RESP has no place for them.
 	IgnoreFlags bool
+	// KeepFlags stores them as the proxy does for memcached's clients.
+	KeepFlags bool
 
 	addr  string
 	conn  net.Conn
@@ -160,13 +163,16 @@ func (m *Memcached) fill(entries []Entry, versions map[string]string, maxValue i
 			return fmt.Errorf("%w: the answer to gets is %.100q", errs.ErrProtocol, line)
 		case int(size) > maxValue:
 			e.Skip = TooLarge
-		case flags != "0" && !m.IgnoreFlags:
+		case flags != "0" && !m.IgnoreFlags && !m.KeepFlags:
 			e.Skip = "client flags"
 		case version != versions[f[1]]:
 			e.Skip = "changed meanwhile"
 		default:
 			e.Skip, e.Value = "", make([]byte, size, size+2)
 			_, err = io.ReadFull(m.in, e.Value[:size+2])
+			if bits, _ := strconv.ParseUint(flags, 10, 32); m.KeepFlags {
+				e.Value = memcache.Stored(e.Value, uint32(bits))
+			}
 			return err
 		}
 		_, err = m.in.Discard(int(size) + 2)

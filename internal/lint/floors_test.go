@@ -71,6 +71,8 @@ var Rooms = []Room{
 	{Path: "internal/bytesize", Floor: 0, NoGo: true, Why: "sizes are written alike in the configuration and in rules"},
 	{Path: "internal/hotkey", Floor: 0, Same: []string{"internal/resp", "internal/bytesize", "internal/textfile"}, Modules: []string{xxh3}, NoStd: []string{"net"}, NoGo: true,
 		Why: "detection runs inside the request path and is measured by itself"},
+	{Path: "internal/memcache", Floor: 0, Modules: []string{xxh3}, NoStd: []string{"net", "context", "time"}, NoGo: true,
+		Why: "proxy, owner and importer must agree on memcached's items, and share nothing else"},
 	{Path: "internal/register", Floor: 0, NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "whether an answer was legal is decided from what is handed in, so that a test can feed it every violation"},
 	{Path: "internal/child", Floor: 0,

@@ -53,6 +53,15 @@ func (k *Key) Fetch() *Entry {
 	return e
 }
 
+// Prefetch starts a fetch for later reads, unless one is under way or its value would not be kept.
+func (k *Key) Prefetch() {
+	k.c.mu.Lock()
+	useful := k.flight == nil && k.treatment() > hotkey.Shared
+	if k.c.mu.Unlock(); useful {
+		k.Fetch()
+	}
+}
+
 // joinable reports whether the outcome will be fresh enough for a read that begins now. Level 0
 // allows no staleness, so it shares only a request that has yet to be sent.
 func (e *Entry) joinable(now instant) bool {

@@ -89,6 +89,8 @@ func (n *Node) execute(r *request) (done bool) {
 		return n.runSpanning(r)
 	case keys == exec.CrossSlot:
 		r.w.Error(errCrossSlot)
+	case keys == exec.NoKeys && r.cmd.ID == command.Scan && wantsSlots(r.args):
+		n.scanWithSlots(r)
 	case keys == exec.NoKeys:
 		from := len(r.w.Buf)
 		n.run(r, nil)

@@ -38,4 +38,23 @@ type Step struct {
 	LostDeletes   int64 `json:"lost_deletes"`    // those for which the spool had no room
 	// At steps 0 and 5, the keys on the side that is not in use. Otherwise, or if it does not tell, -1.
 	IdleKeys int64 `json:"idle_keys"`
+	// The cluster has not told the proxy its step since it started, or does not have its present one.
+	Undecided bool `json:"undecided"`
+	Unsaved   bool `json:"unsaved"`
+}
+
+// SavedStep is the reply to RING WINDOW STEP: the step that was last set on a proxy, and the highest so far.
+type SavedStep struct {
+	Step     int `json:"step"`
+	Furthest int `json:"furthest"`
+}
+
+// The steps of a move are 0 to LastStep. SavedStep.Step has two more values.
+const LastStep, NeverSet, Forgotten = 5, -1, -2
+
+// CopiedBack is a proxy's reply to RING STEP BACK.
+type CopiedBack struct {
+	Cursor string `json:"cursor"` // "0" at the end
+	Read   int    `json:"read"`
+	Stored int    `json:"stored"`
 }

@@ -24,6 +24,7 @@ type client struct {
 	// Guarded by the lane.
 	pipe    *link.Pipeline // of the requests in flight
 	flying  int
+	writing int       // those of them that may write
 	landed  sync.Cond // flying has reached 0
 	queue   []job
 	running bool // a goroutine works on the queue; new commands join it
@@ -140,6 +141,10 @@ func (c *client) execute(u *upstream, j *job) {
 		r.answer(u.scan(ctx, j))
 	default:
 		c.runPinned(ctx, u, j)
+	}
+	c.p.near.Ran(j.Args)
+	for _, queued := range j.Queued {
+		c.p.near.Ran(queued.Args)
 	}
 	c.finish(r)
 }

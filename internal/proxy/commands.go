@@ -36,7 +36,7 @@ var kinds = func() (of [command.NumCommands]kind) {
 		}
 	}
 	for k, ids := range map[kind][]command.ID{
-		forwarded: {command.Exec, command.Publish, command.ObjectHelp, command.ScriptHelp, command.CommandCmd, command.CommandCount,
+		forwarded: {command.Exec, command.RingMeta, command.Publish, command.ObjectHelp, command.ScriptHelp, command.CommandCmd, command.CommandCount,
 			command.CommandInfo, command.CommandDocs, command.CommandList, command.CommandGetKeys, command.CommandGetKeysAndFlags},
 		splittable: {command.MGet, command.MSet, command.Del, command.Unlink, command.Exists, command.Touch},
 		local:      {command.Info, command.Time, command.Role, command.ConfigGet, command.ConfigSet, command.RingStep},
@@ -54,7 +54,7 @@ var kinds = func() (of [command.NumCommands]kind) {
 
 // common are the commands that even a fragile upstream knows. Others must not share its link.
 var common = []command.ID{command.Get, command.Set, command.Del, command.MGet, command.MSet, command.PTTL, command.TTL, command.Expire,
-	command.PExpire, command.SetEx, command.PSetEx, command.SetNX, command.Incr, command.IncrBy, command.Decr, command.DecrBy, command.Type}
+	command.PExpire, command.SetEx, command.PSetEx, command.SetNX, command.Incr, command.IncrBy, command.Decr, command.DecrBy, command.Type, command.Persist, command.Exists}
 
 func (p *Proxy) kindOf(cmd *command.Command, args [][]byte) kind {
 	if cmd.ID != command.None {

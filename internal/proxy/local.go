@@ -30,9 +30,13 @@ func (p *Proxy) answerLocally(ctx context.Context, u *upstream, j *job) {
 		w.Int(0)
 		w.Array(0)
 	case command.Info:
-		w.Verbatim("txt", p.info(u, nodes, j.Args[1:]))
+		if j.r.c.s.Translated() {
+			w.Bulk(p.memcachedStats(nodes))
+		} else {
+			w.Verbatim("txt", p.info(u, nodes, j.Args[1:]))
+		}
 	case command.RingStep:
-		p.answerStep(&w)
+		p.answerStep(j.Args[2:], &w)
 	case command.ConfigGet:
 		p.configGet(nodes, j.Args[2:], &w)
 	case command.ConfigSet:
@@ -54,6 +58,7 @@ func (p *Proxy) newParams() map[string]param {
 		"upstream-auth": fixed(map[bool]string{false: "proxy", true: "client"}[p.o.ClientAuth]),
 		"timeout":       fixed(0), // Redis's: idle clients are never closed
 		"in-flight":     fixed(p.o.Server.InFlight),
+		"near-cache":    fixed(p.o.NearBytes),
 		"links":         fixed(p.o.Links),
 		"buffer-limit":  fixed(p.o.Server.BufferLimit),
 		"on-failure":    {func(census) any { return map[bool]string{false: "error", true: "miss"}[p.miss.Load()] }, p.setOnFailure},

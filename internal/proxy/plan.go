@@ -47,7 +47,13 @@ type Plan interface {
 	Retry(ctx context.Context, do Do)
 	// SetStep executes CONFIG SET step.
 	SetStep(step int) error
-	// Status answers RING STEP. With a nil do it does not block.
+	// Sync fetches the step from the cluster after a start, and saves it there after a change.
+	Sync(do Do) error
+	// Ready returns why no command can be executed, or nil.
+	Ready() error
+	// Execute answers RING STEP with a value for operate.Write.
+	Execute(do Do, args []string) (any, error)
+	// Status returns the step and its counters. With a nil do it does not block.
 	Status(do Do) operate.Step
 }
 
@@ -126,18 +132,33 @@ func (p *Proxy) addPlanParams() {
 			return errors.New("argument must be a number from 0 to 5")
 		}
 		if err = p.o.Plan.SetStep(step); err == nil {
-			p.log.Info("the step was set; put it into the configuration too, or a restart will undo it", "step", step)
+			p.log.Info("the step was set", "step", step)
 		}
+		p.syncPlan()
 		return err
 	}}
 }
 
-func (p *Proxy) answerStep(w *resp.Writer) {
+func (p *Proxy) syncPlan() {
+	if err := p.o.Plan.Sync(p.ownDo()); err != nil {
+		p.log.Warn("cannot exchange the step of the move with the cluster; the proxy keeps trying", "err", err)
+	}
+}
+
+func (p *Proxy) answerStep(args [][]byte, w *resp.Writer) {
 	if p.o.Plan == nil {
 		w.Error("ERR this proxy has no old cache to move from; start it with --old")
 		return
 	}
-	operate.Write(w, p.o.Plan.Status(p.ownDo()))
+	var words []string
+	for _, a := range args {
+		words = append(words, string(a))
+	}
+	if reply, err := p.o.Plan.Execute(p.ownDo(), words); err != nil {
+		w.Error("ERR " + err.Error())
+	} else {
+		operate.Write(w, reply)
+	}
 }
 
 func (p *Proxy) planFigures() []figure {

@@ -1,5 +1,5 @@
 // Package proxy owns one address in front of a cluster, or of a single server, for clients that do
-// not speak the cluster protocol. It never keeps data and never decides who owns a slot.
+// not speak the cluster protocol. It keeps nothing that matters, and never decides who owns a slot.
 //
 // It is the Handler of a server. Each event loop has a lane: its links, and one lock that guards
 // them together with the requests and clients of that loop. Commands that take several rounds or a
@@ -24,6 +24,8 @@ import (
 	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/near"
+	"github.com/ringcache/ringcache/internal/resp"
 	"github.com/ringcache/ringcache/internal/server"
 )
 
@@ -45,6 +47,10 @@ type Options struct {
 	Links int
 	// ClientAuth makes clients sign in as users of Upstream, and run their commands as those.
 	ClientAuth bool
+	// NearBytes is the memory for values of hot keys; 0: none. It excludes Old and ClientAuth.
+	NearBytes int
+	// MemcachedAddr is a second address to listen on, for memcached's clients.
+	MemcachedAddr string
 	// WholeProcess lets the proxy return memory to the system when it falls idle.
 	WholeProcess bool
 }
@@ -71,6 +77,9 @@ type Proxy struct {
 	lanes   []*lane
 	sides   []*upstream // by Side
 
+	near       *near.Cache // nil without Options.NearBytes
+	nearRouter *link.Router
+
 	requests, splits sync.Pool
 	catalog          atomic.Pointer[catalog]
 	own              *account
@@ -89,8 +98,10 @@ type Proxy struct {
 type lane struct {
 	*link.Mux
 	index   int
-	keys    []int // scratch space
-	merging int   // bytes that split commands have collected
+	keys    []int  // scratch space
+	merging int    // bytes that split commands have collected
+	value   []byte // scratch space for the near cache, like parser
+	parser  resp.Parser
 	stats   laneStats
 }
 
@@ -156,25 +167,45 @@ func (p *Proxy) connect() (err error) {
 		}
 	}
 	p.own, err = p.newAccount(credentials{p.o.Upstream.Username, p.o.Upstream.Password})
+	switch {
+	case err != nil:
+	case p.o.Plan != nil:
+		p.syncPlan()
+	case p.o.NearBytes > 0:
+		err = p.openNear()
+	}
 	return err
 }
 
-func (p *Proxy) listen() error {
-	if alone, err := net.Listen("tcp", p.o.Addr); err == nil {
+func (p *Proxy) listen() (err error) {
+	s := &p.o.Server
+	if s.Listener, err = p.listenOn(p.o.Addr); err != nil {
+		return err
+	}
+	if err = p.listenMemcached(); err == nil {
+		p.srv, err = server.New(*s)
+	}
+	if err != nil {
+		if s.DialectListener != nil {
+			s.DialectListener.Close()
+		}
+		return errors.Join(err, s.Listener.Close())
+	}
+	s.MaxClients = p.srv.SetMaxClients(s.MaxClients)
+	return p.srv.Start()
+}
+
+func (p *Proxy) listenOn(addr string) (net.Listener, error) {
+	if alone, err := net.Listen("tcp", addr); err == nil {
 		alone.Close()
 	} else if errors.Is(err, syscall.EADDRINUSE) {
-		p.log.Warn("another process listens on this port; if it is a proxy, the two share the clients until one stops", "addr", p.o.Addr)
+		p.log.Warn("another process listens on this port; if it is a proxy, the two share the clients until one stops", "addr", addr)
 	}
-	ln, err := server.ListenShared(p.o.Addr)
+	ln, err := server.ListenShared(addr)
 	if err != nil {
-		return fmt.Errorf("cannot listen on %s for the proxy: %w; stop what uses the port or choose another", p.o.Addr, err)
+		return nil, fmt.Errorf("cannot listen on %s for the proxy: %w; stop what uses the port or choose another", addr, err)
 	}
-	p.o.Server.Listener = ln
-	if p.srv, err = server.New(p.o.Server); err != nil {
-		return errors.Join(err, ln.Close())
-	}
-	p.o.Server.MaxClients = p.srv.SetMaxClients(p.o.Server.MaxClients)
-	return p.srv.Start()
+	return ln, nil
 }
 
 // Addr returns the address that the proxy listens on.
@@ -186,6 +217,9 @@ func (p *Proxy) Ready() error {
 		return errors.New("the proxy is draining")
 	}
 	first, _ := p.route()
+	if p.o.Plan != nil {
+		return cmp.Or(p.o.Plan.Ready(), first.health())
+	}
 	return first.health()
 }
 
@@ -227,6 +261,10 @@ func (p *Proxy) Close() {
 		l.Close()
 	}
 	p.wg.Wait()
+	if p.near != nil {
+		p.near.Close()
+		p.nearRouter.Close()
+	}
 	p.pins.closeIdle(0)
 	p.closeAccounts()
 	for _, u := range p.sides {

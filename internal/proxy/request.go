@@ -100,7 +100,9 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 		return false
 	}
 	c.pipe = pipe
-	c.flying++
+	if c.flying++; !cmd.Spec.Flags.Has(command.ReadOnly) {
+		c.writing++
+	}
 	r.convert = r.proto == 3 && !sh.resp3
 	slot := noKeys
 	if sh.cluster {
@@ -114,6 +116,9 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 		r.split(cmd.Args)
 	case slot == crossSlot:
 		r.fail(errCrossSlot)
+		r.land()
+	case c.p.near != nil && cmd.Spec.ID == command.Get && r.nearReply(cmd.Args[1]) != nil:
+		r.pass(c.lane.value)
 		r.land()
 	default:
 		call := &r.call
@@ -130,6 +135,9 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 
 // Receive implements link.Receiver.
 func (r *request) Receive(reply []byte, err error) {
+	if r.c.p.near != nil {
+		r.c.tellNear(&r.call, len(reply))
+	}
 	switch {
 	case err != nil && r.cmd.ID == command.MGet && r.c.p.miss.Load():
 		w, keys := r.writer(), len(r.args())-1
@@ -154,6 +162,9 @@ func (r *request) Receive(reply []byte, err error) {
 // land ends a request that start has accepted.
 func (r *request) land() {
 	c := r.c
+	if !r.cmd.Flags.Has(command.ReadOnly) {
+		c.writing--
+	}
 	if c.flying--; c.flying == 0 && c.running {
 		c.landed.Signal()
 	}

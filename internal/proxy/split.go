@@ -66,6 +66,10 @@ func (r *request) split(args [][]byte) {
 		}
 		p := &s.parts[i]
 		*p = part{of: s}
+		if r.c.p.near != nil && r.cmd.ID == command.MGet && r.nearReply(own[0]) != nil {
+			p.Receive(r.c.lane.value, nil)
+			continue
+		}
 		p.call.Bytes, p.call.To, p.call.Deadline, p.call.Slot, p.call.Read = w.Buf[start:], p, r.call.Deadline, ring.Slot(own[0]), read
 		pipe.Submit(&p.call)
 	}
@@ -76,6 +80,9 @@ func (r *request) split(args [][]byte) {
 // Receive implements link.Receiver.
 func (p *part) Receive(reply []byte, err error) {
 	s := p.of
+	if c := s.r.c; c.p.near != nil {
+		c.tellNear(&p.call, len(reply))
+	}
 	switch mget := s.r.cmd.ID == command.MGet; {
 	case mget && (s.failure != "" || err != nil && s.r.c.p.miss.Load()):
 	case err != nil:

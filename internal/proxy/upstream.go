@@ -51,6 +51,7 @@ type upstream struct {
 
 	shape     atomic.Pointer[shape] // nil until it has answered once
 	version   atomic.Value          // string: redis_version of a foreign server
+	maxValue  atomic.Int64          // of ring-cache nodes, for memcached's clients; 0: unknown
 	fault     atomic.Pointer[error] // of the last check
 	checked   await.Broadcast
 	refreshed atomic.Int64 // when the table was last known to be current, since Proxy.started
@@ -244,6 +245,8 @@ func (u *upstream) interview(x *link.Exclusive, sh *shape) (err error) {
 	if sh.native = ring.Kind == resp.Array || bytes.HasPrefix(ring.Str, []byte("NOPERM")); !sh.native {
 		u.version.Store(fields["redis_version"])
 		u.p.learn(ask("COMMAND"))
+	} else if u.p.o.MemcachedAddr != "" {
+		u.maxValue.Store(find(ask("RING", "WINDOW", "STATUS"), "max_value").Int)
 	}
 	sh.resp3 = ask("HELLO", "3").Kind == resp.Map
 	return err

@@ -171,7 +171,7 @@ func (s *Server) reject(a arrival, why string) {
 		if conn.SetWriteDeadline(time.Now().Add(lingerTime)) != nil {
 			return
 		}
-		if _, err := conn.Write([]byte("-" + why + "\r\n")); err == nil {
+		if _, err := conn.Write(refusalFor(a, why)); err == nil {
 			linger(conn, make([]byte, 512))
 		}
 	})

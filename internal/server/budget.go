@@ -214,7 +214,7 @@ func (t *buffers) drop() bool {
 func (s *Session) skipCommand(in []byte) (n int, ok bool) {
 	text := s.srv.budget.refuse(fmt.Sprintf("a command of more than %d bytes was dropped: send it later or in parts", len(in)))
 	s.srv.log.Debug("command dropped: session buffers are full", "session", s.id, "remote", addrText(s.remote), "bytes", len(in))
-	if s.trusted() && s.busy == nil {
+	if s.trusted() && s.busy == nil && !s.Translated() {
 		// A new parser finds the command above this limit, and keeps nothing.
 		limits := *s.limits
 		limits.MaxQuery = skipAt

@@ -54,6 +54,9 @@ func (s *Session) process(in []byte) (n int, v verdict) {
 			return 0, runAgain
 		}
 	}
+	if s.Translated() {
+		return s.processDialect(in)
+	}
 	for n < len(in) {
 		size := s.executeBatch(in[n:])
 		if size == 0 {

@@ -72,13 +72,9 @@ func (s *Server) startLoops(ln net.Listener) (_ acceptor, err error) {
 			s.log.Debug("io_uring is not available", "why", err)
 		}
 	}
-	l := &rawListener{TCPListener: tcp}
-	if l.file, err = tcp.File(); err != nil {
+	l, err := newRawListener(tcp, nil)
+	if err != nil {
 		return nil, err
-	}
-	if l.raw, err = l.file.SyscallConn(); err == nil {
-		fault := l.raw.Control(func(fd uintptr) { err = inherit(int(fd)) })
-		err = errors.Join(fault, err)
 	}
 	count := cmp.Or(s.o.Loops, min(runtime.GOMAXPROCS(0), runtime.NumCPU(), MaxLoops))
 	for err == nil && len(l.loops) < count {
@@ -96,6 +92,26 @@ func (s *Server) startLoops(ln net.Listener) (_ acceptor, err error) {
 	s.io = io
 	s.log.Debug("using event loops", "io", io, "loops", count)
 	return l, nil
+}
+
+func newRawListener(tcp *net.TCPListener, loops []*loop) (l *rawListener, err error) {
+	l = &rawListener{TCPListener: tcp, loops: loops}
+	if l.file, err = tcp.File(); err != nil {
+		return nil, err
+	}
+	if l.raw, err = l.file.SyscallConn(); err == nil {
+		fault := l.raw.Control(func(fd uintptr) { err = inherit(int(fd)) })
+		err = errors.Join(fault, err)
+	}
+	if err != nil {
+		return nil, errors.Join(err, l.file.Close())
+	}
+	return l, nil
+}
+
+// beside serves a second TCP listener on the same loops.
+func (l *rawListener) beside(ln net.Listener) (acceptor, error) {
+	return newRawListener(ln.(*net.TCPListener), l.loops)
 }
 
 func (l *rawListener) addLoop(s *Server, io string) (err error) {

@@ -52,9 +52,10 @@ type Reply struct {
 
 	// Owned by the goroutine that drives the session.
 	next   *Reply
-	behind []byte // replies that were ready at once, and follow this one
-	size   int    // of the request
-	silent bool   // CLIENT REPLY drops it
+	behind []byte                         // replies that were ready at once, and follow this one
+	size   int                            // of the request
+	render func(dst, reply []byte) []byte // see Dialect
+	silent bool                           // CLIENT REPLY drops it
 }
 
 // owed is the queue of a session's deferred replies. It belongs to the goroutine that drives the
@@ -72,6 +73,9 @@ type owed struct {
 	hungUp     bool          // the client sends nothing more, though not all is read
 	cutShort   bool          // the last pass filled the window
 
+	dialect Dialect                        // nil for RESP; set before the session starts
+	render  func(dst, reply []byte) []byte // of the current request
+
 	signal      await.Signal // without an event loop: a reply is ready, or the session is cut
 	shown       atomic.Int32 // count, negated if the window is full
 	writesFirst atomic.Bool  // see deadlockAfter
@@ -82,6 +86,7 @@ type owed struct {
 func (s *Session) Defer(r *Reply, size int) {
 	d := s.owed
 	r.s, r.size, r.silent = s, size, s.replyOff || s.skip
+	r.render, d.render = d.render, nil
 	if d.head == nil {
 		if !d.cutShort {
 			d.restart(s.timer.since)
@@ -176,6 +181,9 @@ func (d *owed) maxUnread(b *budget, limit int) int {
 
 // queueBehind moves the current reply behind the deferred ones.
 func (s *Session) queueBehind() {
+	if len(s.w.Buf) > s.mark && s.Translated() {
+		s.translate()
+	}
 	if !s.owes() || len(s.w.Buf) == s.mark {
 		return
 	}
@@ -203,6 +211,8 @@ func (s *Session) collect() {
 		d.in, d.out = d.in+r.size, d.out+len(r.Buf)
 		switch {
 		case r.silent:
+		case r.render != nil:
+			s.w.Buf = r.render(s.w.Buf, r.Buf)
 		case len(s.w.Buf) == 0 && len(r.Buf) > keepSize:
 			s.w.Buf, r.Buf = r.Buf, s.w.Buf
 		default:

@@ -111,11 +111,9 @@ func (s *Session) loginElsewhere(name, password string) (u *acl.User, refusal st
 // on the same port (see ListenShared), new connections go there and none is reset.
 func (s *Server) StopAccepting() {
 	emptyBacklog(s.o.Listener)
-	s.mu.Lock()
-	ln := s.listener
-	s.mu.Unlock()
+	emptyBacklog(s.o.DialectListener)
 	s.deaf.Store(true)
-	ln.Close()
+	s.closeListeners()
 }
 
 // ShedStalled closes the sessions that read nothing while the budget is used up, until ctx ends.

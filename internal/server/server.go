@@ -40,6 +40,9 @@ type Options struct {
 	// session. Default 1,024.
 	Relay    Relay
 	InFlight int
+	// DialectListener is a second listener of a Relay, whose sessions speak what NewDialect returns.
+	DialectListener net.Listener
+	NewDialect      func() Dialect
 	// Login, if set, checks passwords instead of the server, and every session must
 	// authenticate. It may block. refusal replaces the error for a wrong password.
 	Login func(s *Session, user, password string) (ok bool, refusal string)
@@ -175,6 +178,7 @@ type Server struct {
 
 	mu         sync.Mutex
 	listener   net.Listener
+	second     net.Listener        // of Options.DialectListener
 	io         string              // the transport in use
 	sessions   map[uint64]*Session // every session that is being served
 	peers      int                 // how many of sessions are peers
@@ -206,6 +210,7 @@ func New(o Options) (*Server, error) {
 		users:          users,
 		log:            o.Logger,
 		listener:       o.Listener,
+		second:         o.DialectListener,
 		sessions:       make(map[uint64]*Session),
 		perAddress:     make(map[netip.Addr]int),
 		quit:           make(chan struct{}),
@@ -249,7 +254,7 @@ func (s *Server) Start() error {
 	}
 	s.listener = ln
 	s.work.Go(func() { s.accept(ln) }) // ends when Drain or Close closes the listener
-	return nil
+	return s.startDialect()
 }
 
 // Addr returns the address that the server listens on.
@@ -272,15 +277,23 @@ func (s *Server) stop() []*Session {
 	s.mu.Lock()
 	first := !s.stopping
 	s.stopping = true
-	ln := s.listener
 	s.mu.Unlock()
 	if first {
 		close(s.quit)
+		s.closeListeners()
+	}
+	return s.snapshot()
+}
+
+func (s *Server) closeListeners() {
+	s.mu.Lock()
+	both := []net.Listener{s.listener, s.second}
+	s.mu.Unlock()
+	for _, ln := range both {
 		if ln != nil {
 			ln.Close()
 		}
 	}
-	return s.snapshot()
 }
 
 // Drain stops accepting and waits until every session has executed what it has read, sent its

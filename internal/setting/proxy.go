@@ -11,7 +11,8 @@ import (
 // Proxy holds the settings of `ringcache proxy` and of a node's proxy-addr.
 type Proxy struct {
 	Alone           bool // the process has no node
-	Addr            string
+	Addr, Memcached string
+	NearBytes       int
 	Upstream, Old   Upstream
 	Step            int
 	Auth, OnFailure string
@@ -33,6 +34,8 @@ func proxyKeys(p *Proxy) []Key {
 	return slices.Concat([]Key{
 		{Name: "proxy-addr", Example: "10.0.0.1:6379", Kind: address(&p.Addr),
 			Usage: "second address of a node, on which it is a proxy for the whole cluster; see docs/proxy.md"},
+		{Name: "memcached-addr", Example: "10.0.0.1:11211", Kind: address(&p.Memcached),
+			Usage: "address on which the proxy speaks memcached's text and meta protocol; see docs/memcached.md"},
 	}, upstreamKeys("upstream", "addresses of some nodes of the cluster behind the proxy, or of a single server; with proxy-addr it defaults to the node itself", &p.Upstream), []Key{
 		{Name: "upstream-auth", Default: "proxy", Example: "client", Kind: oneOf(&p.Auth, "proxy", "client"),
 			Usage: "whose user runs the commands upstream; with client, the upstream checks each client's password, for up to 64 users at a time"},
@@ -44,9 +47,11 @@ func proxyKeys(p *Proxy) []Key {
 			Usage: "maximum number of unanswered commands of one client of the proxy; then it is not read until replies arrive"},
 		{Name: "links", Default: "1024", Example: "4096", Kind: count(&p.Links, 1, 65536),
 			Usage: "maximum number of upstream connections that the proxy lends to single clients, for WATCH and blocking commands"},
+		{Name: "near-cache", Default: "0", Example: "64mb", Kind: size(&p.NearBytes, 0, 1<<30),
+			Usage: "memory in which the proxy keeps the values of hot keys; they can be up to 1s behind writes that go past this proxy"},
 	}, upstreamKeys("old", "address of the cache that the proxy moves away from: a Redis server, nodes of a Redis Cluster, Twemproxy or Codis; see docs/moving-in.md", &p.Old), []Key{
 		{Name: "step", Default: "0", Example: "3", Kind: count(&p.Step, 0, 5),
-			Usage: "step of the move at which the proxy starts, from 0 (only old is used) to 5 (only upstream); ringcache import step changes it at run time"},
+			Usage: "step of the move at which the proxy starts, from 0 (only old is used) to 5 (only upstream); ringcache import step changes it at run time, and a restarted proxy resumes that step"},
 	})
 }
 
@@ -84,7 +89,7 @@ func (u *Upstream) conflicts(name string) (found []Conflict) {
 	return found
 }
 
-// moveConflicts are those of the keys old and step.
+// moveConflicts are those between the proxy's own keys.
 func (p *Proxy) moveConflicts() []Conflict {
 	found := p.Old.conflicts("old")
 	if p.Step > 0 && p.Step < 5 && len(p.Old.Addrs) == 0 {
@@ -94,6 +99,15 @@ func (p *Proxy) moveConflicts() []Conflict {
 		found = append(found, Conflict{[]string{"upstream-auth", "old"},
 			errors.New("client cannot be combined with old, where every client would have the proxy's rights; give the proxy users or an aclfile during the move")})
 	}
+	add := func(fails bool, key, other, text string) {
+		if fails {
+			found = append(found, Conflict{[]string{key, other}, errors.New(text)})
+		}
+	}
+	add(p.NearBytes > 0 && len(p.Old.Addrs) > 0, "near-cache", "old", "cannot be combined with old; switch it on after the move")
+	add(p.NearBytes > 0 && p.Auth == "client", "near-cache", "upstream-auth", "would answer without the upstream's rules for each user; give the proxy users or an aclfile instead")
+	add(p.Memcached != "" && len(p.Old.Addrs) > 0, "memcached-addr", "old", "cannot be combined with old; give memcached's clients a proxy of their own")
+	add(p.Memcached != "" && p.Addr == "" && !p.Alone, "memcached-addr", "proxy-addr", "needs proxy-addr as well, because only a proxy speaks that protocol")
 	if slices.ContainsFunc(p.Old.Addrs, func(addr string) bool { return slices.Contains(p.Upstream.Addrs, addr) }) {
 		found = append(found, Conflict{[]string{"old", "upstream"}, errors.New("shares an address with upstream, so every write would delete itself")})
 	}

@@ -24,6 +24,7 @@ import (
 //	    for each slot that fits: [slot, keys left or -1 if not exported, key, value, TTL ...].
 //	    The keys are removed here; the same number gets the same reply again.
 //	RC.HAVE <slot> <boot> <ask> <key> ...    the importer has these keys already
+//	RC.KEYS <slot> <boot> <ask>              the names of the keys that are still to come
 //	RC.TAKEN <boot> <ranges>                 the importer is done with these slots
 
 const (
@@ -50,6 +51,8 @@ func (t *Transfer) Serve(from topology.NodeID, cmd *command.Command, args [][]by
 	switch by := (handoff.Peer{ID: from}); cmd.ID {
 	case command.RCTake, command.RCHave:
 		err = t.serveKeys(by, cmd.ID == command.RCHave, args, w)
+	case command.RCKeys:
+		err = t.serveList(by, args, w)
 	case command.RCTakeMany:
 		err = t.serveBatch(by, args, w)
 	case command.RCTaken:

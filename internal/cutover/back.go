@@ -1,0 +1,158 @@
+package cutover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/await"
+	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/proxy"
+	"github.com/ringcache/ringcache/internal/resp"
+)
+
+// The old cache has no fence, so values are copied back at the one step at which nobody reads it and
+// every write deletes there. A value is stored on probation, and then read again in the cluster. A
+// write before that second read shows in it; a later one deletes the copy itself.
+const (
+	backStep = 4
+	// probation is the TTL of a copy that has not been confirmed.
+	probation = 2 * time.Second
+	// holdFor is how long proxies stay at backStep after a HOLD. A page stores values only during its
+	// first pageTime, so an interrupted copy has left nothing unconfirmed by then.
+	holdFor, pageTime = 20 * time.Second, 5 * time.Second
+)
+
+// Execute implements proxy.Plan.
+func (p *Plan) Execute(do proxy.Do, args []string) (reply any, err error) {
+	if len(args) == 0 {
+		return p.Status(do), nil
+	}
+	switch what := strings.ToUpper(args[0]); {
+	case what == "HOLD" && len(args) == 1:
+		return "OK", p.hold(holdFor)
+	case what == "RELEASE" && len(args) == 1:
+		return "OK", p.hold(0)
+	case what == "BACK" && len(args) == 2:
+		return p.copyPage(do, args[1])
+	}
+	return nil, errors.New("syntax error: STEP [HOLD | RELEASE | BACK cursor]")
+}
+
+func (p *Plan) hold(d time.Duration) error {
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	if step := p.step.Load(); step != backStep {
+		return fmt.Errorf("it is at step %d; values can be copied back only while all proxies are at step %d", step, backStep)
+	}
+	p.heldUntil = time.Now().Add(d)
+	return p.Ready()
+}
+
+// copyPage copies the keys of one SCAN of the cluster.
+func (p *Plan) copyPage(do proxy.Do, cursor string) (done operate.CopiedBack, err error) {
+	if err := p.hold(holdFor); err != nil {
+		return done, err
+	}
+	until := time.Now().Add(pageTime)
+	page := do(proxy.New, []proxy.Command{newCommand([]byte("SCAN"), []byte(cursor), []byte("COUNT"), []byte(strconv.Itoa(readKeys)))})[0]
+	if len(page.Elems) != 2 {
+		return done, fmt.Errorf("cannot list the cluster's keys: %s", page.Str)
+	}
+	var keys [][]byte
+	for _, key := range page.Elems[1].Elems {
+		keys = append(keys, key.Str)
+	}
+	done.Cursor, done.Read = page.Elems[0].Text(), len(keys)
+	for some := range slices.Chunk(keys, readKeys) {
+		stored, err := copyBack(do, some, until)
+		if done.Stored += stored; err != nil {
+			return done, err
+		}
+	}
+	return done, nil
+}
+
+// copyBack copies those of the keys that the old cache lacks.
+func copyBack(do proxy.Do, keys [][]byte, until time.Time) (stored int, err error) {
+	var sets []proxy.Command
+	for _, l := range read(do, proxy.New, keys) {
+		if err = cmp.Or(err, l.err); l.Skip == "" {
+			sets = append(sets, newCommand([]byte("SET"), l.Key, l.Value, []byte("NX"), []byte("PX"), strconv.AppendInt(nil, probation.Milliseconds(), 10)))
+		}
+	}
+	if time.Now().After(until) {
+		err = fmt.Errorf("a batch has taken more than %v", pageTime)
+	}
+	if err != nil || len(sets) == 0 {
+		return 0, err
+	}
+	var placed, values [][]byte
+	for i, v := range do(proxy.Old, sets) {
+		if err = cmp.Or(err, v.Err()); v.Kind == resp.SimpleString {
+			placed, values = append(placed, sets[i].Args[1]), append(values, sets[i].Args[2])
+		}
+	}
+	if len(placed) == 0 {
+		return 0, err
+	}
+	stored, fault := confirm(do, placed, values)
+	return stored, cmp.Or(err, fault)
+}
+
+// confirm gives copies their TTL if the cluster still has their values, and deletes the others. A
+// PEXPIRE finds its key only during the probation, so counting from its end never extends a life.
+func confirm(do proxy.Do, keys, values [][]byte) (stored int, err error) {
+	latest, verdicts := time.Now().Add(probation).UnixMilli()+1, make([]proxy.Command, len(keys))
+	for i, l := range read(do, proxy.New, keys) {
+		switch err = cmp.Or(err, l.err); {
+		case l.Skip != "" || !slices.Equal(l.Value, values[i]) || l.Deadline != 0 && l.Deadline <= latest:
+			verdicts[i] = newCommand([]byte("DEL"), l.Key)
+		case l.Deadline == 0:
+			verdicts[i] = newCommand([]byte("PERSIST"), l.Key)
+		default:
+			verdicts[i] = newCommand([]byte("PEXPIRE"), l.Key, strconv.AppendInt(nil, l.Deadline-latest, 10))
+		}
+	}
+	for i, v := range do(proxy.Old, verdicts) {
+		if err = cmp.Or(err, v.Err()); verdicts[i].Spec.Name != "del" {
+			stored += int(v.Int)
+		}
+	}
+	return stored, err
+}
+
+// CopyBack has the first proxy fill the old cache from the cluster, at rate keys per second, while
+// all are held at step 4.
+func (f Fleet) CopyBack(ctx context.Context, rate int, progress func(operate.CopiedBack)) (sum operate.CopiedBack, err error) {
+	tell := func(what string) (err error) {
+		for i := 0; err == nil && i < len(f.Addrs); i++ {
+			_, err = f.ask(ctx, f.Addrs[i], "RING", "STEP", what)
+		}
+		return err
+	}
+	for held := (time.Time{}); sum.Cursor != "0"; progress(sum) {
+		began := time.Now()
+		for time.Since(held) > pageTime {
+			if held, err = time.Now(), tell("HOLD"); err != nil {
+				if sum.Cursor == "" {
+					_ = tell("RELEASE") // nothing was copied; it fails at the same proxy
+				}
+				return sum, err
+			}
+		}
+		var page operate.CopiedBack
+		v, err := f.ask(ctx, f.Addrs[0], "RING", "STEP", "BACK", cmp.Or(sum.Cursor, "0"))
+		if err = cmp.Or(err, operate.Read(v, &page)); err != nil {
+			return sum, err
+		}
+		sum = operate.CopiedBack{Cursor: page.Cursor, Read: sum.Read + page.Read, Stored: sum.Stored + page.Stored}
+		await.Sleep(ctx, time.Duration(page.Read)*time.Second/time.Duration(rate)-time.Since(began))
+	}
+	return sum, tell("RELEASE")
+}

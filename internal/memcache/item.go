@@ -1,0 +1,93 @@
+// Package memcache owns memcached's text and meta protocol: how a proxy turns each request into one
+// command and its reply back, what the key's owner does for a meta command, and how an item is stored.
+//
+// It never touches a socket, a clock or the engine. A Conn belongs to one goroutine at a time.
+package memcache
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+
+	"github.com/zeebo/xxh3"
+)
+
+// An item without client flags and marks is stored as its data, so Redis's clients share it. Others
+// begin with a header: magic, whose last byte is the format; the marks; the flags; and a number
+// that gives each marking a new CAS value. The last two have 32 bits, big-endian.
+const (
+	magic      = "\xffRCMC\x01"
+	headerSize = len(magic) + 1 + 4 + 4
+)
+
+// The marks.
+const (
+	stale = 1 << iota // it was invalidated, and may be served until it is replaced
+	won               // a client has been told to replace it
+)
+
+type item struct {
+	data  []byte
+	flags uint32
+	marks byte
+}
+
+// Stored returns the value under which data with client flags is stored. It may be data itself.
+func Stored(data []byte, flags uint32) []byte { return item{data: data, flags: flags}.encode() }
+
+func (it item) plain() bool {
+	return it.flags == 0 && it.marks == 0 && !bytes.HasPrefix(it.data, []byte(magic))
+}
+
+func (it item) encode() []byte {
+	if it.plain() {
+		return it.data
+	}
+	return it.appendWithHeader(nil)
+}
+
+func (it item) appendWithHeader(dst []byte) []byte {
+	var nonce uint32
+	if it.marks != 0 {
+		nonce = rand.Uint32()
+	}
+	b := append(append(slices.Grow(dst, headerSize+len(it.data)), magic...), it.marks)
+	return append(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, it.flags), nonce), it.data...)
+}
+
+func decode(stored []byte) item {
+	if len(stored) < headerSize || !bytes.HasPrefix(stored, []byte(magic)) {
+		return item{data: stored}
+	}
+	return item{stored[headerSize:], binary.BigEndian.Uint32(stored[len(magic)+1:]), stored[len(magic)]}
+}
+
+// casOf is the digest that DIGEST returns and IFDEQ compares.
+func casOf(stored []byte) uint64 { return xxh3.Hash(stored) }
+
+// maxRelative is the greatest expiration time that counts from now. Greater ones are Unix times.
+const maxRelative = 30 * 24 * 60 * 60
+
+// deadlineOf turns an expiration time into Unix ms; 0 is none.
+func deadlineOf(exptime, now int64) int64 {
+	switch {
+	case exptime < 0:
+		return 1
+	case exptime > 0 && exptime <= maxRelative:
+		return now + exptime*1000
+	}
+	return exptime * 1000
+}
+
+func unsigned(word []byte, bits int) (uint64, bool) {
+	n, err := strconv.ParseUint(string(bytes.TrimPrefix(word, []byte("+"))), 10, bits)
+	return n, err == nil
+}
+
+// exptimeOf also takes times after 2038, which memcached does not.
+func exptimeOf(word []byte) (int64, bool) {
+	n, err := strconv.ParseInt(string(word), 10, 40)
+	return n, err == nil
+}

@@ -1,0 +1,56 @@
+package proxy
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/memcache"
+	"github.com/ringcache/ringcache/internal/server"
+)
+
+// listenMemcached adds the listener of Options.MemcachedAddr to the server's options.
+func (p *Proxy) listenMemcached() (err error) {
+	if p.o.MemcachedAddr == "" {
+		return nil
+	}
+	s := &p.o.Server
+	protocol := &memcache.Protocol{Miss: p.miss.Load, MaxValue: func() int {
+		return min(s.MaxValue, cmp.Or(int(p.sides[New].maxValue.Load()), s.MaxValue))
+	}}
+	s.NewDialect = func() server.Dialect { return protocol.NewConn() }
+	if s.DialectListener, err = p.listenOn(p.o.MemcachedAddr); err != nil {
+		return err
+	}
+	if first, second := s.Listener.Addr().(*net.TCPAddr), s.DialectListener.Addr().(*net.TCPAddr); first.Port == second.Port {
+		return fmt.Errorf("memcached-addr has the port of the proxy's address, %d; choose another: %w", first.Port, errs.ErrConfig)
+	}
+	return nil
+}
+
+// MemcachedAddr returns the address for memcached's clients, or "".
+func (p *Proxy) MemcachedAddr() string {
+	if ln := p.o.Server.DialectListener; ln != nil {
+		return ln.Addr().String()
+	}
+	return ""
+}
+
+// memcachedStats is INFO for such a client: the response to stats.
+func (p *Proxy) memcachedStats(nodes census) (text []byte) {
+	st, hits, misses := p.srv.Stats(), nodes.sum("keyspace_hits"), nodes.sum("keyspace_misses")
+	for pair := range slices.Chunk([]any{"pid", os.Getpid(), "uptime", int64(time.Since(p.started).Seconds()), "time", time.Now().Unix(),
+		"version", memcache.Version, "pointer_size", strconv.IntSize, "threads", len(p.lanes),
+		"max_connections", p.o.Server.MaxClients, "curr_connections", st.Connected, "total_connections", st.Total, "rejected_connections", st.Rejected,
+		"bytes_read", st.NetIn, "bytes_written", st.NetOut, "cmd_get", hits + misses, "get_hits", hits, "get_misses", misses,
+		"limit_maxbytes", nodes.sum("maxmemory"), "bytes", nodes.sum("used_memory"), "curr_items", nodes.sum("db0.keys"), "evictions", nodes.sum("evicted_keys"),
+	}, 2) {
+		text = fmt.Appendf(text, "STAT %v %v\r\n", pair...)
+	}
+	return append(text, "END\r\n"...)
+}
