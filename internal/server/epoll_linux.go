@@ -132,7 +132,7 @@ func (p *poller) wait(timeout, least int) ([]unix.EpollEvent, error) {
 		}
 	}
 	raw := timeout
-	if !p.hold || p.idle >= maxInterruptions {
+	if !p.holds() {
 		raw = 0 // look first: a busy loop need not tell the scheduler
 	}
 	n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(p.fd), uintptr(unsafe.Pointer(&p.events[0])),
@@ -141,75 +141,25 @@ func (p *poller) wait(timeout, least int) ([]unix.EpollEvent, error) {
 		n, _, errno = syscall.Syscall6(unix.SYS_EPOLL_PWAIT, uintptr(p.fd), uintptr(unsafe.Pointer(&p.events[0])),
 			uintptr(len(p.events)), uintptr(timeout), 0, 0)
 	}
-	switch errno {
-	case 0:
-		if n > 0 && (p.idle < maxInterruptions || p.busyAgain()) {
-			p.idle = 0
-		}
-		return p.events[:n], nil
-	case unix.EINTR:
+	if errno != 0 {
+		n = 0
+	}
+	return p.events[:n], p.woke(int(n), errno)
+}
+
+// holds reports whether the next wait keeps the processor.
+func (p *poller) holds() bool { return p.hold && p.idle < maxInterruptions }
+
+// woke takes the outcome of a wait that gave n events.
+func (p *poller) woke(n int, errno syscall.Errno) error {
+	switch {
+	case errno == unix.EINTR:
 		p.idle++
 		runtime.Gosched()
-		return nil, nil
+	case errno != 0:
+		return errno
+	case n > 0 && (p.idle < maxInterruptions || p.busyAgain()):
+		p.idle = 0
 	}
-	return nil, errno
-}
-
-const (
-	// batchDelayNanos is how long a busy loop waits for more than one request. An iteration by
-	// itself, with its system calls, falling asleep and being woken, costs more CPU
-	// than a request, and the sooner a loop is done, the fewer requests it finds
-	// the next time.
-	batchDelayNanos = 20_000
-	// maxBatchTarget is with how many requests it does not wait for more.
-	maxBatchTarget = 32
-	// batchWindow is how many iterations count the connections that are busy.
-	batchWindow = 64
-)
-
-// batchDelay decides how many requests a loop waits for: a third of the recently busy connections,
-// so that a few clients are never delayed.
-type batchDelay struct {
-	iterations int
-	window     uint32 // number of the current window, never 0
-	seen       int    // connections with requests in it
-	active     int    // in the window before
-	last       int    // requests of the iteration before
-}
-
-// note counts the requests of an iteration; busy are their connections.
-func (w *batchDelay) note(busy []*loopConn) {
-	w.window = max(w.window, 1)
-	for _, c := range busy {
-		if c.window != w.window {
-			c.window = w.window
-			w.seen++
-		}
-	}
-	w.last = len(busy)
-	if w.iterations++; w.iterations < batchWindow {
-		return
-	}
-	w.active, w.seen, w.iterations = w.seen, 0, 0
-	w.window++
-}
-
-// least returns how many requests the loop should wait for.
-func (w *batchDelay) least() int {
-	if w.last < 2 {
-		return 1
-	}
-	return min(max(w.active/3, 1), maxBatchTarget)
-}
-
-// exactSleep removes the timer slack of the calling thread until restore is called.
-func exactSleep() (restore func()) {
-	syscall.RawSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, 1, 0)
-	return func() { syscall.RawSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, 0, 0) } // the default
-}
-
-// batchSleep sleeps for nanos, less if a signal comes. The scheduler is not told.
-func batchSleep(nanos int64) {
-	t := unix.NsecToTimespec(nanos)
-	syscall.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&t)), 0, 0)
+	return nil
 }

@@ -203,6 +203,7 @@ func start(t testing.TB, o Options) (*Server, *fakeNode) {
 	if o.IO == "" {
 		o.IO = IOStd
 	}
+	o.streamAfter = 1
 	s, err := New(o)
 	if err != nil {
 		t.Fatal(err)

@@ -37,9 +37,11 @@ const (
 // client does not read are queued, and a command that may block moves its session to a worker.
 type loop struct {
 	srv        *Server
+	team       *team
 	poller     poller
 	io         batchIO
 	batchDelay batchDelay
+	streams    streams
 	score      int // see quickScore
 	workers    workers
 	lane       int      // its position among the loops
@@ -50,12 +52,15 @@ type loop struct {
 	conns      []*loopConn
 	vacant     []int32 // positions in conns that are free
 	ready      []*loopConn
-	backlog    []*loopConn // have unexecuted commands at hand
-	oldBacklog []*loopConn // the same, being worked on
-	dirty      []*loopConn // have replies in s.w.Buf
-	leaving    []*loopConn // are handed over once the batch is flushed
-	timed      []*loopConn // have a deadline
-	nextScan   time.Time   // when timed is looked at; zero: never
+	backlog    []*loopConn   // have unexecuted commands at hand
+	oldBacklog []*loopConn   // the same, being worked on
+	dirty      []*loopConn   // have replies in s.w.Buf
+	leaving    []*loopConn   // are handed over once the batch is flushed
+	timed      []*loopConn   // have a deadline
+	nextScan   time.Time     // when timed is looked at; zero: never
+	misplaced  []*loopConn   // belong on another loop
+	reported   time.Time     // when the team was last told of used
+	used       time.Duration // processor time of the thread
 	reads      []transfer
 	sends      []transfer
 	slots      [maxBatch][]byte
@@ -69,7 +74,7 @@ type loop struct {
 	batch      batch
 	registered int // connections of the loop, those in the inbox not included
 
-	load atomic.Int64 // connections, those in the inbox included
+	load atomic.Int64 // connections that are at home here
 
 	mu     sync.Mutex // guards what follows; held for moments only
 	inbox  []message
@@ -92,7 +97,6 @@ func (l *loop) run() {
 			// Only a descriptor or an address that is not the loop's leads here.
 			panic(os.NewSyscallError("epoll_wait", err))
 		}
-		l.now = l.srv.now()
 		if relay != nil {
 			l.serveSockets(events)
 		}
@@ -100,13 +104,17 @@ func (l *loop) run() {
 		for i := range events {
 			l.handleEvent(&events[i])
 		}
-		l.batchDelay.note(l.ready)
+		l.handleStreams()
+		l.batchDelay.note(l.ready, l.now)
 		l.resumeBacklog()
 		l.serveReady()
 		if relay != nil {
 			relay.Flush(l.lane)
 		}
 		l.expire()
+		if l.team.working.Load() > 0 {
+			l.balance()
+		}
 		l.flushStats()
 		if l.finished() {
 			l.release()
@@ -115,11 +123,21 @@ func (l *loop) run() {
 	}
 }
 
-func (l *loop) wait() ([]unix.EpollEvent, error) {
-	if l.srv.o.Relay != nil && l.poller.hold {
-		return l.waitAsRelay()
+// wait returns the next events, and sets l.now.
+func (l *loop) wait() (events []unix.EpollEvent, err error) {
+	if len(l.streams.starting) > 0 {
+		l.startStreams()
 	}
-	return l.poller.wait(l.timeout(), l.batchDelay.least())
+	switch {
+	case l.streams.armed > 0:
+		return l.waitOnRing(l.timeout())
+	case l.srv.o.Relay != nil && l.poller.hold:
+		events, err = l.waitAsRelay()
+	default:
+		events, err = l.poller.wait(l.timeout(), l.batchDelay.least())
+	}
+	l.now = l.srv.now()
+	return events, err
 }
 
 // handleEvent sends queued replies to a writable connection, and adds a readable one to l.ready.
@@ -141,7 +159,9 @@ func (l *loop) handleEvent(e *unix.EpollEvent) {
 	}
 	switch {
 	case c.readable():
-		l.ready = append(l.ready, c)
+		if c.stream.first == 0 { // otherwise handleStreams adds it, behind these
+			l.ready = append(l.ready, c)
+		}
 	case e.Events&(unix.EPOLLERR|unix.EPOLLHUP) != 0:
 		c.cut() // these events cannot be switched off, and nothing can be sent
 	case e.Events&unix.EPOLLRDHUP != 0 && c.awaitsHangUp():
@@ -171,35 +191,50 @@ func (l *loop) resumeBacklog() {
 func (l *loop) serveReady() {
 	for start := 0; start < len(l.ready); start += maxBatch {
 		batch := l.ready[start:min(start+maxBatch, len(l.ready))]
-		l.reads = l.reads[:0]
-		for _, c := range batch {
-			if c.fd < 0 {
-				continue
-			}
-			if buf := c.readBuffer(len(l.reads)); buf != nil {
-				l.reads = append(l.reads, transfer{c: c, fd: c.fd, buf: buf})
-			}
-		}
-		if len(l.reads) > 0 {
-			l.io.receive(l.reads)
-		}
-		for i := range l.reads {
-			l.netIn += int64(l.reads[i].n)
-			if l.reads[i].n > 0 {
-				l.received++
-			}
-		}
-		l.flushStats()
+		l.read(batch)
 		l.prefetch()
 		for i := range l.reads {
 			t := &l.reads[i]
 			t.c.received(t, i)
 			*t = transfer{}
 		}
-		l.flush()
+		if start+maxBatch < len(l.ready) || !l.sendsWithWait() {
+			l.flush()
+		}
 	}
 	clear(l.ready)
 	l.ready = l.ready[:0]
+}
+
+// read fills l.reads. The connections with streamed bytes are the last of the batch.
+func (l *loop) read(batch []*loopConn) {
+	l.reads = l.reads[:0]
+	sockets := 0
+	for _, c := range batch {
+		if c.fd < 0 {
+			continue
+		}
+		if buf := c.readBuffer(len(l.reads)); buf != nil {
+			if c.stream.first == 0 {
+				sockets++
+			}
+			l.reads = append(l.reads, transfer{c: c, fd: c.fd, buf: buf, n: c.readStream(buf)})
+		}
+	}
+	if sockets > 0 {
+		l.io.receive(l.reads[:sockets])
+	}
+	for i := range l.reads {
+		if t := &l.reads[i]; t.n > 0 {
+			l.netIn += int64(t.n)
+			if l.received++; l.team.loopFor(t.c.home) != l {
+				l.misplaced = append(l.misplaced, t.c)
+			} else if i < sockets {
+				t.c.countRead(t.n)
+			}
+		}
+	}
+	l.flushStats()
 }
 
 // prefetch announces the first key of each connection that was read.
@@ -346,35 +381,44 @@ func (c *loopConn) scheduleFlush() {
 // flush sends the scheduled replies, and then moves suspended sessions to workers.
 func (l *loop) flush() {
 	for len(l.dirty) > 0 {
-		n := min(len(l.dirty), maxBatch)
-		l.sends = l.sends[:0]
-		for _, c := range l.dirty[:n] {
-			c.inDirty = false
-			switch {
-			case c.fd < 0:
-			case c.waiting > 0: // behind earlier replies
-				c.sendLater(0)
-			case len(c.s.w.Buf) > 0:
-				l.sends = append(l.sends, transfer{c: c, fd: c.fd, buf: c.s.w.Buf})
-			}
-		}
-		if len(l.sends) > 0 {
+		if l.takeDirty(); len(l.sends) > 0 {
 			l.io.send(l.sends)
+			l.finishSends()
 		}
-		for i := range l.sends {
-			t := &l.sends[i]
-			l.netOut += int64(t.n)
-			l.writes++
-			t.c.sent(t)
-			*t = transfer{}
-		}
-		l.dirty = slices.Delete(l.dirty, 0, n)
 	}
 	for i, c := range l.leaving {
 		c.moveToWorker()
 		l.leaving[i] = nil
 	}
 	l.leaving = l.leaving[:0]
+}
+
+// takeDirty moves a batch of scheduled replies to l.sends.
+func (l *loop) takeDirty() {
+	n := min(len(l.dirty), maxBatch)
+	for _, c := range l.dirty[:n] {
+		c.inDirty = false
+		switch {
+		case c.fd < 0:
+		case c.waiting > 0: // behind earlier replies
+			c.sendLater(0)
+		case len(c.s.w.Buf) > 0:
+			l.sends = append(l.sends, transfer{c: c, fd: c.fd, buf: c.s.w.Buf})
+		}
+	}
+	l.dirty = slices.Delete(l.dirty, 0, n)
+}
+
+// finishSends handles the results in l.sends, and empties it.
+func (l *loop) finishSends() {
+	for i := range l.sends {
+		t := &l.sends[i]
+		l.netOut += int64(t.n)
+		l.writes++
+		t.c.sent(t)
+		*t = transfer{}
+	}
+	l.sends = l.sends[:0]
 }
 
 // sent handles the result of a send.
@@ -412,7 +456,7 @@ func (c *loopConn) afterFlush() {
 	if c.s.parser.Need() > 0 && c.filled == 0 && !c.keepsLists() {
 		c.lists, c.s.peakArgs = 0, 0 // they are the loop's again
 	}
-	if len(c.in) > 0 || c.own > 0 || c.lists > 0 || c.s.overBudget || c.s.peakArgs > keepArgs {
+	if c.holdsBuffers() {
 		c.shrinkIfIdle(c.used)
 		c.giveBack()
 		c.idleUntil = c.l.now.Add(idleAfter)
@@ -425,6 +469,11 @@ func (c *loopConn) afterFlush() {
 		c.updateEvents()
 	}
 	c.l.watch(c)
+}
+
+// holdsBuffers reports whether the session has more than it borrows from the loop.
+func (c *loopConn) holdsBuffers() bool {
+	return len(c.in) > 0 || c.own > 0 || c.lists > 0 || c.s.overBudget || c.s.peakArgs > keepArgs
 }
 
 // flushStats adds the loop's traffic to the server's counters.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"syscall"
 
+	"golang.org/x/sys/cpu"
 	"golang.org/x/sys/unix"
 )
 
@@ -30,13 +31,13 @@ func (a *rawArrival) LocalAddr() net.Addr  { return a.local }
 func (a *rawArrival) Close() error         { return unix.Close(a.fd) }
 
 func (a *rawArrival) serve(s *Session) {
-	c := &loopConn{buffers: buffers{srv: s.srv, s: s}, l: a.loop, fd: int32(a.fd)}
+	c := &loopConn{buffers: buffers{srv: s.srv, s: s}, home: a.loop, l: a.loop.team.loopFor(a.loop), fd: int32(a.fd)}
 	s.transport = c
 	if s.owed != nil {
 		s.owed.lane = a.loop.lane
 	}
 	a.loop.load.Add(1)
-	a.loop.post(c, arrived)
+	c.l.post(c, arrived)
 }
 
 func (a *rawArrival) conn() (net.Conn, error) {
@@ -48,10 +49,10 @@ func (a *rawArrival) conn() (net.Conn, error) {
 // rawListener accepts rawArrivals, which inherit the options of its socket.
 type rawListener struct {
 	*net.TCPListener
-	loops []*loop
-	file  *os.File // the same socket, without what the net package adds
-	raw   syscall.RawConn
-	last  *net.TCPAddr // local address of the last connection; most have the same
+	team
+	file *os.File // the same socket, without what the net package adds
+	raw  syscall.RawConn
+	last *net.TCPAddr // local address of the last connection; most have the same
 }
 
 // startLoops starts the event loops for a listener and sets s.io. They end when the server has
@@ -86,6 +87,9 @@ func (s *Server) startLoops(ln net.Listener) (_ acceptor, err error) {
 		}
 		return nil, errors.Join(err, l.file.Close())
 	}
+	if count > 1 && l.loops[0].poller.hold && s.o.Relay == nil {
+		l.working.Store(1)
+	}
 	for _, loop := range l.loops {
 		s.work.Go(loop.run)
 	}
@@ -115,7 +119,7 @@ func (l *rawListener) beside(ln net.Listener) (acceptor, error) {
 }
 
 func (l *rawListener) addLoop(s *Server, io string) (err error) {
-	added := &loop{srv: s, lane: len(l.loops), io: plainIO{}, workers: workers{next: make(chan *loopConn)}}
+	added := &loop{srv: s, team: &l.team, lane: len(l.loops), io: plainIO{}, workers: workers{next: make(chan *loopConn)}}
 	if io == IOUring {
 		if added.io, err = openUring(); err != nil {
 			return err
@@ -127,6 +131,11 @@ func (l *rawListener) addLoop(s *Server, io string) (err error) {
 	}
 	if s.o.Relay != nil {
 		added.poller.delay = relayDelayNanos
+	}
+	if io == IOUring && s.o.Relay == nil && !cpu.IsBigEndian { // where the kernel wants the events of a poll swapped
+		if added.streams.after = s.o.streamAfter; added.poller.hold {
+			added.streams.after = cmp.Or(s.o.streamAfter, streamAfter)
+		}
 	}
 	l.loops = append(l.loops, added)
 	return nil

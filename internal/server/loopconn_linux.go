@@ -25,20 +25,22 @@ const (
 // socket and the queue of replies.
 type loopConn struct {
 	buffers
-	l *loop
+	l    *loop
+	home *loop // serves it when all loops work
 
-	fd          int32 // -1 when it is closed; written under mu
-	token       int32 // position in loop.conns
-	generation  int32 // distinguishes it from earlier users of the token
-	watched     uint32
-	window      uint32 // the last window of batchDelay in which it was busy
-	state       connState
-	onWorker    bool
-	eof         bool // the client sends nothing more: end without lingering
-	hasRest     bool // in holds commands that were not executed yet
-	inBacklog   bool
-	inDirty     bool
-	hasDeadline bool
+	fd         int32 // -1 when it is closed; written under mu
+	token      int32 // position in loop.conns
+	generation int32 // distinguishes it from earlier users of the token
+	timedAt    int32 // position in loop.timed, plus one
+	watched    uint32
+	window     uint32 // the last window of batchDelay in which it was busy
+	stream     stream
+	state      connState
+	onWorker   bool
+	eof        bool // the client sends nothing more: end without lingering
+	hasRest    bool // in holds commands that were not executed yet
+	inBacklog  bool
+	inDirty    bool
 
 	taken   int     // bytes of in that were consumed before it moved to a worker
 	used    int     // bytes that the worker consumed, or that the last pass needed
@@ -127,7 +129,15 @@ func (c *loopConn) goOn() {
 
 // updateEvents tells epoll which events the connection needs now.
 func (c *loopConn) updateEvents() {
-	var want uint32
+	switch want := c.wantedEvents(); {
+	case c.stream.state >= streaming && c.waiting > 0:
+		c.stopStream()
+	case c.stream.state < streaming && want != c.watched && c.fd >= 0:
+		c.control(unix.EPOLL_CTL_MOD, want)
+	}
+}
+
+func (c *loopConn) wantedEvents() (want uint32) {
 	if c.readable() {
 		want = unix.EPOLLIN
 	} else if c.awaitsHangUp() {
@@ -136,9 +146,7 @@ func (c *loopConn) updateEvents() {
 	if c.waiting > 0 {
 		want |= unix.EPOLLOUT
 	}
-	if want != c.watched && c.fd >= 0 {
-		c.control(unix.EPOLL_CTL_MOD, want)
-	}
+	return want
 }
 
 // control sets the events that epoll reports, and closes the connection if that fails.
@@ -246,14 +254,20 @@ func (c *loopConn) cut() {
 	unix.Close(int(c.fd))
 	c.fd = -1
 	c.mu.Unlock()
-	c.l.conns[c.token] = nil
-	c.l.vacant = append(c.l.vacant, c.token)
+	c.vacate()
 	c.dropQueue()
+	c.endStream()
 	if c.onWorker {
 		c.s.stop.Store(stopCut) // what it waits for is of no use any more
 		return
 	}
 	c.end()
+}
+
+// vacate gives the token back.
+func (c *loopConn) vacate() {
+	c.l.conns[c.token] = nil
+	c.l.vacant = append(c.l.vacant, c.token)
 }
 
 // end forgets the session.
@@ -262,7 +276,7 @@ func (c *loopConn) end() {
 	c.s.suspended, c.s.suspendedArgs = nil, nil
 	c.discard()
 	c.l.registered--
-	c.l.load.Add(-1)
+	c.home.load.Add(-1)
 	c.srv.remove(c.s)
 }
 

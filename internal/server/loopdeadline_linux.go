@@ -5,7 +5,7 @@ import "time"
 // timeout is how many milliseconds the loop may wait, -1 for any time.
 func (l *loop) timeout() int {
 	switch {
-	case len(l.backlog) > 0:
+	case l.streams.hasUnread(), len(l.backlog) > 0:
 		return 0
 	case l.nextScan.IsZero():
 		return -1
@@ -19,12 +19,21 @@ func (l *loop) watch(c *loopConn) {
 	if due.IsZero() {
 		return
 	}
-	if !c.hasDeadline {
-		c.hasDeadline = true
+	if c.timedAt == 0 {
 		l.timed = append(l.timed, c)
+		c.timedAt = int32(len(l.timed))
 	}
 	if l.nextScan.IsZero() || due.Before(l.nextScan) {
 		l.nextScan = due
+	}
+}
+
+// unwatch forgets the connection's deadline.
+func (l *loop) unwatch(c *loopConn) {
+	if last := len(l.timed) - 1; c.timedAt > 0 {
+		l.timed[last].timedAt = c.timedAt
+		l.timed[c.timedAt-1] = l.timed[last]
+		l.timed[last], l.timed, c.timedAt = nil, l.timed[:last], 0
 	}
 }
 
@@ -43,10 +52,11 @@ func (l *loop) expire() {
 			due = c.due()
 		}
 		if due.IsZero() {
-			c.hasDeadline = false
+			c.timedAt = 0
 			continue
 		}
 		kept = append(kept, c)
+		c.timedAt = int32(len(kept))
 		if due = l.now.Add(max(due.Sub(l.now), scanEvery)); l.nextScan.IsZero() || due.Before(l.nextScan) {
 			l.nextScan = due
 		}

@@ -81,7 +81,7 @@ func (l *loop) finished() bool {
 	// now will never be.
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.registered == 0 && len(l.inbox) == 0
+	return l.registered == 0 && len(l.inbox) == 0 && l.streams.armed == 0
 }
 
 // release closes what the loop has of the kernel, and ends its workers.
@@ -90,6 +90,7 @@ func (l *loop) release() {
 	l.closed = true
 	l.mu.Unlock()
 	close(l.workers.next)
+	l.streams.close()
 	l.poller.close()
 	l.io.close()
 }

@@ -106,6 +106,7 @@ type Options struct {
 	// saves much when few connections are ready at once. Set it only where
 	// GOMAXPROCS is above Loops: otherwise nothing else gets to run.
 	HoldProcessor bool
+	streamAfter   uint8 // lets tests stream connections sooner, and without HoldProcessor
 	// TLS makes connections speak TLS; nil: none.
 	TLS *TLS
 	// Logger receives what an operator should know. Default slog.Default().

@@ -54,7 +54,7 @@ type uringEntry struct {
 	length    uint32
 	opFlags   uint32
 	user      uint64
-	_         [3]uint64
+	_         [3]uint64 // begins with the group of provided buffers
 }
 
 // uringResult is an entry of the completion queue.
@@ -64,11 +64,8 @@ type uringResult struct {
 	flags uint32
 }
 
-// uringIO uses io_uring as a system call that does many things: each batch is
-// submitted and reaped by one call. All requests carry MSG_DONTWAIT, so each
-// completes while it is submitted, and no buffer is in the kernel's hands when a
-// batch returns.
-type uringIO struct {
+// uring is the two queues that are shared with the kernel.
+type uring struct {
 	fd      int
 	ring    []byte // both queues' heads and tails, and the results
 	memory  []byte // the entries
@@ -79,28 +76,44 @@ type uringIO struct {
 	sqTail  *uint32
 	cqHead  *uint32
 	cqTail  *uint32
-	fault   error // the ring is unusable; plain calls do the work
+	sqHead  *uint32
+}
+
+// uringIO uses io_uring as a system call that does many things: each batch is
+// submitted and reaped by one call. All requests carry MSG_DONTWAIT, so each
+// completes while it is submitted, and no buffer is in the kernel's hands when a
+// batch returns.
+type uringIO struct {
+	uring
+	fault error // the ring is unusable; plain calls do the work
 }
 
 // openUring makes a ring. Its error says why there is none: an old kernel, or one that
 // does not allow it (sysctl io_uring_disabled, seccomp).
 func openUring() (*uringIO, error) {
-	var p uringParams
-	fd, _, errno := syscall.Syscall(unix.SYS_IO_URING_SETUP, maxBatch, uintptr(unsafe.Pointer(&p)), 0)
-	if errno != 0 {
-		return nil, os.NewSyscallError("io_uring_setup", errno)
-	}
-	u := &uringIO{fd: int(fd)}
-	unix.CloseOnExec(u.fd)
-	if err := u.mapRings(&p); err != nil {
-		u.close()
+	u := new(uringIO)
+	if err := u.open(maxBatch, 0, 0); err != nil {
 		return nil, err
 	}
 	return u, nil
 }
 
-func (u *uringIO) mapRings(p *uringParams) (err error) {
-	const needed = uringFeatSingleMmap | uringFeatNoDrop | uringFeatCQESkip
+func (u *uring) open(entries uintptr, flags, features uint32) error {
+	p := uringParams{flags: flags}
+	fd, _, errno := syscall.Syscall(unix.SYS_IO_URING_SETUP, entries, uintptr(unsafe.Pointer(&p)), 0)
+	if errno != 0 {
+		return os.NewSyscallError("io_uring_setup", errno)
+	}
+	u.fd = int(fd)
+	unix.CloseOnExec(u.fd)
+	err := u.mapRings(&p, features|uringFeatSingleMmap|uringFeatNoDrop|uringFeatCQESkip)
+	if err != nil {
+		u.close()
+	}
+	return err
+}
+
+func (u *uring) mapRings(p *uringParams, needed uint32) (err error) {
 	if p.features&needed != needed {
 		return errors.New("io_uring of this kernel is too old")
 	}
@@ -113,7 +126,7 @@ func (u *uringIO) mapRings(p *uringParams) (err error) {
 		return os.NewSyscallError("mmap", err)
 	}
 	at := func(offset uint32) *uint32 { return (*uint32)(unsafe.Pointer(&u.ring[offset])) }
-	u.sqTail, u.cqHead, u.cqTail = at(p.sq.tail), at(p.cq.head), at(p.cq.tail)
+	u.sqHead, u.sqTail, u.cqHead, u.cqTail = at(p.sq.head), at(p.sq.tail), at(p.cq.head), at(p.cq.tail)
 	u.mask, u.resMask = *at(p.sq.mask), *at(p.cq.mask)
 	u.entries = unsafe.Slice((*uringEntry)(unsafe.Pointer(&u.memory[0])), p.sqEntries)
 	u.results = unsafe.Slice((*uringResult)(unsafe.Pointer(&u.ring[p.cq.cqes])), p.cqEntries)
@@ -238,7 +251,7 @@ func (u *uringIO) reap(ts []transfer) (n int) {
 	return n
 }
 
-func (u *uringIO) close() {
+func (u *uring) close() {
 	if u.ring != nil {
 		unix.Munmap(u.ring)
 	}

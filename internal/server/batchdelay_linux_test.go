@@ -1,6 +1,9 @@
 package server
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 func TestNoProcessorIsHeldWithoutPreemptionSignals(t *testing.T) {
 	for setting, want := range map[string]bool{"": true, "gctrace=0,asyncpreemptoff=1": false, "asyncpreemptoff=1,asyncpreemptoff=0": true} {
@@ -46,9 +49,9 @@ func TestBatchDelay(t *testing.T) {
 			t.Errorf("%s: waits before anything is known", tt.name)
 		}
 		for i := range batchWindow {
-			w.note(batch(i*tt.each, tt.each, conns))
+			w.note(batch(i*tt.each, tt.each, conns), time.Time{})
 		}
-		w.note(batch(0, tt.now, conns))
+		w.note(batch(0, tt.now, conns), time.Time{})
 		if got := w.least(); got != tt.want {
 			t.Errorf("%s: waits for %d requests, want %d", tt.name, got, tt.want)
 		}

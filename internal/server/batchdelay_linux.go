@@ -1,0 +1,78 @@
+package server
+
+import (
+	"syscall"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// batchDelayNanos is how long a busy loop waits for more than one request. An iteration by
+	// itself, with its system calls, falling asleep and being woken, costs more CPU
+	// than a request, and the sooner a loop is done, the fewer requests it finds
+	// the next time.
+	batchDelayNanos = 20_000
+	// ringDelayMicros is the same for a multishot ring. It may be longer, because the kernel ends the
+	// wait as soon as the batch is there.
+	ringDelayMicros = 60
+	// A timer costs about as much as it saves when requests are further apart than denseGap.
+	denseGap = 80 * time.Microsecond
+	// maxBatchTarget is with how many requests it does not wait for more.
+	maxBatchTarget = 32
+	// batchWindow is how many iterations count the connections that are busy.
+	batchWindow = 64
+)
+
+// batchDelay decides how many requests a loop waits for: a third of the recently busy connections,
+// so that a few clients are never delayed.
+type batchDelay struct {
+	iterations int
+	window     uint32 // number of the current window, never 0
+	seen       int    // connections with requests in it
+	active     int    // in the window before
+	requests   int    // in the current window
+	began      time.Time
+	dense      bool // the requests of the window before were less than denseGap apart
+	last       int  // requests of the iteration before
+}
+
+// note counts the requests of an iteration; busy are their connections.
+func (w *batchDelay) note(busy []*loopConn, now time.Time) {
+	w.window = max(w.window, 1)
+	for _, c := range busy {
+		if c.window != w.window {
+			c.window = w.window
+			w.seen++
+		}
+	}
+	w.last = len(busy)
+	w.requests += len(busy)
+	if w.iterations++; w.iterations < batchWindow {
+		return
+	}
+	w.active, w.seen, w.iterations = w.seen, 0, 0
+	w.dense, w.began, w.requests = now.Sub(w.began) < time.Duration(w.requests)*denseGap, now, 0
+	w.window++
+}
+
+// least returns how many requests the loop should wait for.
+func (w *batchDelay) least() int {
+	if w.last < 2 || !w.dense {
+		return 1
+	}
+	return min(max(w.active/3, 1), maxBatchTarget)
+}
+
+// exactSleep removes the timer slack of the calling thread until restore is called.
+func exactSleep() (restore func()) {
+	syscall.RawSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, 1, 0)
+	return func() { syscall.RawSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, 0, 0) } // the default
+}
+
+// batchSleep sleeps for nanos, less if a signal comes. The scheduler is not told.
+func batchSleep(nanos int64) {
+	t := unix.NsecToTimespec(nanos)
+	syscall.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&t)), 0, 0)
+}

@@ -1,0 +1,251 @@
+package server
+
+import (
+	"runtime"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// With epoll, a request that comes alone costs three system calls. So a connection that keeps
+// sending small requests is streamed: it moves from epoll to the loop's multishot ring, where a
+// whole turn takes one. Anything unusual moves it back: a large request, a client that does not read,
+// a paused session, the end. What was received waits in the ring's buffers, which bounds it, and is
+// read before the socket.
+
+// streamAfter is how many small reads in a row make a connection streamed.
+const streamAfter = 16
+
+type streamState uint8
+
+const (
+	polled    streamState = iota // epoll watches the socket
+	starting                     // the same, until the next wait
+	streaming                    // the ring receives from it
+	stopping                     // it is on its way back to epoll
+)
+
+// stream is a connection's part of streams.
+type stream struct {
+	state       streamState
+	smallReads  uint8
+	first, last uint8 // its unread pieces; 0: none
+}
+
+// piece is the unread part of a buffer. Its number is that of the buffer plus one.
+type piece struct {
+	from, to uint16
+	next     uint8
+}
+
+// streams is the ring of a loop, with the connections on it.
+type streams struct {
+	after    uint8 // streamAfter; 0 where nothing is streamed
+	polling  bool  // the ring watches the epoll descriptor
+	armed    int   // receives that have not had their last result
+	ring     *multishot
+	starting []*loopConn
+	stopping []uint64
+	ended    []*loopConn // have had their last result
+	unread   []*loopConn // have pieces
+	pieces   [shotBuffers + 1]piece
+}
+
+// The tags of requests. Those below maxBatch are positions in loop.sends.
+const (
+	tagPoll = maxBatch + iota
+	tagCancel
+	tagReceive = 1 << 63
+)
+
+func (c *loopConn) tag() uint64 {
+	return tagReceive | uint64(c.token)<<32 | uint64(uint32(c.generation))
+}
+
+// countRead notes that n bytes were read from the socket itself.
+func (c *loopConn) countRead(n int) {
+	st := &c.l.streams
+	if c.stream.smallReads++; n >= shotBufferSize {
+		c.stream.smallReads = 0
+	}
+	if st.after > 0 && c.stream.smallReads >= st.after && c.stream.state == polled && len(st.starting) < maxBatch {
+		c.stream.state, c.stream.smallReads = starting, 0
+		st.starting = append(st.starting, c)
+	}
+}
+
+// startStreams arms the receives. This happens just before the wait, because a descriptor that was
+// closed in between might already be another connection's.
+func (l *loop) startStreams() {
+	st := &l.streams
+	if st.ring == nil {
+		runtime.LockOSThread() // until close
+		st.ring = new(multishot)
+		if err := st.ring.open(); err != nil {
+			l.srv.log.Debug("multishot receives are not available", "why", err)
+			st.ring, st.after = nil, 0
+			runtime.UnlockOSThread()
+		}
+	}
+	for _, c := range st.starting {
+		c.stream.state = polled
+		if st.ring != nil && c.fd >= 0 && c.state == serving && c.watched == unix.EPOLLIN && c.control(unix.EPOLL_CTL_DEL, unix.EPOLLIN) {
+			st.ring.push(uringEntry{op: uringOpRecv, flags: uringSelectBuffer, ioprio: uringRecvMultishot | uringRecvPollFirst, fd: c.fd, user: c.tag()})
+			c.stream.state = streaming
+			st.armed++
+		}
+	}
+	st.starting = slices.Delete(st.starting, 0, len(st.starting))
+}
+
+// stopStream begins to move a connection back to epoll.
+func (c *loopConn) stopStream() {
+	if st := &c.l.streams; c.stream.state == streaming {
+		c.stream.state = stopping
+		st.stopping = append(st.stopping, c.tag())
+	}
+}
+
+// sendsWithWait reports whether the scheduled replies may leave with the next wait. The loop learns
+// that they were sent only when it wakes up, so nothing may depend on that.
+func (l *loop) sendsWithWait() bool {
+	return l.streams.armed > 0 && len(l.leaving) == 0 && len(l.dirty) <= maxBatch && !slices.ContainsFunc(l.dirty, func(c *loopConn) bool {
+		return c.stream.state != streaming || c.state != serving || c.waiting > 0 || c.holdsBuffers() || !c.s.trusted()
+	})
+}
+
+// waitOnRing is wait while connections are streamed. It sends the scheduled replies first.
+func (l *loop) waitOnRing(timeout int) ([]unix.EpollEvent, error) {
+	st, ring := &l.streams, l.streams.ring
+	l.takeDirty()
+	for i := range l.sends {
+		t := &l.sends[i]
+		t.n = len(t.buf) // unless a result says otherwise
+		ring.push(uringEntry{op: uringOpSend, flags: uringSkipSuccess, fd: t.fd, addr: address(&t.buf[0]), length: uint32(t.n),
+			opFlags: unix.MSG_DONTWAIT | unix.MSG_NOSIGNAL | unix.MSG_WAITALL, user: uint64(i)})
+	}
+	rest := max(len(st.stopping)-maxBatch, 0)
+	for _, tag := range st.stopping[rest:] {
+		ring.push(uringEntry{op: uringOpCancel, addr: tag, user: tagCancel})
+	}
+	st.stopping = st.stopping[:rest]
+	if !st.polling {
+		ring.push(uringEntry{op: uringOpPoll, fd: int32(l.poller.fd), opFlags: unix.POLLIN, user: tagPoll})
+		st.polling = true
+	}
+	errno := ring.enter(timeout, l.batchDelay.least(), ringDelayMicros, l.poller.holds())
+	l.now = l.srv.now()
+	results := l.reapRing()
+	l.finishSends()
+	if err := l.poller.woke(results, errno); err != nil || st.polling {
+		return nil, err
+	}
+	return l.poller.wait(0, 1)
+}
+
+// reapRing takes all results and returns their number.
+func (l *loop) reapRing() (n int) {
+	for ring := l.streams.ring; ; n++ {
+		switch r, ok := ring.pop(); {
+		case !ok && n > 0 && n%len(ring.results) == 0: // the kernel may have kept back more, also of sends
+			ring.enter(0, 0, 0, true)
+			return n + l.reapRing()
+		case !ok:
+			return n
+		case r.user >= tagReceive:
+			l.streamed(r)
+		case r.user == tagPoll:
+			l.streams.polling = false
+		case r.user < maxBatch:
+			t := &l.sends[r.user]
+			t.n, t.errno = int(max(r.res, 0)), unix.Errno(max(-r.res, 0))
+		}
+	}
+}
+
+// streamed handles the result of a receive. After the last one epoll takes over, and reports the
+// end of the connection again if that was the reason.
+func (l *loop) streamed(r uringResult) {
+	st, c := &l.streams, l.conns[r.user&^tagReceive>>32]
+	open := c != nil && c.tag() == r.user
+	switch id := uint16(r.flags >> 16); {
+	case r.flags&uringHasBuffer == 0:
+	case !open || r.res <= 0:
+		st.ring.provide(id)
+	default:
+		at := uint8(id + 1)
+		if st.pieces[at] = (piece{to: uint16(r.res)}); c.stream.first == 0 {
+			c.stream.first = at
+			st.unread = append(st.unread, c)
+		} else {
+			st.pieces[c.stream.last].next = at
+		}
+		if c.stream.last = at; r.res == shotBufferSize {
+			c.stopStream()
+		}
+	}
+	if r.flags&uringMoreToCome != 0 {
+		return
+	}
+	if st.armed--; open {
+		c.stream.state = stopping
+		st.ended = append(st.ended, c)
+	}
+}
+
+// handleStreams is handleEvent for what the ring has reported.
+func (l *loop) handleStreams() {
+	st := &l.streams
+	for i, c := range st.ended {
+		if st.ended[i] = nil; c.fd >= 0 {
+			c.stream.state = polled
+			c.control(unix.EPOLL_CTL_ADD, c.wantedEvents())
+		}
+	}
+	st.ended = st.ended[:0]
+	for _, c := range st.unread {
+		if c.readable() {
+			l.ready = append(l.ready, c)
+		} else {
+			c.stopStream()
+		}
+	}
+}
+
+// hasUnread forgets the connections that have no pieces left, and reports whether one of the others
+// can be read now.
+func (st *streams) hasUnread() bool {
+	st.unread = slices.DeleteFunc(st.unread, func(c *loopConn) bool { return c.stream.first == 0 })
+	return slices.ContainsFunc(st.unread, (*loopConn).readable)
+}
+
+// readStream moves unread bytes to buf.
+func (c *loopConn) readStream(buf []byte) (n int) {
+	for st := &c.l.streams; c.stream.first != 0 && n < len(buf); {
+		p := &st.pieces[c.stream.first]
+		copied := copy(buf[n:], st.ring.buffers[c.stream.first-1][p.from:p.to])
+		if n, p.from = n+copied, p.from+uint16(copied); p.from == p.to {
+			c.dropPiece()
+		}
+	}
+	return n
+}
+
+func (c *loopConn) dropPiece() {
+	c.l.streams.ring.provide(uint16(c.stream.first - 1))
+	c.stream.first = c.l.streams.pieces[c.stream.first].next
+}
+
+// endStream lets go of a closed connection, whose socket the ring would keep open.
+func (c *loopConn) endStream() {
+	for c.stopStream(); c.stream.first != 0; {
+		c.dropPiece()
+	}
+}
+
+func (st *streams) close() {
+	if st.ring != nil {
+		st.ring.close()
+		runtime.UnlockOSThread()
+	}
+}
