@@ -15,3 +15,5 @@ func (*generator) run(time.Time) (n int, err error) { return 0, nil }
 func (*generator) close()                           {}
 
 func pin(int) error { return errors.New("scheduler statistics and pinning need Linux") }
+
+func runRelay(string, string, int) error { return errors.New("the relay needs Linux") }

@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
@@ -50,6 +51,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 	f.StringVar(&o.loads, "loads", "", "a table of loads: all, or some of "+allLoads+"; a number is a fixed rate")
 	f.IntVar(&o.load.rate, "rate", 0, "requests a second, at random moments, whether or not replies come; 0: as many as are answered")
 	f.StringVar(&o.proxies, "proxies", "", "a ringcache binary: compare its proxy with predixy and nutcracker, instead of A with B")
+	relay := f.String("relay", "", "ADDR,SERVER: be the bare relay that -proxies starts")
 	f.IntVar(&o.load.conns, "conns", 50, "connections")
 	f.IntVar(&o.load.pipeline, "pipeline", 1, "commands that a connection sends at once")
 	f.IntVar(&o.load.size, "size", 64, "bytes of a value")
@@ -61,6 +63,9 @@ func run(args []string, stdout, stderr io.Writer) error {
 	f.IntVar(&o.clientCPU, "client-cpu", 1, "processor of the generator")
 	if err := f.Parse(args); err != nil {
 		return err
+	}
+	if addr, server, ok := strings.Cut(*relay, ","); ok {
+		return runRelay(addr, server, o.load.size)
 	}
 	if len(o.commands) == 1 {
 		o.commands = append(o.commands, defaultPeer)

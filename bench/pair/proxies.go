@@ -85,8 +85,12 @@ func (o *options) setups(r *rig, progress io.Writer) []setup {
 	}
 	r.await(append(ring, redis...))
 	ours := o.proxies + " proxy --addr 127.0.0.1:{port} --upstream "
+	self, _ := os.Executable() // starting it tells if that has failed
+	single := r.start(o.clientCPU, o.proxies+" serve --single --addr 127.0.0.1:{port} --max-memory 128mb", "")
 	all := []setup{
 		{"one Redis, direct", r.start(o.serverCPU, redisLine, ""), nil},
+		{"bare relay, one node", r.start(o.serverCPU, fmt.Sprintf("%s -size %d -relay 127.0.0.1:{port},%s", self, o.load.size, single.Addr), ""), []*child.Process{single}},
+		{"ours, one node", r.start(o.serverCPU, ours+single.Addr, ""), []*child.Process{single}},
 		{"ours, ring-cache", r.start(o.serverCPU, ours+ring[0].Addr, ""), ring},
 		{"ours, Redis", r.start(o.serverCPU, ours+redis[0].Addr, ""), redis},
 	}
@@ -111,7 +115,7 @@ func (o *options) setups(r *rig, progress io.Writer) []setup {
 type samples struct{ Front, All, Elapsed []float64 }
 
 // takeTurns gives each setup a block in turn, forwards and backwards, after one round to warm up.
-func (o *options) takeTurns(setups []setup, l load) ([]samples, error) {
+func (o *options) takeTurns(setups []setup, l load, stored bool) ([]samples, error) {
 	sides, all := make([]side, len(setups)), make([]samples, len(setups))
 	for i, s := range setups {
 		gen, err := openGenerator(l)
@@ -120,9 +124,13 @@ func (o *options) takeTurns(setups []setup, l load) ([]samples, error) {
 		}
 		defer gen.close()
 		sides[i] = side{s.front, gen}
+		if stored {
+			gen.load.keys = 0
+		}
 		if err := gen.prepare(s.front.Addr); err != nil {
 			return nil, fmt.Errorf("%s: %w", s.name, err)
 		}
+		gen.load.keys = l.keys
 	}
 	for turn := range (o.pairs + 1) * len(setups) {
 		round, i := turn/len(setups), turn%len(setups)
@@ -174,7 +182,7 @@ func (o *options) compareProxies(progress io.Writer) error {
 	predixy, results := slices.IndexFunc(setups, func(s setup) bool { return s.name == "predixy" }), map[string]samples{}
 	for _, l := range []load{{conns: o.load.conns, pipeline: 1}, {conns: o.load.conns, pipeline: 32}, {conns: 1, pipeline: 1}, {conns: 1, pipeline: 3000, mget: true}} {
 		l.size, l.keys, l.reads = o.load.size, o.load.keys, 100
-		all, err := o.takeTurns(setups, l)
+		all, err := o.takeTurns(setups, l, len(results) > 0)
 		if err != nil {
 			return err
 		}
