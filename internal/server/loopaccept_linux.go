@@ -99,7 +99,7 @@ func (s *Server) startLoops(ln net.Listener) (_ acceptor, err error) {
 }
 
 func newRawListener(tcp *net.TCPListener, loops []*loop) (l *rawListener, err error) {
-	l = &rawListener{TCPListener: tcp, loops: loops}
+	l = &rawListener{TCPListener: tcp, team: team{loops: loops}}
 	if l.file, err = tcp.File(); err != nil {
 		return nil, err
 	}
