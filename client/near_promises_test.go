@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"regexp"
 	"testing"
 	"time"
 
@@ -73,5 +74,23 @@ func TestNearOneSlowReplyOpensTheBreaker(t *testing.T) {
 		w.Freeze()
 		together(20, func(i int) { pass(time.Duration(i) * ms); c.Get(w.Context(), "k") })
 		w.equal("open breakers", c.Stats().OpenBreakers, "[]")
+	})
+}
+
+func TestNearIdleClientSendsNothing(t *testing.T) {
+	inHotWorld(t, func(w *hotWorld) {
+		const key = "1:k"
+		p := w.reader("p", key)
+		chatter := func() []string {
+			return regexp.MustCompile(`(report|lease):calls=\d+`).FindAllString(w.sim.Do(w.owner(key), "INFO", "commandstats").Text(), -1)
+		}
+		pass(25 * time.Second)
+		before := chatter()
+		pass(10 * time.Second)
+		w.equal("kinds of commands", len(before), 2)
+		w.equal("reports and pings", chatter(), before)
+		p.get(key)
+		pass(3 * time.Second)
+		w.equal("GETs under a new lease", p.cost(key, 100), 0)
 	})
 }

@@ -42,8 +42,11 @@ const (
 
 // Detector estimates the traffic of the hottest keys from a random sample of accesses.
 type Detector struct {
-	every atomic.Uint32 // the sampling interval in force; 0: off
-	best  atomic.Uint32 // the greatest of odds, so that most accesses need not read that table
+	every   atomic.Uint32 // the sampling interval in force; 0: off
+	best    atomic.Uint32 // the greatest of odds, so that most accesses need not read that table
+	batches atomic.Bool   // samples are neither so dense that they keep the caches warm, nor too rare to wait
+	sampled await.Signal  // a sample has come since the batch was last empty
+	batch   batch
 	// odds has, for each group of slots, 2^31 divided by its sampling interval.
 	odds [slotGroups]atomic.Uint32
 	dice [1 << dieBits][16]uint32 // the last word of each is a generator
@@ -66,7 +69,7 @@ type Detector struct {
 
 // NewDetector returns a detector that counts one access in sample; none if that is not positive.
 func NewDetector(sample int) *Detector {
-	d := &Detector{alarm: await.NewSignal(), seed: maphash.MakeSeed()}
+	d := &Detector{alarm: await.NewSignal(), sampled: await.NewSignal(), seed: maphash.MakeSeed()}
 	for i := range d.dice {
 		d.dice[i][15] = rand.Uint32()
 	}
@@ -112,6 +115,7 @@ func (d *Detector) adapt() {
 	d.adapting.Lock()
 	defer d.adapting.Unlock()
 	every := d.sample.Load()
+	d.batches.Store(every > 1 && every <= DefaultSample)
 	if every > 1 {
 		every = max(every, uint32(min(d.load.Load()/sampleBudget, sparsest)))
 		every = max(every/d.detail.Load(), 1)
@@ -146,10 +150,9 @@ func (d *Detector) Pick(slot uint16) (picked bool) {
 // Weight returns the number of accesses that one stands for which Pick has just chosen.
 func (d *Detector) Weight(slot uint16) uint32 { return oddsOf(d.odds[slot%slotGroups].Load()) }
 
-// Add counts an access that Pick has chosen, which moved size bytes. It never waits, and does not
-// keep key.
-func (d *Detector) Add(slot uint16, key string, weight uint32, write bool, size int) {
-	group := slot % slotGroups
+// count adds a sample to its summary, unless that is busy.
+func (d *Detector) count(key string, x sample) {
+	group, weight := x.group, x.weight
 	watched := weight < d.every.Load()
 	if watched && d.left[group].Add(-1) <= 0 {
 		d.watch(group, 4*weight, d.perWatch()/4)
@@ -162,7 +165,7 @@ func (d *Detector) Add(slot uint16, key string, weight uint32, write bool, size 
 		d.dropped.Add(1)
 		return
 	}
-	c := s.add(hash, key, int64(weight), write, int64(size))
+	c := s.add(hash, key, int64(weight), x.write, int64(x.size))
 	c.group = group
 	rises, alarms := c.samples == watchAfter && !watched, c.raiseAlarm(d.trigger.Load())
 	s.alarms = s.alarms || alarms
@@ -213,6 +216,7 @@ func (d *Detector) endWatches() {
 
 // Accesses returns the accesses to a key in the open window.
 func (d *Detector) Accesses(key string) int64 {
+	d.flush()
 	s, hash := d.summaryOf(key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -225,6 +229,7 @@ func (d *Detector) Accesses(key string) int64 {
 // Rotate ends a window of the given length. It returns the hottest keys, in order, and the accesses
 // per second to all keys.
 func (d *Detector) Rotate(length time.Duration) (top []Count, total int64) {
+	d.flush()
 	var all []tally
 	for i := range d.shards {
 		var accesses int64

@@ -37,6 +37,8 @@ func newReports() reports { return reports{latest: map[uint64]report{}, sums: ma
 func (t *Tracker) Report(client uint64, keys []Count) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.catchUp()
+	t.Wake()
 	r := &t.reports
 	r.forget(client)
 	var kept []Count

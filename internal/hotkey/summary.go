@@ -36,6 +36,7 @@ type figures struct {
 	Rates
 	variance int64
 	before   int64 // reads in the last window
+	rise     int64 // how many more that was than in the window before
 	alarmAt  int64 // reads at the last alarm
 	samples  uint32
 	group    uint16
@@ -94,10 +95,11 @@ func (s *summary) add(hash uint64, key string, weight int64, write bool, size in
 	return c
 }
 
-// raiseAlarm reports whether a key may have become hot: its reads reach trigger together with those
-// of the last window, or they have doubled. It does so again whenever they have grown by a quarter.
+// raiseAlarm reports whether a key may have become hot: its reads reach trigger together with the
+// rise of the last window, or they have doubled. It does so again whenever they have grown by a
+// quarter. A steady key raises none, since each wakes a thread.
 func (c *counter) raiseAlarm(trigger int64) bool {
-	first := max(trigger-c.before, trigger/8)
+	first := max(trigger-c.rise, trigger/8)
 	if c.before >= trigger {
 		first = 2 * c.before
 	}
@@ -133,7 +135,7 @@ func (s *summary) rotate(dst []tally) (_ []tally, accesses int64) {
 			dst = append(dst, c.tally())
 		}
 		s.index[i].rank = uint32(c.load() / 4)
-		c.figures = figures{before: c.Reads}
+		c.figures = figures{before: c.Reads, rise: max(c.Reads-c.before, 0)}
 	}
 	accesses, s.used = s.accesses, s.samples > 0
 	s.samples, s.accesses = 0, 0

@@ -2,11 +2,13 @@ package hotkey
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/await"
 )
 
 // Options configure a Tracker. All may be left out.
@@ -17,7 +19,8 @@ type Options struct {
 	// call it.
 	Owns     func(key string) bool
 	OnChange func(Change)
-	// OnWindow is called by Run after each window, with the detector's counts.
+	// OnWindow is called by Run after each window, with the detector's counts. If it has work left
+	// for a later window, it calls Wake.
 	OnWindow func(top []Count)
 }
 
@@ -31,7 +34,9 @@ type Change struct {
 
 // Tracker keeps the set of hot keys, and moves them between levels.
 type Tracker struct {
-	o Options
+	o      Options
+	wake   await.Signal
+	asleep atomic.Bool // Run ends no windows
 
 	mu      sync.Mutex
 	rules   []Rule
@@ -45,34 +50,7 @@ func NewTracker(o Options) *Tracker {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	return &Tracker{o: o, hot: map[string]*entry{}, reports: newReports()}
-}
-
-// Run judges the counts of a detector until ctx ends: after each window, and at each alarm.
-func (t *Tracker) Run(ctx context.Context, d *Detector) {
-	timer := time.NewTimer(Window)
-	defer timer.Stop()
-	for began := t.o.Now(); ; {
-		d.SetThreshold(t.trigger())
-		select {
-		case <-ctx.Done():
-			return
-		case <-d.alarm:
-			t.early(d.alarmed(), t.o.Now().Sub(began))
-		case <-timer.C:
-			now := t.o.Now()
-			if rest := Window - now.Sub(began); rest > Window/50 { // the clock is slower than the timer
-				timer.Reset(min(rest, Window))
-				continue
-			}
-			timer.Reset(Window)
-			top, total := d.Rotate(now.Sub(began))
-			began = now
-			if t.Tick(top, total); t.o.OnWindow != nil {
-				t.o.OnWindow(top)
-			}
-		}
-	}
+	return &Tracker{o: o, wake: await.NewSignal(), hot: map[string]*entry{}, reports: newReports()}
 }
 
 // minTrigger bounds the alarms that a low threshold causes.
@@ -242,6 +220,7 @@ func (t *Tracker) SetRules(rules []Rule) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.rules = rules
+	t.Wake()
 	for key, e := range t.hot {
 		was := e.Rule
 		switch e.Rule, e.Index = Match(rules, key); {
@@ -262,6 +241,7 @@ func (t *Tracker) SetRules(rules []Rule) {
 func (t *Tracker) Decide(key string, relieve bool, user string) (bool, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.catchUp()
 	e := t.hot[key]
 	switch {
 	case e == nil:
@@ -282,6 +262,7 @@ func (t *Tracker) Decide(key string, relieve bool, user string) (bool, error) {
 func (t *Tracker) Keys() (keys []Status) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.catchUp()
 	for _, e := range t.hot {
 		keys = append(keys, e.Status)
 	}
@@ -300,6 +281,7 @@ func (t *Tracker) Top() []Status {
 func (t *Tracker) Level(key string) Level {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.catchUp()
 	return t.status(key, Load{}).Level
 }
 

@@ -1,6 +1,7 @@
 package near
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -17,7 +18,8 @@ import (
 const (
 	// watchAfter is how many sampled reads of a node make it worth a line.
 	watchAfter = 4
-	// idleAfter is the time without reads after which the line is closed.
+	// Without reads, reports stop after restAfter, and the line is closed after idleAfter.
+	restAfter = 3 * hotkey.Window
 	idleAfter = 2 * coldLife
 	// refusedPause is the time between reports that a node refuses, and perhaps logs.
 	refusedPause = time.Minute
@@ -31,9 +33,10 @@ type peer struct {
 	c       *Cache
 	addr    string
 	samples atomic.Int64
-	used    atomic.Bool // since wanted last looked
-	foreign atomic.Bool // it announces no hot keys
-	counted atomic.Bool // so this process finds them
+	used    atomic.Bool  // since wanted last looked
+	wake    await.Signal // used has been set
+	foreign atomic.Bool  // it announces no hot keys
+	counted atomic.Bool  // so this process finds them
 	line    atomic.Pointer[line]
 	start   sync.Once
 	tried   chan struct{} // closed after the first attempt at a line
@@ -55,7 +58,7 @@ func (c *Cache) peer(addr string) *peer {
 			p.(*peer).start.Do(func() { c.peers.Delete(known) }) // one that runs removes itself
 		}
 	}
-	p, _ := c.peers.LoadOrStore(addr, &peer{c: c, addr: addr, tried: make(chan struct{})})
+	p, _ := c.peers.LoadOrStore(addr, &peer{c: c, addr: addr, wake: await.NewSignal(), tried: make(chan struct{})})
 	return p.(*peer)
 }
 
@@ -65,6 +68,7 @@ func (p *peer) owns(slot uint16) bool { return p.c.owner(slot) == p.addr }
 func (p *peer) watch() {
 	if !p.used.Load() {
 		p.used.Store(true)
+		p.wake.Notify()
 	}
 	p.start.Do(func() { p.c.spawn(p.run) })
 }
@@ -128,10 +132,33 @@ func (p *peer) serve(l *line, ready func()) {
 		case unneeded > hotkey.TrackedLife && l.tracking.Load():
 			return // only the end of the connection frees what the node keeps for it
 		case elapsed%hotkey.Window != 0:
-		case !p.wanted(), !p.counted.Load() && p.report(l) != nil:
+		case unneeded > 0 && !l.tracking.Load() && !p.rest(l, tick), !p.wanted(), !p.counted.Load() && p.report(l) != nil:
 			return
 		}
 	}
+}
+
+// rest stops the ticker for as long as nobody reads from the node. Notices still arrive. It returns
+// false if the line has ended, or has been idle for too long.
+func (p *peer) rest(l *line, tick *time.Ticker) bool {
+	unused := p.c.now() - p.lastUsed
+	if p.used.Load() || unused < restAfter {
+		return true
+	}
+	tick.Stop()
+	defer tick.Reset(pingEvery)
+	ctx, cancel := context.WithTimeout(p.c.ctx, idleAfter-unused)
+	defer cancel()
+	for !p.used.Load() {
+		select {
+		case <-p.wake:
+		case <-l.conn.Done():
+			return false
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
 }
 
 // report tells the node of the reads that it has not seen, and learns its hot keys.

@@ -132,6 +132,7 @@ func (s *Service) trackerFor(name string) (*hotkey.Tracker, error) {
 		t := hotkey.NewTracker(hotkey.Options{Now: s.o.Now, OnChange: func(c hotkey.Change) { s.changed(name, c) }})
 		t.SetRules(*s.rules.inForce.Load())
 		all.byName[name] = &source{tracker: t}
+		s.own.Wake()
 	}
 	all.byName[name].heard = s.o.Now()
 	return all.byName[name].tracker, nil

@@ -384,3 +384,27 @@ func TestRedisTools(t *testing.T) {
 		c.expect("^25$", "a", "OBJECT", "FREQ", key)
 	})
 }
+
+func TestIdleNodeFinishesItsChores(t *testing.T) {
+	simulate(t, func(t *testing.T, c cluster) {
+		key, rest := c.key("k"), func() { <-time.After(12 * time.Second) }
+		c.expect("OK", "a", "RING", "HOT", "RULE", "SET", key+" pin level=2")
+		c.expect("OK", "a", "SET", key, "value")
+		rest()
+		c.Do("b", "HOTKEYS", "COPY", key)
+		<-time.After(time.Second)
+		c.expect("copy_bytes:5", "b", "INFO", "hotkeys")
+		rest()
+		c.expect("copy_bytes:0", "b", "INFO", "hotkeys")
+
+		c.expect("OK", "a", "HOTKEYS", "START", "METRICS", "1", "CPU", "DURATION", "5")
+		rest()
+		c.expect("sample:16", "a", "INFO", "hotkeys")
+
+		c.Get("a").Node.ValueRefused(nil, key, 7e6)
+		<-time.After(2 * time.Second)
+		c.Get("a").Node.ValueRefused(nil, key, 7654321)
+		rest()
+		c.expect("7654321", "a", "RING", "EVENTS")
+	})
+}

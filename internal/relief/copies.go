@@ -60,6 +60,7 @@ func (s *Service) Copy(key []byte) (_ hotkey.Copy, ok bool) {
 			c.byKey = map[string]*held{}
 		}
 		c.byKey[string(key)] = h
+		s.own.Wake()
 	}
 	if !h.fetching && now.Sub(h.asked) >= hotkey.CopyRefresh && c.fetching < maxFetches && !c.closed {
 		s.startFetch(string(key), h, now)
@@ -110,7 +111,8 @@ func (s *Service) fetch(key string) (hotkey.Copy, error) {
 	return hotkey.ParseCopy(v)
 }
 
-func (c *copies) expire(now time.Time) {
+// expire drops the copies that nobody reads, and reports whether any are left.
+func (c *copies) expire(now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for key, h := range c.byKey {
@@ -119,6 +121,7 @@ func (c *copies) expire(now time.Time) {
 			delete(c.byKey, key)
 		}
 	}
+	return len(c.byKey) > 0
 }
 
 func (c *copies) close() {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"math"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"testing"
@@ -17,16 +18,21 @@ import (
 	"github.com/ringcache/ringcache/internal/workload"
 )
 
-const turn = 5 * time.Millisecond
+const (
+	turn     = 5 * time.Millisecond
+	slowdown = time.Duration(len(settings))
+)
+
+var settings = [...]string{"16", "0", "0"}
 
 // BenchmarkDetection measures detection on against off in one node. The two alternate every turn,
-// so that changes in the speed of the machine cancel out. The node's clock runs at half speed,
+// so that changes in the speed of the machine cancel out. The node's clock is slowed down,
 // so that a window holds a second of detection. Ending a window is in hotkey's BenchmarkWindow.
 func BenchmarkDetection(b *testing.B) {
 	start := time.Now()
 	r, err := clustertest.OpenReal(func(o *node.Options) {
 		o.Standalone, o.Logger = true, slog.New(slog.DiscardHandler)
-		o.Now = func() time.Time { return start.Add(time.Since(start) / 2) }
+		o.Now = func() time.Time { return start.Add(time.Since(start) / slowdown) }
 	})
 	if err != nil {
 		b.Fatal(err)
@@ -82,34 +88,44 @@ func BenchmarkDetection(b *testing.B) {
 	}
 }
 
-// comparePaired reports the mean difference of the middle 80% of the pairs, with its standard error.
+// comparePaired measures on, off and off again in a random order. It reports on against off, and
+// as a control off against off, each with half the width of its 95% interval.
 func comparePaired(b *testing.B, nanos func(sample string) float64) {
-	for range 4 * hotkey.Window / (2 * turn) { // the sampling settles
-		nanos("16")
-		nanos("0")
-	}
-	var extra, base []float64
-	for b.Loop() {
-		var on, off float64
-		if len(base)%2 == 0 {
-			on, off = nanos("16"), nanos("0")
-		} else {
-			off, on = nanos("0"), nanos("16")
+	round := func() (took [len(settings)]float64) {
+		for _, i := range rand.Perm(len(took)) {
+			took[i] = nanos(settings[i])
 		}
-		extra, base = append(extra, on-off), append(base, off)
+		return took
 	}
-	slices.Sort(extra)
-	slices.Sort(base)
-	n, cut := len(extra), len(extra)/10
-	var mean, squares float64
-	for _, x := range extra[cut : n-cut] {
+	for began := time.Now(); time.Since(began) < 2*slowdown*hotkey.Window+hotkey.Window/2; { // the sampling settles
+		round()
+	}
+	var extra, control, base []float64
+	for b.Loop() {
+		t := round()
+		extra, control, base = append(extra, t[0]-t[1]), append(control, t[2]-t[1]), append(base, t[1])
+	}
+	off, _ := trimmedMean(base)
+	b.ReportMetric(off, "ns/op")
+	mean, margin := trimmedMean(extra)
+	b.ReportMetric(100*mean/off, "added-%")
+	b.ReportMetric(mean, "added-ns")
+	b.ReportMetric(margin, "added-±ns")
+	mean, margin = trimmedMean(control)
+	b.ReportMetric(mean, "control-ns")
+	b.ReportMetric(margin, "control-±ns")
+}
+
+// trimmedMean returns the mean of the middle 80%, and two standard errors.
+func trimmedMean(all []float64) (mean, margin float64) {
+	slices.Sort(all)
+	n, cut := len(all), len(all)/10
+	for _, x := range all[cut : n-cut] {
 		mean += x / float64(n-2*cut)
 	}
-	for _, x := range extra {
-		squares += math.Pow(min(max(x, extra[cut]), extra[n-cut-1])-mean, 2)
+	var squares float64
+	for _, x := range all {
+		squares += math.Pow(min(max(x, all[cut]), all[n-cut-1])-mean, 2)
 	}
-	b.ReportMetric(base[n/2], "ns/op")
-	b.ReportMetric(mean, "extra-ns")
-	b.ReportMetric(100*mean/base[n/2], "extra-%")
-	b.ReportMetric(100*math.Sqrt(squares)/float64(n-2*cut)/base[n/2], "stderr-%")
+	return mean, 2 * math.Sqrt(squares) / float64(n-2*cut)
 }

@@ -74,6 +74,12 @@ func (j *journal) current(now time.Time) *period {
 	return j.periods[len(j.periods)-1]
 }
 
+// since returns the periods that began after a time. The mutex is held.
+func (j *journal) since(from time.Time) []*period {
+	i, _ := slices.BinarySearchFunc(j.periods, from, func(p *period, t time.Time) int { return p.start.Compare(t) })
+	return j.periods[i:]
+}
+
 // observe notes the busiest keys of a window.
 func (j *journal) observe(now time.Time, source string, top []hotkey.Status) {
 	j.mu.Lock()
@@ -130,11 +136,11 @@ func (j *journal) mayAnnounce(now time.Time) bool {
 }
 
 // summary returns the actions, the latest first, and what each rule did.
-func (j *journal) summary() (actions []operate.HotAction, uses []ruleUse) {
+func (j *journal) summary(now time.Time) (actions []operate.HotAction, uses []ruleUse) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	all := map[string]ruleUse{}
-	for _, p := range j.periods {
+	for _, p := range j.since(now.Add(-journalSpan)) {
 		for _, u := range p.uses {
 			u.addTo(all)
 		}
@@ -159,10 +165,10 @@ func (j *journal) peaks(from, until time.Time) (out []peak) {
 }
 
 // accesses adds up those of one of the node's own keys in the last two periods.
-func (j *journal) accesses(key string) (n int64) {
+func (j *journal) accesses(key string, now time.Time) (n int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for _, period := range j.periods[max(len(j.periods)-2, 0):] {
+	for _, period := range j.since(now.Add(-2 * periodLength)) {
 		if p := period.peaks[keyID{key: key}]; p != nil {
 			n += p.accesses
 		}

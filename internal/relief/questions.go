@@ -47,7 +47,7 @@ func (s *Service) answerPeer(args []string) (any, error) {
 
 func (s *Service) part(keys []operate.HotKey) part {
 	p := part{Keys: keys}
-	p.Log, p.Uses = s.journal.summary()
+	p.Log, p.Uses = s.journal.summary(s.o.Now())
 	for i := range p.Log {
 		p.Log[i].Addr = s.o.Addr
 	}

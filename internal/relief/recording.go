@@ -102,6 +102,7 @@ func (s *Service) startRecording(args []string) error {
 		return errors.New("hotkey tracking session already in progress")
 	}
 	s.o.Detector.Force(int(min(o.sample, hotkey.DefaultSample))) // detection goes on with the same samples
+	s.own.Wake()
 	return nil
 }
 
@@ -225,7 +226,7 @@ func (s *Service) results(c Client, r *recording) (fields []any) {
 // Frequency returns about what Redis's logarithmic counter would show for one of the busiest keys,
 // and 0 for the others. The engine's own counter ends at 3, which cannot rank them.
 func (s *Service) Frequency(key string) int64 {
-	n := s.journal.accesses(key) + s.o.Detector.Accesses(key)
+	n := s.journal.accesses(key, s.o.Now()) + s.o.Detector.Accesses(key)
 	if n < minFrequent {
 		return 0
 	}

@@ -52,6 +52,7 @@ func (s *Service) Refused(key string, size int64, who operate.Refusal) {
 		l.log = slices.Delete(l.log, i, i+1)
 	}
 	l.log, l.slot, l.untold = append(l.log[one(len(l.log) == maxRefusals):], r), ring.SlotString(key), true
+	s.own.Wake()
 }
 
 // list returns the log, the latest first.
@@ -64,15 +65,16 @@ func (l *refusals) list() []operate.Refusal {
 }
 
 // reportRefusal makes an event of the latest refusal, if one is due.
-func (s *Service) reportRefusal(now time.Time) {
+func (s *Service) reportRefusal(now time.Time) (postponed bool) {
 	l := &s.refusals
 	l.mu.Lock()
 	if !l.untold || now.Sub(l.told) < refusalEvents {
-		l.mu.Unlock()
-		return
+		defer l.mu.Unlock()
+		return l.untold
 	}
 	r, slot := l.log[len(l.log)-1], l.slot
 	l.untold, l.told = false, now
 	l.mu.Unlock()
 	s.o.Node.Record(event.New(event.ValueRefused, slot, r.Size, cmp.Or(strings.TrimSpace(r.ClientName+" "+r.Client), s.o.Addr)))
+	return false
 }

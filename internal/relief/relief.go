@@ -99,17 +99,20 @@ func (s *Service) Run() {
 	s.copies.close()
 }
 
-// endWindow does what is due once a second.
+// endWindow does what is due once a second. An idle node ends no windows, so whoever makes work
+// for it calls s.own.Wake.
 func (s *Service) endWindow(top []hotkey.Count) {
 	now := s.o.Now()
 	s.window.Store(&top)
 	s.tickSources(now)
-	for source, t := range s.trackers() {
+	trackers := s.trackers()
+	for source, t := range trackers {
 		s.journal.observe(now, source, t.Top())
 	}
-	s.copies.expire(now)
-	s.reportRefusal(now)
-	s.running(s.recording.Load())
+	copies, refusal, recording := s.copies.expire(now), s.reportRefusal(now), s.running(s.recording.Load())
+	if copies || refusal || recording || len(trackers) > 1 {
+		s.own.Wake()
+	}
 }
 
 // changed tells clients and people of a change. The tracker's lock is held.
