@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -17,9 +18,10 @@ import (
 )
 
 type options struct {
-	binary, redis string
-	rate, onsets  int
-	phase         time.Duration
+	binary, redis        string
+	rate, onsets, rounds int
+	shared, peers        bool
+	phase                time.Duration
 }
 
 type experiment func(context.Context, options) (*report.Table, error)
@@ -41,6 +43,9 @@ func run(args []string, stdout, stderr io.Writer) error {
 	f.StringVar(&o.redis, "redis", "redis-server", "relief: the server to compare with, Redis 7 or later or Valkey; empty for none")
 	report.Var(f, &o.rate, "rate", "50000", "relief: reads per second of the hot key", report.AtLeast(1000))
 	report.Var(f, &o.onsets, "onsets", "25", "relief: how many keys become hot, one after the other", report.AtLeast(1))
+	report.Var(f, &o.rounds, "rounds", "3", "relief: measurements before and during, of which the medians are shown", report.AtLeast(1))
+	f.BoolVar(&o.shared, "shared", runtime.GOOS != "linux", "relief: let the clients run on the servers' processor too")
+	f.BoolVar(&o.peers, "peers", true, "relief: measure other clients and servers too")
 	f.DurationVar(&o.phase, "phase", 2*time.Second, "length of a measurement or a fault")
 	if err := f.Parse(args); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/ringcache/ringcache/client"
+	"github.com/ringcache/ringcache/internal/workload"
 )
 
 const (
@@ -103,4 +105,19 @@ func (w *Worker) Read(o Order, out *Outcome) error {
 	close(due)
 	all.Wait()
 	return cmp.Or(faults...)
+}
+
+var hotValue = strings.Repeat("v", 256)
+
+// Write sets a key at a fixed rate, on a connection of its own.
+func (w *Worker) Write(o Order, _ *bool) error {
+	ask, err := workload.NewInspector(time.Minute)
+	if err != nil {
+		return err
+	}
+	defer ask.Close()
+	for tick, began := time.Tick(time.Second/time.Duration(o.Rate)), time.Now(); time.Since(began) < o.Length && err == nil; <-tick {
+		_, err = ask.Do(w.ctx, o.Seeds[0], "SET", o.Key, hotValue)
+	}
+	return err
 }

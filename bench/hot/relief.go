@@ -1,18 +1,14 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
-	"github.com/ringcache/ringcache/internal/child"
-	"github.com/ringcache/ringcache/internal/workload"
 )
 
 const (
@@ -24,26 +20,36 @@ const (
 func relief(ctx context.Context, o options) (*report.Table, error) {
 	t := &report.Table{
 		Title: fmt.Sprintf("%d reads/s of one key from four processes, %d reads per write", o.rate, readsPerWrite),
-		Head:  []string{"servers", "client", "reads/s", "commands/s at the owner", "relief p50", "p99", "other keys' p99 before", "during"},
+		Head:  []string{"servers", "client", "reads/s", "commands/s at the owner", "relief p50", "p99", "other keys' p99 before", "during", "at another node before", "during"},
+	}
+	var launcher []string
+	if !o.shared {
+		var err error
+		if launcher, err = separateCores(ctx); err != nil {
+			return nil, err
+		}
 	}
 	compare := func(servers string, start func(*cluster) error, clients ...string) error {
+		if !o.peers {
+			clients = clients[:1]
+		}
 		return withCluster(func(c *cluster) error {
 			if err := start(c); err != nil {
 				return err
 			}
-			owner, err := c.owner(ctx, tag)
+			targets, err := c.targets(ctx)
 			for i := 0; i < len(clients) && err == nil; i++ {
 				err = withWorkers(ctx, func(all []process) error {
-					cells, err := trial{o, c, owner.Addr, all}.run(ctx, clients[i])
+					cells, err := trial{o, c, targets, all}.run(ctx, clients[i])
 					t.Add(append([]string{servers, clients[i]}, cells...)...)
 					return err
-				})
+				}, launcher...)
 			}
 			return err
 		})
 	}
 	err := compare("ring-cache", func(c *cluster) error { return c.grow(ctx, o.binary, nodes) }, sdk, sdkOff, goRedis, doCache)
-	if err == nil && o.redis != "" {
+	if err == nil && o.peers && o.redis != "" {
 		err = compare("Redis Cluster", func(c *cluster) error { return c.startRedis(ctx, o.redis) }, sdk, goRedis, doCache)
 	}
 	if err != nil {
@@ -56,7 +62,7 @@ func relief(ctx context.Context, o options) (*report.Table, error) {
 type trial struct {
 	options
 	cluster *cluster
-	owner   string
+	targets [2]target
 	workers []process
 }
 
@@ -64,23 +70,31 @@ func (t trial) run(ctx context.Context, name string) ([]string, error) {
 	if _, err := begin[bool](t.workers, "Connect", Order{Client: name, Seeds: t.cluster.addrs()})(); err != nil {
 		return nil, err
 	}
-	// The generators share the processors with the probe, so they run before as well.
-	idle := begin[Outcome](t.workers, "Read", Order{Rate: t.rate / len(t.workers), At: time.Now(), Length: t.phase})
-	before, _, err := t.probe(ctx)
-	if _, fault := idle(); err != nil || fault != nil {
-		return nil, errors.Join(err, fault)
+	var before, during probed
+	var outcomes []Outcome
+	length := t.phase + onsetLength*3/2
+	for round := range t.rounds {
+		// The generators run before as well, with nothing to read.
+		idle := begin[Outcome](t.workers, "Read", Order{Rate: t.rate / len(t.workers), At: time.Now(), Length: t.phase})
+		err := t.probe(ctx, &before)
+		if _, fault := idle(); err != nil || fault != nil {
+			return nil, errors.Join(err, fault)
+		}
+		wait := t.heat(ctx, fmt.Sprint(tag, name, round), length)
+		time.Sleep(length - t.phase)
+		err = t.probe(ctx, &during)
+		more, fault := wait()
+		if outcomes = append(outcomes, more...); err != nil || fault != nil {
+			return nil, errors.Join(err, fault)
+		}
 	}
-	length := t.phase + 2*onsetLength
-	wait := t.heat(ctx, tag+name, length)
-	time.Sleep(onsetLength * 3 / 2)
-	during, commands, err := t.probe(ctx)
-	outcomes, fault := wait()
+	var fault error
 	var reads int64
 	for _, o := range outcomes {
 		reads += o.Reads
 	}
 	// Only the SDK has to find the key first.
-	for i := 1; i < t.onsets && name == sdk && fault == nil; i++ {
+	for i := t.rounds; i < t.onsets && name == sdk && fault == nil; i++ {
 		var more []Outcome
 		more, fault = t.heat(ctx, tag+strconv.Itoa(i), onsetLength)()
 		outcomes = append(outcomes, more...)
@@ -96,48 +110,19 @@ func (t trial) run(ctx context.Context, name string) ([]string, error) {
 			return d.Round(time.Millisecond).String()
 		}
 	}
-	return []string{fmt.Sprintf("%.0f", float64(reads)/length.Seconds()), fmt.Sprintf("%.0f", commands),
-		quantile(50), quantile(99), before.String(), during.String()}, errors.Join(err, fault)
+	return []string{fmt.Sprintf("%.0f", float64(reads)/length.Seconds()/float64(t.rounds)), fmt.Sprintf("%.0f", report.Median(during.commands)),
+		quantile(50), quantile(99), before.tail(0), during.tail(0), before.tail(1), during.tail(1)}, fault
 }
 
 // heat starts the reads and writes of a key.
 func (t trial) heat(ctx context.Context, key string, length time.Duration) (wait func() ([]Outcome, error)) {
-	var fault error
-	write := func() {
-		if _, err := t.cluster.ask.Do(ctx, t.owner, "SET", key, strings.Repeat("v", 256)); err != nil {
-			fault = err
-		}
-	}
-	write()
-	stop := child.Watch(ctx, time.Second*readsPerWrite/time.Duration(t.rate), write)
+	owner := t.targets[0].addr
+	_, err := t.cluster.ask.Do(ctx, owner, "SET", key, hotValue)
+	writes := begin[bool](t.workers[:1], "Write", Order{Seeds: []string{owner}, Key: key, Rate: t.rate / readsPerWrite, Length: length})
 	reads := begin[Outcome](t.workers, "Read", Order{Key: key, Rate: t.rate / len(t.workers), At: time.Now().Add(10 * time.Millisecond), Length: length})
 	return func() ([]Outcome, error) {
-		outcomes, err := reads()
-		stop()
-		return outcomes, errors.Join(err, fault)
+		outcomes, readErr := reads()
+		_, writeErr := writes()
+		return outcomes, errors.Join(err, readErr, writeErr)
 	}
-}
-
-// probe reads other keys of the owner for one phase. It returns their p99, and the rate of all
-// other commands there.
-func (t trial) probe(ctx context.Context) (p99 time.Duration, commands float64, err error) {
-	ask := func(args ...string) string {
-		v, fault := t.cluster.ask.Do(ctx, t.owner, args...)
-		err = cmp.Or(err, fault)
-		return v.Text()
-	}
-	total := func() float64 {
-		n, fault := strconv.ParseFloat(workload.Fields(ask("INFO", "stats"))["total_commands_processed"], 64)
-		err = cmp.Or(err, fault)
-		return n
-	}
-	var h workload.Histogram
-	first, began := total(), time.Now()
-	for tick := time.Tick(time.Millisecond); time.Since(began) < t.phase && err == nil; <-tick {
-		sent := time.Now()
-		ask("GET", fmt.Sprint(tag, "other", h.Count()))
-		h.Record(time.Since(sent))
-	}
-	commands = (total() - first - float64(h.Count())) / time.Since(began).Seconds()
-	return h.Quantile(0.99).Round(10 * time.Microsecond), commands, err
 }

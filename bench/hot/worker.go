@@ -8,6 +8,7 @@ import (
 	"net/rpc"
 	"os"
 	"os/exec"
+	"slices"
 	"sync"
 	"time"
 
@@ -52,10 +53,11 @@ type process struct {
 	cmd *exec.Cmd
 }
 
-func withWorkers(ctx context.Context, use func([]process) error) error {
+func withWorkers(ctx context.Context, use func([]process) error, launcher ...string) error {
+	words := slices.Concat(launcher, os.Args[:1])
 	var all []process
 	for range staleness.Processes {
-		cmd := exec.CommandContext(ctx, os.Args[0])
+		cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 		cmd.Env, cmd.Stderr = append(os.Environ(), workerEnv+"=1"), os.Stderr
 		in, _ := cmd.StdinPipe() // without a file descriptor, Start fails too
 		out, _ := cmd.StdoutPipe()
