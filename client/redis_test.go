@@ -4,39 +4,17 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net"
 	"os"
-	"os/exec"
 	"testing"
 	"time"
 
 	"github.com/ringcache/ringcache/client"
-	"github.com/ringcache/ringcache/internal/child"
+	"github.com/ringcache/ringcache/internal/childtest"
 )
 
-// startRedis runs a redis-server on a free port and stops it after the test. The
-// test is skipped if there is none on this machine.
+// startRedis runs the foreign server under test.
 func startRedis(t *testing.T, args ...string) string {
-	t.Helper()
-	bin, err := exec.LookPath(cmp.Or(os.Getenv(foreignEnv), "redis-server"))
-	if err != nil {
-		t.Skip("no redis-server on this machine")
-	}
-	addr, err := child.FreeAddr("127.0.0.1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(addr)
-	cmd := exec.Command(bin, append([]string{"--port", port, "--bind", "127.0.0.1", "--save", "",
-		"--appendonly", "no", "--dir", t.TempDir()}, args...)...)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-	if !await(func() bool { return answers(addr) }) {
-		t.Fatal("redis-server does not answer at ", addr)
-	}
-	return addr
+	return childtest.StartRedisLike(t, cmp.Or(os.Getenv(foreignEnv), "redis-server"), args...).Addr
 }
 
 // await polls until ok, for at most a minute.
@@ -51,15 +29,6 @@ func await(ok func() bool) bool {
 			return false
 		}
 	}
-	return true
-}
-
-func answers(addr string) bool {
-	nc, err := net.DialTimeout("tcp", addr, time.Second)
-	if err != nil {
-		return false
-	}
-	nc.Close()
 	return true
 }
 

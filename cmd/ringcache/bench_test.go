@@ -2,14 +2,13 @@ package main
 
 import (
 	"encoding/json"
-	"net"
-	"os/exec"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/childtest"
 	"github.com/ringcache/ringcache/internal/workload"
 )
 
@@ -100,24 +99,7 @@ func TestBenchInterrupted(t *testing.T) {
 
 // Any server that speaks RESP will do, with a password too.
 func TestBenchOnRedis(t *testing.T) {
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Skip(err)
-	}
-	port := freePorts(t, 1)
-	addr := devAddr(port)
-	redis := exec.CommandContext(t.Context(), "redis-server", "--port", strconv.Itoa(port), "--save", "", "--requirepass", "secret", "--loglevel", "warning")
-	if err := redis.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { redis.Process.Kill(); redis.Wait() })
-	for until := time.Now().Add(time.Minute); ; <-time.After(10 * time.Millisecond) {
-		if nc, err := net.Dial("tcp", addr); err == nil {
-			nc.Close()
-			break
-		} else if time.Now().After(until) {
-			t.Fatal(err)
-		}
-	}
+	addr := childtest.StartRedis(t, "--requirepass", "secret").Addr
 	args := []string{"bench", "--rate", "0", "--pipeline", "8", "--conns", "4", "--keys", "500", "--zipf", "0.9", "--size", "10-1kb", "--ttl", "1h",
 		"--warmup", "0s", "--duration", "1s", "-o", "json", addr}
 	out, _ := runTo(t, exitOK, command(t, []string{"RINGCACHE_PASSWORD=secret"}, args...))

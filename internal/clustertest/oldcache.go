@@ -2,46 +2,26 @@ package clustertest
 
 import (
 	"context"
-	"net"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/child"
+	"github.com/ringcache/ringcache/internal/childtest"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
-// StartProgram runs a server until the test ends, or skips the test if it is not installed. {port}
-// in its arguments stands for a free port.
+// StartProgram is childtest.Start.
 func StartProgram(tb testing.TB, binary string, args ...string) *child.Process {
 	tb.Helper()
-	if _, err := exec.LookPath(binary); err != nil {
-		tb.Skip(err)
-	}
-	addr, err := child.FreeAddr("127.0.0.1")
-	if err != nil {
-		tb.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(addr)
-	spec := child.Spec{Binary: binary, Addr: addr, Dir: tb.TempDir()}
-	for _, arg := range args {
-		spec.Args = append(spec.Args, strings.ReplaceAll(arg, "{port}", port))
-	}
-	group := new(child.Group)
-	tb.Cleanup(group.Close)
-	p, err := group.Start(tb.Context(), spec)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return p
+	return childtest.Start(tb, binary, args...)
 }
 
-// StartRedis is StartProgram for a redis-server that saves nothing by itself.
+// StartRedis is childtest.StartRedis.
 func StartRedis(tb testing.TB, args ...string) *child.Process {
 	tb.Helper()
-	return StartProgram(tb, "redis-server", append([]string{"--port", "{port}", "--bind", "127.0.0.1", "--save", ""}, args...)...)
+	return childtest.StartRedis(tb, args...)
 }
 
 // Talk connects to a server, and returns a function that sends it a command. The first argument

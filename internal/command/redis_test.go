@@ -6,16 +6,17 @@ import (
 	"io"
 	"net"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/childtest"
 )
 
-// realRedis starts the installed redis-server on a unix socket and returns a
+// realRedis starts the installed redis-server and returns a
 // function that sends one command and parses the reply: string, int64, []any,
 // nil or error. The test is skipped when Redis is absent or is not 7.0, the
 // version whose facts the table holds.
@@ -28,23 +29,7 @@ func realRedis(t *testing.T) func(args ...string) any {
 	if out, err := exec.Command(bin, "--version").Output(); err != nil || !strings.Contains(string(out), " v=7.0.") {
 		t.Skipf("redis-server is not 7.0 (%s): the table was not compared", strings.TrimSpace(string(out)))
 	}
-	sock := filepath.Join(t.TempDir(), "s")
-	cmd := exec.Command(bin, "--port", "0", "--unixsocket", sock, "--save", "", "--dir", filepath.Dir(sock))
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
-	r := bufio.NewReader(stdout)
-	for line := ""; !strings.Contains(line, "ready to accept connections"); {
-		if line, err = r.ReadString('\n'); err != nil {
-			t.Fatalf("redis-server did not start: %v", err)
-		}
-	}
-	conn, err := net.Dial("unix", sock)
+	conn, err := net.Dial("tcp", childtest.StartRedis(t).Addr)
 	if err != nil {
 		t.Fatal(err)
 	}

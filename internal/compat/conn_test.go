@@ -2,14 +2,13 @@ package compat
 
 import (
 	"net"
-	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/ringcache/ringcache"
-	"github.com/ringcache/ringcache/internal/child"
+	"github.com/ringcache/ringcache/internal/childtest"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -20,29 +19,7 @@ func startRedis(t *testing.T) string { return launchRedis(t) }
 // launchRedis is startRedis with flags that override its own.
 func launchRedis(t *testing.T, flags ...string) string {
 	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("redis-server is not installed; `make test` installs it")
-	}
-	addr, err := child.FreeAddr("127.0.0.1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(addr)
-	data, err := strconv.Atoi(port)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(path, "--port", port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no",
-		"--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(data+child.GossipOffset), "--dir", t.TempDir(), "--loglevel", "warning")
-	cmd.Args = append(cmd.Args, flags...)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
+	addr := childtest.StartRedis(t, append([]string{"--cluster-enabled", "yes", "--loglevel", "warning"}, flags...)...).Addr
 	poll(t, "redis-server serves", func() bool { return redisReady(addr) })
 	return addr
 }

@@ -2,14 +2,12 @@ package compat
 
 import (
 	"bufio"
-	"net"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/child"
+	"github.com/ringcache/ringcache/internal/childtest"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -19,7 +17,7 @@ import (
 func BenchmarkScriptsBesideRedis(b *testing.B) {
 	text := strings.Repeat("lorem ipsum dolor sit amet, ", 9000) // 252 KB
 	document := "[" + strings.Repeat(`{"id":12345,"name":"Ada Lovelace","tags":["a","b"],"score":1.5},`, 500) + "0]"
-	addrs := []string{plainRedis(b), scriptNode(b).Addr()}
+	addrs := []string{childtest.StartRedis(b).Addr, scriptNode(b).Addr()}
 	for _, c := range []struct {
 		name        string
 		pipeline    int
@@ -80,26 +78,4 @@ func scriptTimer(b *testing.B, addr, source, arg string, pipeline int) func() fl
 		}
 		return time.Since(start).Seconds() * 1e6 / float64(pipeline)
 	}
-}
-
-// plainRedis runs a redis-server without cluster mode, its fastest form.
-func plainRedis(b *testing.B) string {
-	addr, err := child.FreeAddr("127.0.0.1")
-	if err != nil {
-		b.Fatal(err)
-	}
-	host, port, _ := net.SplitHostPort(addr)
-	server := exec.CommandContext(b.Context(), "redis-server", "--bind", host, "--port", port, "--save", "", "--dir", b.TempDir())
-	if err := server.Start(); err != nil {
-		b.Skip(err)
-	}
-	b.Cleanup(func() { _ = server.Wait() })
-	for tick, tries := time.Tick(10*time.Millisecond), 0; tries < 1000; tries++ {
-		if c, err := dialRaw(addr); err == nil {
-			_ = c.Close()
-			break
-		}
-		<-tick
-	}
-	return addr
 }

@@ -1,18 +1,15 @@
 package exec
 
 import (
-	"bufio"
 	"fmt"
-	"io"
 	"net"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/child"
+	"github.com/ringcache/ringcache/internal/childtest"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -35,35 +32,11 @@ func startRedis(tb testing.TB, cluster bool) *redis {
 	if out, err := exec.Command(bin, "--version").Output(); err != nil || !strings.Contains(string(out), " v=7.0.") {
 		tb.Skipf("redis-server is not 7.0 (%s): nothing was compared", strings.TrimSpace(string(out)))
 	}
-	dir := tb.TempDir()
-	sock := filepath.Join(dir, "s")
-	options := []string{"--port", "0", "--unixsocket", sock, "--save", "", "--dir", dir, "--enable-debug-command", "yes"}
-	if cluster { // needs ports, although nobody dials them
-		port, err := child.FreePorts("127.0.0.1", 1)
-		if err != nil {
-			tb.Fatal(err)
-		}
-		options = append(options, "--cluster-enabled", "yes", "--bind", "127.0.0.1", "--port", strconv.Itoa(port)) // the other port is 10000 above
+	options := []string{"--enable-debug-command", "yes"}
+	if cluster {
+		options = append(options, "--cluster-enabled", "yes")
 	}
-	cmd := exec.Command(bin, options...)
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		tb.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
-	lines := bufio.NewReader(stdout)
-	for line := ""; !strings.Contains(line, "ready to accept connections at"); {
-		if line, err = lines.ReadString('\n'); err != nil {
-			tb.Fatalf("redis-server did not start: %v", err)
-		}
-	}
-	// From here on nobody reads the log but this goroutine, which ends when
-	// the server does.
-	go func() { _, _ = io.Copy(io.Discard, lines) }()
-	conn, err := net.Dial("unix", sock)
+	conn, err := net.Dial("tcp", childtest.StartRedis(tb, options...).Addr)
 	if err != nil {
 		tb.Fatal(err)
 	}

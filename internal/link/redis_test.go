@@ -2,7 +2,6 @@ package link
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -12,35 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/child"
+	"github.com/ringcache/ringcache/internal/childtest"
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/ring"
 )
-
-// startRedis runs a redis-server on a free port and stops it after the test. The
-// test is skipped if there is none on this machine.
-func startRedis(t *testing.T, args ...string) string {
-	t.Helper()
-	bin, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("no redis-server on this machine")
-	}
-	addr, err := child.FreeAddr("127.0.0.1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(addr)
-	cmd := exec.Command(bin, append([]string{"--port", port, "--bind", "127.0.0.1", "--save", "",
-		"--appendonly", "no", "--dir", t.TempDir()}, args...)...)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-	if !eventually(t, func() bool { return pingable(addr) }) {
-		t.Fatal("redis-server does not answer at ", addr)
-	}
-	return addr
-}
 
 // eventually polls until ok, for at most a minute.
 func eventually(t *testing.T, ok func() bool) bool {
@@ -58,16 +32,6 @@ func eventually(t *testing.T, ok func() bool) bool {
 	return true
 }
 
-func pingable(addr string) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	c, err := Dial(ctx, addr, Options{Proto: 2})
-	if err == nil {
-		c.Close()
-	}
-	return err == nil || errors.Is(err, errs.ErrAuth)
-}
-
 // startRedisCluster makes a cluster of three nodes without replicas.
 func startRedisCluster(t *testing.T) []string {
 	t.Helper()
@@ -77,7 +41,7 @@ func startRedisCluster(t *testing.T) []string {
 	}
 	var addrs []string
 	for range 3 {
-		addrs = append(addrs, startRedis(t, "--cluster-enabled", "yes", "--cluster-config-file", "nodes.conf"))
+		addrs = append(addrs, childtest.StartRedis(t, "--cluster-enabled", "yes", "--cluster-config-file", "nodes.conf").Addr)
 	}
 	args := append([]string{"--cluster", "create"}, addrs...)
 	out, err := exec.Command(cli, append(args, "--cluster-replicas", "0", "--cluster-yes")...).CombinedOutput()
@@ -108,7 +72,7 @@ func cli1(t *testing.T, addr string, args ...string) string {
 }
 
 func TestRedisSingle(t *testing.T) {
-	addr := startRedis(t, "--requirepass", "secret")
+	addr := childtest.StartRedis(t, "--requirepass", "secret").Addr
 	if _, err := Dial(t.Context(), addr, Options{Password: "wrong", DialTimeout: time.Minute}); !errors.Is(err, errs.ErrAuth) {
 		t.Errorf("wrong password: %v", err)
 	}
@@ -205,7 +169,7 @@ func moveSlot(t *testing.T, r *Router, key string) {
 }
 
 func TestRedisLargeReply(t *testing.T) {
-	addr := startRedis(t)
+	addr := childtest.StartRedis(t).Addr
 	c, err := Dial(t.Context(), addr, Options{})
 	if err != nil {
 		t.Fatal(err)

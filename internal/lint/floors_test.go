@@ -77,6 +77,7 @@ var Rooms = []Room{
 		Why: "whether an answer was legal is decided from what is handed in, so that a test can feed it every violation"},
 	{Path: "internal/child", Floor: 0,
 		Why: "what starts servers for a time must leave none behind, whatever it starts them for"},
+	{Path: "internal/childtest", Floor: 1, Why: "the tests of rooms below clustertest start Redis too"},
 	{Path: "internal/topology", Floor: 1, Modules: []string{xxh3}, NoGo: true, NoStd: []string{"net"},
 		Why: "a View is a value: everything that reads it must be free to keep it"},
 	{Path: "internal/exec", Floor: 1, Modules: []string{xxh3}, NoStd: []string{"net", "context"}, NoGo: true,

@@ -7,13 +7,12 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"os/exec"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/child"
+	"github.com/ringcache/ringcache/internal/childtest"
 	"github.com/ringcache/ringcache/internal/clustertest"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/node"
@@ -185,19 +184,10 @@ func startRing(t testing.TB, n int) []*clustertest.RealNode {
 
 func startRedis(t *testing.T, args ...string) string {
 	t.Helper()
-	binary, err := exec.LookPath("redis-server")
-	if err != nil || testing.Short() {
-		t.Skip("needs redis-server, and is not short")
+	if testing.Short() {
+		t.Skip("starts a redis-server")
 	}
-	addr, err := child.FreeAddr("127.0.0.1")
-	check(t, err)
-	_, port, _ := net.SplitHostPort(addr)
-	var g child.Group
-	t.Cleanup(g.Close)
-	_, err = g.Start(t.Context(), child.Spec{Binary: binary, Addr: addr, Dir: t.TempDir(),
-		Args: append([]string{"--port", port, "--bind", "127.0.0.1", "--save", ""}, args...)})
-	check(t, err)
-	return addr
+	return childtest.StartRedis(t, args...).Addr
 }
 
 // scripted is a cluster of two nodes whose replies a test decides. Keys tagged {b} are on the first

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringcache/ringcache/internal/childtest"
 	"github.com/ringcache/ringcache/internal/command"
 )
 
@@ -28,7 +29,7 @@ func aclNormal(s string) string {
 // Conversations about users are held with a real Redis and with a Server; the
 // bytes that come back must be equal, in both protocols.
 func TestACLAsRedis(t *testing.T) {
-	redis := startRedis(t)
+	redis := childtest.StartRedis(t, "--cluster-enabled", "yes").Addr
 	const setup = "ACL SETUSER u reset on >p +@all -@dangerous ~k* %R~r* &c*\r\n"
 	setups := []string{setup, "ACL SETUSER v on nopass ~* &* +@all\r\n", "ACL LOG RESET\r\n"}
 	as := func(lines ...string) string { return "AUTH u p\r\n" + strings.Join(lines, "\r\n") }

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/childtest"
 )
 
 var monitorHead = regexp.MustCompile(`^\d{10,}\.\d{6} \[0 127\.0\.0\.1:\d+\] `)
@@ -11,7 +13,7 @@ var monitorHead = regexp.MustCompile(`^\d{10,}\.\d{6} \[0 127\.0\.0\.1:\d+\] `)
 // The same commands are sent to a real Redis and to a Server, each with a
 // monitor; what the monitors see must be equal but for times and ports.
 func TestMonitorAsRedis(t *testing.T) {
-	redis := startRedis(t, "--requirepass", "secret")
+	redis := childtest.StartRedis(t, "--cluster-enabled", "yes", "--requirepass", "secret").Addr
 	s, _ := start(t, Options{Password: "secret"})
 	lines := []string{"AUTH secret", "AUTH default wrong", "HELLO 3 AUTH default secret SETNAME me", "HELLO 2", "PING", `ECHO "a\x00b\"\\\n\t\xff"`,
 		"nosuch command", "GET", "CONFIG GET maxmemory", "CLIENT ID", "MULTI", "PING inside", "DISCARD", "SUBSCRIBE a", "RESET", "PING", "QUIT"}

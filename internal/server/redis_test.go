@@ -4,36 +4,13 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/child"
+	"github.com/ringcache/ringcache/internal/childtest"
 )
-
-// startRedis runs a real redis-server in cluster mode until the test ends.
-func startRedis(t *testing.T, args ...string) string {
-	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("redis-server is not installed")
-	}
-	addr, err := child.FreeAddr("127.0.0.1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(addr)
-	cmd := exec.Command(path, append([]string{"--port", port, "--save", "", "--daemonize", "no",
-		"--cluster-enabled", "yes", "--bind", "127.0.0.1", "--dir", t.TempDir()}, args...)...)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-	eventually(t, "redis answers", func() bool { return speak(addr, "PING\r\n") != "" })
-	return addr
-}
 
 // speak sends text and QUIT, and returns all that comes back until the other
 // side closes.
@@ -67,7 +44,7 @@ func normal(s string) string {
 // Every case is sent to a real Redis (7.0) and to a Server; the bytes that come
 // back must be equal.
 func TestRepliesAsRedis(t *testing.T) {
-	redis := startRedis(t)
+	redis := childtest.StartRedis(t, "--cluster-enabled", "yes").Addr
 	s, _ := start(t, Options{})
 	cases := []string{
 		"PING", "PING x", "PING a b", "ECHO x", "ECHO", "ECHO a b", "FOO", "FOO a b", "", `""`,
@@ -124,7 +101,7 @@ func TestRepliesAsRedis(t *testing.T) {
 }
 
 func TestAuthenticationAsRedis(t *testing.T) {
-	redis := startRedis(t, "--requirepass", "secret")
+	redis := childtest.StartRedis(t, "--cluster-enabled", "yes", "--requirepass", "secret").Addr
 	s, _ := start(t, Options{Password: "secret"})
 	cases := []string{
 		"PING", "GET a", "GET", "FOO", "CLIENT ID", "CLIENT FOO", "COMMAND COUNT", "QUIT", "RESET", "RESET\r\nPING",
