@@ -28,6 +28,8 @@ const (
 	maxRead = 256 << 10
 	// scanEvery is how late a deadline of a connection may be noticed.
 	scanEvery = 20 * time.Millisecond
+	// bulkyPasses is for how long a connection gets a grown reply buffer after it has needed one.
+	bulkyPasses = 16
 	// wakeToken marks the events of the wake-up descriptor.
 	wakeToken = -1
 )
@@ -320,6 +322,12 @@ func (c *loopConn) execute(data []byte, slot int) {
 
 // borrowReplyBuffer gives the session a reply buffer from the pool, unless it has one.
 func (c *loopConn) borrowReplyBuffer() {
+	if c.bulky > 0 && cap(c.s.w.Buf) == 0 {
+		c.bulky--
+		if c.s.w.Buf = c.l.pool.getGrown(); !c.book(false) {
+			c.s.w.Buf = nil
+		}
+	}
 	if cap(c.s.w.Buf) == 0 {
 		c.s.w.Buf = c.l.pool.get(poolMedium)
 		c.s.bookedCap = cap(c.s.w.Buf)
@@ -371,6 +379,9 @@ func (c *loopConn) scheduleFlush() {
 	if len(c.s.w.Buf) == 0 {
 		c.afterFlush()
 		return
+	}
+	if len(c.s.w.Buf) > poolLarge && c.s.owed == nil {
+		c.bulky = bulkyPasses
 	}
 	if !c.inDirty {
 		c.inDirty = true
@@ -441,7 +452,9 @@ func (c *loopConn) afterFlush() {
 		return
 	}
 	if cap(c.s.w.Buf) > 0 && !c.s.overBudget {
-		c.l.pool.put(c.s.w.Buf)
+		if c.s.owed != nil || !c.l.pool.putGrown(c.s.w.Buf) {
+			c.l.pool.put(c.s.w.Buf)
+		}
 		c.srv.largePool.put(c.s.w.Buf) // each takes its own sizes only
 		if c.s.owed != nil {
 			c.srv.recycle(c.s.w.Buf)

@@ -114,21 +114,25 @@ func TestManyIdleConnections(t *testing.T) {
 }
 
 // A loop allocates nothing for a command.
-func TestLoopAllocations(t *testing.T) {
+func TestLoopAllocations(t *testing.T) { loopAllocations(t, 64) }
+
+func TestReplyBufferGrowsAgainAtEveryPass(t *testing.T) { loopAllocations(t, 1024) }
+
+func loopAllocations(t *testing.T, size int) {
 	if raceEnabled {
 		t.Skip("the race detector makes sync.Pool drop items")
 	}
 	for _, io := range []string{IOEpoll, IOUring} {
 		t.Run(io, func(t *testing.T) {
 			needs(t, io)
-			s, _ := start(t, Options{IO: io, Loops: 1, Handler: instant{value: make([]byte, 64)}})
+			s, _ := start(t, Options{IO: io, Loops: 1, Handler: instant{value: make([]byte, size)}})
 			fds := make([]int, 8)
 			for i := range fds {
 				fds[i] = rawClient(t, s)
 				defer unix.Close(fds[i])
 			}
 			in := append(pipeline(32), "PING\r\nASKING\r\n"...)
-			out := make([]byte, 32*(64+len("$64\r\n\r\n"))+len("+PONG\r\n+OK\r\n"))
+			out := make([]byte, 32*(size+len(fmt.Sprintf("$%d\r\n\r\n", size)))+len("+PONG\r\n+OK\r\n"))
 			run := func() {
 				for _, fd := range fds {
 					if _, err := unix.Write(fd, in); err != nil {

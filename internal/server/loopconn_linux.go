@@ -40,6 +40,7 @@ type loopConn struct {
 	eof        bool // the client sends nothing more: end without lingering
 	hasRest    bool // in holds commands that were not executed yet
 	inBacklog  bool
+	bulky      uint8 // passes for which it is still expected to need a grown reply buffer
 	inDirty    bool
 
 	taken   int     // bytes of in that were consumed before it moved to a worker
