@@ -140,11 +140,13 @@ func New(o Options) (*Bytes, error) {
 	if o.MaxMemory == 0 {
 		o.MaxMemory = DefaultMaxMemory
 	}
-	if o.Now == nil {
+	realTime := o.Now == nil
+	if realTime {
 		o.Now = startClock()
 	}
 	e, err := engine.New(engine.Options{
 		MaxBytes: o.MaxMemory, MaxValue: o.MaxValue, Policy: o.Policy, Classes: o.Classes, Custom: o.Eviction, Seed: o.Seed, Now: o.Now, File: o.File,
+		RealTime: realTime,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("local: %w", err)

@@ -388,4 +388,5 @@ func (a *arena) close() (left []byte, err error) {
 func (e *Engine) free(block uint32, n int) {
 	e.arena.put(block, n)
 	e.used.Add(-int64(n) << e.arena.blockShift)
+	e.markDirty()
 }

@@ -35,29 +35,26 @@ func (a *arena) hugeReady() bool {
 	return a.huge.done != nil && !a.huge.off
 }
 
-// makeHuge makes huge pages of chunks whose memory is taken, all but a few pages.
-func (a *arena) makeHuge() {
+// makeHuge makes huge pages of chunks whose memory is taken, all but a few pages. It goes through
+// the arena once after each call with restart, and reports whether a part of that is left.
+func (a *arena) makeHuge(restart bool) (more bool) {
 	a.huge.Lock()
 	defer a.huge.Unlock()
-	if !a.hugeReady() {
-		return
-	}
-	made := 0
-	for looks := range hugeLooks {
-		i := a.nextHuge(looks == 0)
-		if i < 0 || made == hugePerSweep {
-			return
+	for looks, made := 0, 0; a.hugeReady(); looks++ {
+		if looks == hugeLooks || made == hugePerSweep {
+			return true
 		}
-		if a.mem.resident(i*hugeBytes, hugeBytes) < hugeBytes-hugeSlack {
-			continue
+		i := a.nextHuge(restart && looks == 0)
+		if i < 0 {
+			break
 		}
-		made++
-		a.huge.done[i] = true
-		if !a.mem.collapse(i*hugeBytes, hugeBytes) {
-			a.huge.off = true
-			return
+		if a.mem.resident(i*hugeBytes, hugeBytes) >= hugeBytes-hugeSlack {
+			made++
+			a.huge.done[i] = true
+			a.huge.off = !a.mem.collapse(i*hugeBytes, hugeBytes)
 		}
 	}
+	return false
 }
 
 // makeHugeFor makes huge pages of the stretches of which every chunk is about to be

@@ -52,6 +52,9 @@ func (s *shard) verify() error {
 		return fmt.Errorf("shard %d: counts %d keys and %d pages, holds %d and %d, links %d",
 			s.id, s.keys, s.pages, keys, pages, len(linked))
 	}
+	if s.sums.valid && s.sums != s.addUp() {
+		return fmt.Errorf("shard %d: has kept the sums %+v, holds %+v", s.id, s.sums, s.addUp())
+	}
 	if keys == 0 && s.e.arenaOf(s) != 0 {
 		return fmt.Errorf("shard %d: is empty and has %d bytes", s.id, s.e.arenaOf(s))
 	}

@@ -37,10 +37,7 @@ func (s *shard) notifyCleaner() {
 	default:
 	}
 	if free < ahead/2 {
-		select {
-		case e.wake <- struct{}{}:
-		default:
-		}
+		e.wake.Notify()
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 // newBackground is newTest with the sweep and the cleaner.
 func newBackground(tb testing.TB, o Options) *Engine {
 	tb.Helper()
-	o.Now = func() int64 { return time.Now().UnixMilli() }
+	o.Now, o.RealTime = func() int64 { return time.Now().UnixMilli() }, true
 	e, err := New(o)
 	if err != nil {
 		tb.Fatal(err)

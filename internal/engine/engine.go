@@ -23,6 +23,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/eviction"
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/errs"
 )
 
@@ -74,6 +75,8 @@ type Options struct {
 	Custom       eviction.Policy  // a policy of the program, named PolicyCustom and the default when given; excludes Classes
 	Departures   bool             // log why keys leave, for Trace; takes 1/256 of MaxBytes, 4 MiB at most
 	NoBackground bool             // no goroutines: the caller calls Sweep, and only writers evict
+	RealTime     bool             // Now keeps pace with timers, so the sweeper may sleep until a deadline instead of polling for it
+	OnChange     await.Signal     // if not nil, is notified when Unused may have changed, at most once per sweep
 	File         string           // keeps the entries over a clean Close for the next New (Attachment says what it found); "" = nowhere; needs MaxBytes
 }
 
@@ -94,9 +97,10 @@ type Engine struct {
 	_           [120]byte     // writers change used all the time; what follows is read with every hold
 	reads       stripes       // what reads without a lock found
 	optimistic  bool          // reads need no lock: the memory of the arena is never taken away
-	hasSweeper  bool          // a sweeper renews coarseNow and coarseTick
-	coarseNow   atomic.Int64  // recent time in ms
-	coarseTick  atomic.Uint32 // the same, as tickOf gives it
+	hasSweeper  bool          // and a cleaner
+	realTime    bool          // see Options
+	dirty       atomic.Bool   // memory or deadlines have changed since the last sweep began
+	clock       coarseClock
 	ceiling     atomic.Int64  // what writers hold to: the limit, or above it while SetMaxBytes steps down
 	limit       atomic.Int64  // configured limit, unlimited if none
 	outside     atomic.Int64  // bytes of the process beside the engine that count against the limit
@@ -128,7 +132,10 @@ type Engine struct {
 	ended          chan struct{}  // closed at its end
 	background     sync.WaitGroup // sweeper and cleaner, which end at Close
 	jobs           chan *shard    // that took memory, for the cleaner; nil without background
-	wake           chan struct{}  // holds one: the cleaner should look at the jobs
+	wake           await.Signal   // the cleaner should look at the jobs
+	wakeSweeper    await.Signal   // dirty was set, or the clock has started
+	onChange       await.Signal   // see Options
+	rounds         atomic.Int64   // of the sweeper
 	limitReached   atomic.Bool    // a writer met the limit
 	expiredByReads atomic.Int32   // expired entries that reads removed since the last sweep
 
@@ -154,7 +161,7 @@ func New(o Options) (*Engine, error) {
 		shards: make([]shard, o.Shards), mask: uint16(o.Shards - 1), bits: uint8(bits.TrailingZeros(uint(o.Shards))),
 		classes: newClasses(&o), maxValue: o.MaxValue, maxKey: o.MaxKey,
 		stop: make(chan struct{}), ended: make(chan struct{}),
-		seed: o.Seed, logsDepartures: o.Departures,
+		seed: o.Seed, logsDepartures: o.Departures, realTime: o.RealTime, onChange: o.OnChange,
 	}
 	e.scratch.New = func() any { return new(batch) }
 	if err := e.openFile(o.File); err != nil {
@@ -182,9 +189,9 @@ func New(o Options) (*Engine, error) {
 		e.ceiling.Store(e.allowed())
 	}
 	if !o.NoBackground {
-		e.hasSweeper = true
-		e.updateClock()
-		e.jobs, e.wake = make(chan *shard, cleanerJobs), make(chan struct{}, 1)
+		e.hasSweeper, e.wakeSweeper = true, await.NewSignal()
+		e.markDirty()
+		e.jobs, e.wake = make(chan *shard, cleanerJobs), await.NewSignal()
 		e.background.Go(e.sweeper)
 		e.background.Go(e.cleaner)
 	}

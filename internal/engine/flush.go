@@ -80,6 +80,7 @@ func (s *shard) detach() (keys int, rest trash) {
 		s.charge(c, -n)
 	}
 	s.data = data{}
+	s.modified()
 	s.sweep = sweep{walkSoonest: maxTime}
 	s.publish()
 	return keys, rest

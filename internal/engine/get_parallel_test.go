@@ -181,7 +181,7 @@ func disturb(e *Engine, c *clock, slot func(int) uint16, limit int64, n int) {
 			e.Sweep()
 		case 9:
 			e.arena.trim(0)
-			e.arena.makeHuge()
+			e.arena.makeHuge(true)
 		default:
 			tx := e.LockAny(s)
 			tx.Touch(keyFor(r.IntN(100)))

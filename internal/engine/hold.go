@@ -95,7 +95,25 @@ type pacer struct {
 	e         *Engine
 	cpuBudget cpuBudget
 	timer     *time.Timer
-	holds     int // of the turn
+	holds     int           // of the turn
+	overslept time.Duration // by how much the last sleep was too long
+}
+
+// sleep waits until d has passed, unless d is 0, or until wake yields. It returns false at Close.
+func (p *pacer) sleep(d time.Duration, wake <-chan struct{}) bool {
+	defer p.timer.Stop()
+	if d > 0 {
+		p.timer.Reset(d)
+	}
+	end := p.cpuBudget.now() + d
+	select {
+	case <-p.e.stop:
+		return false
+	case <-wake:
+	case <-p.timer.C:
+		p.overslept = p.cpuBudget.now() - end
+	}
+	return true
 }
 
 // afterHold counts a hold. At the end of a turn it rests, or yields the processor. Close
@@ -112,14 +130,10 @@ func (p *pacer) afterHold() {
 		return
 	}
 	if rest := p.cpuBudget.end(); rest > 0 {
-		p.timer.Reset(rest)
-		select {
-		case <-p.e.stop:
-		case <-p.timer.C:
-		}
+		p.sleep(rest, nil)
 	} else {
 		runtime.Gosched()
 	}
-	p.e.updateClock()
+	p.e.advanceClock()
 	p.cpuBudget.begin()
 }

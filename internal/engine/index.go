@@ -41,6 +41,7 @@ func (s *shard) mark(i int, bits uint32, on bool) {
 		c |= bits
 	}
 	s.cells[i].Store(c)
+	s.sums.valid = false
 }
 
 // blockAt returns the page of slot i of the shard, 0 if it has none or a

@@ -83,6 +83,7 @@ func (e *Engine) enforceLimit(p *policy) {
 	e.arena.bound(limit)
 	e.arena.trim(e.used.Load())
 	e.arena.releaseGaps()
+	e.markDirty()
 }
 
 // evictStep evicts a segment from the shard with the oldest one of a few, and

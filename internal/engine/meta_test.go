@@ -25,7 +25,8 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"now": fresh, "observer": fresh, "hash": follows, "seed": kept, "arena": kept, "shards": kept, "mask": follows, "bits": follows,
 			"maxValue": kept, "maxKey": kept, "used": follows, "reads": fresh, "optimistic": fresh, "births": kept, "_": fresh, "ceiling": fresh, "limit": fresh,
 			"debt": fresh, "windows": fresh, "hasReplicas": fresh, "flushes": fresh, "policy": fresh, "picks": kept, "file": fresh, "found": fresh, "limitMu": fresh, "scratch": fresh,
-			"closed": fresh, "stop": fresh, "ended": fresh, "background": fresh, "hasSweeper": fresh, "coarseNow": fresh, "coarseTick": fresh,
+			"closed": fresh, "stop": fresh, "ended": fresh, "background": fresh, "hasSweeper": fresh, "clock": fresh,
+			"realTime": fresh, "dirty": fresh, "wakeSweeper": fresh, "onChange": fresh, "rounds": fresh,
 			"tally": fresh, "classes": kept, "outside": fresh, "jobs": fresh, "wake": fresh, "limitReached": fresh,
 			"expiredByReads": fresh, "logs": fresh, "clearing": fresh, "windowGen": fresh, "listener": fresh, "logsDepartures": fresh, "offers": fresh}},
 		{arena{}, map[string]string{
@@ -34,7 +35,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"huge": fresh}},
 		{shard{}, map[string]string{"shardState": kept, "_": fresh}},
 		{shardState{}, map[string]string{
-			"cells": kept, "mu": fresh, "e": follows, "id": follows, "slots": kept, "data": kept, "ghosts": kept, "pages": follows, "keys": follows,
+			"cells": kept, "sums": follows, "mu": fresh, "e": follows, "id": follows, "slots": kept, "data": kept, "ghosts": kept, "pages": follows, "keys": follows,
 			"oldest": follows, "era": kept, "feeds": fresh, "pending": fresh, "told": fresh, "rand": kept, "sweep": fresh, "scratch": fresh, "txn": fresh,
 			"counters": fresh, "log": fresh, "checks": fresh, "shadow": fresh, "shadowMask": fresh, "present": follows, "watched": fresh, "replicaState": fresh,
 			"unsettled": fresh, "restored": fresh, "claimed": fresh, "span": fresh, "lendable": fresh, "serving": fresh, "departed": fresh, "fenced": fresh, "fences": fresh}},

@@ -40,7 +40,7 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 	if st.replica == on {
 		return
 	}
-	st.replica, st.replicaVols = on, 0
+	st.replica, st.replicaVols, s.sums.valid = on, 0, false
 	if on {
 		s.replicaSlots++
 		s.step(slot, 0, int(st.keys)+1, minTime, func(_ loc, r record, _ uint64) {

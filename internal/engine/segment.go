@@ -294,6 +294,7 @@ func (s *shard) push(q, b, size int) (loc, unsafe.Pointer) {
 
 // admitRecord counts a record of size bytes that was just written into g.
 func (s *shard) admitRecord(g *segment, r record, size int) {
+	s.modified()
 	g.live += uint32(size)
 	g.count++
 	s.live += int64(size)
@@ -313,6 +314,7 @@ func (s *shard) admitRecord(g *segment, r record, size int) {
 // retire takes a record out of the counts and marks its bytes as dead. Its
 // chain stays: it goes with the record, or moves with it.
 func (s *shard) retire(g *segment, r record, size int) {
+	s.modified()
 	g.live -= uint32(size)
 	g.count--
 	s.live -= int64(size)

@@ -259,6 +259,7 @@ func (s *shard) overwrite(w *write, old loc) bool {
 		s.lowerDeadline(g, r.p, w)
 	}
 	if gap := had - w.size; gap > 0 {
+		s.modified()
 		g.live -= uint32(gap)
 		s.live -= int64(gap)
 		s.dead += int64(gap)
@@ -271,6 +272,9 @@ func (s *shard) overwrite(w *write, old loc) bool {
 
 func (s *shard) lowerDeadline(g *segment, p unsafe.Pointer, w *write) {
 	writeDeadline(p, w.form, w.deadline)
+	if w.deadline < g.soonest {
+		s.e.markDirty()
+	}
 	g.soonest, g.latest = min(g.soonest, w.deadline), max(g.latest, w.deadline)
 	s.walkSoonest = min(s.walkSoonest, w.deadline)
 }

@@ -29,6 +29,7 @@ type shardState struct {
 	slots []slotState
 	e     *Engine
 	id    int
+	sums  sums
 	counters
 	data
 	ghosts  ghosts

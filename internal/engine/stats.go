@@ -96,27 +96,13 @@ func (e *Engine) Stats() Stats {
 		r.GhostBytes += int64(len(s.ghosts.blocks)) << e.arena.blockShift
 		r.LiveBytes += s.live
 		r.DeadBytes += s.dead
-		var held int64
-		for j := range s.segs {
-			held += s.segs[j].held
+		if !s.sums.valid {
+			s.sums = s.addUp()
 		}
-		r.ChainBytes += held
-		r.FreeBytes += s.queues[small].bytes + s.queues[main].bytes - held - s.live - s.dead
+		s.sums.addTo(&r)
+		r.FreeBytes += s.queues[small].bytes + s.queues[main].bytes - s.sums.chainBytes - s.live - s.dead
 		for _, f := range s.feeds {
 			r.FeedBytes += f.holds()
-		}
-		for j := range s.slots {
-			st := &s.slots[j]
-			r.Bytes += st.bytes
-			if st.replica {
-				r.ReplicaKeys += st.keys
-				r.ReplicaBytes += st.bytes
-				r.ReplicaVolatile += int64(st.replicaVols)
-			}
-			if s.served(j) {
-				r.ServedKeys += st.keys
-				r.ServedSlots++
-			}
 		}
 		s.unlock()
 	}
@@ -130,6 +116,46 @@ func (e *Engine) Stats() Stats {
 		r.MaxBytes = limit
 	}
 	return r
+}
+
+// sums are totals over the slots and segments of a shard. They are kept until it changes.
+type sums struct {
+	bytes, chainBytes                      int64
+	replicaKeys, replicaBytes, replicaVols int64
+	servedKeys                             int64
+	servedSlots                            int32
+	valid                                  bool
+}
+
+func (s *shard) addUp() sums {
+	t := sums{valid: true}
+	for i := range s.segs {
+		t.chainBytes += s.segs[i].held
+	}
+	for i := range s.slots {
+		st := &s.slots[i]
+		t.bytes += st.bytes
+		if st.replica {
+			t.replicaKeys += st.keys
+			t.replicaBytes += st.bytes
+			t.replicaVols += int64(st.replicaVols)
+		}
+		if s.served(i) {
+			t.servedKeys += st.keys
+			t.servedSlots++
+		}
+	}
+	return t
+}
+
+func (t *sums) addTo(r *Stats) {
+	r.Bytes += t.bytes
+	r.ChainBytes += t.chainBytes
+	r.ReplicaKeys += t.replicaKeys
+	r.ReplicaBytes += t.replicaBytes
+	r.ReplicaVolatile += t.replicaVols
+	r.ServedKeys += t.servedKeys
+	r.ServedSlots += int(t.servedSlots)
 }
 
 // ResetStats sets all counters to 0; Keys and Bytes are no counters.

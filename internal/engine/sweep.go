@@ -1,10 +1,6 @@
 package engine
 
-import "time"
-
 const (
-	// sweepEvery is the pause between sweeps that found little.
-	sweepEvery = 100 * time.Millisecond
 	// sweepSample is how many entries with a deadline are a sample, and sweepWalk
 	// how many records it passes on the way. A sample takes several holds.
 	sweepSample = 4 * holdRecords
@@ -38,43 +34,6 @@ type sweep struct {
 // sample is how many entries with a deadline were seen, of those how many had
 // expired, and how many records were passed.
 type sample struct{ seen, gone, passed int }
-
-// sweeper removes expired entries that nobody reads and returns memory that is
-// not used any more. It ends at Close.
-func (e *Engine) sweeper() {
-	t := time.NewTimer(sweepEvery)
-	defer t.Stop()
-	start := time.Now()
-	p := &pacer{e: e, timer: time.NewTimer(sweepEvery), cpuBudget: cpuBudget{now: func() time.Duration { return time.Since(start) }, rest: sweepEvery}}
-	defer p.timer.Stop()
-	for {
-		select {
-		case <-e.stop:
-			return
-		case <-t.C:
-		}
-		e.expiredByReads.Store(0)
-		e.updateClock()
-		p.cpuBudget.begin()
-		for more := true; more && !e.closed.Load(); {
-			_, more = e.sweepAll(p)
-		}
-		p.cpuBudget.end()
-		p.cpuBudget.rest = sweepEvery // the pause is no delay of the next turn
-		e.idleCleaner()
-		e.arena.trim(e.used.Load())
-		e.arena.makeHuge()
-		e.arena.releaseGaps()
-		t.Reset(sweepEvery)
-	}
-}
-
-// updateClock advances the coarse clock, which accesses are stamped with.
-func (e *Engine) updateClock() {
-	now := e.now()
-	e.coarseNow.Store(now)
-	e.coarseTick.Store(tickOf(now))
-}
 
 // expiryDeferred says whether reads leave expired entries that they meet to the sweep.
 func (e *Engine) expiryDeferred() bool {
@@ -189,21 +148,4 @@ func (s *shard) expireAll(now int64) {
 			})
 		}
 	}
-}
-
-// tick returns the timestamp of an access. With a sweeper it comes from the coarse clock,
-// which may be one sweep behind.
-func (e *Engine) tick() uint32 {
-	if e.hasSweeper {
-		return e.coarseTick.Load()
-	}
-	return tickOf(e.now())
-}
-
-// recent returns the time that belongs to tick.
-func (e *Engine) recent() int64 {
-	if e.hasSweeper {
-		return e.coarseNow.Load()
-	}
-	return e.now()
 }

@@ -6,6 +6,7 @@
 package footprint
 
 import (
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
@@ -23,6 +24,10 @@ const (
 	// grace is how long the process may be above its limit, waiting for the next
 	// collection, before garbage counts like everything else.
 	grace = 2 * time.Second
+	// tightEvery is how often a heap at rest is looked at if it could outgrow the limit before
+	// its next collection, and roomyEvery how often otherwise.
+	tightEvery = time.Second
+	roomyEvery = time.Minute
 )
 
 // Meter tells how much memory of the runtime counts against the limit.
@@ -37,6 +42,10 @@ type Meter struct {
 	collected time.Time
 	rest      time.Duration
 	within    time.Time // when the process was last seen within its limit
+
+	seen      int64 // what the runtime held at the last look
+	room      int64 // what it could take beyond that within the limit
+	unsettled bool  // it had grown, or a collection is pending
 }
 
 // New returns a meter for a runtime that may hold grant bytes beside the limit.
@@ -47,10 +56,13 @@ func New(grant int64) *Meter {
 // Excess returns the bytes above the grant that the entries have to leave free.
 // buffers is what sessions hold now, unused what the entries leave free anyway.
 func (m *Meter) Excess(buffers, unused int64) int64 {
-	excess := Round(m.held() - m.grant)
+	held := m.held()
+	excess := Round(held - m.grant)
 	m.live = min(m.live, excess)
 	pressing := excess > max(m.live, unused)
 	released := m.live > 0 && buffers < m.buffers-Step
+	m.unsettled = pressing || released || Round(held) > Round(m.seen)
+	m.seen, m.room = held, m.grant+max(m.live, unused)-held
 	since := time.Since(m.collected)
 	switch {
 	case excess > 0 && since >= m.rest && (pressing || released || since >= recheckAfter):
@@ -70,13 +82,44 @@ func (m *Meter) Excess(buffers, unused int64) int64 {
 	return m.live
 }
 
+// Patience says how long the next call of Excess can wait, provided that its arguments stay the
+// same and no collection runs.
+func (m *Meter) Patience() time.Duration {
+	switch {
+	case m.unsettled:
+		return 0
+	case m.seen > 0 && m.room < difference("/gc/heap/goal:bytes", "/memory/classes/heap/objects:bytes"):
+		return tightEvery
+	case m.seen > m.grant:
+		return recheckAfter
+	}
+	return roomyEvery
+}
+
+// AfterCollections calls fn after garbage collections until done is closed. fn must not block.
+func AfterCollections(done <-chan struct{}, fn func()) {
+	runtime.AddCleanup(new(*byte), func(struct{}) {
+		select {
+		case <-done:
+		default:
+			AfterCollections(done, fn)
+			fn()
+		}
+	}, struct{}{})
+}
+
 // Round rounds up to a Step; less than nothing is 0.
 func Round(n int64) int64 { return (max(n, 0) + Step - 1) / Step * Step }
 
 // Runtime is what the Go runtime holds of the system's memory: heap, stacks and
 // its own tables. The arena of the entries is not part of it.
 func Runtime() int64 {
-	s := [...]metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	return difference("/memory/classes/total:bytes", "/memory/classes/heap/released:bytes")
+}
+
+// difference subtracts one metric of the runtime from another.
+func difference(a, b string) int64 {
+	s := [...]metrics.Sample{{Name: a}, {Name: b}}
 	metrics.Read(s[:])
 	for i := range s {
 		if s[i].Value.Kind() != metrics.KindUint64 {

@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/footprint"
 )
 
@@ -10,7 +11,7 @@ import (
 // whatever the Go runtime holds, takes memory from the entries when it is more
 // than what every process is granted beside the limit.
 const (
-	// memoryEvery is how often memory beside the entries is looked at.
+	// memoryEvery is how often memory beside the entries is looked at while it changes.
 	memoryEvery = 100 * time.Millisecond
 	// sessionGrant and RuntimeGrant are the bytes beside the limit, of session
 	// buffers and of the whole Go runtime. With the program itself, about 16 MiB,
@@ -19,28 +20,28 @@ const (
 	RuntimeGrant = 28 << 20
 )
 
-// memoryLoop takes memory from the entries for what else the process holds. It
-// ends with n.ctx.
+// memoryLoop takes memory from the entries for what else the process holds. While nothing
+// changes it sleeps. It ends with n.ctx.
 func (n *Node) memoryLoop() {
-	t := time.NewTicker(memoryEvery)
-	defer t.Stop()
 	meter := footprint.New(RuntimeGrant)
-	for {
-		select {
-		case <-t.C:
-		case <-n.ctx.Done():
-			return
-		}
+	n.front.WatchBuffers(n.memoryChanged)
+	if n.o.WholeProcess {
+		footprint.AfterCollections(n.ctx.Done(), n.memoryChanged.Notify)
+	}
+	for last := int64(-1); await.Sleep(n.ctx, memoryEvery); {
+		changed := len(n.memoryChanged) > 0 && await.Receive(n.ctx, n.memoryChanged)
 		n.track.Purge()
 		buffers, unused := n.introspect.Sessions().BufferBytes, n.eng.Unused()
 		outside := footprint.Round(buffers - sessionGrant)
 		if n.o.WholeProcess {
 			outside = meter.Excess(buffers, unused)
 		}
-		if n.front != nil {
-			// Half of the grant: the heap takes more than its buffers have.
-			n.front.SetHeadroom(sessionGrant/2 + max(0, unused-outside))
-		}
+		// Half of the grant: the heap takes more than its buffers have.
+		n.front.SetHeadroom(sessionGrant/2 + max(0, unused-outside))
 		_ = n.eng.SetOutside(outside) // what is refused after Close concerns nobody
+		if !changed && unused == last {
+			await.Within(n.ctx, meter.Patience(), n.memoryChanged)
+		}
+		last = unused
 	}
 }

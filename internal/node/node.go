@@ -79,6 +79,7 @@ type Node struct {
 	// Each in the file of its name.
 	refusedValues refusedValues
 	groups        groups
+	memoryChanged await.Signal
 
 	// Requests: request.go.
 	front        Front        // nil without a server
@@ -123,6 +124,8 @@ func Open(o Options) (*Node, error) {
 	if n.o.Engine.File, err = warmFile(&n.o, n.id); err != nil {
 		return nil, err
 	}
+	n.memoryChanged = await.NewSignal()
+	n.o.Engine.OnChange, n.o.Engine.RealTime = n.memoryChanged, o.Now == nil
 	began := time.Now()
 	if n.eng, err = engine.New(n.o.Engine); err != nil {
 		return nil, err

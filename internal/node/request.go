@@ -277,6 +277,7 @@ func (n *Node) Closed(s Session) {
 	n.Forget(s)
 	s.SetAttachment(nil)
 	n.track.Closed(s.ID())
+	n.memoryChanged.Notify()
 	n.relief.Closed(s.ID())
 }
 

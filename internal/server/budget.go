@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -35,11 +36,29 @@ var errBufferLimit = errors.New("buffer limit of all sessions reached")
 // counted but never refused, because moving slots depends on them.
 type budget struct {
 	limit    int64 // never written after New
-	held     atomic.Int64
+	held     gauge
 	refusals atomic.Int64
 	headroom atomic.Int64 // see SetHeadroom
 	heavy    atomic.Int64 // sessions whose large replies others wait for
 }
+
+// gauge is a number of bytes that signals when it passes a whole MiB.
+type gauge struct {
+	atomic.Int64
+	watcher atomic.Pointer[await.Signal]
+}
+
+// Add changes the number by n.
+func (g *gauge) Add(n int64) { g.moved(g.Int64.Add(n)-n, n) }
+
+func (g *gauge) moved(was, by int64) {
+	if w := g.watcher.Load(); w != nil && was>>20 != (was+by)>>20 {
+		w.Notify()
+	}
+}
+
+// WatchBuffers has changed notified whenever the size of all sessions' buffers passes a whole MiB.
+func (s *Server) WatchBuffers(changed await.Signal) { s.budget.held.watcher.Store(&changed) }
 
 // SetHeadroom says how many bytes the buffers of all sessions can hold before
 // they displace something else. Beyond it large replies are made one at a time,
@@ -89,6 +108,7 @@ func (b *budget) take(n int64) bool {
 			return false
 		}
 		if b.held.CompareAndSwap(was, was+n) {
+			b.held.moved(was, n)
 			return true
 		}
 	}
