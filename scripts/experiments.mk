@@ -23,6 +23,13 @@ bench-memory: ## bytes per item beside redis-server and memcached
 bench-engine: ## operations per second and GC pauses beside other Go caches
 	@cd bench && go run ./engine $(ARGS)
 
+.PHONY: bench-memory-spread bench-growth
+bench-memory-spread: build ## bytes per item at 2 million items in 20 processes (ARGS='-shapes 24+64')
+	@cd bench && go run ./memory -ringcache ../bin/ringcache -servers ring-cache -from 2000000 -steps 1 -ttl 0s -processes 20 $(ARGS)
+
+bench-growth: build ## each cost at ten times the keys, connections and nodes (ARGS='-run nodes')
+	@cd bench && go run ./growth $(ARGS)
+
 .PHONY: bench-why bench-single
 bench-why: ## the engine with and without the record behind RING WHY
 	go test -run='^$$' -bench=BenchmarkDepartures -benchtime=2s ./internal/engine

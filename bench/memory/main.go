@@ -32,13 +32,14 @@ func (s shape) String() string { return fmt.Sprintf("%d+%d B", s.Key, s.Value) }
 
 // options are the command line.
 type options struct {
-	shapes   []shape
-	counts   []int
-	ttls     []time.Duration
-	limit    int // MiB that the servers may use
-	smallest int // MiB: the smallest limit
-	settle   time.Duration
-	out      report.Output
+	shapes    []shape
+	counts    []int
+	ttls      []time.Duration
+	processes int
+	limit     int // MiB that the servers may use
+	smallest  int // MiB: the smallest limit
+	settle    time.Duration
+	out       report.Output
 }
 
 func main() { report.Main("memory", run) }
@@ -52,6 +53,7 @@ func run(args []string, stdout, stderr io.Writer) (err error) {
 	to := f.Int("to", 2_000_000, "largest number of items")
 	steps := f.Int("steps", 8, "numbers of items between -from and -to")
 	report.Var(f, &o.ttls, "ttl", "0s,1h", "comma-separated TTLs; 0s is none", report.List(parseTTL))
+	report.Var(f, &o.processes, "processes", "1", "fresh processes for each cell; it then shows the best and the worst", report.AtLeast(1))
 	only := f.String("servers", "ring-cache,redis,memcached", "which of the known servers to start")
 	binary := f.String("ringcache", "", "ring-cache binary (default: built from this checkout)")
 	f.IntVar(&o.limit, "limit", 8192, "memory limit of the servers in MiB; must be above what the items need")
@@ -128,13 +130,25 @@ func table(o options, results []result) *report.Table {
 		Title: fmt.Sprintf("Bytes per item beside key and value, the worst of %d counts from %d to %d items", len(o.counts), o.counts[0], o.counts[len(o.counts)-1]),
 		Head:  []string{"key+value, TTL"},
 	}
-	for steps := range slices.Chunk(results, len(o.counts)) {
-		worst := slices.MaxFunc(steps, func(a, b result) int { return cmp.Compare(a.Overhead, b.Overhead) })
+	if o.processes > 1 {
+		t.Title += fmt.Sprintf(", in the best and the worst of %d processes", o.processes)
+	}
+	byOverhead := func(a, b result) int { return cmp.Compare(a.Overhead, b.Overhead) }
+	for cell := range slices.Chunk(results, len(o.counts)*o.processes) {
+		worst := slices.MaxFunc(cell, byOverhead)
+		best := worst.Overhead
+		for steps := range slices.Chunk(cell, len(o.counts)) {
+			best = min(best, slices.MaxFunc(steps, byOverhead).Overhead)
+		}
 		row := worst.Shape.String()
 		if ttl := time.Duration(worst.TTL * float64(time.Second)); ttl > 0 {
 			row += ", " + strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(ttl.String())
 		}
-		t.Set(row, worst.Server, "%.1f", worst.Overhead)
+		if o.processes > 1 {
+			t.Set(row, worst.Server, "%.1f to %.1f", best, worst.Overhead)
+		} else {
+			t.Set(row, worst.Server, "%.1f", worst.Overhead)
+		}
 	}
 	return t
 }

@@ -1,15 +1,11 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"os"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
-	"github.com/ringcache/ringcache/internal/workload"
+	"github.com/ringcache/ringcache/bench/internal/servers"
 )
 
 // result is one server with one number of items.
@@ -25,7 +21,7 @@ type result struct {
 
 // measure fills every server with every shape and TTL.
 func measure(o options, servers []server) ([]result, error) {
-	bar := report.NewProgress(len(servers) * len(o.shapes) * len(o.ttls) * len(o.counts))
+	bar := report.NewProgress(len(servers) * len(o.shapes) * len(o.ttls) * len(o.counts) * o.processes)
 	defer bar.End()
 	var results []result
 	for _, s := range servers {
@@ -35,11 +31,13 @@ func measure(o options, servers []server) ([]result, error) {
 		}
 		for _, sh := range o.shapes {
 			for _, ttl := range o.ttls {
-				rows, err := fill(o, s, sh, ttl, empty, bar)
-				if err != nil {
-					return nil, fmt.Errorf("%s with %s: %w", s.name, sh, err)
+				for range o.processes {
+					rows, err := fill(o, s, sh, ttl, empty, bar)
+					if err != nil {
+						return nil, fmt.Errorf("%s with %s: %w", s.name, sh, err)
+					}
+					results = append(results, rows...)
 				}
-				results = append(results, rows...)
 			}
 		}
 	}
@@ -106,7 +104,7 @@ const (
 func settledRSS(pid int, most time.Duration) (int64, error) {
 	last, same := int64(-1), 0
 	for deadline := time.Now().Add(most); ; time.Sleep(settleEvery) {
-		rss, err := readRSS(pid)
+		rss, err := servers.Resident(pid)
 		if err != nil {
 			return 0, err
 		}
@@ -119,20 +117,4 @@ func settledRSS(pid int, most time.Duration) (int64, error) {
 			return rss, nil
 		}
 	}
-}
-
-func readRSS(pid int) (int64, error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		return 0, fmt.Errorf("resident memory is read from /proc, which only Linux has: %w", err)
-	}
-	return parseRSS(string(text))
-}
-
-func parseRSS(status string) (int64, error) {
-	kb, err := strconv.ParseInt(strings.TrimSuffix(workload.Fields(status)["VmRSS"], " kB"), 10, 64)
-	if err != nil {
-		return 0, errors.New("the process has no VmRSS: it has ended")
-	}
-	return kb << 10, nil
 }

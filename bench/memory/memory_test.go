@@ -24,7 +24,7 @@ func TestServers(t *testing.T) {
 			if len(servers) == 0 {
 				t.Skipf("%s is not installed", name)
 			}
-			o := options{shapes: []shape{{16, 16}}, counts: []int{20_000, 50_000}, ttls: []time.Duration{0, time.Hour}, limit: 256, smallest: 1, settle: 1}
+			o := options{shapes: []shape{{16, 16}}, counts: []int{20_000, 50_000}, ttls: []time.Duration{0, time.Hour}, limit: 256, smallest: 1, settle: 1, processes: 1}
 			if name == "memcached" {
 				o.ttls = o.ttls[:1]
 			}
@@ -55,7 +55,7 @@ func TestTooSmallLimit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := options{shapes: []shape{{16, 1000}}, counts: []int{50_000}, ttls: []time.Duration{0}, limit: 2, smallest: 1, settle: 1}
+	o := options{shapes: []shape{{16, 1000}}, counts: []int{50_000}, ttls: []time.Duration{0}, limit: 2, smallest: 1, settle: 1, processes: 1}
 	if _, err := measure(o, servers); err == nil || !strings.Contains(err.Error(), "holds") {
 		t.Errorf("a server that evicted was measured: %v", err)
 	}
@@ -79,9 +79,6 @@ func TestParse(t *testing.T) {
 	}
 	if got, err := spread(7, 7, 1); err != nil || !slices.Equal(got, []int{7}) {
 		t.Errorf("spread of one = %v, %v", got, err)
-	}
-	if n, err := parseRSS("Name:\tx\nVmRSS:\t    1024 kB\nThreads: 1\n"); err != nil || n != 1<<20 {
-		t.Errorf("parseRSS = %d, %v", n, err)
 	}
 	for _, args := range [][]string{{"-shapes", "1+1"}, {"-shapes", "x"}, {"-from", "0"}, {"-ttl", "1s"}, {"-ttl", "x"}, {"-o", "xml"}, {"-servers", "best"}, {"-servers", ""}} {
 		if err := run(args, io.Discard, io.Discard); err == nil {
@@ -119,5 +116,15 @@ func TestJSON(t *testing.T) {
 	}
 	if !json.Valid(b.Bytes()) || !strings.Contains(b.String(), `"overhead_bytes": 1.5`) {
 		t.Error(b.String())
+	}
+}
+
+func TestTableShowsBestAndWorstProcess(t *testing.T) {
+	var results []result
+	for _, b := range []float64{15, 32, 17, 16} {
+		results = append(results, result{Server: "x", Overhead: b})
+	}
+	if got := table(options{counts: []int{1, 2}, processes: 2}, results).Rows; got[0][1] != "17.0 to 32.0" {
+		t.Error(got)
 	}
 }
