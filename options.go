@@ -222,6 +222,16 @@ type Options struct {
 	// key when it is first needed.
 	MirrorReads int
 
+	// LinkSecret is shared by all nodes of linked clusters, and opens nothing but the link; see
+	// docs/two-data-centres.md. It has at least MinClusterSecret bytes.
+	LinkSecret string
+	// LinkBytes is how many bytes of values the node takes from linked clusters per second;
+	// default 8 MiB. With a negative value only deletes travel.
+	LinkBytes int64
+	// LinkBacklog is how many bytes of changed keys the node keeps for each linked cluster that
+	// cannot be reached; default 1 % of MaxMemory, at least 8 MiB.
+	LinkBacklog int64
+
 	// IO is how connections are served: "uring" (Linux 5.19 or later) and "epoll"
 	// (Linux) use event loops, "std" uses one goroutine per connection. The default,
 	// "auto", picks the first that works. TLS needs "std". Open fails if the chosen one

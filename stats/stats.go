@@ -24,6 +24,7 @@ type Node struct {
 	Handoff     Handoff
 	Replication Replication
 	HotKeys     HotKeys
+	Links       []Link // to other clusters
 }
 
 // Server describes the node and its process.

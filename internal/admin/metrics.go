@@ -98,7 +98,7 @@ func families(s *stats.Node) (all []family) {
 		}
 	}
 	all = append(all, family{"redis_instance_info", gauge, "", single(1, instance...)})
-	return append(all, labelled(s)...)
+	return slices.Concat(all, labelled(s), linkFamilies(s.Links))
 }
 
 // instanceLabels are the fields of INFO that label redis_instance_info.

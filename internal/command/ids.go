@@ -128,6 +128,8 @@ const (
 	RCTenure
 	RCCopy
 	RCLoad
+	RCLink
+	RCLinks
 
 	// Scripts.
 	Eval
@@ -300,6 +302,8 @@ const (
 	RingHistory
 	RingInspect
 	RingMeta
+	RingLink
+	RingReady
 	RingMigrate
 	RingNodes
 	RingNote

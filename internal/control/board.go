@@ -21,6 +21,9 @@ type Topic[R any] struct {
 	Command string // by which peers exchange them
 	File    string // in the data directory
 
+	// Rare says that most clusters have no such records: a node without any compares only on occasion.
+	Rare bool
+
 	// Merge returns the records that win, in a canonical order, without changing its arguments.
 	Merge  func(a, b []R) []R
 	Stamp  func(R) uint64

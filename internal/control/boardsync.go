@@ -36,9 +36,13 @@ func (b *Board[R]) run() {
 	s, t := b.s, time.NewTimer(await.ToBeat(boardPeriod))
 	defer t.Stop()
 	for {
+		period := t.C
+		if b.topic.Rare && len(b.Records()) == 0 {
+			period = nil
+		}
 		select {
 		case <-b.wake:
-		case <-t.C:
+		case <-period:
 			t.Reset(await.ToBeat(boardPeriod))
 			if others := s.others(); len(others) > 0 {
 				b.exchangeWith(others[rand.IntN(len(others))].ID)

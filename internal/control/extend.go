@@ -1,7 +1,10 @@
 package control
 
 import (
+	"cmp"
+
 	"github.com/ringcache/ringcache/internal/operate"
+	"github.com/ringcache/ringcache/internal/topology"
 )
 
 // This file lets another room answer RING subcommands for the whole cluster.
@@ -24,4 +27,10 @@ func Gather[T any](s *Service, topic string, args ...string) (answers []T, silen
 		answers = append(answers, answer)
 	}
 	return answers, silent
+}
+
+// Order asks one member about a topic, and returns only whether that failed.
+func (s *Service) Order(m *topology.Member, topic string, args ...string) error {
+	reply, err := s.askMember(m, append([]string{topic}, args...)...)
+	return cmp.Or(err, reply.Err())
 }

@@ -39,6 +39,7 @@ func (k Keyspace) Flush() {
 		keys, rest := s.detach()
 		s.removed[EventInvalidate] += int64(keys)
 		s.noteFlush()
+		s.auditFlush()
 		s.emit(EventFlush, AllSlots, nil, 0)
 		k.unlock(s)
 		s.mu.yield()

@@ -16,18 +16,19 @@ type Item struct {
 // Unlock, nor by another goroutine, and no Engine method may be called before
 // Unlock. Keep holds short: other slots of the shard wait.
 type Txn struct {
-	s        *shard
-	st       *slotState
-	span     *Span // if not nil, s, st and slot follow the keys
-	now      int64 // unread until it is needed
-	slot     uint16
-	held     bool
-	found    bool     // this hold has looked at an entry
-	special  bool     // Unlock has more to do than to unlock
-	writing  bool     // see Writing
-	noTouch  bool     // reads leave recency as it is
-	author   uint64   // who makes the changes, for the Observer
-	borrowed [][]byte // checked builds only: what was lent, to be overwritten
+	s         *shard
+	st        *slotState
+	span      *Span // if not nil, s, st and slot follow the keys
+	now       int64 // unread until it is needed
+	slot      uint16
+	held      bool
+	found     bool     // this hold has looked at an entry
+	special   bool     // Unlock has more to do than to unlock
+	writing   bool     // see Writing
+	noTouch   bool     // reads leave recency as it is
+	unaudited bool     // see Unaudited
+	author    uint64   // who makes the changes, for the Observer
+	borrowed  [][]byte // checked builds only: what was lent, to be overwritten
 }
 
 func (s *shard) begin(slot uint16, st *slotState) *Txn {
@@ -48,7 +49,7 @@ func (t *Txn) Unlock() {
 		}
 		t.s.unclaim()
 		t.s.settled()
-		t.special, t.noTouch, t.writing, t.author = false, false, false, 0
+		t.special, t.noTouch, t.writing, t.unaudited, t.author = false, false, false, false, 0
 	}
 	t.s.unlock()
 }
@@ -157,6 +158,9 @@ func (t *Txn) SetDeadline(key []byte, deadline int64) bool {
 	t.s.changed(t.slot, key, false)
 	t.now = t.s.writeTime(t.now)
 	l, _, _ := t.s.alive(t.slot, h, key, t.now)
+	if t.s.audit != nil {
+		t.s.edited(EditDeadline, t.slot, key, nil, deadline, l)
+	}
 	if l == 0 {
 		return false
 	}
@@ -171,6 +175,9 @@ func (t *Txn) SetDeadline(key []byte, deadline int64) bool {
 // touched for the import window all the same: its deletion must not be undone.
 func (t *Txn) Delete(key []byte) bool {
 	t.turn(key)
+	if t.s.audit != nil {
+		t.Outdate(key)
+	}
 	t.s.changed(t.slot, key, false)
 	return t.discard(key, EventDelete)
 }

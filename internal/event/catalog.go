@@ -37,6 +37,14 @@ const (
 	Unpinned      Code = "pins.removed"
 	Grouped       Code = "pins.grouped"
 	PinsLearned   Code = "pins.learned"
+	LinkAdded     Code = "link.added"
+	LinkRemoved   Code = "link.removed"
+	LinkPaused    Code = "link.paused"
+	LinkResumed   Code = "link.resumed"
+	LinkDown      Code = "link.down"
+	LinkUp        Code = "link.up"
+	LinkOverflow  Code = "link.overflow"
+	LinkAged      Code = "link.aged"
 	Note          Code = "note.added"
 	Configured    Code = "config.set"
 	Flushed       Code = "flush.ordered"
@@ -97,6 +105,14 @@ var catalog = map[Code]struct {
 	Unpinned:      {0, "{0} slots are not pinned any more", "{0} 个槽已取消固定"},
 	Grouped:       {0, "group {0}: {1} slots are pinned to {2} nodes", "分组 {0}：{1} 个槽已固定到 {2} 个节点"},
 	PinsLearned:   {detail, "pins came from another member: {0} slots are pinned", "从其他成员同步了固定规则：共 {0} 个槽"},
+	LinkAdded:     {0, "the link {0} leads to {1}", "集群链路 {0} 已指向 {1}"},
+	LinkRemoved:   {0, "the link {0} is removed", "集群链路 {0} 已移除"},
+	LinkPaused:    {0, "the link {0} is paused: drops travel, values do not", "集群链路 {0} 已暂停：只同步删除，不同步值"},
+	LinkResumed:   {0, "the link {0} carries values again", "集群链路 {0} 已恢复同步值"},
+	LinkDown:      {0, "the link {0} is down: {1}", "集群链路 {0} 已中断：{1}"},
+	LinkUp:        {0, "the link {0} has caught up", "集群链路 {0} 已恢复并追平"},
+	LinkOverflow:  {0, "the backlog of link {0} had no room for {1} changes: the twin will age their slots", "集群链路 {0} 的积压已满，{1} 次变更未能记录：对端将老化相应的槽"},
+	LinkAged:      {0, "{1} slots are aged: the twin {0} was flushed or lost track of its changes", "{1} 个槽开始老化：对端 {0} 已被清空或丢失了变更记录"},
 	Note:          {0, "{0}", "{0}"},
 	Configured:    {0, "{0} is set to {1}", "{0} 已设为 {1}"},
 	Flushed:       {0, "all keys were deleted by {0}", "所有键已被 {0} 清空"},

@@ -89,6 +89,7 @@ func delEx(c *Call) {
 	}
 	it, found := c.Tx.Peek(key)
 	if !found {
+		c.Tx.Outdate(key)
 		c.W.Int(0)
 		return
 	}

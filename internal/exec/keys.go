@@ -75,6 +75,7 @@ func (c *Call) move(nx bool) bool {
 	if !c.replace(to, it.Value, it.Deadline) {
 		return false
 	}
+	c.Tx.Outdate(to)
 	c.Tx.Delete(from)
 	c.Tx.Announce(opRenameFrom, from)
 	c.Tx.Announce(opRenameTo, to)

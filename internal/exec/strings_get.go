@@ -88,6 +88,8 @@ func valuesSize(tx *engine.Txn, keys [][]byte) (size int) {
 func getDel(c *Call) {
 	if writeValue(c, c.Args[1]) {
 		c.remove(c.Args[1])
+	} else {
+		c.Tx.Outdate(c.Args[1])
 	}
 }
 

@@ -151,6 +151,9 @@ func set(c *Call) {
 			return
 		}
 		if o.nx && found || o.xx && !found || !holds {
+			if o.xx {
+				c.Tx.Outdate(key)
+			}
 			if !o.get {
 				c.W.Null()
 			}
@@ -256,6 +259,9 @@ func (c *Call) setPairs(pairs [][]byte, o *setOptions, deadline int64) bool {
 	}
 	for i := 0; i < len(pairs) && (o.nx || o.xx); i += 2 {
 		if c.Tx.Has(pairs[i]) == o.nx {
+			for j := 0; j < len(pairs) && o.xx; j += 2 {
+				c.Tx.Outdate(pairs[j])
+			}
 			c.W.Int(0)
 			return false
 		}
@@ -280,5 +286,8 @@ func (c *Call) setPairs(pairs [][]byte, o *setOptions, deadline int64) bool {
 // delIfEq: DELIFEQ key value
 func delIfEq(c *Call) {
 	it, ok := c.Tx.Peek(c.Args[1])
+	if !ok {
+		c.Tx.Outdate(c.Args[1])
+	}
 	c.writeBool(ok && bytes.Equal(it.Value, c.Args[2]) && c.remove(c.Args[1]))
 }

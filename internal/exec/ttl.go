@@ -64,6 +64,9 @@ func expire(c *Call) {
 	key := c.Args[1]
 	if f != (expireFlags{}) {
 		it, found := c.Tx.Peek(key)
+		if !found && !f.gt {
+			c.Tx.Outdate(key)
+		}
 		if !found || !f.allow(it.Deadline, when) {
 			c.W.Int(0)
 			return

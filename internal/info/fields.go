@@ -34,6 +34,7 @@ var sections = []struct {
 	{"Cluster", true, cluster},
 	{"Intake", false, intake},
 	{"Peers", false, peers},
+	{"Links", false, links},
 	{"Hotkeys", false, hotKeys},
 	{"Keyspace", true, keyspace},
 }

@@ -66,6 +66,17 @@ func peers(s *stats.Node) (out []Field) {
 	return out
 }
 
+func links(s *stats.Node) []Field {
+	out := []Field{field("ringcache_links", len(s.Links))}
+	for i, l := range s.Links {
+		out = append(out, line("ringcache_link", i, "name=%s,state=%s,paused=%t,heard_ms=%d,owed_keys=%d,owed_bytes=%d,backlog_bytes=%d,sent_bytes=%d,received_bytes=%d,"+
+			"drops=%d,values=%d,values_left_out=%d,aged_slots=%d,expected_hit_ratio=%.3f",
+			l.Name, l.State, l.Paused, l.Heard.Milliseconds(), l.OwedKeys, l.OwedBytes, l.BacklogBytes, l.SentBytes, l.ReceivedBytes,
+			l.Drops, l.Values, l.ValuesLeftOut, l.AgedSlots, l.ExpectedHitRatio))
+	}
+	return out
+}
+
 func degraded(list []stats.Peer) (count int) {
 	for _, p := range list {
 		if p.Degraded != "no" {

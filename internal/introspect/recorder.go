@@ -83,7 +83,7 @@ func (r *Recorder) Took(c server.Client, id command.ID, calls int, each time.Dur
 		h.CompareAndSwap(nil, new(latency.Histogram))
 	}
 	h.Load().Add(each, uint64(calls))
-	if t := r.events.Threshold(); t > 0 && each.Milliseconds() >= t {
+	if t := r.events.Threshold(); t > 0 && each.Milliseconds() >= t && id != command.RCLink { // which waits on purpose
 		kind := eventCommand
 		if command.ByID(id).Flags.Has(command.Fast) {
 			kind = eventFast

@@ -21,6 +21,10 @@ import (
 // one is refused.
 const PeerProtocol = 1
 
+// TwinRealm takes the place of the cluster's name between nodes of two clusters, which prove the link
+// secret instead. No cluster can have this name.
+const TwinRealm = "\x00twin"
+
 const (
 	nonceBytes   = 16
 	proofBytes   = sha256.Size
@@ -169,6 +173,9 @@ func (a *PeerAuth) serverVerify(h *Handshake, args [][]byte) error {
 
 // otherSecret says whose secret is missing, as far as this side can know.
 func (a *PeerAuth) otherSecret() error {
+	if a.Cluster == TwinRealm {
+		return fmt.Errorf("%w: the twin has another link secret; set link-secret to the same value on all nodes of both clusters", errs.ErrAuth)
+	}
 	if len(a.Secret) == 0 {
 		return fmt.Errorf("%w: the peer has a cluster secret and this node has none; set cluster-secret to the same value on every node", errs.ErrAuth)
 	}

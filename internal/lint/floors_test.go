@@ -124,6 +124,8 @@ var Rooms = []Room{
 		Why: "operators see a node through snapshots, and ask it for every change"},
 	{Path: "internal/relief", Floor: 2, Same: []string{"internal/control", "internal/operate"}, NoStd: []string{"net"},
 		Why: "what is done about hot keys reaches clients and peers through the node alone"},
+	{Path: "internal/twin", Floor: 2, Same: []string{"internal/control", "internal/operate", "internal/link", "internal/handoff"},
+		Why: "a link to another cluster follows the serving bits, and never sets one"},
 	{Path: "internal/handoff", Floor: 2, Same: []string{"internal/link"}, Never: []string{"internal/membership"},
 		Why: "moving slots follows Views, not rumours"},
 	{Path: "internal/transfer", Floor: 2, Same: []string{"internal/handoff"}, Never: []string{"internal/membership"},

@@ -1,6 +1,7 @@
 package loader
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"math/rand/v2"
@@ -80,4 +81,24 @@ func uvarints(b []byte, fields ...*uint64) (rest []byte, ok bool) {
 // same result.
 func (e *envelope) jittered(d time.Duration, fraction float64) time.Duration {
 	return d - time.Duration(float64(d)*fraction*float64(uint16(e.version))/(1<<16))
+}
+
+// IsEnvelope reports whether a value that begins with head may be an entry of a typed cache.
+func IsEnvelope(head []byte) bool { return len(head) > fixedHeader && head[0] == format1 }
+
+// IsLease reports whether a value is the marker of a load under way; 32 bytes of it are enough to tell.
+func IsLease(value []byte) bool {
+	if !IsEnvelope(value) || kind(value[1]) != kindLease {
+		return false
+	}
+	e, err := parseEnvelope(value)
+	return err == nil && e.compression == Uncompressed && len(e.body) == 0
+}
+
+// SameAnswer reports whether two values are entries of a typed cache that differ only in when and by
+// whom they were written.
+func SameAnswer(a, b []byte) bool {
+	x, errX := parseEnvelope(a)
+	y, errY := parseEnvelope(b)
+	return errX == nil && errY == nil && x.kind == y.kind && x.compression == y.compression && bytes.Equal(x.body, y.body)
 }

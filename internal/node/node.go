@@ -27,6 +27,7 @@ import (
 	"github.com/ringcache/ringcache/internal/ring"
 	"github.com/ringcache/ringcache/internal/topology"
 	"github.com/ringcache/ringcache/internal/transfer"
+	"github.com/ringcache/ringcache/internal/twin"
 	"github.com/ringcache/ringcache/internal/why"
 )
 
@@ -89,6 +90,7 @@ type Node struct {
 	watches      struct{ sessions, keys, bytes atomic.Int64 }
 	track        *notify.Notifier
 	detector     *hotkey.Detector // hot.go
+	twins        *twin.Service
 	relief       *relief.Service
 	publish      func(channel, message []byte, shard bool) int // deliver, made once
 	messageRelay messageRelay
@@ -145,6 +147,7 @@ func Open(o Options) (*Node, error) {
 	n.restore(took)
 	err = n.openLinks()
 	n.openControl()
+	n.openTwins()
 	n.openMonitor()
 	if err = errors.Join(err, n.openRelief()); err != nil {
 		return nil, errors.Join(err, n.Close())
@@ -171,7 +174,7 @@ func (n *Node) openHandoff() {
 	n.transfer = transfer.New(transfer.Options{Engine: n.eng, Boot: n.boot, Send: n.sendImport, Rate: o.WarmRate, Bytes: o.WarmBytes,
 		OnImported: func(by handoff.Peer, slots []handoff.Range) { n.barrier.Taken(by, slots) }})
 	n.openIntrospect()
-	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: countedSlots{n.transfer, n.Recorder},
+	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: countedSlots{n.transfer, n},
 		Log: n.eng, Seeded: o.Seeded, Send: n.sendRelease, Logger: n.log})
 	n.witness = why.NewWitness(n.eng, n.barrier, n.transfer)
 	n.steps = n.newStepper()
@@ -246,6 +249,7 @@ func (n *Node) Close() error {
 		if n.Staying() {
 			n.flushCopies()
 		}
+		n.leaveTwins()
 		n.monitor.Flush()
 		n.messageRelay.close()
 		n.cancel()

@@ -48,6 +48,8 @@ func (n *Node) openLinks() (err error) {
 func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	st, _ := s.Attachment().(*peerSession)
 	switch {
+	case fromTwin(s, cmd, args):
+		n.twinCommand(s, cmd, args, w)
 	case cmd.ID == command.RCHello && n.o.Single:
 		w.Error("RCMISMATCH " + errNoPeers.Error())
 		n.refusedPeer(s, errNoPeers)
@@ -61,7 +63,7 @@ func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *re
 		s.SetAttachment(&peerSession{handshake: h})
 	case cmd.ID == command.RCAuth:
 		n.peerAuth(s, st, args, w)
-	case st == nil || !st.proven:
+	case st == nil || !st.proven || cmd.ID == command.RCLink:
 		w.Error("ERR unknown command '" + cmd.Name + "'")
 	case cmd.ID == command.RCPing:
 		n.ping(len(args) > 1, w)
@@ -81,6 +83,8 @@ func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *re
 		n.transfer.Serve(st.id, cmd, args, w)
 	case cmd.ID == command.RCPins || cmd.ID == command.RCMoves || cmd.ID == command.RCRing:
 		n.control.Execute("", cmd, args, w)
+	case cmd.ID == command.RCLinks:
+		n.twins.Execute("", cmd, args, w)
 	case cmd.ID == command.RCRules:
 		n.relief.Execute(nil, cmd, args, w)
 	case cmd.ID == command.RCStanding:

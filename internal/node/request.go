@@ -140,6 +140,9 @@ func (n *Node) read(slot uint16, key, dst []byte) ([]byte, error) {
 	if err != nil && n.importing(slot) { // the import began during the read
 		return nil, errs.ErrNotServing
 	}
+	if n.twins.Sampling() && n.twins.Picks() && !errors.Is(err, errs.ErrNotServing) {
+		n.twins.Read(key, err == nil)
+	}
 	if s.weight > 0 && (err == nil || errors.Is(err, errs.ErrNotFound)) {
 		n.count(s, slot, borrow(key), false, len(key)+len(value)-len(dst), 1)
 	}
@@ -199,6 +202,9 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 			n.trackReads(s, c)
 		}
 	}
+	if n.twins.Sampling() {
+		n.sampleReads(r, tx)
+	}
 	picked, mark := n.startSample(n.detector.Pick(r.slot), r.slot), len(r.w.Buf)
 	exec.Run(c)
 	if r.cmd.ID == command.ObjectFreq {
@@ -249,6 +255,8 @@ func (n *Node) nodeCommand(s Session, cmd *command.Command, args [][]byte, w *re
 		n.peerCommand(s, cmd, args, w)
 	case cmd.ID == command.RingHistory || cmd.ID == command.RingGauge:
 		n.monitor.Execute(cmd, args, w)
+	case cmd.ID == command.RingLink || cmd.ID == command.RingReady:
+		n.twins.Execute(userOf(s), cmd, args, w)
 	case relief.Serves(cmd):
 		n.relief.Execute(s.(relief.Client), cmd, args, w)
 	case cmd.ID == command.RingInspect:
@@ -275,6 +283,7 @@ func (n *Node) Prefetch(slots []uint16, keys [][]byte) {
 // Closed forgets a session that has ended.
 func (n *Node) Closed(s Session) {
 	n.Forget(s)
+	closeTwinSession(s)
 	s.SetAttachment(nil)
 	n.track.Closed(s.ID())
 	n.memoryChanged.Notify()

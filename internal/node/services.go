@@ -47,16 +47,18 @@ func callerOf(s Session) introspect.Caller {
 	return introspect.Caller{User: userOf(s), Addr: s.RemoteAddr(), ReadOnly: s.ReadOnly(), Native: isPeer || s.TriesAgain()}
 }
 
-// countedSlots resets the statistics of a slot whenever the node begins to serve it.
+// countedSlots resets the statistics of a slot whenever the node begins to serve it, and tells
+// the cluster links.
 type countedSlots struct {
 	*transfer.Transfer
-	rec *introspect.Recorder
+	n *Node
 }
 
 func (c countedSlots) SetServing(slot uint16, on bool) {
 	if on {
-		c.rec.ResetSlot(slot)
+		c.n.ResetSlot(slot)
 	}
+	c.n.twins.SetServing(slot, on)
 	c.Transfer.SetServing(slot, on)
 }
 
@@ -111,6 +113,9 @@ func (n host) FillStats(st *stats.Node, want info.Selection) {
 	if want["Cluster"] || want["Peers"] {
 		st.Member, st.Handoff = n.memberStats(), n.handoffStats()
 		n.control.FillStats(st)
+	}
+	if want["Links"] {
+		st.Links = n.twins.Stats()
 	}
 	if want["Hotkeys"] {
 		st.HotKeys = n.relief.Stats()

@@ -37,6 +37,7 @@ func (n *Node) begin(ctx context.Context) error {
 		n.wg.Go(n.shardLoop)  // ends with n.ctx
 	}
 	n.wg.Go(n.relief.Run)  // ends with n.ctx
+	n.wg.Go(n.twins.Run)   // ends with n.ctx
 	n.wg.Go(n.control.Run) // ends with n.ctx
 	n.wg.Go(n.monitor.Run) // ends with n.ctx
 	if n.o.Standalone || n.o.Port == 0 {

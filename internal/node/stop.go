@@ -33,6 +33,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	why, err := n.steps.Drain(ctx)
 	n.reportLoss(ctx, why)
 	n.barrier.Retire() // an owner that has not asked for its slots by now finds nobody to ask
+	n.twins.Leave()
 	if err = errors.Join(err, n.membership().Leave(ctx)); err == nil {
 		n.log.Info("left the cluster")
 	}

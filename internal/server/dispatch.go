@@ -139,6 +139,8 @@ func (s *Session) dispatch(args [][]byte) *command.Command {
 		s.w.Error(errMaxClients)
 		s.srv.counters.rejected.Add(1)
 		s.closing = true
+	case s.twin && cmd.ID != command.RCLink && cmd.ID != command.Ping:
+		s.w.Error("NOPERM the link secret opens nothing but the cluster link")
 	case !s.authed && !s.peer && !cmd.Flags.Has(command.NoAuth):
 		s.w.Error("NOAUTH Authentication required.")
 	case s.Restricted() && !s.permit(cmd, args):

@@ -41,6 +41,7 @@ type Session struct {
 
 	authed   bool
 	peer     bool
+	twin     bool // a peer from another cluster
 	surplus  bool // accepted for a peer beyond MaxClients
 	closing  bool // close after the replies were flushed
 	skip     bool // the reply of the current command is dropped
@@ -188,6 +189,13 @@ func (s *Session) SetPeer(peer bool) {
 		s.surplus = false
 	}
 	s.setAuthed(s.authed)
+}
+
+// SetTwin marks the session, for good, as that of a node of a linked cluster: a peer that may send
+// nothing but RC.LINK and PING.
+func (s *Session) SetTwin() {
+	s.twin = true
+	s.SetPeer(true)
 }
 
 // CloseAfterReply ends the session once the reply of the current command and

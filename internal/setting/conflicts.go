@@ -1,6 +1,7 @@
 package setting
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -23,6 +24,7 @@ type Conflict struct {
 
 // Conflicts returns the conflicts between the values. p is nil for a Go program.
 func Conflicts(v *Values, p *Process) (found []Conflict) {
+	found = linkConflicts(v)
 	type keys = []string
 	add := func(k keys, format string, a ...any) { found = append(found, Conflict{k, fmt.Errorf(format, a...)}) }
 	if v.TLSCert == "" && (v.TLSKey != "" || v.TLSCA != "") {
@@ -108,4 +110,11 @@ func GossipBind(addr string) string {
 		return "127.0.0.1:" + port
 	}
 	return addr
+}
+
+func linkConflicts(v *Values) []Conflict {
+	if v.LinkSecret == "" || v.LinkSecret != v.ClusterSecret && v.LinkSecret != v.Password {
+		return nil
+	}
+	return []Conflict{{[]string{"link-secret"}, errors.New("is the same as cluster-secret or the password, so it would open more than the link; choose another")}}
 }

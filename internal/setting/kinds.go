@@ -252,6 +252,16 @@ func sampling(p *int) Kind {
 	})
 }
 
+// sizeOrNone stores 0 as -1, because a zero field would select the default.
+func sizeOrNone(p *int64, most int64) Kind {
+	k := size(p, 0, most)
+	return Kind{Type: k.Type, Limit: k.Limit, field: p, set: func(s string) (string, error) {
+		shown, err := k.set(s)
+		*p = cmp.Or(*p, -1)
+		return shown, err
+	}}
+}
+
 // weight stores 0 as -1, because a zero field would select the default.
 func weight(p *float64) Kind {
 	limit := fmt.Sprint("0 to ", topology.MaxWeight)

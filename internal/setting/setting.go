@@ -86,6 +86,7 @@ func (v Values) WithDefaults() Values {
 	}
 	v.MaxMemory = cmp.Or(v.MaxMemory, DefaultMaxMemory)
 	v.BufferLimit = cmp.Or(v.BufferLimit, max(minBufferLimit, v.MaxMemory/4, 2*int64(v.MaxValue)))
+	v.LinkBacklog = cmp.Or(v.LinkBacklog, max(8<<20, v.MaxMemory/100))
 	v.JoinTimeout = cmp.Or(v.JoinTimeout, DefaultJoinTimeout)
 	v.Bound = cmp.Or(v.Bound, ring.DefaultBound)
 	v.Logger = cmp.Or(v.Logger, slog.New(slog.DiscardHandler))

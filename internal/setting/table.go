@@ -68,6 +68,9 @@ type Values struct {
 	HotKeyRules                      []string
 	WarmRate, WarmBytes, MirrorReads int
 
+	LinkSecret             string
+	LinkBytes, LinkBacklog int64
+
 	IO             string
 	Loops          int
 	HoldProcessors bool
@@ -119,6 +122,7 @@ func Keys(v *Values, p *Process) []Key {
 		group("Placement", placementKeys(v)),
 		group("Clients", clientKeys(v)),
 		group("Hot keys", hotKeyKeys(v)),
+		group("Cluster links", linkKeys(v)),
 		group("Diagnostics", diagnosticKeys(v)),
 		group("TLS", tlsKeys(v)),
 		group("Failure detection", detectionKeys(v)),
@@ -257,6 +261,17 @@ func hotKeyKeys(v *Values) []Key {
 			Usage: "count one access in this many to find hot keys, and fewer under heavy load; 1 counts all, 0 turns detection off"},
 		{Name: "hotkey-rules", Example: "pay:* never;sku:* ask reads=1000", Kind: hotKeyRules(&v.HotKeyRules),
 			Usage: "rules for hot keys, separated by semicolons; they apply beside those set with ringcache hotkeys rule, and should be the same on all nodes; see docs/hot-keys.md"},
+	}
+}
+
+func linkKeys(v *Values) []Key {
+	return []Key{
+		{Name: "link-secret", Secret: true, Example: "another long random string", Kind: secret(&v.LinkSecret, MinClusterSecret),
+			Usage: "secret shared by all nodes of linked clusters; it opens nothing but the link; see docs/two-data-centres.md"},
+		{Name: "link-bytes", Default: "8mb", Example: "1mb", Kind: sizeOrNone(&v.LinkBytes, 1<<40),
+			Usage: "maximum bytes of values per second that this node takes from linked clusters; with 0 only deletes travel"},
+		{Name: "link-backlog", Default: auto, Example: "64mb", Kind: size(&v.LinkBacklog, 1<<10, 1<<40).orAuto(nil),
+			Usage: "bytes of changed keys to keep for each linked cluster that cannot be reached; auto is 1% of max-memory, at least 8mb"},
 	}
 }
 

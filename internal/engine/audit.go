@@ -1,0 +1,143 @@
+package engine
+
+// Auditor hears what clients are about to do to the keys of served slots, with what the feeds lack:
+// changes that find no key, and what a write replaces. Expiry, eviction and entries that arrive from
+// elsewhere are no edits. It is called under the shard's lock, with the rules of an Observer.
+type Auditor interface {
+	// Edited borrows the Edit and its bytes. A write may still fail for lack of memory.
+	Edited(*Edit)
+	Flushed(slot uint16)
+}
+
+// EditKind says what an Edit does.
+type EditKind uint8
+
+const (
+	EditWrite    EditKind = iota
+	EditLapse             // a write whose deadline has passed
+	EditDeadline          // only the deadline is set
+	EditDelete            // or Txn.Outdate; nothing is told but the key
+)
+
+// Edit is a client's change of a key.
+type Edit struct {
+	Kind                  EditKind
+	Found                 bool
+	Slot                  uint16
+	Key                   []byte
+	Old, New              []byte // the values, if a write has found the key
+	OldDeadline, Deadline int64
+}
+
+// audit is the state of a shard that has an Auditor.
+type audit struct {
+	Auditor
+	edit   Edit
+	copies []byte // of key and value, for the reason given at tell
+}
+
+// auditKeep is up to how many bytes a shard keeps for its copies.
+const auditKeep = 16 << 10
+
+// Audit makes a the Auditor; nil for none.
+func (e *Engine) Audit(a Auditor) {
+	for i := range e.shards {
+		s := &e.shards[i]
+		s.mu.Lock()
+		if s.audit = nil; a != nil {
+			s.audit = &audit{Auditor: a}
+		}
+		s.unlock()
+	}
+}
+
+// edited calls the Auditor. old is the key's record, or 0.
+func (s *shard) edited(kind EditKind, slot uint16, key, value []byte, deadline int64, old loc) {
+	a := s.audit
+	if s.txn.unaudited || !s.served(s.e.place(slot)) {
+		return
+	}
+	a.copies = append(a.copies[:0], key...)
+	a.edit = Edit{Kind: kind, Found: old != 0, Slot: slot, Key: a.copies, Deadline: deadline}
+	if old != 0 {
+		r := s.e.arena.record(old)
+		if a.edit.OldDeadline = s.deadline(r); kind != EditDeadline {
+			a.copies = append(a.copies, value...)
+			a.edit.Old, a.edit.New = s.value(r), a.copies[len(key):]
+		}
+	}
+	a.Edited(&a.edit)
+	if a.edit = (Edit{}); cap(a.copies) > auditKeep {
+		a.copies = nil
+	}
+}
+
+func (s *shard) auditWrite(slot uint16, key, value []byte, deadline, now int64, old loc) {
+	kind := EditWrite
+	if deadline != 0 && expired(deadline, now) {
+		kind = EditLapse
+	}
+	s.edited(kind, slot, key, value, deadline, old)
+}
+
+func (s *shard) auditFlush() {
+	for i := 0; s.audit != nil && i < len(s.slots); i++ {
+		if s.served(i) {
+			s.audit.Flushed(s.slotNumber(i))
+		}
+	}
+}
+
+// Unaudited keeps the changes of this hold from the Auditor. It is not for a Span.
+func (t *Txn) Unaudited() { t.unaudited, t.special = true, true }
+
+// Outdate tells the Auditor that a command is meant to replace or remove the value of key, although
+// there may be none here.
+func (t *Txn) Outdate(key []byte) {
+	if t.turn(key); t.s.audit != nil {
+		t.s.edited(EditDelete, t.slot, key, nil, 0, 0)
+	}
+}
+
+// Glance is what can be told of an entry without putting a large value together.
+type Glance struct {
+	Head     []byte // the first bytes of the value, borrowed like Item.Value
+	Size     int
+	Reads    int // see Txn.Usage
+	Deadline int64
+}
+
+const glanceBytes = 32
+
+// Glance describes key, without counting or changing recency.
+func (t *Txn) Glance(key []byte) (Glance, bool) {
+	l, r := t.live(key)
+	if l == 0 {
+		return Glance{}, false
+	}
+	g := Glance{Size: r.vlen(), Reads: r.freq(), Deadline: t.s.deadline(r)}
+	if n := min(g.Size, glanceBytes); r.large() {
+		g.Head = t.s.e.arena.flat(r.chain(), r.klen(), n)
+	} else {
+		g.Head = t.s.value(r)[:n]
+	}
+	return g, true
+}
+
+// Adopt stores a value from another cluster as an unread entry, unless key is present or the deadline
+// has passed. That is no change by a client. The errors are those of Set.
+func (t *Txn) Adopt(key, value []byte, deadline int64) (stored bool, err error) {
+	t.turn(key)
+	t.check()
+	h, err := t.s.e.admit(key, value)
+	if err != nil {
+		return false, err
+	}
+	defer t.mutated()
+	t.now = t.s.writeTime(t.now)
+	if old, _, _ := t.s.alive(t.slot, h, key, t.now); old != 0 || expired(deadline, t.now) {
+		return false, nil
+	}
+	err = t.s.store(&write{slot: t.slot, h: h, key: key, value: value, deadline: deadline, now: t.now, kind: EventWrite}, 0)
+	return err == nil, err
+}

@@ -1,0 +1,97 @@
+package node
+
+import (
+	"github.com/ringcache/ringcache/internal/command"
+	"github.com/ringcache/ringcache/internal/engine"
+	"github.com/ringcache/ringcache/internal/link"
+	"github.com/ringcache/ringcache/internal/resp"
+	"github.com/ringcache/ringcache/internal/ring"
+	"github.com/ringcache/ringcache/internal/twin"
+)
+
+// This file connects the node with package twin.
+
+func (n *Node) openTwins() {
+	n.twins = twin.New(n.ctx, twin.Options{ID: n.id, Boot: n.boot, DataDir: n.o.DataDir, Secret: n.o.LinkSecret,
+		Budget: n.o.LinkBytes, Backlog: n.o.LinkBacklog, TLS: n.o.TLSCert != "", Dialer: n.o.Dialer,
+		Engine: n.eng, Control: n.control, View: n.View, Ready: n.Ready, Awake: n.gate.Wait, Logger: n.log,
+		FadesBy: func(slot uint16) int64 {
+			h := n.barrier.History(slot)
+			if f, ok := h.Fade(); ok {
+				return f.Due
+			}
+			return 0
+		}})
+}
+
+// leaveTwins stops serving, so that what twins are owed can be handed over in full.
+func (n *Node) leaveTwins() {
+	if !n.twins.Linked() {
+		return
+	}
+	n.barrier.Close()
+	for slot := range uint16(ring.Slots) {
+		n.eng.SetServing(slot, false)
+		n.twins.SetServing(slot, false)
+	}
+	n.twins.Leave()
+}
+
+// twinSession is the state of a session whose RC.HELLO came from another cluster.
+type twinSession struct {
+	*twin.Session // nil until the link secret is proved
+	handshake     *link.Handshake
+}
+
+// fromTwin reports whether an internal command is for twinCommand.
+func fromTwin(s Session, cmd *command.Command, args [][]byte) bool {
+	_, began := s.Attachment().(*twinSession)
+	return began || cmd.ID == command.RCHello && string(args[2]) == link.TwinRealm
+}
+
+func (n *Node) twinCommand(s Session, cmd *command.Command, args [][]byte, w *resp.Writer) {
+	st, _ := s.Attachment().(*twinSession)
+	if cmd.ID == command.RCLink && st.Session != nil {
+		st.Answer(args[1], w)
+		return
+	}
+	auth, err := n.twins.Auth(s.RemoteAddr())
+	switch {
+	case err != nil:
+		w.Error("RCAUTH at the twin, " + err.Error())
+	case cmd.ID == command.RCHello:
+		st = new(twinSession)
+		st.handshake, err = auth.ServerHello(args, w)
+		n.Forget(s)
+		s.SetAttachment(st)
+	default:
+		if err = auth.ServerVerify(st.handshake, args, w); err == nil {
+			*st = twinSession{Session: n.twins.NewSession()}
+			s.(interface{ SetTwin() }).SetTwin()
+			w.Simple("OK")
+		}
+	}
+	if err != nil {
+		n.refusedPeer(s, err)
+	}
+}
+
+func closeTwinSession(s Session) {
+	if st, ok := s.Attachment().(*twinSession); ok && st.Session != nil {
+		st.Close()
+	}
+}
+
+// sampleReads reports some of the keys whose values a command is about to read. tx may be nil.
+func (n *Node) sampleReads(r *request, tx *engine.Txn) {
+	switch r.cmd.ID {
+	case command.Get, command.MGet, command.GetEx, command.GetRange, command.GetBit,
+		command.Eval, command.EvalSHA, command.EvalRO, command.EvalSHARO:
+		var room [32]int
+		for _, k := range r.cmd.AppendKeys(room[:0], r.args) {
+			if tx != nil && n.twins.Picks() {
+				n.twins.Read(r.args[k], tx.Has(r.args[k]))
+			}
+		}
+	}
+}

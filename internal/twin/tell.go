@@ -1,0 +1,160 @@
+package twin
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/errs"
+	"github.com/ringcache/ringcache/internal/resp"
+)
+
+const (
+	// A question is held for idleHold unless there is a drop; for offerHold if there are values or names.
+	idleHold  = 900 * time.Millisecond
+	offerHold = 100 * time.Millisecond
+	// The drops of an answer take firstWindow bytes on a new connection, then twice as many each time.
+	// So some always get through a line that is too slow for a full answer.
+	firstWindow = 64 << 10
+	maxWindow   = 1 << 20
+)
+
+// Session answers one node of a twin, on one connection. One goroutine at a time may use it.
+type Session struct {
+	s            *Service
+	link         *clusterLink // nil while the asker is not known as a twin
+	slots, takes slotSet      // as last asked
+	view         uint64       // the hash behind the last roster
+	links        []uint64     // of that roster
+	window       int
+	receipts     []receipt // of the last answer
+	turn         uint16    // its last slot
+	naming
+}
+
+// NewSession is for a connection that has proved the link secret.
+func (s *Service) NewSession() *Session { return &Session{s: s, window: firstWindow} }
+
+// Answer replies to RC.LINK, within about a second.
+func (t *Session) Answer(arg []byte, w *resp.Writer) {
+	arrived := t.s.now()
+	var q question
+	var a answer
+	err := decode(arg, &q)
+	if err == nil && t.accept(&q) {
+		t.hold(&q)
+		if err = t.s.o.Awake(t.s.ctx); err == nil {
+			a.held = t.s.now().Milliseconds() - arrived.Milliseconds()
+			t.tell(&q, &a)
+		}
+	}
+	if t.s.ctx.Err() != nil {
+		err = errs.ErrClosed
+	}
+	if err != nil {
+		t.receipts = nil
+		w.Error("ERR " + err.Error())
+		return
+	}
+	a.roster = t.roster()
+	before, mark := len(w.Buf), w.StartBulk()
+	w.Buf = encode(w.Buf, &a)
+	if w.EndBulk(mark); t.link != nil {
+		t.link.counters.traffic(len(w.Buf)-before, len(arg))
+	}
+}
+
+// accept takes in what a question says, and reports whether it comes from a twin.
+func (t *Session) accept(q *question) bool {
+	if q.slots != nil {
+		t.slots = *q.slots
+	}
+	if q.takes != nil {
+		t.takes = *q.takes
+	}
+	if t.link == nil || t.link.ctx.Err() != nil {
+		t.link, t.receipts, t.naming = t.s.linkTo(q.link), nil, naming{hurry: true}
+	}
+	l := t.link
+	if l == nil {
+		return false
+	}
+	l.counters.dropsSent.Add(t.s.settle(l, t.receipts, &t.slots))
+	t.s.measured(l, min(q.had, t.sampled), t.sampled)
+	if q.walk != nil {
+		l.walk(*q.walk, tiers)
+	}
+	return true
+}
+
+// hold waits until there is a drop to tell, or it is time for other news.
+func (t *Session) hold(q *question) {
+	l, wait := t.link, idleHold
+	if q.slots != nil || t.hurry || l.owing.meets(&t.slots) {
+		return
+	}
+	if t.chooseSlots(); len(q.wants) > 0 || l.offering.meets(&t.gives) || t.walking() {
+		wait = offerHold
+	}
+	timer := time.NewTimer(wait)
+	defer timer.Stop()
+	for news := l.news.Changed(); !l.owing.meets(&t.slots); news = l.news.Changed() {
+		select {
+		case <-news:
+		case <-timer.C:
+			return
+		case <-l.ctx.Done():
+			return
+		}
+	}
+}
+
+func (t *Session) tell(q *question, a *answer) {
+	s, l := t.s, t.link
+	a.debts, t.receipts, a.complete = s.collect(l, &t.slots, t.turn, t.window)
+	if !a.complete {
+		t.window, t.turn = min(2*t.window, maxWindow), a.debts[len(a.debts)-1].slot
+	}
+	t.chooseSlots()
+	if t.sampled = 0; a.complete {
+		t.give(q.wants, a)
+		t.nameKeys(q.room, a)
+		t.hurry = t.hurry || a.handled < len(q.wants)
+	}
+	_, _, expected := s.ratios(l)
+	a.linked, a.side = true, side{walking: t.walking(), paused: l.record.Load().Paused, owed: l.owedKeys.Load(),
+		measured: expected >= 0, expected: int(expected * perMille)}
+}
+
+// roster describes this cluster, unless the asker has that description.
+func (t *Session) roster() *roster {
+	view, links := t.s.o.View(), t.s.linkIDs()
+	if view.Hash() == t.view && slices.Equal(links, t.links) {
+		return nil
+	}
+	t.view, t.links = view.Hash(), links
+	r := &roster{links: links}
+	for _, m := range view.Members() {
+		r.members = append(r.members, member{m.ID, m.Addr()})
+	}
+	return r
+}
+
+func (s *Service) linkIDs() (ids []uint64) {
+	for _, l := range s.all() {
+		ids = append(ids, l.record.Load().ID)
+	}
+	return ids
+}
+
+// Close leaves the names that may not have arrived to the next walk.
+func (t *Session) Close() {
+	if t.link == nil {
+		return
+	}
+	for _, w := range t.walkers {
+		if w.busy() {
+			t.named.add(w.slot)
+		}
+	}
+	t.link.unwalked[cold].addAll(t.named)
+}
