@@ -12,7 +12,7 @@ const (
 	// ageWithin is the longest life of an aged entry.
 	ageWithin = 10 * time.Minute
 	// The deadline of an aged entry is a multiple of agedStep ms. That tells it from nearly all
-	// entries that were written since, at no cost in memory, and on whichever node it ends up.
+	// entries that were written since, at no cost in memory, until its slot moves.
 	agedStep = 127
 	// ageRound is about how many entries one round of upkeep ages.
 	ageRound = 100_000
@@ -20,12 +20,13 @@ const (
 
 // aged reports whether an entry with this deadline may be out of date.
 func (st *slotState) aged(deadline int64) bool {
-	return deadline != 0 && deadline <= st.agedBy && deadline%agedStep == 0
+	return deadline != 0 && deadline <= st.agedBy && (deadline%agedStep == 0 || st.shifted)
 }
 
 // orderAgeing has the entries of a locked slot aged; with no reason, they have been already.
 func (s *Service) orderAgeing(slot uint16, why reason, within time.Duration, now moment) {
 	st := &s.slots[slot]
+	st.shifted = st.shifted && s.ageing.has(slot)
 	st.toAge, st.agedBy = max(st.toAge, why), max(st.agedBy, (now+within).Milliseconds())
 	s.ageing.add(slot)
 	if why != 0 {

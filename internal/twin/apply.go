@@ -140,7 +140,8 @@ func (k *asker) choose(names []name, sampled int) {
 			case i < sampled && tx.Touch(n.key):
 				k.had++
 			case n.size == 0 || !united || tx.Has(n.key) || !s.mayTake(k.link, tx, n.key, now, now):
-			case n.size > min(credit-spent, s.budget.rate, int64(len(n.key)+s.eng.MaxValue())) || len(k.wants) > maxWants:
+			case n.size > min(s.budget.rate, int64(len(n.key)+s.eng.MaxValue())), len(k.wants) > maxWants,
+				i < sampled && n.size > credit-spent: // the others were named because there was room
 				k.link.counters.leftOut.Add(1)
 			default:
 				k.wants, spent = k.wants.with(n.key), spent+n.size+valueOverhead

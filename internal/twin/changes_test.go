@@ -152,7 +152,7 @@ func TestTypedCachesEmptyEachOther(t *testing.T) {
 func TestAValueInPartsTravels(t *testing.T) {
 	story(t, func(w *world) {
 		east, west := w.pair(1, 2)
-		o := client.CacheOptions[string, string]{Chunk: true, MaxValue: 300 << 10, Compression: client.NoCompression}
+		o := client.CacheOptions[string, string]{Chunk: true, MaxValue: 200 << 10, Compression: client.NoCompression}
 		here, there := typed(east, o), typed(west, o)
 		for _, letter := range []string{"a", "b"} {
 			large := strings.Repeat(letter, 2<<20)

@@ -117,6 +117,7 @@ func (s *Service) unpack(p *parcel) {
 		s.locked(n.slot, func(_ *engine.Txn, st *slotState) {
 			if n.toAge != 0 || n.agedFor > 0 {
 				s.orderAgeing(n.slot, n.toAge, n.agedFor, now)
+				st.shifted = true
 			}
 			for key := range n.marked.all() { // a client may have written it before the parcel came
 				s.setMark(n.slot, key, mark{at: max(now-n.markAge, st.marks[string(key)].at), rewritten: true})

@@ -88,6 +88,7 @@ type slotState struct {
 	oldest  moment // no mark is older
 	fadesBy int64  // see Options.FadesBy
 	agedBy  int64  // the latest deadline of an aged entry
+	shifted bool   // those deadlines have come from another node
 	toAge   reason // why its entries are yet to be aged
 }
 
