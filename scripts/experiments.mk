@@ -112,8 +112,8 @@ hot-recall: ## how many of each second's 20 hottest keys are found (TRACES=folde
 hot-levels: ## changes of level under 75 constant loads, half a simulated hour each
 	RINGCACHE_LONG=1 go test -count=1 -run='^TestConstantLoad' -v ./internal/hotkey
 
-drill-sentence: ## does the sentence name node and cause? ROUNDS (6) of 24 faults, 45 s a round (ONLY=kill,flush)
-	RINGCACHE_SENTENCE_ROUNDS=$(or $(ROUNDS),6) RINGCACHE_SENTENCE_ONLY=$(ONLY) go test -count=1 -timeout 60m -v -run='^TestSentenceDrills$$' ./internal/drill
+drill-sentence: ## does the sentence name node and cause? ROUNDS (6) of 27 faults, a minute each (ONLY=kill,flush; growth and still-out, an hour, only if named)
+	RINGCACHE_SENTENCE_ROUNDS=$(or $(ROUNDS),6) RINGCACHE_SENTENCE_ONLY=$(ONLY) go test -count=1 -timeout 8h -v -run='^TestSentenceDrills$$' ./internal/drill
 
 history-day: ## simulated days: no false sentence at any second, and the memory of history
 	RINGCACHE_LONG=1 go test -count=1 -v -run='ADay' ./internal/diagnose ./internal/history
@@ -134,9 +134,9 @@ console-test: console build ## the console under faults, with axe (needs npm), a
 	RINGCACHE_LONG=1 go test -C internal/console/web -count=1 -timeout 30m -v -run='$(ONLY)' . -ringcache $(CURDIR)/bin/ringcache \
 		-screenshots $(CURDIR)/bin/console -axe $(CURDIR)/bin/console/package/axe.min.js
 
-console-cost: ## the console's size, first paint, and the cost of ten pages at 100 members (Linux)
+console-cost: ## the console's size, first paint, and the cost of ten pages at 100 members (Linux; ONLY=cpu, get or browser)
 	go test -count=1 -v -run='^TestSize$$' ./internal/console
-	go test -C internal/console/web -count=1 -v -run='^TestCost$$' . -phase 20s
+	go test -C internal/console/web -count=1 -v -run='^TestCost$$/$(ONLY)' . -phase $(or $(PHASE),28s)
 
 sim-evictions: ## RUNS (1000) pauses and outages in simulation, beside memberlist alone; prints a table
 	RINGCACHE_SIM_EVICTIONS=$(RUNS) RINGCACHE_SIM_SIZES="$(SIZES)" go test -count=1 -timeout 2h -run='^TestSimEvictions$$' -v ./internal/membership

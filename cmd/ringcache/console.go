@@ -58,9 +58,10 @@ func attachConsole(ops *admin.Server, n *node.Parts, c *config.Config) (stop fun
 		advertised, _, _ := net.SplitHostPort(addr)
 		bound, _, _ := net.SplitHostPort(c.Admin)
 		pages := console.New(n.Local, console.Options{Cluster: o.ClusterName, Single: o.Single, Secret: o.ClusterSecret, Addr: addr, TLS: o.TLSCert != "",
-			Hosts: append([]string{advertised, bound}, c.AdminHosts...), Proxies: c.AdminProxies, Picture: n.Node.Monitor().Picture,
+			Hosts: append([]string{advertised, bound}, c.AdminHosts...), Proxies: c.AdminProxies, Picture: n.Node.Monitor().Picture, Spent: n.Control.Spent,
 			OnLogin: func(user string, from netip.Addr) { n.Node.Record(event.New(event.Login, user, from)) }})
 		cluster.Console, listener.Ticket, listener.Scheme, stop = pages, pages.Ticket, "http", pages.Close
+		listener.Spent = pages.Spent
 		if c.AdminTLS {
 			listener.Scheme = "https"
 		}

@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/sha256"
 	"embed"
@@ -131,6 +132,14 @@ func forbidden(user, subcommand string) error {
 	return failf(http.StatusForbidden, "forbidden", "user %s may not run RING %s with these arguments", user, subcommand)
 }
 
+// chinese has the refusals that a browser gets instead of a page, by code.
+var chinese = map[string]string{
+	"insecure": "控制台不通过明文 HTTP 响应其他机器或未知代理，以免密码泄露。请启用 admin-tls 并使用 https，或在 admin-proxies 中列出 TLS 代理，或使用 SSH 隧道、kubectl port-forward。/metrics 和 /readyz 不受影响。",
+	"host":     "控制台不响应该域名。请将它加入 admin-hosts，或改用 IP 地址。",
+	"busy":     "该节点的控制台繁忙。请 3 秒后重试，或改用其他节点。",
+	"path":     "页面不存在。",
+}
+
 // refuse answers with an error: JSON for the API, and text for a person.
 func refuse(w http.ResponseWriter, r *http.Request, err error) {
 	f := failf(http.StatusBadGateway, "failed", "%v", err)
@@ -146,7 +155,11 @@ func refuse(w http.ResponseWriter, r *http.Request, err error) {
 		w.Header().Set("Retry-After", "3")
 	}
 	if !isAPI(r) {
-		http.Error(w, f.Text, f.status)
+		text := f.Text
+		if strings.HasPrefix(cmp.Or(r.URL.Query().Get("lang"), r.Header.Get("Accept-Language")), "zh") {
+			text = strings.TrimSpace(chinese[f.Code] + "\n\n" + text)
+		}
+		http.Error(w, text, f.status)
 		return
 	}
 	w.Header().Set("Content-Type", jsonType)

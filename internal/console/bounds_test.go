@@ -59,19 +59,19 @@ func TestPagesShareOneCommandAndAreBounded(t *testing.T) {
 
 func TestAHugeClusterKeepsItsTroubledMembers(t *testing.T) {
 	p := diagnose.Picture{AtMS: 300_000, Curves: []diagnose.Curve{{StepMS: 1000, Values: make([]float64, 300)}}}
-	for range 1000 {
+	for range 3000 {
 		p.Members = append(p.Members, diagnose.Member{Health: "alive", State: "active"})
 	}
-	p.Members[999].Health = diagnose.Out
+	p.Members[2999].Health = diagnose.Out
 	a, err := news(&p)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var news picture
-	if err := json.Unmarshal(a.body, &news); err != nil || len(a.body) > maxAnswer || news.Members[0].Health != diagnose.Out || len(news.Members)+news.Omitted != 1000 {
+	if err := json.Unmarshal(a.body, &news); err != nil || len(a.body) > maxAnswer || news.Members[0].Health != diagnose.Out || len(news.Members)+news.Omitted != 3000 {
 		t.Errorf("%d bytes, %d members, %d omitted: %v", len(a.body), len(news.Members), news.Omitted, err)
 	}
-	if p.Members[999].Health != diagnose.Out || len(p.Curves[0].Values) != 300 {
+	if p.Members[2999].Health != diagnose.Out || len(p.Curves[0].Values) != 300 {
 		t.Error("the node's picture was changed")
 	}
 	if len(news.Curves[0].Values) != 25 || news.Skipped[0] != 275 {

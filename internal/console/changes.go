@@ -118,7 +118,7 @@ func (c *Console) confirm(r *call) (*answer, error) {
 	case strings.TrimSpace(form.Name) != made.Name:
 		return nil, invalid("type the node's name, %s, to confirm", made.Name)
 	}
-	if _, again := c.spent.put(made.ID, "", true); again {
+	if c.spent.has(made.ID) || c.o.Spent(made.ID, true) {
 		return nil, failf(http.StatusConflict, "stale", "the plan has been confirmed already")
 	}
 	defer c.cache.forget()

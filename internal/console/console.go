@@ -55,6 +55,9 @@ type Options struct {
 	// Picture is RING HISTORY PICTURE before it is encoded, which every poll would pay for
 	// twice. It is called only for users who may run that command.
 	Picture func(atMS int64) (*diagnose.Picture, error)
+	// Spent calls Console.Spent at all members, this one included, and reports whether any said yes.
+	// If it is nil, only this console is asked.
+	Spent func(id string, spend bool) bool
 	// OnLogin is told of every login that succeeds.
 	OnLogin func(user string, from netip.Addr)
 }
@@ -77,10 +80,14 @@ type Console struct {
 
 // New returns the console of a node.
 func New(node Source, o Options) *Console {
-	return &Console{o: o, node: node, sealer: newSealer(o.Cluster, o.Secret), assets: sync.OnceValue(loadAssets),
+	c := &Console{o: o, node: node, sealer: newSealer(o.Cluster, o.Secret), assets: sync.OnceValue(loadAssets),
 		seats:   expiring{limit: maxSessions, life: seatTime},
 		tickets: expiring{limit: maxTickets, life: time.Minute},
 		spent:   expiring{limit: maxSpent, life: sessionTime}}
+	if o.Spent == nil {
+		c.o.Spent = c.Spent
+	}
+	return c
 }
 
 // Close waits for the commands that are still running for pages.

@@ -2,7 +2,9 @@ package console
 
 import (
 	"encoding/json"
+	"reflect"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -61,12 +63,39 @@ func pastPicture(body []byte) (*answer, error) {
 }
 
 func (p picture) encode() (*answer, error) {
-	a, err := marshal(&p)
+	a, err := marshal(p.compact())
 	for err != nil && len(p.Members) > 1 {
 		p.shorten()
-		a, err = marshal(&p)
+		a, err = marshal(p.compact())
 	}
 	return a, err
+}
+
+// compact names the figures once, not for each member. That saves two thirds of a large picture.
+func (p *picture) compact() any {
+	type member struct {
+		*diagnose.Member
+		Figures any    `json:"figures,omitempty"` // hides the member's
+		Values  string `json:"values"`            // separated by spaces, in the order of the total's figures
+	}
+	members := make([]member, len(p.Members))
+	var text []byte
+	for i := range members {
+		figures := reflect.ValueOf(&p.Members[i].Figures).Elem()
+		text = text[:0]
+		for j := range figures.NumField() {
+			if f := figures.Field(j); f.CanInt() {
+				text = strconv.AppendInt(append(text, ' '), f.Int(), 10)
+			} else {
+				text = strconv.AppendFloat(append(text, ' '), f.Float(), 'g', -1, 64)
+			}
+		}
+		members[i] = member{Member: &p.Members[i], Values: string(text[1:])}
+	}
+	return struct {
+		*picture
+		Members []member `json:"members"`
+	}{p, members}
 }
 
 // shorten leaves out a third of the members, the inconspicuous ones first, and of the changes.

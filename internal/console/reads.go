@@ -25,15 +25,15 @@ var queries = map[string]query{
 	"picture": {words: "HISTORY PICTURE AT?", periods: 1, large: 1},
 	"curves":  {words: "HISTORY CURVES NODE? SINCE? UNTIL?", periods: 3, large: 3},
 	"events":  {words: "HISTORY EVENTS SINCE? UNTIL?", periods: 3, large: 3},
-	"view":    {words: "INSPECT VIEW", periods: 1, large: 1},
+	"view":    {words: "INSPECT VIEW AT?", periods: 1, large: 1},
 	"admins":  {words: "INSPECT ADMINS", periods: 5, large: 30},
-	"map":     {words: "INSPECT MAP $by", periods: 2, large: 10},
+	"map":     {words: "INSPECT MAP $by AT?", periods: 2, large: 10},
 	"logs":    {words: "INSPECT LOGS $node", periods: 3, large: 3, private: true},
 	"slot":    {words: "SLOTS $slot", periods: 5, large: 5},
 	"growth":  {words: "PLAN ADD", periods: 10, large: 10},
 	"hot":     {words: "HOTKEYS AT?", periods: 1, large: 5, private: true},
 	"hints":   {words: "HOTKEYS AT?", periods: 3, large: 30, private: true}, // for the other screens
-	"big":     {words: "BIGKEYS", periods: 2, large: 10, private: true},
+	"big":     {words: "BIGKEYS AT?", periods: 2, large: 10, private: true},
 	"why":     {words: "WHY $key", private: true},
 }
 

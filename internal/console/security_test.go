@@ -131,7 +131,7 @@ func TestSessionsEnd(t *testing.T) {
 		s.expect(401, request(cookie, "view", nil))
 	}
 	synctest.Test(t, func(t *testing.T) {
-		s.t = t
+		s := site{t: t, Console: New(s.node, s.o)} // whose goroutines belong to the bubble
 		first, second := object{"ticket": s.Ticket("op")}, object{"ticket": s.Ticket("op")}
 		<-time.After(59 * time.Second)
 		cookie := s.expect(200, request(nil, "login", first)).Result().Cookies()[0]
@@ -155,4 +155,29 @@ func TestEveryMemberTakesTheCookie(t *testing.T) {
 	}
 	other.sealer = newSealer("shop", "another cluster's secret")
 	other.expect(401, request(cookie, "view", nil))
+}
+
+func TestALogoutHeldAtOneNodeOnly(t *testing.T) {
+	a, b, late := newSite(t), newSite(t), newSite(t)
+	members := []site{a, b}
+	for _, s := range []site{a, b, late} {
+		s.redis("CONFIG", "SET", "requirepass", "x")
+		s.o.Spent = func(id string, spend bool) (spent bool) {
+			for _, m := range members {
+				spent = m.Spent(id, spend) || spent
+			}
+			return spent
+		}
+	}
+	cookie := a.as("op")
+	plan := object{"token": late.propose(cookie, "pause").Token}
+	b.expect(200, request(cookie, "confirm", plan))
+	a.expect(409, request(cookie, "confirm", plan))
+	a.expect(200, request(cookie, "logout", object{}))
+	b.expect(401, request(cookie, "view", nil))
+	late.expect(401, request(cookie, "plan", order{Kind: "resume"})) // it has missed the logout
+	synctest.Test(t, func(t *testing.T) {
+		restarted := site{t: t, Console: New(late.node, late.o)}
+		restarted.expect(401, request(cookie, "view", nil))
+	})
 }

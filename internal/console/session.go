@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/await"
 )
 
 const (
@@ -17,6 +19,8 @@ const (
 	maxTickets  = 256
 	maxSpent    = 4096
 	defaultUser = "default"
+	// voidHere marks a session that this node's users do not match. Those of other nodes may.
+	voidHere = "here "
 )
 
 // session is the content of the cookie.
@@ -42,11 +46,11 @@ func (c *Console) newSession(user string) string {
 
 // openSession returns the zero session unless text is a valid one.
 func (c *Console) openSession(text string) (s session) {
-	if !c.sealer.open("session", text, &s) || s.Rules == "" || c.spent.has(s.ID) {
+	if !c.sealer.open("session", text, &s) || s.Rules == "" || c.spent.has(s.ID) || c.spent.has(voidHere+s.ID) {
 		return session{}
 	}
 	if s.Rules != c.fingerprint(s.User) {
-		c.spent.put(s.ID, "", true) // also if the change is undone
+		c.spent.put(voidHere+s.ID, "", true) // also if the change is undone
 		return session{}
 	}
 	return s
@@ -79,7 +83,10 @@ func (c *Console) sessionOf(r *call) session {
 
 // authenticate fills in the call's session.
 func (c *Console) authenticate(r *call) error {
-	switch r.session = c.sessionOf(r); {
+	if r.session = c.sessionOf(r); r.ID != "" && c.endedElsewhere(r) {
+		r.session = session{}
+	}
+	switch {
 	case r.ID != "":
 		return c.seat(r)
 	case r.local && c.node.Open():
@@ -87,6 +94,35 @@ func (c *Console) authenticate(r *call) error {
 		return nil
 	}
 	return errLogin
+}
+
+// Spent reports whether a session has logged out or a plan has been confirmed, as far as this node
+// knows. With spend that is so from now on.
+func (c *Console) Spent(id string, spend bool) bool {
+	if !spend {
+		return c.spent.has(id)
+	}
+	c.seats.take(id)
+	_, already := c.spent.put(id, "", true)
+	return already
+}
+
+// endedElsewhere asks the members about a logout that this node may have missed: before a change,
+// and when a session is new here. A page that only looks does not wait for a silent member.
+func (c *Console) endedElsewhere(r *call) bool {
+	id := r.ID
+	ask := func() (*answer, error) {
+		c.Spent(id, c.o.Spent(id, false))
+		return nil, nil
+	}
+	if r.Method == http.MethodPost {
+		_, _ = ask()
+	} else if !c.seats.has(id) {
+		if e, _ := c.cache.start("session "+id, time.Second, ask); e != nil {
+			await.Within(r.Context(), patience, e.done)
+		}
+	}
+	return c.spent.has(id)
 }
 
 func (c *Console) seat(r *call) error {
@@ -131,8 +167,8 @@ func (c *Console) login(r *call) (*answer, error) {
 
 func (c *Console) logout(r *call) (*answer, error) {
 	if s := c.sessionOf(r); s.ID != "" {
-		c.spent.put(s.ID, "", true)
-		c.seats.take(s.ID)
+		c.Spent(s.ID, true) // even if this node is no member any more
+		c.o.Spent(s.ID, true)
 	}
 	c.setCookie(r, "", -1)
 	return marshal(struct{}{})

@@ -22,6 +22,7 @@ import (
 	"github.com/ringcache/ringcache/internal/engine"
 	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/handoff"
+	"github.com/ringcache/ringcache/internal/history"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/membership"
 	"github.com/ringcache/ringcache/internal/operate"
@@ -78,6 +79,8 @@ type Options struct {
 	OnEvent  func(event.Event)   // may be nil; must not call back
 	Logger   *slog.Logger
 
+	// Snapshots is the method of monitor.Service.
+	Snapshots func(kind, when string) (at int64, byAddr map[string]history.Snapshot, err error)
 	Recorder  Recorder
 	Placement ring.Placement // nil: the one that the View names
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -32,6 +33,8 @@ type Listener struct {
 	Scheme string // of the console; "" if it is off
 	// Ticket returns a word that logs the user in to the console once.
 	Ticket func(user string) string
+	// Spent reports whether a session or a plan of the console is used up. With spend it is from now on.
+	Spent func(id string, spend bool) bool
 }
 
 // listeners are the admin listeners of the cluster.
@@ -113,6 +116,12 @@ func (s *Service) ConsoleLink(user string) (string, error) {
 	return base + "#ticket=" + l.Ticket(user), nil
 }
 
+// Spent is Listener.Spent for the consoles of all members that answer.
+func (s *Service) Spent(id string, spend bool) bool {
+	answers, _ := Gather[bool](s, "SPENT", id, strconv.FormatBool(spend))
+	return slices.Contains(answers, true)
+}
+
 // Inspect appends the reply to RING INSPECT, without the keys that the caller may not read.
 func (s *Service) Inspect(args [][]byte, mayRead func(key string) bool, w *resp.Writer) {
 	var words []string
@@ -127,6 +136,10 @@ func (s *Service) inspect(args []string, mayRead func(key string) bool) (any, er
 	switch what := strings.ToUpper(args[0]); {
 	case what == "VIEW" && len(args) == 1:
 		return s.layout(), nil
+	case what == "VIEW" && len(args) == 3 && strings.EqualFold(args[1], "AT"):
+		return s.pastLayout(args[2])
+	case what == "MAP" && len(args) == 4 && strings.EqualFold(args[2], "AT"):
+		return s.pastMap(strings.ToUpper(args[1]), args[3])
 	case what == "ADMINS" && len(args) == 1:
 		return s.Admins(), nil
 	case what == "MAP" && len(args) == 2:
@@ -134,7 +147,7 @@ func (s *Service) inspect(args []string, mayRead func(key string) bool) (any, er
 	case what == "LOGS" && len(args) == 2:
 		return s.logsOf(args[1], mayRead)
 	}
-	return nil, errors.New("syntax error: INSPECT VIEW | ADMINS | MAP STATE|KEYS|BYTES|TIME | LOGS node")
+	return nil, errors.New("syntax error: INSPECT VIEW [AT ms] | ADMINS | MAP STATE|KEYS|BYTES|TIME [AT ms] | LOGS node")
 }
 
 func (s *Service) layout() operate.Layout {

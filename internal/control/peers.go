@@ -101,6 +101,9 @@ func (s *Service) answerPeer(what string, args []string) (any, error) {
 		return s.OwnChanges(), nil
 	case what == "ADMIN":
 		return s.Admin(), nil
+	case what == "SPENT" && len(args) == 2:
+		l, _ := s.listener()
+		return l.Spent != nil && l.Spent(args[0], args[1] == "true"), nil
 	case what == "LOGS":
 		return s.ownLogs(), nil
 	case what == "CELLS":

@@ -1,7 +1,6 @@
 package control
 
 import (
-	"errors"
 	"math"
 	"slices"
 	"sync"
@@ -17,6 +16,9 @@ import (
 const (
 	inheritedFor = 10 * time.Minute
 	topSlots     = 8
+	topLevel     = 9 // of a cell
+
+	errMapBy replyError = "ERR syntax error: a map is by STATE, KEYS, BYTES or TIME"
 )
 
 // inheritance is the slots whose owners have died lately.
@@ -43,13 +45,17 @@ func (h *inheritance) note(now int64, moves []topology.Move, peers map[topology.
 	}
 }
 
-func (h *inheritance) at(now int64) (slots [ring.Slots / 64]uint64) {
+func (h *inheritance) at(now int64) (slots [ring.Slots / 64]uint64, until int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if now <= h.until {
 		slots = h.slots
 	}
-	return slots
+	return slots, h.until
+}
+
+func (s *Service) importing(slot uint16) bool {
+	return s.o.Transfer.Open() && s.o.Transfer.Window(slot) != nil
 }
 
 // packCells is packSlots with each slot's state in place of its keys, and its microseconds
@@ -60,7 +66,7 @@ func (s *Service) packCells() (out []byte) {
 			continue
 		}
 		state := int64(operate.CellServed)
-		if s.o.Transfer.Open() && s.o.Transfer.Window(slot) != nil {
+		if s.importing(slot) {
 			state = operate.CellImporting
 		}
 		out = operate.AppendSlot(out, slot, state, s.o.Recorder.SlotTime(slot).Microseconds())
@@ -79,12 +85,13 @@ func (s *Service) slotMap(by string) (operate.SlotMap, error) {
 	case "TIME":
 		return figureMap(v, operate.ReadSlots(v, s.gather(v, "CELLS")), false), nil
 	}
-	return operate.SlotMap{}, errors.New("syntax error: a map is by STATE, KEYS, BYTES or TIME")
+	return operate.SlotMap{}, errMapBy
 }
 
 func (s *Service) stateMap(v *topology.View) operate.SlotMap {
 	lists, older := s.gatherCells(v)
-	all, inherited := operate.ReadSlots(v, lists), s.inherited.at(s.o.Now())
+	all := operate.ReadSlots(v, lists)
+	inherited, _ := s.inherited.at(s.o.Now())
 	cells := make([]byte, ring.Slots)
 	for slot := range uint16(ring.Slots) {
 		owner, cell := v.Owner(slot), byte(all.Counts[slot].Keys)
@@ -118,14 +125,22 @@ func (s *Service) gatherCells(v *topology.View) (lists []*resp.Value, older []bo
 	return lists, older
 }
 
-// figureMap scales by the square root, so that one huge slot does not hide all others.
-func figureMap(v *topology.View, all *operate.SlotContents, keys bool) (m operate.SlotMap) {
-	value := func(slot int) int64 {
+func figureMap(v *topology.View, all *operate.SlotContents, keys bool) operate.SlotMap {
+	return scaledMap(func(slot int) int64 {
 		if keys {
 			return all.Counts[slot].Keys
 		}
 		return all.Counts[slot].Bytes
-	}
+	}, func(slot int) string {
+		if owner := v.OwnerMember(uint16(slot)); owner != nil {
+			return owner.Addr()
+		}
+		return ""
+	})
+}
+
+// scaledMap scales by the square root, so that one huge slot does not hide all others.
+func scaledMap(value func(slot int) int64, addr func(slot int) string) (m operate.SlotMap) {
 	for slot := range ring.Slots {
 		at := len(m.Top)
 		for at > 0 && m.Top[at-1].Value < value(slot) {
@@ -138,13 +153,11 @@ func figureMap(v *topology.View, all *operate.SlotContents, keys bool) (m operat
 	greatest := 1.0
 	for i, f := range m.Top {
 		greatest = max(greatest, float64(f.Value))
-		if owner := v.OwnerMember(uint16(f.Slot)); owner != nil {
-			m.Top[i].Addr = owner.Addr()
-		}
+		m.Top[i].Addr = addr(f.Slot)
 	}
 	cells := make([]byte, ring.Slots)
 	for slot := range cells {
-		cells[slot] = '0' + byte(math.Ceil(9*math.Sqrt(float64(value(slot))/greatest)))
+		cells[slot] = '0' + byte(math.Ceil(topLevel*math.Sqrt(float64(value(slot))/greatest)))
 	}
 	m.Cells = string(cells)
 	return m

@@ -29,6 +29,7 @@ type member struct {
 	last   history.Row
 	bands  [history.NumSeries]*band // where memberTests has a test
 	growth int64
+	status Status
 	// Set for each picture.
 	present bool
 	entered int64     // when it joined as a new node; 0: before the events begin
@@ -102,6 +103,16 @@ func (a *Analysis) Add(src history.Source, rows history.Rows, events []event.Eve
 		a.addEvent(&src, e)
 	}
 }
+
+// Status is what a member says of itself beside rows and events, on its own clock.
+type Status struct {
+	Weight  *float64 `json:"weight,omitempty"` // nil: as in State.Members
+	Changes []change `json:"changes,omitempty"`
+	Links   []Link   `json:"links,omitempty"`
+}
+
+// SetStatus replaces the status of a member.
+func (a *Analysis) SetStatus(src history.Source, st Status) { a.member(src.ID, src.Addr).status = st }
 
 // at returns the total of a second; nil if no member has a row for it.
 func (a *Analysis) at(sec int64) *total {

@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"sort"
 	"strings"
@@ -52,7 +53,7 @@ func (a *Analysis) addEvent(src *history.Source, e event.Event) {
 	}
 	says := e.Words()
 	if e.Code == event.Migrate {
-		says.EN = "transfer of keys: " + says.EN
+		says = migration(e.Arg(0))
 	}
 	if e.Addr != "" && (strings.HasPrefix(says.EN, "is ") || strings.HasPrefix(says.EN, "has ")) {
 		says = say("{0} {1}", "{0} {1}", e.Addr, says)
@@ -69,6 +70,22 @@ func (a *Analysis) addEvent(src *history.Source, e event.Event) {
 		i := history.Expendable(len(a.events), func(i int) event.Code { return a.events[i].Code })
 		a.events = slices.Delete(a.events, i, i+1)
 	}
+}
+
+// migration words the arguments of RING MIGRATE.
+func migration(order string) Words {
+	var keys, bytes float64
+	switch n, _ := fmt.Sscanf(order, "rate %g %g", &keys, &bytes); {
+	case n == 2:
+		return say("moves are limited to {0} keys and {1} a second", "迁移限速为每秒 {0} 个键、{1}", number(keys), amount(bytes, "B"))
+	case n == 1:
+		return say("moves are limited to {0} keys a second", "迁移限速为每秒 {0} 个键", number(keys))
+	case order == "pause":
+		return say("moves are paused", "迁移已暂停")
+	case order == "resume":
+		return say("moves are resumed", "迁移已继续")
+	}
+	return say("transfer of keys: {0}", "迁移设置：{0}", order)
 }
 
 // credible leaves out what only a member that was cut off says of the others: to it, they all died.
@@ -123,7 +140,14 @@ const (
 
 var changeNames = map[string]Words{
 	"join": {EN: "{0} joins", ZH: "{0} 加入集群"}, "drain": {EN: "{0} drains", ZH: "{0} 迁出"},
-	"weight": {EN: "{0} changes its weight", ZH: "{0} 调整权重"}, "pin": {EN: "Pins change", ZH: "固定规则变更"},
+	"weight": {EN: "{0} changes its weight", ZH: "{0} 调整权重"}, "pin": {EN: "Slots are pinned", ZH: "固定槽"},
+}
+
+func (r *Report) title() Words {
+	if r.Unpin {
+		return say("Slots are unpinned", "取消固定槽")
+	}
+	return changeNames[r.Kind].With(r.Addr)
 }
 
 // opens says which change an event begins, if any, which code orders it, and whether a later
@@ -157,7 +181,7 @@ func (s *scene) reports() []Report {
 		if kind == "" {
 			continue
 		}
-		r := Report{Kind: kind, Node: e.Node, Addr: e.Addr, User: e.User, BeganMS: e.AtMS, EndedMS: e.AtMS}
+		r := Report{Kind: kind, Unpin: e.Code == event.Unpinned, Node: e.Node, Addr: e.Addr, User: e.User, BeganMS: e.AtMS, EndedMS: e.AtMS}
 		if o := s.find(order, e.Node, e.AtMS-10*minute, e.AtMS+second); o != nil {
 			r.User = o.User
 		}
@@ -211,6 +235,6 @@ func (s *scene) measure(r *Report, limit int64) {
 	}
 	r.Text = say("{0}: {1} slots and {2} keys ({3}) moved in {4}, {5} keys dropped. Misses: {6}/s before, {7}/s at most.",
 		"{0}：{4}内迁移了 {1} 个槽、{2} 个键（{3}），丢弃 {5} 个键。未命中：此前每秒 {6} 次，最高每秒 {7} 次。",
-		changeNames[r.Kind].With(r.Addr), number(r.Slots), number(r.Keys), amount(float64(r.Bytes), "B"), duration(cmp.Or(r.EndedMS, s.AtMS)-r.BeganMS),
+		r.title(), number(r.Slots), number(r.Keys), amount(float64(r.Bytes), "B"), duration(cmp.Or(r.EndedMS, s.AtMS)-r.BeganMS),
 		number(r.Dropped), number(r.MissesBefore), number(r.MissesPeak))
 }

@@ -34,8 +34,9 @@ type Picture struct {
 	Total    Figures  `json:"total"`
 	Members  []Member `json:"members"` // by address, with those that went within a day
 	Capacity Capacity `json:"capacity"`
+	Links    []Link   `json:"links"` // to other clusters, by name
 
-	Changes    []operate.Change `json:"changes"`     // that run; in the past see Reports
+	Changes    []operate.Change `json:"changes"`     // that run
 	Reports    []Report         `json:"reports"`     // latest first
 	Events     []Event          `json:"events"`      // the latest 100 of all members, oldest first
 	LastChange *Event           `json:"last_change"` // by a person; nil if none is known
@@ -158,7 +159,8 @@ type Capacity struct {
 
 // Report sums up a change. Apart from Slots, its figures are those of the whole cluster while it ran.
 type Report struct {
-	Kind         string `json:"kind"` // join, drain, weight or pin
+	Kind         string `json:"kind"`            // join, drain, weight or pin
+	Unpin        bool   `json:"unpin,omitempty"` // pins were removed
 	Node         string `json:"node"`
 	Addr         string `json:"addr"`
 	User         string `json:"user"`

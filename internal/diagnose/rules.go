@@ -36,6 +36,7 @@ var rules = []rule{
 	{name: "large_values", member: largeValues},
 	{name: "logins", member: logins},
 	{name: "degraded", member: degraded},
+	{name: "twin_unheard", cluster: twinUnheard},
 	{name: "misses", cluster: misses},
 	{name: "gauge", cluster: gauge},
 	{name: "errors", cluster: errorReplies},

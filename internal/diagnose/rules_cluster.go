@@ -72,7 +72,7 @@ func changing(s *scene) *Finding {
 	f := finding(Info, 0, say("Slots are moving", "槽正在迁移"))
 	if i >= 0 {
 		r := &s.Reports[i]
-		f.Node, f.Addr, f.SinceMS, f.Title = r.Node, r.Addr, r.BeganMS, changeNames[r.Kind].With(r.Addr)
+		f.Node, f.Addr, f.SinceMS, f.Title = r.Node, r.Addr, r.BeganMS, r.title()
 	} else {
 		f.SinceMS = s.Changes[0].BeganMS
 	}

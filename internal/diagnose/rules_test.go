@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/event"
 	h "github.com/ringcache/ringcache/internal/history"
+	"github.com/ringcache/ringcache/internal/operate"
 )
 
 // set is six seconds in which the victim has these figures, after some events.
@@ -82,9 +83,14 @@ var scenarios = []struct {
 	}},
 	{"misses", "", "", "", set(h.Values{h.Misses: 3000})},
 	{"gauge", "", "outside", "", func(c *cluster) { c.gauge *= 2; c.run(6, nil) }},
+	{"twin_unheard", "", "", "", func(c *cluster) {
+		c.run(6, nil)
+		own := operate.Link{Name: "west", Total: operate.LinkFigures{State: operate.LinkDown, HeardMS: 6 * second}}
+		c.SetStatus(source(victim), Status{Links: LinksOf([]operate.Link{own}, c.AtMS+offsets[victim])})
+	}},
 	{"errors", "", "", "", set(h.Values{h.Errors: 500})},
 	{"changing", victim, "", "", func(c *cluster) {
-		c.Changes = []change{{Node: victim, BeganMS: c.AtMS}}
+		c.SetStatus(source(victim), Status{Changes: []change{{Node: victim, BeganMS: c.AtMS + offsets[victim]}}})
 		set(h.Values{h.MovedKeys: 100}, event.New(event.WeightBegan, 2, 1))(c)
 	}},
 	{"unusual", "", "", "", set(h.Values{h.Expired: 9000})},

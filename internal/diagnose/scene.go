@@ -29,7 +29,6 @@ type State struct {
 	// Members are those of today, without figures. Their Health is Silent if they have not
 	// answered for a while.
 	Members []Member
-	Changes []operate.Change
 }
 
 // scene is a picture in the making.
@@ -59,8 +58,10 @@ func (s *scene) watch(series history.Series) watched { return watched{&s.a.bands
 // Picture returns the cluster at st.AtMS. Nothing later may have been added.
 func (a *Analysis) Picture(st State) *Picture {
 	s := &scene{a: a, replicas: st.Replicas, tls: st.TLS, single: st.Single, events: a.credible(), Picture: &Picture{Cluster: st.Cluster, AtMS: st.AtMS,
-		Past: st.Past, EveryMS: st.EveryMS, Changes: append([]change{}, st.Changes...), Timeline: []Moment{}}}
+		Past: st.Past, EveryMS: st.EveryMS, Changes: []change{}, Timeline: []Moment{}}}
 	s.muster(st.Members)
+	s.readStatus()
+	s.Links = s.links()
 	complete := s.AtMS
 	for _, m := range s.live {
 		if m.SeenMS > s.AtMS-s.EveryMS-second {
@@ -134,6 +135,21 @@ func (s *scene) muster(today []Member) {
 		}
 	}
 	s.Total = figuresOf(&sum)
+}
+
+// readStatus takes in what the members say of themselves.
+func (s *scene) readStatus() {
+	for _, m := range s.all {
+		if m.status.Weight != nil {
+			m.Weight = *m.status.Weight
+		}
+		for _, c := range m.status.Changes {
+			if c.BeganMS -= m.clock.Offset; m.present && m.Health != Silent {
+				s.Changes = append(s.Changes, c)
+			}
+		}
+	}
+	slices.SortStableFunc(s.Changes, func(a, b change) int { return cmp.Compare(a.BeganMS, b.BeganMS) })
 }
 
 // away reports whether the last word of a node is that it went.

@@ -152,7 +152,7 @@ func (s *scene) tell() {
 func (s *scene) tellEvents(since int64) {
 	var told []Moment
 	for _, e := range s.events {
-		notable := e.byPerson() || e.Kind == "memory" || e.Code == event.HotKey || e.Kind == "member" && (e.Code != event.Joined || e.AtMS > since)
+		notable := e.byPerson() || e.Kind == "memory" || e.Kind == "link" || e.Code == event.HotKey || e.Kind == "member" && (e.Code != event.Joined || e.AtMS > since)
 		if notable && e.AtMS >= since-leadTime {
 			told = append(told, Moment{AtMS: e.AtMS, Node: e.Node, Text: e.Says})
 		}

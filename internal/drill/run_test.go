@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,8 +36,8 @@ func server(t *testing.T) string {
 	}
 	built.Lock()
 	defer built.Unlock()
-	if built.path != "" {
-		return built.path
+	if path := cmp.Or(built.path, os.Getenv("RINGCACHE_DRILL_BINARY")); path != "" {
+		return path
 	}
 	dir, err := os.MkdirTemp("", "ringcache-drill-test")
 	if err != nil {

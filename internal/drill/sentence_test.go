@@ -55,6 +55,8 @@ type trouble struct {
 	first       string // what the picture must say came first
 	rule        string // must be the sentence's, where there is no cause to name
 	gauge       bool
+	also        bool               // the rule is listed beside the sentence; these drills have no readers
+	after       time.Duration      // the rule needs so long, so the drill runs only if it is named
 	setup       func(*trial) error // before the nodes start
 	inject      func(*trial)
 }
@@ -83,9 +85,7 @@ var troubles = []trouble{
 	}},
 	{name: "flush", cause: "flush", inject: func(t *trial) { t.send("FLUSHALL") }},
 	{name: "shrink", cause: "limit_lowered", inject: func(t *trial) { t.send("CONFIG", "SET", "maxmemory", "512kb") }},
-	{name: "fill", cause: "memory_full", inject: func(t *trial) {
-		t.every(10, func() { t.send("SET", fmt.Sprint(t.tag, rand.Int()), strings.Repeat("x", 60_000)) })
-	}},
+	{name: "fill", cause: "memory_full", inject: func(t *trial) { t.fill(10) }},
 	{name: "slow-script", cause: "slow_commands", inject: func(t *trial) {
 		t.every(700, func() { t.send("EVAL", "local n = 0 for i = 1, 4e6 do n = n + i % 7 end return n", "1", t.tag) })
 	}},
@@ -109,10 +109,7 @@ var troubles = []trouble{
 	{name: "machine-memory", cause: "machine_memory", setup: (*trial).withOwnMeminfo, inject: func(t *trial) {
 		_ = os.WriteFile(filepath.Join(t.dir, t.victim.listen), []byte(meminfo(100<<10)), 0o600)
 	}},
-	{name: "full-buffers", rule: "degraded", setup: func(t *trial) error {
-		t.o.Args = append(slices.Clone(t.o.Args), "--buffer-limit", "1mb")
-		return nil
-	}, inject: func(t *trial) {
+	{name: "full-buffers", rule: "degraded", setup: withArgs("--buffer-limit", "1mb"), inject: func(t *trial) {
 		large := string(resp.AppendCommandStrings(nil, append([]string{"MSET"}, slices.Repeat([]string{t.tag, strings.Repeat("x", 100<<10)}, 12)...)...))
 		t.every(400, func() { t.dial(large) })
 	}},
@@ -121,6 +118,22 @@ var troubles = []trouble{
 	{name: "short-lived-keys", rule: "unusual", cluster: true, inject: func(t *trial) {
 		t.every(10, func() { t.send("SET", fmt.Sprint(t.tag, rand.Int()), "v", "PX", "1") })
 	}},
+	{name: "one-large-value", rule: "refusals", also: true, cluster: true, inject: func(t *trial) { t.send("SET", t.tag, strings.Repeat("x", 300<<10)) }},
+	{name: "one-full", rule: "full", also: true, inject: func(t *trial) { t.fill(10) }},
+	{name: "growth", rule: "capacity", also: true, cluster: true, after: 10 * time.Minute, setup: withArgs("--max-memory", "256mb"), inject: func(t *trial) { t.fill(500) }},
+	{name: "still-out", rule: "lost", also: true, after: time.Hour, inject: func(t *trial) { t.kill(t.victim) }},
+}
+
+func withArgs(args ...string) func(*trial) error {
+	return func(t *trial) error {
+		t.o.Args = slices.Concat(t.o.Args, args)
+		return nil
+	}
+}
+
+// fill gives the victim a new value of 60 KB every so many ms.
+func (t *trial) fill(ms time.Duration) {
+	t.every(ms, func() { t.send("SET", fmt.Sprint(t.tag, rand.Int()), strings.Repeat("x", 60_000)) })
 }
 
 func (t *trial) behindNetwork() error {
@@ -199,7 +212,7 @@ func (t *trial) read() {
 	})
 }
 
-func (t *trial) prepare(gauge bool) (err error) {
+func (t *trial) prepare(tr *trouble) (err error) {
 	if err := t.start(t.ctx, 3); err != nil {
 		return err
 	}
@@ -215,9 +228,10 @@ func (t *trial) prepare(gauge bool) (err error) {
 	if t.cache, err = t.open(t.ctx, 0); err != nil {
 		return err
 	}
-	t.preload(0)
-	t.read()
-	if t.gauge.Store(1000); gauge {
+	if t.preload(0); !tr.also {
+		t.read()
+	}
+	if t.gauge.Store(1000); tr.gauge {
 		t.every(500, func() {
 			_, _ = t.ask.Do(t.ctx, t.viewer.addr, "RING", "GAUGE", "db_qps", fmt.Sprint(t.gauge.Load()+rand.Int64N(100)))
 		})
@@ -259,7 +273,7 @@ func (tr *trouble) drill(ctx context.Context, o Options, dir string) (v verdict,
 			return v, err
 		}
 	}
-	if err := t.prepare(tr.gauge); err != nil {
+	if err := t.prepare(tr); err != nil {
 		return v, err
 	}
 	defer func() { cancel(); t.loads.Wait(); t.cache.Close() }()
@@ -272,13 +286,21 @@ func (tr *trouble) drill(ctx context.Context, o Options, dir string) (v verdict,
 		}
 	})
 	_ = child.Pause(ctx, rand.N(time.Second))
-	began, addr := time.Now(), t.victim.addr
+	began, addr := time.Now().Add(tr.after), t.victim.addr
 	if tr.cluster {
 		addr = ""
 	}
 	t.loads.Go(func() { tr.inject(t) })
+	_ = child.Pause(ctx, tr.after)
 	err = cmp.Or(err, t.watch(sentenceLimit, func(p *diagnose.Picture) {
 		s := &p.Sentence
+		if tr.also {
+			i := slices.IndexFunc(p.Also, func(f diagnose.Finding) bool { return f.Rule == tr.rule })
+			if i < 0 {
+				return
+			}
+			s = &p.Also[i]
+		}
 		v.last = fmt.Sprintf("%s [%s, %s, first: %s]", strings.ReplaceAll(s.Title.EN, t.victim.addr, "VICTIM"), s.Rule, s.Cause, p.First)
 		if tr.first == "database" && s.Cause == "outside" && v.right == 0 {
 			return // true, until the second fault shows
@@ -345,7 +367,7 @@ func TestSentenceDrills(t *testing.T) {
 	var kinds sync.WaitGroup
 	places := make(chan struct{}, sentenceAtOnce)
 	for _, tr := range troubles {
-		if only != "" && !slices.Contains(strings.Split(only, ","), tr.name) {
+		if (only != "" || tr.after > 0) && !slices.Contains(strings.Split(only, ","), tr.name) {
 			continue
 		}
 		kinds.Go(func() {

@@ -96,6 +96,7 @@ func TestADayFitsItsMemory(t *testing.T) {
 				k.Add(busy(rng, at, span))
 			}
 			k.AddEvent(event.Event{Code: event.Note, AtMS: now, Text: strings.Repeat("x", 200)})
+			k.AddSnapshot(Snapshot{Kind: "map", At: now, Data: make([]byte, 4000)})
 		}
 		if now%(2*Hour) == 0 {
 			s.Spare(now)
@@ -124,6 +125,29 @@ func TestAFloodOfEventsSparesTheRareOnes(t *testing.T) {
 	}
 	if all := track.Events(0, maxTime); all[0].Code != event.Dead || len(all) > 700 || all[len(all)-1].ID != 999 {
 		t.Errorf("%d events, from %v", len(all), all[0])
+	}
+}
+
+func TestThinningKeepsWhatLastedAndWhatWasNotable(t *testing.T) {
+	var track Track
+	track.AddSnapshot(Snapshot{Kind: "pins", At: epoch - Day, Data: Pack("old")})
+	track.AddSnapshot(Snapshot{Kind: "pins", At: epoch - Hour, Data: Pack("lasting")})
+	const incident = epoch + 18*Hour + 7*Minute
+	for at := int64(epoch); at < epoch+Day; at += Minute {
+		track.AddSnapshot(Snapshot{Kind: "big", At: at, Notable: at == incident, Data: make([]byte, 1000)})
+	}
+	track.Forget(epoch)
+	for at := int64(epoch); at < epoch+Day; at += Minute {
+		var pins string
+		if s, _ := track.SnapshotAt("pins", at); s.Unpack(&pins) != nil || pins != "lasting" {
+			t.Fatalf("the pins are %q", pins)
+		}
+		if s, _ := track.SnapshotAt("big", at); at-s.At > (epoch+Day-at)/8 || at == incident && s.At != at {
+			t.Fatalf("in minute %d the snapshot is %d minutes old", (at-epoch)/Minute, (at-s.At)/Minute)
+		}
+	}
+	if track.Bytes() > maxSnapshotBytes {
+		t.Errorf("%d bytes", track.Bytes())
 	}
 }
 

@@ -1,5 +1,5 @@
 // Package history owns the past of nodes in bounded memory: a row of figures for each second of
-// the last 15 minutes, one for each ten seconds of the last day, and events.
+// the last 15 minutes, one for each ten seconds of the last day, events and snapshots.
 //
 // It never reads a clock or measures anything. Times are Unix ms. Nothing in it is safe for
 // concurrent use.

@@ -30,6 +30,9 @@ type Track struct {
 	tail       Row     // the last row of the block that was written last
 	events     []event.Event
 	eventBytes int
+
+	snapshots     []Snapshot // in order of time
+	snapshotBytes int
 }
 
 // Span returns when the rows begin and end; zeros if there are none.
@@ -129,8 +132,9 @@ func (t *Track) Thin(now int64, spare func(at int64) bool) {
 	}
 }
 
-// Forget drops the minutes that end by a time, and the events before it.
+// Forget drops the minutes that end by a time, and the events and snapshots before it.
 func (t *Track) Forget(before int64) {
+	t.forgetSnapshots(before)
 	if t.blocks = slices.DeleteFunc(t.blocks, func(b block) bool { return b.to <= before }); cap(t.blocks) > 2*len(t.blocks) {
 		t.blocks = append([]block(nil), t.blocks...)
 	}
@@ -151,6 +155,9 @@ func (t *Track) Shift(by int64) {
 	}
 	for i := range t.events {
 		t.events[i].AtMS += by
+	}
+	for i := range t.snapshots {
+		t.snapshots[i].At += by
 	}
 }
 
@@ -201,7 +208,7 @@ func eventSize(e *event.Event) int {
 
 // Bytes is the memory that the track holds.
 func (t *Track) Bytes() int {
-	size := t.eventBytes + (cap(t.events)-len(t.events))*eventHeader + cap(t.blocks)*int(unsafe.Sizeof(block{}))
+	size := t.snapshotBytes + t.eventBytes + (cap(t.events)-len(t.events))*eventHeader + cap(t.blocks)*int(unsafe.Sizeof(block{}))
 	for i := range t.blocks {
 		size += cap(t.blocks[i].data)
 	}

@@ -14,14 +14,44 @@ type Sampler struct {
 	s               *Service
 	before          latency.Summary
 	reads, resident int64
+	commands, work  int64 // totals at the last call
+	traffic         uint64
 }
+
+// Every so many calls read the resident size, which changes slowly and costs a file.
+const (
+	residentEvery = 4
+	idleEvery     = 32 // the histograms too
+)
 
 // Sampler returns a new one.
 func (s *Service) Sampler() *Sampler { return &Sampler{s: s} }
 
 // Read fills in the figures of commands, sessions, entries and the process. Counts are totals;
-// times are those of the commands since the last call.
-func (sm *Sampler) Read(v *history.Values, e *engine.Stats) {
+// times are those of the commands since the last call. It reports whether clients have done nothing since.
+func (sm *Sampler) Read(v *history.Values, e *engine.Stats) (idle bool) {
+	c := sm.s.Sessions()
+	if traffic := c.Commands + c.NetOut; traffic != sm.traffic || sm.reads%idleEvery == 0 {
+		sm.traffic = traffic
+		sm.readHistograms(v)
+	}
+	work := sm.commands + e.Hits + e.Misses + e.Sets + e.Keys
+	idle, sm.work = work == sm.work, work
+	v[history.Commands], v[history.Errors] = sm.commands, sm.s.rec.errors.Load()
+	v[history.Clients], v[history.Rejected], v[history.LoginsFailed] = c.Connected, int64(c.Rejected), int64(c.DeniedAuth)
+	v[history.BytesIn], v[history.BytesOut] = int64(c.NetIn), int64(c.NetOut)
+	v[history.Hits], v[history.Misses], v[history.Evicted], v[history.Expired] = e.Hits, e.Misses, e.Evicted, e.Expired
+	v[history.Keys], v[history.Memory], v[history.MemoryLimit] = e.ServedKeys, e.ArenaBytes+e.OutsideBytes, e.MaxBytes
+	if sm.reads%idleEvery == 0 || !idle && sm.reads%residentEvery == 0 {
+		sm.resident = residentBytes()
+	}
+	user, system := CPUTime()
+	v[history.CPU], v[history.Resident] = (user + system).Microseconds(), sm.resident
+	sm.reads++
+	return idle
+}
+
+func (sm *Sampler) readHistograms(v *history.Values) {
 	var timed, untimed latency.Summary
 	rec := sm.s.rec
 	for lane := range rec.took {
@@ -41,17 +71,6 @@ func (sm *Sampler) Read(v *history.Values, e *engine.Stats) {
 	}
 	latest := timed.Since(&sm.before)
 	sm.before = timed
-	v[history.Commands], v[history.Errors] = int64(timed.Count+untimed.Count), rec.errors.Load()
+	sm.commands = int64(timed.Count + untimed.Count)
 	v[history.P99], v[history.Slowest] = latest.Percentile(99).Microseconds(), latest.Percentile(100).Microseconds()
-
-	c := sm.s.Sessions()
-	v[history.Clients], v[history.Rejected], v[history.LoginsFailed] = c.Connected, int64(c.Rejected), int64(c.DeniedAuth)
-	v[history.BytesIn], v[history.BytesOut] = int64(c.NetIn), int64(c.NetOut)
-	v[history.Hits], v[history.Misses], v[history.Evicted], v[history.Expired] = e.Hits, e.Misses, e.Evicted, e.Expired
-	v[history.Keys], v[history.Memory], v[history.MemoryLimit] = e.ServedKeys, e.ArenaBytes+e.OutsideBytes, e.MaxBytes
-	if sm.reads++; sm.reads%4 == 1 { // it changes slowly, and costs a file
-		sm.resident = residentBytes()
-	}
-	user, system := CPUTime()
-	v[history.CPU], v[history.Resident] = (user + system).Microseconds(), sm.resident
 }

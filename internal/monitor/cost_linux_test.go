@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -62,14 +61,6 @@ func TestCostOfLooking(t *testing.T) {
 	text, _ := s.encodedPicture(0)
 	t.Logf("the first picture of %d members takes %v, and has %d KB", len(addrs), time.Since(began), len(text)/1000)
 	t.Logf("the gatherer holds %d KiB", (heap()-held)>>10)
-	began, used := time.Now(), cpu()
-	for range 30 {
-		await.Sleep(t.Context(), time.Second)
-		for range 10 {
-			_, _ = s.encodedPicture(0)
-		}
-	}
-	t.Logf("ten viewers cost %.2f %% of a core", 100*(cpu()-used).Seconds()/time.Since(began).Seconds())
 	if p, _ := s.Picture(0); p.Sentence.Rule != "ok" || p.Total.Commands < costMembers*2e4 {
 		t.Errorf("%+v, %+v", p.Sentence, p.Total)
 	}
@@ -80,12 +71,6 @@ func heap() int {
 	runtime.GC()
 	runtime.ReadMemStats(&m)
 	return int(m.HeapAlloc)
-}
-
-func cpu() time.Duration {
-	var u syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 // serveMembers prints their addresses, and serves until its input ends.

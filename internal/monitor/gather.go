@@ -9,7 +9,6 @@ import (
 	"github.com/ringcache/ringcache/internal/diagnose"
 	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/history"
-	"github.com/ringcache/ringcache/internal/operate"
 )
 
 const (
@@ -21,7 +20,9 @@ const (
 	witnesses = 4
 	// clockSlack is by how many ms an offset may turn out wrong before a question is repeated.
 	clockSlack = 100
-	maxPending = 2048
+	// clockRounds is how often a member is asked directly at first. That measures its clock better than a relay.
+	clockRounds = 2
+	maxPending  = 2048
 )
 
 // gatherer asks members for pieces of their tracks, and keepers for those of nodes that do not
@@ -38,6 +39,7 @@ type gatherer struct {
 	fetched map[string]int64 // by ID: the Heard of the offer that was taken up
 	answers chan *answer
 	round   int
+	turn    int // chooses the relays
 	awaited int // answers of this round
 }
 
@@ -47,19 +49,19 @@ type peer struct {
 	clock   history.Clock
 	round   int   // the last in which it was a member
 	asked   int64 // since when it has not answered; 0: it has
+	direct  int   // rounds in which it was asked directly
 	pending bool
 	symptom string // how its last call failed; see diagnose.Member
 	slow    bool   // its last answer came too late
 	legacy  bool
-	changes []operate.Change
 	offers  []offer
 }
 
 type answer struct {
 	from  *peer
-	of    string // as in the query
-	round int    // that waits for it; 0: none does
-	first bool   // the call before it was answered
+	query query // on our clock
+	round int   // that waits for it; 0: none does
+	first bool  // the call before it was answered
 	took  time.Duration
 	clock history.Clock
 	reply *reply
@@ -77,6 +79,7 @@ func (g *gatherer) gather(members []diagnose.Member, wait time.Duration) {
 	}
 	g.round++
 	now, witnessed := g.s.o.Now(), 0
+	var routine []*answer
 	for i := range members {
 		m := &members[i]
 		p := g.peers[m.ID]
@@ -98,11 +101,18 @@ func (g *gatherer) gather(members []diagnose.Member, wait time.Duration) {
 		if q.Shared && q.Events > 0 {
 			q.Events = allEvents
 		}
-		g.ask(p, q, m.Self || p.asked == 0 && !p.slow && m.Health != "suspect")
+		prompt := p.asked == 0 && !p.slow && m.Health != "suspect"
+		if a := g.expect(p, q, m.Self || prompt); prompt && p.direct >= clockRounds && !m.Self && !p.legacy {
+			routine = append(routine, a)
+		} else {
+			p.direct++
+			g.ask(a)
+		}
 		if p.pending = true; p.asked == 0 {
 			p.asked = now
 		}
 	}
+	g.askInGroups(routine)
 	maps.DeleteFunc(g.peers, func(_ string, p *peer) bool { return p.round != g.round })
 	g.collect(wait)
 	g.askKeepers()
@@ -129,35 +139,52 @@ func (g *gatherer) askKeepers() {
 	for id, c := range best {
 		if q := g.want(id, c.Addr); q != nil && c.Heard > g.fetched[id] {
 			g.fetched[id], q.Of, q.Shared = c.Heard, id, true
-			g.ask(c.keeper, *q, c.keeper.asked == 0)
+			g.ask(g.expect(c.keeper, *q, c.keeper.asked == 0))
 		}
 	}
 }
 
-func (g *gatherer) ask(p *peer, q query, awaited bool) {
-	a, s := &answer{from: p, of: q.Of, first: p.asked == 0, clock: p.clock}, g.s
+// expect returns the empty answer to a query.
+func (g *gatherer) expect(p *peer, q query, awaited bool) *answer {
+	a := &answer{from: p, query: q, first: p.asked == 0, clock: p.clock}
 	if awaited {
 		a.round = g.round
 		g.awaited++
 	}
+	return a
+}
+
+// theirs is the query on the member's clock.
+func (a *answer) theirs() query {
+	q := a.query
+	q.From, q.To = q.From+a.clock.Offset, q.To+a.clock.Offset
+	return q
+}
+
+// ask has an answer filled in and delivered. Any goroutine may call it.
+func (g *gatherer) ask(a *answer) {
+	s := g.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.start(func() {
 		began := time.Now()
 		for range 2 {
-			assumed, theirs := a.clock.Offset, q
-			theirs.From, theirs.To = q.From+assumed, q.To+assumed
-			a.reply, a.err = s.call(s.ctx, p.addr, &a.clock, request{Read: &theirs})
+			assumed := a.clock.Offset
+			a.reply, a.err = s.call(s.ctx, a.from.addr, &a.clock, request{Read: new(a.theirs())})
 			if max(a.clock.Offset-assumed, assumed-a.clock.Offset) <= clockSlack {
 				break
 			}
 		}
 		a.took = time.Since(began)
-		select {
-		case g.answers <- a:
-		default: // there are never so many
-		}
+		g.deliver(a)
 	})
+}
+
+func (g *gatherer) deliver(a *answer) {
+	select {
+	case g.answers <- a:
+	default: // there are never so many
+	}
 }
 
 // collect takes answers until those that are awaited are in, or the time is up and none is waiting.
@@ -180,8 +207,8 @@ func (g *gatherer) collect(wait time.Duration) {
 
 func (g *gatherer) receive(a *answer) {
 	p := a.from
-	if a.of == "" {
-		p.pending, p.clock, p.changes, p.offers = false, a.clock, nil, nil
+	if a.query.Of == "" {
+		p.pending, p.clock, p.offers = false, a.clock, nil
 		p.slow, p.legacy = a.err == nil && a.took > roundWait, errors.Is(a.err, errLegacy)
 		if a.err == nil || p.legacy {
 			p.asked, p.symptom = 0, event.CauseSilent
@@ -192,11 +219,11 @@ func (g *gatherer) receive(a *answer) {
 		}
 	}
 	if a.err != nil {
-		delete(g.fetched, a.of)
+		delete(g.fetched, a.query.Of)
 		return
 	}
-	if a.of == "" {
-		p.changes, p.offers = a.reply.Changes, a.reply.Offers
+	if a.query.Of == "" {
+		p.offers = a.reply.Offers
 	}
 	if a.reply.Clock = through(a.clock, a.reply.Clock); a.reply.ID != "" {
 		g.take(a.reply)

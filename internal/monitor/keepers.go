@@ -26,7 +26,11 @@ const (
 	piecesPerSecond = 24
 	legacyPause     = 10 * second
 	flushWait       = 200 * time.Millisecond
-	allEvents       = math.MaxInt32
+	// A round trip between these bounds is measured again, up to rttRetries times.
+	rttDoubtful = 10 * time.Millisecond
+	rttHopeless = 300 * time.Millisecond
+	rttRetries  = 2
+	allEvents   = math.MaxInt32
 )
 
 // keeper is a neighbour. Its fields are guarded by s.mu.
@@ -125,7 +129,7 @@ func (s *Service) exchange(k *keeper) (err error) {
 	if started != k.started || from > k.to { // it has restarted, or has a gap
 		k.from = from
 	}
-	k.started, k.to, k.rtt = started, end, time.Since(began)
+	k.started, k.to, k.rtt = started, end, s.confirmRoundTrip(k, time.Since(began))
 	for i := 0; i < piecesPerSecond && k.from > first; i++ {
 		from = (k.from - pieceSpan) / minute * minute
 		if _, err := s.push(s.ctx, k, from, k.from); err != nil {
@@ -137,12 +141,25 @@ func (s *Service) exchange(k *keeper) (err error) {
 	return nil
 }
 
+// confirmRoundTrip returns the least of a few round trips if the first was long. All members send at
+// the full second, so on a busy machine the first shows the queue for a processor, not the network.
+func (s *Service) confirmRoundTrip(k *keeper, rtt time.Duration) time.Duration {
+	for i := 0; i < rttRetries && rtt > rttDoubtful && rtt < rttHopeless; i++ {
+		began := time.Now()
+		if _, err := s.sendRow(s.ctx, k, nil); err != nil {
+			break
+		}
+		rtt = min(rtt, time.Since(began))
+	}
+	return rtt
+}
+
 func (s *Service) push(ctx context.Context, k *keeper, from, to int64) (started int64, err error) {
 	s.mu.Lock()
-	p := cut(&s.store.Own, query{From: from, To: to, Before: second, Events: allEvents, Shared: true})
+	p := cut(&s.store.Own, query{From: from, To: to, Before: second, Events: allEvents, Shared: true, Kind: allKinds})
 	s.mu.Unlock()
 	p.Clock = history.Clock{Offset: -k.clock.Offset, Error: k.clock.Error}
-	if p.Events == nil && len(p.Rows) <= fewRows && p.Clock == k.told.Clock && slices.Equal(p.Gauges, k.told.Gauges) {
+	if p.Events == nil && p.Snapshots == nil && len(p.Rows) <= fewRows && p.Clock == k.told.Clock && slices.Equal(p.Gauges, k.told.Gauges) {
 		if started, err = s.sendRow(ctx, k, p.Rows); started != 0 || err != nil {
 			return started, err
 		}
@@ -157,7 +174,7 @@ func (s *Service) push(ctx context.Context, k *keeper, from, to int64) (started 
 
 // recall fetches what a neighbour has kept of this node's earlier processes.
 func (s *Service) recall(k *keeper) error {
-	r, err := s.call(s.ctx, k.addr, &k.clock, request{Read: &query{Of: s.o.ID, To: s.started + k.clock.Offset, Events: allEvents, Shared: true}})
+	r, err := s.call(s.ctx, k.addr, &k.clock, request{Read: &query{Of: s.o.ID, To: s.started + k.clock.Offset, Events: allEvents, Shared: true, Kind: allKinds}})
 	if k.recalled = err == nil; err != nil || r.ID == "" {
 		return err
 	}

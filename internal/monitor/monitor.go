@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/await"
@@ -39,20 +40,24 @@ type Options struct {
 	// Members lists the members by ID, without figures. The list is never modified.
 	Members func() []diagnose.Member
 	// Sample reads the node's figures. Counts are totals, which may be reset.
-	Sample  func(*history.Values)
-	Changes func() []operate.Change // that run at this node
-	Record  func(event.Event)
+	Sample   func(*history.Values)
+	Changes  func() []operate.Change // that run at this node
+	Record   func(event.Event)
+	Links    func() []operate.Link // as this node sees them; may be nil
+	Subjects []Subject
 	// Call sends a command to another member.
 	Call func(ctx context.Context, addr string, command []byte) (resp.Value, error)
 }
 
 // Service keeps the history of one node.
 type Service struct {
-	o       Options
-	ctx     context.Context // ends with the node
-	started int64
-	live    chan *viewer // each holds one, which belongs to whoever has taken it
-	past    chan *viewer
+	o        Options
+	ctx      context.Context // ends with the node
+	started  int64
+	live     chan *viewer // each holds one, which belongs to whoever has taken it
+	past     chan *viewer
+	camera   camera
+	happened atomic.Int32 // rows that have yet to take snapshots because of an event
 
 	mu       sync.Mutex
 	store    history.Store
@@ -71,6 +76,7 @@ type Service struct {
 func New(ctx context.Context, o Options) *Service {
 	s := &Service{o: o, ctx: ctx, started: o.Now(), keepers: map[string]*keeper{}, live: make(chan *viewer, 1), past: make(chan *viewer, 1)}
 	s.store.Own.Source = history.Source{ID: o.ID, Addr: o.Addr}
+	s.camera.subjects = append([]Subject{{Kind: statusKind, Take: s.takeStatus, Every: 10 * second, OnEvent: true, OnMove: true}}, o.Subjects...)
 	s.live <- new(viewer)
 	s.past <- new(viewer)
 	return s
@@ -98,6 +104,7 @@ func (s *Service) Run() {
 			}
 		}
 		s.notice(&r, noticed)
+		s.takeSnapshots(&r) // first, so that a keeper which has the row has them too
 		s.add(&r)
 		s.send(now)
 		s.dropIdleViewers(now)
@@ -148,7 +155,7 @@ func (s *Service) add(r *history.Row) {
 
 // AddEvent adds an event of this node to its history.
 func (s *Service) AddEvent(e event.Event) {
-	if e.Code.Detail() {
+	if s.happened.Store(eventRows); e.Code.Detail() {
 		return
 	}
 	s.mu.Lock()

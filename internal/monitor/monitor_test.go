@@ -1,12 +1,15 @@
 package monitor
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -53,10 +56,15 @@ func simulated(ctx context.Context, addrs []string, i int, past int64, call call
 type fleet struct {
 	addrs    []string
 	services sync.Map
-	stops    [8]func()
+	stops    [50]func()
+	frozen   sync.Map // addresses
 }
 
 func (f *fleet) call(ctx context.Context, addr string, command []byte) (resp.Value, error) {
+	if _, ok := f.frozen.Load(addr); ok {
+		<-ctx.Done()
+		return resp.Value{}, ctx.Err()
+	}
 	var w resp.Writer
 	args, _, _ := new(resp.ReplyParser).Next(command, nil)
 	if s, ok := f.services.Load(addr); ok {
@@ -153,4 +161,95 @@ func TestANodeThatJoinedLateLostItsPast(t *testing.T) {
 			t.Error("nothing came back")
 		}
 	})
+}
+
+func TestRelaysSaveCallsAndBlameNobodyElse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fleet{}
+		for i := range 40 {
+			f.addrs = append(f.addrs, fmt.Sprint("n", i))
+		}
+		for i := range 39 {
+			f.start(t, i+1, 0)
+		}
+		var reads atomic.Int32
+		var freezeRelay atomic.Bool
+		s := simulated(t.Context(), f.addrs, 0, 0, func(ctx context.Context, addr string, command []byte) (resp.Value, error) {
+			if bytes.Contains(command, []byte(`"read"`)) {
+				reads.Add(1)
+			}
+			if bytes.Contains(command, []byte(`"relay"`)) && freezeRelay.Swap(false) {
+				f.frozen.Store(addr, true)
+			}
+			return f.call(ctx, addr, command)
+		})
+		go s.Run()
+		await.Sleep(t.Context(), 500*time.Millisecond)
+		var p *diagnose.Picture
+		for round := range 7 {
+			await.Sleep(t.Context(), 2*time.Second)
+			reads.Store(0)
+			freezeRelay.Store(round == 3)
+			if p, _ = s.Picture(0); round == 2 && reads.Load() != 3 {
+				t.Errorf("%d calls for 40 members", reads.Load())
+			}
+			for _, m := range p.Members {
+				if _, frozen := f.frozen.Load(m.Addr); !frozen && (m.Old || m.Health != "alive") {
+					t.Fatalf("round %d: %+v", round, m)
+				}
+			}
+		}
+		if _, frozen := f.frozen.Load(p.Sentence.Addr); !frozen || p.Sentence.Rule != "silent" {
+			t.Error(p.Sentence)
+		}
+	})
+}
+
+func TestSnapshotsOutliveTheirNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fleet{addrs: []string{"a", "b", "old"}}
+		s := f.start(t, 0, 0)
+		f.start(t, 1, 0)
+		expect := func(ago string, nodes int) {
+			t.Helper()
+			_, found, err := s.Snapshots(statusKind, ago)
+			for _, taken := range found {
+				err = errors.Join(err, taken.Unpack(new(diagnose.Status)))
+			}
+			if err != nil || len(found) != nodes {
+				t.Errorf("at %s: %v, %v", ago, found, err)
+			}
+		}
+		await.Sleep(t.Context(), 10*time.Second)
+		f.stops[1]()
+		await.Sleep(t.Context(), 10*time.Second)
+		expect("-15000", 2)
+		expect("-5000", 1)
+		f.start(t, 1, 0)
+		await.Sleep(t.Context(), 5*time.Second)
+		expect("-20000", 2)
+		expect("-10000", 1)
+		expect("-1", 2)
+	})
+}
+
+func TestAnIdleNodeTakesNoSnapshots(t *testing.T) {
+	s, taken := simulated(t.Context(), []string{"a"}, 0, 0, nil), 0
+	s.camera.subjects = []Subject{{Every: minute, OnEvent: true, Take: func() any { taken++; return taken }}}
+	r := h.Row{At: s.started, Span: second}
+	hour := func() int {
+		for taken = 0; r.At < s.started+h.Hour || (r.At-s.started)%h.Hour != 0; r.At += second {
+			s.takeSnapshots(&r)
+			r.V[h.Commands] = 0
+		}
+		r.At += second
+		return taken
+	}
+	hour()
+	idle := hour()
+	r.V[h.Commands] = 1
+	afterWork := hour()
+	if s.AddEvent(event.New(event.View)); idle != 0 || afterWork != 2 || hour() != eventRows {
+		t.Errorf("%d when idle, %d after one command, %d after an event", idle, afterWork, taken)
+	}
 }

@@ -1,7 +1,6 @@
 package monitor
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -9,7 +8,6 @@ import (
 	"github.com/ringcache/ringcache/internal/diagnose"
 	"github.com/ringcache/ringcache/internal/errs"
 	"github.com/ringcache/ringcache/internal/history"
-	"github.com/ringcache/ringcache/internal/operate"
 )
 
 const (
@@ -99,8 +97,8 @@ func (s *Service) look(at int64, then func(*viewer) error) error {
 		})
 	}
 	now := s.o.Now()
-	if at < now-history.Day-minute || at > now+minute {
-		return fmt.Errorf("time %d is not within the last 24 hours; give Unix milliseconds from %d to %d", at, now-history.Day, now)
+	if err := checkPast(at, now); err != nil {
+		return err
 	}
 	return s.with(s.past, func(v *viewer) error {
 		if v.picture == nil || v.picture.AtMS != at || now-v.made > pastLasts {
@@ -112,6 +110,36 @@ func (s *Service) look(at int64, then func(*viewer) error) error {
 	})
 }
 
+func checkPast(at, now int64) error {
+	if at < now-history.Day-minute || at > now+minute {
+		return fmt.Errorf("time %d is not within the last 24 hours; give Unix milliseconds from %d to %d", at, now-history.Day, now)
+	}
+	return nil
+}
+
+// begin gives a viewer an empty analysis, and a gatherer that fills it.
+func (s *Service) begin(v *viewer, members int, past bool) {
+	v.analysis = diagnose.New(v.lookBack)
+	v.gatherer = s.newGatherer(func(id, _ string) *query {
+		q := &query{From: v.until - v.lookBack, To: v.until, Before: history.Day - v.lookBack, Events: eventsEach(members)}
+		if seen := v.analysis.Seen(id); seen > 0 {
+			q.From, q.Before, q.Events = seen+clockSlack, second, allEvents
+		}
+		if past {
+			q.Kind = statusKind
+		}
+		return q
+	}, func(r *reply) {
+		v.analysis.Add(r.Source, history.Decode(r.Rows), r.Events, r.Growth)
+		st := r.Status
+		if past {
+			st = diagnose.Status{}
+			_ = r.snapshot().Unpack(&st) // earlier releases keep none
+		}
+		v.analysis.SetStatus(r.Source, st)
+	})
+}
+
 // refresh gathers what is new up to a time, and makes its picture.
 func (s *Service) refresh(v *viewer, at int64, past bool) {
 	members, wait := slices.Clone(s.o.Members()), roundWait
@@ -120,14 +148,8 @@ func (s *Service) refresh(v *viewer, at int64, past bool) {
 	restores := s.restores
 	s.mu.Unlock()
 	if v.analysis == nil || lookBack < v.lookBack || restores != v.restores {
-		*v, wait = viewer{analysis: diagnose.New(lookBack), lookBack: lookBack, restores: restores}, firstWait
-		most := eventsEach(len(members))
-		v.gatherer = s.newGatherer(func(id, _ string) *query {
-			if seen := v.analysis.Seen(id); seen > 0 {
-				return &query{From: seen + clockSlack, To: v.until, Before: second, Events: allEvents}
-			}
-			return &query{From: v.until - lookBack, To: v.until, Before: history.Day - lookBack, Events: most}
-		}, func(r *reply) { v.analysis.Add(r.Source, history.Decode(r.Rows), r.Events, r.Growth) })
+		*v, wait = viewer{lookBack: lookBack, restores: restores}, firstWait
+		s.begin(v, len(members), past)
 	}
 	if at-v.made > every+2*second { // nobody has asked meanwhile, or this process stood still
 		for _, p := range v.peers {
@@ -138,18 +160,12 @@ func (s *Service) refresh(v *viewer, at int64, past bool) {
 	}
 	v.until, v.made = at, s.o.Now()
 	v.gather(members, wait)
-	state := diagnose.State{Cluster: s.o.Cluster, AtMS: at, EveryMS: every, Past: past, Replicas: s.o.Replicas, TLS: s.o.TLS, Single: s.o.Single, Members: members}
 	for i := range members {
 		m, p := &members[i], v.peers[members[i].ID]
 		if m.Legacy = p.legacy; p.asked != 0 && (at-p.asked >= unanswered || m.Health == "suspect") {
 			m.Health, m.Symptom = diagnose.Silent, p.symptom
 		}
-		for _, c := range p.changes {
-			if c.BeganMS -= p.clock.Offset; !past {
-				state.Changes = append(state.Changes, c)
-			}
-		}
 	}
-	slices.SortStableFunc(state.Changes, func(a, b operate.Change) int { return cmp.Compare(a.BeganMS, b.BeganMS) })
+	state := diagnose.State{Cluster: s.o.Cluster, AtMS: at, EveryMS: every, Past: past, Replicas: s.o.Replicas, TLS: s.o.TLS, Single: s.o.Single, Members: members}
 	v.picture, v.encoded = v.analysis.Picture(state), nil
 }

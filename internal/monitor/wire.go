@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/diagnose"
 	"github.com/ringcache/ringcache/internal/event"
 	"github.com/ringcache/ringcache/internal/history"
-	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/resp"
 )
 
@@ -42,9 +42,10 @@ var errLegacy = errors.New("its release keeps no history")
 
 // request has one of its fields. Without any it only reads the clock.
 type request struct {
-	Read *query `json:"read,omitempty"`
-	Keep *piece `json:"keep,omitempty"`
-	Duty bool   `json:"duty,omitempty"`
+	Read  *query    `json:"read,omitempty"`
+	Keep  *piece    `json:"keep,omitempty"`
+	Duty  bool      `json:"duty,omitempty"`
+	Relay []relayed `json:"relay,omitempty"`
 }
 
 // query selects a piece. Its times are on the clock of the member that is asked.
@@ -57,6 +58,9 @@ type query struct {
 	Events int    `json:"events,omitempty"` // at most so many, the latest
 	Shared bool   `json:"shared,omitempty"` // also those that every member records
 	Lately bool   `json:"lately,omitempty"` // offer even the tracks of nodes that have just sent
+	// Kind asks for the snapshot that held Ago ms before To; allKinds for all that were taken since From.
+	Kind string `json:"kind,omitempty"`
+	Ago  int64  `json:"ago,omitempty"`
 }
 
 // piece is a part of a track, on the clock of its node. Clock compares that with its keeper's.
@@ -64,6 +68,8 @@ type piece struct {
 	history.Source
 	Rows   []byte        `json:"rows,omitempty"`
 	Events []event.Event `json:"events,omitempty"`
+
+	Snapshots []history.Snapshot `json:"snapshots,omitempty"`
 }
 
 type reply struct {
@@ -72,11 +78,12 @@ type reply struct {
 	Started int64 `json:"started,omitempty"` // to Keep: when the keeper's process began
 
 	// To Read of itself.
-	Growth  int64            `json:"growth,omitempty"`
-	Changes []operate.Change `json:"changes,omitempty"`
-	Offers  []offer          `json:"offers,omitempty"`
+	Growth int64 `json:"growth,omitempty"`
+	diagnose.Status
+	Offers []offer `json:"offers,omitempty"`
 
-	Duty *duty `json:"duty,omitempty"`
+	Duty    *duty    `json:"duty,omitempty"`
+	Relayed []*reply `json:"relayed,omitempty"` // nil for a member that did not answer in time
 }
 
 // offer names a track whose node has stopped sending.
@@ -162,8 +169,11 @@ func (s *Service) serveRequest(text []byte, w *resp.Writer) {
 
 func (s *Service) answer(req *request) *reply {
 	r := &reply{Now: s.o.Now()}
+	if req.Relay != nil {
+		r.Relayed = s.relay(req.Relay)
+	}
 	if req.Read != nil && req.Read.Of == "" {
-		r.Changes = s.o.Changes()
+		r.Status = s.status()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -206,6 +216,13 @@ func cut(k *history.Kept, q query) piece {
 		}
 	}
 	p.Events = p.Events[max(0, len(p.Events)-max(q.Events, 0)):]
+	if q.Kind == allKinds {
+		p.Snapshots = append(p.Snapshots, k.Snapshots(from, to)...)
+	} else if q.Kind != "" {
+		if held, ok := k.SnapshotAt(q.Kind, to-q.Ago); ok {
+			p.Snapshots = append(p.Snapshots, held)
+		}
+	}
 	return p
 }
 
@@ -219,7 +236,11 @@ func (s *Service) merge(k *history.Kept, p *piece, shift int64) {
 		k.AddEvent(e)
 		s.spareAround(&e, k.Clock.Offset)
 	}
-	if len(p.Rows) > fewRows || len(p.Events) > 4 {
+	for _, taken := range p.Snapshots {
+		taken.At += shift
+		k.AddSnapshot(taken)
+	}
+	if len(p.Rows) > fewRows || len(p.Events) > 4 || len(p.Snapshots) > 0 && s.store.Bytes() > history.MaxBytes {
 		s.store.Tidy(s.o.Now())
 	}
 }

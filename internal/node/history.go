@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/history"
 	"github.com/ringcache/ringcache/internal/monitor"
 	"github.com/ringcache/ringcache/internal/peer"
+	"github.com/ringcache/ringcache/internal/relief"
 )
 
 // This file connects the node with the service that keeps its history.
@@ -22,7 +23,24 @@ func (n *Node) openMonitor() {
 	self := n.self.get()
 	n.monitor = monitor.New(n.ctx, monitor.Options{ID: n.id.String(), Addr: self.Addr(), Cluster: n.o.ClusterName, Replicas: n.o.Replicas,
 		Now: n.clock.Millis, Members: n.memberLister(), Sample: n.sampler(), Changes: n.control.OwnChanges, Record: n.Record,
-		Call: n.links.Lane(peer.Messages).Do, TLS: n.o.TLSCert != "", Single: n.o.Single})
+		Call: n.links.Lane(peer.Messages).Do, TLS: n.o.TLSCert != "", Single: n.o.Single, Subjects: n.subjects()})
+}
+
+// subjects lists what the node keeps snapshots of. A simulated node, whose hours must pass quickly, has none.
+func (n *Node) subjects() []monitor.Subject {
+	if n.o.Now != nil {
+		return nil
+	}
+	return []monitor.Subject{
+		{Kind: control.LayoutKind, Take: n.control.OwnLayout, OnEvent: true, OnMove: true},
+		{Kind: control.StatesKind, Take: n.control.OwnStates, OnEvent: true, OnMove: true},
+		{Kind: control.FiguresKind, Take: n.control.OwnFigures, Every: history.Minute, Slow: true},
+		{Kind: relief.BigKind, Take: func() any { return n.relief.BigSnapshot() }, Every: 10 * history.Second, OnEvent: true},
+	}
+}
+
+func (n *Node) snapshots(kind, when string) (int64, map[string]history.Snapshot, error) {
+	return n.monitor.Snapshots(kind, when)
 }
 
 // forMonitor reports whether RC.RING is about history, and comes from a proven member.
@@ -65,25 +83,32 @@ func (n *Node) memberLister() func() []diagnose.Member {
 	}
 }
 
+// idleMachineEvery is every how many rows an idle node reads a machine that has memory to spare.
+const idleMachineEvery = 8
+
 // sampler returns the function that reads a row.
 func (n *Node) sampler() func(*history.Values) {
 	commands, machine := n.introspect.Sampler(), health.Machine{Root: os.DirFS("/")}
+	var room health.Room
+	var skipped int
 	return func(v *history.Values) {
 		*v = history.Values{}
 		entries, moved := n.eng.Stats(), n.transfer.Figures()
 		n.sampled.Store(&entries)
 		n.control.TakeSample(&entries)
-		commands.Read(v, &entries)
+		idle := commands.Read(v, &entries)
 		v[history.Refused], v[history.Stall] = int64(n.refusedValues.count.Load()), n.check.TakeLate().Microseconds()
 		v[history.MovedKeys], v[history.MovedBytes] = int64(moved.Moved+moved.Pulled), int64(moved.MovedBytes)
 		for _, keys := range moved.Dropped {
 			v[history.Dropped] += int64(keys)
 		}
 		v[history.Slots] = int64(entries.ServedSlots)
-		if n.o.Now == nil { // a simulated node has no machine
-			r := machine.Read()
-			v[history.MachineFree], v[history.MachineMemory] = r.Free, r.Total
-			v[history.MemoryPressure], v[history.CPUPressure] = r.MemoryPressure, r.CPUPressure
+		skipped++
+		calm := idle && room.Free > room.Total/8 && room.MemoryPressure == 0
+		if n.o.Now == nil && (!calm || skipped >= idleMachineEvery) { // a simulated node has no machine
+			room, skipped = machine.Read(), 0
 		}
+		v[history.MachineFree], v[history.MachineMemory] = room.Free, room.Total
+		v[history.MemoryPressure], v[history.CPUPressure] = room.MemoryPressure, room.CPUPressure
 	}
 }

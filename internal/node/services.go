@@ -32,7 +32,7 @@ func (n *Node) openControl() {
 	if n.o.OnShutdown != nil {
 		o.Shutdown = n.shutdown
 	}
-	o.Recorder, o.Placement = n.Recorder, n.place
+	o.Recorder, o.Placement, o.Snapshots = n.Recorder, n.place, n.snapshots
 	n.control = control.New(n.ctx, host{n}, o)
 }
 

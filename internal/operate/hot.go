@@ -102,6 +102,7 @@ type Big struct {
 	Scanning  bool      `json:"scanning"`   // BySize is not complete yet
 	Scanned   int64     `json:"scanned"`    // keys
 	ScannedMS int64     `json:"scanned_ms"` // when the oldest of the members' scans began
+	TakenMS   int64     `json:"taken_ms"`   // with AT: when the latest part was recorded
 	Silent    []string  `json:"silent"`
 }
 

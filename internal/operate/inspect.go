@@ -48,6 +48,7 @@ const (
 	CellInherited // served, and taken over from a dead member within the last ten minutes
 	CellWaiting   // its owner does not serve it yet
 	CellSilent    // it has no owner that answers
+	CellUnknown   // in the past: no member has a record of it
 )
 
 // SlotMap is the reply to INSPECT MAP.
@@ -56,6 +57,8 @@ type SlotMap struct {
 	// to 9 (that of Top[0]).
 	Cells string       `json:"cells"`
 	Top   []SlotFigure `json:"top"` // the greatest first; empty for states
+	// TakenMS is when the latest part of a map of the past was recorded.
+	TakenMS int64 `json:"taken_ms"`
 }
 
 // SlotFigure is a slot's keys, bytes or microseconds.

@@ -19,6 +19,9 @@ import (
 const (
 	// maxBigKeys bounds each list of large values.
 	maxBigKeys = 100
+	// BigKind names the snapshots of large values, and keptBigKeys bounds each of their lists.
+	BigKind     = "big"
+	keptBigKeys = 10
 	// A scan reads the sizes of scanStep keys, and then rests scanRest times as long as that took.
 	scanStep = 4096
 	scanRest = 19
@@ -96,14 +99,26 @@ func (sc *sizeScan) start(now time.Time, anew bool) (done <-chan struct{}) {
 
 // ownBigKeys is this node's part of RING BIGKEYS.
 func (s *Service) ownBigKeys(anew bool) operate.Big {
-	sc := &s.scan
-	if done := sc.start(s.o.Now(), anew); done != nil {
+	if done := s.scan.start(s.o.Now(), anew); done != nil {
 		await.Within(s.ctx, scanWait, done)
 	}
+	return s.knownBigKeys(maxBigKeys)
+}
+
+// BigSnapshot is the snapshot of BigKind.
+func (s *Service) BigSnapshot() any {
+	big := s.knownBigKeys(keptBigKeys)
+	big.Refused, big.ScannedMS = big.Refused[:min(len(big.Refused), keptBigKeys)], max(big.ScannedMS, 0)
+	return big
+}
+
+// knownBigKeys ranks so many values, without a new scan.
+func (s *Service) knownBigKeys(most int) operate.Big {
+	sc := &s.scan
 	big := operate.Big{Refused: s.refusals.list(), MaxValue: int64(s.o.Engine.MaxValue())}
 	sc.mu.Lock()
 	big.Scanning, big.Scanned, big.ScannedMS = sc.running != nil, sc.scanned, sc.began.UnixMilli()
-	largest := sc.largest
+	largest := sc.largest[:min(len(sc.largest), most)]
 	sc.mu.Unlock()
 	reads := map[string]int64{}
 	add := func(list *[]operate.BigKey, key string, size int64) {
@@ -115,7 +130,7 @@ func (s *Service) ownBigKeys(anew bool) operate.Big {
 	read := slices.DeleteFunc(slices.Clone(*s.window.Load()), func(c hotkey.Count) bool {
 		return c.Reads == 0 || 2*c.Error > float64(c.Accesses()) // a few samples give no rate
 	})
-	for _, c := range greatest(read, maxBigKeys, func(c hotkey.Count) int64 { return c.Bytes }) {
+	for _, c := range greatest(read, most, func(c hotkey.Count) int64 { return c.Bytes }) {
 		reads[c.Key] = c.Reads
 		add(&big.ByTraffic, c.Key, c.Bytes/c.Accesses())
 	}
@@ -136,13 +151,22 @@ func (s *Service) sizeNow(key string, known int64) (_ int64, exists bool) {
 	return int64(size), ok
 }
 
-// bigKeys answers RING BIGKEYS [SCAN].
+// bigKeys answers RING BIGKEYS [SCAN | AT ms].
 func (s *Service) bigKeys(c Client, args []string) (any, error) {
-	if len(args) > 1 || len(args) == 1 && !strings.EqualFold(args[0], "SCAN") {
-		return nil, errors.New("syntax error; RING BIGKEYS takes nothing, or SCAN")
+	var parts []operate.Big
+	all := operate.Big{MaxValue: int64(s.o.Engine.MaxValue()), ScannedMS: s.o.Now().UnixMilli()}
+	switch {
+	case len(args) == 0, len(args) == 1 && strings.EqualFold(args[0], "SCAN"):
+		parts, all.Silent = control.Gather[operate.Big](s.o.Control, peerTopic, append([]string{"BIG"}, args...)...)
+	case len(args) == 2 && strings.EqualFold(args[0], "AT"):
+		past, err := control.Recall[operate.Big](s.o.Control, BigKind, args[1])
+		if err != nil {
+			return nil, err
+		}
+		parts, all.Silent, all.TakenMS, all.MaxValue = past.Parts, past.Lacking, past.TakenMS, past.Parts[0].MaxValue
+	default:
+		return nil, errors.New("syntax error; RING BIGKEYS takes nothing, SCAN, or AT unix-time-milliseconds")
 	}
-	parts, silent := control.Gather[operate.Big](s.o.Control, peerTopic, append([]string{"BIG"}, args...)...)
-	all := operate.Big{Silent: silent, MaxValue: int64(s.o.Engine.MaxValue()), ScannedMS: s.o.Now().UnixMilli()}
 	for _, p := range parts {
 		all.BySize, all.ByTraffic, all.Refused = append(all.BySize, p.BySize...), append(all.ByTraffic, p.ByTraffic...), append(all.Refused, p.Refused...)
 		all.Scanning, all.Scanned, all.ScannedMS = all.Scanning || p.Scanning, all.Scanned+p.Scanned, min(all.ScannedMS, p.ScannedMS)

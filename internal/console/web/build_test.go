@@ -68,3 +68,26 @@ func TestWords(t *testing.T) {
 		}
 	}
 }
+
+// A page recognises the node's messages by their English words, so those must not drift apart.
+func TestTranslatedMessagesAreTheNodes(t *testing.T) {
+	var catalog map[string][2]string
+	check(t, json.Unmarshal([]byte(readFile(t, "src/words.json")), &catalog))
+	var sources strings.Builder
+	for _, room := range []string{"console", "control", "hotkey", "monitor", "operate", "relief", "twin"} {
+		paths, _ := filepath.Glob("../../" + room + "/*.go")
+		for _, path := range paths {
+			if !strings.HasSuffix(path, "_test.go") {
+				sources.WriteString(readFile(t, path))
+			}
+		}
+	}
+	argument := regexp.MustCompile(`\{\d\}`)
+	for name, w := range catalog {
+		for _, literal := range argument.Split(w[0], -1) {
+			if strings.HasPrefix(name, "said.") && !strings.Contains(sources.String(), literal) {
+				t.Errorf("%s: the node no longer says %q", name, literal)
+			}
+		}
+	}
+}

@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -13,14 +14,17 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/systeminfo"
 	"github.com/chromedp/chromedp"
+	"golang.org/x/sys/unix"
 
 	"github.com/ringcache/ringcache/internal/child"
 	"github.com/ringcache/ringcache/internal/diagnose"
@@ -48,7 +52,7 @@ func TestCost(t *testing.T) {
 		check(t, err)
 		hosts = append(hosts, p)
 	}
-	url, b := "http://"+hosts[0].Addr+"/console/", openTab(t)
+	url := "http://" + hosts[0].Addr + "/console/"
 	check(t, child.PollEach(t.Context(), time.Second, *patience, func(context.Context) error {
 		for _, h := range hosts {
 			if log := h.Log(); log != "" {
@@ -63,18 +67,67 @@ func TestCost(t *testing.T) {
 		return nil
 	}))
 	t.Logf("%d members report after %.0f s", members, time.Since(began).Seconds())
-	for _, pages := range []int{0, 10} {
-		ctx, closePages := context.WithCancel(t.Context())
-		for i := range pages {
-			go poll(ctx, url, time.Duration(i)*200*time.Millisecond)
+	for _, p := range hosts[1:] { // they stand for other machines, and must not take this node's processors
+		threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", p.PID()))
+		for _, thread := range threads {
+			id, _ := strconv.Atoi(thread.Name())
+			_ = unix.SchedSetAttr(id, &unix.SchedAttr{Policy: unix.SCHED_IDLE}, 0) // it may have ended
 		}
-		latency := getLatency(t, url)
-		serving, others := cpu(hosts[:1]), cpu(hosts[1:])
-		check(t, child.Pause(t.Context(), *phase))
-		t.Logf("%2d pages: %.2f %% of a core at their node, %.3f %% at each other; GET %s", pages,
-			100*(cpu(hosts[:1])-serving)/float64(*phase), 100*(cpu(hosts[1:])-others)/float64(*phase)/(members-1), latency)
-		closePages()
 	}
+	t.Run("cpu", func(t *testing.T) { cpuCost(t, url, hosts) })
+	t.Run("get", func(t *testing.T) { getCost(t, url) })
+	t.Run("browser", func(t *testing.T) { browserCost(t, url) })
+}
+
+// pollEvery is the period of a page at this size, and turn how long pages stay open or closed.
+const (
+	pollEvery = 2 * time.Second
+	turn      = 2 * pollEvery
+)
+
+// alternate measures pairs of turns with ten pages closed (0) and open (1), in the order ABBA.
+func alternate(t *testing.T, url string, measure func(open int)) {
+	var shown atomic.Bool
+	shown.Store(true)
+	for i := range 10 {
+		go poll(t.Context(), url, time.Duration(i)*pollEvery/10, &shown)
+	}
+	check(t, child.Pause(t.Context(), turn))
+	for i := range 2 * max(1, int(*phase/turn)) {
+		open := (i + 1) / 2 % 2
+		shown.Store(open == 1)
+		measure(open)
+	}
+}
+
+// paired gives the median of a comparison over the pairs, and its range.
+func paired(turns [2][]float64, compare func(closed, open float64) float64) string {
+	var all []float64
+	for i := range turns[0] {
+		all = append(all, compare(turns[0][i], turns[1][i]))
+	}
+	return fmt.Sprintf("%.3f [%.3f, %.3f] (%.3f closed, %.3f open, %d pairs)", quantile(all, 50), slices.Min(all), slices.Max(all), quantile(turns[0], 50), quantile(turns[1], 50), len(all))
+}
+
+func quantile(values []float64, percent int) float64 {
+	return slices.Sorted(slices.Values(values))[len(values)*percent/100]
+}
+
+func cpuCost(t *testing.T, url string, hosts []*child.Process) {
+	var serving, others [2][]float64
+	alternate(t, url, func(open int) {
+		theirs, own := cpu(hosts[1:]), cpu(hosts[:1])
+		check(t, child.Pause(t.Context(), turn))
+		serving[open] = append(serving[open], 100*(cpu(hosts[:1])-own)/float64(turn))
+		others[open] = append(others[open], 100*(cpu(hosts[1:])-theirs)/float64(turn)/(members-1))
+	})
+	added := func(closed, open float64) float64 { return open - closed }
+	t.Log("% of a core that ten pages add at their node:", paired(serving, added))
+	t.Log("% of a core that they add at each other node:", paired(others, added))
+}
+
+func browserCost(t *testing.T, url string) {
+	b := openTab(t)
 	firstPaint(b, url)
 	for _, screen := range []string{"now", "nodes"} {
 		b.js("location.hash = a[0]", "#/"+screen)
@@ -96,15 +149,18 @@ func fetch(url string, into any) error {
 	return json.NewDecoder(r.Body).Decode(into)
 }
 
-// poll makes the requests of an open Now or Nodes page.
-func poll(ctx context.Context, url string, offset time.Duration) {
+// poll makes the requests of a Now or Nodes page while it is shown.
+func poll(ctx context.Context, url string, offset time.Duration, shown *atomic.Bool) {
 	client := http.Client{Transport: new(http.Transport)}
-	for i := 0; child.Pause(ctx, offset) == nil; i, offset = i+1, 2*time.Second {
+	defer client.CloseIdleConnections()
+	for i := 0; child.Pause(ctx, offset) == nil; i, offset = i+1, pollEvery {
 		for name, every := range map[string]int{fmt.Sprint("picture?since=", time.Now().UnixMilli()-4000): 1, "hints": 5, "admins": 10} {
-			if i%every != 0 {
+			if i%every != 0 || !shown.Load() {
 				continue
 			}
-			if r, err := client.Get(url + "api/" + name); err == nil {
+			request, _ := http.NewRequest(http.MethodGet, url+"api/"+name, nil)
+			request.Header.Set("Accept-Encoding", "gzip") // set by hand, so nothing is unpacked here
+			if r, err := client.Do(request); err == nil {
 				_, _ = io.Copy(io.Discard, r.Body)
 				r.Body.Close()
 			}
@@ -126,26 +182,29 @@ func cpu(processes []*child.Process) (sum float64) {
 	return sum
 }
 
-// getLatency reads a key of the node that serves the pages, once a millisecond.
-func getLatency(t *testing.T, url string) string {
+// getCost reads a key at the node that serves the pages, once a millisecond.
+func getCost(t *testing.T, url string) {
 	var session struct{ Addr string }
 	check(t, fetch(url+"api/session", &session))
 	conn, err := link.Dial(t.Context(), session.Addr, link.Options{})
 	check(t, err)
 	defer conn.Close()
-	var took []time.Duration
-	for key, end := 0, time.Now().Add(*phase/2); time.Now().Before(end); {
-		began := time.Now()
-		v, err := conn.Do(t.Context(), resp.AppendCommandStrings(nil, "GET", fmt.Sprint(key)))
-		if check(t, err); v.Err() != nil {
-			key++
-			continue
+	var p50, p99 [2][]float64
+	alternate(t, url, func(open int) {
+		var ms []float64
+		for key, end := 0, time.Now().Add(turn); time.Now().Before(end); key++ {
+			began := time.Now()
+			v, err := conn.Do(t.Context(), resp.AppendCommandStrings(nil, "GET", fmt.Sprint(key)))
+			for took := time.Since(began); took > 0; took -= time.Millisecond { // with the reads that it held up
+				ms = append(ms, 1000*took.Seconds())
+			}
+			check(t, errors.Join(err, v.Err(), child.Pause(t.Context(), time.Millisecond)))
 		}
-		took = append(took, time.Since(began).Round(time.Microsecond))
-		check(t, child.Pause(t.Context(), time.Millisecond))
-	}
-	slices.Sort(took)
-	return fmt.Sprintf("p50 %v, p99 %v", took[len(took)/2], took[len(took)*99/100])
+		p50[open], p99[open] = append(p50[open], quantile(ms, 50)), append(p99[open], quantile(ms, 99))
+	})
+	ratio := func(closed, open float64) float64 { return open / closed }
+	t.Log("GET p50 in ms, open of closed:", paired(p50, ratio))
+	t.Log("GET p99 in ms, open of closed:", paired(p99, ratio))
 }
 
 func browserSeconds(b tab) (sum float64) {

@@ -93,6 +93,8 @@ export function usePicture(at, session) {
   return usePoll(session && `${session.user} ${at}`, 'picture', at ? 0 : 1, async before => {
     const since = before && before.at_ms - before.whole_ms < 60000 ? before.at_ms : null
     const picture = merge(before, await get('picture', { at, since })) ?? merge(null, await get('picture', { at }))
+    const names = Object.keys(picture.total)
+    for (const m of picture.members) m.figures = Object.fromEntries(m.values.split(' ').map((value, i) => [names[i], +value]))
     if (!at) period = picture.every_ms
     return picture
   })

@@ -13,7 +13,7 @@ import { Past } from './past.jsx'
 import { href, useRoute } from './route.js'
 import { Login, useSession } from './session.jsx'
 import { Slots } from './slots.jsx'
-import { clock, fullTime, lang, preference, say, switchLanguage, t, term, when, zone } from './text.js'
+import { clock, fullTime, lang, message, preference, say, switchLanguage, t, term, when, zone } from './text.js'
 import { Why } from './why.jsx'
 
 const screens = new Map(Object.entries({ now: Now, nodes: Nodes, slots: Slots, hot: Hot, large: Large, past: Past, why: Why }))
@@ -68,7 +68,7 @@ function Banner({ stale, error }) {
   if (saved) return picture && <p class="banner info">{t('savedAt', fullTime(picture.at_ms), zone())}</p>
   if (stale && error) return (
     <p class="banner critical" id="offline" role="alert">
-      <b>{t('offline', session.addr, when(picture.at_ms))}</b> {error.code != 'offline' && term('error', error.code, error.error)} {others.length > 0 && t('others')}
+      <b>{t('offline', session.addr, when(picture.at_ms))}</b> {error.code != 'offline' && term('error', error.code, message(error.error ?? ''))} {others.length > 0 && t('others')}
       {others.map(a => <a href={a.console + location.hash}>{a.addr}</a>)}
     </p>
   )

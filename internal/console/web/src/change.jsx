@@ -5,7 +5,7 @@ import { HotState, Remedy } from './hot.jsx'
 import { gone } from './members.jsx'
 import { closeDialog, Command, Dialog, Facts, Failure, Field, Form, Key, Pending, Sign, Silent, Table, usePage } from './parts.jsx'
 import { Running } from './slots.jsx'
-import { bandwidth, bytes, count, duration, percent, say, t, term, when } from './text.js'
+import { bandwidth, bytes, count, duration, message, percent, say, t, term, when } from './text.js'
 
 const MiB = 1 << 20
 const number = (name, label, defaultValue, rest) => ({ name, label, defaultValue, type: 'number', min: 0, ...rest })
@@ -50,7 +50,8 @@ export function PlanFacts({ plan: p }) {
 const Moves = ({ plan }) => (
   <>
     <PlanFacts plan={plan} />
-    {plan.warnings.map(text => <p class="failure" lang="en">{text}</p>)}
+    {plan.warnings.map(text => <p class="failure">{message(text)}</p>)}
+    {plan.slots > Math.max(...plan.nodes.map(n => Math.abs(n.slots_after - n.slots_before))) && <p class="note">{t('movesMore')}</p>}
     {plan.nodes.length > 0 && <Table label={t('moves')} rows={plan.nodes.toSorted((a, b) => Math.abs(b.slots_after - b.slots_before) - Math.abs(a.slots_after - a.slots_before))} columns={[
       { name: t('node'), left: true, cell: n => n.addr },
       { name: t('slots'), cell: n => `${count(n.slots_before)} → ${count(n.slots_after)}` },

@@ -91,7 +91,7 @@ export function Curves({ curves, marks = [], at, named }) {
   )
 }
 
-const states = ['served', 'pinned', 'importing', 'inherited', 'waiting', 'silent']
+const states = ['served', 'pinned', 'importing', 'inherited', 'waiting', 'silent', 'unknown']
 
 // SlotMap shows a digit for each slot: its state, or a level from 0 to 9.
 export function SlotMap({ cells, byState, width = 128 }) {
@@ -118,7 +118,7 @@ export function SlotMap({ cells, byState, width = 128 }) {
   return (
     <>
       <canvas ref={canvas} width={width} height={16384 / width} role="img" aria-label={t('map')}
-        onPointerMove={e => (e.target.title = t('slotN', slotAt(e)))} onClick={e => go('slots', { slot: slotAt(e) })} />
+        onPointerMove={e => (e.target.title = t('slotN', slotAt(e)))} onClick={e => go('slots', { slot: slotAt(e), at: null })} />
       <div class="legend" ref={legend}>
         {byState ? states.map((state, i) => (
           <button class="quiet" hidden={!counts[i]} aria-pressed={only === i} onClick={() => setOnly(only === i ? null : i)}>

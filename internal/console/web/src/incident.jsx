@@ -11,8 +11,8 @@ async function collect({ picture, session, route: { at } }) {
   const span = { since: Math.min(picture.at_ms - 900000, (picture.sentence.since_ms || Infinity) - 300000), until: picture.at_ms }
   const nodes = picture.members.toSorted((a, b) => conspicuous(b) - conspicuous(a)).slice(0, maxNodes)
   const questions = [
-    ['curves', span], ['events', span], ['hot', { at }], ['big'],
-    ...(at ? [] : [['view'], ['map', { by: 'state' }]]),
+    ['curves', span], ['events', span], ['hot', { at }], ['big', { at }], ['view', { at }],
+    ...['state', 'keys', 'bytes', 'time'].map(by => ['map', { by, at }]),
     ...nodes.map(m => ['curves', { ...span, node: m.id }]),
     ...nodes.filter(m => !m.old).map(m => ['logs', { node: m.addr }]),
   ]

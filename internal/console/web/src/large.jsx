@@ -20,11 +20,11 @@ function Alarm({ recent, limit }) {
 }
 
 export function Large() {
-  const { picture } = usePage(), { data: big, error } = useData('big', {}, 2)
+  const { picture, route: { at } } = usePage(), { data: big, error } = useData('big', { at }, at ? 0 : 2)
   if (!big) return <Pending error={error} />
-  const refused = big.refused.filter(r => !picture.past || r.first_ms <= picture.at_ms)
+  const { refused } = big
   const key = [
-    { name: t('key'), left: true, cell: k => <a href={href('why', { key: k.key })}><Key name={k.key} /></a> },
+    { name: t('key'), left: true, cell: k => <a href={href('why', { key: k.key, at: null })}><Key name={k.key} /></a> },
     { name: t('node'), left: true, cell: k => <NodeLink addr={k.addr} /> },
   ]
   const size = { name: t('size'), by: k => k.size, cell: k => bytes(k.size) }
@@ -45,19 +45,18 @@ export function Large() {
           ]} />
         </Card>
       )}
-      {picture.past ? <p class="note">{t('largePast')}</p> : (
-        <div class="columns even">
-          <Card id="traffic" title={t('byTraffic')}>
-            <Table label={t('byTraffic')} rows={big.by_traffic.slice(0, ranks)} empty={t('noTraffic')}
-              columns={[...key, size, { name: t('reads'), cell: k => count(k.reads) }, { name: t('traffic'), cell: k => bandwidth(k.traffic) }]} />
-          </Card>
-          <Card id="sizes" title={t('bySize')} actions={!big.scanning && <Act kind="scan" args={[]} />}>
-            <Table label={t('bySize')} rows={big.by_size.slice(0, ranks)} empty={t('noSizes')}
-              columns={[...key, { ...size, cell: k => <Meter ratio={k.size / big.max_value}>{bytes(k.size)}</Meter> }]} />
-            {big.scanned_ms > 0 && <p class="note">{big.scanning ? t('scanning', count(big.scanned)) : t('scanned', count(big.scanned), when(big.scanned_ms))}</p>}
-          </Card>
-        </div>
-      )}
+      <div class="columns even">
+        <Card id="traffic" title={t('byTraffic')}>
+          <Table label={t('byTraffic')} rows={big.by_traffic.slice(0, ranks)} empty={t('noTraffic')}
+            columns={[...key, size, { name: t('reads'), cell: k => count(k.reads) }, { name: t('traffic'), cell: k => bandwidth(k.traffic) }]} />
+        </Card>
+        <Card id="sizes" title={t('bySize')} actions={!big.scanning && <Act kind="scan" args={[]} />}>
+          <Table label={t('bySize')} rows={big.by_size.slice(0, ranks)} empty={at ? t('noScan') : t('noSizes')}
+            columns={[...key, { ...size, cell: k => <Meter ratio={k.size / big.max_value}>{bytes(k.size)}</Meter> }]} />
+          {big.scanned_ms > 0 && <p class="note">{big.scanning ? t('scanning', count(big.scanned)) : t('scanned', count(big.scanned), when(big.scanned_ms))}</p>}
+        </Card>
+      </div>
+      {big.taken_ms > 0 && <p class="note">{t('recorded', when(big.taken_ms))} {t('largePast')}</p>}
     </>
   )
 }

@@ -60,7 +60,7 @@ export function Members({ members, alike }) {
         <tr tabindex="-1" data-row>
           <td class="left"><a href={href('nodes')}>{t('alike', alike.length)}</a></td>
           <td class="left"><Tag level="ok">{t('state.active')}</Tag></td>
-          {shown.map(f => <td>{range(alike, f)}</td>)}
+          {shown.map(f => <td data-label={term('figure', f.id)}>{range(alike, f)}</td>)}
         </tr>
       )}
     </Table>

@@ -2,6 +2,7 @@
 import { useData } from './api.js'
 import { Curves, SlotMap } from './charts.jsx'
 import { SaveIncident } from './incident.jsx'
+import { Links } from './links.jsx'
 import { conspicuous, fullness, Members } from './members.jsx'
 import { Card, Command, Copy, Events, Facts, Headline, Key, Sign, Since, usePage } from './parts.jsx'
 import { href } from './route.js'
@@ -9,7 +10,7 @@ import { bytes, count, fullTime, micros, percent, say, t, term, when, zone } fro
 
 // screenOf is where a finding can be looked into.
 export const screenOf = ({ rule, addr, cause }) =>
-  ({ hot: 'hot', overloaded: cause ? 'hot' : 'nodes', large_values: 'large', refusals: 'large', changing: 'slots', capacity: 'nodes' })[rule] ?? (addr ? 'nodes' : 'past')
+  ({ hot: 'hot', overloaded: cause ? 'hot' : 'nodes', large_values: 'large', refusals: 'large', changing: 'slots', capacity: 'nodes', twin_unheard: 'now' })[rule] ?? (addr ? 'nodes' : 'past')
 
 const linkOf = f => href(screenOf(f), { node: screenOf(f) == 'nodes' && f.addr ? f.addr : null })
 
@@ -86,12 +87,14 @@ export function Now() {
   const members = p.members.filter(m => m.health != 'left'), odd = members.filter(conspicuous), alike = members.filter(m => !conspicuous(m))
   const out = odd.filter(m => m.health == 'out'), few = alike.length < 2 || members.length <= 5
   const troubled = p.changes.length > 0 || p.total.slots != 16384 || odd.some(m => m.old && p.at_ms - m.seen_ms < 600000)
-  const map = useData(troubled && !route.at && 'map', { by: 'state' }, 2).data
+  const map = useData(troubled && 'map', { by: 'state', at: route.at }, route.at ? 0 : 2).data
+  const linksFirst = p.links.some(l => l.state != 'up') && !p.sentence.addr
   const summary = [out.length && t('nOut', out.length), odd.length > out.length && t('nUnlike', odd.length - out.length), alike.length && t('nAlike', alike.length + (p.omitted ?? 0))]
   const rows = [...new Set([...out, ...odd])].slice(0, maxRows)
   return (
     <>
       <Sentence />
+      {linksFirst && <Links />}
       {(p.sentence.level == 'ok' || !p.timeline.length) && <Totals of={p.total} />}
       <div class="columns first-aside">
         <Card title={p.curves.some(c => c.since_ms) ? t('curvesUnlike') : t('curves')}>
@@ -112,6 +115,7 @@ export function Now() {
           {map && <><h3>{t('map')}</h3><SlotMap cells={map.cells} byState width={256} /></>}
         </Card>
       </div>
+      {!linksFirst && <Links />}
     </>
   )
 }

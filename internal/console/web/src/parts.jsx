@@ -2,7 +2,7 @@
 import { createContext } from 'preact'
 import { useContext, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { href } from './route.js'
-import { duration, keyText, percent, say, t, term, visible, when } from './text.js'
+import { duration, keyText, message, percent, say, t, term, visible, when } from './text.js'
 
 // Page holds session, picture, route, past, and ask, which opens the dialog of a change.
 export const Page = createContext()
@@ -14,7 +14,7 @@ export const Tag = ({ level = '', children }) => <span class={'tag ' + level}>{c
 export const Empty = ({ children }) => <p class="empty">{children}</p>
 export const Key = ({ name }) => <bdi class="key">{keyText(name)}</bdi>
 export const NodeLink = ({ addr }) => (addr ? <a href={href('nodes', { node: addr })}>{addr}</a> : '–')
-export const Failure = ({ error }) => error && <p class="failure" role="alert">{term('error', error.code, visible(error.error ?? String(error)))}</p>
+export const Failure = ({ error }) => error && <p class="failure" role="alert">{term('error', error.code, message(error.error ?? String(error)))}</p>
 export const Pending = ({ error }) => (error ? <Failure error={error} /> : <p class="empty" aria-busy="true">{t('loading')}</p>)
 export const Silent = ({ addrs }) => addrs?.length > 0 && <p class="failure">{t('silent', addrs.join(', '))}</p>
 
@@ -94,7 +94,7 @@ export function Table({ label, columns, rows, id, rowClass, empty, children }) {
   return (
     <div class="scroll" tabindex="0" role="group" aria-label={label}>
       <table>
-        <thead><tr>{columns.map(heading)}</tr></thead>
+        <thead class={rows.length > 1 && columns.some(c => c.by) ? 'sortable' : null}><tr data-label={t('sortBy')}>{columns.map(heading)}</tr></thead>
         <tbody>
           {rows.slice(0, limit).map(row => (
             <tr key={id?.(row)} class={rowClass?.(row)} tabindex="-1" data-row>{columns.map(c => <td class={c.left && 'left'} data-label={typeof c.name == 'string' ? c.name : null}>{c.cell(row)}</td>)}</tr>

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { useData } from './api.js'
 import { SlotMap } from './charts.jsx'
 import { gone } from './members.jsx'
-import { Act, Card, Choice, Empty, Facts, Meter, NodeLink, Pending, Table, Tag, usePage } from './parts.jsx'
+import { Act, Card, Choice, Facts, Meter, NodeLink, Pending, Table, Tag, usePage } from './parts.jsx'
 import { href } from './route.js'
 import { bandwidth, bytes, count, duration, micros, say, t, term, when } from './text.js'
 
@@ -39,16 +39,16 @@ function Shares() {
 function MapCard() {
   const { route } = usePage()
   const [by, setBy] = useState('state')
-  const { data, error } = useData(!route.at && 'map', { by }, by == 'state' ? 2 : 5)
-  if (route.at) return <Card title={t('map')}><Empty>{t('liveOnly')}</Empty></Card>
+  const { data, error } = useData('map', { by, at: route.at }, route.at ? 0 : by == 'state' ? 2 : 5)
   return (
     <Card id="map" title={t('map')} actions={<Choice of={['state', 'keys', 'bytes', 'time'].map(v => [v, term('by', v)])} value={by} set={setBy} />}>
       {data ? <SlotMap cells={data.cells} byState={by == 'state'} /> : <Pending error={error} />}
       {data && by != 'state' && <Table label={t('most')} rows={data.top} empty={by == 'time' ? t('noSlotTime') : t('nothing')} columns={[
-        { name: t('slot'), left: true, cell: f => <a href={href('slots', { slot: f.slot })}>{t('slotN', f.slot)}</a> },
+        { name: t('slot'), left: true, cell: f => <a href={href('slots', { slot: f.slot, at: null })}>{t('slotN', f.slot)}</a> },
         { name: t('node'), left: true, cell: f => f.addr },
         { name: term('by', by), cell: f => ({ keys: count, bytes, time: micros })[by](f.value) },
       ]} />}
+      {data?.taken_ms > 0 && <p class="note">{t('recorded', when(data.taken_ms))}</p>}
     </Card>
   )
 }
@@ -67,13 +67,14 @@ function Slot({ slot }) {
 }
 
 function Pins({ pins }) {
+  const { session, past } = usePage()
   const slots = run => (run.first == run.last ? `${run.first}` : `${run.first}-${run.last}`)
   return (
     <Card id="pins" title={t('pins')} actions={<Act kind="pin" preset={{}} />}>
       <Table label={t('pins')} rows={pins} id={slots} empty={t('noPins')} columns={[
         { name: t('slots'), left: true, cell: slots },
         { name: t('node'), left: true, cell: run => <><NodeLink addr={run.addr} /> {run.group && <Tag>{run.group}</Tag>}</> },
-        usePage().session.may.unpin && { name: t('actions'), cell: run => <Act kind="unpin" args={[slots(run)]} /> },
+        session.may.unpin && !past && { name: t('actions'), cell: run => <Act kind="unpin" args={[slots(run)]} /> },
       ]} />
     </Card>
   )
@@ -83,7 +84,7 @@ const Reports = ({ reports }) => (
   <Card id="reports" title={t('reports')}>
     <Table label={t('reports')} rows={reports} empty={t('noReports')} columns={[
       { name: t('time'), left: true, cell: r => when(r.began_ms) },
-      { name: t('change'), left: true, cell: r => <span title={say(r.text)}>{term('move', r.kind)} {r.addr && <NodeLink addr={r.addr} />}</span> },
+      { name: t('change'), left: true, cell: r => <span title={say(r.text)}>{term('move', r.unpin ? 'unpin' : r.kind)} {r.addr && <NodeLink addr={r.addr} />}</span> },
       { name: t('user'), left: true, cell: r => r.user || '–' },
       { name: t('takes'), cell: r => (r.ended_ms ? duration(r.ended_ms - r.began_ms) : <Tag level="info">{t('running')}</Tag>) },
       { name: t('slots'), cell: r => count(r.slots) },
@@ -96,7 +97,7 @@ const Reports = ({ reports }) => (
 )
 
 export function Slots() {
-  const { picture, route } = usePage(), view = useData(!route.at && 'view', {}, 2).data
+  const { picture, route } = usePage(), view = useData('view', { at: route.at }, route.at ? 0 : 2).data
   const steering = view && <><Act kind={view.paused ? 'resume' : 'pause'} args={[]} /><Act kind="rate" preset={view} /></>
   return (
     <>
@@ -104,12 +105,10 @@ export function Slots() {
       <div class="columns">
         <div class="stack">
           {route.slot && !route.at && <Slot slot={route.slot} />}
-          {!route.at && (
-            <Card id="running" title={t('running')} actions={steering}>
-              <Running />
-              {view && <p class="note">{t('limits', count(view.keys_limit), bandwidth(view.bytes_limit))}</p>}
-            </Card>
-          )}
+          <Card id="running" title={t('running')} actions={steering}>
+            <Running />
+            {view && <p class="note">{t('limits', count(view.keys_limit), bandwidth(view.bytes_limit))}</p>}
+          </Card>
           <Shares />
           {view && <Pins pins={view.pins} />}
         </div>

@@ -33,6 +33,17 @@ export const visible = text =>
     return hex.length > 4 ? '\\U' + hex.padStart(8, '0') : '\\u' + hex.padStart(4, '0')
   })
 
+// message translates an error or a warning of the node, by the "said." text that it matches.
+export function message(text) {
+  if (lang == 'en') return visible(text)
+  for (const name of Object.keys(catalog).filter(name => name.startsWith('said.'))) {
+    const literals = catalog[name][0].split(/\{\d\}/).map(part => part.replace(/[^\w ]/g, '\\$&'))
+    const found = text.match(new RegExp(`^(.*?: )??${literals.join('(.*?)')}$`, 's'))
+    if (found) return visible((found[1] ?? '') + t(name, ...found.slice(2)))
+  }
+  return t('untranslated', visible(text))
+}
+
 // say picks from a text that the node sends in both languages.
 export const say = words => visible(words?.[lang] ?? '')
 
