@@ -79,6 +79,15 @@ var drills = map[string]func(*cluster){
 			_, _ = shell("kill -STOP %d; seq -f 'set %%g v' 20 | %s; sleep 4; kill -CONT %[1]d; sleep 2", stalling, c.cli())
 		}))
 	},
+	"RingCacheTwinUnheard": func(c *cluster) {
+		const secret = "--link-secret between-the-two-clusters"
+		west := &cluster{prometheus: c.prometheus, t: c.t, job: "west"}
+		twin := west.start(secret)
+		c.start(secret)
+		sh(c.t, "%s cluster link add west %s --skip none --addr %s; %[1]s cluster link add east %[3]s --skip none --addr %[2]s", binary, west.first, c.first)
+		c.await(`ringcache_link_up{job="$job"} == 1`)
+		twin.Kill()
+	},
 	"RingCacheCertificateExpires": func(c *cluster) {
 		c.start(fmt.Sprintf("--tls-cert %s/tls.crt --tls-key %[1]s/tls.key", certificate(c.t)))
 	},

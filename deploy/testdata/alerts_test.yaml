@@ -177,3 +177,14 @@ tests:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples: [{labels: '{alertname="RingCacheCertificateExpires",job="bad"}', value: 1}]
+
+  - name: RingCacheTwinUnheard
+    interval: 1m
+    input_series:
+      - {series: 'ringcache_link_heard_seconds{job="bad",instance="a",link="west"}', values: 1x25 60+60x4}
+      - {series: 'ringcache_link_heard_seconds{job="bad",instance="b",link="west"}', values: 1x25 60+60x4}
+      - {series: 'ringcache_link_heard_seconds{job="fine",instance="a",link="west"}', values: 2x29 20}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="RingCacheTwinUnheard",job="bad"}', value: 1}]

@@ -141,6 +141,7 @@ func (s *scene) tell() {
 		c.Mark = s.Timeline[slices.IndexFunc(s.Timeline, func(at Moment) bool { return at.Text == text })].Mark
 		s.Curves = append(s.Curves, c)
 	}
+	slices.SortStableFunc(s.Curves, func(a, b Curve) int { return cmp.Compare(a.Mark, b.Mark) })
 	for _, w := range append(s.gauges(), s.watch(history.Commands), s.watch(history.Misses), s.watch(history.P99)) {
 		if !slices.Contains(unusual, w) {
 			s.Curves = append(s.Curves, s.curve(w, from))

@@ -118,6 +118,7 @@ var troubles = []trouble{
 	{name: "short-lived-keys", rule: "unusual", cluster: true, inject: func(t *trial) {
 		t.every(10, func() { t.send("SET", fmt.Sprint(t.tag, rand.Int()), "v", "PX", "1") })
 	}},
+	{name: "twin-frozen", rule: "twin_unheard", cluster: true, setup: withArgs("--link-secret", "between-the-two-clusters"), inject: (*trial).freezeTwin},
 	{name: "one-large-value", rule: "refusals", also: true, cluster: true, inject: func(t *trial) { t.send("SET", t.tag, strings.Repeat("x", 300<<10)) }},
 	{name: "one-full", rule: "full", also: true, inject: func(t *trial) { t.fill(10) }},
 	{name: "growth", rule: "capacity", also: true, cluster: true, after: 10 * time.Minute, setup: withArgs("--max-memory", "256mb"), inject: func(t *trial) { t.fill(500) }},
@@ -128,6 +129,23 @@ func withArgs(args ...string) func(*trial) error {
 	return func(t *trial) error {
 		t.o.Args = slices.Concat(t.o.Args, args)
 		return nil
+	}
+}
+
+// freezeTwin links the cluster with one of a single node, and stops that.
+func (t *trial) freezeTwin() {
+	f, err := newFleet(t.o)
+	if err != nil {
+		return
+	}
+	defer f.close()
+	if (&ringSystem{fleet: f, host: ownHost(), binary: t.binary}).start(t.ctx, 1) == nil {
+		twin := f.nodes()[0]
+		_, _ = t.ask.Do(t.ctx, twin.addr, "RING", "LINK", "ADD", "east", "none", t.victim.addr)
+		t.send("RING", "LINK", "ADD", "west", "none", twin.addr)
+		_ = child.Pause(t.ctx, time.Second)
+		_, _ = twin.proc.Freeze()
+		<-t.ctx.Done()
 	}
 }
 

@@ -27,7 +27,8 @@ type Subject struct {
 	// A snapshot is due every so many ms of activity (0: never), after each event, or every second of a move.
 	Every           int64
 	OnEvent, OnMove bool
-	Slow            bool // Take may wait, so it runs in the background and counts for a later row
+	Slow            bool        // Take may wait, so it runs in the background and counts for a later row
+	Changed         func() bool // reports activity that no row shows; may be nil
 
 	taken, due int64
 	last       []byte
@@ -90,6 +91,9 @@ func (s *Service) takeSnapshots(r *history.Row) {
 	c.slots, c.keys = r.V[history.Slots], r.V[history.Keys]
 	for i := range c.subjects {
 		sub := &c.subjects[i]
+		if sub.Changed != nil && sub.Changed() {
+			c.active = now
+		}
 		notable := sub.OnEvent && happened || sub.OnMove && moving
 		if !notable && sub.last != nil && sub.pending == nil && (now < sub.due || sub.Every == 0 || sub.taken > c.active+eventRows*second) {
 			continue

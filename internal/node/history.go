@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/health"
 	"github.com/ringcache/ringcache/internal/history"
 	"github.com/ringcache/ringcache/internal/monitor"
+	"github.com/ringcache/ringcache/internal/operate"
 	"github.com/ringcache/ringcache/internal/peer"
 	"github.com/ringcache/ringcache/internal/relief"
 )
@@ -23,7 +24,8 @@ func (n *Node) openMonitor() {
 	self := n.self.get()
 	n.monitor = monitor.New(n.ctx, monitor.Options{ID: n.id.String(), Addr: self.Addr(), Cluster: n.o.ClusterName, Replicas: n.o.Replicas,
 		Now: n.clock.Millis, Members: n.memberLister(), Sample: n.sampler(), Changes: n.control.OwnChanges, Record: n.Record,
-		Call: n.links.Lane(peer.Messages).Do, TLS: n.o.TLSCert != "", Single: n.o.Single, Subjects: n.subjects()})
+		Call: n.links.Lane(peer.Messages).Do, TLS: n.o.TLSCert != "", Single: n.o.Single, Subjects: n.subjects(),
+		Links: func() []operate.Link { return n.twins.Own() }})
 }
 
 // subjects lists what the node keeps snapshots of. A simulated node, whose hours must pass quickly, has none.
@@ -35,7 +37,8 @@ func (n *Node) subjects() []monitor.Subject {
 		{Kind: control.LayoutKind, Take: n.control.OwnLayout, OnEvent: true, OnMove: true},
 		{Kind: control.StatesKind, Take: n.control.OwnStates, OnEvent: true, OnMove: true},
 		{Kind: control.FiguresKind, Take: n.control.OwnFigures, Every: history.Minute, Slow: true},
-		{Kind: relief.BigKind, Take: func() any { return n.relief.BigSnapshot() }, Every: 10 * history.Second, OnEvent: true},
+		{Kind: relief.BigKind, Take: func() any { return n.relief.BigSnapshot() }, Every: 10 * history.Second, OnEvent: true,
+			Changed: func() bool { return n.relief.Scanned() }},
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/await"
@@ -33,7 +34,8 @@ const (
 
 // sizeScan finds the largest values. It runs only when somebody asks.
 type sizeScan struct {
-	wake await.Signal
+	wake  await.Signal
+	fresh atomic.Bool // see Scanned
 
 	mu           sync.Mutex
 	running      chan struct{} // closed at the end; nil between scans
@@ -51,6 +53,7 @@ type sized struct {
 func (s *Service) scanLoop() {
 	for sc := &s.scan; await.Receive(s.ctx, sc.wake); {
 		s.scanSizes()
+		sc.fresh.Store(true)
 		sc.mu.Lock()
 		close(sc.running)
 		sc.running, sc.ended = nil, s.o.Now()
@@ -104,6 +107,9 @@ func (s *Service) ownBigKeys(anew bool) operate.Big {
 	}
 	return s.knownBigKeys(maxBigKeys)
 }
+
+// Scanned reports whether a scan has ended since the last call.
+func (s *Service) Scanned() bool { return s.scan.fresh.Swap(false) }
 
 // BigSnapshot is the snapshot of BigKind.
 func (s *Service) BigSnapshot() any {

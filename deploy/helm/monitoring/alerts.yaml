@@ -140,6 +140,15 @@ groups:
           description: "`INFO replication` names the member that is behind. Check its network and CPU, and postpone restarts."
           runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachecopiesbehind
 
+      - alert: RingCacheTwinUnheard
+        expr: max by (job, namespace, link) (ringcache_link_heard_seconds) > 15
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Deletes from cluster {{ $labels.link }} are not arriving, so {{ $labels.job }} may serve old values"
+          description: "`ringcache cluster link status` says why. Check the other cluster and the network between the two."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachetwinunheard
+
       - alert: RingCacheCertificateExpires
         expr: (ringcache_tls_expiry_timestamp_seconds > 0) - time() < 7 * 86400
         for: 5m

@@ -49,7 +49,7 @@ func startCluster(t *testing.T, size int) *cluster {
 	t.Cleanup(group.Close)
 	for i := range size {
 		args := []string{"serve", "--addr", local(base + i), "--admin", local(base + size + i), "--cluster-name", "shop", "--max-memory", "64mb",
-			"--join-steps", "1", "--commandlog-request-larger-than", "50000", "--hotkey-rules", "pay:* never;sku:* ask reads=200 level=1",
+			"--join-steps", "1", "--link-secret", "between-the-two-shops", "--commandlog-request-larger-than", "50000", "--hotkey-rules", "pay:* never;sku:* ask reads=200 level=1",
 			"--users", "li on >li-pw " + console.Operator + ";chen on >chen-pw " + console.Viewer}
 		if i > 0 {
 			args = append(args, "--seeds", local(base))

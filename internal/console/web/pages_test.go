@@ -218,8 +218,9 @@ func moves(b tab, c *cluster) {
 	b.until("$('#map :not([hidden]) > .importing')")
 	b.inspect("slots")
 	// A time at which every node has recorded the move.
-	b.until(`(window.moving = Date.now(), await Promise.all(['map?by=state&', 'picture?'].map(async q => (await fetch('api/' + q + 'at=' + moving)).json()))
-		.then(([map, picture]) => map.cells?.includes('2') && picture.changes.some(c => c.paused)))`)
+	b.until(`(window.moving = Date.now(), await Promise.all(['map?by=state&', 'picture?', 'view?', 'big?'].map(async q => (await fetch('api/' + q + 'at=' + moving)).json()))
+		.then(([map, picture, view, big]) => /^[0-4]+$/.test(map.cells) && map.cells.includes('2') && view.pins?.length == 2 && big.by_size?.[0]?.size > 90000 &&
+			 picture.changes.some(c => c.paused)))`)
 	b.change("[data-kind=resume]")
 	b.change("#pins [data-kind=unpin]")
 	b.until("!$('#pins').textContent.includes('1000-')")
@@ -300,6 +301,31 @@ func (b tab) download(button string) (path string) {
 		return err
 	}))
 	return path
+}
+
+func TestBothSidesOfALink(t *testing.T) {
+	if os.Getenv("RINGCACHE_LONG") == "" {
+		t.Skip("waits for a link to time out: make console-test")
+	}
+	east, west := startCluster(t, 2), startCluster(t, 3)
+	east.cli("cluster", "link", "add", "west", west.nodes[0].Addr, "--skip", "none")
+	west.cli("cluster", "link", "add", "east", east.nodes[0].Addr, "--skip", "none")
+	east.shop(1000, 200)
+	b := openTab(t)
+	b.do(chromedp.Navigate(east.url))
+	b.shows(".link", "Link to west up", "2 / 2", "3 / 3", "%")
+	b.screenshot("link")
+	west.cli("cluster", "link", "pause", "east")
+	b.shows(".link tbody tr:last-child", "paused")
+	t.Logf("west is killed at %s, after this:\n%s", time.Now().Format(time.TimeOnly), east.cli("cluster", "link", "status"))
+	for _, p := range west.nodes {
+		p.Kill()
+	}
+	east.send("DEL", "item:1")
+	b.shows("main", "The link to cluster west is down", "0 / 3")
+	b.inspect("link-down")
+	b.click("#lang")
+	b.shows(".link", "与 west 的互联 中断", "本集群")
 }
 
 // TestFaults lets a cluster learn what is usual, injects a fault, and reads the sentence.
