@@ -190,7 +190,7 @@ func TestRelaysSaveCallsAndBlameNobodyElse(t *testing.T) {
 			await.Sleep(t.Context(), 2*time.Second)
 			reads.Store(0)
 			freezeRelay.Store(round == 3)
-			if p, _ = s.Picture(0); round == 2 && reads.Load() != 3 {
+			if p, _ = s.Picture(0); round == 2 && reads.Load() != 2 {
 				t.Errorf("%d calls for 40 members", reads.Load())
 			}
 			for _, m := range p.Members {

@@ -14,10 +14,11 @@ import (
 // hands the questions for a group of members to one of them, the relay.
 
 const (
-	relayGroup = 16
-	relayFrom  = 2 * relayGroup // questions in a round
-	// relayWait is how long a relay waits for its group. The gatherer allows it twice that.
-	relayWait = 80 * time.Millisecond
+	relayGroup = 25
+	relayFrom  = 32 // questions in a round
+	// relayWait is how long a relay waits for its group. The gatherer allows it twice that. No page
+	// waits so long: answers that miss a round count in the next.
+	relayWait = 250 * time.Millisecond
 )
 
 // relayed is a query for another member.

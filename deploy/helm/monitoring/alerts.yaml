@@ -141,7 +141,7 @@ groups:
           runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/alerts.md#ringcachecopiesbehind
 
       - alert: RingCacheTwinUnheard
-        expr: max by (job, namespace, link) (ringcache_link_heard_seconds) > 15
+        expr: max by (job, link) (ringcache_link_heard_seconds) > 15
         for: 1m
         labels: {severity: warning}
         annotations:

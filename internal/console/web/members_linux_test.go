@@ -23,6 +23,7 @@ import (
 	"github.com/ringcache/ringcache/internal/server"
 	"github.com/ringcache/ringcache/internal/setting"
 	"github.com/ringcache/ringcache/internal/textfile"
+	"github.com/ringcache/ringcache/internal/topology"
 )
 
 const members = 100
@@ -62,6 +63,9 @@ func TestHostMembers(t *testing.T) {
 		if parts.Control.SetListener(control.Listener{Addr: adminAddr}); i == 0 {
 			ops.AttachCluster(admin.Cluster{Console: console.New(parts.Local, console.Options{Cluster: "shop", Addr: parts.Control.Admin().Addr, Picture: parts.Node.Monitor().Picture})})
 		}
+		for rosters[i].Snapshot().Members[0].State != topology.Active {
+			check(t, child.Pause(t.Context(), time.Millisecond))
+		}
 		var self bytes.Buffer
 		check(t, gob.NewEncoder(&self).Encode(rosters[i].Snapshot().Members[0].Member))
 		check(t, textfile.Replace(parts.Node.ID().String()+".gob", self.Bytes()))
@@ -75,7 +79,7 @@ func TestHostMembers(t *testing.T) {
 	for i, file := range files {
 		check(t, gob.NewDecoder(strings.NewReader(readFile(t, file))).Decode(&snapshot.Members[i].Member))
 	}
-	snapshot.Version++
+	snapshot.Version += 1000 // above that of any node
 	all.Store(&snapshot)
 	for _, r := range rosters {
 		r.onChange(snapshot)
@@ -96,6 +100,11 @@ func startMember(t *testing.T, r *roster, owner bool) (parts node.Parts) {
 		Host: "127.0.0.1", Port: uint16(ln.Addr().(*net.TCPAddr).Port),
 		StartMembership: func(o membership.Options) (_ node.Members, err error) {
 			r.onChange = o.OnChange
+			o.OnChange = func(s membership.Snapshot) {
+				if r.all.Load() == nil {
+					r.onChange(s)
+				}
+			}
 			r.Members, err = clustertest.NewRumours().Start(o)
 			return r, err
 		}})
