@@ -102,8 +102,8 @@ func (r *release) build(platforms []string) {
 const coldPackages = `net/http/... mime/... text/... regexp/... crypto/x509/... encoding/asn1 math/big runtime/pprof internal/profile
 	vendor/golang.org/x/net/... vendor/golang.org/x/text/... vendor/golang.org/x/crypto/cryptobyte
 	google.golang.org/... github.com/prometheus/... github.com/goccy/... github.com/miekg/... github.com/spf13/...
-	github.com/ulikunitz/... github.com/hashicorp/go-sockaddr/... ./cmd/... ./discovery
-	./internal/admin ./internal/alert ./internal/child ./internal/config ./internal/console ./internal/diagnose
+	github.com/ulikunitz/... github.com/hashicorp/... ./cmd/... ./discovery
+	./internal/admin ./internal/alert ./internal/child ./internal/config ./internal/console ./internal/control ./internal/diagnose
 	./internal/drill ./internal/info ./internal/operate ./internal/setting ./internal/top ./internal/why`
 
 // sizeFlags make a binary a twelfth smaller. They turn inlining off in cold packages, and leave out

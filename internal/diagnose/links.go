@@ -105,12 +105,12 @@ func twinUnheard(s *scene) *Finding {
 		return nil
 	}
 	l := &down[0]
-	f := finding(Warning, l.HeardAtMS, say("The link to cluster {0} is down", "与集群 {0} 的互联已中断", l.Name)).
+	f := finding(Warning, l.HeardAtMS, say("The link to cluster {0} is down", "与集群 {0} 的链路已中断", l.Name)).
 		detail(say("Deletes and changes made there have not arrived, so this cluster may serve old values.", "对端的删除和修改尚未送达，本集群可能返回旧值。"))
 	if l.State != operate.LinkDown {
-		f.Title = say("The link to cluster {0} is {1} behind", "与集群 {0} 的互联落后 {1}", l.Name, duration(s.AtMS-l.HeardAtMS))
+		f.Title = say("The link to cluster {0} is {1} behind", "与集群 {0} 的链路落后 {1}", l.Name, duration(s.AtMS-l.HeardAtMS))
 	} else if l.Twin.Linked > 0 {
-		f.Title = say("The link to cluster {0} is partly down", "与集群 {0} 的互联部分中断", l.Name)
+		f.Title = say("The link to cluster {0} is partly down", "与集群 {0} 的链路部分中断", l.Name)
 	}
 	if l.OwedSlots > 0 {
 		f.detail(say("Some deletes could not be kept, so {0} will age {1} slots.", "部分删除未能保留，{0} 将老化 {1} 个槽。", l.Name, number(l.OwedSlots)))
@@ -118,9 +118,9 @@ func twinUnheard(s *scene) *Finding {
 		f.detail(say("Deletes that wait for it: {0}.", "{0} 条删除等待送达对端。", number(l.Here.OwedKeys)))
 	}
 	for _, other := range down[1:] {
-		f.detail(say("The link to {0} is affected too.", "与 {0} 的互联也受到影响。", other.Name))
+		f.detail(say("The link to {0} is affected too.", "与 {0} 的链路也受到影响。", other.Name))
 	}
 	return s.withDatabase(f.step(say("See which nodes are affected, and why.", "查看哪些节点受影响及原因。"), s.ringcache("cluster link status "+shellWord(l.Name))).
 		step(say("Check that {0} runs, has added its side of the link, and can be reached. The link then catches up by itself.",
-			"确认 {0} 正在运行、已添加互联且网络可达。之后互联会自动追平。", l.Name), ""))
+			"确认 {0} 正在运行、已添加链路且网络可达。之后链路会自动追平。", l.Name), ""))
 }

@@ -119,6 +119,9 @@ func (s *scene) tell() {
 	if f.Incident() {
 		s.tellEvents(since)
 	}
+	if f.Rule == "twin_unheard" {
+		s.Timeline = append(s.Timeline, Moment{AtMS: since, WithinMS: second, Text: say("News from the other cluster stops", "对端集群的消息中断")})
+	}
 	if f.Incident() && subject != nil {
 		began := Moment{AtMS: since, WithinMS: max(second, subject.last.Span)}
 		if slices.Contains([]string{"out", "silent", "returned"}, f.Rule) {
@@ -153,7 +156,7 @@ func (s *scene) tell() {
 func (s *scene) tellEvents(since int64) {
 	var told []Moment
 	for _, e := range s.events {
-		notable := e.byPerson() || e.Kind == "memory" || e.Kind == "link" || e.Code == event.HotKey || e.Kind == "member" && (e.Code != event.Joined || e.AtMS > since)
+		notable := e.byPerson() || e.Kind == "memory" || e.Code == event.HotKey || e.Kind == "member" && (e.Code != event.Joined || e.AtMS > since)
 		if notable && e.AtMS >= since-leadTime {
 			told = append(told, Moment{AtMS: e.AtMS, Node: e.Node, Text: e.Says})
 		}

@@ -325,7 +325,7 @@ func TestBothSidesOfALink(t *testing.T) {
 	b.shows("main", "The link to cluster west is down", "0 / 3")
 	b.inspect("link-down")
 	b.click("#lang")
-	b.shows(".link", "与 west 的互联 中断", "本集群")
+	b.shows(".link", "与 west 的链路 中断", "本集群", "拒绝连接")
 }
 
 // TestFaults lets a cluster learn what is usual, injects a fault, and reads the sentence.
