@@ -106,7 +106,7 @@ func TestADayFitsItsMemory(t *testing.T) {
 		}
 	}
 	held := heap() - before
-	if t.Logf("%d KiB of heap for %d tracks", held>>10, len(s.All())); held > MaxBytes*11/10 {
+	if t.Logf("%d KiB of heap for %d tracks", held>>10, len(s.All())); held > MaxBytes*103/100 {
 		t.Error("that is above the bound")
 	}
 	for _, k := range s.All() {

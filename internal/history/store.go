@@ -4,7 +4,10 @@ import "slices"
 
 const (
 	// MaxBytes bounds the tracks of a store. With the node's log of events that is below 3 MiB.
-	MaxBytes = 2304 << 10
+	MaxBytes = rowBudget + snapshotBudget
+	// Snapshots have a part of their own, so that they never cost rows or events.
+	rowBudget      = 2304 << 10
+	snapshotBudget = 352 << 10
 	// maxKept bounds the tracks of other nodes, maxSpared the minutes that keep their seconds.
 	maxKept   = 64
 	maxSpared = 45
@@ -102,7 +105,8 @@ func (s *Store) Tidy(now int64) {
 		k.Forget(now + k.Clock.Offset - Day)
 		k.Thin(now+k.Clock.Offset, func(at int64) bool { return slices.Contains(s.spared, (at-k.Clock.Offset)/Minute) })
 	}
-	for s.Bytes() > MaxBytes {
+	s.ThinSnapshots()
+	for s.sum((*Track).rowBytes) > rowBudget {
 		k := slices.MaxFunc(s.All(), func(a, b *Kept) int { return s.burden(a, now) - s.burden(b, now) })
 		if from, to := k.Span(); from < to {
 			k.Forget(max(k.blocks[0].to, from+(to-from)/50))
@@ -116,20 +120,31 @@ func (s *Store) Tidy(now int64) {
 func (s *Store) burden(k *Kept, now int64) int {
 	switch {
 	case k == &s.Own, len(k.blocks) <= lastMinutes:
-		return k.Bytes()
+		return k.rowBytes()
 	case k.Heard > now-Minute:
-		return 2 * k.Bytes()
+		return 2 * k.rowBytes()
 	}
-	return 40 * k.Bytes()
+	return 40 * k.rowBytes()
 }
 
 // All returns every track, our own first.
 func (s *Store) All() []*Kept { return append([]*Kept{&s.Own}, s.Others...) }
 
-// Bytes is the memory that the tracks hold.
-func (s *Store) Bytes() (size int) {
+// ThinSnapshots holds the snapshots to their budget. Our own get twice the room of another
+// node's, and a third of it at least.
+func (s *Store) ThinSnapshots() {
+	for s.sum(func(t *Track) int { return t.snapshotBytes }) > snapshotBudget {
+		k := slices.MaxFunc(s.Others, func(a, b *Kept) int { return a.snapshotBytes - b.snapshotBytes }) // our own alone always fit
+		if s.Own.snapshotBytes > max(2*k.snapshotBytes, snapshotBudget/3) {
+			k = &s.Own
+		}
+		k.dropSnapshot(k.expendableSnapshot())
+	}
+}
+
+func (s *Store) sum(of func(*Track) int) (size int) {
 	for _, k := range s.All() {
-		size += k.Bytes()
+		size += of(&k.Track)
 	}
 	return size
 }

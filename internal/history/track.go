@@ -207,8 +207,11 @@ func eventSize(e *event.Event) int {
 }
 
 // Bytes is the memory that the track holds.
-func (t *Track) Bytes() int {
-	size := t.snapshotBytes + t.eventBytes + (cap(t.events)-len(t.events))*eventHeader + cap(t.blocks)*int(unsafe.Sizeof(block{}))
+func (t *Track) Bytes() int { return t.rowBytes() + t.snapshotBytes }
+
+// rowBytes includes the events.
+func (t *Track) rowBytes() int {
+	size := t.eventBytes + (cap(t.events)-len(t.events))*eventHeader + cap(t.blocks)*int(unsafe.Sizeof(block{}))
 	for i := range t.blocks {
 		size += cap(t.blocks[i].data)
 	}

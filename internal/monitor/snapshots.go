@@ -103,6 +103,7 @@ func (s *Service) takeSnapshots(r *history.Row) {
 			sub.last = data
 			s.mu.Lock()
 			s.store.Own.AddSnapshot(history.Snapshot{Kind: sub.Kind, At: now, Notable: notable, Data: data})
+			s.store.ThinSnapshots()
 			s.mu.Unlock()
 		}
 	}

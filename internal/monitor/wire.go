@@ -239,8 +239,9 @@ func (s *Service) merge(k *history.Kept, p *piece, shift int64) {
 	for _, taken := range p.Snapshots {
 		taken.At += shift
 		k.AddSnapshot(taken)
+		s.store.ThinSnapshots()
 	}
-	if len(p.Rows) > fewRows || len(p.Events) > 4 || len(p.Snapshots) > 0 && s.store.Bytes() > history.MaxBytes {
+	if len(p.Rows) > fewRows || len(p.Events) > 4 {
 		s.store.Tidy(s.o.Now())
 	}
 }
