@@ -134,7 +134,7 @@ console-test: console build ## the console under faults, with axe (needs npm), a
 	RINGCACHE_LONG=1 go test -C internal/console/web -count=1 -timeout 30m -v -run='$(ONLY)' . -ringcache $(CURDIR)/bin/ringcache \
 		-screenshots $(CURDIR)/bin/console -axe $(CURDIR)/bin/console/package/axe.min.js
 
-console-cost: ## the console's size, first paint, and the cost of ten pages at 100 members (Linux; ONLY=cpu, get or browser)
+console-cost: ## the console's size, first paint, and the cost of ten pages at 100 members (Linux; ONLY=cpu, get, elsewhere or browser)
 	go test -count=1 -v -run='^TestSize$$' ./internal/console
 	go test -C internal/console/web -count=1 -v -run='^TestCost$$/$(ONLY)' . -phase $(or $(PHASE),28s)
 

@@ -75,7 +75,9 @@ func TestCost(t *testing.T) {
 		}
 	}
 	t.Run("cpu", func(t *testing.T) { cpuCost(t, url, hosts) })
-	t.Run("get", func(t *testing.T) { getCost(t, url) })
+	t.Run("get", func(t *testing.T) { getCost(t, url, "") })
+	// With the pages at another node as the control, both turns put the same load on the machine.
+	t.Run("elsewhere", func(t *testing.T) { getCost(t, url, "http://"+hosts[1].Addr+"/console/") })
 	t.Run("browser", func(t *testing.T) { browserCost(t, url) })
 }
 
@@ -86,11 +88,13 @@ const (
 )
 
 // alternate measures pairs of turns with ten pages closed (0) and open (1), in the order ABBA.
-func alternate(t *testing.T, url string, measure func(open int)) {
+// While they are closed, ten others are open at control, unless that is empty.
+func alternate(t *testing.T, url, control string, measure func(open int)) {
 	var shown atomic.Bool
 	shown.Store(true)
 	for i := range 10 {
-		go poll(t.Context(), url, time.Duration(i)*pollEvery/10, &shown)
+		go poll(t.Context(), url, time.Duration(i)*pollEvery/10, shown.Load)
+		go poll(t.Context(), control, time.Duration(i)*pollEvery/10, func() bool { return control != "" && !shown.Load() })
 	}
 	check(t, child.Pause(t.Context(), turn))
 	for i := range 2 * max(1, int(*phase/turn)) {
@@ -115,7 +119,7 @@ func quantile(values []float64, percent int) float64 {
 
 func cpuCost(t *testing.T, url string, hosts []*child.Process) {
 	var serving, others [2][]float64
-	alternate(t, url, func(open int) {
+	alternate(t, url, "", func(open int) {
 		theirs, own := cpu(hosts[1:]), cpu(hosts[:1])
 		check(t, child.Pause(t.Context(), turn))
 		serving[open] = append(serving[open], 100*(cpu(hosts[:1])-own)/float64(turn))
@@ -150,12 +154,12 @@ func fetch(url string, into any) error {
 }
 
 // poll makes the requests of a Now or Nodes page while it is shown.
-func poll(ctx context.Context, url string, offset time.Duration, shown *atomic.Bool) {
+func poll(ctx context.Context, url string, offset time.Duration, shown func() bool) {
 	client := http.Client{Transport: new(http.Transport)}
 	defer client.CloseIdleConnections()
 	for i := 0; child.Pause(ctx, offset) == nil; i, offset = i+1, pollEvery {
 		for name, every := range map[string]int{fmt.Sprint("picture?since=", time.Now().UnixMilli()-4000): 1, "hints": 5, "admins": 10} {
-			if i%every != 0 || !shown.Load() {
+			if i%every != 0 || !shown() {
 				continue
 			}
 			request, _ := http.NewRequest(http.MethodGet, url+"api/"+name, nil)
@@ -183,14 +187,14 @@ func cpu(processes []*child.Process) (sum float64) {
 }
 
 // getCost reads a key at the node that serves the pages, once a millisecond.
-func getCost(t *testing.T, url string) {
+func getCost(t *testing.T, url, control string) {
 	var session struct{ Addr string }
 	check(t, fetch(url+"api/session", &session))
 	conn, err := link.Dial(t.Context(), session.Addr, link.Options{})
 	check(t, err)
 	defer conn.Close()
 	var p50, p99 [2][]float64
-	alternate(t, url, func(open int) {
+	alternate(t, url, control, func(open int) {
 		var ms []float64
 		for key, end := 0, time.Now().Add(turn); time.Now().Before(end); key++ {
 			began := time.Now()
