@@ -125,8 +125,9 @@ func (t *Txn) Glance(key []byte) (Glance, bool) {
 }
 
 // Adopt stores a value from another cluster as an unread entry, unless key is present or the deadline
-// has passed. That is no change by a client. The errors are those of Set.
-func (t *Txn) Adopt(key, value []byte, deadline int64) (stored bool, err error) {
+// has passed. That is no change by a client. A guest has to be read here to stay: it makes no use of
+// a ghost, and does not tune the policy. The errors are those of Set.
+func (t *Txn) Adopt(key, value []byte, deadline int64, guest bool) (stored bool, err error) {
 	t.turn(key)
 	t.check()
 	h, err := t.s.e.admit(key, value)
@@ -138,6 +139,6 @@ func (t *Txn) Adopt(key, value []byte, deadline int64) (stored bool, err error) 
 	if old, _, _ := t.s.alive(t.slot, h, key, t.now); old != 0 || expired(deadline, t.now) {
 		return false, nil
 	}
-	err = t.s.store(&write{slot: t.slot, h: h, key: key, value: value, deadline: deadline, now: t.now, kind: EventWrite}, 0)
+	err = t.s.store(&write{slot: t.slot, h: h, key: key, value: value, deadline: deadline, now: t.now, kind: EventWrite, guest: guest}, 0)
 	return err == nil, err
 }

@@ -24,6 +24,7 @@ type write struct {
 	now        int64
 	kind       EventKind // of the event that reports it
 	client     bool      // a client stores the value: it goes into the change log
+	guest      bool      // see Adopt
 	untouched  bool      // an import; see window
 
 	class  int
@@ -184,6 +185,8 @@ func (s *shard) store(w *write, old loc) error {
 	w.lo = s.e.tick() << timeShift
 	if old != 0 {
 		s.inherit(w, old)
+	} else if w.guest && s.e.policy.Load().probes {
+		w.queue = small
 	} else {
 		if w.queue = main; !s.storingReplica {
 			w.queue = s.queueOf(s.e.policy.Load(), w.h)

@@ -104,19 +104,36 @@ func (s *Service) endMarks(now moment) {
 }
 
 // take stores the values that were asked for at one moment, and read at the twin after another.
-func (s *Service) take(l *clusterLink, values []value, asked, read moment) {
+func (s *Service) take(l *clusterLink, values []value, asked, read moment, standby bool) {
 	from := (read - time.Millisecond).Milliseconds() // both clocks are rounded
 	for _, v := range values {
 		s.locked(ring.Slot(v.key), func(tx *engine.Txn, _ *slotState) {
 			if !s.mayTake(l, tx, v.key, asked, max(asked, millis(tx.Now()))) {
 				return
 			}
-			if stored, err := tx.Adopt(v.key, v.data, from+v.ttl); err != nil {
+			if stored, err := tx.Adopt(v.key, v.data, from+v.ttl, !standby); err != nil {
 				l.counters.leftOut.Add(1)
 			} else if stored {
 				l.counters.valuesReceived.Add(1)
+				if standby {
+					mirror(tx, v.key, v.reads)
+				}
 			}
 		})
+	}
+}
+
+// standsBy reports whether a node has so few reads beside those of a twin's node that its memory
+// belongs to the twin's users. Otherwise their values get only what the own users leave.
+func standsBy(reads, twinReads int64) bool { return reads <= twinReads/10 }
+
+// mirror makes a key count as read at least as often as at the twin.
+func mirror(tx *engine.Txn, key []byte, reads int) {
+	if reads == 0 {
+		return
+	}
+	for g, ok := tx.Glance(key); ok && g.Reads < reads; g.Reads++ {
+		tx.Touch(key)
 	}
 }
 
@@ -126,7 +143,7 @@ func (s *Service) mayTake(l *clusterLink, tx *engine.Txn, key []byte, asked, now
 }
 
 // choose counts the sampled names that are present, and wants the values that are missing.
-func (k *asker) choose(names []name, sampled int) {
+func (k *asker) choose(names []name, sampled int, standby bool) {
 	s, now := k.s, k.s.now()
 	_, united := k.link.size(k.node)
 	credit, spent := s.budget.spend(0, now)+s.budget.rate, int64(0)
@@ -136,6 +153,9 @@ func (k *asker) choose(names []name, sampled int) {
 			spent += int64(len(n.key) + valueOverhead)
 		}
 		s.locked(ring.Slot(n.key), func(tx *engine.Txn, _ *slotState) {
+			if standby {
+				mirror(tx, n.key, n.reads)
+			}
 			switch {
 			case i < sampled && tx.Touch(n.key):
 				k.had++

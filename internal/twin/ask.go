@@ -79,9 +79,11 @@ func (k *asker) ask(ctx context.Context, conn *link.Conn) error {
 	read := min(asked+millis(a.held), now) // the answer is no older than this
 	k.missed = s.drop(l, a.debts)
 	l.answered(k.node, &a, read, now-read)
-	s.take(l, a.values, asked, read)
+	rate, _, _ := s.ratios(l)
+	standby := standsBy(int64(rate), a.rate)
+	s.take(l, a.values, asked, read, standby)
 	k.wants = k.wants[min(a.handled, len(k.wants)):]
-	k.choose(a.names, a.sampled)
+	k.choose(a.names, a.sampled, standby)
 	pause := pace - (s.now() - asked)
 	if k.walked = *k.takes; !a.linked {
 		k.walked, pause = slotSet{}, retryAfter

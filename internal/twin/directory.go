@@ -211,6 +211,16 @@ func (d *directory) size(n *twinNode) (nodes int, united bool) {
 	return max(nodes, 1), len(n.roster.members) >= nodes
 }
 
+// busiest is the highest rate of reads among the nodes.
+func (d *directory) busiest() (rate int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, n := range d.nodes {
+		rate = max(rate, n.rate)
+	}
+	return rate
+}
+
 // heard is the moment before which the twin has changed nothing that is not dropped here.
 func (d *directory) heard() moment {
 	d.mu.Lock()

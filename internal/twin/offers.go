@@ -152,9 +152,9 @@ func (t *Session) give(wants packed, a *answer) {
 		}
 		t.s.locked(slot, func(tx *engine.Txn, st *slotState) {
 			now := tx.Now()
-			if _, _, free := t.inspect(tx, key); free {
+			if g, _, free := t.inspect(tx, key); free {
 				it, _ := tx.Peek(key)
-				a.values = append(a.values, value{key, bytes.Clone(it.Value), st.life(it.Deadline, now)})
+				a.values = append(a.values, value{key, bytes.Clone(it.Value), st.life(it.Deadline, now), g.Reads})
 				size += len(key) + it.Size
 			}
 		})
@@ -180,7 +180,7 @@ func (t *Session) nameKeys(room int64, a *answer) {
 	for _, key := range t.s.takeSample(t.link, &t.slots) {
 		t.s.locked(ring.Slot(key), func(tx *engine.Txn, _ *slotState) {
 			if g, present, free := t.inspect(tx, key); free {
-				t.names = append(t.names, name{key, int64(len(key) + g.Size)})
+				t.names = append(t.names, name{key, int64(len(key) + g.Size), g.Reads})
 			} else if present {
 				t.names = append(t.names, name{key: key})
 			}
@@ -212,7 +212,7 @@ func (t *Session) consider(tx *engine.Txn, key []byte, r reads) (done bool) {
 	}
 	size := int64(len(key) + g.Size)
 	t.keys = append(t.keys, key...)
-	t.names, t.room = append(t.names, name{t.keys[len(t.keys)-len(key):], size}), t.room-size
+	t.names, t.room = append(t.names, name{t.keys[len(t.keys)-len(key):], size, g.Reads}), t.room-size
 	t.named.add(tx.Slot())
 	return true
 }

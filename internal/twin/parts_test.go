@@ -63,9 +63,9 @@ func TestSlotsTakeTurns(t *testing.T) {
 // formatOne must stay readable: twins are upgraded one after the other, and a parcel may be a file.
 var formatOne = map[string]message{
 	"\x01\x07\x00\x00\x00\x09\x02\x01k\x03": &question{link: 7, room: 9, wants: packed("\x01k"), had: 3},
-	"\x01\x01\x01\x07\x01\x05" + strings.Repeat("\x00", 19) + "\x03a:1\x0b\x04\x01\x05\x01\x02\x01k\x01\x01k\x01v\x09\x02\x01\x01n\x08\x01\x06\x00": &answer{
+	"\x01\x01\x01\x07\x01\x05" + strings.Repeat("\x00", 19) + "\x03a:1\x0b\x04\x01\x05\x01\x02\x01k\x01\x01k\x01v\x09\x03\x02\x01\x01n\x08\x02\x01\x06\x00\x00": &answer{
 		roster: &roster{[]uint64{7}, []member{{[20]byte{5}, "a:1"}}}, linked: true, complete: true, held: 4, debts: []debt{{5, lost, packed("\x01k")}},
-		values: []value{{[]byte("k"), []byte("v"), 9}}, handled: 2, names: []name{{[]byte("n"), 8}}, sampled: 1, side: side{paused: true, owed: 6}},
+		values: []value{{[]byte("k"), []byte("v"), 9, 3}}, handled: 2, names: []name{{[]byte("n"), 8, 2}}, sampled: 1, side: side{paused: true, owed: 6}},
 	"\x01\x03\x01\x01w\x01\x05\x02\x02\x01k\x01\x06\x01\x07\x02\x01m\x08": &parcel{3,
 		[]owed{{link: "w", debts: []debt{{5, flushed, packed("\x01k")}}}}, []slotNote{{6, lost, 7, packed("\x01m"), 8}}},
 }

@@ -120,9 +120,9 @@ func (t *Session) tell(q *question, a *answer) {
 		t.nameKeys(q.room, a)
 		t.hurry = t.hurry || a.handled < len(q.wants)
 	}
-	_, _, expected := s.ratios(l)
+	rate, _, expected := s.ratios(l)
 	a.linked, a.side = true, side{walking: t.walking(), paused: l.record.Load().Paused, owed: l.owedKeys.Load(),
-		measured: expected >= 0, expected: int(expected * perMille)}
+		rate: int64(rate), measured: expected >= 0, expected: int(expected * perMille)}
 }
 
 // roster describes this cluster, unless the asker has that description.

@@ -13,10 +13,12 @@ import (
 const (
 	// upkeepRest is the least time between two rounds.
 	upkeepRest = 20 * time.Millisecond
-	// While a twin has less than rewalkBelow of the hits, the keys that are read are named again
-	// every rewalkEvery. That replaces copies that expired while their originals were prolonged.
-	rewalkBelow = 0.95
-	rewalkEvery = time.Minute
+	// While a twin that stands by has less than rewalkBelow of the hits, the keys that are read are
+	// named again. That tells it what to keep, and replaces copies that expired while their originals
+	// were prolonged. Between two walks lie rewalkRest, and rewalkPerKey for each key.
+	rewalkBelow  = 0.99
+	rewalkRest   = 10 * time.Second
+	rewalkPerKey = 100 * time.Microsecond
 	// reportEvery is how often overflow and ageing are reported while they go on.
 	reportEvery = time.Minute
 )
@@ -106,9 +108,10 @@ func (s *Service) planWalks(l *clusterLink, opened slotSet, now moment) {
 		l.walk(opened, tiers)
 	}
 	rate, hits, expected := s.ratios(l)
-	if rate == 0 || expected < 0 || expected >= rewalkBelow*hits || l.unwalked[warm].meets(&served) {
+	if rate == 0 || expected < 0 || expected >= rewalkBelow*hits || !standsBy(l.busiest(), int64(rate)) || l.unwalked[warm].meets(&served) {
 		l.rewalked = now
-	} else if now-l.rewalked > rewalkEvery {
+	} else if rested := now - l.rewalked - rewalkRest; rested > 0 && rested > rewalkPerKey*time.Duration(s.eng.Stats().Keys) {
+		l.rewalked = now
 		l.walk(served, cold)
 	}
 }

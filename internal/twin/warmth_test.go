@@ -116,7 +116,7 @@ func (u *users) visit(s *site, reads int) (hits int) {
 		if k := u.next(); s.read(k) == 1 {
 			hits++
 		} else {
-			s.set(kilobyte, 0, k)
+			s.set(kilobyte[:300], 0, k)
 		}
 	}
 	return hits
@@ -127,10 +127,10 @@ func TestHitsOfAFullReceiver(t *testing.T) {
 	if !long {
 		t.Skip("a measurement: make link-hits")
 	}
-	const count, rounds, reads = 100_000, 1500, 1000
+	const count, rounds, reads = 50_000, 400, 2500
 	run := func(own string, bytes int64) (ratio float64) {
 		story(t, func(w *world) {
-			east, west := w.pair(1, 1, budget(bytes), func(o *node.Options) { o.MaxMemory = 48 << 20 })
+			east, west := w.pair(1, 1, budget(bytes), func(o *node.Options) { o.MaxMemory = 8 << 20 })
 			theirs, ours, home := newUsers("e", count), newUsers(own+"e", count), 0.0
 			if own == "same" {
 				ours.keys = theirs.keys
@@ -140,13 +140,13 @@ func TestHitsOfAFullReceiver(t *testing.T) {
 				if own != "no" {
 					here = ours.visit(west, reads)
 				}
-				if pass(100 * time.Millisecond); round >= rounds/2 {
+				if pass(250 * time.Millisecond); round >= rounds/2 {
 					home, ratio = home+200*float64(there)/reads/rounds, ratio+200*float64(here)/reads/rounds
 				}
 			}
 			expected := 100 * east.status().Total.ExpectedHitRatio
 			w.Logf("%s keys, link-bytes %d: own hits %.2f %%; the twin's users get %.1f %% at home, expect %.1f %% here, and get %.1f %%",
-				own, max(bytes, 0), ratio, home, expected, float64(theirs.visit(west, 10_000))/100)
+				own, max(bytes, 0), ratio, home, expected, float64(theirs.visit(west, 5000))/50)
 		})
 		return ratio
 	}

@@ -18,6 +18,7 @@ const (
 	maxTTL   = 1 << 50 // ms
 	maxHeld  = 1 << 30 // ms
 	maxList  = 1 << 18
+	maxReads = 3
 	perMille = 1000
 )
 
@@ -59,6 +60,7 @@ type answer struct {
 // side is how a node describes its end of a link.
 type side struct {
 	walking, paused, measured bool
+	rate                      int64 // of its reads, per second
 	owed                      int64
 	expected                  int // per mille
 }
@@ -77,11 +79,13 @@ type member struct {
 type value struct {
 	key, data []byte
 	ttl       int64 // ms
+	reads     int
 }
 
 type name struct {
-	key  []byte
-	size int64 // of key and value; 0: the value is not on offer
+	key   []byte
+	size  int64 // of key and value; 0: the value is not on offer
+	reads int
 }
 
 func (a *answer) code(c *codec) {
@@ -99,15 +103,18 @@ func (a *answer) code(c *codec) {
 		blob(c, &v.key)
 		blob(c, &v.data)
 		number(c, &v.ttl, maxTTL)
+		number(c, &v.reads, maxReads)
 	})
 	number(c, &a.handled, math.MaxInt32)
 	list(c, &a.names, func(n *name) {
 		blob(c, &n.key)
 		number(c, &n.size, 1<<40)
+		number(c, &n.reads, maxReads)
 	})
 	number(c, &a.sampled, len(a.names))
 	number(c, &a.owed, math.MaxInt64)
 	number(c, &a.expected, perMille)
+	number(c, &a.rate, math.MaxInt32)
 }
 
 // codec writes a message to buf, or reads one from it, by the same calls.
