@@ -144,6 +144,13 @@ sim-evictions: ## RUNS (1000) pauses and outages in simulation, beside memberlis
 sim-scale: ## clusters of SIZES (10,30,100,300) nodes in simulation, and what a View of up to 1000 costs
 	RINGCACHE_SIM_SCALE=1 RINGCACHE_SIM_SIZES="$(SIZES)" go test -count=1 -timeout 2h -run='^TestSimScale' -v ./internal/membership ./internal/introspect
 
+.PHONY: link-hits link-model
+link-hits: ## hit ratios of linked clusters whose memory is full, in virtual time
+	RINGCACHE_LONG=1 go test -count=1 -v -run='^TestHitsOfAFullReceiver$$' ./internal/twin
+
+link-model: ## every state of the conflict rules of cluster links, and what goes wrong without each
+	RINGCACHE_LONG=1 go test -count=1 -v -run='^TestModel' ./internal/twin
+
 .PHONY: try-packages try-chart try-alerts
 
 try-packages: ## after make dist, as root: install the packages into empty roots and start the image

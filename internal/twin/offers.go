@@ -32,14 +32,8 @@ const (
 	tiers
 )
 
-// reads is a range of how often keys were read since they were written.
-type reads struct{ least, most int }
-
-var (
-	anyReads  = reads{0, math.MaxInt}
-	someReads = reads{1, math.MaxInt}
-	tierReads = [tiers]reads{hot: {2, math.MaxInt}, warm: {1, 1}, cold: anyReads}
-)
+// leastReads is how often the keys of a tier were read since they were written.
+var leastReads = [tiers]int{hot: 2, warm: 1}
 
 // naming is the part of a Session that names keys and gives values.
 type naming struct {
@@ -100,9 +94,9 @@ func (l *clusterLink) takeOffers(slot uint16, room int) packed {
 	return keys
 }
 
-// walk has the keys of slots named, in the tiers below one.
-func (l *clusterLink) walk(slots slotSet, below int) {
-	for tier := range below {
+// walk has the keys of slots named.
+func (l *clusterLink) walk(slots slotSet) {
+	for tier := range tiers {
 		l.unwalked[tier].addAll(slots)
 	}
 }
@@ -123,18 +117,17 @@ func (t *Session) walking() bool {
 	return false
 }
 
-// inspect describes a key of a locked slot. present says that it holds a value that the link is
-// about, and free that this may be given now.
-func (t *Session) inspect(tx *engine.Txn, key []byte) (g engine.Glance, present, free bool) {
-	g, present = tx.Glance(key)
+// inspect describes a key of a locked slot. free says that it has a value that may be given now.
+func (t *Session) inspect(tx *engine.Txn, key []byte) (g engine.Glance, free bool) {
+	g, present := tx.Glance(key)
 	if !present || !tx.Serving() || loader.IsLease(g.Head) || t.link.record.Load().skips(key) {
-		return g, false, false
+		return g, false
 	}
 	if loader.IsEnvelope(g.Head) { // it was written over its lease, which counts as a read
 		g.Reads = max(g.Reads-1, 0)
 	}
 	st := &t.s.slots[tx.Slot()]
-	return g, true, t.gives.has(tx.Slot()) && !st.aged(g.Deadline) &&
+	return g, t.gives.has(tx.Slot()) && !st.aged(g.Deadline) &&
 		conflictRules.mayGive(past{opened: st.opened, mark: st.marks[string(key)]}, t.heard, t.now)
 }
 
@@ -152,7 +145,7 @@ func (t *Session) give(wants packed, a *answer) {
 		}
 		t.s.locked(slot, func(tx *engine.Txn, st *slotState) {
 			now := tx.Now()
-			if g, _, free := t.inspect(tx, key); free {
+			if g, free := t.inspect(tx, key); free {
 				it, _ := tx.Peek(key)
 				a.values = append(a.values, value{key, bytes.Clone(it.Value), st.life(it.Deadline, now), g.Reads})
 				size += len(key) + it.Size
@@ -179,20 +172,20 @@ func (t *Session) nameKeys(room int64, a *answer) {
 	t.names, t.keys, t.named, t.room, t.looks = t.names[:0], t.keys[:0], slotSet{}, min(room, maxRoom), 0
 	for _, key := range t.s.takeSample(t.link, &t.slots) {
 		t.s.locked(ring.Slot(key), func(tx *engine.Txn, _ *slotState) {
-			if g, present, free := t.inspect(tx, key); free {
+			if g, free := t.inspect(tx, key); free {
 				t.names = append(t.names, name{key, int64(len(key) + g.Size), g.Reads})
-			} else if present {
+			} else { // the twin may have what was missed here
 				t.names = append(t.names, name{key: key})
 			}
 		})
 	}
 	t.sampled = len(t.names)
 	if t.short {
-		t.nameOffers(someReads, &t.readTurn, maxLooks/2)
+		t.nameOffers(warm, &t.readTurn, maxLooks/2)
 	}
 	t.walkOn(hot)
 	t.walkOn(warm)
-	t.short = !t.nameOffers(anyReads, &t.offerTurn, maxLooks)
+	t.short = !t.nameOffers(cold, &t.offerTurn, maxLooks)
 	t.walkOn(cold)
 	t.hurry = t.full(maxLooks) && (t.room > 0 || room >= maxRoom)
 	a.names, a.sampled = t.names, t.sampled
@@ -203,11 +196,11 @@ func (t *Session) full(looks int) bool {
 }
 
 // consider names a key of a locked slot. It returns false if the key may qualify later.
-func (t *Session) consider(tx *engine.Txn, key []byte, r reads) (done bool) {
+func (t *Session) consider(tx *engine.Txn, key []byte, tier int) (done bool) {
 	t.looks++
-	g, _, free := t.inspect(tx, key)
+	g, free := t.inspect(tx, key)
 	untold := t.link.owing.has(tx.Slot()) && t.link.accounts[tx.Slot()].drops.waiting(key) // the twin still has the old value
-	if !free || untold || g.Reads < r.least || g.Reads > r.most {
+	if !free || untold || g.Reads < leastReads[tier] {
 		return !free
 	}
 	size := int64(len(key) + g.Size)
@@ -218,7 +211,7 @@ func (t *Session) consider(tx *engine.Txn, key []byte, r reads) (done bool) {
 }
 
 // nameOffers goes through the queued offers, and reports whether it has seen them all.
-func (t *Session) nameOffers(r reads, turn *uint16, looks int) bool {
+func (t *Session) nameOffers(tier int, turn *uint16, looks int) bool {
 	l := t.link
 	for slot := range l.offering.load().and(t.gives).after(*turn) {
 		if t.full(looks) {
@@ -228,7 +221,7 @@ func (t *Session) nameOffers(r reads, turn *uint16, looks int) bool {
 		t.s.locked(slot, func(tx *engine.Txn, _ *slotState) {
 			q := &l.accounts[slot].offers
 			for n := q.count; n > 0 && q.count > 0 && !t.full(looks); n-- {
-				if key, _ := l.takeOffers(slot, 1).first(); !t.consider(tx, key, r) {
+				if key, _ := l.takeOffers(slot, 1).first(); !t.consider(tx, key, tier) {
 					l.offer(slot, bytes.Clone(key))
 				}
 			}
@@ -244,7 +237,7 @@ func (t *Session) walkOn(tier int) {
 		todo.add(w.slot)
 		*w = walker{}
 	}
-	if t.walkSlot(w, tierReads[tier]); !todo.meets(&t.gives) {
+	if t.walkSlot(w, tier); !todo.meets(&t.gives) {
 		return
 	}
 	for slot := range todo.load().and(t.gives).after(w.slot) {
@@ -253,11 +246,11 @@ func (t *Session) walkOn(tier int) {
 		}
 		todo.remove(slot)
 		*w = walker{slot: slot, more: t.s.eng.SlotStats(slot).Keys > 0}
-		t.walkSlot(w, tierReads[tier])
+		t.walkSlot(w, tier)
 	}
 }
 
-func (t *Session) walkSlot(w *walker, r reads) {
+func (t *Session) walkSlot(w *walker, tier int) {
 	for ; w.busy() && !t.full(maxLooks); t.looks++ {
 		if len(w.keys) == 0 {
 			at, done := t.s.eng.SlotKeys(w.slot, w.at, walkStep, func(key []byte) { w.keys = w.keys.with(key) })
@@ -266,7 +259,7 @@ func (t *Session) walkSlot(w *walker, r reads) {
 		t.s.locked(w.slot, func(tx *engine.Txn, _ *slotState) {
 			for len(w.keys) > 0 && !t.full(maxLooks) {
 				key, size := w.keys.first()
-				t.consider(tx, key, r)
+				t.consider(tx, key, tier)
 				w.keys = w.keys[size:]
 			}
 		})

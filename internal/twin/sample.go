@@ -62,9 +62,8 @@ func (s *Service) Read(key []byte, hit bool) {
 		if m.picked > sampleRate || l.record.Load().skips(key) {
 			continue
 		}
-		if counted = true; hit {
-			l.sampled = append(l.sampled[max(len(l.sampled)-2*sampleRate, 0):], bytes.Clone(key))
-		}
+		counted = true
+		l.sampled = append(l.sampled[max(len(l.sampled)-2*sampleRate, 0):], bytes.Clone(key))
 	}
 	if counted && hit {
 		m.hits.add(1, 1)
@@ -117,7 +116,7 @@ func (s *Service) ratios(l *clusterLink) (rate, hits, expected float64) {
 	if hits = m.hits.part / m.hits.whole; l.warmth.whole == 0 {
 		return m.rate, hits, -1
 	}
-	return m.rate, hits, hits * l.warmth.part / l.warmth.whole
+	return m.rate, hits, l.warmth.part / l.warmth.whole
 }
 
 // unread reports whether no client has read from this node for a minute.

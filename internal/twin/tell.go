@@ -81,7 +81,7 @@ func (t *Session) accept(q *question) bool {
 	l.counters.dropsSent.Add(t.s.settle(l, t.receipts, &t.slots))
 	t.s.measured(l, min(q.had, t.sampled), t.sampled)
 	if q.walk != nil {
-		l.walk(*q.walk, tiers)
+		l.walk(*q.walk)
 	}
 	return true
 }

@@ -111,7 +111,7 @@ type clusterLink struct {
 	owedBytes       atomic.Int64
 	owedSlots       atomic.Int64
 	offerBytes      atomic.Int64
-	sampled         [][]byte // hits that wait to be named; guarded like warmth by the sample's lock
+	sampled         [][]byte // keys of reads that wait to be named; guarded like warmth by the sample's lock
 	warmth          ratio
 	counters        counters
 	reported        reported
@@ -160,7 +160,7 @@ func (s *Service) adopt() {
 			l = s.newLink()
 		}
 		if old := l.record.Swap(&r); old != nil && old.Stamp != r.Stamp {
-			l.walk(s.served.load(), tiers) // for what was paused or skipped
+			l.walk(s.served.load()) // for what was paused or skipped
 			if !slices.Equal(old.Addrs, r.Addrs) {
 				l.forgetMembers()
 			}

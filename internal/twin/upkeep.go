@@ -17,7 +17,7 @@ const (
 	// named again. That tells it what to keep, and replaces copies that expired while their originals
 	// were prolonged. Between two walks lie rewalkRest, and rewalkPerKey for each key.
 	rewalkBelow  = 0.99
-	rewalkRest   = 10 * time.Second
+	rewalkRest   = 15 * time.Second
 	rewalkPerKey = 100 * time.Microsecond
 	// reportEvery is how often overflow and ageing are reported while they go on.
 	reportEvery = time.Minute
@@ -105,14 +105,14 @@ func (s *Service) planWalks(l *clusterLink, opened slotSet, now moment) {
 		s.locked(slot, func(*engine.Txn, *slotState) { l.takeOffers(slot, math.MaxInt) })
 	}
 	if !opened.empty() {
-		l.walk(opened, tiers)
+		l.walk(opened)
 	}
 	rate, hits, expected := s.ratios(l)
 	if rate == 0 || expected < 0 || expected >= rewalkBelow*hits || !standsBy(l.busiest(), int64(rate)) || l.unwalked[warm].meets(&served) {
 		l.rewalked = now
 	} else if rested := now - l.rewalked - rewalkRest; rested > 0 && rested > rewalkPerKey*time.Duration(s.eng.Stats().Keys) {
 		l.rewalked = now
-		l.walk(served, cold)
+		l.unwalked[warm].addAll(served)
 	}
 }
 

@@ -91,6 +91,20 @@ func TestPauseStopsValuesOnlyAndTheSampleTellsWhatIsMissing(t *testing.T) {
 	})
 }
 
+func TestAFullStandbyForgetsTheRightKeys(t *testing.T) {
+	story(t, func(w *world) {
+		east, west := w.site("east", 1), w.site("west", 1, func(o *node.Options) { o.MaxMemory = 2 << 20 })
+		all := keys("k", 6000)
+		east.set(kilobyte, 0, all...)
+		east.read(all[:1000]...)
+		w.linkAll()
+		pass(warm)
+		if read, rest := west.holding(kilobyte, all[:1000]), west.holding(kilobyte, all[1000:]); read < 950 || rest > 1000 {
+			w.Errorf("it has %d of the 1,000 keys that were read, and %d others", read, rest)
+		}
+	})
+}
+
 // users read keys by Zipf's law with exponent 0.99, and fill what they miss.
 type users struct {
 	keys []string
