@@ -59,8 +59,9 @@ func (p *process) exchange(request []byte, complete func(lines []string) bool) (
 
 // load stores the items from first to last - 1.
 func (p *process) load(first, last int, sh shape, ttl time.Duration) error {
+	var request []byte
 	for it := newItem(sh); first < last; first += batch {
-		var request []byte
+		request = request[:0]
 		n := min(batch, last-first)
 		for i := range n {
 			it.set(first + i)

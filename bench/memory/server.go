@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/bench/internal/servers"
@@ -87,6 +88,7 @@ func start(s server, mib int) (p *process, err error) {
 	if p.Process, err = servers.Start(servers.Replace(s.command, "{mb}", strconv.Itoa(mib))...); err != nil {
 		return nil, err
 	}
+	time.Sleep(settleEvery) // an open port does not say that the server has started
 	if p.conn, err = net.DialTimeout("tcp", p.Addr, ioTimeout); err != nil {
 		p.Kill()
 		return nil, err

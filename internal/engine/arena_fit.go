@@ -6,7 +6,7 @@ import "math/bits"
 // has. So a run is taken where it leaves the least (best fit), and chunks with long runs
 // keep them for those who need one.
 type rows struct {
-	of   [chunkBlocks][]uint64 // by length: a bit per chunk; nil until one has it
+	of   [chunkBlocks][]uint64 // by length: a bit per chunk, up to the last that ever had it
 	n    [chunkBlocks]int      // bits that are set
 	what []uint8               // by chunk: its longest run, 0 = it is in no row
 }
@@ -27,8 +27,8 @@ func (r *rows) enter(c, n int) {
 	if r.what[c] = uint8(n); n == 0 {
 		return
 	}
-	if r.of[n] == nil {
-		r.of[n] = make([]uint64, (len(r.what)+63)/64)
+	for len(r.of[n]) <= w {
+		r.of[n] = append(r.of[n], 0)
 	}
 	r.of[n][w] |= bit
 	r.n[n]++

@@ -51,6 +51,10 @@ const (
 	shardBytesInFile   = 4 << 20 // a file is read with the number of shards it was written with
 	shardLeast         = 1 << 20
 	shardsPerProcessor = 8
+	// Each shard costs about 10 KB. With few processors, plentyShards grow to shardMost before
+	// there are more.
+	plentyShards = 64
+	shardMost    = 128 << 20
 )
 
 // MaxBytesLimit is the largest limit of memory that may be configured, 1 TiB: the arena
@@ -67,7 +71,7 @@ type Options struct {
 	MaxBytes     int64            // memory limit over everything the entries take, up to 1 TiB; 0 = none (16 GiB)
 	MaxValue     int              // bytes of a value; 0 = DefaultMaxValue
 	MaxKey       int              // bytes of a key; 0 = DefaultMaxKey
-	Shards       int              // lock shards, a power of two up to Slots; 0 = DefaultShards, fewer for a limit below 4 GiB (1 GiB with File), by memory and processors
+	Shards       int              // lock shards, a power of two up to Slots; 0 = DefaultShards, or fewer by memory and processors
 	Policy       string           // one of Policies; "" = DefaultPolicy
 	Now          func() int64     // milliseconds; required; called under shard locks, so it must not block
 	Seed         uint64           // of the hash and of sampling; 0 = random
@@ -184,6 +188,9 @@ func New(o Options) (*Engine, error) {
 	if err := e.attach(); err != nil {
 		return nil, errors.Join(err, e.closeArena(), e.closeFile())
 	}
+	for i := range e.shards {
+		e.shards[i].fitReadAhead()
+	}
 	if o.Departures { // after attach: a warm file may fill the whole limit
 		e.fitDepartures()
 		e.ceiling.Store(e.allowed())
@@ -222,6 +229,9 @@ func defaultShards(maxBytes int64, file bool, processors int) int {
 		each = shardBytesInFile
 	}
 	for n > 1 && int64(n)*each > maxBytes {
+		n /= 2
+	}
+	for !file && n > max(plentyShards, 4*shardsPerProcessor*processors) && int64(n/2)*shardMost >= maxBytes {
 		n /= 2
 	}
 	for !file && n < min(DefaultShards, shardsPerProcessor*processors) && int64(2*n)*shardLeast <= maxBytes {

@@ -138,6 +138,7 @@ func (e *Engine) findOptimistic(s *shard, c uint32, slot uint16, h uint64, key [
 		prefix = s.prefixOf(g)
 	}
 	b := g.home(h, prefix) // below homes, whatever the prefix is
+	s.prefetchHome(unsafe.Add(g.p, b*bucketBytes))
 	home, passed := b, uint32(0)
 	pattern := uint64(tagOf(h)) * lowBits
 	want := uint32(len(key))<<slotBits | uint32(slot)
@@ -156,6 +157,7 @@ func (e *Engine) findOptimistic(s *shard, c uint32, slot uint16, h uint64, key [
 				return record{}, readConflict
 			}
 			r.p = unsafe.Add(base, off)
+			s.prefetchRecord(r.p)
 			w := read64(r.p)
 			if r.lo, r.hi = uint32(w), uint32(w>>32); r.hi != want {
 				continue
@@ -262,6 +264,9 @@ func (l *lock) Lock() {
 
 // queue waits for the mutex.
 func (l *lock) queue() {
+	if l.spin(); l.mu.TryLock() { // most holds are shorter than one round of the mutex's own spinning
+		return
+	}
 	l.waiting.Add(1)
 	l.mu.Lock()
 	l.waiting.Add(-1)
@@ -322,5 +327,5 @@ func (l *lock) spin() {
 	}
 }
 
-// lockSpins is how often a reader checks for the end of a hold before it blocks.
-const lockSpins = 100
+// lockSpins is how often the end of a hold is checked for before blocking: about a microsecond.
+const lockSpins = 2000

@@ -126,6 +126,7 @@ func (s *shard) find(slot uint16, h uint64, key []byte) (loc, record) {
 	if !ok {
 		return 0, record{}
 	}
+	s.prefetchHome(unsafe.Add(g.p, home*bucketBytes))
 	pattern := uint64(tagOf(h)) * lowBits
 	l, r, meta := s.findIn(g, home, pattern, slot, key)
 	if l != 0 || meta == 0 {
@@ -156,12 +157,14 @@ func (s *shard) findIn(g page, b uint32, pattern uint64, slot uint16, key []byte
 	want := uint32(len(key))<<slotBits | uint32(slot)
 	for m := zeroMarks(low ^ pattern); m != 0; m &= m - 1 {
 		l = loc(read32(unsafe.Add(locs, bits.TrailingZeros64(m)>>3*4)))
+		s.prefetchRecord(a.at(l, headBytes))
 		if r = a.record(l); r.hi == want && s.is(r, key) {
 			return l, r, 0
 		}
 	}
 	for m := zeroMarks(high^pattern) & (1<<32 - 1); m != 0; m &= m - 1 {
 		l = loc(read32(unsafe.Add(locs, 32+bits.TrailingZeros64(m)>>3*4)))
+		s.prefetchRecord(a.at(l, headBytes))
 		if r = a.record(l); r.hi == want && s.is(r, key) {
 			return l, r, 0
 		}

@@ -2,5 +2,9 @@
 
 package engine
 
+import "unsafe"
+
 // optimisticReads says that reads may do without the lock: not here.
 const optimisticReads = false
+
+func prefetch(unsafe.Pointer, int) {}

@@ -2,7 +2,15 @@
 
 package engine
 
+import "unsafe"
+
 // optimisticReads says that reads may do without the lock (get.go). That needs the
 // arena in one mapping that stays, and a processor that orders loads: Go has no
 // barrier for others. The race detector would rightly see the copies as races.
 const optimisticReads = true
+
+// prefetch starts loading the cache lines of n bytes at p, at least one, and does not wait for
+// them. Any address will do.
+//
+//go:noescape
+func prefetch(p unsafe.Pointer, n int)

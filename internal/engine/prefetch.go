@@ -9,6 +9,40 @@ import (
 // MaxPrefetch is the most keys that one Prefetch looks at.
 const MaxPrefetch = 32
 
+const (
+	// readAheadFrom is the size of an arena below which the processor caches too much of it for
+	// a single lookup to gain by prefetching.
+	readAheadFrom = 16 << 20
+	// maxReadAhead bounds shard.readAhead, and with it the loads that are wasted on a small record
+	// among large ones.
+	maxReadAhead = 17 * cacheLine
+	// Each key of a batch gets between these two.
+	minBatchAhead = 3 * cacheLine / 2
+	maxBatchAhead = 4 * cacheLine
+)
+
+// fitReadAhead makes lookups prefetch a record of average size.
+func (s *shard) fitReadAhead() {
+	var n int64
+	if s.e.used.Load() >= readAheadFrom {
+		n = min(s.live/max(s.keys, 1), maxReadAhead)
+	}
+	s.readAhead = int32(n)
+}
+
+// prefetchHome starts loading a home bucket and the next, where its other keys are.
+func (s *shard) prefetchHome(bucket unsafe.Pointer) {
+	if s.readAhead != 0 {
+		prefetch(bucket, 2*bucketBytes)
+	}
+}
+
+func (s *shard) prefetchRecord(p unsafe.Pointer) {
+	if s.readAhead != 0 {
+		prefetch(p, int(s.readAhead))
+	}
+}
+
 // Prefetch brings into the processor's caches what commands on keys are about to
 // read: each key's bucket and the record that it names. A command waits for both
 // in turn; here the waits of all keys overlap. slots[i] is the slot of keys[i].
@@ -23,11 +57,9 @@ func (e *Engine) Prefetch(slots []uint16, keys [][]byte) {
 	var at [MaxPrefetch]unsafe.Pointer
 	n := min(len(keys), len(slots), MaxPrefetch)
 	e.guessRecords(&at, slots[:n], keys[:n])
-	sum := uint32(0)
-	for _, p := range at[:n] {
-		sum += read32(p) + read32(unsafe.Add(p, cacheLine))
+	for i, p := range at[:n] {
+		prefetch(p, min(max(int(e.shards[slots[i]&e.mask].readAhead), minBatchAhead), maxBatchAhead))
 	}
-	runtime.KeepAlive(sum) // the loads are the purpose
 	runtime.KeepAlive(e)
 }
 
@@ -43,6 +75,7 @@ func (e *Engine) guessRecords(at *[MaxPrefetch]unsafe.Pointer, slots []uint16, k
 		slot := slots[i] & (Slots - 1)
 		h := e.hash.sum(key)
 		at[i], next[i] = e.bucketsOf(&e.shards[slot&e.mask], slot, h)
+		prefetch(at[i], 2*bucketBytes)
 		patterns[i] = uint64(tagOf(h)) * lowBits
 	}
 	n := 0

@@ -32,8 +32,12 @@ const (
 	leftAfter = 8
 	// gapCost is the part of a segment that may be wasted at its end to have no gap at the
 	// end of its chunk, and gapFrom the limit of an engine from which on that matters.
-	gapCost = 1. / 256
+	gapCost = 1. / 200
 	gapFrom = 128 << 20
+	// Fine segments serve eviction, but each has a descriptor and an unused end. So while less
+	// than 1/roomyPart of the limit is used, they may have roomyBytes before their shard is large.
+	roomyPart  = 8
+	roomyBytes = 64 << 10
 )
 
 var bucketLimits = [4]int64{8_000, 120_000, 3_600_000, 1 << 62}
@@ -99,6 +103,9 @@ func (s *shard) target(q, b, size int) int {
 		own = total // that counts with chains
 	}
 	n := max(min(total/segmentsAimed, own), min(aimed*size, total/8, 2*own)) >> a.blockShift
+	if s.e.large() && s.e.used.Load() < s.e.limit.Load()/roomyPart {
+		n = max(n, min(int(s.queues[q].blocks[b]), roomyBytes>>a.blockShift))
+	}
 	if n <= 1 {
 		return 1
 	}
@@ -118,7 +125,7 @@ func (a *arena) evenRun(n, most, size int, large bool) int {
 	for i := n/2 + 1; i <= min(most, chunkBlocks); i++ {
 		bytes := i << a.blockShift
 		cost := float64(bytes%size) / float64(bytes)
-		if large && chunkBlocks%i<<a.blockShift*hugeChunks > hugeSlack {
+		if large && chunkBlocks%i != 0 {
 			cost += gapCost
 		}
 		if cost < least {
@@ -144,11 +151,23 @@ func (s *shard) openLane(w *write) int {
 	return own
 }
 
+// large says that the engine has a limit of at least gapFrom.
+func (e *Engine) large() bool {
+	limit := e.limit.Load()
+	return limit != unlimited && limit >= gapFrom
+}
+
+// oneBucket says that the shard is too small to keep deadlines apart. In a large engine the
+// number of segments does not show that: see roomyPart.
+func (s *shard) oneBucket() bool {
+	return s.full < bucketsFrom && (s.live < bucketsFrom*maxBlockBytes || !s.e.large())
+}
+
 func (s *shard) bucketOf(deadline, now int64, large bool) int {
 	switch {
 	case large:
 		return bucketLarge
-	case deadline == 0 || s.full < bucketsFrom && !s.e.policy.Load().deadlines:
+	case deadline == 0 || s.oneBucket() && !s.e.policy.Load().deadlines:
 		return 0
 	}
 	left := deadline - now
@@ -189,6 +208,7 @@ func (s *shard) newSegmentID() (id uint32) {
 func (s *shard) beginSegment(q, b int, block uint32, blocks int) {
 	id := s.newSegmentID()
 	s.begun++
+	s.fitReadAhead()
 	s.segs[id] = segment{start: block, blocks: uint32(blocks), turn: s.begun}
 	for i := range uint32(blocks) {
 		*s.e.arena.mem.owner(block + i) = id

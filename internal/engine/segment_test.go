@@ -106,3 +106,15 @@ func TestEmptyValueAtTheEndOfAChunk(t *testing.T) {
 		t.Errorf("%d of %d keys are found", found, n)
 	}
 }
+
+// Far below its limit, an engine does not cut its entries into thousands of segments.
+func TestRoomyEngineHasFewSegments(t *testing.T) {
+	oneGoroutine(t)
+	e, _ := newTest(t, Options{MaxBytes: 8 << 30})
+	for i := range 10_000 {
+		mustSet(t, e, 0, keyFor(i), make([]byte, 72), 0)
+	}
+	if s := &e.shards[0]; s.full > 30 || s.oneBucket() {
+		t.Errorf("%d segments for %d bytes; deadlines are mixed: %v", s.full, s.live, s.oneBucket())
+	}
+}

@@ -49,6 +49,10 @@ func (e *Engine) Set(slot uint16, key, value []byte, deadline int64) error {
 
 func (e *Engine) set(slot uint16, h uint64, key, value []byte, deadline, now int64) error {
 	s := &e.shards[slot&e.mask]
+	if optimisticReads && e.optimistic && s.readAhead != 0 { // the buckets arrive while the lock is taken
+		home, _ := e.bucketsOf(s, slot, h)
+		s.prefetchHome(home)
+	}
 	s.mu.Lock()
 	if !s.served(e.place(slot)) {
 		s.unlock()

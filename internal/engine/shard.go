@@ -17,20 +17,22 @@ type shard struct {
 	_ [cacheLine - unsafe.Sizeof(shardState{})%cacheLine]byte // so each begins on a line of its own; never empty, which would cost a word
 }
 
-// shardState is a shard without padding. What a read without the lock needs
-// stands first, on one cache line that only holds and what ends them change.
+// shardState is a shard without padding. What leads a read to its bucket stands first and seldom
+// changes. The lock has another cache line, so waiting for that overlaps with waiting for the bucket.
 type shardState struct {
-	mu         lock            // guards everything below; readers without it (get.go) see what its version tells
 	cells      []atomic.Uint32 // index.go; written under the lock
 	era        int64           // ms: what short deadlines are relative to; no live one is before it
 	shadowMask uint32          // bits of a hash that are 0 for keys that are sampled; all without shadow
-	pending    bool            // events were written during this hold: wake the feeds after it
+	readAhead  int32           // bytes of a record to prefetch before its length is known; 0: prefetch nothing
+	e          *Engine
+	slots      []slotState
+	id         int
+	_          [48]byte
 
-	slots []slotState
-	e     *Engine
-	id    int
-	sums  sums
+	mu      lock // guards all fields; readers without it (get.go) see what its version tells
+	pending bool // events were written during this hold: wake the feeds after it
 	counters
+	sums sums
 	data
 	ghosts  ghosts
 	pages   int           // of the index

@@ -72,7 +72,15 @@ func (s *shard) sweepHold(now int64, first bool) (gone int, on bool) {
 	on = (s.last.gone+s.cur.gone)*4 > s.last.seen+s.cur.seen
 	s.last, s.cur = s.cur, sample{}
 	s.samples++
-	return gone, on
+	return gone, on || !end && s.samples < s.e.leastSamples()
+}
+
+// leastSamples makes up for shards that are larger than usual, so that a sweep covers as much.
+func (e *Engine) leastSamples() int {
+	if len(e.shards) < plentyShards || !e.large() {
+		return 1
+	}
+	return int(min(e.limit.Load()/shardBytes, DefaultShards)) / len(e.shards)
 }
 
 // sweepSome examines a part of the running sample; end says that nothing is left

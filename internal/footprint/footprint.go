@@ -28,6 +28,10 @@ const (
 	// its next collection, and roomyEvery how often otherwise.
 	tightEvery = time.Second
 	roomyEvery = time.Minute
+	// Garbage is returned when the entries have grown or shrunk by bulkChange and then kept their
+	// size for settleAfter. A resting process makes no collection that would do it.
+	bulkChange  = 4 * Step
+	settleAfter = 400 * time.Millisecond
 )
 
 // Meter tells how much memory of the runtime counts against the limit.
@@ -46,6 +50,10 @@ type Meter struct {
 	seen      int64 // what the runtime held at the last look
 	room      int64 // what it could take beyond that within the limit
 	unsettled bool  // it had grown, or a collection is pending
+
+	unused int64     // at the last call of Tidy
+	moved  time.Time // when that last changed; zero before the first call
+	tidied int64     // what it was when garbage was last returned
 }
 
 // New returns a meter for a runtime that may hold grant bytes beside the limit.
@@ -82,11 +90,29 @@ func (m *Meter) Excess(buffers, unused int64) int64 {
 	return m.live
 }
 
+// Tidy returns the garbage of the start, and of each bulk change of the entries, to the system
+// once that is over. unused is as for Excess.
+func (m *Meter) Tidy(unused int64) {
+	if m.moved.IsZero() {
+		m.tidied = -bulkChange
+	}
+	if unused != m.unused || m.moved.IsZero() {
+		m.unused, m.moved = unused, time.Now()
+	}
+	if m.untidy() && time.Since(m.moved) >= settleAfter {
+		runtime.GC() // pools keep their contents for one collection
+		m.collect()
+		m.tidied = unused
+	}
+}
+
+func (m *Meter) untidy() bool { return max(m.unused-m.tidied, m.tidied-m.unused) >= bulkChange }
+
 // Patience says how long the next call of Excess can wait, provided that its arguments stay the
 // same and no collection runs.
 func (m *Meter) Patience() time.Duration {
 	switch {
-	case m.unsettled:
+	case m.unsettled || m.untidy():
 		return 0
 	case m.seen > 0 && m.room < difference("/gc/heap/goal:bytes", "/memory/classes/heap/objects:bytes"):
 		return tightEvery

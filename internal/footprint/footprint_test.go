@@ -1,6 +1,8 @@
 package footprint
 
 import (
+	"runtime"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,4 +42,36 @@ func TestGarbageDisplacesNoEntries(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestGarbageOfAFillDoesNotStayResident(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		collections, unused := 0, int64(1<<30)
+		m := &Meter{collect: func() { collections++ }}
+		for _, phase := range []struct {
+			name        string
+			growth      int64
+			collections int
+		}{{"start", 0, 1}, {"fill", Step, 0}, {"rest", 0, 1}, {"a few writes", 4096, 0}, {"rest again", 0, 0}} {
+			collections = 0
+			for range 20 {
+				unused -= phase.growth
+				m.Tidy(unused)
+				<-time.After(settleAfter / 4)
+			}
+			if collections != phase.collections || (m.Patience() == 0) != (phase.name == "fill") {
+				t.Errorf("%s: %d collections, patience %s", phase.name, collections, m.Patience())
+			}
+		}
+	})
+}
+
+func TestCollectionsWakeTheWatcher(t *testing.T) {
+	var calls atomic.Int32
+	AfterCollections(t.Context().Done(), func() { calls.Add(1) })
+	for end := time.Now().Add(time.Minute); calls.Load() < 2; runtime.GC() {
+		if time.Now().After(end) {
+			t.Fatalf("%d calls", calls.Load())
+		}
+	}
 }

@@ -34,6 +34,7 @@ func (n *Node) memoryLoop() {
 		buffers, unused := n.introspect.Sessions().BufferBytes, n.eng.Unused()
 		outside := footprint.Round(buffers - sessionGrant)
 		if n.o.WholeProcess {
+			meter.Tidy(unused)
 			outside = meter.Excess(buffers, unused)
 		}
 		// Half of the grant: the heap takes more than its buffers have.
