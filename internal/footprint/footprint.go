@@ -1,6 +1,7 @@
 // Package footprint owns the measure of what the Go runtime holds in a process
 // that has one limit for all its memory. Garbage must not displace entries, so it
-// asks for a collection before a rise is counted and when buffers were given back.
+// asks for a collection before a rise is counted and when buffers were given back, and
+// after a bulk change of the entries.
 //
 // It never evicts and starts no goroutine. A Meter belongs to one goroutine.
 package footprint
@@ -71,9 +72,11 @@ func (m *Meter) Excess(buffers, unused int64) int64 {
 	released := m.live > 0 && buffers < m.buffers-Step
 	m.unsettled = pressing || released || Round(held) > Round(m.seen)
 	m.seen, m.room = held, m.grant+max(m.live, unused)-held
+	// Memory that displaces nothing, and that a collection has found in use, is left alone.
+	doubtful := m.live > 0 || excess > m.found || buffers < m.buffers-Step
 	since := time.Since(m.collected)
 	switch {
-	case excess > 0 && since >= m.rest && (pressing || released || since >= recheckAfter):
+	case excess > 0 && since >= m.rest && (pressing || released || doubtful && since >= recheckAfter):
 		began := time.Now()
 		m.collect()
 		m.collected, m.rest = time.Now(), min(restFactor*time.Since(began), recheckAfter)

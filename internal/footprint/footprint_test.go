@@ -34,6 +34,8 @@ func TestGarbageDisplacesNoEntries(t *testing.T) {
 			{name: "too early to collect", after: time.Second, live: 128, garbage: 50, want: 100},
 			{name: "too long above the limit", after: grace, live: 128, garbage: 50, want: 150},
 			{name: "the table is gone", after: recheckAfter, live: 10, garbage: 168, unused: 150, collections: 1},
+			{name: "a table with memory to spare", after: recheckAfter, live: 60, unused: 500, collections: 1},
+			{name: "an idle process does not collect it again", after: recheckAfter, live: 60, unused: 500},
 		} {
 			<-time.After(step.after)
 			live, garbage, cost, collections = step.live, step.garbage, step.cost, 0
