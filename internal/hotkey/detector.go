@@ -43,18 +43,18 @@ const (
 // Detector estimates the traffic of the hottest keys from a random sample of accesses.
 type Detector struct {
 	every   atomic.Uint32 // the sampling interval in force; 0: off
-	best    atomic.Uint32 // the greatest of odds, so that most accesses need not read that table
+	forced  atomic.Uint32 // overrides sample and budget unless 0
 	batches atomic.Bool   // samples are neither so dense that they keep the caches warm, nor too rare to wait
 	sampled await.Signal  // a sample has come since the batch was last empty
 	batch   batch
-	// odds has, for each group of slots, 2^31 divided by its sampling interval.
-	odds [slotGroups]atomic.Uint32
-	dice [1 << dieBits][16]uint32 // the last word of each is a generator
+	// intervals has the sampling interval of each group of slots. Every access reads it, so it is too
+	// narrow for atomics; any value that was once stored will do.
+	intervals [slotGroups]uint16
+	dice      [1 << dieBits][16]uint32 // the last word of each is a generator
 
 	adapting sync.Mutex    // orders the stores to every
-	base     uint32        // the odds of groups that are not watched
+	base     uint32        // the interval of groups that are not watched
 	sample   atomic.Uint32 // as configured
-	forced   atomic.Uint32 // overrides sample and budget unless 0
 	load     atomic.Int64  // accesses per second in the last window
 	trigger  atomic.Int64  // reads in one window that raise the alarm
 	detail   atomic.Uint32 // 1 to maxDetail
@@ -83,7 +83,7 @@ func NewDetector(sample int) *Detector {
 
 // SetSample changes what NewDetector was given.
 func (d *Detector) SetSample(sample int) {
-	d.sample.Store(uint32(max(sample, 0)))
+	d.sample.Store(uint32(min(max(sample, 0), MaxSample)))
 	d.adapt()
 }
 
@@ -108,6 +108,9 @@ func (d *Detector) Force(sample int) {
 	d.adapt()
 }
 
+// Forced reports whether Force is in effect.
+func (d *Detector) Forced() bool { return d.forced.Load() != 0 }
+
 // Dropped counts the samples that were given up because a summary was busy.
 func (d *Detector) Dropped() uint64 { return d.dropped.Load() }
 
@@ -121,15 +124,12 @@ func (d *Detector) adapt() {
 		every = max(every/d.detail.Load(), 1)
 	}
 	every = cmp.Or(d.forced.Load(), every)
-	if every > 0 && oddsOf(every) != d.base {
-		d.base = oddsOf(every)
+	if every > 0 && every != d.base {
+		d.base = every
 		d.endWatches()
 	}
 	d.every.Store(every)
 }
-
-// oddsOf converts an interval to odds, and odds to an interval.
-func oddsOf(n uint32) uint32 { return max(1<<31/n, 1) }
 
 // Pick decides whether an access is counted; slot is any hash of the key. It must stay small enough
 // to be inlined.
@@ -144,11 +144,16 @@ func (d *Detector) Pick(slot uint16) (picked bool) {
 	}
 	x := &d.dice[uint32(uintptr(unsafe.Pointer(&picked)))*0x9e3779b1>>(32-dieBits)][15]
 	*x = *x*747796405 + 1
-	return *x>>1 < d.best.Load() && *x>>1 < d.odds[slot%slotGroups].Load()
+	return uint64(*x)*uint64(d.intervals[slot%slotGroups])>>32 == 0
 }
 
 // Weight returns the number of accesses that one stands for which Pick has just chosen.
-func (d *Detector) Weight(slot uint16) uint32 { return oddsOf(d.odds[slot%slotGroups].Load()) }
+//
+//go:norace
+func (d *Detector) Weight(slot uint16) uint32 { return uint32(d.intervals[slot%slotGroups]) }
+
+//go:norace
+func (d *Detector) setInterval(group uint16, every uint32) { d.intervals[group] = uint16(every) }
 
 // count adds a sample to its summary, unless that is busy.
 func (d *Detector) count(key string, x sample) {
@@ -195,21 +200,14 @@ func (d *Detector) perWatch() int32 {
 func (d *Detector) watch(group uint16, every uint32, samples int32) {
 	d.left[group].Store(samples)
 	if base := d.every.Load(); base > 0 {
-		odds := oddsOf(min(every, base))
-		d.odds[group].Store(odds)
-		for best := d.best.Load(); best < odds && !d.best.CompareAndSwap(best, odds); {
-			best = d.best.Load()
-		}
+		d.setInterval(group, min(every, base))
 	}
 }
 
 // endWatches is called with d.adapting held.
 func (d *Detector) endWatches() {
-	d.best.Store(d.base)
-	for i := range d.odds {
-		if d.odds[i].Load() != d.base {
-			d.odds[i].Store(d.base)
-		}
+	for group := range uint16(slotGroups) {
+		d.setInterval(group, d.base)
 	}
 	d.rising.Store(0)
 }

@@ -41,13 +41,14 @@ func TestIdleTrackerEndsNoWindows(t *testing.T) {
 
 func TestBatchLosesNoSample(t *testing.T) {
 	d, lengths := NewDetector(DefaultSample), []int{0, 1, keyRoom, MaxKeyLen - 1, MaxKeyLen, MaxKeyLen + 1, 1 << 16}
-	for range 101 {
+	for round := range 101 {
+		if round == 100 {
+			d.batch.mu.Lock() // as if another goroutine were counting it
+		}
 		for _, n := range lengths {
 			d.Add(0, strings.Repeat("k", n), 2, false, n)
 		}
 	}
-	d.batch.mu.Lock() // as if another goroutine were counting it
-	d.Add(0, "", 0, false, 0)
 	d.batch.mu.Unlock()
 	top, _ := d.Rotate(Window)
 	for _, c := range top {

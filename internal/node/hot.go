@@ -44,7 +44,7 @@ func (n *Node) startSample(picked bool, slot uint16) (s sample) {
 
 func (n *Node) picked(slot uint16) sample {
 	weight := n.detector.Weight(slot)
-	if n.relief.Recording() {
+	if n.detector.Forced() {
 		return sample{weight, max(n.clock.Elapsed(), 1)}
 	}
 	return sample{weight: weight}

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	turn     = 5 * time.Millisecond
+	turn     = time.Millisecond
 	slowdown = time.Duration(len(settings))
 )
 
@@ -78,7 +78,7 @@ func BenchmarkDetection(b *testing.B) {
 				exchange(resp.AppendCommandStrings(nil, "CONFIG", "SET", "hotkey-sample", sample), len("+OK\r\n"))
 				began, first := time.Now(), i
 				for time.Since(began) < turn {
-					for end := i + 128; i < end; i += c.depth {
+					for end := i + 32; i < end; i += c.depth {
 						c.run(i % len(keys))
 					}
 				}

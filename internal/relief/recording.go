@@ -51,12 +51,6 @@ func (r *recording) due(now time.Time) bool {
 	return r.seconds > 0 && now.Sub(r.began) >= time.Duration(r.seconds)*time.Second
 }
 
-// Recording reports whether sampled commands are to be timed.
-func (s *Service) Recording() bool {
-	r := s.recording.Load()
-	return r != nil && r.active.Load()
-}
-
 // Record adds a sample to the recording. It does not keep key.
 func (s *Service) Record(key string, weight uint32, size int, took time.Duration) {
 	r := s.recording.Load()
