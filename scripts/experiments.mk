@@ -70,7 +70,7 @@ drill-move: ## move 200,000 keys from Redis under load and back, beside a Redis 
 
 .PHONY: bench-near drill-near soak-near
 bench-near: build ## one key at 50,000 reads/s: the SDK, go-redis and rueidis, on ring-cache and Redis Cluster
-	@cd bench && go run ./hot $(ARGS)
+	@cd bench && go run ./hot -phase 1s $(ARGS)
 
 drill-near: build ## the ages of over ten million reads of hot keys, with faults on real processes
 	@cd bench && go run ./hot -run staleness $(ARGS)

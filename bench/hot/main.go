@@ -20,6 +20,7 @@ import (
 type options struct {
 	binary, redis        string
 	rate, onsets, rounds int
+	readsPerWrite        int
 	shared, peers        bool
 	phase                time.Duration
 }
@@ -42,6 +43,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 	f.StringVar(&o.binary, "binary", "../bin/ringcache", "the ringcache executable")
 	f.StringVar(&o.redis, "redis", "redis-server", "relief: the server to compare with, Redis 7 or later or Valkey; empty for none")
 	report.Var(f, &o.rate, "rate", "50000", "relief: reads per second of the hot key", report.AtLeast(1000))
+	report.Var(f, &o.readsPerWrite, "reads-per-write", "1000", "relief: above -rate, the key is not written", report.AtLeast(100))
 	report.Var(f, &o.onsets, "onsets", "25", "relief: how many keys become hot, one after the other", report.AtLeast(1))
 	report.Var(f, &o.rounds, "rounds", "3", "relief: measurements before and during, of which the medians are shown", report.AtLeast(1))
 	f.BoolVar(&o.shared, "shared", runtime.GOOS != "linux", "relief: let the clients run on the servers' processor too")

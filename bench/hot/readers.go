@@ -111,6 +111,9 @@ var hotValue = strings.Repeat("v", 256)
 
 // Write sets a key at a fixed rate, on a connection of its own.
 func (w *Worker) Write(o Order, _ *bool) error {
+	if o.Rate == 0 {
+		return nil
+	}
 	ask, err := workload.NewInspector(time.Minute)
 	if err != nil {
 		return err

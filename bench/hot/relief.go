@@ -12,14 +12,13 @@ import (
 )
 
 const (
-	tag           = "{hot}" // puts all keys on one node
-	readsPerWrite = 1000
-	onsetLength   = 410 * time.Millisecond // so that onsets fall anywhere in the owner's window
+	tag         = "{hot}"                // puts all keys on one node
+	onsetLength = 410 * time.Millisecond // so that onsets fall anywhere in the owner's window
 )
 
 func relief(ctx context.Context, o options) (*report.Table, error) {
 	t := &report.Table{
-		Title: fmt.Sprintf("%d reads/s of one key from four processes, %d reads per write", o.rate, readsPerWrite),
+		Title: fmt.Sprintf("%d reads/s of one key from four processes, %d reads per write", o.rate, o.readsPerWrite),
 		Head:  []string{"servers", "client", "reads/s", "commands/s at the owner", "relief p50", "p99", "other keys' p99 before", "during", "at another node before", "during"},
 	}
 	var launcher []string
@@ -118,7 +117,7 @@ func (t trial) run(ctx context.Context, name string) ([]string, error) {
 func (t trial) heat(ctx context.Context, key string, length time.Duration) (wait func() ([]Outcome, error)) {
 	owner := t.targets[0].addr
 	_, err := t.cluster.ask.Do(ctx, owner, "SET", key, hotValue)
-	writes := begin[bool](t.workers[:1], "Write", Order{Seeds: []string{owner}, Key: key, Rate: t.rate / readsPerWrite, Length: length})
+	writes := begin[bool](t.workers[:1], "Write", Order{Seeds: []string{owner}, Key: key, Rate: t.rate / t.readsPerWrite, Length: length})
 	reads := begin[Outcome](t.workers, "Read", Order{Key: key, Rate: t.rate / len(t.workers), At: time.Now().Add(10 * time.Millisecond), Length: length})
 	return func() ([]Outcome, error) {
 		outcomes, readErr := reads()
