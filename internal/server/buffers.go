@@ -56,6 +56,15 @@ func (t *buffers) grow() bool {
 	return true
 }
 
+// widen lets a long pipeline be read and answered in large pieces, if memory allows. used is what
+// the last pass was given.
+func (t *buffers) widen(used int) {
+	crowded := used >= readSize && used > t.filled
+	if crowded && len(t.in) < keepSize && t.s.trusted() && !t.srv.budget.scarce() && t.bookAs(keepSize, t.lists, false) {
+		t.in = append(make([]byte, 0, keepSize), t.in[:t.filled]...)[:keepSize]
+	}
+}
+
 // shrinkIfIdle releases large buffers after many passes that used little of them, and at once if
 // they are very large or memory is scarce. used is what this pass needed. The replies must have
 // been flushed.

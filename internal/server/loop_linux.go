@@ -277,7 +277,7 @@ func (c *loopConn) readBuffer(i int) []byte {
 	if len(c.in) == 0 || c.state == lingering {
 		return c.l.slot(i)
 	}
-	if !c.grow() && !c.drop() {
+	if c.widen(c.used); !c.grow() && !c.drop() {
 		c.s.closing = true
 		c.finish()
 		c.scheduleFlush()
