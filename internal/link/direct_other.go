@@ -16,4 +16,5 @@ func newDirect(net.Conn) *direct { return nil }
 func (d *direct) write([]byte) (int, error) { return 0, nil }
 
 func (d *direct) read([]byte) (int, error) { return 0, nil }
+func (d *direct) poll([]byte) (int, error) { return 0, nil }
 func (d *direct) hungUp() bool             { return false }

@@ -7,15 +7,16 @@ import (
 	"net"
 	"sync/atomic"
 	"syscall"
+	"time"
 )
 
 // direct makes the system calls on a socket. Its writes never wait: the deadline of a call must
 // not depend on the peer's reading. One goroutine at a time reads, and one writes.
 type direct struct {
-	raw     syscall.RawConn
-	in, out transfer
-	peek    func(fd uintptr)
-	ended   atomic.Bool // as peek has found
+	raw             syscall.RawConn
+	in, out, polled transfer
+	peek            func(fd uintptr)
+	ended           atomic.Bool // as peek has found
 }
 
 // transfer is one direction of a socket.
@@ -66,6 +67,7 @@ func newDirect(nc net.Conn) *direct {
 	}
 	d := &direct{raw: raw}
 	d.in.bind(sysRead, true)
+	d.polled.bind(pollRead, false)
 	d.out.bind(sysWrite, false)
 	d.peek = func(fd uintptr) {
 		var b [1]byte
@@ -91,6 +93,21 @@ func (d *direct) read(b []byte) (int, error) {
 		err = io.EOF
 	}
 	return n, err
+}
+
+// poll reads what arrives within pollFor, which may be nothing, without sleeping.
+func (d *direct) poll(b []byte) (int, error) {
+	d.polled.buf = b
+	return d.polled.result(d.raw.Read(d.polled.try))
+}
+
+func pollRead(fd int, b []byte) (int, error) {
+	for began := time.Now(); ; {
+		sysYield() // the node may need this processor
+		if n, err := sysRead(fd, b); err != syscall.EAGAIN || time.Since(began) > pollFor {
+			return n, err
+		}
+	}
 }
 
 // hungUp tells whether the peer has closed the connection. Anybody may call it.

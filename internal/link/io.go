@@ -54,14 +54,14 @@ func (rd *reader) next() (resp.Value, error) {
 				return v, nil
 			}
 		}
-		if err := rd.fill(); err != nil {
+		if err := rd.fill(rd.read); err != nil {
 			return resp.Value{}, err
 		}
 	}
 }
 
 // fill reads at least one more byte.
-func (rd *reader) fill() error {
+func (rd *reader) fill(read func([]byte) (int, error)) error {
 	crowded := rd.w == len(rd.buf) && len(rd.buf) < fullRead // the last read may have left bytes behind
 	switch {
 	case rd.r == rd.w:
@@ -78,7 +78,7 @@ func (rd *reader) fill() error {
 		copy(grown, rd.buf[:rd.w])
 		rd.buf = grown
 	}
-	n, err := rd.read(rd.buf[rd.w:])
+	n, err := read(rd.buf[rd.w:])
 	rd.w += n
 	if n > 0 {
 		if rd.heard != nil {
@@ -157,13 +157,25 @@ func (c *Conn) writeLoop() {
 			if buf == nil {
 				break
 			}
-			if _, err := c.nc.Write(buf); err != nil {
+			if err := c.writeAll(buf); err != nil {
 				c.fail(fmt.Errorf("write: %w", err))
 				return
 			}
 			c.giveBack(buf)
 		}
 	}
+}
+
+// writeAll waits until the socket has taken b. A short write is over too soon to tell the scheduler.
+func (c *Conn) writeAll(b []byte) (err error) {
+	n := 0
+	if c.direct != nil && len(b) <= fullRead {
+		n, err = c.direct.write(b)
+	}
+	if err == nil && n < len(b) {
+		_, err = c.nc.Write(b[n:])
+	}
+	return err
 }
 
 // takeOut takes the queued bytes, or ends the turn of the writer.

@@ -64,7 +64,7 @@ func (c *Conn) resumeReader() {
 // checkHangUp breaks a connection that the node closed while nobody was reading, so that the
 // next request fails unsent and may be repeated. The caller holds mu, which is released meanwhile.
 func (c *Conn) checkHangUp(now time.Time) {
-	if c.role != nobodyReads || now.Sub(c.born)-time.Duration(c.heard.Load()) < soloGap {
+	if c.role != nobodyReads || c.justHeard(now) {
 		return
 	}
 	c.mu.Unlock()
@@ -74,11 +74,16 @@ func (c *Conn) checkHangUp(now time.Time) {
 	c.mu.Lock()
 }
 
+func (c *Conn) justHeard(now time.Time) bool {
+	return now.Sub(c.born)-time.Duration(c.heard.Load()) < soloGap
+}
+
 // soloRequest holds the state of writeSolo, so that no call allocates a closure.
 type soloRequest struct {
 	write func(fd uintptr) (done bool)
 	bytes []byte // nil once written
 	err   error
+	polls pollPolicy
 }
 
 // writeSolo is a function for syscall.RawConn.Read: it writes, and is done when the socket has
@@ -98,7 +103,11 @@ func (c *Conn) exchange(req []byte, now time.Time) {
 		c.rd.setDeadline(now.Add(soloWait))
 	}
 	c.solo.bytes = req
-	if c.direct.raw.Read(c.solo.write) != nil { // the read below fails in the same way
+	if c.justHeard(now) && c.solo.polls.due() {
+		c.writeSolo(0)
+		answered := c.rd.fill(c.direct.poll) == nil // the read below finds any failure again
+		c.solo.polls.note(answered, time.Since(now))
+	} else if c.direct.raw.Read(c.solo.write) != nil { // the read below fails in the same way
 		c.writeSolo(0)
 	}
 	if c.solo.err != nil {

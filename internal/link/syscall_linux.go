@@ -20,3 +20,6 @@ func rawIO(trap uintptr, fd int, b []byte) (int, error) {
 	}
 	return int(n), nil
 }
+
+// sysYield offers the processor to other threads.
+func sysYield() { syscall.RawSyscall(syscall.SYS_SCHED_YIELD, 0, 0, 0) }
