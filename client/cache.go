@@ -106,8 +106,23 @@ func (c *Cache[K, V]) Peek(ctx context.Context, key K) (V, error) {
 // returns that error and the key is deleted later, as after a failed Invalidate. If ctx ends
 // first, the key is deleted.
 func (c *Cache[K, V]) Refresh(ctx context.Context, key K) (V, error) {
-	r := c.read(ctx, "refresh", key, c.core.Refresh)
+	r := c.read(ctx, "refresh", key, func(ctx context.Context, key K) loader.Result[V] {
+		if err := c.beforeUpdate(ctx, key); err != nil {
+			return loader.Result[V]{Err: err}
+		}
+		return c.core.Refresh(ctx, key)
+	})
 	return r.Value, r.Err
+}
+
+// beforeUpdate deletes a key that has no value, if there is a standby. A cluster link would
+// otherwise take the update for a fill, and leave the other cluster's old value alone. Without a
+// Loader, Set is how a cache is filled.
+func (c *Cache[K, V]) beforeUpdate(ctx context.Context, key K) error {
+	if c.client.standby == nil || c.core.Load == nil {
+		return nil
+	}
+	return c.core.InvalidateMissing(ctx, key)
 }
 
 func (c *Cache[K, V]) read(ctx context.Context, op string, key K, read func(context.Context, K) loader.Result[V]) loader.Result[V] {
@@ -156,16 +171,10 @@ func distinct[K comparable](keys []K) []K {
 // example with ErrTooLarge, the outdated value is deleted as after a failed Invalidate.
 // Where several writers change one row, prefer Invalidate: their Sets may arrive in
 // another order than their commits.
-//
-// With a Loader and Options.Standby, Set deletes the key first. A cluster link would otherwise
-// take the write of an absent key for a fill, and leave the other cluster's old value alone.
 func (c *Cache[K, V]) Set(ctx context.Context, key K, value V) error {
 	ctx, span := c.client.hooks.start(ctx, c.core.Name, "set", 1)
-	if c.client.standby != nil && c.core.Load != nil {
-		failed, _ := c.core.Invalidate(ctx, []K{key}) // Set reports an invalid key
-		for _, err := range failed {
-			return span.end("", err)
-		}
+	if err := c.beforeUpdate(ctx, key); err != nil {
+		return span.end("", err)
 	}
 	return span.end("", c.core.Set(ctx, key, value))
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringcache/ringcache/client"
 	"github.com/ringcache/ringcache/internal/clustertest"
+	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/ring"
 )
 
@@ -48,7 +49,7 @@ func slowlyInCentres(t *testing.T, test func(*centres)) {
 
 func (w *centres) centre(names ...string) *centre {
 	c := &centre{clustertest.NewSim(w.T), names}
-	c.Net = w.net
+	c.Net, c.Change = w.net, func(o *node.Options) { o.LinkSecret = "the secret of two centres" }
 	w.Cleanup(c.Close)
 	c.start(names...)
 	return c

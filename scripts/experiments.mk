@@ -101,6 +101,13 @@ drill-soak: build ## 200 faults and more than 10 million checked reads (ARGS='--
 drill-matrix: build ## SETS of drills side by side, in one table (FROM=an older executable, ONLY=names)
 	scripts/drill-matrix.sh $(SETS)
 
+.PHONY: drill-twins sim-twins
+drill-twins: build ## two linked clusters of processes: every figure in an hour, or ONLY=twin-kill in two minutes
+	bin/ringcache drill --scenario $(or $(ONLY),twins) $(ARGS)
+
+sim-twins: ## the same drills at full length in virtual time (ONLY=twin-cut)
+	RINGCACHE_LONG=1 go test -count=1 -timeout 60m -v -run='^TestTwinsInVirtualTime$$/$(ONLY)' ./internal/drill
+
 .PHONY: hot-cost hot-recall hot-levels
 hot-cost: ## what finding hot keys costs: on against off, embedded and over the wire
 	go test -run='^$$' -bench=Detection -benchtime=15s ./internal/relief

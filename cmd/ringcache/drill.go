@@ -43,7 +43,10 @@ answer is checked: it may be absent, but never invented, mixed, older than an
 acknowledged write, back after an acknowledged delete, or beyond its TTL.
 
 Scenarios:
-` + drillScenarios() + `
+` + drillScenarios(drill.Scenarios()) + `
+Scenarios on two linked clusters, east and west, 25 ms apart ("twins" runs them all).
+They have their own limits and defaults; see docs/drill.md:
+` + drillScenarios(drill.TwinScenarios()) + `
 Targets: ringcache; modulo and ketama (the client shards over separate nodes);
 redis-cluster (redis-server and redis-cli --cluster).
 
@@ -52,6 +55,7 @@ Exit code 1: an answer was illegal, or one of the limits was missed.`,
   ringcache drill --scenario kill --nodes 5 --html drill.html
   ringcache drill --scenario join,leave --target ringcache,modulo,ketama,redis-cluster -o json
   ringcache drill --scenario cutoff --away 45s --no-control --min-kept 99.9
+  ringcache drill --scenario twin-drop,twin-kill
   ringcache drill --scenario mixed --faults 200 --duration 40m --seed 7`,
 		Args: cobra.NoArgs,
 	}
@@ -70,9 +74,9 @@ Exit code 1: an answer was illegal, or one of the limits was missed.`,
 	return cmd
 }
 
-func drillScenarios() string {
+func drillScenarios(names []string) string {
 	var b strings.Builder
-	for _, name := range drill.Scenarios() {
+	for _, name := range names {
 		fmt.Fprintf(&b, "  %-17s %s\n", name, drill.About(name))
 	}
 	return b.String()
@@ -80,7 +84,7 @@ func drillScenarios() string {
 
 func (f *drillFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringSliceVar(&f.scenarios, "scenario", []string{"join"}, "scenarios to run in turn, or all")
+	flags.StringSliceVar(&f.scenarios, "scenario", []string{"join"}, "scenarios to run in turn; or all (on one cluster) or twins (on two)")
 	flags.StringSliceVar(&f.targets, "target", []string{drill.TargetRing}, "what to drill: "+strings.Join(drill.Targets(), ", "))
 	flags.IntVar(&f.o.Nodes, "nodes", 3, fmt.Sprintf("nodes at the start (1 to %d)", drill.MaxNodes))
 	flags.IntVar(&f.o.Replicas, "replicas", 0, "replicas of each slot (0 to 2)")
@@ -142,7 +146,10 @@ func (f *drillFlags) run(cmd *cobra.Command) (*drillReport, error) {
 	all := slices.Equal(f.scenarios, []string{"all"})
 	if all {
 		f.scenarios = drill.Scenarios()
+	} else if slices.Equal(f.scenarios, []string{"twins"}) {
+		f.scenarios = drill.TwinScenarios()
 	}
+	f.leaveDefaults(cmd)
 	var list []drill.Options
 	var faults []error
 	for _, scenario := range f.scenarios {
@@ -175,6 +182,15 @@ func (f *drillFlags) run(cmd *cobra.Command) (*drillReport, error) {
 		}
 	}
 	return report, f.page(report)
+}
+
+// leaveDefaults lets each scenario choose what the user has not.
+func (f *drillFlags) leaveDefaults(cmd *cobra.Command) {
+	for name, zero := range map[string]string{"reads": "0", "ttl": "0", "value": "0", "max-memory": ""} {
+		if flag := cmd.Flags().Lookup(name); !flag.Changed {
+			_ = flag.Value.Set(zero) // valid for its type
+		}
+	}
 }
 
 func (f *drillFlags) one(cmd *cobra.Command, o drill.Options) (*drill.Report, error) {

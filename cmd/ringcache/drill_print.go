@@ -8,6 +8,26 @@ import (
 )
 
 func drillTable(w io.Writer, r *drillReport) {
+	var single drillReport
+	for _, d := range r.Reports {
+		if d.Results == nil {
+			single.Reports = append(single.Reports, d)
+			continue
+		}
+		fmt.Fprintf(w, "%s\tMEASURED\tWITHOUT THE FAULT\tWITHOUT THE LINK\tLIMIT\n", d.Scenario)
+		for _, result := range d.Results {
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", result.Row()...)
+		}
+		drillEvents(w, d)
+		fmt.Fprintln(w)
+	}
+	if single.Reports != nil || r.Reports == nil {
+		singleDrillTables(w, &single)
+	}
+}
+
+// singleDrillTables prints the drills on one cluster.
+func singleDrillTables(w io.Writer, r *drillReport) {
 	fmt.Fprintln(w, "SCENARIO\tTARGET\tNODES\tFAULTS\tHITS BEFORE\tWORST BIN\tMEAN\tORIGIN PEAK\tP99\tERRORS\tOVERDUE\tSLOT P99\tCHECKED\tVIOLATIONS\tOLD AFTER CRASH")
 	for _, d := range r.Reports {
 		s := d.Summary

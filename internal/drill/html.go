@@ -47,8 +47,12 @@ func WriteHTML(w io.Writer, reports []*Report) error {
 	p.overview(reports)
 	for _, r := range reports {
 		p.verdict(r)
-		p.curves(r)
-		p.answers(r)
+		if r.Results == nil {
+			p.curves(r)
+			p.answers(r)
+		} else {
+			p.results(r)
+		}
 		p.WriteString("<h3>Events</h3><ul>")
 		for _, e := range r.Events {
 			p.text("li", "%.2f s: %s", e.At, e.What)
@@ -62,6 +66,9 @@ func WriteHTML(w io.Writer, reports []*Report) error {
 func (p *page) overview(reports []*Report) {
 	var rows [][]any
 	for _, r := range reports {
+		if r.Results != nil {
+			continue
+		}
 		s, back, old := &r.Summary, "-", "0"
 		if s.Slots > 0 {
 			back = fmt.Sprintf("%.0f ms", s.SlotP99)
@@ -71,6 +78,9 @@ func (p *page) overview(reports []*Report) {
 		}
 		rows = append(rows, []any{r.Scenario, r.Target, r.Client, r.Nodes, r.Replicas, r.Faults, 100 * s.HitBefore,
 			Points(s.WorstDrop), s.OriginPeak, s.P99Ratio, s.Errors, back, s.Check.Reads, s.Check.Violations(), old})
+	}
+	if rows == nil {
+		return
 	}
 	p.table("scenario|target|client|nodes|replicas|faults|hit ratio before|worst bin, points|origin peak|p99 ratio|"+
 		"errors|slot back, p99|checked reads|violations|old after crash, oldest",
@@ -91,6 +101,16 @@ func (p *page) verdict(r *Report) {
 		p.text(`p class="bad"`, "%d answers that are never legal", illegal)
 	default:
 		p.text(`p class="good"`, "No answer was illegal, and no limit that was given was missed.")
+	}
+}
+
+func (p *page) results(r *Report) {
+	var rows [][]any
+	for _, result := range r.Results {
+		rows = append(rows, result.Row())
+	}
+	if p.table("|measured|without the fault|without the link|limit", "%s|%s|%s|%s|%s", rows...); r.Curve != nil {
+		p.curves(r)
 	}
 }
 

@@ -28,6 +28,8 @@ func (l Limits) Validate(o Options) error {
 	}
 	heal := l.HealDrop > 0 || l.HealOrigin > 0
 	switch {
+	case o.has(twinned) && l != Limits{}:
+		return fmt.Errorf("scenario %s has limits of its own: leave the others out", o.Scenario)
 	case !(min(l.Kept, l.KeptMajority) >= 0 && max(l.Kept, l.KeptMajority) <= 100):
 		return errors.New("a limit on kept keys is in per cent: choose 0 to 100")
 	case o.Kept == 0 && l.Kept+l.KeptMajority > 0:
@@ -43,7 +45,7 @@ func (l Limits) Validate(o Options) error {
 // Judge notes in the report which limits were missed, and violations if they count: a
 // cluster of ours must have none; those of a client that shards by itself are a result.
 func (r *Report) Judge(l Limits) {
-	r.Missed = nil
+	r.Missed = missedResults(r.Results)
 	s := r.Summary
 	miss := func(bad bool, format string, a ...any) {
 		if bad {

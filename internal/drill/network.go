@@ -39,6 +39,9 @@ type network struct {
 
 	slow atomic.Pointer[front] // its connections with other nodes take slowBy each way
 
+	remote  sync.Map     // the endpoints in a second data centre
+	carried atomic.Int64 // bytes between those and the others
+
 	mu      sync.Mutex
 	open    *sync.Cond // broadcast when a cut heals or a front goes down
 	fronts  []*front
@@ -282,6 +285,10 @@ func (f *front) isCut(from int) bool {
 // pump copies until either end closes; what it has read waits while the way is
 // cut.
 func (f *front) pump(dst, src net.Conn, from int) {
+	if f.n.apart(from, f.index) {
+		f.pumpFar(dst, src, from)
+		return
+	}
 	buf := make([]byte, flowBuffer)
 	for {
 		n, err := src.Read(buf)

@@ -38,7 +38,7 @@ func Targets() []string { return []string{TargetRing, TargetModulo, TargetKetama
 
 // Options configures a drill. The zero value of a field is its default.
 type Options struct {
-	Scenario string // one of Scenarios; default "join"
+	Scenario string // one of Scenarios or TwinScenarios; default "join"
 	Target   string // one of Targets; default TargetRing
 	Binary   string // the ringcache executable; required but for TargetRedis
 	From     string // the executable that the scenario upgrade begins with
@@ -92,6 +92,9 @@ func or[T comparable](v *T, value T) {
 
 func (o *Options) setDefaults() error {
 	or(&o.Scenario, "join")
+	if o.has(twinned) {
+		o.twinDefaults()
+	}
 	or(&o.Target, TargetRing)
 	or(&o.Nodes, 3)
 	or(&o.MaxMemory, "256mb")
@@ -146,7 +149,7 @@ func (o *Options) setDefaults() error {
 }
 
 // has tells whether the scenario has a trait.
-func (o *Options) has(t trait) bool { return scenarios[o.Scenario].traits&t != 0 }
+func (o *Options) has(t trait) bool { return scenarioOf(o.Scenario).traits&t != 0 }
 
 // bin is how long a bin takes.
 func (o *Options) bin() time.Duration {
@@ -155,6 +158,9 @@ func (o *Options) bin() time.Duration {
 
 // longest is the time after which a drill is given up.
 func (o *Options) longest() time.Duration {
+	if o.has(twinned) {
+		return o.Before + 2*o.Duration + min(maxDuration, time.Duration(o.Faults+1)*o.Away) + ageingTime + spareTime
+	}
 	return o.Before + 2*o.Duration + min(maxDuration, time.Duration(o.Faults)*o.Away) + spareTime
 }
 
@@ -166,8 +172,9 @@ func (o *Options) faults() error {
 			faults = append(faults, fmt.Errorf(format, a...))
 		}
 	}
-	s, known := scenarios[o.Scenario]
-	check(known, "scenario %q: choose one of %s", o.Scenario, strings.Join(Scenarios(), ", "))
+	s := scenarioOf(o.Scenario)
+	known := s.about != ""
+	check(known, "scenario %q: choose one of %s", o.Scenario, strings.Join(append(Scenarios(), TwinScenarios()...), ", "))
 	check(slices.Contains(Targets(), o.Target), "target %q: choose one of %s", o.Target, strings.Join(Targets(), ", "))
 	if known && o.Target != TargetRing {
 		check(slices.Contains(s.targets, o.Target), "scenario %s does not run on target %s", o.Scenario, o.Target)
@@ -197,6 +204,9 @@ func (o *Options) faults() error {
 	check(o.Kept == 0 && o.Audit == 0 || o.Target == TargetRing, "kept keys and the audit need target %s", TargetRing)
 	check(o.Open == nil || o.Audit == 0 && s.traits&(sided|ownClient) == 0, "the audit, splits and locks need the SDK as client")
 	check(s.traits&sided == 0 || o.Clients >= 2, "scenario %s needs at least 2 clients, one for each side", o.Scenario)
+	check(s.traits&twinned == 0 || o.Kept+o.Audit+o.Busy == 0 && !o.Lazy, "scenario %s takes no --kept, --audit, --busy or --lazy", o.Scenario)
+	changes := o.Rate * map[string]time.Duration{"twin-drop": o.Duration, "twin-cut": o.Away}[o.Scenario].Seconds()
+	check(changes <= maxKeys, "scenario %s would change %.0f keys, limit %d: lower the rate or the time", o.Scenario, changes, maxKeys)
 	check(o.Scenario != "upgrade" || o.From != "", "scenario upgrade: name the executable to begin with (--from)")
 	return errors.Join(faults...)
 }

@@ -28,7 +28,8 @@ type Report struct {
 	FaultAt  float64 `json:"fault_at_s"` // the scenario begins so many seconds after the first request
 	Faults   int     `json:"faults"`
 
-	Summary Summary  `json:"summary"`
+	Results []Result `json:"results,omitempty"` // of a drill on two clusters, in place of Summary
+	Summary Summary  `json:"summary,omitzero"`
 	Bins    []Pair   `json:"bins"`
 	Curve   []Pair   `json:"curve"` // the same, finer
 	Events  []Event  `json:"events"`
@@ -114,14 +115,23 @@ type Seconds struct {
 	Max   float64 `json:"max_s"`
 }
 
-// report sums the run up.
-func (r *run) report() *Report {
+// heading is a report without figures.
+func (r *run) heading() *Report {
 	o := r.o
 	rep := &Report{
 		Scenario: o.Scenario, Target: o.Target, Client: o.Client, Control: "simultaneous: same requests, same times, own cluster",
 		Seed: o.Seed, Nodes: o.Nodes, Replicas: o.Replicas, Keys: o.Keys, Theta: o.Theta, Rate: o.Rate, Reads: o.Reads,
 		Value: o.Value, TTL: o.TTL.Seconds(), Timeout: ms(o.Timeout), FaultAt: o.Before.Seconds(), Faults: r.faults, Events: r.events,
 	}
+	if o.NoControl {
+		rep.Control = NoControl
+	}
+	return rep
+}
+
+// report sums the run up.
+func (r *run) report() *Report {
+	o, rep := r.o, r.heading()
 	first := int(o.Before / r.main.width)
 	last := min(int(max(r.until, o.Before+o.Duration)/r.main.width), len(r.main.cells))
 	before := r.bins(0, first)
@@ -132,9 +142,6 @@ func (r *run) report() *Report {
 	}
 	rep.Summary = r.summary(before, after)
 	rep.Summary.Median = r.median(first, last)
-	if o.NoControl {
-		rep.Control = NoControl
-	}
 	return rep
 }
 

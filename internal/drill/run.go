@@ -65,6 +65,9 @@ func Run(ctx context.Context, o Options) (report *Report, err error) {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, o.longest(), errTooLong)
 	defer cancel()
+	if o.has(twinned) {
+		return runTwins(ctx, &o, func() ground { return &processes{o: &o} })
+	}
 	width := min(mostCell, max(leastCell, (o.bin()/cellsPerBin).Truncate(leastCell)))
 	o.Before = (o.Before + width - 1).Truncate(width)
 	r := &run{o: &o, away: o.Away, rnd: rand.New(rand.NewPCG(o.Seed, 1)), times: map[string][]time.Duration{}}

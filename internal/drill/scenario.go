@@ -35,6 +35,8 @@ const (
 	ownClient                   // needs more of the SDK than a Driver has
 	keeps                       // counts kept keys by default, and probes no slots
 	grows                       // every fault adds a node
+	twinned                     // runs on two clusters
+	fronted                     // of these: clients reach their own cluster through the faulty network too
 )
 
 var everywhere = []string{TargetModulo, TargetKetama, TargetRedis}
@@ -63,11 +65,19 @@ var scenarios = map[string]scenario{
 	"locks":            {"nodes join and leave in turn while clients try held locks and count", 2, 1, ownClient, nil, (*run).contends},
 }
 
-// Scenarios lists the names of all scenarios.
+// Scenarios lists the names of all scenarios on one cluster.
 func Scenarios() []string { return slices.Sorted(maps.Keys(scenarios)) }
 
 // About says what happens in a scenario.
-func About(name string) string { return scenarios[name].about }
+func About(name string) string { return scenarioOf(name).about }
+
+// scenarioOf also describes the scenarios on two clusters, without their scripts.
+func scenarioOf(name string) scenario {
+	if t, ok := twinScenarios[name]; ok {
+		return scenario{about: t.about, nodes: t.nodes, traits: t.traits | twinned | faulty | ownClient}
+	}
+	return scenarios[name]
+}
 
 // Times of the scripts.
 const (

@@ -43,8 +43,10 @@ type Op struct {
 }
 
 // StoresAnswer tells whether the operation stores what readers will be given, and not a lease.
-func (o *Op) StoresAnswer() bool {
-	e, err := parseEnvelope(o.Value)
+func (o *Op) StoresAnswer() bool { return isAnswer(o.Value) }
+
+func isAnswer(entry []byte) bool {
+	e, err := parseEnvelope(entry)
 	return err == nil && e.kind != kindLease
 }
 

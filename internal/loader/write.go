@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"strings"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/errs"
 )
@@ -51,6 +52,18 @@ func (c *Cache[K, V]) Invalidate(ctx context.Context, keys []K) (failures map[st
 		}
 	}
 	return c.remove(ctx, names), err
+}
+
+// InvalidateMissing deletes a key unless its owner is known to have an answer for it.
+func (c *Cache[K, V]) InvalidateMissing(ctx context.Context, key K) error {
+	name, err := c.StoredKey(key)
+	if err != nil {
+		return err
+	}
+	if r := c.rt.read(ctx, name, time.Now()); isAnswer(r.Data) && !r.Copy {
+		return nil
+	}
+	return c.remove(ctx, []string{name})[name]
 }
 
 // remove deletes keys even if ctx has ended: the origin has changed all the same.

@@ -99,7 +99,7 @@ func examine(ctx context.Context, r *link.Router) error {
 			r.RefreshSoon()
 		}
 		for i := range owners { // if most refuse, the others may be dying right now
-			if beats%knockBeats == 1 && slices.Contains(silent, i) || 2*refused > len(owners) && beats < knockBeats {
+			if beats%knockBeats == 1 && slices.Contains(silent, i) || 2*refused > len(owners) && beats%2 == 1 && !seen[i].refused.Load() {
 				wg.Go(func() { knock(i) })
 			}
 		}

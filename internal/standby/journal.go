@@ -34,6 +34,7 @@ type journal struct {
 
 // write is the latest change of a key.
 type write struct {
+	key    string    // a copy: the caller's may be part of a large buffer
 	at     time.Time // of its reply
 	digest uint64    // see Effect
 	side   Side
@@ -54,30 +55,33 @@ func (s *Switch) record(side Side, slot int, key string, e Effect, res *link.Res
 	if !e.changes || len(key) > generationBytes || s.skips(key) {
 		return
 	}
-	w := write{time.Now(), e.digest, side, res.Err != nil || res.Value.Kind == resp.Error}
+	w := write{key, time.Now(), e.digest, side, res.Err != nil || res.Value.Kind == resp.Error}
 	j := s.journal(slot)
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.put(key, w)
+	j.put(&w)
 	if now := s.plan().side(slot); now != side { // the slot moved during the call
-		j.owe(now, key, w.digest)
+		j.owe(now, w.key, w.digest)
 		s.owing.Notify()
 	}
 }
 
 // put forgets the older generation when the younger is full. The caller holds mu.
-func (j *journal) put(key string, w write) {
+func (j *journal) put(w *write) {
 	if j.young == nil {
 		j.young, j.old = map[string]write{}, map[string]write{}
 	}
-	if _, known := j.young[key]; !known {
-		if delete(j.old, key); j.bytes >= generationBytes {
+	if last, known := j.young[w.key]; known {
+		w.key = last.key
+	} else {
+		if delete(j.old, w.key); j.bytes >= generationBytes {
 			clear(j.old)
 			j.young, j.old, j.bytes = j.old, j.young, 0
 		}
-		j.bytes += len(key) + keyOverhead
+		w.key = strings.Clone(w.key)
+		j.bytes += len(w.key) + keyOverhead
 	}
-	j.young[key] = w
+	j.young[w.key] = *w
 }
 
 // writes yields those made on one side, and keeps changes to them. The caller holds mu.
