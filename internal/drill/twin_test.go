@@ -130,13 +130,13 @@ func TestTwinsInVirtualTime(t *testing.T) {
 		unlinkedMisses string // the figure that shows what the link is for
 	}{
 		{Options{Scenario: "twin-drop", Duration: s / 2}, "old values left"},
-		{Options{Scenario: "twin-kill", Keys: 3000, Rate: 500, Before: 4 * s, Duration: 12 * s}, "database load, worst bin"},
+		{Options{Scenario: "twin-kill", Keys: 3000, Rate: 500, Before: 13 * s, Duration: 12 * s}, "database load, worst bin"},
 		{Options{Scenario: "twin-blackhole", Duration: 3 * s, NoControl: true}, ""},
 		{Options{Scenario: "twin-return", Away: 2 * s, NoControl: true}, ""},
 		{Options{Scenario: "twin-pauses", Faults: 5}, ""},
 		{Options{Scenario: "twin-deaths", Nodes: 3, Faults: 1}, ""},
 		{Options{Scenario: "twin-cut", Rate: 100, Away: 20 * s}, "old values then"},
-		{Options{Scenario: "twin-overflow", Keys: 2000, Away: 8 * s, NoControl: true}, ""},
+		{Options{Scenario: "twin-overflow", Keys: 6000, Away: 8 * s, NoControl: true}, ""},
 		{Options{Scenario: "twin-memory", Duration: 2 * s}, ""},
 	} {
 		t.Run(c.Scenario, func(t *testing.T) {
