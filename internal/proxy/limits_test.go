@@ -9,8 +9,11 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/server"
 )
 
 func TestPipeliningPausesButNeverCloses(t *testing.T) { // codis#1592
@@ -149,4 +152,22 @@ func BenchmarkProxy(b *testing.B) {
 			}
 		})
 	}
+}
+
+// A busy loop lets replies wait for the rest of their pipeline, but not for a slow node.
+func TestCrowdedLoopDoesNotKeepRepliesBack(t *testing.T) {
+	s := startScripted(t, nil)
+	addr := startProxy(t, Options{Timeout: 4 * patience, Server: server.Options{HoldProcessor: runtime.GOMAXPROCS(0) > 1}}, s.addrs[0]).Addr()
+	var clients sync.WaitGroup
+	for i := range 32 {
+		c := dial(t, addr)
+		clients.Go(func() {
+			for range 40 {
+				c.want(fmt.Sprintf("GET {b}%d; PING; GET {b}", i), fmt.Sprintf("{b}%d; PONG; {b}", i))
+			}
+			c.send("GET {b}; GET {a}slow")
+			c.expect(1, "{b}")
+		})
+	}
+	clients.Wait()
 }

@@ -27,20 +27,20 @@ type request struct {
 	account *account
 	began   time.Duration // since Proxy.started
 	proto   int
-	heard   int  // what PUBLISH adds to the upstream's count
-	convert bool // the reply comes in RESP2, and the client speaks RESP3
-	inner   bool // it is a step of a Plan, and no session waits for it
+	heard   int32 // what PUBLISH adds to the upstream's count
+	convert bool  // the reply comes in RESP2, and the client speaks RESP3
+	inner   bool  // it is a step of a Plan, and no session waits for it
 
-	// Short requests and replies stay here, which saves two cache misses.
-	shortRequest [64]byte
-	shortReply   [128]byte
+	// A short request stays here, and then a short reply, which saves two cache misses.
+	short [96]byte
 }
 
 func (c *client) newRequest(cmd *command.Command, as *account, proto int, began time.Duration) *request {
 	p := c.p
 	r, ok := p.requests.Get().(*request)
 	if !ok {
-		r = p.allocate()
+		r = new(request)
+		r.call.Bytes, r.reply.Buf, r.reply.Owner = r.short[:0], r.short[:0], r
 	}
 	r.c, r.cmd, r.account, r.proto, r.began = c, cmd, as, proto, began
 	r.heard, r.convert = 0, false
@@ -48,14 +48,11 @@ func (c *client) newRequest(cmd *command.Command, as *account, proto int, began 
 	return r
 }
 
-func (p *Proxy) allocate() *request {
-	r := new(request)
-	r.call.Bytes, r.reply.Buf = r.shortRequest[:0], r.shortReply[:0]
-	r.reply.Release = func() {
-		r.c, r.reply.Buf, r.call.Bytes = nil, reusable(r.reply.Buf), reusable(r.call.Bytes)
-		p.requests.Put(r)
-	}
-	return r
+// Release is called when the session has sent the reply.
+func (r *request) Release() {
+	p := r.c.p
+	r.c, r.reply.Buf, r.call.Bytes = nil, reusable(r.reply.Buf), reusable(r.call.Bytes)
+	p.requests.Put(r)
 }
 
 // reusable empties a buffer, or drops it if it is large or was mostly unused.
@@ -105,7 +102,9 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 	}
 	r.convert = r.proto == 3 && !sh.resp3
 	slot := noKeys
-	if sh.cluster {
+	if sh.cluster && cmd.Spec.FirstKey == 1 && cmd.Spec.LastKey == 1 && len(cmd.Args) > 1 {
+		slot = int(ring.Slot(cmd.Args[1]))
+	} else if sh.cluster {
 		slot = cmd.slot(&c.lane.keys, noKeys)
 	}
 	switch {
@@ -126,7 +125,7 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 		call.Slot, call.Read = uint16(max(slot, 0)), cmd.Spec.Flags.Has(command.ReadOnly)
 		call.Impatient = k == splittable && call.Read && len(cmd.Args) > 2 && sh.cluster && !sh.native
 		if id := cmd.Spec.ID; id == command.Publish || id == command.SPublish {
-			r.heard = u.subs.uncounted(cmd.Args[1], id == command.SPublish)
+			r.heard = int32(u.subs.uncounted(cmd.Args[1], id == command.SPublish))
 		}
 		pipe.Submit(call)
 	}

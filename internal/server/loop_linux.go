@@ -38,13 +38,13 @@ const (
 // sends for up to maxBatch of them at a time. It never blocks on one connection: replies that a
 // client does not read are queued, and a command that may block moves its session to a worker.
 type loop struct {
+	relayPace
 	srv        *Server
 	team       *team
 	poller     poller
 	io         batchIO
 	batchDelay batchDelay
 	streams    streams
-	score      int // see quickScore
 	workers    workers
 	lane       int      // its position among the loops
 	sockets    sync.Map // the ready functions of adopted connections, by descriptor

@@ -129,9 +129,6 @@ func (l *rawListener) addLoop(s *Server, io string) (err error) {
 		added.io.close()
 		return err
 	}
-	if s.o.Relay != nil {
-		added.poller.delay = relayDelayNanos
-	}
 	if io == IOUring && s.o.Relay == nil && !cpu.IsBigEndian { // where the kernel wants the events of a poll swapped
 		if added.streams.after = s.o.streamAfter; added.poller.hold {
 			added.streams.after = cmp.Or(s.o.streamAfter, streamAfter)

@@ -7,6 +7,8 @@ func (l *loop) timeout() int {
 	switch {
 	case l.streams.hasUnread(), len(l.backlog) > 0:
 		return 0
+	case len(l.corked) > 0:
+		return 1
 	case l.nextScan.IsZero():
 		return -1
 	}

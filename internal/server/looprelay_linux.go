@@ -97,11 +97,15 @@ func (l *loop) serveSockets(events []unix.EpollEvent) {
 			ready.(func())()
 		}
 	}
+	l.uncork()
 }
 
 // sendOwed sends the deferred replies that are finished, and lets a paused session go on.
 func (c *loopConn) sendOwed() {
 	if c.fd < 0 || c.onWorker || c.state > finishing || c.waiting > 0 && c.waiting > c.maxWaiting() {
+		return
+	}
+	if c.cork() {
 		return
 	}
 	if c.waiting == 0 && c.s.owed.writesFirst.Load() {

@@ -34,7 +34,7 @@ const (
 // The states of a Reply.
 const (
 	replyPending uint32 = iota
-	replyAwaited        // it is the session's next
+	replyAwaited        // the session waits for it
 	replyFinished
 	replyDropped // the session has ended
 )
@@ -43,19 +43,20 @@ const (
 type Reply struct {
 	// Buf belongs to the Handler until Finish.
 	Buf []byte
-	// Release is called, by any goroutine, when the Reply may be used again.
-	Release func()
+	// Owner is told, by any goroutine, when the Reply may be used again.
+	Owner interface{ Release() }
 
-	state  atomic.Uint32
 	s      *Session
 	booked int64 // of Buf
+	state  atomic.Uint32
 
-	// Owned by the goroutine that drives the session.
+	// Owned by the goroutine that drives the session. Thousands are in flight, so size matters.
+	silent bool // CLIENT REPLY drops it
+	last   bool // of its pass
 	next   *Reply
-	behind []byte                         // replies that were ready at once, and follow this one
+	behind *[]byte                        // replies that were ready at once, and follow this one
 	size   int                            // of the request
 	render func(dst, reply []byte) []byte // see Dialect
-	silent bool                           // CLIENT REPLY drops it
 }
 
 // owed is the queue of a session's deferred replies. It belongs to the goroutine that drives the
@@ -72,6 +73,7 @@ type owed struct {
 	warmUntil  time.Duration // of the server's clock; see coldAfter
 	hungUp     bool          // the client sends nothing more, though not all is read
 	cutShort   bool          // the last pass filled the window
+	corked     time.Duration // since when finished replies wait for the rest of their pass; 0: they do not
 
 	dialect Dialect                        // nil for RESP; set before the session starts
 	render  func(dst, reply []byte) []byte // of the current request
@@ -85,7 +87,7 @@ type owed struct {
 // session goes on with its next commands and sends all replies in order.
 func (s *Session) Defer(r *Reply, size int) {
 	d := s.owed
-	r.s, r.size, r.silent = s, size, s.replyOff || s.skip
+	r.s, r.size, r.last, r.silent = s, size, false, s.replyOff || s.skip
 	r.render, d.render = d.render, nil
 	if d.head == nil {
 		if !d.cutShort {
@@ -147,7 +149,7 @@ func (r *Reply) release() {
 	}
 	r.s, r.next, r.behind, r.booked = nil, nil, nil, 0
 	r.state = atomic.Uint32{} // replyPending; nobody else has r now, and a Store costs more
-	r.Release()
+	r.Owner.Release()
 }
 
 // owes reports whether deferred replies are outstanding.
@@ -155,6 +157,25 @@ func (s *Session) owes() bool { return s.owed != nil && s.owed.head != nil }
 
 // canCollect reports whether the next deferred reply is finished.
 func (s *Session) canCollect() bool { return s.owes() && s.owed.head.state.Load() == replyFinished }
+
+// awaitPass reports whether a reply of the oldest pass is unfinished. It will wake the session.
+func (d *owed) awaitPass() bool {
+	for r := d.head; r != nil; r = r.next {
+		if r.await() {
+			return true
+		}
+		if r.last {
+			break
+		}
+	}
+	return false
+}
+
+// await makes Finish wake the session. It returns false if it is too late for that.
+func (r *Reply) await() bool {
+	state := r.state.Load()
+	return state != replyFinished && r.state.CompareAndSwap(state, replyAwaited)
+}
 
 // windowFull reports whether the session must wait for replies before its next command.
 func (s *Session) windowFull() bool { return s.owed != nil && s.owed.full(s.srv) }
@@ -188,7 +209,10 @@ func (s *Session) queueBehind() {
 		return
 	}
 	d, reply := s.owed, s.w.Buf[s.mark:]
-	d.tail.behind = append(d.tail.behind, reply...)
+	if d.tail.behind == nil {
+		d.tail.behind = new([]byte)
+	}
+	*d.tail.behind = append(*d.tail.behind, reply...)
 	d.bytes, d.behind = d.bytes+len(reply), d.behind+len(reply)
 	s.w.Buf = s.w.Buf[:s.mark]
 	if d.behind > s.srv.o.OutputLimit+maxOwedBytes { // only pushed messages get so far
@@ -200,7 +224,7 @@ func (s *Session) queueBehind() {
 func (s *Session) collect() {
 	d := s.owed
 	for r := d.head; r != nil; r = d.head {
-		if state := r.state.Load(); state != replyFinished && r.state.CompareAndSwap(state, replyAwaited) {
+		if r.await() {
 			break
 		}
 		if len(s.w.Buf) >= flushAt {
@@ -218,9 +242,11 @@ func (s *Session) collect() {
 		default:
 			s.w.Buf = append(s.w.Buf, r.Buf...)
 		}
-		s.w.Buf = append(s.w.Buf, r.behind...)
-		d.head, d.count = r.next, d.count-1
-		d.bytes, d.behind = d.bytes-r.size-replyCost-len(r.behind), d.behind-len(r.behind)
+		if r.behind != nil {
+			s.w.Buf = append(s.w.Buf, *r.behind...)
+			d.bytes, d.behind = d.bytes-len(*r.behind), d.behind-len(*r.behind)
+		}
+		d.head, d.count, d.bytes = r.next, d.count-1, d.bytes-r.size-replyCost
 		r.release()
 	}
 	s.mark = len(s.w.Buf)
@@ -244,7 +270,9 @@ func (s *Session) bookOwed() {
 
 // endRelayedPass ends a pass of a Relay's session. A loop flushes once for all its sessions.
 func (s *Session) endRelayedPass() {
-	s.owed.cutShort = s.windowFull()
+	if s.owed.cutShort = s.windowFull(); s.owes() {
+		s.owed.tail.last = true
+	}
 	s.bookOwed()
 	if s.mayWait {
 		s.srv.o.Relay.Flush(s.owed.lane)
