@@ -34,7 +34,8 @@ func startProxy(t *testing.T, addr string, f *fleet, flags ...string) *child.Pro
 // Clients for a single server, with their default options, use a cluster through the proxy.
 func TestProxyClients(t *testing.T) {
 	t.Parallel()
-	addr := startProxy(t, freeAddr(t), startFleet(t, 3), "--timeout", "1m").Addr
+	f, memcached := startFleet(t, 3), freeAddr(t)
+	addr := startProxy(t, freeAddr(t), f, "--timeout", "1m", "--memcached-addr", memcached).Addr
 	_, port, _ := net.SplitHostPort(addr)
 	needs := func(t *testing.T, name string, args ...string) {
 		if err := exec.Command(name, args...).Run(); err != nil {
@@ -60,6 +61,17 @@ func TestProxyClients(t *testing.T) {
 		drive(t, "node", "testdata/proxy.js", npmModule(t, "redis", nodeRedisVersion), port)
 	})
 	t.Run("go-redis", func(t *testing.T) { goRedisThroughProxy(t, addr) })
+	t.Run("libmemcached", func(t *testing.T) {
+		needs(t, "which", "memccapable")
+		host, port, _ := net.SplitHostPort(memcached)
+		if out, err := exec.Command("memccapable", "-a", "-t", "60", "-h", host, "-p", port).CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, out)
+		}
+	})
+	t.Run("pymemcache", func(t *testing.T) {
+		needs(t, "/usr/bin/python3", "-c", "import pymemcache")
+		drive(t, "/usr/bin/python3", "testdata/memcached.py", memcached)
+	})
 }
 
 func goRedisThroughProxy(t *testing.T, addr string) {

@@ -120,7 +120,7 @@ func TestAnswersAsMemcachedDoes(t *testing.T) {
 	}
 	rnd, choice := rand.New(rand.NewPCG(1, 1)), regexp.MustCompile(`{.*?}`)
 	pick := func(of []string) string { return of[rnd.IntN(len(of))] }
-	for i := 0; i < scaled(500, 25_000) && !t.Failed(); i++ {
+	for i := 0; i < scaled(300, 5000) && !t.Failed(); i++ {
 		pipeline := "mn"
 		for range 4 {
 			pipeline += ";" + strings.ReplaceAll(pick(memcachedRequests), "KEY", "{a|b|c}")

@@ -24,7 +24,9 @@ func (c *conn) scanFrom(cursor string, pages int, seen map[string]int) string {
 }
 
 func TestScanMissesKeysOfSlotsOnTheMove(t *testing.T) {
-	t.Parallel()
+	if t.Parallel(); testing.Short() {
+		t.Skip("moves slots between real nodes")
+	}
 	nodes := startRing(t, 3)
 	c, operator := dial(t, startProxy(t, Options{}, nodes[0].Addr).Addr()), dial(t, nodes[0].Addr)
 	moveTo := func(n *clustertest.RealNode) {
