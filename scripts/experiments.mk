@@ -65,8 +65,8 @@ test-foreign: ## the SDK's tests on clusters of SERVER (redis-server, or a valke
 bench-import: build ## peak memory of importing RDB files of 100 MB and 1 GB
 	@scripts/bench-import.sh
 
-drill-move: ## move 200,000 keys from Redis under load and back, beside a Redis that stays
-	RINGCACHE_LONG=1 go test -count=1 -v -run='^TestMoveUnderLoad$$' ./cmd/ringcache
+drill-move: ## move 200,000 keys from Redis under load and back, beside a Redis that stays; fewer from Twemproxy and Codis
+	RINGCACHE_LONG=1 go test -count=1 -v -run='^TestMove(UnderLoad|FromOtherProxies)$$' ./cmd/ringcache
 
 .PHONY: bench-near drill-near soak-near
 bench-near: build ## one key at 50,000 reads/s: the SDK, go-redis and rueidis, on ring-cache and Redis Cluster

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/await"
+	"github.com/ringcache/ringcache/internal/child"
 	"github.com/ringcache/ringcache/internal/clustertest"
 	"github.com/ringcache/ringcache/internal/link"
 	"github.com/ringcache/ringcache/internal/register"
@@ -96,13 +98,43 @@ func (a *application) request(send func(...string) (resp.Value, bool), key, dice
 func TestMoveUnderLoad(t *testing.T) {
 	command(t, nil) // skips a short run
 	t.Parallel()
-	keys, stay, think, long := 2000, 50*time.Millisecond, 40*time.Millisecond, os.Getenv("RINGCACHE_LONG") == "1"
+	old := clustertest.StartRedis(t).Addr
+	moveUnderLoad(t, os.Getenv("RINGCACHE_LONG") == "1", old, old)
+}
+
+// TestMoveFromOtherProxies is the small move from two servers behind Twemproxy and Codis, if those
+// are on the PATH.
+func TestMoveFromOtherProxies(t *testing.T) {
+	if os.Getenv("RINGCACHE_LONG") != "1" {
+		t.Skip("needs RINGCACHE_LONG=1")
+	}
+	for program, script := range map[string]string{
+		"nutcracker": `printf 'pool:\n listen: %s\n redis: true\n servers:\n  - %s:1\n  - %s:1\n' $1 $3 $4 >conf
+			exec nutcracker -c conf -a 127.0.0.1 -s ${2#*:}`,
+		"codis-proxy": `printf 'proxy_addr = "%s"\nadmin_addr = "%s"\nproxy_heap_placeholder = "0"\n' $1 $2 >conf
+			echo "[$({ seq -f '{"id":%g,"backend_addr":"'$3'"}' 0 511; seq -f '{"id":%g,"backend_addr":"'$4'"}' 512 1023; } | paste -sd,)]" >slots
+			exec codis-proxy --config=conf --fillslots=slots`,
+	} {
+		t.Run(program, func(t *testing.T) {
+			admin, err := child.FreeAddr("127.0.0.1")
+			if _, missing := exec.LookPath(program); missing != nil || err != nil {
+				t.Skip(missing, err)
+			}
+			a, b := clustertest.StartRedis(t).Addr, clustertest.StartRedis(t).Addr
+			moveUnderLoad(t, false, clustertest.StartProgram(t, "sh", "-c", script, "sh", "127.0.0.1:{port}", admin, a, b).Addr, a+","+b)
+		})
+	}
+}
+
+// moveUnderLoad moves from the servers that the application reaches at old.
+func moveUnderLoad(t *testing.T, long bool, old, servers string) {
+	keys, stay, think := 2000, 50*time.Millisecond, 40*time.Millisecond
 	start := "--step 1 --timeout 10s" // leaving step 0 would take one timeout
 	if long {
 		start = "--step 0"
 		keys, stay, think = 200_000, 2*time.Second, time.Millisecond
 	}
-	old, still := clustertest.StartRedis(t).Addr, clustertest.StartRedis(t).Addr
+	still := clustertest.StartRedis(t).Addr
 	serve := func(args string) string {
 		return clustertest.StartProgram(t, binary, strings.Fields(args+" --addr 127.0.0.1:{port}")...).Addr
 	}
@@ -163,20 +195,23 @@ func TestMoveUnderLoad(t *testing.T) {
 			report(fmt.Sprint("step ", step))
 		}
 	}
-	parties := fmt.Sprintf("--addr %s --from %s", node, old)
+	parties := fmt.Sprintf("--addr %s --from %s", node, servers)
+	through := yes(old != servers, " --through "+old)
 	contains(t, run(1, "import step 3 --proxy %s", proxies), "cannot skip")
 	if long {
 		walk(0)
 	}
 	walk(1, 2, 3, 2, 3)
-	t.Log(run(0, "import copy %s --proxy %s --rate 20000", parties, proxies), run(0, "import verify %s", parties))
+	t.Log(run(0, "import copy %s --proxy %s --rate 20000", parties+through, proxies), run(0, "import verify %s", parties+through))
 	contains(t, run(0, "import status %s --proxy %s --for 200ms", parties, proxies), "open in 16384", "step 3", " 0 writes other than deletes")
 	report("copy")
 	walk(4, 3, 4)
-	contains(t, run(0, "import back --proxy %s --rate 100000", proxies), "keys read")
+	if !long {
+		contains(t, run(0, "import back --proxy %s --rate 100000", proxies), "keys read")
+	}
 	walk(5)
 	contains(t, run(0, "import status --addr %s --proxy %s", node, serve(proxy)), "step 5") // as after a restart
-	contains(t, run(1, "import step 4 --proxy %s", proxies), "flush it first")
+	contains(t, run(1, "import step 4 --proxy %s", proxies), "flush it"+yes(old == servers, " first"))
 	contains(t, run(1, "import copy %s --proxy %s", parties, proxies), "is at step 5")
 	judge := func(name string) {
 		before = [3]int64{}

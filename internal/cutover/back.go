@@ -130,6 +130,10 @@ func confirm(do proxy.Do, keys, values [][]byte) (stored int, err error) {
 // CopyBack has the first proxy fill the old cache from the cluster, at rate keys per second, while
 // all are held at step 4.
 func (f Fleet) CopyBack(ctx context.Context, rate int, progress func(operate.CopiedBack)) (sum operate.CopiedBack, err error) {
+	if f.kept, err = f.connect(); err != nil {
+		return sum, err
+	}
+	defer f.kept.Close()
 	tell := func(what string) (err error) {
 		for i := 0; err == nil && i < len(f.Addrs); i++ {
 			_, err = f.ask(ctx, f.Addrs[i], "RING", "STEP", what)

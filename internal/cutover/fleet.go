@@ -16,6 +16,8 @@ import (
 type Fleet struct {
 	Addrs []string
 	Link  link.Options
+
+	kept *link.Peers // if not nil, connections stay open between questions
 }
 
 // ProxyStatus is where one of them stands.
@@ -24,15 +26,22 @@ type ProxyStatus struct {
 	operate.Step
 }
 
+func (f Fleet) connect() (*link.Peers, error) {
+	f.Link.DialTimeout, f.Link.StallAfter = operate.Settle/2, 3*operate.Settle // a change of step waits for requests
+	return link.NewPeers(f.Link)
+}
+
 func (f Fleet) ask(ctx context.Context, addr string, args ...string) (resp.Value, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*operate.Settle)
 	defer cancel()
-	c, err := link.Dial(ctx, addr, f.Link)
-	if err != nil {
-		return resp.Value{}, err
+	links, err := f.kept, error(nil)
+	if links == nil {
+		if links, err = f.connect(); err != nil {
+			return resp.Value{}, err
+		}
+		defer links.Close()
 	}
-	defer c.Close()
-	v, err := c.Do(ctx, resp.AppendCommandStrings(nil, args...))
+	v, err := links.Do(ctx, addr, resp.AppendCommandStrings(nil, args...))
 	if err == nil && v.Err() != nil {
 		err = fmt.Errorf("%s: %w", addr, v.Err())
 	}

@@ -17,7 +17,7 @@ import (
 
 // remindEvery is how often a proxy checks that the cluster still knows the step. One that has
 // restarted as a whole, without a data directory, does not.
-const remindEvery = 2 * time.Second
+const remindEvery = time.Second
 
 var errUndecided = errors.New("the proxy does not know the step of the move, because the cluster has not answered since the proxy started; " +
 	"start the cluster, or tell this proxy with `ringcache import step`")
@@ -31,8 +31,8 @@ type memory struct {
 	changes, saved atomic.Int64 // of the step; those that the cluster has
 	furthest       atomic.Int32
 
-	turn    chan struct{} // holds a token during Sync
-	checked time.Time     // guarded by that token
+	turn            chan struct{} // holds a token during Sync
+	checked, failed time.Time     // guarded by that token
 }
 
 // Remember makes the plan take its step from the cluster, and save it there when it changes. Proxies
@@ -64,7 +64,11 @@ func (p *Plan) Sync(do proxy.Do) error {
 		reply, known := m.ask(do), operate.SavedStep{Step: operate.NeverSet}
 		// A cluster that refuses the question has refused to save a step as well.
 		if err := operate.Read(reply, &known); err != nil && !slices.Contains([]string{"ERR", "NOPERM"}, resp.ReplyError(reply.Str).Code()) {
+			m.failed = time.Now()
 			return err
+		}
+		if known.Step == operate.NeverSet && m.undecided.Load() && time.Since(m.failed) < 2*remindEvery {
+			return errUndecided // the cluster has just come back, and other proxies may yet remind it
 		}
 		m.checked = time.Now()
 		p.resume(known)

@@ -56,7 +56,10 @@ func TestProxyStartsWhileTheClusterIsDown(t *testing.T) {
 		t.Errorf("%+v, %+v", c.plans[0].Status(nil), c.plans[1].Status(nil))
 	}
 	c.play("0: set k v => RCUNAVAILABLE\n1: get k => nil")
-	c.before = nil
+	c.before, c.plans[0].memory.failed = nil, time.Now().Add(time.Minute)
+	if c.plans[0].Sync(c.do) == nil {
+		t.Error("it has not waited for the other proxy to save the step")
+	}
 	if err := cmp.Or(c.plans[1].Sync(c.do), c.plans[0].Sync(c.do), c.plans[0].Ready()); err != nil || c.plans[0].Status(nil).Step != 1 {
 		t.Errorf("%v, %+v", err, c.plans[0].Status(nil))
 	}
