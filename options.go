@@ -243,6 +243,9 @@ type Options struct {
 	// when few connections are ready at once. Use it only in a process that does little
 	// else and has set GOMAXPROCS above Loops.
 	HoldProcessors bool
+	// BatchDelay is the longest time that a busy loop waits for more requests, with HoldProcessors;
+	// default 60 µs, at most 2 ms. A longer one saves CPU and adds latency. Negative: it never waits.
+	BatchDelay time.Duration
 
 	// TLSCert and TLSKey are PEM files that turn on TLS for clients and nodes, so all
 	// nodes need them. With TLSCA, clients and nodes must present a certificate from one

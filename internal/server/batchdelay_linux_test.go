@@ -40,7 +40,7 @@ func TestBatchDelay(t *testing.T) {
 		{"many clients", 1000, 100, 100, maxBatchTarget},
 		{"nothing came", 50, 4, 0, 1},
 	} {
-		var w batchDelay
+		w := batchDelay{limit: 60 * time.Microsecond}
 		conns := make([]*loopConn, tt.conns)
 		for i := range conns {
 			conns[i] = new(loopConn)
@@ -54,6 +54,28 @@ func TestBatchDelay(t *testing.T) {
 		w.note(batch(0, tt.now, conns), time.Time{})
 		if got := w.least(); got != tt.want {
 			t.Errorf("%s: waits for %d requests, want %d", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestWaitingForABatchCostMoreThanItSaved(t *testing.T) {
+	for _, tt := range []struct {
+		limit time.Duration
+		rate  int
+		waits bool
+	}{
+		{60 * time.Microsecond, 30_000, false},
+		{60 * time.Microsecond, 70_000, true},
+		{200 * time.Microsecond, 30_000, true},
+		{-1, 1_000_000, false},
+	} {
+		w, now := batchDelay{limit: tt.limit}, time.Unix(0, 0)
+		for range 2 * batchWindow {
+			now = now.Add(2 * time.Second / time.Duration(tt.rate))
+			w.note([]*loopConn{{}, {}}, now)
+		}
+		if got := w.least() > 1; got != tt.waits {
+			t.Errorf("batch-delay %v at %d requests a second: waits is %v", tt.limit, tt.rate, got)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func (p *poller) open(hold bool) (err error) {
 		unix.Close(p.fd)
 		return os.NewSyscallError("eventfd", err)
 	}
-	p.hold, p.delay = hold && preemptsBySignal(), batchDelayNanos
+	p.hold = hold && preemptsBySignal()
 	if err = p.control(unix.EPOLL_CTL_ADD, p.wakeFD, unix.EPOLLIN|unix.EPOLLET, wakeToken, 0); err != nil {
 		p.close()
 	}

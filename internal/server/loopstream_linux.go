@@ -133,7 +133,7 @@ func (l *loop) waitOnRing(timeout int) ([]unix.EpollEvent, error) {
 		ring.push(uringEntry{op: uringOpPoll, fd: int32(l.poller.fd), opFlags: unix.POLLIN, user: tagPoll})
 		st.polling = true
 	}
-	errno := ring.enter(timeout, l.batchDelay.least(), ringDelayMicros, l.poller.holds())
+	errno := ring.enter(timeout, l.batchDelay.least(), uint32(l.batchDelay.limit.Microseconds()), l.poller.holds())
 	l.now = l.srv.now()
 	results := l.reapRing()
 	l.finishSends()

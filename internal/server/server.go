@@ -106,7 +106,10 @@ type Options struct {
 	// saves much when few connections are ready at once. Set it only where
 	// GOMAXPROCS is above Loops: otherwise nothing else gets to run.
 	HoldProcessor bool
-	streamAfter   uint8 // lets tests stream connections sooner, and without HoldProcessor
+	// BatchDelay is the longest that a busy loop which holds its processor waits for more
+	// requests. Default 60 µs; negative: never.
+	BatchDelay  time.Duration
+	streamAfter uint8 // lets tests stream connections sooner, and without HoldProcessor
 	// TLS makes connections speak TLS; nil: none.
 	TLS *TLS
 	// Logger receives what an operator should know. Default slog.Default().
@@ -124,6 +127,7 @@ func (o Options) WithDefaults() (Options, error) {
 	o.PreAuthTimeout = cmp.Or(o.PreAuthTimeout, 10*time.Second)
 	o.WriteTimeout = cmp.Or(o.WriteTimeout, 30*time.Second)
 	o.Version = cmp.Or(o.Version, "7.4.0")
+	o.BatchDelay = cmp.Or(o.BatchDelay, 60*time.Microsecond)
 	if o.Now == nil {
 		o.Now = time.Now
 	}

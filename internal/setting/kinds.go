@@ -252,9 +252,16 @@ func sampling(p *int) Kind {
 	})
 }
 
-// sizeOrNone stores 0 as -1, because a zero field would select the default.
-func sizeOrNone(p *int64, most int64) Kind {
-	k := size(p, 0, most)
+func sizeOrNone(p *int64, most int64) Kind { return orNone(size(p, 0, most), p) }
+
+func durationOrNone(p *time.Duration, most time.Duration) Kind {
+	return orNone(duration(p, 0, most), p).checked(func() error {
+		return unless(*p <= most, "%v is out of range; choose at most %v", *p, most)
+	})
+}
+
+// orNone stores 0 as -1, because a zero field would select the default.
+func orNone[T ~int64](k Kind, p *T) Kind {
 	return Kind{Type: k.Type, Limit: k.Limit, field: p, set: func(s string) (string, error) {
 		shown, err := k.set(s)
 		*p = cmp.Or(*p, -1)

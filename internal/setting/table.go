@@ -74,6 +74,7 @@ type Values struct {
 	IO             string
 	Loops          int
 	HoldProcessors bool
+	BatchDelay     time.Duration
 
 	TLSCert, TLSKey, TLSCA, TLSClientCert, TLSClientKey string
 
@@ -252,6 +253,8 @@ func clientKeys(v *Values) []Key {
 			Usage: "how connections are served: uring (Linux 5.19 or later) and epoll (Linux) use event loops, std uses one goroutine per connection; auto picks the first that works, and std with TLS"},
 		{Name: "loops", Default: "0", Example: "2", Kind: count(&v.Loops, 0, 256), strict: true,
 			Usage: "number of event loops for epoll and uring; 0 means one per available CPU"},
+		{Name: "batch-delay", Default: "60us", Example: "200us", Kind: durationOrNone(&v.BatchDelay, 2*time.Millisecond),
+			Usage: "longest time that a busy event loop waits to serve more requests at once; a longer one saves CPU and adds latency, 0 never waits"},
 	}
 }
 
