@@ -17,8 +17,10 @@ const (
 	linger = int64(30 * time.Second / time.Millisecond)
 	// recent is what a full log keeps when it makes room for a new absence.
 	recent = int64(time.Minute / time.Millisecond)
-	// trimEvery is how often the log is rid of what is not needed.
-	trimEvery = int64(10 * time.Second / time.Millisecond)
+	// trimEvery is how often the log is rid of what is not needed. That walks all of it, and finds
+	// little while changes are kept for diedFor.
+	trimEvery     = int64(10 * time.Second / time.Millisecond)
+	trimLongEvery = diedFor / 12
 )
 
 const (
@@ -128,7 +130,7 @@ func (r *Recorder) Tick(since int64) {
 		r.until, r.trimmed = 0, 0
 	}
 	r.log.ListChanges(now < r.until || since != 0)
-	if now-r.trimmed < trimEvery {
+	if now-r.trimmed < trimEvery || now < r.until && now-r.trimmed < trimLongEvery {
 		return
 	}
 	r.trimmed = now

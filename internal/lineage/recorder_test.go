@@ -10,12 +10,13 @@ type fakeLog struct {
 	now, keys, trimmed int64
 	changes            uint64
 	on                 bool
+	trims              int
 }
 
 func (l *fakeLog) Now() int64                     { return l.now }
 func (l *fakeLog) ListChanges(on bool)            { l.on = on }
 func (l *fakeLog) Listed() (int64, int64, uint64) { return l.keys, 100, l.changes }
-func (l *fakeLog) TrimChanges(before int64)       { l.trimmed = before }
+func (l *fakeLog) TrimChanges(before int64)       { l.trimmed, l.trims = before, l.trims+1 }
 
 func TestRecorder(t *testing.T) {
 	l := &fakeLog{now: 1e12}
@@ -61,5 +62,21 @@ func TestRecorder(t *testing.T) {
 	l.now += diedFor
 	if r.Tick(5); !l.on || l.trimmed != 5 {
 		t.Errorf("while slots fade: %+v", l)
+	}
+}
+
+func TestIdleNodeKeptWalkingItsChangeLog(t *testing.T) {
+	l := &fakeLog{now: 1e12}
+	r := NewRecorder(l, true)
+	r.Members(map[topology.NodeID]bool{{1}: true})
+	for end := l.now + diedFor; l.now < end; l.now += 1000 {
+		r.Tick(0)
+	}
+	if l.trims > 12 {
+		t.Errorf("%d walks in the hour that it waited for others", l.trims)
+	}
+	l.now += linger
+	if r.Tick(0); l.on || l.trimmed <= l.now {
+		t.Errorf("the log outlived the wait: %+v", l)
 	}
 }
