@@ -21,7 +21,7 @@ const (
 	// A detector that takes more than sampleBudget samples a second thins them out, to one in
 	// sparsest at most.
 	sampleBudget = 1500
-	sparsest     = 1024
+	sparsest     = 2048
 	// Above busyLoad accesses a second, watched keys get fewer samples too.
 	busyLoad = 100_000
 	// A threshold below the default multiplies all sampling in proportion, by maxDetail at most.
@@ -175,7 +175,7 @@ func (d *Detector) count(key string, x sample) {
 	rises, alarms := c.samples == watchAfter && !watched, c.raiseAlarm(d.trigger.Load())
 	s.alarms = s.alarms || alarms
 	s.mu.Unlock()
-	if rises && d.rising.Add(1) <= watchRising*int32(d.detail.Load()) {
+	if rises && d.rising.Add(1) <= d.mayRise() {
 		d.watch(group, max(weight/16, 1), d.perWatch()/2)
 	}
 	if alarms {
@@ -186,6 +186,16 @@ func (d *Detector) count(key string, x sample) {
 func (d *Detector) summaryOf(key string) (*summary, uint64) {
 	hash := maphash.String(d.seed, key)
 	return &d.shards[hash%shards], hash / shards
+}
+
+// mayRise is how many keys may begin to be watched within a window. On a busy node those are mostly
+// the next ones behind the hottest, and any key that matters has samples enough without.
+func (d *Detector) mayRise() int32 {
+	detail := int32(d.detail.Load())
+	if detail == 1 && d.load.Load() > busyLoad {
+		return watchRising / 8
+	}
+	return watchRising * detail
 }
 
 // perWatch is how many samples a watched key should get in a window.

@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	turn     = time.Millisecond
-	slowdown = time.Duration(len(settings))
+	connections = 32
+	turn        = 2 * time.Millisecond
+	slowdown    = time.Duration(len(settings))
 )
 
 var settings = [...]string{"16", "0", "0"}
@@ -38,11 +39,13 @@ func BenchmarkDetection(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer r.Close()
-	conn, err := net.Dial("tcp", r.Addr)
-	if err != nil {
-		b.Fatal(err)
+	var conns [connections]net.Conn
+	for i := range conns {
+		if conns[i], err = net.Dial("tcp", r.Addr); err != nil {
+			b.Fatal(err)
+		}
+		defer conns[i].Close()
 	}
-	defer conn.Close()
 	z, _ := workload.NewZipf(1, 100_000, 0.99)
 	keys, value, reply := make([]string, 1<<18), make([]byte, 100), make([]byte, 1<<16)
 	var requests []byte
@@ -51,34 +54,43 @@ func BenchmarkDetection(b *testing.B) {
 		requests = resp.AppendCommandStrings(requests, "GET", keys[i])
 		_ = r.Node.Set(b.Context(), keys[i], value, 0)
 	}
-	exchange := func(request []byte, replySize int) {
-		_, _ = conn.Write(request)
-		if _, err := io.ReadFull(conn, reply[:replySize]); err != nil {
+	receive := func(conn net.Conn, size int) {
+		if _, err := io.ReadFull(conn, reply[:size]); err != nil {
 			b.Fatal(err)
 		}
 	}
-	pipeline := func(depth int) func(int) {
+	// All connections send before any reads, which keeps the node busy.
+	wire := func(conns []net.Conn, depth int) func(int) {
 		size := len(requests) / len(keys)
-		return func(i int) { exchange(requests[i*size:][:depth*size], depth*len("$100\r\n\r\n")+depth*len(value)) }
+		return func(i int) {
+			for j, conn := range conns {
+				_, _ = conn.Write(requests[(i+j*depth)*size:][:depth*size])
+			}
+			for _, conn := range conns {
+				receive(conn, depth*(len("$100\r\n\r\n")+len(value)))
+			}
+		}
 	}
 	ctx := b.Context()
 	for _, c := range []struct {
-		name  string
-		depth int
-		run   func(i int)
+		name string
+		step int
+		run  func(i int)
 	}{
 		{"embedded-get", 1, func(i int) { _, _ = r.Node.Get(ctx, keys[i]) }},
 		{"embedded-set", 1, func(i int) { _ = r.Node.Set(ctx, keys[i], value, 0) }},
-		{"wire-get", 1, pipeline(1)},
-		{"wire-get-pipeline-32", 32, pipeline(32)},
+		{"wire-get", connections, wire(conns[:], 1)},
+		{"wire-get-pipeline-32", connections * 32, wire(conns[:], 32)},
+		{"wire-get-pipeline-32-alone", 32, wire(conns[:1], 32)},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			i := 0
 			comparePaired(b, func(sample string) float64 {
-				exchange(resp.AppendCommandStrings(nil, "CONFIG", "SET", "hotkey-sample", sample), len("+OK\r\n"))
+				_, _ = conns[0].Write(resp.AppendCommandStrings(nil, "CONFIG", "SET", "hotkey-sample", sample))
+				receive(conns[0], len("+OK\r\n"))
 				began, first := time.Now(), i
 				for time.Since(began) < turn {
-					for end := i + 32; i < end; i += c.depth {
+					for end := i + 32; i < end; i += c.step {
 						c.run(i % len(keys))
 					}
 				}
