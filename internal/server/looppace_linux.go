@@ -19,8 +19,8 @@ const (
 	pollFor = 100 * time.Microsecond
 	// From manyClients on it gathers, for half as long as its last turn took, within these bounds.
 	manyClients               = 16
-	relayDelay, maxRelayDelay = 60 * time.Microsecond, 150 * time.Microsecond
-	// maxPostponed is for how many turns a loop that works more than it gathers leaves requests unread.
+	relayDelay, maxRelayDelay = 30 * time.Microsecond, 150 * time.Microsecond
+	// maxPostponed is for how many turns a crowded loop leaves requests unread.
 	maxPostponed = 3
 	// corkFor is how long the replies of one node may wait for the rest of their pipeline.
 	corkFor = 2 * time.Millisecond
@@ -59,10 +59,7 @@ func (l *loop) waitAsRelay() (events []unix.EpollEvent, err error) {
 	} else {
 		l.score = max(l.score-2, 0)
 	}
-	if l.postponed > 0 || worked > relayDelay {
-		events = l.postpone(events)
-	}
-	return events, err
+	return l.postpone(events), err
 }
 
 // crowded reports whether many clients keep the loop busy.
@@ -104,7 +101,7 @@ func (l *loop) uncork() {
 // postpone drops the events of clients while they are few, and replies are there to be passed on.
 // Their requests then share a write to each node with those that these replies bring about.
 func (l *loop) postpone(events []unix.EpollEvent) []unix.EpollEvent {
-	if l.postponed >= maxPostponed || !l.crowded() || len(events) >= min(l.batchDelay.active/2, maxBatchTarget) ||
+	if l.postponed >= maxPostponed || !l.crowded() || len(events) >= min(l.batchDelay.active*3/4, maxBatchTarget) ||
 		!slices.ContainsFunc(events, func(e unix.EpollEvent) bool { return e.Fd == socketToken }) {
 		l.postponed = 0
 		return events
