@@ -5,8 +5,8 @@ import "time"
 // A node on the same machine answers in less time than it takes to put a thread to sleep and wake
 // it. So a lone caller in a tight loop polls for its reply, for as long as that keeps succeeding.
 const (
-	// pollFor is about what sleeping costs, so a poll in vain at most doubles it.
-	pollFor = 25 * time.Microsecond
+	// pollFor covers waking a node on a virtual machine, and is about twice what sleeping costs there.
+	pollFor = 50 * time.Microsecond
 	// A call that takes pollDisplaced has probably yielded its processor to a busy thread.
 	pollDisplaced = 500 * time.Microsecond
 	// After pollRun polls the caller sleeps once, so that other goroutines get its processor.
