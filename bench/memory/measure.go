@@ -19,16 +19,23 @@ type result struct {
 	Overhead float64 `json:"overhead_bytes"` // per item
 }
 
+// emptyProcesses is over how many empty servers at most the median is taken.
+const emptyProcesses = 7
+
 // measure fills every server with every shape and TTL.
 func measure(o options, servers []server) ([]result, error) {
 	bar := report.NewProgress(len(servers) * len(o.shapes) * len(o.ttls) * len(o.counts) * o.processes)
 	defer bar.End()
 	var results []result
 	for _, s := range servers {
-		empty, err := emptyRSS(s, max(o.smallest, s.least), o.settle)
-		if err != nil {
-			return nil, fmt.Errorf("%s, empty: %w", s.name, err)
+		empties := make([]int64, min(o.processes, emptyProcesses))
+		for i := range empties {
+			var err error
+			if empties[i], err = emptyRSS(s, max(o.smallest, s.least), o.settle); err != nil {
+				return nil, fmt.Errorf("%s, empty: %w", s.name, err)
+			}
 		}
+		empty := report.Median(empties)
 		for _, sh := range o.shapes {
 			for _, ttl := range o.ttls {
 				for range o.processes {

@@ -37,7 +37,7 @@ const (
 	// Fine segments serve eviction, but each has a descriptor and an unused end. So while less
 	// than 1/roomyPart of the limit is used, they may have roomyBytes before their shard is large.
 	roomyPart  = 8
-	roomyBytes = 64 << 10
+	roomyBytes = 128 << 10
 )
 
 var bucketLimits = [4]int64{8_000, 120_000, 3_600_000, 1 << 62}

@@ -158,7 +158,7 @@ func (p *Progress) Step(what string) {
 func (p *Progress) End() { fmt.Fprint(p.w, "\r\x1b[K") }
 
 // Median returns the median of one or more values.
-func Median[T float64 | time.Duration](values []T) T {
+func Median[T float64 | ~int64](values []T) T {
 	v := slices.Sorted(slices.Values(values))
 	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
 }
