@@ -101,9 +101,11 @@ func OpenContext(ctx context.Context, o Options) (*Node, error) {
 // nodeOptions adds to the options what only this package knows.
 func (r *Node) nodeOptions(o Options) node.Options {
 	v := setting.Values(o)
-	v.Discovery = seeds{fixed: append([]string(nil), o.Seeds...), more: o.Discovery}
+	if len(o.Seeds) > 0 {
+		v.Discovery = seeds{fixed: append([]string(nil), o.Seeds...), more: o.Discovery}
+	}
 	return node.Options{
-		Values: v, Seeded: len(o.Seeds) > 0 || o.Discovery != nil,
+		Values: v, Seeded: v.Discovery != nil,
 		OnShutdown: func(string) {
 			// In good order: the reply of the session that asked, and those
 			// before it, must still be flushed.

@@ -21,6 +21,7 @@ import (
 	"github.com/ringcache/ringcache/internal/admin"
 	"github.com/ringcache/ringcache/internal/await"
 	"github.com/ringcache/ringcache/internal/config"
+	"github.com/ringcache/ringcache/internal/introspect"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/setting"
 	"github.com/ringcache/ringcache/lua"
@@ -78,7 +79,8 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 	if holdProcessors(&o) {
 		recheck = time.After(await.ToBeat(cpuRecheck))
 	}
-	cpus := config.CPULimit()
+	var limit cpuLimit
+	cpus := limit.read()
 	for _, text := range c.Warnings() {
 		o.Logger.Warn(text)
 	}
@@ -120,7 +122,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 		select {
 		case <-recheck:
 			recheck = time.After(await.ToBeat(cpuRecheck))
-			if now := config.CPULimit(); now != cpus {
+			if now := limit.read(); now != cpus {
 				cpus = now
 				followCPULimit(min(now, runtime.NumCPU()), o)
 			}
@@ -182,6 +184,19 @@ func holdProcessors(o *ringcache.Options) (set bool) {
 // cpuRecheck is how often a node looks at its CPU limit. The runtime stops doing so
 // once GOMAXPROCS has been set.
 const cpuRecheck = 5 * time.Second
+
+// cpuLimit spares an idle process, to which the limit means nothing, the reading of a dozen files.
+type cpuLimit struct {
+	cpus int
+	used time.Duration // by the process, when cpus was read
+}
+
+func (l *cpuLimit) read() int {
+	if user, system := introspect.CPUTime(); l.used == 0 || user+system-l.used > cpuRecheck/100 {
+		l.cpus, l.used = config.CPULimit(), user+system
+	}
+	return l.cpus
+}
 
 // followCPULimit adapts GOMAXPROCS to a new limit. It stays above the loops, which
 // hold their processors.

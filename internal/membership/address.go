@@ -19,7 +19,7 @@ const StaleDNS = time.Minute
 
 // OwnAddress chooses what a node that listens on every interface advertises: the
 // address from which this machine reaches a seed, or else its best one.
-// While the network is not up it waits, until ctx ends.
+// While the network is not up it waits, until ctx ends. d may be nil.
 func OwnAddress(ctx context.Context, d Discovery, log *slog.Logger) string {
 	for told := (time.Time{}); ; {
 		ip, err := routeToSeeds(ctx, d)
@@ -50,6 +50,9 @@ func OwnAddress(ctx context.Context, d Discovery, log *slog.Logger) string {
 // routeToSeeds returns the address from which a seed is reached, a loopback address
 // only if there is no other, and the last failure.
 func routeToSeeds(ctx context.Context, d Discovery) (ip net.IP, last error) {
+	if d == nil {
+		return nil, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
 	seeds, last := d.Seeds(ctx)

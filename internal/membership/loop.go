@@ -216,6 +216,9 @@ func (m *Membership) takeHeard(id topology.NodeID, flag *atomic.Bool) {
 // do carries out actions; nothing here blocks.
 func (m *Membership) do(actions []action) {
 	for _, a := range actions {
+		if a.kind == actSeeds && knownEmpty(m.o.Discovery) {
+			continue
+		}
 		peer := slog.Group("peer", "id", a.member.ID.String()[:8], "addr", a.member.Addr())
 		switch a.kind {
 		case actDial:

@@ -40,6 +40,17 @@ func (s *SeedList) Seeds(ctx context.Context) (out []string, err error) {
 	return slices.Concat(out, s.extra), err
 }
 
+// knownEmpty reports whether d is sure to name no seed now.
+func knownEmpty(d Discovery) bool {
+	s, ok := d.(*SeedList)
+	if !ok || s.Base != nil {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.extra) == 0
+}
+
 // Add makes addr a seed.
 func (s *SeedList) Add(addr string) {
 	s.mu.Lock()
