@@ -55,7 +55,8 @@ The cluster remembers the step, so a proxy that restarts resumes it.`,
 		}
 		after, _ := f.fleet().Status(cmd.Context()) // the step is set either way
 		if !slices.ContainsFunc(after, func(p cutover.ProxyStatus) bool { return !p.Unsaved }) {
-			fmt.Fprintf(cmd.OutOrStdout(), "The cluster has not saved the step. Set `step: %d` in the proxies' configuration too, so that a restart keeps it.\n", to)
+			fmt.Fprintf(cmd.OutOrStdout(), "The cluster has not saved the step. Until it has, keep a proxy running, or one that restarts may resume an earlier step. "+
+				"Set `step: %d` in the proxies' configuration too.\n", to)
 		}
 		return nil
 	}

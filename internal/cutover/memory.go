@@ -67,8 +67,8 @@ func (p *Plan) Sync(do proxy.Do) error {
 			m.failed = time.Now()
 			return err
 		}
-		if known.Step == operate.NeverSet && m.undecided.Load() && time.Since(m.failed) < 2*remindEvery {
-			return errUndecided // the cluster has just come back, and other proxies may yet remind it
+		if m.undecided.Load() && time.Since(m.failed) < 2*remindEvery {
+			return errUndecided // the cluster has just come back, and other proxies may yet tell it a later step
 		}
 		m.checked = time.Now()
 		p.resume(known)

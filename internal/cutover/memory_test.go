@@ -60,8 +60,30 @@ func TestProxyStartsWhileTheClusterIsDown(t *testing.T) {
 	if c.plans[0].Sync(c.do) == nil {
 		t.Error("it has not waited for the other proxy to save the step")
 	}
+	c.plans[0].memory.failed = time.Time{}
 	if err := cmp.Or(c.plans[1].Sync(c.do), c.plans[0].Sync(c.do), c.plans[0].Ready()); err != nil || c.plans[0].Status(nil).Step != 1 {
 		t.Errorf("%v, %+v", err, c.plans[0].Status(nil))
+	}
+}
+
+func TestRestartedProxyResumedTheStepFromBeforeAnOutage(t *testing.T) {
+	c := newCaches(t)
+	running := c.restart(2)
+	if err := cmp.Or(running.SetStep(3), running.Sync(c.do)); err != nil {
+		t.Fatal(err)
+	}
+	c.before = func(side proxy.Side, _ string) bool { return side == proxy.New }
+	restarted := c.restart(2)
+	if err := running.SetStep(2); err != nil {
+		t.Fatal(err)
+	}
+	c.before, restarted.memory.failed = nil, time.Now().Add(time.Minute)
+	if restarted.Sync(c.do) == nil {
+		t.Errorf("it has not waited for the other proxy: %+v", restarted.Status(nil))
+	}
+	restarted.memory.failed = time.Time{}
+	if err := cmp.Or(running.Sync(c.do), restarted.Sync(c.do)); err != nil || restarted.Status(nil).Step != 2 {
+		t.Errorf("%v, %+v", err, restarted.Status(nil))
 	}
 }
 
