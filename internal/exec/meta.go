@@ -18,6 +18,9 @@ func meta(c *Call) {
 	mark := c.W.StartBulk()
 	c.W.Buf = m.Execute(c.W.Buf)
 	c.W.EndBulk(mark)
+	if m.Outdates {
+		c.Tx.Outdate(key)
+	}
 	switch {
 	case m.Effect == memcache.Keep:
 	case m.Effect == memcache.Remove || m.Deadline != 0 && m.Deadline <= m.Now:

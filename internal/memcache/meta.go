@@ -33,6 +33,8 @@ type Meta struct {
 	Idle     int64 // seconds
 
 	Effect Effect
+	// Outdates says that the key is missing, and that the command was meant to end or change its value.
+	Outdates bool
 
 	options
 	before int64 // the deadline before the flag T
@@ -47,10 +49,13 @@ func (m *Meta) Execute(dst []byte) []byte {
 	case "mg":
 		return m.get(dst)
 	case "ms":
+		m.Outdates = !m.Found && (m.has('C') || m.mode != 0 && m.mode != 'S' && m.mode != 'E')
 		return m.status(dst, m.set(), "c")
 	case "md":
+		m.Outdates = !m.Found
 		return m.status(dst, m.delete(), "")
 	case "ma":
+		m.Outdates = !m.Found && !m.has('N')
 		return m.arithmetic(dst)
 	case "me":
 		return m.debug(dst)

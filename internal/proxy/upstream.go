@@ -246,7 +246,11 @@ func (u *upstream) interview(x *link.Exclusive, sh *shape) (err error) {
 		u.version.Store(fields["redis_version"])
 		u.p.learn(ask("COMMAND"))
 	} else if u.p.o.MemcachedAddr != "" {
-		u.maxValue.Store(find(ask("RING", "WINDOW", "STATUS"), "max_value").Int)
+		status := ask("RING", "WINDOW", "STATUS")
+		if u.maxValue.Store(find(status, "max_value").Int); status.Kind == resp.Error {
+			u.p.log.Warn("cannot learn the nodes' max-value, so a memcached set that is too large leaves the previous value; "+
+				"allow ring|window for the proxy's user, or give the proxy the same max-value", "err", status.Err())
+		}
 	}
 	sh.resp3 = ask("HELLO", "3").Kind == resp.Map
 	return err
