@@ -118,3 +118,34 @@ func TestTypedChangesReachKeysThatOnlyTheStandbyHas(t *testing.T) {
 		}
 	})
 }
+
+func TestOwnSetWasLostWhenTheStandbyFailed(t *testing.T) {
+	linked(t, func(w *centres) {
+		c := w.open(client.Options{})
+		w.east.do("RING", "LINK", "PAUSE", "twin")
+		w.east.do("SET", "k", "old")
+		w.leave(c)
+		w.ok(c.Set(w.Context(), "k", []byte("new"), 0)) // which looks like a fill
+		pass(10 * time.Second)
+		w.west.kill(w.west.names...)
+		w.away(c, 0, 2500*ms)
+		w.equal("k", w.read(c, "k"), "")
+	})
+}
+
+func TestRestartedStandbyPassedForUpToDate(t *testing.T) {
+	linked(t, func(w *centres) {
+		c := w.open(client.Options{})
+		w.cutLink(true)
+		c.Remove(w.Context(), "k")
+		pass(20 * time.Second)
+		// As after a warm restart: the old value is there, and the link has heard nothing.
+		w.west.do("RING", "LINK", "REMOVE", "twin")
+		w.link(w.west, w.east)
+		w.west.do("SET", "k", "old")
+		pass(10 * time.Second)
+		w.east.kill(w.east.names...)
+		w.away(c, 16, 500*ms)
+		w.equal("k", w.read(c, "k"), "")
+	})
+}

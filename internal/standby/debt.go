@@ -215,6 +215,21 @@ func (s *Switch) compare(ctx context.Context, part int) {
 	}
 }
 
+// doubt takes the place of compare when the standby has failed: home is owed every key that was
+// stored there.
+func (s *Switch) doubt() {
+	for i := range s.journals {
+		j := &s.journals[i]
+		j.mu.Lock()
+		for key, w := range j.writes(Away) {
+			if w.digest != 0 && s.plan().side(i) == Away {
+				j.owe(Home, key, w.digest)
+			}
+		}
+		j.mu.Unlock()
+	}
+}
+
 // read has a deadline of its own, so that a timeout on large values does not count as a failure.
 func (s *Switch) read(ctx context.Context, side Side, reqs []link.Request) []link.Result {
 	ctx, cancel := context.WithTimeout(ctx, s.o.Routers[side].Timeout())

@@ -127,8 +127,12 @@ func (s *Switch) askReady(ctx context.Context, side Side, n *news) error {
 		n.from = ""
 		return err
 	}
+	before := n.heard
 	if *n = (news{from: n.from, linked: ready.Links > 0}); n.linked {
 		n.behind, n.heard = !ready.Heard, asked.Add(-time.Duration(ready.HeardMS)*time.Millisecond)
+		if n.behind && before.Before(n.heard) { // a node that has heard nothing counts from its start
+			n.heard = before
+		}
 		s.skip.Store(&ready.Skip)
 	}
 	if !ready.Whole {

@@ -73,6 +73,7 @@ func (w *watcher) leave(ctx context.Context, side Side, cause error) {
 	}
 	w.surveys[side].Store(failed)
 	if w.whole = (time.Time{}); side == Away {
+		w.doubt()
 		w.move(0, v)
 		w.note(Returned, cause)
 		return
