@@ -72,7 +72,10 @@ func (s *shard) edited(kind EditKind, slot uint16, key, value []byte, deadline i
 	}
 }
 
-func (s *shard) auditWrite(slot uint16, key, value []byte, deadline, now int64, old loc) {
+func (s *shard) auditWrite(slot uint16, h uint64, key, value []byte, deadline, now int64, old loc) {
+	if win := s.slots[s.e.place(slot)].win; old == 0 && win != nil && !win.has(h) {
+		s.edited(EditDelete, slot, key, nil, 0, 0) // it may replace a value that has yet to be imported
+	}
 	kind := EditWrite
 	if deadline != 0 && expired(deadline, now) {
 		kind = EditLapse

@@ -162,3 +162,12 @@ func (e *Engine) Unused() int64 {
 	limit := e.limit.Load()
 	return max(0, limit-e.departureRoom(limit)-e.used.Load())
 }
+
+// Full reports whether new entries displace others.
+func (e *Engine) Full() bool {
+	ceiling := e.ceiling.Load()
+	return e.used.Load() >= ceiling-ceiling/fullPart
+}
+
+// fullPart is the part of the limit that a full engine has free at most; the cleaner keeps less.
+const fullPart = 32

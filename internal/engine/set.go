@@ -109,7 +109,7 @@ func (s *shard) put(slot uint16, h uint64, key, value []byte, deadline, now int6
 	}
 	old, r, now := s.alive(slot, h, key, now)
 	if s.audit != nil {
-		s.auditWrite(slot, key, value, deadline, now, old)
+		s.auditWrite(slot, h, key, value, deadline, now, old)
 	}
 	if deadline != 0 && expired(deadline, now) {
 		s.changed(slot, key, false)

@@ -43,6 +43,9 @@ func (s *Service) drop(l *clusterLink, debts []debt) (missed slotSet) {
 				l.counters.aged.Add(1)
 			}
 		})
+		if !missed.has(d.slot) { // a member that is away may bring further entries back
+			s.eng.AddChanges(d.slot, engine.Changes{Unlisted: now.Milliseconds()})
+		}
 	}
 	l.counters.dropsReceived.Add(count)
 	return missed
@@ -147,6 +150,8 @@ func (k *asker) choose(names []name, sampled int, standby bool) {
 	s, now := k.s, k.s.now()
 	_, united := k.link.size(k.node)
 	credit, spent := s.budget.spend(0, now)+s.budget.rate, int64(0)
+	// Values that nobody is known to read would take the place of the own users' newest.
+	crowded := !standby && s.eng.Full()
 	k.had = 0
 	for i, n := range names {
 		if i >= sampled {
@@ -160,7 +165,7 @@ func (k *asker) choose(names []name, sampled int, standby bool) {
 			case i < sampled && tx.Touch(n.key):
 				k.had++
 			case n.size == 0 || !united || tx.Has(n.key) || !s.mayTake(k.link, tx, n.key, now, now):
-			case n.size > min(s.budget.rate, int64(len(n.key)+s.eng.MaxValue())), len(k.wants) > maxWants,
+			case n.size > min(s.budget.rate, int64(len(n.key)+s.eng.MaxValue())), len(k.wants) > maxWants, crowded && i >= sampled,
 				i < sampled && n.size > credit-spent: // the others were named because there was room
 				k.link.counters.leftOut.Add(1)
 			default:

@@ -15,7 +15,7 @@ const (
 // account is what one twin has yet to hear about one slot.
 type account struct {
 	offers, drops keyQueue
-	since         moment // the twin has confirmed nothing of what it is owed
+	since         moment // no drop that is owed is much older
 	orders        uint32 // counts the orders to age
 	age           reason
 }
@@ -32,6 +32,7 @@ type receipt struct {
 	slot   uint16
 	orders uint32
 	end    int64
+	whole  bool // it is for all that the slot owed
 }
 
 // oweDrop adds a key to the backlog, or has its slot aged if that is full. The slot is locked.
@@ -86,7 +87,7 @@ func (s *Service) collect(l *clusterLink, slots *slotSet, after uint16, room int
 			keys, end := a.drops.lend(room - len(copies))
 			copies, complete = append(copies, keys...), len(keys) == len(a.drops.keys)
 			debts = append(debts, debt{slot, a.age, copies[len(copies)-len(keys):]})
-			receipts = append(receipts, receipt{slot, a.orders, end})
+			receipts = append(receipts, receipt{slot, a.orders, end, complete})
 		})
 	}
 	return debts, receipts, complete
@@ -109,7 +110,10 @@ func (s *Service) settle(l *clusterLink, receipts []receipt, slots *slotSet) (ke
 				a.age = 0
 				l.owedSlots.Add(-1)
 			}
-			if a.since = now; a.age == 0 && a.drops.count == 0 {
+			if r.whole {
+				a.since = now
+			}
+			if a.age == 0 && a.drops.count == 0 {
 				l.owing.remove(r.slot)
 			}
 		})

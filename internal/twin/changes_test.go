@@ -41,13 +41,14 @@ func TestWhichCommandsDrop(t *testing.T) {
 	cases := map[[2]bool][]string{ // whether they drop a present key, and an absent one
 		{true, true}: {"DEL $", "UNLINK $x $", "GETDEL $", "DELEX $", "DELEX $ IFEQ 1", "DELIFEQ $ 1", "SET $ 2 XX", "MSETEX 1 $ 2 XX",
 			"SET $ 2 PXAT 1", "EXPIRE $ 10", "PEXPIRE $ 0", "EXPIRE $ 10 LT", "EXPIREAT $ 1", "RENAME $x $",
+			"RING META $ md -", "RING META $ md - I", "RING META $ ms 2 MR", "RING META $ ms 2 MA", "RING META $ ma -",
 			"MULTI;DEL $;SET $ 1;EXEC", "EVAL redis.call('DEL',KEYS[1]) 1 $"},
 		{true, false}: {"SET $ 2", "SET $ 1 EX 10", "SETEX $ 500 2", "GETSET $ 2", "MSET $x 1 $ 2", "SET $ 2 IFEQ 1", "SET $ 2 KEEPTTL",
 			"INCR $", "DECRBY $ 3", "INCRBYFLOAT $ 0.5", "APPEND $ x", "SETRANGE $ 0 x", "SETBIT $ 0 1", "BITFIELD $ SET u8 0 9",
-			"BITOP NOT $ $x", "COPY $x $ REPLACE", "RENAME $ $x", "GETEX $ EX 10", "MULTI;INCR $;EXEC", "EVAL redis.call('SET',KEYS[1],2) 1 $"},
+			"RING META $ ms 2", "BITOP NOT $ $x", "COPY $x $ REPLACE", "RENAME $ $x", "GETEX $ EX 10", "MULTI;INCR $;EXEC", "EVAL redis.call('SET',KEYS[1],2) 1 $"},
 		{false, true}: {"EXPIRE $ 500"},
 		{false, false}: {"GET $", "SET $ 1", "SET $ 1 EX 500", "SET $ 2 NX", "SETNX $ 2", "MSETNX $ 2", "SET $ 2 IFEQ 5", "PERSIST $",
-			"EXPIRE $ 500 GT", "GETEX $ EX 500", "TOUCH $", "COPY $ $x REPLACE", "MULTI;DEL $;DISCARD"},
+			"RING META $ mg - v", "RING META $ mg - T500", "EXPIRE $ 500 GT", "GETEX $ EX 500", "TOUCH $", "COPY $ $x REPLACE", "MULTI;DEL $;DISCARD"},
 	}
 	for _, single := range []bool{false, true} {
 		story(t, func(w *world) {
@@ -241,5 +242,55 @@ func TestDropsWhileSlotsMoveOnBothSides(t *testing.T) {
 		if f := west.status().Total; f.AgedSlots > 0 || f.State != operate.LinkUp {
 			w.Errorf("%+v", f)
 		}
+	})
+}
+
+func TestOverwriteOfAKeyOnTheMoveLookedLikeAFill(t *testing.T) {
+	story(t, func(w *world) {
+		east, west := w.pair(1, 1, func(o *node.Options) { o.WarmRate = 50 })
+		all := shared(east, west, "k", 2000)
+		east.start(2)
+		if moved := east.holding("old", all); moved == len(all) {
+			w.Fatal("all keys are at their owner already")
+		}
+		east.set("new", 0, all...)
+		pass(warm)
+		west.wantHolding(0, "old", all)
+	})
+}
+
+func TestEntriesOfAnAbsentNodeEscapedAgeing(t *testing.T) {
+	story(t, func(w *world) {
+		east, west := w.site("east", 1), w.site("west", 2, w.withDisk())
+		w.linkAll()
+		pass(calm)
+		all := shared(east, west, "k", 300)
+		east.want("OK", "RING LINK PAUSE west") // or the other node would be filled
+		west.shutDown(2)
+		pass(calm)
+		east.want("OK", "FLUSHALL")
+		pass(calm)
+		if f := west.status().Total; f.AgedSlots != 16384 || west.holding("old", all) == len(all) {
+			w.Fatalf("the other node has not taken over: %+v", f)
+		}
+		west.start(2)
+		pass(calm)
+		if n := west.outliving(ageWithin, all) + east.outliving(ageWithin, all); n > 0 {
+			w.Errorf("%d flushed values outlive their ten minutes", n)
+		}
+	})
+}
+
+func TestFormerTwinKeptTakingTheDrops(t *testing.T) {
+	story(t, func(w *world) {
+		east, _ := w.pair(1, 1)
+		north, all := w.site("north", 1), keys("k", 100)
+		north.set("old", 0, all...)
+		east.want("OK", "RING LINK ADD west none north1:7001")
+		east.del(all...)
+		pass(warm)
+		north.want("OK", "RING LINK ADD east none east1:7001")
+		pass(warm)
+		north.wantHolding(0, "old", all)
 	})
 }

@@ -129,3 +129,22 @@ func TestWritesAllocateNothing(t *testing.T) {
 		t.Errorf("%v allocations, %d owed keys", allocs, l.owedKeys.Load())
 	}
 }
+
+func TestPartialReceiptHidOldDebts(t *testing.T) {
+	eng, err := engine.New(engine.Options{MaxBytes: 1 << 20, Now: func() int64 { return 1e12 }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer eng.Close()
+	s := &Service{o: Options{Backlog: 1 << 20}, eng: eng, ctx: t.Context()}
+	l, slots := s.newLink(), new(slotSet)
+	defer l.cancel()
+	slots.add(7)
+	began := s.now()
+	s.oweDrop(l, 7, []byte("first"), began)
+	s.oweDrop(l, 7, []byte("second"), began)
+	_, receipts, _ := s.collect(l, slots, 0, 1)
+	if keys := s.settle(l, receipts, slots); keys != 1 || l.accounts[7].since != began {
+		t.Errorf("%d keys are settled, and the other is owed since %v, want %v", keys, l.accounts[7].since, began)
+	}
+}

@@ -22,6 +22,7 @@ const (
 type Session struct {
 	s            *Service
 	link         *clusterLink // nil while the asker is not known as a twin
+	redirected   uint32       // that of link, when the asker was recognised
 	slots, takes slotSet      // as last asked
 	view         uint64       // the hash behind the last roster
 	links        []uint64     // of that roster
@@ -71,13 +72,13 @@ func (t *Session) accept(q *question) bool {
 	if q.takes != nil {
 		t.takes = *q.takes
 	}
-	if t.link == nil || t.link.ctx.Err() != nil {
-		t.link, t.receipts, t.naming = t.s.linkTo(q.link), nil, naming{hurry: true}
+	if t.link == nil || t.link.ctx.Err() != nil || t.link.redirected.Load() != t.redirected {
+		if t.link, t.receipts, t.naming = t.s.linkTo(q.link), nil, (naming{hurry: true}); t.link == nil {
+			return false
+		}
+		t.redirected = t.link.redirected.Load()
 	}
 	l := t.link
-	if l == nil {
-		return false
-	}
 	l.counters.dropsSent.Add(t.s.settle(l, t.receipts, &t.slots))
 	t.s.measured(l, min(q.had, t.sampled), t.sampled)
 	if q.walk != nil {

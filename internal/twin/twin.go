@@ -100,6 +100,8 @@ type clusterLink struct {
 	ctx    context.Context // ends when the link is removed
 	cancel context.CancelFunc
 	start  sync.Once
+	// redirected counts the changes of its addresses, after which another cluster may be the twin.
+	redirected atomic.Uint32
 
 	// What the twin is told: backlog.go, offers.go.
 	accounts        *[engine.Slots]account
@@ -163,6 +165,7 @@ func (s *Service) adopt() {
 			l.walk(s.served.load()) // for what was paused or skipped
 			if !slices.Equal(old.Addrs, r.Addrs) {
 				l.forgetMembers()
+				l.redirected.Add(1)
 			}
 		}
 		links = append(links, l)

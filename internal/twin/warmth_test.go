@@ -105,6 +105,29 @@ func TestAFullStandbyForgetsTheRightKeys(t *testing.T) {
 	})
 }
 
+func TestCopiesDisplacedTheUsersOfAFullTwin(t *testing.T) {
+	story(t, func(w *world) {
+		east, west := w.pair(1, 1, func(o *node.Options) { o.MaxMemory = 8 << 20 })
+		own, others := keys("own", 10_000), keys("other", 1000)
+		west.set(kilobyte, 0, own...)
+		for range 5 {
+			west.read(own...)
+			pass(time.Second)
+		}
+		kept := west.holding(kilobyte, own)
+		east.set(kilobyte, 0, others...)
+		for range 5 {
+			west.read(own...)
+			east.read(others[:10]...)
+			pass(time.Second)
+		}
+		read, unread, lost := west.holding(kilobyte, others[:10]), west.holding(kilobyte, others[10:]), kept-west.holding(kilobyte, own)
+		if read == 0 || unread > 0 || lost > kept/20 {
+			w.Errorf("it has taken %d keys that are read and %d others, and lost %d of its own %d", read, unread, lost, kept)
+		}
+	})
+}
+
 // users read keys by Zipf's law with exponent 0.99, and fill what they miss.
 type users struct {
 	keys []string

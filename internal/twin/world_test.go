@@ -25,6 +25,8 @@ const (
 	soon = 85 * time.Millisecond
 	warm = 3 * time.Second
 	calm = 20 * time.Second
+
+	ageWithin = 10 * time.Minute
 )
 
 var long = os.Getenv("RINGCACHE_LONG") == "1"
@@ -150,15 +152,19 @@ func (s *site) drain(i int) {
 	s.kill(i)
 }
 
-// restart is SHUTDOWN SAVE and a start.
 func (s *site) restart(i int) {
+	s.shutDown(i)
+	s.start(i)
+}
+
+// shutDown is SHUTDOWN SAVE.
+func (s *site) shutDown(i int) {
 	n := s.Get(s.node(i)).Node
 	n.Stay()
 	if err := n.Close(); err != nil {
 		s.t.Fatal(err)
 	}
 	s.kill(i)
-	s.start(i)
 }
 
 func (s *site) do(line string) string {
