@@ -23,6 +23,16 @@ func (st *slotState) aged(deadline int64) bool {
 	return deadline != 0 && deadline <= st.agedBy && (deadline%agedStep == 0 || st.shifted)
 }
 
+// doubted reports whether a key of a locked slot has been aged here. A twin's value may take its
+// place, as it might after an eviction, which spares the database a load.
+func (s *Service) doubted(tx *engine.Txn, key []byte) bool {
+	if !s.ageing.has(tx.Slot()) {
+		return false
+	}
+	g, ok := tx.Glance(key)
+	return ok && g.Deadline%agedStep == 0 && s.slots[tx.Slot()].aged(g.Deadline)
+}
+
 // orderAgeing has the entries of a locked slot aged; with no reason, they have been already.
 func (s *Service) orderAgeing(slot uint16, why reason, within time.Duration, now moment) {
 	st := &s.slots[slot]

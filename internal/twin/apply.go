@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"bytes"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/engine"
@@ -114,6 +115,13 @@ func (s *Service) take(l *clusterLink, values []value, asked, read moment, stand
 			if !s.mayTake(l, tx, v.key, asked, max(asked, millis(tx.Now()))) {
 				return
 			}
+			if s.doubted(tx, v.key) {
+				if it, _ := tx.Peek(v.key); bytes.Equal(it.Value, v.data) && tx.SetDeadline(v.key, from+v.ttl) {
+					l.counters.valuesReceived.Add(1)
+					return
+				}
+				remove(tx, v.key)
+			}
 			if stored, err := tx.Adopt(v.key, v.data, from+v.ttl, !standby); err != nil {
 				l.counters.leftOut.Add(1)
 			} else if stored {
@@ -145,7 +153,7 @@ func (s *Service) mayTake(l *clusterLink, tx *engine.Txn, key []byte, asked, now
 	return tx.Serving() && tx.Window() == 0 && !r.Paused && !r.skips(key) && conflictRules.mayTake(s.pastOf(tx, key), l.serial, asked, now)
 }
 
-// choose counts the sampled names that are present, and wants the values that are missing.
+// choose counts the sampled names that are present, and wants the values that are missing or aged.
 func (k *asker) choose(names []name, sampled int, standby bool) {
 	s, now := k.s, k.s.now()
 	_, united := k.link.size(k.node)
@@ -161,11 +169,13 @@ func (k *asker) choose(names []name, sampled int, standby bool) {
 			if standby {
 				mirror(tx, n.key, n.reads)
 			}
+			doubted := s.doubted(tx, n.key)
 			switch {
 			case i < sampled && tx.Touch(n.key):
 				k.had++
-			case n.size == 0 || !united || tx.Has(n.key) || !s.mayTake(k.link, tx, n.key, now, now):
-			case n.size > min(s.budget.rate, int64(len(n.key)+s.eng.MaxValue())), len(k.wants) > maxWants, crowded && i >= sampled,
+			case n.size == 0 || !united || tx.Has(n.key) && !doubted || !s.mayTake(k.link, tx, n.key, now, now):
+			case n.size > min(s.budget.rate, int64(len(n.key)+s.eng.MaxValue())), len(k.wants) > maxWants,
+				crowded && i >= sampled && !doubted,
 				i < sampled && n.size > credit-spent: // the others were named because there was room
 				k.link.counters.leftOut.Add(1)
 			default:

@@ -294,3 +294,21 @@ func TestFormerTwinKeptTakingTheDrops(t *testing.T) {
 		north.wantHolding(0, "old", all)
 	})
 }
+
+func TestAgeingReloadedWhatTheTwinStillHad(t *testing.T) {
+	story(t, func(w *world) {
+		east, west := w.pair(1, 1, func(o *node.Options) { o.LinkBacklog = 1 << 10 })
+		gone, changed, kept := shared(east, west, "{a}gone", 500), shared(east, west, "{a}changed", 100), shared(east, west, "{a}kept", 100)
+		w.cut(east, west, true)
+		east.del(gone...)
+		east.set("new", 0, changed...)
+		pass(calm)
+		west.read(kept...)
+		w.cut(east, west, false)
+		pass(calm + warm)
+		west.wantHolding(len(changed), "new", changed)
+		if fresh, old := west.outliving(time.Hour, kept), west.outliving(ageWithin, gone); fresh != len(kept) || old > 0 {
+			w.Errorf("%d of %d unchanged keys stay, and %d deleted ones", fresh, len(kept), old)
+		}
+	})
+}
