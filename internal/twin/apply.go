@@ -158,7 +158,7 @@ func (k *asker) choose(names []name, sampled int, standby bool) {
 	s, now := k.s, k.s.now()
 	_, united := k.link.size(k.node)
 	credit, spent := s.budget.spend(0, now)+s.budget.rate, int64(0)
-	// Values that nobody is known to read would take the place of the own users' newest.
+	// Values that are not known to be popular would take the place of the own users' newest.
 	crowded := !standby && s.eng.Full()
 	k.had = 0
 	for i, n := range names {
@@ -175,7 +175,7 @@ func (k *asker) choose(names []name, sampled int, standby bool) {
 				k.had++
 			case n.size == 0 || !united || tx.Has(n.key) && !doubted || !s.mayTake(k.link, tx, n.key, now, now):
 			case n.size > min(s.budget.rate, int64(len(n.key)+s.eng.MaxValue())), len(k.wants) > maxWants,
-				crowded && i >= sampled && !doubted,
+				crowded && !doubted && (i >= sampled || n.reads < leastReads[hot]),
 				i < sampled && n.size > credit-spent: // the others were named because there was room
 				k.link.counters.leftOut.Add(1)
 			default:
