@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -104,13 +105,15 @@ func alternate(t *testing.T, url, control string, measure func(open int)) {
 	}
 }
 
-// paired gives the median of a comparison over the pairs, and its range.
+// paired gives the median of a comparison over the pairs, and its 95 % interval by the sign test.
 func paired(turns [2][]float64, compare func(closed, open float64) float64) string {
 	var all []float64
 	for i := range turns[0] {
 		all = append(all, compare(turns[0][i], turns[1][i]))
 	}
-	return fmt.Sprintf("%.3f [%.3f, %.3f] (%.3f closed, %.3f open, %d pairs)", quantile(all, 50), slices.Min(all), slices.Max(all), quantile(turns[0], 50), quantile(turns[1], 50), len(all))
+	slices.Sort(all)
+	outside := max(int(float64(len(all))/2-0.98*math.Sqrt(float64(len(all)))-0.5), 0)
+	return fmt.Sprintf("%.3f [%.3f, %.3f] (%.3f closed, %.3f open, %d pairs)", quantile(all, 50), all[outside], all[len(all)-1-outside], quantile(turns[0], 50), quantile(turns[1], 50), len(all))
 }
 
 func quantile(values []float64, percent int) float64 {
