@@ -110,7 +110,7 @@ sim-twins: ## the same drills at full length in virtual time (ONLY=twin-cut)
 
 .PHONY: hot-cost hot-recall hot-levels
 hot-cost: ## what finding hot keys costs: on against off, embedded and over the wire
-	go test -run='^$$' -bench=Detection -benchtime=15s ./internal/relief
+	go test -run='^$$' -bench=Detection -benchtime=60s ./internal/relief
 	go test -run='^$$' -bench=Window -benchtime=30x ./internal/hotkey
 
 hot-recall: ## how many of each second's 20 hottest keys are found (TRACES=folder with oltp.gz and web07.trace.xz)
