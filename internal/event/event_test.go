@@ -23,6 +23,9 @@ func TestWords(t *testing.T) {
 	if e := New(State, "active", "warming"); e.Kind != "state" || e.Text != "active, was warming" || e.Words().In("zh-CN") != "服务中，此前为预热中" {
 		t.Errorf("%+v: %v", e, e.Words())
 	}
+	if w := New(State, "left", "draining").Words(); w.ZH != "已退出，此前为迁出中" {
+		t.Error(w)
+	}
 	if w := (Event{Code: "later.release", Text: "news"}).Words(); w.ZH != "news" {
 		t.Error(w)
 	}
