@@ -1,6 +1,9 @@
 package engine
 
-import "sync/atomic"
+import (
+	"math"
+	"sync/atomic"
+)
 
 // The change log tells which keys of a slot clients have changed, and when: writes,
 // deletions (of absent keys too) and new deadlines. Reads, expiry, eviction and entries
@@ -45,9 +48,9 @@ type Changes struct {
 
 // changeLogs is what the shards share of their logs.
 type changeLogs struct {
-	listing atomic.Bool
-	keys    atomic.Int64  // listed now
-	notes   atomic.Uint64 // changes that were listed, or would have been with more room
+	until atomic.Uint64 // keys are listed while notes is less
+	keys  atomic.Int64  // listed now
+	notes atomic.Uint64 // changes that were listed, or would have been with more room
 }
 
 // changeLog is that of a shard, by the place of a slot in it; the shard lock guards it.
@@ -90,7 +93,16 @@ func (e *Engine) TrackChanges() {
 
 // ListChanges says whether changed keys are listed from now on. Whoever turns it on calls
 // TrimChanges at least once a day.
-func (e *Engine) ListChanges(on bool) { e.logs.listing.Store(on) }
+func (e *Engine) ListChanges(on bool) {
+	if on {
+		e.ListUntil(math.MaxUint64)
+	} else {
+		e.ListUntil(0)
+	}
+}
+
+// ListUntil is ListChanges(true) that ends by itself when Listed has counted that many changes.
+func (e *Engine) ListUntil(changes uint64) { e.logs.until.Store(changes) }
 
 // Listed returns how many keys are listed, how many fit, and how many changes were made
 // while listing since the start.
@@ -120,7 +132,7 @@ func (s *shard) note(slot uint16, key []byte, written bool) {
 			return
 		}
 	}
-	if !e.logs.listing.Load() && s.cells[i].Load()&cellWindow == 0 {
+	if e.logs.notes.Load() >= e.logs.until.Load() && s.cells[i].Load()&cellWindow == 0 {
 		if s.log.unlisted[i] = e.recent(); e.hasSweeper {
 			s.log.unlisted[i] += clockLag
 		}

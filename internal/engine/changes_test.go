@@ -79,6 +79,17 @@ func TestChangeLogIsBounded(t *testing.T) {
 	}
 }
 
+func TestListingEndsAtItsCount(t *testing.T) {
+	e, _ := logged(t)
+	e.ListUntil(3)
+	for i := range 10 {
+		e.Delete(1, fmt.Append(nil, i))
+	}
+	if got := e.Changes(1, false); len(got.Keys) != 3 || got.Unlisted < e.Now() {
+		t.Errorf("%+v", got)
+	}
+}
+
 // Fading is even within one slot too, and spares what is written anew, not what only gets a TTL.
 func TestRemoveOlder(t *testing.T) {
 	e, c := logged(t)

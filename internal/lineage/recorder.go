@@ -35,6 +35,7 @@ const (
 type Log interface {
 	Now() int64
 	ListChanges(on bool)
+	ListUntil(changes uint64)
 	Listed() (keys, most int64, changes uint64)
 	TrimChanges(before int64)
 }
@@ -78,7 +79,9 @@ func (r *Recorder) Members(members map[topology.NodeID]bool) {
 		}
 		if owns && !r.met && r.alone == 0 {
 			r.alone = now + diedFor
-			r.begin(now)
+			if r.begin(now); r.unsought() {
+				r.log.ListUntil(loneChanges)
+			}
 		}
 	}
 }
@@ -112,6 +115,9 @@ func (r *Recorder) Suspect(on bool) {
 	r.suspect = on
 }
 
+// unsought reports whether the node knows of no other and looks for none.
+func (r *Recorder) unsought() bool { return !r.met && !r.seeded && !r.suspect && len(r.absent) == 0 }
+
 func (r *Recorder) begin(now int64) {
 	r.until = now + linger
 	r.log.ListChanges(true)
@@ -129,7 +135,11 @@ func (r *Recorder) Tick(since int64) {
 	case lone:
 		r.until, r.trimmed = 0, 0
 	}
-	r.log.ListChanges(now < r.until || since != 0)
+	if now < r.until && since == 0 && r.unsought() {
+		r.log.ListUntil(loneChanges) // a bulk load passes that many times over between two ticks
+	} else {
+		r.log.ListChanges(now < r.until || since != 0)
+	}
 	if now-r.trimmed < trimEvery || now < r.until && now-r.trimmed < trimLongEvery {
 		return
 	}

@@ -8,15 +8,32 @@ import (
 
 type fakeLog struct {
 	now, keys, trimmed int64
-	changes            uint64
+	changes, until     uint64
 	on                 bool
 	trims              int
 }
 
 func (l *fakeLog) Now() int64                     { return l.now }
-func (l *fakeLog) ListChanges(on bool)            { l.on = on }
+func (l *fakeLog) ListChanges(on bool)            { l.on, l.until = on, 0 }
+func (l *fakeLog) ListUntil(changes uint64)       { l.on, l.until = l.changes < changes, changes }
 func (l *fakeLog) Listed() (int64, int64, uint64) { return l.keys, 100, l.changes }
 func (l *fakeLog) TrimChanges(before int64)       { l.trimmed, l.trims = before, l.trims+1 }
+
+func TestLoneNodeStopsListingBetweenTicks(t *testing.T) {
+	for seeded, want := range map[bool]uint64{false: loneChanges, true: 0} {
+		l := &fakeLog{now: 1e12}
+		r := NewRecorder(l, seeded)
+		if r.Members(map[topology.NodeID]bool{{1}: true}); !l.on || l.until != want {
+			t.Errorf("seeded %v, at the start: %+v", seeded, l)
+		}
+		if r.Tick(0); !l.on || l.until != want {
+			t.Errorf("seeded %v, after a tick: %+v", seeded, l)
+		}
+		if r.Expect(topology.NodeID{2}, 0); !l.on || l.until != 0 {
+			t.Errorf("seeded %v, with a node to wait for: %+v", seeded, l)
+		}
+	}
+}
 
 func TestRecorder(t *testing.T) {
 	l := &fakeLog{now: 1e12}
