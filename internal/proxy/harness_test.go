@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -47,12 +48,16 @@ func eventually(t testing.TB, what string, ok func() bool) {
 	check(t, clustertest.Await(ctx, what, ok))
 }
 
-// transports runs a test on event loops, and on a goroutine per connection.
+// transports runs a test on event loops, on a goroutine per connection, and on loops that pace
+// themselves as those of `ringcache proxy` do.
 func transports(t *testing.T, test func(*testing.T, Options)) {
 	t.Parallel()
 	for _, io := range []string{server.IOAuto, server.IOStd} {
 		t.Run(io, func(t *testing.T) { test(t, Options{Server: server.Options{IO: io}}) })
 	}
+	t.Run("paced", func(t *testing.T) {
+		test(t, Options{Server: server.Options{HoldProcessor: runtime.GOMAXPROCS(0) > 1}})
+	})
 }
 
 func startProxy(t testing.TB, o Options, upstream ...string) *Proxy {
