@@ -1,11 +1,13 @@
 package twin
 
 import (
+	"hash/maphash"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+	"unique"
 )
 
 // The model has one key, and tries every order of changes, loads, evictions, questions, late and lost
@@ -56,6 +58,7 @@ type modelState struct {
 
 type model struct {
 	clusters, changes, moves uint8
+	answers                  uint8 // how many may be under way at once; 0: one on every line
 	rules
 	// What else can be broken:
 	anyTwin, anyOrder, noSecondDrop, silentParcel, noParcel bool
@@ -145,12 +148,19 @@ func (m *model) lineSteps(s *modelState, from, to, node uint8, next step) {
 		return
 	}
 	var unheard age
+	var underWay uint8
 	m.eachLine(s, func(_, asker, _ uint8, l *modelLine) {
 		if asker == from {
 			unheard = max(unheard, l.heard)
 		}
+		if l.modelAnswer != (modelAnswer{}) {
+			underWay++
+		}
 	})
 	answer := func(value uint8) {
+		if m.answers > 0 && underWay == m.answers && (l.waiting || value != 0) {
+			return
+		}
 		next("answer", from, func(s *modelState) {
 			*line(s) = modelLine{lent: l.waiting, heard: l.heard, modelAnswer: modelAnswer{drop: l.waiting, value: value}}
 			if !l.waiting && value == 0 { // if it came later, it would only allow less
@@ -213,33 +223,37 @@ func (m *model) leftBehind(s *modelState) bool {
 	return false
 }
 
-// explore returns the number of states, and a shortest story that leaves an old value behind.
+// explore returns the number of states, and a shortest story that leaves an old value behind. It
+// remembers 64-bit hashes of the states, so it could overlook one: among 100 million, in one run of 3,700.
 func (m *model) explore() (states int, story string) {
 	type visit struct {
-		modelState
-		at     uint8
+		step   unique.Handle[string]
 		parent int32
-		step   string
+		at     uint8
 	}
-	first := modelState{db: 1, written: longAgo}
-	for i := range first.clusters {
-		first.clusters[i] = modelCluster{changed: longAgo, opened: longAgo, marked: longAgo}
+	s := modelState{db: 1, written: longAgo}
+	for i := range s.clusters {
+		s.clusters[i] = modelCluster{changed: longAgo, opened: longAgo, marked: longAgo}
 	}
-	queue, seen := []visit{{modelState: first}}, map[modelState]bool{first: true}
-	var s, successor modelState
+	seed := maphash.MakeSeed()
+	queue, visits, seen := []modelState{s}, []visit{{}}, map[uint64]struct{}{maphash.Comparable(seed, s): {}}
+	var successor modelState
 	var i int32
 	next := func(name string, at uint8, change func(*modelState)) {
 		successor = s
-		if change(&successor); successor != s && !seen[successor] {
-			seen[successor], queue = true, append(queue, visit{successor, at, i, name})
+		if change(&successor); successor == s {
+			return
+		}
+		if seen[maphash.Comparable(seed, successor)] = struct{}{}; len(seen) > len(visits) {
+			queue, visits = append(queue, successor), append(visits, visit{unique.Make(name), i, at})
 		}
 	}
-	for ; int(i) < len(queue); i++ {
-		if s = queue[i].modelState; m.leftBehind(&s) {
-			for ; i > 0; i = queue[i].parent {
-				story = ", " + []string{"A: ", "B: ", "C: ", ""}[queue[i].at] + queue[i].step + story
+	for ; len(queue) > 0; i++ {
+		if s, queue = queue[0], queue[1:]; m.leftBehind(&s) {
+			for ; i > 0; i = visits[i].parent {
+				story = ", " + []string{"A: ", "B: ", "C: ", ""}[visits[i].at] + visits[i].step.Value() + story
 			}
-			return len(queue), strings.TrimPrefix(story, ", ")
+			return len(visits), strings.TrimPrefix(story, ", ")
 		}
 		for c := range m.clusters {
 			m.clientSteps(&s, c, next)
@@ -250,21 +264,22 @@ func (m *model) explore() (states int, story string) {
 			next("tick", 3, m.pass)
 		}
 	}
-	return len(queue), ""
+	return len(visits), ""
 }
 
 func TestModelLeavesNoOldValueBehind(t *testing.T) {
-	sizes := [][3]uint8{{2, 1, 0}}
+	models := []model{{clusters: 2, changes: 1}}
 	if !testing.Short() {
-		sizes = append(sizes, [3]uint8{2, 2, 0}, [3]uint8{2, 1, 1})
+		models = append(models, model{clusters: 2, changes: 2}, model{clusters: 2, changes: 1, moves: 1})
 	}
 	if os.Getenv("RINGCACHE_LONG") == "1" {
-		sizes = append(sizes, [3]uint8{2, 1, 2}, [3]uint8{2, 2, 1}, [3]uint8{3, 1, 0})
+		models = append(models, model{clusters: 2, changes: 1, moves: 2}, model{clusters: 2, changes: 2, moves: 1},
+			model{clusters: 3, changes: 1, answers: 2})
 	}
-	for _, n := range sizes {
-		m := model{clusters: n[0], changes: n[1], moves: n[2], rules: conflictRules}
+	for _, m := range models {
+		m.rules = conflictRules
 		states, story := m.explore()
-		if t.Logf("%d clusters, %d changes, %d moves: %d states", n[0], n[1], n[2], states); story != "" {
+		if t.Logf("%d clusters, %d changes, %d moves: %d states", m.clusters, m.changes, m.moves, states); story != "" {
 			t.Error(story)
 		}
 	}
