@@ -5,11 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
-	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/servers"
@@ -59,14 +55,14 @@ func startSide(line string, cpu int, l load) (*side, error) {
 // block puts load on the server for a time, and returns its CPU-seconds per million
 // requests and the requests per second.
 func (s *side) block(d time.Duration) (cpu, rate float64, err error) {
-	before, err := cpuTime(s.server.PID())
+	before, err := servers.CPUTime(s.server.PID())
 	if err != nil {
 		return 0, 0, err
 	}
 	begin := time.Now()
 	n, err := s.drive(d)
 	span := time.Since(begin)
-	after, e := cpuTime(s.server.PID())
+	after, e := servers.CPUTime(s.server.PID())
 	if err = errors.Join(err, e); err != nil {
 		return 0, 0, err
 	}
@@ -95,29 +91,4 @@ func (s *side) drive(d time.Duration) (n int, err error) {
 func (s *side) stop() {
 	s.gen.close()
 	_ = s.server.Term(context.Background(), stopWait)
-}
-
-// cpuTime is what the threads of a process have run, in system calls too. Threads
-// that have ended are missing, so a server must not end any within a block.
-func cpuTime(pid int) (sum time.Duration, err error) {
-	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
-	if err != nil || len(files) == 0 {
-		return 0, fmt.Errorf("no scheduler statistics of process %d: it has ended, or the kernel keeps none", pid)
-	}
-	for _, name := range files {
-		b, err := os.ReadFile(name)
-		if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ESRCH) {
-			continue
-		}
-		if err != nil {
-			return 0, err
-		}
-		first, _, _ := strings.Cut(string(b), " ")
-		ns, err := strconv.ParseInt(first, 10, 64)
-		if err != nil {
-			return 0, fmt.Errorf("%s: %w", name, err)
-		}
-		sum += time.Duration(ns)
-	}
-	return sum, nil
 }

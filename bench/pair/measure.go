@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/bench/internal/servers"
 )
 
 // result compares A with one other server. Without load, CPU is in per cent of a core.
@@ -103,7 +104,7 @@ func (o *options) rest(_ io.Writer, sides []*side, _ load) (results []result, er
 	for _, wait := range []time.Duration{span / 2, span} {
 		<-time.After(wait)
 		for i, s := range sides {
-			total, err := cpuTime(s.server.PID())
+			total, err := servers.CPUTime(s.server.PID())
 			if err != nil {
 				return nil, err
 			}

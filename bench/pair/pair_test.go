@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/bench/internal/servers"
 )
 
 func TestMedian(t *testing.T) {
@@ -33,12 +35,12 @@ func TestMedian(t *testing.T) {
 }
 
 func TestCPUTime(t *testing.T) {
-	before, err := cpuTime(os.Getpid())
+	before, err := servers.CPUTime(os.Getpid())
 	if err != nil {
 		t.Skip(err)
 	}
 	for after := before; after == before; {
-		if after, err = cpuTime(os.Getpid()); err != nil || after < before {
+		if after, err = servers.CPUTime(os.Getpid()); err != nil || after < before {
 			t.Fatal(after, before, err)
 		}
 	}

@@ -152,7 +152,7 @@ func (o *options) takeTurns(setups []setup, l load, stored bool) ([]samples, err
 
 func (s setup) nodeTime() (sum time.Duration) {
 	for _, n := range s.nodes {
-		d, _ := cpuTime(n.PID()) // a node that has ended fails the load
+		d, _ := servers.CPUTime(n.PID()) // a node that has ended fails the load
 		sum += d
 	}
 	return sum
