@@ -129,5 +129,5 @@ var catalog = map[Code]struct {
 var terms = map[string]string{
 	"joining": "加入中", "warming": "预热中", "active": "服务中", "draining": "迁出中", "left": "已退出",
 	"alive": "正常", "degraded": "降级", "suspect": "疑似故障", "dead": "故障",
-	"pause": "暂停", "resume": "继续",
+	"pause": "暂停", "resume": "继续", "(hidden)": "（已隐藏）",
 }

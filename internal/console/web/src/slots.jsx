@@ -54,7 +54,7 @@ function MapCard() {
 }
 
 function Slot({ slot }) {
-  const { data, error } = useData('slot', { slot }, 0), s = data?.[0]
+  const { data, error } = useData('slot', { slot }, 5), s = data?.[0]
   return (
     <Card id="slot" title={t('slotN', parseInt(slot))} actions={s?.pinned ? <Act kind="unpin" args={[slot]} /> : <Act kind="pin" preset={{ slots: slot }} />}>
       {s ? <Facts of={[
@@ -88,7 +88,7 @@ const Reports = ({ reports }) => (
       { name: t('user'), left: true, cell: r => r.user || '–' },
       { name: t('takes'), cell: r => (r.ended_ms ? duration(r.ended_ms - r.began_ms) : <Tag level="info">{t('running')}</Tag>) },
       { name: t('slots'), cell: r => count(r.slots) },
-      { name: t('moved'), cell: r => `${count(r.keys)} (${bytes(r.bytes)})` },
+      { name: t('moved'), cell: r => count(r.keys) + (r.bytes ? ` (${bytes(r.bytes)})` : '') }, // keys fetched on demand count no bytes
       { name: t('dropped'), cell: r => (r.dropped ? <b class="odd">▲ {count(r.dropped)}</b> : 0) },
       { name: t('missesPeak'), cell: r => `${count(r.misses_before)} → ${count(r.misses_peak)}` },
     ]} />
