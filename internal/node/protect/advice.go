@@ -89,7 +89,7 @@ func ratesOf(episodes []episode, since, now int64, trial protection.Rule) (r rat
 			r.Unfilled += each * float64(e.misses)
 			continue
 		}
-		duplicates, took := each*float64(e.misses-e.first), e.stored-e.missed
+		duplicates, took := each*float64(e.misses-e.first), e.took()
 		again := duplicates > 0 && e.deleted == 0 && stampeded[e.name]
 		r.Loads += each * float64(e.misses)
 		r.Duplicates += duplicates
@@ -122,6 +122,11 @@ func (s *Service) episodes() (all []episode, since int64) {
 	s.sample.mu.Lock()
 	defer s.sample.mu.Unlock()
 	all, since = slices.Clone(s.sample.episodes), s.o.Now()
+	for _, e := range s.sample.open {
+		if e.stored != 0 {
+			all = append(all, *e)
+		}
+	}
 	for _, e := range all {
 		since = min(since, e.began)
 	}

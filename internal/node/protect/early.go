@@ -1,6 +1,8 @@
 package protect
 
 import (
+	"bytes"
+	"math"
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
@@ -23,7 +25,13 @@ const (
 	leastSlack, mostSlack = 20, 1000
 	// muchRead is how many reads must come within two leads of the deadline before one misses.
 	muchRead = 3
+	// noLead stands for the lead of a key whose loaders do not overwrite it. A refill would be wasted.
+	noLead = math.MaxUint32
 )
+
+// djangoHeaders is in the first of the two keys that Django's cache_page reads for a page. Whoever
+// refills the page stores both, so an early miss of this one would only cause a second query.
+var djangoHeaders = []byte("views.decorators.cache.cache_header.")
 
 // leads has the lead of keys that several readers wanted, since keys under one rule can differ widely.
 // A cell holds half of a key's ID and the lead in ms. A key simply replaces another in its cell.
@@ -38,14 +46,16 @@ func (t *leads) note(id keyID, took, life int64) {
 		slack = min(max(life/10, leastSlack), mostSlack)
 	}
 	lead := took + max(took, slack)
-	if was := t.of(id); was > lead {
+	if was := t.of(id); was > lead && was != noLead {
 		lead += (was - lead) * 3 / 4 // a quick load says little about the next one
 	}
 	if life > 0 {
 		lead = min(lead, max(life/2, 1))
 	}
-	t.cell(id).Store(uint64(id)>>32<<32 | uint64(lead))
+	t.set(id, lead)
 }
+
+func (t *leads) set(id keyID, lead int64) { t.cell(id).Store(uint64(id)>>32<<32 | uint64(lead)) }
 
 // of returns the lead of a key, or 0.
 func (t *leads) of(id keyID) int64 {
@@ -75,7 +85,10 @@ func (s *Service) Early(r *Rule, db dbkey.DB, slot uint16, key, head []byte, dea
 	if lead == 0 {
 		lead = r.lead()
 	}
-	if deadline-now > 2*lead || loader.IsLease(head) || !s.chooses(r, at, deadline, now, lead) {
+	if lead == noLead || deadline-now > 2*lead || loader.IsLease(head) || bytes.Contains(key, djangoHeaders) {
+		return false
+	}
+	if !s.chooses(r, at, deadline, now, lead) {
 		return false
 	}
 	r.early.Add(1)

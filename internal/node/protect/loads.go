@@ -103,8 +103,9 @@ func (s *Service) missed(r *Rule, at place, now int64) {
 	}
 }
 
-// filled ends the load of a key that has been written, and now lives until deadline.
-func (s *Service) filled(r *Rule, at place, deadline, now int64) {
+// filled ends the load of a key that has been written, and now lives until deadline. adds says
+// that the write would not overwrite a value.
+func (s *Service) filled(r *Rule, at place, deadline, now int64, adds bool) {
 	st := s.lock(at.slot)
 	defer st.mu.Unlock()
 	l := st.loads[at.id]
@@ -114,7 +115,11 @@ func (s *Service) filled(r *Rule, at place, deadline, now int64) {
 	s.wake(st, l)
 	if took := now - l.began; l.began != 0 && took <= max(longestLoad, r.collapse) {
 		r.noteLoad(took)
-		if l.shared && r.Early {
+		switch {
+		case !l.shared || !r.Early:
+		case adds:
+			s.leads.Load().set(at.id, noLead)
+		default:
 			s.leads.Load().note(at.id, took, deadline-now)
 		}
 	}

@@ -59,6 +59,7 @@ type episode struct {
 	deletes       int64
 	raced         int64 // loads that a delete has overtaken
 	added         bool  // its store would not have overwritten a value
+	timing
 }
 
 func (t *sample) follows(slot uint16) bool {
@@ -98,8 +99,10 @@ func (s *Service) SampleMiss(db dbkey.DB, slot uint16, key []byte, weight uint32
 	case e == nil:
 	case e.missed == 0:
 		e.missed, e.misses, e.first = s.o.Now(), counts, counts
+		e.noteMiss(e.missed)
 	default: // so the misses that the first one stood for were mostly duplicates
 		e.misses, e.first = e.misses+1, 1
+		e.noteMiss(s.o.Now())
 	}
 }
 
@@ -107,25 +110,35 @@ func (s *Service) sampleWrite(d *edit, key []byte, deletes bool) {
 	db, slot, weight := d.db, d.slot, d.weight
 	s.sample.mu.Lock()
 	defer s.sample.mu.Unlock()
-	if !deletes {
-		weight = followed
+	if deletes {
+		if e, counts := s.follow(db, slot, key, weight); e != nil {
+			e.deleted, e.deletes, e.raced = s.o.Now(), counts, e.first
+		}
+		return
 	}
-	e, counts := s.follow(db, slot, key, weight)
-	switch {
-	case e == nil:
-	case deletes:
-		e.deleted, e.deletes, e.raced = s.o.Now(), counts, e.first
-	default:
+	id := s.place(db, slot, key).id
+	e := s.sample.open[id]
+	if e == nil {
+		return
+	}
+	if e.stored == 0 {
 		e.stored, e.added = s.o.Now(), d.adds
-		s.endEpisode(s.place(db, slot, key).id, e)
+	}
+	e.unanswered--
+	if !e.doubtful() {
+		s.endEpisode(id, e)
 	}
 }
 
-// follow returns the episode of a key, or nil, and for how many the present event counts. The sample
+// follow returns the episode of a key, or nil, and for how many a miss or a delete counts. The sample
 // is locked.
 func (s *Service) follow(db dbkey.DB, slot uint16, key []byte, weight uint32) (e *episode, counts int64) {
 	t, id := &s.sample, s.place(db, slot, key).id
 	e = t.open[id]
+	if e != nil && e.stored != 0 { // it was only waiting for further stores
+		s.endEpisode(id, e)
+		e = nil
+	}
 	if e != nil || weight == followed {
 		return e, 1
 	}

@@ -135,7 +135,7 @@ func (s *Service) judge(tx *engine.Txn, d *edit, key []byte, patience *protectio
 		return deadline
 	}
 	if s.loads.Load() > 0 {
-		s.filled(r, at, cmp.Or(deadline, g.Deadline), now)
+		s.filled(r, at, cmp.Or(deadline, g.Deadline), now, d.adds)
 	}
 	if patience != nil {
 		patience.Stored(key, millis(now))
