@@ -51,9 +51,10 @@ serves_twice() {
 try_unit() {
     local unit=$root/usr/lib/systemd/system/ringcache.service start
     [ "$(stat -c %a "$root/etc/ringcache/ringcache.env")" = 600 ]
+    [ "$(stat -c %a "$root/etc/ringcache/proxy.env")" = 600 ]
     bash -c '. "$0" && complete -p ringcache' "$root/usr/share/bash-completion/completions/ringcache" | has ringcache
     printf '[Unit]\nDefaultDependencies=no\n' >"${unit%/*}/sysinit.target"
-    systemd-analyze verify --root="$root" ringcache.service 2>&1 | nothing
+    systemd-analyze verify --root="$root" ringcache.service ringcache-proxy.service 2>&1 | nothing
     rm "${unit%/*}/sysinit.target"
     systemd-analyze security --offline=true --threshold=20 "$unit" | tail -1
     systemd-sysusers --root="$root" 2>/dev/null

@@ -39,6 +39,14 @@ func TestUnitAllowsEverySystemCall(t *testing.T) {
 	}
 }
 
+// Only the node's unit is checked against the sources, so the proxy's must not differ from it.
+func TestProxyUnitHasTheSandboxOfTheNode(t *testing.T) {
+	_, node, found := strings.Cut(read(t, "linux/ringcache.service"), "\nCapabilityBoundingSet=")
+	if !found || !strings.HasSuffix(read(t, "linux/ringcache-proxy.service"), node) {
+		t.Error("linux/ringcache-proxy.service must end as linux/ringcache.service does, from CapabilityBoundingSet on")
+	}
+}
+
 // expand adds system calls, and those in systemd's groups, to a set.
 func expand(t *testing.T, names []string, set map[string]bool) {
 	for _, name := range names {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
 	"github.com/ringcache/ringcache/internal/ops/alert"
+	"github.com/ringcache/ringcache/internal/ops/diagnose"
 )
 
 // sendAlerts serves alert-url until stop is called, so also while the node drains.
@@ -14,6 +15,9 @@ func sendAlerts(src alert.Source, c *config.Config) (stop func()) {
 	var wg sync.WaitGroup
 	if c.AlertURL != "" {
 		o := alert.Options{URL: c.AlertURL, Format: c.AlertFormat, Secret: c.AlertSecret, Language: c.AlertLanguage, Logger: c.Options.Logger}
+		if ca := authorityOf(c); ca != "" {
+			o.Access.Flags = []diagnose.Flag{{Name: "tls-ca", Value: ca}}
+		}
 		wg.Go(func() { alert.Run(ctx, src, o) }) // ends with ctx
 	}
 	return func() {

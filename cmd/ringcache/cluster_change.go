@@ -32,13 +32,13 @@ func change(cmd *cobra.Command, verb, done string) *cobra.Command {
 			return err
 		}
 		if detach {
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), "begun; "+detachNote)
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), "begun; "+pasteable(cmd.OutOrStdout(), detachNote))
 			return err
 		}
 		back, err := followChange(cmd, c, n, gone)
 		if err != nil {
 			if cmd.Context().Err() != nil {
-				fmt.Fprintln(cmd.ErrOrStderr(), detachNote)
+				fmt.Fprintln(cmd.ErrOrStderr(), pasteable(cmd.ErrOrStderr(), detachNote))
 				return nil
 			}
 			return err
@@ -277,7 +277,7 @@ gets progress bars; other output gets a line for every ten per cent.`,
 		switch {
 		case cmd.Context().Err() != nil:
 			if w.running > 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), detachNote)
+				fmt.Fprintln(cmd.ErrOrStderr(), pasteable(cmd.ErrOrStderr(), detachNote))
 			}
 			return nil
 		case err == nil && fault == nil && !w.asJSON:

@@ -89,7 +89,7 @@ say --skip none.`,
 		for _, l := range links {
 			fmt.Fprintf(w, "link %s is added; %s\n", l.Name, linkState(&l.Total))
 			if l.Total.State == controlapi.LinkDown {
-				fmt.Fprintln(w, `it comes up once both clusters have added each other; see "ringcache cluster link status"`)
+				fmt.Fprintln(w, pasteable(w, "it comes up once both clusters have added each other; see `ringcache cluster link status`"))
 			}
 		}
 	})
@@ -132,7 +132,7 @@ func sampledText(ratio float64) string { return cmp.Or(yes(ratio < 0, "-"), perc
 
 func linksTable(w io.Writer, links []controlapi.Link) {
 	if len(links) == 0 {
-		fmt.Fprintln(w, `no links; "ringcache cluster link add" makes one`)
+		fmt.Fprintln(w, pasteable(w, "no links; `ringcache cluster link add NAME HOST:PORT... --skip PREFIXES` makes one"))
 	}
 	for i, l := range links {
 		t := &l.Total

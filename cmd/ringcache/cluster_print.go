@@ -54,13 +54,13 @@ func statusTable(w io.Writer, s controlapi.Status) {
 	}
 	fmt.Fprintf(w, "state\t%s\n", s.State)
 	if s.State == controlapi.StateOK && (f.Level == diagnose.Warning || f.Level == diagnose.Critical) {
-		fmt.Fprintln(w, "\tall slots are served, but the finding needs attention; `ringcache top` says what to do")
+		fmt.Fprintln(w, pasteable(w, "\tall slots are served, but the finding needs attention; `ringcache top` says what to do"))
 	}
 	for _, p := range s.Problems {
 		fmt.Fprintf(w, "\t%s\n", p)
 	}
 	for _, text := range s.Notes {
-		fmt.Fprintf(w, "note\t%s\n", text)
+		fmt.Fprintf(w, "note\t%s\n", pasteable(w, text))
 	}
 	troubleLines(w, &s)
 	fmt.Fprintf(w, "members\t%d, %d own slots\n", s.Members, s.Owners)
@@ -193,10 +193,10 @@ func planTable(w io.Writer, p controlapi.Plan) {
 		fmt.Fprintf(w, "no room\tfor about %d keys, the coldest first: reads of them would miss\n", p.KeysEvicted)
 	}
 	for _, text := range p.Warnings {
-		fmt.Fprintf(w, "warning\t%s\n", text)
+		fmt.Fprintf(w, "warning\t%s\n", pasteable(w, text))
 	}
 	for _, text := range p.Notes {
-		fmt.Fprintf(w, "note\t%s\n", text)
+		fmt.Fprintf(w, "note\t%s\n", pasteable(w, text))
 	}
 	fmt.Fprintln(w, "\nNODE\tSLOTS\tAFTER\tKEYS\tAFTER\tBYTES\tAFTER")
 	for _, n := range p.Nodes {

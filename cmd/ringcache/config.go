@@ -158,6 +158,6 @@ func (o *output) print(w io.Writer, v any, table func(io.Writer)) error {
 		return enc.Encode(v)
 	}
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	table(textOnly{tw}) // before the columns are measured
+	table(textOnly{tw, new(accessOf(w))}) // before the columns are measured
 	return tw.Flush()
 }

@@ -51,17 +51,22 @@ func (f *accessFlags) addInherited(cmd *cobra.Command, addrs *[]string) {
 		setSubject(flags, connecting, "addr")
 	}
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		a, err := config.LoadAccess(cmp.Or(*file, os.Getenv(config.FileVariable)), os.Environ())
+		path := cmp.Or(*file, os.Getenv(config.FileVariable))
+		a, err := config.LoadAccess(path, os.Environ())
 		if err != nil && *file != "" {
 			return err
 		}
 		if err != nil { // the file of a service may be closed to an operator who does not need it
 			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", err)
+			path = ""
 		}
 		if addrs != nil && len(a.Addrs) > 0 && !flags.Changed("addr") {
 			*addrs = a.Addrs
 		}
 		f.inherit(a, flags.Changed)
+		access := f.suggested(cmd, path, addrs)
+		cmd.SetOut(textOnly{unfiltered(cmd.OutOrStdout()), &access})
+		cmd.SetErr(textOnly{unfiltered(cmd.ErrOrStderr()), &access})
 		return nil
 	}
 }

@@ -56,16 +56,3 @@ func TestEveryCommandThatConnectsTakesAFile(t *testing.T) {
 	}
 	walk(newRoot())
 }
-
-func TestTopSuggestedCommandsWithABareTLSFlag(t *testing.T) {
-	t.Setenv("RINGCACHE_TLS_CA", "ca.pem")
-	cmd := newTop()
-	err := cmd.ParseFlags([]string{"--tls-cert", "my cert.pem", "--tls-key", "/keys/own.key", "--password", "secret"})
-	if err != nil || cmd.PreRunE(cmd, nil) != nil {
-		t.Fatal(err)
-	}
-	access := accessOf(cmd.Flags())
-	if access["ringcache"] != " --tls-cert 'my cert.pem' --tls-key /keys/own.key" || access["redis-cli"] != " --cacert ca.pem --cert 'my cert.pem' --key /keys/own.key" {
-		t.Errorf("%q", access)
-	}
-}

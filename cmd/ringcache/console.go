@@ -60,6 +60,7 @@ func attachConsole(ops *adminhttp.Server, n *node.Parts, c *config.Config, lasti
 		advertised, _, _ := net.SplitHostPort(addr)
 		bound, _, _ := net.SplitHostPort(c.Admin)
 		pages := console.New(n.Local, console.Options{Cluster: o.ClusterName, Single: o.Single, Secret: o.ClusterSecret, Accepted: o.AcceptedSecrets, Addr: addr, TLS: o.TLSCert != "",
+			CA: authorityOf(c), ClientCerts: o.TLSCA != "" && !strings.EqualFold(o.TLSAuthClients, "no") && !strings.EqualFold(o.TLSAuthClients, "optional"),
 			Hosts: append([]string{advertised, bound}, c.AdminHosts...), Proxies: c.AdminProxies, ClusterReport: n.Node.Collector().ClusterReport, Spent: n.Control.Spent,
 			LastingTicket: lastingTicket,
 			OnLogin:       func(user string, from netip.Addr) { n.Node.Record(event.New(event.Login, user, from)) }})

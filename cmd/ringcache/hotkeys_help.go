@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/ringcache/ringcache/internal/ops/diagnose"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
 
@@ -16,7 +17,8 @@ func hotHelp(w io.Writer, keys []controlapi.HotKey) {
 	}
 	k := keys[i]
 	fmt.Fprintf(w, "\nOrdinary clients read %s %d times a second at its owner. What would help:\n", k.Key, k.OwnerReads)
-	fmt.Fprintf(w, "  - the proxy's near cache, which needs no change to them but the address:\n      ringcache proxy --upstream %s --near-cache 64mb\n", k.Addr)
+	fmt.Fprintln(w, "  - the proxy's near cache, which needs no change to them but the address:")
+	suggest(w, "      ", "ringcache proxy --upstream "+diagnose.ShellWord(k.Addr)+" --near-cache 64mb", "")
 	if k.Help.Tracking {
 		fmt.Fprintf(w, "  - the client's own cache (CLIENT TRACKING, as in redis-py, node-redis, Jedis, Lettuce\n    and rueidis), which would leave about %d reads a second.\n", k.Help.TrackedReads)
 	} else {

@@ -23,15 +23,16 @@ func hotTable(w io.Writer, hot controlapi.Hot) {
 		written = written || k.State == string(hotkey.Written)
 		r := k.Remedy
 		if k.State == string(hotkey.Proposed) {
-			fmt.Fprintf(w, "\nLevel %s would leave about %d of %d reads/s at the owner if all readers follow it; %d processes take part, and a read may be %d ms old:\n"+
-				"  ringcache hotkeys approve '%s'\n", r.Level, r.OwnerReads, k.WantedReads, r.Processes, r.StalenessMS, strings.ReplaceAll(k.Key, "'", `\x27`))
+			fmt.Fprintf(w, "\nLevel %s would leave about %d of %d reads/s at the owner if all readers follow it; %d processes take part, and a read may be %d ms old:\n",
+				r.Level, r.OwnerReads, k.WantedReads, r.Processes, r.StalenessMS)
+			suggest(w, "  ", "ringcache hotkeys approve", k.Key)
 		}
 	}
 	switch {
 	case unrelieved:
-		fmt.Fprintln(w, "\nSome keys have a level, but most of their reads still reach the owner. "+whoFollows)
+		fmt.Fprintln(w, "\nSome keys have a level, but most of their reads still reach the owner. "+pasteable(w, whoFollows))
 	case unheard:
-		fmt.Fprintln(w, "\nNo client follows the level of some keys. "+whoFollows)
+		fmt.Fprintln(w, "\nNo client follows the level of some keys. "+pasteable(w, whoFollows))
 	}
 	hotHelp(w, hot.Keys)
 	if written {
@@ -40,10 +41,10 @@ func hotTable(w io.Writer, hot controlapi.Hot) {
 	silentLine(w, hot.Silent)
 }
 
-const whoFollows = `A level relieves only
-  - typed caches and groups in Go;
-  - plain reads in Go, if a rule or pin covers the key (ringcache hotkeys pin KEY);
-  - any client of a proxy that runs with --near-cache.`
+const whoFollows = "A level relieves only\n" +
+	"  - typed caches and groups in Go;\n" +
+	"  - plain reads in Go, if a rule or pin covers the key (`ringcache hotkeys pin KEY`);\n" +
+	"  - any client of a proxy that runs with --near-cache."
 
 func hotRows(w io.Writer, keys []controlapi.HotKey, when string) {
 	if len(keys) == 0 {
@@ -131,7 +132,7 @@ func bigTable(w io.Writer, big controlapi.Big) {
 			cmp.Or(r.User, "-"), timeText(r.LastMS))
 	}
 	if len(big.Refused) > 0 {
-		fmt.Fprintln(w, "If the size is intended: ringcache cluster max-value SIZE")
+		fmt.Fprintln(w, "If the size is intended: "+accessOf(w).Complete("ringcache cluster max-value SIZE"))
 	}
 	silentLine(w, big.Silent)
 }

@@ -150,10 +150,10 @@ func newImportStatus() *cobra.Command {
 			fmt.Fprintln(w)
 		}
 		for _, text := range o.Problems {
-			fmt.Fprintln(w, "problem\t"+text)
+			fmt.Fprintln(w, "problem\t"+pasteable(w, text))
 		}
 		for _, text := range o.Pending {
-			fmt.Fprintln(w, "pending\t"+text)
+			fmt.Fprintln(w, "pending\t"+pasteable(w, text))
 		}
 	}
 	return importCommand(cmd, f, table, func(ctx context.Context, c *importer.Cluster, from []importer.Source) (*cutover.Overview, error) {

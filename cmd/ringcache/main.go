@@ -42,13 +42,15 @@ func run() int {
 	defer stop()
 	cobra.EnableCommandSorting = false // commands are added in the order of their use
 	root := newRoot()
-	root.SetOut(textOnly{os.Stdout})
-	root.SetErr(textOnly{os.Stderr})
-	err := root.ExecuteContext(ctx)
+	root.SetOut(textOnly{w: os.Stdout})
+	root.SetErr(textOnly{w: os.Stderr})
+	root.SetContext(ctx)
+	cmd, err := root.ExecuteC()
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintln(root.ErrOrStderr(), "ringcache: "+urlPassword.ReplaceAllString(err.Error(), "$1:xxxxx@"))
+	text := pasteable(cmd.ErrOrStderr(), err.Error())
+	fmt.Fprintln(root.ErrOrStderr(), "ringcache: "+urlPassword.ReplaceAllString(text, "$1:xxxxx@"))
 	var coded *codedError
 	switch {
 	case errors.Is(err, ringcache.ErrConfig):

@@ -9,10 +9,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
-	"github.com/ringcache/ringcache/internal/ops/diagnose"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
@@ -38,16 +36,7 @@ what the rules have saved. A load is a miss that is followed by a store of its k
 are estimated from a sample of the last ten minutes or less. See docs/develop/protect.md.`,
 	}
 	cmd.AddCommand(newProtectRule())
-	return query(cmd, question[controlapi.Protection]("PROTECTION"), func(w io.Writer, p controlapi.Protection) {
-		protectionTable(w, p, connectionOf(cmd.Flags()))
-	})
-}
-
-// connectionOf returns the flags that a suggested command needs to reach the same cluster.
-func connectionOf(flags *pflag.FlagSet) string {
-	addrs, _ := flags.GetStringSlice("addr")
-	return yes(flags.Changed("addr"), " --addr "+diagnose.ShellWord(strings.Join(addrs, ","))) +
-		yes(flags.Changed("tls"), " --tls="+flags.Lookup("tls").Value.String()) + accessOf(flags)["ringcache"]
+	return query(cmd, question[controlapi.Protection]("PROTECTION"), protectionTable)
 }
 
 // unmatchedNote warns of a rule that fits none of the keys that are being loaded. Most frameworks
@@ -57,7 +46,7 @@ func unmatchedNote(w io.Writer, rule string, loaded []controlapi.LoadedPrefix) {
 	if err != nil || len(loaded) == 0 {
 		return
 	}
-	hint := "`ringcache protect` lists those that are."
+	hint := pasteable(w, "`ringcache protect` lists those that are.")
 	for _, row := range slices.Backward(loaded) {
 		p, err := hotkey.ParsePattern(row.Keys)
 		if err != nil || r.Covers(p) || p.Covers(r.Pattern) {
@@ -132,7 +121,7 @@ func protectRuleOf(args []string) (string, error) {
 
 func percentOf(part, all int64) int64 { return (200*part + all) / max(2*all, 1) }
 
-func protectionTable(w io.Writer, p controlapi.Protection, connection string) {
+func protectionTable(w io.Writer, p controlapi.Protection) {
 	if len(p.Prefixes) == 0 {
 		fmt.Fprintln(w, "no recent loads")
 	} else {
@@ -151,7 +140,8 @@ func protectionTable(w io.Writer, p controlapi.Protection, connection string) {
 		if l.Raced > 0 {
 			fmt.Fprintf(w, " A DEL overtook %d a minute, which may have stored an old row.", l.Raced)
 		}
-		fmt.Fprintf(w, " If these keys are loaded after a miss:\n  ringcache protect rule set '%s'%s\n", strings.ReplaceAll(row.Advice, "'", `\x27`), connection)
+		fmt.Fprintln(w, " If these keys are loaded after a miss:")
+		suggest(w, "  ", "ringcache protect rule set", row.Advice)
 	}
 	if len(p.Rules) > 0 {
 		fmt.Fprintln(w)

@@ -7,11 +7,16 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/ringcache/ringcache/internal/ops/diagnose"
 )
 
 // textOnly is what all commands print to. Names, keys and errors come from clients and servers, so
 // it lets nothing through that a terminal would obey.
-type textOnly struct{ w io.Writer }
+type textOnly struct {
+	w      io.Writer
+	access *diagnose.Access // for the commands that are suggested here; may be nil
+}
 
 // Write takes whole characters, as fmt and encoding/json write them.
 func (t textOnly) Write(b []byte) (int, error) {

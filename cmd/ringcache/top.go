@@ -10,10 +10,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
-	"github.com/ringcache/ringcache/internal/ops/diagnose"
 	"github.com/ringcache/ringcache/internal/ops/top"
 )
 
@@ -51,7 +49,7 @@ Without a terminal, or with -o json, it prints once.
 		}
 		o.Lang = cmp.Or(o.Lang, os.Getenv("LC_ALL"), os.Getenv("LC_MESSAGES"), os.Getenv("LANG"))
 		o.Color = !*noColor && os.Getenv("NO_COLOR") == ""
-		o.Access = accessOf(flags)
+		o.Access = accessOf(cmd.OutOrStdout())
 		tls, _ := flags.GetBool("tls")
 		first, err := top.Fetch(cmd.Context(), c, tls)
 		out, asJSON := cmd.OutOrStdout(), output.format == "json"
@@ -81,20 +79,4 @@ Without a terminal, or with -o json, it prints once.
 		}
 		return err
 	})
-}
-
-// accessOf returns the flags with which the commands that top suggests connect as top did. Passwords
-// are left out. ringcache inherits the environment, but redis-cli must be told what came from there.
-func accessOf(flags *pflag.FlagSet) map[string]string {
-	access := map[string]string{}
-	for _, names := range [][2]string{{"config"}, {"user", "user"}, {"tls-ca", "cacert"}, {"tls-cert", "cert"}, {"tls-key", "key"}, {"tls-name", "sni"}, {"insecure", "insecure"}} {
-		f := flags.Lookup(names[0])
-		if f.Value.String() == f.DefValue {
-			continue
-		}
-		value := yes(f.NoOptDefVal == "", " "+diagnose.ShellWord(f.Value.String()))
-		access["ringcache"] += yes(f.Changed, " --"+f.Name+value)
-		access["redis-cli"] += yes(names[1] != "", " --"+names[1]+value)
-	}
-	return access
 }

@@ -133,7 +133,7 @@ func TestTextOnlyKeepsTheMeaningOfJSON(t *testing.T) {
 	const text = "缓存\t\n\r\x1b\x7f\u009b\u202e"
 	var out bytes.Buffer
 	var back string
-	if err := json.NewEncoder(textOnly{&out}).Encode(text); err != nil {
+	if err := json.NewEncoder(textOnly{w: &out}).Encode(text); err != nil {
 		t.Fatal(err)
 	}
 	if err := json.Unmarshal(out.Bytes(), &back); err != nil || back != text || strings.ContainsAny(out.String(), "\r\x1b\x7f\u009b\u202e") {

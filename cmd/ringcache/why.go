@@ -37,7 +37,7 @@ See docs/operate/troubleshooting.md.`,
 }
 
 func printWhy(w io.Writer, v controlapi.Why) {
-	fmt.Fprintf(w, "%s\n\n", strings.TrimSpace(v.Text+"\n"+v.Advice))
+	fmt.Fprintf(w, "%s\n\n", strings.TrimSpace(v.Text+"\n"+pasteable(w, v.Advice)))
 	fmt.Fprintf(w, "cause\t%s (%s)\nslot\t%d on %s\n", v.Cause, v.Sure, v.Slot, v.Owner)
 	away := func(ms int64) time.Duration { return time.Since(time.UnixMilli(ms)).Abs().Truncate(time.Second) }
 	if v.At != 0 {

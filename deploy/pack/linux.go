@@ -12,9 +12,12 @@ import (
 // installed lists the files of a package. Distributions differ in where zsh looks.
 func (r *release) installed(b binary, zshDir string) []file {
 	return append([]file{
+		{path: "etc/ringcache/proxy.env", mode: 0o600, data: read("deploy/linux/proxy.env")},
+		text("etc/ringcache/proxy.yaml", read("deploy/linux/proxy.yaml")),
 		{path: "etc/ringcache/ringcache.env", mode: 0o600, data: read("deploy/linux/ringcache.env")},
 		text("etc/ringcache/ringcache.yaml", read("deploy/linux/ringcache.yaml")),
 		program("usr/bin/ringcache", b.data),
+		text("usr/lib/systemd/system/ringcache-proxy.service", read("deploy/linux/ringcache-proxy.service")),
 		text("usr/lib/systemd/system/ringcache.service", read("deploy/linux/ringcache.service")),
 		text("usr/lib/sysusers.d/ringcache.conf", read("deploy/linux/sysusers.conf")),
 		text("usr/share/bash-completion/completions/ringcache", r.completions["bash"]),

@@ -42,6 +42,7 @@ type Options struct {
 	URL, Format, Secret, Language string
 	Transport                     http.RoundTripper // nil: the default
 	Logger                        *slog.Logger
+	Access                        diagnose.Access // for the commands of the steps
 }
 
 // notes is what a sender leaves for its successor.
@@ -109,6 +110,9 @@ func (m *message) about(f diagnose.Finding) bool {
 func (s *sender) announce(p *diagnose.ClusterReport) {
 	if f := p.TopFinding; f.Incident() {
 		m := newMessage(p, s.Language)
+		for i := range m.Steps {
+			m.Steps[i].Command = s.Access.Complete(m.Steps[i].Command)
+		}
 		switch i := slices.IndexFunc(s.Open, func(o message) bool { return o.about(f) && (o.Addr == f.Addr || f.Level != diagnose.Critical) }); {
 		case i < 0:
 			s.Open, s.Queue = append(s.Open, m), append(s.Queue, m)

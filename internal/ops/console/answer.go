@@ -108,14 +108,15 @@ func (a *answer) send(w http.ResponseWriter, r *http.Request) {
 // failure is a refusal. Pages translate the code, or show the text.
 type failure struct {
 	status int
-	Code   string `json:"code"`
-	Text   string `json:"error"`
+	Code   string  `json:"code"`
+	Text   string  `json:"error"`
+	Access *access `json:"access,omitempty"`
 }
 
 func (f *failure) Error() string { return f.Text }
 
 func failf(status int, code, format string, args ...any) *failure {
-	return &failure{status, code, fmt.Sprintf(format, args...)}
+	return &failure{status: status, Code: code, Text: fmt.Sprintf(format, args...)}
 }
 
 var (

@@ -148,18 +148,6 @@ func (p *planner) command(name string, args ...string) string {
 	return "ringcache " + name + " " + shellLine(words)
 }
 
-// connection returns the flags with which a command reaches this node as that user.
-func (c *Console) connection(user string) []string {
-	flags := []string{"--addr", c.o.Addr}
-	if user != defaultUser {
-		flags = append(flags, "--user", user)
-	}
-	if c.o.TLS {
-		flags = append(flags, "--tls")
-	}
-	return flags
-}
-
 // shellLine quotes words in place, and joins them.
 func shellLine(words []string) string {
 	for i, w := range words {

@@ -49,9 +49,11 @@ type Options struct {
 	Secret string
 	// Accepted are the secrets that other members may seal with while Secret is being changed.
 	Accepted []string
-	// Addr and TLS describe the node's data port, for the commands that pages offer to copy.
-	Addr string
-	TLS  bool
+	// These describe the node's data port, for the commands that pages offer to copy.
+	Addr        string
+	TLS         bool
+	CA          string // the file of a private authority
+	ClientCerts bool   // clients need certificates
 	// Hosts are the names that the console answers to, beside localhost and IP addresses.
 	Hosts []string
 	// Proxies are trusted to protect what they forward.

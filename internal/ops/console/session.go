@@ -105,7 +105,9 @@ func (c *Console) authenticate(r *call) error {
 		r.User = defaultUser
 		return nil
 	}
-	return errLogin
+	refusal := *errLogin
+	refusal.Access = c.accessOf(defaultUser) // for the command that prints a link
+	return &refusal
 }
 
 // Spent reports whether a session has logged out or a plan has been confirmed, as far as this node
@@ -196,5 +198,6 @@ func (c *Console) describe(r *call) (*answer, error) {
 	}
 	return marshal(map[string]any{"cluster": c.o.Cluster, "addr": c.o.Addr, "user": r.User, "logged_in": r.ID != "", "single": c.o.Single, "may": may,
 		"connection": shellLine(c.connection(r.User)),
+		"access":     c.accessOf(r.User),
 		"dev":        c.linkLasts()})
 }

@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
@@ -24,9 +23,8 @@ func OfStatus(status *controlapi.Status, connection string) []Finding {
 	if status.State != controlapi.StateDegraded {
 		return nil
 	}
-	problems := strings.Join(status.Problems[:min(len(status.Problems), maxProblems)], "; ") + "."
 	f := finding(Warning, 0, say("The cluster is degraded", "集群已降级")).
-		detail(Words{EN: problems, ZH: problems}).
+		detail(problemsOf(status.Problems[:min(len(status.Problems), maxProblems)])).
 		step(say("See all problems.", "查看全部问题。"), "ringcache cluster status "+connection)
 	f.Rule = "status"
 	return []Finding{*f}

@@ -18,9 +18,8 @@ type Options struct {
 	Filter string // rows must contain it, in any case
 	Lang   string // of the top finding and the events
 	Color  bool
-	Every  time.Duration // between snapshots
-	// Access has for each program, such as redis-cli, the flags that it needs to reach this cluster.
-	Access map[string]string
+	Every  time.Duration   // between snapshots
+	Access diagnose.Access // for the commands that findings suggest
 }
 
 type figures = diagnose.Figures
@@ -89,6 +88,10 @@ func (o Options) Select(s Snapshot) *Snapshot {
 	s.Changes = slices.DeleteFunc(slices.Clone(s.Changes), func(c controlapi.Change) bool { return lacks(c.Kind, c.Addr, c.PeerAddr) })
 	s.Events = slices.DeleteFunc(slices.Clone(s.Events), func(e diagnose.Event) bool { return lacks(e.Says.In(o.Lang)) })
 	slices.SortStableFunc(s.Members, func(a, b diagnose.Member) int { return cmp.Compare(o.place(&a), o.place(&b)) })
+	s.Sentence, s.Also = o.Access.InFinding(s.Sentence), slices.Clone(s.Also)
+	for i := range s.Also {
+		s.Also[i] = o.Access.InFinding(s.Also[i])
+	}
 	return &s
 }
 
@@ -170,15 +173,6 @@ func nodeTable(members []diagnose.Member) table {
 	return t
 }
 
-// withAccess adds to a suggested command what only the person at this terminal knows.
-func (o Options) withAccess(command string) string {
-	program, args, _ := strings.Cut(command, " ")
-	if program == "redis-cli" { // it takes no flags behind the command
-		return program + o.Access[program] + " " + args
-	}
-	return command + o.Access[program]
-}
-
 // topFinding says what is wrong and what to do, and then the rest, which a small screen cuts off.
 func (o Options) topFinding(s *Snapshot, width int) (lines []line) {
 	say := func(st style, text string) {
@@ -186,7 +180,7 @@ func (o Options) topFinding(s *Snapshot, width int) (lines []line) {
 			lines = append(lines, wrap(text, st, width)...)
 		}
 	}
-	f := &s.Sentence
+	f := o.Access.InFinding(s.Sentence)
 	title := strings.ToUpper(f.Level) + ": " + f.Title.In(o.Lang)
 	if f.SinceMS > 0 {
 		title += diagnose.Words{EN: " (since {0})", ZH: "（自 {0} 起）"}.With(clock(f.SinceMS, s.AtMS)).In(o.Lang)
@@ -200,7 +194,10 @@ func (o Options) topFinding(s *Snapshot, width int) (lines []line) {
 	for i, step := range f.Steps {
 		say(normal, fmt.Sprintf("%d. %s", i+1, step.Text.In(o.Lang)))
 		if step.Command != "" {
-			say(bold, "   "+o.withAccess(step.Command))
+			lines = append(lines, wrapCommand(step.Command, width)...)
+		}
+		if note := o.Access.PasswordNote(step.Command).In(o.Lang); note != "" {
+			say(dim, "   "+note)
 		}
 	}
 	for _, d := range details {
@@ -218,7 +215,7 @@ func (o Options) topFinding(s *Snapshot, width int) (lines []line) {
 		say(normal, m.Mark+"  "+at+" "+m.Text.In(o.Lang))
 	}
 	for _, also := range s.Also {
-		say(normal, "- "+also.Title.In(o.Lang))
+		say(normal, "- "+o.Access.InText(also.Title.In(o.Lang)))
 	}
 	if s.HotError != "" {
 		say(dim, "Hot keys are not shown: "+s.HotError)

@@ -2,6 +2,7 @@ package top
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -86,6 +87,23 @@ func wrap(text string, st style, limit int) (lines []line) {
 		}
 		lines, text = append(lines, line{head, st}), indent+strings.TrimLeft(text[len(head):], " ")
 	}
+}
+
+// shellWord is a word of a command, with its quotes.
+var shellWord = regexp.MustCompile(`(?:'[^']*'|\\.|\S)+`)
+
+// wrapCommand breaks a command between its words with backslashes, so that its lines can be pasted.
+func wrapCommand(command string, limit int) (lines []line) {
+	const indent, more = "  ", ` \`
+	text := indent
+	for _, word := range shellWord.FindAllString(clean(command), -1) {
+		longer := text + " " + word + more
+		if head, _ := fitting(longer, limit); head != longer && text != indent {
+			lines, text = append(lines, wrap(text+more, bold, limit)...), indent
+		}
+		text += " " + word
+	}
+	return append(lines, wrap(text, bold, limit)...)
 }
 
 // short writes a number with three digits and a decimal prefix.

@@ -63,6 +63,7 @@ func logins(b tab, c *cluster) {
 	b.fill("user", "chen", "password", "wrong")
 	b.click("#login .primary")
 	b.shows("#login", "Wrong user or password")
+	b.shows("#login .command", "ringcache console --addr "+c.nodes[0].Addr)
 	b.inspect("login")
 	b.fill("password", "chen-pw")
 	b.click("#login .primary")
@@ -121,6 +122,8 @@ func largeValues(b tab, _ *cluster) {
 	b.shows("#refused", "cart:</script>", "order-svc", "293 KiB")
 	b.change("[data-kind=scan]")
 	b.shows("#sizes", "report:", "98 KiB")
+	b.shows(".headline .command", "ringcache cluster max-value 1mb --addr ", " --user li")
+	b.shows(".headline", "RINGCACHE_PASSWORD")
 	b.inspect("large")
 }
 

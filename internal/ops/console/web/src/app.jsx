@@ -83,7 +83,7 @@ function Screen({ name }) {
 }
 
 function App() {
-  const route = useRoute(), [{ session, error: loginError }, setSession, logout] = useSession()
+  const route = useRoute(), [{ session, error: loginError, access }, setSession, logout] = useSession()
   const [theme, switchTheme] = useTheme(), [, redraw] = useState(), [dialog, open] = useState()
   if (saved) route.at = null
   const past = !!(saved || route.at), { data: picture, error } = usePicture(route.at, session)
@@ -114,7 +114,7 @@ function App() {
         </div>
       </header>
       <main class={stale ? 'stale' : null} data-screen={route.screen}>
-        {session === null ? <section class="card login"><h1>{t('login')}</h1><Login error={loginError} done={setSession} /></section> : (
+        {session === null ? <section class="card login"><h1>{t('login')}</h1><Login access={access} error={loginError} done={setSession} /></section> : (
           <>
             {session && <Banner stale={stale} error={error} />}
             {session && loginError?.code == 'ticket' ? !session.logged_in && <p class="banner info">{t('onlyLooking')}</p> : !session?.logged_in && <Failure error={loginError} />}
@@ -130,7 +130,7 @@ function App() {
       )}
       {dialog == 'help' && <Help close={close} />}
       {dialog == 'find' && picture && <Find close={close} />}
-      {dialog == 'login' && session && <Dialog title={t('login')} close={close}><Login addr={session.addr} dev={session.dev} done={s => (closeDialog(), setSession(s))} /></Dialog>}
+      {dialog == 'login' && session && <Dialog title={t('login')} close={close}><Login access={session.access} dev={session.dev} done={s => (closeDialog(), setSession(s))} /></Dialog>}
       {dialog?.kind && picture && <Change order={dialog} close={close} />}
     </Page.Provider>
   )

@@ -3,7 +3,8 @@ import { useEffect, useState } from 'preact/hooks'
 import { news, post } from './api.js'
 import { HotState, Remedy } from './hot.jsx'
 import { gone } from './members.jsx'
-import { closeDialog, Command, Dialog, Facts, Failure, Field, Form, Key, Pending, Sign, Silent, Table, usePage } from './parts.jsx'
+import { Command } from './command.jsx'
+import { closeDialog, Dialog, Facts, Failure, Field, Form, Key, Pending, Sign, Silent, Table, usePage } from './parts.jsx'
 import { protectForm, ProtectTrial } from './protect.jsx'
 import { Running } from './slots.jsx'
 import { bandwidth, bytes, count, duration, message, percent, say, t, term, when } from './text.js'
@@ -76,7 +77,7 @@ const Trial = ({ trial }) => (
 )
 
 const Undo = ({ of: p }) => (p.undo.length > 0 || p.kind == 'drain') && (
-  <><h3>{t('undo')}</h3>{p.kind == 'drain' ? <p>{t('undoDrain')}</p> : p.undo.map(text => <Command text={text} />)}</>
+  <><h3>{t('undo')}</h3>{p.kind == 'drain' ? <p>{t('undoDrain')}</p> : p.undo.map(text => <Command text={text} quiet />)}</>
 )
 
 function Proposal({ of: p }) {

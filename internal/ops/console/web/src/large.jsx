@@ -1,7 +1,8 @@
 // Large values: those that were refused, and those that cost most.
 import { useData } from './api.js'
 import { Client } from './nodes.jsx'
-import { Act, Card, Command, Headline, Key, Meter, NodeLink, Pending, Silent, Since, Table, usePage } from './parts.jsx'
+import { Command, shellWord } from './command.jsx'
+import { Act, Card, Headline, Key, Meter, NodeLink, Pending, Silent, Since, Table, usePage } from './parts.jsx'
 import { href } from './route.js'
 import { bandwidth, bytes, count, rich, t, when } from './text.js'
 
@@ -11,7 +12,7 @@ function Alarm({ recent, limit, large }) {
   if (!recent.length) return <Headline level="ok" title={t('noRefusals')}><p>{t('valueLimit', limit)}</p>{large > 0 && <p>{t('acceptedLarge', count(large))}</p>}</Headline>
   const worst = recent.reduce((a, b) => (b.count > a.count ? b : a))
   const enough = Math.min(2 ** Math.ceil(Math.log2(Math.max(mib, ...recent.map(r => r.size)) / mib)), 512)
-  const raise = <Command text={`ringcache cluster max-value ${enough}mb --addr ${worst.addr}`} />
+  const raise = <Command connect text={`ringcache cluster max-value ${enough}mb --addr ${shellWord(worst.addr)}`} />
   const steps = <><h2>{t('todo')}</h2><ol class="steps"><li>{t('largeStep1')}</li><li>{t('largeStep2')}{raise}</li></ol></>
   return (
     <Headline level="warning" aside={steps} title={t('refusals', count(recent.reduce((sum, r) => sum + r.count, 0)))}>

@@ -4,7 +4,8 @@ import { Curves } from './charts.jsx'
 import { SaveIncident } from './incident.jsx'
 import { Links } from './links.jsx'
 import { conspicuous, fullness, Members } from './members.jsx'
-import { Card, Command, Copy, Events, Facts, Headline, Key, Sign, Since, usePage } from './parts.jsx'
+import { Command, connected } from './command.jsx'
+import { Card, Copy, Events, Facts, Headline, Key, Sign, Since, usePage } from './parts.jsx'
 import { href } from './route.js'
 import { SlotMap, troubled } from './slotmap.jsx'
 import { bytes, count, fullTime, micros, percent, say, t, term, when, zone } from './text.js'
@@ -18,23 +19,23 @@ const isCalm = ({ sentence: s }) => s.level == 'ok' || s.rule == 'status' || s.r
 
 const linkOf = f => href(screenOf(f), { node: screenOf(f) == 'nodes' && f.addr ? f.addr : null })
 
-function asText({ cluster, at_ms, sentence: s, timeline, order }) {
+function asText({ cluster, at_ms, sentence: s, timeline, order }, access) {
   return [
     `[${cluster} ${fullTime(at_ms)} ${zone()}] ${say(s.title)}`,
     s.since_ms && `${t('from')} ${fullTime(s.since_ms)}`,
     ...s.details.map(say),
     ...timeline.map(m => `${m.mark} ${when(m.at_ms)} ${say(m.text)}`),
     say(order),
-    ...s.steps.map((step, i) => `${i + 1}. ${say(step.text)} ${step.command}`),
+    ...s.steps.map((step, i) => `${i + 1}. ${say(step.text)} ${connected(step.command, access)}`),
   ].filter(Boolean).join('\n')
 }
 
 export function Sentence() {
-  const { picture, route } = usePage(), s = picture.sentence
+  const { picture, route, session } = usePage(), s = picture.sentence
   const steps = s.steps.length > 0 && (
     <>
       <h2>{t('todo')}</h2>
-      <ol class="steps">{s.steps.map(step => <li>{say(step.text)}{step.command && <Command text={step.command} />}</li>)}</ol>
+      <ol class="steps">{s.steps.map(step => <li>{say(step.text)}{step.command && <Command connect text={step.command} />}</li>)}</ol>
     </>
   )
   return (
@@ -44,7 +45,7 @@ export function Sentence() {
       {s.level != 'ok' && (
         <div class="row">
           {screenOf(s) != route.screen && <a class="button primary" href={linkOf(s)}>{t('open', (screenOf(s) == 'nodes' && s.addr) || term('screen', screenOf(s)))}</a>}
-          <Copy text={() => asText(picture)}>{t('copyAll')}</Copy>
+          <Copy text={() => asText(picture, session.access)}>{t('copyAll')}</Copy>
         </div>
       )}
     </Headline>

@@ -71,8 +71,6 @@ export function Copy({ text, children = t('copy') }) {
   return navigator.clipboard && <button type="button" onClick={copy}>{copied ? t('copied') : children}</button>
 }
 
-export const Command = ({ text }) => <div class="command"><code>{visible(text)}</code><Copy text={() => text} /></div>
-
 // Act is the button of a change. It exists only for those who may make it.
 export function Act({ kind, args, preset, children = term('do', kind), ...rest }) {
   const { session, past, ask } = usePage()

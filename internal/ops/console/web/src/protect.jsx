@@ -1,6 +1,7 @@
 // Database: which prefixes send it duplicate loads, the rule that would help, and what the rules have saved.
 import { useData } from './api.js'
-import { Act, Card, Command, Facts, Headline, Key, Meter, Pending, Silent, Table, usePage } from './parts.jsx'
+import { Command } from './command.jsx'
+import { Act, Card, Facts, Headline, Key, Meter, Pending, Silent, Table, usePage } from './parts.jsx'
 import { count, percent, rich, t, term } from './text.js'
 
 const duplicates = loads => (loads.loads ? loads.duplicates / loads.loads : 0)

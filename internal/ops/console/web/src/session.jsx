@@ -1,14 +1,15 @@
 // Logging in, by password or by the link that `ringcache console` prints.
 import { useEffect, useState } from 'preact/hooks'
 import { get, news, post } from './api.js'
-import { Command, Failure, Field, Form } from './parts.jsx'
+import { Command } from './command.jsx'
+import { Failure, Field, Form } from './parts.jsx'
 import { t } from './text.js'
 
 // useSession returns {session, error}. The session is undefined at first, and null if a login is needed.
 export function useSession() {
   const [state, setState] = useState({})
   const refresh = error => get('session').then(session => setState({ session, error }), refusal => {
-    if (refusal.code == 'login') return setState({ session: null, error })
+    if (refusal.code == 'login') return setState({ session: null, error, access: refusal.access })
     setState(before => ({ ...before, error: refusal }))
     setTimeout(refresh, 3000)
   })
@@ -31,7 +32,7 @@ export function useSession() {
   return [state, session => setState({ session }), () => post('logout').then(() => refresh(), refresh)]
 }
 
-export function Login({ addr, dev, error: earlier, done }) {
+export function Login({ access, dev, error: earlier, done }) {
   const [error, setError] = useState(), [named, setNamed] = useState()
   if (dev && !named) return <div id="login" class="stack"><p>{t('loginDev')}</p><button onClick={() => setNamed(true)}>{t('loginOther')}</button></div>
   return (
@@ -41,7 +42,7 @@ export function Login({ addr, dev, error: earlier, done }) {
       <Failure error={error ?? earlier} />
       <button class="primary">{t('login')}</button>
       <p class="note">{t('loginHint')}</p>
-      <Command text={'ringcache console' + (addr ? ' --addr ' + addr : '')} />
+      <Command connect access={access} text={'ringcache console' + (access ? ' --addr ' + access.addr : '')} />
     </Form>
   )
 }
