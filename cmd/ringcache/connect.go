@@ -166,6 +166,9 @@ func operator(cmd *cobra.Command, run func(c *controlclient.Client, args []strin
 		if err = cmp.Or(checkAddrs(*addrs), err); err != nil {
 			return usage(err)
 		}
+		if access.user != "" && access.password == "" {
+			return usage(fmt.Errorf("user %q without a password: set RINGCACHE_PASSWORD, or give --password", access.user))
+		}
 		c, err := controlclient.NewClient(respclient.Options{Dialer: dial, Username: access.user, Password: access.password, ClientName: "ringcache-cli"}, *addrs...)
 		if err != nil {
 			return usage(err)
@@ -189,6 +192,9 @@ func plain(err error) error {
 	}
 	if strings.Contains(err.Error(), "NOAUTH") {
 		return errors.New("the node needs a password (NOAUTH): set RINGCACHE_PASSWORD, or give --password")
+	}
+	if strings.Contains(err.Error(), "certificate signed by unknown authority") && !strings.Contains(err.Error(), "--from") {
+		return fmt.Errorf("%w; name a private authority's certificate with --tls-ca or RINGCACHE_TLS_CA", err)
 	}
 	if text, ok := strings.CutPrefix(err.Error(), "ERR "); ok {
 		return errors.New(text)

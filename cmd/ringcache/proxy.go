@@ -55,7 +55,7 @@ to the old one. See docs/develop/proxy.md.
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, err := load()
 		if err != nil {
-			return err
+			return blameAuthority(err)
 		}
 		if len(c.Proxy.Upstream.Addrs) == 0 {
 			return usage(errors.New("upstream is missing; name a node behind the proxy, as in --upstream 127.0.0.1:7001"))
@@ -78,6 +78,15 @@ func blameEnvironment(err error) error {
 		}
 	}
 	return err
+}
+
+// blameAuthority explains why a proxy wants a certificate in a shell that has the nodes' authority.
+func blameAuthority(err error) error {
+	const name = setting.EnvPrefix + "TLS_CA"
+	if os.Getenv(name) == "" || !strings.Contains(err.Error(), "tls-cert: is missing") {
+		return err
+	}
+	return fmt.Errorf("%w\n  a proxy takes %s for its clients: if that is meant for the nodes, run `env -u %[2]s ringcache proxy --upstream-tls-ca FILE ...`", err, name)
 }
 
 // runProxy runs a proxy until ctx ends.

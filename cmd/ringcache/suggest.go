@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/diagnose"
 )
 
@@ -105,10 +107,25 @@ func suggest(w io.Writer, indent, command, arg string) {
 			line = command + " " + quoted + a.Missing(command)
 		}
 	}
+	if strings.HasPrefix(command, diagnose.Proxy) {
+		line = withoutAccessVariables() + line
+	}
 	fmt.Fprintln(w, indent+line)
 	if note := a.PasswordNote(command).EN; note != "" {
 		fmt.Fprintln(w, indent+note)
 	}
+}
+
+// withoutAccessVariables returns what must precede a proxy in this shell, or "". The variables that say
+// how to reach a node would tell it how to listen.
+func withoutAccessVariables() string {
+	unset := ""
+	for _, key := range []string{"ADDR", "CONFIG", "TLS", "TLS_CA", "TLS_CERT", "TLS_KEY"} {
+		if os.Getenv(setting.EnvPrefix+key) != "" {
+			unset += "-u " + setting.EnvPrefix + key + " "
+		}
+	}
+	return yes(unset != "", "env "+unset)
 }
 
 // authorityOf returns the file of a node's private authority for the commands that it suggests, or "".

@@ -36,6 +36,14 @@ func TestSuggestedCommandLackedWhatCameFromTheEnvironment(t *testing.T) {
 		stdout, _ := runTo(t, exitOK, command(t, c.then, strings.Fields(strings.ReplaceAll(found[1], "'", ""))...))
 		contains(t, stdout, addr)
 	}
+
+	// Whoever has left something out is told how to give it.
+	_, stderr := runTo(t, exitFailed, command(t, password, "top", "--addr", addr, "--tls"))
+	contains(t, stderr, "--tls-ca")
+	_, stderr = runTo(t, exitUsage, command(t, nil, "top", "--config", file, "--user", "li"))
+	contains(t, stderr, "RINGCACHE_PASSWORD")
+	_, stderr = runTo(t, exitUsage, command(t, []string{"RINGCACHE_TLS_CA=" + a.ca}, "proxy", "--upstream", addr))
+	contains(t, stderr, "env -u RINGCACHE_TLS_CA")
 }
 
 func TestEachProgramGetsItsOwnFlags(t *testing.T) {
@@ -57,7 +65,7 @@ func TestEachProgramGetsItsOwnFlags(t *testing.T) {
 It takes the password from RINGCACHE_PASSWORD.
 ringcache hotkeys approve --addr a:1 --user 'l i' --tls --tls-ca ca.pem -- '-k'
 It takes the password from RINGCACHE_PASSWORD.
-ringcache proxy --upstream b:1 --upstream-username 'l i' --upstream-tls --upstream-tls-ca ca.pem
+env -u RINGCACHE_TLS_CA ringcache proxy --upstream b:1 --upstream-username 'l i' --upstream-tls --upstream-tls-ca ca.pem
 It takes the password from RINGCACHE_UPSTREAM_PASSWORD.
 redis-cli --user 'l i' --cacert ca.pem --tls -p 1 info
 It takes the password from REDISCLI_AUTH.

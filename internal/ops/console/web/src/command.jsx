@@ -16,6 +16,9 @@ export function connected(command, access) {
   return kind == 'redis-cli' ? kind + flags + plain.slice(kind.length) : plain + flags
 }
 
+// unbroken keeps a line from ending after the dashes of a flag.
+const unbroken = text => text.split(/( )/).map(word => (word.startsWith('--') ? <span>{word}</span> : word))
+
 // Command shows a command as it is, or with connect as connected makes it. quiet leaves the note out.
 export function Command({ text, connect, quiet, access: given }) {
   const { session } = usePage(), access = given ?? session?.access, kind = kindOf(text)
@@ -27,7 +30,7 @@ export function Command({ text, connect, quiet, access: given }) {
   ].filter(Boolean).join(' ')
   return (
     <div>
-      <div class="command"><code>{visible(command)}</code><Copy text={() => command} /></div>
+      <div class="command"><code>{unbroken(visible(command))}</code><Copy text={() => command} /></div>
       {notes && <p class="note">{notes}</p>}
     </div>
   )
