@@ -52,7 +52,7 @@ eventually prints '^0$' redis exists page:1
 prints '^1$' redis exists user:1
 
 page docs/develop/proxy.md
-terminal '# listens on'
+terminal '7001 --addr 127.0.0.1:6379'
 listens 6379
 eventually prints PONG redis-cli ping
 run 'redis-cli mset'
