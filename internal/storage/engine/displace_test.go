@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"testing"
 
 	"github.com/ringcache/ringcache/eviction"
@@ -236,5 +237,31 @@ func TestHeatMapWarmsAndCoolsCopies(t *testing.T) {
 		if got := tx.Heat(keyFor(i * crowdSlots)); got != want {
 			t.Errorf("key %d has %#x, want %#x", i, got, want)
 		}
+	}
+}
+
+// The first keys fill the main queue unread. After a restart they displaced those of other nodes.
+func TestAWarmFileMadeUnreadKeysProven(t *testing.T) {
+	path, o := filepath.Join(t.TempDir(), "arena"), Options{Now: newClock().now, MaxBytes: 1 << 20, Shards: 4, Seed: 1}
+	c := &crowd{T: t, e: reopen(t, path, o), value: make([]byte, 200)}
+	n := c.fits()
+	c.write(0, n)
+	c.read(n*9/10, n/10, 2)
+	c.write(n, n/2)
+	count := func() (keys [levels]int) {
+		for i := range n + n/2 {
+			if slot := uint16(i % crowdSlots); has(c.e, slot, keyFor(i)) {
+				tx := c.e.LockAny(slot)
+				keys[tx.Heat(keyFor(i)).level()]++
+				tx.Unlock()
+			}
+		}
+		return keys
+	}
+	before := count()
+	mustClose(t, c.e)
+	c.e = reopen(t, path, o)
+	if after := count(); after != before || before[levelProven] == 0 || before[levelUnread] < n/2 {
+		t.Errorf("keys by level: %v, and %v before the restart", after, before)
 	}
 }

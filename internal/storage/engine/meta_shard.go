@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"math/bits"
 )
 
@@ -44,6 +45,15 @@ func (s *shard) encode(w *metaWriter) {
 	s.encodeSlots(w)
 }
 
+// savedTurn is 0 for a segment of the main queue that is not proven. Earlier releases would refuse a
+// flag for that, and to them it only seems to have been begun long ago.
+func (g *segment) savedTurn() uint32 {
+	if g.queue == main && !g.proven {
+		return 0
+	}
+	return max(g.turn, 1)
+}
+
 func (g *segment) encode(w *metaWriter, flags uint64) {
 	w.num(flags)
 	w.num(uint64(g.start))
@@ -53,7 +63,7 @@ func (g *segment) encode(w *metaWriter, flags uint64) {
 	w.num(uint64(g.live))
 	w.num(uint64(g.count))
 	w.num(uint64(g.vols))
-	w.num(uint64(g.turn))
+	w.num(uint64(g.savedTurn()))
 	w.num(uint64(g.held))
 	w.num(g.born)
 	w.sint(g.soonest)
@@ -81,10 +91,12 @@ func (s *shard) decode(r *metaReader, c *claims, births uint64, classed bool) (c
 		}
 	}
 	s.decodeGhosts(r, c)
-	// The file does not say which segments are proven. A shard with ghosts has evicted, and then
-	// little else enters its main queue.
+	// See savedTurn. A file of an earlier release says that all are proven, which cannot be in a
+	// shard without ghosts: it has not evicted.
 	for id := s.queues[main].oldest; id != 0; id = s.segs[id].newer {
-		s.segs[id].proven = s.ghosts.sets > 0
+		g := &s.segs[id]
+		g.proven = g.turn != 0 && s.ghosts.sets > 0
+		g.turn = cmp.Or(g.turn, s.begun)
 	}
 	for i := range s.classBytes {
 		s.classBytes[i] = int64(r.num(1 << 62))

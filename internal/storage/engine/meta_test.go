@@ -49,7 +49,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"censuses": kept, "bindings": kept, "freeBindings": follows, "lastingKeys": follows, "lastingBytes": kept, "replaced": fresh, "sameCensus": fresh, "working": fresh}},
 		{segment{}, map[string]string{
 			"start": kept, "blocks": kept, "newer": follows, "older": follows, "queue": follows, "lane": kept, "size": kept, "live": kept,
-			"count": kept, "lasting": kept, "vols": kept, "turn": kept, "held": kept, "born": kept, "soonest": kept, "latest": kept, "proven": follows, "floor": fresh, "postponed": fresh}},
+			"count": kept, "lasting": kept, "vols": kept, "turn": kept, "held": kept, "born": kept, "soonest": kept, "latest": kept, "proven": kept, "floor": fresh, "postponed": fresh}},
 		{body{}, map[string]string{
 			"refs": kept, "slabs": kept, "spare": fresh, "size": follows, "blocks": follows, "versions": fresh, "journal": fresh, "keeper": fresh,
 			"draft": fresh, "users": fresh, "freed": fresh, "home": follows}},
