@@ -76,6 +76,9 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 	o := c.Options
 	o.WholeProcess = true
 	limitRuntime(o, os.Getenv("GOMEMLIMIT"), debug.SetMemoryLimit)
+	if !c.AdminPprof {
+		footprint.StopProfile()
+	}
 	footprint.ShedProgram()
 	confinement := confineGarbage()
 	defer confinement.End()

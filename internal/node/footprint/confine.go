@@ -85,7 +85,7 @@ func need() int64 {
 		}
 	}
 	live, objects, free, total, released := v[0], v[1], v[2], v[3], v[4]
-	return total - released - objects - free + live + live/garbageShare + runtimeHeadroom
+	return total - released - idleProfile() - objects - free + live + live/garbageShare + runtimeHeadroom
 }
 
 // runtimeHeadroom makes up for what the runtime keeps free below its limit, 1 MiB at least.

@@ -146,7 +146,7 @@ func Round(n int64) int64 { return (max(n, 0) + Step - 1) / Step * Step }
 // Runtime is what the Go runtime holds of the system's memory: heap, stacks and
 // its own tables. The arena of the entries is not part of it.
 func Runtime() int64 {
-	return difference("/memory/classes/total:bytes", "/memory/classes/heap/released:bytes")
+	return difference("/memory/classes/total:bytes", "/memory/classes/heap/released:bytes") - idleProfile()
 }
 
 // difference subtracts one metric of the runtime from another.
@@ -159,4 +159,14 @@ func difference(a, b string) int64 {
 		}
 	}
 	return int64(s[0].Value.Uint64()) - int64(s[1].Value.Uint64())
+}
+
+// metric reads one of the runtime; 0 if it has none of that name.
+func metric(name string) int64 {
+	s := [...]metrics.Sample{{Name: name}}
+	metrics.Read(s[:])
+	if s[0].Value.Kind() != metrics.KindUint64 {
+		return 0
+	}
+	return int64(s[0].Value.Uint64())
 }

@@ -23,8 +23,33 @@ func ShedProgram() {
 		return
 	}
 	for _, m := range cleanMappings(smaps, program) {
-		_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, m.from, m.to-m.from, syscall.MADV_DONTNEED) // if not, the meter counts them
+		m.divide()
+		m.advise(syscall.MADV_DONTNEED)
 	}
+}
+
+const (
+	// pieceBytes is the most that the use of one page of the program makes resident.
+	pieceBytes = 16 << 10
+	// maxPieces keeps a large program far below the kernel's limit of mappings.
+	maxPieces = 2048
+	// adviseDontDump is MADV_DONTDUMP, which package syscall lacks.
+	adviseDontDump = 16
+)
+
+// divide makes many small mappings of one. Where the page cache has large folios, the kernel maps up
+// to 2 MiB around a page that is used, and soon the whole program; but never beyond the page's mapping.
+// Neighbours stay apart if a flag differs. This one changes nothing: no core dump has such pages.
+func (m mapping) divide() {
+	end := min(m.to, m.from+maxPieces*pieceBytes)
+	for from := m.from + pieceBytes; from < end; from += 2 * pieceBytes {
+		mapping{from, min(from+pieceBytes, end)}.advise(adviseDontDump)
+	}
+}
+
+// advise may fail: then the meter counts the pages.
+func (m mapping) advise(advice uintptr) {
+	_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, m.from, m.to-m.from, advice)
 }
 
 // mapping is a range of addresses.
