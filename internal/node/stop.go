@@ -37,7 +37,6 @@ func (n *Node) Drain(ctx context.Context) error {
 	lends := n.savesEntries() && !n.control.Removed()
 	if n.savesEntries() {
 		n.barrier.Keep(lends)
-		n.transfer.Lend(lends)
 	}
 	why, err := n.steps.Drain(ctx)
 	if !lends {

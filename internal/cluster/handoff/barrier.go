@@ -81,6 +81,7 @@ type Barrier struct {
 	parked   map[uint16]parkedSlot
 	exported map[uint16]exportedSlot
 	leftOver map[uint16]leftOver
+	lastLeft *reconcile.History // of the latest of those, for the next to share
 	fading   map[uint16]fading
 	unmerged map[uint16]unmergedSlot // of agreements that count, until their slots are merged
 	stamps   []uint64                // per slot: lastAsk when it was last opened or given up here

@@ -180,7 +180,7 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 		return "this node serves the slot"
 	case b.history[slot] != nil:
 		return "the slot has entries from before an absence"
-	case b.exported[slot].Entries > 0 || b.leftOver[slot].Entries > 0:
+	case b.exported[slot].Entries > 0 || b.keeping && b.leftOver[slot].entries > 0:
 		return "what the slot has here is being taken"
 	case b.agreedLately(p, slot):
 		return "another process may be about to serve the slot"
@@ -190,6 +190,7 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 		return "too many processes"
 	}
 	delete(b.inSync, slot)
+	b.dropLeftOver(slot)
 	if second {
 		tag |= secondCopy
 	}

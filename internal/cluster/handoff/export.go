@@ -87,14 +87,18 @@ func (b *Barrier) branch(slot uint16, take bool) reconcile.Branch {
 func (b *Barrier) export(slot uint16, q *Request, wanted bool) exportedSlot {
 	p := b.parked[slot]
 	c := exportedSlot{Export: Export{q.From, q.Ask}, since: b.now(), legacy: q.Legacy}
-	c.Slot, c.Remainders, c.Lent = slot, b.slots.Remainders(slot), b.lending
+	c.Slot, c.Remainders, c.Lent = slot, b.slots.Remainders(slot), b.lends(slot, q)
 	c.Branch = b.branch(slot, true)
 	b.stamps[slot] = b.lastAsk
 	switch {
 	case c.Entries == 0:
 	case wanted && (!q.Legacy || p.live || p.copies), p.live && !q.Legacy: // see pullable
 		c.History = c.HandedOver(b.self.Process(), b.millis())
-		b.slots.Export(slot, c.Export)
+		if c.Lent {
+			b.slots.Lend(slot, c.Export)
+		} else {
+			b.slots.Export(slot, c.Export)
+		}
 	default:
 		b.giveUp(&c)
 	}
@@ -183,8 +187,8 @@ func (b *Barrier) Taken(by Peer, ranges, full []Range) {
 		if c.Peer != by && c.told != by {
 			continue
 		}
-		if c.Lent {
-			b.leave(&c, leftOver{safe: !refused.Has(slot)})
+		if c.Lent && c.Entries > 0 {
+			b.endLoan(&c, !refused.Has(slot))
 			b.exported[slot] = c
 		}
 		b.dropExported(slot)
@@ -196,6 +200,7 @@ func (b *Barrier) expire(now time.Time) bool {
 	if b.keeping { // the drain has limits of its own
 		return false
 	}
+	b.expireLeftOver(now)
 	had := len(b.exported) + len(b.parked)
 	for slot, c := range b.exported {
 		if now.Sub(c.since) >= KeepFor && now.Sub(b.slots.LastGiven(c.Peer)) >= KeepFor {

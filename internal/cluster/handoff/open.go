@@ -243,7 +243,7 @@ func (b *Barrier) gather(slot uint16) (parts []reported, local int, inSync bool)
 			all = append(all, reported{Part: c.Part})
 		}
 	}
-	b.adoptLeftOver(slot)
+	b.adoptLeftOver(slot, all)
 	own := -1
 	if b.history[slot] != nil {
 		own, all = len(all), append(all, reported{Part: reconcile.Part{Branch: b.branch(slot, false)}})

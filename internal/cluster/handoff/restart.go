@@ -13,60 +13,6 @@ import (
 // is not safe elsewhere. lend says that it hands entries over as loans; see Import.Lent.
 func (b *Barrier) Keep(lend bool) { b.keeping, b.lending = true, lend }
 
-// leftOver is what a stopping node has of a branch that it has handed over.
-type leftOver struct {
-	reconcile.Part
-	// safe says that the next owner has stored every entry. They are saved only with others that
-	// are not: the holes that they would leave are too small for the entries that come back.
-	safe bool
-}
-
-// giveUp ends the export of a branch whose entries will not be taken. They are dropped, or left
-// over with the changes that no owner has acknowledged.
-func (b *Barrier) giveUp(c *exportedSlot) {
-	if b.keeping && !c.legacy {
-		var rest leftOver
-		rest.Changes = c.Changes
-		b.leave(c, rest)
-	} else {
-		b.dropEntries(c)
-	}
-}
-
-// leave makes the entries of an exported branch left over.
-func (b *Barrier) leave(c *exportedSlot, rest leftOver) {
-	if c.Entries == 0 {
-		return
-	}
-	rest.Slot, rest.History, rest.Entries = c.Slot, c.LeftOver(c.since.UnixMilli()), c.Entries
-	if b.leftOver == nil {
-		b.leftOver = map[uint16]leftOver{}
-	}
-	b.leftOver[c.Slot] = rest
-	b.slots.Export(c.Slot, Export{})
-	c.Entries, c.Remainders = 0, nil
-}
-
-// adoptLeftOver makes the entries that were left over this node's branch of a slot that returns.
-// That happens while several members drain.
-func (b *Barrier) adoptLeftOver(slot uint16) {
-	if part, ok := b.leftOver[slot]; ok {
-		delete(b.leftOver, slot)
-		b.setHistory(slot, &part.History)
-	}
-}
-
-func (b *Barrier) dropLeftOver(slot uint16) {
-	rest, ok := b.leftOver[slot]
-	delete(b.leftOver, slot)
-	switch {
-	case ok && rest.safe:
-		b.slots.DropSlot(slot, Redundant)
-	case ok:
-		b.slots.DropSlot(slot, NotHandedOver)
-	}
-}
-
 // Parting is how a process ends.
 type Parting struct {
 	Together bool // with all of its members, by one order
@@ -96,7 +42,7 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 			}
 		}
 		if rest, left := b.leftOver[slot]; left {
-			r.Parts = append(r.Parts, rest.Part)
+			r.Parts = append(r.Parts, rest.part(slot))
 			allSafe = allSafe && rest.safe
 		} else if h != nil {
 			allSafe = false

@@ -15,6 +15,7 @@ type Slots interface {
 	SetServing(slot uint16, on bool)
 	SetReplica(slot uint16, on bool) // its entries are evicted first
 	Keys(slot uint16) int64          // entries
+	Full() bool                      // new entries displace others
 
 	// Changed and AddChanges read and extend the change log; see engine.Changes.
 	Changed(slot uint16, take bool) engine.Changes
@@ -35,6 +36,8 @@ type Slots interface {
 
 	// Export lets the process c.Peer take the entries of a slot that is not served; zero: nobody.
 	Export(slot uint16, c Export)
+	// Lend is Export for entries that stay here when they are taken.
+	Lend(slot uint16, c Export)
 	LastGiven(to Peer) time.Time
 	// Import lets the slot take entries from another process, after those that it takes from already.
 	Import(slot uint16, in Import)
@@ -74,6 +77,8 @@ const (
 	ForeignFile
 	// Redundant entries are no loss: they are copies, or were replaced. They are not reported.
 	Redundant
+	// Outranked entries were lent, and their next owner had no colder ones. They count as evicted.
+	Outranked
 )
 
 var reasons = [Redundant][2]string{
@@ -90,8 +95,11 @@ func (r Reason) Explain() (name, text string) { return reasons[r][0], reasons[r]
 
 // Cause is the reason in the engine's departure log; none for Redundant.
 func (r Reason) Cause() engine.Cause {
-	if r == Redundant {
+	switch r {
+	case Redundant:
 		return 0
+	case Outranked:
+		return engine.CauseEvicted
 	}
 	return engine.CauseDropped + engine.Cause(r)
 }

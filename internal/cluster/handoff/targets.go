@@ -118,3 +118,9 @@ func (t *Targets) addrs() (out []string) {
 func (t *Targets) anyLeaves() bool {
 	return t.View != nil && slices.ContainsFunc(t.View.Members(), func(m topology.Member) bool { return m.State == topology.Draining })
 }
+
+// staysInDrain tells whether a member is not draining while another is.
+func (t *Targets) staysInDrain(id topology.NodeID) bool {
+	i := t.index(id)
+	return t.anyLeaves() && i >= 0 && t.View.Member(i).State != topology.Draining
+}

@@ -62,7 +62,7 @@ func TestEarlierReleaseIsGivenOnlyStringsOfDatabaseZero(t *testing.T) {
 		within(t, func(t *testing.T, p *pair) {
 			p.noTypes = true
 			p.fillMixed()
-			p.giver.Lend(lend)
+			p.lend = lend
 			p.begin()
 			p.taker.SetPaused(false)
 			pass(time.Second)

@@ -42,6 +42,8 @@ const (
 	codeNotExported = "RCNOTCEDED"
 	// maxBatchKeys limits a reply to RC.TAKEMANY, whatever is asked for.
 	maxBatchKeys = 1 << 16
+	// fullBatchBytes bounds the batches of a full node, which has to evict for every buffer.
+	fullBatchBytes = 128 << 10
 	// keysPerLock is up to how many keys are given under one hold of a shard.
 	keysPerLock = 32
 	// maxSorted is up to how many keys a slot is given in the order of use by every
@@ -220,8 +222,8 @@ func (t *Transfer) serveBatch(by handoff.Peer, f form, args [][]byte, w *resp.Wr
 	by.Boot = n[0]
 	b := budget{keys: int(min(n[1], maxBatchKeys)), bytes: int(min(n[2], batchBytes)), each: int(min(n[3], maxBatchKeys))}
 	b.hottest = b.each < b.keys
-	if t.lending.Load() {
-		b.bytes = min(b.bytes, lentBatchBytes)
+	if t.eng.Full() {
+		b.bytes = min(b.bytes, fullBatchBytes)
 	}
 	pairs, number := n[4:], uint64(0)
 	if last := len(pairs) - 1; last%2 == 0 {
@@ -388,9 +390,9 @@ type importer struct {
 	answer    []byte
 }
 
-// beginExport notes that a slot is exported.
-func (t *Transfer) beginExport(slot uint16, to handoff.Peer) {
-	had := uint64(t.Keys(slot))
+// beginExport exports a slot; l is nil if its entries are given.
+func (t *Transfer) beginExport(slot uint16, c handoff.Export, l *loan) {
+	had, to := uint64(t.Keys(slot)), c.Peer
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	g := t.importers[to]
@@ -401,10 +403,8 @@ func (t *Transfer) beginExport(slot uint16, to handoff.Peer) {
 	}
 	g.slots++
 	g.had += had
-	g.left[slot] = nil
-	if t.lending.Load() {
-		g.left[slot] = new(loan)
-	}
+	g.left[slot] = l
+	t.table().exported[slot].Store(&c)
 }
 
 // endExport notes that an export has ended.

@@ -6,18 +6,14 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 )
 
-// A node that is stopping and has a warm file lends its entries instead of giving them: they stay
-// until the next owner says that it has stored them all. That one displaces only colder entries
-// for them, and what it has no room for goes into the file. So a full cache survives a restart.
+// Entries that are lent stay here when they are sent. The next owner displaces only colder entries
+// for them, and says afterwards whether it has stored them all. So a full cache survives a restart;
+// package handoff decides who lends.
 //
 // Giving needs no bookkeeping, because what was sent is gone. A loan has to remember how far it is.
 
-// lentBatchBytes bounds the batches of a node that lends. Its entries make no room by leaving, so
-// a full one has to evict for every buffer.
-const lentBatchBytes = 256 << 10
-
-// Lend says whether the slots that are exported from now on are lent.
-func (t *Transfer) Lend(on bool) { t.lending.Store(on) }
+// Lend implements Slots.
+func (t *Transfer) Lend(slot uint16, c handoff.Export) { t.beginExport(slot, c, new(loan)) }
 
 // loan is how far the entries of one slot have been sent. One RC.TAKEMANY at a time uses it.
 type loan struct {

@@ -68,7 +68,7 @@ func TestALargeCollectionAppearsWithItsLastPart(t *testing.T) {
 	for _, lend := range []bool{false, true} {
 		within(t, func(t *testing.T, p *pair) {
 			p.setLarge()
-			p.giver.Lend(lend)
+			p.lend = lend
 			parts := 0
 			p.beforePart(func(n int) error {
 				parts = n

@@ -24,6 +24,7 @@ func (t *Transfer) reject(slot uint16, key []byte, why handoff.Reason) {
 
 // Serving implements Slots, as do the methods below.
 func (t *Transfer) Serving(slot uint16) bool                      { return t.eng.Serving(slot) }
+func (t *Transfer) Full() bool                                    { return t.eng.Full() }
 func (t *Transfer) SetServing(slot uint16, on bool)               { t.eng.SetServing(slot, on) }
 func (t *Transfer) SetReplica(slot uint16, on bool)               { t.eng.SetReplica(slot, on) }
 func (t *Transfer) Withhold(slot uint16, since int64)             { t.eng.Withhold(slot, since) }
@@ -75,8 +76,7 @@ func (t *Transfer) Fade(slot uint16, since int64, from, to float64, why handoff.
 
 func (t *Transfer) Export(slot uint16, c handoff.Export) {
 	if c != (handoff.Export{}) {
-		t.beginExport(slot, c.Peer)
-		t.table().exported[slot].Store(&c)
+		t.beginExport(slot, c, nil)
 	} else if tab := t.tables.Load(); tab != nil {
 		if old := tab.exported[slot].Swap(nil); old != nil {
 			t.endExport(old.Peer, slot)

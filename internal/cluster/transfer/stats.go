@@ -35,7 +35,7 @@ type counters struct {
 	misses     atomic.Uint64 // keys that a source was asked for and did not have
 	timeouts   atomic.Uint64 // requests that went on without their keys
 	failures   atomic.Uint64 // calls of a source that failed
-	dropped    [handoff.Redundant + 1]atomic.Uint64
+	dropped    [handoff.Outranked + 1]atomic.Uint64
 	moved      atomic.Uint64 // keys that came in the background
 	movedBytes atomic.Uint64
 	given      atomic.Uint64 // keys handed over to others

@@ -53,7 +53,6 @@ type Transfer struct {
 	rate      atomic.Int64 // keys per second and source
 	bytes     atomic.Int64
 	paused    atomic.Bool
-	lending   atomic.Bool  // see lend.go
 	batchSize atomic.Int64 // of the latest answer to RC.TAKEMANY, in bytes
 
 	rateChanged await.Broadcast

@@ -33,6 +33,7 @@ type pair struct {
 	takes, manies int
 	told          []handoff.Range
 	fail          error // of every call
+	lend          bool  // begin lends the entries
 	noHeat        bool  // the giver is of a release without RC.HEAT
 	noTypes       bool  // the two do without RC.TYPED, as if one were of such a release
 }
@@ -87,7 +88,11 @@ func (p *pair) set(key, value string, ttl time.Duration) {
 
 func (p *pair) begin() {
 	p.giver.SetServing(p.slot, false)
-	p.giver.Export(p.slot, p.to)
+	if p.lend {
+		p.giver.Lend(p.slot, p.to)
+	} else {
+		p.giver.Export(p.slot, p.to)
+	}
 	p.taker.Import(p.slot, handoff.Import{From: p.from})
 	p.taker.SetServing(p.slot, true)
 }

@@ -1,0 +1,122 @@
+package handoff
+
+import (
+	"reflect"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+// A member that leaves is often back in a moment, and then every slot that has moved returns. Those
+// are its own, and some that placement moves between the members that stay. So whoever can keep
+// entries meanwhile lends them: the leaving node if it has a warm file, and the others in their memory.
+// If they were given, a full node would evict as many of its own.
+
+// lends tells whether the entries of a parked branch stay here while the asker fetches them.
+func (b *Barrier) lends(slot uint16, q *Request) bool {
+	if b.keeping {
+		return b.lending
+	}
+	_, fades := b.fading[slot]
+	return b.parked[slot].live && !fades && !q.Legacy && b.cur.staysInDrain(b.self.ID)
+}
+
+// leftOver is what a node has of a branch that it has handed over. A stopping node has one for
+// each of its slots, and evicts for the memory that they take, so they share what is equal.
+type leftOver struct {
+	history *reconcile.History
+	changes *engine.Changes // that no owner has acknowledged; nil: none
+	entries int64
+	// safe says that the next owner has stored every entry. They are kept only by a full node:
+	// the holes that they would leave are too small for the entries that come back.
+	safe bool
+}
+
+func (l leftOver) part(slot uint16) reconcile.Part {
+	p := reconcile.Part{Slot: slot, Branch: reconcile.Branch{History: *l.history, Entries: l.entries}}
+	if l.changes != nil {
+		p.Changes = *l.changes
+	}
+	return p
+}
+
+// giveUp ends the export of a branch whose entries will not be taken. They are dropped, or left
+// over with the changes that no owner has acknowledged.
+func (b *Barrier) giveUp(c *exportedSlot) {
+	if b.keeping && !c.legacy {
+		changes := c.Changes
+		b.leave(c, leftOver{changes: &changes})
+	} else {
+		b.dropEntries(c)
+	}
+}
+
+// endLoan follows the next owner's word that it has fetched a lent branch.
+func (b *Barrier) endLoan(c *exportedSlot, safe bool) {
+	if b.keeping || !safe || b.slots.Full() {
+		b.leave(c, leftOver{safe: safe})
+	} else {
+		b.slots.DropSlot(c.Slot, Redundant)
+		c.Entries = 0
+	}
+}
+
+// leave makes the entries of an exported branch left over.
+func (b *Barrier) leave(c *exportedSlot, rest leftOver) {
+	if c.Entries == 0 {
+		return
+	}
+	if h := c.LeftOver(c.since.UnixMilli()); !reflect.DeepEqual(&h, b.lastLeft) {
+		b.lastLeft = &h
+	}
+	rest.history, rest.entries = b.lastLeft, c.Entries
+	if b.leftOver == nil {
+		b.leftOver = map[uint16]leftOver{}
+	}
+	b.leftOver[c.Slot] = rest
+	b.slots.Export(c.Slot, Export{})
+	c.Entries, c.Remainders = 0, nil
+}
+
+// adoptLeftOver makes the entries that were left over this node's branch of a slot that returns
+// with the branches of others. A node that is not stopping drops them unless those tell exactly which
+// are out of date: they are not worth that the slot fades.
+func (b *Barrier) adoptLeftOver(slot uint16, others []reported) {
+	rest, ok := b.leftOver[slot]
+	if !ok {
+		return
+	}
+	own := rest.part(slot).Branch
+	own.Changes, own.Roster = b.slots.Changed(slot, false), b.roster
+	if !b.keeping && (len(others) != 1 || !own.Rejoins(b.millis(), &others[0].Branch)) {
+		b.dropLeftOver(slot)
+		return
+	}
+	delete(b.leftOver, slot)
+	b.setHistory(slot, rest.history)
+}
+
+// expireLeftOver drops the entries of slots that have not returned in time.
+func (b *Barrier) expireLeftOver(now time.Time) {
+	for slot, rest := range b.leftOver {
+		given := rest.history.Given
+		if now.UnixMilli()-given[len(given)-1].At >= KeepFor.Milliseconds() {
+			b.dropLeftOver(slot)
+		}
+	}
+}
+
+func (b *Barrier) dropLeftOver(slot uint16) {
+	rest, ok := b.leftOver[slot]
+	delete(b.leftOver, slot)
+	switch {
+	case !ok:
+	case rest.safe:
+		b.slots.DropSlot(slot, Redundant)
+	case b.keeping:
+		b.slots.DropSlot(slot, NotHandedOver)
+	default:
+		b.slots.DropSlot(slot, Outranked)
+	}
+}
