@@ -52,6 +52,8 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 	p, how := e.policy.Load(), inUnused
 	if p.custom || !p.evicts && !p.volatile {
 		how = byPolicy
+	} else if a.Lent && !a.Urgent && e.Full() && !e.hasColder(p, e.worthOfArrival(p, &a)) {
+		how = outranked // the last free bytes are for hotter ones, which would displace a whole segment
 	}
 	for {
 		result, err := e.addOnce(slot&(Slots-1), gen, &a, how)
@@ -77,6 +79,17 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 			how = outranked
 		}
 	}
+}
+
+// queueOfArrival returns the queue of a shaped write that has moved here. In a full engine a new
+// segment displaces a whole one. So an entry with reads takes what room the small queue has left,
+// whose eviction will promote it.
+func (s *shard) queueOfArrival(w *write) int {
+	own, lane := w.heat.queue(), w.class*buckets+s.bucketOf(w)
+	if s.storingArrival && w.heat.level() >= levelProven+promoteFrom && s.e.Full() && !s.hasSpace(own, lane, w.size) && s.hasSpace(small, lane, w.size) {
+		return small
+	}
+	return own
 }
 
 // worthOfArrival is the worth that an arrival will have once it is stored.

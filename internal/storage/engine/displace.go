@@ -110,15 +110,32 @@ func (e *Engine) nextCandidate(p *policy, most int) (c candidate, rank int, foun
 	d := &e.displacer
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if len(d.coldest) == 0 || d.policy != p || e.births.Load() >= d.until {
-		e.survey(p)
-	}
+	e.surveyIfDue(p)
 	last := len(d.coldest) - 1
 	if last < 0 || d.worth > most {
 		return c, 0, false
 	}
 	c, d.coldest = d.coldest[last], d.coldest[:last]
 	return c, d.worth % ranks, true
+}
+
+// hasColder tells whether any entry may be worth less than that.
+func (e *Engine) hasColder(p *policy, worth int) bool {
+	if e.hasReplicas.Load() > 0 {
+		return true
+	}
+	d := &e.displacer
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	e.surveyIfDue(p)
+	return d.worth < worth
+}
+
+// surveyIfDue runs under the displacer's lock.
+func (e *Engine) surveyIfDue(p *policy) {
+	if d := &e.displacer; len(d.coldest) == 0 || d.policy != p || e.births.Load() >= d.until {
+		e.survey(p)
+	}
 }
 
 // survey finds the segments that may hold the entries of the least worth. The displacer's lock

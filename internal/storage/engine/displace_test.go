@@ -265,3 +265,25 @@ func TestAWarmFileMadeUnreadKeysProven(t *testing.T) {
 		t.Errorf("keys by level: %v, and %v before the restart", after, before)
 	}
 }
+
+// Cold loans took the last free bytes, and then each hot one displaced a segment.
+func TestAFewHotLoansDisplacedManyKeys(t *testing.T) {
+	c := newCrowd(t, Options{}, 200)
+	n := c.fits()
+	c.write(0, 2*n)
+	before := c.count(0, 2*n, 1)
+	c.open()
+	for i := range n {
+		a := Arrival{Lent: true}
+		if i%100 == 99 {
+			a.Heat = hottest
+		}
+		if _, err := c.arrive(1e6+i, a); err != nil {
+			t.Fatal(err)
+		}
+	}
+	hot, lost := c.count(1e6+99, n-99, 100), before-c.count(0, 2*n, 1)
+	if all := c.count(1e6, n, 1); hot != n/100 || all != hot || lost > hot {
+		t.Errorf("%d of %d hot loans and %d cold ones have displaced %d keys", hot, n/100, all-hot, lost)
+	}
+}

@@ -235,7 +235,7 @@ func (s *shard) store(w *write, old loc) error {
 	}
 	w.lo = s.e.tick() << timeShift
 	if w.moved {
-		w.queue, w.lo = w.heat.queue(), w.heat.header(s.e.tick())
+		w.queue, w.lo = s.queueOfArrival(w), w.heat.header(s.e.tick())
 	} else if old != 0 {
 		s.inherit(w, old)
 	} else if w.guest && s.e.policy.Load().probes {
