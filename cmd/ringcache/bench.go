@@ -28,7 +28,7 @@ func newBench() *cobra.Command {
 		Short: "Put a load on a RESP server or cluster and measure latencies",
 		Long: `Put a load of GET and SET on any server that speaks RESP, or on a whole cluster:
 its nodes are found by CLUSTER SLOTS, each request goes to the owner of its slot, and
-MOVED is followed. Without ADDR it takes that of --config or RINGCACHE_ADDR, or else
+MOVED is followed. Without ADDR it takes that of --config or RINGCLI_ADDR, or else
 127.0.0.1:7001; if you give several, the first that answers is used.
 
 With --rate the load is open: requests are due at fixed times, whether or not earlier

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
+	"github.com/ringcache/ringcache/internal/ops/diagnose"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
 
@@ -64,7 +65,19 @@ func newClusterStatus() *cobra.Command {
 degraded. Problems are listed below it. Whatever the state, further lines tell of the
 console's top finding, slots that fade, links that are not up, and the members and keys
 lost in the last hour.`,
-	}, question[controlapi.Status]("STATUS"), statusTable)
+	}, statusWithHeadline, statusTable)
+}
+
+// statusWithHeadline asks for the status, and gives it the top finding of the console and top.
+func statusWithHeadline(ctx context.Context, c *controlclient.Client, _ []string) (controlapi.Status, error) {
+	s, err := controlclient.Get[controlapi.Status](ctx, c, "STATUS")
+	if err != nil {
+		return s, err
+	}
+	s.Finding = diagnose.Headline(&s, func() (controlapi.Protection, error) {
+		return controlclient.Get[controlapi.Protection](ctx, c, "PROTECTION")
+	})
+	return s, nil
 }
 
 func newClusterNodes() *cobra.Command {

@@ -49,8 +49,8 @@ func yes(v bool, text string) string {
 func statusTable(w io.Writer, s controlapi.Status) {
 	fmt.Fprintf(w, "cluster\t%s\n", s.Cluster)
 	f := s.Finding
-	if f.Rule != "" && f.Rule != "ok" && f.Rule != "unknown" {
-		fmt.Fprintf(w, "finding\t%s: %s\n", f.Level, f.Title)
+	if f.Rule != "" && f.Rule != "ok" {
+		fmt.Fprintf(w, "finding\t%s: %s\n", f.Level, pasteable(w, f.Title))
 	}
 	fmt.Fprintf(w, "state\t%s\n", s.State)
 	if s.State == controlapi.StateOK && (f.Level == diagnose.Warning || f.Level == diagnose.Critical) {

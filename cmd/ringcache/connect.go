@@ -45,13 +45,13 @@ func (f *accessFlags) add(flags *pflag.FlagSet) {
 func (f *accessFlags) addInherited(cmd *cobra.Command, addrs *[]string) {
 	flags := cmd.Flags()
 	f.add(flags)
-	file := flags.String("config", "", "a node's YAML file, for its address, password and TLS (or "+config.FileVariable+")")
+	file := flags.String("config", "", "a node's YAML file, for its address, password and TLS (or "+config.ClientPrefix+"CONFIG)")
 	setSubject(flags, connecting, "config", "user", "password", "tls", "tls-ca", "tls-cert", "tls-key", "tls-name", "insecure")
 	if flags.Lookup("addr") != nil {
 		setSubject(flags, connecting, "addr")
 	}
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		path := cmp.Or(*file, os.Getenv(config.FileVariable))
+		path := cmp.Or(*file, config.ClientValue("CONFIG"))
 		a, err := config.LoadAccess(path, os.Environ())
 		if err != nil && *file != "" {
 			return err
@@ -167,7 +167,7 @@ func operator(cmd *cobra.Command, run func(c *controlclient.Client, args []strin
 			return usage(err)
 		}
 		if access.user != "" && access.password == "" {
-			return usage(fmt.Errorf("user %q without a password: set RINGCACHE_PASSWORD, or give --password", access.user))
+			return usage(fmt.Errorf("user %q without a password: set RINGCLI_PASSWORD, or give --password", access.user))
 		}
 		c, err := controlclient.NewClient(respclient.Options{Dialer: dial, Username: access.user, Password: access.password, ClientName: "ringcache-cli"}, *addrs...)
 		if err != nil {
@@ -191,10 +191,10 @@ func plain(err error) error {
 		return errors.New("this node runs an earlier release, which lacks the command; give a newer one with --addr")
 	}
 	if strings.Contains(err.Error(), "NOAUTH") {
-		return errors.New("the node needs a password (NOAUTH): set RINGCACHE_PASSWORD, or give --password")
+		return errors.New("the node needs a password (NOAUTH): set RINGCLI_PASSWORD, or give --password")
 	}
 	if strings.Contains(err.Error(), "certificate signed by unknown authority") && !strings.Contains(err.Error(), "--from") {
-		return fmt.Errorf("%w; name a private authority's certificate with --tls-ca or RINGCACHE_TLS_CA", err)
+		return fmt.Errorf("%w; name a private authority's certificate with --tls-ca or RINGCLI_TLS_CA", err)
 	}
 	if text, ok := strings.CutPrefix(err.Error(), "ERR "); ok {
 		return errors.New(text)

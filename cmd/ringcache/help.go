@@ -16,7 +16,7 @@ const helpWidth = 100
 const subjectKey = "subject"
 
 // connecting is the subject of the flags that say how to reach a cluster.
-const connecting = "Connecting (also from RINGCACHE_ADDR, RINGCACHE_PASSWORD, RINGCACHE_TLS_CA and so on)"
+const connecting = "Connecting (also from RINGCLI_ADDR, RINGCLI_PASSWORD, RINGCLI_TLS_CA and so on)"
 
 // The settings that most nodes and proxies need, in the order in which people meet them.
 const (

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
 	"github.com/ringcache/ringcache/internal/gateway/cutover"
 	"github.com/ringcache/ringcache/internal/gateway/dumpfile"
 	"github.com/ringcache/ringcache/internal/gateway/importer"
@@ -47,8 +48,8 @@ func (f *accessFlags) linkOptions() (respclient.Options, error) {
 }
 
 func (f *importFlags) addFrom(flags *pflag.FlagSet, usage string) {
-	flags.StringSliceVar(&f.from, "from", nil, usage+f.oldAccess.addFor(flags, "from")+"; or set RINGCACHE_OLD_PASSWORD")
-	f.oldAccess.password = setting.Password(os.Getenv("RINGCACHE_OLD_PASSWORD")) // as for the proxy
+	flags.StringSliceVar(&f.from, "from", nil, usage+f.oldAccess.addFor(flags, "from")+"; or set RINGCLI_OLD_PASSWORD")
+	f.oldAccess.password = setting.Password(config.ClientValue("OLD_PASSWORD"))
 }
 
 func (f *importFlags) addSources(flags *pflag.FlagSet) {

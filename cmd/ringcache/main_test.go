@@ -55,7 +55,7 @@ func command(t testing.TB, env []string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(t.Context(), binary, args...)
 	cmd.Dir = t.TempDir()
 	for _, pair := range os.Environ() {
-		if !strings.HasPrefix(pair, "RINGCACHE_") {
+		if !strings.HasPrefix(pair, "RINGCACHE_") && !strings.HasPrefix(pair, "RINGCLI_") {
 			cmd.Env = append(cmd.Env, pair)
 		}
 	}

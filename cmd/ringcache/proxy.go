@@ -61,12 +61,12 @@ to the old one. See docs/develop/proxy.md.
 			return usage(errors.New("upstream is missing; name a node behind the proxy, as in --upstream 127.0.0.1:7001"))
 		}
 		c.Options.Logger = newLogger(cmd.ErrOrStderr(), c)
-		return blameEnvironment(runProxy(cmd.Context(), cmd.OutOrStdout(), c))
+		return blameEnvironment(blameOverrides(runProxy(cmd.Context(), cmd.OutOrStdout(), c), c))
 	}
 	return cmd
 }
 
-// blameEnvironment explains a port that is taken. An operator's shell tells the other commands where
+// blameEnvironment explains a port that is taken. An operator's shell may tell the other commands where
 // a node is, by the same variables that tell a proxy where to listen.
 func blameEnvironment(err error) error {
 	if err == nil || !strings.Contains(err.Error(), "listen") {
@@ -92,7 +92,7 @@ func blameAuthority(err error) error {
 // runProxy runs a proxy until ctx ends.
 func runProxy(ctx context.Context, out io.Writer, c *config.Config) error {
 	signal.Ignore(syscall.SIGPIPE)
-	for _, text := range c.Warnings() {
+	for _, text := range append(c.Warnings(), c.Overrides...) {
 		c.Options.Logger.Warn(text)
 	}
 	holdProcessors(&c.Options)

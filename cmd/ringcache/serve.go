@@ -33,7 +33,8 @@ func newServe() *cobra.Command {
 		Use:   "serve",
 		Short: "Run a node",
 		Long: fmt.Sprintf(`Run one node until SIGINT or SIGTERM. Every flag is also a key of the YAML file
-and a RINGCACHE_ variable. A flag overrides the variable, which overrides the file.
+and a RINGCACHE_ variable. A flag overrides the variable, which overrides the file;
+the log says when a variable does. The RINGCLI_ variables of other commands are ignored.
 
 On the first signal the node hands its slots and entries to the other nodes (see
 --drain-timeout), then gives running requests up to %s to finish. A second signal
@@ -62,9 +63,18 @@ other node takes or has room for.
 			return usage(errors.New("upstream is a key of the proxy; add proxy-addr, or run `ringcache proxy`"))
 		}
 		c.Options.Logger = newLogger(cmd.ErrOrStderr(), c)
-		return serve(cmd.Context(), cmd.OutOrStdout(), c)
+		return blameOverrides(serve(cmd.Context(), cmd.OutOrStdout(), c), c)
 	}
 	return cmd
+}
+
+// blameOverrides adds to a failure to start which values of the file did not apply.
+func blameOverrides(err error, c *config.Config) error {
+	var coded *codedError
+	if len(c.Overrides) == 0 || !errors.As(err, &coded) {
+		return err
+	}
+	return fmt.Errorf("%w\n  %s", err, strings.Join(c.Overrides, "\n  "))
 }
 
 // serve runs one node until ctx ends or the node stops by itself.
@@ -88,7 +98,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 	}
 	var limit cpuLimit
 	cpus := limit.read()
-	for _, text := range c.Warnings() {
+	for _, text := range append(c.Warnings(), c.Overrides...) {
 		o.Logger.Warn(text)
 	}
 	var ops *adminhttp.Server

@@ -41,7 +41,7 @@ func TestSuggestedCommandLackedWhatCameFromTheEnvironment(t *testing.T) {
 	_, stderr := runTo(t, exitFailed, command(t, password, "top", "--addr", addr, "--tls"))
 	contains(t, stderr, "--tls-ca")
 	_, stderr = runTo(t, exitUsage, command(t, nil, "top", "--config", file, "--user", "li"))
-	contains(t, stderr, "RINGCACHE_PASSWORD")
+	contains(t, stderr, "RINGCLI_PASSWORD")
 	_, stderr = runTo(t, exitUsage, command(t, []string{"RINGCACHE_TLS_CA=" + a.ca}, "proxy", "--upstream", addr))
 	contains(t, stderr, "env -u RINGCACHE_TLS_CA")
 }
@@ -62,9 +62,9 @@ func TestEachProgramGetsItsOwnFlags(t *testing.T) {
 	suggest(w, "", "redis-cli --tls -p 1 info", "")
 	fmt.Fprint(w, pasteable(w, "`ringcache import back`, `ringcache top --help`, `ringcache config show`"))
 	const want = `ringcache protect --addr b:1 --tls --user 'l i' --tls-ca ca.pem
-It takes the password from RINGCACHE_PASSWORD.
+It takes the password from RINGCLI_PASSWORD.
 ringcache hotkeys approve --addr a:1 --user 'l i' --tls --tls-ca ca.pem -- '-k'
-It takes the password from RINGCACHE_PASSWORD.
+It takes the password from RINGCLI_PASSWORD.
 env -u RINGCACHE_TLS_CA ringcache proxy --upstream b:1 --upstream-username 'l i' --upstream-tls --upstream-tls-ca ca.pem
 It takes the password from RINGCACHE_UPSTREAM_PASSWORD.
 redis-cli --user 'l i' --cacert ca.pem --tls -p 1 info

@@ -104,6 +104,6 @@ func (a Access) PasswordNote(command string) Words {
 	if !a.Password || command == "" || kind == "" && a.PasswordInFile {
 		return Words{}
 	}
-	variable := map[string]string{"": "RINGCACHE_PASSWORD", Proxy: "RINGCACHE_UPSTREAM_PASSWORD", RedisCLI: "REDISCLI_AUTH"}[kind]
+	variable := map[string]string{"": "RINGCLI_PASSWORD", Proxy: "RINGCACHE_UPSTREAM_PASSWORD", RedisCLI: "REDISCLI_AUTH"}[kind]
 	return say("It takes the password from {0}.", "密码从环境变量 {0} 读取。", variable)
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 )
 
-// The rules in this file judge what history cannot show, from answers that the console and top ask
-// for. Their steps get connection: the flags with which a command reaches the cluster.
+// The rules in this file judge what history cannot show, from answers that the console, top and
+// `cluster status` ask for. Their steps get connection: the flags with which a command reaches the cluster.
 
 const (
 	maxProblems = 5 // named in a finding
@@ -66,6 +66,21 @@ func duplicateLoads(p controlapi.LoadedPrefix, connection string) *Finding {
 		detail(say("That is {0} of its loads, estimated from the last ten minutes or less.",
 			"占其回源的 {0}，按最近至多十分钟估算。", percent(float64(l.Duplicates)/float64(max(l.Loads, l.Duplicates))))).
 		step(say("See the rule that would save them.", "查看可避免重复回源的规则。"), "ringcache protect "+connection)
+}
+
+// Headline returns the top finding for a status: the one that Agree gives the console and top.
+// advice asks every member, so it is called only if its answer can matter. If it fails, as with an
+// earlier release or for a user who may not ask, it counts as none.
+func Headline(status *controlapi.Status, advice func() (controlapi.Protection, error)) controlapi.Finding {
+	history := Finding{Rule: status.Finding.Rule, Level: status.Finding.Level, Title: Words{EN: status.Finding.Title}}
+	top, _ := Agree(history, nil, OfStatus(status, ""))
+	if top.Incident() {
+		return top.Brief()
+	}
+	if p, err := advice(); err == nil {
+		top, _ = Agree(top, nil, OfProtection(&p, ""))
+	}
+	return top.Brief()
 }
 
 // Agree adds findings of the present, the weightiest first, to those from history. A warning takes

@@ -25,7 +25,9 @@ const (
 // all others with it when it ends.
 func isolated(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "bash", args...)
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(pair string) bool { return strings.HasPrefix(pair, "RINGCACHE_") })
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(pair string) bool {
+		return strings.HasPrefix(pair, "RINGCACHE_") || strings.HasPrefix(pair, "RINGCLI_")
+	})
 	cmd.Env = append(cmd.Env, "LC_ALL=C", "no_proxy=*")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWPID}
 	if os.Geteuid() != 0 {

@@ -4,12 +4,25 @@ import (
 	"cmp"
 	"net"
 	"net/netip"
+	"os"
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
-// Variables of the commands that connect to a cluster. They are no keys of a node.
+// ClientPrefix begins the variables of the commands that connect to a cluster. It lies outside
+// setting.EnvPrefix, so no node or proxy of any release reads or refuses them.
+const ClientPrefix = "RINGCLI_"
+
+// clientNames are those variables without the prefix. Each falls back on its name with setting.EnvPrefix.
+var clientNames = []string{"ADDR", "CONFIG", "USER", "PASSWORD", "OLD_PASSWORD", "TLS", "TLS_CA", "TLS_CERT", "TLS_KEY", "TLS_NAME"}
+
+// ClientValue returns what the environment tells the commands that connect, by a name without prefix.
+func ClientValue(name string) string {
+	return cmp.Or(os.Getenv(ClientPrefix+name), os.Getenv(setting.EnvPrefix+name))
+}
+
+// Variables that commands fall back on, and that are no keys of a node.
 const (
 	UserVariable    = setting.EnvPrefix + "USER"
 	TLSVariable     = setting.EnvPrefix + "TLS"
@@ -41,6 +54,13 @@ func LoadAccess(file string, environ []string) (Access, error) {
 			values[name], inEnviron[name] = value, true
 		}
 	}
+	own := map[string]string{}
+	for _, name := range clientNames {
+		if value := values[ClientPrefix+name]; value != "" {
+			own[name] = value
+			values[setting.EnvPrefix+name], inEnviron[setting.EnvPrefix+name] = value, true
+		}
+	}
 	get := func(key string) string { return strings.TrimSpace(values[lookup(key).Env()]) }
 	password := lookup("password").Env()
 	a := Access{
@@ -51,9 +71,13 @@ func LoadAccess(file string, environ []string) (Access, error) {
 	if text := values[TLSVariable]; text != "" {
 		on, err := setting.ParseSwitch(text)
 		if err != nil {
-			faults = append(faults, Fault{Where: TLSVariable, What: err.Error()})
+			where := TLSVariable
+			if own["TLS"] != "" {
+				where = ClientPrefix + "TLS"
+			}
+			faults = append(faults, Fault{Where: where, What: err.Error()})
 		}
-		a.TLS = on
+		a.TLS = on || own["TLS"] == "" && own["TLS_CA"]+own["TLS_CERT"]+own["TLS_NAME"] != ""
 	}
 	// A node's key is often readable by the node alone, so it is used only if it is needed.
 	asked := a.TLSCA != "" || inEnviron[lookup("tls-cert").Env()]
@@ -62,6 +86,9 @@ func LoadAccess(file string, environ []string) (Access, error) {
 		if get("tls-client-cert") != "" {
 			a.TLSCert, a.TLSKey = get("tls-client-cert"), get("tls-client-key")
 		}
+	}
+	if own["TLS_CERT"] != "" { // meant for this command, whatever a node's settings say
+		a.TLSCert, a.TLSKey = get("tls-cert"), get("tls-key")
 	}
 	for addr := range strings.SplitSeq(get("addr"), ",") {
 		addr = strings.TrimSpace(addr)
@@ -105,7 +132,7 @@ func mistakenTLS(environ []string, all []given) Faults {
 	for _, pair := range environ {
 		text, isTLS := strings.CutPrefix(pair, TLSVariable+"=")
 		if on, _ := setting.ParseSwitch(text); isTLS && on && !gives(all, "tls-cert") {
-			return Faults{{Where: TLSVariable, What: "is for commands that connect, and does not make a server speak TLS", Do: "give tls-cert and tls-key, or unset it"}}
+			return Faults{{Where: TLSVariable, What: "is for commands that connect, and does not make a server speak TLS", Do: "give tls-cert and tls-key, or export " + ClientPrefix + "TLS instead"}}
 		}
 	}
 	return nil

@@ -47,6 +47,8 @@ type Config struct {
 	Options ringcache.Options
 	setting.Process
 	Entries []Entry // the effective values, in the order of the table
+	// Overrides has a sentence for each value of the file that a variable has replaced.
+	Overrides []string
 
 	input Input
 }
@@ -112,15 +114,17 @@ func Load(in Input) (*Config, error) {
 	set := func(key setting.Key, g given) (shown string, ok bool) {
 		shown, err := key.Set(g.text)
 		if err != nil {
-			faults = append(faults, Fault{Where: g.where, Key: key.Name, What: err.Error()})
+			faults = append(faults, Fault{Where: g.where, Key: key.Name, What: err.Error(), Do: clientHint(g)})
 		}
 		return shown, err == nil
 	}
 	where, invalid := map[string]string{}, map[string]bool{}
+	advice := map[string]string{} // by key, for a fault that a variable may have caused
 	for i, key := range setting.Keys(values, &c.Process) {
 		if c.Proxy.Alone {
 			key, _ = key.ForProxy()
 		}
+		var before given
 		last := given{text: key.DefaultNow(), from: Default}
 		for _, g := range all {
 			if g.key.Name != key.Name {
@@ -129,15 +133,28 @@ func Load(in Input) (*Config, error) {
 			if last.from != Default {
 				set(scratch[i], last) // an overridden value must be valid too: it may apply tomorrow
 			}
-			last = g
+			before, last = last, g
 		}
 		shown, ok := set(key, last)
+		note := overrideNote(before, last, shown)
+		if !ok {
+			note = overrideNote(before, last, "")
+			faults[len(faults)-1].Do = sentences(note, clientHint(last))
+		}
+		advice[key.Name] = sentences(note, clientHint(last))
+		if note != "" {
+			c.Overrides = append(c.Overrides, advice[key.Name])
+		}
 		where[key.Name], invalid[key.Name] = last.where, !ok
 		c.Entries = append(c.Entries, Entry{key.Name, shown, last.from})
 	}
 	for _, x := range append(c.openDiscovery(), setting.Conflicts(values, &c.Process)...) {
 		if !slices.ContainsFunc(x.Keys, func(k string) bool { return invalid[k] }) {
-			faults = append(faults, Fault{Where: where[x.Keys[0]], Key: x.Keys[0], What: x.Err.Error()})
+			var do []string
+			for _, k := range x.Keys {
+				do = append(do, advice[k])
+			}
+			faults = append(faults, Fault{Where: where[x.Keys[0]], Key: x.Keys[0], What: x.Err.Error(), Do: sentences(do...)})
 		}
 	}
 	if len(faults) > 0 {

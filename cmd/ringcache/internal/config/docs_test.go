@@ -52,7 +52,9 @@ const docsHead = `# Configuration
 A value comes from a flag, else from the environment, else from the YAML file
 (` + "`--config FILE` or `RINGCACHE_CONFIG`" + `), else from its default. The names are the
 same everywhere: ` + "`max-memory`" + ` in YAML, ` + "`--max-memory`" + ` as a flag,
-` + "`RINGCACHE_MAX_MEMORY`" + ` as a variable.
+` + "`RINGCACHE_MAX_MEMORY`" + ` as a variable. A node or proxy logs a warning when a variable
+overrides a value of the file. Commands that connect have
+[variables of their own](../operate/production.md#connecting-the-command-line).
 
     addr: 10.0.0.1:7001
     seeds: [10.0.0.2:7001, 10.0.0.3:7001]

@@ -123,7 +123,7 @@ func largeValues(b tab, _ *cluster) {
 	b.change("[data-kind=scan]")
 	b.shows("#sizes", "report:", "98 KiB")
 	b.shows(".headline .command", "ringcache cluster max-value 1mb --addr ", " --user li")
-	b.shows(".headline", "RINGCACHE_PASSWORD")
+	b.shows(".headline", "RINGCLI_PASSWORD")
 	b.inspect("large")
 }
 

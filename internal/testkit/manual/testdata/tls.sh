@@ -13,8 +13,7 @@ printf '%s\n' 'addr: 10.0.0.2:7001' 'tls-cert: node.pem' 'tls-key: node.key' 'tl
 run 'top --config' /etc/ringcache/ ./ PASSWORD=... PASSWORD=$RINGCACHE_PASSWORD
 says NODE 10.0.0.3:7001 'state +ok'
 
-unset RINGCACHE_ADDR RINGCACHE_TLS_CA
-
+# What the page has exported stays: it must not disturb the proxy below.
 # The Helm chart's notes give this command, and its pods this variable.
 RINGCACHE_CONFIG=ringcache.yaml prints NODE ringcache top --insecure
 

@@ -2,7 +2,7 @@
 import { Copy, usePage } from './parts.jsx'
 import { t, visible } from './text.js'
 
-const passwords = { 'redis-cli': 'REDISCLI_AUTH', 'ringcache proxy': 'RINGCACHE_UPSTREAM_PASSWORD', ringcache: 'RINGCACHE_PASSWORD' }
+const passwords = { 'redis-cli': 'REDISCLI_AUTH', 'ringcache proxy': 'RINGCACHE_UPSTREAM_PASSWORD', ringcache: 'RINGCLI_PASSWORD' }
 const certificates = { 'redis-cli': '--cert, --key', 'ringcache proxy': '--upstream-tls-cert, --upstream-tls-key', ringcache: '--tls-cert, --tls-key' }
 const kindOf = command => Object.keys(passwords).find(kind => command.startsWith(kind + ' '))
 
