@@ -32,6 +32,7 @@ func TestProtect(t *testing.T) {
 	}
 	// It is the top finding, unless a busy machine has given history an incident.
 	contains(t, cli(0, "top"), "Stampede: page:* sends ")
+	contains(t, cli(0, "cluster", "status"), "\nfinding ")
 	cli(0, "cluster", "wait", "--healthy")
 	cli(0, "protect", "rule", "set", "page:* collapse=500ms early=on")
 	cli(0, "protect", "rule", "set", "page:* collapse=1s", "early=on")
