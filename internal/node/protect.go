@@ -18,7 +18,7 @@ import (
 
 func (n *Node) openProtect() {
 	n.protect = protect.New(n.ctx, protect.Options{ID: n.id, Control: n.control, Shared: n.shared, Record: n.Record,
-		Now: n.clock.Millis, Resume: n.resumeRead})
+		Now: n.eng.Now, Resume: n.resumeRead}) // the engine's clock is ahead of one that was set back in a restart
 }
 
 // readingOf says how a session's read takes part in the rules. One that follows WATCH is a part of a
