@@ -23,9 +23,13 @@ import (
 // next process; beyond it they are given up.
 const keepLimit = 30 * time.Second
 
-// flushCopiesWait is how long a process that is to be back at once waits until its
-// copies are up to date.
-const flushCopiesWait = time.Second
+const (
+	// flushCopiesWait is how long a process that is to be back at once waits until its copies are
+	// up to date. It is enough to notice a broken connection and to go through another member.
+	flushCopiesWait = 4 * time.Second
+	// catchUpWait is the part of that in which it still serves.
+	catchUpWait = 3 * time.Second
+)
 
 // leftOverShare is the part of its memory, as a divisor, from which the entries that were left
 // over by a drain count as a node's share.
@@ -160,8 +164,8 @@ func (n *Node) rejoin(ctx context.Context) {
 }
 
 // flushCopies is for a process that is to be back at once, with its entries: until then
-// its copies answer reads, so they get what has changed in the last milliseconds, as
-// far as that is possible in a moment. What is served here ends before.
+// its copies answer reads, so they get what has changed in the last milliseconds.
+// What is served here ends before.
 func (n *Node) flushCopies() {
 	if n.copies.streams == nil || n.o.Replicas == 0 || n.View().Len() == 1 {
 		return
@@ -174,6 +178,9 @@ func (n *Node) flushCopies() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), flushCopiesWait)
 	defer cancel()
+	serving, end := context.WithTimeout(ctx, catchUpWait)
+	defer end()
+	n.copies.streams.CaughtUp(serving) // a slow receiver must not keep the slots unserved
 	if !n.copies.streams.Flush(ctx, stop) {
 		n.log.Warn("not all copies have the last changes of this node: until it is back, reads may be answered with older values", "waited", flushCopiesWait.String())
 	}
