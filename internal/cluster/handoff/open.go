@@ -139,7 +139,7 @@ func (b *Barrier) open(slots *Set) {
 			b.park(slot, true) // no request may see it half merged
 		}
 	})
-	blank, opened := &reconcile.History{Born: b.millis()}, 0
+	blank, opened := &reconcile.History{Born: b.millis(), Birthplace: nodeOf(b.self)}, 0
 	slots.Each(func(slot uint16) {
 		b.merge(slot, blank)
 		delete(b.unmerged, slot)
@@ -182,6 +182,9 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 		if results[i].Unsure {
 			results[i].PurgeInDoubt(&branches[i], b.slots.RecentPurges(nil))
 		}
+	}
+	if !slices.ContainsFunc(results, func(f reconcile.Result) bool { return !f.Drop }) {
+		h.Birthplace = nodeOf(b.self)
 	}
 	h, _ = h.Without(b.isConfirmed).Verified(b.roster, now)
 	b.setHistory(slot, &h)

@@ -76,7 +76,7 @@ func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 	if b.serveUnverified && len(was.Members) > 0 {
 		b.stopped = r.Now
 	}
-	b.private = !was.Seeking
+	b.private, b.newcomer = !was.Seeking, !was.Seeking
 	for _, p := range r.Parts {
 		h := p.History
 		h.Restored = now

@@ -24,6 +24,7 @@ type verifier struct {
 
 	blank           bool // this process has had no branch yet
 	private         bool // some branch here may be; see reconcile.History
+	newcomer        bool // that is so by this node's own past, or that of its cluster
 	seeking         bool // see reconcile.Recorder.Seeking
 	serveUnverified bool // see RunnerOptions
 }
@@ -64,7 +65,7 @@ func (b *Barrier) accountForDeparted() {
 // hostsBy returns the nodes of the cluster that this node joins as a newcomer, if the inventory
 // comes from one of them; else nil. Their branches must not pass for those of this node's past.
 func (b *Barrier) hostsBy(r *reconcile.Inventory) []uint64 {
-	if !b.private || b.blank {
+	if !b.newcomer || b.blank {
 		return nil
 	}
 	return b.roster.Hosts(r.Roster)
@@ -73,6 +74,8 @@ func (b *Barrier) hostsBy(r *reconcile.Inventory) []uint64 {
 // hear takes the roster of a member's agreement.
 func (b *Barrier) hear(from Peer, r *reconcile.Inventory) {
 	b.partial = slices.DeleteFunc(slices.Clone(b.partial), func(p Peer) bool { return p == from })
+	private := slices.ContainsFunc(r.Parts, func(p reconcile.Part) bool { return p.Private != 0 || p.ClusterNodes != nil })
+	b.private = b.private || private
 	switch {
 	case r.Roster == nil:
 		if b.older == 0 || r.Started < b.older {
@@ -80,6 +83,7 @@ func (b *Barrier) hear(from Peer, r *reconcile.Inventory) {
 		}
 	case b.blank || b.roster.Related(r.Roster):
 		b.roster = b.roster.Hearing(r.Roster).WithClusterNodes(r.Roster.ClusterNodes...)
+		b.newcomer = b.newcomer || private
 	default:
 		b.roster = b.roster.Hearing(r.Roster)
 		if len(b.strangers) == 0 {
@@ -90,7 +94,6 @@ func (b *Barrier) hear(from Peer, r *reconcile.Inventory) {
 	if r.Partial {
 		b.partial = append(b.partial, from)
 	}
-	b.private = b.private || slices.ContainsFunc(r.Parts, func(p reconcile.Part) bool { return p.Private != 0 || p.ClusterNodes != nil })
 	b.roster = b.roster.WithEnded(r.Witnessed(b.roster)...)
 	b.verifyStops(false)
 }
@@ -178,7 +181,7 @@ func (b *Barrier) tickRoster() {
 		b.roster, b.strangers = b.roster.WithClusterNodes(b.strangers...), nil
 	}
 	if b.private && !b.seeking { // it has found the cluster that it seeks now
-		b.private = false
+		b.private, b.newcomer = false, false
 		for slot, old := range b.history {
 			if old != nil && (old.Private != 0 || old.ClusterNodes != nil) {
 				h := *old

@@ -117,7 +117,7 @@ func (r *Inventory) Localize(sent, received int64) {
 }
 
 // Encode writes the inventory in format 1, which every release reads, and with a Roster appends
-// format 2, and formats 3 and 4 if they have anything to say. Later formats may append to that.
+// format 2, and formats 3 to 5 if they have anything to say. Later formats may append to that.
 func (r *Inventory) Encode() []byte {
 	c := coder{buf: make([]byte, 0, r.usualSize())}
 	c.inventory(r)
@@ -172,6 +172,7 @@ func (c *coder) inventory(r *Inventory) {
 		c.format2(r)
 		c.format3(r)
 		c.format4(r)
+		c.format5(r)
 	}
 }
 

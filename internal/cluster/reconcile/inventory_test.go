@@ -77,5 +77,6 @@ func TestDamagedInventories(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	f.Add(sample().Encode())
 	f.Add(sample2().Encode())
+	f.Add(sample5().Encode())
 	f.Fuzz(stable)
 }

@@ -87,7 +87,7 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 		// before, since the next owner lists while it imports.
 		h = horizon{listed: handedOver, unlisted: handedOver + 1, flushed: handedOver, timed: b.Restored}
 		rules.add(RuleLeftOver)
-	case b.follows(other):
+	case b.follows(other), b.absorbed(other):
 		h = from(never)
 		rules.add(RuleStoppedBefore)
 	case b.untimed(now) && !b.outlived(other):
@@ -108,11 +108,11 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 		first := slices.MinFunc(other.Given, func(x, y Given) int { return cmp.Compare(x.At, y.At) })
 		h.notBefore(first.At + 1) // b has got the earlier ones with the branch
 	}
-	if other.Changes.LastFlush() >= h.flushed && !b.related(other) {
+	if other.Changes.LastFlush() >= h.flushed && other.strangerTo(b) {
 		h.flushed = never
 		rules.add(RuleForeignFlush)
 	}
-	if other.joins(b) {
+	if other.privateTo(b) {
 		h.notBefore(other.Private + 1)
 		rules.add(RulePrivate)
 	}
@@ -162,6 +162,12 @@ func (b *Branch) follows(other *Branch) bool {
 	return g.Due == 0 || g.Copied && !g.Withheld // else b has entries from before
 }
 
+// absorbed tells whether other comes from an old copy of a warm file that has gone into b before.
+func (b *Branch) absorbed(other *Branch) bool {
+	s := other.stop()
+	return s != nil && len(b.Given) == 0 && b.Covers(Final(s.Process))
+}
+
 // stoodInFor tells when, by its own times, b was opened in the place of a holder of other; or never.
 func (b *Branch) stoodInFor(other *Branch) int64 {
 	at := int64(never)
@@ -176,7 +182,9 @@ func (b *Branch) stoodInFor(other *Branch) int64 {
 // outlived tells whether other comes from the warm file of a process that had ended when b was saved.
 func (b *Branch) outlived(other *Branch) bool {
 	ended := func(t Term) bool { return b.gapOf(t.Process) >= 0 || b.sawEnd(t.Process) }
-	return other.Restored != 0 && slices.ContainsFunc(other.Terms, ended)
+	// Members that restart in quick succession may never account for it. But it had stopped before they did.
+	s := other.stop()
+	return other.Restored != 0 && slices.ContainsFunc(other.Terms, ended) || s != nil && s.Quiet && slices.ContainsFunc(s.Members, b.sawEnd)
 }
 
 // sawEnd tells whether a process had ended when the warm file of b's node was written.

@@ -61,6 +61,7 @@ const (
 	RuleAnyTime
 	RuleFlushedDB
 	RulePurged
+	RuleTriedTogether
 	RuleCount
 )
 
@@ -84,6 +85,7 @@ var RuleNames = [RuleCount]string{
 	"changes count against a warm file whatever their time",
 	"a flush of one database elsewhere",
 	"a deletion by prefix elsewhere",
+	"entries of nodes that were tried together give way",
 }
 
 // Rules is a set of rules.
@@ -134,7 +136,7 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 	h := History{Born: now, Terms: termsOf(branches)}
 	for i := range branches {
 		b, f := &branches[i], &results[i]
-		settleDoubt(b, f, branches, results)
+		settleDoubt(now, b, f, branches, results)
 		if !f.Drop || hostOf(b, branches) == nil {
 			h = h.withGapsOf(b, f, covered)
 		}
@@ -151,29 +153,42 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 		}
 		h.separate(&branches[i], branches)
 	}
-	h.Private = privateOf(branches)
+	h.Private, h.Birthplace = privateOf(branches), birthplaceOf(branches, results)
 	return h, results
 }
 
 // settleDoubt drops a branch with unknown changes against it where fading is not allowed, or
 // would cost more.
-func settleDoubt(b *Branch, f *Result, branches []Branch, results []Result) {
+func settleDoubt(now int64, b *Branch, f *Result, branches []Branch, results []Result) {
 	switch {
+	case !f.Drop && givesWay(b, branches):
+		f.Drop = true
+		f.Rules.add(RuleTriedTogether)
 	case f.Drop || !f.Unsure:
-	case b.Stored || b.Withheld(0) != 0:
+	case b.Stored:
 		f.Drop = true
 		f.Rules.add(RuleUnlistedFile)
-	case outweighed(b, branches, results):
+	case outweighed(now, b, f, branches, results):
 		f.Drop = true
 		f.Rules.add(RuleOutweighed)
+	case b.Withheld(0) != 0: // what clients have written since comes from no file
+		f.keepOnly(b, max(b.Withheld(0), b.Restored), false)
+		f.Rules.add(RuleUnlistedFile)
 	}
 }
 
-// outweighed tells whether an older branch is sound and no smaller than b, which is in doubt.
-// Keeping b would make the whole slot fade, so dropping it loses less.
-func outweighed(b *Branch, branches []Branch, results []Result) bool {
+// outweighed tells whether an older branch is sound and no smaller than what is left of b, which is
+// in doubt. Keeping b would make the whole slot fade, so dropping it loses less. If b has been in a
+// warm file lately, its size does not matter: the doubt may only be about the wall clock.
+func outweighed(now int64, b *Branch, f *Result, branches []Branch, results []Result) bool {
+	left := b.Entries
+	if f.Only != nil {
+		left = int64(len(f.Only))
+	}
 	for j := range branches {
-		if o := &branches[j]; !results[j].Unsure && !results[j].Drop && o.Born < b.Born && o.Entries >= b.Entries {
+		o := &branches[j]
+		sound := !results[j].Unsure && !results[j].Drop
+		if sound && o.Born < b.Born && (o.Entries >= left || b.untimed(now)) {
 			return true
 		}
 	}

@@ -61,6 +61,8 @@ type History struct {
 	Private int64
 	// ClusterNodes are the nodes of its cluster while the Roster of its holder, a newcomer, may name others.
 	ClusterNodes []uint64
+	// Birthplace is the node that opened it, or the oldest of the branches that it was merged from; 0: unknown.
+	Birthplace uint64
 
 	// A holder that stops may keep entries that it has handed over, or tried to. Handovers says
 	// in the next owner's branch when that was, and Given in the holder's.

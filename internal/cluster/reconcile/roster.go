@@ -45,6 +45,7 @@ type Roster struct {
 	Open         []Stop   // stops that are not verified yet
 	ClusterNodes []uint64 // nodes that have been in this cluster and were missed, and this node
 	Last         Stop     // of this node's previous process; zero if it left no file
+	Former       []uint64 // ClusterNodes as they were at that stop
 }
 
 // latest returns list with more at its end, each once, and at most so many.
@@ -109,6 +110,7 @@ func (r Roster) Stopping(s Stop) *Roster {
 // Resuming returns the roster with which the next process begins, at a time on its clock.
 func (r Roster) Resuming(now int64) *Roster {
 	r.Open = append(slices.Clone(r.Open[:min(len(r.Open), maxStops-1)]), r.Last)
+	r.Former = r.ClusterNodes
 	for i := range r.Open {
 		r.Open[i].Back = now
 	}

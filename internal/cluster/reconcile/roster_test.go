@@ -84,6 +84,22 @@ func TestFormat2(t *testing.T) {
 	}
 }
 
+func sample5() *Inventory {
+	r := sample2()
+	r.Roster.Former, r.Parts[0].Birthplace = []uint64{5, 6}, 6
+	return r
+}
+
+func TestFormat5(t *testing.T) {
+	encoded := sample5().Encode()
+	if got := fmt.Sprintf("%x", encoded); got != format1+format2+"05020506010600" {
+		t.Errorf("written as %s", got[len(format1+format2):])
+	}
+	if r, err := Decode(append(encoded, "later"...)); err != nil || !reflect.DeepEqual(r, sample5()) {
+		t.Errorf("read as %+v, %v", r, err)
+	}
+}
+
 // TestMergeOfStrangersAndFiles: a branch of the cluster of nodes 1 and 2 meets another.
 // Each has the keys 7 and 8.
 func TestMergeOfStrangersAndFiles(t *testing.T) {
@@ -91,6 +107,14 @@ func TestMergeOfStrangersAndFiles(t *testing.T) {
 		return []engine.Change{{Fingerprint: fingerprint, At: at, Written: at, Blind: true}}
 	}
 	stranger := &Roster{ClusterNodes: []uint64{3}}
+	// tried is the file of node 3, which ran with node 4. That one has joined the cluster since.
+	tried := func(b, o *Branch) {
+		b.Birthplace, b.Roster = 1, &Roster{ClusterNodes: []uint64{1, 2, 3, 4}}
+		o.Stored, o.Restored, o.Private = true, 99, 70
+		o.Roster = &Roster{ClusterNodes: b.Roster.ClusterNodes, Former: []uint64{3, 4}, Last: Stop{Process: 30, Members: []uint64{40}}}
+		o.Changes = engine.Changes{Keys: set(7, 61), Flushed: 60}
+	}
+	old := &Roster{ClusterNodes: []uint64{1, 2}, Last: Stop{Process: 20, Members: []uint64{10}, Quiet: true}}
 	for _, tc := range []struct {
 		name string
 		edit func(ours, other *Branch)
@@ -104,6 +128,25 @@ func TestMergeOfStrangersAndFiles(t *testing.T) {
 			o.Roster, o.Private, o.Changes = stranger, 70, engine.Changes{Keys: set(7, 60), Unlisted: 65}
 		}, "78"},
 		{"a member that had met all its seeds", func(_, o *Branch) { o.Private, o.Changes.Keys = 70, set(7, 60) }, "8"},
+		{"a tried machine that joins after its fellow", tried, "78"},
+		{"the same file, had it known where ours was born", func(b, o *Branch) {
+			tried(b, o)
+			b.Birthplace = 4
+		}, ""},
+		{"or if ours waits for it", func(b, o *Branch) {
+			tried(b, o)
+			b.Unverified.Stops = []uint64{40}
+		}, ""},
+		{"a larger and younger newcomer", func(_, o *Branch) {
+			o.Roster, o.Private, o.Changes.Keys = &Roster{ClusterNodes: []uint64{3, 4, 5}}, 70, set(7, 60)
+		}, "78"},
+		{"an old copy of a file that ours comes from", func(b, o *Branch) {
+			b.Terms, o.Stored, o.Roster, o.Changes.Unlisted = []Term{Final(20)}, true, old, 60
+		}, "78"},
+		{"a file from before a restart of ours", func(b, o *Branch) {
+			b.Born, b.Restored, b.Roster = 90, 9999, &Roster{ClusterNodes: []uint64{1, 2}, Last: Stop{Process: 11, SeenEnded: []uint64{10}}}
+			o.Stored, o.Roster, o.Changes.Keys = true, old, set(7, 60)
+		}, "78"},
 		{"a file whose clock is behind", func(b, o *Branch) {
 			b.Born, b.Restored, b.Stored, b.Changes.Keys, o.Changes.Keys = 90, 9999, true, set(7, 9000), set(7, 60)
 		}, "8"},

@@ -11,8 +11,12 @@ import (
 // cluster, and must remove nothing from it:
 //
 //   - A flush counts only between related branches, whose clusters have had a node in common.
-//   - A newcomer's changes do not count at all. That is a node, or a smaller cluster, which had
-//     met all of its seeds and was then restarted to join another.
+//   - A newcomer's changes do not count at all. That is a node or a cluster which had
+//     met all of its seeds and was then restarted to join one that is at least as large, or older.
+//
+// Machines that were tried together may join one by one. From the first on, the two clusters have a
+// node in common. So a warm file is also held against the birthplace of a branch: a node of the same
+// cluster would have known it.
 
 // maxBranchClusterNodes bounds History.ClusterNodes.
 const maxBranchClusterNodes = 16
@@ -30,9 +34,43 @@ func (b *Branch) related(o *Branch) bool {
 	return b.Roster == nil || o.Roster == nil || intersect(b.clusterNodes(), o.clusterNodes())
 }
 
+// formerNodes are the nodes of the cluster in which the changes of a branch were made.
+func (b *Branch) formerNodes() []uint64 {
+	if b.Stored && b.ClusterNodes == nil && b.Roster.Former != nil {
+		return b.Roster.Former
+	}
+	return b.clusterNodes()
+}
+
+// strangerTo tells whether the changes of b were made in another cluster than the entries of o.
+func (b *Branch) strangerTo(o *Branch) bool {
+	if !b.related(o) {
+		return true
+	}
+	if !b.Stored || b.Roster == nil || o.Roster == nil || o.Birthplace == 0 {
+		return false
+	}
+	// Whatever its birthplace, o may have entries that wait for b.
+	last := &b.Roster.Last
+	if intersect(o.Unverified.Stops, last.Members) || intersect(o.Unverified.Stops, last.SeenEnded) || o.stoodInFor(b) != never {
+		return false
+	}
+	known := b.formerNodes()
+	return len(known) < maxClusterNodes && !slices.Contains(known, o.Birthplace)
+}
+
 // joins tells whether b is a newcomer to the cluster of o.
 func (b *Branch) joins(o *Branch) bool {
-	return b.Private != 0 && !b.related(o) && len(b.clusterNodes()) <= len(o.clusterNodes())
+	if b.Private == 0 || !b.strangerTo(o) {
+		return false
+	}
+	return len(b.formerNodes()) <= len(o.formerNodes()) || o.Private == 0 && o.Born < b.Born
+}
+
+// privateTo tells whether the changes of b until b.Private are no concern of o: b is a newcomer to it,
+// or neither had sought the other by then.
+func (b *Branch) privateTo(o *Branch) bool {
+	return b.joins(o) || b.Private != 0 && o.Private != 0 && o.Restored >= b.Private && b.strangerTo(o)
 }
 
 // Hosts returns, for History.ClusterNodes, the nodes of another cluster that a newcomer with r joins; nil
@@ -48,11 +86,31 @@ func (r *Roster) Hosts(o *Roster) []uint64 {
 // protect from it; else nil.
 func hostOf(b *Branch, branches []Branch) *Branch {
 	for i := range branches {
-		if o := &branches[i]; b.joins(o) && (o.Entries > 0 || len(o.Gaps) > 0) {
+		o := &branches[i]
+		// A branch of b's own cluster has an unknown birthplace too, if it was born after b's stop.
+		if b.joins(o) && (o.Entries > 0 || len(o.Gaps) > 0) && (!b.related(o) || o.Born < b.Private) {
 			return o
 		}
 	}
 	return nil
+}
+
+// givesWay tells whether b comes from several nodes that were tried beside an older cluster. Its
+// entries go: until all of those nodes are back, they would have the cluster's own withheld too.
+func givesWay(b *Branch, branches []Branch) bool {
+	host := hostOf(b, branches)
+	return host != nil && len(b.formerNodes()) > 1 && host.Born < b.Born && !host.joins(b)
+}
+
+// birthplaceOf is that of the oldest branch with entries that stay, and no newcomer's if there is another.
+func birthplaceOf(branches []Branch, results []Result) (node uint64) {
+	born := int64(never)
+	for i := range branches {
+		if b := &branches[i]; !results[i].Drop && b.Born < born && hostOf(b, branches) == nil {
+			born, node = b.Born, b.Birthplace
+		}
+	}
+	return node
 }
 
 // separate keeps the pasts of different clusters from mixing in h and in the union of the logs,

@@ -64,5 +64,8 @@ func (w *world) excuseAge(c *change, read *call) string {
 	if slices.ContainsFunc(s.crashes, recent) {
 		return "within ten minutes of a crash"
 	}
+	if slices.ContainsFunc(s.unflushed, recent) {
+		return "within ten minutes of a save that could not reach its copies"
+	}
 	return w.excuseReturn(c)
 }

@@ -138,6 +138,10 @@ func (w *world) noteEnd(p *process, err error) {
 	case !p.trial:
 		w.forfeit(p, "a stop said that it could not save")
 	}
+	unreached := func(q *process) bool { return w.faults.severed(p.machine, q.machine) && !w.bridged(p, q) }
+	if p.ending == endSave && w.replicas > 0 && slices.ContainsFunc(s.running(), unreached) {
+		s.unflushed = append(s.unflushed, time.Now())
+	}
 	if !p.trial && len(s.running()) == 0 {
 		w.noteOutage(s, p)
 	}
@@ -200,6 +204,9 @@ func (w *world) watchLists(s *site, passed time.Duration) {
 	full := !s.burst.IsZero() && time.Since(s.burst) < time.Hour+staleFor
 	if s.apart() && (full || time.Since(s.splits[len(s.splits)-1].from)+s.skipped > listedFor) {
 		w.excuse(s, "the list of changes was full or had expired in a split", nil)
+	}
+	if !s.partlyHealed.IsZero() && time.Since(s.partlyHealed) > copiesStay {
+		w.excuse(s, "faded: a node that stood in during a split is still cut off", nil)
 	}
 	for _, m := range s.machines {
 		if m.file == nil || m.file.trial {

@@ -133,6 +133,13 @@ func (f *faults) severed(a, b *machine) bool {
 	return there || back
 }
 
+// bridged tells whether a third process serves that reaches both of two. w.mu is held.
+func (w *world) bridged(p, q *process) bool {
+	return slices.ContainsFunc(p.machine.site.serving(), func(third *process) bool {
+		return third != p && third != q && !w.faults.severed(third.machine, p.machine) && !w.faults.severed(third.machine, q.machine)
+	})
+}
+
 // troubled tells whether the world may be keeping a site's processes from forming one cluster.
 // One broken pair is no such reason while a third node can stand between the two. w.mu is held.
 func (w *world) troubled(s *site) bool {

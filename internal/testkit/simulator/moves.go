@@ -141,11 +141,11 @@ func (d *author) tryOut() {
 	d.say("machine %s seeds=trial", names)
 	d.startNodes(machines)
 	d.play(machines)
-	d.endNodes("term", machines, "")
+	d.endNodes("term", machines, pick(d, []string{"", "apart=5s"}))
 	d.say("wait stopped")
 	d.interlude()
 	d.say("machine %s seeds=all", names)
-	d.startNodes(machines)
+	d.restart(machines)
 }
 
 // lateDiscovery starts machines that find their cluster only after a while.

@@ -34,6 +34,10 @@ type site struct {
 	skipped   time.Duration // by how much restarts in the latest of them have put clocks ahead
 	settled   bool
 	since     time.Time // of that
+	// parted are the pairs of processes on different sides of the split, and partlyHealed is when
+	// the first of them met again.
+	parted       map[[2]*process]bool
+	partlyHealed time.Time
 	// reconciled says that it has been calm since it was last apart, and harmed that it has
 	// not since a process was lost.
 	reconciled, harmed bool
@@ -42,6 +46,9 @@ type site struct {
 	// entries. It is irregular while it runs without most of them.
 	lastGroup []*machine
 	irregular bool
+
+	// unflushed are the times at which a node saved while it had no way to a possible holder of its copies.
+	unflushed []time.Time
 
 	crashes []time.Time
 	burst   time.Time // the latest one that may have filled a list of changes
@@ -146,6 +153,7 @@ func (w *world) observeSplit(s *site) {
 		})
 	}
 	s.split = split
+	s.observeSides()
 
 	back := 0
 	for _, m := range s.lastGroup {
@@ -174,6 +182,28 @@ func (w *world) observeSplit(s *site) {
 	}
 	if !troubled && s.settled {
 		s.troubled = time.Time{}
+	}
+}
+
+// observeSides notes when two sides of a split meet while it goes on.
+func (s *site) observeSides() {
+	if !s.split {
+		s.parted, s.partlyHealed = nil, time.Time{}
+		return
+	}
+	if s.parted == nil {
+		s.parted = map[[2]*process]bool{}
+	}
+	running := s.running()
+	for i, p := range running {
+		for _, q := range running[:i] {
+			pair := [2]*process{p, q}
+			together := p.sees(q) && q.sees(p)
+			if together && s.parted[pair] && s.partlyHealed.IsZero() {
+				s.partlyHealed = time.Now()
+			}
+			s.parted[pair] = !together
+		}
 	}
 }
 
