@@ -25,6 +25,7 @@ type verifier struct {
 	blank           bool // this process has had no branch yet
 	private         bool // some branch here may be; see reconcile.History
 	newcomer        bool // that is so by this node's own past, or that of its cluster
+	unrevealed      bool // revealVerified has left slots out, which may stay here after all
 	seeking         bool // see reconcile.Recorder.Seeking
 	serveUnverified bool // see RunnerOptions
 }
@@ -133,10 +134,15 @@ func (b *Barrier) stoppedAt(s reconcile.Stop) int64 {
 }
 
 // revealVerified serves the entries of the warm files that are verified. The branches of all
-// members must have been merged.
+// members must have been merged. That is not so in a slot that has got another owner: nobody was asked for it.
 func (b *Barrier) revealVerified() {
+	b.unrevealed = false
 	for slot := range b.fading {
 		if b.history[slot].Unverified.Due == 0 || !b.slots.Serving(slot) {
+			continue
+		}
+		if !b.owns(slot) {
+			b.unrevealed = true
 			continue
 		}
 		if h, ok := b.history[slot].Verified(b.roster, b.millis()); ok {
@@ -167,7 +173,7 @@ func (b *Barrier) tickRoster() {
 	}
 	before := b.roster
 	b.verifyStops(true)
-	if b.roster != before {
+	if b.roster != before || b.unrevealed && len(b.unasked)+len(b.partial) == 0 {
 		b.revealVerified()
 	}
 	if b.serveUnverified && !b.awaitsFiles() {

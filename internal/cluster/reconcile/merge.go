@@ -225,7 +225,9 @@ func (h *History) inherit(b *Branch, f *Result, branches []Branch) {
 	for _, t := range b.Given {
 		// A branch that covers the term and stayed behind itself lacks what its next owner changed.
 		rejoined := func(o Branch) bool { return o.Covers(t.Term) && len(o.Given) == 0 }
-		if !slices.ContainsFunc(branches, rejoined) {
+		// The next owner knows nothing of a branch that ran beside, so all of its changes count there.
+		beside := func(o Branch) bool { return len(o.Given) == 0 && o.Used() && o.Born < t.At }
+		if !slices.ContainsFunc(branches, rejoined) && !slices.ContainsFunc(branches, beside) {
 			h.Given = append(h.Given, t)
 		}
 	}

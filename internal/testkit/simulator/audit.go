@@ -158,7 +158,7 @@ func (w *world) checkCold(entry *process) {
 	if s.filled == 0 || s.awaitsFiles() {
 		return
 	}
-	now := coldKeys{}
+	now := coldKeys{spoilt: s.fades()} // the followed keys tell whether that has a cause
 	for _, p := range s.running() {
 		self, _ := p.node.View().Index(p.node.ID())
 		now.among += fmt.Sprint(p.machine.name, p.node.View().OwnedBy(self))
@@ -176,14 +176,15 @@ func (w *world) checkCold(entry *process) {
 	}
 }
 
+func (s *site) fades() bool {
+	return slices.ContainsFunc(s.running(), func(p *process) bool { return p.node.Barrier().Counts().Fading > 0 })
+}
+
 // checkStatus looks whether `cluster status` mentions what is going on.
 func (w *world) checkStatus(entry *process) {
 	s := entry.machine.site
-	fading := func() bool {
-		return slices.ContainsFunc(s.running(), func(p *process) bool { return p.node.Barrier().Counts().Fading > 0 })
-	}
 	w.mu.Lock()
-	faded, cut := fading(), w.link.cut
+	faded, cut := s.fades(), w.link.cut
 	w.mu.Unlock()
 	c := w.ask(entry, "RING", "STATUS")
 	w.mu.Lock()
@@ -192,7 +193,7 @@ func (w *world) checkStatus(entry *process) {
 		return
 	}
 	w.result.Counts["checked: status"]++
-	if faded && fading() && !positive(c.reply, "fading") {
+	if faded && s.fades() && !positive(c.reply, "fading") {
 		w.report("untrue", "slots of %s fade, and its status does not say so", s.name)
 	}
 	if !cut.IsZero() && time.Since(cut) > dropWithin && !w.link.outage[s.index] && !mentions(c.reply, "down") {

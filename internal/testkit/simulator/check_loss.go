@@ -79,7 +79,8 @@ func (w *world) noteClose(p *process) {
 	}
 	p.stray = p.stray || s.split || w.troubled(s) || s.irregular
 	p.peers = slices.DeleteFunc(s.running(), func(q *process) bool { return !p.sees(q) })
-	p.handedOver = (p.ending == endTerm || p.ending == endDrain) && slices.ContainsFunc(s.serving(), p.sees)
+	taker := func(q *process) bool { return p.sees(q) && q.met[p] }
+	p.handedOver = (p.ending == endTerm || p.ending == endDrain) && slices.ContainsFunc(s.serving(), taker)
 	switch {
 	case p.ending == endCrash:
 		w.noteCrash(p)
@@ -142,15 +143,18 @@ func (w *world) noteEnd(p *process, err error) {
 	if p.ending == endSave && w.replicas > 0 && slices.ContainsFunc(s.running(), unreached) {
 		s.unflushed = append(s.unflushed, time.Now())
 	}
-	if !p.trial && len(s.running()) == 0 {
+	// One that was started during this stop, and came too late for it, has found all others down.
+	goesOn := func(q *process) bool { return q.met[p] || p.told.IsZero() || q.born.Before(p.told) }
+	if !p.trial && !slices.ContainsFunc(s.running(), goesOn) {
 		w.noteOutage(s, p)
+		s.irregular = s.irregular || len(s.running()) > 0 && len(s.lastGroup) > 0
 	}
 }
 
 // noteStart follows the start of a process, which inherits from its warm file. w.mu is held.
 func (w *world) noteStart(p *process) {
 	s, before := p.machine.site, p.machine.file
-	p.known = map[*process]time.Time{}
+	p.known, p.met = map[*process]time.Time{}, map[*process]bool{}
 	if p.trial {
 		return
 	}

@@ -66,6 +66,9 @@ type standing struct {
 	// known says until when it has heard of the changes made on each other process.
 	known map[*process]time.Time
 	warm  bool // it was started from a warm file
+	// met are the processes that it has had among its members. One that is leaving may take it for a
+	// member, and be gone before that is mutual.
+	met map[*process]bool
 	// stray says that it stopped on one side of a split, or comes from the file of one that did.
 	stray      bool
 	peers      []*process    // its members at its end, itself included
@@ -285,6 +288,7 @@ func (k *kinship) observe(s *site, calm bool) {
 	running := s.running()
 	for i, p := range running {
 		for _, q := range running[:i] {
+			p.met[q], q.met[p] = p.met[q] || p.sees(q), q.met[p] || q.sees(p)
 			if p.sees(q) || q.sees(p) {
 				k.met.unite(p, q)
 			}

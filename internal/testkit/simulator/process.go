@@ -46,8 +46,9 @@ type process struct {
 
 	// world.mu guards the rest.
 	started  bool
-	ending   string // "" until it is told to
-	closing  bool   // from here on its memory is not looked at
+	ending   string    // "" until it is told to
+	told     time.Time // when that was, unless it has crashed
+	closing  bool      // from here on its memory is not looked at
 	ended    time.Time
 	diskFull bool
 	standing
@@ -167,7 +168,7 @@ func (w *world) endInOrder(p *process, how string) {
 	if p.ending != "" {
 		return
 	}
-	p.ending = how
+	p.ending, p.told = how, time.Now()
 	started := p.started
 	w.tasks.Go(func() { // ends with the drain, or when the process is killed
 		ctx, cancel := context.WithTimeout(context.Background(), setting.DefaultDrainLimit)
