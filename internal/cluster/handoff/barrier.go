@@ -58,11 +58,12 @@ type Ask struct {
 // Barrier is a pure state machine: events in, Asks out, serving bits set and cleared through Slots.
 // That lets the tests try every order of Views and of lost and repeated messages.
 type Barrier struct {
-	self    Peer
-	slots   Slots
-	now     func() time.Time // the engine's clock
-	opening func()           // called now and then while slots are being opened, which may take long
-	counts  Counts
+	self     Peer
+	slots    Slots
+	now      func() time.Time // the engine's clock
+	opening  func()           // called now and then while slots are being opened, which may take long
+	doubting func()           // called before a slot with entries in doubt is served
+	counts   Counts
 
 	cur     *Targets
 	owning  bool // cur gives this node any slot
@@ -151,7 +152,7 @@ type pendingAsk struct {
 // NewBarrier returns the barrier of a node that serves none of count slots yet.
 func NewBarrier(self Peer, slots Slots, count int, now func() time.Time) *Barrier {
 	return &Barrier{
-		self: self, slots: slots, now: now, opening: func() {}, started: now().UnixMilli(),
+		self: self, slots: slots, now: now, opening: func() {}, doubting: func() {}, started: now().UnixMilli(),
 		pending: map[topology.NodeID]pendingAsk{}, unasked: map[topology.NodeID]struct{}{},
 		history: make([]*reconcile.History, count), stamps: make([]uint64, count),
 		parked: map[uint16]parkedSlot{}, exported: map[uint16]exportedSlot{}, fading: map[uint16]fading{},

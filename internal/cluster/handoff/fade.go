@@ -21,6 +21,7 @@ func (b *Barrier) setHistory(slot uint16, h *reconcile.History) {
 		if f, ok := h.Fade(); ok {
 			f.Start = min(max(f.Start, b.millis()), f.Due-1)
 			b.fading[slot] = fading{Fade: f, withheld: h.Withheld(b.millis())}
+			b.doubting()
 		}
 	}
 	if now := b.fading[slot].withheld; now != withheld {

@@ -56,6 +56,7 @@ type Recorder struct {
 	met     bool
 	owned   bool // some View has had an owner
 	suspect bool
+	doubts  bool  // some slot fades
 	until   int64 // the end of lingering
 	trimmed int64
 }
@@ -162,6 +163,15 @@ func (r *Recorder) Suspect(on bool) {
 	r.suspect = on
 }
 
+// Doubt has changes listed before a slot with entries in doubt is served: fading spares only the writes
+// that it knows. Tick says when that ends.
+func (r *Recorder) Doubt() {
+	if !r.doubts {
+		r.doubts = true
+		r.log.ListChanges(true)
+	}
+}
+
 // unsought reports whether the node knows of no other and looks for none.
 func (r *Recorder) unsought() bool { return !r.met && !r.seeded && !r.suspect && len(r.absent) == 0 }
 
@@ -174,6 +184,7 @@ func (r *Recorder) begin(now int64) {
 // clients write; 0: there are none.
 func (r *Recorder) Tick(since int64) {
 	now := r.log.Now()
+	r.doubts = since != 0
 	maps.DeleteFunc(r.absent, func(_ topology.NodeID, until int64) bool { return until <= now })
 	_, _, changes := r.log.Listed()
 	switch lone := !r.met && now < r.alone; {

@@ -69,6 +69,7 @@ func (w *world) freeze(a Act) (done bool) {
 			continue
 		}
 		done = true
+		began, members := time.Now(), p.node.View().Len()
 		p.stopped.Store(time.Now().UnixNano())
 		w.tasks.Go(func() { // ends with the freeze, or the process
 			select {
@@ -78,6 +79,10 @@ func (w *world) freeze(a Act) (done bool) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			p.stopped.Store(0)
+			witness := func(q *process) bool { return q != p && q.born.Before(began) }
+			if members > 1 && !p.trial && !slices.ContainsFunc(p.machine.site.running(), witness) {
+				w.excuse(p.machine.site, "faded: a frozen node has found none of its former peers", nil)
+			}
 			w.applyFaults()
 		})
 	}
