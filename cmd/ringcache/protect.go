@@ -150,6 +150,9 @@ func protectionTable(w io.Writer, p controlapi.Protection) {
 	silentLine(w, p.Silent)
 }
 
+// fewWaits is up to how many waits in vain say nothing about a rule: one stall of the application has as many.
+const fewWaits = 50
+
 func protectRulesTable(w io.Writer, rules []controlapi.ProtectRule) {
 	if len(rules) == 0 {
 		fmt.Fprintln(w, "no rules")
@@ -161,7 +164,7 @@ func protectRulesTable(w io.Writer, rules []controlapi.ProtectRule) {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n", r.Rule, cmp.Or(r.User, "-"), r.Before.Loads, r.Now.Loads, n.Saved, n.InVain, n.Early, n.HeldOff, n.Jittered)
 	}
 	for _, r := range rules {
-		if r.Counts.InVain > r.Counts.Saved {
+		if r.Counts.InVain > max(r.Counts.Saved, fewWaits) {
 			fmt.Fprintf(w, "\nMost waits for %s were in vain: its rows are missing, its loads take longer than collapse, or its loaders\n"+
 				"read the cache on the connection that waits for them.\n", r.Keys)
 		}
@@ -173,6 +176,11 @@ func protectRulesTable(w io.Writer, rules []controlapi.ProtectRule) {
 
 func protectTrialText(w io.Writer, t controlapi.ProtectTrial) {
 	l := t.PerMinute
+	if l == (controlapi.Loads{}) && t.HeldOff == 0 {
+		fmt.Fprintf(w, "The rule %s has met no recent loads. Try it again while the application is at work.\n", t.Rule)
+		silentLine(w, t.Silent)
+		return
+	}
 	fmt.Fprintf(w, "With the rule %s, in each of the last minutes:\n", t.Rule)
 	fmt.Fprintf(w, "  %d of %d loads would have been saved; %d were duplicates, and a load took up to %d ms\n", t.Saved, l.Loads, l.Duplicates, l.LoadMS)
 	fmt.Fprintf(w, "  %d stores after a DEL would have had a short life; a DEL overtook %d loads\n", t.HeldOff, l.Raced)

@@ -4,6 +4,9 @@ import { Command } from './command.jsx'
 import { Act, Card, Facts, Headline, Key, Meter, Pending, Silent, Table, usePage } from './parts.jsx'
 import { count, percent, rich, t, term } from './text.js'
 
+// Up to so many waits in vain say nothing about a rule: one stall of the application has as many.
+const fewWaits = 50
+
 const duplicates = loads => (loads.loads ? loads.duplicates / loads.loads : 0)
 const advised = protection => protection.prefixes.find(p => p.advice)
 const options = (rule, keys) => rule.slice(keys.length).trim()
@@ -95,7 +98,7 @@ function Rules({ rules }) {
         figure(t('protect.heldOff'), 'held_off'),
         session.may['protect-set'] && !past && { name: t('actions'), cell: actions },
       ]} />
-      {rules.filter(r => r.counts.in_vain > r.counts.saved).map(r => <p class="note">{rich('protect.mostlyInVain', <Key name={r.keys} />)}</p>)}
+      {rules.filter(r => r.counts.in_vain > Math.max(r.counts.saved, fewWaits)).map(r => <p class="note">{rich('protect.mostlyInVain', <Key name={r.keys} />)}</p>)}
       {rules.filter(r => r.counts.over_limit).map(r => <p class="note">{rich('protect.overLimit', count(r.counts.over_limit), <Key name={r.keys} />)}</p>)}
     </Card>
   )
