@@ -248,6 +248,7 @@ func (b *Barrier) parkCopies(slot uint16, of Peer) {
 	b.dropExported(slot) // that process has served the slot since
 	b.keepCopies(slot)
 	h := reconcile.Copies(b.holders.termOf(slot, of), b.millis())
+	h.Birthplace = nodeOf(of)
 	b.setHistory(slot, &h)
 	b.parked[slot] = parkedSlot{copies: true, since: b.now()}
 }
@@ -289,7 +290,7 @@ func (b *Barrier) settleCopies(slot uint16, parts []reported) Export {
 // pullable are the slots whose entries this node would take: not those of which it has a
 // vanished owner's copies, since others have no newer ones. A node that has just been away cannot
 // know that: the owner may have handed the slot over before it went. For the same reason a member
-// that serves the slot exports it in any case.
+// that serves the slot exports it in any case. So does one with a warm file: copies give way to that.
 func (b *Barrier) pullable(asked *Set) []Range {
 	if b.now().Sub(b.rechecked) < lostFor {
 		return asked.Ranges()

@@ -92,7 +92,7 @@ func (b *Barrier) export(slot uint16, q *Request, wanted bool) exportedSlot {
 	b.stamps[slot] = b.lastAsk
 	switch {
 	case c.Entries == 0:
-	case wanted && (!q.Legacy || p.live || p.copies), p.live && !q.Legacy: // see pullable
+	case wanted && (!q.Legacy || p.live || p.copies), (p.live || p.stored) && !q.Legacy: // see pullable
 		c.History = c.HandedOver(b.self.Process(), b.millis())
 		if c.Lent {
 			b.slots.Lend(slot, c.Export)

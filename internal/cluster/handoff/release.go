@@ -129,7 +129,7 @@ func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Invent
 		if !ok {
 			continue
 		}
-		c.told, c.passed = q.From, c.passed || c.Peer != q.From || c.Entries > 0 && !pull.Has(slot) && (!c.Live || q.Legacy)
+		c.told, c.passed = q.From, c.passed || c.Peer != q.From || c.Entries > 0 && !pull.Has(slot) && (!c.Live && !c.Stored || q.Legacy)
 		b.exported[slot] = c
 		if c.legacy && (c.passed || c.Entries == 0) || q.Legacy && !c.legacy {
 			b.dropExported(slot)

@@ -76,10 +76,10 @@ func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 	if b.serveUnverified && len(was.Members) > 0 {
 		b.stopped = r.Now
 	}
-	b.private, b.newcomer = !was.Seeking, !was.Seeking
+	b.private = !was.Seeking
 	for _, p := range r.Parts {
 		h := p.History
-		h.Restored = now
+		h.Restored, h.ClusterNodes = now, nil // the file's roster has the nodes of both clusters
 		if b.private {
 			h.Private = r.Now
 		}

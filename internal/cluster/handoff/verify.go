@@ -24,7 +24,6 @@ type verifier struct {
 
 	blank           bool // this process has had no branch yet
 	private         bool // some branch here may be; see reconcile.History
-	newcomer        bool // that is so by this node's own past, or that of its cluster
 	unrevealed      bool // revealVerified has left slots out, which may stay here after all
 	seeking         bool // see reconcile.Recorder.Seeking
 	serveUnverified bool // see RunnerOptions
@@ -63,20 +62,21 @@ func (b *Barrier) accountForDeparted() {
 	})
 }
 
-// hostsBy returns the nodes of the cluster that this node joins as a newcomer, if the inventory
-// comes from one of them; else nil. Their branches must not pass for those of this node's past.
+// hostsBy returns the nodes of the inventory's cluster if that is unrelated and no smaller; else nil.
+// Its branches must not pass for those of this node's past, which could be taken for a newcomer's.
 func (b *Barrier) hostsBy(r *reconcile.Inventory) []uint64 {
-	if !b.newcomer || b.blank {
+	if b.blank || !b.private && !slices.ContainsFunc(r.Parts, isPrivate) {
 		return nil
 	}
 	return b.roster.Hosts(r.Roster)
 }
 
+func isPrivate(p reconcile.Part) bool { return p.Private != 0 || p.ClusterNodes != nil }
+
 // hear takes the roster of a member's agreement.
 func (b *Barrier) hear(from Peer, r *reconcile.Inventory) {
 	b.partial = slices.DeleteFunc(slices.Clone(b.partial), func(p Peer) bool { return p == from })
-	private := slices.ContainsFunc(r.Parts, func(p reconcile.Part) bool { return p.Private != 0 || p.ClusterNodes != nil })
-	b.private = b.private || private
+	b.private = b.private || slices.ContainsFunc(r.Parts, isPrivate)
 	switch {
 	case r.Roster == nil:
 		if b.older == 0 || r.Started < b.older {
@@ -84,11 +84,13 @@ func (b *Barrier) hear(from Peer, r *reconcile.Inventory) {
 		}
 	case b.blank || b.roster.Related(r.Roster):
 		b.roster = b.roster.Hearing(r.Roster).WithClusterNodes(r.Roster.ClusterNodes...)
-		b.newcomer = b.newcomer || private
 	default:
 		b.roster = b.roster.Hearing(r.Roster)
 		if len(b.strangers) == 0 {
 			b.met = b.millis()
+		}
+		if len(b.strangers) == 0 && len(b.roster.ClusterNodes) == 1 { // its flushes have nobody to reach
+			b.forgetOwnFlushes()
 		}
 		b.strangers = (&reconcile.Roster{ClusterNodes: b.strangers}).WithClusterNodes(r.Roster.ClusterNodes...).ClusterNodes
 	}
@@ -187,7 +189,7 @@ func (b *Barrier) tickRoster() {
 		b.roster, b.strangers = b.roster.WithClusterNodes(b.strangers...), nil
 	}
 	if b.private && !b.seeking { // it has found the cluster that it seeks now
-		b.private, b.newcomer = false, false
+		b.private = false
 		for slot, old := range b.history {
 			if old != nil && (old.Private != 0 || old.ClusterNodes != nil) {
 				h := *old

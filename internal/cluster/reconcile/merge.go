@@ -61,7 +61,7 @@ const (
 	RuleAnyTime
 	RuleFlushedDB
 	RulePurged
-	RuleTriedTogether
+	RuleGivesWay
 	RuleCount
 )
 
@@ -85,7 +85,7 @@ var RuleNames = [RuleCount]string{
 	"changes count against a warm file whatever their time",
 	"a flush of one database elsewhere",
 	"a deletion by prefix elsewhere",
-	"entries of nodes that were tried together give way",
+	"entries of a newcomer give way",
 }
 
 // Rules is a set of rules.
@@ -163,7 +163,7 @@ func settleDoubt(now int64, b *Branch, f *Result, branches []Branch, results []R
 	switch {
 	case !f.Drop && givesWay(b, branches):
 		f.Drop = true
-		f.Rules.add(RuleTriedTogether)
+		f.Rules.add(RuleGivesWay)
 	case f.Drop || !f.Unsure:
 	case b.Stored:
 		f.Drop = true
@@ -226,7 +226,7 @@ func (h *History) inherit(b *Branch, f *Result, branches []Branch) {
 		// A branch that covers the term and stayed behind itself lacks what its next owner changed.
 		rejoined := func(o Branch) bool { return o.Covers(t.Term) && len(o.Given) == 0 }
 		// The next owner knows nothing of a branch that ran beside, so all of its changes count there.
-		beside := func(o Branch) bool { return len(o.Given) == 0 && o.Used() && o.Born < t.At }
+		beside := func(o Branch) bool { return len(o.Given) == 0 && o.usedBefore(t.At) }
 		if !slices.ContainsFunc(branches, rejoined) && !slices.ContainsFunc(branches, beside) {
 			h.Given = append(h.Given, t)
 		}

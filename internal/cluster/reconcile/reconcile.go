@@ -109,6 +109,14 @@ func (b *Branch) Used() bool {
 	return b.Entries > 0 || b.hasChanges()
 }
 
+// usedBefore tells whether the branch may have entries or changes from before a time.
+func (b *Branch) usedBefore(at int64) bool {
+	early := func(t int64) bool { return t != 0 && t < at }
+	c := &b.Changes
+	return b.Used() && early(b.Born) || early(c.Unlisted) || early(c.LastFlush()) || early(c.LastPurge()) ||
+		slices.ContainsFunc(c.Keys, func(k engine.Change) bool { return early(k.At) })
+}
+
 // HeldBy returns h with t as its latest term.
 func (h History) HeldBy(t Term) History {
 	terms := make([]Term, 0, len(h.Terms)+1)

@@ -44,10 +44,13 @@ func (b *Branch) formerNodes() []uint64 {
 
 // strangerTo tells whether the changes of b were made in another cluster than the entries of o.
 func (b *Branch) strangerTo(o *Branch) bool {
+	if _, isHeir := o.leftBehindBy(b); isHeir && b.Birthplace == o.Birthplace {
+		return false
+	}
 	if !b.related(o) {
 		return true
 	}
-	if !b.Stored || b.Roster == nil || o.Roster == nil || o.Birthplace == 0 {
+	if !b.Stored || b.Roster == nil || b.Roster.Former == nil || o.Roster == nil || o.Birthplace == 0 {
 		return false
 	}
 	// Whatever its birthplace, o may have entries that wait for b.
@@ -55,7 +58,7 @@ func (b *Branch) strangerTo(o *Branch) bool {
 	if intersect(o.Unverified.Stops, last.Members) || intersect(o.Unverified.Stops, last.SeenEnded) || o.stoodInFor(b) != never {
 		return false
 	}
-	known := b.formerNodes()
+	known := b.Roster.Former
 	return len(known) < maxClusterNodes && !slices.Contains(known, o.Birthplace)
 }
 
@@ -95,11 +98,14 @@ func hostOf(b *Branch, branches []Branch) *Branch {
 	return nil
 }
 
-// givesWay tells whether b comes from several nodes that were tried beside an older cluster. Its
-// entries go: until all of those nodes are back, they would have the cluster's own withheld too.
+// givesWay tells whether b is a newcomer whose entries would have those of an older cluster withheld.
+// That is so if several nodes were tried, until all of them are back, or if the slot withholds already.
 func givesWay(b *Branch, branches []Branch) bool {
 	host := hostOf(b, branches)
-	return host != nil && len(b.formerNodes()) > 1 && host.Born < b.Born && !host.joins(b)
+	if host == nil || host.Born >= b.Born || host.joins(b) {
+		return false
+	}
+	return len(b.formerNodes()) > 1 || !host.Stored && host.Withheld(0) != 0
 }
 
 // birthplaceOf is that of the oldest branch with entries that stay, and no newcomer's if there is another.

@@ -10,6 +10,8 @@ import (
 const (
 	// staleFor is how long after a split or a crash a value may be old.
 	staleFor = 10 * time.Minute
+	// copiesLag is how long a change may take to reach the copies.
+	copiesLag = 50 * time.Millisecond
 	// detection is how long the members may take to replace one that has crashed.
 	detection = 45 * time.Second
 )
@@ -52,7 +54,11 @@ func (w *world) excuseAge(c *change, read *call) string {
 	if c.site() != s {
 		return w.excuseTwin(c, read)
 	}
-	if s.wasApart(c.from, c.to) {
+	until := c.to
+	if w.replicas > 0 { // a split that begins at once keeps it from the copies
+		until = until.Add(copiesLag)
+	}
+	if s.wasApart(c.from, until) {
 		switch {
 		case !read.by.knows(c):
 			return "the sides of a split have not met"

@@ -154,6 +154,7 @@ func (w *world) noteEnd(p *process, err error) {
 // noteStart follows the start of a process, which inherits from its warm file. w.mu is held.
 func (w *world) noteStart(p *process) {
 	s, before := p.machine.site, p.machine.file
+	p.latestClock = p.clock
 	p.known, p.met = map[*process]time.Time{}, map[*process]bool{}
 	if p.trial {
 		return
@@ -173,7 +174,8 @@ func (w *world) noteStart(p *process) {
 		p.known[q] = until
 	}
 	p.known[before] = before.ended
-	if before.clock != p.clock {
+	p.latestClock = max(p.clock, before.latestClock)
+	if before.clock != p.clock || p.clock < p.latestClock {
 		w.noteClockChange(s)
 		if p.clock-before.clock+before.missed > listedFor {
 			w.excuse(s, "a wall clock far ahead let the list of changes in a warm file expire", onlyFiled)
@@ -188,7 +190,7 @@ func (w *world) noteStart(p *process) {
 func (w *world) noteClockChange(s *site) {
 	for _, k := range w.keys {
 		for _, c := range k.changes {
-			c.untimed = c.untimed || c.site() == s
+			c.untimed = c.untimed || c.site() == s || len(w.link.added) > 0
 		}
 	}
 	w.excuse(s, "the wall clock was changed while the node was stopped", func(_ *key, v *change) bool { return v.ttl > 0 })

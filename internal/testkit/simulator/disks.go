@@ -40,7 +40,7 @@ func (w *world) clone(a Act) bool {
 	machines := w.named(a.Words)
 	from, to := machines[0], machines[1]
 	possible := func() bool {
-		return from.process != nil && from.dir && !from.process.trial && !to.used && to.site == from.site
+		return from.process != nil && from.dir && !from.process.trial && !to.used && to.site == from.site && !w.faults.severed(from, to)
 	}
 	if !w.replaceDir(to, possible, w.dirOf(from)) {
 		return false
