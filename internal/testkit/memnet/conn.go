@@ -21,6 +21,7 @@ type conn struct {
 
 	mu       sync.Mutex
 	deadline time.Time     // of writes
+	moved    chan struct{} // closed when that changes; nil while no write has waited
 	lastFar  chan struct{} // closed when the latest sendFar has ended
 }
 
@@ -55,15 +56,28 @@ func (c *conn) Write(b []byte) (int, error) {
 
 // pause waits for d, or until the gate moves, within the write deadline.
 func (c *conn) pause(d time.Duration, gate <-chan struct{}) error {
-	c.mu.Lock()
-	deadline := c.deadline
-	c.mu.Unlock()
-	var wait, late <-chan time.Time
+	var wait <-chan time.Time
 	if gate == nil {
 		t := time.NewTimer(d)
 		defer t.Stop()
 		wait = t.C
 	}
+	for {
+		if again, err := c.await(wait, gate); !again {
+			return err
+		}
+	}
+}
+
+// await is pause under one deadline. As on a socket, a new one holds for a write that waits already.
+func (c *conn) await(wait <-chan time.Time, gate <-chan struct{}) (again bool, _ error) {
+	c.mu.Lock()
+	if c.moved == nil {
+		c.moved = make(chan struct{})
+	}
+	deadline, moved := c.deadline, c.moved
+	c.mu.Unlock()
+	var late <-chan time.Time
 	if !deadline.IsZero() {
 		t := time.NewTimer(time.Until(deadline))
 		defer t.Stop()
@@ -71,13 +85,15 @@ func (c *conn) pause(d time.Duration, gate <-chan struct{}) error {
 	}
 	select {
 	case <-wait:
-		return nil
+		return false, nil
 	case <-gate:
-		return nil
+		return false, nil
+	case <-moved:
+		return true, nil
 	case <-late:
-		return os.ErrDeadlineExceeded
+		return false, os.ErrDeadlineExceeded
 	case <-c.done:
-		return errors.Join(net.ErrClosed, syscall.ECONNRESET)
+		return false, errors.Join(net.ErrClosed, syscall.ECONNRESET)
 	}
 }
 
@@ -94,6 +110,10 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 func (c *conn) setWrite(t time.Time) {
 	c.mu.Lock()
 	c.deadline = t
+	if c.moved != nil {
+		close(c.moved)
+		c.moved = nil
+	}
 	c.mu.Unlock()
 }
 
