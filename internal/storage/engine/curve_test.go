@@ -51,8 +51,16 @@ func TestCurvePredictsHalfAndTwiceTheMemory(t *testing.T) {
 		"all fits":   {keys: 1_500},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e, _ := load.run(t, limit, true)
-			curve := e.Curve()
+			// Each engine samples other keys, and one sample of so small a cache is a point off on average.
+			const samples = 10
+			predicted := make([]float64, len(CurveFactors()))
+			for range samples {
+				e, _ := load.run(t, limit, true)
+				checkSample(t, e)
+				for i, ratio := range e.Curve().HitRatios {
+					predicted[i] += ratio / samples
+				}
+			}
 			for i, factor := range CurveFactors() {
 				if factor != 0.5 && factor != 2 {
 					continue
@@ -60,11 +68,10 @@ func TestCurvePredictsHalfAndTwiceTheMemory(t *testing.T) {
 				other, _ := load.run(t, int64(factor*limit), false)
 				st := other.Stats()
 				want := float64(st.Hits) / float64(st.Hits+st.Misses)
-				if got := curve.HitRatios[i]; math.Abs(got-want) > 0.02 {
-					t.Errorf("for %g times the memory %.3f is predicted, and %.3f is true; now %.3f", factor, got, want, curve.HitRatios[curveOwn])
+				if got := predicted[i]; math.Abs(got-want) > 0.02 {
+					t.Errorf("for %g times the memory %.3f is predicted, and %.3f is true; now %.3f", factor, got, want, predicted[curveOwn])
 				}
 			}
-			checkSample(t, e)
 		})
 	}
 }
