@@ -53,7 +53,7 @@ func TestCurvePredictsHalfAndTwiceTheMemory(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			// Each engine samples other keys, and one sample of so small a cache is a point off on average.
 			const samples = 10
-			predicted := make([]float64, len(CurveFactors()))
+			predicted := map[int]float64{}
 			for range samples {
 				e, _ := load.run(t, limit, true)
 				checkSample(t, e)
