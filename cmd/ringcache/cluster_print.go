@@ -49,7 +49,8 @@ func yes(v bool, text string) string {
 func statusTable(w io.Writer, s controlapi.Status) {
 	fmt.Fprintf(w, "cluster\t%s\n", s.Cluster)
 	f := s.Finding
-	if f.Rule != "" && f.Rule != "ok" {
+	// "unknown" is said of a node's first second, before it has any history. The lines below need none.
+	if f.Rule != "" && f.Rule != "ok" && f.Rule != "unknown" {
 		fmt.Fprintf(w, "finding\t%s: %s\n", f.Level, pasteable(w, f.Title))
 	}
 	fmt.Fprintf(w, "state\t%s\n", s.State)

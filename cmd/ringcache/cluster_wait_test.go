@@ -44,3 +44,10 @@ func TestStatusHasALineForEachTrouble(t *testing.T) {
 	contains(t, out.String(), "finding\tcritical: a:1 is out\nstate\tok\n\tall slots are served, but", "0 misses/s\n", "fading\t12 slots", "fading\t3 slots", "lost\t500 keys on a:1, last at ",
 		": their node failed\nlink\twest is down, not heard for 20s; it is owed 7 keys: refused\nmembers")
 }
+
+func TestStatusOfANodeThatHasJustStartedHasNoFinding(t *testing.T) {
+	var out strings.Builder
+	statusTable(&out, controlapi.Status{Cluster: "shop", State: controlapi.StateOK,
+		Finding: controlapi.Finding{Rule: "unknown", Level: "info", Title: "There are no figures for this time"}})
+	contains(t, out.String(), "cluster\tshop\nstate\tok\n")
+}
