@@ -70,7 +70,7 @@ func (b *Barrier) parkAll() {
 func (b *Barrier) branch(slot uint16, take bool) reconcile.Branch {
 	p, parked := b.parked[slot]
 	own := reconcile.Branch{History: b.history[slot].HeldBy(reconcile.Term{Process: b.self.Process(), Ask: b.lastAsk}),
-		Live: p.live || !parked, Stored: p.stored, Roster: b.roster}
+		Live: p.live || !parked, Stored: p.stored, Roster: b.roster, Holder: b.holder()}
 	if b.slots.Taking(slot).Ask != 0 {
 		own.Entries++
 	}

@@ -15,6 +15,14 @@ const wakeEvery = 256
 type unmergedSlot struct {
 	parts []reported
 	lost  []reconcile.Term
+	// witness is a member that has reported one of those; nil: none has.
+	witness *witness
+}
+
+// witness is a process that knows of vanished holders.
+type witness struct {
+	reconcile.Holder
+	roster *reconcile.Roster
 }
 
 // reported is a branch that is to be merged.
@@ -44,8 +52,9 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 	if b.unmerged == nil {
 		b.unmerged = make(map[uint16]unmergedSlot, len(inventory.Parts))
 	}
+	by := &witness{reconcile.Holder{Node: nodeOf(from), Started: inventory.Started}, inventory.Roster}
 	for _, p := range inventory.Parts {
-		p.Roster = inventory.Roster
+		p.Roster, p.Holder = inventory.Roster, by.Holder
 		if p.ClusterNodes == nil {
 			p.ClusterNodes = hosts
 		}
@@ -72,7 +81,7 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 	for _, l := range inventory.Lost {
 		all := b.unmerged[l.Slot]
 		if b.owns(l.Slot) && !b.holders.alive[l.Holder.Process] {
-			all.lost = withLost(all.lost, l.Holder)
+			all.lost, all.witness = withLost(all.lost, l.Holder), by
 			b.unmerged[l.Slot] = all
 		}
 	}
@@ -115,6 +124,7 @@ func (b *Barrier) mergeReported() {
 // parkReported accepts the entries that were exported for gained slots which will not be opened
 // under these targets. Their givers cannot know that, and would export them to nobody else.
 func (b *Barrier) parkReported() {
+	blank := b.blankHistory()
 	b.gained.Each(func(slot uint16) {
 		parts := slices.DeleteFunc(slices.Clone(b.unmerged[slot].parts), func(r reported) bool { return r.from.Ask == 0 || r.legacy })
 		if c, exported := b.exported[slot]; len(parts) == 0 || exported && !parts[0].Continues(&c.History) {
@@ -122,7 +132,7 @@ func (b *Barrier) parkReported() {
 		}
 		b.lastAsk++
 		b.unmerged[slot] = unmergedSlot{parts: parts}
-		b.merge(slot, nil)
+		b.merge(slot, blank)
 		b.parked[slot] = parkedSlot{live: parts[0].Live, since: b.now()}
 	})
 }
@@ -139,7 +149,7 @@ func (b *Barrier) open(slots *Set) {
 			b.park(slot, true) // no request may see it half merged
 		}
 	})
-	blank, opened := &reconcile.History{Born: b.millis(), Birthplace: nodeOf(b.self)}, 0
+	blank, opened := b.blankHistory(), 0
 	slots.Each(func(slot uint16) {
 		b.merge(slot, blank)
 		delete(b.unmerged, slot)
@@ -157,6 +167,31 @@ func (b *Barrier) open(slots *Set) {
 	})
 }
 
+// blankHistory is that of a branch which begins here and now.
+func (b *Barrier) blankHistory() *reconcile.History {
+	return &reconcile.History{Born: b.millis(), Birthplace: nodeOf(b.self), After: b.roster.Finished()}
+}
+
+// holder describes this node to a merge.
+func (b *Barrier) holder() reconcile.Holder {
+	return reconcile.Holder{Node: nodeOf(b.self), Started: b.started}
+}
+
+// withStandIn adds, where only a file that may be a newcomer's is left of a slot, what the cluster knows of it.
+func (b *Barrier) withStandIn(slot uint16, parts []reported, lost []reconcile.Term) []reported {
+	if len(lost) == 0 || len(parts) != 1 || !parts[0].Stored || parts[0].Private == 0 {
+		return parts
+	}
+	by := b.unmerged[slot].witness
+	if by == nil || parts[0].Holder != b.holder() {
+		by = &witness{b.holder(), b.roster}
+	}
+	if parts[0].Roster == nil || slices.Contains(parts[0].Roster.Former, by.Node) || by.Holder == parts[0].Holder {
+		return parts
+	}
+	return append(parts, reported{Part: reconcile.Part{Slot: slot, Branch: reconcile.StandIn(b.millis(), lost, by.Holder, by.roster)}})
+}
+
 // merge makes one branch of all that are known of a slot; blank is the history of a new one.
 func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	now, lost := b.millis(), b.unmerged[slot].lost
@@ -170,6 +205,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 		b.setHistory(slot, blank)
 		return
 	}
+	parts = b.withStandIn(slot, parts, lost)
 	branches := make([]reconcile.Branch, len(parts))
 	for i, p := range parts {
 		branches[i] = p.Branch
@@ -184,7 +220,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 		}
 	}
 	if !slices.ContainsFunc(results, func(f reconcile.Result) bool { return !f.Drop }) {
-		h.Birthplace = nodeOf(b.self)
+		h = h.Reborn(blank)
 	}
 	h, _ = h.Without(b.isConfirmed).Verified(b.roster, now)
 	b.setHistory(slot, &h)

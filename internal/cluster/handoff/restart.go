@@ -77,8 +77,10 @@ func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 		b.stopped = r.Now
 	}
 	b.private = !was.Seeking
+	ending := b.roster.Last.Ending()
 	for _, p := range r.Parts {
 		h := p.History
+		h.Filed = h.Filed.Refiled(&p.Changes, ending, r.Now)
 		h.Restored, h.ClusterNodes = now, nil // the file's roster has the nodes of both clusters
 		if b.private {
 			h.Private = r.Now

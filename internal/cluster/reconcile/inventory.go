@@ -86,6 +86,7 @@ func (r *Inventory) Localize(sent, received int64) {
 		late(&p.Changes.Unlisted, &p.Changes.Flushed)
 		late(&p.Unverified.Before, &p.Restored, &p.Private)
 		early(&p.Unverified.Due)
+		late(&p.Filed.Until) // with the changes that it is compared with
 		for j := range p.Handovers {
 			late(&p.Handovers[j].At) // with the changes that it is compared with
 		}
@@ -117,7 +118,7 @@ func (r *Inventory) Localize(sent, received int64) {
 }
 
 // Encode writes the inventory in format 1, which every release reads, and with a Roster appends
-// format 2, and formats 3 to 5 if they have anything to say. Later formats may append to that.
+// format 2, and formats 3 to 6 if they have anything to say. Later formats may append to that.
 func (r *Inventory) Encode() []byte {
 	c := coder{buf: make([]byte, 0, r.usualSize())}
 	c.inventory(r)
@@ -173,6 +174,7 @@ func (c *coder) inventory(r *Inventory) {
 		c.format3(r)
 		c.format4(r)
 		c.format5(r)
+		c.format6(r)
 	}
 }
 

@@ -78,5 +78,6 @@ func FuzzDecode(f *testing.F) {
 	f.Add(sample().Encode())
 	f.Add(sample2().Encode())
 	f.Add(sample5().Encode())
+	f.Add(sample6().Encode())
 	f.Fuzz(stable)
 }

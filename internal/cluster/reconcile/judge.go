@@ -68,6 +68,13 @@ type horizon struct {
 	listed, unlisted, flushed int64
 	// timed is from when the one's own writes have times that can be compared with the other's.
 	timed int64
+	// The other's changes until filed were all made before the one's own time replaced.
+	filed, replaced int64
+}
+
+// outdates tells whether a blind write of the one came after a change of the other.
+func (h *horizon) outdates(written, changed int64) bool {
+	return written > changed+clearlyLater || changed <= h.filed && written >= h.replaced
 }
 
 func from(t int64) horizon { return horizon{listed: t, unlisted: t, flushed: t} }
@@ -87,7 +94,7 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 		// before, since the next owner lists while it imports.
 		h = horizon{listed: handedOver, unlisted: handedOver + 1, flushed: handedOver, timed: b.Restored}
 		rules.add(RuleLeftOver)
-	case b.follows(other), b.absorbed(other):
+	case other.Stored && b.follows(other.filed().Ending), b.absorbed(other):
 		h = from(never)
 		rules.add(RuleStoppedBefore)
 	case b.untimed(now) && !b.outlived(other):
@@ -99,6 +106,13 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 	default:
 		// A stand-in may have restarted with a wrong clock. Its times are still right among themselves.
 		h = from(min(b.Born, other.stoodInFor(b)))
+	}
+	if !isLeftOver && b.follows(other.Filed.Ending) {
+		h.notBefore(other.Filed.Until + 1)
+		rules.add(RuleStoppedBefore)
+	}
+	if g := b.replaced(other.filed().Ending); g != nil {
+		h.filed, h.replaced = other.filed().Until, g.At
 	}
 	// Copies were written before their branch was born, so every change counts against them.
 	if slices.ContainsFunc(b.Gaps, func(g Gap) bool { return g.Copied && (!covered(g.Holder) || b.blended()) }) {
@@ -145,21 +159,6 @@ func (b *Branch) stop() *Stop {
 		return nil
 	}
 	return &b.Roster.Last
-}
-
-// follows tells whether b was opened in the place of other after that had stopped among its members.
-func (b *Branch) follows(other *Branch) bool {
-	s := other.stop()
-	if s == nil || !s.Quiet {
-		return false
-	}
-	i := b.gapOf(s.Process)
-	member := func(t Term) bool { return slices.Contains(s.Members, t.Process) }
-	if i < 0 || !slices.ContainsFunc(b.Terms, member) {
-		return false
-	}
-	g := b.Gaps[i]
-	return g.Due == 0 || g.Copied && !g.Withheld // else b has entries from before
 }
 
 // absorbed tells whether other comes from an old copy of a warm file that has gone into b before.
@@ -228,7 +227,7 @@ func (f *Result) against(b, other *Branch, h horizon) {
 		if stored == nil {
 			stored = b.blindWrites(h.timed)
 		}
-		if stored[c.Fingerprint] > c.At+clearlyLater {
+		if h.outdates(stored[c.Fingerprint], c.At) {
 			f.Rules.add(RuleLaterWrite)
 			continue
 		}

@@ -154,6 +154,7 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 		h.separate(&branches[i], branches)
 	}
 	h.Private, h.Birthplace = privateOf(branches), birthplaceOf(branches, results)
+	h.After, h.Filed = afterOf(branches, results), filedOf(branches)
 	return h, results
 }
 

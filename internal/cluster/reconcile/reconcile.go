@@ -63,6 +63,10 @@ type History struct {
 	ClusterNodes []uint64
 	// Birthplace is the node that opened it, or the oldest of the branches that it was merged from; 0: unknown.
 	Birthplace uint64
+	// After are processes that had ended before it was born. With Filed, it orders
+	// branches without a clock; see order.go.
+	After []uint64
+	Filed Filed
 
 	// A holder that stops may keep entries that it has handed over, or tried to. Handovers says
 	// in the next owner's branch when that was, and Given in the holder's.
@@ -90,8 +94,15 @@ type Branch struct {
 	Live    bool    // it was served until now
 	Stored  bool    // it comes from a warm file and has not been served since
 	Roster  *Roster // of the process that has it; it travels as that of the inventory
+	Holder  Holder  // likewise; zero: unknown
 	// Emptied are databases that the merging node was told to flush before the branch's holder was.
 	Emptied []engine.DB
+}
+
+// Holder is the node that has a branch, and since when that has run.
+type Holder struct {
+	Node    uint64
+	Started int64
 }
 
 // Unknown is a branch of a process whose release keeps no change log.
@@ -112,9 +123,7 @@ func (b *Branch) Used() bool {
 // usedBefore tells whether the branch may have entries or changes from before a time.
 func (b *Branch) usedBefore(at int64) bool {
 	early := func(t int64) bool { return t != 0 && t < at }
-	c := &b.Changes
-	return b.Used() && early(b.Born) || early(c.Unlisted) || early(c.LastFlush()) || early(c.LastPurge()) ||
-		slices.ContainsFunc(c.Keys, func(k engine.Change) bool { return early(k.At) })
+	return b.Used() && early(b.Born) || anyChange(&b.Changes, early)
 }
 
 // HeldBy returns h with t as its latest term.

@@ -160,12 +160,7 @@ func TestMergeOfStrangersAndFiles(t *testing.T) {
 		both := []Branch{{History: History{Born: 10}, Entries: 2, Roster: roster}, {History: History{Born: 20}, Entries: 2, Roster: roster}}
 		tc.edit(&both[0], &both[1])
 		h, results := Merge(10000, both, nil)
-		got := ""
-		for _, key := range []uint32{7, 8} {
-			if !results[0].Drop && !results[0].Rejects(0, key) {
-				got += fmt.Sprint(key)
-			}
-		}
+		got := kept(results[0])
 		if _, fades := h.Fade(); got != tc.want || fades {
 			t.Errorf("%s: %q stay, want %q; fading: %v", tc.name, got, tc.want, fades)
 		}

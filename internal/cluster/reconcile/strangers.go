@@ -55,7 +55,10 @@ func (b *Branch) strangerTo(o *Branch) bool {
 	}
 	// Whatever its birthplace, o may have entries that wait for b.
 	last := &b.Roster.Last
-	if intersect(o.Unverified.Stops, last.Members) || intersect(o.Unverified.Stops, last.SeenEnded) || o.stoodInFor(b) != never {
+	if intersect(o.Unverified.Stops, last.Members) || intersect(o.Unverified.Stops, last.SeenEnded) {
+		return false
+	}
+	if at := o.stoodInFor(b); at != never && (at <= o.Born+clearlyLater || at <= o.Restored) {
 		return false
 	}
 	known := b.Roster.Former
@@ -67,7 +70,26 @@ func (b *Branch) joins(o *Branch) bool {
 	if b.Private == 0 || !b.strangerTo(o) {
 		return false
 	}
-	return len(b.formerNodes()) <= len(o.formerNodes()) || o.Private == 0 && o.Born < b.Born
+	return len(b.formerNodes()) <= len(o.formerNodes()) || o.Private == 0 && o.ranSince(b) < b.Born
+}
+
+// ranSince returns a time at which the cluster of b was running, if that is not the one of the warm
+// file o. A branch that replaces a vanished one is young, so its holder may tell more.
+func (b *Branch) ranSince(o *Branch) int64 {
+	if b.Holder.Node == 0 || !o.Stored || slices.Contains(o.formerNodes(), b.Holder.Node) {
+		return b.Born
+	}
+	return min(b.Born, b.Holder.Started)
+}
+
+// StandIn is the branch that a member would report if it had opened a slot whose holders it has lost.
+// A newcomer needs it to be told from the cluster.
+func StandIn(now int64, lost []Term, by Holder, r *Roster) Branch {
+	b := Branch{History: History{Born: now, Birthplace: by.Node}, Roster: r, Holder: by}
+	for _, t := range lost {
+		b.History = b.With(Gap{Holder: t, At: now})
+	}
+	return b
 }
 
 // privateTo tells whether the changes of b until b.Private are no concern of o: b is a newcomer to it,
@@ -91,7 +113,7 @@ func hostOf(b *Branch, branches []Branch) *Branch {
 	for i := range branches {
 		o := &branches[i]
 		// A branch of b's own cluster has an unknown birthplace too, if it was born after b's stop.
-		if b.joins(o) && (o.Entries > 0 || len(o.Gaps) > 0) && (!b.related(o) || o.Born < b.Private) {
+		if b.joins(o) && (o.Entries > 0 || len(o.Gaps) > 0) && (!b.related(o) || o.ranSince(b) < b.Private) {
 			return o
 		}
 	}
@@ -138,14 +160,15 @@ func (h *History) separate(b *Branch, branches []Branch) {
 
 // privateOf is until when the union of the logs is private.
 func privateOf(branches []Branch) (until int64) {
+	public := int64(never) // the first change that is not
 	for i := range branches {
 		switch b := &branches[i]; {
 		case !b.hasChanges():
 		case b.Private == 0:
 			return 0
 		default:
-			until = max(until, b.Private)
+			until, public = max(until, b.Private), min(public, firstChange(&b.Changes, b.Private))
 		}
 	}
-	return until
+	return min(until, public-1)
 }

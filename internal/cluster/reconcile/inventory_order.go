@@ -1,0 +1,80 @@
+package reconcile
+
+import "slices"
+
+// format6Mark begins what format 6 appends.
+const format6Mark = 6
+
+// format6 is History.After and History.Filed: a table of each, and then the rows of each part.
+func (c *coder) format6(r *Inventory) {
+	known := func(p Part) bool { return len(p.After) > 0 || p.Filed.Ending != nil }
+	if c.reading && (c.bad || len(c.buf) == 0 || c.buf[0] != format6Mark) {
+		return
+	}
+	if !c.reading && !slices.ContainsFunc(r.Parts, known) {
+		return
+	}
+	afters, endings := table[[]uint64]{equal: slices.Equal[[]uint64]}, table[*Ending]{equal: sameEnding}
+	for i := 0; i < len(r.Parts) && !c.reading; i++ {
+		afters.rowOf(r.Parts[i].After)
+		endings.rowOf(r.Parts[i].Filed.Ending)
+	}
+	c.bytes([]byte{format6Mark})
+	list(c, &afters.rows, len(r.Parts), func(after *[]uint64) { c.ids(after, maxAfter) })
+	list(c, &endings.rows, len(r.Parts), c.ending)
+	for i := range r.Parts {
+		p := &r.Parts[i]
+		afters.code(c, &p.After)
+		endings.code(c, &p.Filed.Ending)
+		if p.Filed.Ending != nil {
+			c.time(&p.Filed.Until)
+		}
+	}
+}
+
+func (c *coder) ending(e **Ending) {
+	present := *e != nil
+	c.flag(&present)
+	if !present {
+		return
+	}
+	if c.reading {
+		*e = new(Ending)
+	}
+	number(c, &(*e).Process)
+	c.ids(&(*e).Members, maxMembers)
+}
+
+func sameEnding(a, b *Ending) bool {
+	return a == b || a != nil && b != nil && a.Process == b.Process && slices.Equal(a.Members, b.Members)
+}
+
+// table holds the few values that the parts of an inventory share.
+type table[T any] struct {
+	rows  []T
+	equal func(a, b T) bool
+}
+
+// rowOf returns the row of a value, which is added if it is new.
+func (t *table[T]) rowOf(v T) uint64 {
+	for i, row := range t.rows {
+		if t.equal(row, v) {
+			return uint64(i)
+		}
+	}
+	t.rows = append(t.rows, v)
+	return uint64(len(t.rows) - 1)
+}
+
+// code writes or reads a value as its row.
+func (t *table[T]) code(c *coder, v *T) {
+	var row uint64
+	if !c.reading {
+		row = t.rowOf(*v)
+	}
+	number(c, &row)
+	c.bad = c.bad || row >= uint64(len(t.rows))
+	if c.reading && !c.bad {
+		*v = t.rows[row]
+	}
+}

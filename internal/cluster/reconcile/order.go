@@ -1,0 +1,168 @@
+package reconcile
+
+import (
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+// The changes in a warm file cannot be ordered against another branch by their times, because the
+// length of a stop is known only from the wall clock. So they count against every entry, unless the
+// order follows from the ends of processes:
+//
+//   - A branch was opened in the place of the file's process, and held by one of its members.
+//   - A branch was born after that process, or one of those members, had ended.
+//
+// Members prove that only if the process suspected none of them. Then it had no split to outlive them in.
+//
+// Both facts stay with a branch through merges and restarts: Filed says which file its oldest changes
+// come from, and History.After what had ended before its birth.
+
+// maxAfter bounds History.After.
+const maxAfter = 8
+
+// Ending is what orders the changes of a process that has left a warm file.
+type Ending struct {
+	Process uint64
+	Members []uint64 // that ran until its stop; none if it suspected any
+}
+
+// Ending returns what the branches of the stop's file have to remember of it.
+func (s *Stop) Ending() *Ending {
+	if !s.Quiet {
+		return &Ending{Process: s.Process}
+	}
+	return &Ending{s.Process, s.Members}
+}
+
+// Filed says that all changes in a log up to a time come from one warm file. The zero value says nothing.
+type Filed struct {
+	*Ending // shared by the slots of the file
+	Until   int64
+}
+
+// Refiled returns what is known of a log that comes out of a file which was written at a time.
+func (f Filed) Refiled(c *engine.Changes, e *Ending, written int64) Filed {
+	// Nobody can have seen a lone process end, so the earlier file says more if it says it of all changes.
+	if f.Ending != nil && len(e.Members) == 0 && !anyChange(c, func(at int64) bool { return at > f.Until }) {
+		return f
+	}
+	return Filed{e, written}
+}
+
+// Finished returns, for History.After, the latest processes whose ends are certain because their files
+// are back. Roster.Ended will not do: it also has those that were only cut off.
+func (r *Roster) Finished() []uint64 {
+	var processes []uint64
+	for _, s := range r.Open {
+		processes = append(processes, s.Process)
+	}
+	if r.Last.Process != 0 {
+		processes = append(processes, r.Last.Process)
+	}
+	return latest(nil, maxAfter, processes...)
+}
+
+// filed is the latest file that the log of b comes from.
+func (b *Branch) filed() Filed {
+	if s := b.stop(); s != nil {
+		return Filed{s.Ending(), never - 1}
+	}
+	return b.Filed
+}
+
+// replaced returns the gap by which b was opened in the place of a process, after that had stopped among
+// its members; nil if there is none.
+func (b *Branch) replaced(e *Ending) *Gap {
+	if e == nil {
+		return nil
+	}
+	i := b.gapOf(e.Process)
+	member := func(t Term) bool { return slices.Contains(e.Members, t.Process) }
+	if i < 0 || !slices.ContainsFunc(b.Terms, member) {
+		return nil
+	}
+	return &b.Gaps[i]
+}
+
+// follows tells whether all entries of b were written after a process had stopped.
+func (b *Branch) follows(e *Ending) bool {
+	if e == nil {
+		return false
+	}
+	if slices.Contains(b.After, e.Process) || intersect(b.After, e.Members) {
+		return true
+	}
+	g := b.replaced(e)
+	return g != nil && (g.Due == 0 || g.Copied && !g.Withheld) // else b has entries from before
+}
+
+// afterOf is History.After of the entries that stay. If none do, all that any branch knew holds.
+func afterOf(branches []Branch, results []Result) (after []uint64) {
+	first := slices.IndexFunc(results, func(f Result) bool { return !f.Drop })
+	if first < 0 {
+		for i := range branches {
+			after = joinAfter(after, branches[i].After)
+		}
+		return after
+	}
+	after = branches[first].After
+	for i := range branches {
+		unknown := func(process uint64) bool { return !slices.Contains(branches[i].After, process) }
+		if !results[i].Drop && slices.ContainsFunc(after, unknown) {
+			after = slices.DeleteFunc(slices.Clone(after), unknown)
+		}
+	}
+	return after
+}
+
+func joinAfter(earlier, later []uint64) []uint64 {
+	if len(earlier) == 0 {
+		return later
+	}
+	return latest(earlier, maxAfter, later...)
+}
+
+// Reborn returns h, which has no entries, as that of a branch that is born like blank.
+func (h History) Reborn(blank *History) History {
+	h.Birthplace, h.After = blank.Birthplace, joinAfter(h.After, blank.After)
+	return h
+}
+
+// filedOf is History.Filed of the union of the logs: that of the oldest, up to where another begins.
+func filedOf(branches []Branch) (f Filed) {
+	first, second := int64(never), int64(never)
+	for i := range branches {
+		switch at := firstChange(&branches[i].Changes, 0); {
+		case at < first:
+			f, first, second = branches[i].Filed, at, first
+		case at < second:
+			second = at
+		}
+	}
+	f.Until = min(f.Until, second-1)
+	if f.Until < first {
+		return Filed{}
+	}
+	return f
+}
+
+// firstChange returns the time of the earliest change in a log that is later than a time; or never.
+func firstChange(c *engine.Changes, after int64) int64 {
+	first := int64(never)
+	anyChange(c, func(at int64) bool {
+		if at > after {
+			first = min(first, at)
+		}
+		return false
+	})
+	return first
+}
+
+// anyChange tells whether the time of some change in a log matches.
+func anyChange(c *engine.Changes, match func(at int64) bool) bool {
+	return c.Unlisted != 0 && match(c.Unlisted) || c.Flushed != 0 && match(c.Flushed) ||
+		slices.ContainsFunc(c.FlushedDBs, func(f engine.DBFlush) bool { return match(f.At) }) ||
+		slices.ContainsFunc(c.Purges, func(p engine.Purge) bool { return match(p.At) }) ||
+		slices.ContainsFunc(c.Keys, func(k engine.Change) bool { return match(k.At) })
+}

@@ -1,0 +1,107 @@
+package reconcile
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+func sample6() *Inventory {
+	r := sample5()
+	r.Parts[0].After, r.Parts[0].Filed = []uint64{7}, Filed{&Ending{8, []uint64{9}}, 999}
+	return r
+}
+
+func TestFormat6(t *testing.T) {
+	encoded, before := sample6().Encode(), sample5().Encode()
+	if got := fmt.Sprintf("%x", encoded); got != fmt.Sprintf("%x", before)+"060101070101080109000003" {
+		t.Errorf("written as %s", got[2*len(before):])
+	}
+	if r, err := Decode(append(encoded, "later"...)); err != nil || !reflect.DeepEqual(r, sample6()) {
+		t.Errorf("read as %+v, %v", r, err)
+	}
+}
+
+// kept returns which of the keys 7 and 8 a result lets stay.
+func kept(f Result) (keys string) {
+	for _, key := range []uint32{7, 8} {
+		if !f.Drop && !f.Rejects(0, key) {
+			keys += fmt.Sprint(key)
+		}
+	}
+	return keys
+}
+
+// TestOldChangesRemovedLaterWrites: process 10 stopped at 500 beside its member 20, and has changed key 7.
+// Its file is served again, and meets another file whose times say nothing.
+func TestOldChangesRemovedLaterWrites(t *testing.T) {
+	standIn := func(b, _ *Branch) { b.Terms, b.Gaps = []Term{Final(20)}, []Gap{{Holder: Term{10, 1}, At: 100}} }
+	mixed := func(written int64) func(_, _ *Branch) {
+		return func(b, o *Branch) {
+			standIn(b, o)
+			b.Gaps[0].Due, b.Restored = 9000, 0
+			b.Changes.Keys = []engine.Change{{Fingerprint: 7, At: written, Written: written, Blind: true}}
+		}
+	}
+	for _, tc := range []struct {
+		name string
+		edit func(ours, other *Branch)
+		want string
+	}{
+		{"nothing tells the order", func(_, _ *Branch) {}, "8"},
+		{"ours was opened in its place", standIn, "78"},
+		{"by a stranger to it", func(b, o *Branch) {
+			standIn(b, o)
+			b.Terms = []Term{Final(30)}
+		}, "8"},
+		{"ours was born after its end", func(b, _ *Branch) { b.After = []uint64{10} }, "78"},
+		{"after the end of its member", func(b, _ *Branch) { b.After = []uint64{20} }, "78"},
+		{"which it had suspected", func(b, o *Branch) {
+			b.After, o.Filed.Ending = []uint64{20}, (&Stop{Process: 10, Members: []uint64{20}}).Ending()
+		}, "8"},
+		{"changes since its return count", func(b, o *Branch) {
+			b.After, o.Changes.Keys = []uint64{10}, append(o.Changes.Keys, engine.Change{Fingerprint: 8, At: 501})
+		}, "7"},
+		{"ours has older entries, and a write after the takeover", mixed(101), "78"},
+		{"or one before", mixed(99), "8"},
+	} {
+		both := []Branch{
+			{History: History{Born: 50, Restored: 900}, Entries: 2, Stored: true},
+			{History: History{Born: 1, Terms: []Term{Final(10), {11, 1}}, Filed: Filed{&Ending{10, []uint64{20}}, 500}}, Entries: 2, Live: true,
+				Changes: engine.Changes{Keys: []engine.Change{{Fingerprint: 7, At: 400}}}},
+		}
+		tc.edit(&both[0], &both[1])
+		if _, results := Merge(1000, both, nil); kept(results[0]) != tc.want {
+			t.Errorf("%s: %q stay, want %q", tc.name, kept(results[0]), tc.want)
+		}
+	}
+}
+
+func TestMergeKeepsOnlyTheOrderThatHoldsForAll(t *testing.T) {
+	ending := &Ending{Process: 10}
+	both := []Branch{
+		{History: History{Born: 1, After: []uint64{1, 2}, Filed: Filed{ending, 500}}, Entries: 2, Changes: engine.Changes{Unlisted: 1}},
+		{History: History{Born: 50, After: []uint64{2, 3}}, Entries: 2, Changes: engine.Changes{Keys: []engine.Change{{At: 300}}}},
+	}
+	if h, _ := Merge(1000, both, nil); !slices.Equal(h.After, []uint64{2}) || h.Filed != (Filed{ending, 299}) {
+		t.Errorf("after %v, filed %+v", h.After, h.Filed)
+	}
+	both[0].Changes.Unlisted = 400
+	if h, _ := Merge(1000, both, nil); h.Filed != (Filed{}) {
+		t.Errorf("the oldest change is from no file, but %+v", h.Filed)
+	}
+}
+
+// TestDeleteAfterATrialPassedForPrivate: the later trial of another node must not cover it.
+func TestDeleteAfterATrialPassedForPrivate(t *testing.T) {
+	both := []Branch{
+		{History: History{Private: 100}, Changes: engine.Changes{Keys: []engine.Change{{Fingerprint: 7, At: 200}}}},
+		{History: History{Private: 300}, Changes: engine.Changes{Keys: []engine.Change{{Fingerprint: 8, At: 250}}}},
+	}
+	if h, _ := Merge(1000, both, nil); h.Private != 199 {
+		t.Errorf("private until %d", h.Private)
+	}
+}
