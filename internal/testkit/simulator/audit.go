@@ -193,7 +193,8 @@ func (w *world) checkStatus(entry *process) {
 		return
 	}
 	w.result.Counts["checked: status"]++
-	if faded && s.fades() && !positive(c.reply, "fading") {
+	suspects, _ := c.reply.Find("suspect") // it names them, and has none of their figures
+	if faded && s.fades() && suspects.Int == 0 && !positive(c.reply, "fading") {
 		w.report("untrue", "slots of %s fade, and its status does not say so", s.name)
 	}
 	if !cut.IsZero() && time.Since(cut) > dropWithin && !w.link.outage[s.index] && !mentions(c.reply, "down") {

@@ -17,6 +17,8 @@ const (
 	copiesStay = 4*time.Minute + 50*time.Second
 	// harmsFor is how long the members must stay the same until a lost one concerns no new warm file.
 	harmsFor = 11 * time.Second
+	// holdersKept is how many of the processes that have held a slot are remembered.
+	holdersKept = 8
 	// listLeast is the least number of changes that a list holds.
 	listLeast = 100_000
 )
@@ -97,7 +99,7 @@ func (w *world) noteClose(p *process) {
 		if s.harmed {
 			w.excuse(s, "a warm file cannot be verified: a member was lost just before", onlyFiled)
 		}
-		if s.withholdsAfterHarm() {
+		if p.withheld = s.withholdsAfterHarm(); p.withheld {
 			w.excuse(s, "saved while a fault still had slots withheld", onlyFiled)
 		}
 	}
@@ -108,6 +110,22 @@ func (w *world) forfeit(p *process, why string) {
 	s := p.machine.site
 	w.excuse(s, why, func(k *key, v *change) bool { return !s.served(k, v, p) })
 	w.harm(s, why)
+	witness := func(q *process) bool { return q != p && q.sees(p) }
+	if !slices.ContainsFunc(s.serving(), witness) {
+		s.forget(p)
+	}
+}
+
+// forget follows the loss of a process that nobody has stayed to witness. If that was in a split, its
+// former members cannot bring its changes to the other side.
+func (s *site) forget(p *process) {
+	for _, m := range s.machines {
+		for _, q := range []*process{m.process, m.file} {
+			if q != nil {
+				delete(q.known, p)
+			}
+		}
+	}
 }
 
 func (w *world) noteCrash(p *process) {
@@ -163,6 +181,9 @@ func (w *world) noteStart(p *process) {
 		s.irregular = len(s.lastGroup) > 0
 	}
 	s.disturbed = time.Now()
+	if s.starts++; s.apart() && s.starts >= holdersKept {
+		w.excuse(s, "faded: too many processes have held a slot in one split", nil)
+	}
 	if p.machine.last != nil && p.memory < p.machine.last.memory {
 		s.cold.spoilt = true
 	}
@@ -177,6 +198,9 @@ func (w *world) noteStart(p *process) {
 	p.latestClock = max(p.clock, before.latestClock)
 	if before.clock != p.clock || p.clock < p.latestClock {
 		w.noteClockChange(s)
+		if before.withheld {
+			w.excuse(s, "slots that a fault had left withheld have returned", nil)
+		}
 		if p.clock-before.clock+before.missed > listedFor {
 			w.excuse(s, "a wall clock far ahead let the list of changes in a warm file expire", onlyFiled)
 		}
@@ -201,6 +225,9 @@ func (w *world) noteBurst(entry *process, changes int) {
 	if !entry.trial && changes > listLeast {
 		s.burst = time.Now()
 		w.link.harmed(w, s, "a burst of changes")
+		if s.withholdsAfterHarm() {
+			w.excuse(s, "the list of changes overflowed while a fault had slots withheld", nil)
+		}
 		w.observe()
 	}
 }

@@ -19,6 +19,19 @@ type linkHistory struct {
 	up     time.Time // since when nothing stands in its way; zero: something does
 	cut    time.Time // since when every pair of nodes is cut; zero: not so
 	outage [2]bool   // a site has been down since the link was last up
+	// given are the hosts of each site that the operator has named to its twin, and met its processes
+	// when the link was last up.
+	given [2][]string
+	met   [2][]*process
+}
+
+// findable tells whether a site can have the link again after it was down: one of its nodes has the link
+// in its directory, or is at an address that the twin knows.
+func (l *linkHistory) findable(s *site) bool {
+	return slices.ContainsFunc(s.running(), func(p *process) bool {
+		same := func(q *process) bool { return q.host == p.host || q.dir != "" && q.dir == p.dir }
+		return slices.Contains(l.given[s.index], p.host) || slices.ContainsFunc(l.met[s.index], same)
+	})
 }
 
 func (l *linkHistory) on() bool { return len(l.added) > 0 && l.added[len(l.added)-1].to.IsZero() }
@@ -47,8 +60,10 @@ func (w *world) changeLink(a Act) bool {
 		if what == "ADD" {
 			words = append(words, "none")
 			w.mu.Lock()
+			w.link.given[twin.index], w.link.met[twin.index] = nil, twin.running()
 			for _, p := range twin.running() {
 				words = append(words, p.addr())
+				w.link.given[twin.index] = append(w.link.given[twin.index], p.host)
 			}
 			w.mu.Unlock()
 		}
@@ -84,7 +99,11 @@ func (l *linkHistory) observe(w *world) {
 	if l.outage[0] && l.outage[1] {
 		l.end()
 	}
-	l.up = since(l.up, l.on() && cuts == 0 && w.calm(east) && w.calm(west))
+	found := (!l.outage[0] || l.findable(east)) && (!l.outage[1] || l.findable(west))
+	l.up = since(l.up, l.on() && found && cuts == 0 && w.calm(east) && w.calm(west))
+	if !l.up.IsZero() {
+		l.met = [2][]*process{east.running(), west.running()}
+	}
 	l.cut = since(l.cut, l.on() && cuts > 0 && cuts == pairs && w.calm(east) && w.calm(west))
 	if !l.up.IsZero() && time.Since(l.up) > meetWithin || !l.on() {
 		l.outage = [2]bool{}

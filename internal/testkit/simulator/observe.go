@@ -32,6 +32,7 @@ type site struct {
 	split     bool          // two processes serve without being members of each other
 	splits    []period      // in which it was apart
 	skipped   time.Duration // by how much restarts in the latest of them have put clocks ahead
+	starts    int           // of processes in the latest of them
 	settled   bool
 	since     time.Time // of that
 	// parted are the pairs of processes on different sides of the split, and partlyHealed is when
@@ -74,6 +75,7 @@ type standing struct {
 	// stray says that it stopped on one side of a split, or comes from the file of one that did.
 	stray      bool
 	peers      []*process    // its members at its end, itself included
+	withheld   bool          // a fault still had slots withheld at its end
 	handedOver bool          // one of them stayed to take its keys
 	missed     time.Duration // for how long others have run since its end
 }
@@ -148,7 +150,8 @@ func (w *world) observeSplit(s *site) {
 			s.troubled = time.Now()
 		}
 	}
-	split := s.isSplit(troubled)
+	// Its sides are members of each other a moment before they have merged their slots.
+	split := s.isSplit(troubled) || s.split && w.servedTwice(s)
 	if split && time.Since(s.disturbed) > meetWithin {
 		w.report("unsettled", "the nodes of %s are split, and nothing has kept them apart for %v", s.name, meetWithin)
 	}
@@ -179,7 +182,7 @@ func (w *world) observeSplit(s *site) {
 			from = s.troubled
 		}
 		s.splits, s.reconciled = append(s.splits, period{from: from}), false
-		s.skipped = 0
+		s.skipped, s.starts = 0, 0
 		w.excuse(s, "written in a split", func(_ *key, v *change) bool { return !v.to.Before(from) })
 		w.link.harmed(w, s, "a split")
 	case !apart && s.apart():
@@ -228,6 +231,16 @@ func (s *site) isSplit(troubled bool) bool {
 		}
 	}
 	return false
+}
+
+// servedTwice tells whether two processes of a site serve the slot of some key.
+func (w *world) servedTwice(s *site) bool {
+	running := slices.DeleteFunc(s.running(), func(p *process) bool { return p.closing })
+	return slices.ContainsFunc(w.keys, func(k *key) bool {
+		serves := func(p *process) bool { return p.node.Serving(k.slot) }
+		first := slices.IndexFunc(running, serves)
+		return first >= 0 && slices.ContainsFunc(running[first+1:], serves)
+	})
 }
 
 // hasSettled tells whether all processes are active in one View, and nothing moves between them.
