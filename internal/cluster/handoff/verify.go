@@ -167,6 +167,12 @@ func (b *Barrier) Trust() (slots int) {
 	return slots
 }
 
+// backHome tells whether this node has several members, and its warm file knew them all. Then it is no newcomer.
+func (b *Barrier) backHome() bool {
+	unknown := func(m Peer) bool { return !slices.Contains(b.roster.Former, nodeOf(m)) }
+	return b.owning && len(b.cur.Members) > 1 && !slices.ContainsFunc(b.cur.Members, unknown)
+}
+
 // tickRoster does what waits for the members to settle.
 func (b *Barrier) tickRoster() {
 	b.accountForDeparted()
@@ -181,14 +187,11 @@ func (b *Barrier) tickRoster() {
 	if b.serveUnverified && !b.awaitsFiles() {
 		b.closeConfirmed()
 	}
-	if !b.holders.settled() {
-		return
-	}
-	if len(b.strangers) > 0 {
+	if b.holders.settled() && len(b.strangers) > 0 {
 		b.forgetOwnFlushes()
 		b.roster, b.strangers = b.roster.WithClusterNodes(b.strangers...), nil
 	}
-	if b.private && !b.seeking { // it has found the cluster that it seeks now
+	if b.private && !b.seeking && (b.holders.settled() || b.backHome()) { // it has found the cluster that it seeks now
 		b.private = false
 		for slot, old := range b.history {
 			if old != nil && (old.Private != 0 || old.ClusterNodes != nil) {

@@ -76,7 +76,7 @@ func (w *world) noteClose(p *process) {
 		return
 	}
 	w.observe()
-	if p.dir == "" { // full members have no room for its cold keys
+	if p.dir == "" || p.ending == endDrain { // full members have no room for its cold keys
 		s.cold.spoilt = true
 	}
 	p.stray = p.stray || s.split || w.troubled(s) || s.irregular
