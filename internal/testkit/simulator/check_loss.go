@@ -99,7 +99,8 @@ func (w *world) noteClose(p *process) {
 		if s.harmed {
 			w.excuse(s, "a warm file cannot be verified: a member was lost just before", onlyFiled)
 		}
-		if p.withheld = s.withholdsAfterHarm(); p.withheld {
+		p.withheld = s.withholdsAfterHarm()
+		if p.withheld {
 			w.excuse(s, "saved while a fault still had slots withheld", onlyFiled)
 		}
 	}
@@ -181,7 +182,8 @@ func (w *world) noteStart(p *process) {
 		s.irregular = len(s.lastGroup) > 0
 	}
 	s.disturbed = time.Now()
-	if s.starts++; s.apart() && s.starts >= holdersKept {
+	s.starts++
+	if s.apart() && s.starts >= holdersKept {
 		w.excuse(s, "faded: too many processes have held a slot in one split", nil)
 	}
 	if p.machine.last != nil && p.memory < p.machine.last.memory {
