@@ -90,6 +90,7 @@ func (b *Barrier) export(slot uint16, q *Request, wanted bool) exportedSlot {
 	c.Slot, c.Remainders, c.Lent = slot, b.slots.Remainders(slot), b.lends(slot, q)
 	c.Branch = b.branch(slot, true)
 	b.stamps[slot] = b.lastAsk
+	b.tried(q.From)
 	switch {
 	case c.Entries == 0:
 	case wanted && (!q.Legacy || p.live || p.copies), (p.live || p.stored) && !q.Legacy: // see pullable

@@ -14,6 +14,9 @@ type verifier struct {
 	departed []uint64
 	// partial are members whose latest agreement left out the branches of their warm files.
 	partial []Peer
+	// untried are the members that have neither agreed to this node nor got a slot from it. One that vanishes
+	// then may be from another cluster, and must not make that look related.
+	untried []Peer
 	// strangers are the cluster nodes of members from another cluster. They become this node's own when
 	// the merge is over; until then they would make the two clusters look related.
 	strangers []uint64
@@ -32,19 +35,32 @@ type verifier struct {
 // noteDepartures notes the members that new targets lack.
 func (b *Barrier) noteDepartures(t *Targets) {
 	if b.cur == nil {
+		b.untried = t.Members
 		return
 	}
 	b.accountForDeparted()
 	for _, m := range b.cur.Members {
 		if !slices.Contains(t.Members, m) && m != b.self {
 			b.departed = append(slices.Clip(b.departed), m.Process())
-			b.roster = b.roster.WithClusterNodes(nodeOf(m))
+			if b.blank || !slices.Contains(b.untried, m) {
+				b.roster = b.roster.WithClusterNodes(nodeOf(m))
+			}
 		}
 	}
+	b.untried = slices.DeleteFunc(slices.Clone(t.Members), func(m Peer) bool {
+		return slices.Contains(b.cur.Members, m) && !slices.Contains(b.untried, m)
+	})
 	b.departed = slices.DeleteFunc(slices.Clone(b.departed), func(process uint64) bool {
 		return slices.ContainsFunc(t.Members, func(m Peer) bool { return m.Process() == process })
 	})
 	b.partial = slices.DeleteFunc(slices.Clone(b.partial), func(p Peer) bool { return !slices.Contains(t.Members, p) })
+}
+
+// tried notes that branches have passed between this node and a member.
+func (b *Barrier) tried(member Peer) {
+	if i := slices.Index(b.untried, member); i >= 0 {
+		b.untried = slices.Delete(slices.Clone(b.untried), i, i+1)
+	}
 }
 
 // accountForDeparted accounts for the departed whose slots have new branches. Those name the gap, so
@@ -75,6 +91,7 @@ func isPrivate(p reconcile.Part) bool { return p.Private != 0 || p.ClusterNodes 
 
 // hear takes the roster of a member's agreement.
 func (b *Barrier) hear(from Peer, r *reconcile.Inventory) {
+	b.tried(from)
 	b.partial = slices.DeleteFunc(slices.Clone(b.partial), func(p Peer) bool { return p == from })
 	b.private = b.private || slices.ContainsFunc(r.Parts, isPrivate)
 	switch {
