@@ -68,6 +68,8 @@ type horizon struct {
 	listed, unlisted, flushed int64
 	// timed is from when the one's own writes have times that can be compared with the other's.
 	timed int64
+	// rewritten is from when listed changes also count against keys that the one has written.
+	rewritten int64
 	// The other's changes until filed were all made before the one's own time replaced.
 	filed, replaced int64
 }
@@ -116,6 +118,9 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 	}
 	// Copies were written before their branch was born, so every change counts against them.
 	if slices.ContainsFunc(b.Gaps, func(g Gap) bool { return g.Copied && (!covered(g.Holder) || b.blended()) }) {
+		if other.Stored { // it has waited for its copies, so what clients made of them since is sound
+			h.rewritten = h.listed
+		}
 		h.listed = 1
 	}
 	if _, isHeir := other.leftBehindBy(b); isHeir {
@@ -220,8 +225,12 @@ func (f *Result) against(b, other *Branch, h horizon) {
 		f.Unsure = true
 	}
 	var stored map[uint32]int64 // when keys got values that owe nothing to older ones
+	var rewritten map[uint32]bool
+	if h.rewritten > h.listed {
+		rewritten = b.written(max(b.Born, b.Restored, 1), false, nil)
+	}
 	for _, c := range other.Changes.Keys {
-		if !counts(c.At, h.listed) {
+		if c.At < h.rewritten && rewritten[c.Fingerprint] || !counts(c.At, h.listed) {
 			continue
 		}
 		if stored == nil {

@@ -47,6 +47,9 @@ func TestMerge(t *testing.T) {
 		{"and fade if it has none", func(o, y *Branch) {
 			y.History, y.Changes.Unlisted, o.Changes.Unlisted, o.Entries = Copies(Term{1, 4}, 50), 60, 40, 0
 		}, "-- 78 fades"},
+		{"an old change in a file spares what clients have made of a copy's copy", func(o, y *Branch) {
+			y.History, y.Changes.Keys, o.Stored, o.Entries, o.Changes.Keys = Copies(Term{3, 4}, 50), changed(60), true, 0, changed(40)
+		}, "-- 78 fades"},
 		{"copies without it fade", func(o, y *Branch) { y.History, o.Entries, o.Changes.Keys = Copies(Term{3, 4}, 50), 0, changed(40) }, "-- -8 fades"},
 	} {
 		both := []Branch{
