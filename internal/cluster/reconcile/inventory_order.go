@@ -5,13 +5,15 @@ import "slices"
 // format6Mark begins what format 6 appends.
 const format6Mark = 6
 
-// format6 is History.After and History.Filed: a table of each, and then the rows of each part.
+// format6 is History.After and History.Filed: a table of each, and then the rows of each part. The
+// carriers of the open stops follow.
 func (c *coder) format6(r *Inventory) {
 	known := func(p Part) bool { return len(p.After) > 0 || p.Filed.Ending != nil }
 	if c.reading && (c.bad || len(c.buf) == 0 || c.buf[0] != format6Mark) {
 		return
 	}
-	if !c.reading && !slices.ContainsFunc(r.Parts, known) {
+	carried := func(s Stop) bool { return s.Carrier != 0 }
+	if !c.reading && !slices.ContainsFunc(r.Parts, known) && !slices.ContainsFunc(r.Roster.Open, carried) {
 		return
 	}
 	afters, endings := table[[]uint64]{equal: slices.Equal[[]uint64]}, table[*Ending]{equal: sameEnding}
@@ -29,6 +31,9 @@ func (c *coder) format6(r *Inventory) {
 		if p.Filed.Ending != nil {
 			c.time(&p.Filed.Until)
 		}
+	}
+	for i := range r.Roster.Open {
+		number(c, &r.Roster.Open[i].Carrier)
 	}
 }
 

@@ -12,12 +12,13 @@ import (
 func sample6() *Inventory {
 	r := sample5()
 	r.Parts[0].After, r.Parts[0].Filed = []uint64{7}, Filed{&Ending{8, []uint64{9}}, 999}
+	r.Roster.Open[0].Carrier = 4
 	return r
 }
 
 func TestFormat6(t *testing.T) {
 	encoded, before := sample6().Encode(), sample5().Encode()
-	if got := fmt.Sprintf("%x", encoded); got != fmt.Sprintf("%x", before)+"060101070101080109000003" {
+	if got := fmt.Sprintf("%x", encoded); got != fmt.Sprintf("%x", before)+"06010107010108010900000304" {
 		t.Errorf("written as %s", got[2*len(before):])
 	}
 	if r, err := Decode(append(encoded, "later"...)); err != nil || !reflect.DeepEqual(r, sample6()) {

@@ -37,6 +37,9 @@ type Stop struct {
 	Together bool
 	Quiet    bool  // it suspected no member, so none had taken its slots over yet
 	Back     int64 // when its file was opened
+	// Carrier is a later process that knew of this stop, and has stopped before it was verified. Its members
+	// may have gone on with what the file knew, so the two are verified together. 0: there is none.
+	Carrier uint64
 }
 
 // Roster is what a process knows of the others that have run in its cluster. It is immutable.
@@ -112,7 +115,11 @@ func (r Roster) Resuming(now int64) *Roster {
 	r.Open = append(slices.Clone(r.Open[:min(len(r.Open), maxStops-1)]), r.Last)
 	r.Former = r.ClusterNodes
 	for i := range r.Open {
-		r.Open[i].Back = now
+		s := &r.Open[i]
+		s.Back = now
+		if s.Process != r.Last.Process && !r.Awaits(s.Carrier) {
+			s.Carrier = r.Last.Process
+		}
 	}
 	return &r
 }
@@ -181,6 +188,9 @@ func accounted(ended []uint64, stops []Stop) map[uint64]bool {
 }
 
 func (s *Stop) coveredBy(known map[uint64]bool) bool {
+	if s.Carrier != 0 && !known[s.Carrier] {
+		return false
+	}
 	missing := 0
 	for _, p := range s.Members {
 		if !known[p] {

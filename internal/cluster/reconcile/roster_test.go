@@ -166,3 +166,21 @@ func TestMergeOfStrangersAndFiles(t *testing.T) {
 		}
 	}
 }
+
+// TestFileWasVerifiedThoughItsMemberHadGoneOn: 1 and 2 stopped together. The node of 2 ran again as 3,
+// gave slots to 4, and stopped beside it. Until 4 is accounted for, the file of 1 may be out of date.
+func TestFileWasVerifiedThoughItsMemberHadGoneOn(t *testing.T) {
+	nobody := func(Stop) bool { return false }
+	reopened := func(r *Roster, process, member uint64) *Roster {
+		return r.Stopping(Stop{Process: process, Members: []uint64{member}}).Resuming(1)
+	}
+	twice := reopened(reopened(new(Roster), 2, 1), 3, 4)
+	r := reopened(new(Roster), 1, 2).Hearing(twice).Verify(1, nobody, true)
+	if !r.Awaits(1) {
+		t.Errorf("verified without 4: %+v", r)
+	}
+	r = r.Hearing(reopened(new(Roster), 4, 3)).Verify(1, nobody, true)
+	if len(r.Open) != 0 {
+		t.Errorf("all are back, but %+v", r.Open)
+	}
+}

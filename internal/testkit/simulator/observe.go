@@ -294,6 +294,11 @@ func (w *world) noteOutage(s *site, last *process) {
 			s.lastGroup = append(s.lastGroup, m)
 		}
 	}
+	if len(s.lastGroup) == 0 { // the last one has left no file, so those before it are the cluster
+		s.lastGroup = slices.DeleteFunc(slices.Clone(s.machines), func(m *machine) bool {
+			return m.file == nil || m.file.trial || m.file.ending == endDrain
+		})
+	}
 }
 
 // kinship says which nodes have been in one cluster: met for a moment, or joined until it was calm.

@@ -153,6 +153,7 @@ func (w *world) shutDown(p *process, reason string) {
 	defer w.mu.Unlock()
 	switch {
 	case strings.HasPrefix(reason, endSuperseded):
+		p.machine.site.crashes = append(p.machine.site.crashes, time.Now()) // it has no time for its copies
 		w.endInOrder(p, endSuperseded)
 	case reason == "RING STOP":
 		w.endInOrder(p, p.machine.site.stopping)
