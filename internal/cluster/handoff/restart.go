@@ -77,10 +77,13 @@ func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 		b.stopped = r.Now
 	}
 	b.private = !was.Seeking
-	ending := b.roster.Last.Ending()
+	filed := reconcile.Filed{Ending: b.roster.Last.Ending(), Until: r.Now}
+	if b.private && r.Roster != nil && len(b.roster.Former) == 1 {
+		filed.Alone = r.Started
+	}
 	for _, p := range r.Parts {
 		h := p.History
-		h.Filed = h.Filed.Refiled(&p.Changes, ending, r.Now)
+		h.Filed = h.Filed.Refiled(&p.Changes, filed)
 		h.Restored, h.ClusterNodes = now, nil // the file's roster has the nodes of both clusters
 		if b.private {
 			h.Private = r.Now

@@ -85,7 +85,7 @@ func (r *Inventory) Localize(sent, received int64) {
 		early(&p.Born)
 		late(&p.Changes.Unlisted, &p.Changes.Flushed)
 		late(&p.Unverified.Before, &p.Restored, &p.Private)
-		early(&p.Unverified.Due)
+		early(&p.Unverified.Due, &p.Filed.Alone)
 		late(&p.Filed.Until) // with the changes that it is compared with
 		for j := range p.Handovers {
 			late(&p.Handovers[j].At) // with the changes that it is compared with

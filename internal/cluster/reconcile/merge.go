@@ -129,6 +129,7 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 	covered := func(t Term) bool {
 		return slices.ContainsFunc(branches, func(b Branch) bool { return b.Covers(t) })
 	}
+	forgetTrials(branches)
 	results := make([]Result, len(branches))
 	for i := range branches {
 		results[i] = judge(now, branches, i, covered)

@@ -39,15 +39,17 @@ func (s *Stop) Ending() *Ending {
 type Filed struct {
 	*Ending // shared by the slots of the file
 	Until   int64
+	// Alone, if not 0, is when the file's node began. It had never had a member, and sought none.
+	Alone int64
 }
 
-// Refiled returns what is known of a log that comes out of a file which was written at a time.
-func (f Filed) Refiled(c *engine.Changes, e *Ending, written int64) Filed {
+// Refiled returns what is known of a log that comes out of a file, of which next is true.
+func (f Filed) Refiled(c *engine.Changes, next Filed) Filed {
 	// Nobody can have seen a lone process end, so the earlier file says more if it says it of all changes.
-	if f.Ending != nil && len(e.Members) == 0 && !anyChange(c, func(at int64) bool { return at > f.Until }) {
+	if f.Ending != nil && len(next.Members) == 0 && !anyChange(c, func(at int64) bool { return at > f.Until }) {
 		return f
 	}
-	return Filed{e, written}
+	return next
 }
 
 // Finished returns, for History.After, the latest processes whose ends are certain because their files
@@ -66,7 +68,7 @@ func (r *Roster) Finished() []uint64 {
 // filed is the latest file that the log of b comes from.
 func (b *Branch) filed() Filed {
 	if s := b.stop(); s != nil {
-		return Filed{s.Ending(), never - 1}
+		return Filed{Ending: s.Ending(), Until: never - 1}
 	}
 	return b.Filed
 }

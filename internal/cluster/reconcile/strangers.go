@@ -13,6 +13,7 @@ import (
 //   - A flush counts only between related branches, whose clusters have had a node in common.
 //   - A newcomer's changes do not count at all. That is a node or a cluster which had
 //     met all of its seeds and was then restarted to join one that is at least as large, or older.
+//   - Nor do those of a node that had always run alone, once it meets an older cluster.
 //
 // Machines that were tried together may join one by one. From the first on, the two clusters have a
 // node in common. So a warm file is also held against the birthplace of a branch: a node of the same
@@ -149,12 +150,33 @@ func (h *History) separate(b *Branch, branches []Branch) {
 	}
 	if host := hostOf(b, branches); host != nil {
 		h.ClusterNodes = latest(host.clusterNodes(), maxBranchClusterNodes)
-		b.Changes.Keys = slices.DeleteFunc(slices.Clone(b.Changes.Keys), func(c engine.Change) bool { return c.At <= b.Private })
-		b.Changes.Purges = forgetPurges(b.Changes.Purges, b.Private)
+		b.forgetChanges(b.Private)
 		b.Changes.ForgetFlushes(never)
-		if b.Changes.Unlisted <= b.Private {
-			b.Changes.Unlisted = 0
+	}
+}
+
+// forgetTrials rids the logs of what nodes changed that ran alone beside an older cluster. Nobody else
+// needs those changes, so they go even if the cluster has nothing in the slot yet: its file may come later.
+func forgetTrials(branches []Branch) {
+	for i := range branches {
+		b := &branches[i]
+		older := func(o Branch) bool {
+			return o.Born < b.Filed.Alone || o.Holder.Node != 0 && o.Holder.Started < b.Filed.Alone
 		}
+		if b.Filed.Alone != 0 && (slices.ContainsFunc(branches[:i], older) || slices.ContainsFunc(branches[i+1:], older)) {
+			b.forgetChanges(b.Filed.Until)
+		}
+	}
+}
+
+// forgetChanges takes the changes up to a time out of the log.
+func (b *Branch) forgetChanges(until int64) {
+	c := &b.Changes
+	c.Keys = slices.DeleteFunc(slices.Clone(c.Keys), func(k engine.Change) bool { return k.At <= until })
+	c.Purges = forgetPurges(c.Purges, until)
+	c.ForgetFlushes(until)
+	if c.Unlisted <= until {
+		c.Unlisted = 0
 	}
 }
 
