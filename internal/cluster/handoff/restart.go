@@ -29,6 +29,7 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 			stop.Members = append(stop.Members, m.Process())
 		}
 	}
+	b.parkUnopened()
 	b.Retire()
 	r := &reconcile.Inventory{Now: b.millis(), Started: b.started, Roster: b.roster.WithClusterNodes(b.strangers...).Stopping(stop),
 		Parts: make([]reconcile.Part, 0, min(len(b.parked)+len(b.exported)+len(b.leftOver), len(b.history)))} // growing would leave 20 MB of garbage
@@ -55,6 +56,24 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 		r.Parts = slices.DeleteFunc(r.Parts, func(p reconcile.Part) bool { return b.leftOver[p.Slot].safe })
 	}
 	return r
+}
+
+// parkUnopened gives a branch to the slots that this node was about to take over from a vanished holder.
+// Members that have agreed take it for their holder, and only its file can tell them that it changed nothing.
+func (b *Barrier) parkUnopened() {
+	blank := b.blankHistory()
+	b.gained.Each(func(slot uint16) {
+		_, exported := b.exported[slot]
+		_, left := b.leftOver[slot]
+		if b.history[slot] != nil || exported || left || len(b.unmerged[slot].parts) > 0 {
+			return
+		}
+		if gone, ok := b.holders.replace(slot, b.self, b.lastAsk, b.cur, b.now()); ok {
+			h := blank.With(reconcile.Gap{Holder: gone, At: blank.Born})
+			b.setHistory(slot, &h)
+			b.parked[slot] = parkedSlot{since: b.now()}
+		}
+	})
 }
 
 // Previous is what the previous process of this node has noted beside its inventory.

@@ -124,6 +124,9 @@ func TestMergeOfStrangersAndFiles(t *testing.T) {
 		{"but no earlier one", func(b, o *Branch) { b.Changes.Keys, o.Changes.Flushed = set(7, 59), 60 }, ""},
 		{"a stranger's flush", func(_, o *Branch) { o.Roster, o.Changes.Flushed = stranger, 60 }, "78"},
 		{"a stranger that sought the cluster", func(_, o *Branch) { o.Roster, o.Changes.Keys = stranger, set(7, 60) }, "8"},
+		{"and holds more of a slot whose changes the cluster has not listed", func(b, o *Branch) {
+			b.Changes.Unlisted, o.Roster, o.Entries = 60, stranger, 9
+		}, "78"},
 		{"one that did not", func(_, o *Branch) {
 			o.Roster, o.Private, o.Changes = stranger, 70, engine.Changes{Keys: set(7, 60), Unlisted: 65}
 		}, "78"},
