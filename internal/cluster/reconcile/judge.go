@@ -23,7 +23,8 @@ func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Resu
 	}
 	for j := range branches {
 		if other := &branches[j]; j != i && other.hasChanges() {
-			f.against(b, other, horizonOf(now, b, other, covered, &f.Rules))
+			h := horizonOf(now, b, other, covered, &f.Rules)
+			f.against(b.withLaterWrites(other, h.timed), other, h)
 		}
 	}
 	if b.Entries == 0 {
@@ -70,13 +71,6 @@ type horizon struct {
 	timed int64
 	// rewritten is from when listed changes also count against keys that the one has written.
 	rewritten int64
-	// The other's changes until filed were all made before the one's own time replaced.
-	filed, replaced int64
-}
-
-// outdates tells whether a blind write of the one came after a change of the other.
-func (h *horizon) outdates(written, changed int64) bool {
-	return written > changed+clearlyLater || changed <= h.filed && written >= h.replaced
 }
 
 func from(t int64) horizon { return horizon{listed: t, unlisted: t, flushed: t} }
@@ -112,9 +106,6 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 	if !isLeftOver && b.follows(other.Filed.Ending) {
 		h.notBefore(other.Filed.Until + 1)
 		rules.add(RuleStoppedBefore)
-	}
-	if g := b.replaced(other.filed().Ending); g != nil {
-		h.filed, h.replaced = other.filed().Until, g.At
 	}
 	// Copies were written before their branch was born, so every change counts against them.
 	if slices.ContainsFunc(b.Gaps, func(g Gap) bool { return g.Copied && (!covered(g.Holder) || b.blended()) }) {
@@ -236,7 +227,7 @@ func (f *Result) against(b, other *Branch, h horizon) {
 		if stored == nil {
 			stored = b.blindWrites(h.timed)
 		}
-		if h.outdates(stored[c.Fingerprint], c.At) {
+		if stored[c.Fingerprint] > c.At+clearlyLater {
 			f.Rules.add(RuleLaterWrite)
 			continue
 		}

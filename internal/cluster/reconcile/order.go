@@ -99,6 +99,30 @@ func (b *Branch) follows(e *Ending) bool {
 	return g != nil && (g.Due == 0 || g.Copied && !g.Withheld) // else b has entries from before
 }
 
+// withLaterWrites is for a branch that was opened in the place of other's file, and has got older entries
+// since. It returns b with the writes after that opening as later than any change. Times in b are right
+// from timed on.
+func (b *Branch) withLaterWrites(other *Branch, timed int64) *Branch {
+	filed := other.filed()
+	g := b.replaced(filed.Ending)
+	if g == nil || anyChange(&other.Changes, func(at int64) bool { return at > filed.Until }) {
+		return b
+	}
+	since := g.At
+	if !g.Withheld { // else it is later than the writes of the older entries, whatever their clock said
+		since = max(since, timed)
+	}
+	unread := g.Withheld && !g.Copied // no client has seen those entries
+	later := *b
+	later.Changes.Keys = slices.Clone(b.Changes.Keys)
+	for i, c := range later.Changes.Keys {
+		if c.Written >= since && (c.Blind || unread) {
+			later.Changes.Keys[i].Written, later.Changes.Keys[i].Blind = never, true
+		}
+	}
+	return &later
+}
+
 // afterOf is History.After of the entries that stay. If none do, all that any branch knew holds.
 func afterOf(branches []Branch, results []Result) (after []uint64) {
 	first := slices.IndexFunc(results, func(f Result) bool { return !f.Drop })

@@ -68,6 +68,10 @@ func TestOldChangesRemovedLaterWrites(t *testing.T) {
 		}, "7"},
 		{"ours has older entries, and a write after the takeover", mixed(101), "78"},
 		{"or one before", mixed(99), "8"},
+		{"a counter that began while they were withheld", func(b, o *Branch) {
+			mixed(101)(b, o)
+			b.Restored, b.Gaps[0].Withheld, b.Changes.Keys[0].Blind = 900, true, false
+		}, "78"},
 	} {
 		both := []Branch{
 			{History: History{Born: 50, Restored: 900}, Entries: 2, Stored: true},

@@ -146,6 +146,18 @@ func (w *world) noteCrash(p *process) {
 	w.harm(s, endCrash)
 }
 
+// noteClone precedes the start of a process with the ID of p. Copies take the place of p as after a crash.
+func (w *world) noteClone(p *process) {
+	if p == nil || w.replicas == 0 {
+		return
+	}
+	w.values(p.machine.site, func(k *key, v *change) {
+		if p.node.Serving(k.slot) && v.fades.IsZero() {
+			v.fades = time.Now().Add(copiesStay)
+		}
+	})
+}
+
 // noteEnd follows the end of a process; err is what it said of its warm file. w.mu is held.
 func (w *world) noteEnd(p *process, err error) {
 	s := p.machine.site
@@ -188,6 +200,9 @@ func (w *world) noteStart(p *process) {
 	}
 	if p.machine.last != nil && p.memory < p.machine.last.memory {
 		s.cold.spoilt = true
+	}
+	if before != nil && before.trial {
+		w.link.harmed(w, s, "changes of a tried machine without the link")
 	}
 	if before == nil || before.trial {
 		return

@@ -45,6 +45,9 @@ func (w *world) clone(a Act) bool {
 	if !w.replaceDir(to, possible, w.dirOf(from)) {
 		return false
 	}
+	w.mu.Lock()
+	w.noteClone(from.process)
+	w.mu.Unlock()
 	w.start(Act{Words: a.Words[1:]})
 	w.await(time.Minute, func() bool { return from.process == nil || to.process == nil })
 	w.awaitStops()
