@@ -212,12 +212,12 @@ func (w *world) noteStart(p *process) {
 		p.known[q] = until
 	}
 	p.known[before] = before.ended
+	if before.withheld {
+		w.excuse(s, "slots that a fault had left withheld have returned", nil)
+	}
 	p.latestClock = max(p.clock, before.latestClock)
 	if before.clock != p.clock || p.clock < p.latestClock {
 		w.noteClockChange(s)
-		if before.withheld {
-			w.excuse(s, "slots that a fault had left withheld have returned", nil)
-		}
 		if p.clock-before.clock+before.missed > listedFor {
 			w.excuse(s, "a wall clock far ahead let the list of changes in a warm file expire", onlyFiled)
 		}
