@@ -113,13 +113,13 @@ func TestDeleteAfterATrialPassedForPrivate(t *testing.T) {
 
 // TestTrialRemovedKeysOfAClusterThatWasDown: the tried node has served by itself since, among its new members.
 func TestTrialRemovedKeysOfAClusterThatWasDown(t *testing.T) {
-	for born, want := range map[int64]string{50: "7", 150: ""} {
+	for born, want := range map[int64]string{50: "7", 2990: ""} {
 		both := []Branch{
 			{History: History{Born: born}, Entries: 2, Stored: true},
-			{History: History{Born: 600, Filed: Filed{&Ending{Process: 10}, 500, 100}},
-				Changes: engine.Changes{Keys: []engine.Change{{Fingerprint: 7, At: 400}, {Fingerprint: 8, At: 700}}}},
+			{History: History{Born: 6000, Filed: Filed{&Ending{Process: 10}, 5000, 3000}},
+				Changes: engine.Changes{Keys: []engine.Change{{Fingerprint: 7, At: 4000}, {Fingerprint: 8, At: 7000}}}},
 		}
-		if _, results := Merge(1000, both, nil); kept(results[0]) != want {
+		if _, results := Merge(10000, both, nil); kept(results[0]) != want {
 			t.Errorf("of entries from %d, %q stay, want %q", born, kept(results[0]), want)
 		}
 	}

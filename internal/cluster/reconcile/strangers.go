@@ -160,9 +160,8 @@ func (h *History) separate(b *Branch, branches []Branch) {
 func forgetTrials(branches []Branch) {
 	for i := range branches {
 		b := &branches[i]
-		older := func(o Branch) bool {
-			return o.Born < b.Filed.Alone || o.Holder.Node != 0 && o.Holder.Started < b.Filed.Alone
-		}
+		began := b.Filed.Alone - clearlyLater // the births of its own branches drift as they travel
+		older := func(o Branch) bool { return o.Born < began || o.Holder.Node != 0 && o.Holder.Started < began }
 		if b.Filed.Alone != 0 && (slices.ContainsFunc(branches[:i], older) || slices.ContainsFunc(branches[i+1:], older)) {
 			b.forgetChanges(b.Filed.Until)
 		}
