@@ -156,7 +156,7 @@ func NewBarrier(self Peer, slots Slots, count int, now func() time.Time) *Barrie
 		pending: map[topology.NodeID]pendingAsk{}, unasked: map[topology.NodeID]struct{}{},
 		history: make([]*reconcile.History, count), stamps: make([]uint64, count),
 		parked: map[uint16]parkedSlot{}, exported: map[uint16]exportedSlot{}, fading: map[uint16]fading{},
-		verifier: verifier{roster: new(reconcile.Roster).WithClusterNodes(nodeOf(self)), blank: true},
+		verifier: verifier{roster: new(reconcile.Roster).WithClusterNodes(nodeOf(self)), born: now()},
 		copies:   new(Copies), inSync: map[uint16]syncedCopies{}, agreed: map[Peer]*agreement{},
 	}
 }

@@ -248,7 +248,7 @@ func (b *Barrier) parkCopies(slot uint16, of Peer) {
 	b.dropExported(slot) // that process has served the slot since
 	b.keepCopies(slot)
 	h := reconcile.Copies(b.holders.termOf(slot, of), b.millis())
-	h.Birthplace, h.After = nodeOf(of), b.roster.Finished()
+	h.After = b.roster.Finished()
 	b.setHistory(slot, &h)
 	b.parked[slot] = parkedSlot{copies: true, since: b.now()}
 }

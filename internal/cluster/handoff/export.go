@@ -70,17 +70,21 @@ func (b *Barrier) parkAll() {
 func (b *Barrier) branch(slot uint16, take bool) reconcile.Branch {
 	p, parked := b.parked[slot]
 	own := reconcile.Branch{History: b.history[slot].HeldBy(reconcile.Term{Process: b.self.Process(), Ask: b.lastAsk}),
-		Live: p.live || !parked, Stored: p.stored, Roster: b.roster, Holder: b.holder()}
-	if b.slots.Taking(slot).Ask != 0 {
-		own.Entries++
-	}
-	own.Entries += b.slots.Keys(slot)
-	own.Changes = b.slots.Changed(slot, take)
+		Live: p.live || !parked, Stored: p.stored, Roster: b.roster}
+	own.Entries, own.Changes = b.entries(slot), b.slots.Changed(slot, take)
 	if take {
 		delete(b.parked, slot)
 		b.setHistory(slot, nil)
 	}
 	return own
+}
+
+// entries is Branch.Entries of a slot that is served or parked. Those that are still to come count as one.
+func (b *Barrier) entries(slot uint16) int64 {
+	if b.slots.Taking(slot).Ask != 0 {
+		return b.slots.Keys(slot) + 1
+	}
+	return b.slots.Keys(slot)
 }
 
 // export gives a parked branch to the asker, with its entries if they are wanted.

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -66,69 +65,26 @@ func (f flushHold) holds(b *Barrier) bool {
 // overtake applies the flush to the branches that arrive in spite of it, unless their holder
 // has been flushed too.
 func (f flushHold) overtake(b *Barrier, parts []reported) {
-	missed := func(here time.Time, there int64) bool {
-		return b.recent(here) && here.UnixMilli()-there > FlushWithin.Milliseconds()
+	missed := func(p *reported, here time.Time, there int64) bool {
+		return b.recent(here) && here.UnixMilli() >= b.metAt(p) && here.UnixMilli()-there > FlushWithin.Milliseconds()
 	}
 	if !b.recent(f.all) && len(f.dbs) == 0 {
 		return
 	}
 	for i := range parts {
 		p := &parts[i]
-		if p.from.Ask == 0 || !p.Live || !b.gained.Has(p.Slot) || !b.roster.Related(p.Roster) {
+		if p.from.Ask == 0 || !p.Live || !b.gained.Has(p.Slot) {
 			continue
 		}
-		if missed(f.all, p.Changes.Flushed) {
+		if missed(p, f.all, p.Changes.Flushed) {
 			p.Entries, p.Remainders, p.Changes.Flushed = 0, nil, b.millis()
 			p.Handovers = nil
 		}
 		for db, at := range f.dbs {
-			if missed(at, p.Changes.FlushOf(db)) {
+			if missed(p, at, p.Changes.FlushOf(db)) {
 				p.Emptied = append(slices.Clip(p.Emptied), db)
 				p.Changes.FlushedDBs = engine.JoinDBFlushes(p.Changes.FlushedDBs, []engine.DBFlush{{DB: db, At: b.millis()}})
 			}
-		}
-	}
-}
-
-// A flush counts only in the cluster that ran it. Once two clusters have become one, nothing
-// tells whose it was, and it would empty a member of the other that is away at that moment. So
-// at the meeting, each side's earlier flushes are forgotten, unless that side misses a node
-// itself, which they still have to reach.
-
-// missesNobody tells whether all nodes of a roster's cluster are members.
-func (b *Barrier) missesNobody(r *reconcile.Roster) bool {
-	absent := func(node uint64) bool {
-		return !slices.ContainsFunc(b.cur.Members, func(m Peer) bool { return nodeOf(m) == node })
-	}
-	return r != nil && !slices.ContainsFunc(r.ClusterNodes, absent)
-}
-
-// forgetForeignFlushes does that for branches that have just been judged.
-func (b *Barrier) forgetForeignFlushes(branches []reconcile.Branch) {
-	if len(b.strangers) == 0 {
-		return
-	}
-	for i := range branches {
-		if c := &branches[i].Changes; c.LastFlush() != 0 && b.missesNobody(branches[i].Roster) {
-			c.ForgetFlushes(b.met)
-		}
-	}
-}
-
-// forgetOwnFlushes does it for the slots that have stayed here and were never merged.
-func (b *Barrier) forgetOwnFlushes() {
-	if !b.missesNobody(b.roster) {
-		return
-	}
-	for i, h := range b.history {
-		slot := uint16(i)
-		if h == nil {
-			continue
-		}
-		if c := b.slots.Changed(slot, false); c.ForgetFlushes(b.met) {
-			c = b.slots.Changed(slot, true)
-			c.ForgetFlushes(b.met)
-			b.slots.AddChanges(slot, c)
 		}
 	}
 }

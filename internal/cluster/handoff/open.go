@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
-	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // wakeEvery is after how many opened slots the requests that wait are woken.
@@ -15,14 +14,6 @@ const wakeEvery = 256
 type unmergedSlot struct {
 	parts []reported
 	lost  []reconcile.Term
-	// witness is a member that has reported one of those; nil: none has.
-	witness *witness
-}
-
-// witness is a process that knows of vanished holders.
-type witness struct {
-	reconcile.Holder
-	roster *reconcile.Roster
 }
 
 // reported is a branch that is to be merged.
@@ -46,18 +37,13 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 		inventory = b.legacyInventory(from, a)
 	}
 	b.confirmBy(from, inventory.Started)
-	hosts := b.hostsBy(inventory)
 	b.hear(from, inventory)
 	b.slots.RecentPurges(inventory.RecentPurges)
 	if b.unmerged == nil {
 		b.unmerged = make(map[uint16]unmergedSlot, len(inventory.Parts))
 	}
-	by := &witness{reconcile.Holder{Node: nodeOf(from), Started: inventory.Started}, inventory.Roster}
 	for _, p := range inventory.Parts {
-		p.Roster, p.Holder = inventory.Roster, by.Holder
-		if p.ClusterNodes == nil {
-			p.ClusterNodes = hosts
-		}
+		p.Roster = inventory.Roster
 		r := reported{p, Export{from, asks[p.Slot]}, a.Inventory == nil}
 		if !b.owns(p.Slot) || r.from.Ask != 0 && b.slots.Takes(p.Slot, r.from) {
 			continue
@@ -81,7 +67,7 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 	for _, l := range inventory.Lost {
 		all := b.unmerged[l.Slot]
 		if b.owns(l.Slot) && !b.holders.alive[l.Holder.Process] {
-			all.lost, all.witness = withLost(all.lost, l.Holder), by
+			all.lost = withLost(all.lost, l.Holder)
 			b.unmerged[l.Slot] = all
 		}
 	}
@@ -141,7 +127,7 @@ func (b *Barrier) parkReported() {
 // that of a slot to which every member has agreed, or which it has just cleared itself.
 func (b *Barrier) open(slots *Set) {
 	b.lastAsk++ // this node's own branches are continued by no other
-	b.blank = false
+	b.found()
 	slots.Each(func(slot uint16) {
 		if b.slots.Serving(slot) && slices.ContainsFunc(b.unmerged[slot].parts, func(r reported) bool {
 			return r.Used() && (r.legacy || !b.history[slot].Continues(&r.History))
@@ -169,27 +155,7 @@ func (b *Barrier) open(slots *Set) {
 
 // blankHistory is that of a branch which begins here and now.
 func (b *Barrier) blankHistory() *reconcile.History {
-	return &reconcile.History{Born: b.millis(), Birthplace: nodeOf(b.self), After: b.roster.Finished()}
-}
-
-// holder describes this node to a merge.
-func (b *Barrier) holder() reconcile.Holder {
-	return reconcile.Holder{Node: nodeOf(b.self), Started: b.started}
-}
-
-// withStandIn adds, where only a file that may be a newcomer's is left of a slot, what the cluster knows of it.
-func (b *Barrier) withStandIn(slot uint16, parts []reported, lost []reconcile.Term) []reported {
-	if len(lost) == 0 || len(parts) != 1 || !parts[0].Stored || parts[0].Private == 0 {
-		return parts
-	}
-	by := b.unmerged[slot].witness
-	if by == nil || parts[0].Holder != b.holder() {
-		by = &witness{b.holder(), b.roster}
-	}
-	if parts[0].Roster == nil || slices.Contains(parts[0].Roster.Former, by.Node) || by.Holder == parts[0].Holder {
-		return parts
-	}
-	return append(parts, reported{Part: reconcile.Part{Slot: slot, Branch: reconcile.StandIn(b.millis(), lost, by.Holder, by.roster)}})
+	return &reconcile.History{Born: b.millis(), After: b.roster.Finished()}
 }
 
 // merge makes one branch of all that are known of a slot; blank is the history of a new one.
@@ -200,12 +166,14 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	}
 	afresh := b.history[slot] == nil
 	parts, local, inSync := b.gather(slot)
+	for i := range parts {
+		b.count(parts[i].Admit(parts[i].Roster, b.roster))
+	}
 	b.flushed.overtake(b, parts)
 	if len(parts)+len(lost) == 0 {
 		b.setHistory(slot, blank)
 		return
 	}
-	parts = b.withStandIn(slot, parts, lost)
 	branches := make([]reconcile.Branch, len(parts))
 	for i, p := range parts {
 		branches[i] = p.Branch
@@ -225,13 +193,8 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	h, _ = h.Without(b.isConfirmed).Verified(b.roster, now)
 	b.setHistory(slot, &h)
 	b.countRules(results)
-	b.forgetForeignFlushes(branches)
 	if local >= 0 {
 		b.keep(slot, &parts[local], results[local])
-	}
-	if local >= 0 && parts[local].from == (Export{}) && forgot(parts[local].Changes, branches[local].Changes) {
-		b.slots.Changed(slot, true)
-		b.slots.AddChanges(slot, branches[local].Changes)
 	}
 	sources := sourcesOf(parts, results)
 	for i, p := range parts {
@@ -250,18 +213,16 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	}
 }
 
-// forgot tells whether the merge has taken something out of a change log.
-func forgot(before, after engine.Changes) bool {
-	return before.Flushed != after.Flushed || len(before.FlushedDBs) != len(after.FlushedDBs) ||
-		before.Unlisted != after.Unlisted || len(before.Keys) != len(after.Keys) || len(before.Purges) != len(after.Purges)
-}
-
 func (b *Barrier) countRules(results []reconcile.Result) {
 	for _, f := range results {
-		for rule := reconcile.Rule(0); f.Rules>>rule != 0; rule++ {
-			if f.Rules.Has(rule) {
-				b.counts.Rules[rule]++
-			}
+		b.count(f.Rules)
+	}
+}
+
+func (b *Barrier) count(rules reconcile.Rules) {
+	for rule := reconcile.Rule(0); rules>>rule != 0; rule++ {
+		if rules.Has(rule) {
+			b.counts.Rules[rule]++
 		}
 	}
 }

@@ -31,7 +31,7 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 	}
 	b.parkUnopened()
 	b.Retire()
-	r := &reconcile.Inventory{Now: b.millis(), Started: b.started, Roster: b.roster.WithClusterNodes(b.strangers...).Stopping(stop),
+	r := &reconcile.Inventory{Now: b.millis(), Started: b.started, Roster: b.roster.WithClusterNodes(b.triedNodes()...).Stopping(stop),
 		Parts: make([]reconcile.Part, 0, min(len(b.parked)+len(b.exported)+len(b.leftOver), len(b.history)))} // growing would leave 20 MB of garbage
 	allSafe := true
 	for s, h := range b.history {
@@ -87,7 +87,7 @@ type Previous struct {
 // Restore parks the branches that the previous process has saved. Call it before the first Adopt.
 func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 	now := b.millis()
-	b.started, b.saved, b.blank = r.Started, r.Now, len(r.Parts) == 0
+	b.started, b.saved = r.Started, r.Now
 	b.roster = rosterOf(r, was).Resuming(now)
 	for _, boot := range was.Idle {
 		b.roster = b.roster.WithEnded(Peer{ID: was.Self.ID, Boot: boot}.Process())
@@ -95,16 +95,15 @@ func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 	if b.serveUnverified && len(was.Members) > 0 {
 		b.stopped = r.Now
 	}
-	b.private = !was.Seeking
+	b.roster.Cluster.Private = !was.Seeking || slices.ContainsFunc(r.Parts, isPrivate)
 	filed := reconcile.Filed{Ending: b.roster.Last.Ending(), Until: r.Now}
-	if b.private && r.Roster != nil && len(b.roster.Former) == 1 {
-		filed.Alone = r.Started
-	}
 	for _, p := range r.Parts {
-		h := p.History
-		h.Filed = h.Filed.Refiled(&p.Changes, filed)
-		h.Restored, h.ClusterNodes = now, nil // the file's roster has the nodes of both clusters
-		if b.private {
+		h := p.Refiled(&p.Changes, filed)
+		h.Restored = now
+		if h.Withheld(0) == 0 { // they were served, and have become the cluster's own
+			h.Brought = reconcile.Brought{}
+		}
+		if !was.Seeking {
 			h.Private = r.Now
 		}
 		if b.slots.Keys(p.Slot) > 0 {
@@ -119,7 +118,7 @@ func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 	}
 }
 
-// rosterOf returns the roster of a warm file, and makes one up for a file of an earlier release.
+// rosterOf returns the roster of a warm file, and makes up what that of an earlier release lacks.
 func rosterOf(r *reconcile.Inventory, was Previous) *reconcile.Roster {
 	roster := r.Roster
 	if roster == nil {
@@ -131,8 +130,11 @@ func rosterOf(r *reconcile.Inventory, was Previous) *reconcile.Roster {
 			roster = roster.WithClusterNodes(nodeOf(Peer{ID: id}))
 		}
 	}
-	for _, m := range was.Members {
-		roster = roster.WithClusterNodes(nodeOf(m))
+	if roster.Cluster.ID == 0 && len(r.Parts) > 0 {
+		roster = roster.WithCluster(reconcile.Cluster{ID: was.Self.Process(), Founded: r.Started, Dated: r.Started})
+		for _, m := range was.Members {
+			roster = roster.WithClusterNodes(nodeOf(m))
+		}
 	}
 	return roster.WithClusterNodes(nodeOf(was.Self))
 }

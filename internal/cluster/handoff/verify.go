@@ -2,6 +2,7 @@ package handoff
 
 import (
 	"slices"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 )
@@ -15,18 +16,14 @@ type verifier struct {
 	// partial are members whose latest agreement left out the branches of their warm files.
 	partial []Peer
 	// untried are the members that have neither agreed to this node nor got a slot from it. One that vanishes
-	// then may be from another cluster, and must not make that look related.
+	// then may be from another cluster, and must not make that pass for this one.
 	untried []Peer
-	// strangers are the cluster nodes of members from another cluster. They become this node's own when
-	// the merge is over; until then they would make the two clusters look related.
-	strangers []uint64
-	met       int64 // when the first of them was heard
 	// older is since when the longest-running member of a release without rosters has been there.
 	older int64
 	saved int64 // when the previous process of this node wrote its file
 
-	blank           bool // this process has had no branch yet
-	private         bool // some branch here may be; see reconcile.History
+	born time.Time // when this process began
+
 	unrevealed      bool // revealVerified has left slots out, which may stay here after all
 	seeking         bool // see reconcile.Recorder.Seeking
 	serveUnverified bool // see RunnerOptions
@@ -42,7 +39,7 @@ func (b *Barrier) noteDepartures(t *Targets) {
 	for _, m := range b.cur.Members {
 		if !slices.Contains(t.Members, m) && m != b.self {
 			b.departed = append(slices.Clip(b.departed), m.Process())
-			if b.blank || !slices.Contains(b.untried, m) {
+			if b.roster.Cluster.ID == 0 || !slices.Contains(b.untried, m) {
 				b.roster = b.roster.WithClusterNodes(nodeOf(m))
 			}
 		}
@@ -78,38 +75,15 @@ func (b *Barrier) accountForDeparted() {
 	})
 }
 
-// hostsBy returns the nodes of the inventory's cluster if that is unrelated and no smaller; else nil.
-// Its branches must not pass for those of this node's past, which could be taken for a newcomer's.
-func (b *Barrier) hostsBy(r *reconcile.Inventory) []uint64 {
-	if b.blank || !b.private && !slices.ContainsFunc(r.Parts, isPrivate) {
-		return nil
-	}
-	return b.roster.Hosts(r.Roster)
-}
-
-func isPrivate(p reconcile.Part) bool { return p.Private != 0 || p.ClusterNodes != nil }
-
 // hear takes the roster of a member's agreement.
 func (b *Barrier) hear(from Peer, r *reconcile.Inventory) {
 	b.tried(from)
 	b.partial = slices.DeleteFunc(slices.Clone(b.partial), func(p Peer) bool { return p == from })
-	b.private = b.private || slices.ContainsFunc(r.Parts, isPrivate)
-	switch {
-	case r.Roster == nil:
-		if b.older == 0 || r.Started < b.older {
-			b.older = r.Started
-		}
-	case b.blank || b.roster.Related(r.Roster):
-		b.roster = b.roster.Hearing(r.Roster).WithClusterNodes(r.Roster.ClusterNodes...)
-	default:
+	if r.Roster != nil {
 		b.roster = b.roster.Hearing(r.Roster)
-		if len(b.strangers) == 0 {
-			b.met = b.millis()
-		}
-		if len(b.strangers) == 0 && len(b.roster.ClusterNodes) == 1 { // its flushes have nobody to reach
-			b.forgetOwnFlushes()
-		}
-		b.strangers = (&reconcile.Roster{ClusterNodes: b.strangers}).WithClusterNodes(r.Roster.ClusterNodes...).ClusterNodes
+		b.meetCluster(r)
+	} else if b.older == 0 || r.Started < b.older {
+		b.older = r.Started
 	}
 	if r.Partial {
 		b.partial = append(b.partial, from)
@@ -184,12 +158,6 @@ func (b *Barrier) Trust() (slots int) {
 	return slots
 }
 
-// backHome tells whether this node has several members, and its warm file knew them all. Then it is no newcomer.
-func (b *Barrier) backHome() bool {
-	unknown := func(m Peer) bool { return !slices.Contains(b.roster.Former, nodeOf(m)) }
-	return b.owning && len(b.cur.Members) > 1 && !slices.ContainsFunc(b.cur.Members, unknown)
-}
-
 // tickRoster does what waits for the members to settle.
 func (b *Barrier) tickRoster() {
 	b.accountForDeparted()
@@ -204,18 +172,5 @@ func (b *Barrier) tickRoster() {
 	if b.serveUnverified && !b.awaitsFiles() {
 		b.closeConfirmed()
 	}
-	if b.holders.settled() && len(b.strangers) > 0 {
-		b.forgetOwnFlushes()
-		b.roster, b.strangers = b.roster.WithClusterNodes(b.strangers...), nil
-	}
-	if b.private && !b.seeking && (b.holders.settled() || b.backHome()) { // it has found the cluster that it seeks now
-		b.private = false
-		for slot, old := range b.history {
-			if old != nil && (old.Private != 0 || old.ClusterNodes != nil) {
-				h := *old
-				h.Private, h.ClusterNodes = 0, nil
-				b.history[slot] = &h
-			}
-		}
-	}
+	b.tickCluster()
 }

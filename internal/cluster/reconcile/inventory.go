@@ -85,7 +85,16 @@ func (r *Inventory) Localize(sent, received int64) {
 		early(&p.Born)
 		late(&p.Changes.Unlisted, &p.Changes.Flushed)
 		late(&p.Unverified.Before, &p.Restored, &p.Private)
-		early(&p.Unverified.Due, &p.Filed.Alone)
+		early(&p.Unverified.Due)
+		p.FiledLater = slices.Clone(p.FiledLater)
+		for j := range p.FiledLater {
+			late(&p.FiledLater[j].Until)
+		}
+		late(&p.Brought.Met)
+		p.Voided = slices.Clone(p.Voided)
+		for j := range p.Voided {
+			late(&p.Voided[j].At)
+		}
 		late(&p.Filed.Until) // with the changes that it is compared with
 		for j := range p.Handovers {
 			late(&p.Handovers[j].At) // with the changes that it is compared with
@@ -112,13 +121,18 @@ func (r *Inventory) Localize(sent, received int64) {
 		for i := range roster.Open {
 			late(&roster.Open[i].Back)
 		}
+		late(&roster.Cluster.Founded)
+		roster.Cluster.Newcomers = slices.Clone(roster.Cluster.Newcomers)
+		for i := range roster.Cluster.Newcomers {
+			late(&roster.Cluster.Newcomers[i].Met)
+		}
 		r.Roster = &roster
 	}
 	r.Now = received
 }
 
 // Encode writes the inventory in format 1, which every release reads, and with a Roster appends
-// format 2, and formats 3 to 6 if they have anything to say. Later formats may append to that.
+// format 2, and formats 3 to 7 if they have anything to say. Later formats may append to that.
 func (r *Inventory) Encode() []byte {
 	c := coder{buf: make([]byte, 0, r.usualSize())}
 	c.inventory(r)
@@ -175,6 +189,7 @@ func (c *coder) inventory(r *Inventory) {
 		c.format4(r)
 		c.format5(r)
 		c.format6(r)
+		c.format7(r)
 	}
 }
 
@@ -199,7 +214,7 @@ func (c *coder) format2(r *Inventory) {
 		c.time(&p.Unverified.Due)
 		c.time(&p.Restored)
 		c.time(&p.Private)
-		c.ids(&p.ClusterNodes, maxBranchClusterNodes)
+		c.ids(new([]uint64), maxClusterNodes) // no longer used
 		list(c, &p.Handovers, maxHandovers, func(h *Handover) {
 			number(c, &h.Process)
 			c.time(&h.At)

@@ -30,7 +30,7 @@ func (c *coder) format6(r *Inventory) {
 		endings.code(c, &p.Filed.Ending)
 		if p.Filed.Ending != nil {
 			c.time(&p.Filed.Until)
-			c.time(&p.Filed.Alone)
+			c.time(new(int64)) // no longer used
 		}
 	}
 	for i := range r.Roster.Open {

@@ -22,7 +22,7 @@ func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Resu
 		return Result{Drop: true}
 	}
 	for j := range branches {
-		if other := &branches[j]; j != i && other.hasChanges() {
+		if other := &branches[j]; j != i && (other.hasChanges() || b.voidedFor(other) != 0) {
 			h := horizonOf(now, b, other, covered, &f.Rules)
 			f.against(b.withLaterWrites(other, h.timed), other, h)
 		}
@@ -103,8 +103,8 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 		// A stand-in may have restarted with a wrong clock. Its times are still right among themselves.
 		h = from(min(b.Born, other.stoodInFor(b)))
 	}
-	if !isLeftOver && b.follows(other.Filed.Ending) {
-		h.notBefore(other.Filed.Until + 1)
+	if until := b.followsUntil(other); !isLeftOver && until != 0 {
+		h.notBefore(until + 1)
 		rules.add(RuleStoppedBefore)
 	}
 	// Copies were written before their branch was born, so every change counts against them.
@@ -118,14 +118,7 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 		first := slices.MinFunc(other.Given, func(x, y Given) int { return cmp.Compare(x.At, y.At) })
 		h.notBefore(first.At + 1) // b has got the earlier ones with the branch
 	}
-	if other.Changes.LastFlush() >= h.flushed && other.strangerTo(b) {
-		h.flushed = never
-		rules.add(RuleForeignFlush)
-	}
-	if other.privateTo(b) {
-		h.notBefore(other.Private + 1)
-		rules.add(RulePrivate)
-	}
+	h.flushed = max(h.flushed, b.Brought.Met) // the host's earlier ones were not meant for a newcomer
 	return h
 }
 
@@ -212,6 +205,10 @@ func (f *Result) against(b, other *Branch, h horizon) {
 		}
 	}
 	f.purge(b, other.Changes.Purges, h.timed, func(p engine.Purge) bool { return counts(p.At, h.listed) })
+	if at := b.voidedFor(other); counts(at, h.unlisted) {
+		f.keepOnly(b, max(at+1, h.timed), false)
+		f.Rules.add(RuleVoided)
+	}
 	if counts(other.Changes.Unlisted, h.unlisted) {
 		f.Unsure = true
 	}

@@ -62,6 +62,7 @@ const (
 	RuleFlushedDB
 	RulePurged
 	RuleGivesWay
+	RuleVoided
 	RuleCount
 )
 
@@ -86,6 +87,7 @@ var RuleNames = [RuleCount]string{
 	"a flush of one database elsewhere",
 	"a deletion by prefix elsewhere",
 	"entries of a newcomer give way",
+	"entries of a newcomer go for its voided changes",
 }
 
 // Rules is a set of rules.
@@ -98,7 +100,7 @@ func (r Rules) Has(rule Rule) bool { return r&(1<<rule) != 0 }
 
 // Merge joins branches of one slot, none of which continues another. It returns the history of the
 // merged branch, and what becomes of the entries of each. lost are terms of processes that have
-// vanished. The merged change log is the union of the logs, which Merge rids of what can concern nobody.
+// vanished. The merged change log is the union of the logs. Branches of a newcomer must have been admitted.
 //
 // Several branches exist when nodes have served one slot without knowing of each other: after a
 // split, a standstill, or a restart from a warm file. Two goals pull against each other. No value
@@ -129,7 +131,6 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 	covered := func(t Term) bool {
 		return slices.ContainsFunc(branches, func(b Branch) bool { return b.Covers(t) })
 	}
-	forgetTrials(branches)
 	results := make([]Result, len(branches))
 	for i := range branches {
 		results[i] = judge(now, branches, i, covered)
@@ -138,34 +139,32 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 	for i := range branches {
 		b, f := &branches[i], &results[i]
 		settleDoubt(now, b, f, branches, results)
-		if !f.Drop || hostOf(b, branches) == nil {
-			h = h.withGapsOf(b, f, covered)
-		}
+		h = h.withGapsOf(b, f, covered)
 		h.inherit(b, f, branches)
 	}
 	for _, t := range lost {
 		if !covered(t) && h.gapOf(t.Process) < 0 {
-			h = h.With(Gap{Holder: t, At: now})
+			h = h.adding(Gap{Holder: t, At: now})
 		}
 	}
 	for i := range branches {
 		if !results[i].Drop {
 			h = h.doubting(&branches[i], &results[i], now)
 		}
-		h.separate(&branches[i], branches)
 	}
-	h.Private, h.Birthplace = privateOf(branches), birthplaceOf(branches, results)
-	h.After, h.Filed = afterOf(branches, results), filedOf(branches)
-	return h, results
+	h.Private, h.Brought = privateOf(branches), broughtOf(branches, results)
+	h.After = afterOf(branches, results)
+	h.Filed, h.FiledLater = filedOf(branches, now)
+	return h.bounded(), results
 }
 
 // settleDoubt drops a branch with unknown changes against it where fading is not allowed, or
 // would cost more.
 func settleDoubt(now int64, b *Branch, f *Result, branches []Branch, results []Result) {
+	if !f.Drop && givesWay(b, branches) {
+		f.giveWay(b)
+	}
 	switch {
-	case !f.Drop && givesWay(b, branches):
-		f.Drop = true
-		f.Rules.add(RuleGivesWay)
 	case f.Drop || !f.Unsure:
 	case b.Stored:
 		f.Drop = true
@@ -191,7 +190,7 @@ func outweighed(now int64, b *Branch, f *Result, branches []Branch, results []Re
 	for j := range branches {
 		o := &branches[j]
 		sound := !results[j].Unsure && !results[j].Drop
-		if sound && o.Born < b.Born && (o.Entries >= left || b.untimed(now) || o.Entries > 0 && !b.related(o)) {
+		if sound && o.Born < b.Born && (o.Entries >= left || b.untimed(now) || o.Entries > 0 && b.isNewTo(o)) {
 			return true
 		}
 	}
@@ -205,7 +204,7 @@ func (h History) withGapsOf(b *Branch, f *Result, covered func(Term) bool) Histo
 			g.Due, g.Copied, g.Withheld = 0, false, false
 		}
 		if !covered(g.Holder) && (g.Due != 0 || g.Holder.Process != 0) {
-			h = h.With(g)
+			h = h.adding(g)
 		}
 	}
 	return h
@@ -220,6 +219,7 @@ func (h *History) inherit(b *Branch, f *Result, branches []Branch) {
 			h.Handovers = append(h.Handovers, o)
 		}
 	}
+	h.Voided = joinVoided(h.Voided, b.Voided)
 	if f.Drop {
 		return
 	}
@@ -240,7 +240,7 @@ func (h *History) inherit(b *Branch, f *Result, branches []Branch) {
 func (h History) doubting(b *Branch, f *Result, now int64) History {
 	due := now + FadeFor.Milliseconds()
 	if f.Unsure {
-		h = h.With(Gap{At: now, Due: due})
+		h = h.adding(Gap{At: now, Due: due})
 		f.Rules.add(RuleUnlistedFades)
 	}
 	for _, g := range h.Gaps {
@@ -254,7 +254,7 @@ func (h History) doubting(b *Branch, f *Result, now int64) History {
 		} else {
 			f.Rules.add(RuleGapFades)
 		}
-		h = h.With(g)
+		h = h.adding(g)
 	}
 	return h
 }

@@ -104,3 +104,15 @@ func TestSecondIncidentEmptiedAFadingSlot(t *testing.T) {
 		h = h.Faded()
 	}
 }
+
+// TestFifthGapLetOldValuesBeServed: the gaps of a file must not push out one that it has yet to be judged by.
+func TestFifthGapLetOldValuesBeServed(t *testing.T) {
+	file := Branch{History: History{Born: 1}, Entries: 2, Stored: true}
+	for process := range uint64(maxGaps) {
+		file.Gaps = append(file.Gaps, Gap{Holder: Term{process + 1, 1}, At: 10, Due: 9000, Withheld: true})
+	}
+	standIn := Branch{History: History{Born: 50, Gaps: []Gap{{Holder: Term{9, 1}, At: 50}}}, Live: true}
+	if h, _ := Merge(100, []Branch{standIn, file}, nil); h.Withheld(100) != 50 || len(h.Gaps) != maxGaps {
+		t.Errorf("%+v", h)
+	}
+}

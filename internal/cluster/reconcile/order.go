@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -15,11 +16,15 @@ import (
 //
 // Members prove that only if the process suspected none of them. Then it had no split to outlive them in.
 //
-// Both facts stay with a branch through merges and restarts: Filed says which file its oldest changes
+// Both facts stay with a branch through merges and restarts: Filed says which files its oldest changes
 // come from, and History.After what had ended before its birth.
 
-// maxAfter bounds History.After.
-const maxAfter = 8
+const (
+	// maxAfter bounds History.After.
+	maxAfter = 8
+	// maxFiles bounds History.Filed and FiledLater together.
+	maxFiles = 4
+)
 
 // Ending is what orders the changes of a process that has left a warm file.
 type Ending struct {
@@ -39,17 +44,37 @@ func (s *Stop) Ending() *Ending {
 type Filed struct {
 	*Ending // shared by the slots of the file
 	Until   int64
-	// Alone, if not 0, is when the file's node began. It had never had a member, and sought none.
-	Alone int64
 }
 
-// Refiled returns what is known of a log that comes out of a file, of which next is true.
-func (f Filed) Refiled(c *engine.Changes, next Filed) Filed {
-	// Nobody can have seen a lone process end, so the earlier file says more if it says it of all changes.
-	if f.Ending != nil && len(next.Members) == 0 && !anyChange(c, func(at int64) bool { return at > f.Until }) {
-		return f
+// Refiled returns h as that of a log that comes out of a file, of which next is true.
+func (h History) Refiled(c *engine.Changes, next Filed) History {
+	// Nobody can have seen a lone process end, so the earlier files say more of their changes.
+	files := h.files()
+	if len(files) == 0 || len(next.Members) > 0 {
+		h.Filed, h.FiledLater = next, nil
+	} else if firstChange(c, files[len(files)-1].Until) != never && len(files) < maxFiles {
+		h.FiledLater = append(slices.Clip(h.FiledLater), next)
 	}
-	return next
+	return h
+}
+
+// files returns Filed and FiledLater as one list.
+func (h *History) files() []Filed {
+	if h.Filed.Ending == nil {
+		return nil
+	}
+	return append([]Filed{h.Filed}, h.FiledLater...)
+}
+
+// followsUntil returns the time up to which the changes of other were made before all entries of b; or 0.
+func (b *Branch) followsUntil(other *Branch) (until int64) {
+	for _, f := range other.files() {
+		if !b.follows(f.Ending) {
+			break
+		}
+		until = f.Until
+	}
+	return until
 }
 
 // Finished returns, for History.After, the latest processes whose ends are certain because their files
@@ -151,26 +176,37 @@ func joinAfter(earlier, later []uint64) []uint64 {
 
 // Reborn returns h, which has no entries, as that of a branch that is born like blank.
 func (h History) Reborn(blank *History) History {
-	h.Birthplace, h.After = blank.Birthplace, joinAfter(h.After, blank.After)
+	h.After = joinAfter(h.After, blank.After)
 	return h
 }
 
-// filedOf is History.Filed of the union of the logs: that of the oldest, up to where another begins.
-func filedOf(branches []Branch) (f Filed) {
-	first, second := int64(never), int64(never)
+// filedOf is History.Filed and FiledLater of the union of the logs.
+func filedOf(branches []Branch, now int64) (first Filed, later []Filed) {
+	if len(branches) == 1 {
+		return branches[0].Filed, branches[0].FiledLater
+	}
+	// source is a file, or with nil whatever else, and the first change that may come from it.
+	type source struct {
+		ending *Ending
+		from   int64
+	}
+	sources := append(make([]source, 0, 2*maxFiles), source{nil, now})
 	for i := range branches {
-		switch at := firstChange(&branches[i].Changes, 0); {
-		case at < first:
-			f, first, second = branches[i].Filed, at, first
-		case at < second:
-			second = at
+		c, until := &branches[i].Changes, int64(0)
+		for _, f := range branches[i].files() {
+			sources, until = append(sources, source{f.Ending, firstChange(c, until)}), f.Until
+		}
+		sources = append(sources, source{nil, firstChange(c, until)})
+	}
+	slices.SortStableFunc(sources, func(x, y source) int { return cmp.Compare(x.from, y.from) })
+	for i := 0; i < maxFiles && sources[i].ending != nil; i++ {
+		if f := (Filed{sources[i].ending, sources[i+1].from - 1}); i == 0 {
+			first = f
+		} else {
+			later = append(later, f)
 		}
 	}
-	f.Until = min(f.Until, second-1)
-	if f.Until < first {
-		return Filed{}
-	}
-	return f
+	return first, later
 }
 
 // firstChange returns the time of the earliest change in a log that is later than a time; or never.
@@ -183,6 +219,17 @@ func firstChange(c *engine.Changes, after int64) int64 {
 		return false
 	})
 	return first
+}
+
+// lastChange returns the time of the latest change in a log that is no later than a time; or 0.
+func lastChange(c *engine.Changes, until int64) (last int64) {
+	anyChange(c, func(at int64) bool {
+		if at <= until {
+			last = max(last, at)
+		}
+		return false
+	})
+	return last
 }
 
 // anyChange tells whether the time of some change in a log matches.

@@ -10,15 +10,15 @@ import (
 )
 
 func sample6() *Inventory {
-	r := sample5()
-	r.Parts[0].After, r.Parts[0].Filed = []uint64{7}, Filed{&Ending{8, []uint64{9}}, 999, 998}
+	r := sample2()
+	r.Parts[0].After, r.Parts[0].Filed = []uint64{7}, Filed{&Ending{8, []uint64{9}}, 999}
 	r.Roster.Open[0].Carrier = 4
 	return r
 }
 
 func TestFormat6(t *testing.T) {
-	encoded, before := sample6().Encode(), sample5().Encode()
-	if got := fmt.Sprintf("%x", encoded); got != fmt.Sprintf("%x", before)+"0601010701010801090000030504" {
+	encoded, before := sample6().Encode(), sample2().Encode()
+	if got := fmt.Sprintf("%x", encoded); got != fmt.Sprintf("%x", before)+"0601010701010801090000030004" {
 		t.Errorf("written as %s", got[2*len(before):])
 	}
 	if r, err := Decode(append(encoded, "later"...)); err != nil || !reflect.DeepEqual(r, sample6()) {
@@ -75,7 +75,7 @@ func TestOldChangesRemovedLaterWrites(t *testing.T) {
 	} {
 		both := []Branch{
 			{History: History{Born: 50, Restored: 900}, Entries: 2, Stored: true},
-			{History: History{Born: 1, Terms: []Term{Final(10), {11, 1}}, Filed: Filed{&Ending{10, []uint64{20}}, 500, 0}}, Entries: 2, Live: true,
+			{History: History{Born: 1, Terms: []Term{Final(10), {11, 1}}, Filed: Filed{&Ending{10, []uint64{20}}, 500}}, Entries: 2, Live: true,
 				Changes: engine.Changes{Keys: []engine.Change{{Fingerprint: 7, At: 400}}}},
 		}
 		tc.edit(&both[0], &both[1])
@@ -88,10 +88,10 @@ func TestOldChangesRemovedLaterWrites(t *testing.T) {
 func TestMergeKeepsOnlyTheOrderThatHoldsForAll(t *testing.T) {
 	ending := &Ending{Process: 10}
 	both := []Branch{
-		{History: History{Born: 1, After: []uint64{1, 2}, Filed: Filed{ending, 500, 0}}, Entries: 2, Changes: engine.Changes{Unlisted: 1}},
+		{History: History{Born: 1, After: []uint64{1, 2}, Filed: Filed{ending, 500}}, Entries: 2, Changes: engine.Changes{Unlisted: 1}},
 		{History: History{Born: 50, After: []uint64{2, 3}}, Entries: 2, Changes: engine.Changes{Keys: []engine.Change{{At: 300}}}},
 	}
-	if h, _ := Merge(1000, both, nil); !slices.Equal(h.After, []uint64{2}) || h.Filed != (Filed{ending, 299, 0}) {
+	if h, _ := Merge(1000, both, nil); !slices.Equal(h.After, []uint64{2}) || h.Filed != (Filed{ending, 299}) {
 		t.Errorf("after %v, filed %+v", h.After, h.Filed)
 	}
 	both[0].Changes.Unlisted = 400
@@ -111,16 +111,19 @@ func TestDeleteAfterATrialPassedForPrivate(t *testing.T) {
 	}
 }
 
-// TestTrialRemovedKeysOfAClusterThatWasDown: the tried node has served by itself since, among its new members.
-func TestTrialRemovedKeysOfAClusterThatWasDown(t *testing.T) {
-	for born, want := range map[int64]string{50: "7", 2990: ""} {
-		both := []Branch{
-			{History: History{Born: born}, Entries: 2, Stored: true},
-			{History: History{Born: 6000, Filed: Filed{&Ending{Process: 10}, 5000, 3000}},
-				Changes: engine.Changes{Keys: []engine.Change{{Fingerprint: 7, At: 4000}, {Fingerprint: 8, At: 7000}}}},
-		}
-		if _, results := Merge(10000, both, nil); kept(results[0]) != want {
-			t.Errorf("of entries from %d, %q stay, want %q", born, kept(results[0]), want)
+// TestChangesOfTwoFilesRemovedLaterWrites: their times are interleaved, and ours was born after both stops.
+func TestChangesOfTwoFilesRemovedLaterWrites(t *testing.T) {
+	file := func(process uint64, key uint32, at int64) Branch {
+		return Branch{History: History{Born: 1, Filed: Filed{&Ending{Process: process}, 500}}, Entries: 2,
+			Changes: engine.Changes{Keys: []engine.Change{{Fingerprint: key, At: at}}}}
+	}
+	files := []Branch{file(10, 7, 100), file(20, 8, 200)}
+	h, _ := Merge(600, files, nil)
+	merged := Branch{History: h, Changes: engine.Changes{Keys: slices.Concat(files[0].Changes.Keys, files[1].Changes.Keys)}}
+	for want, after := range map[string][]uint64{"78": {10, 20}, "7": {10}, "": {30}} {
+		ours := Branch{History: History{Born: 50, Restored: 900, After: after}, Entries: 2, Stored: true}
+		if _, results := Merge(1000, []Branch{ours, merged}, nil); kept(results[0]) != want {
+			t.Errorf("born after %v: %q stay, want %q", after, kept(results[0]), want)
 		}
 	}
 }

@@ -15,6 +15,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -59,14 +60,15 @@ type History struct {
 	Restored int64
 	// Private is until when its nodes sought no other cluster than their own.
 	Private int64
-	// ClusterNodes are the nodes of its cluster while the Roster of its holder, a newcomer, may name others.
-	ClusterNodes []uint64
-	// Birthplace is the node that opened it, or the oldest of the branches that it was merged from; 0: unknown.
-	Birthplace uint64
+	// Brought and Voided are what is left of a newcomer's past; see newcomer.go.
+	Brought Brought
+	Voided  []Voided
 	// After are processes that had ended before it was born. With Filed, it orders
 	// branches without a clock; see order.go.
 	After []uint64
 	Filed Filed
+	// FiledLater goes on from Filed: all changes up to the time of each come from its file or an earlier one.
+	FiledLater []Filed
 
 	// A holder that stops may keep entries that it has handed over, or tried to. Handovers says
 	// in the next owner's branch when that was, and Given in the holder's.
@@ -94,15 +96,8 @@ type Branch struct {
 	Live    bool    // it was served until now
 	Stored  bool    // it comes from a warm file and has not been served since
 	Roster  *Roster // of the process that has it; it travels as that of the inventory
-	Holder  Holder  // likewise; zero: unknown
 	// Emptied are databases that the merging node was told to flush before the branch's holder was.
 	Emptied []engine.DB
-}
-
-// Holder is the node that has a branch, and since when that has run.
-type Holder struct {
-	Node    uint64
-	Started int64
 }
 
 // Unknown is a branch of a process whose release keeps no change log.
@@ -179,16 +174,29 @@ func (h *History) gapOf(process uint64) int {
 	return slices.IndexFunc(h.Gaps, func(g Gap) bool { return g.Holder.Process == process })
 }
 
-// With returns h with one more gap. Gaps of one holder become one. Of too many the oldest
-// is forgotten, unless entries are to fade for it: then it joins the next.
-func (h History) With(g Gap) History {
+// With returns h with one more gap. Gaps of one holder become one.
+func (h History) With(g Gap) History { return h.adding(g).bounded() }
+
+// adding is With, but for the bound.
+func (h History) adding(g Gap) History {
 	h.Gaps = slices.Clone(h.Gaps)
 	if i := h.gapOf(g.Holder.Process); i >= 0 && g.Holder.Process != 0 {
 		h.Gaps[i] = g.join(h.Gaps[i])
+	} else {
+		h.Gaps = append(h.Gaps, g)
+	}
+	return h
+}
+
+// bounded returns h with no more than maxGaps. The oldest are forgotten, since a later one puts in doubt
+// all that they would. One for which entries are to fade joins the next.
+func (h History) bounded() History {
+	if len(h.Gaps) <= maxGaps {
 		return h
 	}
-	h.Gaps = append(h.Gaps, g)
-	if len(h.Gaps) > maxGaps {
+	h.Gaps = slices.Clone(h.Gaps)
+	slices.SortStableFunc(h.Gaps, func(x, y Gap) int { return cmp.Compare(x.At, y.At) })
+	for len(h.Gaps) > maxGaps {
 		if oldest := h.Gaps[0]; oldest.Due != 0 {
 			both := oldest.join(h.Gaps[1])
 			h.Gaps[1] = Gap{At: both.At, Due: both.Due, Withheld: both.Withheld}

@@ -48,7 +48,7 @@ type Roster struct {
 	Open         []Stop   // stops that are not verified yet
 	ClusterNodes []uint64 // nodes that have been in this cluster and were missed, and this node
 	Last         Stop     // of this node's previous process; zero if it left no file
-	Former       []uint64 // ClusterNodes as they were at that stop
+	Cluster      Cluster
 }
 
 // latest returns list with more at its end, each once, and at most so many.
@@ -78,13 +78,6 @@ func (r Roster) WithClusterNodes(nodes ...uint64) *Roster {
 	return &r
 }
 
-// Related tells whether two processes belong to one cluster by their past. If they have ever
-// been together and are not now, one has missed the other. A nil roster is that of an earlier
-// release, which counts as related to all.
-func (r *Roster) Related(o *Roster) bool {
-	return r == nil || o == nil || intersect(r.ClusterNodes, o.ClusterNodes)
-}
-
 // Hearing returns r with the ends and stops that another process knows of.
 func (r Roster) Hearing(o *Roster) *Roster {
 	r.Open = slices.Clip(r.Open)
@@ -107,13 +100,13 @@ func (r *Roster) Awaits(process uint64) bool {
 func (r Roster) Stopping(s Stop) *Roster {
 	s.SeenEnded = latest(r.Ended, maxSeenEnded)
 	s.Members = latest(s.Members, maxMembers)
-	return &Roster{Open: r.Open, ClusterNodes: r.ClusterNodes, Last: s}
+	return &Roster{Open: r.Open, ClusterNodes: r.ClusterNodes, Last: s, Cluster: r.Cluster}
 }
 
 // Resuming returns the roster with which the next process begins, at a time on its clock.
 func (r Roster) Resuming(now int64) *Roster {
 	r.Open = append(slices.Clone(r.Open[:min(len(r.Open), maxStops-1)]), r.Last)
-	r.Former = r.ClusterNodes
+	r.Cluster.Complete = false // its seeds may have changed
 	for i := range r.Open {
 		s := &r.Open[i]
 		s.Back = now

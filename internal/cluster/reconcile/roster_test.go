@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"encoding/hex"
 	"fmt"
 	"reflect"
 	"slices"
@@ -66,13 +67,13 @@ func sample2() *Inventory {
 	stop := Stop{Process: 1, Members: []uint64{2}, SeenEnded: []uint64{3}, Together: true, Quiet: true, Back: 900}
 	r.Roster, r.Partial = &Roster{Ended: []uint64{4}, Open: []Stop{stop}, ClusterNodes: []uint64{5}, Last: stop}, true
 	p := &r.Parts[0]
-	p.Lent, p.Gaps[0].Withheld, p.Restored, p.Private, p.ClusterNodes = true, true, 800, 700, []uint64{6}
+	p.Lent, p.Gaps[0].Withheld, p.Restored, p.Private = true, true, 800, 700
 	p.Unverified, p.Handovers, p.Given = Unverified{[]uint64{1}, 701, 5000}, []Handover{{7, 600}}, []Given{{Term{8, 9}, 600}}
 	return r
 }
 
 // format2 is what sample2 appends to format1, in warm files and between releases.
-const format2 = "02010401050101010201030101c90101010201030101c9010101010101d704c03e9103d90401060107a106010809a106"
+const format2 = "02010401050101010201030101c90101010201030101c9010101010101d704c03e9103d904000107a106010809a106"
 
 func TestFormat2(t *testing.T) {
 	encoded := sample2().Encode()
@@ -84,35 +85,19 @@ func TestFormat2(t *testing.T) {
 	}
 }
 
-func sample5() *Inventory {
-	r := sample2()
-	r.Roster.Former, r.Parts[0].Birthplace = []uint64{5, 6}, 6
-	return r
-}
-
-func TestFormat5(t *testing.T) {
-	encoded := sample5().Encode()
-	if got := fmt.Sprintf("%x", encoded); got != format1+format2+"05020506010600" {
-		t.Errorf("written as %s", got[len(format1+format2):])
-	}
-	if r, err := Decode(append(encoded, "later"...)); err != nil || !reflect.DeepEqual(r, sample5()) {
+// TestRetiredFieldsAreSkipped reads sample6 as it was written before format 7, with format 5 and with nodes in format 2.
+func TestRetiredFieldsAreSkipped(t *testing.T) {
+	written, _ := hex.DecodeString(format1 + "02010401050101010201030101c90101010201030101c9010101010101d704c03e9103d90401060107a106010809a106" +
+		"05020506010600" + "0601010701010801090000030504")
+	if r, err := Decode(written); err != nil || !reflect.DeepEqual(r, sample6()) {
 		t.Errorf("read as %+v, %v", r, err)
 	}
 }
 
-// TestMergeOfStrangersAndFiles: a branch of the cluster of nodes 1 and 2 meets another.
-// Each has the keys 7 and 8.
-func TestMergeOfStrangersAndFiles(t *testing.T) {
+// TestMergeOfFiles: a branch meets another of its cluster. Each has the keys 7 and 8.
+func TestMergeOfFiles(t *testing.T) {
 	set := func(fingerprint uint32, at int64) []engine.Change {
 		return []engine.Change{{Fingerprint: fingerprint, At: at, Written: at, Blind: true}}
-	}
-	stranger := &Roster{ClusterNodes: []uint64{3}}
-	// tried is the file of node 3, which ran with node 4. That one has joined the cluster since.
-	tried := func(b, o *Branch) {
-		b.Birthplace, b.Roster = 1, &Roster{ClusterNodes: []uint64{1, 2, 3, 4}}
-		o.Stored, o.Restored, o.Private = true, 99, 70
-		o.Roster = &Roster{ClusterNodes: b.Roster.ClusterNodes, Former: []uint64{3, 4}, Last: Stop{Process: 30, Members: []uint64{40}}}
-		o.Changes = engine.Changes{Keys: set(7, 61), Flushed: 60}
 	}
 	old := &Roster{ClusterNodes: []uint64{1, 2}, Last: Stop{Process: 20, Members: []uint64{10}, Quiet: true}}
 	for _, tc := range []struct {
@@ -122,27 +107,7 @@ func TestMergeOfStrangersAndFiles(t *testing.T) {
 	}{
 		{"a flush spares a later write", func(b, o *Branch) { b.Changes.Keys, o.Changes.Flushed = set(7, 61), 60 }, "7"},
 		{"but no earlier one", func(b, o *Branch) { b.Changes.Keys, o.Changes.Flushed = set(7, 59), 60 }, ""},
-		{"a stranger's flush", func(_, o *Branch) { o.Roster, o.Changes.Flushed = stranger, 60 }, "78"},
-		{"a stranger that sought the cluster", func(_, o *Branch) { o.Roster, o.Changes.Keys = stranger, set(7, 60) }, "8"},
-		{"and holds more of a slot whose changes the cluster has not listed", func(b, o *Branch) {
-			b.Changes.Unlisted, o.Roster, o.Entries = 60, stranger, 9
-		}, "78"},
-		{"one that did not", func(_, o *Branch) {
-			o.Roster, o.Private, o.Changes = stranger, 70, engine.Changes{Keys: set(7, 60), Unlisted: 65}
-		}, "78"},
 		{"a member that had met all its seeds", func(_, o *Branch) { o.Private, o.Changes.Keys = 70, set(7, 60) }, "8"},
-		{"a tried machine that joins after its fellow", tried, "78"},
-		{"the same file, had it known where ours was born", func(b, o *Branch) {
-			tried(b, o)
-			b.Birthplace = 4
-		}, ""},
-		{"or if ours waits for it", func(b, o *Branch) {
-			tried(b, o)
-			b.Unverified.Stops = []uint64{40}
-		}, ""},
-		{"a larger and younger newcomer", func(_, o *Branch) {
-			o.Roster, o.Private, o.Changes.Keys = &Roster{ClusterNodes: []uint64{3, 4, 5}}, 70, set(7, 60)
-		}, "78"},
 		{"an old copy of a file that ours comes from", func(b, o *Branch) {
 			b.Terms, o.Stored, o.Roster, o.Changes.Unlisted = []Term{Final(20)}, true, old, 60
 		}, "78"},

@@ -1,0 +1,68 @@
+package reconcile
+
+// format7Mark begins what format 7 appends.
+const format7Mark = 7
+
+// format7 is Roster.Cluster and a table of endings. The parts that have History.Brought, Voided or
+// FiledLater follow, each after its index.
+func (c *coder) format7(r *Inventory) {
+	if c.reading && (c.bad || len(c.buf) == 0 || c.buf[0] != format7Mark) {
+		return
+	}
+	if !c.reading && r.Roster.Cluster.ID == 0 {
+		return
+	}
+	var marked []uint64
+	endings := table[*Ending]{equal: sameEnding}
+	for i := 0; i < len(r.Parts) && !c.reading; i++ {
+		p := &r.Parts[i]
+		if p.Brought != (Brought{}) || len(p.Voided)+len(p.FiledLater) > 0 {
+			marked = append(marked, uint64(i))
+		}
+		for _, f := range p.FiledLater {
+			endings.rowOf(f.Ending)
+		}
+	}
+	c.bytes([]byte{format7Mark})
+	c.cluster(&r.Roster.Cluster)
+	list(c, &endings.rows, maxFiles*len(r.Parts), c.ending)
+	list(c, &marked, len(r.Parts), func(i *uint64) {
+		number(c, i)
+		c.bad = c.bad || *i >= uint64(len(r.Parts))
+		if c.bad {
+			return
+		}
+		c.admitted(&r.Parts[*i].History)
+		list(c, &r.Parts[*i].FiledLater, maxFiles-1, func(f *Filed) {
+			endings.code(c, &f.Ending)
+			c.bad = c.bad || f.Ending == nil
+			c.time(&f.Until)
+		})
+	})
+}
+
+func (c *coder) cluster(k *Cluster) {
+	number(c, &k.ID)
+	c.bad = c.bad || k.ID == 0
+	c.time(&k.Founded)
+	number(c, &k.Dated)
+	number(c, &k.Members)
+	list(c, &k.Newcomers, maxNewcomers, c.newcomer)
+	c.flag(&k.Private)
+	c.flag(&k.Complete)
+	c.flag(&k.Proven)
+}
+
+func (c *coder) newcomer(n *Newcomer) {
+	number(c, &n.ID)
+	c.time(&n.Met)
+}
+
+func (c *coder) admitted(h *History) {
+	c.newcomer(&h.Brought.Newcomer)
+	c.flag(&h.Brought.Several)
+	list(c, &h.Voided, maxVoided, func(v *Voided) {
+		number(c, &v.By)
+		c.time(&v.At)
+	})
+}
