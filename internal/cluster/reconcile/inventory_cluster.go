@@ -1,10 +1,12 @@
 package reconcile
 
+import "slices"
+
 // format7Mark begins what format 7 appends.
 const format7Mark = 7
 
-// format7 is Roster.Cluster and a table of endings. The parts that have History.Brought, Voided or
-// FiledLater follow, each after its index.
+// format7 is Roster.Cluster and a table of endings. The parts that have History.Brought, Voided,
+// FiledLater or a handover that is Kept follow, each after its index.
 func (c *coder) format7(r *Inventory) {
 	if c.reading && (c.bad || len(c.buf) == 0 || c.buf[0] != format7Mark) {
 		return
@@ -13,10 +15,11 @@ func (c *coder) format7(r *Inventory) {
 		return
 	}
 	var marked []uint64
+	kept := func(o Handover) bool { return o.Kept }
 	endings := table[*Ending]{equal: sameEnding}
 	for i := 0; i < len(r.Parts) && !c.reading; i++ {
 		p := &r.Parts[i]
-		if p.Brought != (Brought{}) || len(p.Voided)+len(p.FiledLater) > 0 {
+		if p.Brought != (Brought{}) || len(p.Voided)+len(p.FiledLater) > 0 || slices.ContainsFunc(p.Handovers, kept) {
 			marked = append(marked, uint64(i))
 		}
 		for _, f := range p.FiledLater {
@@ -32,8 +35,12 @@ func (c *coder) format7(r *Inventory) {
 		if c.bad {
 			return
 		}
-		c.admitted(&r.Parts[*i].History)
-		list(c, &r.Parts[*i].FiledLater, maxFiles-1, func(f *Filed) {
+		h := &r.Parts[*i].History
+		c.admitted(h)
+		for j := range h.Handovers {
+			c.flag(&h.Handovers[j].Kept)
+		}
+		list(c, &h.FiledLater, maxFiles-1, func(f *Filed) {
 			endings.code(c, &f.Ending)
 			c.bad = c.bad || f.Ending == nil
 			c.time(&f.Until)

@@ -135,7 +135,7 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 	for i := range branches {
 		results[i] = judge(now, branches, i, covered)
 	}
-	h := History{Born: now, Terms: termsOf(branches)}
+	h := History{Born: now}
 	for i := range branches {
 		b, f := &branches[i], &results[i]
 		settleDoubt(now, b, f, branches, results)
@@ -153,6 +153,8 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 		}
 	}
 	h.Private, h.Brought = privateOf(branches), broughtOf(branches, results)
+	h.Handovers = fewHandovers(h.Handovers)
+	h.Terms = termsOf(branches, h.Handovers)
 	h.After = afterOf(branches, results)
 	h.Filed, h.FiledLater = filedOf(branches, now)
 	return h.bounded(), results
@@ -214,9 +216,12 @@ func (h History) withGapsOf(b *Branch, f *Result, covered func(Term) bool) Histo
 func (h *History) inherit(b *Branch, f *Result, branches []Branch) {
 	for _, o := range b.Handovers {
 		// What stayed behind then is judged by later changes only, and would escape an earlier one.
-		known := slices.ContainsFunc(h.Handovers, func(k Handover) bool { return k.Process == o.Process })
-		if (f.earliest == 0 || f.earliest > o.At) && !known && len(h.Handovers) < maxHandovers {
+		switch i := slices.IndexFunc(h.Handovers, func(k Handover) bool { return k.Process == o.Process }); {
+		case f.earliest != 0 && f.earliest <= o.At:
+		case i < 0:
 			h.Handovers = append(h.Handovers, o)
+		default:
+			h.Handovers[i].Kept = h.Handovers[i].Kept && o.Kept
 		}
 	}
 	h.Voided = joinVoided(h.Voided, b.Voided)
@@ -269,11 +274,11 @@ func (b *Branch) predates(g Gap, now int64) bool {
 }
 
 // termsOf joins the terms of branches so that the latest of each are kept longest.
-func termsOf(branches []Branch) []Term {
+func termsOf(branches []Branch, handovers []Handover) []Term {
 	if len(branches) == 1 {
 		return branches[0].Terms
 	}
-	var h History
+	h := History{Handovers: handovers}
 	for back := MaxTerms; back > 0; back-- {
 		for i := range branches {
 			if terms := branches[i].Terms; len(terms) >= back {

@@ -86,6 +86,9 @@ type Given struct {
 type Handover struct {
 	Process uint64
 	At      int64
+	// Kept says that the process was stopping, and that its warm file is not back yet. Such a
+	// handover and its term are forgotten last.
+	Kept bool
 }
 
 // Branch is what one node knows of a slot.
@@ -131,15 +134,45 @@ func (h History) HeldBy(t Term) History {
 			t.Ask = max(t.Ask, old.Ask)
 		}
 	}
-	h.Terms = append(terms[max(0, len(terms)+1-MaxTerms):], t)
+	for len(terms) >= MaxTerms {
+		oldest := max(0, slices.IndexFunc(terms, func(old Term) bool { return !h.awaitsFileOf(old.Process) }))
+		terms = slices.Delete(terms, oldest, oldest+1)
+	}
+	h.Terms = append(terms, t)
 	return h
 }
 
-// HandedOver returns h as the next owner gets it from a process.
-func (h History) HandedOver(process uint64, now int64) History {
-	outdated := func(o Handover) bool { return o.Process == process || now-o.At > diedFor }
-	h.Handovers = append(slices.DeleteFunc(slices.Clone(h.Handovers), outdated), Handover{process, now})
-	h.Handovers = h.Handovers[max(0, len(h.Handovers)-maxHandovers):]
+// HandedOver returns h as the next owner gets it.
+func (h History) HandedOver(now Handover) History {
+	outdated := func(o Handover) bool { return o.Process == now.Process || now.At-o.At > diedFor }
+	h.Handovers = fewHandovers(append(slices.DeleteFunc(slices.Clone(h.Handovers), outdated), now))
+	return h
+}
+
+// fewHandovers cuts a list down to maxHandovers in place. The oldest go, but for the last one those
+// that are Kept stay longest.
+func fewHandovers(all []Handover) []Handover {
+	slices.SortStableFunc(all, func(x, y Handover) int { return cmp.Compare(x.At, y.At) })
+	for len(all) > maxHandovers {
+		oldest := max(0, slices.IndexFunc(all[:len(all)-1], func(o Handover) bool { return !o.Kept }))
+		all = slices.Delete(all, oldest, oldest+1)
+	}
+	return all
+}
+
+func (h *History) awaitsFileOf(process uint64) bool {
+	return slices.ContainsFunc(h.Handovers, func(o Handover) bool { return o.Kept && o.Process == process })
+}
+
+// FilesBack returns h as it is when the warm files of processes have been opened.
+func (h History) FilesBack(processes []uint64) History {
+	if !slices.ContainsFunc(processes, h.awaitsFileOf) {
+		return h
+	}
+	h.Handovers = slices.Clone(h.Handovers)
+	for i, o := range h.Handovers {
+		h.Handovers[i].Kept = o.Kept && !slices.Contains(processes, o.Process)
+	}
 	return h
 }
 

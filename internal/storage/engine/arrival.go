@@ -146,7 +146,7 @@ func (e *Engine) addOnce(slot uint16, gen uint64, a *Arrival, how placing) (resu
 	if !st.win.replace { // else the key has to be touched, or the next arrival would replace this one
 		m.origin = byHandoff
 	}
-	switch stored, err := s.storeArrival(&w, old, how, a.Paged); {
+	switch stored, err := s.storeArrival(&w, old, how, a); {
 	case err != nil:
 		return Touched, err
 	case !stored:
@@ -165,13 +165,13 @@ func (e *Engine) writeOf(a *Arrival, slot uint16, now int64) write {
 }
 
 // storeArrival is store for an arrival.
-func (s *shard) storeArrival(w *write, old loc, how placing, part bool) (stored bool, err error) {
-	s.storingArrival = how == inUnused
-	if part {
+func (s *shard) storeArrival(w *write, old loc, how placing, a *Arrival) (stored bool, err error) {
+	s.storingArrival, s.storingLoan = how == inUnused, a.Lent
+	if a.Paged {
 		stored, err = s.storePart(w)
 	} else {
 		stored, err = true, s.store(w, old)
 	}
-	s.storingArrival = false
+	s.storingArrival, s.storingLoan = false, false
 	return stored, err
 }

@@ -200,7 +200,7 @@ func (e *Engine) restore(slot uint16, a *Arrival, now int64) (fits bool) {
 		s.mu.Lock()
 		w := e.writeOf(a, slot, now)
 		old, _ := s.find(slot, w.tag, w.h, a.Key)
-		_, err := s.storeArrival(&w, old, how, a.Paged)
+		_, err := s.storeArrival(&w, old, how, a)
 		s.unlock()
 		if errors.Is(err, errNoneUnused) && e.displace(p, e.worthOfArrival(p, a), math.MaxInt) {
 			continue

@@ -13,7 +13,7 @@ import (
 // An entry that arrives from another node or from a warm file is no request, and must not count
 // as one: the policies spend an entry's reads whenever they spare it, so a flood of arrivals would
 // wear the hottest entries down. An arrival displaces instead. It takes the memory of the coldest
-// entries, of equally cold ones the oldest, and leaves the heat of all others as it is. If only
+// entries, of equally cold ones loans and then the oldest, and leaves the heat of all others as it is. If only
 // hotter entries are left, it is the arrival that is evicted.
 
 // errNoneUnused says that an arrival found no unused memory. It never leaves the engine.
@@ -175,6 +175,8 @@ func (s *shard) nominate(d *displacer, p *policy) {
 		turn := maxTime/2 + int64(g.born)
 		if p.deadlines && g.vols == g.count {
 			turn = g.latest
+		} else if g.lent { // their previous owner still has them
+			turn = int64(g.born)
 		}
 		d.coldest = append(d.coldest, candidate{s, uint32(id), g.born, turn})
 	}

@@ -287,3 +287,23 @@ func TestAFewHotLoansDisplacedManyKeys(t *testing.T) {
 		t.Errorf("%d of %d hot loans and %d cold ones have displaced %d keys", hot, n/100, all-hot, lost)
 	}
 }
+
+// Cold loans had taken a large hole, and the hot ones that followed displaced the engine's own keys beside them.
+func TestLoansDisplacedOwnKeys(t *testing.T) {
+	c := newCrowd(t, Options{}, 200)
+	n := c.fits()
+	c.write(0, n/2)
+	c.open()
+	for i := range n + n/4 {
+		a := Arrival{Lent: true}
+		if i >= n {
+			a.Heat = hottest
+		}
+		if _, err := c.arrive(1e6+i, a); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if own, hot := c.count(0, n/2, 1), c.count(1e6+n, n/4, 1); own != n/2 || hot != n/4 {
+		t.Errorf("%d of %d own keys are left, and %d of %d hot loans", own, n/2, hot, n/4)
+	}
+}

@@ -50,6 +50,7 @@ type segment struct {
 	queue, lane  uint8
 	proven       bool   // it holds records that have survived an eviction: heat.go
 	floor        uint8  // no record has a lower rank: displace.go
+	lent         bool   // it was begun for an Arrival that is Lent, and so is displaced first
 	size         uint32 // bytes filled
 	live         uint32 // of these, bytes of live records
 	count        uint32 // live records
@@ -226,7 +227,7 @@ func (s *shard) beginSegment(q, b int, block uint32, blocks int) {
 	id := s.newSegmentID()
 	s.begun++
 	s.fitReadAhead()
-	s.segs[id] = segment{start: block, blocks: uint32(blocks), turn: s.begun}
+	s.segs[id] = segment{start: block, blocks: uint32(blocks), turn: s.begun, lent: s.storingLoan}
 	for i := range uint32(blocks) {
 		*s.e.arena.mem.owner(block + i) = id
 	}

@@ -72,6 +72,7 @@ type shardState struct {
 	serving  int         // slots whose bit is on
 	departed departures
 
+	storingLoan    bool    // the running write is an Arrival that is Lent
 	storingArrival bool    // the running write may evict nothing but replica entries: displace.go
 	rankedBy       *policy // by which the floors of the segments were found
 }
