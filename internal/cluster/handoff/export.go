@@ -98,7 +98,7 @@ func (b *Barrier) export(slot uint16, q *Request, wanted bool) exportedSlot {
 	switch {
 	case c.Entries == 0:
 	case wanted && (!q.Legacy || p.live || p.copies), (p.live || p.stored) && !q.Legacy: // see pullable
-		c.History = c.HandedOver(reconcile.Handover{Process: b.self.Process(), At: b.millis(), Kept: b.keeping})
+		c.History = c.HandedOver(reconcile.Handover{Term: c.Term(), At: b.millis(), Kept: b.keeping})
 		if c.Lent {
 			b.slots.Lend(slot, c.Export)
 		} else {

@@ -1,12 +1,10 @@
 package reconcile
 
-import "slices"
-
 // format7Mark begins what format 7 appends.
 const format7Mark = 7
 
 // format7 is Roster.Cluster and a table of endings. The parts that have History.Brought, Voided,
-// FiledLater or a handover that is Kept follow, each after its index.
+// FiledLater or Handovers follow, each after its index.
 func (c *coder) format7(r *Inventory) {
 	if c.reading && (c.bad || len(c.buf) == 0 || c.buf[0] != format7Mark) {
 		return
@@ -15,11 +13,10 @@ func (c *coder) format7(r *Inventory) {
 		return
 	}
 	var marked []uint64
-	kept := func(o Handover) bool { return o.Kept }
 	endings := table[*Ending]{equal: sameEnding}
 	for i := 0; i < len(r.Parts) && !c.reading; i++ {
 		p := &r.Parts[i]
-		if p.Brought != (Brought{}) || len(p.Voided)+len(p.FiledLater) > 0 || slices.ContainsFunc(p.Handovers, kept) {
+		if p.Brought != (Brought{}) || len(p.Voided)+len(p.FiledLater)+len(p.Handovers) > 0 {
 			marked = append(marked, uint64(i))
 		}
 		for _, f := range p.FiledLater {
@@ -38,6 +35,7 @@ func (c *coder) format7(r *Inventory) {
 		h := &r.Parts[*i].History
 		c.admitted(h)
 		for j := range h.Handovers {
+			number(c, &h.Handovers[j].Ask)
 			c.flag(&h.Handovers[j].Kept)
 		}
 		list(c, &h.FiledLater, maxFiles-1, func(f *Filed) {

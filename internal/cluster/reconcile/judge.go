@@ -217,8 +217,9 @@ func (f *Result) against(b, other *Branch, h horizon) {
 	if h.rewritten > h.listed {
 		rewritten = b.written(max(b.Born, b.Restored, 1), false, nil)
 	}
+	inherited := b.inherited(other)
 	for _, c := range other.Changes.Keys {
-		if c.At < h.rewritten && rewritten[c.Fingerprint] || !counts(c.At, h.listed) {
+		if c.At < h.rewritten && rewritten[c.Fingerprint] || inherited[c] || !counts(c.At, h.listed) {
 			continue
 		}
 		if stored == nil {
@@ -234,6 +235,38 @@ func (f *Result) against(b, other *Branch, h horizon) {
 		f.Changed[c.Fingerprint] = true
 		f.Rules.add(RuleChanged)
 	}
+}
+
+// inherited returns the writes in the log of other that b has too, because both come from one handover.
+// That happens if the taker stops before it has acknowledged it: the giver then reports its changes again.
+func (b *Branch) inherited(other *Branch) map[engine.Change]bool {
+	own, theirs, ok := b.sharedHandover(other)
+	if !ok {
+		return nil
+	}
+	written := make(map[uint32]int64, len(b.Changes.Keys))
+	for _, c := range b.Changes.Keys {
+		written[c.Fingerprint] = c.Written
+	}
+	same := map[engine.Change]bool{}
+	for _, c := range other.Changes.Keys {
+		// The two clocks may be far apart, so each time counts from the handover.
+		if at := written[c.Fingerprint]; at != 0 && c.Written != 0 && c.At <= theirs && at-own+clearlyLater >= c.At-theirs {
+			same[c] = true
+		}
+	}
+	return same
+}
+
+// sharedHandover returns the time, for b and for other, of the latest handover that both come from.
+func (b *Branch) sharedHandover(other *Branch) (own, theirs int64, ok bool) {
+	for _, o := range slices.Backward(other.Handovers) {
+		i := slices.IndexFunc(b.Handovers, func(h Handover) bool { return h.Term == o.Term })
+		if i >= 0 && o.Ask != 0 {
+			return b.Handovers[i].At, o.At, true
+		}
+	}
+	return 0, 0, false
 }
 
 func (b *Branch) blindWrites(since int64) map[uint32]int64 {

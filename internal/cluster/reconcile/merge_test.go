@@ -116,3 +116,29 @@ func TestFifthGapLetOldValuesBeServed(t *testing.T) {
 		t.Errorf("%+v", h)
 	}
 }
+
+// TestGiversChangesRemovedTheirOwnWrites: process 1 wrote key 7 and handed the slot to 2, which saved without
+// acknowledging it. So the log of 1 has also gone to 3, where a client has changed key 8.
+func TestGiversChangesRemovedTheirOwnWrites(t *testing.T) {
+	for ask, want := range map[uint64]string{9: "7", 10: ""} {
+		file := Branch{History: History{Born: 10, Terms: []Term{{1, 9}, Final(2)}, Handovers: []Handover{{Term: Term{1, 9}, At: 51}}},
+			Entries: 2, Changes: engine.Changes{Keys: append(setAt(7, 41), setAt(8, 41)...)}}
+		standIn := Branch{History: History{Born: 10, Terms: []Term{{1, ask}, {3, 1}}, Handovers: []Handover{{Term: Term{1, ask}, At: 50}}},
+			Changes: engine.Changes{Keys: append(setAt(7, 40), setAt(8, 60)...)}}
+		if _, results := Merge(100, []Branch{file, standIn}, nil); kept(results[0]) != want {
+			t.Errorf("from term %d of the giver: %q stay, want %q", ask, kept(results[0]), want)
+		}
+	}
+}
+
+// TestManyHandoversForgotAFile: the entries that process 1 has kept are judged by the changes since its handover.
+func TestManyHandoversForgotAFile(t *testing.T) {
+	h := History{}.HeldBy(Term{1, 1}).HandedOver(Handover{Term{1, 1}, 10, true})
+	file := Branch{History: h.LeftOver(10)}
+	for process := uint64(2); process < 4*MaxTerms; process++ {
+		h = h.HeldBy(Term{process, 1}).HandedOver(Handover{Term{process, 1}, 20, true}).FilesBack([]uint64{process})
+	}
+	if at, behind := file.leftBehindBy(&Branch{History: h}); !behind || at != 10 || len(h.Terms) > MaxTerms || len(h.Handovers) > maxHandovers {
+		t.Errorf("%+v", h)
+	}
+}

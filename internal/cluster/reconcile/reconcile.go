@@ -84,8 +84,8 @@ type Given struct {
 
 // Handover says when a process gave a branch up.
 type Handover struct {
-	Process uint64
-	At      int64
+	Term // Ask is 0 if an earlier release has passed it on
+	At   int64
 	// Kept says that the process was stopping, and that its warm file is not back yet. Such a
 	// handover and its term are forgotten last.
 	Kept bool
