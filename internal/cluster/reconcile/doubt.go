@@ -77,6 +77,9 @@ func (h *History) Withheld(now int64) (before int64) {
 	return before
 }
 
+// doubtedBefore returns the time before which entries fade or are withheld; 0: none are.
+func (h *History) doubtedBefore() int64 { return h.Withheld(never) }
+
 // Fade says that the entries written before a time go, evenly between Start and Due.
 type Fade struct{ Before, Start, Due int64 }
 

@@ -4,7 +4,7 @@ package reconcile
 const format7Mark = 7
 
 // format7 is Roster.Cluster and a table of endings. The parts that have History.Brought, Voided,
-// FiledLater or Handovers follow, each after its index.
+// FiledLater, Handovers or copies follow, each after its index.
 func (c *coder) format7(r *Inventory) {
 	if c.reading && (c.bad || len(c.buf) == 0 || c.buf[0] != format7Mark) {
 		return
@@ -16,7 +16,7 @@ func (c *coder) format7(r *Inventory) {
 	endings := table[*Ending]{equal: sameEnding}
 	for i := 0; i < len(r.Parts) && !c.reading; i++ {
 		p := &r.Parts[i]
-		if p.Brought != (Brought{}) || len(p.Voided)+len(p.FiledLater)+len(p.Handovers) > 0 {
+		if p.Brought != (Brought{}) || len(p.Voided)+len(p.FiledLater)+len(p.Handovers) > 0 || p.HasCopies() {
 			marked = append(marked, uint64(i))
 		}
 		for _, f := range p.FiledLater {
@@ -37,6 +37,10 @@ func (c *coder) format7(r *Inventory) {
 		for j := range h.Handovers {
 			number(c, &h.Handovers[j].Ask)
 			c.flag(&h.Handovers[j].Kept)
+			c.flag(&h.Handovers[j].Mixed)
+		}
+		for j := range h.Gaps {
+			c.flag(&h.Gaps[j].Mixed)
 		}
 		list(c, &h.FiledLater, maxFiles-1, func(f *Filed) {
 			endings.code(c, &f.Ending)

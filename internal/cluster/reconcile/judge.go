@@ -35,11 +35,12 @@ func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Resu
 	}
 	// Copies give way to their original, whose last changes they may lack.
 	for _, g := range b.Gaps {
+		incomplete := func(o Branch) bool { return o.Covers(g.Holder) && !o.listsAll() }
 		switch {
 		case !g.Copied || !covered(g.Holder):
 		case b.blended(): // only a complete log of the original can tell which are out of date
-			incomplete := func(o Branch) bool { return o.Covers(g.Holder) && !o.listsAll() }
 			f.Unsure = f.Unsure || slices.ContainsFunc(branches, incomplete)
+		case g.Mixed && !slices.ContainsFunc(branches, incomplete):
 		default:
 			f.keepOnly(b, 1, false)
 			f.Copies = true
@@ -107,8 +108,11 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 		h.notBefore(until + 1)
 		rules.add(RuleStoppedBefore)
 	}
+	if at := b.sharedHandover(other); !isLeftOver && at != 0 {
+		h.notBefore(at + 1)
+	}
 	// Copies were written before their branch was born, so every change counts against them.
-	if slices.ContainsFunc(b.Gaps, func(g Gap) bool { return g.Copied && (!covered(g.Holder) || b.blended()) }) {
+	if slices.ContainsFunc(b.Gaps, func(g Gap) bool { return g.Copied && (!covered(g.Holder) || b.blended() || g.Mixed) }) {
 		if other.Stored { // it has waited for its copies, so what clients made of them since is sound
 			h.rewritten = h.listed
 		}
@@ -217,9 +221,8 @@ func (f *Result) against(b, other *Branch, h horizon) {
 	if h.rewritten > h.listed {
 		rewritten = b.written(max(b.Born, b.Restored, 1), false, nil)
 	}
-	inherited := b.inherited(other)
 	for _, c := range other.Changes.Keys {
-		if c.At < h.rewritten && rewritten[c.Fingerprint] || inherited[c] || !counts(c.At, h.listed) {
+		if c.At < h.rewritten && rewritten[c.Fingerprint] || !counts(c.At, h.listed) {
 			continue
 		}
 		if stored == nil {
@@ -237,36 +240,21 @@ func (f *Result) against(b, other *Branch, h horizon) {
 	}
 }
 
-// inherited returns the writes in the log of other that b has too, because both come from one handover.
-// That happens if the taker stops before it has acknowledged it: the giver then reports its changes again.
-func (b *Branch) inherited(other *Branch) map[engine.Change]bool {
-	own, theirs, ok := b.sharedHandover(other)
-	if !ok {
-		return nil
-	}
-	written := make(map[uint32]int64, len(b.Changes.Keys))
-	for _, c := range b.Changes.Keys {
-		written[c.Fingerprint] = c.Written
-	}
-	same := map[engine.Change]bool{}
-	for _, c := range other.Changes.Keys {
-		// The two clocks may be far apart, so each time counts from the handover.
-		if at := written[c.Fingerprint]; at != 0 && c.Written != 0 && c.At <= theirs && at-own+clearlyLater >= c.At-theirs {
-			same[c] = true
+// sharedHandover returns the time, for other, of the latest handover that both branches come from; or 0.
+// Its earlier changes are those of b too. They have taken two ways if the giver's file has them, or
+// if the taker stopped before it had acknowledged them.
+func (b *Branch) sharedHandover(other *Branch) int64 {
+	for _, o := range slices.Backward(other.Handovers) {
+		if o.Ask != 0 && b.comesFrom(o.Term) {
+			return o.At
 		}
 	}
-	return same
+	return 0
 }
 
-// sharedHandover returns the time, for b and for other, of the latest handover that both come from.
-func (b *Branch) sharedHandover(other *Branch) (own, theirs int64, ok bool) {
-	for _, o := range slices.Backward(other.Handovers) {
-		i := slices.IndexFunc(b.Handovers, func(h Handover) bool { return h.Term == o.Term })
-		if i >= 0 && o.Ask != 0 {
-			return b.Handovers[i].At, o.At, true
-		}
-	}
-	return 0, 0, false
+// comesFrom tells whether all entries of b were handed over in a term, or written later.
+func (b *Branch) comesFrom(t Term) bool {
+	return slices.ContainsFunc(b.Handovers, func(o Handover) bool { return o.Term == t && !o.Mixed })
 }
 
 func (b *Branch) blindWrites(since int64) map[uint32]int64 {

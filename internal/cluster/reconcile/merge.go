@@ -154,6 +154,7 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 	}
 	h.Private, h.Brought = privateOf(branches), broughtOf(branches, results)
 	h.Handovers = fewHandovers(h.Handovers)
+	h.noteMixing(branches, results)
 	h.Terms = termsOf(branches, h.Handovers)
 	h.After = afterOf(branches, results)
 	h.Filed, h.FiledLater = filedOf(branches, now)
@@ -203,7 +204,7 @@ func outweighed(now int64, b *Branch, f *Result, branches []Branch, results []Re
 func (h History) withGapsOf(b *Branch, f *Result, covered func(Term) bool) History {
 	for _, g := range b.Gaps {
 		if f.Drop {
-			g.Due, g.Copied, g.Withheld = 0, false, false
+			g = g.cleared()
 		}
 		if !covered(g.Holder) && (g.Due != 0 || g.Holder.Process != 0) {
 			h = h.adding(g)
@@ -237,6 +238,23 @@ func (h *History) inherit(b *Branch, f *Result, branches []Branch) {
 		beside := func(o Branch) bool { return len(o.Given) == 0 && o.usedBefore(t.At) }
 		if !slices.ContainsFunc(branches, rejoined) && !slices.ContainsFunc(branches, beside) {
 			h.Given = append(h.Given, t)
+		}
+	}
+}
+
+// noteMixing marks the handovers and the copies of h, which Merge has made, that entries from elsewhere join.
+func (h *History) noteMixing(branches []Branch, results []Result) {
+	for i := range branches {
+		b := &branches[i]
+		if results[i].Drop {
+			continue
+		}
+		for j, o := range h.Handovers {
+			h.Handovers[j].Mixed = o.Mixed || !b.comesFrom(o.Term)
+		}
+		for j, g := range h.Gaps {
+			own := b.gapOf(g.Holder.Process)
+			h.Gaps[j].Mixed = g.Mixed || g.Copied && (own < 0 || !b.Gaps[own].Copied)
 		}
 	}
 }

@@ -133,12 +133,25 @@ func TestGiversChangesRemovedTheirOwnWrites(t *testing.T) {
 
 // TestManyHandoversForgotAFile: the entries that process 1 has kept are judged by the changes since its handover.
 func TestManyHandoversForgotAFile(t *testing.T) {
-	h := History{}.HeldBy(Term{1, 1}).HandedOver(Handover{Term{1, 1}, 10, true})
+	h := History{}.HeldBy(Term{1, 1}).HandedOver(Handover{Term: Term{1, 1}, At: 10, Kept: true})
 	file := Branch{History: h.LeftOver(10)}
 	for process := uint64(2); process < 4*MaxTerms; process++ {
-		h = h.HeldBy(Term{process, 1}).HandedOver(Handover{Term{process, 1}, 20, true}).FilesBack([]uint64{process})
+		h = h.HeldBy(Term{process, 1}).HandedOver(Handover{Term: Term{process, 1}, At: 20, Kept: true}).FilesBack([]uint64{process})
 	}
 	if at, behind := file.leftBehindBy(&Branch{History: h}); !behind || at != 10 || len(h.Terms) > MaxTerms || len(h.Handovers) > maxHandovers {
 		t.Errorf("%+v", h)
+	}
+}
+
+// TestOldValueStayedBesideCopies: process 1 wrote key 7 in a split and saved. Its copies took over, and have
+// met the other side, where the key had been written before.
+func TestOldValueStayedBesideCopies(t *testing.T) {
+	copies := Branch{History: Copies(Term{1, 1}, 60).HeldBy(Term{2, 1}), Entries: 2}
+	otherSide := Branch{History: History{Born: 10}, Entries: 2, Changes: engine.Changes{Keys: setAt(7, 40)}}
+	h, _ := Merge(70, []Branch{copies, otherSide}, nil)
+	file := Branch{History: History{Born: 30, Terms: []Term{Final(1)}}, Stored: true, Changes: engine.Changes{Keys: setAt(7, 50)},
+		Roster: &Roster{Last: Stop{Process: 1, Members: []uint64{2}, Quiet: true}}}
+	if _, results := Merge(100, []Branch{{History: h, Entries: 2, Changes: otherSide.Changes}, file}, nil); kept(results[0]) != "8" {
+		t.Errorf("%q stay", kept(results[0]))
 	}
 }

@@ -113,27 +113,27 @@ func (b *Branch) voidedFor(other *Branch) int64 {
 // isNewTo tells whether a newcomer has brought the entries of b, and not those of o.
 func (b *Branch) isNewTo(o *Branch) bool { return b.Brought.ID != 0 && o.Brought.ID == 0 }
 
-// givesWay tells whether b is a newcomer's, and would have the entries of its host withheld. That is so
-// if it had several nodes, until all of them are back, or if the slot withholds already.
+// givesWay tells whether b is a newcomer's, and would put the entries of its host in doubt. A warm file
+// does if it waits for the newcomer's other nodes, or if the slot withholds already.
 func givesWay(b *Branch, branches []Branch) bool {
-	if b.Brought.ID == 0 || b.Withheld(0) == 0 {
+	if b.Brought.ID == 0 || b.doubtedBefore() == 0 {
 		return false
 	}
+	unlisted := func(g Gap) bool { return g.Due != 0 && !g.Withheld && g.Holder.Process == 0 && g.Since == 0 }
+	fades := slices.ContainsFunc(b.Gaps, unlisted) // other gaps may yet be closed
 	return slices.ContainsFunc(branches, func(o Branch) bool {
-		harmed := b.Brought.Several || !o.Stored && o.Withheld(0) != 0
+		harmed := fades || b.Brought.Several || !o.Stored && o.Withheld(0) != 0
 		return harmed && b.isNewTo(&o) && (o.Entries > 0 || len(o.Gaps) > 0)
 	})
 }
 
-// giveWay lets the withheld entries of b go. What clients have written since is the host's, and in no doubt.
+// giveWay lets the entries of b go that are in doubt. What clients have written since is the host's.
 func (f *Result) giveWay(b *Branch) {
-	f.keepOnly(b, max(b.Withheld(0), b.Restored), false)
+	f.keepOnly(b, max(b.doubtedBefore(), b.Restored), false)
 	f.Rules.add(RuleGivesWay)
 	b.Brought, b.Unverified, b.Gaps = Brought{}, Unverified{}, slices.Clone(b.Gaps)
-	for i := range b.Gaps {
-		if g := &b.Gaps[i]; g.Withheld {
-			g.Due, g.Copied, g.Withheld = 0, false, false
-		}
+	for i, g := range b.Gaps {
+		b.Gaps[i] = g.cleared()
 	}
 }
 

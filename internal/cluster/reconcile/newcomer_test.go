@@ -38,6 +38,7 @@ func TestMergeWithANewcomer(t *testing.T) {
 		{"it holds more of a slot whose changes we have not listed", 1, func(b, o *Branch) { b.Changes.Unlisted, o.Entries = 60, 9 }, "78 "},
 		{"its file is not verified yet", 1, func(_, o *Branch) { withheld(o) }, "78 78"},
 		{"and would wait for its other nodes", 2, func(_, o *Branch) { withheld(o) }, "78 "},
+		{"its entries fade", 1, func(_, o *Branch) { o.Gaps = []Gap{{At: 100, Due: 90_000}} }, "78 "},
 		{"it has served beside that file", 2, func(_, o *Branch) {
 			withheld(o)
 			o.Changes.Keys = setAt(8, 95)

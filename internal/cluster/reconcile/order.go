@@ -121,7 +121,7 @@ func (b *Branch) follows(e *Ending) bool {
 		return true
 	}
 	g := b.replaced(e)
-	return g != nil && (g.Due == 0 || g.Copied && !g.Withheld) // else b has entries from before
+	return g != nil && (g.Due == 0 || g.Copied && !g.Withheld && !g.Mixed) // else b has entries from before
 }
 
 // withLaterWrites is for a branch that was opened in the place of other's file, and has got older entries

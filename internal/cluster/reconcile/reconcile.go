@@ -41,6 +41,7 @@ type Gap struct {
 	At     int64 // entries that were written later are not concerned
 	Due    int64 // when the others must be gone; 0: there are none
 	Copied bool  // those are copies of the holder's entries
+	Mixed  bool  // and entries from another branch have joined them
 	// Withheld says that some of those come from a warm file, so that none is served.
 	Withheld bool
 	// Since, if not 0, is when Node stopped running: anybody may have served in its place.
@@ -89,6 +90,8 @@ type Handover struct {
 	// Kept says that the process was stopping, and that its warm file is not back yet. Such a
 	// handover and its term are forgotten last.
 	Kept bool
+	// Mixed says that entries have joined the branch which do not come from this handover.
+	Mixed bool
 }
 
 // Branch is what one node knows of a slot.
@@ -241,10 +244,16 @@ func (h History) bounded() History {
 
 func (g Gap) join(o Gap) Gap {
 	g.Holder.Ask, g.At, g.Copied = max(g.Holder.Ask, o.Holder.Ask), max(g.At, o.At), g.Copied || o.Copied
-	g.Withheld = g.Withheld || o.Withheld
+	g.Withheld, g.Mixed = g.Withheld || o.Withheld, g.Mixed || o.Mixed
 	if g.Due == 0 || o.Due != 0 && o.Due < g.Due {
 		g.Due = o.Due
 	}
+	return g
+}
+
+// cleared returns g as it is when the entries that it puts in doubt are gone.
+func (g Gap) cleared() Gap {
+	g.Due, g.Copied, g.Mixed, g.Withheld = 0, false, false, false
 	return g
 }
 

@@ -68,7 +68,7 @@ func sample2() *Inventory {
 	r.Roster, r.Partial = &Roster{Ended: []uint64{4}, Open: []Stop{stop}, ClusterNodes: []uint64{5}, Last: stop}, true
 	p := &r.Parts[0]
 	p.Lent, p.Gaps[0].Withheld, p.Restored, p.Private = true, true, 800, 700
-	p.Unverified, p.Handovers, p.Given = Unverified{[]uint64{1}, 701, 5000}, []Handover{{Term{Process: 7}, 600, false}}, []Given{{Term{8, 9}, 600}}
+	p.Unverified, p.Handovers, p.Given = Unverified{[]uint64{1}, 701, 5000}, []Handover{{Term: Term{Process: 7}, At: 600}}, []Given{{Term{8, 9}, 600}}
 	return r
 }
 
@@ -120,7 +120,7 @@ func TestMergeOfFiles(t *testing.T) {
 		}, "8"},
 		{"left over, with changes before and after the handover", func(b, o *Branch) {
 			b.Given, b.Stored, b.Restored = []Given{{Term{5, 1}, 50}}, true, 99
-			o.Terms, o.Handovers = []Term{{5, 1}, {6, 1}}, []Handover{{Term{5, 1}, 50, true}}
+			o.Terms, o.Handovers = []Term{{5, 1}, {6, 1}}, []Handover{{Term: Term{5, 1}, At: 50}}
 			o.Changes = engine.Changes{Keys: slices.Concat(set(7, 49), set(8, 51)), Unlisted: 50}
 		}, "7"},
 	} {
