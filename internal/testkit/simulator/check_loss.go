@@ -114,6 +114,7 @@ func (w *world) forfeit(p *process, why string) {
 	witness := func(q *process) bool { return q != p && q.sees(p) }
 	if !slices.ContainsFunc(s.serving(), witness) {
 		s.forget(p)
+		w.link.noteUnwitnessedEnd(p)
 	}
 }
 

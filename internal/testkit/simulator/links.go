@@ -34,6 +34,18 @@ func (l *linkHistory) findable(s *site) bool {
 	})
 }
 
+// noteUnwitnessedEnd follows the loss of the last node of a site. If the twin could not find that, nobody
+// has a record of its changes.
+func (l *linkHistory) noteUnwitnessedEnd(p *process) {
+	if s := p.machine.site; p.dir != "" || !l.outage[s.index] || l.findable(s) {
+		return
+	}
+	p.unreached = true
+	for q := range p.met {
+		q.unreached = q.unreached || q.dir == ""
+	}
+}
+
 func (l *linkHistory) on() bool { return len(l.added) > 0 && l.added[len(l.added)-1].to.IsZero() }
 
 func (l *linkHistory) wasOn(at time.Time) bool {
@@ -149,6 +161,8 @@ func (w *world) untold(c *change) string {
 		return "changed while there was no link"
 	case slices.ContainsFunc(s.crashes, func(crash time.Time) bool { return crash.After(c.from) && crash.Sub(c.to) < untoldFor }):
 		return "changed just before a crash, and never told"
+	case c.by.unreached:
+		return "changed on nodes without directories that never reached the twin"
 	case s.wasApart(c.from, c.to) && !slices.ContainsFunc(s.running(), func(p *process) bool { return p.knows(c) && !s.apart() }):
 		return "changed on a side of a split that has not come back"
 	}

@@ -76,6 +76,7 @@ type standing struct {
 	stray      bool
 	peers      []*process    // its members at its end, itself included
 	withheld   bool          // a fault still had slots withheld at its end
+	unreached  bool          // it has ended without a directory, at a site that the twin could not find
 	handedOver bool          // one of them stayed to take its keys
 	missed     time.Duration // for how long others have run since its end
 }
