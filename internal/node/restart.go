@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -262,12 +263,24 @@ func (n *Node) hasMet() bool {
 	return shared(p.view) || slices.ContainsFunc(p.previous, shared)
 }
 
+// parting says how this process stands to its members when it stops.
+func (n *Node) parting(p *published) handoff.Parting {
+	sound := n.gate.Passed() // else it has stood still, and may be wrong about all of them
+	how := handoff.Parting{Together: n.control.Frozen(), Quiet: sound && !p.suspects()}
+	for _, m := range p.snap.Members {
+		if sound && !how.Quiet && m.Health == membership.Alive {
+			how.Reached = append(how.Reached, handoff.Peer{ID: m.ID, Boot: m.Boot})
+		}
+	}
+	return how
+}
+
 // describe ends all serving, and returns the note for the next process and the slots that it has.
 func (n *Node) describe() (note warmNote, saved *handoff.Set) {
 	collect := n.spareToSave()
 	defer collect()
 	p := n.pub.Load()
-	report, seeking := n.barrier.Save(handoff.Parting{Together: n.control.Frozen(), Quiet: !p.suspects() && n.gate.Passed()})
+	report, seeking := n.barrier.Save(n.parting(p))
 	saved = new(handoff.Set)
 	for _, part := range report.Parts {
 		saved.Add(part.Slot)

@@ -15,8 +15,9 @@ func (b *Barrier) Keep(lend bool) { b.keeping, b.lending = true, lend }
 
 // Parting is how a process ends.
 type Parting struct {
-	Together bool // with all of its members, by one order
-	Quiet    bool // it suspects none of them
+	Together bool   // with all of its members, by one order
+	Quiet    bool   // it suspects none of them
+	Reached  []Peer // else, those that it does not suspect
 }
 
 // Save ends all serving for good, and describes the branches here for the next process of this node.
@@ -33,6 +34,9 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 	b.Retire()
 	r := &reconcile.Inventory{Now: b.millis(), Started: b.started, Roster: b.roster.WithClusterNodes(b.triedNodes()...).Stopping(stop),
 		Parts: make([]reconcile.Part, 0, min(len(b.parked)+len(b.exported)+len(b.leftOver), len(b.history)))} // growing would leave 20 MB of garbage
+	for _, m := range how.Reached {
+		r.Roster.Reached = append(r.Roster.Reached, m.Process())
+	}
 	allSafe := true
 	for s, h := range b.history {
 		slot := uint16(s)

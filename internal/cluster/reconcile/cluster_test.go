@@ -9,6 +9,7 @@ import (
 func sample7() *Inventory {
 	r := sample6()
 	r.Roster.Cluster = Cluster{ID: 1, Founded: 990, Dated: 2, Members: 3, Newcomers: []Newcomer{{4, 995}}, Private: true, Proven: true}
+	r.Roster.Reached = []uint64{9}
 	p := &r.Parts[0]
 	p.Brought, p.Voided = Brought{Newcomer{4, 995}, true}, []Voided{{4, 994}}
 	p.Handovers[0], p.Gaps[0].Mixed = Handover{Term{7, 6}, 600, true, false}, true
@@ -18,7 +19,7 @@ func sample7() *Inventory {
 
 func TestFormat7(t *testing.T) {
 	encoded, before := sample7().Encode(), sample6().Encode()
-	if got := fmt.Sprintf("%x", encoded); got != fmt.Sprintf("%x", before)+"070115020301040b010001010105000100040b0101040d06010001010001" {
+	if got := fmt.Sprintf("%x", encoded); got != fmt.Sprintf("%x", before)+"070115020301040b0100010109010105000100040b0101040d06010001010001" {
 		t.Errorf("written as %s", got[2*len(before):])
 	}
 	if r, err := Decode(append(encoded, "later"...)); err != nil || !reflect.DeepEqual(r, sample7()) {

@@ -3,7 +3,7 @@ package reconcile
 // format7Mark begins what format 7 appends.
 const format7Mark = 7
 
-// format7 is Roster.Cluster and a table of endings. The parts that have History.Brought, Voided,
+// format7 is Roster.Cluster, Roster.Reached and a table of endings. The parts that have History.Brought, Voided,
 // FiledLater, Handovers or copies follow, each after its index.
 func (c *coder) format7(r *Inventory) {
 	if c.reading && (c.bad || len(c.buf) == 0 || c.buf[0] != format7Mark) {
@@ -25,6 +25,7 @@ func (c *coder) format7(r *Inventory) {
 	}
 	c.bytes([]byte{format7Mark})
 	c.cluster(&r.Roster.Cluster)
+	c.ids(&r.Roster.Reached, maxMembers)
 	list(c, &endings.rows, maxFiles*len(r.Parts), c.ending)
 	list(c, &marked, len(r.Parts), func(i *uint64) {
 		number(c, i)

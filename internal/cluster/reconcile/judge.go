@@ -91,7 +91,7 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 		// before, since the next owner lists while it imports.
 		h = horizon{listed: handedOver, unlisted: handedOver + 1, flushed: handedOver, timed: b.Restored}
 		rules.add(RuleLeftOver)
-	case other.Stored && b.follows(other.filed().Ending), b.absorbed(other):
+	case b.followsFile(other), b.absorbed(other):
 		h = from(never)
 		rules.add(RuleStoppedBefore)
 	case b.untimed(now) && !b.outlived(other):

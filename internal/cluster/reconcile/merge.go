@@ -242,19 +242,14 @@ func (h *History) inherit(b *Branch, f *Result, branches []Branch) {
 	}
 }
 
-// noteMixing marks the handovers and the copies of h, which Merge has made, that entries from elsewhere join.
+// noteMixing marks the handovers of h, which Merge has made, that entries from elsewhere join.
 func (h *History) noteMixing(branches []Branch, results []Result) {
 	for i := range branches {
-		b := &branches[i]
 		if results[i].Drop {
 			continue
 		}
 		for j, o := range h.Handovers {
-			h.Handovers[j].Mixed = o.Mixed || !b.comesFrom(o.Term)
-		}
-		for j, g := range h.Gaps {
-			own := b.gapOf(g.Holder.Process)
-			h.Gaps[j].Mixed = g.Mixed || g.Copied && (own < 0 || !b.Gaps[own].Copied)
+			h.Handovers[j].Mixed = o.Mixed || !branches[i].comesFrom(o.Term)
 		}
 	}
 }
@@ -270,7 +265,7 @@ func (h History) doubting(b *Branch, f *Result, now int64) History {
 		if !b.predates(g, now) {
 			continue
 		}
-		g.Due, f.Unsure = due, true
+		g.Due, g.Mixed, f.Unsure = due, g.Copied, true
 		if b.Withheld(0) != 0 {
 			g.At, g.Withheld = max(g.At, b.Withheld(0)), true
 			f.Rules.add(RuleGapWithholds)

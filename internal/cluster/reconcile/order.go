@@ -121,7 +121,25 @@ func (b *Branch) follows(e *Ending) bool {
 		return true
 	}
 	g := b.replaced(e)
-	return g != nil && (g.Due == 0 || g.Copied && !g.Withheld && !g.Mixed) // else b has entries from before
+	return g != nil && g.precedesEntries()
+}
+
+// precedesEntries tells whether the branch with g has no entries from before it, except for copies.
+func (g *Gap) precedesEntries() bool { return g.Due == 0 || g.Copied && !g.Withheld && !g.Mixed }
+
+// followsFile tells whether other comes from a warm file, and all entries of b were written after that.
+// If its process suspected a member, that one may have opened b in a split. So only the others may have held b.
+func (b *Branch) followsFile(other *Branch) bool {
+	if other.Stored && b.follows(other.filed().Ending) {
+		return true
+	}
+	s := other.stop()
+	if s == nil || len(b.Terms) == 0 || len(b.Terms) == MaxTerms {
+		return false
+	}
+	unreached := func(t Term) bool { return !slices.Contains(other.Roster.Reached, t.Process) }
+	i := b.gapOf(s.Process)
+	return i >= 0 && b.Gaps[i].precedesEntries() && !slices.ContainsFunc(b.Terms, unreached)
 }
 
 // withLaterWrites is for a branch that was opened in the place of other's file, and has got older entries

@@ -127,3 +127,15 @@ func TestChangesOfTwoFilesRemovedLaterWrites(t *testing.T) {
 		}
 	}
 }
+
+// TestSuspicionOfAThirdRemovedLaterWrites: process 10 stopped while it suspected 30. Its clock was set back since.
+func TestSuspicionOfAThirdRemovedLaterWrites(t *testing.T) {
+	for holder, want := range map[uint64]string{20: "78", 30: "8"} {
+		standIn := Branch{History: History{Born: 100, Terms: []Term{{holder, 1}, {40, 1}}, Gaps: []Gap{{Holder: Term{10, 1}, At: 100}}}, Entries: 2}
+		file := Branch{History: History{Born: 1}, Stored: true, Changes: engine.Changes{Keys: setAt(7, 400)},
+			Roster: &Roster{Last: Stop{Process: 10, Members: []uint64{20, 30, 40}}, Reached: []uint64{20, 40}}}
+		if _, results := Merge(1000, []Branch{standIn, file}, nil); kept(results[0]) != want {
+			t.Errorf("opened by %d: %q stay, want %q", holder, kept(results[0]), want)
+		}
+	}
+}

@@ -41,7 +41,7 @@ type Gap struct {
 	At     int64 // entries that were written later are not concerned
 	Due    int64 // when the others must be gone; 0: there are none
 	Copied bool  // those are copies of the holder's entries
-	Mixed  bool  // and entries from another branch have joined them
+	Mixed  bool  // and older entries from another branch have joined them
 	// Withheld says that some of those come from a warm file, so that none is served.
 	Withheld bool
 	// Since, if not 0, is when Node stopped running: anybody may have served in its place.

@@ -48,7 +48,9 @@ type Roster struct {
 	Open         []Stop   // stops that are not verified yet
 	ClusterNodes []uint64 // nodes that have been in this cluster and were missed, and this node
 	Last         Stop     // of this node's previous process; zero if it left no file
-	Cluster      Cluster
+	// Reached are the members that Last did not suspect, if it was not Quiet.
+	Reached []uint64
+	Cluster Cluster
 }
 
 // latest returns list with more at its end, each once, and at most so many.
