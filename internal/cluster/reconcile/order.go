@@ -218,7 +218,8 @@ func filedOf(branches []Branch, now int64) (first Filed, later []Filed) {
 	}
 	slices.SortStableFunc(sources, func(x, y source) int { return cmp.Compare(x.from, y.from) })
 	for i := 0; i < maxFiles && sources[i].ending != nil; i++ {
-		if f := (Filed{sources[i].ending, sources[i+1].from - 1}); i == 0 {
+		f := Filed{sources[i].ending, sources[i+1].from - 1}
+		if i == 0 {
 			first = f
 		} else {
 			later = append(later, f)
