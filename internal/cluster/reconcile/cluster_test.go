@@ -13,13 +13,13 @@ func sample7() *Inventory {
 	p := &r.Parts[0]
 	p.Brought, p.Voided = Brought{Newcomer{4, 995}, true}, []Voided{{4, 994}}
 	p.Handovers[0], p.Gaps[0].Mixed = Handover{Term{7, 6}, 600, true, false}, true
-	p.FiledLater = []Filed{{&Ending{Process: 5}, 1000}}
+	p.Gaps[0].Successor, p.FiledLater = 9, []Filed{{&Ending{Process: 5}, 1000}}
 	return r
 }
 
 func TestFormat7(t *testing.T) {
 	encoded, before := sample7().Encode(), sample6().Encode()
-	if got := fmt.Sprintf("%x", encoded); got != fmt.Sprintf("%x", before)+"070115020301040b0100010109010105000100040b0101040d06010001010001" {
+	if got := fmt.Sprintf("%x", encoded); got != fmt.Sprintf("%x", before)+"070115020301040b0100010109010105000100040b0101040d0601000109010001" {
 		t.Errorf("written as %s", got[2*len(before):])
 	}
 	if r, err := Decode(append(encoded, "later"...)); err != nil || !reflect.DeepEqual(r, sample7()) {

@@ -132,7 +132,7 @@ func (h History) Faded() History {
 		if g.At > f.Before {
 			h.Gaps = append(h.Gaps, g)
 		} else if g.Holder.Process != 0 {
-			h.Gaps = append(h.Gaps, Gap{Holder: g.Holder, At: g.At})
+			h.Gaps = append(h.Gaps, Gap{Holder: g.Holder, At: g.At, Successor: g.Successor})
 		}
 	}
 	if h.Unverified.Before <= f.Before {

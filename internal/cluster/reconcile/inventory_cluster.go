@@ -4,7 +4,7 @@ package reconcile
 const format7Mark = 7
 
 // format7 is Roster.Cluster, Roster.Reached and a table of endings. The parts that have History.Brought, Voided,
-// FiledLater, Handovers or copies follow, each after its index.
+// FiledLater, Handovers or Gaps follow, each after its index.
 func (c *coder) format7(r *Inventory) {
 	if c.reading && (c.bad || len(c.buf) == 0 || c.buf[0] != format7Mark) {
 		return
@@ -16,7 +16,7 @@ func (c *coder) format7(r *Inventory) {
 	endings := table[*Ending]{equal: sameEnding}
 	for i := 0; i < len(r.Parts) && !c.reading; i++ {
 		p := &r.Parts[i]
-		if p.Brought != (Brought{}) || len(p.Voided)+len(p.FiledLater)+len(p.Handovers) > 0 || p.HasCopies() {
+		if p.Brought != (Brought{}) || len(p.Voided)+len(p.FiledLater)+len(p.Handovers)+len(p.Gaps) > 0 {
 			marked = append(marked, uint64(i))
 		}
 		for _, f := range p.FiledLater {
@@ -42,6 +42,7 @@ func (c *coder) format7(r *Inventory) {
 		}
 		for j := range h.Gaps {
 			c.flag(&h.Gaps[j].Mixed)
+			number(c, &h.Gaps[j].Successor)
 		}
 		list(c, &h.FiledLater, maxFiles-1, func(f *Filed) {
 			endings.code(c, &f.Ending)

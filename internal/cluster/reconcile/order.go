@@ -106,7 +106,7 @@ func (b *Branch) replaced(e *Ending) *Gap {
 	}
 	i := b.gapOf(e.Process)
 	member := func(t Term) bool { return slices.Contains(e.Members, t.Process) }
-	if i < 0 || !slices.ContainsFunc(b.Terms, member) {
+	if i < 0 || !slices.Contains(e.Members, b.Gaps[i].Successor) && !slices.ContainsFunc(b.Terms, member) {
 		return nil
 	}
 	return &b.Gaps[i]

@@ -54,6 +54,12 @@ func TestOldChangesRemovedLaterWrites(t *testing.T) {
 	}{
 		{"nothing tells the order", func(_, _ *Branch) {}, "8"},
 		{"ours was opened in its place", standIn, "78"},
+		{"by a member whose term is forgotten", func(b, o *Branch) {
+			standIn(b, o)
+			for process := range uint64(2 * MaxTerms) {
+				b.History = b.HeldBy(Term{20 + process, 1})
+			}
+		}, "78"},
 		{"by a stranger to it", func(b, o *Branch) {
 			standIn(b, o)
 			b.Terms = []Term{Final(30)}

@@ -42,6 +42,8 @@ type Gap struct {
 	Due    int64 // when the others must be gone; 0: there are none
 	Copied bool  // those are copies of the holder's entries
 	Mixed  bool  // and older entries from another branch have joined them
+	// Successor is the first process that has held the branch since; 0: none has passed it on yet.
+	Successor uint64
 	// Withheld says that some of those come from a warm file, so that none is served.
 	Withheld bool
 	// Since, if not 0, is when Node stopped running: anybody may have served in its place.
@@ -142,6 +144,14 @@ func (h History) HeldBy(t Term) History {
 		terms = slices.Delete(terms, oldest, oldest+1)
 	}
 	h.Terms = append(terms, t)
+	if open := func(g Gap) bool { return g.Holder.Process != 0 && g.Successor == 0 }; slices.ContainsFunc(h.Gaps, open) {
+		h.Gaps = slices.Clone(h.Gaps)
+		for i, g := range h.Gaps {
+			if open(g) {
+				h.Gaps[i].Successor = t.Process
+			}
+		}
+	}
 	return h
 }
 
@@ -244,6 +254,7 @@ func (h History) bounded() History {
 
 func (g Gap) join(o Gap) Gap {
 	g.Holder.Ask, g.At, g.Copied = max(g.Holder.Ask, o.Holder.Ask), max(g.At, o.At), g.Copied || o.Copied
+	g.Successor = cmp.Or(g.Successor, o.Successor)
 	g.Withheld, g.Mixed = g.Withheld || o.Withheld, g.Mixed || o.Mixed
 	if g.Due == 0 || o.Due != 0 && o.Due < g.Due {
 		g.Due = o.Due
