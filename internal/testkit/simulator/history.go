@@ -130,7 +130,7 @@ func (w *world) record(op operation) {
 	}
 	if op.by.trial {
 		c.excuse = "written on a machine on trial"
-	} else if op.by.machine.site.apart() {
+	} else if op.by.machine.site.wasApart(op.from, op.to) { // the split may have ended before its pipeline
 		c.excuse = "written in a split"
 	}
 	k.changes = append(k.changes, c)
