@@ -213,7 +213,12 @@ func (f *Result) against(b, other *Branch, h horizon) {
 		f.keepOnly(b, max(at+1, h.timed), false)
 		f.Rules.add(RuleVoided)
 	}
-	if counts(other.Changes.Unlisted, h.unlisted) {
+	switch {
+	case !counts(other.Changes.Unlisted, h.unlisted):
+	case b.Withheld(0) != 0 && b.hasLaterWrites(): // the others would not be allowed to fade anyway
+		f.keepOnly(b, never, true)
+		f.Rules.add(RuleUnlistedFile)
+	default:
 		f.Unsure = true
 	}
 	var stored map[uint32]int64 // when keys got values that owe nothing to older ones

@@ -166,6 +166,11 @@ func (b *Branch) withLaterWrites(other *Branch, timed int64) *Branch {
 	return &later
 }
 
+// hasLaterWrites tells whether withLaterWrites has found any.
+func (b *Branch) hasLaterWrites() bool {
+	return slices.ContainsFunc(b.Changes.Keys, func(c engine.Change) bool { return c.Written == never })
+}
+
 // afterOf is History.After of the entries that stay. If none do, all that any branch knew holds.
 func afterOf(branches []Branch, results []Result) (after []uint64) {
 	first := slices.IndexFunc(results, func(f Result) bool { return !f.Drop })

@@ -73,6 +73,10 @@ func TestOldChangesRemovedLaterWrites(t *testing.T) {
 			b.After, o.Changes.Keys = []uint64{10}, append(o.Changes.Keys, engine.Change{Fingerprint: 8, At: 501})
 		}, "7"},
 		{"ours has older entries, and a write after the takeover", mixed(101), "78"},
+		{"the same against changes that are not listed", func(b, o *Branch) {
+			mixed(101)(b, o)
+			b.Gaps[0].Withheld, o.Changes = true, engine.Changes{Unlisted: 400}
+		}, "7"},
 		{"or one before", mixed(99), "8"},
 		{"a counter that began while they were withheld", func(b, o *Branch) {
 			mixed(101)(b, o)
