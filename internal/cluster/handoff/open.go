@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // wakeEvery is after how many opened slots the requests that wait are woken.
@@ -200,6 +201,9 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	for i, p := range parts {
 		if p.from != (Export{}) || i != local {
 			b.slots.AddChanges(slot, branches[i].Changes)
+		}
+		if redated := results[i].Redated; redated != nil {
+			b.slots.AddChanges(slot, engine.Changes{Keys: redated})
 		}
 		if !slices.Contains(sources, i) && p.from != (Export{}) && (!p.legacy || p.from.Ask != 0) {
 			b.slots.Decline(slot, p.from)

@@ -34,6 +34,8 @@ type Result struct {
 	Drop   bool // all of them go
 	Unsure bool // there were changes elsewhere that Filter does not know
 	Rules  Rules
+	// Redated are its writes with the times that they get in the merged log; see redate.
+	Redated []engine.Change
 
 	earliest int64 // of the changes that counted against it; 0: none did
 }
@@ -150,6 +152,7 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 	for i := range branches {
 		if !results[i].Drop {
 			h = h.doubting(&branches[i], &results[i], now)
+			results[i].Redated = redate(i, branches, results)
 		}
 	}
 	h.Private, h.Brought = privateOf(branches), broughtOf(branches, results)

@@ -171,6 +171,43 @@ func (b *Branch) hasLaterWrites() bool {
 	return slices.ContainsFunc(b.Changes.Keys, func(c engine.Change) bool { return c.Written == never })
 }
 
+// redate returns the writes of branch i that seem older than a warm file among the others, because a wall
+// clock was set back. They would be withheld with that file, so they get the time of its end. That time is
+// not their own, and must not let them outlast a change elsewhere.
+func redate(i int, branches []Branch, results []Result) (writes []engine.Change) {
+	b, end := &branches[i], int64(0)
+	for j := range branches {
+		file := &branches[j]
+		if j == i || results[j].Drop || file.Unverified.Due == 0 {
+			continue
+		}
+		stoodStill := file.Restored <= file.Unverified.Before // no time seems to have passed in its stop
+		if stoodStill || b.followsFile(file) || b.followsUntil(file)+1 >= file.Unverified.Before {
+			end = max(end, file.Unverified.Before)
+		}
+	}
+	if end == 0 || results[i].Unsure {
+		return nil
+	}
+	sound := max(b.doubtedBefore(), 1)
+	for _, c := range b.Changes.Keys {
+		if c.Written >= sound && c.Written < end && staysOnlyIn(i, c.Fingerprint, results) {
+			writes = append(writes, engine.Change{Fingerprint: c.Fingerprint, At: max(c.At, end), Written: end})
+		}
+	}
+	return writes
+}
+
+// staysOnlyIn tells whether a merge removes a key from all branches but one.
+func staysOnlyIn(i int, fingerprint uint32, results []Result) bool {
+	for j, f := range results {
+		if j != i && !f.Drop && !f.Changed[fingerprint] {
+			return false
+		}
+	}
+	return true
+}
+
 // afterOf is History.After of the entries that stay. If none do, all that any branch knew holds.
 func afterOf(branches []Branch, results []Result) (after []uint64) {
 	first := slices.IndexFunc(results, func(f Result) bool { return !f.Drop })
