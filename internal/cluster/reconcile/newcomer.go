@@ -14,7 +14,7 @@ import (
 //
 // Voided changes still concern the newcomer's own entries, which may be in the file of a stopped node. So the
 // log keeps the time of the last of them, and entries keep the name of the newcomer that brought them.
-// Should the wrong side be taken for the newcomer, that costs entries and yields no old value.
+// That limits the harm if the wrong side is taken for the newcomer.
 
 // maxVoided bounds History.Voided.
 const maxVoided = 4

@@ -27,22 +27,30 @@ type linkHistory struct {
 
 // findable tells whether a site can have the link again after it was down: one of its nodes has the link
 // in its directory, or is at an address that the twin knows.
-func (l *linkHistory) findable(s *site) bool {
-	return slices.ContainsFunc(s.running(), func(p *process) bool {
-		same := func(q *process) bool { return q.host == p.host || q.dir != "" && q.dir == p.dir }
-		return slices.Contains(l.given[s.index], p.host) || slices.ContainsFunc(l.met[s.index], same)
-	})
+func (l *linkHistory) findable(s *site) bool { return slices.ContainsFunc(s.running(), l.known) }
+
+// known is findable for one process.
+func (l *linkHistory) known(p *process) bool {
+	i := p.machine.site.index
+	same := func(q *process) bool { return q.host == p.host || q.dir != "" && q.dir == p.dir }
+	return slices.Contains(l.given[i], p.host) || slices.ContainsFunc(l.met[i], same)
 }
 
-// noteUnwitnessedEnd follows the loss of the last node of a site. If the twin could not find that, nobody
-// has a record of its changes.
+// noteUnwitnessedEnd follows the loss of the last node of a site. If neither it nor any member that it has
+// had was known to the twin or had a directory, nobody has a record of their changes.
 func (l *linkHistory) noteUnwitnessedEnd(p *process) {
-	if s := p.machine.site; p.dir != "" || !l.outage[s.index] || l.findable(s) {
+	group := []*process{p}
+	for q, met := range p.met {
+		if met {
+			group = append(group, q)
+		}
+	}
+	recorded := func(q *process) bool { return q.dir != "" || l.known(q) }
+	if !l.outage[p.machine.site.index] || slices.ContainsFunc(group, recorded) {
 		return
 	}
-	p.unreached = true
-	for q := range p.met {
-		q.unreached = q.unreached || q.dir == ""
+	for _, q := range group {
+		q.unreached = true
 	}
 }
 
