@@ -22,6 +22,15 @@ func (b *Barrier) markStopped(since int64) {
 	}
 }
 
+// thereSince tells since when a node knows all that has happened in its cluster. A restart that no member
+// has witnessed ends that: the slots may have gone on to nodes that are lost.
+func (b *Barrier) thereSince(started int64, r *reconcile.Roster) int64 {
+	if r == nil || b.serveUnverified {
+		return started
+	}
+	return max(started, r.Last.Back)
+}
+
 // confirmBy notes the agreement of a member that has been there since a time.
 func (b *Barrier) confirmBy(p Peer, since int64) {
 	if slices.ContainsFunc(b.survivors, func(e survivor) bool { return e.node == nodeOf(p) }) || len(b.survivors) == 2 && b.survivors[1].since <= since {
@@ -46,7 +55,8 @@ func (b *Barrier) isConfirmed(g reconcile.Gap) bool {
 		return false
 	}
 	confirms := func(e survivor) bool { return e.node != g.Node && e.since <= g.Since }
-	return g.Since != 0 && (confirms(survivor{nodeOf(b.self), b.started}) || slices.ContainsFunc(b.survivors, confirms))
+	self := survivor{nodeOf(b.self), b.thereSince(b.started, b.roster)}
+	return g.Since != 0 && (confirms(self) || slices.ContainsFunc(b.survivors, confirms))
 }
 
 // survivor is a node that has been there since a time.

@@ -63,6 +63,7 @@ type Barrier struct {
 	now      func() time.Time // the engine's clock
 	opening  func()           // called now and then while slots are being opened, which may take long
 	doubting func()           // called before a slot with entries in doubt is served
+	linked   func() bool      // see reconcile.Branch.Linked
 	counts   Counts
 
 	cur     *Targets
@@ -153,6 +154,7 @@ type pendingAsk struct {
 func NewBarrier(self Peer, slots Slots, count int, now func() time.Time) *Barrier {
 	return &Barrier{
 		self: self, slots: slots, now: now, opening: func() {}, doubting: func() {}, started: now().UnixMilli(),
+		linked:  func() bool { return false },
 		pending: map[topology.NodeID]pendingAsk{}, unasked: map[topology.NodeID]struct{}{},
 		history: make([]*reconcile.History, count), stamps: make([]uint64, count),
 		parked: map[uint16]parkedSlot{}, exported: map[uint16]exportedSlot{}, fading: map[uint16]fading{},

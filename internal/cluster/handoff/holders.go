@@ -80,8 +80,9 @@ func (h *holders) names(process uint64, served func(slot uint16) bool, sure bool
 // settled tells whether the targets have been the same for settleAfter.
 func (h *holders) settled() bool { return h.adopted.IsZero() }
 
-// tick forgets old losses, and members that were promised a slot and never got it.
-func (h *holders) tick(t *Targets, now time.Time) {
+// tick forgets old losses, and members that were promised a slot and never got it. A slot that is still
+// served here has not reached its owner.
+func (h *holders) tick(t *Targets, now time.Time, served func(slot uint16) bool) {
 	if now.Sub(h.lostAt) > lostFor {
 		h.lost = nil
 	}
@@ -90,7 +91,7 @@ func (h *holders) tick(t *Targets, now time.Time) {
 	}
 	h.adopted = time.Time{}
 	for slot, old := range h.of {
-		if owner, ok := t.ownerPeer(uint16(slot)); ok && h.alive[old.Process] && old.Process != owner.Process() {
+		if owner, ok := t.ownerPeer(uint16(slot)); ok && h.alive[old.Process] && old.Process != owner.Process() && !served(uint16(slot)) {
 			h.of[slot] = reconcile.Term{Process: owner.Process()}
 		}
 	}

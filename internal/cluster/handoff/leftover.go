@@ -82,19 +82,20 @@ func (b *Barrier) leave(c *exportedSlot, rest leftOver) {
 // adoptLeftOver makes the entries that were left over this node's branch of a slot that returns
 // with the branches of others. A node that is not stopping drops them unless those tell exactly which
 // are out of date: they are not worth that the slot fades.
-func (b *Barrier) adoptLeftOver(slot uint16, others []reported) {
+func (b *Barrier) adoptLeftOver(slot uint16, others []reported) (adopted bool) {
 	rest, ok := b.leftOver[slot]
 	if !ok {
-		return
+		return false
 	}
 	own := rest.part(slot).Branch
 	own.Changes, own.Roster = b.slots.Changed(slot, false), b.roster
 	if !b.keeping && (len(others) != 1 || !own.Rejoins(b.millis(), &others[0].Branch)) {
 		b.dropLeftOver(slot)
-		return
+		return false
 	}
 	delete(b.leftOver, slot)
 	b.setHistory(slot, rest.history)
+	return true
 }
 
 // expireLeftOver drops the entries of slots that have not returned in time.

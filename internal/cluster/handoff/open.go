@@ -37,7 +37,7 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 	if inventory == nil {
 		inventory = b.legacyInventory(from, a)
 	}
-	b.confirmBy(from, inventory.Started)
+	b.confirmBy(from, b.thereSince(inventory.Started, inventory.Roster))
 	b.hear(from, inventory)
 	b.slots.RecentPurges(inventory.RecentPurges)
 	if b.unmerged == nil {
@@ -178,6 +178,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	branches := make([]reconcile.Branch, len(parts))
 	for i, p := range parts {
 		branches[i] = p.Branch
+		branches[i].Linked = b.linked()
 		if p.Live && !b.rechecking {
 			lost = nil // if a holder had vanished, the branch that took its place would say so
 		}
@@ -247,10 +248,11 @@ func (b *Barrier) gather(slot uint16) (parts []reported, local int, inSync bool)
 			all = append(all, reported{Part: c.Part})
 		}
 	}
-	b.adoptLeftOver(slot, all)
+	wasLeftOver := b.adoptLeftOver(slot, all)
 	own := -1
 	if b.history[slot] != nil {
 		own, all = len(all), append(all, reported{Part: reconcile.Part{Branch: b.branch(slot, false)}})
+		all[own].Live = all[own].Live && !wasLeftOver
 	}
 	local = -1
 	for i, p := range all {

@@ -24,6 +24,7 @@ type Parting struct {
 func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 	b.keeping = true
 	b.accountForDeparted()
+	how = b.afterSplit(how)
 	stop := reconcile.Stop{Process: b.self.Process(), Members: slices.Clone(b.departed), Together: how.Together, Quiet: how.Quiet}
 	for i := 0; b.cur != nil && i < len(b.cur.Members); i++ {
 		if m := b.cur.Members[i]; m != b.self {
@@ -32,7 +33,7 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 	}
 	b.parkUnopened()
 	b.Retire()
-	r := &reconcile.Inventory{Now: b.millis(), Started: b.started, Roster: b.roster.WithClusterNodes(b.triedNodes()...).Stopping(stop),
+	r := &reconcile.Inventory{Now: b.millis(), Started: b.thereSince(b.started, b.roster), Roster: b.roster.WithClusterNodes(b.triedNodes()...).Stopping(stop),
 		Parts: make([]reconcile.Part, 0, min(len(b.parked)+len(b.exported)+len(b.leftOver), len(b.history)))} // growing would leave 20 MB of garbage
 	for _, m := range how.Reached {
 		r.Roster.Reached = append(r.Roster.Reached, m.Process())
@@ -60,6 +61,20 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 		r.Parts = slices.DeleteFunc(r.Parts, func(p reconcile.Part) bool { return b.leftOver[p.Slot].safe })
 	}
 	return r
+}
+
+// afterSplit counts the members as suspected that have just come back from a split. The branches that they
+// opened meanwhile may not have met those of this node.
+func (b *Barrier) afterSplit(how Parting) Parting {
+	wasApart := func(m Peer) bool { return m != b.self && slices.Contains(b.roster.Ended, m.Process()) }
+	if b.cur == nil || b.now().Sub(b.healed) >= settleAfter {
+		return how
+	}
+	if how.Quiet {
+		how.Quiet, how.Reached = false, b.cur.Members
+	}
+	how.Reached = slices.DeleteFunc(slices.Clone(how.Reached), wasApart)
+	return how
 }
 
 // parkUnopened gives a branch to the slots that this node was about to take over from a vanished holder.

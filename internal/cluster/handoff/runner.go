@@ -37,8 +37,10 @@ type RunnerOptions struct {
 	Seeds []string
 	// ServeUnverified lets entries from a warm file fade where they would be withheld.
 	ServeUnverified bool
-	Send            Sender
-	Logger          *slog.Logger
+	// Linked tells whether the cluster may take values from another; nil: never. It must not block.
+	Linked func() bool
+	Send   Sender
+	Logger *slog.Logger
 }
 
 // Runner owns a Barrier: it serialises its events, sends its Asks and repeats
@@ -70,6 +72,9 @@ func NewRunner(o RunnerOptions) *Runner {
 		b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: reconcile.NewRecorder(o.Log, o.Seeded)}
 	r.b.opening, r.b.serveUnverified = r.changed.Notify, o.ServeUnverified
 	r.b.doubting = r.rec.Doubt
+	if o.Linked != nil {
+		r.b.linked = o.Linked
+	}
 	r.rec.Seek(o.Seeds)
 	if r.o.Logger == nil {
 		r.o.Logger = slog.New(slog.DiscardHandler)

@@ -22,7 +22,8 @@ type verifier struct {
 	older int64
 	saved int64 // when the previous process of this node wrote its file
 
-	born time.Time // when this process began
+	born   time.Time // when this process began
+	healed time.Time // when a process last became a member that had been taken for ended
 
 	unrevealed      bool // revealVerified has left slots out, which may stay here after all
 	seeking         bool // see reconcile.Recorder.Seeking
@@ -36,6 +37,9 @@ func (b *Barrier) noteDepartures(t *Targets) {
 		return
 	}
 	b.accountForDeparted()
+	if slices.ContainsFunc(t.Members, func(m Peer) bool { return !b.alive(m) && slices.Contains(b.roster.Ended, m.Process()) }) {
+		b.healed = b.now()
+	}
 	for _, m := range b.cur.Members {
 		if !slices.Contains(t.Members, m) && m != b.self {
 			b.departed = append(slices.Clip(b.departed), m.Process())
@@ -80,7 +84,11 @@ func (b *Barrier) hear(from Peer, r *reconcile.Inventory) {
 	b.tried(from)
 	b.partial = slices.DeleteFunc(slices.Clone(b.partial), func(p Peer) bool { return p == from })
 	if r.Roster != nil {
+		news := slices.ContainsFunc(r.Roster.Open, b.wasUnaware)
 		b.roster = b.roster.Hearing(r.Roster)
+		if news {
+			b.renewEmpty()
+		}
 		b.meetCluster(r)
 	} else if b.older == 0 || r.Started < b.older {
 		b.older = r.Started
@@ -90,6 +98,28 @@ func (b *Barrier) hear(from Peer, r *reconcile.Inventory) {
 	}
 	b.roster = b.roster.WithEnded(r.Witnessed(b.roster)...)
 	b.verifyStops(false)
+}
+
+// wasUnaware tells whether this process has known nothing of a stop so far.
+func (b *Barrier) wasUnaware(s reconcile.Stop) bool {
+	return !b.roster.Awaits(s.Process) && !slices.Contains(b.roster.Ended, s.Process) && !slices.Contains(s.Members, b.self.Process())
+}
+
+// renewEmpty lets the branches without entries begin after the stops that are known now. A node that was
+// up before the warm files came back could not order its later writes against them otherwise.
+func (b *Barrier) renewEmpty() {
+	blank := b.blankHistory()
+	var old, renewed *reconcile.History // most slots share theirs
+	for s, h := range b.history {
+		slot := uint16(s)
+		if h == nil || len(h.Handovers) > 0 || !b.slots.Serving(slot) || b.entries(slot) > 0 {
+			continue
+		}
+		if h != old {
+			old, renewed = h, new(h.Reborn(blank))
+		}
+		b.history[slot] = renewed // what fades stays the same
+	}
 }
 
 // holdsBack tells whether this node has branches from its warm file that it does not export yet.
@@ -114,6 +144,9 @@ func (b *Barrier) verifyStops(allAgreed bool) {
 		ran := func(m Peer) bool { return heard(m) && slices.Contains(s.Members, m.Process()) }
 		// A member of an earlier release can only say how long it has been there.
 		return slices.ContainsFunc(b.cur.Members, ran) || b.older != 0 && b.older <= b.stoppedAt(s)
+	}
+	if last := b.roster.Last; last.Back != 0 && witness(last) {
+		b.roster = b.roster.Unbroken()
 	}
 	b.roster = b.roster.Verify(b.millis(), witness, allAgreed && b.owning && len(b.unasked)+len(b.partial) == 0)
 }

@@ -121,7 +121,7 @@ func (r *Inventory) Localize(sent, received int64) {
 		for i := range roster.Open {
 			late(&roster.Open[i].Back)
 		}
-		late(&roster.Cluster.Founded)
+		late(&roster.Last.Back, &roster.Cluster.Founded)
 		roster.Cluster.Newcomers = slices.Clone(roster.Cluster.Newcomers)
 		for i := range roster.Cluster.Newcomers {
 			late(&roster.Cluster.Newcomers[i].Met)

@@ -47,10 +47,29 @@ func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Resu
 			f.Rules.add(RuleCopiesYield)
 		}
 	}
+	if !f.Drop && b.mayHaveOldTwinValues(branches) {
+		f.keepOnly(b, 1, false)
+		f.Copies = true
+		f.Rules.add(RuleTwinValues)
+	}
 	if f.earliest == 0 && len(branches) > 1 {
 		f.Rules.add(RuleUntouched)
 	}
 	return f
+}
+
+// mayHaveOldTwinValues tells whether b was opened in the place of a holder that was only cut off. The twin may not
+// have heard of that holder's last changes, and have given b the values from before.
+func (b *Branch) mayHaveOldTwinValues(branches []Branch) bool {
+	if !b.Linked || b.blended() {
+		return false
+	}
+	return slices.ContainsFunc(b.Gaps, func(g Gap) bool {
+		return g.precedesEntries() && slices.ContainsFunc(branches, func(o Branch) bool {
+			s := o.stop()
+			return o.Covers(g.Holder) && (s == nil || !s.Quiet)
+		})
+	})
 }
 
 // blended tells whether copies in b cannot be told from its other entries.
@@ -172,7 +191,11 @@ func (b *Branch) stoodInFor(other *Branch) int64 {
 }
 
 // outlived tells whether other comes from the warm file of a process that had ended when b was saved.
+// That says nothing of older entries which have joined b, and wait for that very file.
 func (b *Branch) outlived(other *Branch) bool {
+	if slices.ContainsFunc(b.Gaps, func(g Gap) bool { return g.Withheld && other.Covers(g.Holder) }) {
+		return false
+	}
 	ended := func(t Term) bool { return b.gapOf(t.Process) >= 0 || b.sawEnd(t.Process) }
 	// Members that restart in quick succession may never account for it. But it had stopped before they did.
 	s := other.stop()
@@ -224,7 +247,7 @@ func (f *Result) against(b, other *Branch, h horizon) {
 	var stored map[uint32]int64 // when keys got values that owe nothing to older ones
 	var rewritten map[uint32]bool
 	if h.rewritten > h.listed {
-		rewritten = b.written(max(b.Born, b.Restored, 1), false, nil)
+		rewritten = b.written(max(b.Born, 1), false, nil)
 	}
 	for _, c := range other.Changes.Keys {
 		if c.At < h.rewritten && rewritten[c.Fingerprint] || !counts(c.At, h.listed) {

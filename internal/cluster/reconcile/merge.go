@@ -65,6 +65,7 @@ const (
 	RulePurged
 	RuleGivesWay
 	RuleVoided
+	RuleTwinValues
 	RuleCount
 )
 
@@ -90,6 +91,7 @@ var RuleNames = [RuleCount]string{
 	"a deletion by prefix elsewhere",
 	"entries of a newcomer give way",
 	"entries of a newcomer go for its voided changes",
+	"values that a stand-in took from a linked cluster give way",
 }
 
 // Rules is a set of rules.
@@ -167,7 +169,7 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 // settleDoubt drops a branch with unknown changes against it where fading is not allowed, or
 // would cost more.
 func settleDoubt(now int64, b *Branch, f *Result, branches []Branch, results []Result) {
-	if !f.Drop && givesWay(b, branches) {
+	if !f.Drop && givesWay(now, b, branches) {
 		f.giveWay(b)
 	}
 	switch {
@@ -269,7 +271,7 @@ func (h History) doubting(b *Branch, f *Result, now int64) History {
 			continue
 		}
 		g.Due, g.Mixed, f.Unsure = due, g.Copied, true
-		if b.Withheld(0) != 0 {
+		if b.Withheld(0) != 0 || b.isLeftOver() {
 			g.At, g.Withheld = max(g.At, b.Withheld(0)), true
 			f.Rules.add(RuleGapWithholds)
 		} else {

@@ -114,15 +114,17 @@ func (b *Branch) voidedFor(other *Branch) int64 {
 func (b *Branch) isNewTo(o *Branch) bool { return b.Brought.ID != 0 && o.Brought.ID == 0 }
 
 // givesWay tells whether b is a newcomer's, and would put the entries of its host in doubt. A warm file
-// does if it waits for the newcomer's other nodes, or if the slot withholds already.
-func givesWay(b *Branch, branches []Branch) bool {
+// does if it waits for the newcomer's other nodes or would wait for a holder that the host has lost, or if the
+// slot withholds already.
+func givesWay(now int64, b *Branch, branches []Branch) bool {
 	if b.Brought.ID == 0 || b.doubtedBefore() == 0 {
 		return false
 	}
 	unlisted := func(g Gap) bool { return g.Due != 0 && !g.Withheld && g.Holder.Process == 0 && g.Since == 0 }
 	fades := slices.ContainsFunc(b.Gaps, unlisted) // other gaps may yet be closed
 	return slices.ContainsFunc(branches, func(o Branch) bool {
-		harmed := fades || b.Brought.Several || !o.Stored && o.Withheld(0) != 0
+		awaited := func(g Gap) bool { return b.Withheld(0) > g.At && b.predates(g, now) }
+		harmed := fades || b.Brought.Several || !o.Stored && o.Withheld(0) != 0 || slices.ContainsFunc(o.Gaps, awaited)
 		return harmed && b.isNewTo(&o) && (o.Entries > 0 || len(o.Gaps) > 0)
 	})
 }

@@ -112,6 +112,20 @@ func (b *Branch) replaced(e *Ending) *Gap {
 	return &b.Gaps[i]
 }
 
+// replacedByReached is replaced for the warm file of a process that suspected some members. One of the
+// others must have opened b.
+func (b *Branch) replacedByReached(file *Branch) *Gap {
+	s := file.stop()
+	if s == nil {
+		return nil
+	}
+	i := b.gapOf(s.Process)
+	if i < 0 || !slices.Contains(file.Roster.Reached, b.Gaps[i].Successor) {
+		return nil
+	}
+	return &b.Gaps[i]
+}
+
 // follows tells whether all entries of b were written after a process had stopped.
 func (b *Branch) follows(e *Ending) bool {
 	if e == nil {
@@ -147,7 +161,7 @@ func (b *Branch) followsFile(other *Branch) bool {
 // from timed on.
 func (b *Branch) withLaterWrites(other *Branch, timed int64) *Branch {
 	filed := other.filed()
-	g := b.replaced(filed.Ending)
+	g := cmp.Or(b.replaced(filed.Ending), b.replacedByReached(other))
 	if g == nil || anyChange(&other.Changes, func(at int64) bool { return at > filed.Until }) {
 		return b
 	}
@@ -155,7 +169,8 @@ func (b *Branch) withLaterWrites(other *Branch, timed int64) *Branch {
 	if !g.Withheld { // else it is later than the writes of the older entries, whatever their clock said
 		since = max(since, timed)
 	}
-	unread := g.Withheld && !g.Copied // no client has seen those entries
+	// No client has seen those entries. Copies were read, but the process has waited for them to be complete.
+	unread := g.Withheld
 	later := *b
 	later.Changes.Keys = slices.Clone(b.Changes.Keys)
 	for i, c := range later.Changes.Keys {

@@ -106,6 +106,8 @@ type Branch struct {
 	Roster  *Roster // of the process that has it; it travels as that of the inventory
 	// Emptied are databases that the merging node was told to flush before the branch's holder was.
 	Emptied []engine.DB
+	// Linked says that the merging node's cluster may have a twin, whose values are in no change log.
+	Linked bool
 }
 
 // Unknown is a branch of a process whose release keeps no change log.
@@ -122,6 +124,10 @@ func Copies(of Term, now int64) History {
 func (b *Branch) Used() bool {
 	return b.Entries > 0 || b.hasChanges()
 }
+
+// isLeftOver tells whether the entries stayed behind in a handover. Like those of a warm file, they
+// must not be served without the changes of whoever had the slot since.
+func (b *Branch) isLeftOver() bool { return len(b.Given) > 0 && !b.Live }
 
 // usedBefore tells whether the branch may have entries or changes from before a time.
 func (b *Branch) usedBefore(at int64) bool {

@@ -36,7 +36,7 @@ type Stop struct {
 	// will do, since any other majority that has run meanwhile shares a node with it.
 	Together bool
 	Quiet    bool  // it suspected no member, so none had taken its slots over yet
-	Back     int64 // when its file was opened
+	Back     int64 // when its file was opened; in Roster.Last, 0 once a member has witnessed the restart
 	// Carrier is a later process that knew of this stop, and has stopped before it was verified. Its members
 	// may have gone on with what the file knew, so the two are verified together. 0: there is none.
 	Carrier uint64
@@ -108,6 +108,7 @@ func (r Roster) Stopping(s Stop) *Roster {
 // Resuming returns the roster with which the next process begins, at a time on its clock.
 func (r Roster) Resuming(now int64) *Roster {
 	r.Open = append(slices.Clone(r.Open[:min(len(r.Open), maxStops-1)]), r.Last)
+	r.Last.Back = now
 	r.Cluster.Complete = false // its seeds may have changed
 	for i := range r.Open {
 		s := &r.Open[i]
@@ -116,6 +117,12 @@ func (r Roster) Resuming(now int64) *Roster {
 			s.Carrier = r.Last.Process
 		}
 	}
+	return &r
+}
+
+// Unbroken returns r as it is when a member from before its restart has been met.
+func (r Roster) Unbroken() *Roster {
+	r.Last.Back = 0
 	return &r
 }
 

@@ -289,9 +289,12 @@ func (w *world) noteOutage(s *site, last *process) {
 	if s.irregular {
 		return
 	}
+	// A node whose slots the last one has taken over did not run last.
+	together := func(p *process) bool {
+		return slices.Contains(p.peers, last) && last.sees(p) && !p.handedOver && time.Since(p.ended) < detection
+	}
 	for _, m := range s.machines {
-		together := m.file != nil && (m.file == last || slices.Contains(m.file.peers, last) && !m.file.handedOver && time.Since(m.file.ended) < detection)
-		if together && !m.file.trial {
+		if m.file != nil && (m.file == last || together(m.file)) && !m.file.trial {
 			s.lastGroup = append(s.lastGroup, m)
 		}
 	}
