@@ -272,7 +272,7 @@ func (h History) doubting(b *Branch, f *Result, now int64) History {
 		}
 		g.Due, g.Mixed, f.Unsure = due, g.Copied, true
 		if b.Withheld(0) != 0 || b.isLeftOver() {
-			g.At, g.Withheld = max(g.At, b.Withheld(0)), true
+			g.At, g.Withheld = max(g.At, b.lastWithheldWrite()+1), true
 			f.Rules.add(RuleGapWithholds)
 		} else {
 			f.Rules.add(RuleGapFades)
@@ -280,6 +280,18 @@ func (h History) doubting(b *Branch, f *Result, now int64) History {
 		h = h.adding(g)
 	}
 	return h
+}
+
+// lastWithheldWrite is the latest write in the log of b that is not served; 0 if there is none. A gap has
+// to withhold it even if a wrong clock makes it seem later. Going further would hide the entries of other branches.
+func (b *Branch) lastWithheldWrite() (last int64) {
+	before := b.Withheld(0)
+	for _, c := range b.Changes.Keys {
+		if c.Written < before {
+			last = max(last, c.Written)
+		}
+	}
+	return last
 }
 
 // predates tells whether b may have entries that the vanished holder of a gap has changed.

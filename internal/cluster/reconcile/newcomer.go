@@ -123,7 +123,7 @@ func givesWay(now int64, b *Branch, branches []Branch) bool {
 	unlisted := func(g Gap) bool { return g.Due != 0 && !g.Withheld && g.Holder.Process == 0 && g.Since == 0 }
 	fades := slices.ContainsFunc(b.Gaps, unlisted) // other gaps may yet be closed
 	return slices.ContainsFunc(branches, func(o Branch) bool {
-		awaited := func(g Gap) bool { return b.Withheld(0) > g.At && b.predates(g, now) }
+		awaited := func(g Gap) bool { return b.Withheld(0) != 0 && b.predates(g, now) }
 		harmed := fades || b.Brought.Several || !o.Stored && o.Withheld(0) != 0 || slices.ContainsFunc(o.Gaps, awaited)
 		return harmed && b.isNewTo(&o) && (o.Entries > 0 || len(o.Gaps) > 0)
 	})
