@@ -12,20 +12,26 @@ import (
 // entries. So a node that was flushed takes no slot over from a living member for a moment; that
 // member serves it on. FLUSHDB is the same for one database.
 
-// FlushWithin is the time in which FLUSHALL has to reach every node.
-const FlushWithin = 5 * time.Second
+const (
+	// FlushWithin is the time in which FLUSHALL has to reach every node.
+	FlushWithin = 5 * time.Second
+	// Flushes in quick succession hold takeovers back for maxHold, and then leave holdPause for slots to move.
+	maxHold   = 2 * FlushWithin
+	holdPause = time.Second
+)
 
 // flushHold is the latest flushes of this node.
 type flushHold struct {
-	at  time.Time // of the one that holds takeovers back
-	all time.Time
-	dbs map[engine.DB]time.Time
+	from, until time.Time // takeovers are held back
+	all         time.Time
+	dbs         map[engine.DB]time.Time
 }
 
 // Flushed follows a flush of this node: what it kept for others is gone.
 func (b *Barrier) Flushed() {
 	b.DropExported()
-	b.flushed.at, b.flushed.all = b.renewed(b.flushed.at), b.renewed(b.flushed.all)
+	b.flushed.all = b.now()
+	b.flushed.extend(b.now())
 }
 
 // FlushingDB precedes the flush of one database of this node. What it keeps for others stays, with
@@ -35,23 +41,23 @@ func (b *Barrier) FlushingDB(db engine.DB) {
 	if f.dbs == nil {
 		f.dbs = map[engine.DB]time.Time{}
 	}
-	f.at, f.dbs[db] = b.renewed(f.at), b.renewed(f.dbs[db])
+	f.dbs[db] = b.now()
+	f.extend(b.now())
 }
 
-// renewed returns the time of a flush that follows an earlier one. Flushes in quick succession must
-// leave some time for slots to move.
-func (b *Barrier) renewed(earlier time.Time) time.Time {
-	if b.now().Sub(earlier) > FlushWithin+time.Second {
-		return b.now()
+// extend lets the hold last for FlushWithin from now, as far as maxHold allows.
+func (f *flushHold) extend(now time.Time) {
+	if now.Sub(f.until) > holdPause {
+		f.from = now
 	}
-	return earlier
+	f.until = f.from.Add(min(now.Sub(f.from)+FlushWithin, maxHold))
 }
 
 func (b *Barrier) recent(flush time.Time) bool { return b.now().Sub(flush) < FlushWithin }
 
 // holds tells whether the gained slots have to wait. Those that nobody serves must not.
 func (f flushHold) holds(b *Barrier) bool {
-	if !b.recent(f.at) {
+	if !b.now().Before(f.until) {
 		return false
 	}
 	served := true
@@ -77,13 +83,14 @@ func (f flushHold) overtake(b *Barrier, parts []reported) {
 			continue
 		}
 		if missed(p, f.all, p.Changes.Flushed) {
-			p.Entries, p.Remainders, p.Changes.Flushed = 0, nil, b.millis()
+			p.Overtaken, p.Changes.Flushed = f.all.UnixMilli(), f.all.UnixMilli()
 			p.Handovers = nil
 		}
 		for db, at := range f.dbs {
 			if missed(p, at, p.Changes.FlushOf(db)) {
-				p.Emptied = append(slices.Clip(p.Emptied), db)
-				p.Changes.FlushedDBs = engine.JoinDBFlushes(p.Changes.FlushedDBs, []engine.DBFlush{{DB: db, At: b.millis()}})
+				flush := engine.DBFlush{DB: db, At: at.UnixMilli()}
+				p.OvertakenIn = append(slices.Clip(p.OvertakenIn), flush)
+				p.Changes.FlushedDBs = engine.JoinDBFlushes(p.Changes.FlushedDBs, []engine.DBFlush{flush})
 			}
 		}
 	}

@@ -30,8 +30,11 @@ func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Resu
 	if b.Entries == 0 {
 		return Result{Drop: true, earliest: f.earliest}
 	}
-	for _, db := range b.Emptied {
-		f.keepOnlyIn(db, b, never)
+	if b.Overtaken != 0 {
+		f.keepOnly(b, b.Overtaken+1, true)
+	}
+	for _, flush := range b.OvertakenIn {
+		f.keepOnlyIn(flush.DB, b, flush.At+1)
 	}
 	// Copies give way to their original, whose last changes they may lack.
 	for _, g := range b.Gaps {

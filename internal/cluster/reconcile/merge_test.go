@@ -30,6 +30,7 @@ func TestMerge(t *testing.T) {
 			o.Born, y.Born, y.Gaps[0].At, y.Restored, y.Changes.Keys = 40, 10, 10, 90, changed(20)
 		}, "-8 78"},
 		{"a flush", func(_, y *Branch) { y.Changes.Flushed = 60 }, "-- 78"},
+		{"one that has not reached a branch's holder spares later writes", func(o, _ *Branch) { o.Overtaken, o.Changes.Keys = 30, setAt(7, 40) }, "7- 78"},
 		{"the log overflowed", func(_, y *Branch) { y.Changes = engine.Changes{Keys: changed(60), Unlisted: 70} }, "-8 78 fades"},
 		{"a restart yields no old value", func(o, y *Branch) { o.Stored, y.Changes.Unlisted = true, 70 }, "-- 78"},
 		{"a stray node does not make a busy cluster fade", func(o, _ *Branch) { o.Changes.Unlisted = 70 }, "78 --"},
@@ -50,6 +51,16 @@ func TestMerge(t *testing.T) {
 		{"an old change in a file spares what clients have made of a copy's copy", func(o, y *Branch) {
 			y.History, y.Changes.Keys, o.Stored, o.Entries, o.Changes.Keys = Copies(Term{3, 4}, 50), changed(60), true, 0, changed(40)
 		}, "-- 78 fades"},
+		{"also if that was before a restart", func(o, y *Branch) {
+			y.History, y.Changes.Keys, o.Stored, o.Entries, o.Changes.Keys = Copies(Term{3, 4}, 50), changed(60), true, 0, changed(40)
+			y.Restored, y.After, o.Filed = 70, []uint64{1}, Filed{&Ending{Process: 1}, 45}
+		}, "-- 78 fades"},
+		{"a stand-in keeps no values from a twin that may have missed a delete", func(_, y *Branch) {
+			y.Linked, y.Changes.Keys = true, changed(60)
+		}, "-8 7-"},
+		{"unless the holder had stopped among its members", func(o, y *Branch) {
+			y.Linked, o.Stored, o.Roster = true, true, &Roster{Last: Stop{Process: 1, Quiet: true}}
+		}, "78 78"},
 		{"copies without it fade", func(o, y *Branch) { y.History, o.Entries, o.Changes.Keys = Copies(Term{3, 4}, 50), 0, changed(40) }, "-- -8 fades"},
 	} {
 		both := []Branch{
@@ -153,5 +164,26 @@ func TestOldValueStayedBesideCopies(t *testing.T) {
 		Roster: &Roster{Last: Stop{Process: 1, Members: []uint64{2}, Quiet: true}}}
 	if _, results := Merge(100, []Branch{{History: h, Entries: 2, Changes: otherSide.Changes}, file}, nil); kept(results[0]) != "8" {
 		t.Errorf("%q stay", kept(results[0]))
+	}
+}
+
+// TestLeftOverEntriesOutlivedTheirTaker: process 2 has vanished with the changes that it made after the handover.
+func TestLeftOverEntriesOutlivedTheirTaker(t *testing.T) {
+	left := Branch{History: History{Born: 1, Terms: []Term{{1, 5}}}.LeftOver(50), Entries: 2}
+	if h, _ := Merge(100, []Branch{left}, []Term{{2, 1}}); h.Withheld(100) != 100 {
+		t.Errorf("%+v", h)
+	}
+}
+
+// TestOldFileHidWritesAfterACrash: the file waits for process 3, which vanished at 50. Its own writes must
+// be withheld whatever their times, and no others.
+func TestOldFileHidWritesAfterACrash(t *testing.T) {
+	for written, want := range map[int64]int64{20: 50, 60: 61} {
+		file := Branch{History: History{Born: 1}.Resumed(1, 80, 90), Entries: 2, Stored: true, Changes: engine.Changes{Keys: setAt(7, written)}}
+		standIn := Branch{History: History{Born: 50, Gaps: []Gap{{Holder: Term{3, 1}, At: 50}}}, Entries: 2}
+		h, _ := Merge(100, []Branch{file, standIn}, nil)
+		if h, _ = h.Verified(new(Roster), 100); h.Withheld(100) != want {
+			t.Errorf("written at %d: %+v", written, h)
+		}
 	}
 }

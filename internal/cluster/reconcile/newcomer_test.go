@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -38,6 +39,10 @@ func TestMergeWithANewcomer(t *testing.T) {
 		{"it holds more of a slot whose changes we have not listed", 1, func(b, o *Branch) { b.Changes.Unlisted, o.Entries = 60, 9 }, "78 "},
 		{"its file is not verified yet", 1, func(_, o *Branch) { withheld(o) }, "78 78"},
 		{"and would wait for its other nodes", 2, func(_, o *Branch) { withheld(o) }, "78 "},
+		{"or for a holder that we have lost", 1, func(b, o *Branch) {
+			withheld(o)
+			b.Gaps = []Gap{{Holder: Term{5, 1}, At: 30}}
+		}, "78 "},
 		{"its entries fade", 1, func(_, o *Branch) { o.Gaps = []Gap{{At: 100, Due: 90_000}} }, "78 "},
 		{"it has served beside that file", 2, func(_, o *Branch) {
 			withheld(o)
@@ -47,10 +52,11 @@ func TestMergeWithANewcomer(t *testing.T) {
 		newcomer, host := meeting(tc.nodes)
 		both := []Branch{{History: History{Born: 10}, Entries: 2}, {History: History{Born: 20}, Entries: 2}}
 		tc.edit(&both[0], &both[1])
+		ourGaps := both[0].Gaps
 		both[0].Admit(host, host)
 		both[1].Admit(newcomer, host)
 		h, results := Merge(10000, both, nil)
-		if got := kept(results[0]) + " " + kept(results[1]); got != tc.want || len(h.Gaps) > 0 || tc.nodes > 1 && h.Withheld(0) != 0 {
+		if got := kept(results[0]) + " " + kept(results[1]); got != tc.want || !slices.Equal(h.Gaps, ourGaps) || tc.nodes > 1 && h.Withheld(0) != 0 {
 			t.Errorf("%s: %q stay, want %q; %+v", tc.name, got, tc.want, h)
 		}
 	}

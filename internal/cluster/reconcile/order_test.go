@@ -160,3 +160,29 @@ func TestLaterWritesWereWithheldWithAFile(t *testing.T) {
 		}
 	}
 }
+
+// TestDeleteInAFileMissedOlderEntries: process 10 has deleted key 7. Ours waits for its file with entries from
+// an earlier one, which seem later because their clock was set back.
+func TestDeleteInAFileMissedOlderEntries(t *testing.T) {
+	ours := Branch{History: History{Born: 500, Restored: 900, Gaps: []Gap{{Holder: Term{10, 1}, At: 600, Due: 9000, Withheld: true}}}, Entries: 2}
+	file := Branch{History: History{Born: 100, Restored: 950, Terms: []Term{Final(10)}}, Stored: true,
+		Changes: engine.Changes{Keys: []engine.Change{{Fingerprint: 7, At: 200}}}}
+	if _, results := Merge(1000, []Branch{ours, file}, nil); kept(results[0]) != "8" {
+		t.Errorf("%q stay", kept(results[0]))
+	}
+}
+
+// TestFileRemovedWhatWasMadeOfItsCopies: process 10 stopped while it suspected 30. A client has changed the copy
+// of key 7 since, and an older file has joined the branch.
+func TestFileRemovedWhatWasMadeOfItsCopies(t *testing.T) {
+	for successor, want := range map[uint64]string{20: "78", 30: "8"} {
+		gap := Gap{Holder: Term{10, 1}, At: 500, Due: 9000, Copied: true, Mixed: true, Withheld: true, Successor: successor}
+		ours := Branch{History: History{Born: 1, Gaps: []Gap{gap}}, Entries: 2,
+			Changes: engine.Changes{Keys: []engine.Change{{Fingerprint: 7, At: 600, Written: 600}}}}
+		file := Branch{History: History{Born: 100, Terms: []Term{Final(10)}}, Stored: true, Changes: engine.Changes{Keys: setAt(7, 400)},
+			Roster: &Roster{Last: Stop{Process: 10, Members: []uint64{20, 30}}, Reached: []uint64{20}}}
+		if _, results := Merge(1000, []Branch{ours, file}, nil); kept(results[0]) != want {
+			t.Errorf("opened by %d: %q stay, want %q", successor, kept(results[0]), want)
+		}
+	}
+}

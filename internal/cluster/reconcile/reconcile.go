@@ -104,8 +104,10 @@ type Branch struct {
 	Live    bool    // it was served until now
 	Stored  bool    // it comes from a warm file and has not been served since
 	Roster  *Roster // of the process that has it; it travels as that of the inventory
-	// Emptied are databases that the merging node was told to flush before the branch's holder was.
-	Emptied []engine.DB
+	// Overtaken is when the merging node was flushed, if the branch's holder has not been yet; else 0.
+	// OvertakenIn is the same for single databases.
+	Overtaken   int64
+	OvertakenIn []engine.DBFlush
 	// Linked says that the merging node's cluster may have a twin, whose values are in no change log.
 	Linked bool
 }

@@ -141,6 +141,11 @@ func (d *author) tryOut() {
 	d.say("machine %s seeds=trial", names)
 	d.startNodes(machines)
 	d.play(machines)
+	if len(machines) > 1 && d.chance(40) { // one keeps entries that the others go on to change
+		d.endNodes("save", machines[:1], "")
+		d.say("wait %v", d.around(3*time.Second))
+		d.play(machines[1:])
+	}
 	d.endNodes("term", machines, pick(d, []string{"", "apart=5s"}))
 	d.say("wait stopped")
 	d.interlude()
