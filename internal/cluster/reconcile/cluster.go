@@ -126,12 +126,20 @@ func (r *Roster) hosts(o *Roster) bool {
 	case ours: // two processes have decided at once, and differently
 	case o.wasTriedFor(r) != r.wasTriedFor(o):
 		return o.wasTriedFor(r)
+	case r.outranks(o) != o.outranks(r):
+		return r.outranks(o)
 	case max(r.Cluster.Founded-o.Cluster.Founded, o.Cluster.Founded-r.Cluster.Founded) > clearlyLater:
 		return r.Cluster.Founded < o.Cluster.Founded
 	case r.Cluster.Dated != o.Cluster.Dated: // each would see the other as younger by a round trip
 		return r.Cluster.Dated < o.Cluster.Dated
 	}
 	return r.Cluster.ID < o.Cluster.ID
+}
+
+// outranks tells whether the cluster of r is larger than that of o, and older by the clocks of the founders. That
+// counts for more than its age, which is too low if it comes from a node whose clock was set back in a stop.
+func (r *Roster) outranks(o *Roster) bool {
+	return r.size() > o.size() && r.Cluster.Dated+clearlyLater < o.Cluster.Dated
 }
 
 // wasTriedFor tells whether the nodes of r were restarted to join o, whatever their age. They could also be

@@ -46,6 +46,7 @@ func TestWhichClusterIsTheHost(t *testing.T) {
 		{"or has run for long", func(y, o *Cluster) { y.Proven, o.Private = true, true }, 1},
 		{"unless that is smaller", func(y, o *Cluster) { y.Complete, o.Private, o.Members = true, true, 2 }, 2},
 		{"ages that a round trip may have swapped", func(y, o *Cluster) { y.Founded = o.Founded - 10 }, 2},
+		{"a larger one that seems young because a clock was set back in its outage", func(_, o *Cluster) { o.Founded, o.Members = 80_000, 2 }, 2},
 		{"an earlier decision", func(y, _ *Cluster) { y.Newcomers = []Newcomer{{2, 5}} }, 1},
 		{"two that contradict each other", func(y, o *Cluster) { y.Newcomers, o.Newcomers = []Newcomer{{2, 5}}, []Newcomer{{1, 5}} }, 1},
 	} {

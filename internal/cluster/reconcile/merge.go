@@ -188,8 +188,8 @@ func settleDoubt(now int64, b *Branch, f *Result, branches []Branch, results []R
 
 // outweighed tells whether an older branch is sound and no smaller than what is left of b, which is
 // in doubt. Keeping b would make the whole slot fade, so dropping it loses less. If b has been in a
-// warm file lately, its size does not matter: the doubt may only be about the wall clock. Nor does it
-// if b is from new nodes, which must not make the cluster fade that they have found.
+// warm file lately, its size does not matter: the doubt may only be about the wall clock. Neither size nor
+// age does if b is from new nodes, which must not make the cluster fade that they have found.
 func outweighed(now int64, b *Branch, f *Result, branches []Branch, results []Result) bool {
 	left := b.Entries
 	if f.Only != nil {
@@ -198,7 +198,8 @@ func outweighed(now int64, b *Branch, f *Result, branches []Branch, results []Re
 	for j := range branches {
 		o := &branches[j]
 		sound := !results[j].Unsure && !results[j].Drop
-		if sound && o.Born < b.Born && (o.Entries >= left || b.untimed(now) || o.Entries > 0 && b.isNewTo(o)) {
+		older := o.Born < b.Born && (o.Entries >= left || b.untimed(now))
+		if sound && (older || o.Entries > 0 && b.isNewTo(o)) {
 			return true
 		}
 	}

@@ -37,6 +37,7 @@ func TestMergeWithANewcomer(t *testing.T) {
 		{"one of its nodes vanished in the trial", 2, func(_, o *Branch) { o.Private, o.Gaps = 70, []Gap{{Holder: Term{5, 1}, At: 60}} }, "78 78"},
 		{"our changes count, though we have restarted since", 5, func(b, _ *Branch) { b.Private, b.Changes.Keys = 70, setAt(7, 60) }, "78 8"},
 		{"it holds more of a slot whose changes we have not listed", 1, func(b, o *Branch) { b.Changes.Unlisted, o.Entries = 60, 9 }, "78 "},
+		{"and seems older, as our clock was set back", 1, func(b, o *Branch) { b.Changes.Unlisted, o.Born = 60, 5 }, "78 "},
 		{"its file is not verified yet", 1, func(_, o *Branch) { withheld(o) }, "78 78"},
 		{"and would wait for its other nodes", 2, func(_, o *Branch) { withheld(o) }, "78 "},
 		{"or for a holder that we have lost", 1, func(b, o *Branch) {
