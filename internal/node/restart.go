@@ -138,7 +138,8 @@ func (n *Node) restore(took time.Duration) {
 		n.log.Warn("started empty: the entries belong to another node", append(args, "entries", a.Entries, "owner", note.ID.String())...)
 		return
 	}
-	n.barrier.Restore(report, handoff.Previous{Self: handoff.Peer{ID: note.ID, Boot: note.Boot}, Members: note.Members, Seeking: note.Seeking, Idle: note.Idle})
+	n.barrier.Restore(report, handoff.Previous{Self: handoff.Peer{ID: note.ID, Boot: note.Boot}, Members: note.Members, Seeking: note.Seeking, Idle: note.Idle,
+		ClockBack: a.ClockBack > 0})
 	whole := slices.ContainsFunc(report.Parts, func(p reconcile.Part) bool { return len(p.Given) == 0 })
 	n.warm = warmStart{restored: whole || a.Bytes > n.o.MaxMemory/leftOverShare, members: note.Addrs, noted: true}
 	if len(report.Parts) == 0 {

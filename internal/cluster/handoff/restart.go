@@ -101,6 +101,8 @@ type Previous struct {
 	Members []Peer   // the others of its last View
 	Seeking bool     // see reconcile.Recorder.Seeking
 	Idle    []uint64 // the boots of processes after it, which served nothing and met nobody
+	// ClockBack says that the wall clock is behind its end, so that nothing tells how long ago that was.
+	ClockBack bool
 }
 
 // Restore parks the branches that the previous process has saved. Call it before the first Adopt.
@@ -108,6 +110,9 @@ func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 	now := b.millis()
 	b.started, b.saved = r.Started, r.Now
 	b.roster = rosterOf(r, was).Resuming(now)
+	if was.ClockBack {
+		b.roster = b.roster.AfterUnknownStop()
+	}
 	for _, boot := range was.Idle {
 		b.roster = b.roster.WithEnded(Peer{ID: was.Self.ID, Boot: boot}.Process())
 	}
@@ -115,7 +120,7 @@ func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 		b.stopped = r.Now
 	}
 	b.roster.Cluster.Private = !was.Seeking || slices.ContainsFunc(r.Parts, isPrivate)
-	filed := reconcile.Filed{Ending: b.roster.Last.Ending(), Until: r.Now}
+	filed := reconcile.Filed{Ending: b.roster.Ending(), Until: r.Now}
 	for _, p := range r.Parts {
 		h := p.Refiled(&p.Changes, filed)
 		h.Restored = now

@@ -18,6 +18,8 @@ const (
 	maxNewcomers = 64
 	// ProvenAfter is how long a process must have run for its cluster to be no trial.
 	ProvenAfter = time.Hour
+	// unknownStop is the length, in ms, that a stop counts for in the age of a cluster if no clock tells.
+	unknownStop = int64(30 * 24 * time.Hour / time.Millisecond)
 )
 
 // Cluster is the identity of a cluster, and what decides whether it is the host in a meeting.
@@ -66,6 +68,17 @@ func (c Cluster) withNewcomers(more ...Newcomer) Cluster {
 func (r Roster) WithCluster(c Cluster) *Roster {
 	r.Cluster = c
 	return &r
+}
+
+// AfterUnknownStop returns r as it is after a stop of unknown length. Its cluster must not seem younger than
+// nodes that have begun meanwhile. A single node is more likely to have been tried out, and gains nothing.
+func (r *Roster) AfterUnknownStop() *Roster {
+	if r.size() < 2 {
+		return r
+	}
+	c := r.Cluster
+	c.Founded = max(c.Founded-unknownStop, 1)
+	return r.WithCluster(c)
 }
 
 // size is the number of nodes that the cluster of r has had, about.

@@ -62,6 +62,16 @@ func TestWhichClusterIsTheHost(t *testing.T) {
 	}
 }
 
+func TestClusterWithItsClockSetBackPassedForNew(t *testing.T) {
+	for nodes, host := range map[uint64]uint64{1: 1, 2: 2} {
+		stopped, waiting := founded(2, 80_000), founded(1, 50_000)
+		stopped.Cluster.Dated, stopped.Cluster.Members, waiting.Cluster.Members = 10_000, nodes, 4
+		if next, _ := stopped.AfterUnknownStop().Meeting(waiting, 90_000); next.Cluster.ID != host {
+			t.Errorf("%d nodes: %+v", nodes, next.Cluster)
+		}
+	}
+}
+
 func TestMemberThatLostItsMemoryIsNoNewcomer(t *testing.T) {
 	cluster, reborn := founded(5, 10_000).WithClusterNodes(2), founded(2, 50_000)
 	for own, other := range map[*Roster]*Roster{cluster: reborn, reborn: cluster} {

@@ -121,7 +121,7 @@ func horizonOf(now int64, b, other *Branch, covered func(Term) bool, rules *Rule
 		h.timed = b.Restored
 		rules.add(RuleAnyTime)
 	case b.untimed(now) && !other.Stored: // what was changed since other came back counts in any case
-		h = from(min(b.Born, other.Restored, other.stoodInFor(b)))
+		h = from(min(b.Born, other.cameBack(), other.stoodInFor(b)))
 	default:
 		// A stand-in may have restarted with a wrong clock. Its times are still right among themselves.
 		h = from(min(b.Born, other.stoodInFor(b)))
@@ -202,7 +202,7 @@ func (b *Branch) outlived(other *Branch) bool {
 	ended := func(t Term) bool { return b.gapOf(t.Process) >= 0 || b.sawEnd(t.Process) }
 	// Members that restart in quick succession may never account for it. But it had stopped before they did.
 	s := other.stop()
-	return other.Restored != 0 && slices.ContainsFunc(other.Terms, ended) || s != nil && s.Quiet && slices.ContainsFunc(s.Members, b.sawEnd)
+	return other.cameBack() != 0 && slices.ContainsFunc(other.Terms, ended) || s != nil && s.Quiet && slices.ContainsFunc(s.Members, b.sawEnd)
 }
 
 // sawEnd tells whether a process had ended when the warm file of b's node was written.

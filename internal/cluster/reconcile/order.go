@@ -11,10 +11,10 @@ import (
 // length of a stop is known only from the wall clock. So they count against every entry, unless the
 // order follows from the ends of processes:
 //
-//   - A branch was opened in the place of the file's process, and held by one of its members.
+//   - A branch was opened in the place of the file's process, by one of its members.
 //   - A branch was born after that process, or one of those members, had ended.
 //
-// Members prove that only if the process suspected none of them. Then it had no split to outlive them in.
+// A member proves that only if the process did not suspect it. Then there was no split to outlive it in.
 //
 // Both facts stay with a branch through merges and restarts: Filed says which files its oldest changes
 // come from, and History.After what had ended before its birth.
@@ -29,15 +29,15 @@ const (
 // Ending is what orders the changes of a process that has left a warm file.
 type Ending struct {
 	Process uint64
-	Members []uint64 // that ran until its stop; none if it suspected any
+	Members []uint64 // that ran until its stop, and that it did not suspect
 }
 
-// Ending returns what the branches of the stop's file have to remember of it.
-func (s *Stop) Ending() *Ending {
-	if !s.Quiet {
-		return &Ending{Process: s.Process}
+// Ending returns what the branches of the file of r.Last have to remember of that stop.
+func (r *Roster) Ending() *Ending {
+	if !r.Last.Quiet {
+		return &Ending{r.Last.Process, r.Reached}
 	}
-	return &Ending{s.Process, s.Members}
+	return &Ending{r.Last.Process, r.Last.Members}
 }
 
 // Filed says that all changes in a log up to a time come from one warm file. The zero value says nothing.
@@ -69,7 +69,7 @@ func (h *History) files() []Filed {
 // followsUntil returns the time up to which the changes of other were made before all entries of b; or 0.
 func (b *Branch) followsUntil(other *Branch) (until int64) {
 	for _, f := range other.files() {
-		if !b.follows(f.Ending) {
+		if !b.follows(f.Ending, nil) {
 			break
 		}
 		until = f.Until
@@ -92,49 +92,41 @@ func (r *Roster) Finished() []uint64 {
 
 // filed is the latest file that the log of b comes from.
 func (b *Branch) filed() Filed {
-	if s := b.stop(); s != nil {
-		return Filed{Ending: s.Ending(), Until: never - 1}
+	if b.stop() != nil {
+		return Filed{Ending: b.Roster.Ending(), Until: never - 1}
 	}
 	return b.Filed
 }
 
 // replaced returns the gap by which b was opened in the place of a process, after that had stopped among
-// its members; nil if there is none.
-func (b *Branch) replaced(e *Ending) *Gap {
+// its members; nil if there is none. s is that stop, if the file is still at hand.
+func (b *Branch) replaced(e *Ending, s *Stop) *Gap {
 	if e == nil {
 		return nil
 	}
 	i := b.gapOf(e.Process)
+	if i < 0 {
+		return nil
+	}
+	opener := b.Gaps[i].Successor
+	// One that the process never heard of has come after it, if a member has taken the branch from there.
+	stranger := opener == 0 || s != nil && !slices.Contains(s.Members, opener) && !slices.Contains(s.SeenEnded, opener)
 	member := func(t Term) bool { return slices.Contains(e.Members, t.Process) }
-	if i < 0 || !slices.Contains(e.Members, b.Gaps[i].Successor) && !slices.ContainsFunc(b.Terms, member) {
-		return nil
+	if slices.Contains(e.Members, opener) || stranger && slices.ContainsFunc(b.Terms, member) {
+		return &b.Gaps[i]
 	}
-	return &b.Gaps[i]
+	return nil
 }
 
-// replacedByReached is replaced for the warm file of a process that suspected some members. One of the
-// others must have opened b.
-func (b *Branch) replacedByReached(file *Branch) *Gap {
-	s := file.stop()
-	if s == nil {
-		return nil
-	}
-	i := b.gapOf(s.Process)
-	if i < 0 || !slices.Contains(file.Roster.Reached, b.Gaps[i].Successor) {
-		return nil
-	}
-	return &b.Gaps[i]
-}
-
-// follows tells whether all entries of b were written after a process had stopped.
-func (b *Branch) follows(e *Ending) bool {
+// follows tells whether all entries of b were written after a process had stopped. s is as for replaced.
+func (b *Branch) follows(e *Ending, s *Stop) bool {
 	if e == nil {
 		return false
 	}
 	if slices.Contains(b.After, e.Process) || intersect(b.After, e.Members) {
 		return true
 	}
-	g := b.replaced(e)
+	g := b.replaced(e, s)
 	return g != nil && g.precedesEntries()
 }
 
@@ -142,18 +134,16 @@ func (b *Branch) follows(e *Ending) bool {
 func (g *Gap) precedesEntries() bool { return g.Due == 0 || g.Copied && !g.Withheld && !g.Mixed }
 
 // followsFile tells whether other comes from a warm file, and all entries of b were written after that.
-// If its process suspected a member, that one may have opened b in a split. So only the others may have held b.
 func (b *Branch) followsFile(other *Branch) bool {
-	if other.Stored && b.follows(other.filed().Ending) {
-		return true
+	return other.Stored && b.follows(other.filed().Ending, other.stop())
+}
+
+// cameBack is when the log of b has last come out of a warm file; 0 if it never has.
+func (b *Branch) cameBack() int64 {
+	if files := b.files(); b.Restored == 0 && len(files) > 0 { // no entry has come with it
+		return files[len(files)-1].Until + 1
 	}
-	s := other.stop()
-	if s == nil || len(b.Terms) == 0 || len(b.Terms) == MaxTerms {
-		return false
-	}
-	unreached := func(t Term) bool { return !slices.Contains(other.Roster.Reached, t.Process) }
-	i := b.gapOf(s.Process)
-	return i >= 0 && b.Gaps[i].precedesEntries() && !slices.ContainsFunc(b.Terms, unreached)
+	return b.Restored
 }
 
 // withLaterWrites is for a branch that was opened in the place of other's file, and has got older entries
@@ -161,7 +151,7 @@ func (b *Branch) followsFile(other *Branch) bool {
 // from timed on.
 func (b *Branch) withLaterWrites(other *Branch, timed int64) *Branch {
 	filed := other.filed()
-	g := cmp.Or(b.replaced(filed.Ending), b.replacedByReached(other))
+	g := b.replaced(filed.Ending, other.stop())
 	if g == nil || anyChange(&other.Changes, func(at int64) bool { return at > filed.Until }) {
 		return b
 	}

@@ -62,13 +62,20 @@ func TestOldChangesRemovedLaterWrites(t *testing.T) {
 		}, "78"},
 		{"by a stranger to it", func(b, o *Branch) {
 			standIn(b, o)
-			b.Terms = []Term{Final(30)}
+			b.Terms, b.Born = []Term{Final(30)}, 100
 		}, "8"},
+		{"then the times tell, though the file has brought no entries", func(b, o *Branch) {
+			standIn(b, o)
+			b.Terms, b.Born = []Term{Final(30)}, 450
+		}, "78"},
 		{"ours was born after its end", func(b, _ *Branch) { b.After = []uint64{10} }, "78"},
 		{"after the end of its member", func(b, _ *Branch) { b.After = []uint64{20} }, "78"},
 		{"which it had suspected", func(b, o *Branch) {
-			b.After, o.Filed.Ending = []uint64{20}, (&Stop{Process: 10, Members: []uint64{20}}).Ending()
+			b.After, o.Filed.Ending = []uint64{20}, (&Roster{Last: Stop{Process: 10, Members: []uint64{20}}}).Ending()
 		}, "8"},
+		{"but for another member", func(b, o *Branch) {
+			b.After, o.Filed.Ending = []uint64{20}, (&Roster{Last: Stop{Process: 10, Members: []uint64{20, 30}}, Reached: []uint64{20}}).Ending()
+		}, "78"},
 		{"changes since its return count", func(b, o *Branch) {
 			b.After, o.Changes.Keys = []uint64{10}, append(o.Changes.Keys, engine.Change{Fingerprint: 8, At: 501})
 		}, "7"},
@@ -141,7 +148,7 @@ func TestChangesOfTwoFilesRemovedLaterWrites(t *testing.T) {
 // TestSuspicionOfAThirdRemovedLaterWrites: process 10 stopped while it suspected 30. Its clock was set back since.
 func TestSuspicionOfAThirdRemovedLaterWrites(t *testing.T) {
 	for holder, want := range map[uint64]string{20: "78", 30: "8"} {
-		standIn := Branch{History: History{Born: 100, Terms: []Term{{holder, 1}, {40, 1}}, Gaps: []Gap{{Holder: Term{10, 1}, At: 100}}}, Entries: 2}
+		standIn := Branch{History: History{Born: 100, Terms: []Term{{holder, 1}, {40, 1}}, Gaps: []Gap{{Holder: Term{10, 1}, At: 100, Successor: holder}}}, Entries: 2}
 		file := Branch{History: History{Born: 1}, Stored: true, Changes: engine.Changes{Keys: setAt(7, 400)},
 			Roster: &Roster{Last: Stop{Process: 10, Members: []uint64{20, 30, 40}}, Reached: []uint64{20, 40}}}
 		if _, results := Merge(1000, []Branch{standIn, file}, nil); kept(results[0]) != want {
