@@ -16,6 +16,8 @@ import (
 const (
 	// settleWithin is how long a site may take after the last act. Joins and drains take turns.
 	settleWithin = 4 * time.Minute
+	// reportLag is how long after a cut the figures of a member may still be missing from status.
+	reportLag = 3 * time.Second
 	// hotLost and coldLost are the shares that a full cache may lose between two audits: of the
 	// hot set whatever the operators do, and of the rest if they only restart nodes with directories.
 	hotLost  = 0.05
@@ -183,6 +185,12 @@ func (s *site) fades() bool {
 // checkStatus looks whether `cluster status` mentions what is going on.
 func (w *world) checkStatus(entry *process) {
 	s := entry.machine.site
+	w.mu.Lock()
+	healed := w.faults.healed
+	w.mu.Unlock()
+	if time.Since(healed) < reportLag {
+		pass(reportLag - time.Since(healed))
+	}
 	w.mu.Lock()
 	faded, cut := s.fades(), w.link.cut
 	w.mu.Unlock()

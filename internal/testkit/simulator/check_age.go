@@ -38,6 +38,9 @@ func (w *world) checkAge(k *key, value string, read *call) {
 			continue
 		}
 		why := w.excuseAge(c, read)
+		if why == "" && !c.backdated.IsZero() && v.by != c.by && !v.to.Before(c.backdated) {
+			why = "changed on both sides of a split, in which a node has restarted with its clock set ahead"
+		}
 		if why == "" {
 			w.reportKey(k, "old", "%s returns the value that %s got at %s on %s, in spite of the %s at %s on %s",
 				read.by, k, w.stamp(v.from), v.by, c.what, w.stamp(c.from), c.by)
@@ -45,6 +48,22 @@ func (w *world) checkAge(k *key, value string, read *call) {
 		}
 		w.result.Counts["excused, old: "+why]++
 		read.by.machine.site.oldSeen = read.from
+	}
+}
+
+// backdate follows the start of a process whose clock is ahead of that of its warm file, in a split. w.mu is held.
+func (w *world) backdate(p *process) {
+	s := p.machine.site
+	if !s.split {
+		return
+	}
+	began := s.splits[len(s.splits)-1].from
+	for _, k := range w.keys {
+		for _, c := range k.changes {
+			if !c.to.Before(began) && p.knows(c) {
+				c.backdated = began
+			}
+		}
 	}
 }
 

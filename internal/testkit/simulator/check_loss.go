@@ -222,8 +222,9 @@ func (w *world) noteStart(p *process) {
 		if p.clock-before.clock+before.missed > listedFor {
 			w.excuse(s, "a wall clock far ahead let the list of changes in a warm file expire", onlyFiled)
 		}
-		if s.apart() {
-			s.skipped += max(0, p.clock-before.clock)
+		if s.apart() && p.clock > before.clock {
+			s.skipped += p.clock - before.clock
+			w.backdate(p)
 		}
 	}
 }

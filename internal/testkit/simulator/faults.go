@@ -7,8 +7,9 @@ import (
 
 // faults is what is wrong with the network. world.mu guards it.
 type faults struct {
-	cuts map[[2]*machine]bool // from, to; true: only in that direction
-	loss int
+	cuts   map[[2]*machine]bool // from, to; true: only in that direction
+	loss   int
+	healed time.Time // when the latest of them ended
 }
 
 // cut makes a black hole between two groups of machines.
@@ -51,7 +52,9 @@ func (w *world) heal() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	had := len(w.faults.cuts) > 0 || w.faults.loss > 0
-	w.faults = faults{}
+	if had {
+		w.faults = faults{healed: time.Now()}
+	}
 	w.applyFaults()
 	return had
 }

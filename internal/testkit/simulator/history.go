@@ -71,6 +71,8 @@ type change struct {
 	fades   time.Time // from when a copy of it may be gone; zero: it is none
 	filed   bool      // it has been in a warm file only, and was not seen since
 	untimed bool      // it has been in a warm file while the wall clock was changed
+	// backdated is the beginning of the split in which it was made, if its node has then restarted with its clock set ahead.
+	backdated time.Time
 }
 
 func (c *change) site() *site { return c.by.machine.site }
