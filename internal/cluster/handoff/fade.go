@@ -10,6 +10,7 @@ type fading struct {
 	reconcile.Fade
 	done     float64 // 0 to 1
 	withheld int64   // see reconcile.History.Withheld
+	spares   int64   // see reconcile.History.SparesFrom
 }
 
 // setHistory gives a slot the history of its branch; nil: there is none here.
@@ -20,7 +21,7 @@ func (b *Barrier) setHistory(slot uint16, h *reconcile.History) {
 	if h != nil {
 		if f, ok := h.Fade(); ok {
 			f.Start = min(max(f.Start, b.millis()), f.Due-1)
-			b.fading[slot] = fading{Fade: f, withheld: h.Withheld(b.millis())}
+			b.fading[slot] = fading{Fade: f, withheld: h.Withheld(b.millis()), spares: h.SparesFrom()}
 			b.doubting()
 		}
 	}
@@ -39,8 +40,8 @@ func (b *Barrier) Tick() (dropped bool, since int64) {
 	b.tickRoster()
 	now := b.millis()
 	for slot, f := range b.fading {
-		if since == 0 || f.Before < since {
-			since = f.Before
+		if since == 0 || f.spares < since {
+			since = f.spares
 		}
 		if to := float64(now-f.Start) / float64(f.Due-f.Start); to >= min(f.done+fadeStep, 1) {
 			b.fade(slot, f, to)

@@ -80,6 +80,20 @@ func (h *History) Withheld(now int64) (before int64) {
 // doubtedBefore returns the time before which entries fade or are withheld; 0: none are.
 func (h *History) doubtedBefore() int64 { return h.Withheld(never) }
 
+// SparesFrom returns the earliest time from which some doubt spares the writes of clients; 0 if there is no doubt.
+// They must stay in the log, since the later doubts may be cleared.
+func (h *History) SparesFrom() (first int64) {
+	if h.Unverified.Due != 0 {
+		first = h.Unverified.Before
+	}
+	for _, g := range h.Gaps {
+		if g.Due != 0 && (first == 0 || g.At < first) {
+			first = g.At
+		}
+	}
+	return first
+}
+
 // Fade says that the entries written before a time go, evenly between Start and Due.
 type Fade struct{ Before, Start, Due int64 }
 

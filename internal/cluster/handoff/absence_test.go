@@ -3,6 +3,9 @@ package handoff
 import (
 	"slices"
 	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 )
 
 // TestMemberThatNeverGotItsSlotWasAwaitedForEver: node 1 is cut off before it can ask.
@@ -31,5 +34,20 @@ func TestStopRightAfterASplitPassedForQuiet(t *testing.T) {
 		if r.Last.Quiet != settled || reached(1) || reached(2) == settled {
 			t.Errorf("settled %v: %+v", settled, r)
 		}
+	}
+}
+
+// TestFreezeMadeTheLogForgetWritesInAWithheldSlot: the doubt about the freeze may be cleared, and the earlier one stay.
+func TestFreezeMadeTheLogForgetWritesInAWithheldSlot(t *testing.T) {
+	w := newWorld(1, 1)
+	w.adopt(0, targets([]int{0}, []int{0}))
+	b := w.barriers[0]
+	stopped := b.millis()
+	h := b.history[0].With(reconcile.Gap{Holder: reconcile.Final(9), At: stopped, Due: stopped + reconcile.FadeFor.Milliseconds(), Withheld: true})
+	b.setHistory(0, &h)
+	*w.clock += time.Minute.Milliseconds()
+	b.Recheck(30 * time.Second)
+	if _, since := b.Tick(); since != stopped {
+		t.Errorf("writes are kept from %d, want %d", since, stopped)
 	}
 }
