@@ -108,7 +108,15 @@ func (r *Roster) Meeting(o *Roster, now int64) (next *Roster, joined bool) {
 func (r *Roster) sameCluster(o *Roster) bool {
 	_, ours := r.Cluster.Newcomer(o.Cluster.ID)
 	_, theirs := o.Cluster.Newcomer(r.Cluster.ID)
-	return r.Cluster.ID == o.Cluster.ID || !ours && !theirs && intersect(r.ClusterNodes, o.ClusterNodes)
+	related := intersect(r.ClusterNodes, o.ClusterNodes) && !r.hasLostNodeTo(o) && !o.hasLostNodeTo(r)
+	return r.Cluster.ID == o.Cluster.ID || !ours && !theirs && related
+}
+
+// hasLostNodeTo tells whether the nodes that r shares with o were tried out in r, and have joined o without
+// their memory. Then r is younger, has sought no other cluster, and has nodes that o has never had.
+func (r *Roster) hasLostNodeTo(o *Roster) bool {
+	unknown := func(node uint64) bool { return !slices.Contains(o.ClusterNodes, node) }
+	return r.Cluster.Private && r.Cluster.Founded > o.Cluster.Founded+clearlyLater && slices.ContainsFunc(r.ClusterNodes, unknown)
 }
 
 // united returns c with what another process knows of the same cluster.

@@ -72,6 +72,18 @@ func TestClusterWithItsClockSetBackPassedForNew(t *testing.T) {
 	}
 }
 
+// TestTriedNodeWithoutADirectoryMadeTwoClustersPassForOne: node 3 was tried out with node 1, and has joined first.
+func TestTriedNodeWithoutADirectoryMadeTwoClustersPassForOne(t *testing.T) {
+	tried, cluster := founded(1, 50_000).WithClusterNodes(3), founded(2, 10_000).WithClusterNodes(3)
+	tried.Cluster.Private = true
+	if next, joined := tried.Meeting(cluster, 90_000); !joined || next.Cluster.ID != 2 {
+		t.Errorf("%+v", next.Cluster)
+	}
+	if next, _ := cluster.Meeting(tried, 90_000); len(next.Cluster.Newcomers) != 1 {
+		t.Errorf("%+v", next.Cluster)
+	}
+}
+
 func TestMemberThatLostItsMemoryIsNoNewcomer(t *testing.T) {
 	cluster, reborn := founded(5, 10_000).WithClusterNodes(2), founded(2, 50_000)
 	for own, other := range map[*Roster]*Roster{cluster: reborn, reborn: cluster} {
