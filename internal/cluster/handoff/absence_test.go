@@ -51,3 +51,12 @@ func TestFreezeMadeTheLogForgetWritesInAWithheldSlot(t *testing.T) {
 		t.Errorf("writes are kept from %d, want %d", since, stopped)
 	}
 }
+
+// TestFileLackedTheSlotsThatASilentMemberHeldUp: node 2 has agreed, and will name this process as their holder.
+func TestFileLackedTheSlotsThatASilentMemberHeldUp(t *testing.T) {
+	b := newWorld(3, 1).barriers[0]
+	b.Adopt(targets([]int{0, 1, 2}, []int{0}))
+	if r := b.Save(Parting{}); len(r.Parts) != 1 || !r.Parts[0].Covers(reconcile.Final(b.self.Process())) {
+		t.Errorf("%+v", r.Parts)
+	}
+}

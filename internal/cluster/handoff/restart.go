@@ -31,7 +31,7 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 			stop.Members = append(stop.Members, m.Process())
 		}
 	}
-	b.parkUnopened()
+	b.parkUnopened(!how.Quiet)
 	b.Retire()
 	r := &reconcile.Inventory{Now: b.millis(), Started: b.thereSince(b.started, b.roster), Roster: b.roster.WithClusterNodes(b.triedNodes()...).Stopping(stop),
 		Parts: make([]reconcile.Part, 0, min(len(b.parked)+len(b.exported)+len(b.leftOver), len(b.history)))} // growing would leave 20 MB of garbage
@@ -77,9 +77,10 @@ func (b *Barrier) afterSplit(how Parting) Parting {
 	return how
 }
 
-// parkUnopened gives a branch to the slots that this node was about to take over from a vanished holder.
-// Members that have agreed take it for their holder, and only its file can tell them that it changed nothing.
-func (b *Barrier) parkUnopened() {
+// parkUnopened gives a branch to the slots that this node was about to take over from a vanished holder, or
+// to all of them if it suspects a member. Those that have agreed take it for their holder, and only its file can
+// tell them that it changed nothing. The branch names the holder before in its place.
+func (b *Barrier) parkUnopened(suspects bool) {
 	blank := b.blankHistory()
 	b.gained.Each(func(slot uint16) {
 		_, exported := b.exported[slot]
@@ -87,11 +88,18 @@ func (b *Barrier) parkUnopened() {
 		if b.history[slot] != nil || exported || left || len(b.unmerged[slot].parts) > 0 {
 			return
 		}
+		before := b.holders.of[slot]
 		if gone, ok := b.holders.replace(slot, b.self, b.lastAsk, b.cur, b.now()); ok {
-			h := blank.With(reconcile.Gap{Holder: gone, At: blank.Born})
-			b.setHistory(slot, &h)
-			b.parked[slot] = parkedSlot{since: b.now()}
+			before = gone
+		} else if !suspects {
+			return
 		}
+		h := blank
+		if before.Process != 0 && before.Process != b.self.Process() {
+			h = new(blank.With(reconcile.Gap{Holder: before, At: blank.Born}))
+		}
+		b.setHistory(slot, h)
+		b.parked[slot] = parkedSlot{since: b.now()}
 	})
 }
 
