@@ -182,7 +182,8 @@ func TestOldFileHidWritesAfterACrash(t *testing.T) {
 		file := Branch{History: History{Born: 1}.Resumed(1, 80, 90), Entries: 2, Stored: true, Changes: engine.Changes{Keys: setAt(7, written)}}
 		standIn := Branch{History: History{Born: 50, Gaps: []Gap{{Holder: Term{3, 1}, At: 50}}}, Entries: 2}
 		h, _ := Merge(100, []Branch{file, standIn}, nil)
-		if h, _ = h.Verified(new(Roster), 100); h.Withheld(100) != want {
+		h, _ = h.Verified(new(Roster), 100)
+		if h.Withheld(100) != want {
 			t.Errorf("written at %d: %+v", written, h)
 		}
 	}
