@@ -59,6 +59,7 @@ func (n *Node) recheck(stood time.Duration) {
 	defer cancel()
 	before := n.barrier.Counts().Suspensions
 	n.barrier.Recheck(stood)
+	n.gate.Note()
 	await.Until(ctx, n.barrier.Changed, func() bool { return !n.barrier.Counts().Unconfirmed })
 	if n.barrier.Counts().Suspensions > before {
 		n.log.Warn("this node was away and others have taken its slots over; it rejoins and keeps every entry that they did not change",

@@ -173,6 +173,11 @@ func (n *Node) release(from topology.NodeID, args [][]byte, w *resp.Writer) {
 		return
 	}
 	n.spareToGive(&q)
+	// After a standstill, its slots would pass for sound. A refusal would make an asker that has stood still too suspend.
+	if n.gate.Unnoted() {
+		w.Error("TRYAGAIN this node has stood still")
+		return
+	}
 	answer := n.barrier.Release(q)
 	if answer.Why != "" || len(q.Ranges) == 0 {
 		n.compare(from, args[1])

@@ -36,6 +36,7 @@ type Gate struct {
 	until       atomic.Int64 // gateOpen while there are no others
 	heard       atomic.Int64 // the last answer of any peer
 	isolated    atomic.Bool  // nobody has answered for so long that the others may do without this node
+	noted       atomic.Bool  // see Note
 	standstills atomic.Uint64
 
 	mu      sync.Mutex
@@ -110,8 +111,21 @@ func (g *Gate) renew() (stood time.Duration) {
 		return stood
 	default:
 		g.open(int64(elapsed + g.limit))
+		g.noted.Store(false)
 	}
 	return 0
+}
+
+// Note says that the slots of this node are marked with the standstill for which the gate has closed.
+func (g *Gate) Note() { g.noted.Store(true) }
+
+// Unnoted tells whether there was a standstill of which the slots know nothing yet. That ends in a moment.
+func (g *Gate) Unnoted() bool {
+	if g.Passed() || g.noted.Load() {
+		return false
+	}
+	g.wake.Notify()
+	return true
 }
 
 // Contact says that a peer has answered.

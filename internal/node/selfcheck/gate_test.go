@@ -60,6 +60,27 @@ func TestGate(t *testing.T) {
 	step("a late answer", 0, g.Contact, true)
 }
 
+// TestSlotWasHandedOverBeforeItsFreezeWasNoted: a member's question is faster than the timer, each time.
+func TestSlotWasHandedOverBeforeItsFreezeWasNoted(t *testing.T) {
+	var m manual
+	g := NewGate(m.clock(), 0)
+	g.Arm(true)
+	for range 2 {
+		if g.Unnoted() {
+			t.Error("it has not stood still")
+		}
+		m.at = m.at.Add(time.Minute)
+		if !g.Unnoted() || g.renew() == 0 || !g.Unnoted() {
+			t.Error("the standstill passes for noted")
+		}
+		g.Note()
+		if g.Unnoted() || g.Passed() {
+			t.Error("members must get answers now, and clients not yet")
+		}
+		g.renew()
+	}
+}
+
 // A contact within the limit costs next to nothing, and allocates nothing.
 func TestGateAllocatesNothing(t *testing.T) {
 	g := NewGate(NewClock(nil), 0)
