@@ -77,7 +77,9 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 		return nil
 	}
 	if stood > 0 && b.owning {
-		b.markStopped(b.millis() - stood.Milliseconds())
+		since := b.millis() - stood.Milliseconds()
+		b.noteStandstill(since)
+		b.markStopped(since)
 	}
 	b.mergeReported()
 	b.rechecking, b.suspended = true, false
@@ -86,7 +88,7 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 
 // suspend stops serving until every member has agreed anew.
 func (b *Barrier) suspend() []Ask {
-	b.suspended = true
+	b.suspended, b.objected = true, b.now()
 	b.counts.Suspensions++
 	b.parkAll()
 	return b.askEverybody()

@@ -60,3 +60,77 @@ func TestFileLackedTheSlotsThatASilentMemberHeldUp(t *testing.T) {
 		t.Errorf("%+v", r.Parts)
 	}
 }
+
+// TestMemberThatWasJustTakenForDeadOrderedAFile: it may only be cut off, and have written before this stop.
+func TestMemberThatWasJustTakenForDeadOrderedAFile(t *testing.T) {
+	_, b, _ := giver()
+	b.Release(askOf(5))
+	b.Adopt(targets([]int{0, 2}, []int{2}))
+	r := b.Save(Parting{Quiet: true}).Roster
+	cutOff := Peer{nodeID(1), 1}.Process()
+	if !slices.Contains(r.Last.Members, cutOff) || !slices.Equal(r.Ending().Members, []uint64{Peer{nodeID(2), 1}.Process()}) {
+		t.Errorf("%+v", r)
+	}
+}
+
+// TestSlotsFadedAfterAFreezeThoughAllFilesWereBack: both members saved before they could confirm anything.
+func TestSlotsFadedAfterAFreezeThoughAllFilesWereBack(t *testing.T) {
+	w := newWorld(3, 1)
+	b := w.barriers[0]
+	b.Adopt(targets([]int{0}, []int{0}))
+	b.Adopt(targets([]int{0, 1, 2}, []int{0}))
+	*w.clock += time.Minute.Milliseconds()
+	b.Recheck(30 * time.Second)
+	for node := 1; node <= 2; node++ {
+		if b.Counts().Fading != 1 {
+			t.Fatalf("nothing fades before node %d is back", node)
+		}
+		last := reconcile.Stop{Process: Peer{nodeID(node), 1}.Process(), Members: []uint64{b.self.Process()}, Back: b.millis()}
+		b.noteInventory(Peer{nodeID(node), 2}, &Answer{Inventory: &reconcile.Inventory{Started: 1, Roster: &reconcile.Roster{Last: last}}})
+	}
+	if b.Counts().Fading != 0 {
+		t.Errorf("%+v", b.history[0])
+	}
+}
+
+// TestDrainWaitedForSlotsThatNobodyOwns: the others have left as well.
+func TestDrainWaitedForSlotsThatNobodyOwns(t *testing.T) {
+	b := newWorld(1, 1).barriers[0]
+	b.Adopt(targets([]int{0}, []int{0}))
+	b.parkAll()
+	nobody := targets([]int{0}, []int{0})
+	nobody.Hash, nobody.Owner = nobody.Hash+1, []uint16{NoOwner}
+	b.Adopt(nobody)
+	if c := b.Counts(); c.Lost != 0 {
+		t.Errorf("%+v", c)
+	}
+}
+
+// TestNodeThatWasCutOffForgotWhoHeldItsNewSlot: it waits for node 1 to agree for longer than targets take to settle.
+func TestNodeThatWasCutOffForgotWhoHeldItsNewSlot(t *testing.T) {
+	w, b, _ := giver()
+	b.Release(askOf(5))
+	b.Adopt(targets([]int{0, 1, 2}, []int{0}))
+	*w.clock += settleAfter.Milliseconds()
+	b.Tick()
+	if holder := b.holders.of[0].Process; holder != (Peer{nodeID(1), 1}).Process() {
+		t.Errorf("the holder is %x", holder)
+	}
+}
+
+// TestTriedNodeThatGlimpsedItsSeedsPassedForTheCluster: they have stopped before they agreed to anything.
+func TestTriedNodeThatGlimpsedItsSeedsPassedForTheCluster(t *testing.T) {
+	b := newWorld(3, 1).barriers[0]
+	b.Adopt(targets([]int{0}, []int{0}))
+	b.Adopt(targets([]int{0, 1, 2}, []int{0}))
+	b.Adopt(targets([]int{0}, []int{0}))
+	b.Tick()
+	if c := b.roster.Cluster; c.Complete || c.Members != 1 {
+		t.Errorf("%+v", c)
+	}
+	b.tried(Peer{nodeID(1), 2})
+	b.Tick()
+	if c := b.roster.Cluster; !c.Complete {
+		t.Errorf("after one of them has agreed: %+v", c)
+	}
+}

@@ -92,9 +92,10 @@ type Barrier struct {
 	started    int64      // see reconcile.Inventory
 	stopped    int64      // when the previous process ended in a cluster, until this one owns slots
 	survivors  []survivor // the two oldest that have agreed since markStopped: none confirms itself
-	rechecking bool       // from Recheck until every member has agreed
-	rechecked  time.Time  // when the latest Recheck began
-	suspended  bool       // a member has objected since
+	standstill standstill
+	rechecking bool      // from Recheck until every member has agreed
+	rechecked  time.Time // when the latest Recheck began
+	suspended  bool      // a member has objected since
 
 	verifier
 	keeping bool // the process is stopping, and what nobody takes goes to its warm file
@@ -132,7 +133,10 @@ func (b *Barrier) Counts() Counts {
 		}
 	}
 	for slot, p := range b.parked {
-		if b.exportable(p) && !b.gained.Has(slot) {
+		if !b.exportable(p) || b.gained.Has(slot) {
+			continue
+		}
+		if _, owned := b.cur.owner(slot); owned { // else nobody will ask for it
 			c.Lost++
 		}
 	}

@@ -35,6 +35,14 @@ func (b *Barrier) triedNodes() (nodes []uint64) {
 	return nodes
 }
 
+// triedCount is the number of triedNodes.
+func (b *Barrier) triedCount() int {
+	if slices.Contains(b.untried, b.self) {
+		return len(b.cur.Members) - len(b.untried) + 1
+	}
+	return len(b.cur.Members) - len(b.untried)
+}
+
 func isPrivate(p reconcile.Part) bool { return p.Private != 0 }
 
 // meetCluster takes the cluster of a member's agreement.
@@ -109,10 +117,11 @@ func (b *Barrier) tickCluster() {
 		return
 	}
 	c := was
-	c.Members = max(c.Members, uint64(len(b.cur.Members)))
-	c.Complete = c.Complete || b.owning && !b.seeking
+	c.Members = max(c.Members, uint64(b.triedCount()))
+	seeking := b.seeking || len(b.glimpsed) > 0
+	c.Complete = c.Complete || b.owning && !seeking
 	c.Proven = c.Proven || b.now().Sub(b.born) >= reconcile.ProvenAfter
-	if c.Private && !b.seeking && b.holders.settled() { // it has found the cluster that it seeks now
+	if c.Private && !seeking && b.holders.settled() { // it has found the cluster that it seeks now
 		c.Private = false
 		b.endPrivacy()
 	}

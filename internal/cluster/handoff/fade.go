@@ -36,7 +36,7 @@ func (b *Barrier) Tick() (dropped bool, since int64) {
 	if b.cur == nil || b.retired {
 		return false, 0
 	}
-	b.holders.tick(b.cur, b.now(), b.slots.Serving)
+	b.holders.tick(b.cur, b.self, b.now(), b.slots.Serving)
 	b.tickRoster()
 	now := b.millis()
 	for slot, f := range b.fading {

@@ -81,8 +81,8 @@ func (h *holders) names(process uint64, served func(slot uint16) bool, sure bool
 func (h *holders) settled() bool { return h.adopted.IsZero() }
 
 // tick forgets old losses, and members that were promised a slot and never got it. A slot that is still
-// served here has not reached its owner.
-func (h *holders) tick(t *Targets, now time.Time, served func(slot uint16) bool) {
+// served here has not reached its owner, and neither has one that self still waits for.
+func (h *holders) tick(t *Targets, self Peer, now time.Time, served func(slot uint16) bool) {
 	if now.Sub(h.lostAt) > lostFor {
 		h.lost = nil
 	}
@@ -91,7 +91,8 @@ func (h *holders) tick(t *Targets, now time.Time, served func(slot uint16) bool)
 	}
 	h.adopted = time.Time{}
 	for slot, old := range h.of {
-		if owner, ok := t.ownerPeer(uint16(slot)); ok && h.alive[old.Process] && old.Process != owner.Process() && !served(uint16(slot)) {
+		owner, ok := t.ownerPeer(uint16(slot))
+		if ok && owner != self && h.alive[old.Process] && old.Process != owner.Process() && !served(uint16(slot)) {
 			h.of[slot] = reconcile.Term{Process: owner.Process()}
 		}
 	}

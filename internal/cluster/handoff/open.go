@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
-	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // wakeEvery is after how many opened slots the requests that wait are woken.
@@ -38,6 +37,7 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 		inventory = b.legacyInventory(from, a)
 	}
 	b.confirmBy(from, b.thereSince(inventory.Started, inventory.Roster))
+	b.confirmByFile(from, inventory.Roster)
 	b.hear(from, inventory)
 	b.slots.RecentPurges(inventory.RecentPurges)
 	if b.unmerged == nil {
@@ -168,6 +168,10 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	afresh := b.history[slot] == nil
 	parts, local, inSync := b.gather(slot)
 	for i := range parts {
+		if parts[i].CorrectTimes(b.roster) && i == local {
+			b.slots.Changed(slot, true)
+			b.slots.AddChanges(slot, parts[i].Changes)
+		}
 		b.count(parts[i].Admit(parts[i].Roster, b.roster))
 	}
 	b.flushed.overtake(b, parts)
@@ -200,11 +204,8 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	}
 	sources := sourcesOf(parts, results)
 	for i, p := range parts {
-		if p.from != (Export{}) || i != local {
+		if p.from != (Export{}) || i != local || results[i].Retimed {
 			b.slots.AddChanges(slot, branches[i].Changes)
-		}
-		if redated := results[i].Redated; redated != nil {
-			b.slots.AddChanges(slot, engine.Changes{Keys: redated})
 		}
 		if !slices.Contains(sources, i) && p.from != (Export{}) && (!p.legacy || p.from.Ask != 0) {
 			b.slots.Decline(slot, p.from)

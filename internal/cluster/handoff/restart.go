@@ -2,6 +2,7 @@ package handoff
 
 import (
 	"slices"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 )
@@ -35,9 +36,7 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 	b.Retire()
 	r := &reconcile.Inventory{Now: b.millis(), Started: b.thereSince(b.started, b.roster), Roster: b.roster.WithClusterNodes(b.triedNodes()...).Stopping(stop),
 		Parts: make([]reconcile.Part, 0, min(len(b.parked)+len(b.exported)+len(b.leftOver), len(b.history)))} // growing would leave 20 MB of garbage
-	for _, m := range how.Reached {
-		r.Roster.Reached = append(r.Roster.Reached, m.Process())
-	}
+	r.Roster.Reached = b.reached(how, stop.Members)
 	allSafe := true
 	for s, h := range b.history {
 		slot := uint16(s)
@@ -63,18 +62,36 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 	return r
 }
 
+// reached is reconcile.Roster.Reached of a stop among members.
+func (b *Barrier) reached(how Parting, members []uint64) (processes []uint64) {
+	silenced := func(process uint64) bool { return slices.Contains(b.silenced, process) }
+	if how.Quiet && slices.ContainsFunc(members, silenced) {
+		return append([]uint64{b.self.Process()}, slices.DeleteFunc(slices.Clone(members), silenced)...)
+	}
+	for _, m := range how.Reached {
+		processes = append(processes, m.Process())
+	}
+	return processes
+}
+
 // afterSplit counts the members as suspected that have just come back from a split. The branches that they
 // opened meanwhile may not have met those of this node.
 func (b *Barrier) afterSplit(how Parting) Parting {
-	wasApart := func(m Peer) bool { return m != b.self && slices.Contains(b.roster.Ended, m.Process()) }
-	if b.cur == nil || b.now().Sub(b.healed) >= settleAfter {
+	departed := b.departedApart && len(b.departed) > 0
+	if b.cur == nil || !departed && !slices.ContainsFunc(b.cur.Members, b.wasApart) {
 		return how
 	}
 	if how.Quiet {
 		how.Quiet, how.Reached = false, b.cur.Members
 	}
-	how.Reached = slices.DeleteFunc(slices.Clone(how.Reached), wasApart)
+	how.Reached = slices.DeleteFunc(slices.Clone(how.Reached), b.wasApart)
 	return how
+}
+
+// wasApart tells whether a member and this node have taken each other for dead until a moment ago.
+func (b *Barrier) wasApart(m Peer) bool {
+	recent := func(t time.Time) bool { return b.now().Sub(t) < settleAfter }
+	return m != b.self && (recent(b.objected) || recent(b.healed) && slices.Contains(b.roster.Ended, m.Process()))
 }
 
 // parkUnopened gives a branch to the slots that this node was about to take over from a vanished holder, or
@@ -88,15 +105,16 @@ func (b *Barrier) parkUnopened(suspects bool) {
 		if b.history[slot] != nil || exported || left || len(b.unmerged[slot].parts) > 0 {
 			return
 		}
-		before := b.holders.of[slot]
+		before, at := b.holders.of[slot], blank.Born
 		if gone, ok := b.holders.replace(slot, b.self, b.lastAsk, b.cur, b.now()); ok {
-			before = gone
+			// Another may have taken the slot over by now, whose writes since are sound.
+			before, at = gone, min(at, b.holders.lostAt.UnixMilli())
 		} else if !suspects {
 			return
 		}
 		h := blank
 		if before.Process != 0 && before.Process != b.self.Process() {
-			h = new(blank.With(reconcile.Gap{Holder: before, At: blank.Born}))
+			h = new(blank.With(reconcile.Gap{Holder: before, At: at}))
 		}
 		b.setHistory(slot, h)
 		b.parked[slot] = parkedSlot{since: b.now()}
@@ -131,7 +149,7 @@ func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 	filed := reconcile.Filed{Ending: b.roster.Ending(), Until: r.Now}
 	for _, p := range r.Parts {
 		h := p.Refiled(&p.Changes, filed)
-		h.Restored = now
+		h.Restored, h.Saved = now, r.Now
 		if h.Withheld(0) == 0 { // they were served, and have become the cluster's own
 			h.Brought = reconcile.Brought{}
 		}

@@ -61,6 +61,11 @@ func (t *Targets) owner(slot uint16) (topology.NodeID, bool) {
 	return p.ID, ok
 }
 
+// runs tells whether a process is among the members.
+func (t *Targets) runs(process uint64) bool {
+	return slices.ContainsFunc(t.Members, func(m Peer) bool { return m.Process() == process })
+}
+
 // ownerPeer returns the process that owns a slot.
 func (t *Targets) ownerPeer(slot uint16) (Peer, bool) {
 	if int(slot) >= len(t.Owner) || t.Owner[slot] == NoOwner {
@@ -119,8 +124,13 @@ func (t *Targets) anyLeaves() bool {
 	return t.View != nil && slices.ContainsFunc(t.View.Members(), func(m topology.Member) bool { return m.State == topology.Draining })
 }
 
+// leaves tells whether a member is draining.
+func (t *Targets) leaves(id topology.NodeID) bool {
+	i := t.index(id)
+	return t.View != nil && i >= 0 && t.View.Member(i).State == topology.Draining
+}
+
 // staysInDrain tells whether a member is not draining while another is.
 func (t *Targets) staysInDrain(id topology.NodeID) bool {
-	i := t.index(id)
-	return t.anyLeaves() && i >= 0 && t.View.Member(i).State != topology.Draining
+	return t.anyLeaves() && t.index(id) >= 0 && !t.leaves(id)
 }

@@ -13,17 +13,24 @@ type verifier struct {
 	roster *reconcile.Roster
 	// departed are processes that have left the targets, until their slots are taken over.
 	departed []uint64
+	// silenced are those of them that did not leave in good order: they may only be cut off.
+	silenced []uint64
+	// departedApart says that one of them was just back from a split.
+	departedApart bool
 	// partial are members whose latest agreement left out the branches of their warm files.
 	partial []Peer
 	// untried are the members that have neither agreed to this node nor got a slot from it. One that vanishes
 	// then may be from another cluster, and must not make that pass for this one.
 	untried []Peer
+	// glimpsed are the nodes that have vanished so, before this one had met all of its seeds. They are still sought.
+	glimpsed []uint64
 	// older is since when the longest-running member of a release without rosters has been there.
 	older int64
 	saved int64 // when the previous process of this node wrote its file
 
-	born   time.Time // when this process began
-	healed time.Time // when a process last became a member that had been taken for ended
+	born     time.Time // when this process began
+	healed   time.Time // when a process last became a member that had been taken for ended
+	objected time.Time // when a member last refused the slots that this node was serving
 
 	unrevealed      bool // revealVerified has left slots out, which may stay here after all
 	seeking         bool // see reconcile.Recorder.Seeking
@@ -40,25 +47,35 @@ func (b *Barrier) noteDepartures(t *Targets) {
 	if slices.ContainsFunc(t.Members, func(m Peer) bool { return !b.alive(m) && slices.Contains(b.roster.Ended, m.Process()) }) {
 		b.healed = b.now()
 	}
+	b.roster = b.roster.WithoutDepartures(t.runs)
 	for _, m := range b.cur.Members {
 		if !slices.Contains(t.Members, m) && m != b.self {
+			b.roster = b.roster.WithDepartures(reconcile.Departure{Process: m.Process(), SeenBy: b.self.Process(), At: b.millis()})
+			b.departedApart = b.departedApart && len(b.departed) > 0 || b.wasApart(m)
 			b.departed = append(slices.Clip(b.departed), m.Process())
+			if !b.cur.leaves(m.ID) {
+				b.silenced = append(slices.Clip(b.silenced), m.Process())
+			}
 			if b.roster.Cluster.ID == 0 || !slices.Contains(b.untried, m) {
 				b.roster = b.roster.WithClusterNodes(nodeOf(m))
+			} else if !b.roster.Cluster.Complete && len(b.glimpsed) < len(b.cur.Members) {
+				b.glimpsed = append(slices.Clip(b.glimpsed), nodeOf(m))
 			}
 		}
 	}
 	b.untried = slices.DeleteFunc(slices.Clone(t.Members), func(m Peer) bool {
 		return slices.Contains(b.cur.Members, m) && !slices.Contains(b.untried, m)
 	})
-	b.departed = slices.DeleteFunc(slices.Clone(b.departed), func(process uint64) bool {
-		return slices.ContainsFunc(t.Members, func(m Peer) bool { return m.Process() == process })
-	})
+	b.departed = slices.DeleteFunc(slices.Clone(b.departed), t.runs)
+	b.silenced = slices.DeleteFunc(slices.Clone(b.silenced), func(process uint64) bool { return !slices.Contains(b.departed, process) })
 	b.partial = slices.DeleteFunc(slices.Clone(b.partial), func(p Peer) bool { return !slices.Contains(t.Members, p) })
 }
 
 // tried notes that branches have passed between this node and a member.
 func (b *Barrier) tried(member Peer) {
+	if slices.Contains(b.glimpsed, nodeOf(member)) {
+		b.glimpsed = nil // it will tell whose cluster they are
+	}
 	if i := slices.Index(b.untried, member); i >= 0 {
 		b.untried = slices.Delete(slices.Clone(b.untried), i, i+1)
 	}
@@ -85,7 +102,7 @@ func (b *Barrier) hear(from Peer, r *reconcile.Inventory) {
 	b.partial = slices.DeleteFunc(slices.Clone(b.partial), func(p Peer) bool { return p == from })
 	if r.Roster != nil {
 		news := slices.ContainsFunc(r.Roster.Open, b.wasUnaware)
-		b.roster = b.roster.Hearing(r.Roster)
+		b.roster = b.roster.Hearing(r.Roster).WithoutDepartures(b.cur.runs)
 		if news {
 			b.renewEmpty()
 		}

@@ -33,6 +33,7 @@ type Cluster struct {
 	Private  bool // it has branches with History.Private
 	Complete bool // since its last outage, one of its nodes has met all of its seeds
 	Proven   bool // see ProvenAfter
+	Ageless  bool // a stop of unknown length is missing from its age
 }
 
 // Newcomer is a cluster that has joined another, and when they met.
@@ -71,13 +72,14 @@ func (r Roster) WithCluster(c Cluster) *Roster {
 }
 
 // AfterUnknownStop returns r as it is after a stop of unknown length. Its cluster must not seem younger than
-// nodes that have begun meanwhile. A single node is more likely to have been tried out, and gains nothing.
+// nodes that have begun meanwhile. A single node is more likely to have been tried out, and gains no age.
 func (r *Roster) AfterUnknownStop() *Roster {
-	if r.size() < 2 {
-		return r
-	}
 	c := r.Cluster
-	c.Founded = max(c.Founded-unknownStop, 1)
+	if r.size() < 2 {
+		c.Ageless = true
+	} else {
+		c.Founded = max(c.Founded-unknownStop, 1)
+	}
 	return r.WithCluster(c)
 }
 
@@ -124,6 +126,7 @@ func (c Cluster) united(o Cluster) Cluster {
 	c.ID, c.Members = min(c.ID, o.ID), max(c.Members, o.Members)
 	c.Founded, c.Dated = min(c.Founded, o.Founded), min(c.Dated, o.Dated)
 	c.Complete, c.Proven = c.Complete || o.Complete, c.Proven || o.Proven
+	c.Ageless = c.Ageless || o.Ageless
 	return c.withNewcomers(o.Newcomers...)
 }
 
@@ -157,10 +160,14 @@ func (r *Roster) hosts(o *Roster) bool {
 	return r.Cluster.ID < o.Cluster.ID
 }
 
-// outranks tells whether the cluster of r is larger than that of o, and older by the clocks of the founders. That
-// counts for more than its age, which is too low if it comes from a node whose clock was set back in a stop.
+// outranks tells whether the cluster of r is older than that of o by the clocks of the founders, and larger or ageless.
+// That counts for more than its age, which is too low if it comes from a node whose clock was set back in a stop.
+// A founder's clock may be wrong as well, so it does not count against a cluster that runs with all of its seeds.
 func (r *Roster) outranks(o *Roster) bool {
-	return r.size() > o.size() && r.Cluster.Dated+clearlyLater < o.Cluster.Dated
+	if o.Cluster.Complete && !o.Cluster.Private {
+		return false
+	}
+	return (r.size() > o.size() || r.Cluster.Ageless) && r.Cluster.Dated+clearlyLater < o.Cluster.Dated
 }
 
 // wasTriedFor tells whether the nodes of r were restarted to join o, whatever their age. They could also be

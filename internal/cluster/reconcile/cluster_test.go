@@ -63,11 +63,14 @@ func TestWhichClusterIsTheHost(t *testing.T) {
 }
 
 func TestClusterWithItsClockSetBackPassedForNew(t *testing.T) {
-	for nodes, host := range map[uint64]uint64{1: 1, 2: 2} {
+	for _, tc := range []struct {
+		nodes, host uint64
+		dated       int64
+	}{{1, 2, 10_000}, {1, 1, 50_000}, {2, 2, 50_000}} {
 		stopped, waiting := founded(2, 80_000), founded(1, 50_000)
-		stopped.Cluster.Dated, stopped.Cluster.Members, waiting.Cluster.Members = 10_000, nodes, 4
-		if next, _ := stopped.AfterUnknownStop().Meeting(waiting, 90_000); next.Cluster.ID != host {
-			t.Errorf("%d nodes: %+v", nodes, next.Cluster)
+		stopped.Cluster.Dated, stopped.Cluster.Members, waiting.Cluster.Members = tc.dated, tc.nodes, 4
+		if next, _ := stopped.AfterUnknownStop().Meeting(waiting, 90_000); next.Cluster.ID != tc.host {
+			t.Errorf("%+v: %+v", tc, next.Cluster)
 		}
 	}
 }

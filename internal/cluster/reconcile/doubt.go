@@ -63,6 +63,14 @@ func (h History) Trusted() History {
 	return h.Without(func(g Gap) bool { return g.Withheld })
 }
 
+// clearDoubts follows the loss of all entries that were in doubt.
+func (h *History) clearDoubts() {
+	h.Unverified, h.Gaps = Unverified{}, slices.Clone(h.Gaps)
+	for i, g := range h.Gaps {
+		h.Gaps[i] = g.cleared()
+	}
+}
+
 // Withheld returns the time before which entries are not served; 0: all are. That includes
 // those whose fading should have ended while they lay in a file.
 func (h *History) Withheld(now int64) (before int64) {

@@ -84,7 +84,7 @@ func (r *Inventory) Localize(sent, received int64) {
 		p := &r.Parts[i]
 		early(&p.Born)
 		late(&p.Changes.Unlisted, &p.Changes.Flushed)
-		late(&p.Unverified.Before, &p.Restored, &p.Private)
+		late(&p.Unverified.Before, &p.Restored, &p.Saved, &p.Private)
 		early(&p.Unverified.Due)
 		p.FiledLater = slices.Clone(p.FiledLater)
 		for j := range p.FiledLater {
@@ -126,13 +126,17 @@ func (r *Inventory) Localize(sent, received int64) {
 		for i := range roster.Cluster.Newcomers {
 			late(&roster.Cluster.Newcomers[i].Met)
 		}
+		roster.Departures = slices.Clone(roster.Departures)
+		for i := range roster.Departures {
+			late(&roster.Departures[i].At)
+		}
 		r.Roster = &roster
 	}
 	r.Now = received
 }
 
 // Encode writes the inventory in format 1, which every release reads, and with a Roster appends
-// format 2, and formats 3 to 7 if they have anything to say. Later formats may append to that.
+// format 2, and formats 3 to 8 if they have anything to say. Later formats may append to that.
 func (r *Inventory) Encode() []byte {
 	c := coder{buf: make([]byte, 0, r.usualSize())}
 	c.inventory(r)
@@ -190,6 +194,7 @@ func (c *coder) inventory(r *Inventory) {
 		c.format5(r)
 		c.format6(r)
 		c.format7(r)
+		c.format8(r)
 	}
 }
 

@@ -34,10 +34,11 @@ type Result struct {
 	Drop   bool // all of them go
 	Unsure bool // there were changes elsewhere that Filter does not know
 	Rules  Rules
-	// Redated are its writes with the times that they get in the merged log; see redate.
-	Redated []engine.Change
+	// Retimed says that the merge has changed times in the log of the branch; see redate.go.
+	Retimed bool
 
 	earliest int64 // of the changes that counted against it; 0: none did
+	unlisted int64 // the latest of them that may have been of any key
 }
 
 // Rule is a case of the merge. Nodes count them, so that a test can tell which it has reached.
@@ -139,10 +140,15 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 	for i := range branches {
 		results[i] = judge(now, branches, i, covered)
 	}
+	for i := range branches {
+		settleDoubt(now, &branches[i], &results[i], branches, results)
+	}
+	for i := range branches {
+		redate(i, branches, results)
+	}
 	h := History{Born: now}
 	for i := range branches {
 		b, f := &branches[i], &results[i]
-		settleDoubt(now, b, f, branches, results)
 		h = h.withGapsOf(b, f, covered)
 		h.inherit(b, f, branches)
 	}
@@ -153,9 +159,11 @@ func Merge(now int64, branches []Branch, lost []Term) (History, []Result) {
 	}
 	for i := range branches {
 		if !results[i].Drop {
-			h = h.doubting(&branches[i], &results[i], now)
-			results[i].Redated = redate(i, branches, results)
+			h = h.doubting(&branches[i], &results[i], branches, now)
 		}
+	}
+	for i := range branches {
+		results[i].Retimed = postpone(i, branches, now) || results[i].Retimed
 	}
 	h.Private, h.Brought = privateOf(branches), broughtOf(branches, results)
 	h.Handovers = fewHandovers(h.Handovers)
@@ -178,11 +186,26 @@ func settleDoubt(now int64, b *Branch, f *Result, branches []Branch, results []R
 		f.Drop = true
 		f.Rules.add(RuleUnlistedFile)
 	case outweighed(now, b, f, branches, results):
-		f.Drop = true
+		f.keepBeyondDoubt(b)
 		f.Rules.add(RuleOutweighed)
 	case b.Withheld(0) != 0: // what clients have written since comes from no file
-		f.keepOnly(b, max(b.Withheld(0), b.Restored), false)
+		f.keepBeyondDoubt(b)
 		f.Rules.add(RuleUnlistedFile)
+	}
+}
+
+// soundFrom returns from when the writes of b are clearly later than all unknown changes.
+func (f *Result) soundFrom(b *Branch) int64 { return max(f.unlisted+clearlyLater+1, b.timed()) }
+
+// keepBeyondDoubt drops the entries of b but for those that were clearly written after all unknown changes.
+// Like fading, it spares any write. What is left is a branch that begins then.
+func (f *Result) keepBeyondDoubt(b *Branch) {
+	since := max(f.soundFrom(b), b.doubtedBefore())
+	f.keepOnly(b, since, false)
+	if !f.Drop {
+		f.Unsure = false
+		b.clearDoubts()
+		b.Born, b.Restored, b.Saved, b.Given = since, 0, 0, nil
 	}
 }
 
@@ -235,7 +258,10 @@ func (h *History) inherit(b *Branch, f *Result, branches []Branch) {
 	if f.Drop {
 		return
 	}
-	h.Born, h.Restored = min(h.Born, b.Born), max(h.Restored, b.Restored)
+	if b.Restored != 0 {
+		h.Restored, h.Saved = max(h.Restored, b.Restored), max(h.Saved, b.timed()-1)
+	}
+	h.Born = min(h.Born, b.Born)
 	h.Unverified = h.Unverified.join(b.Unverified)
 	for _, t := range b.Given {
 		// A branch that covers the term and stayed behind itself lacks what its next owner changed.
@@ -261,14 +287,14 @@ func (h *History) noteMixing(branches []Branch, results []Result) {
 }
 
 // doubting returns h with the gaps that put the entries of a branch in doubt.
-func (h History) doubting(b *Branch, f *Result, now int64) History {
+func (h History) doubting(b *Branch, f *Result, branches []Branch, now int64) History {
 	due := now + FadeFor.Milliseconds()
 	if f.Unsure {
-		h = h.adding(Gap{At: now, Due: due})
+		h = h.adding(Gap{At: min(now, f.soundFrom(b)), Due: due})
 		f.Rules.add(RuleUnlistedFades)
 	}
 	for _, g := range h.Gaps {
-		if !b.predates(g, now) {
+		if !b.predates(g, now) || b.followsLoss(g.Holder.Process, branches) {
 			continue
 		}
 		g.Due, g.Mixed, f.Unsure = due, g.Copied, true

@@ -41,7 +41,7 @@ func (b *Branch) Admit(from, host *Roster) (rules Rules) {
 	if !ok {
 		return 0
 	}
-	several := from.size() > 1
+	several := from.size() > 1 || slices.ContainsFunc(from.Open, func(s Stop) bool { return len(s.Members) > 0 })
 	if b.Entries > 0 {
 		b.Brought = Brought{Newcomer{cmp.Or(b.Brought.ID, n.ID), n.Met}, several || b.Brought.Several}
 	}
@@ -133,10 +133,8 @@ func givesWay(now int64, b *Branch, branches []Branch) bool {
 func (f *Result) giveWay(b *Branch) {
 	f.keepOnly(b, max(b.doubtedBefore(), b.Restored), false)
 	f.Rules.add(RuleGivesWay)
-	b.Brought, b.Unverified, b.Gaps = Brought{}, Unverified{}, slices.Clone(b.Gaps)
-	for i, g := range b.Gaps {
-		b.Gaps[i] = g.cleared()
-	}
+	b.Brought = Brought{}
+	b.clearDoubts()
 }
 
 // broughtOf is History.Brought of the entries that stay.

@@ -24,6 +24,8 @@ const (
 	maxAfter = 8
 	// maxFiles bounds History.Filed and FiledLater together.
 	maxFiles = 4
+	// roundTrips is by how many ms Inventory.Localize may have moved a write before its change.
+	roundTrips = 100
 )
 
 // Ending is what orders the changes of a process that has left a warm file.
@@ -34,8 +36,11 @@ type Ending struct {
 
 // Ending returns what the branches of the file of r.Last have to remember of that stop.
 func (r *Roster) Ending() *Ending {
-	if !r.Last.Quiet {
+	switch {
+	case !r.Last.Quiet:
 		return &Ending{r.Last.Process, r.Reached}
+	case len(r.Reached) > 0:
+		return &Ending{r.Last.Process, r.Reached[1:]}
 	}
 	return &Ending{r.Last.Process, r.Last.Members}
 }
@@ -138,6 +143,36 @@ func (b *Branch) followsFile(other *Branch) bool {
 	return other.Stored && b.follows(other.filed().Ending, other.stop())
 }
 
+// followsLoss tells whether only warm files name a vanished holder, and b follows them all.
+func (b *Branch) followsLoss(holder uint64, branches []Branch) (follows bool) {
+	for j := range branches {
+		o := &branches[j]
+		if i := o.gapOf(holder); i >= 0 && o != b {
+			if !b.followsFile(o) && o.Gaps[i].At > b.followsUntil(o) {
+				return false
+			}
+			follows = true
+		}
+	}
+	return follows
+}
+
+// timedBeside is History.timed for a comparison with other. If that comes from a file, the writes of its members
+// will do as well: one that has not handed the slot to it has only got the slot after that stop.
+func (b *Branch) timedBeside(other *Branch) int64 {
+	timed, files := b.timed(), b.files()
+	if other.stop() == nil || len(files) == 0 || files[len(files)-1].Until+1 < timed {
+		return timed
+	}
+	members := other.Roster.Ending().Members
+	for i, f := range slices.Backward(files) {
+		if !slices.Contains(members, f.Process) || other.Covers(Term{Process: f.Process}) {
+			return min(timed, files[i].Until-roundTrips)
+		}
+	}
+	return 1
+}
+
 // cameBack is when the log of b has last come out of a warm file; 0 if it never has.
 func (b *Branch) cameBack() int64 {
 	if files := b.files(); b.Restored == 0 && len(files) > 0 { // no entry has come with it
@@ -176,43 +211,6 @@ func (b *Branch) hasLaterWrites() bool {
 	return slices.ContainsFunc(b.Changes.Keys, func(c engine.Change) bool { return c.Written == never })
 }
 
-// redate returns the writes of branch i that seem older than a warm file among the others, because a wall
-// clock was set back. They would be withheld with that file, so they get the time of its end. That time is
-// not their own, and must not let them outlast a change elsewhere.
-func redate(i int, branches []Branch, results []Result) (writes []engine.Change) {
-	b, end := &branches[i], int64(0)
-	for j := range branches {
-		file := &branches[j]
-		if j == i || results[j].Drop || file.Unverified.Due == 0 {
-			continue
-		}
-		stoodStill := file.Restored <= file.Unverified.Before // no time seems to have passed in its stop
-		if stoodStill || b.followsFile(file) || b.followsUntil(file)+1 >= file.Unverified.Before {
-			end = max(end, file.Unverified.Before)
-		}
-	}
-	if end == 0 || results[i].Unsure {
-		return nil
-	}
-	sound := max(b.doubtedBefore(), 1)
-	for _, c := range b.Changes.Keys {
-		if c.Written >= sound && c.Written < end && staysOnlyIn(i, c.Fingerprint, results) {
-			writes = append(writes, engine.Change{Fingerprint: c.Fingerprint, At: max(c.At, end), Written: end})
-		}
-	}
-	return writes
-}
-
-// staysOnlyIn tells whether a merge removes a key from all branches but one.
-func staysOnlyIn(i int, fingerprint uint32, results []Result) bool {
-	for j, f := range results {
-		if j != i && !f.Drop && !f.Changed[fingerprint] {
-			return false
-		}
-	}
-	return true
-}
-
 // afterOf is History.After of the entries that stay. If none do, all that any branch knew holds.
 func afterOf(branches []Branch, results []Result) (after []uint64) {
 	first := slices.IndexFunc(results, func(f Result) bool { return !f.Drop })
@@ -222,11 +220,25 @@ func afterOf(branches []Branch, results []Result) (after []uint64) {
 		}
 		return after
 	}
-	after = branches[first].After
-	for i := range branches {
-		unknown := func(process uint64) bool { return !slices.Contains(branches[i].After, process) }
+	after = branches[first].afterAmong(branches)
+	for i := first + 1; i < len(branches); i++ {
+		known := branches[i].afterAmong(branches)
+		unknown := func(process uint64) bool { return !slices.Contains(known, process) }
 		if !results[i].Drop && slices.ContainsFunc(after, unknown) {
 			after = slices.DeleteFunc(slices.Clone(after), unknown)
+		}
+	}
+	return after
+}
+
+// afterAmong is History.After of b, with that of the branches that were clearly born before it.
+func (b *Branch) afterAmong(branches []Branch) []uint64 {
+	after := b.After
+	for j := range branches {
+		o := &branches[j]
+		// A branch without entries may have been reborn at any time.
+		if b.Restored == 0 && o.Entries > 0 && b.Born > max(o.Born, o.Restored)+clearlyLater {
+			after = joinAfter(o.After, after)
 		}
 	}
 	return after

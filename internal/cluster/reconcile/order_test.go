@@ -159,11 +159,18 @@ func TestSuspicionOfAThirdRemovedLaterWrites(t *testing.T) {
 
 // TestLaterWritesWereWithheldWithAFile: its clock was set back, so that it seems to end after them.
 func TestLaterWritesWereWithheldWithAFile(t *testing.T) {
-	for after, want := range map[uint64][]engine.Change{10: {{Fingerprint: 7, At: 501, Written: 501}}, 30: nil} {
+	for after, want := range map[uint64]int64{10: 400, 30: 501} {
 		ours := Branch{History: History{Born: 100, After: []uint64{after}}, Entries: 2, Changes: engine.Changes{Keys: append(setAt(7, 400), setAt(8, 600)...)}}
 		file := Branch{History: History{Born: 1, Restored: 700, Filed: Filed{&Ending{Process: 10}, 500}}.Resumed(10, 500, 700), Entries: 2}
-		if _, results := Merge(1000, []Branch{ours, file}, nil); !slices.Equal(results[0].Redated, want) {
-			t.Errorf("born after %d: %+v", after, results[0].Redated)
+		file.Changes.Keys = setAt(7, 450)
+		branches := []Branch{ours, file}
+		h, results := Merge(1000, branches, nil)
+		if h.Withheld(1000) != want || branches[1].Changes.Keys[0].Written >= want {
+			t.Errorf("born after %d: %+v with %+v", after, h, branches[1].Changes)
+		}
+		redated := engine.Change{Fingerprint: 7, At: 501, Written: 400, Blind: true}
+		if after == 10 && (!results[0].Retimed || branches[0].Changes.Keys[0] != redated) {
+			t.Errorf("the log gets %+v", branches[0].Changes)
 		}
 	}
 }

@@ -12,26 +12,27 @@ import (
 type Purged struct {
 	engine.Purge
 	written map[uint32]int64 // when keys got values that owe nothing to older ones
+	later   int64            // from when those stay
 }
 
 // RejectsKey is Rejects for a caller that has the key, without which no purge can be applied.
 func (f Filter) RejectsKey(db engine.DB, key []byte, fingerprint uint32) bool {
 	return f.Rejects(db, fingerprint) || slices.ContainsFunc(f.Purged, func(p Purged) bool {
-		return p.Covers(db, key) && p.written[fingerprint] <= p.At+clearlyLater
+		return p.Covers(db, key) && p.written[fingerprint] < max(p.later, 1)
 	})
 }
 
-// purge applies to the entries of b those purges that count. Its own writes have times from timed on.
-func (f *Result) purge(b *Branch, purges []engine.Purge, timed int64, counts func(engine.Purge) bool) {
+// purge applies to the entries of b those purges that count.
+func (f *Result) purge(b *Branch, purges []engine.Purge, h *horizon, counts func(engine.Purge) bool) {
 	var written map[uint32]int64
 	for _, p := range purges {
 		if !counts(p) {
 			continue
 		}
 		if written == nil {
-			written = b.blindWrites(timed)
+			written = b.freshSince()
 		}
-		f.Purged = append(f.Purged, Purged{p, written})
+		f.Purged = append(f.Purged, Purged{p, written, h.outlasting(p.At)})
 		f.Rules.add(RulePurged)
 	}
 }
@@ -42,7 +43,7 @@ func (f *Result) PurgeInDoubt(b *Branch, recent []engine.Purge) {
 	if f.Drop {
 		return
 	}
-	f.purge(b, recent, b.Restored, func(p engine.Purge) bool {
+	f.purge(b, recent, &horizon{timed: b.timed()}, func(p engine.Purge) bool {
 		made := func(own engine.Purge) bool { return own.Prefix == p.Prefix && own.At+clearlyLater >= p.At }
 		return p.At >= b.Born && !slices.ContainsFunc(b.Changes.Purges, made)
 	})

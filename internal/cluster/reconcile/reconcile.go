@@ -58,9 +58,9 @@ type History struct {
 	Gaps  []Gap
 
 	Unverified Unverified
-	// Restored is when the branch last came out of a warm file. Its earlier times are right
-	// among themselves, but only as right as the wall clock beside those of other branches.
-	Restored int64
+	// Restored is when the branch last came out of a warm file, and Saved when that was written. The times up
+	// to then are right among themselves, but only as right as the wall clock beside those of other branches.
+	Restored, Saved int64
 	// Private is until when its nodes sought no other cluster than their own.
 	Private int64
 	// Brought and Voided are what is left of a newcomer's past; see newcomer.go.
@@ -201,6 +201,14 @@ func (h History) FilesBack(processes []uint64) History {
 func (h History) LeftOver(at int64) History {
 	h.Given = append(slices.Clip(h.Given), Given{h.Term(), at})
 	return h
+}
+
+// timed returns from when the times in the log are right, since they have not been in a warm file.
+func (h *History) timed() int64 {
+	if h.Saved == 0 { // an earlier release does not tell
+		return h.Restored
+	}
+	return h.Saved + 1
 }
 
 // Covers tells whether the branch includes what a process held in a term.

@@ -48,9 +48,12 @@ type Roster struct {
 	Open         []Stop   // stops that are not verified yet
 	ClusterNodes []uint64 // nodes that have been in this cluster and were missed, and this node
 	Last         Stop     // of this node's previous process; zero if it left no file
-	// Reached are the members that Last did not suspect, if it was not Quiet.
+	// Reached are the members that Last did not suspect, if it was not Quiet. A quiet one that had just taken
+	// members for dead has its own process here, and after that the other members.
 	Reached []uint64
 	Cluster Cluster
+	// Departures are the latest that this process has seen or heard of.
+	Departures []Departure
 }
 
 // latest returns list with more at its end, each once, and at most so many.
@@ -88,7 +91,7 @@ func (r Roster) Hearing(o *Roster) *Roster {
 			r.Open = append(r.Open, s)
 		}
 	}
-	return r.WithEnded(o.Ended...)
+	return r.WithEnded(o.Ended...).WithDepartures(o.Departures...)
 }
 
 // Awaits tells whether the stop of a process is still to be verified. A full roster may have
@@ -102,7 +105,9 @@ func (r *Roster) Awaits(process uint64) bool {
 func (r Roster) Stopping(s Stop) *Roster {
 	s.SeenEnded = latest(r.Ended, maxSeenEnded)
 	s.Members = latest(s.Members, maxMembers)
-	return &Roster{Open: r.Open, ClusterNodes: r.ClusterNodes, Last: s, Cluster: r.Cluster}
+	// What it has only heard may be withdrawn while it is stopped.
+	seen := slices.DeleteFunc(slices.Clone(r.Departures), func(d Departure) bool { return d.SeenBy != s.Process })
+	return &Roster{Open: r.Open, ClusterNodes: r.ClusterNodes, Last: s, Cluster: r.Cluster, Departures: seen}
 }
 
 // Resuming returns the roster with which the next process begins, at a time on its clock.

@@ -6,7 +6,7 @@ func (r *Inventory) usualSize() int {
 	size := 1024 + 24*len(r.Lost) + 32*len(r.Absent)
 	for i := range r.Parts {
 		p := &r.Parts[i]
-		size += 72 + 6*len(p.Handovers) + 20*len(p.Terms) + 60*len(p.Gaps) + 13*len(p.Changes.Keys) + 16*len(p.Voided)
+		size += 76 + 6*len(p.Handovers) + 20*len(p.Terms) + 60*len(p.Gaps) + 13*len(p.Changes.Keys) + 16*len(p.Voided)
 		for _, rest := range p.Remainders {
 			size += 24 + 4*len(rest.Changed)
 		}
