@@ -38,6 +38,9 @@ func (w *world) checkAge(k *key, value string, read *call) {
 			continue
 		}
 		why := w.excuseAge(c, read)
+		if why == "" && v.by.trial && read.by.machine.site.wasApart(read.from.Add(-staleFor), read.from) {
+			why = "from a tried machine that has served without its cluster, within ten minutes of that split"
+		}
 		if why == "" && !c.backdated.IsZero() && v.by != c.by && !v.to.Before(c.backdated) {
 			why = "changed on both sides of a split, in which a node has restarted with its clock set ahead"
 		}

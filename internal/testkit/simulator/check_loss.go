@@ -125,6 +125,7 @@ func (s *site) forget(p *process) {
 		for _, q := range []*process{m.process, m.file} {
 			if q != nil {
 				delete(q.known, p)
+				q.forgotten = q.forgotten || q.stray && q.handedOver && q != p && slices.Contains(q.peers, p)
 			}
 		}
 	}
@@ -175,8 +176,8 @@ func (w *world) noteEnd(p *process, err error) {
 	if p.ending == endSave && w.replicas > 0 && slices.ContainsFunc(s.running(), unreached) {
 		s.unflushed = append(s.unflushed, time.Now())
 	}
-	// One that was started during this stop, and came too late for it, has found all others down.
-	goesOn := func(q *process) bool { return q.met[p] || p.told.IsZero() || q.born.Before(p.told) }
+	// One that was starting during this stop, and came too late for it, has found all others down.
+	goesOn := func(q *process) bool { return q.met[p] || q.started && (p.told.IsZero() || q.born.Before(p.told)) }
 	if !p.trial && !slices.ContainsFunc(s.running(), goesOn) {
 		w.noteOutage(s, p)
 		s.irregular = s.irregular || len(s.running()) > 0 && len(s.lastGroup) > 0
@@ -205,6 +206,10 @@ func (w *world) noteStart(p *process) {
 	if before != nil && before.trial {
 		w.link.harmed(w, s, "changes of a tried machine without the link")
 	}
+	if copied := p.machine.copied; copied != nil {
+		p.machine.copied = nil
+		w.inheritClock(p, copied)
+	}
 	if before == nil || before.trial {
 		return
 	}
@@ -216,9 +221,7 @@ func (w *world) noteStart(p *process) {
 	if before.withheld {
 		w.excuse(s, "slots that a fault had left withheld have returned", nil)
 	}
-	p.latestClock = max(p.clock, before.latestClock)
-	if before.clock != p.clock || p.clock < p.latestClock {
-		w.noteClockChange(s)
+	if w.inheritClock(p, before) {
 		if p.clock-before.clock+before.missed > listedFor {
 			w.excuse(s, "a wall clock far ahead let the list of changes in a warm file expire", onlyFiled)
 		}
@@ -227,6 +230,16 @@ func (w *world) noteStart(p *process) {
 			w.backdate(p)
 		}
 	}
+}
+
+// inheritClock follows a start with the warm file of before, and tells whether the wall clock gives its stop a wrong length.
+func (w *world) inheritClock(p, before *process) (wrong bool) {
+	p.latestClock = max(p.clock, before.latestClock)
+	wrong = before.clock != p.clock || p.clock < p.latestClock
+	if wrong {
+		w.noteClockChange(p.machine.site)
+	}
+	return wrong
 }
 
 // noteClockChange follows a restart for which the wall clock gives a wrong length.

@@ -30,6 +30,9 @@ func (w *world) rollBack(a Act) bool {
 	if !w.replaceDir(m, func() bool { return m.backup != nil && m.backup != m.file }, w.dirOf(m)+".backup") {
 		return false
 	}
+	w.mu.Lock()
+	m.copied = m.backup
+	w.mu.Unlock()
 	w.start(Act{Words: a.Words})
 	w.settle()
 	return true

@@ -39,6 +39,7 @@ type machine struct {
 	last    *process // the one that has ended last
 	file    *process // the one whose entries are in the directory; nil: none are
 	backup  *process // the same for the copy of the directory
+	copied  *process // backup, if its next start is from there
 }
 
 func (m *machine) addr() string { return net.JoinHostPort(m.host, "7001") }

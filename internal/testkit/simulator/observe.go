@@ -75,6 +75,7 @@ type standing struct {
 	// stray says that it stopped on one side of a split, or comes from the file of one that did.
 	stray      bool
 	peers      []*process    // its members at its end, itself included
+	forgotten  bool          // it has handed its changes to one that was lost without a witness
 	withheld   bool          // a fault still had slots withheld at its end
 	unreached  bool          // it has ended without a directory, at a site that the twin could not find
 	handedOver bool          // one of them stayed to take its keys
@@ -87,7 +88,9 @@ func (p *process) sees(q *process) bool {
 	return ok && p.node.View().Member(i).Host == q.host && p.machine.site == q.machine.site
 }
 
-func (p *process) knows(c *change) bool { return c.by == p || p.known[c.by].After(c.to) }
+func (p *process) knows(c *change) bool {
+	return c.by == p || p.known[c.by].After(c.to) && !c.by.forgotten
+}
 
 // apart tells whether some changes cannot reach every holder of a site's entries now.
 func (s *site) apart() bool { return len(s.splits) > 0 && s.splits[len(s.splits)-1].to.IsZero() }
