@@ -186,6 +186,15 @@ func TestFileRemovedTheLaterWritesOfItsMember(t *testing.T) {
 	}
 }
 
+// TestLastWriteOfAFileOutlastedALaterDelete: it was made a moment before the stop, whose clock has stood still.
+func TestLastWriteOfAFileOutlastedALaterDelete(t *testing.T) {
+	ours, other := fileOf(20, 90_000, 90_000), fileOf(10, 30_000, 91_000)
+	ours.Stored, ours.Changes.Keys, other.Changes.Keys = false, setAt(7, 89_999), deleteAt(7, 20_000)
+	if _, results := Merge(91_000, []Branch{ours, other}, nil); kept(results[0]) != "8" {
+		t.Errorf("%q stay", kept(results[0]))
+	}
+}
+
 func TestTrialWithItsClockBehindHostedARunningCluster(t *testing.T) {
 	cluster, tried := founded(2, 50_000), founded(1, 80_000)
 	cluster.Cluster.Complete = true

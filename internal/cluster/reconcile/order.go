@@ -167,10 +167,21 @@ func (b *Branch) timedBeside(other *Branch) int64 {
 	members := other.Roster.Ending().Members
 	for i, f := range slices.Backward(files) {
 		if !slices.Contains(members, f.Process) || other.Covers(Term{Process: f.Process}) {
-			return min(timed, files[i].Until-roundTrips)
+			return min(timed, b.writtenAfter(files[i].Until))
 		}
 	}
 	return 1
+}
+
+// writtenAfter returns from when the writes are that the log has as changes after a time.
+func (b *Branch) writtenAfter(until int64) int64 {
+	first := until + 1
+	for _, c := range b.Changes.Keys {
+		if c.At > until && c.At-c.Written <= roundTrips {
+			first = min(first, c.Written)
+		}
+	}
+	return first
 }
 
 // cameBack is when the log of b has last come out of a warm file; 0 if it never has.
