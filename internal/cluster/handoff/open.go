@@ -168,7 +168,8 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	afresh := b.history[slot] == nil
 	parts, local, inSync := b.gather(slot)
 	for i := range parts {
-		if parts[i].CorrectTimes(b.roster) && i == local {
+		inUse := i == local && b.slots.Serving(slot) // clients may be adding to its log
+		if !inUse && parts[i].CorrectTimes(b.roster) && i == local {
 			b.slots.Changed(slot, true)
 			b.slots.AddChanges(slot, parts[i].Changes)
 		}

@@ -119,6 +119,17 @@ func TestDeparturesCorrectTheTimesOfAFile(t *testing.T) {
 	}
 }
 
+// TestFileThatWasServedAloneKeptItsWrongTimes: once it has met another branch, some of its times may be right.
+func TestFileThatWasServedAloneKeptItsWrongTimes(t *testing.T) {
+	for holder, want := range map[uint64]bool{11: true, 30: false} {
+		file := fileOf(10, 90_000, 90_000, 20)
+		file.Stored, file.History = false, file.HeldBy(Term{holder, 1}).HeldBy(Term{11, 2})
+		if got := file.CorrectTimes(new(Roster).WithDepartures(Departure{10, 20, 30_001})); got != want {
+			t.Errorf("held by %d: corrected is %v", holder, got)
+		}
+	}
+}
+
 func TestDeparturesAreBoundedAndFilesKeepOnlyTheirOwn(t *testing.T) {
 	r := new(Roster)
 	for process := range uint64(2 * maxDepartures) {

@@ -44,13 +44,12 @@ func (r *Roster) WithoutDepartures(running func(process uint64) bool) *Roster {
 // CorrectTimes moves the times of a branch from a warm file back, if a roster proves that its stop was earlier than
 // it seems. It tells whether it has.
 func (b *Branch) CorrectTimes(r *Roster) bool {
-	s := b.stop()
-	if s == nil {
+	if b.stop() == nil && !b.servedAlone() {
 		return false
 	}
 	end, late := b.Saved+1, int64(0)
 	for _, d := range r.Departures {
-		if d.Process == s.Process && slices.Contains(b.Roster.Ending().Members, d.SeenBy) {
+		if d.Process == b.Roster.Last.Process && slices.Contains(b.Roster.Ending().Members, d.SeenBy) {
 			late = max(late, end-d.At)
 		}
 	}
@@ -63,6 +62,12 @@ func (b *Branch) CorrectTimes(r *Roster) bool {
 		}
 	})
 	return true
+}
+
+// servedAlone tells whether b has come out of the warm file of its holder, and has met no other branch since.
+func (b *Branch) servedAlone() bool {
+	n := len(b.Terms)
+	return b.Roster != nil && b.Restored != 0 && n >= 2 && b.Terms[n-2] == Final(b.Roster.Last.Process)
 }
 
 // moveTimes calls move for each time at which something has happened to b. It changes nothing that b shares.
