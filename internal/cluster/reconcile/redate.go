@@ -94,7 +94,7 @@ func postpone(i int, branches []Branch, now int64) bool {
 			last = max(last, lastChange(&branches[j].Changes, b.followsUntil(&branches[j])))
 		}
 	}
-	if last >= now || firstChange(&b.Changes, b.Born-1) > last {
+	if last == 0 || last >= now || firstChange(&b.Changes, b.Born-1) > last {
 		return false
 	}
 	b.moveChanges(func(at *int64) {
