@@ -125,10 +125,16 @@ func (s *site) forget(p *process) {
 		for _, q := range []*process{m.process, m.file} {
 			if q != nil {
 				delete(q.known, p)
-				q.forgotten = q.forgotten || q.stray && q.handedOver && q != p && slices.Contains(q.peers, p)
+				q.forgotten = q.forgotten || !s.reconciled && q.hasLeftFor(p)
 			}
 		}
 	}
+}
+
+// hasLeftFor tells whether p has been handing its slots over, with q among its members.
+func (p *process) hasLeftFor(q *process) bool {
+	leaves := p.ending == endTerm || p.ending == endDrain
+	return q != p && leaves && p.met[q]
 }
 
 func (w *world) noteCrash(p *process) {
