@@ -94,6 +94,17 @@ func TestLaterFileOfANodePassedForAnEarlierOne(t *testing.T) {
 	}
 }
 
+// TestFileWithoutEntriesRemovedLaterWrites: ours has seen both processes end, and only the first has left entries.
+func TestFileWithoutEntriesRemovedLaterWrites(t *testing.T) {
+	ours := fileOf(20, 60_000, 90_000)
+	ours.Born, ours.Changes.Keys, ours.Roster.Last.SeenEnded = 40_000, setAt(7, 50_000), []uint64{10, 11}
+	other := fileOf(10, 10_000, 89_000)
+	other.Stored, other.Changes.Keys, other.FiledLater = false, deleteAt(7, 20_000), []Filed{{&Ending{Process: 11}, 30_000}}
+	if _, results := Merge(91_000, []Branch{ours, other}, nil); kept(results[0]) != "78" {
+		t.Errorf("%q stay", kept(results[0]))
+	}
+}
+
 func TestDeparturesCorrectTheTimesOfAFile(t *testing.T) {
 	for _, tc := range []struct {
 		name       string

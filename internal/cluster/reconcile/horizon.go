@@ -147,17 +147,17 @@ func (b *Branch) outlived(other *Branch) bool {
 // outlivedUntil is for an other that b has outlived. It returns from when that may have gone on beside b.
 func (b *Branch) outlivedUntil(other *Branch) int64 {
 	outlived := func(f Filed) bool { return b.knowsEnd(f.Process) || slices.ContainsFunc(f.Members, b.sawEnd) }
-	back, files := int64(never), other.files()
-	if !other.Stored {
-		back = cmp.Or(other.timed(), other.cameBack())
-	}
+	files := other.files()
 	for i := 0; i < len(files) && outlived(files[i]); i++ {
 		last := i == len(files)-1
 		if last && !other.Stored || !last && !outlived(files[i+1]) {
-			return min(back, files[i].Until+1)
+			return files[i].Until + 1
 		}
 	}
-	return back
+	if other.Stored {
+		return never
+	}
+	return cmp.Or(other.timed(), other.cameBack())
 }
 
 // knowsEnd tells whether b has taken the place of a process, or has been saved after its end.
