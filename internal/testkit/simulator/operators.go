@@ -76,29 +76,16 @@ func (w *world) drain(a Act) bool {
 	return w.order(a.Words, func(p *process) []string { return []string{"DRAIN", p.addr()} })
 }
 
-// reassign is order for slots that move between nodes. A full one evicts for them, even if they return before
-// the next audit.
-func (w *world) reassign(name string, words func(p *process) []string) bool {
-	if !w.order([]string{name}, words) {
-		return false
-	}
-	s := w.named([]string{name})[0].site
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	s.cold.spoilt = true
-	return true
-}
-
 func (w *world) pin(a Act) bool {
-	return w.reassign(a.Words[0], func(p *process) []string { return []string{"PIN", a.Words[1], p.addr()} })
+	return w.order(a.Words[:1], func(p *process) []string { return []string{"PIN", a.Words[1], p.addr()} })
 }
 
 func (w *world) unpin(a Act) bool {
-	return w.reassign(a.Words[0], func(*process) []string { return []string{"UNPIN", a.Words[1]} })
+	return w.order(a.Words[:1], func(*process) []string { return []string{"UNPIN", a.Words[1]} })
 }
 
 func (w *world) weigh(a Act) bool {
-	return w.reassign(a.Words[0], func(p *process) []string { return []string{"WEIGHT", p.addr(), a.Words[1]} })
+	return w.order(a.Words[:1], func(p *process) []string { return []string{"WEIGHT", p.addr(), a.Words[1]} })
 }
 
 // stopCluster is `ringcache cluster stop`. If that says that the content is kept, it must be.
