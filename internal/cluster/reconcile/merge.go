@@ -105,7 +105,8 @@ func (r Rules) Has(rule Rule) bool { return r&(1<<rule) != 0 }
 
 // Merge joins branches of one slot, none of which continues another. It returns the history of the
 // merged branch, and what becomes of the entries of each. lost are terms of processes that have
-// vanished. The merged change log is the union of the logs. Branches of a newcomer must have been admitted.
+// vanished. The merged change log is the union of the logs, as Merge leaves them in branches: it may change their
+// times. Branches of a newcomer must have been admitted.
 //
 // Several branches exist when nodes have served one slot without knowing of each other: after a
 // split, a standstill, or a restart from a warm file. Two goals pull against each other. No value
