@@ -1,11 +1,13 @@
 package simulator
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
+	"os/signal"
 	"slices"
 	"testing"
 	"time"
@@ -55,14 +57,7 @@ func TestSearch(t *testing.T) {
 	case *script != "":
 		try(*script, load(t, *script))
 	case *searchFor > 0:
-		seed := *firstSeed
-		if seed == 0 {
-			seed = rand.Uint64N(1e9) * 1e6
-		}
-		fmt.Printf("searching for %v from seed %d\n", *searchFor, seed)
-		for end := time.Now().Add(*searchFor); time.Now().Before(end) && (*goOn || !t.Failed()); seed++ {
-			trySeed(seed)
-		}
+		search(t, trySeed)
 		fmt.Print(&sum)
 	case *firstSeed != 0:
 		trySeed(*firstSeed)
@@ -71,6 +66,23 @@ func TestSearch(t *testing.T) {
 			trySeed(seed)
 		}
 	}
+}
+
+// search tries one seed after the other until its time is over. Ctrl-C ends it after the present run.
+func search(t *testing.T, try func(seed uint64)) {
+	interrupted, stop := signal.NotifyContext(t.Context(), os.Interrupt)
+	defer stop()
+	context.AfterFunc(interrupted, stop) // so that a second one ends the process
+	seed := *firstSeed
+	if seed == 0 {
+		seed = rand.Uint64N(1e9) * 1e6
+	}
+	fmt.Printf("searching for %v from seed %d\n", *searchFor, seed)
+	began := time.Now()
+	for ; time.Since(began) < *searchFor && interrupted.Err() == nil && (*goOn || !t.Failed()); seed++ {
+		try(seed)
+	}
+	fmt.Printf("searched for %v, up to seed %d\n", time.Since(began).Round(time.Second), seed-1)
 }
 
 // fixedSeeds are those that a test without flags runs: about a minute of them. Seed 12 has two
