@@ -225,3 +225,17 @@ func TestTrialWithItsClockBehindHostedARunningCluster(t *testing.T) {
 		t.Errorf("%+v", next.Cluster)
 	}
 }
+
+// TestFileFadedForAYoungerBranch: the file's clock was set back, so it seems to be born after the branch that stood in.
+func TestFileFadedForAYoungerBranch(t *testing.T) {
+	for _, born := range []int64{1, 70_000} {
+		file := fileOf(10, 90_000, 90_000, 20)
+		file.Born, file.Changes.Unlisted = born, born+5000
+		standIn := Branch{History: History{Born: 60_000, Saved: 80_000, Restored: 81_000}, Entries: 3, Live: true}
+		standIn.Changes.Keys = setAt(7, 61_000)
+		h, results := Merge(90_000, []Branch{file, standIn}, nil)
+		if fades := slices.ContainsFunc(h.Gaps, func(g Gap) bool { return g.Due != 0 }); fades || results[0].Drop {
+			t.Errorf("born at %d: the slot fades: %v; the file is dropped: %v", born, fades, results[0].Drop)
+		}
+	}
+}

@@ -222,12 +222,19 @@ func outweighed(now int64, b *Branch, f *Result, branches []Branch, results []Re
 	for j := range branches {
 		o := &branches[j]
 		sound := !results[j].Unsure && !results[j].Drop
-		older := o.Born < b.Born && (o.Entries >= left || b.untimed(now))
+		older := o.isOlderThan(b, now) && (o.Entries >= left || b.untimed(now))
 		if sound && (older || o.Entries > 0 && b.isNewTo(o)) {
 			return true
 		}
 	}
 	return false
+}
+
+// isOlderThan tells whether b was born before o. The clock cannot tell that if both have been in warm files lately.
+// Then their logs do: a branch lists all of its changes only while it is young.
+func (b *Branch) isOlderThan(o *Branch, now int64) bool {
+	seasoned := b.Entries > 0 && b.Changes.Unlisted != 0 && o.Changes.Unlisted == 0
+	return b.Born < o.Born || seasoned && b.untimed(now) && o.untimed(now)
 }
 
 // withGapsOf returns h with the gaps of a branch that are still open.
