@@ -3,6 +3,7 @@ package handoff
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
@@ -133,4 +134,46 @@ func TestTriedNodeThatGlimpsedItsSeedsPassedForTheCluster(t *testing.T) {
 	if c := b.roster.Cluster; !c.Complete {
 		t.Errorf("after one of them has agreed: %+v", c)
 	}
+}
+
+// TestNodeThatWasCutOffNamedAnOwnerThatNeverHeldItsSlot: node 2 cannot have got the slot without this node's agreement,
+// so no file of node 2 would close a gap in its name.
+func TestNodeThatWasCutOffNamedAnOwnerThatNeverHeldItsSlot(t *testing.T) {
+	w, b, _ := giver()
+	b.Release(askOf(5))
+	b.Adopt(targets([]int{0, 1, 2}, []int{2}))
+	*w.clock += settleAfter.Milliseconds()
+	for _, tc := range []struct {
+		suspects bool
+		holder   int
+	}{{true, 1}, {false, 2}} {
+		b.holders.suspects = tc.suspects
+		b.Tick()
+		if holder := b.holders.of[0].Process; holder != (Peer{nodeID(tc.holder), 1}).Process() {
+			t.Errorf("suspects %v: the holder is %x, want node %d", tc.suspects, holder, tc.holder)
+		}
+	}
+}
+
+// TestFileStayedWithheldAfterAnEarlierRestart: node 1 last agreed while it was still joining with a file of its own.
+func TestFileStayedWithheldAfterAnEarlierRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, 2)
+		defer g.close()
+		both := targets([]int{0, 1}, []int{0, 1})
+		g.adopt(0, both)
+		g.adopt(1, both)
+		<-time.After(time.Second)
+		r := g.runners[0]
+		r.mu.Lock()
+		r.b.partial = []Peer{{nodeID(1), 1}}
+		r.b.roster = r.b.roster.Hearing(&reconcile.Roster{Open: []reconcile.Stop{{Process: 9, Back: r.b.millis()}}})
+		r.mu.Unlock()
+		<-time.After(2 * remindInterval)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.b.awaitsFiles() {
+			t.Errorf("still waits for %+v", r.b.roster.Open)
+		}
+	})
 }

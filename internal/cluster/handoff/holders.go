@@ -23,6 +23,9 @@ type holders struct {
 	adopted time.Time       // when they came; zero once they have settled
 	lost    map[uint16]reconcile.Term
 	lostAt  time.Time
+	// presumed says that the owners of the targets have been taken to hold their slots.
+	presumed bool
+	suspects bool // this node suspects a member, so that its targets may be out of date
 }
 
 func (h *holders) adopt(t *Targets, now time.Time) {
@@ -30,6 +33,7 @@ func (h *holders) adopt(t *Targets, now time.Time) {
 		h.of = make([]reconcile.Term, len(t.Owner))
 	}
 	h.alive, h.adopted = make(map[uint64]bool, len(t.Members)), now
+	h.presumed = false
 	for _, m := range t.Members {
 		h.alive[m.Process()] = true
 	}
@@ -81,15 +85,20 @@ func (h *holders) names(process uint64, served func(slot uint16) bool, sure bool
 func (h *holders) settled() bool { return h.adopted.IsZero() }
 
 // tick forgets old losses, and members that were promised a slot and never got it. A slot that is still
-// served here has not reached its owner, and neither has one that self still waits for.
+// served here has not reached its owner, and neither has one that self still waits for. Any other may not
+// have while a member is suspected: no takeover ends without the agreement of a node that is cut off.
 func (h *holders) tick(t *Targets, self Peer, now time.Time, served func(slot uint16) bool) {
 	if now.Sub(h.lostAt) > lostFor {
 		h.lost = nil
 	}
-	if h.adopted.IsZero() || now.Sub(h.adopted) < settleAfter {
+	if now.Sub(h.adopted) < settleAfter {
 		return
 	}
 	h.adopted = time.Time{}
+	if h.presumed || h.suspects {
+		return
+	}
+	h.presumed = true
 	for slot, old := range h.of {
 		owner, ok := t.ownerPeer(uint16(slot))
 		if ok && owner != self && h.alive[old.Process] && old.Process != owner.Process() && !served(uint16(slot)) {

@@ -103,7 +103,7 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 		r.rec.Members(t.owners())
 	}
 	r.rec.Suspect(suspects || t.anyLeaves())
-	r.b.seeking = r.rec.Seeking()
+	r.b.seeking, r.b.holders.suspects = r.rec.Seeking(), suspects
 	asks := r.b.Adopt(t)
 	then()
 	r.changed.Notify()
@@ -379,6 +379,7 @@ func (r *Runner) remindLoop() {
 		}
 		if !r.closed {
 			r.start(r.b.Reminders())
+			r.start(r.b.askPartialAgain())
 			dropped, since := r.b.Tick()
 			r.rec.Tick(since)
 			if dropped {

@@ -144,6 +144,20 @@ func (b *Barrier) holdsBack() bool {
 	return !b.owning && b.roster.Last.Process != 0 && len(b.parked) > 0
 }
 
+// askPartialAgain returns Asks for the members that held branches back when they last agreed, and own slots now.
+// That may be long ago, and no file is verified until they have agreed in full.
+func (b *Barrier) askPartialAgain() (asks []Ask) {
+	if !b.owning || len(b.pending) > 0 || !b.awaitsFiles() && !b.unrevealed {
+		return nil
+	}
+	for _, m := range b.partial {
+		if owned := b.cur.owned(b.cur.index(m.ID)); !owned.Empty() {
+			asks = append(asks, b.remind(m.ID)...)
+		}
+	}
+	return asks
+}
+
 // awaitsFiles tells whether some warm file is not verified.
 func (b *Barrier) awaitsFiles() bool { return len(b.roster.Open) > 0 }
 
