@@ -37,9 +37,7 @@ func withCopies(t *testing.T, change func(*RouterOptions), run func(t *testing.T
 		c.nodes[2].set(func() { c.nodes[2].data[k] = "own" })
 		r := c.router(change)
 		defer r.Close()
-		if err := r.Refresh(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		learnTable(t, r)
 		run(t, c, r, k)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -88,6 +89,16 @@ func (c *fakeCluster) router(change func(*RouterOptions)) *Router {
 		c.t.Fatal(err)
 	}
 	return r
+}
+
+// learnTable refreshes the router and lets the nodes finish. A READWRITE follows CLUSTER SLOTS, and
+// Refresh does not wait for its reply: a script that is set next would be applied to it.
+func learnTable(t *testing.T, r *Router) {
+	t.Helper()
+	if err := r.Refresh(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Wait()
 }
 
 func startFake(addr string, ln net.Listener) *fakeNode {

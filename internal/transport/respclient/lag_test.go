@@ -23,9 +23,7 @@ func TestBurstOfCallersIsNotBlamedOnTheNode(t *testing.T) {
 				defer cluster.close()
 				r, n := cluster.router(nil), cluster.nodes[0]
 				defer r.Close()
-				if err := r.Refresh(t.Context()); err != nil {
-					t.Fatal(err)
-				}
+				learnTable(t, r)
 				n.set(func() { n.script = func([]string) *act { return &act{reply: "+OK\r\n", delay: c.reply} } })
 				if c.starved {
 					r.lag.due = time.Now() // a beat that never gets its turn

@@ -24,9 +24,7 @@ func bubble(t *testing.T, nodes int, change func(*RouterOptions), run func(t *te
 		defer c.close()
 		r := c.router(change)
 		defer r.Close()
-		if err := r.Refresh(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		learnTable(t, r)
 		run(t, c, r)
 	})
 }
