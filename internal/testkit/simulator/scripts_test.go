@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -9,14 +10,29 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
-// TestScripts runs what has been found before. Each file begins with its symptom.
-func TestScripts(t *testing.T) {
-	paths, err := filepath.Glob("testdata/*.txt")
+// scriptsIn lists the scripts of a folder, and fails if one cannot be read.
+func scriptsIn(t *testing.T, dir string) []string {
+	t.Helper()
+	paths, err := filepath.Glob(dir + "/*.txt")
 	if err != nil || len(paths) < 10 {
-		t.Fatalf("%d scripts in testdata: %v", len(paths), err)
+		t.Fatalf("%d scripts in %s: %v", len(paths), dir, err)
 	}
-	if testing.Short() {
+	for _, path := range paths {
+		load(t, path)
+	}
+	return paths
+}
+
+// TestScripts runs what has been found before. Each file begins with its symptom. Those in
+// testdata/long are slow, and run only with RINGCACHE_LONG=1.
+func TestScripts(t *testing.T) {
+	paths := scriptsIn(t, "testdata")
+	long := scriptsIn(t, "testdata/long")
+	switch {
+	case testing.Short():
 		paths = []string{"testdata/sigterm-to-all.txt", "testdata/broken-pair.txt"}
+	case os.Getenv("RINGCACHE_LONG") == "1":
+		paths = append(paths, long...)
 	}
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
