@@ -32,6 +32,10 @@ export GOGC=400 GOMEMLIMIT=3GiB
 within() (
     export $1
     export GOFLAGS="$(go env GOFLAGS) ${FLAG:-}"
+    # Of another system's build only the types are read, and it compiles faster without optimizing.
+    if [ "$(go env GOOS)" != "$(go env GOHOSTOS)" ]; then
+        GOFLAGS+=" '-gcflags=all=-N -l -dwarf=false'"
+    fi
     "${@:2}"
 )
 
