@@ -145,10 +145,15 @@ func (d *database) Load(ctx context.Context, key string) (string, error) {
 	d.running++
 	d.peak, d.starts = max(d.peak, d.running), append(d.starts, time.Now())
 	d.mu.Unlock()
-	select {
-	case <-time.After(time.Duration(d.latency.Load())):
-	case <-ctx.Done():
-		row = ctx.Err()
+	// No timer without a latency: timers that are due at once can crash the race detector.
+	if latency := time.Duration(d.latency.Load()); latency > 0 {
+		select {
+		case <-time.After(latency):
+		case <-ctx.Done():
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		row = err
 	}
 	d.mu.Lock()
 	d.running--
