@@ -15,10 +15,9 @@ func browse(b tab, c *cluster) {
 	b.click("#key-list td a")
 	b.shows("#chosen-key", "Your user may not read", "Slot ")
 	b.inspect("keys")
-	b.js("[...document.querySelectorAll('#prefixes a')].find(link => link.text == 'session:').click()")
+	b.follow("#prefixes", "session:")
 	b.shows("#key-list", "<img src=x>", "min", "hash", "length 2")
-	const openKey = "[...document.querySelectorAll('#key-list a')].find(link => link.text.includes(a[0])).click()"
-	b.js(openKey, "<img")
+	b.follow("#key-list", "<img")
 	b.shows("#chosen-key", "Your user may not read")
 	if text := b.js("$('main').textContent"); strings.Contains(text, "line one") {
 		b.Errorf("an operator sees a value: %s", text)
@@ -29,7 +28,7 @@ func browse(b tab, c *cluster) {
 	b.shows("#user", "default")
 	b.js("location.hash = a[0]", here)
 	b.shows("#chosen-key pre", "line one", "<img src=x>")
-	b.js(openKey, "session:42")
+	b.follow("#key-list", "session:42")
 	b.shows("#chosen-key table", "李", "<img src=x>")
 	b.inspect("keys-value")
 	b.click("#key-list td:last-child a")

@@ -95,6 +95,14 @@ func (b tab) click(selector string) {
 	b.until("$(a[0])?.checkVisibility() && !$(a[0]).disabled && !$(a[0]).click()", selector)
 }
 
+// follow waits for a link with this text inside an element, and clicks it. The parts of a page load
+// independently, so one that is shown says nothing about another.
+func (b tab) follow(within, text string) {
+	b.Helper()
+	const link = "[...document.querySelectorAll(a[0] + ' a')].find(link => link.text.includes(a[1]))"
+	b.until("(link => link && !link.click())("+link+")", within, text)
+}
+
 func (b tab) press(keys string) { b.do(chromedp.KeyEvent(keys)) }
 
 // fill takes pairs of a field's name and its value.
