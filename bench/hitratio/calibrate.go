@@ -29,6 +29,8 @@ const (
 	exact = 0.002
 	// searchSteps bounds the search.
 	searchSteps = 24
+	// refineSteps bounds a search by bytes that has found a fit: each step fills the cache twice.
+	refineSteps = 4
 )
 
 // calibrate finds the memory (or, for a coarse cache, the size of the values)
@@ -136,19 +138,29 @@ func calibrateBytes(o options, k rivals.Kind, l *load, capacity int64) (setting,
 	}
 	want := float64(capacity / o.scale)
 	s.limit.Memory = int64(want * 1.05)
-	for range 4 {
+	off := func(s setting) float64 { return math.Abs(s.held/want - 1) }
+	// A cache takes memory in units and may clean in the background, so a step can miss by more than
+	// the one before it.
+	best := s
+	for step := 1; step <= searchSteps; step++ {
 		var err error
 		if s.held, err = fillBytes(o, k, l, s, want); err != nil {
 			return s, err
 		}
-		s.fits = math.Abs(s.held/want-1) <= exact
-		if s.fits || s.held == 0 {
+		if step == 1 || off(s) < off(best) {
+			best = s
+		}
+		best.fits = off(best) <= fitSlack
+		if s.held == 0 || off(best) <= exact || best.fits && step >= refineSteps {
 			break
 		}
-		s.fits = math.Abs(s.held/want-1) <= fitSlack
-		s.limit.Memory = max(int64(float64(s.limit.Memory)*want/s.held), k.Least)
+		next := max(int64(float64(s.limit.Memory)*want/s.held), k.Least)
+		if next == s.limit.Memory {
+			break
+		}
+		s.limit.Memory = next
 	}
-	return s, nil
+	return best, nil
 }
 
 // fillBytes stores the load's objects in random order, under ever new keys,

@@ -13,9 +13,10 @@ import (
 	"github.com/ringcache/ringcache/internal/lab/workload"
 )
 
-func zipfLoad(sized bool, capacities ...int64) *load {
+// zipfLoad has ten requests for each of its objects, which have 1,000 to 7,000 bytes.
+func zipfLoad(objects int, sized bool, capacities ...int64) *load {
 	return &load{name: "small", sized: sized, capacities: capacities, trace: func(yield func(workload.Access, error) bool) {
-		for a, err := range zipfTrace(1, 5000, 50_000, 0.9) {
+		for a, err := range zipfTrace(1, objects, 10*objects, 0.9) {
 			a.Size = uint32(1000 + a.Key%7*1000)
 			if !yield(a, err) {
 				return
@@ -29,7 +30,7 @@ func TestItems(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	results, err := measure(options{sims: true, seed: 1, scale: 1}, kinds, []*load{zipfLoad(false, 1500)})
+	results, err := measure(options{sims: true, seed: 1, scale: 1}, kinds, []*load{zipfLoad(5000, false, 1500)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +57,9 @@ func TestBytes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := zipfLoad(true, 6<<20)
+	// In a cache of a few MiB, the order of cleaning moves what is held by several per cent.
+	const capacity = 48 << 20
+	l := zipfLoad(40_000, true, capacity)
 	results, err := measure(options{sims: true, seed: 1, scale: 1}, kinds, []*load{l})
 	if err != nil {
 		t.Fatal(err)
@@ -69,8 +72,50 @@ func TestBytes(t *testing.T) {
 			}
 		case !r.Fits || r.Misses == 0 || r.HitRatio < 0.3:
 			t.Errorf("%+v", r)
-		case strings.HasPrefix(r.Cache, "ring-cache") && math.Abs(r.Held/(6<<20)-1) > 0.1:
-			t.Errorf("%s held %.0f bytes, want %d", r.Cache, r.Held, 6<<20)
+		case strings.HasPrefix(r.Cache, "ring-cache") && math.Abs(r.Held/capacity-1) > 0.1:
+			t.Errorf("%s held %.0f bytes, want %d", r.Cache, r.Held, capacity)
+		}
+	}
+}
+
+// stepped is a cache that holds a given number of bytes, whatever its memory.
+type stepped struct {
+	rivals.Cache
+	left int
+}
+
+func (*stepped) Set(string, []byte) {}
+func (*stepped) Close()             {}
+func (c *stepped) Get([]byte, string) ([]byte, bool) {
+	value := make([]byte, c.left)
+	c.left = 0
+	return value, true
+}
+
+func TestCalibrationDoesNotLoseAFitToALaterStep(t *testing.T) {
+	const capacity = 100_000
+	for name, c := range map[string]struct {
+		held []int // at each step; the last repeats
+		best int   // the step whose memory is chosen
+		fits bool
+	}{
+		"the last step misses": {[]int{90_000, 101_000, 98_500, 103_000}, 1, true},
+		"the fifth step fits":  {[]int{90_000, 104_000, 97_000, 103_000, 99_000}, 4, true},
+		"no step fits":         {[]int{90_000, 104_000, 95_000}, 1, false},
+	} {
+		var memories []int64
+		kind := rivals.Kind{Copies: true, New: func(l rivals.Limit) (rivals.Cache, error) {
+			held := c.held[min(len(memories), len(c.held)-1)]
+			memories = append(memories, l.Memory)
+			return &stepped{left: held}, nil
+		}}
+		l := zipfLoad(500, true, capacity)
+		if err := l.read(); err != nil {
+			t.Fatal(err)
+		}
+		s, err := calibrateBytes(options{seed: 1, scale: 1}, kind, l, capacity)
+		if err != nil || s.fits != c.fits || len(memories) <= c.best || s.limit.Memory != memories[c.best] {
+			t.Errorf("%s: %+v, %v; want fits %t with step %d of %v", name, s, err, c.fits, c.best, memories)
 		}
 	}
 }
