@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"slices"
 	"strconv"
 	"sync"
 )
@@ -14,7 +13,7 @@ const GossipOffset = 10000
 
 const (
 	maxPorts = 200 // that are tried for a free pair
-	maxGiven = 128 // ports that are remembered as given
+	maxGiven = 128 // ports that stay claimed
 
 	// Data ports lie from firstPort on, portRange of them, and so do their gossip
 	// ports GossipOffset above. None of them is one that a system gives to outgoing
@@ -24,11 +23,12 @@ const (
 	portRange = 8_000
 )
 
-// given has the latest ports that FreePorts returned. Their processes may not listen yet, so
-// they still look free.
+// given has the claims of the latest ports that FreePorts returned. Their processes may not listen
+// yet, so they still look free. A claim is the UDP port of the data port's number: no server here
+// uses that, and every other program that draws ports sees it.
 var given struct {
 	sync.Mutex
-	ports []int
+	claims []net.PacketConn
 }
 
 // FreeAddr finds an address on a loopback host whose data port and gossip port are
@@ -42,26 +42,46 @@ func FreeAddr(host string) (string, error) {
 }
 
 // FreePorts finds n data ports in a row, from the returned one on, that are free with
-// their gossip ports at the moment. They are drawn, so that programs that look for
-// some at the same time hardly ever find the same.
+// their gossip ports at the moment, and that no program has been given lately.
 func FreePorts(host string, n int) (int, error) {
 	given.Lock()
 	defer given.Unlock()
 	for range maxPorts {
 		base := firstPort + rand.IntN(portRange-n+1)
-		free := true
-		for i := 0; i < n && free; i++ {
-			free = !slices.Contains(given.ports, base+i) && freePair(host, base+i)
+		claims, ok := claim(host, base, n)
+		if !ok {
+			continue
 		}
-		if free {
-			for i := range n {
-				given.ports = append(given.ports, base+i)
-			}
-			given.ports = given.ports[max(len(given.ports)-maxGiven, 0):]
-			return base, nil
-		}
+		given.claims = append(given.claims, claims...)
+		old := max(len(given.claims)-maxGiven, 0)
+		release(given.claims[:old])
+		given.claims = given.claims[old:]
+		return base, nil
 	}
 	return 0, fmt.Errorf("no %d free pairs of ports for nodes at %s (data port and data port + %d)", n, host, GossipOffset)
+}
+
+// claim takes n ports from base on, or none.
+func claim(host string, base, n int) (claims []net.PacketConn, ok bool) {
+	for port := base; port < base+n; port++ {
+		// The claim comes first, because freePair listens for a moment, and must not do so
+		// while somebody else's process is starting there.
+		c, err := net.ListenPacket("udp", net.JoinHostPort(host, strconv.Itoa(port)))
+		if err == nil {
+			claims = append(claims, c)
+		}
+		if err != nil || !freePair(host, port) {
+			release(claims)
+			return nil, false
+		}
+	}
+	return claims, true
+}
+
+func release(claims []net.PacketConn) {
+	for _, c := range claims {
+		_ = c.Close() // nothing was sent on it
+	}
 }
 
 // freePair tells whether a node could listen.
