@@ -172,7 +172,7 @@ func startNodes(t *testing.T, count int) (addr string) {
 		t.Cleanup(func() { n.Close() })
 		nodes, seeds = append(nodes, n), []string{n.Addr}
 	}
-	must(t, clustertest.Await(t.Context(), "the nodes to agree", func() bool { return clustertest.Agreed(nodes...) }))
+	clustertest.Eventually(t, "the nodes to agree", func() bool { return clustertest.Agreed(nodes...) })
 	return nodes[0].Addr
 }
 

@@ -386,6 +386,6 @@ func TestThroughAProxy(t *testing.T) {
 		t.Error(info)
 	}
 	c.play("old: acl setuser default +del")
-	clustertest.Await(t.Context(), "the retry", func() bool { return c.plans[2].Status(nil).Spooled == 0 })
+	clustertest.Eventually(t, "the retry", func() bool { return c.plans[2].Status(nil).Spooled == 0 })
 	c.play("old: mget a b n => [nil 2 nil]")
 }

@@ -251,7 +251,7 @@ func TestAOFAgreesWithItsServer(t *testing.T) {
 			}
 			if round%2 == 1 {
 				redis("bgrewriteaof")
-				clustertest.Await(t.Context(), "rewrite", func() bool {
+				clustertest.Eventually(t, "rewrite", func() bool {
 					return strings.Contains(redis("info persistence").Text(), "aof_rewrite_in_progress:0")
 				})
 			}

@@ -113,7 +113,7 @@ func TestEvictedCollectionIsCopiedAgain(t *testing.T) {
 	wantCopy(t, c, sourcesAt(t, addr, ""), false, "2 stored")
 	ours("del small")
 	ours("config set maxmemory 100kb")
-	clustertest.Await(t.Context(), "eviction", func() bool { return ours("dbsize").Int == 0 })
+	clustertest.Eventually(t, "eviction", func() bool { return ours("dbsize").Int == 0 })
 	ours("config set maxmemory 64mb")
 	wantCopy(t, c, sourcesAt(t, addr, ""), false, "1 stored, 1 refused")
 }
@@ -139,7 +139,7 @@ func TestCopyFromARedisCluster(t *testing.T) {
 	a("cluster addslotsrange 0 8191")
 	b("cluster addslotsrange 8192 16383")
 	a("cluster meet " + strings.Replace(second, ":", " ", 1))
-	clustertest.Await(t.Context(), "cluster", func() bool { return a("set b 1").Err() == nil && b("set a 1").Err() == nil })
+	clustertest.Eventually(t, "cluster", func() bool { return a("set b 1").Err() == nil && b("set a 1").Err() == nil })
 	c, _ := newCluster(t)
 	wantCopy(t, c, sourcesAt(t, first, ""), false, "2 stored, 0 refused, map[] <nil>")
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"testing"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
@@ -76,6 +77,16 @@ func Await(ctx context.Context, what string, ok func() bool) error {
 		}
 	}
 	return nil
+}
+
+// Eventually is Await for a test, which fails if the condition does not hold within two minutes.
+func Eventually(tb testing.TB, what string, ok func() bool) {
+	tb.Helper()
+	ctx, cancel := context.WithTimeout(tb.Context(), 2*time.Minute)
+	defer cancel()
+	if err := Await(ctx, what, ok); err != nil {
+		tb.Fatal(err)
+	}
 }
 
 // Agreed tells whether the nodes are in one View of their number and every slot

@@ -38,17 +38,8 @@ func threeReal(t *testing.T) []*RealNode {
 		}
 		nodes = append(nodes, n)
 	}
-	await(t, "three nodes agree", func() bool { return Agreed(nodes...) })
+	Eventually(t, "three nodes agree", func() bool { return Agreed(nodes...) })
 	return nodes
-}
-
-func await(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if err := Await(ctx, what, ok); err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestRealCluster(t *testing.T) {
@@ -75,7 +66,7 @@ func TestRealCluster(t *testing.T) {
 	if err := nodes[2].Close(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "two nodes agree", func() bool { return Agreed(nodes[:2]...) })
+	Eventually(t, "two nodes agree", func() bool { return Agreed(nodes[:2]...) })
 	for i := range 300 {
 		key := []byte(fmt.Sprintf("key%d", i))
 		if v, err := r.Do(t.Context(), []byte("SET"), key, key); err != nil || v.Text() != "OK" {
@@ -91,7 +82,7 @@ func TestRealDrain(t *testing.T) {
 	if err := nodes[1].Node.Drain(ctx); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "two nodes agree", func() bool { return Agreed(nodes[0], nodes[2]) })
+	Eventually(t, "two nodes agree", func() bool { return Agreed(nodes[0], nodes[2]) })
 }
 
 func TestMismatchIsRefused(t *testing.T) {
@@ -164,7 +155,7 @@ func TestMeet(t *testing.T) {
 	if err != nil || v.Text() != "OK" {
 		t.Fatalf("%q %v", v.Text(), err)
 	}
-	await(t, "both agree", func() bool { return Agreed(a, b) })
+	Eventually(t, "both agree", func() bool { return Agreed(a, b) })
 	for s := range uint16(16384) {
 		if a.Node.Serving(s) == b.Node.Serving(s) {
 			t.Fatalf("slot %d: both %v", s, a.Node.Serving(s))
