@@ -121,7 +121,8 @@ func TestChangesOfTheCutLost(t *testing.T) {
 		}
 		w.cut(east, west, false)
 		pass(5 * time.Second)
-		west.wantHolding(200, "new", all)
+		west.wantRefilled("new", all[:200])
+		west.wantHolding(0, "old", all[200:])
 		east.wantHolding(0, "old", all)
 		east.wantEvents("added", "down", "up")
 		if r, f := ask[controlapi.Readiness](east, "READY"), east.status().Total; !r.Heard || r.Filling || f.OwedKeys+f.OwedBytes != 0 {
@@ -160,7 +161,7 @@ func TestFullQueueLosesDeletes(t *testing.T) {
 			}
 			pass(calm)
 			if !read {
-				west.wantHolding(len(kept), "old", kept)
+				west.wantRefilled("old", kept)
 			}
 			west.wantHolding(0, "old", gone[980:])
 			east.wantHolding(0, "old", gone)

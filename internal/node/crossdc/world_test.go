@@ -320,6 +320,15 @@ func (s *site) wantHolding(want int, value string, keys []string) {
 	}
 }
 
+// wantRefilled is wantHolding for a cluster whose own clients have just changed other keys. It takes
+// a key for one of those once in a million pairs, and then refuses its value; see changeTimes.
+func (s *site) wantRefilled(value string, keys []string) {
+	s.t.Helper()
+	const mistaken = 2
+	present := s.count(keys, func(engine.Item) bool { return true })
+	s.wantHolding(max(present, len(keys)-mistaken), value, keys)
+}
+
 // outliving counts the entries that will still be there after d.
 func (s *site) outliving(d time.Duration, keys []string) int {
 	return s.count(keys, func(it engine.Item) bool { return it.Deadline == 0 || it.Deadline > time.Now().Add(d).UnixMilli() })
