@@ -18,7 +18,7 @@ func dialTCP(addr string, timeout time.Duration) (net.Conn, error) {
 	return net.DialTimeout("tcp", addr, timeout)
 }
 
-// newStreams listens on a port that no system gives to outgoing connections: another
+// newStreams listens on a gossip port that no system gives to outgoing connections: another
 // one could have it while nobody listens.
 func newStreams(t *testing.T) *tcpTransport {
 	t.Helper()
@@ -26,7 +26,7 @@ func newStreams(t *testing.T) *tcpTransport {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := listenTCP("127.0.0.1:"+strconv.Itoa(port), dialTCP, log.New(io.Discard, "", 0))
+	s, err := listenTCP("127.0.0.1:"+strconv.Itoa(port+proc.GossipOffset), dialTCP, log.New(io.Discard, "", 0))
 	if err != nil {
 		t.Fatal(err)
 	}
