@@ -217,9 +217,6 @@ func (n *Node) closeEngine() error {
 		note, saved := n.describe()
 		// Even without entries, the note tells the other files who went on after this node.
 		optional = n.handedOver.Load() && saved.Len() == 0
-		if optional && n.control.Removed() {
-			why = "the others have taken the slots over"
-		}
 		o.Served = saved.Has
 		var err error
 		if o.Note, err = note.encode(); err != nil {
