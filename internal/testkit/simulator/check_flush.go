@@ -90,11 +90,24 @@ func (w *world) endFlush(f *sweep) {
 func (w *world) flushed(k *key, p *process, f *sweep) {
 	c := &change{what: f.command(), by: p, from: f.began, to: time.Now(), sure: true}
 	for _, earlier := range k.changes {
-		if earlier.value != "" && earlier.site() == c.site() && (earlier.by.trial || !w.kin.joined.same(p, earlier.by)) {
+		switch {
+		case earlier.value == "":
+		case earlier.site() != c.site(): // the cluster keeps its copy of the twin's value
+			c.sure = c.sure && !w.isNewcomer(p)
+		case earlier.by.trial || !w.kin.joined.same(p, earlier.by):
 			c.sure = false
 		}
 	}
 	if v := k.latest(c.site()); v == nil || w.kin.met.same(p, v.by) {
 		k.changes = append(k.changes, c)
 	}
+}
+
+// isNewcomer tells whether the site of p has an older node, running or with a warm file, that p has never joined.
+func (w *world) isNewcomer(p *process) bool {
+	stranger := func(q *process) bool {
+		return q != nil && !q.trial && q.born.Before(p.born) && !w.kin.joined.same(p, q)
+	}
+	older := func(m *machine) bool { return stranger(m.process) || stranger(m.file) }
+	return slices.ContainsFunc(p.machine.site.machines, older)
 }

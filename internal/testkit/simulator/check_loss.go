@@ -99,6 +99,9 @@ func (w *world) noteClose(p *process) {
 		if s.harmed {
 			w.excuse(s, "a warm file cannot be verified: a member was lost just before", onlyFiled)
 		}
+		if p.woke && len(p.peers) <= 1 && p.node.Barrier().Counts().Fading > 0 {
+			w.excuse(s, "faded: a frozen node has stopped before its peers were back", func(k *key, v *change) bool { return holds(p, k, v) })
+		}
 		p.withheld = s.withholdsAfterHarm()
 		if p.withheld {
 			w.excuse(s, "saved while a fault still had slots withheld", onlyFiled)
@@ -181,6 +184,11 @@ func (w *world) noteEnd(p *process, err error) {
 	unreached := func(q *process) bool { return w.faults.severed(p.machine, q.machine) && !w.bridged(p, q) }
 	if p.ending == endSave && w.replicas > 0 && slices.ContainsFunc(s.running(), unreached) {
 		s.unflushed = append(s.unflushed, time.Now())
+	}
+	// Nodes that have never met p have not learned of the link from it, and the twin cannot find them.
+	heir := func(q *process) bool { return q.met[p] }
+	if !p.trial && w.link.known(p) && !w.link.findable(s) && !slices.ContainsFunc(s.running(), heir) {
+		w.link.outage[s.index] = true
 	}
 	// One that was starting during this stop, and came too late for it, has found all others down.
 	goesOn := func(q *process) bool { return q.met[p] || q.started && (p.told.IsZero() || q.born.Before(p.told)) }

@@ -82,6 +82,7 @@ func (w *world) freeze(a Act) (done bool) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			p.stopped.Store(0)
+			p.woke = true
 			witness := func(q *process) bool { return q != p && q.born.Before(began) }
 			if members > 1 && !p.trial && !slices.ContainsFunc(p.machine.site.running(), witness) {
 				w.excuse(p.machine.site, "faded: a frozen node has found none of its former peers", nil)

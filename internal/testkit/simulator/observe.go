@@ -76,6 +76,7 @@ type standing struct {
 	stray      bool
 	peers      []*process    // its members at its end, itself included
 	forgotten  bool          // it has handed its changes to one that was lost without a witness
+	woke       bool          // from a freeze
 	withheld   bool          // a fault still had slots withheld at its end
 	unreached  bool          // it has ended without a directory, at a site that the twin could not find
 	handedOver bool          // one of them stayed to take its keys
