@@ -58,13 +58,14 @@ type Ask struct {
 // Barrier is a pure state machine: events in, Asks out, serving bits set and cleared through Slots.
 // That lets the tests try every order of Views and of lost and repeated messages.
 type Barrier struct {
-	self     Peer
-	slots    Slots
-	now      func() time.Time // the engine's clock
-	opening  func()           // called now and then while slots are being opened, which may take long
-	doubting func()           // called before a slot with entries in doubt is served
-	linked   func() bool      // see reconcile.Branch.Linked
-	counts   Counts
+	self      Peer
+	slots     Slots
+	now       func() time.Time // the engine's clock
+	opening   func()           // called now and then while slots are being opened, which may take long
+	doubting  func()           // called before a slot with entries in doubt is served
+	borrowing func()           // called before a slot is served whose entries are lent to this node
+	linked    func() bool      // see reconcile.Branch.Linked
+	counts    Counts
 
 	cur     *Targets
 	owning  bool // cur gives this node any slot
@@ -100,7 +101,9 @@ type Barrier struct {
 	verifier
 	keeping bool // the process is stopping, and what nobody takes goes to its warm file
 	lending bool
-	flushed flushHold
+	// reassigned says that the lost slots go because of a new pin or weight.
+	reassigned bool
+	flushed    flushHold
 
 	copies *Copies
 	syncer Syncer                  // nil: copies at a taker are never known to be the latest
@@ -158,7 +161,7 @@ type pendingAsk struct {
 func NewBarrier(self Peer, slots Slots, count int, now func() time.Time) *Barrier {
 	return &Barrier{
 		self: self, slots: slots, now: now, opening: func() {}, doubting: func() {}, started: now().UnixMilli(),
-		linked:  func() bool { return false },
+		borrowing: func() {}, linked: func() bool { return false },
 		pending: map[topology.NodeID]pendingAsk{}, unasked: map[topology.NodeID]struct{}{},
 		history: make([]*reconcile.History, count), stamps: make([]uint64, count),
 		parked: map[uint16]parkedSlot{}, exported: map[uint16]exportedSlot{}, fading: map[uint16]fading{},
@@ -188,6 +191,7 @@ func (b *Barrier) Adopt(t *Targets) []Ask {
 		return !ok || now != taker && b.alive(taker)
 	})
 	b.noteDepartures(t)
+	b.reassigned = t.reassigns(b.cur) || b.reassigned && !b.lost.Empty()
 	b.cur = t
 	b.holders.adopt(t, b.now())
 	return b.askAnew()

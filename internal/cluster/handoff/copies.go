@@ -23,7 +23,8 @@ const maxCopied = 1 << 16
 const (
 	secondCopy  = 1 << 31 // another node has the first copies
 	laggingCopy = 1 << 30 // see Lagging
-	copyFlags   = secondCopy | laggingCopy
+	crowdedOut  = 1 << 29 // see CrowdedOut
+	copyFlags   = secondCopy | laggingCopy | crowdedOut
 )
 
 // Copies says which of the slots that this node does not serve hold copies, and
@@ -36,12 +37,27 @@ type Copies struct {
 
 // Of returns the process whose content a slot holds copies of.
 func (c *Copies) Of(slot uint16) (Peer, bool) {
-	tag := c.tags[slot%MaxSlots].Load() &^ copyFlags
+	tag := c.tags[slot%MaxSlots].Load()
+	if tag&crowdedOut != 0 {
+		return Peer{}, false
+	}
+	return c.peerOf(tag)
+}
+
+// sender returns the process whose copies of a slot are accepted, even if they are crowded out.
+func (c *Copies) sender(slot uint16) (Peer, bool) { return c.peerOf(c.tags[slot%MaxSlots].Load()) }
+
+func (c *Copies) peerOf(tag uint32) (Peer, bool) {
+	tag &^= copyFlags
 	if tag == 0 {
 		return Peer{}, false
 	}
 	return (*c.peers.Load())[tag-1], true
 }
+
+// CrowdedOut tells whether the copies of a slot must not be stored, because the entries here are left
+// over. To their sender they are like any copies that a full node has evicted.
+func (c *Copies) CrowdedOut(slot uint16) bool { return c.tags[slot%MaxSlots].Load()&crowdedOut != 0 }
 
 // Lagging tells whether the process of a slot's copies has given the slot up and named keys whose
 // latest value they lack. It takes no lock: reads ask it while the barrier is busy taking over.
@@ -190,6 +206,10 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 		return "too many processes"
 	}
 	delete(b.inSync, slot)
+	if b.crowdsOutCopies(slot) {
+		b.copies.change(slot, tag|crowdedOut, func() {})
+		return ""
+	}
 	b.dropLeftOver(slot)
 	if second {
 		tag |= secondCopy
@@ -203,7 +223,7 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 
 // EndCopies drops the copies of a slot that are those of p.
 func (b *Barrier) EndCopies(p Peer, slot uint16) {
-	if of, ok := b.copies.Of(slot); ok && of == p {
+	if of, ok := b.copies.sender(slot); ok && of == p {
 		b.dropCopies(slot)
 	}
 }
@@ -211,7 +231,7 @@ func (b *Barrier) EndCopies(p Peer, slot uint16) {
 // DropCopies drops the copies of all slots for which keep returns false.
 func (b *Barrier) DropCopies(keep func(slot uint16, of Peer) bool) (dropped int) {
 	for s := range b.copies.tags {
-		if of, ok := b.copies.Of(uint16(s)); ok && !keep(uint16(s), of) {
+		if of, ok := b.copies.sender(uint16(s)); ok && !keep(uint16(s), of) {
 			b.dropCopies(uint16(s))
 			dropped++
 		}
@@ -227,9 +247,12 @@ func (b *Barrier) Owns(p Peer, slot uint16) bool {
 
 func (b *Barrier) dropCopies(slot uint16) {
 	delete(b.inSync, slot)
+	stored := !b.copies.CrowdedOut(slot)
 	b.copies.change(slot, 0, func() {
-		b.slots.DropSlot(slot, Redundant)
-		b.slots.SetReplica(slot, false)
+		if stored {
+			b.slots.DropSlot(slot, Redundant)
+			b.slots.SetReplica(slot, false)
+		}
 	})
 }
 

@@ -2,6 +2,7 @@ package handoff
 
 import (
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
@@ -12,6 +13,10 @@ import (
 // are its own, and some that placement moves between the members that stay. So whoever can keep
 // entries meanwhile lends them: the leaving node if it has a warm file, and the others in their memory.
 // If they were given, a full node would evict as many of its own.
+//
+// Slots also return when a pin or a weight is undone, so the entries that those move are lent too. So are
+// those of a warm file, since the node cannot know why their slots have moved. Both need a policy that
+// evicts any key: else what is left over would keep writes out.
 
 // lends tells whether the entries of a parked branch stay here while the asker fetches them.
 func (b *Barrier) lends(slot uint16, q *Request) bool {
@@ -19,7 +24,19 @@ func (b *Barrier) lends(slot uint16, q *Request) bool {
 		return b.lending
 	}
 	_, fades := b.fading[slot]
-	return b.parked[slot].live && !fades && !q.Legacy && b.cur.staysInDrain(b.self.ID)
+	switch p := b.parked[slot]; {
+	case q.Legacy:
+		return false
+	case p.stored:
+		return b.slots.Evicts() && !hasDoubtfulGap(b.history[slot])
+	default:
+		return p.live && !fades && (b.cur.staysInDrain(b.self.ID) || b.reassigned && b.slots.Evicts())
+	}
+}
+
+// hasDoubtfulGap tells whether entries of a branch would fade even if its warm file were verified.
+func hasDoubtfulGap(h *reconcile.History) bool {
+	return slices.ContainsFunc(h.Gaps, func(g reconcile.Gap) bool { return g.Due != 0 })
 }
 
 // leftOver is what a node has of a branch that it has handed over. A stopping node has one for
@@ -93,7 +110,7 @@ func (b *Barrier) adoptLeftOver(slot uint16, others []reported) (adopted bool) {
 		b.dropLeftOver(slot)
 		return false
 	}
-	delete(b.leftOver, slot)
+	b.forgetLeftOver(slot)
 	b.setHistory(slot, rest.history)
 	return true
 }
@@ -108,9 +125,24 @@ func (b *Barrier) expireLeftOver(now time.Time) {
 	}
 }
 
+// crowdsOutCopies tells whether what is left over of a slot stays when copies arrive for it. A full
+// node has no room for copies anyway, and the owner had none for these entries.
+func (b *Barrier) crowdsOutCopies(slot uint16) bool {
+	rest, ok := b.leftOver[slot]
+	return ok && !rest.safe && b.slots.Full() && b.slots.Evicts()
+}
+
+// forgetLeftOver also ends the copies that had no room, so that their owner sends them anew.
+func (b *Barrier) forgetLeftOver(slot uint16) {
+	delete(b.leftOver, slot)
+	if b.copies.CrowdedOut(slot) {
+		b.dropCopies(slot)
+	}
+}
+
 func (b *Barrier) dropLeftOver(slot uint16) {
 	rest, ok := b.leftOver[slot]
-	delete(b.leftOver, slot)
+	b.forgetLeftOver(slot)
 	switch {
 	case !ok:
 	case rest.safe:

@@ -193,6 +193,9 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 		if results[i].Unsure {
 			results[i].PurgeInDoubt(&branches[i], b.slots.RecentPurges(nil))
 		}
+		if parts[i].Lent && (results[i].Drop || !results[i].IsZero()) {
+			h = h.Disowning(parts[i].Term())
+		}
 	}
 	if !slices.ContainsFunc(results, func(f reconcile.Result) bool { return !f.Drop }) {
 		h = h.Reborn(blank)
@@ -214,6 +217,9 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	}
 	for n, i := range sources {
 		p := &parts[i]
+		if p.Lent && !b.cur.anyLeaves() { // changes are listed in a drain anyway
+			b.borrowing()
+		}
 		b.slots.Import(slot, Import{From: p.from, Afresh: afresh && n == 0, Filter: results[i].Filter, Legacy: p.legacy, Lent: p.Lent, InSync: inSync && local == i,
 			Replace:    local >= 0 && results[local].Unsure && parts[local].Born < p.Born,
 			Remainders: append(slices.Clone(p.Remainders), reconcile.Remainder{Holder: p.Term()})})

@@ -71,7 +71,7 @@ func NewRunner(o RunnerOptions) *Runner {
 	r := &Runner{o: o, flying: map[uint64]bool{},
 		b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: reconcile.NewRecorder(o.Log, o.Seeded)}
 	r.b.opening, r.b.serveUnverified = r.changed.Notify, o.ServeUnverified
-	r.b.doubting = r.rec.Doubt
+	r.b.doubting, r.b.borrowing = r.rec.Doubt, r.rec.Borrow
 	if o.Linked != nil {
 		r.b.linked = o.Linked
 	}

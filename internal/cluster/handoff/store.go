@@ -16,6 +16,7 @@ type Slots interface {
 	SetReplica(slot uint16, on bool) // its entries are evicted first
 	Keys(slot uint16) int64          // entries
 	Full() bool                      // new entries displace others
+	Evicts() bool                    // the policy evicts any key
 
 	// Changed and AddChanges read and extend the change log; see engine.Changes.
 	Changed(slot uint16, take bool) engine.Changes

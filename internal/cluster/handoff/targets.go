@@ -28,7 +28,7 @@ func (p Peer) Process() uint64 {
 
 // Targets is what the barrier needs to know of a View. It is immutable.
 type Targets struct {
-	View    *topology.View // carried along for the sender; the barrier does not look at it
+	View    *topology.View // tells why slots move; nil in the models
 	Hash    uint64         // two Targets with one hash are equal
 	Members []Peer         // live members, the node itself among them
 	Owner   []uint16       // per slot an index into Members, or NoOwner
@@ -133,4 +133,16 @@ func (t *Targets) leaves(id topology.NodeID) bool {
 // staysInDrain tells whether a member is not draining while another is.
 func (t *Targets) staysInDrain(id topology.NodeID) bool {
 	return t.anyLeaves() && t.index(id) >= 0 && !t.leaves(id)
+}
+
+// reassigns tells whether an operator has changed a pin or a weight since other targets.
+func (t *Targets) reassigns(before *Targets) bool {
+	if before == nil || before.View == nil || t.View == nil {
+		return false
+	}
+	reweighed := func(m topology.Member) bool {
+		i, known := before.View.Index(m.ID)
+		return known && (m.Weighing() || before.View.Member(i).Weighing() || before.View.Member(i).Weight != m.Weight)
+	}
+	return !slices.Equal(t.View.Pins(), before.View.Pins()) || slices.ContainsFunc(t.View.Members(), reweighed)
 }

@@ -35,7 +35,7 @@ type Part struct {
 	Branch
 	Remainders []Remainder
 	Giving     bool // its entries are for another process, which may still be taking them
-	Lent       bool // its holder is stopping, and keeps the entries for which the next has no room
+	Lent       bool // its holder keeps the entries for which the next has no room
 }
 
 // Remainder names entries of a branch that an earlier holder has not handed over yet. If the slot

@@ -57,6 +57,7 @@ type Recorder struct {
 	owned   bool // some View has had an owner
 	suspect bool
 	doubts  bool  // some slot fades
+	loan    int64 // until when a node may keep entries that it has lent to this one
 	until   int64 // the end of lingering
 	trimmed int64
 }
@@ -172,6 +173,15 @@ func (r *Recorder) Doubt() {
 	}
 }
 
+// Borrow has changes listed while the node that lends entries to this one may keep them.
+func (r *Recorder) Borrow() {
+	now := r.log.Now()
+	if r.loan <= now {
+		r.begin(now)
+	}
+	r.loan = now + leftFor
+}
+
 // unsought reports whether the node knows of no other and looks for none.
 func (r *Recorder) unsought() bool { return !r.met && !r.seeded && !r.suspect && len(r.absent) == 0 }
 
@@ -188,7 +198,7 @@ func (r *Recorder) Tick(since int64) {
 	maps.DeleteFunc(r.absent, func(_ topology.NodeID, until int64) bool { return until <= now })
 	_, _, changes := r.log.Listed()
 	switch lone := !r.met && now < r.alone; {
-	case r.suspect || len(r.absent) > 0, lone && (r.seeded || changes < loneChanges):
+	case r.suspect || len(r.absent) > 0 || now < r.loan, lone && (r.seeded || changes < loneChanges):
 		r.until = now + linger
 	case lone:
 		r.until, r.trimmed = 0, 0

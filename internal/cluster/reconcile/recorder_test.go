@@ -66,6 +66,9 @@ func TestRecorder(t *testing.T) {
 		{"it drains", members(true, true, false), 0, false},
 		{"it has left", members(true, true), leftFor - 1, true},
 		{"for good", func() {}, linger, false},
+		{"it borrows entries", r.Borrow, 0, true},
+		{"their lender still keeps them", func() {}, leftFor - 1, true},
+		{"the loan is over", func() {}, linger, false},
 		{"another member misses one", func() {
 			l.keys = 100
 			r.Expect(topology.NodeID{9}, 0)

@@ -54,7 +54,7 @@ func (v *Receiver) receiveBrief(p handoff.Peer, b *Batch, longHold func() bool) 
 	v.run.Copies().TryWrite(p, func(holds func(slot uint16) bool) {
 		done = true
 		b.each(func(r record) {
-			done = done && holds(r.slot) && !longHold()
+			done = done && holds(r.slot) && !v.run.Copies().CrowdedOut(r.slot) && !longHold()
 			if done && v.put(&r, late) {
 				stored++
 			}

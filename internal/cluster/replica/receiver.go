@@ -195,6 +195,10 @@ func (v *Receiver) store(p handoff.Peer, some []record, late int64, refused, lac
 				continue
 			}
 			switch {
+			case v.run.Copies().CrowdedOut(r.slot):
+				if r.kind == recordPart {
+					lacked.Add(r.number)
+				}
 			case r.kind == recordClear:
 				v.eng.DropSlot(r.slot)
 			case r.kind == recordDrop && dbkey.IsWhole(r.key):

@@ -25,6 +25,7 @@ func (t *Transfer) reject(slot uint16, key []byte, why handoff.Reason) {
 // Serving implements Slots, as do the methods below.
 func (t *Transfer) Serving(slot uint16) bool                      { return t.eng.Serving(slot) }
 func (t *Transfer) Full() bool                                    { return t.eng.Full() }
+func (t *Transfer) Evicts() bool                                  { return t.eng.Evicts() }
 func (t *Transfer) SetServing(slot uint16, on bool)               { t.eng.SetServing(slot, on) }
 func (t *Transfer) SetReplica(slot uint16, on bool)               { t.eng.SetReplica(slot, on) }
 func (t *Transfer) Withhold(slot uint16, since int64)             { t.eng.Withhold(slot, since) }

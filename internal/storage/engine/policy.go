@@ -202,6 +202,9 @@ func OwnPolicyName(name string) string {
 // Policy returns the name of the eviction policy.
 func (e *Engine) Policy() string { return e.policy.Load().name }
 
+// Evicts reports whether the policy evicts any key.
+func (e *Engine) Evicts() bool { return e.policy.Load().evicts }
+
 // SetPolicy changes the eviction policy; entries, their order and their counts
 // stay.
 func (e *Engine) SetPolicy(name string) error {
