@@ -176,9 +176,12 @@ func TestHistoryPassesBetweenReleases(t *testing.T) {
 			reply(t, writer, "RING", "NOTE", "note of "+name)
 			must(t, proc.Poll(t.Context(), limit, func(context.Context) error {
 				reply(t, writer, "RING", "GAUGE", name, "12.5")
-				past := reply(t, reader, "RING", "HISTORY", "NODE", writer)
+				past, err := ask(t.Context(), reader, "RING", "HISTORY", "NODE", writer)
+				must(t, err)
 				values := field(past, "gauges", "values").Elems
 				switch {
+				case past.Err() != nil: // the reader waits only briefly for a busy writer
+					return past.Err()
 				case field(past, "gauges", "name").Text() != name || len(values) == 0 || values[0].Float != 12.5:
 					return fmt.Errorf("%s does not have the rows of %s", reader, writer)
 				case !strings.Contains(reply(t, reader, "RING", "HISTORY", "EVENTS").Text(), "note of "+name):
