@@ -194,7 +194,8 @@ func (n *Node) openHandoff() {
 		n.eng.TrackChanges()
 	}
 	n.transfer = transfer.New(transfer.Options{Engine: n.eng, Boot: n.boot, Send: n.sendImport, Rate: o.WarmRate, Bytes: o.WarmBytes,
-		OnImported: func(by handoff.Peer, slots, full []handoff.Range) { n.barrier.Taken(by, slots, full) }})
+		OnImported: func(by handoff.Peer, slots, full []handoff.Range) { n.barrier.Taken(by, slots, full) },
+		OnOutdated: func(slot uint16, name []byte) { n.twins.Outdated(slot, name) }})
 	n.openIntrospect()
 	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: countedSlots{n.transfer, n},
 		Log: n.eng, Seeded: o.Seeded, Seeds: o.sought(), ServeUnverified: o.ServeUnverified, Send: n.sendRelease, Logger: n.log,

@@ -193,6 +193,9 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 		if results[i].Unsure {
 			results[i].PurgeInDoubt(&branches[i], b.slots.RecentPurges(nil))
 		}
+		if results[i].ServedOldValues() {
+			b.slots.Outdated(slot)
+		}
 		if parts[i].Lent && (results[i].Drop || !results[i].IsZero()) {
 			h = h.Disowning(parts[i].Term())
 		}

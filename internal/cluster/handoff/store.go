@@ -32,6 +32,9 @@ type Slots interface {
 	// Fade is engine.RemoveOlder; the last part ends the window.
 	Fade(slot uint16, since int64, from, to float64, why Reason)
 
+	// Outdated says that any entry of a slot may have been served although it was changed elsewhere.
+	Outdated(slot uint16)
+
 	// Withhold is engine.Withhold.
 	Withhold(slot uint16, since int64)
 

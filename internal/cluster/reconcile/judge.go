@@ -23,7 +23,9 @@ func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Resu
 	for j := range branches {
 		if other := &branches[j]; j != i && (other.hasChanges() || b.voidedFor(other) != 0) {
 			h := horizonOf(now, b, other, covered, &f.Rules)
+			before := f.counted
 			f.against(b.withLaterWrites(other, h.timedAt(1)), other, h)
+			f.Served = f.Served || f.counted > before && b.servedAfter(other)
 		}
 	}
 	if b.Entries == 0 {
@@ -62,6 +64,19 @@ func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Resu
 	return f
 }
 
+// servedAfter tells whether a linked cluster may have copied entries of b for good, after the changes of other.
+func (b *Branch) servedAfter(other *Branch) bool {
+	switch {
+	case b.Brought.ID != 0, b.isLeftOver():
+		return false
+	case b.HasCopies(): // they fade, and so does what is copied from them
+		return false
+	case b.Stored:
+		return b.outlived(other)
+	}
+	return b.Withheld(0) == 0
+}
+
 // mayHaveOldTwinValues tells whether b was opened in the place of a holder that was only cut off. The twin may not
 // have heard of that holder's last changes, and have given b the values from before.
 func (b *Branch) mayHaveOldTwinValues(branches []Branch) bool {
@@ -94,6 +109,7 @@ func (f *Result) against(b, other *Branch, h horizon) {
 		if at == 0 || at < since {
 			return false
 		}
+		f.counted++
 		if f.earliest == 0 || at < f.earliest {
 			f.earliest = at
 		}

@@ -13,6 +13,8 @@ type Filter struct {
 	OnlyIn  map[engine.DB]map[uint32]bool // the same for some databases
 	Purged  []Purged                      // prefixes; see RejectsKey
 	Copies  bool                          // those others are mere copies, whose going is no loss
+	// Served says that the entries were served after those changes, so a linked cluster may have copied them.
+	Served bool
 }
 
 // Rejects tells whether the entry of a key has to go.
@@ -21,6 +23,11 @@ func (f Filter) Rejects(db engine.DB, fingerprint uint32) bool {
 		return true
 	}
 	return f.Changed[fingerprint] || f.Only != nil && !f.Only[fingerprint]
+}
+
+// ServedOld tells whether a rejected entry was served although it was out of date. Mere copies were not.
+func (f Filter) ServedOld(fingerprint uint32) bool {
+	return f.Served && (!f.Copies || f.Changed[fingerprint])
 }
 
 // IsZero tells whether the filter lets everything pass.
@@ -37,8 +44,14 @@ type Result struct {
 	// Retimed says that the merge has changed times in the log of the branch; see redate.go.
 	Retimed bool
 
+	counted  int   // changes that counted against it
 	earliest int64 // of the changes that counted against it; 0: none did
 	unlisted int64 // the latest of them that may have been of any key
+}
+
+// ServedOldValues tells whether a linked cluster may have copied old values that Filter does not name.
+func (f *Result) ServedOldValues() bool {
+	return f.Served && (f.Drop && (!f.Copies || len(f.Changed) > 0) || f.unlisted != 0)
 }
 
 // Rule is a case of the merge. Nodes count them, so that a test can tell which it has reached.

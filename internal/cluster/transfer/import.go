@@ -270,6 +270,9 @@ func (t *Transfer) add(w *Window, e entry, at int64, background bool) engine.Add
 		if !w.filters[i].Copies && background {
 			t.reject(w.slot, e.key, handoff.ChangedElsewhere)
 		}
+		if w.filters[i].ServedOld(engine.Fingerprint(e.key)) {
+			t.outdated(w.slot, e.key)
+		}
 		w.filtering.RUnlock()
 		if len(t.imports(w.slot)) == 1 { // else another source may have its later value
 			w.mark(e.key)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -55,7 +56,25 @@ func (t *Transfer) Remove(slot uint16, f reconcile.Filter, why handoff.Reason) {
 	if f.Copies {
 		why = handoff.Redundant
 	}
-	t.Dropped(why, t.eng.RemoveIf(slot, why.Cause(), f.RejectsKey))
+	var served [][]byte
+	t.Dropped(why, t.eng.RemoveIf(slot, why.Cause(), func(db engine.DB, key []byte, fingerprint uint32) bool {
+		rejected := f.RejectsKey(db, key, fingerprint)
+		if rejected && f.ServedOld(fingerprint) {
+			served = append(served, slices.Clone(dbkey.Name(db, key)))
+		}
+		return rejected
+	}))
+	for _, name := range served {
+		t.outdated(slot, name)
+	}
+}
+
+func (t *Transfer) Outdated(slot uint16) { t.outdated(slot, nil) }
+
+func (t *Transfer) outdated(slot uint16, name []byte) {
+	if t.o.OnOutdated != nil {
+		t.o.OnOutdated(slot, name)
+	}
 }
 
 func (t *Transfer) RemoveKeys(slot uint16, keys [][]byte) {

@@ -36,6 +36,9 @@ type Options struct {
 	// OnImported is called when a process needs nothing more of the slots exported to it.
 	// In those of full it had no room for some entries that were lent.
 	OnImported func(by handoff.Peer, slots, full []handoff.Range)
+	// OnOutdated is told the name of each entry that was served although it had been changed elsewhere.
+	// A nil name stands for any entry of the slot. No shard is locked. It may be nil.
+	OnOutdated func(slot uint16, name []byte)
 	// Rate and Bytes limit the background import, per second and source; 0: the defaults.
 	Rate, Bytes int
 }
