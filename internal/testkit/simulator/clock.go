@@ -1,8 +1,11 @@
 package simulator
 
 import (
+	"context"
 	"net"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/lib/await"
 )
 
 // now is the process's clock. As in a real one, a step of the wall clock shows only at the next start.
@@ -11,6 +14,20 @@ func (p *process) now() time.Time {
 		return time.Unix(0, at).Add(p.clock)
 	}
 	return time.Now().Add(p.clock)
+}
+
+// dialer opens the connections of a process. A frozen one runs no code, so it learns of no closed
+// port: with its clock standing, it would believe that the port had closed when it froze.
+func (w *world) dialer(p *process) func(ctx context.Context, addr string) (net.Conn, error) {
+	dial := w.net.Dialer(p.host)
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		for p.frozen() {
+			if !await.Sleep(ctx, 50*time.Millisecond) {
+				return nil, ctx.Err()
+			}
+		}
+		return dial(ctx, addr)
+	}
 }
 
 // clockedListener accepts connections whose deadlines are on the clock of a process. Real

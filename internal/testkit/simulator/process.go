@@ -105,7 +105,7 @@ func (w *world) open(m *machine) *process {
 // options are those of `ringcache serve`. w.mu is held.
 func (w *world) options(p *process) node.Options {
 	m := p.machine
-	o := node.Options{Host: p.host, Port: 7001, Dialer: w.net.Dialer(p.host), Now: p.now, StartMembership: w.gossip.Start(p.host),
+	o := node.Options{Host: p.host, Port: 7001, Dialer: w.dialer(p), Now: p.now, StartMembership: w.gossip.Start(p.host),
 		Engine:     engine.Options{NoBackground: true},
 		OnShutdown: func(reason string) { w.shutDown(p, reason) },
 		Values: setting.Values{ClusterName: m.site.name, MaxMemory: m.memory, Weight: m.weight, Replicas: w.replicas, KeepJoining: true,
