@@ -104,6 +104,12 @@ func TestLockGotSecondHolder(t *testing.T) {
 				t.Errorf("%s: %q", cmd[0], v.Text())
 			}
 		}
+		m.Net.Block("a", "b", false)
+		pass(time.Second) // after so many failures, the next dial may wait that long
+		wantText(t, m.Do("b", "SET", m.key, "second", "NX", "GET"), "old")
+	})
+	inMove(t, set(), func(t *testing.T, m *move) { // a short silence is waited out
+		m.Net.Block("a", "b", true)
 		time.AfterFunc(500*time.Millisecond, func() { m.Net.Block("a", "b", false) })
 		wantText(t, m.Do("b", "SET", m.key, "second", "NX", "GET"), "old")
 	})
