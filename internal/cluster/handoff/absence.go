@@ -51,7 +51,7 @@ func (b *Barrier) closeConfirmed() {
 }
 
 func (b *Barrier) isConfirmed(g reconcile.Gap) bool {
-	if b.serveUnverified && b.awaitsFiles() { // nodes that were both stopped would confirm each other
+	if b.serveUnverified && b.roster.WithholdsAny() { // nodes that were both stopped would confirm each other
 		return false
 	}
 	confirms := func(e survivor) bool { return e.node != g.Node && e.since <= g.Since }

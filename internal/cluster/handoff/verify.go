@@ -233,7 +233,7 @@ func (b *Barrier) tickRoster() {
 	if b.roster != before || b.unrevealed && len(b.unasked)+len(b.partial) == 0 {
 		b.revealVerified()
 	}
-	if b.serveUnverified && !b.awaitsFiles() {
+	if b.serveUnverified && !b.roster.WithholdsAny() {
 		b.closeConfirmed()
 	}
 	b.tickCluster()

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"maps"
 	"slices"
 	"time"
 )
@@ -32,8 +33,8 @@ type Stop struct {
 	Process   uint64
 	Members   []uint64 // the processes that may have gone on after it
 	SeenEnded []uint64 // those whose end it had accounted for
-	// Together says that the members stopped with it, by one order. Then a majority of them
-	// will do, since any other majority that has run meanwhile shares a node with it.
+	// Together says that the members stopped with it, by one order. Then a majority of them will do for
+	// their own entries, since any other majority that has run meanwhile shares a node with it.
 	Together bool
 	Quiet    bool  // it suspected no member, so none had taken its slots over yet
 	Back     int64 // when its file was opened; in Roster.Last, 0 once a member has witnessed the restart
@@ -54,6 +55,9 @@ type Roster struct {
 	Cluster Cluster
 	// Departures are the latest that this process has seen or heard of.
 	Departures []Departure
+	// Quorate are the open stops whose entries are served because a majority is back. They stay open, since a file that
+	// is missing may have what was changed after an earlier stop. Each process finds them by itself.
+	Quorate []uint64
 }
 
 // latest returns list with more at its end, each once, and at most so many.
@@ -100,6 +104,16 @@ func (r *Roster) Awaits(process uint64) bool {
 	return len(r.Open) >= maxStops || slices.ContainsFunc(r.Open, func(s Stop) bool { return s.Process == process })
 }
 
+// withholds tells whether the entries that a process has saved must not be served yet.
+func (r *Roster) withholds(process uint64) bool {
+	return r.Awaits(process) && !slices.Contains(r.Quorate, process)
+}
+
+// WithholdsAny tells whether the entries of some open stop must not be served yet.
+func (r *Roster) WithholdsAny() bool {
+	return slices.ContainsFunc(r.Open, func(s Stop) bool { return r.withholds(s.Process) })
+}
+
 // Stopping returns the roster for the warm file of a process. What it has seen end counts
 // afterwards only together with its own stop.
 func (r Roster) Stopping(s Stop) *Roster {
@@ -135,6 +149,38 @@ func (r Roster) Unbroken() *Roster {
 // if witness names one of its members. The others are only looked at if complete is true: the
 // caller has merged the branches of every process that r has heard of.
 func (r *Roster) Verify(now int64, witness func(Stop) bool, complete bool) *Roster {
+	r = r.withoutVerified(now, witness, complete)
+	if !complete {
+		return r
+	}
+	quorate := r.quorate()
+	if slices.Equal(quorate, r.Quorate) {
+		return r
+	}
+	next := *r
+	next.Quorate = quorate
+	return &next
+}
+
+// quorate returns the open stops of which a majority of those that stopped together is back.
+func (r *Roster) quorate() (processes []uint64) {
+	ended := accounted(r.Ended, nil)
+	back := slices.DeleteFunc(slices.Clone(r.Open), func(s Stop) bool { return !s.Together || !s.carriedBy(ended) })
+	for before := -1; len(back) != before; {
+		before = len(back)
+		known := maps.Clone(ended)
+		for _, s := range back {
+			known[s.Process] = true
+		}
+		back = slices.DeleteFunc(back, func(s Stop) bool { return 2*s.missing(known) > len(s.Members) })
+	}
+	for _, s := range back {
+		processes = append(processes, s.Process)
+	}
+	return processes
+}
+
+func (r *Roster) withoutVerified(now int64, witness func(Stop) bool, complete bool) *Roster {
 	verified := slices.DeleteFunc(slices.Clone(r.Open), func(s Stop) bool { return !complete && !witness(s) })
 	// Whoever saw a process end was a witness, and has handed on what it knew along with Ended.
 	witnessed := func(s Stop) bool { return witness(s) || slices.Contains(r.Ended, s.Process) }
@@ -195,14 +241,17 @@ func accounted(ended []uint64, stops []Stop) map[uint64]bool {
 }
 
 func (s *Stop) coveredBy(known map[uint64]bool) bool {
-	if s.Carrier != 0 && !known[s.Carrier] {
-		return false
-	}
-	missing := 0
+	return s.carriedBy(known) && s.missing(known) == 0
+}
+
+func (s *Stop) carriedBy(known map[uint64]bool) bool { return s.Carrier == 0 || known[s.Carrier] }
+
+// missing counts the members that are not known.
+func (s *Stop) missing(known map[uint64]bool) (n int) {
 	for _, p := range s.Members {
 		if !known[p] {
-			missing++
+			n++
 		}
 	}
-	return missing == 0 || s.Together && 2*missing < len(s.Members)+1
+	return n
 }

@@ -26,7 +26,7 @@ func TestVerify(t *testing.T) {
 		back     []Stop
 		ended    []uint64
 		complete bool
-		want     string // the stops that stay open
+		want     string // the stops whose entries stay withheld
 	}{
 		{"it was alone", []Stop{stop(1)}, nil, true, "[]"},
 		{"a member still runs", []Stop{stop(1, 2, 9)}, nil, false, "[]"},
@@ -37,17 +37,25 @@ func TestVerify(t *testing.T) {
 		{"somebody joined later and went on", []Stop{stop(1, 2), after(stop(2, 4), 1)}, nil, true, "[1 2]"},
 		{"all stopped at once, and one is missing", []Stop{stop(1, 2, 3), stop(2, 1, 3)}, nil, true, "[1 2]"},
 		{"by one order, and most are back", []Stop{together(stop(1, 2, 3)), together(stop(2, 1, 3))}, nil, true, "[]"},
+		{"the missing one may have changed an earlier file", []Stop{stop(4, 1, 2), after(together(stop(1, 2, 3)), 4), after(together(stop(2, 1, 3)), 4)},
+			nil, true, "[4]"},
+		{"until it is back", []Stop{stop(4, 1, 2), together(stop(1, 2, 3)), together(stop(2, 1, 3)), together(stop(3, 1, 2))}, nil, true, "[]"},
+		{"or the file of an earlier order", []Stop{together(stop(4, 5, 6)), after(together(stop(1, 2, 3)), 5, 6), together(stop(2, 1, 3))},
+			nil, true, "[4]"},
 		{"half is not most", []Stop{together(stop(1, 2))}, nil, true, "[1]"},
 		{"the majority has run since", []Stop{together(stop(1, 2, 3)), after(together(stop(5, 6)), 2, 3)}, nil, true, "[1 5]"},
 		{"a stranger's file holds up nobody", []Stop{stop(1, 9), stop(7, 8)}, nil, true, "[7]"},
 	} {
 		witness := func(s Stop) bool { return slices.Contains(s.Members, 9) }
-		var open []uint64
-		for _, s := range (&Roster{Open: tc.back, Ended: tc.ended}).Verify(0, witness, tc.complete).Open {
-			open = append(open, s.Process)
+		roster := (&Roster{Open: tc.back, Ended: tc.ended}).Verify(0, witness, tc.complete)
+		var withheld []uint64
+		for _, s := range tc.back {
+			if _, cleared := (History{}).Resumed(s.Process, 0, 0).Verified(roster, 0); !cleared {
+				withheld = append(withheld, s.Process)
+			}
 		}
-		if got := fmt.Sprint(open); got != tc.want {
-			t.Errorf("%s: %s stay open, want %s", tc.name, got, tc.want)
+		if got := fmt.Sprint(withheld); got != tc.want {
+			t.Errorf("%s: %s stay withheld, want %s", tc.name, got, tc.want)
 		}
 	}
 }
