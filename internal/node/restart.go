@@ -173,7 +173,9 @@ func (n *Node) flushCopies() {
 		return
 	}
 	n.barrier.Close() // no slot is opened any more
+	var births map[uint16]int64
 	stop := func() {
+		births = n.barrier.Sealable()
 		for slot := range uint16(ring.Slots) {
 			n.eng.SetServing(slot, false)
 		}
@@ -185,6 +187,10 @@ func (n *Node) flushCopies() {
 	n.copies.streams.CaughtUp(serving) // a slow receiver must not keep the slots unserved
 	if !n.copies.streams.Flush(ctx, stop) {
 		n.log.Warn("not all copies have the last changes of this node: until it is back, reads may be answered with older values", "waited", flushCopiesWait.String())
+		return
+	}
+	if !n.twins.Linked() { // a slot that a twin has aged is in doubt without its history saying so
+		n.copies.streams.Seal(ctx, births)
 	}
 }
 

@@ -108,6 +108,7 @@ type Barrier struct {
 	copies *Copies
 	syncer Syncer                  // nil: copies at a taker are never known to be the latest
 	inSync map[uint16]syncedCopies // of slots with copies: what their process has said of them when it gave the slot up
+	seals  map[uint16]seal         // of slots with copies, or whose copies have taken over
 	agreed map[Peer]*agreement     // those of the last copyHold, and some older ones
 }
 
@@ -166,7 +167,7 @@ func NewBarrier(self Peer, slots Slots, count int, now func() time.Time) *Barrie
 		history: make([]*reconcile.History, count), stamps: make([]uint64, count),
 		parked: map[uint16]parkedSlot{}, exported: map[uint16]exportedSlot{}, fading: map[uint16]fading{},
 		verifier: verifier{roster: new(reconcile.Roster).WithClusterNodes(nodeOf(self)), born: now()},
-		copies:   new(Copies), inSync: map[uint16]syncedCopies{}, agreed: map[Peer]*agreement{},
+		copies:   new(Copies), inSync: map[uint16]syncedCopies{}, seals: map[uint16]seal{}, agreed: map[Peer]*agreement{},
 	}
 }
 

@@ -206,6 +206,7 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 		return "too many processes"
 	}
 	delete(b.inSync, slot)
+	delete(b.seals, slot)
 	if b.crowdsOutCopies(slot) {
 		b.copies.change(slot, tag|crowdedOut, func() {})
 		return ""
@@ -247,6 +248,7 @@ func (b *Barrier) Owns(p Peer, slot uint16) bool {
 
 func (b *Barrier) dropCopies(slot uint16) {
 	delete(b.inSync, slot)
+	delete(b.seals, slot)
 	stored := !b.copies.CrowdedOut(slot)
 	b.copies.change(slot, 0, func() {
 		if stored {

@@ -69,9 +69,12 @@ func (b *Barrier) parkAll() {
 // node has no branch of it afterwards.
 func (b *Barrier) branch(slot uint16, take bool) reconcile.Branch {
 	p, parked := b.parked[slot]
+	changes := b.slots.Changed(slot, take)
+	if changes.Unlisted >= b.history[slot].Born { // copies could not give way without the writes since
+		b.useSeal(slot)
+	}
 	own := reconcile.Branch{History: b.history[slot].HeldBy(reconcile.Term{Process: b.self.Process(), Ask: b.lastAsk}),
-		Live: p.live || !parked, Stored: p.stored, Roster: b.roster}
-	own.Entries, own.Changes = b.entries(slot), b.slots.Changed(slot, take)
+		Live: p.live || !parked, Stored: p.stored, Roster: b.roster, Entries: b.entries(slot), Changes: changes}
 	if take {
 		delete(b.parked, slot)
 		b.setHistory(slot, nil)

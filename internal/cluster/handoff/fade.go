@@ -18,12 +18,12 @@ func (b *Barrier) setHistory(slot uint16, h *reconcile.History) {
 	withheld := b.fading[slot].withheld
 	delete(b.fading, slot)
 	b.history[slot] = h
-	if h != nil {
-		if f, ok := h.Fade(); ok {
-			f.Start = min(max(f.Start, b.millis()), f.Due-1)
-			b.fading[slot] = fading{Fade: f, withheld: h.Withheld(b.millis()), spares: h.SparesFrom()}
-			b.doubting()
-		}
+	if h == nil {
+		delete(b.seals, slot)
+	} else if f, ok := h.Fade(); ok {
+		f.Start = min(max(f.Start, b.millis()), f.Due-1)
+		b.fading[slot] = fading{Fade: f, withheld: h.Withheld(b.millis()), spares: h.SparesFrom()}
+		b.doubting()
 	}
 	if now := b.fading[slot].withheld; now != withheld {
 		b.slots.Withhold(slot, now)
@@ -52,6 +52,9 @@ func (b *Barrier) Tick() (dropped bool, since int64) {
 
 // fade removes the entries in doubt up to a part of the slot.
 func (b *Barrier) fade(slot uint16, f fading, to float64) {
+	if b.useSeal(slot) {
+		return
+	}
 	// A holder that is a member again, and has been asked, has told all that it knows.
 	h := b.history[slot].Without(func(g reconcile.Gap) bool {
 		return !g.Copied && b.holders.alive[g.Holder.Process] && len(b.pending) == 0

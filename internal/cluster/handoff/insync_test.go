@@ -318,9 +318,9 @@ func TestRandomCopiesCanFail(t *testing.T) {
 	}
 }
 
-// TestOnlySealedCopiesStay: the word of the process that the copies are of counts,
+// TestOnlyCopiesInSyncStay: the word of the process that the copies are of counts,
 // for the export that came with it, and for nothing else.
-func TestOnlySealedCopiesStay(t *testing.T) {
+func TestOnlyCopiesInSyncStay(t *testing.T) {
 	for name, spoil := range map[string]func(b *Barrier, a *Answer){
 		"inSync":             func(*Barrier, *Answer) {},
 		"not inSync":         func(_ *Barrier, a *Answer) { a.InSync = InSync{} },

@@ -167,6 +167,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	}
 	afresh := b.history[slot] == nil
 	parts, local, inSync := b.gather(slot)
+	b.checkSeal(slot, parts, local, lost)
 	for i := range parts {
 		inUse := i == local && b.slots.Serving(slot) // clients may be adding to its log
 		if !inUse && parts[i].CorrectTimes(b.roster) && i == local {

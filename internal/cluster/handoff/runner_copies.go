@@ -32,6 +32,20 @@ func (r *Runner) EndCopies(p Peer, slot uint16) {
 	r.b.EndCopies(p, slot)
 }
 
+// Sealable is Barrier.Sealable.
+func (r *Runner) Sealable() map[uint16]int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.b.Sealable()
+}
+
+// SealCopies is Barrier.SealCopies.
+func (r *Runner) SealCopies(p Peer, slot uint16, born int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.b.SealCopies(p, slot, born)
+}
+
 // DropCopies drops the copies of slots for which keep returns false; owned says
 // that their process is the owner of the slot in the targets.
 func (r *Runner) DropCopies(keep func(slot uint16, of Peer, owned bool) bool) int {

@@ -24,7 +24,7 @@ import (
 //	+READY
 //	OK [<served>] [CEDED 0 <ask> <ranges> ...] [SEALED <ranges> <slot>:<key in base64> ...]
 //
-// With REPORT, an agreement is an array of the OK and a reconcile.Inventory.
+// SEALED carries InSync, which is not the seal of sealed.go. With REPORT, an agreement is an array of the OK and a reconcile.Inventory.
 
 // CodeNotYet begins the refusal of an Ask.
 const CodeNotYet = "RCNOTYET"

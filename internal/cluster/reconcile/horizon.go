@@ -104,7 +104,7 @@ func (b *Branch) leftBehindBy(other *Branch) (at int64, ok bool) {
 }
 
 // untimed tells whether the branch has entries from a warm file whose age may be wrong.
-func (b *Branch) untimed(now int64) bool { return b.Restored != 0 && now-b.Restored < diedFor }
+func (h *History) untimed(now int64) bool { return h.Restored != 0 && now-h.Restored < diedFor }
 
 // stop returns the stop that a branch from a warm file comes from; nil for any other.
 func (b *Branch) stop() *Stop {

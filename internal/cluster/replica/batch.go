@@ -207,6 +207,8 @@ func (t *target) changes(w *writer) {
 				w.n++
 			}
 		case state < copyFills: // it begins anew
+		case c.kind == recordSeal:
+			w.seal(c)
 		case c.kind == recordClear:
 			w.clear(c.slot, c.key)
 		default:

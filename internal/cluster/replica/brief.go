@@ -62,7 +62,7 @@ func (v *Receiver) receiveBrief(p handoff.Peer, b *Batch, longHold func() bool) 
 	})
 	if done {
 		v.stored.Add(stored)
-		in.number, in.answer = b.Number, Ack{Heat: true, Types: true}
+		in.number, in.answer = b.Number, Ack{Heat: true, Types: true, Seals: true}
 	}
 	return done
 }

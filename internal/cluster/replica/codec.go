@@ -23,10 +23,12 @@ const (
 	recordPut  = 'P' // a name with its value, and a byte for its engine.Type
 	recordPart = 'G' // the same with an engine.Part in place of the value: parts.go
 	recordDrop = 'X' // a name that is not there, or that of a whole database
+
+	recordSeal = 'F' // a slot whose copies lack no change; only to a receiver that has answered SEALS
 )
 
 // headBytes is what a record has in Heads: kind, slot, and the remaining time to
-// live in ms, 0 for none. Of a reset, it is the kind of the copies.
+// live in ms, 0 for none. Of a reset, it is the kind of the copies, and of a seal the age of the slot.
 const headBytes = 1 + 2 + 8
 
 const (
@@ -123,7 +125,7 @@ func (b *Batch) each(fn func(r record)) bool {
 			n = 2
 		case recordDelete, recordDrop, recordHeat:
 			n = 1
-		case recordReset, recordEnd, recordClear:
+		case recordReset, recordEnd, recordClear, recordSeal:
 		default:
 			return false
 		}

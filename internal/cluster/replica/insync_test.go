@@ -27,9 +27,9 @@ func (m *moveTest) write(slot uint16, key, value string) {
 	}
 }
 
-// TestSealTellsWhatIsBehind: wherever a change is when a slot is given up, it is
+// TestFinalSyncTellsWhatIsBehind: wherever a change is when a slot is given up, it is
 // told; where that is not known, the copies are not inSync.
-func TestSealTellsWhatIsBehind(t *testing.T) {
+func TestFinalSyncTellsWhatIsBehind(t *testing.T) {
 	const slot = 5
 	for _, tc := range []struct {
 		name    string

@@ -59,6 +59,8 @@ type Ack struct {
 	Heat bool
 	// Types says that it takes entries of all databases and types.
 	Types bool
+	// Seals says that it takes the word that its copies lack no change.
+	Seals bool
 }
 
 // GapError says that a Batch does not follow the one before: the stream has to
@@ -161,6 +163,9 @@ func (v *Receiver) take(p handoff.Peer, b *Batch, late int64) (t Ack, err error)
 		case recordEnd:
 			store()
 			v.run.EndCopies(p, r.slot)
+		case recordSeal:
+			store()
+			v.run.SealCopies(p, r.slot, max(v.eng.Now()-late-r.ttl, 1))
 		case recordPart:
 			r.number = parts
 			some, parts = append(some, r), parts+1
@@ -172,7 +177,7 @@ func (v *Receiver) take(p handoff.Peer, b *Batch, late int64) (t Ack, err error)
 		return t, err
 	}
 	store()
-	t.Refused, t.Heat, t.Types = refused.Ranges(), true, true
+	t.Refused, t.Heat, t.Types, t.Seals = refused.Ranges(), true, true, true
 	t.Lacked = lacked.Ranges()
 	v.refused.Add(uint64(refused.Len()))
 	if b.Len() == 0 {

@@ -82,7 +82,7 @@ func (s *streamTest) send(_ context.Context, _ handoff.Peer, _ string, b *Batch)
 	}
 	<-time.After(200 * time.Microsecond)
 	t, err := s.serve(b)
-	t.Types = t.Types && !s.older
+	t.Types, t.Seals = t.Types && !s.older, t.Seals && !s.older
 	if after != nil {
 		return Ack{}, after
 	}

@@ -55,7 +55,7 @@ type target struct {
 	heat           heatPass
 	resending      resending
 	paged          pagedCopies
-	types          bool  // see Ack
+	types, seals   bool  // see Ack
 	way            int64 // ms: the least that a Batch took of late to be answered, rounded up
 
 	mu      sync.Mutex
@@ -310,7 +310,7 @@ func (t *target) noteRoundTrip(d time.Duration) {
 // answered takes the answer to a Batch.
 func (t *target) answered(b *Batch, upTo uint64, answer Ack) {
 	now := t.s.eng.Now()
-	t.heat.taken, t.types = answer.Heat, answer.Types
+	t.heat.taken, t.types, t.seals = answer.Heat, answer.Types, answer.Seals
 	t.paged.lacked(answer.Lacked, now)
 	t.mu.Lock()
 	for slot := range handoff.SlotsOf(answer.Refused) {

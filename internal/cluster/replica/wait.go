@@ -27,14 +27,16 @@ func (s *Streams) Flush(ctx context.Context, stop func()) bool {
 	idle := len(s.feeds) == 0
 	s.mu.Unlock()
 	stop()
-	return idle || s.await(ctx, func(goals map[*target]uint64) bool {
-		for t, goal := range goals {
-			if t.reached(goal) == nil {
-				return false
-			}
+	return idle || s.await(ctx, allReached)
+}
+
+func allReached(goals map[*target]uint64) bool {
+	for t, goal := range goals {
+		if t.reached(goal) == nil {
+			return false
 		}
-		return true
-	})
+	}
+	return true
 }
 
 // await has all changes up to now queued, and waits until done is true of the queues'

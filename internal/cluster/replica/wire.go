@@ -21,8 +21,9 @@ const (
 	wordHeld    = "HELD"
 	wordHeat    = "HEAT"  // first, where earlier releases cannot take it for the slots of HELD
 	wordTypes   = "TYPES" // before those too
+	wordSeals   = "SEALS" // likewise
 
-	answerOK = "OK " + wordHeat + " " + wordTypes
+	answerOK = "OK " + wordHeat + " " + wordTypes + " " + wordSeals
 )
 
 // RC.COPY has commandFields words before its data. None but the heads takes more than fieldBytes.
@@ -76,7 +77,7 @@ func (v *Receiver) ServeBrief(from topology.NodeID, args [][]byte, w *resp.Write
 	return done
 }
 
-// Serve answers RC.COPY: OK HEAT TYPES, with REFUSED and slots that this node takes no copies of,
+// Serve answers RC.COPY: OK HEAT TYPES SEALS, with REFUSED and slots that this node takes no copies of,
 // LACKED and the numbers of parts that it has not stored, or
 // HELD and those that it has copies of if the sender thinks of others; RCGAP and a number
 // if the batch is not the next one.
@@ -111,7 +112,7 @@ func (v *Receiver) Serve(from topology.NodeID, args [][]byte, w *resp.Writer) {
 // ParseAnswer reads what Serve writes.
 func ParseAnswer(v resp.Value) (t Ack, err error) {
 	if v.Kind != resp.Error && string(v.Str) == answerOK {
-		return Ack{Heat: true, Types: true}, nil
+		return Ack{Heat: true, Types: true, Seals: true}, nil
 	}
 	words := strings.Fields(v.Text())
 	switch {
@@ -127,6 +128,8 @@ func ParseAnswer(v resp.Value) (t Ack, err error) {
 			t.Heat = true
 		case wordTypes:
 			t.Types = true
+		case wordSeals:
+			t.Seals = true
 		case wordRefused:
 			i++
 			if i < len(words) {

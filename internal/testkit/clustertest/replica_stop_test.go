@@ -68,3 +68,39 @@ func TestStopWithEntriesLeavesFreshCopies(t *testing.T) {
 		wantText(t, s.Do("b", "GET", key), "new")
 	})
 }
+
+// TestCopiesFadedAfterASave: b saves, and stays away for longer than the copies of a crashed node are kept.
+func TestCopiesFadedAfterASave(t *testing.T) {
+	dir := t.TempDir()
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Change = func(o *node.Options) { o.Replicas = 1 }
+		s.Add("a", "a")
+		openWarm(t, s, "b", dir, "a")
+		s.Settled(everySlot()...)
+		b := s.Get("b")
+		kept := keyOf(ownedBy(t, b, "b", nil))
+		changed, deleted := "{"+kept+"}changed", "{"+kept+"}deleted"
+		wantText(t, s.Do("b", "MSET", kept, "old", changed, "old", deleted, "old"), "OK")
+		copied(t, s, 1, "b")
+		b.Node.Stay()
+		if err := b.Node.Close(); err != nil {
+			t.Fatal(err)
+		}
+		s.Kill("b")
+		s.Rumours.Bury(s.ID("a"), s.ID("b"))
+		<-time.After(11 * time.Minute)
+		wantText(t, s.Do("a", "GET", kept), "old")
+		wantText(t, s.Do("a", "SET", changed, "new"), "OK")
+		if v := s.Do("a", "DEL", deleted); v.Int != 1 {
+			t.Fatalf("DEL answers %q", v.Text())
+		}
+
+		openWarm(t, s, "b", dir, "a")
+		s.Settled(everySlot()...)
+		wantText(t, s.Do("b", "GET", kept), "old")
+		wantText(t, s.Do("b", "GET", changed), "new")
+		if v := s.Do("b", "GET", deleted); !v.IsNull() {
+			t.Errorf("the deleted key is back with %q", v.Text())
+		}
+	})
+}

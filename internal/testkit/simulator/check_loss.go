@@ -284,6 +284,9 @@ func (w *world) watchLists(s *site, passed time.Duration) {
 	if s.apart() && (full || time.Since(s.splits[len(s.splits)-1].from)+s.skipped > listedFor) {
 		w.excuse(s, "the list of changes was full or had expired in a split", nil)
 	}
+	if full && (s.everHarmed || len(s.splits) > 0) {
+		w.noteUnsparedWrites(s)
+	}
 	if !s.partlyHealed.IsZero() && time.Since(s.partlyHealed) > copiesStay {
 		w.excuse(s, "faded: a node that stood in during a split is still cut off", nil)
 	}
@@ -301,6 +304,20 @@ func (w *world) watchLists(s *site, passed time.Duration) {
 			older := func(_ *key, v *change) bool { return !v.filed && v.from.Before(m.file.ended) }
 			w.excuse(s, "faded: a node that stood in during a split has stopped and stays away", older)
 		}
+	}
+}
+
+// noteUnsparedWrites is for a site that has had a crash or a split. Its fading spares no write while the list is full.
+func (w *world) noteUnsparedWrites(s *site) {
+	for _, p := range s.running() {
+		if keys, most, _ := p.node.Engine().Listed(); keys < most || p.node.Barrier().Counts().Fading == 0 {
+			continue
+		}
+		w.excuse(s, "faded after a crash or a split, while the list of changes was full", func(k *key, _ *change) bool {
+			h := p.node.Barrier().History(k.slot)
+			_, fades := h.Fade()
+			return fades
+		})
 	}
 }
 

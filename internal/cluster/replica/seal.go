@@ -1,0 +1,55 @@
+package replica
+
+import (
+	"context"
+	"encoding/binary"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+)
+
+// Seal follows a Flush that has succeeded. It tells the receivers that their copies of some slots lack no change,
+// and waits until they have heard. births has the time before which no entry of each slot was written.
+func (s *Streams) Seal(ctx context.Context, births map[uint16]int64) {
+	targets := s.all()
+	if len(targets) == 0 {
+		return
+	}
+	for _, t := range targets {
+		t.queueSeals(births)
+	}
+	s.await(ctx, allReached)
+}
+
+func (t *target) queueSeals(births map[uint16]int64) {
+	now := t.s.eng.Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	complete := t.upToDate()
+	for slot, born := range births {
+		if complete.Has(slot) {
+			t.enqueue(recordSeal, slot, binary.BigEndian.AppendUint64(nil, uint64(born)), now)
+		}
+	}
+}
+
+// upToDate returns the slots of which no copy is older than its entry, once the queue is empty. mu is held.
+func (t *target) upToDate() (slots handoff.Set) {
+	for s, state := range t.slots {
+		if state >= copyFills && !t.partial.Has(uint16(s)) {
+			slots.Add(uint16(s))
+		}
+	}
+	for _, c := range t.late {
+		slots.Remove(c.slot)
+	}
+	return slots
+}
+
+// seal adds a seal that was queued. Clocks differ, so the birth travels as an age, and rather too high.
+func (w *writer) seal(c change) {
+	if w.t.seals {
+		born := int64(binary.BigEndian.Uint64(c.key))
+		w.b.add(recordSeal, c.slot, max(w.t.s.eng.Now()-born, 0)+copyMargin+w.t.way)
+		w.n++
+	}
+}

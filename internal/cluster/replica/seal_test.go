@@ -1,0 +1,42 @@
+package replica
+
+import (
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestSealsGoOnlyToWhoTakesThem(t *testing.T) {
+	for _, older := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStreamTest(t, StreamOptions{})
+			defer s.close()
+			s.older = older
+			born := s.from.Now()
+			s.churn(rand.New(rand.NewPCG(1, 1)), 100)
+			s.plan()
+			s.wait(1)
+			<-time.After(time.Minute)
+			ages := map[uint16]int64{}
+			s.setFault(func(b *Batch) (before, after error) {
+				return b.records(func(r record) {
+					if r.kind == recordSeal {
+						ages[r.slot] = r.ttl
+					}
+				}), nil
+			})
+			age := s.from.Now() - born
+			if !s.streams.Flush(t.Context(), func() {}) {
+				t.Fatal("the copies are not complete")
+			}
+			s.streams.Seal(t.Context(), map[uint16]int64{3: born, 4: born})
+			switch {
+			case older && len(ages) > 0:
+				t.Errorf("an earlier release is sent the seals %v", ages)
+			case !older && (len(ages) != 2 || ages[3] < age || ages[3] > age+100):
+				t.Errorf("the seals have the ages %v, want two of %d ms", ages, age)
+			}
+		})
+	}
+}
