@@ -141,7 +141,7 @@ func (p *detector) step(now time.Time, ev event) []action {
 	case evDial:
 		p.dialled(now, ev)
 	case evHeard:
-		if q := p.current[ev.id]; q != nil {
+		if q := p.current[ev.id]; q != nil && !p.hasRival(q) {
 			p.heard(now, q)
 		}
 	case evCheck:

@@ -51,6 +51,14 @@ func (p *detector) incarnations(id topology.NodeID) []*peer {
 	return p.order[first:end]
 }
 
+// hasRival reports whether another incarnation may be running at the data address of q. A data reply
+// names only the ID, and then proves nothing of q.
+func (p *detector) hasRival(q *peer) bool {
+	return slices.ContainsFunc(p.incarnations(q.member.ID), func(o *peer) bool {
+		return o != q && !o.dead && !o.left && o.member.Host == q.member.Host && o.member.Port == q.member.Port
+	})
+}
+
 // alive handles a join or an update: memberlist holds ev.name alive.
 func (p *detector) alive(now time.Time, ev event) {
 	q := p.peers[ev.name]
