@@ -75,7 +75,7 @@ type workspace struct {
 	before []byte  // the buffer that it has replaced, up to mark
 
 	hits, misses int // that its reads have counted
-	// measured is the bytes that the reply lacks, and largest the most of one element among them.
+	// measured is the bytes that the reply lacks, and largest the most that one random element takes in it.
 	measured, largest int
 }
 

@@ -257,7 +257,7 @@ func (c *Call) randomElements(typ engine.Type, count int64, l layout) {
 	case count > 0:
 		n := int(min(count, int64(v.Len())))
 		writeHeader(c.W, l, n)
-		v.Sample(n, func(e *collection.Element) bool { return c.writeElement(e, l) })
+		v.Sample(n, func(e *collection.Element) bool { return c.writeDrawn(e, l) })
 		c.completeDraws(n)
 	case -count > maxDraws:
 		c.W.Error(errDraws)
@@ -270,7 +270,7 @@ func (c *Call) randomElements(typ engine.Type, count int64, l layout) {
 // draw completes a reply of n random elements.
 func (c *Call) draw(v *view, n int, l layout) {
 	if v.Expired() <= v.Len() && (n <= v.Len() || v.Paged() && v.pages.Size() > resp.LargeReply/8) {
-		for i := 0; i < n && c.writeElement(v.Random(), l); i++ {
+		for i := 0; i < n && c.writeDrawn(v.Random(), l); i++ {
 		}
 		c.completeDraws(n)
 		return
@@ -281,7 +281,7 @@ func (c *Call) draw(v *view, n int, l layout) {
 	c.W, work.ends = &once, append(work.ends[:0], 0)
 	smallest := math.MaxInt
 	v.Each(func(e *collection.Element) bool {
-		c.writeElement(e, l)
+		c.writeDrawn(e, l)
 		smallest = min(smallest, len(once.Buf)-work.ends[len(work.ends)-1])
 		work.ends = append(work.ends, len(once.Buf))
 		return true

@@ -54,7 +54,7 @@ func (c *Call) takes(n int) bool {
 	switch {
 	case !w.Deferrable:
 	case c.replyBytes()+n > resp.LargeReply:
-		work.measure(n)
+		work.measured += n
 		return false
 	case len(w.Buf)+n > max(cap(w.Buf), sketchFrom) && work.sketch == nil:
 		work.sketch, work.before = sketches.Get().(*sketch), w.Buf[:work.mark]
@@ -94,16 +94,12 @@ func (c *Call) part(e *collection.Element, b []byte) {
 	w.Buf = append(pages.AppendPage(w.Buf, e.Page), '\r', '\n')
 }
 
-func (w *workspace) measure(element int) {
-	w.measured, w.largest = w.measured+element, max(w.largest, element)
-}
-
 // within follows each element of a reply, which began at start. It reports whether the reply is still
 // within its limit.
 func (c *Call) within(start int) bool {
 	w := c.W
 	if len(w.Buf)-c.work.mark > resp.LargeReply && w.Deferrable {
-		c.work.measure(len(w.Buf) - start)
+		c.work.measured += len(w.Buf) - start
 		w.Buf = w.Buf[:start]
 	}
 	return !c.over()
@@ -130,13 +126,27 @@ func (c *Call) complete() bool {
 	return true
 }
 
-// completeDraws is complete for n random elements. The next draw may be larger, by four standard
-// deviations at most.
+// writeDrawn is writeElement for a random element.
+func (c *Call) writeDrawn(e *collection.Element, l layout) bool {
+	before := c.replyBytes()
+	fits := c.writeElement(e, l)
+	c.work.largest = max(c.work.largest, c.replyBytes()-before)
+	return fits
+}
+
+// completeDraws is complete for n random elements. The next draw may be larger: by four standard
+// deviations at most, and by rare elements that are larger than any of this one. A reply that
+// outgrows its room by a byte is copied whole.
 func (c *Call) completeDraws(n int) bool {
 	if w := c.work; w.measured > 0 && !c.over() {
 		size := c.replyBytes()
-		w.measured += max(0, min(3*w.largest*int(math.Sqrt(float64(n))), w.largest*n-size))
-		return c.reserve(need{reply: c.replyBytes()})
+		spread := min(3*w.largest*int(math.Sqrt(float64(n))), w.largest*n-size)
+		unseen := size / 32
+		room := size + max(spread, 0) + unseen
+		if c.W.Limit > 0 {
+			room = min(room, c.W.Limit)
+		}
+		return c.reserve(need{reply: room})
 	}
 	return c.complete()
 }

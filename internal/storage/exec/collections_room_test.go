@@ -3,6 +3,7 @@ package exec
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -95,6 +96,33 @@ func TestLargeCommandsOnCollectionsTookMemoryWithoutAsking(t *testing.T) {
 	}
 	if got, want := asking.eng.Stats().Hits, plain.eng.Stats().Hits; got != want {
 		t.Errorf("%d hits, want %d", got, want)
+	}
+}
+
+func TestASecondDrawOutgrewTheRoomOfTheFirst(t *testing.T) {
+	l := newLocal(t, engine.Options{})
+	fillLarge(l)
+	for i := range 2 * largeMembers {
+		l.line("SADD almost " + largeMember(i))
+	}
+	l.line("SADD almost longer" + largeMember(0))
+	for _, line := range []string{
+		"HRANDFIELD h 2500 WITHVALUES", "HRANDFIELD h -2500 WITHVALUES", "ZRANDMEMBER z 2500 WITHSCORES", "ZRANDMEMBER z -2500 WITHSCORES",
+		"SRANDMEMBER almost 2500", "SRANDMEMBER almost -2500",
+	} {
+		for _, proto := range []int{2, 3} {
+			leastRoom, longestReply := math.MaxInt, 0
+			for range 20 {
+				l.w = resp.Writer{Proto: proto, Deferrable: true}
+				l.do(parseLine(line)...)
+				leastRoom = min(leastRoom, int(l.w.Wanted))
+				l.w = resp.Writer{Proto: proto, Buf: l.w.Buf[:0]}
+				longestReply = max(longestReply, len(l.do(parseLine(line)...)))
+			}
+			if leastRoom < longestReply || leastRoom > longestReply*5/4 {
+				t.Errorf("%s in RESP%d: asks for %d bytes, and answers with %d", line, proto, leastRoom, longestReply)
+			}
+		}
 	}
 }
 

@@ -70,7 +70,7 @@ func spop(c *Call) {
 	if count < 0 {
 		c.bulk(v.Random().Member)
 	} else {
-		v.Sample(n, func(e *collection.Element) bool { return c.writeElement(e, withName) })
+		v.Sample(n, func(e *collection.Element) bool { return c.writeDrawn(e, withName) })
 	}
 	if !c.completeDraws(max(n, 1)) {
 		return
