@@ -115,7 +115,7 @@ func (w *world) checkSlots(s *site) {
 // checkKept holds the reads of all keys against what the site has to have.
 func (w *world) checkKept(s *site, reads []operation) {
 	var missing []*key
-	owed := 0
+	owed, kept := 0, 0
 	for _, op := range reads {
 		if !op.ok() {
 			w.report("unsettled", "GET %s fails on %s although %s has settled: %s", op.key.name, op.by, s.name, op.reply.Text())
@@ -128,6 +128,8 @@ func (w *world) checkKept(s *site, reads []operation) {
 		switch found := !op.reply.IsNull(); {
 		case found && v != nil:
 			v.filed = false
+		case found && excuse == whileFilesAreAway:
+			kept++
 		case !found && v != nil && s.aged:
 			w.result.Counts["excused, lost: aged by the twin"]++
 		case !found && v != nil:
@@ -140,7 +142,9 @@ func (w *world) checkKept(s *site, reads []operation) {
 	if len(missing) == 0 {
 		return
 	}
-	if s.filled > 0 && float64(len(missing)) <= hotLost*float64(owed)+2 {
+	// Keys that are back from a file belong to the hot set, even while they would be allowed to miss.
+	hotSet := owed + kept
+	if s.filled > 0 && float64(len(missing)) <= hotLost*float64(hotSet)+2 {
 		for _, k := range missing {
 			k.latest(s).excuse = "evicted from a full cache"
 		}
@@ -149,7 +153,7 @@ func (w *world) checkKept(s *site, reads []operation) {
 	k := missing[0]
 	v := k.latest(s)
 	w.reportKey(k, "lost", "%d of %d keys of %s are gone without a cause, such as %s of slot %d, which got its value at %s on %s",
-		len(missing), owed, s.name, k, k.slot, w.stamp(v.from), v.by)
+		len(missing), hotSet, s.name, k, k.slot, w.stamp(v.from), v.by)
 }
 
 // checkCold counts the keys that fill a site.

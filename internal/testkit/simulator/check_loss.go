@@ -321,6 +321,8 @@ func (w *world) noteUnsparedWrites(s *site) {
 	}
 }
 
+const whileFilesAreAway = "in a warm file, while a node is stopped"
+
 // owed returns the value that a key must have at a site now, or nil and why it need not.
 func (w *world) owed(k *key, s *site) (v *change, excuse string) {
 	v = k.latest(s)
@@ -334,7 +336,7 @@ func (w *world) owed(k *key, s *site) (v *change, excuse string) {
 	case !v.fades.IsZero() && time.Now().After(v.fades):
 		return nil, "a copy that replaced a crashed owner has faded"
 	case v.filed && s.awaitsFiles():
-		return nil, "in a warm file, while a node is stopped"
+		return nil, whileFilesAreAway
 	}
 	return v, ""
 }
