@@ -2,12 +2,14 @@ package clustertest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
@@ -114,14 +116,19 @@ func TestNoKeyIsLost(t *testing.T) {
 	})
 }
 
-// quiet waits until no content moves.
+// quiet waits until no content moves. Nothing does between two steps of a join either, so it waits for the last.
 func (s *Sim) quiet(t *testing.T) {
 	t.Helper()
+	joining := func(m topology.Member) bool { return m.State == topology.Warming }
 	for range 6000 {
 		moving := 0
 		for _, n := range s.Nodes {
 			if !n.dead {
-				moving += n.Node.Transfer().WindowsOpen() + n.Node.Barrier().Counts().Exported
+				c := n.Node.Barrier().Counts()
+				moving += n.Node.Transfer().WindowsOpen() + c.Exported + c.Gained + c.Lost
+				if slices.ContainsFunc(n.Node.View().Members(), joining) {
+					moving++
+				}
 			}
 		}
 		if moving == 0 {
