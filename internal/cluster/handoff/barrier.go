@@ -321,7 +321,7 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 		b.open(&clash)
 	}
 	b.openIfAgreed()
-	return nil
+	return b.announceFile()
 }
 
 // openIfAgreed opens the gained slots if nobody is left to agree.

@@ -68,7 +68,8 @@ func (b *Barrier) Release(q Request) (Answer, []Ask) {
 	if !held.Empty() && !q.Last {
 		return Answer{Ready: true}, nil
 	}
-	return b.agree(&q, &held), nil
+	answer := b.agree(&q, &held)
+	return answer, b.announceFile()
 }
 
 // stopping is the refusal of a node whose branches may be on their way into its warm file.
@@ -110,6 +111,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 		}
 	}
 	b.finalSync(q.From, &exported)
+	b.tellOfFile(inventory)
 	a := b.listExports(q, &pull, inventory)
 	a.Served = used.Ranges()
 	if !q.Legacy {

@@ -17,7 +17,7 @@ type verifier struct {
 	silenced []uint64
 	// departedApart says that one of them was just back from a split.
 	departedApart bool
-	// partial are members whose latest agreement left out the branches of their warm files.
+	// partial are members that still held branches of their warm files when they last agreed.
 	partial []Peer
 	// untried are the members that have neither agreed to this node nor got a slot from it. One that vanishes
 	// then may be from another cluster, and must not make that pass for this one.
@@ -32,6 +32,7 @@ type verifier struct {
 	healed   time.Time // when a process last became a member that had been taken for ended
 	objected time.Time // when a member last refused the slots that this node was serving
 
+	unannounced     bool // an agreement has said that this node still carries its warm file
 	unrevealed      bool // revealVerified has left slots out, which may stay here after all
 	seeking         bool // see reconcile.Recorder.Seeking
 	serveUnverified bool // see RunnerOptions
@@ -82,13 +83,13 @@ func (b *Barrier) tried(member Peer) {
 }
 
 // accountForDeparted accounts for the departed whose slots have new branches. Those name the gap, so
-// nobody needs to wait for such a process any more.
+// nobody needs to wait for such a process any more. No gap names the branches of a file that it has taken along.
 func (b *Barrier) accountForDeparted() {
 	if len(b.departed) == 0 {
 		return
 	}
 	b.departed = slices.DeleteFunc(slices.Clone(b.departed), func(process uint64) bool {
-		if b.holders.names(process, b.slots.Serving, b.holders.settled()) {
+		if b.roster.AwaitsCarrier(process) || b.holders.names(process, b.slots.Serving, b.holders.settled()) {
 			return false
 		}
 		b.roster = b.roster.WithEnded(process)
@@ -102,7 +103,7 @@ func (b *Barrier) hear(from Peer, r *reconcile.Inventory) {
 	b.partial = slices.DeleteFunc(slices.Clone(b.partial), func(p Peer) bool { return p == from })
 	if r.Roster != nil {
 		news := slices.ContainsFunc(r.Roster.Open, b.wasUnaware)
-		b.roster = b.roster.Hearing(r.Roster).WithoutDepartures(b.cur.runs)
+		b.roster = b.roster.WithCarriersOf(from.Process(), r.Roster).Hearing(r.Roster).WithoutDepartures(b.cur.runs)
 		if news {
 			b.renewEmpty()
 		}
@@ -179,7 +180,8 @@ func (b *Barrier) verifyStops(allAgreed bool) {
 	if last := b.roster.Last; last.Back != 0 && witness(last) {
 		b.roster = b.roster.Unbroken()
 	}
-	b.roster = b.roster.Verify(b.millis(), witness, allAgreed && b.owning && len(b.unasked)+len(b.partial) == 0)
+	complete := allAgreed && b.owning && len(b.unasked)+len(b.partial) == 0 && !b.carriesFile(&b.gained)
+	b.roster = b.roster.Verify(b.millis(), witness, complete)
 }
 
 // stoppedAt is when a process stopped, as far as this one knows.
@@ -222,17 +224,22 @@ func (b *Barrier) Trust() (slots int) {
 	return slots
 }
 
+// verifyAndReveal serves what can be verified now. No Ask may be open.
+func (b *Barrier) verifyAndReveal() {
+	before := b.roster
+	b.verifyStops(true)
+	if b.roster != before || b.unrevealed && len(b.unasked)+len(b.partial) == 0 {
+		b.revealVerified()
+	}
+}
+
 // tickRoster does what waits for the members to settle.
 func (b *Barrier) tickRoster() {
 	b.accountForDeparted()
 	if len(b.pending) > 0 {
 		return
 	}
-	before := b.roster
-	b.verifyStops(true)
-	if b.roster != before || b.unrevealed && len(b.unasked)+len(b.partial) == 0 {
-		b.revealVerified()
-	}
+	b.verifyAndReveal()
 	if b.serveUnverified && !b.roster.WithholdsAny() {
 		b.closeConfirmed()
 	}

@@ -39,7 +39,8 @@ type Stop struct {
 	Quiet    bool  // it suspected no member, so none had taken its slots over yet
 	Back     int64 // when its file was opened; in Roster.Last, 0 once a member has witnessed the restart
 	// Carrier is a later process that knew of this stop, and has stopped before it was verified. Its members
-	// may have gone on with what the file knew, so the two are verified together. 0: there is none.
+	// may have gone on with what the file knew, so the two are verified together. Or it has opened the
+	// file, and had not passed all of its branches on when it was last heard. 0: there is none.
 	Carrier uint64
 }
 
@@ -96,6 +97,38 @@ func (r Roster) Hearing(o *Roster) *Roster {
 		}
 	}
 	return r.WithEnded(o.Ended...).WithDepartures(o.Departures...)
+}
+
+// CarriedBy returns r as its process tells it while branches of its file are neither served nor exported.
+// That concerns the earlier stops which have come with the file too.
+func (r Roster) CarriedBy(process uint64) *Roster {
+	r.Open = slices.Clone(r.Open)
+	for i, s := range r.Open {
+		if s.Process == r.Last.Process || s.Carrier == r.Last.Process {
+			r.Open[i].Carrier = process
+		}
+	}
+	return &r
+}
+
+// WithCarriersOf returns r with the latest word of a process, whose roster is o, on the stops that it or its
+// predecessor has carried.
+func (r Roster) WithCarriersOf(process uint64, o *Roster) *Roster {
+	r.Open = slices.Clone(r.Open)
+	for i, own := range r.Open {
+		if own.Carrier == 0 || own.Carrier != process && own.Carrier != o.Last.Process {
+			continue
+		}
+		if j := slices.IndexFunc(o.Open, func(s Stop) bool { return s.Process == own.Process }); j >= 0 {
+			r.Open[i].Carrier = o.Open[j].Carrier
+		}
+	}
+	return &r
+}
+
+// AwaitsCarrier tells whether a process is the carrier of an open stop.
+func (r *Roster) AwaitsCarrier(process uint64) bool {
+	return slices.ContainsFunc(r.Open, func(s Stop) bool { return s.Carrier == process })
 }
 
 // Awaits tells whether the stop of a process is still to be verified. A full roster may have
