@@ -80,6 +80,13 @@ type Replication struct {
 	Resyncs  uint64 // slots that had to be sent again
 	Lost     uint64 // changes that overflowed their queue
 
+	// CopiedKeys of MeasuredKeys is the share of this node's keys that have a copy at the member that
+	// would take over, by that member's own count. CopiedReads of MeasuredReads is the same for the
+	// recent reads that found their key, estimated from a sample. All four can be added up over nodes.
+	// They are 0 without replicas, and leave out the slots of holders whose release cannot tell.
+	CopiedKeys, MeasuredKeys   int64
+	CopiedReads, MeasuredReads int64
+
 	HeldSlots int    // of which this node holds copies
 	Stored    uint64 // values received
 	Refused   uint64 // slots whose copies it did not accept
