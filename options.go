@@ -147,9 +147,17 @@ type Options struct {
 	// Replicas is the number of other nodes that keep copies of this node's entries,
 	// 0 (default) to MaxReplicas. It should be the same on all nodes. Copies are
 	// asynchronous, so the last milliseconds of changes are lost when a node dies. They
-	// count against MaxMemory where they are kept, and are evicted first. A second
-	// copy goes to another zone if there is one.
+	// count against MaxMemory where they are kept. A second copy goes to another zone if
+	// there is one. Set AfterCrash too.
 	Replicas int
+	// AfterCrash says what becomes of copies when their owner has crashed. With "keep" they
+	// stay, as in Redis, and changes that had not reached them are undone. With "fade"
+	// (default) they are removed after five to ten minutes unless they are overwritten, and
+	// a full node keeps none. It should be the same on all nodes. "keep" excludes LinkSecret.
+	AfterCrash string
+	// ReplicaMemory is the fraction of MaxMemory that a full node spends on copies of the
+	// hottest keys, if AfterCrash is "keep"; default 0.25, at most 0.75.
+	ReplicaMemory float64
 
 	// Placement is "ring" (default), "ring-unbounded", "modulo" or "contiguous". Tokens
 	// is the number of virtual nodes per unit of weight (default 160, at most 4096).

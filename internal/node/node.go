@@ -24,6 +24,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/missreason"
 	"github.com/ringcache/ringcache/internal/node/protect"
 	"github.com/ringcache/ringcache/internal/node/purge"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/ops/collector"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
@@ -203,6 +204,9 @@ func (n *Node) openHandoff() {
 	n.inspector = missreason.NewInspector(n.eng, n.barrier, n.transfer)
 	n.steps = n.newStepper()
 	n.openCopies()
+	if o.Replicas > 0 && o.AfterCrash == "" { // the server always fills it in, and warns by itself
+		n.log.Warn(setting.AfterCrashNotice)
+	}
 }
 
 // Attach tells the node about the server in front of it. It must be called

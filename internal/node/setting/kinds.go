@@ -233,12 +233,15 @@ func converted[T any](p *T, lo, hi int64, convert func(int) T) Kind {
 }
 
 // percent is a share that the field holds as a fraction.
-func percent(p *float64) Kind {
-	k := converted(p, 1, 100, func(n int) float64 { return float64(n) / 100 })
+func percent(p *float64) Kind { return percentUpTo(p, 100) }
+
+func percentUpTo(p *float64, most int64) Kind {
+	limit := float64(most) / 100
+	k := converted(p, 1, most, func(n int) float64 { return float64(n) / 100 })
 	set := k.set
 	k.set = func(s string) (string, error) { return set(strings.TrimSpace(strings.TrimSuffix(s, "%"))) }
 	return k.checked(func() error {
-		return unless(*p > 0 && *p <= 1, "%v is out of range; choose a fraction above 0 and up to 1", *p)
+		return unless(*p > 0 && *p <= limit, "%v is out of range; choose a fraction above 0 and up to %v", *p, limit)
 	})
 }
 

@@ -45,6 +45,8 @@ type Values struct {
 	JoinTime, DrainTimeout     time.Duration
 	Zone                       string
 	Replicas                   int
+	AfterCrash                 string
+	ReplicaMemory              float64
 
 	Placement  string
 	Tokens     int
@@ -234,7 +236,11 @@ func placementKeys(v *Values) []Key {
 		{Name: "zone", Example: "eu-1a", Kind: text(&v.Zone, topology.MaxZone), strict: true,
 			Usage: "availability zone of the node, reported to clients; with 2 replicas, the second copy goes to another zone if possible"},
 		{Name: "replicas", Default: "0", Example: "1", Kind: count(&v.Replicas, 0, topology.MaxReplicas), strict: true,
-			Usage: "number of other nodes that keep copies of this node's entries; copies are asynchronous, count against max-memory and are evicted first; should be the same on all nodes"},
+			Usage: "number of other nodes that keep copies of this node's entries; copies are asynchronous and count against max-memory; see after-crash; should be the same on all nodes"},
+		{Name: "after-crash", Default: AfterCrashFade, Example: AfterCrashKeep, Kind: afterCrash(&v.AfterCrash), serverDefault: true,
+			Usage: "what becomes of copies when their owner has crashed: with keep they stay, as in Redis, and changes that had not reached them are undone; with fade they are removed after five to ten minutes unless they are overwritten, and a full node keeps none; choose keep for logins, locks and tag sets; should be the same on all nodes"},
+		{Name: "replica-memory", Default: "25", Example: "50", Kind: replicaMemory(&v.ReplicaMemory),
+			Usage: "per cent of max-memory that a full node spends on copies of the hottest keys, if after-crash is keep; 50 holds one replica of everything"},
 	}
 }
 

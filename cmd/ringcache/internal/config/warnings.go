@@ -39,6 +39,12 @@ func (c *Config) Warnings() (out []string) {
 	if o.WarmDir != "off" && slices.Contains([]string{"off", "no", "false", "none"}, strings.ToLower(o.WarmDir)) {
 		out = append(out, "warm-dir names a directory called "+o.WarmDir+": to keep no entries, write off")
 	}
+	if o.Replicas > 0 && !c.states("after-crash") {
+		out = append(out, setting.AfterCrashNotice)
+	}
+	if c.states("replica-memory") && o.AfterCrash != setting.AfterCrashKeep {
+		out = append(out, "replica-memory has no effect unless after-crash is keep")
+	}
 	if o.MirrorReads != 0 {
 		out = append(out, "mirror-reads has no effect any more: remove it")
 	}
@@ -46,6 +52,11 @@ func (c *Config) Warnings() (out []string) {
 		out = append(out, "anybody who reaches "+o.Addr+" can read, write and stop the cache, since cluster-secret does not apply to clients: set password")
 	}
 	return out
+}
+
+// states tells whether the user has given a key, be it with its default value.
+func (c *Config) states(key string) bool {
+	return slices.ContainsFunc(c.Entries, func(e Entry) bool { return e.Key == key && e.Origin != Default })
 }
 
 // proxyWarnings is Warnings for a proxy without a node.
