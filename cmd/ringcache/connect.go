@@ -19,6 +19,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
@@ -184,10 +185,10 @@ func operator(cmd *cobra.Command, run func(c *controlclient.Client, args []strin
 
 // plain rewords a node's error reply, or an interruption, for the user.
 func plain(err error) error {
-	if strings.HasPrefix(err.Error(), "ERR unknown command") {
+	if feature.UnknownCommand(err.Error()) {
 		return errors.New("the server does not know the command RING: it is no ring-cache node, or an older one")
 	}
-	if strings.HasPrefix(err.Error(), "ERR unknown subcommand") {
+	if feature.UnknownSubcommand(err.Error()) {
 		return errors.New("this node runs an earlier release, which lacks the command; give a newer one with --addr")
 	}
 	if strings.Contains(err.Error(), "NOAUTH") {

@@ -13,6 +13,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/delprefix"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
@@ -77,7 +78,7 @@ func (d *deletion) run(cmd *cobra.Command, c *controlclient.Client) error {
 		bar.say(barLine(d.Prefix, float64(p.Slots)/ring.Slots, text))
 		return p, err
 	})
-	if err != nil && strings.HasPrefix(err.Error(), "ERR unknown command") {
+	if err != nil && feature.UnknownCommand(err.Error()) {
 		return errors.New("the server does not know DELPREFIX: it is no ring-cache, or an earlier release")
 	}
 	d.Keys, d.Bytes, d.TookMS = p.Keys, p.Bytes, time.Since(began).Milliseconds()

@@ -4,6 +4,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
@@ -15,7 +16,7 @@ func (n *Node) Databases() int { return n.o.Databases }
 
 // Unusable is part of server.Selector.
 func (n *Node) Unusable(db dbkey.DB) string {
-	if older := n.olderMember(); db != 0 && older != "" {
+	if older := n.Features().Lacking(feature.Databases); db != 0 && older != "" {
 		return exec.OlderMemberError(older)
 	}
 	return ""

@@ -228,7 +228,9 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 	// Field by field, since c is empty: a literal would be built and then copied.
 	c.Cmd, c.Args, c.Slot, c.Tx, c.W, c.DB, c.MayWiden = r.cmd, r.args, r.slot, tx, r.w, r.db, r.mayWiden
 	c.Eng, c.Scripts, c.Messages, c.Fields = n.eng, n.o.Scripts, scriptMessages{n}, n.fields
-	c.Single, c.OlderMember, c.Databases = n.o.Single, n.olderMember(), n.Databases()
+	c.Single = n.o.Single
+	c.Features = n.Features()
+	c.Databases = n.Databases()
 	c.Trial = r.trial
 	if s := r.session; s != nil {
 		if exec.IsEval(r.cmd.ID) {

@@ -42,7 +42,8 @@ func (n *Node) openControl() {
 	}
 	o.Recorder, o.Placement, o.Snapshots = n.Recorder, n.place, n.snapshots
 	o.Summarize, o.MaxValue = n.summarize, n.valueLimit()
-	o.OlderMember, o.Databases = n.olderMember, n.o.Databases
+	o.Features = n.Features
+	o.Databases = n.o.Databases
 	n.control = control.New(n.ctx, host{n}, o)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/introspect"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -24,14 +25,14 @@ type published struct {
 	self     topology.NodeID
 	boot     uint64
 	addrs    []string             // host:port per member, as in MOVED and CLUSTER SLOTS
-	older    string               // see olderIn
+	features *feature.Cluster     // what the members can do
 	topology *introspect.Topology // the replies of CLUSTER
 }
 
 // newPublished builds what requests read; old may be nil.
 func (n *Node) newPublished(v *topology.View, snap membership.Snapshot, old *published) *published {
 	p := &published{view: v, snap: snap, self: n.id, boot: n.boot, addrs: make([]string, v.Len())}
-	p.older = olderIn(snap)
+	p.features = snap.Features()
 	p.topology = introspect.NewTopology(v, snap, n.id, n.boot, n.o.Replicas)
 	for i := range p.addrs {
 		p.addrs[i] = introspect.ClientAddr(v.Member(i))
@@ -45,6 +46,15 @@ func (n *Node) newPublished(v *topology.View, snap membership.Snapshot, old *pub
 		p.previous = append(p.previous, old.previous[:min(len(old.previous), keptViews-1)]...)
 	}
 	return p
+}
+
+// Features returns what the present members can do.
+func (n *Node) Features() *feature.Cluster {
+	if p := n.pub.Load(); p != nil {
+		return p.features
+	}
+
+	return nil
 }
 
 // isSelf tells whether the member is this very process.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -109,10 +110,10 @@ type peer struct {
 	hintAt, rejoinAt              time.Time
 	rtt, dialRTT                  time.Duration // smoothed; of gossip probes and own dials
 
-	degraded bool        // by its own report
-	older    bool        // see Peer
-	failing  bool        // requests to it fail, whatever its heartbeats say
-	troubles []time.Time // such failures, at most troubleLimit, within troubleWindow
+	degraded bool          // by its own report
+	level    feature.Level // see Peer
+	failing  bool          // requests to it fail, whatever its heartbeats say
+	troubles []time.Time   // such failures, at most troubleLimit, within troubleWindow
 }
 
 func newDetector(self topology.Member, hold time.Duration, seeds bool, seed uint64, now time.Time) *detector {

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -54,8 +55,8 @@ type event struct {
 	started time.Time
 	rtt     time.Duration
 
-	degraded bool // of joins and updates
-	older    bool // the same
+	degraded bool          // of joins and updates
+	level    feature.Level // the same
 }
 
 type actionKind uint8
@@ -145,7 +146,7 @@ func (d *delegate) news(kind eventKind, n *memberlist.Node) {
 	if err != nil {
 		return // NotifyAlive has refused it, so it was never a member
 	}
-	d.in.put(event{kind: kind, name: n.Name, member: m, degraded: metaDegraded(n.Meta), older: metaOlder(n.Meta)})
+	d.in.put(event{kind: kind, name: n.Name, member: m.Member, degraded: metaDegraded(n.Meta), level: m.level})
 }
 
 // run owns the detector: it feeds events with their time and carries out the actions. While it knows

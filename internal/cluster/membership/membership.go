@@ -17,6 +17,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -68,8 +69,8 @@ type Peer struct {
 	Degraded, Failing bool
 	// Refused: it is dead because its port refuses connections, not because it is silent.
 	Refused bool
-	// Older: its release knows neither databases nor collections.
-	Older bool
+	// Level is what its release can do.
+	Level feature.Level
 }
 
 // Snapshot is the membership at one moment. It is immutable: do not modify
@@ -89,13 +90,25 @@ type Snapshot struct {
 	By         topology.Member
 }
 
+// Features returns what the living members can do.
+func (s Snapshot) Features() *feature.Cluster {
+	living := make([]feature.Member, 0, len(s.Members))
+	for i := range s.Members {
+		if p := &s.Members[i]; p.Health != Dead {
+			living = append(living, feature.Member{ID: p.ID, Addr: p.Addr(), Level: p.Level})
+		}
+	}
+
+	return feature.NewCluster(living...)
+}
+
 // Limits and timings that are not options.
 const (
 	// MaxPeers bounds the nodes known at a time; further ones are refused.
 	MaxPeers = topology.MaxMembers
 	// MaxSeeds bounds the seeds used of one Discovery answer.
 	MaxSeeds = 256
-	// MaxMeta bounds the gossiped metadata of a node, in bytes.
+	// MaxMeta bounds the gossiped metadata of a node without its level, in bytes.
 	MaxMeta = 64
 	// DeadListed is how long a dead peer stays in snapshots.
 	DeadListed = 60 * time.Second

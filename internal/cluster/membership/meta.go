@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -21,7 +22,7 @@ import (
 //	name = 40 hex digits "-" 16 hex digits of Boot
 //	meta = version<<4|state(1) flags(1) [weight(8)] [progress(8)]
 //	       sequence(varint) port(2) [hostLen(1) host] zoneLen(1) zone
-//	       [oldWeight(4)]
+//	       [oldWeight(4)] level(2)
 //
 // Numbers are big-endian, floats exact (IEEE 754), so that every node computes
 // the same View. The most common values are flags. The gossip address comes
@@ -38,7 +39,7 @@ const (
 	flagHost         = 1 << 3
 	flagDegraded     = 1 << 4 // not a part of the member: no View depends on it
 	flagOldWeight    = 1 << 5
-	flagExtended     = 1 << 6 // its release has databases and collections; not a part of the member either
+	flagExtended     = 1 << 6 // stands for feature.Collections to releases that read no level
 
 	weightParts = 1_000_000 // of the old weight
 
@@ -109,9 +110,6 @@ func appendMeta(dst []byte, m *topology.Member, gossipIP string) []byte {
 // metaDegraded reports whether a node says in its metadata that it is degraded.
 func metaDegraded(b []byte) bool { return len(b) > 1 && b[1]&flagDegraded != 0 }
 
-// metaOlder reports whether the metadata are those of a release without databases and collections.
-func metaOlder(b []byte) bool { return len(b) > 1 && b[1]&flagExtended == 0 }
-
 // checkMeta reports why m cannot be gossiped, if so. It reserves room for
 // every later progress and sequence, so Update cannot fail for what Start took.
 func checkMeta(m *topology.Member, gossipIP string) error {
@@ -155,10 +153,16 @@ func checkMember(m *topology.Member) error {
 	return nil
 }
 
+// entry is what a node gossips about itself. No View depends on the level.
+type entry struct {
+	topology.Member
+	level feature.Level
+}
+
 // decodeMeta reads the entry of the node that memberlist calls name at the
 // gossip address gossip (ip:port). Nothing in the result shares memory with b.
-func decodeMeta(name, gossip string, b []byte) (topology.Member, error) {
-	m := topology.Member{Gossip: gossip, Weight: 1}
+func decodeMeta(name, gossip string, b []byte) (entry, error) {
+	m := entry{Member: topology.Member{Gossip: gossip, Weight: 1}}
 	var err error
 	if m.ID, m.Boot, err = parseName(name); err != nil {
 		return m, err
@@ -207,9 +211,11 @@ func decodeMeta(name, gossip string, b []byte) (topology.Member, error) {
 			return m, bad
 		}
 		m.OldWeight = float64(binary.BigEndian.Uint32(b)) / weightParts
+		b = b[4:]
 	}
-	m = m.Canonical()
-	return m, checkMember(&m)
+	m.level = feature.OfGossip(b, flags&flagExtended != 0)
+	m.Member = m.Canonical()
+	return m, checkMember(&m.Member)
 }
 
 func takeText(b []byte) (text string, rest []byte, ok bool) {

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -36,8 +37,10 @@ func TestMetaRoundTrip(t *testing.T) {
 		if len(b) > MaxMeta {
 			t.Fatalf("%d bytes, limit %d", len(b), MaxMeta)
 		}
+		level := feature.Level(rapid.Uint16().Draw(t, "level"))
+		b = level.AppendGossip(b)
 		got, err := decodeMeta(nodeName(m.ID, m.Boot), m.Gossip, append(b, "later fields"...))
-		if err != nil || got != m {
+		if err != nil || got != (entry{m, level}) {
 			t.Fatalf("got  %+v, %v\nwant %+v", got, err, m)
 		}
 	})
@@ -139,7 +142,7 @@ func FuzzMeta(f *testing.F) {
 		if _, err := topology.NewView(topology.Params{}, nil, []topology.Member{m}, nil); err != nil {
 			t.Fatalf("decoded an entry that no View accepts: %v", err)
 		}
-		again, err := decodeMeta(nodeName(m.ID, m.Boot), "10.0.0.1:17001", appendMeta(nil, &m, "10.0.0.1"))
+		again, err := decodeMeta(nodeName(m.ID, m.Boot), "10.0.0.1:17001", m.level.AppendGossip(appendMeta(nil, &m.Member, "10.0.0.1")))
 		if err != nil || again != m {
 			t.Fatalf("%+v became %+v, %v", m, again, err)
 		}

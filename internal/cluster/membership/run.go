@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -143,6 +144,7 @@ func (m *Membership) setSelf(self topology.Member) error {
 		return err
 	}
 	meta := appendMeta(make([]byte, 0, MaxMeta), &self, ip)
+	meta = feature.Current.AppendGossip(meta)
 	meta[1] |= flagExtended
 	if m.degraded {
 		meta[1] |= flagDegraded

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -118,6 +119,7 @@ func (l *Conns) Describe(w *resp.Writer) {
 		"node", self.ID.String(), "boot", strconv.FormatUint(self.Boot, 10), "gossip", self.Gossip,
 		"placement", p.Placement, "tokens", strconv.Itoa(p.Tokens), "bound", strconv.FormatFloat(p.Bound, 'g', -1, 64),
 		"view", fmt.Sprintf("%016x", l.o.View().Hash()),
+		feature.AuthField, feature.Current.String(),
 	}
 	fields = append(fields, l.describeSecrets()...)
 	w.Array(len(fields))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -126,7 +127,7 @@ func (l *Conns) relay(ctx context.Context, lane Lane, middle string, to topology
 		w.BulkString(word)
 	}
 	v, err := l.relays[lane].Do(ctx, middle, append(w.Buf, args...))
-	if text := v.Text(); err == nil && v.Kind == resp.Error && (strings.HasPrefix(text, codeNoRelay) || strings.HasPrefix(text, "ERR unknown command 'RC.RELAY")) {
+	if text := v.Text(); err == nil && v.Kind == resp.Error && (strings.HasPrefix(text, codeNoRelay) || feature.UnknownRelay(text)) {
 		err = &respclient.Error{Addr: middle, Sent: true, Err: fmt.Errorf("%w: %s", errs.ErrUnavailable, text)}
 	}
 	return v, err

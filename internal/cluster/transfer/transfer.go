@@ -23,6 +23,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -285,7 +286,7 @@ func (t *Transfer) call(ctx context.Context, to handoff.Peer, name string, numbe
 		return v, err
 	case strings.HasPrefix(v.Text(), codeNotExported):
 		return v, errNotExported
-	case strings.HasPrefix(v.Text(), "ERR unknown command"):
+	case feature.UnknownCommand(v.Text()):
 		return v, errUnknownCommand
 	}
 	return v, v.Err()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/gateway/importer"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
@@ -107,7 +108,7 @@ func (f Fleet) hazards(ctx context.Context, proxies []ProxyStatus, to int) (line
 			continue
 		}
 		v, err := f.ask(ctx, p.Addr, "RING", "STEP", question, strconv.Itoa(to))
-		if strings.HasPrefix(v.Text(), "ERR syntax error") { // a proxy of an earlier release
+		if feature.UnknownOption(v.Text()) { // a proxy of an earlier release
 			continue
 		}
 		var own []controlapi.Hazard

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/gateway/proxy"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -177,7 +178,7 @@ func (r *round) latch(keys []*keyState) {
 
 // lacksLatches recognises a node of an earlier release, and rules for users that were written for one.
 func lacksLatches(reply resp.Value) bool {
-	return reply.Kind == resp.Error && (strings.HasPrefix(reply.Text(), "ERR unknown") || strings.HasPrefix(reply.Text(), "NOPERM"))
+	return reply.Kind == resp.Error && (feature.Unknown(reply.Text()) || strings.HasPrefix(reply.Text(), "NOPERM"))
 }
 
 func namesOf(keys []*keyState) [][]byte {

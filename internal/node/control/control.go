@@ -28,6 +28,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -86,11 +87,11 @@ type Options struct {
 	Logger    *slog.Logger
 
 	// Snapshots is the method of collector.Service.
-	Snapshots   func(kind, when string) (at int64, byAddr map[string]history.Snapshot, err error)
-	Summarize   func(*controlapi.Status) // adds what the cluster report of the cluster knows
-	OlderMember func() string            // the address of one that knows only strings, or ""
-	Recorder    Recorder
-	Placement   ring.Placement // nil: the one that the View names
+	Snapshots func(kind, when string) (at int64, byAddr map[string]history.Snapshot, err error)
+	Summarize func(*controlapi.Status) // adds what the cluster report of the cluster knows
+	Features  func() *feature.Cluster  // what the members can do
+	Recorder  Recorder
+	Placement ring.Placement // nil: the one that the View names
 }
 
 // Service answers operators for one node.

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -41,7 +41,7 @@ func (s *Service) askWithin(wait time.Duration, m *topology.Member, args ...stri
 	ctx, cancel := context.WithTimeout(s.ctx, wait)
 	defer cancel()
 	reply, err := s.o.Conns.Do(ctx, m.Addr(), resp.AppendCommandStrings(nil, append([]string{"RC.RING"}, args...)...))
-	if args[0] == "AS" && strings.HasSuffix(reply.Text(), "does not know RC.RING AS") { // an earlier release
+	if args[0] == "AS" && feature.UnknownQuestion(reply.Text(), "AS") { // an earlier release
 		return s.askMember(m, args[2:]...)
 	}
 	return reply, err

@@ -13,6 +13,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -71,7 +72,7 @@ func (s *Service) inPhase(v *topology.View, user, what, token, arg string) []str
 	peer.ForEach(v.Members(), gatherParallel, func(i int, m *topology.Member) {
 		reply, err := s.askMember(m, "AS", user, what, token, arg)
 		switch {
-		case strings.HasSuffix(reply.Text(), "does not know RC.RING PREPARE"): // an earlier release
+		case feature.UnknownQuestion(reply.Text(), "PREPARE"): // an earlier release
 		case err != nil || reply.Err() != nil:
 			faults[i] = m.Addr() + " does not answer"
 		case reply.Text() != "":

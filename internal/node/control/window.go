@@ -12,6 +12,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 )
 
 // window is what a node knows of RING WINDOW beside the engine's fences.
@@ -123,7 +124,7 @@ func (s *Service) ownWindow() controlapi.Window {
 	e, offers := s.o.Engine, s.o.Engine.Offers()
 	keys, bytes := s.o.Transfer.Rates()
 	collection, databases := e.MaxCollection(), s.o.Databases
-	if s.o.OlderMember() != "" {
+	if !s.o.Features().Has(feature.Collections) {
 		collection, databases = 0, 0
 	}
 	s.window.mu.Lock()

@@ -16,6 +16,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/lww"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -40,10 +41,10 @@ type Options struct {
 	Control *control.Service
 	Shared  *lww.Replicator
 	View    func() *topology.View
-	// OlderMember returns the address of a member whose release has no databases, or "".
-	OlderMember func() string
-	Ready       func() error                // nil once the node has found its cluster
-	Awake       func(context.Context) error // waits until a process that stood still knows its slots again
+	// Features returns what the members can do.
+	Features func() *feature.Cluster
+	Ready    func() error                // nil once the node has found its cluster
+	Awake    func(context.Context) error // waits until a process that stood still knows its slots again
 	// FadesBy is when the last entries of a slot that may be out of date will be gone; 0 without any.
 	FadesBy func(slot uint16) int64
 	Logger  *slog.Logger

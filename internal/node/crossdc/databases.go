@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -44,7 +45,9 @@ func (s *Service) orderAgeingOf(whole []byte, slot uint16, within time.Duration,
 }
 
 // extended reports whether this cluster can hold what release c39995a cannot.
-func (s *Service) extended() bool { return s.o.OlderMember == nil || s.o.OlderMember() == "" }
+func (s *Service) extended() bool {
+	return s.o.Features == nil || s.o.Features().Has(feature.Databases)
+}
 
 // mustAge reports whether there is an order that has not been carried out.
 func (st *slotState) mustAge() bool { return st.toAge != 0 || len(st.dbsToAge) > 0 }

@@ -22,6 +22,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/delprefix"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -46,8 +47,8 @@ type Options struct {
 	View   func() *topology.View
 	// Call sends a command to another member.
 	Call func(ctx context.Context, to *topology.Member, command []byte) (resp.Value, error)
-	// OlderMember returns the address of a member whose release has no purges, or "".
-	OlderMember func() string
+	// Features returns what the members can do.
+	Features func() *feature.Cluster
 	// CopiesCaughtUp waits until no replica has what was removed before the call.
 	CopiesCaughtUp func(ctx context.Context) bool
 	// NearCaches reports whether clients may keep values of this node in their own memory.
@@ -114,7 +115,7 @@ func (s *Service) Execute(ctx context.Context, user string, db dbkey.DB, args []
 // poll has every member go on with a job, and adds up how far they are. It keeps nothing, so the next
 // poll may come to another node.
 func (s *Service) poll(o order, user string) (delprefix.Progress, error) {
-	if addr := s.o.OlderMember(); addr != "" {
+	if addr := s.o.Features().Lacking(feature.Purges); addr != "" {
 		return delprefix.Progress{}, resp.ReplyError("ERR the member " + addr +
 			" runs an earlier release, which cannot delete by prefix; upgrade all nodes, or use SCAN and UNLINK")
 	}

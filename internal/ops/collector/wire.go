@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/ops/diagnose"
 	"github.com/ringcache/ringcache/internal/ops/history"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -105,7 +105,7 @@ func (s *Service) call(ctx context.Context, addr string, clock *history.Clock, r
 	v, err := s.o.Call(ctx, addr, resp.AppendCommandStrings(nil, "RC.RING", requestWord, string(text)))
 	received := s.o.Now()
 	if err = errors.Join(err, v.Err()); err != nil {
-		if strings.Contains(v.Text(), "does not know") {
+		if feature.UnknownQuestion(v.Text(), requestWord) {
 			err = errLegacy
 		}
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
@@ -81,7 +82,7 @@ func askSaved(ctx context.Context, conn *respclient.Conn) (fault string) {
 		case err != nil:
 			return conn.Addr() + " ended without confirming that it has saved its entries: see its log"
 		case v.Text() == controlapi.StillRunning:
-		case v.Kind != resp.Error, v.Text() == "ERR syntax error": // the latter from an earlier release
+		case v.Kind != resp.Error, feature.UnknownOption(v.Text()): // the latter from an earlier release
 			return ""
 		default:
 			return conn.Addr() + ": " + strings.TrimPrefix(v.Text(), "ERR ")

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"strconv"
+
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 )
 
 // form says how the reply to a command becomes a response.
@@ -110,7 +112,7 @@ func errorLine(text []byte) string {
 		return "SERVER_ERROR out of memory storing object"
 	case bytes.HasPrefix(text, []byte("RCTOOLARGE value")):
 		return errTooLarge
-	case bytes.HasPrefix(text, []byte("ERR unknown ")):
+	case feature.Unknown(string(text)):
 		return "SERVER_ERROR this command needs ring-cache nodes of the proxy's release behind it"
 	}
 	return "SERVER_ERROR " + string(text)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -212,7 +213,7 @@ func (c *Call) edit(key []byte, typ engine.Type) *view {
 	if c.sizing != nil {
 		return c.read(key, typ)
 	}
-	if c.OlderMember != "" && c.Cmd.Flags.Has(command.DenyOOM) && !c.MayExtend() {
+	if !c.Features.Has(feature.Collections) && c.Cmd.Flags.Has(command.DenyOOM) && !c.MayExtend() {
 		return nil
 	}
 	v := c.workspace().next(c.Tx, key)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/invariant"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -148,7 +149,7 @@ func TestCollectionsWaitForOlderMembers(t *testing.T) {
 		tx, _ := l.eng.Lock(testSlot)
 		defer tx.Unlock()
 		l.w.Buf = l.w.Buf[:0]
-		Run(&Call{Cmd: command.Lookup(args[0]), Args: args, Tx: tx, W: &l.w, Eng: l.eng, OlderMember: "old:1"})
+		Run(&Call{Cmd: command.Lookup(args[0]), Args: args, Tx: tx, W: &l.w, Eng: l.eng, Features: feature.NewCluster(feature.Member{Addr: "old:1"})})
 		return string(l.w.Buf)
 	}
 	for _, line := range []string{"HSET n a 1", "HINCRBY n a 1", "HSETEX n FIELDS 1 a 1", "SADD n a", "SMOVE s n m0", "SUNIONSTORE n s", "ZADD n 1 a",

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/rdb"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/collection"
@@ -53,7 +54,7 @@ func dump(c *Call) {
 			c.W.Null()
 			return
 		}
-	case c.OlderMember != "": // the payload may be for that member
+	case !c.Features.Has(feature.RedisDumps): // the payload may be for the member that lacks them
 		c.W.Buf = append(append(c.W.Buf, formerHead...), it.Value...)
 		c.W.Buf = binary.BigEndian.AppendUint64(c.W.Buf, xxh3.Hash(c.W.Buf[mark:]))
 	default:

@@ -8,6 +8,7 @@ package exec
 
 import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -43,8 +44,8 @@ type Call struct {
 	Fields FieldTimer
 	// Single says that the node stands in for a Redis without cluster support.
 	Single bool
-	// OlderMember is the address of a member that knows neither databases nor collections, or "".
-	OlderMember string
+	// Features is what the members can do; nil without a cluster.
+	Features *feature.Cluster
 	// Refused is set by a command that met a value above the limit.
 	Refused *RefusedValue
 	// Lacking is set by a script that was undone because it went to another database, in which its

@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -22,13 +23,15 @@ type Rumours struct {
 	members map[topology.NodeID]*rumourMember
 	deaf    map[topology.NodeID]bool
 	mute    map[topology.NodeID]bool
+	levels  map[topology.NodeID]feature.Level // of those that are not feature.Current
 	version uint64
 	refuse  func(topology.Member) error
 }
 
 // NewRumours makes an empty membership.
 func NewRumours() *Rumours {
-	return &Rumours{truth: map[topology.NodeID]topology.Member{}, members: map[topology.NodeID]*rumourMember{}, deaf: map[topology.NodeID]bool{}, mute: map[topology.NodeID]bool{}}
+	return &Rumours{truth: map[topology.NodeID]topology.Member{}, members: map[topology.NodeID]*rumourMember{}, deaf: map[topology.NodeID]bool{}, mute: map[topology.NodeID]bool{},
+		levels: map[topology.NodeID]feature.Level{}}
 }
 
 // rumourMember is one node's membership.
@@ -71,6 +74,15 @@ func (r *Rumours) Mute(id topology.NodeID, on bool) {
 	r.mu.Lock()
 	r.mute[id] = on
 	r.mu.Unlock()
+}
+
+// SetLevel makes a node pass for one of another release in the gossip.
+func (r *Rumours) SetLevel(id topology.NodeID, level feature.Level) {
+	r.mu.Lock()
+	r.levels[id] = level
+	r.mu.Unlock()
+
+	r.spread(id)
 }
 
 // Tell lets one node know the latest of the given members.
@@ -129,6 +141,10 @@ func (m *rumourMember) snapshot() membership.Snapshot {
 		s.Superseded, s.By = true, *m.by
 	}
 	for _, p := range m.known {
+		p.Level = feature.Current
+		if level, ok := m.r.levels[p.ID]; ok {
+			p.Level = level
+		}
 		s.Members = append(s.Members, p)
 	}
 	slices.SortFunc(s.Members, func(a, b membership.Peer) int { return a.ID.Compare(b.ID) })

@@ -1,0 +1,39 @@
+// Package feature owns the number by which a node tells its peers what it can do. The number only
+// rises, and each step has a name, so code asks "has this member KeptCopies?" and never "which
+// release is it?". A node sends its level in the gossip and in the reply to RC.AUTH.
+//
+// To add a step, append a constant, say what peers may rely on, and move Current to it. Once a step
+// is released, it keeps its number and its meaning.
+//
+// The package never talks to a peer. Its values are immutable.
+package feature
+
+// Level is what a node can do: everything that the steps up to this one describe. A peer's level
+// may be above Current.
+type Level uint16
+
+// The steps.
+const (
+	// Strings is what every release can do: strings in database 0. Releases cf9d9d1 and c39995a.
+	Strings Level = 0
+
+	// Collections adds hashes, sets, sorted sets and lists. Release 46a1007, which also brought
+	// the three features below.
+	Collections Level = 1
+	// Databases adds the databases other than 0.
+	Databases = Collections
+	// Purges adds deleting by prefix.
+	Purges = Collections
+	// RedisDumps makes Redis's format the payload of DUMP and RESTORE.
+	RedisDumps = Collections
+
+	// KeptCopies adds the setting after-crash. Such a node never discards the last copy of a slot,
+	// and measures how many of its keys have a copy. It is the first to send its level.
+	KeptCopies Level = 2
+
+	// Current is the level of this build.
+	Current = KeptCopies
+)
+
+// Has reports whether a node of this level has a feature.
+func (l Level) Has(feature Level) bool { return l >= feature }
