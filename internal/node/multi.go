@@ -41,6 +41,7 @@ type clientState struct {
 	hinted uint64 // the last round in which it got a refresh hint
 
 	patience *protection.Patience // nil until one of its reads has waited
+	lastWait *lastWait            // nil before its first WAIT
 }
 
 func stateOf(s Session) *clientState {
@@ -127,7 +128,7 @@ func (n *Node) unwatch(s Session) {
 		return
 	}
 	if st.watch.Keys() > 0 && n.long.Load() > 0 {
-		s.SetAttachment(&clientState{keyed: st.keyed, wide: st.wide, hinted: st.hinted, patience: st.patience})
+		s.SetAttachment(&clientState{keyed: st.keyed, wide: st.wide, hinted: st.hinted, patience: st.patience, lastWait: st.lastWait})
 		n.wg.Go(func() { n.endWatch(st) }) // ends when the shard is free
 		return
 	}
@@ -293,7 +294,7 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 		case cmd.ID == command.Publish || cmd.ID == command.SPublish:
 			n.publishCommand(cmd, args, w)
 		case cmd.ID == command.Wait:
-			n.waitCommand(ended, args, w)
+			n.waitCommand(ended, s, args, w)
 		case tx == nil:
 			n.Exec(s, cmd, args, w, true)
 		case n.o.Single && aboutNode(cmd, args):

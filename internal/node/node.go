@@ -24,8 +24,8 @@ import (
 	"github.com/ringcache/ringcache/internal/node/missreason"
 	"github.com/ringcache/ringcache/internal/node/protect"
 	"github.com/ringcache/ringcache/internal/node/purge"
-	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/collector"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -139,6 +139,9 @@ func Open(o Options) (*Node, error) {
 		}
 	}
 	n.o.Engine.Now, n.o.Engine.Lease = n.clock.Millis, loader.IsLease
+	if n.o.KeepsCopies() && n.o.Replicas > 0 {
+		n.o.Engine.ReplicaShare = n.o.ReplicaMemory
+	}
 	n.o.Engine.MaxValue = control.SavedMaxValue(o.DataDir, o.MaxValue)
 	if n.o.Engine.File, err = warmFile(&n.o, n.id); err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -127,6 +128,7 @@ func (n *Node) placeCopies() {
 	for i := range targets {
 		m := v.Member(i)
 		targets[i] = replica.Target{Peer: handoff.Peer{ID: m.ID, Boot: m.Boot}, Addr: m.Addr()}
+		targets[i].Measures = p.features.Of(m.ID).Has(feature.KeptCopies)
 	}
 	n.copies.streams.Plan(targets, n.o.Replicas, func(slot uint16, room []int) []int {
 		owner := v.Owner(slot)
@@ -158,10 +160,10 @@ func (n *Node) storeBrief(s Session, args [][]byte, w *resp.Writer) (done bool) 
 		n.copies.receiver.ServeBrief(st.id, args, w, func() bool { return n.long.Load() > 0 })
 }
 
-// waitCommand answers WAIT numreplicas timeout: how many successors have everything
-// that was written to this node before. Without replicas there is nothing to wait
+// waitCommand answers WAIT numreplicas timeout: how many successors have stored what
+// was written to this node before. Without replicas there is nothing to wait
 // for.
-func (n *Node) waitCommand(ctx context.Context, args [][]byte, w *resp.Writer) {
+func (n *Node) waitCommand(ctx context.Context, s Session, args [][]byte, w *resp.Writer) {
 	enough, ok := resp.ParseInt(args[1])
 	if !ok {
 		w.Error("ERR value is not an integer or out of range")
@@ -184,7 +186,7 @@ func (n *Node) waitCommand(ctx context.Context, args [][]byte, w *resp.Writer) {
 		defer cancel()
 		n.copies.waiting.Add(1)
 		defer n.copies.waiting.Add(-1)
-		w.Int(int64(n.copies.streams.Wait(ctx, int(max(min(enough, topology.MaxReplicas+1), 0)))))
+		w.Int(int64(n.waitForCopies(ctx, s, int(max(min(enough, topology.MaxReplicas+1), 0)))))
 	}
 }
 

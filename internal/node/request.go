@@ -322,7 +322,7 @@ func (n *Node) nodeCommand(s Session, cmd *command.Command, args [][]byte, w *re
 	case id == command.DelPrefix:
 		n.purges.Execute(n.copies.waits, userOf(s), dbOf(s), args, w)
 	case id == command.Wait:
-		n.waitCommand(n.copies.waits, args, w)
+		n.waitCommand(n.copies.waits, s, args, w)
 	case id == command.Shutdown:
 		n.shutdownCommand(s, args, w)
 	case !n.introspect.Execute(callerOf(s), cmd, args, w):

@@ -183,6 +183,10 @@ func (n host) replicationStats() stats.Replication {
 	if n.copies.streams != nil {
 		out := n.copies.streams.Figures()
 		r.Resyncs, r.Lost = out.Resyncs, out.Lost
+		r.CopiedKeys = out.Keys.Copied
+		r.MeasuredKeys = out.Keys.Measured
+		r.CopiedReads = out.Reads.Copied
+		r.MeasuredReads = out.Reads.Measured
 		for _, t := range out.Targets {
 			r.Targets = append(r.Targets, stats.Target{Addr: t.Addr, Slots: t.Slots, Complete: t.Full,
 				LagKeys: t.LagKeys, Lag: time.Duration(t.LagMs) * time.Millisecond, Sent: t.Sent, Filled: t.Filled})

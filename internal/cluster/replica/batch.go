@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"encoding/binary"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
@@ -26,6 +27,8 @@ type fill struct {
 	first []uint16 // slots whose hottest keys come next
 	rest  []uint16 // slots that have more
 
+	wanted []handoff.SlotKey // keys that the receiver has asked for: recopy.go
+
 	slot uint16   // the one under way
 	keys [][]byte // its next keys
 	on   bool
@@ -42,14 +45,24 @@ type fill struct {
 func (t *target) build() (b *Batch, upTo uint64, wait time.Duration) {
 	b = t.batch.reset(t.s.eng.Now())
 	t.mu.Lock()
-	w := &writer{t: t, b: b, end: t.queued}
+	w := &writer{t: t, b: b, end: t.queued, lists: t.lists()}
 	t.mu.Unlock()
 	t.paged.sent = t.paged.sent[:0]
+	t.seen.reset()
 	t.changes(w)
 	t.open(w)
 	w.filling = true
-	wait = t.fillUp(w)
+	t.listSample(w)
+	wait = t.listHeat(w)
+	if len(b.list) > 0 {
+		b.add(recordList, 0, 0, b.list)
+	}
+	wait = min(wait, t.fillUp(w))
+	t.addCensus(w)
 	wait = min(wait, t.addHeat(w))
+	if len(b.usage) > 0 {
+		b.add(recordUsage, 0, 0, b.usage)
+	}
 	t.mu.Lock()
 	upTo = t.queued - uint64(len(t.queue))
 	if b.Len() == 0 {
@@ -104,8 +117,8 @@ type writer struct {
 	b       *Batch
 	n       int // keys
 	bytes   int
-	seen    map[string]struct{} // slot and key
-	name    []byte
+	listed  int    // keys in the list
+	lists   bool   // see target.lists
 	end     uint64 // changes that are queued later come with the next one
 	skipped bool
 	filling bool // the changes have been added
@@ -113,13 +126,12 @@ type writer struct {
 
 func (w *writer) room() bool { return w.n < copyKeys && w.bytes < copyBytes }
 
+// has reports whether a key was looked at for this Batch.
+func (w *writer) has(slot uint16, key []byte) bool { return w.t.seen.has(slot, key) }
+
 // key adds what a key is now; it is a name of package dbkey. It tells whether the slot could be looked at.
-func (w *writer) key(slot uint16, key []byte) bool {
-	if w.seen == nil {
-		w.seen = map[string]struct{}{}
-	}
-	w.name = append(append(w.name[:0], byte(slot>>8), byte(slot)), key...)
-	if _, dup := w.seen[string(w.name)]; dup {
+func (w *writer) key(slot uint16, key []byte, reason why) bool {
+	if w.has(slot, key) {
 		return true // its change was queued before it was looked at
 	}
 	tx, err := w.t.s.eng.Lock(slot)
@@ -141,14 +153,25 @@ func (w *writer) key(slot uint16, key []byte) bool {
 			found = ttl > 0
 		}
 	}
+	var heat engine.Heat
+	if found && w.lists {
+		_, heat, _ = tx.Describe(tx.SelectName(key))
+	}
+	leftOut := found && !w.t.types && (it.Type != engine.TypeString || !dbkey.Plain(key))
 	if found && it.Paged && w.t.types {
-		value = w.part(tx, key)
+		value = w.part(tx, key, reason, heat)
 		found = value != nil
+		leftOut = !found
 	} else {
 		w.t.paged.forget(w.t.paged.bySlot[slot][string(key)])
 	}
 	tx.Unlock()
-	w.seen[string(w.name)] = struct{}{}
+	if leftOut {
+		w.t.noteLeftOut(reason, heat)
+	} else if found && w.lists {
+		w.b.usage = binary.BigEndian.AppendUint16(append(w.b.usage, byte(reason)), uint16(heat))
+	}
+	w.t.seen.add(slot, key)
 	w.n++
 	w.bytes += len(key) + len(value) + changeCost
 	switch plain := dbkey.Plain(key); {
@@ -176,7 +199,7 @@ func (w *writer) clear(slot uint16, whole []byte) {
 	}
 	w.t.paged.forgetSlot(slot, whole)
 	w.n++
-	w.seen = nil // a key before it must be looked at again
+	w.t.seen.reset() // a key before it must be looked at again
 }
 
 // changes adds what waits in the queue.
@@ -212,7 +235,7 @@ func (t *target) changes(w *writer) {
 		case c.kind == recordClear:
 			w.clear(c.slot, c.key)
 		default:
-			if !w.key(c.slot, c.key) {
+			if !w.key(c.slot, c.key, whyChanged) {
 				t.unsent(c)
 			}
 		}
@@ -265,7 +288,7 @@ func (t *target) fillUp(w *writer) time.Duration {
 	f.bytesLeft = min(f.bytesLeft+passed*float64(o.Bytes), max(copyBytes, float64(o.Bytes)/10))
 	for w.room() {
 		large := t.paged.next()
-		if large == nil && len(f.keys) == 0 && !t.nextKeys() {
+		if large == nil && len(f.wanted) == 0 && len(f.keys) == 0 && !t.nextKeys() {
 			return heartbeatEvery
 		}
 		if f.keysLeft < 1 || f.bytesLeft < 1 {
@@ -277,13 +300,17 @@ func (t *target) fillUp(w *writer) time.Duration {
 			}
 			continue
 		}
+		if len(f.wanted) > 0 {
+			t.recopy(w)
+			continue
+		}
 		key := f.keys[0]
 		f.keys = f.keys[1:]
 		t.mu.Lock()
 		state := t.slots[f.slot]
 		t.mu.Unlock()
 		before := w.bytes
-		if state != copyFills || !w.key(f.slot, key) {
+		if state != copyFills || !w.key(f.slot, key, whyFilled) {
 			if state == copyFills {
 				t.unsent(change{kind: recordSet, slot: f.slot, key: key})
 			}

@@ -33,23 +33,24 @@ func (b *Batch) brief() bool {
 	return err == nil && plain && bytes <= briefBytes
 }
 
-// receiveBrief is Receive for a caller that must not wait. It reports whether it has stored the
-// whole Batch, whose Ack is then that of a Batch with nothing to remark. Otherwise Receive has to
-// follow. That may store some records again, which does no harm: each has its key's latest value.
+// receiveBrief is Receive for a caller that must not wait. It reports whether it has taken the
+// whole Batch. Otherwise Receive has to follow.
+// That may store some records again, which does no harm: each has its key's latest value.
 //
 // longHold tells whether a shard may be locked for long.
-func (v *Receiver) receiveBrief(p handoff.Peer, b *Batch, longHold func() bool) (done bool) {
+func (v *Receiver) receiveBrief(p handoff.Peer, b *Batch, longHold func() bool) (answer Ack, done bool) {
 	if v.flushes.Load() != v.eng.Flushes() || !b.brief() {
-		return false
+		return answer, false
 	}
 	in := v.inbound(p)
 	if !in.mu.TryLock() {
-		return false
+		return answer, false
 	}
 	defer in.mu.Unlock()
 	if in.peer != p || in.stream != b.Stream || b.Number != in.number+1 {
-		return false
+		return answer, false
 	}
+	answer = Ack{Heat: true, Types: true, Seals: true}
 	late, stored := in.late(v.eng.Now(), b), uint64(0)
 	v.run.Copies().TryWrite(p, func(holds func(slot uint16) bool) {
 		done = true
@@ -57,12 +58,16 @@ func (v *Receiver) receiveBrief(p handoff.Peer, b *Batch, longHold func() bool) 
 			done = done && holds(r.slot) && !v.run.Copies().CrowdedOut(r.slot) && !longHold()
 			if done && v.put(&r, late) {
 				stored++
+			} else {
+				answer.noteRefusal(&r)
 			}
 		})
 	})
 	if done {
 		v.stored.Add(stored)
-		in.number, in.answer = b.Number, Ack{Heat: true, Types: true, Seals: true}
+		v.noteEvictions(in, &answer)
+		in.number = b.Number
+		in.answer = answer
 	}
-	return done
+	return answer, done
 }

@@ -25,7 +25,34 @@ const (
 	recordDrop = 'X' // a name that is not there, or that of a whole database
 
 	recordSeal = 'F' // a slot whose copies lack no change; only to a receiver that has answered SEALS
+
+	// Only to a receiver with feature.KeptCopies. They belong to no slot.
+	recordList  = 'L' // a keyList; one at most
+	recordCount = 'N' // asks for a KeyCount, with a bitmap of the slots of which it is the first holder
+	recordUsage = 'U' // the last record: for each record with a value, a why and an engine.Heat
 )
+
+// usageBytes is what a value has in a recordUsage.
+const usageBytes = 1 + 2
+
+// why is the reason for which a value is sent.
+type why byte
+
+const (
+	whyChanged why = iota
+	whyFilled      // it was there when its slot's copies began
+	whyWanted      // the receiver has asked for it
+)
+
+// age returns for how many ms at least a value was not written. counts is false if its fate says nothing
+// new about that write.
+func (y why) age(heat engine.Heat) (ms int64, counts bool) {
+	if y == whyFilled {
+		return max(int64(heat.Idle())-2, 0) * 1000, true // times of access are whole seconds of a coarse clock
+	}
+
+	return 0, y == whyChanged
+}
 
 // headBytes is what a record has in Heads: kind, slot, and the remaining time to
 // live in ms, 0 for none. Of a reset, it is the kind of the copies, and of a seal the age of the slot.
@@ -54,8 +81,10 @@ type Batch struct {
 	Heads []byte
 	Data  [][]byte // the key, value and type of records that have them; the heat map of H
 
-	values  []byte // room for those in Data
-	command []byte // room for the result of Command
+	list    keyList // of its recordList
+	usage   []byte  // of its recordUsage
+	values  []byte  // room for those in Data
+	command []byte  // room for the result of Command
 }
 
 // keepRoom is the most bytes that a Batch keeps for the next one, in each of its buffers.
@@ -63,11 +92,11 @@ const keepRoom = 16 << 10
 
 // reset empties a Batch for its next use.
 func (b *Batch) reset(sent int64) *Batch {
-	if max(cap(b.values), cap(b.command)) > keepRoom {
+	if max(cap(b.values), cap(b.command), cap(b.list)) > keepRoom {
 		*b = Batch{}
 	}
 	clear(b.Data)
-	*b = Batch{Sent: sent, Heads: b.Heads[:0], Data: b.Data[:0], values: b.values[:0], command: b.command}
+	*b = Batch{Sent: sent, Heads: b.Heads[:0], Data: b.Data[:0], values: b.values[:0], command: b.command, list: b.list[:0], usage: b.usage[:0]}
 	return b
 }
 
@@ -100,14 +129,30 @@ type record struct {
 	ttl        int64
 	typ        engine.Type
 	number     uint16 // of a part, among those of its Batch
+	why        why
+	heat       engine.Heat
 	key, value []byte
 }
 
 // records checks the Batch and calls fn for each record. Nothing is done by half.
 func (b *Batch) records(fn func(r record)) error {
-	if len(b.Heads)%headBytes != 0 || b.Len() > MaxRecords || !b.each(func(record) {}) {
+	if len(b.Heads)%headBytes != 0 || b.Len() > MaxRecords {
 		return errCopyBatch
 	}
+
+	wellFormed := true
+	complete := b.each(func(r record) {
+		switch r.kind {
+		case recordList:
+			wellFormed = wellFormed && keyList(r.key).each(func(uint16, listedKey) {})
+		case recordCount:
+			wellFormed = wellFormed && len(r.key) == slotBitmapBytes
+		}
+	})
+	if !complete || !wellFormed {
+		return errCopyBatch
+	}
+
 	b.each(fn)
 	return nil
 }
@@ -115,7 +160,15 @@ func (b *Batch) records(fn func(r record)) error {
 // each calls fn for the records up to the first fault, and reports whether there was none.
 func (b *Batch) each(fn func(r record)) bool {
 	data := b.Data
-	for h := b.Heads; len(h) > 0; h = h[headBytes:] {
+	heads := b.Heads
+	var usage []byte
+	if last := len(heads) - headBytes; last >= 0 && heads[last] == recordUsage && len(data) > 0 {
+		usage = data[len(data)-1]
+		data = data[:len(data)-1]
+		heads = heads[:last]
+	}
+
+	for h := heads; len(h) > 0; h = h[headBytes:] {
 		r := record{kind: h[0], slot: binary.BigEndian.Uint16(h[1:]), ttl: int64(binary.BigEndian.Uint64(h[3:]))}
 		n := 0
 		switch r.kind {
@@ -123,7 +176,7 @@ func (b *Batch) each(fn func(r record)) bool {
 			n = 3
 		case recordSet:
 			n = 2
-		case recordDelete, recordDrop, recordHeat:
+		case recordDelete, recordDrop, recordHeat, recordList, recordCount:
 			n = 1
 		case recordReset, recordEnd, recordClear, recordSeal:
 		default:
@@ -138,6 +191,11 @@ func (b *Batch) each(fn func(r record)) bool {
 		if n > 1 {
 			r.value = data[1]
 		}
+		if n > 1 && len(usage) >= usageBytes {
+			r.why = why(usage[0])
+			r.heat = engine.Heat(binary.BigEndian.Uint16(usage[1:]))
+			usage = usage[usageBytes:]
+		}
 		if n > 2 {
 			if len(data[2]) != 1 || data[2][0] >= engine.MaxTypes {
 				return false
@@ -147,7 +205,7 @@ func (b *Batch) each(fn func(r record)) bool {
 		data = data[n:]
 		fn(r)
 	}
-	return len(data) == 0
+	return len(data) == 0 && len(usage) == 0
 }
 
 // sumOf is what Batch.Sum has of a set of slots.

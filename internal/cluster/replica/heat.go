@@ -23,15 +23,28 @@ type heatPass struct {
 	left  int         // slots that it has not come to yet
 	next  int64       // when the next portion is due, in ms
 	warm  handoff.Set // slots whose last map named a key
+
+	// For lists (recopy.go):
+	began int64    // ms
+	large []uint16 // slots that it has come to, and that take several portions
+	at    uint64   // the position in the first of them
 }
+
+func (h *heatPass) underWay() bool { return h.left > 0 || len(h.large) > 0 }
 
 // allowHeat begins a round if there is anything to tell.
 func (t *target) allowHeat() {
 	h := &t.heat
-	if !h.taken || h.left > 0 {
+	if !h.taken || h.underWay() {
 		return
 	}
-	if hits := t.s.eng.Hits(); h.due || hits != h.hits {
+	hits := t.s.eng.Hits()
+	due := hits != h.hits
+	if t.lists() {
+		due = t.listsAreDue(due)
+	}
+	if h.due || due {
+		h.began = t.s.eng.Now()
 		h.due, h.hits, h.left = false, hits, handoff.MaxSlots
 	}
 }
@@ -39,7 +52,7 @@ func (t *target) allowHeat() {
 // addHeat adds the next portion of the round if that is due, and returns when to call it again.
 func (t *target) addHeat(w *writer) (wait time.Duration) {
 	h, now, rate := &t.heat, t.s.eng.Now(), max(int64(t.s.o.Rate), 1)
-	if !h.taken || h.left == 0 {
+	if !h.taken || h.left == 0 || w.lists {
 		return heartbeatEvery
 	}
 	if now >= h.next {
@@ -72,7 +85,8 @@ func (t *target) addHeatMaps(w *writer, enough int64) (looked int64) {
 
 // nextToHeat returns empty maps for the next slots of the round, which goes shard by shard, and how
 // many keys those have. It stops at the end of a shard, or at enough keys or slots. A slot of more
-// than maxSort keys is passed over: the changes behind its map would wait too long.
+// than maxSort keys is passed over: the changes behind its map would wait too long. For lists,
+// large slots are set aside instead.
 func (t *target) nextToHeat(enoughKeys int64, mostSlots int) (maps []engine.HeatMap, keys int64) {
 	h, shards := &t.heat, t.s.eng.Shards()
 	each := handoff.MaxSlots / shards
@@ -84,7 +98,9 @@ func (t *target) nextToHeat(enoughKeys int64, mostSlots int) (maps []engine.Heat
 		if !t.s.eng.Serving(slot) || !t.isFull(slot) {
 			continue
 		}
-		if n := t.s.eng.SlotStats(slot).Keys; n > 0 && n <= maxSort {
+		if n := t.s.eng.SlotStats(slot).Keys; n > listedSlotKeys && t.lists() {
+			h.large = append(h.large, slot)
+		} else if n > 0 && n <= maxSort {
 			maps, keys = append(maps, engine.HeatMap{Slot: slot}), keys+n
 		}
 	}

@@ -32,10 +32,12 @@ type pagedCopy struct {
 	slot       uint16
 	name       string
 	have       engine.Cursor
-	unfinished bool  // more parts have to follow
-	listed     bool  // in pagedCopies.unfinished
-	lackedAt   int64 // ms: when the receiver last lacked it
-	resting    bool  // it is left out until lackPause after that
+	why        why         // it was last sent
+	heat       engine.Heat // that it had then
+	unfinished bool        // more parts have to follow
+	listed     bool        // in pagedCopies.unfinished
+	lackedAt   int64       // ms: when the receiver last lacked it
+	resting    bool        // it is left out until lackPause after that
 }
 
 // pagedCopies belongs to the goroutine that sends.
@@ -112,8 +114,9 @@ func (p *pagedCopies) slots() (set handoff.Set) {
 	return set
 }
 
-// lacked takes the numbers of the parts of the last Batch that the receiver could not store.
-func (p *pagedCopies) lacked(parts []handoff.Range, now int64) {
+// lacked takes the numbers of the parts of the last Batch that the receiver could not store. It
+// calls gaveUp for those that are not sent anew.
+func (p *pagedCopies) lacked(parts []handoff.Range, now int64, gaveUp func(why, engine.Heat)) {
 	for i := range handoff.SlotsOf(parts) {
 		if int(i) >= len(p.sent) || p.bySlot[p.sent[i].slot][p.sent[i].name] != p.sent[i] {
 			continue
@@ -122,13 +125,20 @@ func (p *pagedCopies) lacked(parts []handoff.Range, now int64) {
 		c.resting = c.lackedAt != 0 && now-c.lackedAt < lackPause
 		c.have, c.lackedAt = engine.Cursor{}, now
 		p.setUnfinished(c, !c.resting)
+		if c.resting {
+			gaveUp(c.why, c.heat)
+		}
 	}
 }
 
 // part returns what is to be sent of a paged key of the held slot; nil if it is left out.
-func (w *writer) part(tx *engine.Txn, name []byte) []byte {
+func (w *writer) part(tx *engine.Txn, name []byte, reason why, heat engine.Heat) []byte {
 	copies := &w.t.paged
 	c := copies.of(tx.Slot(), name)
+	if !c.unfinished || reason == whyChanged {
+		c.why = reason
+	}
+	c.heat = heat
 	if c.resting && tx.Now()-c.lackedAt < lackPause {
 		return nil
 	}
@@ -155,7 +165,7 @@ func (t *target) goOn(w *writer, c *pagedCopy) bool {
 	switch {
 	case state < copyFills:
 		t.paged.forget(c)
-	case !w.key(c.slot, []byte(c.name)):
+	case !w.key(c.slot, []byte(c.name), c.why):
 		t.unsent(change{kind: recordSet, slot: c.slot, key: []byte(c.name)})
 		t.paged.forget(c)
 	}

@@ -43,6 +43,8 @@ type inbound struct {
 	best   int64 // least difference between arrival and Sent
 	bestAt int64 // when it was seen
 	used   int64 // ms; guarded by Receiver.mu
+
+	evictions int64 // of copies, at the last answer
 }
 
 // Ack is what a receiver answers to a Batch.
@@ -61,6 +63,16 @@ type Ack struct {
 	Types bool
 	// Seals says that it takes the word that its copies lack no change.
 	Seals bool
+
+	// Unstored says that values had no room, none of them younger than UnstoredAge ms: unstored.go.
+	Unstored    bool
+	UnstoredAge int64
+	// Wants are the keys of the list that it asks for, numbered from 0.
+	Wants []handoff.Range
+	// CopiedReads adds up the reads of the listed keys that it has.
+	CopiedReads int64
+	// Keys answers a recordCount; nil without one.
+	Keys *KeyCount
 }
 
 // GapError says that a Batch does not follow the one before: the stream has to
@@ -110,6 +122,7 @@ func (v *Receiver) Receive(p handoff.Peer, b *Batch) (Ack, error) {
 			return Ack{}, &GapError{1}
 		}
 		in.peer, in.stream, in.number, in.bestAt = p, b.Stream, 0, 0
+		in.evictions, _ = v.eng.EvictedReplicas()
 		// What the streams before have left is not kept up to date any more.
 		v.run.DropCopies(func(_ uint16, of handoff.Peer, _ bool) bool { return of != p })
 	}
@@ -123,6 +136,7 @@ func (v *Receiver) Receive(p handoff.Peer, b *Batch) (Ack, error) {
 	}
 	t, err := v.take(p, b, in.late(v.eng.Now(), b))
 	if err == nil {
+		v.noteEvictions(in, &t)
 		in.number, in.answer = b.Number, t
 	}
 	return t, err
@@ -147,7 +161,7 @@ func (v *Receiver) take(p handoff.Peer, b *Batch, late int64) (t Ack, err error)
 	some := make([]record, 0, min(b.Len(), MaxRecords)) // to be stored in one go
 	store := func() {
 		if len(some) > 0 {
-			v.store(p, some, late, &refused, &lacked)
+			v.store(p, some, late, &refused, &lacked, &t)
 			some = some[:0]
 		}
 	}
@@ -166,6 +180,12 @@ func (v *Receiver) take(p handoff.Peer, b *Batch, late int64) (t Ack, err error)
 		case recordSeal:
 			store()
 			v.run.SealCopies(p, r.slot, max(v.eng.Now()-late-r.ttl, 1))
+		case recordList:
+			store()
+			v.takeList(p, r.key, &t)
+		case recordCount:
+			store()
+			t.Keys = v.countCopies(p, r.key)
 		case recordPart:
 			r.number = parts
 			some, parts = append(some, r), parts+1
@@ -191,7 +211,7 @@ func (v *Receiver) take(p handoff.Peer, b *Batch, late int64) (t Ack, err error)
 }
 
 // store changes the copies of one process.
-func (v *Receiver) store(p handoff.Peer, some []record, late int64, refused, lacked *handoff.Set) {
+func (v *Receiver) store(p handoff.Peer, some []record, late int64, refused, lacked *handoff.Set, answer *Ack) {
 	v.run.Copies().Write(p, func(holds func(slot uint16) bool) {
 		var heat []engine.HeatMap // applied last, since the maps of neighbours share their work
 		for _, r := range some {
@@ -201,6 +221,7 @@ func (v *Receiver) store(p handoff.Peer, some []record, late int64, refused, lac
 			}
 			switch {
 			case v.run.Copies().CrowdedOut(r.slot):
+				answer.noteRefusal(&r)
 				if r.kind == recordPart {
 					lacked.Add(r.number)
 				}
@@ -215,6 +236,8 @@ func (v *Receiver) store(p handoff.Peer, some []record, late int64, refused, lac
 				v.stored.Add(1)
 			case r.kind == recordPart:
 				lacked.Add(r.number)
+			default:
+				answer.noteRefusal(&r)
 			}
 		}
 		v.eng.ApplyHeatMaps(heat)
@@ -234,11 +257,11 @@ func (v *Receiver) put(r *record, late int64) (stored bool) {
 	if r.kind == recordPut || r.kind == recordPart || r.kind == recordDrop {
 		key = tx.SelectName(key)
 	}
-	switch r.kind {
-	case recordSet, recordPut:
-		stored = tx.SetReplica(key, r.typ, r.value, deadline) == nil
-	case recordPart:
-		stored = tx.SetReplicaPart(key, r.typ, r.value, deadline) == nil
+	if r.kind == recordSet || r.kind == recordPut || r.kind == recordPart {
+		stored = tx.StoreReplica(&engine.Replica{
+			Key: key, Value: r.value, Type: r.typ, Deadline: deadline,
+			Heat: r.heat, Paged: r.kind == recordPart, Refill: r.why != whyChanged,
+		}) == nil
 	}
 	if !stored {
 		tx.Invalidate(key)

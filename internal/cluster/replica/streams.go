@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 	"context"
+	"hash/maphash"
 	"log/slog"
 	"maps"
 	"slices"
@@ -94,6 +95,8 @@ type Streams struct {
 	closed  bool
 
 	resyncs, lost atomic.Uint64
+	reports       atomic.Uint64 // of writes that were not stored
+	reads         recentReads
 }
 
 // plan says where the copies of a slot are kept. It is immutable.
@@ -110,6 +113,8 @@ var noPlan plan
 type Target struct {
 	Peer handoff.Peer
 	Addr string
+	// Measures says that it has feature.KeptCopies: it takes lists of keys, and counts its copies.
+	Measures bool
 }
 
 // NewStreams makes Streams without receivers.
@@ -187,10 +192,14 @@ func (s *Streams) target(to Target) *target {
 		s.last++
 		t = &target{s: s, peer: to.Peer, stream: s.last, kick: await.NewSignal()}
 		t.ctx, t.cancel = context.WithCancel(s.ctx)
+		t.seen.seed = maphash.MakeSeed()
 		s.targets[to.Peer] = t
 		s.wg.Go(t.run) // ends with t.ctx
 	}
 	t.addr.Store(&to.Addr)
+	if to.Measures { // a process never loses a feature
+		t.measures.Store(true)
+	}
 	return t
 }
 
@@ -212,6 +221,7 @@ func (s *Streams) beginFeeds() bool {
 		f.Only(func(slot uint16) bool { return s.plan.Load().some.Has(slot) })
 	}
 	s.feeds = feeds
+	s.eng.SampleHits(true)
 	s.wg.Go(func() { s.read(feeds) }) // ends with the feeds, or at Close
 	return true
 }
@@ -222,6 +232,7 @@ func (s *Streams) endFeeds() {
 		f.Close()
 	}
 	s.feeds = nil
+	s.eng.SampleHits(false)
 	s.wake() // the reader looks whether it is still wanted
 }
 
@@ -323,10 +334,11 @@ func (s *Streams) all() []*target {
 type TargetFigures struct {
 	Peer         handoff.Peer
 	Addr         string
-	Slots, Full  int    // that it should have copies of; that it has all copies of
+	Slots, Full  int    // that it should have copies of; that it was sent all copies of
 	LagKeys      uint64 // changes that it has not acknowledged
 	LagMs        int64  // age of the oldest of them
 	Sent, Filled uint64 // values and deletions; of these, of what was there before
+	Keys         Share  // of the slots of which it is the first holder
 }
 
 // StreamFigures are those of Streams.
@@ -334,6 +346,8 @@ type StreamFigures struct {
 	Targets []TargetFigures
 	Resyncs uint64 // slots whose copies had to be sent anew
 	Lost    uint64 // changes that nobody read in time
+
+	Keys, Reads Share // census.go
 }
 
 // Figures returns how far the receivers are.
@@ -342,5 +356,6 @@ func (s *Streams) Figures() StreamFigures {
 	for _, t := range s.all() {
 		f.Targets = append(f.Targets, t.figures())
 	}
+	f.Keys, f.Reads = s.shares(f.Targets)
 	return f
 }

@@ -96,7 +96,7 @@ func (s *streamTest) setFault(f func(b *Batch) (error, error)) {
 }
 
 func (s *streamTest) plan() {
-	s.streams.Plan([]Target{{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Addr: "0"}}, 1, func(slot uint16, room []int) []int {
+	s.streams.Plan([]Target{{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Addr: "0", Measures: !s.older}}, 1, func(slot uint16, room []int) []int {
 		if !s.from.Serving(slot) {
 			return nil
 		}
@@ -108,7 +108,7 @@ func (s *streamTest) wait(want int) {
 	s.tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	if got := s.streams.Wait(ctx, want); got != want {
+	if got, _ := s.streams.Wait(ctx, want, Mark{}); got != want {
 		s.tb.Fatalf("%d copies, want %d; %+v", got, want, s.streams.Figures())
 	}
 }
@@ -342,7 +342,7 @@ func TestStreamOverflow(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
-		if n := s.streams.Wait(ctx, 1); n != 0 {
+		if n, _ := s.streams.Wait(ctx, 1, Mark{}); n != 0 {
 			t.Errorf("%d copies while nothing arrives", n)
 		}
 		s.setFault(nil)

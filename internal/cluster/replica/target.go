@@ -21,8 +21,8 @@ const (
 	// copyKeys and copyBytes bound a Batch; a single value may be larger.
 	copyKeys  = 512
 	copyBytes = 256 << 10
-	// opened is how many slots are begun at once.
-	opened = 512
+	// opened is how many slots are begun at once. It leaves room for the records without a slot.
+	opened = MaxRecords - copyKeys - 3
 	// arenaBytes is how much room for keys is taken at a time.
 	arenaBytes = 32 << 10
 )
@@ -48,11 +48,15 @@ type target struct {
 	cancel context.CancelFunc
 	kick   await.Signal // there may be something to send
 
+	measures atomic.Bool // see Target
+
 	// Of the goroutine that sends:
 	stream, number uint64
 	batch          Batch // the one that is being made or sent
 	fill           fill
 	heat           heatPass
+	census         census
+	seen           seenKeys
 	resending      resending
 	paged          pagedCopies
 	types, seals   bool  // see Ack
@@ -78,6 +82,10 @@ type target struct {
 	oldest  int64    // ms: when the first that is under way was queued; 0: none
 
 	resendAt map[dbkey.DB]int64 // ms: when the keys of flushed databases are sent again
+
+	sample   keyList // reads that it has not been asked about: census.go
+	keys     Share   // at the last census
+	unstored unstored
 
 	sent, filled uint64
 }
@@ -207,7 +215,7 @@ func (t *target) figures() TargetFigures {
 	now := t.s.eng.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f := TargetFigures{Peer: t.peer, Addr: *t.addr.Load(), LagKeys: t.queued - t.acked, Sent: t.sent, Filled: t.filled}
+	f := TargetFigures{Peer: t.peer, Addr: *t.addr.Load(), LagKeys: t.queued - t.acked, Sent: t.sent, Filled: t.filled, Keys: t.keys}
 	f.Full = t.counts[copyFull]
 	f.Slots = t.counts[copyWaits] + t.counts[copyOpening] + t.counts[copyFills] + f.Full
 	t.partial.Each(func(slot uint16) {
@@ -232,6 +240,7 @@ func (t *target) run() {
 		if left <= 0 {
 			t.deliver(t.heartbeat())
 			t.allowHeat()
+			t.census.due = true
 			beat = t.nextBeat()
 			continue
 		}
@@ -311,8 +320,13 @@ func (t *target) noteRoundTrip(d time.Duration) {
 func (t *target) answered(b *Batch, upTo uint64, answer Ack) {
 	now := t.s.eng.Now()
 	t.heat.taken, t.types, t.seals = answer.Heat, answer.Types, answer.Seals
-	t.paged.lacked(answer.Lacked, now)
+	t.paged.lacked(answer.Lacked, now, t.noteLeftOut)
+	t.noteWants(b.list, answer.Wants)
+	if answer.Unstored {
+		t.noteUnstored(now - answer.UnstoredAge)
+	}
 	t.mu.Lock()
+	t.noteCensus(&answer, now)
 	for slot := range handoff.SlotsOf(answer.Refused) {
 		if t.slots[slot] >= copyOpening {
 			t.set(slot, copyWaits)
@@ -372,6 +386,7 @@ func (t *target) restart() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.fill, t.paged = fill{}, pagedCopies{}
+	t.census = census{}
 	t.queue, t.bytes, t.begin, t.again, t.flight, t.late = nil, 0, nil, nil, nil, nil
 	t.acked, t.oldest = t.queued, 0
 	for s := range t.slots {

@@ -2,19 +2,37 @@ package replica
 
 import (
 	"context"
+	"maps"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 )
 
-// Wait returns how many copies there are of everything that was written to this
-// node before the call: as many as each slot that it serves has. It waits until
-// there are enough, or ctx is done.
-func (s *Streams) Wait(ctx context.Context, enough int) (have int) {
+// Wait waits until everything that was written to this node before the call has arrived at enough
+// holders of each slot that it serves, or ctx is done. It returns at how many it has, and how many
+// of those have stored the writes after a mark.
+func (s *Streams) Wait(ctx context.Context, enough int, since Mark) (arrived, stored int) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	var patience *time.Timer
 	s.await(ctx, func(goals map[*target]uint64) bool {
-		have = s.copies(goals)
-		return have >= enough
+		arrived, stored = s.copies(goals, since)
+		if stored >= enough || arrived < enough {
+			return stored >= enough
+		}
+
+		// A holder has no room. Another may have, but is not worth a long wait.
+		if patience == nil {
+			patience = time.AfterFunc(sendWait, cancel)
+		}
+		return allReached(goals)
 	})
-	return have
+
+	if patience != nil {
+		patience.Stop()
+	}
+	return arrived, stored
 }
 
 // Flush is for a process that ends and comes back. It calls stop, after which no entry may
@@ -71,17 +89,28 @@ func (s *Streams) await(ctx context.Context, done func(goals map[*target]uint64)
 	}
 }
 
-// copies returns the number of copies that every served slot has of what was
-// queued up to the goals.
-func (s *Streams) copies(goals map[*target]uint64) int {
-	p := s.plan.Load()
-	least := p.want
+// copies is the result of Wait for what was queued up to the goals.
+func (s *Streams) copies(goals map[*target]uint64, since Mark) (arrived, stored int) {
 	reached := map[*target]*[handoff.MaxSlots]bool{}
 	for t, goal := range goals {
 		if full := t.reached(goal); full != nil {
 			reached[t] = full
 		}
 	}
+	arrived = s.fewestHolders(reached)
+
+	all := len(reached)
+	maps.DeleteFunc(reached, func(t *target, _ *[handoff.MaxSlots]bool) bool { return !t.storedAll(since) })
+	if len(reached) == all {
+		return arrived, arrived
+	}
+	return arrived, s.fewestHolders(reached)
+}
+
+// fewestHolders returns at how many of some receivers every served slot is full.
+func (s *Streams) fewestHolders(reached map[*target]*[handoff.MaxSlots]bool) int {
+	p := s.plan.Load()
+	least := p.want
 	served := false
 	for slot := range uint16(handoff.MaxSlots) {
 		if !s.eng.Serving(slot) {

@@ -23,6 +23,12 @@ const (
 	wordTypes   = "TYPES" // before those too
 	wordSeals   = "SEALS" // likewise
 
+	// Each of these has one argument. Earlier releases pass over both.
+	wordUnstored = "UNSTORED"
+	wordWants    = "WANTS"
+	wordReads    = "READS"
+	wordKeys     = "KEYS"
+
 	answerOK = "OK " + wordHeat + " " + wordTypes + " " + wordSeals
 )
 
@@ -70,9 +76,12 @@ func parseCommand(from topology.NodeID, args [][]byte) (p handoff.Peer, b Batch,
 // follow. longHold tells whether a shard may be locked for long.
 func (v *Receiver) ServeBrief(from topology.NodeID, args [][]byte, w *resp.Writer, longHold func() bool) (done bool) {
 	p, b, ok := parseCommand(from, args)
-	done = ok && v.receiveBrief(p, &b, longHold)
+	if !ok {
+		return false
+	}
+	answer, done := v.receiveBrief(p, &b, longHold)
 	if done {
-		w.Simple(answerOK)
+		w.Simple(answer.text())
 	}
 	return done
 }
@@ -80,7 +89,7 @@ func (v *Receiver) ServeBrief(from topology.NodeID, args [][]byte, w *resp.Write
 // Serve answers RC.COPY: OK HEAT TYPES SEALS, with REFUSED and slots that this node takes no copies of,
 // LACKED and the numbers of parts that it has not stored, or
 // HELD and those that it has copies of if the sender thinks of others; RCGAP and a number
-// if the batch is not the next one.
+// if the batch is not the next one. The other words are fields of Ack.
 func (v *Receiver) Serve(from topology.NodeID, args [][]byte, w *resp.Writer) {
 	p, b, ok := parseCommand(from, args)
 	if !ok {
@@ -96,17 +105,55 @@ func (v *Receiver) Serve(from topology.NodeID, args [][]byte, w *resp.Writer) {
 		w.Error("ERR " + err.Error())
 		return
 	}
+	w.Simple(t.text())
+}
+
+func (a *Ack) text() string {
 	text := answerOK
-	if len(t.Refused) > 0 {
-		text += " " + wordRefused + " " + handoff.FormatRanges(t.Refused)
+	if a.Unstored {
+		text += " " + wordUnstored + " " + strconv.FormatInt(a.UnstoredAge, 10)
 	}
-	if len(t.Lacked) > 0 {
-		text += " " + wordLacked + " " + handoff.FormatRanges(t.Lacked)
+	if len(a.Wants) > 0 {
+		text += " " + wordWants + " " + handoff.FormatRanges(a.Wants)
 	}
-	if t.Differs {
-		text += " " + wordHeld + " " + handoff.FormatRanges(t.Held)
+	if a.CopiedReads > 0 {
+		text += " " + wordReads + " " + strconv.FormatInt(a.CopiedReads, 10)
 	}
-	w.Simple(text)
+	if a.Keys != nil {
+		text += fmt.Sprintf(" %s %d/%d", wordKeys, a.Keys.First, a.Keys.All)
+	}
+	if len(a.Refused) > 0 {
+		text += " " + wordRefused + " " + handoff.FormatRanges(a.Refused)
+	}
+	if len(a.Lacked) > 0 {
+		text += " " + wordLacked + " " + handoff.FormatRanges(a.Lacked)
+	}
+	if a.Differs {
+		text += " " + wordHeld + " " + handoff.FormatRanges(a.Held)
+	}
+	return text
+}
+
+// parseMeasure reads the argument of a word that came with feature.KeptCopies.
+func (a *Ack) parseMeasure(word, argument string) (err error) {
+	number := func(text string) int64 {
+		n, fault := strconv.ParseUint(text, 10, 62)
+		err = errors.Join(err, fault)
+		return int64(n)
+	}
+
+	switch word {
+	case wordUnstored:
+		a.addUnstored(number(argument))
+	case wordWants:
+		a.Wants, err = handoff.ParseRanges(argument)
+	case wordReads:
+		a.CopiedReads = number(argument)
+	case wordKeys:
+		first, all, _ := strings.Cut(argument, "/")
+		a.Keys = &KeyCount{First: number(first), All: number(all)}
+	}
+	return err
 }
 
 // ParseAnswer reads what Serve writes.
@@ -139,6 +186,11 @@ func ParseAnswer(v resp.Value) (t Ack, err error) {
 			i++
 			if i < len(words) {
 				t.Lacked, err = handoff.ParseRanges(words[i])
+			}
+		case wordUnstored, wordWants, wordReads, wordKeys:
+			i++
+			if i < len(words) {
+				err = t.parseMeasure(words[i-1], words[i])
 			}
 		case wordHeld:
 			t.Differs = true

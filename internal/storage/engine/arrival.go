@@ -57,6 +57,9 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 	}
 	for {
 		result, err := e.addOnce(slot&(Slots-1), gen, &a, how)
+		if !p.evicts && errors.Is(err, errs.ErrNoMemory) && e.yieldReplicas() {
+			continue // the policy promises to keep this entry, which has no other place
+		}
 		if !errors.Is(err, errNoneUnused) {
 			return result, err
 		}
@@ -73,6 +76,7 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 		case e.displace(p, most, looks):
 		case a.Urgent:
 			how = byPolicy
+		case p.volatile && a.Deadline == 0 && e.yieldReplicas():
 		case p.volatile:
 			return Touched, fmt.Errorf("no colder key has a deadline and the policy is %s: %w", p.name, errs.ErrNoMemory)
 		default:

@@ -298,6 +298,7 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 		s := &e.shards[i]
 		s.mu.Lock()
 		k.Entries += s.keys
+		s.mergeReplicaQueue()
 		s.reweighAll(-1)
 		s.encode(&body)
 		s.encodeCollections(&collections)

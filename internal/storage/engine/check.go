@@ -58,6 +58,9 @@ func (s *shard) verify() error {
 	if s.sums.valid && s.sums != s.addUp() {
 		return fmt.Errorf("shard %d: has kept the sums %+v, holds %+v", s.id, s.sums, s.addUp())
 	}
+	if held := s.addUp().replicaBytes; held != s.replicaBytes {
+		return fmt.Errorf("shard %d: counts %d bytes of copies, holds %d", s.id, s.replicaBytes, held)
+	}
 	if keys == 0 && s.e.arenaOf(s) != 0 {
 		return fmt.Errorf("shard %d: is empty and has %d bytes", s.id, s.e.arenaOf(s))
 	}
@@ -140,7 +143,9 @@ func (s *shard) verifySegments(linked map[loc]bool) error {
 			continue
 		}
 		full++
-		classed[classOfLane(g.lane)]++
+		if g.queue != replicas {
+			classed[classOfLane(g.lane)]++
+		}
 		var seg segment
 		for off := uint32(0); off < g.size; {
 			l := s.e.arena.locOf(g.start, off)
@@ -154,6 +159,9 @@ func (s *shard) verifySegments(linked map[loc]bool) error {
 			seg.live += n
 			charged[classOfLane(g.lane)] += s.chargeOf(r)
 			seg.count++
+			if err := s.verifyPlace(g, r); err != nil {
+				return fmt.Errorf("segment %d: %w", id, err)
+			}
 			if r.form() != formNone {
 				seg.vols++
 				if s.slot(r.slot()).replica {
@@ -196,6 +204,19 @@ func (s *shard) verifySegments(linked map[loc]bool) error {
 			return fmt.Errorf("queue %d counts %d bytes and blocks %d, holds %d and %d", q, s.queues[q].bytes, s.queues[q].blocks, bytes[q], blocks[q])
 		}
 	}
+	return nil
+}
+
+// verifyPlace checks the invariants of replica_share.go for a record of g.
+func (s *shard) verifyPlace(g *segment, r record) error {
+	isCopy := s.slot(r.slot()).replica
+	switch {
+	case !isCopy && g.queue == replicas:
+		return fmt.Errorf("an entry of slot %d is in the queue of copies", r.slot())
+	case isCopy && s.e.KeepsReplicas() && (g.judged == 0 || s.nextJudged.Load() == 0):
+		return fmt.Errorf("a copy of slot %d would never be judged", r.slot())
+	}
+
 	return nil
 }
 

@@ -51,7 +51,7 @@ func (t *Txn) Claim(n *Need) error {
 // room is the most bytes that the planned writes can take.
 func (t *Txn) room(n *Need) int64 {
 	a := &t.s.e.arena
-	segments := min(n.records, len(t.s.open)*buckets)
+	segments := min(n.records, policyQueues*buckets)
 	leastKeys := a.blockBytes / bucketBytes * ways / 4 // of an index page
 	pages := min(n.records, (int(t.st.keys)+n.records)/leastKeys) + 2
 	if t.span != nil { // each shard may begin segments, and each of its pages may split

@@ -218,6 +218,9 @@ func (c *curve) measureFill(s *shard) {
 	for i := range s.segs {
 		charged += s.segs[i].held
 	}
+	if e.KeepsReplicas() {
+		charged -= int64(float64(charged) * float64(min(e.replicas.bytes.Load(), e.replicaLimit())) / float64(used))
+	}
 	fill := float64(charged) / float64(e.arenaOf(s)) * float64(min(used, allowed)) / float64(allowed)
 	c.fills = min(c.fills+1, fillMemory)
 	c.fill += (fill - c.fill) / float64(c.fills)

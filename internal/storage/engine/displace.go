@@ -121,7 +121,7 @@ func (e *Engine) nextCandidate(p *policy, most int) (c candidate, rank int, foun
 
 // hasColder tells whether any entry may be worth less than that.
 func (e *Engine) hasColder(p *policy, worth int) bool {
-	if e.hasReplicas.Load() > 0 {
+	if e.replicasExceed() {
 		return true
 	}
 	d := &e.displacer
@@ -166,7 +166,7 @@ func (s *shard) nominate(d *displacer, p *policy) {
 	for id := range s.segs {
 		g := &s.segs[id]
 		worth := s.e.worthOf(p, classOfLane(g.lane), g.leastRank())
-		if g.count == 0 || worth > d.worth {
+		if g.count == 0 || g.queue == replicas || worth > d.worth {
 			continue
 		}
 		if worth < d.worth {

@@ -79,6 +79,7 @@ type Options struct {
 	Classes       []eviction.Class        // for the policy priority, see Class; at most MaxClasses, that of all other keys included
 	Custom        eviction.Policy         // a policy of the program, named PolicyCustom and the default when given; excludes Classes
 	Lease         func(value []byte) bool // tells the values that eviction by deadline spares; called under shard locks
+	ReplicaShare  float64                 // part of a full engine's memory that copies keep, below 1; 0 = they are evicted first
 	Departures    bool                    // log why keys leave, for Trace; takes 1/256 of MaxBytes, 4 MiB at most
 	Curve         bool                    // sample requests for Engine.Curve; takes up to 4 MiB of the Go heap
 	NoBackground  bool                    // no goroutines: the caller calls Sweep, and only writers evict
@@ -124,6 +125,9 @@ type Engine struct {
 	swaps       atomic.Pointer[swapTable] // replaced only while all shards are held
 	picks       atomic.Uint64             // state of sampling outside any shard lock
 
+	replicaShare float64 // see Options
+	hitSample    hitSample
+
 	curve     curve
 	displacer displacer
 
@@ -131,6 +135,8 @@ type Engine struct {
 	lastingBytes  atomic.Int64 // of all shards: lasting.go
 	assemblies    atomic.Int64 // of all shards: paged_parts.go
 	retained      atomic.Int64 // by the writers that wait for memory: see shard.retained
+
+	replicas replicaTotals
 
 	tally   tally
 	logs    changeLogs
@@ -184,7 +190,7 @@ func New(o Options) (*Engine, error) {
 	e := &Engine{
 		now: o.Now, lease: o.Lease, hash: newHasher(o.Seed),
 		shards: make([]shard, o.Shards), mask: uint16(o.Shards - 1), bits: uint8(bits.TrailingZeros(uint(o.Shards))),
-		classes: newClasses(&o), maxKey: o.MaxKey,
+		classes: newClasses(&o), maxKey: o.MaxKey, replicaShare: o.ReplicaShare,
 		stop: make(chan struct{}), ended: make(chan struct{}),
 		seed: o.Seed, logsDepartures: o.Departures, realTime: o.RealTime, onChange: o.OnChange,
 	}
@@ -276,6 +282,7 @@ func validate(o *Options) error {
 	fault(o.Now == nil, "Now is required")
 	fault(o.MaxBytes < 0 || o.MaxBytes > MaxBytesLimit, "MaxBytes is %d, must be 0 to %d", o.MaxBytes, int64(MaxBytesLimit))
 	fault(o.MaxValue < 0 || o.MaxValue > maxValueLimit, "MaxValue is %d, must be 1 to %d", o.MaxValue, maxValueLimit)
+	fault(!(o.ReplicaShare >= 0 && o.ReplicaShare < 1), "ReplicaShare is %v, must be at least 0 and below 1", o.ReplicaShare)
 	fault(o.MaxCollection < 0, "MaxCollection is %d, must not be negative", o.MaxCollection)
 	fault(o.MaxKey < 0 || o.MaxKey > maxKeyLimit, "MaxKey is %d, must be 1 to %d", o.MaxKey, maxKeyLimit)
 	fault(o.Shards < 0 || o.Shards > Slots || o.Shards&(o.Shards-1) != 0, "Shards is %d, must be a power of two up to %d", o.Shards, Slots)

@@ -45,7 +45,7 @@ import (
 //
 // Entries that arrive from elsewhere make room by another rule: displace.go.
 //
-// All three drop replica entries first (replica.go). Then makeRoom picks a shard, victim
+// All three drop replica entries first, down to their share (replica.go). Then makeRoom picks a shard, victim
 // picks a segment in it, and evictSome empties that segment.
 
 // olderSamples is how many other shards a writer compares its own with.
@@ -85,7 +85,7 @@ func (s *shard) reserve(n, least int64) error {
 		if err != nil {
 			return err
 		}
-		if !s.makeRoom(p, now) && (e.lastingBytes.Load() == 0 || !s.makeRoom(e.asLastResort(p), now)) {
+		if !s.makeRoom(p, now) && (!e.sparesAny() || !s.makeRoom(e.asLastResort(p), now)) {
 			return s.await(n, least)
 		}
 	}
@@ -265,6 +265,7 @@ func (s *shard) evictSegment(p *policy, now int64) bool {
 		return true
 	}
 	before := s.e.arenaOf(s)
+	passed := 0 // segments with copies, which free little through no fault of the other records
 	for round := 0; ; round++ {
 		id := s.victim(p, now)
 		if id == 0 || round > forceAll+s.full && s.sparesLasting(p) {
@@ -275,9 +276,13 @@ func (s *shard) evictSegment(p *policy, now int64) bool {
 				return true // of a long segment that one record is left of
 			}
 			id = s.oldestExcept(id)
-			if s.growing != nil && s.holdsOnlyReplaced(id) {
+			if (s.growing != nil || s.storingReplica) && s.holdsOnlyReplaced(id) {
 				return false
 			}
+		}
+		if s.segs[id].judged != 0 && round > 0 && passed < trimSegments {
+			passed++
+			round--
 		}
 		s.evictSome(id, p, now, round, unbounded, unbounded)
 		if s.e.arenaOf(s) < before {
@@ -301,6 +306,9 @@ func (s *shard) anyVictim(p *policy, now int64) uint32 {
 		if g := &s.segs[id]; g.vols > 0 && g.vols == g.count && g.latest < now && !s.holdsOnlyReplaced(uint32(id)) {
 			return uint32(id)
 		}
+	}
+	if p.lastResort && oldestSegment(s) == 0 {
+		return s.queues[replicas].oldest
 	}
 	return p.victim(s)
 }
@@ -373,7 +381,12 @@ func (s *shard) evictSome(id uint32, p *policy, now int64, round, changes, looks
 	s.working, g.floor = id, 0
 	from, own := int(g.queue), int(g.lane)
 	sparing := s.sparesLasting(p)
-	evictsReplaced := round > forceAll && s.growing == nil && !sparing
+	evictsReplaced := round > forceAll && s.growing == nil && !sparing && !s.storingReplica
+	sparesStrays := g.judged != 0 && round < forceFrom && !p.lastResort
+	into := main
+	if p.ofReplicas {
+		into = replicas
+	}
 	home := own // the lane of the survivors that stay here
 	c.off, _ = s.someRecords(g, c.off, looks, func(l loc, r record) bool {
 		changes--
@@ -385,6 +398,9 @@ func (s *shard) evictSome(id uint32, p *policy, now int64, round, changes, looks
 			freq, stay = r.freq(), true
 		case p.spares != nil:
 			freq, stay = r.freq(), p.spares(r)
+		case sparesStrays && s.slot(r.slot()).replica:
+			freq = r.freq()
+			stay = true
 		case p.custom:
 			lane, stay = s.ask(l, r, own, now, round)
 		case p.volatile && r.form() == formNone:
@@ -406,10 +422,10 @@ func (s *shard) evictSome(id uint32, p *policy, now int64, round, changes, looks
 		if lane != own && home == own && (c.kept > 0 || looks != unbounded) && !s.hasSpace(main, lane, size) {
 			lane = own
 		}
-		if s.hasSpace(main, lane, size) {
+		if s.hasSpace(into, lane, size) {
 			s.reclass(l, r, lane)
-			to := &s.segs[s.open[main][lane]]
-			to.proven = true
+			to := &s.segs[s.open[into][lane]]
+			to.proven = into == main
 			if lease {
 				to.postponed = now + spareFor
 			}
@@ -435,10 +451,10 @@ func (s *shard) evictSome(id uint32, p *policy, now int64, round, changes, looks
 		s.evicting = c
 		return false
 	default:
-		g.proven = true
+		g.proven = into == main
 		s.unlinkSegment(id)
-		s.pushNewest(id, main, home)
-		s.setOpen(main, home, id)
+		s.pushNewest(id, into, home)
+		s.setOpen(into, home, id)
 	}
 	if p.probes {
 		s.fitGhosts()

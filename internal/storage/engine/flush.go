@@ -151,6 +151,7 @@ func (s *shard) detachEntries() (rest trash) {
 	}
 	rest.bindings = s.bindings
 	s.addLasting(-s.lastingBytes)
+	s.chargeReplicas(-s.replicaBytes)
 	s.data = data{}
 	s.modified()
 	s.sweep = sweep{walkSoonest: maxTime}

@@ -70,7 +70,9 @@ func (e *Engine) get(slot uint16, db DB, h uint64, key, dst []byte) (val []byte,
 			val, deadline, result := e.getOptimistic(s, slot, db, h, key, dst)
 			switch result {
 			case readHit:
-				e.reads.mine().hits.Add(1)
+				if e.hitSample.picks(e.reads.mine().hits.Add(1)) {
+					e.hitSample.add(slot, db, key)
+				}
 				return val, deadline, nil
 			case readMiss:
 				e.reads.mine().misses.Add(1)
@@ -271,6 +273,9 @@ func (e *Engine) getLocked(s *shard, slot uint16, db DB, h uint64, key, dst []by
 		return dst, 0, errs.ErrWrongType
 	}
 	s.hits++
+	if e.hitSample.picks(s.hits) {
+		e.hitSample.add(slot, db, key)
+	}
 	r.hit(e.tick())
 	if r.large() {
 		dst = e.arena.appendChain(dst, r.chain(), r.klen(), r.vlen())

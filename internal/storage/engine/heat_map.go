@@ -32,6 +32,10 @@ func (e *Engine) FillHeatMaps(maps []HeatMap) {
 // ApplyHeatMaps gives the entries of replica slots the heat that their maps name; the others lose
 // their reads. It ignores an incomplete entry at the end of a map, and may change the order of maps.
 func (e *Engine) ApplyHeatMaps(maps []HeatMap) {
+	if len(maps) == 0 {
+		return
+	}
+	tick := e.tick()
 	n := 0
 	for _, m := range maps {
 		n += len(m.Entries) / heatMapEntry
@@ -44,7 +48,11 @@ func (e *Engine) ApplyHeatMaps(maps []HeatMap) {
 	}
 	e.eachInSlots(maps, func(m *HeatMap, s *shard, l loc, r record) {
 		h, named := heats[uint64(m.Slot)<<32|uint64(s.fingerprint(r))]
-		if s.slot(m.Slot).replica && (named || r.freq() > 0) {
+		if !s.slot(m.Slot).replica {
+			return
+		}
+		s.timesOf(m.Slot).heated = tick
+		if named || r.freq() > 0 {
 			s.setHeat(l, r, h)
 		}
 	})

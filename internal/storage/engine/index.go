@@ -234,6 +234,9 @@ func (s *shard) countRemoval(m *mutation, l loc) {
 	m.deadline, m.db = s.deadline(r), s.e.dbOf(r)
 	if st.replica {
 		m.cause = 0 // the key has not left its owner
+		if m.event == EventEvict && !s.e.KeepsReplicas() {
+			s.noteEvictedReplica(m.slot)
+		}
 	}
 	s.removed[m.event]++
 	s.after(m, removed)
@@ -246,7 +249,7 @@ func (s *shard) countRemoval(m *mutation, l loc) {
 	if r.paged() {
 		charge += s.weightOf(r)
 	}
-	st.bytes -= charge
+	s.chargeSlot(st, -charge)
 	s.discharge(l, charge, m.event == EventEvict)
 }
 

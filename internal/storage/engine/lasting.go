@@ -25,9 +25,12 @@ func (s *shard) sparesLasting(p *policy) bool {
 	return e.lastingBytes.Load() < e.ceiling.Load()/4*3
 }
 
+// sparesAny reports whether there may be entries that go only as the last resort.
+func (e *Engine) sparesAny() bool { return e.lastingBytes.Load() != 0 || e.KeepsReplicas() }
+
 // asLastResort returns the policy for a writer that has found nothing else to evict.
 func (e *Engine) asLastResort(p *policy) *policy {
-	if e.lastingBytes.Load() == 0 {
+	if !e.sparesAny() {
 		return p
 	}
 	last := *p
@@ -59,7 +62,7 @@ func (s *shard) sparingVictim(p *policy, now int64) uint32 {
 
 // oldestMixed returns the oldest segment with a record that is not lasting, or 0.
 func (s *shard) oldestMixed() uint32 {
-	for q := 0; q < queues && s.keys > s.lastingKeys; q++ {
+	for q := 0; q < policyQueues && s.keys > s.lastingKeys; q++ {
 		for id := s.queues[q].oldest; id != 0; id = s.segs[id].newer {
 			if g := &s.segs[id]; g.lasting < g.count {
 				return id

@@ -90,7 +90,7 @@ func (e *Engine) enforceLimit(p *policy) {
 // evictStep evicts a segment from the shard with the oldest one of a few, and
 // says whether there was any. No shard lock may be held.
 func (e *Engine) evictStep(p *policy) (found bool) {
-	if e.hasReplicas.Load() > 0 {
+	if e.replicasExceed() {
 		s := &e.shards[e.pick(len(e.shards))]
 		s.mu.Lock()
 		done := s.evictReplicas(e.now())
@@ -120,7 +120,7 @@ func (e *Engine) evictStep(p *policy) (found bool) {
 		return false
 	}
 	found = s.evictInHolds(p)
-	for i := 0; !found && i < len(e.shards) && e.lastingBytes.Load() > 0; i++ { // it may have only those
+	for i := 0; !found && i < len(e.shards) && e.sparesAny(); i++ { // it may have only those
 		o := &e.shards[(first+i)&int(e.mask)]
 		found = o.oldest.Load() != emptyStamp && o.evictInHolds(p)
 	}

@@ -120,7 +120,7 @@ func (at address) reweigh(delta int64) {
 	g := &s.segs[bound.seg]
 	g.held += delta
 	s.queues[g.queue].bytes += delta
-	s.slot(bound.slot).bytes += delta
+	s.chargeSlot(s.slot(bound.slot), delta)
 	s.charge(classOfLane(g.lane), delta)
 	if bound.lasting {
 		s.addLasting(delta)

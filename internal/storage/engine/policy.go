@@ -32,7 +32,8 @@ type policy struct {
 	byDeadline bool // it evicts what expires next, except for leases: spare.go
 	classed    bool // classes count
 	custom     bool // the embedding program's
-	lastResort bool // it evicts lasting records like others: lasting.go
+	lastResort bool // it evicts lasting records like others (lasting.go), and copies within their share
+	ofReplicas bool // it judges a segment of the queue of copies, where the survivors stay
 	// cost orders what shards would give up next, the lowest first; nil if the
 	// age of their segments does.
 	cost func(s *shard) (int64, bool)
@@ -121,7 +122,7 @@ func oldestSegment(s *shard) uint32 {
 func randomSegment(s *shard) uint32 {
 	for i, first := 0, s.rand.below(max(len(s.segs), 1)); i < len(s.segs); i++ {
 		id := uint32((first + i) % len(s.segs))
-		if g := &s.segs[id]; g.count > 0 && s.open[g.queue][g.lane] != id {
+		if g := &s.segs[id]; g.count > 0 && g.queue != replicas && s.open[g.queue][g.lane] != id {
 			return id
 		}
 	}
@@ -134,7 +135,7 @@ func soonestSegment(s *shard) uint32 {
 	best, at := uint32(0), int64(maxTime)
 	for id := range s.segs {
 		g := &s.segs[id]
-		if g.blocks > 0 && g.vols == g.count && s.rankOf(g, g.latest) < at && !s.holdsOnlyReplaced(uint32(id)) {
+		if g.blocks > 0 && g.queue != replicas && g.vols == g.count && s.rankOf(g, g.latest) < at && !s.holdsOnlyReplaced(uint32(id)) {
 			best, at = uint32(id), s.rankOf(g, g.latest)
 		}
 	}

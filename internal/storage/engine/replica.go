@@ -6,9 +6,9 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/errs"
 )
 
-// Replica slots hold copies of what another node serves. Under every policy, noeviction too,
-// their entries are evicted before all others. Storing one may evict other replica entries, but
-// never an entry that this node serves.
+// Replica slots hold copies of what another node serves. Unless they have a share of the memory
+// (replica_share.go), their entries are evicted before all others, under every policy, noeviction too.
+// Storing one may then evict other replica entries, but never an entry that this node serves.
 
 const (
 	// replicaStep is how many entries of a replica slot are taken before a look at
@@ -19,12 +19,40 @@ const (
 )
 
 // replicaState is what a shard knows of its replica slots; its lock guards all but
-// hasReplicas.
+// the atomic fields.
 type replicaState struct {
 	hasReplicas    atomic.Bool // a replica slot may have entries; changed by setHasReplicas
 	replicaSlots   int         // replica slots
 	replicaCursor  int         // where the last eviction from them stopped
-	storingReplica bool        // the running write may take nothing but replica memory
+	storingReplica bool        // the running write stores a copy
+
+	replicaBytes int64          // charges of the entries of replica slots
+	replicaTimes []replicaTimes // by slot; nil before the first replica slot
+	nextJudged   atomic.Uint64  // no segment.judged is lower; 0: none is set
+}
+
+// replicaTimes belong to a replica slot.
+type replicaTimes struct {
+	stored int64  // ms: when its latest copy was stored
+	heated uint32 // the tick at which its owner last told its heat
+}
+
+func (s *shard) timesOf(slot uint16) *replicaTimes { return &s.replicaTimes[s.e.place(slot)] }
+
+// EvictedReplicas counts the copies that an engine without a share has evicted. None of them was
+// stored after the given time.
+func (e *Engine) EvictedReplicas() (count, storedAt int64) {
+	return e.replicas.evictions.Load(), e.replicas.evictedAt.Load()
+}
+
+// noteEvictedReplica is the bookkeeping for EvictedReplicas.
+func (s *shard) noteEvictedReplica(slot uint16) {
+	all := &s.e.replicas
+	stored := s.timesOf(slot).stored
+	for latest := all.evictedAt.Load(); latest < stored; latest = all.evictedAt.Load() {
+		all.evictedAt.CompareAndSwap(latest, stored)
+	}
+	all.evictions.Add(1)
 }
 
 // SetReplica marks a slot that is not served as a replica, or ends that. SetServing ends it
@@ -43,13 +71,24 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 	st.replica, st.replicaVols, s.sums.valid = on, 0, false
 	if on {
 		s.replicaSlots++
-		s.step(slot, 0, int(st.keys)+1, minTime, func(_ loc, r record, _ uint64) {
+		if s.replicaTimes == nil {
+			s.replicaTimes = make([]replicaTimes, len(s.slots))
+		}
+		s.chargeReplicas(st.bytes)
+		s.step(slot, 0, int(st.keys)+1, minTime, func(l loc, r record, _ uint64) {
+			if s.e.KeepsReplicas() {
+				s.putBehindHand(&s.segs[s.segOf(l)])
+			}
 			if r.form() != formNone {
 				st.replicaVols++
 			}
 		})
 		s.setHasReplicas(s.hasReplicas.Load() || st.keys > 0)
 		return
+	}
+	s.chargeReplicas(-st.bytes)
+	if st.keys > 0 {
+		s.mergeReplicaQueue()
 	}
 	s.replicaSlots--
 	if s.replicaSlots == 0 {
@@ -73,7 +112,7 @@ func (s *shard) setHasReplicas(on bool) {
 // IsReplica says whether the slot of the hold is a replica.
 func (t *Txn) IsReplica() bool { return t.st.replica }
 
-// SetReplica is Put in a replica slot. It takes memory from replica entries only and
+// SetReplica is Put in a replica slot. Beyond the share for copies it takes memory from them only, and
 // leaves the recency of others as it is. Errors: errs.ErrNotServing if the slot is
 // not a replica, errs.ErrTooLarge, and errs.ErrNoMemory where there is no memory to
 // take; the old value is still there then.
@@ -109,6 +148,11 @@ func (t *Txn) setReplica(w *write) error {
 	if w.deadline != 0 {
 		t.st.replicaVols++
 	}
+	times := s.timesOf(t.slot)
+	times.stored = w.now
+	if t.st.keys == 1 {
+		times.heated = tickOf(w.now) // owners tell nothing of empty slots
+	}
 	s.setHasReplicas(true)
 	t.mutated()
 	return nil
@@ -118,6 +162,9 @@ func (t *Txn) setReplica(w *write) error {
 // free for others.
 func (s *shard) reserveForReplica(n int64) error {
 	e := s.e
+	if e.KeepsReplicas() {
+		return s.reserveInShare(n)
+	}
 	for {
 		if e.used.Load()+n <= e.ceiling.Load()-2*e.headroom() && e.tryReserve(n) {
 			return nil
@@ -132,10 +179,13 @@ func (s *shard) reserveForReplica(n int64) error {
 }
 
 // evictReplicas takes back at least one block at the expense of replica entries, of this
-// shard or of another whose lock is free. The shard lock is held.
+// shard or of another whose lock is free. It leaves them their share. The shard lock is held.
 func (s *shard) evictReplicas(now int64) bool {
-	if s.e.hasReplicas.Load() == 0 {
+	if !s.e.replicasExceed() {
 		return false
+	}
+	if s.e.KeepsReplicas() {
+		return s.trimReplicas(now)
 	}
 	if s.evictOwnReplicas(now) {
 		return true

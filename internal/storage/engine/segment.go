@@ -9,9 +9,13 @@ import (
 
 // The queues of a shard. A queue is a list of segments, oldest to newest.
 const (
-	small = iota // new keys
-	main         // keys that were read again
+	small    = iota // new keys
+	main            // keys that were read again
+	replicas        // copies that have a share of the memory: replica_share.go
 	queues
+
+	// policyQueues is how many of them policies and warm files know.
+	policyQueues = replicas
 )
 
 // Segments of one queue are filled side by side, one per class and bucket of
@@ -59,6 +63,7 @@ type segment struct {
 	turn         uint32 // data.begun when it was begun
 	held         int64  // bytes of the chains and bodies of its records
 	born         uint64 // order in which segments were begun
+	judged       uint64 // the engine's births when its copies were last judged or added to; 0: it has none
 	soonest      int64  // no live record's deadline is before it; maxTime = none
 	latest       int64  // no live record's deadline is after it
 	postponed    int64  // until when it is evicted last, since it holds leases; spare.go
@@ -79,7 +84,7 @@ type data struct {
 	queues       [queues]queue
 	open         [queues][lanes]uint32      // by lane
 	full         int                        // segments in use
-	classed      [eviction.MaxClasses]int32 // of these, by class
+	classed      [eviction.MaxClasses]int32 // of those in the policies' queues, by class
 	classBytes   [eviction.MaxClasses]int64 // charges of the entries of a class, where there are classes
 	begun        uint32                     // segments begun since the start, wraps
 	live         int64                      // bytes of live records
@@ -95,6 +100,11 @@ type data struct {
 	working      uint32 // the segment that evictSome is walking: it must not be freed meanwhile
 }
 
+// queuedBytes is the memory of all segments.
+func (s *shard) queuedBytes() int64 {
+	return s.queues[small].bytes + s.queues[main].bytes + s.queues[replicas].bytes
+}
+
 func (s *shard) segOf(l loc) uint32 {
 	return *s.e.arena.mem.owner(s.e.arena.blockOf(l))
 }
@@ -104,7 +114,7 @@ func (s *shard) segOf(l loc) uint32 {
 // several records (the end of a segment is wasted).
 func (s *shard) target(q, b, size int) int {
 	a := &s.e.arena
-	total := int(s.queues[small].bytes + s.queues[main].bytes)
+	total := int(s.queuedBytes())
 	aimed := recordsAimed
 	if a.blockBytes == maxBlockBytes {
 		aimed *= 4 // a segment's unused end matters more than fine queues
@@ -260,7 +270,9 @@ func (s *shard) pushNewest(id uint32, q, b int) {
 func (s *shard) enqueue(id uint32) {
 	g := &s.segs[id]
 	l := &s.queues[g.queue]
-	s.classed[classOfLane(g.lane)]++
+	if g.queue != replicas {
+		s.classed[classOfLane(g.lane)]++
+	}
 	g.newer, g.older = 0, l.newest
 	if l.newest != 0 {
 		s.segs[l.newest].newer = id
@@ -289,7 +301,9 @@ func (s *shard) unlinkSegment(id uint32) {
 	}
 	l.bytes -= s.heldBy(g)
 	l.blocks[g.lane] -= g.blocks
-	s.classed[classOfLane(g.lane)]--
+	if g.queue != replicas {
+		s.classed[classOfLane(g.lane)]--
+	}
 	s.closeSegment(id)
 	s.publish()
 }
@@ -467,6 +481,9 @@ func (s *shard) transfer(g, x *segment, l loc, r record, size int) {
 	s.move(slot, h, l, to)
 	s.retire(g, s.e.arena.record(l), size)
 	s.admitRecord(x, s.e.arena.record(to), size)
+	if g.judged > x.judged && s.slot(slot).replica {
+		x.judged = g.judged
+	}
 	if s.replaced == l {
 		s.replaced = to
 	}

@@ -249,6 +249,9 @@ func (s *shard) store(w *write, old loc) error {
 			s.sample(w.h, false)
 		}
 	}
+	if s.replicaSlots > 0 && s.e.KeepsReplicas() && s.slot(w.slot).replica {
+		w.queue = replicas
+	}
 	if !s.fitsNow(w, old) {
 		s.replaced = old
 		err := s.prepare(w)
@@ -261,7 +264,10 @@ func (s *shard) store(w *write, old loc) error {
 			w.event = EventWrite // it was reported as evicted
 		}
 	}
-	if w.heat.level() == levelProven {
+	if w.queue == replicas {
+		s.putBehindHand(&s.segs[s.open[replicas][w.lane]])
+		s.e.replicas.survey.changed.Add(int64(len(w.key) + len(w.value)))
+	} else if w.heat.level() == levelProven {
 		s.segs[s.open[w.queue][w.lane]].proven = true
 	}
 	s.append(w, old)
@@ -333,7 +339,7 @@ func (s *shard) overwrite(w *write, old loc) bool {
 		if r.lasting() {
 			s.addLasting(-int64(gap))
 		}
-		s.slot(w.slot).bytes -= int64(gap)
+		s.chargeSlot(s.slot(w.slot), -int64(gap))
 		s.charge(classOfLane(g.lane), -int64(gap))
 	}
 	return true
@@ -387,7 +393,7 @@ func (s *shard) append(w *write, old loc) {
 		if was.paged() {
 			had += s.weightOf(was)
 		}
-		s.slot(w.slot).bytes += charge - had
+		s.chargeSlot(s.slot(w.slot), charge-had)
 		s.discharge(old, had, false)
 		s.move(w.slot, w.h, old, l)
 		s.kill(old)
@@ -397,7 +403,7 @@ func (s *shard) append(w *write, old loc) {
 	s.indexInsert(w.slot, w.h, l)
 	st := s.slot(w.slot)
 	st.keys++
-	st.bytes += charge
+	s.chargeSlot(st, charge)
 	s.keys++
 }
 

@@ -83,7 +83,7 @@ type slotState struct {
 	keys    int64                     // entries
 	bytes   int64                     // sum of their charges
 	winFull bool                      // the last window ended because its filter was full
-	replica bool                      // its entries leave before others: replica.go
+	replica bool                      // its entries are copies: replica.go
 
 	losses uint16 // how often it has ceased to be served: purge.go
 
@@ -191,6 +191,8 @@ func (s *shard) publish() {
 	stamp := int64(emptyStamp)
 	if id != 0 {
 		stamp = int64(s.segs[id].born)
+	} else if s.queues[replicas].oldest != 0 {
+		stamp = onlyReplicasStamp
 	}
 	if s.oldest.Load() != stamp {
 		s.oldest.Store(stamp)
@@ -224,7 +226,7 @@ func (s *shard) closeAll() {
 
 // arenaOf returns the bytes that a shard has taken.
 func (e *Engine) arenaOf(s *shard) int64 {
-	return s.queues[small].bytes + s.queues[main].bytes + int64(s.pages+len(s.ghosts.blocks))<<e.arena.blockShift
+	return s.queuedBytes() + int64(s.pages+len(s.ghosts.blocks))<<e.arena.blockShift
 }
 
 // minTime is before every deadline: nothing is expired then.

@@ -98,7 +98,7 @@ func (e *Engine) Stats() Stats {
 		r.DeadBytes += s.dead
 		s.refreshSums()
 		s.sums.addTo(&r)
-		r.FreeBytes += s.queues[small].bytes + s.queues[main].bytes - s.sums.chainBytes - s.live - s.dead
+		r.FreeBytes += s.queuedBytes() - s.sums.chainBytes - s.live - s.dead
 		for _, f := range s.feeds {
 			r.FeedBytes += f.holds()
 		}
@@ -245,5 +245,19 @@ func (s *stripes) reset() {
 	for i := range s.of {
 		s.of[i].hits.Store(0)
 		s.of[i].misses.Store(0)
+	}
+}
+
+// EachSlotKeys calls fn for every slot that has entries, with their number. fn runs under a shard's lock.
+func (e *Engine) EachSlotKeys(fn func(slot uint16, keys int64)) {
+	for i := range e.shards {
+		s := &e.shards[i]
+		s.mu.Lock()
+		for j := 0; j < len(s.slots) && s.keys > 0; j++ {
+			if keys := s.slots[j].keys; keys > 0 {
+				fn(s.slotNumber(j), keys)
+			}
+		}
+		s.unlock()
 	}
 }

@@ -121,6 +121,9 @@ func (t *Txn) count(key []byte, l loc, r record) {
 		return
 	}
 	t.s.hits++
+	if t.s.e.hitSample.picks(t.s.hits) {
+		t.s.e.hitSample.add(t.slot, t.db, key)
+	}
 	if !t.noTouch {
 		r.hit(t.s.e.tick())
 	}
@@ -188,12 +191,15 @@ func (t *Txn) Touch(key []byte) bool {
 func (t *Txn) SetDeadline(key []byte, deadline int64) bool {
 	w := write{mutation: t.mutation(byClient, EventTTL, key)}
 	w.deadline, w.now = deadline, t.Now()
-	l, _ := t.s.before(&w.mutation)
+	l, r := t.s.before(&w.mutation)
 	if l != 0 && w.lapses() {
 		w.event = EventDelete
 		return t.drop(&w.mutation, l)
 	}
 	defer t.mutated()
+	if l != 0 && t.s.e.KeepsReplicas() && r.form() != formNone && !t.noTouch {
+		r.hit(t.s.e.tick()) // a key that is renewed is in use; a first deadline only completes a write
+	}
 	if l != 0 && t.s.setDeadline(&w, l) {
 		return true
 	}

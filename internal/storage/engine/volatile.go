@@ -30,7 +30,7 @@ func (s *shard) nextVolatile(turn func(*shard, *segment) int64) (best uint32, at
 	}
 	for id := range s.segs {
 		g := &s.segs[id]
-		if g.vols == 0 {
+		if g.vols == 0 || g.queue == replicas {
 			continue
 		}
 		if g.vols == 1 && s.replaced != 0 && s.segOf(s.replaced) == uint32(id) && s.e.arena.record(s.replaced).form() != formNone {

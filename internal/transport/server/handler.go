@@ -61,6 +61,8 @@ type Handler interface {
 type Client interface {
 	ID() uint64
 	Lane() int
+	Age() time.Duration
+	Commands() uint32
 	RemoteAddr() net.Addr
 	Name() string
 	Library() string

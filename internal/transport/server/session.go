@@ -63,6 +63,7 @@ type Session struct {
 	bookedCap     int     // the capacity of w.Buf that is booked
 	busy          *string // the answer to the command that is being skipped for want of memory
 	commands      uint32  // in this pass
+	earlier       uint32  // commands of the passes before; wraps
 	relayed       bool    // the server has a Relay; any goroutine may read it
 	reading       Reading // of all commands
 	nextReading   Reading // of the next one; 0: the same
@@ -156,6 +157,12 @@ func (s *Session) Attachment() any { return s.attachment }
 
 // SetAttachment stores the Handler's own state of the session.
 func (s *Session) SetAttachment(v any) { s.attachment = v }
+
+// Age returns how long the session had existed when the current pass began.
+func (s *Session) Age() time.Duration { return s.now.Sub(s.created) }
+
+// Commands counts the session's commands so far. It wraps.
+func (s *Session) Commands() uint32 { return s.earlier + s.commands }
 
 // ID is unique in the server and never used again. Any goroutine may call it.
 func (s *Session) ID() uint64 { return s.id }

@@ -1,0 +1,168 @@
+package engine
+
+import (
+	"errors"
+
+	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+)
+
+// Reads change no copy, so only an owner knows which keys are hot. This file has both ends of
+// telling a holder: with each value, and for all keys from time to time.
+
+// ErrColdReplica says that a copy was declined because the memory for copies has hotter ones.
+var ErrColdReplica = errors.New("the memory for copies has hotter ones")
+
+// justUsed is up to how many idle seconds a refill counts as a new write. It may be one that was made
+// while its slot had no holder.
+const justUsed = 1
+
+// Replica is a copy with what its owner knows of its use.
+type Replica struct {
+	Key, Value []byte
+	Type       Type
+	Deadline   int64
+	Heat       Heat
+	Paged      bool // Value is the bytes of a Part
+	Refill     bool // it is sent because it is there, and not because it has changed
+}
+
+// StoreReplica is SetReplica or SetReplicaPart with heat. One more error is ErrColdReplica, for a refill.
+func (t *Txn) StoreReplica(c *Replica) error {
+	err := t.admitReplica(c)
+	if err != nil {
+		return err
+	}
+
+	if c.Paged {
+		err = t.SetReplicaPart(c.Key, c.Type, c.Value, c.Deadline)
+	} else {
+		err = t.SetReplica(c.Key, c.Type, c.Value, c.Deadline)
+	}
+	if err != nil || c.Heat == 0 {
+		return err
+	}
+
+	if l, r := t.live(c.Key); l != 0 {
+		t.s.heatReplica(l, r, c.Heat)
+	}
+	return nil
+}
+
+// admitReplica refuses a copy that could not stay, before anything is evicted for it.
+func (t *Txn) admitReplica(c *Replica) error {
+	e := t.s.e
+	if !e.KeepsReplicas() {
+		return nil
+	}
+
+	size := int64(len(c.Value))
+	if c.Paged {
+		head, _ := parsePart(c.Value)
+		if head.before != 0 {
+			return nil
+		}
+		size = int64(head.size)
+	}
+
+	switch {
+	case size > e.replicaLimit() && !e.hasUnused(size):
+		return errs.ErrNoMemory
+	case !c.Refill || c.Heat.Idle() <= justUsed:
+		return nil
+	case t.s.wantsReplica(c.Heat, size, 0, t.Now()) || t.Has(c.Key):
+		return nil
+	}
+
+	return ErrColdReplica
+}
+
+// KeyHeat is what an owner tells of one key.
+type KeyHeat struct {
+	Slot uint16
+	Name []byte // package dbkey
+	Heat Heat
+	Size int // of the value
+}
+
+// CheckReplica gives a copy the heat of its original. If there is no copy, it reports whether the
+// owner should send one. wholeSlot says that the owner is telling the heat of all keys of the slot.
+func (e *Engine) CheckReplica(k KeyHeat, wholeSlot bool, now int64) (has, wanted bool) {
+	t := e.LockAny(k.Slot)
+	defer t.Unlock()
+	if !t.st.replica {
+		return false, false
+	}
+
+	t.now = now
+	if wholeSlot {
+		t.s.timesOf(t.slot).heated = tickOf(now)
+	}
+
+	key := t.SelectName(k.Name)
+	if l, r := t.live(key); l != 0 {
+		t.s.heatReplica(l, r, k.Heat)
+		return true, false
+	}
+
+	return false, t.s.wantsReplica(k.Heat, int64(k.Size), wantMargin, now)
+}
+
+// Describe returns the size of a key's value and the heat that its copy should have, without counting.
+func (t *Txn) Describe(key []byte) (size int, heat Heat, found bool) {
+	l, r := t.live(key)
+	if l == 0 {
+		return 0, 0, false
+	}
+
+	return t.s.sizeOfValue(r), t.s.heatForReplica(l, r, tickOf(t.Now())), true
+}
+
+// heatForReplica is the heat of a record, but the highest for a lasting one as long as those are few:
+// the index of a framework's cache is seldom read, and its loss leaves old pages behind.
+func (s *shard) heatForReplica(l loc, r record, tick uint32) Heat {
+	if r.lasting() && s.e.lastingBytes.Load() < s.e.replicaLimit() {
+		return (levels - 1) << timeBits
+	}
+
+	return s.segs[s.segOf(l)].heatOf(r, tick)
+}
+
+// EachHeat calls fn for the entries of the maps' slots, under the shard's lock. The name is borrowed.
+// It may change the order of the maps.
+func (e *Engine) EachHeat(slots []HeatMap, fn func(KeyHeat)) {
+	walk := heatWalk{tick: tickOf(e.now())}
+	e.eachInSlots(slots, func(_ *HeatMap, s *shard, l loc, r record) { fn(walk.visit(s, l, r)) })
+}
+
+// SomeHeat is EachHeat for a few entries of one slot. Positions are those of SlotKeys.
+func (e *Engine) SomeHeat(slot uint16, at uint64, fn func(KeyHeat)) (next uint64, done bool) {
+	s, _ := e.at(slot)
+	s.mu.Lock()
+	defer s.unlock()
+
+	now := e.now()
+	walk := heatWalk{tick: tickOf(now)}
+	next, _ = s.step(slot, at, stepEntries, now, func(l loc, r record, _ uint64) { fn(walk.visit(s, l, r)) })
+	return next, next >= scanEnd
+}
+
+type heatWalk struct {
+	tick uint32
+	name []byte
+}
+
+// visit describes a record, and keeps the time of its last access from wrapping.
+func (w *heatWalk) visit(s *shard, l loc, r record) KeyHeat {
+	const ticks = 1<<timeBits - 1
+	if (w.tick-r.lo>>timeShift)&ticks >= aheadFrom {
+		w.tick = tickOf(s.e.now()) // it may have been read since the walk began
+	}
+	if (w.tick-r.lo>>timeShift)&ticks > maxIdle {
+		r.lo = r.lo&^(ticks<<timeShift) | ((w.tick-maxIdle)&ticks)<<timeShift
+		write32(r.p, r.lo)
+	}
+
+	w.name = dbkey.Append(w.name[:0], s.e.dbOf(r), s.key(r))
+	return KeyHeat{Slot: r.slot(), Name: w.name, Heat: s.heatForReplica(l, r, w.tick), Size: s.sizeOfValue(r)}
+}

@@ -1,0 +1,270 @@
+package engine
+
+import (
+	"math"
+	"sync/atomic"
+
+	"github.com/ringcache/ringcache/internal/lib/errs"
+)
+
+// With Options.ReplicaShare, a full engine keeps the copies of hot keys.
+//
+// Goal: copies and served entries never compete. Whoever needs memory takes it from copies while
+// they exceed their share, and otherwise by the policy. So this works alike under every policy.
+//
+// Copies have a queue of their own, from which no policy picks victims. Their segments are judged in
+// turn, as by the hand of a clock. Hot copies stay (replica_bar.go), and the others go. A new copy
+// enters just behind the hand, so it has a whole turn in which to be read.
+//
+// Invariants:
+//   - The queue of copies has no other entries. When a slot's copies become ordinary entries, the
+//     shard's whole queue joins the main one. Sorting its records would need memory and time.
+//   - Every segment with a copy has segment.judged set. So the hand also finds the strays, which
+//     are the copies that were carried into the main queue.
+//   - A writer that finds nothing else to evict takes copies (policy.lastResort), so it never waits
+//     for memory that they hold.
+
+const (
+	// trimSegments is how many segments one eviction of copies judges at most. If all their copies
+	// were hot, those of the last one go all the same. That bounds a write.
+	trimSegments = 32
+	// onlyReplicasStamp is the published age of a shard that has nothing but copies.
+	onlyReplicasStamp = emptyStamp - 1
+)
+
+// replicaTotals is what the engine knows of the copies in all shards.
+type replicaTotals struct {
+	bytes     atomic.Int64 // their charges
+	trimmedAt atomic.Int64 // ms: when they last had to make room
+	evictions atomic.Int64 // see EvictedReplicas
+	evictedAt atomic.Int64 // the same
+	survey    replicaSurvey
+}
+
+// KeepsReplicas reports whether copies have a share of the memory.
+func (e *Engine) KeepsReplicas() bool { return e.replicaShare > 0 }
+
+// replicaLimit is the share in bytes.
+func (e *Engine) replicaLimit() int64 { return int64(float64(e.ceiling.Load()) * e.replicaShare) }
+
+// replicasExceed reports whether there are copies that go before any other entry.
+func (e *Engine) replicasExceed() bool {
+	if e.KeepsReplicas() {
+		return e.replicas.bytes.Load() > e.replicaLimit()
+	}
+
+	return e.hasReplicas.Load() > 0
+}
+
+// chargeSlot adds to the bytes of a slot.
+func (s *shard) chargeSlot(st *slotState, bytes int64) {
+	st.bytes += bytes
+	if st.replica {
+		s.chargeReplicas(bytes)
+	}
+}
+
+func (s *shard) chargeReplicas(bytes int64) {
+	s.replicaBytes += bytes
+	s.e.replicas.bytes.Add(bytes)
+}
+
+// putBehindHand makes a segment with copies the last to be judged.
+func (s *shard) putBehindHand(g *segment) {
+	g.judged = s.e.births.Load()
+	if s.nextJudged.Load() == 0 {
+		s.nextJudged.Store(g.judged)
+	}
+}
+
+// mergeReplicaQueue appends the queue of copies to the main one.
+func (s *shard) mergeReplicaQueue() {
+	for s.queues[replicas].oldest != 0 {
+		id := s.queues[replicas].oldest
+		if s.segs[id].count == 0 {
+			s.freeSegment(id)
+			continue
+		}
+
+		s.unlinkSegment(id)
+		s.pushNewest(id, main, int(s.segs[id].lane))
+	}
+}
+
+// reserveInShare is reserve for a copy.
+func (s *shard) reserveInShare(n int64) error {
+	e := s.e
+	for !e.tryReserve(n) {
+		if e.closed.Load() {
+			return errs.ErrClosed
+		}
+		e.markLimitReached()
+
+		// The pages of a collection are not charged before all have arrived.
+		coming := n
+		if s.growing != nil && s.growing.home.s == nil {
+			coming += e.arena.weight(s.growing)
+		}
+
+		now := e.now()
+		fits := e.replicas.bytes.Load()+coming <= e.replicaLimit()
+		if fits && s.evictByPolicy(now) {
+			continue
+		}
+		if coming > e.replicaLimit() || !s.trimReplicas(now) {
+			return errs.ErrNoMemory
+		}
+	}
+
+	s.notifyCleaner()
+	return nil
+}
+
+// evictByPolicy makes room as a client's write would, short of the last resort.
+func (s *shard) evictByPolicy(now int64) bool {
+	switch p := s.e.policy.Load(); {
+	case p.evicts:
+		return s.makeRoom(p, now)
+	case p.volatile:
+		return s.makeVolatileRoom(p, now)
+	}
+
+	return s.reclaim(fullShare)
+}
+
+// yieldReplicas evicts some copies even within their share. No shard lock may be held.
+func (e *Engine) yieldReplicas() bool {
+	if !e.KeepsReplicas() {
+		return false
+	}
+
+	s := &e.shards[e.pick(len(e.shards))]
+	s.mu.Lock()
+	defer s.unlock()
+	return s.trimReplicas(e.now())
+}
+
+// trimReplicas evicts cold copies until a block is free, and reports whether it got any closer to
+// that. The shard lock is held.
+func (s *shard) trimReplicas(now int64) (gained bool) {
+	e := s.e
+	e.replicas.trimmedAt.Store(now)
+	bar := s.replicaBar(now)
+
+	freed := false
+	judge := func(o *shard) {
+		keys := o.keys
+		bytes := e.arenaOf(o)
+		o.judgeNext(bar, now)
+		freed = e.arenaOf(o) < bytes
+		gained = gained || freed || o.keys < keys
+	}
+
+	for round := 1; round <= trimSegments && !freed; round++ {
+		if round == trimSegments && !gained {
+			bar = 0
+		}
+		if !s.atHand(judge) {
+			break
+		}
+	}
+
+	return gained
+}
+
+// atHand calls work for the shard whose copies have waited longest to be judged, or for another with
+// copies if that one is busy. It returns false if there is none.
+func (s *shard) atHand(work func(o *shard)) bool {
+	shards := s.e.shards
+	first := 0
+	least := uint64(math.MaxUint64)
+	for i := range shards {
+		if judged := shards[i].nextJudged.Load(); judged != 0 && judged < least {
+			first = i
+			least = judged
+		}
+	}
+
+	for i := range shards {
+		o := &shards[(first+i)&int(s.e.mask)]
+		if o.nextJudged.Load() != 0 && s.within(o, func() { work(o) }) {
+			return true
+		}
+	}
+
+	return false
+}
+
+// within is borrow for a shard that may be s itself.
+func (s *shard) within(o *shard, work func()) bool {
+	if o != s {
+		return s.borrow(o, work)
+	}
+
+	work()
+	return true
+}
+
+// nextToJudge returns the segment whose copies have waited longest; 0 if there is none.
+func (s *shard) nextToJudge() (next uint32, judged uint64) {
+	for id := range s.segs {
+		if own := s.segs[id].judged; own != 0 && (next == 0 || own < judged) {
+			next = uint32(id)
+			judged = own
+		}
+	}
+
+	return next, judged
+}
+
+// judgeNext moves the hand over one segment. If the one that the shard had published has gone or was
+// written to since, it only publishes the next: another shard's may be older.
+func (s *shard) judgeNext(bar coldness, now int64) {
+	id, judged := s.nextToJudge()
+	if id != 0 && (judged <= s.nextJudged.Load() || bar == 0) {
+		s.e.births.Add(1)
+		if s.segs[id].queue == replicas {
+			s.judgeReplicas(id, bar, now)
+		} else {
+			s.judgeStrays(id, bar, now)
+		}
+		_, judged = s.nextToJudge()
+	}
+
+	s.nextJudged.Store(judged)
+}
+
+// judgeReplicas evicts the cold copies of a segment in their queue, and closes its holes.
+func (s *shard) judgeReplicas(id uint32, bar coldness, now int64) {
+	g := &s.segs[id]
+	s.putBehindHand(g)
+
+	hot := policy{ofReplicas: true, spares: func(r record) bool { return s.isHotReplica(r, bar) }}
+	s.evictSome(id, &hot, now, 0, unbounded, unbounded)
+}
+
+// judgeStrays evicts the cold copies of a segment that has other entries too. Those keep their place
+// in the policy's order.
+func (s *shard) judgeStrays(id uint32, bar coldness, now int64) {
+	g := &s.segs[id]
+	g.judged = 0
+
+	s.working = id
+	s.eachRecord(g, 0, func(l loc, r record) bool {
+		switch {
+		case !s.slot(r.slot()).replica:
+		case l == s.replaced || s.isHotReplica(r, bar):
+			s.putBehindHand(g)
+		default:
+			s.expel(l, r, expired(s.deadline(r), now), replicas)
+		}
+		return true
+	})
+	s.working = 0
+
+	if g.count == 0 {
+		s.freeSegment(id)
+	} else {
+		s.reclaim(fullShare)
+	}
+}
