@@ -24,6 +24,10 @@ type Group struct{ g *group.Group }
 // Other errors are not cached, and reach other nodes as text only.
 type LoadFunc func(ctx context.Context, key string) ([]byte, error)
 
+// KeyError marks a LoadFunc's error as its key's own, so that it never makes the group back off. It is
+// the same as client.KeyError.
+func KeyError(err error) error { return loader.KeyError(err) }
+
 // GroupOptions configure a Group; zero values are the defaults.
 type GroupOptions struct {
 	// TTL is how long a value is kept, less up to a tenth at random; 5 minutes by default.
@@ -45,6 +49,9 @@ type GroupOptions struct {
 	// of loaders that read groups; 64 by default. Fewer run while the origin answers a crowd with
 	// errors or delays.
 	MaxLoads int
+	// NoBackoff turns the adaptation to the origin off: up to MaxLoads loads run, however many fail,
+	// hang or slow each other down. To exempt single errors, see [KeyError].
+	NoBackoff bool
 	// HotTTL is how long this node answers from its hot cache, which has the keys of other
 	// nodes that it reads often. It may miss another node's Set or Invalidate for that
 	// long. 500 ms by default; negative switches the hot cache off. With the default, a key that
@@ -71,7 +78,7 @@ func NewGroupWith(n *Node, name string, load LoadFunc, o GroupOptions) (*Group, 
 	}
 	g, err := group.New(n.n, loader.Config[string, []byte]{
 		Name: name, Load: load, Log: n.n.Logger(), TTL: o.TTL, NegativeTTL: o.NegativeTTL, LoadTimeout: o.LoadTimeout,
-		MaxStale: o.MaxStale, LoadRate: o.LoadRate, InvalidateAgain: o.InvalidateAgain,
+		MaxStale: o.MaxStale, LoadRate: o.LoadRate, InvalidateAgain: o.InvalidateAgain, NoBackoff: o.NoBackoff,
 		HotTTL: cmp.Or(o.HotTTL, group.DefaultHotTTL), Compression: loader.S2, Chunk: true, MaxValue: n.n.MaxValue(),
 	}, o.MaxLoads, o.HotBytes)
 	if err != nil {

@@ -235,7 +235,8 @@ func (r *Node) drain(ctx context.Context, sessions time.Duration) error {
 // Close stops the node at once, without telling the other members. With Options.WarmDir
 // it saves the entries for the next start. It waits for all goroutines of the node and
 // may be called more than once. Groups first get up to 5 s for invalidations that have failed or are
-// delayed; the error matches ErrDeleteLost if that was not enough.
+// delayed. If that was not enough, the error matches ErrDeleteLost for a group that has MaxStale or
+// InvalidateAgain or was ever flushed; other groups log the loss.
 func (r *Node) Close() error {
 	r.closing.Do(func() {
 		r.reg.end()

@@ -70,6 +70,11 @@ type CacheOptions[K comparable, V any] struct {
 	// wait if their deadline allows it, and are otherwise ErrOverloaded. Without a deadline they wait
 	// only with MaxStale. Unlike RateLimited it also holds while the cluster is healthy but empty.
 	LoadRate int
+	// NoRateWait refuses the misses beyond LoadRate at once, whatever their deadline.
+	NoRateWait bool
+	// NoBackoff turns the adaptation to the origin off: up to MaxLoads loads run, however many fail,
+	// hang or slow each other down. To exempt single errors, see [KeyError].
+	NoBackoff bool
 	// MaxLoads, if set, is how many of Options.MaxLoads this Cache may use, so that a hung
 	// origin leaves room for other caches. Both count each level of nested loaders apart.
 	MaxLoads int
@@ -114,6 +119,11 @@ type Loader[K comparable, V any] interface {
 	// Close. A panic becomes an error of the waiting callers.
 	Load(ctx context.Context, key K) (V, error)
 }
+
+// KeyError marks a Loader's error as its key's own, such as that of a row that cannot be read. It fails
+// the callers of that load and is not cached, as any error, but never makes the Cache back off. The
+// result has the text of err and wraps it; it is nil if err is.
+func KeyError(err error) error { return loader.KeyError(err) }
 
 // BatchLoader is a Loader that can also read several keys at once.
 type BatchLoader[K comparable, V any] interface {
@@ -173,7 +183,7 @@ func (o CacheOptions[K, V]) config(h hooks) (loader.Config[K, V], error) {
 		LoadTimeout: o.LoadTimeout, LoadRate: o.LoadRate, MaxLoads: o.MaxLoads, NoLease: o.NoLease,
 		Chunk: o.Chunk, MaxValue: o.MaxValue, MaxSize: o.MaxSize,
 		MaxStale: o.MaxStale, InvalidateAgain: o.InvalidateAgain, Version: o.Version, Tags: o.Tags,
-		Plain: o.Plain, VerbatimKeys: o.ExactKeys,
+		Plain: o.Plain, VerbatimKeys: o.ExactKeys, NoBackoff: o.NoBackoff, NoRateWait: o.NoRateWait,
 	}
 	if o.Loader != nil {
 		c.Load, c.LoadMany = hooked(h, o.Name, o.Loader)

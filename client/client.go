@@ -96,6 +96,9 @@ func Open(ctx context.Context, o Options) (*Client, error) {
 	c.store = &store{c: c, suspects: make(chan suspect, 1),
 		breakers: breakers{failing: map[string]*breaker{}, changed: c.breakerChanged}}
 	c.loads = loader.NewRuntime(c.store, o.MaxLoads, o.StaleBytes)
+	if o.CloseTimeout != 0 {
+		c.loads.ReportLosses()
+	}
 	ctx, c.stop = context.WithCancel(context.Background())
 	c.watchers.Go(func() { c.store.watch(ctx) })
 	if o.PolicyFile != "" {
@@ -155,8 +158,11 @@ func (c *Client) disconnect() {
 // Close first waits as Flush does, for at most Options.CloseTimeout. It cancels running loads and
 // gives them a second to return, lets running fills end and tries the remaining deletes once more.
 // Then it breaks the connections and waits for the goroutines of the client.
-// Calls under way and later ones fail with ErrClosed. It returns nil, or a *FlushError if
-// invalidations of typed caches are lost. Closing twice does nothing.
+// Calls under way and later ones fail with ErrClosed. Closing twice does nothing.
+//
+// Invalidations of typed caches that are lost are logged. Close also returns them as a *FlushError if
+// CloseTimeout is set, Flush was ever called, or a cache has MaxStale or InvalidateAgain. Otherwise it
+// always returns nil.
 func (c *Client) Close() error {
 	if !c.closed.CompareAndSwap(false, true) {
 		return nil
@@ -175,6 +181,9 @@ func (c *Client) Close() error {
 	}
 	c.standby.Close()
 	c.disconnect()
+	if !c.loads.ReportsLosses() {
+		return nil
+	}
 	return lost
 }
 

@@ -101,7 +101,7 @@ type Options struct {
 	// The remaining options concern typed caches, all of this Client together.
 
 	// CloseTimeout is how long Close waits for invalidations that are not done; 5 s by default,
-	// negative for not at all.
+	// negative for not at all. If it is set, Close returns an error for those that are lost.
 	CloseTimeout time.Duration
 	// MaxLoads bounds the calls of Loaders that run at a time, 64 by default. Others
 	// wait for their turn. Where Loaders read other caches, each level has as many. A Cache

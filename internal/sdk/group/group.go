@@ -137,13 +137,17 @@ func asError(u *loader.Unflushed) error {
 func (g *Group) Drain(ctx context.Context) { g.rt.Drain(ctx, loader.DefaultCloseTimeout) }
 
 // Close ends the group's loads and waits for its goroutines. It returns
-// the deletes that are lost.
+// the deletes that are lost, or logs them; see loader.Runtime.ReportLosses.
 func (g *Group) Close() error {
 	g.mu.Lock()
 	g.cancel()
 	g.mu.Unlock()
 	lost := g.rt.Close()
 	g.wg.Wait()
+	if lost != nil && !g.rt.ReportsLosses() {
+		g.Own.Log.Warn("group closed with failed deletes", "group", g.Own.Name, "error", lost)
+		return nil
+	}
 	return asError(lost)
 }
 

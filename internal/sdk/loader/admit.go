@@ -31,10 +31,11 @@ type gate struct {
 // permit lets one load begin.
 type permit struct {
 	attempt
-	own, shared place // among the loads of the cache, and of the Runtime
-	rated       int   // events that it has reserved in gate.rate
-	queued      bool  // it had to wait
-	used        bool  // the load has begun, and will free the places
+	since       time.Time // when it was asked for
+	own, shared place     // among the loads of the cache, and of the Runtime
+	rated       int       // events that it has reserved in gate.rate
+	queued      bool      // it had to wait
+	used        bool      // the load has begun, and will free the places
 	redeemed    sync.Once
 }
 
@@ -66,8 +67,16 @@ func (c *Cache[K, V]) room() int {
 
 // attemptOf names a load for the origin's record of failures. That of a batch says nothing about
 // any one key, so a batch has a name of its own.
-func attemptOf[K comparable, V any](flights []*flight[K, V]) attempt {
-	a := attempt{id: flights[0].name, nested: flights[0].depth.level() > 0}
+func (c *Cache[K, V]) attemptOf(flights []*flight[K, V], p *permit) attempt {
+	a := attempt{id: flights[0].name, nested: flights[0].depth.level() > 0, inner: p.inner}
+	if need := c.needOf(flights); need.pressing {
+		a.asked = p.since
+		a.budget = unknownPatience
+		if need.bounded {
+			a.budget = need.budget
+		}
+	}
+
 	if len(flights) > 1 {
 		a.id = fmt.Sprint(len(flights), " from ", a.id)
 	}
@@ -77,10 +86,11 @@ func attemptOf[K comparable, V any](flights []*flight[K, V]) attempt {
 // admit waits until flights may be loaded: for the end of the origin's pause, for the rate, and for
 // places. It returns those that may, with a permit that must be used or given back, and those that
 // need another turn. The rest have been ended.
-func (c *Cache[K, V]) admit(flights []*flight[K, V]) (now, later []*flight[K, V], p *permit) {
+func (c *Cache[K, V]) admit(flights []*flight[K, V], inner bool) (now, later []*flight[K, V], p *permit) {
 	ctx, cancel := context.WithTimeout(c.rt.ctx, c.LoadTimeout)
 	defer cancel()
-	for p = new(permit); len(flights) > 0; p.queued = true {
+	p = &permit{attempt: attempt{inner: inner}, since: time.Now()}
+	for ; len(flights) > 0; p.queued = true {
 		err := c.awaitOrigin(ctx, flights, p)
 		if err == nil {
 			err = c.awaitTurn(ctx, flights, p)
@@ -106,7 +116,7 @@ func (c *Cache[K, V]) admit(flights []*flight[K, V]) (now, later []*flight[K, V]
 		if c.LoadRate > 0 {
 			n = min(n, p.rated)
 		}
-		p.attempt = attemptOf(flights)
+		p.attempt = c.attemptOf(flights, p)
 		if n > 0 && (flights[0].forced || c.origin.allow(&p.attempt)) {
 			return flights[:n:n], flights[n:], p
 		}
@@ -118,8 +128,9 @@ func (c *Cache[K, V]) admit(flights []*flight[K, V]) (now, later []*flight[K, V]
 // awaitOrigin waits for the end of a short pause, or of one that no error has caused.
 func (c *Cache[K, V]) awaitOrigin(ctx context.Context, flights []*flight[K, V], p *permit) error {
 	for !flights[0].forced {
-		changed, a := c.origin.changed.Changed(), attemptOf(flights)
-		state := c.origin.condition(a.id, a.nested)
+		changed := c.origin.changed.Changed()
+		a := c.attemptOf(flights, p)
+		state := c.origin.condition(&a)
 		_, wanted := c.deadlineOf(flights)
 		switch {
 		case state.wait == 0:
@@ -145,7 +156,7 @@ func (c *Cache[K, V]) awaitTurn(ctx context.Context, flights []*flight[K, V], p 
 	for {
 		first, err := c.awaitRate(ctx, flights, p)
 		if err == nil {
-			err = c.awaitPlaces(ctx, flights[0].depth, p)
+			err = c.awaitPlaces(ctx, flights, p)
 		}
 		limit := c.room()
 		if err == nil && limit > 0 {
@@ -171,6 +182,9 @@ func (c *Cache[K, V]) awaitRate(ctx context.Context, flights []*flight[K, V], p 
 	}
 	deadline, wanted := c.deadlineOf(flights)
 	left, wait := min(time.Until(deadline), c.LoadTimeout), c.rate.waitFor(limit)
+	if c.LoadRate > 0 && c.NoRateWait {
+		left = 0
+	}
 	switch {
 	case !wanted && !c.spare():
 		return first, errUnwanted
@@ -184,6 +198,9 @@ func (c *Cache[K, V]) awaitRate(ctx context.Context, flights []*flight[K, V], p 
 	p.queued = p.queued || queued
 	for ctx.Err() == nil {
 		limit = c.room()
+		if p.queued && c.line.contended() && c.tooLate(flights) {
+			return first, fmt.Errorf("%w: %w", c.errRate(limit), context.DeadlineExceeded)
+		}
 		if limit == 0 || c.rate.waitFor(limit) == 0 {
 			return first, nil
 		}
@@ -194,6 +211,21 @@ func (c *Cache[K, V]) awaitRate(ctx context.Context, flights []*flight[K, V], p 
 		await.Sleep(ctx, ratePoll)
 	}
 	return first, c.errRate(limit)
+}
+
+// tooLate tells whether flights have waited until their load would hardly end in time. They should leave
+// their turn to those behind them. Otherwise each load of a long queue begins just before its deadline,
+// and the origin works at its limit while every read fails.
+func (c *Cache[K, V]) tooLate(flights []*flight[K, V]) bool {
+	need := c.needOf(flights)
+	takes, _ := c.origin.outlook()
+	return need.bounded && time.Until(need.deadline) < min(takes.usual(), need.budget*3/4)
+}
+
+// slack returns for how long a load may be delayed without risk to its callers.
+func (c *Cache[K, V]) slack(deadline time.Time) time.Duration {
+	takes, _ := c.origin.outlook()
+	return max((time.Until(deadline)-takes.longest())/3, time.Millisecond)
 }
 
 // standInLine counts flights as waiting for the rate, and after the given time as urgent.
@@ -221,14 +253,25 @@ func (c *Cache[K, V]) errRate(limit int) error {
 	return fmt.Errorf("%w: the cache has failed, and loads are rationed to %d a second; LoadRate sets another limit", errs.ErrShed, limit)
 }
 
-func (c *Cache[K, V]) awaitPlaces(ctx context.Context, d *depth, p *permit) error {
+// takeOwnPlace waits for a place among the loads that the origin bears.
+func (c *Cache[K, V]) takeOwnPlace(ctx context.Context, flights []*flight[K, V]) (own place, queued bool) {
+	if _, limited := c.origin.outlook(); limited {
+		defer time.AfterFunc(c.slack(c.needOf(flights).deadline), c.origin.hurry).Stop()
+	}
+	return c.origin.places.take(ctx, flights[0].depth)
+}
+
+func (c *Cache[K, V]) awaitPlaces(ctx context.Context, flights []*flight[K, V], p *permit) error {
 	var queued bool
-	p.own, queued = c.origin.places.take(ctx, d)
+	p.own, queued = c.takeOwnPlace(ctx, flights)
 	p.queued = p.queued || queued
 	if p.own.of == nil {
 		return fmt.Errorf("%w: no place within LoadTimeout (%v) among the loads that the origin bears, at most MaxLoads (%d)", errs.ErrShed, c.LoadTimeout, c.origin.places.limit)
 	}
-	p.shared, queued = c.rt.loads.take(ctx, d)
+	if _, limited := c.origin.outlook(); limited && queued && c.origin.places.contended() && c.tooLate(flights) {
+		return fmt.Errorf("%w: no place in time among the loads that the origin bears: %w", errs.ErrShed, context.DeadlineExceeded)
+	}
+	p.shared, queued = c.rt.loads.take(ctx, flights[0].depth)
 	p.queued = p.queued || queued
 	if p.shared.of == nil {
 		return fmt.Errorf("%w: no place among MaxLoads (%d) within LoadTimeout (%v)", errs.ErrShed, c.rt.loads.limit, c.LoadTimeout)

@@ -38,7 +38,7 @@ type Config[K comparable, V any] struct {
 	Jitter                                  float64
 	LoadTimeout                             time.Duration
 	LoadRate, MaxLoads                      int
-	NoLease                                 bool
+	NoLease, NoBackoff, NoRateWait          bool
 	Compression                             Compression
 	Chunk                                   bool
 	MaxValue, MaxSize                       int
@@ -185,7 +185,10 @@ func New[K comparable, V any](rt *Runtime, o Config[K, V]) (*Cache[K, V], error)
 	if faults != nil {
 		return nil, errors.Join(faults...)
 	}
-	g := &gate{origin: newOrigin(min(cmp.Or(o.MaxLoads, rt.loads.limit), rt.loads.limit)), line: newPlaces(1)}
+	if o.MaxStale > 0 || o.InvalidateAgain > 0 {
+		rt.ReportLosses()
+	}
+	g := &gate{origin: newOrigin(min(cmp.Or(o.MaxLoads, rt.loads.limit), rt.loads.limit), !o.NoBackoff), line: newPlaces(1)}
 	g.ration.sampled = time.Now()
 	return newCache(rt, o, g), nil
 }

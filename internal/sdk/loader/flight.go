@@ -34,6 +34,8 @@ type flight[K comparable, V any] struct {
 	// Guarded by Cache.mu; all but waiters are final once done is closed.
 	waiters  int
 	deadline time.Time // until when the most patient of them waits for the rate
+	endless  bool      // one of them has no deadline
+	pressing bool      // one of them will not take an old value instead
 	detached bool      // its callers have taken an old value, and it goes on for later ones
 	asOf     uint64    // the tick before the load or read that gives the answer; 0 until then
 	guard    uint64    // the version that the key had before the load; 0 if unknown
@@ -112,6 +114,8 @@ func (c *Cache[K, V]) join(ctx context.Context, all []*request[K, V]) (created [
 			shared = append(shared, q.name)
 		}
 		f.waiters++
+		f.endless = f.endless || !limited
+		f.pressing = f.pressing || q.patience == 0
 		q.flight = f
 		if deadline.After(f.deadline) {
 			f.deadline = deadline
@@ -282,6 +286,33 @@ func (c *Cache[K, V]) deadlineOf(flights []*flight[K, V]) (deadline time.Time, w
 		}
 	}
 	return deadline, wanted
+}
+
+// need is what the callers of some flights ask of their load.
+type need struct {
+	pressing bool          // see flight
+	bounded  bool          // all have deadlines
+	deadline time.Time     // the latest; without one, LoadTimeout after the start
+	budget   time.Duration // from the start until then
+}
+
+func (c *Cache[K, V]) needOf(flights []*flight[K, V]) need {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n := need{bounded: true}
+	for _, f := range flights {
+		n.pressing = n.pressing || (f.pressing && f.waiters > 0)
+		n.bounded = n.bounded && !f.endless && !f.deadline.IsZero()
+		if f.deadline.After(n.deadline) {
+			n.deadline = f.deadline
+		}
+	}
+
+	if !n.bounded {
+		n.deadline = flights[0].started.Add(c.LoadTimeout)
+	}
+	n.budget = n.deadline.Sub(flights[0].started)
+	return n
 }
 
 // filling returns the loaded value that is about to replace the given version of a key.

@@ -152,7 +152,17 @@ func (r *Runtime) report(keys []string) *Unflushed {
 }
 
 // Flush waits for the deletes that were pending or delayed when it was called.
-func (r *Runtime) Flush(ctx context.Context) *Unflushed { return r.report(r.flush(ctx)) }
+func (r *Runtime) Flush(ctx context.Context) *Unflushed {
+	r.ReportLosses()
+	return r.report(r.flush(ctx))
+}
+
+// ReportLosses notes that the program cares for the fate of its deletes, so that closing should fail if
+// some are lost. Other programs may rely on a Close that always succeeds, and get a warning in the log.
+func (r *Runtime) ReportLosses() { r.reports.Store(true) }
+
+// ReportsLosses tells whether ReportLosses was called.
+func (r *Runtime) ReportsLosses() bool { return r.reports.Load() }
 
 func (r *Runtime) flush(ctx context.Context) (left []string) {
 	for _, e := range r.echoes.list() {

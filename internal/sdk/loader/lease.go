@@ -130,7 +130,7 @@ func (c *Cache[K, V]) sortOut(ctx context.Context, flights []*flight[K, V], eage
 // takeTurn waits until a load can start, and only then claims its leases. It returns the flights
 // that need another turn, and those whose lease another process has taken.
 func (c *Cache[K, V]) takeTurn(ctx context.Context, ready []*flight[K, V], eager bool) (later, others []*flight[K, V]) {
-	admitted, later, p := c.admit(ready)
+	admitted, later, p := c.admit(ready, ancestorOf(ctx).loadsFrom(c.origin))
 	if p == nil {
 		return nil, nil
 	}

@@ -98,7 +98,7 @@ func (c *Cache[K, V]) deliver(f *flight[K, V], r *row, began moment) {
 // load runs the loader within LoadTimeout. One that overruns it loses its callers but
 // keeps its place, since the origin is still working for it.
 func (c *Cache[K, V]) load(ctx context.Context, flights []*flight[K, V], p *permit) []row {
-	self := &ancestor{parent: ancestorOf(ctx), rt: c.rt, names: map[string]bool{}, depth: flights[0].depth}
+	self := &ancestor{parent: ancestorOf(ctx), rt: c.rt, origin: c.origin, names: map[string]bool{}, depth: flights[0].depth}
 	self.remarks.nameOf = c.nameOf
 	for _, f := range flights {
 		self.names[f.name] = true

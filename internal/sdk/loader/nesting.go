@@ -19,7 +19,8 @@ var errCycle = errors.New("cycle: the key's loader needs the key itself")
 // ancestor is a call of a loader, as the reads that it makes find it in their context.
 type ancestor struct {
 	parent  *ancestor
-	rt      *Runtime        // nil for that of WithNesting
+	rt      *Runtime // nil for that of WithNesting
+	origin  *origin
 	names   map[string]bool // that it loads
 	depth   *depth          // of all flights that it holds up
 	ended   atomic.Bool
@@ -31,6 +32,16 @@ type ancestorKey struct{}
 func ancestorOf(ctx context.Context) *ancestor {
 	a, _ := ctx.Value(ancestorKey{}).(*ancestor)
 	return a
+}
+
+// loadsFrom tells whether a, which may be nil, or one of its ancestors is a running load from o.
+func (a *ancestor) loadsFrom(o *origin) bool {
+	for ; a != nil; a = a.parent {
+		if a.origin == o && !a.ended.Load() {
+			return true
+		}
+	}
+	return false
 }
 
 // Nesting returns how many loaders wait for the caller.

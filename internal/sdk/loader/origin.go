@@ -1,6 +1,7 @@
 package loader
 
 import (
+	"container/list"
 	"context"
 	"errors"
 	"sync"
@@ -10,21 +11,42 @@ import (
 )
 
 const (
-	// A key rests after so many failed loads in a row. The whole origin does after those of so many
-	// different keys, or when so many loads are overdue and none has ended since they began.
-	keyFailures    = 2
-	originFailures = 4
+	// A key rests after so many failed loads, and the whole origin after those of at least so many
+	// different keys, if no load has succeeded in between.
+	failuresInARow = 8
+	// An origin has stalled when so many loads are overdue and none has ended since they began.
+	stalledLoads = 4
+
+	// Failures that a success follows are scattered ones. Each lengthens the streak that is tolerated
+	// by scatterWeight, and is forgotten over scatterMemory successes. At most mostScattered of one
+	// streak count, so that an outage does not hide the next.
+	scatterWeight = 8
+	scatterMemory = 16
+	mostScattered = 3
 
 	// Pauses double from the first to the last.
 	firstPause = 250 * time.Millisecond
 	lastPause  = 2 * time.Second
 
-	maxFailingKeys = 1024 // beyond them, any one is forgotten
+	// maxTrials is how many loads of one rest may go along with the probes for which they have waited.
+	// If most rows are bad, single probes would take long to meet a good one.
+	maxTrials = 32
 
-	// A load is overdue after twice its usual longest time, but not before leastPatience.
-	leastPatience   = 100 * time.Millisecond
-	unknownPatience = time.Second
+	maxFailingKeys = 1024 // beyond them, any one is forgotten
 )
+
+// keyError is a loader's error that says nothing about the origin.
+type keyError struct{ error }
+
+func (e keyError) Unwrap() error { return e.error }
+
+// KeyError mirrors client.KeyError.
+func KeyError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return keyError{err}
+}
 
 // backoff is a series of growing pauses.
 type backoff struct {
@@ -38,142 +60,206 @@ func (b backoff) next(now time.Time) backoff {
 
 type failingKey struct {
 	backoff
-	failures int
-	err      error
+	failures  int
+	successes uint64 // of the origin; one more ends the key's rest and its count
+	err       error
 }
 
 // origin is what a cache has learnt about its database: how many loads it bears, and whether it
 // needs a rest. While it rests, one load after each pause is let through as a probe.
 //
-// A few rows that always fail must not keep the others from being loaded. So keys that have failed
-// before pause by themselves, count once towards the origin's rest, and have probes of their own.
+// Rows that always fail must not keep the others from being loaded. So keys that have failed
+// before count once towards the origin's rest, and have probes of their own.
 type origin struct {
 	places  *places
-	changed await.Broadcast // a rest or a probe has ended
+	adapts  bool            // without it, only latency is measured
+	changed await.Broadcast // a rest has ended, or a probe has begun or ended
 
 	mu       sync.Mutex
+	latency  latency
 	capacity capacity
-	failing  map[string]*failingKey
-	streak   int   // keys that have failed since the last success
-	err      error // the latest
+	ceiling  ceiling
+	running  list.List // of *attempt, oldest first
 
-	unanswered int       // loads begun since one ended
-	stallAt    time.Time // when too many of them are overdue; zero while they are few
+	failing   map[string]*failingKey
+	successes uint64
+	streak    int     // keys that have failed since the last success
+	scattered float64 // see scatterWeight
+	erring    bool    // the streak has begun a rest
+	err       error   // the latest
+
+	unanswered  int       // loads begun since one ended
+	silentSince time.Time // when they became stalledLoads
+	stallAt     time.Time // when those are overdue; zero while they are few
 
 	untried, retried backoff   // between the probes with keys that have not failed, and that have
-	probeAt          time.Time // when the running probe was let through; zero if none runs
-
-	mean, deviation time.Duration // of successful loads, as TCP estimates a round trip
+	probeAt          time.Time // when the last probe was let through
+	probing          int       // probes and trials that have not ended
+	trials           int       // that are left
 }
 
-func newOrigin(maxLoads int) *origin {
-	return &origin{places: newPlaces(maxLoads), capacity: capacity{most: maxLoads, limit: maxLoads}, failing: map[string]*failingKey{}}
+func newOrigin(maxLoads int, adapts bool) *origin {
+	return &origin{
+		places:   newPlaces(maxLoads),
+		adapts:   adapts,
+		capacity: capacity{most: maxLoads, limit: maxLoads},
+		ceiling:  ceiling{most: maxLoads, limit: maxLoads},
+		failing:  map[string]*failingKey{},
+	}
 }
 
-// condition is the state of an origin, as it concerns one key.
+// attempt is one load, from its wish for permission to its end.
+type attempt struct {
+	id     string
+	nested bool          // a loader waits for it
+	inner  bool          // one of the same origin, which has passed the pauses and will report the outcome
+	asked  time.Time     // when it began to wait; zero if no caller depends on it
+	budget time.Duration // that those callers had for it
+
+	probing       bool     // it is a probe or a trial
+	probes        *backoff // nil unless it is a probe
+	before, after backoff  // what it made of them
+	began         time.Time
+	crowd         int
+	serial        int           // in origin.ceiling
+	listed        *list.Element // in origin.running; nil once it has ended
+}
+
+// condition is the state of an origin, as it concerns one load.
 type condition struct {
-	wait     time.Duration // until the key may be loaded
+	wait     time.Duration // until it may begin
 	err      error         // the failure behind that pause; nil if loads are only overdue
 	probing  time.Duration // for how long the outcome of a probe is worth waiting for
 	down     bool          // the whole origin fails or hangs
 	stalled  time.Duration // since when it hangs
 	failed   bool          // the key's or the origin's last loads have failed
 	patience time.Duration // after which a load is overdue
+	trial    bool          // see maxTrials
 }
 
-func (o *origin) condition(id string, nested bool) condition {
+func (o *origin) condition(a *attempt) condition {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := time.Now()
-	defer o.follow(o.capacity.limit)
-	o.capacity.forget(now)
-	c, _ := o.conditionAt(id, nested, now)
+	o.adjust(now)
+	c, _ := o.conditionAt(a, now)
 	return c
 }
 
-// conditionAt also returns the pauses that a load of the key would be a probe of, if any. A load that
-// another waits for is never held up by overdue ones: they may be waiting for it.
-func (o *origin) conditionAt(id string, nested bool, now time.Time) (c condition, probes *backoff) {
-	c.patience = o.patience()
-	if !nested && !o.stallAt.IsZero() {
-		c.stalled = max(now.Sub(o.stallAt), 0)
+// conditionAt also returns the pauses that the load would be a probe of, if any.
+func (o *origin) conditionAt(a *attempt, now time.Time) (c condition, probes *backoff) {
+	c.patience = o.latency.patience()
+	if o.stalledFor(a, now) {
+		c.stalled = now.Sub(o.stallAt)
 	}
-	key, erring := o.failing[id], o.streak >= originFailures
-	c.down, c.failed = erring || c.stalled > 0, erring || key != nil
-	if c.down {
+	key := o.failing[a.id]
+	c.down = o.erring || c.stalled > 0
+	c.failed = o.erring || key != nil
+	if a.inner {
+		return c, nil
+	}
+
+	c.trial = o.erring && key == nil && o.trials > 0 && !a.asked.IsZero() && a.asked.Before(o.probeAt)
+	if c.down && !c.trial {
 		probes = &o.untried
-		if key != nil {
+		if key != nil && o.stallAt.IsZero() { // in a hang, a timeout says nothing about its key
 			probes = &o.retried
 		}
 		c.wait = max(probes.until.Sub(now), 0)
 	}
-	if erring {
-		c.err, c.probing = o.err, max(o.probeAt.Add(firstPause).Sub(now), 0)
+	if o.erring {
+		c.err = o.err
 	}
-	if key != nil && key.until.Sub(now) > c.wait {
-		c.wait, c.err = key.until.Sub(now), key.err
+	if o.erring && o.probing > 0 {
+		c.probing = max(o.probeAt.Add(max(firstPause, c.patience)).Sub(now), 0)
+	}
+
+	if key != nil && key.successes == o.successes && key.until.Sub(now) > c.wait {
+		c.wait = key.until.Sub(now)
+		c.err = key.err
 	}
 	return c, probes
 }
 
-func (o *origin) patience() time.Duration {
-	if o.mean == 0 {
-		return unknownPatience
+// stalledFor tells whether overdue loads hold this one up. They never do if it is nested, since they may
+// be waiting for it. And an origin that has become slow looks like a hung one until it answers. So a caller
+// gets its chance until the silence has lasted longer than it could wait, or has taken half of the places.
+func (o *origin) stalledFor(a *attempt, now time.Time) bool {
+	switch {
+	case a.nested, o.stallAt.IsZero(), !now.After(o.stallAt):
+		return false
+	case a.asked.IsZero(), o.unanswered >= o.places.limit/2:
+		return true
 	}
-	return max(2*(o.mean+4*o.deviation), leastPatience)
+	return o.unanswered >= o.tolerance() && now.Sub(o.silentSince) > a.budget
 }
 
-// attempt is one load, from its permission to its end.
-type attempt struct {
-	id     string
-	nested bool
-
-	probes        *backoff // nil unless it is a probe
-	before, after backoff  // what it made of them
-	began         time.Time
-	crowd         int
-	ended         bool // guarded by origin.mu
-}
+// tolerance returns the length of a streak that the usual share of bad rows does not explain.
+func (o *origin) tolerance() int { return failuresInARow + int(scatterWeight*o.scattered) }
 
 // allow tells whether a load may begin now. If so, start or cancel must follow.
 func (o *origin) allow(a *attempt) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := time.Now()
-	c, probes := o.conditionAt(a.id, a.nested, now)
-	if c.wait == 0 && probes != nil {
-		a.probes, a.before, a.after = probes, *probes, probes.next(now)
-		*probes, o.probeAt = a.after, now
+	c, probes := o.conditionAt(a, now)
+	switch {
+	case c.wait > 0:
+		return false
+	case c.trial:
+		o.trials--
+	case probes != nil:
+		a.probes = probes
+		a.before = *probes
+		a.after = probes.next(now)
+		*probes = a.after
+		o.probeAt = now
+		o.changed.Notify()
+	default:
+		return true
 	}
-	return c.wait == 0
+
+	a.probing = true
+	o.probing++
+	return true
 }
 
 // cancel leaves the turn of a probe to another load.
 func (o *origin) cancel(a *attempt) {
-	if a.probes == nil {
+	if !a.probing {
 		return
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if *a.probes == a.after {
-		*a.probes, o.probeAt = a.before, time.Time{}
-		o.changed.Notify()
+	o.endProbe(a, false)
+}
+
+func (o *origin) endProbe(a *attempt, conclusive bool) {
+	if !conclusive && a.probes != nil && *a.probes == a.after {
+		*a.probes = a.before
 	}
 	a.probes = nil
+	a.probing = false
+	o.probing--
+	o.changed.Notify()
 }
 
 func (o *origin) start(a *attempt) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	a.began = time.Now()
-	if a.nested {
+	a.listed = o.running.PushBack(a)
+	if a.nested || !o.adapts {
 		return
 	}
+
 	a.crowd = o.capacity.start()
+	a.serial = o.ceiling.start(a.crowd - 1)
 	o.unanswered++
-	if o.unanswered == originFailures {
-		o.stallAt = a.began.Add(o.patience())
-		if o.streak < originFailures {
+	if o.unanswered == stalledLoads {
+		o.silentSince = a.began
+		o.stallAt = a.began.Add(o.latency.patience())
+		if !o.erring {
 			o.restFrom(o.stallAt)
 		}
 	}
@@ -186,82 +272,110 @@ func (o *origin) restFrom(t time.Time) {
 
 // end notes the outcome of a load. Only the first call for an attempt counts.
 func (o *origin) end(a *attempt, err error) {
+	_, keysOwn := errors.AsType[keyError](err)
+	timedOut := errors.Is(err, context.DeadlineExceeded)
+
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if a.ended {
+	if a.listed == nil {
 		return
 	}
-	a.ended = true
 	now := time.Now()
-	defer o.follow(o.capacity.limit)
-	if c, _ := o.conditionAt(a.id, false, now); c.down {
-		defer o.changed.Notify()
-	}
-	if a.probes != nil {
-		o.probeAt = time.Time{}
-	}
-	if !errors.Is(err, context.DeadlineExceeded) {
-		o.unanswered, o.stallAt = 0, time.Time{}
-	}
+	hopeful := o.hopeBefore(a, now)
+	o.running.Remove(a.listed)
+	a.listed = nil
 	if err == nil {
-		o.succeed(a, now)
-	} else {
-		o.fail(a, err, now)
+		o.latency.add(a.began, now)
 	}
+	if !o.adapts {
+		return
+	}
+
+	if o.erring || o.stalledFor(&attempt{}, now) {
+		o.changed.Notify()
+	}
+	if a.probing {
+		o.endProbe(a, !keysOwn)
+	}
+	if !timedOut || keysOwn {
+		o.unanswered = 0
+		o.stallAt = time.Time{}
+	}
+	if !a.nested {
+		o.capacity.running--
+	}
+
+	switch {
+	case err == nil:
+		o.succeed(a, now)
+	case !keysOwn && !a.inner:
+		o.fail(a, err, hopeful, now)
+	}
+	o.adjust(now)
 }
 
-// follow applies the capacity if it is no longer what it was.
-func (o *origin) follow(was int) {
-	if o.capacity.limit != was {
-		o.places.setOuter(o.capacity.limit)
+// hopeBefore tells whether a load that began before a may yet succeed. Errors often come sooner than
+// rows, so a streak of them proves nothing until then.
+func (o *origin) hopeBefore(a *attempt, now time.Time) bool {
+	earlier := a.listed.Prev()
+	if earlier == nil {
+		return false
 	}
+	age := now.Sub(earlier.Value.(*attempt).began)
+	return !o.latency.known() || age < max(o.latency.patience(), unknownPatience)
 }
 
 func (o *origin) succeed(a *attempt, now time.Time) {
-	if o.streak >= originFailures { // it was an outage, which says nothing about its capacity
-		o.capacity.failed = time.Time{}
-	}
+	o.scattered += float64(min(o.streak, mostScattered)) - o.scattered/scatterMemory
+	o.successes++
 	o.streak = 0
+	o.erring = false
 	delete(o.failing, a.id)
+
 	if !a.nested {
 		o.capacity.succeed(a.began, now, a.crowd)
 	}
-	took := max(now.Sub(a.began), time.Microsecond)
-	if o.mean == 0 {
-		o.mean, o.deviation = took, took/2
-	}
-	o.deviation += ((took - o.mean).Abs() - o.deviation) / 4
-	o.mean += (took - o.mean) / 8
 }
 
-func (o *origin) fail(a *attempt, err error, now time.Time) {
-	// While the origin works on other loads, a refusal means that they are enough, not that it is down.
-	busy := o.capacity.running > fewLoads && !errors.Is(err, context.DeadlineExceeded)
+func (o *origin) fail(a *attempt, err error, hopeful bool, now time.Time) {
 	if !a.nested {
-		o.capacity.fail(now)
+		o.ceiling.fail(a.serial, a.began, now)
 	}
+
 	key := o.failing[a.id]
 	if key == nil {
-		for id := range o.failing {
-			if len(o.failing) < maxFailingKeys {
-				break
-			}
-			delete(o.failing, id)
-		}
-		key = new(failingKey)
-		o.failing[a.id] = key
-	}
-	if key.failures == 0 && !busy {
+		key = o.addFailing(a.id)
 		o.streak++
-		if o.streak == originFailures && a.probes == nil {
+	}
+	if key.successes != o.successes {
+		*key = failingKey{successes: o.successes}
+	}
+	key.failures++
+	key.err = err
+	if key.failures >= failuresInARow {
+		key.backoff = key.next(now)
+	}
+
+	o.err = err
+	if !o.erring && !hopeful && o.streak >= o.tolerance() {
+		o.erring = true
+		o.trials = 0
+		if !o.stalledFor(&attempt{}, now) { // otherwise it rests already
+			o.trials = maxTrials
 			o.restFrom(now)
 		}
 	}
-	key.failures++
-	key.err, o.err = err, err
-	if key.failures >= keyFailures {
-		key.backoff = key.next(now)
+}
+
+func (o *origin) addFailing(id string) *failingKey {
+	for other := range o.failing {
+		if len(o.failing) < maxFailingKeys {
+			break
+		}
+		delete(o.failing, other)
 	}
+	o.failing[id] = new(failingKey)
+	return o.failing[id]
 }
 
 // forgive ends the rest of a key that has changed.
@@ -269,4 +383,37 @@ func (o *origin) forgive(id string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	delete(o.failing, id)
+}
+
+// adjust brings the two limits up to date, and applies the lower one.
+func (o *origin) adjust(now time.Time) {
+	o.capacity.forget(now)
+	o.ceiling.relax(now, o.places.demand())
+	o.places.setOuter(min(o.capacity.limit, o.ceiling.limit))
+}
+
+// outlook returns how long loads take, and whether fewer than MaxLoads may run.
+func (o *origin) outlook() (takes latency, limited bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.latency, min(o.capacity.limit, o.ceiling.limit) < o.places.limit
+}
+
+// hurry is called when a caller can wait no longer for a place. It lifts the limits that are only
+// guesses so far, unless so many wait that MaxLoads would not help either.
+func (o *origin) hurry() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.places.demand()*2/3 > o.places.limit {
+		return
+	}
+
+	now := time.Now()
+	if !o.capacity.proven && o.capacity.limit < o.capacity.most {
+		o.capacity.lift(now)
+	}
+	if !o.ceiling.proven {
+		o.ceiling.limit = o.ceiling.most
+	}
+	o.adjust(now)
 }

@@ -101,6 +101,23 @@ func (p *places) setOuter(limit int) {
 	p.handOver(0)
 }
 
+// demand returns how many loads of level 0 have a place or wait for one.
+func (p *places) demand() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if l := p.levels[0]; l != nil {
+		return l.taken + l.queue.Len()
+	}
+	return 0
+}
+
+// contended tells whether a load of level 0 waits.
+func (p *places) contended() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.levels[0] != nil && p.levels[0].queue.Len() > 0
+}
+
 // handOver gives the free places of level n to those who wait. The caller holds mu.
 func (p *places) handOver(n int) {
 	l := p.levels[n]

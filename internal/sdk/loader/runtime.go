@@ -32,6 +32,7 @@ type Runtime struct {
 	deletes  *retryset.Set[pendingDelete]
 	echoes   echoes
 	lost     atomic.Int64 // deletes that were dropped since the last report
+	reports  atomic.Bool  // see ReportLosses
 	fills    pendingFills
 	outages  outages
 	suspects *retryset.Set[suspect]

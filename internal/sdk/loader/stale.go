@@ -60,7 +60,7 @@ func (c *Cache[K, V]) answerOld(ctx context.Context, q *request[K, V]) (answered
 	if !ok {
 		return false, 0
 	}
-	state, bounded := c.origin.condition(q.name, Nesting(ctx) > 0), c.MaxStale > 0
+	state, bounded := c.origin.condition(&attempt{id: q.name, nested: Nesting(ctx) > 0}), c.MaxStale > 0
 	refresh := state.wait == 0
 	switch {
 	case q.seen.state == failed:
