@@ -49,7 +49,7 @@ func (n *Node) flush(r *request) {
 		alone := n.eng.Keyspace(nil).In(r.db).Alone()
 		n.run(r, nil)
 		if alone { // no copy is left, so the owners may as well begin anew
-			n.barrier.DropCopies(func(uint16, handoff.Peer, bool) bool { return false })
+			n.barrier.DropCopies(func(uint16, handoff.Peer) bool { return false })
 		}
 	}
 }

@@ -198,11 +198,13 @@ func (n *Node) openHandoff() {
 		n.eng.TrackChanges()
 	}
 	n.transfer = transfer.New(transfer.Options{Engine: n.eng, Boot: n.boot, Send: n.sendImport, Rate: o.WarmRate, Bytes: o.WarmBytes,
+		Replicated: o.Replicas > 0,
 		OnImported: func(by handoff.Peer, slots, full []handoff.Range) { n.barrier.Taken(by, slots, full) },
 		OnOutdated: func(slot uint16, name []byte) { n.twins.Outdated(slot, name) }})
 	n.openIntrospect()
 	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: countedSlots{n.transfer, n},
 		Log: n.eng, Seeded: o.Seeded, Seeds: o.sought(), ServeUnverified: o.ServeUnverified, Send: n.sendRelease, Logger: n.log,
+		KeepCopies: o.KeepsCopies(), HoldsCopies: n.holdsCopies, Missed: n.missedByCopies,
 		Linked: func() bool { return n.twins.Active() }})
 	n.inspector = missreason.NewInspector(n.eng, n.barrier, n.transfer)
 	n.steps = n.newStepper()

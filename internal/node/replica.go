@@ -76,7 +76,7 @@ func (n *Node) openCopies() {
 	c.waits, c.endWaits = context.WithCancel(n.ctx)
 	c.receiver = replica.NewReceiver(n.barrier, n.eng)
 	if n.o.Port != 0 && !n.o.Standalone {
-		c.streams = replica.NewStreams(replica.StreamOptions{Engine: n.eng, Send: n.sendCopies, OnTheHalfSecond: n.o.Now == nil, Logger: n.log})
+		c.streams = replica.NewStreams(replica.StreamOptions{Engine: n.eng, Origins: n.transfer, Send: n.sendCopies, OnTheHalfSecond: n.o.Now == nil, Logger: n.log})
 		n.barrier.SetSyncer(c.streams)
 	}
 }
@@ -113,10 +113,7 @@ func (n *Node) placeCopies() {
 		v.Successor(0) // computed before locks are taken
 	}
 	if n.copies.receiver.Figures().Slots > 0 {
-		n.barrier.DropCopies(func(slot uint16, _ handoff.Peer, owned bool) bool {
-			if !owned {
-				return true // the next agreement or opening decides
-			}
+		n.barrier.DisplaceCopies(func(slot uint16) bool {
 			var room [topology.MaxReplicas]int
 			return slices.ContainsFunc(v.Successors(room[:0], slot, topology.MaxReplicas), p.isSelf)
 		})
@@ -218,7 +215,7 @@ func (n *Node) answerFromCopy(s Session, cmd *command.Command, args [][]byte, sl
 	for _, k := range keys {
 		has = has && (last || tx.Has(args[k]))
 	}
-	if still, ok := all.Of(slot); !has || !ok || still != of {
+	if still, ok := all.Of(slot); !has || !ok || still != of || (all.Reserve(slot) && !last) {
 		tx.Unlock()
 		return false
 	}

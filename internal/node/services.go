@@ -69,6 +69,8 @@ func (c countedSlots) SetServing(slot uint16, on bool) {
 	if on {
 		c.n.ResetSlot(slot)
 		c.n.protect.Gained(slot)
+	} else {
+		c.ForgetOrigin(slot) // also before a merge, which may remove entries that the giver keeps
 	}
 	c.n.twins.SetServing(slot, on)
 	c.Transfer.SetServing(slot, on)

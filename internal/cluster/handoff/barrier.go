@@ -110,6 +110,14 @@ type Barrier struct {
 	inSync map[uint16]syncedCopies // of slots with copies: what their process has said of them when it gave the slot up
 	seals  map[uint16]seal         // of slots with copies, or whose copies have taken over
 	agreed map[Peer]*agreement     // those of the last copyHold, and some older ones
+
+	keepsCopies  bool                 // see RunnerOptions.KeepCopies
+	nextRetiring time.Time            // when kept copies are looked at next; zero: there are none
+	lostMember   time.Time            // when a member vanished last
+	reserved     map[uint16]time.Time // since when the copies of a slot are a reserve
+
+	holdsCopies func(owner Peer, slot uint16) bool                 // see RunnerOptions
+	missed      func(holder uint64, slot uint16) *reconcile.Missed // likewise
 }
 
 // Counts are the figures of a Barrier, in slots.
@@ -192,6 +200,7 @@ func (b *Barrier) Adopt(t *Targets) []Ask {
 		return !ok || now != taker && b.alive(taker)
 	})
 	b.noteDepartures(t)
+	b.noteLostMembers(t)
 	b.reassigned = t.reassigns(b.cur) || b.reassigned && !b.lost.Empty()
 	b.cur = t
 	b.holders.adopt(t, b.now())

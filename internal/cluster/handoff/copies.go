@@ -24,7 +24,11 @@ const (
 	secondCopy  = 1 << 31 // another node has the first copies
 	laggingCopy = 1 << 30 // see Lagging
 	crowdedOut  = 1 << 29 // see CrowdedOut
-	copyFlags   = secondCopy | laggingCopy | crowdedOut
+	reserveCopy = 1 << 28 // see reserve.go
+	copyFlags   = secondCopy | laggingCopy | crowdedOut | reserveCopy
+
+	// unclaimedCopy marks a reserve that no stream feeds. It is none of copyFlags, so Write and Held pass it over.
+	unclaimedCopy = 1 << 27
 )
 
 // Copies says which of the slots that this node does not serve hold copies, and
@@ -48,7 +52,7 @@ func (c *Copies) Of(slot uint16) (Peer, bool) {
 func (c *Copies) sender(slot uint16) (Peer, bool) { return c.peerOf(c.tags[slot%MaxSlots].Load()) }
 
 func (c *Copies) peerOf(tag uint32) (Peer, bool) {
-	tag &^= copyFlags
+	tag &^= copyFlags | unclaimedCopy
 	if tag == 0 {
 		return Peer{}, false
 	}
@@ -166,7 +170,8 @@ func (b *Barrier) noteAgreement(asker Peer, ranges []Range) {
 // agreement of this node.
 func (b *Barrier) agreedLately(p Peer, slot uint16) bool {
 	for asker, a := range b.agreed {
-		if asker != p && a.slots.Has(slot) && b.now().Sub(a.at) < copyHold {
+		ended := asker.ID == p.ID && asker.Boot != 0 && asker.Boot < p.Boot
+		if asker != p && !ended && a.slots.Has(slot) && b.now().Sub(a.at) < copyHold {
 			return true
 		}
 	}
@@ -182,10 +187,8 @@ func (b *Barrier) alive(p Peer) bool {
 	return i >= 0 && b.cur.Members[i].Boot == p.Boot
 }
 
-// AcceptCopies prepares a slot for copies of what p holds, from nothing: whatever
-// copies it has are dropped. second says that another node has the first copies. It
-// returns why that cannot be, "" if it can.
-func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
+// refusesCopies returns why a slot can hold no copies of p; "" if it can.
+func (b *Barrier) refusesCopies(p Peer, slot uint16) string {
 	if b.retired || b.cur == nil {
 		return "this node has no place in the cluster"
 	}
@@ -196,10 +199,24 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 		return "this node serves the slot"
 	case b.history[slot] != nil:
 		return "the slot has entries from before an absence"
-	case b.exported[slot].Entries > 0 || b.keeping && b.leftOver[slot].entries > 0:
-		return "what the slot has here is being taken"
 	case b.agreedLately(p, slot):
 		return "another process may be about to serve the slot"
+	}
+	return ""
+}
+
+// AcceptCopies prepares a slot for copies of what p holds, from nothing: whatever
+// copies it has are dropped. second says that another node has the first copies. It
+// returns why that cannot be, "" if it can.
+func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
+	if why := b.refusesCopies(p, slot); why != "" {
+		return why
+	}
+	if b.copies.Reserve(slot) {
+		b.dropCopies(slot)
+	}
+	if b.exported[slot].Entries > 0 || (b.keeping && b.leftOver[slot].entries > 0) {
+		return "what the slot has here is being taken"
 	}
 	tag := b.copies.tagFor(p)
 	if tag == 0 {
@@ -249,7 +266,9 @@ func (b *Barrier) Owns(p Peer, slot uint16) bool {
 func (b *Barrier) dropCopies(slot uint16) {
 	delete(b.inSync, slot)
 	delete(b.seals, slot)
-	stored := !b.copies.CrowdedOut(slot)
+	delete(b.reserved, slot)
+	exported := b.copies.Reserve(slot) && b.exported[slot].Entries > 0 // its owner still fetches them
+	stored := !b.copies.CrowdedOut(slot) && !exported
 	b.copies.change(slot, 0, func() {
 		if stored {
 			b.slots.DropSlot(slot, Redundant)
@@ -266,25 +285,30 @@ func (b *Barrier) keepCopies(slot uint16) {
 		b.slots.SetReplica(slot, false)
 	})
 	delete(b.inSync, slot)
+	delete(b.reserved, slot)
 }
 
 // parkCopies makes the copies of a process that is gone a branch.
 func (b *Barrier) parkCopies(slot uint16, of Peer) {
-	b.dropExported(slot) // that process has served the slot since
-	b.keepCopies(slot)
 	h := reconcile.Copies(b.holders.termOf(slot, of), b.millis())
 	h.After = b.roster.Finished()
+	if b.copies.Reserve(slot) {
+		h = b.promoteReserve(slot, h)
+	}
+	b.parked[slot] = parkedSlot{copies: true, second: b.copies.second(slot), since: b.now()}
+
+	b.dropExported(slot) // that process has served the slot since
+	b.keepCopies(slot)
 	b.setHistory(slot, &h)
-	b.parked[slot] = parkedSlot{copies: true, since: b.now()}
 }
 
 // yieldCopies ends the copies of a slot that this node has just agreed to, unless they are the
 // asker's own. While their process lives, it gives its entries to the asker itself. If it is
-// gone, they are all that is left, and the first of two successors exports them.
+// gone, they may be all that is left, and are exported.
 func (b *Barrier) yieldCopies(slot uint16, asker Peer, wanted bool) {
 	switch of, ok := b.copies.Of(slot); {
 	case !ok || of == asker:
-	case wanted && !b.copies.second(slot) && (!b.alive(of) || of.ID == asker.ID && asker.Boot > of.Boot):
+	case wanted && (!b.alive(of) || of.ID == asker.ID && asker.Boot > of.Boot):
 		b.parkCopies(slot, of)
 	default:
 		b.dropCopies(slot)
@@ -313,7 +337,7 @@ func (b *Barrier) settleCopies(slot uint16, parts []reported) Export {
 }
 
 // pullable are the slots whose entries this node would take: not those of which it has a
-// vanished owner's copies, since others have no newer ones. A node that has just been away cannot
+// vanished owner's first copies, since others have no newer ones. A node that has just been away cannot
 // know that: the owner may have handed the slot over before it went. For the same reason a member
 // that serves the slot exports it in any case. So does one with a warm file: copies give way to that.
 func (b *Barrier) pullable(asked *Set) []Range {
@@ -322,7 +346,7 @@ func (b *Barrier) pullable(asked *Set) []Range {
 	}
 	pull := *asked
 	b.gained.Each(func(slot uint16) {
-		if of, ok := b.copies.Of(slot); ok && !b.alive(of) {
+		if of, ok := b.copies.Of(slot); ok && !b.alive(of) && !b.copies.second(slot) {
 			pull.Remove(slot)
 		}
 	})

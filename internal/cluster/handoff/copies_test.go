@@ -116,10 +116,15 @@ func TestCopiesBecomeContent(t *testing.T) {
 			b.Adopt(targets([]int{0}, []int{0}))
 		}, false},
 		{"somebody else was promised it, with a preparing question", func(b *Barrier, _ *time.Time) {
-			b.Adopt(targets([]int{0, 1, 2}, []int{2}))
+			b.Adopt(targets([]int{0, 2}, []int{2}))
 			release(b, Peer{nodeID(2), 1}, false)
 			b.Adopt(targets([]int{0}, []int{0}))
 		}, false},
+		{"somebody else prepared to take it from an owner that was dead already", func(b *Barrier, _ *time.Time) {
+			b.Adopt(targets([]int{0, 1, 2}, []int{2}))
+			release(b, Peer{nodeID(2), 1}, false)
+			b.Adopt(targets([]int{0}, []int{0}))
+		}, true},
 		{"somebody else asked in vain", func(b *Barrier, _ *time.Time) {
 			release(b, Peer{nodeID(2), 1}, true) // the targets name node 1
 			b.Adopt(targets([]int{0, 2}, []int{0}))
@@ -187,13 +192,13 @@ func TestAcceptCopies(t *testing.T) {
 		}, owner, "this node serves"},
 		{"promised just now", func(b *Barrier, now *time.Time) {
 			b.Adopt(targets([]int{0, 1, 2}, []int{2}))
-			release(b, Peer{nodeID(2), 1}, false)
+			release(b, Peer{nodeID(2), 1}, true)
 			b.Adopt(targets([]int{0, 1, 2}, []int{1}))
 			*now = now.Add(copyHold - time.Millisecond)
 		}, owner, "may be about to serve"},
 		{"promised some time ago", func(b *Barrier, now *time.Time) {
 			b.Adopt(targets([]int{0, 1, 2}, []int{2}))
-			release(b, Peer{nodeID(2), 1}, false)
+			release(b, Peer{nodeID(2), 1}, true)
 			b.Adopt(targets([]int{0, 1, 2}, []int{1}))
 			*now = now.Add(copyHold)
 		}, owner, ""},

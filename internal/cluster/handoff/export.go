@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 const (
@@ -26,6 +27,7 @@ type Export struct {
 type parkedSlot struct {
 	live, stored bool // see reconcile.Branch
 	copies       bool // it was copies until now
+	second       bool // and another node had the first
 	since        time.Time
 }
 
@@ -42,6 +44,9 @@ type exportedSlot struct {
 	// inSync: the taker's copies are the latest, but for those of the keys behind.
 	inSync  bool
 	lagging [][]byte
+
+	second   bool // see parkedSlot
+	retained bool // the entries stay here when they are fetched, since they were to be a reserve
 }
 
 // park clears the bit of a slot and keeps its branch, window included.
@@ -70,7 +75,9 @@ func (b *Barrier) parkAll() {
 func (b *Barrier) branch(slot uint16, take bool) reconcile.Branch {
 	p, parked := b.parked[slot]
 	changes := b.slots.Changed(slot, take)
-	if changes.Unlisted >= b.history[slot].Born { // copies could not give way without the writes since
+	// Copies could not give way without the writes since, and one with a new TTL must not.
+	unwritten := func(c engine.Change) bool { return c.Written == 0 }
+	if changes.Unlisted >= b.history[slot].Born || slices.ContainsFunc(changes.Keys, unwritten) {
 		b.useSeal(slot)
 	}
 	own := reconcile.Branch{History: b.history[slot].HeldBy(reconcile.Term{Process: b.self.Process(), Ask: b.lastAsk}),
@@ -95,6 +102,8 @@ func (b *Barrier) export(slot uint16, q *Request, wanted bool) exportedSlot {
 	p := b.parked[slot]
 	c := exportedSlot{Export: Export{q.From, q.Ask}, since: b.now(), legacy: q.Legacy}
 	c.Slot, c.Remainders, c.Lent = slot, b.slots.Remainders(slot), b.lends(slot, q)
+	c.second = p.second
+	reserves := b.reserves(slot, q)
 	c.Branch = b.branch(slot, true)
 	b.stamps[slot] = b.lastAsk
 	b.tried(q.From)
@@ -102,9 +111,14 @@ func (b *Barrier) export(slot uint16, q *Request, wanted bool) exportedSlot {
 	case c.Entries == 0:
 	case wanted && (!q.Legacy || p.live || p.copies), (p.live || p.stored) && !q.Legacy: // see pullable
 		c.History = c.HandedOver(reconcile.Handover{Term: c.Term(), At: b.millis(), Kept: b.keeping})
-		if c.Lent {
+		switch {
+		case c.Lent:
 			b.slots.Lend(slot, c.Export)
-		} else {
+		case reserves && !p.second:
+			c.retained = true
+			b.slots.Retain(slot, c.Export)
+			b.reserve(slot, q.From, 0)
+		default:
 			b.slots.Export(slot, c.Export)
 		}
 	default:
@@ -142,7 +156,7 @@ func (c *exportedSlot) part(now time.Time, room *int) reconcile.Part {
 // dropEntries drops what is left of an exported branch but for its history and changes, which
 // the next owner may still need.
 func (b *Barrier) dropEntries(c *exportedSlot) {
-	if c.Entries == 0 {
+	if c.Entries == 0 || b.spareReserve(c) {
 		return
 	}
 	why := NotHandedOver
@@ -198,6 +212,9 @@ func (b *Barrier) Taken(by Peer, ranges, full []Range) {
 		if c.Lent && c.Entries > 0 {
 			b.endLoan(&c, !refused.Has(slot))
 			b.exported[slot] = c
+		}
+		if c.retained && c.Entries > 0 && !b.copies.Reserve(slot) {
+			b.slots.DropSlot(slot, Redundant)
 		}
 		b.dropExported(slot)
 	}

@@ -13,9 +13,26 @@ type fading struct {
 	spares   int64   // see reconcile.History.SparesFrom
 }
 
+// doubted is the time for Slots.Doubt. No client can edit an entry that is withheld.
+func (f fading) doubted() int64 {
+	if f.withheld >= f.Before {
+		return 0
+	}
+
+	return f.spares
+}
+
 // setHistory gives a slot the history of its branch; nil: there is none here.
 func (b *Barrier) setHistory(slot uint16, h *reconcile.History) {
+	if h != nil && h.HasCopies() {
+		if b.keepsCopies {
+			h = h.KeepingCopies()
+		}
+		b.planRetiring()
+	}
+
 	withheld := b.fading[slot].withheld
+	doubted := b.fading[slot].doubted()
 	delete(b.fading, slot)
 	b.history[slot] = h
 	if h == nil {
@@ -28,6 +45,9 @@ func (b *Barrier) setHistory(slot uint16, h *reconcile.History) {
 	if now := b.fading[slot].withheld; now != withheld {
 		b.slots.Withhold(slot, now)
 	}
+	if now := b.fading[slot].doubted(); now != doubted {
+		b.slots.Doubt(slot, now)
+	}
 }
 
 // Tick does what is due, and reports whether branches were dropped. since is the time from
@@ -38,6 +58,8 @@ func (b *Barrier) Tick() (dropped bool, since int64) {
 	}
 	b.holders.tick(b.cur, b.self, b.now(), b.slots.Serving)
 	b.tickRoster()
+	b.retireKept()
+	b.expireReserves()
 	now := b.millis()
 	for slot, f := range b.fading {
 		if since == 0 || f.spares < since {

@@ -66,7 +66,7 @@ func (b *Barrier) noteInSync(of Peer, asked []Range, s InSync) {
 			continue
 		}
 		parts := b.unmerged[slot].parts
-		if i := slices.IndexFunc(parts, func(r reported) bool { return r.from.Peer == of && r.from.Ask != 0 }); i >= 0 && exact.Has(slot) {
+		if i := slices.IndexFunc(parts, func(r reported) bool { return r.from.Peer == of && r.from.Ask != 0 }); i >= 0 && exact.Has(slot) && !b.copies.Reserve(slot) {
 			b.inSync[slot] = syncedCopies{from: parts[i].from}
 		} else {
 			b.dropCopies(slot)

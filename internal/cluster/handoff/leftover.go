@@ -61,7 +61,7 @@ func (l leftOver) part(slot uint16) reconcile.Part {
 // giveUp ends the export of a branch whose entries will not be taken. They are dropped, or left
 // over with the changes that no owner has acknowledged.
 func (b *Barrier) giveUp(c *exportedSlot) {
-	if b.keeping && !c.legacy {
+	if b.keeping && !c.legacy && !b.copies.Reserve(c.Slot) {
 		changes := c.Changes
 		b.leave(c, leftOver{changes: &changes})
 	} else {

@@ -46,8 +46,10 @@ func (s *bitSlots) SetReplica(uint16, bool)          {}
 func (s *bitSlots) Keys(slot uint16) int64           { return int64(min(s.cells[slot].value, 1)) }
 func (s *bitSlots) Export(slot uint16, to Export)    { s.cells[slot].to = to }
 func (s *bitSlots) Lend(slot uint16, to Export)      { s.Export(slot, to) }
+func (s *bitSlots) Retain(slot uint16, to Export)    { s.Export(slot, to) }
 func (s *bitSlots) Evicts() bool                     { return true }
 func (s *bitSlots) Outdated(uint16)                  {}
+func (s *bitSlots) Doubt(uint16, int64)              {}
 func (s *bitSlots) Full() bool                       { return false }
 func (s *bitSlots) LastGiven(Peer) (never time.Time) { return never }
 

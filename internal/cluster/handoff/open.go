@@ -21,6 +21,7 @@ type reported struct {
 	reconcile.Part
 	from   Export // zero: it is here; without Ask: no entries can be taken
 	legacy bool
+	second bool // see Answer.Seconds
 }
 
 // noteInventory keeps what an agreement says until its slots are merged, and returns those that
@@ -43,9 +44,10 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 	if b.unmerged == nil {
 		b.unmerged = make(map[uint16]unmergedSlot, len(inventory.Parts))
 	}
+	seconds := SetOf(a.Seconds)
 	for _, p := range inventory.Parts {
 		p.Roster = inventory.Roster
-		r := reported{p, Export{from, asks[p.Slot]}, a.Inventory == nil}
+		r := reported{p, Export{from, asks[p.Slot]}, a.Inventory == nil, seconds.Has(p.Slot)}
 		if !b.owns(p.Slot) || r.from.Ask != 0 && b.slots.Takes(p.Slot, r.from) {
 			continue
 		}
@@ -189,6 +191,9 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 			lost = nil // if a holder had vanished, the branch that took its place would say so
 		}
 	}
+	for i := range branches {
+		b.briefCopies(slot, &branches[i], lost)
+	}
 	h, results := reconcile.Merge(now, branches, lost)
 	for i := range results {
 		if results[i].Unsure {
@@ -225,6 +230,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 			b.borrowing()
 		}
 		b.slots.Import(slot, Import{From: p.from, Afresh: afresh && n == 0, Filter: results[i].Filter, Legacy: p.legacy, Lent: p.Lent, InSync: inSync && local == i,
+			Sole:       afresh && len(sources) == 1 && (local < 0 || (inSync && local == i)),
 			Replace:    local >= 0 && results[local].Unsure && parts[local].Born < p.Born,
 			Remainders: append(slices.Clone(p.Remainders), reconcile.Remainder{Holder: p.Term()})})
 	}
@@ -247,7 +253,7 @@ func (b *Barrier) count(rules reconcile.Rules) {
 // gather returns the branches of a slot of which none continues another, and the index of the
 // one that the entries here belong to, or -1. inSync says that they are copies of it.
 func (b *Barrier) gather(slot uint16) (parts []reported, local int, inSync bool) {
-	all := slices.Clip(b.unmerged[slot].parts)
+	all := slices.Clip(b.chooseCopies(slot, b.unmerged[slot].parts))
 	from := b.settleCopies(slot, all)
 	inSync = from != Export{}
 	if c, ok := b.exported[slot]; ok {

@@ -31,6 +31,7 @@ type Answer struct {
 	Served    []Range              // slots that it served until this moment, and that somebody has used
 	Exports   []Exported           // the entries that the asker may take
 	InSync    InSync               // of Exports: which of the asker's copies are the latest
+	Seconds   []Range              // slots whose branches are the second copies of a vanished owner
 }
 
 // Exported lists slots whose entries were exported to one Ask.
@@ -56,6 +57,7 @@ func (b *Barrier) Release(q Request) (Answer, []Ask) {
 		return Answer{Agreed: true}, b.remind(q.From.ID)
 	}
 	var held Set
+	guarded := false
 	for slot := range SlotsOf(q.Ranges) {
 		owner, ok := b.cur.owner(slot)
 		if !ok || owner != q.From.ID || owner == b.self.ID {
@@ -64,8 +66,9 @@ func (b *Barrier) Release(q Request) (Answer, []Ask) {
 		if p, ok := b.parked[slot]; ok && b.exportable(p) || b.slots.Serving(slot) {
 			held.Add(slot)
 		}
+		guarded = guarded || b.guardsCopies(slot, q.From)
 	}
-	if !held.Empty() && !q.Last {
+	if (guarded || !held.Empty()) && !q.Last {
 		return Answer{Ready: true}, nil
 	}
 	answer := b.agree(&q, &held)
@@ -125,7 +128,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Inventory) Answer {
 	a := Answer{Agreed: true}
 	by, room := map[uint64]*Set{}, inventoryKeys
-	var exact Set
+	var exact, seconds Set
 	for slot := range SlotsOf(q.Ranges) {
 		c, ok := b.exported[slot]
 		if !ok {
@@ -139,6 +142,9 @@ func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Invent
 		}
 		part := c.part(b.now(), &room)
 		inventory.Parts = append(inventory.Parts, part)
+		if c.second {
+			seconds.Add(slot)
+		}
 		if part.Entries == 0 {
 			continue
 		}
@@ -157,6 +163,7 @@ func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Invent
 		a.Exports = append(a.Exports, Exported{ask, by[ask].Ranges()})
 	}
 	a.InSync.Slots = exact.Ranges()
+	a.Seconds = seconds.Ranges()
 	return a
 }
 

@@ -148,6 +148,9 @@ func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 	b.roster.Cluster.Private = !was.Seeking || slices.ContainsFunc(r.Parts, isPrivate)
 	filed := reconcile.Filed{Ending: b.roster.Ending(), Until: r.Now}
 	for _, p := range r.Parts {
+		// The engine dates an unlisted change a little late, which may be after the stop. It would not be private then.
+		p.Changes.Unlisted = min(p.Changes.Unlisted, r.Now)
+
 		h := p.Refiled(&p.Changes, filed)
 		h.Restored, h.Saved = now, r.Now
 		if h.Withheld(0) == 0 { // they were served, and have become the cluster's own

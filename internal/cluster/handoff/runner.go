@@ -39,6 +39,14 @@ type RunnerOptions struct {
 	ServeUnverified bool
 	// Linked tells whether the cluster may take values from another; nil: never. It must not block.
 	Linked func() bool
+	// KeepCopies lets copies that have taken over stay, where they would fade.
+	KeepCopies bool
+	// HoldsCopies tells whether this node is to keep the copies of a slot, for an owner that claims
+	// reserves; nil: never. It must not block.
+	HoldsCopies func(owner Peer, slot uint16) bool
+	// Missed returns which changes of a slot have not reached its copies at a process; nil if that is unknown.
+	Missed func(holder uint64, slot uint16) *reconcile.Missed
+
 	Send   Sender
 	Logger *slog.Logger
 }
@@ -72,6 +80,9 @@ func NewRunner(o RunnerOptions) *Runner {
 		b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: reconcile.NewRecorder(o.Log, o.Seeded)}
 	r.b.opening, r.b.serveUnverified = r.changed.Notify, o.ServeUnverified
 	r.b.doubting, r.b.borrowing = r.rec.Doubt, r.rec.Borrow
+	r.b.keepsCopies = o.KeepCopies
+	r.b.holdsCopies = o.HoldsCopies
+	r.b.missed = o.Missed
 	if o.Linked != nil {
 		r.b.linked = o.Linked
 	}

@@ -1,5 +1,7 @@
 package handoff
 
+import "github.com/ringcache/ringcache/internal/cluster/reconcile"
+
 // Copies are those of this node.
 func (r *Runner) Copies() *Copies { return r.b.copies }
 
@@ -46,10 +48,33 @@ func (r *Runner) SealCopies(p Peer, slot uint16, born int64) {
 	r.b.SealCopies(p, slot, born)
 }
 
-// DropCopies drops the copies of slots for which keep returns false; owned says
-// that their process is the owner of the slot in the targets.
-func (r *Runner) DropCopies(keep func(slot uint16, of Peer, owned bool) bool) int {
+// DropCopies is Barrier.DropCopies.
+func (r *Runner) DropCopies(keep func(slot uint16, of Peer) bool) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.b.DropCopies(func(slot uint16, of Peer) bool { return keep(slot, of, r.b.Owns(of, slot)) })
+	return r.b.DropCopies(keep)
+}
+
+// DisplaceCopies is Barrier.DisplaceCopies.
+func (r *Runner) DisplaceCopies(belongHere func(slot uint16) bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.b.DisplaceCopies(belongHere)
+}
+
+// ClaimReserve is Barrier.ClaimReserve.
+func (r *Runner) ClaimReserve(p Peer, slot uint16, second bool, outdated reconcile.Filter) (why string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	return r.b.ClaimReserve(p, slot, second, outdated)
+}
+
+// SettleReserve is Barrier.SettleReserve.
+func (r *Runner) SettleReserve(p Peer, slot uint16, foreign reconcile.Filter) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.b.SettleReserve(p, slot, foreign)
 }

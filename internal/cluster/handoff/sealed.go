@@ -8,8 +8,8 @@ import (
 
 // Sealed copies (see package reconcile) take over like any others. Their process is usually back in a
 // moment, and then they give way to its warm file and need no transfer. The seal is used only when they
-// would begin to fade, or when the change log cannot tell them from new writes any more. It stays on this
-// node, so the copies of a slot that moves before then do fade.
+// would begin to fade, when the change log cannot tell them from new writes any more, or when one may have a new TTL.
+// It stays on this node, so the copies of a slot that moves before then do fade.
 
 // seal is a process's word that the copies of a slot have all of its changes.
 type seal struct {
@@ -37,7 +37,7 @@ func (b *Barrier) Sealable() map[uint16]int64 {
 
 // SealCopies takes the word of p that the copies of a slot have all of its changes.
 func (b *Barrier) SealCopies(p Peer, slot uint16, born int64) {
-	if of, ok := b.copies.Of(slot); ok && of == p {
+	if of, ok := b.copies.Of(slot); ok && of == p && !b.copies.Reserve(slot) {
 		b.seals[slot] = seal{p.Process(), born}
 	}
 }

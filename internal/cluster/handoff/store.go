@@ -37,11 +37,15 @@ type Slots interface {
 
 	// Withhold is engine.Withhold.
 	Withhold(slot uint16, since int64)
+	// Doubt is engine.Doubt.
+	Doubt(slot uint16, before int64)
 
 	// Export lets the process c.Peer take the entries of a slot that is not served; zero: nobody.
 	Export(slot uint16, c Export)
 	// Lend is Export for entries that stay here when they are taken.
 	Lend(slot uint16, c Export)
+	// Retain is Lend for entries that stay as copies, also those that the taker says it has.
+	Retain(slot uint16, c Export)
 	LastGiven(to Peer) time.Time
 	// Import lets the slot take entries from another process, after those that it takes from already.
 	Import(slot uint16, in Import)
@@ -65,6 +69,7 @@ type Import struct {
 	// Afresh says that the slot has been elsewhere, so that a window which is still open ends.
 	Afresh bool
 	Lent   bool // the source keeps what finds no room here
+	Sole   bool // the slot holds nothing but the source's entries, and what clients make of them
 	Legacy bool // the source cannot repeat a batch
 }
 

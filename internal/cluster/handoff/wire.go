@@ -22,7 +22,7 @@ import (
 //
 //	-RCNOTYET <why>
 //	+READY
-//	OK [<served>] [CEDED 0 <ask> <ranges> ...] [SEALED <ranges> <slot>:<key in base64> ...]
+//	OK [<served>] [CEDED 0 <ask> <ranges> ...] [SECOND <ranges>] [SEALED <ranges> <slot>:<key in base64> ...]
 //
 // SEALED carries InSync, which is not the seal of sealed.go. With REPORT, an agreement is an array of the OK and a reconcile.Inventory.
 
@@ -116,6 +116,9 @@ func (a *Answer) text() string {
 	for _, o := range a.Exports {
 		words = append(words, strconv.FormatUint(o.Ask, 10), FormatRanges(o.Ranges))
 	}
+	if len(a.Seconds) > 0 {
+		words = append(words, "SECOND", FormatRanges(a.Seconds))
+	}
 	if len(a.InSync.Slots) > 0 {
 		words = append(words, "SEALED", FormatRanges(a.InSync.Slots))
 	}
@@ -156,6 +159,9 @@ func ParseAnswer(v resp.Value) (a Answer, err error) {
 			break
 		}
 		a.Exports = append(a.Exports, Exported{ask, ranges(words[i+1])})
+	}
+	if i := slices.Index(words, "SECOND"); i > 0 && i+1 < len(words) {
+		a.Seconds = ranges(words[i+1])
 	}
 	if i := slices.Index(words, "SEALED"); i > 0 && i+1 < len(words) {
 		a.InSync = parseInSync(ranges(words[i+1]), words[i+2:])

@@ -48,9 +48,7 @@ func judge(now int64, branches []Branch, i int, covered func(Term) bool) (f Resu
 			}
 		case g.Mixed && !slices.ContainsFunc(branches, incomplete):
 		default:
-			f.keepOnly(b, 1, false)
-			f.Copies = true
-			f.Rules.add(RuleCopiesYield)
+			f.yieldCopies(b, g, branches)
 		}
 	}
 	if !f.Drop && b.mayHaveOldTwinValues(branches) {

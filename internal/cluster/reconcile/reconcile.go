@@ -39,7 +39,7 @@ func Final(process uint64) Term { return Term{process, math.MaxUint64} }
 type Gap struct {
 	Holder Term  // who vanished with them; zero: nobody has a list of them
 	At     int64 // entries that were written later are not concerned
-	Due    int64 // when the others must be gone; 0: there are none
+	Due    int64 // when the others must be gone; 0: there are none, or they are copies that stay
 	Copied bool  // those are copies of the holder's entries
 	Mixed  bool  // and older entries from another branch have joined them
 	// Successor is the first process that has held the branch since; 0: none has passed it on yet.
@@ -110,6 +110,8 @@ type Branch struct {
 	OvertakenIn []engine.DBFlush
 	// Linked says that the merging node's cluster may have a twin, whose values are in no change log.
 	Linked bool
+	// Missed is for copies of the merging process's own entries; nil if it cannot tell what they lack.
+	Missed *Missed
 }
 
 // Unknown is a branch of a process whose release keeps no change log.
@@ -236,7 +238,7 @@ func (h *History) gapOf(process uint64) int {
 	return slices.IndexFunc(h.Gaps, func(g Gap) bool { return g.Holder.Process == process })
 }
 
-// With returns h with one more gap. Gaps of one holder become one.
+// With returns h with one more gap. Gaps of one holder become one, and so do the standstills of one node.
 func (h History) With(g Gap) History { return h.adding(g).bounded() }
 
 // adding is With, but for the bound.
@@ -244,11 +246,18 @@ func (h History) adding(g Gap) History {
 	h.Gaps = slices.Clone(h.Gaps)
 	if i := h.gapOf(g.Holder.Process); i >= 0 && g.Holder.Process != 0 {
 		h.Gaps[i] = g.join(h.Gaps[i])
+	} else if i := slices.IndexFunc(h.Gaps, g.stoodStillLike); i >= 0 {
+		g.Since = min(g.Since, h.Gaps[i].Since)
+		h.Gaps[i] = g.join(h.Gaps[i])
 	} else {
 		h.Gaps = append(h.Gaps, g)
 	}
 	return h
 }
+
+// stoodStillLike tells whether both gaps are standstills of one node. Whoever confirms the first confirms them all,
+// while too many of them would become a gap that nobody can close.
+func (g Gap) stoodStillLike(o Gap) bool { return g.Since != 0 && o.Since != 0 && g.Node == o.Node }
 
 // bounded returns h with no more than maxGaps. The oldest are forgotten, since a later one puts in doubt
 // all that they would. One for which entries are to fade joins the next.
@@ -262,6 +271,8 @@ func (h History) bounded() History {
 		if oldest := h.Gaps[0]; oldest.Due != 0 {
 			both := oldest.join(h.Gaps[1])
 			h.Gaps[1] = Gap{At: both.At, Due: both.Due, Withheld: both.Withheld}
+		} else if oldest.kept() {
+			h.forgetBirth()
 		}
 		h.Gaps = h.Gaps[1:]
 	}

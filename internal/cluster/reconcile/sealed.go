@@ -8,7 +8,9 @@ import "slices"
 // Sealable tells whether copies of a branch need nothing of h but its birth, and returns that.
 func (h *History) Sealable(now int64) (born int64, ok bool) {
 	// A gap after the birth is that of earlier sealed copies. Only it tells that their original precedes them.
-	needed := func(g Gap) bool { return g.Due != 0 || g.At > h.Born+clearlyLater }
+	needed := func(g Gap) bool {
+		return g.Due != 0 || g.Copied || (g.At > h.Born+clearlyLater && now-g.At < KeptFor)
+	}
 	if h.Unverified.Due != 0 || len(h.Given) > 0 || h.Brought.ID != 0 || slices.ContainsFunc(h.Gaps, needed) {
 		return 0, false
 	}

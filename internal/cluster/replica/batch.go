@@ -50,10 +50,11 @@ func (t *target) build() (b *Batch, upTo uint64, wait time.Duration) {
 	t.paged.sent = t.paged.sent[:0]
 	t.seen.reset()
 	t.changes(w)
+	settling := t.settleClaims(w)
 	t.open(w)
 	w.filling = true
 	t.listSample(w)
-	wait = t.listHeat(w)
+	wait = min(settling, t.listHeat(w))
 	if len(b.list) > 0 {
 		b.add(recordList, 0, 0, b.list)
 	}
@@ -67,6 +68,7 @@ func (t *target) build() (b *Batch, upTo uint64, wait time.Duration) {
 	upTo = t.queued - uint64(len(t.queue))
 	if b.Len() == 0 {
 		w.skipped = w.skipped || len(t.fill.done) > 0 || t.partial.Len() > 0
+		t.noteMissed()
 		t.acked, t.oldest, t.flight = upTo, 0, t.flight[:0]
 		t.filledUp()
 		if len(t.again) > 0 {
@@ -142,6 +144,10 @@ func (w *writer) key(slot uint16, key []byte, reason why) bool {
 		tx = w.t.s.eng.LockAny(slot)
 	}
 	it, found := tx.Peek(tx.SelectName(key))
+	if !found && w.t.claims.slots.Has(slot) && tx.Untouched(tx.SelectName(key)) { // it has yet to come from there
+		tx.Unlock()
+		return true
+	}
 	var value []byte
 	ttl := int64(0)
 	if found {
@@ -252,7 +258,8 @@ func (t *target) open(w *writer) {
 		t.begin = append(t.begin, t.again...)
 		t.again = nil
 	}
-	for n := 0; len(t.begin) > 0 && n < opened && w.b.Len() < MaxRecords; {
+	limit := w.bytes + copyBytes
+	for n := 0; len(t.begin) > 0 && n < opened && w.bytes < limit && w.b.Len() < MaxRecords; {
 		slot := t.begin[0]
 		t.begin = t.begin[1:]
 		if t.slots[slot] != copyWaits {
@@ -264,7 +271,9 @@ func (t *target) open(w *writer) {
 		if t.seconds.Has(slot) {
 			kind = resetSecond
 		}
-		w.b.add(recordReset, slot, kind)
+		if !t.claim(w, slot, kind) {
+			w.b.add(recordReset, slot, kind)
+		}
 		n++
 	}
 	if len(t.begin) == 0 {

@@ -30,6 +30,10 @@ const (
 	recordList  = 'L' // a keyList; one at most
 	recordCount = 'N' // asks for a KeyCount, with a bitmap of the slots of which it is the first holder
 	recordUsage = 'U' // the last record: for each record with a value, a why and an engine.Heat
+
+	// Likewise. Each has a slot and a list of fingerprints: reserve.go.
+	recordClaim  = 'K' // a recordReset that keeps the slot's reserve, but for these keys
+	recordSettle = 'O' // the slot has only these keys, and its reserve becomes ordinary copies
 )
 
 // usageBytes is what a value has in a recordUsage.
@@ -145,6 +149,8 @@ func (b *Batch) records(fn func(r record)) error {
 		switch r.kind {
 		case recordList:
 			wellFormed = wellFormed && keyList(r.key).each(func(uint16, listedKey) {})
+		case recordClaim, recordSettle:
+			wellFormed = wellFormed && len(r.key)%fingerprintBytes == 0 && len(r.key) <= maxFingerprints*fingerprintBytes
 		case recordCount:
 			wellFormed = wellFormed && len(r.key) == slotBitmapBytes
 		}
@@ -176,7 +182,7 @@ func (b *Batch) each(fn func(r record)) bool {
 			n = 3
 		case recordSet:
 			n = 2
-		case recordDelete, recordDrop, recordHeat, recordList, recordCount:
+		case recordDelete, recordDrop, recordHeat, recordList, recordCount, recordClaim, recordSettle:
 			n = 1
 		case recordReset, recordEnd, recordClear, recordSeal:
 		default:

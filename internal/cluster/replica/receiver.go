@@ -124,7 +124,7 @@ func (v *Receiver) Receive(p handoff.Peer, b *Batch) (Ack, error) {
 		in.peer, in.stream, in.number, in.bestAt = p, b.Stream, 0, 0
 		in.evictions, _ = v.eng.EvictedReplicas()
 		// What the streams before have left is not kept up to date any more.
-		v.run.DropCopies(func(_ uint16, of handoff.Peer, _ bool) bool { return of != p })
+		v.run.DropCopies(func(slot uint16, of handoff.Peer) bool { return of != p || v.run.Copies().Unclaimed(slot) })
 	}
 	switch b.Number {
 	case in.number:
@@ -174,6 +174,14 @@ func (v *Receiver) take(p handoff.Peer, b *Batch, late int64) (t Ack, err error)
 				v.run.EndCopies(p, r.slot)
 				refused.Add(r.slot)
 			}
+		case recordClaim:
+			store()
+			if !v.takeClaim(p, &r) {
+				refused.Add(r.slot)
+			}
+		case recordSettle:
+			store()
+			v.takeSettlement(p, &r)
 		case recordEnd:
 			store()
 			v.run.EndCopies(p, r.slot)
@@ -273,7 +281,7 @@ func (v *Receiver) put(r *record, late int64) (stored bool) {
 // included: the senders hear of it and send them again.
 func (v *Receiver) dropFlushed() {
 	if n := v.eng.Flushes(); v.flushes.Swap(n) != n {
-		v.run.DropCopies(func(uint16, handoff.Peer, bool) bool { return false })
+		v.run.DropCopies(func(uint16, handoff.Peer) bool { return false })
 	}
 }
 

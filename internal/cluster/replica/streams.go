@@ -42,6 +42,8 @@ const (
 // StreamOptions configure Streams.
 type StreamOptions struct {
 	Engine *engine.Engine
+	// Origins lets copies begin from a reserve; nil: they never do.
+	Origins Origins
 	// Send hands a Batch to a receiver and returns its answer; a *GapError says
 	// that the stream has to begin anew. addr is that of the last Plan, and b is borrowed.
 	Send func(ctx context.Context, to handoff.Peer, addr string, b *Batch) (Ack, error)
@@ -93,6 +95,8 @@ type Streams struct {
 	passed  uint64          // those that were made
 	moved   await.Broadcast // notified at each acknowledgement and pass
 	closed  bool
+
+	missed missedChanges
 
 	resyncs, lost atomic.Uint64
 	reports       atomic.Uint64 // of writes that were not stored
@@ -173,7 +177,7 @@ func (s *Streams) Plan(targets []Target, want int, to func(slot uint16, room []i
 	s.plan.Store(next)
 	for p, t := range s.targets {
 		if wanted[p] == nil {
-			t.cancel() // its copies there are dropped by the receiver's own View
+			t.abandon() // its copies there are dropped by the receiver's own View
 			delete(s.targets, p)
 			continue
 		}
@@ -218,6 +222,7 @@ func (s *Streams) beginFeeds() bool {
 	// Storing a copy of another node is a change too, and must not wake the reader. It would drop
 	// the same changes, by the plan of a moment later.
 	for _, f := range feeds {
+		f.ForReserves()
 		f.Only(func(slot uint16) bool { return s.plan.Load().some.Has(slot) })
 	}
 	s.feeds = feeds
@@ -298,12 +303,13 @@ func (s *Streams) readFeed(shard int, f *engine.Feed, events []engine.Event) []e
 		for i := range events {
 			ev := &events[i]
 			if ev.Kind == engine.EventFlush || ev.Kind == engine.EventFlushDB {
-				s.eachSlot(shard, p, func(slot uint16, t *target) { t.push(recordClear, slot, ev.Key, now) })
+				s.eachSlot(shard, p, func(slot uint16, t *target) { t.push(change{kind: recordClear, slot: slot, key: ev.Key, at: now}) })
 				continue
 			}
+			sameValue := ev.Kind == engine.EventTTL || ev.Kind == engine.EventEvict
 			for _, t := range p.slots[ev.Slot] {
 				if t != nil {
-					t.push(recordSet, ev.Slot, ev.Key, now)
+					t.push(change{kind: recordSet, sameValue: sameValue, slot: ev.Slot, key: ev.Key, at: now})
 				}
 			}
 		}

@@ -56,6 +56,7 @@ type target struct {
 	fill           fill
 	heat           heatPass
 	census         census
+	claims         claims
 	seen           seenKeys
 	resending      resending
 	paged          pagedCopies
@@ -66,7 +67,8 @@ type target struct {
 	slots   [handoff.MaxSlots]slotCopy
 	counts  [copyFull + 1]int // of slots in each state but copyNone
 	seconds handoff.Set       // of which somebody else has the first copies
-	partial handoff.Set       // of which a collection is still being sent
+	partial handoff.Set       // of which a collection is still being sent, or whose claim is not settled
+	ending  bool              // copies have ended since noteMissed
 	behind  handoff.Set       // whose copies have missed changes, until the receiver has dropped them
 	begin   []uint16          // slots that wait, in the order in which they are begun
 	again   []uint16          // slots that were refused
@@ -92,10 +94,11 @@ type target struct {
 
 // change is a key that has changed, or what happened to a slot.
 type change struct {
-	kind byte // recordSet: look at the key
-	slot uint16
-	at   int64
-	key  []byte
+	kind      byte // recordSet: look at the key
+	sameValue bool // only its deadline has changed, or it was evicted
+	slot      uint16
+	at        int64
+	key       []byte
 }
 
 const changeCost = 48 // bytes of a change beside its key
@@ -128,6 +131,7 @@ func (t *target) want(w *wants) {
 			t.resyncLocked(c.slot) // it is served again, and a change was not sent
 		}
 	}
+	t.noteMissed()
 	t.late, t.seconds = nil, w.seconds
 	t.mu.Unlock()
 	t.kick.Notify()
@@ -135,6 +139,7 @@ func (t *target) want(w *wants) {
 
 // set changes the state of a slot. mu is held.
 func (t *target) set(slot uint16, to slotCopy) {
+	t.noteState(slot, t.slots[slot], to)
 	t.counts[t.slots[slot]]--
 	t.counts[to]++
 	t.slots[slot] = to
@@ -144,20 +149,25 @@ func (t *target) set(slot uint16, to slotCopy) {
 }
 
 // push queues a change of a slot that the receiver has.
-func (t *target) push(kind byte, slot uint16, key []byte, now int64) {
+func (t *target) push(c change) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.slots[slot] < copyOpening {
+	if t.slots[c.slot] < copyFills {
+		t.s.missed.add(t.peer.Process(), c)
+	}
+	if t.slots[c.slot] < copyOpening {
 		return
 	}
-	if dbkey.IsWhole(key) {
-		t.noteFlush(key, now)
+	if dbkey.IsWhole(c.key) {
+		t.noteFlush(c.key, c.at)
 	}
-	if len(t.queue) >= maxQueue || t.bytes+len(key)+changeCost > queueBytes {
-		t.resyncLocked(slot)
+	if len(t.queue) >= maxQueue || t.bytes+len(c.key)+changeCost > queueBytes {
+		t.resyncLocked(c.slot)
+		t.s.missed.add(t.peer.Process(), c)
 		return
 	}
-	t.enqueue(kind, slot, key, now)
+	t.enqueue(c.kind, c.slot, c.key, c.at)
+	t.queue[len(t.queue)-1].sameValue = c.sameValue
 }
 
 // enqueue runs under mu.
@@ -167,7 +177,7 @@ func (t *target) enqueue(kind byte, slot uint16, key []byte, now int64) {
 	}
 	n := len(t.room)
 	t.room = append(t.room, key...)
-	t.queue = append(t.queue, change{kind, slot, now, t.room[n:len(t.room):len(t.room)]})
+	t.queue = append(t.queue, change{kind: kind, slot: slot, at: now, key: t.room[n:len(t.room):len(t.room)]})
 	t.bytes += len(key) + changeCost
 	t.queued++
 }
@@ -179,6 +189,7 @@ func (t *target) resync(slot uint16) {
 	if t.slots[slot] >= copyOpening {
 		t.resyncLocked(slot)
 	}
+	t.s.missed.forget(t.holding(slot))
 }
 
 // resyncLocked runs under mu.
@@ -339,11 +350,12 @@ func (t *target) answered(b *Batch, upTo uint64, answer Ack) {
 		t.compare(answer.Held)
 	}
 	for h := b.Heads; len(h) > 0; h = h[headBytes:] {
-		if slot := uint16(h[1])<<8 | uint16(h[2]); h[0] == recordReset && t.slots[slot] == copyOpening {
+		if slot := uint16(h[1])<<8 | uint16(h[2]); (h[0] == recordReset || h[0] == recordClaim) && t.slots[slot] == copyOpening {
 			t.set(slot, copyFills)
 			t.fill.first = append(t.fill.first, slot)
 		}
 	}
+	t.noteMissed()
 	t.acked, t.oldest, t.flight = upTo, 0, t.flight[:0]
 	t.filledUp()
 	t.mu.Unlock()
@@ -359,6 +371,9 @@ func (t *target) filledUp() {
 		}
 	}
 	t.fill.done, t.partial = nil, t.paged.slots()
+	if !t.claims.slots.Empty() {
+		t.claims.slots.Each(func(slot uint16) { t.partial.Add(slot) })
+	}
 }
 
 // compare brings in line what the receiver has with what it should have. mu is
@@ -387,7 +402,8 @@ func (t *target) restart() {
 	defer t.mu.Unlock()
 	t.fill, t.paged = fill{}, pagedCopies{}
 	t.census = census{}
-	t.queue, t.bytes, t.begin, t.again, t.flight, t.late = nil, 0, nil, nil, nil, nil
+	t.begin = nil
+	t.again = nil
 	t.acked, t.oldest = t.queued, 0
 	for s := range t.slots {
 		switch {
@@ -397,4 +413,6 @@ func (t *target) restart() {
 			t.set(uint16(s), copyNone) // the receiver has lost that, too
 		}
 	}
+	t.noteMissed()
+	t.queue, t.bytes, t.flight, t.late = nil, 0, nil, nil
 }

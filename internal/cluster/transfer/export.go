@@ -188,12 +188,15 @@ func (t *Transfer) serveKeys(by handoff.Peer, forget bool, f form, args [][]byte
 		}
 	}
 	if forget {
+		stay := t.loanOf(uint16(slot), by).isReserve()
 		visit = func(tx *engine.Txn, name []byte) {
 			key := tx.SelectName(name)
 			if f >= withHeat {
 				w.Int(int64(tx.Heat(key)))
 			}
-			tx.Invalidate(key)
+			if !stay {
+				tx.Invalidate(key)
+			}
 		}
 	}
 	if forget && f == bare {
@@ -287,6 +290,9 @@ func (t *Transfer) handOver(slot uint16, to handoff.Export, f form, b *budget, w
 				tx.Invalidate(tx.SelectName(key))
 			}
 		})
+		if loan.isReserve() {
+			t.sentFromReserve(loan, keys[:looked])
+		}
 		lent := loan.advance(looked)
 		if ok && all && looked == len(keys) && !arriving && !more {
 			left = 0

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"hash/maphash"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
@@ -22,6 +23,9 @@ type loan struct {
 	ended bool     // that walk
 	keys  [][]byte // that it has met, and that were not sent yet
 	sent  int64
+
+	retained bool     // the entries are a reserve: reserve.go
+	hottest  []uint64 // of a reserve, hashes of the keys that were sent before the walk
 }
 
 // loanOf returns nil for a slot whose entries are given.
@@ -49,7 +53,11 @@ func (t *Transfer) chooseBatch(slot uint16, l *loan, b *budget, arriving bool) (
 	}
 	l.begun = true
 	for !l.ended && len(l.keys) < most {
-		l.at, l.ended = t.eng.SlotKeys(slot, l.at, most, func(key []byte) { l.keys = append(l.keys, slices.Clone(key)) })
+		l.at, l.ended = t.eng.SlotKeys(slot, l.at, most, func(key []byte) {
+			if !slices.Contains(l.hottest, maphash.Bytes(t.seed, key)) {
+				l.keys = append(l.keys, slices.Clone(key))
+			}
+		})
 	}
 	return l.keys[:min(len(l.keys), most)], l.ended && len(l.keys) <= most
 }

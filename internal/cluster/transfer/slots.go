@@ -30,6 +30,7 @@ func (t *Transfer) Evicts() bool                                  { return t.eng
 func (t *Transfer) SetServing(slot uint16, on bool)               { t.eng.SetServing(slot, on) }
 func (t *Transfer) SetReplica(slot uint16, on bool)               { t.eng.SetReplica(slot, on) }
 func (t *Transfer) Withhold(slot uint16, since int64)             { t.eng.Withhold(slot, since) }
+func (t *Transfer) Doubt(slot uint16, before int64)               { t.eng.Doubt(slot, before) }
 func (t *Transfer) Keys(slot uint16) int64                        { return t.eng.SlotStats(slot).Keys }
 func (t *Transfer) Changed(slot uint16, take bool) engine.Changes { return t.eng.Changes(slot, take) }
 func (t *Transfer) AddChanges(slot uint16, c engine.Changes)      { t.eng.AddChanges(slot, c) }
@@ -100,6 +101,7 @@ func (t *Transfer) Export(slot uint16, c handoff.Export) {
 	} else if tab := t.tables.Load(); tab != nil {
 		if old := tab.exported[slot].Swap(nil); old != nil {
 			t.endExport(old.Peer, slot)
+			t.eng.SetReserve(slot, false)
 		}
 	}
 }

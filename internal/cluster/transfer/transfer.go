@@ -14,6 +14,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"hash/maphash"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,6 +31,9 @@ import (
 
 // Options configure a Transfer.
 type Options struct {
+	// Replicated says that the node keeps copies of its slots at others.
+	Replicated bool
+
 	Engine *engine.Engine
 	Boot   uint64 // of this process
 	// Send sends a command to the Serve of another process. urgent says that a request waits.
@@ -71,6 +75,9 @@ type Transfer struct {
 	changes   uint64               // the last ID of a Change
 
 	cut map[uint16]reconcile.Gap // by slot, under mu: see CutOff
+
+	origins map[uint16]origin // by slot, under mu: reserve.go
+	seed    maphash.Seed      // for loan.hottest
 }
 
 // tables have a place per slot. They are made when the first slot moves.
@@ -82,7 +89,7 @@ type tables struct {
 // New makes a Transfer.
 func New(o Options) *Transfer {
 	t := &Transfer{o: o, eng: o.Engine, sources: map[handoff.Peer]*source{}, importers: map[handoff.Peer]*importer{},
-		queued: map[uint16][]*Window{}}
+		queued: map[uint16][]*Window{}, seed: maphash.MakeSeed()}
 	t.SetRate(o.Rate, o.Bytes)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t
@@ -132,6 +139,7 @@ func (t *Transfer) Import(slot uint16, in handoff.Import) {
 		return
 	}
 	w := &Window{Import: in, t: t, slot: slot, opened: t.eng.Now()}
+	t.noteOrigin(w)
 	if !in.Filter.IsZero() {
 		w.filters = append(w.filters, in.Filter)
 	}

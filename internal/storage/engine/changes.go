@@ -45,7 +45,7 @@ type Change struct {
 	Fingerprint uint32
 	Blind       bool // it stored a value without having read any
 	At          int64
-	Written     int64 // when a client last stored a value; 0: not that the log knows
+	Written     int64 // when a client last stored a value (but see doubt.go); 0: not that the log knows
 }
 
 // Changes is the change log of one slot. The zero value says that nothing was changed.
@@ -190,7 +190,8 @@ func (s *shard) logChange(m *mutation) {
 	}
 	c := Change{Fingerprint: fingerprintOf(m.db, m.key), At: e.now()}
 	if m.written {
-		c.Written, c.Blind = c.At, m.blind
+		c.Written = cmp.Or(m.basis, c.At)
+		c.Blind = m.blind
 	}
 	s.list(i, c)
 }

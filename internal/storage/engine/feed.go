@@ -70,6 +70,8 @@ type Feed struct {
 	next  uint64 // number of the next event
 	bytes int    // of the keys kept
 	lost  uint64 // dropped since the last Read
+
+	forReserves bool // see ForReserves
 }
 
 // SubscribeAll returns one feed per shard, with the changes from now on. Each keeps up to size

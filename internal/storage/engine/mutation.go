@@ -59,6 +59,7 @@ const (
 	toWatches
 	toObserver
 	toFeeds
+	toReserves // see Feed.ForReserves
 
 	toWatchers = toWatches | toObserver
 	toAll      = toLog | toWindow | toWatchers | toFeeds
@@ -66,11 +67,11 @@ const (
 
 // A consumer hears of a mutation if both its origin and its effect concern it.
 var (
-	audienceOfOrigin = [4]audience{byNode: toAll &^ toLog, byClient: toAll, byHandoff: toWatchers | toFeeds, byFlush: toWatches}
+	audienceOfOrigin = [4]audience{byNode: toAll &^ toLog, byClient: toAll | toReserves, byHandoff: toWatchers | toFeeds, byFlush: toWatches}
 	audienceOfEffect = [8]audience{
 		unchanged: toLog,
-		absent:    toLog | toWindow,
-		lapsed:    toLog | toWindow | toWatchers,
+		absent:    toLog | toWindow | toReserves,
+		lapsed:    toLog | toWindow | toReserves | toWatchers,
 		created:   toAll,
 		updated:   toAll,
 		removed:   toAll,
@@ -84,6 +85,7 @@ type mutation struct {
 	h          uint64
 	deadline   int64
 	now        int64 // unread until it is needed
+	basis      int64 // see Txn
 	known      loc   // where this hold has just found the record; 0: it has to be sought
 	slot       uint16
 	db         DB
@@ -173,6 +175,9 @@ func (s *shard) deliver(m *mutation, to audience) {
 		}
 	}
 	if s.windows > 0 && to&toWindow != 0 {
+		if to&toReserves != 0 {
+			s.tellReserves(m)
+		}
 		s.touch(m)
 	}
 	if s.watched != nil && to&toWatches != 0 {

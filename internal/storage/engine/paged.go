@@ -94,6 +94,7 @@ func (p *Pages) Store(typ Type, value []byte) error {
 	w.key, w.value, w.deadline, w.now, w.slot = p.key, value, p.deadline, t.now, t.slot
 	w.db, w.tag, w.typ, w.h, w.known = t.db, t.tag, typ, p.h, p.at
 	p.at = 0
+	w.basis = t.basis
 	err := t.s.put(&w)
 	t.mutated()
 	return err
@@ -291,6 +292,7 @@ func (p *Pages) report() {
 	r.hit(s.e.tick())
 	s.sets++
 	m.deadline, m.written = s.deadline(r), true
+	m.basis = t.basis
 	s.after(&m, updated)
 }
 
@@ -301,6 +303,7 @@ func (t *Txn) putPaged(key []byte, typ Type, b *body, deadline int64) error {
 	}
 	w := write{mutation: t.mutation(byClient, EventWrite, key)}
 	w.typ, w.deadline = typ, deadline
+	w.basis = t.basis
 	defer t.mutated()
 	return t.s.storeWith(&w, b, func() error { return t.s.put(&w) })
 }

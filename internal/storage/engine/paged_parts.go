@@ -358,7 +358,7 @@ func (t *Txn) applyReplicaPart(m *mutation, name string, part []byte) (*body, er
 	switch {
 	case pages.err != nil:
 		err = errPart
-	case !t.st.replica:
+	case !t.st.takesCopies():
 		err = errs.ErrNotServing
 	case !follows && h.before != 0:
 		err = ErrPartGap

@@ -74,6 +74,7 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 		if s.replicaTimes == nil {
 			s.replicaTimes = make([]replicaTimes, len(s.slots))
 		}
+		s.timesOf(slot).heated = s.e.tick()
 		s.chargeReplicas(st.bytes)
 		s.step(slot, 0, int(st.keys)+1, minTime, func(l loc, r record, _ uint64) {
 			if s.e.KeepsReplicas() {
@@ -125,7 +126,7 @@ func (t *Txn) SetReplica(key []byte, typ Type, value []byte, deadline int64) err
 }
 
 func (t *Txn) setReplica(w *write) error {
-	if !t.st.replica {
+	if !t.st.takesCopies() {
 		return errs.ErrNotServing
 	}
 	s := t.s
@@ -141,6 +142,10 @@ func (t *Txn) setReplica(w *write) error {
 	s.storingReplica = false
 	if err != nil {
 		return err
+	}
+	if !t.st.replica { // a reserve is counted when it becomes one
+		t.mutated()
+		return nil
 	}
 	if volatile {
 		t.st.replicaVols--

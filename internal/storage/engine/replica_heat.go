@@ -39,7 +39,7 @@ func (t *Txn) StoreReplica(c *Replica) error {
 	} else {
 		err = t.SetReplica(c.Key, c.Type, c.Value, c.Deadline)
 	}
-	if err != nil || c.Heat == 0 {
+	if err != nil || c.Heat == 0 || !t.st.replica {
 		return err
 	}
 
@@ -91,7 +91,7 @@ func (e *Engine) CheckReplica(k KeyHeat, wholeSlot bool, now int64) (has, wanted
 	t := e.LockAny(k.Slot)
 	defer t.Unlock()
 	if !t.st.replica {
-		return false, false
+		return t.st.reserve && t.Has(t.SelectName(k.Name)), false
 	}
 
 	t.now = now

@@ -99,6 +99,7 @@ func (t *Txn) putAnySize(key []byte, typ Type, value []byte, deadline int64) err
 	var w write
 	w.key, w.value, w.deadline, w.now, w.slot = key, value, deadline, t.now, t.slot
 	w.db, w.tag, w.typ, w.h = t.db, t.tag, typ, t.hash(key)
+	w.basis = t.basis
 	err := t.s.put(&w)
 	t.mutated()
 	return err

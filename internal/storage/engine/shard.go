@@ -84,12 +84,14 @@ type slotState struct {
 	bytes   int64                     // sum of their charges
 	winFull bool                      // the last window ended because its filter was full
 	replica bool                      // its entries are copies: replica.go
+	reserve bool                      // it takes copies without being a replica: reserve.go
 
 	losses uint16 // how often it has ceased to be served: purge.go
 
 	replicaVols int32 // of a replica slot, entries with a deadline
 
 	withheld int64 // entries that were written before are not served; 0: all are
+	doubted  int64 // entries that were written before may be out of date: doubt.go
 
 	win *window // nil = no import window is open
 }

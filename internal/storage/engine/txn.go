@@ -29,8 +29,10 @@ type Txn struct {
 	found     bool     // this hold has looked at an entry
 	special   bool     // Unlock has more to do than to unlock
 	writing   bool     // see Writing
+	edits     bool     // see Edits
 	noTouch   bool     // reads leave recency as it is
 	unaudited bool     // see Unaudited
+	basis     int64    // when the oldest entry that went into an edit was written; 0: it does not matter
 	author    uint64   // who makes the changes, for the Observer
 	editing   *body    // that has writes without a Commit
 	journal   *journal // a small one that is idle, or nil
@@ -53,6 +55,8 @@ func (t *Txn) Unlock() {
 		if t.editing != nil {
 			t.abortEdit()
 		}
+		t.edits = false
+		t.basis = 0
 		if t.span != nil {
 			t.span.release()
 			return
@@ -266,6 +270,9 @@ func (t *Txn) liveAs(h uint64, key []byte) (loc, record) {
 	}
 	if l != 0 {
 		t.found = true
+		if t.edits && t.st.doubted != 0 {
+			t.noteBasis(key)
+		}
 	} else if t.writing {
 		t.missed(key)
 	}

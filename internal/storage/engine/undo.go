@@ -21,7 +21,7 @@ const (
 	reserveBelow = 64 << 20
 	reserveFor   = 16 << 20
 
-	savedBytes = 88       // of a saved, with its share of the index and of spare capacity
+	savedBytes = 104      // of a saved, with its share of the index and of spare capacity
 	undoChunk  = 16 << 10 // keys and small values are copied to buffers of this size
 	undoKeep   = 64       // an idle log keeps its lists if they are no longer
 )

@@ -20,6 +20,7 @@ type Outlet interface {
 
 // untold is what a saved key's changes have collapsed into.
 type untold struct {
+	basis      int64     // see mutation
 	to         audience  // of all its mutations
 	event      EventKind // for watchers and feeds; 0: none
 	written    bool      // see mutation
@@ -101,6 +102,10 @@ func (u *Undo) holdMutation(m *mutation, to audience) (now audience) {
 	}
 	k.to |= to
 	if to&toLog != 0 {
+		// The log has not heard of an earlier write of this hold, so it dates an edit of that too early.
+		if m.written && (!k.written || m.basis == 0) {
+			k.basis = m.basis
+		}
 		k.written, k.blind = k.written || m.written, m.blind
 	}
 	if to&toWatchers == 0 {
@@ -244,6 +249,7 @@ func (u *Undo) present(k *saved) (*shard, loc, record) {
 func (u *Undo) deliver(k *saved, to audience, event EventKind, deadline int64) {
 	s, _ := u.e.at(k.slot)
 	m := mutation{key: k.key(), h: k.hash, deadline: deadline, slot: k.slot, db: k.db, event: event, written: k.written, blind: k.blind}
+	m.basis = k.basis
 	s.deliver(&m, to&k.to)
 }
 
@@ -272,7 +278,7 @@ func (u *Undo) tellChange(k *saved) {
 			u.tellEdit(k, heldEdit{kind: EditWrite, deadline: s.deadline(r)})
 		}
 	}
-	u.deliver(k, toLog|toWindow, 0, 0)
+	u.deliver(k, toLog|toWindow|toReserves, 0, 0)
 	if k.readBefore {
 		u.outlet.Read(k.key())
 	}

@@ -109,6 +109,7 @@ func Run(c *Call) {
 	}
 	if c.Tx != nil && !c.Cmd.Flags.Has(command.ReadOnly) && c.Cmd.Subs == nil && (c.Cmd.FirstKey > 0 || c.Cmd.HasKeys(c.Args)) {
 		c.Tx.Writing()
+		c.Tx.Edits(!overwrites[c.Cmd.ID])
 	}
 	if IsEval(c.Cmd.ID) {
 		eval(c)

@@ -360,13 +360,14 @@ func TestRestartWithCopies(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		die(s, "b") // at once: nothing of it was copied
+		pass(500 * time.Millisecond) // the changes travel, while the refill goes on
+		die(s, "b")
 		s.Settled(everySlot()...)
 		for slot := range slots {
 			if e, _, ok := lookUp(t, s, slot, "gone"); ok {
 				t.Fatalf("slot %d: gone is %+v", slot, e)
 			}
-			if e, _, ok := lookUp(t, s, slot, "k"); ok && e.value != "new" {
+			if e, _, ok := lookUp(t, s, slot, "k"); !ok || e.value != "new" {
 				t.Fatalf("slot %d: k is %+v", slot, e)
 			}
 		}

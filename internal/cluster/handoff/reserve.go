@@ -1,0 +1,144 @@
+package handoff
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+// A node that joins takes each slot from the very member that is to keep its copies. If that member gave its
+// entries away and got copies only afterwards, they would exist once for as long as the refill takes, on the
+// node that is most likely to crash. So it keeps them as a reserve:
+//
+//	it agrees                the entries stay while they are fetched; the reserve is unclaimed
+//	the owner claims it      what has changed meanwhile goes, and from now on every change arrives
+//	the owner has them all   what the owner lacks goes, and the rest are ordinary copies
+//
+// A reserve takes over like any copies. But it answers no read, and is never sealed or in sync, so it can yield an
+// old value only after a crash. Package replica has the owner's side.
+
+// claimWithin is how long a reserve waits for its owner. Meanwhile it hears of no change.
+const claimWithin = time.Minute
+
+// Reserve tells whether the copies of a slot may have entries that their owner has not.
+func (c *Copies) Reserve(slot uint16) bool { return c.tags[slot%MaxSlots].Load()&reserveCopy != 0 }
+
+// Unclaimed tells whether they are a reserve that no stream feeds.
+func (c *Copies) Unclaimed(slot uint16) bool { return c.tags[slot%MaxSlots].Load()&unclaimedCopy != 0 }
+
+// reserves tells whether the entries of a parked branch become a reserve when they are exported. They
+// must be all that the slot holds, and no side of a split.
+func (b *Barrier) reserves(slot uint16, q *Request) bool {
+	p := b.parked[slot]
+	sound := (p.live || p.copies) && b.fading[slot].withheld == 0 && b.slots.Taking(slot).Ask == 0
+	if !sound || b.keeping || q.Legacy || b.holdsCopies == nil {
+		return false
+	}
+
+	return !b.wasApart(q.From) && b.holdsCopies(q.From, slot)
+}
+
+// reserve makes the entries of a slot an unclaimed reserve of a process.
+func (b *Barrier) reserve(slot uint16, of Peer, flags uint32) {
+	tag := b.copies.tagFor(of)
+	if tag == 0 {
+		return
+	}
+
+	if b.reserved == nil {
+		b.reserved = map[uint16]time.Time{}
+	}
+	b.reserved[slot] = b.now()
+
+	delete(b.inSync, slot)
+	delete(b.seals, slot)
+	b.copies.change(slot, tag|flags|reserveCopy|unclaimedCopy, func() {})
+}
+
+// ClaimReserve is AcceptCopies for an owner that has taken the slot from this node. outdated names what has
+// changed since. Without a reserve the copies begin from nothing.
+func (b *Barrier) ClaimReserve(p Peer, slot uint16, second bool, outdated reconcile.Filter) string {
+	of, ok := b.copies.Of(slot)
+	if !ok || of != p || !b.copies.Reserve(slot) {
+		return b.AcceptCopies(p, slot, second)
+	}
+
+	if why := b.refusesCopies(p, slot); why != "" {
+		return why
+	}
+
+	tag := b.copies.tagFor(p) | reserveCopy
+	if second {
+		tag |= secondCopy
+	}
+	b.copies.change(slot, tag, func() { b.slots.Remove(slot, outdated, Redundant) })
+
+	return ""
+}
+
+// SettleReserve makes a reserve ordinary copies. Its owner has fetched all that it wants, and foreign
+// rejects the keys that it does not have.
+func (b *Barrier) SettleReserve(p Peer, slot uint16, foreign reconcile.Filter) {
+	of, ok := b.copies.Of(slot)
+	if !ok || of != p || !b.copies.Reserve(slot) || b.copies.Unclaimed(slot) {
+		return
+	}
+
+	b.dropExported(slot)
+	delete(b.reserved, slot)
+
+	tag := b.copies.tags[slot].Load() &^ reserveCopy
+	b.copies.change(slot, tag, func() { b.slots.Remove(slot, foreign, Redundant) })
+}
+
+// spareReserve ends the export of entries that are a reserve, and reports whether they are one. Until now they
+// were not marked as copies, which a full node evicts first.
+func (b *Barrier) spareReserve(c *exportedSlot) bool {
+	if !b.copies.Reserve(c.Slot) {
+		return false
+	}
+
+	b.slots.Export(c.Slot, Export{})
+	b.slots.SetReplica(c.Slot, true)
+	c.Entries = 0
+	c.Remainders = nil
+
+	return true
+}
+
+// expireReserves drops those that no owner has claimed in time.
+func (b *Barrier) expireReserves() {
+	for slot, since := range b.reserved {
+		if b.copies.Unclaimed(slot) && b.now().Sub(since) >= claimWithin && !b.holders.suspects {
+			b.dropCopies(slot)
+		}
+	}
+}
+
+// promoteReserve prepares a reserve for taking over as the branch with history h, and returns that history.
+func (b *Barrier) promoteReserve(slot uint16, h reconcile.History) reconcile.History {
+	// The owner could not name the keys of a prefix that it had not fetched yet.
+	purges := engine.Changes{Purges: b.slots.RecentPurges(nil)}
+	b.slots.Remove(slot, reconcile.Filter{}.PurgedSince(b.reserved[slot].UnixMilli(), purges), Redundant)
+
+	c, exported := b.exported[slot]
+	if !exported || !b.copies.Unclaimed(slot) {
+		return h
+	}
+
+	// The owner may never have heard of the branch, and may return with older entries. So its past stays on
+	// record. Its writes do not count as later than the owner's, which may have served the slot after all.
+	changes := c.Changes
+	changes.Keys = slices.Clone(changes.Keys)
+	for i, k := range changes.Keys {
+		changes.Keys[i] = engine.Change{Fingerprint: k.Fingerprint, At: k.At}
+	}
+	b.slots.AddChanges(slot, changes)
+
+	past := c.With(h.Gaps[0])
+	past.Born = h.Born
+
+	return past
+}

@@ -1,0 +1,88 @@
+package handoff
+
+import "slices"
+
+// When an owner and the holder of its first copies are lost together, as with a zone, the second copies
+// are all that is left. Their holder cannot know that, so it always offers them, and the new owner chooses.
+// It takes one set only: a key that just one of them has may have been deleted.
+
+// chooseCopies leaves the entries of one holder in the reports about a slot, and drops the copies here if
+// they are not those.
+func (b *Barrier) chooseCopies(slot uint16, parts []reported) []reported {
+	isSecond := func(r reported) bool { return r.second }
+	isFirst := func(r reported) bool { return !r.second && r.from.Ask != 0 && isUnserved(&r.Branch) }
+
+	of, here := b.copies.Of(slot)
+	here = here && !b.alive(of)
+	first := slices.ContainsFunc(parts, isFirst)
+	if here && first && b.copies.second(slot) {
+		b.dropCopies(slot)
+	}
+
+	if !slices.ContainsFunc(parts, isSecond) {
+		return parts
+	}
+
+	chosen := Export{}
+	taken := b.history[slot] != nil && b.history[slot].HasCopies()
+	if !first && !here && !taken {
+		chosen = largestSecond(parts)
+	}
+
+	return slices.DeleteFunc(slices.Clone(parts), func(r reported) bool {
+		spare := r.second && r.from != chosen
+		if spare {
+			b.slots.Decline(slot, r.from)
+		}
+
+		return spare
+	})
+}
+
+func largestSecond(parts []reported) (from Export) {
+	most := int64(0)
+	for _, r := range parts {
+		if r.second && r.Entries > most {
+			from = r.from
+			most = r.Entries
+		}
+	}
+
+	return from
+}
+
+// guardsCopies tells whether agreeing to an asker would end the copies of a member. That member may be dead
+// without anybody knowing yet, so they are kept until the last Ask shows that it has answered.
+func (b *Barrier) guardsCopies(slot uint16, asker Peer) bool {
+	of, ok := b.copies.Of(slot)
+
+	return ok && of.ID != asker.ID && b.alive(of)
+}
+
+// DisplaceCopies is for copies whose owner, by a new View, keeps them at other members. They usually go.
+// But the deaths of a zone are noticed one by one, and an owner that is dead too sends no new ones. So for a
+// while after a member has vanished they become a reserve, which a living owner ends.
+func (b *Barrier) DisplaceCopies(belongHere func(slot uint16) bool) {
+	afterLoss := b.now().Sub(b.lostMember) < settleAfter
+
+	for slot := range uint16(len(b.history)) {
+		of, ok := b.copies.sender(slot)
+		if !ok || !b.Owns(of, slot) || b.copies.Unclaimed(slot) || belongHere(slot) {
+			continue
+		}
+
+		if afterLoss && !b.copies.CrowdedOut(slot) {
+			b.reserve(slot, of, secondCopy)
+		} else {
+			b.dropCopies(slot)
+		}
+	}
+}
+
+// noteLostMembers notes whether new targets lack a member that was not leaving.
+func (b *Barrier) noteLostMembers(next *Targets) {
+	vanished := func(m Peer) bool { return next.index(m.ID) < 0 && !b.cur.leaves(m.ID) }
+	if b.cur != nil && slices.ContainsFunc(b.cur.Members, vanished) {
+		b.lostMember = b.now()
+	}
+}

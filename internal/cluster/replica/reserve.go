@@ -1,0 +1,150 @@
+package replica
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+// The node from which a slot was taken may have kept its entries as a reserve (handoff/reserve.go). Its copies
+// then begin with a claim in place of a reset, and count as complete once they are settled.
+
+const (
+	// settleEvery is how often the claimed slots are searched for those whose import is over.
+	settleEvery = 100 * time.Millisecond
+	// maxFingerprints bounds the keys of a claim and of a settlement. A slot with more is copied from nothing.
+	maxFingerprints  = 1 << 16
+	fingerprintBytes = 4
+)
+
+// Origins knows where the entries of served slots have come from; transfer.Transfer has the methods' meanings.
+type Origins interface {
+	TakenFrom(slot uint16, giver handoff.Peer) (taken, complete bool)
+	ChangedSinceTaken(slot uint16) (fingerprints []uint32, known bool)
+	ForgetOrigin(slot uint16)
+}
+
+// claims are the slots of one receiver that are claimed and not settled yet.
+type claims struct {
+	slots handoff.Set
+	next  int64 // ms: when they are looked at again
+}
+
+// claim begins the copies of a slot from the receiver's reserve; false if they must begin from nothing.
+// The slot's changes are being queued already, so the change log has all that the queue lacks.
+func (t *target) claim(w *writer, slot uint16, kind int64) bool {
+	t.claims.slots.Remove(slot)
+
+	origins := t.s.o.Origins
+	if origins == nil || !t.measures.Load() {
+		return false
+	}
+	if taken, _ := origins.TakenFrom(slot, t.peer); !taken {
+		return false
+	}
+	changed, known := origins.ChangedSinceTaken(slot)
+	if !known || len(changed) > maxFingerprints {
+		return false
+	}
+
+	var list []byte
+	for _, fingerprint := range changed {
+		list = binary.BigEndian.AppendUint32(list, fingerprint)
+	}
+	w.b.add(recordClaim, slot, kind, list)
+	w.bytes += len(list)
+	t.claims.slots.Add(slot)
+
+	return true
+}
+
+// settleClaims adds the settlements that are due, and returns when to look again.
+func (t *target) settleClaims(w *writer) time.Duration {
+	if t.claims.slots.Empty() {
+		return heartbeatEvery
+	}
+	now := t.s.eng.Now()
+	if now < t.claims.next {
+		return settleEvery
+	}
+
+	claimed := t.claims.slots
+	claimed.Each(func(slot uint16) {
+		if w.room() && t.settle(w, slot) {
+			t.claims.slots.Remove(slot)
+		}
+	})
+	if w.room() {
+		t.claims.next = now + settleEvery.Milliseconds()
+	}
+
+	return settleEvery
+}
+
+// settle names the keys of a claimed slot once they have all arrived, and reports whether the claim is over.
+func (t *target) settle(w *writer, slot uint16) (over bool) {
+	t.mu.Lock()
+	state := t.slots[slot]
+	t.mu.Unlock()
+
+	origins := t.s.o.Origins
+	taken, complete := origins.TakenFrom(slot, t.peer)
+	switch {
+	case state < copyOpening:
+		return true
+	case t.s.final.Load(), taken && (!complete || state != copyFull):
+		return false
+	}
+
+	origins.ForgetOrigin(slot)
+	if !taken || t.s.eng.SlotStats(slot).Keys > maxFingerprints {
+		t.resync(slot)
+		return true
+	}
+
+	var list []byte
+	add := func(name []byte) { list = binary.BigEndian.AppendUint32(list, engine.Fingerprint(name)) }
+	at := uint64(0)
+	for done := false; !done; {
+		at, done = t.s.eng.SlotKeys(slot, at, restKeys, add)
+	}
+	w.b.add(recordSettle, slot, 0, list)
+	w.bytes += len(list)
+	w.n++
+	t.heat.due = true
+
+	return true
+}
+
+// takeClaim carries out a recordClaim, and reports whether copies of its slot are kept.
+func (v *Receiver) takeClaim(p handoff.Peer, r *record) bool {
+	outdated := reconcile.Filter{Changed: fingerprintsOf(r.key)}
+	if v.run.ClaimReserve(p, r.slot, r.ttl == resetSecond, outdated) == "" {
+		return true
+	}
+
+	// The Views may not agree yet, and the claim will come again. But copies that were fed are not any more.
+	if !v.run.Copies().Unclaimed(r.slot) {
+		v.run.EndCopies(p, r.slot)
+	}
+
+	return false
+}
+
+// takeSettlement carries out a recordSettle.
+func (v *Receiver) takeSettlement(p handoff.Peer, r *record) {
+	v.run.SettleReserve(p, r.slot, reconcile.Filter{Only: fingerprintsOf(r.key)})
+}
+
+func fingerprintsOf(list []byte) map[uint32]bool {
+	set := make(map[uint32]bool, len(list)/fingerprintBytes)
+	for one := range slices.Chunk(list, fingerprintBytes) {
+		set[binary.BigEndian.Uint32(one)] = true
+	}
+
+	return set
+}

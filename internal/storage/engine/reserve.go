@@ -1,0 +1,37 @@
+package engine
+
+// SetReserve marks a slot whose entries another node is fetching, and which stay here as that node's copies.
+// It takes copies like a replica slot. But some of its entries exist nowhere else yet, so they are evicted
+// like those that are served.
+func (e *Engine) SetReserve(slot uint16, on bool) {
+	s, st := e.at(slot)
+	s.mu.Lock()
+	defer s.unlock()
+
+	st.reserve = on
+}
+
+func (st *slotState) takesCopies() bool { return st.replica || st.reserve }
+
+// ForReserves makes the feed also report a client's removal of a key that an import window had yet to bring.
+// No entry goes here then, but a reserve still has one.
+func (f *Feed) ForReserves() {
+	f.s.mu.Lock()
+	defer f.s.unlock()
+
+	f.forReserves = true
+}
+
+// tellReserves is the consumer behind toReserves.
+func (s *shard) tellReserves(m *mutation) {
+	if s.slot(m.slot).win == nil {
+		return
+	}
+
+	for _, f := range s.feeds {
+		if f.forReserves && (f.only == nil || f.only(m.slot)) {
+			f.push(&mutation{key: m.key, slot: m.slot, db: m.db, event: EventDelete})
+			s.pending = true
+		}
+	}
+}
