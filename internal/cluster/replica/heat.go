@@ -15,6 +15,18 @@ import (
 // once would hold requests and changes up for milliseconds.
 const heatKeys = 256
 
+const (
+	// keysPerRead is how many keys of a round one read pays for.
+	keysPerRead = 4
+	// roundEvery is after how many ms a round begins that reads have not paid for, and ageEvery the
+	// same for one that only ages the copies.
+	roundEvery = 10_000
+	ageEvery   = 60_000
+	// Such rounds take at most one part in so many of the time: with few reads, and with none.
+	quietRounds  = 4
+	unreadRounds = 20
+)
+
 // heatPass is how far the round through the slots is. The goroutine that sends owns it.
 type heatPass struct {
 	taken bool        // the receiver takes heat maps
@@ -23,9 +35,10 @@ type heatPass struct {
 	left  int         // slots that it has not come to yet
 	next  int64       // when the next portion is due, in ms
 	warm  handoff.Set // slots whose last map named a key
+	began int64       // ms
+	keys  int64       // of the slots that it has come to
 
 	// For lists (recopy.go):
-	began int64    // ms
 	large []uint16 // slots that it has come to, and that take several portions
 	at    uint64   // the position in the first of them
 }
@@ -38,15 +51,30 @@ func (t *target) allowHeat() {
 	if !h.taken || h.underWay() {
 		return
 	}
-	hits := t.s.eng.Hits()
-	due := hits != h.hits
-	if t.lists() {
-		due = t.listsAreDue(due)
-	}
-	if h.due || due {
-		h.began = t.s.eng.Now()
+	if hits := t.s.eng.Hits(); h.due || t.roundIsDue(hits-h.hits) {
 		h.due, h.hits, h.left = false, hits, handoff.MaxSlots
+		h.began = t.s.eng.Now()
+		h.keys = 0
 	}
+}
+
+// roundIsDue keeps the cost of rounds in proportion to the reads since the last one began. Without
+// reads, lists still have to age the copies, and to use memory that has become free.
+func (t *target) roundIsDue(reads int64) bool {
+	h := &t.heat
+	passed := t.s.eng.Now() - h.began
+	takes := 1000 * h.keys / int64(t.s.o.Rate)
+
+	switch {
+	case reads != 0:
+		return reads*keysPerRead >= h.keys || passed >= max(roundEvery, quietRounds*takes)
+	case !t.lists():
+		return false
+	case t.census.lacks:
+		return passed >= max(roundEvery, unreadRounds*takes)
+	}
+
+	return passed >= max(ageEvery, unreadRounds*takes)
 }
 
 // addHeat adds the next portion of the round if that is due, and returns when to call it again.
@@ -98,7 +126,9 @@ func (t *target) nextToHeat(enoughKeys int64, mostSlots int) (maps []engine.Heat
 		if !t.s.eng.Serving(slot) || !t.isFull(slot) {
 			continue
 		}
-		if n := t.s.eng.SlotStats(slot).Keys; n > listedSlotKeys && t.lists() {
+		n := t.s.eng.SlotStats(slot).Keys
+		h.keys += n
+		if n > listedSlotKeys && t.lists() {
 			h.large = append(h.large, slot)
 		} else if n > 0 && n <= maxSort {
 			maps, keys = append(maps, engine.HeatMap{Slot: slot}), keys+n

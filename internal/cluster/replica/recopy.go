@@ -12,31 +12,11 @@ import (
 // of heat.go then lists every key by name. The receiver answers which of them it lacks although they
 // are hot enough, and those are copied again, at the pace of a fill.
 
-const (
-	// The least time between the beginnings of two rounds, in ms. There is none while clients read and the
-	// receiver lacks keys. Without reads, rounds only age the copies and use memory that has become free.
-	restWithAll   = 2_000
-	restUnread    = 10_000
-	restUnreadAll = 60_000
-	// listedSlotKeys is up to how many keys a slot is listed in one portion.
-	listedSlotKeys = 1024
-)
+// listedSlotKeys is up to how many keys a slot is listed in one portion.
+const listedSlotKeys = 1024
 
 // lists reports whether the receiver is told heat by lists, and with each value.
 func (t *target) lists() bool { return t.s.eng.KeepsReplicas() && t.measures.Load() }
-
-// listsAreDue reports whether a round should begin; read says that there were hits since the last.
-func (t *target) listsAreDue(read bool) bool {
-	rested := t.s.eng.Now() - t.heat.began
-	switch {
-	case read:
-		return t.census.lacks || rested >= restWithAll
-	case t.census.lacks:
-		return rested >= restUnread
-	}
-
-	return rested >= restUnreadAll
-}
 
 // list adds a key to the list of the Batch.
 func (w *writer) list(k listedKey) {

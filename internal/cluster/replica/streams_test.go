@@ -33,11 +33,14 @@ type streamTest struct {
 	older bool // the receiver answers as a release without databases does
 }
 
-func newStreamTest(tb testing.TB, o StreamOptions) *streamTest {
+func newStreamTest(tb testing.TB, o StreamOptions) *streamTest { return newSharingTest(tb, o, 0) }
+
+// newSharingTest gives copies a share of the memory.
+func newSharingTest(tb testing.TB, o StreamOptions, share float64) *streamTest {
 	s := &streamTest{tb: tb, owner: handoff.Peer{ID: nodeID(1), Boot: 1}}
 	now := func() int64 { return time.Now().UnixMilli() }
 	open := func() *engine.Engine {
-		e, err := engine.New(engine.Options{Now: now, MaxBytes: 32 << 20, Shards: 16, NoBackground: true})
+		e, err := engine.New(engine.Options{Now: now, MaxBytes: 32 << 20, Shards: 16, NoBackground: true, ReplicaShare: share})
 		if err != nil {
 			tb.Fatal(err)
 		}

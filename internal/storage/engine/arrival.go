@@ -171,11 +171,13 @@ func (e *Engine) writeOf(a *Arrival, slot uint16, now int64) write {
 // storeArrival is store for an arrival.
 func (s *shard) storeArrival(w *write, old loc, how placing, a *Arrival) (stored bool, err error) {
 	s.storingArrival, s.storingLoan = how == inUnused, a.Lent
+	s.storingMoved = true
 	if a.Paged {
 		stored, err = s.storePart(w)
 	} else {
 		stored, err = true, s.store(w, old)
 	}
 	s.storingArrival, s.storingLoan = false, false
+	s.storingMoved = false
 	return stored, err
 }

@@ -61,6 +61,11 @@ func (s *shard) reserve(n, least int64) error {
 	if s.storingArrival {
 		return s.reserveUnused(n)
 	}
+	if e.KeepsReplicas() {
+		if err := s.leaveShare(n); err != nil {
+			return err
+		}
+	}
 	if e.tryReserve(n) {
 		s.notifyCleaner()
 		return nil
@@ -265,7 +270,7 @@ func (s *shard) evictSegment(p *policy, now int64) bool {
 		return true
 	}
 	before := s.e.arenaOf(s)
-	passed := 0 // segments with copies, which free little through no fault of the other records
+	var strays strayRounds
 	for round := 0; ; round++ {
 		id := s.victim(p, now)
 		if id == 0 || round > forceAll+s.full && s.sparesLasting(p) {
@@ -280,8 +285,7 @@ func (s *shard) evictSegment(p *policy, now int64) bool {
 				return false
 			}
 		}
-		if s.segs[id].judged != 0 && round > 0 && passed < trimSegments {
-			passed++
+		if strays.excuses(&s.segs[id], round) {
 			round--
 		}
 		s.evictSome(id, p, now, round, unbounded, unbounded)
@@ -368,7 +372,8 @@ type evictCursor struct {
 
 // evictSome is the evictor. It removes the records of a segment that have expired or that the
 // policy rejects, and moves the survivors to the open segment of the main queue. When that is
-// full they slide to the front of this segment instead, so eviction needs no memory.
+// full they slide to the front of this segment instead, so eviction needs no memory. Copies
+// with a share go to their own queue in the same way.
 //
 // It changes and looks at the given numbers of records at most, and reports whether the
 // segment is done. round is how many segments in a row have freed nothing.
@@ -382,23 +387,24 @@ func (s *shard) evictSome(id uint32, p *policy, now int64, round, changes, looks
 	from, own := int(g.queue), int(g.lane)
 	sparing := s.sparesLasting(p)
 	evictsReplaced := round > forceAll && s.growing == nil && !sparing && !s.storingReplica
-	sparesStrays := g.judged != 0 && round < forceFrom && !p.lastResort
-	into := main
-	if p.ofReplicas {
-		into = replicas
-	}
-	home := own // the lane of the survivors that stay here
+	sparesCopies := g.judged != 0 && round < forceFrom && !p.lastResort
+	onlyCopies := c.kept == 0 // stay here
+	home := own               // the lane of the survivors that stay here
 	c.off, _ = s.someRecords(g, c.off, looks, func(l loc, r record) bool {
 		changes--
 		gone := expired(s.deadline(r), now)
 		lane, freq, stay := own, 0, false
+		into := main
+		if sparesCopies && s.slot(r.slot()).replica {
+			into = replicas
+		}
 		lease := p.byDeadline && p.spares == nil && round < forceFrom && s.isLease(r)
 		switch {
 		case lease, sparing && r.lasting():
 			freq, stay = r.freq(), true
 		case p.spares != nil:
 			freq, stay = r.freq(), p.spares(r)
-		case sparesStrays && s.slot(r.slot()).replica:
+		case into == replicas:
 			freq = r.freq()
 			stay = true
 		case p.custom:
@@ -438,6 +444,7 @@ func (s *shard) evictSome(id uint32, p *policy, now int64, round, changes, looks
 		if lease {
 			g.postponed = now + spareFor
 		}
+		onlyCopies = onlyCopies && into == replicas
 		s.reclass(l, r, home)
 		s.slide(g, l, c.kept, uint32(size))
 		c.kept += uint32(size)
@@ -451,6 +458,10 @@ func (s *shard) evictSome(id uint32, p *policy, now int64, round, changes, looks
 		s.evicting = c
 		return false
 	default:
+		into := main
+		if onlyCopies {
+			into = replicas
+		}
 		g.proven = into == main
 		s.unlinkSegment(id)
 		s.pushNewest(id, into, home)

@@ -33,7 +33,6 @@ type policy struct {
 	classed    bool // classes count
 	custom     bool // the embedding program's
 	lastResort bool // it evicts lasting records like others (lasting.go), and copies within their share
-	ofReplicas bool // it judges a segment of the queue of copies, where the survivors stay
 	// cost orders what shards would give up next, the lowest first; nil if the
 	// age of their segments does.
 	cost func(s *shard) (int64, bool)

@@ -25,6 +25,7 @@ type replicaState struct {
 	replicaSlots   int         // replica slots
 	replicaCursor  int         // where the last eviction from them stopped
 	storingReplica bool        // the running write stores a copy
+	storingMoved   bool        // it stores an Arrival, which may take from the share for copies
 
 	replicaBytes int64          // charges of the entries of replica slots
 	replicaTimes []replicaTimes // by slot; nil before the first replica slot

@@ -17,6 +17,8 @@ const (
 	// A survey is repeated after surveyEvery ms, or once 1/surveyChange of the copies has changed.
 	surveyEvery  = 10_000
 	surveyChange = 4
+	// refillChange is how many times a refill counts for that. Under an old bar, refills would push out new copies.
+	refillChange = 4
 	// crampedFor is for how many ms after an eviction of copies free memory counts as accidental.
 	crampedFor = 10_000
 
@@ -27,8 +29,8 @@ const (
 	aheadFrom = 896
 )
 
-// coldness orders copies, the hottest first. It has a grade, and below that gradeBits of the key's
-// hash, so that the bar can divide a grade.
+// coldness orders copies, the hottest first. It has a grade, and below that gradeBits by which
+// the bar can divide a grade.
 type coldness uint32
 
 const (
@@ -38,6 +40,8 @@ const (
 	// wantMargin is by how much a key must beat the bar to be copied again. Without it, those near the
 	// bar would come and go all the time.
 	wantMargin = 2 << gradeBits
+	// refillMargin is the same for a value that has been sent already.
+	refillMargin = 1 << gradeBits
 )
 
 // gradeOf estimates the time between two reads of a key, in four steps for each doubling.
@@ -74,13 +78,14 @@ func (s *shard) gradeOfReplica(r record) coldness {
 	return gradeOf(r.freq(), idle)
 }
 
+// isHotReplica draws lots within the bar's own grade. By the key's hash, the winners would pile up.
 func (s *shard) isHotReplica(r record, bar coldness) bool {
 	grade := s.gradeOfReplica(r)
 	if grade != bar>>gradeBits || grade == grades {
 		return grade < bar>>gradeBits
 	}
 
-	return grade<<gradeBits|coldness(uint8(s.hashOf(r))) < bar
+	return grade<<gradeBits|coldness(s.rand.below(1<<gradeBits)) < bar
 }
 
 // heatReplica gives a copy the heat of its original.

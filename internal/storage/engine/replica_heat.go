@@ -70,7 +70,8 @@ func (t *Txn) admitReplica(c *Replica) error {
 		return errs.ErrNoMemory
 	case !c.Refill || c.Heat.Idle() <= justUsed:
 		return nil
-	case t.s.wantsReplica(c.Heat, size, 0, t.Now()) || t.Has(c.Key):
+	case t.s.wantsReplica(c.Heat, size, refillMargin, t.Now()) || t.Has(c.Key):
+		e.replicas.survey.changed.Add(refillChange * size)
 		return nil
 	}
 

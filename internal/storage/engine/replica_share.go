@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"math"
 	"sync/atomic"
 
@@ -20,14 +21,19 @@ import (
 //   - The queue of copies has no other entries. When a slot's copies become ordinary entries, the
 //     shard's whole queue joins the main one. Sorting its records would need memory and time.
 //   - Every segment with a copy has segment.judged set. So the hand also finds the strays, which
-//     are the copies that were carried into the main queue.
+//     are the copies that were carried into the main queue. Evictions bring them back.
 //   - A writer that finds nothing else to evict takes copies (policy.lastResort), so it never waits
 //     for memory that they hold.
 
 const (
-	// trimSegments is how many segments one eviction of copies judges at most. If all their copies
-	// were hot, those of the last one go all the same. That bounds a write.
+	// trimRecords is how many records one eviction of copies looks at, at most. If all were hot, those
+	// of the next segment go all the same. That bounds a write. A segment counts as segmentCost more.
+	trimRecords = 64 << 10
+	segmentCost = 64
+	// trimSegments is after how many segments it is content with evictions that have freed no block.
 	trimSegments = 32
+	// strayShare is fullShare for the holes that strays leave, which the policy would be slow to come to.
+	strayShare = 64
 	// onlyReplicasStamp is the published age of a shard that has nothing but copies.
 	onlyReplicasStamp = emptyStamp - 1
 )
@@ -120,6 +126,37 @@ func (s *shard) reserveInShare(n int64) error {
 	return nil
 }
 
+// leaveShare refuses a client's write that would take memory from the share, once copies have needed
+// it. It is for policies under which they could not get it back: they would lose some for good each
+// time that they make room for each other.
+func (s *shard) leaveShare(n int64) error {
+	e := s.e
+	p := e.policy.Load()
+	if p.evicts || s.storingMoved || e.replicas.trimmedAt.Load() == 0 || e.hasReplicas.Load() == 0 {
+		return nil
+	}
+
+	intrudes := func() bool {
+		unused := e.replicaLimit() - e.replicas.bytes.Load()
+		return unused > 0 && e.used.Load()+n+unused > e.ceiling.Load()
+	}
+	if !intrudes() {
+		return nil
+	}
+
+	now := e.now()
+	if s.evictByPolicy(now) {
+		return nil
+	}
+	s.expireAll(now)
+	if !intrudes() {
+		return nil
+	}
+
+	return fmt.Errorf("%d of %d bytes are used, %d are for copies and the policy is %s: %w",
+		e.used.Load(), e.limit.Load(), e.replicaLimit(), p.name, errs.ErrNoMemory)
+}
+
 // evictByPolicy makes room as a client's write would, short of the last resort.
 func (s *shard) evictByPolicy(now int64) bool {
 	switch p := s.e.policy.Load(); {
@@ -152,21 +189,23 @@ func (s *shard) trimReplicas(now int64) (gained bool) {
 	bar := s.replicaBar(now)
 
 	freed := false
+	looked := 0
 	judge := func(o *shard) {
 		keys := o.keys
 		bytes := e.arenaOf(o)
-		o.judgeNext(bar, now)
+		looked += o.judgeNext(bar, now) + segmentCost
 		freed = e.arenaOf(o) < bytes
 		gained = gained || freed || o.keys < keys
 	}
 
-	for round := 1; round <= trimSegments && !freed; round++ {
-		if round == trimSegments && !gained {
-			bar = 0
-		}
+	for round := 0; !freed && looked < trimRecords && (!gained || round < trimSegments); round++ {
 		if !s.atHand(judge) {
-			break
+			return gained
 		}
+	}
+	if !gained {
+		bar = 0
+		s.atHand(judge)
 	}
 
 	return gained
@@ -219,9 +258,10 @@ func (s *shard) nextToJudge() (next uint32, judged uint64) {
 
 // judgeNext moves the hand over one segment. If the one that the shard had published has gone or was
 // written to since, it only publishes the next: another shard's may be older.
-func (s *shard) judgeNext(bar coldness, now int64) {
+func (s *shard) judgeNext(bar coldness, now int64) (records int) {
 	id, judged := s.nextToJudge()
 	if id != 0 && (judged <= s.nextJudged.Load() || bar == 0) {
+		records = int(s.segs[id].count)
 		s.e.births.Add(1)
 		if s.segs[id].queue == replicas {
 			s.judgeReplicas(id, bar, now)
@@ -232,6 +272,7 @@ func (s *shard) judgeNext(bar coldness, now int64) {
 	}
 
 	s.nextJudged.Store(judged)
+	return records
 }
 
 // judgeReplicas evicts the cold copies of a segment in their queue, and closes its holes.
@@ -239,7 +280,16 @@ func (s *shard) judgeReplicas(id uint32, bar coldness, now int64) {
 	g := &s.segs[id]
 	s.putBehindHand(g)
 
-	hot := policy{ofReplicas: true, spares: func(r record) bool { return s.isHotReplica(r, bar) }}
+	intact := g.count > 0 && g.live == g.size
+	s.eachRecord(g, 0, func(_ loc, r record) bool {
+		intact = intact && s.gradeOfReplica(r) < bar>>gradeBits
+		return intact
+	})
+	if intact {
+		return
+	}
+
+	hot := policy{spares: func(r record) bool { return s.isHotReplica(r, bar) }}
 	s.evictSome(id, &hot, now, 0, unbounded, unbounded)
 }
 
@@ -249,10 +299,12 @@ func (s *shard) judgeStrays(id uint32, bar coldness, now int64) {
 	g := &s.segs[id]
 	g.judged = 0
 
+	mixed := false
 	s.working = id
 	s.eachRecord(g, 0, func(l loc, r record) bool {
 		switch {
 		case !s.slot(r.slot()).replica:
+			mixed = true
 		case l == s.replaced || s.isHotReplica(r, bar):
 			s.putBehindHand(g)
 		default:
@@ -264,7 +316,25 @@ func (s *shard) judgeStrays(id uint32, bar coldness, now int64) {
 
 	if g.count == 0 {
 		s.freeSegment(id)
-	} else {
-		s.reclaim(fullShare)
+		return
 	}
+	if !mixed {
+		s.unlinkSegment(id)
+		s.pushNewest(id, replicas, int(g.lane))
+	}
+	s.reclaim(strayShare)
+}
+
+// strayRounds counts the segments with copies that one eviction by the policy has met.
+type strayRounds int
+
+// excuses reports whether g does not count as a round without gain. Such a segment frees little
+// through no fault of its other records.
+func (n *strayRounds) excuses(g *segment, round int) bool {
+	if g.judged == 0 || round == 0 || *n >= trimSegments {
+		return false
+	}
+
+	*n++
+	return true
 }

@@ -46,10 +46,14 @@ func (s *shard) nextVolatile(turn func(*shard, *segment) int64) (best uint32, at
 // evictVolatile evicts keys with a deadline from the shard, which is held, and says whether
 // there were any. In the last round no key is read often enough to stay.
 func (s *shard) evictVolatile(p *policy, now int64) bool {
+	var strays strayRounds
 	for round, before := 0, s.keys; round <= forceAll && s.keys == before; round++ {
 		id, _ := s.nextVolatile(p.turn)
 		if id == 0 {
 			return false
+		}
+		if strays.excuses(&s.segs[id], round) {
+			round--
 		}
 		s.evictSome(id, p, now, round, unbounded, unbounded)
 	}
