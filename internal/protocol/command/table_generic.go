@@ -39,7 +39,7 @@ var keyCommands = group(Command{Group: "generic", Categories: []string{"@keyspac
 		Summary: "Sets a key from a payload of DUMP, of ring-cache, Redis or Valkey.", Since: "2.6.0", Complexity: linear("length of the value")},
 	{ID: Wait, Usage: "WAIT numreplicas:int timeout:int", Flags: NoScript, Tips: []string{toAllShards, replyMin},
 		Categories: []string{"@connection"},
-		Summary:    "Waits until so many successors have copies of everything that was written to this node, and returns how many have.",
+		Summary:    "Waits until everything that was written to this node has arrived at so many successors, and returns how many have stored it. One that had no room for a write since the connection's last WAIT does not count, and is not waited for.",
 		Since:      "3.0.0", Complexity: linear("number of slots")},
 	{ID: Keys, Usage: "KEYS pattern", Flags: ReadOnly, Tips: []string{toAllShards, orderVaries},
 		Categories: []string{"@keyspace", "@dangerous"},

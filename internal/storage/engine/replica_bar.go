@@ -10,10 +10,11 @@ import (
 
 const (
 	// hotPercent leaves the rest of the share to new copies. Of the default share, that is as many
-	// bytes as the small queue has at first, so a new copy lives as long as a new entry.
+	// bytes as the small queue has at first, so a new copy lives about as long as a new entry.
 	hotPercent = 70
-	// surveySegments is how many segments a survey reads at most.
+	// A survey reads about surveySegments segments, or more if those have fewer than surveyRecords.
 	surveySegments = 48
+	surveyRecords  = 16 << 10
 	// A survey is repeated after surveyEvery ms, or once 1/surveyChange of the copies has changed.
 	surveyEvery  = 10_000
 	surveyChange = 4
@@ -135,12 +136,17 @@ func (s *shard) surveyReplicas() coldness {
 		}
 	}
 
-	var memory int64
-	eachSegment(func(o *shard, g *segment) { memory += o.heldBy(g) })
+	var all, memory, records int64
+	eachSegment(func(o *shard, g *segment) {
+		all++
+		memory += o.heldBy(g)
+		records += int64(g.count)
+	})
+	segments := max(surveySegments, all*surveyRecords/(records+1))
 
 	// Segments are chosen at even distances in bytes, so large collections count by their weight.
 	var bytes [grades + 1]float64
-	distance := memory/surveySegments + 1
+	distance := memory/segments + 1
 	passed := int64(s.rand.next() % uint64(distance))
 	eachSegment(func(o *shard, g *segment) {
 		passed += o.heldBy(g)

@@ -110,13 +110,18 @@ func TestNewCopyWentBeforeAnybodyCouldReadIt(t *testing.T) {
 		h.copy(0, 2*shareKeys, hottest, false)
 		h.flood(shareKeys)
 
-		const recent = shareKeys / 6
-		first := h.next + 1
-		h.flood(recent)
-		h.copy(5*shareKeys, 3*shareKeys, readOnce+100, true) // a refill of cold keys takes none of their time
-		if held := h.held(first, recent); held != recent {
-			t.Errorf("%d of the latest %d copies are left", held, recent)
+		// New copies have 30 % of the share, of which the open segments of so small an engine take a third.
+		checkLatest := func(n int) {
+			t.Helper()
+			if held := h.held(h.next-n+1, n); held != n {
+				t.Errorf("%d of the latest %d copies are left", held, n)
+			}
 		}
+		checkLatest(shareKeys / 5)
+
+		// A refill only tops up the hot part, however many keys it brings.
+		h.copy(5*shareKeys, 3*shareKeys, readOnce+100, true)
+		checkLatest(shareKeys / 8)
 	})
 }
 

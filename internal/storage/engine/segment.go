@@ -115,6 +115,9 @@ func (s *shard) segOf(l loc) uint32 {
 func (s *shard) target(q, b, size int) int {
 	a := &s.e.arena
 	total := int(s.queuedBytes())
+	if q == replicas {
+		total = int(s.queues[q].bytes) // else one segment could be most of the time of new copies
+	}
 	aimed := recordsAimed
 	if a.blockBytes == maxBlockBytes {
 		aimed *= 4 // a segment's unused end matters more than fine queues
