@@ -147,6 +147,12 @@ drill-soak: build ## 200 faults and more than 10 million checked reads (ARGS='--
 drill-matrix: build ## SETS of drills side by side, in one table (FROM=an older executable, ONLY=names)
 	scripts/drill-matrix.sh $(SETS)
 
+.PHONY: rivals
+rivals: $(if $(RINGCACHE),,build) ## crashes beside Valkey Cluster in the same memory, 20 minutes (VALKEY=PATH RINGCACHE=PATH ARGS='-only /kill/')
+	go build -C interop -o ../bin/ringcache-rivals ./rivals
+	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)); \
+		exec bin/ringcache-rivals -ringcache $(or $(RINGCACHE),bin/ringcache) -valkey "$$valkey" -dir bin/rivals $(ARGS)
+
 .PHONY: drill-twins sim-twins
 drill-twins: build ## two linked clusters of processes: every figure in an hour, or ONLY=twin-kill in two minutes
 	bin/ringcache drill --scenario $(or $(ONLY),twins) $(ARGS)

@@ -16,57 +16,87 @@ const (
 	plotW, plotH          float64 = chartW - chartLeft - chartRight, chartH - chartTop - chartBottom
 )
 
-// chart draws one figure of both sides over time as SVG: no script, no resources.
+// PlotWidth and PlotHeight are the size of a Plot in its own units.
+const (
+	PlotWidth  = chartW
+	PlotHeight = chartH
+)
+
+// Plot is curves over time. Whoever embeds its SVG styles the classes grid, event, x and y, and
+// those of its lines.
+type Plot struct {
+	Lines  []Line
+	Events []Event
+	End    float64 // of the time axis, in seconds
+	Unit   string  // follows each number of the other axis
+	Zero   bool    // that axis begins at zero
+}
+
+// Line is one curve of a Plot.
+type Line struct {
+	Class  string
+	Points []Point
+}
+
+// Point is a value at a time in seconds.
+type Point struct{ At, Value float64 }
+
+// chart draws one figure of both sides over time.
 func chart(r *Report, unit string, zero bool, figure func(Figures) float64) string {
-	if len(r.Curve) == 0 {
-		return ""
-	}
-	low, high := math.Inf(1), math.Inf(-1)
+	plot := Plot{Lines: []Line{{Class: "control"}, {Class: "fault"}}, Events: r.Events, Unit: unit, Zero: zero}
 	for _, p := range r.Curve {
-		for _, f := range []Figures{p.Fault, p.Control} {
+		plot.End = p.To
+		for i, f := range []Figures{p.Control, p.Fault} {
 			if f.Requests > 0 {
-				low, high = min(low, figure(f)), max(high, figure(f))
+				plot.Lines[i].Points = append(plot.Lines[i].Points, Point{(p.From + p.To) / 2, figure(f)})
 			}
+		}
+	}
+	return plot.SVG()
+}
+
+// SVG draws the plot without scripts or resources. It returns "" if there are no points.
+func (plot Plot) SVG() string {
+	low, high := math.Inf(1), math.Inf(-1)
+	for _, line := range plot.Lines {
+		for _, p := range line.Points {
+			low = min(low, p.Value)
+			high = max(high, p.Value)
 		}
 	}
 	if math.IsInf(low, 0) {
 		return ""
 	}
-	if zero {
+	if plot.Zero {
 		low = 0
 	}
 	low, high, step := scale(low, high)
-	end := r.Curve[len(r.Curve)-1].To
+	end := plot.End
 	x := func(t float64) float64 { return chartLeft + plotW*t/end }
 	y := func(v float64) float64 { return chartTop + plotH*(1-(v-low)/(high-low)) }
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg viewBox="0 0 %d %d" role="img">`, chartW, chartH)
 	for v := low; v <= high+step/2; v += step {
 		fmt.Fprintf(&b, `<line class="grid" x1="%d" x2="%d" y1="%.1f" y2="%.1f"/><text class="y" x="%d" y="%.1f">%.6g%s</text>`,
-			chartLeft, chartW-chartRight, y(v), y(v), chartLeft-6, y(v)+4, math.Round(v*1e6)/1e6, unit)
+			chartLeft, chartW-chartRight, y(v), y(v), chartLeft-6, y(v)+4, math.Round(v*1e6)/1e6, plot.Unit)
 	}
 	_, _, tick := scale(0, end)
 	for t := 0.0; t <= end; t += tick {
 		fmt.Fprintf(&b, `<text class="x" x="%.1f" y="%d">%.6g s</text>`, x(t), chartH-8, math.Round(t*1e6)/1e6)
 	}
-	for _, e := range r.Events {
+	for _, e := range plot.Events {
 		fmt.Fprintf(&b, `<line class="event" x1="%.1f" x2="%.1f" y1="%d" y2="%.1f"><title>%.1f s: %s</title></line>`,
 			x(e.At), x(e.At), chartTop, chartTop+plotH, e.At, html.EscapeString(e.What))
 	}
-	for _, line := range []struct {
-		class string
-		of    func(Pair) Figures
-	}{{"control", func(p Pair) Figures { return p.Control }}, {"fault", func(p Pair) Figures { return p.Fault }}} {
-		fmt.Fprintf(&b, `<polyline class="%s" points="`, line.class)
-		for _, p := range r.Curve {
-			if f := line.of(p); f.Requests > 0 {
-				fmt.Fprintf(&b, "%.1f,%.1f ", x((p.From+p.To)/2), y(figure(f)))
-			}
+	for _, line := range plot.Lines {
+		fmt.Fprintf(&b, `<polyline class="%s" points="`, line.Class)
+		for _, p := range line.Points {
+			fmt.Fprintf(&b, "%.1f,%.1f ", x(p.At), y(p.Value))
 		}
 		b.WriteString(`"/>`)
 	}
 	b.WriteString(`</svg>`)
-	return b.String() // numbers, classes of this file and escaped texts only
+	return b.String() // numbers, the callers' constants and escaped texts only
 }
 
 // scale widens a range to round numbers with a round step.

@@ -26,7 +26,10 @@ const (
 
 // redisSystem is a Redis Cluster: owners and, with replicas, one or two copies of
 // each. Slots are moved as its manual says, by redis-cli --cluster rebalance.
-type redisSystem struct{ *nodeSet }
+type redisSystem struct {
+	*nodeSet
+	server string // the executable
+}
 
 func newRedis(f *nodeSet) (*redisSystem, error) {
 	for _, program := range []string{redisServer, redisCLI} {
@@ -34,7 +37,7 @@ func newRedis(f *nodeSet) (*redisSystem, error) {
 			return nil, fmt.Errorf("target %s needs %s (Debian: apt-get install redis-server redis-tools): %w", TargetRedis, program, err)
 		}
 	}
-	return &redisSystem{nodeSet: f}, nil
+	return &redisSystem{nodeSet: f, server: redisServer}, nil
 }
 
 func (s *redisSystem) start(ctx context.Context, n int) error {
@@ -62,11 +65,12 @@ func (s *redisSystem) spawn(ctx context.Context) (*node, error) {
 }
 
 func (s *redisSystem) launch(ctx context.Context, n node) (*node, error) {
-	_, port, _ := net.SplitHostPort(n.addr)
-	return s.run(ctx, n, redisServer, "--port", port, "--bind", "127.0.0.1", "--dir", n.dir,
+	host, port, _ := net.SplitHostPort(n.addr)
+	args := []string{"--port", port, "--bind", host, "--dir", n.dir,
 		"--cluster-enabled", "yes", "--cluster-config-file", "nodes.conf", "--cluster-node-timeout", "5000",
 		"--cluster-require-full-coverage", "no", "--save", "", "--appendonly", "no", "--daemonize", "no",
-		"--maxmemory", s.o.MaxMemory, "--maxmemory-policy", "allkeys-lru")
+		"--maxmemory", s.o.MaxMemory, "--maxmemory-policy", "allkeys-lru"}
+	return s.run(ctx, n, s.server, append(args, n.flags...)...)
 }
 
 // cli runs redis-cli; what it prints is the error when it fails.

@@ -51,7 +51,9 @@ type node struct {
 	listen string // where the process listens, behind any cut
 	dir    string // its own directory
 	proc   *proc.Process
-	front  *front // nil without a faulty network
+	front  *front   // nil without a faulty network
+	flags  []string // its own, which override those that all nodes have
+	env    []string // further variables, as NAME=value
 }
 
 // nodeSet is what the systems have in common: directories, processes, and a way to ask nodes.
@@ -122,7 +124,7 @@ func (f *nodeSet) run(ctx context.Context, n node, binary string, args ...string
 	if f.o.Nice > 0 {
 		binary, args = "nice", append([]string{"-n", strconv.Itoa(f.o.Nice), binary}, args...)
 	}
-	spec := proc.Spec{Binary: binary, Args: args, Addr: n.listen, Dir: n.dir, Count: deadLine}
+	spec := proc.Spec{Binary: binary, Args: args, Addr: n.listen, Dir: n.dir, Env: n.env, Count: deadLine}
 	if n.front != nil {
 		spec.Started = func(int) error { return n.front.raise() }
 	}

@@ -1,0 +1,152 @@
+package drill
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/lab/fleet"
+	"github.com/ringcache/ringcache/internal/lab/proc"
+)
+
+// Zones is how many zones the machines of a Layout stand in. Machine m is in zone m % Zones.
+const Zones = 3
+
+// Layout describes machines of equal size, and the product that runs on them.
+type Layout struct {
+	Binary   string   // ringcache, or valkey-server
+	Flags    []string // further flags of each server
+	Machines int      // a multiple of Zones
+	Replicas int
+	Memory   int64 // bytes on each machine, for entries and their copies
+}
+
+// Machines is a cluster whose processes are grouped by the machine that they would run on, so that
+// one fault takes the same share from products with different numbers of processes. It is for drills
+// that bring their own load, and is not safe for concurrent use.
+type Machines struct {
+	set     *nodeSet
+	restart func(context.Context, *node) error
+	placed  [][]node // by machine, whether they run or not
+}
+
+// startMachines places perMachine nodes on each machine, and has form make a cluster of them.
+func startMachines(l Layout, perMachine int, form func(*Machines) error) (*Machines, error) {
+	memory := strconv.FormatInt(l.Memory/int64(perMachine), 10)
+	set, err := newNodeSet(&Options{Replicas: l.Replicas, MaxMemory: memory, Full: true})
+	if err != nil {
+		return nil, err
+	}
+
+	m := &Machines{set: set, placed: make([][]node, l.Machines)}
+	host := ownHost()
+	for i := range l.Machines * perMachine {
+		n, err := set.place(host)
+		if err != nil {
+			m.Close()
+			return nil, err
+		}
+		m.placed[i/perMachine] = append(m.placed[i/perMachine], n)
+	}
+
+	if err := form(m); err != nil {
+		m.Close()
+		return nil, err
+	}
+	return m, nil
+}
+
+// StartRing starts one node of ring-cache on each machine, and waits until they have settled.
+func StartRing(ctx context.Context, l Layout) (*Machines, error) {
+	return startMachines(l, 1, func(m *Machines) error {
+		cluster := &ringSystem{nodeSet: m.set, binary: l.Binary}
+		m.restart = cluster.restart
+
+		for machine, nodes := range m.placed {
+			nodes[0].flags = append([]string{"--zone", fmt.Sprint("zone-", machine%Zones)}, l.Flags...)
+			nodes[0].env = []string{"GOMAXPROCS=1"} // as Valkey has one thread; more would only spin
+			if err := m.Start(ctx, machine); err != nil {
+				return err
+			}
+		}
+		return await(ctx, cluster.settled)
+	})
+}
+
+// Start starts the processes of a machine that is down, with their addresses and directories.
+func (m *Machines) Start(ctx context.Context, machine int) error {
+	return together(m.placed[machine], func(n node) error { return m.restart(ctx, &n) })
+}
+
+// Kill ends all processes of the machines with SIGKILL, at the same time.
+func (m *Machines) Kill(machines ...int) {
+	var victims []*node
+	for _, machine := range machines {
+		victims = append(victims, m.running(machine)...)
+	}
+
+	_ = together(victims, func(n *node) error {
+		m.set.kill(n)
+		return nil
+	})
+}
+
+// Freeze stops the processes of a machine with SIGSTOP, and lets them continue after a time.
+func (m *Machines) Freeze(ctx context.Context, machine int, length time.Duration) error {
+	return together(m.running(machine), func(n *node) error {
+		resume, err := n.proc.Freeze()
+		if err != nil {
+			return err
+		}
+		defer resume()
+		return proc.Pause(ctx, length)
+	})
+}
+
+func (m *Machines) running(machine int) (nodes []*node) {
+	for _, n := range m.set.nodes() {
+		for _, placed := range m.placed[machine] {
+			if n.addr == placed.addr {
+				nodes = append(nodes, n)
+			}
+		}
+	}
+	return nodes
+}
+
+// Addrs returns the addresses of the running servers.
+func (m *Machines) Addrs() []string { return m.set.addrs() }
+
+// Server is what a running server says about itself.
+type Server struct {
+	Addr string            `json:"addr"`
+	Info map[string]string `json:"info"`
+	Log  string            `json:"log"` // the end of its output
+}
+
+// Servers asks every running server. It fails if one has ended by itself.
+func (m *Machines) Servers(ctx context.Context) (servers []Server, err error) {
+	for _, n := range m.set.nodes() {
+		var info map[string]string
+		// The first question after a restart may meet a connection to the process before.
+		for range 2 {
+			if info, err = m.info(ctx, n.addr); err == nil {
+				break
+			}
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%w; it printed: %s", err, n.proc.Log())
+		}
+		servers = append(servers, Server{Addr: n.addr, Info: info, Log: n.proc.Log()})
+	}
+	return servers, nil
+}
+
+func (m *Machines) info(ctx context.Context, addr string) (map[string]string, error) {
+	reply, err := m.set.ask.Do(ctx, addr, "INFO")
+	return fleet.Fields(reply.Text()), err
+}
+
+// Close ends all processes and removes their directories.
+func (m *Machines) Close() { m.set.close() }

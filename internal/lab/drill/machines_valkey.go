@@ -1,0 +1,136 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+
+	"github.com/ringcache/ringcache/internal/lab/fleet"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
+)
+
+// Valkey counts some fixed costs against maxmemory that vanish in a server of real size, but would
+// decide a comparison of small ones. Each server gets them on top of its share.
+const (
+	valkeyBacklog = 1 << 20 // of replication
+	valkeyTables  = 1 << 20 // a hash table for each used slot, and the clients' buffers
+)
+
+// StartValkey starts a Valkey Cluster that is set up as a cache, and waits until its replicas are
+// in sync. Each machine has one primary, whose replicas are on the next machines, and so in other
+// zones. The servers of a machine share its memory equally. Redis 7 works too.
+func StartValkey(ctx context.Context, l Layout) (*Machines, error) {
+	return startMachines(l, 1+l.Replicas, func(m *Machines) error {
+		cluster := &redisSystem{nodeSet: m.set, server: l.Binary}
+		m.restart = cluster.restart
+
+		for machine, nodes := range m.placed {
+			for i := range nodes {
+				if err := m.startValkeyServer(ctx, &nodes[i], l); err != nil {
+					return err
+				}
+			}
+			if err := m.assignSlots(ctx, machine); err != nil {
+				return err
+			}
+		}
+
+		if err := m.introduce(ctx); err != nil {
+			return err
+		}
+		if err := m.attachReplicas(ctx); err != nil {
+			return err
+		}
+		return await(ctx, func(ctx context.Context) error {
+			return cmp.Or(m.set.askAll(ctx, outOfSync, "INFO", "replication"), cluster.settled(ctx))
+		})
+	})
+}
+
+// startValkeyServer starts a server for the first time, and leaves the flags for later starts in n.
+func (m *Machines) startValkeyServer(ctx context.Context, n *node, l Layout) error {
+	host, _, _ := net.SplitHostPort(n.addr)
+	n.flags = append([]string{
+		"--cluster-announce-ip", host,
+		"--bind-source-addr", "127.0.0.1", // protected mode admits no other loopback address
+		"--maxmemory-policy", "allkeys-lfu",
+		"--repl-backlog-size", strconv.Itoa(valkeyBacklog),
+		"--repl-diskless-sync-delay", "0",
+		"--repl-diskless-load", "swapdb",
+		"--cluster-replica-validity-factor", "0", // a cache prefers any replica to none
+	}, l.Flags...)
+	if err := m.restart(ctx, n); err != nil {
+		return err
+	}
+
+	info, err := m.info(ctx, n.addr)
+	if err != nil {
+		return err
+	}
+	empty, err := strconv.ParseInt(info["used_memory"], 10, 64)
+	if err != nil {
+		return fmt.Errorf("used_memory of %s: %w", n.addr, err)
+	}
+
+	limit := strconv.FormatInt(l.Memory/int64(1+l.Replicas)+empty+valkeyBacklog+valkeyTables, 10)
+	n.flags = append(n.flags, "--maxmemory", limit)
+	_, err = m.set.ask.Do(ctx, n.addr, "CONFIG", "SET", "maxmemory", limit)
+	return err
+}
+
+// assignSlots makes the first server of a machine the primary of that machine's share.
+func (m *Machines) assignSlots(ctx context.Context, machine int) error {
+	first := machine * ring.Slots / len(m.placed)
+	last := (machine+1)*ring.Slots/len(m.placed) - 1
+	_, err := m.set.ask.Do(ctx, m.placed[machine][0].addr, "CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(first), strconv.Itoa(last))
+	return err
+}
+
+// introduce has every pair of servers meet, which gossip would take many seconds to do.
+func (m *Machines) introduce(ctx context.Context) error {
+	addrs := m.Addrs()
+	for i, addr := range addrs {
+		if _, err := m.set.ask.Do(ctx, addr, "CLUSTER", "SET-CONFIG-EPOCH", strconv.Itoa(i+1)); err != nil {
+			return err
+		}
+
+		for _, earlier := range addrs[:i] {
+			host, port, _ := net.SplitHostPort(earlier)
+			if _, err := m.set.ask.Do(ctx, addr, "CLUSTER", "MEET", host, port); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (m *Machines) attachReplicas(ctx context.Context) error {
+	for machine, nodes := range m.placed {
+		id, err := m.set.ask.Do(ctx, nodes[0].addr, "CLUSTER", "MYID")
+		if err != nil {
+			return err
+		}
+
+		for i := 1; i < len(nodes); i++ {
+			replica := m.placed[(machine+i)%len(m.placed)][i]
+			err := await(ctx, func(ctx context.Context) error { // it fails until the two have met
+				_, err := m.set.ask.Do(ctx, replica.addr, "CLUSTER", "REPLICATE", id.Text())
+				return err
+			})
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// outOfSync says what is wrong in a reply to INFO replication.
+func outOfSync(reply string) string {
+	if fleet.Fields(reply)["master_link_status"] == "down" {
+		return "it is not in sync with its primary"
+	}
+	return ""
+}

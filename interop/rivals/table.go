@@ -1,0 +1,88 @@
+package main
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/ringcache/ringcache/internal/lab/checker"
+	"github.com/ringcache/ringcache/internal/lab/workload"
+)
+
+// table is numbered values that are loaded from the database on a miss. They have no TTL, so the
+// checker needs no clock.
+//
+// A key has one write under way at a time, and a second one is left out. An old value is then the
+// cache's doing, and not the race between a fill and a delete that every such application has.
+type table struct {
+	prefix   string
+	meanSize int
+	checker  *checker.Checker
+	tally    *tally
+	old      counter
+}
+
+func newTable(prefix string, count, meanSize int, tally *tally, old counter) *table {
+	return &table{prefix: prefix, meanSize: meanSize, checker: checker.New(checker.Options{Keys: count}), tally: tally, old: old}
+}
+
+func (t *table) key(number int) string { return t.prefix + strconv.Itoa(number) }
+
+// value has between a half and one and a half times the mean size. With one size for all, the
+// allocators' size classes would decide the comparison.
+func (t *table) value(write checker.Write) []byte {
+	size := t.meanSize/2 + int(workload.Hash(t.key(write.Key))%uint64(t.meanSize))
+	return checker.AppendValue(make([]byte, 0, size), checker.Value{Key: uint64(write.Key), Version: write.Version}, size)
+}
+
+// read counts a load from the database unless the cache has the value.
+func (t *table) read(ctx context.Context, client *redis.ClusterClient, number int) (hit bool, err error) {
+	key := t.key(number)
+	mark := t.checker.Look(number, 0)
+	value, hit, err := get(ctx, client, key)
+	if err != nil {
+		t.tally.add(loads)
+		return false, err
+	}
+
+	switch t.checker.Judge(mark, value, hit) {
+	case checker.Legal:
+	case checker.Absent:
+		t.tally.add(loads)
+		t.tally.add(misses)
+	case checker.Stale, checker.Resurrected:
+		t.tally.note(t.old, key)
+	default:
+		t.tally.note(wrongValues, key)
+	}
+	return hit, nil
+}
+
+func (t *table) fill(ctx context.Context, client redis.Cmdable, number int) error {
+	write, free := t.checker.Begin(number, false)
+	if !free {
+		return nil
+	}
+
+	err := client.Set(ctx, t.key(number), t.value(write), 0).Err()
+	t.checker.End(write, err == nil, 0)
+	return err
+}
+
+func (t *table) remove(ctx context.Context, client redis.Cmdable, number int) error {
+	write, free := t.checker.Begin(number, true)
+	if !free {
+		return nil
+	}
+
+	err := client.Del(ctx, t.key(number)).Err()
+	t.checker.End(write, err == nil, 0)
+	return err
+}
+
+// outdate notes that the cache should not have the value, without telling the cache.
+func (t *table) outdate(number int) {
+	if write, free := t.checker.Begin(number, true); free {
+		t.checker.End(write, true, 0)
+	}
+}
