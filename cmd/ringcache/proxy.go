@@ -134,6 +134,7 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 	po := proxy.Options{Addr: o.Addr, Timeout: keys.Timeout, MissOnFailure: keys.OnFailure == "miss", MaxDedicated: keys.Links,
 		ClientAuth: keys.Auth == "client", WholeProcess: alone, NearBytes: keys.NearBytes, MemcachedAddr: keys.Memcached,
 		WholeTransactions: !keys.SplitTransactions,
+		WaitForHungNodes:  !keys.FailFast,
 		Server: server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: o.ClusterSecret != "",
 			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
 			BufferLimit: o.Buffers(), InFlight: keys.InFlight, Version: o.Version, Logger: o.Logger,

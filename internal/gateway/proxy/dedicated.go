@@ -178,7 +178,12 @@ func (c *client) runDedicated(ctx context.Context, u *upstream, j *job) {
 func (c *client) follow(ctx context.Context, u *upstream, j *job, slot uint16) (*dedicatedConn, error) {
 	var next respclient.Refusal
 	for n, table := 1, u.table(u.shape.Load()); ; n++ {
-		p, err := c.p.dedicated.get(ctx, connKey{u, j.r.account, cmp.Or(next.Ask, next.Moved, u.owner(slot)), j.r.proto})
+		addr := cmp.Or(next.Ask, next.Moved, u.owner(slot))
+		// A blocking command has no deadline, so it may outlast the hang.
+		if err := u.breakers.Check(addr); err != nil && j.kind != blocking {
+			return nil, err
+		}
+		p, err := c.p.dedicated.get(ctx, connKey{u, j.r.account, addr, j.r.proto})
 		if err == nil {
 			var again bool
 			if err = c.attempt(ctx, p, j, slot, next.Ask != ""); err == nil {
@@ -203,6 +208,7 @@ func (c *client) follow(ctx context.Context, u *upstream, j *job, slot uint16) (
 			_ = u.refresh(ctx, 0) // the next attempt tells
 		}
 		if !await.Sleep(ctx, next.Pause(n)) || ctx.Err() != nil {
+			u.breakers.Overdue(addr)
 			return nil, err
 		}
 	}

@@ -43,6 +43,8 @@ type Options struct {
 	Timeout time.Duration
 	// MissOnFailure makes MGET answer null for keys whose node fails.
 	MissOnFailure bool
+	// WaitForHungNodes lets every command wait for its Timeout, even if its node is known to hang.
+	WaitForHungNodes bool
 	// WholeTransactions refuses every transaction across slots, even a batch of unconditional writes.
 	WholeTransactions bool
 	// MaxDedicated bounds the connections that clients have to themselves, and likewise the clients
@@ -56,6 +58,8 @@ type Options struct {
 	MemcachedAddr string
 	// WholeProcess lets the proxy return memory to the system when it falls idle.
 	WholeProcess bool
+
+	listen func(addr string) net.Listener // replaces TCP, for tests in virtual time
 }
 
 const (
@@ -219,6 +223,9 @@ func (p *Proxy) listen() (err error) {
 }
 
 func (p *Proxy) listenOn(addr string) (net.Listener, error) {
+	if p.o.listen != nil {
+		return p.o.listen(addr), nil
+	}
 	if alone, err := net.Listen("tcp", addr); err == nil {
 		alone.Close()
 	} else if errors.Is(err, syscall.EADDRINUSE) {

@@ -55,6 +55,8 @@ type upstream struct {
 	router *respclient.Router
 	subs   *subscriber
 
+	breakers breakers
+
 	shape     atomic.Pointer[shape] // nil until it has answered once
 	version   atomic.Value          // string: redis_version of a foreign server
 	maxValue  atomic.Int64          // of ring-cache nodes, for memcached's clients; 0: unknown
@@ -70,6 +72,7 @@ type upstream struct {
 func newUpstream(p *Proxy, side Side, o Upstream) (u *upstream, err error) {
 	u = &upstream{p: p, side: side, o: o}
 	u.subs = newSubscriber(u)
+	u.breakers.u = u
 	u.version.Store("")
 	u.router, err = respclient.NewRouter(respclient.RouterOptions{Seeds: o.Addrs, Timeout: p.o.Timeout, RefreshEvery: -1, OwnersOnly: true,
 		Conn: respclient.Options{Dialer: o.Dialer, Username: o.Username, Password: o.Password}})

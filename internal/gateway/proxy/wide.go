@@ -28,6 +28,10 @@ func (u *upstream) ask(ctx context.Context, as *account, nodes []string, args ..
 	}
 	var wg sync.WaitGroup
 	for i, addr := range nodes {
+		if err := u.breakers.Check(addr); err != nil {
+			replies[i] = errorValue(unavailable(err))
+			continue
+		}
 		wg.Go(func() { // ends with ctx
 			var err error
 			if replies[i], err = peers.Do(ctx, addr, req); err != nil {
@@ -53,7 +57,7 @@ func (u *upstream) askAll(ctx context.Context, j *job) (nodes []string, replies 
 		nodes = u.nodes()
 		replies = u.ask(ctx, j.r.account, nodes, j.Args...)
 		failed := slices.ContainsFunc(replies, func(v resp.Value) bool { return isError(v) && resp.ReplyError(v.Str).Code() == "RCUNAVAILABLE" })
-		if !read || !failed || j.Spec.ID == command.RandomKey || u.refresh(ctx, 0) != nil || ctx.Err() != nil {
+		if !read || !failed || j.Spec.ID == command.RandomKey || u.breakers.countOpen() > 0 || u.refresh(ctx, 0) != nil || ctx.Err() != nil {
 			return nodes, replies
 		}
 	}

@@ -68,6 +68,8 @@ type PipelineOptions struct {
 	Ordered bool
 	// Capability is another word for CLIENT CAPA, or "".
 	Capability string
+	// Breaker may be nil.
+	Breaker Breaker
 }
 
 // Pipeline sends calls to the owners of their slots, over one connection per node, and follows redirects.
@@ -93,6 +95,9 @@ type Pipeline struct {
 // NewPipeline makes a Pipeline. It dials on demand.
 func (m *Mux) NewPipeline(o PipelineOptions) *Pipeline {
 	o.Conn = o.Conn.withDefaults()
+	if o.Breaker == nil {
+		o.Breaker = noBreaker{}
+	}
 	p := &Pipeline{m: m, o: o, wires: map[string]*wire{}, closed: m.ctx.Err() != nil, slots: new([ring.Slots]slotOrder)}
 	m.pipelines[p] = struct{}{}
 	return p
@@ -100,6 +105,9 @@ func (m *Mux) NewPipeline(o PipelineOptions) *Pipeline {
 
 // Submit starts a call; Mux.Flush must follow. Its Receiver may be called at once.
 func (p *Pipeline) Submit(c *Call) {
+	if !p.o.Breaker.Calm() && p.failFast(c) {
+		return
+	}
 	p.seq++
 	c.seq = p.seq
 	if w := p.steadyWire(c.Slot); w != nil {
@@ -198,9 +206,13 @@ func (p *Pipeline) release() {
 	p.stale = false
 }
 
-// whyHeld is the error of a call that was held until its deadline.
+// whyHeld is the error of a call that was held until its deadline. It tells the Breaker too.
 func (p *Pipeline) whyHeld(c *Call) error {
-	switch w := p.wireFor(c); {
+	w := p.wireFor(c)
+	if w != nil {
+		p.o.Breaker.Overdue(w.addr)
+	}
+	switch {
 	case w == nil:
 		return &Error{Err: errNoOwner, kind: kindNoOwner}
 	case w.conn == nil && w.cause != nil:

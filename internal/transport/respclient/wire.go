@@ -163,6 +163,7 @@ func (w *wire) read() error {
 	}
 	w.in.filled(n)
 	w.silent, w.fails = 0, 0
+	w.p.o.Breaker.Heard(w.addr)
 	for {
 		reply, err := w.in.next()
 		switch {
@@ -216,6 +217,7 @@ func (w *wire) expire(passed time.Duration) {
 		}
 		if overdue == nil {
 			overdue = &Error{Addr: w.addr, Sent: true, Err: errDeadline, kind: kindTimeout}
+			w.p.o.Breaker.Overdue(w.addr)
 		}
 		w.pending[i].call = nil
 		w.count.Failures++

@@ -1,0 +1,44 @@
+package respclient
+
+import "time"
+
+// Breaker decides for Pipelines which nodes are not worth waiting for. Its methods are called under
+// the lock of a Mux, so they must not block.
+type Breaker interface {
+	// Overdue says that a call for a node has run into its deadline.
+	Overdue(addr string)
+	// Heard says that bytes have come from a node.
+	Heard(addr string)
+	// Calm reports that Check would pass every node, which spares a call the look-up of its own.
+	Calm() bool
+	// Check returns an *Error if new calls for a node should fail at once.
+	Check(addr string) error
+}
+
+// noBreaker lets every call wait until its deadline.
+type noBreaker struct{}
+
+func (noBreaker) Overdue(string)     {}
+func (noBreaker) Heard(string)       {}
+func (noBreaker) Calm() bool         { return true }
+func (noBreaker) Check(string) error { return nil }
+
+// failFast ends a new call if the breaker of its node is open, and reports whether it did.
+func (p *Pipeline) failFast(c *Call) bool {
+	if p.closed {
+		return false
+	}
+	w := p.wireFor(c)
+	if w == nil {
+		return false
+	}
+	err := p.o.Breaker.Check(w.addr)
+	if err == nil {
+		return false
+	}
+
+	w.count.Failures++
+	p.m.now = time.Since(p.m.epoch) // for the Receiver; with nothing in flight, nobody else reads the clock
+	c.To.Receive(nil, err)
+	return true
+}
