@@ -170,7 +170,7 @@ func (a *application) audit(ctx context.Context, seeds []string) error {
 
 	for _, tokens := range [][]token{a.logins, a.locks} {
 		for i := range tokens {
-			if err := a.checkToken(ctx, client, &tokens[i]); err != nil {
+			if err := a.auditToken(ctx, client, &tokens[i]); err != nil {
 				return err
 			}
 		}

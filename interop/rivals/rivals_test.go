@@ -13,12 +13,18 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
 	"github.com/ringcache/ringcache/internal/lab/checker"
 	"github.com/ringcache/ringcache/internal/lab/drill"
 )
 
 // rival stands in for Valkey, which the tests do not install.
 const rival = "redis-server"
+
+func TestMain(m *testing.M) {
+	logging.Disable()
+	m.Run()
+}
 
 func must(t *testing.T, err error) {
 	t.Helper()

@@ -21,6 +21,7 @@ const (
 	lostLogins      counter = "lost_logins"
 	lostLocks       counter = "lost_locks"
 	lostTagSets     counter = "lost_tag_sets"
+	foundAgain      counter = "found_again" // lost logins and locks that the cache had only hidden for a time
 )
 
 // confirmed counts those of the losses in c whose write WAIT had confirmed.

@@ -19,6 +19,7 @@ type token struct {
 	generation int
 	write      receipt
 	deleted    string // an earlier key whose delete was acknowledged, until that has been checked
+	lost       string // the latest key that was missing
 }
 
 func newTokens(kind kind, count int) []token {
@@ -85,11 +86,27 @@ func (a *application) checkToken(ctx context.Context, client *redis.ClusterClien
 		return err
 	case !found:
 		a.tally.lose(t.losses(), t.key(), t.write)
+		t.lost = t.key()
 		t.write = receipt{}
 	case string(value) != t.key():
 		a.tally.note(wrongValues, t.key())
 	}
 	return nil
+}
+
+// auditToken is the last check of a token. A key that was missing and is there again has logged its user
+// out all the same, but the cause is another.
+func (a *application) auditToken(ctx context.Context, client *redis.ClusterClient, t *token) error {
+	if t.lost != "" {
+		_, found, err := get(ctx, client, t.lost)
+		if err != nil {
+			return err
+		}
+		if found {
+			a.tally.note(foundAgain, t.lost)
+		}
+	}
+	return a.checkToken(ctx, client, t)
 }
 
 func (t *token) losses() counter {
