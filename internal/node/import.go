@@ -46,7 +46,7 @@ func (n *Node) fetchKeys(ctx context.Context, s Session, tx *engine.Txn, db dbke
 	switch {
 	case s != nil && s.TriesAgain():
 		timeout = pullRetry
-	case decides(cmd, args):
+	case n.needsKeys(cmd, args):
 		timeout = serveWait
 		if deadline, ok := ctx.Deadline(); ok {
 			timeout = max(min(timeout, time.Until(deadline)), 1)
@@ -92,7 +92,7 @@ func (n *Node) pull(tx *engine.Txn, timeout time.Duration, lacks lack) (held *en
 // sent for, and it is answered TRYAGAIN, or executed without them once a read has waited long
 // enough. It ends the hold; false: nothing was done.
 func (n *Node) deferImport(s Session, tx *engine.Txn, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
-	slot, firm := tx.Slot(), decides(cmd, args)
+	slot, firm := tx.Slot(), n.needsKeys(cmd, args)
 	keys, win := lacking(nil, tx, s.DB(), cmd, args), n.transfer.Window(slot)
 	tx.Unlock()
 	if win == nil || !s.TriesAgain() || !win.Slow() {
@@ -144,6 +144,12 @@ func (n *Node) lacks(tx *engine.Txn, slot uint16, db dbkey.DB, cmd *command.Comm
 // holder, a counter would begin anew. A read may miss, and a deletion holds either way.
 func decides(cmd *command.Command, args [][]byte) bool {
 	return exec.IsEval(cmd.ID) || !readOnly(cmd, args) && cmd.ID != command.Del && cmd.ID != command.Unlink
+}
+
+// needsKeys tells whether a command must not run without its keys. Under after-crash: keep the cache has
+// what no database has, and a read that missed a login on its way here would log the user out.
+func (n *Node) needsKeys(cmd *command.Command, args [][]byte) bool {
+	return decides(cmd, args) || (n.o.KeepsCopies() && readOnly(cmd, args))
 }
 
 // prefetch sends for a key that a later command of a pipeline may lack, so that the commands
