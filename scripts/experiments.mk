@@ -15,6 +15,10 @@ sim: ## search for acts that break the guarantees (FOR=2h; ARGS='-seed 7 -trace'
 	go test -c -o bin/simulator ./internal/testkit/simulator
 	bin/simulator -test.run '^TestSearch$$' -test.timeout 0 $(if $(filter -seed% -script%,$(ARGS)),$(FOR:%=-for %),-for $(or $(FOR),10m)) $(ARGS)
 
+.PHONY: mutants
+mutants: ## plant faults in the product, one at a time, and demand that the simulator finds each
+	go test -count=1 -timeout 1h -v -run='^TestMutants$$' ./internal/testkit/simulator -mutants
+
 bench: ## run the benchmarks
 	go test -run='^$$' -bench=. -benchmem ./...
 

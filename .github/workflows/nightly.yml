@@ -26,6 +26,8 @@ jobs:
             make: check
           - name: simulator
             make: sim FOR=2h
+          - name: mutants
+            make: mutants
           - name: vulnerabilities
             make: vulncheck
           - name: site

@@ -22,6 +22,8 @@ const (
 	// hot set whatever the operators do, and of the rest if they only restart nodes with directories.
 	hotLost  = 0.05
 	coldLost = 0.03
+
+	checkedCopies = "checked: copies that must outlive their owner"
 )
 
 // coldKeys is what the last audit found of the keys that fill a site.
@@ -121,21 +123,24 @@ func (w *world) checkKept(s *site, reads []operation) {
 			w.report("unsettled", "GET %s fails on %s although %s has settled: %s", op.key.name, op.by, s.name, op.reply.Text())
 			return
 		}
-		v, excuse := w.owed(op.key, s)
+		v, why := w.owed(op.key, s)
+		if !op.reply.IsNull() {
+			w.countFound(s, v, why)
+		}
 		if v != nil {
 			owed++
 		}
 		switch found := !op.reply.IsNull(); {
 		case found && v != nil:
 			v.filed = false
-		case found && excuse == whileFilesAreAway:
+		case found && why == lostFileAway:
 			kept++
 		case !found && v != nil && s.aged:
-			w.result.Counts["excused, lost: aged by the twin"]++
+			w.result.Counts["excused, lost: "+lostTwinAged.String()]++
 		case !found && v != nil:
 			missing = append(missing, op.key)
-		case !found && excuse != "":
-			w.result.Counts["excused, lost: "+excuse]++
+		case !found && why != noExcuse:
+			w.result.Counts["excused, lost: "+why.String()]++
 		}
 	}
 	w.result.Counts["checked: keys that must be there"] += owed
@@ -146,7 +151,7 @@ func (w *world) checkKept(s *site, reads []operation) {
 	hotSet := owed + kept
 	if s.filled > 0 && float64(len(missing)) <= hotLost*float64(hotSet)+2 {
 		for _, k := range missing {
-			k.latest(s).excuse = "evicted from a full cache"
+			k.latest(s).excuse = lostEvicted
 		}
 		return
 	}
@@ -154,6 +159,26 @@ func (w *world) checkKept(s *site, reads []operation) {
 	v := k.latest(s)
 	w.reportKey(k, "lost", "%d of %d keys of %s are gone without a cause, such as %s of slot %d, which got its value at %s on %s",
 		len(missing), hotSet, s.name, k, k.slot, w.stamp(v.from), v.by)
+}
+
+// countFound counts a value that an audit has found, and whether it could have been gone without a finding.
+func (w *world) countFound(s *site, owed *change, why excuse) {
+	w.result.Found++
+
+	switch {
+	case owed != nil && !s.aged:
+		if owed.promoted {
+			w.result.Counts[checkedCopies]++
+		}
+		return
+	case owed != nil:
+		w.result.Counts["unchecked: "+lostTwinAged.String()]++
+	case why != noExcuse:
+		w.result.Counts["unchecked: "+why.String()]++
+	default:
+		w.result.Counts["unchecked: its last change is uncertain, undone, or from the twin"]++
+	}
+	w.result.Unchecked++
 }
 
 // checkCold counts the keys that fill a site.
@@ -164,7 +189,7 @@ func (w *world) checkCold(entry *process) {
 	if s.filled == 0 || s.awaitsFiles() {
 		return
 	}
-	now := coldKeys{spoilt: s.fades()} // the followed keys tell whether that has a cause
+	now := coldKeys{spoilt: s.mayFade()}
 	for _, p := range s.running() {
 		self, _ := p.node.View().Index(p.node.ID())
 		now.among += fmt.Sprint(p.machine.name, p.node.View().OwnedBy(self))
@@ -247,6 +272,7 @@ func (w *world) checkBounds(p *process) {
 // finish heals the world, brings back every node that was stopped to come back, and audits. What
 // is still old or about to go then has its ten minutes, and is audited again.
 func (w *world) finish() {
+	w.endBusy()
 	if w.failed() {
 		return
 	}
@@ -270,7 +296,10 @@ func (w *world) finish() {
 
 	w.mu.Lock()
 	open := slices.ContainsFunc(w.all(), func(p *process) bool {
-		return !p.trial && (p.node.Barrier().Counts().Fading > 0 || p.machine.site.oldSeen.After(last))
+		s := p.machine.site
+		// Copies have to stay for good, whether or not a node admits that they fade.
+		kept := w.keep && w.replicas > 0 && time.Since(s.lastHarm) < staleFor
+		return !p.trial && (kept || s.fades() || s.oldSeen.After(last))
 	})
 	w.mu.Unlock()
 	if open && !w.failed() {

@@ -1,9 +1,6 @@
 package simulator
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // Check 1, nothing old: no value is returned that was overwritten, deleted, flushed or has expired.
 
@@ -27,29 +24,34 @@ func (w *world) checkAge(k *key, value string, read *call) {
 		w.reportKey(k, "old", "%s returns %q for %s, which nobody has written", read.by, value, k)
 		return
 	}
-	if v.ttl > 0 && read.from.After(v.to.Add(v.ttl+time.Millisecond)) {
+	if deadline := w.latestDeadline(k, v, read); read.from.After(deadline.Add(time.Millisecond)) {
 		if !v.untimed {
-			w.reportKey(k, "old", "%s returns %s, which has expired at %s", read.by, k, w.stamp(v.to.Add(v.ttl)))
+			w.reportKey(k, "old", "%s returns %s, which has expired at %s", read.by, k, w.stamp(deadline))
 		}
-		w.result.Counts["excused, old: the wall clock was changed while the node was stopped"]++
+		w.result.Counts["excused, old: "+oldClockChanged.String()]++
 	}
-	for _, c := range k.changes {
+	w.checkReplaced(k, v, k.changes, read)
+}
+
+// checkReplaced looks for a change that should have kept a read from seeing what v has stored. w.mu is held.
+func (w *world) checkReplaced(k *key, v *change, changes []*change, read *call) {
+	for _, c := range changes {
 		if !c.sure || c.by.trial || !c.from.After(v.to) || c.to.After(read.from) {
 			continue
 		}
 		why := w.excuseAge(c, read)
-		if why == "" && v.by.trial && read.by.machine.site.wasApart(read.from.Add(-staleFor), read.from) {
-			why = "from a tried machine that has served without its cluster, within ten minutes of that split"
+		if why == noExcuse && v.by.trial && read.by.machine.site.wasApart(oldFromTrial.reach(read), read.from) {
+			why = oldFromTrial
 		}
-		if why == "" && !c.backdated.IsZero() && v.by != c.by && !v.to.Before(c.backdated) {
-			why = "changed on both sides of a split, in which a node has restarted with its clock set ahead"
+		if why == noExcuse && !c.backdated.IsZero() && v.by != c.by && !v.to.Before(c.backdated) {
+			why = oldBackdated
 		}
-		if why == "" {
+		if why == noExcuse {
 			w.reportKey(k, "old", "%s returns the value that %s got at %s on %s, in spite of the %s at %s on %s",
 				read.by, k, w.stamp(v.from), v.by, c.what, w.stamp(c.from), c.by)
 			return
 		}
-		w.result.Counts["excused, old: "+why]++
+		w.result.Counts["excused, old: "+why.String()]++
 		read.by.machine.site.oldSeen = read.from
 	}
 }
@@ -70,30 +72,26 @@ func (w *world) backdate(p *process) {
 	}
 }
 
-// excuseAge returns the exception of docs/concepts/guarantees.md by which a read may show a value from before c.
-func (w *world) excuseAge(c *change, read *call) string {
+// excuseAge returns the excuse by which a read may show a value from before c.
+func (w *world) excuseAge(c *change, read *call) excuse {
 	s := read.by.machine.site
 	if c.site() != s {
 		return w.excuseTwin(c, read)
 	}
 	until := c.to
 	if w.replicas > 0 { // a split that begins at once keeps it from the copies
-		until = until.Add(copiesLag)
+		until = until.Add(copiesLag + 2*c.lag) // it waits for the batch before its own
 	}
 	if s.wasApart(c.from, until) {
 		switch {
 		case !read.by.knows(c):
-			return "the sides of a split have not met"
-		case s.wasApart(read.from.Add(-staleFor), read.from):
-			return "within ten minutes of a split"
+			return oldSidesApart
+		case s.wasApart(oldAfterSplit.reach(read), read.from):
+			return oldAfterSplit
 		}
 	}
-	recent := func(crash time.Time) bool { return crash.After(c.from) && read.from.Sub(crash) < staleFor+detection }
-	if slices.ContainsFunc(s.crashes, recent) {
-		return "within ten minutes of a crash"
-	}
-	if slices.ContainsFunc(s.unflushed, recent) {
-		return "within ten minutes of a save that could not reach its copies"
+	if why := w.excuseExit(c, read); why != noExcuse {
+		return why
 	}
 	return w.excuseReturn(c)
 }

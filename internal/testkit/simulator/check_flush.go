@@ -66,8 +66,8 @@ func (w *world) noteFlush(f *sweep, p *process, done bool) {
 			continue
 		}
 		// While slots move or nodes are apart, the key may have been at that node.
-		if v := k.latest(s); v != nil && v.excuse == "" && (!s.settled || !done) && w.kin.met.same(p, v.by) {
-			v.excuse = "flushed"
+		if v := k.latest(s); v != nil && v.excuse == noExcuse && (!s.settled || !done) && w.kin.met.same(p, v.by) {
+			v.excuse = lostFlushed
 		}
 	}
 }

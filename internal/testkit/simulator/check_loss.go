@@ -6,40 +6,32 @@ import (
 )
 
 // Check 2, nothing lost without a cause. Whatever can cost keys excuses, when it happens, exactly
-// the values that docs/concepts/guarantees.md lets it take. All others must be there at the next audit.
+// the values that the table in excuses.go lets it take. All others must be there at the next audit.
 
 const (
 	// listedFor is how long changes are listed for a node that vanished, and listedLeftFor
 	// for one that left gracefully, each less a margin for the start.
 	listedFor     = 58 * time.Minute
 	listedLeftFor = 9 * time.Minute
-	// copiesStay is how long copies that replace a crashed owner are kept at least.
-	copiesStay = 4*time.Minute + 50*time.Second
+	// withheldFor is how long the entries of a warm file are withheld at most.
+	withheldFor = time.Hour
 	// harmsFor is how long the members must stay the same until a lost one concerns no new warm file.
 	harmsFor = 11 * time.Second
 	// holdersKept is how many of the processes that have held a slot are remembered.
 	holdersKept = 8
 	// listLeast is the least number of changes that a list holds.
 	listLeast = 100_000
+	// listFull is the least number of changes that fill the list of a node in a cluster.
+	listFull = 500_000
 )
 
 // values calls fn for each value that a site has to have. w.mu is held.
 func (w *world) values(s *site, fn func(k *key, v *change)) {
 	for _, k := range w.keys {
-		if v := k.latest(s); v != nil && v.excuse == "" {
+		if v := k.latest(s); v != nil && v.excuse == noExcuse {
 			fn(k, v)
 		}
 	}
-}
-
-// excuse lets the values of a site go that match; a nil match takes all.
-func (w *world) excuse(s *site, why string, match func(k *key, v *change) bool) {
-	s.cold.spoilt = true
-	w.values(s, func(k *key, v *change) {
-		if match == nil || match(k, v) {
-			v.excuse = why
-		}
-	})
 }
 
 // served tells whether a process other than one has a value and serves its slot.
@@ -49,23 +41,29 @@ func (s *site) served(k *key, v *change, except *process) bool {
 	})
 }
 
-func onlyFiled(_ *key, v *change) bool { return v.filed }
-
 // harm follows the loss of what a process knew. The warm files of others cannot be verified
 // any more, and in a split the other side's entries fade.
-func (w *world) harm(s *site, why string) {
-	s.harmed, s.everHarmed = true, true
-	w.link.harmed(w, s, why)
+func (w *world) harm(s *site) {
+	s.harmed = true
+	s.lastHarm = time.Now()
+	w.link.harmed(w, s)
 	if s.apart() || w.troubled(s) || !s.reconciled {
-		w.excuse(s, why+" in a split", nil)
+		w.excuse(lostNodeInSplit, occasion{site: s})
 	}
-	w.excuse(s, "a warm file cannot be verified: "+why, onlyFiled)
+	w.excuse(lostFileUnverified, occasion{site: s})
+
+	for _, m := range s.machines {
+		if m.file != nil {
+			m.file.unverifiable = true
+		}
+		if p := m.process; p != nil && p.warm && !p.verified {
+			s.unverified = time.Now()
+		}
+	}
 }
 
-// withholdsAfterHarm tells whether status shows withheld slots that may stay so.
-func (s *site) withholdsAfterHarm() bool {
-	return s.everHarmed && slices.ContainsFunc(s.running(), func(p *process) bool { return p.node.Barrier().Counts().Withheld > 0 })
-}
+// mayWithhold tells whether a node has lately started from a warm file that depends on a lost one.
+func (s *site) mayWithhold() bool { return time.Since(s.unverified) < withheldFor }
 
 // noteClose looks at what a process takes with it. w.mu is held.
 func (w *world) noteClose(p *process) {
@@ -87,33 +85,31 @@ func (w *world) noteClose(p *process) {
 	case p.ending == endCrash:
 		w.noteCrash(p)
 	case p.ending == endDiscard, p.ending == endSuperseded:
-		w.forfeit(p, p.ending)
+		w.forfeit(p, lostUnsaved)
 	case p.dir == "" && (!p.handedOver || p.stray):
-		w.forfeit(p, "a stop with neither a directory nor a member to take the keys")
+		w.forfeit(p, lostUnsaved)
 	case p.dir != "":
 		w.values(s, func(k *key, v *change) {
 			if holds(p, k, v) && !s.served(k, v, p) {
 				v.filed = true
 			}
 		})
-		if s.harmed {
-			w.excuse(s, "a warm file cannot be verified: a member was lost just before", onlyFiled)
+		p.unverifiable = s.harmed
+		p.withheld = s.mayWithhold()
+		if p.unverifiable || p.withheld {
+			w.excuse(lostFileUnverified, occasion{site: s})
 		}
-		if p.woke && len(p.peers) <= 1 && p.node.Barrier().Counts().Fading > 0 {
-			w.excuse(s, "faded: a frozen node has stopped before its peers were back", func(k *key, v *change) bool { return holds(p, k, v) })
-		}
-		p.withheld = s.withholdsAfterHarm()
-		if p.withheld {
-			w.excuse(s, "saved while a fault still had slots withheld", onlyFiled)
+		if p.woke && len(p.peers) <= 1 {
+			w.excuse(lostWokeAndStopped, occasion{site: s, node: p})
 		}
 	}
 }
 
 // forfeit excuses what only a process has, and what is on its way to another.
-func (w *world) forfeit(p *process, why string) {
+func (w *world) forfeit(p *process, why excuse) {
 	s := p.machine.site
-	w.excuse(s, why, func(k *key, v *change) bool { return !s.served(k, v, p) })
-	w.harm(s, why)
+	w.excuse(why, occasion{site: s, node: p})
+	w.harm(s)
 	witness := func(q *process) bool { return q != p && q.sees(p) }
 	if !slices.ContainsFunc(s.serving(), witness) {
 		s.forget(p)
@@ -140,35 +136,6 @@ func (p *process) hasLeftFor(q *process) bool {
 	return q != p && leaves && p.met[q]
 }
 
-func (w *world) noteCrash(p *process) {
-	s := p.machine.site
-	s.crashes = append(s.crashes, time.Now())
-	copied := w.replicas > 0 && s.filled == 0 && w.calm(s) && len(s.running()) > 1
-	if !copied {
-		w.forfeit(p, endCrash)
-		return
-	}
-	w.excuse(s, "written just before a crash", func(_ *key, v *change) bool { return time.Since(v.from) < time.Second })
-	w.values(s, func(k *key, v *change) {
-		if !s.served(k, v, p) && v.fades.IsZero() {
-			v.fades = time.Now().Add(copiesStay)
-		}
-	})
-	w.harm(s, endCrash)
-}
-
-// noteClone precedes the start of a process with the ID of p. Copies take the place of p as after a crash.
-func (w *world) noteClone(p *process) {
-	if p == nil || w.replicas == 0 {
-		return
-	}
-	w.values(p.machine.site, func(k *key, v *change) {
-		if p.node.Serving(k.slot) && v.fades.IsZero() {
-			v.fades = time.Now().Add(copiesStay)
-		}
-	})
-}
-
 // noteEnd follows the end of a process; err is what it said of its warm file. w.mu is held.
 func (w *world) noteEnd(p *process, err error) {
 	s := p.machine.site
@@ -179,11 +146,11 @@ func (w *world) noteEnd(p *process, err error) {
 	case !p.diskFull:
 		w.report("untrue", "%s ends with %v", p, err)
 	case !p.trial:
-		w.forfeit(p, "a stop said that it could not save")
+		w.forfeit(p, lostUnsaved)
 	}
 	unreached := func(q *process) bool { return w.faults.severed(p.machine, q.machine) && !w.bridged(p, q) }
 	if p.ending == endSave && w.replicas > 0 && slices.ContainsFunc(s.running(), unreached) {
-		s.unflushed = append(s.unflushed, time.Now())
+		w.noteExit(p)
 	}
 	// Nodes that have never met p have not learned of the link from it, and the twin cannot find them.
 	heir := func(q *process) bool { return q.met[p] }
@@ -211,14 +178,15 @@ func (w *world) noteStart(p *process) {
 	}
 	s.disturbed = time.Now()
 	s.starts++
+	w.noteMove(p)
 	if s.apart() && s.starts >= holdersKept {
-		w.excuse(s, "faded: too many processes have held a slot in one split", nil)
+		w.excuse(lostManyHolders, occasion{site: s})
 	}
 	if p.machine.last != nil && p.memory < p.machine.last.memory {
 		s.cold.spoilt = true
 	}
 	if before != nil && before.trial {
-		w.link.harmed(w, s, "changes of a tried machine without the link")
+		w.link.harmed(w, s)
 	}
 	if copied := p.machine.copied; copied != nil {
 		p.machine.copied = nil
@@ -232,12 +200,15 @@ func (w *world) noteStart(p *process) {
 		p.known[q] = until
 	}
 	p.known[before] = before.ended
+	if before.withheld || before.unverifiable {
+		s.unverified = time.Now()
+	}
 	if before.withheld {
-		w.excuse(s, "slots that a fault had left withheld have returned", nil)
+		w.excuse(lostWithheld, occasion{site: s})
 	}
 	if w.inheritClock(p, before) {
 		if p.clock-before.clock+before.missed > listedFor {
-			w.excuse(s, "a wall clock far ahead let the list of changes in a warm file expire", onlyFiled)
+			w.excuse(lostFileLog, occasion{site: s})
 		}
 		if s.apart() && p.clock > before.clock {
 			s.skipped += p.clock - before.clock
@@ -263,16 +234,17 @@ func (w *world) noteClockChange(s *site) {
 			c.untimed = c.untimed || c.site() == s || len(w.link.added) > 0
 		}
 	}
-	w.excuse(s, "the wall clock was changed while the node was stopped", func(_ *key, v *change) bool { return v.ttl > 0 })
+	w.excuse(lostClockChanged, occasion{site: s})
 }
 
 func (w *world) noteBurst(entry *process, changes int) {
 	s := entry.machine.site
 	if !entry.trial && changes > listLeast {
 		s.burst = time.Now()
-		w.link.harmed(w, s, "a burst of changes")
-		if s.withholdsAfterHarm() {
-			w.excuse(s, "the list of changes overflowed while a fault had slots withheld", nil)
+		s.burstChanges += changes
+		w.link.harmed(w, s)
+		if s.mayWithhold() {
+			w.excuse(lostWithheld, occasion{site: s})
 		}
 		w.observe()
 	}
@@ -282,13 +254,13 @@ func (w *world) noteBurst(entry *process, changes int) {
 func (w *world) watchLists(s *site, passed time.Duration) {
 	full := !s.burst.IsZero() && time.Since(s.burst) < time.Hour+staleFor
 	if s.apart() && (full || time.Since(s.splits[len(s.splits)-1].from)+s.skipped > listedFor) {
-		w.excuse(s, "the list of changes was full or had expired in a split", nil)
+		w.excuse(lostLogInSplit, occasion{site: s})
 	}
-	if full && (s.everHarmed || len(s.splits) > 0) {
+	if full && s.burstChanges >= listFull && s.mayFade() {
 		w.noteUnsparedWrites(s)
 	}
 	if !s.partlyHealed.IsZero() && time.Since(s.partlyHealed) > copiesStay {
-		w.excuse(s, "faded: a node that stood in during a split is still cut off", nil)
+		w.excuse(lostStandInCutOff, occasion{site: s})
 	}
 	for _, m := range s.machines {
 		if m.file == nil || m.file.trial {
@@ -298,47 +270,39 @@ func (w *world) watchLists(s *site, passed time.Duration) {
 			m.file.missed += passed
 		}
 		if full || m.file.missed > listedFor || m.file.handedOver && m.file.missed > listedLeftFor {
-			w.excuse(s, "the list of changes was full or had expired for a warm file", onlyFiled)
+			w.excuse(lostFileLog, occasion{site: s})
 		}
 		if m.file.stray && m.file.missed > copiesStay {
-			older := func(_ *key, v *change) bool { return !v.filed && v.from.Before(m.file.ended) }
-			w.excuse(s, "faded: a node that stood in during a split has stopped and stays away", older)
+			w.excuse(lostStandInStopped, occasion{site: s, node: m.file})
 		}
 	}
 }
 
 // noteUnsparedWrites is for a site that has had a crash or a split. Its fading spares no write while the list is full.
 func (w *world) noteUnsparedWrites(s *site) {
-	for _, p := range s.running() {
-		if keys, most, _ := p.node.Engine().Listed(); keys < most || p.node.Barrier().Counts().Fading == 0 {
-			continue
-		}
-		w.excuse(s, "faded after a crash or a split, while the list of changes was full", func(k *key, _ *change) bool {
-			h := p.node.Barrier().History(k.slot)
-			_, fades := h.Fade()
-			return fades
-		})
+	if s.wasApart(time.Now().Add(-fadingLasts), time.Now()) {
+		w.excuse(lostUnsparedAfterSplit, occasion{site: s})
+	} else if !w.keep {
+		w.excuse(lostUnsparedAfterCrash, occasion{site: s})
 	}
 }
 
-const whileFilesAreAway = "in a warm file, while a node is stopped"
-
 // owed returns the value that a key must have at a site now, or nil and why it need not.
-func (w *world) owed(k *key, s *site) (v *change, excuse string) {
+func (w *world) owed(k *key, s *site) (v *change, why excuse) {
 	v = k.latest(s)
 	switch {
 	case v == nil:
-		return nil, ""
-	case v.excuse != "":
+		return nil, noExcuse
+	case v.excuse != noExcuse:
 		return nil, v.excuse
-	case v.ttl > 0 && time.Since(v.from) > v.ttl-time.Second:
-		return nil, "expired"
+	case time.Until(w.earliestDeadline(k, v)) < time.Second:
+		return nil, lostExpired
 	case !v.fades.IsZero() && time.Now().After(v.fades):
-		return nil, "a copy that replaced a crashed owner has faded"
+		return nil, lostCopyFaded
 	case v.filed && s.awaitsFiles():
-		return nil, whileFilesAreAway
+		return nil, lostFileAway
 	}
-	return v, ""
+	return v, noExcuse
 }
 
 // awaitsFiles tells whether a stopped machine has a warm file.

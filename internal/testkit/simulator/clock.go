@@ -26,7 +26,11 @@ func (w *world) dialer(p *process) func(ctx context.Context, addr string) (net.C
 				return nil, ctx.Err()
 			}
 		}
-		return dial(ctx, addr)
+		conn, err := dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		return laggingConn{conn, p}, nil
 	}
 }
 

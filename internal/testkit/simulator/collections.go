@@ -129,6 +129,7 @@ func (w *world) writeCollection(k *key, version string) []string {
 func (w *world) changeCollection(k *key) operation {
 	op := w.setOf(k)
 	op.verb = opChange
+	op.pair = "a" + strconv.Itoa(w.versions%k.shape.pairs)
 	op.args = append([]string{"EVAL", ifPresent + encodings[k.shape.typ].change, "1", k.name}, w.elements(k, op.value, w.versions%k.shape.pairs, 1)...)
 	return op
 }
@@ -171,6 +172,23 @@ func (w *world) checkWhole(op operation) {
 	w.result.Counts["checked: collections"]++
 	if flaw := op.key.shape.flaw(found); flaw != "" {
 		w.reportKey(op.key, "part", "%s returns a part of %s: %s", op.by, op.key, flaw)
+	} else if !op.by.trial {
+		w.checkPairs(op.key, found, op.call)
+	}
+}
+
+// checkPairs is check 1 for the fields that the last change has left alone: a write of one pair must not
+// make the old versions of the others last. w.mu is held.
+func (w *world) checkPairs(k *key, found fields, read *call) {
+	for i := range k.shape.pairs {
+		pair := "a" + strconv.Itoa(i)
+		v := k.origin(found[pair])
+		if v == nil || found[pair] == found[latestField] {
+			continue
+		}
+
+		leftAlone := func(c *change) bool { return c.pair != "" && c.pair != pair }
+		w.checkReplaced(k, v, slices.DeleteFunc(slices.Clone(k.changes), leftAlone), read)
 	}
 }
 

@@ -49,7 +49,9 @@ func (w *world) clone(a Act) bool {
 		return false
 	}
 	w.mu.Lock()
-	w.noteClone(from.process)
+	if from.process != nil { // copies take its place as after a crash
+		w.noteOrphans(from.process)
+	}
 	w.mu.Unlock()
 	w.start(Act{Words: a.Words[1:]})
 	w.await(time.Minute, func() bool { return from.process == nil || to.process == nil })
@@ -78,10 +80,10 @@ func (w *world) replaceDir(m *machine, possible func() bool, with string) bool {
 	if m.process != nil || !possible() || !w.calm(m.site) || len(m.site.serving()) == 0 {
 		return false
 	}
-	if m.site.withholdsAfterHarm() {
-		w.excuse(m.site, "an old directory has returned while a fault still had slots withheld", nil)
+	if m.site.mayWithhold() {
+		w.excuse(lostWithheld, occasion{site: m.site})
 	}
-	w.harm(m.site, "a directory was replaced")
+	w.harm(m.site)
 	m.dir, m.file, m.seeds = true, nil, seedsAll
 	w.must(copyDir(with, w.dirOf(m)))
 	return true

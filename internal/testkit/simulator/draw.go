@@ -25,14 +25,22 @@ type author struct {
 	up     map[string]bool
 	used   map[string]bool
 	spent  time.Duration // in waits while nodes run, which is what a run costs
+
+	replicas int // in a script of failovers
 }
 
 // maxSpent bounds the waits of one script; the last one may be longer.
 const maxSpent = 20 * time.Minute
 
-// Draw makes the script of a seed. Each switches on a random subset of the moves, so that rare ones meet.
+// Draw makes the script of a seed. Every third is about failovers. Each of the others switches on a
+// random subset of the moves, so that rare ones meet.
 func Draw(seed uint64) Script {
 	d := &author{Rand: rand.New(rand.NewPCG(seed, 0x72696e67)), up: map[string]bool{}, used: map[string]bool{}}
+	if seed%3 == 2 {
+		d.drawFailovers()
+		return d.script
+	}
+
 	d.setUp()
 	var chosen []move
 	for len(chosen) == 0 {
@@ -47,6 +55,7 @@ func Draw(seed uint64) Script {
 		pick(d, chosen).draw(d)
 		d.interlude()
 	}
+	d.addClients()
 	return d.script
 }
 

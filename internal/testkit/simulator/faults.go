@@ -47,7 +47,7 @@ func (w *world) lose(a Act) bool {
 	return true
 }
 
-// heal ends cuts and loss. A freeze ends by itself.
+// heal ends cuts, loss and lag. A freeze ends by itself.
 func (w *world) heal() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -56,6 +56,10 @@ func (w *world) heal() bool {
 		w.faults = faults{healed: time.Now()}
 	}
 	w.applyFaults()
+	for _, p := range w.all() {
+		had = had || p.lags()
+		p.lag.Store(0)
+	}
 	return had
 }
 
@@ -85,7 +89,7 @@ func (w *world) freeze(a Act) (done bool) {
 			p.woke = true
 			witness := func(q *process) bool { return q != p && q.born.Before(began) }
 			if members > 1 && !p.trial && !slices.ContainsFunc(p.machine.site.running(), witness) {
-				w.excuse(p.machine.site, "faded: a frozen node has found none of its former peers", nil)
+				w.excuse(lostWokeAlone, occasion{site: p.machine.site})
 			}
 			w.applyFaults()
 		})
@@ -98,6 +102,7 @@ func (w *world) freeze(a Act) (done bool) {
 func (w *world) connectSites(p *process) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.net.Blackhole(p.addr(), false)
 	for _, m := range w.sites[1-p.machine.site.index].machines {
 		w.net.Distance(p.host, m.host, distance)
 	}

@@ -25,6 +25,11 @@ type key struct {
 	shape   shape
 	trail   []whereabouts
 	changes []*change // in the order in which they were sent
+
+	renewals []*change // of its TTL, unless they have found no key
+	// For each site: when its slot last lost its owner under fade, and while its entry may fade.
+	orphaned [2]time.Time
+	doubts   [2]period
 }
 
 const (
@@ -65,9 +70,16 @@ type change struct {
 	from, to time.Time // it took effect between these, or else it is not sure
 	sure     bool
 	ttl      time.Duration
+	pair     string        // the first of the two fields that it wrote in a collection; "": it concerns all
+	routed   bool          // by has served the key's slot
+	lag      time.Duration // of the copies that by sent
+
+	confirmed time.Time // by WAIT; zero: it was not
+	copies    int       // how many crashes the value has to survive; see countCopies
+	promoted  bool      // it has had to survive one
 
 	// What has become of the value since.
-	excuse  string    // why it may be gone
+	excuse  excuse    // why it may be gone
 	fades   time.Time // from when a copy of it may be gone; zero: it is none
 	filed   bool      // it has been in a warm file only, and was not seen since
 	untimed bool      // it has been in a warm file while the wall clock was changed
@@ -85,6 +97,7 @@ const (
 	opIncr
 	opLock
 	opChange // of a collection
+	opRenew
 )
 
 // operation is a call on a key.
@@ -94,6 +107,7 @@ type operation struct {
 	key   *key
 	value string
 	ttl   time.Duration
+	pair  string // see change
 }
 
 // record checks what an operation has read, and notes what it has changed. w.mu is held.
@@ -102,8 +116,12 @@ func (w *world) record(op operation) {
 		return
 	}
 	k := op.key
-	c := &change{what: op.args[0], value: op.value, by: op.by, from: op.from, to: op.to, sure: op.ok(), ttl: op.ttl}
+	c := &change{what: op.args[0], value: op.value, by: op.by, from: op.from, to: op.to, sure: op.ok(), ttl: op.ttl,
+		pair: op.pair, routed: true, lag: time.Duration(op.by.lag.Load())}
 	switch op.verb {
+	case opRenew:
+		w.recordRenewal(op, c)
+		return
 	case opGet:
 		if op.ok() && k.isCollection() {
 			w.checkWhole(op)
@@ -130,12 +148,26 @@ func (w *world) record(op operation) {
 			w.checkAbsence(k, op.call, "a lock has got a second holder")
 		}
 	}
-	if op.by.trial {
-		c.excuse = "written on a machine on trial"
-	} else if op.by.machine.site.wasApart(op.from, op.to) { // the split may have ended before its pipeline
-		c.excuse = "written in a split"
+
+	s := c.site()
+	switch {
+	case op.by.trial:
+		c.excuse = lostOnTrial
+	case s.wasApart(op.from, op.to): // the split may have ended before its pipeline
+		c.excuse = lostWrittenInSplit
+	case op.from.Before(s.lastHarm):
+		c.excuse = lostInFlight
+	case op.by.closing && op.by.dir != "": // it has saved before the pipeline ended
+		c.filed = !s.served(k, c, op.by)
 	}
+
+	k.inheritDoubt(c, op.isPartial())
 	k.changes = append(k.changes, c)
+}
+
+// isPartial tells whether an operation builds on the entry that it finds. Every write of a collection does.
+func (op operation) isPartial() bool {
+	return (op.key.isCollection() && op.verb != opDelete) || (op.verb == opIncr && op.reply.Int != 1)
 }
 
 // anyNumber is the value of an INCR whose reply was lost.

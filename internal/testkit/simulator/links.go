@@ -97,7 +97,7 @@ func (w *world) changeLink(a Act) bool {
 		w.link.end()
 	case what == "ADD" && done && !w.link.on():
 		for _, s := range w.sites {
-			w.link.harmed(w, s, "changes while there was no link")
+			w.link.harmed(w, s)
 		}
 		w.link.added = append(w.link.added, period{from: time.Now()})
 	}
@@ -142,67 +142,67 @@ func since(from time.Time, is bool) time.Time {
 }
 
 // harmed follows whatever may leave a site unable to tell its changes: the twin's entries age.
-func (l *linkHistory) harmed(w *world, s *site, why string) {
+func (l *linkHistory) harmed(w *world, s *site) {
 	if len(l.added) > 0 {
 		twin := w.sites[1-s.index]
 		twin.aged = true
-		w.excuse(twin, "aged after "+why+" at the twin", nil)
+		w.excuse(lostTwinAged, occasion{site: twin})
 	}
 }
 
 // flushed follows a flush at a site: the twin's entries of that database age.
 func (l *linkHistory) flushed(w *world, s *site, f *sweep) {
 	if f.db == allDatabases {
-		l.harmed(w, s, "a flush")
+		l.harmed(w, s)
 	} else if len(l.added) > 0 {
 		twin := w.sites[1-s.index]
 		twin.aged = true
-		w.excuse(twin, "aged after a flush at the twin", func(k *key, _ *change) bool { return k.db == f.db })
+		w.excuse(lostTwinFlushed, occasion{site: twin, db: f.db})
 	}
 }
 
-// untold returns why the twin may never hear of a change; "" if it must.
-func (w *world) untold(c *change) string {
+// untold returns why the twin may never hear of a change; noExcuse if it must.
+func (w *world) untold(c *change) excuse {
 	s := c.site()
 	switch {
 	case !w.link.wasOn(c.from) || !w.link.on() || w.link.added[len(w.link.added)-1].from.After(c.from):
-		return "changed while there was no link"
+		return oldNoLink
 	case slices.ContainsFunc(s.crashes, func(crash time.Time) bool { return crash.After(c.from) && crash.Sub(c.to) < untoldFor }):
-		return "changed just before a crash, and never told"
+		return oldUntoldCrash
 	case c.by.unreached:
-		return "changed on nodes without directories that never reached the twin"
+		return oldUnreached
 	case s.wasApart(c.from, c.to) && !slices.ContainsFunc(s.running(), func(p *process) bool { return p.knows(c) && !s.apart() }):
-		return "changed on a side of a split that has not come back"
+		return oldUntoldSplit
 	}
-	return ""
+	return noExcuse
 }
 
 // excuseTwin is excuseAge for a change that was made at the other site.
-func (w *world) excuseTwin(c *change, read *call) string {
-	if why := w.untold(c); why != "" {
+func (w *world) excuseTwin(c *change, read *call) excuse {
+	if why := w.untold(c); why != noExcuse {
 		return why
 	}
 	up, here := w.link.up, read.by.machine.site
 	switch {
 	case up.IsZero():
-		return "the link is not up"
+		return oldLinkDown
 	case here.wasApart(c.from, read.from), slices.ContainsFunc(here.crashes, c.from.Before):
-		return "a split or a crash at the twin"
-	case read.from.Sub(maxTime(up, c.to)) > staleFor+meetWithin:
-		return ""
+		return oldTwinFault
+	case maxTime(up, c.to).Before(oldLinkBehind.reach(read)):
+		return noExcuse
 	case (c.what == "DEL" || c.what == "DELPREFIX") && c.from.Sub(up) > meetWithin && read.from.Sub(c.to) > dropWithin:
-		return ""
+		return noExcuse
 	}
-	return "the link has not caught up, or the twin ages"
+	return oldLinkBehind
 }
 
 // excuseReturn is excuseAge for a value that the twin may have kept and given back.
-func (w *world) excuseReturn(c *change) string {
+func (w *world) excuseReturn(c *change) excuse {
 	if len(w.link.added) == 0 {
-		return ""
+		return noExcuse
 	}
 	if twin := w.sites[1-c.site().index]; twin.wasApart(c.from, time.Now()) || slices.ContainsFunc(twin.crashes, c.from.Before) {
-		return "a split or a crash at the twin"
+		return oldTwinFault
 	}
 	return w.untold(c)
 }

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"path/filepath"
@@ -31,6 +32,7 @@ type machine struct {
 	memory int64
 	weight float64
 	seeds  string
+	zone   string
 	clock  time.Duration // by how much its wall clock is ahead
 
 	moves   int      // to another address
@@ -56,6 +58,13 @@ func (w *world) setUp(a Act) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.replicas = w.number(a.Options["replicas"], 0)
+	w.warmRate = w.number(a.Options["warm-rate"], 0)
+
+	mode := a.Options["after-crash"]
+	if mode != "" && mode != "fade" && mode != "keep" {
+		w.tb.Fatalf("%s: after-crash is %q; allowed: fade, keep", a, mode)
+	}
+	w.keep = mode == "keep"
 	return true
 }
 
@@ -72,6 +81,7 @@ func (w *world) configure(a Act) bool {
 			m.memory = w.size(text)
 		}
 		m.weight = float64(w.number(a.Options["weight"], int(m.weight)))
+		m.zone = cmp.Or(a.Options["zone"], m.zone)
 		m.clock = w.duration(a.Options["clock"], m.clock)
 		if a.Options["address"] != "" && m.process == nil {
 			m.moves++

@@ -42,14 +42,15 @@ type site struct {
 	// reconciled says that it has been calm since it was last apart, and harmed that it has
 	// not since a process was lost.
 	reconciled, harmed bool
-	everHarmed         bool // it has been harmed at any time
+	lastHarm           time.Time
+	unverified         time.Time // the latest start from a warm file that depends on a lost process
 	// lastGroup are the machines that were running when it last went down, if they kept
 	// entries. It is irregular while it runs without most of them.
 	lastGroup []*machine
 	irregular bool
 
-	// unflushed are the times at which a node saved while it had no way to a possible holder of its copies.
-	unflushed []time.Time
+	copying
+	burstChanges int // in all bursts that may have filled a list
 
 	crashes []time.Time
 	burst   time.Time // the latest one that may have filled a list of changes
@@ -67,6 +68,9 @@ type standing struct {
 	// known says until when it has heard of the changes made on each other process.
 	known map[*process]time.Time
 	warm  bool // it was started from a warm file
+	// verified says that its site has been calm with all warm files back, and unverifiable that its own
+	// file may depend on a process that was lost.
+	verified, unverifiable bool
 	// met are the processes that it has had among its members. One that is leaving may take it for a
 	// member, and be gone before that is mutual.
 	met map[*process]bool
@@ -76,8 +80,8 @@ type standing struct {
 	stray      bool
 	peers      []*process    // its members at its end, itself included
 	forgotten  bool          // it has handed its changes to one that was lost without a witness
-	woke       bool          // from a freeze
-	withheld   bool          // a fault still had slots withheld at its end
+	woke       bool          // from a freeze, and has not been calm among others since
+	withheld   bool          // a fault may still have had slots withheld at its end
 	unreached  bool          // it has ended without a directory, at a site that the twin could not find
 	handedOver bool          // one of them stayed to take its keys
 	missed     time.Duration // for how long others have run since its end
@@ -140,6 +144,7 @@ func (w *world) observe() {
 		if w.calm(s) {
 			s.share()
 		}
+		w.observeCopies(s)
 		w.watchLists(s, passed)
 	}
 	w.link.observe(w)
@@ -161,9 +166,7 @@ func (w *world) observeSplit(s *site) {
 		w.report("unsettled", "the nodes of %s are split, and nothing has kept them apart for %v", s.name, meetWithin)
 	}
 	if split && !s.split {
-		w.excuse(s, "on its way to another node when a split began", func(k *key, v *change) bool {
-			return !v.filed && !s.served(k, v, nil) && v.by.born.Before(s.troubled) == !s.troubled.IsZero()
-		})
+		w.excuse(lostMovingAtSplit, occasion{site: s, from: s.troubled})
 	}
 	s.split = split
 	s.observeSides()
@@ -188,8 +191,8 @@ func (w *world) observeSplit(s *site) {
 		}
 		s.splits, s.reconciled = append(s.splits, period{from: from}), false
 		s.skipped, s.starts = 0, 0
-		w.excuse(s, "written in a split", func(_ *key, v *change) bool { return !v.to.Before(from) })
-		w.link.harmed(w, s, "a split")
+		w.excuse(lostWrittenInSplit, occasion{site: s, from: from})
+		w.link.harmed(w, s)
 	case !apart && s.apart():
 		s.splits[len(s.splits)-1].to = time.Now()
 	}
@@ -282,6 +285,8 @@ func (s *site) share() {
 		}
 		// Once back among nodes that never stopped, or most of those that did, it is no stray.
 		p.stray = p.stray && (s.irregular || len(running) == 1)
+		p.woke = p.woke && len(running) == 1
+		p.verified = p.verified || !s.awaitsFiles()
 	}
 	s.reconciled = !s.apart()
 	s.harmed = s.harmed && time.Since(s.since) < harmsFor

@@ -47,6 +47,9 @@ func (w *world) save(a Act) (done bool) {
 	for _, p := range w.responsive(a.Words) {
 		w.mu.Lock()
 		possible := p.dir != "" && p.ending == ""
+		if possible {
+			w.noteMove(p)
+		}
 		w.mu.Unlock()
 		if possible {
 			w.ask(p, "SHUTDOWN", "SAVE")
@@ -59,8 +62,9 @@ func (w *world) save(a Act) (done bool) {
 func (w *world) crash(a Act) bool {
 	victims := w.processes(a.Words)
 	for _, p := range victims {
-		w.kill(p)
+		w.net.Blackhole(p.addr(), a.Options["silent"] == "yes")
 	}
+	w.kill(victims)
 	return len(victims) > 0
 }
 
@@ -72,20 +76,30 @@ func (w *world) order(names []string, words func(p *process) []string) bool {
 	return false
 }
 
+// move is order for a command that moves slots.
+func (w *world) move(names []string, words func(p *process) []string) bool {
+	return w.order(names, func(p *process) []string {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.noteMove(p)
+		return words(p)
+	})
+}
+
 func (w *world) drain(a Act) bool {
-	return w.order(a.Words, func(p *process) []string { return []string{"DRAIN", p.addr()} })
+	return w.move(a.Words, func(p *process) []string { return []string{"DRAIN", p.addr()} })
 }
 
 func (w *world) pin(a Act) bool {
-	return w.order(a.Words[:1], func(p *process) []string { return []string{"PIN", a.Words[1], p.addr()} })
+	return w.move(a.Words[:1], func(p *process) []string { return []string{"PIN", a.Words[1], p.addr()} })
 }
 
 func (w *world) unpin(a Act) bool {
-	return w.order(a.Words[:1], func(*process) []string { return []string{"UNPIN", a.Words[1]} })
+	return w.move(a.Words[:1], func(*process) []string { return []string{"UNPIN", a.Words[1]} })
 }
 
 func (w *world) weigh(a Act) bool {
-	return w.order(a.Words[:1], func(p *process) []string { return []string{"WEIGHT", p.addr(), a.Words[1]} })
+	return w.move(a.Words[:1], func(p *process) []string { return []string{"WEIGHT", p.addr(), a.Words[1]} })
 }
 
 // stopCluster is `ringcache cluster stop`. If that says that the content is kept, it must be.

@@ -42,6 +42,8 @@ type process struct {
 	server  *server.Server
 	cancel  context.CancelFunc // ends its search for the cluster
 	stopped atomic.Int64       // when it was frozen, in Unix nanoseconds; 0: it runs
+	lag     atomic.Int64       // by how many nanoseconds its copies are delayed
+	killed  chan struct{}      // closed when it has crashed
 	done    chan struct{}      // closed when it has ended
 
 	// world.mu guards the rest.
@@ -64,7 +66,8 @@ func (p *process) frozen() bool { return p.stopped.Load() != 0 }
 func (w *world) open(m *machine) *process {
 	w.mu.Lock()
 	m.used = true
-	p := &process{machine: m, host: m.host, memory: m.memory, clock: m.clock, trial: m.seeds == seedsTrial, born: time.Now(), done: make(chan struct{})}
+	p := &process{machine: m, host: m.host, memory: m.memory, clock: m.clock, trial: m.seeds == seedsTrial, born: time.Now(),
+		killed: make(chan struct{}), done: make(chan struct{})}
 	o := w.options(p)
 	w.mu.Unlock()
 	w.connectSites(p)
@@ -109,9 +112,12 @@ func (w *world) options(p *process) node.Options {
 		Engine:     engine.Options{NoBackground: true},
 		OnShutdown: func(reason string) { w.shutDown(p, reason) },
 		Values: setting.Values{ClusterName: m.site.name, MaxMemory: m.memory, Weight: m.weight, Replicas: w.replicas, KeepJoining: true,
-			ClusterSecret: secretOf(m.site.secret), LinkSecret: "the secret of the link", Logger: w.logger(p)}}
+			Zone: m.zone, WarmRate: w.warmRate, ClusterSecret: secretOf(m.site.secret), Logger: w.logger(p)}}
 	if m.seeds != seedsNone && (m.seeds != seedsTrial || len(m.sought()) > 1) {
 		o.Discovery, o.Seeds, o.Seeded = discovery{w, m}, m.sought(), true
+	}
+	if w.linkable {
+		o.LinkSecret = "the secret of the link"
 	}
 	o.Scripts = lua.New(nil)
 	w.newerOptions(&o, m)
@@ -154,6 +160,7 @@ func (w *world) shutDown(p *process, reason string) {
 	switch {
 	case strings.HasPrefix(reason, endSuperseded):
 		p.machine.site.crashes = append(p.machine.site.crashes, time.Now()) // it has no time for its copies
+		w.noteExit(p)
 		w.endInOrder(p, endSuperseded)
 	case reason == "RING STOP":
 		w.endInOrder(p, p.machine.site.stopping)
@@ -170,6 +177,7 @@ func (w *world) endInOrder(p *process, how string) {
 		return
 	}
 	p.ending, p.told = how, time.Now()
+	w.noteMove(p)
 	started := p.started
 	w.tasks.Go(func() { // ends with the drain, or when the process is killed
 		ctx, cancel := context.WithTimeout(context.Background(), setting.DefaultDrainLimit)
@@ -208,25 +216,50 @@ func (w *world) beginClose(p *process) bool {
 	return true
 }
 
-// kill ends a process without a word, and leaves its directory as it was at that moment.
-func (w *world) kill(p *process) {
-	w.mu.Lock()
-	late := p.closing
-	if !late {
-		p.ending = endCrash
-		w.noteClose(p)
-		p.closing = true
+// kill ends processes at one moment and without a word.
+func (w *world) kill(victims []*process) {
+	var struck []*process
+	for _, p := range victims {
+		if w.strike(p) {
+			struck = append(struck, p)
+		}
 	}
-	w.mu.Unlock()
-	if late {
+
+	for _, p := range struck {
+		w.tasks.Go(func() { w.bury(p) }) // ends with the process
+	}
+	for _, p := range victims {
 		<-p.done
-		return
 	}
+}
+
+// strike takes a process off the network; false if it is being closed already.
+func (w *world) strike(p *process) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if p.closing {
+		return false
+	}
+
+	if !p.trial {
+		w.observe()
+		w.countCopies(p)
+		w.noteExit(p)
+	}
+	p.ending = endCrash
+	w.noteClose(p)
+	p.closing = true
+
 	// Whatever Close still sends is lost, as the network forgets the name.
+	w.net.Silence(p.host, true)
 	w.gossip.Kill(p.host)
 	w.net.Kill(p.host)
-	w.net.Silence(p.host, true)
-	defer w.net.Silence(p.host, false)
+	close(p.killed)
+	return true
+}
+
+// bury closes a process that has crashed, and leaves its directory as it was at that moment.
+func (w *world) bury(p *process) {
 	p.cancel()
 	if p.dir != "" {
 		w.must(copyDir(p.dir, p.dir+".crash"))
@@ -236,6 +269,7 @@ func (w *world) kill(p *process) {
 	if p.dir != "" {
 		w.must(errors.Join(os.RemoveAll(p.dir), os.Rename(p.dir+".crash", p.dir)))
 	}
+	w.net.Silence(p.host, false)
 	w.endOf(p, nil)
 }
 

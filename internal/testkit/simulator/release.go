@@ -10,6 +10,9 @@ import (
 
 func (w *world) newerOptions(o *node.Options, m *machine) {
 	o.Discovers = m.seeds == seedsLate
+	if w.keep {
+		o.AfterCrash = "keep"
+	}
 	if m.site.accepted != m.site.secret {
 		o.AcceptedSecrets = []string{secretOf(m.site.accepted)}
 	}

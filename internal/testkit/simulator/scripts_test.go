@@ -11,10 +11,10 @@ import (
 )
 
 // scriptsIn lists the scripts of a folder, and fails if one cannot be read.
-func scriptsIn(t *testing.T, dir string) []string {
+func scriptsIn(t *testing.T, dir string, least int) []string {
 	t.Helper()
 	paths, err := filepath.Glob(dir + "/*.txt")
-	if err != nil || len(paths) < 10 {
+	if err != nil || len(paths) < least {
 		t.Fatalf("%d scripts in %s: %v", len(paths), dir, err)
 	}
 	for _, path := range paths {
@@ -26,8 +26,8 @@ func scriptsIn(t *testing.T, dir string) []string {
 // TestScripts runs what has been found before. Each file begins with its symptom. Those in
 // testdata/long are slow, and run only with RINGCACHE_LONG=1.
 func TestScripts(t *testing.T) {
-	paths := scriptsIn(t, "testdata")
-	long := scriptsIn(t, "testdata/long")
+	paths := scriptsIn(t, "testdata", 10)
+	long := scriptsIn(t, "testdata/long", 10)
 	switch {
 	case testing.Short():
 		paths = []string{"testdata/sigterm-to-all.txt", "testdata/broken-pair.txt"}
@@ -42,6 +42,34 @@ func TestScripts(t *testing.T) {
 			}
 			if r.Counts["checked: values"]+r.Counts["checked: status"] == 0 {
 				t.Error("the script has checked nothing")
+			}
+		})
+	}
+}
+
+// TestKnownScripts is for findings that are not mended. DESIGN.md must list each with its kind. With
+// RINGCACHE_LONG=1 they are run, and may show nothing of another kind.
+func TestKnownScripts(t *testing.T) {
+	design, err := os.ReadFile("DESIGN.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, path := range scriptsIn(t, "testdata/known", 1) {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			_, row, listed := strings.Cut(string(design), "("+filepath.ToSlash(path)+") | `")
+			if !listed {
+				t.Fatal("DESIGN.md has no row for it under Known scripts")
+			}
+			if os.Getenv("RINGCACHE_LONG") != "1" {
+				return
+			}
+
+			kind, _, _ := strings.Cut(row, "`")
+			r := Run(t, load(t, path), traceTo())
+			t.Logf("findings: %v", r.Findings)
+			if slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Kind != kind }) {
+				t.Errorf("only findings of kind %q are known", kind)
 			}
 		})
 	}

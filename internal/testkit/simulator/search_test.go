@@ -23,6 +23,8 @@ var (
 )
 
 const (
+	// maxUnchecked is Summary.Unchecked of the fixed seeds, with a margin for the turns of goroutines.
+	maxUnchecked = 10.0
 	// repeats is how often a failing script is run to say how often it fails.
 	repeats = 5
 	// runLimit is real time. A goroutine that spins stops the virtual clock for good.
@@ -65,6 +67,22 @@ func TestSearch(t *testing.T) {
 		for _, seed := range fixedSeeds() {
 			trySeed(seed)
 		}
+		checkReach(t, &sum)
+	}
+}
+
+// checkReach fails if the checker demands less of the fixed seeds than it did.
+func checkReach(t *testing.T, sum *Summary) {
+	t.Log("\n", sum)
+	if testing.Short() || t.Failed() {
+		return
+	}
+
+	if sum.Unchecked() > maxUnchecked {
+		t.Errorf("%.1f %% of the values are unchecked, the limit is %.1f %%; narrow the excuse that has grown", sum.Unchecked(), maxUnchecked)
+	}
+	if sum.Counts[checkedCopies] == 0 {
+		t.Error("no seed has demanded that a copy outlives its owner")
 	}
 }
 

@@ -14,6 +14,8 @@ type Summary struct {
 	Took         time.Duration
 	Counts       map[string]int
 	pairs        map[[2]string]bool // of verbs, where the second came after the first in one run
+
+	found, unchecked int // see Result
 }
 
 // Add counts a run.
@@ -25,6 +27,8 @@ func (s *Summary) Add(script Script, r Result) {
 		}
 	}
 	s.Runs++
+	s.found += r.Found
+	s.unchecked += r.Unchecked
 	s.Took += r.Took
 	if len(r.Findings) > 0 {
 		s.Failed++
@@ -38,6 +42,9 @@ func (s *Summary) Add(script Script, r Result) {
 		}
 	}
 }
+
+// Unchecked is the percentage of the values found by audits that could have been gone without a finding.
+func (s *Summary) Unchecked() float64 { return 100 * float64(s.unchecked) / float64(max(s.found, 1)) }
 
 // Unreached lists the acts and rules that no run has come to.
 func (s *Summary) Unreached() []string {
@@ -57,6 +64,7 @@ func (s *Summary) String() string {
 	possible := len(verbs) * (len(verbs) - 1)
 	fmt.Fprintf(&b, "%d runs, %d with findings; %d acts, %d of %d pairs of acts; %v of virtual time\n",
 		s.Runs, s.Failed, acts, len(s.pairs), possible, s.Took.Round(time.Minute))
+	fmt.Fprintf(&b, "unchecked: %.1f %% (%d of %d values that audits found)\n", s.Unchecked(), s.unchecked, s.found)
 	if unreached := s.Unreached(); len(unreached) > 0 {
 		fmt.Fprintf(&b, "never reached: %s\n", strings.Join(unreached, "; "))
 	}

@@ -95,12 +95,15 @@ func (w *world) changeOf(k *key) operation {
 	return w.setOf(k)
 }
 
+func (w *world) hasTwoSites() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.sites[1].machines, func(m *machine) bool { return m.used })
+}
+
 // store writes keys. Where clusters may be linked it deletes them first, as the manual asks.
 func (w *world) store(entry *process, keys []*key, command func(*key) operation) {
-	w.mu.Lock()
-	twoSites := slices.ContainsFunc(w.sites[1].machines, func(m *machine) bool { return m.used })
-	w.mu.Unlock()
-	if twoSites {
+	if w.hasTwoSites() {
 		deleted := w.each(entry, keys, deleteOf)
 		keys, command = nil, w.setOf
 		for _, op := range deleted {

@@ -9,15 +9,15 @@ type verb struct {
 
 // verbs is every act that a script may have. DESIGN.md says what each does.
 var verbs = map[string]verb{
-	"cluster": {"[replicas=N]", 0, (*world).setUp},
-	"machine": {"NODE... [dir=yes|no] [memory=SIZE] [weight=N] [seeds=all|none|late|trial] [address=new] [clock=DURATION]", 1, (*world).configure},
+	"cluster": {"[replicas=N] [after-crash=fade|keep] [warm-rate=N]", 0, (*world).setUp},
+	"machine": {"NODE... [dir=yes|no] [memory=SIZE] [weight=N] [zone=NAME] [seeds=all|none|late|trial] [address=new] [clock=DURATION]", 1, (*world).configure},
 
 	"start":    {"NODE... [together=yes]", 1, (*world).start},
 	"discover": {"", 0, (*world).discover},
 	"term":     {"NODE... [apart=DURATION]", 1, (*world).term},
 	"save":     {"NODE...", 1, (*world).save},
 	"drain":    {"NODE", 1, (*world).drain},
-	"kill":     {"NODE...", 1, (*world).crash},
+	"kill":     {"NODE... [silent=yes]", 1, (*world).crash},
 	"stop":     {"NODE|SITE [keep=yes|no]", 1, (*world).stopCluster},
 	"pin":      {"NODE FIRST-LAST", 2, (*world).pin},
 	"unpin":    {"NODE FIRST-LAST", 2, (*world).unpin},
@@ -36,6 +36,7 @@ var verbs = map[string]verb{
 	"cut":    {"NODE... from NODE...|all [way=one]", 3, (*world).cut},
 	"loss":   {"PERCENT", 1, (*world).lose},
 	"freeze": {"NODE... DURATION", 2, (*world).freeze},
+	"lag":    {"NODE... DURATION", 2, (*world).lag},
 	"heal":   {"", 0, func(w *world, _ Act) bool { return w.heal() }},
 	"outage": {"DURATION", 1, (*world).outage},
 	"wait":   {"DURATION|settled|stopped", 1, (*world).wait},
@@ -48,4 +49,9 @@ var verbs = map[string]verb{
 	"burst":  {"NODE|SITE CHANGES", 2, (*world).burst},
 	"crowd":  {"NODE|SITE", 1, (*world).crowd},
 	"check":  {"", 0, func(w *world, _ Act) bool { return w.audit() }},
+
+	"renew":   {"NODE|SITE [keys=PERCENT]", 1, (*world).renew},
+	"edit":    {"NODE|SITE", 1, (*world).edit},
+	"confirm": {"NODE...|SITE", 1, (*world).confirm},
+	"busy":    {"NODE|SITE [for=DURATION] [confirm=yes]", 1, (*world).busy},
 }

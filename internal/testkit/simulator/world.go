@@ -31,6 +31,10 @@ type Result struct {
 	Findings []Finding
 	Counts   map[string]int // of acts that took effect, checks, excuses and rules of the product
 	Took     time.Duration  // in virtual time
+
+	// Found is how many values the audits have found, and Unchecked how many of these could have been
+	// gone without a finding.
+	Found, Unchecked int
 }
 
 // Finding is a broken guarantee.
@@ -49,7 +53,8 @@ type world struct {
 	began   time.Time
 	net     *memnet.Network
 	gossip  *clustertest.GossipNet
-	rnd     *rand.Rand // for clients; only the script's goroutine uses it
+	rnd     *rand.Rand // for clients; the script's goroutine uses it, or that of the act busy
+	endBusy func()     // ends the act busy, and waits for that
 	act     Act        // the one that runs
 	tasks   sync.WaitGroup
 	started await.Signal  // a process has been opened
@@ -59,6 +64,9 @@ type world struct {
 	sites    []*site
 	machines map[string]*machine
 	replicas int
+	keep     bool // after-crash
+	warmRate int
+	linkable bool // the nodes have a link secret
 	faults   faults
 	keys     []*key
 	versions int // values that were made
@@ -76,6 +84,7 @@ func Run(t *testing.T, s Script, trace io.Writer) (r Result) {
 	defer os.RemoveAll(root)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, root, trace)
+		w.linkable = s.canLink()
 		defer w.close()
 		for _, a := range s {
 			w.play(a)
@@ -92,6 +101,7 @@ func Run(t *testing.T, s Script, trace io.Writer) (r Result) {
 func newWorld(tb testing.TB, root string, trace io.Writer) *world {
 	w := &world{tb: tb, trace: trace, root: root, began: time.Now(), net: memnet.New(), rnd: rand.New(rand.NewPCG(1, 1)),
 		started: await.NewSignal(), over: make(chan struct{}), machines: map[string]*machine{}, keys: newKeys(), result: Result{Counts: map[string]int{}}}
+	w.endBusy = func() {}
 	w.gossip = clustertest.NewGossipNet(w.net)
 	for i, names := range []string{eastNames, westNames} {
 		s := &site{name: [...]string{"east", "west"}[i], index: i}
@@ -111,6 +121,9 @@ func (w *world) play(a Act) {
 	if w.failed() {
 		return
 	}
+	if !slices.Contains(besideClients, a.Verb) {
+		w.endBusy()
+	}
 	w.act = a
 	w.note("ACT %s", a)
 	if verbs[a.Verb].do(w, a) {
@@ -119,9 +132,8 @@ func (w *world) play(a Act) {
 }
 
 func (w *world) close() {
-	for _, p := range w.processes(nil) {
-		w.kill(p)
-	}
+	w.endBusy()
+	w.kill(w.processes(nil))
 	close(w.over)
 	w.heal()
 	w.tasks.Wait()

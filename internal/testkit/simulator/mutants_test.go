@@ -1,0 +1,112 @@
+package simulator
+
+import (
+	"encoding/json"
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var buildMutants = flag.Bool("mutants", false, "build the product with each planted fault, and demand that it is found")
+
+// mutant is a fault that is planted in the product by replacing a piece of its source.
+type mutant struct {
+	name         string
+	file         string // below internal/cluster
+	right, wrong string
+	script       string // the one of CI's that has to find it
+	finding      string // the kind
+}
+
+var mutants = []mutant{
+	{
+		name:    "a write just before a change elsewhere wins",
+		file:    "reconcile/horizon.go",
+		right:   "change+clearlyLater+1",
+		wrong:   "change-clearlyLater+1",
+		script:  "write-just-before-a-delete",
+		finding: "old",
+	},
+	{
+		name:    "the final sync forgets the batch in flight",
+		file:    "replica/insync.go",
+		right:   "{t.flight, t.late, t.queue}",
+		wrong:   "{t.late, t.queue}",
+		script:  "handover-overtakes-copies",
+		finding: "old",
+	},
+	{
+		name:    "fading removes nothing",
+		file:    "handoff/fade.go",
+		right:   "b.slots.Fade(slot, f.Before, f.done, to, why)",
+		wrong:   "if why != Faded { b.slots.Fade(slot, f.Before, f.done, to, why) }",
+		script:  "copies-lack-deletes",
+		finding: "old",
+	},
+	{
+		name:    "copies are dropped at a crash",
+		file:    "handoff/copies.go",
+		right:   "b.counts.TakenOver++",
+		wrong:   "b.slots.DropSlot(slot, Redundant)",
+		script:  "wait-confirms-lagging-copies",
+		finding: "lost",
+	},
+}
+
+// TestMutants is `make mutants`. Without its flag, it only checks that each fault can still be planted.
+func TestMutants(t *testing.T) {
+	for _, m := range mutants {
+		t.Run(m.name, func(t *testing.T) {
+			overlay := m.plant(t)
+			script := load(t, "testdata/"+m.script+".txt")
+			if !*buildMutants {
+				return
+			}
+
+			if r := Run(t, script, nil); len(r.Findings) > 0 {
+				t.Fatalf("%s fails without the fault too: %v", m.script, r.Findings)
+			}
+
+			only := "^TestScripts$/^" + m.script + "$"
+			out, err := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-vet=off", "-overlay", overlay, "-run", only).CombinedOutput()
+
+			// A build that fails, or a panic, has found nothing.
+			finding := regexp.MustCompile(m.finding + `: at [\d.]+s, .*`).Find(out)
+			if err == nil || finding == nil {
+				t.Fatalf("%s has no finding of kind %q:\n%s", m.script, m.finding, out)
+			}
+			t.Logf("found by %s: %s", m.script, finding)
+		})
+	}
+}
+
+// plant writes the faulty source aside, and returns a file for the go command's flag -overlay.
+func (m mutant) plant(t *testing.T) string {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	original, err := filepath.Abs("../../cluster/" + m.file)
+	must(err)
+	source, err := os.ReadFile(original)
+	must(err)
+	if n := strings.Count(string(source), m.right); n != 1 {
+		t.Fatalf("%s has %q %d times, want once; update the mutant, and run make mutants", m.file, m.right, n)
+	}
+
+	faulty := filepath.Join(t.TempDir(), "faulty.go")
+	must(os.WriteFile(faulty, []byte(strings.Replace(string(source), m.right, m.wrong, 1)), 0o644))
+
+	overlay := filepath.Join(t.TempDir(), "overlay.json")
+	text, err := json.Marshal(map[string]any{"Replace": map[string]string{original: faulty}})
+	must(err)
+	must(os.WriteFile(overlay, text, 0o644))
+	return overlay
+}
