@@ -101,6 +101,8 @@ func (n *Node) memberCommand(from topology.NodeID, cmd *command.Command, args []
 		w.Int(n.memberFor(from, string(args[1])))
 	case cmd.ID == command.RCRelease:
 		n.release(from, args, w)
+	case cmd.ID == command.RCChanged:
+		n.hearChanges(args, w)
 	case cmd.ID == command.RCForward:
 		n.forwarded(args, w)
 	case cmd.ID == command.RCPublish:

@@ -15,6 +15,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -139,7 +140,7 @@ func (n *Node) restore(took time.Duration) {
 		return
 	}
 	n.barrier.Restore(report, handoff.Previous{Self: handoff.Peer{ID: note.ID, Boot: note.Boot}, Members: note.Members, Seeking: note.Seeking, Idle: note.Idle,
-		ClockBack: a.ClockBack > 0})
+		ClockBack: a.ClockBack > 0, Large: a.Entries > handoff.StepEntries || n.o.MaxMemory > setting.DefaultMaxMemory})
 	whole := slices.ContainsFunc(report.Parts, func(p reconcile.Part) bool { return len(p.Given) == 0 })
 	n.warm = warmStart{restored: whole || a.Bytes > n.o.MaxMemory/leftOverShare, members: note.Addrs, noted: true}
 	if len(report.Parts) == 0 {

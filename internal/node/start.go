@@ -47,7 +47,8 @@ func (n *Node) begin(ctx context.Context) error {
 		n.active.Store(true)
 		return n.setState(topology.Active)
 	}
-	n.wg.Go(n.copyLoop) // ends with n.ctx
+	n.wg.Go(n.copyLoop)   // ends with n.ctx
+	n.wg.Go(n.lenderLoop) // ends with n.ctx
 	began := time.Now()
 	o := n.o.Membership
 	o.Self, o.Cluster, o.Keyring = n.self.get(), n.o.ClusterName, n.secrets.Gossip()

@@ -74,6 +74,7 @@ type Barrier struct {
 	pending map[topology.NodeID]pendingAsk
 	gained  Set // owned by cur, bit still off
 	lost    Set // bit still on, owned by another member of cur
+	later   Set // like gained, but left for a later step: steps.go
 	// unasked are members that came (back) into cur without having agreed
 	// since to the slots that this node serves: they may serve them as well,
 	// from the time when neither side knew of the other.
@@ -104,6 +105,9 @@ type Barrier struct {
 	// reassigned says that the lost slots go because of a new pin or weight.
 	reassigned bool
 	flushed    flushHold
+	loans      loans
+	largeFile  bool // see Previous.Large
+	stepping   bool // the gained slots of cur are taken in steps
 
 	copies *Copies
 	syncer Syncer                  // nil: copies at a taker are never known to be the latest
@@ -139,13 +143,14 @@ type Counts struct {
 func (b *Barrier) Counts() Counts {
 	c := b.counts
 	c.Gained, c.Lost, c.Exported, c.Fading = b.gained.Len(), b.lost.Len(), len(b.exported), len(b.fading)
+	c.Gained += b.later.Len()
 	for _, f := range b.fading {
 		if f.withheld != 0 {
 			c.Withheld++
 		}
 	}
 	for slot, p := range b.parked {
-		if !b.exportable(p) || b.gained.Has(slot) {
+		if !b.exportable(p) || b.awaits(slot) {
 			continue
 		}
 		if _, owned := b.cur.owner(slot); owned { // else nobody will ask for it
@@ -203,6 +208,7 @@ func (b *Barrier) Adopt(t *Targets) []Ask {
 	b.noteLostMembers(t)
 	b.reassigned = t.reassigns(b.cur) || b.reassigned && !b.lost.Empty()
 	b.cur = t
+	b.stepping = false
 	b.holders.adopt(t, b.now())
 	return b.askAnew()
 }
@@ -228,6 +234,7 @@ func (b *Barrier) askAnew() []Ask {
 			b.lost.Add(slot)
 		}
 	}
+	b.limitToStep(&owned)
 	var asks []Ask
 	for _, m := range t.Members {
 		if m.ID == b.self.ID {
@@ -311,6 +318,11 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 	}
 	p.ready, p.agreed = answer.Ready, answer.Agreed
 	b.pending[a.To] = p
+	peer, _ := b.cur.peer(a.To)
+	if answer.Ready && b.beginsSteps(peer) {
+		b.stepping = true
+		return b.askEverybody()
+	}
 	if !answer.Agreed {
 		if b.rechecking && !b.suspended && (answer.Ready || answer.Why != "") {
 			return b.suspend() // others may be serving this node's slots
@@ -323,14 +335,13 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 	if p.whole {
 		delete(b.unasked, a.To)
 	}
-	peer, _ := b.cur.peer(a.To)
 	clash := b.noteInventory(peer, &answer)
 	b.noteInSync(peer, a.Ranges, answer.InSync)
 	if !clash.Empty() {
 		b.open(&clash)
 	}
 	b.openIfAgreed()
-	return b.announceFile()
+	return append(b.nextStep(), b.announceFile()...)
 }
 
 // openIfAgreed opens the gained slots if nobody is left to agree.

@@ -146,10 +146,9 @@ func (c *exportedSlot) part(now time.Time, room *int) reconcile.Part {
 		p.Gaps = slices.Clone(p.Gaps) // the changed keys are shared: a copy would take up to 12 MiB
 		return p
 	}
-	for _, k := range p.Changes.Keys {
-		p.Changes.Unlisted = max(p.Changes.Unlisted, k.At)
-	}
-	p.Gaps, p.Changes.Keys, p.Remainders = slices.Clone(p.Gaps), nil, nil
+	p.Changes.Unlist()
+	p.Gaps = slices.Clone(p.Gaps)
+	p.Remainders = nil
 	return p
 }
 
@@ -233,7 +232,7 @@ func (b *Barrier) expire(now time.Time) bool {
 		}
 	}
 	for slot, p := range b.parked {
-		if len(b.cur.Members) == 1 || b.gained.Has(slot) { // it is this node that waits
+		if len(b.cur.Members) == 1 || b.awaits(slot) { // it is this node that waits
 			p.since = now
 			b.parked[slot] = p
 		} else if now.Sub(p.since) >= KeepFor {

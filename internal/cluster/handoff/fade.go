@@ -37,6 +37,7 @@ func (b *Barrier) setHistory(slot uint16, h *reconcile.History) {
 	b.history[slot] = h
 	if h == nil {
 		delete(b.seals, slot)
+		b.forgetLoan(slot)
 	} else if f, ok := h.Fade(); ok {
 		f.Start = min(max(f.Start, b.millis()), f.Due-1)
 		b.fading[slot] = fading{Fade: f, withheld: h.Withheld(b.millis()), spares: h.SparesFrom()}
@@ -60,6 +61,7 @@ func (b *Barrier) Tick() (dropped bool, since int64) {
 	b.tickRoster()
 	b.retireKept()
 	b.expireReserves()
+	b.expireLoans()
 	now := b.millis()
 	for slot, f := range b.fading {
 		if since == 0 || f.spares < since {

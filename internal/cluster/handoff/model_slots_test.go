@@ -50,6 +50,8 @@ func (s *bitSlots) Retain(slot uint16, to Export)    { s.Export(slot, to) }
 func (s *bitSlots) Evicts() bool                     { return true }
 func (s *bitSlots) Outdated(uint16)                  {}
 func (s *bitSlots) Doubt(uint16, int64)              {}
+func (s *bitSlots) TrimChanges(uint16, int64)        {}
+func (s *bitSlots) SetLent(uint16, bool)             {}
 func (s *bitSlots) Full() bool                       { return false }
 func (s *bitSlots) LastGiven(Peer) (never time.Time) { return never }
 

@@ -226,6 +226,9 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	}
 	for n, i := range sources {
 		p := &parts[i]
+		if p.Lent {
+			b.noteLoan(slot)
+		}
 		if p.Lent && !b.cur.anyLeaves() { // changes are listed in a drain anyway
 			b.borrowing()
 		}

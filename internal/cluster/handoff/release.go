@@ -178,6 +178,7 @@ func (b *Barrier) remind(from topology.NodeID) []Ask {
 		return nil
 	}
 	owned := b.cur.owned(b.cur.index(b.self.ID))
+	b.later.Each(func(slot uint16) { owned.Remove(slot) })
 	return []Ask{b.ask(from, &owned, true)}
 }
 
@@ -212,6 +213,7 @@ func (b *Barrier) Retire() {
 	b.parkAll()
 	clear(b.pending)
 	b.gained, b.unmerged = Set{}, nil
+	b.later = Set{}
 	if b.keeping {
 		return
 	}

@@ -59,7 +59,22 @@ func (b *Barrier) Save(how Parting) *reconcile.Inventory {
 	if allSafe {
 		r.Parts = slices.DeleteFunc(r.Parts, func(p reconcile.Part) bool { return b.leftOver[p.Slot].safe })
 	}
+	fitIntoFile(r.Parts)
 	return r
+}
+
+// fileKeys bounds the changed keys in a warm file, whose note every release limits to 64 MiB.
+const fileKeys = 1 << 21
+
+// fitIntoFile makes the changes of the slots beyond fileKeys unlisted.
+func fitIntoFile(parts []reconcile.Part) {
+	room := fileKeys
+	for i := range parts {
+		room -= len(parts[i].Changes.Keys)
+		if room < 0 {
+			parts[i].Changes.Unlist()
+		}
+	}
 }
 
 // reached is reconcile.Roster.Reached of a stop among members.
@@ -129,12 +144,15 @@ type Previous struct {
 	Idle    []uint64 // the boots of processes after it, which served nothing and met nobody
 	// ClockBack says that the wall clock is behind its end, so that nothing tells how long ago that was.
 	ClockBack bool
+	// Large says that its entries, or the changes that others have listed, may be too many for one step.
+	Large bool
 }
 
 // Restore parks the branches that the previous process has saved. Call it before the first Adopt.
 func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 	now := b.millis()
 	b.started, b.saved = r.Started, r.Now
+	b.largeFile = was.Large
 	b.roster = rosterOf(r, was).Resuming(now)
 	if was.ClockBack {
 		b.roster = b.roster.AfterUnknownStop()

@@ -21,6 +21,9 @@ type Slots interface {
 	// Changed and AddChanges read and extend the change log; see engine.Changes.
 	Changed(slot uint16, take bool) engine.Changes
 	AddChanges(slot uint16, c engine.Changes)
+	// TrimChanges is engine.TrimSlot, and SetLent engine.SetLent.
+	TrimChanges(slot uint16, before int64)
+	SetLent(slot uint16, on bool)
 	// RecentPurges adds to the purges that this node has heard of, and returns them all.
 	RecentPurges(more []engine.Purge) []engine.Purge
 

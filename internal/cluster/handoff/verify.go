@@ -180,7 +180,7 @@ func (b *Barrier) verifyStops(allAgreed bool) {
 	if last := b.roster.Last; last.Back != 0 && witness(last) {
 		b.roster = b.roster.Unbroken()
 	}
-	complete := allAgreed && b.owning && len(b.unasked)+len(b.partial) == 0 && !b.carriesFile(&b.gained)
+	complete := allAgreed && b.owning && b.later.Empty() && len(b.unasked)+len(b.partial) == 0 && !b.carriesFile(&b.gained)
 	b.roster = b.roster.Verify(b.millis(), witness, complete)
 }
 

@@ -18,3 +18,29 @@ func (h History) Disowning(lender Term) History {
 	h.Handovers = slices.DeleteFunc(slices.Clone(h.Handovers), func(o Handover) bool { return o.Term == lender && !o.Kept })
 	return h
 }
+
+// DirectLoan returns the handover by which the holder of h has got it from a process that is stopping. It returns
+// false if anybody else has held the branch since, or waits for its changes.
+func (h *History) DirectLoan() (loan Handover, ok bool) {
+	for _, o := range h.Handovers {
+		if o.Term == h.Term() {
+			loan = o
+		} else if o.Kept {
+			return Handover{}, false
+		}
+	}
+
+	return loan, loan.Kept && !loan.Mixed
+}
+
+// RenewingLoan returns h as it is when the lender of its DirectLoan has removed all that was changed before a time.
+func (h History) RenewingLoan(at int64) History {
+	h.Handovers = slices.Clone(h.Handovers)
+	for i, o := range h.Handovers {
+		if o.Term == h.Term() {
+			h.Handovers[i].At = max(o.At, at)
+		}
+	}
+
+	return h
+}

@@ -31,6 +31,8 @@ func (t *Transfer) SetServing(slot uint16, on bool)               { t.eng.SetSer
 func (t *Transfer) SetReplica(slot uint16, on bool)               { t.eng.SetReplica(slot, on) }
 func (t *Transfer) Withhold(slot uint16, since int64)             { t.eng.Withhold(slot, since) }
 func (t *Transfer) Doubt(slot uint16, before int64)               { t.eng.Doubt(slot, before) }
+func (t *Transfer) TrimChanges(slot uint16, before int64)         { t.eng.TrimSlot(slot, before) }
+func (t *Transfer) SetLent(slot uint16, on bool)                  { t.eng.SetLent(slot, on) }
 func (t *Transfer) Keys(slot uint16) int64                        { return t.eng.SlotStats(slot).Keys }
 func (t *Transfer) Changed(slot uint16, take bool) engine.Changes { return t.eng.Changes(slot, take) }
 func (t *Transfer) AddChanges(slot uint16, c engine.Changes)      { t.eng.AddChanges(slot, c) }

@@ -121,6 +121,7 @@ const (
 	RCTake
 	RCTakeMany
 	RCTaken
+	RCChanged
 	RCHave
 	RCKeys
 	RCHeat

@@ -30,6 +30,8 @@ const (
 	// KeptCopies adds the setting after-crash. Such a node never discards the last copy of a slot,
 	// and measures how many of its keys have a copy. It is the first to send its level.
 	KeptCopies Level = 2
+	// HearsChanges adds RC.CHANGED, by which a draining node hears of changes in the slots that it has lent.
+	HearsChanges = KeptCopies
 
 	// Current is the level of this build.
 	Current = KeptCopies

@@ -25,7 +25,7 @@ const (
 	// maxListed of them fit. Further changes count as unlisted.
 	listShare = 32
 	minListed = 1 << 19
-	maxListed = 1 << 20
+	maxListed = 1 << 25
 	// clockLag is how far the coarse clock may be behind, in ms.
 	clockLag = 250
 )
@@ -63,6 +63,14 @@ type Changes struct {
 type DBFlush struct {
 	DB DB
 	At int64
+}
+
+// Unlist forgets the keys, and keeps only the time of the latest change.
+func (c *Changes) Unlist() {
+	for _, k := range c.Keys {
+		c.Unlisted = max(c.Unlisted, k.At)
+	}
+	c.Keys = nil
 }
 
 // LastFlush returns the latest flush of one database or of all; 0 if there was none.
@@ -123,6 +131,7 @@ type changeLog struct {
 	purges   [][]Purge   // nil until the first
 	listed   []changeSet
 	mix      uint64 // see changeSet.place
+	shedding bool   // lists have given way to those of lent slots: changes_loan.go
 }
 
 // TrackChanges turns the change log on. Call it before any slot is served.
@@ -209,7 +218,7 @@ func (s *shard) list(i int, c Change) {
 			return
 		}
 	}
-	if s.e.logs.keys.Load() >= s.e.listCapacity() {
+	if !s.roomInList(i) {
 		s.log.unlisted[i] = max(s.log.unlisted[i], c.At)
 		return
 	}
@@ -303,12 +312,7 @@ func (e *Engine) AddChanges(slot uint16, c Changes) {
 // TrimChanges makes the changes before a time unlisted, except in slots with an import window.
 func (e *Engine) TrimChanges(before int64) {
 	for slot := uint16(0); slot < Slots && e.logs.keys.Load() > 0; slot++ {
-		s, st := e.at(slot)
-		s.mu.Lock()
-		if i := e.place(slot); st.win == nil && s.log.listed[i].n > 0 {
-			s.trim(i, before)
-		}
-		s.unlock()
+		e.TrimSlot(slot, before)
 	}
 }
 

@@ -85,6 +85,7 @@ type slotState struct {
 	winFull bool                      // the last window ended because its filter was full
 	replica bool                      // its entries are copies: replica.go
 	reserve bool                      // it takes copies without being a replica: reserve.go
+	lent    bool                      // see SetLent
 
 	losses uint16 // how often it has ceased to be served: purge.go
 

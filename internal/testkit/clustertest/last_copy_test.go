@@ -61,6 +61,9 @@ func (l *ledger) check() {
 		}
 	}
 	if len(wrong) > 0 {
+		for _, n := range l.s.Nodes {
+			l.t.Logf("%s has dropped %v", n.Name, n.Node.Transfer().Figures().Dropped)
+		}
 		l.t.Fatalf("of %d keys: %v", len(l.values), wrong)
 	}
 }

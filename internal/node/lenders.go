@@ -1,0 +1,60 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+)
+
+// A draining member hears of the changes in the slots that it has lent to this one (handoff/lender.go).
+
+const (
+	// tellEvery is the pause between two rounds. Each costs the lender a walk over its entries.
+	tellEvery = 10 * time.Second
+	tellWait  = time.Second
+)
+
+// lenderLoop tells lenders once the change log is half full, which leaves the other half for the time in which
+// they are stopped. It ends with n.ctx.
+func (n *Node) lenderLoop() {
+	for await.AlignedTick(n.ctx, tellEvery) {
+		if listed, capacity, _ := n.eng.Listed(); listed >= capacity/2 {
+			n.tellLenders()
+		}
+	}
+}
+
+func (n *Node) tellLenders() {
+	silent := map[handoff.Peer]bool{}
+
+	n.barrier.TellLenders(func(news handoff.News) bool {
+		if silent[news.To] || !n.Features().Of(news.To.ID).Has(feature.HearsChanges) {
+			return false
+		}
+
+		ctx, cancel := context.WithTimeout(n.ctx, tellWait)
+		defer cancel()
+		reply, err := n.conns.Call(ctx, peer.Batches, news.To.ID, news.Command())
+		silent[news.To] = err != nil
+
+		return err == nil && reply.Int == 1
+	})
+}
+
+// hearChanges answers RC.CHANGED.
+func (n *Node) hearChanges(args [][]byte, w *resp.Writer) {
+	news, err := handoff.ParseNews(args)
+	switch {
+	case err != nil:
+		w.Error("ERR " + err.Error())
+	case n.barrier.Hear(news):
+		w.Int(1)
+	default:
+		w.Int(0)
+	}
+}

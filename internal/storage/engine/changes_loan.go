@@ -1,0 +1,64 @@
+package engine
+
+// While a member restarts, the changes of all slots are listed, but its saved entries depend only on those of the
+// slots that it has lent. If a full log failed every slot alike, one key too many in each would void them all.
+// So lent slots take the room of the others, and after that the room of those that have failed already.
+
+// SetLent says whether another node keeps entries of a slot, which are good only while its changes are listed.
+func (e *Engine) SetLent(slot uint16, on bool) {
+	s, st := e.at(slot)
+	s.mu.Lock()
+	defer s.unlock()
+
+	st.lent = on
+	s.log.shedding = s.log.shedding && on
+}
+
+// TrimSlot is TrimChanges for one slot.
+func (e *Engine) TrimSlot(slot uint16, before int64) {
+	s, st := e.at(slot)
+	s.mu.Lock()
+	defer s.unlock()
+
+	i := e.place(slot)
+	if st.win == nil && s.log.listed[i].n > 0 {
+		s.trim(i, before)
+	}
+}
+
+// needsList tells whether entries here or at a lender depend on the slot's list already.
+func (st *slotState) needsList() bool {
+	return st.lent || st.win != nil || st.withheld != 0 || st.doubted != 0
+}
+
+// roomInList tells whether slot i of the shard may list one more key.
+func (s *shard) roomInList(i int) bool {
+	st := &s.slots[i]
+	listed := s.e.logs.keys.Load()
+	capacity := s.e.listCapacity()
+
+	if s.log.shedding && !st.needsList() { // it must not fill the room that was made for others
+		return listed < capacity/2
+	}
+	if listed < capacity {
+		return true
+	}
+
+	st.lent = st.lent && s.shedList()
+
+	return st.lent
+}
+
+// shedList makes the changes of one slot unlisted that can do without its list; false if there is none.
+func (s *shard) shedList() bool {
+	s.log.shedding = true
+
+	for i := range s.slots {
+		if s.log.listed[i].n > 0 && !s.slots[i].needsList() {
+			s.trim(i, maxTime)
+			return true
+		}
+	}
+
+	return false
+}
