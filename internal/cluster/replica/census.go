@@ -13,8 +13,10 @@ import (
 // that clients have read. The shares are those at each slot's first holder, which would take over.
 
 const (
-	// censusRest is after how many ms a census is taken although nothing has happened at the owner.
+	// censusRest is after how many ms a census is taken although the owner has sent no value, and
+	// idleRest the same if that takes a Batch of its own.
 	censusRest = 5_000
+	idleRest   = 30_000
 	// readsHalfLife is after how many ms a sampled read counts half.
 	readsHalfLife = 15_000
 	// maxSampleBytes bounds the sampled reads that wait for one receiver.
@@ -129,7 +131,11 @@ func (t *target) addCensus(w *writer) {
 	sent := t.sent + uint64(w.n)
 	t.mu.Unlock()
 	quiet := sent == c.sent
-	if quiet && c.quiet && w.b.Sent-c.at < censusRest {
+	rest := int64(censusRest)
+	if w.b.Len() == 0 {
+		rest = idleRest
+	}
+	if quiet && c.quiet && w.b.Sent-c.at < rest {
 		return
 	}
 
@@ -178,6 +184,9 @@ func (t *target) noteCensus(answer *Ack, now int64) {
 	if c.reads > 0 {
 		t.s.reads.add(Share{min(answer.CopiedReads, c.reads), c.reads}, now)
 		c.reads = 0
+	}
+	if answer.Unstored {
+		c.quiet = false
 	}
 	if answer.Keys == nil {
 		return

@@ -7,11 +7,16 @@ import (
 
 // Which copies are hot is a question of rank: the hottest stay as long as they fill hotPercent of the
 // share. A survey of some segments finds the bar, which is the coldness at which they end.
+//
+// The smallest copies rank with the hottest, as long as all of their size take next to nothing. Among
+// large rows or pages, those are the logins and locks: seldom read, and missed the most.
 
 const (
 	// hotPercent leaves the rest of the share to new copies. Of the default share, that is as many
 	// bytes as the small queue has at first, so a new copy lives about as long as a new entry.
 	hotPercent = 70
+	// tinyPart is the part of the share, as a divisor, that copies may take for being small.
+	tinyPart = 16
 	// A survey reads about surveySegments segments, or more if those have fewer than surveyRecords.
 	surveySegments = 48
 	surveyRecords  = 16 << 10
@@ -56,6 +61,14 @@ func gradeOf(reads int, idle uint32) coldness {
 	return coldness(4*doublings) + coldness((interval>>doublings)&3)
 }
 
+// sizeClasses is the number of results of sizeClass.
+const sizeClasses = 16
+
+// sizeClass rises with each doubling of a value's size, from 64 bytes on.
+func sizeClass(size int64) int32 { return int32(min(bits.Len64(uint64(size)/64), sizeClasses-1)) }
+
+func (e *Engine) isTiny(size int64) bool { return sizeClass(size) < e.replicas.survey.tinyBelow.Load() }
+
 // reads is the count that a copy of an entry with this heat has in its header.
 func (h Heat) reads() int {
 	if h.level() == levelProven {
@@ -81,6 +94,10 @@ func (s *shard) gradeOfReplica(r record) coldness {
 
 // isHotReplica draws lots within the bar's own grade. By the key's hash, the winners would pile up.
 func (s *shard) isHotReplica(r record, bar coldness) bool {
+	if bar > 0 && s.e.isTiny(int64(s.sizeOfValue(r))) {
+		return true
+	}
+
 	grade := s.gradeOfReplica(r)
 	if grade != bar>>gradeBits || grade == grades {
 		return grade < bar>>gradeBits
@@ -103,9 +120,10 @@ func (s *shard) heatReplica(l loc, r record, h Heat) {
 
 // replicaSurvey is the result of the last survey.
 type replicaSurvey struct {
-	bar     atomic.Uint32
-	until   atomic.Int64 // ms
-	changed atomic.Int64 // bytes of copies that were stored or got other reads since
+	bar       atomic.Uint32
+	tinyBelow atomic.Int32 // a size class
+	until     atomic.Int64 // ms
+	changed   atomic.Int64 // bytes of copies that were stored or got other reads since
 }
 
 // replicaBar returns the coldness from which on copies go. The shard lock is held.
@@ -114,14 +132,16 @@ func (s *shard) replicaBar(now int64) coldness {
 	if now >= all.survey.until.Load() || all.survey.changed.Load() > all.bytes.Load()/surveyChange {
 		all.survey.until.Store(now + surveyEvery)
 		all.survey.changed.Store(0)
-		all.survey.bar.Store(uint32(s.surveyReplicas()))
+		bar, tinyBelow := s.surveyReplicas()
+		all.survey.bar.Store(uint32(bar))
+		all.survey.tinyBelow.Store(tinyBelow)
 	}
 
 	return coldness(all.survey.bar.Load())
 }
 
 // surveyReplicas finds the bar. It passes over shards that are busy.
-func (s *shard) surveyReplicas() coldness {
+func (s *shard) surveyReplicas() (bar coldness, tinyBelow int32) {
 	e := s.e
 	eachSegment := func(fn func(o *shard, g *segment)) {
 		for i := range e.shards {
@@ -145,7 +165,7 @@ func (s *shard) surveyReplicas() coldness {
 	segments := max(surveySegments, all*surveyRecords/(records+1))
 
 	// Segments are chosen at even distances in bytes, so large collections count by their weight.
-	var bytes [grades + 1]float64
+	var bytes replicaHistogram
 	distance := memory/segments + 1
 	passed := int64(s.rand.next() % uint64(distance))
 	eachSegment(func(o *shard, g *segment) {
@@ -158,31 +178,56 @@ func (s *shard) surveyReplicas() coldness {
 		standsFor := max(float64(distance)/float64(o.heldBy(g)), 1)
 		o.eachRecord(g, 0, func(_ loc, r record) bool {
 			if o.slot(r.slot()).replica {
-				bytes[o.gradeOfReplica(r)] += standsFor * float64(o.chargeOf(r))
+				bytes.add(sizeClass(int64(o.sizeOfValue(r))), o.gradeOfReplica(r), standsFor*float64(o.chargeOf(r)))
 			}
 			return true
 		})
 	})
 
 	fitting := min(float64(e.replicaLimit())/float64(e.replicas.bytes.Load()+1), 1)
-	return quantile(&bytes, fitting*hotPercent/100)
+	return bytes.divide(fitting * bytes.all)
 }
 
-// quantile returns the coldness below which a part of the bytes lies. Unread copies are never below it.
-func quantile(bytes *[grades + 1]float64, part float64) coldness {
-	left := 0.0
-	for _, n := range bytes {
-		left += n * part
+// replicaHistogram has the bytes of copies.
+type replicaHistogram struct {
+	all     float64
+	bySize  [sizeClasses]float64
+	byGrade [grades + 1][sizeClasses]float32
+}
+
+func (h *replicaHistogram) add(class int32, grade coldness, bytes float64) {
+	h.all += bytes
+	h.bySize[class] += bytes
+	h.byGrade[grade][class] += float32(bytes)
+}
+
+// divide gives the hot part of a share to tiny copies, and then to those that were read, by grade.
+func (h *replicaHistogram) divide(share float64) (bar coldness, tinyBelow int32) {
+	tiny := 0.0
+	for tinyBelow < sizeClasses-1 && tiny+h.bySize[tinyBelow] < share/tinyPart {
+		tiny += h.bySize[tinyBelow]
+		tinyBelow++
 	}
 
-	for grade, n := range bytes[:grades] {
-		if n > left {
-			return coldness((float64(grade) + left/n) * (1 << gradeBits))
+	// The neighbours of the usual size are not cheap, only rare.
+	for range min(tinyBelow, 2) {
+		tinyBelow--
+		tiny -= h.bySize[tinyBelow]
+	}
+
+	left := share*hotPercent/100 - tiny
+	for grade := range grades {
+		bytes := 0.0
+		for _, n := range h.byGrade[grade][tinyBelow:] {
+			bytes += float64(n)
 		}
-		left -= n
+		if bytes > left {
+			return coldness((float64(grade) + left/bytes) * (1 << gradeBits)), tinyBelow
+		}
+		left -= bytes
 	}
 
-	return grades << gradeBits
+	return grades << gradeBits, tinyBelow
 }
 
 // hasRoomForReplica reports whether a copy can be stored without evicting another.
@@ -209,9 +254,13 @@ func (s *shard) wantsReplica(h Heat, size int64, margin coldness, now int64) boo
 	if e.hasRoomForReplica(size, now) {
 		return true
 	}
+	bar := s.replicaBar(now)
+	if e.isTiny(size) && (h.reads() > 0 || margin == refillMargin) { // unread ones are not worth asking for
+		return true
+	}
 	if h.reads() == 0 || size > min(e.replicaLimit(), e.replicas.bytes.Load())*hotPercent/100 {
 		return false
 	}
 
-	return gradeOf(h.reads(), h.Idle())<<gradeBits+margin < s.replicaBar(now)
+	return gradeOf(h.reads(), h.Idle())<<gradeBits+margin < bar
 }

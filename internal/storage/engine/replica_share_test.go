@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 )
 
@@ -27,13 +28,21 @@ type holder struct {
 }
 
 func newHolder(t *testing.T, policy string) *holder {
-	e, c := newHalves(t, Options{MaxBytes: shareLimit, Shards: 4, Policy: policy, ReplicaShare: 0.25, Seed: 1})
+	o := Options{MaxBytes: shareLimit, Shards: 4, Policy: policy, ReplicaShare: 0.25, Seed: 1}
+	switch policy {
+	case PolicyCustom:
+		o.Custom = new(loggedIn)
+	case "priority":
+		o.Classes = []eviction.Class{{Prefix: "key-00", Rank: -1}} // all but those of flood
+	}
+
+	e, c := newHalves(t, o)
 	return &holder{Engine: e, t: t, clock: c, next: 1_000_000}
 }
 
 func eachHolder(t *testing.T, test func(t *testing.T, h *holder)) {
 	slowUnderRace(t)
-	for _, policy := range Policies() {
+	for _, policy := range append(Policies(), PolicyCustom) {
 		t.Run(policy, func(t *testing.T) {
 			h := newHolder(t, policy)
 			test(t, h)
@@ -145,6 +154,30 @@ func TestTakeoverOfSomeSlotsCostTheHotCopiesOfOthers(t *testing.T) {
 	})
 }
 
+func TestLocksAmongLargeValuesLostTheirCopies(t *testing.T) {
+	h := newHolder(t, DefaultPolicy)
+	storeLocks := func(from, n int) {
+		for i := from; i < from+n; i++ {
+			if err := storeReplica(h.Engine, upper(i), Replica{Key: keyFor(i), Value: []byte("token")}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+
+	storeLocks(0, 200)
+	h.flood(4 * shareKeys)
+	h.copy(200, shareKeys/2, hottest, false)
+	h.copy(shareKeys, 3*shareKeys, readOnce, false)
+	if held := h.held(0, 200); held != 200 {
+		t.Errorf("%d of 200 locks are left", held)
+	}
+
+	storeLocks(10_000, 50_000)
+	if held := h.held(200, shareKeys/2); held != shareKeys/2 {
+		t.Errorf("a flood of small keys has left %d of %d hot copies", held, shareKeys/2)
+	}
+}
+
 func TestCopiesShrinkWithTheLimit(t *testing.T) {
 	h := newHolder(t, DefaultPolicy)
 	h.copy(0, 100, hottest, false)
@@ -165,6 +198,37 @@ func TestWriteThatNeedsTheShareOfCopiesGetsIt(t *testing.T) {
 
 	mustSet(t, h.Engine, 0, keyFor(0), make([]byte, shareLimit*9/10), 0)
 	verifyAll(t, h.Engine)
+}
+
+func TestEntriesThatMoveInWereRefusedForCopies(t *testing.T) {
+	h := newHolder(t, "noeviction")
+	h.flood(4 * shareKeys)
+	h.OpenWindow(0, shareKeys)
+
+	for i := range shareKeys / 2 {
+		if result, err := h.AddToWindow(0, 0, Arrival{Key: keyFor(i), Value: make([]byte, shareValue)}); err != nil || result != Added {
+			t.Fatalf("entry %d: %v, %v", i, result, err)
+		}
+	}
+}
+
+func TestWarmFileHasNoQueueOfCopies(t *testing.T) {
+	path := t.TempDir() + "/warm"
+	c := newClock()
+	e := reopen(t, path, Options{MaxBytes: shareLimit, Now: c.now, ReplicaShare: 0.25})
+	for slot := uint16(half); slot < Slots; slot++ {
+		e.SetServing(slot, false)
+		e.SetReplica(slot, true)
+	}
+	(&holder{Engine: e, t: t, clock: c}).flood(4 * shareKeys)
+	keys := e.Stats().ServedKeys
+	mustClose(t, e)
+
+	e = reopen(t, path, Options{MaxBytes: shareLimit, Now: c.now})
+	if e.Stats().Keys != keys {
+		t.Errorf("%d of %d entries are back", e.Stats().Keys, keys)
+	}
+	verifyAll(t, e)
 }
 
 func TestKeyThatIsRenewedIsInUse(t *testing.T) {

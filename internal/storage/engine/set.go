@@ -267,7 +267,7 @@ func (s *shard) store(w *write, old loc) error {
 	}
 	if w.queue == replicas {
 		s.putBehindHand(&s.segs[s.open[replicas][w.lane]])
-		s.e.replicas.survey.changed.Add(int64(len(w.key) + len(w.value)))
+		s.e.replicas.survey.changed.Add(int64(len(w.key) + len(w.value) + Overhead))
 	} else if w.heat.level() == levelProven {
 		s.segs[s.open[w.queue][w.lane]].proven = true
 	}

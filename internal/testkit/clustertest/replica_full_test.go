@@ -163,3 +163,19 @@ func TestWaitIsAboutTheWritesSinceTheLastOne(t *testing.T) {
 		do(1, "WAIT", "1", "0")
 	})
 }
+
+// What a has no room for stays at its previous owners for a while, which are also its holders.
+func TestWaitCountedCopiesThatWereCrowdedOut(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		h := newFullWithCopies(t, s, func(*node.Options) {})
+		h.heatUp()
+		wantText(t, s.Do("a", "RING", "WEIGHT", "a:7001", "2"), "OK")
+		pass(40 * time.Second)
+		s.Settled(everySlot()...)
+
+		h.flood("more", 3000)
+		if v := s.Do("a", "WAIT", "1", "0"); v.Int != 0 {
+			t.Errorf("WAIT counts %d copies", v.Int)
+		}
+	})
+}
