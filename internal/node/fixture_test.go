@@ -41,7 +41,7 @@ func (*fakeSession) Library() string                                  { return "
 func (s *fakeSession) ReadOnly() bool                                 { return s.readOnly }
 func (s *fakeSession) ReadsFresh() bool                               { return false }
 func (s *fakeSession) Age() time.Duration                             { return 0 }
-func (s *fakeSession) Commands() uint32                               { return 0 }
+func (s *fakeSession) Commands() uint16                               { return 0 }
 func (s *fakeSession) Lane() int                                      { return 0 }
 func (s *fakeSession) TriesAgain() bool                               { return false }
 func (*fakeSession) InvalidateKeys([]string, bool)                    {}

@@ -16,7 +16,7 @@ const firstWaitCovers = 15 * time.Second
 type lastWait struct {
 	covered replica.Mark // where the writes of the last one began
 	next    replica.Mark // where those of the next one begin
-	command uint32       // the number of the last one among the connection's commands
+	command uint16       // the number of the last one among the connection's commands
 }
 
 // waitForCopies returns how many holders have stored the writes that a session asks about. s may be nil.

@@ -62,7 +62,7 @@ type Client interface {
 	ID() uint64
 	Lane() int
 	Age() time.Duration
-	Commands() uint32
+	Commands() uint16
 	RemoteAddr() net.Addr
 	Name() string
 	Library() string

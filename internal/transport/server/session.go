@@ -63,7 +63,6 @@ type Session struct {
 	bookedCap     int     // the capacity of w.Buf that is booked
 	busy          *string // the answer to the command that is being skipped for want of memory
 	commands      uint32  // in this pass
-	earlier       uint32  // commands of the passes before; wraps
 	relayed       bool    // the server has a Relay; any goroutine may read it
 	reading       Reading // of all commands
 	nextReading   Reading // of the next one; 0: the same
@@ -76,6 +75,8 @@ type Session struct {
 
 	amplifies     bool // the last reply was far longer than its command
 	awaitsUnpause bool // the suspended command waits for CLIENT PAUSE to end
+
+	earlier uint16 // commands of the passes before; wraps
 
 	isPeer   atomic.Bool
 	retired  atomic.Bool              // set under the mutex of the server: see retire
@@ -162,7 +163,7 @@ func (s *Session) SetAttachment(v any) { s.attachment = v }
 func (s *Session) Age() time.Duration { return s.now.Sub(s.created) }
 
 // Commands counts the session's commands so far. It wraps.
-func (s *Session) Commands() uint32 { return s.earlier + s.commands }
+func (s *Session) Commands() uint16 { return s.earlier + uint16(s.commands) }
 
 // ID is unique in the server and never used again. Any goroutine may call it.
 func (s *Session) ID() uint64 { return s.id }
