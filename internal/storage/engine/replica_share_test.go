@@ -14,7 +14,7 @@ import (
 
 const (
 	readOnce   = Heat(levelRead) << timeBits
-	shareLimit = 2 << 20
+	shareLimit = 4 << 20
 	shareValue = 500
 	shareKeys  = shareLimit / 4 / (shareValue + 32) // copies that fit the share
 )
