@@ -75,9 +75,9 @@ func (b *Barrier) parkAll() {
 func (b *Barrier) branch(slot uint16, take bool) reconcile.Branch {
 	p, parked := b.parked[slot]
 	changes := b.slots.Changed(slot, take)
-	// Copies could not give way without the writes since, and one with a new TTL must not.
-	unwritten := func(c engine.Change) bool { return c.Written == 0 }
-	if changes.Unlisted >= b.history[slot].Born || slices.ContainsFunc(changes.Keys, unwritten) {
+	// Copies could not give way without the writes since, and one that was renewed or edited must neither do so nor fade.
+	mayBuildOnCopy := func(c engine.Change) bool { return !c.Blind }
+	if changes.Unlisted >= b.history[slot].Born || slices.ContainsFunc(changes.Keys, mayBuildOnCopy) {
 		b.useSeal(slot)
 	}
 	own := reconcile.Branch{History: b.history[slot].HeldBy(reconcile.Term{Process: b.self.Process(), Ask: b.lastAsk}),

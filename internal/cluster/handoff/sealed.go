@@ -8,7 +8,7 @@ import (
 
 // Sealed copies (see package reconcile) take over like any others. Their process is usually back in a
 // moment, and then they give way to its warm file and need no transfer. The seal is used only when they
-// would begin to fade, when the change log cannot tell them from new writes any more, or when one may have a new TTL.
+// would begin to fade, when the change log cannot tell them from new writes any more, or when one may have been renewed or edited.
 // It stays on this node, so the copies of a slot that moves before then do fade.
 
 // seal is a process's word that the copies of a slot have all of its changes.
