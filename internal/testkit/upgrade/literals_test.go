@@ -23,7 +23,7 @@ var literalKinds = []struct {
 	{"field", regexp.MustCompile(`json:"(\w+)[",]`), regexp.MustCompile(`(?:json:|` + "`" + `\{|lww\.JSON(?:\[\w+\])?\(\w+, )"(\w+)[",]`)},
 	{"peer-command", regexp.MustCompile(`Usage: "(RC\.[A-Z]+)`), regexp.MustCompile(`"(RC\.[A-Z]+)`)},
 	{"event", regexp.MustCompile(`Code = "([a-z]+\.[a-z_]+)"`), regexp.MustCompile(`"([a-z]+\.[a-z_]+)"`)},
-	{"variable", regexp.MustCompile(`Getenv\("(RINGCACHE_\w+)"`), regexp.MustCompile(`"(RINGCACHE_\w+)"`)},
+	{"variable", regexp.MustCompile(`"(RINGCACHE_\w+|RINGCLI_)"`), regexp.MustCompile(`"(RINGCACHE_\w+|RINGCLI_)"`)}, // the latter is a prefix
 }
 
 func recordLiterals(t *testing.T, r release) {

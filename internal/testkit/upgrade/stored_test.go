@@ -60,11 +60,11 @@ func serveStored(t *testing.T, binary, dir string) (node *proc.Process, memcache
 }
 
 // typed runs testdata/recorder/typed with the SDK of a source tree.
-func typed(t *testing.T, source, verb, addr string) {
+func typed(t *testing.T, source, verb, addr string, tagged bool) {
 	t.Helper()
 	program, err := filepath.Abs("testdata/recorder/typed/main.go")
 	must(t, err)
-	run(t, nil, "go", "run", "-C", source, "-ldflags=-s", program, verb, addr, password)
+	run(t, nil, "go", "run", "-C", source, "-ldflags=-s", program, verb, addr, password, fmt.Sprint(tagged))
 }
 
 // silentTwin listens on a loopback address, and never answers.
@@ -83,7 +83,8 @@ func recordStored(t *testing.T, r release) {
 	node, memcached := serveStored(t, r.binary, dir)
 	addr := node.Addr
 	fillDataDir(t, r.binary, addr)
-	typed(t, r.source, "write", addr)
+	typed(t, r.source, "write", addr, true)
+	storeCollections(t, addr, dir)
 	_, err := askMemcached(memcached, "set flagged 77 0 2", "hi")
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "counter.dump"), reply(t, addr, "DUMP", "counter").Str, 0o600))
@@ -120,7 +121,7 @@ func TestEverythingStoredOpensWhole(t *testing.T) {
 		node, memcached := serveStored(t, current, dir)
 		addr := node.Addr
 		checkDataDir(t, addr, id)
-		typed(t, moduleRoot(t), "check", addr)
+		typed(t, moduleRoot(t), "check", addr, hasCollections(dir))
 
 		is := func(what string, got, want any) {
 			t.Helper()
@@ -151,6 +152,10 @@ func TestEverythingStoredOpensWhole(t *testing.T) {
 
 		reply(t, addr, "RESTORE", "restored", "0", readText(t, dir, "counter.dump"))
 		is("the payload of DUMP", reply(t, addr, "GET", "restored").Text(), "42")
+
+		if hasCollections(dir) {
+			checkCollections(t, addr, dir)
+		}
 	})
 }
 

@@ -1,7 +1,9 @@
 // Command typed writes or checks the entries of typed caches, one of each form of the envelope.
 // A release's SDK writes them for its record, and the present SDK must read them without a load.
 //
-//	typed write|check ADDRESS PASSWORD
+//	typed write|check ADDRESS PASSWORD true|false
+//
+// The last word says whether the release has versions and tags.
 package main
 
 import (
@@ -34,12 +36,17 @@ func main() {
 	defer c.Close()
 	long := strings.Repeat("0123456789", 500)
 	rows := map[int]row{1: {1, "short"}, 2: {2, long}}
-	for _, o := range []options{
+	forms := []options{
 		{Name: "s2"},
 		{Name: "zstd", Compression: client.Zstd},
 		{Name: "parts", Compression: client.NoCompression, Chunk: true, MaxValue: 2048},
 		{Name: "graced", StaleIfError: time.Hour},
-	} {
+	}
+	if os.Args[4] == "true" {
+		forms = append(forms, options{Name: "versioned", Version: "v2"},
+			options{Name: "tagged", Tags: func(int) []string { return []string{"rows"} }})
+	}
+	for _, o := range forms {
 		o.TTL, o.NegativeTTL = century, century
 		o.Loader = client.LoaderFunc[int, row](func(_ context.Context, id int) (row, error) {
 			r, found := rows[id]
