@@ -38,7 +38,7 @@ spec:
       containers:
         - name: ringcache
           image: RINGCACHE_IMAGE
-          args: [serve]
+          args: [serve] # for sessions and locks: [serve, --replicas=1, --after-crash=keep]
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -1,4 +1,4 @@
-# The number of nodes. For copies of the entries, set config.replicas.
+# The number of nodes. For copies of the entries, set config to {replicas: 1, after-crash: keep}.
 replicaCount: 3
 
 image:
@@ -7,7 +7,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Keys of docs/reference/configuration.md, such as {replicas: 1, drain-timeout: 10m}. A change restarts the
+# Keys of docs/reference/configuration.md, such as {drain-timeout: 10m}. A change restarts the
 # pods one at a time. Their grace period is drain-timeout plus 30 seconds.
 config: {}
 

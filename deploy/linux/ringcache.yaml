@@ -4,6 +4,10 @@
 addr: 127.0.0.1:7001
 #seeds: [10.0.0.1:7001, 10.0.0.2:7001, 10.0.0.3:7001]
 
+# In a cluster, copies that take over when a node crashes. Sessions, locks and tag sets need both.
+#replicas: 1
+#after-crash: keep
+
 # A size such as 4gb, or a share of the machine's memory.
 max-memory: 60%
 
