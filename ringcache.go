@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
+	"github.com/ringcache/ringcache/internal/lib/buildinfo"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/storage/notify"
@@ -108,6 +109,7 @@ func (r *Node) nodeOptions(o Options) node.Options {
 	}
 	return node.Options{
 		Values: v, Seeded: v.Discovery != nil, Discovers: o.Discovery != nil,
+		Release: buildinfo.Version(Version()),
 		OnShutdown: func(string) {
 			// In good order: the reply of the session that asked, and those
 			// before it, must still be flushed.

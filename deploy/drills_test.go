@@ -79,6 +79,11 @@ var drills = map[string]func(*cluster){
 			_, _ = shell("kill -STOP %d; seq -f 'set %%g v' 20 | %s; sleep 4; kill -CONT %[1]d; sleep 2", stalling, c.cli())
 		}))
 	},
+	"RingCacheCopiesMissing": func(c *cluster) {
+		c.start("--replicas 1 --after-crash fade")
+		c.join("--replicas 1 --after-crash fade")
+		c.load("--size 100000 --reads 70 --rate 50")
+	},
 	"RingCacheTwinUnheard": func(c *cluster) {
 		const secret = "--link-secret between-the-two-clusters"
 		west := &cluster{prometheus: c.prometheus, t: c.t, job: "west"}

@@ -40,6 +40,8 @@ type Server struct {
 	Uptime             time.Duration
 	UserCPU, SystemCPU time.Duration // of the whole process
 	Single             bool          // it stands in for a Redis without cluster support
+
+	Release string // the version of ring-cache that the node runs, such as "v1.2.3"
 }
 
 // Intake counts the keys that were offered from an old cache.

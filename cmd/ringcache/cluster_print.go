@@ -68,12 +68,23 @@ func statusTable(w io.Writer, s controlapi.Status) {
 	fmt.Fprintf(w, "slots\t%d owned, %d served\n", s.SlotsOwned, s.SlotsServed)
 	fmt.Fprintf(w, "view\t%s, epoch %d\n", s.View, s.Epoch)
 	fmt.Fprintf(w, "keys\t%d\n", s.Keys)
+	copiesLine(w, s.Copies)
 	fmt.Fprintf(w, "memory\t%s\n", memoryText(s.Bytes, s.MemoryLimit))
 	fmt.Fprintf(w, "commands\t%.0f/s\n", s.CommandsPerSecond)
 	fmt.Fprintf(w, "reads\t%.0f hits/s, %.0f misses/s%s\n", s.HitsPerSecond, s.MissesPerSecond,
 		yes(s.HitsPerSecond+s.MissesPerSecond > 0, ", "+percentText(s.HitRatio)+" hits"))
 	fmt.Fprintf(w, "pins\t%d slots\n", s.Pins)
 	fmt.Fprintf(w, "changes\t%d%s\n", s.Changes, yes(s.Paused, ", paused"))
+}
+
+// copiesLine prints the shares that were measured, if any.
+func copiesLine(w io.Writer, c controlapi.Copies) {
+	if c.OfKeys() < 0 {
+		return
+	}
+
+	fmt.Fprintf(w, "copies\t%s of the keys%s have one\n", percentText(c.OfKeys()),
+		yes(c.OfReads() >= 0, " and "+percentText(c.OfReads())+" of the reads"))
 }
 
 // troubleLines prints what may be amiss in any state.
@@ -102,7 +113,7 @@ func troubleLines(w io.Writer, s *controlapi.Status) {
 }
 
 func nodesTable(w io.Writer, nodes []controlapi.Node) {
-	fmt.Fprintln(w, "ID\tADDR\tSTATE\tHEALTH\tWEIGHT\tSLOTS\tSHARE\tKEYS\tMEMORY\tCOMMANDS/S\tMISSES/S\tCLIENTS\tUP\tZONE")
+	fmt.Fprintln(w, "ID\tADDR\tSTATE\tHEALTH\tWEIGHT\tSLOTS\tSHARE\tKEYS\tMEMORY\tCOMMANDS/S\tMISSES/S\tCLIENTS\tUP\tZONE\tVERSION")
 	for i := range nodes {
 		n := &nodes[i]
 		state := n.State
@@ -116,11 +127,11 @@ func nodesTable(w io.Writer, nodes []controlapi.Node) {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%.2f", shortID(n.ID), n.Addr, state, health, weightText(n), n.Slots, n.Share)
 		f := &n.Figures
 		if !n.Answers {
-			fmt.Fprintf(w, "\tno answer\t\t\t\t\t\t%s\n", n.Zone)
+			fmt.Fprintf(w, "\tno answer\t\t\t\t\t\t%s\t\n", n.Zone)
 			continue
 		}
-		fmt.Fprintf(w, "\t%d\t%s\t%.0f\t%.0f\t%d\t%s\t%s\n", f.Keys, memoryText(f.Bytes, f.MemoryLimit), f.CommandsPerSecond, f.MissesPerSecond, f.Clients,
-			(time.Duration(f.UptimeMS) * time.Millisecond).Round(time.Second), n.Zone)
+		fmt.Fprintf(w, "\t%d\t%s\t%.0f\t%.0f\t%d\t%s\t%s\t%s\n", f.Keys, memoryText(f.Bytes, f.MemoryLimit), f.CommandsPerSecond, f.MissesPerSecond, f.Clients,
+			(time.Duration(f.UptimeMS) * time.Millisecond).Round(time.Second), n.Zone, cmp.Or(f.Version, "earlier"))
 	}
 }
 

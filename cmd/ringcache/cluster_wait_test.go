@@ -51,3 +51,9 @@ func TestStatusOfANodeThatHasJustStartedHasNoFinding(t *testing.T) {
 		Finding: controlapi.Finding{Rule: "unknown", Level: "info", Title: "There are no figures for this time"}})
 	contains(t, out.String(), "cluster\tshop\nstate\tok\n")
 }
+
+func TestStatusGivesTheMeasuredCopies(t *testing.T) {
+	var out strings.Builder
+	statusTable(&out, controlapi.Status{Copies: controlapi.Copies{CopiedKeys: 1, MeasuredKeys: 4, CopiedReads: 9, MeasuredReads: 10}})
+	contains(t, out.String(), "copies\t25.0% of the keys and 90.0% of the reads have one\n")
+}

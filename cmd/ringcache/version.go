@@ -3,14 +3,14 @@ package main
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"runtime"
 	"runtime/debug"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringcache/ringcache"
+
+	"github.com/ringcache/ringcache/internal/lib/buildinfo"
 )
 
 type versionInfo struct {
@@ -21,20 +21,19 @@ type versionInfo struct {
 }
 
 // Set by the linker in make dist, whose binaries must not depend on the state of a checkout.
-var releaseVersion, releaseRevision string
+var releaseRevision string
 
 // buildVersion is what make dist or the Go tool wrote into the binary.
 func buildVersion() versionInfo {
-	v := versionInfo{Version: buildName(ringcache.Version(), ""), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
-	if releaseVersion != "" {
-		v.Version, v.Revision = releaseVersion, releaseRevision
+	v := versionInfo{Version: buildinfo.Version(ringcache.Version()), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	if releaseRevision != "" {
+		v.Revision = releaseRevision
 		return v
 	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v
 	}
-	v.Version = buildName(ringcache.Version(), info.Main.Version)
 	changed := ""
 	for _, s := range info.Settings {
 		switch s.Key {
@@ -50,25 +49,6 @@ func buildVersion() versionInfo {
 		v.Revision += changed
 	}
 	return v
-}
-
-// buildName names a build of the sources of a release, given the module version that the Go tool
-// wrote into it. A tag stands as it is. For an untagged commit Go makes a number up, which this
-// replaces with the release's, in the form that make dist uses.
-func buildName(release, module string) string {
-	if module == "" || module == "(devel)" {
-		return "v" + release + "-DEV"
-	}
-	pseudo := regexp.MustCompile(`^v(\d+\.\d+\.)(\d+)-(?:0\.)?(\d{14})-([0-9a-f]{7})[0-9a-f]*(\+dirty)?$`).FindStringSubmatch(module)
-	if pseudo == nil {
-		return module
-	}
-	// Go counts one patch up from the last tag. If that tag is this release, -DEV would sort before it.
-	patch, _ := strconv.Atoi(pseudo[2])
-	if pseudo[1]+strconv.Itoa(patch-1) == release {
-		return module
-	}
-	return fmt.Sprintf("v%s-DEV.%s.g%s%s", release, pseudo[3], pseudo[4], pseudo[5])
 }
 
 func newVersion() *cobra.Command {

@@ -167,6 +167,30 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: '{alertname="RingCacheCopiesBehind",job="bad"}', value: 1}]
 
+  - name: RingCacheCopiesMissing
+    interval: 1m
+    input_series:
+      - {series: 'ringcache_replica_copied_keys{job="bad",instance="full"}', values: 60+0x30}
+      - {series: 'ringcache_replica_measured_keys{job="bad",instance="full"}', values: 100+0x30}
+      - {series: 'ringcache_replica_copied_reads{job="bad",instance="full"}', values: 10+0x30}
+      - {series: 'ringcache_replica_measured_reads{job="bad",instance="full"}', values: 100+0x30}
+      - {series: 'ringcache_replica_copied_keys{job="bad",instance="unread"}', values: 0+0x30}
+      - {series: 'ringcache_replica_measured_keys{job="bad",instance="unread"}', values: 100+0x30}
+      - {series: 'ringcache_replica_copied_reads{job="bad",instance="unread"}', values: 0+0x30}
+      - {series: 'ringcache_replica_measured_reads{job="bad",instance="unread"}', values: 0+0x30}
+      - {series: 'ringcache_replica_copied_keys{job="fine",instance="hot"}', values: 20+0x30}
+      - {series: 'ringcache_replica_measured_keys{job="fine",instance="hot"}', values: 100+0x30}
+      - {series: 'ringcache_replica_copied_reads{job="fine",instance="hot"}', values: 95+0x30}
+      - {series: 'ringcache_replica_measured_reads{job="fine",instance="hot"}', values: 100+0x30}
+      - {series: 'ringcache_replica_copied_keys{job="fine",instance="none"}', values: 0+0x30}
+      - {series: 'ringcache_replica_measured_keys{job="fine",instance="none"}', values: 0+0x30}
+      - {series: 'ringcache_replica_copied_reads{job="fine",instance="none"}', values: 0+0x30}
+      - {series: 'ringcache_replica_measured_reads{job="fine",instance="none"}', values: 0+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="RingCacheCopiesMissing",job="bad"}', value: 2}]
+
   - name: RingCacheCertificateExpires
     interval: 1m
     input_series:

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"os"
 	"sync/atomic"
 
@@ -25,7 +26,31 @@ func (n *Node) openCollector() {
 	n.collector = collector.New(n.ctx, collector.Options{ID: n.id.String(), Addr: self.Addr(), Cluster: n.o.ClusterName, Replicas: n.o.Replicas,
 		Now: n.clock.Millis, Members: n.memberLister(), Sample: n.sampler(), Changes: n.control.OwnChanges, Record: n.Record,
 		Call: n.conns.Lane(peer.Messages).Do, TLS: n.o.TLSCert != "", Single: n.o.Single, Subjects: n.subjects(),
-		Links: func() []controlapi.Link { return n.twins.Own() }, Fading: n.fading})
+		Links: func() []controlapi.Link { return n.twins.Own() }, Fading: n.fading, Version: n.o.Release, AfterCrash: n.afterCrash()})
+}
+
+// afterCrash is the setting as it applies, also where no choice is stated.
+func (n *Node) afterCrash() string { return cmp.Or(n.o.AfterCrash, controlapi.AfterCrashFade) }
+
+// measuredCopies returns how much of this node's content has a copy.
+func (n *Node) measuredCopies() controlapi.Copies {
+	if n.o.Replicas == 0 {
+		return controlapi.Copies{}
+	}
+
+	r := host{n}.replicationStats()
+
+	return controlapi.Copies{CopiedKeys: r.CopiedKeys, MeasuredKeys: r.MeasuredKeys, CopiedReads: r.CopiedReads, MeasuredReads: r.MeasuredReads}
+}
+
+// sampleCopies fills in the series from which the cost of a crash is told.
+func (n *Node) sampleCopies(v *history.Values) {
+	c := n.measuredCopies()
+	v[history.CopiedKeys] = c.CopiedKeys
+	v[history.MeasuredKeys] = c.MeasuredKeys
+	v[history.CopiedReads] = c.CopiedReads
+	v[history.MeasuredReads] = c.MeasuredReads
+	v[history.AwaitedKeys] = n.awaitedKeys()
 }
 
 func (n *Node) fading() controlapi.Fading {
@@ -118,6 +143,7 @@ func (n *Node) sampler() func(*history.Values) {
 			v[history.Dropped] += int64(keys)
 		}
 		v[history.Slots] = int64(entries.ServedSlots)
+		n.sampleCopies(v)
 		skipped++
 		calm := idle && room.Free > room.Total/8 && room.MemoryPressure == 0
 		if n.o.Now == nil && (!calm || skipped >= idleMachineEvery) { // a simulated node has no machine

@@ -75,6 +75,7 @@ type Node struct {
 	transfer  *transfer.Transfer
 	copies    copies
 	drops     drops
+	takeovers takeovers
 	inspector *missreason.Inspector
 
 	// Other members: peer.go.
@@ -205,7 +206,7 @@ func (n *Node) openHandoff() {
 	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: countedSlots{n.transfer, n},
 		Log: n.eng, Seeded: o.Seeded, Seeds: o.sought(), ServeUnverified: o.ServeUnverified, Send: n.sendRelease, Logger: n.log,
 		KeepCopies: o.KeepsCopies(), HoldsCopies: n.holdsCopies, Missed: n.missedByCopies,
-		Linked: func() bool { return n.twins.Active() }})
+		Linked: func() bool { return n.twins.Active() }, Census: n.noteCensus})
 	n.inspector = missreason.NewInspector(n.eng, n.barrier, n.transfer)
 	n.steps = n.newStepper()
 	n.openCopies()
@@ -261,6 +262,8 @@ func (n *Node) tickLoop() {
 		n.conns.Prune()
 		n.protect.Tick()
 		n.reportDrops(false)
+		n.reportTakeovers()
+		n.reportCutImports()
 		if n.membership() != nil {
 			n.transfer.Sample(n.introspect.Sessions().Commands)
 		}

@@ -83,6 +83,8 @@ type Options struct {
 	// Host and Port are the advertised address. Port 0 means that there is no listener.
 	Host string
 	Port uint16
+	// Release is the version of ring-cache; Version is that of Redis which clients are told.
+	Release string
 
 	// Seeded says that Discovery, which includes the fixed Seeds here, may name other nodes.
 	Seeded bool

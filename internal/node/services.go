@@ -21,7 +21,7 @@ import (
 func (n *Node) openIntrospect() {
 	n.introspect, n.Recorder = introspect.New(introspect.Options{
 		Node: host{n}, Engine: n.eng, Notifier: n.track, Detector: n.detector, Transfer: n.transfer,
-		Values: n.o.Values, ID: n.id, Port: int(n.o.Port),
+		Values: n.o.Values, ID: n.id, Port: int(n.o.Port), Release: n.o.Release,
 		Now: func() time.Time { return time.UnixMilli(n.clock.Millis()) }, Done: n.ctx.Done(), Logger: n.log,
 	})
 }
@@ -36,6 +36,7 @@ func (n *Node) openShared() {
 func (n *Node) openControl() {
 	o := control.Options{ID: n.id, Cluster: n.o.ClusterName, Shared: n.shared, Engine: n.eng, Barrier: n.barrier, Transfer: n.transfer,
 		Conns: n.conns.Lane(peer.Messages), Weight: n.weight.Weight, Inspector: n.inspector, OnEvent: n.keepEvent, Now: n.clock.Millis, Logger: n.log}
+	o.Probes = n.conns.Lane(peer.Probes)
 	o.Settle = n.o.WindowSettle
 	if n.o.OnShutdown != nil {
 		o.Shutdown = n.shutdown
@@ -122,8 +123,12 @@ func (n host) Rebuild(wait bool) {
 
 func (n host) FillFigures(f *controlapi.Figures, probe bool) {
 	f.DrainLimitMS, f.KeepsEntries, f.CopiesMissing = max(n.o.DrainLimit().Milliseconds(), 1), n.o.Engine.File != "", n.copiesMissing()
+	f.Version = n.o.Release
+	f.Replicas = n.o.Replicas
+	f.AfterCrash = n.afterCrash()
+	f.Copies = n.measuredCopies()
 	if probe {
-		f.Unreached = n.conns.Unreached(control.GatherWait * 3 / 4)
+		f.Unreached = n.conns.Unreached(control.ProbeWait)
 	}
 }
 

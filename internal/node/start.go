@@ -23,6 +23,7 @@ func (n *Node) Start(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(n.ctx, cancel)()
+	n.log.Info("starting", "version", n.o.Release)
 	err := n.begin(ctx)
 	n.running.Store(err == nil)
 	return err

@@ -140,6 +140,17 @@ groups:
           description: "`INFO replication` names the member that is behind. Check its network and CPU, and postpone restarts."
           runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/reference/alerts.md#ringcachecopiesbehind
 
+      - alert: RingCacheCopiesMissing
+        expr: |
+          (ringcache_replica_copied_reads / (ringcache_replica_measured_reads > 0)
+            or ringcache_replica_copied_keys / (ringcache_replica_measured_keys > 0)) < 0.5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Only {{ $value | humanizePercentage }} of what {{ $labels.instance }} serves has a copy"
+          description: "Set after-crash to keep, or full nodes keep no copies. If it is set, raise replica-memory or add memory."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/reference/alerts.md#ringcachecopiesmissing
+
       - alert: RingCacheTwinUnheard
         expr: max by (job, link) (ringcache_link_heard_seconds) > 15
         for: 1m

@@ -65,6 +65,7 @@ type Barrier struct {
 	doubting  func()           // called before a slot with entries in doubt is served
 	borrowing func()           // called before a slot is served whose entries are lent to this node
 	linked    func() bool      // see reconcile.Branch.Linked
+	census    func(Census)     // may be nil
 	counts    Counts
 
 	cur     *Targets

@@ -237,6 +237,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 			Replace:    local >= 0 && results[local].Unsure && parts[local].Born < p.Born,
 			Remainders: append(slices.Clone(p.Remainders), reconcile.Remainder{Holder: p.Term()})})
 	}
+	b.takeCensus(slot, lost, parts, sources)
 }
 
 func (b *Barrier) countRules(results []reconcile.Result) {

@@ -47,6 +47,8 @@ type RunnerOptions struct {
 	// Missed returns which changes of a slot have not reached its copies at a process; nil if that is unknown.
 	Missed func(holder uint64, slot uint16) *reconcile.Missed
 
+	// Census hears of each slot that is gained; it may be nil. It must not call the Runner.
+	Census func(Census)
 	Send   Sender
 	Logger *slog.Logger
 }
@@ -83,6 +85,7 @@ func NewRunner(o RunnerOptions) *Runner {
 	r.b.keepsCopies = o.KeepCopies
 	r.b.holdsCopies = o.HoldsCopies
 	r.b.missed = o.Missed
+	r.b.census = o.Census
 	if o.Linked != nil {
 		r.b.linked = o.Linked
 	}

@@ -139,7 +139,7 @@ func FuzzMeta(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if _, err := topology.NewView(topology.Params{}, nil, []topology.Member{m}, nil); err != nil {
+		if _, err := topology.NewView(topology.Params{}, nil, []topology.Member{m.Member}, nil); err != nil {
 			t.Fatalf("decoded an entry that no View accepts: %v", err)
 		}
 		again, err := decodeMeta(nodeName(m.ID, m.Boot), "10.0.0.1:17001", m.level.AppendGossip(appendMeta(nil, &m.Member, "10.0.0.1")))

@@ -32,6 +32,7 @@ const (
 	Copies               // replication
 	Keys                 // imported keys that requests wait for
 	Batches              // the background import
+	Probes               // the question whom a member cannot reach, which takes long if there is somebody
 	Lanes                // their number
 )
 
@@ -70,7 +71,8 @@ type Conns struct {
 	relays  [Lanes]*respclient.Peers
 	detours detours
 
-	adopted atomic.Pointer[time.Time] // when this node last took a seed's secret over
+	adopted  atomic.Pointer[time.Time] // when this node last took a seed's secret over
+	timedOut atomic.Pointer[unreached] // the last result of Unreached that had to wait
 }
 
 // Open makes the connections of a node that ends with ctx.

@@ -91,9 +91,24 @@ func (l *Conns) LeadsHere(ctx context.Context, ip netip.Addr) bool {
 // View, so that the members of a cluster of up to 33 try every pair between them.
 const maxReached = 16
 
+// unreachedFor is how long a slow result of Unreached is given again. Questions that have queued up
+// behind it would otherwise each wait in turn, until this node seems to be the silent one.
+const unreachedFor = 100 * time.Millisecond
+
+// unreached is a result of Unreached. It is immutable.
+type unreached struct {
+	addrs []string
+	at    time.Time
+}
+
 // Unreached lists members that do not answer this node right now. Gossip does not
 // show them, since it asks third members too.
 func (l *Conns) Unreached(within time.Duration) []string {
+	if last := l.timedOut.Load(); last != nil && time.Since(last.at) < unreachedFor {
+		return last.addrs
+	}
+
+	began := time.Now()
 	ctx, cancel := context.WithTimeout(l.ctx, within)
 	defer cancel()
 	v := l.o.View()
@@ -109,7 +124,13 @@ func (l *Conns) Unreached(within time.Duration) []string {
 		})
 	}
 	wg.Wait()
-	return slices.DeleteFunc(addrs, func(addr string) bool { return addr == "" })
+
+	addrs = slices.DeleteFunc(addrs, func(addr string) bool { return addr == "" })
+	if time.Since(began) > within/2 {
+		l.timedOut.Store(&unreached{addrs, time.Now()})
+	}
+
+	return addrs
 }
 
 // Describe writes what a peer is told about this node after the handshake.

@@ -77,6 +77,7 @@ type Options struct {
 	Barrier   *handoff.Runner
 	Transfer  *transfer.Transfer
 	Conns     *respclient.Peers // not the barrier's, which must not wait; nil without a listener
+	Probes    *respclient.Peers // for the question of a status, behind which no other may wait
 	Weight    *Weight
 	MaxValue  ValueLimit
 	Inspector *missreason.Inspector

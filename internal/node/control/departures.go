@@ -56,6 +56,13 @@ func (g *goodbyes) of(m *topology.Member) (word goodbye, said bool) {
 	return g.list[i], true
 }
 
+// SaidGoodbye tells whether a process has told this node that it leaves in good order.
+func (s *Service) SaidGoodbye(m *topology.Member) bool {
+	_, said := s.goodbyes.of(m)
+
+	return said
+}
+
 // Removed tells whether this node drains because an operator has removed it for good.
 func (s *Service) Removed() bool { return s.removed.Load() }
 

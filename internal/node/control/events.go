@@ -62,6 +62,9 @@ func (s *Service) record(m *topology.Member, e event.Event) {
 // Record records something about this node.
 func (s *Service) Record(e event.Event) { s.record(new(s.node.State().Self), e) }
 
+// RecordOf records something about another member, or a former one.
+func (s *Service) RecordOf(m *topology.Member, e event.Event) { s.record(m, e) }
+
 // warn records something about this node and logs it.
 func (s *Service) warn(e event.Event) {
 	s.Record(e)

@@ -24,7 +24,7 @@ func Gather[T any](s *Service, topic string, args ...string) (answers []T, silen
 // GatherWithin is Gather for a question that takes work to answer.
 func GatherWithin[T any](s *Service, wait time.Duration, topic string, args ...string) (answers []T, silent []string) {
 	view := s.node.View()
-	for i, reply := range s.gatherWithin(wait, view, append([]string{topic}, args...)...) {
+	for i, reply := range s.gatherWithin(s.o.Conns, wait, view, append([]string{topic}, args...)...) {
 		var answer T
 		if reply == nil || controlapi.Read(*reply, &answer) != nil {
 			silent = append(silent, view.Member(i).Addr())

@@ -13,6 +13,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
+	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
 const (
@@ -20,14 +21,16 @@ const (
 	// asked at a time.
 	GatherWait     = 800 * time.Millisecond
 	gatherParallel = 32
+	// ProbeWait is how long a member tries to reach the others for a status.
+	ProbeWait = 600 * time.Millisecond
 )
 
 // askMember sends RC.RING to a member. This node answers itself without a connection.
 func (s *Service) askMember(m *topology.Member, args ...string) (resp.Value, error) {
-	return s.askWithin(GatherWait, m, args...)
+	return s.askWithin(s.o.Conns, GatherWait, m, args...)
 }
 
-func (s *Service) askWithin(wait time.Duration, m *topology.Member, args ...string) (resp.Value, error) {
+func (s *Service) askWithin(conns *respclient.Peers, wait time.Duration, m *topology.Member, args ...string) (resp.Value, error) {
 	if m.ID == s.o.ID {
 		var w resp.Writer
 		reply, err := s.answerPeer(args[0], args[1:])
@@ -35,12 +38,12 @@ func (s *Service) askWithin(wait time.Duration, m *topology.Member, args ...stri
 		v, _, err := new(resp.ReplyParser).Next(w.Buf, nil)
 		return v, err
 	}
-	if s.o.Conns == nil {
+	if conns == nil {
 		return resp.Value{}, fmt.Errorf("%w: this node has no connections to others", errs.ErrUnavailable)
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, wait)
 	defer cancel()
-	reply, err := s.o.Conns.Do(ctx, m.Addr(), resp.AppendCommandStrings(nil, append([]string{"RC.RING"}, args...)...))
+	reply, err := conns.Do(ctx, m.Addr(), resp.AppendCommandStrings(nil, append([]string{"RC.RING"}, args...)...))
 	if args[0] == "AS" && feature.UnknownQuestion(reply.Text(), "AS") { // an earlier release
 		return s.askMember(m, args[2:]...)
 	}
@@ -50,13 +53,13 @@ func (s *Service) askWithin(wait time.Duration, m *topology.Member, args ...stri
 // gather asks all members and returns their answers in the order of the View; nil for
 // a member that gave none, or an error.
 func (s *Service) gather(v *topology.View, args ...string) []*resp.Value {
-	return s.gatherWithin(GatherWait, v, args...)
+	return s.gatherWithin(s.o.Conns, GatherWait, v, args...)
 }
 
-func (s *Service) gatherWithin(wait time.Duration, v *topology.View, args ...string) []*resp.Value {
+func (s *Service) gatherWithin(conns *respclient.Peers, wait time.Duration, v *topology.View, args ...string) []*resp.Value {
 	out := make([]*resp.Value, v.Len())
 	peer.ForEach(v.Members(), gatherParallel, func(i int, m *topology.Member) {
-		reply, err := s.askWithin(wait, m, args...)
+		reply, err := s.askWithin(conns, wait, m, args...)
 		if err = errors.Join(err, reply.Err()); err != nil {
 			s.o.Logger.Debug("a member does not answer", "peer", m.Addr(), "what", args[0], "error", err)
 			return

@@ -19,7 +19,7 @@ func (s *Service) status() controlapi.Status {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.o.Summarize(&st) })        // ends with one round of questions
 	wg.Go(func() { absent = s.absent(events) }) // ends within knockWait
-	nodes := s.Nodes("REACH")
+	nodes := s.probedNodes()
 	wg.Wait()
 	digest := s.pins.Digest()
 	st.Absent = absent
@@ -28,12 +28,24 @@ func (s *Service) status() controlapi.Status {
 	return st
 }
 
-// Nodes lists all members, in the order of the View. With "REACH" each also
-// tries its connections to the others.
-func (s *Service) Nodes(words ...string) []controlapi.Node {
+// Nodes lists all members, in the order of the View.
+func (s *Service) Nodes() []controlapi.Node {
 	state := s.node.State()
+
+	return s.nodesOf(state, s.gather(state.View, "FIGURES"))
+}
+
+// probedNodes is Nodes for which each member also tries its connections to the others. While one is
+// frozen, all the healthy ones need ProbeWait for that, which must not count against them.
+func (s *Service) probedNodes() []controlapi.Node {
+	state := s.node.State()
+
+	return s.nodesOf(state, s.gatherWithin(s.o.Probes, 2*ProbeWait, state.View, "FIGURES", "REACH"))
+}
+
+// nodesOf joins the members' answers to FIGURES with what this node knows of them.
+func (s *Service) nodesOf(state State, answers []*resp.Value) []controlapi.Node {
 	v, peers := state.View, byID(state.Peers)
-	answers := s.gather(v, append([]string{"FIGURES"}, words...)...)
 	total := 0.0
 	for _, m := range v.Members() {
 		total += m.PresentWeight()

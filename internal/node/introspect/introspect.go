@@ -58,7 +58,8 @@ type Server interface {
 type Options struct {
 	setting.Values // as at the start
 	ID             topology.NodeID
-	Port           int // advertised
+	Port           int    // advertised
+	Release        string // the version of ring-cache
 
 	Node     Node
 	Engine   *engine.Engine

@@ -39,7 +39,7 @@ func (s *Service) Sessions() (st stats.Sessions) {
 func (s *Service) snapshot(want info.Selection) *stats.Node {
 	st := &stats.Node{Sessions: s.Sessions(), Errors: s.rec.errorCodes(), Cluster: s.o.Node.Topology().stats()}
 	now, c := s.o.Now(), &st.Clients
-	st.Server = stats.Server{ID: s.o.ID.String(), Version: s.o.Version, Zone: s.o.Zone, Port: s.o.Port, Single: s.o.Single,
+	st.Server = stats.Server{ID: s.o.ID.String(), Version: s.o.Version, Release: s.o.Release, Zone: s.o.Zone, Port: s.o.Port, Single: s.o.Single,
 		ConfigFile: s.o.Diagnostics.ConfigFile, Time: now, Uptime: now.Sub(s.started)}
 	st.Server.UserCPU, st.Server.SystemCPU = CPUTime()
 	st.Intake = stats.Intake(s.o.Engine.Offers())

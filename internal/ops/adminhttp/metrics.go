@@ -120,6 +120,8 @@ func labelled(s *stats.Node) []family {
 	return []family{
 		{"ringcache_info", gauge, "1; the labels describe the node.",
 			single(1, "node", s.Server.ID, "version", s.Server.Version, "policy", s.Memory.Policy)},
+		{"ringcache_build_info", gauge, "1; the label is the version of ring-cache. That of ringcache_info is the Redis version.",
+			single(1, "version", s.Server.Release)},
 		{"ringcache_commands_total", counter, "Commands by name.", calls},
 		{"ringcache_commands_failed_total", counter, "Commands by name that were answered with an error.", failed},
 		{"ringcache_errors_total", counter, "Error replies by their first word.", byLabel("code", s.Errors)},

@@ -34,7 +34,9 @@ const (
 // Options are what the service needs of its node.
 type Options struct {
 	ID, Addr, Cluster string
+	Version           string // of ring-cache
 	Replicas          int
+	AfterCrash        string
 	TLS, Single       bool
 	Now               func() int64 // Unix ms
 	// Members lists the members by ID, without figures. The list is never modified.

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -75,7 +76,7 @@ func (f *fleet) call(ctx context.Context, addr string, command []byte) (resp.Val
 			return resp.Value{}, net.ErrClosed
 		}
 	}
-	if addr == "far" {
+	if strings.HasPrefix(addr, "far") {
 		await.Sleep(ctx, 300*time.Millisecond)
 	}
 	v, _, err := new(resp.ReplyParser).Next(w.Buf, nil)
@@ -263,5 +264,42 @@ func TestAnIdleNodeTakesNoSnapshots(t *testing.T) {
 	s.AddEvent(event.New(event.View))
 	if idle != 0 || afterWork != 2 || hour() != eventRows {
 		t.Errorf("%d when idle, %d after one command, %d after an event", idle, afterWork, taken)
+	}
+}
+
+// A round does not wait for slow members, so their rows are as old as the last look.
+func TestStatusBlamedTheHealthyNode(t *testing.T) {
+	for _, tc := range []struct {
+		frozen     []string
+		rule, addr string
+	}{{[]string{"b"}, "silent", "b"}, {[]string{"b", "far1", "far2"}, "isolated", "a"}} {
+		synctest.Test(t, func(t *testing.T) {
+			f := &fleet{addrs: []string{"a", "b", "far1", "far2"}}
+			s := f.start(t, 0, minute)
+			for i := 1; i < len(f.addrs); i++ {
+				f.start(t, i, minute)
+			}
+
+			look := func() diagnose.Finding {
+				next := time.After(2800 * time.Millisecond)
+				p, _ := s.ClusterReport(0)
+				<-next
+				return p.TopFinding
+			}
+			look()
+
+			for _, addr := range tc.frozen {
+				f.frozen.Store(addr, true)
+				f.stops[slices.Index(f.addrs, addr)]()
+			}
+			look()
+			look()
+
+			for range 3 {
+				if top := look(); top.Rule != tc.rule || top.Addr != tc.addr {
+					t.Errorf("%v are frozen: %s", tc.frozen, top.Title.EN)
+				}
+			}
+		})
 	}
 }

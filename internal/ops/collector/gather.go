@@ -225,6 +225,32 @@ func (g *gatherer) collect(wait time.Duration) {
 	g.awaited = 0
 }
 
+// hearOut waits until every open question is answered or firstWait old. A round does not wait for
+// slow or suspected members, but before anybody is blamed they must be told from the silent.
+func (g *gatherer) hearOut() {
+	limit := time.NewTimer(firstWait)
+	defer limit.Stop()
+
+	for g.anyAskedSince(g.s.o.Now() - firstWait.Milliseconds()) {
+		select {
+		case a := <-g.answers:
+			g.receive(a)
+		case <-limit.C:
+			return
+		}
+	}
+}
+
+func (g *gatherer) anyAskedSince(ms int64) bool {
+	for _, p := range g.peers {
+		if p.pending && p.asked > ms {
+			return true
+		}
+	}
+
+	return false
+}
+
 func (g *gatherer) receive(a *answer) {
 	p := a.from
 	if a.query.Of == "" {

@@ -159,10 +159,20 @@ func (s *Service) refresh(v *viewer, at int64, past bool) {
 	}
 	v.until, v.made = at, s.o.Now()
 	v.gather(members, wait)
+
+	silent := func(m diagnose.Member) bool {
+		p := v.peers[m.ID]
+		return p.asked != 0 && (at-p.asked >= unanswered || m.Health == "suspect")
+	}
+	if slices.ContainsFunc(members, silent) {
+		v.hearOut()
+	}
+
 	for i := range members {
 		m, p := &members[i], v.peers[members[i].ID]
 		m.Legacy = p.legacy
-		if p.asked != 0 && (at-p.asked >= unanswered || m.Health == "suspect") {
+		m.Answered = p.asked == 0
+		if silent(*m) {
 			m.Health, m.Symptom = diagnose.Silent, p.symptom
 		}
 	}

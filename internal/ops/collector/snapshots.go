@@ -59,7 +59,7 @@ type camera struct {
 }
 
 func (s *Service) status() diagnose.Status {
-	st := diagnose.Status{Changes: s.o.Changes(), StartedMS: s.started}
+	st := diagnose.Status{Changes: s.o.Changes(), StartedMS: s.started, Version: s.o.Version, AfterCrash: s.o.AfterCrash}
 	if s.o.Fading != nil {
 		st.Fading = s.o.Fading()
 	}

@@ -80,25 +80,38 @@ func (p *clusterReport) compact() any {
 		*diagnose.Member
 		Figures any    `json:"figures,omitempty"` // hides the member's
 		Values  string `json:"values"`            // separated by spaces, in the order of the total's figures
+
+		Version      any      `json:"version,omitempty"`       // hides the member's
+		VersionIndex int      `json:"version_index,omitempty"` // in Versions
+		Copies       [4]int64 `json:"copies,omitzero"`         // the fields of controlapi.Copies
 	}
 	members := make([]member, len(p.Members))
 	var text []byte
+	versions := []string{}
 	for i := range members {
 		figures := reflect.ValueOf(&p.Members[i].Figures).Elem()
 		text = text[:0]
 		for j := range figures.NumField() {
 			if f := figures.Field(j); f.CanInt() {
 				text = strconv.AppendInt(append(text, ' '), f.Int(), 10)
-			} else {
+			} else if f.CanFloat() {
 				text = strconv.AppendFloat(append(text, ' '), f.Float(), 'g', -1, 64)
 			}
 		}
-		members[i] = member{Member: &p.Members[i], Values: string(text[1:])}
+
+		m := &p.Members[i]
+		if !slices.Contains(versions, m.Version) {
+			versions = append(versions, m.Version)
+		}
+		c := m.Figures.Copies
+		members[i] = member{Member: m, Values: string(text[1:]), VersionIndex: slices.Index(versions, m.Version),
+			Copies: [...]int64{c.CopiedKeys, c.MeasuredKeys, c.CopiedReads, c.MeasuredReads}}
 	}
 	return struct {
 		*clusterReport
-		Members []member `json:"members"`
-	}{p, members}
+		Members  []member `json:"members"`
+		Versions []string `json:"versions"`
+	}{p, members, versions}
 }
 
 // shorten leaves out a third of the members, the inconspicuous ones first, and of the changes.

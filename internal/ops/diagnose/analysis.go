@@ -116,6 +116,10 @@ type Status struct {
 
 	Fading    controlapi.Fading `json:"fading,omitzero"`
 	StartedMS int64             `json:"started_ms,omitempty"` // of its process; 0 from earlier releases
+
+	// Both are empty from releases before feature.KeptCopies.
+	Version    string `json:"version,omitempty"`
+	AfterCrash string `json:"after_crash,omitempty"`
 }
 
 // SetStatus replaces the status of a member.

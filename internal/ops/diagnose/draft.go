@@ -149,6 +149,7 @@ func (s *draft) findMembers(today []Member) {
 // readStatus takes in what the members say of themselves.
 func (s *draft) readStatus() {
 	for _, m := range s.all {
+		m.Version = m.status.Version
 		if m.status.Weight != nil {
 			m.Weight = *m.status.Weight
 		}
@@ -198,7 +199,8 @@ func figuresOf(r *history.Row) Figures {
 		Evicted: v(history.Evicted), BytesIn: v(history.BytesIn), BytesOut: v(history.BytesOut), P99Us: v(history.P99), RTTUs: v(history.RTT),
 		CPUPercent: v(history.CPU) / 1e4, Clients: v(history.Clients), Slots: v(history.Slots), Keys: v(history.Keys),
 		Memory: v(history.Memory), MemoryLimit: v(history.MemoryLimit), MachineFree: v(history.MachineFree),
-		MachineMemory: v(history.MachineMemory), MemoryPressure: v(history.MemoryPressure), CPUPressure: v(history.CPUPressure)}
+		MachineMemory: v(history.MachineMemory), MemoryPressure: v(history.MemoryPressure), CPUPressure: v(history.CPUPressure),
+		Copies: copiesOf(r)}
 	if f.Misses > 0 {
 		f.HitRatio = rounded(share(f.Hits, f.Hits+f.Misses))
 	}

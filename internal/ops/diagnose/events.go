@@ -44,6 +44,9 @@ func (a *Analysis) addEvent(src *history.Source, e event.Event) {
 	if slices.ContainsFunc(around, func(o *sighting) bool { return slices.Contains(o.by, w) }) {
 		return
 	}
+	if e.Code == event.Inherited && addHeir(around, e, w) {
+		return
+	}
 	if e.Code == event.Migrate || e.Code == event.Stopping || e.Code == event.StopCancelled {
 		e.Node, e.Addr = "", "" // each member says it of itself
 	}
@@ -104,7 +107,8 @@ func (a *Analysis) credible() []*sighting {
 			until = a.events[i+j].AtMS + newsSpread
 		}
 		out = slices.DeleteFunc(out, func(e *sighting) bool {
-			return e.AtMS > death.AtMS-2*newsSpread && e.AtMS < until && len(e.by) == 1 && e.by[0].node == death.Node && e.Code.Shared()
+			ofOthers := e.Code.Shared() || (e.Code == event.Inherited && e.Node != death.Node)
+			return e.AtMS > death.AtMS-2*newsSpread && e.AtMS < until && len(e.by) == 1 && e.by[0].node == death.Node && ofOthers
 		})
 	}
 	return out

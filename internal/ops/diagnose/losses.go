@@ -32,11 +32,12 @@ var lossWords = map[string]Words{
 // losses sums up the last hour by cause, the latest first.
 func (s *draft) losses() []controlapi.Loss {
 	all := []controlapi.Loss{}
+	crashes := map[string]int64{}
 	for _, e := range s.events {
 		if e.AtMS < s.AtMS-lossesFor {
 			continue
 		}
-		cause, keys := s.lostIn(e)
+		cause, keys := s.lostIn(e, crashes)
 		if keys <= 0 {
 			continue
 		}
@@ -54,11 +55,15 @@ func (s *draft) losses() []controlapi.Loss {
 	return all
 }
 
-// lostIn returns how many keys an event has cost, and why.
-func (s *draft) lostIn(e *sighting) (cause string, keys int64) {
+// lostIn returns how many keys an event has cost, and why. crashes has the latest one of each node
+// so far: one member may see a death where another sees a restart.
+func (s *draft) lostIn(e *sighting, crashes map[string]int64) (cause string, keys int64) {
 	switch e.Code {
 	case event.Dead, event.Restarted:
-		return controlapi.LossCrash, s.diedWith(e)
+		if t := s.tollOf(e); t.endMS > crashes[e.Node] {
+			crashes[e.Node] = t.endMS
+			return controlapi.LossCrash, t.lost
+		}
 	case event.Loss:
 		return controlapi.LossNotHandedOver, firstNumber(e.Arg(0))
 	case event.Dropped:
@@ -80,41 +85,37 @@ func firstNumber(text string) int64 {
 	return 0
 }
 
-// diedWith is how many keys a member held when it died or restarted. They are not lost if it was shut
-// down with them, was only cut off, or had copies at nodes that live.
-func (s *draft) diedWith(e *sighting) int64 {
+// lastRow returns the last row of a member that died or restarted. It has not crashed if it was shut
+// down with its keys, or was only cut off.
+func (s *draft) lastRow(e *sighting) (last history.Row, crashed bool) {
 	m := s.a.members[e.Node]
-	if m == nil || s.diedTogether(e.AtMS) <= s.replicas {
-		return 0
+	if m == nil {
+		return last, false
 	}
 	until := e.AtMS
 	started := m.status.StartedMS - m.clock.Offset
 	if back := s.find(event.Joined, m.ID, e.AtMS, s.AtMS); back != nil && e.Cause == event.CauseSilent {
 		// Only the start of a new process tells a dead machine from a cut.
 		if started < e.AtMS-newsSpread || started > back.AtMS {
-			return 0
+			return last, false
 		}
 	}
 	if started > e.AtMS-newsSpread && e.Code == event.Restarted {
 		until = min(until, started) // the rows of the next process show no keys
 	}
-	var last history.Row
 	for r := range m.track.Rows(until-minute, until) {
 		if r.At < until-r.Span/2 {
 			last = *r
 		}
 	}
-	if s.shutdownOf(m, last.End()) != nil {
-		return 0
-	}
-	return last.V[history.Keys]
+	return last, last.Span > 0 && s.shutdownOf(m, last.End()) == nil
 }
 
 // diedTogether counts the members that died or restarted around a time.
 func (s *draft) diedTogether(at int64) int {
 	nodes := map[string]bool{}
 	for _, e := range s.events {
-		if (e.Code == event.Dead || e.Code == event.Restarted) && max(e.AtMS-at, at-e.AtMS) < newsSpread {
+		if e.isDeath() && max(e.AtMS-at, at-e.AtMS) < newsSpread {
 			nodes[e.Node] = true
 		}
 	}
@@ -184,6 +185,12 @@ func slotsFade(s *draft) *Finding {
 	}
 	if s.Fading.AgeingSlots > 0 {
 		f.detail(say("{0} slots age: a linked cluster was flushed, or could not tell all its changes.", "{0} 个槽正在老化：对端集群已被清空，或未能告知全部变更。", number(int64(s.Fading.AgeingSlots))))
+	}
+	if s.Fading.Slots > 0 && s.mayAdviseKeep() {
+		f.step(say("They go at random within ten minutes, logins and locks too. To keep the copies after the next crash, set after-crash: keep on every node.",
+			"这些条目（包括登录会话和锁）将在十分钟内随机移除。如需在下次故障后保留副本，请在所有节点上设置 after-crash: keep。"), "")
+
+		return s.withDatabase(f)
 	}
 	return s.withDatabase(f.step(say("Nothing to do. They go at random within ten minutes, and are served until then.", "无需操作。这些条目将在十分钟内随机移除，此前仍会被返回。"), ""))
 }

@@ -125,6 +125,9 @@ type Member struct {
 	Legacy  bool     `json:"legacy,omitempty"` // its release keeps no history
 	Unlike  []string `json:"unlike,omitempty"` // JSON names of the figures in which it differs from the others
 	Figures Figures  `json:"figures"`
+
+	Version  string `json:"version,omitempty"` // of ring-cache, if it has told
+	Answered bool   `json:"-"`                 // the latest question for its rows
 }
 
 // Figures are those of the latest row. Counts are per second. In a total, times and pressures
@@ -150,6 +153,8 @@ type Figures struct {
 	MachineMemory  int64   `json:"machine_memory"`  // 0: unknown
 	MemoryPressure int64   `json:"memory_pressure"` // per cent of the time that tasks waited
 	CPUPressure    int64   `json:"cpu_pressure"`
+
+	Copies controlapi.Copies `json:"copies,omitzero"` // stays last: the console sends the numbers above by position
 }
 
 // Capacity says when memory will be full.

@@ -49,6 +49,8 @@ var rules = []rule{
 	{name: "unusual", cluster: unusualCurves},
 	{name: "fading", cluster: slotsFade},
 	{name: "keys_lost", cluster: keysLost},
+	{name: "uncopied", member: uncopied},
+	{name: "after_crash", member: afterCrashDiffers, aside: true},
 	{name: "keys_lost_earlier", cluster: keysLostEarlier, aside: true},
 	{name: "lost", member: lost, gone: true, aside: true},
 	{name: "full", member: fullAlone, aside: true},

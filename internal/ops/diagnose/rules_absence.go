@@ -21,6 +21,7 @@ const (
 func isolated(s *draft) *Finding {
 	var self *member
 	var since, unheard int64
+	var failures []int64
 	for _, m := range s.all {
 		switch {
 		case m.Self:
@@ -28,10 +29,16 @@ func isolated(s *draft) *Finding {
 		case m.Health == Silent && m.Symptom == event.CauseRefused: // the network works
 			return nil
 		case m.Health == Silent, m.Health == Out && m.exit.Cause == event.CauseSilent && s.AtMS-m.exit.AtMS < outFor:
-			since, unheard = max(since, s.failure(m).AtMS), unheard+1
-		case m.present && m.SeenMS > s.AtMS-silentAfter+second || m.Legacy:
+			failures = append(failures, s.failure(m).AtMS)
+			since = slices.Max(failures)
+		case m.present && (m.Answered || m.SeenMS > s.AtMS-silentAfter+second), m.Legacy:
 			return nil
 		case m.present:
+			unheard++
+		}
+	}
+	for _, at := range failures {
+		if since-at < recentFor { // an earlier one is another fault: this node still reached somebody after it
 			unheard++
 		}
 	}
@@ -89,20 +96,7 @@ func out(s *draft, m *member) *Finding {
 	if s.Total.Hits+s.Total.Misses > 0 {
 		f.detail(say("The hit ratio is {0}.", "命中率 {0}。", percent(s.Total.HitRatio)))
 	}
-	s.withDatabase(f)
-	if s.replicas == 0 {
-		return f.step(say("The cache refills by itself. With the setting replicas: 1, these keys would have survived.", "缓存会自行回填。设置 replicas: 1 可避免丢失这些键。"), "")
-	}
-	together := 0
-	for _, o := range s.all {
-		if o.Health == Out && max(o.exit.AtMS-m.exit.AtMS, m.exit.AtMS-o.exit.AtMS) < recentFor {
-			together++
-		}
-	}
-	if together > s.replicas {
-		return f.step(say("{0} nodes failed together, so some keys may have no copy left. The cache refills by itself.", "{0} 个节点同时故障，部分键可能已无副本。缓存会自行回填。", together), "")
-	}
-	return f.step(say("The cache needs nothing: copies take the place of its keys.", "缓存无需操作：副本会接替它的键。"), "")
+	return s.withDatabase(f).step(s.aftermath(m.exit), "")
 }
 
 // shutdownOf finds the order that ended a member's process at a time, but not an earlier process.
@@ -140,11 +134,13 @@ func returned(s *draft, m *member) *Finding {
 	if !m.present || m.back == nil || m.away() || s.has(m) {
 		return nil
 	}
+	death := m.back
 	verdict, felt := event.CauseRefused, s.database.open() && s.database.near(m.back.AtMS, minute)
 	if m.back.Code == event.Joined {
 		if m.exit == nil || m.exit.Code != event.Dead {
 			return nil
 		}
+		death = m.exit
 		verdict = m.exit.Cause
 	}
 	if s.AtMS-m.back.AtMS > recentFor && !felt {
@@ -157,6 +153,9 @@ func returned(s *draft, m *member) *Finding {
 		f.Level, f.Title = Warning, say("has restarted unexpectedly", "意外重启")
 	} else if felt {
 		f.Level = Warning
+	}
+	if s.tollOf(death).counted {
+		f.detail(s.aftermath(death))
 	}
 	f.Steps = f.Steps[:0]
 	return s.withDatabase(f.step(say("On {0}, read in the log what happened.", "在 {0} 上查看日志了解原因。", m.Addr), "journalctl -u ringcache -n 100"))

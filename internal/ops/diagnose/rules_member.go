@@ -251,6 +251,10 @@ func degraded(s *draft, m *member) *Finding {
 	if e == nil || e.Arg(0) != "degraded" || s.AtMS-e.AtMS < causeSlack || m.Health != "degraded" && !s.Past || s.has(m) {
 		return nil
 	}
+	// To a member that is in trouble itself, requests to everybody seem to fail.
+	if accuser := s.a.members[e.by[0].node]; len(e.by) == 1 && accuser != nil && s.has(accuser) {
+		return nil
+	}
 	return finding(Warning, e.AtMS, say("is degraded", "已降级")).
 		step(say("Ask it why.", "查看降级原因。"), m.redisCLI("INFO cluster | grep degraded"))
 }

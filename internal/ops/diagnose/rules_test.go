@@ -127,6 +127,11 @@ var scenarios = []struct {
 	}},
 	{"keys_lost", "", "no_room", "", set(h.Values{}, event.New(event.Dropped, 700, "no_room", ""))},
 	{"keys_lost", "", "not_handed_over", "", set(h.Values{}, event.New(event.Loss, "left without handing over 50 keys: SHUTDOWN NOW"))},
+	{"uncopied", victim, "", "", set(h.Values{h.CopiedKeys: 10, h.MeasuredKeys: 1000})},
+	{"after_crash", victim, "", "", func(c *cluster) {
+		c.choose("keep")
+		c.SetStatus(source(victim), Status{AfterCrash: "fade"})
+	}},
 	{"keys_lost_earlier", "", "faded", "", func(c *cluster) {
 		c.record(event.New(event.Dropped, 7, "faded", ""))
 		c.run(70, nil)

@@ -43,6 +43,11 @@ var labels = [history.NumSeries]struct{ en, zh, unit string }{
 	history.MachineMemory:  {"Memory of the machine", "机器内存", "B"},
 	history.MemoryPressure: {"Memory pressure", "内存压力", "%"},
 	history.CPUPressure:    {"CPU pressure", "CPU 压力", "%"},
+	history.CopiedKeys:     {"Keys with a copy", "有副本的键", ""},
+	history.MeasuredKeys:   {"Keys checked for a copy", "已检查副本的键", ""},
+	history.CopiedReads:    {"Recent hits with a copy", "有副本的近期命中", ""},
+	history.MeasuredReads:  {"Recent hits checked for a copy", "已检查副本的近期命中", ""},
+	history.AwaitedKeys:    {"Keys still to arrive", "尚待迁入的键", ""},
 }
 
 // number writes 15200 as 15,200, and a small fraction with two digits.

@@ -48,6 +48,11 @@ const (
 	MachineMemory
 	MemoryPressure
 	CPUPressure
+	CopiedKeys
+	MeasuredKeys
+	CopiedReads
+	MeasuredReads
+	AwaitedKeys
 	NumSeries
 )
 
@@ -76,6 +81,8 @@ var series = [NumSeries]struct {
 	Memory: {"memory", Level}, MemoryLimit: {"memory_limit", Level}, Resident: {"resident", Level},
 	MachineFree: {"machine_free", Level}, MachineMemory: {"machine_memory", Level},
 	MemoryPressure: {"memory_pressure", Level}, CPUPressure: {"cpu_pressure", Level},
+	CopiedKeys: {"copied_keys", Level}, MeasuredKeys: {"measured_keys", Level},
+	CopiedReads: {"copied_reads", Level}, MeasuredReads: {"measured_reads", Level}, AwaitedKeys: {"awaited_keys", Level},
 }
 
 func (s Series) String() string { return series[s].name }

@@ -51,6 +51,7 @@ func server(s *stats.Node) []Field {
 		field("redis_git_dirty", 0),
 		field("redis_build_id", "ringcache"),
 		field("server_name", "ringcache"),
+		field("ringcache_version", s.Server.Release),
 		field("redis_mode", mode),
 		field("os", runtime.GOOS+" "+runtime.GOARCH),
 		field("arch_bits", 64),
@@ -313,10 +314,14 @@ func replication(s *stats.Node) []Field {
 		field("ringcache_replica_sent", all.Sent),
 		field("ringcache_replica_resyncs", r.Resyncs),
 		field("ringcache_replica_lost", r.Lost),
-		field("ringcache_replica_copied_keys", r.CopiedKeys),
-		field("ringcache_replica_measured_keys", r.MeasuredKeys),
-		field("ringcache_replica_copied_reads", r.CopiedReads),
-		field("ringcache_replica_measured_reads", r.MeasuredReads),
+		field("ringcache_replica_copied_keys", r.CopiedKeys).
+			metric("ringcache_replica_copied_keys", "Of the measured keys, those that have a copy at the member that would take over."),
+		field("ringcache_replica_measured_keys", r.MeasuredKeys).
+			metric("ringcache_replica_measured_keys", "Keys of this node for which it is known whether they have a copy."),
+		field("ringcache_replica_copied_reads", r.CopiedReads).
+			metric("ringcache_replica_copied_reads", "Of the measured reads, those whose key has a copy."),
+		field("ringcache_replica_measured_reads", r.MeasuredReads).
+			metric("ringcache_replica_measured_reads", "Recent hits for which it is known whether their key has a copy; estimated from a sample."),
 		field("ringcache_replica_held_slots", r.HeldSlots),
 		field("ringcache_replica_stored", r.Stored),
 		field("ringcache_replica_refused", r.Refused),

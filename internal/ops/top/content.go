@@ -155,7 +155,7 @@ func nodeTable(members []diagnose.Member) table {
 	for _, c := range nodeColumns {
 		t.columns = append(t.columns, column{c.title, 6})
 	}
-	t.columns = append(t.columns, column{"ZONE", 0}, column{"ID", 0})
+	t.columns = append(t.columns, column{"ZONE", 0}, column{"ID", 0}, column{"VERSION", 0})
 	for _, m := range members {
 		word, _, st := condition(&m)
 		cells := []string{m.Addr, word}
@@ -168,7 +168,7 @@ func nodeTable(members []diagnose.Member) table {
 			}
 			cells = append(cells, text)
 		}
-		t.add(m.ID, st, append(cells, m.Zone, fmt.Sprintf("%.8s", m.ID))...)
+		t.add(m.ID, st, append(cells, m.Zone, fmt.Sprintf("%.8s", m.ID), m.Version)...)
 	}
 	return t
 }
@@ -225,8 +225,20 @@ func (o Options) topFinding(s *Snapshot, width int) (lines []line) {
 
 func (s *Snapshot) totals() line {
 	t := &s.Total
-	return line{fmt.Sprintf("%s  nodes %d  cmd/s %s  miss/s %s  keys %s  memory %s  %s", clock(s.AtMS, s.AtMS),
-		s.present(), short(t.Commands), short(t.Misses), short(t.Keys), percent(memoryShare(t)), clean(s.Cluster)), normal}
+	return line{fmt.Sprintf("%s  nodes %d  cmd/s %s  miss/s %s  keys %s  memory %s  %s%s", clock(s.AtMS, s.AtMS),
+		s.present(), short(t.Commands), short(t.Misses), short(t.Keys), percent(memoryShare(t)), copied(t.Copies), clean(s.Cluster)), normal}
+}
+
+// copied is the part of the totals that gives the measured shares, if any.
+func copied(c controlapi.Copies) string {
+	switch {
+	case c.OfKeys() < 0:
+		return ""
+	case c.OfReads() < 0:
+		return "copied keys " + percent(c.OfKeys()) + "  "
+	}
+
+	return "copied keys " + percent(c.OfKeys()) + " reads " + percent(c.OfReads()) + "  "
 }
 
 // Text is a snapshot for a file or a pipe: no column is left out, and there are no escape sequences.

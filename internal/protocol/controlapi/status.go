@@ -21,6 +21,8 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 		degraded = true
 		s.Problems = append(s.Problems, fmt.Sprintf(format, args...))
 	}
+	view := prevailing(nodes, s.View, func(f *Figures) string { return f.View })
+	pins := prevailing(nodes, pinsDigest, func(f *Figures) string { return f.PinsDigest })
 	for i := range nodes {
 		e := &nodes[i]
 		s.Members++
@@ -43,9 +45,9 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 			continue
 		}
 		f := &e.Figures
-		if f.View != s.View {
+		if f.View != view {
 			problem("%s has view %s", e.Addr, f.View)
-		} else if f.PinsDigest != pinsDigest {
+		} else if f.PinsDigest != pins {
 			problem("%s knows other pins", e.Addr)
 		}
 		addFigures(s, f)
@@ -59,6 +61,9 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 				s.Notes = append(s.Notes, note)
 			}
 		}
+	}
+	if note := afterCrashNote(nodes); note != "" {
+		s.Notes = append(s.Notes, note)
 	}
 	if s.SlotsOwned < ring.Slots {
 		problem("%d slots have no owner", ring.Slots-s.SlotsOwned)
@@ -78,11 +83,32 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 	}
 }
 
+// prevailing returns what the members are compared with. That is the asked member's own value, unless
+// most have another: then it is the one to be named, and not all the others.
+func prevailing(nodes []Node, own string, of func(*Figures) string) string {
+	votes := map[string]int{}
+	for i := range nodes {
+		if nodes[i].Answers {
+			votes[of(&nodes[i].Figures)]++
+		}
+	}
+
+	for value, count := range votes {
+		// If nobody has own any more, it has changed during the question, and the status is out of date.
+		if 2*count > len(nodes) && votes[own] > 0 {
+			return value
+		}
+	}
+
+	return own
+}
+
 func addFigures(s *Status, f *Figures) {
 	s.SlotsServed += f.Serving
 	s.SlotsOpening += f.Opening
 	s.SlotsReleasing += f.Releasing
 	s.Keys += f.Keys
+	s.Copies.Add(f.Copies)
 	s.Bytes += f.Bytes
 	s.MemoryLimit += f.MemoryLimit
 	s.CommandsPerSecond += f.CommandsPerSecond

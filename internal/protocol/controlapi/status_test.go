@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
 func TestStatusRemembersALostMember(t *testing.T) {
@@ -36,6 +38,48 @@ func TestStopObstacles(t *testing.T) {
 	for want, f := range map[string]Figures{"older version": {}, "data-dir": {DrainLimitMS: 1}, "moving": {DrainLimitMS: 1, KeepsEntries: true, ChangesOpen: 1}} {
 		if got := StopObstacles([]Node{{Answers: true, State: "active", Figures: f}}, true); len(got) != 1 || !strings.Contains(got[0], want) {
 			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+// judged is the status of three sound members a, b and c with these figures, as a gives it.
+func judged(figures ...Figures) Status {
+	var nodes []Node
+	for i, f := range figures {
+		f.Serving = ring.Slots
+		nodes = append(nodes, Node{Addr: "abc"[i : i+1], Health: "alive", Answers: true, Figures: f})
+	}
+
+	s := Status{View: figures[0].View, SlotsOwned: ring.Slots}
+	s.Judge(nodes, figures[0].PinsDigest)
+
+	return s
+}
+
+func TestNodeThatWasBehindBlamedAllOthers(t *testing.T) {
+	for want, own := range map[string]Figures{"a has view 1": {View: "1"}, "a knows other pins": {PinsDigest: "1"}} {
+		if s := judged(own, Figures{}, Figures{}); s.State != StateDegraded || !slices.Equal(s.Problems, []string{want}) {
+			t.Errorf("%s, %q; want %q", s.State, s.Problems, want)
+		}
+	}
+}
+
+func TestStatusWarnsWhileAfterCrashDiffers(t *testing.T) {
+	keep := Figures{Replicas: 1, AfterCrash: AfterCrashKeep}
+	fade := Figures{Replicas: 1, AfterCrash: AfterCrashFade}
+
+	for _, tc := range []struct {
+		status Status
+		want   string
+	}{
+		{judged(keep, keep, fade), "(fade on c; keep on a and 1 more)"},
+		{judged(keep, Figures{}, keep), "a release without it on b"},
+		{judged(keep, keep, keep), ""},
+		{judged(Figures{AfterCrash: AfterCrashFade}, Figures{}, Figures{}), ""},
+	} {
+		notes := strings.Join(tc.status.Notes, "\n")
+		if !strings.Contains(notes, tc.want) || (notes == "") != (tc.want == "") || tc.status.State != StateOK {
+			t.Errorf("%s, %q; want %q", tc.status.State, notes, tc.want)
 		}
 	}
 }

@@ -54,6 +54,8 @@ type Status struct {
 	Bytes       int64 `json:"bytes"`
 	MemoryLimit int64 `json:"memory_limit"` // 0: none
 
+	Copies Copies `json:"copies"`
+
 	CommandsPerSecond float64 `json:"commands_per_second"`
 	HitsPerSecond     float64 `json:"hits_per_second"`
 	MissesPerSecond   float64 `json:"misses_per_second"`
@@ -93,7 +95,7 @@ const (
 type Loss struct {
 	Cause string   `json:"cause"`
 	Text  string   `json:"text"`  // the cause in words
-	Keys  int64    `json:"keys"`  // of a crash: those of the node's last second
+	Keys  int64    `json:"keys"`  // of a crash: those of the node's last second that no copy has replaced
 	AtMS  int64    `json:"at_ms"` // of the latest
 	Addrs []string `json:"addrs"`
 }
@@ -171,6 +173,12 @@ type Figures struct {
 	KeepsEntries  bool     `json:"keeps_entries"`  // over a restart
 	CopiesMissing int      `json:"copies_missing"` // of its slots, not yet complete at other members
 	Unreached     []string `json:"unreached"`      // members that do not answer it; tried for a status only
+
+	// Releases before feature.KeptCopies tell none of these.
+	Version    string `json:"version"`     // of ring-cache
+	Replicas   int    `json:"replicas"`    // as configured
+	AfterCrash string `json:"after_crash"` // AfterCrashFade or AfterCrashKeep
+	Copies     Copies `json:"copies"`      // of its own keys, at other members
 }
 
 // SlotRange is a run of slots with one owner, all pinned or none.

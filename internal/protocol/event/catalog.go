@@ -29,6 +29,7 @@ const (
 	Drain         Code = "drain.ordered"
 	Loss          Code = "loss.reported"
 	Dropped       Code = "dropped.entries"
+	Inherited     Code = "takeover.counted"
 	Migrate       Code = "migrate.set"
 	Stopping      Code = "stop.began"
 	Shutdown      Code = "stop.ordered"
@@ -101,6 +102,7 @@ var catalog = map[Code]struct {
 	Drain:         {0, "is asked to hand everything over and leave", "收到指令：移交全部数据并离开集群"},
 	Loss:          {shared, "{0}", "离开时未能移交全部数据：{0}"},
 	Dropped:       {0, "dropped {0} entries ({1}): {2}", "丢弃了 {0} 个条目（{1}）：{2}"},
+	Inherited:     {0, "{1} slots of a process that is gone were taken over with {0} keys", "已接管失联进程的 {1} 个槽，其中有 {0} 个键"},
 	Migrate:       {shared | hasTerms, "{0}", "迁移设置：{0}"},
 	Stopping:      {shared, "the cluster is about to stop: writes are refused", "集群即将停止：拒绝写入"},
 	Shutdown:      {0, "is asked to shut down", "收到指令：关闭"},

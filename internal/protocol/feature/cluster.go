@@ -1,10 +1,11 @@
 package feature
 
-import "github.com/ringcache/ringcache/internal/protocol/topology"
+// NodeID takes a topology.NodeID. Commands and scripts ask for features, and must not depend on that package.
+type NodeID = [20]byte
 
 // Member is one member's level.
 type Member struct {
-	ID    topology.NodeID
+	ID    NodeID
 	Addr  string
 	Level Level
 }
@@ -12,13 +13,13 @@ type Member struct {
 // Cluster says what the living members can do. The nil Cluster is a node that is alone: nobody
 // lacks anything.
 type Cluster struct {
-	levels map[topology.NodeID]Level
+	levels map[NodeID]Level
 	lowest Member
 }
 
 // NewCluster makes the Cluster of these members.
 func NewCluster(members ...Member) *Cluster {
-	c := &Cluster{levels: make(map[topology.NodeID]Level, len(members)), lowest: Member{Level: Current}}
+	c := &Cluster{levels: make(map[NodeID]Level, len(members)), lowest: Member{Level: Current}}
 	for _, m := range members {
 		c.levels[m.ID] = m.Level
 		if m.Level < c.lowest.Level {
@@ -43,7 +44,7 @@ func (c *Cluster) Lacking(feature Level) string {
 
 // Of returns the level of a member. A node that is no living member counts as Strings, so that
 // it is sent nothing that it might not understand.
-func (c *Cluster) Of(id topology.NodeID) Level {
+func (c *Cluster) Of(id NodeID) Level {
 	if c == nil {
 		return Strings
 	}

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 func TestLevelInTheGossip(t *testing.T) {
@@ -48,14 +47,14 @@ func TestLevelInTheReplyToAuth(t *testing.T) {
 }
 
 func TestClusterCanDoWhatItsOldestMemberCan(t *testing.T) {
-	newer := Member{ID: topology.NodeID{1}, Addr: "newer:1", Level: Current + 1}
-	older := Member{ID: topology.NodeID{2}, Addr: "older:1", Level: Collections}
+	newer := Member{ID: NodeID{1}, Addr: "newer:1", Level: Current + 1}
+	older := Member{ID: NodeID{2}, Addr: "older:1", Level: Collections}
 	c := NewCluster(newer, older)
 
 	if c.Lacking(Databases) != "" || c.Lacking(KeptCopies) != older.Addr {
 		t.Errorf("%q lacks databases, %q kept copies", c.Lacking(Databases), c.Lacking(KeptCopies))
 	}
-	if !c.Of(newer.ID).Has(KeptCopies) || c.Of(older.ID).Has(KeptCopies) || c.Of(topology.NodeID{3}) != Strings {
+	if !c.Of(newer.ID).Has(KeptCopies) || c.Of(older.ID).Has(KeptCopies) || c.Of(NodeID{3}) != Strings {
 		t.Errorf("levels: %v", c.levels)
 	}
 	if alone := (*Cluster)(nil); !alone.Has(Current) || !NewCluster().Has(Current) {

@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -117,4 +118,32 @@ func TestGracefulLeaveWasCalledALoss(t *testing.T) {
 			}
 		})
 	}
+}
+
+// For a status every member waits for the frozen one. Other questions to them waited behind that.
+func TestStatusMadeTheHealthyNodesLookSilent(t *testing.T) {
+	simulate(t, func(t *testing.T, sim *Sim) {
+		s := watchedSim{Sim: sim, t: t}
+		s.Add("a")
+		for _, name := range []string{"b", "c", "d"} {
+			s.Add(name, "a")
+		}
+		s.pass(10)
+		s.Net.Pause("d", true)
+		defer s.Net.Pause("d", false)
+
+		for round := range 4 {
+			var operators sync.WaitGroup
+			for range 4 {
+				operators.Go(func() {
+					st := s.status()
+					if st.Unreachable != 1 || (round > 1 && st.Finding.Title != "d:7001 does not answer") {
+						t.Errorf("round %d: %s; %q", round, st.Finding.Title, st.Problems)
+					}
+				})
+			}
+			operators.Wait()
+			s.pass(1.5)
+		}
+	})
 }

@@ -33,7 +33,7 @@ type cluster struct {
 
 func local(port int) string { return fmt.Sprint("127.0.0.1:", port) }
 
-func startCluster(t *testing.T, size int) *cluster {
+func startCluster(t *testing.T, size int, flags ...string) *cluster {
 	if testing.Short() {
 		t.Skip("starts a browser and real nodes")
 	}
@@ -52,7 +52,7 @@ func startCluster(t *testing.T, size int) *cluster {
 	check(t, err)
 	t.Cleanup(nodes.Close)
 	for i := range size {
-		p, err := nodes.AddAt(t.Context(), local(base+i), "--admin", local(base+size+i))
+		p, err := nodes.AddAt(t.Context(), local(base+i), append(flags, "--admin", local(base+size+i))...)
 		check(t, err)
 		c.nodes = append(c.nodes, p)
 	}

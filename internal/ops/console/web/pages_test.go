@@ -313,6 +313,23 @@ func (b tab) download(button string) (path string) {
 	return path
 }
 
+func TestCopiesAndVersions(t *testing.T) {
+	c := startCluster(t, 2, "--replicas", "1")
+	c.shop(500, 200)
+
+	b := openTab(t)
+	b.do(chromedp.Navigate(c.url))
+	b.shows(".totals", "100% have a copy", "100% of hits have a copy")
+
+	b.follow("nav", "Nodes")
+	b.shows("main", "Version v")
+	b.inspect("copies")
+
+	b.follow("main table", c.nodes[1].Addr)
+	b.click("#lang")
+	b.shows("main", "100% 有副本", "100% 的命中有副本", "版本")
+}
+
 func TestBothSidesOfALink(t *testing.T) {
 	if os.Getenv("RINGCACHE_LONG") == "" {
 		t.Skip("waits for a link to time out: make console-test")

@@ -106,7 +106,12 @@ export function usePicture(at, session) {
     const since = before && before.at_ms - before.whole_ms < 60000 ? before.at_ms : null
     const picture = merge(before, await get('picture', { at, since })) ?? merge(null, await get('picture', { at }))
     const names = Object.keys(picture.total)
-    for (const m of picture.members) m.figures = Object.fromEntries(m.values.split(' ').map((value, i) => [names[i], +value]))
+    for (const m of picture.members) {
+      const [copied_keys, measured_keys, copied_reads, measured_reads] = m.copies ?? []
+      m.figures = Object.fromEntries(m.values.split(' ').map((value, i) => [names[i], +value]))
+      m.figures.copies = { copied_keys, measured_keys, copied_reads, measured_reads }
+      m.version = picture.versions?.[m.version_index ?? 0]
+    }
     if (!at) period = picture.every_ms
     return picture
   })

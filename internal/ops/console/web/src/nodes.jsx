@@ -64,6 +64,7 @@ function Node({ member: m }) {
         <Card title={t('node')}>
           <Facts of={[
             ['ID', <Key name={m.id} />],
+            m.version && [t('version'), m.version],
             m.zone && [t('zone'), m.zone],
             [t('weight'), m.weight],
             [t('slots'), count(f.slots)],
@@ -79,6 +80,16 @@ function Node({ member: m }) {
   )
 }
 
+// Versions has one line for each version that runs. It names the nodes only while they differ.
+function Versions({ members }) {
+  const running = members.filter(m => !gone(m) && (!m.old || m.legacy))
+  const versions = [...new Set(running.map(m => m.version))]
+  const addrs = version => running.filter(m => m.version === version).map(m => m.addr)
+  const few = list => list.slice(0, 8).join(', ') + (list.length > 8 ? ' …' : '')
+
+  return versions.map(v => <p class="note">{v ? `${t('version')} ${v}` : t('earlierVersion')}{versions.length > 1 && `: ${few(addrs(v))}`}</p>)
+}
+
 function All() {
   const { picture } = usePage()
   const [filter, setFilter] = useState('')
@@ -90,6 +101,7 @@ function All() {
       <Totals of={picture.total} />
       <Card title={t('sideBySide')} actions={<Filter set={setFilter} />}>
         <Members members={members.sort((a, b) => rank(a) - rank(b))} />
+        <Versions members={picture.members} />
         {members.some(m => m.unlike) && <p class="note">▲ {t('unlike')}</p>}
         {picture.omitted && <p class="note">{t('omitted', picture.omitted)}</p>}
       </Card>

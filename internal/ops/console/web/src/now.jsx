@@ -12,7 +12,7 @@ import { bytes, count, fullTime, micros, percent, say, t, term, when, zone } fro
 
 // screenOf is where a finding can be looked into.
 export const screenOf = ({ rule, addr, cause }) =>
-  ({ hot: 'hot', protect: 'database', status: 'nodes', overloaded: cause ? 'hot' : 'nodes', large_values: 'large', refusals: 'large', changing: 'slots', capacity: 'nodes', twin_unheard: 'now' })[rule] ?? (addr ? 'nodes' : 'past')
+  ({ hot: 'hot', protect: 'database', status: 'nodes', overloaded: cause ? 'hot' : 'nodes', large_values: 'large', refusals: 'large', changing: 'slots', capacity: 'nodes', uncopied: 'nodes', twin_unheard: 'now' })[rule] ?? (addr ? 'nodes' : 'past')
 
 // isCalm tells whether history has nothing to explain. The status and a stampede have no timeline.
 const isCalm = ({ sentence: s }) => s.level == 'ok' || s.rule == 'status' || s.rule == 'protect'
@@ -52,13 +52,22 @@ export function Sentence() {
   )
 }
 
+// Copied is a measured share, and nothing where there is no measurement.
+const Copied = ({ part, of, words }) => of > 0 && <small class="copied">{words(percent(Math.min(part / of, 1)))}</small>
+
 export const Totals = ({ of: f }) => (
   <Facts kind="totals" of={[
-    [t('figure.hit_ratio'), f.hits + f.misses ? percent(f.hit_ratio) : '–'],
+    [t('figure.hit_ratio'), <>
+      {f.hits + f.misses ? percent(f.hit_ratio) : '–'}
+      <Copied part={f.copies?.copied_reads} of={f.copies?.measured_reads} words={share => t('copiedHits', share)} />
+    </>],
     [t('figure.commands'), count(f.commands)],
     [t('figure.p99_us'), f.p99_us ? micros(f.p99_us) : '–'],
     [t('figure.memory'), <>{percent(fullness(f))} <small>{t('of', bytes(f.memory_limit))}</small></>],
-    [t('figure.keys'), count(f.keys)],
+    [t('figure.keys'), <>
+      {count(f.keys)}
+      <Copied part={f.copies?.copied_keys} of={f.copies?.measured_keys} words={share => t('copiedKeys', share)} />
+    </>],
     [t('clients'), count(f.clients)],
   ]} />
 )

@@ -1,0 +1,90 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/ops/history"
+	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+)
+
+// The rules about what the next crash would cost. They describe lasting states, so they are no
+// incidents: one that never ends would hide those that begin.
+
+const (
+	// poorlyCopied is the share below which replicas no longer do their job.
+	poorlyCopied = 0.5
+	// poorlyFor is how long that must last. Copies are made anew after every move.
+	poorlyFor = 5 * second
+)
+
+func copiesOf(r *history.Row) controlapi.Copies {
+	return controlapi.Copies{
+		CopiedKeys: r.V[history.CopiedKeys], MeasuredKeys: r.V[history.MeasuredKeys],
+		CopiedReads: r.V[history.CopiedReads], MeasuredReads: r.V[history.MeasuredReads],
+	}
+}
+
+// exposed goes by the reads where there are any, since a full node copies only its hot keys.
+func exposed(c controlapi.Copies) bool {
+	copied := c.OfReads()
+	if copied < 0 {
+		copied = c.OfKeys()
+	}
+
+	return copied >= 0 && copied < poorlyCopied
+}
+
+func (m *member) keepsCopies() bool { return m.status.AfterCrash == controlapi.AfterCrashKeep }
+
+// copiesFade reports whether some member removes the copies that it has taken over.
+func (s *draft) copiesFade() bool {
+	return s.replicas > 0 && slices.ContainsFunc(s.live, func(m *member) bool { return !m.keepsCopies() })
+}
+
+// mayAdviseKeep leaves linked clusters out, which refuse the setting.
+func (s *draft) mayAdviseKeep() bool { return s.copiesFade() && len(s.Links) == 0 }
+
+func uncopied(s *draft, m *member) *Finding {
+	c := m.Figures.Copies
+	if !exposed(c) || len(s.Changes) > 0 {
+		return nil
+	}
+	for r := range m.track.Rows(m.SeenMS-poorlyFor, m.SeenMS) {
+		if !exposed(copiesOf(r)) {
+			return nil
+		}
+	}
+
+	f := finding(Info, 0, say("lacks copies: a crash would reach the database", "缺少副本：一旦故障，请求将落到数据库"))
+	if c.OfKeys() >= 0 {
+		f.detail(say("{0} of the keys of {1} have a copy.", "{1} 上 {0} 的键有副本。", percent(c.OfKeys()), m.Addr))
+	}
+	if c.OfReads() >= 0 {
+		f.detail(say("Copies could answer {0} of its hits.", "副本可承接其 {0} 的命中。", percent(c.OfReads())))
+	}
+
+	switch {
+	case !slices.ContainsFunc(s.live, (*member).full):
+		return f.step(say("See which member is behind.", "查看哪个节点的副本落后。"), m.redisCLI("INFO replication"))
+	case s.mayAdviseKeep():
+		f.step(say("Set after-crash: keep on every node. Without it, a full node keeps no copies.", "在所有节点上设置 after-crash: keep，否则内存已满的节点不保留副本。"), "")
+	case !s.copiesFade():
+		f.step(say("Raise replica-memory, which limits the copies of a full node.", "调高 replica-memory，它限制了内存已满的节点可保留的副本。"), "")
+	}
+
+	return f.step(say("See what one more node would change.", "评估增加一个节点的效果。"), s.ringcache("cluster plan add"))
+}
+
+// afterCrashDiffers names the members that would undo what the others were told to do.
+func afterCrashDiffers(s *draft, m *member) *Finding {
+	if s.replicas == 0 || m.keepsCopies() || !slices.ContainsFunc(s.live, (*member).keepsCopies) {
+		return nil
+	}
+
+	f := finding(Info, 0, say("lacks after-crash: keep, so its copies would fade", "未设置 after-crash: keep，其副本会在故障后淡出"))
+	if m.status.AfterCrash == "" {
+		return f.step(say("Upgrade {0}: its release does not have the setting.", "请升级 {0}：其版本不支持该设置。", m.Addr), "")
+	}
+
+	return f.step(say("Set it on {0}, and restart that node.", "在 {0} 上设置后重启该节点。", m.Addr), "")
+}
