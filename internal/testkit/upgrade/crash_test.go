@@ -1,0 +1,151 @@
+package upgrade
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/lab/proc"
+)
+
+// lastThatFades is the last release without the setting after-crash.
+const lastThatFades = "46a1007"
+
+// logins is how many hashes with a deadline the cluster holds. Nobody writes them again.
+const logins = 60
+
+// replicated is a cluster with one replica, in which the current binary keeps copies.
+type replicated struct{ stored }
+
+func (r *replicated) start(i int, binary string) {
+	flags := []string{"--data-dir", r.dirs[i], "--seeds", strings.Join(r.addrs[:], ","), "--cluster-secret", clusterSecret,
+		"--join-steps", "1", "--hold-down", "1m", "--loops", "1", "--replicas", "1"}
+	if binary == current {
+		flags = append(flags, "--after-crash", "keep")
+	}
+
+	r.nodes[i] = serve(r.t, binary, r.addrs[i], flags...)
+}
+
+func (r *replicated) storeLogins() {
+	c := connect(r.t, r.addrs[0])
+	defer c.Close()
+
+	for i := range logins {
+		key := fmt.Sprint("login:", i)
+		for _, command := range [][]any{{"HSET", key, "user", i}, {"PEXPIREAT", key, int64(deadline)}} {
+			_, err := c.Do(r.t.Context(), command...)
+			must(r.t, err)
+		}
+	}
+}
+
+// keptAll wants every key with its latest value, no deleted one, and every login with its deadline.
+func (r *replicated) keptAll(asked int) {
+	c := connect(r.t, r.addrs[asked])
+	defer c.Close()
+	holds(r.t, c, r.want)
+
+	number := func(command ...any) int64 {
+		v, err := c.Do(r.t.Context(), command...)
+		must(r.t, err)
+		n, err := v.Int()
+		if err != nil {
+			r.t.Fatalf("%v: %v", command, err)
+		}
+
+		return n
+	}
+
+	for i := range int64(logins) {
+		key := fmt.Sprint("login:", i)
+		user := number("HGET", key, "user")
+		// A deadline travels as a TTL, so each move shifts it by the time on the way.
+		shift := time.Duration(number("PEXPIRETIME", key)-deadline) * time.Millisecond
+		if user != i || shift.Abs() > limit {
+			r.t.Fatalf("%s has user %d, and its deadline has moved by %v", key, user, shift)
+		}
+	}
+}
+
+var copyProgress = regexp.MustCompile(`(?s)replica_lag_keys:0\r.*replica_slots:([1-9]\d*)\r.*replica_slots_complete:(\d+)\r`)
+
+// crash changes keys, and kills a node once those changes have reached its copies.
+func (r *replicated) crash(i int) {
+	r.change(i)
+
+	must(r.t, proc.Poll(r.t.Context(), limit, func(context.Context) error {
+		info := reply(r.t, r.addrs[i], "INFO", "replication").Text()
+		if m := copyProgress.FindStringSubmatch(info); m == nil || m[1] != m[2] {
+			return fmt.Errorf("the copies are behind:\n%s", info)
+		}
+
+		return nil
+	}))
+
+	r.nodes[i].Kill()
+	r.exited(i)
+}
+
+func (r *replicated) terminate(i int) { must(r.t, r.nodes[i].Term(r.t.Context(), limit)) }
+
+// replace ends a node and starts it as another binary. Keys change while it is away.
+func (r *replicated) replace(i int, end func(int), binary string) {
+	other := (i + 1) % len(r.nodes)
+
+	end(i)
+	r.healthy(other, len(r.nodes)-1)
+	r.keptAll(other)
+	r.change(other)
+
+	r.start(i, binary)
+	r.healthy(other, len(r.nodes))
+	r.check(other)
+	r.keptAll(other)
+}
+
+// describes waits until a node of the current binary tells how many members run the old one.
+func (r *replicated) describes(asked, old int) {
+	must(r.t, proc.Poll(r.t.Context(), limit, func(context.Context) error {
+		nodes := cluster(r.t, current, r.addrs[asked], "nodes")
+		notes := texts(field(reply(r.t, r.addrs[asked], "RING", "STATUS"), "notes").Elems)
+		if strings.Count(nodes, "earlier") != old || strings.Contains(notes, "a release without it") != (old > 0) {
+			return fmt.Errorf("%d members run %s, but the notes are %q, and the nodes\n%s", old, lastThatFades, notes, nodes)
+		}
+
+		return nil
+	}))
+}
+
+// In both crashes, a member of each release takes slots over.
+func TestUpgradeAndRollbackSurviveACrash(t *testing.T) {
+	old := oldBinary(t, lastThatFades)
+	t.Parallel() // most of it is waiting
+
+	r := &replicated{stored{t: t, want: map[string][]byte{}}}
+	for i := range r.nodes {
+		r.addrs[i] = freeAddr(t)
+		r.dirs[i] = t.TempDir()
+	}
+	for i := range r.nodes {
+		r.start(i, old)
+	}
+	r.healthy(0, len(r.nodes))
+	r.change(0)
+	r.storeLogins()
+
+	t.Log("upgrade, in which a member of the old release crashes")
+	r.replace(0, r.terminate, current)
+	r.describes(0, 2)
+	r.replace(1, r.crash, current)
+	r.replace(2, r.terminate, current)
+	r.describes(0, 0)
+
+	t.Log("rollback, in which a member of the new release crashes")
+	r.replace(0, r.terminate, old)
+	r.replace(1, r.crash, old)
+	r.replace(2, r.terminate, old)
+}
