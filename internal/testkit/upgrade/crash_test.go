@@ -109,6 +109,11 @@ func (r *replicated) replace(i int, end func(int), binary string) {
 
 // describes waits until a node of the current binary tells how many members run the old one.
 func (r *replicated) describes(asked, old int) {
+	version := strings.TrimSuffix(strings.Fields(run(r.t, nil, current, "version"))[1], ",")
+	if info := reply(r.t, r.addrs[asked], "INFO", "server").Text(); !strings.Contains(info, "ringcache_version:"+version+"\r") {
+		r.t.Errorf("INFO lacks the version %s:\n%s", version, info)
+	}
+
 	must(r.t, proc.Poll(r.t.Context(), limit, func(context.Context) error {
 		nodes := cluster(r.t, current, r.addrs[asked], "nodes")
 		notes := texts(field(reply(r.t, r.addrs[asked], "RING", "STATUS"), "notes").Elems)

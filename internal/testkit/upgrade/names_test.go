@@ -37,7 +37,10 @@ func recorded(t *testing.T, pattern string) (lines []string) {
 
 // With --help a command parses its flags and their values, but does not run.
 func TestOldCommandsAndFlagsAreAccepted(t *testing.T) {
-	for _, line := range slices.Concat(recorded(t, "commands-*.txt"), recorded(t, "releases/*/commands.txt")) {
+	lines := slices.Concat(recorded(t, "commands-*.txt"), recorded(t, "releases/*/commands.txt"))
+	slices.Sort(lines)
+
+	for _, line := range slices.Compact(lines) { // releases have lines in common
 		command, _, _ := strings.Cut(line, " -")
 		if alias, name, ok := strings.Cut(line, " = "); ok {
 			line, command = alias, name
