@@ -87,6 +87,15 @@ func OpenContext(ctx context.Context, o Options) (*Node, error) {
 	if o.Addr == "" {
 		return r.start(ctx, no, nil, o)
 	}
+	no.UseProgram(ctx)
+	if from := no.Inherited; from != nil {
+		no.Host = from.Host
+		no.Port = from.Port
+		no.Membership.Bind = o.gossipBind(from.Listener)
+		no.Membership.Sockets = from.Gossip
+		no.Membership.Advertise = from.GossipIP
+		return r.start(ctx, no, from.Listener, o)
+	}
 	ln, err := o.listen()
 	if err != nil {
 		return nil, err
@@ -144,6 +153,9 @@ func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Op
 		r.n.Notifier().SetEvents(events)
 		if r.tls != nil {
 			r.wg.Go(func() { r.tls.WatchExpiry(r.done) }) // ends at Close
+		}
+		if no.Inherited != nil { // clients are waiting already, and must not see a node without slots
+			defer r.srv.HoldClients(o.JoinTimeout)()
 		}
 		if err := r.srv.Start(); err != nil {
 			return nil, errors.Join(err, r.Close())

@@ -20,6 +20,7 @@ import (
 
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
+	"github.com/ringcache/ringcache/cmd/ringcache/internal/inplace"
 	"github.com/ringcache/ringcache/internal/gateway/cutover"
 	"github.com/ringcache/ringcache/internal/gateway/proxy"
 	"github.com/ringcache/ringcache/internal/node/footprint"
@@ -97,7 +98,7 @@ func runProxy(ctx context.Context, out io.Writer, c *config.Config) error {
 	}
 	holdProcessors(&c.Options)
 	limitRuntime(c.Options, os.Getenv("GOMEMLIMIT"), debug.SetMemoryLimit)
-	p, err := startProxy(ctx, c, "", footprint.NewBareRoom(c.Options.Buffers(), runtimeBase))
+	p, err := startProxy(ctx, c, "", footprint.NewBareRoom(c.Options.Buffers(), runtimeBase), nil)
 	if err != nil {
 		return err
 	}
@@ -129,12 +130,14 @@ func sayMemcached(out io.Writer, p *proxy.Proxy) {
 }
 
 // startProxy starts the proxy of a configuration: by itself, or beside the node at an address.
-func startProxy(ctx context.Context, c *config.Config, node string, room server.Room) (p *proxy.Proxy, err error) {
+func startProxy(ctx context.Context, c *config.Config, node string, room server.Room, self *inplace.Process) (p *proxy.Proxy, err error) {
 	o, keys, alone := &c.Options, &c.Proxy, node == ""
 	po := proxy.Options{Addr: o.Addr, Timeout: keys.Timeout, MissOnFailure: keys.OnFailure == "miss", MaxDedicated: keys.Links,
 		ClientAuth: keys.Auth == "client", WholeProcess: alone, NearBytes: keys.NearBytes, MemcachedAddr: keys.Memcached,
 		WholeTransactions: !keys.SplitTransactions,
 		WaitForHungNodes:  !keys.FailFast,
+		Listener:          self.Listener(inplace.Proxy),
+		MemcachedListener: self.Listener(inplace.Memcached),
 		Server: server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: o.ClusterSecret != "",
 			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
 			BufferLimit: o.Buffers(), InFlight: keys.InFlight, Version: o.Version, Logger: o.Logger,
@@ -212,9 +215,10 @@ func upstreamOf(name string, u setting.Upstream) (proxy.Upstream, error) {
 type valueLimit interface{ FollowMaxValue(set func(bytes int)) }
 
 // proxyBeside starts the proxy of proxy-addr, if there is one. stop drains it.
-func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *ringcache.Node, limit valueLimit, room server.Room, ops *adminhttp.Server) (stop func(), err error) {
+func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *ringcache.Node, limit valueLimit, room server.Room,
+	ops *adminhttp.Server, self *inplace.Process) (p *proxy.Proxy, stop func(), err error) {
 	if c.Proxy.Addr == "" {
-		return func() {}, nil
+		return nil, func() {}, nil
 	}
 	if os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) > runtime.NumCPU() { // the node's loops hold all but one
 		runtime.GOMAXPROCS(2 * runtime.NumCPU())
@@ -223,9 +227,9 @@ func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *rin
 	if net.ParseIP(host).IsUnspecified() {
 		host = "127.0.0.1"
 	}
-	p, err := startProxy(ctx, c, net.JoinHostPort(host, port), room)
+	p, err = startProxy(ctx, c, net.JoinHostPort(host, port), room, self)
 	if err != nil {
-		return nil, errors.Join(err, shutdown(node, ringcache.DefaultDrainLimit))
+		return nil, nil, errors.Join(err, shutdown(node, ringcache.DefaultDrainLimit))
 	}
 	limit.FollowMaxValue(p.AdmitValues)
 	if ops != nil {
@@ -233,7 +237,7 @@ func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *rin
 	}
 	sayMemcached(out, p)
 	fmt.Fprintf(out, "ringcache: proxy on %s\n", p.Addr())
-	return sync.OnceFunc(func() {
+	return p, sync.OnceFunc(func() {
 		p.Unready()
 		if ops != nil && ctx.Err() != nil {
 			<-time.After(proxyNotice)

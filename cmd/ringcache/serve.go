@@ -19,6 +19,7 @@ import (
 
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
+	"github.com/ringcache/ringcache/cmd/ringcache/internal/inplace"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/node/footprint"
@@ -44,7 +45,7 @@ A node is a cluster even while it is alone, and answers CROSSSLOT to a command w
 keys of several slots. With --single it stands in for one Redis instead.
 
 With --data-dir or --warm-dir, a node saves for its next start the entries that no
-other node takes or has room for.
+other node takes or has room for, and "ringcache cluster restart" restarts it in place.
 
 %s`, ringcache.SessionTimeout, exitCodes),
 		Example: `  ringcache serve
@@ -54,7 +55,13 @@ other node takes or has room for.
 		Args: cobra.NoArgs,
 	}
 	load := addConfigFlags(cmd)
+	checkRestart := cmd.Flags().Bool(inplace.CheckFlag, false, "answer the node that is about to execute this binary")
+	cmd.Flags().Lookup(inplace.CheckFlag).Hidden = true
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		self, err := inplace.Open(buildVersion().Version)
+		if err != nil {
+			return startError(err)
+		}
 		c, err := load()
 		if err != nil {
 			return err
@@ -62,8 +69,11 @@ other node takes or has room for.
 		if c.Proxy.Alone {
 			return usage(errors.New("upstream is a key of the proxy; add proxy-addr, or run `ringcache proxy`"))
 		}
+		if *checkRestart {
+			return answerRestartCheck(cmd, c)
+		}
 		c.Options.Logger = newLogger(cmd.ErrOrStderr(), c)
-		return blameOverrides(serve(cmd.Context(), cmd.OutOrStdout(), c), c)
+		return blameOverrides(serve(cmd.Context(), cmd.OutOrStdout(), c, self), c)
 	}
 	return cmd
 }
@@ -78,7 +88,7 @@ func blameOverrides(err error, c *config.Config) error {
 }
 
 // serve runs one node until ctx ends or the node stops by itself.
-func serve(ctx context.Context, out io.Writer, c *config.Config) error {
+func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.Process) error {
 	// Neither a closed terminal nor a log reader that has gone may end a node.
 	reload := make(chan os.Signal, 1)
 	signal.Notify(reload, syscall.SIGHUP)
@@ -104,28 +114,32 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 	var ops *adminhttp.Server
 	if c.Admin != "" {
 		var err error
-		if ops, err = adminhttp.Start(adminhttp.Options{Addr: c.Admin, Pprof: c.AdminPprof, TLS: c.AdminTLS, Logger: o.Logger}); err != nil {
+		if ops, err = startAdmin(c, self); err != nil {
 			return startError(err)
 		}
 		defer ops.Close()
 	}
 	var parts node.Parts
-	node, err := open(node.WithParts(ctx, &parts), o)
+	node, err := open(node.WithParts(node.WithProgram(ctx, self), &parts), o)
 	if err != nil || node == nil {
 		return err
 	}
 	confinement.Beside(parts.Node.Engine().Vacant)
 	defer sendAlerts(parts.Node.Collector(), c)()
-	stopProxy, err := proxyBeside(ctx, out, c, node, parts.Node, parts.Node.Room(), ops)
+	beside, stopProxy, err := proxyBeside(ctx, out, c, node, parts.Node, parts.Node.Room(), ops, self)
 	if err != nil {
 		return err
 	}
 	defer stopProxy()
+	serving := inplace.Serving{Config: c, Parts: &parts, Proxy: beside}
 	if ops != nil {
+		serving.Admin = ops.Addr()
 		defer attachConsole(ops, &parts, c, "")()
 		ops.Attach(probed{node})
 		fmt.Fprintf(out, "ringcache: admin http://%s/ (metrics, healthz, readyz)\n", ops.Addr())
 	}
+	self.Started(serving)
+	notifyReady(o.Logger)
 	fmt.Fprintf(out, "ringcache: serving %s, node %s, cluster %q (%s), max-memory %s, policy %s\n",
 		node.Addr(), node.ID(), o.ClusterName, joinedBy(o), setting.FormatSize(o.MaxMemory), o.Policy)
 	for {
@@ -138,6 +152,8 @@ func serve(ctx context.Context, out io.Writer, c *config.Config) error {
 			}
 		case <-reload:
 			hangUp(node, o)
+		case <-self.Ordered():
+			return cmp.Or(self.Replace(ctx), node.Close())
 		case <-ctx.Done():
 			stopProxy()
 			return shutdown(node, cmp.Or(o.DrainTimeout, ringcache.DefaultDrainLimit))

@@ -48,7 +48,11 @@ func (n *Node) takeShare(ctx context.Context) error {
 // awaitShare waits until this node serves its first slots. A silent member, or one that changes
 // before it, delays the start by startWait at most.
 func (n *Node) awaitShare(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, startWait)
+	limit := startWait
+	if n.o.Inherited != nil { // its clients are held until then, and would get errors afterwards
+		limit = max(limit, n.o.JoinTimeout)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var self topology.Member
 	var waiting int

@@ -58,6 +58,8 @@ type Node struct {
 	gate   *selfcheck.Gate
 	check  selfcheck.Check
 
+	inPlace inPlace // inplace.go
+
 	// Views: view.go, compare.go.
 	pub     atomic.Pointer[published]
 	views   viewWriter
@@ -272,6 +274,7 @@ func (n *Node) tickLoop() {
 
 // shutdown asks whoever runs the node to close it.
 func (n *Node) shutdown(reason string) {
+	n.inPlace.stopAsked.Store(true)
 	n.stopping.Do(func() {
 		if n.o.OnShutdown != nil {
 			// Ends when the callback returns; it is the caller's, and Close

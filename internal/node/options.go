@@ -111,6 +111,9 @@ type Options struct {
 	// its process or embedder to close it: SHUTDOWN, or a later incarnation of
 	// its ID appeared.
 	OnShutdown func(reason string)
+	// Program is nil if the node cannot restart in place, and Inherited unless it has just done so.
+	Program   Program
+	Inherited *Inherited
 }
 
 // complete applies the defaults and passes the settings on to engine and membership.

@@ -7,11 +7,12 @@ import (
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
-// Parts are the parts of a node that the admin listener of its process works with.
+// Parts are the parts of a node that its process works with.
 type Parts struct {
 	Node    *Node
 	Local   server.Local
 	Control *control.Service
+	Server  *server.Server
 }
 
 type partsKey struct{}
@@ -25,6 +26,6 @@ func WithParts(ctx context.Context, p *Parts) context.Context {
 // ShareParts fills in what WithParts has asked for, if anything.
 func (n *Node) ShareParts(ctx context.Context, srv *server.Server) {
 	if p, ok := ctx.Value(partsKey{}).(*Parts); ok {
-		*p = Parts{n, srv.Local(), n.control}
+		*p = Parts{n, srv.Local(), n.control, srv}
 	}
 }

@@ -317,6 +317,8 @@ func (n *Node) nodeCommand(s Session, cmd *command.Command, args [][]byte, w *re
 		n.protect.Execute(s.(protect.Client), cmd, args, w)
 	case cmd.ID == command.RingInspect:
 		n.control.Inspect(args, s.(hotspot.Client).MayRead, w)
+	case cmd.ID == command.RingRestart:
+		n.restartCommand(s, args, w)
 	case id == command.Ring:
 		n.control.Execute(userOf(s), cmd, args, w)
 	case id == command.DelPrefix:

@@ -110,6 +110,9 @@ func (n *Node) gossipIP(ctx context.Context) (string, error) {
 // join reaches a member by the seeds, unless this node is to start alone.
 func (n *Node) join(ctx context.Context) error {
 	defer n.secrets.Decided()
+	if n.joinInherited(ctx) {
+		return nil
+	}
 	joined, err := membership.Bootstrap{Self: n.self.get(), Discovery: n.seeds, Join: n.askSeeds,
 		Timeout: n.o.JoinTimeout, KeepTrying: n.o.KeepJoining, Logger: n.log}.Run(ctx)
 	if err != nil {

@@ -44,6 +44,8 @@ type Options struct {
 	// Source is the IP that streams to peers leave from; nil: the system's choice.
 	// Packets over UDP leave from Bind.
 	Source net.IP
+	// Sockets are used instead of opening Bind; may be nil.
+	Sockets *Sockets
 
 	// TCPOnly sends gossip over TCP connections instead of UDP packets, where the
 	// network has no UDP. All members must do the same.

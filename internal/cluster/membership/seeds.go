@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
@@ -25,10 +26,24 @@ type SeedList struct {
 
 	mu    sync.Mutex
 	extra []string // newest last, at most maxExtraSeeds; the oldest gives way
+
+	override atomic.Pointer[[]string]
+}
+
+// Override makes addrs the only seeds, until it is called with none.
+func (s *SeedList) Override(addrs []string) {
+	if len(addrs) == 0 {
+		s.override.Store(nil)
+		return
+	}
+	s.override.Store(&addrs)
 }
 
 // Seeds implements Discovery.
 func (s *SeedList) Seeds(ctx context.Context) (out []string, err error) {
+	if only := s.override.Load(); only != nil {
+		return slices.Clone(*only), nil
+	}
 	if s.Base != nil {
 		out, err = s.Base.Seeds(ctx)
 	}

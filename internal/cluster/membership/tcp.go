@@ -59,11 +59,15 @@ func listenTCP(bind string, dial dialFunc, logger *log.Logger) (*tcpTransport, e
 	if err != nil {
 		return nil, err
 	}
+	return serveTCP(ln, dial, logger), nil
+}
+
+func serveTCP(ln net.Listener, dial dialFunc, logger *log.Logger) *tcpTransport {
 	t := &tcpTransport{ln: ln, dial: dial, log: logger, packets: make(chan *memberlist.Packet),
 		streams: make(chan net.Conn), queues: map[string]chan []byte{}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.wg.Go(t.accept) // ends at Shutdown
-	return t, nil
+	return t
 }
 
 func (t *tcpTransport) addr() *net.TCPAddr { return t.ln.Addr().(*net.TCPAddr) }

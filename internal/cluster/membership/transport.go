@@ -64,6 +64,10 @@ func (t *transport) listen(o *Options, logger *log.Logger) error {
 		}
 		return d.DialContext(t.dials, "tcp", addr)
 	}
+	if o.Sockets != nil {
+		t.inherit(o.Sockets, logger)
+		return nil
+	}
 	if o.TCPOnly {
 		tcp, err := listenTCP(o.Bind, t.dial, logger)
 		if err == nil {

@@ -30,7 +30,7 @@ func (p *Proxy) listenMemcached() (err error) {
 		c.OnBinary = func() { p.refusedBinary(remote) }
 		return c
 	}
-	if s.DialectListener, err = p.listenOn(p.o.MemcachedAddr); err != nil {
+	if s.DialectListener, err = p.listenOn(p.o.MemcachedAddr, p.o.MemcachedListener); err != nil {
 		return err
 	}
 	if first, second := s.Listener.Addr().(*net.TCPAddr), s.DialectListener.Addr().(*net.TCPAddr); first.Port == second.Port {

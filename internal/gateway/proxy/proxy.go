@@ -56,6 +56,8 @@ type Options struct {
 	NearBytes int
 	// MemcachedAddr is a second address to listen on, for memcached's clients.
 	MemcachedAddr string
+	// Listener and MemcachedListener are set if the ports of Addr and MemcachedAddr are open already.
+	Listener, MemcachedListener net.Listener
 	// WholeProcess lets the proxy return memory to the system when it falls idle.
 	WholeProcess bool
 
@@ -206,7 +208,7 @@ func (p *Proxy) connect() (err error) {
 
 func (p *Proxy) listen() (err error) {
 	s := &p.o.Server
-	if s.Listener, err = p.listenOn(p.o.Addr); err != nil {
+	if s.Listener, err = p.listenOn(p.o.Addr, p.o.Listener); err != nil {
 		return err
 	}
 	if err = p.listenMemcached(); err == nil {
@@ -222,7 +224,10 @@ func (p *Proxy) listen() (err error) {
 	return p.srv.Start()
 }
 
-func (p *Proxy) listenOn(addr string) (net.Listener, error) {
+func (p *Proxy) listenOn(addr string, open net.Listener) (net.Listener, error) {
+	if open != nil {
+		return open, nil
+	}
 	if p.o.listen != nil {
 		return p.o.listen(addr), nil
 	}
@@ -280,6 +285,10 @@ func (p *Proxy) Drain(grace time.Duration) {
 	}
 	p.Close()
 }
+
+// EndSessions answers what was read and closes the sessions. Unlike Drain it leaves the listening
+// sockets fit for a successor that has duplicates of them.
+func (p *Proxy) EndSessions(ctx context.Context) error { return p.srv.Drain(ctx) }
 
 // Close cuts all clients off and waits for every goroutine. It may be called again.
 func (p *Proxy) Close() {

@@ -1,6 +1,7 @@
 package introspect
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -253,4 +254,16 @@ func (s *Service) configRewrite(w *resp.Writer) {
 	}
 	s.o.Logger.Info("configuration file rewritten by a client", "values", len(values))
 	w.Simple("OK")
+}
+
+// Changed returns the present values of what CONFIG SET has changed, by configuration key, or by
+// the parameter's name if CONFIG REWRITE does not write it.
+func (s *Service) Changed() map[string]string {
+	values := map[string]string{}
+	for name, p := range s.config.params {
+		if _, changed := s.config.changed.Load(name); changed {
+			values[cmp.Or(p.key, name)] = p.stored()
+		}
+	}
+	return values
 }

@@ -102,6 +102,9 @@ func out(s *draft, m *member) *Finding {
 // shutdownOf finds the order that ended a member's process at a time, but not an earlier process.
 func (s *draft) shutdownOf(m *member, at int64) *sighting {
 	order := s.find(event.Shutdown, m.ID, at-minute, at+newsSpread)
+	if restart := s.find(event.Restart, m.ID, at-minute, at+newsSpread); restart != nil && (order == nil || restart.AtMS > order.AtMS) {
+		order = restart
+	}
 	if order == nil || s.find(event.Joined, m.ID, order.AtMS, at) != nil || s.find(event.Restarted, m.ID, order.AtMS, at) != nil {
 		return nil
 	}
@@ -112,6 +115,9 @@ func (s *draft) shutdownOf(m *member, at int64) *sighting {
 func (s *draft) whyGone(f *Finding, m *member, last *history.Row, verdict string) {
 	const start = "systemctl start ringcache"
 	switch order := s.shutdownOf(m, f.SinceMS); {
+	case order != nil && order.Code == event.Restart:
+		f.because("shutdown", say("User {0} restarted it in place.", "用户 {0} 原地重启了它。", order.User)).
+			step(say("If {0} is not back within seconds, read its log.", "如果 {0} 未在数秒内恢复，请查看其日志。", m.Addr), "journalctl -u ringcache -n 50")
 	case order != nil:
 		f.because("shutdown", say("User {0} shut it down.", "用户 {0} 关闭了它。", order.User)).
 			step(say("Start {0} again when that work is done.", "维护完成后重新启动 {0}。", m.Addr), start)

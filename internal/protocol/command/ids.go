@@ -430,6 +430,7 @@ const (
 	RingPlan
 	RingProtect
 	RingProtection
+	RingRestart
 	RingSlots
 	RingStatus
 	RingStep

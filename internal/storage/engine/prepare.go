@@ -60,6 +60,21 @@ func (e *Engine) takeRoom(note int64) error {
 	return nil
 }
 
+// CheckNextLimit fails if a file that lives in memory could not grow to the memory limit of the next
+// process, which would then not start.
+func (e *Engine) CheckNextLimit(maxBytes int64) error {
+	if e.file == nil || !e.file.live || maxBytes <= e.Stats().MaxBytes {
+		return nil
+	}
+
+	shift := e.arena.chunkShift
+	size := fileHead + roomFor(int(maxBytes>>shift)+1, shift)
+	if err := e.file.checkRoom(size); err != nil {
+		return fmt.Errorf("%s cannot grow to %d bytes (%w): lower max-memory, or enlarge the file system", e.file.path, size, err)
+	}
+	return nil
+}
+
 // CancelKeep gives back the room that PrepareKeep has taken.
 func (e *Engine) CancelKeep() {
 	e.limitMu.Lock()

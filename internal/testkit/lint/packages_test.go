@@ -239,6 +239,8 @@ var Limits = []Limit{
 
 	{Path: "cmd/ringcache", Modules: []string{cobra, pflag},
 		Why: "the command line is thin: logic lives in packages"},
+	{Path: "cmd/ringcache/internal/inplace", Modules: []string{xSys},
+		Why: "only the binary replaces itself; an embedder links nothing that executes a program"},
 	{Path: "cmd/ringcache/internal/config", Modules: []string{goYAML},
 		Why: "configuration turns text into Options and decides nothing else"},
 

@@ -23,3 +23,5 @@ func ListenShared(addr string) (net.Listener, error) { return net.Listen("tcp", 
 func emptyBacklog(net.Listener) {}
 
 func (*stdTransport) hungUp() bool { return false }
+
+func tryUring() error { return errors.New("it needs Linux") }

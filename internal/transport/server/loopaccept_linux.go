@@ -115,3 +115,5 @@ func (l *rawListener) addLoop(s *Server, io string) (err error) {
 	l.loops = append(l.loops, added)
 	return nil
 }
+
+func tryUring() error { return poller.TryUring() }

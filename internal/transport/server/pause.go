@@ -17,6 +17,8 @@ type pause struct {
 	active  atomic.Bool  // there may be one, for a look without mu
 	waiting atomic.Int64 // sessions that wait for its end
 
+	admitsPeers atomic.Bool // their handshake does not wait; see HoldClients
+
 	mu      sync.Mutex
 	until   time.Time
 	all     bool          // all commands wait, otherwise those that may change something
@@ -128,7 +130,7 @@ func (t *transaction) changes() bool {
 // paused reports whether the command has to wait for the end of a pause. Peers never
 // do.
 func (s *Session) paused(cmd *command.Command) bool {
-	if s.peer {
+	if s.peer || (cmd.Flags.Has(command.Internal) && s.srv.pause.admitsPeers.Load()) {
 		return false
 	}
 	d, _ := s.srv.pause.holds(cmd, s.multi, s.srv.o.Now())

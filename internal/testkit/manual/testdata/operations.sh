@@ -3,7 +3,7 @@ secrets
 host=10.0.0.1
 start() {
     terminal 'export RINGCACHE_CLUSTER_SECRET' 'SECRET=$(openssl rand -hex 32)' SECRET=$RINGCACHE_CLUSTER_SECRET \
-        'PASSWORD=$(openssl rand -hex 32)' PASSWORD=$RINGCACHE_PASSWORD 'addr 10.0.0.1' "addr $1"
+        'PASSWORD=$(openssl rand -hex 32)' PASSWORD=$RINGCACHE_PASSWORD 'addr 10.0.0.1' "data-dir data-$1 --addr $1"
 }
 for i in 1 2 3; do start 10.0.0.$i; done
 export RINGCACHE_ADDR=$host:7001
@@ -28,6 +28,11 @@ healthy 3
 prints 10.0.0.1:7001 owner 5798
 run 'migrate pause'
 prints '^true$' sh -c "ringcache cluster nodes -o json | jq 'all(.figures | .keys_limit == 20000 and (.paused | not))'"
+
+run 'cluster restart --check'
+says '3 of 3 members have restarted in place'
+healthy 3
+prints '^300$' keys
 
 # This stands in for systemd on the third host: SIGTERM, wait, start.
 systemctl() {

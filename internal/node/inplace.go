@@ -1,0 +1,220 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/membership"
+	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+)
+
+// This file is the node's part of a restart in place. To the cluster that is SHUTDOWN SAVE and a
+// start, during which the ports stay open. Executing the next binary is up to the Program.
+
+// Program is the program around a node, if it can replace itself.
+type Program interface {
+	// Check finds out whether the next binary would start and carry on from this node.
+	Check(ctx context.Context, now Running) (controlapi.RestartCheck, error)
+	// Restart begins the restart that was checked last. After an error nothing has changed.
+	Restart() error
+	// Status says how the program was started. The node adds what it knows.
+	Status() controlapi.RestartStatus
+	// Inherited is nil unless the program was started by a restart in place.
+	Inherited() *Inherited
+}
+
+// Inherited is what a node takes over from its previous process, beside the warm file.
+type Inherited struct {
+	Listener net.Listener
+	Host     string              // that was advertised
+	Port     uint16              // likewise
+	Gossip   *membership.Sockets // nil for a single node
+	GossipIP string              // that was advertised
+	Members  []string            // the addresses of the others
+}
+
+// Running is the state of a node that its next process has to agree with.
+type Running struct {
+	Alone   bool
+	Changed map[string]string // the settings that would be forgotten, by configuration key
+	Users   []string          // as lines of an ACL file
+	Secrets []string          // see peer.Secrets.Ring
+}
+
+type programKey struct{}
+
+// WithProgram returns a context that gives ringcache.OpenContext the Options.Program.
+func WithProgram(ctx context.Context, p Program) context.Context {
+	return context.WithValue(ctx, programKey{}, p)
+}
+
+// UseProgram applies what WithProgram has given, if anything.
+func (o *Options) UseProgram(ctx context.Context) {
+	o.Program, _ = ctx.Value(programKey{}).(Program)
+	if o.Program != nil {
+		o.Inherited = o.Program.Inherited()
+	}
+}
+
+// inPlace is the state of RING RESTART.
+type inPlace struct {
+	busy      atomic.Bool // a check runs, or the restart has begun
+	stopAsked atomic.Bool // see StopAsked
+}
+
+// StopAsked reports whether somebody has asked the node to stop, which overrules a restart.
+func (n *Node) StopAsked() bool { return n.inPlace.stopAsked.Load() }
+
+// restartCommand executes RING RESTART CHECK | NOW | FORCE | STATUS, which is about this member alone.
+func (n *Node) restartCommand(s Session, args [][]byte, w *resp.Writer) {
+	mode := strings.ToUpper(string(args[2]))
+	switch {
+	case mode != "CHECK" && mode != "NOW" && mode != "FORCE" && mode != "STATUS":
+		w.Error("ERR syntax error")
+	case n.o.Program == nil:
+		w.Error("ERR this node belongs to another program than `ringcache serve`: restart that program instead")
+	case mode == "STATUS":
+		control.Write(w, n.restartStatus(), nil)
+	default:
+		check, err := n.restartInPlace(userOf(s), mode)
+		control.Write(w, check, err)
+	}
+}
+
+func (n *Node) restartStatus() controlapi.RestartStatus {
+	found := n.eng.Attachment()
+	status := n.o.Program.Status()
+	status.Boot = strconv.FormatUint(n.boot, 10)
+	status.Keys = found.Entries
+	if status.InPlace && status.Fault == "" && found.Empty != "" {
+		status.Fault = "its warm file was not usable: " + found.Empty
+	}
+
+	return status
+}
+
+func (n *Node) restartInPlace(user, mode string) (controlapi.RestartCheck, error) {
+	if n.inPlace.busy.Swap(true) {
+		return controlapi.RestartCheck{}, errors.New("another restart is being checked or has begun: wait for its end")
+	}
+
+	check, err := n.checkRestart()
+	if err == nil && mode != "CHECK" {
+		err = n.beginRestart(user, check.Cautions, mode == "FORCE")
+	}
+
+	if !n.Staying() {
+		if !n.control.Frozen() { // else the room is that of a stop
+			n.eng.CancelKeep()
+		}
+		n.inPlace.busy.Store(false)
+	}
+	return check, err
+}
+
+// checkRestart also takes the room for the entries.
+func (n *Node) checkRestart() (check controlapi.RestartCheck, err error) {
+	if n.o.Engine.File == "" {
+		return check, errors.New("there is no file to save the entries in: set data-dir or warm-dir, and restart the node by SIGTERM")
+	}
+	if err := n.Ready(); err != nil {
+		return check, err
+	}
+
+	check, err = n.o.Program.Check(n.ctx, n.runningState())
+	if err != nil {
+		return check, err
+	}
+	check.Boot = strconv.FormatUint(n.boot, 10)
+
+	if err := n.prepareSave(); err != nil {
+		return check, fmt.Errorf("the entries cannot be saved: %w; mend that, or restart the node by SIGTERM", err)
+	}
+	return check, nil
+}
+
+func (n *Node) runningState() Running {
+	changed := n.introspect.Changed()
+
+	// These two have files of their own in a data directory.
+	delete(changed, "max-value")
+	if n.o.DataDir == "" {
+		if limit := n.eng.MaxValue(); limit != n.o.MaxValue {
+			changed["max-value"] = strconv.Itoa(limit)
+		}
+		if weight := n.self.get().Weight; weight != n.o.Weight {
+			changed["weight"] = strconv.FormatFloat(weight, 'g', -1, 64)
+		}
+	}
+
+	return Running{Alone: n.View().Len() == 1, Changed: changed, Users: n.front.Users().Lines(), Secrets: n.secrets.Ring()}
+}
+
+func (n *Node) beginRestart(user string, cautions []string, force bool) error {
+	if len(cautions) > 0 && !force {
+		return errors.New(strings.Join(cautions, "; ") + "; FORCE restarts all the same")
+	}
+	if obstacle := controlapi.RestartObstacle(n.control.Nodes()); obstacle != "" {
+		return errors.New(obstacle + ": run `ringcache cluster wait` first")
+	}
+	if err := n.Ready(); err != nil { // the check took a while
+		return err
+	}
+
+	if err := n.o.Program.Restart(); err != nil {
+		return err
+	}
+	n.Stay()
+	n.log.Info("restart in place requested by a client", "cautions", cautions)
+	n.Record(event.New(event.Restart).By(user))
+	return nil
+}
+
+// PrepareRestart does the part of a stop for a restart during which clients are still served. Close
+// does the rest.
+func (n *Node) PrepareRestart(ctx context.Context) error {
+	n.Stay()
+	err := n.Drain(ctx)
+
+	if n.copies.streams != nil && n.o.Replicas > 0 {
+		ctx, cancel := context.WithTimeout(ctx, catchUpWait)
+		defer cancel()
+		n.copies.streams.CaughtUp(ctx)
+	}
+	return err
+}
+
+// inheritedJoinWait bounds joinInherited.
+const inheritedJoinWait = 2 * time.Second
+
+// joinInherited goes straight back to the members of the previous process, and reports whether that
+// has worked. Clients are waiting, and the seeds may be slow to name or long gone.
+func (n *Node) joinInherited(ctx context.Context) bool {
+	if n.o.Inherited == nil {
+		return false
+	}
+	if len(n.o.Inherited.Members) == 0 { // it was alone, and goes on looking for its seeds in the background
+		return true
+	}
+
+	round, cancel := context.WithTimeout(ctx, inheritedJoinWait)
+	defer cancel()
+	n.seeds.Override(n.o.Inherited.Members)
+	reached, _ := n.askSeeds(round) // the ordinary join says what is wrong
+	n.seeds.Override(nil)
+	if reached == 0 {
+		return false
+	}
+
+	n.awaitPeers(ctx)
+	return true
+}

@@ -1,0 +1,130 @@
+package controlclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/transport/respclient"
+)
+
+const (
+	// restartAskWait bounds RING RESTART, for which the member runs its next binary.
+	restartAskWait = 30 * time.Second
+	// restartPoll is the time between two looks at a restart.
+	restartPoll = 200 * time.Millisecond
+)
+
+// askRestart sends RING RESTART to the member at an address.
+func askRestart[T any](ctx context.Context, c *Client, addr, mode string) (out T, err error) {
+	ctx, cancel := context.WithTimeout(ctx, restartAskWait)
+	defer cancel()
+	o := c.o
+	o.DialTimeout = restartAskWait // a member that restarts lets the handshake wait
+	conn, err := respclient.Dial(ctx, addr, o)
+	if err != nil {
+		return out, err
+	}
+	defer conn.Close()
+
+	reply, err := conn.Do(ctx, resp.AppendCommandStrings(nil, "RING", "RESTART", mode))
+	switch {
+	case err != nil:
+		return out, err
+	case reply.Kind != resp.Error:
+		err = controlapi.Read(reply, &out)
+		return out, err
+	case feature.UnknownSubcommand(reply.Text()):
+		return out, errors.New("it runs an earlier release, which cannot restart in place: upgrade it by SIGTERM and a start")
+	}
+	return out, errors.New(strings.TrimPrefix(reply.Text(), "ERR "))
+}
+
+// CheckRestart asks the member at an address whether it could restart in place.
+func (c *Client) CheckRestart(ctx context.Context, addr string) (controlapi.RestartCheck, error) {
+	return askRestart[controlapi.RestartCheck](ctx, c, addr, "CHECK")
+}
+
+// Restart restarts the member at an address in place. It fails unless that serves again within the
+// timeout, with its next binary and its entries.
+func (c *Client) Restart(ctx context.Context, addr string, force bool, timeout time.Duration) (controlapi.RestartStatus, error) {
+	mode := "NOW"
+	if force {
+		mode = "FORCE"
+	}
+	before, err := askRestart[controlapi.RestartCheck](ctx, c, addr, mode)
+	if err != nil {
+		return controlapi.RestartStatus{}, err
+	}
+	_ = c.Close() // the connection may be one to that member
+
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for await.Sleep(ctx, restartPoll) {
+		status, err := askRestart[controlapi.RestartStatus](ctx, c, addr, "STATUS")
+		switch {
+		case errors.Is(err, syscall.ECONNREFUSED):
+			return status, errors.New("it did not return: its process has ended; see its log, and start it again")
+		case errors.Is(err, errs.ErrAuth):
+			return status, fmt.Errorf("it has restarted, and no longer accepts this login: %w", err)
+		case err != nil || status.Boot == before.Boot:
+		case !status.InPlace:
+			return status, errors.New("its process ended and was started anew; see its log")
+		case status.Fault != "":
+			return status, errors.New("it is back, but " + status.Fault)
+		case status.PauseMS > 0:
+			return status, nil
+		}
+	}
+	return controlapi.RestartStatus{}, fmt.Errorf("it did not return within %s; see its log", timeout)
+}
+
+// AwaitSettled waits until the next member may restart: all of members are there, nothing moves,
+// and the copies that a restarted member held were made again. report gets each reason why not.
+func (c *Client) AwaitSettled(ctx context.Context, members []controlapi.Node, timeout time.Duration, report func(why string)) error {
+	for end := time.Now().Add(timeout); ; {
+		why, err := c.unsettled(ctx, members)
+		if err != nil || why == "" {
+			return err
+		}
+
+		report(why)
+		if time.Now().After(end) || !await.Sleep(ctx, restartPoll) {
+			return fmt.Errorf("the cluster has not settled within %s: %s", timeout, why)
+		}
+	}
+}
+
+// unsettled returns what is worth waiting for, or an error if a member is gone.
+func (c *Client) unsettled(ctx context.Context, members []controlapi.Node) (why string, err error) {
+	nodes, err := c.Nodes(ctx)
+	if err != nil {
+		return "", err
+	}
+	nodes = Living(nodes)
+
+	for _, m := range members {
+		if !slices.ContainsFunc(nodes, func(n controlapi.Node) bool { return n.ID == m.ID }) {
+			return "", fmt.Errorf("%s is no member any more in the eyes of %s; see their logs", m.Addr, c.Addr())
+		}
+	}
+
+	if why := controlapi.RestartObstacle(nodes); why != "" {
+		return why, nil
+	}
+	return controlapi.Unreplicated(nodes), nil
+}
+
+// Living removes from nodes those that have died lately.
+func Living(nodes []controlapi.Node) []controlapi.Node {
+	return slices.DeleteFunc(nodes, func(n controlapi.Node) bool { return n.Health == "dead" })
+}
