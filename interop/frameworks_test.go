@@ -37,6 +37,9 @@ const debianPython = "/usr/bin/python3 -B " // which sees the packages of Debian
 
 // Those that are not tried at the cluster have no client for it, or fail on Redis Cluster too.
 var frameworks = []framework{
+	// These two come first, while the nodes still follow every key that misses.
+	{name: "Django advice", command: debianPython + "django_advice.py", at: atOneAddress},
+	{name: "Laravel advice", command: "php laravel_advice.php", at: atOneAddress},
 	{name: "Symfony cache", command: "php symfony_cache.php", at: atAnyAddress, quick: true},
 	{name: "Symfony Redis tags", command: "php symfony_redis_tags.php", at: atAnyAddress, quick: true},
 	{name: "Symfony Lock", command: "php symfony_lock.php", at: atAnyAddress, quick: true},
@@ -82,15 +85,19 @@ func TestFrameworks(t *testing.T) {
 			continue
 		}
 		for _, place := range f.at {
-			t.Run(f.name+"/"+place, func(t *testing.T) { f.try(t, place, addrs[place]) })
+			node := addrs[atCluster]
+			if place == atSingle {
+				node = addrs[atSingle]
+			}
+			t.Run(f.name+"/"+place, func(t *testing.T) { f.try(t, place, addrs[place], node) })
 		}
 	}
 }
 
-func (f framework) try(t *testing.T, place, addr string) {
+func (f framework) try(t *testing.T, place, addr, node string) {
 	host, port, _ := net.SplitHostPort(addr)
 	_, web, _ := net.SplitHostPort(freeAddr(t))
-	args := slices.Concat([]string{"WEB=" + web}, strings.Fields(f.command), []string{host, port}, strings.Fields(f.after))
+	args := slices.Concat([]string{"WEB=" + web, "RINGCACHE=" + binary, "NODE=" + node}, strings.Fields(f.command), []string{host, port}, strings.Fields(f.after))
 	if place == atCluster {
 		args = append(args, "cluster")
 	}

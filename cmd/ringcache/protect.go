@@ -21,8 +21,10 @@ const protectHelp = `
 A rule is KEYS OPTION..., and the narrowest rule that fits a key counts.
   KEYS            a key, or a prefix followed by *
   collapse=500ms  after a miss, other readers of the key wait for its SET, at most so long
+  slow=5s         they wait so long instead if the key has had a value; clients need a longer timeout
   early=on        one reader of a much-read key misses just before it expires, and refills it
-  holdoff=2s      a value stored so soon after a DEL lives only until that time has passed
+  overtaken=2s    a value whose load a DEL has overtaken lives only until so long after the DEL
+  holdoff=2s      the same for every value that is stored so soon after a DEL
   jitter=10%      TTLs are up to so much shorter
   off             no option: exempts these keys from a wider rule
 Give rules only to keys that are loaded after a miss, never to sessions or locks.`
@@ -100,7 +102,7 @@ func newProtectRule() *cobra.Command {
 			Long: "List the rules, the narrowest first, with what each has done since it was set or the nodes were started."}, list, protectRulesTable),
 		query(&cobra.Command{Use: "try KEYS OPTION...", Short: "Try a rule on the last minutes", Args: cobra.MinimumNArgs(1),
 			Example: "  ringcache protect rule try 'page:* collapse=500ms'",
-			Long:    "Say what a rule would have saved in the last minutes. Nothing changes." + protectHelp}, try, protectTrialText),
+			Long:    "Say what a rule would have saved in the last minutes, and what else it would cover. Nothing changes." + protectHelp}, try, protectTrialText),
 		order(&cobra.Command{Use: "remove KEYS", Short: "Remove a rule", Args: cobra.ExactArgs(1), Example: "  ringcache protect rule remove 'page:*'",
 			Long: "Remove the rule for exactly these keys."}, "PROTECT REMOVE",
 			func(args []string, _ string) string { return "the rule for " + args[0] + " is removed" }))
@@ -132,7 +134,7 @@ func protectionTable(w io.Writer, p controlapi.Protection) {
 		fmt.Fprintf(w, "%s\t%d\t%d%%\t%d ms\t%d\t%d\t%s\n", row.Keys, l.Loads, percentOf(l.Duplicates, l.Loads), l.LoadMS, l.Unfilled, l.AfterDelete, cmp.Or(row.Rule, "-"))
 	}
 	for _, row := range p.Prefixes {
-		if row.Advice == "" {
+		if row.Advice == "" && row.Withheld == "" {
 			continue
 		}
 		l := row.PerMinute
@@ -140,13 +142,13 @@ func protectionTable(w io.Writer, p controlapi.Protection) {
 		if l.Raced > 0 {
 			fmt.Fprintf(w, " A DEL overtook %d a minute, which may have stored an old row.", l.Raced)
 		}
-		fmt.Fprintln(w, " If these keys are loaded after a miss:")
-		suggest(w, "  ", "ringcache protect rule set", row.Advice)
+		adviceText(w, row)
 	}
 	if len(p.Rules) > 0 {
 		fmt.Fprintln(w)
 		protectRulesTable(w, p.Rules)
 	}
+	protectTroubleText(w, controlapi.Protection{Prefixes: p.Prefixes})
 	silentLine(w, p.Silent)
 }
 
@@ -164,7 +166,8 @@ func protectRulesTable(w io.Writer, rules []controlapi.ProtectRule) {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n", r.Rule, cmp.Or(r.User, "-"), r.Before.Loads, r.Now.Loads, n.Saved, n.InVain, n.Early, n.HeldOff, n.Jittered)
 	}
 	for _, r := range rules {
-		if r.Counts.InVain > max(r.Counts.Saved, fewWaits) {
+		protectTroubleText(w, controlapi.Protection{Rules: []controlapi.ProtectRule{r}})
+		if r.Harm != controlapi.HarmWaits && r.Counts.InVain > max(r.Counts.Saved, fewWaits) {
 			fmt.Fprintf(w, "\nMost waits for %s were in vain: its rows are missing, its loads take longer than collapse, or its loaders\n"+
 				"read the cache on the connection that waits for them.\n", r.Keys)
 		}
@@ -178,6 +181,7 @@ func protectTrialText(w io.Writer, t controlapi.ProtectTrial) {
 	l := t.PerMinute
 	if l == (controlapi.Loads{}) && t.HeldOff == 0 {
 		fmt.Fprintf(w, "The rule %s has met no recent loads. Try it again while the application is at work.\n", t.Rule)
+		trialCautions(w, t)
 		silentLine(w, t.Silent)
 		return
 	}
@@ -185,5 +189,6 @@ func protectTrialText(w io.Writer, t controlapi.ProtectTrial) {
 	fmt.Fprintf(w, "  %d of %d loads would have been saved; %d were duplicates, and a load took up to %d ms\n", t.Saved, l.Loads, l.Duplicates, l.LoadMS)
 	fmt.Fprintf(w, "  %d stores after a DEL would have had a short life; a DEL overtook %d loads\n", t.HeldOff, l.Raced)
 	fmt.Fprintf(w, "  %d misses were never followed by a store; under collapse, readers of such a key wait once\n", l.Unfilled)
+	trialCautions(w, t)
 	silentLine(w, t.Silent)
 }

@@ -5,6 +5,11 @@ import (
 	"testing"
 )
 
+// stampede returns the commands of so many clients that load a key at once.
+func stampede(key string, loaders int) []string {
+	return append(slices.Repeat([]string{"GET " + key}, loaders), slices.Repeat([]string{"SET " + key + " v"}, loaders)...)
+}
+
 func TestProtect(t *testing.T) {
 	if testing.Short() {
 		t.Skip("real processes")
@@ -15,17 +20,21 @@ func TestProtect(t *testing.T) {
 		return stdout + stderr
 	}
 	contains(t, cli(0, "protect"), "no recent loads")
-	for _, request := range []string{"GET page:1", "GET page:1", "GET page:1", "GET page:1", "SET page:1 v"} {
+	for _, request := range stampede("page:1", 4) {
 		for _, addr := range addrs {
 			call(t, addr, request)
 		}
 	}
-	contains(t, cli(0, "protect"), "75% of them duplicates", "ringcache protect rule set 'page:* collapse=", "' --addr "+addrs[1])
+	contains(t, cli(0, "protect"), "75% of them duplicates", "ringcache protect rule set 'page:* collapse=", "' --addr "+addrs[1], "read timeout of at least")
+	for _, addr := range addrs {
+		call(t, addr, "INCR paid:7")
+	}
+	contains(t, cli(0, "protect", "rule", "try", "pa*", "early=on"), "It would also cover:", "paid:<id>", "looks like a counter")
 	contains(t, cli(0, "top"), "page:* sends ", "duplicate loads a minute")
 	contains(t, cli(0, "protect", "rule", "try", "age:*", "collapse=1s"), "Did you mean page:*?")
 	contains(t, cli(0, "protect", "rule", "try", "page:*", "collapse=30s"), "loads would have been saved")
 	contains(t, cli(exitUsage, "protect", "rule", "set", "page:* collapse=500"), "with its unit")
-	for _, request := range append(slices.Repeat([]string{"GET page:2"}, 100), "SET page:2 v") {
+	for _, request := range stampede("page:2", 100) {
 		for _, addr := range addrs {
 			call(t, addr, request)
 		}

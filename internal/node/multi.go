@@ -42,6 +42,7 @@ type clientState struct {
 
 	patience *protection.Patience // nil until one of its reads has waited
 	lastWait *lastWait            // nil before its first WAIT
+	seen     *protection.Seen     // nil until it reads while a rule has early
 }
 
 func stateOf(s Session) *clientState {
@@ -128,7 +129,7 @@ func (n *Node) unwatch(s Session) {
 		return
 	}
 	if st.watch.Keys() > 0 && n.long.Load() > 0 {
-		s.SetAttachment(&clientState{keyed: st.keyed, wide: st.wide, hinted: st.hinted, patience: st.patience, lastWait: st.lastWait})
+		s.SetAttachment(&clientState{keyed: st.keyed, wide: st.wide, hinted: st.hinted, patience: st.patience, lastWait: st.lastWait, seen: st.seen})
 		n.wg.Go(func() { n.endWatch(st) }) // ends when the shard is free
 		return
 	}
@@ -277,7 +278,7 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 	since := n.clock.Elapsed()
 	var edits *protect.Edits
 	if tx != nil && n.protect.Active() {
-		edits = n.protect.Edits()
+		edits = n.protect.Edits(connectionOf(s), false)
 		defer edits.Settle(tx, patienceOf(s))
 	}
 	for i := range t.Len() {

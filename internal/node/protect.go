@@ -18,7 +18,7 @@ import (
 
 func (n *Node) openProtect() {
 	n.protect = protect.New(n.ctx, protect.Options{ID: n.id, Control: n.control, Shared: n.shared, Record: n.Record,
-		Now: n.eng.Now, Resume: n.resumeRead}) // the engine's clock is ahead of one that was set back in a restart
+		Scan: n.eng.Scan, Now: n.eng.Now, Resume: n.resumeRead}) // the engine's clock is ahead of one that was set back in a restart
 }
 
 // readingOf says how a session's read takes part in the rules. One that follows WATCH is a part of a
@@ -40,6 +40,28 @@ func patienceOf(s Session) *protection.Patience {
 		return nil
 	}
 	return stateOf(s).patience
+}
+
+// connectionOf returns the server's session behind s, or nil.
+func connectionOf(s Session) *server.Session {
+	session, _ := s.(*server.Session)
+	return session
+}
+
+// readOf describes a session's read, but for its command.
+func (n *Node) readOf(s Session) protect.Read {
+	session, reading := readingOf(s)
+	q := protect.Read{Session: session, Reading: reading, DB: s.DB(), Caller: protect.CallerOf(session)}
+	if reading != protection.Waits || !n.protect.HasEarly() {
+		return q
+	}
+
+	st := openState(s)
+	if st.seen == nil {
+		st.seen = new(protection.Seen)
+	}
+	q.Seen = st.seen
+	return q
 }
 
 // hold is protect.Service.Hold.
@@ -72,21 +94,21 @@ func (n *Node) sampleGet(s Session, slot uint16, key []byte) {
 	if !counts {
 		return
 	}
-	if _, reading := readingOf(s); reading != protection.Exempt {
-		n.protect.SampleMiss(s.DB(), slot, key, weight)
+	if session, reading := readingOf(s); reading != protection.Exempt {
+		n.protect.SampleMiss(protect.CallerOf(session), s.DB(), slot, key, weight)
 	}
 }
 
 // getRuled is get for a key whose rule is about reads. A hit takes no lock either.
 func (n *Node) getRuled(rule *protect.Rule, s Session, slot uint16, key []byte, w *resp.Writer) bool {
-	session, reading := readingOf(s)
-	if reading == protection.Again || reading == protection.Late { // how its wait ends is counted
+	q := n.readOf(s)
+	if q.Reading == protection.Again || q.Reading == protection.Late { // how its wait ends is counted
 		return false
 	}
 	mark := w.StartBulk()
 	start := len(w.Buf)
 	buf, deadline, err := n.read(s.DB(), slot, key, w.Buf)
-	if err == nil && !n.protect.Early(rule, s.DB(), slot, key, buf[start:], deadline) {
+	if err == nil && !n.protect.Early(&q, rule, slot, key, buf[start:], deadline) {
 		w.Buf = buf
 		w.EndBulk(mark)
 		return true
@@ -110,7 +132,9 @@ func (n *Node) getRuled(rule *protect.Rule, s Session, slot uint16, key []byte, 
 		tx.Uncount(0, 1)
 		return false
 	}
-	q := protect.Read{Session: session, Cmd: command.ByID(command.Get), Args: [][]byte{[]byte("GET"), key}, DB: s.DB(), W: w, Reading: reading}
+	q.Cmd = command.ByID(command.Get)
+	q.Args = [][]byte{[]byte("GET"), key}
+	q.W = w
 	if n.hold(&q, tx) {
 		tx.Uncount(0, 1)
 		return true
@@ -129,14 +153,19 @@ func (n *Node) runProtected(r *request, tx *engine.Txn) {
 	case r.resumed != nil:
 		q = *r.resumed
 	case use.Reads() && r.session != nil:
-		q = protect.Read{Cmd: r.cmd, Args: r.args, DB: r.db, W: r.w}
-		q.Session, q.Reading = readingOf(r.session)
+		q = n.readOf(r.session)
+		q.Cmd = r.cmd
+		q.Args = r.args
+		q.W = r.w
+	case n.protect.HasEarly() && protection.Checks(r.cmd.ID, r.args):
+		n.protect.Checked(tx, protect.CallerOf(connectionOf(r.session)), r.db, r.cmd, r.args)
 	}
 	if q.Reading != protection.Exempt && n.protect.Ruled() && n.hold(&q, tx) {
 		return
 	}
-	if !r.cmd.Flags.Has(command.ReadOnly) && (use == protection.Delete || n.protect.Active()) {
-		r.edits = n.protect.Edits()
+	script := exec.IsEval(r.cmd.ID)
+	if !r.cmd.Flags.Has(command.ReadOnly) && (use == protection.Delete || n.protect.Active() || (script && n.protect.PicksScript())) {
+		r.edits = n.protect.Edits(connectionOf(r.session), !script)
 	}
 	mark := len(r.w.Buf)
 	n.run(r, tx)
@@ -150,7 +179,7 @@ func (n *Node) runProtected(r *request, tx *engine.Txn) {
 }
 
 // noteEdits tells r.edits what a command, or each command of a script, is about to write.
-func noteEdits(r *request, c *exec.Call) {
+func (n *Node) noteEdits(r *request, c *exec.Call) {
 	edits, tx, slot, guard := r.edits, c.Tx, c.Slot, c.Guard
 	if !exec.IsEval(r.cmd.ID) {
 		edits.Note(tx, r.db, r.cmd, r.args)
@@ -164,6 +193,7 @@ func noteEdits(r *request, c *exec.Call) {
 			return refusal
 		}
 		if own, keys := exec.SlotOf(cmd, args); tx.Spans() || keys == exec.OneSlot && own == slot {
+			n.protect.Survey(tx, tx.DB(), cmd, args)
 			edits.Note(tx, tx.DB(), cmd, args)
 		}
 		return ""

@@ -7,6 +7,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/purge"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // openPurges connects the node with package purge, which deletes by prefix.
@@ -15,6 +16,7 @@ func (n *Node) openPurges() {
 		Call: func(ctx context.Context, to *topology.Member, command []byte) (resp.Value, error) {
 			return n.conns.CallAt(ctx, peer.Messages, to.ID, to.Addr(), command)
 		},
+		Purging:        func(p engine.Prefix) func() { return n.protect.Purging(p) },
 		CopiesCaughtUp: func(ctx context.Context) bool { return n.copies.streams == nil || n.copies.streams.CaughtUp(ctx) },
 		NearCaches: func() bool {
 			tracking, _, _, _ := n.track.Figures()

@@ -112,6 +112,9 @@ func (n *Node) execute(r *request) (done bool) {
 		from := len(r.w.Buf)
 		n.flush(r)
 		n.recordFlush(r, from)
+		if n.protect.Ruled() && exec.ValidFlush(r.args) {
+			n.protect.Flushed(r.db, r.cmd.ID == command.FlushAll)
+		}
 	case keys == exec.NoKeys:
 		n.run(r, nil)
 		if r.wantsAll {
@@ -197,7 +200,7 @@ func (n *Node) lockAndRun(r *request) outcome {
 	if tx == nil {
 		return result
 	}
-	if n.protect.Concerns(r.slot, r.cmd.ID) {
+	if n.protect.Concerns(r.slot, r.cmd.ID) || exec.IsEval(r.cmd.ID) {
 		n.runProtected(r, tx)
 	} else {
 		n.run(r, tx)
@@ -240,8 +243,11 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 			n.trackReads(s, c)
 		}
 	}
+	if tx != nil && r.cmd.Flags.Has(command.Write) {
+		n.protect.Survey(tx, r.db, r.cmd, r.args)
+	}
 	if r.edits != nil {
-		noteEdits(r, c)
+		n.noteEdits(r, c)
 	}
 	if n.twins.Sampling() {
 		n.sampleReads(r, tx)

@@ -34,7 +34,8 @@ type client struct {
 	queue    []job
 	running  bool // a goroutine works on the queue; new commands join it
 	leaving  bool
-	patience *protection.Patience    // nil until one of its reads was told to wait
+	patience *protection.Patience // nil until one of its reads was told to wait
+	habits   habits
 	unblock  context.CancelCauseFunc // ends the blocking command
 
 	// Owned by that goroutine while it runs, otherwise guarded by the loop.

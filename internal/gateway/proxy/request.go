@@ -36,6 +36,7 @@ type request struct {
 	inner   bool  // it is a step of a Plan, and no session waits for it
 	exempt  exemption
 	hurried atomic.Bool // see Hurry
+	readKey uint64      // see noteHabits; 0: none
 
 	// A short request stays here, and then a short reply, which saves two cache misses.
 	short [96]byte
@@ -50,6 +51,7 @@ func (c *client) newRequest(cmd *command.Command, as *account, proto int, began 
 	}
 	r.c, r.cmd, r.account, r.proto, r.began = c, cmd, as, proto, began
 	r.heard, r.queued, r.convert, r.exempt, r.hurried = 0, 0, false, notExempt, atomic.Bool{}
+	r.readKey = 0
 	r.tracker, r.tracked = c.tracker, c.tracker != nil && c.s.Tracks()
 	r.call = respclient.Call{Bytes: r.call.Bytes, To: r, Deadline: began + p.o.Timeout}
 	return r
@@ -137,6 +139,7 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 	if r.exempt != notExempt {
 		r.call.Preface = r.preface()
 	}
+	c.noteHabits(r, cmd)
 	r.convert = r.proto == 3 && !sh.resp3
 	slot := noKeys
 	if sh.cluster && cmd.Spec.OneKey() && len(cmd.Args) > 1 {
@@ -179,6 +182,9 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 func (r *request) Receive(reply []byte, err error) {
 	if err == nil && reply[0] == '+' && reply[1] == 'R' && r.waits(&r.call, reply) {
 		return
+	}
+	if r.readKey != 0 && err == nil {
+		r.noteReply(reply)
 	}
 	if r.c.p.near != nil {
 		r.tellNear(&r.call, len(reply))

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"hash/maphash"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -26,15 +27,17 @@ const (
 // protectState is what a proxy knows of the rules that protect the database.
 type protectState struct {
 	ruled     atomic.Bool // the cluster has some
-	curious   atomic.Bool // there are clients for which that matters
 	overLimit atomic.Int64
 
-	again, late, noRules []byte // the commands that say so
+	seed                       maphash.Seed
+	again, late, noRules, seen []byte // the commands that say so
 }
 
 func (s *protectState) open() {
 	capa := func(word string) []byte { return resp.AppendCommandStrings(nil, "CLIENT", "CAPA", word) }
 	s.again, s.late, s.noRules = capa(protection.CapaNextAgain), capa(protection.CapaNextLate), capa(protection.CapaNextNoRules)
+	s.seen = capa(protection.CapaNextSeen)
+	s.seed = maphash.MakeSeed()
 }
 
 // capability is what the shared connections declare. During a move, a miss must mean that the key is not
@@ -49,10 +52,10 @@ func (p *Proxy) capability(sh *shape) string {
 	return protection.CapaPoll
 }
 
-// ping is the command by which an upstream is checked. It asks for the rules if anybody has to know.
+// ping is the command by which an upstream is checked. It asks a cluster of ours whether it has rules.
 func (u *upstream) ping() error {
 	p := u.p
-	if sh := u.shape.Load(); !sh.native || u.side != New || p.o.NearBytes == 0 && !p.protect.curious.Load() {
+	if sh := u.shape.Load(); !sh.native || u.side != New {
 		_, err := u.control.Ask(minStall, "PING")
 		return err
 	}
@@ -83,9 +86,6 @@ func (c *client) exemptionOf(cmd *Command) exemption {
 	case c.s.Reading() == protection.Waits:
 		return notExempt
 	}
-	if !c.p.protect.curious.Load() {
-		c.p.protect.curious.Store(true)
-	}
 	return exemptClient
 }
 
@@ -100,15 +100,17 @@ func (r *request) preface() []byte {
 
 // wait is a call that was told to wait. It stands in for the call's Receiver.
 type wait struct {
-	r     *request
-	call  *respclient.Call
-	to    respclient.Receiver
-	pipe  *respclient.Pipeline
-	rule  uint32
-	until time.Duration // since Proxy.started
-	last  bool          // the call in flight will not be told to wait
-	spent bool          // because until has passed
-	line  *line         // while it asks for one
+	r       *request
+	call    *respclient.Call
+	to      respclient.Receiver
+	pipe    *respclient.Pipeline
+	told    protection.Wait
+	parked  bool          // it has really waited
+	until   time.Duration // since Proxy.started
+	overdue time.Duration // likewise; see makeWay
+	last    bool          // the call in flight will not be told to wait
+	spent   bool          // because until has passed
+	line    *line         // while it asks for one
 }
 
 // line is the waits for one request on one pipeline.
@@ -133,9 +135,12 @@ func (r *request) waits(call *respclient.Call, reply []byte) bool {
 		return false
 	}
 	c, now := r.c, time.Since(r.c.p.started)
-	w := &wait{r: r, call: call, to: call.To, pipe: c.pipe, rule: told.Rule, until: now + told.Left}
+	w := &wait{r: r, call: call, to: call.To, pipe: c.pipe, told: told, until: now + told.Left, overdue: now + told.Overdue}
+	c.makeWay(r)
 	call.To = w
 	c.loop.waiting++
+	c.habits.waiting++
+	c.habits.multiplexes = c.habits.multiplexes || c.inFlight > 1
 	c.p.protect.ruled.Store(true)
 	if c.patience == nil {
 		c.patience = new(protection.Patience)
@@ -146,9 +151,10 @@ func (r *request) waits(call *respclient.Call, reply []byte) bool {
 	case c.loop.waiting > maxWaits:
 		c.p.protect.overLimit.Add(1)
 		w.askLast(c.p.protect.late)
-	case !c.patience.Waits(w.rule, now):
+	case !c.patience.Waits(told, now):
 		w.askLast(c.p.protect.late)
 	default:
+		w.parked = true
 		r.reply.Park()
 		w.join(now)
 	}
@@ -244,6 +250,7 @@ func (w *wait) Receive(reply []byte, err error) {
 		}
 	}
 	c.loop.waiting--
+	c.habits.waiting--
 	if err == nil {
 		w.learn(reply)
 	}
@@ -255,17 +262,23 @@ func (w *wait) Receive(reply []byte, err error) {
 func (w *wait) learn(reply []byte) {
 	patience := w.r.c.patience
 	if !protection.LooksMissing(protection.Uses[w.r.cmd.ID], reply) {
-		patience.Served(w.rule)
+		patience.Served(w.told.Rule)
 		return
 	}
-	if !w.spent {
+	if !w.parked || w.r.hurried.Load() {
 		return
 	}
 	key := 1
 	if w.r.cmd.ID == command.RingMeta {
 		key = 2
 	}
-	patience.GaveUp(w.rule, decode(w.call.Bytes).Elems[key].Str)
+	name := decode(w.call.Bytes).Elems[key].Str
+	if w.spent {
+		patience.GaveUp(w.told.Rule, name)
+	}
+	if c := w.r.c; c.habits.multiplexes {
+		patience.Stalled(w.told, name, w.spent, time.Since(c.p.started))
+	}
 }
 
 // noteStores tells the Patience of a client that has one about a command that may write.

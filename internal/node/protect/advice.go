@@ -2,11 +2,9 @@ package protect
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
@@ -40,6 +38,15 @@ type rates struct {
 	// Of a trial.
 	Saved   float64 `json:"saved"`
 	HeldOff float64 `json:"held_off"`
+
+	Rereads   float64 `json:"rereads"`    // loads whose loader has missed twice
+	SlowestMS int64   `json:"slowest_ms"` // of the loads with duplicates
+	Flood     flood   `json:"flood"`
+	// Parts are the shapes of a prefix, or the keys of a shape. Their names are plain.
+	Parts []rates `json:"parts"`
+	// Of a shape: one of its keys, and what they all begin with.
+	Example string `json:"example"`
+	Shared  string `json:"shared"`
 }
 
 func (r *rates) add(o rates) {
@@ -50,6 +57,9 @@ func (r *rates) add(o rates) {
 	r.Raced += o.Raced
 	r.Saved += o.Saved
 	r.HeldOff += o.HeldOff
+	r.Rereads += o.Rereads
+	r.SlowestMS = max(r.SlowestMS, o.SlowestMS)
+	r.Flood.add(o.Flood)
 	r.Adds = r.Adds || o.Adds
 	r.LoadMS, r.Recurs = max(r.LoadMS, o.LoadMS), r.Recurs || o.Recurs
 }
@@ -80,20 +90,36 @@ func spanOf(episodes []episode, since, now int64) int64 {
 }
 
 // ratesOf sums up episodes since a time, and what a rule would have made of them.
-func ratesOf(episodes []episode, since, now int64, trial protection.Rule) (r rates) {
+func ratesOf(episodes []episode, since, now int64, trial protection.Rule) rates {
+	return sumOf(episodes, rateOfOne(episodes, since, now), trial)
+}
+
+// rateOfOne returns what one event in the time of some episodes adds to a rate.
+func rateOfOne(episodes []episode, since, now int64) float64 {
+	return 60_000 / float64(max(spanOf(episodes, since, now), shortestSpan))
+}
+
+func sumOf(episodes []episode, each float64, trial protection.Rule) (r rates) {
 	var times []int64
 	stampeded := map[string]bool{}
-	each := 60_000 / float64(max(spanOf(episodes, since, now), shortestSpan))
 	for _, e := range episodes {
 		if e.stored == 0 {
 			r.Unfilled += each * float64(e.misses)
 			continue
 		}
-		duplicates, took := each*float64(e.misses-e.first), e.took()
-		again := duplicates > 0 && e.deleted == 0 && stampeded[e.name]
-		r.Loads += each * float64(e.misses)
+		duplicates, took := each*e.duplicates(), e.took()
+		again := duplicates > 0 && !e.invalidated && !e.raced() && stampeded[e.name]
+		r.Loads += each*float64(e.first) + duplicates
 		r.Duplicates += duplicates
-		r.Raced += each * float64(e.raced)
+		if e.raced() {
+			r.Raced += each * float64(e.first)
+		}
+		if e.rereads() {
+			r.Rereads += each * float64(e.weight)
+		}
+		if duplicates > 0 {
+			r.SlowestMS = max(r.SlowestMS, took)
+		}
 		r.Recurs = r.Recurs || again
 		r.Adds = r.Adds || e.added
 		if e.deleted != 0 && e.stored-e.deleted < afterDelete {
@@ -101,8 +127,10 @@ func ratesOf(episodes []episode, since, now int64, trial protection.Rule) (r rat
 		}
 		if e.deleted != 0 && e.stored-e.deleted < trial.Holdoff.Milliseconds() {
 			r.HeldOff += each * float64(e.deletes)
+		} else if e.raced() && e.stored-e.overtakers[0].at < trial.Overtaken.Milliseconds() {
+			r.HeldOff += each * float64(e.first)
 		}
-		if took < trial.Collapse.Milliseconds() || trial.Early && again && !e.added {
+		if took < max(trial.Collapse, trial.Slow).Milliseconds() || trial.Early && again && !e.added {
 			r.Saved += duplicates
 		}
 		if e.missed != 0 {
@@ -143,6 +171,7 @@ type ruleFigures struct {
 	Keys   string                 `json:"keys"`
 	Now    rates                  `json:"now"`
 	Counts controlapi.RuleEffects `json:"counts"`
+	Recent effectTally            `json:"recent"`
 }
 
 // figures describes this node's keys. What happened before a key's rule was set is left out.
@@ -167,22 +196,25 @@ func (s *Service) figures() (f figures) {
 	for p, episodes := range byPrefix {
 		r := ratesOf(episodes, from[p], now, protection.Rule{})
 		r.Name = p.String()
+		r.Parts = partsOf(episodes, rateOfOne(episodes, from[p], now))
+		r.Flood = s.floodOf(episodes, now)
 		f.Prefixes = append(f.Prefixes, r)
 	}
-	f.Prefixes = worst(f.Prefixes)
+	f.Prefixes = worst(f.Prefixes, maxPrefixes)
 	for _, r := range b.all() {
-		f.Rules = append(f.Rules, ruleFigures{r.record.Keys, ratesOf(byRule[r], max(since, r.since), now, protection.Rule{}), r.counts()})
+		f.Rules = append(f.Rules, ruleFigures{r.record.Keys, ratesOf(byRule[r], max(since, r.since), now, protection.Rule{}), r.counts(),
+			r.recent.advance(r.tally(now))})
 	}
 	return f
 }
 
 // worst returns the prefixes with most duplicates, and then with most loads.
-func worst(prefixes []rates) []rates {
+func worst(prefixes []rates, most int) []rates {
 	slices.SortFunc(prefixes, func(a, b rates) int {
-		return cmp.Or(cmp.Compare(b.Duplicates, a.Duplicates), cmp.Compare(b.Raced, a.Raced), cmp.Compare(b.Loads, a.Loads),
+		return cmp.Or(cmp.Compare(b.Duplicates, a.Duplicates), cmp.Compare(b.Raced, a.Raced), cmp.Compare(b.Loads+b.Flood.Missing, a.Loads+a.Flood.Missing),
 			cmp.Compare(b.Unfilled, a.Unfilled), cmp.Compare(a.Name, b.Name))
 	})
-	return prefixes[:min(len(prefixes), maxPrefixes)]
+	return prefixes[:min(len(prefixes), most)]
 }
 
 // trial describes this node's keys that a rule would apply to.
@@ -236,67 +268,11 @@ func prefixOf(key string) hotkey.Pattern {
 		}
 	}
 	if words == 0 { // user_17 and user17
-		id := strings.IndexAny(key, digits)
-		if id <= 0 {
+		id := end + strings.IndexAny(key[end:], digits)
+		if id < end || id == 0 {
 			return hotkey.Pattern{Key: key, Prefix: len(key) == maxName}
 		}
 		end = cmp.Or(strings.LastIndexAny(key[:id], "_-")+1, id)
 	}
 	return hotkey.Pattern{Key: key[:end], Prefix: true}
-}
-
-// prefixes joins the members' prefixes that a user may see, and adds the advice.
-func (s *Service) prefixes(members []figures, sees func(hotkey.Pattern) bool) (list []controlapi.LoadedPrefix) {
-	sums, patterns := map[string]rates{}, map[string]hotkey.Pattern{}
-	for _, f := range members {
-		for _, r := range f.Prefixes {
-			p, err := hotkey.ParsePattern(r.Name)
-			if err != nil || !sees(p) {
-				continue
-			}
-			p.Key = dbkey.Key(p.Key)
-			sum := sums[p.String()]
-			sum.add(r)
-			sum.Name = p.String()
-			sums[sum.Name], patterns[sum.Name] = sum, p
-		}
-	}
-	for _, r := range worst(slices.Collect(maps.Values(sums))) {
-		row, current := controlapi.LoadedPrefix{Keys: r.Name, PerMinute: r.shown()}, protection.Rule{}
-		p := patterns[r.Name]
-		rules := s.book.Load().all()
-		if i := slices.IndexFunc(rules, func(r *Rule) bool { return r.Covers(p) }); i >= 0 {
-			current, row.Rule = rules[i].Rule, rules[i].Rule.String()
-		}
-		exempt := row.Rule != "" && current == protection.Rule{Pattern: current.Pattern}
-		current.Pattern = p
-		if advice := advise(current, r); advice != current && !exempt {
-			row.Advice = advice.String()
-		}
-		list = append(list, row)
-	}
-	return list
-}
-
-// advise adds to a rule what the loads of its keys call for.
-func advise(r protection.Rule, seen rates) protection.Rule {
-	const leastShare, leastRate = 0.1, 1
-	if r.Collapse == 0 && seen.Duplicates >= max(leastShare*seen.Loads, leastRate) {
-		r.Collapse = atLeast(4*millis(seen.LoadMS), 500*time.Millisecond)
-		r.Early = r.Early || seen.Recurs && !seen.Adds
-	}
-	if r.Holdoff == 0 && seen.Raced > 0 {
-		r.Holdoff = atLeast(4*millis(seen.LoadMS), 2*time.Second)
-	}
-	return r
-}
-
-// atLeast returns a round time that is no less than d and least, or the longest.
-func atLeast(d, least time.Duration) time.Duration {
-	for _, round := range []time.Duration{500 * time.Millisecond, time.Second, 2 * time.Second, 5 * time.Second} {
-		if round >= max(d, least) {
-			return round
-		}
-	}
-	return 10 * time.Second
 }

@@ -252,9 +252,10 @@ func TestWhatMissesEarly(t *testing.T) {
 		r.want("SET page:{t}1 v PX 1000; SET page:{t}2 w PX 1000; SET page:3 v PX 1000; SET page:4 v PX 1000; SET {t}lock l PX 1000", times("OK", 5))
 		pass(900 * ms)
 		const read = "MGET page:{t}1 {t}lock page:{t}2 {t}none;"
-		r.want(strings.Repeat(read, 5), times("[v l w nil]", 3)+"; [nil l nil nil]; [v l w nil]")
-		r.want("SET page:{t}1 v NX;"+strings.Repeat(read, 5), "nil; "+times("[v l w nil]", 5))
-		r.want(strings.Repeat("RING META page:3 mg x v k;", 4), times("VA 1 kpage:3\r\nv\r\n", 3)+"; EN kpage:3\r\n")
+		equal(t, c.apart(5, read), times("[v l w nil]", 3)+"; [nil l nil nil]; [v l w nil]")
+		r.want("SET page:{t}1 v NX", "nil")
+		equal(t, c.apart(5, read), times("[v l w nil]", 5))
+		equal(t, c.apart(4, "RING META page:3 mg x v k;"), times("VA 1 kpage:3\r\nv\r\n", 3)+"; EN kpage:3\r\n")
 		r.want(strings.Repeat("MULTI; GET page:4; EXEC;", 5)+"GET page:4", times("OK; QUEUED; [v]", 5)+"; v")
 	})
 }
@@ -272,7 +273,7 @@ func TestReadsOfAHash(t *testing.T) {
 			key := fmt.Sprint(" page:early", i)
 			read := strings.Replace(strings.Split(strings.Replace(reads, "none ", "", 1), ";")[i], " K", key, 1)
 			loader.want("HSET"+key+" f v; PEXPIRE"+key+" 50", "1; 1")
-			reader.want(strings.Repeat(read+";", 5), times(replies[0], 3)+"; "+replies[1]+"; "+replies[0])
+			equal(t, c.apart(5, read+";"), times(replies[0], 3)+"; "+replies[1]+"; "+replies[0])
 		}
 		loader.want("DEL page:1; HSET page:1 f old; EXPIRE page:1 60; PTTL page:1", "1; 1; 1; 4999")
 	})

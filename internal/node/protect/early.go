@@ -5,7 +5,7 @@ import (
 	"math"
 	"sync/atomic"
 
-	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
 )
 
@@ -76,28 +76,51 @@ func (r *Rule) lead() int64 {
 
 // Early reports whether a read that has found a value is answered with a miss. head is the beginning
 // of the value. The slot need not be held: a store in between costs one load at most.
-func (s *Service) Early(r *Rule, db dbkey.DB, slot uint16, key, head []byte, deadline int64) bool {
+func (s *Service) Early(q *Read, r *Rule, slot uint16, key, head []byte, deadline int64) bool {
+	if !r.Early && r.slow == 0 {
+		return false
+	}
+	at := s.place(q.DB, slot, key)
+	if r.slow > 0 { // the value may be older than the rule, or have come from another node
+		s.marks.Load().change(at.id, hadValue, 0)
+	}
 	if !r.Early || deadline == 0 {
 		return false
 	}
-	at, now := s.place(db, slot, key), s.o.Now()
-	lead := s.leads.Load().of(at.id)
-	if lead == 0 {
-		lead = r.lead()
-	}
+
+	now := s.o.Now()
+	reread := q.Reading == protection.Rereads || (q.Seen != nil && q.Seen.Read(uint64(at.id), millis(now)))
+	lead := s.leadOf(r, at)
 	if lead == noLead || deadline-now > 2*lead || loader.IsLease(head) || bytes.Contains(key, djangoHeaders) {
 		return false
 	}
-	if !s.chooses(r, at, deadline, now, lead) {
+	if s.mayKeepState(at, head) || !s.chooses(r, at, moment{by: q.Caller, at: now}, deadline, !reread && deadline-now <= lead) {
 		return false
 	}
+
 	r.early.Add(1)
-	s.offerMiss(db, slot, key)
+	s.sentToLoad(q, at)
 	return true
 }
 
+func (s *Service) leadOf(r *Rule, at place) int64 {
+	if lead := s.leads.Load().of(at.id); lead != 0 {
+		return lead
+	}
+	return r.lead()
+}
+
+// mayKeepState reports whether a key may be a counter or a lock. Marks get lost, so a number counts as
+// one until it is seen to be loaded.
+func (s *Service) mayKeepState(at place, head []byte) bool {
+	known := s.marks.Load().of(at.id)
+	number := len(head) > 0 && len(bytes.TrimLeft(head, "-.0123456789")) == 0
+	return known&keepsState != 0 || (number && known&crowdLoaded == 0)
+}
+
 // chooses counts a read near the deadline, and reports whether it is the one to refill the key.
-func (s *Service) chooses(r *Rule, at place, deadline, now, lead int64) bool {
+func (s *Service) chooses(r *Rule, at place, read moment, deadline int64, eligible bool) bool {
+	now := read.at
 	st := s.lock(at.slot)
 	defer st.mu.Unlock()
 	l := s.open(st, r, at)
@@ -109,10 +132,10 @@ func (s *Service) chooses(r *Rule, at place, deadline, now, lead int64) bool {
 	}
 	l.seen = now
 	l.reads++
-	if l.refilled || l.reads <= muchRead || deadline-now > lead {
+	if l.followsCheck(read.by, now) || l.refilled || l.reads <= muchRead || !eligible {
 		return false
 	}
 	l.refilled, l.shared, l.began = true, true, 0
-	l.miss(r, now)
+	s.miss(l, at.id, s.moment(read.by, now))
 	return true
 }

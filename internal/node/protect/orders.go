@@ -55,12 +55,12 @@ func (s *Service) Execute(c Client, cmd *command.Command, args [][]byte, w *resp
 	control.Write(w, reply, err)
 }
 
-// answerPeer answers RC.RING PROTECT [<rule>].
+// answerPeer answers RC.RING PROTECT [<basic rule> [<rule>]]. Earlier releases read only the first.
 func (s *Service) answerPeer(args []string) (any, error) {
 	if len(args) == 0 {
 		return s.figures(), nil
 	}
-	r, err := protection.ParseRule(args[0])
+	r, err := protection.ParseRule(args[min(len(args)-1, 1)])
 	return s.trial(r), err
 }
 
@@ -79,7 +79,7 @@ func permit(c Client, p hotkey.Pattern) error {
 
 func (s *Service) report(c Client) (out controlapi.Protection) {
 	members, silent := control.Gather[figures](s.o.Control, peerTopic)
-	out.Silent, out.Prefixes = silent, s.prefixes(members, func(p hotkey.Pattern) bool { return mayRead(c, p) })
+	out.Silent, out.Prefixes = silent, s.prefixes(members, silent, func(p hotkey.Pattern) bool { return mayRead(c, p) })
 	for _, r := range s.book.Load().all() {
 		if r.Key != "" && !mayRead(c, r.Pattern) {
 			continue
@@ -87,13 +87,16 @@ func (s *Service) report(c Client) (out controlapi.Protection) {
 		row := controlapi.ProtectRule{Keys: r.record.Keys, Rule: r.Rule.String(), User: r.record.User, AtMS: r.record.AtMS,
 			Before: controlapi.Loads{Loads: r.record.Loads, Duplicates: r.record.Duplicates}}
 		var now rates
+		var recent effectTally
 		for _, f := range members {
 			if i := slices.IndexFunc(f.Rules, func(f ruleFigures) bool { return f.Keys == row.Keys }); i >= 0 {
 				now.add(f.Rules[i].Now)
+				recent.add(f.Rules[i].Recent)
 				addEffects(&row.Counts, f.Rules[i].Counts)
 			}
 		}
 		row.Now = now.shown()
+		row.Harm = harmOf(r, row, recent, s.o.Now())
 		out.Rules = append(out.Rules, row)
 	}
 	return out
@@ -107,12 +110,14 @@ func (s *Service) try(c Client, text string) (controlapi.ProtectTrial, error) {
 	if err != nil {
 		return controlapi.ProtectTrial{}, err
 	}
-	members, silent := control.Gather[rates](s.o.Control, peerTopic, r.String())
+	members, silent := control.Gather[rates](s.o.Control, peerTopic, r.Basic().String(), r.String())
 	var sum rates
 	for _, m := range members {
 		sum.add(m)
 	}
-	return controlapi.ProtectTrial{Rule: r.String(), PerMinute: sum.shown(), Saved: whole(sum.Saved), HeldOff: whole(sum.HeldOff), Silent: silent}, nil
+	covered := s.gatherUses(s.book.Load(), []string{r.Pattern.String()}, silent)
+	return controlapi.ProtectTrial{Rule: r.String(), PerMinute: sum.shown(), Saved: whole(sum.Saved), HeldOff: whole(sum.HeldOff), Silent: silent,
+		TimeoutMS: r.Timeout().Milliseconds(), Others: covered.others(r.Pattern), Unchecked: covered.silent, Rereads: r.Collapse > 0 && sum.rereads()}, nil
 }
 
 func (s *Service) set(c Client, text string) error {
@@ -155,7 +160,7 @@ func (s *Service) change(c Client, p hotkey.Pattern, edit func(old *record, rule
 		var old *record
 		rules := 0
 		for _, r := range records {
-			if r.Rule != "" {
+			if r.Rule != "" && !r.isExtension() {
 				rules++
 			}
 			if r.Rule != "" && r.Keys == p.String() {
@@ -167,7 +172,7 @@ func (s *Service) change(c Client, p hotkey.Pattern, edit func(old *record, rule
 			return nil
 		}
 		r.Keys, r.Stamp, r.Writer, r.User, r.AtMS = p.String(), stamp, s.o.ID.String(), event.Printable(c.UserName()), s.o.Now()
-		return []record{r}
+		return r.split(records)
 	})
 	if err != nil {
 		return err

@@ -59,9 +59,15 @@ func TestAdviceAndWhatItSaved(t *testing.T) {
 		c.crowd(20, "page:1", 50*ms, 12*time.Second)
 		c.crowd(1, "calm:1", 50*ms, 0)
 		r := c.dial()
-		r.do("GET row:1; DEL row:1; SET row:1 old")
-		equal(t, c.report().Prefixes, "[{Keys:page:* PerMinute:{Loads:1195 Duplicates:1135 Unfilled:0 AfterDelete:0 Raced:0 LoadMS:50} Rule: Advice:page:* collapse=500ms early=on} "+
-			"{Keys:row:* PerMinute:{Loads:5 Duplicates:0 Unfilled:0 AfterDelete:5 Raced:5 LoadMS:0} Rule: Advice:row:* holdoff=2s} "+
+		r.do("GET row:1")
+		c.dial().do("DEL row:1")
+		r.do("SET row:1 old")
+		var rows []string
+		for _, p := range c.report().Prefixes {
+			rows = append(rows, fmt.Sprintf("{Keys:%s PerMinute:%+v Rule:%s Advice:%s}", p.Keys, p.PerMinute, p.Rule, p.Advice))
+		}
+		equal(t, rows, "[{Keys:page:* PerMinute:{Loads:1195 Duplicates:1135 Unfilled:0 AfterDelete:0 Raced:0 LoadMS:50} Rule: Advice:page:* collapse=500ms early=on} "+
+			"{Keys:row:* PerMinute:{Loads:5 Duplicates:0 Unfilled:0 AfterDelete:5 Raced:5 LoadMS:0} Rule: Advice:row:* overtaken=2s} "+
 			"{Keys:calm:* PerMinute:{Loads:5 Duplicates:0 Unfilled:0 AfterDelete:0 Raced:0 LoadMS:50} Rule: Advice:}]")
 		for rule, saved := range map[string]string{"page:* collapse=500ms": "1135", "page:* collapse=20ms": "0", "page:2* collapse=1s": "0"} {
 			var trial controlapi.ProtectTrial
@@ -86,7 +92,9 @@ func TestEarlyIsNotAdvisedWhereStoresOnlyAdd(t *testing.T) {
 	simulate(t, "", func(t *testing.T, c cluster) {
 		r := c.dial()
 		for range 3 {
-			r.do("GET a:1; GET a:1; GET a:1; SET a:1 v nx PX 50; GET b:1; GET b:1; SET b:1 NX PX 50")
+			r.do("GET a:1; GET a:1; GET a:1; GET b:1; GET b:1")
+			pass(10 * ms)
+			r.do(times("SET a:1 v nx PX 50", 3) + ";" + times("SET b:1 NX PX 50", 2))
 			pass(100 * ms)
 		}
 		p := c.report().Prefixes
@@ -105,7 +113,7 @@ func TestSampleEstimatesABusyNode(t *testing.T) {
 				fmt.Fprintf(&batch, "GET user:%d:%d; SET user:%[1]d:%[2]d v;", round, i)
 			}
 			if round%10 == 0 {
-				batch.WriteString(strings.Repeat("GET page:home;", 300) + "SET page:home v PX 500")
+				batch.WriteString(strings.Repeat("GET page:home;", 300) + times("SET page:home v PX 500", 300))
 			}
 			r.do(batch.String())
 			pass(100 * ms)

@@ -11,7 +11,7 @@ func TestPrefixOf(t *testing.T) {
 	for key, want := range map[string]string{
 		"page:17": "page:*", "page:home": "page:*", "shop:v2:user:17:cart": "shop:v2:user:*", ":1:views.decorators.cache.a1b2": ":1:views.decorators.*",
 		"user_17": "user_*", "user17": "user*", "{user:17}:cart": "{user:*", "/api/items/3": "/api/items/*", "mail:a@b.org": "mail:*",
-		"frontpage": "frontpage", "17": "17", "": `""`, "a b:1": `"a b:"*`,
+		":1:homepage": ":1:homepage", ":1:product_7": ":1:product_*", "frontpage": "frontpage", "17": "17", "": `""`, "a b:1": `"a b:"*`,
 	} {
 		if got := prefixOf(key).String(); got != want {
 			t.Errorf("%q: %s, want %s", key, got, want)
@@ -24,18 +24,18 @@ func TestTablesAreBounded(t *testing.T) {
 	s := &Service{o: Options{Now: func() int64 { return now }}}
 	r := &Rule{Rule: protection.Rule{}, collapse: 500, holdoff: 500, effects: new(effects)}
 	for i := range maxDeletes + 1 {
-		at := place{keyID(i), uint16(i)}
-		s.deleted(r, at, now)
+		at := place{id: keyID(i), slot: uint16(i)}
+		s.deleted(r, at, moment{at: now}, false)
 		if i <= maxLoads {
-			s.missed(r, at, now)
+			s.missed(new(Read), r, at, now)
 		}
 	}
-	if s.loads.Load() != maxLoads || s.deletes.Load() != maxDeletes || r.overLimit.Load() != 2 || s.held(r, place{maxLoads, 0}, now) != 0 {
+	if s.loads.Load() != maxLoads || s.deletes.Load() != maxDeletes || r.overLimit.Load() != 1 || s.held(new(Read), r, place{id: maxLoads}, false, now).until != 0 {
 		t.Errorf("%d loads, %d deletes, %d over the limit", s.loads.Load(), s.deletes.Load(), r.overLimit.Load())
 	}
 	now += 501
 	s.Tick()
-	if s.loads.Load() > maxLoads/2 || s.deletes.Load() != 0 {
+	if s.loads.Load() > maxLoads/2 || s.deletes.Load() != 0 || s.bulk.filter != nil {
 		t.Errorf("%d loads and %d deletes are left", s.loads.Load(), s.deletes.Load())
 	}
 }

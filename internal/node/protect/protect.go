@@ -20,6 +20,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/stats"
 )
 
@@ -30,6 +31,8 @@ type Options struct {
 	Shared  *lww.Replicator
 	Record  func(event.Event)
 	Now     func() int64 // Unix ms, the clock of deadlines
+	// Scan is that of the engine.
+	Scan func(cursor uint64, count int, fn func(name []byte, it engine.Item)) uint64
 	// Resume executes a read that has waited, wherever its slot is by now. It may block until ctx ends.
 	Resume func(ctx context.Context, r *Read)
 }
@@ -47,14 +50,19 @@ type Service struct {
 	seed    maphash.Seed
 	rules   ruleStore
 	sample  sample
+	census  census
 	waiting waiting
 	edits   sync.Pool // of *Edits
 
-	stripes [stripes]stripe
-	loads   atomic.Int64 // entries of all stripes' tables
-	deletes atomic.Int64
-	taken   atomic.Pointer[[ring.Slots]atomic.Int64] // see Gained; nil until a rule has holdoff
-	leads   atomic.Pointer[leads]                    // nil until a rule has early
+	stripes     [stripes]stripe
+	loads       atomic.Int64 // entries of all stripes' tables
+	deletes     atomic.Int64
+	taken       atomic.Pointer[[ring.Slots]atomic.Int64] // see Gained; nil until a rule has holdoff
+	leads       atomic.Pointer[leads]                    // nil until a rule has early
+	marks       atomic.Pointer[marks]                    // nil until a rule has collapse or early
+	order       atomic.Uint64                            // of the last moment
+	pooledUntil atomic.Int64                             // see keepPooled
+	bulk        bulkDeletes
 }
 
 // stripe has the keys of some slots.
@@ -73,6 +81,8 @@ type keyID uint64
 type place struct {
 	id   keyID
 	slot uint16
+	db   dbkey.DB
+	key  []byte // borrowed from the command
 }
 
 // New returns the service of a node that lives until ctx ends.
@@ -82,11 +92,12 @@ func New(ctx context.Context, o Options) *Service {
 	s.edits.New = func() any { return &Edits{s: s} }
 	s.openRules()
 	o.Control.Extend(peerTopic, s.answerPeer)
+	o.Control.Extend(usesTopic, s.answerUses)
 	return s
 }
 
 func (s *Service) place(db dbkey.DB, slot uint16, key []byte) place {
-	return place{keyID(maphash.Bytes(s.seed, key) + uint64(db)*0x9e3779b97f4a7c15), slot}
+	return place{keyID(maphash.Bytes(s.seed, key) + uint64(db)*0x9e3779b97f4a7c15), slot, db, key}
 }
 
 func (s *Service) lock(slot uint16) *stripe {
@@ -109,6 +120,11 @@ func (s *Service) Concerns(slot uint16, id command.ID) bool {
 // Tick forgets what is over. The node calls it every second.
 func (s *Service) Tick() {
 	s.tickSample()
+	s.tickCensus()
+	s.tickEffects()
+	if s.bulk.until.Load() != 0 {
+		s.bulk.forget(s.o.Now())
+	}
 	if s.loads.Load() == 0 && s.deletes.Load() == 0 {
 		return
 	}

@@ -25,20 +25,20 @@ type Read struct {
 	W        *resp.Writer
 	Reading  protection.Reading   // never Exempt
 	Patience *protection.Patience // of its connection; nil at first, and for a proxy
+	Caller   Caller
+	Seen     *protection.Seen // of its connection; nil for a proxy, without early, and once it has waited
 
 	waiter *waiter
 }
 
 // keys returns the arguments that are keys.
-func (q *Read) keys() [][]byte {
-	switch protection.Uses[q.Cmd.ID] {
-	case protection.ReadValues:
-		return q.Args[1:]
-	case protection.Meta:
-		return q.Args[2:3]
-	}
-	return q.Args[1:2]
-}
+func (q *Read) keys() [][]byte { return protection.KeysOfRead(q.Cmd.ID, q.Args) }
+
+// waited reports whether the read has been told to wait before.
+func (q *Read) waited() bool { return q.Reading == protection.Again || q.Reading == protection.Late }
+
+// polls reports whether the read is a proxy's first attempt.
+func (q *Read) polls() bool { return q.Reading == protection.Polls || q.Reading == protection.Rereads }
 
 // Hold reports whether a read waits, because another client is loading one of its keys. Its reply is
 // then parked or, for a proxy, says so. A read that waits is given none of its keys to load, so two
@@ -52,11 +52,15 @@ func (s *Service) Hold(q *Read, tx *engine.Txn, patience func() *protection.Pati
 		if r == nil || r.collapse == 0 {
 			continue
 		}
-		if _, found := tx.Glance(key); found {
+		_, found := tx.Glance(key)
+		if found && !q.waited() {
 			continue
 		}
 		at, now := s.place(q.DB, ring.Slot(key), key), s.o.Now()
-		until := s.held(r, at, now)
+		h := s.held(q, r, at, found, now)
+		until := h.until
+		overdue := max(until-h.longest+r.collapse/2, now)
+		told := protection.Wait{Left: millis(until - now), Rule: r.id, HadValue: h.hadValue, Overdue: millis(overdue - now)}
 		switch {
 		case until == 0:
 			continue
@@ -64,26 +68,30 @@ func (s *Service) Hold(q *Read, tx *engine.Txn, patience func() *protection.Pati
 			if now >= q.waiter.until {
 				return false
 			}
-			s.enqueue(q.waiter, r, at, now, until)
+			s.enqueue(q.waiter, at, now, until)
 			return true
 		case q.Reading != protection.Waits:
-			if q.Reading == protection.Polls {
+			if q.polls() {
 				r.waited.Add(1)
 			}
-			q.W.Buf = protection.Wait{Left: time.Duration(until-now) * time.Millisecond, Rule: r.id}.Append(q.W.Buf)
+			q.W.Buf = told.Append(q.W.Buf)
 			return true
 		}
+		if h.ownMiss != 0 {
+			makeWay(q.Session, h.ownMiss, now)
+		}
 		q.Patience = patience()
-		if !q.Patience.Waits(r.id, millis(now)) {
+		if !q.Patience.Waits(told, millis(now)) {
 			continue
 		}
-		w := s.park(q, now+r.collapse)
+		w := s.park(q, told, now+h.longest)
 		if w == nil {
 			r.overLimit.Add(1)
 			return false
 		}
+		w.overdue = overdue
 		r.waited.Add(1)
-		s.enqueue(w, r, at, now, until)
+		s.enqueue(w, at, now, until)
 		return true
 	}
 	return false
@@ -111,8 +119,8 @@ func (s *Service) Answered(q *Read, tx *engine.Txn, mark int) {
 		w.Buf = w.Buf[:mark]
 		q.writeMiss(use)
 	}
-	if out.rule != nil && (q.Reading == protection.Again || q.Reading == protection.Late) {
-		q.countWait(out)
+	if out.rule != nil && q.waited() {
+		q.countWait(out, s.o.Now())
 	}
 }
 
@@ -152,8 +160,8 @@ func valueSize(reply []byte) (size int, null bool) {
 	return end + 2 + size + 2, false
 }
 
-// answered handles one key of a read, and reports whether it misses early.
-func (s *Service) answered(q *Read, tx *engine.Txn, key []byte, null bool, out *outcome) (early bool) {
+// answered handles one key of a read, and reports whether it misses although it has a value.
+func (s *Service) answered(q *Read, tx *engine.Txn, key []byte, null bool, out *outcome) (withheld bool) {
 	r := s.ForReads(key)
 	if r == nil && !null {
 		return false
@@ -162,7 +170,7 @@ func (s *Service) answered(q *Read, tx *engine.Txn, key []byte, null bool, out *
 	if r == nil {
 		if weight, counts := s.Picks(slot); counts {
 			if _, found := tx.Glance(key); !found {
-				s.SampleMiss(q.DB, slot, key, weight)
+				s.SampleMiss(q.Caller, q.DB, slot, key, weight)
 			}
 		}
 		return false
@@ -170,21 +178,36 @@ func (s *Service) answered(q *Read, tx *engine.Txn, key []byte, null bool, out *
 	if r.collapse > 0 && out.rule == nil {
 		out.rule = r
 	}
-	if !null && !r.Early {
+	if !null && !r.Early && r.slow == 0 && !q.waited() {
 		return false
 	}
+
 	g, found := tx.Glance(key)
-	if found {
-		return !null && q.Reading != protection.Again && q.Reading != protection.Late && !q.renews() && s.Early(r, q.DB, slot, key, g.Head, g.Deadline)
+	if found && !q.waited() {
+		return !null && !q.renews() && s.Early(q, r, slot, key, g.Head, g.Deadline)
 	}
-	if null {
-		s.missed(r, s.place(q.DB, slot, key), s.o.Now())
-		s.offerMiss(q.DB, slot, key)
+	at := s.place(q.DB, slot, key)
+	if (found && !s.doubted(q, at)) || (!found && !null) {
+		return false
 	}
-	if null && r.collapse > 0 {
-		out.rule, out.missing = r, key
+
+	s.missed(q, r, at, s.o.Now())
+	s.sentToLoad(q, at)
+	if r.collapse > 0 {
+		out.rule = r
+		out.missing = key
 	}
-	return false
+	return found
+}
+
+// sentToLoad tells the sample and the connection's memory of a miss under a rule.
+func (s *Service) sentToLoad(q *Read, at place) {
+	if q.Seen != nil {
+		q.Seen.Missed(uint64(at.id))
+	}
+	if weight, counts := s.Picks(at.slot); counts {
+		s.SampleMiss(q.Caller, at.db, at.slot, at.key, weight)
+	}
 }
 
 // renews reports whether a read sets the TTL of its key, which then needs no early refill.
@@ -221,7 +244,7 @@ func (q *Read) writeMiss(use protection.Use) {
 }
 
 // countWait counts how a wait has ended.
-func (q *Read) countWait(out outcome) {
+func (q *Read) countWait(out outcome, now int64) {
 	if out.missing == nil {
 		out.rule.saved.Add(1)
 	} else {
@@ -231,7 +254,14 @@ func (q *Read) countWait(out outcome) {
 	case q.waiter == nil:
 	case out.missing == nil:
 		q.Patience.Served(out.rule.id)
-	case q.Reading == protection.Late && !q.waiter.hurried.Load():
-		q.Patience.GaveUp(out.rule.id, bytes.Clone(out.missing)) // or the keys of every read would escape
+	case !q.waiter.hurried.Load():
+		key := bytes.Clone(out.missing) // or the keys of every read would escape
+		spent := q.Reading == protection.Late
+		if spent {
+			q.Patience.GaveUp(out.rule.id, key)
+		}
+		if q.waiter.session.Multiplexes() {
+			q.Patience.Stalled(q.waiter.told, key, spent, millis(now))
+		}
 	}
 }

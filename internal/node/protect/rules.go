@@ -62,6 +62,8 @@ type Rule struct {
 	id                uint32 // of its pattern
 	since             int64  // when this node began to follow it
 	collapse, holdoff int64  // in ms
+	slow, overtaken   int64
+	recent            *recentEffects
 	*effects
 }
 
@@ -69,7 +71,10 @@ type Rule struct {
 type effects struct {
 	misses, waited, saved, inVain, early, heldOff, jittered, overLimit atomic.Int64
 
-	loadTime atomic.Int64 // from miss to store, a moving average in sixteenths of a ms; 0: unknown
+	loadTime  atomic.Int64 // from miss to store, a moving average in sixteenths of a ms; 0: unknown
+	slowLoads atomic.Int64 // the last so many have outlasted collapse
+	slowAt    atomic.Int64 // when the last of those ended
+	stalls    atomic.Int64 // loads for which somebody has waited in vain
 }
 
 func (e *effects) counts() controlapi.RuleEffects {
@@ -121,11 +126,14 @@ func (b *book) all() []*Rule {
 
 // ForReads returns the rule for a key if that says anything about reads, or else nil.
 func (s *Service) ForReads(key []byte) *Rule {
-	if r := s.book.Load().match(key); r != nil && (r.Early || r.collapse > 0) {
+	if r := s.book.Load().match(key); r != nil && (r.Early || r.collapse > 0 || r.overtaken > 0) {
 		return r
 	}
 	return nil
 }
+
+// HasEarly reports whether any rule has had the option early.
+func (s *Service) HasEarly() bool { return s.leads.Load() != nil }
 
 // Applies reports whether there is a rule for a key.
 func (s *Service) Applies(key string) bool {
@@ -163,8 +171,9 @@ func (s *Service) applyRules() {
 	defer t.mu.Unlock()
 	var parsed []protection.Rule
 	next := map[hotkey.Pattern]*Rule{}
-	for _, rec := range t.shared.Records() {
-		if p, err := protection.ParseRule(rec.Rule); err == nil && next[p.Pattern] == nil {
+	records := t.shared.Records()
+	for _, rec := range records {
+		if p, ok := rec.rule(records); ok && next[p.Pattern] == nil {
 			parsed, next[p.Pattern] = append(parsed, p), s.enact(p, rec, t.inForce[p.Pattern])
 		}
 	}
@@ -196,15 +205,21 @@ func (s *Service) applyRules() {
 // enact prepares a rule that takes the place of old, which may be nil.
 func (s *Service) enact(p protection.Rule, rec record, old *Rule) *Rule {
 	r := &Rule{Rule: p, record: rec, id: crc32.ChecksumIEEE([]byte(rec.Keys)), since: s.o.Now(),
-		collapse: p.Collapse.Milliseconds(), holdoff: p.Holdoff.Milliseconds(), effects: new(effects)}
+		collapse: p.Collapse.Milliseconds(), holdoff: p.Holdoff.Milliseconds(), effects: new(effects),
+		slow: p.Slow.Milliseconds(), overtaken: p.Overtaken.Milliseconds()}
 	if old != nil {
 		r.effects = old.effects
 	}
+	r.recent = newRecentEffects(r.tally(r.since))
 	if old != nil && old.Rule == p {
+		r.recent = old.recent
 		r.since = old.since
 	}
 	if p.Early && s.leads.Load() == nil {
 		s.leads.Store(new(leads))
+	}
+	if (p.Early || p.Collapse > 0) && s.marks.Load() == nil {
+		s.marks.Store(new(marks))
 	}
 	if p.Holdoff > 0 && s.taken.Load() == nil {
 		s.taken.Store(new([ring.Slots]atomic.Int64))

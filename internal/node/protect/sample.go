@@ -1,6 +1,7 @@
 package protect
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"sync"
@@ -57,9 +58,9 @@ type episode struct {
 	stored        int64 // 0: it was not within longestLoad
 	misses, first int64 // all misses, and those that were no duplicates
 	deletes       int64
-	raced         int64 // loads that a delete has overtaken
-	added         bool  // its store would not have overwritten a value
+	added         bool // its store would not have overwritten a value
 	timing
+	conduct
 }
 
 func (t *sample) follows(slot uint16) bool {
@@ -83,51 +84,71 @@ func (s *Service) Picks(slot uint16) (weight uint32, counts bool) {
 	return weight, weight != passed
 }
 
-// offerMiss is Picks and SampleMiss in one.
-func (s *Service) offerMiss(db dbkey.DB, slot uint16, key []byte) {
-	if weight, counts := s.Picks(slot); counts {
-		s.SampleMiss(db, slot, key, weight)
-	}
-}
-
 // SampleMiss tells the sample that a client will load a key.
-func (s *Service) SampleMiss(db dbkey.DB, slot uint16, key []byte, weight uint32) {
+func (s *Service) SampleMiss(by Caller, db dbkey.DB, slot uint16, key []byte, weight uint32) {
 	s.sample.mu.Lock()
 	defer s.sample.mu.Unlock()
 	e, counts := s.follow(db, slot, key, weight)
 	switch {
 	case e == nil:
+		return
 	case e.missed == 0:
 		e.missed, e.misses, e.first = s.o.Now(), counts, counts
+		e.weight = counts
 		e.noteMiss(e.missed)
 	default: // so the misses that the first one stood for were mostly duplicates
 		e.misses, e.first = e.misses+1, 1
 		e.noteMiss(s.o.Now())
 	}
+	e.noteReader(by)
 }
 
-func (s *Service) sampleWrite(d *edit, key []byte, deletes bool) {
-	db, slot, weight := d.db, d.slot, d.weight
+func (s *Service) sampleDelete(d *edit, key []byte, m moment) {
 	s.sample.mu.Lock()
 	defer s.sample.mu.Unlock()
-	if deletes {
-		if e, counts := s.follow(db, slot, key, weight); e != nil {
-			e.deleted, e.deletes, e.raced = s.o.Now(), counts, e.first
-		}
+
+	if e := s.sample.open[s.place(d.db, d.slot, key).id]; e != nil && e.stored != 0 && e.lingers(m.at) {
+		e.noteDelete(m)
 		return
 	}
-	id := s.place(db, slot, key).id
+	if e, counts := s.follow(d.db, d.slot, key, d.weight); e != nil {
+		e.deleted = m.at
+		e.deletes = counts
+		e.noteDelete(m)
+	}
+}
+
+func (s *Service) sampleStore(d *edit, key []byte, f *fill) {
+	s.sample.mu.Lock()
+	defer s.sample.mu.Unlock()
+
+	id := s.place(d.db, d.slot, key).id
 	e := s.sample.open[id]
-	if e == nil {
+	if e == nil || !f.stores(e.storer) {
 		return
 	}
-	if e.stored == 0 {
-		e.stored, e.added = s.o.Now(), d.adds
+
+	if e.stored == 0 || e.lingers(f.at) {
+		e.noteStore(f)
+		if e.stores == 1 && e.reads > 0 {
+			s.census.note(key, e.usage(), f.at)
+		}
 	}
-	e.unanswered--
-	if !e.doubtful() {
+	if !e.lingers(f.at) {
 		s.endEpisode(id, e)
 	}
+}
+
+// awaitsStore reports whether the sample knows of a miss that a store of the key would answer.
+func (s *Service) awaitsStore(at place) bool {
+	if !s.sample.follows(at.slot) {
+		return false
+	}
+
+	s.sample.mu.Lock()
+	defer s.sample.mu.Unlock()
+	e := s.sample.open[at.id]
+	return e != nil && e.unanswered > 0
 }
 
 // follow returns the episode of a key, or nil, and for how many a miss or a delete counts. The sample
@@ -203,7 +224,7 @@ func (s *Service) tickSample() {
 	}
 	now := s.o.Now()
 	for id, e := range t.open {
-		if now-e.began > longestLoad {
+		if (e.stored != 0 && !e.lingers(now)) || now-cmp.Or(e.stored, e.began) > longestLoad {
 			s.endEpisode(id, e)
 		}
 	}

@@ -2,7 +2,6 @@ package protect_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 )
 
@@ -11,8 +10,8 @@ func TestLoadTimeWasThriceTheQuerysAfterAMissThatNobodyLoaded(t *testing.T) {
 		r := c.dial()
 		r.want("SET page:1 v PX 1000", "OK")
 		pass(800 * ms)
-		r.want(strings.Repeat("GET page:1;", 4), "v; v; v; nil") // this reader loads nothing
-		r.want("GET look:1; GET slow:1", "nil; nil")             // nor does the first of these
+		equal(t, c.apart(4, "GET page:1;"), "v; v; v; nil") // this reader loads nothing
+		r.want("GET look:1; GET slow:1", "nil; nil")        // nor does the first of these
 		pass(201 * ms)
 		r.want("GET page:1; GET look:1; GET look:1; GET slow:1", times("nil", 4))
 		pass(100 * ms)
@@ -36,7 +35,7 @@ func TestEarlyDoubledTheQueriesOfDjangosCachePage(t *testing.T) {
 		r := c.dial()
 		r.want("SET"+header+" h PX 1000; SET"+page+" p PX 1000", "OK; OK")
 		pass(900 * ms)
-		r.want(strings.Repeat("GET"+header+"; GET"+page+";", 6), times("h; p", 3)+"; h; nil; "+times("h; p", 2))
+		equal(t, c.apart(6, "GET"+header+"; GET"+page+";"), times("h; p", 3)+"; h; nil; "+times("h; p", 2))
 	})
 }
 
@@ -48,7 +47,7 @@ func TestEarlyDoubledTheQueriesOfLoadersThatOnlyAdd(t *testing.T) {
 			pass(50 * ms)
 			r.want("SET page:1 v PX 1000"+round[0], "OK")
 			pass(950 * ms)
-			r.want(strings.Repeat("GET page:1;", 4), "v; v; v; "+round[1])
+			equal(t, c.apart(4, "GET page:1;"), "v; v; v; "+round[1])
 			pass(100 * ms)
 		}
 	})

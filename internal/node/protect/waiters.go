@@ -2,6 +2,7 @@ package protect
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -34,7 +35,10 @@ type waiter struct {
 	limit   int // of its reply
 	size    int
 	tracked bool
-	until   int64 // it has waited for as long as its rule allows
+	until   int64  // it has waited for as long as its rule allows
+	came    uint64 // its order among the moments
+	told    protection.Wait
+	overdue int64 // see makeWay; it belongs to the session, and is 0 once it is used
 
 	ticket  atomic.Pointer[ticket]
 	hurried atomic.Bool
@@ -80,7 +84,7 @@ func (t *waiting) count() int {
 }
 
 // park defers the reply to a read, and returns its waiter. It returns nil if there are too many.
-func (s *Service) park(q *Read, until int64) *waiter {
+func (s *Service) park(q *Read, told protection.Wait, until int64) *waiter {
 	size := 0
 	for _, arg := range q.Args {
 		size += len(arg) + argCost
@@ -89,7 +93,9 @@ func (s *Service) park(q *Read, until int64) *waiter {
 		return nil
 	}
 	w := &waiter{s: s, session: q.Session, proto: q.W.Proto, limit: q.W.Limit, size: size, tracked: q.Session.Tracks(), until: until}
-	w.read = Read{Cmd: q.Cmd, DB: q.DB, Patience: q.Patience, waiter: w}
+	w.came = s.order.Add(1)
+	w.told = told
+	w.read = Read{Caller: q.Caller, Cmd: q.Cmd, DB: q.DB, Patience: q.Patience, waiter: w}
 	for _, arg := range q.Args {
 		w.read.Args = append(w.read.Args, bytes.Clone(arg))
 	}
@@ -99,7 +105,7 @@ func (s *Service) park(q *Read, until int64) *waiter {
 }
 
 // enqueue lets a waiter wait for a key, until the given time at most.
-func (s *Service) enqueue(w *waiter, r *Rule, at place, now, until int64) {
+func (s *Service) enqueue(w *waiter, at place, now, until int64) {
 	t := &ticket{w: w}
 	t.timer = time.AfterFunc(time.Duration(min(until, w.until)-now)*time.Millisecond, func() {
 		if !t.taken.Swap(true) {
@@ -122,9 +128,39 @@ func (s *Service) enqueue(w *waiter, r *Rule, at place, now, until int64) {
 		st.awaited = map[*load]struct{}{}
 	}
 	st.awaited[l] = struct{}{}
-	if l.second == nil && l.misses < 2 {
-		l.second = time.AfterFunc(time.Duration(l.began+r.secondAfter()-now)*time.Millisecond, func() { s.letOneGo(l) })
+	if l.second == nil {
+		s.schedule(l, now)
 	}
+}
+
+// makeWay is for a loader whose miss stands behind earlier waits of its connection. It cannot begin
+// before those end, so if they lasted for as long as they may, its own waiters would all give up and
+// load, and so would those of each key behind. So they end when they are overdue.
+func makeWay(session *server.Session, miss uint64, now int64) {
+	session.EachParked(func(owner server.Hurrier) {
+		w, ok := owner.(*waiter)
+		if !ok || w.came > miss || w.overdue == 0 {
+			return
+		}
+		if t := w.ticket.Load(); t != nil && t.timer.Stop() {
+			t.timer.Reset(millis(max(w.overdue-now, 1)))
+			w.overdue = 0
+		}
+	})
+}
+
+// schedule sets the time at which letOneGo looks at a load with waiters. The stripe is locked.
+func (s *Service) schedule(l *load, now int64) {
+	if l.second != nil {
+		l.second.Stop()
+		l.second = nil
+	}
+
+	if len(l.tickets) == 0 || (l.settles == 0 && l.nextMiss() >= l.end()) {
+		return
+	}
+	due := cmp.Or(l.settles, l.nextMiss())
+	l.second = time.AfterFunc(millis(max(due-now, 1)), func() { s.letOneGo(l) })
 }
 
 func (t *ticket) take() bool {
@@ -133,13 +169,25 @@ func (t *ticket) take() bool {
 }
 
 // letOneGo resumes the oldest waiter of a load that is overdue. On a shared connection, the replies to
-// the others could not be sent yet.
+// the others could not be sent yet. It resumes all if the rest of a fill has not come.
 func (s *Service) letOneGo(l *load) {
 	st := s.lock(l.slot)
 	defer st.mu.Unlock()
 	l.second = nil
-	for i := 0; i < len(l.tickets) && l.misses < 2; i++ {
-		if t := l.tickets[i]; t.take() {
+
+	now := s.o.Now()
+	switch {
+	case l.settles != 0 && now >= l.settles:
+		l.settles = 0
+		s.wake(st, l)
+		return
+	case l.settles != 0, l.holds(now):
+		s.schedule(l, now)
+		return
+	}
+
+	for _, t := range l.tickets {
+		if t.take() {
 			go s.resume([]*waiter{t.w}, protection.Again) // ends within resumeWait; Close waits for its waiter
 			return
 		}

@@ -134,6 +134,7 @@ func TestLeasesOfTheSDKKeepTheirTTL(t *testing.T) {
 		c.Do("a", "DEL", "row:1")
 		c.Do("a", "SET", "row:1", lease, "PX", "3000")
 		pass(2900 * ms)
-		c.dial().want(strings.Repeat("GET row:1;", 9)+"PTTL row:1", times(lease, 9)+"; 100")
+		equal(t, c.apart(9, "GET row:1"), times(lease, 9))
+		c.dial().want("PTTL row:1", "100")
 	})
 }

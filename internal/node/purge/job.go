@@ -135,6 +135,10 @@ func (s *Service) makeRoom() bool {
 // pass purges the served slots that are not in done.
 func (s *Service) pass(ctx context.Context, o order, j *job, done handoff.Set, user string) {
 	w := &walk{ctx: ctx, s: s, job: j, dryRun: o.dryRun}
+	if !o.dryRun {
+		ended := s.o.Purging(o.Prefix)
+		defer ended()
+	}
 	if w.awaitTurn() {
 		w.purger = s.o.Engine.NewPurger(engine.PurgeOptions{Prefix: o.Prefix, DryRun: o.dryRun, Pause: w.pause})
 		w.rested = time.Now()

@@ -51,6 +51,8 @@ type Options struct {
 	Features func() *feature.Cluster
 	// CopiesCaughtUp waits until no replica has what was removed before the call.
 	CopiesCaughtUp func(ctx context.Context) bool
+	// Purging is called before a pass removes keys, and what it returns afterwards.
+	Purging func(engine.Prefix) (ended func())
 	// NearCaches reports whether clients may keep values of this node in their own memory.
 	NearCaches func() bool
 	Record     func(event.Event)

@@ -34,7 +34,8 @@ func lone(t *testing.T, change func(*Options)) (*Service, *engine.Engine) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := Options{ID: self.ID, Engine: e, View: func() *topology.View { return view }, Features: func() *feature.Cluster { return nil },
+	o := Options{Purging: func(engine.Prefix) func() { return func() {} },
+		ID: self.ID, Engine: e, View: func() *topology.View { return view }, Features: func() *feature.Cluster { return nil },
 		CopiesCaughtUp: func(context.Context) bool { return true }, NearCaches: func() bool { return false }, Record: func(event.Event) {}}
 	change(&o)
 	s := New(t.Context(), o)

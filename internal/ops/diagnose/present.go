@@ -31,19 +31,21 @@ func OfStatus(status *controlapi.Status, connection string) []Finding {
 }
 
 // OfProtection returns a finding for the prefix that most needs a rule, or none. It is a warning
-// for a stampede, during which the hit ratio may be as usual.
+// for a stampede, during which the hit ratio may be as usual. Those of OfProtectionTrouble follow.
 func OfProtection(p *controlapi.Protection, connection string) []Finding {
 	var f *Finding
 	if i := slices.IndexFunc(p.Prefixes, lacksCollapse); i >= 0 {
 		f = duplicateLoads(p.Prefixes[i], connection)
+	} else if i := slices.IndexFunc(p.Prefixes, stampedesWithoutAdvice); i >= 0 {
+		f = withheldAdvice(p.Prefixes[i])
 	} else if i := slices.IndexFunc(p.Prefixes, func(p controlapi.LoadedPrefix) bool { return p.Advice != "" }); i >= 0 {
 		f = finding(Info, 0, say("A delete overtakes {1} loads of {0} a minute: `ringcache protect` names the rule for it",
 			"{0} 每分钟有 {1} 次回源期间发生了删除：`ringcache protect` 会给出对应的规则", p.Prefixes[i].Keys, number(p.Prefixes[i].PerMinute.Raced)))
 	} else {
-		return nil
+		return OfProtectionTrouble(p, connection)
 	}
 	f.Rule = "protect"
-	return []Finding{*f}
+	return append([]Finding{*f}, OfProtectionTrouble(p, connection)...)
 }
 
 // lacksCollapse follows the node's advice, so that only the node says what share of duplicates is too much.
@@ -52,7 +54,7 @@ func lacksCollapse(p controlapi.LoadedPrefix) bool {
 		r, err := protection.ParseRule(rule)
 		return err == nil && r.Collapse > 0
 	}
-	return collapses(p.Advice) && !collapses(p.Rule)
+	return (collapses(p.Advice) && !collapses(p.Rule)) || outlastsCollapse(p)
 }
 
 func duplicateLoads(p controlapi.LoadedPrefix, connection string) *Finding {

@@ -25,7 +25,48 @@ type LoadedPrefix struct {
 	PerMinute Loads  `json:"per_minute"`
 	Rule      string `json:"rule"`   // that fits it now, or ""
 	Advice    string `json:"advice"` // the rule to set, or ""
+
+	TimeoutMS int64       `json:"timeout_ms"` // the least that clients need under the advice; 0: any
+	Withheld  string      `json:"withheld"`   // why a rule that the loads call for is not advised, or ""
+	Others    []OtherKeys `json:"others"`     // for WithheldOthers
+	Flood     Flood       `json:"flood"`
 }
+
+// Why advice is withheld.
+const (
+	WithheldOthers    = "others"    // it would cover keys that are not loaded after a miss
+	WithheldTooWide   = "too_wide"  // it might cover all keys of an application
+	WithheldRereads   = "rereads"   // loaders read their key twice, and would wait for themselves
+	WithheldUnchecked = "unchecked" // a member has not said what it would cover
+)
+
+// OtherKeys are keys of one shape that were not seen to be loaded after a miss, or have another use too.
+type OtherKeys struct {
+	Keys string `json:"keys"` // with <id>, <token> or <any> for what differs
+	Use  string `json:"use"`
+}
+
+// What other keys seem to be used for.
+const (
+	UseCounter   = "counter"
+	UseLock      = "lock"
+	UseLogin     = "login"
+	UseRewritten = "rewritten" // more often than loaded, as sessions are
+	UseStored    = "stored"    // without a miss
+)
+
+// Flood is the misses per minute, lately, that no store has followed. It is zero unless they are many.
+type Flood struct {
+	Reads    int64 `json:"reads"`
+	Repeated int64 `json:"repeated"` // those of them whose key had just been missed
+	Loaded   bool  `json:"loaded"`   // such keys are otherwise loaded, so each miss is probably a query
+}
+
+// What has risen under a rule.
+const (
+	HarmLoads = "loads"
+	HarmWaits = "waits"
+)
 
 // ProtectRule is a rule, and what it has done.
 type ProtectRule struct {
@@ -36,6 +77,7 @@ type ProtectRule struct {
 	Before Loads       `json:"before"` // when the first rule for these keys was set
 	Now    Loads       `json:"now"`
 	Counts RuleEffects `json:"counts"`
+	Harm   string      `json:"harm"` // in the last minutes, or ""
 }
 
 // RuleEffects are exact counts, since the rule was first set or the nodes were started.
@@ -57,4 +99,9 @@ type ProtectTrial struct {
 	Saved     int64    `json:"saved"`      // loads per minute that it would have saved
 	HeldOff   int64    `json:"held_off"`   // stores per minute whose life it would have cut
 	Silent    []string `json:"silent"`
+
+	TimeoutMS int64       `json:"timeout_ms"` // the least that clients need; 0: any
+	Others    []OtherKeys `json:"others"`     // that it would cover too
+	Unchecked []string    `json:"unchecked"`  // addresses of members whose keys are not among those
+	Rereads   bool        `json:"rereads"`    // loaders would wait for themselves
 }

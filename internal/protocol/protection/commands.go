@@ -94,3 +94,19 @@ func LooksMissing(use Use, reply []byte) bool {
 	}
 	return reply[0] == '_' || reply[1] == '-' || reply[0] != '$' && reply[1] == '0'
 }
+
+// KeysOfRead returns the arguments of a read that are keys.
+func KeysOfRead(id command.ID, args [][]byte) [][]byte {
+	switch Uses[id] {
+	case ReadValues:
+		return args[1:]
+	case Meta:
+		return args[2:3]
+	}
+	return args[1:2]
+}
+
+// ReadsHash reports whether a command is a read of a hash, whose loader may well begin with a delete.
+func ReadsHash(id command.ID) bool {
+	return id == command.HGet || Uses[id] == ReadFields || Uses[id] == ReadList || Uses[id] == ReadMap
+}

@@ -27,13 +27,17 @@ type Patience struct {
 	inVain  bool
 	strikes int
 	until   time.Duration
+	stalls  []stall // the oldest first
 }
 
-// Waits reports whether the connection's readers wait under a rule.
-func (p *Patience) Waits(rule uint32, now time.Duration) bool {
+// Waits reports whether the connection's readers take such a wait.
+func (p *Patience) Waits(w Wait, now time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return rule != p.rule || p.strikes < maxStrikes || now >= p.until
+	if p.stallsTooOften(w, now) {
+		return false
+	}
+	return w.Rule != p.rule || p.strikes < maxStrikes || now >= p.until
 }
 
 // Served notes a wait that has ended with the value.
@@ -59,6 +63,7 @@ func (p *Patience) GaveUp(rule uint32, key []byte) {
 func (p *Patience) Stored(key []byte, now time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.forgetStall(key)
 	if p.inVain && p.key == crc32.ChecksumIEEE(key) {
 		p.inVain, p.strikes, p.until = false, p.strikes+1, now+pause
 	}

@@ -1,7 +1,7 @@
 // Package protection owns what nodes, proxies and tools must agree on to protect the database for
 // ordinary clients: the rules, the commands that they are about, and how a proxy's reads wait.
 //
-// It never reads a clock or touches an entry. Everything but a Patience is an immutable value.
+// It never reads a clock or touches an entry. Everything but Patience and Seen is an immutable value.
 package protection
 
 import (
@@ -18,10 +18,11 @@ import (
 
 // The limits of rules.
 const (
-	MaxRules    = 128
-	MaxCollapse = 30 * time.Second
-	MaxHoldoff  = time.Hour
-	MaxJitter   = 90 // per cent
+	MaxRules     = 128
+	MaxCollapse  = 30 * time.Second
+	MaxHoldoff   = time.Hour
+	MaxOvertaken = time.Minute
+	MaxJitter    = 90 // per cent
 )
 
 // Rule says what the owner of some keys does for their database. One without options exempts its
@@ -32,9 +33,26 @@ type Rule struct {
 	Early    bool          // one reader refills a much-read key before it expires
 	Holdoff  time.Duration // for how long after a delete stored values are distrusted
 	Jitter   float64       // by how many per cent TTLs are shortened at most
+
+	Slow      time.Duration // how long readers wait instead of Collapse, for a row that is known to exist
+	Overtaken time.Duration // like Holdoff, but only for a store whose miss came before the delete
 }
 
-const options = "collapse=500ms, early=on, holdoff=2s and jitter=10%, or off"
+// Basic returns the rule with only those options that every release with rules knows.
+func (r Rule) Basic() Rule {
+	r.Slow = 0
+	r.Overtaken = 0
+	return r
+}
+
+// Timeout returns the least timeout that clients need under the rule, or 0 if no read waits. It leaves
+// room for the reply's way, and for a slot that is moving.
+func (r Rule) Timeout() time.Duration {
+	wait := max(r.Collapse, r.Slow)
+	return wait + min(wait, time.Second)
+}
+
+const options = "collapse=500ms, slow=5s, early=on, overtaken=2s, holdoff=2s and jitter=10%, or off"
 
 // ParseRule reads a pattern and its options.
 func ParseRule(text string) (r Rule, err error) {
@@ -63,6 +81,9 @@ func ParseRule(text string) (r Rule, err error) {
 			return r, fmt.Errorf("%.64q: %w", word, err)
 		}
 	}
+	if r.Slow > 0 && (r.Collapse == 0 || r.Slow <= r.Collapse) {
+		return r, errors.New("slow needs a shorter collapse beside it, as in collapse=500ms slow=5s")
+	}
 	return r, nil
 }
 
@@ -83,6 +104,10 @@ func (r *Rule) set(name, value string) (err error) {
 	switch name {
 	case "collapse":
 		r.Collapse, err = parseTime(value, MaxCollapse)
+	case "slow":
+		r.Slow, err = parseTime(value, MaxCollapse)
+	case "overtaken":
+		r.Overtaken, err = parseTime(value, MaxOvertaken)
 	case "holdoff":
 		r.Holdoff, err = parseTime(value, MaxHoldoff)
 	case "early":
@@ -140,8 +165,14 @@ func (r Rule) String() string {
 	if r.Collapse > 0 {
 		words = append(words, "collapse="+spell(r.Collapse))
 	}
+	if r.Slow > 0 {
+		words = append(words, "slow="+spell(r.Slow))
+	}
 	if r.Early {
 		words = append(words, "early=on")
+	}
+	if r.Overtaken > 0 {
+		words = append(words, "overtaken="+spell(r.Overtaken))
 	}
 	if r.Holdoff > 0 {
 		words = append(words, "holdoff="+spell(r.Holdoff))

@@ -27,6 +27,9 @@ var rules = map[string]string{
 	"k jitter=10":                            "with the sign %",
 	"k jitter=NaN%":                          "up to 90%",
 	"k jitter=100%":                          "up to 90%",
+	"k overtaken=2s slow=5s collapse=1s":     "k collapse=1s slow=5s overtaken=2s",
+	"k slow=5s":                              "needs a shorter collapse",
+	"k overtaken=2m":                         "to 1m",
 	"k early":                                "early=on or early=off",
 	"k early=on early=on":                    "given twice",
 	"k off early=on":                         "no such option",
@@ -48,7 +51,11 @@ func TestEveryRuleIsReadAsWritten(t *testing.T) {
 			key[i] = "a:* \"\\\n\xff;=%"[random.IntN(11)]
 		}
 		r := Rule{hotkey.Pattern{Key: string(key), Prefix: random.IntN(2) == 0}, time.Duration(random.IntN(3)*random.IntN(15_000)) * time.Millisecond,
-			random.IntN(2) == 0, time.Duration(random.IntN(3)*random.IntN(1800)) * time.Second, float64(random.IntN(2)) * random.Float64() * MaxJitter}
+			random.IntN(2) == 0, time.Duration(random.IntN(3)*random.IntN(1800)) * time.Second, float64(random.IntN(2)) * random.Float64() * MaxJitter,
+			0, time.Duration(random.IntN(3)) * time.Second}
+		if r.Collapse > 0 && random.IntN(2) == 0 {
+			r.Slow = MaxCollapse
+		}
 		if got, err := ParseRule(r.String()); got != r || err != nil {
 			t.Fatalf("%s: %v, %v", r, got, err)
 		}

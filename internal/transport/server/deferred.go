@@ -88,6 +88,7 @@ type deferred struct {
 	parked      atomic.Int32 // replies in the queue that are or were parked
 	shown       atomic.Int32 // count, negated at the limit of commands in flight
 	writesFirst atomic.Bool  // see deadlockAfter
+	multiplexes atomic.Bool  // see Multiplexes
 }
 
 // Defer makes r the reply to the current command, whose request takes size bytes until then. The
@@ -228,6 +229,7 @@ func (s *Session) queueBehind() {
 	if !s.hasDeferred() || len(s.w.Buf) == s.mark {
 		return
 	}
+	s.deferred.multiplexes.Store(true)
 	d, reply := s.deferred, s.w.Buf[s.mark:]
 	if d.tail.behind == nil {
 		d.tail.behind = new([]byte)

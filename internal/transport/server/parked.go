@@ -17,10 +17,17 @@ func (s *Session) Park(r *Reply, size int) {
 	if s.deferred == nil {
 		s.deferred = new(deferred)
 	}
+	if s.hasDeferred() {
+		s.deferred.multiplexes.Store(true)
+	}
 	s.Defer(r, size)
 	r.parked.Store(true)
 	s.deferred.parked.Add(1)
 }
+
+// Multiplexes reports whether a reply has ever stood behind one of Session.Park, as happens when callers
+// share the connection. Any goroutine may call it once a reply was parked.
+func (s *Session) Multiplexes() bool { return s.deferred.multiplexes.Load() }
 
 // Park says that a deferred reply of a Relay now waits for another client. Any goroutine may call it
 // before Finish.
@@ -67,11 +74,24 @@ func (d *deferred) unsettle(r *Reply) {
 	}
 }
 
+// HurryParked ends the waits of all parked replies. Only a Handler of the current command may call it.
+func (s *Session) HurryParked() { s.EachParked(Hurrier.Hurry) }
+
+// EachParked calls fn with the Owner of each reply that still waits. The same callers may use it.
+func (s *Session) EachParked(fn func(owner Hurrier)) {
+	if s.deferred == nil {
+		return
+	}
+	for r := s.deferred.head; r != nil && s.deferred.parked.Load() > 0; r = r.next {
+		if r.parked.Load() && r.state.Load() != replyFinished {
+			fn(r.Owner.(Hurrier))
+		}
+	}
+}
+
 // leaving says that the session only waits for its deferred replies, and then ends.
 func (s *Session) leaving() {
-	for r := s.deferred.head; r != nil && s.deferred.parked.Load() > 0; r = r.next {
-		r.hurry()
-	}
+	s.HurryParked()
 	if s.relayed {
 		s.srv.o.Relay.Leaving(s)
 	}
@@ -89,6 +109,8 @@ func (s *Session) declareReading(word []byte) {
 		s.reading = protection.Exempt
 	case isWord(word, protection.CapaNextAgain):
 		s.nextReading = protection.Again
+	case isWord(word, protection.CapaNextSeen):
+		s.nextReading = protection.Rereads
 	case isWord(word, protection.CapaNextLate):
 		s.nextReading = protection.Late
 	case isWord(word, protection.CapaNextNoRules):

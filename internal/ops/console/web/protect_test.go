@@ -14,7 +14,7 @@ func database(b tab, c *cluster) {
 	plain, err := controlclient.NewClient(respclient.Options{}, c.router.Table().Addr(ring.SlotString(key))) // a router's misses are not counted
 	check(b.T, err)
 	defer plain.Close()
-	for _, words := range append(slices.Repeat([][]string{{"GET", key}}, 300), []string{"SET", key, "v"}) {
+	for _, words := range append(slices.Repeat([][]string{{"GET", key}}, 300), slices.Repeat([][]string{{"SET", key, "v"}}, 300)...) {
 		_, err := plain.Ask(b.ctx, words...)
 		check(b.T, err)
 	}
@@ -22,7 +22,7 @@ func database(b tab, c *cluster) {
 	b.shows("main", "Stampede: <page>:* sends") // the headline, unless a busy machine has given history an incident
 	b.inspect("stampede")
 	b.press("8")
-	b.shows(".headline", "<page>:* caused", "of them duplicates", "collapse=", "' --addr "+c.nodes[0].Addr+" --user li")
+	b.shows(".headline", "<page>:* caused", "of them duplicates", "read timeout", "collapse=", "' --addr "+c.nodes[0].Addr+" --user li")
 	b.inspect("database")
 	b.plan(".headline [data-kind=protect-set]")
 	b.shows("dialog", "Loads saved")

@@ -4,12 +4,12 @@ listens 6379
 export RINGCACHE_ADDR=127.0.0.1:6379
 healthy 1
 
-# Ten readers miss each of twenty pages, and one stores it.
+# Ten readers miss each of twenty pages, and store it.
 stampedes() {
     local round=$((++count)) name
     for name in page:$round-{1..20}; do
         printf "get $name\n%.0s" {1..10}
-        echo "set $name html"
+        printf "set $name html\n%.0s" {1..10}
     done | redis-cli >/dev/null
     prints 'rule set' ringcache protect
 }

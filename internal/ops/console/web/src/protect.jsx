@@ -18,13 +18,18 @@ export function protectForm({ keys, rule = '' }) {
   return [[
     { name: 'keys', label: t('keyOrPrefix'), defaultValue: keys, placeholder: 'page:*' },
     text('collapse', '500ms'),
+    text('slow', '5s'),
     { name: 'early', label: t('protect.early'), defaultValue: now.early ?? 'off', options: [['off', t('protect.off')], ['on', t('protect.on')]] },
+    text('overtaken', '2s'),
     text('holdoff', '2s'),
     text('jitter', '10%'),
-  ], f => [[f.keys, ...['collapse', 'early', 'holdoff', 'jitter'].filter(name => f[name].trim()).map(name => `${name}=${f[name].trim()}`)].join(' ')]]
+  ], f => [[f.keys, ...['collapse', 'slow', 'early', 'overtaken', 'holdoff', 'jitter'].filter(name => f[name].trim()).map(name => `${name}=${f[name].trim()}`)].join(' ')]]
 }
 
-export const ProtectTrial = ({ of: { per_minute: l, saved, held_off, silent } }) => (
+const Timeout = ({ ms }) => ms > 0 && <p>{t('protect.timeout', ms / 1000)}</p>
+const Others = ({ of }) => of?.map(other => <p class="note"><Key name={other.keys} /> {term('protectUse', other.use)}</p>)
+
+export const ProtectTrial = ({ of: { per_minute: l, saved, held_off, silent, timeout_ms, others, unchecked, rereads } }) => (
   <>
     <h3>{t('protect.trial')}</h3>
     <Facts of={[
@@ -33,6 +38,11 @@ export const ProtectTrial = ({ of: { per_minute: l, saved, held_off, silent } })
       held_off > 0 && [t('protect.heldOff'), count(held_off)],
       l.unfilled > 0 && [t('protect.unfilled'), t('protect.waitOnce', count(l.unfilled))],
     ]} />
+    <Timeout ms={timeout_ms} />
+    {rereads && <p>{t('protectWithheld.rereads')}</p>}
+    {others?.length > 0 && <h3>{t('protect.covers')}</h3>}
+    <Others of={others} />
+    {unchecked?.length > 0 && <p>{t('protectWithheld.unchecked')}</p>}
     <Silent addrs={silent} />
   </>
 )
@@ -54,11 +64,18 @@ function Advice({ of: p }) {
     <Headline level="warning" aside={aside} title={rich('protect.caused', <Key name={p.keys} />, count(l.loads), percent(duplicates(l)))}>
       {l.raced > 0 && <p>{t('protect.raced', count(l.raced))}</p>}
       <p>{t('protect.caution')}</p>
+      <Timeout ms={p.timeout_ms} />
     </Headline>
   )
 }
 
 function Verdict({ of: { prefixes, rules } }) {
+  const harmful = rules.find(r => r.harm)
+  if (harmful) return <Headline level="warning" title={rich('protect.harmful', <Key name={harmful.keys} />)}><p>{t('protect.seeFinding')}</p></Headline>
+
+  const flooded = prefixes.find(p => p.flood?.loaded)
+  if (flooded) return <Headline level="warning" title={rich('protect.flood', <Key name={flooded.keys} />)}><p>{t('protect.seeFinding')}</p></Headline>
+
   const saved = rules.reduce((sum, r) => sum + r.counts.saved, 0)
   const title = saved ? t('protect.spared', count(saved)) : prefixes.length ? t('protect.fine') : t('protect.noLoads')
   return <Headline level="ok" title={title}><p>{t('protect.what')}</p></Headline>
@@ -77,6 +94,12 @@ function Prefixes({ rows }) {
         figure(t('protect.afterDelete'), 'after_delete'),
         { name: t('rule'), left: true, cell: p => <>{p.rule ? <Key name={p.rule} /> : !p.advice && '–'} {p.advice && <Act kind="protect-set" args={[p.advice]}>{t('protect.add')}</Act>}</> },
       ]} />
+      {rows.filter(p => p.withheld).map(p => (
+        <>
+          <p class="note">{rich('protect.withheld', <Key name={p.keys} />)} {term('protectWithheld', p.withheld)}</p>
+          <Others of={p.others} />
+        </>
+      ))}
       <p class="note">{t('protect.sampled')}</p>
     </Card>
   )

@@ -1,0 +1,177 @@
+package protect
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+)
+
+// This file asks the census of all members what else a rule would cover.
+
+const (
+	// usesTopic is the word of RC.RING for that. Patterns follow it.
+	usesTopic = "PROTECT-USES"
+	// maxOthers bounds the shapes that are named for one rule.
+	maxOthers = 20
+	// fewRewrites say nothing about the use of some keys.
+	fewRewrites = 2
+)
+
+// use returns what the keys are used for, or "" if they are loaded after a miss.
+func (u *usage) use() string {
+	named := useByName(u.Shape)
+	switch {
+	case u.Counts > 0:
+		return controlapi.UseCounter
+	case named != "":
+		return named
+	case isLaravelLogin(u.Example):
+		return controlapi.UseLogin
+	case u.Adds > u.Loads, u.QuickAdds > u.Loads/4:
+		return controlapi.UseLock
+	case u.Rewrites > max(u.Loads, fewRewrites):
+		return controlapi.UseRewritten
+	case u.Loads == 0:
+		return controlapi.UseStored
+	}
+	return ""
+}
+
+// useByName goes by the words of a shape. A new login is a miss and a store, just like a load.
+func useByName(shape string) string {
+	for _, word := range wordsOf(shape) {
+		switch word {
+		case "lock", "locks", "mutex", "redlock", "semaphore":
+			return controlapi.UseLock
+		case "limiter", "ratelimit", "throttle", "attempts":
+			return controlapi.UseCounter
+		case "sess", "session", "sessions", "login", "logins", "csrf", "otp", "nonce":
+			return controlapi.UseLogin
+		}
+	}
+	return ""
+}
+
+// isLaravelLogin reports whether a key ends in 40 random letters and digits, which no hash is spelled in.
+func isLaravelLogin(key string) bool {
+	const length = 40
+	last := []byte(key[strings.LastIndexAny(key, ":_-")+1:])
+	return len(last) == length && partEnd(last, 0) == length && !isHex(last)
+}
+
+// reach is a pattern with its shape.
+type reach struct {
+	hotkey.Pattern
+	shape string
+}
+
+func reachOf(p hotkey.Pattern) reach { return reach{p, shapeOf(p.Key)} }
+
+// covers reports whether some keys of a shape may fit.
+func (r reach) covers(u *usage) bool {
+	return u.Shape == r.shape || (r.Prefix && strings.HasPrefix(u.Shape, r.shape)) || r.Matches(u.Example)
+}
+
+// within reports whether keys that fit may have been counted among the rest of a wider prefix.
+func (r reach) within(u *usage) bool {
+	parent, isRest := strings.CutSuffix(u.Shape, anyRest)
+	return isRest && strings.HasPrefix(r.shape, parent)
+}
+
+// answerUses answers RC.RING PROTECT-USES <pattern>...
+func (s *Service) answerUses(args []string) (any, error) {
+	var asked []reach
+	for _, arg := range args {
+		p, err := hotkey.ParsePattern(arg)
+		if err != nil {
+			return nil, err
+		}
+		asked = append(asked, reachOf(p))
+	}
+	s.scanStored()
+
+	// Writers wait for this lock, so the shapes are compared outside of it.
+	s.census.mu.Lock()
+	all := make([]usage, 0, len(s.census.shapes))
+	for _, e := range s.census.shapes {
+		all = append(all, e.usage)
+	}
+	s.census.mu.Unlock()
+
+	return slices.DeleteFunc(all, func(u usage) bool {
+		return !slices.ContainsFunc(asked, func(r reach) bool { return r.covers(&u) || r.within(&u) })
+	}), nil
+}
+
+// uses is the census of the cluster for some patterns.
+type uses struct {
+	shapes map[string]*usage
+	silent []string // members that have not answered, as those of earlier releases
+	book   *book
+}
+
+// gatherUses asks nobody if some members were silent just now, so as not to wait for them twice.
+func (s *Service) gatherUses(b *book, patterns, silent []string) uses {
+	all := uses{shapes: map[string]*usage{}, book: b, silent: silent}
+	if len(patterns) == 0 || len(silent) > 0 {
+		return all
+	}
+
+	members, silent := control.Gather[[]usage](s.o.Control, usesTopic, patterns...)
+	all.silent = silent
+	for _, u := range slices.Concat(members...) {
+		if sum := all.shapes[u.Shape]; sum != nil {
+			sum.add(u, 1)
+		} else {
+			all.shapes[u.Shape] = &u
+		}
+	}
+	return all
+}
+
+// under returns the shapes that a rule for a pattern would apply to.
+func (all uses) under(p hotkey.Pattern) []*usage {
+	r := reachOf(p)
+	var covered, wider []*usage
+	for _, u := range all.shapes {
+		switch {
+		case r.covers(u) && !all.hasNarrowerRule(u, p):
+			covered = append(covered, u)
+		case r.within(u):
+			wider = append(wider, u)
+		}
+	}
+
+	if len(covered) == 0 {
+		return wider
+	}
+	return covered
+}
+
+// hasNarrowerRule reports whether all keys of a shape follow a rule that is narrower than a pattern.
+func (all uses) hasNarrowerRule(u *usage, p hotkey.Pattern) bool {
+	r := all.book.match([]byte(u.Example))
+	return r != nil && !r.Covers(p) && strings.HasPrefix(u.Shape, r.Key)
+}
+
+// others lists the keys under a pattern that are not loaded after a miss, the most telling first.
+func (all uses) others(p hotkey.Pattern) (list []controlapi.OtherKeys) {
+	for _, u := range all.under(p) {
+		// Where names stand for IDs, each key is a shape, and the sample cannot have seen them all loaded.
+		rest := all.shapes[u.Shape[:parentOf([]byte(u.Shape))]+anyRest]
+		oneOfMany := rest != nil && rest.Loads > 0 && !strings.HasSuffix(u.Shape, longID)
+
+		if use := u.use(); use != "" && (use != controlapi.UseStored || !oneOfMany) {
+			list = append(list, controlapi.OtherKeys{Keys: hotkey.Quote(u.Shape), Use: use})
+		}
+	}
+
+	slices.SortFunc(list, func(a, b controlapi.OtherKeys) int { // the names of uses happen to sort so
+		return cmp.Or(cmp.Compare(a.Use, b.Use), cmp.Compare(a.Keys, b.Keys))
+	})
+	return list[:min(len(list), maxOthers)]
+}
