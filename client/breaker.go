@@ -103,6 +103,13 @@ func (s *breakers) report(p permit, v verdict, err error) {
 	}
 }
 
+func (s *breakers) isOpen(node string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b := s.failing[node]
+	return b != nil && b.failures >= breakerTrips
+}
+
 // nodes lists those with at least so many failures, sorted.
 func (s *breakers) nodes(failures int) (list []string) {
 	s.mu.Lock()

@@ -48,6 +48,7 @@ func NewCache[K comparable, V any](c *Client, o CacheOptions[K, V]) (*Cache[K, V
 	}
 	config.HasPolicy = func(key string) bool { return c.policies.find(key, *cache.policy.Load()) != nil }
 	config.Fresh = nearcache.IsFresh
+	config.AskedFresh = nearcache.AskedFresh
 	var err error
 	cache.core, err = loader.New(c.loads, config)
 	if err = errors.Join(err, fault); err != nil {

@@ -43,7 +43,7 @@ type CacheOptions[K comparable, V any] struct {
 	TTL time.Duration
 	// MaxStale is how old a value may be when things fail. With it, while the cluster fails, reads get
 	// the values that this process has seen within MaxStale; while the origin fails or hangs, also
-	// those up to MaxStale past their TTL. Loads are rationed until the cluster is filled again, and
+	// those up to MaxStale past their TTL. Loads for the keys of a failed node are rationed, and
 	// callers without an old value wait for their turn within their deadline. Policy, StaleIfError
 	// and LoadRate each replace their part of this; see docs/develop/sdk.md.
 	MaxStale time.Duration

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/sdk/loader"
+	"github.com/ringcache/ringcache/internal/sdk/nearcache"
 )
 
 // Hook watches the typed caches of a Client. Each function may be nil. They run on the
@@ -217,5 +218,5 @@ func hookedLoad[In, Out any](ctx context.Context, h hooks, cache string, keys in
 	ctx, span := h.start(ctx, cache, "load", keys)
 	err = errLoaderPanicked // unless it returns
 	defer func() { span.end("", err) }()
-	return load(Fresh(ctx), in) // what it makes of a stale value would stay for a whole TTL
+	return load(nearcache.ForLoader(ctx), in) // what it makes of a stale value would stay for a whole TTL
 }

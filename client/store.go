@@ -58,7 +58,7 @@ func (s *store) Read(ctx context.Context, key string, now time.Time, mayLag bool
 		s.report(ctx, p, q, &res)
 	}
 	s.c.near(key).Saw(key, len(res.Value.Str))
-	return storeReply(loader.Read, key, &res)
+	return s.reply(ctx, loader.Read, key, &res)
 }
 
 // get returns how to spell the GET of a key.
@@ -151,7 +151,7 @@ func (s *store) sendWindows(ctx context.Context, ops []loader.Op, script bool) {
 		replica := first.Verb == loader.Read && s.c.router(slot).ReadsCopy(slot) && first.Node == s.c.owner(slot)
 		if dead && !replica {
 			for i, op := range ops {
-				ops[i].Reply = storeReply(op.Verb, op.Key, &respclient.Result{Addr: first.Node, Err: errors.Unwrap(first.Err)})
+				ops[i].Reply = s.reply(ctx, op.Verb, op.Key, &respclient.Result{Addr: first.Node, Err: errors.Unwrap(first.Err)})
 			}
 			return
 		}
@@ -162,12 +162,16 @@ func (s *store) send(ctx context.Context, via failover.Routers, ops []loader.Op,
 	var admitted []*loader.Op
 	var permits []permit
 	var requests []respclient.Request
+	var timeout time.Duration
+	if via == s.c.routers && loader.IsSecondLook(ctx) {
+		timeout = loader.SecondLookTime
+	}
 	for i := range ops {
 		op := &ops[i]
-		q := respclient.Request{Slot: int(ring.SlotString(op.Key)), Read: op.Verb == loader.Read, Tolerant: true}
+		q := respclient.Request{Slot: int(ring.SlotString(op.Key)), Read: op.Verb == loader.Read, Tolerant: true, Timeout: timeout}
 		p, ok := s.admit(q)
 		if !ok {
-			op.Reply = storeReply(op.Verb, op.Key, &respclient.Result{Addr: p.node, Err: errBreakerOpen})
+			op.Reply = s.reply(ctx, op.Verb, op.Key, &respclient.Result{Addr: p.node, Err: errBreakerOpen})
 			continue
 		}
 		if op.Verb == loader.Read {
@@ -190,7 +194,7 @@ func (s *store) send(ctx context.Context, via failover.Routers, ops []loader.Op,
 	}
 	for i, op := range admitted {
 		s.report(ctx, permits[i], requests[i], &results[i])
-		op.Reply = storeReply(op.Verb, op.Key, &results[i])
+		op.Reply = s.reply(ctx, op.Verb, op.Key, &results[i])
 	}
 }
 
@@ -204,16 +208,32 @@ func (s *store) effect(op *loader.Op) failover.Effect {
 	return failover.Effect{}
 }
 
-func storeReply(verb loader.Verb, key string, res *respclient.Result) loader.Reply {
+func (s *store) reply(ctx context.Context, verb loader.Verb, key string, res *respclient.Result) loader.Reply {
 	r := loader.ReplyOf(res.Value)
 	r.Node, r.Copy = res.Addr, res.Copy
 	r.Foreign = verb == loader.Read && res.Value.Kind == resp.Error && bytes.HasPrefix(res.Value.Str, []byte("WRONGTYPE"))
 	if res.Err != nil || res.Value.Kind == resp.Error && !r.Foreign {
 		names := [...]string{loader.Read: "GET", loader.Write: "SET", loader.Swap: "SET", loader.Delete: "DEL"}
 		r.Err = failure(names[verb], key, res)
+		r.Silence = s.silence(ctx, res)
 	}
 	return r
 }
+
+// silence classifies a failure, after the breaker has been told of it.
+func (s *store) silence(ctx context.Context, res *respclient.Result) loader.Silence {
+	switch {
+	case res.Err == errBreakerOpen:
+		return loader.Silent
+	case !errors.Is(res.Err, ErrTimeout):
+		return loader.NotSilent
+	case s.breakers.isOpen(res.Addr), loader.IsSecondLook(ctx) && !pastDeadline(ctx):
+		return loader.Silent
+	}
+	return loader.Late
+}
+
+func (s *store) SlotOwner(slot uint16) string { return s.c.owner(slot) }
 
 // admit asks the breaker of the slot's owner. A read that goes to a replica passes anyway.
 func (s *store) admit(q respclient.Request) (permit, bool) {
@@ -227,6 +247,7 @@ func (s *store) report(ctx context.Context, p permit, q respclient.Request, res 
 	v := inconclusive
 	switch {
 	case res.Addr != p.node || res.Copy:
+	case res.Err == nil && q.Timeout > 0: // a node that needs a second look for every read is not well
 	case res.Err == nil:
 		v = alive
 	case !respclient.Unanswered(res.Err):

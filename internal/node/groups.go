@@ -122,8 +122,11 @@ func (n *Node) CallAt(ctx context.Context, addr string, args ...string) (resp.Va
 }
 
 // OwnerAddr returns the address of a key's owner; "" unless that is another node.
-func (n *Node) OwnerAddr(key string) string {
-	p, slot := n.pub.Load(), ring.SlotString(key)
+func (n *Node) OwnerAddr(key string) string { return n.SlotOwner(ring.SlotString(key)) }
+
+// SlotOwner is OwnerAddr for a slot.
+func (n *Node) SlotOwner(slot uint16) string {
+	p := n.pub.Load()
 	if !ownedElsewhere(p, slot) {
 		return ""
 	}

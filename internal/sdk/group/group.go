@@ -24,8 +24,9 @@ type Node interface {
 	Call(ctx context.Context, args ...[]byte) (resp.Value, error)
 	// CallAt executes it at one member; "" is this node.
 	CallAt(ctx context.Context, addr string, args ...string) (resp.Value, error)
-	// OwnerAddr and MemberAddrs return addresses for CallAt.
+	// OwnerAddr, SlotOwner and MemberAddrs return addresses for CallAt.
 	OwnerAddr(key string) string
+	SlotOwner(slot uint16) string
 	MemberAddrs() []string
 	// HasReplicas tells whether a copy may answer a read, and Alone that there can be no other members.
 	HasReplicas() bool
@@ -66,9 +67,10 @@ func New(n Node, o loader.Config[string, []byte], maxLoads, hotBytes int) (*Grou
 		if !n.Alone() { // values would be there for some keys only, since they do not travel to an owner
 			ctx = loader.Bare(ctx)
 		}
-		return load(nearcache.Fresh(ctx), key)
+		return load(nearcache.ForLoader(ctx), key)
 	}
 	o.Fresh, o.Patient = nearcache.IsFresh, true
+	o.AskedFresh = nearcache.AskedFresh
 	g := &Group{node: n, silence: silence{watched: map[string]bool{}}, jobs: map[string]*job{}}
 	g.rt = loader.NewRuntime(store{n, g}, maxLoads, hotBytes)
 	g.ctx, g.cancel = context.WithCancel(context.Background())

@@ -24,6 +24,7 @@ type gate struct {
 	origin *origin
 	ration ration
 	rate   Limiter      // counts keys with LoadRate, and otherwise the queries of the ration
+	beside Limiter      // counts the queries that pass by a ration, up to half of it
 	line   *places      // has one place: that of the first who waits for the rate
 	inLine atomic.Int64 // keys
 }
@@ -44,7 +45,7 @@ func (c *Cache[K, V]) limit() int {
 	if c.LoadRate > 0 || c.MaxStale == 0 {
 		return c.LoadRate
 	}
-	return c.ration.perSecond(c.rt.outages.calm())
+	return c.ration.perSecond(c.rt.absences.calm())
 }
 
 // spare tells whether there is room for a load that nobody depends on. With MaxStale such loads
@@ -53,6 +54,7 @@ func (c *Cache[K, V]) spare() bool {
 	limit := c.limit()
 	if c.MaxStale > 0 {
 		limit = (limit + 1) / 2
+		limit -= min(c.beside.used(), limit/2)
 	}
 	return limit == 0 || c.inLine.Load() == 0 && c.rate.waitFor(limit) == 0
 }
@@ -153,8 +155,20 @@ func (c *Cache[K, V]) awaitOrigin(ctx context.Context, flights []*flight[K, V], 
 // awaitTurn gives p its places and its part of the rate. The rate comes first, so that those who wait
 // for it hold no place, and is reserved last, so that those who wait for a place hold none of it.
 func (c *Cache[K, V]) awaitTurn(ctx context.Context, flights []*flight[K, V], p *permit) error {
-	for {
-		first, err := c.awaitRate(ctx, flights, p)
+	pace := c.paceOf(flights)
+	inLine := ctx
+	if pace == refilled {
+		var cancel context.CancelFunc
+		inLine, cancel = context.WithTimeout(ctx, min(c.slack(c.needOf(flights).deadline), c.LoadTimeout/3))
+		defer cancel()
+	}
+
+	for pace != unpaced {
+		first, err := c.awaitRate(inLine, flights, p)
+		if pace == refilled && errors.Is(err, errs.ErrShed) {
+			first.free()
+			break
+		}
 		if err == nil {
 			err = c.awaitPlaces(ctx, flights, p)
 		}
@@ -172,6 +186,11 @@ func (c *Cache[K, V]) awaitTurn(ctx context.Context, flights []*flight[K, V], p 
 		}
 		c.giveBack(p)
 	}
+
+	if limit := c.limit(); limit > 0 {
+		c.beside.settle(c.beside.take(1, limit/2), 0)
+	}
+	return c.awaitPlaces(ctx, flights, p)
 }
 
 // awaitRate returns when the rate has room, with the first place in line if there is a line.

@@ -64,9 +64,10 @@ type Config[K comparable, V any] struct {
 	// Near, if set, returns a key's entry in the near cache, or nil for an ordinary read. Unless
 	// it is cached, it is being fetched.
 	Near func(ctx context.Context, name string) (e NearEntry, cached bool)
-	// Fresh, if set, tells the reads to which HotTTL does not apply, and that MaxStale gives nothing
-	// from memory.
+	// Fresh, if set, tells the reads to which HotTTL does not apply; those of loaders are among them.
 	Fresh func(context.Context) bool
+	// AskedFresh, if set, tells those that the user has marked so. MaxStale gives them nothing from memory.
+	AskedFresh func(context.Context) bool
 	// Delegate, if set, gets a missing value from another process, which also stores
 	// it. After ErrNoDelegate this one loads.
 	Delegate func(context.Context, K) ([]byte, error)
@@ -187,6 +188,9 @@ func New[K comparable, V any](rt *Runtime, o Config[K, V]) (*Cache[K, V], error)
 	}
 	if o.MaxStale > 0 || o.InvalidateAgain > 0 {
 		rt.ReportLosses()
+	}
+	if o.MaxStale > 0 {
+		rt.watchNodes(o.MaxStale)
 	}
 	g := &gate{origin: newOrigin(min(cmp.Or(o.MaxLoads, rt.loads.limit), rt.loads.limit), !o.NoBackoff), line: newPlaces(1)}
 	g.ration.sampled = time.Now()

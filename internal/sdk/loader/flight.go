@@ -28,6 +28,7 @@ type flight[K comparable, V any] struct {
 	done    chan struct{}
 	depth   *depth // of its batch
 	level   int    // of nesting, of the caller that started it
+	strict  bool   // its loader gets no old parts
 	tickets tickets
 	inLine  atomic.Bool // it waits for the rate
 
@@ -62,8 +63,9 @@ func (c *Cache[K, V]) await(ctx context.Context, all ...*request[K, V]) {
 	c.failCycles(ctx, all)
 	if c.MaxStale > 0 {
 		c.ration.misses.Add(uint64(len(all)))
+		c.lookAgain(ctx, all)
 	}
-	for len(all) > 0 { // twice at most: the second flight begins after its callers
+	for len(all) > 0 { // the second flight begins after its callers, and a third is strict
 		all = slices.DeleteFunc(all, func(q *request[K, V]) bool { return c.answerAtOnce(ctx, q) })
 		c.launch(ctx, c.join(ctx, all), maxBatches)
 		all = slices.DeleteFunc(all, func(q *request[K, V]) bool { return c.collect(ctx, q) })
@@ -73,6 +75,10 @@ func (c *Cache[K, V]) await(ctx context.Context, all ...*request[K, V]) {
 // answerAtOnce sets the result of a request that needs no flight.
 func (c *Cache[K, V]) answerAtOnce(ctx context.Context, q *request[K, V]) (answered bool) {
 	if q.result.Err != nil {
+		return true
+	}
+	if q.seen.hit() { // at the second look
+		q.result = c.result(q.name, &q.seen.answer, q.value)
 		return true
 	}
 	answered, q.patience = c.answerOld(ctx, q)
@@ -103,6 +109,7 @@ func (c *Cache[K, V]) join(ctx context.Context, all []*request[K, V]) (created [
 			f, created = c.addFlight(created, q, level)
 			f.passed = maxPassed
 		case f == nil,
+			q.strict && !f.strict,
 			f.call.Load == nil && q.call.Load != nil,
 			// A flight whose guard is gone has been invalidated and is not worth waiting for.
 			!f.current(q.began, &q.seen) && (f.finished || f.guard != 0 && !f.forced && q.seen.state != failed),
@@ -115,7 +122,7 @@ func (c *Cache[K, V]) join(ctx context.Context, all []*request[K, V]) (created [
 		}
 		f.waiters++
 		f.endless = f.endless || !limited
-		f.pressing = f.pressing || q.patience == 0
+		f.pressing = f.pressing || q.patience == 0 || q.reluctant
 		q.flight = f
 		if deadline.After(f.deadline) {
 			f.deadline = deadline
@@ -135,7 +142,7 @@ func (c *Cache[K, V]) join(ctx context.Context, all []*request[K, V]) (created [
 
 // addFlight appends a new flight for q to those that start together.
 func (c *Cache[K, V]) addFlight(created []*flight[K, V], q *request[K, V], level int) (*flight[K, V], []*flight[K, V]) {
-	f := &flight[K, V]{flightID: q.flightID, key: q.key, call: q.call, level: level, seen: q.seen,
+	f := &flight[K, V]{flightID: q.flightID, key: q.key, call: q.call, level: level, strict: q.strict, seen: q.seen,
 		started: time.Now(), tagsAsOf: math.MaxUint64, done: make(chan struct{})}
 	if q.call.LoadMany != nil && len(created) > 0 {
 		f.depth = created[0].depth
@@ -158,6 +165,10 @@ func (c *Cache[K, V]) collect(ctx context.Context, q *request[K, V]) bool {
 		case <-f.done:
 		case <-ctx.Done():
 		case <-overdue:
+			if c.merelySlow(q) {
+				overdue = time.After(leastPatience)
+				continue
+			}
 			_, impatient = c.fallback(ctx, q)
 			if !impatient {
 				continue
@@ -170,6 +181,10 @@ func (c *Cache[K, V]) collect(ctx context.Context, q *request[K, V]) bool {
 	f.detached = f.detached || impatient
 	a, usable := f.answer, f.finished && (f.answer.err != nil || f.current(q.began, &q.seen))
 	c.mu.Unlock()
+	if usable && !a.basis.IsZero() && time.Since(a.basis) >= c.tolerance(ctx) {
+		usable = false
+		q.strict = true
+	}
 	if !usable && !impatient && ctx.Err() == nil {
 		return false
 	}
@@ -188,6 +203,7 @@ func (c *Cache[K, V]) collect(ctx context.Context, q *request[K, V]) bool {
 			a = answer{err: fmt.Errorf("wait for the load of %.64q: %w", q.name, ctx.Err())}
 		}
 	}
+	tookPart(ctx, &a)
 	q.result = c.decode(q.name, a)
 	return true
 }

@@ -30,8 +30,9 @@ type answer struct {
 	unstored bool // a failure of the cluster kept it from being stored
 	source   Event
 	written  time.Time
-	node     string // that had it or failed; "" if unknown
-	label    string // the cache's Version
+	basis    time.Time // if it is old or derived, when it was last known to be current
+	node     string    // that had it or failed; "" if unknown
+	label    string    // the cache's Version
 	tags     tagList
 	loose    *any // the value itself, if it cannot be encoded
 	err      error
@@ -40,14 +41,16 @@ type answer struct {
 // request is one caller's wish for one key.
 type request[K comparable, V any] struct {
 	flightID
-	key      K
-	call     *Call[K, V]
-	began    moment
-	seen     lookup
-	value    V             // of seen
-	flight   *flight[K, V] // that it waits for
-	patience time.Duration // see answerOld
-	result   Result[V]
+	key       K
+	call      *Call[K, V]
+	began     moment
+	seen      lookup
+	value     V             // of seen
+	flight    *flight[K, V] // that it waits for
+	patience  time.Duration // see answerOld
+	reluctant bool          // it takes an old value only as a last resort
+	strict    bool          // it has been offered a derived value that is too old for it
+	result    Result[V]
 }
 
 // Get returns the value of a key, and loads it if need be.
@@ -114,6 +117,7 @@ func (c *Cache[K, V]) usualHit(name string, began *moment, reply *Reply, r *Resu
 func (c *Cache[K, V]) remember(name string, a *answer, version uint64, began *moment) {
 	if c.HotTTL > 0 || c.Plain || !c.rt.memory.confirmedRecently(version, *began) {
 		c.rt.memory.put(name, a, version, *began)
+		c.heard(a.node, began.time)
 	}
 }
 

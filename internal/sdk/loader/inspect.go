@@ -30,15 +30,23 @@ type lookup struct {
 	side    string // where the entry is, if another Version has the key; see sideKey
 	foreign bool   // see Reply.Foreign
 	copy    bool   // see Reply.Copy
+	silence Silence
+	// lost is when the node last failed whose absence may explain a miss. It is zero outside a refill.
+	lost time.Time
 	answer
 }
 
 func (l *lookup) hit() bool { return l.state == fresh || l.state == aging }
 
+// down tells whether the read has failed by more than a late reply.
+func (l *lookup) down() bool { return l.state == failed && l.silence != Late }
+
 // key returns where the entry of the named key is, or belongs.
 func (l *lookup) key(name string) string { return cmp.Or(l.side, name) }
 
-func failure(r Reply) lookup { return lookup{state: failed, answer: answer{node: r.Node, err: r.Err}} }
+func failure(r Reply) lookup {
+	return lookup{state: failed, silence: r.Silence, answer: answer{node: r.Node, err: r.Err}}
+}
 
 // sideKey is where this cache keeps its value while a key holds the given entry of another Version.
 // The name contains that entry's random version, so whatever deletes or replaces the key also puts
@@ -124,13 +132,13 @@ func (c *Cache[K, V]) readFurther(ctx context.Context, all ...*request[K, V]) {
 func (c *Cache[K, V]) conclude(ctx context.Context, q *request[K, V]) {
 	l := &q.seen
 	if l.copy && !l.hit() {
-		*l = failure(Reply{Node: l.node, Err: errOnlyCopy})
+		*l = failure(Reply{Node: c.rt.ownerOf(q.name), Err: errOnlyCopy})
 	}
 	c.distrust(ctx, q)
 	switch o := &c.rt.outages; {
 	case l.state == failed:
 		if ctx.Err() == nil { // a caller's short deadline says nothing about a node
-			o.note(l)
+			c.rt.noteFailure(l)
 		}
 	case l.copy:
 		if !l.absent {
@@ -138,6 +146,10 @@ func (c *Cache[K, V]) conclude(ctx context.Context, q *request[K, V]) {
 		}
 	case o.wary(q.began.time) && o.doubts(l, c.MaxStale) && !q.forced:
 		*l = failure(Reply{Node: l.node, Err: errReturning})
+	case c.MaxStale > 0:
+		c.heard(l.node, q.began.time)
+		c.rt.absences.answered(l)
+		c.explainMiss(q)
 	}
 	switch {
 	case !c.Remember:

@@ -14,6 +14,7 @@ const (
 // latency is how long successful loads take. The caller locks.
 type latency struct {
 	mean, deviation time.Duration // as TCP estimates a round trip
+	last            time.Time     // when the latest ended
 
 	// The mean forgets a rare slow query within a few loads, and the next would look like a hang.
 	slowest, slowestBefore time.Duration // in this period, and in the last
@@ -22,6 +23,7 @@ type latency struct {
 
 func (l *latency) add(began, now time.Time) {
 	took := max(now.Sub(began), time.Microsecond)
+	l.last = now
 	if !l.known() {
 		l.mean = took
 		l.deviation = took / 2

@@ -2,6 +2,7 @@ package loader
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -173,7 +174,7 @@ func (c *Cache[K, V]) claim(ctx context.Context, flights []*flight[K, V], eager 
 		f.lease = Op{Verb: Swap, Key: op.Key, Old: op.Value, Value: op.Value, TTL: leaseLife}
 		if op.Err != nil {
 			f.seen = failure(op.Reply)
-			c.rt.outages.note(&f.seen)
+			c.rt.noteFailure(&f.seen)
 		} else if op.Key == f.seen.key(f.name) {
 			marker, _ := c.parse(op.Value, f.started) // made above
 			f.seen = lookup{state: leased, raw: op.Value, version: marker.version, side: f.seen.side, answer: answer{node: op.Node, tags: f.seen.tags}}
@@ -296,7 +297,8 @@ func (c *Cache[K, V]) describe(name string, seen *lookup) (Failure, answer) {
 	last, known := c.recall(name)
 	why := Failure{Cache: c.Name, Key: name, Node: seen.node, Err: seen.err, HasStale: known}
 	if known {
-		why.StaleFor, last.source = time.Since(last.confirmed), FromStale
+		why.StaleFor, last.source = time.Since(cmp.Or(last.basis, last.confirmed)), FromStale
+		last.basis = time.Time{} // the policy decides, not MaxStale
 	}
 	return why, last.answer
 }

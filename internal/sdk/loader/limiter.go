@@ -46,6 +46,12 @@ func (l *Limiter) reserve(t *tickets) bool {
 
 func (l *Limiter) fullLocked() bool { return l.usedLocked() >= l.perSecond }
 
+func (l *Limiter) used() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.usedLocked()
+}
+
 func (l *Limiter) usedLocked() int {
 	for now := time.Now(); len(l.past) > 0 && now.Sub(l.past[0]) >= time.Second; {
 		l.past = l.past[1:]

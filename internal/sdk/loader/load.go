@@ -28,7 +28,7 @@ type row struct {
 
 // kept tells whether the row is meant to be cached.
 func (c *Cache[K, V]) kept(r *row) bool {
-	return r.TTL >= 0 && r.loose == nil && (!r.absent || c.NegativeTTL > 0)
+	return r.TTL >= 0 && r.loose == nil && r.basis.IsZero() && (!r.absent || c.NegativeTTL > 0)
 }
 
 // loadAndFill asks the origin for the keys of flights, answers their callers and then
@@ -48,7 +48,8 @@ func (c *Cache[K, V]) loadAndFill(ctx context.Context, flights []*flight[K, V], 
 
 	rows := c.load(ctx, flights, p)
 	for i, f := range flights {
-		rows[i].node, rows[i].refused = f.seen.node, cmp.Or(f.seen.err, rows[i].refused)
+		rows[i].node = cmp.Or(rows[i].node, f.seen.node)
+		rows[i].refused = cmp.Or(f.seen.err, rows[i].refused)
 	}
 	c.stampTags(ctx, rows, began.tick)
 	for i, f := range flights {
@@ -75,7 +76,7 @@ func (c *Cache[K, V]) loadAndFill(ctx context.Context, flights []*flight[K, V], 
 
 // deliver gives the callers of f a row whose load began at the given moment.
 func (c *Cache[K, V]) deliver(f *flight[K, V], r *row, began moment) {
-	r.unstored = f.seen.state == failed || errors.Is(r.refused, errs.ErrUnavailable)
+	r.unstored = f.seen.state == failed || errors.Is(r.refused, errs.ErrUnavailable) || !r.basis.IsZero()
 	if f.seen.state == failed {
 		c.addSuspect(f.name, &r.answer)
 	}
@@ -100,6 +101,7 @@ func (c *Cache[K, V]) deliver(f *flight[K, V], r *row, began moment) {
 func (c *Cache[K, V]) load(ctx context.Context, flights []*flight[K, V], p *permit) []row {
 	self := &ancestor{parent: ancestorOf(ctx), rt: c.rt, origin: c.origin, names: map[string]bool{}, depth: flights[0].depth}
 	self.remarks.nameOf = c.nameOf
+	c.allowParts(ctx, &self.parts, flights)
 	for _, f := range flights {
 		self.names[f.name] = true
 	}
@@ -125,6 +127,7 @@ func (c *Cache[K, V]) load(ctx context.Context, flights []*flight[K, V], p *perm
 		c.note(LoadStarted, flights[0].name, nil)
 		defer time.AfterFunc(reachOrigin, func() { c.arrived(p, flights) }).Stop()
 		rows, err = c.query(ctx, flights, &self.remarks)
+		self.parts.mark(rows)
 	}()
 	select {
 	case rows := <-done:
@@ -233,7 +236,7 @@ func (c *Cache[K, V]) fill(ctx context.Context, flights []*flight[K, V], rows []
 	var ops []Op
 	for i, f := range flights {
 		r := &rows[i]
-		if r.err != nil {
+		if r.err != nil || !r.basis.IsZero() {
 			continue
 		}
 		op, err := Op{Key: f.seen.key(f.name)}, r.refused

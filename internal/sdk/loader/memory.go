@@ -13,7 +13,7 @@ import (
 const (
 	memoryShards   = 8
 	writeStripes   = 256 // per shard
-	memoryOverhead = 288 // bytes per entry beside key and value
+	memoryOverhead = 312 // bytes per entry beside key and value
 
 	// A key is hot after hotReads reads from the cluster, each within hotGap of the last.
 	hotReads = 3
@@ -51,8 +51,13 @@ type memo struct {
 	answer
 }
 
-func (m *memo) hot() bool            { return m.reads >= hotReads && !m.absent }
+func (m *memo) hot() bool            { return m.reads >= hotReads && !m.absent && m.basis.IsZero() }
 func (m *memo) size(name string) int { return len(name) + cap(m.data) + len(m.tags) + memoryOverhead }
+
+// mayBeLost tells whether a failure at the given time explains that the cluster lacks the value.
+func (m *memo) mayBeLost(at time.Time) bool {
+	return !at.IsZero() && (m.unstored || !at.Before(m.confirmed))
+}
 
 func newMemory(bytes int) *memory {
 	m := &memory{seed: maphash.MakeSeed()}

@@ -25,6 +25,7 @@ type ancestor struct {
 	depth   *depth          // of all flights that it holds up
 	ended   atomic.Bool
 	remarks remarks
+	parts   parts
 }
 
 type ancestorKey struct{}

@@ -131,7 +131,9 @@ type condition struct {
 	err      error         // the failure behind that pause; nil if loads are only overdue
 	probing  time.Duration // for how long the outcome of a probe is worth waiting for
 	down     bool          // the whole origin fails or hangs
-	stalled  time.Duration // since when it hangs
+	silence  time.Duration // for how long it has hung
+	answers  bool          // a load has just succeeded
+	measured bool          // one ever has
 	failed   bool          // the key's or the origin's last loads have failed
 	patience time.Duration // after which a load is overdue
 	trial    bool          // see maxTrials
@@ -149,11 +151,13 @@ func (o *origin) condition(a *attempt) condition {
 // conditionAt also returns the pauses that the load would be a probe of, if any.
 func (o *origin) conditionAt(a *attempt, now time.Time) (c condition, probes *backoff) {
 	c.patience = o.latency.patience()
+	c.measured = o.latency.known()
+	c.answers = now.Sub(o.latency.last) < c.patience
 	if o.stalledFor(a, now) {
-		c.stalled = now.Sub(o.stallAt)
+		c.silence = now.Sub(o.silentSince)
 	}
 	key := o.failing[a.id]
-	c.down = o.erring || c.stalled > 0
+	c.down = o.erring || c.silence > 0
 	c.failed = o.erring || key != nil
 	if a.inner {
 		return c, nil

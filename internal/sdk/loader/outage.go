@@ -45,10 +45,18 @@ type outage struct {
 	began, ended time.Time // of the latest outage that is over
 }
 
-func (o *outages) note(l *lookup) {
+// noteFailure records a failed read or lease.
+func (r *Runtime) noteFailure(l *lookup) {
 	if errors.Is(l.err, errs.ErrClosed) {
 		return
 	}
+	r.outages.note(l)
+	if l.down() {
+		r.noteDown(l.node, l)
+	}
+}
+
+func (o *outages) note(l *lookup) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now, n := time.Now(), o.nodes[l.node]
@@ -59,6 +67,9 @@ func (o *outages) note(l *lookup) {
 	}
 	if n.since.IsZero() || now.Sub(n.last) > refillTime {
 		n.since = now
+	}
+	if l.down() && now.Sub(n.ended) < reconnectTime { // too short a return for pending deletes to arrive
+		n.since = n.began
 	}
 	n.last = now
 	o.last.Store(now.UnixNano())
@@ -75,14 +86,6 @@ func (o *outages) calm() time.Duration {
 }
 
 func (o *outages) wary(now time.Time) bool { return now.UnixNano() < o.waryUntil.Load() }
-
-// failedSince tells whether a node has failed after t, and recently.
-func (o *outages) failedSince(node string, t time.Time) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	n := o.nodes[node]
-	return n != nil && !n.last.Before(t) && time.Since(n.last) < refillTime
-}
 
 // doubts notes that a node has answered. It tells whether the node has just ended an outage so long
 // that a delete which still waits in another process could be older than maxStale; 0 is no bound.
@@ -144,7 +147,7 @@ func (c *Cache[K, V]) distrust(ctx context.Context, q *request[K, V]) {
 	}
 	switch same := l.state == missing || digestOf(&l.answer) == s.digest; {
 	case l.copy && !same:
-		*l = failure(Reply{Node: l.node, Err: errOldCopy})
+		*l = failure(Reply{Node: c.rt.ownerOf(q.name), Err: errOldCopy})
 	case l.copy:
 	case same:
 		c.rt.clearSuspect(q.name, q.began)

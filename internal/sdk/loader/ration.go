@@ -24,8 +24,43 @@ const (
 	rateMemory = 4 * time.Second
 )
 
-// ration is how many queries a second a cache with MaxStale may send to its origin while the
-// cluster fails, and while it is filled again.
+// pace is how the ration applies to a load.
+type pace uint8
+
+const (
+	unpaced  pace = iota // its node is healthy
+	refilled             // its node was down: it waits for its turn, but never so long that it fails
+	rationed             // its node is down
+)
+
+func (l *lookup) pace() pace {
+	switch {
+	case l.down():
+		return rationed
+	case !l.lost.IsZero():
+		return refilled
+	}
+	return unpaced
+}
+
+// paceOf returns the mildest pace among flights, since they are one query. LoadRate holds for all.
+func (c *Cache[K, V]) paceOf(flights []*flight[K, V]) pace {
+	mildest := rationed
+	if c.LoadRate > 0 {
+		return mildest
+	}
+
+	for _, f := range flights {
+		mildest = min(mildest, f.seen.pace())
+	}
+	if mildest == refilled && flights[0].depth.level() > 0 { // a loader does not know its callers' deadlines
+		return unpaced
+	}
+	return mildest
+}
+
+// ration is how many queries a second a cache with MaxStale may send to its origin for the keys of
+// nodes that are down, and while those are filled again.
 type ration struct {
 	misses, loads atomic.Uint64
 	// urgent counts the loads that have used up half of their callers' time in waiting. The ration

@@ -35,6 +35,8 @@ type Runtime struct {
 	reports  atomic.Bool  // see ReportLosses
 	fills    pendingFills
 	outages  outages
+	absences absences
+	contacts contacts
 	suspects *retryset.Set[suspect]
 	tags     tagBook
 	zstd     zstdCodec

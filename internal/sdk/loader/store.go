@@ -16,6 +16,8 @@ type Store interface {
 	Do(ctx context.Context, ops []Op)
 	// DoParts is Do for the parts of large values.
 	DoParts(ctx context.Context, ops []Op)
+	// SlotOwner returns the node that a slot's operations go to, as Reply.Node names it. It does no I/O.
+	SlotOwner(slot uint16) string
 	// Nodes lists the current owners of slots, sorted.
 	Nodes(ctx context.Context) ([]string, error)
 	// DoNode sends a command to one of them.
@@ -60,9 +62,28 @@ type Reply struct {
 	Stored  bool   // a Write or Swap took effect
 	Copy    bool   // a replica answered
 	Foreign bool   // Read found a list, a hash or the like
+	Silence Silence
 	Node    string
 	Err     error
 }
+
+// Silence tells the failures that may be a mere delay from the others.
+type Silence uint8
+
+const (
+	NotSilent Silence = iota
+	Late              // a timeout of a node whose breaker is closed
+	Silent            // its breaker is open, or a second look has timed out too
+)
+
+// SecondLookTime is the timeout of reads that are repeated after a late reply. It is a little more than a
+// breaker needs to open.
+const SecondLookTime = 200 * time.Millisecond
+
+type secondLookKey struct{}
+
+// IsSecondLook tells a Store that the operations of ctx get SecondLookTime.
+func IsSecondLook(ctx context.Context) bool { return ctx.Value(secondLookKey{}) != nil }
 
 // ReplyOf interprets a server's answer that is not an error.
 func ReplyOf(v resp.Value) Reply {

@@ -225,15 +225,28 @@ func (c *Cache[K, V]) checkTags(ctx context.Context, all []*request[K, V]) {
 			l.copy = l.copy || t.Copy
 			if t.Err != nil {
 				unknown = t
-			} else if !matches(t.Data, token) {
+				continue
+			}
+			c.heard(t.Node, q.began.time)
+			if !matches(t.Data, token) {
 				// The tags stay, as a hint for the load.
-				*l = lookup{raw: l.raw, side: l.side, copy: l.copy, answer: answer{node: l.node, tags: l.tags}}
-				c.rt.memory.drop(q.name)
+				*l = lookup{raw: l.raw, side: l.side, copy: l.copy, lost: l.lost, answer: answer{node: l.node, tags: l.tags}}
+				c.tagChanged(q, tag)
 			}
 		}
 		if unknown != nil && l.state != missing {
 			*l = failure(unknown.Reply)
 		}
+	}
+}
+
+// tagChanged forgets the value of q, unless the tag may just have died with its node.
+func (c *Cache[K, V]) tagChanged(q *request[K, V], tag string) {
+	lost := c.rt.absences.lossOfKey(tagPrefix + tag)
+	q.seen.lost = later(q.seen.lost, lost)
+
+	if m, _ := c.recall(q.name); c.MaxStale == 0 || !m.mayBeLost(lost) {
+		c.rt.memory.drop(q.name)
 	}
 }
 

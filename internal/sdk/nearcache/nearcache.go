@@ -157,7 +157,18 @@ type freshKey struct{}
 // Fresh returns a context whose reads bypass the cache.
 func Fresh(ctx context.Context) context.Context { return context.WithValue(ctx, freshKey{}, true) }
 
-// IsFresh reports whether ctx comes from Fresh.
+// ForLoader is Fresh for a loader, whose reads are fresh without anybody having asked for it.
+func ForLoader(ctx context.Context) context.Context {
+	return context.WithValue(ctx, freshKey{}, AskedFresh(ctx))
+}
+
+// AskedFresh reports whether ctx comes from Fresh.
+func AskedFresh(ctx context.Context) bool {
+	asked, _ := ctx.Value(freshKey{}).(bool)
+	return asked
+}
+
+// IsFresh reports whether ctx comes from Fresh or ForLoader.
 func IsFresh(ctx context.Context) bool { return ctx.Value(freshKey{}) != nil }
 
 // Find returns the key through which a read should go, or nil for an ordinary read. While no key

@@ -32,8 +32,11 @@ func (r *Router) CallAll(ctx context.Context, reqs []Request) []Result {
 	b := &batch{r: r, ctx: ctx, reqs: reqs, ops: make([]op, len(reqs)), out: make([]Result, len(reqs))}
 	r.stats.calls.Add(uint64(len(reqs)))
 	r.retries.earn(int64(len(reqs)))
-	tolerant := len(reqs) > 0 && reqs[0].Tolerant
-	first := r.newOp(ctx, Request{Tolerant: tolerant})
+	var timing Request
+	if len(reqs) > 0 {
+		timing = Request{Tolerant: reqs[0].Tolerant, Timeout: reqs[0].Timeout}
+	}
+	first := r.newOp(ctx, timing)
 	b.lag = first.lag
 	all := make([]int, len(reqs))
 	for i, q := range reqs {

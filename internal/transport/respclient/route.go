@@ -40,6 +40,9 @@ func (r *Router) newOp(ctx context.Context, q Request) op {
 		now = time.Now()
 	}
 	o := op{request: q.Bytes, slot: q.Slot, read: q.Read, now: now, until: now.Add(r.Timeout())}
+	if q.Timeout > 0 {
+		o.until = now.Add(q.Timeout + r.Distance())
+	}
 	if d, ok := ctx.Deadline(); ok && d.Before(o.until) {
 		o.until = d
 	}

@@ -105,6 +105,8 @@ type Request struct {
 	// Tolerant says that Timeout does not end the call while this process is behind with its
 	// own work (see lagMeter). In a batch, the first request decides.
 	Tolerant bool
+	// Timeout, if set, replaces that of the options. In a batch, the first request decides.
+	Timeout time.Duration
 	// Now saves a look at the clock if the caller has just had one.
 	Now time.Time
 	// Bytes is the encoded command. It is not kept after the call.
