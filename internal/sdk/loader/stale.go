@@ -57,7 +57,7 @@ func (c *Cache[K, V]) lookAgain(ctx context.Context, all []*request[K, V]) {
 
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.slack(deadline))
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/3) // the rest is for a load
 		defer cancel()
 	}
 	ctx = context.WithValue(ctx, secondLookKey{}, true)
