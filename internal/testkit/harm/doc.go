@@ -1,4 +1,4 @@
-// Package harm holds the paired test of harm. An application is drawn from a seed and runs twice in
+// Package harm owns the paired test of harm. An application is drawn from a seed and runs twice in
 // virtual time, with a protection of the database and without it. While the cache is up and the database
 // has capacity, the protection must not make anything worse.
 //
