@@ -46,6 +46,8 @@ type process struct {
 	killed  chan struct{}      // closed when it has crashed
 	done    chan struct{}      // closed when it has ended
 
+	keepsPort atomic.Bool // it restarts in place
+
 	// world.mu guards the rest.
 	started  bool
 	ending   string    // "" until it is told to
@@ -63,12 +65,16 @@ func (p *process) addr() string { return net.JoinHostPort(p.host, "7001") }
 func (p *process) frozen() bool { return p.stopped.Load() != 0 }
 
 // open starts a process on a machine. It joins its cluster in the background.
-func (w *world) open(m *machine) *process {
+func (w *world) open(m *machine) *process { return w.openWith(m, nil) }
+
+// openWith is open for a process that may inherit from the previous one.
+func (w *world) openWith(m *machine, inherited *node.Inherited) *process {
 	w.mu.Lock()
 	m.used = true
 	p := &process{machine: m, host: m.host, memory: m.memory, clock: m.clock, trial: m.seeds == seedsTrial, born: time.Now(),
 		killed: make(chan struct{}), done: make(chan struct{})}
 	o := w.options(p)
+	o.Inherited = inherited
 	w.mu.Unlock()
 	w.connectSites(p)
 
@@ -76,10 +82,14 @@ func (w *world) open(m *machine) *process {
 	if p.node, err = node.Open(o); err != nil {
 		w.tb.Fatalf("%s: %v", w.act, err)
 	}
-	listener := clockedListener{w.net.Listen(p.host, p.addr()), p}
+	listener := clockedListener{w.listenerOf(p, inherited), p}
+	release := func() {}
 	p.server, err = server.New(server.Options{Listener: listener, Handler: p.node, Logger: o.Logger, Now: p.now})
 	if err == nil {
 		p.node.Attach(p.server)
+		if inherited != nil {
+			release = p.server.HoldClients(setting.DefaultJoinTimeout)
+		}
 		err = p.server.Start()
 	}
 	if err != nil {
@@ -95,6 +105,7 @@ func (w *world) open(m *machine) *process {
 	w.started.Notify()
 	w.tasks.Go(func() { // ends when the node has joined, or with ctx
 		err := p.node.Start(ctx)
+		release()
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		p.started = err == nil
@@ -277,7 +288,9 @@ func (w *world) bury(p *process) {
 func (w *world) endOf(p *process, err error) {
 	_ = p.server.Close() // mostly closed already
 	w.gossip.Kill(p.host)
-	w.net.Kill(p.host)
+	if !p.keepsPort.Load() {
+		w.net.Kill(p.host)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.note("END %s by %s: %v", p, p.ending, err)
