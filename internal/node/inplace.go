@@ -179,12 +179,19 @@ func (n *Node) beginRestart(user string, cautions []string, force bool) error {
 	return nil
 }
 
+// prefetchWait bounds how long a restart is put off to make its pause shorter.
+const prefetchWait = 5 * time.Second
+
 // PrepareRestart does the part of a stop for a restart during which clients are still served. Close
 // does the rest.
 func (n *Node) PrepareRestart(ctx context.Context) error {
 	n.Stay()
-	err := n.Drain(ctx)
 
+	prefetch, cancel := context.WithTimeout(ctx, prefetchWait)
+	defer cancel()
+	n.eng.PrefetchKeep(prefetch.Done())
+
+	err := n.Drain(ctx)
 	if n.copies.streams != nil && n.o.Replicas > 0 {
 		ctx, cancel := context.WithTimeout(ctx, catchUpWait)
 		defer cancel()

@@ -250,7 +250,8 @@ func (af *arenaFile) load(a *arena, chunks []keptChunk) error {
 	if af.live {
 		return af.verify(a, chunks)
 	}
-	a.makeHugeFor(chunks)
+	a.adviseHugeFor(chunks, true)
+	defer a.adviseHugeFor(chunks, false)
 	return eachChunk(chunks, nil, func(c *keptChunk) error { return af.readChunk(a.chunkAt(c.index), a, c) })
 }
 
@@ -305,8 +306,11 @@ func eachChunk(chunks []keptChunk, until <-chan struct{}, fn func(c *keptChunk) 
 	faults := make([]error, workers)
 	for w := range workers {
 		wg.Go(func() {
-			for {
-				i := int(next.Add(1)) - 1
+			for i := 0; ; i++ {
+				// A huge page's worth at a time: two workers that fault in the same one would both clear it.
+				if i%hugeChunks == 0 {
+					i = int(next.Add(hugeChunks)) - hugeChunks
+				}
 				if i >= len(chunks) {
 					return
 				}

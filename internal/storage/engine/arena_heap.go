@@ -64,4 +64,6 @@ func unmap([]byte) {}
 
 func (b *backing) collapse(int, int) bool { return false }
 
+func (b *backing) adviseHuge(int, int, bool) {}
+
 func (b *backing) resident(int, int) int { return 0 }

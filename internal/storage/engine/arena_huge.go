@@ -57,10 +57,10 @@ func (a *arena) makeHuge(restart bool) (more bool) {
 	return false
 }
 
-// makeHugeFor makes huge pages of the stretches of which every chunk is about to be
-// filled: one fault instead of one for each page of it. Chunks are in order, and
-// not in memory yet.
-func (a *arena) makeHugeFor(chunks []keptChunk) {
+// adviseHugeFor asks for huge pages, or no longer, in the stretches of which every chunk is about to
+// be filled: one fault instead of one for each page. The workers that fill them then share the
+// clearing of the pages, which collapsing would leave to one. Chunks are in order.
+func (a *arena) adviseHugeFor(chunks []keptChunk, on bool) {
 	a.huge.Lock()
 	defer a.huge.Unlock()
 	if !a.hugeReady() {
@@ -68,16 +68,9 @@ func (a *arena) makeHugeFor(chunks []keptChunk) {
 	}
 	for i := 0; i+hugeChunks <= len(chunks); i++ {
 		c := chunks[i].index
-		if c%hugeChunks != 0 || chunks[i+hugeChunks-1].index != c+hugeChunks-1 {
-			continue
+		if c%hugeChunks == 0 && chunks[i+hugeChunks-1].index == c+hugeChunks-1 {
+			a.mem.adviseHuge(c<<a.chunkShift, hugeBytes, on)
 		}
-		// Only what has a page already is made a huge one.
-		a.chunkAt(c)[0] = 0
-		if !a.mem.collapse(c<<a.chunkShift, hugeBytes) {
-			a.huge.off = true
-			return
-		}
-		a.huge.done[c/hugeChunks] = true
 	}
 }
 

@@ -24,6 +24,7 @@ type backing struct {
 
 	file     *arenaFile // nil: anonymous
 	reserved int        // chunks of the file that have memory
+	advised  bool       // adviseHuge was called; under the lock of huge
 }
 
 // livesInMemory says whether a file is in a tmpfs.
@@ -205,7 +206,23 @@ func (b *backing) collapse(off, n int) bool {
 	if b.file != nil || uintptr(b.base)%hugeBytes != 0 {
 		return false
 	}
+	if b.advised { // the advice against huge pages forbids this too
+		b.adviseHuge(off, n, true)
+		defer b.adviseHuge(off, n, false)
+	}
 	return !errors.Is(unix.Madvise(b.regions[0][off:off+n], unix.MADV_COLLAPSE), unix.EINVAL)
+}
+
+// adviseHuge says whether faults in n bytes from off on shall bring huge pages. That must not stay
+// on, or the kernel would fill in again what the arena has given back.
+func (b *backing) adviseHuge(off, n int, on bool) {
+	advice := unix.MADV_NOHUGEPAGE
+	if on {
+		advice = unix.MADV_HUGEPAGE
+	}
+
+	b.advised = true
+	_ = unix.Madvise(b.regions[0][off:off+n], advice) // without huge pages it is only slower
 }
 
 // resident returns how many of n bytes from off on are memory of the process.

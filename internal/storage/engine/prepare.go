@@ -60,6 +60,32 @@ func (e *Engine) takeRoom(note int64) error {
 	return nil
 }
 
+// PrefetchKeep reads the room that PrepareKeep has taken, at most until a channel is closed. That
+// needs no disk, and makes the kernel allocate the page cache now, which is most of what writing the
+// entries costs later.
+func (e *Engine) PrefetchKeep(until <-chan struct{}) {
+	if e.file == nil || e.file.live {
+		return
+	}
+
+	var chunks []keptChunk
+	e.limitMu.Lock()
+	if !e.closed.Load() {
+		chunks = e.arena.kept()
+	}
+	e.limitMu.Unlock()
+
+	buf := make([]byte, 1<<e.arena.chunkShift)
+	for _, c := range chunks {
+		select {
+		case <-until:
+			return
+		default:
+			_, _ = e.file.f.ReadAt(buf, e.arena.placeOf(c.index)) // a failure only makes Close slower
+		}
+	}
+}
+
 // CheckNextLimit fails if a file that lives in memory could not grow to the memory limit of the next
 // process, which would then not start.
 func (e *Engine) CheckNextLimit(maxBytes int64) error {
