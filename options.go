@@ -36,8 +36,8 @@ const (
 	DefaultJoinTimeout  = setting.DefaultJoinTimeout // 10 s
 	DefaultClusterName  = "ringcache"
 	DefaultTracking     = 1_000_000 // keys
-	DefaultWarmRate     = 5000      // keys per second
-	DefaultWarmBytes    = 64 << 20  // bytes per second
+	DefaultWarmRate     = 5000      // keys per second; the floor of the pace while WarmRate is 0
+	DefaultWarmBytes    = 64 << 20  // bytes per second; likewise
 	DefaultJoinSteps    = 8
 	DefaultMissBudget   = 0.05
 	DefaultJoinTime     = 10 * time.Minute
@@ -238,8 +238,8 @@ type Options struct {
 	HotKeyRules []string
 
 	// WarmRate and WarmBytes limit the background import of slots, per second and
-	// previous owner; default 5000 keys and 64 MiB. Keys that requests need are fetched
-	// at once. They are unrelated to WarmDir.
+	// previous owner; by default it goes as fast as the latency of requests allows.
+	// Keys that requests need are fetched at once. They are unrelated to WarmDir.
 	WarmRate, WarmBytes int
 	// MirrorReads, 0 to 100, is accepted and has no effect: a joining node fetches each
 	// key when it is first needed.

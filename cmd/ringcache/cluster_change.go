@@ -235,14 +235,16 @@ are dropped. Joins and weight changes take no further steps meanwhile.`,
 
 func newMigrateRate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "rate KEYS [BYTES]", Short: "Limit the rate of transfers", Args: cobra.RangeArgs(1, 2), Example: "  ringcache migrate rate 20000\n  ringcache migrate rate 5000 16mb",
+		Use: "rate KEYS [BYTES]", Short: "Limit the rate of transfers", Args: cobra.RangeArgs(1, 2), Example: "  ringcache migrate rate 20000\n  ringcache migrate rate 5000 16mb\n  ringcache migrate rate auto auto",
 		Long: `Set how many keys, and bytes (such as 16mb), each node fetches per second from each
-previous owner. This lasts until a node restarts; to make it permanent, configure
-warm-rate and warm-bytes.`,
+previous owner at most; auto lifts a limit. This lasts until a node restarts; to make it
+permanent, configure warm-rate and warm-bytes.`,
 	}
 	return operator(cmd, func(c *controlclient.Client, args []string) error {
 		words := []string{"MIGRATE", "RATE", args[0]}
-		if len(args) > 1 {
+		if len(args) > 1 && strings.EqualFold(args[1], "auto") {
+			words = append(words, args[1])
+		} else if len(args) > 1 {
 			n, err := parseBytes(args[1])
 			if err != nil {
 				return usage(fmt.Errorf("bytes %q: %w", args[1], err))

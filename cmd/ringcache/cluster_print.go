@@ -193,7 +193,8 @@ func planTable(w io.Writer, p controlapi.Plan) {
 	fmt.Fprintf(w, "moves\t%d slots, %d keys (%s), %s\n", p.Slots, p.Keys, percentText(p.Share), bytesText(p.Bytes))
 	o := &p.Origin
 	if p.KeysLimit > 0 || p.BytesLimit > 0 {
-		fmt.Fprintf(w, "duration\t%s at %.0f keys/s and %s/s from each source\n", (time.Duration(p.DurationMS) * time.Millisecond).Round(100*time.Millisecond), p.KeysLimit, bytesText(int64(p.BytesLimit)))
+		fmt.Fprintf(w, "duration\t%s at %.0f keys/s and %s/s from each source%s\n", (time.Duration(p.DurationMS) * time.Millisecond).Round(100*time.Millisecond), p.KeysLimit, bytesText(int64(p.BytesLimit)),
+			yes(p.Adaptive, " (an estimate: the pace follows the latency of requests)"))
 	} else {
 		fmt.Fprintf(w, "duration\tat once: keys do not follow their slots\n")
 	}

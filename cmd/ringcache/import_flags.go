@@ -58,7 +58,7 @@ func (f *importFlags) addSources(flags *pflag.FlagSet) {
 	flags.StringVar(&f.through, "through", "", "address of the Twemproxy or Codis in front of those servers; values are read through it")
 	flags.IntVar(&f.db, "db", 0, "read only this database, and store its keys in database 0; by default each keeps its number")
 	f.oneDB = func() bool { return flags.Changed("db") }
-	flags.IntVar(&f.rate, "rate", 0, "maximum keys per second; the cluster's warm-rate if not given")
+	flags.IntVar(&f.rate, "rate", 0, "maximum keys per second; the cluster's warm-rate if not given, or 5000 if that is auto")
 	flags.BoolVar(&f.ignoreFlags, "ignore-flags", false, "also take memcached values whose client flags are not 0, without the flags")
 	flags.BoolVar(&f.keepFlags, "keep-flags", false, "take such values with their flags, for clients of the proxy's memcached-addr")
 }

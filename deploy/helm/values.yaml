@@ -8,7 +8,8 @@ image:
 imagePullSecrets: []
 
 # Keys of docs/reference/configuration.md, such as {drain-timeout: 10m}. A change restarts the
-# pods one at a time. Their grace period is drain-timeout plus 30 seconds.
+# pods one at a time. Their grace period is drain-timeout plus 30 seconds. A drain sends the hot keys first and
+# hurries to end in time, so on spot machines set drain-timeout below their notice, and leave warm-rate unset.
 config: {}
 
 # A Secret with the keys "secret" (between nodes, 16 bytes or more) and "password" (for clients).

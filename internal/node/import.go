@@ -46,7 +46,7 @@ func (n *Node) fetchKeys(ctx context.Context, s Session, tx *engine.Txn, db dbke
 	switch {
 	case s != nil && s.TriesAgain():
 		timeout = pullRetry
-	case n.needsKeys(cmd, args):
+	case n.needsKeys(tx.Slot(), cmd, args):
 		timeout = serveWait
 		if deadline, ok := ctx.Deadline(); ok {
 			timeout = max(min(timeout, time.Until(deadline)), 1)
@@ -92,7 +92,7 @@ func (n *Node) pull(tx *engine.Txn, timeout time.Duration, lacks lack) (held *en
 // sent for, and it is answered TRYAGAIN, or executed without them once a read has waited long
 // enough. It ends the hold; false: nothing was done.
 func (n *Node) deferImport(s Session, tx *engine.Txn, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
-	slot, firm := tx.Slot(), n.needsKeys(cmd, args)
+	slot, firm := tx.Slot(), n.needsKeys(tx.Slot(), cmd, args)
 	keys, win := lacking(nil, tx, s.DB(), cmd, args), n.transfer.Window(slot)
 	tx.Unlock()
 	if win == nil || !s.TriesAgain() || !win.Slow() {
@@ -148,8 +148,23 @@ func decides(cmd *command.Command, args [][]byte) bool {
 
 // needsKeys tells whether a command must not run without its keys. Under after-crash: keep the cache has
 // what no database has, and a read that missed a login on its way here would log the user out.
-func (n *Node) needsKeys(cmd *command.Command, args [][]byte) bool {
-	return decides(cmd, args) || (n.o.KeepsCopies() && readOnly(cmd, args))
+//
+// Nor is there a miss for a collection: an absent one reads as empty, and the application acts on that.
+func (n *Node) needsKeys(slot uint16, cmd *command.Command, args [][]byte) bool {
+	return decides(cmd, args) || (readOnly(cmd, args) && (n.o.KeepsCopies() || n.mayReadCollection(slot, cmd)))
+}
+
+// mayReadCollection tells whether a read in a slot that is being imported may be about a collection.
+func (n *Node) mayReadCollection(slot uint16, cmd *command.Command) bool {
+	switch cmd.Group {
+	case "hash", "set", "sorted-set", "list":
+		return true
+	case "generic", "server": // EXISTS, TYPE, TTL, DUMP and MEMORY USAGE take any type
+		w := n.transfer.Window(slot)
+		return w != nil && w.MayBringCollections()
+	}
+
+	return false
 }
 
 // prefetch sends for a key that a later command of a pipeline may lack, so that the commands

@@ -22,11 +22,12 @@ func (n *Node) newStepper() *rebalance.Stepper {
 	return rebalance.New(rebalance.Options{
 		Steps: o.JoinSteps, MissBudget: o.MissBudget, JoinTime: o.JoinTime, DrainTimeout: o.DrainLimit(), DrainStall: o.DrainStall,
 		Self: n.self.get, Announce: n.announce, View: n.View, Changed: n.barrier.Changed, Now: n.clock.Now, Logger: n.log,
-		HasKeys: func() bool { return n.eng.Stats().ServedKeys > 0 },
+		OnDeadline: n.transfer.SetDeadline,
+		HasKeys:    func() bool { return n.eng.Stats().ServedKeys > 0 },
 		Moves: func() rebalance.Moves {
 			c, f := n.barrier.Counts(), n.transfer.Figures()
 			return rebalance.Moves{Gained: c.Gained, Lost: c.Lost, Importing: f.Windows, Exporting: c.Exported,
-				Given: f.Given, MissShare: f.PullShare, Paused: n.transfer.Paused()}
+				HotExporting: f.HotExported, Given: f.Given, MissShare: f.PullShare, Paused: n.transfer.Paused()}
 		},
 	})
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/collector"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -202,6 +203,8 @@ func (n *Node) openHandoff() {
 	}
 	n.transfer = transfer.New(transfer.Options{Engine: n.eng, Boot: n.boot, Send: n.sendImport, Rate: o.WarmRate, Bytes: o.WarmBytes,
 		Replicated: o.Replicas > 0,
+		Paced:      func(p handoff.Peer) bool { return n.Features().Of(p.ID).Has(feature.PacedMoves) },
+		Requests:   func() (all, slow uint64) { return n.introspect.Requests(transfer.SlowRequest) },
 		OnImported: func(by handoff.Peer, slots, full []handoff.Range) { n.barrier.Taken(by, slots, full) },
 		OnOutdated: func(slot uint16, name []byte) { n.twins.Outdated(slot, name) }})
 	n.openIntrospect()

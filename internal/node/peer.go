@@ -108,7 +108,7 @@ func (n *Node) memberCommand(from topology.NodeID, cmd *command.Command, args []
 	case cmd.ID == command.RCPublish:
 		n.publishFromPeer(args, w)
 	case cmd.ID == command.RCTake || cmd.ID == command.RCTakeMany || cmd.ID == command.RCTaken || cmd.ID == command.RCHave || cmd.ID == command.RCKeys ||
-		cmd.ID == command.RCHeat || cmd.ID == command.RCTyped || cmd.ID == command.RCPart:
+		cmd.ID == command.RCHeat || cmd.ID == command.RCTyped || cmd.ID == command.RCPart || cmd.ID == command.RCBatch:
 		n.transfer.Serve(from, cmd, args, w)
 	case cmd.ID == command.RCPins || cmd.ID == command.RCMoves || cmd.ID == command.RCLimits || cmd.ID == command.RCRing:
 		n.control.Execute("", cmd, args, w)

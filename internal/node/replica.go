@@ -76,8 +76,12 @@ func (n *Node) openCopies() {
 	c.waits, c.endWaits = context.WithCancel(n.ctx)
 	c.receiver = replica.NewReceiver(n.barrier, n.eng)
 	if n.o.Port != 0 && !n.o.Standalone {
-		c.streams = replica.NewStreams(replica.StreamOptions{Engine: n.eng, Origins: n.transfer, Send: n.sendCopies, OnTheHalfSecond: n.o.Now == nil, Logger: n.log})
+		c.streams = replica.NewStreams(replica.StreamOptions{Engine: n.eng, Origins: n.transfer, AfterMove: n.transfer.CopyRate,
+			Send: n.sendCopies, OnTheHalfSecond: n.o.Now == nil, Logger: n.log})
 		n.barrier.SetSyncer(c.streams)
+		if n.o.Replicas > 0 {
+			n.transfer.SetCopies(c.streams)
+		}
 	}
 }
 

@@ -90,7 +90,7 @@ func TestRingReplies(t *testing.T) {
 }
 
 func TestRingPlan(t *testing.T) {
-	n := alone(t, nil)
+	n := alone(t, func(o *Options) { o.WarmRate = 5000 })
 	for i := range 1000 {
 		run(t, n, 2, "SET", "key"+strings.Repeat("x", i%7)+string(rune('a'+i%26))+strings.Repeat("y", i/26), "value")
 	}

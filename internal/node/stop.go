@@ -74,6 +74,9 @@ func (n *Node) reportLoss(ctx context.Context, why string) {
 func (n *Node) finishMoves(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
+	end, _ := ctx.Deadline()
+	n.transfer.SetDeadline(end)
+	defer n.transfer.SetDeadline(time.Time{})
 	for {
 		resume := n.barrier.Pause(ctx)
 		if f := n.transfer.Figures(); f.Windows+f.Exported == 0 || ctx.Err() != nil {

@@ -35,6 +35,7 @@ func (s *Stepper) Drain(ctx context.Context) (why string, err error) {
 		limit = min(limit, left-min(left/4, drainReserve))
 	}
 	end := time.Now().Add(limit)
+	s.o.OnDeadline(end)
 	moving, stalled := context.WithCancelCause(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -95,7 +96,7 @@ func (s *Stepper) stepDown(ctx context.Context, end time.Time) {
 		s.announceDrain(p)
 		stepsLeft := math.Ceil(p*float64(s.o.Steps)) + 1
 		if deadline := time.Now().Add(time.Until(end) / time.Duration(stepsLeft)); s.awaitRelease(ctx, deadline) {
-			s.awaitFetched(ctx, deadline)
+			s.awaitHot(ctx, deadline)
 		}
 	}
 }
@@ -123,6 +124,12 @@ func (s *Stepper) awaitRelease(ctx context.Context, deadline time.Time) bool {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	return await.Until(ctx, s.o.Changed, func() bool { return s.o.Moves().Lost == 0 })
+}
+
+// awaitHot waits until the new owners have the hot keys of the slots that were given up. The process may be
+// killed at any moment, so the cold keys of one step must not hold up the hot keys of the next.
+func (s *Stepper) awaitHot(ctx context.Context, deadline time.Time) {
+	s.poll(ctx, deadline, func() bool { return s.o.Moves().HotExporting == 0 || !s.canHandOver() })
 }
 
 // awaitFetched waits until the new owners have the entries of the slots that were given up.

@@ -2,7 +2,7 @@
 //
 // A step is a new Progress in the node's own member entry, from which every member computes the
 // same owners (ADR 10). The next step follows when it is this node's turn (order.go) and the
-// entries of the last one have arrived, or few requests wait for them.
+// entries of the last one have arrived, or few requests wait for them. A drain waits only for the hot ones.
 //
 // The package never moves a slot or an entry; handoff and transfer do. A Stepper is safe for
 // concurrent use and runs at most one goroutine, which Stop ends.
@@ -55,12 +55,15 @@ type Options struct {
 	HasKeys  func() bool // in the slots that the node serves
 	Now      func() time.Time
 	Logger   *slog.Logger
+
+	OnDeadline func(time.Time) // is told by when a drain must be over
 }
 
 // Moves says what is on its way to and from the node.
 type Moves struct {
 	Gained, Lost         int     // slots that have not changed hands yet
 	Importing, Exporting int     // slots whose entries have not
+	HotExporting         int     // those of the exported slots whose hot keys have not
 	Given                uint64  // keys handed over so far
 	MissShare            float64 // of recent requests, those that waited for a previous owner
 	Paused               bool    // by an operator

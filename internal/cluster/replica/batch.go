@@ -293,7 +293,8 @@ func (t *target) fillUp(w *writer) time.Duration {
 	}
 	passed := float64(max(now-f.at, 0)) / 1000
 	f.at = now
-	f.keysLeft = min(f.keysLeft+passed*float64(o.Rate), max(copyKeys, float64(o.Rate)/10))
+	rate := t.fillRate()
+	f.keysLeft = min(f.keysLeft+passed*rate, max(copyKeys, rate/10))
 	f.bytesLeft = min(f.bytesLeft+passed*float64(o.Bytes), max(copyBytes, float64(o.Bytes)/10))
 	for w.room() {
 		large := t.paged.next()

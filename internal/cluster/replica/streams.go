@@ -35,6 +35,8 @@ const (
 	minFeed = 8 << 10
 	maxFeed = 128 << 10
 	feedPer = 2 << 10
+	// minShardFeed is the least of one shard.
+	minShardFeed = 16
 	// maxRead is how many events of a shard are read at once.
 	maxRead = 512
 )
@@ -50,6 +52,8 @@ type StreamOptions struct {
 	// Rate and Bytes bound, per second and receiver, what is sent because it is
 	// there and not because it has changed; 0: DefaultCopyRate, DefaultCopyBytes.
 	Rate, Bytes int
+	// AfterMove returns a higher Rate, for all receivers together, while copies follow a move. It may be nil.
+	AfterMove func() int
 	// OnTheHalfSecond puts heartbeats there. Every member is awake then, and a wake-up costs more
 	// than a heartbeat.
 	OnTheHalfSecond bool
@@ -85,7 +89,9 @@ type Streams struct {
 
 	// reading is held from when events are read until they are queued: after it was
 	// held, what has changed before is in the queues. It comes after mu.
-	reading sync.Mutex
+	reading   sync.Mutex
+	collected []engine.Event // the buffer of Collect
+	feedSize  atomic.Int64   // of one shard
 
 	mu      sync.Mutex
 	targets map[handoff.Peer]*target
@@ -108,6 +114,8 @@ type plan struct {
 	slots [handoff.MaxSlots][topology.MaxReplicas]*target
 	some  handoff.Set // slots with a target
 	want  int         // copies of each slot
+
+	receivers int
 }
 
 // noPlan has no receivers.
@@ -173,6 +181,7 @@ func (s *Streams) Plan(targets []Target, want int, to func(slot uint16, room []i
 	if len(wanted) > 0 && s.feeds == nil && !s.beginFeeds() {
 		return
 	}
+	next.receivers = len(wanted)
 	// Before any slot is opened: a change that is read later finds its way.
 	s.plan.Store(next)
 	for p, t := range s.targets {
@@ -214,7 +223,8 @@ func (s *Streams) beginFeeds() bool {
 	if limit := s.eng.Stats().MaxBytes; limit > 0 {
 		total = min(max(limit/feedPer, minFeed), maxFeed)
 	}
-	feeds, err := s.eng.SubscribeAll(max(int(total)/shards, 16), s.wake)
+	s.feedSize.Store(max(total/int64(shards), minShardFeed))
+	feeds, err := s.eng.SubscribeAll(int(s.feedSize.Load()), s.wake)
 	if err != nil {
 		s.o.Logger.Warn("no copies are kept", "error", err)
 		return false

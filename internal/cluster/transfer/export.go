@@ -35,6 +35,7 @@ import (
 //	RC.TYPED <command> <argument> ...
 //	    is RC.HEAT with the engine.Type after the heat, and with names (package dbkey) for keys.
 //	    Whoever does not ask this way is given only strings of database 0; the rest is dropped.
+//	RC.BATCH                                 takes the place of RC.TAKEMANY: packed.go
 //	RC.PART                                  more of a large collection: parts.go
 
 const (
@@ -69,8 +70,7 @@ func entryOf(key []byte, fields []resp.Value) entry {
 		e.heat = engine.Heat(fields[2].Int)
 	}
 	if len(fields) > 3 {
-		e.typ, e.paged = engine.Type(fields[3].Int%engine.MaxTypes), fields[3].Int&pagedType != 0
-		e.kept = fields[3].Int&keptType != 0
+		e.setTypeAndFlags(fields[3].Int)
 	} else {
 		e.key = dbkey.Name(0, key)
 	}
@@ -133,6 +133,8 @@ func (t *Transfer) Serve(from topology.NodeID, cmd *command.Command, args [][]by
 		err = t.serveList(by, f, args, w)
 	case command.RCTakeMany:
 		err = t.serveBatch(by, f, args, w)
+	case command.RCBatch:
+		err = t.servePacked(by, args, w)
 	case command.RCPart:
 		err = t.servePart(by, args, w)
 	case command.RCTaken:
@@ -216,26 +218,20 @@ func (t *Transfer) serveKeys(by handoff.Peer, forget bool, f form, args [][]byte
 
 // serveBatch answers RC.TAKEMANY.
 func (t *Transfer) serveBatch(by handoff.Peer, f form, args [][]byte, w *resp.Writer) error {
-	n := make([]uint64, len(args)-1)
-	for i := range n {
-		if err := handoff.ParseNumbers(args[1+i:], &n[i]); err != nil {
-			return err
-		}
+	n, err := numbersOf(args[1:])
+	if err != nil {
+		return err
 	}
 	by.Boot = n[0]
 	b := budget{keys: int(min(n[1], maxBatchKeys)), bytes: int(min(n[2], batchBytes)), each: int(min(n[3], maxBatchKeys))}
 	b.hottest = b.each < b.keys
-	if t.eng.Full() {
-		b.bytes = min(b.bytes, fullBatchBytes)
-	}
+	b.bytes = min(b.bytes, t.mostBytes())
 	pairs, number := n[4:], uint64(0)
 	if last := len(pairs) - 1; last%2 == 0 {
 		pairs, number = pairs[:last], pairs[last]
 	}
-	for pair := range slices.Chunk(pairs, 2) {
-		if pair[0] >= handoff.MaxSlots {
-			return fmt.Errorf("slot %d is out of range", pair[0])
-		}
+	if err := checkSlots(pairs); err != nil {
+		return err
 	}
 	w.Raw(t.once(by, number, func() []byte {
 		// Batches are alike. A buffer that grew to its size would leave six times that as garbage,
@@ -293,6 +289,7 @@ func (t *Transfer) handOver(slot uint16, to handoff.Export, f form, b *budget, w
 		if loan.isReserve() {
 			t.sentFromReserve(loan, keys[:looked])
 		}
+		t.hotGiven(to.Peer, slot)
 		lent := loan.advance(looked)
 		if ok && all && looked == len(keys) && !arriving && !more {
 			left = 0
@@ -333,9 +330,14 @@ func peek(tx *engine.Txn, name []byte) (entry, bool) {
 	if !found {
 		return entry{}, false
 	}
+	return describe(tx, name, it, heat)
+}
+
+// describe makes an entry of an item; false if it is about to expire.
+func describe(tx *engine.Txn, name []byte, it engine.Item, heat engine.Heat) (entry, bool) {
 	e := entry{key: name, value: it.Value, typ: it.Type, heat: heat}
 	if it.Paged {
-		part, _ := tx.Part(key, engine.Cursor{}, engine.PartBytes)
+		part, _ := tx.Part(tx.SelectName(name), engine.Cursor{}, engine.PartBytes)
 		e.value, e.paged, e.more = part.Bytes, true, !part.Last
 	}
 	if it.Deadline == 0 {
@@ -384,16 +386,23 @@ func (t *Transfer) choose(slot uint16, most, bytes int, hot bool) (keys [][]byte
 type importer struct {
 	id          uint64
 	slots, done int
-	left        map[uint16]*loan // the slots that are exported; nil for one whose entries are given
+	left        map[uint16]*loan     // the slots that are exported; nil for one whose entries are given
+	outgoing    map[uint16]*outgoing // the same slots
+	hot         handoff.Set          // those of them whose hot keys have not been sent
 	keys, bytes uint64
 	had         uint64
 	speed       meter
 	started     time.Time
 	last        int64 // ms: when an entry was given
-	// The latest reply to RC.TAKEMANY, whose entries are nowhere else if it was lost.
+	// The latest batch, whose entries are nowhere else if it was lost.
 	answering sync.Mutex
 	number    uint64
 	answer    []byte
+
+	// Also under answering:
+	packer      packer
+	surveyed    int // slots, when onlyStrings was found out
+	onlyStrings bool
 }
 
 // beginExport exports a slot; l is nil if its entries are given.
@@ -404,12 +413,14 @@ func (t *Transfer) beginExport(slot uint16, c handoff.Export, l *loan) {
 	g := t.importers[to]
 	if g == nil {
 		t.changes++
-		g = &importer{id: t.changes, started: time.Now(), left: map[uint16]*loan{}}
+		g = &importer{id: t.changes, started: time.Now(), left: map[uint16]*loan{}, outgoing: map[uint16]*outgoing{}}
 		t.importers[to] = g
 	}
 	g.slots++
 	g.had += had
 	g.left[slot] = l
+	g.outgoing[slot] = new(outgoing)
+	g.hot.Add(slot)
 	t.table().exported[slot].Store(&c)
 }
 
@@ -423,6 +434,8 @@ func (t *Transfer) endExport(to handoff.Peer, slot uint16) {
 	}
 	if _, ok := g.left[slot]; ok {
 		delete(g.left, slot)
+		delete(g.outgoing, slot)
+		g.hot.Remove(slot)
 		g.done++
 	}
 	if len(g.left) == 0 {

@@ -52,6 +52,10 @@ type Window struct {
 	opened int64       // ms
 	full   atomic.Bool // some lent entries have found no room, and stay at the source
 
+	tier        engine.Tier // of what the source sends next; only the source's goroutine changes it
+	onlyStrings atomic.Bool // the source has said that it has no collection
+	shared      atomic.Bool // the slot has several sources: queue.go
+
 	// filtering is held for reading while an entry is added, which may take long in a full engine.
 	filtering sync.RWMutex
 	filters   []reconcile.Filter // of keys that were changed elsewhere
@@ -165,6 +169,11 @@ func (t *Transfer) Request(w *Window, keys [][]byte, firm bool) bool {
 		return false
 	}
 	return len(all) > 0
+}
+
+// MayBringCollections is false once it is known that all keys still to come are strings. It takes no lock.
+func (w *Window) MayBringCollections() bool {
+	return !w.onlyStrings.Load() || w.shared.Load()
 }
 
 // Slow tells whether waiting for the source takes longer than repeating a command.

@@ -11,7 +11,7 @@ func TestTheRateOfAYoungTransferWasFarAboveItsLimit(t *testing.T) {
 	for batch := range 150 {
 		m.add(100, now)
 		rate := m.of(now.Add(400 * time.Microsecond))
-		if rate > DefaultRate || batch >= 10 && rate < 0.99*DefaultRate {
+		if rate > FloorRate || batch >= 10 && rate < 0.99*FloorRate {
 			t.Fatalf("%.0f keys/s after batch %d", rate, batch)
 		}
 		now = now.Add(paceSlice)

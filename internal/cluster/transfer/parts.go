@@ -44,6 +44,12 @@ func (e entry) typeAndFlags() int64 {
 	return n
 }
 
+func (e *entry) setTypeAndFlags(n int64) {
+	e.typ = engine.Type(n % engine.MaxTypes)
+	e.paged = n&pagedType != 0
+	e.kept = n&keptType != 0
+}
+
 // servePart answers RC.PART.
 func (t *Transfer) servePart(by handoff.Peer, args [][]byte, w *resp.Writer) error {
 	var slot, ask uint64
@@ -116,7 +122,10 @@ func (t *Transfer) addRest(ctx context.Context, w *Window, e entry, at int64, ba
 // pacePart waits until the rate of the background import allows the next part. It returns false if
 // none should follow.
 func (t *Transfer) pacePart(ctx context.Context, bytes int, began time.Time) bool {
-	due := time.Duration(float64(bytes) / float64(t.bytes.Load()) * float64(time.Second))
+	due := t.limits().timeFor(0, bytes)
+	if a := t.allowance(); a.needed < NoRateLimit {
+		due = max(due, min(time.Duration(float64(time.Since(began))/a.share), limits{FloorRate, FloorBytes}.timeFor(0, bytes)))
+	}
 	if wait := due - time.Since(began); wait > 0 && !await.Within(ctx, wait, t.rateChanged.Changed()) {
 		return false
 	}

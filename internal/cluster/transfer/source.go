@@ -3,14 +3,12 @@ package transfer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/lib/await"
-	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -20,29 +18,32 @@ const (
 	batchSlots   = 256     // most slots of one call
 	batchBytes   = 1 << 20 // most bytes
 	maxHave      = 1 << 16 // keys of a slot that the source is told of
-	hotEach      = 16      // keys of every slot that come before all others
+	hotEach      = 16      // keys of every slot that RC.TAKEMANY brings before all others
 	batchTimeout = 5 * time.Second
 	retryMin     = 50 * time.Millisecond
 	retryMax     = time.Second
 	tellTimeout  = time.Second
+	tellEvery    = 100 * time.Millisecond // finished slots gather, since each word wakes all who watch the barrier
 	tellTries    = 12
 )
 
 // source is a process that some windows take from, and the goroutine that fetches
-// what nobody asks for: first the hottest keys of every slot, then the rest.
+// what nobody asks for: one engine.Tier of all slots after the other.
 // Transfer.mu guards it but for the atomics.
 type source struct {
 	t    *Transfer
 	peer handoff.Peer
 	wake await.Signal // windows came or went, or the rate has changed
 
-	windows map[uint16]*Window
-	fresh   []*Window // nothing was fetched of them yet
-	rest    []*Window
-	inSync  []*Window   // they began with copies, and the source was not told of those yet
-	done    handoff.Set // slots that the source need not keep any more and was not told of
-	full    handoff.Set // those of them of which it should keep what it has lent
-	tries   int         // to tell it
+	windows   map[uint16]*Window
+	queues    [engine.Tiers][]*Window // by Window.tier
+	inSync    []*Window               // they began with copies, and the source was not told of those yet
+	done      handoff.Set             // slots that the source need not keep any more and was not told of
+	full      handoff.Set             // those of them of which it should keep what it has lent
+	tries     int                     // to tell it
+	told      time.Time
+	unreached []*Window // by the last batch; they come before their queue
+	reach     int       // how many slots the last batch had
 
 	id          uint64
 	started     time.Time
@@ -89,7 +90,7 @@ func (t *Transfer) sourceOf(p handoff.Peer) *source {
 func (s *source) add(w *Window) {
 	w.src = s
 	s.windows[w.slot] = w
-	s.fresh = append(s.fresh, w)
+	s.queues[w.tier] = append(s.queues[w.tier], w)
 	if w.InSync {
 		s.inSync = append(s.inSync, w)
 	}
@@ -151,7 +152,7 @@ func (s *source) run() {
 			return
 		}
 		wait = 0
-		work, done, more := s.next(p.keys(s.t.rate.Load()))
+		work, done, more := s.next()
 		switch {
 		case done != nil:
 			s.tell(done)
@@ -162,11 +163,11 @@ func (s *source) run() {
 				return
 			}
 		default:
-			began := time.Now()
-			keys, bytes, large, err := s.fetch(work, p.keys(s.t.rate.Load()))
+			r, large, err := s.fetch(work, &p)
 			wait = retryMin
 			if err == nil {
-				wait = p.after(keys, bytes, time.Since(began), s.t.rate.Load(), s.t.bytes.Load())
+				wait = p.after(&r, s.t.limits())
+				wait -= s.t.awaitCopies(r.longest() - r.call - r.storing)
 			}
 			for _, b := range large {
 				if !s.t.finish(b) {
@@ -184,11 +185,12 @@ func (s *source) sleep(d time.Duration) bool {
 
 // next chooses what to do: windows to fetch for, or slots to tell the source of.
 // more is false when there is nothing left for ever.
-func (s *source) next(most int) (work []*Window, done []handoff.Range, more bool) {
+func (s *source) next() (work []*Window, done []handoff.Range, more bool) {
 	t := s.t
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if s.done.Len() > 0 {
+	if s.done.Len() > 0 && (!s.hasWork() || time.Since(s.told) >= tellEvery) {
+		s.told = time.Now()
 		done = s.done.Ranges()
 		s.done = handoff.Set{}
 		return nil, done, true
@@ -200,113 +202,51 @@ func (s *source) next(most int) (work []*Window, done []handoff.Range, more bool
 	if t.paused.Load() {
 		return nil, nil, true
 	}
-	queue := &s.fresh
-	if len(*queue) == 0 {
-		queue = &s.rest
-	}
-	for len(*queue) > 0 && len(work) < min(batchSlots, most) {
-		w := (*queue)[0]
-		*queue = (*queue)[1:]
-		if s.windows[w.slot] == w {
-			work = append(work, w)
+	for tier := 0; tier < len(s.queues) && len(work) == 0; tier++ {
+		if len(s.unreached) > 0 && int(s.unreached[0].tier) == tier {
+			work = slices.DeleteFunc(s.unreached, func(w *Window) bool { return s.windows[w.slot] != w })
+			s.unreached = nil
+		}
+		queue := &s.queues[tier]
+		for len(*queue) > 0 && len(work) < min(batchSlots, 2*s.reach+4) {
+			w := (*queue)[0]
+			*queue = (*queue)[1:]
+			if s.windows[w.slot] == w {
+				work = append(work, w)
+			}
 		}
 	}
-	if len(work) == 0 && len(s.rest) > 0 { // the fresh ones are all closed
+	if len(work) == 0 && s.done.Len() > 0 { // the queued ones were all closed
 		s.wake.Notify()
 	}
 	return work, nil, true
 }
 
-// fetch takes one batch and adds it. large are the collections of which it had only the first part.
-func (s *source) fetch(work []*Window, most int) (keys, bytes int, large []begun, err error) {
-	t := s.t
-	s.haveAll()
-	each := most
-	if s.isFresh(work[0]) {
-		each = hotEach
-	}
-	q := []uint64{t.o.Boot, uint64(most), uint64(min(batchBytes, t.bytes.Load())), uint64(each)}
-	batch := make(chan struct{})
-	for _, w := range work {
-		q = append(q, uint64(w.slot), w.From.Ask)
-		w.mu.Lock()
-		w.batch = batch
-		w.mu.Unlock()
-	}
-	if !work[0].Legacy {
-		q = append(q, t.batches.Add(1))
-	}
-	at := t.eng.Now() // what remains of a TTL counts from before the answer
-	got, f, err := s.takeMany(q)
-	width := 1 + int(f)
-	ended := map[*Window]bool{}
-	var left []int // keys at the source, for each slot in the reply; -1: refused
-	for i, slot := range got.Elems {
-		e := slot.Elems
-		if i >= len(work) || len(e)%width != 2 || e[0].Int != int64(work[i].slot) {
-			err = fmt.Errorf("%w: reply to RC.TAKEMANY", errs.ErrProtocol)
-			break
-		}
-		for kv := range slices.Chunk(e[2:], width) {
-			arrived := entryOf(kv[0].Str, kv[1:])
-			result := t.add(work[i], arrived, at, true)
-			if result == engine.Incomplete || arrived.kept {
-				large = append(large, begun{work[i], arrived, at, result})
-			}
-			keys++
-			bytes += len(kv[0].Str) + len(kv[1].Str)
-		}
-		left = append(left, int(e[1].Int))
-		if left[i] <= 0 {
-			ended[work[i]] = left[i] < 0
-		}
-	}
-	for _, w := range work {
-		w.mu.Lock()
-		w.batch = nil
-		w.mu.Unlock()
-	}
-	close(batch)
-	t.figures.moved.Add(uint64(keys))
-	t.figures.movedBytes.Add(uint64(bytes))
-	for w, refused := range ended {
-		w.drain(refused)
-	}
-	if keys+len(ended) == 0 && err == nil {
-		await.Sleep(s.t.ctx, paceSlice) // the source waits for them itself
-	}
-	s.requeue(work, left, keys, bytes)
-	return keys, bytes, large, err
-}
+// hasWork tells whether another batch may follow at once. mu is held.
+func (s *source) hasWork() bool {
+	queued := slices.ContainsFunc(s.queues[:], func(queue []*Window) bool { return len(queue) > 0 })
 
-// takeMany repeats a call until it is answered: the source has forgotten what it gave, except
-// for its latest answer. A source that stays silent for handoff.KeepFor is given up.
-func (s *source) takeMany(q []uint64) (resp.Value, form, error) {
-	for began, wait := time.Now(), retryMin; ; wait = min(2*wait, retryMax) {
-		ctx, cancel := context.WithTimeout(s.t.ctx, batchTimeout)
-		got, f, err := s.callForEntries(ctx, "RC.TAKEMANY", q)
-		cancel()
-		if err == nil || !await.Sleep(s.t.ctx, wait) {
-			return got, f, err
-		}
-		open := s.t.openOf(func(p handoff.Peer) bool { return p == s.peer })
-		if len(open) == 0 || time.Since(began) > handoff.KeepFor {
-			for _, w := range open {
-				s.t.end(w, true)
-			}
-			return got, f, err
-		}
-	}
+	return (queued || len(s.unreached) > 0) && len(s.windows) > 0 && !s.t.paused.Load()
 }
 
 // haveAll calls have for every window that began with copies. That comes before any batch, whose
 // entries would displace copies that do not have their heat yet. After a failure the other
 // windows wait for the next batch.
 func (s *source) haveAll() {
-	for {
+	for owed := time.Duration(0); ; {
+		began := time.Now()
 		w := s.nextInSync()
 		if w == nil || s.have(w) != nil {
 			return
+		}
+
+		if a := s.t.allowance(); a.share < 1 {
+			work := min(time.Since(began), time.Duration(s.t.Keys(w.slot))*keyTime)
+			owed += max(time.Duration(float64(work)/a.share)-time.Since(began), 0)
+		}
+		if owed >= minRest {
+			s.sleep(owed)
+			owed = 0
 		}
 	}
 }
@@ -332,7 +272,7 @@ func (s *source) have(w *Window) error {
 	t := s.t
 	for pos, n := uint64(0), 0; n < maxHave; {
 		var keys [][]byte
-		next, done := t.eng.SlotKeys(w.slot, pos, maxTake/2, func(key []byte) {
+		next, done := t.eng.SlotKeys(w.slot, pos, maxTake*7/8, func(key []byte) {
 			if len(keys) < maxTake {
 				keys = append(keys, append([]byte(nil), key...))
 			}
@@ -353,45 +293,6 @@ func (s *source) have(w *Window) error {
 		pos = next
 	}
 	return nil
-}
-
-// isFresh says whether nothing was fetched for a window yet.
-func (s *source) isFresh(w *Window) bool {
-	s.t.mu.Lock()
-	defer s.t.mu.Unlock()
-	_, known := s.left[w.slot]
-	return !known
-}
-
-// requeue puts the windows back of which there may be more, those that were not
-// reached at the front.
-func (s *source) requeue(work []*Window, left []int, keys, bytes int) {
-	s.t.mu.Lock()
-	var reached, missed []*Window
-	for i, w := range work {
-		switch {
-		case s.windows[w.slot] != w:
-		case i < len(left):
-			s.left[w.slot] = max(left[i], 0)
-			if left[i] > 0 {
-				reached = append(reached, w)
-			}
-		default:
-			missed = append(missed, w)
-		}
-	}
-	if len(missed) > 0 {
-		if _, known := s.left[missed[0].slot]; known {
-			s.rest = slices.Concat(missed, s.rest)
-		} else {
-			s.fresh = slices.Concat(missed, s.fresh)
-		}
-	}
-	s.rest = append(s.rest, reached...)
-	s.keys += uint64(keys)
-	s.bytes += uint64(bytes)
-	s.speed.add(keys, time.Now())
-	s.t.mu.Unlock()
 }
 
 // tell lets the source drop slots. It drops them by itself after some minutes.

@@ -45,6 +45,7 @@ type counters struct {
 // Figures are totals since the start of the process.
 type Figures struct {
 	Windows, Exported int // open now
+	HotExported       int // the exported slots whose hot keys have not been fetched
 	// Pulls are requests that waited for a source, Timeouts those that went on
 	// without; Pulled and Missed the keys that it had and had not.
 	Pulls, Pulled, Missed, Timeouts, Failures uint64
@@ -68,6 +69,7 @@ func (t *Transfer) Figures() Figures {
 	out.PullShare = t.sample.share
 	for _, g := range t.importers {
 		out.Exported += len(g.left)
+		out.HotExported += g.hot.Len()
 	}
 	return out
 }
@@ -101,15 +103,28 @@ func (t *Transfer) Changes() (out []Change) {
 }
 
 // SetRate bounds the background import, in keys and bytes per second and source;
-// 0: the defaults.
+// 0: no limit.
 func (t *Transfer) SetRate(keys, bytes int) {
-	t.rate.Store(int64(cmp.Or(max(keys, 0), DefaultRate)))
-	t.bytes.Store(int64(cmp.Or(max(bytes, 0), DefaultBytes)))
+	t.rate.Store(int64(max(keys, 0)))
+	t.bytes.Store(int64(max(bytes, 0)))
 	t.wakeAll()
 }
 
 // Rates returns what SetRate has set.
 func (t *Transfer) Rates() (keys, bytes int) { return int(t.rate.Load()), int(t.bytes.Load()) }
+
+// Limits is Rates with NoRateLimit and NoByteLimit in place of 0.
+func (t *Transfer) Limits() (keys, bytes int) {
+	keys, bytes = t.Rates()
+
+	return cmp.Or(keys, NoRateLimit), cmp.Or(bytes, NoByteLimit)
+}
+
+func (t *Transfer) limits() limits {
+	keys, bytes := t.Limits()
+
+	return limits{float64(keys), float64(bytes)}
+}
 
 // SetPaused stops or continues the background import. Requests are served all
 // the while.
@@ -132,6 +147,7 @@ func (t *Transfer) Paused() bool { return t.paused.Load() }
 
 // Sample is called once a second with the number of commands executed so far; see PullShare.
 func (t *Transfer) Sample(commands uint64) {
+	t.notePeace()
 	pulls := t.figures.pulls.Load()
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,8 +1,9 @@
 // Package transfer moves the entries of a slot from its previous owner to its new one.
 //
 // The new owner serves the slot at once and imports while it does: keys that requests need
-// right away (import.go), the rest in the background, hottest first (source.go). The previous
-// owner answers from its export (export.go, which also lists the messages). The rules and their
+// right away (import.go), the rest in the background, hottest first (source.go), as fast as
+// requests allow (pace.go). The previous owner answers from its export (export.go, which also lists the
+// messages, and give.go). The rules and their
 // proof are in ../handoff/DESIGN.md.
 //
 // It never decides who serves a slot or whose entries are valid; package handoff does, and
@@ -20,6 +21,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
@@ -44,8 +46,19 @@ type Options struct {
 	// OnOutdated is told the name of each entry that was served although it had been changed elsewhere.
 	// A nil name stands for any entry of the slot. No shard is locked. It may be nil.
 	OnOutdated func(slot uint16, name []byte)
-	// Rate and Bytes limit the background import, per second and source; 0: the defaults.
+	// Rate and Bytes limit the background import, per second and source; 0: no limit.
 	Rate, Bytes int
+	// Paced tells whether a member has feature.PacedMoves. If it is nil, none has.
+	Paced func(handoff.Peer) bool
+	// Requests counts the clients' requests so far, and those that took SlowRequest or longer. It may be nil.
+	Requests func() (all, slow uint64)
+}
+
+// Copies is the part of replica.Streams by which an import avoids overrunning them.
+type Copies interface {
+	Burst() (keys, bytes int)
+	Collect()
+	AwaitRoom(ctx context.Context, patience time.Duration)
 }
 
 // Transfer holds the import windows and exports of one node. It implements handoff.Slots.
@@ -63,8 +76,11 @@ type Transfer struct {
 	paused    atomic.Bool
 	batchSize atomic.Int64 // of the latest answer to RC.TAKEMANY, in bytes
 
+	gauge  gauge
+	copies Copies // nil without replicas
+
 	rateChanged await.Broadcast
-	batches     atomic.Uint64 // the number of the last RC.TAKEMANY
+	batches     atomic.Uint64 // the number of the last call for a batch
 
 	mu        sync.Mutex
 	closed    bool
@@ -94,6 +110,9 @@ func New(o Options) *Transfer {
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t
 }
+
+// SetCopies names what passes imported entries on to the holders of copies. It must be called before any import.
+func (t *Transfer) SetCopies(c Copies) { t.copies = c }
 
 // Close ends what is under way and waits for it. Windows stay as they are.
 func (t *Transfer) Close() {
@@ -145,6 +164,8 @@ func (t *Transfer) Import(slot uint16, in handoff.Import) {
 	}
 	if open := t.Window(slot); open != nil {
 		w.gen = open.gen
+		w.shared.Store(true)
+		open.shared.Store(true)
 		t.queued[slot] = append(t.queued[slot], w)
 		return
 	}

@@ -65,6 +65,7 @@ func newPair(tb testing.TB) *pair {
 		from: export(peer(0, 1), 5), to: export(peer(1, 1), 5)}
 	p.giver = New(Options{Engine: newEngine(tb, engine.Options{}), OnImported: p.imported})
 	p.taker = New(Options{Engine: newEngine(tb, engine.Options{}), Boot: 1, Send: p.send})
+	p.taker.o.Paced = func(handoff.Peer) bool { return !p.noHeat && !p.noTypes }
 	p.taker.SetPaused(true)
 	p.giver.SetServing(p.slot, true)
 	return p
@@ -137,7 +138,7 @@ func (p *pair) send(ctx context.Context, _ handoff.Peer, urgent bool, args [][]b
 	}
 	if urgent {
 		calls, delay = &p.takes, &p.delay
-	} else if string(bare[0]) != "RC.TAKEMANY" {
+	} else if name := string(bare[0]); name != "RC.TAKEMANY" && name != "RC.BATCH" {
 		return p.serve(p.to.Peer, args), nil
 	}
 	p.mu.Lock()
@@ -289,7 +290,9 @@ func TestNoneWhileBatchIsUnderWay(t *testing.T) {
 	for _, refused := range []bool{false, true} {
 		t.Run(fmt.Sprintf("the slot is empty by then: %v", refused), func(t *testing.T) {
 			within(t, func(t *testing.T, p *pair) {
-				p.set("k", "v", 0)
+				for range 3 { // a hot key comes with the first batch
+					p.set("k", "v", 0)
+				}
 				p.begin()
 				p.slow(time.Millisecond, 8*time.Millisecond)
 				p.taker.SetPaused(false)
@@ -423,6 +426,7 @@ func TestTimeToLive(t *testing.T) {
 func TestTransferAll(t *testing.T) {
 	within(t, func(t *testing.T, p *pair) {
 		const keys = 3000
+		p.taker.SetRate(FloorRate, 0)
 		for i := range keys {
 			p.set(fmt.Sprint("k", i), fmt.Sprint(i), 0)
 		}
@@ -436,7 +440,7 @@ func TestTransferAll(t *testing.T) {
 			}
 		}
 		took := time.Since(began)
-		if rate := keys / took.Seconds(); rate > DefaultRate*1.1 || rate < DefaultRate*0.7 {
+		if rate := keys / took.Seconds(); rate > FloorRate*1.1 || rate < FloorRate*0.7 {
 			t.Errorf("%.0f keys/s in %v", rate, took)
 		}
 		pass(time.Second)

@@ -154,7 +154,7 @@ func (s *Service) inspect(args []string, mayRead func(key string) bool) (any, er
 func (s *Service) layout() controlapi.Layout {
 	v := s.node.View()
 	l := controlapi.Layout{View: hex(v.Hash()), Paused: s.o.Transfer.Paused()}
-	l.KeysLimit, l.BytesLimit = s.o.Transfer.Rates()
+	l.KeysLimit, l.BytesLimit = s.o.Transfer.Limits()
 	for i, m := range v.Members() {
 		l.Members = append(l.Members, controlapi.Holder{ID: m.ID.String(), Addr: m.Addr(), Zone: m.Zone, State: m.State.String(), Weight: m.Weight, Slots: v.OwnedBy(i)})
 	}

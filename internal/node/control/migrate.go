@@ -52,14 +52,14 @@ func (s *Service) parseMigrate(args []string) (apply func(), err error) {
 	case (what == "PAUSE" || what == "RESUME") && len(args) == 1:
 		return func() { s.o.Transfer.SetPaused(what == "PAUSE") }, nil
 	case what == "RATE" && (len(args) == 2 || len(args) == 3):
-		keys, ok := resp.ParseInt([]byte(args[1]))
-		if !ok || keys < 1 || keys > maxKeysRate {
+		keys, ok := parseRate(args[1], 1, maxKeysRate)
+		if !ok {
 			return nil, fmt.Errorf("rate %.20q must be 1 to %d keys per second", args[1], maxKeysRate)
 		}
 		_, byteRate := s.o.Transfer.Rates()
 		if len(args) == 3 {
-			bytes, ok := resp.ParseInt([]byte(args[2]))
-			if !ok || bytes < leastByteRate || bytes > maxBytesRate {
+			bytes, ok := parseRate(args[2], leastByteRate, maxBytesRate)
+			if !ok {
 				return nil, fmt.Errorf("rate %.20q must be %d to %d bytes per second", args[2], leastByteRate, int64(maxBytesRate))
 			}
 			byteRate = int(bytes)
@@ -67,4 +67,14 @@ func (s *Service) parseMigrate(args []string) (apply func(), err error) {
 		return func() { s.o.Transfer.SetRate(int(keys), byteRate) }, nil
 	}
 	return nil, errors.New("syntax error: MIGRATE PAUSE | RESUME | RATE keys-per-second [bytes-per-second]")
+}
+
+// parseRate reads a number within a range, or "auto", which is 0.
+func parseRate(text string, least, most int64) (rate int64, ok bool) {
+	if strings.EqualFold(text, "auto") {
+		return 0, true
+	}
+	rate, ok = resp.ParseInt([]byte(text))
+
+	return rate, ok && rate >= least && rate <= most
 }

@@ -73,7 +73,7 @@ func (s *Service) nodesOf(state State, answers []*resp.Value) []controlapi.Node 
 // figures are what this node reports about itself.
 func (s *Service) figures(probe bool) controlapi.Figures {
 	state, st, r, moved := s.node.State(), s.o.Engine.Stats(), s.changes.rates(), s.o.Transfer.Figures()
-	keysLimit, bytesLimit := s.o.Transfer.Rates()
+	keysLimit, bytesLimit := s.o.Transfer.Limits()
 	digest := s.pins.Digest()
 	f := controlapi.Figures{
 		View: hex(state.View.Hash()), PinsDigest: hex(digest), ChangesOpen: len(s.OwnChanges()), UptimeMS: s.o.Now() - s.started,

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
@@ -123,6 +124,8 @@ func (s *Service) windowFromPeer(phase, idText string) (any, error) {
 func (s *Service) ownWindow() controlapi.Window {
 	e, offers := s.o.Engine, s.o.Engine.Offers()
 	keys, bytes := s.o.Transfer.Rates()
+	keys = cmp.Or(keys, transfer.FloorRate) // an old cache does not say how its requests fare
+	bytes = cmp.Or(bytes, transfer.FloorBytes)
 	collection, databases := e.MaxCollection(), s.o.Databases
 	if !s.o.Features().Has(feature.Collections) {
 		collection, databases = 0, 0

@@ -60,8 +60,8 @@ func (s *Service) params() map[string]param {
 		"maxclients":       variable("max-clients", c.maxClients.Load, integer(1, maxClients), s.setMaxClients),
 		"requirepass":      variable("password", func() string { return *c.password.Load() }, anyText, s.setPassword),
 
-		"warm-rate":    variable("warm-rate", warmRate, upTo(math.MaxInt32), func(v int64) { moves.SetRate(int(v), int(warmBytes())) }),
-		"warm-bytes":   variable("warm-bytes", warmBytes, parseMemory, func(v int64) { moves.SetRate(int(warmRate()), int(v)) }),
+		"warm-rate":    limitOrAuto("warm-rate", warmRate, upTo(math.MaxInt32), func(v int64) { moves.SetRate(int(v), int(warmBytes())) }),
+		"warm-bytes":   limitOrAuto("warm-bytes", warmBytes, parseMemory, func(v int64) { moves.SetRate(int(warmRate()), int(v)) }),
 		"mirror-reads": variable("mirror-reads", c.mirrorReads.Load, upTo(100), s.setMirrorReads),
 
 		"hotkey-sample": variable("hotkey-sample", sample, upTo(hotkey.MaxSample), func(v int64) { s.o.Detector.SetSample(int(v)) }),

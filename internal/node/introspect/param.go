@@ -40,6 +40,27 @@ func variable[T any](key string, get func() T, parse func(string) (T, error), se
 	})
 }
 
+// limitOrAuto is a limit that 0 or "auto" lifts. CONFIG GET says 0 then, since its readers expect a number.
+func limitOrAuto(key string, get func() int64, parse func(string) (int64, error), set func(int64)) param {
+	const auto = "auto"
+
+	p := variable(key, get, func(text string) (int64, error) {
+		if strings.EqualFold(text, auto) {
+			return 0, nil
+		}
+		return parse(text)
+	}, set)
+
+	p.stored = func() string {
+		if get() == 0 {
+			return auto
+		}
+		return format(get())
+	}
+
+	return p
+}
+
 // fixed is a parameter that can only be set to the value that it has.
 func fixed(value any) param {
 	same := func(text string) (any, error) {

@@ -72,6 +72,19 @@ func (r *Recorder) histograms(yield func(command.ID, *latency.Histogram) bool) {
 	}
 }
 
+// Requests counts the commands on keys so far, and those that took about d or longer.
+func (s *Service) Requests(d time.Duration) (all, slow uint64) {
+	for id, h := range s.rec.histograms {
+		if cmd := command.ByID(id); len(cmd.KeySpecs) > 0 && !cmd.Flags.Has(command.Internal) {
+			calls, longer := h.Count(d)
+			all += calls
+			slow += longer
+		}
+	}
+
+	return all, slow
+}
+
 func newRecorder(d diagnostics.Options, now func() time.Time) *Recorder {
 	r := &Recorder{now: now, codes: map[string]uint64{}}
 	open := func(log *latency.Log, threshold int64, length int) {

@@ -122,12 +122,20 @@ func (p *planner) pins() error {
 
 func (p *planner) rate() error {
 	for _, a := range p.Args {
-		if n, err := strconv.ParseInt(a, 10, 64); err != nil || n < 1 {
+		if n, err := strconv.ParseInt(a, 10, 64); a != "auto" && (err != nil || n < 1) {
 			return invalid("the rate %.20q must be a whole number above 0", a)
 		}
 	}
-	p.undo("migrate rate", strconv.Itoa(p.layout.KeysLimit), strconv.Itoa(p.layout.BytesLimit))
+	p.undo("migrate rate", limitText(p.layout.KeysLimit, controlapi.NoKeysLimit), limitText(p.layout.BytesLimit, controlapi.NoBytesLimit))
 	return nil
+}
+
+func limitText(limit, none int) string {
+	if limit == none {
+		return "auto"
+	}
+
+	return strconv.Itoa(limit)
 }
 
 func hotKey(undo string) func(*planner) error {

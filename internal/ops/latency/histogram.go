@@ -68,6 +68,20 @@ func (h *Histogram) Reset() {
 	}
 }
 
+// Count returns the number of calls, and of those that took about d or longer.
+func (h *Histogram) Count(d time.Duration) (all, longer uint64) {
+	from := bucketOf(uint64(d))
+	for i := range h.count {
+		n := h.count[i].Load()
+		all += n
+		if i >= from {
+			longer += n
+		}
+	}
+
+	return all, longer
+}
+
 // Summary is a histogram at one moment, or the sum of several.
 type Summary struct {
 	Count uint64

@@ -127,6 +127,7 @@ const (
 	RCHeat
 	RCTyped
 	RCPart
+	RCBatch
 	RCRelay
 	RCMoves
 	RCLimits

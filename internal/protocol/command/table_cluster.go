@@ -116,7 +116,7 @@ var ringSubs = []*Command{
 	{ID: RingMaxValue, Usage: "MAXVALUE limit=[size | DEFAULT]", Flags: ringFlags, Tips: []string{outputVaries},
 		Summary:    "Sets max-value on all members, and returns it in bytes.",
 		Complexity: linear("number of members")},
-	{ID: RingMigrate, Usage: "MIGRATE what=(PAUSE | RESUME | RATE rates=(keys-per-second:int [bytes-per-second:int]))",
+	{ID: RingMigrate, Usage: "MIGRATE what=(PAUSE | RESUME | RATE rates=(keys-per-second [bytes-per-second]))",
 		Flags: ringFlags, Tips: []string{outputVaries},
 		Summary:    "Pauses or resumes the transfer of keys on all members, or sets its rates for each source.",
 		Complexity: linear("number of members")},

@@ -152,12 +152,33 @@ func planNodes(out *Plan, v *topology.View, p *Proposal, all *SlotContents, node
 	}
 }
 
+// What a node reports as its limits, per second and source, while warm-rate and warm-bytes are auto.
+const (
+	NoKeysLimit  = 10_000_000
+	NoBytesLimit = min(1<<40, math.MaxInt)
+)
+
+// What a plan expects of a transfer without limits, per second: about what busy nodes reach.
+const (
+	expectedKeys  = 100_000
+	expectedBytes = 100 << 20
+	// expectedOfNode is the keys of all transfers of one node, which share its time.
+	expectedOfNode = 2 * expectedKeys
+)
+
 // planTime is how long the transfers take: each taker draws from each source at the
 // rates in force, so the longest pair decides.
 func planTime(out *Plan, nodes []Node) {
 	for i := range nodes {
 		if f := &nodes[i].Figures; nodes[i].Answers && f.Transfers {
 			out.KeysLimit, out.BytesLimit = f.KeysLimit, f.BytesLimit
+			out.Adaptive = f.KeysLimit == NoKeysLimit
+			if out.Adaptive {
+				out.KeysLimit = expectedKeys
+			}
+			if f.BytesLimit == NoBytesLimit {
+				out.BytesLimit = expectedBytes
+			}
 			if f.Paused {
 				out.Warnings = append(out.Warnings, nodes[i].Addr+" has paused its migrations")
 			}
@@ -167,7 +188,24 @@ func planTime(out *Plan, nodes []Node) {
 	for i := range out.Moves {
 		seconds = max(seconds, out.seconds(&out.Moves[i]))
 	}
+	if out.Adaptive {
+		seconds = max(seconds, float64(out.keysOfBusiest())/expectedOfNode)
+	}
 	out.DurationMS = int64(seconds * 1000)
+}
+
+// keysOfBusiest is the most keys that one node gives and takes.
+func (p *Plan) keysOfBusiest() (most int64) {
+	keys := map[string]int64{}
+	for _, m := range p.Moves {
+		if m.From != "" && m.To != "" {
+			keys[m.From] += m.Keys
+			keys[m.To] += m.Keys
+			most = max(most, keys[m.From], keys[m.To])
+		}
+	}
+
+	return most
 }
 
 // seconds is how long one move takes.

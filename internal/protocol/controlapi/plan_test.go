@@ -65,3 +65,16 @@ func TestPlanThatWarnedOfEvictionPredictedNoMisses(t *testing.T) {
 		t.Errorf("%q, %d keys evicted, %+v", p.Warnings, p.KeysEvicted, p.Origin)
 	}
 }
+
+func TestPlanWithoutLimits(t *testing.T) {
+	nodes := []Node{{Answers: true, Figures: Figures{Transfers: true, KeysLimit: NoKeysLimit, BytesLimit: NoBytesLimit}}}
+
+	var p Plan
+	for taker, want := range []int64{10_000, 10_000, 15_000} {
+		p.Moves = append(p.Moves, Move{From: "giver", To: string(rune('a' + taker)), Keys: 1_000_000})
+		planTime(&p, nodes)
+		if p.DurationMS != want || !p.Adaptive {
+			t.Errorf("%d takers: %d ms, want %d; adaptive: %v", taker+1, p.DurationMS, want, p.Adaptive)
+		}
+	}
+}

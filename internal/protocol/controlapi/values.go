@@ -252,6 +252,7 @@ type Plan struct {
 	DurationMS int64      `json:"duration_ms"`
 	KeysLimit  float64    `json:"keys_limit"` // per source
 	BytesLimit float64    `json:"bytes_limit"`
+	Adaptive   bool       `json:"adaptive"` // warm-rate is auto, and KeysLimit is an estimate
 	Moves      []Move     `json:"moves"`
 	Nodes      []PlanNode `json:"nodes"`
 	Origin     Origin     `json:"origin"`

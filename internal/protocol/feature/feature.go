@@ -32,6 +32,8 @@ const (
 	KeptCopies Level = 2
 	// HearsChanges adds RC.CHANGED, by which a draining node hears of changes in the slots that it has lent.
 	HearsChanges = KeptCopies
+	// PacedMoves adds RC.BATCH.
+	PacedMoves = KeptCopies
 
 	// Current is the level of this build.
 	Current = KeptCopies

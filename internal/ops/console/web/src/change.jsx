@@ -6,8 +6,8 @@ import { gone } from './members.jsx'
 import { Command } from './command.jsx'
 import { closeDialog, Dialog, Facts, Failure, Field, Form, Key, Pending, Sign, Silent, Table, usePage } from './parts.jsx'
 import { protectForm, ProtectTrial } from './protect.jsx'
-import { Running } from './slots.jsx'
-import { bandwidth, bytes, count, duration, message, percent, say, t, term, when } from './text.js'
+import { noBytesLimit, noKeysLimit, paceText, Running } from './slots.jsx'
+import { bytes, count, duration, message, percent, say, t, term, when } from './text.js'
 
 const MiB = 1 << 20
 const number = (name, label, defaultValue, rest) => ({ name, label, defaultValue, type: 'number', min: 0, ...rest })
@@ -21,9 +21,9 @@ const forms = {
     { name: 'node', label: t('node'), options: members.filter(m => !gone(m)).map(m => [m.addr]) },
   ], f => [f.slots, f.node]],
   rate: view => [[
-    number('keys', t('keysRate'), view.keys_limit, { min: 1, max: 1e7 }),
-    number('mib', 'MiB/s', view.bytes_limit / MiB, { min: 1 / 16, max: MiB, step: 'any' }),
-  ], f => [String(+f.keys), String(Math.round(f.mib * MiB))]],
+    optional('keys', t('keysRate'), view.keys_limit < noKeysLimit && view.keys_limit, { min: 1, max: noKeysLimit, placeholder: 'auto' }),
+    optional('mib', 'MiB/s', view.bytes_limit < noBytesLimit && view.bytes_limit / MiB, { min: 1 / 16, max: MiB, step: 'any', placeholder: 'auto' }),
+  ], f => [f.keys ? String(+f.keys) : 'auto', f.mib ? String(Math.round(f.mib * MiB)) : 'auto']],
   'protect-set': protectForm,
   'rule-set': rule => [[
     { name: 'keys', label: t('keyOrPrefix'), defaultValue: rule.keys },
@@ -86,7 +86,7 @@ function Proposal({ of: p }) {
     <>
       <p>{term('effect', p.kind)}</p>
       {p.plan && <Moves plan={p.plan} />}
-      {p.kind == 'rate' && <p><b>{t('limits', count(p.args[0]), bandwidth(+p.args[1]))}</b> {left > 0 && t('restTakes', duration((left / p.args[0]) * 1000))}</p>}
+      {p.kind == 'rate' && <p><b>{paceText(+p.args[0], +p.args[1])}</b> {left > 0 && p.args[0] != 'auto' && t('restTakes', duration((left / p.args[0]) * 1000))}</p>}
       {['pause', 'resume', 'rate'].includes(p.kind) && <Running />}
       {p.key && (['hot-approve', 'hot-pin'].includes(p.kind) ? <Remedy of={p.key} /> : <Facts of={[[t('atOwner'), t('fromTo', count(p.key.owner_reads), count(p.key.wanted_reads))]]} />)}
       {p.trial && <Trial trial={p.trial} />}

@@ -8,6 +8,24 @@ import { href } from './route.js'
 import { SlotMap, troubled } from './slotmap.jsx'
 import { bandwidth, bytes, count, duration, micros, say, t, term, when } from './text.js'
 
+// What a node reports while warm-rate and warm-bytes are auto.
+export const noKeysLimit = 1e7
+export const noBytesLimit = 2 ** 40
+
+/**
+ * Describes the limits of transfers. NaN stands for auto too.
+ * @param {number} keyRate
+ * @param {number} byteRate
+ * @returns {string}
+ */
+export function paceText(keyRate, byteRate) {
+  if (keyRate < noKeysLimit) {
+    return byteRate < noBytesLimit ? t('limits', count(keyRate), bandwidth(byteRate)) : t('limitsKeys', count(keyRate))
+  }
+
+  return byteRate < noBytesLimit ? t('limitsBytes', bandwidth(byteRate)) : t('limitsNone')
+}
+
 export function Running() {
   const { picture } = usePage()
   const ends = c => (c.paused ? t('paused') : c.waits_for ? t('waitsFor', c.waits_for) : c.eta_ms < 0 ? '–' : when(picture.at_ms + c.eta_ms))
@@ -108,7 +126,7 @@ export function Slots() {
           {route.slot && !route.at && <Slot slot={route.slot} />}
           <Card id="running" title={t('running')} actions={steering}>
             <Running />
-            {view && <p class="note">{t('limits', count(view.keys_limit), bandwidth(view.bytes_limit))}</p>}
+            {view && <p class="note">{paceText(view.keys_limit, view.bytes_limit)}</p>}
           </Card>
           <Shares />
           {view && <Pins pins={view.pins} />}

@@ -1,0 +1,265 @@
+package transfer
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+// looksPerKey is how many entries can be passed over in the time that it takes to move one.
+const looksPerKey = 16
+
+// outgoing is how far RC.BATCH has come with an exported slot. One call at a time uses it.
+type outgoing struct {
+	passes   engine.Passes
+	stayed   int64 // entries that were sent and not removed
+	again    bool  // entries may lie behind the passes
+	repeated bool  // they have been completed before
+}
+
+// packer makes the answers to one importer's RC.BATCH.
+type packer struct {
+	t       *Transfer
+	visitor engine.Visitor
+	entries []byte // of the present slot
+	reply   []byte
+
+	keys, bytes int // that the batch still has room for
+	looks       int
+	looked      int // without repeated passes, which the taker must not take for progress
+
+	// Of the present slot:
+	tx    *engine.Txn
+	out   *outgoing
+	keeps bool // its entries are lent, or a reserve
+	begun bool // the batch has only the first part of a collection
+}
+
+// servePacked answers RC.BATCH.
+func (t *Transfer) servePacked(by handoff.Peer, args [][]byte, w *resp.Writer) error {
+	n, err := numbersOf(args[1:])
+	if err != nil {
+		return err
+	}
+	pairs := n[4:]
+	if n[1] == 0 || len(pairs)%2 != 0 {
+		return errors.New("RC.BATCH needs a number above 0, and an Ask for each slot")
+	}
+	if err := checkSlots(pairs); err != nil {
+		return err
+	}
+	by.Boot = n[0]
+
+	t.mu.Lock()
+	g := t.importers[by]
+	t.mu.Unlock()
+	if g == nil {
+		g = new(importer) // every slot will be refused
+	}
+
+	g.answering.Lock()
+	defer g.answering.Unlock()
+
+	if n[1] > g.number { // nobody waits for the answer to an earlier one
+		p := &g.packer
+		p.t = t
+		p.keys = int(min(n[2], maxBatchKeys))
+		p.bytes = int(min(n[3], uint64(t.mostBytes())))
+		g.number = n[1]
+		g.answer = p.answer(g, by, pairs)
+	}
+	w.Raw(g.answer)
+
+	return nil
+}
+
+func numbersOf(args [][]byte) ([]uint64, error) {
+	n := make([]uint64, len(args))
+	for i := range n {
+		if err := handoff.ParseNumbers(args[i:], &n[i]); err != nil {
+			return nil, err
+		}
+	}
+
+	return n, nil
+}
+
+// checkSlots takes pairs of a slot and its Ask.
+func checkSlots(pairs []uint64) error {
+	for pair := range slices.Chunk(pairs, 2) {
+		if pair[0] >= handoff.MaxSlots {
+			return fmt.Errorf("slot %d is out of range", pair[0])
+		}
+	}
+
+	return nil
+}
+
+// mostBytes bounds a batch to or from this node.
+func (t *Transfer) mostBytes() int {
+	if t.eng.Full() {
+		return fullBatchBytes
+	}
+
+	return batchBytes
+}
+
+// answer makes a batch, which is valid until the next.
+func (p *packer) answer(g *importer, by handoff.Peer, pairs []uint64) []byte {
+	r := report{allowance: p.t.allowance(), onlyStrings: p.t.onlyStrings(g)}
+	began := time.Now()
+	p.looks = max(p.keys, busyKeys) * looksPerKey
+	p.looked = 0
+	p.visitor.Visit = p.visit
+	p.visitor.Full = p.full
+
+	body := resp.Writer{Proto: 2, Buf: p.reply[:0]}
+	slots := 0
+	for ; 2*slots < len(pairs) && !p.full(); slots++ {
+		slot := uint16(pairs[2*slots])
+		left, tier := p.packSlot(g, slot, handoff.Export{Peer: by, Ask: pairs[2*slots+1]})
+		body.Array(slotFields)
+		body.Int(int64(slot))
+		body.Int(left)
+		body.Int(int64(tier))
+		body.Bulk(p.entries)
+	}
+
+	r.looked = p.looked
+	r.work = time.Since(began)
+	head := resp.Writer{Proto: 2}
+	head.Array(1 + slots)
+	r.write(&head)
+	body.Insert(0, head.Buf)
+
+	p.reply = body.Buf
+	if len(p.reply) > 2*batchBytes { // the room for one huge value is not kept
+		p.reply = nil
+		p.entries = nil
+	}
+
+	return body.Buf
+}
+
+func (p *packer) full() bool { return p.keys <= 0 || p.bytes <= 0 || p.looks <= 0 }
+
+// packSlot fills p.entries from the present tier of a slot. It returns the keys that are left and their tier.
+func (p *packer) packSlot(g *importer, slot uint16, to handoff.Export) (left int64, tier engine.Tier) {
+	t := p.t
+	p.entries = p.entries[:0]
+	p.begun = false
+
+	t.mu.Lock()
+	p.out = g.outgoing[slot]
+	p.keeps = g.left[slot] != nil
+	exported := p.out != nil && t.exported(slot, to)
+	t.mu.Unlock()
+	if !exported {
+		return -1, engine.TierCold
+	}
+
+	// What this node is still importing itself can slip in behind a pass. One more pass finds it, but only
+	// among entries that go when they are sent.
+	if t.Window(slot) != nil {
+		if p.keeps {
+			return max(1, t.Keys(slot)), engine.TierCold
+		}
+		p.out.again = true
+	}
+
+	keys := p.keys
+	bytes := p.bytes
+	exported = p.finishPass(slot, to)
+	t.given(to.Peer, keys-p.keys, bytes-p.bytes)
+	if !exported {
+		return -1, engine.TierCold
+	}
+
+	passes := &p.out.passes
+	if passes.Tier() > engine.TierHot {
+		t.hotGiven(to.Peer, slot)
+	}
+	if passes.Tier() == engine.Tiers && p.out.again {
+		p.out.again = false
+		p.out.repeated = true
+		passes.Repeat()
+	}
+	if passes.Tier() == engine.Tiers && !p.begun {
+		return 0, engine.TierCold
+	}
+
+	return max(1, t.Keys(slot)-p.out.stayed), min(passes.Tier(), engine.TierCold)
+}
+
+// finishPass goes on until the tier ends or the batch is full. It returns false if the export has ended.
+func (p *packer) finishPass(slot uint16, to handoff.Export) bool {
+	passes := &p.out.passes
+	p.visitor.Hotter = !p.keeps
+
+	for tier := passes.Tier(); tier < engine.Tiers && tier == passes.Tier() && !p.full(); {
+		p.tx = p.t.eng.LockAny(slot)
+		if !p.t.exported(slot, to) || p.tx.Serving() {
+			p.tx.Unlock()
+			return false
+		}
+		looked := p.tx.Advance(passes, &p.visitor)
+		p.tx.Unlock()
+
+		p.looks -= looked
+		if !p.out.repeated {
+			p.looked += looked
+		}
+	}
+
+	return true
+}
+
+// visit implements engine.Visitor.
+func (p *packer) visit(name []byte, it engine.Item, heat engine.Heat) (remove bool) {
+	e, alive := describe(p.tx, name, it, heat)
+	if !alive {
+		return false
+	}
+
+	e.kept = e.more && !p.keeps
+	p.entries = e.pack(p.entries)
+	p.keys--
+	p.bytes -= len(name) + len(e.value)
+	p.begun = p.begun || e.more
+	p.out.again = p.out.again || e.kept
+	if p.keeps {
+		p.out.stayed++
+	}
+
+	return !p.keeps && !e.more
+}
+
+// hotGiven notes that the hot keys of a slot have been sent.
+func (t *Transfer) hotGiven(to handoff.Peer, slot uint16) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if g := t.importers[to]; g != nil {
+		g.hot.Remove(slot)
+	}
+}
+
+// onlyStrings tells whether no collection can be among the slots that are exported to g. Asking the
+// engine takes every shard's lock, so that happens only when slots have been added. g.answering is held.
+func (t *Transfer) onlyStrings(g *importer) bool {
+	t.mu.Lock()
+	slots := g.slots
+	t.mu.Unlock()
+
+	if slots != g.surveyed {
+		g.surveyed = slots
+		g.onlyStrings = !t.Open() && !t.eng.HasExtended()
+	}
+
+	return g.onlyStrings
+}

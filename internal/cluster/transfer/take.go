@@ -1,0 +1,231 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+// fetch takes one batch and adds it. large are the collections of which it had only the first part.
+func (s *source) fetch(work []*Window, p *pace) (r round, large []begun, err error) {
+	t := s.t
+	s.haveAll()
+	r.taker = t.allowance()
+
+	stored := make(chan struct{})
+	setBatch(work, stored)
+
+	at := t.eng.Now() // what remains of a TTL counts from before the answer
+	began := time.Now()
+	got, err := s.take(work, p)
+	r.call = time.Since(began)
+	r.giver = got.report
+
+	for i, slot := range got.slots {
+		if i >= len(work) || slot.slot != int64(work[i].slot) {
+			got.slots = got.slots[:i]
+			err = errBadBatch
+			break
+		}
+		parts, bad := t.store(work[i], slot.entries, at, &r)
+		large = append(large, parts...)
+		err = cmp.Or(err, bad)
+	}
+
+	setBatch(work, nil)
+	close(stored)
+	r.storing = time.Since(began) - r.call
+	t.figures.moved.Add(uint64(r.keys))
+	t.figures.movedBytes.Add(uint64(r.bytes))
+
+	advanced := r.keys+r.giver.looked > 0
+	for i, slot := range got.slots {
+		work[i].onlyStrings.Store(r.giver.onlyStrings)
+		if slot.left <= 0 {
+			work[i].drain(slot.left < 0)
+		}
+		advanced = advanced || slot.left <= 0 || slot.tier != work[i].tier
+	}
+	if !advanced && err == nil {
+		await.Sleep(t.ctx, paceSlice) // the source waits for them itself
+	}
+	s.requeue(work, got.slots, &r)
+
+	return r, large, err
+}
+
+func setBatch(work []*Window, stored chan struct{}) {
+	for _, w := range work {
+		w.mu.Lock()
+		w.batch = stored
+		w.mu.Unlock()
+	}
+}
+
+// take asks for a batch, in the way that the source knows.
+func (s *source) take(work []*Window, p *pace) (batch, error) {
+	t := s.t
+	keys, bytes := p.size(t.limits())
+	bytes = min(bytes, t.mostBytes())
+
+	pairs := make([]uint64, 0, 2*len(work))
+	for _, w := range work {
+		pairs = append(pairs, uint64(w.slot), w.From.Ask)
+	}
+
+	if t.o.Paced == nil || !t.o.Paced(s.peer) {
+		return s.takeMany(work[0], keys, bytes, pairs)
+	}
+
+	q := append([]uint64{t.o.Boot, t.batches.Add(1), uint64(keys), uint64(bytes)}, pairs...)
+	got, err := s.insist(func(ctx context.Context) (resp.Value, error) { return t.call(ctx, s.peer, "RC.BATCH", q) })
+	if err != nil {
+		return batch{}, err
+	}
+
+	return parseBatch(got)
+}
+
+// takeMany is take for a source of an earlier release.
+func (s *source) takeMany(first *Window, keys, bytes int, pairs []uint64) (batch, error) {
+	each := keys
+	if first.tier == engine.TierHot {
+		each = hotEach
+	}
+	q := append([]uint64{s.t.o.Boot, uint64(keys), uint64(bytes), uint64(each)}, pairs...)
+	if !first.Legacy {
+		q = append(q, s.t.batches.Add(1))
+	}
+
+	var f form
+	began := time.Now()
+	got, err := s.insist(func(ctx context.Context) (v resp.Value, err error) {
+		v, f, err = s.callForEntries(ctx, "RC.TAKEMANY", q)
+		return v, err
+	})
+	if err != nil {
+		return batch{}, err
+	}
+
+	// It does not say how it fares, so it is treated as if its requests suffered.
+	b, err := parseTakeMany(got, f)
+	b.report.work = time.Since(began)
+	b.report.share = minShare
+
+	return b, err
+}
+
+// insist repeats a call until it is answered: the source has forgotten what it gave, except
+// for its latest answer. A source that stays silent for handoff.KeepFor is given up.
+func (s *source) insist(call func(context.Context) (resp.Value, error)) (resp.Value, error) {
+	began := time.Now()
+	for wait := retryMin; ; wait = min(2*wait, retryMax) {
+		ctx, cancel := context.WithTimeout(s.t.ctx, batchTimeout)
+		got, err := call(ctx)
+		cancel()
+		if err == nil || !await.Sleep(s.t.ctx, wait) {
+			return got, err
+		}
+
+		open := s.t.openOf(func(p handoff.Peer) bool { return p == s.peer })
+		if len(open) == 0 || time.Since(began) > handoff.KeepFor {
+			for _, w := range open {
+				s.t.end(w, true)
+			}
+			return got, err
+		}
+	}
+}
+
+// store adds the entries of one slot, and counts them in r.
+func (t *Transfer) store(w *Window, packed []byte, at int64, r *round) (large []begun, err error) {
+	mostKeys := math.MaxInt
+	mostBytes := math.MaxInt
+	copies := t.copies
+	if copies != nil && len(packed) > 0 {
+		mostKeys, mostBytes = copies.Burst()
+		defer copies.Collect()
+	}
+
+	var e entry
+	var keys, bytes int // since the copies last collected them
+	for len(packed) > 0 {
+		packed, err = e.unpack(packed)
+		if err != nil {
+			return large, err
+		}
+
+		result := t.add(w, e, at, true)
+		if result == engine.Incomplete || e.kept {
+			large = append(large, begun{w, e, at, result})
+		}
+		r.keys++
+		r.bytes += len(e.key) + len(e.value)
+
+		keys++
+		bytes += len(e.key) + len(e.value)
+		if keys >= mostKeys || bytes >= mostBytes {
+			copies.Collect()
+			keys = 0
+			bytes = 0
+		}
+	}
+
+	return large, nil
+}
+
+// awaitCopies lets the holders of copies catch up, and returns how long that took.
+func (t *Transfer) awaitCopies(patience time.Duration) time.Duration {
+	if t.copies == nil {
+		return 0
+	}
+
+	began := time.Now()
+	t.copies.AwaitRoom(t.ctx, patience)
+
+	return time.Since(began)
+}
+
+// requeue puts the windows back of which there may be more.
+func (s *source) requeue(work []*Window, got []slotBatch, r *round) {
+	s.t.mu.Lock()
+	defer s.t.mu.Unlock()
+
+	if len(s.unreached) > 0 { // hotter slots have come between
+		queue := &s.queues[s.unreached[0].tier]
+		*queue = slices.Concat(s.unreached, *queue)
+	}
+	s.unreached = work[len(got):]
+
+	for i, slot := range got {
+		w := work[i]
+		if s.windows[w.slot] != w {
+			continue
+		}
+		s.left[w.slot] = max(slot.left, 0)
+
+		// Slots take turns, so that a huge one holds up no other's hot keys. But in later tiers a slot
+		// that was cut short goes on, since it costs memory and latency until its window closes.
+		cutShort := i == len(got)-1 && len(slot.entries) > 0
+		switch {
+		case slot.left <= 0:
+		case cutShort && slot.tier == w.tier && w.tier != engine.TierHot:
+			s.unreached = work[i:]
+		default:
+			w.tier = slot.tier
+			s.queues[w.tier] = append(s.queues[w.tier], w)
+		}
+	}
+
+	s.reach = len(got)
+	s.keys += uint64(r.keys)
+	s.bytes += uint64(r.bytes)
+	s.speed.add(r.keys, time.Now())
+}

@@ -1,0 +1,177 @@
+package engine
+
+import (
+	"cmp"
+	"math/bits"
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+)
+
+// A slot that leaves the node is read in up to three passes over its index, one for each Tier. Unlike
+// sorting, that needs no memory, and so all slots can be half done at the same time.
+//
+// No entry slips between two passes: nobody reads a slot that is not served, so its entries only cool down.
+
+// Tier says how soon an entry should move. It is sent to other nodes, so the numbers must not change.
+type Tier uint8
+
+// The tiers, in the order in which they move.
+const (
+	TierHot  Tier = iota // used more than once, and within hotSeconds
+	TierUsed             // has a use to its credit
+	TierCold
+	Tiers // their number
+)
+
+const (
+	hotSeconds = 120
+	// passHomes is how many buckets of the index one hold reads: about 50 entries.
+	passHomes = 6
+)
+
+// Passes is how far the passes over one slot have come. The zero value is their beginning.
+type Passes struct {
+	at     uint64 // the scan position
+	tick   uint32 // when the first began
+	begun  bool
+	tier   Tier
+	colder uint8 // a bit for each later tier of which this pass has met an entry
+}
+
+// Tier returns that of the present pass, and Tiers after the last.
+func (p *Passes) Tier() Tier { return p.tier }
+
+// Repeat adds a pass that meets all entries that are left, if Visitor.Hotter is set.
+func (p *Passes) Repeat() { *p = Passes{tier: TierCold} }
+
+func (p *Passes) tierOf(r record) Tier {
+	idle := (p.tick - r.lo>>timeShift) & (1<<timeBits - 1)
+	switch {
+	case r.freq() > 1 && idle <= hotSeconds:
+		return TierHot
+	case r.freq() > 0:
+		return TierUsed
+	}
+
+	return TierCold
+}
+
+// Visitor is given the entries of Passes. It has their buffers, so one should serve many holds.
+type Visitor struct {
+	// Visit borrows an entry and its name (package dbkey), and says whether to remove it. It may read through the Txn.
+	Visit func(name []byte, it Item, heat Heat) (remove bool)
+	// Full ends a hold early.
+	Full func() bool
+	// Hotter includes the entries of earlier tiers, for a visitor that removes what it is done with.
+	Hotter bool
+
+	near []loc
+	due  []found
+	name []byte
+}
+
+// Advance does one short hold's worth of the present pass, and returns at how many entries it has looked.
+func (t *Txn) Advance(p *Passes, v *Visitor) (looked int) {
+	t.check()
+	s := t.s
+	now := t.Now()
+	tick := s.e.tick()
+	if !p.begun {
+		p.begun = true
+		p.tick = tick
+	}
+
+	end := s.gatherNear(t.slot, p.at, v)
+	looked = t.chooseDue(p, v, end)
+
+	for i, f := range v.due {
+		if i > 0 && f.h>>32 != v.due[i-1].h>>32 && v.Full() { // a position cannot part equal hashes
+			end = f.h >> 32
+			break
+		}
+
+		r := s.e.arena.record(f.l)
+		if expired(s.deadline(r), now) || s.withholdsRecord(r) {
+			continue
+		}
+		v.name = dbkey.Append(v.name[:0], s.e.dbOf(r), s.key(r))
+		if v.Visit(v.name, t.lend(r), s.segs[s.segOf(f.l)].heatOf(r, tick)) {
+			s.invalidate(byNode, t.slot, f, causeOfEvent[EventInvalidate])
+			t.mutated()
+		}
+	}
+
+	p.at = end
+	if end >= scanEnd || t.st.keys == 0 {
+		p.tier = Tier(bits.TrailingZeros8(p.colder | 1<<Tiers))
+		p.colder = 0
+		p.at = 0
+	}
+
+	return looked
+}
+
+// gatherNear lists the records that may lie between a position and the one that it returns. They are
+// scattered over the arena, so it has the processor load them all at once.
+func (s *shard) gatherNear(slot uint16, at uint64, v *Visitor) (end uint64) {
+	v.near = v.near[:0]
+	g, first, ok := s.pageFor(slot, at<<32)
+	if !ok {
+		return scanEnd
+	}
+
+	gather := func(b uint32) {
+		for m := ^g.free(b) & (1<<ways - 1); m != 0; m &= m - 1 {
+			l := g.loc(b, uint32(bits.TrailingZeros32(m)))
+			prefetch(s.e.arena.at(l, headBytes), headBytes)
+			v.near = append(v.near, l)
+		}
+	}
+
+	last := min(first+passHomes, g.homes) - 1
+	stashed := false
+	for b := first; b <= last; b++ {
+		gather(b)
+		stashed = stashed || *g.stashed(b) > 0
+	}
+	if *g.displaced(last) > 0 && g.next(last) != first {
+		gather(g.next(last))
+	}
+	for b := g.homes; stashed && b < g.homes+g.stash; b++ {
+		gather(b)
+	}
+
+	prefix := s.prefixOf(g)
+
+	return at&^(1<<(32-prefix)-1) + g.start(last+1, prefix)
+}
+
+// chooseDue puts in order those of the gathered records that belong to the pass and lie before end.
+// It returns how many were of the slot.
+func (t *Txn) chooseDue(p *Passes, v *Visitor, end uint64) (looked int) {
+	s := t.s
+	v.due = v.due[:0]
+
+	for _, l := range v.near {
+		r := s.e.arena.record(l)
+		if r.slot() != t.slot {
+			continue
+		}
+		looked++
+
+		switch tier := p.tierOf(r); {
+		case tier > p.tier:
+			p.colder |= 1 << tier
+		case tier == p.tier || v.Hotter:
+			s.prefetchRecord(r.p)
+			if h := s.hashOf(r); h>>32 >= p.at && h>>32 < end {
+				v.due = append(v.due, found{l, h})
+			}
+		}
+	}
+
+	slices.SortFunc(v.due, func(a, b found) int { return cmp.Compare(a.h, b.h) })
+
+	return looked
+}
