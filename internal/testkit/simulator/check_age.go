@@ -46,6 +46,9 @@ func (w *world) checkReplaced(k *key, v *change, changes []*change, read *call) 
 		if why == noExcuse && !c.backdated.IsZero() && v.by != c.by && !v.to.Before(c.backdated) {
 			why = oldBackdated
 		}
+		if why == noExcuse && w.missedByEdit(k, c) {
+			why = oldEditedCopy
+		}
 		if why == noExcuse {
 			w.reportKey(k, "old", "%s returns the value that %s got at %s on %s, in spite of the %s at %s on %s",
 				read.by, k, w.stamp(v.from), v.by, c.what, w.stamp(c.from), c.by)
@@ -80,7 +83,7 @@ func (w *world) excuseAge(c *change, read *call) excuse {
 	}
 	until := c.to
 	if w.replicas > 0 { // a split that begins at once keeps it from the copies
-		until = until.Add(copiesLag + 2*c.lag) // it waits for the batch before its own
+		until = c.copiedBy()
 	}
 	if s.wasApart(c.from, until) {
 		switch {

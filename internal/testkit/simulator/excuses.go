@@ -42,6 +42,7 @@ const (
 
 	oldAfterCrash
 	oldUndone
+	oldEditedCopy
 	oldSidesApart
 	oldAfterSplit
 	oldFromTrial
@@ -113,6 +114,7 @@ var excuses = [...]terms{
 
 	oldAfterCrash:   {"a node ended without a word to its copies", earlierChanges, afterTakeover, oldValues},
 	oldUndone:       {"a node ended without a word to its copies, under keep", uncopiedChanges, untilWritten, crashCopies},
+	oldEditedCopy:   {"a copy was edited in a split, under keep", missedByEdit, untilOverwritten, crashCopies},
 	oldSidesApart:   {"the sides of a split have not met", changesInSplit, withCause, caveats},
 	oldAfterSplit:   {"the sides of a split have met", changesInSplit, afterTenMinutes, oldValues},
 	oldFromTrial:    {"a tried machine served without its cluster", oneValue, afterTenMinutes, returns},
@@ -205,6 +207,7 @@ var (
 	shareOfHotSet     = scope{text: "5 % of the hot set at each audit"}
 	uncopiedChanges   = scope{text: "changes that WAIT had not confirmed, and that had no time to arrive"}
 	earlierChanges    = scope{text: "uncopied changes if a site with replicas was at rest, otherwise all earlier ones"}
+	missedByEdit      = scope{text: "changes of that key that its owner made before it was replaced"}
 	changesInSplit    = scope{text: "changes in the split, or not copied before it"}
 	changesAcrossLink = scope{text: "changes that the link had to carry"}
 )
