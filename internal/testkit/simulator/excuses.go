@@ -25,7 +25,7 @@ const (
 	lostWokeAlone
 	lostWokeAndStopped
 	lostRenewedAbsent
-	lostRenewedTwice
+	lostRenewedBehind
 
 	lostFileAway
 	lostFileUnverified
@@ -97,7 +97,7 @@ var excuses = [...]terms{
 	lostWokeAlone:          {"all peers of a frozen node ended before it woke", wholeSite, untilOverwritten, oldValues},
 	lostWokeAndStopped:     {"a node woke, and stopped before its peers were back", heldByNode, untilOverwritten, oldValues},
 	lostRenewedAbsent:      {"its TTL was changed on a side that may lack it", oneValue, untilWritten, returns},
-	lostRenewedTwice:       {"its TTL was changed on both sides of a split", oneValue, untilWritten, returns},
+	lostRenewedBehind:      {"its TTL was changed on a side that may have missed its last change", oneValue, untilWritten, crashCopies},
 
 	lostFileAway:       {"a node with a warm file is stopped", filed, withCause, verifying},
 	lostFileUnverified: {"a node was lost that a warm file depends on", filed, untilWritten, caveats},

@@ -9,6 +9,8 @@ import (
 const (
 	// dropWithin is how long a change takes at most to reach the twin over a link that is up.
 	dropWithin = 30 * time.Second
+	// redialWithin is how long the twin may take to find a node that has started.
+	redialWithin = time.Second
 	// untoldFor is how long before its crash a node may have made changes that the twin never hears of.
 	untoldFor = 6 * time.Second
 )
@@ -37,7 +39,7 @@ func (l *linkHistory) known(p *process) bool {
 }
 
 // noteUnwitnessedEnd follows the loss of the last node of a site. If neither it nor any member that it has
-// had was known to the twin or had a directory, nobody has a record of their changes.
+// had was known to the twin and within its reach, or had a directory, nobody has a record of their changes.
 func (l *linkHistory) noteUnwitnessedEnd(p *process) {
 	group := []*process{p}
 	for q, met := range p.met {
@@ -45,7 +47,7 @@ func (l *linkHistory) noteUnwitnessedEnd(p *process) {
 			group = append(group, q)
 		}
 	}
-	recorded := func(q *process) bool { return q.dir != "" || l.known(q) }
+	recorded := func(q *process) bool { return q.dir != "" || (l.known(q) && q.inReach) }
 	if !l.outage[p.machine.site.index] || slices.ContainsFunc(group, recorded) {
 		return
 	}
@@ -112,7 +114,10 @@ func (l *linkHistory) observe(w *world) {
 			pairs++
 			if w.faults.severed(p.machine, q.machine) {
 				cuts++
+				continue
 			}
+			p.inReach = p.inReach || time.Since(p.born) >= redialWithin
+			q.inReach = q.inReach || time.Since(q.born) >= redialWithin
 		}
 	}
 	// Nobody may be left who knows of the link, or where the other side is.

@@ -82,6 +82,7 @@ type standing struct {
 	forgotten  bool          // it has handed its changes to one that was lost without a witness
 	woke       bool          // from a freeze, and has not been calm among others since
 	withheld   bool          // a fault may still have had slots withheld at its end
+	inReach    bool          // the twin has had a way to it, and the time to connect
 	unreached  bool          // it has ended without a directory, at a site that the twin could not find
 	handedOver bool          // one of them stayed to take its keys
 	missed     time.Duration // for how long others have run since its end

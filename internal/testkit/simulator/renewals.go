@@ -70,7 +70,7 @@ func (w *world) recordRenewal(op operation, r *change) {
 	}
 }
 
-// excuseRenewal returns why a renewal may cost a key its value. One that found the key, on one side, may not.
+// excuseRenewal returns why a renewal may cost a key its value. One that found it up to date may not.
 func (w *world) excuseRenewal(k *key, v, r *change, found bool) excuse {
 	s := r.site()
 	apart := w.troubled(s) || !s.reconciled
@@ -78,9 +78,11 @@ func (w *world) excuseRenewal(k *key, v, r *change, found bool) excuse {
 		return lostRenewedAbsent
 	}
 
-	elsewhere := func(earlier *change) bool { return earlier.by != r.by && !earlier.to.Before(s.synced) }
-	if apart && slices.ContainsFunc(k.renewalsOf(v), elsewhere) {
-		return lostRenewedTwice
+	missed := func(earlier *change) bool {
+		return earlier.by != r.by && earlier.confirmed.IsZero() && !earlier.to.Before(s.synced)
+	}
+	if apart && (missed(v) || slices.ContainsFunc(k.renewalsOf(v), missed)) {
+		return lostRenewedBehind
 	}
 	return noExcuse
 }
