@@ -157,6 +157,10 @@ rivals: $(if $(RINGCACHE),,build) ## crashes beside Valkey Cluster in the same m
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)); \
 		exec bin/ringcache-rivals -ringcache $(or $(RINGCACHE),bin/ringcache) -valkey "$$valkey" -dir bin/rivals $(ARGS)
 
+.PHONY: rivals-moves
+rivals-moves: ## joins, drains and restarts beside Valkey Cluster with 24 million keys, 30 minutes and 16 GB
+	@$(MAKE) rivals ARGS="-only ^busy/ $(ARGS)"
+
 .PHONY: drill-twins sim-twins
 drill-twins: build ## two linked clusters of processes: every figure in an hour, or ONLY=twin-kill in two minutes
 	bin/ringcache drill --scenario $(or $(ONLY),twins) $(ARGS)

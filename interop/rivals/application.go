@@ -36,9 +36,10 @@ const (
 // application is a web application in front of a database. It remembers what the cache has
 // acknowledged, and counts where later answers differ.
 type application struct {
-	options  *options
-	replicas int
-	tally    tally
+	options   *options
+	replicas  int
+	tally     tally
+	latencies latencies
 
 	rows, pages   *table
 	logins, locks []token
@@ -76,6 +77,8 @@ const (
 	login kind = "login"
 	lock  kind = "lock"
 	page  kind = "page"
+
+	overwrite kind = "overwrite" // of a row
 )
 
 type request struct {
@@ -111,6 +114,8 @@ func (a *application) serve(ctx context.Context, client *redis.ClusterClient, r 
 		return a.invalidate(ctx, client, &a.tags[r.number/pagesPerTag])
 	case r.kind == page:
 		return a.showPage(ctx, client, r.number)
+	case r.kind == overwrite:
+		return a.rows.fill(ctx, client, r.number)
 	case r.deletes:
 		return a.rows.remove(ctx, client, r.number)
 	}

@@ -14,20 +14,32 @@ type event struct {
 	replicas int
 	// scale multiplies the machines and the size of a row, so that the cluster is as full as the
 	// others under the same requests.
-	scale  int
-	script func(*stage, context.Context) error
+	scale     int
+	ringFlags string
+	script    func(*stage, context.Context) error
 }
 
 // control names the event that the others are compared with.
 const control = "none"
 
-var events = []event{
+// crashes happen to clusters that are full, and to those with room.
+var crashes = []event{
 	{name: control, replicas: 1, scale: 1, script: func(*stage, context.Context) error { return nil }},
 	{name: "kill", replicas: 1, scale: 1, script: (*stage).kill},
 	{name: "restart", replicas: 1, scale: 1, script: (*stage).killAndRestart},
 	{name: "crash-loop", replicas: 1, scale: 1, script: (*stage).crashLoop},
 	{name: "freeze", replicas: 1, scale: 1, script: (*stage).freeze},
 	{name: "zone", replicas: 2, scale: 2, script: (*stage).loseZone},
+}
+
+// moves happen to busy clusters. Only Valkey has replicas there, where it needs them for failovers.
+// A node that leaves for good keeps no entries back for a warm file.
+var moves = []event{
+	{name: "join", scale: 1, script: (*stage).join},
+	{name: "drain", scale: 1, ringFlags: "--warm-dir off", script: (*stage).drain},
+	{name: "preempt", scale: 1, ringFlags: "--warm-dir off", script: (*stage).preempt},
+	{name: "rolling", scale: 1, replicas: 1, script: (*stage).restartInTurn},
+	{name: "in-place", scale: 1, script: (*stage).restartInPlace},
 }
 
 // victim is the machine that fails.
@@ -88,3 +100,25 @@ func (s *stage) loseZone(context.Context) error {
 	s.cluster.Kill(zone...)
 	return nil
 }
+
+func (s *stage) join(ctx context.Context) error { return s.cluster.Join(ctx) }
+
+func (s *stage) drain(ctx context.Context) error {
+	return s.cluster.Drain(ctx, victim, drill.MoveLimit)
+}
+
+func (s *stage) preempt(ctx context.Context) error {
+	return s.cluster.Drain(ctx, victim, s.options.busy.grace)
+}
+
+func (s *stage) restartInTurn(ctx context.Context) error {
+	for machine := range s.machines {
+		if err := s.cluster.Restart(ctx, machine); err != nil {
+			return err
+		}
+		s.note("a machine is back")
+	}
+	return nil
+}
+
+func (s *stage) restartInPlace(ctx context.Context) error { return s.cluster.RestartInPlace(ctx) }

@@ -1,7 +1,8 @@
 // Rivals runs ring-cache beside Valkey Cluster, in the same memory and under the same requests from
 // go-redis, lets the same thing happen to both, and reports what the database and the users feel.
 //
-// It only counts, so all runs may share one machine. docs/internals/drill.md has the method.
+// Crashes are only counted, so their runs may share one machine. Moves are timed, and run one by one.
+// docs/internals/drill.md has the method.
 package main
 
 import (
@@ -15,6 +16,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 
@@ -59,9 +61,9 @@ func rivals(ctx context.Context, args []string, stdout, stderr io.Writer) error 
 
 // plan returns the runs that the options choose.
 func plan(o *options, progress *log.Logger) (runs []*run, err error) {
-	for _, fill := range []string{full, room} {
+	add := func(fill string, events []event, products ...string) {
 		for _, event := range events {
-			for _, product := range []string{keep, fade, valkey} {
+			for _, product := range products {
 				id := runID{Fill: fill, Event: event.name, Product: product}
 				if o.only.MatchString(id.String()) {
 					runs = append(runs, &run{runID: id, options: o, event: event, progress: progress})
@@ -69,6 +71,9 @@ func plan(o *options, progress *log.Logger) (runs []*run, err error) {
 			}
 		}
 	}
+	add(full, crashes, keep, fade, valkey)
+	add(room, crashes, keep, fade, valkey)
+	add(busy, moves, ringcache, valkey)
 	if len(runs) == 0 {
 		return nil, fmt.Errorf("-only %s matches no run; their names are like full/kill/keep and room/none/valkey", o.only)
 	}
@@ -99,7 +104,12 @@ func executable(o *options, product string) (string, error) {
 func collect(ctx context.Context, o *options, runs []*run) (report, error) {
 	failures := make([]error, len(runs))
 	if !o.reportOnly {
-		running := make(chan struct{}, o.jobs)
+		jobs := o.jobs
+		if slices.ContainsFunc(runs, func(r *run) bool { return r.Fill == busy }) {
+			jobs = 1
+		}
+
+		running := make(chan struct{}, jobs)
 		warming := make(chan struct{}, maxWarming)
 		var wg sync.WaitGroup
 		for i, r := range runs {

@@ -13,8 +13,8 @@ import (
 	"github.com/ringcache/ringcache/internal/lab/drill"
 )
 
-// defaultRuns is every event for keep and Valkey, and the kill for fade.
-const defaultRuns = `/(keep|valkey)$|/kill/fade$`
+// defaultRuns is every crash for keep and Valkey, and the kill for fade.
+const defaultRuns = `^(full|room)/.*/(keep|valkey)$|/kill/fade$`
 
 type options struct {
 	ringcache, valkey      string
@@ -26,6 +26,7 @@ type options struct {
 
 	machines   int
 	full, room size
+	busy       busyOptions
 
 	rows, logins, locks, tags int
 	rate, clients, warm       int
@@ -40,6 +41,14 @@ type size struct {
 	rowSize int // mean bytes of a row
 }
 
+// busyOptions are those of the moves.
+type busyOptions struct {
+	size
+	rows, rate   int
+	valkeyFactor float64
+	peace, grace time.Duration
+}
+
 func parseOptions(args []string, usage io.Writer) (*options, error) {
 	o := &options{}
 	flags := flag.NewFlagSet("rivals", flag.ContinueOnError)
@@ -49,10 +58,10 @@ func parseOptions(args []string, usage io.Writer) (*options, error) {
 	flags.StringVar(&o.valkey, "valkey", "valkey-server", "the executable of Valkey")
 	flags.StringVar(&o.ringFlags, "ringcache-flags", "", "further flags of ringcache serve")
 	flags.StringVar(&o.valkeyFlags, "valkey-flags", "", "further flags of valkey-server")
-	only := flags.String("only", defaultRuns, "regular expression for the runs, whose names are like full/kill/keep and room/none/valkey")
+	only := flags.String("only", defaultRuns, "regular expression for the runs, whose names are like full/kill/keep and busy/join/ringcache")
 	flags.StringVar(&o.dir, "dir", "rivals", "directory for each run's result and the pictures")
 	flags.BoolVar(&o.reportOnly, "report", false, "run nothing, and report the results that are in -dir")
-	flags.IntVar(&o.jobs, "jobs", 32, "runs at the same time")
+	flags.IntVar(&o.jobs, "jobs", 32, "runs at the same time; with a move among them it is 1")
 
 	flags.IntVar(&o.machines, "machines", 3, "machines of a cluster, in three zones")
 	flags.IntVar(&o.full.memory, "memory", 64, "MiB of each machine of a full cluster")
@@ -73,6 +82,14 @@ func parseOptions(args []string, usage io.Writer) (*options, error) {
 	flags.DurationVar(&o.watch, "watch", 15*time.Minute, "load from the event on")
 	flags.DurationVar(&o.down, "down", 15*time.Second, "time from a kill to the restart")
 	flags.DurationVar(&o.frozen, "frozen", 45*time.Second, "length of the freeze")
+
+	flags.IntVar(&o.busy.memory, "busy-memory", 1228, "MiB of each node of a busy cluster")
+	flags.Float64Var(&o.busy.valkeyFactor, "busy-valkey-factor", 1.2, "times that memory for each Valkey server, so that it is as full")
+	flags.IntVar(&o.busy.rows, "busy-rows", 24_000_000, "rows in a busy cluster")
+	flags.IntVar(&o.busy.rowSize, "busy-row-size", 104, "their mean bytes")
+	flags.IntVar(&o.busy.rate, "busy-rate", 8000, "requests a second to a busy cluster, half of them writes")
+	flags.DurationVar(&o.busy.peace, "peace", 20*time.Second, "load before a move, and after it")
+	flags.DurationVar(&o.busy.grace, "grace", 30*time.Second, "time from SIGTERM to SIGKILL in preempt")
 
 	err := flags.Parse(args)
 	if err != nil {
@@ -108,6 +125,13 @@ func (o *options) validate() error {
 		within("rate", o.rate, 1, 100_000),
 		within("clients", o.clients, 1, 64),
 		within("warm", o.warm, 1, 100),
+		within("busy-memory", o.busy.memory, 8, 1<<16),
+		within("busy-valkey-factor", o.busy.valkeyFactor, 0.1, 10),
+		within("busy-rows", o.busy.rows, 1000, 200_000_000),
+		within("busy-row-size", o.busy.rowSize, 2*checker.Header, 64<<10),
+		within("busy-rate", o.busy.rate, 100, 100_000),
+		within("peace", o.busy.peace, time.Second, time.Hour),
+		within("grace", o.busy.grace, 0, drill.MoveLimit),
 		within("before", o.before, time.Second, time.Hour),
 		within("watch", o.watch, time.Second, 6*time.Hour),
 		within("down", o.down, 0, time.Hour),

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/lab/drill"
@@ -20,17 +21,17 @@ text { font: 12px system-ui, sans-serif; fill: #5b6675 }
 .grid { stroke: #dde2e8 } .event { stroke: #5b6675; stroke-dasharray: 3 3 }
 polyline { fill: none; stroke: currentColor; stroke-width: 1.6; stroke-linejoin: round }
 tspan { fill: currentColor; font-weight: 600 }
-.keep { color: #1f66b0 } .fade { color: #8b939e } .valkey { color: #d2601a }
+.keep, .ringcache { color: #1f66b0 } .fade { color: #8b939e } .valkey { color: #d2601a }
 </style>
 <rect width="100%" height="100%" fill="#fff"/>
 `
 
-// draw writes a picture for each event, of the database loads over time: full, and with room.
+// draw writes a picture for each event, of the database loads over time.
 func (results report) draw(dir string) error {
-	for _, event := range events {
+	for _, event := range slices.Concat(crashes, moves) {
 		var panels strings.Builder
 		height := 0
-		for _, fill := range []string{full, room} {
+		for _, fill := range []string{full, room, busy} {
 			if panel := results.panel(fill, event.name); panel != "" {
 				fmt.Fprintf(&panels, "<g transform=\"translate(0 %d)\">%s</g>\n", height, panel)
 				height += titleHeight + drill.PlotHeight
@@ -51,11 +52,14 @@ func (results report) draw(dir string) error {
 
 // panel draws one curve for each product, under a title and a legend. It returns "" if none ran.
 func (results report) panel(fill, event string) string {
-	labels := map[string]string{full: "full", room: "with room", keep: "ring-cache, keep", fade: "ring-cache, fade", valkey: "Valkey"}
+	labels := map[string]string{
+		full: "full", room: "with room", busy: "busy",
+		ringcache: "ring-cache", keep: "ring-cache, keep", fade: "ring-cache, fade", valkey: "Valkey",
+	}
 
 	plot := drill.Plot{Unit: "/s", Zero: true}
 	legend := ""
-	for _, product := range []string{valkey, fade, keep} {
+	for _, product := range []string{valkey, fade, keep, ringcache} {
 		r := results.find(fill, event, product)
 		if r == nil {
 			continue

@@ -45,6 +45,21 @@ func (results report) peace(r *result) *result {
 }
 
 func (results report) print(out io.Writer) error {
+	var crashed, moved report
+	for _, r := range results {
+		if r.Move == nil {
+			crashed = append(crashed, r)
+		} else {
+			moved = append(moved, r)
+		}
+	}
+	return errors.Join(crashed.printCrashes(out), moved.printMoves(out))
+}
+
+func (results report) printCrashes(out io.Writer) error {
+	if len(results) == 0 {
+		return nil
+	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 
 	fmt.Fprintln(w, "Database loads a second, from the event on. A read that fails is a load, but no miss.")
@@ -80,6 +95,9 @@ type goal struct {
 
 // goals returns those that a run has to meet, as far as the runs to compare it with were made.
 func (results report) goals(r *result) (goals []goal) {
+	if r.Move != nil && r.Product == ringcache {
+		return results.moveGoals(r)
+	}
 	if r.Product != keep {
 		return nil
 	}

@@ -31,6 +31,7 @@ type result struct {
 	Before   int           `json:"before"` // when the watch begins
 	Lag      float64       `json:"lag"`    // by how much a request was sent late at most
 	Events   []drill.Event `json:"events"`
+	Move     *moveResult   `json:"move,omitempty"`
 
 	Counts   map[counter][]int    `json:"counts"` // see tally
 	Examples map[counter][]string `json:"examples"`

@@ -33,14 +33,38 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func TestBothProductsKeepConfirmedWritesThroughAKillAndARestart(t *testing.T) {
+func TestWholeRuns(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	binary := filepath.Join(dir, "ringcache")
+	binary := filepath.Join(t.TempDir(), "ringcache")
 	if out, err := exec.Command("go", "build", "-C", "../..", "-ldflags=-s", "-o", binary, "./cmd/ringcache").CombinedOutput(); err != nil {
 		t.Fatalf("building the server: %v\n%s", err, out)
 	}
 
+	t.Run("crash", func(t *testing.T) { confirmedWritesSurviveAKillAndARestart(t, binary) })
+	t.Run("moves", func(t *testing.T) { movesCountTheKeysThatWereKept(t, binary) })
+}
+
+func movesCountTheKeysThatWereKept(t *testing.T, binary string) {
+	t.Parallel()
+	dir := t.TempDir()
+	args := strings.Fields("-only busy/(preempt/ringcache|rolling/valkey) -grace 0 -busy-rows 20000 -busy-memory 32 -busy-rate 200 -peace 1s")
+	args = append(args, "-ringcache", binary, "-valkey", rival, "-dir", dir)
+	if err := rivals(t.Context(), args, t.Output(), t.Output()); !errors.Is(err, errMissed) {
+		t.Fatalf("a kill without any grace should lose hot keys: %v", err)
+	}
+
+	killed, err := loadResult(dir, runID{busy, "preempt", ringcache})
+	must(t, err)
+	restarted, err := loadResult(dir, runID{busy, "rolling", valkey})
+	must(t, err)
+	if killed.Move.Kept < 0.5 || killed.Move.Kept > 0.9 || restarted.Move.Kept != 1 || restarted.Move.Longest == 0 {
+		t.Errorf("one of three killed: %+v; restarted behind failovers: %+v", killed.Move, restarted.Move)
+	}
+}
+
+func confirmedWritesSurviveAKillAndARestart(t *testing.T, binary string) {
+	t.Parallel()
+	dir := t.TempDir()
 	args := strings.Fields("-only room/restart/(keep|valkey) -rows 2000 -logins 100 -locks 50 -tags 20 -before 2s -watch 25s")
 	args = append(args, "-ringcache", binary, "-valkey", rival, "-valkey-flags", "--cluster-node-timeout 2000", "-dir", dir)
 	must(t, rivals(t.Context(), args, t.Output(), t.Output()))

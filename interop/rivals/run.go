@@ -17,13 +17,15 @@ import (
 const (
 	full = "full"
 	room = "room"
+	busy = "busy" // nine tenths full, and under many writes
 )
 
 // The products. The first two are ring-cache with that value of after-crash.
 const (
-	keep   = "keep"
-	fade   = "fade"
-	valkey = "valkey"
+	keep      = "keep"
+	fade      = "fade"
+	ringcache = "ringcache" // without replicas
+	valkey    = "valkey"
 )
 
 const (
@@ -49,6 +51,10 @@ func (r *run) execute(ctx context.Context, warmed func()) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	if r.Fill == busy {
+		return r.executeMove(ctx)
+	}
+
 	cluster, err := r.startCluster(ctx)
 	if err != nil {
 		return err
@@ -98,7 +104,8 @@ func (r *run) startCluster(ctx context.Context) (*drill.Machines, error) {
 	}
 
 	layout.Flags = strings.Fields(r.options.ringFlags)
-	if r.Product == keep { // fade is the default, also of releases that lack the flag
+	layout.Env = []string{"GOMAXPROCS=1"} // dozens of nodes share the processors
+	if r.Product == keep {                // fade is the default, also of releases that lack the flag
 		layout.Flags = append(layout.Flags, "--after-crash", keep)
 	}
 	return drill.StartRing(ctx, layout)
@@ -111,10 +118,11 @@ func (r *run) watch(ctx context.Context, cluster *drill.Machines, app *applicati
 	began := app.tally.begin(o.before + o.watch)
 
 	ctx, cancel := context.WithCancel(ctx)
+	plan := schedule{began: began, length: o.before + o.watch, stop: ctx, tick: tick, rate: o.rate, next: app.next, spread: min(slotReload, o.before)}
 	var load sync.WaitGroup
 	defer load.Wait()
 	defer cancel()
-	load.Go(func() { result.Lag = r.send(ctx, seeds, app, began).Seconds() }) // ends with the watch, or with ctx
+	load.Go(func() { result.Lag = r.send(ctx, seeds, app, plan).Seconds() }) // ends with the watch, or with ctx
 
 	if err := proc.Pause(ctx, o.before); err != nil {
 		return err
@@ -123,11 +131,7 @@ func (r *run) watch(ctx context.Context, cluster *drill.Machines, app *applicati
 		return err
 	}
 
-	note := func(what string) {
-		result.Events = append(result.Events, drill.Event{At: time.Since(began).Seconds(), What: what})
-		r.progress.Printf("%v: %s", r.runID, what)
-	}
-	if err := r.event.script(&stage{options: o, cluster: cluster, machines: r.machines(), note: note}, ctx); err != nil {
+	if err := r.event.script(r.stage(cluster, result, began), ctx); err != nil {
 		return err
 	}
 
@@ -135,36 +139,57 @@ func (r *run) watch(ctx context.Context, cluster *drill.Machines, app *applicati
 	return ctx.Err()
 }
 
+func (r *run) stage(cluster *drill.Machines, result *result, began time.Time) *stage {
+	note := func(what string) {
+		result.Events = append(result.Events, drill.Event{At: time.Since(began).Seconds(), What: what})
+		r.progress.Printf("%v: %s", r.runID, what)
+	}
+	return &stage{options: r.options, cluster: cluster, machines: r.machines(), note: note}
+}
+
+// schedule says when which requests are sent.
+type schedule struct {
+	began  time.Time
+	length time.Duration
+	stop   context.Context // ends it early, without failing the requests that are under way
+	tick   time.Duration
+	rate   int
+	next   func() request
+	// spread is the time over which the clients start. One may learn of a failover only at its next
+	// reload of the slot table, and a crash should be neither just before nor just after all of those.
+	spread time.Duration
+}
+
 // send starts each request at its time, whether or not earlier ones were answered, as users do. It
 // returns how far it fell behind at most.
-func (r *run) send(ctx context.Context, seeds []string, app *application, began time.Time) (lag time.Duration) {
+func (r *run) send(ctx context.Context, seeds []string, app *application, plan schedule) (lag time.Duration) {
 	o := r.options
 	var clients []*redis.ClusterClient
 	var requests sync.WaitGroup
 	pending := make(chan struct{}, maxPending)
 
 	sent := 0
-	for due := time.Duration(0); due < o.before+o.watch; due += tick {
-		if proc.Pause(ctx, due-time.Since(began)) != nil {
+	for due := time.Duration(0); due < plan.length; due += plan.tick {
+		if proc.Pause(plan.stop, due-time.Since(plan.began)) != nil {
 			break
 		}
-		lag = max(lag, time.Since(began)-due)
+		lag = max(lag, time.Since(plan.began)-due)
 
-		// A client may learn of a failover only at its next reload. The clients start spread over
-		// that period, so that the event is neither just before nor just after all their reloads.
-		nextClient := min(slotReload, o.before) * time.Duration(len(clients)) / time.Duration(o.clients)
+		nextClient := plan.spread * time.Duration(len(clients)) / time.Duration(o.clients)
 		if len(clients) < o.clients && due >= nextClient {
 			clients = append(clients, connect(seeds))
 		}
 
-		for ; sent < int((due+tick).Seconds()*float64(o.rate)); sent++ {
-			request := app.next()
+		for ; sent < int((due+plan.tick).Seconds()*float64(plan.rate)); sent++ {
+			request := plan.next()
 			client := clients[sent%len(clients)]
+			answered := app.latencies.begin()
 			pending <- struct{}{}
 			requests.Go(func() { // ends with go-redis's timeouts
 				if err := app.serve(ctx, client, request); err != nil {
 					app.tally.note(failedRequests, err.Error())
 				}
+				answered()
 				<-pending
 			})
 		}

@@ -40,6 +40,7 @@ func (t *table) read(ctx context.Context, client *redis.ClusterClient, number in
 	key := t.key(number)
 	mark := t.checker.Look(number, 0)
 	value, hit, err := get(ctx, client, key)
+	t.tally.add(reads)
 	if err != nil {
 		t.tally.add(loads)
 		return false, err

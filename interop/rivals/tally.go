@@ -10,8 +10,9 @@ import (
 type counter string
 
 const (
-	loads           counter = "loads"  // from the database: misses, and reads that failed
-	misses          counter = "misses" // of rows and pages
+	reads           counter = "reads" // of rows and pages
+	loads           counter = "loads" // from the database: misses, and reads that failed
+	misses          counter = "misses"
 	failedRequests  counter = "failed_requests"
 	oldValues       counter = "old_values"   // read after their delete was acknowledged
 	oldPages        counter = "old_pages"    // read after their tag was invalidated
@@ -49,6 +50,17 @@ func (t *tally) begin(length time.Duration) time.Time {
 	t.counts = map[counter][]int{}
 	t.examples = map[counter][]string{}
 	return t.began
+}
+
+// end ends the watch now, and not after the length that begin was given.
+func (t *tally) end() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.seconds = min(t.seconds, int(time.Since(t.began).Seconds()))
+	for c, counts := range t.counts {
+		t.counts[c] = counts[:t.seconds+1]
+	}
 }
 
 func (t *tally) add(c counter) { t.note(c, "") }

@@ -17,6 +17,7 @@ const Zones = 3
 type Layout struct {
 	Binary   string   // ringcache, or valkey-server
 	Flags    []string // further flags of each server
+	Env      []string // further variables of each node of ring-cache, as NAME=value
 	Machines int      // a multiple of Zones
 	Replicas int
 	Memory   int64 // bytes on each machine, for entries and their copies
@@ -26,6 +27,10 @@ type Layout struct {
 // one fault takes the same share from products with different numbers of processes. It is for drills
 // that bring their own load, and is not safe for concurrent use.
 type Machines struct {
+	Operator
+
+	layout  Layout
+	host    string
 	set     *nodeSet
 	restart func(context.Context, *node) error
 	placed  [][]node // by machine, whether they run or not
@@ -39,10 +44,9 @@ func startMachines(l Layout, perMachine int, form func(*Machines) error) (*Machi
 		return nil, err
 	}
 
-	m := &Machines{set: set, placed: make([][]node, l.Machines)}
-	host := ownHost()
+	m := &Machines{layout: l, host: ownHost(), set: set, placed: make([][]node, l.Machines)}
 	for i := range l.Machines * perMachine {
-		n, err := set.place(host)
+		n, err := set.place(m.host)
 		if err != nil {
 			m.Close()
 			return nil, err
@@ -62,11 +66,11 @@ func StartRing(ctx context.Context, l Layout) (*Machines, error) {
 	return startMachines(l, 1, func(m *Machines) error {
 		cluster := &ringSystem{nodeSet: m.set, binary: l.Binary}
 		m.restart = cluster.restart
+		operator := ringOperator{m, cluster}
+		m.Operator = operator
 
-		for machine, nodes := range m.placed {
-			nodes[0].flags = append([]string{"--zone", fmt.Sprint("zone-", machine%Zones)}, l.Flags...)
-			nodes[0].env = []string{"GOMAXPROCS=1"} // as Valkey has one thread; more would only spin
-			if err := m.Start(ctx, machine); err != nil {
+		for machine := range m.placed {
+			if err := operator.firstStart(ctx, machine); err != nil {
 				return err
 			}
 		}
@@ -118,6 +122,9 @@ func (m *Machines) running(machine int) (nodes []*node) {
 // Addrs returns the addresses of the running servers.
 func (m *Machines) Addrs() []string { return m.set.addrs() }
 
+// Owners returns the slot table.
+func (m *Machines) Owners(ctx context.Context) (fleet.SlotTable, error) { return m.set.owners(ctx) }
+
 // Server is what a running server says about itself.
 type Server struct {
 	Addr string            `json:"addr"`
@@ -136,7 +143,8 @@ func (m *Machines) Servers(ctx context.Context) (servers []Server, err error) {
 			}
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%w; it printed: %s", err, n.proc.Log())
+			log := n.proc.Log()
+			return nil, fmt.Errorf("%w; it printed last: %s", err, log[max(0, len(log)-1000):])
 		}
 		servers = append(servers, Server{Addr: n.addr, Info: info, Log: n.proc.Log()})
 	}

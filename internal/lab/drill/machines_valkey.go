@@ -1,14 +1,12 @@
 package drill
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"strconv"
 
 	"github.com/ringcache/ringcache/internal/lab/fleet"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
 // Valkey counts some fixed costs against maxmemory that vanish in a server of real size, but would
@@ -25,10 +23,12 @@ func StartValkey(ctx context.Context, l Layout) (*Machines, error) {
 	return startMachines(l, 1+l.Replicas, func(m *Machines) error {
 		cluster := &redisSystem{nodeSet: m.set, server: l.Binary}
 		m.restart = cluster.restart
+		operator := valkeyOperator{m, cluster}
+		m.Operator = operator
 
 		for machine, nodes := range m.placed {
 			for i := range nodes {
-				if err := m.startValkeyServer(ctx, &nodes[i], l); err != nil {
+				if err := m.startValkeyServer(ctx, &nodes[i]); err != nil {
 					return err
 				}
 			}
@@ -43,14 +43,13 @@ func StartValkey(ctx context.Context, l Layout) (*Machines, error) {
 		if err := m.attachReplicas(ctx); err != nil {
 			return err
 		}
-		return await(ctx, func(ctx context.Context) error {
-			return cmp.Or(m.set.askAll(ctx, outOfSync, "INFO", "replication"), cluster.settled(ctx))
-		})
+		return await(ctx, operator.settled)
 	})
 }
 
 // startValkeyServer starts a server for the first time, and leaves the flags for later starts in n.
-func (m *Machines) startValkeyServer(ctx context.Context, n *node, l Layout) error {
+func (m *Machines) startValkeyServer(ctx context.Context, n *node) error {
+	l := m.layout
 	host, _, _ := net.SplitHostPort(n.addr)
 	n.flags = append([]string{
 		"--cluster-announce-ip", host,
@@ -82,9 +81,8 @@ func (m *Machines) startValkeyServer(ctx context.Context, n *node, l Layout) err
 
 // assignSlots makes the first server of a machine the primary of that machine's share.
 func (m *Machines) assignSlots(ctx context.Context, machine int) error {
-	first := machine * ring.Slots / len(m.placed)
-	last := (machine+1)*ring.Slots/len(m.placed) - 1
-	_, err := m.set.ask.Do(ctx, m.placed[machine][0].addr, "CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(first), strconv.Itoa(last))
+	first, count := m.share(machine)
+	_, err := m.set.ask.Do(ctx, m.placed[machine][0].addr, "CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(first), strconv.Itoa(first+count-1))
 	return err
 }
 
@@ -127,9 +125,12 @@ func (m *Machines) attachReplicas(ctx context.Context) error {
 	return nil
 }
 
-// outOfSync says what is wrong in a reply to INFO replication.
+// outOfSync says what is wrong in a reply to INFO.
 func outOfSync(reply string) string {
-	if fleet.Fields(reply)["master_link_status"] == "down" {
+	switch info := fleet.Fields(reply); {
+	case info["loading"] == "1":
+		return "it is loading"
+	case info["master_link_status"] == "down":
 		return "it is not in sync with its primary"
 	}
 	return ""
