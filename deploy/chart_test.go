@@ -20,12 +20,21 @@ func TestChartValues(t *testing.T) {
 		"config.password=x":                 "use existingSecret",
 		"config.addr=:6379":                 "the chart sets the addresses",
 		"tlsSecret=t":                       "name: RINGCACHE_CONFIG",
+		"rolloutPauseSeconds=0":             "refilled&pause=0s",
+		"rolloutPauseSeconds=null":          "refilled&pause=60s",
+		"replicaCount=6":                    "topologyKey: topology.kubernetes.io/zone",
+		"affinity=null":                     "podAntiAffinity",
+		"config.single=true":                "set replicaCount to 1",
+		"config.proxy-addr=:6379":           "{name: proxy, port: 6379}",
+		"config.proxy-addr=10.0.0.1:6379":   "leave the host out",
+		"config.proxy-addr=127.0.0.1:6379":  "{name: redis, port: 7001}\n---",
 		"replicas=5":                        "not allowed",
 		"image.tag=20260101":                `"ringcache:20260101"`,
 		"monitoring.rules=true":             "{{ $labels.instance }}",
 		"linkSecret=l":                      "needs tlsSecret",
 		"linkSecret=l,tlsSecret=t":          `{name: "l", key: secret}`,
 
+		"config.proxy-addr=:6379,config.memcached-addr=:11211":   "[{port: 7001}, {port: 11211}, {port: 6379}]",
 		"networkPolicy.twins[0].ipBlock.cidr=10.8.0.0/16":        "cidr: 10.8.0.0/16",
 		"monitoring.podMonitor=true,monitoring.labels.release=p": "\n    release: p\n",
 	} {
@@ -43,7 +52,7 @@ func TestChartInKubernetes(t *testing.T) {
 	const helm = "helm upgrade --install --reuse-values %s ../dist/ringcache-*.tgz --set %s"
 
 	t.Run("chart", func(t *testing.T) {
-		sh(t, helm, "a", "monitoring.dashboard=true,config.warm-rate=1000")
+		sh(t, helm, "a", "monitoring.dashboard=true,config.warm-rate=1000,rolloutPauseSeconds=2")
 		s := statefulSet{k: k, t: t, name: "a-ringcache", password: k.secret("a-ringcache")["password"]}
 		s.fill(3)
 		sh(t, helm, "a", "config.drain-timeout=5m")
@@ -75,7 +84,7 @@ func TestChartInKubernetes(t *testing.T) {
 	t.Run("tls and replicas", func(t *testing.T) {
 		certs := certificate(t)
 		sh(t, "kubectl create secret generic certs --from-file %s", certs)
-		sh(t, helm, "b", "replicaCount=2,existingSecret=ringcache,tlsSecret=certs,config.replicas=1")
+		sh(t, helm, "b", "replicaCount=2,existingSecret=ringcache,tlsSecret=certs,config.replicas=1,rolloutPauseSeconds=2")
 		s := statefulSet{k, t, "b-ringcache", []byte("given"), fmt.Sprintf("--tls --tls-ca %s/ca.crt --tls-cert %[1]s/tls.crt --tls-key %[1]s/tls.key", certs)}
 		s.fill(2)
 		sh(t, "kubectl rollout restart statefulset b-ringcache")
@@ -84,7 +93,7 @@ func TestChartInKubernetes(t *testing.T) {
 	})
 
 	t.Run("manifest", func(t *testing.T) {
-		sh(t, "sed s/RINGCACHE_IMAGE/ringcache/ ../docs/kubernetes.yaml | kubectl apply --warnings-as-errors -f -")
+		sh(t, "sed -e s/RINGCACHE_IMAGE/ringcache/ -e s/pause=60s/pause=2s/ ../docs/kubernetes.yaml | kubectl apply --warnings-as-errors -f -")
 		s := statefulSet{k: k, t: t, name: "ringcache", password: []byte("given")}
 		s.fill(3)
 		sh(t, "kubectl rollout restart statefulset ringcache")

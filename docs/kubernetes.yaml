@@ -10,6 +10,17 @@ spec:
   ports:
     - {name: redis, port: 7001}
 ---
+# For clients without cluster support, once RINGCACHE_PROXY_ADDR is set below.
+apiVersion: v1
+kind: Service
+metadata:
+  name: ringcache-proxy
+spec:
+  selector: {app: ringcache}
+  ports:
+    - {name: proxy, port: 6379}
+    - {name: memcached, port: 11211}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -29,7 +40,20 @@ spec:
       securityContext:
         runAsNonRoot: true
         seccompProfile: {type: RuntimeDefault} # where this forbids io_uring, the node uses epoll
+      affinity: # for hosts without a zone, where the scheduler skips both constraints below
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: ringcache}
       topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: ringcache}
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
@@ -47,7 +71,8 @@ spec:
             requests: {cpu: 500m, memory: 2Gi}
             limits: {memory: 2Gi} # max-memory is 60% of this by default
           readinessProbe:
-            httpGet: {path: "/readyz?refilled", port: 8500}
+            # The pause lets go-redis forget the old pod. Unlike minReadySeconds, it paces evictions too.
+            httpGet: {path: "/readyz?refilled&pause=60s", port: 8500}
             periodSeconds: 2
             timeoutSeconds: 2
           env:
@@ -56,6 +81,8 @@ spec:
             - {name: RINGCACHE_CLUSTER_NAME, value: "ringcache.$(NAMESPACE)"}
             - {name: RINGCACHE_ADDR, value: "0.0.0.0:7001"}
             - {name: RINGCACHE_ADMIN, value: "0.0.0.0:8500"}
+            # - {name: RINGCACHE_PROXY_ADDR, value: "0.0.0.0:6379"}
+            # - {name: RINGCACHE_MEMCACHED_ADDR, value: "0.0.0.0:11211"}
             - {name: RINGCACHE_ADVERTISE, value: "$(POD_IP)"}
             - name: RINGCACHE_DISCOVERY
               value: "dns:ringcache.$(NAMESPACE).svc.cluster.local:7001"
@@ -94,3 +121,5 @@ spec:
             matchLabels: {ringcache-client: "true"}
       ports:
         - {port: 7001}
+        - {port: 6379}
+        - {port: 11211}

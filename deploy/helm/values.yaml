@@ -12,6 +12,10 @@ imagePullSecrets: []
 # hurries to end in time, so on spot machines set drain-timeout below their notice, and leave warm-rate unset.
 config: {}
 
+# How long a new pod that has taken its keys over serves before it counts as ready, and the next one
+# may stop. go-redis goes on dialling the old pod's address for a minute.
+rolloutPauseSeconds: 60
+
 # A Secret with the keys "secret" (between nodes, 16 bytes or more) and "password" (for clients).
 # If empty, the chart generates one and keeps it across upgrades. Set it if you deploy with
 # `helm template` or Argo CD, which would generate new values every time.
@@ -33,7 +37,7 @@ resources:
 
 networkPolicy:
   enabled: true
-  # Who may reach the data port.
+  # Who may reach the data port, and the ports of config.proxy-addr and config.memcached-addr.
   clients:
     - podSelector:
         matchLabels: {ringcache-client: "true"}
@@ -63,7 +67,7 @@ priorityClassName: ""
 nodeSelector: {}
 affinity: {}
 tolerations: []
-topologySpreadConstraints: [] # by host name if empty
+topologySpreadConstraints: [] # by zone and host name if empty
 extraEnv: [] # for further secrets, such as RINGCACHE_USERS
 extraVolumes: []
 extraVolumeMounts: []

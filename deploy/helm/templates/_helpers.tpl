@@ -37,12 +37,18 @@ labels:
     {{- fail (printf "config.%s would be readable in a ConfigMap: use existingSecret for cluster-secret and password, and extraEnv for other secrets" $key) -}}
   {{- else if kindIs "bool" $value -}}
     {{- /* Helm reads on, off, yes and no as booleans. */ -}}
-    {{- $redis := has $key (list "enable-debug-command" "cluster-slot-stats-enabled") -}}
+    {{- $redis := has $key (list "enable-debug-command" "cluster-slot-stats-enabled" "tls-auth-clients") -}}
     {{- $value = ternary (ternary "yes" "no" $value) (ternary "on" "off" $value) $redis -}}
   {{- end -}}
   {{- if not (kindIs "invalid" $value) -}}
     {{- $_ := set $config $key $value -}}
   {{- end -}}
+{{- end -}}
+{{- if and (has (get $config "single" | toString | lower) (list "on" "yes" "true" "1")) (not .Values.config.discovery) -}}
+  {{- if gt (int .Values.replicaCount) 1 -}}
+    {{- fail "config.single makes each pod a cache of its own; set replicaCount to 1" -}}
+  {{- end -}}
+  {{- $_ := unset $config "discovery" -}}
 {{- end -}}
 {{- toYaml $config -}}
 {{- end }}
@@ -56,4 +62,27 @@ labels:
   {{- fail (printf "config.drain-timeout is %q: it must be auto, or at least 1s with a unit, as in 90s or 10m" $drain) -}}
 {{- end -}}
 {{- add $seconds 30 -}}
+{{- end }}
+
+{{/* The ports of the proxy that other pods can reach, by name, as YAML. */}}
+{{- define "ringcache.proxyPorts" -}}
+{{- range $name := list "proxy" "memcached" -}}
+  {{- $addr := get ($.Values.config | default dict) (print $name "-addr") | default "" | toString -}}
+  {{- if regexMatch `^(0\.0\.0\.0|\[::\])?:[1-9][0-9]*$` $addr -}}
+    {{- printf "%s: %s\n" $name (regexFind "[0-9]+$" $addr) -}}
+  {{- else if and $addr (not (regexMatch `^(localhost|127\.[0-9.]+|\[::1\]):` $addr)) -}}
+    {{- fail (printf "config.%s-addr is %q, but each pod has another address; leave the host out, as in \":6379\"" $name $addr) -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/* Keeps pods on different hosts where these have no zone, and the scheduler skips both spread constraints. */}}
+{{- define "ringcache.apart" -}}
+preferredDuringSchedulingIgnoredDuringExecution:
+  - weight: 100
+    podAffinityTerm:
+      topologyKey: kubernetes.io/hostname
+      labelSelector:
+        matchLabels:
+          {{- include "ringcache.selector" . | nindent 10 }}
 {{- end }}

@@ -16,7 +16,7 @@ spec:
             matchLabels:
               {{- include "ringcache.selector" . | nindent 14 }}
     {{- with .Values.networkPolicy.clients }}
-    - ports: [{port: 7001}]
+    - ports: [{port: 7001}{{ range include "ringcache.proxyPorts" $ | fromYaml }}, {port: {{ . }}}{{ end }}]
       from:
         {{- toYaml . | nindent 8 }}
     {{- end }}

@@ -9,6 +9,9 @@ spec:
     {{- include "ringcache.selector" . | nindent 4 }}
   ports:
     - {name: redis, port: 7001}
+    {{- range $name, $port := include "ringcache.proxyPorts" $ | fromYaml }}
+    - {name: {{ $name }}, port: {{ $port }}}
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service

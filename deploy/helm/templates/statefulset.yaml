@@ -25,19 +25,28 @@ spec:
       enableServiceLinks: false
       securityContext:
         {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- range $key := list "imagePullSecrets" "priorityClassName" "nodeSelector" "affinity" "tolerations" "topologySpreadConstraints" }}
+      {{- range $key := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" "topologySpreadConstraints" }}
       {{- with get $.Values $key }}
       {{- dict $key . | toYaml | nindent 6 }}
       {{- end }}
       {{- end }}
+      {{- $affinity := deepCopy (.Values.affinity | default dict) }}
+      {{- if not (or .Values.topologySpreadConstraints $affinity.podAntiAffinity) }}
+      {{- $_ := set $affinity "podAntiAffinity" (include "ringcache.apart" . | fromYaml) }}
+      {{- end }}
+      {{- with $affinity }}
+      {{- dict "affinity" . | toYaml | nindent 6 }}
+      {{- end }}
       {{- if not .Values.topologySpreadConstraints }}
       topologySpreadConstraints:
+        {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
         - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
+          topologyKey: {{ . }}
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              {{- include "ringcache.selector" . | nindent 14 }}
+              {{- include "ringcache.selector" $ | nindent 14 }}
+        {{- end }}
       {{- end }}
       containers:
         - name: ringcache
@@ -48,6 +57,9 @@ spec:
           ports:
             - {name: redis, containerPort: 7001}
             - {name: admin, containerPort: 8500}
+            {{- range $name, $port := include "ringcache.proxyPorts" $ | fromYaml }}
+            - {name: {{ $name }}, containerPort: {{ $port }}}
+            {{- end }}
           env:
             # Commands that run in the pod take its address and TLS files from here.
             - name: RINGCACHE_CONFIG
@@ -67,7 +79,10 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
           readinessProbe:
-            httpGet: {path: "/readyz?refilled", port: 8500}
+            # The pause stands in for minReadySeconds, which evictions ignore, as does Parallel in many versions.
+            {{- /* An upgrade with --reuse-values lacks the values that its old chart did not have. */}}
+            {{- $pause := hasKey .Values "rolloutPauseSeconds" | ternary .Values.rolloutPauseSeconds 60 }}
+            httpGet: {path: "/readyz?refilled&pause={{ $pause }}s", port: 8500}
             periodSeconds: 2
             timeoutSeconds: 2
           # Patient, because a restart loses the node's keys.

@@ -70,6 +70,7 @@ type Server struct {
 	mux    listedMux
 	source atomic.Pointer[Source]
 	refill refill
+	pause  rolloutPause
 	proxy  atomic.Pointer[Proxy]
 	done   sync.WaitGroup // the goroutine that serves
 
@@ -157,9 +158,17 @@ func (s *Server) routes(profiles bool) http.Handler {
 	}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
-		err := s.ready()
+		pause, err := parsePause(r.URL.Query().Get("pause"))
+		if err != nil {
+			say(w, http.StatusBadRequest, err.Error())
+			return
+		}
+		err = s.ready()
 		if src := s.source.Load(); err == nil && src != nil && r.URL.Query().Has("refilled") {
 			err = s.refill.check(*src)
+			if err == nil && pause > 0 {
+				err = s.pause.check(*src, pause, time.Now())
+			}
 		}
 		if err != nil {
 			say(w, http.StatusServiceUnavailable, "not ready: "+err.Error())

@@ -31,7 +31,7 @@ them as a struct from ` + "`Node.Stats()`" + `. A scrape also has the
 metrics of the Go runtime and of the process (` + "`go_*`, `process_*`" + `).
 
 Rollouts should wait for ` + "`/readyz?refilled`" + `, which a new process passes once it has all its slots
-and their keys.
+and their keys. With ` + "`&pause=60s`" + ` appended, it passes that much later if it has taken keys over.
 
 ## ring-cache's own metrics
 `

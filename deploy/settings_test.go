@@ -1,0 +1,89 @@
+package deploy
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// manualValues returns the choices, the default and the example of each key in the manual.
+func manualValues(t *testing.T) map[string][]string {
+	rows := regexp.MustCompile("(?m)^- (kind: .*|default: .*|example: `[^`]*`)")
+	quoted := regexp.MustCompile("`([^`]*)`")
+
+	values := map[string][]string{}
+	for _, section := range strings.Split(read(t, "../docs/reference/configuration.md"), "\n### `")[1:] {
+		name, _, _ := strings.Cut(section, "`")
+		for _, found := range quoted.FindAllStringSubmatch(strings.Join(rows.FindAllString(section, -1), " "), -1) {
+			value := strings.TrimPrefix(found[1], name+": ")
+			values[name] = append(values[name], strings.Replace(value, "10.0.0.1", "0.0.0.0", 1)) // pods have no fixed address
+		}
+	}
+
+	return values
+}
+
+// rendered returns the settings that the chart makes of some lines below config.
+func rendered(t *testing.T, lines string) map[string]string {
+	t.Helper()
+	values := t.TempDir() + "/values.yaml"
+	check(t, save(values, "replicaCount: 1\nconfig:\n"+lines))
+	_, file, _ := strings.Cut(sh(t, "helm template x helm -f %s -s templates/configmap.yaml", values), "ringcache.yaml: |\n")
+
+	settings := map[string]string{}
+	for line := range strings.Lines(file) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		if plain, err := strconv.Unquote(value); err == nil {
+			value = plain
+		}
+		settings[name] = strings.Trim(value, "'")
+	}
+
+	return settings
+}
+
+// Helm reads "no" as a boolean and 1000000 as a float, and writes them back in its own way.
+func TestChartRendersEveryValueOfTheManual(t *testing.T) {
+	needs(t, "helm")
+
+	keys := manualValues(t)
+	const refused = "addr admin advertise gossip-addr cluster-secret accepted-secrets discovery-token password users " +
+		"link-secret upstream-password old-password alert-url alert-secret"
+	for name := range strings.FieldsSeq(refused) {
+		delete(keys, name)
+		out, err := shell("helm template x helm --set config.%s=x 2>&1", name)
+		if err == nil || !strings.Contains(out, "config."+name) {
+			t.Errorf("%s must be refused by name: %v", name, err)
+		}
+	}
+	if len(keys) < 90 {
+		t.Fatalf("found only %d keys in the manual", len(keys))
+	}
+
+	rounds := 0
+	for _, all := range keys {
+		rounds = max(rounds, len(all))
+	}
+	for round := range rounds {
+		want := map[string]string{}
+		var lines strings.Builder
+		for name, all := range keys {
+			want[name] = all[round%len(all)]
+			fmt.Fprintf(&lines, "  %s: %s\n", name, want[name])
+		}
+
+		got := rendered(t, lines.String())
+		for name, value := range want {
+			if got[name] != value {
+				t.Errorf("%s: %s is rendered as %q", name, value, got[name])
+			}
+		}
+	}
+
+	if got := rendered(t, "  single: on\n")["discovery"]; got != "" {
+		t.Errorf("a single node would refuse discovery: %s", got)
+	}
+	t.Logf("%d keys in %d rounds", len(keys), rounds)
+}

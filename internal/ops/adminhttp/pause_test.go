@@ -1,0 +1,55 @@
+package adminhttp
+
+import (
+	"testing"
+	"time"
+)
+
+func refilledSource(keys uint64, owners int) *fakeSource {
+	src := &fakeSource{}
+	src.stats.Member.State = "active"
+	src.stats.Handoff.TransferredKeys = keys
+	src.stats.Cluster.Owners = owners
+
+	return src
+}
+
+func TestRolloutPausesOnlyWhileOthersServe(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		first, then *fakeSource
+		after       time.Duration
+		ready       bool
+	}{
+		{"within the pause", refilledSource(9, 3), refilledSource(9, 3), 59 * time.Second, false},
+		{"after it", refilledSource(9, 3), refilledSource(9, 3), time.Minute, true},
+		{"a new cluster, and then a move", refilledSource(0, 3), refilledSource(9, 3), time.Second, true},
+		{"the others have gone", refilledSource(9, 3), refilledSource(9, 1), time.Second, true},
+	} {
+		var p rolloutPause
+		began := time.Unix(1e6, 0)
+		_ = p.check(c.first, time.Minute, began) // starts the pause
+		if err := p.check(c.then, time.Minute, began.Add(c.after)); (err == nil) != c.ready {
+			t.Errorf("%s: %v", c.name, err)
+		}
+	}
+}
+
+func TestPauseIsAParameterOfTheProbe(t *testing.T) {
+	s := startAdmin(t, Options{})
+	s.Attach(refilledSource(9, 3))
+
+	for query, want := range map[string]int{
+		"":                   200,
+		"refilled":           200,
+		"refilled&pause=0s":  200,
+		"refilled&pause=1h":  503,
+		"refilled&pause=60":  400,
+		"refilled&pause=-1s": 400,
+		"refilled&pause=2h":  400,
+	} {
+		if status, body := get(t, s, "/readyz?"+query); status != want {
+			t.Errorf("%s: %d %q, want %d", query, status, body, want)
+		}
+	}
+}
