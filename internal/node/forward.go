@@ -55,6 +55,9 @@ func (n *Node) redirect(r *request) bool {
 	}
 	if !n.readCopy(r.session, r.cmd, r.args, r.slot, r.w) {
 		r.w.Error(movedError(p, r.slot))
+		if r.resumed == nil { // the session of a parked read has gone on meanwhile
+			n.noteRedirect(r.session, p)
+		}
 	}
 	return true
 }
@@ -64,7 +67,7 @@ func (n *Node) redirect(r *request) bool {
 func (n *Node) await(s Session, slot uint16, w *resp.Writer) (tx *engine.Txn) {
 	n.retry(&request{ctx: n.ctx, session: s, slot: slot, w: w}, func() bool {
 		tx, _ = n.eng.Lock(slot)
-		return tx != nil || n.moved(slot, w)
+		return tx != nil || n.moved(s, slot, w)
 	})
 	return tx
 }

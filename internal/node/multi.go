@@ -42,7 +42,9 @@ type clientState struct {
 
 	patience *protection.Patience // nil until one of its reads has waited
 	lastWait *lastWait            // nil before its first WAIT
-	seen     *protection.Seen     // nil until it reads while a rule has early
+
+	redirects redirectStreak
+	seen      *protection.Seen // nil until it reads while a rule has early
 }
 
 func stateOf(s Session) *clientState {
@@ -166,7 +168,7 @@ func (n *Node) Admit(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 		return false
 	case keys == exec.OneSlot:
 		// Where this node waits to take the slot over, EXEC will wait.
-		if n.moved(slot, w) {
+		if n.moved(s, slot, w) {
 			return false
 		}
 		openState(s).keyed = true

@@ -114,6 +114,7 @@ type Node struct {
 	purges        *purge.Service
 	messageRelay  messageRelay
 	refreshHints  refreshHints
+	redirects     redirects
 
 	// Who answers for the node: services.go.
 	*introspect.Recorder                              // the server reports executed commands to it

@@ -56,6 +56,7 @@ type Members interface {
 type Front interface {
 	introspect.Server
 	LastSessionID() uint64
+	KeysAskedWithin(time.Duration) bool
 	Users() *acl.Users
 	SetHeadroom(bytes int64) // what buffers can hold before entries have to go
 	WatchBuffers(await.Signal)

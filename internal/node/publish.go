@@ -46,7 +46,7 @@ type relayQueue struct {
 // publishCommand answers PUBLISH and SPUBLISH.
 func (n *Node) publishCommand(cmd *command.Command, args [][]byte, w *resp.Writer) {
 	shard := cmd.ID == command.SPublish
-	if shard && n.moved(ring.Slot(args[1]), w) {
+	if shard && n.moved(nil, ring.Slot(args[1]), w) {
 		return
 	}
 	w.Int(int64(n.deliver(args[1], args[2], shard)))

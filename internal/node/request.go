@@ -294,12 +294,13 @@ func movedError(p *published, slot uint16) string {
 	return "MOVED " + strconv.Itoa(int(slot)) + " " + p.addrs[p.view.Owner(slot)]
 }
 
-// moved answers MOVED if this node does not serve the slot and another node owns it.
-func (n *Node) moved(slot uint16, w *resp.Writer) bool {
+// moved answers MOVED if this node does not serve the slot and another node owns it. s may be nil.
+func (n *Node) moved(s Session, slot uint16, w *resp.Writer) bool {
 	p := n.pub.Load()
 	moved := ownedElsewhere(p, slot) && !n.eng.Serving(slot)
 	if moved {
 		w.Error(movedError(p, slot))
+		n.noteRedirect(s, p)
 	}
 	return moved
 }

@@ -18,6 +18,7 @@ import (
 // rebalance.Stepper.Drain. Requests are answered all the while. Call Close afterwards: what
 // nobody has taken, or had room for, then goes to the warm file.
 func (n *Node) Drain(ctx context.Context) error {
+	began := time.Now()
 	n.twins.AwaitTwins(ctx)
 	if n.Staying() && !n.control.Frozen() && !n.steps.Hurried() {
 		n.steps.Stop()
@@ -39,6 +40,9 @@ func (n *Node) Drain(ctx context.Context) error {
 		n.barrier.Keep(lends)
 	}
 	why, err := n.steps.Drain(ctx)
+	if err == nil {
+		n.linger(ctx, began, lends)
+	}
 	if !lends {
 		n.reportLoss(ctx, why)
 	}

@@ -27,6 +27,7 @@ type published struct {
 	addrs    []string             // host:port per member, as in MOVED and CLUSTER SLOTS
 	features *feature.Cluster     // what the members can do
 	topology *introspect.Topology // the replies of CLUSTER
+	absent   introspect.Absentees
 }
 
 // newPublished builds what requests read; old may be nil.
@@ -156,6 +157,13 @@ func (n *Node) rebuild() (again time.Duration) {
 		return again
 	}
 	p := n.newPublished(v, snap, old)
+	if old != nil {
+		p.absent = old.absent.After(old.view, v, time.Now(), n.control.LeftForGood)
+		p.topology.ListAbsent(p.absent)
+	}
+	if end := p.absent.NextEnd(time.Now()); end > 0 && (again == 0 || end < again) {
+		again = end
+	}
 	t := handoff.TargetsOf(v)
 	n.barrier.Adopt(t, p.suspects(), func() { n.pub.Store(p) })
 	n.transfer.Adopted(t)

@@ -63,6 +63,13 @@ func (s *Service) SaidGoodbye(m *topology.Member) bool {
 	return said
 }
 
+// LeftForGood tells whether a process has told this node that an operator has removed it.
+func (s *Service) LeftForGood(m *topology.Member) bool {
+	word, _ := s.goodbyes.of(m)
+
+	return word.forGood
+}
+
 // Removed tells whether this node drains because an operator has removed it for good.
 func (s *Service) Removed() bool { return s.removed.Load() }
 

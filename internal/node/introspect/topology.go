@@ -20,6 +20,7 @@ import (
 type Topology struct {
 	view     *topology.View
 	snap     membership.Snapshot
+	absent   Absentees
 	self     topology.NodeID
 	boot     uint64
 	replicas int                  // copies of each slot
@@ -163,7 +164,7 @@ func writeShardNode(w *resp.Writer, m *topology.Member) {
 }
 
 // nodesText is CLUSTER NODES: a line for each member that clients may know,
-// members that died lately included, each line ended.
+// those that may return included, each line ended.
 func (t *Topology) nodesText() string {
 	var b strings.Builder
 	by := t.owned()
@@ -182,10 +183,8 @@ func (t *Topology) nodesText() string {
 		}
 		nodeLine(&b, m, flags, "connected", by[i])
 	}
-	for _, d := range t.snap.Members {
-		if _, listed := t.view.Index(d.ID); d.Health == membership.Dead && !listed {
-			nodeLine(&b, &d.Member, "master,fail", "disconnected", nil)
-		}
+	for _, m := range t.failed() {
+		nodeLine(&b, &m, "master,fail", "disconnected", nil)
 	}
 	return b.String()
 }

@@ -50,6 +50,7 @@ var rules = []rule{
 	{name: "fading", cluster: slotsFade},
 	{name: "keys_lost", cluster: keysLost},
 	{name: "uncopied", member: uncopied},
+	{name: "redirected", member: redirected},
 	{name: "after_crash", member: afterCrashDiffers, aside: true},
 	{name: "keys_lost_earlier", cluster: keysLostEarlier, aside: true},
 	{name: "lost", member: lost, gone: true, aside: true},

@@ -1,5 +1,7 @@
 package event
 
+import "time"
+
 // Code names what happened. The part before the dot is the event's kind. Codes and the order
 // of their arguments never change.
 type Code string
@@ -58,11 +60,15 @@ const (
 	LoginsFailed  Code = "login.failed"
 	Login         Code = "login.console"
 	ValueRefused  Code = "refused.value"
+	Redirected    Code = "client.redirected"
 	HotKey        Code = "hotkey.found"
 	HotKeyLevel   Code = "hotkey.level"
 	HotKeyRules   Code = "hotkey.rules"
 	ProtectRules  Code = "protect.rules"
 )
+
+// RedirectedEvery is how often a node repeats Redirected while it holds.
+const RedirectedEvery = 5 * time.Minute
 
 const (
 	shared = 1 << iota
@@ -132,6 +138,7 @@ var catalog = map[Code]struct {
 	LoginsFailed:  {0, "failed logins: {0}", "登录失败 {0} 次"},
 	Login:         {0, "{0} logged in to the console from {1}", "{0} 从 {1} 登录了控制台"},
 	ValueRefused:  {0, "refused a value of {1} bytes in slot {0} from {2}", "拒绝了来自 {2} 的大值：槽 {0}，{1} 字节"},
+	Redirected:    {0, "the client {0} (library: {1}) keeps getting MOVED", "客户端 {0}（客户端库：{1}）持续收到 MOVED"},
 	HotKeyLevel:   {0, "a hot key of slot {0} is set to level {1}", "槽 {0} 的热点键已设为级别 {1}"},
 	HotKeyRules:   {0, "rules for hot keys changed: {0}", "已修改 {0} 条热点键规则"},
 	ProtectRules:  {0, "a rule that protects the database was changed", "已修改一条数据库保护规则"},

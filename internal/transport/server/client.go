@@ -151,6 +151,20 @@ func (s *Server) clients(filters ...filter) []*Session {
 	})
 }
 
+// KeysAskedWithin reports whether a connected client's last command was for a key, and so recent.
+// Clients that retry by themselves do not count.
+func (s *Server) KeysAskedWithin(span time.Duration) bool {
+	now := s.o.Now()
+
+	return slices.ContainsFunc(s.clients(), func(c *Session) bool {
+		cmd := c.last.Load()
+		keyed := cmd != nil && (cmd.FirstKey > 0 || len(cmd.KeySpecs) > 0 || cmd.ID == command.Exec)
+		idle := now.Sub(c.created).Milliseconds() - c.active.Load()
+
+		return keyed && idle < span.Milliseconds() && !c.TriesAgain()
+	})
+}
+
 // filter selects sessions for CLIENT LIST and CLIENT KILL.
 type filter func(*Session) bool
 

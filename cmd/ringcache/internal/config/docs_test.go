@@ -39,7 +39,11 @@ func Markdown() string {
 		} else {
 			row("default", "`"+k.Default+"`")
 		}
-		row("example", "`"+k.Name+": "+k.Example+"`")
+		example := "`" + k.Name + ": " + k.Example + "`"
+		if k.Name == "replicas" { // by itself it gives copies that fade, which few expect
+			example += " with `after-crash: keep`"
+		}
+		row("example", example)
 		row("flag and variable", fmt.Sprintf("`--%s`, `%s`", k.Name, k.Env()))
 	}
 	return b.String()
