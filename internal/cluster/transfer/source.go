@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,7 @@ const (
 	batchSlots   = 256     // most slots of one call
 	batchBytes   = 1 << 20 // most bytes
 	maxHave      = 1 << 16 // keys of a slot that the source is told of
+	haveSlots    = 16      // that it is told of at the same time
 	hotEach      = 16      // keys of every slot that RC.TAKEMANY brings before all others
 	batchTimeout = 5 * time.Second
 	retryMin     = 50 * time.Millisecond
@@ -235,13 +237,13 @@ func (s *source) hasWork() bool {
 func (s *source) haveAll() {
 	for owed := time.Duration(0); ; {
 		began := time.Now()
-		w := s.nextInSync()
-		if w == nil || s.have(w) != nil {
+		keys, more := s.haveSome()
+		if !more {
 			return
 		}
 
 		if a := s.t.allowance(); a.share < 1 {
-			work := min(time.Since(began), time.Duration(s.t.Keys(w.slot))*keyTime)
+			work := min(time.Since(began), time.Duration(keys)*keyTime)
 			owed += max(time.Duration(float64(work)/a.share)-time.Since(began), 0)
 		}
 		if owed >= minRest {
@@ -249,6 +251,31 @@ func (s *source) haveAll() {
 			owed = 0
 		}
 	}
+}
+
+// haveSome calls have for several windows at once, so that they share their round trips. It returns
+// how many keys they have, and whether to go on.
+func (s *source) haveSome() (keys int64, more bool) {
+	var wg sync.WaitGroup
+	var failed atomic.Bool
+
+	for range haveSlots {
+		w := s.nextInSync()
+		more = w != nil
+		if !more {
+			break
+		}
+
+		keys += s.t.Keys(w.slot)
+		wg.Go(func() { // each of its calls ends within tellTimeout
+			if s.have(w) != nil {
+				failed.Store(true)
+			}
+		})
+	}
+	wg.Wait()
+
+	return keys, more && !failed.Load()
 }
 
 // nextInSync returns an open window for which have is due, or nil.
