@@ -56,6 +56,9 @@ func Draw(seed uint64) Script {
 		d.interlude()
 	}
 	d.addClients()
+	if d.chance(15) {
+		d.at("restart %s pause=%v", d.around(15*time.Second))
+	}
 	return d.script
 }
 
