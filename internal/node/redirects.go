@@ -83,7 +83,7 @@ func (n *Node) noteRedirect(s Session, p *published) {
 	}
 
 	due := n.redirects.nextReport.Load()
-	if now >= due && n.redirects.nextReport.CompareAndSwap(due, now+event.RedirectedEvery.Milliseconds()) {
+	if now >= due && n.redirects.nextReport.CompareAndSwap(due, now+event.RedirectedEveryMS) {
 		n.Record(event.New(event.Redirected, fmt.Sprint(s.RemoteAddr()), cmp.Or(s.Library(), "?")))
 	}
 }

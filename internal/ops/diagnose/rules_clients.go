@@ -9,7 +9,7 @@ import (
 // redirected finds a client that does not reload its slot table. That lasts until the application
 // is changed, so it is no incident.
 func redirected(s *draft, m *member) *Finding {
-	e := s.find(event.Redirected, m.ID, s.AtMS-event.RedirectedEvery.Milliseconds()-minute, s.AtMS)
+	e := s.find(event.Redirected, m.ID, s.AtMS-event.RedirectedEveryMS-minute, s.AtMS)
 	if e == nil {
 		return nil
 	}

@@ -1,7 +1,5 @@
 package event
 
-import "time"
-
 // Code names what happened. The part before the dot is the event's kind. Codes and the order
 // of their arguments never change.
 type Code string
@@ -67,8 +65,8 @@ const (
 	ProtectRules  Code = "protect.rules"
 )
 
-// RedirectedEvery is how often a node repeats Redirected while it holds.
-const RedirectedEvery = 5 * time.Minute
+// RedirectedEveryMS is how often a node repeats Redirected while it holds.
+const RedirectedEveryMS = 5 * 60_000
 
 const (
 	shared = 1 << iota
