@@ -195,6 +195,11 @@ history-cost: ## idle nodes with and without history, and gathering from 100 mem
 drill-clients: ## the drill with go-redis and rueidis
 	cd interop && INTEROP_DRILL=join,leave,kill,pause go test -count=1 -timeout 60m -v -run='^TestDrillWithStockClients$$' .
 
+.PHONY: rollout
+rollout: ## go-redis, ioredis and redis-py in a rollout at the chart's pace, 5 minutes a size (KEYS='6000 2400000' ARGS=-rollout-pause=0)
+	for keys in $(or $(KEYS),6000 2400000); do \
+		go test -C interop -count=1 -timeout 2h -v -run='^TestRollout$$' . -rollout-keys=$$keys $(ARGS) || exit; done
+
 .PHONY: console-test console-cost
 console-test: console build ## the console under faults, with axe (needs npm), and screenshots in bin/console (ONLY=tests)
 	mkdir -p bin/console && cd bin/console && tar -xzf $$(npm pack --silent axe-core@4.14.1) package/axe.min.js
