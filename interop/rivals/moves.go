@@ -18,7 +18,7 @@ import (
 // This file makes and reports the runs of moves: planned changes to a busy cluster, which are timed.
 
 const (
-	busyTick = 2 * time.Millisecond
+	busyTick = 5 * time.Millisecond
 	// longestMove bounds the seconds that are counted.
 	longestMove = 6 * time.Hour
 )

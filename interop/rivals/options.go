@@ -86,7 +86,7 @@ func parseOptions(args []string, usage io.Writer) (*options, error) {
 	flags.IntVar(&o.busy.memory, "busy-memory", 1228, "MiB of each node of a busy cluster")
 	flags.Float64Var(&o.busy.valkeyFactor, "busy-valkey-factor", 1.2, "times that memory for each Valkey server, so that it is as full")
 	flags.IntVar(&o.busy.rows, "busy-rows", 24_000_000, "rows in a busy cluster")
-	flags.IntVar(&o.busy.rowSize, "busy-row-size", 104, "their mean bytes")
+	flags.IntVar(&o.busy.rowSize, "busy-row-size", 118, "their mean bytes")
 	flags.IntVar(&o.busy.rate, "busy-rate", 8000, "requests a second to a busy cluster, half of them writes")
 	flags.DurationVar(&o.busy.peace, "peace", 20*time.Second, "load before a move, and after it")
 	flags.DurationVar(&o.busy.grace, "grace", 30*time.Second, "time from SIGTERM to SIGKILL in preempt")
