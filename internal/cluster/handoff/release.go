@@ -88,7 +88,7 @@ func ownerName(id topology.NodeID, ok bool) string {
 // agree gives up the slots of a request.
 func (b *Barrier) agree(q *Request, held *Set) Answer {
 	b.noteAgreement(q.From, q.Ranges)
-	inventory := &reconcile.Inventory{Now: b.millis(), Started: b.started, Roster: b.roster, Partial: b.holdsBack(),
+	inventory := &reconcile.Inventory{Started: b.started, Roster: b.roster, Partial: b.holdsBack(),
 		Parts: make([]reconcile.Part, 0, held.Len()), RecentPurges: b.slots.RecentPurges(nil)}
 	pull := SetOf(q.Pull)
 	term := b.lastAsk + 1 // those that end here are later than all before
@@ -117,6 +117,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 	b.tellOfFile(inventory)
 	a := b.listExports(q, &pull, inventory)
 	a.Served = used.Ranges()
+	inventory.Now = b.millis() // last, or the asker would date the handovers later than its own first changes
 	if !q.Legacy {
 		a.Inventory = inventory
 	}
