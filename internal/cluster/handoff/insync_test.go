@@ -142,6 +142,23 @@ func (c *copyWorld) copy(r *rand.Rand, slot uint16, to int) {
 	}
 }
 
+// sendChange lets most changes leave at once, as they do from a real stream. Otherwise one would hardly ever be
+// under way when its slot is given up.
+func (c *copyWorld) sendChange(r *rand.Rand, node int, slot uint16) {
+	for to := range walkNodes {
+		of := streamOf{c.self(node), c.self(to), slot}
+		st := c.streams[of]
+		if st == nil || !st.live || !st.queued || st.under != nil || r.IntN(4) == 0 {
+			continue
+		}
+
+		st.flight = true
+		st.fill = false
+		st.queued = false
+		c.send(st, copyMessage{of: of, value: c.slots[node].cell(slot).value})
+	}
+}
+
 func (c *copyWorld) send(st *modelStream, m copyMessage) {
 	st.number++
 	m.stream, m.number = st.stream, st.number
@@ -251,6 +268,7 @@ func walkCopies(r *rand.Rand, steps int, breakIt func(c *copyWorld)) (kept int, 
 		case n < 12:
 			if c.write(node, slot, n == 8) {
 				c.changed(node, slot)
+				c.sendChange(r, node, slot)
 			}
 		case n < 15:
 			c.take(node, slot)
