@@ -83,7 +83,7 @@ func TestClusterCommands(t *testing.T) {
 	why, _ := runTo(t, exitOK, command(t, nil, "why", "user:42", "--addr", addrs[1]))
 	contains(t, shape(why), "has not been written since the start at TIME", "cause never_written (certain)\nslot 15880 on ADDR\n")
 	list := shape(clusterCmd(t, addrs[0], "nodes"))
-	contains(t, list, "ID ADDR STATE HEALTH WEIGHT SLOTS SHARE KEYS MEMORY COMMANDS/S MISSES/S CLIENTS UP ZONE\n", "ID ADDR active alive 1 ")
+	contains(t, list, "ID ADDR STATE HEALTH WEIGHT SLOTS SHARE KEYS MEMORY COMMANDS/S MISSES/S CLIENTS UP ZONE VERSION\n", "ID ADDR active alive 1 ")
 	if n := strings.Count(list, "\n"); n != 3 {
 		t.Errorf("%d lines: %s", n, list)
 	}
