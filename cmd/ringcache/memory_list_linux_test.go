@@ -72,3 +72,36 @@ func TestChangeListBrokeTheMemoryBound(t *testing.T) {
 	within(peakOf(t, a.cmd.Process.Pid), "giving")
 	within(peakOf(t, b.cmd.Process.Pid), "taking")
 }
+
+// A node has filled its list while it waited for its peer, and goes on listing for a while after that has come.
+func TestRestartInPlaceEvictedForTheChangeList(t *testing.T) {
+	if testing.Short() {
+		t.Skip("short")
+	}
+	base := freePorts(t, 2)
+	seeds := fmt.Sprintf("seeds: [%q, %q]", devAddr(base), devAddr(base+1))
+	n := newInstalled(t, base, seeds).start()
+
+	value := make([]byte, 100)
+	for written := 0; written < 550_000; {
+		_, err := writeUntil(n.addr, time.Now().Add(100*time.Millisecond), func(int) (string, []byte, string) {
+			written++
+			return strconv.Itoa(written), value, ""
+		})
+		n.must(err)
+	}
+
+	newInstalled(t, base+1, seeds, "weight: 0.15", "join-steps: 1").start()
+	keys := func() int {
+		return int(clusterJSON[controlapi.Status](t, n.addr, "wait", "--healthy", "--nodes", "2").Keys)
+	}
+	before := keys()
+
+	n.restart(0)
+	if after := keys(); after != before {
+		t.Errorf("%d of %d keys are left", after, before)
+	}
+	if peak := peakOf(t, n.cmd.Process.Pid); peak > (32+48)<<20 {
+		t.Errorf("%d bytes were resident", peak)
+	}
+}

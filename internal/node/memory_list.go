@@ -1,6 +1,7 @@
 package node
 
 import (
+	"math"
 	"runtime/debug"
 	"sync"
 	"time"
@@ -23,6 +24,8 @@ const (
 	changeBytes  = 24
 	encodedBytes = 12
 	historyBytes = 500
+	// restoredBytes is what a key takes while it is read from a warm file.
+	restoredBytes = encodedBytes*4/3 + encodedBytes + changeBytes + engine.ChangeBytes
 	// spareFor is how long room is kept for a copy. By then the meter has counted what is left of it.
 	spareFor = 3 * time.Second
 )
@@ -99,9 +102,24 @@ func (n *Node) spareToSave() (collect func()) {
 	if !n.o.WholeProcess || listed <= listGranted {
 		return func() {}
 	}
+	if n.listIsBurden(listed) {
+		n.eng.TrimChanges(math.MaxInt64)
+		listed, _, _ = n.eng.Listed()
+	}
 	n.spare(engine.Slots, listed, changeBytes)
 	debug.FreeOSMemory()
 	return debug.FreeOSMemory
+}
+
+// listIsBurden tells whether a restart in place would evict entries to carry over a list that nobody waits for.
+// Listing goes on for a while after every return, in case that branches are still being merged. But such a
+// restart begins only when no member moves anything.
+func (n *Node) listIsBurden(listed int64) bool {
+	if !n.inPlace.busy.Load() || !n.Staying() || !n.barrier.Whole() {
+		return false
+	}
+
+	return footprint.ExcessWith(engine.Slots*historyBytes+listed*restoredBytes, RuntimeGrant) > n.eng.Unused()
 }
 
 // spareToRestore makes room for reading the note of a warm file, which has a third more bytes
@@ -109,6 +127,6 @@ func (n *Node) spareToSave() (collect func()) {
 // short note are histories.
 func (n *Node) spareToRestore(note int) {
 	if keys := int64(note * 3 / 4 / encodedBytes); keys > 2*listGranted {
-		n.spare(engine.Slots/2, keys, encodedBytes*4/3+encodedBytes+changeBytes+engine.ChangeBytes)
+		n.spare(engine.Slots/2, keys, restoredBytes)
 	}
 }

@@ -37,3 +37,11 @@ func (r *Runner) Trust() (slots int) {
 	defer r.mu.Unlock()
 	return r.b.Trust()
 }
+
+// Whole reports whether no branch is known that has yet to be merged with one of this node.
+func (r *Runner) Whole() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	return r.rec.Settled() && len(r.b.pending) == 0 && len(r.b.parked) == 0
+}

@@ -60,6 +60,9 @@ type Recorder struct {
 	loan    int64 // until when a node may keep entries that it has lent to this one
 	until   int64 // the end of lingering
 	trimmed int64
+	// founding says that nothing but its start without seeds has made this node list changes. The bound of a lone
+	// node then stays when others join: a new cluster is often loaded at once, and would evict for the list.
+	founding bool
 }
 
 // NewRecorder makes the recorder of a node; seeded says that it has a way to look for others.
@@ -126,6 +129,7 @@ func (r *Recorder) Members(members map[topology.NodeID]bool) {
 				r.begin(now)
 			}
 			if r.unsought() {
+				r.founding = true
 				r.log.ListUntil(loneChanges)
 			}
 		}
@@ -182,10 +186,14 @@ func (r *Recorder) Borrow() {
 	r.loan = now + leftFor
 }
 
+// Settled reports whether no member is missing or suspected, and nothing fades.
+func (r *Recorder) Settled() bool { return r.met && !r.suspect && !r.doubts && len(r.absent) == 0 }
+
 // unsought reports whether the node knows of no other and looks for none.
 func (r *Recorder) unsought() bool { return !r.met && !r.seeded && !r.suspect && len(r.absent) == 0 }
 
 func (r *Recorder) begin(now int64) {
+	r.founding = false
 	r.until = now + linger
 	r.log.ListChanges(true)
 }
@@ -203,7 +211,7 @@ func (r *Recorder) Tick(since int64) {
 	case lone:
 		r.until, r.trimmed = 0, 0
 	}
-	if now < r.until && since == 0 && r.unsought() {
+	if now < r.until && since == 0 && (r.founding || r.unsought()) {
 		r.log.ListUntil(loneChanges) // a bulk load passes that many times over between two ticks
 	} else {
 		r.log.ListChanges(now < r.until || since != 0)

@@ -109,3 +109,20 @@ func TestIdleNodeKeptWalkingItsChangeLog(t *testing.T) {
 		t.Errorf("the log outlived the wait: %+v", l)
 	}
 }
+
+func TestFirstNodeListedTheBulkLoadOfANewCluster(t *testing.T) {
+	l := &fakeLog{now: 1e12}
+	r := NewRecorder(l, false)
+	r.Members(map[topology.NodeID]bool{{1}: true})
+	r.Members(map[topology.NodeID]bool{{1}: true, {2}: true})
+	r.Tick(0)
+	if !l.on || l.until != loneChanges || !r.Settled() {
+		t.Errorf("after a join: %+v", l)
+	}
+
+	r.Suspect(true)
+	r.Tick(0)
+	if !l.on || l.until != 0 || r.Settled() {
+		t.Errorf("with a suspect: %+v", l)
+	}
+}
