@@ -62,7 +62,15 @@ type Meter struct {
 // New returns a meter for a runtime that may hold grant bytes beside the limit.
 // held is Runtime, or Room.Held; resident code above its own grant counts too.
 func New(grant int64, held func() int64) *Meter {
-	return &Meter{grant: grant, held: func() int64 { return held() + programExcess() }, collect: debug.FreeOSMemory}
+	return &Meter{grant: grant, held: func() int64 { return held() + programExcess() }, collect: release}
+}
+
+// release gives back what must not displace entries: garbage, and code that was used once.
+func release() {
+	if programExcess() > 0 {
+		shedAgain()
+	}
+	debug.FreeOSMemory()
 }
 
 // Excess returns the bytes above the grant that the entries have to leave free.

@@ -1,9 +1,13 @@
 package footprint
 
 import (
+	"bufio"
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"io"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -26,6 +30,76 @@ func ShedProgram() {
 		m.divide()
 		m.advise(syscall.MADV_DONTNEED)
 	}
+}
+
+// shedAgain repeats ShedProgram, if that was called. It does not look at the arena.
+func shedAgain() {
+	maps, err := os.Open("/proc/self/maps")
+	if err != nil {
+		return
+	}
+	defer maps.Close()
+
+	pagemap, err := os.Open("/proc/self/pagemap")
+	if err != nil {
+		return
+	}
+	defer pagemap.Close()
+
+	for _, m := range dividedMappings(maps) {
+		if m.unchanged(pagemap) {
+			m.advise(syscall.MADV_DONTNEED)
+		}
+	}
+}
+
+// minPieces is how many pieces in a row are no coincidence.
+const minPieces = 16
+
+// dividedMappings returns the read-only mappings of files that divide has cut up, each as a whole.
+func dividedMappings(maps io.Reader) (divided []mapping) {
+	for lines := bufio.NewScanner(maps); lines.Scan(); {
+		var piece mapping
+		addresses, rest, _ := strings.Cut(lines.Text(), " ")
+		_, err := fmt.Sscanf(addresses, "%x-%x", &piece.from, &piece.to)
+		if err != nil || piece.to-piece.from != pieceBytes || !strings.HasPrefix(rest, "r-") || !strings.Contains(rest, " /") {
+			continue
+		}
+
+		if last := len(divided) - 1; last >= 0 && divided[last].to == piece.from {
+			divided[last].to = piece.to
+		} else {
+			divided = append(divided, piece)
+		}
+	}
+
+	return slices.DeleteFunc(divided, func(m mapping) bool { return m.to-m.from < minPieces*pieceBytes })
+}
+
+// An entry of /proc/self/pagemap describes one page.
+const (
+	pageEntryBytes = 8
+	pagePresent    = 1 << 63
+	pageSwapped    = 1 << 62
+	pageOfFile     = 1 << 61
+)
+
+// unchanged tells whether all pages are still those of the file. A debugger may have patched one since the start.
+func (m mapping) unchanged(pagemap io.ReaderAt) bool {
+	page := uintptr(os.Getpagesize())
+	entries := make([]byte, (m.to-m.from)/page*pageEntryBytes)
+	if _, err := pagemap.ReadAt(entries, int64(m.from/page*pageEntryBytes)); err != nil {
+		return false
+	}
+
+	for entry := range slices.Chunk(entries, pageEntryBytes) {
+		flags := binary.NativeEndian.Uint64(entry)
+		if flags&(pagePresent|pageSwapped) != 0 && flags&pageOfFile == 0 {
+			return false
+		}
+	}
+
+	return true
 }
 
 const (

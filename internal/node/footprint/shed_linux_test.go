@@ -1,8 +1,12 @@
 package footprint
 
 import (
+	"bytes"
 	"os"
+	"path/filepath"
+	"reflect"
 	"slices"
+	"syscall"
 	"testing"
 )
 
@@ -43,4 +47,51 @@ func TestThisProgramCanBeShed(t *testing.T) {
 		t.Errorf("no mapping of %s is found in\n%s", program, smaps)
 	}
 	ShedProgram() // and the test goes on
+}
+
+func TestCodeThatWasUsedOnceDisplacedEntries(t *testing.T) {
+	const size = 4 << 20
+	path := filepath.Join(t.TempDir(), "program")
+	if err := os.WriteFile(path, make([]byte, size), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+
+	code, err := syscall.Mmap(int(file.Fd()), 0, size, syscall.PROT_READ, syscall.MAP_PRIVATE)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer syscall.Munmap(code)
+	from := reflect.ValueOf(code).Pointer()
+	mapping{from, from + size}.divide()
+
+	resident := func() int64 { // of the first piece
+		smaps, _ := os.ReadFile("/proc/self/smaps")
+		_, own, _ := bytes.Cut(smaps, []byte(path))
+		return residentFiles(bytes.Replace(own, []byte("Rss:"), []byte("RssFile:"), 1))
+	}
+	if bytes.Count(code, []byte{0}) != size || resident() == 0 {
+		t.Fatal("the file is not resident")
+	}
+	shedAgain()
+	if left := resident(); left != 0 {
+		t.Errorf("%d bytes are still resident", left)
+	}
+
+	protect := func(access int) {
+		if err := syscall.Mprotect(code, access); err != nil {
+			t.Fatal(err)
+		}
+	}
+	protect(syscall.PROT_READ | syscall.PROT_WRITE)
+	code[size/2] = 1
+	protect(syscall.PROT_READ)
+	shedAgain()
+	if code[size/2] != 1 {
+		t.Error("a breakpoint was lost")
+	}
 }

@@ -4,3 +4,5 @@ package footprint
 
 // ShedProgram does nothing: only on Linux do the program's own pages count against the grant.
 func ShedProgram() {}
+
+func shedAgain() {}
