@@ -34,7 +34,7 @@ func (b *Barrier) setHistory(slot uint16, h *reconcile.History) {
 	withheld := b.fading[slot].withheld
 	doubted := b.fading[slot].doubted()
 	delete(b.fading, slot)
-	b.history[slot] = h
+	b.history[slot] = b.sharedHistory(slot, h)
 	if h == nil {
 		delete(b.seals, slot)
 		b.forgetLoan(slot)
