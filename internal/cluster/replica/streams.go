@@ -137,6 +137,7 @@ func NewStreams(o StreamOptions) *Streams {
 	s.gathered.Stop()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.plan.Store(&noPlan)
+	s.eng.WhileShrinking(s.Collect)
 	return s
 }
 
@@ -209,7 +210,9 @@ func (s *Streams) target(to Target) *target {
 		s.targets[to.Peer] = t
 		s.wg.Go(t.run) // ends with t.ctx
 	}
-	t.addr.Store(&to.Addr)
+	if known := t.addr.Load(); known == nil || *known != to.Addr { // Plan comes here for every slot
+		t.addr.Store(new(to.Addr))
+	}
 	if to.Measures { // a process never loses a feature
 		t.measures.Store(true)
 	}
@@ -235,6 +238,7 @@ func (s *Streams) beginFeeds() bool {
 		f.ForReserves()
 		f.Only(func(slot uint16) bool { return s.plan.Load().some.Has(slot) })
 	}
+	engine.AllowBursts(feeds)
 	s.feeds = feeds
 	s.eng.SampleHits(true)
 	s.wg.Go(func() { s.read(feeds) }) // ends with the feeds, or at Close

@@ -100,13 +100,17 @@ func checkSlots(pairs []uint64) error {
 	return nil
 }
 
+// batchShare is the part of the memory, as a divisor, that a batch may take. Several buffers of its size stay
+// on both sides, also when the node has become full.
+const batchShare = 512
+
 // mostBytes bounds a batch to or from this node.
 func (t *Transfer) mostBytes() int {
 	if t.eng.Full() {
 		return fullBatchBytes
 	}
 
-	return batchBytes
+	return int(min(max(t.eng.Ceiling()/batchShare, fullBatchBytes), batchBytes))
 }
 
 // answer makes a batch, which is valid until the next.

@@ -10,6 +10,15 @@ func (e *Engine) SetLent(slot uint16, on bool) {
 	s.mu.Lock()
 	defer s.unlock()
 
+	switch {
+	case on:
+		s.beginStandIn(slot)
+	case s.served(e.place(slot)): // the lender has not returned
+		s.endStandIn(slot)
+	default:
+		s.countStandIn(slot, false)
+	}
+
 	st.lent = on
 	s.log.shedding = s.log.shedding && on
 }

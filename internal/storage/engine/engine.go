@@ -147,7 +147,8 @@ type Engine struct {
 	undos     sync.Pool    // of idle *Undo
 	undoBytes atomic.Int64 // see maxUndo
 
-	limitMu sync.Mutex // serialises changes of limit and policy; never taken under a shard lock
+	limitMu   sync.Mutex // serialises changes of limit and policy; never taken under a shard lock
+	shrinking func()     // see WhileShrinking; limitMu guards it
 
 	logsDepartures bool
 

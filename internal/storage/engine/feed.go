@@ -72,6 +72,9 @@ type Feed struct {
 	lost  uint64 // dropped since the last Read
 
 	forReserves bool // see ForReserves
+
+	bursts chan []Event // see AllowBursts
+	own    []Event      // its ring, while it has one of those
 }
 
 // SubscribeAll returns one feed per shard, with the changes from now on. Each keeps up to size
@@ -153,6 +156,7 @@ func (f *Feed) Read(dst []Event, max int) (events []Event, lost uint64) {
 		dst = append(dst, ev)
 		f.drop()
 	}
+	f.endBurst()
 	return dst, lost
 }
 
@@ -169,6 +173,9 @@ func (f *Feed) drop() {
 }
 
 func (f *Feed) push(m *mutation) {
+	if f.next-f.first == uint64(len(f.ring)) && f.own == nil {
+		f.beginBurst()
+	}
 	size := len(m.key)
 	limit := max(len(f.ring)*feedKeyBytes, size)
 	for f.first < f.next && (f.next-f.first == uint64(len(f.ring)) || f.bytes+size > limit) {

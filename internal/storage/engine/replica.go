@@ -30,6 +30,8 @@ type replicaState struct {
 	replicaBytes int64          // charges of the entries of replica slots
 	replicaTimes []replicaTimes // by slot; nil before the first replica slot
 	nextJudged   atomic.Uint64  // no segment.judged is lower; 0: none is set
+
+	standIns map[uint16]standIn // by slot
 }
 
 // replicaTimes belong to a replica slot.

@@ -41,6 +41,7 @@ const (
 // replicaTotals is what the engine knows of the copies in all shards.
 type replicaTotals struct {
 	bytes     atomic.Int64 // their charges
+	standIns  atomic.Int64 // bytes: replica_loan.go
 	trimmedAt atomic.Int64 // ms: when they last had to make room
 	evictions atomic.Int64 // see EvictedReplicas
 	evictedAt atomic.Int64 // the same
@@ -50,8 +51,12 @@ type replicaTotals struct {
 // KeepsReplicas reports whether copies have a share of the memory.
 func (e *Engine) KeepsReplicas() bool { return e.replicaShare > 0 }
 
-// replicaLimit is the share in bytes.
-func (e *Engine) replicaLimit() int64 { return int64(float64(e.ceiling.Load()) * e.replicaShare) }
+// replicaLimit is the share in bytes. Stand-ins take half of it at most.
+func (e *Engine) replicaLimit() int64 {
+	share := int64(float64(e.ceiling.Load()) * e.replicaShare)
+
+	return share - min(e.replicas.standIns.Load(), share/2)
+}
 
 // replicasExceed reports whether there are copies that go before any other entry.
 func (e *Engine) replicasExceed() bool {

@@ -8,6 +8,11 @@ func (e *Engine) SetReserve(slot uint16, on bool) {
 	s.mu.Lock()
 	defer s.unlock()
 
+	if on {
+		s.countStandIn(slot, true) // a loan is on its way back
+	} else if st.reserve {
+		s.endStandIn(slot)
+	}
 	st.reserve = on
 }
 

@@ -1,0 +1,48 @@
+package engine
+
+import "testing"
+
+func TestCopiesEvictedOwnEntriesWhileAMemberRestarted(t *testing.T) {
+	const slot = 0
+	const standIns = shareKeys * 2 / 5
+
+	for name, end := range map[string]func(h *holder){
+		"the loan runs out": func(h *holder) { h.SetLent(slot, false) },
+		"the lender returns": func(h *holder) {
+			limit := h.replicaLimit()
+			h.SetServing(slot, false)
+			h.SetLent(slot, false)
+			h.SetReserve(slot, true)
+			if h.replicaLimit() != limit {
+				h.t.Error("the share is back before the entries have been fetched")
+			}
+			h.SetReserve(slot, false)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHolder(t, "")
+			h.flood(4 * shareKeys)
+			h.SetServing(slot, false)
+			h.DropSlot(slot)
+			h.SetReplica(slot, true)
+			for i := range standIns {
+				if err := storeReplica(h.Engine, slot, Replica{Key: keyFor(i), Value: make([]byte, shareValue), Heat: hottest}); err != nil {
+					t.Fatal(err)
+				}
+			}
+
+			h.SetReplica(slot, false)
+			h.SetLent(slot, true)
+			h.SetServing(slot, true)
+			before := h.Stats().ServedKeys
+			h.copy(0, shareKeys, hottest, false)
+			if lost := before - h.Stats().ServedKeys; lost > standIns/5 {
+				t.Errorf("%d entries were evicted beside %d stand-ins", lost, standIns)
+			}
+
+			end(h)
+			h.copy(shareKeys, shareKeys, hottest, false)
+			h.checkShare()
+		})
+	}
+}
