@@ -13,7 +13,7 @@ import (
 // node that is most likely to crash. So it keeps them as a reserve:
 //
 //	it agrees                the entries stay while they are fetched; the reserve is unclaimed
-//	the owner claims it      what has changed meanwhile goes, and from now on every change arrives
+//	the owner claims it      what was deleted meanwhile goes, and from now on every change arrives
 //	the owner has them all   what the owner lacks goes, and the rest are ordinary copies
 //
 // A reserve takes over like any copies. But it answers no read, and is never sealed or in sync, so it can yield an
@@ -57,8 +57,8 @@ func (b *Barrier) reserve(slot uint16, of Peer, flags uint32) {
 	b.copies.change(slot, tag|flags|reserveCopy|unclaimedCopy, func() {})
 }
 
-// ClaimReserve is AcceptCopies for an owner that has taken the slot from this node. outdated names what has
-// changed since. Without a reserve the copies begin from nothing.
+// ClaimReserve is AcceptCopies for an owner that has taken the slot from this node. outdated names what was
+// removed since. Without a reserve the copies begin from nothing.
 func (b *Barrier) ClaimReserve(p Peer, slot uint16, second bool, outdated reconcile.Filter) string {
 	of, ok := b.copies.Of(slot)
 	if !ok || of != p || !b.copies.Reserve(slot) {

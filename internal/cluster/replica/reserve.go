@@ -47,12 +47,21 @@ func (t *target) claim(w *writer, slot uint16, kind int64) bool {
 		return false
 	}
 	changed, known := origins.ChangedSinceTaken(slot)
-	if !known || len(changed) > maxFingerprints {
+	if !known || len(changed) > maxFingerprints || t.s.eng.SlotStats(slot).Keys > maxFingerprints {
 		return false
 	}
 
-	var list []byte
+	// A key that is still here keeps its older copy until its value is sent: a crash must not lose it altogether.
+	removed := map[uint32]bool{}
 	for _, fingerprint := range changed {
+		removed[fingerprint] = true
+	}
+	if len(removed) > 0 {
+		t.eachFingerprint(slot, func(fingerprint uint32) { delete(removed, fingerprint) })
+	}
+
+	var list []byte
+	for fingerprint := range removed {
 		list = binary.BigEndian.AppendUint32(list, fingerprint)
 	}
 	w.b.add(recordClaim, slot, kind, list)
@@ -107,17 +116,25 @@ func (t *target) settle(w *writer, slot uint16) (over bool) {
 	}
 
 	var list []byte
-	add := func(name []byte) { list = binary.BigEndian.AppendUint32(list, engine.Fingerprint(name)) }
-	at := uint64(0)
-	for done := false; !done; {
-		at, done = t.s.eng.SlotKeys(slot, at, restKeys, add)
+	t.eachFingerprint(slot, func(fingerprint uint32) { list = binary.BigEndian.AppendUint32(list, fingerprint) })
+	if len(list) > maxFingerprints*fingerprintBytes { // it has grown meanwhile
+		t.resync(slot)
+		return true
 	}
+
 	w.b.add(recordSettle, slot, 0, list)
 	w.bytes += len(list)
 	w.n++
 	t.heat.due = true
 
 	return true
+}
+
+func (t *target) eachFingerprint(slot uint16, fn func(fingerprint uint32)) {
+	at := uint64(0)
+	for done := false; !done; {
+		at, done = t.s.eng.SlotKeys(slot, at, restKeys, func(name []byte) { fn(engine.Fingerprint(name)) })
+	}
 }
 
 // takeClaim carries out a recordClaim, and reports whether copies of its slot are kept.

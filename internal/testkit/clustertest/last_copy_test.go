@@ -217,3 +217,29 @@ func TestEditSavedAnOldCopyFromFading(t *testing.T) {
 		}
 	})
 }
+
+// TestChangedKeysVanishedInACrashEarlyInARefill: the owner's stream has claimed the reserves, but has not sent
+// the keys that were changed before. Their changes may be undone, and the keys must stay.
+func TestChangedKeysVanishedInACrashEarlyInARefill(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Change = func(o *node.Options) {
+			o.JoinSteps = 1
+			o.WarmRate = 100
+		}
+		replicaCluster(t, s, 1, "a")
+		keys := newLedger(t, s)
+		writeAll := func() {
+			for i := range 20 { // more than a stream sends in a moment
+				keys.write(fmt.Sprint(i), "the same before and after")
+			}
+		}
+		writeAll()
+
+		openReplica(t, s, 1, "b", "a")
+		writeAll()
+		pass(100 * time.Millisecond)
+
+		die(s, "b")
+		keys.check()
+	})
+}
