@@ -269,7 +269,9 @@ func (w *world) watchLists(s *site, passed time.Duration) {
 		if len(s.running()) > 0 || m.file.missed > 0 {
 			m.file.missed += passed
 		}
-		if full || m.file.missed > listedFor || m.file.handedOver && m.file.missed > listedLeftFor {
+		// Nobody takes the slots of a node that restarts in place at once, so its file needs no list.
+		keepsSlots := m.file.keepsPort.Load() && m.file.missed < time.Second && !s.apart()
+		if (full && !keepsSlots) || m.file.missed > listedFor || (m.file.handedOver && m.file.missed > listedLeftFor) {
 			w.excuse(lostFileLog, occasion{site: s})
 		}
 		if m.file.stray && m.file.missed > copiesStay {
