@@ -13,7 +13,6 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -170,12 +169,12 @@ func (n *Node) beginRestart(user string, cautions []string, force bool) error {
 		return err
 	}
 
+	n.control.AnnounceRestart(user)
 	if err := n.o.Program.Restart(); err != nil {
 		return err
 	}
 	n.Stay()
 	n.log.Info("restart in place requested by a client", "cautions", cautions)
-	n.Record(event.New(event.Restart).By(user))
 	return nil
 }
 

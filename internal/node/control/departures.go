@@ -79,6 +79,22 @@ func (s *Service) SayGoodbye() {
 	s.gather(state.View, "GOODBYE", processOf(&state.Self), strconv.FormatBool(s.removed.Load()))
 }
 
+// AnnounceRestart has all members record that a user has ordered a restart in place of this node. Its own
+// events end with the process, and whoever sees the next one would take it for a crash.
+func (s *Service) AnnounceRestart(user string) {
+	s.gather(s.node.View(), "AS", user, "RESTARTS", s.o.ID.String())
+}
+
+// noteRestartOrder follows a member's AnnounceRestart.
+func (s *Service) noteRestartOrder(user, id string) error {
+	m, err := controlapi.FindMember(s.node.View(), id)
+	if err == nil {
+		s.record(m, event.New(event.Restart).By(user))
+	}
+
+	return err
+}
+
 // departure is the event of a member that is no longer in the View. peer is what membership says of
 // it, or nil.
 func (s *Service) departure(m *topology.Member, peer *membership.Peer) event.Event {

@@ -43,7 +43,15 @@ func (s *Service) askWithin(conns *respclient.Peers, wait time.Duration, m *topo
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, wait)
 	defer cancel()
-	reply, err := conns.Do(ctx, m.Addr(), resp.AppendCommandStrings(nil, append([]string{"RC.RING"}, args...)...))
+	question := resp.AppendCommandStrings(nil, append([]string{"RC.RING"}, args...)...)
+	reply, err := conns.Do(ctx, m.Addr(), question)
+
+	// Each lane pauses by itself after a failed dial. A member that the status has just reached must take orders too.
+	var failure *respclient.Error
+	if conns != s.o.Probes && s.o.Probes != nil && errors.As(err, &failure) && !failure.Sent && ctx.Err() == nil {
+		reply, err = s.o.Probes.Do(ctx, m.Addr(), question)
+	}
+
 	if args[0] == "AS" && feature.UnknownQuestion(reply.Text(), "AS") { // an earlier release
 		return s.askMember(m, args[2:]...)
 	}
@@ -126,6 +134,8 @@ func (s *Service) answerPeer(what string, args []string) (any, error) {
 	case what == "GOODBYE" && len(args) >= 2:
 		s.goodbyes.add(goodbye{process: args[0], forGood: args[1] == "true"})
 		return nil, nil
+	case what == "RESTARTS" && len(args) == 1:
+		return nil, s.noteRestartOrder(user, args[0])
 	case what == "LOSS" && len(args) == 2:
 		m, _ := controlapi.FindMember(s.node.View(), args[0]) // if it is gone, the event is about the cluster
 		e := event.New(event.Loss, args[1])

@@ -111,7 +111,7 @@ var catalog = map[Code]struct {
 	Migrate:       {shared | hasTerms, "{0}", "迁移设置：{0}"},
 	Stopping:      {shared, "the cluster is about to stop: writes are refused", "集群即将停止：拒绝写入"},
 	Shutdown:      {0, "is asked to shut down", "收到指令：关闭"},
-	Restart:       {0, "is asked to restart in place", "收到指令：原地重启"},
+	Restart:       {shared, "is asked to restart in place", "收到指令：原地重启"},
 	Trusted:       {shared, "the saved entries of {0} slots are served without being verified", "{0} 个槽中已保存的条目未经验证即恢复提供"},
 	StopCancelled: {shared, "the stop of the cluster is called off: writes are accepted again", "集群停止已取消：恢复写入"},
 	Pinned:        {0, "slots {0}-{1} are pinned to it", "槽 {0}-{1} 已固定到该节点"},
