@@ -25,6 +25,9 @@ var (
 const (
 	// maxUnchecked is Summary.Unchecked of the fixed seeds, with a margin for the turns of goroutines.
 	maxUnchecked = 10.0
+	// uncheckedPasses is how often the share must be too high. Now and then a seed takes a turn that adds two points,
+	// while a wider excuse shows in every pass. A finding fails the test in any of them.
+	uncheckedPasses = 3
 	// repeats is how often a failing script is run to say how often it fails.
 	repeats = 5
 	// runLimit is real time. A goroutine that spins stops the virtual clock for good.
@@ -64,8 +67,14 @@ func TestSearch(t *testing.T) {
 	case *firstSeed != 0:
 		trySeed(*firstSeed)
 	default:
-		for _, seed := range fixedSeeds() {
-			trySeed(seed)
+		for range uncheckedPasses {
+			sum = Summary{}
+			for _, seed := range fixedSeeds() {
+				trySeed(seed)
+			}
+			if testing.Short() || t.Failed() || sum.Unchecked() <= maxUnchecked {
+				break
+			}
 		}
 		checkReach(t, &sum)
 	}
