@@ -3,7 +3,6 @@ package upgrade
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -71,16 +70,14 @@ func (r *replicated) keptAll(asked int) {
 	}
 }
 
-var copyProgress = regexp.MustCompile(`(?s)replica_lag_keys:0\r.*replica_slots:([1-9]\d*)\r.*replica_slots_complete:(\d+)\r`)
-
-// crash changes keys, and kills a node once those changes have reached its copies.
+// crash changes keys, and kills a node once those changes have reached its copies. Only WAIT can tell
+// that: the lag in INFO leaves out changes that the node is still gathering into a batch.
 func (r *replicated) crash(i int) {
 	r.change(i)
 
 	must(r.t, proc.Poll(r.t.Context(), limit, func(context.Context) error {
-		info := reply(r.t, r.addrs[i], "INFO", "replication").Text()
-		if m := copyProgress.FindStringSubmatch(info); m == nil || m[1] != m[2] {
-			return fmt.Errorf("the copies are behind:\n%s", info)
+		if copies := reply(r.t, r.addrs[i], "WAIT", "1", "1000").Int; copies != 1 {
+			return fmt.Errorf("WAIT answers %d:\n%s", copies, reply(r.t, r.addrs[i], "INFO", "replication").Text())
 		}
 
 		return nil
