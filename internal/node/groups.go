@@ -112,7 +112,7 @@ func (n *Node) CallAt(ctx context.Context, addr string, args ...string) (resp.Va
 		return resp.Value{Kind: resp.Bulk, Str: []byte(n.Info())}, nil
 	case id == command.DelPrefix:
 		var w resp.Writer
-		n.purges.Execute(ctx, "", 0, raw, &w)
+		n.purges.Delete(ctx, "", 0, raw, &w)
 		v, err := parseReply(w.Buf)
 		return v, cmp.Or(err, wireError(v))
 	case !exec.Has(id):

@@ -16,7 +16,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
-	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
 // This file feeds the detector of hot keys, and connects the node with package hotspot.
@@ -126,5 +125,3 @@ func (n *Node) hotCopy(from Session, name []byte, w *resp.Writer, mayWait bool) 
 	}
 	return true
 }
-
-var _ hotspot.Client = (*server.Session)(nil)

@@ -12,7 +12,7 @@ import (
 
 // openPurges connects the node with package purge, which deletes by prefix.
 func (n *Node) openPurges() {
-	n.purges = purge.New(n.ctx, purge.Options{ID: n.id, Engine: n.eng, View: n.View, Features: n.Features, Record: n.Record,
+	n.purges = purge.New(n.ctx, purge.Options{ID: n.id, Engine: n.eng, View: n.View, Features: n.Features, Record: n.Record, Waits: n.copies.waits,
 		Call: func(ctx context.Context, to *topology.Member, command []byte) (resp.Value, error) {
 			return n.conns.CallAt(ctx, peer.Messages, to.ID, to.Addr(), command)
 		},

@@ -315,26 +315,26 @@ func (n *Node) nodeCommand(s Session, cmd *command.Command, args [][]byte, w *re
 	case cmd.ID == command.RingLink || cmd.ID == command.RingReady:
 		n.twins.Execute(userOf(s), cmd, args, w)
 	case hotspot.Serves(cmd):
-		n.hotspots.Execute(s.(hotspot.Client), cmd, args, w)
+		n.hotspots.Execute(s, cmd, args, w)
 	case browse.Serves(cmd):
-		n.browser.Execute(s.(browse.Client), cmd, args, w)
+		n.browser.Execute(s, cmd, args, w)
 	case cmd.ID == command.RingWhy:
-		n.control.Why(dbOf(s), args, s.(hotspot.Client).MayRead, w)
+		n.control.Why(s, cmd, args, w)
 	case cmd.ID == command.RingProtect || cmd.ID == command.RingProtection:
-		n.protect.Execute(s.(protect.Client), cmd, args, w)
+		n.protect.Execute(s, cmd, args, w)
 	case cmd.ID == command.RingInspect:
-		n.control.Inspect(args, s.(hotspot.Client).MayRead, w)
+		n.control.Inspect(s, cmd, args, w)
 	case cmd.ID == command.RingRestart:
 		n.restartCommand(s, args, w)
 	case id == command.Ring:
 		n.control.Execute(userOf(s), cmd, args, w)
 	case id == command.DelPrefix:
-		n.purges.Execute(n.copies.waits, userOf(s), dbOf(s), args, w)
+		n.purges.Execute(s, cmd, args, w)
 	case id == command.Wait:
 		n.waitCommand(n.copies.waits, s, args, w)
 	case id == command.Shutdown:
 		n.shutdownCommand(s, args, w)
-	case !n.introspect.Execute(callerOf(s), cmd, args, w):
+	case !n.introspect.Execute(s, cmd, args, w):
 		w.Error("ERR command '" + cmd.Name + "' is not served by a node")
 	}
 }

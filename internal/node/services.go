@@ -54,11 +54,6 @@ func (n *Node) Introspect() *introspect.Service { return n.introspect }
 // Info is the text of INFO with every section.
 func (n *Node) Info() string { return n.introspect.Info("everything") }
 
-func callerOf(s Session) introspect.Caller {
-	_, isPeer := s.Attachment().(*peerSession)
-	return introspect.Caller{User: userOf(s), Addr: s.RemoteAddr(), DB: s.DB(), ReadOnly: s.ReadOnly(), Native: isPeer || s.TriesAgain()}
-}
-
 // countedSlots resets the statistics of a slot whenever the node begins to serve it, and tells
 // the cluster links and the readers that wait.
 type countedSlots struct {

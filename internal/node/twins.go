@@ -82,7 +82,7 @@ func (n *Node) twinCommand(s Session, cmd *command.Command, args [][]byte, w *re
 	default:
 		if err = auth.ServerVerify(st.handshake, args, w); err == nil {
 			*st = twinSession{Session: n.twins.NewSession()}
-			s.(interface{ SetTwin() }).SetTwin()
+			s.SetTwin()
 			w.Simple("OK")
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -38,9 +39,6 @@ const scanWait = 5 * time.Second
 
 // anyDB stands for all databases.
 const anyDB = -1
-
-// Client is a session that sends the commands.
-type Client interface{ Rules() *acl.Rules }
 
 // Options are the parts of a node that the service uses.
 type Options struct {
@@ -72,7 +70,7 @@ func Serves(cmd *command.Command) bool {
 }
 
 // Execute appends the reply to a command whose arity has been checked.
-func (s *Service) Execute(c Client, cmd *command.Command, args [][]byte, w *resp.Writer) {
+func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	reply, err := s.answer(c.Rules(), cmd, string(args[2]), args[3:])
 	if errors.Is(err, errHidden) {
 		w.Error("NOPERM No permissions to access a key")

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/ops/latency"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -124,12 +126,12 @@ func (s *Service) Spent(id string, spend bool) bool {
 }
 
 // Inspect appends the reply to RING INSPECT, without the keys that the caller may not read.
-func (s *Service) Inspect(args [][]byte, mayRead func(key string) bool, w *resp.Writer) {
+func (s *Service) Inspect(c service.Caller, _ *command.Command, args [][]byte, w *resp.Writer) {
 	var words []string
 	for _, a := range args[2:] {
 		words = append(words, string(a))
 	}
-	reply, err := s.inspect(words, mayRead)
+	reply, err := s.inspect(words, c.MayRead)
 	Write(w, reply, err)
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -185,7 +186,7 @@ func (s *Service) measure(name string, known int64) (_ controlapi.BigKey, exists
 }
 
 // bigKeys answers RING BIGKEYS [SCAN | AT ms].
-func (s *Service) bigKeys(c Client, args []string) (any, error) {
+func (s *Service) bigKeys(c service.Caller, args []string) (any, error) {
 	var parts []controlapi.Big
 	all := controlapi.Big{MaxValue: int64(s.o.Engine.MaxValue()), ScannedMS: s.o.Now().UnixMilli()}
 	switch {

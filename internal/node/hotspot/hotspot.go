@@ -16,6 +16,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/lww"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/event"
@@ -34,16 +35,6 @@ type Node interface {
 	OwnerAddr(key string) string
 	CallAt(ctx context.Context, addr string, args ...string) (resp.Value, error)
 	Record(event.Event)
-}
-
-// Client is a session. The methods are documented on server.Session.
-type Client interface {
-	ID() uint64
-	Proto() int
-	DB() dbkey.DB
-	UserName() string
-	MayRead(key string) bool
-	Push(msg []byte) bool
 }
 
 // slotOf returns the slot of a key. All keys in this package are names of package dbkey; clients
@@ -152,7 +143,7 @@ func Serves(cmd *command.Command) bool {
 }
 
 // Execute appends the reply to a command that Serves reports, or to a peer's RC.RULES. It may wait.
-func (s *Service) Execute(c Client, cmd *command.Command, args [][]byte, w *resp.Writer) {
+func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	var reply any
 	var err error
 	rest := args[2:]

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 )
@@ -110,7 +111,7 @@ func (s *Service) keysAt(ms int64) (keys []controlapi.HotKey) {
 
 // withRule returns the rules as they would be after RULE SET, and the new one's index. c is nil for a
 // peer, which has checked its user.
-func (s *Service) withRule(c Client, args []string) ([]hotkey.Rule, int, error) {
+func (s *Service) withRule(c service.Caller, args []string) ([]hotkey.Rule, int, error) {
 	r, position, err := placedRule(args)
 	_, rules := live(s.rules.shared.Records())
 	rules, index := s.place(rules, r, position)
@@ -154,7 +155,7 @@ func distinct(keys []controlapi.HotKey) []controlapi.HotKey {
 }
 
 // readable drops the items about keys, or prefixes, that a user may not read.
-func readable[T any](c Client, list []T, spelling func(T) string) []T {
+func readable[T any](c service.Caller, list []T, spelling func(T) string) []T {
 	return slices.DeleteFunc(list, func(item T) bool {
 		word := spelling(item)
 		return word != "*" && !c.MayRead(hotkey.Unquote(strings.TrimSuffix(word, "*")))
@@ -162,7 +163,7 @@ func readable[T any](c Client, list []T, spelling func(T) string) []T {
 }
 
 // gatherParts joins the parts of all members, as far as a user may see them.
-func (s *Service) gatherParts(c Client, args ...string) (all part, silent []string) {
+func (s *Service) gatherParts(c service.Caller, args ...string) (all part, silent []string) {
 	parts, silent := control.Gather[part](s.o.Control, peerTopic, args...)
 	for _, p := range parts {
 		all = part{append(all.Keys, p.Keys...), append(all.Log, p.Log...), append(all.Uses, p.Uses...), max(all.SinceMS, p.SinceMS)}
@@ -173,7 +174,7 @@ func (s *Service) gatherParts(c Client, args ...string) (all part, silent []stri
 }
 
 // question answers RING HOTKEYS.
-func (s *Service) question(c Client, args []string) (any, error) {
+func (s *Service) question(c service.Caller, args []string) (any, error) {
 	switch {
 	case len(args) == 0:
 		return s.overview(c, math.MaxInt64, "KEYS"), nil
@@ -194,7 +195,7 @@ func (s *Service) question(c Client, args []string) (any, error) {
 	return nil, errors.New("syntax error; RING HOTKEYS takes nothing, AT unix-time-milliseconds, or TRY rule [position]")
 }
 
-func (s *Service) overview(c Client, until int64, ask ...string) controlapi.Hot {
+func (s *Service) overview(c service.Caller, until int64, ask ...string) controlapi.Hot {
 	all, silent := s.gatherParts(c, ask...)
 	var kept [2]int // so that rules do not crowd out what people did
 	log := slices.DeleteFunc(greatest(all.Log, len(all.Log), func(a controlapi.HotAction) int64 { return a.AtMS }), func(a controlapi.HotAction) bool {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/lww"
 	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
@@ -64,7 +65,7 @@ func (s *Service) place(shared []hotkey.Rule, r hotkey.Rule, position int) (_ []
 
 // editRules replaces the cluster's rules by what edit makes of them, and returns when the members
 // that can be reached follow them.
-func (s *Service) editRules(c Client, edit func([]hotkey.Rule) ([]hotkey.Rule, error)) (err error) {
+func (s *Service) editRules(c service.Caller, edit func([]hotkey.Rule) ([]hotkey.Rule, error)) (err error) {
 	var news []record
 	now := s.o.Now().UnixMilli()
 	s.rules.shared.Write(func(records []record, stamp uint64) []record {
@@ -94,7 +95,7 @@ func (s *Service) editRules(c Client, edit func([]hotkey.Rule) ([]hotkey.Rule, e
 }
 
 // permit refuses a user who may not read the keys that an order is about.
-func permit(c Client, p hotkey.Pattern) error {
+func permit(c service.Caller, p hotkey.Pattern) error {
 	if !c.MayRead(p.Key) || p.Prefix && !c.MayRead(p.Key+"\x00") {
 		return fmt.Errorf("this user has no permissions to access the keys %.200s", p)
 	}
@@ -102,12 +103,12 @@ func permit(c Client, p hotkey.Pattern) error {
 }
 
 // sees reports whether a user is told of the rule for a pattern.
-func sees(c Client, p hotkey.Pattern) bool {
+func sees(c service.Caller, p hotkey.Pattern) bool {
 	return p == hotkey.Pattern{Prefix: true} || c.MayRead(p.Key)
 }
 
 // checkPlace is hotkey.CheckPlace, but names no rule that the user does not see.
-func checkPlace(c Client, rules []hotkey.Rule, index int) error {
+func checkPlace(c service.Caller, rules []hotkey.Rule, index int) error {
 	if hotkey.CheckPlace(rules, index) == nil {
 		return nil
 	}
@@ -117,7 +118,7 @@ func checkPlace(c Client, rules []hotkey.Rule, index int) error {
 		errors.New("at this position the rule conflicts with one for keys that this user may not read; leave the position out"))
 }
 
-func (s *Service) setRule(c Client, r hotkey.Rule, position int) error {
+func (s *Service) setRule(c service.Caller, r hotkey.Rule, position int) error {
 	return s.editRules(c, func(rules []hotkey.Rule) ([]hotkey.Rule, error) {
 		rules, index := s.place(rules, r, position)
 		return rules, cmp.Or(permit(c, r.Pattern), checkPlace(c, rules, index))
@@ -125,7 +126,7 @@ func (s *Service) setRule(c Client, r hotkey.Rule, position int) error {
 }
 
 // removeRule removes the rule for a pattern, if it has the given mode or that is "".
-func (s *Service) removeRule(c Client, p hotkey.Pattern, mode hotkey.Mode) error {
+func (s *Service) removeRule(c service.Caller, p hotkey.Pattern, mode hotkey.Mode) error {
 	return s.editRules(c, func(rules []hotkey.Rule) ([]hotkey.Rule, error) {
 		if err := permit(c, p); err != nil {
 			return nil, err
@@ -166,7 +167,7 @@ func placedRule(args []string) (r hotkey.Rule, position int, err error) {
 }
 
 // changeRules answers RING HOT RULE <verb> <argument>...
-func (s *Service) changeRules(c Client, verb string, args []string) error {
+func (s *Service) changeRules(c service.Caller, verb string, args []string) error {
 	switch {
 	case verb == "SET":
 		r, position, err := placedRule(args)
@@ -193,7 +194,7 @@ var errOrder = errors.New("syntax error; RING HOT takes APPROVE, COOL, PIN, UNPI
 	"or RULE SET rule [position], RULE REMOVE keys or RULE LOAD rules")
 
 // order answers RING HOT.
-func (s *Service) order(c Client, args []string) (any, error) {
+func (s *Service) order(c service.Caller, args []string) (any, error) {
 	if len(args) == 0 {
 		return s.question(c, nil)
 	}

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
@@ -147,12 +148,12 @@ var configHelp = []string{
 }
 
 // configCommand answers CONFIG.
-func (s *Service) configCommand(c Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
+func (s *Service) configCommand(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	switch cmd.ID {
 	case command.ConfigGet:
 		s.configGet(args[2:], w)
 	case command.ConfigSet:
-		s.configSet(c.User, cmd, args, w)
+		s.configSet(c.UserName(), cmd, args, w)
 	case command.ConfigResetStat:
 		s.o.Engine.ResetStats()
 		s.rec.reset()

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
@@ -18,17 +19,11 @@ import (
 // peerTopic is the word of RC.RING by which members ask for each other's figures.
 const peerTopic = "PROTECT"
 
-// Client is a session. The methods are documented on server.Session.
-type Client interface {
-	UserName() string
-	MayRead(key string) bool
-}
-
 var errSyntax = errors.New(`syntax error; there are RING PROTECT SET rule, RING PROTECT REMOVE keys and RING PROTECTION [TRY rule], ` +
 	`with a rule as one argument, such as "page:* collapse=500ms"`)
 
 // Execute appends the reply to RING PROTECT, RING PROTECTION or a peer's RC.PROTECT. It may wait.
-func (s *Service) Execute(c Client, cmd *command.Command, args [][]byte, w *resp.Writer) {
+func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	var words []string
 	for _, arg := range args[2:] {
 		words = append(words, string(arg))
@@ -65,19 +60,19 @@ func (s *Service) answerPeer(args []string) (any, error) {
 }
 
 // mayRead reports whether a user may read the keys of a pattern.
-func mayRead(c Client, p hotkey.Pattern) bool {
+func mayRead(c service.Caller, p hotkey.Pattern) bool {
 	return c.MayRead(p.Key) && (!p.Prefix || c.MayRead(p.Key+"\x00"))
 }
 
 // permit refuses a user who may not read the keys that an order is about.
-func permit(c Client, p hotkey.Pattern) error {
+func permit(c service.Caller, p hotkey.Pattern) error {
 	if !mayRead(c, p) {
 		return fmt.Errorf("this user has no permissions to access the keys %.200s", p)
 	}
 	return nil
 }
 
-func (s *Service) report(c Client) (out controlapi.Protection) {
+func (s *Service) report(c service.Caller) (out controlapi.Protection) {
 	members, silent := control.Gather[figures](s.o.Control, peerTopic)
 	out.Silent, out.Prefixes = silent, s.prefixes(members, silent, func(p hotkey.Pattern) bool { return mayRead(c, p) })
 	for _, r := range s.book.Load().all() {
@@ -102,7 +97,7 @@ func (s *Service) report(c Client) (out controlapi.Protection) {
 	return out
 }
 
-func (s *Service) try(c Client, text string) (controlapi.ProtectTrial, error) {
+func (s *Service) try(c service.Caller, text string) (controlapi.ProtectTrial, error) {
 	r, err := protection.ParseRule(text)
 	if err == nil {
 		err = permit(c, r.Pattern)
@@ -120,7 +115,7 @@ func (s *Service) try(c Client, text string) (controlapi.ProtectTrial, error) {
 		TimeoutMS: r.Timeout().Milliseconds(), Others: covered.others(r.Pattern), Unchecked: covered.silent, Rereads: r.Collapse > 0 && sum.rereads()}, nil
 }
 
-func (s *Service) set(c Client, text string) error {
+func (s *Service) set(c service.Caller, text string) error {
 	before, err := s.try(c, text)
 	if err != nil {
 		return err
@@ -137,7 +132,7 @@ func (s *Service) set(c Client, text string) error {
 	})
 }
 
-func (s *Service) remove(c Client, text string) error {
+func (s *Service) remove(c service.Caller, text string) error {
 	p, err := hotkey.ParsePattern(text)
 	if err == nil {
 		err = permit(c, p)
@@ -155,7 +150,7 @@ func (s *Service) remove(c Client, text string) error {
 
 // change replaces the record of a pattern, and returns when the members that can be reached follow it.
 // edit gets the pattern's rule or nil, and the number of rules.
-func (s *Service) change(c Client, p hotkey.Pattern, edit func(old *record, rules int) (record, error)) (err error) {
+func (s *Service) change(c service.Caller, p hotkey.Pattern, edit func(old *record, rules int) (record, error)) (err error) {
 	s.rules.shared.Write(func(records []record, stamp uint64) []record {
 		var old *record
 		rules := 0

@@ -18,6 +18,8 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/node/service"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/delprefix"
@@ -45,6 +47,8 @@ type Options struct {
 	ID     topology.NodeID
 	Engine *engine.Engine
 	View   func() *topology.View
+	// Waits ends when sessions must stop waiting, because the node leaves.
+	Waits context.Context
 	// Call sends a command to another member.
 	Call func(ctx context.Context, to *topology.Member, command []byte) (resp.Value, error)
 	// Features returns what the members can do.
@@ -85,8 +89,13 @@ func (s *Service) Close() {
 	s.wg.Wait()
 }
 
-// Execute appends the reply to DELPREFIX in a database. Without JOB it waits, at most until ctx ends.
-func (s *Service) Execute(ctx context.Context, user string, db dbkey.DB, args [][]byte, w *resp.Writer) {
+// Execute appends the reply to a session's DELPREFIX.
+func (s *Service) Execute(c service.Caller, _ *command.Command, args [][]byte, w *resp.Writer) {
+	s.Delete(s.o.Waits, c.UserName(), c.DB(), args, w)
+}
+
+// Delete appends the reply to DELPREFIX in a database. Without JOB it waits, at most until ctx ends.
+func (s *Service) Delete(ctx context.Context, user string, db dbkey.DB, args [][]byte, w *resp.Writer) {
 	r, err := delprefix.Parse(args)
 	poll := func(id int64) (delprefix.Progress, error) {
 		return s.poll(order{id, engine.Prefix{DB: db, Text: r.Prefix}, r.DryRun}, user)
