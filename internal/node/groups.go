@@ -101,7 +101,7 @@ func (n *Node) Call(ctx context.Context, args ...[]byte) (resp.Value, error) {
 func (n *Node) CallAt(ctx context.Context, addr string, args ...string) (resp.Value, error) {
 	if addr != "" {
 		v, err := n.router.DoNode(ctx, addr, resp.AppendCommandStrings(nil, args...))
-		return v, cmp.Or(err, wireError(v))
+		return v, cmp.Or(err, wireError(command.Lookup([]byte(args[0])), v))
 	}
 	raw := make([][]byte, len(args))
 	for i, arg := range args {
@@ -114,7 +114,7 @@ func (n *Node) CallAt(ctx context.Context, addr string, args ...string) (resp.Va
 		var w resp.Writer
 		n.purges.Delete(ctx, "", 0, raw, &w)
 		v, err := parseReply(w.Buf)
-		return v, cmp.Or(err, wireError(v))
+		return v, cmp.Or(err, wireError(command.ByID(id), v))
 	case !exec.Has(id):
 		return resp.Value{}, fmt.Errorf("%s needs a connection: %w", args[0], errors.ErrUnsupported)
 	}

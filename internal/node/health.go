@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -80,7 +81,7 @@ const maxPings = 8
 // time. A shard that is held by a script or a long transaction is no trouble.
 func (n *Node) ping(data bool, w *resp.Writer) {
 	if data && !n.reachData() {
-		w.Error("RCBUSY the data of this node is held by something for long")
+		w.Error(replycode.Busy + " the data of this node is held by something for long")
 		return
 	}
 	w.Simple("PONG")

@@ -9,16 +9,11 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
-)
-
-// The error codes of internal commands.
-const (
-	codeNotServing  = "RCNOTSERVING"
-	codeUnavailable = "RCUNAVAILABLE"
 )
 
 // peerSession is the node's state of a session that said RC.HELLO.
@@ -53,7 +48,7 @@ func (n *Node) peerCommand(s Session, cmd *command.Command, args [][]byte, w *re
 	case fromTwin(s, cmd, args):
 		n.twinCommand(s, cmd, args, w)
 	case cmd.ID == command.RCHello && n.o.Single:
-		w.Error("RCMISMATCH " + errNoPeers.Error())
+		w.Error(replycode.Mismatch + " " + errNoPeers.Error())
 		n.refusedPeer(s, errNoPeers)
 	case cmd.ID == command.RCHello:
 		h, err := n.auth.ServerHello(args, w)
@@ -121,7 +116,7 @@ func (n *Node) memberCommand(from topology.NodeID, cmd *command.Command, args []
 	case cmd.ID == command.RCStanding:
 		n.joinInfo(from, w)
 	case cmd.ID == command.RCCopy && string(args[1]) != n.id.String():
-		w.Error(handoff.CodeNotYet + " this is node " + n.id.String())
+		w.Error(replycode.NotYet + " this is node " + n.id.String())
 	case cmd.ID == command.RCCopy:
 		n.copies.receiver.Serve(from, args, w)
 	default:
@@ -166,7 +161,7 @@ func (n *Node) refusedPeer(s Session, err error) {
 // release answers RC.RELEASE.
 func (n *Node) release(from topology.NodeID, args [][]byte, w *resp.Writer) {
 	if len(args) > 3 && string(args[3]) != n.id.String() {
-		w.Error(handoff.CodeNotYet + " this is node " + n.id.String())
+		w.Error(replycode.NotYet + " this is node " + n.id.String())
 		return
 	}
 	q, err := handoff.ParseRequest(from, args)

@@ -163,7 +163,7 @@ func (n *Node) runProtected(r *request, tx *engine.Txn) {
 	if q.Reading != protection.Exempt && n.protect.Ruled() && n.hold(&q, tx) {
 		return
 	}
-	script := exec.IsEval(r.cmd.ID)
+	script := r.cmd.ID.Is(command.Script)
 	if !r.cmd.Flags.Has(command.ReadOnly) && (use == protection.Delete || n.protect.Active() || (script && n.protect.PicksScript())) {
 		r.edits = n.protect.Edits(connectionOf(r.session), !script)
 	}
@@ -181,7 +181,7 @@ func (n *Node) runProtected(r *request, tx *engine.Txn) {
 // noteEdits tells r.edits what a command, or each command of a script, is about to write.
 func (n *Node) noteEdits(r *request, c *exec.Call) {
 	edits, tx, slot, guard := r.edits, c.Tx, c.Slot, c.Guard
-	if !exec.IsEval(r.cmd.ID) {
+	if !r.cmd.ID.Is(command.Script) {
 		edits.Note(tx, r.db, r.cmd, r.args)
 		return
 	}

@@ -199,7 +199,7 @@ func (n *Node) readCopy(s Session, cmd *command.Command, args [][]byte, slot uin
 }
 
 func (n *Node) answerFromCopy(s Session, cmd *command.Command, args [][]byte, slot uint16, w *resp.Writer) bool {
-	if exec.IsEval(cmd.ID) || !readOnly(cmd, args) {
+	if cmd.ID.Is(command.Script) || !readOnly(cmd, args) {
 		return false
 	}
 	all := n.barrier.Copies()

@@ -12,10 +12,10 @@ import (
 	"github.com/ringcache/ringcache/internal/node/protect"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
-	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
@@ -92,7 +92,7 @@ func (n *Node) execute(r *request) (done bool) {
 	r.slot = slot
 	switch {
 	case r.mayWait:
-	case exec.IsEval(r.cmd.ID):
+	case r.cmd.ID.Is(command.Script):
 		return n.tryScript(r, keys)
 	case keys == exec.NoKeys:
 		return false
@@ -100,7 +100,7 @@ func (n *Node) execute(r *request) (done bool) {
 	if id := r.cmd.ID; (id == command.Eval || id == command.EvalRO) && n.o.Scripts != nil {
 		_, _ = n.o.Scripts.Load(r.args[1]) // compile before locking; running it reports any error
 	}
-	r.mayWiden = exec.IsEval(r.cmd.ID)
+	r.mayWiden = r.cmd.ID.Is(command.Script)
 	switch {
 	case n.o.Single && (keys == exec.CrossSlot || exec.OverAllKeys(r.cmd.ID)):
 		return n.runSpanning(r)
@@ -189,7 +189,7 @@ const (
 // lockAndRun runs a request if this node serves its slot. Only the slot's serving bit, read under
 // the shard's lock, decides that.
 func (n *Node) lockAndRun(r *request) outcome {
-	if r.mayWait && exec.IsEval(r.cmd.ID) {
+	if r.mayWait && r.cmd.ID.Is(command.Script) {
 		n.long.Add(1)
 		defer n.long.Add(-1)
 	}
@@ -200,7 +200,7 @@ func (n *Node) lockAndRun(r *request) outcome {
 	if tx == nil {
 		return result
 	}
-	if n.protect.Concerns(r.slot, r.cmd.ID) || exec.IsEval(r.cmd.ID) {
+	if n.protect.Concerns(r.slot, r.cmd.ID) || r.cmd.ID.Is(command.Script) {
 		n.runProtected(r, tx)
 	} else {
 		n.run(r, tx)
@@ -236,7 +236,7 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 	c.Databases = n.Databases()
 	c.Trial = r.trial
 	if s := r.session; s != nil {
-		if exec.IsEval(r.cmd.ID) {
+		if r.cmd.ID.Is(command.Script) {
 			c.Guard = s.Guard()
 		}
 		if !s.Plain() && (r.cmd.HasKeys(r.args) || tx.Whole()) {
@@ -254,9 +254,9 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 	}
 	picked, mark := n.startSample(n.detector.Pick(r.slot), r.slot), len(r.w.Buf)
 	exec.Run(c)
-	if exec.IsEval(r.cmd.ID) {
+	if r.cmd.ID.Is(command.Script) {
 		r.wantsAll, r.gaveUp = c.WantsAll, c.GaveUp
-		respclient.Disarm(r.w, mark)
+		replycode.Disarm(r.w, mark)
 	}
 	if c.Lacking != nil {
 		n.fetchForScript(r, c.Lacking, mark)

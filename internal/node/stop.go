@@ -98,7 +98,7 @@ func (n *Node) Refuses(cmd *command.Command, w *resp.Writer) bool {
 }
 
 func refuseWrite(cmd *command.Command, w *resp.Writer) bool {
-	write := cmd.Flags.Has(command.Write) && !cmd.Flags.Has(command.Internal) || cmd.ID == command.Eval || cmd.ID == command.EvalSHA
+	write := cmd.MayWrite() && !cmd.Flags.Has(command.Internal)
 	if write {
 		w.Error("CLUSTERDOWN The cluster is stopping and only accepts read commands")
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/crossdc"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -73,7 +74,7 @@ func (n *Node) twinCommand(s Session, cmd *command.Command, args [][]byte, w *re
 	auth, err := n.twins.Auth(s.RemoteAddr())
 	switch {
 	case err != nil:
-		w.Error("RCAUTH at the twin, " + err.Error())
+		w.Error(replycode.Auth + " at the twin, " + err.Error())
 	case cmd.ID == command.RCHello:
 		st = new(twinSession)
 		st.handshake, err = auth.ServerHello(args, w)
@@ -99,9 +100,7 @@ func closeTwinSession(s Session) {
 
 // sampleReads reports some of the keys whose values a command is about to read. tx may be nil.
 func (n *Node) sampleReads(r *request, tx *engine.Txn) {
-	switch r.cmd.ID {
-	case command.Get, command.MGet, command.GetEx, command.GetRange, command.GetBit,
-		command.Eval, command.EvalSHA, command.EvalRO, command.EvalSHARO:
+	if r.cmd.ID.Is(command.ReadsValue | command.Script) {
 		var room [32]int
 		for _, k := range r.cmd.AppendKeys(room[:0], r.args) {
 			if tx != nil && n.twins.Picks() {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -46,7 +47,7 @@ func (r *request) split(args [][]byte) {
 	step, pipe := r.cmd.Step, r.c.pipe
 	n := (len(args) - 1) / step
 	if n > maxParts {
-		r.fail(fmt.Sprintf("RCTOOLARGE the command has %d keys in several slots, limit %d; send fewer at once", n, maxParts))
+		r.fail(fmt.Sprintf(replycode.TooLarge+" the command has %d keys in several slots, limit %d; send fewer at once", n, maxParts))
 		r.complete()
 		return
 	}
@@ -140,9 +141,9 @@ func (p *part) keep(reply []byte) {
 func (c *client) refuseToMerge(held, more int) string {
 	switch o := &c.p.o.Server; {
 	case held+more > o.OutputLimit:
-		return fmt.Sprintf("RCTOOLARGE the reply is above %d bytes, the output-limit; ask for fewer keys", o.OutputLimit)
+		return fmt.Sprintf(replycode.TooLarge+" the reply is above %d bytes, the output-limit; ask for fewer keys", o.OutputLimit)
 	case held+more > 16<<10 && int64(c.loop.merging-held)*int64(o.Loops) > o.BufferLimit:
-		return fmt.Sprintf("RCBUSY unfinished replies have used up buffer-limit, %d bytes; retry later or ask for less", o.BufferLimit)
+		return fmt.Sprintf(replycode.Busy+" unfinished replies have used up buffer-limit, %d bytes; retry later or ask for less", o.BufferLimit)
 	}
 	return ""
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 // A value must fit every node that its slot can move to, so an operator sets max-value for all
@@ -149,7 +150,7 @@ func parseMaxValue(text string) (int, error) {
 func (s *Service) SetMaxValue(bytes int) error {
 	rooms, silent := Gather[valueRoom](s, maxValueTopic)
 	if len(silent) > 0 && bytes != 0 {
-		return replyError("RCUNAVAILABLE max-value was not changed: no answer from " + strings.Join(silent, ", ") +
+		return replyError(replycode.Unavailable + " max-value was not changed: no answer from " + strings.Join(silent, ", ") +
 			"; all members must be reachable, and run a release that can change it")
 	}
 	var configured []int

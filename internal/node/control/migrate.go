@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -30,7 +31,7 @@ func (s *Service) migrateAll(user string, args []string) error {
 	}
 	s.o.Logger.Info("transfers of keys set by a client", "what", strings.ToLower(strings.Join(args, " ")))
 	if len(lacking) > 0 {
-		return replyError("RCUNAVAILABLE not done by " + strings.Join(lacking, ", ") + ", which did not answer")
+		return replyError(replycode.Unavailable + " not done by " + strings.Join(lacking, ", ") + ", which did not answer")
 	}
 	return nil
 }

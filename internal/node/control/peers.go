@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -85,7 +86,7 @@ func (s *Service) passOn(name string, args ...string) (any, error) {
 	}
 	reply, err := s.askMember(m, args...)
 	if err != nil {
-		return nil, replyError("RCUNAVAILABLE the node at " + m.Addr() + " did not answer: " + err.Error())
+		return nil, replyError(replycode.Unavailable + " the node at " + m.Addr() + " did not answer: " + err.Error())
 	}
 	return reply, nil
 }

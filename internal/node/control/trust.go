@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 // trustAll answers TRUST: all members serve the entries of warm files that wait to be verified.
@@ -19,7 +20,7 @@ func (s *Service) trustAll(user string) (slots int64, err error) {
 		}
 	}
 	if len(lacking) > 0 {
-		return 0, replyError("RCUNAVAILABLE not done by " + strings.Join(lacking, ", ") + ", which did not answer")
+		return 0, replyError(replycode.Unavailable + " not done by " + strings.Join(lacking, ", ") + ", which did not answer")
 	}
 	return slots, nil
 }

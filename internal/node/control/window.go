@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 // window is what a node knows of RING WINDOW beside the engine's fences.
@@ -94,7 +95,7 @@ func (s *Service) windowPhase(phase string, id int64) error {
 	v := s.node.View()
 	for i, reply := range s.gather(v, "WINDOW", phase, strconv.FormatInt(id, 10)) {
 		if reply == nil {
-			return replyError("RCUNAVAILABLE " + v.Member(i).Addr() + " did not answer, or its release has no RING WINDOW")
+			return replyError(replycode.Unavailable + " " + v.Member(i).Addr() + " did not answer, or its release has no RING WINDOW")
 		}
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/testkit/clustertest"
@@ -335,7 +336,7 @@ func TestCopyIsNeverOlderThanItSays(t *testing.T) {
 		<-time.After(10 * time.Millisecond)
 		c.expect("brief 1.. ", "b", "HOTKEYS", "COPY", key)
 		<-time.After(150 * time.Millisecond)
-		c.expect(hotkey.CodeNoCopy, "b", "HOTKEYS", "COPY", key) // it has expired
+		c.expect(replycode.NoCopy, "b", "HOTKEYS", "COPY", key) // it has expired
 		c.expect("OK", "a", "RING", "HOT", "UNPIN", key)
 		equal(t, answers() < 5, "true")
 		c.expect("copy_bytes:0", "b", "INFO", "hotkeys")

@@ -215,7 +215,7 @@ func (q *Read) renews() bool {
 	if q.Cmd.ID == command.RingMeta {
 		return slices.ContainsFunc(q.Args[5:], func(flag []byte) bool { return bytes.HasPrefix(flag, []byte("T")) })
 	}
-	return q.Cmd.ID == command.GetEx && len(q.Args) > 2
+	return q.Cmd.ID.Is(command.ChangesTTL) && len(q.Args) > 2
 }
 
 // writeMiss appends the reply for a missing key.

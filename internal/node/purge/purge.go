@@ -25,6 +25,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/delprefix"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -113,9 +114,9 @@ func (s *Service) Delete(ctx context.Context, user string, db dbkey.DB, args [][
 	case refused:
 		w.Error(string(reply))
 	case ctx.Err() != nil && err != nil:
-		w.Error("RCUNAVAILABLE this node is stopping, and the deletion is incomplete; repeat it on another")
+		w.Error(replycode.Unavailable + " this node is stopping, and the deletion is incomplete; repeat it on another")
 	case err != nil:
-		w.Error("RCUNAVAILABLE " + err.Error())
+		w.Error(replycode.Unavailable + " " + err.Error())
 	case r.Polls:
 		p.Write(w)
 	default:

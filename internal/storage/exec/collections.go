@@ -9,6 +9,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -244,7 +245,7 @@ func (c *Call) save(v *view, op engine.Operation) bool {
 // notStoredAs is notStored for an entry of any type.
 func (c *Call) notStoredAs(typ engine.Type, err error, key, value []byte) {
 	if typ != engine.TypeString && errors.Is(err, errs.ErrTooLarge) && len(key) <= c.Eng.MaxKey() {
-		c.W.Error("RCTOOLARGE " + strings.TrimSuffix(err.Error(), ": "+errs.ErrTooLarge.Error()))
+		c.W.Error(replycode.TooLarge + " " + strings.TrimSuffix(err.Error(), ": "+errs.ErrTooLarge.Error()))
 		return
 	}
 	c.notStored(err, key, value)

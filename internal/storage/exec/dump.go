@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/rdb"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -150,7 +151,7 @@ func (c *Call) undump(payload []byte) (d dumped, ok bool) {
 	case errors.Is(err, rdb.ErrType):
 		c.W.Error(errFormat + ": " + err.Error())
 	case errors.Is(err, rdb.ErrTooLarge):
-		c.W.Error("RCTOOLARGE " + err.Error() + ", limit " + strconv.Itoa(limit) + "; " + hint)
+		c.W.Error(replycode.TooLarge + " " + err.Error() + ", limit " + strconv.Itoa(limit) + "; " + hint)
 	default:
 		c.W.Error(errFormat)
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -58,7 +59,7 @@ func offer(c *Call) {
 	case err != nil:
 		c.notStored(err, key, value)
 	case result == engine.WindowClosed:
-		c.W.Error("RCWINDOW this window is not open in slot " + strconv.Itoa(int(c.Tx.Slot())) + "; send RING WINDOW OPEN, then read the key again")
+		c.W.Error(replycode.Window + " this window is not open in slot " + strconv.Itoa(int(c.Tx.Slot())) + "; send RING WINDOW OPEN, then read the key again")
 	default:
 		c.writeBool(result == engine.Added)
 	}

@@ -58,7 +58,7 @@ func (s *Session) show(cmd *command.Command, args [][]byte) {
 
 // showScript shows EVAL and its relatives, before the commands that they call.
 func (s *Session) showScript(cmd *command.Command, args [][]byte) {
-	if s.srv.monitors.n.Load() != 0 && isScript(cmd) {
+	if s.srv.monitors.n.Load() != 0 && cmd.ID.Is(command.Script) {
 		s.showFrom(s.DB(), addrText(s.remote), cmd, args)
 	}
 }

@@ -1,8 +1,9 @@
-package respclient
+package replycode
 
 import (
 	"testing"
 
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -15,13 +16,13 @@ func TestOnlyAServersOwnWordsRepeatAScript(t *testing.T) {
 		"LOADING Valkey is loading the dataset in memory":         {Loading, Loading},
 		"CLUSTERDOWN Hash slot not served":                        {Down, Down},
 		"MASTERDOWN Link with MASTER is down and so on":           {Down, Down},
-		"RCNOTSERVING slot 5":                                     {NotServing, NotServing},
+		"RCNOTSERVING slot 5":                                     {Released, Released},
 		"NOSCRIPT No matching script. Please use EVAL.":           {Rejected, Rejected},
 
 		"TRYAGAIN later":         {TryAgain, MayHaveRun},
 		"TRYAGAIN slot 5 booked": {TryAgain, MayHaveRun},
 		"MOVED 2 rows":           {Moved, MayHaveRun},
-		"RCNOTSERVING lunch":     {NotServing, MayHaveRun},
+		"RCNOTSERVING lunch":     {Released, MayHaveRun},
 		"NOSCRIPT for this play": {Rejected, MayHaveRun},
 		"READONLY You can't write against a read only replica. script: ab12, on @user_script:1.": {Down, MayHaveRun},
 
@@ -29,7 +30,7 @@ func TestOnlyAServersOwnWordsRepeatAScript(t *testing.T) {
 		"":                 {MayHaveRun, MayHaveRun},
 	} {
 		for name, want := range map[string]Verdict{"SET": want.afterSet, "evalsha": want.afterScript, "EVAL_RO": want.afterScript, "FCALL": want.afterScript} {
-			if got := Classify(commandOf(resp.AppendCommandStrings(nil, name, "k")), text); got != want {
+			if got := Classify(command.Lookup([]byte(name)), text); got != want {
 				t.Errorf("%q after %s: verdict %d, want %d", text, name, got, want)
 			}
 		}
