@@ -63,7 +63,7 @@ vulncheck: ## govulncheck on all modules; it downloads Go's vulnerability databa
 
 race: ## the short tests with the race detector, and the engine with pointer checks
 	@scripts/setup.sh --race
-	@ONLY='/internal/storage/engine$$' scripts/test.sh checkptr -tags heaparena -gcflags=-d=checkptr $(TESTFLAGS) & status=0; \
+	@ONLY='/(engine|arena)$$' scripts/test.sh checkptr -tags heaparena -gcflags=-d=checkptr $(TESTFLAGS) & status=0; \
 		SKIP='/internal/[a-z]+/($(SEQUENTIAL))$$' scripts/test.sh race -short -race $(TESTFLAGS) || status=1; \
 		wait $$! && exit $$status
 

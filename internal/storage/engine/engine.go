@@ -93,7 +93,7 @@ type Engine struct {
 	now         func() int64
 	hash        hasher
 	lease       func([]byte) bool // see Options
-	arena       arena
+	arena       memory
 	shards      []shard
 	mask        uint16 // shard of a slot = slot & mask
 	bits        uint8  // place in the shard = slot >> bits
@@ -201,14 +201,14 @@ func New(o Options) (*Engine, error) {
 	if err := e.openFile(o.File); err != nil {
 		return nil, err
 	}
-	e.reads, e.optimistic = newStripes(), e.file == nil || !e.file.live
+	e.reads, e.optimistic = newStripes(), e.file == nil || !e.file.Live
 	limit := limitOf(o.MaxBytes)
-	if err := e.arena.init(limit, o.Shards); err != nil {
+	if err := e.openArena(limit); err != nil {
 		return nil, errors.Join(fmt.Errorf("engine: %w", err), e.closeFile())
 	}
 	e.limit.Store(limit)
-	e.ceiling.Store(min(limit, e.arena.reach()))
-	e.arena.bound(e.ceiling.Load())
+	e.ceiling.Store(min(limit, e.arena.Reach()))
+	e.arena.Bound(e.ceiling.Load())
 	e.policy.Store(policyNamed(o.Policy))
 	e.picks.Store(o.Seed)
 	e.tally.best = shareAtFirst

@@ -77,7 +77,7 @@ func (s *shard) reserve(n, least int64) error {
 		s.reclaim(fullShare)
 	}
 	for !e.tryReserve(n) {
-		if err := e.checkNeed(int(least >> e.arena.blockShift)); err != nil {
+		if err := e.checkNeed(int(least >> e.arena.BlockShift)); err != nil {
 			return err
 		}
 		if s.evictReplicas(now) {
@@ -230,7 +230,7 @@ func (s *shard) await(n, least int64) error {
 		if e.closed.Load() {
 			return errs.ErrClosed // Close may keep what others have
 		}
-		if err := e.checkNeed(int(least >> e.arena.blockShift)); err != nil {
+		if err := e.checkNeed(int(least >> e.arena.BlockShift)); err != nil {
 			return err
 		}
 		p, err := e.checkPolicy()

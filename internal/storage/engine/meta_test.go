@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"reflect"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // TestEveryFieldIsKept: what a warm restart has to bring back is listed here,
@@ -32,9 +34,10 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"dbFlushes": fresh, "maxCollection": fresh, "lastingBytes": follows, "assemblies": fresh, "retained": fresh,
 			"undos": fresh, "undoBytes": fresh,
 			"swaps": kept, "latches": fresh, "displacer": fresh, "foundNote": fresh}},
-		{arena{}, map[string]string{
-			"mem": kept, "blockBytes": follows, "blockShift": follows, "chunkShift": follows, "unit": follows, "mu": fresh, "free": kept,
-			"rows": follows, "empty": follows, "taken": fresh, "slack": fresh, "open": follows, "most": fresh, "homes": follows, "stash": follows,
+		{memory{}, map[string]string{"Arena": kept, "homes": follows, "stash": follows}},
+		{arena.Arena{}, map[string]string{
+			"mem": kept, "Shape": follows, "mu": fresh, "free": kept,
+			"rows": follows, "empty": follows, "taken": fresh, "slack": fresh, "open": follows, "most": fresh,
 			"huge": fresh}},
 		{shard{}, map[string]string{"shardState": kept, "_": fresh}},
 		{shardState{}, map[string]string{
@@ -193,7 +196,7 @@ func sectionOf(tb testing.TB, fill func(e *Engine, c *clock)) []byte {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	defer f.f.Close()
+	defer f.Close()
 	h, err := f.header()
 	if err != nil {
 		tb.Fatal(err)
@@ -233,7 +236,7 @@ func FuzzSection(f *testing.F) {
 			for i := range e.shards {
 				e.shards[i].restoreOwners() // every block that is named must be there
 			}
-			if err := e.arena.verify(e.used.Load()); err != nil && len(im.chunks) <= e.arena.most {
+			if err := e.arena.Verify(e.used.Load(), long()); err != nil && len(im.chunks) <= e.arena.MostChunks() {
 				t.Fatal(err)
 			}
 			var w metaWriter

@@ -163,7 +163,7 @@ func (w *pageWriter) splice(n uint32, off, del int, ins []byte) error {
 func (w *pageWriter) provide(n uint32, to *storage, needed bool) (ok bool, err error) {
 	e, a, b := w.s.e, &w.s.e.arena, w.b
 	blocks, pages := a.lacks(b, *to), max(len(b.refs), int(n)+1)
-	bytes := int64(blocks)<<a.blockShift + tableBytes(pages) - tableBytes(len(b.refs))
+	bytes := int64(blocks)<<a.BlockShift + tableBytes(pages) - tableBytes(len(b.refs))
 	switch {
 	case bytes == 0:
 		return true, nil
@@ -178,7 +178,7 @@ func (w *pageWriter) provide(n uint32, to *storage, needed bool) (ok bool, err e
 	if to.isChain() {
 		to.at = a.takeChain(blocks)
 	} else if blocks > 0 {
-		block, _ := a.takeRun(1, a.blockBytes)
+		block, _ := a.TakeRun(1, a.BlockBytes)
 		b.spare = append(b.spare, block)
 	}
 	b.blocks += blocks
@@ -244,7 +244,7 @@ func (e *Engine) endJournal(b *body) *journal {
 	a, j := &e.arena, b.journal
 	blocks := len(b.spare)
 	if blocks > 0 {
-		a.putBlocks(b.spare)
+		a.PutBlocks(b.spare)
 	}
 	for i := range j.steps {
 		if step := &j.steps[i]; step.moved && step.from.isChain() {
@@ -283,7 +283,7 @@ func (t *Txn) keepJournal(j *journal) {
 
 // shed counts blocks that a body has given back.
 func (e *Engine) shed(b *body, blocks int) {
-	if bytes := int64(blocks) << e.arena.blockShift; bytes > 0 {
+	if bytes := int64(blocks) << e.arena.BlockShift; bytes > 0 {
 		b.blocks -= blocks
 		b.home.reweigh(-bytes)
 		e.used.Add(-bytes)

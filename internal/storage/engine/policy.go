@@ -217,7 +217,7 @@ func (e *Engine) SetPolicy(name string) error {
 	if used := e.used.Load(); p.evicts && used > e.ceiling.Load() {
 		// What noeviction let stand leaves in steps, not in the first writer's hold.
 		// The arena must have the chunks for it first: they may be trimmed since.
-		e.arena.bound(used)
+		e.arena.Bound(used)
 		e.ceiling.Store(used)
 	}
 	e.policy.Store(p)
@@ -246,8 +246,8 @@ func ghostPrintOf(h uint64) uint16 { return max(1, uint16(h>>8)) }
 // ghostSetAt returns set i.
 func (s *shard) ghostSetAt(i uint32) []byte {
 	a := &s.e.arena
-	perBlock := uint32(a.blockBytes / ghostSet)
-	b := a.blockBytesAt(s.ghosts.blocks[i/perBlock], 1)
+	perBlock := uint32(a.BlockBytes / ghostSet)
+	b := a.BlockBytesAt(s.ghosts.blocks[i/perBlock], 1)
 	at := i % perBlock * ghostSet
 	return b[at : at+ghostSet : at+ghostSet]
 }
@@ -308,7 +308,7 @@ func (s *shard) fitGhosts() {
 		return // an empty shard has no memory
 	}
 	aim := max(1, uint32(keys+keys/8))
-	perBlock := uint32(a.blockBytes / ghostSet)
+	perBlock := uint32(a.BlockBytes / ghostSet)
 	for aim > g.sets*ghostWays {
 		if g.sets == uint32(len(g.blocks))*perBlock && !s.moreGhosts() {
 			break
@@ -330,12 +330,12 @@ func (s *shard) fitGhosts() {
 func (s *shard) moreGhosts() bool {
 	g, a := &s.ghosts, &s.e.arena
 	n := max(1, len(g.blocks))
-	if !s.e.tryReserve(int64(n * a.blockBytes)) {
+	if !s.e.tryReserve(int64(n * a.BlockBytes)) {
 		return false
 	}
 	for range n {
-		block, _ := a.takeRun(1, a.blockBytes)
-		clear(a.blockBytesAt(block, 1))
+		block, _ := a.TakeRun(1, a.BlockBytes)
+		clear(a.BlockBytesAt(block, 1))
 		g.blocks = append(g.blocks, block)
 	}
 	return true

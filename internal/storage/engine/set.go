@@ -186,10 +186,10 @@ func (s *shard) shape(w *write, large bool) {
 		w.head += extBytes
 	}
 	n := len(w.key) + len(w.value)
-	w.size = a.pad(w.head + formBytes[w.form] + n)
-	w.large, w.blocks = large || w.size > min(maxInlineBytes, 1<<a.chunkShift/4), 0
+	w.size = a.Pad(w.head + formBytes[w.form] + n)
+	w.large, w.blocks = large || w.size > min(maxInlineBytes, 1<<a.ChunkShift/4), 0
 	if w.large {
-		w.size, w.blocks = a.pad(w.head+formBytes[w.form]+largeBody), a.chainBlocks(n)
+		w.size, w.blocks = a.Pad(w.head+formBytes[w.form]+largeBody), a.chainBlocks(n)
 	}
 	w.lane = w.class*buckets + s.bucketOf(w)
 }
@@ -199,7 +199,7 @@ func (s *shard) shape(w *write, large bool) {
 func (s *shard) replace(r record, klen int, value []byte) bool {
 	a := &s.e.arena
 	was := int(r.lo & vlenMask)
-	if r.lo&(largeBit|formMask) != 0 || a.pad(headBytes+klen+was) != a.pad(headBytes+klen+len(value)) || len(value) > vlenMask {
+	if r.lo&(largeBit|formMask) != 0 || a.Pad(headBytes+klen+was) != a.Pad(headBytes+klen+len(value)) || len(value) > vlenMask {
 		return false
 	}
 	copy(view(r.p, headBytes+klen, len(value)), value) // memmove: value may be a part of the old one
@@ -432,13 +432,13 @@ func (s *shard) prepare(w *write) error {
 	s.scratch = s.e.newBatch()
 	a := &s.e.arena
 	b := append(s.scratch.bytes[:0], w.key...)
-	if a.mayHold(w.value) {
+	if a.MayHold(w.value) {
 		b = append(b, w.value...)
 		w.value = b[len(w.key):]
 	}
 	s.scratch.bytes, w.key = b, b[:len(w.key):len(w.key)]
 	for all, claimed := false, false; ; {
-		least := a.blocksFor(w.size)
+		least := a.BlocksFor(w.size)
 		if err := s.e.checkNeed(w.blocks + least + 1); err != nil {
 			return err
 		}
@@ -453,7 +453,7 @@ func (s *shard) prepare(w *write) error {
 		if all {
 			ask = w.blocks + want + 1
 		}
-		if err := s.draw(int64(ask)<<a.blockShift, int64(w.blocks+least+1)<<a.blockShift, claimed); err != nil {
+		if err := s.draw(int64(ask)<<a.BlockShift, int64(w.blocks+least+1)<<a.BlockShift, claimed); err != nil {
 			if claimed || s.claimed == 0 {
 				return err
 			}
@@ -461,7 +461,7 @@ func (s *shard) prepare(w *write) error {
 			continue
 		}
 		if s.needs(w, want) > ask {
-			s.e.used.Add(-int64(ask) << a.blockShift)
+			s.e.used.Add(-int64(ask) << a.BlockShift)
 			all = true
 			continue
 		}
@@ -470,7 +470,7 @@ func (s *shard) prepare(w *write) error {
 		if ready {
 			left -= w.blocks // append takes them
 		}
-		s.e.used.Add(-int64(left) << a.blockShift)
+		s.e.used.Add(-int64(left) << a.BlockShift)
 		if ready {
 			return nil
 		}
@@ -486,7 +486,7 @@ func (s *shard) prepare(w *write) error {
 func (s *shard) build(w *write, ask, want int) (left int, fits bool) {
 	a := &s.e.arena
 	if !s.hasSpace(w.queue, w.lane, w.size) {
-		block, got := a.takeRun(want, w.size)
+		block, got := a.TakeRun(want, w.size)
 		if got == 0 {
 			return ask, false
 		}
@@ -494,7 +494,7 @@ func (s *shard) build(w *write, ask, want int) (left int, fits bool) {
 		ask -= got
 	}
 	if s.replaced == 0 && !s.hasRoom(w.slot, w.h) {
-		block, _ := a.takeRun(1, a.blockBytes)
+		block, _ := a.TakeRun(1, a.BlockBytes)
 		s.grow(w.slot, w.h, block)
 		ask--
 	}
@@ -503,7 +503,7 @@ func (s *shard) build(w *write, ask, want int) (left int, fits bool) {
 
 // checkNeed refuses what could never be stored.
 func (e *Engine) checkNeed(blocks int) error {
-	if need, limit := int64(blocks)<<e.arena.blockShift, e.allowed(); need > limit {
+	if need, limit := int64(blocks)<<e.arena.BlockShift, e.allowed(); need > limit {
 		return fmt.Errorf("entry needs %d bytes, memory limit is %d: %w", need, limit, errs.ErrNoMemory)
 	}
 	return nil

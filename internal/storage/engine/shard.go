@@ -229,7 +229,7 @@ func (s *shard) closeAll() {
 
 // arenaOf returns the bytes that a shard has taken.
 func (e *Engine) arenaOf(s *shard) int64 {
-	return s.queuedBytes() + int64(s.pages+len(s.ghosts.blocks))<<e.arena.blockShift
+	return s.queuedBytes() + int64(s.pages+len(s.ghosts.blocks))<<e.arena.BlockShift
 }
 
 // minTime is before every deadline: nothing is expired then.

@@ -96,6 +96,8 @@ var Limits = []Limit{
 	{Path: "internal/storage/engine", Modules: []string{xSys, xxh3}, NoStd: []string{"net", "context"},
 		Never: []string{"internal/protocol/resp", "internal/protocol/topology"},
 		Why:   "memory and eviction are tested without a cluster or a socket"},
+	{Path: "internal/storage/engine/internal/arena", Modules: []string{xSys}, NoStd: []string{"net", "context", "time"},
+		Why: "the allocator hands out blocks, and knows nothing of entries or their time"},
 	{Path: "internal/storage/exec", Modules: []string{xxh3}, NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "commands over one held slot run without a cluster, a session or a clock of their own"},
 	{Path: "internal/storage/lualib", NoStd: []string{"net", "os", "context", "time", "unsafe"}, NoGo: true,

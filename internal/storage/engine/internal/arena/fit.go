@@ -1,4 +1,4 @@
-package engine
+package arena
 
 import "math/bits"
 
@@ -6,14 +6,14 @@ import "math/bits"
 // has. So a run is taken where it leaves the least (best fit), and chunks with long runs
 // keep them for those who need one.
 type rows struct {
-	of   [chunkBlocks][]uint64 // by length: a bit per chunk, up to the last that ever had it
-	n    [chunkBlocks]int      // bits that are set
+	of   [ChunkBlocks][]uint64 // by length: a bit per chunk, up to the last that ever had it
+	n    [ChunkBlocks]int      // bits that are set
 	what []uint8               // by chunk: its longest run, 0 = it is in no row
 }
 
 func (r *rows) init(chunks int) { r.what = make([]uint8, chunks) }
 
-// enter files chunk c, whose longest run has n blocks: 0 to chunkBlocks-1.
+// enter files chunk c, whose longest run has n blocks: 0 to ChunkBlocks-1.
 func (r *rows) enter(c, n int) {
 	old := int(r.what[c])
 	if old == n {
@@ -38,7 +38,7 @@ func (r *rows) enter(c, n int) {
 // fitting returns the first chunk of those whose longest run has the fewest blocks above
 // or at n, -1 if there is none.
 func (r *rows) fitting(n int) int {
-	for ; n < chunkBlocks; n++ {
+	for ; n < ChunkBlocks; n++ {
 		if r.n[n] > 0 {
 			return firstOf(r.of[n])
 		}

@@ -1,6 +1,6 @@
 //go:build !linux || (!amd64 && !arm64) || race || heaparena
 
-package engine
+package arena
 
 import (
 	"os"
@@ -12,19 +12,19 @@ import (
 // heaparena is for the latter alone), and where there is no mmap.
 type backing struct {
 	chunks []unsafe.Pointer // of heapChunk.mem
-	owners []*[chunkBlocks]uint32
+	owners []*[ChunkBlocks]uint32
 }
 
 func (b *backing) open(chunks, _ int) error {
 	b.chunks = make([]unsafe.Pointer, chunks)
-	b.owners = make([]*[chunkBlocks]uint32, chunks)
+	b.owners = make([]*[ChunkBlocks]uint32, chunks)
 	return nil
 }
 
 func (b *backing) ready(chunk, chunkBytes int) {
 	if b.chunks[chunk] == nil {
 		b.chunks[chunk] = unsafe.Pointer(unsafe.SliceData(make([]uint64, chunkBytes/8)))
-		b.owners[chunk] = new([chunkBlocks]uint32)
+		b.owners[chunk] = new([ChunkBlocks]uint32)
 	}
 }
 
@@ -36,19 +36,19 @@ func (b *backing) at(off uint64, chunkShift uint8) unsafe.Pointer {
 func (b *backing) span() (unsafe.Pointer, uint64) { return nil, 0 }
 
 func (b *backing) owner(block uint32) *uint32 {
-	return &b.owners[block/chunkBlocks][block%chunkBlocks]
+	return &b.owners[block/ChunkBlocks][block%ChunkBlocks]
 }
 
 func (b *backing) release(chunk, n int, _ uint8) { clear(b.chunks[chunk : chunk+n]) }
 
 // share, reserve and shrink concern memory that is a file, which this is not.
-func (b *backing) share(*arenaFile)         {}
+func (b *backing) share(*File)              {}
 func (b *backing) reserve(int, uint8) error { return nil }
 func (b *backing) shrink(most int) int      { return most }
 
 // checkRoom and beside are called only for a file in memory.
-func (b *backing) checkRoom(int, uint8) error                                    { return nil }
-func (b *backing) beside(_ uint8, fill func() error, _ func() []keptChunk) error { return fill() }
+func (b *backing) checkRoom(int, uint8) error                                { return nil }
+func (b *backing) beside(_ uint8, fill func() error, _ func() []Chunk) error { return fill() }
 
 func livesInMemory(*os.File) bool { return false }
 
@@ -60,7 +60,8 @@ func (b *backing) close() (left []byte, err error) {
 	return nil, nil
 }
 
-func unmap([]byte) {}
+// Unmap has no addresses to free here.
+func Unmap([]byte) {}
 
 func (b *backing) collapse(int, int) bool { return false }
 

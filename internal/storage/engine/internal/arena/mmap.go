@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64) && !race && !heaparena
 
-package engine
+package arena
 
 import (
 	"errors"
@@ -22,9 +22,9 @@ type backing struct {
 	owners  unsafe.Pointer
 	regions [2][]byte // blocks, and one owner word per block
 
-	file     *arenaFile // nil: anonymous
-	reserved int        // chunks of the file that have memory
-	advised  bool       // adviseHuge was called; under the lock of huge
+	file     *File // nil: anonymous
+	reserved int   // chunks of the file that have memory
+	advised  bool  // adviseHuge was called; under the lock of huge
 }
 
 // livesInMemory says whether a file is in a tmpfs.
@@ -34,8 +34,8 @@ func livesInMemory(f *os.File) bool {
 }
 
 // share makes a file in memory the memory of the arena; before open.
-func (b *backing) share(f *arenaFile) {
-	if f.live {
+func (b *backing) share(f *File) {
+	if f != nil && f.Live {
 		b.file = f
 	}
 }
@@ -45,18 +45,18 @@ func (b *backing) source() (fd int, at int64, flags int) {
 	if b.file == nil {
 		return -1, 0, unix.MAP_PRIVATE | unix.MAP_ANON | unix.MAP_NORESERVE
 	}
-	return int(b.file.f.Fd()), fileHead, unix.MAP_SHARED | unix.MAP_NORESERVE
+	return int(b.file.Fd()), FileHead, unix.MAP_SHARED | unix.MAP_NORESERVE
 }
 
 // open reserves address space for chunks; nothing is taken yet.
 func (b *backing) open(chunks int, blockBytes int) error {
-	size := chunks * chunkBlocks * blockBytes
+	size := chunks * ChunkBlocks * blockBytes
 	fd, at, flags := b.source()
 	blocks, err := unix.Mmap(fd, at, size, unix.PROT_READ|unix.PROT_WRITE, flags)
 	if err != nil {
 		return fmt.Errorf("reserving %d bytes of address space: %w", size, err)
 	}
-	owners, err := unix.Mmap(-1, 0, chunks*chunkBlocks*4,
+	owners, err := unix.Mmap(-1, 0, chunks*ChunkBlocks*4,
 		unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
 	if err != nil {
 		return errors.Join(fmt.Errorf("reserving address space: %w", err), unix.Munmap(blocks))
@@ -88,8 +88,8 @@ func (b *backing) reserve(n int, chunkShift uint8) error {
 	if b.file == nil || n <= b.reserved {
 		return nil
 	}
-	size := roomFor(n, chunkShift)
-	if err := b.file.allocate(fileHead, size); err != nil {
+	size := RoomFor(n, chunkShift)
+	if err := b.file.Allocate(FileHead, size); err != nil {
 		return b.errNoRoom(size, err)
 	}
 	b.reserved = n
@@ -98,8 +98,8 @@ func (b *backing) reserve(n int, chunkShift uint8) error {
 
 // checkRoom fails if reserve would, once the file's present content is gone.
 func (b *backing) checkRoom(n int, chunkShift uint8) error {
-	size := roomFor(n, chunkShift)
-	if err := b.file.checkRoom(fileHead + size); err != nil {
+	size := RoomFor(n, chunkShift)
+	if err := b.file.CheckRoom(FileHead + size); err != nil {
 		return b.errNoRoom(size, err)
 	}
 	return nil
@@ -107,13 +107,13 @@ func (b *backing) checkRoom(n int, chunkShift uint8) error {
 
 func (b *backing) errNoRoom(size int64, err error) error {
 	return fmt.Errorf("%w: arena file: the file system of %s has no room for %d bytes (%w): lower the memory limit, or enlarge it",
-		errs.ErrConfig, b.file.path, size, err)
+		errs.ErrConfig, b.file.Name(), size, err)
 }
 
 // beside runs fill while the arena is anonymous memory, so that fill can read the file. Then the
 // chunks that used returns take the place of the file's content, one by one, and the file is the
 // arena again.
-func (b *backing) beside(chunkShift uint8, fill func() error, used func() []keptChunk) error {
+func (b *backing) beside(chunkShift uint8, fill func() error, used func() []Chunk) error {
 	file := b.file
 	b.file = nil
 	err := b.remap()
@@ -125,7 +125,7 @@ func (b *backing) beside(chunkShift uint8, fill func() error, used func() []kept
 	}
 	b.file = file
 	if failed := b.remap(); failed != nil {
-		return &os.PathError{Op: "mmap", Path: file.path, Err: failed}
+		return &os.PathError{Op: "mmap", Path: file.Name(), Err: failed}
 	}
 	return err
 }
@@ -138,16 +138,16 @@ func (b *backing) remap() error {
 }
 
 // moveInto makes anonymous chunks the only content of a file.
-func (b *backing) moveInto(file *arenaFile, chunkShift uint8, chunks []keptChunk) error {
-	if err := file.f.Truncate(fileHead); err != nil {
+func (b *backing) moveInto(file *File, chunkShift uint8, chunks []Chunk) error {
+	if err := file.Truncate(FileHead); err != nil {
 		return err
 	}
 	for _, c := range chunks {
-		at := int64(c.index) << chunkShift
-		if _, err := file.f.WriteAt(b.regions[0][at:at+1<<chunkShift], fileHead+at); err != nil {
+		at := int64(c.Index) << chunkShift
+		if _, err := file.WriteAt(b.regions[0][at:at+1<<chunkShift], FileHead+at); err != nil {
 			return err
 		}
-		b.release(c.index, 1, chunkShift)
+		b.release(c.Index, 1, chunkShift)
 	}
 	return nil
 }
@@ -167,7 +167,7 @@ func (b *backing) release(chunk, n int, chunkShift uint8) {
 	// If it fails the memory stays taken, which harms nobody but the gauges.
 	_ = unix.Madvise(b.regions[0][at:at+size], unix.MADV_DONTNEED)
 	if b.file != nil && chunk >= b.reserved {
-		b.file.punch(fileHead+at, size)
+		b.file.Punch(FileHead+at, size)
 	}
 }
 
@@ -182,7 +182,7 @@ func (b *backing) discard(off uint64, n int) {
 }
 
 // close gives all memory back. What is left are addresses, at which a reader
-// without a lock that is late finds zeros: unmap is for when there can be none.
+// without a lock that is late finds zeros: Unmap is for when there can be none.
 func (b *backing) close() (left []byte, err error) {
 	blocks, owners := b.regions[0], b.regions[1]
 	b.regions, b.owners, b.reserved = [2][]byte{}, nil, 0
@@ -196,8 +196,8 @@ func (b *backing) close() (left []byte, err error) {
 	return blocks, errors.Join(err, failed)
 }
 
-// unmap frees the addresses that close has left.
-func unmap(left []byte) { _ = unix.Munmap(left) }
+// Unmap frees the addresses that close has left.
+func Unmap(left []byte) { _ = unix.Munmap(left) }
 
 // collapse makes n bytes from off on one huge page, and says whether it is worth
 // trying again elsewhere: not where the memory is a file, not before Linux 6.1, nor where the mapping is of a

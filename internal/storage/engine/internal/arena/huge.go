@@ -1,4 +1,4 @@
-package engine
+package arena
 
 import "sync"
 
@@ -28,16 +28,16 @@ type huge struct {
 }
 
 // hugeReady reports whether huge pages can be made. The lock of huge is held.
-func (a *arena) hugeReady() bool {
-	if a.huge.done == nil && 1<<a.chunkShift*hugeChunks == hugeBytes {
+func (a *Arena) hugeReady() bool {
+	if a.huge.done == nil && 1<<a.ChunkShift*hugeChunks == hugeBytes {
 		a.huge.done = make([]bool, len(a.free)/hugeChunks)
 	}
 	return a.huge.done != nil && !a.huge.off
 }
 
-// makeHuge makes huge pages of chunks whose memory is taken, all but a few pages. It goes through
+// MakeHuge makes huge pages of chunks whose memory is taken, all but a few pages. It goes through
 // the arena once after each call with restart, and reports whether a part of that is left.
-func (a *arena) makeHuge(restart bool) (more bool) {
+func (a *Arena) MakeHuge(restart bool) (more bool) {
 	a.huge.Lock()
 	defer a.huge.Unlock()
 	for looks, made := 0, 0; a.hugeReady(); looks++ {
@@ -60,23 +60,23 @@ func (a *arena) makeHuge(restart bool) (more bool) {
 // adviseHugeFor asks for huge pages, or no longer, in the stretches of which every chunk is about to
 // be filled: one fault instead of one for each page. The workers that fill them then share the
 // clearing of the pages, which collapsing would leave to one. Chunks are in order.
-func (a *arena) adviseHugeFor(chunks []keptChunk, on bool) {
+func (a *Arena) adviseHugeFor(chunks []Chunk, on bool) {
 	a.huge.Lock()
 	defer a.huge.Unlock()
 	if !a.hugeReady() {
 		return
 	}
 	for i := 0; i+hugeChunks <= len(chunks); i++ {
-		c := chunks[i].index
-		if c%hugeChunks == 0 && chunks[i+hugeChunks-1].index == c+hugeChunks-1 {
-			a.mem.adviseHuge(c<<a.chunkShift, hugeBytes, on)
+		c := chunks[i].Index
+		if c%hugeChunks == 0 && chunks[i+hugeChunks-1].Index == c+hugeChunks-1 {
+			a.mem.adviseHuge(c<<a.ChunkShift, hugeBytes, on)
 		}
 	}
 }
 
 // nextHuge returns the next huge page's worth of chunks that are all open and that
 // are none yet, once each after a call with first; -1 if there is none left.
-func (a *arena) nextHuge(first bool) int {
+func (a *Arena) nextHuge(first bool) int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.open > a.most {
@@ -93,7 +93,7 @@ func (a *arena) nextHuge(first bool) int {
 			h.next = 0
 		}
 		c := i * hugeChunks
-		if closed := a.empty[c/64] &^ a.taken[c/64]; closed&maskOf(c%64, hugeChunks) == 0 && !h.done[i] {
+		if closed := a.empty[c/64] &^ a.taken[c/64]; closed&MaskOf(c%64, hugeChunks) == 0 && !h.done[i] {
 			h.left--
 			return i
 		}
