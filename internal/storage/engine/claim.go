@@ -43,7 +43,7 @@ func (t *Txn) Claim(n *Need) error {
 	}
 	bytes := t.room(n)
 	defer t.mutated()
-	if err := s.reserve(bytes, bytes); err != nil {
+	if err := s.reserve(ordinaryWrite, bytes, bytes); err != nil {
 		return err
 	}
 	s.claimed, t.special = bytes, true
@@ -67,9 +67,9 @@ func (t *Txn) room(n *Need) int64 {
 }
 
 // draw is reserve that uses the claim of the hold, if that is wanted and enough.
-func (s *shard) draw(n, least int64, claimed bool) error {
+func (s *shard) draw(kind writeKind, n, least int64, claimed bool) error {
 	if !claimed || n > s.claimed {
-		return s.reserve(n, least)
+		return s.reserve(kind, n, least)
 	}
 	s.claimed -= n
 	return nil

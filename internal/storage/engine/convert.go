@@ -197,9 +197,9 @@ func (e *Engine) restore(slot uint16, a *Arrival, now int64) (fits bool) {
 	s, _ := e.at(slot)
 	for {
 		s.mu.Lock()
-		w := e.writeOf(a, slot, now)
+		w := e.writeOf(a, how, slot, now)
 		old, _ := s.find(slot, w.tag, w.h, a.Key)
-		_, err := s.storeArrival(&w, old, how, a)
+		_, err := s.storeArrival(&w, old, a)
 		s.unlock()
 		if errors.Is(err, errNoneUnused) && e.displace(p, e.worthOfArrival(p, a), math.MaxInt) {
 			continue

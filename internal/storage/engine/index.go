@@ -244,6 +244,9 @@ func (s *shard) countRemoval(m *mutation, l loc) {
 	s.after(m, removed)
 	st.keys--
 	s.keys--
+	if r.extended() {
+		s.countExtended(r, -1)
+	}
 	if st.replica && m.deadline != 0 {
 		st.replicaVols--
 	}

@@ -73,8 +73,9 @@ var journals = sync.Pool{New: func() any { return new(journal) }}
 
 // pageWriter changes the pages of a body in a hold.
 type pageWriter struct {
-	s *shard
-	b *body
+	s    *shard
+	b    *body
+	kind writeKind
 	// The record of this key is spared while memory is made.
 	slot uint16
 	db   DB
@@ -197,9 +198,9 @@ func (w *pageWriter) reserve(bytes int64) error {
 	tag := s.e.swaps.Load().tagOf(w.db)
 	s.replaced, _ = s.find(w.slot, tag, s.e.hash.sum(w.key)^salt(tag), w.key)
 	s.growing = w.b
-	err := s.draw(bytes, bytes, false)
+	err := s.draw(w.kind, bytes, bytes, false)
 	if err != nil && s.claimed >= bytes {
-		err = s.draw(bytes, bytes, true)
+		err = s.draw(w.kind, bytes, bytes, true)
 	}
 	s.replaced, s.growing = 0, nil
 	return err

@@ -3,6 +3,7 @@ package engine
 import (
 	"math/rand/v2"
 	"slices"
+	"unsafe"
 )
 
 // The pages of a paged entry lie in blocks that it shares with no other entry.
@@ -126,7 +127,7 @@ func (a *memory) blocksOf(w storage) int { return int(w.room) / (a.BlockBytes - 
 // cell returns all bytes of a cell.
 func (a *memory) cell(b *body, w storage) []byte {
 	block := perBlock(w.at, w.slab)
-	return view(a.BlockAt(b.slabs[w.slab].blocks[block]), int((w.at-block*cellsPerBlock[w.slab])*w.room), int(w.room))
+	return unsafe.Slice((*byte)(unsafe.Add(a.BlockAt(b.slabs[w.slab].blocks[block]), (w.at-block*cellsPerBlock[w.slab])*w.room)), w.room)
 }
 
 // pageOf returns a page: a view, or a copy if it does not lie in one run.

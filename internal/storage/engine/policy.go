@@ -33,6 +33,8 @@ type policy struct {
 	classed    bool // classes count
 	custom     bool // the embedding program's
 	lastResort bool // it evicts lasting records like others (lasting.go), and copies within their share
+	// keepsReplaced: it gives up rather than evict the record that the running write replaces.
+	keepsReplaced bool
 	// cost orders what shards would give up next, the lowest first; nil if the
 	// age of their segments does.
 	cost func(s *shard) (int64, bool)
@@ -247,9 +249,8 @@ func ghostPrintOf(h uint64) uint16 { return max(1, uint16(h>>8)) }
 func (s *shard) ghostSetAt(i uint32) []byte {
 	a := &s.e.arena
 	perBlock := uint32(a.BlockBytes / ghostSet)
-	b := a.BlockBytesAt(s.ghosts.blocks[i/perBlock], 1)
 	at := i % perBlock * ghostSet
-	return b[at : at+ghostSet : at+ghostSet]
+	return a.BlockBytesAt(s.ghosts.blocks[i/perBlock], 1)[at : at+ghostSet : at+ghostSet]
 }
 
 // ghostSet returns the part of a key's set that is in use. It is chosen by bits

@@ -119,7 +119,9 @@ func (s *shard) reserveInShare(n int64) error {
 
 		now := e.now()
 		fits := e.replicas.bytes.Load()+coming <= e.replicaLimit()
-		if fits && s.evictByPolicy(now) {
+		p := *e.policy.Load()
+		p.keepsReplaced = true // a copy may be refused, and then leaves the old one
+		if fits && s.evictByPolicy(&p, now) {
 			continue
 		}
 		if coming > e.replicaLimit() || !s.trimReplicas(now) {
@@ -137,7 +139,7 @@ func (s *shard) reserveInShare(n int64) error {
 func (s *shard) leaveShare(n int64) error {
 	e := s.e
 	p := e.policy.Load()
-	if p.evicts || s.storingMoved || e.replicas.trimmedAt.Load() == 0 || e.hasReplicas.Load() == 0 {
+	if p.evicts || e.replicas.trimmedAt.Load() == 0 || e.hasReplicas.Load() == 0 {
 		return nil
 	}
 
@@ -150,7 +152,7 @@ func (s *shard) leaveShare(n int64) error {
 	}
 
 	now := e.now()
-	if s.evictByPolicy(now) {
+	if s.evictByPolicy(p, now) {
 		return nil
 	}
 	s.expireAll(now)
@@ -163,8 +165,8 @@ func (s *shard) leaveShare(n int64) error {
 }
 
 // evictByPolicy makes room as a client's write would, short of the last resort.
-func (s *shard) evictByPolicy(now int64) bool {
-	switch p := s.e.policy.Load(); {
+func (s *shard) evictByPolicy(p *policy, now int64) bool {
+	switch {
 	case p.evicts:
 		return s.makeRoom(p, now)
 	case p.volatile:

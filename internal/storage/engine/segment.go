@@ -96,7 +96,6 @@ type data struct {
 	freeBindings []uint32
 	lastingKeys  int64 // lasting.go
 	lastingBytes int64
-	sameCensus   bool   // the record that is being stored counts in a census as the one that it replaces
 	replaced     loc    // the record that the running write replaces: it may move, but leaves last
 	working      uint32 // the segment that evictSome is walking: it must not be freed meanwhile
 }
@@ -237,11 +236,11 @@ func (s *shard) newSegmentID() (id uint32) {
 }
 
 // beginSegment makes the run at block, whose bytes are reserved, the open segment.
-func (s *shard) beginSegment(q, b int, block uint32, blocks int) {
+func (s *shard) beginSegment(q, b int, block uint32, blocks int, lent bool) {
 	id := s.newSegmentID()
 	s.begun++
 	s.fitReadAhead()
-	s.segs[id] = segment{start: block, blocks: uint32(blocks), turn: s.begun, lent: s.storingLoan}
+	s.segs[id] = segment{start: block, blocks: uint32(blocks), turn: s.begun, lent: lent}
 	for i := range uint32(blocks) {
 		*s.e.arena.Owner(block + i) = id
 	}
@@ -341,11 +340,11 @@ func (s *shard) freeSegment(id uint32) {
 }
 
 // push takes size bytes of the open segment; hasSpace was true.
-func (s *shard) push(q, b, size int) (loc, unsafe.Pointer) {
+func (s *shard) push(q, b, size int) loc {
 	g := &s.segs[s.open[q][b]]
 	l := s.e.arena.LocOf(g.start, g.size)
 	g.size += uint32(size)
-	return l, s.e.arena.At(l, size)
+	return l
 }
 
 // admitRecord counts a record of size bytes that was just written into g.
@@ -364,11 +363,8 @@ func (s *shard) admitRecord(g *segment, r record, size int) {
 			s.vols++
 			g.soonest, g.latest = min(g.soonest, d), max(g.latest, d)
 		}
-		if r.extended() {
-			s.countExtended(r, 1)
-			if r.typ() != TypeString {
-				s.countTyped(g, r, size, 1)
-			}
+		if r.typ() != TypeString {
+			s.countTyped(g, r, size, 1)
 		}
 	}
 	if r.large() {
@@ -391,11 +387,8 @@ func (s *shard) retire(g *segment, r record, size int) {
 			g.vols--
 			s.vols--
 		}
-		if r.extended() {
-			s.countExtended(r, -1)
-			if r.typ() != TypeString {
-				s.countTyped(g, r, size, -1)
-			}
+		if r.typ() != TypeString {
+			s.countTyped(g, r, size, -1)
 		}
 	}
 	if r.large() {

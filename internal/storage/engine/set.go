@@ -17,8 +17,7 @@ const maxInlineBytes = vlenMask
 // write is a mutation on its way to a record.
 type write struct {
 	mutation
-	guest bool // see Adopt
-	moved bool // it arrives from another node or a warm file
+	lent  bool // see Arrival
 	large bool
 	heat  Heat   // that it had where it comes from
 	lo    uint32 // frequency and last access, shifted
@@ -60,6 +59,7 @@ func (e *Engine) set(w *write) error {
 		w.h ^= salt(w.tag)
 	}
 	key, expires := w.key, w.deadline != 0 // put changes both
+	w.origin = byClient
 	err := s.put(w)
 	if err == nil && e.listener.Load() != nil {
 		e.announce(w.slot, 0, OpSet, key)
@@ -89,16 +89,17 @@ func (t *Txn) Put(key []byte, typ Type, value []byte, deadline int64) error {
 	if err := t.s.e.checkSizes(key, typ, value); err != nil {
 		return err
 	}
-	return t.putAnySize(key, typ, value, deadline)
+	return t.putAnySize(byClient, key, typ, value, deadline)
 }
 
 // putAnySize is Put without the limits of keys and values.
-func (t *Txn) putAnySize(key []byte, typ Type, value []byte, deadline int64) error {
+func (t *Txn) putAnySize(by origin, key []byte, typ Type, value []byte, deadline int64) error {
 	t.check()
 	t.turn(key)
 	var w write
 	w.key, w.value, w.deadline, w.now, w.slot = key, value, deadline, t.now, t.slot
 	w.db, w.tag, w.typ, w.h = t.db, t.tag, typ, t.hash(key)
+	w.origin = by
 	w.basis = t.basis
 	err := t.s.put(&w)
 	t.mutated()
@@ -141,10 +142,7 @@ func (e *Engine) tooLarge(key int, typ Type, value int) error {
 // put is Set under a hold: it stores value, or removes the key if the deadline has
 // passed.
 func (s *shard) put(w *write) error {
-	w.origin, w.event = byClient, EventWrite
-	if s.offering {
-		w.origin = byNode
-	}
+	w.event = EventWrite
 	m := &w.mutation
 	old, r := s.before(m)
 	if m.lapses() {
@@ -235,18 +233,18 @@ func (s *shard) store(w *write, old loc) error {
 		what = created
 	}
 	w.lo = s.e.tick() << timeShift
-	if w.moved {
+	if w.kind.arrives() {
 		w.queue, w.lo = s.queueOfArrival(w), w.heat.header(s.e.tick())
 	} else if old != 0 {
 		s.inherit(w, old)
-	} else if w.guest && s.e.policy.Load().probes {
+	} else if w.kind == guestWrite && s.e.policy.Load().probes {
 		w.queue = small
 	} else {
 		w.queue = main
-		if !s.storingReplica {
+		if w.kind != replicaWrite {
 			w.queue = s.queueOf(s.e.policy.Load(), w.h)
 		}
-		if uint32(w.h)&s.shadowMask == 0 && !s.storingReplica {
+		if uint32(w.h)&s.shadowMask == 0 && w.kind != replicaWrite {
 			s.sample(w.h, false)
 		}
 	}
@@ -359,7 +357,8 @@ func (s *shard) lowerDeadline(g *segment, p unsafe.Pointer, w *write) {
 // room now, and takes the old one out.
 func (s *shard) append(w *write, old loc) {
 	a := &s.e.arena
-	l, p := s.push(w.queue, w.lane, w.size)
+	l := s.push(w.queue, w.lane, w.size)
+	p := a.At(l, w.size)
 	if optimisticReads && w.typ != TypeString { // a collection that grows is written anew: the next one comes here
 		prefetch(unsafe.Add(p, w.size), min(w.size, maxReadAhead))
 	}
@@ -381,7 +380,9 @@ func (s *shard) append(w *write, old loc) {
 	writeExtension(p, w)
 	writeDeadline(p, w)
 	r := a.record(l)
-	s.sameCensus = old != 0 && w.head > headBytes && a.record(old).extended() && (a.record(old).form() == formNone) == (w.form == formNone)
+	if w.head > headBytes || (old != 0 && a.record(old).extended()) {
+		s.recount(old, r)
+	}
 	s.admitRecord(&s.segs[s.open[w.queue][w.lane]], r, w.size)
 	charge := a.charge(body, len(w.key), len(w.value))
 	if w.paged {
@@ -398,7 +399,6 @@ func (s *shard) append(w *write, old loc) {
 		s.discharge(old, had, false)
 		s.move(w.slot, w.h, old, l)
 		s.kill(old)
-		s.sameCensus = false
 		return
 	}
 	s.indexInsert(w.slot, w.h, l)
@@ -453,7 +453,7 @@ func (s *shard) prepare(w *write) error {
 		if all {
 			ask = w.blocks + want + 1
 		}
-		if err := s.draw(int64(ask)<<a.BlockShift, int64(w.blocks+least+1)<<a.BlockShift, claimed); err != nil {
+		if err := s.draw(w.kind, int64(ask)<<a.BlockShift, int64(w.blocks+least+1)<<a.BlockShift, claimed); err != nil {
 			if claimed || s.claimed == 0 {
 				return err
 			}
@@ -490,7 +490,7 @@ func (s *shard) build(w *write, ask, want int) (left int, fits bool) {
 		if got == 0 {
 			return ask, false
 		}
-		s.beginSegment(w.queue, w.lane, block, got)
+		s.beginSegment(w.queue, w.lane, block, got, w.lent)
 		ask -= got
 	}
 	if s.replaced == 0 && !s.hasRoom(w.slot, w.h) {

@@ -42,12 +42,11 @@ type shardState struct {
 	present atomic.Uint32 // classes of its segments, as bits, for the choice of a shard to evict from
 	oldest  atomic.Int64  // birth of the segment that leaves next, for the choice of a shard to evict from
 
-	audit    *audit // nil without an Auditor
-	log      changeLog
-	windows  int32 // import windows that are open
-	fenced   bool  // one of the fences may be open
-	offering bool  // see Txn.OfferBy
-	fences   [2]fence
+	audit   *audit // nil without an Auditor
+	log     changeLog
+	windows int32 // import windows that are open
+	fenced  bool  // one of the fences may be open
+	fences  [2]fence
 
 	latches *latchTable // nil until the first
 
@@ -72,9 +71,7 @@ type shardState struct {
 	serving  int         // slots whose bit is on
 	departed departures
 
-	storingLoan    bool    // the running write is an Arrival that is Lent
-	storingArrival bool    // the running write may evict nothing but replica entries: displace.go
-	rankedBy       *policy // by which the floors of the segments were found
+	rankedBy *policy // by which the floors of the segments were found
 }
 
 // slotState is what a slot has beside its cell.

@@ -102,7 +102,7 @@ func (u *Undo) Save(key []byte) error {
 		return nil
 	}
 	defer t.mutated()
-	if err := t.s.reserve(more, more); err != nil {
+	if err := t.s.reserve(ordinaryWrite, more, more); err != nil {
 		return err
 	}
 	u.reserved += more
@@ -277,15 +277,15 @@ func (u *Undo) restore(k *saved) bool {
 	switch {
 	case k.body == nil:
 	case l != 0 && r.paged():
-		return t.s.deadline(r) == k.deadline || t.putPaged(k.key(), k.typ, k.body, k.deadline) == nil
+		return t.s.deadline(r) == k.deadline || t.putPaged(byClient, k.key(), k.typ, k.body, k.deadline) == nil
 	default: // with a home, it has moved to a key that was not saved
-		return k.body.home.s == nil && t.putPaged(k.key(), k.typ, k.body, k.deadline) == nil
+		return k.body.home.s == nil && t.putPaged(byClient, k.key(), k.typ, k.body, k.deadline) == nil
 	}
 	if l != 0 && r.typ() == k.typ && t.s.deadline(r) == k.deadline && bytes.Equal(t.s.value(r), k.value()) {
 		return true
 	}
 	// It may have been stored under a higher MaxValue.
-	return t.putAnySize(k.key(), k.typ, k.value(), k.deadline) == nil
+	return t.putAnySize(byClient, k.key(), k.typ, k.value(), k.deadline) == nil
 }
 
 // detach ends the holding back.

@@ -163,15 +163,18 @@ func (c *Call) storeDumped(key []byte, d dumped, deadline int64) bool {
 	if d.typ == engine.TypeString {
 		return c.replace(key, d.text, deadline)
 	}
-	return c.build(key, d.typ, deadline, func(yield func(*collection.Element) bool) {
-		var out collection.Element
-		for e := range d.payload.Elements() {
-			out = collection.Element{Member: e.Member, Value: e.Value, Score: e.Score, Deadline: e.Deadline}
-			if !yield(&out) {
-				return
-			}
+	return c.build(key, d.typ, deadline, d.elements)
+}
+
+// elements yields those of a collection.
+func (d *dumped) elements(yield func(*collection.Element) bool) {
+	var out collection.Element
+	for e := range d.payload.Elements() {
+		out = collection.Element{Member: e.Member, Value: e.Value, Score: e.Score, Deadline: e.Deadline}
+		if !yield(&out) {
+			return
 		}
-	})
+	}
 }
 
 // restoreOptions are the options of RESTORE.
