@@ -12,6 +12,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -148,7 +149,7 @@ const errCannotForward = "ERR cannot forward this command"
 
 // forwarded answers RC.FORWARD <view hash> [SELECT <db>] <command> <args...>: it executes the
 // command if this node still serves the slot, and never passes it on.
-func (n *Node) forwarded(args [][]byte, w *resp.Writer) {
+func (n *Node) forwarded(_ topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) {
 	args = args[2:]
 	var db dbkey.DB
 	if len(args) > 2 && string(args[0]) == "SELECT" {

@@ -12,9 +12,11 @@ import (
 	"sync"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 )
 
@@ -29,6 +31,11 @@ type groups struct {
 	mu     sync.Mutex
 	byName map[string]Group
 	closed bool
+}
+
+// Register implements service.Service.
+func (gs *groups) Register(r *service.Registry) {
+	r.MemberCommand(gs.loadForPeer, command.RCLoad)
 }
 
 // AddGroup serves a group until CloseGroups.
@@ -75,10 +82,10 @@ func (n *Node) CloseGroups() error {
 }
 
 // loadForPeer answers RC.LOAD <group> <key> <ticket> <level>.
-func (n *Node) loadForPeer(args [][]byte, w *resp.Writer) {
-	n.groups.mu.Lock()
-	g := n.groups.byName[string(args[1])]
-	n.groups.mu.Unlock()
+func (gs *groups) loadForPeer(_ topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) {
+	gs.mu.Lock()
+	g := gs.byName[string(args[1])]
+	gs.mu.Unlock()
 	if g == nil {
 		w.Error("ERR this node has no such group")
 		return

@@ -296,9 +296,9 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 		case cmd.ID == command.Unwatch:
 			w.Simple("OK")
 		case cmd.ID == command.Publish || cmd.ID == command.SPublish:
-			n.publishCommand(cmd, args, w)
+			n.messageRelay.publishCommand(cmd, args, w)
 		case cmd.ID == command.Wait:
-			n.waitCommand(ended, s, args, w)
+			n.copies.waitCommand(ended, s, args, w)
 		case tx == nil:
 			n.Exec(s, cmd, args, w, true)
 		case n.o.Single && aboutNode(cmd, args):

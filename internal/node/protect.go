@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node/protect"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -16,9 +17,11 @@ import (
 
 // This file calls package protect around the commands that may matter to the database.
 
-func (n *Node) openProtect() {
-	n.protect = protect.New(n.ctx, protect.Options{ID: n.id, Control: n.control, Shared: n.shared, Record: n.Record,
+func (n wiring) openProtect() service.Service {
+	n.protect = protect.New(n.ctx, protect.Options{ID: n.id, Members: n.asker, Shared: n.shared, Record: n.Record,
 		Scan: n.eng.Scan, Now: n.eng.Now, Resume: n.resumeRead}) // the engine's clock is ahead of one that was set back in a restart
+
+	return n.protect
 }
 
 // readingOf says how a session's read takes part in the rules. One that follows WATCH is a part of a

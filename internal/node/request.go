@@ -1,14 +1,11 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"strconv"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
-	"github.com/ringcache/ringcache/internal/node/browse"
-	"github.com/ringcache/ringcache/internal/node/hotspot"
 	"github.com/ringcache/ringcache/internal/node/protect"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
@@ -46,29 +43,14 @@ type request struct {
 // take long: commands on the whole node, long scripts, and commands whose slot is locked by one or
 // is changing its owner. With mayWait it waits up to about a second for such a slot.
 func (n *Node) Exec(s Session, cmd *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
-	switch {
-	case n.Refuses(cmd, w): // a write while the cluster is stopping
-	case exec.Has(cmd.ID):
-		return n.execute(&request{ctx: n.ctx, session: s, cmd: cmd, args: args, w: w, db: dbOf(s), mayWait: mayWait})
-	case cmd.ID == command.Watch:
-		return n.watch(s, cmd, args, w, mayWait)
-	case cmd.ID == command.Unwatch:
-		n.unwatch(s)
-		w.Simple("OK")
-	case cmd.ID == command.Publish || cmd.ID == command.SPublish:
-		n.publishCommand(cmd, args, w)
-	case cmd.ID == command.HotKeysCopy:
-		return n.hotCopy(s, args[2], w, mayWait)
-	case cmd.ID == command.RCRing && forCollector(s, args):
-		return n.collector.Serve(args, w, mayWait)
-	case cmd.ID == command.RCCopy && !mayWait:
-		return n.storeBrief(s, args, w)
-	case !mayWait:
-		return false
-	default:
-		n.nodeCommand(s, cmd, args, w)
+	if n.Refuses(cmd, w) { // a write while the cluster is stopping
+		return true
 	}
-	return true
+	if exec.Has(cmd.ID) {
+		return n.execute(&request{ctx: n.ctx, session: s, cmd: cmd, args: args, w: w, db: dbOf(s), mayWait: mayWait})
+	}
+
+	return n.services.Execute(s, cmd, args, w, mayWait)
 }
 
 var _ server.Store = (*Node)(nil)
@@ -305,40 +287,6 @@ func (n *Node) moved(s Session, slot uint16, w *resp.Writer) bool {
 	return moved
 }
 
-// nodeCommand executes a command that is about the node or the cluster rather than about keys.
-func (n *Node) nodeCommand(s Session, cmd *command.Command, args [][]byte, w *resp.Writer) {
-	switch id := cmp.Or(cmd.Parent, cmd).ID; {
-	case cmd.Flags.Has(command.Internal):
-		n.peerCommand(s, cmd, args, w)
-	case cmd.ID == command.RingHistory || cmd.ID == command.RingGauge:
-		n.collector.Execute(cmd, args, w)
-	case cmd.ID == command.RingLink || cmd.ID == command.RingReady:
-		n.twins.Execute(userOf(s), cmd, args, w)
-	case hotspot.Serves(cmd):
-		n.hotspots.Execute(s, cmd, args, w)
-	case browse.Serves(cmd):
-		n.browser.Execute(s, cmd, args, w)
-	case cmd.ID == command.RingWhy:
-		n.control.Why(s, cmd, args, w)
-	case cmd.ID == command.RingProtect || cmd.ID == command.RingProtection:
-		n.protect.Execute(s, cmd, args, w)
-	case cmd.ID == command.RingInspect:
-		n.control.Inspect(s, cmd, args, w)
-	case cmd.ID == command.RingRestart:
-		n.restartCommand(s, args, w)
-	case id == command.Ring:
-		n.control.Execute(userOf(s), cmd, args, w)
-	case id == command.DelPrefix:
-		n.purges.Execute(s, cmd, args, w)
-	case id == command.Wait:
-		n.waitCommand(n.copies.waits, s, args, w)
-	case id == command.Shutdown:
-		n.shutdownCommand(s, args, w)
-	case !n.introspect.Execute(s, cmd, args, w):
-		w.Error("ERR command '" + cmd.Name + "' is not served by a node")
-	}
-}
-
 // Prefetch starts loading the keys of the next commands, from memory or from a previous owner.
 func (n *Node) Prefetch(db dbkey.DB, slots []uint16, keys [][]byte) {
 	n.eng.PrefetchIn(db, slots, keys)
@@ -349,12 +297,8 @@ func (n *Node) Prefetch(db dbkey.DB, slots []uint16, keys [][]byte) {
 
 // Closed forgets a session that has ended.
 func (n *Node) Closed(s Session) {
-	n.Forget(s)
-	closeTwinSession(s)
+	n.services.SessionClosed(s)
 	s.SetAttachment(nil)
-	n.track.Closed(s.ID())
-	n.memoryChanged.Notify()
-	n.hotspots.Closed(s.ID())
 }
 
 // importing tells whether keys of the slot may still be at its previous owner.

@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -24,7 +23,7 @@ const (
 
 // prefixes answers BROWSE PREFIXES.
 func (s *Service) prefixes(q query) (any, error) {
-	parts, silent := control.GatherWithin[controlapi.Prefixes](s.o.Control, scanWait, prefixesTopic, q.words()...)
+	parts, silent := prefixesTopic.Gather(s.o.Members, q.question())
 	t := newTally()
 	for _, part := range parts {
 		t.total.add(sumOf(part.Total), 1)
@@ -43,7 +42,7 @@ func (s *Service) prefixes(q query) (any, error) {
 
 // ownPrefixes samples every slot, because a hash tag puts keys of one kind into few of them. A slot
 // gets more of the sample the more keys and bytes it has, so that a single huge key is found too.
-func (s *Service) ownPrefixes(q query) any {
+func (s *Service) ownPrefixes(q query) controlapi.Prefixes {
 	eng, t := s.o.Engine, newTally()
 	var all engine.SlotStats
 	slots := make([]engine.SlotStats, ring.Slots)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -81,11 +80,11 @@ func (s *Service) Admins() []controlapi.Admin {
 	state := s.node.State()
 	members := state.View.Members()
 	all := make([]controlapi.Admin, len(members))
-	peer.ForEach(members, gatherParallel, func(i int, m *topology.Member) {
+	peer.ForEach(members, peer.AskParallel, func(i int, m *topology.Member) {
 		if a := before[m.Boot]; a.ID == m.ID.String() {
 			all[i] = a
-		} else if reply, err := s.askMember(m, "ADMIN"); err == nil {
-			_ = controlapi.Read(reply, &all[i]) // an older member answers with an error
+		} else {
+			all[i], _ = adminTopic.Ask(s.o.Members, m, peer.None{}) // an older member answers with an error
 		}
 	})
 	known, out := map[uint64]controlapi.Admin{}, []controlapi.Admin{}
@@ -121,7 +120,7 @@ func (s *Service) ConsoleLink(user string) (string, error) {
 
 // Spent is Listener.Spent for the consoles of all members that answer.
 func (s *Service) Spent(id string, spend bool) bool {
-	answers, _ := Gather[bool](s, "SPENT", id, strconv.FormatBool(spend))
+	answers, _ := spentTopic.Gather(s.o.Members, ticketUse{id, spend})
 	return slices.Contains(answers, true)
 }
 
@@ -132,7 +131,7 @@ func (s *Service) Inspect(c service.Caller, _ *command.Command, args [][]byte, w
 		words = append(words, string(a))
 	}
 	reply, err := s.inspect(words, c.MayRead)
-	Write(w, reply, err)
+	controlapi.WriteOutcome(w, reply, err)
 }
 
 func (s *Service) inspect(args []string, mayRead func(key string) bool) (any, error) {
@@ -180,10 +179,7 @@ func (s *Service) logsOf(name string, mayRead func(key string) bool) (out []cont
 	if err != nil {
 		return nil, err
 	}
-	reply, err := s.askMember(m, "LOGS")
-	if err == nil {
-		err = controlapi.Read(reply, &out)
-	}
+	out, err = logsTopic.Ask(s.o.Members, m, peer.None{})
 	for i := range out {
 		if !mayRead(out[i].Key) {
 			out[i].Key = ""

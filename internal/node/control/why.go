@@ -39,10 +39,10 @@ func (s *Service) Why(c service.Caller, _ *command.Command, args [][]byte, w *re
 func (s *Service) why(name string) controlapi.Why {
 	v, slot, owner := s.node.View(), ring.SlotString(dbkey.Key(name)), ""
 	members := make([]missreason.Member, v.Len())
-	for i, reply := range s.gather(v, "WHY", name) {
+	for i, reply := range whyTopic.AskAll(s.o.Members, v, name) {
 		members[i] = missreason.Member{Addr: v.Member(i).Addr(), Process: missreason.ProcessOf(v.Member(i))}
-		if t := new(missreason.Evidence); reply != nil && controlapi.Read(*reply, t) == nil {
-			members[i].Evidence = t
+		if reply.Err == nil {
+			members[i].Evidence = &reply.Answer
 		}
 		if i == v.Owner(slot) {
 			owner = members[i].Addr

@@ -191,7 +191,7 @@ func (s *Service) bigKeys(c service.Caller, args []string) (any, error) {
 	all := controlapi.Big{MaxValue: int64(s.o.Engine.MaxValue()), ScannedMS: s.o.Now().UnixMilli()}
 	switch {
 	case len(args) == 0, len(args) == 1 && strings.EqualFold(args[0], "SCAN"):
-		parts, all.Silent = control.Gather[controlapi.Big](s.o.Control, peerTopic, append([]string{"BIG"}, args...)...)
+		parts, all.Silent = bigTopic.Gather(s.o.Members, append([]string{"BIG"}, args...))
 	case len(args) == 2 && strings.EqualFold(args[0], "AT"):
 		past, err := control.Recall[controlapi.Big](s.o.Control, BigKind, args[1])
 		if err != nil {

@@ -14,10 +14,12 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/lww"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
@@ -48,7 +50,8 @@ type Options struct {
 	Rules    []hotkey.Rule // of the configuration
 	Node     Node
 	Engine   *engine.Engine
-	Control  *control.Service
+	Members  *peer.Members
+	Control  *control.Service // for snapshots of the past
 	Shared   *lww.Replicator
 	Detector *hotkey.Detector
 
@@ -86,7 +89,6 @@ func New(ctx context.Context, o Options) *Service {
 	s.journal.began = o.Now()
 	s.scan.wake = await.NewSignal()
 	s.openRules()
-	o.Control.Extend(peerTopic, s.answerPeer)
 	return s
 }
 
@@ -136,13 +138,7 @@ func (s *Service) changed(source string, c hotkey.Change) {
 	}
 }
 
-// Serves reports whether a command is for Execute.
-func Serves(cmd *command.Command) bool {
-	return cmd.ID == command.RingHot || cmd.ID == command.RingHotKeys || cmd.ID == command.RingBigKeys ||
-		cmd.Parent != nil && cmd.Parent.ID == command.HotKeys && cmd.ID != command.HotKeysHelp
-}
-
-// Execute appends the reply to a command that Serves reports, or to a peer's RC.RULES. It may wait.
+// Execute appends the reply to one of the commands that Register names. It may wait.
 func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	var reply any
 	var err error
@@ -170,10 +166,8 @@ func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte,
 		reply, err = s.order(c, words(rest))
 	case command.RingBigKeys:
 		reply, err = s.bigKeys(c, words(rest))
-	case command.RCRules:
-		reply, err = s.rules.shared.Answer(string(args[1]), words(rest))
 	}
-	control.Write(w, reply, err)
+	controlapi.WriteOutcome(w, reply, err)
 }
 
 func words(args [][]byte) []string {

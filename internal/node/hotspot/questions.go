@@ -9,14 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 )
-
-// peerTopic is the first argument of the RC.RING commands of this package.
-const peerTopic = "HOT"
 
 // part is one member's share of the answer to RING HOTKEYS.
 type part struct {
@@ -164,7 +160,7 @@ func readable[T any](c service.Caller, list []T, spelling func(T) string) []T {
 
 // gatherParts joins the parts of all members, as far as a user may see them.
 func (s *Service) gatherParts(c service.Caller, args ...string) (all part, silent []string) {
-	parts, silent := control.Gather[part](s.o.Control, peerTopic, args...)
+	parts, silent := partTopic.Gather(s.o.Members, args)
 	for _, p := range parts {
 		all = part{append(all.Keys, p.Keys...), append(all.Log, p.Log...), append(all.Uses, p.Uses...), max(all.SinceMS, p.SinceMS)}
 	}

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/cluster/lww"
-	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
@@ -229,7 +228,7 @@ type decision struct {
 
 // decideEverywhere asks all members, since the key may be in a foreign cache.
 func (s *Service) decideEverywhere(verb, key, user string) error {
-	answers, silent := control.Gather[decision](s.o.Control, peerTopic, verb, key, user)
+	answers, silent := decisionTopic.Gather(s.o.Members, keyOrder{verb, key, user})
 	switch i := slices.IndexFunc(answers, func(d decision) bool { return d.Hot }); {
 	case i < 0 && len(silent) > 0:
 		return fmt.Errorf("%.200s is not hot on the members that answered; %s did not", hotkey.Quote(key), silent[0])

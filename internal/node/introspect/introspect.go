@@ -97,9 +97,15 @@ func (s *Service) Attach(server Server) {
 	s.rec.configure(server)
 }
 
-// Execute appends the reply to a command, whose subcommand is resolved and whose
-// arity is checked. It returns false, and writes nothing, for a command of another package.
-func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
+// Register implements service.Service.
+func (s *Service) Register(r *service.Registry) {
+	r.Command(s.Execute, command.Info, command.Config, command.Cluster, command.SlowLog, command.CommandLog,
+		command.Latency, command.Memory, command.Debug, command.HotKeys, command.Role)
+	r.Hook(service.Hooks{SlotGained: s.rec.ResetSlot})
+}
+
+// Execute appends the reply to one of the commands that Register names.
+func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	switch cmp.Or(cmd.Parent, cmd).ID {
 	case command.Info:
 		w.Verbatim("txt", s.Info(texts(args[1:])...))
@@ -116,17 +122,16 @@ func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte,
 	case command.Latency:
 		s.latencyCommand(cmd, args, w)
 	case command.Memory:
-		return s.memoryCommand(cmd, w)
+		if !s.memoryCommand(cmd, w) {
+			service.NotServed(cmd, w)
+		}
 	case command.Debug:
 		s.debug(c, args, w)
 	case command.HotKeys: // package hotspot answers the other subcommands
 		help(w, cmd.Parent.HelpLines())
 	case command.Role:
 		role(w)
-	default:
-		return false
 	}
-	return true
 }
 
 // role answers ROLE: an owner without replicas.

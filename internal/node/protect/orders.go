@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
@@ -16,13 +16,10 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
-// peerTopic is the word of RC.RING by which members ask for each other's figures.
-const peerTopic = "PROTECT"
-
 var errSyntax = errors.New(`syntax error; there are RING PROTECT SET rule, RING PROTECT REMOVE keys and RING PROTECTION [TRY rule], ` +
 	`with a rule as one argument, such as "page:* collapse=500ms"`)
 
-// Execute appends the reply to RING PROTECT, RING PROTECTION or a peer's RC.PROTECT. It may wait.
+// Execute appends the reply to RING PROTECT or RING PROTECTION. It may wait.
 func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	var words []string
 	for _, arg := range args[2:] {
@@ -34,8 +31,6 @@ func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte,
 		return cmd.ID == id && len(words) == 2 && strings.EqualFold(words[0], verb)
 	}
 	switch {
-	case cmd.ID == command.RCProtect:
-		reply, err = s.rules.shared.Answer(string(args[1]), words)
 	case cmd.ID == command.RingProtection && len(words) == 0:
 		reply = s.report(c)
 	case is(command.RingProtection, "TRY"):
@@ -47,7 +42,7 @@ func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte,
 	default:
 		err = errSyntax
 	}
-	control.Write(w, reply, err)
+	controlapi.WriteOutcome(w, reply, err)
 }
 
 // answerPeer answers RC.RING PROTECT [<basic rule> [<rule>]]. Earlier releases read only the first.
@@ -73,7 +68,7 @@ func permit(c service.Caller, p hotkey.Pattern) error {
 }
 
 func (s *Service) report(c service.Caller) (out controlapi.Protection) {
-	members, silent := control.Gather[figures](s.o.Control, peerTopic)
+	members, silent := figuresTopic.Gather(s.o.Members, peer.None{})
 	out.Silent, out.Prefixes = silent, s.prefixes(members, silent, func(p hotkey.Pattern) bool { return mayRead(c, p) })
 	for _, r := range s.book.Load().all() {
 		if r.Key != "" && !mayRead(c, r.Pattern) {
@@ -105,7 +100,7 @@ func (s *Service) try(c service.Caller, text string) (controlapi.ProtectTrial, e
 	if err != nil {
 		return controlapi.ProtectTrial{}, err
 	}
-	members, silent := control.Gather[rates](s.o.Control, peerTopic, r.Basic().String(), r.String())
+	members, silent := trialTopic.Gather(s.o.Members, trialQuestion{r.Basic().String(), r.String()})
 	var sum rates
 	for _, m := range members {
 		sum.add(m)

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/cluster/lww"
-	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/event"
@@ -27,7 +27,7 @@ import (
 // Options are the parts of a node that the service uses.
 type Options struct {
 	ID      topology.NodeID
-	Control *control.Service
+	Members *peer.Members
 	Shared  *lww.Replicator
 	Record  func(event.Event)
 	Now     func() int64 // Unix ms, the clock of deadlines
@@ -91,8 +91,6 @@ func New(ctx context.Context, o Options) *Service {
 	s.sample.interval.Store(1)
 	s.edits.New = func() any { return &Edits{s: s} }
 	s.openRules()
-	o.Control.Extend(peerTopic, s.answerPeer)
-	o.Control.Extend(usesTopic, s.answerUses)
 	return s
 }
 

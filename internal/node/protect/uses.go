@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 )
@@ -13,8 +12,6 @@ import (
 // This file asks the census of all members what else a rule would cover.
 
 const (
-	// usesTopic is the word of RC.RING for that. Patterns follow it.
-	usesTopic = "PROTECT-USES"
 	// maxOthers bounds the shapes that are named for one rule.
 	maxOthers = 20
 	// fewRewrites say nothing about the use of some keys.
@@ -83,7 +80,7 @@ func (r reach) within(u *usage) bool {
 }
 
 // answerUses answers RC.RING PROTECT-USES <pattern>...
-func (s *Service) answerUses(args []string) (any, error) {
+func (s *Service) answerUses(args []string) ([]usage, error) {
 	var asked []reach
 	for _, arg := range args {
 		p, err := hotkey.ParsePattern(arg)
@@ -121,7 +118,7 @@ func (s *Service) gatherUses(b *book, patterns, silent []string) uses {
 		return all
 	}
 
-	members, silent := control.Gather[[]usage](s.o.Control, usesTopic, patterns...)
+	members, silent := usesTopic.Gather(s.o.Members, patterns)
 	all.silent = silent
 	for _, u := range slices.Concat(members...) {
 		if sum := all.shapes[u.Shape]; sum != nil {
