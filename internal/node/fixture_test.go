@@ -51,6 +51,7 @@ func (*fakeSession) SetTwin()                                         {}
 func (*fakeSession) Rules() *acl.Rules                                { return &acl.Rules{Unrestricted: true} }
 func (*fakeSession) Proto() int                                       { return 2 }
 func (*fakeSession) UserName() string                                 { return "" }
+func (*fakeSession) ReadableIn(string, bool) ([]dbkey.DB, bool)       { return nil, true }
 func (*fakeSession) MayRead(string) bool                              { return true }
 func (*fakeSession) Push([]byte) bool                                 { return false }
 func (*fakeSession) InvalidateAll()                                   {}

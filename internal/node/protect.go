@@ -18,7 +18,7 @@ import (
 // This file calls package protect around the commands that may matter to the database.
 
 func (n wiring) openProtect() service.Service {
-	n.protect = protect.New(n.ctx, protect.Options{ID: n.id, Members: n.asker, Shared: n.shared, Record: n.Record,
+	n.protect = protect.New(n.ctx, protect.Options{ID: n.id, Members: n.asker, Shared: n.shared, Record: n.Record, Features: n.Features,
 		Scan: n.eng.Scan, Now: n.eng.Now, Resume: n.resumeRead}) // the engine's clock is ahead of one that was set back in a restart
 
 	return n.protect
@@ -81,7 +81,7 @@ func (n *Node) hold(q *protect.Read, tx *engine.Txn) bool {
 
 // ruleOfGet returns the rule that a session's GET is subject to, or nil.
 func (n *Node) ruleOfGet(s Session, key []byte) *protect.Rule {
-	rule := n.protect.ForReads(key)
+	rule := n.protect.ForReads(s.DB(), key)
 	if rule == nil {
 		return nil
 	}

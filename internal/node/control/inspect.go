@@ -14,6 +14,9 @@ import (
 	"github.com/ringcache/ringcache/internal/ops/latency"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -130,11 +133,11 @@ func (s *Service) Inspect(c service.Caller, _ *command.Command, args [][]byte, w
 	for _, a := range args[2:] {
 		words = append(words, string(a))
 	}
-	reply, err := s.inspect(words, c.MayRead)
+	reply, err := s.inspect(words, c)
 	controlapi.WriteOutcome(w, reply, err)
 }
 
-func (s *Service) inspect(args []string, mayRead func(key string) bool) (any, error) {
+func (s *Service) inspect(args []string, user keypattern.Reader) (any, error) {
 	switch what := strings.ToUpper(args[0]); {
 	case what == "VIEW" && len(args) == 1:
 		return s.layout(), nil
@@ -147,7 +150,7 @@ func (s *Service) inspect(args []string, mayRead func(key string) bool) (any, er
 	case what == "MAP" && len(args) == 2:
 		return s.slotMap(strings.ToUpper(args[1]))
 	case what == "LOGS" && len(args) == 2:
-		return s.logsOf(args[1], mayRead)
+		return s.logsOf(args[1], user)
 	}
 	return nil, errors.New("syntax error: INSPECT VIEW [AT ms] | ADMINS | MAP OWNER|STATE|KEYS|BYTES|TIME [AT ms] | LOGS node")
 }
@@ -174,14 +177,24 @@ func (s *Service) layout() controlapi.Layout {
 	return l
 }
 
-func (s *Service) logsOf(name string, mayRead func(key string) bool) (out []controlapi.Logged, err error) {
+func (s *Service) logsOf(name string, user keypattern.Reader) (out []controlapi.Logged, err error) {
 	m, err := controlapi.FindMember(s.node.View(), name)
 	if err != nil {
 		return nil, err
 	}
 	out, err = logsTopic.Ask(s.o.Members, m, peer.None{})
+
+	features := s.o.Features()
+	tellsDatabase := features.Has(feature.DatabaseRules) || features.Of(m.ID).Has(feature.DatabaseRules)
 	for i := range out {
-		if !mayRead(out[i].Key) {
+		key := keypattern.Pattern{Key: out[i].Key}
+		if tellsDatabase {
+			key.Scope = keypattern.Only(dbkey.DB(out[i].DB))
+		} else {
+			out[i].DB = -1
+		}
+
+		if !key.ReadableBy(user) {
 			out[i].Key = ""
 		}
 	}
@@ -192,7 +205,8 @@ func (s *Service) logsOf(name string, mayRead func(key string) bool) (out []cont
 func (s *Service) ownLogs() (out []controlapi.Logged) {
 	for kind, entries := range s.o.Recorder.Logged(maxLogged) {
 		for _, e := range entries {
-			out = append(out, controlapi.Logged{Kind: kind, AtMS: e.At.UnixMilli(), Value: e.Value, Command: e.Args[0], Key: e.Args[1], Client: e.Client, Name: e.Name})
+			out = append(out, controlapi.Logged{Kind: kind, AtMS: e.At.UnixMilli(), Value: e.Value, Command: e.Args[0], Key: e.Args[1],
+				DB: int(e.DB), Client: e.Client, Name: e.Name})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b controlapi.Logged) int {

@@ -15,6 +15,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 )
@@ -136,7 +137,7 @@ func (s *Service) knownBigKeys(most int) controlapi.Big {
 	traffic := map[string]int64{} // of collections, which are read in parts
 	add := func(list *[]controlapi.BigKey, key string, size int64) {
 		if k, ok := s.measure(key, size); ok {
-			k.Key, k.Addr, k.Reads = hotkey.Quote(key[:min(len(key), hotkey.MaxKeyLen)]), s.o.Addr, reads[key]
+			k.Key, k.Addr, k.Reads = keypattern.Quote(key[:min(len(key), hotkey.MaxKeyLen)]), s.o.Addr, reads[key]
 			k.Traffic, k.Warning = k.Size*k.Reads, warningAbout(&k)
 			if k.Type != "" {
 				k.Traffic = traffic[key]

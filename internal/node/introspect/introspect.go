@@ -118,7 +118,7 @@ func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte,
 		}
 		s.cluster(c, cmd, args, w)
 	case command.SlowLog, command.CommandLog:
-		s.logCommand(cmd, args, w)
+		s.logCommand(c, cmd, args, w)
 	case command.Latency:
 		s.latencyCommand(cmd, args, w)
 	case command.Memory:

@@ -180,3 +180,5 @@ func ParseCopy(v resp.Value) (Copy, error) {
 	e := v.Elems
 	return Copy{e[0].Str, !e[0].IsNull(), time.Duration(e[1].Int) * time.Millisecond, time.Duration(e[2].Int) * time.Millisecond}, nil
 }
+
+func invisible(r rune) bool { return !strconv.IsPrint(r) }

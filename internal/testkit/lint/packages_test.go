@@ -73,6 +73,8 @@ var Limits = []Limit{
 		Why: "what an operator is told has one form for the node that writes it and the tool that reads it"},
 	{Path: "internal/protocol/dbkey", NoStd: []string{"net", "time", "context"}, NoGo: true,
 		Why: "engine, peers and tools must agree on the name of a key in a database"},
+	{Path: "internal/protocol/keypattern", NoStd: []string{"net", "time", "context"}, NoGo: true,
+		Why: "nodes, the SDK and tools must read a pattern alike"},
 	{Path: "internal/protocol/rdb", NoStd: []string{"net", "time", "context"}, NoGo: true,
 		Why: "nodes, the proxy and the importer must read a payload alike"},
 	{Path: "internal/protocol/event", NoStd: []string{"net", "time", "context"}, NoGo: true,

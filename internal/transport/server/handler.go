@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/acl"
 )
@@ -90,6 +91,7 @@ type Client interface {
 	UserName() string
 	Rules() *acl.Rules
 	MayRead(key string) bool
+	keypattern.Reader
 	Restricted() bool
 	Guard() func(cmd *command.Command, args [][]byte) string
 }

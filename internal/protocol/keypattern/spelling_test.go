@@ -1,15 +1,11 @@
-package controlapi
+package keypattern
 
-import (
-	"testing"
-
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
-)
+import "testing"
 
 func TestWhyDoesNotAnswerForAnotherKey(t *testing.T) {
 	for _, key := range []string{"user:1", `"user:1"`, "a b", "\xac\xed\x00\x05", `a\b`, "a*", `"`, "", "商品"} {
-		for _, typed := range []string{key, hotkey.Quote(key)} {
-			if got := TypedKey(typed); got != key {
+		for _, typed := range []string{key, Quote(key)} {
+			if got, err := Typed(typed); err != nil || got.Name() != key {
 				t.Errorf("%q is read as %q, want %q", typed, got, key)
 			}
 		}
