@@ -13,10 +13,11 @@ type curveLoad struct {
 	keys        int
 	ttl         int64 // ms; a request takes one
 	deleteEvery int
+	seed        uint64 // decides which keys are sampled
 }
 
 func (l curveLoad) run(t *testing.T, limit int64, sampled bool) (*Engine, *clock) {
-	e, c := newTest(t, Options{MaxBytes: limit, Shards: 4, Policy: l.policy, Curve: sampled})
+	e, c := newTest(t, Options{MaxBytes: limit, Shards: 4, Policy: l.policy, Curve: sampled, Seed: 1 + l.seed})
 	random, value := rand.New(rand.NewPCG(1, 2)), make([]byte, 400)
 	var key, dst []byte
 	for i := range 60_000 {
@@ -51,14 +52,15 @@ func TestCurvePredictsHalfAndTwiceTheMemory(t *testing.T) {
 		"all fits":   {keys: 1_500},
 	} {
 		t.Run(name, func(t *testing.T) {
-			// Each engine samples other keys, and one sample of so small a cache is a point off on average.
+			// Each seed samples other keys. A node has only one sample, so each has a limit, beside their mean.
 			const samples = 10
-			predicted := map[int]float64{}
-			for range samples {
+			predicted := map[int][]float64{}
+			for seed := range uint64(samples) {
+				load.seed = seed
 				e, _ := load.run(t, limit, true)
 				checkSample(t, e)
 				for i, ratio := range e.Curve().HitRatios {
-					predicted[i] += ratio / samples
+					predicted[i] = append(predicted[i], ratio)
 				}
 			}
 			for i, factor := range CurveFactors() {
@@ -68,8 +70,13 @@ func TestCurvePredictsHalfAndTwiceTheMemory(t *testing.T) {
 				other, _ := load.run(t, int64(factor*limit), false)
 				st := other.Stats()
 				want := float64(st.Hits) / float64(st.Hits+st.Misses)
-				if got := predicted[i]; math.Abs(got-want) > 0.02 {
-					t.Errorf("for %g times the memory %.3f is predicted, and %.3f is true; now %.3f", factor, got, want, predicted[curveOwn])
+				var bias, worst float64
+				for _, got := range predicted[i] {
+					bias += (got - want) / samples
+					worst = max(worst, math.Abs(got-want))
+				}
+				if math.Abs(bias) > 0.02 || worst > 0.04 {
+					t.Errorf("for %g times the memory %.3f are predicted, and %.3f is true", factor, predicted[i], want)
 				}
 			}
 		})
