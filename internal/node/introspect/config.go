@@ -83,7 +83,8 @@ func (s *Service) params() map[string]param {
 		"cluster-slot-stats-enabled": variable("cluster-slot-stats-enabled", rec.countsSlots, parseYesNo, rec.countSlots),
 
 		"enable-debug-command": fixed(s.o.Diagnostics.DebugCommand),
-		"protected-mode":       fixed(s.o.ClusterSecret == ""),
+		"protected-mode":       fixed(s.o.Protected()),
+		"timeout":              fixed(int(s.o.IdleTimeout.Seconds())),
 		"databases":            fixed(s.o.Databases),
 		"cluster-databases":    fixed(s.o.Databases),
 		"port":                 fixed(s.o.Port),
@@ -101,7 +102,7 @@ var fixedParams = map[string]string{
 	"hz": "10", "io-threads": "1", "latency-tracking": "yes", "latency-tracking-info-percentiles": "50 99 99.9", "lazyfree-lazy-eviction": "no", "lazyfree-lazy-expire": "no",
 	"loglevel": "notice", "maxmemory-samples": "5", "proto-max-bulk-len": "536870912",
 	"replica-read-only": "yes", "save": "", "tcp-backlog": "511",
-	"tcp-keepalive": "300", "timeout": "0",
+	"tcp-keepalive": "300",
 }
 
 func (s *Service) openConfig() {
