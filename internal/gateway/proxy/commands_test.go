@@ -11,13 +11,15 @@ import (
 
 // behaviours are what a client of a single server relies on. Each starts with an empty cluster.
 var behaviours = map[string]func(*testing.T, *Proxy, *conn){
+	"LoginRenamesItsSessionAcrossSlots": loginRenamesItsSessionAcrossSlots,
+	"OppositeRenamesKeepTheValue":       oppositeRenamesKeepTheValue,
 	"AcrossSlots": func(t *testing.T, _ *Proxy, c *conn) {
 		n := scaled(500, 50_000)
 		keys := numbered(" k%d", n)
 		c.want("MSET"+numbered(" k%d v%[1]d", n)+"; DBSIZE; MGET"+keys+" none", fmt.Sprintf("OK; %d; [%snil]", n, numbered("v%d ", n)))
 		c.want("KEYS k1; RANDOMKEY; EXISTS k1 k2 k1 none; TOUCH k1 k2; UNLINK k1 k2 k2", "[k1]; k...; 3; 2; 2")
 		c.want("DEL"+keys+"; RANDOMKEY; MSET a 1 b 2 a 3; GET a; FLUSHDB; DBSIZE", fmt.Sprint(n-2, "; nil; OK; 3; OK; 0"))
-		c.want("MSET a 1 b; MSETNX a 1 b 2; RENAME a b; MSETNX {a}1 1 {a}2 2; RENAME {a}1 {a}3", "-ERR wrong number...; -CROSSSLOT...; -CROSSSLOT...; 1; OK")
+		c.want("MSET a 1 b; MSETNX a 1 b 2; RENAMENX a b; MSETNX {a}1 1 {a}2 2; RENAME {a}1 {a}3", "-ERR wrong number...; -CROSSSLOT...; -CROSSSLOT...; 1; OK")
 	},
 	"ScanIsCompleteAndItsCursorKeepsItsDigits": func(t *testing.T, _ *Proxy, c *conn) { // envoy#42889, node-redis#2765
 		c.want("MSET other 1"+numbered(" k%d v k{a}%[1]d v", 300), "OK")

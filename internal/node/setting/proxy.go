@@ -48,7 +48,7 @@ func proxyKeys(p *Proxy) []Key {
 		{Name: "fail-fast", Default: "on", Example: "off", Kind: toggle(&p.FailFast),
 			Usage: "fail commands at once while their node hangs, so that they do not hold up those for other nodes; a node hangs once a command and then a PING have timed out"},
 		{Name: "split-transactions", Default: "on", Example: "off", Kind: toggle(&p.SplitTransactions),
-			Usage: "split a transaction across slots into one for each slot, if it holds only unconditional writes, deletes and expiries and follows no WATCH; off answers CROSSSLOT"},
+			Usage: "split a transaction across slots into one for each slot, if it holds only unconditional writes, deletes and expiries and follows no WATCH, and RENAME into a copy and a delete; off answers CROSSSLOT"},
 		{Name: "in-flight", Default: "1024", Example: "256", Kind: count(&p.InFlight, 1, 65536),
 			Usage: "maximum number of unanswered commands of one client of the proxy; then it is not read until replies arrive"},
 		{Name: "links", Default: "1024", Example: "4096", Kind: count(&p.Links, 1, 65536),
