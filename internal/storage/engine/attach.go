@@ -298,7 +298,8 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 		s := &e.shards[i]
 		s.mu.Lock()
 		k.Entries += s.keys
-		s.mergeReplicaQueue()
+		s.mergeQueue(replicas)
+		s.mergeQueue(shelter)
 		s.reweighAll(-1)
 		s.encode(&body)
 		s.encodeCollections(&collections)

@@ -177,6 +177,8 @@ func (s *shard) nominate(d *displacer, p *policy) {
 			turn = g.latest
 		} else if g.lent { // their previous owner still has them
 			turn = int64(g.born)
+		} else if g.queue == shelter {
+			turn += maxTime / 4
 		}
 		d.coldest = append(d.coldest, candidate{s, uint32(id), g.born, turn})
 	}

@@ -479,7 +479,7 @@ func (s *shard) expel(l loc, r record, expired bool, from int) {
 	h, why := s.hashOf(r), EventEvict
 	if expired {
 		why = EventExpire
-	} else if from == small {
+	} else if from == small || from == shelter {
 		s.addGhost(h)
 	}
 	s.remove(r.slot(), h, l, why)

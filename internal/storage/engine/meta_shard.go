@@ -21,7 +21,7 @@ func (s *shard) encode(w *metaWriter) {
 	w.sint(s.era)
 	w.word(s.rand.state)
 	w.num(uint64(s.begun))
-	for q := range policyQueues {
+	for q := range keptQueues {
 		n := 0
 		for id := s.queues[q].oldest; id != 0; id = s.segs[id].newer {
 			n++
@@ -80,7 +80,7 @@ func (s *shard) decode(r *metaReader, c *claims, births uint64, classed bool) (c
 	s.begun = uint32(r.num(1<<32 - 1))
 	a := &s.e.arena
 	var keys int64
-	for q := range policyQueues {
+	for q := range keptQueues {
 		n := r.count(a.Chunks * arena.ChunkBlocks)
 		for range n {
 			if r.err != nil {

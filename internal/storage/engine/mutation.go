@@ -44,6 +44,8 @@ type writeKind uint8
 const (
 	// ordinaryWrite evicts by the policy.
 	ordinaryWrite writeKind = iota
+	// acquiringWrite is ordinary, but begins in the shelter: see Txn.Acquire.
+	acquiringWrite
 	// guestWrite is ordinary, but always begins in the small queue: see Txn.Adopt.
 	guestWrite
 	// replicaWrite stores a copy, within the memory that copies may have.

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -85,7 +86,7 @@ func noChance(int, int, int) (int, bool) { return 0, false }
 
 // twoQueues is S3-FIFO's verdict.
 func twoQueues(freq, from, round int) (int, bool) {
-	if from == small {
+	if from == small || from == shelter {
 		return 0, freq >= promoteFrom && round < forceAll
 	}
 	return freq - 1, freq > bar(round)
@@ -104,15 +105,27 @@ func bar(round int) int {
 
 // bySmallShare takes from the small queue while it has more than its share.
 func bySmallShare(s *shard) uint32 {
-	q := &s.queues
-	if q[main].oldest == 0 || q[small].oldest != 0 && q[small].bytes*100 > (q[small].bytes+q[main].bytes)*s.e.smallShare() {
-		return q[small].oldest
+	if s.queues[main].oldest == 0 || s.smallExceeds() {
+		return cmp.Or(s.oldestSmall(), s.queues[shelter].oldest)
 	}
-	return q[main].oldest
+	return s.queues[main].oldest
+}
+
+// smallExceeds reports whether the small queue, with the shelter's excess, has more than its share.
+func (s *shard) smallExceeds() bool {
+	bytes := s.queues[small].bytes
+	if s.queues[shelter].bytes != 0 {
+		bytes += s.shelterExcess()
+	}
+	return bytes*100 > (bytes+s.queues[main].bytes)*s.e.smallShare()
 }
 
 func oldestSegment(s *shard) uint32 {
-	a, b := s.queues[small].oldest, s.queues[main].oldest
+	return s.olderOf(s.olderOf(s.queues[small].oldest, s.queues[main].oldest), s.queues[shelter].oldest)
+}
+
+// olderOf returns the older of two segments, either of which may be 0.
+func (s *shard) olderOf(a, b uint32) uint32 {
 	if a == 0 || b != 0 && s.segs[b].born < s.segs[a].born {
 		return b
 	}
@@ -166,7 +179,7 @@ func (s *shard) queueOf(p *policy, h uint64) int {
 		return main
 	case s.takeGhost(h):
 		return main
-	case s.ghosts.sets == 0 && s.queues[small].bytes*100 > (s.queues[small].bytes+s.queues[main].bytes)*s.e.smallShare():
+	case s.ghosts.sets == 0 && s.smallExceeds():
 		return main // nothing was evicted yet: the queues fill in their proportion
 	}
 	return small

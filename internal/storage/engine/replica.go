@@ -90,7 +90,7 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 	}
 	s.chargeReplicas(-st.bytes)
 	if st.keys > 0 {
-		s.mergeReplicaQueue()
+		s.mergeQueue(replicas)
 	}
 	s.replicaSlots--
 	if s.replicaSlots == 0 {

@@ -34,8 +34,8 @@ const (
 	trimSegments = 32
 	// strayShare is fullShare for the holes that strays leave, which the policy would be slow to come to.
 	strayShare = 64
-	// onlyReplicasStamp is the published age of a shard that has nothing but copies.
-	onlyReplicasStamp = emptyStamp - 1
+	// onlySparedStamp is the published age of a shard that has nothing but copies and sheltered keys.
+	onlySparedStamp = emptyStamp - 1
 )
 
 // replicaTotals is what the engine knows of the copies in all shards.
@@ -85,20 +85,6 @@ func (s *shard) putBehindHand(g *segment) {
 	g.judged = s.e.births.Load()
 	if s.nextJudged.Load() == 0 {
 		s.nextJudged.Store(g.judged)
-	}
-}
-
-// mergeReplicaQueue appends the queue of copies to the main one.
-func (s *shard) mergeReplicaQueue() {
-	for s.queues[replicas].oldest != 0 {
-		id := s.queues[replicas].oldest
-		if s.segs[id].count == 0 {
-			s.freeSegment(id)
-			continue
-		}
-
-		s.unlinkSegment(id)
-		s.pushNewest(id, main, int(s.segs[id].lane))
 	}
 }
 

@@ -12,11 +12,13 @@ import (
 const (
 	small    = iota // new keys
 	main            // keys that were read again
+	shelter         // new keys that are kept without a read: shelter.go
 	replicas        // copies that have a share of the memory: replica_share.go
 	queues
 
-	// policyQueues is how many of them policies and warm files know.
+	// policyQueues is how many of them policies know, and keptQueues how many warm files do.
 	policyQueues = replicas
+	keptQueues   = shelter
 )
 
 // Segments of one queue are filled side by side, one per class and bucket of
@@ -102,7 +104,7 @@ type data struct {
 
 // queuedBytes is the memory of all segments.
 func (s *shard) queuedBytes() int64 {
-	return s.queues[small].bytes + s.queues[main].bytes + s.queues[replicas].bytes
+	return s.queues[small].bytes + s.queues[main].bytes + s.queues[shelter].bytes + s.queues[replicas].bytes
 }
 
 func (s *shard) segOf(l loc) uint32 {
@@ -267,6 +269,20 @@ func (s *shard) pushNewest(id uint32, q, b int) {
 	}
 	s.enqueue(id)
 	s.publish()
+}
+
+// mergeQueue appends a queue to the main one.
+func (s *shard) mergeQueue(q int) {
+	for s.queues[q].oldest != 0 {
+		id := s.queues[q].oldest
+		if s.segs[id].count == 0 {
+			s.freeSegment(id)
+			continue
+		}
+
+		s.unlinkSegment(id)
+		s.pushNewest(id, main, int(s.segs[id].lane))
+	}
 }
 
 // enqueue links a segment as the newest of its queue.

@@ -243,6 +243,10 @@ func (s *shard) store(w *write, old loc) error {
 		w.queue = main
 		if w.kind != replicaWrite {
 			w.queue = s.queueOf(s.e.policy.Load(), w.h)
+			s.noteSize(w)
+			if s.needsShelter(w) {
+				s.giveShelter(w)
+			}
 		}
 		if uint32(w.h)&s.shadowMask == 0 && w.kind != replicaWrite {
 			s.sample(w.h, false)
@@ -266,7 +270,7 @@ func (s *shard) store(w *write, old loc) error {
 	if w.queue == replicas {
 		s.putBehindHand(&s.segs[s.open[replicas][w.lane]])
 		s.e.replicas.survey.changed.Add(int64(len(w.key) + len(w.value) + Overhead))
-	} else if w.heat.level() == levelProven {
+	} else if w.heat.level() == levelProven || w.queue == shelter {
 		s.segs[s.open[w.queue][w.lane]].proven = true
 	}
 	s.append(w, old)
@@ -289,7 +293,13 @@ func (s *shard) inherit(w *write, old loc) {
 	w.queue = int(s.segs[s.segOf(old)].queue)
 	if w.event == EventTTL {
 		w.lo = r.lo & (1<<formShift - 1) &^ vlenMask
+		if r.form() == formNone && s.needsShelter(w) { // a first deadline completes a write
+			s.giveShelter(w)
+		}
 		return
+	}
+	if w.queue == shelter && w.typ == TypeString && len(w.value) > 2*r.vlen() {
+		w.queue = s.queueOf(s.e.policy.Load(), w.h) // a lease has become a value, which must not crowd locks out
 	}
 	w.lo |= uint32(min(r.freq()+1, maxFreq)) << freqShift
 }

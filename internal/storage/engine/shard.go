@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"math"
 	"sync/atomic"
 	"unsafe"
@@ -71,6 +72,7 @@ type shardState struct {
 	serving  int         // slots whose bit is on
 	departed departures
 
+	newBytes int64   // moving sum of the sizes of new entries: shelter.go
 	rankedBy *policy // by which the floors of the segments were found
 }
 
@@ -185,14 +187,15 @@ func (s *shard) writeTime(now int64) int64 {
 // shards.
 func (s *shard) publish() {
 	id := oldestSegment(s)
-	if o := s.queues[small].oldest; o != 0 && s.e.policy.Load().probes {
-		id = o // a shard that takes from main next is not older for that
+	if id != 0 && s.e.policy.Load().probes {
+		// A shard that takes from main next is not older for that, nor for what it shelters.
+		id = cmp.Or(s.oldestSmall(), s.queues[main].oldest)
 	}
 	stamp := int64(emptyStamp)
 	if id != 0 {
 		stamp = int64(s.segs[id].born)
-	} else if s.queues[replicas].oldest != 0 {
-		stamp = onlyReplicasStamp
+	} else if s.queues[replicas].oldest != 0 || s.queues[shelter].oldest != 0 {
+		stamp = onlySparedStamp
 	}
 	if s.oldest.Load() != stamp {
 		s.oldest.Store(stamp)
