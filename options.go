@@ -186,6 +186,9 @@ type Options struct {
 	// MaxCollection limits one hash, set, sorted set or list, in bytes; default 64 MiB. None may
 	// take more than half of MaxMemory.
 	MaxCollection int
+	// SparedCollections is the fraction of MaxMemory up to which collections without a TTL are
+	// evicted last, since tag indexes live in them. Default 0.75, at most 0.9; negative for none.
+	SparedCollections float64
 	// Policy is the eviction policy, one of Policies(). The default is "s3fifo", or
 	// "custom" if Eviction is set.
 	Policy string

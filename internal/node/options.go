@@ -130,6 +130,7 @@ func (o *Options) complete() {
 	e.MaxBytes, e.MaxValue, e.Departures = o.MaxMemory, o.MaxValue, listens
 	e.Curve = listens
 	e.MaxCollection = o.MaxCollection
+	e.LastingShare = o.SparedCollections
 	e.Policy, e.Classes, e.Custom = o.Policy, o.Classes, o.Eviction
 	m.ProbeInterval, m.ProbeTimeout = o.ProbeInterval, o.ProbeTimeout
 	m.SuspicionMult, m.HoldDown = o.SuspicionMult, o.HoldDown

@@ -65,6 +65,8 @@ func (s *Service) params() map[string]param {
 		"warm-bytes":   limitOrAuto("warm-bytes", warmBytes, parseMemory, func(v int64) { moves.SetRate(int(warmRate()), int(v)) }),
 		"mirror-reads": variable("mirror-reads", c.mirrorReads.Load, upTo(100), s.setMirrorReads),
 
+		"spared-collections": variable("spared-collections", eng.LastingPercent, parseSparedPercent, eng.SetLastingPercent),
+
 		"hotkey-sample": variable("hotkey-sample", sample, upTo(hotkey.MaxSample), func(v int64) { s.o.Detector.SetSample(int(v)) }),
 
 		"notify-keyspace-events":  variable("notify-keyspace-events", notifier.Events, notify.ParseEvents, notifier.SetEvents),

@@ -58,9 +58,12 @@ type Values struct {
 	WholeProcess  bool
 	MaxValue      int
 	MaxCollection int
-	Policy        string
-	Classes       []eviction.Class
-	Eviction      eviction.Policy
+
+	SparedCollections float64
+
+	Policy   string
+	Classes  []eviction.Class
+	Eviction eviction.Policy
 
 	Password                         string
 	Users                            []string
@@ -224,6 +227,8 @@ func memoryKeys(v *Values, p *Process) []Key {
 			Usage: "maximum size of a value; larger values are refused with an error; with single the default is 16mb, or a quarter of max-memory if that is less; 'ringcache cluster max-value' overrides it until you change it here"},
 		{Name: "max-collection", Default: "64mb", Example: "256mb", Kind: size(&v.MaxCollection, LeastMaxCollection, GreatestMaxCollection),
 			Usage: "maximum size of a hash, set, sorted set or list; a command that would exceed it, or half of max-memory, is refused with an error and changes nothing"},
+		{Name: "spared-collections", Default: "75", Example: "10", Kind: sparedCollections(&v.SparedCollections),
+			Usage: "per cent of max-memory up to which collections without a TTL are evicted last, since frameworks keep tag indexes in them; lower it if yours are cached values, or 0 to evict them like any key"},
 		{Name: "warm-dir", Example: "/dev/shm", Kind: text(&v.WarmDir, maxText),
 			Usage: "directory that keeps the entries across a clean restart, or off; defaults to data-dir and needs up to max-memory of space; shared memory is fastest, and is reserved at startup"},
 		{Name: "serve-unverified", Default: "off", Example: "on", Kind: toggle(&v.ServeUnverified),

@@ -103,7 +103,7 @@ func (e *Engine) worthOfArrival(p *policy, a *Arrival) int {
 		class = e.classes.of(a.Key)
 	}
 	level := a.Heat.level()
-	if a.Type != TypeString && a.Deadline == 0 { // see lasting.go
+	if a.Type != TypeString && a.Deadline == 0 && e.LastingPercent() > 0 { // see lasting.go
 		level = levels - 1
 	}
 	return e.worthOf(p, class, p.rankOf(level, a.Deadline != 0))

@@ -195,7 +195,7 @@ func (s *shard) displaceIn(c candidate, p *policy, rank int) bool {
 	}
 	g, now, floor := &s.segs[c.id], s.e.now(), ranks
 	rankOf := func(r record) int {
-		if r.lasting() {
+		if r.lasting() && s.e.LastingPercent() > 0 {
 			return p.rankOf(levels-1, false)
 		}
 		return p.rankOf(g.levelOf(r), r.form() != formNone)

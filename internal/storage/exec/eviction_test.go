@@ -43,3 +43,25 @@ func TestAFullCacheKeepsNewLocksLoginsAndTagSets(t *testing.T) {
 	}
 	expect(t, l, "EXISTS new:0", ":0")
 }
+
+func TestUnreadHashesKeepOnlyTheShareThatIsSpared(t *testing.T) {
+	const memory, entries = 2 << 20, 2000
+	value := make([]byte, memory/entries)
+
+	for share, want := range map[float64]int{0: 75, 0.2: 20, -1: 0} {
+		l := newLocal(t, engine.Options{MaxBytes: memory, Shards: 1, LastingShare: share})
+		for i := range entries {
+			l.do([]byte("HSET"), fmt.Append(nil, "old:", i), []byte("data"), value)
+		}
+		for i := range 3 * entries {
+			key := fmt.Append(nil, "live:", i)
+			l.do([]byte("SET"), key, value)
+			l.do([]byte("GET"), key)
+		}
+
+		kept := 100 * strings.Count(string(l.line("KEYS old:*")), "old:") / entries
+		if kept > want || kept < want-7 {
+			t.Errorf("share %v: unread hashes have %d%% of the memory, want %d%%", share, kept, want)
+		}
+	}
+}
