@@ -73,6 +73,35 @@ func (a *memory) appendChain(dst []byte, block uint32, off, n int) []byte {
 	return dst
 }
 
+// eachPiece passes n bytes from off on to visit, run by run, until that returns false.
+func (a *memory) eachPiece(block uint32, off, n int, visit func(piece []byte) bool) {
+	for n > 0 {
+		run, at := a.run(block)
+		content := run[at:]
+		if off < len(content) {
+			piece := content[off:min(len(content), off+n)]
+			if !visit(piece) {
+				return
+			}
+			n -= len(piece)
+		}
+
+		off = max(0, off-len(content))
+		block = read32(unsafe.Pointer(unsafe.SliceData(run)))
+	}
+}
+
+// chainRoom returns how many bytes a chain can hold.
+func (a *memory) chainRoom(block uint32) (bytes int) {
+	for block != 0 {
+		run, at := a.run(block)
+		bytes += len(run) - at
+		block = read32(unsafe.Pointer(unsafe.SliceData(run)))
+	}
+
+	return bytes
+}
+
 // flat returns n bytes from off on as one slice: a view where they lie in the
 // first run, else a copy.
 func (a *memory) flat(block uint32, off, n int) []byte {

@@ -21,6 +21,7 @@ type write struct {
 	large bool
 	heat  Heat   // that it had where it comes from
 	lo    uint32 // frequency and last access, shifted
+	spare int    // bytes by which the value can grow in place; it then lies in a chain
 
 	class  int
 	head   int // where the deadline begins
@@ -187,7 +188,7 @@ func (s *shard) shape(w *write, large bool) {
 	w.size = a.Pad(w.head + formBytes[w.form] + n)
 	w.large, w.blocks = large || w.size > min(maxInlineBytes, 1<<a.ChunkShift/4), 0
 	if w.large {
-		w.size, w.blocks = a.Pad(w.head+formBytes[w.form]+largeBody), a.chainBlocks(n)
+		w.size, w.blocks = a.Pad(w.head+formBytes[w.form]+largeBody), a.chainBlocks(n+w.spare)
 	}
 	w.lane = w.class*buckets + s.bucketOf(w)
 }
@@ -223,7 +224,7 @@ func (s *shard) rewrite(r record, w *write) bool {
 // room; what is to be told then is the caller's choice.
 func (s *shard) store(w *write, old loc) error {
 	w.class = s.classOfWrite(w)
-	s.shape(w, false)
+	s.shape(w, w.spare > 0)
 	if old != 0 && s.overwrite(w, old) {
 		s.after(&w.mutation, updated)
 		return nil

@@ -143,7 +143,7 @@ func set(c *Call) {
 		return
 	}
 	if o.nx || o.xx || o.compare != always || o.keepTTL {
-		it, found := c.Tx.Peek(key)
+		it, found := o.compare.peek(c.Tx, key)
 		if o.compare != always && c.notString(it) {
 			return
 		}
@@ -287,7 +287,7 @@ func (c *Call) setPairs(pairs [][]byte, o *setOptions, deadline int64) bool {
 	for i := 0; i < len(pairs); i += 2 {
 		until := deadline
 		if o.keepTTL {
-			it, _ := c.Tx.Peek(pairs[i])
+			it, _ := c.Tx.Stat(pairs[i])
 			until = it.Deadline
 		}
 		if !c.putWith(o, len(c.W.Buf), pairs[i], pairs[i+1], until) {
