@@ -42,6 +42,7 @@ func (l curveLoad) run(t *testing.T, limit int64, sampled bool) (*Engine, *clock
 }
 
 func TestCurvePredictsHalfAndTwiceTheMemory(t *testing.T) {
+	oneGoroutine(t)
 	const limit = 2 << 20
 	for name, load := range map[string]curveLoad{
 		"plain":      {keys: 40_000},
@@ -113,6 +114,7 @@ func checkSample(t *testing.T, e *Engine) {
 }
 
 func TestCurveForgetsWhatNoLongerApplies(t *testing.T) {
+	oneGoroutine(t)
 	for name, change := range map[string]func(*Engine, *clock){
 		"another limit":  func(e *Engine, _ *clock) { _ = e.SetMaxBytes(4 << 20) },
 		"another policy": func(e *Engine, _ *clock) { _ = e.SetPolicy("lru") },
@@ -132,6 +134,7 @@ func TestCurveForgetsWhatNoLongerApplies(t *testing.T) {
 }
 
 func TestFlushedKeysHitInNoModel(t *testing.T) {
+	oneGoroutine(t)
 	e, _ := curveLoad{keys: 40_000}.run(t, 2<<20, true)
 	e.Flush()
 	e.ResetStats()
@@ -145,6 +148,7 @@ func TestFlushedKeysHitInNoModel(t *testing.T) {
 }
 
 func TestHotKeysLeaveTheSample(t *testing.T) {
+	oneGoroutine(t)
 	e, _ := curveLoad{keys: 1_500}.run(t, 2<<20, true)
 	key := []byte("key:0")
 	for n := 1; e.hash.sum(key) >= e.curve.readsBelow.Load(); n++ {
