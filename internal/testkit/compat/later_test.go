@@ -42,6 +42,10 @@ func disputed(args []string) bool {
 	}
 
 	line := strings.Join(args, " ")
+	if strings.HasPrefix(line, "Z") && oddScore.MatchString(line) {
+		return true // Valkey refuses a score that is hexadecimal, empty or padded
+	}
+
 	switch args[0] {
 	case "BITCOUNT", "BITPOS", "GETEX":
 		// Redis 7.0 answers for a missing key before it checks the other arguments.
@@ -81,6 +85,8 @@ var disputedLua = []string{
 
 // ownInHello matches what a later server says of itself in HELLO: its name and its modules.
 var ownInHello = regexp.MustCompile(`"(redis|valkey)"|"modules".*`)
+
+var oddScore = regexp.MustCompile(`0x|[ (]( |$)`)
 
 var plainCursor = regexp.MustCompile(`^SCAN \d`)
 
