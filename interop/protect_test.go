@@ -39,11 +39,8 @@ func program(t *testing.T, path string, args ...string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*waitLimit)
 	defer cancel()
 	interpreter := map[string]string{".py": "/usr/bin/python3", ".js": "node", ".php": "php"}[filepath.Ext(path)]
-	switch filepath.Ext(path) {
-	case ".py":
-		needs(t, interpreter, "-c", "import redis.cluster")
-	case ".php":
-		needs(t, interpreter, "--ri", "redis")
+	if _, err := exec.LookPath(interpreter); err != nil {
+		t.Skipf("not installed: %v", err)
 	}
 	cmd := exec.CommandContext(ctx, interpreter, append([]string{path}, args...)...)
 	if interpreter == "node" {

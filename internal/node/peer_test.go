@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -103,7 +102,7 @@ func TestForwardCommand(t *testing.T) {
 		})
 	}
 	n.barrier.Retire()
-	if v := runAs(t, n, proven(topology.NodeID{9}), 2, "RC.FORWARD", "00", "GET", "k"); !strings.HasPrefix(v.Text(), replycode.NotServing) {
+	if v := runAs(t, n, proven(topology.NodeID{9}), 2, "RC.FORWARD", "00", "GET", "k"); !strings.HasPrefix(v.Text(), codeNotServing) {
 		t.Errorf("not serving: %q", v.Text())
 	}
 }

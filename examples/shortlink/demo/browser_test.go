@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -38,12 +37,8 @@ func openBrowser(t *testing.T) browser {
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
 	t.Cleanup(cancel)
-	err := chromedp.Do(ctx, chromedp.EmulateViewport(1280, 1040))
-	if errors.Is(err, exec.ErrNotFound) {
-		t.Skip("Chromium is not installed")
-	}
-	if err != nil {
-		t.Fatalf("starting Chromium: %v", err)
+	if err := chromedp.Do(ctx, chromedp.EmulateViewport(1280, 1040)); err != nil {
+		t.Fatalf("starting Chromium (make setup installs it): %v", err)
 	}
 	return browser{t, ctx}
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/rdb"
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -84,7 +83,7 @@ func (w *Window) unfitCollection(e *Entry) string {
 func Declined(e *Entry, reply resp.Value) string {
 	switch {
 	case e.Type == "":
-	case code(reply) == replycode.TooLarge:
+	case code(reply) == "RCTOOLARGE":
 		return TooLarge
 	case code(reply) == "OOM":
 		return NoMemory

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -25,7 +24,7 @@ func (c *client) roam(ctx context.Context, u *upstream, j *job) {
 	first.call.To, first.call.Deadline = first, j.r.call.Deadline
 	c.execute(u, &job{j.Command, forwarded, first})
 	c.awaitInFlight()
-	if !bytes.HasPrefix(first.reply.Buf, []byte("-"+replycode.Wide+" ")) {
+	if !bytes.HasPrefix(first.reply.Buf, []byte("-"+command.CodeWide+" ")) {
 		j.r.reply.Buf = append(j.r.reply.Buf[:0], first.reply.Buf...)
 		return
 	}

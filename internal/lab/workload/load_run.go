@@ -112,9 +112,9 @@ func (e *loadEngine) schedule(ctx context.Context) {
 				e.unsent = uint64(math.Round((end - max(next, e.from)).Seconds() * o.Rate))
 				return
 			}
-			o.sleep(time.Millisecond)
+			shortSleep(time.Millisecond)
 		case next > now:
-			o.sleep(min(next-now, 50*time.Millisecond))
+			shortSleep(min(next-now, 50*time.Millisecond))
 		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/cluster/rebalance"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/await"
@@ -165,8 +164,14 @@ func (s *Service) noteTransfers(before map[uint64]transfer.Change) map[uint64]tr
 
 // allChanges lists the changes of all members that answer.
 func (s *Service) allChanges() []controlapi.Change {
-	lists, _ := changesTopic.Gather(s.o.Members, peer.None{})
-	out := slices.Concat(lists...)
+	v := s.node.View()
+	out := []controlapi.Change{}
+	for _, reply := range s.gather(v, "CHANGES") {
+		var list []controlapi.Change
+		if reply != nil && controlapi.Read(*reply, &list) == nil {
+			out = append(out, list...)
+		}
+	}
 	slices.SortStableFunc(out, func(a, b controlapi.Change) int { return cmp.Compare(a.BeganMS, b.BeganMS) })
 	return out
 }

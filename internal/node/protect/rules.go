@@ -1,21 +1,26 @@
 package protect
 
 import (
+	"cmp"
 	"hash/crc32"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/cluster/lww"
-	"github.com/ringcache/ringcache/internal/node/rulestore"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/dbkey"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
-	"github.com/ringcache/ringcache/internal/protocol/keypattern"
+	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
-// record is the last word about the rule for one pattern.
+const (
+	rulesFormat = 1
+	// maxRemoved is how many removed rules are remembered, so that an old copy cannot revive them.
+	maxRemoved = 1024
+)
+
+// record is the last word about the rule for one pattern. The greatest (Stamp, Writer) wins.
 type record struct {
 	Keys   string `json:"keys"`
 	Rule   string `json:"rule"` // "": removed
@@ -28,13 +33,26 @@ type record struct {
 	Duplicates int64 `json:"duplicates"`
 }
 
-// Head implements rulestore.Record.
-func (r record) Head() rulestore.Head {
-	return rulestore.Head{Keys: r.Keys, Rule: r.Rule, Stamp: r.Stamp, Writer: r.Writer}
+func ruleSchema() lww.Schema[record] {
+	return lww.Schema[record]{
+		Name: "rules that protect the database", Command: "RC.PROTECT", File: "protect.json", Rare: true,
+		Stamp: func(r record) uint64 { return r.Stamp },
+		Merge: mergeRecords,
+		Codec: lww.JSON[record](rulesFormat, "rules", nil),
+	}
 }
 
-func ruleSchema() lww.Schema[record] {
-	return rulestore.Schema(lww.Schema[record]{Name: "rules that protect the database", Command: "RC.PROTECT", File: "protect.json", Rare: true}, nil)
+// mergeRecords returns the winner for each pattern, the newest first.
+func mergeRecords(a, b []record) []record {
+	removed := 0
+	return slices.DeleteFunc(lww.Latest(a, b, func(r record) string { return r.Keys }, func(a, b record) int {
+		return cmp.Or(cmp.Compare(b.Stamp, a.Stamp), cmp.Compare(b.Writer, a.Writer), cmp.Compare(a.Keys, b.Keys), cmp.Compare(b.Rule, a.Rule))
+	}), func(r record) bool {
+		if r.Rule == "" {
+			removed++
+		}
+		return r.Rule == "" && removed > maxRemoved
+	})
 }
 
 // Rule is a rule in force. It is immutable, but for its effects.
@@ -82,7 +100,7 @@ type book struct {
 }
 
 // match returns the rule for a key, or nil. b may be nil.
-func (b *book) match(db dbkey.DB, key []byte) *Rule {
+func (b *book) match(key []byte) *Rule {
 	if b == nil {
 		return nil
 	}
@@ -91,7 +109,7 @@ func (b *book) match(db dbkey.DB, key []byte) *Rule {
 		rules = b.byFirst[key[0]]
 	}
 	for _, r := range rules {
-		if keypattern.Fits(&r.Pattern, db, key) {
+		if n := len(r.Key); (len(key) == n || r.Prefix && len(key) > n) && string(key[:n]) == r.Key {
 			return r
 		}
 	}
@@ -107,8 +125,8 @@ func (b *book) all() []*Rule {
 }
 
 // ForReads returns the rule for a key if that says anything about reads, or else nil.
-func (s *Service) ForReads(db dbkey.DB, key []byte) *Rule {
-	if r := s.book.Load().match(db, key); r != nil && (r.Early || r.collapse > 0 || r.overtaken > 0) {
+func (s *Service) ForReads(key []byte) *Rule {
+	if r := s.book.Load().match(key); r != nil && (r.Early || r.collapse > 0 || r.overtaken > 0) {
 		return r
 	}
 	return nil
@@ -117,21 +135,21 @@ func (s *Service) ForReads(db dbkey.DB, key []byte) *Rule {
 // HasEarly reports whether any rule has had the option early.
 func (s *Service) HasEarly() bool { return s.leads.Load() != nil }
 
-// Applies reports whether there is a rule for a key of database 0.
+// Applies reports whether there is a rule for a key.
 func (s *Service) Applies(key string) bool {
-	return s.Ruled() && s.book.Load().match(0, []byte(key)) != nil
+	return s.Ruled() && s.book.Load().match([]byte(key)) != nil
 }
 
-// ruleSet holds the cluster's rules.
-type ruleSet struct {
-	shared *rulestore.Store[record]
+// ruleStore holds the cluster's rules.
+type ruleStore struct {
+	shared *lww.Map[record]
 
 	mu      sync.Mutex // held while they are applied
-	inForce map[keypattern.Pattern]*Rule
+	inForce map[hotkey.Pattern]*Rule
 	retired controlapi.RuleEffects // of rules that were removed
 }
 
-func (t *ruleSet) total() controlapi.RuleEffects {
+func (t *ruleStore) total() controlapi.RuleEffects {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	sum := t.retired
@@ -142,17 +160,18 @@ func (t *ruleSet) total() controlapi.RuleEffects {
 }
 
 func (s *Service) openRules() {
-	s.rules.shared = rulestore.Open(rulestore.Options[record]{Self: s.o.ID, Shared: s.o.Shared, Features: s.o.Features,
-		Schema: ruleSchema(), Needs: func(dbkey.DB) feature.Level { return feature.DatabaseRules }, Apply: s.applyRules})
+	s.rules.shared = lww.Open(s.o.Shared, ruleSchema(), s.applyRules)
+	s.applyRules()
 }
 
 // applyRules puts the shared rules in force. Those of a later release, which it cannot read, are left out.
-func (s *Service) applyRules(records []record) {
+func (s *Service) applyRules() {
 	t := &s.rules
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var parsed []protection.Rule
-	next := map[keypattern.Pattern]*Rule{}
+	next := map[hotkey.Pattern]*Rule{}
+	records := t.shared.Records()
 	for _, rec := range records {
 		if p, ok := rec.rule(records); ok && next[p.Pattern] == nil {
 			parsed, next[p.Pattern] = append(parsed, p), s.enact(p, rec, t.inForce[p.Pattern])

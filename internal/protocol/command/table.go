@@ -18,10 +18,9 @@ var table = build(
 )
 
 type commandTable struct {
-	all    []*Command // sorted by name, internal commands included
-	byID   [NumCommands]*Command
-	traits [NumCommands]Trait // a copy that hot paths read with one load
-	index  *index
+	all   []*Command // sorted by name, internal commands included
+	byID  [NumCommands]*Command
+	index *index
 }
 
 // ByID returns the command or subcommand of an ID, nil for None.
@@ -37,10 +36,8 @@ func build(groups ...[]*Command) commandTable {
 	t := commandTable{all: all, index: newIndex(all)}
 	for _, c := range all {
 		t.byID[c.ID] = c
-		t.traits[c.ID] = c.Traits
 		for _, s := range c.Subs {
 			t.byID[s.ID] = s
-			t.traits[s.ID] = s.Traits
 		}
 	}
 	return t

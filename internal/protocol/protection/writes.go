@@ -23,16 +23,26 @@ const (
 
 // WriteOf returns what a command that writes does.
 func WriteOf(id command.ID, args [][]byte) Write {
-	switch {
-	case id.Is(command.Adds), OnlyAdds(id, args):
-		return Adds
-	case id.Is(command.Replaces):
+	switch id {
+	case command.Set, command.SetNX:
+		if OnlyAdds(id, args) {
+			return Adds
+		}
 		return Replaces
-	case id.Is(command.Counts):
+	case command.MSetNX:
+		return Adds
+	case command.SetEx, command.PSetEx, command.MSet, command.MSetEx, command.GetSet:
+		return Replaces
+	case command.Incr, command.Decr, command.IncrBy, command.DecrBy, command.IncrByFloat, command.IncrEx,
+		command.HIncrBy, command.HIncrByFloat, command.ZIncrBy:
 		return Counts
-	case id.Is(command.ByArguments):
+	case command.Persist, command.HExpire, command.HPExpire, command.HExpireAt, command.HPExpireAt, command.RingLatch:
+		return Touches
+	case command.RingMeta:
 		return writeOfMeta(args[3], args[5:])
-	case id.Is(command.ChangesTTL | command.Marks), Uses[id] != Other:
+	}
+
+	if Uses[id] != Other {
 		return Touches
 	}
 	return Amends
@@ -52,8 +62,11 @@ func writeOfMeta(verb []byte, flags [][]byte) Write {
 
 // Checks reports whether a command tells that a key exists without returning its value.
 func Checks(id command.ID, args [][]byte) bool {
-	if id.Is(command.ByArguments) {
+	switch id {
+	case command.Exists, command.Type, command.TTL, command.PTTL, command.StrLen, command.HExists, command.HLen:
+		return true
+	case command.RingMeta:
 		return string(args[3]) == "mg" && UseOf(id, args) == Other
 	}
-	return id.Is(command.Checks)
+	return false
 }

@@ -11,9 +11,19 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
+)
+
+// A node asks the owner with RC.LOAD <group> <key> <ticket> <level>, where level counts the
+// loaders that wait for the answer (see loader.Nesting).
+//
+// Requests between two nodes share a connection, so the owner never waits for its loader: it
+// answers +PENDING, and the asker repeats the command until it gets the value, null for a row
+// that does not exist, or one of these errors. After any other error the asker loads by itself.
+const (
+	codeFailed     = "RCLOADFAILED"
+	codeOverloaded = "RCLOADSHED"
 )
 
 const (
@@ -35,9 +45,9 @@ func (g *Group) askOwner(ctx context.Context, key string) ([]byte, error) {
 		v, err := g.node.CallAt(ctx, addr, "RC.LOAD", g.Own.Name, key, ticket, strconv.Itoa(loader.Nesting(ctx)))
 		reply, _ := errors.AsType[resp.ReplyError](err)
 		switch code, text, _ := strings.Cut(string(reply), " "); {
-		case code == replycode.LoadFailed:
+		case code == codeFailed:
 			return nil, fmt.Errorf("at %s: %s", addr, text)
-		case code == replycode.LoadShed:
+		case code == codeOverloaded:
 			return nil, fmt.Errorf("%w at %s: %s", errs.ErrShed, addr, text)
 		case err != nil:
 			return nil, loader.ErrNoDelegate
@@ -64,9 +74,9 @@ func (g *Group) Serve(key, ticket string, level int, w *resp.Writer) {
 	case g.ctx.Err() != nil:
 		w.Error("ERR the node is closing")
 	default:
-		code := replycode.LoadFailed
+		code := codeFailed
 		if errors.Is(r.Err, errs.ErrShed) {
-			code = replycode.LoadShed
+			code = codeOverloaded
 		}
 		w.Error(fmt.Sprintf("%s %.1024s", code, strings.Join(strings.Fields(r.Err.Error()), " ")))
 	}

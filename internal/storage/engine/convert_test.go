@@ -8,8 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-
-	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // Shards, blocks, the unit of locations and the number of chunks all follow from the limit.
@@ -61,7 +59,7 @@ func TestLowerMemoryLimitKeepsHotEntries(t *testing.T) {
 				if newest := c.count(keys-1000, 1000, 1); newest != 1000 {
 					t.Errorf("%d of the newest 1000 keys are left", newest)
 				}
-				if touched := c.e.arena.Touched(); touched > o.MaxBytes+1<<c.e.arena.ChunkShift {
+				if touched := c.e.arena.touched(); touched > o.MaxBytes+1<<c.e.arena.chunkShift {
 					t.Errorf("%d bytes were touched", touched)
 				}
 				verifyAll(t, c.e)
@@ -109,7 +107,7 @@ func TestReadErrorEmptiedTheFile(t *testing.T) {
 	}
 	defer unreadable.Close()
 	failing, _ := newTest(t, o)
-	failing.file = &arenaFile{arena.NewFile(unreadable)}
+	failing.file = &arenaFile{f: unreadable, path: path}
 	err = failing.attach()
 	failing.file = nil
 	if !errors.As(err, new(*fs.PathError)) {

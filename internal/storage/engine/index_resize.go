@@ -3,8 +3,6 @@ package engine
 import (
 	"math/bits"
 	"unsafe"
-
-	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // The index grows by splitting one page, and shrinks by joining two.
@@ -85,7 +83,7 @@ func (s *shard) narrow(g page, i int) {
 func (s *shard) splitSlots(g page, slot int, block uint32) {
 	d := g.depth() + 1
 	n := s.e.arena.page(block)
-	copy(s.e.arena.BlockBytesAt(block, 1), view(g.p, 0, s.e.arena.BlockBytes))
+	copy(s.e.arena.blockBytesAt(block, 1), view(g.p, 0, s.e.arena.blockBytes))
 	g.setDepth(d)
 	n.setDepth(d)
 	bit := s.slotDepth() - d
@@ -266,7 +264,7 @@ func (s *shard) mergePages(g, o page, depth uint8) bool {
 	}
 	var buf [pagePlaces]found
 	all := s.gather(o, s.gather(g, buf[:0]))
-	var bytes [arena.MaxBlockBytes]byte
+	var bytes [maxBlockBytes]byte
 	n := page{unsafe.Pointer(&bytes), g.homes, g.stash}
 	n.setDepth(depth)
 	prefix := s.prefixOf(n)
@@ -275,6 +273,6 @@ func (s *shard) mergePages(g, o page, depth uint8) bool {
 			return false
 		}
 	}
-	copy(view(g.p, 0, s.e.arena.BlockBytes), bytes[:])
+	copy(view(g.p, 0, s.e.arena.blockBytes), bytes[:])
 	return true
 }

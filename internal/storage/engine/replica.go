@@ -21,9 +21,11 @@ const (
 // replicaState is what a shard knows of its replica slots; its lock guards all but
 // the atomic fields.
 type replicaState struct {
-	hasReplicas   atomic.Bool // a replica slot may have entries; changed by setHasReplicas
-	replicaSlots  int         // replica slots
-	replicaCursor int         // where the last eviction from them stopped
+	hasReplicas    atomic.Bool // a replica slot may have entries; changed by setHasReplicas
+	replicaSlots   int         // replica slots
+	replicaCursor  int         // where the last eviction from them stopped
+	storingReplica bool        // the running write stores a copy
+	storingMoved   bool        // it stores an Arrival, which may take from the share for copies
 
 	replicaBytes int64          // charges of the entries of replica slots
 	replicaTimes []replicaTimes // by slot; nil before the first replica slot
@@ -90,7 +92,7 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 	}
 	s.chargeReplicas(-st.bytes)
 	if st.keys > 0 {
-		s.mergeQueue(replicas)
+		s.mergeReplicaQueue()
 	}
 	s.replicaSlots--
 	if s.replicaSlots == 0 {
@@ -138,8 +140,9 @@ func (t *Txn) setReplica(w *write) error {
 		return nil
 	}
 	volatile := old != 0 && r.form() != formNone
-	w.kind = replicaWrite
+	s.storingReplica = true
 	err := s.store(w, old)
+	s.storingReplica = false
 	if err != nil {
 		return err
 	}

@@ -17,11 +17,11 @@ const maxInlineBytes = vlenMask
 // write is a mutation on its way to a record.
 type write struct {
 	mutation
-	lent  bool // see Arrival
+	guest bool // see Adopt
+	moved bool // it arrives from another node or a warm file
 	large bool
 	heat  Heat   // that it had where it comes from
 	lo    uint32 // frequency and last access, shifted
-	spare int    // bytes by which the value can grow in place; it then lies in a chain
 
 	class  int
 	head   int // where the deadline begins
@@ -60,7 +60,6 @@ func (e *Engine) set(w *write) error {
 		w.h ^= salt(w.tag)
 	}
 	key, expires := w.key, w.deadline != 0 // put changes both
-	w.origin = byClient
 	err := s.put(w)
 	if err == nil && e.listener.Load() != nil {
 		e.announce(w.slot, 0, OpSet, key)
@@ -90,17 +89,16 @@ func (t *Txn) Put(key []byte, typ Type, value []byte, deadline int64) error {
 	if err := t.s.e.checkSizes(key, typ, value); err != nil {
 		return err
 	}
-	return t.putAnySize(byClient, key, typ, value, deadline)
+	return t.putAnySize(key, typ, value, deadline)
 }
 
 // putAnySize is Put without the limits of keys and values.
-func (t *Txn) putAnySize(by origin, key []byte, typ Type, value []byte, deadline int64) error {
+func (t *Txn) putAnySize(key []byte, typ Type, value []byte, deadline int64) error {
 	t.check()
 	t.turn(key)
 	var w write
 	w.key, w.value, w.deadline, w.now, w.slot = key, value, deadline, t.now, t.slot
 	w.db, w.tag, w.typ, w.h = t.db, t.tag, typ, t.hash(key)
-	w.origin = by
 	w.basis = t.basis
 	err := t.s.put(&w)
 	t.mutated()
@@ -143,7 +141,10 @@ func (e *Engine) tooLarge(key int, typ Type, value int) error {
 // put is Set under a hold: it stores value, or removes the key if the deadline has
 // passed.
 func (s *shard) put(w *write) error {
-	w.event = EventWrite
+	w.origin, w.event = byClient, EventWrite
+	if s.offering {
+		w.origin = byNode
+	}
 	m := &w.mutation
 	old, r := s.before(m)
 	if m.lapses() {
@@ -185,10 +186,10 @@ func (s *shard) shape(w *write, large bool) {
 		w.head += extBytes
 	}
 	n := len(w.key) + len(w.value)
-	w.size = a.Pad(w.head + formBytes[w.form] + n)
-	w.large, w.blocks = large || w.size > min(maxInlineBytes, 1<<a.ChunkShift/4), 0
+	w.size = a.pad(w.head + formBytes[w.form] + n)
+	w.large, w.blocks = large || w.size > min(maxInlineBytes, 1<<a.chunkShift/4), 0
 	if w.large {
-		w.size, w.blocks = a.Pad(w.head+formBytes[w.form]+largeBody), a.chainBlocks(n+w.spare)
+		w.size, w.blocks = a.pad(w.head+formBytes[w.form]+largeBody), a.chainBlocks(n)
 	}
 	w.lane = w.class*buckets + s.bucketOf(w)
 }
@@ -198,7 +199,7 @@ func (s *shard) shape(w *write, large bool) {
 func (s *shard) replace(r record, klen int, value []byte) bool {
 	a := &s.e.arena
 	was := int(r.lo & vlenMask)
-	if r.lo&(largeBit|formMask) != 0 || a.Pad(headBytes+klen+was) != a.Pad(headBytes+klen+len(value)) || len(value) > vlenMask {
+	if r.lo&(largeBit|formMask) != 0 || a.pad(headBytes+klen+was) != a.pad(headBytes+klen+len(value)) || len(value) > vlenMask {
 		return false
 	}
 	copy(view(r.p, headBytes+klen, len(value)), value) // memmove: value may be a part of the old one
@@ -224,7 +225,7 @@ func (s *shard) rewrite(r record, w *write) bool {
 // room; what is to be told then is the caller's choice.
 func (s *shard) store(w *write, old loc) error {
 	w.class = s.classOfWrite(w)
-	s.shape(w, w.spare > 0)
+	s.shape(w, false)
 	if old != 0 && s.overwrite(w, old) {
 		s.after(&w.mutation, updated)
 		return nil
@@ -234,22 +235,18 @@ func (s *shard) store(w *write, old loc) error {
 		what = created
 	}
 	w.lo = s.e.tick() << timeShift
-	if w.kind.arrives() {
+	if w.moved {
 		w.queue, w.lo = s.queueOfArrival(w), w.heat.header(s.e.tick())
 	} else if old != 0 {
 		s.inherit(w, old)
-	} else if w.kind == guestWrite && s.e.policy.Load().probes {
+	} else if w.guest && s.e.policy.Load().probes {
 		w.queue = small
 	} else {
 		w.queue = main
-		if w.kind != replicaWrite {
+		if !s.storingReplica {
 			w.queue = s.queueOf(s.e.policy.Load(), w.h)
-			s.noteSize(w)
-			if s.needsShelter(w) {
-				s.giveShelter(w)
-			}
 		}
-		if uint32(w.h)&s.shadowMask == 0 && w.kind != replicaWrite {
+		if uint32(w.h)&s.shadowMask == 0 && !s.storingReplica {
 			s.sample(w.h, false)
 		}
 	}
@@ -271,7 +268,7 @@ func (s *shard) store(w *write, old loc) error {
 	if w.queue == replicas {
 		s.putBehindHand(&s.segs[s.open[replicas][w.lane]])
 		s.e.replicas.survey.changed.Add(int64(len(w.key) + len(w.value) + Overhead))
-	} else if w.heat.level() == levelProven || w.queue == shelter {
+	} else if w.heat.level() == levelProven {
 		s.segs[s.open[w.queue][w.lane]].proven = true
 	}
 	s.append(w, old)
@@ -294,13 +291,7 @@ func (s *shard) inherit(w *write, old loc) {
 	w.queue = int(s.segs[s.segOf(old)].queue)
 	if w.event == EventTTL {
 		w.lo = r.lo & (1<<formShift - 1) &^ vlenMask
-		if r.form() == formNone && s.needsShelter(w) { // a first deadline completes a write
-			s.giveShelter(w)
-		}
 		return
-	}
-	if w.queue == shelter && w.typ == TypeString && len(w.value) > 2*r.vlen() {
-		w.queue = s.queueOf(s.e.policy.Load(), w.h) // a lease has become a value, which must not crowd locks out
 	}
 	w.lo |= uint32(min(r.freq()+1, maxFreq)) << freqShift
 }
@@ -368,8 +359,7 @@ func (s *shard) lowerDeadline(g *segment, p unsafe.Pointer, w *write) {
 // room now, and takes the old one out.
 func (s *shard) append(w *write, old loc) {
 	a := &s.e.arena
-	l := s.push(w.queue, w.lane, w.size)
-	p := a.At(l, w.size)
+	l, p := s.push(w.queue, w.lane, w.size)
 	if optimisticReads && w.typ != TypeString { // a collection that grows is written anew: the next one comes here
 		prefetch(unsafe.Add(p, w.size), min(w.size, maxReadAhead))
 	}
@@ -391,9 +381,7 @@ func (s *shard) append(w *write, old loc) {
 	writeExtension(p, w)
 	writeDeadline(p, w)
 	r := a.record(l)
-	if w.head > headBytes || (old != 0 && a.record(old).extended()) {
-		s.recount(old, r)
-	}
+	s.sameCensus = old != 0 && w.head > headBytes && a.record(old).extended() && (a.record(old).form() == formNone) == (w.form == formNone)
 	s.admitRecord(&s.segs[s.open[w.queue][w.lane]], r, w.size)
 	charge := a.charge(body, len(w.key), len(w.value))
 	if w.paged {
@@ -410,6 +398,7 @@ func (s *shard) append(w *write, old loc) {
 		s.discharge(old, had, false)
 		s.move(w.slot, w.h, old, l)
 		s.kill(old)
+		s.sameCensus = false
 		return
 	}
 	s.indexInsert(w.slot, w.h, l)
@@ -443,13 +432,13 @@ func (s *shard) prepare(w *write) error {
 	s.scratch = s.e.newBatch()
 	a := &s.e.arena
 	b := append(s.scratch.bytes[:0], w.key...)
-	if a.MayHold(w.value) {
+	if a.mayHold(w.value) {
 		b = append(b, w.value...)
 		w.value = b[len(w.key):]
 	}
 	s.scratch.bytes, w.key = b, b[:len(w.key):len(w.key)]
 	for all, claimed := false, false; ; {
-		least := a.BlocksFor(w.size)
+		least := a.blocksFor(w.size)
 		if err := s.e.checkNeed(w.blocks + least + 1); err != nil {
 			return err
 		}
@@ -464,7 +453,7 @@ func (s *shard) prepare(w *write) error {
 		if all {
 			ask = w.blocks + want + 1
 		}
-		if err := s.draw(w.kind, int64(ask)<<a.BlockShift, int64(w.blocks+least+1)<<a.BlockShift, claimed); err != nil {
+		if err := s.draw(int64(ask)<<a.blockShift, int64(w.blocks+least+1)<<a.blockShift, claimed); err != nil {
 			if claimed || s.claimed == 0 {
 				return err
 			}
@@ -472,7 +461,7 @@ func (s *shard) prepare(w *write) error {
 			continue
 		}
 		if s.needs(w, want) > ask {
-			s.e.used.Add(-int64(ask) << a.BlockShift)
+			s.e.used.Add(-int64(ask) << a.blockShift)
 			all = true
 			continue
 		}
@@ -481,7 +470,7 @@ func (s *shard) prepare(w *write) error {
 		if ready {
 			left -= w.blocks // append takes them
 		}
-		s.e.used.Add(-int64(left) << a.BlockShift)
+		s.e.used.Add(-int64(left) << a.blockShift)
 		if ready {
 			return nil
 		}
@@ -497,15 +486,15 @@ func (s *shard) prepare(w *write) error {
 func (s *shard) build(w *write, ask, want int) (left int, fits bool) {
 	a := &s.e.arena
 	if !s.hasSpace(w.queue, w.lane, w.size) {
-		block, got := a.TakeRun(want, w.size)
+		block, got := a.takeRun(want, w.size)
 		if got == 0 {
 			return ask, false
 		}
-		s.beginSegment(w.queue, w.lane, block, got, w.lent)
+		s.beginSegment(w.queue, w.lane, block, got)
 		ask -= got
 	}
 	if s.replaced == 0 && !s.hasRoom(w.slot, w.h) {
-		block, _ := a.TakeRun(1, a.BlockBytes)
+		block, _ := a.takeRun(1, a.blockBytes)
 		s.grow(w.slot, w.h, block)
 		ask--
 	}
@@ -514,7 +503,7 @@ func (s *shard) build(w *write, ask, want int) (left int, fits bool) {
 
 // checkNeed refuses what could never be stored.
 func (e *Engine) checkNeed(blocks int) error {
-	if need, limit := int64(blocks)<<e.arena.BlockShift, e.allowed(); need > limit {
+	if need, limit := int64(blocks)<<e.arena.blockShift, e.allowed(); need > limit {
 		return fmt.Errorf("entry needs %d bytes, memory limit is %d: %w", need, limit, errs.ErrNoMemory)
 	}
 	return nil

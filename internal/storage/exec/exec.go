@@ -111,7 +111,7 @@ func Run(c *Call) {
 		c.Tx.Writing()
 		c.Tx.Edits(!overwrites[c.Cmd.ID])
 	}
-	if c.Cmd.ID.Is(command.Script) {
+	if IsEval(c.Cmd.ID) {
 		eval(c)
 		return
 	}
@@ -121,9 +121,12 @@ func Run(c *Call) {
 	}
 }
 
+// IsEval reports whether a command runs a script. These are not in handlers, because they use it.
+func IsEval(id command.ID) bool { return id >= command.Eval && id <= command.EvalSHARO }
+
 // Has reports whether Run executes the command.
 func Has(id command.ID) bool {
-	return id < command.NumCommands && (handlers[id] != nil || id.Is(command.Script))
+	return id < command.NumCommands && (handlers[id] != nil || IsEval(id))
 }
 
 // handlers has every command but the scripts.
@@ -233,7 +236,7 @@ func OverAllKeys(id command.ID) bool {
 	case command.Scan, command.Keys, command.DBSize, command.RandomKey, command.FlushAll, command.FlushDB, command.SwapDB:
 		return true
 	}
-	return id.Is(command.Script)
+	return IsEval(id)
 }
 
 // is compares an argument with a word in capitals, ignoring case.

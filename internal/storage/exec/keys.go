@@ -7,7 +7,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // del: DEL key [key ...], UNLINK key [key ...]
@@ -113,8 +112,8 @@ func object(c *Call) {
 	if sub == nil {
 		return
 	}
-	var x engine.String
-	if !c.Tx.FindString(&x, c.Args[2], false) {
+	it, ok := c.Tx.Peek(c.Args[2])
+	if !ok {
 		c.W.Null()
 		return
 	}
@@ -122,12 +121,10 @@ func object(c *Call) {
 	lfu := strings.HasSuffix(c.Eng.Policy(), "lfu")
 	switch sub.ID {
 	case command.ObjectEncoding:
-		if x.Type != engine.TypeString {
-			c.W.BulkString(c.workspace().inspect(c.Tx, c.Args[2]).Encoding())
+		if v := c.workspace().inspect(c.Tx, c.Args[2]); v != nil {
+			c.W.BulkString(v.Encoding())
 		} else {
-			var head [embstrMax + 1]byte
-			x.ReadAt(head[:], 0)
-			c.W.BulkString(encoding(head[:min(x.Size, len(head))]))
+			c.W.BulkString(encoding(it.Value))
 		}
 	case command.ObjectRefCount:
 		c.W.Int(1)
@@ -177,10 +174,10 @@ func memory(c *Call) {
 			return
 		}
 	}
-	var x engine.String
-	if !c.Tx.FindString(&x, c.Args[2], false) {
+	it, ok := c.Tx.Peek(c.Args[2])
+	if !ok {
 		c.W.Null()
 		return
 	}
-	c.W.Int(x.Charge())
+	c.W.Int(it.Bytes)
 }

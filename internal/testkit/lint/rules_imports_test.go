@@ -107,8 +107,7 @@ func CheckShape(pkgs []Package) []Fault {
 		rel := relative(p.Path)
 		parts := strings.Split(rel, "/")
 		last := parts[len(parts)-1]
-		private := len(parts) == 5 && parts[3] == "internal" // only the package around it can import it
-		if parts[0] == "internal" && len(parts) > 3 && !private {
+		if parts[0] == "internal" && len(parts) > 3 {
 			faults = append(faults, Fault{p.Path, "shape", "lies inside another package",
 				"a folder's page lists all that it has; make it files of that package, or a package beside it"})
 		}

@@ -4,6 +4,7 @@ package redistest
 
 import (
 	"net"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -14,7 +15,9 @@ import (
 // in its arguments stands for a free port.
 func Start(tb testing.TB, binary string, args ...string) *proc.Process {
 	tb.Helper()
-	binary = Program(tb, binary)
+	if _, err := exec.LookPath(binary); err != nil {
+		tb.Skip(err)
+	}
 	addr, err := proc.FreeAddr("127.0.0.1")
 	if err != nil {
 		tb.Fatal(err)

@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -33,6 +32,12 @@ const (
 	roleDialler  = "dialler"
 	roleAcceptor = "acceptor"
 	maxCluster   = 128 // bytes of a cluster name on the wire
+)
+
+// The error codes of the handshake on the wire.
+const (
+	codeMismatch = "RCMISMATCH"
+	codeAuth     = "RCAUTH"
 )
 
 // PeerAuth is what a node proves to its peers: that it belongs to the cluster.
@@ -213,9 +218,9 @@ func decodeHex(dst, src []byte) bool {
 func wireError(err error) string {
 	switch {
 	case errors.Is(err, errs.ErrMismatch):
-		return replycode.Mismatch + " " + err.Error()
+		return codeMismatch + " " + err.Error()
 	case errors.Is(err, errs.ErrAuth):
-		return replycode.Auth + " " + err.Error()
+		return codeAuth + " " + err.Error()
 	}
 	return "ERR " + err.Error()
 }
@@ -224,9 +229,9 @@ func wireError(err error) string {
 func peerReplyError(v resp.Value) error {
 	text := string(v.Str)
 	switch code, _, _ := strings.Cut(text, " "); code {
-	case replycode.Mismatch:
+	case codeMismatch:
 		return fmt.Errorf("%w: %s", errs.ErrMismatch, text)
-	case replycode.Auth, "NOAUTH", "NOPERM":
+	case codeAuth, "NOAUTH", "NOPERM":
 		return fmt.Errorf("%w: %s", errs.ErrAuth, text)
 	}
 	return fmt.Errorf("peer handshake refused: %s", text)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
@@ -264,15 +263,15 @@ func (r *Router) afterDial(o *op, res *Result) bool {
 // become errors, all others are the caller's.
 func (r *Router) afterReply(o *op, res *Result) bool {
 	text := string(res.Value.Str)
-	switch verdict := replycode.Classify(commandOf(o.request), text); verdict {
-	case replycode.Moved, replycode.Asked:
+	switch verdict := Classify(commandOf(o.request), text); verdict {
+	case Moved, Asked:
 		return r.follow(o, res, verdict, text)
-	case replycode.TryAgain:
+	case TryAgain:
 		*res = Result{Addr: res.Addr, Err: &Error{Addr: res.Addr, Err: resp.ReplyError(text), kind: kindReply}}
 		return r.tryAgain(o)
-	case replycode.Loading:
+	case Loading:
 		o.pause = retryPause
-	case replycode.Down:
+	case Down:
 		o.pause = retryPause
 		o.await = r.refreshSoon("", false)
 	default:
@@ -296,7 +295,7 @@ func (r *Router) tryAgain(o *op) bool {
 }
 
 // follow follows a redirect.
-func (r *Router) follow(o *op, res *Result, verdict replycode.Verdict, text string) bool {
+func (r *Router) follow(o *op, res *Result, verdict Verdict, text string) bool {
 	fail := func(why string) bool {
 		err := fmt.Errorf("%s: %w", why, resp.ReplyError(text))
 		*res = Result{Addr: res.Addr, Err: &Error{Addr: res.Addr, Err: err, kind: kindReply}}
@@ -313,7 +312,7 @@ func (r *Router) follow(o *op, res *Result, verdict replycode.Verdict, text stri
 	if err != nil {
 		return fail(err.Error())
 	}
-	o.at, o.ask = e, verdict == replycode.Asked
+	o.at, o.ask = e, verdict == Asked
 	if o.ask {
 		r.stats.asked.Add(1)
 		return true

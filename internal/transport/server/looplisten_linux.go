@@ -27,15 +27,9 @@ const (
 	maxAccepts = 32
 )
 
-// socketListener is a TCP or Unix listener of package net.
-type socketListener interface {
-	net.Listener
-	syscall.Conn
-}
-
 // rawListener accepts rawArrivals, which inherit the options of its socket.
 type rawListener struct {
-	net.Listener // closed by start, so that the runtime's poller forgets the socket
+	*net.TCPListener // closed by start, so that the runtime's poller forgets the socket
 	loopPool
 
 	// Owned by the first loop.
@@ -47,18 +41,15 @@ type rawListener struct {
 	socket socket // a duplicate; its descriptor is -1 after Close
 }
 
-func newRawListener(ln socketListener, loops []*loop) (*rawListener, error) {
-	fd, err := duplicate(ln)
+func newRawListener(tcp *net.TCPListener, loops []*loop) (*rawListener, error) {
+	fd, err := duplicate(tcp)
 	if err != nil {
 		return nil, err
 	}
-	if !isUnix(ln.Addr()) {
-		err = inherit(fd)
-	}
-	if err != nil {
+	if err := inherit(fd); err != nil {
 		return nil, errors.Join(err, unix.Close(fd))
 	}
-	return &rawListener{Listener: ln, loopPool: loopPool{loops: loops}, socket: socket{fd: int32(fd)}}, nil
+	return &rawListener{TCPListener: tcp, loopPool: loopPool{loops: loops}, socket: socket{fd: int32(fd)}}, nil
 }
 
 // inherit sets the options that accepted connections should have.
@@ -76,13 +67,13 @@ func inherit(fd int) (err error) {
 	return err
 }
 
-// beside serves another listener on the same loops.
+// beside serves a second TCP listener on the same loops.
 func (l *rawListener) beside(ln net.Listener) (acceptor, error) {
-	return newRawListener(ln.(socketListener), l.loops)
+	return newRawListener(ln.(*net.TCPListener), l.loops)
 }
 
 func (l *rawListener) start(_ *Server, admit func(arrival)) error {
-	l.Listener.Close()
+	l.TCPListener.Close()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.admit, l.socket.l = admit, l.loops[0]
@@ -163,10 +154,6 @@ func (l *rawListener) accept() (*rawArrival, unix.Errno) {
 	if errno != 0 {
 		return nil, errno
 	}
-	idlest := slices.MinFunc(l.loops, func(a, b *loop) int { return cmp.Compare(a.load.Load(), b.load.Load()) })
-	if path := l.Addr(); isUnix(path) {
-		return &rawArrival{fd: int(fd), remote: path, local: path, loop: idlest}, 0
-	}
 	remote := tcpAddr(&sa)
 	if l.last == nil || l.Addr().(*net.TCPAddr).IP.IsUnspecified() {
 		size = uint32(unsafe.Sizeof(sa))
@@ -180,6 +167,7 @@ func (l *rawListener) accept() (*rawArrival, unix.Errno) {
 			l.last = local
 		}
 	}
+	idlest := slices.MinFunc(l.loops, func(a, b *loop) int { return cmp.Compare(a.load.Load(), b.load.Load()) })
 	return &rawArrival{fd: int(fd), remote: remote, local: l.last, loop: idlest}, 0
 }
 

@@ -116,7 +116,11 @@ func (p *pause) holds(cmd *command.Command, t *transaction, now time.Time) (d ti
 
 // changes reports whether a command may change something or send a message.
 func changes(cmd *command.Command) bool {
-	return cmd.MayWrite() || cmd.ID == command.Publish || cmd.ID == command.SPublish
+	switch cmd.ID {
+	case command.Eval, command.EvalSHA, command.Publish, command.SPublish:
+		return true
+	}
+	return cmd.Flags.Has(command.Write)
 }
 
 func (t *transaction) changes() bool {

@@ -171,8 +171,5 @@ func addrText(a net.Addr) string {
 	if a == nil {
 		return ""
 	}
-	if isUnix(a) {
-		return a.String() + ":0" // clients split the address at a colon
-	}
 	return a.String()
 }

@@ -2,9 +2,12 @@
 
 package inplace
 
-import "errors"
+import (
+	"errors"
+	"net/netip"
+)
 
-func holdSockets(map[string]socket) (map[string]int, error) {
+func holdSockets(map[string]netip.AddrPort) (map[string]int, error) {
 	return nil, errors.ErrUnsupported
 }
 

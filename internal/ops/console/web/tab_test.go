@@ -3,11 +3,9 @@ package web
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -47,11 +45,7 @@ func openTab(t *testing.T) tab {
 		listening.Wait()
 	})
 	b := tab{t, ctx}
-	err := chromedp.Do(ctx, chromedp.EmulateViewport(1440, 900))
-	if errors.Is(err, exec.ErrNotFound) {
-		t.Skip("Chromium is not installed")
-	}
-	check(t, err)
+	b.do(chromedp.EmulateViewport(1440, 900))
 	messages := chromedp.Console(ctx)
 	listening.Go(func() {
 		for m, err := range messages {
