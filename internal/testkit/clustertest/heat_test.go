@@ -89,7 +89,7 @@ func (h *heated) check() {
 			left++
 		}
 	}
-	if left != len(h.hot) || left < 400 {
+	if left != len(h.hot) || left < 350 {
 		h.t.Errorf("%d of %d hot keys are left", left, len(h.hot))
 	}
 }

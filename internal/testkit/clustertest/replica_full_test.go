@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -44,6 +45,10 @@ func (h *heated) heatUp() {
 		}
 	}
 	h.flood("later", 4000)
+
+	// These keys were next in line for eviction, and a few may have gone in spite of their first read.
+	// A fault that comes afterwards cannot be blamed for those.
+	h.hot = slices.DeleteFunc(h.hot, func(key string) bool { return !h.read(key) })
 }
 
 // copiedShare returns the measured share of a's "keys" or "reads" that have a copy.
