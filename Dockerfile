@@ -5,16 +5,19 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o /ringcache ./cmd/ringcache && mkdir /data
+RUN mkdir /names && for name in redis-server valkey-server redis-cli valkey-cli; do ln -s ringcache /names/$name; done
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /ringcache /ringcache
+COPY --from=build /names/ /
 COPY --from=build --chown=65532:65532 /data /data
 # Unlike that image, this one listens on loopback unless it is given --addr or this file.
 COPY deploy/image/ringcache.yaml /etc/ringcache/ringcache.yaml
 COPY LICENSE /licenses/LICENSE
 ENV PATH=/
 USER 65532:65532
-EXPOSE 7001/tcp 17001/tcp 17001/udp
+EXPOSE 6379/tcp 7001/tcp 17001/tcp 17001/udp
+HEALTHCHECK --interval=10s --timeout=5s --start-period=1m0s CMD ["/ringcache","health"]
 ENTRYPOINT ["/ringcache"]
 CMD ["serve"]

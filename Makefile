@@ -63,7 +63,7 @@ vulncheck: ## govulncheck on all modules; it downloads Go's vulnerability databa
 
 race: ## the short tests with the race detector, and the engine with pointer checks
 	@scripts/setup.sh --race
-	@ONLY='/internal/storage/engine$$' scripts/test.sh checkptr -tags heaparena -gcflags=-d=checkptr $(TESTFLAGS) & status=0; \
+	@ONLY='/(engine|arena)$$' scripts/test.sh checkptr -tags heaparena -gcflags=-d=checkptr $(TESTFLAGS) & status=0; \
 		SKIP='/internal/[a-z]+/($(SEQUENTIAL))$$' scripts/test.sh race -short -race $(TESTFLAGS) || status=1; \
 		wait $$! && exit $$status
 
@@ -85,7 +85,7 @@ dist: ## archives, deb, rpm, images and the Helm chart in dist/ (VERSION=1.2.3 P
 docs: ## regenerate the reference pages, and copy the number in VERSION into the manual and the chart
 	go test -count=1 -run='^TestVersionIsTheSameEverywhere$$' . -update
 	go test -count=1 -run='^TestDocsCurrent$$' ./cmd/ringcache/internal/config -update
-	go test -count=1 -run='Docs' ./internal/protocol/command -update
+	go test -count=1 -run='Docs' ./internal/protocol/command ./internal/protocol/replycode -update
 	go test -count=1 -run='^TestDocsCurrent$$' ./internal/ops/adminhttp -update
 
 .PHONY: frameworks
@@ -130,7 +130,7 @@ MODULES = $(sort $(patsubst %/go.mod,%,$(shell $(FIND) go.mod)))
 # These packages and their tests start no goroutines, so the race detector skips them.
 SEQUENTIAL = acl|checker|command|glob|invariant|lint|reconcile|resp|ring|textfile
 # These have the most concurrency for their time. CI leaves the other race runs to `make check`.
-RACED_IN_CI = client|loader|nearcache|node|protect|respclient|server|transfer
+RACED_IN_CI = client|engine|loader|nearcache|node|protect|replica|respclient|server|transfer
 
 # An old Go only reports a syntax error in go.mod.
 ifneq ($(filter-out help experiments setup,$(MAKECMDGOALS)),)

@@ -36,9 +36,12 @@ func withGroups(t *testing.T, test func(*groupCluster)) {
 	})
 }
 
+// NodeOf gives a simulated node the public methods, also for the tests outside the package.
+func NodeOf(n *clustertest.SimNode) *Node { return &Node{n: n.Node} }
+
 func (c *groupCluster) add(n *clustertest.SimNode) *Group {
 	c.Cleanup(func() { n.Node.CloseGroups() })
-	g, err := NewGroup(&Node{n: n.Node}, "g", func(ctx context.Context, key string) ([]byte, error) {
+	g, err := NewGroup(NodeOf(n), "g", func(ctx context.Context, key string) ([]byte, error) {
 		value := fmt.Append(nil, n.Name, c.loads.Add(1))
 		select {
 		case <-time.After(100 * time.Millisecond):

@@ -7,11 +7,13 @@ import (
 	"math"
 	"reflect"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/client"
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/testkit/clustertest"
 	"github.com/ringcache/ringcache/local"
 )
 
@@ -48,15 +50,9 @@ func TestNodeClientAndLocalBehaveAlike(t *testing.T) {
 	}
 	sdk, err := client.Open(t.Context(), client.Options{Seeds: seeds, Timeout: time.Minute})
 	must(t, err)
-	engine, err := local.New(local.Options{MaxMemory: 4 << 20})
-	must(t, err)
-	setLocal := func(_ context.Context, key string, value []byte, ttl time.Duration) error {
-		return engine.Set([]byte(key), value, ttl)
-	}
-	for _, s := range []subject{{engine, setLocal}, {sdk, sdk.Set}, {node, node.Set}} {
+	for _, s := range []subject{localSubject(t), {sdk, sdk.Set}, {node, node.Set}} {
 		t.Run(fmt.Sprintf("%T", s.cache), func(t *testing.T) {
 			t.Run("many keys", s.manyKeys)
-			t.Run("expire", s.expire)
 			cancelled, cancel := context.WithCancel(t.Context())
 			cancel()
 			s.allFail(cancelled, t, context.Canceled)
@@ -64,6 +60,36 @@ func TestNodeClientAndLocalBehaveAlike(t *testing.T) {
 			s.allFail(t.Context(), t, ringcache.ErrClosed)
 		})
 	}
+}
+
+func localSubject(t *testing.T) subject {
+	engine, err := local.New(local.Options{MaxMemory: 4 << 20})
+	must(t, err)
+
+	return subject{engine, func(_ context.Context, key string, value []byte, ttl time.Duration) error {
+		return engine.Set([]byte(key), value, ttl)
+	}}
+}
+
+func TestNodeClientAndLocalExpireAlike(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sim := clustertest.NewSim(t)
+		defer sim.Close()
+		node := ringcache.NodeOf(sim.Add("a"))
+		sim.Add("b", "a")
+		<-time.After(5 * time.Second)
+
+		sdk, err := client.Open(t.Context(), client.Options{Seeds: []string{"a:7001"}, Dialer: sim.Net.Dialer("app")})
+		must(t, err)
+		defer sdk.Close()
+		engine := localSubject(t)
+		defer engine.Close()
+
+		for _, s := range []subject{engine, {sdk, sdk.Set}, {node, node.Set}} {
+			t.Logf("%T", s.cache)
+			s.expire(t)
+		}
+	})
 }
 
 // store retries while slots are still moving to the second node.
@@ -115,21 +141,16 @@ func (s subject) expire(t *testing.T) {
 	}
 	expire("long", -1, false, ringcache.ErrConfig)
 
-	// A busy machine may need several tries to remove a TTL before it ends.
-	ttl := 10 * time.Millisecond
-	for kept := false; !kept && ttl < time.Minute; ttl *= 2 {
-		s.store(t, "kept", []byte("v"), ttl)
-		kept, _ = s.Expire(t.Context(), "kept", 0)
-	}
+	s.store(t, "kept", []byte("v"), time.Second)
+	expire("kept", 0, true, nil)
 	s.store(t, "short", []byte("v"), 0)
-	expire("short", ttl, true, nil)
-	must(t, proc.Poll(t.Context(), time.Minute, func(ctx context.Context) error {
-		got, err := s.MGet(ctx, "short", "kept", "long")
-		if err == nil && (got[0] != nil || got[1] == nil || got[2] == nil) {
-			err = fmt.Errorf("short, kept and long are %q", got)
-		}
-		return err
-	}))
+	expire("short", time.Second, true, nil)
+
+	<-time.After(2 * time.Second)
+	got, err := s.MGet(t.Context(), "short", "kept", "long")
+	if err != nil || got[0] != nil || got[1] == nil || got[2] == nil {
+		t.Errorf("short, kept and long are %q, %v", got, err)
+	}
 }
 
 func (s subject) allFail(ctx context.Context, t *testing.T, want error) {

@@ -9,10 +9,14 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/node/setting"
+	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
-// listen opens the data port.
-func (o Options) listen() (net.Listener, error) {
+// listen opens the data port, unless the program has done so.
+func (o Options) listen(ctx context.Context) (net.Listener, error) {
+	if ln, _ := server.ListenersOf(ctx); ln != nil {
+		return ln, nil
+	}
 	ln, err := net.Listen("tcp", o.Addr)
 	if err != nil {
 		return nil, fmt.Errorf("cannot listen on %s: %w; stop what uses the port (ss -ltnp shows it) or choose another addr", o.Addr, err)

@@ -186,6 +186,9 @@ type Options struct {
 	// MaxCollection limits one hash, set, sorted set or list, in bytes; default 64 MiB. None may
 	// take more than half of MaxMemory.
 	MaxCollection int
+	// SparedCollections is the fraction of MaxMemory up to which collections without a TTL are
+	// evicted last, since tag indexes live in them. Default 0.75, at most 0.9; negative for none.
+	SparedCollections float64
 	// Policy is the eviction policy, one of Policies(). The default is "s3fifo", or
 	// "custom" if Eviction is set.
 	Policy string
@@ -204,6 +207,13 @@ type Options struct {
 	// ACLFile, instead of Users, is an existing file of such lines, each preceded by
 	// "user". ACL LOAD and ACL SAVE use it. A user "default" in it overrides Password.
 	ACLFile string
+	// ProtectedMode "yes" refuses connections from other machines while the user "default"
+	// has no password, and "no" accepts them. The default, "auto", is "yes" without a
+	// ClusterSecret.
+	ProtectedMode string
+	// IdleTimeout closes the connection of a client that has sent nothing for so long,
+	// unless it is subscribed. By default there is no limit.
+	IdleTimeout time.Duration
 	// MaxClients limits client connections; default 10000. It is reduced if the open
 	// file limit is too low. Further clients get an error and are disconnected.
 	MaxClients int

@@ -23,6 +23,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/buildinfo"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/node/setting"
+	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/storage/notify"
 	"github.com/ringcache/ringcache/internal/transport/certs"
 	"github.com/ringcache/ringcache/internal/transport/server"
@@ -96,9 +97,12 @@ func OpenContext(ctx context.Context, o Options) (*Node, error) {
 		no.Membership.Advertise = from.GossipIP
 		return r.start(ctx, no, from.Listener, o)
 	}
-	ln, err := o.listen()
+	ln, err := o.listen(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if ln.Addr().Network() == "unix" { // there is no address to advertise
+		return r.start(ctx, no, ln, o)
 	}
 	if no.Host, no.Port, err = o.advertised(ctx, ln, no.Discovery); err != nil {
 		return nil, errors.Join(err, ln.Close())
@@ -140,7 +144,10 @@ func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Op
 		return nil, err
 	}
 	if ln != nil {
-		r.srv, err = server.New(server.Options{Listener: ln, Handler: r.n, Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: o.ClusterSecret != "",
+		_, more := server.ListenersOf(ctx)
+		denied := func(remote net.Addr) { r.n.Record(event.New(event.Denied, remote)) }
+		r.srv, err = server.New(server.Options{Listener: ln, Handler: r.n, Password: o.Password, Users: o.Users, ACLFile: o.ACLFile,
+			MoreListeners: more, Unprotected: !no.Protected(), Denied: denied, IdleTimeout: o.IdleTimeout,
 			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, PeerReserve: min(membership.MaxPeers, server.OpenFiles().PeerReserve()), MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
 			BufferLimit: o.BufferLimit, Zone: o.Zone, Single: o.Single, Version: o.Version, Logger: o.Logger,
 			IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors, BatchDelay: o.BatchDelay, TLS: r.tls})

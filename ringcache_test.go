@@ -175,7 +175,7 @@ func TestAdvertised(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			o := Options{Addr: "127.0.0.1:0", Advertise: tc.advertise}
-			ln, err := o.listen()
+			ln, err := o.listen(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
@@ -143,31 +144,5 @@ func invalid(op, key, format string, a ...any) error {
 
 // serverError gives the error reply to a command the sentinel that it means, if any.
 func serverError(op, text string) error {
-	e := ServerError(text)
-	sentinel := error(nil)
-	switch e.Code() {
-	case "RCTOOLARGE":
-		sentinel = errs.ErrTooLarge
-	case "OOM":
-		sentinel = errs.ErrNoMemory
-	case "NOAUTH", "NOPERM", "WRONGPASS":
-		sentinel = errs.ErrAuth
-	case "RCBUSY":
-		sentinel = errs.ErrUnavailable
-	case "RCNOTSERVING", "CLUSTERDOWN", "MASTERDOWN", "LOADING", "TRYAGAIN":
-		if respclient.Classify(command.Lookup([]byte(op)), text).Repeatable() { // else it is a script's own error
-			sentinel = errs.ErrUnavailable
-		}
-	case "ERR":
-		switch {
-		case strings.Contains(text, "not an integer or out of range"), strings.Contains(text, "would overflow"):
-			sentinel = errs.ErrNotInteger
-		case strings.Contains(text, "exceeds maximum allowed size"):
-			sentinel = errs.ErrTooLarge
-		}
-	}
-	if sentinel == nil {
-		return e
-	}
-	return fmt.Errorf("%w: %w", sentinel, e)
+	return replycode.Wrap(command.Lookup([]byte(op)), ServerError(text))
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/sdk/failover"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
@@ -104,7 +105,8 @@ func (o Options) near() (nearcache.Options, error) {
 	need(f.Variants <= hotkey.MaxSpread, "Foreign.Variants is %d, limit %d", f.Variants, hotkey.MaxSpread)
 	_, err := hotkey.ParseReport([][]byte{[]byte(no.Source)})
 	need(err == nil, "Foreign.Name: %v", err)
-	no.Rules, err = hotkey.ParseRules(f.Rules)
+	rules, err := hotkey.ParseRules(f.Rules)
+	no.Rules = hotkey.RulesIn(dbkey.DB(o.DB), rules)
 	need(err == nil, "Foreign.Rules: %v", err)
 	if f.Centre != nil {
 		aggregator, err := f.Centre.router()

@@ -5,7 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"maps"
-	"runtime"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -15,8 +15,8 @@ import (
 // what the call was for. A trace shows only the calls of the paths that ran, so this test reads the
 // sources of the binary. try-packages.sh traces the runtime and the standard library.
 func TestUnitAllowsEverySystemCall(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("needs systemd-analyze")
+	if _, err := exec.LookPath("systemd-analyze"); err != nil {
+		t.Skip("systemd-analyze is not installed")
 	}
 	allowed := map[string]bool{}
 	for line := range strings.Lines(read(t, "linux/ringcache.service")) {

@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
 var changeKeys = scaled(4000, 20_000)
@@ -25,6 +29,8 @@ type watch struct {
 	reads  atomic.Int64
 	stop   chan struct{}
 	wg     sync.WaitGroup
+
+	onlyReads atomic.Bool // misses are not stored again, so a lost key stays lost
 }
 
 func startWatch(t *testing.T, s store) *watch {
@@ -61,7 +67,9 @@ func (w *watch) read(t *testing.T, i int) {
 		w.last.Store(i, err)
 	case !found:
 		w.misses[i].Add(1)
-		_ = w.s.set(ctx, w.keys[i], w.keys[i])
+		if !w.onlyReads.Load() {
+			_ = w.s.set(ctx, w.keys[i], w.keys[i])
+		}
 	case v != w.keys[i]:
 		t.Errorf("%s: key %s has the value %q", w.s.name, w.keys[i], v)
 	}
@@ -118,23 +126,63 @@ func owners(t *testing.T, f *cluster) map[int]string {
 	return o
 }
 
+// patient keeps nodes that get no processor for seconds from taking each other for dead.
+const patient = "--hold-down=1m"
+
 func TestJoinDisturbsOnlyTheMovedShare(t *testing.T) {
 	for i, name := range []string{"go-redis", "rueidis"} {
 		t.Run(name, func(t *testing.T) {
-			f := startCluster(t, 3)
+			f := startCluster(t, 3, patient)
 			w := startWatch(t, stores(t, f)[i])
+			w.onlyReads.Store(true)
 			before := owners(t, f)
-			f.add()
+			joined := f.add(patient)
 			took := f.settled()
 			w.untilQuiet(t, f)
 			after := owners(t, f)
 			w.end()
 			t.Logf("the new node was an owner after %v", took.Round(10*time.Millisecond))
-			// All keys move with their slot. Where a node stands still for more than
-			// 10 ms, as on a busy machine, a request goes on without its key.
-			w.check(t, before, after, 0.01)
+			w.checkJoin(t, joined.Addr, before, after)
 			movedAtMost(t, before, after, 0.25*1.25)
 		})
+	}
+}
+
+// checkJoin checks that all keys have moved with their slots. A read waits only 10 ms for the previous
+// owner, so how many miss meanwhile depends on the machine. None may unless the new owner has counted a delay.
+func (w *watch) checkJoin(t *testing.T, joined string, before, after map[int]string) {
+	t.Helper()
+	info := redisCLI(t, "", "-p", port(joined), "info", "everything")
+	counted := func(name string) bool {
+		_, value, found := strings.Cut(info, "ringcache_handoff_"+name+":")
+		if !found {
+			t.Fatalf("INFO lacks %s", name)
+		}
+		return value[0] != '0'
+	}
+
+	mayMiss := 0.0
+	if counted("pull_timeouts") || counted("pull_failures") {
+		mayMiss = 1
+	}
+	w.check(t, before, after, mayMiss)
+
+	var lost atomic.Int64
+	each(t, w.keys, func(k string) error {
+		_, found, err := w.s.get(t.Context(), k)
+		if !found {
+			lost.Add(1)
+		}
+		return err
+	})
+
+	// A late key still arrives. Only a call that is given up loses the keys that it has taken.
+	mayLose := 0
+	if counted("pull_failures") {
+		mayLose = changeKeys / 4 / 100
+	}
+	if lost.Load() > int64(mayLose) {
+		t.Errorf("%d keys are lost, want at most %d", lost.Load(), mayLose)
 	}
 }
 
@@ -252,18 +300,46 @@ func TestLastNodeServesAllSlots(t *testing.T) {
 	f.outage(slotsBack, stores(t, f)[0], keyPerSlot())
 }
 
+// restartUnnoticed kills a node and starts it again. The others are frozen until it listens, so
+// they never find its port closed, however slow the start is.
+func (f *cluster) restartUnnoticed(victim *proc.Process) {
+	f.t.Helper()
+	for _, p := range f.procs {
+		if p == victim {
+			continue
+		}
+		resume, err := p.Freeze()
+		if err != nil {
+			f.t.Fatal(err)
+		}
+		defer resume()
+	}
+
+	f.kill(victim)
+	spec := f.nodes.Spec(victim.Addr, f.addrs(), patient)
+	spec.NoWait = true
+	f.start(spec)
+
+	f.await(waitLimit, "the restarted node to listen", func() error {
+		c, err := net.Dial("tcp", victim.Addr)
+		if err != nil {
+			return err
+		}
+		return c.Close()
+	})
+}
+
 // A process that is killed and restarted before anybody noticed is a new
 // incarnation with an empty cache: it serves nothing old, takes its slots back
 // and disturbs no other.
 func TestRestartFasterThanDetection(t *testing.T) {
-	f := startCluster(t, 3)
+	f := startCluster(t, 3, patient)
 	s := stores(t, f)[0]
 	before := owners(t, f)
 	victim := f.procs[1]
 	keys := keyPerSlot()
 	each(t, keys, func(k string) error { return s.set(t.Context(), k, "old") })
-	f.kill(victim)
-	f.addAt(victim.Addr)
+	f.restartUnnoticed(victim)
 	var lost []string
 	for slot, k := range keys {
 		if before[slot] == victim.Addr {
@@ -276,7 +352,7 @@ func TestRestartFasterThanDetection(t *testing.T) {
 	t.Logf("%d slots of the restarted node answered after %v", len(lost), back.Round(10*time.Millisecond))
 	for _, p := range f.procs {
 		if p.Counted() > 0 {
-			t.Skipf("the restart was not faster than detection: %s took the node for dead", p.Addr)
+			t.Errorf("%s took the node for dead", p.Addr)
 		}
 	}
 	each(t, keys, func(k string) error {

@@ -1,6 +1,7 @@
 package interop
 
 import (
+	"bufio"
 	"context"
 	"os"
 	"os/exec"
@@ -9,24 +10,39 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
-// cliFor runs redis-cli in one of its modes without an end, and returns what it
-// has printed until then.
-func cliFor(t *testing.T, d time.Duration, args ...string) string {
+// cliPrints runs redis-cli until it has printed what is wanted, since some of its modes have no end.
+func cliPrints(t *testing.T, want *regexp.Regexp, args ...string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), d)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
-	// By lines, so that nothing is lost when it is stopped.
-	cmd := exec.CommandContext(ctx, "stdbuf", append([]string{"-oL", "redis-cli"}, args...)...)
-	out, err := cmd.CombinedOutput()
-	if err != nil && ctx.Err() == nil {
-		t.Fatalf("redis-cli %s: %v\n%s", strings.Join(args, " "), err, out)
+
+	// Without stdbuf, its lines would stay in its buffer.
+	args = append([]string{"-oL", redistest.Program(t, "redis-cli")}, args...)
+	cmd := exec.CommandContext(ctx, redistest.Program(t, "stdbuf"), args...)
+	cmd.Stderr = t.Output()
+	pipe, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
 	}
-	return string(out)
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+
+	var out string
+	for lines := bufio.NewScanner(pipe); !want.MatchString(out) && lines.Scan(); {
+		out += lines.Text() + "\n"
+	}
+
+	cancel()
+	err = cmd.Wait()
+	if !want.MatchString(out) {
+		t.Errorf("%.1500s does not look like %s (%v)", out, want, err)
+	}
 }
 
 // TestRedisCLIModes runs the modes that people look at a server with.
@@ -57,40 +73,30 @@ func TestRedisCLIModes(t *testing.T) {
 		}
 	}
 	for name, tc := range map[string]struct {
-		args []string
-		d    time.Duration // 0: it ends by itself
-		want string
+		args    []string
+		endless bool
+		want    string
 	}{
-		"stat":    {[]string{"--stat", "-i", "0.1"}, 1500 * time.Millisecond, `keys +mem +clients +blocked +requests +connections[\s\S]*\n\d+ +\d+\.\d+[KM] +[1-9]\d* +0 +\d+ \(\+\d+\) +\d+`},
-		"latency": {[]string{"--latency"}, 0, `^0 \d+ \d+\.\d+ [1-9]\d*\n$`},
-		"history": {[]string{"--no-raw", "--latency-history", "-i", "0.3"}, 1500 * time.Millisecond, `min: 0, max: \d+, avg: \d+\.\d+ \([1-9]\d* samples\) -- 0\.3\d seconds range`},
-		"bigkeys": {[]string{"--bigkeys"}, 0, `Biggest string found '"giant"' has 100000 bytes[\s\S]*strings with \d+ bytes`},
-		"memkeys": {[]string{"--memkeys"}, 0, `Biggest string found '"giant"' has 10\d\d\d\d bytes`},
-		"hotkeys": {[]string{"--hotkeys"}, 0, `hot key found with counter: 3\s+keyname: "giant"`},
-		"scan":    {[]string{"--scan", "--pattern", "gi*"}, 0, `^giant\n$`},
+		"stat":    {[]string{"--stat", "-i", "0.1"}, true, `keys +mem +clients +blocked +requests +connections[\s\S]*\n\d+ +\d+\.\d+[KM] +[1-9]\d* +0 +\d+ \(\+\d+\) +\d+`},
+		"latency": {[]string{"--latency"}, false, `^\d+ \d+ \d+\.\d+ [1-9]\d*\n$`},
+		"history": {[]string{"--no-raw", "--latency-history", "-i", "0.3"}, true, `min: \d+, max: \d+, avg: \d+\.\d+ \([1-9]\d* samples\) -- \d+\.\d\d seconds range`},
+		"bigkeys": {[]string{"--bigkeys"}, false, `Biggest string found '?"giant"'? has 100000 bytes[\s\S]*strings with \d+ bytes`},
+		"memkeys": {[]string{"--memkeys"}, false, `Biggest string found '?"giant"'? has 10\d\d\d\d bytes`},
+		"hotkeys": {[]string{"--hotkeys"}, false, `hot key found with counter: 3\s+keyname: "giant"`},
+		"scan":    {[]string{"--scan", "--pattern", "gi*"}, false, `^giant\n$`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			args, want := append([]string{"-p", port(owner.Addr)}, tc.args...), regexp.MustCompile(tc.want)
-			d := tc.d
-			if d == 0 {
-				d = waitLimit
-			}
-			out := cliFor(t, d, args...)
-			for range 4 { // a busy machine may keep it from what it prints in time
-				if tc.d == 0 || want.MatchString(out) {
-					break
-				}
-				d *= 2
-				out = cliFor(t, d, args...)
-			}
-			if !want.MatchString(out) {
+			if tc.endless {
+				cliPrints(t, want, args...)
+			} else if out := redisCLI(t, "", args...); !want.MatchString(out) {
 				t.Errorf("%s does not look like %s", out[:min(len(out), 1500)], tc.want)
 			}
 		})
 	}
 	t.Run("check", func(t *testing.T) {
 		out := redisCLI(t, "", "--cluster", "check", owner.Addr)
-		for _, want := range []string{"3001 keys in 3 masters", "[OK] All nodes agree about slots configuration", "[OK] All 16384 slots covered"} {
+		for _, want := range []string{"3001 keys in 3 ", "[OK] All nodes agree about slots configuration", "[OK] All 16384 slots covered"} {
 			if !strings.Contains(out, want) {
 				t.Errorf("lacks %q:\n%s", want, out)
 			}
@@ -99,11 +105,11 @@ func TestRedisCLIModes(t *testing.T) {
 	t.Run("info", func(t *testing.T) {
 		out := redisCLI(t, "", "--cluster", "info", owner.Addr)
 		sum := 0
-		for _, m := range regexp.MustCompile(`-> (\d+) keys \| (\d+) slots \| 0 slaves`).FindAllStringSubmatch(out, -1) {
+		for _, m := range regexp.MustCompile(`-> (\d+) keys \| (\d+) slots \| 0 (?:slaves|replicas)`).FindAllStringSubmatch(out, -1) {
 			n, _ := strconv.Atoi(m[2])
 			sum += n
 		}
-		if sum != slots || !strings.Contains(out, "[OK] 3001 keys in 3 masters") {
+		if sum != slots || !strings.Contains(out, "[OK] 3001 keys in 3 ") {
 			t.Errorf("%d slots:\n%s", sum, out)
 		}
 	})

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/rueidis"
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 func goRedis(t *testing.T, f *cluster) *redis.ClusterClient {
@@ -115,7 +116,7 @@ func each(t *testing.T, keys []string, fn func(key string) error) {
 
 func redisCLI(t *testing.T, input string, args ...string) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "redis-cli", args...)
+	cmd := exec.CommandContext(t.Context(), redistest.Program(t, "redis-cli"), args...)
 	cmd.Stdin = strings.NewReader(input)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -231,7 +232,7 @@ func TestScanOfAllNodesReturnsEveryKey(t *testing.T) {
 
 func TestRedisBenchmarkRunsWithoutErrors(t *testing.T) {
 	f := startCluster(t, 3)
-	out, err := exec.CommandContext(t.Context(), "redis-benchmark", "--cluster", "-p", port(f.procs[0].Addr),
+	out, err := exec.CommandContext(t.Context(), redistest.Program(t, "redis-benchmark"), "--cluster", "-p", port(f.procs[0].Addr),
 		"-t", "set,get,incr,mset", "-n", scaled("5000", "100000"), "-r", "100000", "-q").CombinedOutput()
 	text := strings.ReplaceAll(string(out), "\r", "\n")
 	if err != nil || strings.Contains(strings.ToLower(text), "error") || !strings.Contains(text, "GET:") {

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 // ioredisVersion is what the test installs; a newer one is another test.
@@ -49,6 +51,15 @@ func npmModule(t *testing.T, name, version string) string {
 		t.Skipf("npm cannot install %s, which was not tested: %v\n%s", name, err, out)
 	}
 	return module
+}
+
+// needs skips the test unless a command succeeds, such as one that loads a client library.
+func needs(t *testing.T, name string, args ...string) {
+	t.Helper()
+
+	if exec.Command(redistest.Program(t, name), args...).Run() != nil {
+		t.Skipf("a library is not installed: %s %q fails", name, args)
+	}
 }
 
 // drive runs a script that ends with the line "fine".

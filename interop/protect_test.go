@@ -39,8 +39,11 @@ func program(t *testing.T, path string, args ...string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*waitLimit)
 	defer cancel()
 	interpreter := map[string]string{".py": "/usr/bin/python3", ".js": "node", ".php": "php"}[filepath.Ext(path)]
-	if _, err := exec.LookPath(interpreter); err != nil {
-		t.Skipf("not installed: %v", err)
+	switch filepath.Ext(path) {
+	case ".py":
+		needs(t, interpreter, "-c", "import redis.cluster")
+	case ".php":
+		needs(t, interpreter, "--ri", "redis")
 	}
 	cmd := exec.CommandContext(ctx, interpreter, append([]string{path}, args...)...)
 	if interpreter == "node" {

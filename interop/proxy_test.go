@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 const nodeRedisVersion = "5.8.2"
@@ -38,14 +39,8 @@ func TestProxyClients(t *testing.T) {
 	f, memcached := startCluster(t, 3), freeAddr(t)
 	addr := startProxy(t, freeAddr(t), f, "--timeout", "1m", "--memcached-addr", memcached).Addr
 	_, port, _ := net.SplitHostPort(addr)
-	needs := func(t *testing.T, name string, args ...string) {
-		if err := exec.Command(name, args...).Run(); err != nil {
-			t.Skipf("not installed: %v", err)
-		}
-	}
 	t.Run("redis-cli and redis-benchmark", func(t *testing.T) {
-		needs(t, "redis-benchmark", "--version")
-		drive(t, "bash", "testdata/proxy.sh", port)
+		drive(t, "env", "PATH="+redistest.PathWith(t, "redis-cli", "redis-benchmark"), "bash", "testdata/proxy.sh", port)
 	})
 	t.Run("redis-py", func(t *testing.T) {
 		needs(t, "/usr/bin/python3", "-c", "import redis")
@@ -60,7 +55,7 @@ func TestProxyClients(t *testing.T) {
 	})
 	t.Run("go-redis", func(t *testing.T) { goRedisThroughProxy(t, addr) })
 	t.Run("libmemcached", func(t *testing.T) {
-		needs(t, "which", "memccapable")
+		redistest.Program(t, "memccapable")
 		host, port, _ := net.SplitHostPort(memcached)
 		if out, err := exec.Command("memccapable", "-a", "-t", "60", "-h", host, "-p", port).CombinedOutput(); err != nil {
 			t.Errorf("%v\n%s", err, out)

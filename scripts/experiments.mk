@@ -186,8 +186,8 @@ history-day: ## simulated days: no false sentence at any second, and the memory 
 	RINGCACHE_LONG=1 go test -count=1 -v -run='ADay' ./internal/ops/diagnose ./internal/ops/history
 
 history-cost: ## idle nodes with and without history, and gathering from 100 members (Linux)
-	mkdir -p bin && grep -v 'monitor.Run' internal/node/start.go > bin/start.txt
-	echo '{"Replace": {"internal/node/start.go": "bin/start.txt"}}' > bin/overlay.json
+	mkdir -p bin && sed 's/Run: c.Run, //' internal/node/history.go > bin/history.txt && ! cmp -s internal/node/history.go bin/history.txt
+	echo '{"Replace": {"internal/node/history.go": "bin/history.txt"}}' > bin/overlay.json
 	go build -o bin/with-history ./cmd/ringcache && go build -overlay bin/overlay.json -o bin/without-history ./cmd/ringcache
 	RINGCACHE_IDLE_COST="$(CURDIR)/bin/with-history $(CURDIR)/bin/without-history" RINGCACHE_HISTORY_COST=1 \
 		go test -p 1 -count=1 -v -run='^Test(IdleCost|CostOfLooking)$$' ./internal/lab/drill ./internal/ops/collector

@@ -3,7 +3,7 @@
 # says what is missing, and fails unless the tests can do without it.
 #
 #   scripts/setup.sh               for all tests
-#   scripts/setup.sh --no-browser  for the short tests: only redis-server and redis-cli
+#   scripts/setup.sh --no-browser  for the short tests: only the server and the CLI of Redis or Valkey
 #   scripts/setup.sh --race        the same, and a C compiler
 #   scripts/setup.sh --bench       the same, and memcached
 #   scripts/setup.sh --frameworks  the same, and Debian's part of `make frameworks`
@@ -19,11 +19,14 @@ needs() { "${@:2}" >/dev/null 2>&1 || { missing+=($1) && required=yes; }; }
 has() { command -v "$@"; }
 has_browser() { has chromium chromium-browser google-chrome || [ -d '/Applications/Google Chrome.app' ]; }
 
-needs redis-server has redis-server
-needs redis-tools has redis-cli
+wants redis-server has redis-server valkey-server
+wants redis-tools has redis-cli valkey-cli
 case "${1:-}" in
 --race) needs 'gcc libc6-dev' has gcc cc ;;
---bench) needs memcached has memcached ;;
+--bench)
+    needs redis-server has redis-server
+    needs memcached has memcached
+    ;;
 --frameworks)
     needs 'nodejs npm' has npm
     needs default-jdk-headless has javac
@@ -34,13 +37,13 @@ case "${1:-}" in
     done
     ;;
 '')
-    needs chromium has_browser
-    [ "$(uname)" != Linux ] || needs systemd has systemd-analyze
+    wants chromium has_browser
+    [ "$(uname)" != Linux ] || wants systemd has systemd-analyze
     if [ "$(uname)" = Linux ]; then # for the manual's shell blocks
-        needs iproute2 has ip
-        needs netcat-openbsd has nc
+        wants iproute2 has ip /usr/sbin/ip /sbin/ip
+        wants netcat-openbsd has nc
         for program in curl jq openssl; do
-            needs $program has $program
+            wants $program has $program
         done
     fi
     wants memcached has memcached
@@ -57,11 +60,19 @@ case "${1:-}" in
 esac
 [ "${#missing[@]}" -gt 0 ] || exit 0
 
-if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null; then
-    echo "setup: missing: ${missing[*]}; run as root on Debian, or install them yourself: apt-get install ${missing[*]}" >&2
-    [ $required = no ] || exit 1
+do_without() {
+    echo "setup: missing, by the names of Debian's packages: ${missing[*]}" >&2
+    if [ $required = yes ]; then
+        echo "setup: install them, or run this as root on Debian" >&2
+        exit 1
+    fi
+
     echo "setup: the tests that need them will be skipped" >&2
     exit 0
+}
+
+if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null; then
+    do_without
 fi
 
 echo "setup: installing ${missing[*]}" >&2
@@ -75,5 +86,5 @@ if [ ! -e "$policy" ]; then
     chmod 755 "$policy"
 fi
 export DEBIAN_FRONTEND=noninteractive
-apt-get update -qq </dev/null >&2
-apt-get install -y -qq --no-install-recommends "${missing[@]}" </dev/null >&2
+apt-get update -qq </dev/null >&2 || do_without
+apt-get install -y -qq --no-install-recommends "${missing[@]}" </dev/null >&2 || do_without

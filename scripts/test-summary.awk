@@ -21,8 +21,29 @@ function show(title) {
     report = ""; failures = 0
 }
 
+# note_skip files a line "--- SKIP: package test: reason" under its reason.
+function note_skip(    reason, test) {
+    reason = $0
+    sub(/^--- SKIP: [^ ]+ [^ ]+ ?/, "", reason)
+    test = $3 " " $4
+    sub(/^github.com\/ringcache\/ringcache\//, "", test)
+    sub(/:$/, "", test)
+
+    if (!(reason in skipped)) reasons[++kinds] = reason
+    if (++skipped[reason] <= most) names[reason] = names[reason] "      " test "\n"
+}
+
+function show_skips(    i, reason) {
+    print "\n=== Skipped on this machine, which make ci does not allow"
+    for (i = 1; i <= kinds; i++) {
+        reason = reasons[i]
+        printf "  %s\n%s", substr(reason, 1, 240), names[reason]
+        if (skipped[reason] > most) print "      and " skipped[reason] - most " more"
+    }
+}
+
 /^--- SKIP \(listed\)/ { listed++; next }
-/^--- SKIP/ { if (++unlisted <= most) skips = skips "  " substr($0, 11, 240) "\n"; next }
+/^--- SKIP/ { unlisted++; note_skip(); next }
 
 # Build errors can arrive at any time, so a package that passes must not discard them.
 /^# /     { building = 1 }
@@ -44,7 +65,8 @@ stack && n > 0 && (/\/src\/(runtime|testing)\// || /^ *[^ \t]+\(.*\)$/) { next }
 
 END {
     if (status && (n > 0 || !failed)) show("go test failed")
-    if (unlisted && all) printf "\n=== Skipped, which make ci does not allow\n%s%s", skips, (unlisted > most ? "  and " unlisted - most " more\n" : "")
+    if (unlisted && all) show_skips()
+    if (listed && all) printf "\n%d skips have their reasons in scripts/skips.txt; to see all: grep SKIP %s\n", listed, FILENAME
     printf "\npackages: %d passed, %d failed; tests skipped: %d\n", passed, failed, listed + unlisted
     printf "%s after %d s; the full output is in %s\n", status ? "FAILED" : "Passed", seconds, FILENAME
 }

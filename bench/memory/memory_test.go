@@ -11,12 +11,16 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 // TestServers fills the servers of this machine with a few items.
 func TestServers(t *testing.T) {
 	for _, name := range []string{"redis", "memcached"} {
 		t.Run(name, func(t *testing.T) {
+			if name == "redis" {
+				t.Setenv("PATH", redistest.PathWith(t, "redis-server"))
+			}
 			servers, err := known(name, "", io.Discard)
 			if err != nil {
 				t.Fatal(err)

@@ -4,12 +4,12 @@ import (
 	"io"
 	"math"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/servers"
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 func TestMedian(t *testing.T) {
@@ -61,11 +61,7 @@ func TestPair(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	for _, tool := range []string{"redis-server", "taskset"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skip(err)
-		}
-	}
+	t.Setenv("PATH", redistest.PathWith(t, "redis-server", "taskset"))
 	line := "redis-server --save '' --bind 127.0.0.1 --port {port}"
 	o := options{commands: []string{line, line}, load: load{conns: 4, pipeline: 8, size: 64, keys: 1000, reads: 80},
 		block: 100 * time.Millisecond, pairs: minPairs, serverCPU: 0, clientCPU: 1}

@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 // authority signs certificates for nodes on this machine and their clients.
@@ -153,13 +155,11 @@ func TestBenchOverTLS(t *testing.T) {
 
 // A redis-server with TLS is loaded like one without.
 func TestBenchOnRedisOverTLS(t *testing.T) {
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Skip(err)
-	}
+	server := redistest.Program(t, "redis-server")
 	a := newAuthority(t)
 	cert, key := a.issue("redis", false)
 	port := freePorts(t, 1)
-	redis := exec.CommandContext(t.Context(), "redis-server", "--port", "0", "--tls-port", strconv.Itoa(port), "--tls-cert-file", cert, "--tls-key-file", key,
+	redis := exec.CommandContext(t.Context(), server, "--port", "0", "--tls-port", strconv.Itoa(port), "--tls-cert-file", cert, "--tls-key-file", key,
 		"--tls-ca-cert-file", a.ca, "--tls-auth-clients", "no", "--save", "", "--loglevel", "warning")
 	if err := redis.Start(); err != nil {
 		t.Fatal(err)
@@ -186,15 +186,13 @@ func TestBenchOnRedisOverTLS(t *testing.T) {
 // redis-cli speaks TLS with a cluster: it follows MOVED to the other nodes, and looks
 // at all of them.
 func TestRedisCLIOverTLS(t *testing.T) {
-	if _, err := exec.LookPath("redis-cli"); err != nil {
-		t.Skip(err)
-	}
+	program := redistest.Program(t, "redis-cli")
 	a := newAuthority(t)
 	base, stop := tlsNodes(t, a, 3)
 	cert, key := a.issue("client", false)
 	cli := func(stdin string, args ...string) string {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), "redis-cli", append([]string{"--tls", "--cacert", a.ca, "--cert", cert, "--key", key, "-p", strconv.Itoa(base)}, args...)...)
+		cmd := exec.CommandContext(t.Context(), program, append([]string{"--tls", "--cacert", a.ca, "--cert", cert, "--key", key, "-p", strconv.Itoa(base)}, args...)...)
 		cmd.Stdin = strings.NewReader(stdin)
 		out, err := cmd.CombinedOutput()
 		if err != nil {
@@ -212,8 +210,8 @@ func TestRedisCLIOverTLS(t *testing.T) {
 	if out := cli("", "-3", "hello"); !strings.Contains(out, "proto") || !strings.Contains(out, "3") {
 		t.Error(out)
 	}
-	contains(t, cli("", "--cluster", "check", devAddr(base)), "60 keys in 3 masters", "[OK] All nodes agree about slots configuration", "[OK] All 16384 slots covered")
-	contains(t, cli("", "--cluster", "info", devAddr(base)), "[OK] 60 keys in 3 masters")
+	contains(t, cli("", "--cluster", "check", devAddr(base)), "60 keys in 3 ", "[OK] All nodes agree about slots configuration", "[OK] All 16384 slots covered")
+	contains(t, cli("", "--cluster", "info", devAddr(base)), "[OK] 60 keys in 3 ")
 	contains(t, cli("", "--bigkeys"), "Biggest string found")
 	stop()
 }

@@ -20,7 +20,31 @@ import (
 // cmd/ringcache/internal/config's, so that all faults come together.
 type keyFlag struct {
 	key   setting.Key
-	input *config.Input
+	input *flagInput
+}
+
+// flagInput is what the flags of a command say about the configuration.
+type flagInput struct {
+	config.Input
+	directives []string // the values of directiveFlag
+}
+
+// with completes the input, once the command line has been parsed.
+func (f *flagInput) with(environ []string) (in config.Input, err error) {
+	in = f.Input
+	in.Environ = environ
+	in.RedisFlags, err = splitDirectives(f.directives)
+	if in.AsRedis { // the variable names a file for `serve`, as in the image
+		enterImageDirectory()
+		return in, err
+	}
+
+	for _, pair := range environ {
+		if path, ok := strings.CutPrefix(pair, config.FileVariable+"="); ok {
+			in.File = cmp.Or(in.File, path)
+		}
+	}
+	return in, err
 }
 
 func (f *keyFlag) String() string { return f.key.Default }
@@ -46,10 +70,11 @@ func addConfigFlags(cmd *cobra.Command) (load func() (*config.Config, error)) {
 	return addFlagsOf(cmd, config.Input{})
 }
 
-// addFlagsOf is addConfigFlags for a node or, with in.Proxy, for a proxy.
-func addFlagsOf(cmd *cobra.Command, in config.Input) (load func() (*config.Config, error)) {
+// addFlagsOf is addConfigFlags for a node or, with base.Proxy, for a proxy.
+func addFlagsOf(cmd *cobra.Command, base config.Input) (load func() (*config.Config, error)) {
+	in := flagInput{Input: base}
 	cmd.Flags().SortFlags = false // the table is ordered by subject
-	cmd.Flags().StringVar(&in.File, "config", "", "YAML configuration file (or "+config.FileVariable+"); see docs/reference/configuration.md")
+	cmd.Flags().StringVar(&in.File, "config", "", "configuration file (or "+config.FileVariable+"); see docs/reference/configuration.md")
 	for _, k := range config.Keys() {
 		if in.Proxy {
 			var used bool
@@ -63,15 +88,24 @@ func addFlagsOf(cmd *cobra.Command, in config.Input) (load func() (*config.Confi
 			flag.NoOptDefVal = "on"
 		}
 		setSubject(cmd.Flags(), k.Group, k.Name)
+		if k.Secret {
+			file := config.FileKey(k)
+			cmd.Flags().Var(&keyFlag{file, &in}, file.Name, file.Usage)
+			setSubject(cmd.Flags(), k.Group, file.Name)
+		}
 	}
 	if in.Proxy {
 		showEssentialsFirst(cmd, proxyEssentials)
 	} else {
+		addRedisFlags(cmd, &in)
 		showEssentialsFirst(cmd, nodeEssentials)
 	}
 	return func() (*config.Config, error) {
-		in.File, in.Environ = cmp.Or(in.File, os.Getenv(config.FileVariable)), os.Environ()
-		return config.Load(in)
+		whole, err := in.with(os.Environ())
+		if err != nil {
+			return nil, err
+		}
+		return config.Load(whole)
 	}
 }
 
@@ -102,7 +136,7 @@ variable, a line of the file, or the default. Secrets are not printed.`,
 	check := &cobra.Command{
 		Use:   "check FILE",
 		Short: "Check a configuration file",
-		Long: `Check one YAML file. The environment is ignored, except for secrets such as
+		Long: `Check one YAML file or redis.conf. The environment is ignored, except for secrets such as
 RINGCACHE_CLUSTER_SECRET and RINGCACHE_PASSWORD, which are best kept out of files.
 All faults are reported at once with line and column; the exit code is then 2.`,
 		Example: `  ringcache config check ring.yaml`,
@@ -127,7 +161,8 @@ All faults are reported at once with line and column; the exit code is then 2.`,
 func secretsOf(environ []string) []string {
 	keys := config.Keys()
 	return slices.DeleteFunc(environ, func(pair string) bool {
-		return !slices.ContainsFunc(keys, func(k setting.Key) bool { return k.Secret && strings.HasPrefix(pair, k.Env()+"=") })
+		name, _, _ := strings.Cut(pair, "=")
+		return !slices.ContainsFunc(keys, func(k setting.Key) bool { return k.Secret && strings.TrimSuffix(name, "_FILE") == k.Env() })
 	})
 }
 

@@ -28,6 +28,7 @@ type accessFlags struct {
 	user, password                  string
 	tls, insecure                   bool
 	tlsCA, tlsCert, tlsKey, tlsName string
+	socket                          string // the path behind socketAddr
 }
 
 func (f *accessFlags) add(flags *pflag.FlagSet) {
@@ -46,7 +47,7 @@ func (f *accessFlags) add(flags *pflag.FlagSet) {
 func (f *accessFlags) addInherited(cmd *cobra.Command, addrs *[]string) {
 	flags := cmd.Flags()
 	f.add(flags)
-	file := flags.String("config", "", "a node's YAML file, for its address, password and TLS (or "+config.ClientPrefix+"CONFIG)")
+	file := flags.String("config", "", "a node's YAML file or redis.conf, for its address, password and TLS (or "+config.ClientPrefix+"CONFIG)")
 	setSubject(flags, connecting, "config", "user", "password", "tls", "tls-ca", "tls-cert", "tls-key", "tls-name", "insecure")
 	if flags.Lookup("addr") != nil {
 		setSubject(flags, connecting, "addr")
@@ -63,6 +64,11 @@ func (f *accessFlags) addInherited(cmd *cobra.Command, addrs *[]string) {
 		}
 		if addrs != nil && len(a.Addrs) > 0 && !flags.Changed("addr") {
 			*addrs = a.Addrs
+		}
+		if addrs != nil {
+			if err := f.useURL(addrs, &a, cmd); err != nil {
+				return usage(err)
+			}
 		}
 		f.inherit(a, flags.Changed)
 		access := f.suggested(cmd, path, addrs)
@@ -110,6 +116,9 @@ func (p *passwordFlag) Set(text string) error {
 
 // dialer opens connections; nil is plain TCP.
 func (f *accessFlags) dialer() (func(ctx context.Context, addr string) (net.Conn, error), error) {
+	if f.socket != "" {
+		return f.dialSocket, nil
+	}
 	if !f.tls {
 		if f.tlsCA != "" || f.tlsCert != "" || f.tlsKey != "" || f.tlsName != "" || f.insecure {
 			return nil, errors.New("--tls-ca, --tls-cert, --tls-key, --tls-name and --insecure need --tls")
@@ -159,7 +168,7 @@ func checkAddrs(addrs []string) error {
 // operator completes a command that talks to a running cluster: it adds the flags for
 // connecting, and calls run with a client.
 func operator(cmd *cobra.Command, run func(c *controlclient.Client, args []string) error) *cobra.Command {
-	addrs := cmd.Flags().StringSlice("addr", []string{"127.0.0.1:7001"}, "addresses of members; the first one that answers is used")
+	addrs := cmd.Flags().StringSlice("addr", []string{"127.0.0.1:7001"}, "addresses of members, of which the first that answers is used; or one redis://, rediss:// or unix:// URL")
 	var access accessFlags
 	access.addInherited(cmd, addrs)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {

@@ -10,8 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
-	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/delprefix"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -25,6 +23,8 @@ type deletion struct {
 	Keys   int64  `json:"keys"`
 	Bytes  int64  `json:"bytes"`
 	TookMS int64  `json:"took_ms"`
+
+	text string // Prefix without its quotes and database
 }
 
 func newDelete() *cobra.Command {
@@ -41,7 +41,7 @@ binary one as '"a\x00b"'. See docs/operate/delete-by-prefix.md.`,
 	cmd.Flags().BoolVar(&d.DryRun, "dry-run", false, "only count the keys")
 	output := addOutput(cmd)
 	return operator(cmd, func(c *controlclient.Client, _ []string) error {
-		if err := d.check(); err != nil {
+		if err := d.check(cmd); err != nil {
 			return usage(err)
 		}
 		if err := d.run(cmd, c); err != nil {
@@ -51,12 +51,16 @@ binary one as '"a\x00b"'. See docs/operate/delete-by-prefix.md.`,
 	})
 }
 
-func (d *deletion) check() error {
+func (d *deletion) check(cmd *cobra.Command) error {
+	p, err := typedKey(cmd, d.Prefix, d.DB)
+	d.text = p.Key
+	d.DB = int(p.DB)
+
 	switch {
-	case d.Prefix == "":
+	case err != nil:
+		return err
+	case d.text == "":
 		return errors.New("--prefix is required, and must not be empty")
-	case d.DB < 0 || d.DB >= dbkey.MaxDatabases:
-		return fmt.Errorf("--db is %d, must be 0 to %d", d.DB, dbkey.MaxDatabases-1)
 	case strings.HasSuffix(d.Prefix, "*"):
 		return fmt.Errorf("--prefix is plain text, not a pattern: leave the * out or, if the keys have one, write '%q'", d.Prefix)
 	}
@@ -65,7 +69,7 @@ func (d *deletion) check() error {
 
 func (d *deletion) run(cmd *cobra.Command, c *controlclient.Client) error {
 	ctx, began := cmd.Context(), time.Now()
-	request := delprefix.Request{Prefix: controlapi.TypedKey(d.Prefix), DryRun: d.DryRun}
+	request := delprefix.Request{Prefix: d.text, DryRun: d.DryRun}
 	bar := newProgress(cmd.ErrOrStderr(), "", "")
 	defer bar.clear()
 	c.Select(d.DB)
@@ -91,5 +95,5 @@ func (d *deletion) print(w io.Writer) {
 		verb = "would delete"
 	}
 	fmt.Fprintf(w, "%s %d keys (%s) that begin with %q in database %d; took %v\n",
-		verb, d.Keys, bytesText(d.Bytes), controlapi.TypedKey(d.Prefix), d.DB, time.Duration(d.TookMS)*time.Millisecond)
+		verb, d.Keys, bytesText(d.Bytes), d.text, d.DB, time.Duration(d.TookMS)*time.Millisecond)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 func newHotKeys() *cobra.Command {
@@ -143,7 +144,7 @@ func newHotRule() *cobra.Command {
 func ruleArgs(cmd *cobra.Command, words ...string) func(args []string) ([]string, error) {
 	position := cmd.Flags().Uint16("position", 0, "place in the list, from 1; by default before the first rule that would hide it")
 	return func(args []string) ([]string, error) {
-		if p, err := hotkey.ParsePattern(args[0]); err == nil && len(args) > 1 {
+		if p, err := keypattern.Parse(args[0]); err == nil && len(args) > 1 {
 			args[0] = p.String() // the shell has removed the quotes of a key with spaces
 		}
 		rule, err := hotkey.ParseRule(strings.Join(args, " "))

@@ -45,6 +45,7 @@ func run() int {
 	root.SetOut(textOnly{w: os.Stdout})
 	root.SetErr(textOnly{w: os.Stderr})
 	root.SetContext(ctx)
+	root.SetArgs(commandLine(root, os.Args))
 	cmd, err := root.ExecuteC()
 	if err == nil {
 		return exitOK
@@ -104,6 +105,7 @@ func newRoot() *cobra.Command {
 protocol, so every Redis Cluster client is a client of it.`,
 		Example: `  ringcache dev --demo                     three nodes on this machine, with traffic and a console
   ringcache serve --config ring.yaml       one node, configured by a file
+  ringcache serve redis.conf               one node in place of a Redis
   ringcache top --config ring.yaml         watch that node's cluster
   ringcache why user:42                    why is this key missing?`,
 		Args:              subcommandArgs,
@@ -208,6 +210,8 @@ func commands() []commandGroup {
 			newProtect(),
 			newHotKeys(),
 			newBigKeys(),
+			newHealth(),
+			newRedisCLI(),
 		}},
 		{"Operate", []*cobra.Command{
 			newCluster(),

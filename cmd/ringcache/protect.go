@@ -12,7 +12,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 )
 
@@ -50,8 +50,8 @@ func unmatchedNote(w io.Writer, rule string, loaded []controlapi.LoadedPrefix) {
 	}
 	hint := pasteable(w, "`ringcache protect` lists those that are.")
 	for _, row := range slices.Backward(loaded) {
-		p, err := hotkey.ParsePattern(row.Keys)
-		if err != nil || r.Covers(p) || p.Covers(r.Pattern) {
+		p, err := keypattern.Parse(row.Keys)
+		if err != nil || r.Overlaps(p) {
 			return
 		}
 		if strings.Contains(p.Key, r.Key) {
@@ -111,7 +111,7 @@ func newProtectRule() *cobra.Command {
 
 // protectRuleOf reads a rule that is given as one argument or as several.
 func protectRuleOf(args []string) (string, error) {
-	if p, err := hotkey.ParsePattern(args[0]); err == nil && len(args) > 1 && !strings.Contains(args[0], "=") {
+	if p, err := keypattern.Parse(args[0]); err == nil && len(args) > 1 && !strings.Contains(args[0], "=") {
 		args[0] = p.String() // the shell has removed the quotes of a key with spaces
 	}
 	rule, err := protection.ParseRule(strings.Join(args, " "))

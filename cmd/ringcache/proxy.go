@@ -138,7 +138,7 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 		WaitForHungNodes:  !keys.FailFast,
 		Listener:          self.Listener(inplace.Proxy),
 		MemcachedListener: self.Listener(inplace.Memcached),
-		Server: server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: o.ClusterSecret != "",
+		Server: server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: !(*setting.Values)(o).Protected(),
 			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
 			BufferLimit: o.Buffers(), InFlight: keys.InFlight, Version: o.Version, Logger: o.Logger,
 			Room: room, IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors && alone}}

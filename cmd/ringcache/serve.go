@@ -26,12 +26,13 @@ import (
 	"github.com/ringcache/ringcache/internal/node/introspect"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/adminhttp"
+	"github.com/ringcache/ringcache/internal/transport/server"
 	"github.com/ringcache/ringcache/lua"
 )
 
 func newServe() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "serve",
+		Use:   "serve [FILE]",
 		Short: "Run a node",
 		Long: fmt.Sprintf(`Run one node until SIGINT or SIGTERM. Every flag is also a key of the YAML file
 and a RINGCACHE_ variable. A flag overrides the variable, which overrides the file;
@@ -44,15 +45,19 @@ stops it at once.
 A node is a cluster even while it is alone, and answers CROSSSLOT to a command with
 keys of several slots. With --single it stands in for one Redis instead.
 
+FILE is YAML or a redis.conf. With a redis.conf, or under the name redis-server, the node
+has Redis's defaults: it is single, on port 6379. Redis's flags work too, such as --port,
+--bind, --maxmemory, --maxmemory-policy, --requirepass, --dir, --save and --appendonly no.
+
 With --data-dir or --warm-dir, a node saves for its next start the entries that no
 other node takes or has room for, and "ringcache cluster restart" restarts it in place.
 
 %s`, ringcache.SessionTimeout, exitCodes),
 		Example: `  ringcache serve
   ringcache serve --single --addr 127.0.0.1:6379
+  ringcache serve /etc/redis/redis.conf --maxmemory 1gb
   ringcache serve --addr 127.0.0.1:7002 --seeds 127.0.0.1:7001
   RINGCACHE_CLUSTER_SECRET=... ringcache serve --config ring.yaml --addr 10.0.0.1:7001`,
-		Args: cobra.NoArgs,
 	}
 	load := addConfigFlags(cmd)
 	checkRestart := cmd.Flags().Bool(inplace.CheckFlag, false, "answer the node that is about to execute this binary")
@@ -69,10 +74,17 @@ other node takes or has room for, and "ringcache cluster restart" restarts it in
 		if c.Proxy.Alone {
 			return usage(errors.New("upstream is a key of the proxy; add proxy-addr, or run `ringcache proxy`"))
 		}
+		log, err := openLog(c, cmd.ErrOrStderr())
+		if err != nil {
+			return startError(err)
+		}
 		if *checkRestart {
 			return answerRestartCheck(cmd, c)
 		}
-		c.Options.Logger = newLogger(cmd.ErrOrStderr(), c)
+		if c.Detaches() && !supervised() && self.Inherited() == nil {
+			return detach(cmd.Context(), cmd.OutOrStdout(), c, self)
+		}
+		c.Options.Logger = newLogger(log, c)
 		return blameOverrides(serve(cmd.Context(), cmd.OutOrStdout(), c, self), c)
 	}
 	return cmd
@@ -119,6 +131,13 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 		}
 		defer ops.Close()
 	}
+	listeners, err := listenForClients(c, self)
+	if err != nil {
+		return startError(err)
+	}
+	defer removerOf(c.UnixSocket)()
+	defer writePID(c)()
+	ctx = server.WithListeners(ctx, listeners)
 	var parts node.Parts
 	node, err := open(node.WithParts(node.WithProgram(ctx, self), &parts), o)
 	if err != nil || node == nil {
@@ -131,16 +150,19 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 		return err
 	}
 	defer stopProxy()
-	serving := inplace.Serving{Config: c, Parts: &parts, Proxy: beside}
+	serving := inplace.Serving{Config: c, Parts: &parts, Proxy: beside, Clients: listeners}
 	if ops != nil {
 		serving.Admin = ops.Addr()
 		defer attachConsole(ops, &parts, c, "")()
 		ops.Attach(probed{node})
 		fmt.Fprintf(out, "ringcache: admin http://%s/ (metrics, healthz, readyz)\n", ops.Addr())
 	}
+	for _, ln := range listeners[1:] {
+		o.Logger.Info("also listening", "addr", ln.Addr().String())
+	}
 	self.Started(serving)
 	notifyReady(o.Logger)
-	fmt.Fprintf(out, "ringcache: serving %s, node %s, cluster %q (%s), max-memory %s, policy %s\n",
+	fmt.Fprintf(out, servingLine+"%s, node %s, cluster %q (%s), max-memory %s, policy %s\n",
 		node.Addr(), node.ID(), o.ClusterName, joinedBy(o), setting.FormatSize(o.MaxMemory), o.Policy)
 	for {
 		select {

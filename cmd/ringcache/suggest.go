@@ -37,6 +37,9 @@ func (f *accessFlags) suggested(cmd *cobra.Command, file string, addrs *[]string
 	}
 	if addr := flags.Lookup("addr"); addrs != nil && addr != nil {
 		all := strings.Join(*addrs, ",")
+		if f.socket != "" {
+			all = config.SocketScheme + f.socket
+		}
 		if addr.Changed || len(inFile.Addrs) > 0 || "["+all+"]" != addr.DefValue {
 			add("addr", all, strings.Join(inFile.Addrs, ","))
 		}

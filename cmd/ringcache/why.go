@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -12,12 +11,12 @@ import (
 
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 )
 
 func newWhy() *cobra.Command {
 	var db uint16
-	cmd := query(&cobra.Command{
+	var cmd *cobra.Command
+	cmd = query(&cobra.Command{
 		Use: "why KEY", Short: "Say why a key is missing", Args: cobra.ExactArgs(1),
 		Example: "  ringcache why user:42\n  ringcache why user:42 --addr 10.0.0.1:7001 -o json",
 		Long: `Say what became of a key: it is present, was never written, expired, was evicted,
@@ -25,10 +24,14 @@ deleted, flushed, refused, lost with a node or dropped. The answer says when, an
 sure it is. Any member can be asked. Write a binary key as '"a\x00b"'.
 See docs/operate/troubleshooting.md.`,
 	}, func(ctx context.Context, c *controlclient.Client, args []string) (controlapi.Why, error) {
-		named, key := dbkey.Split(controlapi.TypedKey(args[0]))
-		words := []string{"WHY", key}
-		if db := cmp.Or(uint16(named), db); db != 0 { // earlier releases know no such option
-			words = append(words, "DB", fmt.Sprint(db))
+		key, err := typedKey(cmd, args[0], int(db))
+		if err != nil {
+			return controlapi.Why{}, usage(err)
+		}
+
+		words := []string{"WHY", key.Key}
+		if key.DB != 0 { // earlier releases know no such option
+			words = append(words, "DB", key.DB.String())
 		}
 		return controlclient.Get[controlapi.Why](ctx, c, words...)
 	}, printWhy)

@@ -15,7 +15,8 @@ type file struct {
 	path  string // relative; that of a directory ends in a slash
 	mode  int64
 	data  []byte
-	owner int // user and group
+	owner int    // user and group
+	link  string // the target, if it is a symbolic link
 }
 
 func text(path string, data []byte) file    { return file{path: path, mode: 0o644, data: data} }
@@ -42,7 +43,11 @@ func (r *release) tar(prefix string, files ...file) []byte {
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)
 	for _, f := range withDirs(prefix, files) {
-		check(w.WriteHeader(&tar.Header{Name: f.path, Mode: f.mode, Size: int64(len(f.data)), Uid: f.owner, Gid: f.owner, ModTime: r.time}))
+		header := &tar.Header{Name: f.path, Mode: f.mode, Size: int64(len(f.data)), Uid: f.owner, Gid: f.owner, ModTime: r.time, Linkname: f.link}
+		if f.link != "" {
+			header.Typeflag = tar.TypeSymlink
+		}
+		check(w.WriteHeader(header))
 		must(w.Write(f.data))
 	}
 	check(w.Close())

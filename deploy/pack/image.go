@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
+	"time"
 
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
@@ -35,6 +36,10 @@ func imageFiles(b binary) []file {
 		text("etc/ssl/certs/ca-certificates.crt", roots),
 		text("licenses/LICENSE", fmt.Appendf(read("LICENSE"), "\n%s", b.notices)),
 		program("ringcache", b.data),
+		{path: "redis-server", mode: 0o777, link: "ringcache"},
+		{path: "valkey-server", mode: 0o777, link: "ringcache"},
+		{path: "redis-cli", mode: 0o777, link: "ringcache"},
+		{path: "valkey-cli", mode: 0o777, link: "ringcache"},
 	}
 }
 
@@ -50,7 +55,9 @@ func (r *release) image(b binary) image {
 			"Env":          []string{"PATH=/", "RINGCACHE_CONFIG=/etc/ringcache/ringcache.yaml"},
 			"Entrypoint":   []string{"/ringcache"},
 			"Cmd":          []string{"serve"},
-			"ExposedPorts": map[string]struct{}{"7001/tcp": {}, "17001/tcp": {}, "17001/udp": {}},
+			"ExposedPorts": map[string]struct{}{"6379/tcp": {}, "7001/tcp": {}, "17001/tcp": {}, "17001/udp": {}},
+			"Healthcheck": object{"Test": []string{"CMD", "/ringcache", "health"},
+				"Interval": 10 * time.Second, "Timeout": 5 * time.Second, "StartPeriod": time.Minute},
 			"Labels": object{label + "title": "ring-cache", label + "description": summary, label + "source": homepage,
 				label + "version": r.version, label + "revision": r.revision, label + "licenses": "Apache-2.0"},
 		},

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -52,6 +53,10 @@ func TestDockerfileMakesTheSameImage(t *testing.T) {
 			User                 string
 			Env, Entrypoint, Cmd []string
 			ExposedPorts         object
+			Healthcheck          struct {
+				Test                           []string
+				Interval, Timeout, StartPeriod time.Duration
+			}
 		}
 	}
 	check(json.Unmarshal(r.image(r.binaries[0]).config, &img))
@@ -60,10 +65,20 @@ func TestDockerfileMakesTheSameImage(t *testing.T) {
 	for port := range c.ExposedPorts {
 		want = append(want, " "+port)
 	}
+	h := c.Healthcheck
+	want = append(want, fmt.Sprintf("HEALTHCHECK --interval=%v --timeout=%v --start-period=%v CMD %s", h.Interval, h.Timeout, h.StartPeriod, encode(h.Test[1:])))
+	var links []string
 	for _, f := range imageFiles(r.binaries[0]) {
+		if f.link != "" {
+			links = append(links, f.path)
+			continue
+		}
 		want = append(want, " /"+strings.TrimSuffix(f.path, "/")+"\n")
 	}
-	_, stage, _ := strings.Cut(string(read("Dockerfile")), "FROM scratch")
+	build, stage, _ := strings.Cut(string(read("Dockerfile")), "FROM scratch")
+	if !strings.Contains(build, " in "+strings.Join(links, " ")+"; do ln -s ringcache ") {
+		t.Errorf("the Dockerfile does not link %v", links)
+	}
 	for _, part := range want {
 		if !strings.Contains(stage, part) {
 			t.Errorf("the Dockerfile lacks %q", part)

@@ -42,7 +42,7 @@ func TestAccounts(t *testing.T) {
 		t.Errorf("after RESETSTAT %v", got)
 	}
 	n.Spent(slot, 10, 20, time.Second)
-	var slots handoff.Slots = countedSlots{n.transfer, n}
+	var slots handoff.Slots = hookedSlots{n.transfer, n}
 	slots.SetServing(uint16(slot), false)
 	n.eng.SetServing(uint16(slot), true) // only served slots are listed
 	if got := figures(); got != [3]int64{1e6, 10, 20} {

@@ -12,30 +12,30 @@ import (
 // compare looks for what a peer's View knows better: members unknown here are
 // contacted, members that it lacks are dialled at once; where its pins differ, they
 // are exchanged. It never blocks.
-func (n *Node) compare(from topology.NodeID, encoded []byte) {
-	if n.membership() == nil {
+func (h *handovers) compare(from topology.NodeID, encoded []byte) {
+	if h.n.membership() == nil {
 		return
 	}
 	_, members, pins, err := topology.DecodeView(encoded)
 	if err != nil {
-		n.log.Debug("a peer's view", "error", err)
+		h.n.log.Debug("a peer's view", "error", err)
 		return
 	}
-	own := n.View()
+	own := h.n.View()
 	if !slices.Equal(pins, own.Pins()) {
-		n.control.PinsDiffer(from)
+		h.n.control.PinsDiffer(from)
 	}
-	n.catchUp(from, encoded, members)
+	h.catchUp(from, encoded, members)
 	theirs := make(map[topology.NodeID]bool, len(members))
 	for i := range members {
 		theirs[members[i].ID] = true
 		if _, known := own.Index(members[i].ID); !known {
-			n.meet(members[i].Addr())
+			h.n.meet(members[i].Addr())
 		}
 	}
 	for _, m := range own.Members() {
-		if !theirs[m.ID] && m.ID != n.id {
-			n.membership().Out(m.ID, from)
+		if !theirs[m.ID] && m.ID != h.n.id {
+			h.n.membership().Out(m.ID, from)
 		}
 	}
 }
@@ -80,8 +80,8 @@ func (d *difference) lasts(encoded []byte, now time.Time) bool {
 
 // catchUp is called with a peer's View, encoded, and its members while it disagrees
 // with this node.
-func (n *Node) catchUp(from topology.NodeID, encoded []byte, theirs []topology.Member) {
-	own, gossip, differs := n.View(), "", false
+func (h *handovers) catchUp(from topology.NodeID, encoded []byte, theirs []topology.Member) {
+	own, gossip, differs := h.n.View(), "", false
 	for i := range theirs {
 		m := &theirs[i]
 		if m.ID == from {
@@ -92,7 +92,7 @@ func (n *Node) catchUp(from topology.NodeID, encoded []byte, theirs []topology.M
 			differs = differs || o.Boot != m.Boot || o.Sequence != m.Sequence
 		}
 	}
-	if differs && gossip != "" && n.differs.lasts(encoded, time.Now()) {
-		n.membership().Exchange(gossip)
+	if differs && gossip != "" && h.differs.lasts(encoded, time.Now()) {
+		h.n.membership().Exchange(gossip)
 	}
 }

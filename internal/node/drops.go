@@ -17,15 +17,15 @@ type drops [handoff.Redundant]struct {
 }
 
 // reportDrops writes a log line and an event for the entries that were dropped since the last.
-func (n *Node) reportDrops(last bool) {
-	for why, total := range n.transfer.Figures().Dropped {
-		told := &n.drops[why]
+func (l *losses) reportDrops(last bool) {
+	for why, total := range l.n.transfer.Figures().Dropped {
+		told := &l.drops[why]
 		if total == told.keys || !last && time.Since(told.at) < dropsEvery {
 			continue
 		}
 		name, text := handoff.Reason(why).Explain()
-		n.log.Warn("dropped entries: "+text, "reason", name, "keys", total-told.keys)
-		n.Record(event.New(event.Dropped, total-told.keys, name, text))
+		l.n.log.Warn("dropped entries: "+text, "reason", name, "keys", total-told.keys)
+		l.n.Record(event.New(event.Dropped, total-told.keys, name, text))
 		told.keys, told.at = total, time.Now()
 	}
 }

@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -166,7 +166,7 @@ func (n *Node) admitCall(ctx context.Context, id command.ID) error {
 		return nil
 	}
 	v, err := parseReply(w.Buf)
-	return cmp.Or(err, wireError(v))
+	return cmp.Or(err, wireError(command.ByID(id), v))
 }
 
 // call executes a command on the node that owns its key, and turns an error reply into an error.
@@ -189,32 +189,20 @@ func (n *Node) call(ctx context.Context, name string, args ...[]byte) (resp.Valu
 	if err != nil {
 		return resp.Value{}, err
 	}
-	if v.Kind == resp.Error && respclient.Classify(cmd, string(v.Str)) == respclient.Moved && n.router != nil {
+	if v.Kind == resp.Error && replycode.Classify(cmd, string(v.Str)) == replycode.Moved && n.router != nil {
 		if v, err = n.ownerOrCopy(ctx, cmd, all); err != nil {
 			return resp.Value{}, err
 		}
 	}
-	return v, wireError(v)
+	return v, wireError(cmd, v)
 }
 
 // wireError turns an error reply into the error that embedded calls return.
-func wireError(v resp.Value) error {
+func wireError(cmd *command.Command, v resp.Value) error {
 	if v.Kind != resp.Error {
 		return nil
 	}
-	text := resp.ReplyError(v.Str)
-	switch text.Code() {
-	case "OOM":
-		return fmt.Errorf("%w: %w", errs.ErrNoMemory, text)
-	case "RCTOOLARGE":
-		return fmt.Errorf("%w: %w", errs.ErrTooLarge, text)
-	case "TRYAGAIN", "RCBUSY", "MOVED", "LOADING", "CLUSTERDOWN", codeUnavailable, codeNotServing:
-		return fmt.Errorf("%w: %w", errs.ErrUnavailable, text)
-	}
-	if strings.Contains(string(text), "not an integer") || strings.Contains(string(text), "overflow") {
-		return fmt.Errorf("%w: %w", errs.ErrNotInteger, text)
-	}
-	return text
+	return replycode.Wrap(cmd, resp.ReplyError(v.Str))
 }
 
 // bulk gives the value of a reply to GET.

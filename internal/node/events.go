@@ -12,8 +12,8 @@ func (n *Node) Record(e event.Event) { n.control.Record(e) }
 
 // userOf names the user of a session; "" for an embedded call.
 func userOf(s Session) string {
-	if named, ok := s.(interface{ UserName() string }); ok {
-		return named.UserName()
+	if s != nil {
+		return s.UserName()
 	}
 	return ""
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/transport/acl"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -45,8 +46,12 @@ func (s *fakeSession) Commands() uint16                               { return 0
 func (s *fakeSession) Lane() int                                      { return 0 }
 func (s *fakeSession) TriesAgain() bool                               { return false }
 func (*fakeSession) InvalidateKeys([]string, bool)                    {}
+func (s *fakeSession) IsPeer() bool                                   { return s.peer }
+func (*fakeSession) SetTwin()                                         {}
+func (*fakeSession) Rules() *acl.Rules                                { return &acl.Rules{Unrestricted: true} }
 func (*fakeSession) Proto() int                                       { return 2 }
 func (*fakeSession) UserName() string                                 { return "" }
+func (*fakeSession) ReadableIn(string, bool) ([]dbkey.DB, bool)       { return nil, true }
 func (*fakeSession) MayRead(string) bool                              { return true }
 func (*fakeSession) Push([]byte) bool                                 { return false }
 func (*fakeSession) InvalidateAll()                                   {}

@@ -10,7 +10,9 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -25,7 +27,7 @@ func (n *Node) elsewhere(r *request) (done bool) {
 		return done
 	}
 	// The previous owner would run a script without its user's ACL rules.
-	mustRunHere := r.session != nil && exec.IsEval(r.cmd.ID) && r.session.Restricted()
+	mustRunHere := r.session != nil && r.cmd.ID.Is(command.Script) && r.session.Restricted()
 	var asked uint64 // hash of the View whose previous owners were asked
 	n.retry(r, func() bool {
 		for n.lockAndRun(r) != answered && !n.redirect(r) {
@@ -117,12 +119,12 @@ func (n *Node) forward(r *request, p *published) bool {
 			if errors.As(err, &le) && !le.Sent || readOnly(cmd, args) {
 				continue
 			}
-			w.Error(codeUnavailable + " slot " + strconv.Itoa(int(slot)) + " is changing its owner and the previous one did not answer; " +
+			w.Error(replycode.Unavailable + " slot " + strconv.Itoa(int(slot)) + " is changing its owner and the previous one did not answer; " +
 				"the command may have been executed")
 			return true
 		}
 		// An earlier release cannot run MOVE or SELECT, but soon this node will.
-		if v.Kind == resp.Error && (respclient.Classify(cmd, string(v.Str)) == respclient.NotServing || string(v.Str) == errCannotForward) {
+		if v.Kind == resp.Error && (replycode.Classify(cmd, string(v.Str)) == replycode.Released || string(v.Str) == errCannotForward) {
 			continue
 		}
 		w.Value(v)
@@ -147,7 +149,7 @@ const errCannotForward = "ERR cannot forward this command"
 
 // forwarded answers RC.FORWARD <view hash> [SELECT <db>] <command> <args...>: it executes the
 // command if this node still serves the slot, and never passes it on.
-func (n *Node) forwarded(args [][]byte, w *resp.Writer) {
+func (n *Node) forwarded(_ topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) {
 	args = args[2:]
 	var db dbkey.DB
 	if len(args) > 2 && string(args[0]) == "SELECT" {
@@ -175,7 +177,7 @@ func (n *Node) forwarded(args [][]byte, w *resp.Writer) {
 		ctx, cancel := context.WithTimeout(n.ctx, forwardedWait)
 		defer cancel()
 		if n.lockAndRun(&request{ctx: ctx, cmd: cmd, args: args, slot: slot, db: db, w: w, mayWait: true}) != answered {
-			w.Error(codeNotServing + " slot " + strconv.Itoa(int(slot)))
+			w.Error(replycode.NotServing + " slot " + strconv.Itoa(int(slot)))
 		}
 		w.Proto = proto
 	}

@@ -12,9 +12,11 @@ import (
 	"sync"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 )
 
@@ -29,6 +31,11 @@ type groups struct {
 	mu     sync.Mutex
 	byName map[string]Group
 	closed bool
+}
+
+// Register implements service.Service.
+func (gs *groups) Register(r *service.Registry) {
+	r.MemberCommand(gs.loadForPeer, command.RCLoad)
 }
 
 // AddGroup serves a group until CloseGroups.
@@ -75,10 +82,10 @@ func (n *Node) CloseGroups() error {
 }
 
 // loadForPeer answers RC.LOAD <group> <key> <ticket> <level>.
-func (n *Node) loadForPeer(args [][]byte, w *resp.Writer) {
-	n.groups.mu.Lock()
-	g := n.groups.byName[string(args[1])]
-	n.groups.mu.Unlock()
+func (gs *groups) loadForPeer(_ topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) {
+	gs.mu.Lock()
+	g := gs.byName[string(args[1])]
+	gs.mu.Unlock()
 	if g == nil {
 		w.Error("ERR this node has no such group")
 		return
@@ -101,7 +108,7 @@ func (n *Node) Call(ctx context.Context, args ...[]byte) (resp.Value, error) {
 func (n *Node) CallAt(ctx context.Context, addr string, args ...string) (resp.Value, error) {
 	if addr != "" {
 		v, err := n.router.DoNode(ctx, addr, resp.AppendCommandStrings(nil, args...))
-		return v, cmp.Or(err, wireError(v))
+		return v, cmp.Or(err, wireError(command.Lookup([]byte(args[0])), v))
 	}
 	raw := make([][]byte, len(args))
 	for i, arg := range args {
@@ -112,9 +119,9 @@ func (n *Node) CallAt(ctx context.Context, addr string, args ...string) (resp.Va
 		return resp.Value{Kind: resp.Bulk, Str: []byte(n.Info())}, nil
 	case id == command.DelPrefix:
 		var w resp.Writer
-		n.purges.Execute(ctx, "", 0, raw, &w)
+		n.purges.Delete(ctx, "", 0, raw, &w)
 		v, err := parseReply(w.Buf)
-		return v, cmp.Or(err, wireError(v))
+		return v, cmp.Or(err, wireError(command.ByID(id), v))
 	case !exec.Has(id):
 		return resp.Value{}, fmt.Errorf("%s needs a connection: %w", args[0], errors.ErrUnsupported)
 	}

@@ -7,7 +7,11 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
+	"github.com/ringcache/ringcache/internal/node/service"
+	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -21,21 +25,35 @@ import (
 //
 // Whether a peer is dead stays with the dials.
 
+// health is the self-check, and the answer to the dials of other members.
+type health struct {
+	n       *Node
+	check   selfcheck.Check
+	sampled atomic.Pointer[engine.Stats] // for the latest row of history, until checkLoop takes it
+	pings   pings
+}
+
+// Register implements service.Service.
+func (h *health) Register(r *service.Registry) {
+	r.MemberCommand(func(_ topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) { h.ping(len(args) > 1, w) }, command.RCPing)
+	r.Hook(service.Hooks{RunWithServer: h.checkLoop})
+}
+
 // checkLoop runs the self-check until the node closes.
-func (n *Node) checkLoop() {
-	n.check.Run(n.ctx, n.clock, func() selfcheck.Vitals {
-		f, st := n.introspect.Sessions(), n.sampled.Swap(nil)
+func (h *health) checkLoop() {
+	h.check.Run(h.n.ctx, h.n.clock, func() selfcheck.Vitals {
+		f, st := h.n.introspect.Sessions(), h.sampled.Swap(nil)
 		if st == nil {
-			st = new(n.eng.Stats()) // this visits every slot
+			st = new(h.n.eng.Stats()) // this visits every slot
 		}
 		return selfcheck.Vitals{Commands: f.Commands, Buffers: f.BufferBytes, BufferLimit: f.BufferLimit, Refused: f.BufferRefusals, Outside: st.OutsideBytes, Granted: st.MaxBytes / 2}
 	}, func(why string) {
 		if why != "" {
-			n.log.Warn("this node is degraded; it stays a member, and the others are told", "why", why)
+			h.n.log.Warn("this node is degraded; it stays a member, and the others are told", "why", why)
 		} else {
-			n.log.Info("this node is healthy again")
+			h.n.log.Info("this node is healthy again")
 		}
-		if m := n.membership(); m != nil {
+		if m := h.n.membership(); m != nil {
 			m.SetDegraded(why != "")
 		}
 	})
@@ -78,30 +96,30 @@ const maxPings = 8
 
 // ping answers RC.PING, with data only after it has held one slot, another one each
 // time. A shard that is held by a script or a long transaction is no trouble.
-func (n *Node) ping(data bool, w *resp.Writer) {
-	if data && !n.reachData() {
-		w.Error("RCBUSY the data of this node is held by something for long")
+func (h *health) ping(data bool, w *resp.Writer) {
+	if data && !h.reachData() {
+		w.Error(replycode.Busy + " the data of this node is held by something for long")
 		return
 	}
 	w.Simple("PONG")
 }
 
 // reachData takes a slot's hold, and waits for it as long as it takes.
-func (n *Node) reachData() bool {
-	slot := uint16(n.pings.turn.Add(1021) % engine.Slots)
-	tx, busy, _ := n.eng.TryLock(slot)
+func (h *health) reachData() bool {
+	slot := uint16(h.pings.turn.Add(1021) % engine.Slots)
+	tx, busy, _ := h.n.eng.TryLock(slot)
 	switch {
 	case tx != nil:
 		tx.Unlock()
 		return true
-	case !busy || n.long.Load() > 0:
+	case !busy || h.n.long.Load() > 0:
 		return true
-	case n.pings.waiting.Load() >= maxPings:
+	case h.pings.waiting.Load() >= maxPings:
 		return false
 	}
-	n.pings.waiting.Add(1)
-	defer n.pings.waiting.Add(-1)
-	if tx, err := n.eng.Lock(slot); err == nil {
+	h.pings.waiting.Add(1)
+	defer h.pings.waiting.Add(-1)
+	if tx, err := h.n.eng.Lock(slot); err == nil {
 		tx.Unlock()
 	}
 	return true

@@ -35,7 +35,7 @@ func TestDegradedIsReported(t *testing.T) {
 		})
 		r := &reporter{}
 		n.mem.Store(new(Members(r)))
-		n.wg.Go(n.checkLoop)
+		n.wg.Go(n.health.checkLoop)
 		<-time.After(50 * time.Millisecond) // between two ticks
 		for range 5 {
 			skipped.Add(int64(time.Second))
@@ -61,7 +61,7 @@ func TestPingReachesTheData(t *testing.T) {
 		})
 		ping := func() string {
 			var w resp.Writer
-			n.ping(true, &w)
+			n.health.ping(true, &w)
 			return string(w.Buf)
 		}
 		if got := ping(); got != "+PONG\r\n" {
@@ -76,13 +76,13 @@ func TestPingReachesTheData(t *testing.T) {
 			t.Error(got)
 		}
 		n.long.Add(-1)
-		n.pings.waiting.Add(maxPings)
+		n.health.pings.waiting.Add(maxPings)
 		if got := ping(); !strings.HasPrefix(got, "-RCBUSY") {
 			t.Error(got)
 		}
-		n.pings.waiting.Add(-maxPings)
+		n.health.pings.waiting.Add(-maxPings)
 		var w resp.Writer
-		n.ping(false, &w)
+		n.health.ping(false, &w)
 		if string(w.Buf) != "+PONG\r\n" {
 			t.Errorf("a ping that does not ask for data waits: %q", w.Buf)
 		}

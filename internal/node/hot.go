@@ -3,30 +3,29 @@ package node
 import (
 	"errors"
 	"math"
-	"strings"
 	"time"
 	"unsafe"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node/hotspot"
 	"github.com/ringcache/ringcache/internal/node/introspect"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
-	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
 // This file feeds the detector of hot keys, and connects the node with package hotspot.
 
-func (n *Node) openHotspots() error {
-	rules, err := hotkey.ParseRules(strings.Join(n.o.HotKeyRules, "\n"))
-	n.hotspots = hotspot.New(n.ctx, hotspot.Options{ID: n.id, Addr: n.self.m.Addr(), Rules: rules, Node: n, Engine: n.eng, Control: n.control,
-		Shared: n.shared, Detector: n.detector, CPUTime: introspect.CPUTime, Now: n.clock.Now,
+func (n wiring) openHotspots(rules []hotkey.Rule) service.Service {
+	n.hotspots = hotspot.New(n.ctx, hotspot.Options{ID: n.id, Addr: n.self.m.Addr(), Rules: rules, Node: n.Node, Engine: n.eng, Control: n.control,
+		Members: n.asker, Shared: n.shared, Detector: n.detector, CPUTime: introspect.CPUTime, Now: n.clock.Now,
 		Connections: func() int { return int(n.introspect.Sessions().Connected) }})
-	return err
+
+	return n.hotspots
 }
 
 // sample is a command that the detector has picked.
@@ -95,7 +94,8 @@ func (n *Node) rankFrequency(r *request, mark int) {
 }
 
 // hotCopy answers HOTKEYS COPY without waiting. A peer asks for keys of any database, by their names.
-func (n *Node) hotCopy(from Session, name []byte, w *resp.Writer, mayWait bool) (done bool) {
+func (n *Node) hotCopy(from Session, _ *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
+	name := args[2]
 	if _, isPeer := from.Attachment().(*peerSession); !isPeer {
 		name = dbkey.Name(from.DB(), name)
 	}
@@ -126,5 +126,3 @@ func (n *Node) hotCopy(from Session, name []byte, w *resp.Writer, mayWait bool) 
 	}
 	return true
 }
-
-var _ hotspot.Client = (*server.Session)(nil)

@@ -10,7 +10,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
-	"github.com/ringcache/ringcache/internal/storage/exec"
 )
 
 // While a slot is being imported, a command first fetches those of its keys that may still be
@@ -143,7 +142,7 @@ func (n *Node) lacks(tx *engine.Txn, slot uint16, db dbkey.DB, cmd *command.Comm
 // decides tells whether a command acts on the absence of a key: a lock would get a second
 // holder, a counter would begin anew. A read may miss, and a deletion holds either way.
 func decides(cmd *command.Command, args [][]byte) bool {
-	return exec.IsEval(cmd.ID) || !readOnly(cmd, args) && cmd.ID != command.Del && cmd.ID != command.Unlink
+	return cmd.ID.Is(command.Script) || (!readOnly(cmd, args) && !cmd.ID.Is(command.Deletes))
 }
 
 // needsKeys tells whether a command must not run without its keys. Under after-crash: keep the cache has

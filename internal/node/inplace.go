@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
-	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/service"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
 // This file is the node's part of a restart in place. To the cluster that is SHUTDOWN SAVE and a
@@ -66,6 +66,7 @@ func (o *Options) UseProgram(ctx context.Context) {
 
 // inPlace is the state of RING RESTART.
 type inPlace struct {
+	n         *Node
 	busy      atomic.Bool // a check runs, or the restart has begun
 	stopAsked atomic.Bool // see StopAsked
 }
@@ -73,26 +74,30 @@ type inPlace struct {
 // StopAsked reports whether somebody has asked the node to stop, which overrules a restart.
 func (n *Node) StopAsked() bool { return n.inPlace.stopAsked.Load() }
 
-// restartCommand executes RING RESTART CHECK | NOW | FORCE | STATUS, which is about this member alone.
-func (n *Node) restartCommand(s Session, args [][]byte, w *resp.Writer) {
-	mode := strings.ToUpper(string(args[2]))
-	switch {
-	case mode != "CHECK" && mode != "NOW" && mode != "FORCE" && mode != "STATUS":
-		w.Error("ERR syntax error")
-	case n.o.Program == nil:
-		w.Error("ERR this node belongs to another program than `ringcache serve`: restart that program instead")
-	case mode == "STATUS":
-		control.Write(w, n.restartStatus(), nil)
-	default:
-		check, err := n.restartInPlace(userOf(s), mode)
-		control.Write(w, check, err)
-	}
+// Register implements service.Service.
+func (p *inPlace) Register(r *service.Registry) {
+	r.Operator(command.RingRestart, p.restartCommand)
 }
 
-func (n *Node) restartStatus() controlapi.RestartStatus {
-	found := n.eng.Attachment()
-	status := n.o.Program.Status()
-	status.Boot = strconv.FormatUint(n.boot, 10)
+// restartCommand executes RING RESTART CHECK | NOW | FORCE | STATUS, which is about this member alone.
+func (p *inPlace) restartCommand(c service.Caller, args []string) (any, error) {
+	mode := strings.ToUpper(args[0])
+	switch {
+	case mode != "CHECK" && mode != "NOW" && mode != "FORCE" && mode != "STATUS":
+		return nil, errors.New("syntax error")
+	case p.n.o.Program == nil:
+		return nil, errors.New("this node belongs to another program than `ringcache serve`: restart that program instead")
+	case mode == "STATUS":
+		return p.restartStatus(), nil
+	}
+
+	return p.restartInPlace(c.UserName(), mode)
+}
+
+func (p *inPlace) restartStatus() controlapi.RestartStatus {
+	found := p.n.eng.Attachment()
+	status := p.n.o.Program.Status()
+	status.Boot = strconv.FormatUint(p.n.boot, 10)
 	status.Keys = found.Entries
 	if status.InPlace && status.Fault == "" && found.Empty != "" {
 		status.Fault = "its warm file was not usable: " + found.Empty
@@ -101,80 +106,80 @@ func (n *Node) restartStatus() controlapi.RestartStatus {
 	return status
 }
 
-func (n *Node) restartInPlace(user, mode string) (controlapi.RestartCheck, error) {
-	if n.inPlace.busy.Swap(true) {
+func (p *inPlace) restartInPlace(user, mode string) (controlapi.RestartCheck, error) {
+	if p.busy.Swap(true) {
 		return controlapi.RestartCheck{}, errors.New("another restart is being checked or has begun: wait for its end")
 	}
 
-	check, err := n.checkRestart()
+	check, err := p.checkRestart()
 	if err == nil && mode != "CHECK" {
-		err = n.beginRestart(user, check.Cautions, mode == "FORCE")
+		err = p.beginRestart(user, check.Cautions, mode == "FORCE")
 	}
 
-	if !n.Staying() {
-		if !n.control.Frozen() { // else the room is that of a stop
-			n.eng.CancelKeep()
+	if !p.n.Staying() {
+		if !p.n.control.Frozen() { // else the room is that of a stop
+			p.n.eng.CancelKeep()
 		}
-		n.inPlace.busy.Store(false)
+		p.busy.Store(false)
 	}
 	return check, err
 }
 
 // checkRestart also takes the room for the entries.
-func (n *Node) checkRestart() (check controlapi.RestartCheck, err error) {
-	if n.o.Engine.File == "" {
+func (p *inPlace) checkRestart() (check controlapi.RestartCheck, err error) {
+	if p.n.o.Engine.File == "" {
 		return check, errors.New("there is no file to save the entries in: set data-dir or warm-dir, and restart the node by SIGTERM")
 	}
-	if err := n.Ready(); err != nil {
+	if err := p.n.Ready(); err != nil {
 		return check, err
 	}
 
-	check, err = n.o.Program.Check(n.ctx, n.runningState())
+	check, err = p.n.o.Program.Check(p.n.ctx, p.runningState())
 	if err != nil {
 		return check, err
 	}
-	check.Boot = strconv.FormatUint(n.boot, 10)
+	check.Boot = strconv.FormatUint(p.n.boot, 10)
 
-	if err := n.prepareSave(); err != nil {
+	if err := p.n.prepareSave(); err != nil {
 		return check, fmt.Errorf("the entries cannot be saved: %w; mend that, or restart the node by SIGTERM", err)
 	}
 	return check, nil
 }
 
-func (n *Node) runningState() Running {
-	changed := n.introspect.Changed()
+func (p *inPlace) runningState() Running {
+	changed := p.n.introspect.Changed()
 
 	// These two have files of their own in a data directory.
 	delete(changed, "max-value")
-	if n.o.DataDir == "" {
-		if limit := n.eng.MaxValue(); limit != n.o.MaxValue {
+	if p.n.o.DataDir == "" {
+		if limit := p.n.eng.MaxValue(); limit != p.n.o.MaxValue {
 			changed["max-value"] = strconv.Itoa(limit)
 		}
-		if weight := n.self.get().Weight; weight != n.o.Weight {
+		if weight := p.n.self.get().Weight; weight != p.n.o.Weight {
 			changed["weight"] = strconv.FormatFloat(weight, 'g', -1, 64)
 		}
 	}
 
-	return Running{Alone: n.View().Len() == 1, Changed: changed, Users: n.front.Users().Lines(), Secrets: n.secrets.Ring()}
+	return Running{Alone: p.n.View().Len() == 1, Changed: changed, Users: p.n.front.Users().Lines(), Secrets: p.n.secrets.Ring()}
 }
 
-func (n *Node) beginRestart(user string, cautions []string, force bool) error {
+func (p *inPlace) beginRestart(user string, cautions []string, force bool) error {
 	if len(cautions) > 0 && !force {
 		return errors.New(strings.Join(cautions, "; ") + "; FORCE restarts all the same")
 	}
-	if obstacle := controlapi.RestartObstacle(n.control.Nodes()); obstacle != "" {
+	if obstacle := controlapi.RestartObstacle(p.n.control.Nodes()); obstacle != "" {
 		return errors.New(obstacle + ": run `ringcache cluster wait` first")
 	}
-	if err := n.Ready(); err != nil { // the check took a while
+	if err := p.n.Ready(); err != nil { // the check took a while
 		return err
 	}
 
-	n.control.AnnounceRestart(user)
-	if err := n.o.Program.Restart(); err != nil {
+	p.n.control.AnnounceRestart(user)
+	if err := p.n.o.Program.Restart(); err != nil {
 		return err
 	}
-	n.Stay()
-	n.log.Info("restart in place requested by a client", "cautions", cautions)
+	p.n.Stay()
+	p.n.log.Info("restart in place requested by a client", "cautions", cautions)
 	return nil
 }
 

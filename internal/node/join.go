@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/cluster/rebalance"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -102,12 +103,12 @@ func (n *Node) firstProgress(ctx context.Context) float64 {
 }
 
 // joinInfo answers RC.STANDING: how many keys this node serves, and the asker's presence in its View.
-func (n *Node) joinInfo(asker topology.NodeID, w *resp.Writer) {
-	v, place := n.View(), 0.0
+func (h *handovers) joinInfo(asker topology.NodeID, _ *command.Command, _ [][]byte, w *resp.Writer) {
+	v, place := h.n.View(), 0.0
 	if i, ok := v.Index(asker); ok {
 		place = v.Member(i).Presence()
 	}
 	w.Array(2)
-	w.Int(n.eng.Stats().ServedKeys)
+	w.Int(h.n.eng.Stats().ServedKeys)
 	w.BulkString(strconv.FormatFloat(place, 'g', -1, 64))
 }

@@ -7,8 +7,10 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // A draining member hears of the changes in the slots that it has lent to this one (handoff/lender.go).
@@ -20,26 +22,26 @@ const (
 )
 
 // lenderLoop tells lenders once the change log is half full, which leaves the other half for the time in which
-// they are stopped. It ends with n.ctx.
-func (n *Node) lenderLoop() {
-	for await.AlignedTick(n.ctx, tellEvery) {
-		if listed, capacity, _ := n.eng.Listed(); listed >= capacity/2 {
-			n.tellLenders()
+// they are stopped. It ends with the node.
+func (h *handovers) lenderLoop() {
+	for await.AlignedTick(h.n.ctx, tellEvery) {
+		if listed, capacity, _ := h.n.eng.Listed(); listed >= capacity/2 {
+			h.tellLenders()
 		}
 	}
 }
 
-func (n *Node) tellLenders() {
+func (h *handovers) tellLenders() {
 	silent := map[handoff.Peer]bool{}
 
-	n.barrier.TellLenders(func(news handoff.News) bool {
-		if silent[news.To] || !n.Features().Of(news.To.ID).Has(feature.HearsChanges) {
+	h.n.barrier.TellLenders(func(news handoff.News) bool {
+		if silent[news.To] || !h.n.Features().Of(news.To.ID).Has(feature.HearsChanges) {
 			return false
 		}
 
-		ctx, cancel := context.WithTimeout(n.ctx, tellWait)
+		ctx, cancel := context.WithTimeout(h.n.ctx, tellWait)
 		defer cancel()
-		reply, err := n.conns.Call(ctx, peer.Batches, news.To.ID, news.Command())
+		reply, err := h.n.conns.Call(ctx, peer.Batches, news.To.ID, news.Command())
 		silent[news.To] = err != nil
 
 		return err == nil && reply.Int == 1
@@ -47,12 +49,12 @@ func (n *Node) tellLenders() {
 }
 
 // hearChanges answers RC.CHANGED.
-func (n *Node) hearChanges(args [][]byte, w *resp.Writer) {
+func (h *handovers) hearChanges(_ topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) {
 	news, err := handoff.ParseNews(args)
 	switch {
 	case err != nil:
 		w.Error("ERR " + err.Error())
-	case n.barrier.Hear(news):
+	case h.n.barrier.Hear(news):
 		w.Int(1)
 	default:
 		w.Int(0)

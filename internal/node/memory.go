@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/footprint"
+	"github.com/ringcache/ringcache/internal/node/service"
 )
 
 // One limit for the process: what sessions hold, and in a process of its own
@@ -23,41 +24,54 @@ const (
 	peakMargin = 4 << 20
 )
 
+// memory takes room from the entries for what else the process holds.
+type memory struct {
+	n       *Node
+	room    *footprint.Room // nil without a Front
+	changed await.Signal    // wakes memoryLoop
+	spared  spared          // memory_list.go
+}
+
+// Register implements service.Service.
+func (m *memory) Register(r *service.Registry) {
+	r.Hook(service.Hooks{RunWithServer: m.memoryLoop, SessionClosed: func(Session) { m.changed.Notify() }})
+}
+
 // newRoom makes the place where large buffers ask for memory.
-func (n *Node) newRoom() *footprint.Room {
-	o := footprint.RoomOptions{Grant: sessionGrant, Unused: n.eng.Unused, Most: n.eng.MostOutside,
-		SetOutside: func(bytes int64) { _ = n.eng.SetOutside(max(bytes, n.spared.bytes())) }} // what is refused after Close concerns nobody
-	if n.o.WholeProcess {
+func (m *memory) newRoom() *footprint.Room {
+	o := footprint.RoomOptions{Grant: sessionGrant, Unused: m.n.eng.Unused, Most: m.n.eng.MostOutside,
+		SetOutside: func(bytes int64) { _ = m.n.eng.SetOutside(max(bytes, m.spared.bytes())) }} // what is refused after Close concerns nobody
+	if m.n.o.WholeProcess {
 		o.Grant, o.RuntimeGrant = sessionGrant-peakMargin, RuntimeGrant-peakMargin
 	}
 	return footprint.NewRoom(o)
 }
 
 // Room is for a second server in the node's process. It is nil before Attach.
-func (n *Node) Room() *footprint.Room { return n.room }
+func (n *Node) Room() *footprint.Room { return n.memory.room }
 
 // memoryLoop takes memory from the entries for what else the process holds. While nothing
-// changes it sleeps. It ends with n.ctx.
-func (n *Node) memoryLoop() {
-	meter := footprint.New(RuntimeGrant, n.room.Held)
-	n.front.WatchBuffers(n.memoryChanged)
-	if n.o.WholeProcess {
-		footprint.AfterCollections(n.ctx.Done(), n.memoryChanged.Notify)
+// changes it sleeps. It ends with the node.
+func (m *memory) memoryLoop() {
+	meter := footprint.New(RuntimeGrant, m.room.Held)
+	m.n.front.WatchBuffers(m.changed)
+	if m.n.o.WholeProcess {
+		footprint.AfterCollections(m.n.ctx.Done(), m.changed.Notify)
 	}
-	for last := int64(-1); await.Sleep(n.ctx, memoryEvery); {
-		changed := len(n.memoryChanged) > 0 && await.Receive(n.ctx, n.memoryChanged)
-		n.track.Purge()
-		buffers, unused := n.introspect.Sessions().BufferBytes, n.eng.Unused()
+	for last := int64(-1); await.Sleep(m.n.ctx, memoryEvery); {
+		changed := len(m.changed) > 0 && await.Receive(m.n.ctx, m.changed)
+		m.n.track.Purge()
+		buffers, unused := m.n.introspect.Sessions().BufferBytes, m.n.eng.Unused()
 		outside := footprint.Round(buffers - sessionGrant)
-		if n.o.WholeProcess {
+		if m.n.o.WholeProcess {
 			meter.Tidy(unused)
-			outside = max(meter.Excess(buffers, n.eng.Vacant()), n.listRoom(), n.spared.bytes())
+			outside = max(meter.Excess(buffers, m.n.eng.Vacant()), m.listRoom(), m.spared.bytes())
 		}
 		// Half of the grant: the heap takes more than its buffers have.
-		n.front.SetHeadroom(sessionGrant/2 + max(0, unused-outside))
-		again := n.room.Settle(outside) || n.spared.bytes() > 0
+		m.n.front.SetHeadroom(sessionGrant/2 + max(0, unused-outside))
+		again := m.room.Settle(outside) || m.spared.bytes() > 0
 		if !changed && !again && unused == last {
-			await.Within(n.ctx, meter.Patience(), n.memoryChanged)
+			await.Within(m.n.ctx, meter.Patience(), m.changed)
 		}
 		last = unused
 	}

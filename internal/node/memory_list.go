@@ -56,57 +56,57 @@ func (s *spared) raise(size int64) int64 {
 }
 
 // listRoom is how much of the memory limit the change list takes.
-func (n *Node) listRoom() int64 {
-	listed, _, _ := n.eng.Listed()
+func (m *memory) listRoom() int64 {
+	listed, _, _ := m.n.eng.Listed()
 	return footprint.Round((listed - listGranted) * listedBytes)
 }
 
 // spare returns when the entries have left room for so many slots and changed keys that take each
 // bytes. It does nothing for a list that fits into the grant, or in a process that is not the node's.
-func (n *Node) spare(slots int, keys, each int64) {
-	if !n.o.WholeProcess || keys <= listGranted/2 {
+func (m *memory) spare(slots int, keys, each int64) {
+	if !m.n.o.WholeProcess || keys <= listGranted/2 {
 		return
 	}
 	room := footprint.ExcessWith(int64(slots)*historyBytes+keys*each, RuntimeGrant)
-	_ = n.eng.SetOutside(max(n.spared.raise(room), n.eng.Outside())) // it fails only for less than nothing
-	n.memoryChanged.Notify()
+	_ = m.n.eng.SetOutside(max(m.spared.raise(room), m.n.eng.Outside())) // it fails only for less than nothing
+	m.changed.Notify()
 }
 
 // spareToGive makes room for the answer to a request that may end this node's serving of slots. The
 // keys leave the list, and are encoded and copied into the reply.
-func (n *Node) spareToGive(q *handoff.Request) {
-	listed, _, _ := n.eng.Listed()
+func (m *memory) spareToGive(q *handoff.Request) {
+	listed, _, _ := m.n.eng.Listed()
 	if !q.Last || listed <= listGranted {
 		return
 	}
 	slots, keys := 0, int64(0)
 	for slot := range handoff.SlotsOf(q.Ranges) {
 		slots++
-		keys += n.eng.ListedIn(slot)
+		keys += m.n.eng.ListedIn(slot)
 	}
-	n.spare(slots, keys, changeBytes+2*encodedBytes-engine.ChangeBytes)
+	m.spare(slots, keys, changeBytes+2*encodedBytes-engine.ChangeBytes)
 }
 
 // spareToTake makes room for decoding a report of so many bytes. Its keys then move into the list
 // and into filters, slot by slot.
-func (n *Node) spareToTake(report int) {
+func (m *memory) spareToTake(report int) {
 	keys := int64(report / encodedBytes)
-	n.spare(int(min(keys/16, engine.Slots/2)), keys, encodedBytes+changeBytes)
+	m.spare(int(min(keys/16, engine.Slots/2)), keys, encodedBytes+changeBytes)
 }
 
 // spareToSave makes room for the report in the note of a warm file. The list, the report, its
 // encoding and the note each replace the one before. Call collect between two of them: on a busy
 // machine the collector by itself would come too late.
-func (n *Node) spareToSave() (collect func()) {
-	listed, _, _ := n.eng.Listed()
-	if !n.o.WholeProcess || listed <= listGranted {
+func (m *memory) spareToSave() (collect func()) {
+	listed, _, _ := m.n.eng.Listed()
+	if !m.n.o.WholeProcess || listed <= listGranted {
 		return func() {}
 	}
-	if n.listIsBurden(listed) {
-		n.eng.TrimChanges(math.MaxInt64)
-		listed, _, _ = n.eng.Listed()
+	if m.listIsBurden(listed) {
+		m.n.eng.TrimChanges(math.MaxInt64)
+		listed, _, _ = m.n.eng.Listed()
 	}
-	n.spare(engine.Slots, listed, changeBytes)
+	m.spare(engine.Slots, listed, changeBytes)
 	debug.FreeOSMemory()
 	return debug.FreeOSMemory
 }
@@ -114,19 +114,19 @@ func (n *Node) spareToSave() (collect func()) {
 // listIsBurden tells whether a restart in place would evict entries to carry over a list that nobody waits for.
 // Listing goes on for a while after every return, in case that branches are still being merged. But such a
 // restart begins only when no member moves anything.
-func (n *Node) listIsBurden(listed int64) bool {
-	if !n.inPlace.busy.Load() || !n.Staying() || !n.barrier.Whole() {
+func (m *memory) listIsBurden(listed int64) bool {
+	if !m.n.inPlace.busy.Load() || !m.n.Staying() || !m.n.barrier.Whole() {
 		return false
 	}
 
-	return footprint.ExcessWith(engine.Slots*historyBytes+listed*restoredBytes, RuntimeGrant) > n.eng.Unused()
+	return footprint.ExcessWith(engine.Slots*historyBytes+listed*restoredBytes, RuntimeGrant) > m.n.eng.Unused()
 }
 
 // spareToRestore makes room for reading the note of a warm file, which has a third more bytes
 // than its report. Note, report, its keys and the list are all there at once. Up to half of a
 // short note are histories.
-func (n *Node) spareToRestore(note int) {
+func (m *memory) spareToRestore(note int) {
 	if keys := int64(note * 3 / 4 / encodedBytes); keys > 2*listGranted {
-		n.spare(engine.Slots/2, keys, restoredBytes)
+		m.spare(engine.Slots/2, keys, restoredBytes)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/protect"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
@@ -75,12 +76,12 @@ func (n *Node) watch(s Session, cmd *command.Command, args [][]byte, w *resp.Wri
 		bytes += int64(2*len(key) + watchCost)
 	}
 	if st.watch.Keys()+len(args)-1 > maxWatched {
-		w.Error("RCTOOLARGE a connection watches at most " + strconv.Itoa(maxWatched) + " keys; watch fewer")
+		w.Error(replycode.TooLarge + " a connection watches at most " + strconv.Itoa(maxWatched) + " keys; watch fewer")
 		return true
 	}
 	if n.watches.bytes.Add(bytes) > maxWatchedBytes {
 		n.watches.bytes.Add(-bytes)
-		w.Error("RCBUSY the watched keys of all connections take " + strconv.Itoa(maxWatchedBytes) + " bytes, the limit; try again later")
+		w.Error(replycode.Busy + " the watched keys of all connections take " + strconv.Itoa(maxWatchedBytes) + " bytes, the limit; try again later")
 		return true
 	}
 	var tx *engine.Txn
@@ -189,7 +190,7 @@ func holdSafe(cmd *command.Command) bool {
 
 // aboutScripts reports whether a command may compile or run a script, which takes too long for a loop.
 func aboutScripts(cmd *command.Command) bool {
-	return exec.IsEval(cmd.ID) || cmd.Parent != nil && cmd.Parent.ID == command.ScriptCmd
+	return cmd.ID.Is(command.Script) || cmd.Parent != nil && cmd.Parent.ID == command.ScriptCmd
 }
 
 // Transact executes a transaction under one lock of its slot; see server.Handler. Without mayWait
@@ -295,9 +296,9 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 		case cmd.ID == command.Unwatch:
 			w.Simple("OK")
 		case cmd.ID == command.Publish || cmd.ID == command.SPublish:
-			n.publishCommand(cmd, args, w)
+			n.messageRelay.publishCommand(cmd, args, w)
 		case cmd.ID == command.Wait:
-			n.waitCommand(ended, s, args, w)
+			n.copies.waitCommand(ended, s, args, w)
 		case tx == nil:
 			n.Exec(s, cmd, args, w, true)
 		case n.o.Single && aboutNode(cmd, args):
@@ -327,6 +328,6 @@ func (n *Node) transact(s Session, t Transaction, slot uint16, tx *engine.Txn, w
 // replyTooLarge replaces the reply of a transaction, which starts at mark.
 func replyTooLarge(w *resp.Writer, mark int) {
 	w.Buf = w.Buf[:mark]
-	w.Error("RCTOOLARGE the transaction was executed, but its reply is above " + strconv.Itoa(w.Limit) +
+	w.Error(replycode.TooLarge + " the transaction was executed, but its reply is above " + strconv.Itoa(w.Limit) +
 		" bytes, the output limit of a session; split the transaction, or raise output-limit")
 }

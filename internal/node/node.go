@@ -9,22 +9,20 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/cluster/lww"
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/cluster/rebalance"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/await"
-	"github.com/ringcache/ringcache/internal/node/browse"
 	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/node/crossdc"
-	"github.com/ringcache/ringcache/internal/node/footprint"
 	"github.com/ringcache/ringcache/internal/node/hotspot"
 	"github.com/ringcache/ringcache/internal/node/introspect"
 	"github.com/ringcache/ringcache/internal/node/missreason"
 	"github.com/ringcache/ringcache/internal/node/protect"
 	"github.com/ringcache/ringcache/internal/node/purge"
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/collector"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
@@ -57,7 +55,6 @@ type Node struct {
 	steps  *rebalance.Stepper
 	warm   warmStart
 	gate   *selfcheck.Gate
-	check  selfcheck.Check
 
 	inPlace inPlace // inplace.go
 
@@ -70,32 +67,27 @@ type Node struct {
 	mem     atomic.Pointer[Members] // nil for a node that is alone; set once by Start
 	seeds   *membership.SeedList
 	contact contacts
-	differs difference
 
 	// Entries, and how they move: import.go, replica.go.
 	eng       *engine.Engine
 	barrier   *handoff.Runner
 	transfer  *transfer.Transfer
 	copies    copies
-	drops     drops
-	takeovers takeovers
 	inspector *missreason.Inspector
 
 	// Other members: peer.go.
-	room     *footprint.Room // nil without a Front
-	secrets  *peer.Secrets
-	auth     *respclient.PeerAuth
-	conns    *peer.Conns
-	router   *respclient.Router // for embedded calls; nil for a node without a listener
-	near     *nearcache.Cache   // for embedded reads of hot keys; nil without a router
-	refusals refusals
-	pings    pings
+	secrets *peer.Secrets
+	auth    *respclient.PeerAuth
+	conns   *peer.Conns
+	router  *respclient.Router // for embedded calls; nil for a node without a listener
+	near    *nearcache.Cache   // for embedded reads of hot keys; nil without a router
 
-	// Each in the file of its name.
+	// Services of this package that others call; services.go lists all.
+	memory        memory
+	health        health
+	losses        losses
 	refusedValues refusedValues
 	groups        groups
-	memoryChanged await.Signal
-	spared        spared // memory_list.go
 
 	// Requests: request.go.
 	front         Front // nil without a server
@@ -109,20 +101,19 @@ type Node struct {
 	detector      *hotkey.Detector // hot.go
 	twins         *crossdc.Service
 	hotspots      *hotspot.Service
-	browser       *browse.Service
 	protect       *protect.Service // protect.go
 	purges        *purge.Service
 	messageRelay  messageRelay
 	refreshHints  refreshHints
 	redirects     redirects
 
-	// Who answers for the node: services.go.
-	*introspect.Recorder                              // the server reports executed commands to it
-	introspect           *introspect.Service          // Redis's tools
-	shared               *lww.Replicator              // pins, rules and links
-	control              *control.Service             // operators
-	collector            *collector.Service           // history.go
-	sampled              atomic.Pointer[engine.Stats] // for the latest row, until checkLoop takes it
+	// Who answers for the node: host.go.
+	*introspect.Recorder                     // the server reports executed commands to it
+	introspect           *introspect.Service // Redis's tools
+	control              *control.Service    // operators
+	collector            *collector.Service  // history.go
+
+	services service.Registry
 }
 
 // Open makes a node that serves nothing yet: it answers peers, and clients
@@ -130,6 +121,12 @@ type Node struct {
 func Open(o Options) (*Node, error) {
 	o.complete()
 	n := &Node{o: o, clock: selfcheck.NewClock(o.Now), views: viewWriter{news: await.NewSignal()}, place: o.PlaceSlots}
+	n.memory = memory{n: n, changed: await.NewSignal()}
+	n.health = health{n: n}
+	n.losses = losses{n: n}
+	n.refusedValues = refusedValues{n: n, lines: make(chan []any, 1)}
+	n.inPlace = inPlace{n: n}
+	n.messageRelay = messageRelay{n: n}
 	n.started = n.clock.Now()
 	n.saving.done = make(chan struct{})
 	n.gate = selfcheck.NewGate(n.clock, o.HoldDown)
@@ -151,8 +148,7 @@ func Open(o Options) (*Node, error) {
 	if n.o.Engine.File, err = warmFile(&n.o, n.id); err != nil {
 		return nil, err
 	}
-	n.memoryChanged = await.NewSignal()
-	n.o.Engine.OnChange, n.o.Engine.RealTime = n.memoryChanged, o.Now == nil
+	n.o.Engine.OnChange, n.o.Engine.RealTime = n.memory.changed, o.Now == nil
 	began := time.Now()
 	if n.eng, err = engine.New(n.o.Engine); err != nil {
 		return nil, err
@@ -170,16 +166,9 @@ func Open(o Options) (*Node, error) {
 		Zone: o.Zone, Host: o.Host, Port: o.Port}
 	n.weight.Weight, n.self.m.Weight = control.OpenWeight(o.DataDir, o.Weight, n.log)
 	n.openHandoff()
-	n.restore(took)
+	n.restore(took) // before the services, which would take what it drops for a client's change
 	err = n.openConns()
-	n.openShared()
-	n.openControl()
-	n.openProtect()
-	n.openTwins()
-	n.openPurges()
-	n.openCollector()
-	n.browser = browse.New(browse.Options{Addr: n.self.m.Addr(), Engine: n.eng, Control: n.control, View: n.View})
-	if err = errors.Join(err, n.openHotspots()); err != nil {
+	if err = errors.Join(err, n.openServices()); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
 	n.rebuild()
@@ -187,8 +176,6 @@ func Open(o Options) (*Node, error) {
 		_, err := topology.NewView(n.o.params(), n.place, []topology.Member{n.self.m}, nil)
 		return nil, errors.Join(err, n.Close())
 	}
-	n.refusedValues.lines = make(chan []any, 1)
-	n.wg.Go(n.logRefusedValues)
 	n.wg.Go(n.viewLoop) // ends with n.ctx
 	n.wg.Go(n.tickLoop) // ends with n.ctx
 	n.wg.Go(n.gateLoop) // ends with n.ctx
@@ -208,14 +195,13 @@ func (n *Node) openHandoff() {
 		Requests:   func() (all, slow uint64) { return n.introspect.Requests(transfer.SlowRequest) },
 		OnImported: func(by handoff.Peer, slots, full []handoff.Range) { n.barrier.Taken(by, slots, full) },
 		OnOutdated: func(slot uint16, name []byte) { n.twins.Outdated(slot, name) }})
-	n.openIntrospect()
-	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: countedSlots{n.transfer, n},
+	n.barrier = handoff.NewRunner(handoff.RunnerOptions{Self: handoff.Peer{ID: n.id, Boot: n.boot}, Slots: hookedSlots{n.transfer, n},
 		Log: n.eng, Seeded: o.Seeded, Seeds: o.sought(), ServeUnverified: o.ServeUnverified, Send: n.sendRelease, Logger: n.log,
-		KeepCopies: o.KeepsCopies(), HoldsCopies: n.holdsCopies, Missed: n.missedByCopies,
-		Linked: func() bool { return n.twins.Active() }, Census: n.noteCensus})
+		KeepCopies: o.KeepsCopies(), HoldsCopies: n.copies.holdsCopies, Missed: n.copies.missedByCopies,
+		Linked: func() bool { return n.twins.Active() }, Census: n.losses.noteCensus})
 	n.inspector = missreason.NewInspector(n.eng, n.barrier, n.transfer)
 	n.steps = n.newStepper()
-	n.openCopies()
+	n.copies.open(n)
 	if o.Replicas > 0 && o.AfterCrash == "" { // the server always fills it in, and warns by itself
 		n.log.Warn(setting.AfterCrashNotice)
 	}
@@ -224,8 +210,8 @@ func (n *Node) openHandoff() {
 // Attach tells the node about the server in front of it. It must be called
 // before that server executes commands.
 func (n *Node) Attach(f Front) {
-	n.front, n.room = f, n.newRoom()
-	f.SetRoom(n.room)
+	n.front, n.memory.room = f, n.memory.newRoom()
+	f.SetRoom(n.memory.room)
 	f.SetMaxValue(n.eng.MaxValue())
 	n.secrets.Begin(f.Users().Credentials())
 	n.gate.Attach(f.HoldAfter)
@@ -265,14 +251,7 @@ func (n *Node) membership() Members {
 func (n *Node) tickLoop() {
 	for await.AlignedTick(n.ctx, time.Second) {
 		n.clock.Refresh()
-		n.conns.Prune()
-		n.protect.Tick()
-		n.reportDrops(false)
-		n.reportTakeovers()
-		n.reportCutImports()
-		if n.membership() != nil {
-			n.transfer.Sample(n.introspect.Sessions().Commands)
-		}
+		n.services.Tick()
 	}
 }
 
@@ -293,17 +272,10 @@ func (n *Node) shutdown(reason string) {
 // of this node. It may be called more than once.
 func (n *Node) Close() error {
 	n.closing.Do(func() {
-		if n.Staying() {
-			n.flushCopies()
-		}
-		n.leaveTwins()
-		n.collector.Flush()
-		n.messageRelay.close()
+		n.services.Leave()
 		n.cancel()
-		n.protect.Close()
 		n.steps.Stop()
-		n.purges.Close()
-		n.copies.close()
+		n.services.Stop()
 		var all []error
 		if n.membership() != nil {
 			all = append(all, n.membership().Close())
@@ -314,7 +286,7 @@ func (n *Node) Close() error {
 		if !n.savesEntries() {
 			n.barrier.DropExported() // so that they are counted
 		}
-		n.reportDrops(true)
+		n.losses.reportDrops(true)
 		n.near.Close()
 		if n.router != nil {
 			all = append(all, n.router.Close())

@@ -81,7 +81,7 @@ type Options struct {
 	// ID is the node's ID. If zero it is read from DataDir, else derived from the cluster
 	// name and the advertised address, else random.
 	ID topology.NodeID
-	// Host and Port are the advertised address. Port 0 means that there is no listener.
+	// Host and Port are the advertised address. Port 0 means that there is no TCP listener.
 	Host string
 	Port uint16
 	// Release is the version of ring-cache; Version is that of Redis which clients are told.
@@ -126,9 +126,11 @@ func (o *Options) complete() {
 		o.DrainStall = setting.DefaultDrainStall
 	}
 	e, m := &o.Engine, &o.Membership
-	e.MaxBytes, e.MaxValue, e.Departures = o.MaxMemory, o.MaxValue, o.Port != 0
-	e.Curve = o.Port != 0
+	listens := o.Port != 0 || o.Addr != "" // a Unix socket has no port
+	e.MaxBytes, e.MaxValue, e.Departures = o.MaxMemory, o.MaxValue, listens
+	e.Curve = listens
 	e.MaxCollection = o.MaxCollection
+	e.LastingShare = o.SparedCollections
 	e.Policy, e.Classes, e.Custom = o.Policy, o.Classes, o.Eviction
 	m.ProbeInterval, m.ProbeTimeout = o.ProbeInterval, o.ProbeTimeout
 	m.SuspicionMult, m.HoldDown = o.SuspicionMult, o.HoldDown

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -102,7 +103,7 @@ func TestForwardCommand(t *testing.T) {
 		})
 	}
 	n.barrier.Retire()
-	if v := runAs(t, n, proven(topology.NodeID{9}), 2, "RC.FORWARD", "00", "GET", "k"); !strings.HasPrefix(v.Text(), codeNotServing) {
+	if v := runAs(t, n, proven(topology.NodeID{9}), 2, "RC.FORWARD", "00", "GET", "k"); !strings.HasPrefix(v.Text(), replycode.NotServing) {
 		t.Errorf("not serving: %q", v.Text())
 	}
 }

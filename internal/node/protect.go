@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node/protect"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -16,9 +17,11 @@ import (
 
 // This file calls package protect around the commands that may matter to the database.
 
-func (n *Node) openProtect() {
-	n.protect = protect.New(n.ctx, protect.Options{ID: n.id, Control: n.control, Shared: n.shared, Record: n.Record,
+func (n wiring) openProtect() service.Service {
+	n.protect = protect.New(n.ctx, protect.Options{ID: n.id, Members: n.asker, Shared: n.shared, Record: n.Record, Features: n.Features,
 		Scan: n.eng.Scan, Now: n.eng.Now, Resume: n.resumeRead}) // the engine's clock is ahead of one that was set back in a restart
+
+	return n.protect
 }
 
 // readingOf says how a session's read takes part in the rules. One that follows WATCH is a part of a
@@ -78,7 +81,7 @@ func (n *Node) hold(q *protect.Read, tx *engine.Txn) bool {
 
 // ruleOfGet returns the rule that a session's GET is subject to, or nil.
 func (n *Node) ruleOfGet(s Session, key []byte) *protect.Rule {
-	rule := n.protect.ForReads(key)
+	rule := n.protect.ForReads(s.DB(), key)
 	if rule == nil {
 		return nil
 	}
@@ -163,7 +166,7 @@ func (n *Node) runProtected(r *request, tx *engine.Txn) {
 	if q.Reading != protection.Exempt && n.protect.Ruled() && n.hold(&q, tx) {
 		return
 	}
-	script := exec.IsEval(r.cmd.ID)
+	script := r.cmd.ID.Is(command.Script)
 	if !r.cmd.Flags.Has(command.ReadOnly) && (use == protection.Delete || n.protect.Active() || (script && n.protect.PicksScript())) {
 		r.edits = n.protect.Edits(connectionOf(r.session), !script)
 	}
@@ -181,7 +184,7 @@ func (n *Node) runProtected(r *request, tx *engine.Txn) {
 // noteEdits tells r.edits what a command, or each command of a script, is about to write.
 func (n *Node) noteEdits(r *request, c *exec.Call) {
 	edits, tx, slot, guard := r.edits, c.Tx, c.Slot, c.Guard
-	if !exec.IsEval(r.cmd.ID) {
+	if !r.cmd.ID.Is(command.Script) {
 		edits.Note(tx, r.db, r.cmd, r.args)
 		return
 	}

@@ -8,10 +8,14 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/node/service"
+	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/exec"
+	"github.com/ringcache/ringcache/stats"
 )
 
 const (
@@ -30,6 +34,8 @@ const (
 // messageRelay forwards published messages to the other members. Each peer has a queue and a
 // goroutine only while messages are waiting for it.
 type messageRelay struct {
+	n *Node
+
 	mu     sync.Mutex
 	closed bool
 	peers  map[string]*relayQueue // by address; only those with something to send
@@ -43,25 +49,39 @@ type relayQueue struct {
 	bytes int
 }
 
+// Register implements service.Service.
+func (c *messageRelay) Register(r *service.Registry) {
+	r.MemberCommand(c.publishFromPeer, command.RCPublish)
+	r.LoopCommand(func(_ Session, cmd *command.Command, args [][]byte, w *resp.Writer, _ bool) bool {
+		c.publishCommand(cmd, args, w)
+		return true
+	}, command.Publish, command.SPublish)
+
+	r.Hook(service.Hooks{RunWithServer: c.shardLoop, Leave: c.close, Figures: func(st *stats.Node, _ info.Selection) {
+		st.Clients.MessagesSent = c.sent.Load()
+		st.Clients.MessagesDropped = c.dropped.Load()
+	}})
+}
+
 // publishCommand answers PUBLISH and SPUBLISH.
-func (n *Node) publishCommand(cmd *command.Command, args [][]byte, w *resp.Writer) {
+func (c *messageRelay) publishCommand(cmd *command.Command, args [][]byte, w *resp.Writer) {
 	shard := cmd.ID == command.SPublish
-	if shard && n.moved(nil, ring.Slot(args[1]), w) {
+	if shard && c.n.moved(nil, ring.Slot(args[1]), w) {
 		return
 	}
-	w.Int(int64(n.deliver(args[1], args[2], shard)))
+	w.Int(int64(c.deliver(args[1], args[2], shard)))
 }
 
 // deliver sends a message to this node's subscribers, whom it counts, and relays it unless its
 // channel is a shard channel.
-func (n *Node) deliver(channel, message []byte, shard bool) (heard int) {
-	if n.front != nil {
-		heard = n.front.Publish(channel, message, shard)
+func (c *messageRelay) deliver(channel, message []byte, shard bool) (heard int) {
+	if c.n.front != nil {
+		heard = c.n.front.Publish(channel, message, shard)
 	}
 	if shard {
-		n.SpentOnMessage(channel, message, heard)
+		c.n.SpentOnMessage(channel, message, heard)
 	} else {
-		n.relay(channel, message)
+		c.relay(channel, message)
 	}
 	return heard
 }
@@ -70,7 +90,7 @@ func (n *Node) deliver(channel, message []byte, shard bool) (heard int) {
 type scriptMessages struct{ n *Node }
 
 func (m scriptMessages) Publish(channel, message []byte, shard bool) {
-	m.n.deliver(channel, message, shard)
+	m.n.messageRelay.deliver(channel, message, shard)
 }
 
 func (m scriptMessages) Receivers(channel []byte, shard bool) int {
@@ -81,15 +101,14 @@ func (m scriptMessages) Receivers(channel []byte, shard bool) int {
 }
 
 // relay queues a message for every other member.
-func (n *Node) relay(channel, message []byte) {
-	p := n.pub.Load()
+func (c *messageRelay) relay(channel, message []byte) {
+	p := c.n.pub.Load()
 	if p.view.Len() < 2 {
 		return
 	}
 	pair := make([]byte, 0, len(channel)+len(message))
 	pair = append(append(pair, channel...), message...)
 	channel, message = pair[:len(channel):len(channel)], pair[len(channel):]
-	c := &n.messageRelay
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -97,14 +116,13 @@ func (n *Node) relay(channel, message []byte) {
 	}
 	for i := range p.view.Len() {
 		if m := p.view.Member(i); m.ID != p.self {
-			n.relayTo(m.Addr(), channel, message)
+			c.relayTo(m.Addr(), channel, message)
 		}
 	}
 }
 
 // relayTo queues a message for one peer. The relay's mutex is held.
-func (n *Node) relayTo(addr string, channel, message []byte) {
-	c := &n.messageRelay
+func (c *messageRelay) relayTo(addr string, channel, message []byte) {
 	q := c.peers[addr]
 	if q == nil {
 		q = new(relayQueue)
@@ -112,7 +130,7 @@ func (n *Node) relayTo(addr string, channel, message []byte) {
 			c.peers = map[string]*relayQueue{}
 		}
 		c.peers[addr] = q
-		n.wg.Go(func() { n.relayLoop(addr, q) }) // ends when nothing waits, or with n.ctx
+		c.n.wg.Go(func() { c.relayLoop(addr, q) }) // ends when nothing waits, or with the node
 	}
 	size := len(channel) + len(message) + messageOverhead
 	if q.bytes+size > maxRelayBytes {
@@ -125,27 +143,27 @@ func (n *Node) relayTo(addr string, channel, message []byte) {
 
 // relayLoop sends a peer's queue in batches until it is empty. A batch that fails is dropped, since
 // delivery is at most once.
-func (n *Node) relayLoop(addr string, q *relayQueue) {
+func (c *messageRelay) relayLoop(addr string, q *relayQueue) {
 	for {
-		batch := n.messageRelay.nextBatch(addr, q)
+		batch := c.nextBatch(addr, q)
 		if batch == nil {
 			return
 		}
 		args := append(make([][]byte, 0, len(batch)+1), []byte("RC.PUBLISH"))
-		ctx, cancel := context.WithTimeout(n.ctx, relayTimeout)
-		v, err := n.conns.Lane(peer.Messages).Do(ctx, addr, resp.AppendCommand(nil, append(args, batch...)...))
+		ctx, cancel := context.WithTimeout(c.n.ctx, relayTimeout)
+		v, err := c.n.conns.Lane(peer.Messages).Do(ctx, addr, resp.AppendCommand(nil, append(args, batch...)...))
 		cancel()
-		for _, m := range n.View().Members() {
+		for _, m := range c.n.View().Members() {
 			if m.Addr() == addr {
-				n.conns.Report(n.ctx, m.ID, err)
+				c.n.conns.Report(c.n.ctx, m.ID, err)
 			}
 		}
 		if err == nil && v.Kind != resp.Error {
-			n.messageRelay.sent.Add(uint64(len(batch) / 2))
+			c.sent.Add(uint64(len(batch) / 2))
 			continue
 		}
-		n.messageRelay.dropped.Add(uint64(len(batch) / 2))
-		n.log.Debug("published messages did not reach a peer", "peer", addr, "messages", len(batch)/2, "error", cmp.Or(err, v.Err()))
+		c.dropped.Add(uint64(len(batch) / 2))
+		c.n.log.Debug("published messages did not reach a peer", "peer", addr, "messages", len(batch)/2, "error", cmp.Or(err, v.Err()))
 	}
 }
 
@@ -181,15 +199,15 @@ func (c *messageRelay) close() {
 }
 
 // publishFromPeer answers RC.PUBLISH <channel> <message> [<channel> <message> ...].
-func (n *Node) publishFromPeer(args [][]byte, w *resp.Writer) {
+func (c *messageRelay) publishFromPeer(_ topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer) {
 	if len(args)%2 != 1 {
 		w.Error("ERR a channel without a message")
 		return
 	}
 	heard := 0
 	for i := 1; i < len(args); i += 2 {
-		if n.front != nil {
-			heard += n.front.Publish(args[i], args[i+1], false)
+		if c.n.front != nil {
+			heard += c.n.front.Publish(args[i], args[i+1], false)
 		}
 	}
 	w.Int(int64(heard))
@@ -208,17 +226,17 @@ func (n *Node) KeepsShards(args [][]byte) (refusal string) {
 }
 
 // shardLoop ends the subscriptions to shard channels whose slot has left this
-// node. It ends with n.ctx.
-func (n *Node) shardLoop() {
+// node. It ends with the node.
+func (c *messageRelay) shardLoop() {
 	for {
-		changed := n.barrier.Changed() // before the look, so that no change is missed
-		n.front.LeaveShards(func(channel string) bool {
+		changed := c.n.barrier.Changed() // before the look, so that no change is missed
+		c.n.front.LeaveShards(func(channel string) bool {
 			slot := ring.SlotString(channel)
-			return !n.eng.Serving(slot) && ownedElsewhere(n.pub.Load(), slot)
+			return !c.n.eng.Serving(slot) && ownedElsewhere(c.n.pub.Load(), slot)
 		})
 		select {
 		case <-changed:
-		case <-n.ctx.Done():
+		case <-c.n.ctx.Done():
 			return
 		}
 	}

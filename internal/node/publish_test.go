@@ -24,7 +24,7 @@ func TestMessagesForASilentPeerAreBounded(t *testing.T) {
 	c := &n.messageRelay
 	c.mu.Lock()
 	for range messages {
-		n.relayTo(ln.Addr().String(), []byte("channel"), message)
+		c.relayTo(ln.Addr().String(), []byte("channel"), message)
 	}
 	q := c.peers[ln.Addr().String()]
 	waiting, dropped := q.bytes, c.dropped.Load()
@@ -74,12 +74,12 @@ func TestPublish(t *testing.T) {
 		}
 	}
 	w := resp.Writer{Proto: 2}
-	n.publishFromPeer([][]byte{[]byte("RC.PUBLISH"), []byte("a"), []byte("1"), []byte("b"), []byte("2")}, &w)
+	n.messageRelay.publishFromPeer(n.id, nil, [][]byte{[]byte("RC.PUBLISH"), []byte("a"), []byte("1"), []byte("b"), []byte("2")}, &w)
 	if string(w.Buf) != ":4\r\n" {
 		t.Errorf("%q", w.Buf)
 	}
 	w.Buf = nil
-	n.publishFromPeer([][]byte{[]byte("RC.PUBLISH"), []byte("a"), []byte("1"), []byte("b")}, &w)
+	n.messageRelay.publishFromPeer(n.id, nil, [][]byte{[]byte("RC.PUBLISH"), []byte("a"), []byte("1"), []byte("b")}, &w)
 	if string(w.Buf) != "-ERR a channel without a message\r\n" {
 		t.Errorf("%q", w.Buf)
 	}

@@ -6,10 +6,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/node/service"
+	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/stats"
 )
 
 const maxLoggedKey = 128 // bytes
@@ -17,8 +20,17 @@ const maxLoggedKey = 128 // bytes
 // refusedValues counts the values above max-value. They are noticed under a slot's lock or on an
 // event loop, so a goroutine writes the log.
 type refusedValues struct {
+	n     *Node
 	count atomic.Uint64
 	lines chan []any // capacity 1; more are dropped
+}
+
+// Register implements service.Service.
+func (v *refusedValues) Register(r *service.Registry) {
+	r.Hook(service.Hooks{Run: v.logRefusedValues, Figures: func(st *stats.Node, _ info.Selection) {
+		st.Keys.Refused = v.count.Load()
+		st.Keys.Large = v.n.eng.LargeValues()
+	}})
 }
 
 // ValueRefused notes a value that is too large; see server.Handler. s is nil for embedded calls
@@ -54,18 +66,18 @@ func (n *Node) countRefused(s Session, db dbkey.DB, key string, size int64) {
 	}
 }
 
-// logRefusedValues writes at most one line a second. It ends with n.ctx.
-func (n *Node) logRefusedValues() {
-	lines := n.refusedValues.lines
+// logRefusedValues writes at most one line a second. It ends with the node.
+func (v *refusedValues) logRefusedValues() {
+	lines := v.lines
 	var pause <-chan time.Time
 	for {
 		select {
 		case line := <-lines:
-			n.log.Warn("refused a value above max-value", append(line, "total", n.refusedValues.count.Load())...)
+			v.n.log.Warn("refused a value above max-value", append(line, "total", v.count.Load())...)
 			lines, pause = nil, time.After(time.Second)
 		case <-pause:
-			lines = n.refusedValues.lines
-		case <-n.ctx.Done():
+			lines = v.lines
+		case <-v.n.ctx.Done():
 			return
 		}
 	}

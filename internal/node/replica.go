@@ -12,14 +12,19 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/replica"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/node/service"
+	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
+	"github.com/ringcache/ringcache/stats"
 )
 
 const (
@@ -32,6 +37,7 @@ const (
 
 // copies are those that this node keeps at others, and those of others here.
 type copies struct {
+	n        *Node
 	streams  *replica.Streams
 	receiver *replica.Receiver
 
@@ -71,17 +77,35 @@ var ended = func() context.Context {
 	return ctx
 }()
 
-func (n *Node) openCopies() {
-	c := &n.copies
+func (c *copies) open(n *Node) {
+	c.n = n
 	c.waits, c.endWaits = context.WithCancel(n.ctx)
 	c.receiver = replica.NewReceiver(n.barrier, n.eng)
 	if n.o.Port != 0 && !n.o.Standalone {
 		c.streams = replica.NewStreams(replica.StreamOptions{Engine: n.eng, Origins: n.transfer, AfterMove: n.transfer.CopyRate,
-			Send: n.sendCopies, OnTheHalfSecond: n.o.Now == nil, Logger: n.log})
+			Send: c.sendCopies, OnTheHalfSecond: n.o.Now == nil, Logger: n.log})
 		n.barrier.SetSyncer(c.streams)
 		if n.o.Replicas > 0 {
 			n.transfer.SetCopies(c.streams)
 		}
+	}
+}
+
+// Register implements service.Service.
+func (c *copies) Register(r *service.Registry) {
+	r.MemberLoopCommand(c.store, command.RCCopy)
+	r.Command(func(s Session, _ *command.Command, args [][]byte, w *resp.Writer) { c.waitCommand(c.waits, s, args, w) }, command.Wait)
+
+	r.Hook(service.Hooks{Figures: c.fillStats, Leave: c.flushCopies, Stop: c.close})
+	if c.streams != nil {
+		r.Hook(service.Hooks{Run: c.copyLoop})
+	}
+}
+
+func (c *copies) fillStats(st *stats.Node, want info.Selection) {
+	st.Clients.Waiting = c.waiting.Load()
+	if want["Replication"] {
+		st.Replication = c.replicationStats()
 	}
 }
 
@@ -93,12 +117,12 @@ func (c *copies) close() {
 }
 
 // copyLoop keeps the places of copies in line with Views and serving bits. It ends
-// with n.ctx.
-func (n *Node) copyLoop() {
+// with the node.
+func (c *copies) copyLoop() {
 	for {
-		changed := n.barrier.Changed() // before the look, so that no change is missed
-		n.placeCopies()
-		if !await.Receive(n.ctx, changed) || !await.Sleep(n.ctx, copyGather) {
+		changed := c.n.barrier.Changed() // before the look, so that no change is missed
+		c.placeCopies()
+		if !await.Receive(c.n.ctx, changed) || !await.Sleep(c.n.ctx, copyGather) {
 			return
 		}
 	}
@@ -106,23 +130,23 @@ func (n *Node) copyLoop() {
 
 // placeCopies sends copies of what this node serves to the successors, and drops
 // those here of slots whose successor it is not any more.
-func (n *Node) placeCopies() {
-	p := n.pub.Load()
+func (c *copies) placeCopies() {
+	p := c.n.pub.Load()
 	v := p.view
-	if n.copies.routed != p {
-		n.copies.routed = p
-		n.installCopies(p)
+	if c.routed != p {
+		c.routed = p
+		c.installCopies(p)
 	}
-	if n.o.Replicas > 0 || n.copies.receiver.Figures().Slots > 0 {
+	if c.n.o.Replicas > 0 || c.receiver.Figures().Slots > 0 {
 		v.Successor(0) // computed before locks are taken
 	}
-	if n.copies.receiver.Figures().Slots > 0 {
-		n.barrier.DisplaceCopies(func(slot uint16) bool {
+	if c.receiver.Figures().Slots > 0 {
+		c.n.barrier.DisplaceCopies(func(slot uint16) bool {
 			var room [topology.MaxReplicas]int
 			return slices.ContainsFunc(v.Successors(room[:0], slot, topology.MaxReplicas), p.isSelf)
 		})
 	}
-	if n.copies.streams == nil || n.o.Replicas == 0 {
+	if c.streams == nil || c.n.o.Replicas == 0 {
 		return
 	}
 	targets := make([]replica.Target, v.Len())
@@ -131,40 +155,48 @@ func (n *Node) placeCopies() {
 		targets[i] = replica.Target{Peer: handoff.Peer{ID: m.ID, Boot: m.Boot}, Addr: m.Addr()}
 		targets[i].Measures = p.features.Of(m.ID).Has(feature.KeptCopies)
 	}
-	n.copies.streams.Plan(targets, n.o.Replicas, func(slot uint16, room []int) []int {
+	c.streams.Plan(targets, c.n.o.Replicas, func(slot uint16, room []int) []int {
 		owner := v.Owner(slot)
 		switch {
-		case owner < 0 || !n.eng.Serving(slot):
+		case owner < 0 || !c.n.eng.Serving(slot):
 			return nil
 		case !p.isSelf(owner):
-			if n.copies.streams.Keeps(slot, targets[owner].Peer) {
+			if c.streams.Keeps(slot, targets[owner].Peer) {
 				return append(room, owner) // until the slot is given up: it may go on with them
 			}
 			return nil
 		}
-		return v.Successors(room, slot, n.o.Replicas)
+		return v.Successors(room, slot, c.n.o.Replicas)
 	})
 }
 
-func (n *Node) sendCopies(ctx context.Context, to handoff.Peer, addr string, b *replica.Batch) (replica.Ack, error) {
-	v, err := n.conns.CallAt(ctx, peer.Copies, to.ID, addr, b.Command(to.ID, n.boot))
+func (c *copies) sendCopies(ctx context.Context, to handoff.Peer, addr string, b *replica.Batch) (replica.Ack, error) {
+	v, err := c.n.conns.CallAt(ctx, peer.Copies, to.ID, addr, b.Command(to.ID, c.n.boot))
 	if err != nil {
 		return replica.Ack{}, err
 	}
 	return replica.ParseAnswer(v)
 }
 
-// storeBrief answers RC.COPY on an event loop, or leaves it to peerCommand.
-func (n *Node) storeBrief(s Session, args [][]byte, w *resp.Writer) (done bool) {
-	st, _ := s.Attachment().(*peerSession)
-	return st != nil && st.proven && string(args[1]) == n.id.String() &&
-		n.copies.receiver.ServeBrief(st.id, args, w, func() bool { return n.long.Load() > 0 })
+// store answers RC.COPY. On an event loop it stores only brief batches.
+func (c *copies) store(from topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
+	forThisNode := string(args[1]) == c.n.id.String()
+
+	switch {
+	case !mayWait:
+		return forThisNode && c.receiver.ServeBrief(from, args, w, func() bool { return c.n.long.Load() > 0 })
+	case forThisNode:
+		c.receiver.Serve(from, args, w)
+	default:
+		w.Error(replycode.NotYet + " this is node " + c.n.id.String())
+	}
+	return true
 }
 
 // waitCommand answers WAIT numreplicas timeout: how many successors have stored what
 // was written to this node before. Without replicas there is nothing to wait
 // for.
-func (n *Node) waitCommand(ctx context.Context, s Session, args [][]byte, w *resp.Writer) {
+func (c *copies) waitCommand(ctx context.Context, s Session, args [][]byte, w *resp.Writer) {
 	enough, ok := resp.ParseInt(args[1])
 	if !ok {
 		w.Error("ERR value is not an integer or out of range")
@@ -176,7 +208,7 @@ func (n *Node) waitCommand(ctx context.Context, s Session, args [][]byte, w *res
 		w.Error("ERR timeout is not an integer or out of range")
 	case timeout < 0:
 		w.Error("ERR timeout is negative")
-	case n.copies.streams == nil || n.o.Replicas == 0:
+	case c.streams == nil || c.n.o.Replicas == 0:
 		w.Int(0)
 	default:
 		d := maxWait
@@ -185,9 +217,9 @@ func (n *Node) waitCommand(ctx context.Context, s Session, args [][]byte, w *res
 		}
 		ctx, cancel := context.WithTimeout(ctx, d)
 		defer cancel()
-		n.copies.waiting.Add(1)
-		defer n.copies.waiting.Add(-1)
-		w.Int(int64(n.waitForCopies(ctx, s, int(max(min(enough, topology.MaxReplicas+1), 0)))))
+		c.waiting.Add(1)
+		defer c.waiting.Add(-1)
+		w.Int(int64(c.waitForCopies(ctx, s, int(max(min(enough, topology.MaxReplicas+1), 0)))))
 	}
 }
 
@@ -199,7 +231,7 @@ func (n *Node) readCopy(s Session, cmd *command.Command, args [][]byte, slot uin
 }
 
 func (n *Node) answerFromCopy(s Session, cmd *command.Command, args [][]byte, slot uint16, w *resp.Writer) bool {
-	if exec.IsEval(cmd.ID) || !readOnly(cmd, args) {
+	if cmd.ID.Is(command.Script) || !readOnly(cmd, args) {
 		return false
 	}
 	all := n.barrier.Copies()
@@ -207,7 +239,7 @@ func (n *Node) answerFromCopy(s Session, cmd *command.Command, args [][]byte, sl
 	if !ok {
 		return false
 	}
-	latest, last := n.isLatest(of, slot)
+	latest, last := n.copies.isLatest(of, slot)
 	if !latest {
 		return false
 	}
@@ -232,15 +264,15 @@ func (n *Node) answerFromCopy(s Session, cmd *command.Command, args [][]byte, sl
 // the owner of the slot, or it is gone and this node is to take over. As long as the copy
 // is here, nobody whom this node knows has opened the slot (ADR 12). In the second case it
 // is all that is left: what it lacks is absent, now and when the slot is opened.
-func (n *Node) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
-	p := n.pub.Load()
+func (c *copies) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
+	p := c.n.pub.Load()
 	owner := p.view.OwnerMember(slot)
 	switch {
 	case owner == nil:
 		return false, false
-	case owner.ID == n.id:
+	case owner.ID == c.n.id:
 		i, in := p.view.Index(of.ID)
-		last = (!in || p.view.Member(i).Boot != of.Boot) && !n.barrier.Copies().Lagging(slot)
+		last = (!in || p.view.Member(i).Boot != of.Boot) && !c.n.barrier.Copies().Lagging(slot)
 		return last, last
 	}
 	return owner.ID == of.ID && owner.Boot == of.Boot, false
@@ -283,8 +315,8 @@ func parseReply(b []byte) (resp.Value, error) {
 
 // installCopies gives the router the table of a View with the places of copies.
 // Those here are not among them: see ownerOrCopy.
-func (n *Node) installCopies(p *published) {
-	if n.router == nil || n.o.Replicas == 0 {
+func (c *copies) installCopies(p *published) {
+	if c.n.router == nil || c.n.o.Replicas == 0 {
 		return
 	}
 	addrs := make([]string, p.view.Len())
@@ -305,36 +337,66 @@ func (n *Node) installCopies(p *published) {
 			runs = append(runs, respclient.Owned{First: uint16(slot), Last: uint16(slot), Addr: addrs[r.Owner], Copy: next})
 		}
 	}
-	n.views.mu.Lock()
-	defer n.views.mu.Unlock()
-	if n.pub.Load() != p {
+	c.n.views.mu.Lock()
+	defer c.n.views.mu.Unlock()
+	if c.n.pub.Load() != p {
 		return // there is a later View, and its routes
 	}
-	if err := n.router.Install(runs); err != nil {
-		n.log.Warn("routes of the new view", "error", err)
+	if err := c.n.router.Install(runs); err != nil {
+		c.n.log.Warn("routes of the new view", "error", err)
 	}
 }
 
 // copiesMissing counts the copies of this node's slots that are not complete.
-func (n *Node) copiesMissing() int {
-	v := n.View()
-	if n.copies.streams == nil || n.o.Replicas == 0 {
+func (c *copies) copiesMissing() int {
+	v := c.n.View()
+	if c.streams == nil || c.n.o.Replicas == 0 {
 		return 0
 	}
 	want, missing := make([]int, v.Len()), 0
 	var room [topology.MaxReplicas]int
 	for slot := range uint16(ring.Slots) {
-		if m := v.OwnerMember(slot); m != nil && m.ID == n.id {
-			for _, i := range v.Successors(room[:0], slot, n.o.Replicas) {
+		if m := v.OwnerMember(slot); m != nil && m.ID == c.n.id {
+			for _, i := range v.Successors(room[:0], slot, c.n.o.Replicas) {
 				want[i]++
 				missing++
 			}
 		}
 	}
-	for _, to := range n.copies.streams.Figures().Targets {
+	for _, to := range c.streams.Figures().Targets {
 		if i, ok := v.Index(to.Peer.ID); ok && v.Member(i).Boot == to.Peer.Boot {
 			missing -= min(to.Full, want[i])
 		}
 	}
 	return missing
+}
+
+func (c *copies) replicationStats() stats.Replication {
+	in, counts := c.receiver.Figures(), c.n.barrier.Counts()
+	r := stats.Replication{Replicas: c.n.o.Replicas, HeldSlots: in.Slots, Stored: in.Stored, Refused: in.Refused, Gaps: in.Gaps,
+		Reads: c.reads.sum(), Takeovers: counts.TakenOver, KeptSlots: counts.Kept}
+	if c.streams != nil {
+		out := c.streams.Figures()
+		r.Resyncs, r.Lost = out.Resyncs, out.Lost
+		r.CopiedKeys = out.Keys.Copied
+		r.MeasuredKeys = out.Keys.Measured
+		r.CopiedReads = out.Reads.Copied
+		r.MeasuredReads = out.Reads.Measured
+		for _, t := range out.Targets {
+			r.Targets = append(r.Targets, stats.Target{Addr: t.Addr, Slots: t.Slots, Complete: t.Full,
+				LagKeys: t.LagKeys, Lag: time.Duration(t.LagMs) * time.Millisecond, Sent: t.Sent, Filled: t.Filled})
+		}
+	}
+	return r
+}
+
+// measuredCopies returns how much of this node's content has a copy.
+func (c *copies) measuredCopies() controlapi.Copies {
+	if c.n.o.Replicas == 0 {
+		return controlapi.Copies{}
+	}
+
+	r := c.replicationStats()
+
+	return controlapi.Copies{CopiedKeys: r.CopiedKeys, MeasuredKeys: r.MeasuredKeys, CopiedReads: r.CopiedReads, MeasuredReads: r.MeasuredReads}
 }

@@ -1,21 +1,18 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"strconv"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
-	"github.com/ringcache/ringcache/internal/node/browse"
-	"github.com/ringcache/ringcache/internal/node/hotspot"
 	"github.com/ringcache/ringcache/internal/node/protect"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
-	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
@@ -46,29 +43,14 @@ type request struct {
 // take long: commands on the whole node, long scripts, and commands whose slot is locked by one or
 // is changing its owner. With mayWait it waits up to about a second for such a slot.
 func (n *Node) Exec(s Session, cmd *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
-	switch {
-	case n.Refuses(cmd, w): // a write while the cluster is stopping
-	case exec.Has(cmd.ID):
-		return n.execute(&request{ctx: n.ctx, session: s, cmd: cmd, args: args, w: w, db: dbOf(s), mayWait: mayWait})
-	case cmd.ID == command.Watch:
-		return n.watch(s, cmd, args, w, mayWait)
-	case cmd.ID == command.Unwatch:
-		n.unwatch(s)
-		w.Simple("OK")
-	case cmd.ID == command.Publish || cmd.ID == command.SPublish:
-		n.publishCommand(cmd, args, w)
-	case cmd.ID == command.HotKeysCopy:
-		return n.hotCopy(s, args[2], w, mayWait)
-	case cmd.ID == command.RCRing && forCollector(s, args):
-		return n.collector.Serve(args, w, mayWait)
-	case cmd.ID == command.RCCopy && !mayWait:
-		return n.storeBrief(s, args, w)
-	case !mayWait:
-		return false
-	default:
-		n.nodeCommand(s, cmd, args, w)
+	if n.Refuses(cmd, w) { // a write while the cluster is stopping
+		return true
 	}
-	return true
+	if exec.Has(cmd.ID) {
+		return n.execute(&request{ctx: n.ctx, session: s, cmd: cmd, args: args, w: w, db: dbOf(s), mayWait: mayWait})
+	}
+
+	return n.services.Execute(s, cmd, args, w, mayWait)
 }
 
 var _ server.Store = (*Node)(nil)
@@ -92,7 +74,7 @@ func (n *Node) execute(r *request) (done bool) {
 	r.slot = slot
 	switch {
 	case r.mayWait:
-	case exec.IsEval(r.cmd.ID):
+	case r.cmd.ID.Is(command.Script):
 		return n.tryScript(r, keys)
 	case keys == exec.NoKeys:
 		return false
@@ -100,7 +82,7 @@ func (n *Node) execute(r *request) (done bool) {
 	if id := r.cmd.ID; (id == command.Eval || id == command.EvalRO) && n.o.Scripts != nil {
 		_, _ = n.o.Scripts.Load(r.args[1]) // compile before locking; running it reports any error
 	}
-	r.mayWiden = exec.IsEval(r.cmd.ID)
+	r.mayWiden = r.cmd.ID.Is(command.Script)
 	switch {
 	case n.o.Single && (keys == exec.CrossSlot || exec.OverAllKeys(r.cmd.ID)):
 		return n.runSpanning(r)
@@ -189,7 +171,7 @@ const (
 // lockAndRun runs a request if this node serves its slot. Only the slot's serving bit, read under
 // the shard's lock, decides that.
 func (n *Node) lockAndRun(r *request) outcome {
-	if r.mayWait && exec.IsEval(r.cmd.ID) {
+	if r.mayWait && r.cmd.ID.Is(command.Script) {
 		n.long.Add(1)
 		defer n.long.Add(-1)
 	}
@@ -200,7 +182,7 @@ func (n *Node) lockAndRun(r *request) outcome {
 	if tx == nil {
 		return result
 	}
-	if n.protect.Concerns(r.slot, r.cmd.ID) || exec.IsEval(r.cmd.ID) {
+	if n.protect.Concerns(r.slot, r.cmd.ID) || r.cmd.ID.Is(command.Script) {
 		n.runProtected(r, tx)
 	} else {
 		n.run(r, tx)
@@ -236,7 +218,7 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 	c.Databases = n.Databases()
 	c.Trial = r.trial
 	if s := r.session; s != nil {
-		if exec.IsEval(r.cmd.ID) {
+		if r.cmd.ID.Is(command.Script) {
 			c.Guard = s.Guard()
 		}
 		if !s.Plain() && (r.cmd.HasKeys(r.args) || tx.Whole()) {
@@ -254,9 +236,9 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 	}
 	picked, mark := n.startSample(n.detector.Pick(r.slot), r.slot), len(r.w.Buf)
 	exec.Run(c)
-	if exec.IsEval(r.cmd.ID) {
+	if r.cmd.ID.Is(command.Script) {
 		r.wantsAll, r.gaveUp = c.WantsAll, c.GaveUp
-		respclient.Disarm(r.w, mark)
+		replycode.Disarm(r.w, mark)
 	}
 	if c.Lacking != nil {
 		n.fetchForScript(r, c.Lacking, mark)
@@ -305,40 +287,6 @@ func (n *Node) moved(s Session, slot uint16, w *resp.Writer) bool {
 	return moved
 }
 
-// nodeCommand executes a command that is about the node or the cluster rather than about keys.
-func (n *Node) nodeCommand(s Session, cmd *command.Command, args [][]byte, w *resp.Writer) {
-	switch id := cmp.Or(cmd.Parent, cmd).ID; {
-	case cmd.Flags.Has(command.Internal):
-		n.peerCommand(s, cmd, args, w)
-	case cmd.ID == command.RingHistory || cmd.ID == command.RingGauge:
-		n.collector.Execute(cmd, args, w)
-	case cmd.ID == command.RingLink || cmd.ID == command.RingReady:
-		n.twins.Execute(userOf(s), cmd, args, w)
-	case hotspot.Serves(cmd):
-		n.hotspots.Execute(s.(hotspot.Client), cmd, args, w)
-	case browse.Serves(cmd):
-		n.browser.Execute(s.(browse.Client), cmd, args, w)
-	case cmd.ID == command.RingWhy:
-		n.control.Why(dbOf(s), args, s.(hotspot.Client).MayRead, w)
-	case cmd.ID == command.RingProtect || cmd.ID == command.RingProtection:
-		n.protect.Execute(s.(protect.Client), cmd, args, w)
-	case cmd.ID == command.RingInspect:
-		n.control.Inspect(args, s.(hotspot.Client).MayRead, w)
-	case cmd.ID == command.RingRestart:
-		n.restartCommand(s, args, w)
-	case id == command.Ring:
-		n.control.Execute(userOf(s), cmd, args, w)
-	case id == command.DelPrefix:
-		n.purges.Execute(n.copies.waits, userOf(s), dbOf(s), args, w)
-	case id == command.Wait:
-		n.waitCommand(n.copies.waits, s, args, w)
-	case id == command.Shutdown:
-		n.shutdownCommand(s, args, w)
-	case !n.introspect.Execute(callerOf(s), cmd, args, w):
-		w.Error("ERR command '" + cmd.Name + "' is not served by a node")
-	}
-}
-
 // Prefetch starts loading the keys of the next commands, from memory or from a previous owner.
 func (n *Node) Prefetch(db dbkey.DB, slots []uint16, keys [][]byte) {
 	n.eng.PrefetchIn(db, slots, keys)
@@ -349,12 +297,8 @@ func (n *Node) Prefetch(db dbkey.DB, slots []uint16, keys [][]byte) {
 
 // Closed forgets a session that has ended.
 func (n *Node) Closed(s Session) {
-	n.Forget(s)
-	closeTwinSession(s)
+	n.services.SessionClosed(s)
 	s.SetAttachment(nil)
-	n.track.Closed(s.ID())
-	n.memoryChanged.Notify()
-	n.hotspots.Closed(s.ID())
 }
 
 // importing tells whether keys of the slot may still be at its previous owner.

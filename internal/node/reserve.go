@@ -12,22 +12,22 @@ import (
 // What the barrier asks about copies. Both run under its lock, under which Views are published too.
 
 // holdsCopies is handoff.RunnerOptions.HoldsCopies.
-func (n *Node) holdsCopies(owner handoff.Peer, slot uint16) bool {
-	p := n.pub.Load()
-	if n.o.Replicas == 0 || !p.features.Of(owner.ID).Has(feature.KeptCopies) {
+func (c *copies) holdsCopies(owner handoff.Peer, slot uint16) bool {
+	p := c.n.pub.Load()
+	if c.n.o.Replicas == 0 || !p.features.Of(owner.ID).Has(feature.KeptCopies) {
 		return false
 	}
 
 	var room [topology.MaxReplicas]int
 
-	return slices.ContainsFunc(p.view.Successors(room[:0], slot, n.o.Replicas), p.isSelf)
+	return slices.ContainsFunc(p.view.Successors(room[:0], slot, c.n.o.Replicas), p.isSelf)
 }
 
 // missedByCopies is handoff.RunnerOptions.Missed.
-func (n *Node) missedByCopies(holder uint64, slot uint16) *reconcile.Missed {
-	if n.copies.streams == nil {
+func (c *copies) missedByCopies(holder uint64, slot uint16) *reconcile.Missed {
+	if c.streams == nil {
 		return nil
 	}
 
-	return n.copies.streams.Missed(holder, slot)
+	return c.streams.Missed(holder, slot)
 }

@@ -128,7 +128,7 @@ func (n *Node) restore(took time.Duration) {
 		n.log.Warn("some entries of the previous process are beyond the limits of this one", "coldest_beyond_max_memory", a.NoRoom, "too_large", a.TooLarge)
 	}
 	args = append(args, "converted", a.Converted)
-	n.spareToRestore(len(a.Note))
+	n.memory.spareToRestore(len(a.Note))
 	var note warmNote
 	unreadable := json.Unmarshal(a.Note, &note)
 	report, err := note.report(n.eng)
@@ -169,29 +169,29 @@ func (n *Node) rejoin(ctx context.Context) {
 // flushCopies is for a process that is to be back at once, with its entries: until then
 // its copies answer reads, so they get what has changed in the last milliseconds.
 // What is served here ends before.
-func (n *Node) flushCopies() {
-	if n.copies.streams == nil || n.o.Replicas == 0 || n.View().Len() == 1 {
+func (c *copies) flushCopies() {
+	if !c.n.Staying() || c.streams == nil || c.n.o.Replicas == 0 || c.n.View().Len() == 1 {
 		return
 	}
-	n.barrier.Close() // no slot is opened any more
+	c.n.barrier.Close() // no slot is opened any more
 	var births map[uint16]int64
 	stop := func() {
-		births = n.barrier.Sealable()
+		births = c.n.barrier.Sealable()
 		for slot := range uint16(ring.Slots) {
-			n.eng.SetServing(slot, false)
+			c.n.eng.SetServing(slot, false)
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), flushCopiesWait)
 	defer cancel()
 	serving, end := context.WithTimeout(ctx, catchUpWait)
 	defer end()
-	n.copies.streams.CaughtUp(serving) // a slow receiver must not keep the slots unserved
-	if !n.copies.streams.Flush(ctx, stop) {
-		n.log.Warn("not all copies have the last changes of this node: until it is back, reads may be answered with older values", "waited", flushCopiesWait.String())
+	c.streams.CaughtUp(serving) // a slow receiver must not keep the slots unserved
+	if !c.streams.Flush(ctx, stop) {
+		c.n.log.Warn("not all copies have the last changes of this node: until it is back, reads may be answered with older values", "waited", flushCopiesWait.String())
 		return
 	}
-	if !n.twins.Linked() { // a slot that a twin has aged is in doubt without its history saying so
-		n.copies.streams.Seal(ctx, births)
+	if !c.n.twins.Linked() { // a slot that a twin has aged is in doubt without its history saying so
+		c.streams.Seal(ctx, births)
 	}
 }
 
@@ -251,7 +251,7 @@ func (n *Node) closeEngine() error {
 // idleNote returns the note that was found, with this process among the idle ones; nil if that fails.
 func (n *Node) idleNote() []byte {
 	found := n.eng.Attachment().Note
-	n.spareToRestore(len(found))
+	n.memory.spareToRestore(len(found))
 	var note warmNote
 	if json.Unmarshal(found, &note) != nil {
 		return nil
@@ -282,7 +282,7 @@ func (n *Node) parting(p *published) handoff.Parting {
 
 // describe ends all serving, and returns the note for the next process and the slots that it has.
 func (n *Node) describe() (note warmNote, saved *handoff.Set) {
-	collect := n.spareToSave()
+	collect := n.memory.spareToSave()
 	defer collect()
 	p := n.pub.Load()
 	report, seeking := n.barrier.Save(n.parting(p))

@@ -14,9 +14,6 @@ func (n *Node) newSecrets() *peer.Secrets {
 		Accepted: n.o.AcceptedSecrets, Standalone: n.o.Standalone})
 }
 
-// agreeOnSecret runs until the node closes.
-func (n *Node) agreeOnSecret() { n.conns.AgreeOnSecret(n.ctx, n.front.Users()) }
-
 // knownMembers is empty while membership does not run.
 func (n *Node) knownMembers() []membership.Peer {
 	if mem := n.membership(); mem != nil {

@@ -33,23 +33,13 @@ func (n *Node) begin(ctx context.Context) error {
 	if n.o.Single && len(n.warm.members) > 0 {
 		return n.errWasMember()
 	}
-	if n.front != nil {
-		n.wg.Go(n.checkLoop)     // ends with n.ctx
-		n.wg.Go(n.memoryLoop)    // ends with n.ctx
-		n.wg.Go(n.shardLoop)     // ends with n.ctx
-		n.wg.Go(n.agreeOnSecret) // ends with n.ctx
+	for _, loop := range n.services.Loops(n.front != nil) {
+		n.wg.Go(loop) // ends with n.ctx
 	}
-	n.wg.Go(n.hotspots.Run)  // ends with n.ctx
-	n.wg.Go(n.twins.Run)     // ends with n.ctx
-	n.wg.Go(n.shared.Run)    // ends with n.ctx
-	n.wg.Go(n.control.Run)   // ends with n.ctx
-	n.wg.Go(n.collector.Run) // ends with n.ctx
 	if n.o.Standalone || n.o.Port == 0 {
 		n.active.Store(true)
 		return n.setState(topology.Active)
 	}
-	n.wg.Go(n.copyLoop)   // ends with n.ctx
-	n.wg.Go(n.lenderLoop) // ends with n.ctx
 	began := time.Now()
 	o := n.o.Membership
 	o.Self, o.Cluster, o.Keyring = n.self.get(), n.o.ClusterName, n.secrets.Gossip()
@@ -81,7 +71,7 @@ func (n *Node) begin(ctx context.Context) error {
 		return err
 	}
 	n.rejoin(ctx)
-	n.shared.Fetch(ctx)
+	n.services.Joined(ctx)
 	n.active.Store(true)
 	if err := n.takeShare(ctx); err != nil {
 		return err

@@ -98,7 +98,7 @@ func (n *Node) Refuses(cmd *command.Command, w *resp.Writer) bool {
 }
 
 func refuseWrite(cmd *command.Command, w *resp.Writer) bool {
-	write := cmd.Flags.Has(command.Write) && !cmd.Flags.Has(command.Internal) || cmd.ID == command.Eval || cmd.ID == command.EvalSHA
+	write := cmd.MayWrite() && !cmd.Flags.Has(command.Internal)
 	if write {
 		w.Error("CLUSTERDOWN The cluster is stopping and only accepts read commands")
 	}
@@ -108,7 +108,7 @@ func refuseWrite(cmd *command.Command, w *resp.Writer) bool {
 // shutdownCommand executes SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [ABORT]. By itself it drains, like
 // SIGTERM. NOW hands the slots over without their entries. SAVE hands nothing over and keeps the
 // entries in the warm file; NOSAVE keeps none. As in Redis, success closes the connection.
-func (n *Node) shutdownCommand(s Session, args [][]byte, w *resp.Writer) {
+func (n *Node) shutdownCommand(s Session, _ *command.Command, args [][]byte, w *resp.Writer) {
 	seen := map[string]bool{}
 	for _, a := range args[1:] {
 		word := strings.ToLower(string(a))

@@ -33,7 +33,7 @@ func (n *Node) trackReads(s Session, c *exec.Call) {
 	}
 	switch {
 	case !s.Tracks():
-	case exec.IsEval(c.Cmd.ID):
+	case c.Cmd.ID.Is(command.Script):
 		c.Read = func(key []byte) { n.track.Read(s.ID(), ring.Slot(key), key) }
 	case c.Cmd.Flags.Has(command.ReadOnly):
 		n.noteRead(s, c.Cmd, c.Args)
@@ -51,7 +51,7 @@ func (n *Node) noteRead(s Session, cmd *command.Command, args [][]byte) {
 // invalidateReads tells a tracking client not to cache what a forwarded command has read: the node
 // that executed it will not report changes.
 func invalidateReads(r *request) {
-	if r.session == nil || !r.session.Tracks() || !r.cmd.Flags.Has(command.ReadOnly) && !exec.IsEval(r.cmd.ID) {
+	if r.session == nil || !r.session.Tracks() || !r.cmd.Flags.Has(command.ReadOnly) && !r.cmd.ID.Is(command.Script) {
 		return
 	}
 	for _, k := range r.cmd.AppendKeys(nil, r.args) {

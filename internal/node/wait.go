@@ -20,8 +20,8 @@ type lastWait struct {
 }
 
 // waitForCopies returns how many holders have stored the writes that a session asks about. s may be nil.
-func (n *Node) waitForCopies(ctx context.Context, s Session, enough int) int {
-	streams := n.copies.streams
+func (c *copies) waitForCopies(ctx context.Context, s Session, enough int) int {
+	streams := c.streams
 	if s == nil || (stateOf(s) == nil && s.Attachment() != nil) { // an embedded call, or a peer
 		_, stored := streams.Wait(ctx, enough, streams.MarkAgo(firstWaitCovers))
 		return stored

@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -11,7 +11,7 @@ import (
 
 const (
 	errWideImport = "TRYAGAIN the script lists keys, and some keys of this node are still at their previous owner; repeat it when the transfer has ended"
-	errWideRouted = command.CodeWide + " the script lists keys, and would see only those of one node; " +
+	errWideRouted = replycode.Wide + " the script lists keys, and would see only those of one node; " +
 		"give it no keys and send it through a proxy, or send it to each node"
 )
 

@@ -16,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/ringcache/ringcache/internal/lab/checker"
 	"github.com/ringcache/ringcache/internal/lab/drill"
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 // rival stands in for Valkey, which the tests do not install.
@@ -48,7 +49,7 @@ func movesCountTheKeysThatWereKept(t *testing.T, binary string) {
 	t.Parallel()
 	dir := t.TempDir()
 	args := strings.Fields("-only busy/(preempt/ringcache|rolling/valkey) -grace 0 -busy-rows 20000 -busy-memory 32 -busy-rate 200 -peace 1s")
-	args = append(args, "-ringcache", binary, "-valkey", rival, "-dir", dir)
+	args = append(args, "-ringcache", binary, "-valkey", redistest.Program(t, rival), "-dir", dir)
 	if err := rivals(t.Context(), args, t.Output(), t.Output()); !errors.Is(err, errMissed) {
 		t.Fatalf("a kill without any grace should lose hot keys: %v", err)
 	}
@@ -66,7 +67,7 @@ func confirmedWritesSurviveAKillAndARestart(t *testing.T, binary string) {
 	t.Parallel()
 	dir := t.TempDir()
 	args := strings.Fields("-only room/restart/(keep|valkey) -rows 2000 -logins 100 -locks 50 -tags 20 -before 2s -watch 25s")
-	args = append(args, "-ringcache", binary, "-valkey", rival, "-valkey-flags", "--cluster-node-timeout 2000", "-dir", dir)
+	args = append(args, "-ringcache", binary, "-valkey", redistest.Program(t, rival), "-valkey-flags", "--cluster-node-timeout 2000", "-dir", dir)
 	must(t, rivals(t.Context(), args, t.Output(), t.Output()))
 
 	for _, product := range []string{keep, valkey} {
@@ -88,7 +89,7 @@ func confirmedWritesSurviveAKillAndARestart(t *testing.T, binary string) {
 func TestPlantedLossesAndOldValuesAreCountedOnce(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	cluster, err := drill.StartValkey(ctx, drill.Layout{Binary: rival, Machines: 3, Memory: 32 << 20})
+	cluster, err := drill.StartValkey(ctx, drill.Layout{Binary: redistest.Program(t, rival), Machines: 3, Memory: 32 << 20})
 	must(t, err)
 	defer cluster.Close()
 	client := connect(cluster.Addrs())

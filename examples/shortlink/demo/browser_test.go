@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -37,8 +38,12 @@ func openBrowser(t *testing.T) browser {
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
 	t.Cleanup(cancel)
-	if err := chromedp.Do(ctx, chromedp.EmulateViewport(1280, 1040)); err != nil {
-		t.Fatalf("starting Chromium (make setup installs it): %v", err)
+	err := chromedp.Do(ctx, chromedp.EmulateViewport(1280, 1040))
+	if errors.Is(err, exec.ErrNotFound) {
+		t.Skip("Chromium is not installed")
+	}
+	if err != nil {
+		t.Fatalf("starting Chromium: %v", err)
 	}
 	return browser{t, ctx}
 }

@@ -51,8 +51,8 @@ func TestPage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a browser and real nodes")
 	}
-	ready, stop := startDemo(t)
 	b := openBrowser(t)
+	ready, stop := startDemo(t)
 	url, ok := <-ready
 	if !ok {
 		t.FailNow()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -25,9 +26,6 @@ import (
 //	OK [<served>] [CEDED 0 <ask> <ranges> ...] [SECOND <ranges>] [SEALED <ranges> <slot>:<key in base64> ...]
 //
 // SEALED carries InSync, which is not the seal of sealed.go. With REPORT, an agreement is an array of the OK and a reconcile.Inventory.
-
-// CodeNotYet begins the refusal of an Ask.
-const CodeNotYet = "RCNOTYET"
 
 // maxLine is up to which length an OK is a simple string: a peer reads lines of 64 KiB.
 const maxLine = 60 << 10
@@ -93,7 +91,7 @@ func (a *Answer) Write(w *resp.Writer) {
 	case a.Ready:
 		w.Simple("READY")
 	case !a.Agreed:
-		w.Error(CodeNotYet + " " + a.Why)
+		w.Error(replycode.NotYet + " " + a.Why)
 	case a.Inventory != nil:
 		w.Array(2)
 		w.BulkString(text)

@@ -16,8 +16,8 @@
 // may hold only what is safe to disagree about. For the same reasons a saved copy needs no proof of
 // its age, as cached entries do: an old record loses to any that was written since.
 //
-// To add a map, describe its records in a [Schema], call [Open] before the [Replicator] runs, and
-// hand the schema's command to [Map.Answer]. [Latest] and [JSON] do most of the work of a schema.
+// To add a map, describe its records in a [Schema], give its command a row in the command table, and
+// call [Open] while the node opens. [Latest] and [JSON] do most of the work of a schema.
 //
 // The package never looks inside a record. Any goroutine may use a Map.
 package lww

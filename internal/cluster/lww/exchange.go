@@ -115,20 +115,27 @@ func (m *Map[R]) exchange(ctx context.Context, addr string, records []R) error {
 	return nil
 }
 
-// Answer replies to a peer's <digest> [<records>] with the digest after the merge and, if that
-// differs from the peer's, all records.
-func (m *Map[R]) Answer(theirDigest string, args []string) (reply []string, err error) {
+// answer replies to a peer's <command> <digest> [<records>] with the digest after the merge and, if
+// that differs from the peer's, all records.
+func (m *Map[R]) answer(args [][]byte, w *resp.Writer) {
 	var records []R
-	if len(args) > 0 {
-		if records, err = m.schema.Codec.Decode([]byte(args[0])); err != nil {
-			return nil, err
+	if len(args) > 2 {
+		var err error
+		records, err = m.schema.Codec.Decode(slices.Clone(args[2])) // a codec may keep the bytes
+		if err != nil {
+			w.Error("ERR " + err.Error())
+			return
 		}
 	}
+
 	records, digest := m.merge(records)
-	if formatDigest(digest) == theirDigest {
+	if formatDigest(digest) == string(args[1]) {
 		records = nil
 	}
-	return []string{formatDigest(digest), string(m.schema.Codec.Append(nil, records))}, nil
+
+	w.Array(2)
+	w.BulkString(formatDigest(digest))
+	w.Bulk(m.schema.Codec.Append(nil, records))
 }
 
 func formatDigest(digest uint64) string { return strconv.FormatUint(digest, 16) }

@@ -40,7 +40,7 @@ func settings() Schema[setting] {
 		})}
 }
 
-// cluster is members that call each other's Answer, unless they are split.
+// cluster is members that call each other, unless they are split.
 type cluster struct {
 	maps  []*Map[setting]
 	split atomic.Bool
@@ -55,24 +55,28 @@ func start(t *testing.T, schema Schema[setting], dir string, clocks ...int64) *c
 	for i := range clocks {
 		members = append(members, topology.Member{ID: topology.NodeID{byte(i)}, Host: "host", Port: uint16(i + 1)})
 	}
+	type handler = func([][]byte, *resp.Writer)
+	handlers := make([]map[string]handler, len(clocks))
 	call := func(_ context.Context, addr string, command []byte) (resp.Value, error) {
 		c.calls.Add(1)
 		if c.split.Load() {
 			return resp.Value{}, errors.New("unreachable")
 		}
 		request, _, _ := new(resp.ReplyParser).Next(command, nil)
-		var words []string
+		var words [][]byte
 		for _, e := range request.Elems {
-			words = append(words, e.Text())
+			words = append(words, e.Str)
 		}
 		to := slices.IndexFunc(members, func(m topology.Member) bool { return m.Addr() == addr })
-		answer, err := c.maps[to].Answer(words[1], words[2:])
-		reply, _, _ := new(resp.ReplyParser).Next(resp.AppendCommandStrings(nil, answer...), nil)
+		var w resp.Writer
+		handlers[to][string(words[0])](words, &w)
+		reply, _, err := new(resp.ReplyParser).Next(w.Buf, nil)
 		return reply, err
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	for i, clock := range clocks {
 		r := NewReplicator(ctx, Options{Self: members[i].ID, Members: func() []topology.Member { return members }, Call: call,
+			Handle:  func(command string, h handler) { handlers[i] = map[string]handler{command: h} },
 			DataDir: dir, Now: func() int64 { return clock }, Logger: slog.New(slog.DiscardHandler)})
 		c.maps = append(c.maps, Open(r, schema, nil))
 		dir = ""

@@ -39,8 +39,9 @@ type chores[R any] struct {
 	save    bool
 }
 
-// Open loads a map, which r then keeps in step with the other members. It must be called before r
-// runs. learned, which may be nil, is called without a lock after a peer's records have changed the map.
+// Open loads a map and registers its command; r then keeps it in step with the other members. It must
+// be called while the node opens.
+// learned, which may be nil, is called without a lock after a peer's records have changed the map.
 func Open[R any](r *Replicator, schema Schema[R], learned func()) *Map[R] {
 	m := &Map[R]{r: r, schema: schema, learned: learned, wake: await.NewSignal()}
 	if r.o.DataDir != "" {
@@ -52,6 +53,7 @@ func Open[R any](r *Replicator, schema Schema[R], learned func()) *Map[R] {
 	}
 	m.set(schema.Merge(records, nil))
 	r.maps = append(r.maps, m)
+	r.o.Handle(schema.Command, m.answer)
 	return m
 }
 

@@ -14,6 +14,8 @@ import (
 type Options struct {
 	Self    topology.NodeID
 	Members func() []topology.Member // of the current View
+	// Handle has the node pass a command of other members to answer.
+	Handle func(command string, answer func(args [][]byte, w *resp.Writer))
 	// Call sends a command to another member.
 	Call    func(ctx context.Context, addr string, command []byte) (resp.Value, error)
 	DataDir string       // "": nothing is saved

@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -115,7 +116,7 @@ func diagnose(seed string, err error) (outcome, string) {
 	switch {
 	case errors.Is(err, errs.ErrMismatch), errors.Is(err, errs.ErrAuth):
 		// What the other side answered calls that side "this node".
-		return seedRefused, strings.NewReplacer("RCMISMATCH "+errs.ErrMismatch.Error(), "it answers", "RCAUTH "+errs.ErrAuth.Error(), "it answers").Replace(text)
+		return seedRefused, strings.NewReplacer(replycode.Mismatch+" "+errs.ErrMismatch.Error(), "it answers", replycode.Auth+" "+errs.ErrAuth.Error(), "it answers").Replace(text)
 	case errors.As(err, &dns) && dns.IsNotFound:
 		return seedAbsent, "the name is not in DNS"
 	case dns != nil:

@@ -1,6 +1,6 @@
 // Package peer owns how a node reaches the other members: its connections to them, the secrets that
 // they prove to each other, the reports of answers and failures that membership gets from those
-// connections, and membership's probes.
+// connections, membership's probes, and the questions that services ask all members (Topic).
 //
 // It never decides who is alive. Conns is safe for concurrent use.
 package peer

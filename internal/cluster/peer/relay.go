@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -29,8 +30,6 @@ import (
 // sender's. Members trust each other in everything else, so this gives none a new power.
 
 const (
-	// codeNoRelay begins the reply of a member that could not pass a command on.
-	codeNoRelay = "RCNORELAY"
 	// relayWait is how long the member in the middle waits: its session holds up other relayed calls.
 	relayWait = 900 * time.Millisecond
 	// directEvery is how often the direct way is tried while calls are relayed.
@@ -127,7 +126,7 @@ func (l *Conns) relay(ctx context.Context, lane Lane, middle string, to topology
 		w.BulkString(word)
 	}
 	v, err := l.relays[lane].Do(ctx, middle, append(w.Buf, args...))
-	if text := v.Text(); err == nil && v.Kind == resp.Error && (strings.HasPrefix(text, codeNoRelay) || feature.UnknownRelay(text)) {
+	if text := v.Text(); err == nil && v.Kind == resp.Error && (strings.HasPrefix(text, replycode.NoRelay) || feature.UnknownRelay(text)) {
 		err = &respclient.Error{Addr: middle, Sent: true, Err: fmt.Errorf("%w: %s", errs.ErrUnavailable, text)}
 	}
 	return v, err
@@ -170,14 +169,14 @@ func (l *Conns) Relayed(from topology.NodeID, args [][]byte, w *resp.Writer) (se
 	v := l.o.View()
 	i, member := v.Index(to)
 	if !member || from != sender { // the latter has been relayed already
-		w.Error(codeNoRelay + " " + to.String() + " is not a member here")
+		w.Error(replycode.NoRelay + " " + to.String() + " is not a member here")
 		return sender, nil
 	}
 	ctx, cancel := context.WithTimeout(l.ctx, relayWait)
 	defer cancel()
 	reply, err := l.lanes[lane].Do(ctx, v.Member(i).Addr(), resp.AppendCommand(nil, args...))
 	if err != nil {
-		w.Error(codeNoRelay + " " + v.Member(i).Addr() + " does not answer")
+		w.Error(replycode.NoRelay + " " + v.Member(i).Addr() + " does not answer")
 	} else {
 		w.Value(reply)
 	}

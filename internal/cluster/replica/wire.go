@@ -9,13 +9,13 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // Words of the answer to RC.COPY.
 const (
-	codeGap     = "RCGAP"
 	wordRefused = "REFUSED"
 	wordLacked  = "LACKED" // only in the answer to a Batch with parts
 	wordHeld    = "HELD"
@@ -99,7 +99,7 @@ func (v *Receiver) Serve(from topology.NodeID, args [][]byte, w *resp.Writer) {
 	t, err := v.Receive(p, &b)
 	switch gap := (*GapError)(nil); {
 	case errors.As(err, &gap):
-		w.Error(codeGap + " " + strconv.FormatUint(gap.Want, 10) + " is the next batch")
+		w.Error(replycode.Gap + " " + strconv.FormatUint(gap.Want, 10) + " is the next batch")
 		return
 	case err != nil:
 		w.Error("ERR " + err.Error())
@@ -163,7 +163,7 @@ func ParseAnswer(v resp.Value) (t Ack, err error) {
 	}
 	words := strings.Fields(v.Text())
 	switch {
-	case v.Kind == resp.Error && len(words) > 1 && words[0] == codeGap:
+	case v.Kind == resp.Error && len(words) > 1 && words[0] == replycode.Gap:
 		want, _ := strconv.ParseUint(words[1], 10, 64)
 		return t, &GapError{Want: want}
 	case v.Kind == resp.Error || len(words) == 0 || words[0] != "OK":

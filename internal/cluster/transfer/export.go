@@ -12,6 +12,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -39,8 +40,6 @@ import (
 //	RC.PART                                  more of a large collection: parts.go
 
 const (
-	// codeNotExported begins the refusal of RC.TAKE and RC.HAVE.
-	codeNotExported = "RCNOTCEDED"
 	// maxBatchKeys limits a reply to RC.TAKEMANY, whatever is asked for.
 	maxBatchKeys = 1 << 16
 	// fullBatchBytes bounds the batches of a full node, which has to evict for every buffer.
@@ -208,7 +207,7 @@ func (t *Transfer) serveKeys(by handoff.Peer, forget bool, f form, args [][]byte
 	}
 	if !t.visit(uint16(slot), handoff.Export{Peer: by, Ask: ask}, keys, visit) {
 		w.Buf = w.Buf[:mark]
-		w.Error(codeNotExported + " slot " + strconv.FormatUint(slot, 10))
+		w.Error(replycode.NotExported + " slot " + strconv.FormatUint(slot, 10))
 	}
 	if win := t.Window(uint16(slot)); win != nil && len(coming) > 0 {
 		win.ask(coming, true)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -52,7 +53,7 @@ func (t *Transfer) serveList(by handoff.Peer, f form, args [][]byte, w *resp.Wri
 		return err
 	}
 	if slot >= handoff.MaxSlots || !t.exported(uint16(slot), handoff.Export{Peer: by, Ask: ask}) {
-		w.Error(codeNotExported)
+		w.Error(replycode.NotExported)
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, ListTimeout)

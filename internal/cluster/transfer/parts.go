@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -67,7 +68,7 @@ func (t *Transfer) servePart(by handoff.Peer, args [][]byte, w *resp.Writer) err
 	})
 	switch {
 	case !exported:
-		w.Error(codeNotExported + " slot " + strconv.FormatUint(slot, 10))
+		w.Error(replycode.NotExported + " slot " + strconv.FormatUint(slot, 10))
 	case !found:
 		w.Null()
 	default:

@@ -27,6 +27,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -313,7 +314,7 @@ func (t *Transfer) call(ctx context.Context, to handoff.Peer, name string, numbe
 	switch {
 	case err != nil || v.Kind != resp.Error:
 		return v, err
-	case strings.HasPrefix(v.Text(), codeNotExported):
+	case strings.HasPrefix(v.Text(), replycode.NotExported):
 		return v, errNotExported
 	case feature.UnknownCommand(v.Text()):
 		return v, errUnknownCommand

@@ -12,13 +12,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/goleak"
+
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
-	"go.uber.org/goleak"
 )
 
 // pair is a giver, with a slot that is exported to a taker, which serves it and has a
@@ -167,7 +169,7 @@ func (p *pair) serve(by handoff.Peer, args [][]byte) resp.Value {
 // refuses tells whether the giver refuses the key k.
 func (p *pair) refuses(c handoff.Export) bool {
 	v := p.serve(c.Peer, bytes.Fields(fmt.Appendf(nil, "RC.TAKE %d %d %d k", p.slot, c.Peer.Boot, c.Ask)))
-	return strings.HasPrefix(v.Text(), codeNotExported)
+	return strings.HasPrefix(v.Text(), replycode.NotExported)
 }
 
 func (p *pair) imported(_ handoff.Peer, ranges, _ []handoff.Range) {

@@ -46,22 +46,20 @@ func newOp(c proxy.Command, of int) op {
 	switch id := c.Spec.ID; {
 	case len(o.keys) == 0:
 		o.kind = keyless
-	case id == command.Get || id == command.MGet:
+	case id.Is(command.ReadsValue) && c.Spec.Miss != command.NoMiss && !c.Spec.MayWrite():
 		o.kind = gets
-	case id == command.Del || id == command.Unlink:
+	case id.Is(command.Deletes):
 		o.kind = deletes
 	case c.Spec.Flags.Has(command.ReadOnly) && onCollection(c.Spec) && len(o.keys) > 1: // as SINTER, which needs all its keys on one side
 	case c.Spec.Flags.Has(command.ReadOnly):
 		o.kind = inspects
 	case c.Spec.Overwrites(c.Args):
 		o.kind = overwrites
-	case slices.Contains(ttlChanges, id):
+	case id.Is(command.ChangesTTL):
 		o.kind = expires
 	}
 	return o
 }
-
-var ttlChanges = []command.ID{command.Expire, command.PExpire, command.ExpireAt, command.PExpireAt, command.Persist, command.GetEx}
 
 func (o *op) reads() bool { return o.kind == gets || o.kind == inspects }
 
@@ -102,8 +100,8 @@ func (p *Plan) Run(do proxy.Do, batch []proxy.Command) []resp.Value {
 	}
 	ops := make([]op, 0, len(batch))
 	for i, c := range batch {
-		switch c.Spec.ID {
-		case command.Del, command.Unlink, command.Exists, command.Touch: // a key on both sides counts once
+		switch {
+		case c.Spec.CountsKeys(): // a key on both sides counts once
 			for _, key := range c.Args[1:] {
 				ops = append(ops, newOp(proxy.Command{Spec: c.Spec, Args: [][]byte{c.Args[0], key}, DB: c.DB}, i))
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/gateway/proxy"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/rdb"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -196,7 +197,7 @@ func (r *round) refusal(o *op) (reply resp.Value, refused bool) {
 				"it can be changed up to step 2"), true
 		case k.unfit == importer.TooLarge:
 			w := r.window.Load()
-			return errorReply("RCTOOLARGE the key or its value is too large to move from the old cache, max-value is %d bytes and max-collection %d; "+
+			return errorReply(replycode.TooLarge+" the key or its value is too large to move from the old cache, max-value is %d bytes and max-collection %d; "+
 				"raise that, replace or delete the key, or change it at step 2", w.MaxValue, w.MaxCollection), true
 		default:
 			return errorReply("ERR the key cannot move from the old cache (%s); replace or delete it, or change it at step 2", k.unfit), true

@@ -19,6 +19,7 @@ import (
 	"github.com/ringcache/ringcache/internal/gateway/importer"
 	"github.com/ringcache/ringcache/internal/gateway/proxy"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -216,7 +217,7 @@ func forEach(do proxy.Do, side proxy.Side, name string, keys [][]byte) []resp.Va
 }
 
 func unavailable(format string, args ...any) resp.Value {
-	return errorReply("RCUNAVAILABLE "+format, args...)
+	return errorReply(replycode.Unavailable+" "+format, args...)
 }
 
 func errorReply(format string, args ...any) resp.Value {

@@ -132,7 +132,7 @@ func (p *Plan) observe(c proxy.Command, queued bool) {
 			kind = foreignRead
 		}
 		p.forecast.note(finding{kind, strings.ToUpper(c.Spec.FullName())}, firstKey(c))
-	case isScript(id) || id == command.ScriptLoad || id == command.ScriptFlush:
+	case id.Is(command.Script) || id == command.ScriptLoad || id == command.ScriptFlush:
 		p.observeScript(c)
 	case id == command.Restore: // its payload may be a whole collection
 	case id == command.SetRange || id == command.SetBit:

@@ -2,12 +2,14 @@ package cutover
 
 import (
 	"cmp"
+	"fmt"
 	"log/slog"
 	"testing"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/gateway/proxy"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
 func (c *caches) restart(configured int) *Plan {
@@ -97,15 +99,32 @@ func TestGoingBackStartsCold(t *testing.T) {
 		}
 		return false
 	}
+
+	// Redis has its own clock, so the test stretches the probation on its way there.
+	onProbation := 0
+	stretched := func(side proxy.Side, cmds []proxy.Command) []resp.Value {
+		for _, cmd := range cmds {
+			for i, arg := range cmd.Args {
+				if cmd.Spec.Name == "set" && string(arg) == fmt.Sprint(probation.Milliseconds()) {
+					cmd.Args[i] = fmt.Append(nil, time.Hour.Milliseconds())
+					onProbation++
+				}
+			}
+		}
+		return c.do(side, cmds)
+	}
+
 	p, began := c.plans[4], time.Now()
-	page, err := p.copyPage(c.do, "0")
-	if time.Since(began) > probation {
-		t.Skip("the machine is so busy that the copies have expired")
-	} else if err != nil || page != (controlapi.CopiedBack{Cursor: "0", Read: 5, Stored: 2}) {
+	page, err := p.copyPage(stretched, "0")
+	overdue := max(0, time.Since(began)-probation).Milliseconds()
+	if onProbation != 5 {
+		t.Errorf("%d of 5 copies were stored on probation", onProbation)
+	}
+	if err != nil || page != (controlapi.CopiedBack{Cursor: "0", Read: 5, Stored: 2}) {
 		t.Errorf("%+v, %v", page, err)
 	}
 	c.play("old: mget kept timed deleted changed; ttl kept => [1 2 nil nil] -1")
-	if early := 4102444800_000 - c.talk[proxy.Old]("pexpiretime timed").Int; early < 0 || early > 10_000 {
+	if early := 4102444800_000 - c.talk[proxy.Old]("pexpiretime timed").Int; early < -overdue || early > 10_000 {
 		t.Errorf("the copy expires %d ms earlier", early)
 	}
 	if p.SetStep(3) == nil || p.hold(0) != nil || p.SetStep(3) != nil || p.hold(holdFor) == nil {

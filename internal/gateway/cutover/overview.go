@@ -103,7 +103,7 @@ func watch(ctx context.Context, old []importer.Source, span time.Duration) (serv
 func (o *Overview) bypassing(s OldServer) int64 {
 	writes := s.Writes
 	if slices.ContainsFunc(o.Proxies, func(p ProxyStatus) bool { return p.OldExpires > 0 }) {
-		for _, id := range ttlChanges {
+		for _, id := range command.With(command.ChangesTTL) {
 			writes -= s.Commands[command.ByID(id).Name]
 		}
 	}

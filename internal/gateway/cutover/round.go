@@ -7,8 +7,8 @@ import (
 	"github.com/ringcache/ringcache/internal/gateway/proxy"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
 // round is a run of commands that go through the phases together, under the rules of one step.
@@ -157,17 +157,17 @@ func (o *op) mayHaveWritten() bool {
 	if o.failed || o.reply.Kind != resp.Error {
 		return !o.failed && !(id == command.Exec && o.reply.IsNull())
 	}
-	if respclient.Classify(o.Spec, string(o.reply.Str)) == respclient.Rejected {
+	if replycode.Classify(o.Spec, string(o.reply.Str)) == replycode.Rejected {
 		return false
 	}
 	// A script can fail halfway, and so can an MSET that a proxy has split.
-	partly := id == command.Eval || id == command.EvalSHA || id == command.MSet || id == command.None && o.side == proxy.Old
+	partly := (id.Is(command.Script) && o.Spec.MayWrite()) || id == command.MSet || id == command.None && o.side == proxy.Old
 	switch resp.ReplyError(o.reply.Str).Code() {
 	case "ERR":
 		return partly || o.side == proxy.Old // Twemproxy reports its own timeouts as ERR
 	case "WRONGTYPE", "OOM", "NOPERM":
 		return partly
-	case "RCTOOLARGE":
+	case replycode.TooLarge:
 		return partly || bytes.Contains(o.reply.Str, []byte("reply"))
 	}
 	return true

@@ -37,8 +37,6 @@ type script struct {
 
 var scriptCall = regexp.MustCompile(`(?:redis|server)\.p?call\s*\(\s*['"]([\w.]{1,64})['"]`)
 
-func isScript(id command.ID) bool { return id >= command.Eval && id <= command.EvalSHARO }
-
 func readScript(source []byte) script {
 	s := script{source: bytes.Clone(source)}
 	for _, call := range scriptCall.FindAllSubmatch(source, -1) {

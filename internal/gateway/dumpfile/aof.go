@@ -189,7 +189,7 @@ func changeOf(name string, args [][]byte) change {
 	return c
 }
 
-func removes(cmd *command.Command) bool { return cmd.ID == command.Del || cmd.ID == command.Unlink }
+func removes(cmd *command.Command) bool { return cmd.ID.Is(command.Deletes) }
 
 // uses tells what a command that ring-cache has does with its i-th key.
 func (c *change) uses(i int) (reads, writes bool) {

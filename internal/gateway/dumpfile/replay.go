@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/gateway/importer"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
@@ -150,7 +151,7 @@ func (r *replay) call(tx *engine.Txn, cmd *command.Command, args [][]byte) (skip
 	r.reply.Buf = r.reply.Buf[:0]
 	exec.Run(&exec.Call{Cmd: cmd, Args: args, Tx: tx, W: &r.reply, Eng: r.scratch})
 	switch {
-	case bytes.HasPrefix(r.reply.Buf, []byte("-RCTOOLARGE")):
+	case bytes.HasPrefix(r.reply.Buf, []byte("-"+replycode.TooLarge)):
 		return importer.TooLarge
 	case r.reply.Buf[0] == '-':
 		return notReplayed

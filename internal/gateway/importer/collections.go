@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/rdb"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -83,7 +84,7 @@ func (w *Window) unfitCollection(e *Entry) string {
 func Declined(e *Entry, reply resp.Value) string {
 	switch {
 	case e.Type == "":
-	case code(reply) == "RCTOOLARGE":
+	case code(reply) == replycode.TooLarge:
 		return TooLarge
 	case code(reply) == "OOM":
 		return NoMemory

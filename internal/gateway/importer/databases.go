@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
@@ -38,7 +38,7 @@ func Shown(name []byte) []byte {
 	if db, key := dbkey.Split(name); db == 0 {
 		return key
 	}
-	return []byte(hotkey.Quote(string(name)))
+	return []byte(keypattern.Quote(string(name)))
 }
 
 // KeysByDatabase adds up the keys in the text of one or more replies to INFO keyspace.

@@ -17,6 +17,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/rdb"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -147,7 +148,7 @@ func (w *Window) Offer(e *Entry) [][]byte {
 }
 
 // WindowClosed reports whether the reply to an offer says that its window is not open.
-func WindowClosed(reply resp.Value) bool { return code(reply) == "RCWINDOW" }
+func WindowClosed(reply resp.Value) bool { return code(reply) == replycode.Window }
 
 // code returns the first word of an error reply, and "" for other replies.
 func code(v resp.Value) string {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
@@ -105,7 +106,7 @@ func (p *Proxy) login(s *server.Session, user, password string) (ok bool, refusa
 		x.Close()
 	}
 	if err != nil {
-		return false, "RCBUSY " + err.Error()
+		return false, replycode.Busy + " " + err.Error()
 	}
 	if c := p.clientOf(s); c.account != a {
 		p.accounts.release(c.account, s)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -76,7 +77,7 @@ func (r *request) splitBatch(queued []Command) {
 		b.add(c, i)
 	}
 	if len(b.pieces) > maxParts {
-		r.fail(fmt.Sprintf("RCTOOLARGE the transaction has %d keys in several slots, limit %d; send fewer at once", len(b.pieces), maxParts))
+		r.fail(fmt.Sprintf(replycode.TooLarge+" the transaction has %d keys in several slots, limit %d; send fewer at once", len(b.pieces), maxParts))
 		r.complete()
 		return
 	}

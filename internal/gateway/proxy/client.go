@@ -155,6 +155,8 @@ func (c *client) execute(u *upstream, j *job) {
 		r.answer(u.everywhere(ctx, j))
 	case j.kind == scanning && sh.cluster:
 		r.answer(u.scan(ctx, j))
+	case r.renamesAcrossSlots(sh, &j.Command):
+		r.answer(c.rename(ctx, u, j))
 	case j.kind == purging:
 		c.deleteByPrefix(u, j)
 	case j.kind == roaming:

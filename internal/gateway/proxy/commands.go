@@ -74,8 +74,9 @@ func (p *Proxy) kindOf(cmd *command.Command, args [][]byte) kind {
 	return k
 }
 
+// isScript also knows the functions of a Redis behind the proxy, which have no row in the table.
 func isScript(cmd *command.Command) bool {
-	return cmd.ID >= command.Eval && cmd.ID <= command.EvalSHARO || cmd.ID == command.None && strings.HasPrefix(cmd.Name, "fcall")
+	return cmd.ID.Is(command.Script) || (cmd.ID == command.None && strings.HasPrefix(cmd.Name, "fcall"))
 }
 
 func readsStreams(cmd *command.Command) bool { return cmd.Name == "xread" || cmd.Name == "xreadgroup" }

@@ -5,17 +5,21 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 // behaviours are what a client of a single server relies on. Each starts with an empty cluster.
 var behaviours = map[string]func(*testing.T, *Proxy, *conn){
+	"LoginRenamesItsSessionAcrossSlots": loginRenamesItsSessionAcrossSlots,
+	"OppositeRenamesKeepTheValue":       oppositeRenamesKeepTheValue,
 	"AcrossSlots": func(t *testing.T, _ *Proxy, c *conn) {
 		n := scaled(500, 50_000)
 		keys := numbered(" k%d", n)
 		c.want("MSET"+numbered(" k%d v%[1]d", n)+"; DBSIZE; MGET"+keys+" none", fmt.Sprintf("OK; %d; [%snil]", n, numbered("v%d ", n)))
 		c.want("KEYS k1; RANDOMKEY; EXISTS k1 k2 k1 none; TOUCH k1 k2; UNLINK k1 k2 k2", "[k1]; k...; 3; 2; 2")
 		c.want("DEL"+keys+"; RANDOMKEY; MSET a 1 b 2 a 3; GET a; FLUSHDB; DBSIZE", fmt.Sprint(n-2, "; nil; OK; 3; OK; 0"))
-		c.want("MSET a 1 b; MSETNX a 1 b 2; RENAME a b; MSETNX {a}1 1 {a}2 2; RENAME {a}1 {a}3", "-ERR wrong number...; -CROSSSLOT...; -CROSSSLOT...; 1; OK")
+		c.want("MSET a 1 b; MSETNX a 1 b 2; RENAMENX a b; MSETNX {a}1 1 {a}2 2; RENAME {a}1 {a}3", "-ERR wrong number...; -CROSSSLOT...; -CROSSSLOT...; 1; OK")
 	},
 	"ScanIsCompleteAndItsCursorKeepsItsDigits": func(t *testing.T, _ *Proxy, c *conn) { // envoy#42889, node-redis#2765
 		c.want("MSET other 1"+numbered(" k%d v k{a}%[1]d v", 300), "OK")
@@ -46,7 +50,11 @@ var behaviours = map[string]func(*testing.T, *Proxy, *conn){
 	"InfoHasWhatSidekiqReads": func(_ *testing.T, _ *Proxy, c *conn) { // predixy#204
 		c.want("MSET a 1 b 2; EXPIRE a 100; INFO", "OK; 1; # Server\r\nredis_version:...redis_mode:standalone...uptime_in_days:0...connected_clients:"+
 			"...used_memory_human:...used_memory_peak_human:...maxmemory_policy:...loading:0...role:master...cluster_enabled:0...db0:keys=2,expires=1,...")
-		c.want("INFO cluster; ROLE; CONFIG GET data* SAVE; SELECT 0; TIME; COMMAND INFO get", "# Cluster\r\ncluster_enabled:0\r\n; [master 0 []]; [databases 16 save ]; OK; [1...]; [[get 2 ...")
+		databases := "16"
+		if redistest.Later() && strings.HasPrefix(c.t.Name(), "TestRedisCluster/") {
+			databases = "1" // a cluster of Redis 7.0 has only one too, but reports its setting
+		}
+		c.want("INFO cluster; ROLE; CONFIG GET data* SAVE; SELECT 0; TIME; COMMAND INFO get", "# Cluster\r\ncluster_enabled:0\r\n; [master 0 []]; [databases "+databases+" save ]; OK; [1...]; [[get 2 ...")
 	},
 	"UnsupportedCommandKeepsTheConnection": func(_ *testing.T, _ *Proxy, c *conn) { // twemproxy#113
 		for _, line := range []string{"SHUTDOWN", "ACL SETUSER x", "WAIT 1 0", "DEBUG SLEEP 0", "RING STATUS"} {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
@@ -158,7 +159,7 @@ func (c *client) runDedicated(ctx context.Context, u *upstream, j *job) {
 	default:
 		switch p, err := c.follow(ctx, u, j, uint16(max(slot, 0))); {
 		case errors.Is(err, errNoConn):
-			j.r.fail(fmt.Sprintf("RCBUSY %v, limit %d; raise links", err, c.p.o.MaxDedicated))
+			j.r.fail(fmt.Sprintf(replycode.Busy+" %v, limit %d; raise links", err, c.p.o.MaxDedicated))
 		case err != nil:
 			j.r.fail(unavailable(err))
 		case id == command.Watch && j.r.reply.Buf[0] == '+':

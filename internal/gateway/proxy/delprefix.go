@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/ringcache/ringcache/internal/protocol/delprefix"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -56,7 +57,7 @@ func (c *client) pollDeletion(u *upstream, j *job, words []string) (p delprefix.
 		ctx, cancel := context.WithTimeout(c.p.ctx, c.p.o.Timeout)
 		p, err = delprefix.Read(u.ask(ctx, j.r.account, nodes[i:i+1], args...)[0], nil)
 		cancel()
-		if reply, _ := errors.AsType[resp.ReplyError](err); reply.Code() != "RCUNAVAILABLE" {
+		if reply, _ := errors.AsType[resp.ReplyError](err); reply.Code() != replycode.Unavailable {
 			break
 		}
 	}

@@ -30,7 +30,7 @@ func (c *client) noteHabits(r *request, cmd *Command) {
 
 	h := &c.habits
 	h.multiplexes = h.multiplexes || h.waiting > 0
-	if h.waiting > 0 && (cmd.Spec.ID == command.Del || cmd.Spec.ID == command.Unlink) {
+	if h.waiting > 0 && cmd.Spec.ID.Is(command.Deletes) {
 		c.hurryReadsOf(cmd.Args[1:])
 	}
 	if r.exempt != notExempt || c.p.o.Plan != nil || !protection.Uses[cmd.Spec.ID].Reads() {

@@ -113,7 +113,7 @@ func (c *client) shares(sh *shape, cmd *command.Command, k kind) bool {
 // could overtake the client's earlier ones.
 func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 	sh := u.shape.Load()
-	if !c.shares(sh, cmd.Spec, k) {
+	if !c.shares(sh, cmd.Spec, k) || r.renamesAcrossSlots(sh, cmd) {
 		return false
 	}
 	pipe := r.account.pipeline(c.loop, u, sh, r.proto)
@@ -152,7 +152,7 @@ func (c *client) start(r *request, u *upstream, cmd *Command, k kind) bool {
 	case cmd.Spec.ID == command.MSet && len(cmd.Args)%2 == 0:
 		r.fail("ERR wrong number of arguments for 'mset' command")
 		r.complete()
-	case slot == crossSlot && k == splittable:
+	case slot == crossSlot && (k == splittable || (!r.inner && isPlainMSetEx(cmd))):
 		r.split(cmd.Args)
 	case slot == crossSlot && cmd.isBatch:
 		r.splitBatch(cmd.Queued)
@@ -344,7 +344,7 @@ func (c *Command) encodedSize() int {
 func (c *Command) size() int {
 	const argCost, partCost = 8, 160
 	n := argCost * len(c.Args)
-	if kinds[c.Spec.ID] == splittable {
+	if kinds[c.Spec.ID] == splittable || c.Spec.ID == command.MSetEx {
 		n += partCost * (len(c.Args) - 2)
 	}
 	for _, a := range c.Args {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -24,7 +25,7 @@ func (c *client) roam(ctx context.Context, u *upstream, j *job) {
 	first.call.To, first.call.Deadline = first, j.r.call.Deadline
 	c.execute(u, &job{j.Command, forwarded, first})
 	c.awaitInFlight()
-	if !bytes.HasPrefix(first.reply.Buf, []byte("-"+command.CodeWide+" ")) {
+	if !bytes.HasPrefix(first.reply.Buf, []byte("-"+replycode.Wide+" ")) {
 		j.r.reply.Buf = append(j.r.reply.Buf[:0], first.reply.Buf...)
 		return
 	}

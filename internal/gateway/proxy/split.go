@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -42,11 +43,38 @@ type part struct {
 	value []byte // nil for a miss
 }
 
+// cutMSetEx returns the keys with their values and the options, or nothing if the count is wrong.
+func cutMSetEx(args [][]byte) (pairs, options [][]byte) {
+	n, _ := resp.ParseInt(args[1])
+	if n < 1 || n > int64(len(args)-2)/2 {
+		return nil, nil
+	}
+	return args[2 : 2+2*n], args[2+2*n:]
+}
+
+// isPlainMSetEx reports whether a command is MSETEX with at most a TTL. NX and XX are about all keys at once.
+func isPlainMSetEx(cmd *Command) bool {
+	if cmd.Spec.ID != command.MSetEx {
+		return false
+	}
+
+	// Every part repeats the options, so they must be as short as valid ones are.
+	tooLong := func(option []byte) bool { return len(option) > len("-9223372036854775808") }
+	pairs, options := cutMSetEx(cmd.Args)
+	return pairs != nil && len(options) <= 2 && !slices.ContainsFunc(options, tooLong) && wordAt(options, "nx") < 0 && wordAt(options, "xx") < 0
+}
+
 func (r *request) split(args [][]byte) {
 	step, pipe := r.cmd.Step, r.c.pipe
-	n := (len(args) - 1) / step
+	keyed := args[1:]
+	var options [][]byte
+	if r.cmd.ID == command.MSetEx {
+		keyed, options = cutMSetEx(args)
+		step = 2
+	}
+	n := len(keyed) / step
 	if n > maxParts {
-		r.fail(fmt.Sprintf("RCTOOLARGE the command has %d keys in several slots, limit %d; send fewer at once", n, maxParts))
+		r.fail(fmt.Sprintf(replycode.TooLarge+" the command has %d keys in several slots, limit %d; send fewer at once", n, maxParts))
 		r.complete()
 		return
 	}
@@ -60,17 +88,26 @@ func (r *request) split(args [][]byte) {
 	// Each part keeps its piece of the buffer, and with it every buffer that was outgrown.
 	const longestHead = len("*2\r\n$6\r\nUNLINK\r\n")
 	w := resp.Writer{Buf: slices.Grow(s.requests, (&Command{Args: args}).encodedSize()+n*longestHead)}
-	w.Array(1 + step)
-	if r.cmd.ID == command.MGet {
+	switch r.cmd.ID {
+	case command.MGet:
+		w.Array(2)
 		w.BulkString("GET")
-	} else {
+	case command.MSetEx:
+		w.Array(2 + step + len(options))
+		w.Bulk(args[0])
+		w.BulkString("1")
+	default:
+		w.Array(1 + step)
 		w.Bulk(args[0])
 	}
 	head, read := w.Buf, r.cmd.Flags.Has(command.ReadOnly)
 	for i := range s.parts {
-		own, start := args[1+i*step:][:step], len(w.Buf)
+		own, start := keyed[i*step:][:step], len(w.Buf)
 		w.Raw(head)
 		for _, a := range own {
+			w.Bulk(a)
+		}
+		for _, a := range options {
 			w.Bulk(a)
 		}
 		p := &s.parts[i]
@@ -140,9 +177,9 @@ func (p *part) keep(reply []byte) {
 func (c *client) refuseToMerge(held, more int) string {
 	switch o := &c.p.o.Server; {
 	case held+more > o.OutputLimit:
-		return fmt.Sprintf("RCTOOLARGE the reply is above %d bytes, the output-limit; ask for fewer keys", o.OutputLimit)
+		return fmt.Sprintf(replycode.TooLarge+" the reply is above %d bytes, the output-limit; ask for fewer keys", o.OutputLimit)
 	case held+more > 16<<10 && int64(c.loop.merging-held)*int64(o.Loops) > o.BufferLimit:
-		return fmt.Sprintf("RCBUSY unfinished replies have used up buffer-limit, %d bytes; retry later or ask for less", o.BufferLimit)
+		return fmt.Sprintf(replycode.Busy+" unfinished replies have used up buffer-limit, %d bytes; retry later or ask for less", o.BufferLimit)
 	}
 	return ""
 }
@@ -165,12 +202,14 @@ func (s *split) partEnded() {
 func (s *split) merge(w resp.Writer) []byte {
 	switch id := s.r.cmd.ID; {
 	// MSET across slots is not atomic, and the client has to know that.
-	case s.failure != "" && id == command.MSet:
+	case s.failure != "" && (id == command.MSet || id == command.MSetEx):
 		w.Error(fmt.Sprintf("%s; %d of %d keys were stored", s.failure, s.done, len(s.parts)))
 	case s.failure != "":
 		w.Error(s.failure)
 	case id == command.MSet:
 		w.Simple("OK")
+	case id == command.MSetEx:
+		w.Int(1)
 	case id != command.MGet:
 		w.Int(s.sum)
 	default:

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
@@ -333,7 +334,7 @@ func errorValue(text string) resp.Value { return resp.Value{Kind: resp.Error, St
 // unavailable is the error reply for a failure of the upstream.
 func unavailable(err error) string {
 	if e, ok := errors.AsType[*respclient.Error](err); ok && e.Sent {
-		return "RCUNAVAILABLE " + err.Error() + "; the command may have been executed"
+		return replycode.Unavailable + " " + err.Error() + "; the command may have been executed"
 	}
-	return "RCUNAVAILABLE " + err.Error()
+	return replycode.Unavailable + " " + err.Error()
 }

@@ -33,11 +33,22 @@ type redisSystem struct {
 
 func newRedis(f *nodeSet) (*redisSystem, error) {
 	for _, program := range []string{redisServer, redisCLI} {
-		if _, err := exec.LookPath(program); err != nil {
+		if _, err := exec.LookPath(orValkey(program)); err != nil {
 			return nil, fmt.Errorf("target %s needs %s (Debian: apt-get install redis-server redis-tools): %w", TargetRedis, program, err)
 		}
 	}
-	return &redisSystem{nodeSet: f, server: redisServer}, nil
+	return &redisSystem{nodeSet: f, server: orValkey(redisServer)}, nil
+}
+
+// orValkey returns the name of a program of Redis, or that of Valkey's if only that is installed.
+func orValkey(program string) string {
+	for _, name := range []string{program, strings.Replace(program, "redis", "valkey", 1)} {
+		if _, err := exec.LookPath(name); err == nil {
+			return name
+		}
+	}
+
+	return program
 }
 
 func (s *redisSystem) start(ctx context.Context, n int) error {
@@ -77,7 +88,7 @@ func (s *redisSystem) launch(ctx context.Context, n node) (*node, error) {
 func (s *redisSystem) cli(ctx context.Context, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, redisCommand)
 	defer cancel()
-	out, err := proc.Output(ctx, redisCLI, args...)
+	out, err := proc.Output(ctx, orValkey(redisCLI), args...)
 	if err != nil {
 		return fmt.Errorf("%s %s: %w: %s", redisCLI, strings.Join(args, " "), err, out[max(0, len(out)-2000):])
 	}

@@ -49,7 +49,8 @@ type LoadOptions struct {
 	// Progress is called now and then with what is done of a phase.
 	Progress func(phase string, done, total int)
 
-	drain time.Duration // replaces loadDrain in tests
+	drain time.Duration       // replaces loadDrain in tests
+	sleep func(time.Duration) // replaces shortSleep, which virtual time does not see
 }
 
 // Faults collects what is wrong with options, so that all of it is reported at once.
@@ -66,6 +67,9 @@ func (f *Faults) If(wrong bool, format string, a ...any) {
 func (o LoadOptions) Validate() error { return o.setDefaults() }
 
 func (o *LoadOptions) setDefaults() error {
+	if o.sleep == nil {
+		o.sleep = shortSleep
+	}
 	if o.Dial == nil {
 		var d net.Dialer
 		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }

@@ -112,9 +112,9 @@ func (e *loadEngine) schedule(ctx context.Context) {
 				e.unsent = uint64(math.Round((end - max(next, e.from)).Seconds() * o.Rate))
 				return
 			}
-			shortSleep(time.Millisecond)
+			o.sleep(time.Millisecond)
 		case next > now:
-			shortSleep(min(next-now, 50*time.Millisecond))
+			o.sleep(min(next-now, 50*time.Millisecond))
 		}
 	}
 }

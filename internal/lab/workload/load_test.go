@@ -13,11 +13,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/fleet"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
+	"github.com/ringcache/ringcache/internal/testkit/memnet"
 )
 
 // loadTarget is a server that knows what a load needs.
@@ -26,7 +28,7 @@ type loadTarget struct {
 	ln    net.Listener
 	slots func() string    // the reply of CLUSTER SLOTS
 	owner func(int) string // who owns a slot; "" is this one
-	gate  sync.RWMutex     // held while the server stalls
+	gate  sync.RWMutex     // held while its answers are changed
 	onSet func(n int, args []string)
 
 	requests atomic.Int64
@@ -42,6 +44,22 @@ func startTarget(t *testing.T) *loadTarget {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return serveTarget(t, ln)
+}
+
+// inVirtualTime runs a test with a target on a network in memory, and options that reach it.
+func inVirtualTime(t *testing.T, o LoadOptions, test func(*testing.T, *loadTarget, LoadOptions)) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		o.Seeds = []string{"target:1"}
+		o.Dial = network.Dialer("load")
+		o.sleep = func(d time.Duration) { <-time.After(d) }
+
+		test(t, serveTarget(t, network.Listen("target", o.Seeds[0])), o)
+	})
+}
+
+func serveTarget(t *testing.T, ln net.Listener) *loadTarget {
 	s := &loadTarget{t: t, ln: ln, slots: func() string { return "-ERR This instance has cluster support disabled\r\n" },
 		owner: func(int) string { return "" }}
 	var work sync.WaitGroup
@@ -209,31 +227,25 @@ func TestLoadKeepsTheRate(t *testing.T) {
 // A stop of the server is in the latency of all requests that were due meanwhile, not
 // only of those that were on their way.
 func TestLoadShowsStalls(t *testing.T) {
-	t.Parallel()
-	const stall = 300 * time.Millisecond
-	s := startTarget(t)
-	var once sync.Once
-	s.set(func() {
-		s.onSet = func(n int, _ []string) {
-			if n > 700 {
-				once.Do(func() {
-					go func() {
-						s.gate.Lock() // when the requests of this moment are answered
-						defer s.gate.Unlock()
-						<-time.After(stall)
-					}()
-				})
+	o := LoadOptions{Rate: 2000, Conns: 4, Keys: 100, Duration: time.Second}
+	inVirtualTime(t, o, func(t *testing.T, s *loadTarget, o LoadOptions) {
+		stallEnd := sync.OnceValue(func() time.Time { return time.Now().Add(300 * time.Millisecond) })
+		s.set(func() {
+			s.onSet = func(n int, _ []string) {
+				if n > 700 && time.Now().Before(stallEnd()) {
+					<-time.After(time.Until(stallEnd()))
+				}
 			}
+		})
+		r := load(t, t.Context(), o)
+		// 600 of 2000 were due meanwhile and waited for 150 ms on average.
+		if r.All.P90 < 150e3 || r.All.P999 < 250e3 || r.All.Max < 290e3 || r.All.Max > 310e3 {
+			t.Errorf("%+v", r.All)
+		}
+		if r.All.Requests != 2000 || r.Unanswered > 0 {
+			t.Errorf("%d requests, %d unanswered", r.All.Requests, r.Unanswered)
 		}
 	})
-	r := load(t, t.Context(), LoadOptions{Seeds: []string{s.addr()}, Rate: 2000, Conns: 4, Keys: 100, Reads: 0, Duration: time.Second})
-	// 600 of 2000 were due meanwhile and waited for 150 ms on average.
-	if r.All.P90 < 150e3 || r.All.P999 < 250e3 || r.All.Max < 290e3 {
-		t.Errorf("%+v", r.All)
-	}
-	if r.All.Requests < 1980 || r.Unanswered > 0 {
-		t.Errorf("%d requests, %d unanswered", r.All.Requests, r.Unanswered)
-	}
 }
 
 // The nodes of a cluster are found, and MOVED is followed.
@@ -274,20 +286,21 @@ func TestLoadOnCluster(t *testing.T) {
 
 // Connections that break cost their requests and nothing else.
 func TestLoadReconnects(t *testing.T) {
-	t.Parallel()
-	s := startTarget(t)
-	var once sync.Once
-	s.set(func() {
-		s.onSet = func(n int, _ []string) {
-			if n > 200 {
-				once.Do(s.cut)
+	o := LoadOptions{Rate: 1000, Conns: 4, Keys: 100, Reads: 0.5, Duration: time.Second}
+	inVirtualTime(t, o, func(t *testing.T, s *loadTarget, o LoadOptions) {
+		var once sync.Once
+		s.set(func() {
+			s.onSet = func(n int, _ []string) {
+				if n > 200 {
+					once.Do(s.cut)
+				}
 			}
+		})
+		r := load(t, t.Context(), o)
+		if r.Errors == 0 || r.Errors > 20 || r.FirstError == "" || r.All.Requests+r.Errors < 980 || r.Unanswered > 0 {
+			t.Errorf("%+v", r)
 		}
 	})
-	r := load(t, t.Context(), LoadOptions{Seeds: []string{s.addr()}, Rate: 1000, Conns: 4, Keys: 100, Reads: 0.5, Duration: time.Second})
-	if r.Errors == 0 || r.Errors > 20 || r.FirstError == "" || r.All.Requests+r.Errors < 980 || r.Unanswered > 0 {
-		t.Errorf("%+v", r)
-	}
 }
 
 func TestLoadInterrupted(t *testing.T) {
@@ -313,15 +326,17 @@ func TestLoadInterrupted(t *testing.T) {
 func TestSlowServerSeemedToReachTheRate(t *testing.T) {
 	for rate, drain := range map[float64]time.Duration{1000: time.Minute, 20_000: 1, 5e6: 1} { // caught up late, never, and beyond the backlog
 		t.Run(fmt.Sprint(rate), func(t *testing.T) {
-			s := startTarget(t)
-			s.set(func() { s.onSet = func(int, []string) { <-time.After(4 * time.Millisecond) } })
-			r := load(t, t.Context(), LoadOptions{Seeds: []string{s.addr()}, Rate: rate, Conns: 1, Keys: 100, Duration: 100 * time.Millisecond, drain: drain})
-			if max(r.All.Rate, r.Set.Rate, r.Nodes[0].Rate) > 250 {
-				t.Errorf("a server that answers 250 requests/s at most: %+v", r)
-			}
-			if got := float64(r.Unanswered) + float64(s.requests.Load()); math.Abs(got-rate/10) > 3 {
-				t.Errorf("%g requests are accounted for, %g were due", got, rate/10)
-			}
+			o := LoadOptions{Rate: rate, Conns: 1, Keys: 100, Duration: 100 * time.Millisecond, drain: drain}
+			inVirtualTime(t, o, func(t *testing.T, s *loadTarget, o LoadOptions) {
+				s.set(func() { s.onSet = func(int, []string) { <-time.After(4 * time.Millisecond) } })
+				r := load(t, t.Context(), o)
+				if max(r.All.Rate, r.Set.Rate, r.Nodes[0].Rate) > 250 {
+					t.Errorf("a server that answers 250 requests/s at most: %+v", r)
+				}
+				if got := float64(r.Unanswered) + float64(s.requests.Load()); math.Abs(got-rate/10) > 3 {
+					t.Errorf("%g requests are accounted for, %g were due", got, rate/10)
+				}
+			})
 		})
 	}
 }
@@ -339,26 +354,22 @@ func TestSlotsWithoutAnOwnerCrashedTheLoad(t *testing.T) {
 
 // A server that answers nothing any more is in the report.
 func TestLoadUnanswered(t *testing.T) {
-	t.Parallel()
-	s := startTarget(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	s.set(func() {
-		s.onSet = func(n int, _ []string) {
-			if n == 100 {
-				go func() {
-					s.gate.Lock()
-					<-time.After(50 * time.Millisecond) // requests become due
-					cancel()
-				}()
+	o := LoadOptions{Rate: 1000, Conns: 2, Keys: 100, Duration: time.Hour, drain: 200 * time.Millisecond}
+	inVirtualTime(t, o, func(t *testing.T, s *loadTarget, o LoadOptions) {
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		defer cancel()
+		s.set(func() {
+			s.onSet = func(n int, _ []string) {
+				if n > 100 {
+					<-t.Context().Done()
+				}
 			}
+		})
+		r := load(t, ctx, o)
+		if r.Unanswered == 0 || r.All.Max < 200e3 {
+			t.Errorf("%+v", r)
 		}
 	})
-	r := load(t, ctx, LoadOptions{Seeds: []string{s.addr()}, Rate: 1000, Conns: 2, Keys: 100, Duration: time.Hour, drain: 200 * time.Millisecond})
-	s.gate.Unlock()
-	if r.Unanswered == 0 || r.All.Max < 200e3 {
-		t.Errorf("%+v", r)
-	}
 }
 
 func TestLoadFaults(t *testing.T) {

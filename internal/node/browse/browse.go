@@ -11,13 +11,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -26,27 +27,17 @@ import (
 	"github.com/ringcache/ringcache/internal/transport/acl"
 )
 
-// The questions of RC.RING that members ask each other.
-const (
-	keysTopic     = "BROWSE-KEYS"
-	prefixesTopic = "BROWSE-PREFIXES"
-	peekTopic     = "PEEK"
-)
-
 // scanWait is how long a member may take. On a busy machine a scan waits for a processor, and for other scans.
 const scanWait = 5 * time.Second
 
 // anyDB stands for all databases.
 const anyDB = -1
 
-// Client is a session that sends the commands.
-type Client interface{ Rules() *acl.Rules }
-
 // Options are the parts of a node that the service uses.
 type Options struct {
 	Addr    string
 	Engine  *engine.Engine
-	Control *control.Service
+	Members *peer.Members
 	View    func() *topology.View
 }
 
@@ -57,28 +48,17 @@ type Service struct {
 	scanning sync.Mutex
 }
 
-// New returns the service. It must be called before the control service runs.
-func New(o Options) *Service {
-	s := &Service{o: o}
-	o.Control.Extend(keysTopic, s.member(s.ownKeys))
-	o.Control.Extend(prefixesTopic, s.member(s.ownPrefixes))
-	o.Control.Extend(peekTopic, s.ownKey)
-	return s
-}
-
-// Serves reports whether a command is for Execute.
-func Serves(cmd *command.Command) bool {
-	return cmd.ID == command.RingBrowse || cmd.ID == command.RingPeek
-}
+// New returns the service.
+func New(o Options) *Service { return &Service{o: o} }
 
 // Execute appends the reply to a command whose arity has been checked.
-func (s *Service) Execute(c Client, cmd *command.Command, args [][]byte, w *resp.Writer) {
+func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	reply, err := s.answer(c.Rules(), cmd, string(args[2]), args[3:])
 	if errors.Is(err, errHidden) {
 		w.Error("NOPERM No permissions to access a key")
 		return
 	}
-	control.Write(w, reply, err)
+	controlapi.WriteOutcome(w, reply, err)
 }
 
 func (s *Service) answer(rules *acl.Rules, cmd *command.Command, first string, options [][]byte) (any, error) {
@@ -131,29 +111,6 @@ func (q *query) parse(options [][]byte, names []string) error {
 		}
 	}
 	return nil
-}
-
-// words is the query as another member gets it.
-func (q *query) words() []string {
-	return append([]string{string(q.prefix), strconv.Itoa(q.db), strconv.FormatUint(q.cursor, 10)}, q.rules.Scope()...)
-}
-
-// member turns a scan into the answer to a question that query.words has made.
-func (s *Service) member(scan func(query) any) func([]string) (any, error) {
-	return func(words []string) (any, error) {
-		if len(words) < 3 {
-			return nil, errors.New("syntax error")
-		}
-		db, dbErr := strconv.Atoi(words[1])
-		cursor, cursorErr := strconv.ParseUint(words[2], 10, 64)
-		rules, rulesErr := acl.FromScope(words[3:])
-		if err := errors.Join(dbErr, cursorErr, rulesErr); err != nil {
-			return nil, err
-		}
-		s.scanning.Lock()
-		defer s.scanning.Unlock()
-		return scan(query{[]byte(words[0]), db, cursor, rules}), nil
-	}
 }
 
 // wants reports whether the caller asked for a key that it may see.

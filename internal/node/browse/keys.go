@@ -5,7 +5,6 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -23,7 +22,7 @@ const (
 // keys answers BROWSE KEYS. One cursor serves the whole cluster, because every member scans in the
 // order of the slots and each slot has one owner. The page ends where the first member has stopped.
 func (s *Service) keys(q query) (any, error) {
-	parts, silent := control.GatherWithin[controlapi.KeyPage](s.o.Control, scanWait, keysTopic, q.words()...)
+	parts, silent := keysTopic.Gather(s.o.Members, q.question())
 	page := mergePages(parts)
 	page.Silent = silent
 	return page, nil
@@ -51,7 +50,7 @@ func mergePages(parts []controlapi.KeyPage) (page controlapi.KeyPage) {
 }
 
 // ownKeys scans until this member has its part of a page, or has done enough for one.
-func (s *Service) ownKeys(q query) any {
+func (s *Service) ownKeys(q query) controlapi.KeyPage {
 	var page controlapi.KeyPage
 	wanted, cursor := 1+pageKeys/max(s.o.View().Len(), 1), q.cursor
 	for scanned := 0; scanned < maxScanned && len(page.Keys) < wanted; scanned += scanStep {

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
@@ -47,7 +46,7 @@ func (s *Service) peek(q query) (any, error) {
 	if owner == nil {
 		return nil, errors.New("the key's slot has no owner; see `ringcache cluster status`")
 	}
-	p, err := control.Ask[controlapi.Peek](s.o.Control, owner, peekTopic, append([]string{string(name)}, readableTypes(q.rules, db, key)...)...)
+	p, err := peekTopic.Ask(s.o.Members, owner, peekQuestion{string(name), readableTypes(q.rules, db, key)})
 	if err != nil {
 		return nil, fmt.Errorf("the owner %s cannot show the key: %w", owner.Addr(), err)
 	}
@@ -67,15 +66,12 @@ func readableTypes(rules *acl.Rules, db dbkey.DB, key []byte) (names []string) {
 	return names
 }
 
-// ownKey is the owner's part of PEEK. It gets the key's name (package dbkey) and the readable types.
-func (s *Service) ownKey(words []string) (any, error) {
-	if len(words) == 0 {
-		return nil, errors.New("syntax error")
-	}
-	db, key := dbkey.Split([]byte(words[0]))
+// ownKey is the owner's part of PEEK.
+func (s *Service) ownKey(q peekQuestion) (controlapi.Peek, error) {
+	db, key := dbkey.Split([]byte(q.Name))
 	tx, err := s.o.Engine.Lock(ring.Slot(key))
 	if err != nil {
-		return nil, errors.New("it does not serve the slot yet; try again")
+		return controlapi.Peek{}, errors.New("it does not serve the slot yet; try again")
 	}
 	defer tx.Unlock()
 	tx.Select(db)
@@ -85,7 +81,7 @@ func (s *Service) ownKey(words []string) (any, error) {
 		p.Info.Type = "none"
 		return p, nil
 	}
-	p.Readable = slices.Contains(words[1:], p.Info.Type)
+	p.Readable = slices.Contains(q.Types, p.Info.Type)
 	switch {
 	case it.Type != engine.TypeString:
 		_, p.Info.Length = exec.Elements(tx, key, func(e *collection.Element) bool { return p.Readable && addElement(&p, it.Type, e) })

@@ -1,15 +1,14 @@
 package browse
 
 import (
-	"bytes"
 	"cmp"
 	"maps"
 	"math"
 	"slices"
 
-	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -19,12 +18,11 @@ const (
 	maxTallied     = 4096   // prefixes that a member adds up at a time
 	memberPrefixes = 100    // that it reports
 	shownPrefixes  = 25
-	maxPart        = 64 // bytes by which a prefix may be longer than the one asked for
 )
 
 // prefixes answers BROWSE PREFIXES.
 func (s *Service) prefixes(q query) (any, error) {
-	parts, silent := control.GatherWithin[controlapi.Prefixes](s.o.Control, scanWait, prefixesTopic, q.words()...)
+	parts, silent := prefixesTopic.Gather(s.o.Members, q.question())
 	t := newTally()
 	for _, part := range parts {
 		t.total.add(sumOf(part.Total), 1)
@@ -43,7 +41,7 @@ func (s *Service) prefixes(q query) (any, error) {
 
 // ownPrefixes samples every slot, because a hash tag puts keys of one kind into few of them. A slot
 // gets more of the sample the more keys and bytes it has, so that a single huge key is found too.
-func (s *Service) ownPrefixes(q query) any {
+func (s *Service) ownPrefixes(q query) controlapi.Prefixes {
 	eng, t := s.o.Engine, newTally()
 	var all engine.SlotStats
 	slots := make([]engine.SlotStats, ring.Slots)
@@ -82,7 +80,7 @@ func (s *Service) sample(t *tally, q *query, slot int, keys, count int64) {
 		}
 		t.databases[int(db)] = true
 		if q.wants(db, key) {
-			f := found{string(prefixOf(key, len(q.prefix))), sum{keys: 1, bytes: float64(it.Bytes)}}
+			f := found{string(keypattern.NextPart(key, len(q.prefix))), sum{keys: 1, bytes: float64(it.Bytes)}}
 			if it.Deadline == 0 {
 				f.lasting = 1
 			}
@@ -99,21 +97,6 @@ func (s *Service) sample(t *tally, q *query, slot int, keys, count int64) {
 			t.of(f.prefix).add(f.sum, weight)
 		}
 	}
-}
-
-// prefixOf returns a key up to the end of its first part after so many bytes; nil if that part is its
-// last. Parts end at the strongest separator that is there, or else where a number begins.
-func prefixOf(key []byte, after int) []byte {
-	rest := key[after:min(len(key), after+maxPart)]
-	for _, separators := range [...]string{":/|#", "_-."} {
-		if i := bytes.IndexAny(rest, separators); i >= 0 {
-			return key[:after+i+1]
-		}
-	}
-	if i := bytes.IndexAny(rest, "0123456789"); i > 0 {
-		return key[:after+i]
-	}
-	return nil
 }
 
 // sum is a controlapi.Usage while fractions are added to it.

@@ -5,24 +5,6 @@ import (
 	"testing"
 )
 
-func TestPrefixOf(t *testing.T) {
-	for _, tt := range []struct{ asked, key, want string }{
-		{"", "user:42:name", "user:"},
-		{"user:", "user:42:name", "user:42:"},
-		{"user:", "user:42", ""},
-		{"", "laravel_cache_:users", "laravel_cache_:"},
-		{"", "sess_a81f", "sess_"},
-		{"", "item4711", "item"},
-		{"item", "item4711", ""},
-		{"", "\xff\x00/x", "\xff\x00/"},
-		{"greeting", "greeting", ""},
-	} {
-		if got := string(prefixOf([]byte(tt.key), len(tt.asked))); got != tt.want {
-			t.Errorf("%q below %q: %q, want %q", tt.key, tt.asked, got, tt.want)
-		}
-	}
-}
-
 func TestAHeavyPrefixSurvivesAFloodOfLightOnes(t *testing.T) {
 	all := newTally()
 	for i := range 5 * maxTallied {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/cluster/rebalance"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/await"
@@ -164,14 +165,8 @@ func (s *Service) noteTransfers(before map[uint64]transfer.Change) map[uint64]tr
 
 // allChanges lists the changes of all members that answer.
 func (s *Service) allChanges() []controlapi.Change {
-	v := s.node.View()
-	out := []controlapi.Change{}
-	for _, reply := range s.gather(v, "CHANGES") {
-		var list []controlapi.Change
-		if reply != nil && controlapi.Read(*reply, &list) == nil {
-			out = append(out, list...)
-		}
-	}
+	lists, _ := changesTopic.Gather(s.o.Members, peer.None{})
+	out := slices.Concat(lists...)
 	slices.SortStableFunc(out, func(a, b controlapi.Change) int { return cmp.Compare(a.BeganMS, b.BeganMS) })
 	return out
 }

@@ -9,27 +9,24 @@ package control
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/lww"
 	"github.com/ringcache/ringcache/internal/cluster/membership"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/cluster/rebalance"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/node/missreason"
 	"github.com/ringcache/ringcache/internal/ops/history"
-	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
-	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -77,7 +74,7 @@ type Options struct {
 	Barrier   *handoff.Runner
 	Transfer  *transfer.Transfer
 	Conns     *respclient.Peers // not the barrier's, which must not wait; nil without a listener
-	Probes    *respclient.Peers // for the question of a status, behind which no other may wait
+	Members   *peer.Members
 	Weight    *Weight
 	MaxValue  ValueLimit
 	Inspector *missreason.Inspector
@@ -102,7 +99,6 @@ type Service struct {
 	ctx     context.Context // ends with the node
 	started int64           // Unix ms
 	pins    pinMap
-	topics  map[string]func([]string) (any, error) // extend.go
 	events  eventLog
 	lost    atomic.Uint64 // members taken for dead
 	changes changes
@@ -120,7 +116,6 @@ type Service struct {
 // New returns the service of a node that lives until ctx ends.
 func New(ctx context.Context, node Node, o Options) *Service {
 	s := &Service{o: o, node: node, ctx: ctx, started: o.Now()}
-	s.topics = map[string]func([]string) (any, error){}
 	s.freeze.final = make(chan struct{})
 	s.openPins()
 	s.openLimits()
@@ -128,13 +123,8 @@ func New(ctx context.Context, node Node, o Options) *Service {
 	return s
 }
 
-// Run follows running changes until the node ends.
-func (s *Service) Run() { s.changeLoop() }
-
 // replyError is an error that is sent as it is; any other gets the code ERR.
-type replyError string
-
-func (e replyError) Error() string { return string(e) }
+type replyError = controlapi.CodedError
 
 const (
 	errSyntax     replyError = "ERR syntax error"
@@ -142,107 +132,6 @@ const (
 	errBadSlot    replyError = "ERR Invalid or out of range slot"
 	errSlotList   replyError = "ERR Invalid slot: give one, such as 5, or several, such as 5-9; the last is 16383"
 )
-
-// Execute appends the reply to a subcommand of RING, to RC.RING or to RC.PINS. The caller
-// has checked the arity, and that the last two come from a peer. user is the author of its events.
-func (s *Service) Execute(user string, cmd *command.Command, args [][]byte, w *resp.Writer) {
-	if cmd.ID == command.RingHelp {
-		lines := cmd.Parent.HelpLines()
-		w.Array(len(lines))
-		for _, l := range lines {
-			w.Simple(l)
-		}
-		return
-	}
-	words := make([]string, len(args)-1)
-	for i := range words {
-		words[i] = string(args[i+1])
-	}
-	reply, err := s.answer(user, cmd, words[0], words[1:])
-	Write(w, reply, err)
-}
-
-// answer returns a value for Write.
-func (s *Service) answer(user string, cmd *command.Command, first string, args []string) (any, error) {
-	switch cmd.ID {
-	case command.RingStatus:
-		return s.status(), nil
-	case command.RingNodes:
-		return s.Nodes(), nil
-	case command.RingMemory:
-		return s.sizing(), nil
-	case command.RingSlots:
-		return s.slots(args)
-	case command.RingPlan:
-		return s.plan(args)
-	case command.RingEvents:
-		return s.listEvents(args)
-	case command.RingNote:
-		return nil, s.note(user, args)
-	case command.RingConsole:
-		return s.ConsoleLink(user)
-	case command.RingChanges:
-		return s.allChanges(), nil
-	case command.RingPins:
-		return s.listPins(), nil
-	case command.RingPin:
-		return nil, s.pinRange(user, args[0], args[1])
-	case command.RingUnpin:
-		return s.unpinRange(user, args[0])
-	case command.RingGroup:
-		return s.group(user, args[0], args[1], args[2:])
-	case command.RingUngroup:
-		return s.ungroup(user, args[0])
-	case command.RingWeight:
-		if _, err := controlapi.ParseWeight(args[1]); err != nil {
-			return nil, err
-		}
-		return s.passOn(args[0], "AS", user, "WEIGHT", args[1])
-	case command.RingDrain:
-		return s.passOn(args[0], "AS", user, "DRAIN")
-	case command.RingMaxValue:
-		return s.maxValue(user, args)
-	case command.RCLimits:
-		return s.limits.Answer(first, args)
-	case command.RingTrust:
-		return s.trustAll(user)
-	case command.RingStop:
-		if strings.EqualFold(args[0], "WAIT") {
-			return s.awaitStop()
-		}
-		return s.stop(user, strings.ToUpper(args[0]))
-	case command.RingWindow:
-		return s.windowAll(args)
-	case command.RingStep:
-		return nil, errors.New("this is a node; only a proxy has a step")
-	case command.RingMigrate:
-		return nil, s.migrateAll(user, args)
-	case command.RCRing:
-		return s.answerPeer(first, args)
-	case command.RCMoves:
-		return s.moves.Answer(first, args)
-	case command.RCPins:
-		return s.pins.Answer(first, args)
-	}
-	return nil, replyError(fmt.Sprintf("ERR unknown subcommand '%.128s'. Try RING HELP.", first))
-}
-
-// Write appends an error, OK for nil, another member's reply, or a value of package controlapi.
-func Write(w *resp.Writer, reply any, err error) {
-	relayed, isRelayed := reply.(resp.Value)
-	switch {
-	case errors.As(err, new(replyError)):
-		w.Error(err.Error())
-	case err != nil:
-		w.Error("ERR " + err.Error())
-	case reply == nil:
-		w.Simple("OK")
-	case isRelayed:
-		w.Value(relayed)
-	default:
-		controlapi.Write(w, reply)
-	}
-}
 
 // hex is the form in which operators see the hash of a View and the digest of pins.
 func hex(hash uint64) string { return fmt.Sprintf("%016x", hash) }

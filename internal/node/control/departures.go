@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -76,13 +77,13 @@ func (s *Service) Removed() bool { return s.removed.Load() }
 // SayGoodbye tells all members that this process is about to leave in good order.
 func (s *Service) SayGoodbye() {
 	state := s.node.State()
-	s.gather(state.View, "GOODBYE", processOf(&state.Self), strconv.FormatBool(s.removed.Load()))
+	goodbyeTopic.AskAll(s.o.Members, state.View, goodbyeNotice{processOf(&state.Self), s.removed.Load()})
 }
 
 // AnnounceRestart has all members record that a user has ordered a restart in place of this node. Its own
 // events end with the process, and whoever sees the next one would take it for a crash.
 func (s *Service) AnnounceRestart(user string) {
-	s.gather(s.node.View(), "AS", user, "RESTARTS", s.o.ID.String())
+	restartsTopic.Gather(s.o.Members, restartNotice{peer.Author(user), s.o.ID.String()})
 }
 
 // noteRestartOrder follows a member's AnnounceRestart.

@@ -5,14 +5,18 @@ import (
 	"errors"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/ops/latency"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -79,11 +83,11 @@ func (s *Service) Admins() []controlapi.Admin {
 	state := s.node.State()
 	members := state.View.Members()
 	all := make([]controlapi.Admin, len(members))
-	peer.ForEach(members, gatherParallel, func(i int, m *topology.Member) {
+	peer.ForEach(members, peer.AskParallel, func(i int, m *topology.Member) {
 		if a := before[m.Boot]; a.ID == m.ID.String() {
 			all[i] = a
-		} else if reply, err := s.askMember(m, "ADMIN"); err == nil {
-			_ = controlapi.Read(reply, &all[i]) // an older member answers with an error
+		} else {
+			all[i], _ = adminTopic.Ask(s.o.Members, m, peer.None{}) // an older member answers with an error
 		}
 	})
 	known, out := map[uint64]controlapi.Admin{}, []controlapi.Admin{}
@@ -119,21 +123,21 @@ func (s *Service) ConsoleLink(user string) (string, error) {
 
 // Spent is Listener.Spent for the consoles of all members that answer.
 func (s *Service) Spent(id string, spend bool) bool {
-	answers, _ := Gather[bool](s, "SPENT", id, strconv.FormatBool(spend))
+	answers, _ := spentTopic.Gather(s.o.Members, ticketUse{id, spend})
 	return slices.Contains(answers, true)
 }
 
 // Inspect appends the reply to RING INSPECT, without the keys that the caller may not read.
-func (s *Service) Inspect(args [][]byte, mayRead func(key string) bool, w *resp.Writer) {
+func (s *Service) Inspect(c service.Caller, _ *command.Command, args [][]byte, w *resp.Writer) {
 	var words []string
 	for _, a := range args[2:] {
 		words = append(words, string(a))
 	}
-	reply, err := s.inspect(words, mayRead)
-	Write(w, reply, err)
+	reply, err := s.inspect(words, c)
+	controlapi.WriteOutcome(w, reply, err)
 }
 
-func (s *Service) inspect(args []string, mayRead func(key string) bool) (any, error) {
+func (s *Service) inspect(args []string, user keypattern.Reader) (any, error) {
 	switch what := strings.ToUpper(args[0]); {
 	case what == "VIEW" && len(args) == 1:
 		return s.layout(), nil
@@ -146,7 +150,7 @@ func (s *Service) inspect(args []string, mayRead func(key string) bool) (any, er
 	case what == "MAP" && len(args) == 2:
 		return s.slotMap(strings.ToUpper(args[1]))
 	case what == "LOGS" && len(args) == 2:
-		return s.logsOf(args[1], mayRead)
+		return s.logsOf(args[1], user)
 	}
 	return nil, errors.New("syntax error: INSPECT VIEW [AT ms] | ADMINS | MAP OWNER|STATE|KEYS|BYTES|TIME [AT ms] | LOGS node")
 }
@@ -173,17 +177,24 @@ func (s *Service) layout() controlapi.Layout {
 	return l
 }
 
-func (s *Service) logsOf(name string, mayRead func(key string) bool) (out []controlapi.Logged, err error) {
+func (s *Service) logsOf(name string, user keypattern.Reader) (out []controlapi.Logged, err error) {
 	m, err := controlapi.FindMember(s.node.View(), name)
 	if err != nil {
 		return nil, err
 	}
-	reply, err := s.askMember(m, "LOGS")
-	if err == nil {
-		err = controlapi.Read(reply, &out)
-	}
+	out, err = logsTopic.Ask(s.o.Members, m, peer.None{})
+
+	features := s.o.Features()
+	tellsDatabase := features.Has(feature.DatabaseRules) || features.Of(m.ID).Has(feature.DatabaseRules)
 	for i := range out {
-		if !mayRead(out[i].Key) {
+		key := keypattern.Pattern{Key: out[i].Key}
+		if tellsDatabase {
+			key.Scope = keypattern.Only(dbkey.DB(out[i].DB))
+		} else {
+			out[i].DB = -1
+		}
+
+		if !key.ReadableBy(user) {
 			out[i].Key = ""
 		}
 	}
@@ -194,7 +205,8 @@ func (s *Service) logsOf(name string, mayRead func(key string) bool) (out []cont
 func (s *Service) ownLogs() (out []controlapi.Logged) {
 	for kind, entries := range s.o.Recorder.Logged(maxLogged) {
 		for _, e := range entries {
-			out = append(out, controlapi.Logged{Kind: kind, AtMS: e.At.UnixMilli(), Value: e.Value, Command: e.Args[0], Key: e.Args[1], Client: e.Client, Name: e.Name})
+			out = append(out, controlapi.Logged{Kind: kind, AtMS: e.At.UnixMilli(), Value: e.Value, Command: e.Args[0], Key: e.Args[1],
+				DB: int(e.DB), Client: e.Client, Name: e.Name})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b controlapi.Logged) int {

@@ -8,9 +8,11 @@ import (
 	"sync"
 
 	"github.com/ringcache/ringcache/internal/cluster/lww"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 // A value must fit every node that its slot can move to, so an operator sets max-value for all
@@ -20,7 +22,6 @@ const (
 	limitsFile    = "limits.json"
 	maxLimitsFile = 1 << 20 // bytes
 	maxValueName  = "max-value"
-	maxValueTopic = "MAXVALUE"
 )
 
 // ValueLimit is how the node applies max-value.
@@ -98,11 +99,12 @@ type valueRoom struct {
 
 func (s *Service) openLimits() {
 	s.limits.Map = lww.Open(s.o.Shared, limitSchema(), s.applyMaxValue)
-	s.Extend(maxValueTopic, func([]string) (any, error) {
-		self := s.node.State().Self
-		most, bound := s.o.MaxValue.Most()
-		return valueRoom{self.Addr(), s.o.MaxValue.Configured, most, bound}, nil
-	})
+}
+
+func (s *Service) ownValueRoom() valueRoom {
+	self := s.node.State().Self
+	most, bound := s.o.MaxValue.Most()
+	return valueRoom{self.Addr(), s.o.MaxValue.Configured, most, bound}
 }
 
 func (s *Service) applyMaxValue() {
@@ -147,9 +149,9 @@ func parseMaxValue(text string) (int, error) {
 // SetMaxValue sets max-value on all members; 0 returns each to its configuration. It changes nothing
 // unless all can follow.
 func (s *Service) SetMaxValue(bytes int) error {
-	rooms, silent := Gather[valueRoom](s, maxValueTopic)
+	rooms, silent := maxValueTopic.Gather(s.o.Members, peer.None{})
 	if len(silent) > 0 && bytes != 0 {
-		return replyError("RCUNAVAILABLE max-value was not changed: no answer from " + strings.Join(silent, ", ") +
+		return replyError(replycode.Unavailable + " max-value was not changed: no answer from " + strings.Join(silent, ", ") +
 			"; all members must be reachable, and run a release that can change it")
 	}
 	var configured []int

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -21,16 +23,10 @@ func (s *Service) migrateAll(user string, args []string) error {
 	if _, err := s.parseMigrate(args); err != nil {
 		return err
 	}
-	v := s.node.View()
-	var lacking []string
-	for i, reply := range s.gather(v, append([]string{"AS", user, "MIGRATE"}, args...)...) {
-		if reply == nil {
-			lacking = append(lacking, v.Member(i).Addr())
-		}
-	}
+	_, lacking := migrateTopic.Gather(s.o.Members, migrateOrder{peer.Author(user), args[0], args[1:]})
 	s.o.Logger.Info("transfers of keys set by a client", "what", strings.ToLower(strings.Join(args, " ")))
 	if len(lacking) > 0 {
-		return replyError("RCUNAVAILABLE not done by " + strings.Join(lacking, ", ") + ", which did not answer")
+		return replyError(replycode.Unavailable + " not done by " + strings.Join(lacking, ", ") + ", which did not answer")
 	}
 	return nil
 }

@@ -1,153 +1,178 @@
 package control
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
-	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/node/missreason"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
-	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
-const (
-	// GatherWait bounds a question to all members, gatherParallel how many are
-	// asked at a time.
-	GatherWait     = 800 * time.Millisecond
-	gatherParallel = 32
-	// ProbeWait is how long a member tries to reach the others for a status.
-	ProbeWait = 600 * time.Millisecond
+// This file lists what members ask each other for a RING command, and answers this node's part.
+
+// ProbeWait is how long a member tries to reach the others for a status.
+const ProbeWait = 600 * time.Millisecond
+
+// The questions, which leave the cluster as it is.
+var (
+	// With any word after FIGURES, the member also tries its connections.
+	figuresTopic = peer.Topic[[]string, controlapi.Figures]{Name: "FIGURES"}
+	reachTopic   = peer.Topic[string, controlapi.Figures]{Name: figuresTopic.Name, Wait: 2 * ProbeWait, Route: peer.Probing}
+
+	changesTopic  = peer.Topic[peer.None, []controlapi.Change]{Name: "CHANGES"}
+	adminTopic    = peer.Topic[peer.None, controlapi.Admin]{Name: "ADMIN"}
+	logsTopic     = peer.Topic[peer.None, []controlapi.Logged]{Name: "LOGS"}
+	curveTopic    = peer.Topic[peer.None, controlapi.NodeCurve]{Name: "CURVE"}
+	cellsTopic    = peer.Topic[peer.None, string]{Name: "CELLS"}
+	slotsTopic    = peer.Topic[peer.None, string]{Name: "SLOTS"}
+	maxValueTopic = peer.Topic[peer.None, valueRoom]{Name: "MAXVALUE"}
+	whyTopic      = peer.Topic[string, missreason.Evidence]{Name: "WHY"}
 )
 
-// askMember sends RC.RING to a member. This node answers itself without a connection.
-func (s *Service) askMember(m *topology.Member, args ...string) (resp.Value, error) {
-	return s.askWithin(s.o.Conns, GatherWait, m, args...)
+// The orders and announcements.
+var (
+	spentTopic    = peer.Topic[ticketUse, bool]{Name: "SPENT"}
+	weightTopic   = peer.Topic[weightOrder, peer.None]{Name: "WEIGHT"}
+	drainTopic    = peer.Topic[peer.Author, peer.None]{Name: "DRAIN"}
+	trustTopic    = peer.Topic[peer.Author, int]{Name: "TRUST"}
+	migrateTopic  = peer.Topic[migrateOrder, peer.None]{Name: "MIGRATE"}
+	goodbyeTopic  = peer.Topic[goodbyeNotice, peer.None]{Name: "GOODBYE"}
+	restartsTopic = peer.Topic[restartNotice, peer.None]{Name: "RESTARTS"}
+	lossTopic     = peer.Topic[lossNotice, peer.None]{Name: "LOSS"}
+
+	// The answer to WINDOW depends on the phase.
+	windowTopic       = peer.Topic[windowOrder, any]{Name: "WINDOW"}
+	windowPhaseTopic  = peer.Topic[windowOrder, peer.None]{Name: windowTopic.Name}
+	windowStatusTopic = peer.Topic[windowOrder, controlapi.Window]{Name: windowTopic.Name}
+)
+
+// stopTopic returns the topic of one phase of a stop. The answer is the member's refusal, or "".
+func stopTopic(phase string) peer.Topic[stopOrder, string] {
+	return peer.Topic[stopOrder, string]{Name: phase}
 }
 
-func (s *Service) askWithin(conns *respclient.Peers, wait time.Duration, m *topology.Member, args ...string) (resp.Value, error) {
-	if m.ID == s.o.ID {
-		var w resp.Writer
-		reply, err := s.answerPeer(args[0], args[1:])
-		Write(&w, reply, err)
-		v, _, err := new(resp.ReplyParser).Next(w.Buf, nil)
-		return v, err
+type (
+	ticketUse struct {
+		ID    string
+		Spend bool
 	}
-	if conns == nil {
-		return resp.Value{}, fmt.Errorf("%w: this node has no connections to others", errs.ErrUnavailable)
+	weightOrder struct {
+		By     peer.Author
+		Weight string
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, wait)
-	defer cancel()
-	question := resp.AppendCommandStrings(nil, append([]string{"RC.RING"}, args...)...)
-	reply, err := conns.Do(ctx, m.Addr(), question)
+	migrateOrder struct {
+		By    peer.Author
+		Verb  string
+		Rates []string
+	}
+	stopOrder struct {
+		By         peer.Author
+		Token, Arg string
+	}
+	windowOrder struct {
+		Phase string
+		ID    int64
+	}
+	goodbyeNotice struct {
+		Process string
+		ForGood bool
+	}
+	restartNotice struct {
+		By   peer.Author
+		Node string
+	}
+	lossNotice struct{ Node, Text string }
+)
 
-	// Each lane pauses by itself after a failed dial. A member that the status has just reached must take orders too.
-	var failure *respclient.Error
-	if conns != s.o.Probes && s.o.Probes != nil && errors.As(err, &failure) && !failure.Sent && ctx.Err() == nil {
-		reply, err = s.o.Probes.Do(ctx, m.Addr(), question)
-	}
-
-	if args[0] == "AS" && feature.UnknownQuestion(reply.Text(), "AS") { // an earlier release
-		return s.askMember(m, args[2:]...)
-	}
-	return reply, err
+func (s *Service) handleQuestions(ms *peer.Members) {
+	changesTopic.Report(ms, s.OwnChanges)
+	adminTopic.Report(ms, s.Admin)
+	logsTopic.Report(ms, s.ownLogs)
+	curveTopic.Report(ms, s.ownCurve)
+	maxValueTopic.Report(ms, s.ownValueRoom)
+	cellsTopic.Report(ms, func() string { return string(s.packCells()) })
+	slotsTopic.Report(ms, func() string { return string(s.packSlots()) })
+	figuresTopic.Handle(ms, func(words []string) (controlapi.Figures, error) { return s.figures(len(words) > 0), nil })
+	whyTopic.Handle(ms, func(name string) (missreason.Evidence, error) { return s.o.Inspector.Inspect([]byte(name)), nil })
 }
 
-// gather asks all members and returns their answers in the order of the View; nil for
-// a member that gave none, or an error.
-func (s *Service) gather(v *topology.View, args ...string) []*resp.Value {
-	return s.gatherWithin(s.o.Conns, GatherWait, v, args...)
-}
+func (s *Service) handleOrders(ms *peer.Members) {
+	var ok peer.None
 
-func (s *Service) gatherWithin(conns *respclient.Peers, wait time.Duration, v *topology.View, args ...string) []*resp.Value {
-	out := make([]*resp.Value, v.Len())
-	peer.ForEach(v.Members(), gatherParallel, func(i int, m *topology.Member) {
-		reply, err := s.askWithin(conns, wait, m, args...)
-		if err = errors.Join(err, reply.Err()); err != nil {
-			s.o.Logger.Debug("a member does not answer", "peer", m.Addr(), "what", args[0], "error", err)
-			return
-		}
-		out[i] = &reply
+	weightTopic.Handle(ms, func(o weightOrder) (peer.None, error) { return ok, s.setWeight(string(o.By), o.Weight) })
+	drainTopic.Handle(ms, func(by peer.Author) (peer.None, error) { return ok, s.drain(string(by)) })
+	trustTopic.Handle(ms, func(by peer.Author) (int, error) { return s.trust(string(by)), nil })
+	windowTopic.Handle(ms, func(o windowOrder) (any, error) { return s.windowFromPeer(o.Phase, o.ID) })
+	restartsTopic.Handle(ms, func(n restartNotice) (peer.None, error) { return ok, s.noteRestartOrder(string(n.By), n.Node) })
+	lossTopic.Handle(ms, s.noteLoss)
+	migrateTopic.Handle(ms, func(o migrateOrder) (peer.None, error) {
+		return ok, s.migrate(string(o.By), append([]string{o.Verb}, o.Rates...))
 	})
-	return out
+	goodbyeTopic.Handle(ms, func(n goodbyeNotice) (peer.None, error) {
+		s.goodbyes.add(goodbye{process: n.Process, forGood: n.ForGood})
+		return ok, nil
+	})
+	spentTopic.Handle(ms, func(t ticketUse) (bool, error) {
+		l, _ := s.listener()
+		return l.Spent != nil && l.Spent(t.ID, t.Spend), nil
+	})
+
+	for _, phase := range []string{"FREEZE", "PREPARE", "THAW", "STOP"} {
+		stopTopic(phase).Handle(ms, func(o stopOrder) (string, error) { return s.stopPhase(string(o.By), phase, o.Token, o.Arg), nil })
+	}
 }
 
 // passOn sends an order to the member that it concerns: only a node changes its own entry.
-func (s *Service) passOn(name string, args ...string) (any, error) {
+func passOn[Q any](s *Service, name string, topic peer.Topic[Q, peer.None], order Q) error {
 	m, err := controlapi.FindMember(s.node.View(), name)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	reply, err := s.askMember(m, args...)
+
+	_, err = topic.Ask(s.o.Members, m, order)
+	if refusal, refused := errors.AsType[resp.ReplyError](err); refused {
+		return replyError(refusal)
+	}
 	if err != nil {
-		return nil, replyError("RCUNAVAILABLE the node at " + m.Addr() + " did not answer: " + err.Error())
+		return replyError(replycode.Unavailable + " the node at " + m.Addr() + " did not answer: " + err.Error())
 	}
-	return reply, nil
+	return nil
 }
 
-// answerPeer answers RC.RING <what> [<arg> ...]: this node's part of a RING command.
-// AS <user> before it names who gave the order.
-func (s *Service) answerPeer(what string, args []string) (any, error) {
-	user := ""
-	if what == "AS" && len(args) > 1 {
-		user, what, args = args[0], args[1], args[2:]
+// gatherSlots asks the members of a View for a packed list of their slots.
+func (s *Service) gatherSlots(v *topology.View, topic peer.Topic[peer.None, string]) *controlapi.SlotContents {
+	return readSlots(v, topic.AskAll(s.o.Members, v, peer.None{}))
+}
+
+func readSlots(v *topology.View, results []peer.Result[string]) *controlapi.SlotContents {
+	lists := make([]*resp.Value, len(results))
+	for i, r := range results {
+		if r.Err == nil {
+			lists[i] = &resp.Value{Kind: resp.Bulk, Str: []byte(r.Answer)}
+		}
 	}
-	switch {
-	case what == "FIGURES":
-		return s.figures(len(args) > 0), nil
-	case s.topics[what] != nil:
-		return s.topics[what](args)
-	case what == "CHANGES":
-		return s.OwnChanges(), nil
-	case what == "ADMIN":
-		return s.Admin(), nil
-	case what == "SPENT" && len(args) == 2:
-		l, _ := s.listener()
-		return l.Spent != nil && l.Spent(args[0], args[1] == "true"), nil
-	case what == "LOGS":
-		return s.ownLogs(), nil
-	case what == "CURVE":
-		return s.ownCurve(), nil
-	case what == "CELLS":
-		return string(s.packCells()), nil
-	case what == "SLOTS":
-		return string(s.packSlots()), nil
-	case what == "WEIGHT" && len(args) == 1:
-		return nil, s.setWeight(user, args[0])
-	case what == "WHY" && len(args) == 1:
-		return s.o.Inspector.Inspect([]byte(args[0])), nil
-	case what == "WINDOW" && len(args) >= 2:
-		return s.windowFromPeer(args[0], args[1])
-	case what == "DRAIN":
-		return nil, s.drain(user)
-	case what == "TRUST":
-		return s.trust(user), nil
-	case what == "MIGRATE" && len(args) > 0:
-		return nil, s.migrate(user, args)
-	case (what == "FREEZE" || what == "PREPARE" || what == "THAW" || what == "STOP") && len(args) == 2:
-		return s.stopPhase(user, what, args[0], args[1]), nil
-	case what == "GOODBYE" && len(args) >= 2:
-		s.goodbyes.add(goodbye{process: args[0], forGood: args[1] == "true"})
-		return nil, nil
-	case what == "RESTARTS" && len(args) == 1:
-		return nil, s.noteRestartOrder(user, args[0])
-	case what == "LOSS" && len(args) == 2:
-		m, _ := controlapi.FindMember(s.node.View(), args[0]) // if it is gone, the event is about the cluster
-		e := event.New(event.Loss, args[1])
-		e.Text = args[1] // in full
-		s.record(m, e)
-		return nil, nil
-	}
-	return nil, fmt.Errorf("this node does not know RC.RING %.32s", what)
+
+	return controlapi.ReadSlots(v, lists)
 }
 
 // ReportLoss puts what this node's drain leaves behind into the events of all members.
-func (s *Service) ReportLoss(text string) { s.gather(s.node.View(), "LOSS", s.o.ID.String(), text) }
+func (s *Service) ReportLoss(text string) {
+	lossTopic.Gather(s.o.Members, lossNotice{s.o.ID.String(), text})
+}
+
+func (s *Service) noteLoss(n lossNotice) (peer.None, error) {
+	m, _ := controlapi.FindMember(s.node.View(), n.Node) // if it is gone, the event is about the cluster
+	e := event.New(event.Loss, n.Text)
+	e.Text = n.Text // in full
+	s.record(m, e)
+
+	return peer.None{}, nil
+}
 
 // drain does what SIGTERM does.
 func (s *Service) drain(user string) error {

@@ -1,13 +1,14 @@
 package control
 
 import (
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // sizing answers MEMORY.
 func (s *Service) sizing() controlapi.Sizing {
-	return controlapi.SumCurves(Gather[controlapi.NodeCurve](s, "CURVE"))
+	return controlapi.SumCurves(curveTopic.Gather(s.o.Members, peer.None{}))
 }
 
 // ownCurve is this node's miss-ratio curve.

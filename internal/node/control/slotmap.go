@@ -1,6 +1,7 @@
 package control
 
 import (
+	"errors"
 	"maps"
 	"math"
 	"slices"
@@ -87,9 +88,9 @@ func (s *Service) slotMap(by string) (controlapi.SlotMap, error) {
 	case "STATE":
 		return s.stateMap(v), nil
 	case "KEYS", "BYTES":
-		return figureMap(v, controlapi.ReadSlots(v, s.gather(v, "SLOTS")), by == "KEYS"), nil
+		return figureMap(v, s.gatherSlots(v, slotsTopic), by == "KEYS"), nil
 	case "TIME":
-		return figureMap(v, controlapi.ReadSlots(v, s.gather(v, "CELLS")), false), nil
+		return figureMap(v, s.gatherSlots(v, cellsTopic), false), nil
 	}
 	return controlapi.SlotMap{}, errMapBy
 }
@@ -115,8 +116,13 @@ func ownerMap(owner func(slot uint16) string) controlapi.SlotMap {
 }
 
 func (s *Service) stateMap(v *topology.View) controlapi.SlotMap {
-	lists, older := s.gatherCells(v)
-	all := controlapi.ReadSlots(v, lists)
+	lists := cellsTopic.AskAll(s.o.Members, v, peer.None{})
+	older := make([]bool, len(lists)) // an older release refuses the question
+	for i, r := range lists {
+		_, older[i] = errors.AsType[resp.ReplyError](r.Err)
+	}
+
+	all := readSlots(v, lists)
 	inherited, _ := s.inherited.at(s.o.Now())
 	cells := make([]byte, ring.Slots)
 	for slot := range uint16(ring.Slots) {
@@ -124,7 +130,7 @@ func (s *Service) stateMap(v *topology.View) controlapi.SlotMap {
 		switch {
 		case owner >= 0 && older[owner]:
 			cell = controlapi.CellServed
-		case owner < 0 || lists[owner] == nil:
+		case owner < 0 || lists[owner].Err != nil:
 			cell = controlapi.CellSilent
 		case cell == 0:
 			cell = controlapi.CellWaiting
@@ -137,19 +143,6 @@ func (s *Service) stateMap(v *topology.View) controlapi.SlotMap {
 		cells[slot] = max(cells[slot], controlapi.CellPinned)
 	}
 	return controlapi.SlotMap{Cells: string(cells)}
-}
-
-// gatherCells is gather that tells members of an older release from silent ones.
-func (s *Service) gatherCells(v *topology.View) (lists []*resp.Value, older []bool) {
-	lists, older = make([]*resp.Value, v.Len()), make([]bool, v.Len())
-	peer.ForEach(v.Members(), gatherParallel, func(i int, m *topology.Member) {
-		reply, err := s.askMember(m, "CELLS")
-		older[i] = err == nil && reply.Err() != nil
-		if err == nil && !older[i] {
-			lists[i] = &reply
-		}
-	})
-	return lists, older
 }
 
 func figureMap(v *topology.View, all *controlapi.SlotContents, keys bool) controlapi.SlotMap {

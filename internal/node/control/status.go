@@ -4,6 +4,8 @@ import (
 	"sync"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -32,7 +34,7 @@ func (s *Service) status() controlapi.Status {
 func (s *Service) Nodes() []controlapi.Node {
 	state := s.node.State()
 
-	return s.nodesOf(state, s.gather(state.View, "FIGURES"))
+	return s.nodesOf(state, figuresTopic.AskAll(s.o.Members, state.View, nil))
 }
 
 // probedNodes is Nodes for which each member also tries its connections to the others. While one is
@@ -40,11 +42,11 @@ func (s *Service) Nodes() []controlapi.Node {
 func (s *Service) probedNodes() []controlapi.Node {
 	state := s.node.State()
 
-	return s.nodesOf(state, s.gatherWithin(s.o.Probes, 2*ProbeWait, state.View, "FIGURES", "REACH"))
+	return s.nodesOf(state, reachTopic.AskAll(s.o.Members, state.View, "REACH"))
 }
 
 // nodesOf joins the members' answers to FIGURES with what this node knows of them.
-func (s *Service) nodesOf(state State, answers []*resp.Value) []controlapi.Node {
+func (s *Service) nodesOf(state State, answers []peer.Result[controlapi.Figures]) []controlapi.Node {
 	v, peers := state.View, byID(state.Peers)
 	total := 0.0
 	for _, m := range v.Members() {
@@ -58,13 +60,14 @@ func (s *Service) nodesOf(state State, answers []*resp.Value) []controlapi.Node 
 		if m.Weighing() {
 			e.OldWeight = m.OldWeight
 		}
-		if peer := peers[m.ID]; peer != nil {
-			e.Health, e.Degraded, e.RTTUs = HealthWord(peer), degradedWord(peer), peer.RTT.Microseconds()
+		if p := peers[m.ID]; p != nil {
+			e.Health, e.Degraded, e.RTTUs = HealthWord(p), degradedWord(p), p.RTT.Microseconds()
 		}
 		if fair := ring.Slots * m.PresentWeight(); fair > 0 {
 			e.Share = float64(e.Slots) * total / fair
 		}
-		e.Answers = reply != nil && controlapi.Read(*reply, &e.Figures) == nil
+		e.Figures = reply.Answer
+		e.Answers = reply.Err == nil
 		nodes = append(nodes, e)
 	}
 	return nodes
@@ -89,8 +92,12 @@ func (s *Service) figures(probe bool) controlapi.Figures {
 	return f
 }
 
-// FillStats adds the peers, pins, rates and running changes to the figures of the node.
-func (s *Service) FillStats(st *stats.Node) {
+// fillStats adds the peers, pins, rates and running changes to the figures of the node.
+func (s *Service) fillStats(st *stats.Node, want info.Selection) {
+	if !want["Cluster"] && !want["Peers"] {
+		return
+	}
+
 	m, r := &st.Member, s.changes.rates()
 	m.HitsPerSec, m.MissesPerSec, m.Pins = r.hits, r.misses, len(s.pins.slots(""))
 	m.MembersLost = s.lost.Load()
@@ -153,7 +160,7 @@ func (s *Service) slots(args []string) (any, error) {
 		pinned[slot] = true
 	}
 	v := s.node.View()
-	return controlapi.ReadSlots(v, s.gather(v, "SLOTS")).Ranges(v, first, last, pinned), nil
+	return s.gatherSlots(v, slotsTopic).Ranges(v, first, last, pinned), nil
 }
 
 func slotRange(from, to string) (first, last uint16, ok bool) {
@@ -180,5 +187,5 @@ func (s *Service) plan(args []string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p.WithCurves(s.sizing().Nodes).Plan(s.Nodes(), controlapi.ReadSlots(v, s.gather(v, "SLOTS"))), nil
+	return p.WithCurves(s.sizing().Nodes).Plan(s.Nodes(), s.gatherSlots(v, slotsTopic)), nil
 }

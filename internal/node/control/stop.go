@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -67,22 +66,16 @@ func (s *Service) stop(user, mode string) (int, error) {
 }
 
 // inPhase has all members do their part of a phase, and lists those that did not.
-func (s *Service) inPhase(v *topology.View, user, what, token, arg string) []string {
-	faults := make([]string, v.Len())
-	peer.ForEach(v.Members(), gatherParallel, func(i int, m *topology.Member) {
-		reply, err := s.askMember(m, "AS", user, what, token, arg)
+func (s *Service) inPhase(v *topology.View, user, what, token, arg string) (faults []string) {
+	for _, r := range stopTopic(what).AskAll(s.o.Members, v, stopOrder{peer.Author(user), token, arg}) {
 		switch {
-		case feature.UnknownQuestion(reply.Text(), "PREPARE"): // an earlier release
-		case err != nil || reply.Err() != nil:
-			faults[i] = m.Addr() + " does not answer"
-		case reply.Text() != "":
-			faults[i] = m.Addr() + " " + reply.Text()
+		case r.Err != nil && !feature.UnknownQuestion(r.Err.Error(), "PREPARE"): // an earlier release lacks that phase
+			faults = append(faults, r.Member.Addr()+" does not answer")
+		case r.Answer != "":
+			faults = append(faults, r.Member.Addr()+" "+r.Answer)
 		}
-	})
-	faults = slices.DeleteFunc(faults, func(fault string) bool { return fault == "" })
-	if len(faults) == 0 {
-		return nil
 	}
+
 	return faults
 }
 
@@ -148,7 +141,7 @@ func (s *Service) enterPhase(user, what, token, arg string) (refusal string) {
 			s.node.ForgetEntries()
 		}
 		// Not before all have been told, or they would take this node's slots over.
-		s.after(GatherWait, func() { s.o.Shutdown("RING STOP") })
+		s.after(peer.AskWait, func() { s.o.Shutdown("RING STOP") })
 	}
 	f.on.Store(f.token != "")
 	return ""

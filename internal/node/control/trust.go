@@ -3,23 +3,20 @@ package control
 import (
 	"strings"
 
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 // trustAll answers TRUST: all members serve the entries of warm files that wait to be verified.
 // It returns the number of their slots.
 func (s *Service) trustAll(user string) (slots int64, err error) {
-	v := s.node.View()
-	var lacking []string
-	for i, reply := range s.gather(v, "AS", user, "TRUST") {
-		if reply == nil {
-			lacking = append(lacking, v.Member(i).Addr())
-		} else {
-			slots += reply.Int
-		}
+	counts, lacking := trustTopic.Gather(s.o.Members, peer.Author(user))
+	for _, count := range counts {
+		slots += int64(count)
 	}
 	if len(lacking) > 0 {
-		return 0, replyError("RCUNAVAILABLE not done by " + strings.Join(lacking, ", ") + ", which did not answer")
+		return 0, replyError(replycode.Unavailable + " not done by " + strings.Join(lacking, ", ") + ", which did not answer")
 	}
 	return slots, nil
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/node/missreason"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
@@ -12,8 +13,9 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
-// Why appends the reply to RING WHY, for a session that has selected db. mayRead takes names of package dbkey.
-func (s *Service) Why(db dbkey.DB, args [][]byte, mayRead func(name string) bool, w *resp.Writer) {
+// Why appends the reply to RING WHY.
+func (s *Service) Why(c service.Caller, _ *command.Command, args [][]byte, w *resp.Writer) {
+	db := c.DB()
 	if len(args) > 3 {
 		if len(args) != 5 || !strings.EqualFold(string(args[3]), "DB") {
 			w.Error("ERR syntax error: WHY key [DB index]")
@@ -26,7 +28,7 @@ func (s *Service) Why(db dbkey.DB, args [][]byte, mayRead func(name string) bool
 		}
 	}
 	name := string(dbkey.Name(db, args[2]))
-	if !mayRead(name) {
+	if !c.MayRead(name) {
 		w.Error("NOPERM No permissions to access a key")
 		return
 	}
@@ -37,10 +39,10 @@ func (s *Service) Why(db dbkey.DB, args [][]byte, mayRead func(name string) bool
 func (s *Service) why(name string) controlapi.Why {
 	v, slot, owner := s.node.View(), ring.SlotString(dbkey.Key(name)), ""
 	members := make([]missreason.Member, v.Len())
-	for i, reply := range s.gather(v, "WHY", name) {
+	for i, reply := range whyTopic.AskAll(s.o.Members, v, name) {
 		members[i] = missreason.Member{Addr: v.Member(i).Addr(), Process: missreason.ProcessOf(v.Member(i))}
-		if t := new(missreason.Evidence); reply != nil && controlapi.Read(*reply, t) == nil {
-			members[i].Evidence = t
+		if reply.Err == nil {
+			members[i].Evidence = &reply.Answer
 		}
 		if i == v.Owner(slot) {
 			owner = members[i].Addr

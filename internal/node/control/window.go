@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 // window is what a node knows of RING WINDOW beside the engine's fences.
@@ -91,20 +92,16 @@ func (s *Service) openWindow() (int64, error) {
 }
 
 func (s *Service) windowPhase(phase string, id int64) error {
-	v := s.node.View()
-	for i, reply := range s.gather(v, "WINDOW", phase, strconv.FormatInt(id, 10)) {
-		if reply == nil {
-			return replyError("RCUNAVAILABLE " + v.Member(i).Addr() + " did not answer, or its release has no RING WINDOW")
-		}
+	if _, silent := windowPhaseTopic.Gather(s.o.Members, windowOrder{phase, id}); len(silent) > 0 {
+		return replyError(replycode.Unavailable + " " + silent[0] + " did not answer, or its release has no RING WINDOW")
 	}
 	return nil
 }
 
 // windowFromPeer does this node's part of WINDOW.
-func (s *Service) windowFromPeer(phase, idText string) (any, error) {
-	id, err := strconv.ParseInt(idText, 10, 64)
-	if err != nil || phase == "STATUS" {
-		return s.ownWindow(), err
+func (s *Service) windowFromPeer(phase string, id int64) (any, error) {
+	if phase == "STATUS" {
+		return s.ownWindow(), nil
 	}
 	w := &s.window
 	w.mu.Lock()
@@ -142,11 +139,8 @@ func (s *Service) windowStatus() controlapi.Window {
 	all := s.ownWindow()
 	all.Stored, all.Refused, all.Skipped, all.Bytes = 0, 0, 0, 0
 	slots := map[int64]int{}
-	for _, reply := range s.gather(s.node.View(), "WINDOW", "STATUS", "0") {
-		var w controlapi.Window
-		if reply == nil || controlapi.Read(*reply, &w) != nil {
-			continue
-		}
+	windows, _ := windowStatusTopic.Gather(s.o.Members, windowOrder{Phase: "STATUS"})
+	for _, w := range windows {
 		if w.ReadyMS > all.ReadyMS {
 			all.ID, all.ReadyMS = w.ID, w.ReadyMS
 		}

@@ -14,8 +14,9 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/lww"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/lib/await"
-	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -38,7 +39,8 @@ type Options struct {
 	ClusterSecrets func() []string // that are accepted, the one in use first
 
 	Engine  *engine.Engine
-	Control *control.Service
+	Members *peer.Members
+	Record  func(event.Event)
 	Shared  *lww.Replicator
 	View    func() *topology.View
 	// Features returns what the members can do.
@@ -136,7 +138,7 @@ type clusterLink struct {
 }
 
 // New returns the service of a node that lives until ctx ends, with the links that were saved.
-// Call it before Control and Shared run and before any slot is served.
+// Call it before Shared runs and before any slot is served.
 func New(ctx context.Context, o Options) *Service {
 	s := &Service{o: o, eng: o.Engine, ctx: ctx, wake: await.NewSignal(), leave: await.NewSignal(), gone: make(chan struct{}),
 		budget: bucket{rate: max(o.Budget, 0)},
@@ -145,8 +147,6 @@ func New(ctx context.Context, o Options) *Service {
 	s.started = s.now()
 	s.records = lww.Open(o.Shared, linkSchema(), s.adopt)
 	s.memos = lww.Open(o.Shared, memoSchema(), s.wake.Notify)
-	o.Control.Extend(partTopic, func([]string) (any, error) { return s.ownPart(), nil })
-	o.Control.Extend(handoverTopic, s.receive)
 	if o.Secret != "" {
 		s.allocate()
 		s.eng.Audit(auditor{s})

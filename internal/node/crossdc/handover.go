@@ -1,7 +1,6 @@
 package crossdc
 
 import (
-	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -13,10 +12,7 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
-const (
-	handoverTopic = "LINKPARCEL"
-	handoverRoom  = 256 << 10 // bytes of each link's batches, and of the marks
-)
+const handoverRoom = 256 << 10 // bytes of each link's batches, and of the marks
 
 // handover is what has to follow slots to their next owner, or to the next process of a node.
 type handover struct {
@@ -135,29 +131,29 @@ func (s *Service) unpack(p *handover) {
 }
 
 // receive answers a member that sends a handover.
-func (s *Service) receive(args []string) (any, error) {
+func (s *Service) receive(encoded string) error {
 	var p handover
-	if err := decode([]byte(cmp.Or(args...)), &p); err != nil {
-		return nil, err
+	if err := decode([]byte(encoded), &p); err != nil {
+		return err
 	}
 	s.accepting.Lock()
 	defer s.accepting.Unlock()
 	switch {
 	case s.left.Load():
-		return nil, errs.ErrClosed
+		return errs.ErrClosed
 	case !s.Active() || slices.ContainsFunc(p.links, func(o linkBacklog) bool { return s.find(o.link) == nil }):
-		return nil, errors.New("this node has not heard of the link yet")
+		return errors.New("this node has not heard of the link yet")
 	}
 	s.unpack(&p)
 	s.wake.Notify()
-	return nil, nil
+	return nil
 }
 
 // send gives a member what belongs to some slots, until that fails or the time is up.
 func (s *Service) send(to *topology.Member, slots *slotSet, until moment) {
 	for !s.toHandOver().And(*slots).Empty() && s.now() < until {
 		links, p := s.links.Load(), s.pack(slots, handoverRoom)
-		if err := s.o.Control.Order(to, handoverTopic, string(encode(nil, p))); err != nil {
+		if _, err := handoverTopic.Ask(s.o.Members, to, string(encode(nil, p))); err != nil {
 			s.o.Logger.Debug("pending invalidations were not handed over", "peer", to.Addr(), "error", err)
 			s.unpack(&handover{slots: p.slots})
 			return

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/textfile"
-	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -35,7 +34,7 @@ func (s *Service) handOverAll() {
 	ageing, until := s.ageingNotes(), s.now()+leaveWithin
 	changes := s.exportChanges()
 	if changes != nil { // to all members, so that it outlasts the death of one
-		control.Gather[string](s.o.Control, handoverTopic, string(encode(nil, &handover{changes: changes})))
+		handoverTopic.Gather(s.o.Members, string(encode(nil, &handover{changes: changes})))
 	}
 	s.forward(until)
 	rest := s.toHandOver()

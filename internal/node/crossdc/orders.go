@@ -12,12 +12,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
-	"github.com/ringcache/ringcache/internal/node/control"
-	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/event"
-	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
 const (
@@ -29,27 +27,6 @@ const (
 )
 
 var errUsage = errors.New("syntax error: LINK ADD name prefixes|none host:port... | STATUS [name] | PAUSE name | RESUME name | REMOVE name")
-
-// Execute replies to RING LINK, RING READY, or a member's RC.LINKS or RC.TWINS.
-func (s *Service) Execute(user string, cmd *command.Command, args [][]byte, w *resp.Writer) {
-	var words []string
-	for _, arg := range args[1:] {
-		words = append(words, string(arg))
-	}
-	var reply any
-	var err error
-	switch cmd.ID {
-	case command.RCLinks:
-		reply, err = s.records.Answer(words[0], words[1:])
-	case command.RCTwins:
-		reply, err = s.memos.Answer(words[0], words[1:])
-	case command.RingReady:
-		reply = s.ready()
-	default:
-		reply, err = s.order(user, strings.ToUpper(words[1]), words[2:])
-	}
-	control.Write(w, reply, err)
-}
 
 func (s *Service) order(user, verb string, args []string) (any, error) {
 	code, changes := map[string]event.Code{"PAUSE": event.LinkPaused, "RESUME": event.LinkResumed, "REMOVE": event.LinkRemoved}[verb]
@@ -114,7 +91,7 @@ func (s *Service) add(user, name, skip string, addrs []string) error {
 
 // try finds what would keep a link from ever working. A twin that cannot be reached may come later.
 func (s *Service) try(r *record) error {
-	parts, silent := control.Gather[part](s.o.Control, partTopic)
+	parts, silent := partTopic.Gather(s.o.Members, peer.None{})
 	if len(silent) > 0 {
 		return fmt.Errorf("member %s did not answer, or its release has no cluster links", silent[0])
 	}

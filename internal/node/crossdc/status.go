@@ -7,13 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/stats"
 )
-
-const partTopic = "LINKS"
 
 // counters are those of one link.
 type counters struct {
@@ -164,7 +162,7 @@ func (s *Service) status(links []*clusterLink) (all []controlapi.Link) {
 	if len(links) == 0 {
 		return nil
 	}
-	parts, silent := control.Gather[part](s.o.Control, partTopic)
+	parts, silent := partTopic.Gather(s.o.Members, peer.None{})
 	for _, l := range links {
 		st := s.describe(l)
 		st.Silent = silent
@@ -244,7 +242,7 @@ func (s *Service) ready() controlapi.Readiness {
 }
 
 func (s *Service) gatherReadiness() controlapi.Readiness {
-	parts, silent := control.Gather[part](s.o.Control, partTopic)
+	parts, silent := partTopic.Gather(s.o.Members, peer.None{})
 	r := controlapi.Readiness{Whole: len(silent) == 0, Links: len(s.all()), Heard: len(silent) == 0 || !s.Linked()}
 	slots := 0
 	for _, p := range parts {

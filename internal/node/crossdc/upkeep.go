@@ -179,5 +179,5 @@ func (s *Service) announce(user string, code event.Code, args ...any) {
 		log = s.o.Logger.Warn
 	}
 	log(e.Text)
-	s.o.Control.Record(e)
+	s.o.Record(e)
 }

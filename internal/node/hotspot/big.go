@@ -12,8 +12,10 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 )
@@ -135,7 +137,7 @@ func (s *Service) knownBigKeys(most int) controlapi.Big {
 	traffic := map[string]int64{} // of collections, which are read in parts
 	add := func(list *[]controlapi.BigKey, key string, size int64) {
 		if k, ok := s.measure(key, size); ok {
-			k.Key, k.Addr, k.Reads = hotkey.Quote(key[:min(len(key), hotkey.MaxKeyLen)]), s.o.Addr, reads[key]
+			k.Key, k.Addr, k.Reads = keypattern.Quote(key[:min(len(key), hotkey.MaxKeyLen)]), s.o.Addr, reads[key]
 			k.Traffic, k.Warning = k.Size*k.Reads, warningAbout(&k)
 			if k.Type != "" {
 				k.Traffic = traffic[key]
@@ -185,12 +187,12 @@ func (s *Service) measure(name string, known int64) (_ controlapi.BigKey, exists
 }
 
 // bigKeys answers RING BIGKEYS [SCAN | AT ms].
-func (s *Service) bigKeys(c Client, args []string) (any, error) {
+func (s *Service) bigKeys(c service.Caller, args []string) (any, error) {
 	var parts []controlapi.Big
 	all := controlapi.Big{MaxValue: int64(s.o.Engine.MaxValue()), ScannedMS: s.o.Now().UnixMilli()}
 	switch {
 	case len(args) == 0, len(args) == 1 && strings.EqualFold(args[0], "SCAN"):
-		parts, all.Silent = control.Gather[controlapi.Big](s.o.Control, peerTopic, append([]string{"BIG"}, args...)...)
+		parts, all.Silent = bigTopic.Gather(s.o.Members, append([]string{"BIG"}, args...))
 	case len(args) == 2 && strings.EqualFold(args[0], "AT"):
 		past, err := control.Recall[controlapi.Big](s.o.Control, BigKind, args[1])
 		if err != nil {

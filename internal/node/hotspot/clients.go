@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -27,12 +28,12 @@ type listeners struct {
 }
 
 type listener struct {
-	Client
+	service.Caller
 	source string
 }
 
 // add registers a session, unless it reports on another source.
-func (l *listeners) add(c Client, source string) error {
+func (l *listeners) add(c service.Caller, source string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if was, ok := l.byID[c.ID()]; ok && was.source != source {
@@ -77,7 +78,7 @@ func (l *listeners) push(source string, n hotkey.Notice) {
 
 // report answers HOTKEYS REPORT. The session listens before the list is made, and pushes follow
 // the reply, so it misses no change.
-func (s *Service) report(c Client, args [][]byte, w *resp.Writer) error {
+func (s *Service) report(c service.Caller, args [][]byte, w *resp.Writer) error {
 	r, err := hotkey.ParseReport(args)
 	if err != nil {
 		return err

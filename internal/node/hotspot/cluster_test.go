@@ -15,6 +15,8 @@ import (
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/testkit/clustertest"
@@ -217,7 +219,7 @@ func TestPersonDecides(t *testing.T) {
 	simulate(t, func(t *testing.T, c cluster) {
 		key, app := c.key("a key\n"), c.connect("")
 		app.report("", key, 0)
-		c.expect("is not hot", "b", "RING", "HOT", "APPROVE", hotkey.Quote(key))
+		c.expect("is not hot", "b", "RING", "HOT", "APPROVE", keypattern.Quote(key))
 		c.expect("OK", "b", "RING", "HOT", "RULE", "SET", "* ask")
 		c.heat(key, 6000)
 		k := ask[controlapi.Hot](c, "HOTKEYS").Keys[0]
@@ -226,7 +228,7 @@ func TestPersonDecides(t *testing.T) {
 			c.expect("OK", "b", "RING", "HOT", step[0], k.Key)
 			equal(t, app.pushed(), "[{%s %s 0}]", key, step[1])
 		}
-		c.expect("does not allow", "b", "RING", "HOT", "APPROVE", hotkey.Quote(key))
+		c.expect("does not allow", "b", "RING", "HOT", "APPROVE", keypattern.Quote(key))
 		c.expect("no pin was set", "b", "RING", "HOT", "UNPIN", k.Key)
 		c.expect("would never apply", "b", "RING", "HOT", "RULE", "SET", "* auto", "1")
 		hot := ask[controlapi.Hot](c, "HOTKEYS")
@@ -335,7 +337,7 @@ func TestCopyIsNeverOlderThanItSays(t *testing.T) {
 		<-time.After(10 * time.Millisecond)
 		c.expect("brief 1.. ", "b", "HOTKEYS", "COPY", key)
 		<-time.After(150 * time.Millisecond)
-		c.expect(hotkey.CodeNoCopy, "b", "HOTKEYS", "COPY", key) // it has expired
+		c.expect(replycode.NoCopy, "b", "HOTKEYS", "COPY", key) // it has expired
 		c.expect("OK", "a", "RING", "HOT", "UNPIN", key)
 		equal(t, answers() < 5, "true")
 		c.expect("copy_bytes:0", "b", "INFO", "hotkeys")

@@ -14,11 +14,15 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/lww"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -30,20 +34,11 @@ import (
 // Node is what the service asks of the node around it.
 type Node interface {
 	View() *topology.View
+	Features() *feature.Cluster
 	// OwnerAddr returns the address of a key's owner; "" unless that is another node.
 	OwnerAddr(key string) string
 	CallAt(ctx context.Context, addr string, args ...string) (resp.Value, error)
 	Record(event.Event)
-}
-
-// Client is a session. The methods are documented on server.Session.
-type Client interface {
-	ID() uint64
-	Proto() int
-	DB() dbkey.DB
-	UserName() string
-	MayRead(key string) bool
-	Push(msg []byte) bool
 }
 
 // slotOf returns the slot of a key. All keys in this package are names of package dbkey; clients
@@ -57,7 +52,8 @@ type Options struct {
 	Rules    []hotkey.Rule // of the configuration
 	Node     Node
 	Engine   *engine.Engine
-	Control  *control.Service
+	Members  *peer.Members
+	Control  *control.Service // for snapshots of the past
 	Shared   *lww.Replicator
 	Detector *hotkey.Detector
 
@@ -95,7 +91,6 @@ func New(ctx context.Context, o Options) *Service {
 	s.journal.began = o.Now()
 	s.scan.wake = await.NewSignal()
 	s.openRules()
-	o.Control.Extend(peerTopic, s.answerPeer)
 	return s
 }
 
@@ -145,14 +140,8 @@ func (s *Service) changed(source string, c hotkey.Change) {
 	}
 }
 
-// Serves reports whether a command is for Execute.
-func Serves(cmd *command.Command) bool {
-	return cmd.ID == command.RingHot || cmd.ID == command.RingHotKeys || cmd.ID == command.RingBigKeys ||
-		cmd.Parent != nil && cmd.Parent.ID == command.HotKeys && cmd.ID != command.HotKeysHelp
-}
-
-// Execute appends the reply to a command that Serves reports, or to a peer's RC.RULES. It may wait.
-func (s *Service) Execute(c Client, cmd *command.Command, args [][]byte, w *resp.Writer) {
+// Execute appends the reply to one of the commands that Register names. It may wait.
+func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	var reply any
 	var err error
 	rest := args[2:]
@@ -179,10 +168,8 @@ func (s *Service) Execute(c Client, cmd *command.Command, args [][]byte, w *resp
 		reply, err = s.order(c, words(rest))
 	case command.RingBigKeys:
 		reply, err = s.bigKeys(c, words(rest))
-	case command.RCRules:
-		reply, err = s.rules.shared.Answer(string(args[1]), words(rest))
 	}
-	control.Write(w, reply, err)
+	controlapi.WriteOutcome(w, reply, err)
 }
 
 func words(args [][]byte) []string {

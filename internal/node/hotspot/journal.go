@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 const (
@@ -109,7 +110,7 @@ func (j *journal) observe(now time.Time, source string, top []hotkey.Status) {
 
 // change notes what happened to a key.
 func (j *journal) change(now time.Time, source string, c hotkey.Change) {
-	j.log(controlapi.HotAction{AtMS: now.UnixMilli(), What: string(c.State), Key: hotkey.Quote(c.Key), Source: source,
+	j.log(controlapi.HotAction{AtMS: now.UnixMilli(), What: string(c.State), Key: keypattern.Quote(c.Key), Source: source,
 		From: c.From.String(), To: c.Level.String(), Rule: c.Rule.String(), User: c.User})
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -9,13 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
-
-// peerTopic is the first argument of the RC.RING commands of this package.
-const peerTopic = "HOT"
 
 // part is one member's share of the answer to RING HOTKEYS.
 type part struct {
@@ -79,7 +77,7 @@ func hottest(keys []controlapi.HotKey) []controlapi.HotKey {
 }
 
 func (s *Service) describe(source string, k hotkey.Status) controlapi.HotKey {
-	out := controlapi.HotKey{Key: hotkey.Quote(k.Key), Source: source, Slot: int(slotOf(k.Key)), Node: s.o.ID.String(), Addr: s.o.Addr,
+	out := controlapi.HotKey{Key: keypattern.Quote(k.Key), Source: source, Slot: int(slotOf(k.Key)), Node: s.o.ID.String(), Addr: s.o.Addr,
 		WantedReads: k.Wanted.Reads, OwnerReads: k.Owner.Reads, Writes: k.Wanted.Writes, Bytes: k.Owner.Bytes, Share: k.Share,
 		State: string(k.State), Relieved: k.Spared, Level: k.Level.String(), Rule: k.Index + 1, Mode: string(k.Rule.Mode), SinceMS: k.Since.UnixMilli(),
 		EndsMS: max(k.Ends.UnixMilli(), 0),
@@ -110,16 +108,20 @@ func (s *Service) keysAt(ms int64) (keys []controlapi.HotKey) {
 
 // withRule returns the rules as they would be after RULE SET, and the new one's index. c is nil for a
 // peer, which has checked its user.
-func (s *Service) withRule(c Client, args []string) ([]hotkey.Rule, int, error) {
+func (s *Service) withRule(c service.Caller, args []string) ([]hotkey.Rule, int, error) {
 	r, position, err := placedRule(args)
+	if err == nil && c != nil {
+		// A user may try any rule that they would be shown. For others, the place of ever longer
+		// prefixes would spell out hidden keys.
+		if _, denied := r.Permit(c); denied == nil || !r.VisibleTo(c) {
+			r.Pattern, err = s.rules.shared.Admit(c, r.Pattern)
+		}
+	}
+
 	_, rules := live(s.rules.shared.Records())
 	rules, index := s.place(rules, r, position)
 	all := s.withConfigured(rules)
-	switch {
-	case err != nil || c == nil:
-	case !sees(c, r.Pattern): // else the place of ever longer prefixes would spell out hidden keys
-		err = permit(c, r.Pattern)
-	default:
+	if err == nil && c != nil {
 		err = checkPlace(c, rules, index)
 	}
 	return all, slices.Index(all, r), err
@@ -153,27 +155,35 @@ func distinct(keys []controlapi.HotKey) []controlapi.HotKey {
 	})
 }
 
-// readable drops the items about keys, or prefixes, that a user may not read.
-func readable[T any](c Client, list []T, spelling func(T) string) []T {
-	return slices.DeleteFunc(list, func(item T) bool {
-		word := spelling(item)
-		return word != "*" && !c.MayRead(hotkey.Unquote(strings.TrimSuffix(word, "*")))
-	})
+// readable drops the items about keys that a user may not read.
+func readable[T any](c service.Caller, list []T, spelling func(T) string) []T {
+	return slices.DeleteFunc(list, func(item T) bool { return !c.MayRead(keypattern.Unquote(spelling(item))) })
+}
+
+// hidesRule reports whether a user is not told of the rule for some keys.
+func hidesRule(c service.Caller, keys string) bool {
+	p, err := keypattern.Parse(keys)
+	return err != nil || !p.VisibleTo(c)
 }
 
 // gatherParts joins the parts of all members, as far as a user may see them.
-func (s *Service) gatherParts(c Client, args ...string) (all part, silent []string) {
-	parts, silent := control.Gather[part](s.o.Control, peerTopic, args...)
+func (s *Service) gatherParts(c service.Caller, args ...string) (all part, silent []string) {
+	parts, silent := partTopic.Gather(s.o.Members, args)
 	for _, p := range parts {
 		all = part{append(all.Keys, p.Keys...), append(all.Log, p.Log...), append(all.Uses, p.Uses...), max(all.SinceMS, p.SinceMS)}
 	}
 	all.Keys = hottest(distinct(readable(c, all.Keys, func(k controlapi.HotKey) string { return k.Key })))
-	all.Log = readable(c, all.Log, func(a controlapi.HotAction) string { return a.Key })
+	all.Log = slices.DeleteFunc(all.Log, func(a controlapi.HotAction) bool {
+		if a.What == ruleSet || a.What == ruleRemoved {
+			return hidesRule(c, a.Key)
+		}
+		return !c.MayRead(keypattern.Unquote(a.Key))
+	})
 	return all, silent
 }
 
 // question answers RING HOTKEYS.
-func (s *Service) question(c Client, args []string) (any, error) {
+func (s *Service) question(c service.Caller, args []string) (any, error) {
 	switch {
 	case len(args) == 0:
 		return s.overview(c, math.MaxInt64, "KEYS"), nil
@@ -188,13 +198,13 @@ func (s *Service) question(c Client, args []string) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		all, silent := s.gatherParts(c, append([]string{"TRY"}, args[1:]...)...)
+		all, silent := s.gatherParts(c, append([]string{"TRY", rules[index].String()}, args[2:]...)...)
 		return controlapi.HotTrial{Rule: describeRule(rules[index], index, ruleUse{HotKeys: len(all.Keys)}), Keys: all.Keys, SinceMS: all.SinceMS, Silent: silent}, nil
 	}
 	return nil, errors.New("syntax error; RING HOTKEYS takes nothing, AT unix-time-milliseconds, or TRY rule [position]")
 }
 
-func (s *Service) overview(c Client, until int64, ask ...string) controlapi.Hot {
+func (s *Service) overview(c service.Caller, until int64, ask ...string) controlapi.Hot {
 	all, silent := s.gatherParts(c, ask...)
 	var kept [2]int // so that rules do not crowd out what people did
 	log := slices.DeleteFunc(greatest(all.Log, len(all.Log), func(a controlapi.HotAction) int64 { return a.AtMS }), func(a controlapi.HotAction) bool {
@@ -220,7 +230,7 @@ func (s *Service) overview(c Client, until int64, ask ...string) controlapi.Hot 
 	last := describeRule(hotkey.DefaultRule(), len(listed), uses["*"])
 	last.Origin = "default"
 	return controlapi.Hot{Keys: all.Keys, Log: log, Sample: s.o.Detector.Sample(), Silent: silent,
-		Rules: readable(c, append(listed, last), func(r controlapi.HotRule) string { return r.Keys })}
+		Rules: slices.DeleteFunc(append(listed, last), func(r controlapi.HotRule) bool { return hidesRule(c, r.Keys) })}
 }
 
 func describeRule(r hotkey.Rule, index int, u ruleUse) controlapi.HotRule {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
@@ -149,7 +150,7 @@ func (s *Service) reset() error {
 }
 
 // writeHotKeys answers HOTKEYS GET: a recording as Redis does, or else the last window as Valkey does.
-func (s *Service) writeHotKeys(c Client, w *resp.Writer) {
+func (s *Service) writeHotKeys(c service.Caller, w *resp.Writer) {
 	if r := s.recording.Load(); r != nil {
 		fields := s.results(c, r)
 		w.Array(1)
@@ -184,7 +185,7 @@ func writeAll(w *resp.Writer, values ...any) {
 
 // results returns the names and values of Redis's reply. As there, the figures of keys are those of
 // the sample.
-func (s *Service) results(c Client, r *recording) (fields []any) {
+func (s *Service) results(c service.Caller, r *recording) (fields []any) {
 	active := s.running(r)
 	r.mu.Lock()
 	defer r.mu.Unlock()

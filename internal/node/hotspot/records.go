@@ -5,18 +5,14 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/lww"
+	"github.com/ringcache/ringcache/internal/node/rulestore"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 )
 
-const (
-	rulesFormat = 1
-	// maxRemoved is how many removed rules are remembered, so that an old copy cannot revive them.
-	maxRemoved = 1024
-	// orderGap is the distance at which rules are numbered, so that others fit between them.
-	orderGap = 1 << 32
-)
+// orderGap is the distance at which rules are numbered, so that others fit between them.
+const orderGap = 1 << 32
 
-// record is the last word about the rule for one pattern. The greatest (Stamp, Writer) wins.
+// record is the last word about the rule for one pattern.
 type record struct {
 	Keys   string `json:"keys"`
 	Rule   string `json:"rule"` // "": removed
@@ -27,29 +23,14 @@ type record struct {
 	AtMS   int64  `json:"at_ms"`
 }
 
-func ruleSchema() lww.Schema[record] {
-	return lww.Schema[record]{
-		Name: "hot key rules", Command: "RC.RULES", File: "hotkeys.json",
-		Stamp: func(r record) uint64 { return r.Stamp },
-		Merge: mergeRecords,
-		Codec: lww.JSON[record](rulesFormat, "rules", nil),
-	}
+// Head implements rulestore.Record.
+func (r record) Head() rulestore.Head {
+	return rulestore.Head{Keys: r.Keys, Rule: r.Rule, Stamp: r.Stamp, Writer: r.Writer}
 }
 
-// mergeRecords returns the winner for each pattern, in the order of the rules.
-func mergeRecords(a, b []record) (out []record) {
-	newestFirst := lww.Latest(a, b, func(r record) string { return r.Keys }, func(a, b record) int {
-		return cmp.Or(cmp.Compare(b.Stamp, a.Stamp), cmp.Compare(b.Writer, a.Writer), cmp.Compare(a.Keys, b.Keys), cmp.Compare(b.Rule, a.Rule))
-	})
-	removed := 0
-	for _, r := range newestFirst {
-		removed += one(r.Rule == "")
-		if r.Rule != "" || removed <= maxRemoved {
-			out = append(out, r)
-		}
-	}
-	slices.SortFunc(out, func(a, b record) int { return cmp.Or(cmp.Compare(a.Order, b.Order), cmp.Compare(b.Keys, a.Keys)) })
-	return out
+func ruleSchema() lww.Schema[record] {
+	return rulestore.Schema(lww.Schema[record]{Name: "hot key rules", Command: "RC.RULES", File: "hotkeys.json"},
+		func(a, b record) int { return cmp.Or(cmp.Compare(a.Order, b.Order), cmp.Compare(b.Keys, a.Keys)) })
 }
 
 // live returns the records that hold a rule which this release understands, and those rules.
@@ -68,6 +49,13 @@ func insertRule(rules []hotkey.Rule, r hotkey.Rule, position int) (_ []hotkey.Ru
 	index = position - 1
 	if position == 0 {
 		index = slices.IndexFunc(rules, func(o hotkey.Rule) bool { return o.Covers(r.Pattern) })
+
+		// A wider rule of one database would hide it there.
+		hides := func(o hotkey.Rule) bool { return r.Covers(o.Pattern) }
+		partly := slices.IndexFunc(rules, func(o hotkey.Rule) bool { return o.Overlaps(r.Pattern) && !hides(o) })
+		if !r.OneDB && partly >= 0 && (index < 0 || partly < index) && !slices.ContainsFunc(rules[partly:], hides) {
+			index = partly
+		}
 	}
 	rules = slices.DeleteFunc(slices.Clone(rules), func(o hotkey.Rule) bool { return o.Pattern == r.Pattern })
 	if index < 0 || index > len(rules) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 // Whatever is set, moved or removed, the records give the same list back, in any order of merging.
@@ -16,14 +17,14 @@ func TestRecordsKeepTheOrderOfRules(t *testing.T) {
 	var records []record
 	for stamp := range uint64(400) {
 		old, rules := live(records)
-		rule := hotkey.NewRule(hotkey.Pattern{Key: strconv.Itoa(random.IntN(20)), Prefix: random.IntN(2) == 0}, hotkey.Ask)
+		rule := hotkey.NewRule(keypattern.Pattern{Key: strconv.Itoa(random.IntN(20)), Prefix: random.IntN(2) == 0}, hotkey.Ask)
 		want, _ := insertRule(rules, rule, random.IntN(4)*random.IntN(9))
 		if stamp%5 == 4 {
 			want = want[1:]
 		}
 		news := difference(old, want, record{Stamp: stamp})
-		other := mergeRecords(news, records)
-		records, _ = ruleSchema().Codec.Decode(ruleSchema().Codec.Append(nil, mergeRecords(records, news)))
+		other := ruleSchema().Merge(news, records)
+		records, _ = ruleSchema().Codec.Decode(ruleSchema().Codec.Append(nil, ruleSchema().Merge(records, news)))
 		if _, got := live(records); !slices.Equal(got, want) || !slices.Equal(records, other) {
 			t.Fatalf("step %d: %v, want %v", stamp, got, want)
 		}
@@ -47,5 +48,14 @@ func TestJournalForgetsAfterADay(t *testing.T) {
 	}
 	if periods := len(j.peaks(time.Time{}, now)) / periodKeys; periods != int(journalSpan/periodLength)+1 {
 		t.Fatalf("the peaks of %d periods are kept", periods)
+	}
+}
+
+func TestARuleForAWholeDatabaseUndidAConfiguredNever(t *testing.T) {
+	configured, _ := hotkey.ParseRules("pay:* never")
+	shared, _ := hotkey.ParseRules(`db0:""* ask`)
+	s := Service{o: Options{Rules: configured}}
+	if r, _ := hotkey.Match(s.withConfigured(shared), "pay:1"); r.Mode != hotkey.Never {
+		t.Errorf("the key follows %s", r)
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 const (
@@ -37,7 +37,7 @@ func (s *Service) Refused(key string, size int64, who controlapi.Refusal) {
 	if len(key) > maxRefusedKey {
 		name += "…"
 	}
-	r := controlapi.Refusal{Key: hotkey.Quote(name), Addr: s.o.Addr, Size: size,
+	r := controlapi.Refusal{Key: keypattern.Quote(name), Addr: s.o.Addr, Size: size,
 		Client: who.Client, ClientName: event.Printable(who.ClientName), User: event.Printable(who.User), Count: 1, FirstMS: now, LastMS: now}
 	host := func(addr string) string { return addr[:strings.LastIndexByte(addr, ':')+1] }
 	l := &s.refusals

@@ -7,33 +7,41 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 
-	"github.com/ringcache/ringcache/internal/cluster/lww"
-	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/rulestore"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 // ruleBook holds the cluster's rules.
 type ruleBook struct {
-	shared   *lww.Map[record]
-	applying sync.Mutex
-	inForce  atomic.Pointer[[]hotkey.Rule] // with those of the configuration
+	shared  *rulestore.Store[record]
+	inForce atomic.Pointer[[]hotkey.Rule] // with those of the configuration
 }
 
 func (s *Service) openRules() {
-	s.rules.shared = lww.Open(s.o.Shared, ruleSchema(), s.applyRules)
-	s.applyRules()
+	s.rules.shared = rulestore.Open(rulestore.Options[record]{Self: s.o.ID, Shared: s.o.Shared, Features: s.o.Node.Features,
+		Schema: ruleSchema(), Needs: featureFor, Apply: s.applyRules})
+}
+
+// featureFor returns what members need to follow a rule for one database. Those that cannot read
+// such a rule for another database than 0 have no keys there either.
+func featureFor(db dbkey.DB) feature.Level {
+	if db == 0 {
+		return feature.DatabaseRules
+	}
+	return feature.Strings
 }
 
 // applyRules hands the current rules to all trackers.
-func (s *Service) applyRules() {
-	s.rules.applying.Lock()
-	defer s.rules.applying.Unlock()
-	_, rules := live(s.rules.shared.Records())
+func (s *Service) applyRules(records []record) {
+	_, rules := live(records)
 	rules = s.withConfigured(rules)
 	s.rules.inForce.Store(&rules)
 	for _, t := range s.trackers() {
@@ -64,78 +72,75 @@ func (s *Service) place(shared []hotkey.Rule, r hotkey.Rule, position int) (_ []
 
 // editRules replaces the cluster's rules by what edit makes of them, and returns when the members
 // that can be reached follow them.
-func (s *Service) editRules(c Client, edit func([]hotkey.Rule) ([]hotkey.Rule, error)) (err error) {
-	var news []record
+func (s *Service) editRules(c service.Caller, edit func([]hotkey.Rule) ([]hotkey.Rule, error)) error {
 	now := s.o.Now().UnixMilli()
-	s.rules.shared.Write(func(records []record, stamp uint64) []record {
+	write := func(records []record, by rulestore.Author) ([]record, error) {
 		old, rules := live(records)
-		if rules, err = edit(rules); err == nil && len(rules) > max(hotkey.MaxRules, len(old)) {
-			err = fmt.Errorf("there are %d rules, the limit; remove some, or use prefixes", hotkey.MaxRules)
+		rules, err := edit(rules)
+		if err != nil {
+			return nil, err
 		}
-		if err == nil {
-			news = difference(old, rules, record{Stamp: stamp, Writer: s.o.ID.String(), User: event.Printable(c.UserName()), AtMS: now})
+		if len(rules) > max(hotkey.MaxRules, len(old)) {
+			return nil, fmt.Errorf("there are %d rules, the limit; remove some, or use prefixes", hotkey.MaxRules)
 		}
-		return news
-	})
-	if len(news) == 0 {
-		return err
+		return difference(old, rules, record{Stamp: by.Stamp, Writer: by.Writer, User: by.User, AtMS: now}), nil
 	}
+
+	return s.rules.shared.Change(c.UserName(), write, func(news []record) { s.logRules(c, news, now) })
+}
+
+// The actions in the journal whose Key is a pattern.
+const (
+	ruleSet     = "rule-set"
+	ruleRemoved = "rule-removed"
+)
+
+func (s *Service) logRules(c service.Caller, news []record, now int64) {
 	for _, r := range news {
-		what := "rule-set"
+		what := ruleSet
 		if r.Rule == "" {
-			what = "rule-removed"
+			what = ruleRemoved
 		}
 		s.journal.log(controlapi.HotAction{AtMS: now, What: what, Key: r.Keys, Rule: r.Rule, User: c.UserName()})
 	}
 	s.o.Node.Record(event.New(event.HotKeyRules, len(news)).By(c.UserName()))
-	s.applyRules()
-	s.rules.shared.Sync()
-	return nil
-}
-
-// permit refuses a user who may not read the keys that an order is about.
-func permit(c Client, p hotkey.Pattern) error {
-	if !c.MayRead(p.Key) || p.Prefix && !c.MayRead(p.Key+"\x00") {
-		return fmt.Errorf("this user has no permissions to access the keys %.200s", p)
-	}
-	return nil
-}
-
-// sees reports whether a user is told of the rule for a pattern.
-func sees(c Client, p hotkey.Pattern) bool {
-	return p == hotkey.Pattern{Prefix: true} || c.MayRead(p.Key)
 }
 
 // checkPlace is hotkey.CheckPlace, but names no rule that the user does not see.
-func checkPlace(c Client, rules []hotkey.Rule, index int) error {
+func checkPlace(c service.Caller, rules []hotkey.Rule, index int) error {
 	if hotkey.CheckPlace(rules, index) == nil {
 		return nil
 	}
-	hidden := func(r hotkey.Rule) bool { return r != rules[index] && !sees(c, r.Pattern) }
+	hidden := func(r hotkey.Rule) bool { return r != rules[index] && !r.VisibleTo(c) }
 	seen := slices.DeleteFunc(slices.Clone(rules), hidden)
 	return cmp.Or(hotkey.CheckPlace(seen, slices.Index(seen, rules[index])),
 		errors.New("at this position the rule conflicts with one for keys that this user may not read; leave the position out"))
 }
 
-func (s *Service) setRule(c Client, r hotkey.Rule, position int) error {
+func (s *Service) setRule(c service.Caller, r hotkey.Rule, position int) (err error) {
+	if r.Pattern, err = s.rules.shared.Admit(c, r.Pattern); err != nil {
+		return err
+	}
+
 	return s.editRules(c, func(rules []hotkey.Rule) ([]hotkey.Rule, error) {
 		rules, index := s.place(rules, r, position)
-		return rules, cmp.Or(permit(c, r.Pattern), checkPlace(c, rules, index))
+		return rules, checkPlace(c, rules, index)
 	})
 }
 
 // removeRule removes the rule for a pattern, if it has the given mode or that is "".
-func (s *Service) removeRule(c Client, p hotkey.Pattern, mode hotkey.Mode) error {
+func (s *Service) removeRule(c service.Caller, p keypattern.Pattern, mode hotkey.Mode) error {
 	return s.editRules(c, func(rules []hotkey.Rule) ([]hotkey.Rule, error) {
-		if err := permit(c, p); err != nil {
+		p, err := p.Permit(c)
+		if err != nil {
 			return nil, err
 		}
 		i := slices.IndexFunc(rules, func(r hotkey.Rule) bool { return r.Pattern == p && (mode == "" || r.Mode == mode) })
 		if i >= 0 {
 			return slices.Delete(rules, i, i+1), nil
 		}
-		fits, i := hotkey.Match(s.withConfigured(rules), p.Key)
-		if !sees(c, fits.Pattern) {
+		fits, i := hotkey.Match(s.withConfigured(rules), p.Name())
+		if !fits.VisibleTo(c) {
 			return nil, fmt.Errorf("no %s was set for exactly %.200s; it falls under rule %d", cmp.Or(mode, "rule"), p, i+1)
 		}
 		return nil, fmt.Errorf("no %s was set for exactly %.200s; it falls under rule %d (%.200s, origin: %s)",
@@ -166,7 +171,7 @@ func placedRule(args []string) (r hotkey.Rule, position int, err error) {
 }
 
 // changeRules answers RING HOT RULE <verb> <argument>...
-func (s *Service) changeRules(c Client, verb string, args []string) error {
+func (s *Service) changeRules(c service.Caller, verb string, args []string) error {
 	switch {
 	case verb == "SET":
 		r, position, err := placedRule(args)
@@ -175,25 +180,41 @@ func (s *Service) changeRules(c Client, verb string, args []string) error {
 		}
 		return s.setRule(c, r, position)
 	case verb == "REMOVE" && len(args) == 1:
-		p, err := hotkey.ParsePattern(args[0])
+		p, err := keypattern.Parse(args[0])
 		if err != nil {
 			return err
 		}
 		return s.removeRule(c, p, "")
 	case verb == "LOAD" && len(args) == 1:
-		rules, err := hotkey.ParseRules(args[0])
-		return s.editRules(c, func([]hotkey.Rule) ([]hotkey.Rule, error) {
-			return rules, cmp.Or(permit(c, hotkey.Pattern{Prefix: true}), err)
-		})
+		return s.loadRules(c, args[0])
 	}
 	return errOrder
+}
+
+// loadRules replaces all rules, so it takes the right to all keys.
+func (s *Service) loadRules(c service.Caller, text string) error {
+	if !keypattern.All().ReadableBy(c) {
+		return keypattern.All().Denied()
+	}
+
+	rules, err := hotkey.ParseRules(text)
+	if err != nil {
+		return err
+	}
+	for _, r := range rules {
+		if _, err := s.rules.shared.Admit(c, r.Pattern); err != nil {
+			return err
+		}
+	}
+
+	return s.editRules(c, func([]hotkey.Rule) ([]hotkey.Rule, error) { return rules, nil })
 }
 
 var errOrder = errors.New("syntax error; RING HOT takes APPROVE, COOL, PIN, UNPIN or NEVER with a key, " +
 	"or RULE SET rule [position], RULE REMOVE keys or RULE LOAD rules")
 
 // order answers RING HOT.
-func (s *Service) order(c Client, args []string) (any, error) {
+func (s *Service) order(c service.Caller, args []string) (any, error) {
 	if len(args) == 0 {
 		return s.question(c, nil)
 	}
@@ -204,8 +225,8 @@ func (s *Service) order(c Client, args []string) (any, error) {
 	if len(args) != 2 || !slices.Contains([]string{"APPROVE", "COOL", "PIN", "UNPIN", "NEVER"}, verb) {
 		return nil, errOrder
 	}
-	p, err := hotkey.ParsePattern(args[1])
-	if err = cmp.Or(err, permit(c, p)); err != nil {
+	p, err := keypattern.Parse(args[1])
+	if err != nil {
 		return nil, err
 	}
 	switch verb {
@@ -217,7 +238,12 @@ func (s *Service) order(c Client, args []string) (any, error) {
 	if p.Prefix {
 		return nil, fmt.Errorf("%s takes one key; set a rule for a prefix", verb)
 	}
-	return nil, s.decideEverywhere(verb, p.Key, c.UserName())
+	if !c.MayRead(p.Name()) {
+		if p, err = p.Permit(c); err != nil {
+			return nil, err
+		}
+	}
+	return nil, s.decideEverywhere(verb, p.Name(), c.UserName())
 }
 
 // decision is a member's answer to APPROVE or COOL.
@@ -228,12 +254,12 @@ type decision struct {
 
 // decideEverywhere asks all members, since the key may be in a foreign cache.
 func (s *Service) decideEverywhere(verb, key, user string) error {
-	answers, silent := control.Gather[decision](s.o.Control, peerTopic, verb, key, user)
+	answers, silent := decisionTopic.Gather(s.o.Members, keyOrder{verb, key, user})
 	switch i := slices.IndexFunc(answers, func(d decision) bool { return d.Hot }); {
 	case i < 0 && len(silent) > 0:
-		return fmt.Errorf("%.200s is not hot on the members that answered; %s did not", hotkey.Quote(key), silent[0])
+		return fmt.Errorf("%.200s is not hot on the members that answered; %s did not", keypattern.Quote(key), silent[0])
 	case i < 0:
-		return fmt.Errorf("%.200s is not hot; pin and never apply to any key", hotkey.Quote(key))
+		return fmt.Errorf("%.200s is not hot; pin and never apply to any key", keypattern.Quote(key))
 	case answers[i].Fault != "":
 		return errors.New(answers[i].Fault)
 	}

@@ -4,6 +4,7 @@ import (
 	"net"
 	"strconv"
 
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -58,7 +59,7 @@ var clusterHelp = []string{
 }
 
 // cluster answers CLUSTER.
-func (s *Service) cluster(c Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
+func (s *Service) cluster(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	if text, ok := refusals[cmd.ID]; ok {
 		w.Error(text)
 		return
@@ -67,9 +68,9 @@ func (s *Service) cluster(c Caller, cmd *command.Command, args [][]byte, w *resp
 	switch cmd.ID {
 	case command.ClusterSlots:
 		kind := replySlots
-		if c.ReadOnly && t.replicas > 0 {
+		if c.ReadOnly() && t.replicas > 0 {
 			kind = replyFramed
-			if c.Native {
+			if native(c) {
 				kind = replyCopies
 			}
 		}
@@ -85,9 +86,9 @@ func (s *Service) cluster(c Caller, cmd *command.Command, args [][]byte, w *resp
 	case command.ClusterKeySlot:
 		w.Int(int64(ring.Slot(args[2])))
 	case command.ClusterCountKeysInSlot:
-		s.countKeysInSlot(c.DB, args, w)
+		s.countKeysInSlot(c.DB(), args, w)
 	case command.ClusterGetKeysInSlot:
-		s.keysInSlot(c.DB, args, w)
+		s.keysInSlot(c.DB(), args, w)
 	case command.ClusterSlotStats:
 		s.slotStats(args, w)
 	case command.ClusterMeet:
@@ -195,3 +196,6 @@ func replicas(t *Topology, id []byte, w *resp.Writer) {
 	}
 	w.Array(0)
 }
+
+// native reports whether a caller is a peer or the SDK.
+func native(c service.Caller) bool { return c.IsPeer() || c.TriesAgain() }

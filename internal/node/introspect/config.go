@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
@@ -64,6 +65,8 @@ func (s *Service) params() map[string]param {
 		"warm-bytes":   limitOrAuto("warm-bytes", warmBytes, parseMemory, func(v int64) { moves.SetRate(int(warmRate()), int(v)) }),
 		"mirror-reads": variable("mirror-reads", c.mirrorReads.Load, upTo(100), s.setMirrorReads),
 
+		"spared-collections": variable("spared-collections", eng.LastingPercent, parseSparedPercent, eng.SetLastingPercent),
+
 		"hotkey-sample": variable("hotkey-sample", sample, upTo(hotkey.MaxSample), func(v int64) { s.o.Detector.SetSample(int(v)) }),
 
 		"notify-keyspace-events":  variable("notify-keyspace-events", notifier.Events, notify.ParseEvents, notifier.SetEvents),
@@ -82,7 +85,8 @@ func (s *Service) params() map[string]param {
 		"cluster-slot-stats-enabled": variable("cluster-slot-stats-enabled", rec.countsSlots, parseYesNo, rec.countSlots),
 
 		"enable-debug-command": fixed(s.o.Diagnostics.DebugCommand),
-		"protected-mode":       fixed(s.o.ClusterSecret == ""),
+		"protected-mode":       fixed(s.o.Protected()),
+		"timeout":              fixed(int(s.o.IdleTimeout.Seconds())),
 		"databases":            fixed(s.o.Databases),
 		"cluster-databases":    fixed(s.o.Databases),
 		"port":                 fixed(s.o.Port),
@@ -100,7 +104,7 @@ var fixedParams = map[string]string{
 	"hz": "10", "io-threads": "1", "latency-tracking": "yes", "latency-tracking-info-percentiles": "50 99 99.9", "lazyfree-lazy-eviction": "no", "lazyfree-lazy-expire": "no",
 	"loglevel": "notice", "maxmemory-samples": "5", "proto-max-bulk-len": "536870912",
 	"replica-read-only": "yes", "save": "", "tcp-backlog": "511",
-	"tcp-keepalive": "300", "timeout": "0",
+	"tcp-keepalive": "300",
 }
 
 func (s *Service) openConfig() {
@@ -147,12 +151,12 @@ var configHelp = []string{
 }
 
 // configCommand answers CONFIG.
-func (s *Service) configCommand(c Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
+func (s *Service) configCommand(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	switch cmd.ID {
 	case command.ConfigGet:
 		s.configGet(args[2:], w)
 	case command.ConfigSet:
-		s.configSet(c.User, cmd, args, w)
+		s.configSet(c.UserName(), cmd, args, w)
 	case command.ConfigResetStat:
 		s.o.Engine.ResetStats()
 		s.rec.reset()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -26,8 +27,8 @@ var debugHelp = []string{
 }
 
 // debug answers the harmless subcommands of DEBUG.
-func (s *Service) debug(c Caller, args [][]byte, w *resp.Writer) {
-	tcp, ok := c.Addr.(*net.TCPAddr)
+func (s *Service) debug(c service.Caller, args [][]byte, w *resp.Writer) {
+	tcp, ok := c.RemoteAddr().(*net.TCPAddr)
 	remote := ok && !tcp.IP.IsLoopback()
 	if who := s.o.Diagnostics.DebugCommand; who == "no" || who == "local" && remote {
 		w.Error(errNoDebug)

@@ -10,11 +10,11 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
-	"net"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -97,45 +97,41 @@ func (s *Service) Attach(server Server) {
 	s.rec.configure(server)
 }
 
-// Caller is what replies need to know about the session that asks.
-type Caller struct {
-	User     string
-	Addr     net.Addr
-	DB       engine.DB
-	ReadOnly bool // it has sent READONLY
-	Native   bool // it is a peer or the SDK
+// Register implements service.Service.
+func (s *Service) Register(r *service.Registry) {
+	r.Command(s.Execute, command.Info, command.Config, command.Cluster, command.SlowLog, command.CommandLog,
+		command.Latency, command.Memory, command.Debug, command.HotKeys, command.Role)
+	r.Hook(service.Hooks{SlotGained: s.rec.ResetSlot})
 }
 
-// Execute appends the reply to a command, whose subcommand is resolved and whose
-// arity is checked. It returns false, and writes nothing, for a command of another package.
-func (s *Service) Execute(c Caller, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
+// Execute appends the reply to one of the commands that Register names.
+func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	switch cmp.Or(cmd.Parent, cmd).ID {
 	case command.Info:
 		w.Verbatim("txt", s.Info(texts(args[1:])...))
 	case command.Config:
 		s.configCommand(c, cmd, args, w)
 	case command.Cluster:
-		if s.o.Single && !c.Native && !c.ReadOnly { // the SDK always routes by slots, and asks after READONLY
+		if s.o.Single && !native(c) && !c.ReadOnly() { // the SDK always routes by slots, and asks after READONLY
 			w.Error("ERR This instance has cluster support disabled")
 			break
 		}
 		s.cluster(c, cmd, args, w)
 	case command.SlowLog, command.CommandLog:
-		s.logCommand(cmd, args, w)
+		s.logCommand(c, cmd, args, w)
 	case command.Latency:
 		s.latencyCommand(cmd, args, w)
 	case command.Memory:
-		return s.memoryCommand(cmd, w)
+		if !s.memoryCommand(cmd, w) {
+			service.NotServed(cmd, w)
+		}
 	case command.Debug:
 		s.debug(c, args, w)
 	case command.HotKeys: // package hotspot answers the other subcommands
 		help(w, cmd.Parent.HelpLines())
 	case command.Role:
 		role(w)
-	default:
-		return false
 	}
-	return true
 }
 
 // role answers ROLE: an owner without replicas.

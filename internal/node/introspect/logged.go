@@ -14,7 +14,12 @@ func (r *Recorder) Logged(n int) map[string][]latency.Entry {
 	logs := map[string][]latency.Entry{"slow": r.slow.Latest(n), "request": r.requests.Latest(n), "reply": r.replies.Latest(n)}
 	for _, entries := range logs {
 		for i := range entries {
-			entries[i].Args = nameAndKey(entries[i].Args)
+			e := &entries[i]
+			namesDatabase := e.Command.ID == command.RingWhy && e.Sent > 3
+			e.Args = nameAndKey(e.Args)
+			if namesDatabase { // so the key may not be one of e.DB
+				e.Args[1] = ""
+			}
 		}
 	}
 	return logs

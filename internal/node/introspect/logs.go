@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/diagnostics"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/ops/latency"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -14,7 +15,7 @@ import (
 const defaultEntries = 10
 
 // logCommand answers SLOWLOG and COMMANDLOG.
-func (s *Service) logCommand(cmd *command.Command, args [][]byte, w *resp.Writer) {
+func (s *Service) logCommand(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	log := &s.rec.slow
 	if cmd.Parent.ID == command.CommandLog && cmd.ID != command.CommandLogHelp {
 		log = s.logOf(args[len(args)-1])
@@ -37,7 +38,7 @@ func (s *Service) logCommand(cmd *command.Command, args [][]byte, w *resp.Writer
 			w.Error(fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%.128s'. Try SLOWLOG HELP.", args[1]))
 			return
 		}
-		writeEntries(w, log.Latest(int(min(count, diagnostics.MaxKept))))
+		writeEntries(w, c, log.Latest(int(min(count, diagnostics.MaxKept))))
 	case command.SlowLogLen, command.CommandLogLen:
 		w.Int(int64(log.Len()))
 	case command.SlowLogReset, command.CommandLogReset:
@@ -60,9 +61,14 @@ func (s *Service) logOf(kind []byte) *latency.Log {
 	return nil
 }
 
-func writeEntries(w *resp.Writer, entries []latency.Entry) {
+func writeEntries(w *resp.Writer, c service.Caller, entries []latency.Entry) {
 	w.Array(len(entries))
 	for _, e := range entries {
+		// The entry itself stays, because exporters read the log as users without any keys.
+		if e.Sent > 1 && c.Restricted() && !c.Rules().SeesArguments(e.DB, e.Command, e.Arguments()) {
+			e.Args = []string{e.Args[0], "(redacted)"}
+		}
+
 		w.Array(6)
 		w.Int(e.ID)
 		w.Int(e.At.Unix())

@@ -158,6 +158,10 @@ func parseMaxCollection(text string) (int, error) {
 	return int(bytes), err
 }
 
+func parseSparedPercent(text string) (int64, error) {
+	return upTo(setting.MaxSparedPercent)(strings.TrimSuffix(text, "%"))
+}
+
 func parseMaxValue(text string) (int, error) {
 	bytes, err := parseMemory(text)
 	if err == nil && (bytes < setting.LeastMaxValue || bytes > setting.GreatestMaxValue) {

@@ -187,7 +187,7 @@ func (r *Recorder) keep(log *latency.Log, c server.Client, cmd *command.Command,
 	if a := c.RemoteAddr(); a != nil {
 		client = a.String()
 	}
-	log.Add(latency.Entry{At: r.now(), Value: value, Args: kept, Client: client, Name: c.Name()})
+	log.Add(latency.Entry{At: r.now(), Value: value, Args: kept, DB: c.DB(), Command: cmd, Sent: len(args), Client: client, Name: c.Name()})
 }
 
 // Ran records a command of a transaction.

@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 )
 
@@ -19,9 +18,8 @@ const (
 	shortestSpan = 10_000
 	// enoughEpisodes show when the loads of some keys began and ceased.
 	enoughEpisodes = 4
-	// maxPrefixes bounds the prefixes of an answer, and maxSegments the parts of one.
+	// maxPrefixes bounds the prefixes of an answer.
 	maxPrefixes = 64
-	maxSegments = 4
 )
 
 // rates are the loads of some keys per minute, as members exchange them.
@@ -178,11 +176,11 @@ type ruleFigures struct {
 func (s *Service) figures() (f figures) {
 	all, since := s.episodes()
 	b, now := s.book.Load(), s.o.Now()
-	byPrefix, byRule, from := map[hotkey.Pattern][]episode{}, map[*Rule][]episode{}, map[hotkey.Pattern]int64{}
+	byPrefix, byRule, from := map[keypattern.Pattern][]episode{}, map[*Rule][]episode{}, map[keypattern.Pattern]int64{}
 	for _, e := range all {
 		db, key := dbkey.Split(e.name)
-		r, p := b.match([]byte(key)), prefixOf(key)
-		p.Key = string(dbkey.Name(db, []byte(p.Key)))
+		r := b.match(db, []byte(key))
+		p := prefixOf(key).In(keypattern.Only(db))
 		began := since
 		if r != nil {
 			began = max(since, r.since)
@@ -195,7 +193,7 @@ func (s *Service) figures() (f figures) {
 	}
 	for p, episodes := range byPrefix {
 		r := ratesOf(episodes, from[p], now, protection.Rule{})
-		r.Name = p.String()
+		r.Name = p.Listed()
 		r.Parts = partsOf(episodes, rateOfOne(episodes, from[p], now))
 		r.Flood = s.floodOf(episodes, now)
 		f.Prefixes = append(f.Prefixes, r)
@@ -222,9 +220,9 @@ func (s *Service) trial(r protection.Rule) rates {
 	all, since := s.episodes()
 	b := s.book.Load()
 	all = slices.DeleteFunc(all, func(e episode) bool {
-		key := dbkey.Key(e.name)
-		other := b.match([]byte(key))
-		return !r.Matches(key) || other != nil && !other.Covers(r.Pattern)
+		db, key := dbkey.Split(e.name)
+		other := b.match(db, []byte(key))
+		return !r.Matches(e.name) || (other != nil && keypattern.Compare(other.Pattern, r.Pattern) < 0)
 	})
 	return ratesOf(all, since, endOf(all, s.o.Now()), r)
 }
@@ -246,33 +244,9 @@ func endOf(episodes []episode, now int64) int64 {
 
 func earlier(a, b episode) int { return cmp.Compare(a.began, b.began) }
 
-// prefixOf guesses the part of a key that others of its kind share: its segments up to the first that
-// looks like an ID, and never the last one.
-func prefixOf(key string) hotkey.Pattern {
-	const separators, digits = ":/|.", "0123456789"
-	end, words := 0, 0
-	for segments := 0; segments < maxSegments; segments++ {
-		n := strings.IndexAny(key[end:], separators)
-		if n < 0 {
-			break
-		}
-		segment := key[end : end+n]
-		version := len(segment) > 1 && segment[0] == 'v' && strings.Trim(segment[1:], digits) == ""
-		// Django's keys begin with ":1:".
-		if strings.ContainsAny(segment, digits+"@") && !version && (words > 0 || len(segment) > 2) {
-			break
-		}
-		end += n + 1
-		if strings.Trim(segment, digits) != "" {
-			words++
-		}
-	}
-	if words == 0 { // user_17 and user17
-		id := end + strings.IndexAny(key[end:], digits)
-		if id < end || id == 0 {
-			return hotkey.Pattern{Key: key, Prefix: len(key) == maxName}
-		}
-		end = cmp.Or(strings.LastIndexAny(key[:id], "_-")+1, id)
-	}
-	return hotkey.Pattern{Key: key[:end], Prefix: true}
+// prefixOf is keypattern.Guess for a key that may have been cut off.
+func prefixOf(key string) keypattern.Pattern {
+	p := keypattern.Guess(key)
+	p.Prefix = p.Prefix || len(key) == maxName
+	return p
 }

@@ -58,16 +58,16 @@ func TestNoDeleteByPrefixIsForgotten(t *testing.T) {
 func TestAFullCensusKeepsItsLocks(t *testing.T) {
 	var c census
 	lock := []byte("job:17")
-	c.note(lock, usage{Adds: 1}, 1)
+	c.note(0, lock, usage{Adds: 1}, 1)
 	for i := range 4 * maxShapes {
 		name := strings.Map(func(digit rune) rune { return digit - '0' + 'g' }, fmt.Sprint(i))
-		c.note([]byte(name+":x"), usage{}, 1)
+		c.note(0, []byte(name+":x"), usage{}, 1)
 	}
 
-	if len(c.shapes) > maxShapes || len(c.siblings) > maxShapes || c.shapes["job:<id>"] == nil {
-		t.Errorf("%d shapes, %d parents, and the lock's: %v", len(c.shapes), len(c.siblings), c.shapes["job:<id>"])
+	if len(c.shapes) > maxShapes || len(c.siblings) > maxShapes || c.shapes[shapeID{0, "job:<id>"}] == nil {
+		t.Errorf("%d shapes, %d parents, and the lock's: %v", len(c.shapes), len(c.siblings), c.shapes[shapeID{0, "job:<id>"}])
 	}
-	if n := testing.AllocsPerRun(10, func() { c.note(lock, usage{}, 1) }); n > 0 {
+	if n := testing.AllocsPerRun(10, func() { c.note(0, lock, usage{}, 1) }); n > 0 {
 		t.Errorf("%v allocations for a known shape", n)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -35,6 +36,7 @@ const (
 
 // usage is what was seen of the keys of one shape, as members exchange it. The counts are estimates.
 type usage struct {
+	DB        int     `json:"db"`
 	Shape     string  `json:"shape"`
 	Example   string  `json:"example"`    // a key; it may be a secret, and is never shown
 	Loads     float64 `json:"loads"`      // generously, so that it exceeds the stores of loads outside the sample
@@ -55,6 +57,12 @@ func (u *usage) add(o usage, times float64) {
 
 // telling reports whether the keys may be locks or counters.
 func (u *usage) telling() bool { return u.Adds > 0 || u.Counts > 0 }
+
+// shapeID is a shape, or the parent of some, in a database.
+type shapeID struct {
+	db   dbkey.DB
+	text string
+}
 
 type shapeEntry struct {
 	usage
@@ -94,8 +102,8 @@ type census struct {
 	scripts picker
 
 	mu       sync.Mutex
-	shapes   map[string]*shapeEntry
-	siblings map[string]int // by parentOf
+	shapes   map[shapeID]*shapeEntry
+	siblings map[shapeID]int // by parentOf
 	halved   int64
 
 	scanning sync.Mutex // taken before any lock of the engine
@@ -134,15 +142,15 @@ func (s *Service) Survey(tx *engine.Txn, db dbkey.DB, cmd *command.Command, args
 				u.Rewrites = weight
 			}
 		}
-		s.census.note(key, u, s.o.Now())
+		s.census.note(db, key, u, s.o.Now())
 	}
 }
 
 // parentOf returns how many bytes of a shape come before its last segment.
-func parentOf(shape []byte) int { return bytes.LastIndexAny(shape, ":/|") + 1 }
+func parentOf(shape []byte) int { return bytes.LastIndexAny(shape, keypattern.Separators) + 1 }
 
 // note adds to what is known of a key's shape. It allocates only for a new one.
-func (c *census) note(key []byte, u usage, now int64) {
+func (c *census) note(db dbkey.DB, key []byte, u usage, now int64) {
 	var room [4 * maxName]byte
 	shape := appendShape(room[:0], key)
 	parent := shape[:parentOf(shape)]
@@ -154,16 +162,16 @@ func (c *census) note(key []byte, u usage, now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	e := c.shapes[string(shape)]
-	if e == nil && c.siblings[string(parent)] >= limit {
+	e := c.shapes[shapeID{db, string(shape)}]
+	if e == nil && c.siblings[shapeID{db, string(parent)}] >= limit {
 		shape = append(parent, anyRest...)
-		e = c.shapes[string(shape)]
+		e = c.shapes[shapeID{db, string(shape)}]
 	}
 	if e == nil {
 		c.makeRoom()
-		e = &shapeEntry{usage: usage{Shape: string(shape), Example: string(key[:min(len(key), maxName)])}}
-		c.shapes[e.Shape] = e
-		c.siblings[e.Shape[:len(parent)]]++
+		e = &shapeEntry{usage: usage{DB: int(db), Shape: string(shape), Example: string(key[:min(len(key), maxName)])}}
+		c.shapes[shapeID{db, e.Shape}] = e
+		c.siblings[shapeID{db, e.Shape[:len(parent)]}]++
 	}
 
 	e.add(u, 1)
@@ -173,8 +181,8 @@ func (c *census) note(key []byte, u usage, now int64) {
 // makeRoom forgets a random shape if the table is full, but seldom one of locks or counters.
 func (c *census) makeRoom() {
 	if c.shapes == nil {
-		c.shapes = map[string]*shapeEntry{}
-		c.siblings = map[string]int{}
+		c.shapes = map[shapeID]*shapeEntry{}
+		c.siblings = map[shapeID]int{}
 	}
 	if len(c.shapes) < maxShapes {
 		return
@@ -190,8 +198,8 @@ func (c *census) makeRoom() {
 	}
 }
 
-func (c *census) remove(shape string) {
-	parent := shape[:parentOf([]byte(shape))]
+func (c *census) remove(shape shapeID) {
+	parent := shapeID{shape.db, shape.text[:parentOf([]byte(shape.text))]}
 	delete(c.shapes, shape)
 	c.siblings[parent]--
 	if c.siblings[parent] == 0 {
@@ -200,15 +208,15 @@ func (c *census) remove(shape string) {
 }
 
 // loaded reports whether keys like this one have ever been seen to be loaded.
-func (c *census) loaded(key string) bool {
+func (c *census) loaded(db dbkey.DB, key string) bool {
 	shape := appendShape(nil, []byte(key))
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	e := c.shapes[string(shape)]
+	e := c.shapes[shapeID{db, string(shape)}]
 	if e == nil {
-		e = c.shapes[string(shape[:parentOf(shape)])+anyRest]
+		e = c.shapes[shapeID{db, string(shape[:parentOf(shape)]) + anyRest}]
 	}
 	return e != nil && e.Loads > 0
 }
@@ -224,7 +232,10 @@ func (s *Service) scanStored() {
 		return
 	}
 	c.scanned = now
-	c.cursor = s.o.Scan(c.cursor, scanKeys, func(name []byte, _ engine.Item) { c.note(dbkey.Key(name), usage{}, now) })
+	c.cursor = s.o.Scan(c.cursor, scanKeys, func(name []byte, _ engine.Item) {
+		db, key := dbkey.Split(name)
+		c.note(db, key, usage{}, now)
+	})
 }
 
 func (s *Service) tickCensus() {

@@ -31,7 +31,7 @@ func (s *Service) Checked(tx *engine.Txn, by Caller, db dbkey.DB, cmd *command.C
 	var room [16]int
 	for _, k := range cmd.AppendKeys(room[:0], args) {
 		key := args[k]
-		r := s.ForReads(key)
+		r := s.ForReads(db, key)
 		if r == nil || !r.Early {
 			continue
 		}

@@ -27,7 +27,7 @@ func TestLaterOptionsLeaveEarlierReleasesTheRestOfARule(t *testing.T) {
 		"[k* collapse=1s]": {{Keys: "k*", Rule: "k* collapse=1s", Stamp: 6, Writer: "b"}},
 		"[]":               {{Keys: "k*", Stamp: 6, Writer: "b"}},
 	} {
-		if got := inForce(mergeRecords(stored, byEarlierRelease)); got != want {
+		if got := inForce(ruleSchema().Merge(stored, byEarlierRelease)); got != want {
 			t.Errorf("%s in force, want %s", got, want)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 )
 
@@ -71,27 +71,27 @@ func joined(all []rates, most int) []rates {
 
 // candidate is a pattern that a rule may be offered for.
 type candidate struct {
-	hotkey.Pattern
+	keypattern.Pattern
 	seen     rates
 	tooWide  bool // whatever the census says
 	narrower []candidate
 }
 
 // candidateOf returns the candidates for a prefix.
-func candidateOf(prefix hotkey.Pattern, seen rates) candidate {
+func candidateOf(prefix keypattern.Pattern, seen rates) candidate {
 	shapes := joined(seen.Parts, maxParts)
 	whole := candidate{Pattern: prefix, seen: seen, tooWide: !namesAreIDs(shapes)}
 
 	for i, shape := range shapes {
-		shapes[i].Name = patternOf(shape.Example, len(shape.Shared)).String()
+		shapes[i].Name = patternOf(shape.Example, len(shape.Shared)).In(prefix.Scope).String()
 	}
 	for _, shape := range joined(shapes, maxParts) {
-		p, _ := hotkey.ParsePattern(shape.Name) // it was spelled just now
+		p, _ := keypattern.Parse(shape.Name) // it was spelled just now
 		c := candidate{Pattern: p, seen: shape, tooWide: coversApplication(p) || !prefix.Covers(p)}
 		for _, key := range joined(shape.Parts, maxKeys) {
 			// A key that is just one of many would not stampede again.
 			if key.Recurs || 3*key.Loads >= shape.Loads {
-				c.narrower = append(c.narrower, candidate{Pattern: onlyKey(key.Name), seen: key})
+				c.narrower = append(c.narrower, candidate{Pattern: onlyKey(key.Name).In(prefix.Scope), seen: key})
 			}
 		}
 		whole.narrower = append(whole.narrower, c)
@@ -112,8 +112,8 @@ func namesAreIDs(shapes []rates) bool {
 	for _, shape := range shapes {
 		shared = commonPrefix(shared, shape.Shared)
 	}
-	shared = shared[:strings.LastIndexAny(shared, ":/|.")+1]
-	return !endsInCache(shared) && !coversApplication(hotkey.Pattern{Key: shared, Prefix: true})
+	shared = shared[:strings.LastIndexAny(shared, keypattern.Separators+".")+1]
+	return !endsInCache(shared) && !coversApplication(keypattern.Pattern{Key: shared, Prefix: true})
 }
 
 // row describes a candidate, with the advice that its loads call for.
@@ -209,14 +209,27 @@ func (r *rates) remove(l controlapi.Loads) {
 	}
 }
 
+// widened returns a prefix of one database as that of all, unless the user could set no rule for
+// that, or some of its keys have a rule for their database.
+func widened(p keypattern.Pattern, b *book, user keypattern.Reader) keypattern.Pattern {
+	everywhere := p.In(keypattern.Scope{})
+	apart := slices.ContainsFunc(b.all(), func(r *Rule) bool { return r.OneDB && r.Overlaps(p) })
+	if apart || !everywhere.ReadableBy(user) {
+		return p
+	}
+	return everywhere
+}
+
 // prefixes joins the members' prefixes that a user may see, and adds the advice.
-func (s *Service) prefixes(members []figures, silent []string, sees func(hotkey.Pattern) bool) (list []controlapi.LoadedPrefix) {
+func (s *Service) prefixes(members []figures, silent []string, user keypattern.Reader) (list []controlapi.LoadedPrefix) {
+	b := s.book.Load()
 	var visible []rates
 	for _, f := range members {
 		for _, r := range f.Prefixes {
-			if p, err := hotkey.ParsePattern(r.Name); err == nil && sees(p) {
-				p.Key = dbkey.Key(p.Key)
-				r.Name = p.String()
+			p, err := keypattern.Parse(r.Name)
+			p.Scope = keypattern.Only(p.DB) // members leave database 0 out
+			if err == nil && p.ReadableBy(user) {
+				r.Name = widened(p, b, user).String()
 				visible = append(visible, r)
 			}
 		}
@@ -224,16 +237,15 @@ func (s *Service) prefixes(members []figures, silent []string, sees func(hotkey.
 
 	var candidates []candidate
 	var wanted []string
-	b := s.book.Load()
 	for _, r := range joined(visible, maxPrefixes) {
-		p, _ := hotkey.ParsePattern(r.Name) // it was spelled just now
+		p, _ := keypattern.Parse(r.Name) // it was spelled just now
 		c := candidateOf(p, r)
 		candidates = append(candidates, c)
 		wanted = append(wanted, c.wanted(b)...)
 	}
 
 	slices.Sort(wanted)
-	all := s.gatherUses(b, slices.Compact(wanted), silent)
+	all := s.gatherUses(user, b, slices.Compact(wanted), silent)
 	for _, c := range candidates {
 		own, narrower := c.rows(all)
 		own.Flood = c.seen.Flood.shown()

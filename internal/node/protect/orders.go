@@ -6,29 +6,22 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/node/rulestore"
+	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/event"
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
-// peerTopic is the word of RC.RING by which members ask for each other's figures.
-const peerTopic = "PROTECT"
-
-// Client is a session. The methods are documented on server.Session.
-type Client interface {
-	UserName() string
-	MayRead(key string) bool
-}
-
 var errSyntax = errors.New(`syntax error; there are RING PROTECT SET rule, RING PROTECT REMOVE keys and RING PROTECTION [TRY rule], ` +
 	`with a rule as one argument, such as "page:* collapse=500ms"`)
 
-// Execute appends the reply to RING PROTECT, RING PROTECTION or a peer's RC.PROTECT. It may wait.
-func (s *Service) Execute(c Client, cmd *command.Command, args [][]byte, w *resp.Writer) {
+// Execute appends the reply to RING PROTECT or RING PROTECTION. It may wait.
+func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer) {
 	var words []string
 	for _, arg := range args[2:] {
 		words = append(words, string(arg))
@@ -39,8 +32,6 @@ func (s *Service) Execute(c Client, cmd *command.Command, args [][]byte, w *resp
 		return cmd.ID == id && len(words) == 2 && strings.EqualFold(words[0], verb)
 	}
 	switch {
-	case cmd.ID == command.RCProtect:
-		reply, err = s.rules.shared.Answer(string(args[1]), words)
 	case cmd.ID == command.RingProtection && len(words) == 0:
 		reply = s.report(c)
 	case is(command.RingProtection, "TRY"):
@@ -52,7 +43,7 @@ func (s *Service) Execute(c Client, cmd *command.Command, args [][]byte, w *resp
 	default:
 		err = errSyntax
 	}
-	control.Write(w, reply, err)
+	controlapi.WriteOutcome(w, reply, err)
 }
 
 // answerPeer answers RC.RING PROTECT [<basic rule> [<rule>]]. Earlier releases read only the first.
@@ -64,24 +55,11 @@ func (s *Service) answerPeer(args []string) (any, error) {
 	return s.trial(r), err
 }
 
-// mayRead reports whether a user may read the keys of a pattern.
-func mayRead(c Client, p hotkey.Pattern) bool {
-	return c.MayRead(p.Key) && (!p.Prefix || c.MayRead(p.Key+"\x00"))
-}
-
-// permit refuses a user who may not read the keys that an order is about.
-func permit(c Client, p hotkey.Pattern) error {
-	if !mayRead(c, p) {
-		return fmt.Errorf("this user has no permissions to access the keys %.200s", p)
-	}
-	return nil
-}
-
-func (s *Service) report(c Client) (out controlapi.Protection) {
-	members, silent := control.Gather[figures](s.o.Control, peerTopic)
-	out.Silent, out.Prefixes = silent, s.prefixes(members, silent, func(p hotkey.Pattern) bool { return mayRead(c, p) })
+func (s *Service) report(c service.Caller) (out controlapi.Protection) {
+	members, silent := figuresTopic.Gather(s.o.Members, peer.None{})
+	out.Silent, out.Prefixes = silent, s.prefixes(members, silent, c)
 	for _, r := range s.book.Load().all() {
-		if r.Key != "" && !mayRead(c, r.Pattern) {
+		if !r.VisibleTo(c) {
 			continue
 		}
 		row := controlapi.ProtectRule{Keys: r.record.Keys, Rule: r.Rule.String(), User: r.record.User, AtMS: r.record.AtMS,
@@ -102,30 +80,30 @@ func (s *Service) report(c Client) (out controlapi.Protection) {
 	return out
 }
 
-func (s *Service) try(c Client, text string) (controlapi.ProtectTrial, error) {
+func (s *Service) try(c service.Caller, text string) (controlapi.ProtectTrial, error) {
 	r, err := protection.ParseRule(text)
 	if err == nil {
-		err = permit(c, r.Pattern)
+		r.Pattern, err = s.rules.shared.Admit(c, r.Pattern)
 	}
 	if err != nil {
 		return controlapi.ProtectTrial{}, err
 	}
-	members, silent := control.Gather[rates](s.o.Control, peerTopic, r.Basic().String(), r.String())
+	members, silent := trialTopic.Gather(s.o.Members, trialQuestion{r.Basic().String(), r.String()})
 	var sum rates
 	for _, m := range members {
 		sum.add(m)
 	}
-	covered := s.gatherUses(s.book.Load(), []string{r.Pattern.String()}, silent)
+	covered := s.gatherUses(c, s.book.Load(), []string{r.Pattern.String()}, silent)
 	return controlapi.ProtectTrial{Rule: r.String(), PerMinute: sum.shown(), Saved: whole(sum.Saved), HeldOff: whole(sum.HeldOff), Silent: silent,
 		TimeoutMS: r.Timeout().Milliseconds(), Others: covered.others(r.Pattern), Unchecked: covered.silent, Rereads: r.Collapse > 0 && sum.rereads()}, nil
 }
 
-func (s *Service) set(c Client, text string) error {
+func (s *Service) set(c service.Caller, text string) error {
 	before, err := s.try(c, text)
 	if err != nil {
 		return err
 	}
-	r, _ := protection.ParseRule(text) // try has read it
+	r, _ := protection.ParseRule(before.Rule) // try has spelled it, with the database that it is about
 	return s.change(c, r.Pattern, func(old *record, rules int) (record, error) {
 		switch {
 		case old != nil:
@@ -137,10 +115,10 @@ func (s *Service) set(c Client, text string) error {
 	})
 }
 
-func (s *Service) remove(c Client, text string) error {
-	p, err := hotkey.ParsePattern(text)
+func (s *Service) remove(c service.Caller, text string) error {
+	p, err := keypattern.Parse(text)
 	if err == nil {
-		err = permit(c, p)
+		p, err = p.Permit(c)
 	}
 	if err != nil {
 		return err
@@ -155,8 +133,8 @@ func (s *Service) remove(c Client, text string) error {
 
 // change replaces the record of a pattern, and returns when the members that can be reached follow it.
 // edit gets the pattern's rule or nil, and the number of rules.
-func (s *Service) change(c Client, p hotkey.Pattern, edit func(old *record, rules int) (record, error)) (err error) {
-	s.rules.shared.Write(func(records []record, stamp uint64) []record {
+func (s *Service) change(c service.Caller, p keypattern.Pattern, edit func(old *record, rules int) (record, error)) error {
+	write := func(records []record, by rulestore.Author) ([]record, error) {
 		var old *record
 		rules := 0
 		for _, r := range records {
@@ -167,18 +145,16 @@ func (s *Service) change(c Client, p hotkey.Pattern, edit func(old *record, rule
 				old = &r
 			}
 		}
-		var r record
-		if r, err = edit(old, rules); err != nil {
-			return nil
+
+		r, err := edit(old, rules)
+		if err != nil {
+			return nil, err
 		}
-		r.Keys, r.Stamp, r.Writer, r.User, r.AtMS = p.String(), stamp, s.o.ID.String(), event.Printable(c.UserName()), s.o.Now()
-		return r.split(records)
-	})
-	if err != nil {
-		return err
+
+		r = record{Keys: p.String(), Rule: r.Rule, Stamp: by.Stamp, Writer: by.Writer, User: by.User, AtMS: s.o.Now(),
+			Loads: r.Loads, Duplicates: r.Duplicates}
+		return r.split(records), nil
 	}
-	s.o.Record(event.New(event.ProtectRules).By(c.UserName()))
-	s.applyRules()
-	s.rules.shared.Sync()
-	return nil
+
+	return s.rules.shared.Change(c.UserName(), write, func([]record) { s.o.Record(event.New(event.ProtectRules).By(c.UserName())) })
 }

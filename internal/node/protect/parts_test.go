@@ -7,18 +7,6 @@ import (
 	"github.com/ringcache/ringcache/internal/testkit/lwwtest"
 )
 
-func TestPrefixOf(t *testing.T) {
-	for key, want := range map[string]string{
-		"page:17": "page:*", "page:home": "page:*", "shop:v2:user:17:cart": "shop:v2:user:*", ":1:views.decorators.cache.a1b2": ":1:views.decorators.*",
-		"user_17": "user_*", "user17": "user*", "{user:17}:cart": "{user:*", "/api/items/3": "/api/items/*", "mail:a@b.org": "mail:*",
-		":1:homepage": ":1:homepage", ":1:product_7": ":1:product_*", "frontpage": "frontpage", "17": "17", "": `""`, "a b:1": `"a b:"*`,
-	} {
-		if got := prefixOf(key).String(); got != want {
-			t.Errorf("%q: %s, want %s", key, got, want)
-		}
-	}
-}
-
 func TestTablesAreBounded(t *testing.T) {
 	now := int64(1000)
 	s := &Service{o: Options{Now: func() int64 { return now }}}

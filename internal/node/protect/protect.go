@@ -13,10 +13,11 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/cluster/lww"
-	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -26,11 +27,12 @@ import (
 
 // Options are the parts of a node that the service uses.
 type Options struct {
-	ID      topology.NodeID
-	Control *control.Service
-	Shared  *lww.Replicator
-	Record  func(event.Event)
-	Now     func() int64 // Unix ms, the clock of deadlines
+	ID       topology.NodeID
+	Members  *peer.Members
+	Shared   *lww.Replicator
+	Features func() *feature.Cluster
+	Record   func(event.Event)
+	Now      func() int64 // Unix ms, the clock of deadlines
 	// Scan is that of the engine.
 	Scan func(cursor uint64, count int, fn func(name []byte, it engine.Item)) uint64
 	// Resume executes a read that has waited, wherever its slot is by now. It may block until ctx ends.
@@ -48,7 +50,7 @@ type Service struct {
 	o       Options
 	ctx     context.Context // ends with the node
 	seed    maphash.Seed
-	rules   ruleStore
+	rules   ruleSet
 	sample  sample
 	census  census
 	waiting waiting
@@ -91,8 +93,6 @@ func New(ctx context.Context, o Options) *Service {
 	s.sample.interval.Store(1)
 	s.edits.New = func() any { return &Edits{s: s} }
 	s.openRules()
-	o.Control.Extend(peerTopic, s.answerPeer)
-	o.Control.Extend(usesTopic, s.answerUses)
 	return s
 }
 

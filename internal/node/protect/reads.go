@@ -48,7 +48,7 @@ func (s *Service) Hold(q *Read, tx *engine.Txn, patience func() *protection.Pati
 		return false
 	}
 	for _, key := range q.keys() {
-		r := s.ForReads(key)
+		r := s.ForReads(q.DB, key)
 		if r == nil || r.collapse == 0 {
 			continue
 		}
@@ -162,7 +162,7 @@ func valueSize(reply []byte) (size int, null bool) {
 
 // answered handles one key of a read, and reports whether it misses although it has a value.
 func (s *Service) answered(q *Read, tx *engine.Txn, key []byte, null bool, out *outcome) (withheld bool) {
-	r := s.ForReads(key)
+	r := s.ForReads(q.DB, key)
 	if r == nil && !null {
 		return false
 	}
@@ -215,7 +215,7 @@ func (q *Read) renews() bool {
 	if q.Cmd.ID == command.RingMeta {
 		return slices.ContainsFunc(q.Args[5:], func(flag []byte) bool { return bytes.HasPrefix(flag, []byte("T")) })
 	}
-	return q.Cmd.ID == command.GetEx && len(q.Args) > 2
+	return q.Cmd.ID.Is(command.ChangesTTL) && len(q.Args) > 2
 }
 
 // writeMiss appends the reply for a missing key.

@@ -1,26 +1,21 @@
 package protect
 
 import (
-	"cmp"
 	"hash/crc32"
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/cluster/lww"
+	"github.com/ringcache/ringcache/internal/node/rulestore"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
-const (
-	rulesFormat = 1
-	// maxRemoved is how many removed rules are remembered, so that an old copy cannot revive them.
-	maxRemoved = 1024
-)
-
-// record is the last word about the rule for one pattern. The greatest (Stamp, Writer) wins.
+// record is the last word about the rule for one pattern.
 type record struct {
 	Keys   string `json:"keys"`
 	Rule   string `json:"rule"` // "": removed
@@ -33,26 +28,13 @@ type record struct {
 	Duplicates int64 `json:"duplicates"`
 }
 
-func ruleSchema() lww.Schema[record] {
-	return lww.Schema[record]{
-		Name: "rules that protect the database", Command: "RC.PROTECT", File: "protect.json", Rare: true,
-		Stamp: func(r record) uint64 { return r.Stamp },
-		Merge: mergeRecords,
-		Codec: lww.JSON[record](rulesFormat, "rules", nil),
-	}
+// Head implements rulestore.Record.
+func (r record) Head() rulestore.Head {
+	return rulestore.Head{Keys: r.Keys, Rule: r.Rule, Stamp: r.Stamp, Writer: r.Writer}
 }
 
-// mergeRecords returns the winner for each pattern, the newest first.
-func mergeRecords(a, b []record) []record {
-	removed := 0
-	return slices.DeleteFunc(lww.Latest(a, b, func(r record) string { return r.Keys }, func(a, b record) int {
-		return cmp.Or(cmp.Compare(b.Stamp, a.Stamp), cmp.Compare(b.Writer, a.Writer), cmp.Compare(a.Keys, b.Keys), cmp.Compare(b.Rule, a.Rule))
-	}), func(r record) bool {
-		if r.Rule == "" {
-			removed++
-		}
-		return r.Rule == "" && removed > maxRemoved
-	})
+func ruleSchema() lww.Schema[record] {
+	return rulestore.Schema(lww.Schema[record]{Name: "rules that protect the database", Command: "RC.PROTECT", File: "protect.json", Rare: true}, nil)
 }
 
 // Rule is a rule in force. It is immutable, but for its effects.
@@ -100,7 +82,7 @@ type book struct {
 }
 
 // match returns the rule for a key, or nil. b may be nil.
-func (b *book) match(key []byte) *Rule {
+func (b *book) match(db dbkey.DB, key []byte) *Rule {
 	if b == nil {
 		return nil
 	}
@@ -109,7 +91,7 @@ func (b *book) match(key []byte) *Rule {
 		rules = b.byFirst[key[0]]
 	}
 	for _, r := range rules {
-		if n := len(r.Key); (len(key) == n || r.Prefix && len(key) > n) && string(key[:n]) == r.Key {
+		if keypattern.Fits(&r.Pattern, db, key) {
 			return r
 		}
 	}
@@ -125,8 +107,8 @@ func (b *book) all() []*Rule {
 }
 
 // ForReads returns the rule for a key if that says anything about reads, or else nil.
-func (s *Service) ForReads(key []byte) *Rule {
-	if r := s.book.Load().match(key); r != nil && (r.Early || r.collapse > 0 || r.overtaken > 0) {
+func (s *Service) ForReads(db dbkey.DB, key []byte) *Rule {
+	if r := s.book.Load().match(db, key); r != nil && (r.Early || r.collapse > 0 || r.overtaken > 0) {
 		return r
 	}
 	return nil
@@ -135,21 +117,21 @@ func (s *Service) ForReads(key []byte) *Rule {
 // HasEarly reports whether any rule has had the option early.
 func (s *Service) HasEarly() bool { return s.leads.Load() != nil }
 
-// Applies reports whether there is a rule for a key.
+// Applies reports whether there is a rule for a key of database 0.
 func (s *Service) Applies(key string) bool {
-	return s.Ruled() && s.book.Load().match([]byte(key)) != nil
+	return s.Ruled() && s.book.Load().match(0, []byte(key)) != nil
 }
 
-// ruleStore holds the cluster's rules.
-type ruleStore struct {
-	shared *lww.Map[record]
+// ruleSet holds the cluster's rules.
+type ruleSet struct {
+	shared *rulestore.Store[record]
 
 	mu      sync.Mutex // held while they are applied
-	inForce map[hotkey.Pattern]*Rule
+	inForce map[keypattern.Pattern]*Rule
 	retired controlapi.RuleEffects // of rules that were removed
 }
 
-func (t *ruleStore) total() controlapi.RuleEffects {
+func (t *ruleSet) total() controlapi.RuleEffects {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	sum := t.retired
@@ -160,18 +142,17 @@ func (t *ruleStore) total() controlapi.RuleEffects {
 }
 
 func (s *Service) openRules() {
-	s.rules.shared = lww.Open(s.o.Shared, ruleSchema(), s.applyRules)
-	s.applyRules()
+	s.rules.shared = rulestore.Open(rulestore.Options[record]{Self: s.o.ID, Shared: s.o.Shared, Features: s.o.Features,
+		Schema: ruleSchema(), Needs: func(dbkey.DB) feature.Level { return feature.DatabaseRules }, Apply: s.applyRules})
 }
 
 // applyRules puts the shared rules in force. Those of a later release, which it cannot read, are left out.
-func (s *Service) applyRules() {
+func (s *Service) applyRules(records []record) {
 	t := &s.rules
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var parsed []protection.Rule
-	next := map[hotkey.Pattern]*Rule{}
-	records := t.shared.Records()
+	next := map[keypattern.Pattern]*Rule{}
 	for _, rec := range records {
 		if p, ok := rec.rule(records); ok && next[p.Pattern] == nil {
 			parsed, next[p.Pattern] = append(parsed, p), s.enact(p, rec, t.inForce[p.Pattern])

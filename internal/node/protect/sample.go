@@ -131,7 +131,7 @@ func (s *Service) sampleStore(d *edit, key []byte, f *fill) {
 	if e.stored == 0 || e.lingers(f.at) {
 		e.noteStore(f)
 		if e.stores == 1 && e.reads > 0 {
-			s.census.note(key, e.usage(), f.at)
+			s.census.note(d.db, key, e.usage(), f.at)
 		}
 	}
 	if !e.lingers(f.at) {

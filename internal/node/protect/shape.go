@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 // The shape of a key is the key without its IDs, as user:<id>:cart. Keys of one shape are taken to have one use.
@@ -99,17 +99,19 @@ func appendShape(dst, key []byte) []byte {
 func shapeOf(key string) string { return string(appendShape(nil, []byte(key))) }
 
 // onlyKey returns the narrowest pattern for a key that may have been cut off.
-func onlyKey(key string) hotkey.Pattern { return hotkey.Pattern{Key: key, Prefix: len(key) >= maxName} }
+func onlyKey(key string) keypattern.Pattern {
+	return keypattern.Pattern{Key: key, Prefix: len(key) >= maxName}
+}
 
 // patternOf returns the pattern for some keys of one shape, which share so many bytes with an example.
 // It ends before the first ID that differs or ends the key. An ID that never differs may be a version,
 // behind which an application has keys of every use.
-func patternOf(example string, shared int) hotkey.Pattern {
+func patternOf(example string, shared int) keypattern.Pattern {
 	key := []byte(example)
 	for from := 0; from < len(key); {
 		begin, end := nextID(key, from)
 		if begin < end && end >= shared {
-			return hotkey.Pattern{Key: example[:begin], Prefix: true}
+			return keypattern.Pattern{Key: example[:begin], Prefix: true}
 		}
 		from = end
 	}
@@ -130,7 +132,7 @@ func endsInCache(prefix string) bool {
 
 // coversApplication reports whether a pattern is what Django or Laravel put before every key. That
 // includes the lock which is taken once a night, and which no sample has seen.
-func coversApplication(p hotkey.Pattern) bool {
+func coversApplication(p keypattern.Pattern) bool {
 	if !p.Prefix {
 		return false
 	}

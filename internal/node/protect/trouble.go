@@ -129,7 +129,7 @@ func (s *Service) floodOf(episodes []episode, now int64) (f flood) {
 	for _, e := range unfilled {
 		f.Missing += each * float64(e.misses)
 		f.Repeated += each * float64(e.misses-e.first)
-		f.Loaded = f.Loaded || s.census.loaded(dbkey.Key(e.name))
+		f.Loaded = f.Loaded || s.census.loaded(dbkey.Split(e.name))
 	}
 	for _, e := range episodes {
 		if e.stored != 0 && e.began > began && e.began <= ended {

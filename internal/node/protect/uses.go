@@ -5,16 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 // This file asks the census of all members what else a rule would cover.
 
 const (
-	// usesTopic is the word of RC.RING for that. Patterns follow it.
-	usesTopic = "PROTECT-USES"
 	// maxOthers bounds the shapes that are named for one rule.
 	maxOthers = 20
 	// fewRewrites say nothing about the use of some keys.
@@ -65,15 +63,15 @@ func isLaravelLogin(key string) bool {
 
 // reach is a pattern with its shape.
 type reach struct {
-	hotkey.Pattern
+	keypattern.Pattern
 	shape string
 }
 
-func reachOf(p hotkey.Pattern) reach { return reach{p, shapeOf(p.Key)} }
+func reachOf(p keypattern.Pattern) reach { return reach{p, shapeOf(p.Key)} }
 
 // covers reports whether some keys of a shape may fit.
 func (r reach) covers(u *usage) bool {
-	return u.Shape == r.shape || (r.Prefix && strings.HasPrefix(u.Shape, r.shape)) || r.Matches(u.Example)
+	return u.Shape == r.shape || (r.Prefix && strings.HasPrefix(u.Shape, r.shape)) || keypattern.Fits(&r.Pattern, r.DB, u.Example)
 }
 
 // within reports whether keys that fit may have been counted among the rest of a wider prefix.
@@ -83,10 +81,10 @@ func (r reach) within(u *usage) bool {
 }
 
 // answerUses answers RC.RING PROTECT-USES <pattern>...
-func (s *Service) answerUses(args []string) (any, error) {
+func (s *Service) answerUses(args []string) ([]usage, error) {
 	var asked []reach
 	for _, arg := range args {
-		p, err := hotkey.ParsePattern(arg)
+		p, err := keypattern.Parse(arg)
 		if err != nil {
 			return nil, err
 		}
@@ -103,41 +101,68 @@ func (s *Service) answerUses(args []string) (any, error) {
 	s.census.mu.Unlock()
 
 	return slices.DeleteFunc(all, func(u usage) bool {
-		return !slices.ContainsFunc(asked, func(r reach) bool { return r.covers(&u) || r.within(&u) })
+		return !slices.ContainsFunc(asked, func(r reach) bool { return r.Includes(dbkey.DB(u.DB)) && (r.covers(&u) || r.within(&u)) })
 	}), nil
 }
 
 // uses is the census of the cluster for some patterns.
 type uses struct {
-	shapes map[string]*usage
+	shapes map[keypattern.Scope]map[string]*usage // of each database, and of all together
+	user   keypattern.Reader
 	silent []string // members that have not answered, as those of earlier releases
 	book   *book
 }
 
 // gatherUses asks nobody if some members were silent just now, so as not to wait for them twice.
-func (s *Service) gatherUses(b *book, patterns, silent []string) uses {
-	all := uses{shapes: map[string]*usage{}, book: b, silent: silent}
+func (s *Service) gatherUses(user keypattern.Reader, b *book, patterns, silent []string) uses {
+	all := uses{shapes: map[keypattern.Scope]map[string]*usage{}, user: user, book: b, silent: silent}
 	if len(patterns) == 0 || len(silent) > 0 {
 		return all
 	}
 
-	members, silent := control.Gather[[]usage](s.o.Control, usesTopic, patterns...)
+	members, silent := usesTopic.Gather(s.o.Members, patterns)
 	all.silent = silent
 	for _, u := range slices.Concat(members...) {
-		if sum := all.shapes[u.Shape]; sum != nil {
-			sum.add(u, 1)
-		} else {
-			all.shapes[u.Shape] = &u
-		}
+		all.add(keypattern.Only(dbkey.DB(u.DB)), u)
+		all.add(keypattern.Scope{}, u)
 	}
 	return all
 }
 
+// severalDatabases is the DB of a sum over more than one. Only rules for all databases fit it.
+const severalDatabases = dbkey.MaxDatabases
+
+func (all uses) add(scope keypattern.Scope, u usage) {
+	if all.shapes[scope] == nil {
+		all.shapes[scope] = map[string]*usage{}
+	}
+
+	sum := all.shapes[scope][u.Shape]
+	if sum == nil {
+		all.shapes[scope][u.Shape] = &u
+		return
+	}
+
+	sum.add(u, 1)
+	if sum.DB != u.DB {
+		sum.DB = severalDatabases
+	}
+}
+
+// nameOf spells a shape under a pattern. Keys that differ only in a tenant's ID have one shape, so it
+// may come from keys that the user must not know of. The pattern then stands in for it.
+func (all uses) nameOf(u *usage, p keypattern.Pattern) string {
+	if !onlyKey(u.Example).In(p.Scope).ReadableBy(all.user) {
+		return p.String()
+	}
+	return keypattern.Quote(u.Shape)
+}
+
 // under returns the shapes that a rule for a pattern would apply to.
-func (all uses) under(p hotkey.Pattern) []*usage {
+func (all uses) under(p keypattern.Pattern) []*usage {
 	r := reachOf(p)
 	var covered, wider []*usage
-	for _, u := range all.shapes {
+	for _, u := range all.shapes[p.Scope] {
 		switch {
 		case r.covers(u) && !all.hasNarrowerRule(u, p):
 			covered = append(covered, u)
@@ -153,25 +178,26 @@ func (all uses) under(p hotkey.Pattern) []*usage {
 }
 
 // hasNarrowerRule reports whether all keys of a shape follow a rule that is narrower than a pattern.
-func (all uses) hasNarrowerRule(u *usage, p hotkey.Pattern) bool {
-	r := all.book.match([]byte(u.Example))
-	return r != nil && !r.Covers(p) && strings.HasPrefix(u.Shape, r.Key)
+func (all uses) hasNarrowerRule(u *usage, p keypattern.Pattern) bool {
+	r := all.book.match(dbkey.DB(u.DB), []byte(u.Example))
+	return r != nil && keypattern.Compare(r.Pattern, p) < 0 && strings.HasPrefix(u.Shape, r.Key)
 }
 
 // others lists the keys under a pattern that are not loaded after a miss, the most telling first.
-func (all uses) others(p hotkey.Pattern) (list []controlapi.OtherKeys) {
+func (all uses) others(p keypattern.Pattern) (list []controlapi.OtherKeys) {
 	for _, u := range all.under(p) {
 		// Where names stand for IDs, each key is a shape, and the sample cannot have seen them all loaded.
-		rest := all.shapes[u.Shape[:parentOf([]byte(u.Shape))]+anyRest]
+		rest := all.shapes[p.Scope][u.Shape[:parentOf([]byte(u.Shape))]+anyRest]
 		oneOfMany := rest != nil && rest.Loads > 0 && !strings.HasSuffix(u.Shape, longID)
 
 		if use := u.use(); use != "" && (use != controlapi.UseStored || !oneOfMany) {
-			list = append(list, controlapi.OtherKeys{Keys: hotkey.Quote(u.Shape), Use: use})
+			list = append(list, controlapi.OtherKeys{Keys: all.nameOf(u, p), Use: use})
 		}
 	}
 
 	slices.SortFunc(list, func(a, b controlapi.OtherKeys) int { // the names of uses happen to sort so
 		return cmp.Or(cmp.Compare(a.Use, b.Use), cmp.Compare(a.Keys, b.Keys))
 	})
+	list = slices.Compact(list)
 	return list[:min(len(list), maxOthers)]
 }

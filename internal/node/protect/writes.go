@@ -71,7 +71,7 @@ func (e *Edits) Note(tx *engine.Txn, db dbkey.DB, cmd *command.Command, args [][
 		if e.merges(tx, db, key, use, write) {
 			continue
 		}
-		d := edit{rule: e.s.book.Load().match(key), db: db, slot: ring.Slot(key), deletes: use == protection.Delete, reads: use.Reads(), weight: passed}
+		d := edit{rule: e.s.book.Load().match(db, key), db: db, slot: ring.Slot(key), deletes: use == protection.Delete, reads: use.Reads(), weight: passed}
 		if d.deletes {
 			d.weight = e.s.sample.weigh(d.slot)
 		} else if !d.reads && e.s.sample.follows(d.slot) {

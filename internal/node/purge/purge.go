@@ -10,32 +10,28 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
-	"github.com/ringcache/ringcache/internal/lib/errs"
-	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/node/service"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/delprefix"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
-// Topic is the first argument of the RC.RING commands of this package.
-const Topic = "PURGE"
-
 const (
 	// askWait bounds a question to a member. A poll has to fit into its caller's timeout, and the
 	// next one asks again.
-	askWait     = 400 * time.Millisecond
-	askParallel = 32
+	askWait = 400 * time.Millisecond
 	// nearLag is how far a near cache may be behind.
 	nearLag = time.Second
 )
@@ -45,8 +41,9 @@ type Options struct {
 	ID     topology.NodeID
 	Engine *engine.Engine
 	View   func() *topology.View
-	// Call sends a command to another member.
-	Call func(ctx context.Context, to *topology.Member, command []byte) (resp.Value, error)
+	// Waits ends when sessions must stop waiting, because the node leaves.
+	Waits   context.Context
+	Members *peer.Members
 	// Features returns what the members can do.
 	Features func() *feature.Cluster
 	// CopiesCaughtUp waits until no replica has what was removed before the call.
@@ -85,8 +82,13 @@ func (s *Service) Close() {
 	s.wg.Wait()
 }
 
-// Execute appends the reply to DELPREFIX in a database. Without JOB it waits, at most until ctx ends.
-func (s *Service) Execute(ctx context.Context, user string, db dbkey.DB, args [][]byte, w *resp.Writer) {
+// Execute appends the reply to a session's DELPREFIX.
+func (s *Service) Execute(c service.Caller, _ *command.Command, args [][]byte, w *resp.Writer) {
+	s.Delete(s.o.Waits, c.UserName(), c.DB(), args, w)
+}
+
+// Delete appends the reply to DELPREFIX in a database. Without JOB it waits, at most until ctx ends.
+func (s *Service) Delete(ctx context.Context, user string, db dbkey.DB, args [][]byte, w *resp.Writer) {
 	r, err := delprefix.Parse(args)
 	poll := func(id int64) (delprefix.Progress, error) {
 		return s.poll(order{id, engine.Prefix{DB: db, Text: r.Prefix}, r.DryRun}, user)
@@ -104,9 +106,9 @@ func (s *Service) Execute(ctx context.Context, user string, db dbkey.DB, args []
 	case refused:
 		w.Error(string(reply))
 	case ctx.Err() != nil && err != nil:
-		w.Error("RCUNAVAILABLE this node is stopping, and the deletion is incomplete; repeat it on another")
+		w.Error(replycode.Unavailable + " this node is stopping, and the deletion is incomplete; repeat it on another")
 	case err != nil:
-		w.Error("RCUNAVAILABLE " + err.Error())
+		w.Error(replycode.Unavailable + " " + err.Error())
 	case r.Polls:
 		p.Write(w)
 	default:
@@ -126,7 +128,7 @@ func (s *Service) poll(o order, user string) (delprefix.Progress, error) {
 	}
 	members := s.o.View().Members()
 	parts, faults := make([]part, len(members)), make([]error, len(members))
-	peer.ForEach(members, askParallel, func(i int, m *topology.Member) {
+	peer.ForEach(members, peer.AskParallel, func(i int, m *topology.Member) {
 		parts[i], faults[i] = s.ask(m, o, user, 0)
 		if clock := parts[i].Clock; clock != 0 {
 			parts[i], faults[i] = s.ask(m, o, user, clock)
@@ -184,32 +186,18 @@ func (s *Service) ask(m *topology.Member, o order, user string, quoted int64) (o
 	if m.ID == s.o.ID {
 		return s.advance(o, user, quoted)
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, askWait)
-	defer cancel()
-	v, err := s.o.Call(ctx, m, resp.AppendCommandStrings(nil,
-		"RC.RING", Topic, strconv.FormatInt(o.id, 10), o.DB.String(), o.Text, strconv.FormatBool(o.dryRun), user, strconv.FormatInt(quoted, 10)))
-	if err != nil {
-		return own, fmt.Errorf("%w: %s", errs.ErrUnavailable, err.Error())
-	}
-	err = controlapi.Read(v, &own)
-	return own, err
+	return purgeTopic.Ask(s.o.Members, m, question{Job: o.id, DB: o.DB, Prefix: o.Text, DryRun: o.dryRun, User: user, Quoted: quoted})
 }
 
-// Answer replies to RC.RING PURGE <job> <database> <prefix> <dry run> <user> <quoted clock>.
-func (s *Service) Answer(args []string) (any, error) {
-	if len(args) < 6 {
-		return nil, errors.New("syntax error")
+// answer does this node's part of another member's poll.
+func (s *Service) answer(q question) (part, error) {
+	if delprefix.Check(q.Prefix) != nil || int(q.DB) >= dbkey.MaxDatabases {
+		return part{}, errors.New("syntax error")
 	}
-	id, badID := strconv.ParseInt(args[0], 10, 64)
-	db, badDB := strconv.ParseUint(args[1], 10, 16)
-	dryRun, badFlag := strconv.ParseBool(args[3])
-	quoted, badClock := strconv.ParseInt(args[5], 10, 64)
-	if errors.Join(badID, badDB, badFlag, badClock, delprefix.Check(args[2])) != nil || db >= dbkey.MaxDatabases {
-		return nil, errors.New("syntax error")
-	}
-	own, err := s.advance(order{id, engine.Prefix{DB: dbkey.DB(db), Text: args[2]}, dryRun}, args[4], quoted)
+
+	own, err := s.advance(order{q.Job, engine.Prefix{DB: q.DB, Text: q.Prefix}, q.DryRun}, q.User, q.Quoted)
 	if reply, refused := errors.AsType[resp.ReplyError](err); refused {
-		return nil, errors.New(strings.TrimPrefix(string(reply), "ERR "))
+		return part{}, errors.New(strings.TrimPrefix(string(reply), "ERR "))
 	}
 	return own, err
 }

@@ -48,7 +48,7 @@ func lone(t *testing.T, change func(*Options)) (*Service, *engine.Engine) {
 
 func run(t *testing.T, s *Service, line string) string {
 	var w resp.Writer
-	s.Execute(t.Context(), "", 0, bytes.Split([]byte(line), []byte(" ")), &w)
+	s.Delete(t.Context(), "", 0, bytes.Split([]byte(line), []byte(" ")), &w)
 	return strings.TrimSpace(string(w.Buf))
 }
 

@@ -25,7 +25,7 @@ type Conflict struct {
 
 // Conflicts returns the conflicts between the values. p is nil for a Go program.
 func Conflicts(v *Values, p *Process) (found []Conflict) {
-	found = append(linkConflicts(v), afterCrashConflicts(v)...)
+	found = slices.Concat(linkConflicts(v), afterCrashConflicts(v), protectionConflicts(v))
 	type keys = []string
 	add := func(k keys, format string, a ...any) { found = append(found, Conflict{k, fmt.Errorf(format, a...)}) }
 	if v.TLSCert == "" && (v.TLSKey != "" || v.TLSCA != "") {
@@ -59,7 +59,7 @@ func Conflicts(v *Values, p *Process) (found []Conflict) {
 	}
 	for _, addr := range []string{v.Addr, v.GossipAddr} {
 		if gossips && v.ClusterSecret == "" && Exposed(addr) {
-			how := "best by RINGCACHE_CLUSTER_SECRET or in the file"
+			how := "best by RINGCACHE_CLUSTER_SECRET or in the file; to stand in for one Redis, give --single instead"
 			if p == nil {
 				how = "or set Standalone for a single node"
 			}

@@ -48,7 +48,7 @@ func proxyKeys(p *Proxy) []Key {
 		{Name: "fail-fast", Default: "on", Example: "off", Kind: toggle(&p.FailFast),
 			Usage: "fail commands at once while their node hangs, so that they do not hold up those for other nodes; a node hangs once a command and then a PING have timed out"},
 		{Name: "split-transactions", Default: "on", Example: "off", Kind: toggle(&p.SplitTransactions),
-			Usage: "split a transaction across slots into one for each slot, if it holds only unconditional writes, deletes and expiries and follows no WATCH; off answers CROSSSLOT"},
+			Usage: "split a transaction across slots into one for each slot, if it holds only unconditional writes, deletes and expiries and follows no WATCH, and RENAME into a copy and a delete; off answers CROSSSLOT"},
 		{Name: "in-flight", Default: "1024", Example: "256", Kind: count(&p.InFlight, 1, 65536),
 			Usage: "maximum number of unanswered commands of one client of the proxy; then it is not read until replies arrive"},
 		{Name: "links", Default: "1024", Example: "4096", Kind: count(&p.Links, 1, 65536),
@@ -122,7 +122,7 @@ func (p *Proxy) moveConflicts() []Conflict {
 
 // sharedWithProxy are the keys of a node that `ringcache proxy` has too.
 const sharedWithProxy = "addr cluster-secret drain-timeout max-value password users aclfile max-clients max-clients-per-address " +
-	"output-limit buffer-limit redis-version io loops tls-cert tls-key tls-ca tls-auth-clients admin admin-pprof log-level log-format"
+	"protected-mode output-limit buffer-limit redis-version io loops tls-cert tls-key tls-ca tls-auth-clients admin admin-pprof log-level log-format"
 
 // ForProxy returns the key as `ringcache proxy` understands it, and whether it uses it.
 func (k Key) ForProxy() (Key, bool) {
@@ -132,7 +132,7 @@ func (k Key) ForProxy() (Key, bool) {
 	case "addr":
 		k.Default, k.Usage = "127.0.0.1:6379", "address to listen on; a second proxy of the same user can listen there too"
 	case "cluster-secret":
-		k.Usage = "as on a node, any secret ends protected mode: clients of other machines then need no password"
+		k.Usage = "as on a node, any secret ends protected mode, unless protected-mode is yes"
 	case "drain-timeout":
 		k.Usage = "how long busy clients are served after SIGTERM; auto is 5s"
 	case "max-memory":

@@ -2,6 +2,7 @@ package setting
 
 import (
 	"context"
+	"io/fs"
 	"log/slog"
 	"net/netip"
 	"slices"
@@ -57,13 +58,18 @@ type Values struct {
 	WholeProcess  bool
 	MaxValue      int
 	MaxCollection int
-	Policy        string
-	Classes       []eviction.Class
-	Eviction      eviction.Policy
+
+	SparedCollections float64
+
+	Policy   string
+	Classes  []eviction.Class
+	Eviction eviction.Policy
 
 	Password                         string
 	Users                            []string
 	ACLFile                          string
+	ProtectedMode                    string
+	IdleTimeout                      time.Duration
 	MaxClients, MaxClientsPerAddress int
 	OutputLimit                      int
 	BufferLimit                      int64
@@ -105,6 +111,10 @@ type Process struct {
 	AdminTLS, Console   bool
 	AdminPprof          bool
 	LogLevel, LogFormat string
+	LogFile, PIDFile    string
+
+	UnixSocket     string
+	UnixSocketPerm fs.FileMode
 
 	AlertURL, AlertFormat, AlertSecret, AlertLanguage string
 
@@ -123,7 +133,7 @@ func Keys(v *Values, p *Process) []Key {
 		return keys
 	}
 	return slices.Concat(
-		group("Addresses", addressKeys(v)),
+		group("Addresses", addressKeys(v, p)),
 		group("Cluster", clusterKeys(v, p)),
 		group("Joining and leaving", joinKeys(v)),
 		group("Memory", memoryKeys(v, p)),
@@ -143,7 +153,7 @@ func Keys(v *Values, p *Process) []Key {
 // DebugCommands lists the values of enable-debug-command.
 func DebugCommands() []string { return []string{"no", "local", "yes"} }
 
-func addressKeys(v *Values) []Key {
+func addressKeys(v *Values, p *Process) []Key {
 	return []Key{
 		{Name: "addr", Default: "127.0.0.1:7001", Example: "10.0.0.1:7001", Kind: address(&v.Addr), serverDefault: true,
 			Usage: "address to listen on for clients and other nodes; without a host, the node listens on all interfaces"},
@@ -153,13 +163,17 @@ func addressKeys(v *Values) []Key {
 			Usage: "TCP and UDP address for failure detection; defaults to addr with 10000 added to the port"},
 		{Name: "source-addr", Example: "10.0.0.1", Kind: ip(&v.SourceAddr),
 			Usage: "local IP address for connections to other nodes, like Redis's bind-source-addr; UDP gossip uses gossip-addr instead"},
+		{Name: "unixsocket", Example: "/run/ringcache/cache.sock", Kind: text(&p.UnixSocket, maxSocketPath),
+			Usage: "path of a Unix socket on which clients are served too, always without TLS"},
+		{Name: "unixsocketperm", Default: "0", Example: "770", Kind: permissions(&p.UnixSocketPerm),
+			Usage: "permissions of unixsocket; 0 leaves them to the umask"},
 	}
 }
 
 func clusterKeys(v *Values, p *Process) []Key {
 	return []Key{
 		{Name: "single", Default: "off", Example: "on", Kind: toggle(&v.Single),
-			Usage: "stand in for a single Redis: no cluster, and commands, transactions and scripts may use any keys together; see docs/develop/clients.md#one-node-in-place-of-a-single-redis"},
+			Usage: "stand in for a single Redis: no cluster, and commands, transactions and scripts may use any keys together; see docs/start/replace-redis.md"},
 		{Name: "seeds", Example: "10.0.0.1:7001,10.0.0.2:7001", Kind: seeds(&v.Seeds),
 			Usage: "addresses of nodes to join, ideally the same list everywhere; a node starts a new cluster only if the list is empty or includes the node itself"},
 		{Name: "discovery", Default: "static", Example: "dns:ringcache.default.svc.cluster.local:7001", Kind: text(&p.Discovery, maxText),
@@ -213,6 +227,8 @@ func memoryKeys(v *Values, p *Process) []Key {
 			Usage: "maximum size of a value; larger values are refused with an error; with single the default is 16mb, or a quarter of max-memory if that is less; 'ringcache cluster max-value' overrides it until you change it here"},
 		{Name: "max-collection", Default: "64mb", Example: "256mb", Kind: size(&v.MaxCollection, LeastMaxCollection, GreatestMaxCollection),
 			Usage: "maximum size of a hash, set, sorted set or list; a command that would exceed it, or half of max-memory, is refused with an error and changes nothing"},
+		{Name: "spared-collections", Default: "75", Example: "10", Kind: sparedCollections(&v.SparedCollections),
+			Usage: "per cent of max-memory up to which collections without a TTL are evicted last, since frameworks keep tag indexes in them; lower it if yours are cached values, or 0 to evict them like any key"},
 		{Name: "warm-dir", Example: "/dev/shm", Kind: text(&v.WarmDir, maxText),
 			Usage: "directory that keeps the entries across a clean restart, or off; defaults to data-dir and needs up to max-memory of space; shared memory is fastest, and is reserved at startup"},
 		{Name: "serve-unverified", Default: "off", Example: "on", Kind: toggle(&v.ServeUnverified),
@@ -247,11 +263,15 @@ func placementKeys(v *Values) []Key {
 func clientKeys(v *Values) []Key {
 	return []Key{
 		{Name: "password", Secret: true, Example: "another long random string", Kind: password(&v.Password),
-			Usage: "password for AUTH and HELLO; without one, anybody who can reach addr has full access"},
+			Usage: "password for AUTH and HELLO; without one, anybody whom protected-mode admits has full access"},
 		{Name: "users", Secret: true, Example: "alice on >secret ~app:* +@read; bob on >other ~* &* +@all -@dangerous", Kind: users(&v.Users),
 			Usage: "additional users in the syntax of Redis's ACL SETUSER, separated by semicolons; must be the same on all nodes"},
 		{Name: "aclfile", Example: "users.acl", Kind: text(&v.ACLFile, maxText),
 			Usage: "file with one ACL user per line, instead of users; used by ACL LOAD and ACL SAVE; a user named default in it overrides password"},
+		{Name: "protected-mode", Default: auto, Example: "no", Kind: protectedMode(&v.ProtectedMode), strict: true,
+			Usage: "refuse connections from other machines while the default user has no password; auto is yes without a cluster-secret"},
+		{Name: "idle-timeout", Default: "0", Example: "5m", Kind: duration(&v.IdleTimeout, 0, maxIdleTimeout),
+			Usage: "close a client of the node that has sent nothing for this long, unless it is subscribed, like Redis's timeout; 0 never does"},
 		{Name: "max-clients", Default: "10000", Example: "2000", Kind: count(&v.MaxClients, 1, 1_000_000),
 			Usage: "maximum number of client connections; reduced if the open file limit is too low"},
 		{Name: "max-clients-per-address", Default: "0", Example: "100", Kind: count(&v.MaxClientsPerAddress, 0, 1_000_000),
@@ -370,6 +390,10 @@ func operationKeys(p *Process) []Key {
 		{Name: "log-level", Default: "info", Example: "debug", Kind: oneOf(&p.LogLevel, "debug", "info", "warn", "error"),
 			Usage: "lowest level to log"},
 		{Name: "log-format", Default: "text", Example: "json", Kind: oneOf(&p.LogFormat, "text", "json"),
-			Usage: "format of the log on stderr"},
+			Usage: "format of the log"},
+		{Name: "logfile", Example: "ringcache.log", Kind: text(&p.LogFile, maxText),
+			Usage: "file that takes a node's log in place of stderr; it can be rotated without a signal"},
+		{Name: "pidfile", Example: "ringcache.pid", Kind: text(&p.PIDFile, maxText),
+			Usage: "file that holds the process ID while the node runs"},
 	}
 }

@@ -48,8 +48,8 @@ type Options struct {
 	Links    func() []controlapi.Link // as this node sees them; may be nil
 	Fading   func() controlapi.Fading // at this node; may be nil
 	Subjects []Subject
-	// Call sends a command to another member.
-	Call func(ctx context.Context, addr string, command []byte) (resp.Value, error)
+	// Ask asks another member about one of Topics.
+	Ask func(ctx context.Context, addr, topic string, words ...string) (resp.Value, error)
 }
 
 // Service keeps the history of one node.

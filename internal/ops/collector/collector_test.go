@@ -41,7 +41,10 @@ func simulated(ctx context.Context, addrs []string, i int, past int64, call call
 		}
 		v[h.Slots], v[h.MemoryLimit], v[h.MachineMemory] = 16384/int64(len(addrs)), 8<<30, 16<<30
 	}
-	s := New(ctx, Options{ID: members[i].ID, Addr: addrs[i], Now: func() int64 { return time.Now().UnixMilli() }, Call: call, Sample: sample,
+	ask := func(ctx context.Context, addr, topic string, words ...string) (resp.Value, error) {
+		return call(ctx, addr, resp.AppendCommandStrings(nil, append([]string{"RC.RING", topic}, words...)...))
+	}
+	s := New(ctx, Options{ID: members[i].ID, Addr: addrs[i], Now: func() int64 { return time.Now().UnixMilli() }, Ask: ask, Sample: sample,
 		Members: func() []diagnose.Member { return members }, Changes: func() []controlapi.Change { return nil }, Record: func(event.Event) {}})
 	for at := (s.started - past) / second * second; past > 0 && at+second <= s.started; at += second {
 		r := h.Row{At: at, Span: second}

@@ -25,10 +25,8 @@ const (
 	rowWord     = "ROW"
 )
 
-// Serves reports whether the arguments of RC.RING are for Serve.
-func Serves(args [][]byte) bool {
-	return len(args) == 3 && string(args[1]) == requestWord || len(args) == 4 && string(args[1]) == rowWord
-}
+// Topics lists the topics that Serve answers.
+func Topics() []string { return []string{requestWord, rowWord} }
 
 const (
 	callWait = 2 * time.Second
@@ -102,7 +100,7 @@ func (s *Service) call(ctx context.Context, addr string, clock *history.Clock, r
 	defer cancel()
 	text, _ := json.Marshal(&req) // numbers and strings
 	sent := s.o.Now()
-	v, err := s.o.Call(ctx, addr, resp.AppendCommandStrings(nil, "RC.RING", requestWord, string(text)))
+	v, err := s.o.Ask(ctx, addr, requestWord, string(text))
 	received := s.o.Now()
 	if err = errors.Join(err, v.Err()); err != nil {
 		if feature.UnknownQuestion(v.Text(), requestWord) {
@@ -120,7 +118,13 @@ func (s *Service) call(ctx context.Context, addr string, clock *history.Clock, r
 
 // Serve answers another member. Without mayWait it declines what may take long.
 func (s *Service) Serve(args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
-	if len(args) == 3 {
+	isRequest := string(args[1]) == requestWord
+	if len(args) < 3 || (!isRequest && len(args) < 4) {
+		w.Error("ERR syntax error")
+		return true
+	}
+
+	if isRequest {
 		if mayWait {
 			s.serveRequest(args[2], w)
 		}
@@ -146,7 +150,7 @@ func (s *Service) Serve(args [][]byte, w *resp.Writer, mayWait bool) (done bool)
 // sendRow has no deadline of its own: the link gives up a call that is not answered.
 func (s *Service) sendRow(ctx context.Context, k *historyReplica, rows []byte) (started int64, err error) {
 	sent := s.o.Now()
-	v, err := s.o.Call(ctx, k.addr, resp.AppendCommandStrings(nil, "RC.RING", rowWord, s.o.ID, string(rows)))
+	v, err := s.o.Ask(ctx, k.addr, rowWord, s.o.ID, string(rows))
 	if err != nil || len(v.Elems) < 2 {
 		return 0, err
 	}

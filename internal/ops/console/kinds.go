@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 // kind is a change that the console can make.
@@ -140,7 +140,7 @@ func limitText(limit, none int) string {
 
 func hotKey(undo string) func(*planner) error {
 	return func(p *planner) error {
-		pattern, err := hotkey.ParsePattern(p.Args[0])
+		pattern, err := keypattern.Parse(p.Args[0])
 		if err != nil {
 			return invalid("%v", err)
 		}
@@ -151,13 +151,22 @@ func hotKey(undo string) func(*planner) error {
 			p.Key = &hot.Keys[i]
 		}
 		if err == nil && p.Kind != "hot-approve" && p.Kind != "hot-cool" { // the others replace the key's rule
-			err = p.restoreRule(p.Args[0])
+			err = p.restoreRule(p.meant(p.Args[0]))
 		}
 		if len(p.Undo) == 0 {
 			p.undo(undo, p.Args[0])
 		}
 		return err
 	}
+}
+
+// meant returns the keys that this user's order is about. The node adds the database of a user who has only one.
+func (p *planner) meant(keys string) string {
+	var trial controlapi.HotTrial
+	if err := p.ask(&trial, "HOTKEYS", "TRY", keys+" never"); err != nil {
+		return keys // the order itself will say why
+	}
+	return trial.Rule.Keys
 }
 
 // restoreRule adds the command that brings back the present rule for these keys, if one was set.

@@ -8,8 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -49,10 +48,14 @@ func (q query) fill(r *call) (words []string, err error) {
 		name := strings.ToLower(strings.Trim(w, "$?"))
 		value := given.Get(name)
 		if name == "key" || name == "prefix" {
-			var db dbkey.DB
-			db, value = dbkey.Split(controlapi.TypedKey(value))
-			if db != 0 {
-				given.Set("db", db.String())
+			key, err := keypattern.Typed(value)
+			if err != nil {
+				return nil, invalid("%v", err)
+			}
+
+			value = key.Key
+			if key.OneDB {
+				given.Set("db", key.DB.String())
 			}
 		}
 		switch required := w[0] == '$'; {

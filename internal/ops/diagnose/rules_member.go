@@ -221,6 +221,13 @@ func late(s *draft, m *member) *Finding {
 }
 
 func clientLimit(s *draft, m *member) *Finding {
+	// A node reports one denial a minute. Clients that back off stay below the rate that is watched.
+	if e := s.find(event.Denied, m.ID, s.AtMS-2*minute, s.AtMS); e != nil {
+		return finding(Warning, e.AtMS, say("turns connections away", "正在拒绝新连接")).
+			because("protected_mode", say("Without a password, protected mode refuses other machines, such as {0}.", "未设置密码，保护模式拒绝其他机器的连接，例如 {0}。", e.Arg(0))).
+			step(say("Give {0} a password. If only trusted clients can reach it, restart it with protected-mode no instead.",
+				"为 {0} 设置密码；若只有可信客户端能访问它，也可以用 protected-mode no 重启。", m.Addr), m.redisCLI("CONFIG GET protected-mode"))
+	}
 	return s.while(m.watch(history.Rejected), func(since int64) *Finding {
 		return finding(Warning, since, say("turns connections away", "正在拒绝新连接")).
 			because("max_clients", say("A limit on connections is reached, with {0} clients.", "连接数已达上限，当前 {0} 个客户端。", number(m.Figures.Clients))).

@@ -90,6 +90,7 @@ var scenarios = []struct {
 	{"overloaded", victim, "", "", set(h.Values{h.Commands: 40_000})},
 	{"overloaded", victim, "hot_key", "", set(h.Values{h.Commands: 40_000}, event.New(event.HotKey, 12, 35_000))},
 	{"late", victim, "", "", set(h.Values{h.RTT: 62_000})},
+	{"client_limit", victim, "protected_mode", "", set(h.Values{h.Rejected: 3}, event.New(event.Denied, "10.0.0.9:4711"))},
 	{"client_limit", victim, "max_clients", "", set(h.Values{h.Rejected: 3})},
 	{"large_values", victim, "max_value", "", set(h.Values{h.Refused: 1})},
 	{"logins", victim, "wrong_password", "", set(h.Values{h.LoginsFailed: 30, h.Errors: 30})},

@@ -6,6 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 )
 
 // What a log keeps of one command at most, as Redis does.
@@ -16,12 +19,27 @@ const (
 
 // Entry is a command that stood out.
 type Entry struct {
-	ID     int64 // 0, 1, 2 ... since the start
-	At     time.Time
-	Value  int64 // microseconds or bytes
-	Args   []string
-	Client string // its address
-	Name   string // what it calls itself
+	ID      int64 // 0, 1, 2 ... since the start
+	At      time.Time
+	Value   int64 // microseconds or bytes
+	Args    []string
+	DB      dbkey.DB // that its client had selected
+	Command *command.Command
+	Sent    int    // how many arguments it had
+	Client  string // its address
+	Name    string // what it calls itself
+}
+
+// Arguments returns Args without the remarks behind them, or nil if some were left out.
+func (e *Entry) Arguments() (args [][]byte) {
+	if e.Sent > maxArgs {
+		return nil
+	}
+
+	for _, arg := range e.Args[:e.Sent] {
+		args = append(args, []byte(arg))
+	}
+	return args
 }
 
 // Log keeps the latest commands whose value reached a threshold. The zero value

@@ -26,6 +26,9 @@ type Command struct {
 	Arity int
 	// Flags say what the command does and when it is allowed.
 	Flags Flag
+	// Traits say what it does to its keys, and Miss how it answers for a missing one.
+	Traits Trait
+	Miss   Miss
 	// Categories are the ACL categories with their "@", in Redis's order.
 	Categories []string
 	// FirstKey, LastKey and Step give the key positions in the arguments

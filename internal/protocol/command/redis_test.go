@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strconv"
@@ -18,17 +17,9 @@ import (
 
 // realRedis starts the installed redis-server and returns a
 // function that sends one command and parses the reply: string, int64, []any,
-// nil or error. The test is skipped when Redis is absent or is not 7.0, the
-// version whose facts the table holds.
+// nil or error. The test is skipped when Redis is absent.
 func realRedis(t *testing.T) func(args ...string) any {
 	t.Helper()
-	bin, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("no redis-server in PATH: the table was not compared with a real server")
-	}
-	if out, err := exec.Command(bin, "--version").Output(); err != nil || !strings.Contains(string(out), " v=7.0.") {
-		t.Skipf("redis-server is not 7.0 (%s): the table was not compared", strings.TrimSpace(string(out)))
-	}
 	conn, err := net.Dial("tcp", redistest.StartRedis(t).Addr)
 	if err != nil {
 		t.Fatal(err)
@@ -156,16 +147,19 @@ func compare(t *testing.T, c *Command, info []any, doc map[string]any) {
 		}
 	}
 	check("name", c.FullName(), info[0])
+	check("keys", []int{c.FirstKey, c.LastKey, c.Step}, texts(info[3:6]))
+	check("group", c.Group, doc["group"])
+	if redistest.Later() {
+		return // the table holds the facts of Redis 7.0, and the others change with each release
+	}
 	if c.ID != ZRank && c.ID != ZRevRank {
 		check("arity", c.Arity, info[1])
 	}
 	check("flags", c.Flags.AppendNames(nil), texts(info[2]))
-	check("keys", []int{c.FirstKey, c.LastKey, c.Step}, texts(info[3:6]))
 	check("categories", c.Categories, texts(info[6]))
 	check("tips", c.Tips, texts(info[7]))
 	check("key specs", renderSpecs(c.KeySpecs), renderRedisSpecs(info[8].([]any)))
 	check("since", c.Since, doc["since"])
-	check("group", c.Group, doc["group"])
 	check("deprecated since", c.DeprecatedSince, orEmpty(doc["deprecated_since"]))
 	args := renderArgs(c.Args, "")
 	if c.ID == Set {

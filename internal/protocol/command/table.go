@@ -18,9 +18,10 @@ var table = build(
 )
 
 type commandTable struct {
-	all   []*Command // sorted by name, internal commands included
-	byID  [NumCommands]*Command
-	index *index
+	all    []*Command // sorted by name, internal commands included
+	byID   [NumCommands]*Command
+	traits [NumCommands]Trait // a copy that hot paths read with one load
+	index  *index
 }
 
 // ByID returns the command or subcommand of an ID, nil for None.
@@ -36,8 +37,10 @@ func build(groups ...[]*Command) commandTable {
 	t := commandTable{all: all, index: newIndex(all)}
 	for _, c := range all {
 		t.byID[c.ID] = c
+		t.traits[c.ID] = c.Traits
 		for _, s := range c.Subs {
 			t.byID[s.ID] = s
+			t.traits[s.ID] = s.Traits
 		}
 	}
 	return t

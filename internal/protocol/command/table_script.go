@@ -11,8 +11,8 @@ var transactionCommands = group(Command{Group: "transactions", Categories: []str
 		Summary: "Drops the commands since MULTI and ends all watches.", Since: "2.0.0",
 		Complexity: linear("number of commands")},
 	{ID: Watch, Usage: "WATCH key...", Flags: NoScript | Loading | Stale | Fast | AllowBusy,
-		KeySpecs: keysFrom(1, 1, "RO"),
-		Summary:  "Lets EXEC fail if one of the keys is changed until then.", Since: "2.2.0",
+		Traits: Inspects, KeySpecs: keysFrom(1, 1, "RO"),
+		Summary: "Lets EXEC fail if one of the keys is changed until then.", Since: "2.2.0",
 		Complexity: "O(1) for every key"},
 	{ID: Unwatch, Usage: "UNWATCH", Flags: NoScript | Loading | Stale | Fast | AllowBusy,
 		Summary: "Ends all watches of the connection.", Since: "2.2.0"},
@@ -23,18 +23,18 @@ const evaluating = NoScript | Stale | SkipMonitor | NoMandatoryKeys
 // scriptCommands run Lua.
 var scriptCommands = group(Command{Group: "scripting", Categories: []string{"@scripting"}}, []*Command{
 	{ID: Eval, Usage: "EVAL script numkeys:int [key...] [arg...]", Flags: evaluating,
-		KeySpecs: keysCounted(2, 1, "RW", "access", "update"),
-		Summary:  "Runs a Lua script.", Since: "2.6.0", Complexity: "Depends on the script"},
+		Traits: Script, KeySpecs: keysCounted(2, 1, "RW", "access", "update"),
+		Summary: "Runs a Lua script.", Since: "2.6.0", Complexity: "Depends on the script"},
 	{ID: EvalSHA, Usage: "EVALSHA sha1 numkeys:int [key...] [arg...]", Flags: evaluating,
-		KeySpecs: keysCounted(2, 1, "RW", "access", "update"),
-		Summary:  "Runs a Lua script that the node knows, by its SHA-1.", Since: "2.6.0",
+		Traits: Script, KeySpecs: keysCounted(2, 1, "RW", "access", "update"),
+		Summary: "Runs a Lua script that the node knows, by its SHA-1.", Since: "2.6.0",
 		Complexity: "Depends on the script"},
 	{ID: EvalRO, Usage: "EVAL_RO script numkeys:int [key...] [arg...]", Flags: evaluating | ReadOnly,
-		KeySpecs: keysCounted(2, 1, "RO", "access"),
-		Summary:  "Runs a Lua script that may not write.", Since: "7.0.0", Complexity: "Depends on the script"},
+		Traits: Script, KeySpecs: keysCounted(2, 1, "RO", "access"),
+		Summary: "Runs a Lua script that may not write.", Since: "7.0.0", Complexity: "Depends on the script"},
 	{ID: EvalSHARO, Usage: "EVALSHA_RO sha1 numkeys:int [key...] [arg...]", Flags: evaluating | ReadOnly,
-		KeySpecs: keysCounted(2, 1, "RO", "access"),
-		Summary:  "Runs a Lua script that may not write, by its SHA-1.", Since: "7.0.0",
+		Traits: Script, KeySpecs: keysCounted(2, 1, "RO", "access"),
+		Summary: "Runs a Lua script that may not write, by its SHA-1.", Since: "7.0.0",
 		Complexity: "Depends on the script"},
 	{ID: ScriptCmd, Usage: "SCRIPT", Subs: scriptSubs,
 		Summary: "Container of the commands about scripts.", Since: "2.6.0"},
@@ -52,7 +52,3 @@ var scriptSubs = []*Command{
 	{ID: ScriptLoad, Usage: "LOAD script", Flags: NoScript | Stale, Tips: []string{toAllNodes, replyAllSucceeded},
 		Summary: "Compiles a script and keeps it for EVALSHA.", Complexity: linear("length of the script")},
 }
-
-// CodeWide begins a node's reply to a script that lists keys, if its sender hides the nodes from
-// whoever wrote it. The script has had no effect.
-const CodeWide = "RCWIDE"

@@ -35,7 +35,7 @@ var serverCommands = group(Command{Group: "server"}, []*Command{
 
 var memorySubs = []*Command{
 	help(MemoryHelp, "4.0.0"),
-	{ID: MemoryUsage, Usage: "USAGE key [SAMPLES count:int]", Flags: ReadOnly, KeySpecs: keyAt(2, "RO"),
+	{ID: MemoryUsage, Usage: "USAGE key [SAMPLES count:int]", Flags: ReadOnly, Traits: Inspects, KeySpecs: keyAt(2, "RO"),
 		Summary: "Returns the bytes that a key and its value take."},
 	{ID: MemoryDoctor, Usage: "DOCTOR", Tips: []string{outputVaries, toAllShards, replySpecial},
 		Summary: "Says in words whether the memory of the node has a problem."},
@@ -137,7 +137,7 @@ var latencySubs = []*Command{
 }
 
 var hotKeysSubs = []*Command{
-	{ID: HotKeysCopy, Usage: "COPY key", Flags: ReadOnly | NoScript | NoMulti, KeySpecs: keyAt(2, "RO", "access"), Tips: []string{outputVaries},
+	{ID: HotKeysCopy, Usage: "COPY key", Flags: ReadOnly | NoScript | NoMulti, Traits: Inspects, KeySpecs: keyAt(2, "RO", "access"), Tips: []string{outputVaries},
 		Summary: "Returns the value of a key at level 2 with its TTL and age, on any node.", Since: sinceFirst},
 	{ID: HotKeysGet, Usage: "GET", Flags: Admin | NoScript,
 		Summary: "Returns this node's busiest keys: of the last second as Valkey does, or after START as Redis does."},

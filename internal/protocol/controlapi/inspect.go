@@ -78,6 +78,7 @@ type Logged struct {
 	Key     string `json:"key"` // the first; "" if it has none or the caller may not read it
 	Client  string `json:"client"`
 	Name    string `json:"name"` // of the client
+	DB      int    `json:"db"`   // of the key; -1 if the member runs a release that does not tell
 }
 
 // Between is the proposal to go from one View to another.

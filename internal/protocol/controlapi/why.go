@@ -1,21 +1,5 @@
 package controlapi
 
-import (
-	"strings"
-
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
-)
-
-// TypedKey reads a key that a person has typed, or copied from a list that quotes special ones.
-// Quotes that the key would not need are part of it, as JSON serializers write them. The result is
-// a name of package dbkey, since lists also spell the database.
-func TypedKey(word string) string {
-	if key := hotkey.Unquote(word); hotkey.Quote(key) != key || strings.Contains(word, `\`) {
-		return key
-	}
-	return word
-}
-
 // The causes in a Why.
 const (
 	WhyPresent      = "present"

@@ -59,6 +59,7 @@ const (
 	Login         Code = "login.console"
 	ValueRefused  Code = "refused.value"
 	Redirected    Code = "client.redirected"
+	Denied        Code = "client.denied"
 	HotKey        Code = "hotkey.found"
 	HotKeyLevel   Code = "hotkey.level"
 	HotKeyRules   Code = "hotkey.rules"
@@ -137,6 +138,7 @@ var catalog = map[Code]struct {
 	Login:         {0, "{0} logged in to the console from {1}", "{0} 从 {1} 登录了控制台"},
 	ValueRefused:  {0, "refused a value of {1} bytes in slot {0} from {2}", "拒绝了来自 {2} 的大值：槽 {0}，{1} 字节"},
 	Redirected:    {0, "the client {0} (library: {1}) keeps getting MOVED", "客户端 {0}（客户端库：{1}）持续收到 MOVED"},
+	Denied:        {0, "protected mode refused the client {0}", "保护模式拒绝了客户端 {0}"},
 	HotKeyLevel:   {0, "a hot key of slot {0} is set to level {1}", "槽 {0} 的热点键已设为级别 {1}"},
 	HotKeyRules:   {0, "rules for hot keys changed: {0}", "已修改 {0} 条热点键规则"},
 	ProtectRules:  {0, "a rule that protects the database was changed", "已修改一条数据库保护规则"},

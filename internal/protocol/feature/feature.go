@@ -34,6 +34,9 @@ const (
 	HearsChanges = KeptCopies
 	// PacedMoves adds RC.BATCH.
 	PacedMoves = KeptCopies
+	// DatabaseRules adds the pattern db0:"key", rules that protect a single database, and the
+	// database of each entry in the answer to LOGS.
+	DatabaseRules = KeptCopies
 
 	// Current is the level of this build.
 	Current = KeptCopies

@@ -4,15 +4,16 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 func TestKeysOfOtherDatabasesAreSpeltAndMatched(t *testing.T) {
 	for _, key := range []string{"user:1", "", `db3:"x"`, "a*", "a;b", dbkey.NameString(3, "x")} {
 		for _, db := range []dbkey.DB{0, 3, 1023} {
 			name := dbkey.NameString(db, key)
-			p, err := ParsePattern(Quote(name))
-			if Unquote(Quote(name)) != name || err != nil || p != (Pattern{Key: name}) {
-				t.Errorf("%q of database %d is spelt %s, and read as %+v, %v", key, db, Quote(name), p, err)
+			p, err := keypattern.Parse(keypattern.Quote(name))
+			if keypattern.Unquote(keypattern.Quote(name)) != name || err != nil || p.Name() != name || p.Prefix {
+				t.Errorf("%q of database %d is spelt %s, and read as %+v, %v", key, db, keypattern.Quote(name), p, err)
 			}
 		}
 	}
@@ -22,7 +23,8 @@ func TestKeysOfOtherDatabasesAreSpeltAndMatched(t *testing.T) {
 			t.Fatalf("%s: %v, %v", word, r, err)
 		}
 		for db := range dbkey.DB(3) {
-			if r.Matches(dbkey.NameString(db, "user:1")) != want[db] {
+			ofClient, _ := Match(RulesIn(db, []Rule{r}), "user:1")
+			if r.Matches(dbkey.NameString(db, "user:1")) != want[db] || (ofClient.Mode == Never) != want[db] {
 				t.Errorf("%s in database %d: want %v", word, db, want[db])
 			}
 		}

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 const (
@@ -18,7 +20,7 @@ const (
 	// MaxKeys bounds the hot keys of a Tracker, and the keys of a report.
 	MaxKeys = 256
 	// MaxKeyLen is the length in bytes of the longest key that is counted.
-	MaxKeyLen = 1024
+	MaxKeyLen = keypattern.MaxLen
 	// MaxSpread bounds the nodes that share the reads of a key.
 	MaxSpread = 16
 	// TrackedLife and TimedLife are how long a client keeps a value at these levels.

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/ringcache/ringcache/internal/lib/bytesize"
 	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 // MaxRules bounds a list of rules.
@@ -28,104 +28,6 @@ const (
 	Pin   Mode = "pin" // always, hot or not
 )
 
-// Pattern is a key or a prefix: of one database if Key is a long name (package dbkey), else of all.
-type Pattern struct {
-	Key    string
-	Prefix bool
-}
-
-// Matches reports whether a key fits, given by its name.
-func (p Pattern) Matches(key string) bool {
-	if dbkey.Plain(p.Key) {
-		key = dbkey.Key(key)
-	}
-	return key == p.Key || p.Prefix && strings.HasPrefix(key, p.Key)
-}
-
-// Covers reports whether all keys of another pattern fit.
-func (p Pattern) Covers(o Pattern) bool { return p.Matches(o.Key) && (p.Prefix || !o.Prefix) }
-
-func (p Pattern) String() string {
-	switch {
-	case !p.Prefix:
-		return Quote(p.Key)
-	case p.Key == "":
-		return "*"
-	}
-	return Quote(p.Key) + "*"
-}
-
-// needQuotes are characters that a user more likely means as a glob or as quotes than as part of a key.
-const needQuotes = "*?[“”‘’"
-
-// Quote spells a key so that it is one word of a rule, and harmless on a terminal. The key is
-// given by its name (package dbkey). One of another database than 0 is spelt db3:"key".
-func Quote(name string) string {
-	db, key := dbkey.Split(name)
-	if db != 0 {
-		return "db" + db.String() + ":" + quote(key, true)
-	}
-	return quote(key, false)
-}
-
-// cutDatabase takes the db3: off a word that Quote has made.
-func cutDatabase(word string) (db dbkey.DB, rest string) {
-	head, _, found := strings.Cut(word, `:"`)
-	digits, marked := strings.CutPrefix(head, "db")
-	n, err := strconv.ParseUint(digits, 10, 16)
-	if !found || !marked || err != nil || n == 0 || n >= dbkey.MaxDatabases {
-		return 0, word
-	}
-	return dbkey.DB(n), word[len(head)+1:]
-}
-
-func quote(key string, always bool) string {
-	quoted := strconv.Quote(key)
-	if always || key == "" || len(quoted) != len(key)+2 || strings.ContainsAny(key, " #;'"+needQuotes) {
-		// A semicolon separates rules in the configuration, and a final star looks like a prefix.
-		return strings.ReplaceAll(strings.Replace(quoted, `*"`, `\x2a"`, 1), ";", `\x3b`)
-	}
-	return key
-}
-
-// Unquote is the inverse of Quote. It returns anything else as it is.
-func Unquote(word string) string {
-	db, rest := cutDatabase(word)
-	if key, err := strconv.Unquote(rest); err == nil && rest[0] == '"' {
-		return dbkey.NameString(db, key)
-	}
-	return word
-}
-
-// ParsePattern reads a key, or a prefix with *. Either may be in double quotes.
-func ParsePattern(word string) (p Pattern, err error) {
-	db, word := cutDatabase(word)
-	p, err = parsePattern(word)
-	p.Key = dbkey.NameString(db, p.Key)
-	return p, err
-}
-
-func parsePattern(word string) (p Pattern, err error) {
-	p.Key, p.Prefix = strings.CutSuffix(word, "*")
-	switch {
-	case strings.HasPrefix(word, `"`):
-		if p.Key, err = strconv.Unquote(p.Key); err != nil {
-			return p, fmt.Errorf(`%.64q has bad quotes or escapes; write "a key" or "a prefix"*`, word)
-		}
-		if !p.Prefix && strings.HasSuffix(word, `*"`) {
-			return p, fmt.Errorf(`%.64s is ambiguous: put the * of a prefix after the quotes, and write \x2a for a key that ends in one`, word)
-		}
-	case word == "" || word[0] == '\'' || strings.ContainsAny(p.Key, needQuotes) || strings.ContainsFunc(word, invisible):
-		return p, fmt.Errorf("%.64q is neither a key nor a prefix followed by *; there are no other wildcards, and special characters go in plain double quotes", word)
-	}
-	if len(p.Key) > MaxKeyLen {
-		return p, fmt.Errorf("the key has %d bytes, limit %d; use a prefix", len(p.Key), MaxKeyLen)
-	}
-	return p, nil
-}
-
-func invisible(r rune) bool { return !strconv.IsPrint(r) }
-
 // Thresholds make a key hot when it reaches one of them. Those that are 0 do not apply.
 type Thresholds struct {
 	Rates
@@ -134,17 +36,17 @@ type Thresholds struct {
 
 // Rule says when keys are hot, and what is done then.
 type Rule struct {
-	Pattern
+	keypattern.Pattern
 	Mode  Mode
 	Level Level // the greatest; for Pin, the only one
 	Thresholds
 }
 
 // DefaultRule applies to the keys that no other rule fits.
-func DefaultRule() Rule { return NewRule(Pattern{Prefix: true}, Auto) }
+func DefaultRule() Rule { return NewRule(keypattern.All(), Auto) }
 
 // NewRule returns a rule with the default level and thresholds.
-func NewRule(p Pattern, mode Mode) Rule {
+func NewRule(p keypattern.Pattern, mode Mode) Rule {
 	r := Rule{p, mode, Copied, Thresholds{Rates{Reads: 3000, Writes: 3000, Bytes: 32 << 20}, 5}}
 	switch mode {
 	case Pin:
@@ -163,6 +65,17 @@ func Match(rules []Rule, key string) (Rule, int) {
 		}
 	}
 	return DefaultRule(), len(rules)
+}
+
+// RulesIn returns the rules for a client of one database, whose keys do not carry its number.
+func RulesIn(db dbkey.DB, all []Rule) (own []Rule) {
+	for _, r := range all {
+		if r.Includes(db) {
+			r.Scope = keypattern.Scope{}
+			own = append(own, r)
+		}
+	}
+	return own
 }
 
 // String is the form that ParseRule reads. It leaves defaults out.
@@ -190,21 +103,15 @@ func (t Thresholds) String() string {
 // ParseRule reads "KEYS MODE [reads=N] [writes=N] [bytes=SIZE] [share=N%] [level=L] [# comment]".
 // If it names any thresholds, only those apply.
 func ParseRule(line string) (Rule, error) {
-	line = strings.TrimSpace(line)
-	quoted := ""
-	if _, rest := cutDatabase(line); strings.HasPrefix(rest, `"`) {
-		quoted, _ = strconv.QuotedPrefix(rest) // ParsePattern reports the fault
-		quoted = line[:len(line)-len(rest)] + quoted
+	word, rest := keypattern.Cut(line)
+	if !utf8.ValidString(word) {
+		return Rule{}, fmt.Errorf("%.64q is not UTF-8; save the rules as UTF-8, or write the key with these escapes", word)
 	}
-	end := len(quoted) + strings.IndexFunc(line[len(quoted):]+" ", unicode.IsSpace)
-	if !utf8.ValidString(line[:end]) {
-		return Rule{}, fmt.Errorf("%.64q is not UTF-8; save the rules as UTF-8, or write the key with these escapes", line[:end])
-	}
-	pattern, err := ParsePattern(line[:end])
+	pattern, err := keypattern.Parse(word)
 	if err != nil {
 		return Rule{}, err
 	}
-	rest, _, _ := strings.Cut(strings.ToLower(line[end:]), "#")
+	rest, _, _ = strings.Cut(strings.ToLower(rest), "#")
 	words := strings.Fields(rest)
 	if len(words) == 0 || !slices.Contains([]Mode{Never, Ask, Auto, Pin}, Mode(words[0])) {
 		return Rule{}, fmt.Errorf("%.64s must be followed by never, ask, auto or pin, as in: sku:* ask reads=1000 level=1", pattern)

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 var ruleTexts = map[string]string{
@@ -45,8 +47,8 @@ func TestParseRules(t *testing.T) {
 func roundTrip(t *testing.T, text string) {
 	rules, _ := ParseRules(text)
 	key := text[:min(len(text), MaxKeyLen)]
-	for _, r := range append(rules, NewRule(Pattern{key, false}, Pin), NewRule(Pattern{key, true}, Ask)) {
-		if back, err := ParseRules(r.String()); err != nil || len(back) != 1 || back[0] != r || Unquote(Quote(key)) != key {
+	for _, r := range append(rules, NewRule(keypattern.Pattern{Key: key}, Pin), NewRule(keypattern.Pattern{Key: key, Prefix: true}, Ask)) {
+		if back, err := ParseRules(r.String()); err != nil || len(back) != 1 || back[0] != r || keypattern.Unquote(keypattern.Quote(key)) != key {
 			t.Fatalf("%#v is written as %s, which reads as %#v, %v", r, r, back, err)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 func TestIdleTrackerEndsNoWindows(t *testing.T) {
@@ -14,7 +16,7 @@ func TestIdleTrackerEndsNoWindows(t *testing.T) {
 		var moved atomic.Bool
 		d := NewDetector(DefaultSample)
 		tr := NewTracker(Options{OnWindow: func([]Count) { windows.Add(1) }, Owns: func(string) bool { return !moved.Load() }})
-		tr.SetRules([]Rule{NewRule(Pattern{Key: "pinned"}, Pin)})
+		tr.SetRules([]Rule{NewRule(keypattern.Pattern{Key: "pinned"}, Pin)})
 		go tr.Run(t.Context(), d)
 		<-time.After(time.Hour + Window/2)
 		for name, stir := range map[string]func(){

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 // Options configure a Tracker. All may be left out.
@@ -180,7 +181,7 @@ func (t *Tracker) admit(key string, l Load) {
 func (t *Tracker) admitPins() {
 	for i := range t.rules {
 		if r := &t.rules[i]; r.pinsOneKey() {
-			t.admit(r.Key, Load{})
+			t.admit(r.Name(), Load{})
 		}
 	}
 }
@@ -261,7 +262,7 @@ func (t *Tracker) Decide(key string, relieve bool, user string) (bool, error) {
 	case relieve && e.State == Ignored, !relieve && e.State == Pinned:
 		return true, fmt.Errorf("rule %d (%.200s) does not allow that; change the rule", e.Index+1, e.Rule)
 	case relieve && e.State == Written:
-		return true, fmt.Errorf("no level helps %.200s, which is mostly written; split it, as client.Counter does", Quote(key))
+		return true, fmt.Errorf("no level helps %.200s, which is mostly written; split it, as client.Counter does", keypattern.Quote(key))
 	}
 	e.approved, e.heldUntil = relieve, (time.Time{})
 	if !relieve {

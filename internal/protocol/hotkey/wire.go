@@ -19,8 +19,6 @@ const (
 	ReportLife = 2500 * time.Millisecond
 	// MaxCopyAge is the greatest age at which a node answers from a copy.
 	MaxCopyAge = 800 * time.Millisecond
-	// CodeNoCopy begins the error of a node without a fresh copy: ask the owner.
-	CodeNoCopy = "RCNOCOPY"
 
 	// A connection that has declared CLIENT CAPA fresh gets no value from a proxy's near cache, except
 	// for a GET in one of these spellings. Every other server takes them for GET, so they are safe to
@@ -182,3 +180,5 @@ func ParseCopy(v resp.Value) (Copy, error) {
 	e := v.Elems
 	return Copy{e[0].Str, !e[0].IsNull(), time.Duration(e[1].Int) * time.Millisecond, time.Duration(e[2].Int) * time.Millisecond}, nil
 }
+
+func invisible(r rune) bool { return !strconv.IsPrint(r) }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 // form says how the reply to a command becomes a response.
@@ -78,7 +79,7 @@ func (r *reply) appendTo(dst, encoded []byte) []byte {
 func (r *reply) appendValue(dst, head, stored []byte) []byte {
 	failure := ""
 	switch {
-	case bytes.HasPrefix(head, []byte("-WRONGTYPE")), bytes.HasPrefix(head, []byte("-RCUNAVAILABLE")) && r.p.Miss():
+	case bytes.HasPrefix(head, []byte("-WRONGTYPE")), bytes.HasPrefix(head, []byte("-"+replycode.Unavailable)) && r.p.Miss():
 	case head[0] == '-':
 		failure = errorLine(head[1:])
 	case string(head) != "$-1":
@@ -110,7 +111,7 @@ func errorLine(text []byte) string {
 		return "CLIENT_ERROR " + string(text)
 	case string(code) == "OOM":
 		return "SERVER_ERROR out of memory storing object"
-	case bytes.HasPrefix(text, []byte("RCTOOLARGE value")):
+	case bytes.HasPrefix(text, []byte(replycode.TooLarge+" value")):
 		return errTooLarge
 	case feature.Unknown(string(text)):
 		return "SERVER_ERROR this command needs ring-cache nodes of the proxy's release behind it"

@@ -12,33 +12,28 @@ type Use uint8
 
 // The uses. Any other command that writes is a store or a delete by what it leaves.
 const (
-	Other      Use = iota
-	ReadValue      // a miss is null
-	ReadValues     // of several keys
-	ReadFields     // a miss is a null for each field
-	ReadList       // a miss is an empty array
-	ReadMap        // a miss is an empty map
-	Delete         // also of a key that is missing
-	Meta           // memcached's meta commands: see UseOf
+	Other      = Use(command.NoMiss)
+	ReadValue  = Use(command.MissNull)
+	ReadValues = Use(command.MissNullPerKey)
+	ReadFields = Use(command.MissNullPerField)
+	ReadList   = Use(command.MissEmptyArray)
+	ReadMap    = Use(command.MissEmptyMap)
+	Delete     = Use(command.NumMisses) // also of a key that is missing
+	Meta       = Delete + 1             // memcached's meta commands: see UseOf
 )
 
 // Uses has the use of each command.
 var Uses = func() (of [command.NumCommands]Use) {
-	for use, names := range map[Use][]string{
-		ReadValue:  {"get", "getex", "hget"},
-		ReadValues: {"mget"},
-		ReadFields: {"hmget"},
-		ReadList:   {"hvals", "hkeys"},
-		ReadMap:    {"hgetall"},
-		Delete:     {"del", "unlink", "getdel", "delex", "delifeq", "expire", "pexpire", "expireat", "pexpireat", "hdel"},
-	} {
-		for _, name := range names {
-			if cmd := command.Lookup([]byte(name)); cmd != nil {
-				of[cmd.ID] = use
-			}
+	for id := command.None + 1; id < command.NumCommands; id++ {
+		switch {
+		case id.Is(command.ByArguments):
+			of[id] = Meta
+		case id.Is(command.Invalidates):
+			of[id] = Delete
+		default:
+			of[id] = Use(command.ByID(id).Miss)
 		}
 	}
-	of[command.RingMeta] = Meta
 	return of
 }()
 
@@ -49,7 +44,7 @@ func (u Use) Reads() bool { return u != Other && u != Delete }
 // with the flags N and R the client takes part in memcached's own leases.
 func UseOf(id command.ID, args [][]byte) Use {
 	switch use := Uses[id]; {
-	case use == Delete && (id == command.Expire || id == command.PExpire || id == command.ExpireAt || id == command.PExpireAt):
+	case use == Delete && id.Is(command.ChangesTTL):
 		if ttl := args[2]; len(ttl) > 0 && (ttl[0] == '-' || ttl[0] == '0') {
 			return Delete
 		}
@@ -108,5 +103,5 @@ func KeysOfRead(id command.ID, args [][]byte) [][]byte {
 
 // ReadsHash reports whether a command is a read of a hash, whose loader may well begin with a delete.
 func ReadsHash(id command.ID) bool {
-	return id == command.HGet || Uses[id] == ReadFields || Uses[id] == ReadList || Uses[id] == ReadMap
+	return Uses[id].Reads() && command.ByID(id).Group == "hash"
 }

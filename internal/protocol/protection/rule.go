@@ -5,7 +5,6 @@
 package protection
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 // The limits of rules.
@@ -28,7 +27,7 @@ const (
 // Rule says what the owner of some keys does for their database. One without options exempts its
 // keys from a wider one.
 type Rule struct {
-	hotkey.Pattern
+	keypattern.Pattern
 	Collapse time.Duration // how long readers wait for another one's load
 	Early    bool          // one reader refills a much-read key before it expires
 	Holdoff  time.Duration // for how long after a delete stored values are distrusted
@@ -56,11 +55,11 @@ const options = "collapse=500ms, slow=5s, early=on, overtaken=2s, holdoff=2s and
 
 // ParseRule reads a pattern and its options.
 func ParseRule(text string) (r Rule, err error) {
-	pattern, rest := cutPattern(strings.TrimSpace(text))
+	pattern, rest := keypattern.Cut(text)
 	if pattern == "" {
 		return r, errors.New(`the rule is empty; write one like "page:* collapse=500ms early=on"`)
 	}
-	if r.Pattern, err = hotkey.ParsePattern(pattern); err != nil {
+	if r.Pattern, err = keypattern.Parse(pattern); err != nil {
 		return r, err
 	}
 	words := strings.Fields(rest)
@@ -85,19 +84,6 @@ func ParseRule(text string) (r Rule, err error) {
 		return r, errors.New("slow needs a shorter collapse beside it, as in collapse=500ms slow=5s")
 	}
 	return r, nil
-}
-
-// cutPattern returns the first word, which has spaces only between double quotes.
-func cutPattern(text string) (pattern, rest string) {
-	quoted := ""
-	if strings.HasPrefix(text, `"`) {
-		quoted, _ = strconv.QuotedPrefix(text) // ParsePattern reports bad quotes
-	}
-	end := strings.IndexAny(text[len(quoted):], " \t\r\n")
-	if end < 0 {
-		return text, ""
-	}
-	return text[:len(quoted)+end], text[len(quoted)+end:]
 }
 
 func (r *Rule) set(name, value string) (err error) {
@@ -188,11 +174,5 @@ func (r Rule) String() string {
 
 // Sort puts rules into the order in which the first that fits a key is the narrowest.
 func Sort(rules []Rule) {
-	width := func(r Rule) int {
-		if r.Prefix {
-			return -2 * len(r.Key)
-		}
-		return -2*len(r.Key) - 1
-	}
-	slices.SortFunc(rules, func(a, b Rule) int { return cmp.Or(cmp.Compare(width(a), width(b)), cmp.Compare(a.Key, b.Key)) })
+	slices.SortFunc(rules, func(a, b Rule) int { return keypattern.Compare(a.Pattern, b.Pattern) })
 }

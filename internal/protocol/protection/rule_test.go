@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 var rules = map[string]string{
@@ -50,7 +50,7 @@ func TestEveryRuleIsReadAsWritten(t *testing.T) {
 		for i := range key {
 			key[i] = "a:* \"\\\n\xff;=%"[random.IntN(11)]
 		}
-		r := Rule{hotkey.Pattern{Key: string(key), Prefix: random.IntN(2) == 0}, time.Duration(random.IntN(3)*random.IntN(15_000)) * time.Millisecond,
+		r := Rule{keypattern.Pattern{Key: string(key), Prefix: random.IntN(2) == 0}, time.Duration(random.IntN(3)*random.IntN(15_000)) * time.Millisecond,
 			random.IntN(2) == 0, time.Duration(random.IntN(3)*random.IntN(1800)) * time.Second, float64(random.IntN(2)) * random.Float64() * MaxJitter,
 			0, time.Duration(random.IntN(3)) * time.Second}
 		if r.Collapse > 0 && random.IntN(2) == 0 {

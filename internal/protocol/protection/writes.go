@@ -23,26 +23,16 @@ const (
 
 // WriteOf returns what a command that writes does.
 func WriteOf(id command.ID, args [][]byte) Write {
-	switch id {
-	case command.Set, command.SetNX:
-		if OnlyAdds(id, args) {
-			return Adds
-		}
-		return Replaces
-	case command.MSetNX:
+	switch {
+	case id.Is(command.Adds), OnlyAdds(id, args):
 		return Adds
-	case command.SetEx, command.PSetEx, command.MSet, command.MSetEx, command.GetSet:
+	case id.Is(command.Replaces):
 		return Replaces
-	case command.Incr, command.Decr, command.IncrBy, command.DecrBy, command.IncrByFloat, command.IncrEx,
-		command.HIncrBy, command.HIncrByFloat, command.ZIncrBy:
+	case id.Is(command.Counts):
 		return Counts
-	case command.Persist, command.HExpire, command.HPExpire, command.HExpireAt, command.HPExpireAt, command.RingLatch:
-		return Touches
-	case command.RingMeta:
+	case id.Is(command.ByArguments):
 		return writeOfMeta(args[3], args[5:])
-	}
-
-	if Uses[id] != Other {
+	case id.Is(command.ChangesTTL | command.Marks), Uses[id] != Other:
 		return Touches
 	}
 	return Amends
@@ -62,11 +52,8 @@ func writeOfMeta(verb []byte, flags [][]byte) Write {
 
 // Checks reports whether a command tells that a key exists without returning its value.
 func Checks(id command.ID, args [][]byte) bool {
-	switch id {
-	case command.Exists, command.Type, command.TTL, command.PTTL, command.StrLen, command.HExists, command.HLen:
-		return true
-	case command.RingMeta:
+	if id.Is(command.ByArguments) {
 		return string(args[3]) == "mg" && UseOf(id, args) == Other
 	}
-	return false
+	return id.Is(command.Checks)
 }

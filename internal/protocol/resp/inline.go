@@ -36,6 +36,16 @@ func (p *Parser) inline(buf []byte, lim *Limits) ([][]byte, int, error) {
 	return args, end + 1, nil
 }
 
+// Words splits a line of a redis.conf, which is quoted like an inline command. It reports false for
+// unbalanced quotes.
+func Words(line string) (words []string, ok bool) {
+	args, ok := splitInline(nil, []byte(line))
+	for _, arg := range args {
+		words = append(words, string(arg))
+	}
+	return words, ok
+}
+
 // splitInline appends the words of a line to args, by the rules of Redis's
 // sdssplitargs: words are separated by white space; double quotes know the
 // escapes \n \r \t \b \a \xHH and \ before any other byte; single quotes know \'

@@ -3,12 +3,15 @@ package failover
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -117,8 +120,14 @@ func (s *Switch) send(ctx context.Context, side Side, failures map[string]respcl
 	}
 }
 
+// isBusy reports whether the reply to a GET or DEL says that it must be sent again later.
 func isBusy(v resp.Value) bool {
-	return v.Kind == resp.Error && slices.Contains([]string{"RCNOTSERVING", "RCBUSY", "BUSY"}, resp.ReplyError(v.Str).Code())
+	if v.Kind != resp.Error {
+		return false
+	}
+
+	reply := resp.ReplyError(v.Str)
+	return reply.Code() == "BUSY" || errors.Is(replycode.Wrap(command.ByID(command.Del), reply), errs.ErrUnavailable)
 }
 
 func request(name, key string) respclient.Request {

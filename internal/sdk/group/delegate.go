@@ -11,19 +11,9 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
-)
-
-// A node asks the owner with RC.LOAD <group> <key> <ticket> <level>, where level counts the
-// loaders that wait for the answer (see loader.Nesting).
-//
-// Requests between two nodes share a connection, so the owner never waits for its loader: it
-// answers +PENDING, and the asker repeats the command until it gets the value, null for a row
-// that does not exist, or one of these errors. After any other error the asker loads by itself.
-const (
-	codeFailed     = "RCLOADFAILED"
-	codeOverloaded = "RCLOADSHED"
 )
 
 const (
@@ -45,9 +35,9 @@ func (g *Group) askOwner(ctx context.Context, key string) ([]byte, error) {
 		v, err := g.node.CallAt(ctx, addr, "RC.LOAD", g.Own.Name, key, ticket, strconv.Itoa(loader.Nesting(ctx)))
 		reply, _ := errors.AsType[resp.ReplyError](err)
 		switch code, text, _ := strings.Cut(string(reply), " "); {
-		case code == codeFailed:
+		case code == replycode.LoadFailed:
 			return nil, fmt.Errorf("at %s: %s", addr, text)
-		case code == codeOverloaded:
+		case code == replycode.LoadShed:
 			return nil, fmt.Errorf("%w at %s: %s", errs.ErrShed, addr, text)
 		case err != nil:
 			return nil, loader.ErrNoDelegate
@@ -74,9 +64,9 @@ func (g *Group) Serve(key, ticket string, level int, w *resp.Writer) {
 	case g.ctx.Err() != nil:
 		w.Error("ERR the node is closing")
 	default:
-		code := codeFailed
+		code := replycode.LoadFailed
 		if errors.Is(r.Err, errs.ErrShed) {
-			code = codeOverloaded
+			code = replycode.LoadShed
 		}
 		w.Error(fmt.Sprintf("%s %.1024s", code, strings.Join(strings.Fields(r.Err.Error()), " ")))
 	}

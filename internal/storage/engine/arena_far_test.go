@@ -3,6 +3,8 @@ package engine
 import (
 	"bytes"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // TestLimitsAboveSixteenGiB: the arena reaches as far as the limit, and what lies at its
@@ -16,17 +18,10 @@ func TestLimitsAboveSixteenGiB(t *testing.T) {
 	for _, limit := range limits {
 		e, c := newTest(t, Options{MaxBytes: limit, Shards: 4})
 		a := &e.arena
-		if a.reach() < limit || e.ceiling.Load() != limit || e.Stats().MaxBytes != limit {
-			t.Fatalf("a limit of %d: the arena reaches %d, writers hold to %d", limit, a.reach(), e.ceiling.Load())
+		if a.Reach() < limit || e.ceiling.Load() != limit || e.Stats().MaxBytes != limit {
+			t.Fatalf("a limit of %d: the arena reaches %d, writers hold to %d", limit, a.Reach(), e.ceiling.Load())
 		}
-		a.mu.Lock()
-		for i := 1; i < len(a.free)-64; i++ { // as if all chunks but the last ones were full
-			a.free[i] = 0
-			a.file(i)
-		}
-		a.free[0] = 0
-		a.file(0)
-		a.mu.Unlock()
+		a.Skip(a.Chunks - 64)
 		const keys = 5000
 		value := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, i%700) }
 		for i := range keys {
@@ -37,7 +32,7 @@ func TestLimitsAboveSixteenGiB(t *testing.T) {
 			mustSet(t, e, slotFor(i%3000), keyFor(i), value(i), deadline)
 		}
 		mustSet(t, e, 7, []byte("large"), make([]byte, 200_000), 0)
-		first := uint32(len(a.free)-64) * chunkBlocks
+		first := uint32(a.Chunks-64) * arena.ChunkBlocks
 		for i := range e.shards {
 			s := &e.shards[i]
 			for id := range s.segs {

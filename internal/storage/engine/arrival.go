@@ -90,7 +90,7 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 // whose eviction will promote it.
 func (s *shard) queueOfArrival(w *write) int {
 	own, lane := w.heat.queue(), w.class*buckets+s.bucketOf(w)
-	if s.storingArrival && w.heat.level() >= levelProven+promoteFrom && s.e.Full() && !s.hasSpace(own, lane, w.size) && s.hasSpace(small, lane, w.size) {
+	if w.kind == gentleArrival && w.heat.level() >= levelProven+promoteFrom && s.e.Full() && !s.hasSpace(own, lane, w.size) && s.hasSpace(small, lane, w.size) {
 		return small
 	}
 	return own
@@ -103,7 +103,7 @@ func (e *Engine) worthOfArrival(p *policy, a *Arrival) int {
 		class = e.classes.of(a.Key)
 	}
 	level := a.Heat.level()
-	if a.Type != TypeString && a.Deadline == 0 { // see lasting.go
+	if a.Type != TypeString && a.Deadline == 0 && e.LastingPercent() > 0 { // see lasting.go
 		level = levels - 1
 	}
 	return e.worthOf(p, class, p.rankOf(level, a.Deadline != 0))
@@ -114,7 +114,7 @@ func (e *Engine) addOnce(slot uint16, gen uint64, a *Arrival, how placing) (resu
 	s, st := e.at(slot)
 	s.mu.Lock()
 	defer s.unlock()
-	w := e.writeOf(a, slot, e.now())
+	w := e.writeOf(a, how, slot, e.now())
 	m := &w.mutation
 	if a.Paged {
 		defer func() {
@@ -150,7 +150,7 @@ func (e *Engine) addOnce(slot uint16, gen uint64, a *Arrival, how placing) (resu
 	if !st.win.replace { // else the key has to be touched, or the next arrival would replace this one
 		m.origin = byHandoff
 	}
-	switch stored, err := s.storeArrival(&w, old, how, a); {
+	switch stored, err := s.storeArrival(&w, old, a); {
 	case err != nil:
 		return Touched, err
 	case !stored:
@@ -161,23 +161,22 @@ func (e *Engine) addOnce(slot uint16, gen uint64, a *Arrival, how placing) (resu
 }
 
 // writeOf begins the write of an arrival. Its shard is held.
-func (e *Engine) writeOf(a *Arrival, slot uint16, now int64) write {
+func (e *Engine) writeOf(a *Arrival, how placing, slot uint16, now int64) write {
 	m := mutation{key: a.Key, value: a.Value, deadline: a.Deadline, now: now, slot: slot, db: a.DB, typ: a.Type, event: EventWrite}
 	m.tag = e.swaps.Load().tagOf(a.DB)
 	m.h = e.hash.sum(a.Key) ^ salt(m.tag)
-	return write{mutation: m, moved: true, heat: a.Heat}
+
+	m.kind = forcedArrival
+	if how == inUnused {
+		m.kind = gentleArrival
+	}
+	return write{mutation: m, lent: a.Lent, heat: a.Heat}
 }
 
 // storeArrival is store for an arrival.
-func (s *shard) storeArrival(w *write, old loc, how placing, a *Arrival) (stored bool, err error) {
-	s.storingArrival, s.storingLoan = how == inUnused, a.Lent
-	s.storingMoved = true
+func (s *shard) storeArrival(w *write, old loc, a *Arrival) (stored bool, err error) {
 	if a.Paged {
-		stored, err = s.storePart(w)
-	} else {
-		stored, err = true, s.store(w, old)
+		return s.storePart(w)
 	}
-	s.storingArrival, s.storingLoan = false, false
-	s.storingMoved = false
-	return stored, err
+	return true, s.store(w, old)
 }

@@ -7,6 +7,7 @@ import (
 	"runtime"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // Attachment says what New found in Options.File.
@@ -54,8 +55,7 @@ func (e *Engine) openFile(path string) (err error) {
 	if e.file, err = openArenaFile(path); err != nil {
 		return fmt.Errorf("engine: %w", err)
 	}
-	e.found.Live = e.file.live
-	e.arena.mem.share(e.file)
+	e.found.Live = e.file.Live
 	return nil
 }
 
@@ -75,7 +75,7 @@ func (e *Engine) attach() error {
 	}
 	if err != nil {
 		im = nil
-		e.found = Attachment{Live: e.file.live}
+		e.found = Attachment{Live: e.file.Live}
 		e.found.Empty = err.Error()
 		e.found.Fresh = errors.Is(err, errNoArena) || errors.Is(err, errDiscarded)
 		e.wipe(seed)
@@ -83,15 +83,15 @@ func (e *Engine) attach() error {
 	// From here on nobody else may take the file for complete. What is in memory
 	// need not be on a disk too; if it goes before the mark does, waiting for the
 	// mark does not wait for all of it to be written.
-	size := int64(fileHead)
-	if im != nil && e.file.live {
-		size += roomFor(e.arena.most, e.arena.chunkShift) // it may have been allocated for a higher limit
+	size := int64(arena.FileHead)
+	if im != nil && e.file.Live {
+		size += arena.RoomFor(e.arena.MostChunks(), e.arena.ChunkShift) // it may have been allocated for a higher limit
 	}
-	err = e.file.f.Truncate(size)
+	err = e.file.Truncate(size)
 	if err = errors.Join(err, e.file.mark(fileHeader{State: stateInUse, Layout: e.layout()})); err != nil {
 		return fmt.Errorf("engine: %w: arena file: %w", errs.ErrConfig, err)
 	}
-	if err := e.arena.provide(0); err != nil {
+	if err := e.arena.Provide(0); err != nil {
 		return fmt.Errorf("engine: %w", err)
 	}
 	if im != nil {
@@ -121,10 +121,10 @@ func (e *Engine) takeOver() (*image, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := e.file.load(&e.arena, im.chunks); err != nil {
+	if err := e.file.Load(&e.arena.Arena, im.chunks); err != nil {
 		return nil, err
 	}
-	if err := e.arena.provide(0); err != nil {
+	if err := e.arena.Provide(0); err != nil {
 		return nil, err
 	}
 	e.resumeClock(im)
@@ -134,8 +134,8 @@ func (e *Engine) takeOver() (*image, error) {
 // hasRoomFor reports whether the blocks of a section of this layout lie within the memory limit.
 func (e *Engine) hasRoomFor(section []byte) bool {
 	r := &metaReader{b: section}
-	im, _ := decodeImage(r, len(e.arena.free))
-	return r.err == nil && im.chunks[len(im.chunks)-1].index < e.arena.most && im.blocks<<e.arena.blockShift <= e.ceiling.Load()
+	im, _ := decodeImage(r, e.arena.Chunks)
+	return r.err == nil && im.chunks[len(im.chunks)-1].Index < e.arena.MostChunks() && im.blocks<<e.arena.BlockShift <= e.ceiling.Load()
 }
 
 // resumeClock makes time go on from the end of the previous process, if the clock is behind that.
@@ -170,7 +170,7 @@ func (s *shard) restoreOwners() {
 	for id := range s.segs {
 		g := &s.segs[id]
 		for i := range g.blocks {
-			*s.e.arena.mem.owner(g.start + i) = uint32(id)
+			*s.e.arena.Owner(g.start + i) = uint32(id)
 		}
 	}
 }
@@ -249,7 +249,7 @@ func (e *Engine) CloseWith(o CloseOptions) (Kept, error) {
 		}
 		k, err = e.keep(o)
 	} else if e.file != nil {
-		err = errors.Join(e.file.f.Truncate(fileHead), e.file.mark(fileHeader{State: stateDiscarded, Layout: e.layout()}))
+		err = errors.Join(e.file.Truncate(arena.FileHead), e.file.mark(fileHeader{State: stateDiscarded, Layout: e.layout()}))
 	}
 	// Nothing is reachable now: every index is empty and stays so, because
 	// writes are refused under the lock.
@@ -260,9 +260,9 @@ func (e *Engine) CloseWith(o CloseOptions) (Kept, error) {
 // closeArena gives the memory back at once, and its addresses when nobody can
 // reach the engine any more: a reader without a lock may still look there.
 func (e *Engine) closeArena() error {
-	left, err := e.arena.close()
+	left, err := e.arena.Close()
 	if left != nil {
-		runtime.AddCleanup(e, unmap, left)
+		runtime.AddCleanup(e, arena.Unmap, left)
 	}
 	return err
 }
@@ -271,7 +271,7 @@ func (e *Engine) closeFile() error {
 	if e.file == nil {
 		return nil
 	}
-	return e.file.f.Close()
+	return e.file.Close()
 }
 
 // keep leaves all entries in the file. Every shard becomes empty without giving
@@ -280,8 +280,8 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 	layout := e.layout()
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("engine: entries are not kept in %s: %w", e.file.path, err)
-			err = errors.Join(err, e.file.f.Truncate(fileHead))
+			err = fmt.Errorf("engine: entries are not kept in %s: %w", e.file.Name(), err)
+			err = errors.Join(err, e.file.Truncate(arena.FileHead))
 		}
 	}()
 	if len(o.Note) > maxNote {
@@ -298,7 +298,8 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 		s := &e.shards[i]
 		s.mu.Lock()
 		k.Entries += s.keys
-		s.mergeReplicaQueue()
+		s.mergeQueue(replicas)
+		s.mergeQueue(shelter)
 		s.reweighAll(-1)
 		s.encode(&body)
 		s.encodeCollections(&collections)
@@ -317,15 +318,15 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 		body.b = append(body.b, collections.b...)
 	}
 	k.Bytes = e.used.Load()
-	im.chunks = e.arena.kept()
-	if err = e.file.store(&e.arena, im.chunks, o.Until); err != nil {
+	im.chunks = e.arena.Kept()
+	if err = e.file.Store(&e.arena.Arena, im.chunks, o.Until); err != nil {
 		return Kept{}, err
 	}
 	section.b = make([]byte, 0, len(im.note)+len(body.b)+imageBytes*(len(im.chunks)+8))
 	im.encode(&section, e)
 	section.b = append(section.b, body.b...)
-	place := e.arena.placeOf(im.chunks[len(im.chunks)-1].index + 1)
-	if _, err = e.file.f.WriteAt(section.b, place); err != nil {
+	place := e.arena.FileOffset(im.chunks[len(im.chunks)-1].Index + 1)
+	if _, err = e.file.WriteAt(section.b, place); err != nil {
 		return Kept{}, err
 	}
 	if err = e.file.checkPath(); err != nil {
@@ -333,7 +334,7 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 	}
 	// The mark is not waited for: if a loss of power leaves it on the disk
 	// without the rest, the checksums tell.
-	h := fileHeader{Version: version, State: stateClean, Layout: layout, Place: uint64(place), Length: uint64(len(section.b)), Sum: sumOf(section.b)}
+	h := fileHeader{Version: version, State: stateClean, Layout: layout, Place: uint64(place), Length: uint64(len(section.b)), Sum: arena.SumOf(section.b)}
 	if err = e.file.markSoon(h); err != nil {
 		return Kept{}, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // TestAttachDamagedAnywhere: wherever a file is damaged or cut, the start is empty
@@ -39,7 +40,7 @@ func TestAttachDamagedAnywhere(t *testing.T) {
 		whole, files := 0, sized(16, 60)
 		for i := range files {
 			b := bytes.Clone(good)
-			at := []int{r.IntN(headLen), headLen + r.IntN(fileHead-headLen), fileHead + r.IntN(int(h.Place)-fileHead), int(h.Place) + r.IntN(int(h.Length))}[i%4]
+			at := []int{r.IntN(headLen), headLen + r.IntN(arena.FileHead-headLen), arena.FileHead + r.IntN(int(h.Place)-arena.FileHead), int(h.Place) + r.IntN(int(h.Length))}[i%4]
 			if i%8 == 3 { // seed and counts, of which any value could be right
 				at = int(h.Place) + r.IntN(30)
 			}
@@ -173,7 +174,7 @@ func TestDamagedFileChargesNoClass(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b[fileHead+9000]++
+	b[arena.FileHead+9000]++
 	if err := os.WriteFile(path, b, 0o600); err != nil {
 		t.Fatal(err)
 	}

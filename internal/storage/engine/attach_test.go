@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // fileDirs are where a file is tried: a directory on a disk, where it is
@@ -317,7 +318,7 @@ func TestAttachRefused(t *testing.T) {
 				return b
 			}, want: "damaged"},
 			"content": {damage: func(b []byte) []byte {
-				b[fileHead+9000]++
+				b[arena.FileHead+9000]++
 				return b
 			}, want: "content is damaged"},
 			"cut in section": {damage: func(b []byte) []byte { return b[:place+10] }, want: "truncated"},
@@ -327,7 +328,7 @@ func TestAttachRefused(t *testing.T) {
 			"layout":         {damage: head(func(h *fileHeader) { h.Layout[layoutShards] = 3 }), want: "impossible layout"},
 			"wrong layout":   {damage: head(func(h *fileHeader) { h.Layout[layoutShards] = 4 }), want: "damaged"},
 			"content, other limit": {damage: func(b []byte) []byte {
-				b[fileHead+9000]++
+				b[arena.FileHead+9000]++
 				return b
 			},
 				o: func(o *Options) { o.Shards = 4 }, want: "content is damaged"},
@@ -405,7 +406,7 @@ func TestAttachForeignFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "arena")
 	for _, text := range [][]byte{
 		[]byte("somebody's only copy"),
-		append(make([]byte, fileHead), "an image of a disk begins with zeros"...),
+		append(make([]byte, arena.FileHead), "an image of a disk begins with zeros"...),
 	} {
 		if err := os.WriteFile(path, text, 0o600); err != nil {
 			t.Fatal(err)

@@ -60,7 +60,7 @@ func (e *Engine) Audit(a Auditor) {
 // edited calls the Auditor. old is the key's record, or 0.
 func (s *shard) edited(kind EditKind, m *mutation, old loc) {
 	a := s.audit
-	if s.txn.unaudited || !s.served(s.e.place(m.slot)) {
+	if m.unaudited || s.txn.unaudited || !s.served(s.e.place(m.slot)) {
 		return
 	}
 	a.copies = dbkey.Append(a.copies[:0], m.db, m.key)
@@ -139,9 +139,13 @@ func (t *Txn) Stat(key []byte) (Stat, bool) {
 	if l == 0 {
 		return Stat{}, false
 	}
+	return t.statOf(r), true
+}
+
+func (t *Txn) statOf(r record) Stat {
 	g := Stat{Type: r.typ(), Paged: r.paged(), Size: t.s.sizeOfValue(r), Reads: r.freq(), Deadline: t.s.deadline(r)}
 	if g.Paged {
-		return g, true
+		return g
 	}
 	n := min(g.Size, headOfValue)
 	if r.large() {
@@ -149,7 +153,7 @@ func (t *Txn) Stat(key []byte) (Stat, bool) {
 	} else {
 		g.Head = t.s.value(r)[:n]
 	}
-	return g, true
+	return g
 }
 
 // Adopt stores a value from another cluster as an unread entry, unless key is present or the deadline
@@ -164,7 +168,9 @@ func (t *Txn) Adopt(key []byte, typ Type, value []byte, deadline int64, guest bo
 	if old, _ := t.s.before(&w.mutation); old != 0 || w.lapses() {
 		return false, nil
 	}
-	w.guest = guest
+	if guest {
+		w.kind = guestWrite
+	}
 	err = t.s.store(&w, 0)
 	return err == nil, err
 }

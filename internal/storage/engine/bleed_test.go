@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/lib/invariant"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // Each test here is a way in which another cache broke.
@@ -20,7 +21,7 @@ func TestIndexGrowthAtTheLimitEvictsOnlyWhatTheWriteNeeds(t *testing.T) {
 	limit := int64(scale(8 << 20))
 	e, _ := newTest(t, Options{MaxBytes: limit})
 	value := make([]byte, 100)
-	segment := int64(chunkBlocks * e.arena.blockBytes)
+	segment := int64(arena.ChunkBlocks * e.arena.BlockBytes)
 	for i := range scale(200_000) {
 		before := e.used.Load()
 		mustSet(t, e, slotFor(i%7), keyFor(i), value, 0)
@@ -222,7 +223,7 @@ func TestOneLargeItemAmongManySmallOnes(t *testing.T) {
 		c.add(int64(i % 2))
 	}
 	large := make([]byte, DefaultMaxValue)
-	segment := int64(chunkBlocks * e.arena.blockBytes)
+	segment := int64(arena.ChunkBlocks * e.arena.BlockBytes)
 	for n := range 16 {
 		before := e.Stats()
 		mustSet(t, e, slotFor(n*31), keyFor(-n-1), large, 0)

@@ -9,12 +9,12 @@ import "unsafe"
 
 // takeChain takes n blocks, whose bytes are reserved, in as few runs as there
 // are, and returns the first.
-func (a *arena) takeChain(n int) uint32 {
+func (a *memory) takeChain(n int) uint32 {
 	var first uint32
 	var last unsafe.Pointer
 	for n > 0 {
-		block, got := a.takeRun(n, a.blockBytes)
-		p := a.blockAt(block)
+		block, got := a.TakeRun(n, a.BlockBytes)
+		p := a.BlockAt(block)
 		write32(p, 0)
 		write32(unsafe.Add(p, 4), uint32(got))
 		if last == nil {
@@ -30,13 +30,13 @@ func (a *arena) takeChain(n int) uint32 {
 
 // chainBlocks is how many blocks n bytes need in the worst case, when every block is a run of
 // its own.
-func (a *arena) chainBlocks(n int) int {
-	room := a.blockBytes - headBytes
+func (a *memory) chainBlocks(n int) int {
+	room := a.BlockBytes - headBytes
 	return max(1, (n+room-1)/room)
 }
 
 // writeChain fills the chain with parts, one after another.
-func (a *arena) writeChain(block uint32, parts ...[]byte) {
+func (a *memory) writeChain(block uint32, parts ...[]byte) {
 	run, off := a.run(block)
 	for _, b := range parts {
 		for len(b) > 0 {
@@ -50,13 +50,13 @@ func (a *arena) writeChain(block uint32, parts ...[]byte) {
 }
 
 // run returns the bytes of the run at block and where its content begins.
-func (a *arena) run(block uint32) (b []byte, off int) {
-	n := int(read32(unsafe.Add(a.blockAt(block), 4)))
-	return a.blockBytesAt(block, n), headBytes
+func (a *memory) run(block uint32) (b []byte, off int) {
+	n := int(read32(unsafe.Add(a.BlockAt(block), 4)))
+	return a.BlockBytesAt(block, n), headBytes
 }
 
 // appendChain appends n bytes from off on to dst.
-func (a *arena) appendChain(dst []byte, block uint32, off, n int) []byte {
+func (a *memory) appendChain(dst []byte, block uint32, off, n int) []byte {
 	for n > 0 {
 		run, at := a.run(block)
 		content := run[at:]
@@ -73,9 +73,38 @@ func (a *arena) appendChain(dst []byte, block uint32, off, n int) []byte {
 	return dst
 }
 
+// eachPiece passes n bytes from off on to visit, run by run, until that returns false.
+func (a *memory) eachPiece(block uint32, off, n int, visit func(piece []byte) bool) {
+	for n > 0 {
+		run, at := a.run(block)
+		content := run[at:]
+		if off < len(content) {
+			piece := content[off:min(len(content), off+n)]
+			if !visit(piece) {
+				return
+			}
+			n -= len(piece)
+		}
+
+		off = max(0, off-len(content))
+		block = read32(unsafe.Pointer(unsafe.SliceData(run)))
+	}
+}
+
+// chainRoom returns how many bytes a chain can hold.
+func (a *memory) chainRoom(block uint32) (bytes int) {
+	for block != 0 {
+		run, at := a.run(block)
+		bytes += len(run) - at
+		block = read32(unsafe.Pointer(unsafe.SliceData(run)))
+	}
+
+	return bytes
+}
+
 // flat returns n bytes from off on as one slice: a view where they lie in the
 // first run, else a copy.
-func (a *arena) flat(block uint32, off, n int) []byte {
+func (a *memory) flat(block uint32, off, n int) []byte {
 	run, at := a.run(block)
 	if end := at + off + n; end <= len(run) {
 		return run[at+off : end : end]
@@ -84,12 +113,12 @@ func (a *arena) flat(block uint32, off, n int) []byte {
 }
 
 // putChain gives all blocks of a chain back and returns how many there were.
-func (a *arena) putChain(block uint32) int {
+func (a *memory) putChain(block uint32) int {
 	total := 0
 	for block != 0 {
-		p := a.blockAt(block)
+		p := a.BlockAt(block)
 		next, n := read32(p), int(read32(unsafe.Add(p, 4)))
-		a.put(block, n)
+		a.Put(block, n)
 		total += n
 		block = next
 	}
@@ -97,10 +126,10 @@ func (a *arena) putChain(block uint32) int {
 }
 
 // chainLen counts the blocks of a chain.
-func (a *arena) chainLen(block uint32) int {
+func (a *memory) chainLen(block uint32) int {
 	total := 0
 	for block != 0 {
-		p := a.blockAt(block)
+		p := a.BlockAt(block)
 		total += int(read32(unsafe.Add(p, 4)))
 		block = read32(p)
 	}

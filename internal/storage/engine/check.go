@@ -148,10 +148,10 @@ func (s *shard) verifySegments(linked map[loc]bool) error {
 		}
 		var seg segment
 		for off := uint32(0); off < g.size; {
-			l := s.e.arena.locOf(g.start, off)
+			l := s.e.arena.LocOf(g.start, off)
 			r := s.e.arena.record(l)
 			if r.lo&deadBit != 0 {
-				off += r.lo &^ deadBit << s.e.arena.unit
+				off += r.lo &^ deadBit << s.e.arena.Unit
 				continue
 			}
 			n := uint32(s.e.arena.sizeOf(r))
@@ -172,7 +172,7 @@ func (s *shard) verifySegments(linked map[loc]bool) error {
 				}
 			}
 			if r.large() {
-				seg.held += int64(s.e.arena.chainLen(r.chain())) << s.e.arena.blockShift
+				seg.held += int64(s.e.arena.chainLen(r.chain())) << s.e.arena.BlockShift
 			}
 			seg.held += s.weightOf(r)
 			if !linked[l] || s.segOf(l) != uint32(id) {
@@ -270,7 +270,7 @@ func (s *shard) verifyCollections(linked map[loc]bool) error {
 	return nil
 }
 
-func (a *arena) verifyBody(b *body) error {
+func (a *memory) verifyBody(b *body) error {
 	size, blocks, cells := 0, 0, 0
 	for i := range b.slabs {
 		blocks += len(b.slabs[i].blocks)

@@ -1,5 +1,7 @@
 package engine
 
+import "github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
+
 // Need adds up writes that must all succeed. Txn.Plan fills it, Txn.Claim takes it.
 type Need struct {
 	records int
@@ -11,19 +13,19 @@ type Need struct {
 // evict every key, or the limit is below the largest entry.
 func (t *Txn) MayRefuse() bool {
 	e := t.s.e
-	return !e.policy.Load().evicts || e.allowed() < 2*int64(e.maxKey+e.MaxValue())+4*maxBlockBytes
+	return !e.policy.Load().evicts || e.allowed() < 2*int64(e.maxKey+e.MaxValue())+4*arena.MaxBlockBytes
 }
 
 // Plan adds an entry whose key and value have size bytes together.
 func (t *Txn) Plan(n *Need, size int) {
 	a := &t.s.e.arena
-	size = a.pad(size + maxBody)
+	size = a.Pad(size + maxBody)
 	blocks := a.chainBlocks(size)
 	if blocks > 1 {
 		blocks++ // the record of a chain
 	}
 	n.records++
-	n.bytes += min(2*int64(size), int64(blocks)<<a.blockShift)
+	n.bytes += min(2*int64(size), int64(blocks)<<a.BlockShift)
 	n.largest = max(n.largest, blocks)
 }
 
@@ -41,7 +43,7 @@ func (t *Txn) Claim(n *Need) error {
 	}
 	bytes := t.room(n)
 	defer t.mutated()
-	if err := s.reserve(bytes, bytes); err != nil {
+	if err := s.reserve(ordinaryWrite, bytes, bytes); err != nil {
 		return err
 	}
 	s.claimed, t.special = bytes, true
@@ -52,7 +54,7 @@ func (t *Txn) Claim(n *Need) error {
 func (t *Txn) room(n *Need) int64 {
 	a := &t.s.e.arena
 	segments := min(n.records, policyQueues*buckets)
-	leastKeys := a.blockBytes / bucketBytes * ways / 4 // of an index page
+	leastKeys := a.BlockBytes / bucketBytes * ways / 4 // of an index page
 	pages := min(n.records, (int(t.st.keys)+n.records)/leastKeys) + 2
 	if t.span != nil { // each shard may begin segments, and each of its pages may split
 		segments, pages = min(n.records, segments*len(t.span.held)), n.records/leastKeys
@@ -61,13 +63,13 @@ func (t *Txn) room(n *Need) int64 {
 		}
 		pages = min(n.records, pages) + 2
 	}
-	return (n.bytes>>a.blockShift + int64(segments+pages)) << a.blockShift
+	return (n.bytes>>a.BlockShift + int64(segments+pages)) << a.BlockShift
 }
 
 // draw is reserve that uses the claim of the hold, if that is wanted and enough.
-func (s *shard) draw(n, least int64, claimed bool) error {
+func (s *shard) draw(kind writeKind, n, least int64, claimed bool) error {
 	if !claimed || n > s.claimed {
-		return s.reserve(n, least)
+		return s.reserve(kind, n, least)
 	}
 	s.claimed -= n
 	return nil

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // newBackground is newTest with the sweep and the cleaner.
@@ -82,7 +84,7 @@ func TestCleanerKeepsRoomAheadOfWriters(t *testing.T) {
 		}
 	}
 	inline := 0
-	segment := int64(e.shards[0].target(small, 0, 112)) << e.arena.blockShift
+	segment := int64(e.shards[0].target(small, 0, 112)) << e.arena.BlockShift
 	evicted := func() (sum int64) {
 		for i := range e.shards {
 			sum += e.shards[i].removed[EventEvict]
@@ -98,7 +100,7 @@ func TestCleanerKeepsRoomAheadOfWriters(t *testing.T) {
 		for len(e.jobs) > 0 {
 			e.cleanFor(<-e.jobs)
 		}
-		if free := limit - e.used.Load(); free > e.headroom()+cleanerSteps*(segment+int64(chunkBlocks*e.arena.blockBytes)) {
+		if free := limit - e.used.Load(); free > e.headroom()+cleanerSteps*(segment+int64(arena.ChunkBlocks*e.arena.BlockBytes)) {
 			t.Fatalf("%d bytes are free, %d are wanted", free, e.headroom())
 		}
 	}
@@ -145,7 +147,7 @@ func TestSweepCompactsByLevel(t *testing.T) {
 			}
 		}
 		st := e.Stats()
-		if st.DeadBytes > st.LiveBytes/tc.share+int64(4*chunkBlocks*e.arena.blockBytes) || st.Evicted > 0 {
+		if st.DeadBytes > st.LiveBytes/tc.share+int64(4*arena.ChunkBlocks*e.arena.BlockBytes) || st.Evicted > 0 {
 			t.Errorf("at %d per cent: %d dead bytes beside %d live ones, %d evicted", tc.fill, st.DeadBytes, st.LiveBytes, st.Evicted)
 		}
 		if tc.fill == 50 && st.DeadBytes < st.LiveBytes/4 {

@@ -33,7 +33,7 @@ func (s *shard) reclaim(share int64) bool {
 // mostWasteful returns the segment that reclaim compacts, 0 if there is none.
 func (s *shard) mostWasteful(share int64) (best uint32) {
 	a := &s.e.arena
-	if s.dead*share <= s.live || s.dead < int64(a.blockBytes) {
+	if s.dead*share <= s.live || s.dead < int64(a.BlockBytes) {
 		return 0
 	}
 	most := uint32(0)
@@ -42,7 +42,7 @@ func (s *shard) mostWasteful(share int64) (best uint32) {
 		if g.blocks == 0 {
 			continue
 		}
-		gain := g.blocks - uint32(max(1, a.blocksFor(int(g.live))))
+		gain := g.blocks - uint32(max(1, a.BlocksFor(int(g.live))))
 		if n := s.partner(g); n != 0 {
 			gain = max(gain, s.segs[n].blocks)
 		}
@@ -61,7 +61,7 @@ func (s *shard) partner(g *segment) uint32 {
 		return 0
 	}
 	y := &s.segs[n]
-	if y.lane != g.lane || s.open[y.queue][y.lane] == n || int(g.live+y.live) > int(g.blocks)<<s.e.arena.blockShift {
+	if y.lane != g.lane || s.open[y.queue][y.lane] == n || int(g.live+y.live) > int(g.blocks)<<s.e.arena.BlockShift {
 		return 0
 	}
 	return n
@@ -148,7 +148,7 @@ func (s *shard) drainSome(c *compaction, g *segment, moves, looks *int) (fits bo
 	fits = true
 	off, n := s.someRecords(f, c.off, *looks, func(l loc, r record) bool {
 		size := a.sizeOf(r)
-		fits = int(g.size)+size <= int(g.blocks)<<a.blockShift
+		fits = int(g.size)+size <= int(g.blocks)<<a.BlockShift
 		if !fits {
 			return false // some of g died since, and their bytes are no room
 		}
@@ -169,10 +169,10 @@ func (s *shard) drainSome(c *compaction, g *segment, moves, looks *int) (fits bo
 
 // endCompaction gives back the last blocks of a segment that gave no other back.
 func (s *shard) endCompaction(c *compaction, g *segment) (gained bool) {
-	need := uint32(max(1, s.e.arena.blocksFor(int(g.size))))
+	need := uint32(max(1, s.e.arena.BlocksFor(int(g.size))))
 	if unused := g.blocks - need; unused > 0 && !c.gained {
 		s.e.free(g.start+need, int(unused))
-		s.queues[g.queue].bytes -= int64(unused) << s.e.arena.blockShift
+		s.queues[g.queue].bytes -= int64(unused) << s.e.arena.BlockShift
 		s.queues[g.queue].blocks[g.lane] -= unused
 		g.blocks, c.gained = need, true
 	}

@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // The layout of an arena follows from its memory limit. A file that was written under another
@@ -39,35 +40,33 @@ func (e *Engine) convert(layout fileLayout, section []byte) (*image, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := e.file.verify(&old.arena, im.chunks); err != nil {
+	if err := e.file.Verify(&old.arena.Shape, im.chunks); err != nil {
 		return nil, err
 	}
 	e.resumeClock(im)
 	e.ceiling.Store(e.allowed())
 	c := &conversion{e: e, old: old}
-	if !e.file.live {
+	if !e.file.Live {
 		return im, c.run()
 	}
-	if err := e.arena.mem.checkRoom(e.arena.most, e.arena.chunkShift); err != nil {
-		return nil, err
-	}
-	if err := e.file.mark(fileHeader{State: stateInUse, Layout: layout}); err != nil {
-		return nil, err
-	}
-	return im, e.arena.mem.beside(e.arena.chunkShift, c.run, e.arena.kept)
+	return im, e.arena.Refill(func() error {
+		if err := e.file.mark(fileHeader{State: stateInUse, Layout: layout}); err != nil {
+			return err
+		}
+		return c.run()
+	})
 }
 
 // describedBy returns an engine without memory into which the section of a file can be decoded.
 func describedBy(l fileLayout, now func() int64) (*Engine, error) {
-	shards, blockBytes, unit, chunks := int(l[layoutShards]), int(l[layoutBlock]), l[layoutUnit], int(l[layoutChunks])
-	powerOfTwo := func(n, least, most int) bool { return n >= least && n <= most && n&(n-1) == 0 }
-	if !powerOfTwo(shards, 1, Slots) || !powerOfTwo(blockBytes, minBlockBytes, maxBlockBytes) ||
-		unit < minUnit || unit > uint32(log2(blockBytes)) || chunks < 1 || chunks > 2*MaxBytesLimit/(chunkBlocks*maxBlockBytes) {
+	shards := int(l[layoutShards])
+	shape, valid := arena.ShapeOf(int(l[layoutBlock]), int(l[layoutUnit]), int(l[layoutChunks]))
+	if !valid || bits.OnesCount(uint(shards)) != 1 || shards > Slots || shape.Chunks > 2*MaxBytesLimit/(arena.ChunkBlocks*arena.MaxBlockBytes) {
 		return nil, fmt.Errorf("its head names an impossible layout: %d", l[layoutShards:])
 	}
 	e := &Engine{now: now, shards: make([]shard, shards), mask: uint16(shards - 1), bits: uint8(bits.TrailingZeros(uint(shards)))}
-	e.arena.shape(blockBytes)
-	e.arena.unit, e.arena.free = uint8(unit), make([]uint64, chunks)
+	e.arena.Shape = shape
+	e.arena.shapeIndex()
 	for i := range e.shards {
 		e.shards[i].init(e, i, 0)
 	}
@@ -89,7 +88,7 @@ func (c *conversion) run() error {
 		}
 	}
 	slices.SortFunc(all, func(a, b place) int { return cmp.Compare(a.g.born, b.g.born) })
-	c.segment = make([]byte, 1<<c.old.arena.chunkShift+maxBody) // a dead record may be half a header
+	c.segment = make([]byte, 1<<c.old.arena.ChunkShift+maxBody) // a dead record may be half a header
 	for _, p := range all {
 		if err := c.copySegment(p.s, p.g); err != nil {
 			return err
@@ -106,12 +105,12 @@ func (c *conversion) run() error {
 
 // read fills b from a block of the file on, and gives so many blocks of a file in memory back.
 func (c *conversion) read(b []byte, block, blocks uint32) error {
-	shift := c.old.arena.blockShift
-	at := fileHead + int64(block)<<shift
-	if _, err := c.e.file.f.ReadAt(b, at); err != nil {
+	shift := c.old.arena.BlockShift
+	at := arena.FileHead + int64(block)<<shift
+	if _, err := c.e.file.ReadAt(b, at); err != nil {
 		return err
 	}
-	c.e.file.punch(at, int64(blocks)<<shift)
+	c.e.file.Punch(at, int64(blocks)<<shift)
 	return nil
 }
 
@@ -126,12 +125,12 @@ func (c *conversion) copySegment(s *shard, g *segment) error {
 		r := record{p, read32(p), read32(unsafe.Add(p, 4))}
 		dead := r.lo&deadBit != 0
 		if dead {
-			size = int(r.lo&^deadBit) << a.unit
+			size = int(r.lo&^deadBit) << a.Unit
 		} else {
 			size = a.sizeOf(r)
 		}
 		if size <= 0 || size > int(g.size)-off {
-			return errContent
+			return arena.ErrContent
 		}
 		if dead || expired(s.deadline(r), now) {
 			continue
@@ -174,11 +173,11 @@ func (c *conversion) readChain(block uint32, n int) error {
 			return err
 		}
 		next, blocks := read32(unsafe.Pointer(&head)), read32(unsafe.Pointer(&head[4]))
-		if block == 0 || blocks == 0 || blocks > chunkBlocks {
-			return errContent
+		if block == 0 || blocks == 0 || blocks > arena.ChunkBlocks {
+			return arena.ErrContent
 		}
 		have := len(c.large)
-		run := c.large[have : have+min(int(blocks)<<c.old.arena.blockShift, headBytes+n-have)]
+		run := c.large[have : have+min(int(blocks)<<c.old.arena.BlockShift, headBytes+n-have)]
 		if err := c.read(run, block, blocks); err != nil {
 			return err
 		}
@@ -198,9 +197,9 @@ func (e *Engine) restore(slot uint16, a *Arrival, now int64) (fits bool) {
 	s, _ := e.at(slot)
 	for {
 		s.mu.Lock()
-		w := e.writeOf(a, slot, now)
+		w := e.writeOf(a, how, slot, now)
 		old, _ := s.find(slot, w.tag, w.h, a.Key)
-		_, err := s.storeArrival(&w, old, how, a)
+		_, err := s.storeArrival(&w, old, a)
 		s.unlock()
 		if errors.Is(err, errNoneUnused) && e.displace(p, e.worthOfArrival(p, a), math.MaxInt) {
 			continue

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // Shards, blocks, the unit of locations and the number of chunks all follow from the limit.
@@ -59,7 +61,7 @@ func TestLowerMemoryLimitKeepsHotEntries(t *testing.T) {
 				if newest := c.count(keys-1000, 1000, 1); newest != 1000 {
 					t.Errorf("%d of the newest 1000 keys are left", newest)
 				}
-				if touched := c.e.arena.touched(); touched > o.MaxBytes+1<<c.e.arena.chunkShift {
+				if touched := c.e.arena.Touched(); touched > o.MaxBytes+1<<c.e.arena.ChunkShift {
 					t.Errorf("%d bytes were touched", touched)
 				}
 				verifyAll(t, c.e)
@@ -107,7 +109,7 @@ func TestReadErrorEmptiedTheFile(t *testing.T) {
 	}
 	defer unreadable.Close()
 	failing, _ := newTest(t, o)
-	failing.file = &arenaFile{f: unreadable, path: path}
+	failing.file = &arenaFile{arena.NewFile(unreadable)}
 	err = failing.attach()
 	failing.file = nil
 	if !errors.As(err, new(*fs.PathError)) {

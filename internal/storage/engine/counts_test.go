@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // walkCounts compares the counts of every slot with a walk of its keys, and the
@@ -143,7 +144,7 @@ func TestHugeSlotBesideSmallOnes(t *testing.T) {
 			}
 		}
 		check((keys + 49) / 50)
-		if most := int64(keys/50/4+64) * 64; e.Stats().IndexBytes > most+22*maxBlockBytes {
+		if most := int64(keys/50/4+64) * 64; e.Stats().IndexBytes > most+22*arena.MaxBlockBytes {
 			t.Errorf("the index has %d bytes for %d keys", e.Stats().IndexBytes, e.Stats().Keys)
 		}
 		if n := e.DropSlot(huge); n != (keys+49)/50+1 {

@@ -131,7 +131,7 @@ func (s *shard) sampleRead(h uint64, l loc, r record) {
 func (s *shard) sampleChange(m *mutation) {
 	c := &s.e.curve
 	switch {
-	case s.storingReplica, m.effect == unchanged, m.event == EventEvict, m.event == EventExpire:
+	case m.kind == replicaWrite, m.effect == unchanged, m.event == EventEvict, m.event == EventExpire:
 		return
 	case s.e.limit.Load() == unlimited:
 		return

@@ -13,10 +13,11 @@ type curveLoad struct {
 	keys        int
 	ttl         int64 // ms; a request takes one
 	deleteEvery int
+	seed        uint64 // decides which keys are sampled
 }
 
 func (l curveLoad) run(t *testing.T, limit int64, sampled bool) (*Engine, *clock) {
-	e, c := newTest(t, Options{MaxBytes: limit, Shards: 4, Policy: l.policy, Curve: sampled})
+	e, c := newTest(t, Options{MaxBytes: limit, Shards: 4, Policy: l.policy, Curve: sampled, Seed: 1 + l.seed})
 	random, value := rand.New(rand.NewPCG(1, 2)), make([]byte, 400)
 	var key, dst []byte
 	for i := range 60_000 {
@@ -41,6 +42,7 @@ func (l curveLoad) run(t *testing.T, limit int64, sampled bool) (*Engine, *clock
 }
 
 func TestCurvePredictsHalfAndTwiceTheMemory(t *testing.T) {
+	oneGoroutine(t)
 	const limit = 2 << 20
 	for name, load := range map[string]curveLoad{
 		"plain":      {keys: 40_000},
@@ -51,14 +53,15 @@ func TestCurvePredictsHalfAndTwiceTheMemory(t *testing.T) {
 		"all fits":   {keys: 1_500},
 	} {
 		t.Run(name, func(t *testing.T) {
-			// Each engine samples other keys, and one sample of so small a cache is a point off on average.
+			// Each seed samples other keys. A node has only one sample, so each has a limit, beside their mean.
 			const samples = 10
-			predicted := map[int]float64{}
-			for range samples {
+			predicted := map[int][]float64{}
+			for seed := range uint64(samples) {
+				load.seed = seed
 				e, _ := load.run(t, limit, true)
 				checkSample(t, e)
 				for i, ratio := range e.Curve().HitRatios {
-					predicted[i] += ratio / samples
+					predicted[i] = append(predicted[i], ratio)
 				}
 			}
 			for i, factor := range CurveFactors() {
@@ -68,8 +71,13 @@ func TestCurvePredictsHalfAndTwiceTheMemory(t *testing.T) {
 				other, _ := load.run(t, int64(factor*limit), false)
 				st := other.Stats()
 				want := float64(st.Hits) / float64(st.Hits+st.Misses)
-				if got := predicted[i]; math.Abs(got-want) > 0.02 {
-					t.Errorf("for %g times the memory %.3f is predicted, and %.3f is true; now %.3f", factor, got, want, predicted[curveOwn])
+				var bias, worst float64
+				for _, got := range predicted[i] {
+					bias += (got - want) / samples
+					worst = max(worst, math.Abs(got-want))
+				}
+				if math.Abs(bias) > 0.02 || worst > 0.04 {
+					t.Errorf("for %g times the memory %.3f are predicted, and %.3f is true", factor, predicted[i], want)
 				}
 			}
 		})
@@ -106,6 +114,7 @@ func checkSample(t *testing.T, e *Engine) {
 }
 
 func TestCurveForgetsWhatNoLongerApplies(t *testing.T) {
+	oneGoroutine(t)
 	for name, change := range map[string]func(*Engine, *clock){
 		"another limit":  func(e *Engine, _ *clock) { _ = e.SetMaxBytes(4 << 20) },
 		"another policy": func(e *Engine, _ *clock) { _ = e.SetPolicy("lru") },
@@ -125,6 +134,7 @@ func TestCurveForgetsWhatNoLongerApplies(t *testing.T) {
 }
 
 func TestFlushedKeysHitInNoModel(t *testing.T) {
+	oneGoroutine(t)
 	e, _ := curveLoad{keys: 40_000}.run(t, 2<<20, true)
 	e.Flush()
 	e.ResetStats()
@@ -138,6 +148,7 @@ func TestFlushedKeysHitInNoModel(t *testing.T) {
 }
 
 func TestHotKeysLeaveTheSample(t *testing.T) {
+	oneGoroutine(t)
 	e, _ := curveLoad{keys: 1_500}.run(t, 2<<20, true)
 	key := []byte("key:0")
 	for n := 1; e.hash.sum(key) >= e.curve.readsBelow.Load(); n++ {

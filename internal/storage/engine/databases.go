@@ -123,11 +123,26 @@ func (s *shard) searchCensus(tag dbTag) (int, bool) {
 	return slices.BinarySearchFunc(s.censuses, tag, func(c census, tag dbTag) int { return int(c.tag) - int(tag) })
 }
 
-// countExtended adds n to the counts of an extended record.
-func (s *shard) countExtended(r record, n int32) {
-	if s.sameCensus {
+// recount counts a new record in place of the one at old, which may be 0.
+func (s *shard) recount(old loc, r record) {
+	var was record
+	if old != 0 {
+		was = s.e.arena.record(old)
+	}
+	if was.extended() && r.extended() && (was.form() == formNone) == (r.form() == formNone) {
 		return
 	}
+
+	if r.extended() {
+		s.countExtended(r, 1)
+	}
+	if was.extended() {
+		s.countExtended(was, -1)
+	}
+}
+
+// countExtended adds n to the counts of an extended record.
+func (s *shard) countExtended(r record, n int32) {
 	i, ok := s.searchCensus(r.tag())
 	if !ok {
 		s.censuses = slices.Insert(s.censuses, i, census{tag: r.tag(), slots: make([]slotCensus, len(s.slots))})

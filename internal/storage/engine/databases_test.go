@@ -42,7 +42,7 @@ func TestStringsOfDatabaseZeroPayNothing(t *testing.T) {
 	putIn(t, e, 0, 2, TypeHash, "four")
 	putIn(t, e, 9, 3, TypeString, "four")
 	plain := int64(Overhead + len(keyFor(1)) + len("four"))
-	extended := plain + int64(e.arena.pad(extBytes))
+	extended := plain + int64(e.arena.Pad(extBytes))
 	for i, want := range map[int]int64{1: plain, 2: extended, 3: extended} {
 		if got := e.SlotStats(slotFor(i)).Bytes; got != want {
 			t.Errorf("key %d takes %d bytes, want %d", i, got, want)
@@ -159,7 +159,7 @@ func TestWarmFileHasVersionOneWithoutExtendedRecords(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if h, err := file.header(); errors.Join(err, file.f.Close()) != nil || h.Version != want {
+		if h, err := file.header(); errors.Join(err, file.Close()) != nil || h.Version != want {
 			t.Errorf("flushed %v: version %d (%v), want %d", flush, h.Version, err, want)
 		}
 	}

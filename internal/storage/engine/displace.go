@@ -177,6 +177,8 @@ func (s *shard) nominate(d *displacer, p *policy) {
 			turn = g.latest
 		} else if g.lent { // their previous owner still has them
 			turn = int64(g.born)
+		} else if g.queue == shelter {
+			turn += maxTime / 4
 		}
 		d.coldest = append(d.coldest, candidate{s, uint32(id), g.born, turn})
 	}
@@ -193,7 +195,7 @@ func (s *shard) displaceIn(c candidate, p *policy, rank int) bool {
 	}
 	g, now, floor := &s.segs[c.id], s.e.now(), ranks
 	rankOf := func(r record) int {
-		if r.lasting() {
+		if r.lasting() && s.e.LastingPercent() > 0 {
 			return p.rankOf(levels-1, false)
 		}
 		return p.rankOf(g.levelOf(r), r.form() != formNone)

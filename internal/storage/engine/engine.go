@@ -80,6 +80,7 @@ type Options struct {
 	Custom        eviction.Policy         // a policy of the program, named PolicyCustom and the default when given; excludes Classes
 	Lease         func(value []byte) bool // tells the values that eviction by deadline spares; called under shard locks
 	ReplicaShare  float64                 // part of a full engine's memory that copies keep, below 1; 0 = they are evicted first
+	LastingShare  float64                 // part of the memory up to which collections without a deadline go last, below 1; 0 = 0.75; negative = none
 	Departures    bool                    // log why keys leave, for Trace; takes 1/256 of MaxBytes, 4 MiB at most
 	Curve         bool                    // sample requests for Engine.Curve; takes up to 4 MiB of the Go heap
 	NoBackground  bool                    // no goroutines: the caller calls Sweep, and only writers evict
@@ -93,7 +94,7 @@ type Engine struct {
 	now         func() int64
 	hash        hasher
 	lease       func([]byte) bool // see Options
-	arena       arena
+	arena       memory
 	shards      []shard
 	mask        uint16 // shard of a slot = slot & mask
 	bits        uint8  // place in the shard = slot >> bits
@@ -131,10 +132,11 @@ type Engine struct {
 	curve     curve
 	displacer displacer
 
-	maxCollection atomic.Int64
-	lastingBytes  atomic.Int64 // of all shards: lasting.go
-	assemblies    atomic.Int64 // of all shards: paged_parts.go
-	retained      atomic.Int64 // by the writers that wait for memory: see shard.retained
+	maxCollection  atomic.Int64
+	lastingBytes   atomic.Int64 // of all shards: lasting.go
+	lastingPercent atomic.Int64 // see Options.LastingShare
+	assemblies     atomic.Int64 // of all shards: paged_parts.go
+	retained       atomic.Int64 // by the writers that wait for memory: see shard.retained
 
 	replicas replicaTotals
 
@@ -197,18 +199,19 @@ func New(o Options) (*Engine, error) {
 	}
 	e.SetMaxValue(o.MaxValue)
 	e.SetMaxCollection(o.MaxCollection)
+	e.SetLastingPercent(int64(max(o.LastingShare, 0)*100 + 0.5))
 	e.scratch.New = func() any { return new(batch) }
 	if err := e.openFile(o.File); err != nil {
 		return nil, err
 	}
-	e.reads, e.optimistic = newStripes(), e.file == nil || !e.file.live
+	e.reads, e.optimistic = newStripes(), e.file == nil || !e.file.Live
 	limit := limitOf(o.MaxBytes)
-	if err := e.arena.init(limit, o.Shards); err != nil {
+	if err := e.openArena(limit); err != nil {
 		return nil, errors.Join(fmt.Errorf("engine: %w", err), e.closeFile())
 	}
 	e.limit.Store(limit)
-	e.ceiling.Store(min(limit, e.arena.reach()))
-	e.arena.bound(e.ceiling.Load())
+	e.ceiling.Store(min(limit, e.arena.Reach()))
+	e.arena.Bound(e.ceiling.Load())
 	e.policy.Store(policyNamed(o.Policy))
 	e.picks.Store(o.Seed)
 	e.tally.best = shareAtFirst
@@ -240,6 +243,7 @@ func New(o Options) (*Engine, error) {
 
 func setDefaults(o *Options) {
 	o.MaxValue = cmp.Or(o.MaxValue, DefaultMaxValue)
+	o.LastingShare = cmp.Or(o.LastingShare, defaultLastingShare)
 	o.MaxKey = cmp.Or(o.MaxKey, DefaultMaxKey)
 	o.Shards = cmp.Or(o.Shards, defaultShards(o.MaxBytes, o.File != "", runtime.GOMAXPROCS(0)))
 	if o.Policy == "" {
@@ -284,6 +288,7 @@ func validate(o *Options) error {
 	fault(o.MaxBytes < 0 || o.MaxBytes > MaxBytesLimit, "MaxBytes is %d, must be 0 to %d", o.MaxBytes, int64(MaxBytesLimit))
 	fault(o.MaxValue < 0 || o.MaxValue > maxValueLimit, "MaxValue is %d, must be 1 to %d", o.MaxValue, maxValueLimit)
 	fault(!(o.ReplicaShare >= 0 && o.ReplicaShare < 1), "ReplicaShare is %v, must be at least 0 and below 1", o.ReplicaShare)
+	fault(!(o.LastingShare < 1), "LastingShare is %v, must be below 1", o.LastingShare)
 	fault(o.MaxCollection < 0, "MaxCollection is %d, must not be negative", o.MaxCollection)
 	fault(o.MaxKey < 0 || o.MaxKey > maxKeyLimit, "MaxKey is %d, must be 1 to %d", o.MaxKey, maxKeyLimit)
 	fault(o.Shards < 0 || o.Shards > Slots || o.Shards&(o.Shards-1) != 0, "Shards is %d, must be a power of two up to %d", o.Shards, Slots)

@@ -53,15 +53,15 @@ const olderSamples = 4
 
 // reserve takes n bytes for a writer, evicting as much as that needs. least is the minimum
 // that the entry needs. The shard lock is held.
-func (s *shard) reserve(n, least int64) error {
+func (s *shard) reserve(kind writeKind, n, least int64) error {
 	e := s.e
-	if s.storingReplica {
+	if kind == replicaWrite {
 		return s.reserveForReplica(n)
 	}
-	if s.storingArrival {
+	if kind == gentleArrival {
 		return s.reserveUnused(n)
 	}
-	if e.KeepsReplicas() {
+	if e.KeepsReplicas() && kind != forcedArrival {
 		if err := s.leaveShare(n); err != nil {
 			return err
 		}
@@ -77,7 +77,7 @@ func (s *shard) reserve(n, least int64) error {
 		s.reclaim(fullShare)
 	}
 	for !e.tryReserve(n) {
-		if err := e.checkNeed(int(least >> e.arena.blockShift)); err != nil {
+		if err := e.checkNeed(int(least >> e.arena.BlockShift)); err != nil {
 			return err
 		}
 		if s.evictReplicas(now) {
@@ -230,7 +230,7 @@ func (s *shard) await(n, least int64) error {
 		if e.closed.Load() {
 			return errs.ErrClosed // Close may keep what others have
 		}
-		if err := e.checkNeed(int(least >> e.arena.blockShift)); err != nil {
+		if err := e.checkNeed(int(least >> e.arena.BlockShift)); err != nil {
 			return err
 		}
 		p, err := e.checkPolicy()
@@ -281,7 +281,7 @@ func (s *shard) evictSegment(p *policy, now int64) bool {
 				return true // of a long segment that one record is left of
 			}
 			id = s.oldestExcept(id)
-			if (s.growing != nil || s.storingReplica) && s.holdsOnlyReplaced(id) {
+			if (s.growing != nil || p.keepsReplaced) && s.holdsOnlyReplaced(id) {
 				return false
 			}
 		}
@@ -386,7 +386,7 @@ func (s *shard) evictSome(id uint32, p *policy, now int64, round, changes, looks
 	s.working, g.floor = id, 0
 	from, own := int(g.queue), int(g.lane)
 	sparing := s.sparesLasting(p)
-	evictsReplaced := round > forceAll && s.growing == nil && !sparing && !s.storingReplica
+	evictsReplaced := round > forceAll && s.growing == nil && !sparing && !p.keepsReplaced
 	sparesCopies := g.judged != 0 && round < forceFrom && !p.lastResort
 	onlyCopies := c.kept == 0 // stay here
 	home := own               // the lane of the survivors that stay here
@@ -479,7 +479,7 @@ func (s *shard) expel(l loc, r record, expired bool, from int) {
 	h, why := s.hashOf(r), EventEvict
 	if expired {
 		why = EventExpire
-	} else if from == small {
+	} else if from == small || from == shelter {
 		s.addGhost(h)
 	}
 	s.remove(r.slot(), h, l, why)

@@ -135,16 +135,14 @@ func (t *Txn) Offer(id uint64, key []byte, typ Type, value []byte, deadline int6
 	return result, err
 }
 
-// OfferBy is Offer for a value of so many bytes that store writes, by Put or Pages, and reports
-// whether it could. Those writes are no changes of a client.
-func (t *Txn) OfferBy(id uint64, key []byte, size int, store func() bool) (result AddResult, ok bool) {
+// OfferBy is Offer for a value of so many bytes that store writes, and reports whether it could.
+// store gets the key as Absent gives it. What it writes through that is no change of a client.
+func (t *Txn) OfferBy(id uint64, key []byte, size int, deadline int64, store func(to Pages) bool) (result AddResult, ok bool) {
 	t.turn(key)
 	s := t.s
 	result, ok = t.admits(id, key), true
 	if result == Added {
-		s.offering = true
-		defer func() { s.offering = false }()
-		ok = store()
+		ok = store(Pages{t: t, key: key, db: t.db, deadline: deadline, origin: byNode})
 		if !t.Has(key) {
 			result = Expired
 		}

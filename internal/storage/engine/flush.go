@@ -190,7 +190,7 @@ func (s *shard) discard(t trash) {
 		if g.held > 0 {
 			s.eachRecord(g, 0, func(_ loc, r record) bool {
 				if r.large() {
-					e.used.Add(-int64(a.putChain(r.chain())) << a.blockShift)
+					e.used.Add(-int64(a.putChain(r.chain())) << a.BlockShift)
 				}
 				return true
 			})

@@ -15,7 +15,7 @@ func fragment(e *Engine) (free int, mend func()) {
 	a := &e.arena
 	var all, kept []uint32
 	for {
-		block, n := a.takeRun(1, a.blockBytes)
+		block, n := a.TakeRun(1, a.BlockBytes)
 		if n == 0 {
 			break
 		}
@@ -25,14 +25,14 @@ func fragment(e *Engine) (free int, mend func()) {
 		if block%2 == 0 {
 			kept = append(kept, block)
 		} else {
-			a.put(block, 1)
+			a.Put(block, 1)
 		}
 	}
-	taken := int64(len(kept)) << a.blockShift
+	taken := int64(len(kept)) << a.BlockShift
 	e.used.Add(taken)
-	return int((e.ceiling.Load() - taken) >> a.blockShift), func() {
+	return int((e.ceiling.Load() - taken) >> a.BlockShift), func() {
 		for _, block := range kept {
-			a.put(block, 1)
+			a.Put(block, 1)
 		}
 		e.used.Add(-taken)
 	}
@@ -48,7 +48,7 @@ func runsOf(t *testing.T, e *Engine, slot uint16, key []byte) (runs, longest int
 		t.Fatalf("%q is no chain", key)
 	}
 	for block := e.arena.record(l).chain(); block != 0; runs++ {
-		p := e.arena.blockAt(block)
+		p := e.arena.BlockAt(block)
 		longest = max(longest, int(read32(unsafe.Add(p, 4))))
 		block = read32(p)
 	}
@@ -61,7 +61,7 @@ func TestChainsNeedNoRunOfFreeBlocks(t *testing.T) {
 	e, c := newTest(t, Options{MaxBytes: 512 << 10, Shards: 1, Seed: 1, MaxKey: 32 << 10})
 	const slot = 5
 	free, mend := fragment(e)
-	block := e.arena.blockBytes
+	block := e.arena.BlockBytes
 	for _, tc := range []struct{ key, value int }{
 		{10, (free - 3) * (block - headBytes) * 4 / 5}, {3 * block, free * block / 2}, {block - headBytes, free * block / 3}, {5, 17 * block},
 	} {
@@ -104,7 +104,7 @@ func TestRecordsWithoutARunBecomeChains(t *testing.T) {
 	const slot = 5
 	_, mend := fragment(e)
 	for i := range 12 {
-		n := (2 + i%3) * e.arena.blockBytes
+		n := (2 + i%3) * e.arena.BlockBytes
 		key, value := fmt.Appendf(nil, "record %d", i%3), bytes.Repeat([]byte{byte('a' + i)}, n)
 		mustSet(t, e, slot, key, value, 0)
 		if runs, _ := runsOf(t, e, slot, key); runs < 2 {
@@ -174,35 +174,5 @@ func TestLargeValuesLoseNoMemoryToGaps(t *testing.T) {
 			t.Errorf("values of %d bytes: %.3f of the memory holds them, want %.2f; %.3f is at the ends of segments", size,
 				float64(st.LiveBytes+st.ChainBytes)/limit, least, float64(st.FreeBytes)/limit)
 		}
-	}
-}
-
-// TestRunsLeaveLittleRest: a run is taken where it fits best, and a shorter one ends with
-// a whole record.
-func TestRunsLeaveLittleRest(t *testing.T) {
-	e, _ := newTest(t, Options{MaxBytes: 8 << 20, Shards: 1})
-	a := &e.arena
-	size := a.blockBytes*2 + 150 // 1 in 3 blocks, 2 in 5, 3 in 7, 4 in 9
-	first, _ := a.takeRun(chunkBlocks-1, size)
-	start, _ := a.takeRun(chunkBlocks, size)
-	a.put(start+10, 8)
-	a.put(start+30, 5)
-	a.most = a.open
-	for i, tc := range []struct{ want, size, at, got int }{
-		{5, size, 30, 5},  // not the beginning of the eight
-		{20, size, 10, 7}, // three records, not a third of a fourth one
-		{20, size, 0, 0},  // two blocks are left
-		{1, a.blockBytes, 17, 1},
-	} {
-		block, got := a.takeRun(tc.want, tc.size)
-		if got != tc.got || got > 0 && int(block-start) != tc.at {
-			t.Errorf("%d: %d blocks at %d, want %d at %d", i, got, int(block)-int(start), tc.got, tc.at)
-		}
-	}
-	a.most = len(a.free)
-	a.put(first, chunkBlocks-1)
-	a.put(start, chunkBlocks)
-	if err := a.verify(0); err != nil {
-		t.Error(err)
 	}
 }

@@ -150,7 +150,7 @@ func (s *shard) validated(version uint64, result readResult) readResult {
 // but lies in the arena, deadline, key and value included. value is where that begins in the record.
 func (e *Engine) findOptimistic(s *shard, c uint32, slot uint16, h uint64, key []byte) (r record, value int, result readResult) {
 	a := &e.arena
-	base, size := a.mem.span()
+	base, size := a.Span()
 	block, prefix := c&cellBlock, uint8(0)
 	if c&cellDir != 0 {
 		block, prefix = s.inDirectory(int(slot>>e.bits), h)
@@ -160,8 +160,8 @@ func (e *Engine) findOptimistic(s *shard, c uint32, slot uint16, h uint64, key [
 	} else if block == 0 {
 		return record{}, 0, readMiss
 	}
-	at := uint64(block) << a.blockShift
-	if at+uint64(a.blockBytes) > size {
+	at := uint64(block) << a.BlockShift
+	if at+uint64(a.BlockBytes) > size {
 		return record{}, 0, readConflict
 	}
 	g := page{unsafe.Add(base, at), a.homes, a.stash}
@@ -182,7 +182,7 @@ func (e *Engine) findOptimistic(s *shard, c uint32, slot uint16, h uint64, key [
 			if m == 0 {
 				m, rest, p = rest, 0, unsafe.Add(p, 32)
 			}
-			off := uint64(read32(unsafe.Add(p, bits.TrailingZeros64(m)>>3*4))) << a.unit
+			off := uint64(read32(unsafe.Add(p, bits.TrailingZeros64(m)>>3*4))) << a.Unit
 			m &= m - 1
 			if off+maxBody > size {
 				return record{}, 0, readConflict

@@ -16,7 +16,7 @@ func TestAddressesGoWithTheEngine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	base, _ := e.arena.mem.span()
+	base, _ := e.arena.Span()
 	mapped := func() bool {
 		var page byte
 		_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(base), 4096, uintptr(unsafe.Pointer(&page)))

@@ -181,8 +181,8 @@ func disturb(e *Engine, c *clock, slot func(int) uint16, limit int64, n int) {
 			c.add(1)
 			e.Sweep()
 		case 9:
-			e.arena.trim(0)
-			e.arena.makeHuge(true)
+			e.arena.Trim(0)
+			e.arena.MakeHuge(true)
 		default:
 			tx := e.LockAny(s)
 			tx.Touch(keyFor(r.IntN(100)))

@@ -106,7 +106,7 @@ func TestOptimisticReadOfGarbage(t *testing.T) {
 		}
 		s := &e.shards[0]
 		r := rand.New(rand.NewPCG(3, uint64(limit)))
-		base, size := e.arena.mem.span()
+		base, size := e.arena.Span()
 		in := func(p unsafe.Pointer, n int) bool {
 			off := uint64(uintptr(p) - uintptr(base))
 			return off+uint64(n) <= size
@@ -114,7 +114,7 @@ func TestOptimisticReadOfGarbage(t *testing.T) {
 		blocks := s.pageBlocks()
 		found := 0
 		for range 3000 {
-			page := e.arena.blockBytesAt(blocks[r.IntN(len(blocks))], 1)
+			page := e.arena.BlockBytesAt(blocks[r.IntN(len(blocks))], 1)
 			kept := append([]byte(nil), page...)
 			for range 1 + r.IntN(64) {
 				page[r.IntN(len(page))] = byte(r.Uint32())
@@ -122,7 +122,7 @@ func TestOptimisticReadOfGarbage(t *testing.T) {
 			if r.IntN(2) == 0 { // every location is out of reach, or nearly
 				for i := locsAt; i < len(page); i += 4 {
 					if i%bucketBytes >= locsAt {
-						write32(unsafe.Pointer(&page[i]), uint32(size>>e.arena.unit)-uint32(r.IntN(4)))
+						write32(unsafe.Pointer(&page[i]), uint32(size>>e.arena.Unit)-uint32(r.IntN(4)))
 					}
 				}
 			}
@@ -147,7 +147,7 @@ func TestOptimisticReadOfGarbage(t *testing.T) {
 			t.Error("no key was ever found: this tests nothing")
 		}
 		// A cell that names a block outside of the arena.
-		if _, _, saw := e.findOptimistic(s, cellBlock|cellServing, 0, 1, nil); size < cellBlock<<e.arena.blockShift && saw != readConflict {
+		if _, _, saw := e.findOptimistic(s, cellBlock|cellServing, 0, 1, nil); size < cellBlock<<e.arena.BlockShift && saw != readConflict {
 			t.Errorf("saw %d in a block that is not there", saw)
 		}
 		if _, _, saw := e.findOptimistic(s, cellDir|cellServing, 16, 1, nil); saw != readConflict {

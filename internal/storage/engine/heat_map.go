@@ -88,7 +88,7 @@ func (s *shard) eachInPage(maps []HeatMap, fn func(m *HeatMap, s *shard, l loc, 
 		n++
 	}
 	g := e.arena.page(block)
-	g.each(func(_ place, _ byte, l loc) { prefetch(e.arena.at(l, headBytes), 1) }) // their waits overlap
+	g.each(func(_ place, _ byte, l loc) { prefetch(e.arena.At(l, headBytes), 1) }) // their waits overlap
 	g.each(func(_ place, _ byte, l loc) {
 		r := e.arena.record(l)
 		i, wanted := slices.BinarySearchFunc(maps[:n], r.slot(), func(m HeatMap, slot uint16) int { return int(m.Slot) - int(slot) })

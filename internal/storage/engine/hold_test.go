@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/eviction"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // places is where every key of a test lies.
@@ -119,7 +120,7 @@ func TestLongWorkHoldsShardsForFewRecords(t *testing.T) {
 		t.Skip("holds have no version in this build")
 	}
 	const keys = 20_000
-	homeMost := int(2+stashOf(maxBlockBytes/bucketBytes)) * ways // what one home can lead to
+	homeMost := int(2+stashOf(arena.MaxBlockBytes/bucketBytes)) * ways // what one home can lead to
 	for _, tc := range []struct {
 		name string
 		most int // changes in a hold

@@ -3,6 +3,8 @@ package engine
 import (
 	"math/bits"
 	"unsafe"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // The index of a shard is an extendible hash table (Fagin et al. 1979) whose
@@ -58,7 +60,7 @@ func (s *shard) setDir(i int, dir *directory) {
 	s.cells[i].Store(s.cells[i].Load()&^cellBlock | cellDir)
 }
 
-const pagePlaces = maxBlockBytes / bucketBytes * ways
+const pagePlaces = arena.MaxBlockBytes / bucketBytes * ways
 
 // found is a key of a page with its hash.
 type found struct {
@@ -159,7 +161,7 @@ func (s *shard) findIn(g page, b uint32, pattern uint64, slot uint16, tag dbTag,
 	want := uint32(len(key))<<slotBits | uint32(slot)
 	for m := zeroMarks(low ^ pattern); m != 0; m &= m - 1 {
 		l = loc(read32(unsafe.Add(locs, bits.TrailingZeros64(m)>>3*4)))
-		s.prefetchRecord(a.at(l, headBytes))
+		s.prefetchRecord(a.At(l, headBytes))
 		r = a.record(l)
 		if r.hi == want && s.is(r, tag, key) {
 			return l, r, 0
@@ -167,7 +169,7 @@ func (s *shard) findIn(g page, b uint32, pattern uint64, slot uint16, tag dbTag,
 	}
 	for m := zeroMarks(high^pattern) & (1<<32 - 1); m != 0; m &= m - 1 {
 		l = loc(read32(unsafe.Add(locs, 32+bits.TrailingZeros64(m)>>3*4)))
-		s.prefetchRecord(a.at(l, headBytes))
+		s.prefetchRecord(a.At(l, headBytes))
 		r = a.record(l)
 		if r.hi == want && s.is(r, tag, key) {
 			return l, r, 0
@@ -242,6 +244,9 @@ func (s *shard) countRemoval(m *mutation, l loc) {
 	s.after(m, removed)
 	st.keys--
 	s.keys--
+	if r.extended() {
+		s.countExtended(r, -1)
+	}
 	if st.replica && m.deadline != 0 {
 		st.replicaVols--
 	}

@@ -3,6 +3,8 @@ package engine
 import (
 	"math/bits"
 	"unsafe"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // The index grows by splitting one page, and shrinks by joining two.
@@ -83,7 +85,7 @@ func (s *shard) narrow(g page, i int) {
 func (s *shard) splitSlots(g page, slot int, block uint32) {
 	d := g.depth() + 1
 	n := s.e.arena.page(block)
-	copy(s.e.arena.blockBytesAt(block, 1), view(g.p, 0, s.e.arena.blockBytes))
+	copy(s.e.arena.BlockBytesAt(block, 1), view(g.p, 0, s.e.arena.BlockBytes))
 	g.setDepth(d)
 	n.setDepth(d)
 	bit := s.slotDepth() - d
@@ -264,7 +266,7 @@ func (s *shard) mergePages(g, o page, depth uint8) bool {
 	}
 	var buf [pagePlaces]found
 	all := s.gather(o, s.gather(g, buf[:0]))
-	var bytes [maxBlockBytes]byte
+	var bytes [arena.MaxBlockBytes]byte
 	n := page{unsafe.Pointer(&bytes), g.homes, g.stash}
 	n.setDepth(depth)
 	prefix := s.prefixOf(n)
@@ -273,6 +275,6 @@ func (s *shard) mergePages(g, o page, depth uint8) bool {
 			return false
 		}
 	}
-	copy(view(g.p, 0, s.e.arena.blockBytes), bytes[:])
+	copy(view(g.p, 0, s.e.arena.BlockBytes), bytes[:])
 	return true
 }

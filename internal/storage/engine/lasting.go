@@ -4,8 +4,16 @@ package engine
 // and when that goes, the entries that it lists can no longer be invalidated. Such records are called
 // lasting here.
 //
-// They are spared while they take less than three quarters of the memory. Beyond that they are the
+// They are spared while they take less than their share of the memory. Beyond that they are the
 // cache itself and compete like all entries, or no other key could stay long enough to be read.
+
+const defaultLastingShare = 0.75
+
+// LastingPercent returns Options.LastingShare in per cent.
+func (e *Engine) LastingPercent() int64 { return e.lastingPercent.Load() }
+
+// SetLastingPercent changes that share. With 0, no record is spared for being lasting.
+func (e *Engine) SetLastingPercent(percent int64) { e.lastingPercent.Store(percent) }
 
 // lasting reports whether a record is a collection without a deadline.
 func (r record) lasting() bool { return r.typ() != TypeString && r.form() == formNone }
@@ -22,7 +30,7 @@ func (s *shard) sparesLasting(p *policy) bool {
 	if s.lastingKeys == 0 || !p.evicts || p.lastResort || p.custom || p.classed && e.classes != nil {
 		return false
 	}
-	return e.lastingBytes.Load() < e.ceiling.Load()/4*3
+	return e.lastingBytes.Load() < e.ceiling.Load()*e.LastingPercent()/100
 }
 
 // sparesAny reports whether there may be entries that go only as the last resort.

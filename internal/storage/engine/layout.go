@@ -10,9 +10,6 @@ import (
 // This file defines the bytes of records and index pages. Warm files contain them as they are,
 // so any change needs a new fileVersion.
 
-// loc is the place of a record in the arena, in units; 0 = none.
-type loc uint32
-
 // A record is a header of two little-endian words, the extension and the deadline if it has them,
 // the key and the value; a large record has the length of its value and the
 // first block of a chain in place of key and value (chain.go). It is padded to
@@ -90,8 +87,8 @@ func view(p unsafe.Pointer, off, n int) []byte {
 }
 
 // record reads the header of a live record.
-func (a *arena) record(l loc) record {
-	p := a.at(l, headBytes)
+func (a *memory) record(l loc) record {
+	p := a.At(l, headBytes)
 	w := read64(p)
 	return record{p, uint32(w), uint32(w >> 32)}
 }
@@ -165,19 +162,19 @@ func (r record) inline() (key, value []byte) {
 }
 
 // sizeOf returns the padded bytes of a record in its segment.
-func (a *arena) sizeOf(r record) int {
+func (a *memory) sizeOf(r record) int {
 	if r.large() {
-		return a.pad(r.body() + largeBody)
+		return a.Pad(r.body() + largeBody)
 	}
-	return a.pad(r.body() + r.klen() + int(r.lo&vlenMask))
+	return a.Pad(r.body() + r.klen() + int(r.lo&vlenMask))
 }
 
 // charge returns what a record is charged whose key begins at body.
-func (a *arena) charge(body, klen, vlen int) int64 {
-	return int64(indexCharge + a.pad(body+klen+vlen))
+func (a *memory) charge(body, klen, vlen int) int64 {
+	return int64(indexCharge + a.Pad(body+klen+vlen))
 }
 
-func (a *arena) chargeOf(r record) int64 { return a.charge(r.body(), r.klen(), r.vlen()) }
+func (a *memory) chargeOf(r record) int64 { return a.charge(r.body(), r.klen(), r.vlen()) }
 
 func (r record) setFreq(f int) {
 	write32(r.p, r.lo&^(3<<freqShift)|uint32(f)<<freqShift)
@@ -311,8 +308,8 @@ type page struct {
 	stash uint32 // buckets behind them
 }
 
-func (a *arena) page(block uint32) page {
-	return page{a.blockAt(block), a.homes, a.stash}
+func (a *memory) page(block uint32) page {
+	return page{a.BlockAt(block), a.homes, a.stash}
 }
 
 func stashOf(buckets uint32) uint32 { return (buckets + 15) / 16 }

@@ -6,10 +6,11 @@ import (
 	"runtime"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 const (
-	unlimited = math.MaxInt64 / 2 // no sum with it overflows; far above MaxBytesLimit
+	unlimited = arena.Unlimited // no sum with it overflows; far above MaxBytesLimit
 	// shrinkParts is how many steps of the ceiling a limit is worth when
 	// SetMaxBytes lowers it; a step is the most that one writer evicts on its
 	// behalf.
@@ -37,23 +38,23 @@ func (e *Engine) SetMaxBytes(n int64) error {
 	if n == 0 && e.file != nil {
 		return fmt.Errorf("engine: an arena in a file needs a memory limit: %w", errs.ErrConfig)
 	}
-	if n > e.arena.reach() {
+	if n > e.arena.Reach() {
 		return fmt.Errorf("engine: memory limit is %d, the arena reaches %d; start with a larger limit: %w",
-			n, e.arena.reach(), errs.ErrConfig)
+			n, e.arena.Reach(), errs.ErrConfig)
 	}
 	e.limitMu.Lock()
 	defer e.limitMu.Unlock()
 	if e.closed.Load() {
 		return errs.ErrClosed
 	}
-	if err := e.arena.provide(e.arena.chunksFor(min(limitOf(n), e.arena.reach()))); err != nil {
+	if err := e.arena.Provide(limitOf(n)); err != nil {
 		return fmt.Errorf("engine: %w", err)
 	}
 	e.limit.Store(limitOf(n))
 	e.fitDepartures()
 	e.enforceLimit(e.policy.Load())
 	if e.used.Load() <= e.ceiling.Load() { // else the policy let it stand, and may be changed
-		e.arena.shrink(e.arena.chunksFor(min(limitOf(n), e.arena.reach())))
+		e.arena.Shrink(limitOf(n))
 	}
 	return nil
 }
@@ -71,7 +72,7 @@ func (e *Engine) WhileShrinking(collect func()) {
 // enforceLimit brings ceiling and use to the limit. limitMu is held.
 func (e *Engine) enforceLimit(p *policy) {
 	limit := e.allowed()
-	e.arena.bound(max(limit, e.ceiling.Load())) // before anybody may use more
+	e.arena.Bound(max(limit, e.ceiling.Load())) // before anybody may use more
 	at := min(e.ceiling.Load(), max(limit, e.used.Load()))
 	if p.volatile {
 		e.shrinkVolatile(p, limit)
@@ -94,9 +95,8 @@ func (e *Engine) enforceLimit(p *policy) {
 		}
 	}
 	e.ceiling.Store(limit)
-	e.arena.bound(limit)
-	e.arena.trim(e.used.Load())
-	e.arena.releaseGaps()
+	e.arena.Bound(limit)
+	e.arena.Trim(e.used.Load())
 	e.markDirty()
 }
 
@@ -177,7 +177,7 @@ func (e *Engine) Outside() int64 { return e.outside.Load() }
 
 // allowed is how much of the limit is left for entries.
 func (e *Engine) allowed() int64 {
-	limit := min(e.limit.Load(), e.arena.reach())
+	limit := min(e.limit.Load(), e.arena.Reach())
 	if e.limit.Load() == unlimited {
 		return limit
 	}
@@ -200,7 +200,7 @@ func (e *Engine) Unused() int64 {
 // It is less than Unused while blocks that entries have left are still resident.
 func (e *Engine) Vacant() int64 {
 	limit := e.limit.Load()
-	return min(e.Unused(), max(e.outside.Load(), limit-e.departureRoom(limit)-e.arena.touched()))
+	return min(e.Unused(), max(e.outside.Load(), limit-e.departureRoom(limit)-e.arena.Touched()))
 }
 
 // Full reports whether new entries displace others.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // What an engine knows beside the blocks of its arena is kept as one section of
@@ -109,12 +111,12 @@ func (r *metaReader) text(most int) []byte {
 // claim marks a run of blocks as belonging to something that was decoded. No
 // block may belong to two, and a run lies within one chunk.
 func (r *metaReader) claim(c *claims, block uint64, blocks uint64) {
-	if blocks == 0 || blocks > chunkBlocks || block/chunkBlocks >= uint64(len(c.free)) || block%chunkBlocks+blocks > chunkBlocks {
+	if blocks == 0 || blocks > arena.ChunkBlocks || block/arena.ChunkBlocks >= uint64(len(c.free)) || block%arena.ChunkBlocks+blocks > arena.ChunkBlocks {
 		r.fail("a run of %d blocks at %d is outside of the arena", blocks, block)
 		return
 	}
-	m := maskOf(int(block%chunkBlocks), int(blocks))
-	chunk := &c.free[block/chunkBlocks]
+	m := arena.MaskOf(int(block%arena.ChunkBlocks), int(blocks))
+	chunk := &c.free[block/arena.ChunkBlocks]
 	if *chunk&m != m {
 		r.fail("the blocks %d+%d are in use twice, or not at all", block, blocks)
 		return
@@ -131,7 +133,7 @@ type claims struct {
 
 // image is what an engine keeps for the next process beside the blocks.
 type image struct {
-	chunks []keptChunk // in rising order
+	chunks []arena.Chunk // in rising order
 	note   []byte
 	stop   int64 // the engine's time at the end
 
@@ -140,13 +142,6 @@ type image struct {
 	maxKey, maxValue    int
 	classes             uint64 // see classTable.identity
 	blocks              int64  // in use
-}
-
-// keptChunk is one chunk of the arena with blocks in use.
-type keptChunk struct {
-	index int
-	free  uint64 // its mask
-	sum   uint64 // of its bytes
 }
 
 // imageBytes is the most that image.encode writes for a chunk, and for any other field but the note.
@@ -168,10 +163,10 @@ func (im *image) encode(w *metaWriter, e *Engine) {
 	w.num(uint64(len(im.chunks)))
 	last := 0
 	for _, c := range im.chunks {
-		w.num(uint64(c.index - last))
-		w.word(c.free)
-		w.word(c.sum)
-		last = c.index
+		w.num(uint64(c.Index - last))
+		w.word(c.Free)
+		w.word(c.Sum)
+		last = c.Index
 	}
 }
 
@@ -194,7 +189,7 @@ func decodeImage(r *metaReader, chunks int) (*image, *claims) {
 // Engine.wipe.
 func (e *Engine) describe(section []byte) (*image, error) {
 	r, a := &metaReader{b: section}, &e.arena
-	im, c := decodeImage(r, len(a.free))
+	im, c := decodeImage(r, a.Chunks)
 	var chains int64
 	for i := range e.shards {
 		chains += e.shards[i].decode(r, c, im.births, im.classes == e.classes.identity())
@@ -202,7 +197,7 @@ func (e *Engine) describe(section []byte) (*image, error) {
 	e.decodeExtension(r)
 	chains += e.decodeCollections(r, c)
 	r.check(len(r.b) == 0, "%d bytes are left over", len(r.b))
-	r.check(c.left<<a.blockShift == chains, "%d blocks belong to nothing, chains have %d bytes", c.left, chains)
+	r.check(c.left<<a.BlockShift == chains, "%d blocks belong to nothing, chains have %d bytes", c.left, chains)
 	if r.err != nil {
 		return nil, r.err
 	}
@@ -219,9 +214,9 @@ func (e *Engine) decode(section []byte) (*image, error) {
 	e.seed, e.hash = im.seed, newHasher(im.seed)
 	e.picks.Store(im.picks)
 	e.births.Store(im.births)
-	e.used.Store(im.blocks << a.blockShift)
+	e.used.Store(im.blocks << a.BlockShift)
 	for _, k := range im.chunks {
-		a.adopt(k.index, k.free)
+		a.Adopt(k.Index, k.Free)
 	}
 	for i := range e.shards {
 		s := &e.shards[i]
@@ -237,50 +232,26 @@ func (e *Engine) decode(section []byte) (*image, error) {
 
 func (im *image) decodeChunks(r *metaReader, c *claims) {
 	n := r.count(len(c.free))
-	im.chunks = make([]keptChunk, 0, n)
+	im.chunks = make([]arena.Chunk, 0, n)
 	at := 0
 	for i := range n {
 		step := int(r.num(uint64(len(c.free))))
-		k := keptChunk{at + step, r.word(), r.word()}
-		if k.index >= len(c.free) || step == 0 && i > 0 {
-			r.fail("chunk %d of %d", k.index, len(c.free))
+		k := arena.Chunk{Index: at + step, Free: r.word(), Sum: r.word()}
+		if k.Index >= len(c.free) || step == 0 && i > 0 {
+			r.fail("chunk %d of %d", k.Index, len(c.free))
 			return
 		}
-		at = k.index
-		taken := ^k.free
-		if k.index == 0 {
+		at = k.Index
+		taken := ^k.Free
+		if k.Index == 0 {
 			r.check(taken&1 == 1, "block 0 is free")
 			taken &^= 1
 		}
-		c.free[k.index] = taken
+		c.free[k.Index] = taken
 		c.left += int64(bits.OnesCount64(taken))
 		im.chunks = append(im.chunks, k)
 	}
-	r.check(n > 0 && im.chunks[0].index == 0, "chunk 0 is missing")
-}
-
-// adopt takes over a chunk as an earlier process left it.
-func (a *arena) adopt(c int, free uint64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.free[c] == ^uint64(0) {
-		a.open++
-		a.mem.ready(c, 1<<a.chunkShift)
-	}
-	a.free[c] = free
-	a.file(c)
-}
-
-// kept lists the chunks with blocks in use; chunk 0 is always one.
-func (a *arena) kept() (chunks []keptChunk) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for c, free := range a.free {
-		if free != ^uint64(0) {
-			chunks = append(chunks, keptChunk{index: c, free: free})
-		}
-	}
-	return chunks
+	r.check(n > 0 && im.chunks[0].Index == 0, "chunk 0 is missing")
 }
 
 // wipe empties an engine that holds parts of a damaged image. Nothing else runs yet.
@@ -300,6 +271,5 @@ func (e *Engine) wipe(seed uint64) {
 	if e.classes != nil {
 		clear(e.classes.use[:])
 	}
-	e.arena.reset()
-	e.arena.mem.shrink(0)
+	e.arena.Reset()
 }

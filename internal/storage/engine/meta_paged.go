@@ -3,6 +3,8 @@ package engine
 import (
 	"encoding/binary"
 	"slices"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // An engine with collections appends one more part to the section of version 2: the counts of
@@ -119,7 +121,7 @@ func (s *shard) decodeCollections(r *metaReader, c *claims) (chains int64) {
 	return chains
 }
 
-func (b *body) decode(r *metaReader, c *claims, a *arena) (chains int64) {
+func (b *body) decode(r *metaReader, c *claims, a *memory) (chains int64) {
 	b.refs = make([]pageRef, r.num(maxPages))
 	page := func(w storage) uint32 {
 		n, size := uint32(r.num(maxPages)), uint32(r.num(uint64(w.room)))
@@ -147,7 +149,7 @@ func (b *body) decode(r *metaReader, c *claims, a *arena) (chains int64) {
 		w := storage{uint32(at), uint32(r.num(2 * maxValueLimit)), inChain}
 		page(w)
 		b.blocks += a.blocksOf(w)
-		chains += int64(a.blocksOf(w)) << a.blockShift
+		chains += int64(a.blocksOf(w)) << a.BlockShift
 	}
 	return chains
 }
@@ -166,11 +168,11 @@ func (s *shard) resumeBodies() {
 // through the blocks of the body, so that a file in memory shrinks as the new body grows.
 func (c *conversion) copyPages(s *shard, slot uint16, a Arrival, now int64) error {
 	if len(a.Value) != bindingBytes {
-		return errContent
+		return arena.ErrContent
 	}
 	id := binary.LittleEndian.Uint32(a.Value)
 	if int(id) >= len(s.bindings) || s.bindings[id].body == nil {
-		return errContent
+		return arena.ErrContent
 	}
 	b := s.bindings[id].body
 	a.Key, a.Paged = slices.Clone(a.Key), true
@@ -195,7 +197,7 @@ func (c *conversion) copyPages(s *shard, slot uint16, a Arrival, now int64) erro
 
 // eachPage reads the pages of a body from the file.
 func (c *conversion) eachPage(b *body, fn func(n uint32, page []byte)) error {
-	block := make([]byte, c.old.arena.blockBytes)
+	block := make([]byte, c.old.arena.BlockBytes)
 	for i := range b.slabs {
 		l := &b.slabs[i]
 		for at, n := range l.pages {

@@ -3,6 +3,8 @@ package engine
 import (
 	"cmp"
 	"math/bits"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // The fields of a shard, one function per kind. What follows from others is not
@@ -19,7 +21,7 @@ func (s *shard) encode(w *metaWriter) {
 	w.sint(s.era)
 	w.word(s.rand.state)
 	w.num(uint64(s.begun))
-	for q := range policyQueues {
+	for q := range keptQueues {
 		n := 0
 		for id := s.queues[q].oldest; id != 0; id = s.segs[id].newer {
 			n++
@@ -78,8 +80,8 @@ func (s *shard) decode(r *metaReader, c *claims, births uint64, classed bool) (c
 	s.begun = uint32(r.num(1<<32 - 1))
 	a := &s.e.arena
 	var keys int64
-	for q := range policyQueues {
-		n := r.count(len(a.free) * chunkBlocks)
+	for q := range keptQueues {
+		n := r.count(a.Chunks * arena.ChunkBlocks)
 		for range n {
 			if r.err != nil {
 				return 0
@@ -151,25 +153,25 @@ func (s *shard) link(r *metaReader, c *claims, id uint32, q int, births uint64, 
 	s.vols += int64(g.vols)
 }
 
-func (g *segment) decode(r *metaReader, c *claims, a *arena, births uint64) {
-	start, blocks := r.num(1<<32-1), r.num(chunkBlocks)
+func (g *segment) decode(r *metaReader, c *claims, a *memory, births uint64) {
+	start, blocks := r.num(1<<32-1), r.num(arena.ChunkBlocks)
 	r.claim(c, start, blocks)
 	g.start, g.blocks = uint32(start), uint32(blocks)
 	g.lane = uint8(r.num(lanes - 1))
-	g.size = uint32(r.num(blocks << a.blockShift))
+	g.size = uint32(r.num(blocks << a.BlockShift))
 	g.live = uint32(r.num(uint64(g.size)))
 	g.count = uint32(r.num(uint64(g.live) / headBytes))
 	g.vols = uint32(r.num(uint64(g.count)))
 	g.turn = uint32(r.num(1<<32 - 1))
-	g.held = int64(r.num(uint64(len(c.free)) << a.chunkShift))
+	g.held = int64(r.num(uint64(len(c.free)) << a.ChunkShift))
 	g.born = r.num(births)
 	g.soonest, g.latest = r.sint(), r.sint()
-	r.check(g.size&(1<<a.unit-1) == 0 && g.live&(1<<a.unit-1) == 0, "a segment's size is no multiple of the unit")
-	r.check(g.held&(int64(a.blockBytes)-1) == 0 && (g.held == 0 || g.count > 0), "a segment holds %d bytes of chains", g.held)
+	r.check(g.size&(1<<a.Unit-1) == 0 && g.live&(1<<a.Unit-1) == 0, "a segment's size is no multiple of the unit")
+	r.check(g.held&(int64(a.BlockBytes)-1) == 0 && (g.held == 0 || g.count > 0), "a segment holds %d bytes of chains", g.held)
 }
 
 func (s *shard) decodeGhosts(r *metaReader, c *claims) {
-	n := r.count(len(c.free) * chunkBlocks)
+	n := r.count(len(c.free) * arena.ChunkBlocks)
 	r.check(n&(n-1) == 0, "shard %d: %d blocks of evicted keys", s.id, n)
 	for range n {
 		b := r.num(1<<32 - 1)
@@ -179,7 +181,7 @@ func (s *shard) decodeGhosts(r *metaReader, c *claims) {
 		}
 		s.ghosts.blocks = append(s.ghosts.blocks, uint32(b))
 	}
-	sets := r.num(uint64(n * s.e.arena.blockBytes / ghostSet))
+	sets := r.num(uint64(n * s.e.arena.BlockBytes / ghostSet))
 	ways := r.num(ghostWays)
 	r.check(sets&(sets-1) == 0 && (sets == 0) == (ways == 0), "shard %d: %d sets of %d evicted keys", s.id, sets, ways)
 	s.ghosts.sets, s.ghosts.ways = uint32(sets), uint32(ways)

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"reflect"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // TestEveryFieldIsKept: what a warm restart has to bring back is listed here,
@@ -30,23 +32,24 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"tally": fresh, "curve": fresh, "classes": kept, "outside": fresh, "jobs": fresh, "wake": fresh, "limitReached": fresh,
 			"expiredByReads": fresh, "logs": fresh, "clearing": fresh, "windowGen": fresh, "listener": fresh, "logsDepartures": fresh, "offers": fresh,
 			"dbFlushes": fresh, "maxCollection": fresh, "lastingBytes": follows, "assemblies": fresh, "retained": fresh,
-			"undos": fresh, "undoBytes": fresh,
+			"lastingPercent": fresh, "undos": fresh, "undoBytes": fresh,
 			"swaps": kept, "latches": fresh, "displacer": fresh, "foundNote": fresh}},
-		{arena{}, map[string]string{
-			"mem": kept, "blockBytes": follows, "blockShift": follows, "chunkShift": follows, "unit": follows, "mu": fresh, "free": kept,
-			"rows": follows, "empty": follows, "taken": fresh, "slack": fresh, "open": follows, "most": fresh, "homes": follows, "stash": follows,
+		{memory{}, map[string]string{"Arena": kept, "homes": follows, "stash": follows}},
+		{arena.Arena{}, map[string]string{
+			"mem": kept, "Shape": follows, "mu": fresh, "free": kept,
+			"rows": follows, "empty": follows, "taken": fresh, "slack": fresh, "open": follows, "most": fresh,
 			"huge": fresh}},
 		{shard{}, map[string]string{"shardState": kept, "_": fresh}},
 		{shardState{}, map[string]string{
 			"cells": kept, "sums": follows, "audit": fresh, "readAhead": fresh, "_": fresh, "mu": fresh, "e": follows, "id": follows, "slots": kept, "data": kept, "ghosts": kept, "pages": follows, "keys": follows,
 			"oldest": follows, "era": kept, "feeds": fresh, "pending": fresh, "told": fresh, "rand": kept, "sweep": fresh, "scratch": fresh, "txn": fresh,
 			"counters": fresh, "log": fresh, "checks": fresh, "shadow": fresh, "shadowMask": fresh, "present": follows, "watched": fresh, "replicaState": fresh,
-			"unsettled": fresh, "restored": fresh, "claimed": fresh, "span": fresh, "lendable": fresh, "serving": fresh, "departed": fresh, "fenced": fresh, "offering": fresh, "fences": fresh,
+			"unsettled": fresh, "restored": fresh, "claimed": fresh, "span": fresh, "lendable": fresh, "serving": fresh, "departed": fresh, "fenced": fresh, "fences": fresh,
 			"undo": fresh, "pagedState": fresh, "windows": fresh,
-			"latches": fresh, "withholding": fresh, "storingArrival": fresh, "storingLoan": fresh, "rankedBy": fresh}},
+			"latches": fresh, "withholding": fresh, "newBytes": fresh, "rankedBy": fresh}},
 		{data{}, map[string]string{
 			"segs": kept, "classed": follows, "classBytes": kept, "freeIDs": fresh, "queues": kept, "open": kept, "full": follows, "live": follows, "dead": follows, "vols": follows, "begun": kept,
-			"censuses": kept, "bindings": kept, "freeBindings": follows, "lastingKeys": follows, "lastingBytes": kept, "replaced": fresh, "sameCensus": fresh, "working": fresh}},
+			"censuses": kept, "bindings": kept, "freeBindings": follows, "lastingKeys": follows, "lastingBytes": kept, "replaced": fresh, "working": fresh}},
 		{segment{}, map[string]string{
 			"start": kept, "blocks": kept, "newer": follows, "older": follows, "queue": follows, "lane": kept, "size": kept, "live": kept,
 			"count": kept, "lasting": kept, "vols": kept, "turn": kept, "held": kept, "born": kept, "soonest": kept, "latest": kept, "proven": kept, "floor": fresh, "lent": fresh, "judged": fresh, "postponed": fresh}},
@@ -193,7 +196,7 @@ func sectionOf(tb testing.TB, fill func(e *Engine, c *clock)) []byte {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	defer f.f.Close()
+	defer f.Close()
 	h, err := f.header()
 	if err != nil {
 		tb.Fatal(err)
@@ -233,7 +236,7 @@ func FuzzSection(f *testing.F) {
 			for i := range e.shards {
 				e.shards[i].restoreOwners() // every block that is named must be there
 			}
-			if err := e.arena.verify(e.used.Load()); err != nil && len(im.chunks) <= e.arena.most {
+			if err := e.arena.Verify(e.used.Load(), long()); err != nil && len(im.chunks) <= e.arena.MostChunks() {
 				t.Fatal(err)
 			}
 			var w metaWriter

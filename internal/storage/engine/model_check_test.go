@@ -25,8 +25,8 @@ func (m *model) checkRoom(victims int) error {
 	}
 	a := &m.e.arena
 	segment := max(int64(2*recordsAimed*512), m.limit/segmentsAimed) // of records, or chains
-	entry := int64(a.chainBlocks(m.e.MaxValue())+2) << a.blockShift
-	if used := m.e.used.Load(); used+segment+entry+int64(8<<a.blockShift) < m.limit {
+	entry := int64(a.chainBlocks(m.e.MaxValue())+2) << a.BlockShift
+	if used := m.e.used.Load(); used+segment+entry+int64(8<<a.BlockShift) < m.limit {
 		return fmt.Errorf("%d were evicted, %d bytes of %d are used", victims, used, m.limit)
 	}
 	return nil
@@ -59,10 +59,10 @@ func (m *model) needs(slot uint16, key string, typ Type, value int, deadline int
 	w := write{mutation: mutation{slot: slot, tag: dbTag(db), typ: typ, key: []byte(key), value: make([]byte, value), deadline: deadline, now: m.clock}}
 	s := &m.e.shards[m.e.ShardOf(slot)]
 	s.shape(&w, false)
-	least = int64(w.blocks + a.blocksFor(w.size) + 1)
+	least = int64(w.blocks + a.BlocksFor(w.size) + 1)
 	s.shape(&w, true)
-	most = int64(w.blocks + a.blocksFor(w.size) + 1)
-	return min(least, most) << a.blockShift, max(least, most) << a.blockShift
+	most = int64(w.blocks + a.BlocksFor(w.size) + 1)
+	return min(least, most) << a.BlockShift, max(least, most) << a.BlockShift
 }
 
 // refused says whether an error for want of memory is right.
@@ -170,7 +170,7 @@ func (m *model) verify() error {
 	if used, deficit := m.e.used.Load(), m.e.deficit.Load(); used != sum || deficit != 0 {
 		return fmt.Errorf("%d bytes are counted as used, shards have %d; deficit %d", used, sum, deficit)
 	}
-	return m.e.arena.verify(sum - tables)
+	return m.e.arena.Verify(sum-tables, long())
 }
 
 // sweepAll: when the sweeps find nothing more, no expired key is left.

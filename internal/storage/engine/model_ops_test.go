@@ -104,6 +104,9 @@ var operations = []operation{
 			return m.set(slot, key, typ, value, deadline, func() error {
 				tx := m.e.LockAny(slot)
 				defer tx.Unlock()
+				if len(value)%4 == 1 {
+					return tx.Acquire(selected(tx, key), value, deadline)
+				}
 				return tx.Put(selected(tx, key), typ, value, deadline)
 			})
 		}

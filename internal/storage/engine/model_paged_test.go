@@ -77,7 +77,7 @@ func opPages(m *model, t *tape) error {
 	}
 	grew, err := false, error(nil)
 	for n := 1 + r.IntN(6); n > 0 && err == nil; n-- {
-		grew, err = set.scribble(r, p, 8, 3*m.e.arena.blockBytes/2)
+		grew, err = set.scribble(r, p, 8, 3*m.e.arena.BlockBytes/2)
 	}
 	commit := err == nil && r.IntN(6) > 0
 	if commit {
@@ -87,7 +87,7 @@ func opPages(m *model, t *tape) error {
 	switch {
 	case err != nil && (!grew || !errors.Is(err, errs.ErrNoMemory)):
 		return err
-	case err != nil && policyNamed(m.policy).evicts && (m.limit == 0 || m.limit > int64(8*set.size()+40*m.e.arena.blockBytes)):
+	case err != nil && policyNamed(m.policy).evicts && (m.limit == 0 || m.limit > int64(8*set.size()+40*m.e.arena.BlockBytes)):
 		return fmt.Errorf("%d bytes were refused, limit %d: %w", set.size(), m.limit, err)
 	case err == nil && commit:
 		m.count.sets++

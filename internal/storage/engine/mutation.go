@@ -37,6 +37,27 @@ const (
 	byFlush
 )
 
+// writeKind says what a write stores. It decides which queue the record enters, and whose memory it
+// may take (shard.reserve).
+type writeKind uint8
+
+const (
+	// ordinaryWrite evicts by the policy.
+	ordinaryWrite writeKind = iota
+	// acquiringWrite is ordinary, but begins in the shelter: see Txn.Acquire.
+	acquiringWrite
+	// guestWrite is ordinary, but always begins in the small queue: see Txn.Adopt.
+	guestWrite
+	// replicaWrite stores a copy, within the memory that copies may have.
+	replicaWrite
+	// gentleArrival comes with its heat from another node or a warm file, and evicts only copies.
+	gentleArrival
+	// forcedArrival comes with its heat too, but evicts by the policy and may take the share for copies.
+	forcedArrival
+)
+
+func (k writeKind) arrives() bool { return k == gentleArrival || k == forcedArrival }
+
 // effect is what has come of a mutation.
 type effect uint8
 
@@ -92,6 +113,8 @@ type mutation struct {
 	tag        dbTag // of db
 	typ        Type  // of the value
 	paged      bool  // the value is that of a paged record
+	unaudited  bool  // the Auditor is not told
+	kind       writeKind
 	origin     origin
 	event      EventKind // what is meant, and in the end what is reported
 

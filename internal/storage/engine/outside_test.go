@@ -38,7 +38,7 @@ func TestOutsideCountsAgainstTheLimit(t *testing.T) {
 		if sum := st.IndexBytes + st.GhostBytes + st.ChainBytes + st.LiveBytes + st.DeadBytes + st.FreeBytes; sum != st.ArenaBytes {
 			t.Fatalf("the parts are %d bytes, all are %d: %+v", sum, st.ArenaBytes, st)
 		}
-		if most := e.arena.touched(); st.ArenaBytes+st.SlackBytes != most {
+		if most := e.arena.Touched(); st.ArenaBytes+st.SlackBytes != most {
 			t.Fatalf("%d bytes of chunks, %d and %d are told", most, st.ArenaBytes, st.SlackBytes)
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"unsafe"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 func testPage(bytes int) page {
@@ -15,7 +17,7 @@ func testPage(bytes int) page {
 // A page takes nine tenths of its places before it must split, finds what it
 // took, and is empty after everything was taken out.
 func TestPageFillsAndFinds(t *testing.T) {
-	for _, bytes := range []int{minBlockBytes, 1024, 2048, maxBlockBytes} {
+	for _, bytes := range []int{arena.MinBlockBytes, 1024, 2048, arena.MaxBlockBytes} {
 		sum := 0.0
 		const rounds = 50
 		for round := range uint64(rounds) {
@@ -60,7 +62,7 @@ func TestPageFillsAndFinds(t *testing.T) {
 // The home of a hash grows with the hash, and start is its inverse at every
 // depth: that makes a hash position a cursor.
 func TestPageIsOrderedByHash(t *testing.T) {
-	for _, bytes := range []int{minBlockBytes, maxBlockBytes} {
+	for _, bytes := range []int{arena.MinBlockBytes, arena.MaxBlockBytes} {
 		g := testPage(bytes)
 		for prefix := uint8(0); prefix < 20; prefix++ {
 			for b := range g.homes {
@@ -72,22 +74,6 @@ func TestPageIsOrderedByHash(t *testing.T) {
 			if end := g.start(g.homes, prefix); end != 1<<(32-prefix) {
 				t.Fatalf("prefix %d: the page ends at %d", prefix, end)
 			}
-		}
-	}
-}
-
-func TestRunsInMasks(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 1))
-	for range 2000 {
-		mask, n := r.Uint64()|r.Uint64(), 1+r.IntN(64)
-		want := uint64(0)
-		for at := 0; at+n <= 64; at++ {
-			if m := maskOf(at, n); mask&m == m {
-				want |= 1 << at
-			}
-		}
-		if got := runOf(mask, n); got != want {
-			t.Fatalf("runs of %d in %x: %x, want %x", n, mask, got, want)
 		}
 	}
 }

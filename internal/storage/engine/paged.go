@@ -29,6 +29,7 @@ type Pages struct {
 	deadline int64
 	db       DB
 	typ      Type
+	origin   origin // of its writes
 
 	// at is where Find has met the record, or 0 once that may have moved; h is the hash of key then.
 	at loc
@@ -45,6 +46,7 @@ func (t *Txn) Find(p *Pages, key []byte, counts bool) (value []byte, found bool)
 		t.count(key, l, r)
 	}
 	p.t, p.b, p.key, p.db, p.at, p.h = t, nil, key, t.db, l, h
+	p.origin = byClient
 	if l == 0 {
 		p.deadline, p.typ = 0, TypeString
 		return nil, false
@@ -71,7 +73,7 @@ func (t *Txn) Find(p *Pages, key []byte, counts bool) (value []byte, found bool)
 // Absent fills p as Find does for a key that is not there, but with a deadline.
 func (t *Txn) Absent(p *Pages, key []byte, deadline int64) {
 	t.turn(key)
-	*p = Pages{t: t, key: key, db: t.db, deadline: deadline}
+	*p = Pages{t: t, key: key, db: t.db, deadline: deadline, origin: byClient}
 }
 
 // Paged reports whether the entry has pages.
@@ -87,13 +89,17 @@ func (p *Pages) Deadline() int64 { return p.deadline }
 func (p *Pages) Store(typ Type, value []byte) error {
 	t := p.t
 	if p.at == 0 || t.db != p.db || len(value) > maxInlineBytes {
-		return t.Put(p.key, typ, value, p.deadline)
+		if err := t.s.e.checkSizes(p.key, typ, value); err != nil {
+			return err
+		}
+		return t.putAnySize(p.origin, p.key, typ, value, p.deadline)
 	}
 	t.turn(p.key)
 	var w write
 	w.key, w.value, w.deadline, w.now, w.slot = p.key, value, p.deadline, t.now, t.slot
 	w.db, w.tag, w.typ, w.h, w.known = t.db, t.tag, typ, p.h, p.at
 	p.at = 0
+	w.origin = p.origin
 	w.basis = t.basis
 	err := t.s.put(&w)
 	t.mutated()
@@ -122,13 +128,20 @@ func (t *Txn) pagesOf(key []byte, r record) Pages {
 	if !r.paged() {
 		return Pages{}
 	}
-	return Pages{t: t, b: t.s.bodyOf(r), key: key, deadline: t.s.deadline(r), db: t.db, typ: r.typ()}
+	return Pages{t: t, b: t.s.bodyOf(r), key: key, deadline: t.s.deadline(r), db: t.db, typ: r.typ(), origin: byClient}
 }
 
 // Create begins a paged value, of any type but TypeString. At Commit it replaces whatever key has.
 func (t *Txn) Create(key []byte, typ Type, deadline int64) Pages {
 	t.turn(key)
-	return Pages{t: t, b: newDraft(), key: key, deadline: deadline, db: t.db, typ: typ}
+	return Pages{t: t, b: newDraft(), key: key, deadline: deadline, db: t.db, typ: typ, origin: byClient}
+}
+
+// Create is Txn.Create for the key of p, which keeps its deadline.
+func (p *Pages) Create(typ Type) {
+	by := p.origin
+	*p = p.t.Create(p.key, typ, p.deadline)
+	p.origin = by
 }
 
 // Page returns a page. It is borrowed until the next write, and must not be changed.
@@ -190,7 +203,7 @@ func (p *Pages) Splice(n uint32, off, del int, ins []byte) error {
 		err = fmt.Errorf("collection would have %d bytes, limit %d; split it or raise max-collection: %w", size, limit, errs.ErrTooLarge)
 	} else {
 		t.turn(p.key)
-		w := pageWriter{t.s, p.b, t.slot, p.db, p.key}
+		w := pageWriter{t.s, p.b, ordinaryWrite, t.slot, p.db, p.key}
 		err = w.splice(n, off, del, ins)
 	}
 	t.mutated()
@@ -262,7 +275,7 @@ func (p *Pages) Commit() error {
 	}
 	var err error
 	if b.home.s == nil {
-		err = t.putPaged(p.key, p.typ, b, p.deadline)
+		err = t.putPaged(p.origin, p.key, p.typ, b, p.deadline)
 	} else {
 		p.report()
 	}
@@ -282,7 +295,7 @@ func (p *Pages) report() {
 	}
 	var m mutation
 	m.key, m.h, m.now, m.slot, m.db, m.tag = p.key, p.h, t.now, t.slot, t.db, t.tag
-	m.origin, m.event, m.typ, m.paged, m.known = byClient, EventWrite, p.typ, true, p.at
+	m.origin, m.event, m.typ, m.paged, m.known = p.origin, EventWrite, p.typ, true, p.at
 	s := t.s
 	l, r := s.before(&m)
 	if l == 0 {
@@ -297,11 +310,11 @@ func (p *Pages) report() {
 }
 
 // putPaged is Put for a body that the caller uses.
-func (t *Txn) putPaged(key []byte, typ Type, b *body, deadline int64) error {
+func (t *Txn) putPaged(by origin, key []byte, typ Type, b *body, deadline int64) error {
 	if err := t.s.e.checkSizes(key, typ, nil); err != nil {
 		return err
 	}
-	w := write{mutation: t.mutation(byClient, EventWrite, key)}
+	w := write{mutation: t.mutation(by, EventWrite, key)}
 	w.typ, w.deadline = typ, deadline
 	w.basis = t.basis
 	defer t.mutated()
@@ -322,7 +335,7 @@ func (p *Pages) MoveTo(db DB, key []byte) error {
 	defer t.s.e.release(b)
 	defer t.Select(t.db)
 	t.Select(db)
-	if err := t.putPaged(key, p.typ, b, p.deadline); err != nil {
+	if err := t.putPaged(p.origin, key, p.typ, b, p.deadline); err != nil {
 		return err
 	}
 	t.Select(p.db)
@@ -343,7 +356,7 @@ func (p *Pages) CopyTo(db DB, key []byte) error {
 	s := t.s
 	s.copied = b
 	defer func() { s.copied = nil }()
-	to := Pages{t: t, b: newDraft(), key: key, deadline: p.deadline, db: db, typ: p.typ}
+	to := Pages{t: t, b: newDraft(), key: key, deadline: p.deadline, db: db, typ: p.typ, origin: p.origin}
 	for n := range p.Count() {
 		if err := to.Put(n, p.Page(n)); err != nil {
 			return err

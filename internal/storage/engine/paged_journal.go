@@ -73,8 +73,9 @@ var journals = sync.Pool{New: func() any { return new(journal) }}
 
 // pageWriter changes the pages of a body in a hold.
 type pageWriter struct {
-	s *shard
-	b *body
+	s    *shard
+	b    *body
+	kind writeKind
 	// The record of this key is spared while memory is made.
 	slot uint16
 	db   DB
@@ -163,7 +164,7 @@ func (w *pageWriter) splice(n uint32, off, del int, ins []byte) error {
 func (w *pageWriter) provide(n uint32, to *storage, needed bool) (ok bool, err error) {
 	e, a, b := w.s.e, &w.s.e.arena, w.b
 	blocks, pages := a.lacks(b, *to), max(len(b.refs), int(n)+1)
-	bytes := int64(blocks)<<a.blockShift + tableBytes(pages) - tableBytes(len(b.refs))
+	bytes := int64(blocks)<<a.BlockShift + tableBytes(pages) - tableBytes(len(b.refs))
 	switch {
 	case bytes == 0:
 		return true, nil
@@ -178,7 +179,7 @@ func (w *pageWriter) provide(n uint32, to *storage, needed bool) (ok bool, err e
 	if to.isChain() {
 		to.at = a.takeChain(blocks)
 	} else if blocks > 0 {
-		block, _ := a.takeRun(1, a.blockBytes)
+		block, _ := a.TakeRun(1, a.BlockBytes)
 		b.spare = append(b.spare, block)
 	}
 	b.blocks += blocks
@@ -197,9 +198,9 @@ func (w *pageWriter) reserve(bytes int64) error {
 	tag := s.e.swaps.Load().tagOf(w.db)
 	s.replaced, _ = s.find(w.slot, tag, s.e.hash.sum(w.key)^salt(tag), w.key)
 	s.growing = w.b
-	err := s.draw(bytes, bytes, false)
+	err := s.draw(w.kind, bytes, bytes, false)
 	if err != nil && s.claimed >= bytes {
-		err = s.draw(bytes, bytes, true)
+		err = s.draw(w.kind, bytes, bytes, true)
 	}
 	s.replaced, s.growing = 0, nil
 	return err
@@ -244,7 +245,7 @@ func (e *Engine) endJournal(b *body) *journal {
 	a, j := &e.arena, b.journal
 	blocks := len(b.spare)
 	if blocks > 0 {
-		a.putBlocks(b.spare)
+		a.PutBlocks(b.spare)
 	}
 	for i := range j.steps {
 		if step := &j.steps[i]; step.moved && step.from.isChain() {
@@ -283,7 +284,7 @@ func (t *Txn) keepJournal(j *journal) {
 
 // shed counts blocks that a body has given back.
 func (e *Engine) shed(b *body, blocks int) {
-	if bytes := int64(blocks) << e.arena.blockShift; bytes > 0 {
+	if bytes := int64(blocks) << e.arena.BlockShift; bytes > 0 {
 		b.blocks -= blocks
 		b.home.reweigh(-bytes)
 		e.used.Add(-bytes)

@@ -21,11 +21,11 @@ func TestALongJournalStaysSmallAndRestoresThePages(t *testing.T) {
 		}
 		set := maps.Clone(kept)
 		for range 300 {
-			if _, err := set.scribble(r, p, 10+round/3, 3*e.arena.blockBytes/2); err != nil {
+			if _, err := set.scribble(r, p, 10+round/3, 3*e.arena.BlockBytes/2); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if n, most := len(p.b.journal.removed), 3*max(kept.size(), set.size())+16*e.arena.blockBytes; n > most {
+		if n, most := len(p.b.journal.removed), 3*max(kept.size(), set.size())+16*e.arena.BlockBytes; n > most {
 			t.Errorf("round %d: the journal has %d bytes, want at most %d", round, n, most)
 		}
 		if round%3 > 0 {

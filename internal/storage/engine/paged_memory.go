@@ -3,6 +3,7 @@ package engine
 import (
 	"math/rand/v2"
 	"slices"
+	"unsafe"
 )
 
 // The pages of a paged entry lie in blocks that it shares with no other entry.
@@ -99,19 +100,19 @@ func tableBytes(pages int) int64 {
 }
 
 // weight is what a body counts against the memory limit.
-func (a *arena) weight(b *body) int64 {
-	return int64(b.blocks)<<a.blockShift + tableBytes(len(b.refs))
+func (a *memory) weight(b *body) int64 {
+	return int64(b.blocks)<<a.BlockShift + tableBytes(len(b.refs))
 }
 
-func (a *arena) cellBytes(slab uint8) uint32 { return perBlock(uint32(a.blockBytes), slab) &^ 7 }
+func (a *memory) cellBytes(slab uint8) uint32 { return perBlock(uint32(a.BlockBytes), slab) &^ 7 }
 
 // storageFor returns the kind of storage for a page of n bytes.
-func (a *arena) storageFor(n int) storage {
+func (a *memory) storageFor(n int) storage {
 	switch {
 	case n == 0:
 		return storage{}
-	case n > a.blockBytes:
-		return storage{room: uint32(a.chainBlocks(n) * (a.blockBytes - headBytes)), slab: inChain}
+	case n > a.BlockBytes:
+		return storage{room: uint32(a.chainBlocks(n) * (a.BlockBytes - headBytes)), slab: inChain}
 	}
 	slab := uint8(0)
 	for int(a.cellBytes(slab)) < n {
@@ -121,16 +122,16 @@ func (a *arena) storageFor(n int) storage {
 }
 
 // blocksOf returns the number of blocks of a chain.
-func (a *arena) blocksOf(w storage) int { return int(w.room) / (a.blockBytes - headBytes) }
+func (a *memory) blocksOf(w storage) int { return int(w.room) / (a.BlockBytes - headBytes) }
 
 // cell returns all bytes of a cell.
-func (a *arena) cell(b *body, w storage) []byte {
+func (a *memory) cell(b *body, w storage) []byte {
 	block := perBlock(w.at, w.slab)
-	return view(a.blockAt(b.slabs[w.slab].blocks[block]), int((w.at-block*cellsPerBlock[w.slab])*w.room), int(w.room))
+	return unsafe.Slice((*byte)(unsafe.Add(a.BlockAt(b.slabs[w.slab].blocks[block]), (w.at-block*cellsPerBlock[w.slab])*w.room)), w.room)
 }
 
 // pageOf returns a page: a view, or a copy if it does not lie in one run.
-func (a *arena) pageOf(b *body, n uint32) []byte {
+func (a *memory) pageOf(b *body, n uint32) []byte {
 	if int(n) >= len(b.refs) || b.refs[n].size == 0 {
 		return nil
 	}
@@ -148,7 +149,7 @@ func (b *body) slabIsFull(slab uint8) bool {
 }
 
 // lacks returns how many blocks the body has to get for new storage.
-func (a *arena) lacks(b *body, w storage) int {
+func (a *memory) lacks(b *body, w storage) int {
 	switch {
 	case w.isChain():
 		return a.blocksOf(w)
@@ -170,7 +171,7 @@ func (b *body) takeCell(slab uint8, page uint32) uint32 {
 }
 
 // putCell gives a cell up, and moves the last one of its slab there.
-func (a *arena) putCell(b *body, w storage) {
+func (a *memory) putCell(b *body, w storage) {
 	l := &b.slabs[w.slab]
 	last := uint32(len(l.pages) - 1)
 	moved := l.pages[last]
@@ -187,7 +188,7 @@ func (a *arena) putCell(b *body, w storage) {
 
 // splice replaces del bytes at off of a page by ins, which lies in no page. If the page moves, to
 // says where: into a chain that the body has, or a new cell. A chain that it leaves is the caller's.
-func (a *arena) splice(b *body, n uint32, off, del int, ins []byte, moves bool, to storage) {
+func (a *memory) splice(b *body, n uint32, off, del int, ins []byte, moves bool, to storage) {
 	p, old := &b.refs[n], a.pageOf(b, n)
 	from := p.storage
 	switch {
@@ -220,18 +221,6 @@ func (a *arena) splice(b *body, n uint32, off, del int, ins []byte, moves bool, 
 	b.changed(n)
 }
 
-// putBlocks gives single blocks back. Those of a body mostly lie side by side, so it takes the lock
-// once for each stretch in one chunk.
-func (a *arena) putBlocks(blocks []uint32) {
-	for len(blocks) > 0 {
-		chunk, mask := blocks[0]/chunkBlocks, uint64(0)
-		for ; len(blocks) > 0 && blocks[0]/chunkBlocks == chunk; blocks = blocks[1:] {
-			mask |= 1 << (blocks[0] % chunkBlocks)
-		}
-		a.putMask(int(chunk), mask)
-	}
-}
-
 // release ends one use of a body, and frees it after the last.
 func (e *Engine) release(b *body) {
 	b.users--
@@ -242,7 +231,7 @@ func (e *Engine) release(b *body) {
 	e.settle(b)
 	weight, chained := a.weight(b), b.blocks
 	for i := range b.slabs {
-		a.putBlocks(b.slabs[i].blocks)
+		a.PutBlocks(b.slabs[i].blocks)
 		chained -= len(b.slabs[i].blocks)
 	}
 	for n := 0; chained > 0; n++ {

@@ -236,7 +236,7 @@ func (s *shard) applyPart(m *mutation, b *body, h partHead, pages *metaReader) e
 	if err := s.e.checkWeight(int64(h.size)); err != nil && h.before == 0 {
 		return err // before anything is evicted for it
 	}
-	w := pageWriter{s, b, m.slot, m.db, m.key}
+	w := pageWriter{s, b, m.kind, m.slot, m.db, m.key}
 	for len(pages.b) > 0 {
 		n, page, had := uint32(pages.num(maxPages-1)), pages.text(maxValueLimit), 0
 		if int(n) < len(b.refs) {
@@ -363,9 +363,8 @@ func (t *Txn) applyReplicaPart(m *mutation, name string, part []byte) (*body, er
 	case !follows && h.before != 0:
 		err = ErrPartGap
 	default:
-		s.storingReplica = true
+		m.kind = replicaWrite
 		err = s.applyPart(m, b, h, pages)
-		s.storingReplica = false
 	}
 	switch {
 	case err != nil:

@@ -99,7 +99,7 @@ func (s *shard) countTyped(g *segment, r record, size int, n int64) {
 	weight := s.weightOf(r)
 	if r.paged() {
 		bound := &s.bindings[s.bindingOf(r)]
-		bound.seg, bound.slot, bound.lasting = *s.e.arena.mem.owner(g.start), r.slot(), r.lasting()
+		bound.seg, bound.slot, bound.lasting = *s.e.arena.Owner(g.start), r.slot(), r.lasting()
 		g.held += n * weight
 		s.queues[g.queue].bytes += n * weight
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // checkedValue is a value that tells its key and whether it is whole.
@@ -242,7 +243,7 @@ func TestShrinkingEvictsInSteps(t *testing.T) {
 	if st := e.Stats(); st.ArenaBytes > 1<<20 || st.ArenaBytes < 1<<20-128<<10 || st.MaxBytes != 1<<20 {
 		t.Fatalf("%d bytes are used after shrinking to %d", st.ArenaBytes, st.MaxBytes)
 	}
-	if records := int64(chunkBlocks*e.arena.blockBytes) / 20; most == 0 || most > records {
+	if records := int64(arena.ChunkBlocks*e.arena.BlockBytes) / 20; most == 0 || most > records {
 		t.Fatalf("%d entries left in one hold, want at most %d", most, records)
 	}
 	if over == 0 || over > 8<<20/shrinkParts { // what a writer would have had to evict

@@ -124,7 +124,7 @@ func (s *shard) gatherNear(slot uint16, at uint64, v *Visitor) (end uint64) {
 	gather := func(b uint32) {
 		for m := ^g.free(b) & (1<<ways - 1); m != 0; m &= m - 1 {
 			l := g.loc(b, uint32(bits.TrailingZeros32(m)))
-			prefetch(s.e.arena.at(l, headBytes), headBytes)
+			prefetch(s.e.arena.At(l, headBytes), headBytes)
 			v.near = append(v.near, l)
 		}
 	}

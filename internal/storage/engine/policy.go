@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -33,6 +34,8 @@ type policy struct {
 	classed    bool // classes count
 	custom     bool // the embedding program's
 	lastResort bool // it evicts lasting records like others (lasting.go), and copies within their share
+	// keepsReplaced: it gives up rather than evict the record that the running write replaces.
+	keepsReplaced bool
 	// cost orders what shards would give up next, the lowest first; nil if the
 	// age of their segments does.
 	cost func(s *shard) (int64, bool)
@@ -83,7 +86,7 @@ func noChance(int, int, int) (int, bool) { return 0, false }
 
 // twoQueues is S3-FIFO's verdict.
 func twoQueues(freq, from, round int) (int, bool) {
-	if from == small {
+	if from == small || from == shelter {
 		return 0, freq >= promoteFrom && round < forceAll
 	}
 	return freq - 1, freq > bar(round)
@@ -102,15 +105,27 @@ func bar(round int) int {
 
 // bySmallShare takes from the small queue while it has more than its share.
 func bySmallShare(s *shard) uint32 {
-	q := &s.queues
-	if q[main].oldest == 0 || q[small].oldest != 0 && q[small].bytes*100 > (q[small].bytes+q[main].bytes)*s.e.smallShare() {
-		return q[small].oldest
+	if s.queues[main].oldest == 0 || s.smallExceeds() {
+		return cmp.Or(s.oldestSmall(), s.queues[shelter].oldest)
 	}
-	return q[main].oldest
+	return s.queues[main].oldest
+}
+
+// smallExceeds reports whether the small queue, with the shelter's excess, has more than its share.
+func (s *shard) smallExceeds() bool {
+	bytes := s.queues[small].bytes
+	if s.queues[shelter].bytes != 0 {
+		bytes += s.shelterExcess()
+	}
+	return bytes*100 > (bytes+s.queues[main].bytes)*s.e.smallShare()
 }
 
 func oldestSegment(s *shard) uint32 {
-	a, b := s.queues[small].oldest, s.queues[main].oldest
+	return s.olderOf(s.olderOf(s.queues[small].oldest, s.queues[main].oldest), s.queues[shelter].oldest)
+}
+
+// olderOf returns the older of two segments, either of which may be 0.
+func (s *shard) olderOf(a, b uint32) uint32 {
 	if a == 0 || b != 0 && s.segs[b].born < s.segs[a].born {
 		return b
 	}
@@ -164,7 +179,7 @@ func (s *shard) queueOf(p *policy, h uint64) int {
 		return main
 	case s.takeGhost(h):
 		return main
-	case s.ghosts.sets == 0 && s.queues[small].bytes*100 > (s.queues[small].bytes+s.queues[main].bytes)*s.e.smallShare():
+	case s.ghosts.sets == 0 && s.smallExceeds():
 		return main // nothing was evicted yet: the queues fill in their proportion
 	}
 	return small
@@ -217,7 +232,7 @@ func (e *Engine) SetPolicy(name string) error {
 	if used := e.used.Load(); p.evicts && used > e.ceiling.Load() {
 		// What noeviction let stand leaves in steps, not in the first writer's hold.
 		// The arena must have the chunks for it first: they may be trimmed since.
-		e.arena.bound(used)
+		e.arena.Bound(used)
 		e.ceiling.Store(used)
 	}
 	e.policy.Store(p)
@@ -246,10 +261,9 @@ func ghostPrintOf(h uint64) uint16 { return max(1, uint16(h>>8)) }
 // ghostSetAt returns set i.
 func (s *shard) ghostSetAt(i uint32) []byte {
 	a := &s.e.arena
-	perBlock := uint32(a.blockBytes / ghostSet)
-	b := a.blockBytesAt(s.ghosts.blocks[i/perBlock], 1)
+	perBlock := uint32(a.BlockBytes / ghostSet)
 	at := i % perBlock * ghostSet
-	return b[at : at+ghostSet : at+ghostSet]
+	return a.BlockBytesAt(s.ghosts.blocks[i/perBlock], 1)[at : at+ghostSet : at+ghostSet]
 }
 
 // ghostSet returns the part of a key's set that is in use. It is chosen by bits
@@ -308,7 +322,7 @@ func (s *shard) fitGhosts() {
 		return // an empty shard has no memory
 	}
 	aim := max(1, uint32(keys+keys/8))
-	perBlock := uint32(a.blockBytes / ghostSet)
+	perBlock := uint32(a.BlockBytes / ghostSet)
 	for aim > g.sets*ghostWays {
 		if g.sets == uint32(len(g.blocks))*perBlock && !s.moreGhosts() {
 			break
@@ -330,12 +344,12 @@ func (s *shard) fitGhosts() {
 func (s *shard) moreGhosts() bool {
 	g, a := &s.ghosts, &s.e.arena
 	n := max(1, len(g.blocks))
-	if !s.e.tryReserve(int64(n * a.blockBytes)) {
+	if !s.e.tryReserve(int64(n * a.BlockBytes)) {
 		return false
 	}
 	for range n {
-		block, _ := a.takeRun(1, a.blockBytes)
-		clear(a.blockBytesAt(block, 1))
+		block, _ := a.TakeRun(1, a.BlockBytes)
+		clear(a.BlockBytesAt(block, 1))
 		g.blocks = append(g.blocks, block)
 	}
 	return true

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/eviction"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // evicting are the policies that evict, with options for each.
@@ -31,7 +32,7 @@ func TestEvictionTakesNoMoreThanNeeded(t *testing.T) {
 			for ; s.removed[EventEvict] == 0; n++ {
 				mustSet(t, e, slotFor(n), keyFor(n), make([]byte, n*131%1200), c.in(int64(1000+n)))
 			}
-			segment := int64(chunkBlocks * e.arena.blockBytes)
+			segment := int64(arena.ChunkBlocks * e.arena.BlockBytes)
 			// Evicted <= written + a segment: what is held shrinks by a segment at most.
 			held, worst := s.live, int64(0)
 			for i := range 12_000 {

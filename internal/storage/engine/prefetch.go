@@ -108,8 +108,8 @@ func wayOf(bucket unsafe.Pointer, pattern uint64) int {
 // recordAt is the record that a way of a bucket names, or another place in the
 // arena with two cache lines behind it.
 func (e *Engine) recordAt(bucket unsafe.Pointer, way int) unsafe.Pointer {
-	base, size := e.arena.mem.span()
-	off := uint64(read32(unsafe.Add(bucket, locsAt+4*min(way, ways-1)))) << e.arena.unit
+	base, size := e.arena.Span()
+	off := uint64(read32(unsafe.Add(bucket, locsAt+4*min(way, ways-1)))) << e.arena.Unit
 	if off+2*cacheLine > size {
 		off = 0
 	}
@@ -125,9 +125,9 @@ func (e *Engine) bucketsOf(s *shard, slot uint16, h uint64) (home, next unsafe.P
 	if c&cellDir != 0 {
 		block, prefix = s.inDirectory(int(slot>>e.bits), h)
 	}
-	base, size := a.mem.span()
-	off := uint64(block) << a.blockShift
-	if off+uint64(a.blockBytes) > size {
+	base, size := a.Span()
+	off := uint64(block) << a.BlockShift
+	if off+uint64(a.BlockBytes) > size {
 		off = 0
 	}
 	g := page{unsafe.Add(base, off), a.homes, a.stash}

@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // sectionPerSlot is about what a slot takes in the section: its page and its counts.
@@ -41,19 +42,19 @@ func (e *Engine) PrepareKeep(note int64) error {
 // takeRoom allocates the parts of the file that Close will write.
 func (e *Engine) takeRoom(note int64) error {
 	a := &e.arena
-	chunks := a.kept()
-	section := int64(len(chunks))*sectionPerChunk + Slots*sectionPerSlot + note
+	chunks := a.Kept()
+	section := int64(len(chunks))*arena.SectionPerChunk + Slots*sectionPerSlot + note
 	for rest := chunks; len(rest) > 0; {
 		n := 1
-		for n < len(rest) && rest[n].index == rest[0].index+n {
+		for n < len(rest) && rest[n].Index == rest[0].Index+n {
 			n++
 		}
-		size := int64(n) << a.chunkShift
+		size := int64(n) << a.ChunkShift
 		if n == len(rest) {
 			size += section
 		}
-		if err := e.file.allocate(a.placeOf(rest[0].index), size); err != nil {
-			return fmt.Errorf("%s cannot take %d bytes: %w", e.file.path, int64(len(chunks))<<a.chunkShift+section, err)
+		if err := e.file.Allocate(a.FileOffset(rest[0].Index), size); err != nil {
+			return fmt.Errorf("%s cannot take %d bytes: %w", e.file.Name(), int64(len(chunks))<<a.ChunkShift+section, err)
 		}
 		rest = rest[n:]
 	}
@@ -64,24 +65,24 @@ func (e *Engine) takeRoom(note int64) error {
 // needs no disk, and makes the kernel allocate the page cache now, which is most of what writing the
 // entries costs later.
 func (e *Engine) PrefetchKeep(until <-chan struct{}) {
-	if e.file == nil || e.file.live {
+	if e.file == nil || e.file.Live {
 		return
 	}
 
-	var chunks []keptChunk
+	var chunks []arena.Chunk
 	e.limitMu.Lock()
 	if !e.closed.Load() {
-		chunks = e.arena.kept()
+		chunks = e.arena.Kept()
 	}
 	e.limitMu.Unlock()
 
-	buf := make([]byte, 1<<e.arena.chunkShift)
+	buf := make([]byte, 1<<e.arena.ChunkShift)
 	for _, c := range chunks {
 		select {
 		case <-until:
 			return
 		default:
-			_, _ = e.file.f.ReadAt(buf, e.arena.placeOf(c.index)) // a failure only makes Close slower
+			_, _ = e.file.ReadAt(buf, e.arena.FileOffset(c.Index)) // a failure only makes Close slower
 		}
 	}
 }
@@ -89,14 +90,14 @@ func (e *Engine) PrefetchKeep(until <-chan struct{}) {
 // CheckNextLimit fails if a file that lives in memory could not grow to the memory limit of the next
 // process, which would then not start.
 func (e *Engine) CheckNextLimit(maxBytes int64) error {
-	if e.file == nil || !e.file.live || maxBytes <= e.Stats().MaxBytes {
+	if e.file == nil || !e.file.Live || maxBytes <= e.Stats().MaxBytes {
 		return nil
 	}
 
-	shift := e.arena.chunkShift
-	size := fileHead + roomFor(int(maxBytes>>shift)+1, shift)
-	if err := e.file.checkRoom(size); err != nil {
-		return fmt.Errorf("%s cannot grow to %d bytes (%w): lower max-memory, or enlarge the file system", e.file.path, size, err)
+	shift := e.arena.ChunkShift
+	size := arena.FileHead + arena.RoomFor(int(maxBytes>>shift)+1, shift)
+	if err := e.file.CheckRoom(size); err != nil {
+		return fmt.Errorf("%s cannot grow to %d bytes (%w): lower max-memory, or enlarge the file system", e.file.Name(), size, err)
 	}
 	return nil
 }
@@ -111,22 +112,22 @@ func (e *Engine) CancelKeep() {
 }
 
 func (e *Engine) returnRoom() {
-	if !e.file.live { // else it is the arena, and no more than a note was added
-		_ = e.file.f.Truncate(fileHead) // if it fails the room stays taken until Close
+	if !e.file.Live { // else it is the arena, and no more than a note was added
+		_ = e.file.Truncate(arena.FileHead) // if it fails the room stays taken until Close
 	}
 }
 
 // checkPath fails if the next process would not find this file: writing an open file succeeds
 // even when its directory is gone.
 func (af *arenaFile) checkPath() error {
-	open, err := af.f.Stat()
+	open, err := af.Stat()
 	if err != nil {
 		return err
 	}
-	named, err := os.Stat(af.path)
+	named, err := os.Stat(af.Name())
 	switch {
 	case errors.Is(err, os.ErrNotExist), err == nil && !os.SameFile(open, named):
-		return fmt.Errorf("%s was removed or replaced while the node ran", af.path)
+		return fmt.Errorf("%s was removed or replaced while the node ran", af.Name())
 	default:
 		return err
 	}

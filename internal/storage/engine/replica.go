@@ -21,11 +21,9 @@ const (
 // replicaState is what a shard knows of its replica slots; its lock guards all but
 // the atomic fields.
 type replicaState struct {
-	hasReplicas    atomic.Bool // a replica slot may have entries; changed by setHasReplicas
-	replicaSlots   int         // replica slots
-	replicaCursor  int         // where the last eviction from them stopped
-	storingReplica bool        // the running write stores a copy
-	storingMoved   bool        // it stores an Arrival, which may take from the share for copies
+	hasReplicas   atomic.Bool // a replica slot may have entries; changed by setHasReplicas
+	replicaSlots  int         // replica slots
+	replicaCursor int         // where the last eviction from them stopped
 
 	replicaBytes int64          // charges of the entries of replica slots
 	replicaTimes []replicaTimes // by slot; nil before the first replica slot
@@ -92,7 +90,7 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 	}
 	s.chargeReplicas(-st.bytes)
 	if st.keys > 0 {
-		s.mergeReplicaQueue()
+		s.mergeQueue(replicas)
 	}
 	s.replicaSlots--
 	if s.replicaSlots == 0 {
@@ -140,9 +138,8 @@ func (t *Txn) setReplica(w *write) error {
 		return nil
 	}
 	volatile := old != 0 && r.form() != formNone
-	s.storingReplica = true
+	w.kind = replicaWrite
 	err := s.store(w, old)
-	s.storingReplica = false
 	if err != nil {
 		return err
 	}

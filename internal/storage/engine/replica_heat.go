@@ -122,7 +122,7 @@ func (t *Txn) Describe(key []byte) (size int, heat Heat, found bool) {
 // heatForReplica is the heat of a record, but the highest for a lasting one as long as those are few:
 // the index of a framework's cache is seldom read, and its loss leaves old pages behind.
 func (s *shard) heatForReplica(l loc, r record, tick uint32) Heat {
-	if r.lasting() && s.e.lastingBytes.Load() < s.e.replicaLimit() {
+	if r.lasting() && s.e.LastingPercent() > 0 && s.e.lastingBytes.Load() < s.e.replicaLimit() {
 		return (levels - 1) << timeBits
 	}
 

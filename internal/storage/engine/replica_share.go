@@ -34,8 +34,8 @@ const (
 	trimSegments = 32
 	// strayShare is fullShare for the holes that strays leave, which the policy would be slow to come to.
 	strayShare = 64
-	// onlyReplicasStamp is the published age of a shard that has nothing but copies.
-	onlyReplicasStamp = emptyStamp - 1
+	// onlySparedStamp is the published age of a shard that has nothing but copies and sheltered keys.
+	onlySparedStamp = emptyStamp - 1
 )
 
 // replicaTotals is what the engine knows of the copies in all shards.
@@ -88,20 +88,6 @@ func (s *shard) putBehindHand(g *segment) {
 	}
 }
 
-// mergeReplicaQueue appends the queue of copies to the main one.
-func (s *shard) mergeReplicaQueue() {
-	for s.queues[replicas].oldest != 0 {
-		id := s.queues[replicas].oldest
-		if s.segs[id].count == 0 {
-			s.freeSegment(id)
-			continue
-		}
-
-		s.unlinkSegment(id)
-		s.pushNewest(id, main, int(s.segs[id].lane))
-	}
-}
-
 // reserveInShare is reserve for a copy.
 func (s *shard) reserveInShare(n int64) error {
 	e := s.e
@@ -119,7 +105,9 @@ func (s *shard) reserveInShare(n int64) error {
 
 		now := e.now()
 		fits := e.replicas.bytes.Load()+coming <= e.replicaLimit()
-		if fits && s.evictByPolicy(now) {
+		p := *e.policy.Load()
+		p.keepsReplaced = true // a copy may be refused, and then leaves the old one
+		if fits && s.evictByPolicy(&p, now) {
 			continue
 		}
 		if coming > e.replicaLimit() || !s.trimReplicas(now) {
@@ -137,7 +125,7 @@ func (s *shard) reserveInShare(n int64) error {
 func (s *shard) leaveShare(n int64) error {
 	e := s.e
 	p := e.policy.Load()
-	if p.evicts || s.storingMoved || e.replicas.trimmedAt.Load() == 0 || e.hasReplicas.Load() == 0 {
+	if p.evicts || e.replicas.trimmedAt.Load() == 0 || e.hasReplicas.Load() == 0 {
 		return nil
 	}
 
@@ -150,7 +138,7 @@ func (s *shard) leaveShare(n int64) error {
 	}
 
 	now := e.now()
-	if s.evictByPolicy(now) {
+	if s.evictByPolicy(p, now) {
 		return nil
 	}
 	s.expireAll(now)
@@ -163,8 +151,8 @@ func (s *shard) leaveShare(n int64) error {
 }
 
 // evictByPolicy makes room as a client's write would, short of the last resort.
-func (s *shard) evictByPolicy(now int64) bool {
-	switch p := s.e.policy.Load(); {
+func (s *shard) evictByPolicy(p *policy, now int64) bool {
+	switch {
 	case p.evicts:
 		return s.makeRoom(p, now)
 	case p.volatile:

@@ -92,9 +92,6 @@ func residentPerItem(t *testing.T, items, shards, klen, vlen int, ttl bool) floa
 // live heap. The size of the process would also count the runtime, which grows by some hundred
 // kilobytes during its first collections.
 func residentOf(e *Engine) int64 {
-	n := 0
-	for off := 0; int64(off) < e.arena.touched(); off += hugeBytes {
-		n += e.arena.mem.resident(off, hugeBytes)
-	}
-	return int64(n+4*e.arena.blocksFor(n)) + heap()
+	n := e.arena.Resident()
+	return int64(n+4*e.arena.BlocksFor(n)) + heap()
 }

@@ -5,17 +5,20 @@ import (
 	"unsafe"
 
 	"github.com/ringcache/ringcache/eviction"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
 )
 
 // The queues of a shard. A queue is a list of segments, oldest to newest.
 const (
 	small    = iota // new keys
 	main            // keys that were read again
+	shelter         // new keys that are kept without a read: shelter.go
 	replicas        // copies that have a share of the memory: replica_share.go
 	queues
 
-	// policyQueues is how many of them policies and warm files know.
+	// policyQueues is how many of them policies know, and keptQueues how many warm files do.
 	policyQueues = replicas
+	keptQueues   = shelter
 )
 
 // Segments of one queue are filled side by side, one per class and bucket of
@@ -95,18 +98,17 @@ type data struct {
 	freeBindings []uint32
 	lastingKeys  int64 // lasting.go
 	lastingBytes int64
-	sameCensus   bool   // the record that is being stored counts in a census as the one that it replaces
 	replaced     loc    // the record that the running write replaces: it may move, but leaves last
 	working      uint32 // the segment that evictSome is walking: it must not be freed meanwhile
 }
 
 // queuedBytes is the memory of all segments.
 func (s *shard) queuedBytes() int64 {
-	return s.queues[small].bytes + s.queues[main].bytes + s.queues[replicas].bytes
+	return s.queues[small].bytes + s.queues[main].bytes + s.queues[shelter].bytes + s.queues[replicas].bytes
 }
 
 func (s *shard) segOf(l loc) uint32 {
-	return *s.e.arena.mem.owner(s.e.arena.blockOf(l))
+	return *s.e.arena.Owner(s.e.arena.BlockOf(l))
 }
 
 // target returns the number of blocks for a new segment. It is a fraction of the shard,
@@ -119,23 +121,23 @@ func (s *shard) target(q, b, size int) int {
 		total = int(s.queues[q].bytes) // else one segment could be most of the time of new copies
 	}
 	aimed := recordsAimed
-	if a.blockBytes == maxBlockBytes {
+	if a.BlockBytes == arena.MaxBlockBytes {
 		aimed *= 4 // a segment's unused end matters more than fine queues
 	}
-	own := int(s.queues[q].blocks[b]) << a.blockShift / ownAimed
+	own := int(s.queues[q].blocks[b]) << a.BlockShift / ownAimed
 	if b%buckets == bucketLarge {
 		own = total // that counts with chains
 	}
-	n := max(min(total/segmentsAimed, own), min(aimed*size, total/8, 2*own)) >> a.blockShift
+	n := max(min(total/segmentsAimed, own), min(aimed*size, total/8, 2*own)) >> a.BlockShift
 	if s.e.large() && s.e.used.Load() < s.e.limit.Load()/roomyPart {
-		n = max(n, min(int(s.queues[q].blocks[b]), roomyBytes>>a.blockShift))
+		n = max(n, min(int(s.queues[q].blocks[b]), roomyBytes>>a.BlockShift))
 	}
 	if n <= 1 {
 		return 1
 	}
-	n = min(chunkBlocks, n)
-	if a.coarse(size) {
-		return a.evenRun(n, max(n, min(n+n/2+1, total/16>>a.blockShift)), size, a.blockBytes == maxBlockBytes && s.e.allowed() >= gapFrom)
+	n = min(arena.ChunkBlocks, n)
+	if a.Coarse(size) {
+		return a.evenRun(n, max(n, min(n+n/2+1, total/16>>a.BlockShift)), size, a.BlockBytes == arena.MaxBlockBytes && s.e.allowed() >= gapFrom)
 	}
 	return 1 << (bits.Len(uint(n)) - 1)
 }
@@ -144,12 +146,12 @@ func (s *shard) target(q, b, size int) int {
 // wastes the least when all records have one size. In a large arena a chunk should hold a
 // whole number of segments, too: what is left of it is used by index pages at best, and until
 // it is touched the chunk does not become a part of a huge page.
-func (a *arena) evenRun(n, most, size int, large bool) int {
+func (a *memory) evenRun(n, most, size int, large bool) int {
 	best, least := n, 2.0
-	for i := n/2 + 1; i <= min(most, chunkBlocks); i++ {
-		bytes := i << a.blockShift
+	for i := n/2 + 1; i <= min(most, arena.ChunkBlocks); i++ {
+		bytes := i << a.BlockShift
 		cost := float64(bytes%size) / float64(bytes)
-		if large && chunkBlocks%i != 0 {
+		if large && arena.ChunkBlocks%i != 0 {
 			cost += gapCost
 		}
 		if cost < least {
@@ -184,7 +186,7 @@ func (e *Engine) large() bool {
 // oneBucket says that the shard is too small to keep deadlines apart. In a large engine the
 // number of segments does not show that: see roomyPart.
 func (s *shard) oneBucket() bool {
-	return s.full < bucketsFrom && (s.live < bucketsFrom*maxBlockBytes || !s.e.large())
+	return s.full < bucketsFrom && (s.live < bucketsFrom*arena.MaxBlockBytes || !s.e.large())
 }
 
 // keepsApart says that w goes to the bucket of its deadline in any case. A collection gets its
@@ -217,10 +219,10 @@ func (s *shard) hasSpace(q, b, size int) bool {
 		return false
 	}
 	g := &s.segs[id]
-	if b%buckets == bucketLarge && g.held >= int64(s.target(q, b, 0)*s.e.arena.blockBytes) {
+	if b%buckets == bucketLarge && g.held >= int64(s.target(q, b, 0)*s.e.arena.BlockBytes) {
 		return false
 	}
-	return int(g.size)+size <= int(g.blocks)<<s.e.arena.blockShift
+	return int(g.size)+size <= int(g.blocks)<<s.e.arena.BlockShift
 }
 
 func (s *shard) newSegmentID() (id uint32) {
@@ -236,13 +238,13 @@ func (s *shard) newSegmentID() (id uint32) {
 }
 
 // beginSegment makes the run at block, whose bytes are reserved, the open segment.
-func (s *shard) beginSegment(q, b int, block uint32, blocks int) {
+func (s *shard) beginSegment(q, b int, block uint32, blocks int, lent bool) {
 	id := s.newSegmentID()
 	s.begun++
 	s.fitReadAhead()
-	s.segs[id] = segment{start: block, blocks: uint32(blocks), turn: s.begun, lent: s.storingLoan}
+	s.segs[id] = segment{start: block, blocks: uint32(blocks), turn: s.begun, lent: lent}
 	for i := range uint32(blocks) {
-		*s.e.arena.mem.owner(block + i) = id
+		*s.e.arena.Owner(block + i) = id
 	}
 	s.full++
 	s.pushNewest(id, q, b)
@@ -269,6 +271,20 @@ func (s *shard) pushNewest(id uint32, q, b int) {
 	s.publish()
 }
 
+// mergeQueue appends a queue to the main one.
+func (s *shard) mergeQueue(q int) {
+	for s.queues[q].oldest != 0 {
+		id := s.queues[q].oldest
+		if s.segs[id].count == 0 {
+			s.freeSegment(id)
+			continue
+		}
+
+		s.unlinkSegment(id)
+		s.pushNewest(id, main, int(s.segs[id].lane))
+	}
+}
+
 // enqueue links a segment as the newest of its queue.
 func (s *shard) enqueue(id uint32) {
 	g := &s.segs[id]
@@ -287,7 +303,7 @@ func (s *shard) enqueue(id uint32) {
 	l.blocks[g.lane] += g.blocks
 }
 
-func (s *shard) heldBy(g *segment) int64 { return int64(g.blocks)<<s.e.arena.blockShift + g.held }
+func (s *shard) heldBy(g *segment) int64 { return int64(g.blocks)<<s.e.arena.BlockShift + g.held }
 
 func (s *shard) unlinkSegment(id uint32) {
 	g := &s.segs[id]
@@ -340,11 +356,11 @@ func (s *shard) freeSegment(id uint32) {
 }
 
 // push takes size bytes of the open segment; hasSpace was true.
-func (s *shard) push(q, b, size int) (loc, unsafe.Pointer) {
+func (s *shard) push(q, b, size int) loc {
 	g := &s.segs[s.open[q][b]]
-	l := s.e.arena.locOf(g.start, g.size)
+	l := s.e.arena.LocOf(g.start, g.size)
 	g.size += uint32(size)
-	return l, s.e.arena.at(l, size)
+	return l
 }
 
 // admitRecord counts a record of size bytes that was just written into g.
@@ -363,15 +379,12 @@ func (s *shard) admitRecord(g *segment, r record, size int) {
 			s.vols++
 			g.soonest, g.latest = min(g.soonest, d), max(g.latest, d)
 		}
-		if r.extended() {
-			s.countExtended(r, 1)
-			if r.typ() != TypeString {
-				s.countTyped(g, r, size, 1)
-			}
+		if r.typ() != TypeString {
+			s.countTyped(g, r, size, 1)
 		}
 	}
 	if r.large() {
-		n := int64(s.e.arena.chainLen(r.chain())) << s.e.arena.blockShift
+		n := int64(s.e.arena.chainLen(r.chain())) << s.e.arena.BlockShift
 		g.held += n
 		s.queues[g.queue].bytes += n
 	}
@@ -390,15 +403,12 @@ func (s *shard) retire(g *segment, r record, size int) {
 			g.vols--
 			s.vols--
 		}
-		if r.extended() {
-			s.countExtended(r, -1)
-			if r.typ() != TypeString {
-				s.countTyped(g, r, size, -1)
-			}
+		if r.typ() != TypeString {
+			s.countTyped(g, r, size, -1)
 		}
 	}
 	if r.large() {
-		n := int64(s.e.arena.chainLen(r.chain())) << s.e.arena.blockShift
+		n := int64(s.e.arena.chainLen(r.chain())) << s.e.arena.BlockShift
 		g.held -= n
 		s.queues[g.queue].bytes -= n
 	}
@@ -406,9 +416,9 @@ func (s *shard) retire(g *segment, r record, size int) {
 }
 
 // markDead marks size bytes as dead.
-func (a *arena) markDead(p unsafe.Pointer, size int) {
+func (a *memory) markDead(p unsafe.Pointer, size int) {
 	if size > 0 {
-		write32(p, deadBit|uint32(size>>a.unit))
+		write32(p, deadBit|uint32(size>>a.Unit))
 	}
 }
 
@@ -429,7 +439,7 @@ func (s *shard) kill(l loc) {
 	}
 	if chain != 0 {
 		n := s.e.arena.putChain(chain)
-		s.e.used.Add(-int64(n) << s.e.arena.blockShift)
+		s.e.used.Add(-int64(n) << s.e.arena.BlockShift)
 	}
 	if s.replaced == l {
 		s.replaced = 0
@@ -460,10 +470,10 @@ func (s *shard) someRecords(g *segment, off uint32, most int, fn func(l loc, r r
 	a := &s.e.arena
 	for off < g.size && looks < most {
 		looks++
-		l := a.locOf(g.start, off)
+		l := a.LocOf(g.start, off)
 		r := a.record(l)
 		if r.lo&deadBit != 0 {
-			off += r.lo &^ deadBit << a.unit
+			off += r.lo &^ deadBit << a.Unit
 			continue
 		}
 		off += uint32(a.sizeOf(r))
@@ -477,9 +487,9 @@ func (s *shard) someRecords(g *segment, off uint32, most int, fn func(l loc, r r
 // transfer moves a record of g to the end of x, which has room for it.
 func (s *shard) transfer(g, x *segment, l loc, r record, size int) {
 	h, slot := s.hashOf(r), r.slot()
-	to := s.e.arena.locOf(x.start, x.size)
+	to := s.e.arena.LocOf(x.start, x.size)
 	x.size += uint32(size)
-	p := s.e.arena.at(to, size)
+	p := s.e.arena.At(to, size)
 	copy(view(p, 0, size), view(r.p, 0, size))
 	s.move(slot, h, l, to)
 	s.retire(g, s.e.arena.record(l), size)
@@ -495,13 +505,13 @@ func (s *shard) transfer(g, x *segment, l loc, r record, size int) {
 // slide moves a record to byte at of its own segment, and says whether it was
 // elsewhere.
 func (s *shard) slide(g *segment, l loc, at, size uint32) bool {
-	to := s.e.arena.locOf(g.start, at)
+	to := s.e.arena.LocOf(g.start, at)
 	if to == l {
 		return false
 	}
 	r := s.e.arena.record(l)
 	h, slot := s.hashOf(r), r.slot()
-	copy(view(s.e.arena.at(to, int(size)), 0, int(size)), view(r.p, 0, int(size)))
+	copy(view(s.e.arena.At(to, int(size)), 0, int(size)), view(r.p, 0, int(size)))
 	s.move(slot, h, l, to)
 	if s.replaced == l {
 		s.replaced = to
@@ -514,7 +524,7 @@ func (s *shard) slide(g *segment, l loc, at, size uint32) bool {
 func (s *shard) endSlide(g *segment, kept, off uint32) (done bool) {
 	a := &s.e.arena
 	if off < g.size {
-		a.markDead(a.at(a.locOf(g.start, kept), 1), int(off-kept))
+		a.markDead(a.At(a.LocOf(g.start, kept), 1), int(off-kept))
 		return false
 	}
 	s.dead -= int64(g.size - kept)

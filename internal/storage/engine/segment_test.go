@@ -11,7 +11,7 @@ func (s *shard) unfilled() (per [buckets]int64, total int64) {
 	for q := range s.open {
 		for b, id := range s.open[q] {
 			if id != 0 {
-				n := int64(s.segs[id].blocks)<<s.e.arena.blockShift - int64(s.segs[id].size)
+				n := int64(s.segs[id].blocks)<<s.e.arena.BlockShift - int64(s.segs[id].size)
 				per[b] += n
 				total += n
 			}
@@ -39,7 +39,7 @@ func TestSegmentsLeftOpenAreFilled(t *testing.T) {
 		set(c.in(3_600_000))
 	}
 	per, _ := s.unfilled()
-	if record := int64(e.arena.pad(headBytes + 12 + 40)); per[0] > 2*record {
+	if record := int64(e.arena.Pad(headBytes + 12 + 40)); per[0] > 2*record {
 		t.Fatalf("%d bytes are left in the segments that were open first", per[0])
 	}
 	verifyAll(t, e)

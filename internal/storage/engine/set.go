@@ -17,11 +17,11 @@ const maxInlineBytes = vlenMask
 // write is a mutation on its way to a record.
 type write struct {
 	mutation
-	guest bool // see Adopt
-	moved bool // it arrives from another node or a warm file
+	lent  bool // see Arrival
 	large bool
 	heat  Heat   // that it had where it comes from
 	lo    uint32 // frequency and last access, shifted
+	spare int    // bytes by which the value can grow in place; it then lies in a chain
 
 	class  int
 	head   int // where the deadline begins
@@ -60,6 +60,7 @@ func (e *Engine) set(w *write) error {
 		w.h ^= salt(w.tag)
 	}
 	key, expires := w.key, w.deadline != 0 // put changes both
+	w.origin = byClient
 	err := s.put(w)
 	if err == nil && e.listener.Load() != nil {
 		e.announce(w.slot, 0, OpSet, key)
@@ -89,16 +90,17 @@ func (t *Txn) Put(key []byte, typ Type, value []byte, deadline int64) error {
 	if err := t.s.e.checkSizes(key, typ, value); err != nil {
 		return err
 	}
-	return t.putAnySize(key, typ, value, deadline)
+	return t.putAnySize(byClient, key, typ, value, deadline)
 }
 
 // putAnySize is Put without the limits of keys and values.
-func (t *Txn) putAnySize(key []byte, typ Type, value []byte, deadline int64) error {
+func (t *Txn) putAnySize(by origin, key []byte, typ Type, value []byte, deadline int64) error {
 	t.check()
 	t.turn(key)
 	var w write
 	w.key, w.value, w.deadline, w.now, w.slot = key, value, deadline, t.now, t.slot
 	w.db, w.tag, w.typ, w.h = t.db, t.tag, typ, t.hash(key)
+	w.origin = by
 	w.basis = t.basis
 	err := t.s.put(&w)
 	t.mutated()
@@ -141,10 +143,7 @@ func (e *Engine) tooLarge(key int, typ Type, value int) error {
 // put is Set under a hold: it stores value, or removes the key if the deadline has
 // passed.
 func (s *shard) put(w *write) error {
-	w.origin, w.event = byClient, EventWrite
-	if s.offering {
-		w.origin = byNode
-	}
+	w.event = EventWrite
 	m := &w.mutation
 	old, r := s.before(m)
 	if m.lapses() {
@@ -186,10 +185,10 @@ func (s *shard) shape(w *write, large bool) {
 		w.head += extBytes
 	}
 	n := len(w.key) + len(w.value)
-	w.size = a.pad(w.head + formBytes[w.form] + n)
-	w.large, w.blocks = large || w.size > min(maxInlineBytes, 1<<a.chunkShift/4), 0
+	w.size = a.Pad(w.head + formBytes[w.form] + n)
+	w.large, w.blocks = large || w.size > min(maxInlineBytes, 1<<a.ChunkShift/4), 0
 	if w.large {
-		w.size, w.blocks = a.pad(w.head+formBytes[w.form]+largeBody), a.chainBlocks(n)
+		w.size, w.blocks = a.Pad(w.head+formBytes[w.form]+largeBody), a.chainBlocks(n+w.spare)
 	}
 	w.lane = w.class*buckets + s.bucketOf(w)
 }
@@ -199,7 +198,7 @@ func (s *shard) shape(w *write, large bool) {
 func (s *shard) replace(r record, klen int, value []byte) bool {
 	a := &s.e.arena
 	was := int(r.lo & vlenMask)
-	if r.lo&(largeBit|formMask) != 0 || a.pad(headBytes+klen+was) != a.pad(headBytes+klen+len(value)) || len(value) > vlenMask {
+	if r.lo&(largeBit|formMask) != 0 || a.Pad(headBytes+klen+was) != a.Pad(headBytes+klen+len(value)) || len(value) > vlenMask {
 		return false
 	}
 	copy(view(r.p, headBytes+klen, len(value)), value) // memmove: value may be a part of the old one
@@ -225,7 +224,7 @@ func (s *shard) rewrite(r record, w *write) bool {
 // room; what is to be told then is the caller's choice.
 func (s *shard) store(w *write, old loc) error {
 	w.class = s.classOfWrite(w)
-	s.shape(w, false)
+	s.shape(w, w.spare > 0)
 	if old != 0 && s.overwrite(w, old) {
 		s.after(&w.mutation, updated)
 		return nil
@@ -235,18 +234,22 @@ func (s *shard) store(w *write, old loc) error {
 		what = created
 	}
 	w.lo = s.e.tick() << timeShift
-	if w.moved {
+	if w.kind.arrives() {
 		w.queue, w.lo = s.queueOfArrival(w), w.heat.header(s.e.tick())
 	} else if old != 0 {
 		s.inherit(w, old)
-	} else if w.guest && s.e.policy.Load().probes {
+	} else if w.kind == guestWrite && s.e.policy.Load().probes {
 		w.queue = small
 	} else {
 		w.queue = main
-		if !s.storingReplica {
+		if w.kind != replicaWrite {
 			w.queue = s.queueOf(s.e.policy.Load(), w.h)
+			s.noteSize(w)
+			if s.needsShelter(w) {
+				s.giveShelter(w)
+			}
 		}
-		if uint32(w.h)&s.shadowMask == 0 && !s.storingReplica {
+		if uint32(w.h)&s.shadowMask == 0 && w.kind != replicaWrite {
 			s.sample(w.h, false)
 		}
 	}
@@ -268,7 +271,7 @@ func (s *shard) store(w *write, old loc) error {
 	if w.queue == replicas {
 		s.putBehindHand(&s.segs[s.open[replicas][w.lane]])
 		s.e.replicas.survey.changed.Add(int64(len(w.key) + len(w.value) + Overhead))
-	} else if w.heat.level() == levelProven {
+	} else if w.heat.level() == levelProven || w.queue == shelter {
 		s.segs[s.open[w.queue][w.lane]].proven = true
 	}
 	s.append(w, old)
@@ -291,7 +294,13 @@ func (s *shard) inherit(w *write, old loc) {
 	w.queue = int(s.segs[s.segOf(old)].queue)
 	if w.event == EventTTL {
 		w.lo = r.lo & (1<<formShift - 1) &^ vlenMask
+		if r.form() == formNone && s.needsShelter(w) { // a first deadline completes a write
+			s.giveShelter(w)
+		}
 		return
+	}
+	if w.queue == shelter && w.typ == TypeString && len(w.value) > 2*r.vlen() {
+		w.queue = s.queueOf(s.e.policy.Load(), w.h) // a lease has become a value, which must not crowd locks out
 	}
 	w.lo |= uint32(min(r.freq()+1, maxFreq)) << freqShift
 }
@@ -359,7 +368,8 @@ func (s *shard) lowerDeadline(g *segment, p unsafe.Pointer, w *write) {
 // room now, and takes the old one out.
 func (s *shard) append(w *write, old loc) {
 	a := &s.e.arena
-	l, p := s.push(w.queue, w.lane, w.size)
+	l := s.push(w.queue, w.lane, w.size)
+	p := a.At(l, w.size)
 	if optimisticReads && w.typ != TypeString { // a collection that grows is written anew: the next one comes here
 		prefetch(unsafe.Add(p, w.size), min(w.size, maxReadAhead))
 	}
@@ -381,7 +391,9 @@ func (s *shard) append(w *write, old loc) {
 	writeExtension(p, w)
 	writeDeadline(p, w)
 	r := a.record(l)
-	s.sameCensus = old != 0 && w.head > headBytes && a.record(old).extended() && (a.record(old).form() == formNone) == (w.form == formNone)
+	if w.head > headBytes || (old != 0 && a.record(old).extended()) {
+		s.recount(old, r)
+	}
 	s.admitRecord(&s.segs[s.open[w.queue][w.lane]], r, w.size)
 	charge := a.charge(body, len(w.key), len(w.value))
 	if w.paged {
@@ -398,7 +410,6 @@ func (s *shard) append(w *write, old loc) {
 		s.discharge(old, had, false)
 		s.move(w.slot, w.h, old, l)
 		s.kill(old)
-		s.sameCensus = false
 		return
 	}
 	s.indexInsert(w.slot, w.h, l)
@@ -432,13 +443,13 @@ func (s *shard) prepare(w *write) error {
 	s.scratch = s.e.newBatch()
 	a := &s.e.arena
 	b := append(s.scratch.bytes[:0], w.key...)
-	if a.mayHold(w.value) {
+	if a.MayHold(w.value) {
 		b = append(b, w.value...)
 		w.value = b[len(w.key):]
 	}
 	s.scratch.bytes, w.key = b, b[:len(w.key):len(w.key)]
 	for all, claimed := false, false; ; {
-		least := a.blocksFor(w.size)
+		least := a.BlocksFor(w.size)
 		if err := s.e.checkNeed(w.blocks + least + 1); err != nil {
 			return err
 		}
@@ -453,7 +464,7 @@ func (s *shard) prepare(w *write) error {
 		if all {
 			ask = w.blocks + want + 1
 		}
-		if err := s.draw(int64(ask)<<a.blockShift, int64(w.blocks+least+1)<<a.blockShift, claimed); err != nil {
+		if err := s.draw(w.kind, int64(ask)<<a.BlockShift, int64(w.blocks+least+1)<<a.BlockShift, claimed); err != nil {
 			if claimed || s.claimed == 0 {
 				return err
 			}
@@ -461,7 +472,7 @@ func (s *shard) prepare(w *write) error {
 			continue
 		}
 		if s.needs(w, want) > ask {
-			s.e.used.Add(-int64(ask) << a.blockShift)
+			s.e.used.Add(-int64(ask) << a.BlockShift)
 			all = true
 			continue
 		}
@@ -470,7 +481,7 @@ func (s *shard) prepare(w *write) error {
 		if ready {
 			left -= w.blocks // append takes them
 		}
-		s.e.used.Add(-int64(left) << a.blockShift)
+		s.e.used.Add(-int64(left) << a.BlockShift)
 		if ready {
 			return nil
 		}
@@ -486,15 +497,15 @@ func (s *shard) prepare(w *write) error {
 func (s *shard) build(w *write, ask, want int) (left int, fits bool) {
 	a := &s.e.arena
 	if !s.hasSpace(w.queue, w.lane, w.size) {
-		block, got := a.takeRun(want, w.size)
+		block, got := a.TakeRun(want, w.size)
 		if got == 0 {
 			return ask, false
 		}
-		s.beginSegment(w.queue, w.lane, block, got)
+		s.beginSegment(w.queue, w.lane, block, got, w.lent)
 		ask -= got
 	}
 	if s.replaced == 0 && !s.hasRoom(w.slot, w.h) {
-		block, _ := a.takeRun(1, a.blockBytes)
+		block, _ := a.TakeRun(1, a.BlockBytes)
 		s.grow(w.slot, w.h, block)
 		ask--
 	}
@@ -503,7 +514,7 @@ func (s *shard) build(w *write, ask, want int) (left int, fits bool) {
 
 // checkNeed refuses what could never be stored.
 func (e *Engine) checkNeed(blocks int) error {
-	if need, limit := int64(blocks)<<e.arena.blockShift, e.allowed(); need > limit {
+	if need, limit := int64(blocks)<<e.arena.BlockShift, e.allowed(); need > limit {
 		return fmt.Errorf("entry needs %d bytes, memory limit is %d: %w", need, limit, errs.ErrNoMemory)
 	}
 	return nil

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"math"
 	"sync/atomic"
 	"unsafe"
@@ -42,12 +43,11 @@ type shardState struct {
 	present atomic.Uint32 // classes of its segments, as bits, for the choice of a shard to evict from
 	oldest  atomic.Int64  // birth of the segment that leaves next, for the choice of a shard to evict from
 
-	audit    *audit // nil without an Auditor
-	log      changeLog
-	windows  int32 // import windows that are open
-	fenced   bool  // one of the fences may be open
-	offering bool  // see Txn.OfferBy
-	fences   [2]fence
+	audit   *audit // nil without an Auditor
+	log     changeLog
+	windows int32 // import windows that are open
+	fenced  bool  // one of the fences may be open
+	fences  [2]fence
 
 	latches *latchTable // nil until the first
 
@@ -72,9 +72,8 @@ type shardState struct {
 	serving  int         // slots whose bit is on
 	departed departures
 
-	storingLoan    bool    // the running write is an Arrival that is Lent
-	storingArrival bool    // the running write may evict nothing but replica entries: displace.go
-	rankedBy       *policy // by which the floors of the segments were found
+	newBytes int64   // moving sum of the sizes of new entries: shelter.go
+	rankedBy *policy // by which the floors of the segments were found
 }
 
 // slotState is what a slot has beside its cell.
@@ -188,14 +187,15 @@ func (s *shard) writeTime(now int64) int64 {
 // shards.
 func (s *shard) publish() {
 	id := oldestSegment(s)
-	if o := s.queues[small].oldest; o != 0 && s.e.policy.Load().probes {
-		id = o // a shard that takes from main next is not older for that
+	if id != 0 && s.e.policy.Load().probes {
+		// A shard that takes from main next is not older for that, nor for what it shelters.
+		id = cmp.Or(s.oldestSmall(), s.queues[main].oldest)
 	}
 	stamp := int64(emptyStamp)
 	if id != 0 {
 		stamp = int64(s.segs[id].born)
-	} else if s.queues[replicas].oldest != 0 {
-		stamp = onlyReplicasStamp
+	} else if s.queues[replicas].oldest != 0 || s.queues[shelter].oldest != 0 {
+		stamp = onlySparedStamp
 	}
 	if s.oldest.Load() != stamp {
 		s.oldest.Store(stamp)
@@ -229,7 +229,7 @@ func (s *shard) closeAll() {
 
 // arenaOf returns the bytes that a shard has taken.
 func (e *Engine) arenaOf(s *shard) int64 {
-	return s.queuedBytes() + int64(s.pages+len(s.ghosts.blocks))<<e.arena.blockShift
+	return s.queuedBytes() + int64(s.pages+len(s.ghosts.blocks))<<e.arena.BlockShift
 }
 
 // minTime is before every deadline: nothing is expired then.

@@ -1,7 +1,10 @@
 package engine
 
 import (
+	"os"
+	"os/exec"
 	"runtime/debug"
+	"slices"
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/lib/invariant"
@@ -14,6 +17,15 @@ func TestShrinkingGivesMemoryBack(t *testing.T) {
 	if raceEnabled || invariant.Enabled || rss() == 0 {
 		t.Skip("the build changes memory, or it cannot be measured")
 	}
+
+	// Memory that earlier tests give back would hide the growth, so this one gets a process of its own.
+	if alone := "-test.run=^" + t.Name() + "$"; !slices.Contains(os.Args, alone) {
+		if out, err := exec.Command(os.Args[0], alone).CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, out)
+		}
+		return
+	}
+
 	const less = 8 << 20
 	keys := sized(250_000, 500_000)
 	large := int64(sized(32<<20, 64<<20))
@@ -25,7 +37,7 @@ func TestShrinkingGivesMemoryBack(t *testing.T) {
 		mustSet(t, e, slotFor(i), keyFor(i), value, 0)
 	}
 	if grown := rss() - before; grown < large*9/10 {
-		t.Skipf("%d bytes are resident for %d used", grown, e.used.Load())
+		t.Fatalf("%d bytes are resident for %d used", grown, e.used.Load())
 	}
 	if err := e.SetMaxBytes(less); err != nil {
 		t.Fatal(err)

@@ -92,8 +92,8 @@ func (e *Engine) Stats() Stats {
 		s.counters.addTo(&r)
 		r.Keys += s.keys
 		r.Volatile += s.vols
-		r.IndexBytes += int64(s.pages) << e.arena.blockShift
-		r.GhostBytes += int64(len(s.ghosts.blocks)) << e.arena.blockShift
+		r.IndexBytes += int64(s.pages) << e.arena.BlockShift
+		r.GhostBytes += int64(len(s.ghosts.blocks)) << e.arena.BlockShift
 		r.LiveBytes += s.live
 		r.DeadBytes += s.dead
 		s.refreshSums()
@@ -105,7 +105,7 @@ func (e *Engine) Stats() Stats {
 		s.unlock()
 	}
 	r.ArenaBytes, r.OutsideBytes = e.used.Load(), e.outside.Load()
-	r.SlackBytes = max(0, e.arena.touched()-r.ArenaBytes)
+	r.SlackBytes = max(0, e.arena.Touched()-r.ArenaBytes)
 	r.SmallShare, r.Classes = int(e.smallShare()), e.classStats()
 	if t := e.classes; t != nil {
 		r.PolicyFaults = t.faults.Load()
@@ -221,7 +221,7 @@ type stripes struct {
 
 func newStripes() stripes {
 	n := min(maxStripes, 1<<bits.Len(uint(stripesPerProcessor*runtime.GOMAXPROCS(0)-1)))
-	return stripes{make([]tallies, n), 64 - log2(n)}
+	return stripes{make([]tallies, n), 64 - uint8(bits.TrailingZeros(uint(n)))}
 }
 
 // mine returns the stripe of the calling goroutine: which one it is depends on

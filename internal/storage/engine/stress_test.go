@@ -302,7 +302,7 @@ func TestReadersNeverSeeAnOlderOrAnotherKeysValue(t *testing.T) {
 			}
 			sh.mu.Unlock()
 		}
-		if err := s.e.arena.verify(s.e.used.Load()); err != nil {
+		if err := s.e.arena.Verify(s.e.used.Load(), long()); err != nil {
 			t.Error(err)
 		}
 	}

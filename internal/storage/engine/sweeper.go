@@ -43,9 +43,8 @@ func (e *Engine) maintain(p *pacer, changed bool) (more bool) {
 	p.cpuBudget.end()
 	e.idleCleaner()
 	e.tendCurve()
-	e.arena.trim(e.used.Load())
-	e.arena.releaseGaps()
-	return e.arena.makeHuge(changed)
+	e.arena.Trim(e.used.Load())
+	return e.arena.MakeHuge(changed)
 }
 
 // awaitWork returns when the sweeper will have work after its next pause, or at Close.

@@ -96,8 +96,8 @@ func TestSleepingSweeperReturnsMemory(t *testing.T) {
 		<-changed
 		e.Flush()
 		pass(e, sweepEvery)
-		if e.arena.touched() > 1<<20 || len(changed) == 0 {
-			t.Errorf("%d bytes are left, %d signals", e.arena.touched(), len(changed))
+		if e.arena.Touched() > 1<<20 || len(changed) == 0 {
+			t.Errorf("%d bytes are left, %d signals", e.arena.Touched(), len(changed))
 		}
 	})
 }

@@ -194,6 +194,12 @@ func (t *Txn) Touch(key []byte) bool {
 // was and the answer is false.
 func (t *Txn) SetDeadline(key []byte, deadline int64) bool {
 	w := write{mutation: t.mutation(byClient, EventTTL, key)}
+	return t.redate(&w, deadline)
+}
+
+// redate is SetDeadline for a write that has been begun.
+func (t *Txn) redate(w *write, deadline int64) bool {
+	key := w.key
 	w.deadline, w.now = deadline, t.Now()
 	l, r := t.s.before(&w.mutation)
 	if l != 0 && w.lapses() {
@@ -204,7 +210,7 @@ func (t *Txn) SetDeadline(key []byte, deadline int64) bool {
 	if l != 0 && t.s.e.KeepsReplicas() && r.form() != formNone && !t.noTouch {
 		r.hit(t.s.e.tick()) // a key that is renewed is in use; a first deadline only completes a write
 	}
-	if l != 0 && t.s.setDeadline(&w, l) {
+	if l != 0 && t.s.setDeadline(w, l) {
 		return true
 	}
 	w.key = key // setDeadline may have left its copy there

@@ -39,6 +39,7 @@ type Undo struct {
 	chunk  []byte  // the newest buffer of copies
 	bodies []*body // of saved keys; it keeps them, and their journals
 	heldBack
+	patchLog
 
 	size      int64 // bytes of the log
 	drawn     int64 // of them, from Engine.undoBytes
@@ -57,10 +58,12 @@ type saved struct {
 	hash     uint64
 	deadline int64
 	keyLen   int32
+	uncopied int32 // length of a value that data lacks: undo_patch.go
 	slot     uint16
 	db       DB
 	typ      Type
 	existed  bool
+	lost     bool // it went before its value could be copied
 	untold
 }
 
@@ -82,7 +85,9 @@ func (u *Undo) KeepSmall() { u.small = true }
 
 // Save remembers a key of the selected database that is about to change. After errs.ErrNoMemory, Rollback may find no room
 // for it. Borrowed values are invalid afterwards. A log that grows beyond its bound is abandoned.
-func (u *Undo) Save(key []byte) error {
+func (u *Undo) Save(key []byte) error { return u.save(key, false) }
+
+func (u *Undo) save(key []byte, forEdit bool) error {
 	if u.abandoned {
 		return nil
 	}
@@ -91,8 +96,12 @@ func (u *Undo) Save(key []byte) error {
 	}
 	t := u.t
 	t.turn(key)
-	if u.find(t.hash(key), key) == nil && !u.add(key) {
+	i := u.position(t.hash(key), key)
+	if i < 0 && !u.add(key, forEdit) {
 		return errs.ErrNoMemory
+	}
+	if i >= 0 && !forEdit {
+		u.copyValue(i)
 	}
 	if u.abandoned || u.need.records == 0 || u.e.policy.Load().evicts || u.e.allowed()-u.e.used.Load() > reserveBelow {
 		return nil
@@ -102,7 +111,7 @@ func (u *Undo) Save(key []byte) error {
 		return nil
 	}
 	defer t.mutated()
-	if err := t.s.reserve(more, more); err != nil {
+	if err := t.s.reserve(ordinaryWrite, more, more); err != nil {
 		return err
 	}
 	u.reserved += more
@@ -111,18 +120,24 @@ func (u *Undo) Save(key []byte) error {
 
 // add saves a key of the shard that the hold has turned to. It leaves no trace of a read.
 // It reports false, before it copies anything, if the value is too large for a small log.
-func (u *Undo) add(key []byte) bool {
+func (u *Undo) add(key []byte, forEdit bool) bool {
 	t, s := u.t, u.t.s
 	m := t.mutation(byNode, EventInvalidate, key) // never made: it finds what a change would find
 	k := saved{hash: m.h, keyLen: int32(len(key)), slot: t.slot, db: t.db}
 	var value []byte
 	l, r := s.before(&m)
 	t.now = m.now
-	if u.small && l != 0 && !r.paged() && u.size+int64(r.vlen()) > undoFree {
+	if forEdit && l != 0 && u.mayLeave(s, r) {
+		k.uncopied = int32(r.vlen())
+		u.uncopied += r.vlen()
+	} else if u.small && l != 0 && !r.paged() && u.size+int64(r.vlen()) > undoFree {
 		return false
 	}
 	if l != 0 {
-		k.existed, k.typ, k.deadline, value = true, r.typ(), s.deadline(r), s.value(r)
+		k.existed, k.typ, k.deadline = true, r.typ(), s.deadline(r)
+	}
+	if l != 0 && k.uncopied == 0 {
+		value = s.value(r)
 	}
 	if l != 0 && r.paged() {
 		k.body, value = s.bodyOf(r), nil
@@ -133,8 +148,8 @@ func (u *Undo) add(key []byte) bool {
 		u.Abandon()
 		return true
 	}
-	if k.existed && u.size <= reserveFor {
-		t.Plan(&u.need, len(key)+len(value))
+	if k.existed && u.size+int64(u.uncopied) <= reserveFor {
+		t.Plan(&u.need, len(key)+len(value)+int(k.uncopied))
 	}
 	k.data = u.copyOf(key, value)
 	u.saved = append(u.saved, k)
@@ -243,6 +258,9 @@ func (u *Undo) Rollback() (complete bool) {
 		u.e.revert(b, 0)
 		u.e.settle(b)
 	}
+	for i := range u.saved {
+		u.copyValue(int32(i))
+	}
 	u.restoring, complete = true, true
 	for i := range u.saved { // first, since it makes room for the old values
 		if k := &u.saved[i]; !k.existed || u.hasOtherBody(k) {
@@ -251,7 +269,7 @@ func (u *Undo) Rollback() (complete bool) {
 		}
 	}
 	for i := range u.saved {
-		if k := &u.saved[i]; k.existed && !u.restore(k) {
+		if k := &u.saved[i]; k.existed && (k.lost || !u.restore(k)) {
 			k.stays, complete = true, false
 		}
 	}
@@ -277,15 +295,15 @@ func (u *Undo) restore(k *saved) bool {
 	switch {
 	case k.body == nil:
 	case l != 0 && r.paged():
-		return t.s.deadline(r) == k.deadline || t.putPaged(k.key(), k.typ, k.body, k.deadline) == nil
+		return t.s.deadline(r) == k.deadline || t.putPaged(byClient, k.key(), k.typ, k.body, k.deadline) == nil
 	default: // with a home, it has moved to a key that was not saved
-		return k.body.home.s == nil && t.putPaged(k.key(), k.typ, k.body, k.deadline) == nil
+		return k.body.home.s == nil && t.putPaged(byClient, k.key(), k.typ, k.body, k.deadline) == nil
 	}
 	if l != 0 && r.typ() == k.typ && t.s.deadline(r) == k.deadline && bytes.Equal(t.s.value(r), k.value()) {
 		return true
 	}
 	// It may have been stored under a higher MaxValue.
-	return t.putAnySize(k.key(), k.typ, k.value(), k.deadline) == nil
+	return t.putAnySize(byClient, k.key(), k.typ, k.value(), k.deadline) == nil
 }
 
 // detach ends the holding back.
@@ -318,6 +336,7 @@ func (u *Undo) release() {
 	clear(u.index)
 	u.saved, u.chunk = emptied(u.saved), u.chunk[:0]
 	u.heldBack = heldBack{emptied(u.told), emptied(u.notes), emptied(u.edits), u.operations[:0]}
+	u.patchLog = patchLog{patches: emptied(u.patches)}
 	u.size, u.drawn, u.reserved, u.need = 0, 0, 0, Need{}
 }
 

@@ -100,6 +100,9 @@ func (u *Undo) holdMutation(m *mutation, to audience) (now audience) {
 		}
 		return 0
 	}
+	if m.effect == removed {
+		u.copyValue(i) // the record is still there
+	}
 	k.to |= to
 	if to&toLog != 0 {
 		// The log has not heard of an earlier write of this hold, so it dates an edit of that too early.

@@ -3,6 +3,7 @@ package exec
 import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // field is an integer of width bits anywhere in a value.
@@ -47,49 +48,50 @@ func bitField(c *Call) {
 	if !ok {
 		return
 	}
-	if reach < 0 {
-		it, _ := c.Tx.Get(c.Args[1])
-		if c.notString(it) {
-			return
-		}
-		c.W.Array(n)
-		for p := (fields{at: 2}); p.next(c) == fieldFound; {
-			c.W.Int(int64(p.op.read(it.Value)))
-		}
-		return
-	}
-	if c.Cmd.ID == command.BitFieldRO {
+	writes := reach >= 0
+	if writes && c.Cmd.ID == command.BitFieldRO {
 		c.W.Error(errBitFieldRO)
 		return
 	}
-	it, _ := c.Tx.Peek(c.Args[1])
-	if c.notString(it) {
+	var x engine.String
+	if !c.openString(&x, !writes) {
 		return
 	}
-	size := max(reach>>3+1, int64(len(it.Value)))
-	if !fits(c, size) {
-		return
-	}
-	// The value is composed in front of the reply, which moves to its place
-	// once the value is stored.
-	changed := size > int64(len(it.Value))
-	mark := len(c.W.Buf)
-	c.W.Buf = padded(c.W.Buf, it.Value, int(size))
-	value := c.W.Buf[mark:]
-	reply := len(c.W.Buf)
-	c.W.Array(n)
-	for p := (fields{at: 2}); p.next(c) == fieldFound; {
-		if c.fieldOp(&p.op, value) {
-			changed = true
-		}
-	}
-	if changed {
-		if !c.putAt(mark, c.Args[1], value, it.Deadline) {
+
+	size := max(reach>>3+1, int64(x.Size))
+	changed := size > int64(x.Size)
+	if writes {
+		if !fits(c, size) {
 			return
 		}
+		x.Edit(int(size))
+	}
+
+	mark := len(c.W.Buf)
+	c.W.Array(n)
+	for p := (fields{at: 2}); p.next(c) == fieldFound; {
+		changed = c.fieldOpIn(&x, p.op) || changed
+	}
+
+	if writes && c.stored(x.Commit(), mark, c.Args[1], nil) && changed {
 		c.Tx.Announce(opSetBit, c.Args[1])
 	}
-	c.W.Buf = append(c.W.Buf[:mark], c.W.Buf[reply:]...)
+}
+
+// fieldOpIn is fieldOp on a copy of the few bytes that the field lies in.
+func (c *Call) fieldOpIn(x *engine.String, op fieldOp) bool {
+	off := int(op.at >> 3)
+	op.at &= 7
+
+	var room [9]byte // 64 bits that begin within a byte
+	window := room[:(op.at+op.width+7)>>3]
+	x.ReadAt(window, off)
+	if !c.fieldOp(&op, window) {
+		return false
+	}
+
+	x.WriteAt(window, off)
+	return true
 }
 
 // fields goes through the operations of BITFIELD.

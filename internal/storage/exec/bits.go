@@ -4,6 +4,7 @@ import (
 	"math/bits"
 
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // Bit 0 of a value is the highest bit of its first byte; what lies beyond the
@@ -40,29 +41,17 @@ func setBit(c *Call) {
 		c.W.Error(errBitValue)
 		return
 	}
-	key := c.Args[1]
-	it, _ := c.Tx.Peek(key)
-	if c.notString(it) {
+	var x engine.String
+	if !c.openString(&x, toEdit) {
 		return
 	}
 	index, shift := int(at>>3), 7-uint(at&7)
-	var old byte
-	if index < len(it.Value) {
-		old = it.Value[index] >> shift & 1
-		if old == byte(on) {
-			c.W.Int(int64(old))
-			return
-		}
-	}
-	if !fits(c, max(at>>3+1, int64(len(it.Value)))) {
-		return
-	}
-	mark := len(c.W.Buf)
-	buf := padded(c.W.Buf, it.Value, index+1)
-	buf[mark+index] = buf[mark+index]&^(1<<shift) | byte(on)<<shift
-	if c.storeComposed(key, buf, mark, it.Deadline) {
-		c.Tx.Announce(opSetBit, key)
-		c.W.Int(int64(old))
+	var b [1]byte
+	x.ReadAt(b[:], index)
+	old := int64(b[0] >> shift & 1)
+	b[0] = b[0]&^(1<<shift) | byte(on)<<shift
+	if (old == on && index < x.Size) || c.writeAt(&x, b[:], index, opSetBit) {
+		c.W.Int(old)
 	}
 }
 
@@ -88,15 +77,13 @@ func getBit(c *Call) {
 	if !ok {
 		return
 	}
-	it, _ := c.Tx.Get(c.Args[1])
-	if c.notString(it) {
+	var x engine.String
+	if !c.openString(&x, toRead) {
 		return
 	}
-	if at>>3 >= int64(len(it.Value)) {
-		c.W.Int(0)
-		return
-	}
-	c.W.Int(int64(it.Value[at>>3] >> (7 - uint(at&7)) & 1))
+	var b [1]byte
+	x.ReadAt(b[:], int(at>>3))
+	c.W.Int(int64(b[0] >> (7 - uint(at&7)) & 1))
 }
 
 // bitRange is a part of a value that BITCOUNT and BITPOS look at.
@@ -154,11 +141,11 @@ func (r *bitRange) bits(size int64) (from, to int64) {
 
 // bitCount: BITCOUNT key [start end [BYTE | BIT]]
 func bitCount(c *Call) {
-	it, found := c.Tx.Get(c.Args[1])
-	if c.notString(it) {
+	var x engine.String
+	if !c.openString(&x, toRead) {
 		return
 	}
-	if !found {
+	if !x.Found() {
 		c.W.Int(0)
 		return
 	}
@@ -178,8 +165,24 @@ func bitCount(c *Call) {
 	if len(args) == 3 && !r.unit(c, args[2]) {
 		return
 	}
-	from, to := r.bits(int64(len(it.Value)))
-	c.W.Int(countBits(it.Value, from, to))
+	from, to := r.bits(int64(x.Size))
+	ones := int64(0)
+	eachBits(&x, from, to, func(piece []byte, _, from, to int64) bool {
+		ones += countBits(piece, from, to)
+		return true
+	})
+	c.W.Int(ones)
+}
+
+// eachBits passes the pieces of a string that have the bits [from, to) to visit, until that returns
+// false. visit gets the place of the piece's first bit, and the range within the piece.
+func eachBits(x *engine.String, from, to int64, visit func(piece []byte, first, from, to int64) bool) {
+	next := from &^ 7
+	x.Each(int(from>>3), int((to+7)>>3), func(piece []byte) bool {
+		first := next
+		next += 8 * int64(len(piece))
+		return visit(piece, first, max(from, first)-first, min(to, next)-first)
+	})
 }
 
 // countBits counts the ones in [from, to).
@@ -210,11 +213,11 @@ func bitPos(c *Call) {
 	if !ok {
 		return
 	}
-	it, found := c.Tx.Get(c.Args[1])
-	if c.notString(it) {
+	var x engine.String
+	if !c.openString(&x, toRead) {
 		return
 	}
-	if !found { // an endless row of zeros
+	if !x.Found() { // an endless row of zeros
 		c.W.Int(-bit)
 		return
 	}
@@ -222,13 +225,19 @@ func bitPos(c *Call) {
 	if !r.parse(c, c.Args[3:]) {
 		return
 	}
-	size := int64(len(it.Value))
+	size := int64(x.Size)
 	from, to := r.bits(size)
 	if from >= to {
 		c.W.Int(-1)
 		return
 	}
-	at := findBit(it.Value, from, to, byte(bit))
+	at := int64(-1)
+	eachBits(&x, from, to, func(piece []byte, first, from, to int64) bool {
+		if i := findBit(piece, from, to, byte(bit)); i >= 0 {
+			at = first + i
+		}
+		return at < 0
+	})
 	if at < 0 && bit == 0 && !r.endGiven {
 		at = size * 8 // the first zero of those that follow the value
 	}

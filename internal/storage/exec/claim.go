@@ -41,10 +41,10 @@ func ReserveReply(eng *engine.Engine, tx *engine.Txn, q Queue, w *resp.Writer) b
 func sumReads(tx *engine.Txn, q Queue, measure func(keys [][]byte) int) (sum int) {
 	for i := range q.Len() {
 		tx.Select(q.DB(i))
-		switch cmd, args := q.Command(i); cmd.ID {
-		case command.MGet:
+		switch cmd, args := q.Command(i); {
+		case cmd.ID.Is(command.ReturnsWhole) && !cmd.OneKey():
 			sum += measure(args[1:])
-		case command.Get, command.GetEx, command.GetDel, command.GetSet, command.Dump:
+		case cmd.ID.Is(command.ReturnsWhole):
 			sum += measure(args[1:2])
 		}
 	}
@@ -123,7 +123,7 @@ func (c *Call) claimPairs(pairs [][]byte) bool {
 
 // noteNoMemory tells the departure log of the keys that a refused command would have written.
 func noteNoMemory(tx *engine.Txn, cmd *command.Command, args [][]byte) {
-	if !IsEval(cmd.ID) {
+	if !cmd.ID.Is(command.Script) {
 		eachWrite(cmd, args, func([]byte) int { return 0 }, func(key []byte, _ int) { tx.Rejected(key, engine.CauseNoMemory) })
 	}
 }
@@ -131,6 +131,13 @@ func noteNoMemory(tx *engine.Txn, cmd *command.Command, args [][]byte) {
 // eachWrite calls write for every entry that a command may store, with an upper
 // bound of its value's size. length gives that bound for a key as it is before.
 func eachWrite(cmd *command.Command, args [][]byte, length func(key []byte) int, write func(key []byte, size int)) {
+	if cmd.ID.Is(command.ChangesTTL) {
+		if size := length(args[1]); size > 0 { // an entry that gains or loses a deadline is stored anew
+			write(args[1], size)
+		}
+		return
+	}
+
 	switch cmd.ID {
 	case command.Set, command.SetNX, command.GetSet:
 		write(args[1], len(args[2]))
@@ -161,10 +168,6 @@ func eachWrite(cmd *command.Command, args [][]byte, length func(key []byte) int,
 		write(args[2], length(args[1]))
 	case command.Move:
 		write(args[1], length(args[1]))
-	case command.Expire, command.PExpire, command.ExpireAt, command.PExpireAt, command.Persist, command.GetEx:
-		if size := length(args[1]); size > 0 { // an entry that gains or loses a deadline is stored anew
-			write(args[1], size)
-		}
 	case command.Eval, command.EvalSHA:
 		for _, arg := range args[3:] {
 			write(arg, numberSize)

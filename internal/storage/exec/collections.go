@@ -9,6 +9,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -50,7 +51,7 @@ type view struct {
 
 // CreatePages is part of collection.Home.
 func (v *view) CreatePages() collection.Pages {
-	v.pages = v.tx.Create(v.key, engine.Type(v.Kind()), v.pages.Deadline())
+	v.pages.Create(engine.Type(v.Kind()))
 	return &v.pages
 }
 
@@ -244,7 +245,7 @@ func (c *Call) save(v *view, op engine.Operation) bool {
 // notStoredAs is notStored for an entry of any type.
 func (c *Call) notStoredAs(typ engine.Type, err error, key, value []byte) {
 	if typ != engine.TypeString && errors.Is(err, errs.ErrTooLarge) && len(key) <= c.Eng.MaxKey() {
-		c.W.Error("RCTOOLARGE " + strings.TrimSuffix(err.Error(), ": "+errs.ErrTooLarge.Error()))
+		c.W.Error(replycode.TooLarge + " " + strings.TrimSuffix(err.Error(), ": "+errs.ErrTooLarge.Error()))
 		return
 	}
 	c.notStored(err, key, value)
@@ -365,7 +366,12 @@ func Elements(tx *engine.Txn, key []byte, each func(e *collection.Element) bool)
 // build replaces a key by a collection of elements, which must not be borrowed from the engine.
 // Without any it deletes the key. It reports false when it has answered; then nothing has changed.
 func (c *Call) build(key []byte, typ engine.Type, deadline int64, elements iter.Seq[*collection.Element]) bool {
-	v := c.workspace().blank(c.Tx, key, typ, deadline)
+	return c.fill(c.workspace().blank(c.Tx, key, typ, deadline), elements)
+}
+
+// fill is build for the view of an empty collection.
+func (c *Call) fill(v *view, elements iter.Seq[*collection.Element]) bool {
+	key := v.key
 	if !c.MayExtend() {
 		return false
 	}

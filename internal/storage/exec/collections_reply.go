@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/ringcache/ringcache/internal/lib/glob"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -242,7 +243,7 @@ func (c *Call) randomElement(typ engine.Type) {
 // maxDraws bounds the elements of a reply that may repeat them.
 const maxDraws = 1 << 20
 
-const errDraws = "RCTOOLARGE a negative count may be -1048576 at most; draw in several calls"
+const errDraws = replycode.TooLarge + " a negative count may be -1048576 at most; draw in several calls"
 
 func (c *Call) randomElements(typ engine.Type, count int64, l layout) {
 	v := c.read(c.Args[1], typ)

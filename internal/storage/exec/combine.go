@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -14,9 +15,9 @@ import (
 const (
 	errLimitNegative = "ERR LIMIT can't be negative"
 	errWeight        = "ERR weight value is not a float"
-	errCombination   = "RCTOOLARGE the command looks at more than 33554432 members, or its union has more than 4194304 or 256 MiB; " +
+	errCombination   = replycode.TooLarge + " the command looks at more than 33554432 members, or its union has more than 4194304 or 256 MiB; " +
 		"name fewer keys, or scan them"
-	errResultSize = "RCTOOLARGE the result has more than 1.5 GiB; scan the keys"
+	errResultSize = replycode.TooLarge + " the result has more than 1.5 GiB; scan the keys"
 
 	// maxSteps bounds how long a shard is held. A key can be named any number of times.
 	maxSteps = 32 << 20

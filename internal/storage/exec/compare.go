@@ -37,6 +37,16 @@ func comparisonOf(word []byte) comparison {
 	return always
 }
 
+// peek is Txn.Peek that gives only type and deadline unless the value is compared.
+func (x comparison) peek(tx *engine.Txn, key []byte) (engine.Item, bool) {
+	if x != always {
+		return tx.Peek(key)
+	}
+
+	stat, found := tx.Stat(key)
+	return engine.Item{Type: stat.Type, Deadline: stat.Deadline}, found
+}
+
 // holds compares the value of a key, if it was found. Without a value nothing
 // is equal. ok is false when a digest was needed that is none.
 func (x comparison) holds(value []byte, found bool, with []byte) (holds, ok bool) {
@@ -92,7 +102,7 @@ func delEx(c *Call) {
 		WrongArity(c.W, c.Cmd.FullName())
 		return
 	}
-	it, found := c.Tx.Peek(key)
+	it, found := compare.peek(c.Tx, key)
 	if !found {
 		c.Tx.Outdate(key)
 		c.W.Int(0)

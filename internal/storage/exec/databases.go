@@ -60,7 +60,7 @@ func copyKey(c *Call) {
 		c.W.Error(errSameObject)
 		return
 	}
-	_, ok := c.Tx.Get(from)
+	ok := c.Tx.FindString(new(engine.String), from, toRead)
 	if !ok || !replace && c.hasIn(db, to) {
 		c.W.Int(0)
 		return

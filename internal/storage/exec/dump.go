@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/rdb"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -150,7 +151,7 @@ func (c *Call) undump(payload []byte) (d dumped, ok bool) {
 	case errors.Is(err, rdb.ErrType):
 		c.W.Error(errFormat + ": " + err.Error())
 	case errors.Is(err, rdb.ErrTooLarge):
-		c.W.Error("RCTOOLARGE " + err.Error() + ", limit " + strconv.Itoa(limit) + "; " + hint)
+		c.W.Error(replycode.TooLarge + " " + err.Error() + ", limit " + strconv.Itoa(limit) + "; " + hint)
 	default:
 		c.W.Error(errFormat)
 	}
@@ -162,15 +163,18 @@ func (c *Call) storeDumped(key []byte, d dumped, deadline int64) bool {
 	if d.typ == engine.TypeString {
 		return c.replace(key, d.text, deadline)
 	}
-	return c.build(key, d.typ, deadline, func(yield func(*collection.Element) bool) {
-		var out collection.Element
-		for e := range d.payload.Elements() {
-			out = collection.Element{Member: e.Member, Value: e.Value, Score: e.Score, Deadline: e.Deadline}
-			if !yield(&out) {
-				return
-			}
+	return c.build(key, d.typ, deadline, d.elements)
+}
+
+// elements yields those of a collection.
+func (d *dumped) elements(yield func(*collection.Element) bool) {
+	var out collection.Element
+	for e := range d.payload.Elements() {
+		out = collection.Element{Member: e.Member, Value: e.Value, Score: e.Score, Deadline: e.Deadline}
+		if !yield(&out) {
+			return
 		}
-	})
+	}
 }
 
 // restoreOptions are the options of RESTORE.

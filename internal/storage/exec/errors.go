@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -68,7 +69,7 @@ func TooLong(w *resp.Writer, mark int) bool {
 
 func aboveLimit(w *resp.Writer, mark int) {
 	w.Buf = w.Buf[:mark]
-	w.Error("RCTOOLARGE the reply is above " + strconv.Itoa(w.Limit) +
+	w.Error(replycode.TooLarge + " the reply is above " + strconv.Itoa(w.Limit) +
 		" bytes, the output limit of a session; ask for fewer keys at once, or raise output-limit")
 }
 
@@ -85,7 +86,7 @@ func UnknownSubcommand(w *resp.Writer, container *command.Command, sub []byte) {
 
 // tooLarge answers a key, value or pattern that is above its limit.
 func tooLarge(c *Call, what string, size, limit int, hint string) {
-	c.W.Error("RCTOOLARGE " + what + " is " + strconv.Itoa(size) + " bytes, limit " + strconv.Itoa(limit) + "; " + hint)
+	c.W.Error(replycode.TooLarge + " " + what + " is " + strconv.Itoa(size) + " bytes, limit " + strconv.Itoa(limit) + "; " + hint)
 }
 
 const (

@@ -111,7 +111,7 @@ func Run(c *Call) {
 		c.Tx.Writing()
 		c.Tx.Edits(!overwrites[c.Cmd.ID])
 	}
-	if IsEval(c.Cmd.ID) {
+	if c.Cmd.ID.Is(command.Script) {
 		eval(c)
 		return
 	}
@@ -121,12 +121,9 @@ func Run(c *Call) {
 	}
 }
 
-// IsEval reports whether a command runs a script. These are not in handlers, because they use it.
-func IsEval(id command.ID) bool { return id >= command.Eval && id <= command.EvalSHARO }
-
 // Has reports whether Run executes the command.
 func Has(id command.ID) bool {
-	return id < command.NumCommands && (handlers[id] != nil || IsEval(id))
+	return id < command.NumCommands && (handlers[id] != nil || id.Is(command.Script))
 }
 
 // handlers has every command but the scripts.
@@ -236,7 +233,7 @@ func OverAllKeys(id command.ID) bool {
 	case command.Scan, command.Keys, command.DBSize, command.RandomKey, command.FlushAll, command.FlushDB, command.SwapDB:
 		return true
 	}
-	return IsEval(id)
+	return id.Is(command.Script)
 }
 
 // is compares an argument with a word in capitals, ignoring case.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // del: DEL key [key ...], UNLINK key [key ...]
@@ -112,8 +113,8 @@ func object(c *Call) {
 	if sub == nil {
 		return
 	}
-	it, ok := c.Tx.Peek(c.Args[2])
-	if !ok {
+	var x engine.String
+	if !c.Tx.FindString(&x, c.Args[2], false) {
 		c.W.Null()
 		return
 	}
@@ -121,10 +122,12 @@ func object(c *Call) {
 	lfu := strings.HasSuffix(c.Eng.Policy(), "lfu")
 	switch sub.ID {
 	case command.ObjectEncoding:
-		if v := c.workspace().inspect(c.Tx, c.Args[2]); v != nil {
-			c.W.BulkString(v.Encoding())
+		if x.Type != engine.TypeString {
+			c.W.BulkString(c.workspace().inspect(c.Tx, c.Args[2]).Encoding())
 		} else {
-			c.W.BulkString(encoding(it.Value))
+			var head [embstrMax + 1]byte
+			x.ReadAt(head[:], 0)
+			c.W.BulkString(encoding(head[:min(x.Size, len(head))]))
 		}
 	case command.ObjectRefCount:
 		c.W.Int(1)
@@ -174,10 +177,10 @@ func memory(c *Call) {
 			return
 		}
 	}
-	it, ok := c.Tx.Peek(c.Args[2])
-	if !ok {
+	var x engine.String
+	if !c.Tx.FindString(&x, c.Args[2], false) {
 		c.W.Null()
 		return
 	}
-	c.W.Int(it.Bytes)
+	c.W.Int(x.Charge())
 }

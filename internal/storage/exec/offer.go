@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -46,9 +47,9 @@ func offer(c *Call) {
 	var result engine.AddResult
 	var err error
 	if isDump {
-		result, ok = c.Tx.OfferBy(uint64(id), key, len(value), func() bool {
+		result, ok = c.Tx.OfferBy(uint64(id), key, len(value), deadline, func(to engine.Pages) bool {
 			d, sound := c.undump(value)
-			return sound && c.storeDumped(key, d, deadline)
+			return sound && c.storeOffered(to, key, d)
 		})
 	} else {
 		result, err = c.Tx.Offer(uint64(id), key, engine.TypeString, value, deadline)
@@ -58,8 +59,24 @@ func offer(c *Call) {
 	case err != nil:
 		c.notStored(err, key, value)
 	case result == engine.WindowClosed:
-		c.W.Error("RCWINDOW this window is not open in slot " + strconv.Itoa(int(c.Tx.Slot())) + "; send RING WINDOW OPEN, then read the key again")
+		c.W.Error(replycode.Window + " this window is not open in slot " + strconv.Itoa(int(c.Tx.Slot())) + "; send RING WINDOW OPEN, then read the key again")
 	default:
 		c.writeBool(result == engine.Added)
 	}
+}
+
+// storeOffered is storeDumped for a key that Txn.OfferBy has admitted.
+func (c *Call) storeOffered(to engine.Pages, key []byte, d dumped) bool {
+	if d.typ == engine.TypeString {
+		err := to.Store(d.typ, d.text)
+		if err != nil {
+			c.notStored(err, key, d.text)
+		}
+		return err == nil
+	}
+
+	v := c.workspace().next(c.Tx, key)
+	v.pages = to
+	v.open(d.typ, nil)
+	return c.fill(v, d.elements)
 }

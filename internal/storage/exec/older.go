@@ -2,6 +2,7 @@ package exec
 
 import (
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 // A member of a release without databases and collections can take any slot at any time, and would
@@ -11,7 +12,7 @@ import (
 // OlderMemberError is the reply to what needs a database other than 0, or a type other than string,
 // while the member at addr runs a release that has neither.
 func OlderMemberError(addr string) string {
-	return "RCUPGRADE member " + addr + " runs an earlier release, which holds only strings in database 0; " +
+	return replycode.Upgrade + " member " + addr + " runs an earlier release, which holds only strings in database 0; " +
 		"upgrade or remove it to use other databases and types"
 }
 

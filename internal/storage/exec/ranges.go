@@ -2,33 +2,51 @@ package exec
 
 import (
 	"math"
+	"slices"
 
+	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
-// Values are composed in the free room of the reply buffer and cut off again
-// before the reply is written, so that no other buffer is needed.
+// Whether a command that opens a string counts as a read of it.
+const (
+	toRead = true
+	toEdit = false
+)
+
+// openString fills x for the command's key, which may be missing. It answers and reports false if
+// that is a collection.
+func (c *Call) openString(x *engine.String, counts bool) bool {
+	c.Tx.FindString(x, c.Args[1], counts)
+	if x.Type != engine.TypeString {
+		c.W.Error(errWrongType)
+	}
+	return x.Type == engine.TypeString
+}
+
+// writeAt writes bytes into the string of the command's key, behind zeros if there is a gap. It
+// reports false when it has answered why it cannot.
+func (c *Call) writeAt(x *engine.String, data []byte, off int, op engine.Operation) bool {
+	size := max(x.Size, off+len(data))
+	if !fits(c, int64(size)) {
+		return false
+	}
+
+	x.Edit(size)
+	x.WriteAt(data, off)
+	if !c.stored(x.Commit(), len(c.W.Buf), c.Args[1], data) {
+		return false
+	}
+
+	c.Tx.Announce(op, c.Args[1])
+	return true
+}
 
 // appendValue: APPEND key value
 func appendValue(c *Call) {
-	key, tail := c.Args[1], c.Args[2]
-	it, ok := c.Tx.Peek(key)
-	if c.notString(it) {
-		return
-	}
-	if ok && !fits(c, int64(len(it.Value))+int64(len(tail))) {
-		return
-	}
-	mark := len(c.W.Buf)
-	buf := append(append(c.W.Buf, it.Value...), tail...)
-	c.setComposed(opAppend, key, buf, mark, it.Deadline)
-}
-
-// setComposed is storeComposed that answers the length of the value.
-func (c *Call) setComposed(op engine.Operation, key, buf []byte, mark int, deadline int64) {
-	if c.storeComposed(key, buf, mark, deadline) {
-		c.Tx.Announce(op, key)
-		c.W.Int(int64(len(buf) - mark))
+	var x engine.String
+	if c.openString(&x, toEdit) && c.writeAt(&x, c.Args[2], x.Size, opAppend) {
+		c.W.Int(int64(x.Size))
 	}
 }
 
@@ -38,13 +56,13 @@ func setRange(c *Call) {
 	if !ok {
 		return
 	}
-	key, part := c.Args[1], c.Args[3]
-	it, _ := c.Tx.Peek(key)
-	if c.notString(it) {
+	part := c.Args[3]
+	var x engine.String
+	if !c.openString(&x, toEdit) {
 		return
 	}
 	if len(part) == 0 {
-		c.W.Int(int64(len(it.Value)))
+		c.W.Int(int64(x.Size))
 		return
 	}
 	// Compared without adding: offset may be the greatest integer.
@@ -52,15 +70,9 @@ func setRange(c *Call) {
 		c.W.Error(errStringTooLong)
 		return
 	}
-	end := int(offset) + len(part)
-	size := max(end, len(it.Value))
-	if !fits(c, int64(size)) {
-		return
+	if c.writeAt(&x, part, int(offset), opSetRange) {
+		c.W.Int(int64(x.Size))
 	}
-	mark := len(c.W.Buf)
-	buf := padded(c.W.Buf, it.Value, size)
-	copy(buf[mark+int(offset):], part)
-	c.setComposed(opSetRange, key, buf, mark, it.Deadline)
 }
 
 // getRange: GETRANGE key start end, SUBSTR key start end. Both ends count and
@@ -74,15 +86,32 @@ func getRange(c *Call) {
 	if !ok {
 		return
 	}
-	it, _ := c.Tx.Get(c.Args[1])
-	if c.notString(it) {
+	var x engine.String
+	if !c.openString(&x, toRead) {
 		return
 	}
-	from, to := clampRange(start, end, int64(len(it.Value)))
+	from, to := clampRange(start, end, int64(x.Size))
 	if start < 0 && end < 0 && start > end {
 		to = from
 	}
-	c.W.Bulk(it.Value[from:to])
+	c.writeSubstring(&x, int(from), int(to))
+}
+
+// writeSubstring answers the bytes [from, to) of a string.
+func (c *Call) writeSubstring(x *engine.String, from, to int) {
+	var first []byte
+	x.Each(from, to, func(piece []byte) bool {
+		first = piece
+		return false
+	})
+	if len(first) == to-from {
+		c.W.Bulk(first)
+		return
+	}
+
+	c.W.Buf = slices.Grow(c.W.Buf, to-from+resp.BulkOverhead)
+	c.W.BulkHeader(to - from)
+	c.W.Buf = append(x.AppendTo(c.W.Buf, from, to), '\r', '\n')
 }
 
 // clampRange turns inclusive indexes, negative from the end, into a range [from, to) within size.

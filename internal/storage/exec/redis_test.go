@@ -3,8 +3,8 @@ package exec
 import (
 	"fmt"
 	"net"
-	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -21,17 +21,10 @@ type redis struct {
 	used int // bytes of the last reply, dropped before the next
 }
 
-// startRedis starts a redis-server 7.0, on request in cluster mode with all
+// startRedis starts a redis-server, on request in cluster mode with all
 // slots, or skips the test.
 func startRedis(tb testing.TB, cluster bool) *redis {
 	tb.Helper()
-	bin, err := exec.LookPath("redis-server")
-	if err != nil {
-		tb.Skip("no redis-server in PATH: nothing was compared with a real server")
-	}
-	if out, err := exec.Command(bin, "--version").Output(); err != nil || !strings.Contains(string(out), " v=7.0.") {
-		tb.Skipf("redis-server is not 7.0 (%s): nothing was compared", strings.TrimSpace(string(out)))
-	}
 	options := []string{"--enable-debug-command", "yes"}
 	if cluster {
 		options = append(options, "--cluster-enabled", "yes")
@@ -93,6 +86,9 @@ func (r *redis) text(tb testing.TB, line string) string {
 	return render(r.reply(tb))
 }
 
+// changedLater matches the steps that Valkey or Redis 8 answers otherwise than Redis 7.0.
+var changedLater = regexp.MustCompile(`(?i)^(OBJECT ENCODING o$|SCAN "|SCAN .* TYPE nonsense|BITCOUNT b 5$|GETEX none EX)`)
+
 // TestScriptsAgainstRedis checks that the expectations are what Redis says.
 func TestScriptsAgainstRedis(t *testing.T) {
 	r := startRedis(t, true)
@@ -111,6 +107,9 @@ func TestScriptsAgainstRedis(t *testing.T) {
 					r.text(t, fmt.Sprintf("DEBUG SLEEP %f", d.Seconds()))
 				case ">":
 					got := r.text(t, s.text)
+					if redistest.Later() && changedLater.MatchString(s.text) {
+						continue
+					}
 					if *update && !strings.Contains(s.want, "..") {
 						s.want = got
 					}

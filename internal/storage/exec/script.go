@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -127,7 +128,7 @@ const ScriptKilled = "Script killed by user with SCRIPT KILL..."
 const maxScriptBitOp = 256 << 20
 
 const (
-	errScriptBitOp   = "RCTOOLARGE BITOP in a script reads at most 256 MiB; name fewer keys"
+	errScriptBitOp   = replycode.TooLarge + " BITOP in a script reads at most 256 MiB; name fewer keys"
 	errNoScripts     = "ERR scripts are not served here"
 	errScriptUnknown = "ERR Unknown Redis command called from script"
 	errScriptArity   = "ERR Wrong number of args calling Redis command from script"
@@ -279,7 +280,7 @@ func unknownInScript(name []byte) string {
 
 // listsKeys reports whether a command reads keys that it does not name.
 func listsKeys(cmd *command.Command) bool {
-	return OverAllKeys(cmd.ID) && !IsEval(cmd.ID) && !cmd.Flags.Has(command.Write)
+	return OverAllKeys(cmd.ID) && !cmd.ID.Is(command.Script) && !cmd.Flags.Has(command.Write)
 }
 
 func publishes(id command.ID) bool { return id == command.Publish || id == command.SPublish }

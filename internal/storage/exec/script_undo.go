@@ -44,6 +44,19 @@ func (r *Script) write(c *Call) {
 	r.starved = r.starved || bytes.HasPrefix(c.W.Buf[mark:], []byte("-OOM "))
 }
 
+// editsInPlace has the commands that change a value only through an engine.String, or not at all.
+var editsInPlace = [command.NumCommands]bool{
+	command.Append:    true,
+	command.SetRange:  true,
+	command.SetBit:    true,
+	command.BitField:  true,
+	command.Expire:    true,
+	command.PExpire:   true,
+	command.ExpireAt:  true,
+	command.PExpireAt: true,
+	command.Persist:   true,
+}
+
 // save reports whether the command can be undone.
 func (r *Script) save(c *Call) bool {
 	if db, key, ok := c.Cmd.Destination(c.Args); ok {
@@ -52,6 +65,8 @@ func (r *Script) save(c *Call) bool {
 	switch id := c.Cmd.ID; {
 	case OverAllKeys(id):
 		r.undo.Abandon()
+	case editsInPlace[id]:
+		return r.undo.SaveForEdit(c.Args[1]) == nil
 	case storesResult(c.Cmd):
 		return r.undo.Save(c.Args[1]) == nil
 	case id == command.BitOp, id == command.Copy: // their other keys are only read

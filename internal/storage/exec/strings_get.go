@@ -181,8 +181,8 @@ func getEx(c *Call) {
 
 // strLen: STRLEN key
 func strLen(c *Call) {
-	it, _ := c.Tx.Get(c.Args[1])
-	if !c.notString(it) {
-		c.W.Int(int64(len(it.Value)))
+	var x engine.String
+	if c.openString(&x, toRead) {
+		c.W.Int(int64(x.Size))
 	}
 }

@@ -143,7 +143,7 @@ func set(c *Call) {
 		return
 	}
 	if o.nx || o.xx || o.compare != always || o.keepTTL {
-		it, found := c.Tx.Peek(key)
+		it, found := o.compare.peek(c.Tx, key)
 		if o.compare != always && c.notString(it) {
 			return
 		}
@@ -166,7 +166,7 @@ func set(c *Call) {
 			deadline = it.Deadline
 		}
 	}
-	if !c.putAt(mark, key, value, deadline) {
+	if !c.putWith(&o, mark, key, value, deadline) {
 		return
 	}
 	if o.keepTTL {
@@ -194,12 +194,24 @@ func (c *Call) put(key, value []byte, deadline int64) bool {
 // putAt is put for a command that has begun its reply at mark: an error replaces that.
 func (c *Call) putAt(mark int, key, value []byte, deadline int64) bool {
 	err := c.Tx.Set(key, value, deadline)
-	if err == nil {
-		return true
+	return err == nil || c.stored(err, mark, key, value)
+}
+
+// putWith is putAt for a command whose conditions hold.
+func (c *Call) putWith(o *setOptions, mark int, key, value []byte, deadline int64) bool {
+	if o.nx {
+		return c.stored(c.Tx.Acquire(key, value, deadline), mark, key, value)
 	}
-	c.W.Buf = c.W.Buf[:mark]
-	c.notStored(err, key, value)
-	return false
+	return c.stored(c.Tx.Set(key, value, deadline), mark, key, value)
+}
+
+// stored reports whether a write has succeeded. If not, its error replaces the reply from mark on.
+func (c *Call) stored(err error, mark int, key, value []byte) bool {
+	if err != nil {
+		c.W.Buf = c.W.Buf[:mark]
+		c.notStored(err, key, value)
+	}
+	return err == nil
 }
 
 // notStored answers with the reason why the engine has refused an entry.
@@ -220,7 +232,7 @@ func setNX(c *Call) {
 		c.W.Int(0)
 		return
 	}
-	if c.put(c.Args[1], c.Args[2], 0) {
+	if c.putWith(&setOptions{nx: true}, len(c.W.Buf), c.Args[1], c.Args[2], 0) {
 		c.announceSet(c.Args[1], 0)
 		c.W.Int(1)
 	}
@@ -275,10 +287,10 @@ func (c *Call) setPairs(pairs [][]byte, o *setOptions, deadline int64) bool {
 	for i := 0; i < len(pairs); i += 2 {
 		until := deadline
 		if o.keepTTL {
-			it, _ := c.Tx.Peek(pairs[i])
+			it, _ := c.Tx.Stat(pairs[i])
 			until = it.Deadline
 		}
-		if !c.put(pairs[i], pairs[i+1], until) {
+		if !c.putWith(o, len(c.W.Buf), pairs[i], pairs[i+1], until) {
 			return false
 		}
 		c.announceSet(pairs[i], deadline)

@@ -63,7 +63,7 @@ func expire(c *Call) {
 	}
 	key := c.Args[1]
 	if f != (expireFlags{}) {
-		it, found := c.Tx.Peek(key)
+		it, found := c.Tx.Stat(key)
 		if !found && !f.gt {
 			c.Tx.Outdate(key)
 		}
@@ -87,7 +87,7 @@ func expire(c *Call) {
 // ttl: TTL, PTTL, EXPIRETIME, PEXPIRETIME key. -2 without the key, -1 without a
 // deadline; seconds are rounded to the nearest.
 func ttl(c *Call) {
-	it, ok := c.Tx.Peek(c.Args[1])
+	it, ok := c.Tx.Stat(c.Args[1])
 	switch {
 	case !c.found(c.Args[1], ok):
 		c.W.Int(-2)
@@ -114,7 +114,7 @@ func seconds(ms int64) int64 { return ms/1000 + (ms%1000+500)/1000 }
 
 // persist: PERSIST key
 func persist(c *Call) {
-	it, ok := c.Tx.Peek(c.Args[1])
+	it, ok := c.Tx.Stat(c.Args[1])
 	c.writeBool(ok && it.Deadline != 0 && c.setDeadline(c.Args[1], 0))
 }
 

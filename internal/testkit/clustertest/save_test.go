@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
@@ -39,7 +39,7 @@ func TestStopSucceededAlthoughASaveFailed(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer c.Close()
-			time.AfterFunc(control.GatherWait/2, func() { mishap(s, dirs["b"]) })
+			time.AfterFunc(peer.AskWait/2, func() { mishap(s, dirs["b"]) })
 			_, _, err = c.Stop(context.Background(), true)
 			if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "a:7001") {
 				t.Errorf("%v, want %q", err, want)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache"
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 	"github.com/ringcache/ringcache/lua"
 )
 
@@ -32,6 +33,9 @@ func TestRulesAsRedis(t *testing.T) {
 		"dangerous":   {"KEYS *", "FLUSHALL", "CONFIG GET maxmemory", "INFO", "CLIENT ID", "CLIENT LIST", "SCAN 0 COUNT 1000000 MATCH none", "DBSIZE", "RANDOMKEY", "CLUSTER KEYSLOT k", "CLUSTER SLOTS"},
 		"channels":    {"PUBLISH c x", "PUBLISH z x", "SPUBLISH z x", "SUBSCRIBE z", "PSUBSCRIBE c*", "PSUBSCRIBE cc*"},
 		"fewer rules": {"a ACL SETUSER t reset on nopass +get", "GET k", "a ACL SETUSER t ~k", "GET k", "a ACL SETUSER t (+set ~s)", "SET s 1", "SET k 1", "GET s"},
+	}
+	if redistest.Later() {
+		delete(histories, "changed") // Redis 8.8 does not check the keys of queued commands again
 	}
 	for name, lines := range histories {
 		t.Run(name, func(t *testing.T) {
@@ -62,7 +66,7 @@ func TestRulesAsRedis(t *testing.T) {
 					if err != nil {
 						t.Fatalf("%s: %v", line, err)
 					}
-					reply := show(v)
+					reply := judged(v)
 					if strings.Contains(line, "ID") || line == "CLUSTER SLOTS" || line == "RANDOMKEY" { // any key will do
 						reply = reply[:1]
 					}

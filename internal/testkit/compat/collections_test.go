@@ -35,7 +35,7 @@ func comparableElements(args []string, v resp.Value) string {
 	switch {
 	case v.Kind == resp.Error:
 		// Redis has mended the grammar of this text.
-		return strings.Replace(show(v), "must be between", "must between", 1)
+		return strings.Replace(judged(v), "must be between", "must between", 1)
 	case slices.Contains([]string{"HSCAN", "SSCAN", "ZSCAN"}, name):
 		return show(v.Elems[0]) + sortedGroups(v.Elems[1], pairs && name != "SSCAN")
 	case strings.Contains(name, "RAND") && name != "RANDOMKEY":
@@ -144,6 +144,9 @@ func TestEventsOfCollectionsAgainstRedis(t *testing.T) {
 		}
 		for i := 0; i < historyLength(t, 600) && !t.Failed(); i++ {
 			args := []func() []string{h.hashCommand, h.setCommand, h.sortedSetCommand, h.nameCommand, h.listCommand}[h.IntN(5)]()
+			if disputed(args) {
+				continue
+			}
 			compareBatch(t, servers, [][]string{args})
 			if want, got := hear[0].events(), hear[1].events(); !slices.Equal(want, got) {
 				t.Errorf("%.200s with %s\n redis:      %s\n ring-cache: %s", fmt.Sprintf("%q", args), flags, want, got)

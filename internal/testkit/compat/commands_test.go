@@ -20,7 +20,7 @@ import (
 func comparable(args []string, v resp.Value) string {
 	name := strings.ToUpper(args[0])
 	if v.Kind == resp.Error {
-		return show(v)
+		return judged(v)
 	}
 	switch name {
 	case "KEYS":
@@ -42,7 +42,7 @@ func comparable(args []string, v resp.Value) string {
 		}
 		return show(v.Elems[0]) + sortedElems(v.Elems[1])
 	}
-	return show(v)
+	return judged(v)
 }
 
 // sameTime tells whether two times to live or deadlines are the same but for

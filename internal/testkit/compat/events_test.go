@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache"
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 // events returns the messages that a subscriber has got so far.
@@ -26,6 +27,9 @@ func TestKeyspaceEventsAgainstRedis(t *testing.T) {
 		"INCRBYFLOAT @ 1.5,SETBIT @ 9 1,BITFIELD @ SET u8 0 49,BITOP OR @ @,DEL @ @,UNLINK @,RENAME @ @,RENAMENX @ @,COPY @ @,"+
 		"COPY @ @ REPLACE,EXPIRE @ 900,EXPIRE @ 900 NX,EXPIRE @ -1,PERSIST @,GET @,MGET @ @,STRLEN @,EXISTS @,TTL @,TYPE @,TOUCH @,"+
 		"GETRANGE @ 0 1,GETBIT @ 1,BITCOUNT @,OBJECT IDLETIME @", ",")
+	if redistest.Later() { // for a deadline in the past, Valkey publishes "expired" in place of "del"
+		lines = slices.DeleteFunc(lines, func(line string) bool { return line == "GETEX @ PXAT 1" || line == "EXPIRE @ -1" })
+	}
 	var do, hear [2]talk
 	for i, addr := range []string{startRedis(t), standalone(t, ringcache.Options{}).Addr()} {
 		do[i], hear[i] = talkTo(t, addr), talkTo(t, addr)

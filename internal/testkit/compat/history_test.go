@@ -17,6 +17,9 @@ type history struct {
 
 // adapt removes the hash tags of a command if keys are to be spread over all slots.
 func (h *history) adapt(args []string) []string {
+	if disputed(args) {
+		return []string{"PING"}
+	}
 	if !h.spread && args[0] == "SELECT" && args[1] != "x" {
 		return []string{"SELECT", "0"} // a cluster of Redis has no other
 	}

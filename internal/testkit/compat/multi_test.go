@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache"
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 // transactional returns a command of one of two connections that share keys of
@@ -92,6 +93,9 @@ func compareTransactions(t *testing.T, redisAddr, ourAddr string, h history, com
 	for range commands {
 		who := h.IntN(2)
 		args := h.adapt(h.transactional(inside[who]))
+		if redistest.Later() && inside[who] && (args[0] == "WATCH" || args[0] == "MULTI") {
+			continue // Valkey aborts the transaction for these
+		}
 		past = append(past, strconv.Itoa(who)+" "+strings.Join(args, " "))
 		var replies [2]string
 		for i := range conns {
@@ -103,7 +107,7 @@ func compareTransactions(t *testing.T, redisAddr, ourAddr string, h history, com
 			if err != nil {
 				t.Fatalf("%q: %v", args, err)
 			}
-			replies[i] = show(v)
+			replies[i] = judged(v)
 		}
 		want := replies[0]
 		switch {
@@ -168,9 +172,14 @@ func TestTransactionSlots(t *testing.T) {
 	} {
 		var replies [2]string
 		for i, c := range conns {
-			if replies[i], err = c.do(strings.Fields(line)); err != nil {
+			if err := c.send([][]string{strings.Fields(line)}); err != nil {
 				t.Fatal(err)
 			}
+			v, err := c.receive()
+			if err != nil {
+				t.Fatal(err)
+			}
+			replies[i] = judged(v)
 		}
 		if replies[0] != replies[1] {
 			t.Errorf("%s\n redis:      %s\n ring-cache: %s", line, replies[0], replies[1])

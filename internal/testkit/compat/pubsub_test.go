@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache"
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 	"github.com/ringcache/ringcache/lua"
 )
 
@@ -34,7 +35,7 @@ func until(t *testing.T, c *rawConn, token string, args ...string) []string {
 		if err != nil {
 			t.Fatalf("%q: %v", args, err)
 		}
-		text := show(v)
+		text := judged(v)
 		if strings.Contains(text, token) {
 			return append(out, strings.ReplaceAll(text, token, "TOKEN"))
 		}
@@ -148,6 +149,9 @@ func TestPubSubAgainstRedis(t *testing.T) {
 			}
 			for j, l := range got[i] { // versions and IDs differ
 				if args[0] == "HELLO" || args[0] == "CLIENT" {
+					if redistest.Later() {
+						l = ownInHello.ReplaceAllString(l, "")
+					}
 					got[i][j] = numbers.ReplaceAllString(l, "0")
 				}
 			}

@@ -9,16 +9,14 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache"
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 	"github.com/ringcache/ringcache/lua"
 )
 
 // What redis-cli prints, in each of its forms of output and input, is the same before
 // a node as before Redis.
 func TestRedisCLIAsRedis(t *testing.T) {
-	cli, err := exec.LookPath("redis-cli")
-	if err != nil {
-		t.Skip("redis-cli is not installed; `make test` installs it")
-	}
+	cli := redistest.Program(t, "redis-cli")
 	redis := startRedis(t)
 	node, err := ringcache.Open(ringcache.Options{Addr: "127.0.0.1:0", Standalone: true, MaxMemory: 16 << 20, Scripts: lua.New(nil)})
 	if err != nil {
@@ -33,7 +31,7 @@ func TestRedisCLIAsRedis(t *testing.T) {
 		args  string // words
 		stdin string
 	}{
-		{"--pipe", "SET k1 v\r\nSET k2 v\r\nNOSUCH\r\nINCR k1\r\n"},
+		{"--pipe", "SET k1 v\r\nSET k2 v\r\nNOSUCH x\r\nINCR k1\r\n"},
 		{"--no-raw GET k1", ""},
 		{"--no-raw GET nosuch", ""},
 		{"-3 --no-raw GET nosuch", ""},
@@ -63,6 +61,9 @@ func TestRedisCLIAsRedis(t *testing.T) {
 		{"--no-raw", "CLIENT NO-EVICT on\nACL WHOAMI\nACL LIST\nACL DRYRUN default GET k\nACL LOG RESET\nACL LOG\nLATENCY LATEST\nOBJECT ENCODING k1\nWAIT 0 10\nRESET\n"},
 		{"--raw", "SET n 10\nAPPEND n 5\nGETRANGE n 0 -1\nSETBIT b 7 1\nBITCOUNT b\nEXPIRE n 100\nTTL n\nPERSIST n\nTYPE n\nDEL n\nEXISTS n\n"},
 	} {
+		if redistest.Later() && (strings.Contains(tt.args, "ACL GETUSER") || strings.Contains(tt.stdin, "ACL LIST")) {
+			continue // users have more flags and fields there
+		}
 		var out [2]string
 		for i, addr := range []string{redis, node.Addr()} {
 			_, port, _ := net.SplitHostPort(addr)

@@ -50,7 +50,8 @@ func TestSingleAgainstStandaloneRedis(t *testing.T) {
 		}
 		commands = append(commands, args)
 	}
-	want, got := pipelined(t, theirs, commands), pipelined(t, ours, commands)
+	want := pipelinedAs(t, judged, theirs, commands)
+	got := pipelinedAs(t, judged, ours, commands)
 	for i := range commands {
 		if got[i] != want[i] {
 			t.Errorf("%d %q\n redis:      %s\n ring-cache: %s", i, commands[i], want[i], got[i])
@@ -59,7 +60,11 @@ func TestSingleAgainstStandaloneRedis(t *testing.T) {
 	for _, addr := range []string{theirs, ours} {
 		c := talkTo(t, addr)
 		c.want("cluster_enabled:0", "INFO")
-		c.want("redis_mode:standalone", "MULTI", "GET a", "INFO", "EXEC")
+		mode := "redis_mode:standalone"
+		if addr == theirs {
+			mode = "_mode:standalone" // Valkey says server_mode
+		}
+		c.want(mode, "MULTI", "GET a", "INFO", "EXEC")
 		c.want(`"standalone"`, "HELLO 3")
 	}
 }

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 	"github.com/ringcache/ringcache/lua"
 )
 
@@ -298,7 +300,7 @@ func (s *trackingSide) drain(out map[string][]string) {
 			if strings.Contains(show(v), token) {
 				break
 			}
-			out[who] = append(out[who], show(v))
+			out[who] = append(out[who], judged(v))
 		}
 	}
 }
@@ -309,7 +311,7 @@ func (s *trackingSide) line(who, text string) map[string][]string {
 	c := s.open(who)
 	switch text {
 	case "(await)":
-		out[who] = append(out[who], show(s.receive(who)))
+		out[who] = append(out[who], judged(s.receive(who)))
 	case "(silent)":
 		s.mute[who] = true
 	case "(close)":
@@ -354,7 +356,7 @@ func (s *trackingSide) line(who, text string) map[string][]string {
 			if strings.Contains(show(v), `"proto"`) {
 				continue // HELLO tells versions
 			}
-			out[who] = append(out[who], show(v))
+			out[who] = append(out[who], judged(v))
 		}
 	}
 	s.drain(out)
@@ -433,6 +435,10 @@ func manyIDs(t *testing.T, addr string) {
 	}
 }
 
+// trackedOtherwise matches what later servers than Redis 7.0 treat otherwise: a key that is stored
+// already expired, a client's own flush, and a key that a script declares but does not read.
+var trackedOtherwise = regexp.MustCompile(`new 1 PXAT 1$|FLUSHALL; PING$|'get', KEYS\[1\]\)" 2 `)
+
 func (story *trackingStory) play(t *testing.T, addrs ...string) {
 	if story.needs != "" && command.Lookup([]byte(story.needs)) == nil {
 		t.Skip(story.needs + " is not served")
@@ -449,6 +455,9 @@ func (story *trackingStory) play(t *testing.T, addrs ...string) {
 	}
 	for _, line := range strings.Split(strings.TrimSpace(story.lines), "\n") {
 		who, text, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		if redistest.Later() && trackedOtherwise.MatchString(line) {
+			continue
+		}
 		var got [2]map[string][]string
 		for i, side := range sides {
 			got[i] = side.line(who, text)

@@ -131,6 +131,7 @@ func TestPackageRulesCanFail(t *testing.T) {
 		{"a module of another package", imports, pkg("/internal/node", memberlist), "which is not among its modules"},
 		{"in a folder", shape, pkg("/internal/protocol/ring"), ""},
 		{"in a package", shape, pkg("/internal/protocol/ring/tokens"), "lies inside another package"},
+		{"private to a package", shape, pkg("/internal/protocol/ring/internal/tokens"), ""},
 		{"a name twice", shape, pkg("/internal/storage/glob"), "has the same name as"},
 		{"util", shape, pkg("/internal/lib/util"), "is called util"},
 		{"a lean root", embed, pkg("", "github.com/hashicorp/memberlist"), ""},

@@ -80,6 +80,27 @@ func TestFailuresAreSummarised(t *testing.T) {
 	t.Log(out)
 }
 
+func TestMissingProgramsStoppedAllTests(t *testing.T) {
+	// This PATH has no apt-get either, so nothing is installed.
+	dir := t.TempDir()
+	for name, output := range map[string]string{"id": "1000", "uname": "Linux", "valkey-server": "", "valkey-cli": ""} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\necho "+output), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for flag, missing := range map[string]string{"": "systemd", "--race": "gcc"} {
+		setup := exec.Command("bash", "../../../scripts/setup.sh", flag)
+		setup.Env = []string{"PATH=" + dir}
+		out, err := setup.CombinedOutput()
+
+		mustFail := flag == "--race"
+		if (err != nil) != mustFail || !strings.Contains(string(out), missing) || strings.Contains(string(out), "redis-server") {
+			t.Errorf("setup.sh %s: %v\n%s", flag, err, out)
+		}
+	}
+}
+
 func TestUnlistedSkipFailsOnlyAStrictRun(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles test programs")

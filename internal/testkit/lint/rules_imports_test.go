@@ -107,7 +107,8 @@ func CheckShape(pkgs []Package) []Fault {
 		rel := relative(p.Path)
 		parts := strings.Split(rel, "/")
 		last := parts[len(parts)-1]
-		if parts[0] == "internal" && len(parts) > 3 {
+		private := len(parts) == 5 && parts[3] == "internal" // only the package around it can import it
+		if parts[0] == "internal" && len(parts) > 3 && !private {
 			faults = append(faults, Fault{p.Path, "shape", "lies inside another package",
 				"a folder's page lists all that it has; make it files of that package, or a package beside it"})
 		}

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 const (
@@ -40,7 +42,9 @@ func isolated(ctx context.Context, args ...string) *exec.Cmd {
 
 func TestBlocksAsPasted(t *testing.T) {
 	binary := program(t)
-	if out, err := isolated(t.Context(), "-c", "PATH=$PATH:/usr/sbin:/sbin ip link set lo up").CombinedOutput(); err != nil {
+	t.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin:/sbin")
+	t.Setenv("PATH", redistest.PathWith(t, "redis-server", "redis-cli", "ip", "ss", "nc", "curl", "jq", "openssl"))
+	if out, err := isolated(t.Context(), "-c", "ip link set lo up").CombinedOutput(); err != nil {
 		t.Skipf("a network namespace cannot be made here: %v %s", err, out)
 	}
 	// t.Parallel would run no more scripts than there are processors.

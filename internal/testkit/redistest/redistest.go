@@ -4,7 +4,6 @@ package redistest
 
 import (
 	"net"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -15,9 +14,7 @@ import (
 // in its arguments stands for a free port.
 func Start(tb testing.TB, binary string, args ...string) *proc.Process {
 	tb.Helper()
-	if _, err := exec.LookPath(binary); err != nil {
-		tb.Skip(err)
-	}
+	binary = Program(tb, binary)
 	addr, err := proc.FreeAddr("127.0.0.1")
 	if err != nil {
 		tb.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
@@ -115,7 +116,7 @@ func (w *world) sendIn(db int, p *process, calls []*call, triesAgain bool) {
 			reply, err := conn.Do(ctx, resp.AppendCommandStrings(nil, c.args...))
 			c.reply, c.to, c.answered = reply, time.Now(), err == nil
 			var failure *respclient.Error
-			c.unsure = errors.As(err, &failure) && failure.Sent || c.refusedWith("RCUNAVAILABLE")
+			c.unsure = errors.As(err, &failure) && failure.Sent || c.refusedWith(replycode.Unavailable)
 			if c.unsure { // a node holds each command of the pipeline for a second at most
 				c.to = c.to.Add(time.Duration(len(calls)) * time.Second)
 			}

@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -31,6 +32,12 @@ func TestAnOlderMemberFollowsTheOptionsOfARuleThatItKnows(t *testing.T) {
 		must(t, reply(t, addrs[step.at], "RING", "PROTECT", "SET", step.rule).Err())
 		awaitRule(t, addrs[0], basic)
 		awaitRule(t, addrs[1], step.rule)
+	}
+
+	// That release would take a rule for one database, and ignore it.
+	answer, err := ask(t.Context(), addrs[1], "RING", "PROTECT", "SET", `db3:"page:"* off`)
+	if got := fmt.Sprint(answer.Text(), err); !strings.Contains(got, addrs[0]+" runs an earlier release") {
+		t.Errorf("a rule for one database gets %q", got)
 	}
 
 	// Each release opens the other's file, with no member to learn from.

@@ -49,6 +49,10 @@ func (s *selector) checkDatabases(selected dbkey.DB, cmd *command.Command, args 
 		return Denial{}
 	case command.FlushAll:
 		return Denial{DeniedDatabase, AllDatabases}
+	case command.RingWhy: // RING WHY key DB index is about that database alone
+		if db, ok := command.Database(args[len(args)-1], dbkey.MaxDatabases); ok && len(args) == 5 {
+			selected = db
+		}
 	}
 	if db, _, ok := cmd.Destination(args); ok && !s.database(db) {
 		return Denial{DeniedDatabase, int(db)}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -225,7 +226,7 @@ func (r *Router) afterCopy(o *op, res *Result) bool {
 		return false
 	default:
 		text := string(res.Value.Str)
-		verdict := Classify(commandOf(o.request), text)
+		verdict := replycode.Classify(commandOf(o.request), text)
 		if !verdict.Repeatable() {
 			return false // the caller's, as from the owner
 		}

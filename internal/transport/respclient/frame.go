@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -70,7 +72,7 @@ func (f *frames) next() ([]byte, error) {
 		return nil, nil
 	case f.skipping:
 		f.skipping = false
-		return fmt.Appendf(nil, "-RCTOOLARGE the reply is above %d bytes, the output-limit; ask for less\r\n", f.limit), nil
+		return fmt.Appendf(nil, "-"+replycode.TooLarge+" the reply is above %d bytes, the output-limit; ask for less\r\n", f.limit), nil
 	}
 	return b[:n:n], nil
 }
@@ -110,4 +112,14 @@ func (f *frames) advance(b []byte) error {
 		}
 	}
 	return nil
+}
+
+// commandOf returns the command with which an encoded request begins, or nil.
+func commandOf(request []byte) *command.Command {
+	// The lines are the number of arguments, the length of the first, and that argument.
+	lines := bytes.SplitN(request, []byte("\r\n"), 4)
+	if len(lines) < 4 {
+		return nil
+	}
+	return command.Lookup(lines[2])
 }

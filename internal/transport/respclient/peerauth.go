@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -32,12 +33,6 @@ const (
 	roleDialler  = "dialler"
 	roleAcceptor = "acceptor"
 	maxCluster   = 128 // bytes of a cluster name on the wire
-)
-
-// The error codes of the handshake on the wire.
-const (
-	codeMismatch = "RCMISMATCH"
-	codeAuth     = "RCAUTH"
 )
 
 // PeerAuth is what a node proves to its peers: that it belongs to the cluster.
@@ -218,9 +213,9 @@ func decodeHex(dst, src []byte) bool {
 func wireError(err error) string {
 	switch {
 	case errors.Is(err, errs.ErrMismatch):
-		return codeMismatch + " " + err.Error()
+		return replycode.Mismatch + " " + err.Error()
 	case errors.Is(err, errs.ErrAuth):
-		return codeAuth + " " + err.Error()
+		return replycode.Auth + " " + err.Error()
 	}
 	return "ERR " + err.Error()
 }
@@ -229,9 +224,9 @@ func wireError(err error) string {
 func peerReplyError(v resp.Value) error {
 	text := string(v.Str)
 	switch code, _, _ := strings.Cut(text, " "); code {
-	case codeMismatch:
+	case replycode.Mismatch:
 		return fmt.Errorf("%w: %s", errs.ErrMismatch, text)
-	case codeAuth, "NOAUTH", "NOPERM":
+	case replycode.Auth, "NOAUTH", "NOPERM":
 		return fmt.Errorf("%w: %s", errs.ErrAuth, text)
 	}
 	return fmt.Errorf("peer handshake refused: %s", text)

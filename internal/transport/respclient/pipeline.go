@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
@@ -287,13 +288,13 @@ func (r *Router) Refusal(addr string, reply []byte) (next Refusal, ok bool) {
 		return next, false
 	}
 	text := string(reply[1 : len(reply)-2])
-	switch verdict := Classify(nil, text); {
-	case !verdict.Repeatable() || verdict == NotServing:
+	switch verdict := replycode.Classify(nil, text); {
+	case !verdict.Repeatable() || verdict == replycode.Released:
 		return next, false
-	case verdict == Loading, r == nil && verdict == Moved: // the single server has become a node
+	case verdict == replycode.Loading, r == nil && verdict == replycode.Moved: // the single server has become a node
 	case r == nil:
 		return next, false
-	case verdict == Moved || verdict == Asked:
+	case verdict == replycode.Moved || verdict == replycode.Asked:
 		var o op
 		if r.follow(&o, &Result{Addr: addr}, verdict, text) {
 			next.Slot, next.Moved, _ = parseRedirect(text, addr)
@@ -301,7 +302,7 @@ func (r *Router) Refusal(addr string, reply []byte) (next Refusal, ok bool) {
 		if o.ask {
 			next.Moved, next.Ask = "", next.Moved
 		}
-	case verdict == Down:
+	case verdict == replycode.Down:
 		r.refreshSoon("", false)
 	}
 	next.Cause = &Error{Addr: addr, Err: errors.New("refused until the deadline: " + text), kind: kindReply}

@@ -35,10 +35,7 @@ func eventually(t *testing.T, ok func() bool) bool {
 // startRedisCluster makes a cluster of three nodes without replicas.
 func startRedisCluster(t *testing.T) []string {
 	t.Helper()
-	cli, err := exec.LookPath("redis-cli")
-	if err != nil {
-		t.Skip("no redis-cli on this machine")
-	}
+	cli := redistest.Program(t, "redis-cli")
 	var addrs []string
 	for range 3 {
 		addrs = append(addrs, redistest.StartRedis(t, "--cluster-enabled", "yes", "--cluster-config-file", "nodes.conf").Addr)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
@@ -263,15 +264,15 @@ func (r *Router) afterDial(o *op, res *Result) bool {
 // become errors, all others are the caller's.
 func (r *Router) afterReply(o *op, res *Result) bool {
 	text := string(res.Value.Str)
-	switch verdict := Classify(commandOf(o.request), text); verdict {
-	case Moved, Asked:
+	switch verdict := replycode.Classify(commandOf(o.request), text); verdict {
+	case replycode.Moved, replycode.Asked:
 		return r.follow(o, res, verdict, text)
-	case TryAgain:
+	case replycode.TryAgain:
 		*res = Result{Addr: res.Addr, Err: &Error{Addr: res.Addr, Err: resp.ReplyError(text), kind: kindReply}}
 		return r.tryAgain(o)
-	case Loading:
+	case replycode.Loading:
 		o.pause = retryPause
-	case Down:
+	case replycode.Down:
 		o.pause = retryPause
 		o.await = r.refreshSoon("", false)
 	default:
@@ -295,7 +296,7 @@ func (r *Router) tryAgain(o *op) bool {
 }
 
 // follow follows a redirect.
-func (r *Router) follow(o *op, res *Result, verdict Verdict, text string) bool {
+func (r *Router) follow(o *op, res *Result, verdict replycode.Verdict, text string) bool {
 	fail := func(why string) bool {
 		err := fmt.Errorf("%s: %w", why, resp.ReplyError(text))
 		*res = Result{Addr: res.Addr, Err: &Error{Addr: res.Addr, Err: err, kind: kindReply}}
@@ -312,7 +313,7 @@ func (r *Router) follow(o *op, res *Result, verdict Verdict, text string) bool {
 	if err != nil {
 		return fail(err.Error())
 	}
-	o.at, o.ask = e, verdict == Asked
+	o.at, o.ask = e, verdict == replycode.Asked
 	if o.ask {
 		r.stats.asked.Add(1)
 		return true

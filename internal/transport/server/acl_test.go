@@ -52,6 +52,8 @@ func TestACLAsRedis(t *testing.T) {
 		"&a &b &a", "resetchannels", "clearselectors (~a) (+@all ~b)", "(~a) (~b) clearselectors", "+@read -@read", "+select|0 +GET|Foo +cOnfig|Get -cOnfig|Get", "\"~a b\"", "+@ALL"} {
 		cases = append(cases, "ACL SETUSER w "+words+"\r\nACL GETUSER w\r\nACL DELUSER w")
 	}
+	// Later servers list more, and keep rules that cancel out. Redis 8.8 drops a WRONGPASS within a pipeline.
+	cases = undisputed(cases, `ACL (HELP|CAT|LIST|LOG 1)$`, `-@read|-cOnfig`, `AUTH (u wrong|nosuch)`)
 	s, _ := start(t, Options{})
 	commands := regexp.MustCompile(`([-+]@all)( [-+][a-z|@0-9A-Z]+)+`)
 	normalize := func(text string) string {

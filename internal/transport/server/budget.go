@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -132,7 +133,7 @@ func (b *budget) scarce() bool { return b.held.Load() > b.limit/4*3 }
 // refuse counts a refusal and returns its error reply.
 func (b *budget) refuse(what string) string {
 	b.refusals.Add(1)
-	return fmt.Sprintf("RCBUSY session buffers hold %d bytes, limit %d; %s", b.held.Load(), b.limit, what)
+	return fmt.Sprintf(replycode.Busy+" session buffers hold %d bytes, limit %d; %s", b.held.Load(), b.limit, what)
 }
 
 // account books what the session holds now: own buffers, queue and batch of the

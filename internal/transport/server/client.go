@@ -261,6 +261,7 @@ func (s *Session) flags(p *profile, tr *tracking, listens bool) string {
 		{"t", tr != nil},
 		{"R", tr != nil && tr.broken.Load()},
 		{"B", tr != nil && tr.broadcast},
+		{"U", isUnix(s.local)},
 		{"r", p.readOnly},
 		{"e", s.noEvict.Load()},
 		{"T", s.NoTouch()},

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -143,7 +144,7 @@ func (r *Reply) book() {
 	var w resp.Writer
 	switch {
 	case size > srv.o.OutputLimit:
-		w.Error(fmt.Sprintf("RCTOOLARGE the reply is %d bytes, output-limit is %d; ask for less", size, srv.o.OutputLimit))
+		w.Error(fmt.Sprintf(replycode.TooLarge+" the reply is %d bytes, output-limit is %d; ask for less", size, srv.o.OutputLimit))
 	case size <= allowance:
 		srv.budget.held.Add(int64(size))
 	case !srv.budget.take(int64(size)):

@@ -1,7 +1,5 @@
 package server
 
-import "net"
-
 // Dialect translates between another protocol and RESP2 for one session of a Relay. Users, limits
 // and the order of replies then apply as to any other session.
 type Dialect interface {
@@ -25,18 +23,11 @@ func (a dialectArrival) serve(s *Session) {
 }
 
 // startDialect serves Options.DialectListener by the transport of the first listener. s.mu is held.
-func (s *Server) startDialect() (err error) {
-	var second acceptor
-	switch first, loops := s.listener.(interface {
-		beside(net.Listener) (acceptor, error)
-	}); {
-	case s.o.DialectListener == nil:
+func (s *Server) startDialect() error {
+	if s.o.DialectListener == nil {
 		return nil
-	case loops:
-		second, err = first.beside(s.o.DialectListener)
-	default:
-		second = s.stdAcceptor(s.o.DialectListener)
 	}
+	second, err := s.besideFirst(s.o.DialectListener)
 	if err != nil {
 		return err
 	}

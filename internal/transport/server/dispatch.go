@@ -202,9 +202,9 @@ func (s *Session) handle(cmd *command.Command, args [][]byte) {
 		done = false
 	case cmd.ID == command.Exec:
 		done = s.multi.execute()
-	case !s.mayWait && isScript(cmd) && !s.mayTryScript():
+	case !s.mayWait && cmd.ID.Is(command.Script) && !s.mayTryScript():
 		done = false
-	case s.mayWait && isScript(cmd) && !s.startScript(cmd, args):
+	case s.mayWait && cmd.ID.Is(command.Script) && !s.startScript(cmd, args):
 	default:
 		done = s.srv.o.Handler.Exec(s, cmd, args, w, s.mayWait)
 	}

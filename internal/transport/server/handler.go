@@ -6,7 +6,9 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/transport/acl"
 )
 
 // Handler executes every command that is not about the connection itself. The calls for one
@@ -66,6 +68,7 @@ type Client interface {
 	RemoteAddr() net.Addr
 	Name() string
 	Library() string
+	Proto() int
 	ReadOnly() bool
 	TriesAgain() bool
 	ReadsFresh() bool
@@ -73,7 +76,10 @@ type Client interface {
 
 	Attachment() any
 	SetAttachment(any)
+	IsPeer() bool
 	SetPeer(bool)
+	SetTwin()
+	Push(msg []byte) bool
 	CloseAfterReply()
 
 	Plain() bool
@@ -82,6 +88,10 @@ type Client interface {
 	InvalidateKeys(keys []string, own bool)
 	InvalidateAll()
 
+	UserName() string
+	Rules() *acl.Rules
+	MayRead(key string) bool
+	keypattern.Reader
 	Restricted() bool
 	Guard() func(cmd *command.Command, args [][]byte) string
 }

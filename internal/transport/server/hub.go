@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/lib/glob"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -70,10 +71,10 @@ func (h *hub) room(s *Session, names [][]byte) (refusal string) {
 		need += int64(len(name) + nameCost)
 	}
 	if s.subs != nil && s.subs.total.Load()+int64(len(names)) > maxSubscriptions || len(names) > maxSubscriptions {
-		return fmt.Sprintf("RCTOOLARGE a connection has at most %d subscriptions; use patterns, or more connections", maxSubscriptions)
+		return fmt.Sprintf(replycode.TooLarge+" a connection has at most %d subscriptions; use patterns, or more connections", maxSubscriptions)
 	}
 	if h.bytes+need > maxNames {
-		return fmt.Sprintf("RCBUSY the subscriptions of all connections would take %d bytes, limit %d; try again later", h.bytes+need, maxNames)
+		return fmt.Sprintf(replycode.Busy+" the subscriptions of all connections would take %d bytes, limit %d; try again later", h.bytes+need, maxNames)
 	}
 	return ""
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/transport/poller"
 )
 
-// rawArrival is an accepted TCP connection as a non-blocking descriptor that the
+// rawArrival is an accepted connection as a non-blocking descriptor that the
 // runtime's poller does not know: each packet would wake that one too.
 type rawArrival struct {
 	fd            int
@@ -33,7 +33,7 @@ func (a *rawArrival) serve(s *Session) {
 		s.deferred.loopIndex = a.loop.loopIndex
 	}
 	a.loop.load.Add(1)
-	if s.srv.o.TLS != nil {
+	if s.srv.o.TLS != nil && !isUnix(a.local) {
 		c.startHandshake()
 		return
 	}
@@ -44,7 +44,7 @@ func (a *rawArrival) conn() (net.Conn, error) {
 	f := os.NewFile(uintptr(a.fd), "session")
 	defer f.Close() // FileConn duplicates the descriptor
 	conn, err := net.FileConn(f)
-	if store := a.loop.srv.o.TLS; err == nil && store != nil {
+	if store := a.loop.srv.o.TLS; err == nil && store != nil && !isUnix(a.local) {
 		conn = store.Server(conn)
 	}
 	return conn, err
@@ -53,9 +53,9 @@ func (a *rawArrival) conn() (net.Conn, error) {
 // startLoops starts the event loops for a listener and sets s.io. They end when the server has
 // stopped and their last connection is gone. If it fails, ln is still usable.
 func (s *Server) startLoops(ln net.Listener) (_ acceptor, err error) {
-	tcp, ok := ln.(*net.TCPListener)
+	socket, ok := ln.(socketListener)
 	if !ok {
-		return nil, fmt.Errorf("they need a TCP listener, not a %T", ln)
+		return nil, fmt.Errorf("they need a TCP listener or a Unix socket, not a %T", ln)
 	}
 	io := IOEpoll
 	if s.o.IO != IOEpoll {
@@ -68,7 +68,7 @@ func (s *Server) startLoops(ln net.Listener) (_ acceptor, err error) {
 			s.log.Debug("io_uring is not available", "why", err)
 		}
 	}
-	l, err := newRawListener(tcp, nil)
+	l, err := newRawListener(socket, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -27,9 +27,15 @@ const (
 	maxAccepts = 32
 )
 
+// socketListener is a TCP or Unix listener of package net.
+type socketListener interface {
+	net.Listener
+	syscall.Conn
+}
+
 // rawListener accepts rawArrivals, which inherit the options of its socket.
 type rawListener struct {
-	*net.TCPListener // closed by start, so that the runtime's poller forgets the socket
+	net.Listener // closed by start, so that the runtime's poller forgets the socket
 	loopPool
 
 	// Owned by the first loop.
@@ -41,15 +47,18 @@ type rawListener struct {
 	socket socket // a duplicate; its descriptor is -1 after Close
 }
 
-func newRawListener(tcp *net.TCPListener, loops []*loop) (*rawListener, error) {
-	fd, err := duplicate(tcp)
+func newRawListener(ln socketListener, loops []*loop) (*rawListener, error) {
+	fd, err := duplicate(ln)
 	if err != nil {
 		return nil, err
 	}
-	if err := inherit(fd); err != nil {
+	if !isUnix(ln.Addr()) {
+		err = inherit(fd)
+	}
+	if err != nil {
 		return nil, errors.Join(err, unix.Close(fd))
 	}
-	return &rawListener{TCPListener: tcp, loopPool: loopPool{loops: loops}, socket: socket{fd: int32(fd)}}, nil
+	return &rawListener{Listener: ln, loopPool: loopPool{loops: loops}, socket: socket{fd: int32(fd)}}, nil
 }
 
 // inherit sets the options that accepted connections should have.
@@ -67,13 +76,13 @@ func inherit(fd int) (err error) {
 	return err
 }
 
-// beside serves a second TCP listener on the same loops.
+// beside serves another listener on the same loops.
 func (l *rawListener) beside(ln net.Listener) (acceptor, error) {
-	return newRawListener(ln.(*net.TCPListener), l.loops)
+	return newRawListener(ln.(socketListener), l.loops)
 }
 
 func (l *rawListener) start(_ *Server, admit func(arrival)) error {
-	l.TCPListener.Close()
+	l.Listener.Close()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.admit, l.socket.l = admit, l.loops[0]
@@ -154,6 +163,10 @@ func (l *rawListener) accept() (*rawArrival, unix.Errno) {
 	if errno != 0 {
 		return nil, errno
 	}
+	idlest := slices.MinFunc(l.loops, func(a, b *loop) int { return cmp.Compare(a.load.Load(), b.load.Load()) })
+	if path := l.Addr(); isUnix(path) {
+		return &rawArrival{fd: int(fd), remote: path, local: path, loop: idlest}, 0
+	}
 	remote := tcpAddr(&sa)
 	if l.last == nil || l.Addr().(*net.TCPAddr).IP.IsUnspecified() {
 		size = uint32(unsafe.Sizeof(sa))
@@ -167,7 +180,6 @@ func (l *rawListener) accept() (*rawArrival, unix.Errno) {
 			l.last = local
 		}
 	}
-	idlest := slices.MinFunc(l.loops, func(a, b *loop) int { return cmp.Compare(a.load.Load(), b.load.Load()) })
 	return &rawArrival{fd: int(fd), remote: remote, local: l.last, loop: idlest}, 0
 }
 

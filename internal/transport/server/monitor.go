@@ -58,7 +58,7 @@ func (s *Session) show(cmd *command.Command, args [][]byte) {
 
 // showScript shows EVAL and its relatives, before the commands that they call.
 func (s *Session) showScript(cmd *command.Command, args [][]byte) {
-	if s.srv.monitors.n.Load() != 0 && isScript(cmd) {
+	if s.srv.monitors.n.Load() != 0 && cmd.ID.Is(command.Script) {
 		s.showFrom(s.DB(), addrText(s.remote), cmd, args)
 	}
 }
@@ -66,6 +66,7 @@ func (s *Session) showScript(cmd *command.Command, args [][]byte) {
 func (s *Session) showFrom(db dbkey.DB, origin string, cmd *command.Command, args [][]byte) {
 	now := s.srv.o.Now()
 	line := fmt.Appendf(nil, "+%d.%06d [%d %s]", now.Unix(), now.Nanosecond()/1000, db, origin)
+	head := line[:len(line):len(line)]
 	for i, a := range args {
 		line = append(line, ' ')
 		if cmd.Secret(args, i) {
@@ -78,7 +79,13 @@ func (s *Session) showFrom(db dbkey.DB, origin string, cmd *command.Command, arg
 	m := &s.srv.monitors
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.all.push(line)
+	for watcher := range m.all {
+		if len(args) == 1 || watcher.rules().SeesArguments(db, cmd, args) {
+			watcher.Push(line)
+		} else {
+			watcher.Push(fmt.Appendf(head, " %s \"(redacted)\"\r\n", appendQuoted(nil, args[0])))
+		}
+	}
 }
 
 // appendQuoted appends an argument in double quotes, with what is not printable

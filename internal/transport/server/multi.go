@@ -7,6 +7,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/cputime"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 const (
@@ -102,7 +103,7 @@ func (t *transaction) add(cmd *command.Command, args [][]byte) (refusal string) 
 		size += len(a)
 	}
 	if size > maxQueuedBytes {
-		return fmt.Sprintf("RCTOOLARGE a transaction holds at most %d bytes of commands; split it", maxQueuedBytes)
+		return fmt.Sprintf(replycode.TooLarge+" a transaction holds at most %d bytes of commands; split it", maxQueuedBytes)
 	}
 	const perArg, perCommand = 4 + 24, 16
 	need := int64(size + (len(t.ends)+len(args))*perArg + (len(t.cmds)+1)*perCommand)

@@ -5,9 +5,9 @@ import (
 	"strconv"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
-	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
 // refusedSlots implements CLIENT CAPA ordered. A client that repeats a command after MOVED or
@@ -20,7 +20,7 @@ func (r refusedSlots) note(cmd *command.Command, reply []byte) {
 	for _, prefix := range []string{"-MOVED ", "-TRYAGAIN slot "} {
 		rest, ok := bytes.CutPrefix(reply, []byte(prefix))
 		// The client repeats, and then resumes, only what was not executed.
-		if ok && respclient.Classify(cmd, string(bytes.TrimSpace(reply[1:]))).Repeatable() {
+		if ok && replycode.Classify(cmd, string(bytes.TrimSpace(reply[1:]))).Repeatable() {
 			digits, _, _ := bytes.Cut(rest, []byte(" "))
 			slot, _ := resp.ParseInt(digits)
 			r[uint16(slot)] = struct{}{}

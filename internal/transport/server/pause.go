@@ -116,11 +116,7 @@ func (p *pause) holds(cmd *command.Command, t *transaction, now time.Time) (d ti
 
 // changes reports whether a command may change something or send a message.
 func changes(cmd *command.Command) bool {
-	switch cmd.ID {
-	case command.Eval, command.EvalSHA, command.Publish, command.SPublish:
-		return true
-	}
-	return cmd.Flags.Has(command.Write)
+	return cmd.MayWrite() || cmd.ID == command.Publish || cmd.ID == command.SPublish
 }
 
 func (t *transaction) changes() bool {

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -60,45 +59,32 @@ func TestPauseOfWrites(t *testing.T) {
 // peer never waits.
 func TestPauseOfEverything(t *testing.T) {
 	eachTransport(t, func(t *testing.T) {
-		whileBusy(t, func(length time.Duration) bool { return pauseEverything(t, length) })
-	})
-}
+		s, _ := start(t, Options{Loops: 1})
+		admin, killed, peer := dial(t, s), dial(t, s), dial(t, s)
+		peer.ask("RC.AUTH ok", "OK")
+		killed.ask("PING", "PONG")
 
-// pauseEverything reports whether the pause was over too early to see who waits.
-func pauseEverything(t *testing.T, length time.Duration) (early bool) {
-	s, _ := start(t, Options{Loops: 1})
-	admin, b, killed, peer := dial(t, s), dial(t, s), dial(t, s), dial(t, s)
-	peer.ask("RC.AUTH ok", "OK")
-	killed.ask("PING", "PONG")
-	began := time.Now()
-	admin.ask(fmt.Sprintf("CLIENT PAUSE %d WRITE\r\nCLIENT PAUSE 1 ALL", length.Milliseconds()), "OK", "OK") // the longer, and the stricter
-	b.send("PING\r\nGET k\r\n")
-	killed.send("PING\r\n")
-	peer.ask("RC.PING", "PONG")
-	both := false
-	eventually(t, "both wait, or the pause is over", func() bool {
-		both = waitingSessions(s) == 2
-		return both || time.Since(began) > length
-	})
-	var victim *Session
-	s.EachSession(func(c *Session) bool {
-		if addrText(c.RemoteAddr()) == killed.LocalAddr().String() {
-			victim = c
+		began := time.Now()
+		admin.ask("CLIENT PAUSE 200 ALL", "OK")
+		killed.ask("PING\r\nGET k", "PONG", "(null)")
+		if d := time.Since(began); d < 200*time.Millisecond {
+			t.Errorf("the pause took %v", d)
 		}
-		return true
+
+		admin.ask("CLIENT PAUSE 3600000 WRITE\r\nCLIENT PAUSE 1 ALL", "OK", "OK") // the longer, and the stricter
+		admin.send("PING\r\n")
+		killed.send("PING\r\n")
+		peer.ask("RC.PING", "PONG")
+		eventually(t, "both wait", func() bool { return waitingSessions(s) == 2 })
+
+		for _, c := range s.snapshot() {
+			if addrText(c.RemoteAddr()) == killed.LocalAddr().String() {
+				c.Close()
+			}
+		}
+		killed.ended()
+		eventually(t, "it has ended", func() bool { return s.Stats().Connected == 1 })
 	})
-	victim.Close()
-	if !both || time.Since(began) > length {
-		return true
-	}
-	killed.ended()
-	eventually(t, "it has ended", func() bool { return s.Stats().Connected == 2 })
-	b.expect("PONG", "(null)")
-	if d := time.Since(began); d < length {
-		t.Errorf("the pause took %v", d)
-	}
-	admin.ask("PING", "PONG")
-	return false
 }
 
 // A server that drains lets those go on that wait.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/glob"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 // subscribing tells what SUBSCRIBE and its relatives do.
@@ -213,7 +214,7 @@ func (s *Session) listChannels(t topic, args [][]byte) {
 		}
 	})
 	if pattern.Exhausted() {
-		s.w.Error("RCTOOLARGE the pattern is longer than 1024 bytes and backtracks too much; use a shorter one")
+		s.w.Error(replycode.TooLarge + " the pattern is longer than 1024 bytes and backtracks too much; use a shorter one")
 		return
 	}
 	s.put(names)

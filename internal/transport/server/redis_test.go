@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,10 +39,39 @@ func normal(s string) string {
 	for _, v := range volatile {
 		s = regexp.MustCompile(v.pattern).ReplaceAllString(s, v.with)
 	}
+	if redistest.Later() {
+		for _, v := range changedLater {
+			s = regexp.MustCompile(v.pattern).ReplaceAllString(s, v.with)
+		}
+	}
 	return s
 }
 
-// Every case is sent to a real Redis (7.0) and to a Server; the bytes that come
+// changedLater hides what Valkey and the releases of Redis after 7.0 have reworded or added.
+var changedLater = []struct{ pattern, with string }{
+	{`(?m)^(-[A-Z]+) [^\r]*`, "$1"},
+	{`\$\d+\r\n(This user|User \w+) has no`, "USER has no"},
+
+	// HELLO
+	{`(?s)\r\nserver\r\n.*?\r\nproto\r\n`, " SERVER proto "},
+	{`(?s)modules\r\n\*1\r\n.*?args\r\n`, "modules\r\n"},
+
+	// ACL GETUSER
+	{`[*%]\d+\r\n(\$5\r\nflags\r\n[*~])\d+`, "$1"},
+	{`[*%][1-9]\d*\r\n(\$8\r\ncommands)`, "$1"},
+	{`\$16\r\nsanitize-payload\r\n|\$9\r\ndatabases\r\n\$6\r\nalldbs\r\n`, ""},
+}
+
+// undisputed returns all cases beside Redis 7.0, and beside a later server those that match no pattern.
+func undisputed(cases []string, patterns ...string) []string {
+	if !redistest.Later() {
+		return cases
+	}
+
+	return slices.DeleteFunc(cases, regexp.MustCompile(strings.Join(patterns, "|")).MatchString)
+}
+
+// Every case is sent to a real Redis and to a Server; the bytes that come
 // back must be equal.
 func TestRepliesAsRedis(t *testing.T) {
 	redis := redistest.StartRedis(t, "--cluster-enabled", "yes").Addr
@@ -87,6 +117,8 @@ func TestRepliesAsRedis(t *testing.T) {
 		"*-1\r\nPING", "*0\r\nPING", "\r\n\r\nPING", "*1\r\n$0\r\n", "*1\r\n$4\r\nPING", "*" + strings.Repeat("1", 70000), strings.Repeat("x", 70000),
 		"*1\r\n$" + strings.Repeat("1", 70000),
 	}
+	// Valkey takes more arguments and quotes, and has more flags. Redis 8.8 hangs up on an endless length.
+	cases = undisputed(cases, `^CLIENT .* (WRITE x|error x|1 2 3)$`, `^ECHO ('a'b|"a\\")$`, `ping client\|id`, `\$1{99}`)
 	for _, c := range cases {
 		t.Run(fmt.Sprintf("%.60q", c), func(t *testing.T) {
 			if len(c) < 64<<10 { // longer ones are about lines that do not end
@@ -111,7 +143,8 @@ func TestAuthenticationAsRedis(t *testing.T) {
 		"AUTH secret\r\nAUTH wrong\r\nPING",
 		"*11\r\n$4\r\nPING", "*2\r\n$4\r\nPING\r\n$16385", "*10\r\n",
 	}
-	for _, c := range cases {
+	// Valkey asks for the password before it looks a command up. Redis 8.8 drops a WRONGPASS within a pipeline.
+	for _, c := range undisputed(cases, `^(GET|FOO|CLIENT FOO)$`, `\nAUTH wrong`) {
 		t.Run(fmt.Sprintf("%.60q", c), func(t *testing.T) {
 			want := normal(speak(redis, c+"\r\n"))
 			if got := normal(speak(s.Addr().String(), c+"\r\n")); got != want {

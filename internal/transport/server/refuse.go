@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -38,7 +39,7 @@ func (s *Session) parseError(err error, n int) {
 // refuse answers a command that was too large to be kept.
 func (s *Session) refuse(e *resp.TooLargeError) {
 	if e.Query {
-		s.w.Error("RCTOOLARGE " + e.Error() + "; send fewer or shorter arguments in one command")
+		s.w.Error(replycode.TooLarge + " " + e.Error() + "; send fewer or shorter arguments in one command")
 		return
 	}
 	limit := e.Limit
@@ -49,7 +50,7 @@ func (s *Session) refuse(e *resp.TooLargeError) {
 	if s.srv.o.Relay != nil && !s.srv.followsNode.Load() {
 		how = "in the proxy's configuration"
 	}
-	s.w.Error(fmt.Sprintf("RCTOOLARGE value is %d bytes, limit %d; raise max-value %s or store the value in parts", e.Size, limit, how))
+	s.w.Error(fmt.Sprintf(replycode.TooLarge+" value is %d bytes, limit %d; raise max-value %s or store the value in parts", e.Size, limit, how))
 	if key, ok := refusedKey(e); ok {
 		s.srv.o.Handler.ValueRefused(s, key, e.Size)
 	}
@@ -62,7 +63,7 @@ func refusedKey(e *resp.TooLargeError) (key string, ok bool) {
 	case cmd == nil || len(e.Head) == 0:
 	case cmd.ID == command.MSet || cmd.ID == command.MSetNX || cmd.ID == command.MSetEx:
 		return e.Previous, true
-	case isScript(cmd) && len(e.Head) == 3 && e.Head[1] != "0":
+	case cmd.ID.Is(command.Script) && len(e.Head) == 3 && e.Head[1] != "0":
 		return e.Head[2], true
 	case cmd.FirstKey == 1 && cmd.Flags.Has(command.Write):
 		return e.Head[0], true
@@ -123,7 +124,7 @@ func (s *Session) tooLong() bool {
 		return false
 	}
 	s.w.Buf = s.w.Buf[:s.mark]
-	s.w.Error(fmt.Sprintf("RCTOOLARGE the reply is above %d bytes, the output limit of a session; ask for fewer names at once", s.w.Limit))
+	s.w.Error(fmt.Sprintf(replycode.TooLarge+" the reply is above %d bytes, the output limit of a session; ask for fewer names at once", s.w.Limit))
 	return true
 }
 

@@ -22,10 +22,6 @@ const (
 	errExecScripts = "ERR the script was not run: the scripts of this transaction have run for more than 5 s; split it"
 )
 
-func isScript(cmd *command.Command) bool {
-	return cmd.ID >= command.Eval && cmd.ID <= command.EvalSHARO
-}
-
 // mayTryScript reports whether the Handler may be offered a script on the event loop. Monitors
 // would see the commands of one that it gives up and runs again.
 func (s *Session) mayTryScript() bool {
@@ -44,7 +40,7 @@ func (s *Session) startScript(cmd *command.Command, args [][]byte) bool {
 
 // outOfTime reports whether command i is a script for which no time is left.
 func (t *transaction) outOfTime(i int) bool {
-	if !isScript(t.cmds[i].cmd) {
+	if !t.cmds[i].cmd.ID.Is(command.Script) {
 		return false
 	}
 	t.work.Start()

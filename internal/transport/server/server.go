@@ -36,6 +36,8 @@ import (
 type Options struct {
 	// Listener is what Start accepts from. The Server closes it.
 	Listener net.Listener
+	// MoreListeners are served and closed like Listener. A Unix socket never speaks TLS.
+	MoreListeners []net.Listener
 	// Handler is required.
 	Handler Handler
 	// Relay is set if the Handler defers replies; InFlight then bounds those of one
@@ -60,6 +62,11 @@ type Options struct {
 	// Unprotected accepts peers that are not on the loopback interface even
 	// without a password. Set it when a cluster secret protects the node.
 	Unprotected bool
+	// Denied is told of a client that protected mode has refused, once a minute at most. It must not
+	// block, and may be nil.
+	Denied func(remote net.Addr)
+	// IdleTimeout closes a client that has sent nothing for so long. Default 0: never.
+	IdleTimeout time.Duration
 	// MaxClients bounds the sessions of clients; peers do not count.
 	// Default 10,000.
 	MaxClients int
@@ -100,7 +107,7 @@ type Options struct {
 	// Now is the clock. Default time.Now.
 	Now func() time.Time
 	// IO is the transport of connections: IOAuto (default), IOUring, IOEpoll or
-	// IOStd. Loops need Linux and a TCP listener. IOAuto takes
+	// IOStd. Loops need Linux and a TCP or Unix listener. IOAuto takes
 	// the first of IOUring, IOEpoll and IOStd that is possible, the others fail.
 	IO string
 	// Loops is how many loops serve the connections, at most 256. Default: one
@@ -190,6 +197,7 @@ type Server struct {
 	mu         sync.Mutex
 	listener   net.Listener
 	second     net.Listener        // of Options.DialectListener
+	more       []net.Listener      // of Options.MoreListeners
 	io         string              // the transport in use
 	sessions   map[uint64]*Session // every session that is being served
 	peers      int                 // how many of sessions are peers
@@ -199,10 +207,11 @@ type Server struct {
 	stopping   bool // no new sessions
 	closed     bool
 
-	deaf      atomic.Bool    // StopAccepting has closed the listener
-	rejecting atomic.Int32   // connections that are being refused
-	quit      chan struct{}  // closed when the server stops accepting
-	work      sync.WaitGroup // accept loop, sessions, flushers and refusals
+	deaf       atomic.Bool    // StopAccepting has closed the listener
+	nextDenial atomic.Int64   // the time since started from which a denial is reported again
+	rejecting  atomic.Int32   // connections that are being refused
+	quit       chan struct{}  // closed when the server stops accepting
+	work       sync.WaitGroup // accept loop, sessions, flushers and refusals
 }
 
 // New makes a server that does not listen yet.
@@ -222,6 +231,7 @@ func New(o Options) (*Server, error) {
 		log:            o.Logger,
 		listener:       o.Listener,
 		second:         o.DialectListener,
+		more:           slices.Clone(o.MoreListeners),
 		sessions:       make(map[uint64]*Session),
 		perAddress:     make(map[netip.Addr]int),
 		counters:       counters{lanes: make([]traffic, min(max(o.Loops, runtime.NumCPU(), sharedLanes), MaxLoops))},
@@ -292,6 +302,12 @@ func (s *Server) Start() error {
 	if err := ln.start(s, s.admit); err != nil {
 		return err
 	}
+	if err := s.startMore(); err != nil {
+		return err
+	}
+	if s.o.IdleTimeout > 0 {
+		s.work.Go(s.closeIdleClients) // ends when the server stops
+	}
 	return s.startDialect()
 }
 
@@ -325,9 +341,9 @@ func (s *Server) stop() []*Session {
 
 func (s *Server) closeListeners() {
 	s.mu.Lock()
-	both := []net.Listener{s.listener, s.second}
+	all := append([]net.Listener{s.listener, s.second}, s.more...)
 	s.mu.Unlock()
-	for _, ln := range both {
+	for _, ln := range all {
 		if ln != nil {
 			ln.Close()
 		}

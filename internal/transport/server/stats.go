@@ -171,5 +171,8 @@ func addrText(a net.Addr) string {
 	if a == nil {
 		return ""
 	}
+	if isUnix(a) {
+		return a.String() + ":0" // clients split the address at a colon
+	}
 	return a.String()
 }

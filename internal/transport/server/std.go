@@ -44,6 +44,14 @@ func (l stdListener) start(s *Server, admit func(arrival)) error {
 
 type stdArrival struct{ net.Conn }
 
+// RemoteAddr names a client of a Unix socket by that socket, as Redis does. It has no name of its own.
+func (a stdArrival) RemoteAddr() net.Addr {
+	if isUnix(a.LocalAddr()) {
+		return a.LocalAddr()
+	}
+	return a.Conn.RemoteAddr()
+}
+
 func (a stdArrival) conn() (net.Conn, error) { return a.Conn, nil }
 func (a stdArrival) serve(s *Session)        { s.srv.work.Go(newStdTransport(s.srv, s, a.Conn).run) }
 

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -26,7 +27,7 @@ const (
 	errBcastOpt    = "ERR OPTIN and OPTOUT are not compatible with BCAST"
 	errBothOpt     = "ERR You can't specify both OPTIN mode and OPTOUT mode"
 	errOptSwitch   = "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with a different mode."
-	errPrefixes    = "RCTOOLARGE a connection tracks at most 4096 prefixes with 262144 bytes; use fewer or shorter ones"
+	errPrefixes    = replycode.TooLarge + " a connection tracks at most 4096 prefixes with 262144 bytes; use fewer or shorter ones"
 )
 
 // invalidateChannel is where clients of RESP2 that others redirect to get their

@@ -79,7 +79,7 @@ func (s *Server) chooseTransport(ln net.Listener) (acceptor, error) {
 
 // stdAcceptor gives each connection of ln a goroutine.
 func (s *Server) stdAcceptor(ln net.Listener) acceptor {
-	if s.o.TLS != nil {
+	if _, plain := ln.(*net.UnixListener); s.o.TLS != nil && !plain {
 		ln = s.o.TLS.Listener(ln)
 	}
 	return stdListener{ln}

@@ -119,6 +119,14 @@ func (s *Session) MayRead(key string) bool {
 	return s.IsPeer() || r.Unrestricted || r.Reads([]byte(key))
 }
 
+// ReadableIn implements keypattern.Reader. Any goroutine may call it.
+func (s *Session) ReadableIn(key string, prefix bool) (some []dbkey.DB, all bool) {
+	if s.IsPeer() {
+		return nil, true
+	}
+	return s.rules().ReadableIn(key, prefix)
+}
+
 // check applies the user's rules to a command, and adds a refusal to the ACL log unless context
 // is empty.
 func (s *Session) check(db dbkey.DB, cmd *command.Command, args [][]byte, context string) (texts denial) {

@@ -43,10 +43,42 @@ type Access struct {
 // nothing else: the file may be from another machine, and the secret may be out of reach.
 // With faults it still returns what could be read.
 func LoadAccess(file string, environ []string) (Access, error) {
-	fromFile, faults := gather(Input{File: file})
+	from, faults := gather(Input{File: file})
+	if len(faults) == len(from.redis.Faults) && !from.redis.Incomplete {
+		faults = nil // a flag of the server may have overridden what is refused
+	}
+	return from.access(file, environ, faults)
+}
+
+// SocketScheme begins an address that is the path of a Unix socket.
+const SocketScheme = "unix://"
+
+// OwnAccess returns how to reach the server that was started with in, without a login.
+func OwnAccess(in Input) Access {
+	from, _ := gather(in) // the server has started, so its file was good enough
+	addr := *lookup("addr")
+	if in.Proxy {
+		addr, _ = addr.ForProxy()
+	}
+	from.defaults = append([]given{{key: &addr, text: addr.Default}}, from.defaults...)
+	from.flags = append(from.flags, given{key: lookup("advertise")}) // it may be valid only outside a container
+
+	a, _ := from.access(in.File, nil, nil)
+	a.Password = ""
+	return a
+}
+
+func (s *sources) access(file string, environ []string, faults Faults) (Access, error) {
 	values := map[string]string{}
-	for _, g := range fromFile {
+	for _, g := range s.all() {
 		values[g.key.Env()] = g.text
+	}
+	for _, b := range s.redis.Listening.Binds {
+		b.Addr = strings.Replace(b.Addr, "[::]", "[::1]", 1)                       // unlike addr, it leaves IPv4 out
+		if !setting.Exposed(b.Addr) && !b.Optional && s.redis.TLSPort.Name == "" { // protected mode admits this one
+			values[lookup("addr").Env()] = b.Addr
+			break
+		}
 	}
 	inEnviron := map[string]bool{}
 	for _, pair := range environ {
@@ -54,6 +86,7 @@ func LoadAccess(file string, environ []string) (Access, error) {
 			values[name], inEnviron[name] = value, true
 		}
 	}
+	faults = append(faults, passwordsFromFiles(values, inEnviron)...)
 	own := map[string]string{}
 	for _, name := range clientNames {
 		if value := values[ClientPrefix+name]; value != "" {
@@ -96,6 +129,9 @@ func LoadAccess(file string, environ []string) (Access, error) {
 			a.Addrs = append(a.Addrs, reachable(addr, get("advertise"), a.TLS))
 		}
 	}
+	if s.redis.Listening.NoTCP && !inEnviron[lookup("addr").Env()] {
+		a.Addrs = []string{SocketScheme + get("unixsocket")}
+	}
 	if len(faults) > 0 {
 		return a, faults.sorted(file)
 	}
@@ -106,7 +142,7 @@ func LoadAccess(file string, environ []string) (Access, error) {
 // advertised one, for which the certificate is valid.
 func reachable(addr, advertise string, tls bool) string {
 	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
+	if err != nil || strings.Contains(addr, "://") {
 		return addr // the caller says what is wrong
 	}
 	if tls && advertise != "" {

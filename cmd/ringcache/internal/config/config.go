@@ -1,4 +1,4 @@
-// Package config owns the loading of the server's configuration: a YAML file, RINGCACHE_
+// Package config owns the loading of the server's configuration: a YAML file or a redis.conf, RINGCACHE_
 // variables and flags, and where each value came from. A flag overrides a variable, which
 // overrides the file. The keys are those of package setting. All faults are reported at
 // once. The package never opens a socket, starts a node or prints a secret. Load is safe
@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache"
+	"github.com/ringcache/ringcache/cmd/ringcache/internal/redisconf"
 	"github.com/ringcache/ringcache/discovery"
 	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/node/setting"
@@ -35,11 +36,14 @@ type Flag struct{ Name, Value string }
 
 // Input is everything that Load reads. The zero value gives the defaults.
 type Input struct {
-	File    string   // path of the YAML file; "" reads none
+	File    string   // path of the YAML file or redis.conf; "" reads none
 	Environ []string // NAME=value, as os.Environ; nil reads none
 	Flags   []Flag   // flags that were given; a later one replaces an earlier one
 	Memory  *Memory  // what max-memory in per cent refers to; nil asks the machine
 	Proxy   bool     // it is for `ringcache proxy`; upstream without proxy-addr says so too
+
+	RedisFlags [][]string // Redis's flags, each as its name and its values
+	AsRedis    bool       // the program has Redis's name, so Redis's syntax and defaults apply
 }
 
 // Config is a valid configuration.
@@ -49,12 +53,15 @@ type Config struct {
 	Entries []Entry // the effective values, in the order of the table
 	// Overrides has a sentence for each value of the file that a variable has replaced.
 	Overrides []string
+	// Redis is what Redis's directives have said beyond the keys.
+	Redis redisconf.Result
 
-	input Input
+	input     Input
+	redisFile bool
 }
 
 // keys is the table for looking things up. Nothing is set through it.
-var keys = Keys()
+var keys = withFileKeys(Keys())
 
 // Keys returns the table of keys.
 func Keys() []setting.Key { return setting.Keys(new(setting.Values), new(setting.Process)) }
@@ -77,6 +84,9 @@ var redisNames = map[string]string{
 func Nearest(word string) string {
 	var names []string
 	for _, k := range keys {
+		if strings.HasSuffix(k.Name, fileSuffix) && !strings.Contains(strings.ToLower(word), "fil") {
+			continue // the beginning of a secret's name would fit two keys
+		}
 		names = append(names, k.Name)
 	}
 	return cmp.Or(redisNames[strings.ReplaceAll(strings.ToLower(word), "_", "-")], setting.Suggest(word, names))
@@ -107,14 +117,18 @@ func Load(in Input) (*Config, error) {
 	}
 	values := (*setting.Values)(&c.Options)
 	scratch := setting.Keys(new(setting.Values), &setting.Process{Memory: c.Memory})
-	all, faults := gather(in)
+	from, faults := gather(in)
+	faults = slices.Concat(faults, readSecrets(from.file), readSecrets(from.environ), readSecrets(from.flags))
+	all := from.all()
+	c.Redis = from.redis
+	c.redisFile = from.redisFile
 	faults = append(faults, mistakenTLS(in.Environ, all)...)
 	c.Proxy.Alone = in.Proxy || gives(all, "upstream") && !gives(all, "proxy-addr")
 	c.Options.Standalone = c.Proxy.Alone // a proxy does not gossip
 	set := func(key setting.Key, g given) (shown string, ok bool) {
 		shown, err := key.Set(g.text)
 		if err != nil {
-			faults = append(faults, Fault{Where: g.where, Key: key.Name, What: err.Error(), Do: clientHint(g)})
+			faults = append(faults, Fault{Where: g.where, Key: cmp.Or(g.directive, key.Name), What: err.Error(), Do: clientHint(g)})
 		}
 		return shown, err == nil
 	}
@@ -157,6 +171,7 @@ func Load(in Input) (*Config, error) {
 			faults = append(faults, Fault{Where: where[x.Keys[0]], Key: x.Keys[0], What: x.Err.Error(), Do: sentences(do...)})
 		}
 	}
+	faults = append(faults, c.redisConflicts(all)...)
 	if len(faults) > 0 {
 		return nil, faults.sorted(in.File)
 	}
@@ -181,9 +196,9 @@ func (c *Config) openDiscovery() []setting.Conflict {
 	return nil
 }
 
-// gather collects what the sources give, lowest precedence first.
-func gather(in Input) ([]given, Faults) {
-	var values []given
+// gather collects what the sources give.
+func gather(in Input) (*sources, Faults) {
+	s := new(sources)
 	var faults Faults
 	if in.File != "" {
 		text, err := textfile.ReadUpTo(in.File, maxFile)
@@ -193,21 +208,25 @@ func gather(in Input) ([]given, Faults) {
 				err = pathErr.Err
 			}
 			faults = append(faults, Fault{Where: in.File, What: "cannot be read: " + err.Error(), Do: "check --config and " + FileVariable})
+		} else if !in.Proxy && (in.AsRedis || redisconf.Recognize(in.File, text)) {
+			s.redisFile = true
+			s.directives.AddFile(in.File, text)
 		} else {
-			values, faults = readYAML(in.File, text)
+			s.file, faults = readYAML(in.File, text)
 		}
 	}
 	fromEnv, envFaults := readEnviron(in.Environ)
-	values, faults = append(values, fromEnv...), append(faults, envFaults...)
+	s.environ = fromEnv
+	faults = append(faults, envFaults...)
 	for _, f := range in.Flags {
 		key := lookup(f.Name)
 		if key == nil {
 			faults = append(faults, unknownKey("--"+f.Name, f.Name))
 			continue
 		}
-		values = append(values, given{key, f.Value, "--" + f.Name, Origin("--" + f.Name)})
+		s.flags = append(s.flags, given{key: key, text: f.Value, where: "--" + f.Name, from: Origin("--" + f.Name)})
 	}
-	return values, faults
+	return s, append(faults, s.translateRedis(in)...)
 }
 
 // serviceLink are the variables that Kubernetes adds to every container for a
@@ -236,7 +255,7 @@ func readEnviron(environ []string) ([]given, Faults) {
 			faults = append(faults, Fault{Where: name, What: "unknown variable", Do: do})
 			continue
 		}
-		values = append(values, given{key, value, name, Origin(name)})
+		values = append(values, given{key: key, text: value, where: name, from: Origin(name)})
 	}
 	return values, faults
 }

@@ -38,10 +38,10 @@ func TestDefaults(t *testing.T) {
 	want := ringcache.Options{
 		Diagnostics: ringcache.Diagnostics{}.WithDefaults(),
 		Addr:        "127.0.0.1:7001", ClusterName: "ringcache", JoinTimeout: 10 * time.Second, KeepJoining: true,
-		MaxMemory: int64(memory * 0.6), MaxValue: 256 << 10, MaxCollection: 64 << 20, Policy: "s3fifo", IO: "auto", BatchDelay: 60 * time.Microsecond,
+		MaxMemory: int64(memory * 0.6), MaxValue: 256 << 10, MaxCollection: 64 << 20, SparedCollections: 0.75, Policy: "s3fifo", IO: "auto", BatchDelay: 60 * time.Microsecond,
 		AfterCrash: "fade", ReplicaMemory: 0.25, Placement: "ring", Tokens: 160, Weight: 1, MaxClients: 10000, OutputLimit: 64 << 20, Databases: 16, TrackingKeys: 1_000_000, HotKeySample: 16, LinkBytes: 8 << 20, Version: "7.4.0",
 		ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond, SuspicionMult: 4, HoldDown: 3 * time.Second,
-		JoinSteps: 8, MissBudget: 0.05, JoinTime: 10 * time.Minute, TLSAuthClients: "yes",
+		JoinSteps: 8, MissBudget: 0.05, JoinTime: 10 * time.Minute, TLSAuthClients: "yes", ProtectedMode: "auto",
 	}
 	if diff := cmp.Diff(want, c.Options); diff != "" {
 		t.Error(diff)
@@ -170,7 +170,7 @@ probe-timeout: 2s
 		`--seeds: "10.0.0.3" is not an address; write host:port, for example 127.0.0.1:7001 or [::1]:7001`,
 		`--max-clients: "many" is not a whole number; write a whole number from 1 to 1000000`,
 		`--log-format: "yaml" is unknown; choose one of: text, json`,
-		`cluster-secret: is missing, but 10.0.0.1:7001 can be reached from other machines: anybody could join; set the same secret on every node, best by RINGCACHE_CLUSTER_SECRET or in the file`,
+		`cluster-secret: is missing, but 10.0.0.1:7001 can be reached from other machines: anybody could join; set the same secret on every node, best by RINGCACHE_CLUSTER_SECRET or in the file; to stand in for one Redis, give --single instead`,
 	}
 	lines := strings.Split(err.Error(), "\n")
 	if lines[0] != "configuration: 15 faults" {

@@ -79,4 +79,10 @@ counts as unset. Variables that Kubernetes sets for a service called
 **Durations** need a unit: ` + "`500ms`, `5s`, `2m`" + `. **Lists** are comma-separated, in YAML
 also a sequence. Secrets are better kept in the file or the environment than in a
 flag, which other users of the machine can see.
+
+**Secrets from files.** Every secret has a second key that names a file with its value, as in
+` + "`password-file`, `--cluster-secret-file` or `RINGCACHE_PASSWORD_FILE`" + `. The file is read at the start
+and must not be empty. A list has one item on each line.
+
+A node also takes [a redis.conf and Redis's flags](../start/replace-redis.md).
 `

@@ -10,12 +10,14 @@ import (
 
 // A variable outlives the command for which it was exported. This file says when one has changed a server.
 
-func (g given) isVariable() bool { return g.key != nil && g.where == g.key.Env() }
+func (g given) isVariable() bool {
+	return g.key != nil && strings.TrimSuffix(g.where, "_FILE") == g.key.Env()
+}
 
 // overrideNote says that a variable has replaced a value of the file. shown is the effective value, with
 // secrets masked. It returns "" if the file is silent or agrees, or if a flag has decided.
 func overrideNote(before, last given, shown string) string {
-	if !last.isVariable() || before.key == nil || before.isVariable() || before.text == last.text {
+	if !last.isVariable() || before.key == nil || before.from == RedisDefault || before.isVariable() || before.text == last.text {
 		return ""
 	}
 	note := fmt.Sprintf("%s overrides %s of %s", last.where, last.key.Name, before.from)

@@ -14,6 +14,7 @@ import (
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/parser"
 
+	"github.com/ringcache/ringcache/cmd/ringcache/internal/redisconf"
 	"github.com/ringcache/ringcache/internal/lib/textfile"
 )
 
@@ -39,7 +40,7 @@ func (c *Config) Rewrite(values map[string]string) error {
 		return err
 	}
 	plain := textfile.Decode(old)
-	text, err := replaceValues(path, plain, values)
+	text, err := c.rewritten(path, plain, values)
 	if err != nil || text == string(plain) {
 		return err
 	}
@@ -62,10 +63,19 @@ func (c *Config) Rewrite(values map[string]string) error {
 	}
 	in := c.input
 	in.File = tmp.Name()
+	in.AsRedis = c.redisFile
 	if _, err := Load(in); err != nil {
 		return fmt.Errorf("%s would not be valid any more and stays as it was: %w", path, err)
 	}
 	return os.Rename(tmp.Name(), path)
+}
+
+// rewritten puts the values into the text, in the syntax that the file has.
+func (c *Config) rewritten(name string, text []byte, values map[string]string) (string, error) {
+	if c.redisFile {
+		return redisconf.Rewrite(string(text), rewriteHead, values), nil
+	}
+	return replaceValues(name, text, values)
 }
 
 // replaceValues gives the text of the file with the values in it.

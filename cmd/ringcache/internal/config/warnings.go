@@ -48,11 +48,22 @@ func (c *Config) Warnings() (out []string) {
 	if o.MirrorReads != 0 {
 		out = append(out, "mirror-reads has no effect any more: remove it")
 	}
-	if setting.Exposed(o.Addr) && admitsAnybody(o) {
+	if c.states("timeout") && c.Proxy.Addr == "" {
+		out = append(out, "timeout is the proxy's limit for a command, and has no effect without proxy-addr: idle-timeout closes idle clients")
+	}
+	switch {
+	case !setting.Exposed(o.Addr) || !admitsAnybody(o):
+	case (*setting.Values)(o).Protected():
+		out = append(out, protectedNotice)
+	case o.ClusterSecret == "":
+		out = append(out, "anybody who reaches "+o.Addr+" can read, write and stop the cache: set password")
+	default:
 		out = append(out, "anybody who reaches "+o.Addr+" can read, write and stop the cache, since cluster-secret does not apply to clients: set password")
 	}
-	return out
+	return append(out, c.redisWarnings()...)
 }
+
+const protectedNotice = "clients of other machines are refused (protected mode): set password, or protected-mode no if only trusted clients can connect"
 
 // states tells whether the user has given a key, be it with its default value.
 func (c *Config) states(key string) bool {
@@ -68,8 +79,8 @@ func (c *Config) proxyWarnings() (out []string) {
 	}
 	switch o := &c.Options; {
 	case !setting.Exposed(o.Addr) || !admitsAnybody(o) || c.Proxy.Auth == "client":
-	case o.ClusterSecret == "":
-		out = append(out, "clients of other machines are refused (protected mode): set password")
+	case (*setting.Values)(o).Protected():
+		out = append(out, protectedNotice)
 	default:
 		out = append(out, "anybody who reaches "+o.Addr+" can read and write the cache: set password")
 	}

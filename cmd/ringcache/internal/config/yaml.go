@@ -23,6 +23,8 @@ type given struct {
 	text  string
 	where string // fault position
 	from  Origin
+
+	directive string // of Redis, if it gave the value
 }
 
 // readYAML turns the text of a file into values. The file is one flat mapping
@@ -83,7 +85,7 @@ func readYAML(name string, text []byte) ([]given, Faults) {
 			faults = append(faults, Fault{Where: at(valueAt), Key: key.Name, What: err.Error()})
 			continue
 		}
-		values = append(values, given{key, text, at(valueAt), Origin(fmt.Sprintf("%s:%d", name, valueAt.Position.Line))})
+		values = append(values, given{key: key, text: text, where: at(valueAt), from: Origin(fmt.Sprintf("%s:%d", name, valueAt.Position.Line))})
 	}
 	return values, faults
 }

@@ -80,7 +80,7 @@ func (p *Process) checkSystem(s *Serving) error {
 	}
 
 	path := s.Config.Options.Diagnostics.ConfigFile
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+	if !CanReadAgain(path) {
 		return fmt.Errorf("the configuration came from %s, which cannot be read again: %s", path, bySignal)
 	}
 
@@ -95,6 +95,12 @@ func (p *Process) checkSystem(s *Serving) error {
 		return fmt.Errorf("the binary is missing: %w; install it there", err)
 	}
 	return nil
+}
+
+// CanReadAgain reports whether another process would find the same configuration at a path.
+func CanReadAgain(path string) bool {
+	info, err := os.Stat(path)
+	return path != os.Stdin.Name() && (err != nil || info.Mode().IsRegular())
 }
 
 func (p *Process) questionOf(c *config.Config, now node.Running) question {
@@ -129,6 +135,7 @@ func (p *Process) ask(ctx context.Context, q question) (v verdict, err error) {
 	defer cancel()
 	var stdout, stderr clipped
 	cmd := exec.CommandContext(ctx, p.binary, slices.Concat(os.Args[1:], []string{"--" + CheckFlag})...)
+	cmd.Args[0] = os.Args[0] // under the name redis-server, the arguments have another meaning
 	cmd.Stdin = bytes.NewReader(input)
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr

@@ -58,10 +58,11 @@ type inheritance struct {
 
 // Serving is what a process runs.
 type Serving struct {
-	Config *config.Config
-	Parts  *node.Parts
-	Proxy  *proxy.Proxy // may be nil
-	Admin  string       // the address of the admin listener, if there is one
+	Config  *config.Config
+	Parts   *node.Parts
+	Clients []net.Listener // of the node, the data port first
+	Proxy   *proxy.Proxy   // may be nil
+	Admin   string         // the address of the admin listener, if there is one
 }
 
 // Process implements node.Program.
@@ -151,6 +152,25 @@ func (p *Process) Listener(role string) net.Listener {
 	}
 	return p.listeners[role]
 }
+
+// ClientListeners returns the inherited Serving.Clients, if any.
+func (p *Process) ClientListeners() (all []net.Listener) {
+	for p.listeners[clientRole(len(all))] != nil {
+		all = append(all, p.listeners[clientRole(len(all))])
+	}
+	return all
+}
+
+// clientRole names one of Serving.Clients.
+func clientRole(index int) string {
+	if index == 0 {
+		return data
+	}
+	return fmt.Sprint(data, "-", index)
+}
+
+// Binary is the path that the process was started from.
+func (p *Process) Binary() string { return p.binary }
 
 // Inherited implements node.Program.
 func (p *Process) Inherited() *node.Inherited {

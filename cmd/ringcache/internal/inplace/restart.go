@@ -29,16 +29,38 @@ func (s *Serving) self() *topology.Member {
 	return view.Member(i)
 }
 
+// socket names a listening socket.
+type socket struct {
+	ip   netip.Addr // zero for every interface, in whichever family
+	port int
+	udp  bool
+	path string // of a Unix socket
+}
+
+func socketAt(ip netip.Addr, port int, udp bool) socket {
+	ip = ip.Unmap().WithZone("")
+	if ip.IsUnspecified() {
+		ip = netip.Addr{}
+	}
+	return socket{ip: ip, port: port, udp: udp}
+}
+
 // sockets returns the addresses that the process listens on, by role.
-func (s *Serving) sockets() map[string]netip.AddrPort {
-	sockets := map[string]netip.AddrPort{}
+func (s *Serving) sockets() map[string]socket {
+	sockets := map[string]socket{}
 	add := func(role, text string) {
 		if addr, err := netip.ParseAddrPort(text); err == nil { // else there is no such listener
-			sockets[role] = addr
+			sockets[role] = socketAt(addr.Addr(), int(addr.Port()), false)
 		}
 	}
 
-	add(data, s.Parts.Server.Addr().String())
+	for i, ln := range s.Clients {
+		if addr := ln.Addr(); addr.Network() == "unix" {
+			sockets[clientRole(i)] = socket{path: addr.String()}
+		} else {
+			add(clientRole(i), addr.String())
+		}
+	}
 	add(Admin, s.Admin)
 	if s.Proxy != nil {
 		add(Proxy, s.Proxy.Addr())
@@ -49,13 +71,13 @@ func (s *Serving) sockets() map[string]netip.AddrPort {
 	if err != nil { // a single node
 		return sockets
 	}
-	bound := sockets[data]
+	bound := netip.AddrPortFrom(sockets[data].ip, 0)
 	if text := s.Config.Options.GossipAddr; text != "" {
 		bound, _ = netip.ParseAddrPort(setting.GossipBind(text)) // gossip has started with it
 	}
-	sockets[gossipStreams] = netip.AddrPortFrom(bound.Addr(), advertised.Port())
+	sockets[gossipStreams] = socketAt(bound.Addr(), int(advertised.Port()), false)
 	if !s.Config.Options.GossipTCP {
-		sockets[gossipPackets] = sockets[gossipStreams]
+		sockets[gossipPackets] = socketAt(bound.Addr(), int(advertised.Port()), true)
 	}
 	return sockets
 }

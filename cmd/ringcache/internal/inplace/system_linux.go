@@ -14,18 +14,18 @@ import (
 // holdSockets duplicates the descriptors of listening sockets, so that these stay open when their
 // owners close them. It searches the process for them: memberlist does not show its sockets, and
 // duplicates that were kept from the start would keep the ports open during an ordinary stop.
-func holdSockets(wanted map[string]netip.AddrPort) (map[string]int, error) {
+func holdSockets(wanted map[string]socket) (map[string]int, error) {
 	open, err := listening()
 	if err != nil {
 		return nil, fmt.Errorf("the sockets of the process cannot be listed: %w", err)
 	}
 
 	held := map[string]int{}
-	for role, addr := range wanted {
-		fd, found := open[socketAt(addr.Addr(), int(addr.Port()), role == gossipPackets)]
+	for role, name := range wanted {
+		fd, found := open[name]
 		if !found {
 			release(held)
-			return nil, fmt.Errorf("the %s socket at %s is not open", role, addr)
+			return nil, fmt.Errorf("the %s socket is not open", role)
 		}
 
 		duplicate, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, unix.Stderr+1)
@@ -44,22 +44,7 @@ func release(held map[string]int) {
 	}
 }
 
-// socket names a listening socket.
-type socket struct {
-	ip   netip.Addr // zero for every interface, in whichever family
-	port int
-	udp  bool
-}
-
-func socketAt(ip netip.Addr, port int, udp bool) socket {
-	ip = ip.Unmap().WithZone("")
-	if ip.IsUnspecified() {
-		ip = netip.Addr{}
-	}
-	return socket{ip, port, udp}
-}
-
-// listening returns the descriptors of the process's TCP listeners and UDP sockets.
+// listening returns the descriptors of the process's listeners and UDP sockets.
 func listening() (map[socket]int, error) {
 	files, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
@@ -79,6 +64,8 @@ func listening() (map[socket]int, error) {
 
 		name, _ := unix.Getsockname(fd)
 		switch name := name.(type) {
+		case *unix.SockaddrUnix:
+			open[socket{path: name.Name, udp: udp}] = fd
 		case *unix.SockaddrInet4:
 			open[socketAt(netip.AddrFrom4(name.Addr), name.Port, udp)] = fd
 		case *unix.SockaddrInet6:

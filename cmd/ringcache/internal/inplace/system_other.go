@@ -2,12 +2,9 @@
 
 package inplace
 
-import (
-	"errors"
-	"net/netip"
-)
+import "errors"
 
-func holdSockets(map[string]netip.AddrPort) (map[string]int, error) {
+func holdSockets(map[string]socket) (map[string]int, error) {
 	return nil, errors.ErrUnsupported
 }
 

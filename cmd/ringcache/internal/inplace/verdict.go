@@ -21,6 +21,7 @@ import (
 func fixedKeys() []string {
 	return []string{
 		"addr", "advertise", "source-addr", "gossip-addr", "gossip-tcp", "admin", "proxy-addr", "memcached-addr",
+		"bind", "unixsocket", "unixsocketperm", "pidfile",
 		"data-dir", "warm-dir", "databases",
 		"single", "placement", "tokens", "weight", "zone",
 		"cluster-name", "tls-cert", "tls-ca", "tls-client-cert", "tls-auth-clients",
@@ -28,6 +29,9 @@ func fixedKeys() []string {
 }
 
 func valueOf(c *config.Config, key string) string {
+	if key == "bind" { // it is no key, but says what addr cannot
+		return c.Redis.Listening.String()
+	}
 	for _, e := range c.Entries {
 		if e.Key == key {
 			return e.Value

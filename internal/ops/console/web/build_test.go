@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/protocol/replycode"
 )
 
 func check(t *testing.T, err error) {
@@ -75,12 +77,13 @@ func TestWords(t *testing.T) {
 func TestTranslatedMessagesAreTheNodes(t *testing.T) {
 	var catalog map[string][2]string
 	check(t, json.Unmarshal([]byte(readFile(t, "src/words.json")), &catalog))
+	spelledOut := strings.NewReplacer(`replycode.Unavailable + "`, replycode.Unavailable)
 	var sources strings.Builder
-	for _, pkg := range []string{"ops/console", "ops/collector", "protocol/hotkey", "protocol/controlapi", "node/control", "node/hotspot", "protocol/protection", "node/protect", "node/crossdc"} {
+	for _, pkg := range []string{"ops/console", "ops/collector", "protocol/hotkey", "protocol/keypattern", "protocol/controlapi", "node/control", "node/hotspot", "protocol/protection", "node/protect", "node/crossdc"} {
 		paths, _ := filepath.Glob("../../../" + pkg + "/*.go")
 		for _, path := range paths {
 			if !strings.HasSuffix(path, "_test.go") {
-				sources.WriteString(readFile(t, path))
+				sources.WriteString(spelledOut.Replace(readFile(t, path)))
 			}
 		}
 	}

@@ -3,9 +3,11 @@ package web
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -45,7 +47,11 @@ func openTab(t *testing.T) tab {
 		listening.Wait()
 	})
 	b := tab{t, ctx}
-	b.do(chromedp.EmulateViewport(1440, 900))
+	err := chromedp.Do(ctx, chromedp.EmulateViewport(1440, 900))
+	if errors.Is(err, exec.ErrNotFound) {
+		t.Skip("Chromium is not installed")
+	}
+	check(t, err)
 	messages := chromedp.Console(ctx)
 	listening.Go(func() {
 		for m, err := range messages {

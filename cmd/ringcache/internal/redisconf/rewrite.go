@@ -1,0 +1,57 @@
+package redisconf
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+)
+
+// Rewrite returns the text of a file with new values, by key. A value replaces the line that decides
+// it. If there is none, or an include could override it, the value goes to the end, below head.
+func Rewrite(text, head string, values map[string]string) string {
+	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		line := lineFor(key, values[key])
+		if at := decidingLine(lines, key); at >= 0 {
+			lines[at] = line
+			continue
+		}
+
+		if !slices.Contains(lines, head) {
+			lines = append(lines, head)
+		}
+		lines = append(lines, line)
+	}
+	return strings.Join(lines, "\n") + "\n"
+}
+
+func decidingLine(lines []string, key string) int {
+	for i, line := range slices.Backward(lines) {
+		words, _ := resp.Words(strings.ToLower(line))
+		switch {
+		case len(words) == 0:
+		case words[0] == "include":
+			return -1
+		case cmp.Or(renamed[words[0]], words[0]) == key:
+			return i
+		}
+	}
+	return -1
+}
+
+// lineFor uses Redis's words where it has some, so that the file can still start a Redis.
+func lineFor(key, value string) string {
+	if key == "policy" && among("lru lfu", value) {
+		value = "allkeys-" + value
+	}
+
+	for name, own := range renamed {
+		if own == key && !strings.HasPrefix(name, "commandlog-") { // only Valkey has those
+			return Line(name, value)
+		}
+	}
+	return Line(key, value)
+}

@@ -1,0 +1,147 @@
+// Package rulestore owns how a cluster keeps rules about keys: a shared map with one record for each
+// pattern, in which the last writer wins, and who may put a rule there.
+//
+// It never knows what a rule says, or which of two rules counts for a key. Each user also keeps its
+// own type of record, because the bytes of a record make the digest that releases compare.
+//
+// Any goroutine may use a Store.
+package rulestore
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/ringcache/ringcache/internal/cluster/lww"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
+)
+
+const (
+	format = 1
+	// maxRemoved is how many removed rules are remembered, so that an old copy cannot revive them.
+	maxRemoved = 1024
+)
+
+// Head is what every record says. Of those for the same keys, the greatest (Stamp, Writer) wins.
+type Head struct {
+	Keys   string
+	Rule   string // "": removed
+	Stamp  uint64
+	Writer string
+}
+
+// Record is the last word about the rule for one pattern.
+type Record interface{ Head() Head }
+
+// Schema completes a schema that has its names. Records are kept in the given order or, if that is
+// nil, the newest first.
+func Schema[R Record](s lww.Schema[R], order func(a, b R) int) lww.Schema[R] {
+	s.Stamp = func(r R) uint64 { return r.Head().Stamp }
+	s.Codec = lww.JSON[R](format, "rules", nil)
+	s.Merge = func(a, b []R) []R {
+		winners := merge(a, b)
+		if order != nil {
+			slices.SortFunc(winners, order)
+		}
+		return winners
+	}
+	return s
+}
+
+func merge[R Record](a, b []R) []R {
+	winners := lww.Latest(a, b, func(r R) string { return r.Head().Keys }, func(x, y R) int { return newestFirst(x.Head(), y.Head()) })
+
+	removed := 0
+	return slices.DeleteFunc(winners, func(r R) bool {
+		if r.Head().Rule != "" {
+			return false
+		}
+		removed++
+		return removed > maxRemoved
+	})
+}
+
+func newestFirst(a, b Head) int {
+	return cmp.Or(cmp.Compare(b.Stamp, a.Stamp), cmp.Compare(b.Writer, a.Writer), cmp.Compare(a.Keys, b.Keys), cmp.Compare(b.Rule, a.Rule))
+}
+
+// Options are what a store needs of its node and its user.
+type Options[R Record] struct {
+	Self     topology.NodeID
+	Shared   *lww.Replicator
+	Features func() *feature.Cluster
+	Schema   lww.Schema[R]
+	// Needs returns the feature without which a member would ignore or misread a rule for one database.
+	Needs func(dbkey.DB) feature.Level
+	// Apply puts the records in force. It is called by Open and after each change, never twice at once.
+	Apply func([]R)
+}
+
+// Store is this node's copy of one kind of rules.
+type Store[R Record] struct {
+	*lww.Map[R]
+	o        Options[R]
+	applying sync.Mutex // so that older records are never applied after newer ones
+}
+
+// Open loads the rules and applies them.
+func Open[R Record](o Options[R]) *Store[R] {
+	s := &Store[R]{o: o}
+	s.Map = lww.Open(o.Shared, o.Schema, s.apply)
+	s.apply()
+	return s
+}
+
+func (s *Store[R]) apply() {
+	s.applying.Lock()
+	defer s.applying.Unlock()
+	s.o.Apply(s.Records())
+}
+
+// Admit returns the keys that a user's new rule is about, or why there can be no such rule.
+func (s *Store[R]) Admit(user keypattern.Reader, p keypattern.Pattern) (keypattern.Pattern, error) {
+	p, err := p.Permit(user)
+	if err != nil || !p.OneDB {
+		return p, err
+	}
+
+	if addr := s.o.Features().Lacking(s.o.Needs(p.DB)); addr != "" {
+		return p, fmt.Errorf("the member %s runs an earlier release, which would ignore a rule for %.200s; "+
+			"upgrade all nodes, or set the rule for all databases as a user who may read them", addr, p)
+	}
+	return p, nil
+}
+
+// Author is what the records of one change have in common.
+type Author struct {
+	Stamp  uint64
+	Writer string
+	User   string
+}
+
+// Change writes the records that edit returns, and returns when the members that can be reached follow
+// them. edit gets the present records, under the map's lock. written is told of new records before they
+// apply, so that logs show a change before its effects.
+func (s *Store[R]) Change(user string, edit func([]R, Author) ([]R, error), written func([]R)) (err error) {
+	var news []R
+	s.Write(func(records []R, stamp uint64) []R {
+		news, err = edit(records, Author{Stamp: stamp, Writer: s.o.Self.String(), User: event.Printable(user)})
+		if err != nil {
+			news = nil
+		}
+		return news
+	})
+	if len(news) == 0 {
+		return err
+	}
+
+	written(news)
+	s.apply()
+	s.Sync()
+	return nil
+}

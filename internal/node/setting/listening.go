@@ -1,0 +1,50 @@
+package setting
+
+import (
+	"errors"
+	"io/fs"
+	"strconv"
+	"time"
+)
+
+const (
+	maxSocketPath  = 103 // bytes; what macOS allows, and four less than Linux
+	maxIdleTimeout = 365 * 24 * time.Hour
+)
+
+// Protected reports whether other machines are refused while the default user has no password.
+func (v *Values) Protected() bool {
+	return v.ProtectedMode == "yes" || (v.ProtectedMode != "no" && v.ClusterSecret == "")
+}
+
+// protectedMode is auto, or a switch in any of its spellings.
+func protectedMode(p *string) Kind {
+	k := oneOf(p, auto, "yes", "no")
+	set := k.set
+	k.set = func(s string) (string, error) {
+		if word, err := parseSwitch(s, "yes", "no"); err == nil {
+			s = word
+		}
+		return set(s)
+	}
+	return k
+}
+
+func protectionConflicts(v *Values) []Conflict {
+	hasPeers := Exposed(v.Addr) && !v.Standalone && !v.Single
+	if v.ProtectedMode != "yes" || !hasPeers || v.Password+v.ACLFile != "" || len(v.Users) > 0 {
+		return nil
+	}
+
+	err := errors.New("would refuse the other nodes too, since there is no password; set password, or protected-mode no")
+	return []Conflict{{[]string{"protected-mode", "password"}, err}}
+}
+
+// permissions are those of a file, written as for chmod.
+func permissions(p *fs.FileMode) Kind {
+	return Kind{Type: "octal", Limit: "0 to 777", field: p, set: func(s string) (string, error) {
+		bits, err := strconv.ParseUint(s, 8, 9)
+		*p = fs.FileMode(bits)
+		return strconv.FormatUint(bits, 8), unless(err == nil, "%q is not an octal number up to 777; write for example 770", s)
+	}}
+}

@@ -1,0 +1,56 @@
+package server
+
+import (
+	"context"
+	"net"
+)
+
+type listenersKey struct{}
+
+// WithListeners returns a context that makes ringcache.OpenContext serve sockets which the program
+// has opened. The first takes the place of Options.Addr.
+func WithListeners(ctx context.Context, all []net.Listener) context.Context {
+	return context.WithValue(ctx, listenersKey{}, all)
+}
+
+// ListenersOf returns what WithListeners has given, or nil.
+func ListenersOf(ctx context.Context) (first net.Listener, more []net.Listener) {
+	all, _ := ctx.Value(listenersKey{}).([]net.Listener)
+	if len(all) == 0 {
+		return nil, nil
+	}
+	return all[0], all[1:]
+}
+
+// startMore serves Options.MoreListeners. s.mu is held.
+func (s *Server) startMore() error {
+	for i, ln := range s.more {
+		next, err := s.besideFirst(ln)
+		if err != nil {
+			return err
+		}
+
+		s.more[i] = next
+		if err := next.start(s, s.admit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// besideFirst gives a listener the transport of the first one. s.mu is held.
+func (s *Server) besideFirst(ln net.Listener) (acceptor, error) {
+	type withLoops interface {
+		beside(net.Listener) (acceptor, error)
+	}
+
+	if first, ok := s.listener.(withLoops); ok {
+		return first.beside(ln)
+	}
+	return s.stdAcceptor(ln), nil
+}
+
+func isUnix(a net.Addr) bool {
+	_, ok := a.(*net.UnixAddr)
+	return ok
+}
