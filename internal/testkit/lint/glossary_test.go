@@ -12,6 +12,8 @@ const (
 	// maxGlossary is how many words a newcomer is asked to learn before reading any package.
 	maxGlossary = 70
 	termsHead   = "| term | meaning |\n|---|---|\n"
+
+	glossaryPage = "docs/reference/glossary.md"
 )
 
 // termsOf returns the first cells of all tables of terms on a page. A list counts word by word.
@@ -28,16 +30,16 @@ func termsOf(page string) (terms []string) {
 	return terms
 }
 
-// CheckGlossary bounds the glossary of ARCHITECTURE.md, and finds terms that it and the design
+// CheckGlossary bounds the glossary, and finds terms that it and the design
 // pages define twice.
 func CheckGlossary(pages map[string]string) (faults []Fault) {
-	if n := len(termsOf(pages["ARCHITECTURE.md"])); n == 0 || n > maxGlossary {
-		faults = append(faults, Fault{"ARCHITECTURE.md", "glossary", fmt.Sprintf("has %d terms, allowed 1 to %d", n, maxGlossary),
+	if n := len(termsOf(pages[glossaryPage])); n == 0 || n > maxGlossary {
+		faults = append(faults, Fault{glossaryPage, "glossary", fmt.Sprintf("has %d terms, allowed 1 to %d", n, maxGlossary),
 			"a word that only one package needs goes into its DESIGN.md"})
 	}
 	definedIn := map[string]string{}
 	for _, path := range slices.Sorted(maps.Keys(pages)) {
-		if path != "ARCHITECTURE.md" && !strings.HasSuffix(path, "DESIGN.md") {
+		if path != glossaryPage && !strings.HasSuffix(path, "DESIGN.md") {
 			continue
 		}
 		for _, term := range termsOf(pages[path]) {
@@ -68,16 +70,16 @@ func TestGlossaryRulesCanFail(t *testing.T) {
 		full += fmt.Sprintf("| word %d | a |\n", i)
 	}
 	const slot = termsHead + "| slot | a |\n"
-	for _, tt := range []struct{ name, architecture, design, want string }{
+	for _, tt := range []struct{ name, glossary, design, want string }{
 		{"full", termsHead + full, slot, ""},
 		{"one more in another table", termsHead + full + "\n" + slot, "", "has 71 terms"},
 		{"two in one row", termsHead + strings.Replace(full, "word 0", "one, two", 1), "", "has 71 terms"},
 		{"no table", "", slot, "has 0 terms"},
 		{"twice on a page", slot + "| slot | b |\n", "", `defines "slot" again`},
-		{"again in a package", slot, termsHead + "| **Slots** | b |\n", `defines "slots" again, after ARCHITECTURE.md`},
+		{"again in a package", slot, termsHead + "| **Slots** | b |\n", `defines "slots" again, after ` + glossaryPage},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			expect(t, CheckGlossary(map[string]string{"ARCHITECTURE.md": tt.architecture, "internal/x/DESIGN.md": tt.design}), tt.want)
+			expect(t, CheckGlossary(map[string]string{glossaryPage: tt.glossary, "internal/x/DESIGN.md": tt.design}), tt.want)
 		})
 	}
 }
