@@ -109,7 +109,7 @@ type Options struct {
 	// it, members prove to each other that they have the same Password.
 	ClusterSecret string
 	// AcceptedSecrets are up to four further secrets that members may prove, or passwords of
-	// members without a secret. They let you change either node by node: see docs/operate/operations.md.
+	// members without a secret. They let you change either node by node: see docs/operate/security.md.
 	AcceptedSecrets []string
 	// DataDir keeps the node ID, pins and weight across restarts, and by default the
 	// entries too. Without it, the ID is derived from the cluster name and address.
@@ -242,7 +242,7 @@ type Options struct {
 	// and fewer under heavy load. 1 counts all, and a negative value turns detection off.
 	HotKeySample int
 	// HotKeyRules say what is done about hot keys, for example "pay:* never"; see
-	// docs/concepts/hot-keys.md. They apply beside the rules that operators have set for the cluster,
+	// docs/develop/hot-keys.md. They apply beside the rules that operators have set for the cluster,
 	// and should be the same on all nodes. A rule also lets plain reads of its hot keys come from
 	// a near cache; see NearPlain.
 	HotKeyRules []string
@@ -306,7 +306,7 @@ type Options struct {
 	Version string
 	// NearBytes bounds the near cache, beside MaxMemory; default 64 MiB, and a negative value turns
 	// it off. It answers this node's groups for hot keys of other nodes, at most 600 ms behind the
-	// writes of others (1 s at level 2) and never behind its own. See docs/concepts/hot-keys.md.
+	// writes of others (1 s at level 2) and never behind its own. See docs/develop/hot-keys.md.
 	NearBytes int
 	// NearPlain lets the near cache answer Get, MGet and GetMany too. Without it they use it only
 	// with AllowNear, or for a key that a hot-key rule or pin covers.

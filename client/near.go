@@ -22,7 +22,7 @@ import (
 
 // Near says which values a Client keeps in its own memory. Such a value is at most 600 ms behind
 // the writes of others (1 s if it came from a copy on another node), and never behind those of
-// this Client. See docs/concepts/hot-keys.md.
+// this Client. See docs/develop/hot-keys.md.
 //
 // Typed caches get these values by default. The Client's own Get, MGet and GetMany get them only with
 // NearPlain, NearAll or [AllowNear], or if a hot-key rule or pin that somebody wrote covers the key.
@@ -46,7 +46,7 @@ func AllowNear(ctx context.Context) context.Context { return nearcache.Allow(ctx
 
 // ForeignOptions concern hot keys in Redis and Valkey, where the Client has to find them itself.
 type ForeignOptions struct {
-	// Rules are hot-key rules, one a line as in docs/concepts/hot-keys.md. They apply to this Client's own
+	// Rules are hot-key rules, one a line as in docs/develop/hot-keys.md. They apply to this Client's own
 	// rates while no Centre answers. A rule that says never holds with a Centre too. Any other lets
 	// Get, MGet and GetMany answer its hot keys from the near cache.
 	Rules string

@@ -1,4 +1,4 @@
-# A cluster of three nodes. install.md says how to build the image and create the secret.
+# A cluster of three nodes. docs/start/containers.md says how to build the image and create the secret.
 apiVersion: v1
 kind: Service
 metadata:

@@ -65,7 +65,7 @@ r.multi().mset("x", 1, "y", 2).mget("x", "y").del("x", "y").exec().then(replies 
 	})
 }
 
-// The steps of docs/develop/clients.md: the client keeps its address and its keys.
+// The steps of docs/start/replace-redis.md: the client keeps its address and its keys.
 func TestSingleNodeGrowsBehindTheProxy(t *testing.T) {
 	t.Parallel()
 	dir, ctx := t.TempDir(), t.Context()

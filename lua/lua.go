@@ -5,7 +5,7 @@
 // A script never reaches I/O, a clock or anything that another script has made. It
 // runs while its slot is held, so it is bounded by the constants below, whatever
 // it does. One that goes beyond ends with an error, and its writes are
-// undone. docs/develop/scripts.md has the details.
+// undone. docs/reference/lua.md has the details.
 package lua
 
 import (

@@ -48,7 +48,7 @@ type Server struct {
 type Intake struct {
 	Stored  int64
 	Refused int64 // present or changed here, or the window was closed
-	Skipped int64 // not strings, too large or expired
+	Skipped int64 // of an unsupported type, too large or expired
 	Bytes   int64 // of the keys and values that were stored
 }
 

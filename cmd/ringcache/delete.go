@@ -34,7 +34,7 @@ func newDelete() *cobra.Command {
 		Example: "  ringcache delete --prefix page: --dry-run\n  ringcache delete --prefix page: --addr 10.0.0.1:7001",
 		Long: `Delete the keys that begin with PREFIX in the whole cluster, through any node or a
 proxy. The prefix is plain text, not a pattern: give page: and not page:*. Write a
-binary one as '"a\x00b"'. See docs/operate/delete-by-prefix.md.`,
+binary one as '"a\x00b"'. See docs/reference/delete-by-prefix.md.`,
 	}
 	cmd.Flags().StringVar(&d.Prefix, "prefix", "", "the beginning of the keys")
 	cmd.Flags().IntVar(&d.DB, "db", 0, "number of the database")

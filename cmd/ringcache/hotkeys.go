@@ -23,7 +23,7 @@ func newHotKeys() *cobra.Command {
 		Use: "hotkeys", Short: "Show hot keys, and decide what is done about them", Args: subcommandArgs,
 		Example: "  ringcache hotkeys --watch\n  ringcache hotkeys rule set 'pay:*' never",
 		Long: `Show the hot keys of a cluster. WANTED counts all reads per second, including those that
-clients answer from memory; AT OWNER only those that reach the node. See docs/concepts/hot-keys.md.`,
+clients answer from memory; AT OWNER only those that reach the node. See docs/develop/hot-keys.md.`,
 	}
 	output := addOutput(cmd)
 	watch := cmd.Flags().BoolP("watch", "w", false, "print the list every second until Ctrl-C")

@@ -17,7 +17,7 @@ func newClusterMemory() *cobra.Command {
 		Example: "  ringcache cluster memory --addr 127.0.0.1:7001",
 		Long: `Show the miss-ratio curve: how many of the reads of the last 10 to 20 minutes would
 have missed if every node had between a quarter and four times its memory. Nodes
-estimate it from a sample of the keys. See docs/operate/memory.md.`,
+estimate it from a sample of the keys. See docs/operate/sizing.md#the-miss-ratio-curve.`,
 	}, question[controlapi.Sizing]("MEMORY"), sizingTable)
 }
 

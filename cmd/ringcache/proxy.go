@@ -46,7 +46,7 @@ Valkey cluster, or of a single server. It keeps no data, so you can run as many 
 like. Every flag is also a key of the YAML file and a RINGCACHE_ variable.
 
 To restart without a gap, start the new proxy on the same address and then send SIGTERM
-to the old one. See docs/develop/proxy.md.
+to the old one. See docs/operate/proxy.md.
 
 ` + exitCodes,
 		Example: `  ringcache proxy --upstream 127.0.0.1:7001

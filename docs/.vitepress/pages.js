@@ -10,8 +10,7 @@ const read = file => readFileSync(root + file, 'utf8')
 
 export const version = read('VERSION').trim()
 
-// The files directly in docs only point to where a page has moved.
-export const excluded = ['bin/**', 'dist/**', '**/testdata/**', 'docs/!(README).md']
+export const excluded = ['bin/**', 'dist/**', '**/testdata/**']
 
 /** @param {string} file a Markdown file, relative to the repository */
 export const sitePath = file => file.replace(/(^|\/)README\.md$/, '$1index.md')

@@ -53,7 +53,7 @@ func (p *Proxy) refusedBinary(remote net.Addr) {
 	count := b.refused.Add(1)
 	last, now := b.loggedAt.Load(), time.Now().Unix()
 	if now-last >= logBinaryEvery && b.loggedAt.CompareAndSwap(last, now) {
-		p.log.Warn("a client speaks memcached's binary protocol and was refused; switch it to the text or meta protocol, see docs/develop/proxy.md#memcached-clients",
+		p.log.Warn("a client speaks memcached's binary protocol and was refused; switch it to the text or meta protocol, see docs/operate/memcached.md",
 			"client", remote.String(), "refused", count)
 	}
 }

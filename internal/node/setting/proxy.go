@@ -35,9 +35,9 @@ const proxyGroup = "Proxy"
 func proxyKeys(p *Proxy) []Key {
 	return slices.Concat([]Key{
 		{Name: "proxy-addr", Example: "10.0.0.1:6379", Kind: address(&p.Addr),
-			Usage: "second address of a node, on which it is a proxy for the whole cluster; see docs/develop/proxy.md"},
+			Usage: "second address of a node, on which it is a proxy for the whole cluster; see docs/operate/proxy.md"},
 		{Name: "memcached-addr", Example: "10.0.0.1:11211", Kind: address(&p.Memcached),
-			Usage: "address on which the proxy speaks memcached's text and meta protocol; see docs/develop/proxy.md#memcached-clients"},
+			Usage: "address on which the proxy speaks memcached's text and meta protocol; see docs/operate/memcached.md"},
 	}, upstreamKeys("upstream", "addresses of some nodes of the cluster behind the proxy, or of a single server; with proxy-addr it defaults to the node itself", &p.Upstream), []Key{
 		{Name: "upstream-auth", Default: "proxy", Example: "client", Kind: oneOf(&p.Auth, "proxy", "client"),
 			Usage: "whose user runs the commands upstream; with client, the upstream checks each client's password, for up to 64 users at a time"},

@@ -191,7 +191,7 @@ func clusterKeys(v *Values, p *Process) []Key {
 		{Name: "cluster-secret", Secret: true, Example: "a long random string", Kind: secret(&v.ClusterSecret, MinClusterSecret),
 			Usage: "shared secret that authenticates nodes and encrypts gossip; required unless addr is a loopback address, where the password stands in for it"},
 		{Name: "accepted-secrets", Secret: true, Example: "the next or the previous secret", Kind: acceptedSecrets(&v.AcceptedSecrets),
-			Usage: "further secrets that other nodes may prove, or passwords of nodes without a secret, so that either can be changed node by node; see docs/operate/operations.md"},
+			Usage: "further secrets that other nodes may prove, or passwords of nodes without a secret, so that either can be changed node by node; see docs/operate/security.md"},
 		{Name: "data-dir", Example: "./ringcache-data", Kind: text(&v.DataDir, maxText),
 			Usage: "directory for the node ID, pins, weight and saved entries (see warm-dir); without it, the ID is derived from the cluster name and address"},
 	}
@@ -250,13 +250,13 @@ func placementKeys(v *Values) []Key {
 		{Name: "weight", Default: "1", Example: "2", Kind: weight(&v.Weight).orAuto(byMemory),
 			Usage: "share of the slots relative to other nodes; 0 owns nothing; auto is max-memory in gb (use it on all nodes or none); 'ringcache cluster weight' overrides it, and with a data-dir does so until you change it here"},
 		{Name: "zone", Example: "eu-1a", Kind: text(&v.Zone, topology.MaxZone), strict: true,
-			Usage: "availability zone of the node, reported to clients; with 2 replicas, the second copy goes to another zone if possible"},
+			Usage: "availability zone of the node, reported to clients; with 2 replicas, the second one goes to another zone if possible"},
 		{Name: "replicas", Default: "0", Example: "1", Kind: count(&v.Replicas, 0, topology.MaxReplicas), strict: true,
-			Usage: "number of other nodes that keep copies of this node's entries; copies are asynchronous and count against max-memory; see after-crash; should be the same on all nodes"},
+			Usage: "number of other nodes that keep replicas of this node's entries; replicas are asynchronous and count against max-memory; see after-crash; should be the same on all nodes"},
 		{Name: "after-crash", Default: AfterCrashFade, Example: AfterCrashKeep, Kind: afterCrash(&v.AfterCrash), serverDefault: true,
-			Usage: "what becomes of copies when their owner has crashed: with keep they stay, as in Redis, and changes that had not reached them are undone; with fade they are removed after five to ten minutes unless they are overwritten, and a full node keeps none; choose keep for logins, locks and tag sets; should be the same on all nodes"},
+			Usage: "what becomes of replicas when their owner has crashed: with keep they stay, as in Redis, and changes that had not reached them are undone; with fade they are removed after five to ten minutes unless they are overwritten, and a full node keeps none; choose keep for logins, locks and tag sets; should be the same on all nodes"},
 		{Name: "replica-memory", Default: "25", Example: "50", Kind: replicaMemory(&v.ReplicaMemory),
-			Usage: "per cent of max-memory that a full node spends on copies of the hottest keys, if after-crash is keep; 50 holds one replica of everything"},
+			Usage: "per cent of max-memory that a full node spends on replicas of the hottest keys, if after-crash is keep; 50 holds one replica of everything"},
 	}
 }
 
@@ -281,7 +281,7 @@ func clientKeys(v *Values) []Key {
 		{Name: "buffer-limit", Default: auto, Example: "128mb", Kind: size(&v.BufferLimit, 1<<20, 1<<40).orAuto(nil),
 			Usage: "maximum memory for incomplete commands and unsent replies across all connections; auto is a quarter of max-memory, but at least 64mb and twice max-value"},
 		{Name: "databases", Default: "16", Example: "64", Kind: count(&v.Databases, 1, dbkey.MaxDatabases),
-			Usage: "number of databases that SELECT accepts; give all members the same; see docs/develop/databases.md"},
+			Usage: "number of databases that SELECT accepts; give all nodes the same; see docs/develop/compatibility.md#numbered-databases"},
 		{Name: "tracking-table-max-keys", Default: "1000000", Example: "100000", Kind: count(&v.TrackingKeys, 1, 1<<30),
 			Usage: "maximum number of keys remembered for CLIENT TRACKING; above this number, or 128mb, some keys are invalidated early"},
 		{Name: "notify-keyspace-events", Example: "Ex", Kind: events(&v.KeyspaceEvents),
@@ -302,7 +302,7 @@ func hotKeyKeys(v *Values) []Key {
 		{Name: "hotkey-sample", Default: "16", Example: "64", Kind: sampling(&v.HotKeySample),
 			Usage: "count one access in this many to find hot keys, and fewer under heavy load; 1 counts all, 0 turns detection off"},
 		{Name: "hotkey-rules", Example: "pay:* never;sku:* ask reads=1000", Kind: hotKeyRules(&v.HotKeyRules),
-			Usage: "rules for hot keys, separated by semicolons; they apply beside those set with ringcache hotkeys rule, and should be the same on all nodes; see docs/concepts/hot-keys.md"},
+			Usage: "rules for hot keys, separated by semicolons; they apply beside those set with ringcache hotkeys rule, and should be the same on all nodes; see docs/develop/hot-keys.md"},
 	}
 }
 

@@ -16,7 +16,7 @@ const docsHead = `# Metrics
 
 ` + "`/metrics`" + ` is for Prometheus, ` + "`/healthz`" + ` answers 200 while the process runs, ` + "`/readyz`" + ` 200 while the
 node serves and 503, with the reason, while it starts, joins, drains or stops.
-` + "`--admin-pprof`" + ` adds ` + "`/debug/pprof`" + `. Only [the console](../operate/console.md) has a login, so the listener
+` + "`--admin-pprof`" + ` adds ` + "`/debug/pprof`" + `. Only [the console](../operate/monitoring.md) has a login, so the listener
 binds to loopback unless the address has a host, and logs a warning if other machines
 can reach it. It serves 64 connections and two scrapes at a time. The cost of a scrape
 does not depend on the number of keys or clients.

@@ -17,7 +17,7 @@ type Series int
 // MaxGauges is how many figures from outside a row holds. They are its first columns.
 const MaxGauges = 8
 
-// The series. docs/operate/console.md explains each.
+// The series. docs/reference/findings.md explains each.
 const (
 	Commands Series = MaxGauges + iota
 	Hits

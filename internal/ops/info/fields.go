@@ -92,7 +92,7 @@ func clients(s *stats.Node) []Field {
 		counter("ringcache_values_refused", s.Keys.Refused).
 			metric("ringcache_values_refused_total", "Writes refused because the value is above max-value. The log names key, size and client."),
 		counter("ringcache_values_large", s.Keys.Large).
-			metric("ringcache_values_large_total", "Values above 256 KiB that were accepted, copies included. They delay other requests; `ringcache bigkeys` names them."),
+			metric("ringcache_values_large_total", "Values above 256 KiB that were accepted, replicas included. They delay other requests; `ringcache bigkeys` names them."),
 		counter("ringcache_buffer_refusals", s.Sessions.BufferRefusals).
 			metric("ringcache_buffer_refusals_total", "Commands and replies that were dropped, and sessions that were closed, for want of buffers."),
 		field("client_recent_max_input_buffer", s.Sessions.RecentInput).exporter("redis_client_recent_max_input_buffer_bytes"),
@@ -219,7 +219,7 @@ func persistence(*stats.Node) []Field {
 func activity(s *stats.Node) []Field {
 	return slices.Concat(traffic(s), []Field{
 		counter("expired_keys", s.Keys.Expired).exporter("redis_expired_keys_total").
-			metric("ringcache_expired_keys_total", "Keys whose deadline has passed."),
+			metric("ringcache_expired_keys_total", "Keys whose TTL has run out."),
 		field("expired_stale_perc", decimal{100 * s.Keys.ExpiredShare, 2}).exporter("redis_expired_stale_percentage"),
 		field("ringcache_keys", s.Keys.Served), // of all databases
 		field("ringcache_keys_with_ttl", s.Keys.WithTTL),
@@ -315,13 +315,13 @@ func replication(s *stats.Node) []Field {
 		field("ringcache_replica_resyncs", r.Resyncs),
 		field("ringcache_replica_lost", r.Lost),
 		field("ringcache_replica_copied_keys", r.CopiedKeys).
-			metric("ringcache_replica_copied_keys", "Of the measured keys, those that have a copy at the member that would take over."),
+			metric("ringcache_replica_copied_keys", "Of the measured keys, those that have a replica at the node that would take over."),
 		field("ringcache_replica_measured_keys", r.MeasuredKeys).
-			metric("ringcache_replica_measured_keys", "Keys of this node for which it is known whether they have a copy."),
+			metric("ringcache_replica_measured_keys", "Keys of this node for which it is known whether they have a replica."),
 		field("ringcache_replica_copied_reads", r.CopiedReads).
-			metric("ringcache_replica_copied_reads", "Of the measured reads, those whose key has a copy."),
+			metric("ringcache_replica_copied_reads", "Of the measured reads, those whose key has a replica."),
 		field("ringcache_replica_measured_reads", r.MeasuredReads).
-			metric("ringcache_replica_measured_reads", "Recent hits for which it is known whether their key has a copy; estimated from a sample."),
+			metric("ringcache_replica_measured_reads", "Recent hits for which it is known whether their key has a replica; estimated from a sample."),
 		field("ringcache_replica_held_slots", r.HeldSlots),
 		field("ringcache_replica_stored", r.Stored),
 		field("ringcache_replica_refused", r.Refused),
@@ -393,7 +393,7 @@ func cluster(s *stats.Node) []Field {
 		counter("ringcache_dropped_keys_changed_elsewhere", h.Dropped["changed_elsewhere"]).
 			metric("ringcache_dropped_keys_changed_elsewhere_total", "Entries dropped because their keys were changed on another node while the two were apart."),
 		counter("ringcache_dropped_keys_faded", h.Dropped["faded"]).
-			metric("ringcache_dropped_keys_faded_total", "Entries removed gradually because they may be out of date after a crash or a split."),
+			metric("ringcache_dropped_keys_faded_total", "Entries removed gradually because they may be stale after a crash or a partition."),
 		counter("ringcache_dropped_keys_unverified", h.Dropped["unverified"]).
 			metric("ringcache_dropped_keys_unverified_total", "Entries dropped because another node changed their slots and has no complete list of the keys."),
 		counter("ringcache_dropped_keys_not_handed_over", h.Dropped["not_handed_over"]).
@@ -417,7 +417,7 @@ func condition(s *stats.Node) []Field {
 		field("ringcache_view_losses", m.RechecksFailed),
 		field("ringcache_degraded", cmp.Or(m.Degraded, "no")),
 		field("ringcache_degraded_peers", degraded(s.Peers)),
-		counter("ringcache_members_lost", m.MembersLost).metric("ringcache_members_lost_total", "Members that this node has taken for dead."),
+		counter("ringcache_members_lost", m.MembersLost).metric("ringcache_members_lost_total", "Nodes that this node has declared dead."),
 		field("ringcache_latency_p99_usec", decimal{Micros(m.P99), 3}).times(1e-6).
 			metric("ringcache_latency_p99_seconds", "99th percentile of the time that commands took, in the worst of the last ten seconds."),
 	}
@@ -433,8 +433,8 @@ func ClusterInfo(c stats.Cluster) []Field {
 		field("cluster_slots_pfail", c.SuspectSlots).exporter("redis_cluster_slots_pfail"),
 		field("cluster_slots_fail", 0).exporter("redis_cluster_slots_fail"),
 		field("cluster_known_nodes", c.Members).exporter("redis_cluster_known_nodes").
-			metric("ringcache_members", "Members of the cluster as this node sees it."),
-		field("cluster_size", max(c.Owners, 1)).exporter("redis_cluster_size").metric("ringcache_owners", "Members that own slots."),
+			metric("ringcache_members", "Nodes of the cluster as this node sees it."),
+		field("cluster_size", max(c.Owners, 1)).exporter("redis_cluster_size").metric("ringcache_owners", "Nodes that own slots."),
 		field("cluster_current_epoch", c.Epoch).exporter("redis_cluster_current_epoch").
 			metric("ringcache_view_epoch", "Epoch of the View."),
 		field("cluster_my_epoch", c.OwnEpoch).exporter("redis_cluster_my_epoch"),

@@ -31,22 +31,22 @@ These are the commands that a node answers. Syntax, replies and error texts are 
 unless noted. "Since" is the Redis version that introduced the command, so that you can tell whether
 your client knows it; ring-cache's own commands give its release.
 
-- [Hashes, sets, sorted sets and lists](../develop/data-types.md) follow Redis 7.4.
-- Commands work in the [database](../develop/databases.md) that the connection has selected.
+- [Hashes, sets, sorted sets and lists](../develop/compatibility.md#data-types) follow Redis 7.4.
+- Commands work in the [database](../develop/compatibility.md#numbered-databases) that the connection has selected.
 - The keys of one command must be in one slot, so give them a hash tag such as ` + "`{user:1}`" + `.
   Otherwise the answer is CROSSSLOT, even from a node that is alone.
-  [` + "`serve --single`" + `](../develop/clients.md#one-node-in-place-of-a-single-redis) has no such rule.
+  [` + "`serve --single`" + `](../start/replace-redis.md#single-mode) has no such rule.
   Cluster clients may split the commands marked *splits* by slot.
 - A transaction is atomic, and may use and watch the keys of one slot. It cannot combine commands on
   keys with commands on the whole node, such as KEYS, FLUSHALL and INFO.
 - A script is atomic, and may use the slot of its declared keys. One that exceeds
-  [its bounds](../develop/scripts.md#bounds) ends with an error, and its writes are undone.
+  [its bounds](lua.md#bounds) ends with an error, and its writes are undone.
 - PUBLISH reaches the subscribers at all nodes, but its reply counts only those at this one. Shard
   channels (SSUBSCRIBE, SPUBLISH) stay at the owner of their slot. A message is sent at most once, so
   a node that is away or slow does not get it.
 - KEYS, SCAN, DBSIZE, RANDOMKEY and FLUSHALL see only the keys of the node that they are sent to, as
   in Redis Cluster.
-- Limits, keyspace notifications and notes on particular clients: [Redis clients](../develop/clients.md).
+- See also [Redis compatibility](../develop/compatibility.md) and [Limits](limits.md).
 `
 
 // Markdown returns docs/reference/commands.md, the documentation page of all commands

@@ -111,7 +111,7 @@ type LinkSummary struct {
 	OwedSlots int64  `json:"owed_slots"`
 }
 
-// Finding is what a rule of the console says; docs/operate/console.md lists the rules.
+// Finding is what a rule of the console says; docs/reference/findings.md lists the rules.
 type Finding struct {
 	Rule  string `json:"rule"`
 	Level string `json:"level"` // ok, info, warning or critical
@@ -217,7 +217,7 @@ type Change struct {
 	ID       string  `json:"id"`   // unique in the cluster
 	Node     string  `json:"node"` // at which it runs
 	Addr     string  `json:"addr"`
-	Kind     string  `json:"kind"` // see docs/operate/operations.md
+	Kind     string  `json:"kind"` // see docs/reference/command-line.md
 	Peer     string  `json:"peer"` // the other side; "": several
 	PeerAddr string  `json:"peer_addr"`
 	Slots    int     `json:"slots"`

@@ -11,7 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
-// The protocol between clients and nodes, which docs/reference/hot-key-protocol.md describes. Readers ignore
+// The protocol between clients and nodes, which docs/internals/hot-key-protocol.md describes. Readers ignore
 // elements beyond those that they know.
 
 const (

@@ -14,7 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/ops/console"
 )
 
-// openRoutes need no login. docs/operate/operations.md says so; a new route belongs here only on purpose.
+// openRoutes need no login. docs/operate/security.md says so; a new route belongs here only on purpose.
 var openRoutes = []string{"GET /{$}", "GET /metrics", "GET /healthz", "GET /readyz", "GET /sd", "/console/",
 	"GET /debug/pprof/", "GET /debug/pprof/cmdline", "GET /debug/pprof/profile", "GET /debug/pprof/symbol", "GET /debug/pprof/trace"}
 

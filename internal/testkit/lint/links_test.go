@@ -12,12 +12,7 @@ import (
 	"testing/fstest"
 )
 
-const (
-	contentsPage = "docs/README.md"
-	// movedTitle begins a page that only says where its text is now. Help texts and alerts of
-	// released binaries name such paths, so they stay, but nothing in the tree may name them.
-	movedTitle = "# This page has moved\n"
-)
+const contentsPage = "docs/README.md"
 
 var (
 	fencedCode = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
@@ -75,9 +70,6 @@ func whyDead(tree fs.FS, texts map[string]string, reference string) string {
 	if _, err := fs.Stat(tree, file); err != nil {
 		return "which does not exist"
 	}
-	if strings.HasPrefix(texts[file], movedTitle) {
-		return "which has moved"
-	}
 	if hasAnchor && path.Ext(file) == ".md" && !slices.Contains(anchors(texts[file]), anchor) {
 		return "but that page has no such heading"
 	}
@@ -96,7 +88,7 @@ func CheckLinks(tree fs.FS, texts map[string]string) []Fault {
 			}
 		}
 		inManual := strings.HasPrefix(file, "docs/") && path.Ext(file) == ".md" && path.Dir(file) != "docs/adr"
-		if inManual && file != contentsPage && !strings.HasPrefix(text, movedTitle) && !slices.Contains(listed, file) {
+		if inManual && file != contentsPage && !slices.Contains(listed, file) {
 			faults = append(faults, Fault{file, "links", "is not listed in " + contentsPage, "add its row; the site's menu is made from that page"})
 		}
 	}
@@ -152,15 +144,13 @@ func TestDeadLinksAreFound(t *testing.T) {
 		{"the repository's address", "x.md", "[a](https://" + Module + "/blob/main/b.md)", "b.md, which does not exist"},
 		{"a help text", "x.go", `"See docs/b.md."`, "docs/b.md, which does not exist"},
 		{"a runbook", "x.yaml", "url: https://example.com/docs/a.md#b", "no such heading"},
-		{"a page that has moved", "x.go", "// docs/old.md", "which has moved"},
 		{"a page outside the contents", "docs/b.md", "# B", "is not listed"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			tree := fstest.MapFS{
-				contentsPage:  {Data: []byte("[A](a.md)")},
-				"docs/a.md":   {Data: []byte(page)},
-				"docs/old.md": {Data: []byte(movedTitle + "[A](a.md)")},
-				tt.file:       {Data: []byte(tt.text)},
+				contentsPage: {Data: []byte("[A](a.md)")},
+				"docs/a.md":  {Data: []byte(page)},
+				tt.file:      {Data: []byte(tt.text)},
 			}
 			texts, err := loadTexts(tree)
 			if err != nil {

@@ -1,4 +1,4 @@
-// Package simulator looks for sequences of ordinary acts that break docs/reference/absences.md.
+// Package simulator looks for sequences of ordinary acts that break docs/reference/failures.md.
 //
 // Draw makes a Script from a seed: a set-up, operators, faults and clients. Run plays it on whole
 // nodes in virtual time, over the network of package clustertest, while a checker follows. Shrink

@@ -68,13 +68,13 @@ type terms struct {
 
 // The sections of the manual that excuses rest on.
 const (
-	promises    = "docs/reference/absences.md#what-you-can-rely-on"
-	caveats     = "docs/reference/absences.md#what-you-cannot-rely-on"
-	returns     = "docs/reference/absences.md#restarts-freezes-and-splits"
-	verifying   = "docs/reference/absences.md#verifying-a-warm-file"
-	oldValues   = "docs/reference/absences.md#when-a-value-can-be-old"
-	crashCopies = "docs/reference/absences.md#copies-after-a-crash"
-	logLimits   = "docs/reference/absences.md#limits-of-the-change-log"
+	promises    = "docs/reference/failures.md#what-you-can-rely-on"
+	caveats     = "docs/reference/failures.md#what-you-cannot-rely-on"
+	returns     = "docs/reference/failures.md#restarts-freezes-and-partitions"
+	verifying   = "docs/reference/failures.md#verifying-a-warm-file"
+	oldValues   = "docs/reference/failures.md#when-a-value-can-be-stale"
+	crashCopies = "docs/reference/failures.md#replicas-after-a-crash"
+	logLimits   = "docs/reference/failures.md#limits-of-the-change-log"
 	twins       = "docs/operate/two-data-centres.md#guarantees"
 )
 

@@ -3,6 +3,8 @@ package config
 import (
 	"fmt"
 	"regexp"
+	"slices"
+	"sort"
 	"strings"
 )
 
@@ -15,9 +17,18 @@ func linkPages(usage string) string {
 func Markdown() string {
 	var b strings.Builder
 	b.WriteString(docsHead)
+
+	// The keys that name a secret's file end the table, but belong under the heading of their secret.
+	rank := map[string]int{}
+	for i := range slices.Backward(keys) {
+		rank[keys[i].Group] = i
+	}
+	grouped := slices.Clone(keys)
+	sort.SliceStable(grouped, func(i, j int) bool { return rank[grouped[i].Group] < rank[grouped[j].Group] })
+
 	group := ""
-	for i := range keys {
-		k := &keys[i]
+	for i := range grouped {
+		k := &grouped[i]
 		if k.Group != group {
 			group = k.Group
 			fmt.Fprintf(&b, "\n## %s\n", group)
@@ -58,7 +69,7 @@ A value comes from a flag, else from the environment, else from the YAML file
 same everywhere: ` + "`max-memory`" + ` in YAML, ` + "`--max-memory`" + ` as a flag,
 ` + "`RINGCACHE_MAX_MEMORY`" + ` as a variable. A node or proxy logs a warning when a variable
 overrides a value of the file. Commands that connect have
-[variables of their own](../operate/production.md#connecting-the-command-line).
+[variables of their own](command-line.md#connecting).
 
     addr: 10.0.0.1:7001
     seeds: [10.0.0.2:7001, 10.0.0.3:7001]

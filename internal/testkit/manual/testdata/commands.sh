@@ -1,29 +1,30 @@
 # The blocks that need only some cluster on port 7001.
 dev
 
-page docs/develop/data-types.md
+page docs/develop/compatibility.md
 send 'HSET session:42'
 prints '^ada$' redis hget session:42 user
 prints '^(2[0-9][0-9]|300)$' redis httl session:42 fields 1 theme
 prints '^bob.ada$' redis zrange scores 0 -1
 
-page docs/develop/databases.md
+page docs/develop/compatibility.md
 run '-n 1 set greeting'
 prints '^hello$' redis -n 1 get greeting
 prints '^$' redis get greeting
 
-page docs/develop/scripts.md
+page docs/reference/lua.md
 run 'incrby'
 says '^5$'
 
-page docs/develop/clients.md
+page docs/reference/limits.md
 run 'cluster max-value'
 prints OK sh -c 'head -c 900000 /dev/zero | redis-cli -c -p 7001 -x set large'
 
-page docs/operate/console.md
+page docs/operate/monitoring.md
 fill user: 50
 run 'RING BROWSE PREFIXES'
 says user: user:42 value
+page docs/reference/findings.md
 run 'RING GAUGE'
 says OK
 eventually prints db_qps redis ring history curves
@@ -39,7 +40,7 @@ page docs/operate/operations.md
 run 'slot-stats'
 says OK cpu-usec network-bytes-in OK
 
-page docs/operate/delete-by-prefix.md
+page docs/reference/delete-by-prefix.md
 fill page: 20
 run '--dry-run'
 says 20 20
@@ -51,7 +52,7 @@ says job done slots keys bytes job
 eventually prints '^0$' redis exists page:1
 prints '^1$' redis exists user:1
 
-page docs/develop/proxy.md
+page docs/operate/proxy.md
 terminal '7001 --addr 127.0.0.1:6379'
 listens 6379
 eventually prints PONG redis-cli ping
@@ -59,18 +60,18 @@ run 'redis-cli mset'
 says OK
 prints '^2$' redis get b
 
-page docs/concepts/hot-keys.md
+page docs/develop/hot-keys.md
 redis set sku:88121 value >/dev/null
 heat() { redis-benchmark -q -p 6379 -c 1 -P 100 -n 5000 get sku:88121 && prints sku:88121 ringcache hotkeys; }
 eventually heat
 run '$ ringcache hotkeys'
 has_headings
 
-page docs/operate/memory.md
+page docs/operate/sizing.md
 run 'cluster memory'
 has_headings
 
-page docs/develop/databases.md
+page docs/operate/security.md
 send 'ACL SETUSER shop'
 as_shop() { redis-cli -p 7001 --user shop --pass secret --no-auth-warning "$@"; }
 prints NOPERM as_shop dbsize

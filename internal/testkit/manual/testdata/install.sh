@@ -8,6 +8,7 @@ docker() {
     while [[ $1 != ringcache:* ]]; do shift; done
     RINGCACHE_CONFIG=$ROOT/deploy/image/ringcache.yaml ringcache "${@:2}"
 }
+page docs/start/containers.md
 terminal 'docker run'
 eventually prints NOAUTH redis-cli -p 7001 get b
 

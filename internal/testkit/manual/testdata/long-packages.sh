@@ -20,5 +20,6 @@ needs helm
 skopeo() { [ -s "${3#oci-archive:}" ]; }
 helm() { command helm template "${@:2}"; }
 cd "$ROOT"
+page docs/start/containers.md
 run 'helm install'
 says 'kind: StatefulSet' 'replicas: 3' "image: \"registry.example.com/ringcache:$version\"" 'memory: 2Gi'

@@ -1,4 +1,4 @@
-page docs/develop/proxy.md
+page docs/operate/memcached.md
 run '--memcached-addr'
 healthy 1
 eventually prints OK redis-cli set ready 1

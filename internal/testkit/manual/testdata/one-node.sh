@@ -1,4 +1,4 @@
-page docs/develop/clients.md
+page docs/develop/compatibility.md
 terminal '--notify-keyspace-events Ex'
 healthy 1
 terminal 'redis-cli -p 7001 subscribe'
@@ -7,6 +7,7 @@ redis set brief value px 1 >/dev/null
 says message brief
 stop 7001
 
+page docs/start/replace-redis.md
 terminal 'serve --single'
 healthy 1 --addr 127.0.0.1:6379
 prints OK redis-cli mset a 1 b 2
@@ -17,12 +18,12 @@ healthy 2
 eventually prints '^1.2$' redis-cli mget a b
 stop 7002 7001
 
-page docs/develop/proxy.md
+page docs/operate/proxy.md
 terminal '--proxy-addr 127.0.0.1:6379'
 eventually prints OK redis-cli mset a 1 b 2
 stop 7001
 
-page docs/operate/console.md
+page docs/operate/monitoring.md
 terminal 'serve --admin'
 healthy 1
 has_console http://127.0.0.1:8500/

@@ -12,8 +12,10 @@ fill key: 300
 keys() { ringcache cluster status -o json | jq .keys; }
 owner() { ringcache cluster slots "$1" "$1" -o json | jq -r '.[0].addr'; }
 
+page docs/operate/monitoring.md
 run 'cluster slots 0 99'
 says NODE 'state +ok' SLOTS 'ok  3 nodes'
+page docs/operate/operations.md
 run 'plan add --count'
 says 'change +add' 'change +add' 'remove 10.0.0.3:7001' 'weight 10.0.0.3:7001'
 prints '^300$' keys
@@ -22,10 +24,12 @@ run 'cluster pin 5798' NODE 10.0.0.2:7001
 prints '^\[\]$' ringcache cluster pins -o json
 run 'cluster group eu'
 healthy 3
+page docs/reference/command-line.md
 run '> RING PIN' 41 "$(ringcache cluster events -o json | jq '.[-1].id')"
 says OK 'id.[0-9]+' at_ms kind pins
 healthy 3
 prints 10.0.0.1:7001 owner 5798
+page docs/operate/operations.md
 run 'migrate pause'
 prints '^true$' sh -c "ringcache cluster nodes -o json | jq 'all(.figures | .keys_limit == 20000 and (.paused | not))'"
 
@@ -45,7 +49,7 @@ run 'systemctl restart' OTHER $host
 says 'ok  3 nodes'
 prints '^300$' keys
 
-page docs/operate/production.md
+page docs/operate/upgrade.md
 run 'systemctl restart' OTHER $host
 says 'ok  3 nodes'
 prints '^300$' keys
@@ -54,7 +58,7 @@ page docs/operate/troubleshooting.md
 run 'top --once'
 says NODE 'state +ok' 10.0.0.3:7001
 
-page docs/operate/console.md
+page docs/operate/monitoring.md
 run 'ringcache top --addr'
 says NODE 10.0.0.3:7001
 

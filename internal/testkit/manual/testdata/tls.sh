@@ -1,4 +1,4 @@
-page docs/operate/production.md
+page docs/operate/security.md
 secrets
 run 'openssl req'
 # Python 3.13 is this strict.
@@ -10,6 +10,7 @@ run 'REDISCLI_AUTH'
 says 'ok  3 nodes' OK
 
 printf '%s\n' 'addr: 10.0.0.2:7001' 'tls-cert: node.pem' 'tls-key: node.key' 'tls-ca: ca.pem' >ringcache.yaml
+page docs/reference/command-line.md
 run 'top --config' /etc/ringcache/ ./ PASSWORD=... PASSWORD=$RINGCACHE_PASSWORD
 says NODE 10.0.0.3:7001 'state +ok'
 
@@ -17,7 +18,7 @@ says NODE 10.0.0.3:7001 'state +ok'
 # The Helm chart's notes give this command, and its pods this variable.
 RINGCACHE_CONFIG=ringcache.yaml prints NODE ringcache top --insecure
 
-page docs/develop/proxy.md
+page docs/operate/proxy.md
 fails() { ! "$@"; }
 RINGCACHE_CONFIG=ringcache.yaml prints 'env -u RINGCACHE_CONFIG' fails timeout 60 ringcache proxy --upstream 10.0.0.1:7001 \
     --upstream-tls-ca ca.pem --upstream-password "$RINGCACHE_PASSWORD"
