@@ -64,7 +64,7 @@ func (s *Service) logOf(kind []byte) *latency.Log {
 func writeEntries(w *resp.Writer, c service.Caller, entries []latency.Entry) {
 	w.Array(len(entries))
 	for _, e := range entries {
-		// The entry itself stays, because exporters read the log as users without any keys.
+		// The entry itself stays, so that the log has the same length and numbers for every user.
 		if e.Sent > 1 && c.Restricted() && !c.Rules().SeesArguments(e.DB, e.Command, e.Arguments()) {
 			e.Args = []string{e.Args[0], "(redacted)"}
 		}

@@ -228,8 +228,14 @@ func TestReportsNamedKeysOfOtherDatabases(t *testing.T) {
 		}
 
 		for line, report := range reports {
+			// Redis's own commands ignore key patterns, and monitoring tools depend on that.
+			sees := w.sees
+			if !strings.HasPrefix(line, "RING") && !strings.Contains(w.rules, "db=") {
+				sees = "03"
+			}
+
 			for db, key := range keys {
-				if want := strings.Contains(w.sees, db); strings.Contains(report, key) != want {
+				if want := strings.Contains(sees, db); strings.Contains(report, key) != want {
 					t.Errorf("%s, %s: told of the key in database %s: %v", w.name, line, db, !want)
 				}
 			}

@@ -33,27 +33,32 @@ func (r *Rules) ReadableIn(key string, prefix bool) (some []dbkey.DB, all bool) 
 	return slices.Compact(some), false
 }
 
-// SeesArguments reports whether the user may be shown the arguments of a command that somebody has
-// sent in a database. args is nil if they are not all known, and cmd if it is not in the table.
+// SeesArguments reports whether SLOWLOG, COMMANDLOG and MONITOR may show the user the arguments of a
+// command that somebody has sent in a database. args is nil if they are not all known, and cmd if it
+// is not in the table.
+//
+// Only a limit on databases hides anything. Key patterns do not, as in Redis: monitoring tools sign
+// in as users without any keys.
 func (r *Rules) SeesArguments(db dbkey.DB, cmd *command.Command, args [][]byte) bool {
-	wholly, all := r.ReadableIn("", true)
-	switch {
-	case all:
+	if r.Unrestricted || r.root.databases == "" {
 		return true
-	case cmd == nil || cmd.Flags.Has(command.Admin): // operators name keys of any database
-		return false
-	case len(args) < max(cmd.Arity, -cmd.Arity):
-		return slices.Contains(wholly, db)
 	}
 
-	if other, key, ok := cmd.Destination(args); ok && !r.Reads(dbkey.Name(other, key)) {
+	// An operator's command can name keys of any database.
+	if cmd == nil || cmd.Flags.Has(command.Admin) {
 		return false
 	}
 
-	// Scripts, and commands without keys such as KEYS and DELPREFIX, can name any key of their database.
-	keys := cmd.AppendKeys(nil, args)
-	if len(keys) == 0 || cmd.ID == command.None || cmd.ID.Is(command.Script) {
-		return slices.Contains(wholly, db)
+	if len(args) >= max(cmd.Arity, -cmd.Arity) {
+		if other, _, ok := cmd.Destination(args); ok && !r.hasDatabase(other) {
+			return false
+		}
 	}
-	return !slices.ContainsFunc(keys, func(i int) bool { return !r.Reads(dbkey.Name(db, args[i])) })
+	return r.hasDatabase(db)
+}
+
+// hasDatabase reports whether the user's own rules or one of its selectors list a database.
+func (r *Rules) hasDatabase(db dbkey.DB) bool {
+	lists := func(s selector) bool { return slices.Contains(s.allowedDBs, db) }
+	return lists(r.root) || slices.ContainsFunc(r.more, lists)
 }
