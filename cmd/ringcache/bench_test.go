@@ -67,7 +67,8 @@ func TestBenchShowsAStop(t *testing.T) {
 	}
 	r := benchReport(t, out.String())
 	// 200 of 10000 were due meanwhile; 10, 0.1 %, within its first 5 ms.
-	if r.All.P999 < 90e3 || r.All.Requests < 9900 || r.All.Requests > 10100 || r.Errors > 0 || r.Unanswered > 0 || r.Misses > 0 {
+	// Whether all are answered in time depends on the machine; TestLoadShowsStalls checks it in virtual time.
+	if r.All.P999 < 90e3 || r.All.Requests < 9900 || r.All.Requests > 10100 || r.Errors > 0 || r.Misses > 0 {
 		t.Errorf("%+v", r)
 	}
 	node.stop(t, syscall.SIGTERM)

@@ -58,13 +58,8 @@ func TestBlocksAsPasted(t *testing.T) {
 				if s.long && os.Getenv("RINGCACHE_LONG") != "1" {
 					t.Skip("set RINGCACHE_LONG=1")
 				}
-				// The pages leave the timeouts at their defaults, so nodes that get no processor
-				// for seconds take each other for dead. A wrong page fails both times.
 				if err := s.run(t, binary); err != nil {
-					t.Logf("trying again after: %v", err)
-					if err := s.run(t, binary); err != nil {
-						t.Error(err)
-					}
+					t.Error(err)
 				}
 			})
 		})
@@ -83,6 +78,9 @@ func (s script) run(t *testing.T, binary string) error {
 	cmd := isolated(ctx, "-c", `source "$ROOT/internal/testkit/manual/testdata/lib.bash"; `+s.text, s.name+".sh")
 	cmd.Dir = t.TempDir()
 	cmd.Env = append(cmd.Env, "ROOT="+filepath.Dir(filepath.Dir(binary)), "LONG="+os.Getenv("RINGCACHE_LONG"))
+	// With the default, nodes that get no processor for seconds would take each other for dead.
+	// A node that a script kills is still replaced at once, because its port refuses connections.
+	cmd.Env = append(cmd.Env, "RINGCACHE_HOLD_DOWN=1m")
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() == exitSkip {
 		t.Skipf("%s", out)

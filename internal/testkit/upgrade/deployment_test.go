@@ -60,6 +60,9 @@ func deploy(t *testing.T, binary string) *deployment {
 	d.proxy("proxy", "--admin $proxy_admin --memcached-addr $memcached --near-cache 1mb")
 	d.proxy("mover", "--admin $mover_admin --old $old --old-password $password --step 2")
 	cluster(t, binary, d.vars["node"], "wait", "--healthy", "--nodes", "2", "--timeout", limit.String())
+	// Node IDs are random. Without this pin, the second node sometimes has all of the slots 0 to 99
+	// already, and the plan to pin them there lists no move.
+	reply(t, d.vars["node"], "RING", "PIN", "0", d.vars["node"])
 	// Lists of what is being read would be empty at some moments and not at others.
 	t.Cleanup(proc.Watch(t.Context(), 100*time.Millisecond, func() { _, _ = ask(t.Context(), d.vars["node"], "GET", "{a}value") }))
 	return d

@@ -210,19 +210,20 @@ func TestHalfClose(t *testing.T) {
 	})
 }
 
+// No client has to beat the deadline here, so the machine's speed does not matter. TestPreAuthTimeout
+// checks its length in virtual time.
 func TestLateAuthentication(t *testing.T) {
 	eachTransport(t, func(t *testing.T) {
-		whileBusy(t, func(limit time.Duration) (early bool) {
-			s, _ := start(t, Options{Password: "secret", PreAuthTimeout: limit})
-			good, late := dial(t, s), dial(t, s)
-			if good.try("AUTH secret") != "OK" || late.try("PING") != "-NOAUTH Authentication required." {
-				return true
-			}
-			late.ended()
-			good.ask("PING\r\nRESET\r\nGET k", "PONG", "RESET", "-NOAUTH Authentication required.")
-			good.ended() // unauthenticated again, with a new deadline
-			return false
-		})
+		s, _ := start(t, Options{PreAuthTimeout: 200 * time.Millisecond})
+		good := dial(t, s)
+		good.ask("PING", "PONG")
+		s.SetPassword("secret")
+		good.ask("AUTH secret", "OK")
+
+		dial(t, s).ended()
+
+		good.ask("PING\r\nRESET\r\nGET k", "PONG", "RESET", "-NOAUTH Authentication required.")
+		good.ended() // unauthenticated again, with a new deadline
 	})
 }
 

@@ -335,19 +335,6 @@ func (c *peerConn) try(line string) string {
 	return textOf(v)
 }
 
-// whileBusy runs a test with a time limit of the server, in real time. A machine may be
-// so busy that the limit is over before the test has done what it must do within it;
-// then test says so, and gets a longer one.
-func whileBusy(t *testing.T, test func(limit time.Duration) (early bool)) {
-	t.Helper()
-	for _, limit := range []time.Duration{200 * time.Millisecond, 2 * time.Second, 20 * time.Second} {
-		if !test(limit) {
-			return
-		}
-	}
-	t.Error("the limit was over too early each time")
-}
-
 // ended checks that the server closes the connection without another byte.
 func (c *peerConn) ended() {
 	c.t.Helper()

@@ -136,29 +136,25 @@ func testHandshakeThatStalls(t *testing.T, io string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	whileBusy(t, func(limit time.Duration) (early bool) {
-		s, _ := start(t, Options{TLS: conf, IO: io, Password: "secret", PreAuthTimeout: limit})
-		c, err := net.Dial("tcp", s.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		eventually(t, "it is cut off", func() bool { return s.Stats().Total > 0 && s.Stats().Connected == 0 })
-		good, err := a.Dial(s.Addr(), true)
-		if err != nil {
-			t.Logf("within %v: %v", limit, err)
-			return true
-		}
-		w := wrap(t, good)
-		if w.try("AUTH secret") != "OK" {
-			return true
-		}
-		value := strings.Repeat("v", 200<<10)
-		w.send(string(resp.AppendCommandStrings(nil, "SET", "k", value)))
-		w.expect("OK")
-		w.ask("GET k", value)
-		return false
-	})
+
+	strict, _ := start(t, Options{TLS: conf, IO: io, Password: "secret", PreAuthTimeout: 200 * time.Millisecond})
+	dial(t, strict)
+	eventually(t, "it is cut off", func() bool { return strict.Stats().Total > 0 && strict.Stats().Connected == 0 })
+
+	// Others are served beside a stalled handshake. This server gives them all the time they need.
+	patient, _ := start(t, Options{TLS: conf, IO: io, Password: "secret", PreAuthTimeout: time.Hour})
+	dial(t, patient)
+	good, err := a.Dial(patient.Addr(), true)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	w := wrap(t, good)
+	w.ask("AUTH secret", "OK")
+	value := strings.Repeat("v", 200<<10)
+	w.send(string(resp.AppendCommandStrings(nil, "SET", "k", value)))
+	w.expect("OK")
+	w.ask("GET k", value)
 }
 
 // Clients that never begin their handshake, admitted or refused, do not keep the server from stopping.
