@@ -46,6 +46,12 @@ bench-memory-spread: build ## bytes per item at 2 million items in 20 processes 
 bench-growth: build ## each cost at ten times the keys, connections and nodes (ARGS='-run nodes')
 	@cd bench && go run ./growth $(ARGS)
 
+.PHONY: bench-sweep bench-commands
+bench-sweep: bench-commands ## look for cliffs beside REDIS and VALKEY
+
+bench-commands: build ## CPU of every data command and memory of every type, over a ladder of sizes (ARGS='-run cpu -only ^HGET')
+	@cd bench && go run ./sweep $(foreach s,$(or $(REDIS),redis-server) $(VALKEY),-peer $(s)) $(ARGS)
+
 .PHONY: bench-collections
 bench-collections: build ## CPU and memory of hashes, sets and sorted sets beside REDIS and VALKEY (ARGS='-run cpu')
 	@cd bench && go run ./collections -server '../bin/ringcache serve --addr 127.0.0.1:{port} --max-memory 1gb' \
