@@ -45,7 +45,7 @@ type CacheOptions[K comparable, V any] struct {
 	// the values that this process has seen within MaxStale; while the origin fails or hangs, also
 	// those up to MaxStale past their TTL. Loads for the keys of a failed node are rationed, and
 	// callers without an old value wait for their turn within their deadline. Policy, StaleIfError
-	// and LoadRate each replace their part of this; see docs/develop/sdk.md.
+	// and LoadRate each replace their part of this; see docs/reference/sdk.md.
 	MaxStale time.Duration
 	// InvalidateAgain, if set, is the time after which Invalidate, InvalidateTags and Refresh delete
 	// a second time. Make it longer than the lag of the database replicas that the Loader reads.

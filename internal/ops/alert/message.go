@@ -16,7 +16,7 @@ const (
 	maxText = 2000
 )
 
-// message is the body in the format json. docs/operate/monitoring.md documents its fields.
+// message is the body in the format json. docs/reference/findings.md documents its fields.
 type message struct {
 	ID      string   `json:"id"`
 	Status  string   `json:"status"`

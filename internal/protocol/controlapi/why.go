@@ -27,7 +27,7 @@ type Why struct {
 	Slot   int    `json:"slot"`
 	Owner  string `json:"owner"` // address
 	Cause  string `json:"cause"`
-	Reason string `json:"reason"` // refines some causes; docs/operate/troubleshooting.md lists them
+	Reason string `json:"reason"` // refines some causes; docs/reference/command-line.md lists them
 	Sure   string `json:"sure"`
 	At     int64  `json:"at"`    // when it happened, to the second; 0: not known
 	Node   string `json:"node"`  // address of the node where; "" if that is not known

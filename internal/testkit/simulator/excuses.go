@@ -75,7 +75,7 @@ const (
 	oldValues   = "docs/reference/failures.md#when-a-value-can-be-stale"
 	crashCopies = "docs/reference/failures.md#replicas-after-a-crash"
 	logLimits   = "docs/reference/failures.md#limits-of-the-change-log"
-	twins       = "docs/operate/two-data-centres.md#guarantees"
+	twins       = "docs/reference/links.md#guarantees"
 )
 
 // excuses is every reason for which the checker accepts that a value is gone or old.

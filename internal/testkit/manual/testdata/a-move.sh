@@ -10,12 +10,15 @@ run '--step 0'
 eventually prints '^old$' through get key:1
 eventually prints '^old$' redis-cli -p 6381 get key:1
 run 'import step 1'
+shows
 ! printed problem || fail "a problem is reported"
 run 'import step 3'
+shows
 says 16384
 through set key:1 new >/dev/null
 through del key:2 >/dev/null
 run 'import verify'
+shows
 prints '^old$' redis get key:200
 
 redis-cli set only-in-the-file old >/dev/null

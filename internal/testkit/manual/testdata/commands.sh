@@ -9,6 +9,7 @@ prints '^bob.ada$' redis zrange scores 0 -1
 
 page docs/develop/compatibility.md
 run '-n 1 set greeting'
+shows
 prints '^hello$' redis -n 1 get greeting
 prints '^$' redis get greeting
 
@@ -18,9 +19,10 @@ says '^5$'
 
 page docs/reference/limits.md
 run 'cluster max-value'
+shows
 prints OK sh -c 'head -c 900000 /dev/zero | redis-cli -c -p 7001 -x set large'
 
-page docs/operate/monitoring.md
+page docs/reference/command-line.md
 fill user: 50
 run 'RING BROWSE PREFIXES'
 says user: user:42 value
@@ -43,8 +45,12 @@ says OK cpu-usec network-bytes-in OK
 page docs/reference/delete-by-prefix.md
 fill page: 20
 run '--dry-run'
+shows
 says 20 20
 prints '^0$' redis exists page:1
+fill page: 20
+run '(integer) 20'
+says '^20$'
 fill page: 20
 job=$(redis delprefix page: job 0 | grep -x -A 1 job | tail -n 1)
 run 'JOB 0' 2714408163250311 "$job"

@@ -8,6 +8,7 @@
 #   save 'PIECE' FILE [OLD NEW]...  write the block into a file
 #   not_run 'PIECE' 'REASON'      its commands and flags must exist, and that is all
 #   says PATTERN...               the last block has printed these, in this order, or soon does
+#   shows                         it has printed the output that the page shows, but for numbers and "..."
 #   has_headings                  it has printed the headings of the table that the page shows
 #
 # OLD and NEW fill in what the page leaves to the reader, such as NODE. Of a block with prompts, the lines
@@ -34,7 +35,7 @@ not_run() { echo "not run: $1: $3" >&3; }
 skip() { echo "$1" && exit 77; }
 needs() { command -v "$1" >/dev/null || skip "$1 is not installed"; }
 
-# take PLACE TEXT [OLD NEW]... sets $block, and names a new file for its output.
+# take PLACE TEXT [OLD NEW]... sets $block and its $commands, and names a new file for its output.
 take() {
     place=$1 block=$2
     shift 2
@@ -45,20 +46,21 @@ take() {
     done
     printf -v output '%s/%02d-%s' "$outputs" $((++count)) "${place##*/}"
     : >"$output"
+
+    commands=$block
+    if [[ $block == [\$\>]\ * ]]; then
+        commands=$(sed -n -e 's/^\$ //p' -e 's/^> /redis /p' <<<"$block")
+    fi
 }
 
 run() {
     take "$@"
-    local commands=$block
-    if [[ $block == [\$\>]\ * ]]; then
-        commands=$(sed -n -e 's/^\$ //p' -e 's/^> /redis /p' <<<"$block")
-    fi
     eval "$commands" >>"$output" 2>&1 </dev/null
 }
 
 terminal() {
     take "$@"
-    eval "$block" >>"$output" 2>&1 </dev/null &
+    eval "$commands" >>"$output" 2>&1 </dev/null &
 }
 
 send() {
@@ -87,6 +89,19 @@ says() {
     printf -v pattern '%s.*' "$@"
     eventually printed "$pattern"
 }
+
+# outline removes what differs between runs: words with digits, the widths of columns, and what
+# redis-cli adds on a terminal.
+outline() { sed -E 's/\(integer\) |["\r]//g; s/[^ ]*[0-9][^ ]*/N/g; s/ +/ /g'; }
+printed_as_shown() {
+    local line rest
+    rest=$(outline <"$output")
+    while read -r line; do
+        [[ $rest == *"$line"* ]] || { echo "the page shows a line that was not printed: $line" && return 1; }
+        rest=${rest#*"$line"}
+    done < <(sed -e '/^[$>] /d' -e 's/\.\.\.$//' <<<"$block" | outline)
+}
+shows() { eventually printed_as_shown; }
 
 has_headings() {
     local headings

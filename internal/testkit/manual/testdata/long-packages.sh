@@ -2,7 +2,7 @@ page docs/start/install.md
 work=$PWD
 version=$(<"$ROOT/VERSION")
 cd "$ROOT"
-export GOBIN=$work/installed VERSION=$version PLATFORMS=linux/amd64
+export GOBIN=$work/installed PLATFORMS=linux/amd64
 run 'make dist'
 prints "$version" "$GOBIN/ringcache" version
 

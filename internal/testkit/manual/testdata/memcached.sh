@@ -4,6 +4,7 @@ healthy 1
 eventually prints OK redis-cli set ready 1
 listens 11211
 run '| nc 127.0.0.1'
+shows
 says STORED 'VALUE a 0 2' hi END
 prints '^hi$' redis get a
 

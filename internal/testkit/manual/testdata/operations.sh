@@ -2,8 +2,7 @@ page docs/operate/operations.md
 secrets
 host=10.0.0.1
 start() {
-    terminal 'export RINGCACHE_CLUSTER_SECRET' 'SECRET=$(openssl rand -hex 32)' SECRET=$RINGCACHE_CLUSTER_SECRET \
-        'PASSWORD=$(openssl rand -hex 32)' PASSWORD=$RINGCACHE_PASSWORD 'addr 10.0.0.1' "data-dir data-$1 --addr $1"
+    terminal 'serve --addr 10.0.0.4' 'addr 10.0.0.4' "data-dir data-$1 --addr $1"
 }
 for i in 1 2 3; do start 10.0.0.$i; done
 export RINGCACHE_ADDR=$host:7001
@@ -13,13 +12,19 @@ keys() { ringcache cluster status -o json | jq .keys; }
 owner() { ringcache cluster slots "$1" "$1" -o json | jq -r '.[0].addr'; }
 
 page docs/operate/monitoring.md
+run 'cluster status'
+shows
 run 'cluster slots 0 99'
-says NODE 'state +ok' SLOTS 'ok  3 nodes'
+says ADDR SLOTS 10.0.0.3:7001
+
 page docs/operate/operations.md
+run 'plan add 10.0.0.4'
+shows
 run 'plan add --count'
-says 'change +add' 'change +add' 'remove 10.0.0.3:7001' 'weight 10.0.0.3:7001'
+says 'change +add' 'remove 10.0.0.3:7001' 'weight 10.0.0.3:7001'
 prints '^300$' keys
 
+page docs/reference/cluster-changes.md
 run 'cluster pin 5798' NODE 10.0.0.2:7001
 prints '^\[\]$' ringcache cluster pins -o json
 run 'cluster group eu'
@@ -34,6 +39,7 @@ run 'migrate pause'
 prints '^true$' sh -c "ringcache cluster nodes -o json | jq 'all(.figures | .keys_limit == 20000 and (.paused | not))'"
 
 run 'cluster restart --check'
+shows
 says '3 of 3 members have restarted in place'
 healthy 3
 prints '^300$' keys
@@ -49,11 +55,6 @@ run 'systemctl restart' OTHER $host
 says 'ok  3 nodes'
 prints '^300$' keys
 
-page docs/operate/upgrade.md
-run 'systemctl restart' OTHER $host
-says 'ok  3 nodes'
-prints '^300$' keys
-
 page docs/operate/troubleshooting.md
 run 'top --once'
 says NODE 'state +ok' 10.0.0.3:7001
@@ -63,8 +64,9 @@ run 'ringcache top --addr'
 says NODE 10.0.0.3:7001
 
 page docs/operate/operations.md
-run 'cluster weight NODE' NODE 10.0.0.2:7001
+run 'cluster weight 10'
 prints '^2$' sh -c "ringcache cluster nodes -o json | jq 'max_by(.slots).weight'"
-run 'cluster drain NODE' NODE 10.0.0.3:7001
+run 'cluster drain'
+shows
 healthy 2
 prints '^300$' keys

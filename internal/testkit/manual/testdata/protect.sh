@@ -17,7 +17,7 @@ eventually stampedes
 run '$ ringcache protect'
 has_headings
 says 'page:\* caused' "ringcache protect rule set 'page:"
-run '# which keys need it?'
+run '# applies on all nodes'
 prints 'page:\* +collapse=500ms early=on' ringcache protect rule list
 
 # The programs of this page run in interop/protect_test.go.

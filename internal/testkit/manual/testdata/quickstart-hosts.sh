@@ -9,8 +9,3 @@ done
 export RINGCACHE_ADDR=10.0.0.1:7001
 healthy 3
 has_console http://127.0.0.1:8500/
-
-page docs/start/quickstart.zh.md
-run 'migrate watch'
-says 'state +(ok|changing)' 'change +add'
-healthy 2

@@ -1,6 +1,7 @@
 page docs/start/replace-redis.md
 save 'hz 10' redis.conf
 run 'ringcache config check'
+shows
 says 'no effect here: hz' 'redis.conf is valid'
 terminal 'ringcache serve redis.conf'
 says 'serving 127.0.0.1:6379.*single.*max-memory 256mb, policy lru'

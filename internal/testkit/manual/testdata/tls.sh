@@ -7,6 +7,7 @@ for i in 1 2 3; do
     terminal '--tls-auth-clients no' 'addr 10.0.0.1' "addr 10.0.0.$i"
 done
 run 'REDISCLI_AUTH'
+shows
 says 'ok  3 nodes' OK
 
 printf '%s\n' 'addr: 10.0.0.2:7001' 'tls-cert: node.pem' 'tls-key: node.key' 'tls-ca: ca.pem' >ringcache.yaml

@@ -4,3 +4,7 @@ run 'link add west'
 eventually prints '^hello$' redis-cli -p 7101 get greeting
 redis-cli -p 7101 del greeting >/dev/null
 eventually prints '^$' redis get greeting
+
+eventually prints 'state +up' ringcache cluster link status
+run 'link status'
+shows
