@@ -32,6 +32,7 @@ func (n *Node) openServices() error {
 	add(&n.health)
 	add(&n.losses)
 	add(&n.refusedValues)
+	add(&sparedCost{n: n})
 	add(&n.groups)
 	add(&n.inPlace)
 	add(&n.messageRelay)

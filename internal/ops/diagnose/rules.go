@@ -33,6 +33,7 @@ var rules = []rule{
 	{name: "machine_memory", member: machineMemory},
 	{name: "starved", member: starved},
 	{name: "flushed", member: flushed},
+	{name: "spared_unread", member: sparedUnread},
 	{name: "evicting", member: evicting},
 	{name: "slow_commands", member: slowCommands},
 	{name: "overloaded", member: overloaded},

@@ -133,6 +133,7 @@ var scenarios = []struct {
 		c.choose("keep")
 		c.SetStatus(source(victim), Status{AfterCrash: "fade"})
 	}},
+	{"spared_unread", victim, "spared_collections", "", set(h.Values{}, event.New(event.SparedUnread, 70, 40, 75))},
 	{"redirected", victim, "old_slot_table", "", set(h.Values{}, event.New(event.Redirected, "10.0.0.9:4711", "Lettuce"))},
 	{"keys_lost_earlier", "", "faded", "", func(c *cluster) {
 		c.record(event.New(event.Dropped, 7, "faded", ""))

@@ -55,6 +55,7 @@ const (
 	Purged        Code = "prefix.deleted"
 	MemoryFull    Code = "memory.full"
 	MachineLow    Code = "memory.machine_low"
+	SparedUnread  Code = "memory.spared_unread"
 	LoginsFailed  Code = "login.failed"
 	Login         Code = "login.console"
 	ValueRefused  Code = "refused.value"
@@ -68,6 +69,9 @@ const (
 
 // RedirectedEveryMS is how often a node repeats Redirected while it holds.
 const RedirectedEveryMS = 5 * 60_000
+
+// SparedUnreadEveryMS is the same for SparedUnread.
+const SparedUnreadEveryMS = 10 * 60_000
 
 const (
 	shared = 1 << iota
@@ -134,6 +138,7 @@ var catalog = map[Code]struct {
 	Purged:        {0, "{0} keys were deleted by prefix", "已按前缀删除 {0} 个键"},
 	MemoryFull:    {0, "is full and begins to evict", "内存已满，开始淘汰"},
 	MachineLow:    {0, "its machine is short of memory: {0} MiB free", "所在机器内存不足：剩余 {0} MiB"},
+	SparedUnread:  {0, "unread collections take {0}% of the memory, and {1}% of the reads miss evicted keys; spared-collections is {2}%", "未被读取的集合占用 {0}% 的内存，{1}% 的读请求因键被淘汰而未命中；spared-collections 为 {2}%"},
 	LoginsFailed:  {0, "failed logins: {0}", "登录失败 {0} 次"},
 	Login:         {0, "{0} logged in to the console from {1}", "{0} 从 {1} 登录了控制台"},
 	ValueRefused:  {0, "refused a value of {1} bytes in slot {0} from {2}", "拒绝了来自 {2} 的大值：槽 {0}，{1} 字节"},

@@ -178,6 +178,7 @@ func (s *shard) queueOf(p *policy, h uint64) int {
 	case !p.probes:
 		return main
 	case s.takeGhost(h):
+		s.returned++
 		return main
 	case s.ghosts.sets == 0 && s.smallExceeds():
 		return main // nothing was evicted yet: the queues fill in their proportion

@@ -13,6 +13,7 @@ import (
 // guards them.
 type counters struct {
 	hits, misses, sets, added int64
+	returned                  int64
 	removed                   [EventFlush]int64 // by cause
 }
 
@@ -20,6 +21,7 @@ func (c *counters) addTo(r *Stats) {
 	r.Hits += c.hits
 	r.Misses += c.misses
 	r.Sets += c.sets
+	r.Returned += c.returned
 	r.Added += c.added
 	r.Expired += c.removed[EventExpire]
 	r.Evicted += c.removed[EventEvict]
@@ -44,6 +46,7 @@ type Stats struct {
 	Added        int64 // AddToWindow that stored
 	Expired      int64 // removed because their deadline had passed
 	Evicted      int64 // removed to make room
+	Returned     int64 // stored anew while the ghosts of s3fifo remembered their eviction
 	Deleted      int64 // removed by Delete or a write with a passed deadline
 	Invalidated  int64 // removed by Invalidate, DropSlot and Flush
 
