@@ -148,7 +148,7 @@ func decides(cmd *command.Command, args [][]byte) bool {
 // needsKeys tells whether a command must not run without its keys. Under after-crash: keep the cache has
 // what no database has, and a read that missed a login on its way here would log the user out.
 //
-// Nor is there a miss for a collection: an absent one reads as empty, and the application acts on that.
+// Nor is there a miss for a collection or bitmap: an absent one reads as empty, and the application acts on that.
 func (n *Node) needsKeys(slot uint16, cmd *command.Command, args [][]byte) bool {
 	return decides(cmd, args) || (readOnly(cmd, args) && (n.o.KeepsCopies() || n.mayReadCollection(slot, cmd)))
 }
@@ -156,7 +156,7 @@ func (n *Node) needsKeys(slot uint16, cmd *command.Command, args [][]byte) bool 
 // mayReadCollection tells whether a read in a slot that is being imported may be about a collection.
 func (n *Node) mayReadCollection(slot uint16, cmd *command.Command) bool {
 	switch cmd.Group {
-	case "hash", "set", "sorted-set", "list":
+	case "hash", "set", "sorted-set", "list", "bitmap":
 		return true
 	case "generic", "server": // EXISTS, TYPE, TTL, DUMP and MEMORY USAGE take any type
 		w := n.transfer.Window(slot)

@@ -143,7 +143,11 @@ func (w *writer) key(slot uint16, key []byte, reason why) bool {
 	case err != nil:
 		tx = w.t.s.eng.LockAny(slot)
 	}
-	it, found := tx.Peek(tx.SelectName(key))
+	it, pages, found := tx.OpenToWrite(tx.SelectName(key))
+	takesPages := w.t.types && (it.Type != engine.TypeString || w.t.measures.Load()) // see feature.PagedStrings
+	if !takesPages {
+		it.Flatten(&pages)
+	}
 	if !found && w.t.claims.slots.Has(slot) && tx.Untouched(tx.SelectName(key)) { // it has yet to come from there
 		tx.Unlock()
 		return true
@@ -164,7 +168,11 @@ func (w *writer) key(slot uint16, key []byte, reason why) bool {
 		_, heat, _ = tx.Describe(tx.SelectName(key))
 	}
 	leftOut := found && !w.t.types && (it.Type != engine.TypeString || !dbkey.Plain(key))
-	if found && it.Paged && w.t.types {
+	if found && it.Paged && !takesPages {
+		found = false
+		leftOut = true
+	}
+	if found && it.Paged {
 		value = w.part(tx, key, reason, heat)
 		found = value != nil
 		leftOut = !found
@@ -181,7 +189,7 @@ func (w *writer) key(slot uint16, key []byte, reason why) bool {
 	w.n++
 	w.bytes += len(key) + len(value) + changeCost
 	switch plain := dbkey.Plain(key); {
-	case found && plain && it.Type == engine.TypeString:
+	case found && plain && it.Type == engine.TypeString && !it.Paged:
 		w.b.add(recordSet, slot, ttl, key, value)
 	case found && w.t.types && it.Paged:
 		w.b.add(recordPart, slot, ttl, key, value, []byte{byte(it.Type)})

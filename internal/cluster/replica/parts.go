@@ -8,7 +8,7 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
-// Of a large collection a receiver is sent only the pages that it lacks (engine.Part), so the sender
+// Of a large collection or bitmap a receiver is sent only the pages that it lacks (engine.Part), so the sender
 // remembers how far each has come. If they are more than one Batch takes, the rest follows as what
 // was there before does: paced, and between other changes. The receiver has no copy of the key
 // meanwhile, which is always safe, and the slot does not count for WAIT.
@@ -146,7 +146,11 @@ func (w *writer) part(tx *engine.Txn, name []byte, reason why, heat engine.Heat)
 	if !w.filling && c.have != (engine.Cursor{}) {
 		most = changePart
 	}
-	part, _ := tx.Part(tx.SelectName(name), c.have, most)
+	next := tx.Update
+	if c.unfinished {
+		next = tx.Part
+	}
+	part, _ := next(tx.SelectName(name), c.have, most)
 	if len(part.Bytes) > max(maxPart, w.t.s.eng.MaxValue()) {
 		c.have, c.lackedAt, c.resting, c.unfinished = engine.Cursor{}, tx.Now(), true, false
 		return nil

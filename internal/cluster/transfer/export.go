@@ -60,6 +60,7 @@ type entry struct {
 	paged      bool // the value is a part
 	more       bool // at the source: it is not the last
 	kept       bool // the source names it in every batch until RC.HAVE
+	unfit      bool // at the source: a bitmap that the taker's release cannot hold
 }
 
 // entryOf reads what follows the key in a reply: value, TTL, and heat and type if those were asked for.
@@ -90,7 +91,7 @@ var prefixes = [...]string{withHeat: "RC.HEAT ", withType: "RC.TYPED "}
 
 // carries reports whether whoever asks for a form can store an entry.
 func (f form) carries(e entry) bool {
-	return f == withType || e.typ == engine.TypeString && dbkey.Plain(e.key)
+	return !e.unfit && (f == withType || (e.typ == engine.TypeString && !e.paged && dbkey.Plain(e.key)))
 }
 
 func (f form) write(w *resp.Writer, e entry) {
@@ -174,7 +175,7 @@ func (t *Transfer) serveKeys(by handoff.Peer, forget bool, f form, args [][]byte
 	}
 	var coming [][]byte
 	visit := func(tx *engine.Txn, key []byte) {
-		switch e, found := peek(tx, key); {
+		switch e, found := t.peek(tx, key, by); {
 		case !found && tx.Untouched(tx.SelectName(key)): // the slot has moved on before this node had all of it
 			coming = append(coming, key)
 			w.Simple("LATER")
@@ -267,7 +268,7 @@ func (t *Transfer) handOver(slot uint16, to handoff.Export, f form, b *budget, w
 				return
 			}
 			looked++
-			e, found := peek(tx, key)
+			e, found := t.peek(tx, key, to.Peer)
 			if !found {
 				return
 			}
@@ -321,13 +322,19 @@ func (t *Transfer) visit(slot uint16, to handoff.Export, keys [][]byte, fn func(
 	return true
 }
 
-// peek reads an entry, which is valid until the next use of tx.
-func peek(tx *engine.Txn, name []byte) (entry, bool) {
+// peek reads an entry for a taker. It is valid until the next use of tx.
+func (t *Transfer) peek(tx *engine.Txn, name []byte, taker handoff.Peer) (entry, bool) {
 	key := tx.SelectName(name)
 	heat := tx.Heat(key)
-	it, found := tx.Peek(key)
+	it, pages, found := tx.OpenToWrite(key)
 	if !found {
 		return entry{}, false
+	}
+	if it.PagedString() && (t.o.Paced == nil || !t.o.Paced(taker)) { // feature.PagedStrings is the same step
+		it.Flatten(&pages)
+		if it.Paged {
+			return entry{key: name, unfit: true}, true
+		}
 	}
 	return describe(tx, name, it, heat)
 }

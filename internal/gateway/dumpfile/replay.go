@@ -278,6 +278,10 @@ func (r *replay) release(tx *engine.Txn, key []byte, number uint32) error {
 	}
 	item, found := tx.Peek(key)
 	e := importer.Entry{Key: bytes.Clone(key), Value: bytes.Clone(item.Value), Deadline: item.Deadline, Skip: r.opaque[id]}
+	if item.PagedString() && item.Size > r.scratch.MaxValue() { // no node is offered such a string
+		e.Value = nil
+		e.Skip = importer.TooLarge
+	}
 	if number == s.last && item.Type != engine.TypeString {
 		e.Skip = r.call(tx, command.ByID(command.Dump), [][]byte{[]byte("DUMP"), key})
 		if e.Skip == "" {

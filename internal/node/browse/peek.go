@@ -75,7 +75,7 @@ func (s *Service) ownKey(q peekQuestion) (controlapi.Peek, error) {
 	}
 	defer tx.Unlock()
 	tx.Select(db)
-	it, present := tx.Peek(key)
+	it, _, present := tx.OpenToWrite(key)
 	p := controlapi.Peek{Info: s.describe(db, key, it)}
 	if !present {
 		p.Info.Type = "none"
@@ -86,7 +86,10 @@ func (s *Service) ownKey(q peekQuestion) (controlapi.Peek, error) {
 	case it.Type != engine.TypeString:
 		_, p.Info.Length = exec.Elements(tx, key, func(e *collection.Element) bool { return p.Readable && addElement(&p, it.Type, e) })
 	case p.Readable:
-		p.Value, p.Partial = beginning(it.Value, maxShownValue), len(it.Value) > maxShownValue
+		var x engine.String
+		tx.FindString(&x, key, false)
+		p.Value = beginning(x.AppendTo(nil, 0, maxShownValue+1), maxShownValue)
+		p.Partial = x.Size > maxShownValue
 	}
 	return p, nil
 }

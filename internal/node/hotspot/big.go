@@ -182,6 +182,8 @@ func (s *Service) measure(name string, known int64) (_ controlapi.BigKey, exists
 	k := controlapi.BigKey{Size: int64(st.Size), Limit: int64(s.o.Engine.MaxValue()), Type: exec.CollectionName(st.Type)}
 	if k.Type != "" {
 		k.Limit, k.Elements = int64(s.o.Engine.MaxCollection()), int64(exec.Length(tx, key))
+	} else if st.Paged && k.Size > k.Limit { // a bitmap
+		k.Limit = int64(s.o.Engine.MaxCollection())
 	}
 	return k, exists
 }

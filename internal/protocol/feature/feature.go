@@ -37,6 +37,8 @@ const (
 	// DatabaseRules adds the pattern db0:"key", rules that protect a single database, and the
 	// database of each entry in the answer to LOGS.
 	DatabaseRules = KeptCopies
+	// PagedStrings adds strings that are stored and sent in pages, and so bitmaps above max-value.
+	PagedStrings = KeptCopies
 
 	// Current is the level of this build.
 	Current = KeptCopies

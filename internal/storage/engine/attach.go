@@ -306,7 +306,10 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 		anyCollection = anyCollection || s.hasCollections()
 		s.encodeCensuses(&extension)
 		if s.extended() {
-			version = fileVersion
+			version = max(version, fileVersion)
+		}
+		if s.hasPagedString() {
+			version = latestVersion
 		}
 		s.detach()
 		s.unlock()

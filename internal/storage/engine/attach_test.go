@@ -310,7 +310,7 @@ func TestAttachRefused(t *testing.T) {
 				b[40]++
 				return b
 			}, want: "head is damaged"},
-			"version":      {damage: head(func(h *fileHeader) { h.Version = fileVersion + 1 }), want: "version 3"},
+			"version":      {damage: head(func(h *fileHeader) { h.Version = latestVersion + 1 }), want: "version 4"},
 			"byte order":   {damage: head(func(h *fileHeader) { h.Layout[0] = 0x01020304 }), want: "byte order"},
 			"no clean end": {damage: head(func(h *fileHeader) { h.State = stateInUse }), want: "did not end cleanly"},
 			"section": {damage: func(b []byte) []byte {

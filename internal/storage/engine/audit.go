@@ -73,7 +73,7 @@ func (s *shard) edited(kind EditKind, m *mutation, old loc) {
 		a.edit.OldType, a.edit.OldDeadline = r.typ(), s.deadline(r)
 		if kind != EditDeadline {
 			a.copies = append(a.copies, m.value...)
-			a.edit.Old, a.edit.New = s.value(r), a.copies[len(a.edit.Key):]
+			a.edit.Old, a.edit.New = s.wholeValue(r), a.copies[len(a.edit.Key):]
 		}
 	}
 	if s.undo == nil || !s.undo.holdEdit(m, &a.edit) {
@@ -93,8 +93,8 @@ func (s *shard) auditMutation(m *mutation, old loc) {
 	case EventTTL:
 		s.edited(EditDeadline, m, old)
 	default:
-		if old != 0 && (m.paged || s.e.arena.record(old).paged()) {
-			s.edited(EditDelete, m, 0) // pages are not compared
+		if old != 0 && (m.paged || !s.isComparable(s.e.arena.record(old))) {
+			s.auditUncompared(m)
 			return
 		}
 		if win := s.slot(m.slot).win; old == 0 && win != nil && !win.refuses(m.db, m.h, m.key) {
@@ -105,6 +105,19 @@ func (s *shard) auditMutation(m *mutation, old loc) {
 			kind = EditLapse
 		}
 		s.edited(kind, m, old)
+	}
+}
+
+// isComparable reports whether the Auditor is given the value of a record that is replaced.
+func (s *shard) isComparable(r record) bool {
+	return !r.paged() || (r.typ() == TypeString && s.bodyOf(r).size <= s.e.MaxValue())
+}
+
+// auditUncompared tells of a write without its values: the old one is gone, and a string is new.
+func (s *shard) auditUncompared(m *mutation) {
+	s.edited(EditDelete, m, 0)
+	if m.typ == TypeString && !m.lapses() {
+		s.edited(EditWrite, m, 0)
 	}
 }
 
@@ -125,7 +138,7 @@ func (t *Txn) Outdate(key []byte) {
 type Stat struct {
 	Head     []byte // the first bytes of the value, borrowed like Item.Value
 	Type     Type
-	Paged    bool // then it has no Head
+	Paged    bool // then only a string has a Head
 	Size     int
 	Reads    int // see Txn.Usage
 	Deadline int64
@@ -145,6 +158,10 @@ func (t *Txn) Stat(key []byte) (Stat, bool) {
 func (t *Txn) statOf(r record) Stat {
 	g := Stat{Type: r.typ(), Paged: r.paged(), Size: t.s.sizeOfValue(r), Reads: r.freq(), Deadline: t.s.deadline(r)}
 	if g.Paged {
+		if g.Type == TypeString {
+			first := t.s.e.arena.pageOf(t.s.bodyOf(r), 0)
+			g.Head = first[:min(len(first), headOfValue)]
+		}
 		return g
 	}
 	n := min(g.Size, headOfValue)

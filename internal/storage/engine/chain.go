@@ -135,3 +135,18 @@ func (a *memory) chainLen(block uint32) int {
 	}
 	return total
 }
+
+// detachChain takes the chain from a record that is about to be killed, and returns it.
+func (s *shard) detachChain(l loc) uint32 {
+	a := &s.e.arena
+	r := a.record(l)
+	chain := r.chain()
+	write32(unsafe.Add(r.p, r.body()+4), 0)
+
+	bytes := int64(a.chainLen(chain)) << a.BlockShift
+	g := &s.segs[s.segOf(l)]
+	g.held -= bytes
+	s.queues[g.queue].bytes -= bytes
+
+	return chain
+}

@@ -27,8 +27,10 @@ const (
 	fileMagic    = "ringcache arena\n"
 	fileVersion  = 2 // see meta_databases.go
 	plainVersion = 1
-	headLen      = 96
-	maxSection   = 1 << 30
+	// latestVersion is version 2 with records that release 46a1007 would misread: paged strings.
+	latestVersion = 3
+	headLen       = 96
+	maxSection    = 1 << 30
 
 	stateInUse     = 1 // or the process ended without cleaning up
 	stateClean     = 2
@@ -168,8 +170,8 @@ func (af *arenaFile) header() (h fileHeader, err error) {
 	switch err := h.decode(b); {
 	case err != nil:
 		return h, err
-	case h.Version < plainVersion || h.Version > fileVersion:
-		return h, fmt.Errorf("it has version %d, this process reads up to %d", h.Version, fileVersion)
+	case h.Version < plainVersion || h.Version > latestVersion:
+		return h, fmt.Errorf("it has version %d, this process reads up to %d", h.Version, latestVersion)
 	case h.State == stateDiscarded:
 		return h, errDiscarded
 	case h.State != stateClean:

@@ -52,7 +52,7 @@ const (
 // (absolute ms, 0 = none). It counts a hit or a miss and makes the key the most
 // recent of its shard. Errors: errs.ErrNotFound, errs.ErrWrongType for what is no string, errs.ErrNotServing and
 // errs.ErrClosed, unwrapped, with dst as it was. It allocates nothing when dst
-// has room.
+// has room. A paged string above MaxValue counts as not served: a Txn reads it.
 func (e *Engine) Get(slot uint16, key, dst []byte) (val []byte, deadline int64, err error) {
 	return e.GetIn(0, slot, key, dst)
 }
@@ -272,12 +272,18 @@ func (e *Engine) getLocked(s *shard, slot uint16, db DB, h uint64, key, dst []by
 		s.unlock()
 		return dst, 0, errs.ErrWrongType
 	}
+	if r.paged() && s.bodyOf(r).size > e.MaxValue() {
+		s.unlock()
+		return dst, 0, errNeedsHold
+	}
 	s.hits++
 	if e.hitSample.picks(s.hits) {
 		e.hitSample.add(slot, db, key)
 	}
 	r.hit(e.tick())
-	if r.large() {
+	if r.paged() {
+		dst = e.arena.appendPages(dst, s.bodyOf(r))
+	} else if r.large() {
 		dst = e.arena.appendChain(dst, r.chain(), r.klen(), r.vlen())
 	} else {
 		dst = append(dst, view(r.p, r.body()+len(key), int(r.lo&vlenMask))...)

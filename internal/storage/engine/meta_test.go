@@ -55,7 +55,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"count": kept, "lasting": kept, "vols": kept, "turn": kept, "held": kept, "born": kept, "soonest": kept, "latest": kept, "proven": kept, "floor": fresh, "lent": fresh, "judged": fresh, "postponed": fresh}},
 		{body{}, map[string]string{
 			"refs": kept, "slabs": kept, "spare": fresh, "size": follows, "blocks": follows, "versions": fresh, "journal": fresh, "keeper": fresh,
-			"draft": fresh, "users": fresh, "freed": fresh, "home": follows}},
+			"leastRoom": fresh, "recent": fresh, "draft": fresh, "users": fresh, "freed": fresh, "home": follows}},
 		{queue{}, map[string]string{"newest": follows, "oldest": follows, "bytes": follows, "blocks": follows}},
 		{ghosts{}, map[string]string{"blocks": kept, "sets": kept, "ways": kept}},
 		{slotState{}, map[string]string{

@@ -106,7 +106,7 @@ func (p *Pages) Store(typ Type, value []byte) error {
 	return err
 }
 
-// Open is Get that also returns the pages of an item that is Paged.
+// Open is Get that returns the pages of an item that is Paged, and no Value for it.
 func (t *Txn) Open(key []byte) (Item, Pages, bool) {
 	r, ok := t.read(key)
 	if !ok {
@@ -115,7 +115,7 @@ func (t *Txn) Open(key []byte) (Item, Pages, bool) {
 	return t.lend(r), t.pagesOf(key, r), true
 }
 
-// OpenToWrite is Peek that also returns the pages of an item that is Paged.
+// OpenToWrite is to Peek what Open is to Get.
 func (t *Txn) OpenToWrite(key []byte) (Item, Pages, bool) {
 	l, r := t.live(key)
 	if l == 0 {
@@ -131,7 +131,7 @@ func (t *Txn) pagesOf(key []byte, r record) Pages {
 	return Pages{t: t, b: t.s.bodyOf(r), key: key, deadline: t.s.deadline(r), db: t.db, typ: r.typ(), origin: byClient}
 }
 
-// Create begins a paged value, of any type but TypeString. At Commit it replaces whatever key has.
+// Create begins a paged value. At Commit it replaces whatever key has.
 func (t *Txn) Create(key []byte, typ Type, deadline int64) Pages {
 	t.turn(key)
 	return Pages{t: t, b: newDraft(), key: key, deadline: deadline, db: t.db, typ: typ, origin: byClient}

@@ -139,6 +139,9 @@ func (w *pageWriter) splice(n uint32, off, del int, ins []byte) error {
 	moves, to := false, p.storage
 	if size != int(p.size) {
 		to = a.storageFor(size)
+		if size > 0 && size < b.leastRoom {
+			to = a.storageFor(b.leastRoom)
+		}
 		moves = to.room != p.room
 	}
 	if moves {

@@ -51,6 +51,10 @@ type body struct {
 	size   int      // bytes of all pages
 	blocks int      // of slabs, spare and chains
 
+	// leastRoom is what a page gets however short it is, so that it can grow without moving.
+	leastRoom int
+	recent    *recentChanges // of a string that has a replica
+
 	versions
 	journal *journal // nil while there is nothing to take back
 	keeper  *Undo    // that may want it as it was

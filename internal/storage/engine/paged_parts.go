@@ -20,7 +20,7 @@ import (
 //
 // A part is a head and pages, all numbers as uvarints. Parts are sent, so this must not change:
 //
-//	head: id of the body | version before | version after | page of that version | bytes of the body | 1 if last
+//	head: id of the body | version before | version after | page of that version | bytes of the body | 1 if last, 2 for patches
 //	page: number | length | bytes
 
 const (
@@ -93,12 +93,17 @@ type partHead struct {
 	after  Cursor
 	size   uint64
 	last   bool
+
+	patches bool // in place of pages, and then it is the last: string_patches.go
 }
 
 func (h partHead) append(dst []byte) []byte {
 	last := uint64(0)
 	if h.last {
 		last = 1
+	}
+	if h.patches {
+		last = 2
 	}
 	for _, n := range [...]uint64{h.after.ID, h.before, h.after.Version, h.after.Page, h.size, last} {
 		dst = binary.AppendUvarint(dst, n)
@@ -116,7 +121,10 @@ func parsePart(part []byte) (h partHead, pages *metaReader) {
 	const all = 1<<63 - 1
 	r := &metaReader{b: part}
 	h.after.ID, h.before, h.after.Version = r.num(1<<64-1), r.num(all), r.num(all)
-	h.after.Page, h.size, h.last = r.num(maxPages), r.num(MaxBytesLimit), r.num(1) == 1
+	h.after.Page, h.size = r.num(maxPages), r.num(MaxBytesLimit)
+	last := r.num(2)
+	h.last = last > 0
+	h.patches = last == 2
 	r.check(h.after.ID != 0 && h.before <= h.after.Version, "its versions are out of order")
 	return h, r
 }
@@ -237,6 +245,11 @@ func (s *shard) applyPart(m *mutation, b *body, h partHead, pages *metaReader) e
 		return err // before anything is evicted for it
 	}
 	w := pageWriter{s, b, m.kind, m.slot, m.db, m.key}
+	if h.patches {
+		if err := w.applyPatches(pages); err != nil {
+			return err
+		}
+	}
 	for len(pages.b) > 0 {
 		n, page, had := uint32(pages.num(maxPages-1)), pages.text(maxValueLimit), 0
 		if int(n) < len(b.refs) {

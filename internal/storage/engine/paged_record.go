@@ -94,7 +94,7 @@ func (s *shard) unbind(id uint32) {
 	s.e.release(b)
 }
 
-// countTyped adds n, which is 1 or -1, to the counts of a record of g that is no string.
+// countTyped adds n, which is 1 or -1, to the counts of a record of g that is paged or no string.
 func (s *shard) countTyped(g *segment, r record, size int, n int64) {
 	weight := s.weightOf(r)
 	if r.paged() {

@@ -379,7 +379,7 @@ func (s *shard) admitRecord(g *segment, r record, size int) {
 			s.vols++
 			g.soonest, g.latest = min(g.soonest, d), max(g.latest, d)
 		}
-		if r.typ() != TypeString {
+		if r.typ() != TypeString || r.paged() {
 			s.countTyped(g, r, size, 1)
 		}
 	}
@@ -403,7 +403,7 @@ func (s *shard) retire(g *segment, r record, size int) {
 			g.vols--
 			s.vols--
 		}
-		if r.typ() != TypeString {
+		if r.typ() != TypeString || r.paged() {
 			s.countTyped(g, r, size, -1)
 		}
 	}

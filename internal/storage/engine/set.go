@@ -19,6 +19,10 @@ type write struct {
 	mutation
 	lent  bool // see Arrival
 	large bool
+
+	keepsChain  bool // it has no value, and takes the chain of the record that it replaces
+	renewsChain bool // it has changed a deadline that a record with a chain had already
+
 	heat  Heat   // that it had where it comes from
 	lo    uint32 // frequency and last access, shifted
 	spare int    // bytes by which the value can grow in place; it then lies in a chain
@@ -155,8 +159,8 @@ func (s *shard) put(w *write) error {
 		}
 		return nil
 	}
-	m.written, m.blind = true, m.typ == TypeString && (!s.txn.held || !s.txn.found) // a new collection may lack members
-	if old != 0 && m.deadline == 0 && m.typ == TypeString && !s.e.reclasses() && s.replace(r, len(m.key), m.value) {
+	m.written, m.blind = true, m.typ == TypeString && !m.paged && (!s.txn.held || !s.txn.found) // a new collection may lack members
+	if old != 0 && m.deadline == 0 && m.typ == TypeString && !m.paged && !s.e.reclasses() && s.replace(r, len(m.key), m.value) {
 		s.sets++
 		m.key = view(r.p, headBytes, len(m.key)) // it may have been a part of the old value
 		s.after(m, updated)
@@ -181,7 +185,7 @@ func (s *shard) put(w *write) error {
 func (s *shard) shape(w *write, large bool) {
 	a := &s.e.arena
 	w.head, w.form = headBytes, s.formOf(w.deadline)
-	if w.tag != 0 || w.typ != TypeString {
+	if w.tag != 0 || w.typ != TypeString || w.paged {
 		w.head += extBytes
 	}
 	n := len(w.key) + len(w.value)
@@ -189,6 +193,9 @@ func (s *shard) shape(w *write, large bool) {
 	w.large, w.blocks = large || w.size > min(maxInlineBytes, 1<<a.ChunkShift/4), 0
 	if w.large {
 		w.size, w.blocks = a.Pad(w.head+formBytes[w.form]+largeBody), a.chainBlocks(n+w.spare)
+		if w.keepsChain {
+			w.blocks = 0
+		}
 	}
 	w.lane = w.class*buckets + s.bucketOf(w)
 }
@@ -224,7 +231,7 @@ func (s *shard) rewrite(r record, w *write) bool {
 // room; what is to be told then is the caller's choice.
 func (s *shard) store(w *write, old loc) error {
 	w.class = s.classOfWrite(w)
-	s.shape(w, w.spare > 0)
+	s.shape(w, w.spare > 0 || w.keepsChain)
 	if old != 0 && s.overwrite(w, old) {
 		s.after(&w.mutation, updated)
 		return nil
@@ -242,7 +249,8 @@ func (s *shard) store(w *write, old loc) error {
 		w.queue = small
 	} else {
 		w.queue = main
-		if w.kind != replicaWrite {
+		// A large bitmap alone would overfill the small queue, and be evicted before its second use.
+		if w.kind != replicaWrite && !(w.paged && w.typ == TypeString) {
 			w.queue = s.queueOf(s.e.policy.Load(), w.h)
 			s.noteSize(w)
 			if s.needsShelter(w) {
@@ -260,6 +268,9 @@ func (s *shard) store(w *write, old loc) error {
 		s.replaced = old
 		err := s.prepare(w)
 		old, s.replaced = s.replaced, 0
+		if err == nil && old == 0 && w.keepsChain {
+			err = errs.ErrNotFound // it was evicted with its chain
+		}
 		if err != nil {
 			s.freeScratch()
 			return err
@@ -375,7 +386,13 @@ func (s *shard) append(w *write, old loc) {
 	}
 	lo := w.lo | w.formBits()
 	body := w.head + formBytes[w.form]
-	if w.large {
+	vlen := len(w.value)
+	if w.keepsChain {
+		lo |= largeBit
+		vlen = a.record(old).vlen()
+		write32(unsafe.Add(p, body), uint32(vlen))
+		write32(unsafe.Add(p, body+4), s.detachChain(old))
+	} else if w.large {
 		lo |= largeBit
 		chain := a.takeChain(w.blocks)
 		a.writeChain(chain, w.key, w.value)
@@ -395,7 +412,7 @@ func (s *shard) append(w *write, old loc) {
 		s.recount(old, r)
 	}
 	s.admitRecord(&s.segs[s.open[w.queue][w.lane]], r, w.size)
-	charge := a.charge(body, len(w.key), len(w.value))
+	charge := a.charge(body, len(w.key), vlen)
 	if w.paged {
 		charge += s.weightOf(r)
 	}

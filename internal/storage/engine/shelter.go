@@ -54,7 +54,7 @@ func (s *shard) needsShelter(w *write) bool {
 	}
 
 	// Only its size tells a login that is stored by SETEX from a cached value.
-	return !w.paged && int64(len(w.key)+len(w.value))*loginPart < s.newBytes>>usualShift
+	return !w.paged && !w.keepsChain && int64(len(w.key)+len(w.value))*loginPart < s.newBytes>>usualShift
 }
 
 // giveShelter moves a write that needs it from the queue that it was given to the shelter.

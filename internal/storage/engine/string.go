@@ -21,12 +21,18 @@ type String struct {
 	Type     Type // if it is not TypeString, the methods that read or write bytes must not be called
 	Size     int
 	Deadline int64
+	// MayPage lets an edit move the string to pages, where MaxCollection bounds it: string_paged.go.
+	MayPage bool
 
 	t   *Txn
 	key []byte
 	h   uint64
 	at  loc // 0: the key is missing
 	r   record
+
+	body  *body // of a paged string; at and r are not valid during its edit
+	pages Pages // of that edit
+	err   error // that has ended the edit
 
 	draft   *batch // the whole new value, if the edit cannot be made in place
 	spare   int    // see write
@@ -46,10 +52,22 @@ func (t *Txn) FindString(x *String, key []byte, counts bool) (found bool) {
 	}
 
 	x.Type = x.r.typ()
-	x.Size = x.r.vlen()
 	x.Deadline = t.s.deadline(x.r)
+	x.measure()
 	return true
 }
+
+// measure sets what follows from the value of the record.
+func (x *String) measure() {
+	x.Size = x.r.vlen()
+	if x.r.paged() {
+		x.body = x.t.s.bodyOf(x.r)
+		x.Size = x.body.size
+	}
+}
+
+// Paged reports whether the value lies in pages.
+func (x *String) Paged() bool { return x.body != nil }
 
 // Found reports whether the key is there.
 func (x *String) Found() bool { return x.at != 0 }
@@ -68,6 +86,8 @@ func (x *String) Each(from, to int, visit func(piece []byte) bool) {
 	switch {
 	case x.draft != nil:
 		visit(x.draft.bytes[from:to])
+	case x.body != nil:
+		x.t.s.e.arena.eachPage(x.body, from, to, visit)
 	case x.r.large():
 		x.t.s.e.arena.eachPiece(x.r.chain(), len(x.key)+from, to-from, visit)
 	default:
@@ -96,7 +116,33 @@ func (x *String) ReadAt(dst []byte, off int) {
 
 // Edit begins a change, and pads the string with zeros to a size that is at least its present one.
 func (x *String) Edit(size int) {
-	x.changed = x.at == 0 || size > x.Size
+	if x.at == 0 || size > x.Size {
+		x.open(size)
+	}
+}
+
+// open prepares for the first change. An edit that changes nothing is spared it, since it may copy the string.
+func (x *String) open(size int) {
+	x.changed = true
+	needsPages := size > x.t.s.e.MaxValue()
+	if x.body == nil && !(x.MayPage && (needsPages || x.t.gainsByPages(size))) {
+		x.openFlat(size)
+		return
+	}
+
+	x.err = x.openPages(size)
+	if x.err == nil || needsPages {
+		x.Size = size
+		return
+	}
+
+	// The limits of pages must not refuse a string that is within MaxValue.
+	x.t.FindString(x, x.key, false)
+	x.changed = true
+	x.openFlat(size)
+}
+
+func (x *String) openFlat(size int) {
 	if x.fitsInPlace(size) {
 		if size > x.Size {
 			x.extend(size)
@@ -115,9 +161,11 @@ func (x *String) Edit(size int) {
 	x.Size = size
 }
 
-// needsWholeValues reports whether somebody looks at the value of every write: an Auditor compares
-// it with the old one, and a custom policy classifies by it.
-func (s *shard) needsWholeValues() bool { return s.audit != nil || s.e.reclasses() }
+// needsWholeValue reports whether somebody looks at an edited value of that size: a custom policy
+// classifies by it, and an Auditor compares a short one with the old one.
+func (s *shard) needsWholeValue(size int) bool {
+	return (s.audit != nil && size < longString) || s.e.reclasses()
+}
 
 // affordsSpare reports whether a string may get room to grow. That must not make its write fail.
 func (s *shard) affordsSpare(size int) bool {
@@ -126,12 +174,12 @@ func (s *shard) affordsSpare(size int) bool {
 		room -= s.e.used.Load() + s.e.replicaLimit()
 	}
 
-	return int64(size) < room/4 && !s.needsWholeValues()
+	return int64(size) < room/4 && !s.needsWholeValue(size)
 }
 
 func (x *String) fitsInPlace(size int) bool {
 	s := x.t.s
-	if x.at == 0 || s.needsWholeValues() {
+	if x.at == 0 || x.body != nil || s.needsWholeValue(size) {
 		return false
 	}
 
@@ -161,11 +209,22 @@ func (x *String) extend(size int) {
 
 // WriteAt replaces bytes within the size that Edit was given. data must not be borrowed from the hold.
 func (x *String) WriteAt(data []byte, off int) {
+	if !x.changed {
+		x.open(x.Size)
+	}
+	if x.err != nil {
+		return
+	}
+
 	if undo := x.t.s.undo; undo != nil {
 		undo.savePatch(x, off, off+len(data))
 	}
 
-	x.changed = true
+	if x.pages.Paged() {
+		x.err = x.pages.overwriteString(data, off)
+		return
+	}
+
 	x.Each(off, off+len(data), func(piece []byte) bool {
 		data = data[copy(piece, data):]
 		return true
@@ -173,15 +232,18 @@ func (x *String) WriteAt(data []byte, off int) {
 }
 
 // Commit ends an edit, and reports it as one write if the string has grown or was written to. The
-// key keeps its deadline. After an error, which is one of Txn.Set, nothing has changed.
+// key keeps its deadline. After an error, which is one of Txn.Set or Pages.Splice, nothing has changed.
 func (x *String) Commit() error {
 	t := x.t
 	s := t.s
 	if x.draft != nil {
 		defer s.e.freeBatch(x.draft)
 	}
-	if !x.changed {
-		return nil
+	if !x.changed || x.err != nil {
+		return x.err
+	}
+	if x.pages.Paged() {
+		return x.pages.Commit()
 	}
 
 	defer t.mutated()
@@ -197,7 +259,10 @@ func (x *String) Commit() error {
 		return s.put(&w)
 	}
 
-	// FindString has done what before would, as there is no Auditor.
+	// FindString has done the rest of what before would.
+	if s.audit != nil {
+		s.auditUncompared(&w.mutation)
+	}
 	x.r.hit(s.e.tick())
 	s.sets++
 	w.written = true

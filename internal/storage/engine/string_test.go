@@ -32,10 +32,13 @@ func editAtRandom(t *testing.T, random *rand.Rand, tx *Txn, key, was []byte) []b
 	copy(now, was)
 	copy(now[from:], data)
 
+	x.MayPage = random.IntN(4) == 0 && len(now) < 2*DefaultMaxValue
 	x.Edit(len(now))
 	x.WriteAt(data, from)
 	switch err := x.Commit(); {
 	case errors.Is(err, errs.ErrTooLarge) && len(now) > DefaultMaxValue:
+		return was
+	case errors.Is(err, errs.ErrNoMemory) && len(now) > DefaultMaxValue && tx.s.e.allowed() < 1<<20:
 		return was
 	case err != nil:
 		t.Fatal(err)
@@ -106,7 +109,7 @@ func changeAtRandom(t *testing.T, random *rand.Rand, undo *Undo, key, was []byte
 		tx.SetDeadline(key, 1)
 		return nil
 	case 2, 3, 4:
-		tx.SetDeadline(key, int64(kind%2)*oneDay)
+		tx.Renew(key, int64(kind%2)*oneDay)
 		return was
 	}
 

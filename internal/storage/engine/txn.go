@@ -6,7 +6,7 @@ import "github.com/ringcache/ringcache/internal/lib/invariant"
 type Item struct {
 	Value      []byte // borrowed: see the method that gave the Item
 	Type       Type
-	Paged      bool  // it has pages in place of a Value: see Pages
+	Paged      bool  // it has pages in place of a Value (see Pages), but Get and Peek put a string together
 	Size       int   // bytes of the value, also where Value is not given
 	Deadline   int64 // absolute ms, 0 = none
 	LastAccess int64 // ms of the last access before this one, in whole seconds, up to a sweep late; after 17 minutes modulo that
@@ -85,13 +85,15 @@ func (t *Txn) Get(key []byte) (Item, bool) {
 	if !ok {
 		return Item{}, false
 	}
-	return t.lend(r), true
+	return t.lendWhole(r), true
 }
 
 // AppendValue is Get that appends the value to dst. A large value, which Get may
 // have to put together first, is copied only once.
 func (t *Txn) AppendValue(dst, key []byte) []byte {
 	switch r, ok := t.read(key); {
+	case ok && r.pagedString():
+		return t.s.e.arena.appendPages(dst, t.s.bodyOf(r))
 	case !ok || r.paged():
 		return dst
 	case r.large():
@@ -169,7 +171,7 @@ func (t *Txn) Peek(key []byte) (Item, bool) {
 	if l == 0 {
 		return Item{}, false
 	}
-	return t.lend(r), true
+	return t.lendWhole(r), true
 }
 
 // Has says whether key is present, without counting or changing recency.
@@ -341,6 +343,7 @@ func (s *shard) itemOf(r record, now int64) Item {
 func (s *shard) setDeadline(w *write, l loc) bool {
 	r := s.e.arena.record(l)
 	w.typ, w.head, w.form = r.typ(), r.head(), s.formOf(w.deadline)
+	w.renewsChain = r.large() && r.form() != formNone && !r.paged()
 	if w.form == r.form() {
 		if w.form != formNone {
 			s.lowerDeadline(&s.segs[s.segOf(l)], r.p, w)
@@ -351,7 +354,10 @@ func (s *shard) setDeadline(w *write, l loc) bool {
 	if r.paged() {
 		return s.storeWith(w, s.bodyOf(r), func() error { return s.store(w, l) }) == nil
 	}
-	w.value = s.value(r)
+	w.keepsChain = r.large() && !s.e.reclasses()
+	if !w.keepsChain {
+		w.value = s.value(r)
+	}
 	return s.store(w, l) == nil
 }
 

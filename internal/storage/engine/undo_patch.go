@@ -35,7 +35,7 @@ func (u *Undo) SaveForEdit(key []byte) error { return u.save(key, true) }
 
 // mayLeave reports whether the value of a record can stay uncopied.
 func (u *Undo) mayLeave(s *shard, r record) bool {
-	return r.typ() == TypeString && r.vlen() >= longString && u.uncopied+r.vlen() <= maxUncopied && !s.needsWholeValues()
+	return r.typ() == TypeString && r.vlen() >= longString && u.uncopied+r.vlen() <= maxUncopied && !s.needsWholeValue(r.vlen())
 }
 
 // savePatch is called before the bytes [from, to) of a string are overwritten.
@@ -79,7 +79,8 @@ func (u *Undo) copyValue(i int32) {
 	}
 
 	u.charge(size)
-	x := String{Size: r.vlen(), t: &s.txn, key: k.key(), r: r}
+	x := String{t: &s.txn, key: k.key(), r: r}
+	x.measure()
 	k.data = x.AppendTo(append(make([]byte, 0, len(x.key)+size), x.key...), 0, size)
 	for _, p := range slices.Backward(u.patches) {
 		if p.of == i {

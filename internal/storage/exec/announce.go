@@ -39,7 +39,12 @@ func (c *Call) remove(key []byte) bool {
 
 // setDeadline is Txn.SetDeadline for a deadline that has not passed, or 0.
 func (c *Call) setDeadline(key []byte, deadline int64) bool {
-	done := c.Tx.SetDeadline(key, deadline)
+	var done bool
+	if c.mayPage() {
+		done = c.Tx.Renew(key, deadline)
+	} else {
+		done = c.Tx.SetDeadline(key, deadline)
+	}
 	if done {
 		c.announceDeadline(key, deadline)
 	}
@@ -58,7 +63,7 @@ func (c *Call) announceDeadline(key []byte, deadline int64) {
 // reports false when it has answered that the value was refused.
 func (c *Call) replace(key, value []byte, deadline int64) bool {
 	existed := c.Tx.Heard() && c.Tx.Has(key)
-	if !c.put(key, value, deadline) {
+	if !c.putBitmap(key, value, deadline) {
 		return false
 	}
 	if existed && c.Tx.Has(key) {

@@ -60,11 +60,8 @@ func bitField(c *Call) {
 
 	size := max(reach>>3+1, int64(x.Size))
 	changed := size > int64(x.Size)
-	if writes {
-		if !fits(c, size) {
-			return
-		}
-		x.Edit(int(size))
+	if writes && !c.editString(&x, size) {
+		return
 	}
 
 	mark := len(c.W.Buf)

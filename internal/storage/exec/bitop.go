@@ -3,6 +3,8 @@ package exec
 import (
 	"crypto/subtle"
 	"encoding/binary"
+
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // word reads eight bytes; their order does not matter to those who call it.
@@ -29,33 +31,55 @@ func bitOp(c *Call) {
 		c.W.Error(errSyntax)
 		return
 	}
+	size, ok := c.longestString(c.Args[3:])
+	dest := c.Args[2]
 	mark := len(c.W.Buf)
-	it, _ := c.Tx.Get(c.Args[3])
-	if c.notString(it) {
+	if !ok || !c.fits(dest, int64(size)) || !c.W.Reserve(mark, size) {
 		return
 	}
-	buf := append(c.W.Buf, it.Value...)
+
+	result := c.W.Buf[mark : mark+size]
+	var x engine.String
+	c.Tx.FindString(&x, c.Args[3], toRead)
+	x.ReadAt(result, 0)
 	if op == nil {
-		bitNot(buf[mark:])
+		bitNot(result)
 	}
+
 	for _, key := range c.Args[4:] {
-		it, _ := c.Tx.Get(key)
-		if c.notString(it) {
-			return
-		}
-		buf = padded(buf, nil, len(it.Value)-(len(buf)-mark))
-		op(buf[mark:], it.Value)
+		c.Tx.FindString(&x, key, toRead)
+		rest := result
+		x.Each(0, size, func(piece []byte) bool {
+			op(rest[:len(piece)], piece)
+			rest = rest[len(piece):]
+			return true
+		})
+		op(rest, nil)
 	}
-	dest, size := c.Args[2], len(buf)-mark
+
 	if size == 0 {
 		c.remove(dest)
 		c.W.Int(0)
 		return
 	}
-	if c.storeComposed(dest, buf, mark, 0) {
+	if c.putBitmap(dest, result, 0) {
 		c.announceSet(dest, 0)
 		c.W.Int(int64(size))
 	}
+}
+
+// longestString returns the greatest length among keys. It answers if one of them is a collection.
+func (c *Call) longestString(keys [][]byte) (size int, ok bool) {
+	for _, key := range keys {
+		stat, _ := c.Tx.Glance(key)
+		if stat.Type != engine.TypeString {
+			c.W.Error(errWrongType)
+			return 0, false
+		}
+		size = max(size, stat.Size)
+	}
+
+	return size, true
 }
 
 // The operations write to dst, which is at least as long as src.

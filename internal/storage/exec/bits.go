@@ -55,22 +55,6 @@ func setBit(c *Call) {
 	}
 }
 
-// padded appends value to buf, with zero bytes behind it up to size.
-func padded(buf, value []byte, size int) []byte {
-	buf = append(buf, value...)
-	if more := size - len(value); more > 0 {
-		buf = append(buf, make([]byte, more)...)
-	}
-	return buf
-}
-
-// storeComposed stores buf[mark:] and keeps the grown buffer for later replies.
-// It reports false when it has answered that the value was refused.
-func (c *Call) storeComposed(key, buf []byte, mark int, deadline int64) bool {
-	c.W.Buf = buf[:mark]
-	return c.put(key, buf[mark:], deadline)
-}
-
 // getBit: GETBIT key offset
 func getBit(c *Call) {
 	at, ok := c.bitOffset(c.Args[2], 0)

@@ -114,7 +114,7 @@ func TestBitsAgainstSteps(t *testing.T) {
 
 // What would not fit is refused before anything is reserved.
 func TestBitLimits(t *testing.T) {
-	l := newLocal(t, engine.Options{MaxValue: 10})
+	l := newLocal(t, engine.Options{MaxValue: 10, MaxCollection: 10})
 	const large = "-RCTOOLARGE value is 11 bytes, limit 10; raise max-value (ringcache cluster max-value SIZE) or store the value in parts"
 	expect(t, l, "SETBIT a 79 1", ":0")
 	expect(t, l, "SETBIT a 80 1", large)

@@ -74,11 +74,18 @@ func Claim(eng *engine.Engine, tx *engine.Txn, q Queue, w *resp.Writer) bool {
 		}
 		eachWrite(cmd, args, length, func(key []byte, size int) {
 			h := xxh3.HashSeed(key, uint64(written))
-			if collectionHandlers[cmd.ID] == nil && cmd.ID != command.Restore {
+			switch {
+			case collectionHandlers[cmd.ID] != nil, cmd.ID == command.Restore:
+			case (makesBitmaps(cmd.ID) || cmd.ID == command.Copy) && size <= maxBitmap(eng):
+			default:
 				size = min(size, eng.MaxValue())
 			}
 			was, known := planned[h]
 			planned[h] = max(was, size)
+			if bytes, paged := pagedNeed(eng, tx, cmd.ID, key, was, size); paged {
+				tx.Plan(&need, len(key)+bytes)
+				return
+			}
 			if !known {
 				tx.Plan(&need, len(key)+size)
 				return

@@ -135,7 +135,10 @@ func (c *Call) undump(payload []byte) (d dumped, ok bool) {
 	switch {
 	case err != nil:
 	case p.Type() == rdb.String:
-		limit, hint = c.Eng.MaxValue(), hintValue
+		if !makesBitmaps(c.Cmd.ID) || limit <= c.Eng.MaxValue() {
+			limit = c.Eng.MaxValue()
+			hint = hintValue
+		}
 		err = p.Each(unpackedShare*limit, func(e *rdb.Element) bool {
 			d.text = e.Member
 			return true

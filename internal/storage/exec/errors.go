@@ -115,17 +115,3 @@ func (c *Call) entryTooLarge(key, value []byte) {
 		c.valueTooLarge(key, int64(len(value)))
 	}
 }
-
-// fits checks a size of a value that is not built yet, and answers if it is
-// too large. size is at least 0 and may be far beyond memory.
-func fits(c *Call, size int64) bool {
-	if size > protoMaxBulkLen {
-		c.W.Error(errStringTooLong)
-		return false
-	}
-	if size > int64(c.Eng.MaxValue()) {
-		c.valueTooLarge(c.Args[1], size)
-		return false
-	}
-	return true
-}

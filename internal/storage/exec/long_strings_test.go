@@ -13,10 +13,12 @@ func TestOneBitDoesNotCostTheWholeString(t *testing.T) {
 	const size = 2 << 20
 	l := newLocal(t, engine.Options{MaxValue: 2 * size})
 	l.do([]byte("SETEX"), []byte("k"), []byte("100"), make([]byte, size))
+	l.do([]byte("SET"), []byte("unedited"), make([]byte, size))
 	l.line("APPEND k x") // gives it room to grow
 
 	for _, line := range []string{
 		"TTL k", "PEXPIRETIME k", "EXPIRE k 200 GT", "STRLEN k", "TYPE k", "OBJECT ENCODING k", "MEMORY USAGE k",
+		"PERSIST k", "EXPIRE k 100", "EXPIRE unedited 100", "PERSIST unedited", "GETBIT unedited 9000000",
 		"GETBIT k 9000000", "GETRANGE k -9 -1", "BITCOUNT k", "BITPOS k 1", "BITFIELD_RO k GET u8 9000000",
 		"SETBIT k 9000000 1", "SETRANGE k 1000000 abc", "SETRANGE k 2100000 abc", "APPEND k abc",
 		"BITFIELD k INCRBY u8 0 1 SET i64 9000001 5", "SET k v NX", "DELEX k",

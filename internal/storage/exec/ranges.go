@@ -2,9 +2,7 @@ package exec
 
 import (
 	"math"
-	"slices"
 
-	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -27,12 +25,10 @@ func (c *Call) openString(x *engine.String, counts bool) bool {
 // writeAt writes bytes into the string of the command's key, behind zeros if there is a gap. It
 // reports false when it has answered why it cannot.
 func (c *Call) writeAt(x *engine.String, data []byte, off int, op engine.Operation) bool {
-	size := max(x.Size, off+len(data))
-	if !fits(c, int64(size)) {
+	if !c.editString(x, int64(max(x.Size, off+len(data)))) {
 		return false
 	}
 
-	x.Edit(size)
 	x.WriteAt(data, off)
 	if !c.stored(x.Commit(), len(c.W.Buf), c.Args[1], data) {
 		return false
@@ -109,7 +105,9 @@ func (c *Call) writeSubstring(x *engine.String, from, to int) {
 		return
 	}
 
-	c.W.Buf = slices.Grow(c.W.Buf, to-from+resp.BulkOverhead)
+	if !c.reserveString(to - from) {
+		return
+	}
 	c.W.BulkHeader(to - from)
 	c.W.Buf = append(x.AppendTo(c.W.Buf, from, to), '\r', '\n')
 }

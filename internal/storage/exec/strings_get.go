@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -17,18 +18,19 @@ const (
 	noValue lookup = iota
 	hasValue
 	otherType
+	notWritten // see reserveString
 )
 
 // writeValue appends the value of a key, or null if it has no string.
 func writeValue(c *Call, key []byte) lookup {
 	// Get puts a large value together first, which would leave as much garbage as the reply is long.
 	if cap(c.W.Buf) > resp.LargeReply {
-		if n, ok := stringSize(c.Tx, key); ok && n >= smallValue && n+resp.BulkOverhead <= cap(c.W.Buf)-len(c.W.Buf) {
+		if n, ok := stringSize(c.Tx, key); ok && n >= smallValue && n <= c.Eng.MaxValue() && n+resp.BulkOverhead <= cap(c.W.Buf)-len(c.W.Buf) {
 			copyValue(c, key, n)
 			return hasValue
 		}
 	}
-	it, ok := c.Tx.Get(key)
+	it, pages, ok := c.Tx.Open(key)
 	switch {
 	case !ok:
 		c.W.Null()
@@ -36,18 +38,26 @@ func writeValue(c *Call, key []byte) lookup {
 	case it.Type != engine.TypeString:
 		c.W.Null()
 		return otherType
+	case it.Paged:
+		if c.Cmd.ID != command.MGet && !c.reserveString(it.Size) {
+			return notWritten
+		}
+		c.W.BulkHeader(it.Size)
+		c.W.Buf = append(pages.AppendString(c.W.Buf), '\r', '\n')
+		return hasValue
 	}
 	c.W.Bulk(it.Value)
 	return hasValue
 }
 
-// writeString is writeValue that answers WRONGTYPE for a collection.
+// writeString is writeValue that answers WRONGTYPE for a collection, which it reports as notWritten.
 func writeString(c *Call, key []byte) lookup {
 	mark := len(c.W.Buf)
 	found := writeValue(c, key)
 	if found == otherType {
 		c.W.Buf = c.W.Buf[:mark]
 		c.W.Error(errWrongType)
+		return notWritten
 	}
 	return found
 }
@@ -144,7 +154,7 @@ func getDel(c *Call) {
 // getSet: GETSET key value
 func getSet(c *Call) {
 	mark := len(c.W.Buf)
-	if writeString(c, c.Args[1]) != otherType && c.putAt(mark, c.Args[1], c.Args[2], 0) {
+	if writeString(c, c.Args[1]) != notWritten && c.putAt(mark, c.Args[1], c.Args[2], 0) {
 		c.announceSet(c.Args[1], 0)
 	}
 }
@@ -165,7 +175,7 @@ func getEx(c *Call) {
 		return
 	}
 	deadline, ok := o.deadline(c)
-	if !ok {
+	if !ok || (it.Paged && !c.reserveString(it.Size)) {
 		return
 	}
 	c.W.Bulk(it.Value)

@@ -139,7 +139,7 @@ func set(c *Call) {
 		return
 	}
 	mark := len(c.W.Buf)
-	if o.get && writeString(c, key) == otherType {
+	if o.get && writeString(c, key) == notWritten {
 		return
 	}
 	if o.nx || o.xx || o.compare != always || o.keepTTL {

@@ -12,7 +12,7 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
-// Some keys are collections: packed and paged ones of each type, and a hash that moves in several parts.
+// Some keys are collections: packed and paged ones of each type, a hash that moves in several parts, and bitmaps.
 // Whatever its type, a collection has fields (see encodings). Every field holds a version, and the field
 // "latest" the highest. That is the key's value to the other checks.
 //
@@ -53,6 +53,7 @@ func joined(field, version, padding string) []string {
 }
 
 var encodings = map[engine.Type]encoding{
+	engine.TypeString: {write: "BITFIELD", change: "redis.call('BITFIELD', KEYS[1], unpack(ARGV)) return 1"},
 	engine.TypeHash: {[]string{"HGETALL"}, "HSET", "return redis.call('HSET', KEYS[1], unpack(ARGV))",
 		func(field, version, padding string) []string { return []string{field, version + padding} }},
 	engine.TypeSortedSet: {[]string{"ZRANGE", "0", "-1", "WITHSCORES"}, "ZADD", "return redis.call('ZADD', KEYS[1], unpack(ARGV))",
@@ -74,6 +75,10 @@ func shapeOf(number int) shape {
 	switch {
 	case number == 8:
 		return shape{engine.TypeHash, 150, 1000}
+	case number == 16: // the padding of a bitmap is its length where there is room: above max-value
+		return shape{engine.TypeString, 5, 300_000}
+	case number == 24 || number == 336:
+		return shape{engine.TypeString, 5, 12_000}
 	case number%64 == 0:
 		return shape{typ, 3, 10}
 	case number%64 == 32 && typ == engine.TypeSortedSet: // it stores each member twice
@@ -98,6 +103,9 @@ func (w *world) withCollections(keys []*key) []*key {
 
 // elements returns the arguments that give "latest" and some pairs a version.
 func (w *world) elements(k *key, version string, firstPair, pairs int) []string {
+	if k.isBitmap() {
+		return w.bitFields(k, version, firstPair, pairs)
+	}
 	width := k.shape.padding
 	if w.machines["a"].memory < roomy {
 		width = min(width, 200)
@@ -113,6 +121,9 @@ func (w *world) elements(k *key, version string, firstPair, pairs int) []string 
 
 // readCollection is the command that returns all fields.
 func readCollection(k *key) []string {
+	if k.isBitmap() {
+		return readBitmap(k)
+	}
 	return slices.Insert(slices.Clone(encodings[k.shape.typ].read), 1, k.name)
 }
 
@@ -155,6 +166,8 @@ func (w *world) checkWhole(op operation) {
 	found, typ := fields{}, op.key.shape.typ
 	for e := op.reply.Elems; len(e) > 0; e = e[1:] {
 		switch {
+		case typ == engine.TypeString:
+			found.addBits(len(op.reply.Elems)-len(e), e[0])
 		case typ == engine.TypeSet || typ == engine.TypeList:
 			found.addJoined(e[0].Text())
 		case len(e[0].Elems) == 2: // a member with its score, in RESP3

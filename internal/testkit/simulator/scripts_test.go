@@ -81,7 +81,7 @@ func TestCheckerNoticesWhatIsDoneBehindItsBack(t *testing.T) {
 	removeFrom := func(typ engine.Type, args ...string) func(*world, *process) {
 		return func(w *world, a *process) {
 			for _, k := range w.keys {
-				if k.shape.typ == typ {
+				if k.isCollection() && k.shape.typ == typ {
 					w.route(a, []*call{{db: k.db, args: slices.Insert(slices.Clone(args), 1, k.name)}})
 				}
 			}
@@ -95,6 +95,7 @@ func TestCheckerNoticesWhatIsDoneBehindItsBack(t *testing.T) {
 			}
 		},
 		"part of a hash":       removeFrom(engine.TypeHash, "HDEL", "a0"),
+		"part of a bitmap":     removeFrom(engine.TypeString, "SETBIT", bitOfField(3), "1"),
 		"part of a set":        removeFrom(engine.TypeSet, "SPOP"),
 		"part of a sorted set": removeFrom(engine.TypeSortedSet, "ZREM", "latest"),
 		"part of a list":       removeFrom(engine.TypeList, "RPOP"),

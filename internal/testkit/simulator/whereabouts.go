@@ -57,6 +57,9 @@ func peek(p *process, k *key) string {
 	tx := p.node.Engine().LockAny(k.slot)
 	defer tx.Unlock()
 	tx.Select(dbkey.DB(k.db))
+	if k.isBitmap() {
+		return versionOfBitmap(tx, k.name)
+	}
 	item, pages, _ := tx.OpenToWrite([]byte(k.name))
 	if item.Type != engine.TypeString {
 		return versionOf(item, pages)
