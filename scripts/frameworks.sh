@@ -17,4 +17,4 @@ if ! command -v gitea >/dev/null || ! command -v oauth2-proxy >/dev/null; then
     fi
     micromamba create -q -y -p "$PWD/bin/frameworks" -c conda-forge gitea oauth2-proxy >&2
 fi
-FRAMEWORKS=all go test -C interop -count=1 -timeout 30m -v -run '^TestFrameworks$' "$@" .
+FRAMEWORKS=all go test -C interop -count=1 -timeout 30m -v -run '^TestFrameworks$|^TestGoZerosBloom' "$@" .
