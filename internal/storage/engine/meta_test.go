@@ -46,7 +46,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"counters": fresh, "log": fresh, "checks": fresh, "shadow": fresh, "shadowMask": fresh, "present": follows, "watched": fresh, "replicaState": fresh,
 			"unsettled": fresh, "restored": fresh, "claimed": fresh, "span": fresh, "lendable": fresh, "serving": fresh, "departed": fresh, "fenced": fresh, "fences": fresh,
 			"undo": fresh, "pagedState": fresh, "windows": fresh,
-			"latches": fresh, "withholding": fresh, "newBytes": fresh, "rankedBy": fresh}},
+			"latches": fresh, "withholding": fresh, "newBytes": fresh, "shelteredBytes": fresh, "flooded": fresh, "rankedBy": fresh}},
 		{data{}, map[string]string{
 			"segs": kept, "classed": follows, "classBytes": kept, "freeIDs": fresh, "queues": kept, "open": kept, "full": follows, "live": follows, "dead": follows, "vols": follows, "begun": kept,
 			"censuses": kept, "bindings": kept, "freeBindings": follows, "lastingKeys": follows, "lastingBytes": kept, "replaced": fresh, "working": fresh}},

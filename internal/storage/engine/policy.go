@@ -111,13 +111,15 @@ func bySmallShare(s *shard) uint32 {
 	return s.queues[main].oldest
 }
 
-// smallExceeds reports whether the small queue, with the shelter's excess, has more than its share.
+// smallExceeds reports whether the small queue and the shelter together have more than the share of
+// the small queue, and half of that share can be evicted.
 func (s *shard) smallExceeds() bool {
-	bytes := s.queues[small].bytes
+	both := s.queues[small].bytes + s.queues[shelter].bytes
+	bytes := both
 	if s.queues[shelter].bytes != 0 {
-		bytes += s.shelterExcess()
+		bytes = min(both, 2*(s.queues[small].bytes+s.shelterExcess()))
 	}
-	return bytes*100 > (bytes+s.queues[main].bytes)*s.e.smallShare()
+	return bytes*100 > (both+s.queues[main].bytes)*s.e.smallShare()
 }
 
 func oldestSegment(s *shard) uint32 {

@@ -72,7 +72,11 @@ type shardState struct {
 	serving  int         // slots whose bit is on
 	departed departures
 
-	newBytes int64   // moving sum of the sizes of new entries: shelter.go
+	newBytes int64 // moving sum of the sizes of new entries: shelter.go
+
+	shelteredBytes int64 // the same of those that want shelter
+	flooded        bool  // the shelter has no share
+
 	rankedBy *policy // by which the floors of the segments were found
 }
 

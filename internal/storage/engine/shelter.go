@@ -8,6 +8,10 @@ package engine
 // its share. So they outlive what LRU would keep, as long as they are less than that share of the
 // bytes that are written. What exceeds the share counts as a part of the small queue.
 //
+// The shelter must not shorten the main queue, on whose length the hits of loops depend. So it takes
+// its memory from the small queue, as long as that keeps half of its own. And while most of what is
+// written wants shelter, as in a cache that is filled by SET NX, it is flooded and has no share.
+//
 // Why not let them begin in the main queue? An application that fills its whole cache by SET NX
 // would then lose the protection from scans.
 
@@ -37,9 +41,13 @@ func (t *Txn) Acquire(key, value []byte, deadline int64) error {
 	return t.s.put(&w)
 }
 
-// noteSize adds a new entry to the moving average of their sizes.
+// noteSize adds a new entry to the moving average of their sizes, and finds out whether the shelter is flooded.
 func (s *shard) noteSize(w *write) {
 	s.newBytes += int64(len(w.key)+len(w.value)) - s.newBytes>>usualShift
+	s.shelteredBytes -= s.shelteredBytes >> usualShift
+
+	// Neither sign is enough: many locks are released at once, and the small queue can be empty for a moment.
+	s.flooded = 2*s.shelteredBytes > s.newBytes && s.shelterExcess() > s.queues[small].bytes
 }
 
 // needsShelter reports whether a write looks like a lock, a tag set or a login.
@@ -63,6 +71,8 @@ func (s *shard) giveShelter(w *write) {
 		return
 	}
 
+	s.shelteredBytes += int64(len(w.key) + len(w.value))
+
 	// Before the first eviction, keys enter the main queue without having earned it.
 	if w.queue == small || (s.ghosts.sets == 0 && s.shelterExcess() == 0) {
 		w.queue = shelter
@@ -71,6 +81,10 @@ func (s *shard) giveShelter(w *write) {
 
 // shelterExcess returns the bytes by which the shelter is above its share.
 func (s *shard) shelterExcess() int64 {
+	if s.flooded {
+		return s.queues[shelter].bytes
+	}
+
 	memory := max(s.queuedBytes(), s.e.ceiling.Load()>>s.e.bits)
 	return max(0, s.queues[shelter].bytes-memory/shelterPart)
 }

@@ -177,3 +177,35 @@ func TestAFloodOfAcquiredKeysEvictsNoMoreThanOneOfOthers(t *testing.T) {
 		t.Error("acquired keys have displaced them")
 	}
 }
+
+// A loop that is longer than the memory hits what the main queue holds.
+func TestTheShelterCostsLoopsNoHits(t *testing.T) {
+	oneGoroutine(t)
+	const requests = 12_000
+	value := make([]byte, 1000)
+
+	hitRatio := func(acquired int) float64 {
+		e, c := newTest(t, Options{MaxBytes: 1 << 20, Shards: 1, Seed: 1})
+		for n := range requests {
+			i := n % 3000
+			if _, _, err := e.Get(slotFor(i), keyFor(i), value[:0]); err == nil {
+				continue
+			}
+
+			if i%10 < acquired {
+				acquire(t, e, i, value)
+			} else {
+				mustSet(t, e, slotFor(i), keyFor(i), value, c.in(oneDay))
+			}
+		}
+
+		return 100 * float64(e.Stats().Hits) / requests
+	}
+
+	plain := hitRatio(0)
+	for _, tenths := range []int{1, 3, 10} {
+		if got := hitRatio(tenths); got < plain-0.3 {
+			t.Errorf("with %d tenths acquired the hit ratio is %.1f, without any %.1f", tenths, got, plain)
+		}
+	}
+}
