@@ -127,6 +127,9 @@ func (n *Node) restore(took time.Duration) {
 	if a.NoRoom+a.TooLarge > 0 {
 		n.log.Warn("some entries of the previous process are beyond the limits of this one", "coldest_beyond_max_memory", a.NoRoom, "too_large", a.TooLarge)
 	}
+	if a.Undecodable > 0 {
+		n.log.Warn("dropped compressed entries of the previous process", "entries", a.Undecodable, "why", a.UndecodableWhy)
+	}
 	args = append(args, "converted", a.Converted)
 	n.memory.spareToRestore(len(a.Note))
 	var note warmNote

@@ -220,6 +220,9 @@ func (v *Receiver) take(p handoff.Peer, b *Batch, late int64) (t Ack, err error)
 
 // store changes the copies of one process.
 func (v *Receiver) store(p handoff.Peer, some []record, late int64, refused, lacked *handoff.Set, answer *Ack) {
+	for i := 0; i < len(some) && v.eng.Compressing(); i++ {
+		v.eng.CatchUp(len(some[i].value)) // before Write, which a takeover waits for
+	}
 	v.run.Copies().Write(p, func(holds func(slot uint16) bool) {
 		var heat []engine.HeatMap // applied last, since the maps of neighbours share their work
 		for _, r := range some {

@@ -127,13 +127,13 @@ func (t *Session) walking() bool {
 func (t *Session) inspect(tx *engine.Txn, key []byte) (g engine.Stat, free bool) {
 	g, present := tx.Stat(tx.SelectName(key))
 	isString := g.Type == engine.TypeString
-	if !present || !tx.Serving() || isString && loader.IsLease(g.Head) || t.link.record.Load().skips(key) {
+	if !present || !tx.Serving() || isString && loader.IsLease(g.Head()) || t.link.record.Load().skips(key) {
 		return g, false
 	}
 	if (g.Paged && (!isString || g.Size > t.s.eng.MaxValue())) || !t.extended && !(isString && dbkey.Plain(key)) {
 		return g, false
 	}
-	if isString && loader.IsEnvelope(g.Head) { // it was written over its lease, which counts as a read
+	if isString && loader.IsEnvelope(g.Head()) { // it was written over its lease, which counts as a read
 		g.Reads = max(g.Reads-1, 0)
 	}
 	st := &t.s.slots[tx.Slot()]

@@ -184,7 +184,7 @@ func (s *Service) answered(q *Read, tx *engine.Txn, key []byte, null bool, out *
 
 	g, found := tx.Glance(key)
 	if found && !q.waited() {
-		return !null && !q.renews() && s.Early(q, r, slot, key, g.Head, g.Deadline)
+		return !null && !q.renews() && s.Early(q, r, slot, key, g.Head(), g.Deadline)
 	}
 	at := s.place(q.DB, slot, key)
 	if (found && !s.doubted(q, at)) || (!found && !null) {

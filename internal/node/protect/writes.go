@@ -187,7 +187,7 @@ func (e *Edits) judge(tx *engine.Txn, d *edit, key []byte, patience *protection.
 		}
 		return 0
 	}
-	if !loader.IsLease(g.Head) {
+	if !loader.IsLease(g.Head()) {
 		deadline = s.shortened(r, at, d, g.Deadline, now)
 	}
 
@@ -198,7 +198,7 @@ func (e *Edits) judge(tx *engine.Txn, d *edit, key []byte, patience *protection.
 	} else {
 		limit = s.filled(r, at, &f)
 	}
-	if limit >= now && (f.deadline == 0 || limit < f.deadline) && !loader.IsLease(g.Head) {
+	if limit >= now && (f.deadline == 0 || limit < f.deadline) && !loader.IsLease(g.Head()) {
 		r.heldOff.Add(1)
 		deadline = limit
 	}

@@ -26,6 +26,9 @@ type Arrival struct {
 	// Lent says that its previous owner keeps it if it is not stored. Then nothing is gained by
 	// displacing an entry that is as hot, and it may be offered again.
 	Lent bool
+
+	stored     []byte      // the compressed form of Value, or nil
+	dictionary *dictionary // of stored
 }
 
 // placing is how an arrival gets its memory.
@@ -48,6 +51,14 @@ const (
 func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, error) {
 	if err := e.checkSizes(a.Key, a.Type, a.Value); err != nil {
 		return Touched, err
+	}
+	if a.Type >= typeCompressed {
+		return Touched, errs.ErrWrongType
+	}
+	if e.Compressing() {
+		b := e.newBatch()
+		defer e.freeBatch(b)
+		e.compressArrival(b, &a)
 	}
 	p, how := e.policy.Load(), inUnused
 	if p.custom || !p.evicts && !p.volatile {
@@ -170,7 +181,12 @@ func (e *Engine) writeOf(a *Arrival, how placing, slot uint16, now int64) write 
 	if how == inUnused {
 		m.kind = gentleArrival
 	}
-	return write{mutation: m, lent: a.Lent, heat: a.Heat}
+	w := write{mutation: m, lent: a.Lent, heat: a.Heat}
+	if a.staysCompressed(m.tag) {
+		w.value = a.stored
+		w.compressed = true
+	}
+	return w
 }
 
 // storeArrival is store for an arrival.

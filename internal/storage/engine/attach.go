@@ -20,6 +20,9 @@ type Attachment struct {
 	// keys or values.
 	Converted        bool
 	NoRoom, TooLarge int64
+	// Undecodable entries were compressed, and have been dropped for the reason given.
+	Undecodable    int64
+	UndecodableWhy string
 	// Note is CloseOptions.Note of the previous process. It is forgotten when a slot is served.
 	Note []byte
 	// Stopped is when it ended, in ms.
@@ -154,6 +157,7 @@ func (e *Engine) resume(im *image) {
 			e.shards[i].restoreOwners()
 			e.shards[i].resumeBodies()
 		}
+		e.resumeDictionaries(im.dictionaries)
 		if im.maxKey > e.maxKey || im.maxValue > e.MaxValue() {
 			e.dropTooLarge()
 		}
@@ -291,6 +295,7 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 	var body, extension, collections, section metaWriter
 	collections.num(collectionsMark)
 	anyCollection := false
+	dictionaries := dictionaryPart{table: e.compression.dictionaries()}
 	extension.num(extensionMark)
 	e.swaps.Load().encode(&extension)
 	version := uint32(plainVersion)
@@ -305,6 +310,7 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 		s.encodeCollections(&collections)
 		anyCollection = anyCollection || s.hasCollections()
 		s.encodeCensuses(&extension)
+		dictionaries.addShard(s)
 		if s.extended() {
 			version = max(version, fileVersion)
 		}
@@ -319,6 +325,10 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 	}
 	if anyCollection {
 		body.b = append(body.b, collections.b...)
+	}
+	if dictionaries.needed() {
+		version = latestVersion
+		dictionaries.encode(&body)
 	}
 	k.Bytes = e.used.Load()
 	im.chunks = e.arena.Kept()

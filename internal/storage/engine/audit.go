@@ -136,15 +136,29 @@ func (t *Txn) Outdate(key []byte) {
 
 // Stat is what can be told of an entry without putting a large value together.
 type Stat struct {
-	Head     []byte // the first bytes of the value, borrowed like Item.Value
 	Type     Type
 	Paged    bool // then only a string has a Head
 	Size     int
 	Reads    int // see Txn.Usage
 	Deadline int64
+
+	head []byte
+	// A compressed record is decoded only for the few callers of Head.
+	s          *shard
+	compressed record
 }
 
 const headOfValue = 32
+
+// Head returns the first bytes of the value. The call and the bytes are valid as long as Item.Value is.
+func (g *Stat) Head() []byte {
+	if g.s == nil {
+		return g.head
+	}
+
+	value := g.s.decoded(g.compressed)
+	return value[:min(len(value), headOfValue)]
+}
 
 // Stat describes key, without counting or changing recency.
 func (t *Txn) Stat(key []byte) (Stat, bool) {
@@ -160,15 +174,20 @@ func (t *Txn) statOf(r record) Stat {
 	if g.Paged {
 		if g.Type == TypeString {
 			first := t.s.e.arena.pageOf(t.s.bodyOf(r), 0)
-			g.Head = first[:min(len(first), headOfValue)]
+			g.head = first[:min(len(first), headOfValue)]
 		}
+		return g
+	}
+	if r.compressed() {
+		g.s = t.s
+		g.compressed = r
 		return g
 	}
 	n := min(g.Size, headOfValue)
 	if r.large() {
-		g.Head = t.s.e.arena.flat(r.chain(), r.klen(), n)
+		g.head = t.s.e.arena.flat(r.chain(), r.klen(), n)
 	} else {
-		g.Head = t.s.value(r)[:n]
+		g.head = t.s.value(r)[:n]
 	}
 	return g
 }

@@ -64,7 +64,7 @@ func (s *shard) verify() error {
 	if keys == 0 && s.e.arenaOf(s) != 0 {
 		return fmt.Errorf("shard %d: is empty and has %d bytes", s.id, s.e.arenaOf(s))
 	}
-	if err := cmp.Or(s.verifySegments(linked), s.verifyCensuses(linked), s.verifyCollections(linked)); err != nil {
+	if err := cmp.Or(s.verifySegments(linked), s.verifyCensuses(linked), s.verifyCollections(linked), s.verifyCompressed(linked)); err != nil {
 		return fmt.Errorf("shard %d: %w", s.id, err)
 	}
 	return nil
@@ -232,6 +232,28 @@ func (s *shard) verifyCensuses(linked map[loc]bool) error {
 	same := func(a, b census) bool { return a.tag == b.tag && a.keys == b.keys && slices.Equal(a.slots, b.slots) }
 	if !slices.EqualFunc(counted, held.censuses, same) {
 		return fmt.Errorf("extended records are counted as %v, there are %v", counted, held.censuses)
+	}
+	return nil
+}
+
+// verifyCompressed checks that each compressed record is counted, and has a dictionary of its database.
+func (s *shard) verifyCompressed(linked map[loc]bool) error {
+	var held dictionaryUses
+	for l := range linked {
+		r := s.e.arena.record(l)
+		if !r.compressed() {
+			continue
+		}
+
+		id, size := s.originOf(r)
+		if d := s.e.compression.dictionary(id); d == nil || d.tag != r.tag() || size == 0 || r.paged() {
+			return fmt.Errorf("key %q is compressed from %d bytes with dictionary %d, which is missing or another's", s.key(r), size, id)
+		}
+		held[id].add(dictionaryUse{1, int64(size), int64(r.vlen())})
+	}
+
+	if counted := cmp.Or(s.uses, new(dictionaryUses)); *counted != held {
+		return fmt.Errorf("compressed records are counted as %v, there are %v", *counted, held)
 	}
 	return nil
 }

@@ -153,6 +153,7 @@ func (s *shard) drainSome(c *compaction, g *segment, moves, looks *int) (fits bo
 			return false // some of g died since, and their bytes are no room
 		}
 		g.proven = g.proven || f.proven
+		g.examined = g.examined && f.examined
 		s.transfer(f, g, l, r, size)
 		*moves--
 		return *moves > 0

@@ -26,6 +26,9 @@ type conversion struct {
 	segment []byte // the one being read
 	large   []byte // key and value of a record in a chain
 	met     int64  // live records within the limits on keys and values
+
+	dictionaries     []*dictionary // of the file, by their numbers
+	decoded, encoded batch         // the value of the record that is being stored
 }
 
 // convert fills an empty engine from a file that it cannot take over as it is. Unless the file
@@ -46,6 +49,7 @@ func (e *Engine) convert(layout fileLayout, section []byte) (*image, error) {
 	e.resumeClock(im)
 	e.ceiling.Store(e.allowed())
 	c := &conversion{e: e, old: old}
+	c.adoptDictionaries(im.dictionaries)
 	if !e.file.Live {
 		return im, c.run()
 	}
@@ -144,7 +148,7 @@ func (c *conversion) copySegment(s *shard, g *segment) error {
 
 // copyRecord completes an arrival with the key and value of its record, and stores it.
 func (c *conversion) copyRecord(s *shard, r record, a Arrival, now int64) error {
-	if !c.e.admits(r) {
+	if !r.compressed() && !c.e.admits(s, r) {
 		c.e.found.TooLarge++
 		return nil
 	}
@@ -156,10 +160,14 @@ func (c *conversion) copyRecord(s *shard, r record, a Arrival, now int64) error 
 	} else {
 		a.Key, a.Value = r.inline()
 	}
+	if r.compressed() && !c.carryCompressed(&c.decoded, &a) {
+		return nil
+	}
 	c.met++
 	if r.paged() {
 		return c.copyPages(s, r.slot(), a, now)
 	}
+	c.e.compressArrival(&c.encoded, &a)
 	c.e.restore(r.slot(), &a, now)
 	return nil
 }
@@ -217,7 +225,13 @@ func (e *Engine) restore(slot uint16, a *Arrival, now int64) (fits bool) {
 }
 
 // admits reports whether a record is within the limits on keys and values.
-func (e *Engine) admits(r record) bool { return e.tooLarge(r.klen(), r.typ(), r.vlen()) == nil }
+func (e *Engine) admits(s *shard, r record) bool {
+	size := r.vlen()
+	if r.compressed() {
+		size = s.sizeOfValue(r)
+	}
+	return e.tooLarge(r.klen(), r.typ(), size) == nil
+}
 
 // dropTooLarge removes the entries of a file that was taken over as it is, if they are beyond the
 // limits on keys or values. Nothing else runs yet.
@@ -228,7 +242,7 @@ func (e *Engine) dropTooLarge() {
 		for id := range s.segs {
 			beyond = beyond[:0]
 			s.eachRecord(&s.segs[id], 0, func(l loc, r record) bool {
-				if !e.admits(r) {
+				if !e.admits(s, r) {
 					beyond = append(beyond, l)
 				}
 				return true

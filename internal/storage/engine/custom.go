@@ -9,7 +9,7 @@ func (s *shard) classify(w *write, now int64) (class int) {
 	defer s.e.freeBatch(b)
 	defer t.caught()
 	b.bytes = append(b.bytes[:0], w.key...) // a copy: the caller's key would have to be on the heap
-	class = t.custom.Class(eviction.Write{Key: b.bytes, Size: len(w.value), Deadline: w.deadline, Now: now})
+	class = t.custom.Class(eviction.Write{Key: b.bytes, Size: w.plainSize(), Deadline: w.deadline, Now: now})
 	return max(0, min(class, eviction.MaxClasses-1))
 }
 

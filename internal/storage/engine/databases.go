@@ -129,7 +129,7 @@ func (s *shard) recount(old loc, r record) {
 	if old != 0 {
 		was = s.e.arena.record(old)
 	}
-	if was.extended() && r.extended() && (was.form() == formNone) == (r.form() == formNone) {
+	if was.extended() && r.extended() && (was.form() == formNone) == (r.form() == formNone) && !was.compressed() && !r.compressed() {
 		return
 	}
 
@@ -143,6 +143,9 @@ func (s *shard) recount(old loc, r record) {
 
 // countExtended adds n to the counts of an extended record.
 func (s *shard) countExtended(r record, n int32) {
+	if r.compressed() && r.plainHead() == headBytes {
+		return // to all others it is a string of database 0
+	}
 	i, ok := s.searchCensus(r.tag())
 	if !ok {
 		s.censuses = slices.Insert(s.censuses, i, census{tag: r.tag(), slots: make([]slotCensus, len(s.slots))})

@@ -86,6 +86,8 @@ type Options struct {
 	NoBackground  bool                    // no goroutines: the caller calls Sweep, and only writers evict
 	RealTime      bool                    // Now keeps pace with timers, so the sweeper may sleep until a deadline instead of polling for it
 	OnChange      await.Signal            // if not nil, is notified when Unused may have changed, at most once per sweep
+	Codec         Codec                   // for compression, also of a warm file without rules; nil = none
+	CompressRules *CompressRules          // at the start; see SetCompressRules
 	File          string                  // keeps the entries over a clean Close for the next New (Attachment says what it found); "" = nowhere; needs MaxBytes
 }
 
@@ -139,6 +141,8 @@ type Engine struct {
 	retained       atomic.Int64 // by the writers that wait for memory: see shard.retained
 
 	replicas replicaTotals
+
+	compression compression
 
 	tally   tally
 	logs    changeLogs
@@ -219,6 +223,9 @@ func New(o Options) (*Engine, error) {
 		e.shards[i].init(e, i, o.Seed)
 	}
 	e.fitDepartures()
+	e.compression.codec = o.Codec
+	e.compression.compressor.e = e
+	e.SetCompressRules(o.CompressRules)
 	if err := e.attach(); err != nil {
 		return nil, errors.Join(err, e.closeArena(), e.closeFile())
 	}
@@ -228,6 +235,7 @@ func New(o Options) (*Engine, error) {
 	if o.Departures { // after attach: a warm file may fill the whole limit
 		e.ceiling.Store(e.allowed())
 	}
+	e.compression.compressor.started = true
 	if o.Curve {
 		e.openCurve()
 	}

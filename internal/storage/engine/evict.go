@@ -58,6 +58,9 @@ func (s *shard) reserve(kind writeKind, n, least int64) error {
 	if kind == replicaWrite {
 		return s.reserveForReplica(n)
 	}
+	if kind == expansion {
+		return s.reserveToExpand(n)
+	}
 	if kind == gentleArrival {
 		return s.reserveUnused(n)
 	}

@@ -27,7 +27,7 @@ const (
 	fileMagic    = "ringcache arena\n"
 	fileVersion  = 2 // see meta_databases.go
 	plainVersion = 1
-	// latestVersion is version 2 with records that release 46a1007 would misread: paged strings.
+	// latestVersion is version 2 with records that release 46a1007 would misread: paged strings and compressed ones.
 	latestVersion = 3
 	headLen       = 96
 	maxSection    = 1 << 30

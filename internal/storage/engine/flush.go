@@ -30,6 +30,8 @@ func (k Keyspace) Flush() {
 		e.clearing.Lock()
 		defer e.clearing.Unlock()
 	}
+	k.flushDictionaries(true)
+	defer k.flushDictionaries(true)
 	for i := range e.shards {
 		if e.closed.Load() {
 			return
@@ -60,6 +62,8 @@ func (k Keyspace) FlushDB() {
 		e.clearing.Lock()
 		defer e.clearing.Unlock()
 	}
+	k.flushDictionaries(false)
+	defer k.flushDictionaries(false)
 	for i := 0; i < len(e.shards) && !e.closed.Load(); i++ {
 		s := &e.shards[i]
 		k.lock(s)

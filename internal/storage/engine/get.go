@@ -109,6 +109,9 @@ func (e *Engine) getOptimistic(s *shard, slot uint16, db DB, h uint64, key, dst 
 		return dst, 0, s.validated(version, result)
 	}
 	if r.extension()&^3 != uint16(tag)<<tagShift { // it is no string, or by rare chance the key of another database
+		if r.extension()&^3 == uint16(tag)<<tagShift|compressedBits {
+			return e.getCompressed(s, version, tag, h, r, value, key, dst)
+		}
 		return dst, 0, s.validated(version, readNeedsLock)
 	}
 	if r.lo&formMask != 0 {
@@ -281,6 +284,13 @@ func (e *Engine) getLocked(s *shard, slot uint16, db DB, h uint64, key, dst []by
 		e.hitSample.add(slot, db, key)
 	}
 	r.hit(e.tick())
+	if r.compressed() {
+		deadline = s.deadline(r)
+		if val, ok := s.unlockAndDecode(r, h, key, dst); ok {
+			return val, deadline, nil
+		}
+		return dst, 0, errs.ErrNotFound
+	}
 	if r.paged() {
 		dst = e.arena.appendPages(dst, s.bodyOf(r))
 	} else if r.large() {

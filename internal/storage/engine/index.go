@@ -253,6 +253,8 @@ func (s *shard) countRemoval(m *mutation, l loc) {
 	charge := s.e.arena.charge(body, r.klen(), r.vlen())
 	if r.paged() {
 		charge += s.weightOf(r)
+	} else if r.compressed() {
+		s.countCompressed(r, -1)
 	}
 	s.chargeSlot(st, -charge)
 	s.discharge(l, charge, m.event == EventEvict)

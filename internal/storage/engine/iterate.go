@@ -57,6 +57,9 @@ func (s *shard) copyTo(b *batch, r record, now int64, what copying) {
 	c.klen = len(b.bytes) - c.at
 	if what == copyNameAndValue && !c.it.Paged {
 		b.bytes = append(b.bytes, s.value(r)...)
+		if len(b.bytes) != c.at+c.klen+c.it.Size {
+			return // it is compressed, and damaged
+		}
 	}
 	b.items = append(b.items, c)
 }

@@ -109,7 +109,18 @@ func (r record) extension() uint16 {
 }
 
 func (r record) tag() dbTag { return dbTag(r.extension() >> tagShift) }
-func (r record) typ() Type  { return Type(r.extension() >> typeShift % MaxTypes) }
+
+// typ returns the type of the entry, which a compressed record has in its value: compress_record.go.
+func (r record) typ() Type {
+	if r.lo&formMask != formMask {
+		return TypeString
+	}
+	b := *(*byte)(unsafe.Add(r.p, headBytes))
+	if b&compressedBits == compressedBits {
+		b = *(*byte)(unsafe.Add(r.p, headBytes+extBytes+uint32(b&3)*4+r.hi>>slotBits))
+	}
+	return Type(b >> typeShift % MaxTypes)
+}
 
 func (r record) paged() bool {
 	return r.extended() && *(*byte)(unsafe.Add(r.p, headBytes))&pagedBit != 0
@@ -251,6 +262,9 @@ func (s *shard) key(r record) []byte {
 // value returns the value of a record, borrowed until the next mutation. That
 // of a large record is a copy if it does not lie in one run.
 func (s *shard) value(r record) []byte {
+	if r.compressed() {
+		return s.decoded(r)
+	}
 	if r.large() {
 		return s.e.arena.flat(r.chain(), r.klen(), r.vlen())
 	}

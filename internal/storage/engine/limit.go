@@ -72,7 +72,7 @@ func (e *Engine) WhileShrinking(collect func()) {
 // enforceLimit brings ceiling and use to the limit. limitMu is held.
 func (e *Engine) enforceLimit(p *policy) {
 	limit := e.allowed()
-	e.arena.Bound(max(limit, e.ceiling.Load())) // before anybody may use more
+	e.arena.Bound(max(limit+e.overdraft(), e.ceiling.Load())) // before anybody may use more
 	at := min(e.ceiling.Load(), max(limit, e.used.Load()))
 	if p.volatile {
 		e.shrinkVolatile(p, limit)
@@ -95,7 +95,7 @@ func (e *Engine) enforceLimit(p *policy) {
 		}
 	}
 	e.ceiling.Store(limit)
-	e.arena.Bound(limit)
+	e.arena.Bound(limit + e.overdraft())
 	e.arena.Trim(e.used.Load())
 	e.markDirty()
 }
@@ -181,26 +181,31 @@ func (e *Engine) allowed() int64 {
 	if e.limit.Load() == unlimited {
 		return limit
 	}
-	return limit - min(e.outside.Load()+e.departureRoom(limit), limit/outsideShare)
+	return limit - min(e.outside.Load()+e.ownRoom(limit), limit/outsideShare)
+}
+
+// ownRoom is the part of the limit that the engine keeps from the entries for its own needs.
+func (e *Engine) ownRoom(limit int64) int64 {
+	return e.departureRoom(limit) + e.compression.booked.Load() + e.overdraft()
 }
 
 // MostOutside is the most bytes that SetOutside can take from the entries.
 func (e *Engine) MostOutside() int64 {
 	limit := e.limit.Load()
-	return limit/outsideShare - e.departureRoom(limit)
+	return max(0, limit/outsideShare-e.ownRoom(limit))
 }
 
 // Unused is how many bytes SetOutside can be told without evicting anything.
 func (e *Engine) Unused() int64 {
 	limit := e.limit.Load()
-	return max(0, limit-e.departureRoom(limit)-e.used.Load())
+	return max(0, limit-e.ownRoom(limit)-e.used.Load())
 }
 
 // Vacant is how many bytes the process can hold beside the entries without going above the limit.
 // It is less than Unused while blocks that entries have left are still resident.
 func (e *Engine) Vacant() int64 {
 	limit := e.limit.Load()
-	return min(e.Unused(), max(e.outside.Load(), limit-e.departureRoom(limit)-e.arena.Touched()))
+	return min(e.Unused(), max(e.outside.Load(), limit-e.ownRoom(limit)-e.arena.Touched()))
 }
 
 // Full reports whether new entries displace others.

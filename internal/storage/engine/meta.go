@@ -142,6 +142,7 @@ type image struct {
 	maxKey, maxValue    int
 	classes             uint64 // see classTable.identity
 	blocks              int64  // in use
+	dictionaries        []keptDictionary
 }
 
 // imageBytes is the most that image.encode writes for a chunk, and for any other field but the note.
@@ -196,6 +197,7 @@ func (e *Engine) describe(section []byte) (*image, error) {
 	}
 	e.decodeExtension(r)
 	chains += e.decodeCollections(r, c)
+	im.dictionaries = e.decodeDictionaries(r)
 	r.check(len(r.b) == 0, "%d bytes are left over", len(r.b))
 	r.check(c.left<<a.BlockShift == chains, "%d blocks belong to nothing, chains have %d bytes", c.left, chains)
 	if r.err != nil {
@@ -272,4 +274,6 @@ func (e *Engine) wipe(seed uint64) {
 		clear(e.classes.use[:])
 	}
 	e.arena.Reset()
+	e.compression.publish(nil)
+	e.compression.compressor.book(0)
 }

@@ -33,7 +33,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"expiredByReads": fresh, "logs": fresh, "clearing": fresh, "windowGen": fresh, "listener": fresh, "logsDepartures": fresh, "offers": fresh,
 			"dbFlushes": fresh, "maxCollection": fresh, "lastingBytes": follows, "assemblies": fresh, "retained": fresh,
 			"lastingPercent": fresh, "undos": fresh, "undoBytes": fresh,
-			"swaps": kept, "latches": fresh, "displacer": fresh, "foundNote": fresh}},
+			"swaps": kept, "compression": kept, "latches": fresh, "displacer": fresh, "foundNote": fresh}},
 		{memory{}, map[string]string{"Arena": kept, "homes": follows, "stash": follows}},
 		{arena.Arena{}, map[string]string{
 			"mem": kept, "Shape": follows, "mu": fresh, "free": kept,
@@ -45,14 +45,14 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"oldest": follows, "era": kept, "feeds": fresh, "pending": fresh, "told": fresh, "rand": kept, "sweep": fresh, "scratch": fresh, "txn": fresh,
 			"counters": fresh, "log": fresh, "checks": fresh, "shadow": fresh, "shadowMask": fresh, "present": follows, "watched": fresh, "replicaState": fresh,
 			"unsettled": fresh, "restored": fresh, "claimed": fresh, "span": fresh, "lendable": fresh, "serving": fresh, "departed": fresh, "fenced": fresh, "fences": fresh,
-			"undo": fresh, "pagedState": fresh, "windows": fresh,
+			"undo": fresh, "pagedState": fresh, "compressState": fresh, "lending": fresh, "windows": fresh,
 			"latches": fresh, "withholding": fresh, "newBytes": fresh, "shelteredBytes": fresh, "flooded": fresh, "rankedBy": fresh}},
 		{data{}, map[string]string{
 			"segs": kept, "classed": follows, "classBytes": kept, "freeIDs": fresh, "queues": kept, "open": kept, "full": follows, "live": follows, "dead": follows, "vols": follows, "begun": kept,
-			"censuses": kept, "bindings": kept, "freeBindings": follows, "lastingKeys": follows, "lastingBytes": kept, "replaced": fresh, "working": fresh}},
+			"censuses": kept, "uses": kept, "bindings": kept, "freeBindings": follows, "lastingKeys": follows, "lastingBytes": kept, "replaced": fresh, "working": fresh}},
 		{segment{}, map[string]string{
 			"start": kept, "blocks": kept, "newer": follows, "older": follows, "queue": follows, "lane": kept, "size": kept, "live": kept,
-			"count": kept, "lasting": kept, "vols": kept, "turn": kept, "held": kept, "born": kept, "soonest": kept, "latest": kept, "proven": kept, "floor": fresh, "lent": fresh, "judged": fresh, "postponed": fresh}},
+			"count": kept, "lasting": kept, "vols": kept, "turn": kept, "held": kept, "born": kept, "soonest": kept, "latest": kept, "proven": kept, "floor": fresh, "examined": fresh, "lent": fresh, "judged": fresh, "postponed": fresh}},
 		{body{}, map[string]string{
 			"refs": kept, "slabs": kept, "spare": fresh, "size": follows, "blocks": follows, "versions": fresh, "journal": fresh, "keeper": fresh,
 			"leastRoom": fresh, "recent": fresh, "draft": fresh, "users": fresh, "freed": fresh, "home": follows}},

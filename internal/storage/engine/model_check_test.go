@@ -60,6 +60,9 @@ func (m *model) needs(slot uint16, key string, typ Type, value int, deadline int
 	s := &m.e.shards[m.e.ShardOf(slot)]
 	s.shape(&w, false)
 	least = int64(w.blocks + a.BlocksFor(w.size) + 1)
+	if m.rules != nil {
+		least = 0 // it may be compressed at once
+	}
 	s.shape(&w, true)
 	most = int64(w.blocks + a.BlocksFor(w.size) + 1)
 	return min(least, most) << a.BlockShift, max(least, most) << a.BlockShift
@@ -92,7 +95,7 @@ func (m *model) compare() error {
 			if err := m.checkPages(slot, key); err != nil {
 				return err
 			}
-			n, size = n+1, size+m.chargeOf(key, k)
+			n, size = n+1, size+m.chargeOf(key, k)-m.savedBy(slot, key)
 		}
 		if got := m.e.SlotStats(slot); got != (SlotStats{n, size}) {
 			return fmt.Errorf("slot %d: %+v, want %d keys %d bytes", slot, got, n, size)

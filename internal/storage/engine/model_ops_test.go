@@ -47,7 +47,7 @@ func typeFor(value []byte) Type {
 	if len(value)%4 != 3 {
 		return TypeString
 	}
-	return Type(1 + len(value)/4%(MaxTypes-1))
+	return Type(1 + len(value)/4%(typeCompressed-1))
 }
 
 // selected selects the database of a name, and returns its key.

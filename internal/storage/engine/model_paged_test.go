@@ -67,7 +67,7 @@ func opPages(m *model, t *tape) error {
 	if err := m.meet(slot, key); err != nil || deadline != 0 && m.clock > deadline {
 		return err
 	}
-	k, set, typ := m.live(slot, key), pageSet{}, Type(1+r.IntN(MaxTypes-1))
+	k, set, typ := m.live(slot, key), pageSet{}, Type(1+r.IntN(typeCompressed-1))
 	tx := m.e.LockAny(slot)
 	it, p, _ := tx.OpenToWrite(selected(tx, key))
 	if it.Paged {

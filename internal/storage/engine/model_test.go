@@ -38,6 +38,7 @@ type model struct {
 	custom   eviction.Policy
 	classes  []eviction.Class
 	count    modelCounts
+	rules    *CompressRules // nil in a history without compression
 
 	scanning bool
 	cursor   uint64
@@ -158,12 +159,9 @@ func (m *model) open(sh shape, seed uint64) error {
 	e, err := New(Options{
 		Now: func() int64 { return m.clock }, Shards: sh.shards, Seed: seed, NoBackground: true,
 		MaxValue: sh.maxValue, MaxKey: 64, MaxBytes: sh.laidOut, File: m.file, Policy: m.policy,
-		Custom: m.custom, Classes: m.classes,
+		Custom: m.custom, Classes: m.classes, Codec: new(runCodec), CompressRules: m.rules,
 	})
 	if err != nil {
-		return err
-	}
-	if err := e.SetMaxBytes(m.limit); err != nil {
 		return err
 	}
 	m.e, m.shape = e, sh
@@ -173,7 +171,7 @@ func (m *model) open(sh shape, seed uint64) error {
 			m.feeds[i] = e.shards[i].subscribe(1<<13, nil)
 		}
 	}
-	return nil
+	return e.SetMaxBytes(m.limit) // last, so that the feeds have what it evicts
 }
 
 // restart ends the engine and starts another on its file. What is not served

@@ -54,6 +54,8 @@ const (
 	gentleArrival
 	// forcedArrival comes with its heat too, but evicts by the policy and may take the share for copies.
 	forcedArrival
+	// expansion stores a compressed entry plain again, and is told to nobody: compress_expand.go.
+	expansion
 )
 
 func (k writeKind) arrives() bool { return k == gentleArrival || k == forcedArrival }

@@ -42,6 +42,9 @@ func (t *Txn) Find(p *Pages, key []byte, counts bool) (value []byte, found bool)
 	t.turn(key)
 	h := t.hash(key)
 	l, r := t.liveAs(h, key)
+	if l != 0 && r.compressed() {
+		l = t.s.ifIntact(l, r)
+	}
 	if counts {
 		t.count(key, l, r)
 	}
@@ -117,7 +120,7 @@ func (t *Txn) Open(key []byte) (Item, Pages, bool) {
 
 // OpenToWrite is to Peek what Open is to Get.
 func (t *Txn) OpenToWrite(key []byte) (Item, Pages, bool) {
-	l, r := t.live(key)
+	l, r := t.readable(key)
 	if l == 0 {
 		return Item{}, Pages{}, false
 	}

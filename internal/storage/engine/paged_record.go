@@ -39,6 +39,10 @@ func (s *shard) sizeOfValue(r record) int {
 	if r.paged() {
 		return s.bodyOf(r).size
 	}
+	if r.compressed() {
+		_, size := s.originOf(r)
+		return size
+	}
 	return r.vlen()
 }
 

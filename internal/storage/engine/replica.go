@@ -139,6 +139,9 @@ func (t *Txn) setReplica(w *write) error {
 	}
 	volatile := old != 0 && r.form() != formNone
 	w.kind = replicaWrite
+	if s.e.Compressing() && len(w.value) <= maxEncodedInHold {
+		s.compressInHold(w, s.e.compressesArrivals())
+	}
 	err := s.store(w, old)
 	if err != nil {
 		return err

@@ -58,6 +58,7 @@ type segment struct {
 	proven       bool   // it holds records that have survived an eviction: heat.go
 	floor        uint8  // no record has a lower rank: displace.go
 	lent         bool   // it was begun for an Arrival that is Lent, and so is displaced first
+	examined     bool   // by the compressor: compress_pass.go
 	size         uint32 // bytes filled
 	live         uint32 // of these, bytes of live records
 	count        uint32 // live records
@@ -94,6 +95,7 @@ type data struct {
 	dead         int64                      // filled bytes that no live record takes
 	vols         int64                      // live records with a deadline
 	censuses     []census                   // by rising tag: databases.go
+	uses         *dictionaryUses            // of its compressed records; nil before the first
 	bindings     []binding                  // of its paged records: paged_record.go
 	freeBindings []uint32
 	lastingKeys  int64 // lasting.go
@@ -264,6 +266,10 @@ func (s *shard) pushNewest(id uint32, q, b int) {
 	g := &s.segs[id]
 	g.queue, g.lane = uint8(q), uint8(b)
 	g.born = s.e.births.Add(1)
+	g.examined = false
+	if s.allExamined.Load() {
+		s.allExamined.Store(false)
+	}
 	if g.count == 0 {
 		g.soonest, g.latest = maxTime, 0
 	}
@@ -335,6 +341,9 @@ func (s *shard) closeSegment(id uint32) {
 	}
 	if c := &s.compacting; id == c.seg || id == c.from {
 		*c = compaction{}
+	}
+	if s.compressing.seg == id {
+		s.compressing = compressCursor{}
 	}
 	if s.evicting.seg == id {
 		s.evicting.seg = 0

@@ -20,6 +20,7 @@ type write struct {
 	lent  bool // see Arrival
 	large bool
 
+	compressed  bool // the value is that of a compressed record
 	keepsChain  bool // it has no value, and takes the chain of the record that it replaces
 	renewsChain bool // it has changed a deadline that a record with a chain had already
 
@@ -116,6 +117,9 @@ func (t *Txn) putAnySize(by origin, key []byte, typ Type, value []byte, deadline
 func (t *Txn) copyOf(key []byte, typ Type, value []byte, deadline int64) (write, error) {
 	w := write{mutation: t.mutation(byNode, EventWrite, key)}
 	w.typ, w.value, w.deadline, w.now = typ, value, deadline, t.Now()
+	if typ >= typeCompressed {
+		return w, errs.ErrWrongType
+	}
 	return w, t.s.e.checkSizes(key, typ, value)
 }
 
@@ -171,7 +175,12 @@ func (s *shard) put(w *write) error {
 		s.after(m, updated)
 		return nil
 	}
-	err := s.store(w, old)
+	var err error
+	if s.e.Compressing() {
+		err = s.storeAmongCompressed(w, old, r)
+	} else {
+		err = s.store(w, old)
+	}
 	if err != nil {
 		m.cause = CauseNoMemory
 		s.after(m, refused)
@@ -185,7 +194,7 @@ func (s *shard) put(w *write) error {
 func (s *shard) shape(w *write, large bool) {
 	a := &s.e.arena
 	w.head, w.form = headBytes, s.formOf(w.deadline)
-	if w.tag != 0 || w.typ != TypeString || w.paged {
+	if w.tag != 0 || w.typ != TypeString || w.paged || w.compressed {
 		w.head += extBytes
 	}
 	n := len(w.key) + len(w.value)
@@ -215,7 +224,7 @@ func (s *shard) replace(r record, klen int, value []byte) bool {
 
 // rewrite is replace for a packed collection that keeps its type, its length and its deadline.
 func (s *shard) rewrite(r record, w *write) bool {
-	if w.paged || r.paged() || r.large() || r.typ() != w.typ || r.vlen() != len(w.value) || s.deadline(r) != w.deadline || s.e.reclasses() {
+	if w.paged || r.paged() || r.large() || r.compressed() || r.typ() != w.typ || r.vlen() != len(w.value) || s.deadline(r) != w.deadline || s.e.reclasses() {
 		return false
 	}
 	body := r.body()
@@ -310,7 +319,7 @@ func (s *shard) inherit(w *write, old loc) {
 		}
 		return
 	}
-	if w.queue == shelter && w.typ == TypeString && len(w.value) > 2*r.vlen() {
+	if w.queue == shelter && w.typ == TypeString && len(w.value) > 2*s.sizeOfValue(r) {
 		w.queue = s.queueOf(s.e.policy.Load(), w.h) // a lease has become a value, which must not crowd locks out
 	}
 	w.lo |= uint32(min(r.freq()+1, maxFreq)) << freqShift
@@ -336,7 +345,7 @@ func (s *shard) overwrite(w *write, old loc) bool {
 	if w.large || r.large() || r.lo&formMask != w.formBits() || r.form() != w.form || w.size > had || w.class != s.classAt(old) {
 		return false
 	}
-	if r.extended() && (w.paged || r.paged() || r.typ() != w.typ) {
+	if r.extended() && (w.paged || r.paged() || w.compressed || r.compressed() || r.typ() != w.typ) {
 		return false
 	}
 	body := w.head + formBytes[w.form]
@@ -408,6 +417,11 @@ func (s *shard) append(w *write, old loc) {
 	writeExtension(p, w)
 	writeDeadline(p, w)
 	r := a.record(l)
+	if w.compressed {
+		markCompressed(p)
+		r = a.record(l)
+		s.countCompressed(r, 1)
+	}
 	if w.head > headBytes || (old != 0 && a.record(old).extended()) {
 		s.recount(old, r)
 	}
@@ -422,6 +436,8 @@ func (s *shard) append(w *write, old loc) {
 		had := a.chargeOf(was)
 		if was.paged() {
 			had += s.weightOf(was)
+		} else if was.compressed() {
+			s.countCompressed(was, -1)
 		}
 		s.chargeSlot(s.slot(w.slot), charge-had)
 		s.discharge(old, had, false)

@@ -33,6 +33,7 @@ type shardState struct {
 
 	mu      lock // guards all fields; readers without it (get.go) see what its version tells
 	pending bool // events were written during this hold: wake the feeds after it
+	lending bool // this hold has compressState.holdBytes
 	counters
 	sums sums
 	data
@@ -59,6 +60,7 @@ type shardState struct {
 	sweep
 	replicaState
 	pagedState
+	compressState
 	scratch   *batch           // copies of the running write's key and value, once anything may move
 	unsettled *Observer        // who was told of a change in the running hold
 	restored  map[uint64]usage // by hash of the key: txn.go
@@ -132,6 +134,9 @@ func (s *shard) unlock() {
 	}
 	if invariant.Enabled {
 		s.sampleCheck()
+	}
+	if s.lending {
+		s.endLending()
 	}
 	if !s.pending {
 		s.mu.Unlock()

@@ -13,7 +13,7 @@ const (
 
 // isLease tells whether a record is one that Options.Lease knows.
 func (s *shard) isLease(r record) bool {
-	if s.e.lease == nil || r.large() || r.paged() || r.form() == formNone {
+	if s.e.lease == nil || r.large() || r.paged() || r.compressed() || r.form() == formNone {
 		return false
 	}
 	_, value := r.inline()

@@ -44,6 +44,9 @@ func (t *Txn) FindString(x *String, key []byte, counts bool) (found bool) {
 	t.turn(key)
 	*x = String{t: t, key: key, h: t.hash(key)}
 	x.at, x.r = t.liveAs(x.h, key)
+	if x.at != 0 && x.r.compressed() {
+		x.at = t.s.ifIntact(x.at, x.r)
+	}
 	if counts {
 		t.count(key, x.at, x.r)
 	}
@@ -63,6 +66,8 @@ func (x *String) measure() {
 	if x.r.paged() {
 		x.body = x.t.s.bodyOf(x.r)
 		x.Size = x.body.size
+	} else if x.r.compressed() {
+		x.Size = x.t.s.sizeOfValue(x.r)
 	}
 }
 
@@ -73,7 +78,7 @@ func (x *String) Paged() bool { return x.body != nil }
 func (x *String) Found() bool { return x.at != 0 }
 
 // Charge returns Item.Bytes of a key that was found.
-func (x *String) Charge() int64 { return x.t.s.chargeOf(x.r) }
+func (x *String) Charge() int64 { return x.t.s.plainChargeOf(x.r) }
 
 // Each passes the bytes [from, to) to visit, piece by piece, until that returns false. What lies
 // beyond the end is left out. The pieces are borrowed.
@@ -88,6 +93,8 @@ func (x *String) Each(from, to int, visit func(piece []byte) bool) {
 		visit(x.draft.bytes[from:to])
 	case x.body != nil:
 		x.t.s.e.arena.eachPage(x.body, from, to, visit)
+	case x.r.compressed():
+		visit(x.t.s.decodedPart(x.r, x.h, from, to))
 	case x.r.large():
 		x.t.s.e.arena.eachPiece(x.r.chain(), len(x.key)+from, to-from, visit)
 	default:
@@ -150,6 +157,9 @@ func (x *String) openFlat(size int) {
 		return
 	}
 
+	if x.at != 0 && x.body == nil && x.r.compressed() {
+		x.t.s.notePartUse(x.h)
+	}
 	if size >= longString && size > x.Size && size-x.Size < size/growthPart && x.t.s.affordsSpare(size) {
 		x.spare = size / growthPart
 	}
@@ -179,7 +189,7 @@ func (s *shard) affordsSpare(size int) bool {
 
 func (x *String) fitsInPlace(size int) bool {
 	s := x.t.s
-	if x.at == 0 || x.body != nil || s.needsWholeValue(size) {
+	if x.at == 0 || x.body != nil || x.r.compressed() || s.needsWholeValue(size) {
 		return false
 	}
 

@@ -22,13 +22,14 @@ type sweep struct {
 	walkOff     uint32
 	walkSoonest int64 // soonest deadline met in this walk of it
 
-	cur, last  sample // the running one and the one before it, of one Sweep
-	samples    int    // that this Sweep has taken
-	compacting compaction
-	compacted  int // segments in this Sweep
-	evicting   evictCursor
-	fruitless  int // segments that evictHold has begun since it last removed a record
-	evictRound int // what that count was when it began the current one
+	cur, last   sample // the running one and the one before it, of one Sweep
+	samples     int    // that this Sweep has taken
+	compacting  compaction
+	compacted   int // segments in this Sweep
+	evicting    evictCursor
+	compressing compressCursor
+	fruitless   int // segments that evictHold has begun since it last removed a record
+	evictRound  int // what that count was when it began the current one
 }
 
 // sample is how many entries with a deadline were seen, of those how many had

@@ -96,7 +96,7 @@ func (t *Txn) AppendValue(dst, key []byte) []byte {
 		return t.s.e.arena.appendPages(dst, t.s.bodyOf(r))
 	case !ok || r.paged():
 		return dst
-	case r.large():
+	case r.large() && !r.compressed():
 		return t.s.e.arena.appendChain(dst, r.chain(), r.klen(), r.vlen())
 	default:
 		return append(dst, t.s.value(r)...)
@@ -105,7 +105,7 @@ func (t *Txn) AppendValue(dst, key []byte) []byte {
 
 // read counts an access and returns the record with its header as it was before.
 func (t *Txn) read(key []byte) (record, bool) {
-	l, r := t.live(key)
+	l, r := t.readable(key)
 	t.count(key, l, r)
 	return r, l != 0
 }
@@ -167,7 +167,7 @@ func (t *Txn) Size(key []byte) (int, bool) {
 
 // Peek is Get without counting and without changing recency.
 func (t *Txn) Peek(key []byte) (Item, bool) {
-	l, r := t.live(key)
+	l, r := t.readable(key)
 	if l == 0 {
 		return Item{}, false
 	}
@@ -334,6 +334,9 @@ func (s *shard) itemOf(r record, now int64) Item {
 	if r.paged() {
 		b := s.bodyOf(r)
 		it.Paged, it.Size, it.Bytes = true, b.size, it.Bytes+s.e.arena.weight(b)
+	} else if r.compressed() {
+		it.Size = s.sizeOfValue(r)
+		it.Bytes = s.plainChargeOf(r)
 	}
 	return it
 }
@@ -353,6 +356,11 @@ func (s *shard) setDeadline(w *write, l loc) bool {
 	}
 	if r.paged() {
 		return s.storeWith(w, s.bodyOf(r), func() error { return s.store(w, l) }) == nil
+	}
+	if r.compressed() {
+		w.value = s.appendStored(s.roomForHold(r.vlen()), r, r.vlen())
+		w.compressed = true
+		return s.store(w, l) == nil
 	}
 	w.keepsChain = r.large() && !s.e.reclasses()
 	if !w.keepsChain {

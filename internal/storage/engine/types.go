@@ -5,7 +5,7 @@ package engine
 // numbers must not change.
 type Type uint8
 
-// The types. A record has room for MaxTypes.
+// The types. A record has room for MaxTypes, of which the last is typeCompressed.
 const (
 	TypeString Type = iota
 	TypeHash

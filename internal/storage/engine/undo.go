@@ -127,10 +127,13 @@ func (u *Undo) add(key []byte, forEdit bool) bool {
 	var value []byte
 	l, r := s.before(&m)
 	t.now = m.now
+	if l != 0 && r.compressed() {
+		l = s.ifIntact(l, r)
+	}
 	if forEdit && l != 0 && u.mayLeave(s, r) {
 		k.uncopied = int32(r.vlen())
 		u.uncopied += r.vlen()
-	} else if u.small && l != 0 && !r.paged() && u.size+int64(r.vlen()) > undoFree {
+	} else if u.small && l != 0 && !r.paged() && u.size+int64(s.sizeOfValue(r)) > undoFree {
 		return false
 	}
 	if l != 0 {

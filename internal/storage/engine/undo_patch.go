@@ -35,7 +35,7 @@ func (u *Undo) SaveForEdit(key []byte) error { return u.save(key, true) }
 
 // mayLeave reports whether the value of a record can stay uncopied.
 func (u *Undo) mayLeave(s *shard, r record) bool {
-	return r.typ() == TypeString && r.vlen() >= longString && u.uncopied+r.vlen() <= maxUncopied && !s.needsWholeValue(r.vlen())
+	return r.typ() == TypeString && !r.compressed() && r.vlen() >= longString && u.uncopied+r.vlen() <= maxUncopied && !s.needsWholeValue(r.vlen())
 }
 
 // savePatch is called before the bytes [from, to) of a string are overwritten.

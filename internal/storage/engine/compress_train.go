@@ -1,0 +1,228 @@
+package engine
+
+import (
+	"slices"
+	"sync/atomic"
+)
+
+// A group is trained when the compressor has passed enough of its values without a dictionary, and again when
+// their size or their gain drifts. A new dictionary is judged by samples that it was not trained on. It is
+// kept only if it will save more memory than it takes.
+
+const (
+	// maxGroups bounds the groups that are watched. Further ones get no dictionary.
+	maxGroups = 1024
+
+	leastSamples = 8
+	trainAfter   = 32 << 10 // bytes of values that have found no dictionary
+	// heldOutPart is the part of the samples by which a dictionary is judged, as a divisor.
+	heldOutPart = 6
+
+	// Drift is a change by driftFactor, in driftValues values or in driftBytes.
+	driftValues = 512
+	driftBytes  = 8 << 20
+	driftFactor = 1.25
+	// betterPart is how much of the stored bytes a dictionary must save to replace another, as a divisor.
+	betterPart = 10
+
+	// The pause after a training grows fourfold with each one that is in vain.
+	firstPause = 1000 // ms
+	maxPause   = 64_000
+)
+
+// yieldOf describes one value. stored is nil if it stays plain.
+func yieldOf(value, stored []byte) dictionaryUse {
+	if stored == nil {
+		stored = value
+	}
+	return dictionaryUse{1, int64(len(value)), int64(len(stored))}
+}
+
+// driftsFrom reports whether the mean size or the gain is clearly another. A value of a new shape may
+// shrink as little with the wrong dictionary as the old ones did with the right one.
+func (u dictionaryUse) driftsFrom(usual dictionaryUse) bool {
+	differ := func(a, b float64) bool { return a > b*driftFactor || b > a*driftFactor }
+	size := func(u dictionaryUse) float64 { return min(float64(u.original)/float64(u.entries), maxSampleValue) }
+	gain := func(u dictionaryUse) float64 { return float64(u.original) / float64(u.stored) }
+
+	return usual.entries == 0 || differ(size(u), size(usual)) || differ(gain(u), gain(usual))
+}
+
+// recentYield adds up what a dictionary has made of the latest values.
+type recentYield struct{ entries, original, stored atomic.Int64 }
+
+func (y *recentYield) add(u dictionaryUse) {
+	y.original.Add(u.original)
+	y.stored.Add(u.stored)
+	y.entries.Add(u.entries)
+}
+
+// take returns the sums and begins anew, if they are of enough values.
+func (y *recentYield) take() (sums dictionaryUse, enough bool) {
+	if y.entries.Load() < driftValues && y.original.Load() < driftBytes {
+		return sums, false
+	}
+	return dictionaryUse{y.entries.Swap(0), y.original.Swap(0), y.stored.Swap(0)}, true
+}
+
+// trainer is the part of the compressor that decides on dictionaries.
+type trainer struct {
+	groups      map[group]*groupState
+	last        *groupState // that was asked for
+	usualMemory int64       // of the latest dictionary, kept or not
+}
+
+// groupState is what the trainer knows of a group.
+type groupState struct {
+	group
+	waiting dictionaryUse // values that have found no dictionary since the last training
+	usual   dictionaryUse // the yield that is expected of its dictionary; zero: unknown
+	drifted dictionaryUse // the latest yield, if that was clearly another
+
+	trainedAt, pause int64 // ms
+}
+
+// stateOf returns nil if there are too many groups.
+func (t *trainer) stateOf(of group) *groupState {
+	if t.last != nil && t.last.group == of {
+		return t.last
+	}
+
+	t.last = t.groups[of]
+	if t.last == nil && len(t.groups) < maxGroups {
+		t.last = &groupState{group: of}
+		t.groups[of] = t.last
+	}
+	return t.last
+}
+
+// keepGroupsOf forgets the groups of other rules, and ends all pauses.
+func (t *trainer) keepGroupsOf(rules *CompressRules) {
+	kept := map[group]*groupState{}
+	for of, g := range t.groups {
+		if slices.Contains(rules.Names, of.rule) {
+			kept[of] = &groupState{group: of, usual: g.usual}
+		}
+	}
+
+	t.groups = kept
+	t.last = nil
+}
+
+func (t *trainer) noteWaiting(of group, bytes int) {
+	if g := t.stateOf(of); g != nil {
+		g.waiting.add(dictionaryUse{entries: 1, original: int64(bytes)})
+	}
+}
+
+// watchDrift compares the recent yields of the current dictionaries with their usual ones.
+func (c *compressor) watchDrift() {
+	for d := range present(c.e.compression.dictionaries()) {
+		recent, enough := d.recent.take()
+		if !enough || d.retired.Load() {
+			continue
+		}
+
+		if g := c.stateOf(d.group); g != nil {
+			g.drifted = dictionaryUse{}
+			if recent.driftsFrom(g.usual) {
+				g.drifted = recent
+			}
+		}
+	}
+}
+
+// dueGroup returns the group that needs a training most, or nil.
+func (c *compressor) dueGroup(rules *CompressRules) (due *groupState) {
+	now := c.e.now()
+	for _, g := range c.groups {
+		waits := g.waiting.entries >= leastSamples && (rules.Eager || g.waiting.original >= trainAfter)
+		pauses := now >= g.trainedAt && now < g.trainedAt+g.pause
+		if (waits || g.drifted.entries > 0) && !pauses && (due == nil || g.waiting.original > due.waiting.original) {
+			due = g
+		}
+	}
+
+	return due
+}
+
+// trainIfDue trains one group, and reports whether any was due.
+func (c *compressor) trainIfDue(rules *CompressRules) bool {
+	c.watchDrift()
+	g := c.dueGroup(rules)
+	if g == nil {
+		return false
+	}
+
+	if c.train(g, rules) {
+		g.pause = firstPause
+		c.examineAnew()
+	} else if !rules.Eager {
+		g.pause = min(max(4*g.pause, firstPause), maxPause)
+	}
+
+	g.trainedAt = c.e.now()
+	g.waiting = dictionaryUse{}
+	g.drifted = dictionaryUse{}
+	return true
+}
+
+// train reports whether it has given the group a new dictionary.
+func (c *compressor) train(g *groupState, rules *CompressRules) bool {
+	e := c.e
+	all := &e.compression
+	if !e.affords(all.dictionaries(), c.usualMemory) {
+		return false
+	}
+
+	old := all.current(g.group)
+	db := e.swaps.Load().dbOf(g.tag)
+	rule := slices.Index(rules.Names, g.rule)
+	sample := e.sampleValues(rules, true, func(s *shard, r record) bool { return r.tag() == g.tag && rules.Match(db, s.key(r)) == rule })
+	if len(sample.Values) < leastSamples || (!rules.Eager && sample.ValueBytes <= c.usualMemory) {
+		return false
+	}
+
+	g.usual = g.drifted // if nothing better is found, this is what to expect
+	heldOut := len(sample.Values) / heldOutPart
+	all.trainings.Add(1)
+	codec, err := all.codec.Train(sample.Values[heldOut:])
+	if err != nil {
+		all.rejected.Add(1)
+		return false
+	}
+
+	d := &dictionary{group: g.group, codec: codec, memory: int64(codec.Memory()), born: e.now()}
+	c.usualMemory = d.memory
+	before := e.yieldOn(old, sample.Values[:heldOut])
+	after := e.yieldOn(d, sample.Values[:heldOut])
+	gain := before.stored - after.stored
+	saving := int64(float64(sample.ValueBytes) * float64(gain) / float64(after.original))
+
+	better := old == nil || gain > before.stored/betterPart
+	if !better || (!rules.Eager && saving <= d.memory) || !e.install(d, c.epoch) {
+		all.rejected.Add(1)
+		return false
+	}
+
+	g.usual = after
+	c.book(saving)
+	return true
+}
+
+// yieldOn returns what a dictionary makes of some values. With nil they stay plain.
+func (e *Engine) yieldOn(d *dictionary, values [][]byte) (sums dictionaryUse) {
+	b := e.newBatch()
+	defer e.freeBatch(b)
+
+	for _, value := range values {
+		var stored []byte
+		if d != nil {
+			b.reset()
+			stored = d.encode(b, TypeString, value, longestUseful(len(value)))
+		}
+		sums.add(yieldOf(value, stored))
+	}
+
+	return sums
+}
