@@ -95,7 +95,7 @@ type Node struct {
 	calls         sync.Pool // of *exec.Call
 	fields        *fieldttl.Timer
 	spans         sync.Pool    // of *engine.Span
-	long          atomic.Int32 // scripts and transactions that hold a slot, or are about to
+	long          atomic.Int32 // scripts, transactions and long commands that hold a slot, or are about to
 	watches       struct{ sessions, keys, bytes atomic.Int64 }
 	track         *notify.Notifier
 	detector      *hotkey.Detector // hot.go

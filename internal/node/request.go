@@ -33,7 +33,7 @@ type request struct {
 	db      dbkey.DB
 	mayWait bool // false on an event loop
 
-	mayWiden, wantsAll, trial, gaveUp bool // as in exec.Call
+	mayWiden, wantsAll, trial, gaveUp, onLoop bool // as in exec.Call
 
 	edits   *protect.Edits // of its hold, if that may matter to the database
 	resumed *protect.Read  // it has waited for another client's load
@@ -182,6 +182,7 @@ func (n *Node) lockAndRun(r *request) outcome {
 	if tx == nil {
 		return result
 	}
+	r.onLoop = !r.mayWait
 	if n.protect.Concerns(r.slot, r.cmd.ID) || r.cmd.ID.Is(command.Script) {
 		n.runProtected(r, tx)
 	} else {
@@ -190,6 +191,9 @@ func (n *Node) lockAndRun(r *request) outcome {
 	tx.Unlock()
 	if r.wantsAll {
 		return n.runWide(r, true)
+	}
+	if r.gaveUp {
+		return mustWait
 	}
 	return answered
 }
@@ -217,6 +221,8 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 	c.Features = n.Features()
 	c.Databases = n.Databases()
 	c.Trial = r.trial
+	c.OnLoop = r.onLoop
+	c.Long = &n.long
 	if s := r.session; s != nil {
 		if r.cmd.ID.Is(command.Script) {
 			c.Guard = s.Guard()
@@ -236,8 +242,9 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 	}
 	picked, mark := n.startSample(n.detector.Pick(r.slot), r.slot), len(r.w.Buf)
 	exec.Run(c)
+	r.gaveUp = c.GaveUp
 	if r.cmd.ID.Is(command.Script) {
-		r.wantsAll, r.gaveUp = c.WantsAll, c.GaveUp
+		r.wantsAll = c.WantsAll
 		replycode.Disarm(r.w, mark)
 	}
 	if c.Lacking != nil {

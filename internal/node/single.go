@@ -75,9 +75,10 @@ func (n *Node) runSpanning(r *request) (done bool) {
 		return r.mayWait
 	}
 	flushes := n.flushes()
+	r.onLoop = !r.mayWait
 	n.runProtected(r, tx)
 	n.unlock(r.session, tx, flushes)
-	return true
+	return !r.gaveUp
 }
 
 // unlock ends a hold that began after so many flushes, and records one that was done within it.

@@ -37,6 +37,7 @@ const (
 	LeastMaxCollection, GreatestMaxCollection = 64 << 10, 1 << 30
 
 	clusterMaxValue, singleMaxValue = 256 << 10, 16 << 20
+	clusterMaxCollection            = 64 << 20
 )
 
 // defaultMaxValue is greater for a single node, which stands in for a Redis and moves no values.
@@ -45,6 +46,16 @@ func (v *Values) defaultMaxValue() string {
 		return FormatSize(clusterMaxValue)
 	}
 	return FormatSize(max(min(singleMaxValue, v.MaxMemory/4)&^(LeastMaxValue-1), clusterMaxValue))
+}
+
+// defaultMaxCollection leaves a single node, which moves no collections, all that the engine allows one.
+func (v *Values) defaultMaxCollection() string {
+	if !v.Single {
+		return FormatSize(clusterMaxCollection)
+	}
+
+	half := (v.MaxMemory / 2) &^ (1<<20 - 1)
+	return FormatSize(min(max(half, clusterMaxCollection), GreatestMaxCollection))
 }
 
 // Key is one row of the table.

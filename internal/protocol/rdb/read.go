@@ -50,6 +50,11 @@ func (in *input) signed(n uint64) int64 {
 
 // length reads a number, or the number of a string's special encoding.
 func (in *input) length() (n uint64, special bool) {
+	if rest := in.rest; len(rest) > 0 && rest[0] < 0x40 && in.ok() { // that of most elements
+		in.rest = rest[1:]
+		return uint64(rest[0]), false
+	}
+
 	switch b := in.little(1); {
 	case b < 0x40 || b >= 0xc0:
 		return b & 0x3f, b >= 0xc0

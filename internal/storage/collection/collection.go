@@ -43,6 +43,8 @@ type Pages interface {
 	// Put replaces a page, or deletes it if data is empty.
 	Put(n uint32, data []byte) error
 	Commit() error
+	// Size returns the bytes of all pages.
+	Size() int
 }
 
 // Home is where a collection is stored.
@@ -51,6 +53,11 @@ type Home interface {
 	CreatePages() Pages
 	// StorePacked replaces the collection by its packed form.
 	StorePacked(data []byte) error
+	// EditPacked tries to change the packed form that was opened where it lies: head overwrites its first
+	// bytes, and ins replaces the bytes [from, to).
+	EditPacked(head []byte, from, to int, ins []byte) bool
+	// EditsInPlace reports whether such a change is likely to cost only the bytes that it moves.
+	EditsInPlace() bool
 	// Now returns the time in Unix ms. It is asked only about a hash whose fields may have deadlines.
 	Now() int64
 }
@@ -64,6 +71,10 @@ type Collection struct {
 	NamesOnly bool
 	// Lazy lets reads name the page of a long value or item, which the caller can copy without a detour.
 	Lazy bool
+	// Prepared promises that each member that is Put is new, and in a sorted set the highest.
+	Prepared bool
+	// Expected is how many elements Load will get, if that is known.
+	Expected int
 
 	kind    Kind
 	shape   shape
@@ -72,16 +83,18 @@ type Collection struct {
 	changed bool
 	err     error
 
-	packed packed
-	pages  Pages // nil while it is packed
-	seed   uint64
-	names  tree // hashes, sets and sorted sets: the elements by the hash of their names
-	order  tree // sorted sets by score, lists by position, and fields that expire by deadline
-	head   [headBytes]byte
+	packed  packed
+	loading *builder // has the elements in its place until EndLoad, or is nil
+	pages   Pages    // nil while it is packed
+	seed    uint64
+	names   tree // hashes, sets and sorted sets: the elements by the hash of their names
+	order   tree // sorted sets by score, lists by position, and fields that expire by deadline
+	head    [headBytes]byte
 
 	grown    bool // this round has a write that may fail
 	reshaped bool // it has changed a count, or added or freed a page: the head is out of date
 	removals int  // of this round
+	shrunk   bool // some round has had removals
 
 	element Element
 	scratch scratch
@@ -103,21 +116,28 @@ type scratch struct {
 }
 
 // maxScratch is the size above which Close lets go of a buffer.
-const maxScratch = 32 << 10
+const maxScratch = 2 * MaxPackedBytes
 
 func (c *Collection) reset(kind Kind) {
 	c.kind, c.shape, c.now = kind, shapes[kind], 0
 	c.expired, c.changed, c.grown, c.NamesOnly, c.Lazy = 0, false, false, false, false
 	c.err, c.pages, c.reshaped, c.removals = nil, nil, false, 0
+	c.shrunk = false
+	c.Prepared = false
+	c.Expected = 0
 }
 
 // Close lets go of what c has borrowed, and of large buffers.
 func (c *Collection) Close() {
 	c.packed.data, c.pages = nil, nil
+	c.loading = nil
 	c.element.Member, c.element.Value = nil, nil
 	s := &c.scratch
 	if cap(s.entry)+cap(s.name)+cap(s.page)+cap(s.halves) > maxScratch {
 		*s = scratch{}
+	}
+	if cap(c.packed.buffer) > maxScratch {
+		c.packed.buffer = nil
 	}
 }
 
@@ -159,15 +179,21 @@ func (c *Collection) Encoding() string {
 	return "listpack"
 }
 
-// Save stores the changes. The caller deletes a collection whose Len is 0 instead.
+// Save stores the changes. The caller deletes a collection whose Len is 0 instead. Elements can be
+// read again only after the next opening.
 func (c *Collection) Save() error {
 	switch {
 	case c.err != nil:
 		return c.err
 	case c.pages == nil:
-		return c.Home.StorePacked(c.packed.finish())
+		return c.packed.save(c.Home)
 	}
-	return c.commit()
+
+	err := c.commit()
+	if err == nil && c.shrunk {
+		c.shrink()
+	}
+	return err
 }
 
 // check ends all work on the collection if a write has failed.

@@ -1,5 +1,7 @@
 package collection
 
+import "encoding/binary"
+
 // Reading never changes a hash: a field whose deadline has passed is skipped, and stays stored
 // until Purge or a write of its name.
 
@@ -56,13 +58,35 @@ func (c *Collection) Soonest() (soonest int64) {
 		leaf, _ := c.order.seekRank(0)
 		c.shape.read(leaf, 0, &e)
 		soonest = int64(decodeScore(e.value))
+	case c.changed:
+		_, soonest = surveyDeadlines(c.packed.run(), c.now)
 	default:
-		for run, at := c.packed.run(), 0; at < len(run); {
-			at = c.shape.read(run, at, &e)
-			if e.deadline != 0 && (soonest == 0 || e.deadline < soonest) {
-				soonest = e.deadline
-			}
-		}
+		soonest = c.packed.soonest
 	}
 	return soonest
+}
+
+// surveyDeadlines returns how many fields of a run have expired, and the earliest deadline or 0.
+func surveyDeadlines(run []byte, now int64) (expired int, soonest int64) {
+	soonest = MaxDeadline + 1
+	for at := 0; at < len(run); {
+		n, name := number(run, at)
+		length, value := number(run, name+n)
+		stride := value + length>>valueShift + length&valueTimed*deadlineBytes - at
+
+		// The inner loop guesses that the next field has the same lengths: see stride.go.
+		for alike := true; alike; {
+			at += stride
+			if length&valueTimed != 0 {
+				deadline := int64(binary.LittleEndian.Uint64(run[at-8:at]) >> (64 - 8*deadlineBytes))
+				soonest = min(soonest, deadline)
+				if deadline < now {
+					expired++
+				}
+			}
+			alike = n|length < 0x80 && at+stride <= len(run) && int(run[at]) == n && int(run[at+1+n]) == length
+		}
+	}
+
+	return expired, soonest & MaxDeadline
 }

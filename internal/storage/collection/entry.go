@@ -3,6 +3,7 @@ package collection
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 )
 
 // A run is entries one after another. The packed form has one, and so has each leaf of a tree.
@@ -42,6 +43,12 @@ func number(run []byte, at int) (n, end int) {
 	}
 }
 
+// numberBytes returns the length of a varint.
+func numberBytes(n int) int { return (bits.Len(uint(n)|1) + 6) / 7 }
+
+// valueBytes returns what a value of n bytes takes in a run.
+func valueBytes(n int) int { return numberBytes(n<<valueShift) + n }
+
 // read decodes the entry at run[at:] and returns where it ends.
 func (s shape) read(run []byte, at int, e *entry) int {
 	if s.named {
@@ -64,6 +71,10 @@ func (s shape) read(run []byte, at int, e *entry) int {
 
 // skip returns where count entries from run[at:] on end.
 func (s shape) skip(run []byte, at, count int) int {
+	if count > shortRun && s.named != s.valued {
+		at, _ = s.skipSingles(run, at, count)
+		return at
+	}
 	for range count {
 		if s.named {
 			n, from := number(run, at)

@@ -18,7 +18,7 @@ func (c *Collection) locate(name []byte, e *entry) (from, to int) {
 	var run []byte
 	if c.pages == nil {
 		run = c.packed.run()
-		from, _ = c.shape.find(run, name)
+		from = c.findPacked(run, name)
 	} else {
 		run, from = c.names.seekName(name)
 	}
@@ -40,17 +40,28 @@ func (c *Collection) Get(name []byte) *Element {
 // Put adds an element or replaces that of its name. A list gets it at its end. The element must
 // not be borrowed from a Collection, and its deadline must not have passed.
 func (c *Collection) Put(el *Element) Outcome {
-	e := entry{name: el.Member}
+	if c.kind == List {
+		c.Insert(c.Len(), el.Member)
+		return Added
+	}
+
+	var e entry
+	c.entryOf(el, &e)
+	return c.put(&e)
+}
+
+// entryOf fills a zero entry with an element.
+func (c *Collection) entryOf(el *Element, e *entry) {
 	switch c.kind {
 	case Hash:
 		e.value, e.deadline = el.Value, el.Deadline
 	case SortedSet:
 		e.value = encodeScore(&c.scratch.score, el.Score)
 	case List:
-		c.Insert(c.Len(), el.Member)
-		return Added
+		e.value = el.Member
+		return
 	}
-	return c.put(&e)
+	e.name = el.Member
 }
 
 func (c *Collection) put(e *entry) Outcome {
@@ -61,10 +72,7 @@ func (c *Collection) put(e *entry) Outcome {
 		if outcome, fits := c.putPacked(e); fits {
 			return outcome
 		}
-		// Moving the others uses the buffers in which the score may lie.
-		score := c.scratch.score
 		c.check(c.spread())
-		c.scratch.score = score
 		return c.put(e)
 	}
 	outcome, err := c.putPaged(*e)

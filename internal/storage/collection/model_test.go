@@ -25,19 +25,45 @@ type memory struct {
 	now     int64
 	failIn  int // the write, of those that make a page longer, that fails; 0: none
 	written int // bytes of the pages that Commit has found changed
+	writes  int
+	former  map[uint32][]byte // the pages that new ones replace at their Commit
 }
 
 func (m *memory) Now() int64           { return m.now }
 func (m *memory) Page(n uint32) []byte { return m.pages[n] }
 
 func (m *memory) CreatePages() Pages {
+	m.former = m.pages
 	m.pages, m.before = map[uint32][]byte{}, map[uint32][]byte{}
 	return m
 }
 
 func (m *memory) StorePacked(data []byte) error {
 	m.packed = slices.Clone(data)
+	m.paged = false
 	return nil
+}
+
+// EditPacked finds room for two in three sizes.
+func (m *memory) EditPacked(head []byte, from, to int, ins []byte) bool {
+	edited := slices.Concat(m.packed[:from], ins, m.packed[to:])
+	if len(edited)%3 == 0 {
+		return false
+	}
+
+	copy(edited, head)
+	clear(m.packed)
+	m.packed = edited
+	return true
+}
+
+func (m *memory) EditsInPlace() bool { return true }
+
+func (m *memory) Size() (n int) {
+	for _, page := range m.pages {
+		n += len(page)
+	}
+	return n
 }
 
 func (m *memory) Prefetch([]byte) {}
@@ -47,6 +73,7 @@ func (m *memory) Splice(n uint32, off, del int, ins []byte) error {
 }
 
 func (m *memory) Put(n uint32, data []byte) error {
+	m.writes++
 	old := m.pages[n]
 	if _, saved := m.before[n]; !saved {
 		m.before[n] = slices.Clone(old)
@@ -58,6 +85,10 @@ func (m *memory) Put(n uint32, data []byte) error {
 				m.set(n, page)
 			}
 			clear(m.before)
+			if m.former != nil {
+				m.pages = m.former
+				m.former = nil
+			}
 			return errFull
 		}
 	}
@@ -77,6 +108,7 @@ func (m *memory) Commit() error {
 	for n := range m.before {
 		m.written += len(m.pages[n])
 	}
+	m.former = nil
 	m.before, m.paged = map[uint32][]byte{}, true
 	return nil
 }
@@ -162,8 +194,78 @@ func (m *model) expect(what string, got, want any) {
 	}
 }
 
+// push adds some items at one end of a list.
+func (m *model) push(atTail bool) {
+	var items [][]byte
+	for range 1 + m.IntN(12) {
+		it := m.draw()
+		items = append(items, []byte(it.member))
+		if atTail {
+			m.items = append(m.items, it)
+		} else {
+			m.items = slices.Insert(m.items, 0, it)
+		}
+	}
+
+	m.c.Push(items, atTail)
+}
+
+// load begins the collection anew with n elements, of which some have the same name.
+func (m *model) load(n int) {
+	m.home = memory{now: m.home.now}
+	c := m.home.open(&m.c, m.kind)
+	latest := map[string]item{}
+	m.items = nil
+	for range n {
+		it := m.draw()
+		c.Load(it.element())
+		latest[it.member] = it
+		m.items = append(m.items, it)
+	}
+	c.EndLoad()
+
+	if m.kind != List {
+		m.items = slices.SortedFunc(maps.Values(latest), byScoreAndName)
+	}
+	if err := c.Save(); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+// trim removes most elements by one command, now and then without enough memory.
+func (m *model) trim() {
+	c := m.home.open(&m.c, m.kind)
+	m.home.failIn = m.IntN(4)
+	n := len(m.items) - len(m.items)/(2+m.IntN(30))
+	from := m.IntN(len(m.items) - n + 1)
+
+	if m.kind == List || m.kind == SortedSet {
+		c.RemoveRange(from, n)
+	} else {
+		for _, it := range m.items[from : from+n] {
+			c.Remove([]byte(it.member))
+		}
+	}
+	m.items = slices.Delete(m.items, from, from+n)
+
+	if err := c.Save(); err != nil {
+		m.t.Fatal("a removal has failed:", err)
+	}
+	m.expect("Len", c.Len(), len(m.items))
+}
+
 func (m *model) grow() {
 	it := m.draw()
+	if m.kind == List && m.IntN(8) == 0 {
+		m.push(m.IntN(2) == 0)
+		return
+	}
+	if m.kind == List && len(m.items) > 0 && m.IntN(4) == 0 {
+		rank := m.IntN(len(m.items))
+		m.c.Replace(rank, []byte(it.member))
+		m.items[rank] = it
+		return
+	}
 	if m.kind == List {
 		rank := []int{0, len(m.items), m.IntN(len(m.items) + 1)}[m.IntN(3)]
 		m.c.Insert(rank, []byte(it.member))
@@ -292,6 +394,9 @@ func (m *model) verify() {
 		slices.SortFunc(got, byScoreAndName)
 	}
 	m.expect("Each", slices.Equal(got, m.items), true)
+	for i := 0; i < len(got) && m.kind != List; i += 1 + len(got)/100 {
+		m.expect("Get of what Each has", c.Get([]byte(got[i].member)) != nil, true)
+	}
 	if !c.Paged() {
 		return
 	}
@@ -343,6 +448,17 @@ func runModel(t *testing.T, kind Kind, seed uint64, commands int) (height int) {
 				m.verify()
 			}
 		}
+	}
+	for _, n := range []int{commands / 4, 6 * commands} {
+		m.load(n)
+		m.verify()
+		for range commands / 8 {
+			m.command(50)
+		}
+	}
+	for len(m.items) > 0 {
+		m.trim()
+		m.verify()
 	}
 	return height
 }

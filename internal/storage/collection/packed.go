@@ -1,21 +1,8 @@
 package collection
 
 import (
-	"bytes"
-	"cmp"
 	"encoding/binary"
 	"slices"
-	"strconv"
-)
-
-// A collection is packed until it would pass one of these bounds. The counts are Redis's, whose
-// clients may rely on the order of a small hash or set of integers.
-const (
-	// PackedBytes is about the most that a packed form takes.
-	PackedBytes = 8 << 10
-
-	packedFields   = 512 // also members that are all integers
-	packedElements = 128
 )
 
 // The packed form is a byte of these flags, the number of entries in two bytes, and a run.
@@ -27,12 +14,24 @@ const (
 )
 
 type packed struct {
-	data  []byte // borrowed, or buffer after the first change
-	flags byte
-	count int
+	data    []byte // borrowed, or buffer once it is owned
+	flags   byte
+	count   int
+	soonest int64 // the earliest deadline of a field when it was opened
+	size    int   // of data with the pending change
 
-	buffer []byte
-	owned  bool
+	buffer  []byte
+	owned   bool
+	stored  int // the size that it was opened with; 0 if it is new
+	written int // bytes that changes have brought
+
+	// Most commands make one change. It is kept aside, so that Save can make it where the form is stored.
+	pending  bool
+	from, to int // in data
+	ins      []byte
+	head     [packedHead]byte
+
+	index index
 }
 
 var emptyPacked = make([]byte, packedHead)
@@ -46,17 +45,19 @@ func (c *Collection) OpenPacked(kind Kind, data []byte) {
 		return
 	}
 	c.now = c.Home.Now()
-	var e entry
-	for run, at := c.packed.run(), 0; at < len(run); {
-		at = c.shape.read(run, at, &e)
-		if c.lapsed(e.deadline) {
-			c.expired++
-		}
-	}
+	c.expired, c.packed.soonest = surveyDeadlines(c.packed.run(), c.now)
 }
 
 func (p *packed) open(kind Kind, data []byte) {
 	p.owned = false
+	p.pending = false
+	p.stored = len(data)
+	p.size = max(len(data), packedHead)
+	p.written = 0
+	p.index.covered = 0
+	p.index.next = 0
+	p.index.searches = 0
+
 	if len(data) > 0 {
 		p.data, p.flags, p.count = data, data[0], int(binary.LittleEndian.Uint16(data[1:]))
 		return
@@ -67,118 +68,155 @@ func (p *packed) open(kind Kind, data []byte) {
 	}
 }
 
-func (p *packed) run() []byte { return p.data[packedHead:] }
+func (p *packed) run() []byte {
+	if p.pending {
+		p.own()
+	}
+
+	return p.data[packedHead:]
+}
 
 // splice replaces run[from:to] by ins, which changes the number of entries by delta.
 func (p *packed) splice(from, to int, ins []byte, delta int) {
-	from, to = from+packedHead, to+packedHead
-	if p.owned {
-		p.buffer = slices.Replace(p.buffer, from, to, ins...)
-	} else {
-		p.buffer = append(append(append(p.buffer[:0], p.data[:from]...), ins...), p.data[to:]...)
+	if from < p.size-packedHead && to-from != len(ins) {
+		p.index.abandon()
 	}
-	p.data, p.owned = p.buffer, true
 	p.count += delta
+	p.size += len(ins) - (to - from)
+	p.written += len(ins)
+
+	from += packedHead
+	to += packedHead
+	if !p.owned && !p.pending && p.stored > 0 {
+		p.pending = true
+		p.from = from
+		p.to = to
+		p.ins = append(p.ins[:0], ins...)
+		return
+	}
+
+	p.own()
+	if from == len(p.buffer) {
+		p.buffer = append(p.buffer, ins...)
+	} else {
+		p.buffer = slices.Replace(p.buffer, from, to, ins...)
+	}
+	p.data = p.buffer
 }
 
+// own copies a borrowed form to the buffer, with its pending change.
 func (p *packed) own() {
-	if !p.owned {
-		p.splice(0, 0, nil, 0)
+	switch {
+	case p.owned:
+		return
+	case p.pending:
+		p.buffer = append(append(append(p.buffer[:0], p.data[:p.from]...), p.ins...), p.data[p.to:]...)
+	default:
+		p.buffer = append(p.buffer[:0], p.data...)
 	}
+
+	p.data = p.buffer
+	p.owned = true
+	p.pending = false
+}
+
+func (p *packed) putHead(head []byte) []byte {
+	head[0] = p.flags
+	binary.LittleEndian.PutUint16(head[1:], uint16(p.count))
+
+	return head
 }
 
 // finish returns the packed form with all changes.
 func (p *packed) finish() []byte {
 	p.own()
-	p.data[0] = p.flags
-	binary.LittleEndian.PutUint16(p.data[1:], uint16(p.count))
-	return p.data
+	return p.putHead(p.data)
 }
 
-// staysPacked reports whether there is room for e in place of freed bytes, of which 0 means that e is new.
-func (c *Collection) staysPacked(e *entry, freed int) bool {
-	p, most := &c.packed, packedElements
-	if c.kind == Hash || p.flags&packedIntegers != 0 {
-		most = packedFields
+func (p *packed) save(home Home) error {
+	edited := false
+	if p.pending {
+		edited = home.EditPacked(p.putHead(p.head[:]), p.from, p.to, p.ins)
+	} else if p.stored > 0 {
+		edited = home.EditPacked(nil, 0, p.stored, p.finish())
 	}
-	return (freed > 0 || p.count < most) && len(p.data)-freed+len(e.name)+len(e.value) <= PackedBytes
+
+	if edited {
+		return nil
+	}
+	return home.StorePacked(p.finish())
 }
 
 // putPacked is put for the packed form. It reports false, without a change, if e does not fit.
 func (c *Collection) putPacked(e *entry) (Outcome, bool) {
 	p := &c.packed
-	run, outcome := p.run(), Added
-	from, _ := c.shape.find(run, e.name)
-	to, delta := from, 0
+	run := p.run()
+	from, found := c.placeInPacked(run, e.name)
+
 	var old entry
-	if from >= 0 {
+	to := from
+	delta := 1
+	outcome := Added
+	if found {
 		to = c.shape.read(run, from, &old)
+		delta = 0
 		outcome = c.outcomeOf(&old, e)
-	} else {
-		from, to, delta = len(run), len(run), 1
 	}
 	if outcome == Same {
 		return Same, true
 	}
-	if p.flags&packedIntegers != 0 && !isInteger(e.name) {
-		p.flags &^= packedIntegers
-	}
-	if !c.staysPacked(e, to-from) {
+	if !c.staysPacked(delta, len(e.name)+len(e.value), to-from) {
 		return outcome, false
 	}
+
 	c.replaces(&old, e)
-	switch {
-	case c.kind == SortedSet:
-		if delta == 0 {
-			p.splice(from, to, nil, -1)
-		}
-		from, _ = (&probe{score: decodeScore(e.value), name: e.name}).search(p.run())
-		to, delta = from, 1
-	case p.flags&packedIntegers != 0:
-		from = c.placeOfInteger(e.name)
-		to = from
-	case e.deadline != 0:
+	if e.deadline != 0 {
 		p.flags |= packedTimed
 	}
-	p.splice(from, to, c.encode(e), delta)
+	if c.kind == SortedSet && !c.Prepared {
+		c.sortIn(e, from, to)
+	} else {
+		p.splice(from, to, c.encode(e), delta)
+	}
+
 	return outcome, true
 }
 
-// isInteger reports whether b is a 64-bit integer in its shortest decimal form.
-func isInteger(b []byte) bool {
-	digits := bytes.TrimPrefix(b, []byte("-"))
-	if len(digits) == 0 || len(digits) > 19 || digits[0] == '0' && len(b) > 1 {
-		return false
-	}
-	if slices.ContainsFunc(digits, func(d byte) bool { return d < '0' || d > '9' }) {
-		return false
-	}
-	_, err := strconv.ParseInt(string(b), 10, 64)
-	return err == nil
-}
-
-// placeOfInteger returns where the first greater integer begins in the packed run.
-func (c *Collection) placeOfInteger(n []byte) int {
-	var e entry
-	run := c.packed.run()
-	for at := 0; at < len(run); {
-		end := c.shape.read(run, at, &e)
-		if compareIntegers(e.name, n) > 0 {
-			return at
-		}
-		at = end
-	}
-	return len(run)
-}
-
-func compareIntegers(a, b []byte) int {
+// placeInPacked returns where the entry of a name begins, or where a new one goes.
+func (c *Collection) placeInPacked(run, name []byte) (at int, found bool) {
+	p := &c.packed
 	switch {
-	case a[0] == '-' && b[0] == '-':
-		a, b = b, a
-	case a[0] == '-':
-		return -1
-	case b[0] == '-':
-		return 1
+	case p.flags&packedIntegers == 0 && c.Prepared:
+	case p.flags&packedIntegers == 0:
+		if at := c.findPacked(run, name); at >= 0 {
+			return at, true
+		}
+	case isInteger(name):
+		return searchInteger(run, name)
+	default:
+		p.flags &^= packedIntegers
 	}
-	return cmp.Or(cmp.Compare(len(a), len(b)), bytes.Compare(a, b))
+
+	return len(run), false
+}
+
+// sortIn writes a member of a packed sorted set, whose old entry, if any, is run[from:to].
+func (c *Collection) sortIn(e *entry, from, to int) {
+	p := &c.packed
+	run := p.run()
+	at, _ := (&probe{score: decodeScore(e.value), name: e.name}).search(run)
+	if from == to {
+		p.splice(at, at, c.encode(e), 1)
+		return
+	}
+
+	// The entries between the two places are written along, so that the move is one change.
+	s := &c.scratch
+	if at <= from {
+		s.entry = append(c.encode(e), run[at:from]...)
+	} else {
+		s.entry = c.shape.encode(append(s.entry[:0], run[to:at]...), e)
+	}
+	p.index.abandon()
+	p.splice(min(at, from), max(at, to), s.entry, 0)
 }

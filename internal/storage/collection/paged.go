@@ -2,7 +2,6 @@ package collection
 
 import (
 	"encoding/binary"
-	"math/rand/v2"
 
 	"github.com/zeebo/xxh3"
 )
@@ -20,7 +19,10 @@ const (
 
 // maxInside is the longest value that lies in a leaf. A longer one has a page of its own, so that
 // its neighbours are read and changed without it.
-const maxInside = leafBytes / 4
+const maxInside = 440
+
+// pageNumberBytes is what the leaf then has in its place.
+const pageNumberBytes = 4
 
 // OpenPaged is OpenPacked for the large form.
 func (c *Collection) OpenPaged(kind Kind, pages Pages) {
@@ -90,27 +92,6 @@ func (c *Collection) freePage(n uint32) error {
 func (c *Collection) hash(name []byte) (key uint64, tag byte) {
 	sum := xxh3.HashSeed(name, c.seed)
 	return sum >> 32, byte(sum)
-}
-
-// spread turns the packed form into pages.
-func (c *Collection) spread() error {
-	c.packed.own()
-	c.pages, c.grown, c.changed = c.Home.CreatePages(), true, true
-	c.head = [headBytes]byte{}
-	binary.LittleEndian.PutUint64(c.head[:], rand.Uint64()) // so that no client can choose names that collide
-	c.openTrees()
-	err := c.pages.Put(0, c.head[:])
-	c.expired = 0 // they are counted again
-	for run, at := c.packed.run(), 0; at < len(run) && err == nil; {
-		var e entry
-		at = c.shape.read(run, at, &e)
-		if c.kind == List {
-			err = c.insertPaged(c.order.count, e)
-		} else {
-			_, err = c.putPaged(e)
-		}
-	}
-	return err
 }
 
 // putPaged is put for the large form.
@@ -226,6 +207,7 @@ const roundRemovals, outsideRemovals = 32, 8
 // succeed without any. So a round that has only removed is committed first, and the merge may fail.
 func (c *Collection) tidy() error {
 	c.removals++
+	c.shrunk = true
 	if !c.names.sparse && !c.order.sparse && (c.grown || c.removals < roundRemovals) {
 		return nil
 	}

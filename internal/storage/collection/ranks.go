@@ -14,7 +14,7 @@ func (c *Collection) Range(from, n int, backwards bool, visit func(*Element) boo
 		var taken int
 		if backwards {
 			run, index, _ := c.runAt(from + n - 1)
-			taken = min(n, index+1)
+			taken = min(n, index+1, fewElements) // visit may want only the last few
 			more = c.visitBackwards(run, index+1-taken, taken, visit)
 		} else {
 			run, index, count := c.runAt(from)
@@ -68,12 +68,15 @@ func (c *Collection) visitBackwards(run []byte, index, n int, visit func(*Elemen
 }
 
 // At returns the element of a rank that exists; nil if it is a field that has expired.
-func (c *Collection) At(rank int) (el *Element) {
-	c.Range(rank, 1, false, func(found *Element) bool {
-		el = found
-		return false
-	})
-	return el
+func (c *Collection) At(rank int) *Element {
+	var e entry
+	run, index, _ := c.runAt(rank)
+	c.shape.read(run, c.shape.skip(run, 0, index), &e)
+	if c.lapsed(e.deadline) {
+		return nil
+	}
+
+	return c.lend(&e)
 }
 
 // Random returns any element with the same probability. Len must not be 0.
@@ -142,84 +145,4 @@ func (c *Collection) rankOf(p *probe) int {
 	}
 	_, rank := p.search(c.packed.run())
 	return rank
-}
-
-// Insert adds an item to a list, so that it has the rank, which may be Len. The item must not be
-// borrowed from a Collection.
-func (c *Collection) Insert(rank int, item []byte) {
-	if c.err != nil {
-		return
-	}
-	e, p := entry{value: item}, &c.packed
-	c.changed = true
-	switch {
-	case c.pages != nil:
-		c.check(c.insertPaged(rank, e))
-	case c.staysPacked(&e, 0):
-		at := len(p.run())
-		if rank < p.count {
-			at = c.shape.skip(p.run(), 0, rank)
-		}
-		p.splice(at, at, c.encode(&e), 1)
-	default:
-		c.check(c.spread())
-		c.Insert(rank, item)
-	}
-}
-
-func (c *Collection) insertPaged(rank int, e entry) error {
-	c.grown = true
-	if err := c.placeValue(&e, &entry{}); err != nil {
-		return err
-	}
-	leaf, index := c.order.seekRank(rank)
-	at := len(leaf)
-	if rank < c.order.count {
-		at = c.shape.skip(leaf, 0, index)
-	}
-	return c.order.splice(at, at, c.encode(&e), 1)
-}
-
-// RemoveRange removes the n elements from a rank on, which must exist. See Remove about failures.
-func (c *Collection) RemoveRange(from, n int) {
-	for n > 0 && c.err == nil {
-		c.changed = true
-		run, index, count := c.runAt(from)
-		taken := min(n, count-index)
-		at := c.shape.skip(run, 0, index)
-		switch {
-		case c.pages == nil:
-			c.packed.splice(at, c.shape.skip(run, at, taken), nil, -taken)
-		case c.kind == List:
-			var err error
-			taken, err = c.removeItems(run, at, taken)
-			c.check(err)
-		default:
-			var e entry
-			c.shape.read(run, at, &e)
-			c.removeBorrowed(e.name)
-			taken = 1
-		}
-		n -= taken
-	}
-}
-
-// removeItems removes up to n items from leaf[from:] on, and returns how many; order has sought
-// that leaf. It stops behind one that has a page of its own.
-func (c *Collection) removeItems(leaf []byte, from, n int) (taken int, err error) {
-	var e entry
-	to := from
-	for ; taken < n && !e.outside; taken++ {
-		to = c.shape.read(leaf, to, &e)
-	}
-	if e.outside {
-		c.removals += outsideRemovals
-		if err := c.freePage(e.page()); err != nil {
-			return taken, err
-		}
-	}
-	if err := c.order.splice(from, to, nil, -taken); err != nil {
-		return taken, err
-	}
-	return taken, c.tidy()
 }

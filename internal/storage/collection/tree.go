@@ -29,7 +29,8 @@ const (
 const (
 	// leafBytes is one of the sizes in which the engine stores pages without waste.
 	leafBytes   = 1360
-	leafEntries = 48 // bounds a linear search, and what a scan returns
+	leafEntries = 48  // bounds a linear search, and what a scan returns
+	leafItems   = 192 // takes its place in a list, which is not searched
 	innerBytes  = 2048
 	// maxHeight cannot be reached: each level needs 64 times the insertions of the one below.
 	maxHeight = 10

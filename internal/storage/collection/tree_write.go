@@ -34,14 +34,27 @@ func (t *tree) splice(from, to int, ins []byte, delta int) (err error) {
 	if t.by == byHash {
 		size += delta * directoryBytes
 	}
-	if size > len(leaf) && s.count > 1 && (size > leafBytes || s.count > leafEntries) {
+	if size > len(leaf) && s.count > 1 && (size > leafBytes || s.count > t.mostEntries()) {
 		return t.splitLeaf(t.leafRun(leaf, s.count-delta), from, to, ins)
 	}
-	t.sparse = delta < 0 && t.height > 0 && size <= leafBytes/4 && s.count <= leafEntries/4
+	t.sparse = delta < 0 && t.isSparse(size)
 	if t.by == byHash {
 		return t.spliceNamed(leaf, s.count-delta, from, to, ins)
 	}
 	return pages.Splice(s.page, from, to-from, ins)
+}
+
+// mostEntries returns how many entries a leaf may have.
+func (t *tree) mostEntries() int {
+	if t.by == byPosition {
+		return leafItems
+	}
+	return leafEntries
+}
+
+// isSparse reports whether the leaf that was sought should be merged, if it has size bytes.
+func (t *tree) isSparse(size int) bool {
+	return t.height > 0 && size <= leafBytes/4 && t.path[t.height].count <= t.mostEntries()/4
 }
 
 // recount adds delta to all counts on the path.
@@ -231,7 +244,7 @@ func (t *tree) joinable(level int, l links, i int) bool {
 	if level < t.height {
 		return size <= innerBytes*7/8
 	}
-	return size <= leafBytes*7/8 && l.count(i)+l.count(i+1) <= leafEntries*7/8
+	return size <= leafBytes*7/8 && l.count(i)+l.count(i+1) <= t.mostEntries()*7/8
 }
 
 func (t *tree) join(level int, l links, i int) error {

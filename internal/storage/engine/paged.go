@@ -34,6 +34,8 @@ type Pages struct {
 	// at is where Find has met the record, or 0 once that may have moved; h is the hash of key then.
 	at loc
 	h  uint64
+
+	growth int // of the value, for which Edit has found no room
 }
 
 // Find is Open, or without counts OpenToWrite, for a caller that needs no Item. It fills p for
@@ -50,6 +52,7 @@ func (t *Txn) Find(p *Pages, key []byte, counts bool) (value []byte, found bool)
 	}
 	p.t, p.b, p.key, p.db, p.at, p.h = t, nil, key, t.db, l, h
 	p.origin = byClient
+	p.growth = 0
 	if l == 0 {
 		p.deadline, p.typ = 0, TypeString
 		return nil, false
@@ -105,6 +108,9 @@ func (p *Pages) Store(typ Type, value []byte) error {
 	w.origin = p.origin
 	w.basis = t.basis
 	err := t.s.put(&w)
+	if err == nil && p.growth > 0 {
+		t.s.leaveSlack(&w, p.growth)
+	}
 	t.mutated()
 	return err
 }
@@ -203,7 +209,7 @@ func (p *Pages) Splice(n uint32, off, del int, ins []byte) error {
 	p.at = 0
 	var err error
 	if size, limit := p.b.size+len(ins)-del, t.s.e.MaxCollection(); len(ins) > del && size > limit {
-		err = fmt.Errorf("collection would have %d bytes, limit %d; split it or raise max-collection: %w", size, limit, errs.ErrTooLarge)
+		err = aboveMaxCollection(size, limit)
 	} else {
 		t.turn(p.key)
 		w := pageWriter{t.s, p.b, ordinaryWrite, t.slot, p.db, p.key}
@@ -353,6 +359,9 @@ func (p *Pages) CopyTo(db DB, key []byte) error {
 	if b.freed {
 		return errs.ErrNotFound
 	}
+	if err := t.s.e.AdmitPages(b.size, int(t.s.e.arena.weight(b)), 0); err != nil {
+		return err
+	}
 	b.users++
 	defer t.s.e.release(b)
 	t.turn(key)
@@ -366,6 +375,37 @@ func (p *Pages) CopyTo(db DB, key []byte) error {
 		}
 	}
 	return to.Commit()
+}
+
+func aboveMaxCollection(size, limit int) error {
+	return fmt.Errorf("collection would have %d bytes, limit %d; split it or raise max-collection: %w", size, limit, errs.ErrTooLarge)
+}
+
+// PageWeight returns the memory that a page of n bytes takes.
+func (e *Engine) PageWeight(n int) int {
+	a := &e.arena
+	w := a.storageFor(n)
+	if w.isChain() {
+		return a.blocksOf(w)*a.BlockBytes + pageRefBytes
+	}
+
+	return a.BlockBytes/int(cellsPerBlock[w.slab]) + pageRefBytes
+}
+
+// AdmitPages returns the error that Splice would end with while it builds pages of an estimated size
+// and weight, so that nothing is evicted for them first. If they and the caller's working memory fit
+// into what is free, a try costs no entry, and the exact figures are left to decide.
+func (e *Engine) AdmitPages(size, weight, work int) error {
+	if int64(weight+work) <= e.ceiling.Load()-e.used.Load() {
+		return nil
+	}
+
+	if limit := e.MaxCollection(); size > limit {
+		return aboveMaxCollection(size, limit)
+	}
+
+	// The working memory is taken from that for entries, of which the pages may have a share.
+	return e.checkWeight(int64(weight + work/collectionShare))
 }
 
 // MaxCollection returns the limit of the pages of one entry, in bytes.

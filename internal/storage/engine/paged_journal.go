@@ -95,7 +95,7 @@ func (e *Engine) spliceInCell(b *body, n uint32, off, del int, ins []byte) bool 
 		return false
 	case more > 0 && (size+more > int(p.room) || b.size+more > e.MaxCollection()):
 		return false
-	case more < 0 && e.arena.storageFor(size+more).room != p.room:
+	case more < 0 && e.arena.storageIn(b, p, size+more).room != p.room:
 		return false
 	}
 	cell := e.arena.cell(b, p.storage)
@@ -138,7 +138,7 @@ func (w *pageWriter) splice(n uint32, off, del int, ins []byte) error {
 	size := int(p.size) - del + len(ins)
 	moves, to := false, p.storage
 	if size != int(p.size) {
-		to = a.storageFor(size)
+		to = a.storageIn(b, &p, size)
 		if size > 0 && size < b.leastRoom {
 			to = a.storageFor(b.leastRoom)
 		}

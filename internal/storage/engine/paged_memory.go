@@ -125,6 +125,40 @@ func (a *memory) storageFor(n int) storage {
 	return storage{room: a.cellBytes(slab), slab: slab}
 }
 
+// smallBody is the size below which the partly empty block at the end of each slab matters more than
+// the fit of the cells.
+const smallBody = 64 << 10
+
+// keepsCell reports whether a page stays in its cell when its length changes to n. It moves to a smaller
+// one only with a margin, so that adding and removing one element does not move it each time.
+func (a *memory) keepsCell(p *pageRef, n int) bool {
+	if p.isChain() || n == 0 || n > int(p.room) {
+		return false
+	}
+
+	return n >= int(p.size) || p.slab == 0 || n+n/4 > int(a.cellBytes(p.slab-1))
+}
+
+// storageIn is storageFor that takes a larger cell where that spares a small body a block.
+func (a *memory) storageIn(b *body, p *pageRef, n int) storage {
+	if a.keepsCell(p, n) {
+		return p.storage
+	}
+
+	w := a.storageFor(n)
+	if n == 0 || w.isChain() || b.size >= smallBody {
+		return w
+	}
+
+	for slab := w.slab; slab < inChain; slab++ {
+		if !b.slabIsFull(slab) || (p.size > 0 && slab == p.slab) {
+			return storage{room: a.cellBytes(slab), slab: slab}
+		}
+	}
+
+	return w
+}
+
 // blocksOf returns the number of blocks of a chain.
 func (a *memory) blocksOf(w storage) int { return int(w.room) / (a.BlockBytes - headBytes) }
 

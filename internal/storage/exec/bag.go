@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/collection"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // bag holds copies of members, which outlast writes. All of it lies in one buffer, so that a large one
@@ -28,10 +29,13 @@ type bag struct {
 	// limit is the size above which members are only counted, or 0. The bag has overflowed then.
 	limit      int
 	overflowed bool
+	aboveUnion bool // it has then counted more than a union may have
 
 	first   int // where the records of the result begin; see forget
 	n, size int // members of the result, and the bytes of their records
 	indexed int // members that belong into the table
+
+	tally collection.Tally // of the result, if it is to be stored
 }
 
 const (
@@ -72,6 +76,11 @@ func (c *Call) openBag(scored bool) *bag {
 		b.limit = resp.LargeReply
 	}
 	return b
+}
+
+// tallyFor says that the result is to be stored.
+func (b *bag) tallyFor(eng *engine.Engine, typ engine.Type) {
+	b.tally = collection.Tally{Kind: collection.Kind(typ), Scale: eng}
 }
 
 // close lets go of all but a small room.
@@ -119,6 +128,9 @@ func (b *bag) add(e *collection.Element) bool {
 	size := bulkBytes(len(e.Member))
 	if b.scored {
 		size += scoreBytes
+	}
+	if b.tally.Kind != 0 {
+		b.tally.Add(e)
 	}
 	b.n, b.size = b.n+1, b.size+size
 	b.overflowed = b.overflowed || b.limit > 0 && b.used+size+len(b.table) > b.limit
@@ -209,7 +221,10 @@ func (b *bag) reindex() {
 }
 
 // forget takes all members out of the result. They are still found.
-func (b *bag) forget() { b.first, b.n, b.size = b.first+b.size, 0, 0 }
+func (b *bag) forget() {
+	b.first, b.n, b.size = b.first+b.size, 0, 0
+	b.tally = collection.Tally{Kind: b.tally.Kind, Scale: b.tally.Scale}
+}
 
 // sort orders the members by score and name. None is found afterwards.
 func (b *bag) sort() {

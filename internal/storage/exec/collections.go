@@ -60,6 +60,14 @@ func (v *view) StorePacked(data []byte) error {
 	return v.pages.Store(engine.Type(v.Kind()), data)
 }
 
+// EditPacked is part of collection.Home.
+func (v *view) EditPacked(head []byte, from, to int, ins []byte) bool {
+	return v.pages.Edit(head, from, to, ins)
+}
+
+// EditsInPlace is part of collection.Home.
+func (v *view) EditsInPlace() bool { return v.pages.EditsInPlace() }
+
 // Now is part of collection.Home.
 func (v *view) Now() int64 { return v.tx.Now() }
 
@@ -71,6 +79,7 @@ type workspace struct {
 	text  []byte
 	ends  []int
 	bag   bag
+	long  bool // the command counts in Call.Long
 
 	lazy   *view   // whose elements the reply has
 	sketch *sketch // in which the reply is, or nil
@@ -111,6 +120,10 @@ func (c *Call) endWork() {
 	}
 	if c.work.sketch != nil {
 		c.endSketch()
+	}
+	if c.work.long {
+		c.work.long = false
+		c.Long.Add(-1)
 	}
 	c.work.empty()
 	if c.work != (*workspace)(c.Space) {
@@ -363,14 +376,41 @@ func Elements(tx *engine.Txn, key []byte, each func(e *collection.Element) bool)
 	return engine.Type(v.Kind()), v.Len()
 }
 
-// build replaces a key by a collection of elements, which must not be borrowed from the engine.
-// Without any it deletes the key. It reports false when it has answered; then nothing has changed.
-func (c *Call) build(key []byte, typ engine.Type, deadline int64, elements iter.Seq[*collection.Element]) bool {
-	return c.fill(c.workspace().blank(c.Tx, key, typ, deadline), elements)
+// load adds n elements to a collection that is new, if they are many. It reports false if it has left
+// them to the caller.
+func (v *view) load(n int, element func(i int) collection.Element) bool {
+	const many = 128
+	if n <= many || v.Len() > 0 || v.Expired() > 0 {
+		return false
+	}
+
+	for i := range n {
+		e := element(i)
+		v.Load(&e)
+	}
+	v.EndLoad()
+
+	return true
 }
 
-// fill is build for the view of an empty collection.
-func (c *Call) fill(v *view, elements iter.Seq[*collection.Element]) bool {
+// admits answers, and reports false, if what was tallied cannot be stored beside so much working memory.
+func (c *Call) admits(tally *collection.Tally, work int) bool {
+	size, weight := tally.Estimate()
+	if size <= collection.MaxPackedBytes {
+		return true
+	}
+
+	err := c.Eng.AdmitPages(size, weight, work)
+	if err != nil {
+		c.notStoredAs(engine.Type(tally.Kind), err, nil, nil)
+	}
+	return err == nil
+}
+
+// fill replaces a key, of which v is an empty view, by n elements that are not borrowed from the engine.
+// Without any it deletes the key. It reports false when it has answered; then nothing has changed.
+func (c *Call) fill(v *view, n int, elements iter.Seq[*collection.Element]) bool {
+	v.Expected = n
 	key := v.key
 	if !c.MayExtend() {
 		return false
@@ -381,9 +421,11 @@ func (c *Call) fill(v *view, elements iter.Seq[*collection.Element]) bool {
 			return false
 		}
 		if e.Deadline == 0 || e.Deadline >= c.Tx.Now() {
-			v.Put(&collection.Element{Member: e.Member, Value: e.Value, Score: e.Score, Deadline: min(e.Deadline, collection.MaxDeadline)})
+			e.Deadline = min(e.Deadline, collection.MaxDeadline)
+			v.Load(e)
 		}
 	}
+	v.EndLoad()
 	if !v.Changed() {
 		c.remove(key)
 		return true

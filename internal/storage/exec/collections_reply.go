@@ -87,6 +87,9 @@ const maxGuessed = 8 << 20
 // beginReply writes the header for n elements of v. It reports false if the command was deferred
 // until there is room for a large reply.
 func (c *Call) beginReply(v *view, l layout, n int) bool {
+	if !c.mayTake(n) {
+		return false
+	}
 	v.NamesOnly = l&withValue == 0
 	c.answerFrom(v)
 	if v.Paged() && n > v.Len()/2 && !(v.NamesOnly && v.Kind() == collection.Hash) {
@@ -110,15 +113,32 @@ func (c *Call) writeRange(v *view, from, n int, backwards bool, l layout) bool {
 	if !c.beginReply(v, l, n) {
 		return false
 	}
-	v.Range(from, n, backwards, func(e *collection.Element) bool { return c.writeElement(e, l) })
+	if backwards || !c.writePacked(v, from, n, l) {
+		v.Range(from, n, backwards, func(e *collection.Element) bool { return c.writeElement(e, l) })
+	}
 	return c.complete()
+}
+
+// writePacked appends n elements from a rank on at once, and reports false if they are not that simple or few.
+func (c *Call) writePacked(v *view, from, n int, l layout) (ok bool) {
+	if l&(withScore|paired) != 0 {
+		return false
+	}
+	if v.Kind() == collection.List {
+		l = withValue
+	}
+
+	c.W.Buf, ok = v.AppendBulks(c.W.Buf, from, n, l&withName != 0, l&withValue != 0, c.work.mark+sketchFrom)
+	return ok
 }
 
 // everything is HGETALL, HKEYS, HVALS and SMEMBERS.
 func everything(typ engine.Type, l layout) handler {
 	return func(c *Call) {
 		if v := c.read(c.Args[1], typ); v != nil && c.beginReply(v, l, v.Len()) {
-			v.Each(func(e *collection.Element) bool { return c.writeElement(e, l) })
+			if !c.writePacked(v, 0, v.Len(), l) {
+				v.Each(func(e *collection.Element) bool { return c.writeElement(e, l) })
+			}
 			c.complete()
 		}
 	}
@@ -127,7 +147,9 @@ func everything(typ engine.Type, l layout) handler {
 // storeBag replaces a key by the bag of the workspace, and answers with its size.
 func (c *Call) storeBag(key []byte, typ engine.Type) {
 	b := &c.work.bag
-	if !c.build(key, typ, 0, b.all) {
+	v := c.work.blank(c.Tx, key, typ, 0)
+	v.Prepared = true
+	if !c.fill(v, b.n, b.all) {
 		return
 	}
 	if b.n > 0 {
@@ -197,7 +219,7 @@ func (c *Call) pop(v *view, count int, fromLast bool, l layout, op engine.Operat
 	if fromLast {
 		from = v.Len() - n
 	}
-	if c.writeRange(v, from, n, fromLast, l) {
+	if c.mayTake(n*searchSteps) && c.writeRange(v, from, n, fromLast, l) {
 		c.removeRange(v, from, n, op)
 	}
 }
@@ -255,6 +277,7 @@ func (c *Call) randomElements(typ engine.Type, count int64, l layout) {
 	switch {
 	case count == 0 || v.Len() == 0:
 		c.W.Array(0)
+	case !c.mayTake(searchSteps * int(min(max(min(count, int64(v.Len())), -count), maxDraws))):
 	case count > 0:
 		n := int(min(count, int64(v.Len())))
 		writeHeader(c.W, l, n)

@@ -140,12 +140,16 @@ func eachCollectionWrite(cmd *command.Command, args [][]byte, length func(key []
 			added += length(args[k])
 		}
 	case len(cmd.KeySpecs) == 2: // it moves an element
-		key, added = args[2], added+min(length(args[1]), collection.PackedBytes)
+		key, added = args[2], added+min(length(args[1]), newPages)
 	case slices.Contains(cmd.KeySpecs[0].Flags, "delete"):
 		return
 	}
-	size := min(length(key), collection.PackedBytes) + added
-	if size > collection.PackedBytes/2 {
+	size := length(key)
+	if size > collection.MaxPackedBytes {
+		size = newPages
+	}
+	size += added
+	if size > newPages/2 {
 		size = 2*size + newPages // a sorted set has each member twice
 	}
 	write(key, size)

@@ -205,7 +205,7 @@ func TestElementsAndBuildCopyACollection(t *testing.T) {
 			all = append(all, collection.Element{Member: []byte(string(e.Member)), Value: []byte(string(e.Value)), Score: e.Score, Deadline: e.Deadline})
 			return true
 		})
-		built := c.build([]byte(key+"2"), typ, l.now+5000, func(yield func(*collection.Element) bool) {
+		built := c.fill(c.workspace().blank(c.Tx, []byte(key+"2"), typ, l.now+5000), 0, func(yield func(*collection.Element) bool) {
 			for i := 0; i < len(all) && yield(&all[i]); i++ {
 			}
 		})

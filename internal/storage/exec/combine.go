@@ -65,8 +65,10 @@ type combination struct {
 	sources   []source
 	aggregate func(sum, score float64) float64
 	layout    layout
-	limit     int // of a count; 0: none
-	steps     int // members that it has looked at
+	limit     int  // of a count; 0: none
+	steps     int  // members that it has looked at
+	exact     bool // a union that is only measured seeks each member in all earlier sources
+	unsure    bool // it may have counted members twice
 }
 
 func notNaN(f float64) float64 {
@@ -206,7 +208,11 @@ func (o *combination) run(c *Call) {
 	if o.operation != difference { // an intersection walks the smallest, and Redis adds scores in this order
 		slices.SortStableFunc(o.sources, func(a, b source) int { return cmp.Compare(a.Len(), b.Len()) })
 	}
-	result, n := c.openBag(o.typ == engine.TypeSortedSet), 0
+	if !c.mayTake(o.walked() * searchSteps) {
+		return
+	}
+	result := o.openBag(c)
+	n := 0
 	switch {
 	case o.outcome == counted:
 		o.filter(func(*collection.Element) bool {
@@ -215,6 +221,9 @@ func (o *combination) run(c *Call) {
 		})
 	case o.operation == union:
 		o.unite(o.sources, result)
+		if result.overflowed && len(o.sources) > lookedBack+1 && o.steps <= maxSteps {
+			o.reconsider(c, result)
+		}
 	case o.operation == difference && o.takesAwayLittle():
 		o.subtract(result)
 	default:
@@ -227,8 +236,76 @@ func (o *combination) run(c *Call) {
 		c.W.Error(errResultSize)
 	case o.outcome == counted:
 		c.W.Int(int64(n))
-	default:
+	case o.unsure || o.admitted(c, result):
 		o.deliver(c, result)
+	}
+}
+
+// walked returns how many members the command is likely to walk over.
+func (o *combination) walked() (n int) {
+	switch {
+	case o.limit > 0:
+		return min(o.limit, o.sources[0].Len())
+	case o.operation != union:
+		return o.sources[0].Len()
+	}
+
+	for _, s := range o.sources {
+		n += s.Len()
+	}
+	return n
+}
+
+func (o *combination) openBag(c *Call) *bag {
+	result := c.openBag(o.typ == engine.TypeSortedSet)
+	if o.outcome == stored {
+		result.tallyFor(c.Eng, o.typ)
+	}
+
+	return result
+}
+
+// admitted answers, and reports false, if the result is above a limit. That is asked before any
+// memory is booked for it, since a full node evicts for what it books.
+func (o *combination) admitted(c *Call, result *bag) bool {
+	names := result.size
+	if result.scored {
+		names -= result.n * scoreBytes
+	}
+
+	switch {
+	case o.operation == union && result.aboveUnion:
+		c.W.Error(errCombination)
+	case o.outcome == stored:
+		return c.admits(&result.tally, result.need(result.scored))
+	case c.W.Limit > 0 && names > c.W.Limit:
+		aboveLimit(c.W, c.work.mark)
+	default:
+		return true
+	}
+	return false
+}
+
+// reconsider measures a union of many sources exactly if it would be refused, which may be only for
+// members that were counted twice. If that takes too many steps, the union gets its try.
+func (o *combination) reconsider(c *Call, result *bag) {
+	if o.admitted(c, result) {
+		return
+	}
+	c.W.Buf = c.W.Buf[:c.work.mark]
+
+	rough := *result
+	result.close()
+	o.exact = true
+	o.steps = 0
+	o.unite(o.sources, o.openBag(c))
+
+	if o.steps > maxSteps {
+		result.n = rough.n
+		result.size = rough.size
+		result.indexed = rough.indexed
+		o.unsure = true
+		o.steps = 0
 	}
 }
 
@@ -315,11 +392,13 @@ func (o *combination) unite(sources []source, result *bag) {
 			switch end, i := result.find(e.Member); {
 			case end > 0 && result.scored:
 				result.setScore(end, o.aggregate(result.score(end), score))
-			case end > 0, result.overflowed && isInAny(sources[max(0, k-lookedBack):k], s, e.Member):
+			case end > 0, result.overflowed && o.isInAny(sources[:k], s, e.Member):
 			case result.n < maxUnionMembers && result.size <= maxUnionBytes:
 				result.include(&collection.Element{Member: e.Member, Score: score}, i)
 			case !result.overflowed: // else it may have counted members twice
 				o.steps = maxSteps
+			default:
+				result.aboveUnion = true
 			}
 			o.steps++
 			return o.steps <= maxSteps
@@ -332,6 +411,12 @@ func (o *combination) unite(sources []source, result *bag) {
 const lookedBack = 4
 
 // isInAny reports whether a member of s is in one of the earlier sources.
-func isInAny(earlier []source, s source, member []byte) bool {
+func (o *combination) isInAny(earlier []source, s source, member []byte) bool {
+	if o.exact {
+		o.steps += len(earlier)
+	} else {
+		earlier = earlier[max(0, len(earlier)-lookedBack):]
+	}
+
 	return slices.ContainsFunc(earlier, func(other source) bool { return other.view == s.view || other.Get(member) != nil })
 }

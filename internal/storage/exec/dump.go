@@ -75,6 +75,9 @@ func (c *Call) reserveDump() bool {
 	case c.sizing == nil && size <= resp.LargeReply:
 		return true
 	case stat.Type != engine.TypeString:
+		if !c.mayTakeLong() {
+			return false
+		}
 		size = 0
 		c.elements(c.Args[1], func(e *collection.Element) bool {
 			size += dumpedBytes(e.Member)
@@ -109,7 +112,11 @@ func (c *Call) appendCollection(key []byte) bool {
 		c.W.Buf = rdb.Append(c.W.Buf, rdb.Type(typeNames[typ]), rdb.Redis, func(yield func(*rdb.Element) bool) {
 			var out rdb.Element
 			c.elements(key, func(e *collection.Element) bool {
-				out = rdb.Element{Member: e.Member, Value: e.Value, Score: e.Score, Deadline: e.Deadline}
+				// Field by field: a literal would be built and then copied.
+				out.Member = e.Member
+				out.Value = e.Value
+				out.Score = e.Score
+				out.Deadline = e.Deadline
 				return yield(&out)
 			})
 		})
@@ -122,6 +129,7 @@ type dumped struct {
 	typ     engine.Type
 	text    []byte      // of a string
 	payload rdb.Payload // of a collection
+	tally   collection.Tally
 }
 
 // undump checks a payload, and answers if it is of no use.
@@ -145,7 +153,11 @@ func (c *Call) undump(payload []byte) (d dumped, ok bool) {
 		})
 	default:
 		d = dumped{typ: engine.Type(slices.Index(typeNames[:], string(p.Type()))), payload: p}
-		err = p.Each(unpackedShare*limit, nil)
+		d.tally = collection.Tally{Kind: collection.Kind(d.typ), Scale: c.Eng}
+		err = p.Each(unpackedShare*limit, func(e *rdb.Element) bool {
+			d.tally.Add(&collection.Element{Member: e.Member, Value: e.Value, Score: e.Score, Deadline: e.Deadline})
+			return true
+		})
 	}
 	switch {
 	case err == nil:
@@ -166,14 +178,18 @@ func (c *Call) storeDumped(key []byte, d dumped, deadline int64) bool {
 	if d.typ == engine.TypeString {
 		return c.replace(key, d.text, deadline)
 	}
-	return c.build(key, d.typ, deadline, d.elements)
+	return c.admits(&d.tally, 0) && c.fill(c.workspace().blank(c.Tx, key, d.typ, deadline), d.tally.Len(), d.elements)
 }
 
 // elements yields those of a collection.
 func (d *dumped) elements(yield func(*collection.Element) bool) {
 	var out collection.Element
 	for e := range d.payload.Elements() {
-		out = collection.Element{Member: e.Member, Value: e.Value, Score: e.Score, Deadline: e.Deadline}
+		// Field by field: a literal would be built and then copied.
+		out.Member = e.Member
+		out.Value = e.Value
+		out.Score = e.Score
+		out.Deadline = e.Deadline
 		if !yield(&out) {
 			return
 		}

@@ -7,6 +7,8 @@
 package exec
 
 import (
+	"sync/atomic"
+
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -57,6 +59,9 @@ type Call struct {
 	// Trial asks for a trial of a script; Scripts is a Trier then. GaveUp says that it was undone, and
 	// has not answered.
 	Trial, GaveUp bool
+	// OnLoop lets a long command on collections give up too. If it runs, it counts in Long, unless that is nil.
+	OnLoop bool
+	Long   *atomic.Int32
 
 	// Space, if not nil, is used in place of one from a pool. Nothing else may use it during the call.
 	Space *Space

@@ -93,6 +93,10 @@ func hset(c *Call) {
 		return
 	}
 	added := int64(0)
+	if v.load(len(pairs)/2, func(i int) collection.Element { return collection.Element{Member: pairs[2*i], Value: pairs[2*i+1]} }) {
+		added = int64(v.Len())
+		pairs = nil
+	}
 	for i := 0; i < len(pairs); i += 2 {
 		if v.Put(&collection.Element{Member: pairs[i], Value: pairs[i+1]}) == collection.Added {
 			added++

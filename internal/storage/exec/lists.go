@@ -49,9 +49,7 @@ func push(at end, onlyExisting bool) handler {
 			return
 		}
 		if v.Len() > 0 || !onlyExisting {
-			for _, item := range c.Args[2:] {
-				v.Insert(at.rank(v.Len()+1), item)
-			}
+			v.Push(c.Args[2:], at.tail)
 		}
 		if c.save(v, at.push) {
 			c.W.Int(int64(v.Len()))
@@ -179,7 +177,7 @@ func ltrim(c *Call) {
 		v.drop(opLTrim)
 	case n == v.Len():
 		c.Tx.Announce(opLTrim, v.key)
-	default:
+	case c.mayTake(v.Len() - n):
 		v.RemoveRange(from+n, v.Len()-from-n)
 		v.RemoveRange(0, from)
 		c.save(v, opLTrim)
@@ -232,8 +230,7 @@ func lset(c *Call) {
 	case rank < 0:
 		c.W.Error(errIndex)
 	case c.elementsFit(v.key, c.Args[3]):
-		v.Insert(rank+1, c.Args[3])
-		v.RemoveRange(rank, 1)
+		v.Replace(rank, c.Args[3])
 		if c.save(v, opLSet) {
 			c.W.Simple("OK")
 		}
@@ -260,7 +257,7 @@ func linsert(c *Call) {
 		return
 	}
 	v := c.edit(c.Args[1], engine.TypeList)
-	if v == nil || !c.elementsFit(v.key, c.Args[4]) {
+	if v == nil || !c.elementsFit(v.key, c.Args[4]) || !c.maySearch(v, c.Args[3], v.Len(), false, true) {
 		return
 	}
 	pivot := -1
@@ -295,6 +292,9 @@ func lrem(c *Call) {
 		return
 	}
 	removed, most, fromTail := 0, max(count, -count), count < 0
+	if !c.maySearch(v, c.Args[3], v.Len(), fromTail, most == 1) {
+		return
+	}
 	for passed, more := 0, true; more; { // passed counts the items that stay, from the end where it begins
 		ranks := c.work.ends[:0]
 		matches(v, c.Args[3], passed, v.Len()-passed, fromTail, func(rank int) bool {
@@ -364,6 +364,9 @@ func lpos(c *Call) {
 	within, skip, n := v.Len(), max(o.rank, -o.rank)-1, 0
 	if o.maxLen > 0 {
 		within = min(within, o.maxLen)
+	}
+	if !c.maySearch(v, c.Args[2], within, o.rank < 0, skip == 0 && o.count < 0) {
+		return
 	}
 	matches(v, c.Args[2], 0, within, o.rank < 0, func(rank int) bool {
 		if skip > 0 {

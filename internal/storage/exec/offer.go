@@ -78,5 +78,5 @@ func (c *Call) storeOffered(to engine.Pages, key []byte, d dumped) bool {
 	v := c.workspace().next(c.Tx, key)
 	v.pages = to
 	v.open(d.typ, nil)
-	return c.fill(v, d.elements)
+	return c.admits(&d.tally, 0) && c.fill(v, d.tally.Len(), d.elements)
 }

@@ -20,7 +20,12 @@ func sadd(c *Call) {
 		return
 	}
 	added := int64(0)
-	for _, member := range c.Args[2:] {
+	members := c.Args[2:]
+	if v.load(len(members), func(i int) collection.Element { return collection.Element{Member: members[i]} }) {
+		added = int64(v.Len())
+		members = nil
+	}
+	for _, member := range members {
 		if v.Put(&collection.Element{Member: member}) == collection.Added {
 			added++
 		}
@@ -62,6 +67,8 @@ func spop(c *Call) {
 		return
 	case n == v.Len():
 		c.pop(v, n, false, withName|asSet, opSPop)
+		return
+	case !c.mayTake(n * searchSteps):
 		return
 	case count >= 0:
 		c.W.Set(n)

@@ -193,11 +193,15 @@ func zrangeStore(c *Call) {
 	}
 	if v := c.read(c.Args[2], engine.TypeSortedSet); v != nil {
 		from, n := o.ranks(v)
+		if !c.mayTake(n * searchSteps) {
+			return
+		}
 		result := c.openBag(true)
+		result.tallyFor(c.Eng, engine.TypeSortedSet)
 		v.Range(from, n, false, result.add)
 		if result.tooLarge() {
 			c.W.Error(errResultSize)
-		} else if c.reserveBag(need{work: result.need(false)}) {
+		} else if work := result.need(false); c.admits(&result.tally, work) && c.reserveBag(need{work: work}) {
 			c.storeBag(c.Args[1], engine.TypeSortedSet)
 		}
 	}
@@ -229,7 +233,7 @@ func zremRange(by rangeBy) handler {
 			return
 		}
 		from, n := s.ranks(v)
-		if c.removeRange(v, from, n, engine.Operation(c.Cmd.Name)) {
+		if (n == v.Len() || c.mayTake(n*searchSteps)) && c.removeRange(v, from, n, engine.Operation(c.Cmd.Name)) {
 			c.W.Int(int64(n))
 		}
 	}

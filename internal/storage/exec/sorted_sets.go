@@ -102,6 +102,14 @@ func zadd(c *Call) {
 		return
 	}
 	n := int64(0)
+	element := func(i int) collection.Element {
+		score, _, _ := parseDouble(pairs[2*i])
+		return collection.Element{Member: pairs[2*i+1], Score: score}
+	}
+	if o == (addOptions{}) && v.load(len(pairs)/2, element) {
+		n = int64(v.Len())
+		pairs = nil
+	}
 	for i := 0; i < len(pairs); i += 2 {
 		given, _, _ := parseDouble(pairs[i])
 		if score, ok := o.decide(v, pairs[i+1], given); ok {

@@ -30,7 +30,7 @@ func TestAnEndedScriptLeavesCollectionsAsTheyWere(t *testing.T) {
 		redis.call('hexpire', 'h', 100, 'fields', 1, 'f1') redis.call('zunionstore', 'z', 2, 'z', 's')
 		redis.call('rename', 'h', 'moved') redis.call('del', 's')
 		while true do end`
-	for _, n := range []int{5, 700} {
+	for _, n := range []int{5, 1100} {
 		c.say("FLUSHALL", "HSET h"+numbered("f%d v", n), "SADD s"+numbered("m%d", n), "ZADD z"+numbered("%d m%d", n), "RPUSH l"+numbered("e%d", n))
 		before := pipelined(t, c.RemoteAddr().String(), content)
 		if got, _ := c.do([]string{"EVAL", script, "0"}); !strings.Contains(got, "the script was ended") || strings.Contains(got, "undone") {

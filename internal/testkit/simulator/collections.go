@@ -84,7 +84,7 @@ func shapeOf(number int) shape {
 	case number%64 == 32 && typ == engine.TypeSortedSet: // it stores each member twice
 		return shape{typ, 70, 30}
 	case number%64 == 32:
-		return shape{typ, 30, 200}
+		return shape{typ, 65, 130}
 	}
 	return shape{}
 }
