@@ -180,6 +180,7 @@ func (c *curve) admit(e *Engine, h uint64, now int64) bool {
 		below, c.credit = below/2+1, curveRate
 		c.sample.keepBelow(below)
 	}
+	c.sample.mostUsed = max(c.sample.mostUsed, e.used.Load())
 	for c.sample.count >= c.mostKeys(e) {
 		below -= below / 8
 		c.sample.keepBelow(below)
@@ -201,8 +202,12 @@ func (c *curve) admit(e *Engine, h uint64, now int64) bool {
 	return h < below
 }
 
-func (*curve) mostKeys(e *Engine) int {
-	return int(min(max(e.limit.Load()/bytesPerSampled, minSampled), maxSampled))
+// mostKeys bounds the sample, which reaches its full size when half of the memory has been in use.
+// If it grew sooner, it would spend time and memory on keys that it has to drop as the engine fills.
+func (c *curve) mostKeys(e *Engine) int {
+	full := min(e.limit.Load()/bytesPerSampled, maxSampled)
+	part := min(2*float64(c.sample.mostUsed)/float64(max(e.allowed(), 1)), 1)
+	return max(int(part*float64(full)), minSampled)
 }
 
 // measureFill learns from a shard of a full engine which part of the limit holds entries. The

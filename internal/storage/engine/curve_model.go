@@ -65,6 +65,8 @@ type keySample struct {
 	parts  uint32 // into which a model's keys are divided, like the engine's into shards
 	policy *policy
 	models [curveSizes]cacheModel
+
+	mostUsed int64 // the most memory that the engine has used since the sample began
 }
 
 // cacheModel is the cache under one limit.
@@ -306,6 +308,9 @@ func (s *keySample) add(h uint64) uint16 {
 		s.free = s.keys[id].next
 	} else {
 		id = uint16(len(s.keys))
+		if len(s.keys) == cap(s.keys) { // append's small steps would leave four times its size as garbage
+			s.keys = append(make([]sampledKey, 0, min(3*len(s.keys), maxSampled+1)), s.keys...)
+		}
 		s.keys = append(s.keys, sampledKey{})
 	}
 	s.keys[id] = sampledKey{hash: h, next: s.heads[h%sampleHeads]}

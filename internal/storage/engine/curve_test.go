@@ -196,3 +196,15 @@ func BenchmarkCurve(b *testing.B) {
 		_ = e.Close()
 	}
 }
+
+func TestNearlyEmptyEngineDoesNotSampleEveryKey(t *testing.T) {
+	e, _ := newTest(t, Options{MaxBytes: 1 << 30, Shards: 4, Curve: true})
+	for i := range 20_000 {
+		_ = e.Set(uint16(i%Slots), fmt.Appendf(nil, "key:%d", i), []byte("value"), 0)
+	}
+
+	checkSample(t, e)
+	if keys := e.curve.sample.count; keys < minSampled/2 || keys > minSampled {
+		t.Errorf("%d keys are sampled, want nearly %d", keys, minSampled)
+	}
+}
