@@ -2,7 +2,9 @@ package engine
 
 import (
 	"cmp"
+	"math/bits"
 	"slices"
+	"unsafe"
 
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 )
@@ -90,6 +92,11 @@ func (e *Engine) freeBatch(b *batch) {
 // begins, scanEnd at the end, and how many keys it saw. The shard lock is held;
 // visit must not change the index.
 func (s *shard) step(slot uint16, at uint64, max int, now int64, visit func(l loc, r record, h uint64)) (next uint64, seen int) {
+	i := slot >> s.e.bits
+	if block := s.cells[i].Load() & cellBlock; at == 0 && block != 0 && s.slots[i].keys <= int64(max) {
+		return scanEnd, s.visitSlot(s.e.arena.page(block), slot, now, visit)
+	}
+
 	for {
 		at = s.from(slot, at, func(l loc, r record, h uint64) {
 			seen++
@@ -101,6 +108,40 @@ func (s *shard) step(slot uint16, at uint64, max int, now int64, visit func(l lo
 			return at, seen
 		}
 	}
+}
+
+// visitSlot is one step over a whole slot that shares its page with others. It reads each bucket
+// once and ends at the slot's last key, which a walk home by home cannot.
+func (s *shard) visitSlot(g page, slot uint16, now int64, visit func(l loc, r record, h uint64)) (seen int) {
+	keys := int(s.slot(slot).keys)
+	for b := uint32(0); b < g.homes+g.stash && seen < keys; b++ {
+		for taken := g.takenWays(b); taken != 0; taken &= taken - 1 {
+			l := g.loc(b, uint32(bits.TrailingZeros32(taken)))
+			r := s.e.arena.record(l)
+			if r.slot() != slot {
+				continue
+			}
+
+			seen++
+			if !expired(s.deadline(r), now) && !s.withholdsRecord(r) {
+				visit(l, r, s.hashOf(r))
+			}
+		}
+	}
+	return seen
+}
+
+// takenWays has a bit for each way of a bucket that names a record. It has no branch, because the
+// processor could not guess which those are.
+func (g page) takenWays(bucket uint32) uint32 {
+	nonZero := func(tags uint64) uint32 {
+		const low7, gather = 0x7f * lowBits, 0x0102040810204080
+		marks := ((((tags & low7) + low7) | tags) >> 7) & lowBits
+		return uint32((marks * gather) >> 56)
+	}
+
+	p := unsafe.Add(g.p, bucket*bucketBytes)
+	return (nonZero(read64(p)) | (nonZero(read64(unsafe.Add(p, 8))) << 8)) & (1<<ways - 1)
 }
 
 // Scan calls fn for about count keys of all databases, by their names (package dbkey), from cursor on and returns the next
@@ -328,7 +369,7 @@ func (s *shard) random(tag dbTag, nth, now int64) loc {
 		if !s.served(i) {
 			return 0
 		}
-		var near []loc
+		near := make([]loc, 0, 2*randomSpread)
 		at := s.rand.next() >> (64 - positionBits)
 		if n <= randomSpread {
 			at = 0
@@ -382,11 +423,8 @@ const scanEnd = 1 << 32
 // visit calls fn for the keys of one home at or after a position.
 func (s *shard) visit(g page, home uint32, prefix uint8, slot uint16, at uint64, fn func(l loc, r record, h uint64)) (n int) {
 	bucket := func(b uint32) {
-		for w := range uint32(ways) {
-			if *g.byteAt(b, w) == 0 {
-				continue
-			}
-			l := g.loc(b, w)
+		for taken := g.takenWays(b); taken != 0; taken &= taken - 1 {
+			l := g.loc(b, uint32(bits.TrailingZeros32(taken)))
 			r := s.e.arena.record(l)
 			if r.slot() != slot {
 				continue

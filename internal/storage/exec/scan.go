@@ -107,7 +107,7 @@ func keys(c *Call) {
 			n++
 		}
 	}
-	for next := c.keyspace().Scan(0, maxScanCount, add); next != 0 && !over(); {
+	for next := c.keyspace().ScanPages(0, maxScanCount, add); next != 0 && !over(); {
 		next = c.keyspace().Scan(next, maxScanCount, add)
 	}
 	size := len(c.W.Buf) - mark + rest
