@@ -115,6 +115,9 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 	confinement := confineGarbage()
 	defer confinement.End()
 	var recheck <-chan time.Time
+	if c.Proxy.Addr == "" { // a proxy's loops would all have to share the added processor
+		addProcessor(&o)
+	}
 	if holdProcessors(&o) {
 		recheck = time.After(await.ToAlignedTick(cpuRecheck))
 	}
@@ -230,6 +233,20 @@ func hangUp(node *ringcache.Node, o ringcache.Options) {
 	default:
 		o.Logger.Info("TLS files were read again")
 	}
+}
+
+// addProcessor takes GOMAXPROCS in the environment as a CPU limit, which containers copy there: the
+// node gets that many loops, and one more processor so that they can hold theirs. Loops that cannot
+// need a third more CPU for requests without pipelines. Whoever sets loops too gets both as given.
+func addProcessor(o *ringcache.Options) {
+	canHold := runtime.GOOS == "linux" && o.IO != "std" && !strings.Contains(os.Getenv("GODEBUG"), "asyncpreemptoff=1")
+	if !canHold || os.Getenv("GOMAXPROCS") == "" || o.Loops != 0 {
+		return
+	}
+
+	procs := runtime.GOMAXPROCS(0)
+	o.Loops = min(procs, runtime.NumCPU(), ringcache.MaxLoops)
+	runtime.GOMAXPROCS(max(procs, o.Loops+1))
 }
 
 // holdProcessors lets the loops keep their processors while they wait, and gives
