@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
 // doubtful is the ratio from which a cell gets three times the rounds. Among thousands of short
@@ -211,6 +212,12 @@ func (l load) cost(s *server, batches []batch) (time.Duration, error) {
 	width := pipelinedConnections
 	if l.has(unpipelined) {
 		width = connections
+	}
+
+	// The server has been idle during the others' turns. Waking it is no part of a request's cost.
+	ping := batch{resp.AppendCommandStrings(nil, "PING"), 1}
+	if err := s.send(slices.Repeat([]batch{ping}, min(width, len(batches))), width, false); err != nil {
+		return 0, err
 	}
 
 	start, err := cpuTime(s.PID())

@@ -32,26 +32,32 @@ type shape struct {
 
 // ladder has a size on each side of every threshold at which ring-cache stores or sends a value in
 // another way. README.md lists the thresholds.
-func ladder() []shape {
-	all := []shape{{counter, 1, 7}, {text, 1, 100}, {text, 1, 5000}}
-	for _, bytes := range []int{16, 100, 1000, 7000, 9000, 20_000, 60_000, 70_000, 300_000, 2_000_000} {
-		all = append(all, shape{str, 1, bytes})
-	}
-
-	for _, elements := range []int{12, 120, 140, 480, 540, 1200, 10_000} {
-		for _, k := range []kind{hash, list, set, sortedSet} {
-			all = append(all, shape{k, elements, 8})
+func ladder() (all []shape) {
+	add := func(k kind, counts []int, sizes ...int) {
+		for _, elements := range counts {
+			for _, bytes := range sizes {
+				all = append(all, shape{k, elements, bytes})
+			}
 		}
 	}
-	for _, elements := range []int{50, 480, 540} {
-		all = append(all, shape{integerSet, elements, 8})
-	}
 
-	// These pass the limit in bytes of a packed collection, and then that of a page.
-	for _, bytes := range []int{600, 800, 4200} {
-		all = append(all, shape{hash, 12, bytes}, shape{list, 12, bytes})
-	}
-	return append(all, shape{set, 100, 100}, shape{sortedSet, 100, 100})
+	add(counter, []int{1}, 7)
+	add(text, []int{1}, 100, 5000)
+	add(str, []int{1}, 16, 100, 1000, 7000, 9000, 20_000, 60_000, 70_000, 300_000, 2_000_000)
+
+	add(hash, []int{12, 120, 480, 540, 10_000}, 8)
+	add(list, []int{12, 140, 960, 1100, 10_000}, 8)
+	add(set, []int{12, 120, 240, 280, 10_000}, 8)
+	add(integerSet, []int{50, 480, 540}, 8)
+	add(sortedSet, []int{12, 120, 140, 1200, 10_000}, 8)
+
+	add(hash, []int{12}, 4200, 5600)
+	add(list, []int{12}, 4200, 5600)
+	add(hash, []int{200}, 60, 400, 500)
+	add(list, []int{200}, 60, 100)
+	add(set, []int{100}, 100)
+	add(sortedSet, []int{100}, 100)
+	return all
 }
 
 func (sh shape) isUsual() bool {
