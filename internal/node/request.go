@@ -105,6 +105,9 @@ func (n *Node) execute(r *request) (done bool) {
 	case n.refreshHints.round.Load() != 0 && n.hintRefresh(r): // only after an owner has died
 	case r.cmd.ID == command.Get && n.get(r.session, slot, r.args[1], r.w):
 	default:
+		if r.listsKeys() {
+			n.prefetchKeys(r, nil)
+		}
 		if result := n.lockAndRun(r); result != notServed {
 			return result == answered
 		}
@@ -295,7 +298,10 @@ func (n *Node) moved(s Session, slot uint16, w *resp.Writer) bool {
 }
 
 // Prefetch starts loading the keys of the next commands, from memory or from a previous owner.
-func (n *Node) Prefetch(db dbkey.DB, slots []uint16, keys [][]byte) {
+func (n *Node) Prefetch(db dbkey.DB, slots []uint16, keys [][]byte, writes bool) {
+	if writes {
+		n.eng.PrefetchCounts(slots)
+	}
 	n.eng.PrefetchIn(db, slots, keys)
 	for i := 0; n.transfer.Open() && i < len(keys); i++ {
 		n.prefetch(slots[i], db, keys[i])

@@ -70,7 +70,13 @@ func (n *Node) runSpanning(r *request) (done bool) {
 	}
 	span := n.spans.Get().(*engine.Span)
 	defer n.spans.Put(span)
-	tx := n.lockSpan(span, r.w, r.mayWait, func() { include(span, r.cmd, r.args) })
+	tx := n.lockSpan(span, r.w, r.mayWait, func() {
+		if r.listsKeys() {
+			n.prefetchKeys(r, span)
+		} else {
+			include(span, r.cmd, r.args)
+		}
+	})
 	if tx == nil {
 		return r.mayWait
 	}

@@ -66,6 +66,14 @@ func (e *Engine) PrefetchIn(db DB, slots []uint16, keys [][]byte) {
 	runtime.KeepAlive(e)
 }
 
+// PrefetchCounts starts loading the state of slots, which writes need beside what Prefetch loads.
+func (e *Engine) PrefetchCounts(slots []uint16) {
+	for _, slot := range slots {
+		_, st := e.at(slot)
+		prefetch(unsafe.Pointer(st), int(unsafe.Sizeof(*st)))
+	}
+}
+
 // guessRecords finds what are probably the records of the keys, or any place in the arena.
 // It is free of branches that the processor would guess wrong.
 func (e *Engine) guessRecords(at *[MaxPrefetch]unsafe.Pointer, salt uint64, slots []uint16, keys [][]byte) {
@@ -74,6 +82,9 @@ func (e *Engine) guessRecords(at *[MaxPrefetch]unsafe.Pointer, salt uint64, slot
 		next     [MaxPrefetch]unsafe.Pointer
 		late     [MaxPrefetch + 1]uint8 // keys that are not in their home bucket
 	)
+	for _, slot := range slots { // in a loop this short, the waits for the cells overlap too
+		e.shards[slot&e.mask].cells[(slot&(Slots-1))>>e.bits].Load()
+	}
 	for i, key := range keys {
 		slot := slots[i] & (Slots - 1)
 		h := e.hash.sum(key) ^ salt

@@ -18,7 +18,19 @@ type Span struct {
 	held   []*shard
 	key    []byte // a copy for slotOf, lest all keys escape to the heap
 	txn    Txn
+
+	known []knownKey // see AddKnown
+	next  int        // the one of them that is expected next
 }
+
+// knownKey is a key whose slot need not be computed again.
+type knownKey struct {
+	key  []byte
+	slot uint16
+}
+
+// maxKnown bounds what an idle Span keeps allocated.
+const maxKnown = 256
 
 // NewSpan returns an empty span for keys whose slots slotOf tells.
 func (e *Engine) NewSpan(slotOf func(key []byte) uint16) *Span {
@@ -30,6 +42,15 @@ func (p *Span) has(shard int) bool { return p != nil && p.set[shard/64]&(1<<(sha
 
 // Add includes a key.
 func (p *Span) Add(key []byte) { p.add(p.e.ShardOf(p.slotOf(key))) }
+
+// AddKnown is Add for a key whose slot is at hand. A hold that uses such keys in the same order does
+// not compute their slots again. The key must not change until Unlock.
+func (p *Span) AddKnown(key []byte, slot uint16) {
+	p.add(p.e.ShardOf(slot))
+	if len(p.known) < maxKnown {
+		p.known = append(p.known, knownKey{key, slot})
+	}
+}
 
 // AddWatched includes the keys of a watch.
 func (p *Span) AddWatched(w *Watch) {
@@ -106,6 +127,9 @@ func (p *Span) release() {
 			s.unlock()
 		}
 	}
+	clear(p.known)
+	p.known = p.known[:0]
+	p.next = 0
 	clear(p.set)
 	p.held = p.held[:0]
 }
@@ -125,6 +149,12 @@ func (p *Span) enter(slot uint16) {
 }
 
 func (p *Span) enterKey(key []byte) {
+	if p.next < len(p.known) && string(p.known[p.next].key) == string(key) {
+		p.enter(p.known[p.next].slot)
+		p.next++
+		return
+	}
+
 	p.key = append(p.key[:0], key...)
 	p.enter(p.slotOf(p.key))
 }

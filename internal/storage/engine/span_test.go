@@ -186,3 +186,25 @@ func TestEveryKeyTurnsASpan(t *testing.T) {
 		tx.Unlock()
 	}
 }
+
+func TestKnownKeysKeepTheirSlotsInAnyOrder(t *testing.T) {
+	e, _ := newTest(t, Options{MaxBytes: 8 << 20, Shards: 8})
+	p := e.NewSpan(firstByte)
+	for _, order := range []string{"abc", "cba", "aabbcc", "b"} {
+		for _, name := range []byte("abc") {
+			p.AddKnown([]byte{name}, uint16(name))
+		}
+
+		tx, _, _ := p.Lock(always)
+		for _, name := range []byte(order) {
+			_ = tx.Set([]byte{name}, []byte(order), 0)
+		}
+		tx.Unlock()
+
+		for _, name := range []byte(order) {
+			if value, _, err := e.Get(uint16(name), []byte{name}, nil); string(value) != order {
+				t.Errorf("%c is %q after the writes %s: %v", name, value, order, err)
+			}
+		}
+	}
+}

@@ -88,6 +88,23 @@ func (t *Txn) Get(key []byte) (Item, bool) {
 	return t.lendWhole(r), true
 }
 
+// Value is Open for a caller who needs nothing else of the Item, and so need not pay for it.
+// It sets *pages only for a paged entry.
+func (t *Txn) Value(key []byte, pages *Pages) (value []byte, typ Type, ok bool) {
+	r, ok := t.read(key)
+	switch {
+	case !ok:
+		return nil, 0, false
+	case r.paged():
+		*pages = t.pagesOf(key, r)
+	case invariant.Enabled:
+		value = t.lend(r).Value
+	default:
+		value = t.s.value(r)
+	}
+	return value, r.typ(), true
+}
+
 // AppendValue is Get that appends the value to dst. A large value, which Get may
 // have to put together first, is copied only once.
 func (t *Txn) AppendValue(dst, key []byte) []byte {

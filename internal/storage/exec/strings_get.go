@@ -30,23 +30,24 @@ func writeValue(c *Call, key []byte) lookup {
 			return hasValue
 		}
 	}
-	it, pages, ok := c.Tx.Open(key)
+	var pages engine.Pages
+	value, typ, ok := c.Tx.Value(key, &pages)
 	switch {
 	case !ok:
 		c.W.Null()
 		return noValue
-	case it.Type != engine.TypeString:
+	case typ != engine.TypeString:
 		c.W.Null()
 		return otherType
-	case it.Paged:
-		if c.Cmd.ID != command.MGet && !c.reserveString(it.Size) {
+	case pages.Paged():
+		if c.Cmd.ID != command.MGet && !c.reserveString(pages.Size()) {
 			return notWritten
 		}
-		c.W.BulkHeader(it.Size)
+		c.W.BulkHeader(pages.Size())
 		c.W.Buf = append(pages.AppendString(c.W.Buf), '\r', '\n')
 		return hasValue
 	}
-	c.W.Bulk(it.Value)
+	c.W.Bulk(value)
 	return hasValue
 }
 

@@ -172,7 +172,7 @@ func (s *Session) perform(cmd *command.Command, args [][]byte) {
 		s.enqueue(cmd, args)
 		return
 	}
-	if s.timer.calls > 0 && !brief[cmd.ID] { // it is timed by itself
+	if s.timer.calls > 0 && !brief[cmd.ID] && !hasLoneKey(cmd, args) { // it is timed by itself
 		s.stopTimer(nil, nil)
 	}
 	s.timer.ran = true
@@ -347,7 +347,7 @@ func (s *Session) countCall(l *thresholds, cmd *command.Command, args [][]byte) 
 	}
 	w.runs[i].Calls++
 	w.calls++
-	if w.calls == maxRun || w.kinds == runKinds || !brief[cmd.ID] || l.slow >= 0 && l.slow < exactBelow || l.each {
+	if w.calls == maxRun || w.kinds == runKinds || (!brief[cmd.ID] && !hasLoneKey(cmd, args)) || l.slow >= 0 && l.slow < exactBelow || l.each {
 		calls := w.calls // above 1 if l.each has just been set
 		d = s.stopTimer(cmd, args) / time.Duration(calls)
 	}

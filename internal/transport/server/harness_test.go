@@ -80,7 +80,7 @@ func (f *fakeNode) Exec(c Client, cmd *command.Command, args [][]byte, w *resp.W
 	return true
 }
 
-func (*fakeNode) Prefetch(dbkey.DB, []uint16, [][]byte) {}
+func (*fakeNode) Prefetch(dbkey.DB, []uint16, [][]byte, bool) {}
 
 func (f *fakeNode) ExecIn(slot uint16, c Client, cmd *command.Command, args [][]byte, w *resp.Writer) bool {
 	if slot != ring.Slot(args[1]) {

@@ -42,6 +42,19 @@ type queuedCommand struct {
 	db  dbkey.DB
 }
 
+// newTransaction makes room for a few short commands in the same allocation.
+func newTransaction(s *Session) *transaction {
+	room := new(struct {
+		t     transaction
+		args  [4][]byte
+		cmds  [4]queuedCommand
+		ends  [12]int32
+		bytes [112]byte
+	})
+	room.t = transaction{s: s, db: s.DB(), args: room.args[:0], cmds: room.cmds[:0], ends: room.ends[:0], bytes: room.bytes[:0]}
+	return &room.t
+}
+
 func (t *transaction) Len() int { return len(t.cmds) }
 
 func (t *transaction) DB(i int) dbkey.DB { return t.cmds[i].db }
@@ -202,7 +215,7 @@ func (s *Session) transaction(cmd *command.Command, args [][]byte) {
 	case cmd.ID == command.Multi && s.multi != nil:
 		w.Error("ERR MULTI calls can not be nested")
 	case cmd.ID == command.Multi:
-		s.multi = &transaction{s: s, db: s.DB()}
+		s.multi = newTransaction(s)
 		s.queued.Store(1)
 		w.Simple("OK")
 	case s.multi == nil:

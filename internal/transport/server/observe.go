@@ -39,6 +39,14 @@ var brief = func() (set [command.NumCommands]bool) {
 	return set
 }()
 
+// takesAnyKeys marks the commands that may have many keys, but mostly have one.
+var takesAnyKeys = [command.NumCommands]bool{command.Del: true, command.Unlink: true, command.Exists: true, command.Touch: true}
+
+// hasLoneKey reports whether such a command has one, which makes it as brief as the others.
+func hasLoneKey(cmd *command.Command, args [][]byte) bool {
+	return takesAnyKeys[cmd.ID] && len(args) == 2
+}
+
 // stopwatch measures a session's commands. It belongs to the goroutine that
 // drives the session.
 type stopwatch struct {

@@ -14,8 +14,8 @@ import (
 
 // Store is a Handler that holds the data itself.
 type Store interface {
-	// Prefetch announces what are probably the keys of the next commands.
-	Prefetch(db dbkey.DB, slots []uint16, keys [][]byte)
+	// Prefetch announces what are probably the keys of the next commands, and whether they probably write.
+	Prefetch(db dbkey.DB, slots []uint16, keys [][]byte, writes bool)
 	// ExecIn is Exec, without mayWait, for a command whose only key is in the slot. It may decline
 	// any command, which then goes to Exec.
 	ExecIn(slot uint16, c Client, cmd *command.Command, args [][]byte, w *resp.Writer) (done bool)
@@ -36,9 +36,20 @@ func (b *batch) prefetch(to Store, db dbkey.DB, n int) {
 		b.slots[i] = ring.Slot(key)
 	}
 	if n > 1 {
-		to.Prefetch(db, b.slots[:n], b.keys[:n])
+		to.Prefetch(db, b.slots[:n], b.keys[:n], b.endsWithWrite())
 	}
 	clear(b.keys[:n])
+}
+
+// endsWithWrite lets one command stand for all, since those of a pipeline are mostly alike.
+func (b *batch) endsWithWrite() bool {
+	if b.Len() == 0 {
+		return false
+	}
+
+	args, _ := b.Command(b.Len() - 1)
+	cmd := command.Lookup(args[0])
+	return cmd != nil && !cmd.Flags.Has(command.ReadOnly)
 }
 
 // executeBatch executes complete commands at the start of in, and returns their size.
@@ -104,7 +115,7 @@ func (s *Session) ordinary() bool {
 // executeIn is execute for an ordinary session. It declines all but commands on one key.
 func (s *Session) executeIn(slot uint16, args [][]byte, size int) bool {
 	cmd, w := command.Lookup(args[0]), &s.w
-	if cmd == nil || !oneKey[cmd.ID] || !cmd.ArityOK(len(args)) || s.hasDeferred() {
+	if cmd == nil || (!oneKey[cmd.ID] && !hasLoneKey(cmd, args)) || !cmd.ArityOK(len(args)) || s.hasDeferred() {
 		return false
 	}
 	s.mark, s.lastSeen, s.skip, s.timer.ran, w.Deferrable = len(w.Buf), cmd, false, true, !s.peer
