@@ -198,6 +198,10 @@ type Options struct {
 	// Eviction is the program's own eviction policy, instead of Classes. Its methods
 	// are called while the cache holds locks.
 	Eviction EvictionPolicy
+	// Compress names the keys whose values are compressed when memory is nearly full, for
+	// example "product:*"; see docs/operate/compression.md. These rules apply beside those
+	// that operators have set for the cluster, and should be the same on all nodes.
+	Compress []string
 
 	// Password is that of the user "default", for AUTH and HELLO; none if empty.
 	Password string

@@ -25,6 +25,7 @@ func TestChartValues(t *testing.T) {
 		"replicaCount=6":                    "topologyKey: topology.kubernetes.io/zone",
 		"affinity=null":                     "podAntiAffinity",
 		"config.single=true":                "set replicaCount to 1",
+		"'config.compress=*'":               "compress: '*'",
 		"config.proxy-addr=:6379":           "{name: proxy, port: 6379}",
 		"config.proxy-addr=10.0.0.1:6379":   "leave the host out",
 		"config.proxy-addr=127.0.0.1:6379":  "{name: redis, port: 7001}\n---",

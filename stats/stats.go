@@ -26,6 +26,7 @@ type Node struct {
 	Replication Replication
 	HotKeys     HotKeys
 	Protect     Protect
+	Compress    Compress
 	Links       []Link // to other clusters
 }
 

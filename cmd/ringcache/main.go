@@ -215,6 +215,7 @@ func commands() []commandGroup {
 		}},
 		{"Operate", []*cobra.Command{
 			newCluster(),
+			newCompress(),
 			newMigrate(),
 			newImport(),
 			newDelete(),

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringcache/ringcache/internal/ops/controlclient"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
 
@@ -17,8 +19,33 @@ func newClusterMemory() *cobra.Command {
 		Example: "  ringcache cluster memory --addr 127.0.0.1:7001",
 		Long: `Show the miss-ratio curve: how many of the reads of the last 10 to 20 minutes would
 have missed if every node had between a quarter and four times its memory. Nodes
-estimate it from a sample of the keys. See docs/operate/sizing.md#the-miss-ratio-curve.`,
-	}, question[controlapi.Sizing]("MEMORY"), sizingTable)
+estimate it from a sample of the keys. Below it is what compression saves, or would
+gain in a full cluster. See docs/operate/sizing.md#the-miss-ratio-curve.`,
+	}, askMemory, memoryReportText)
+}
+
+type memoryReport struct {
+	controlapi.Sizing
+	Compression *controlapi.Compression `json:"compression,omitempty"`
+}
+
+func askMemory(ctx context.Context, c *controlclient.Client, _ []string) (m memoryReport, err error) {
+	if m.Sizing, err = controlclient.Get[controlapi.Sizing](ctx, c, "MEMORY"); err != nil {
+		return m, err
+	}
+
+	// An earlier release, or a user without the right to this question, still gets the curve.
+	if compression, err := controlclient.Get[controlapi.Compression](ctx, c, "COMPRESSION"); err == nil {
+		m.Compression = &compression
+	}
+	return m, nil
+}
+
+func memoryReportText(w io.Writer, m memoryReport) {
+	sizingTable(w, m.Sizing)
+	if m.Compression != nil {
+		savingText(w, *m.Compression)
+	}
 }
 
 func sizingTable(w io.Writer, s controlapi.Sizing) {

@@ -10,6 +10,7 @@ services:
     command: redis-server --maxmemory 256mb --maxmemory-policy s3fifo --dir /data
     environment:
       RINGCACHE_PASSWORD_FILE: /run/secrets/password
+      # RINGCACHE_COMPRESS: "product:*;page:*" # see docs/operate/compression.md
       RINGCLI_ADDR: 127.0.0.1:6379 # for `docker compose exec cache ringcache top`
     secrets: [password]
     ports: ["127.0.0.1:6379:6379"]

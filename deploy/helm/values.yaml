@@ -10,6 +10,7 @@ imagePullSecrets: []
 # Keys of docs/reference/configuration.md, such as {drain-timeout: 10m}. A change restarts the
 # pods one at a time. Their grace period is drain-timeout plus 30 seconds. A drain sends the hot keys first and
 # hurries to end in time, so on spot machines set drain-timeout below their notice, and leave warm-rate unset.
+# {compress: "product:*;page:*"} fits more of these keys into a pod: see docs/operate/compression.md.
 config: {}
 
 # How long a new pod that has taken its keys over serves before it counts as ready, and the next one

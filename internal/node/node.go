@@ -150,7 +150,7 @@ func Open(o Options) (*Node, error) {
 	}
 	n.o.Engine.OnChange, n.o.Engine.RealTime = n.memory.changed, o.Now == nil
 	began := time.Now()
-	if n.eng, err = engine.New(n.o.Engine); err != nil {
+	if n.eng, err = engine.New(n.withCompression(n.o.Engine)); err != nil {
 		return nil, err
 	}
 	took := time.Since(began)

@@ -43,6 +43,7 @@ func (n *Node) openServices() error {
 	add(&n.copies)      // leaves before the links do, which end all serving
 	add(w.openPurges()) // stops before the copies, which it waits for
 	add(w.openProtect())
+	add(w.openCompression())
 	add(w.openHotspots(hotRules))
 	add(browse.New(browse.Options{Addr: n.self.m.Addr(), Engine: n.eng, Members: w.asker, View: n.View}))
 
@@ -70,7 +71,7 @@ func newWiring(n *Node) wiring {
 		asker: peer.NewMembers(n.ctx, peer.MemberOptions{Self: n.id, View: n.View, Send: n.conns.Send, Logger: n.log}),
 		shared: lww.NewReplicator(n.ctx, lww.Options{
 			Self: n.id, Members: func() []topology.Member { return n.View().Members() }, Call: n.conns.Lane(peer.Messages).Do,
-			Handle: handle, DataDir: n.o.DataDir, Now: n.clock.Millis, Logger: n.log,
+			Features: n.Features, Handle: handle, DataDir: n.o.DataDir, Now: n.clock.Millis, Logger: n.log,
 		}),
 	}
 }

@@ -38,7 +38,7 @@ func (m *Map[R]) run() {
 		case <-m.wake:
 		case <-repair:
 			timer.Reset(await.ToAlignedTick(repairPeriod))
-			if others := m.r.others(); len(others) > 0 {
+			if others := m.r.others(m.schema.Needs); len(others) > 0 {
 				m.CompareWith(others[rand.IntN(len(others))].ID)
 			}
 		case <-ctx.Done():
@@ -53,7 +53,7 @@ func (m *Map[R]) run() {
 		if last {
 			return
 		}
-		members := m.r.others()
+		members := m.r.others(m.schema.Needs)
 		if len(todo.push) == 0 {
 			members = slices.DeleteFunc(members, func(o topology.Member) bool { return !todo.compare[o.ID] })
 		}
@@ -65,7 +65,7 @@ func (m *Map[R]) run() {
 func (m *Map[R]) Sync() {
 	ctx, cancel := context.WithTimeout(m.r.ctx, exchangeWait)
 	defer cancel()
-	m.exchangeAll(ctx, m.r.others(), nil)
+	m.exchangeAll(ctx, m.r.others(m.schema.Needs), nil)
 }
 
 func (m *Map[R]) exchangeAll(ctx context.Context, members []topology.Member, push []R) {
@@ -77,7 +77,7 @@ func (m *Map[R]) exchangeAll(ctx context.Context, members []topology.Member, pus
 }
 
 func (m *Map[R]) fetch(ctx context.Context) {
-	others := m.r.others()
+	others := m.r.others(m.schema.Needs)
 	for _, o := range others[:min(fetchTries, len(others))] {
 		if m.exchange(ctx, o.Addr(), nil) == nil || ctx.Err() != nil {
 			return

@@ -57,6 +57,17 @@ func Open[R any](r *Replicator, schema Schema[R], learned func()) *Map[R] {
 	return m
 }
 
+// Saved returns the records that Open will find, for whoever needs them earlier. Open reports faults.
+func Saved[R any](dataDir string, schema Schema[R]) []R {
+	if dataDir == "" {
+		return nil
+	}
+
+	m := Map[R]{schema: schema, path: filepath.Join(dataDir, schema.File)}
+	records, _ := m.load()
+	return schema.Merge(records, nil)
+}
+
 func (m *Map[R]) load() ([]R, error) {
 	if m.path == "" {
 		return nil, nil

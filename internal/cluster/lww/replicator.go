@@ -6,14 +6,16 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // Options are what the maps need of their node.
 type Options struct {
-	Self    topology.NodeID
-	Members func() []topology.Member // of the current View
+	Self     topology.NodeID
+	Members  func() []topology.Member // of the current View
+	Features func() *feature.Cluster  // may be nil if no schema has Needs
 	// Handle has the node pass a command of other members to answer.
 	Handle func(command string, answer func(args [][]byte, w *resp.Writer))
 	// Call sends a command to another member.
@@ -66,6 +68,8 @@ func (r *Replicator) CompareWith(id topology.NodeID) {
 	}
 }
 
-func (r *Replicator) others() []topology.Member {
-	return slices.DeleteFunc(slices.Clone(r.o.Members()), func(m topology.Member) bool { return m.ID == r.o.Self })
+func (r *Replicator) others(needs feature.Level) []topology.Member {
+	return slices.DeleteFunc(slices.Clone(r.o.Members()), func(m topology.Member) bool {
+		return m.ID == r.o.Self || (needs > 0 && !r.o.Features().Of(m.ID).Has(needs))
+	})
 }

@@ -64,6 +64,7 @@ type Values struct {
 	Policy   string
 	Classes  []eviction.Class
 	Eviction eviction.Policy
+	Compress []string
 
 	Password                         string
 	Users                            []string
@@ -237,6 +238,8 @@ func memoryKeys(v *Values, p *Process) []Key {
 			Usage: "what to evict when memory is full: s3fifo starts with keys used only once, lru with the least recently used, lfu with the least often used, ttl with the next to expire; priority follows classes; noeviction fails writes; Redis's volatile-ttl, volatile-lru, volatile-lfu and volatile-random fail writes rather than evict a key without a TTL, and its allkeys-lru and allkeys-lfu are other names of lru and lfu"},
 		{Name: "classes", Example: "session:=high,512mb;cache:=low", Kind: classes(&v.Classes),
 			Usage: "key classes for the priority policy, matched by longest prefix; classes over their quota are evicted first, then lower ranks; other keys rank normal unless the empty prefix is listed"},
+		{Name: "compress", Example: "product:*;page:*", Kind: compressRules(&v.Compress),
+			Usage: "keys whose values are compressed when memory is nearly full, separated by semicolons; they apply beside those of ringcache compress set, and should be the same on all nodes; see docs/operate/compression.md"},
 	}
 }
 

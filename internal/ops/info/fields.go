@@ -37,6 +37,7 @@ var sections = []struct {
 	{"Links", false, links},
 	{"Hotkeys", false, hotKeys},
 	{"Protect", false, protect},
+	{"Compress", false, compress},
 	{"Keyspace", true, keyspace},
 }
 

@@ -134,6 +134,7 @@ const (
 	RCPins
 	RCRules
 	RCProtect
+	RCCompress
 	RCRing
 	RCStanding
 	RCTenure
@@ -431,6 +432,8 @@ const (
 	RingPlan
 	RingProtect
 	RingProtection
+	RingCompress
+	RingCompression
 	RingRestart
 	RingSlots
 	RingStatus

@@ -55,6 +55,8 @@ var internalCommands = group(Command{Group: "internal", Since: sinceFirst, Flags
 		Summary: "Exchanges the rules for hot keys with a peer.", Complexity: linear("number of rules")},
 	{ID: RCProtect, Usage: "RC.PROTECT digest [records]", Flags: Loading | Stale,
 		Summary: "Exchanges the rules that protect the database with a peer.", Complexity: linear("number of rules")},
+	{ID: RCCompress, Usage: "RC.COMPRESS digest [records]", Flags: Loading | Stale,
+		Summary: "Exchanges the rules of compression with a peer.", Complexity: linear("number of rules")},
 	{ID: RCRing, Usage: "RC.RING what [arg...]", Flags: Loading | Stale,
 		Summary:    "Asks this node for its figures, or passes on what an operator asked a peer for.",
 		Complexity: "Depends on what is asked"},

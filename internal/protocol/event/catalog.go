@@ -65,6 +65,7 @@ const (
 	HotKeyLevel   Code = "hotkey.level"
 	HotKeyRules   Code = "hotkey.rules"
 	ProtectRules  Code = "protect.rules"
+	CompressRules Code = "compress.rules"
 )
 
 // RedirectedEveryMS is how often a node repeats Redirected while it holds.
@@ -147,6 +148,7 @@ var catalog = map[Code]struct {
 	HotKeyLevel:   {0, "a hot key of slot {0} is set to level {1}", "槽 {0} 的热点键已设为级别 {1}"},
 	HotKeyRules:   {0, "rules for hot keys changed: {0}", "已修改 {0} 条热点键规则"},
 	ProtectRules:  {0, "a rule that protects the database was changed", "已修改一条数据库保护规则"},
+	CompressRules: {0, "a rule of compression was changed", "已修改一条压缩规则"},
 	HotKey:        {0, "a key of slot {0} is hot: {1} requests a second", "槽 {0} 出现热点键：每秒 {1} 次请求"},
 }
 

@@ -32,6 +32,8 @@ const (
 	KeptCopies Level = 2
 	// HearsChanges adds RC.CHANGED, by which a draining node hears of changes in the slots that it has lent.
 	HearsChanges = KeptCopies
+	// Compression adds RC.COMPRESS.
+	Compression = KeptCopies
 	// PacedMoves adds RC.BATCH.
 	PacedMoves = KeptCopies
 	// DatabaseRules adds the pattern db0:"key", rules that protect a single database, and the

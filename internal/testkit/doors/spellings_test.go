@@ -116,6 +116,7 @@ func TestEverySpellingOfARuleWorksOrIsRefused(t *testing.T) {
 		reach                     func() string
 	}{
 		{"PROTECTION TRY", "PROTECT SET", " holdoff=1h", "PROTECT REMOVE", s.heldOff},
+		{"COMPRESSION TRY", "COMPRESS SET", "", "COMPRESS REMOVE", s.underCompressRule},
 		{"HOTKEYS TRY", "HOT RULE SET", " ask", "HOT RULE REMOVE", s.underHotRule},
 		{"", "HOT PIN", "", "HOT UNPIN", s.underHotRule},
 		{"", "HOT NEVER", "", "HOT RULE REMOVE", s.underHotRule},
@@ -212,6 +213,7 @@ func TestReportsNamedKeysOfOtherDatabases(t *testing.T) {
 			worker.must(strings.Fields(strings.NewReplacer("#", db, "@", key).Replace(line))...)
 		}
 		worker.must("RING", "PROTECT", "SET", fmt.Sprintf("db%s:%q jitter=1%%", db, key))
+		worker.must("RING", "COMPRESS", "SET", fmt.Sprintf("db%s:%q*", db, key))
 	}
 	for db, key := range keys { // RING INSPECT has only the last entries
 		worker.must("SELECT", db)
@@ -223,7 +225,7 @@ func TestReportsNamedKeysOfOtherDatabases(t *testing.T) {
 	for _, w := range watchers {
 		reports := map[string]string{"MONITOR": w.monitor.readUntil(`"TIME"`)}
 		for _, line := range []string{"SLOWLOG GET -1", "COMMANDLOG GET -1 LARGE-REQUEST", "RING INSPECT LOGS " + s.node.Addr(),
-			"RING HOTKEYS", "RING BIGKEYS SCAN", "RING PROTECTION", "RING BROWSE KEYS"} {
+			"RING HOTKEYS", "RING BIGKEYS SCAN", "RING PROTECTION", "RING COMPRESSION", "RING BROWSE KEYS"} {
 			reports[line] = w.asks.must(strings.Fields(line)...)
 		}
 

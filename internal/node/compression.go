@@ -1,0 +1,33 @@
+package node
+
+import (
+	"github.com/ringcache/ringcache/internal/node/compression"
+	"github.com/ringcache/ringcache/internal/node/service"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+// withCompression completes the engine's options. It gets the codec even without a rule, because a
+// warm file may have compressed entries.
+func (n *Node) withCompression(o engine.Options) engine.Options {
+	o.Codec = n.codec()
+	o.CompressRules = compression.SavedRules(n.o.DataDir, n.o.Compress, o.CompressRules)
+	return o
+}
+
+func (n *Node) codec() engine.Codec {
+	if n.o.Engine.Codec != nil {
+		return n.o.Engine.Codec
+	}
+
+	return compression.Codec{MakeRoom: func(bytes int64) {
+		if room := n.Room(); room != nil {
+			room.Expect(bytes)
+		}
+	}}
+}
+
+func (n wiring) openCompression() service.Service {
+	return compression.New(n.ctx, compression.Options{ID: n.id, Engine: n.eng, Codec: n.codec(), Configured: n.o.Compress,
+		Preset: n.o.Engine.CompressRules, Members: n.asker, Shared: n.shared, View: n.View, Features: n.Features, Record: n.Record,
+		Logger: n.log})
+}

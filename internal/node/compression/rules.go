@@ -1,0 +1,91 @@
+package compression
+
+import (
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/cluster/lww"
+	"github.com/ringcache/ringcache/internal/node/rulestore"
+	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+// record is the last word about the rule for one pattern.
+type record struct {
+	Keys   string `json:"keys"`
+	Rule   string `json:"rule"` // the same as Keys; "": removed
+	Stamp  uint64 `json:"stamp"`
+	Writer string `json:"writer"`
+	User   string `json:"user"`
+}
+
+// Head implements rulestore.Record.
+func (r record) Head() rulestore.Head {
+	return rulestore.Head{Keys: r.Keys, Rule: r.Rule, Stamp: r.Stamp, Writer: r.Writer}
+}
+
+func schema() lww.Schema[record] {
+	return rulestore.Schema(lww.Schema[record]{Name: "rules of compression", Command: "RC.COMPRESS", File: "compress.json",
+		Rare: true, Needs: feature.Compression}, nil)
+}
+
+type rule struct {
+	keypattern.Pattern
+	origin, user string
+}
+
+// rules are those in force, the narrowest first. They are immutable.
+type rules []rule
+
+// rulesOf leaves out removed rules, and those of a later release that it cannot read.
+func rulesOf(configured []string, records []record) (all rules) {
+	add := func(text, origin, user string) {
+		if p, err := keypattern.Parse(text); err == nil && !all.has(p) {
+			all = append(all, rule{p, origin, user})
+		}
+	}
+
+	for _, r := range records {
+		add(r.Rule, controlapi.CompressByCommand, r.User)
+	}
+	for _, text := range configured {
+		add(text, controlapi.CompressByConfig, "")
+	}
+
+	slices.SortFunc(all, func(a, b rule) int { return keypattern.Compare(a.Pattern, b.Pattern) })
+	return all
+}
+
+func (all rules) has(p keypattern.Pattern) bool {
+	return slices.ContainsFunc(all, func(r rule) bool { return r.Pattern == p })
+}
+
+// match returns the index of a key's rule, or -1.
+func (all rules) match(db dbkey.DB, key []byte) int {
+	for i := range all {
+		if keypattern.Fits(&all[i].Pattern, db, key) {
+			return i
+		}
+	}
+	return -1
+}
+
+func (all rules) forEngine(preset *engine.CompressRules) *engine.CompressRules {
+	if len(all) == 0 {
+		return preset
+	}
+
+	out := &engine.CompressRules{Match: all.match, Eager: preset != nil && preset.Eager}
+	for _, r := range all {
+		out.Names = append(out.Names, r.String())
+	}
+	return out
+}
+
+// SavedRules returns the rules that a Service will start with. The engine needs them earlier, to fit
+// a warm file into a lower limit.
+func SavedRules(dataDir string, configured []string, preset *engine.CompressRules) *engine.CompressRules {
+	return rulesOf(configured, lww.Saved(dataDir, schema())).forEngine(preset)
+}
