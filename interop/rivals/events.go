@@ -38,9 +38,12 @@ var moves = []event{
 	{name: "join", scale: 1, script: (*stage).join},
 	{name: "drain", scale: 1, ringFlags: "--warm-dir off", script: (*stage).drain},
 	{name: "preempt", scale: 1, ringFlags: "--warm-dir off", script: (*stage).preempt},
-	{name: "rolling", scale: 1, replicas: 1, script: (*stage).restartInTurn},
+	rolling,
 	{name: "in-place", scale: 1, script: (*stage).restartInPlace},
 }
+
+// rolling also happens to clusters that are full of records, which arrive larger than they are stored.
+var rolling = event{name: "rolling", scale: 1, replicas: 1, script: (*stage).restartInTurn}
 
 // victim is the machine that fails.
 const victim = 1

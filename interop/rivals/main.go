@@ -72,6 +72,9 @@ func plan(o *options, progress *log.Logger) (runs []*run, err error) {
 		}
 	}
 	add(full, crashes, keep, fade, valkey)
+	if o.records != nil {
+		add(full, []event{rolling}, keep, fade, valkey)
+	}
 	add(room, crashes, keep, fade, valkey)
 	add(busy, moves, ringcache, valkey)
 	if len(runs) == 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lab/checker"
 	"github.com/ringcache/ringcache/internal/lab/drill"
+	"github.com/ringcache/ringcache/internal/lab/workload"
 )
 
 // defaultRuns is every crash for keep and Valkey, and the kill for fade.
@@ -27,6 +28,9 @@ type options struct {
 	machines   int
 	full, room size
 	busy       busyOptions
+
+	records      recordSets
+	valkeyFactor float64
 
 	rows, logins, locks, tags int
 	rate, clients, warm       int
@@ -66,6 +70,11 @@ func parseOptions(args []string, usage io.Writer) (*options, error) {
 	flags.IntVar(&o.machines, "machines", 3, "machines of a cluster, in three zones")
 	flags.IntVar(&o.full.memory, "memory", 64, "MiB of each machine of a full cluster")
 	flags.IntVar(&o.full.rowSize, "row-size", 8192, "mean bytes of a row in a full cluster")
+	flags.Float64Var(&o.valkeyFactor, "valkey-factor", 1, "times the memory for Valkey in a full cluster")
+	flags.Func("records", "directory of files *.rec, whose records are the rows of a full cluster; ring-cache compresses them", func(dir string) (err error) {
+		o.records, err = workload.ReadRecordSets(dir)
+		return err
+	})
 	flags.IntVar(&o.room.memory, "room-memory", 128, "MiB of each machine of a cluster with room")
 	flags.IntVar(&o.room.rowSize, "room-row-size", 128, "mean bytes of a row in a cluster with room")
 
@@ -98,6 +107,9 @@ func parseOptions(args []string, usage io.Writer) (*options, error) {
 	if flags.NArg() > 0 {
 		return nil, fmt.Errorf("unexpected argument %q; choose runs with -only", flags.Arg(0))
 	}
+	if o.records != nil && *only == defaultRuns {
+		*only = recordRuns
+	}
 	if o.only, err = regexp.Compile(*only); err != nil {
 		return nil, fmt.Errorf("-only: %w", err)
 	}
@@ -116,6 +128,7 @@ func (o *options) validate() error {
 		within("machines", o.machines, drill.Zones, drill.MaxNodes),
 		within("memory", o.full.memory, 8, 1<<16),
 		within("room-memory", o.room.memory, 8, 1<<16),
+		within("valkey-factor", o.valkeyFactor, 0.1, 10),
 		within("row-size", o.full.rowSize, 2*checker.Header, 64<<10),
 		within("room-row-size", o.room.rowSize, 2*checker.Header, 64<<10),
 		within("rows", o.rows, 100, 50_000_000),

@@ -12,6 +12,8 @@ const (
 	maxPeaceLoads = 0.85 // full, over Valkey's
 	maxKillLoads  = 1.0  // full, the worst ten seconds over Valkey's worst
 	maxKillMinute = 1.1  // with room, the worst minute over the same minute in peace
+
+	maxCompressedLoads = 1.0 // full of records, over those of a Valkey with more memory
 )
 
 var errMissed = errors.New("a goal was missed")
@@ -118,6 +120,9 @@ func (results report) goals(r *result) (goals []goal) {
 	rival := results.find(full, r.Event, valkey)
 	switch {
 	case rival == nil:
+	case r.Compressed:
+		goals = append(goals, goal{"loads over Valkey's", mean(r.watched(loads)) / mean(rival.watched(loads)), maxCompressedLoads},
+			goal{"loads of the worst 10 s over Valkey's", r.worst(loads, 10) / rival.worst(loads, 10), maxCompressedLoads})
 	case r.Event == control:
 		goals = append(goals, goal{"loads over Valkey's", mean(r.watched(loads)) / mean(rival.watched(loads)), maxPeaceLoads})
 	case r.Event == "kill":

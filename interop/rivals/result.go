@@ -33,6 +33,8 @@ type result struct {
 	Events   []drill.Event `json:"events"`
 	Move     *moveResult   `json:"move,omitempty"`
 
+	Compressed bool `json:"compressed,omitempty"`
+
 	Counts   map[counter][]int    `json:"counts"` // see tally
 	Examples map[counter][]string `json:"examples"`
 

@@ -65,17 +65,32 @@ func (r *run) execute(ctx context.Context, warmed func()) error {
 	if err != nil {
 		return err
 	}
+	if r.Fill == full {
+		app.rows.records = r.options.records
+	}
+	if r.compresses() {
+		if err := r.options.records.train(ctx, cluster.Addrs(), r.machines()*r.size().memory<<20); err != nil {
+			return fmt.Errorf("training: %w", err)
+		}
+	}
 	if err := app.warm(ctx, cluster.Addrs(), r.Fill); err != nil {
 		return fmt.Errorf("warming: %w", err)
+	}
+	if err := r.checkTrainings(ctx, cluster.Addrs(), false); err != nil {
+		return err
 	}
 	warmed()
 	r.progress.Printf("%v: warm", r.runID)
 
 	result := &result{runID: r.runID, Replicas: r.event.replicas, Before: int(r.options.before.Seconds())}
+	result.Compressed = r.compresses()
 	if err := r.watch(ctx, cluster, app, result); err != nil {
 		return err
 	}
 	if result.ServersAfter, err = cluster.Servers(ctx); err != nil {
+		return err
+	}
+	if err := r.checkTrainings(ctx, cluster.Addrs(), r.Event == rolling.name); err != nil {
 		return err
 	}
 	if err := app.audit(ctx, cluster.Addrs()); err != nil {
@@ -100,6 +115,9 @@ func (r *run) startCluster(ctx context.Context) (*drill.Machines, error) {
 	layout := drill.Layout{Binary: r.binary, Machines: r.machines(), Replicas: r.event.replicas, Memory: int64(r.size().memory) << 20}
 	if r.Product == valkey {
 		layout.Flags = strings.Fields(r.options.valkeyFlags)
+		if r.Fill == full {
+			layout.Memory = int64(float64(layout.Memory) * r.options.valkeyFactor)
+		}
 		return drill.StartValkey(ctx, layout)
 	}
 
@@ -107,6 +125,9 @@ func (r *run) startCluster(ctx context.Context) (*drill.Machines, error) {
 	layout.Env = []string{"GOMAXPROCS=1"} // dozens of nodes share the processors
 	if r.Product == keep {                // fade is the default, also of releases that lack the flag
 		layout.Flags = append(layout.Flags, "--after-crash", keep)
+	}
+	if r.compresses() {
+		layout.Flags = append(layout.Flags, "--compress", "row:*")
 	}
 	return drill.StartRing(ctx, layout)
 }

@@ -17,6 +17,7 @@ import (
 type table struct {
 	prefix   string
 	meanSize int
+	records  recordSets // if not nil, they are the values
 	checker  *checker.Checker
 	tally    *tally
 	old      counter
@@ -31,6 +32,10 @@ func (t *table) key(number int) string { return t.prefix + strconv.Itoa(number) 
 // value has between a half and one and a half times the mean size. With one size for all, the
 // allocators' size classes would decide the comparison.
 func (t *table) value(write checker.Write) []byte {
+	if t.records != nil {
+		return t.records.value(write.Key, write.Version)
+	}
+
 	size := t.meanSize/2 + int(workload.Hash(t.key(write.Key))%uint64(t.meanSize))
 	return checker.AppendValue(make([]byte, 0, size), checker.Value{Key: uint64(write.Key), Version: write.Version}, size)
 }
@@ -46,6 +51,9 @@ func (t *table) read(ctx context.Context, client *redis.ClusterClient, number in
 		return false, err
 	}
 
+	if hit && t.records != nil {
+		value = t.records.forChecker(number, value)
+	}
 	switch t.checker.Judge(mark, value, hit) {
 	case checker.Legal:
 	case checker.Absent:

@@ -1,0 +1,130 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/internal/lab/workload"
+)
+
+const (
+	// Two servers take so many turns, so that the machine's changes of speed meet both.
+	turns       = 40
+	connections = 32
+)
+
+// cpu compares the processor time of a request without a rule and with one.
+func (b *bench) cpu() (t *report.Table, failures error) {
+	t = &report.Table{Title: fmt.Sprintf("The server's CPU time per request in µs, with %d MiB and %d connections", b.mib, connections), Head: []string{"requests"}}
+	pair := func(measure func(...*server)) {
+		failures = errors.Join(failures, b.with(measure, plain(b.ringcache), ruled(b.ringcache)))
+	}
+
+	if b.base != "" {
+		failures = b.with(b.readsAndWrites(t, "the other build, then this one without a rule", b.rows, 0.25), plain(b.base), plain(b.ringcache))
+	}
+	pair(b.readsAndWrites(t, b.rows.Name+", with room", b.rows, 0.25))
+	pair(b.readsAndWrites(t, "random bytes, full", noiseLike(b.rows), 2))
+	pair(b.reads(t, b.rows))
+	pair(b.reads(t, b.pages))
+	return t, failures
+}
+
+// noiseLike returns incompressible values. They are so many that a sample has none of them eight times.
+func noiseLike(set workload.RecordSet) workload.RecordSet {
+	noise := workload.RecordSet{Name: "random bytes"}
+	random := rand.NewChaCha8([32]byte{})
+	for i := range 20_000 {
+		value := make([]byte, len(workload.PickRecord(set.Measured, i)))
+		_, _ = random.Read(value)
+		noise.Measured = append(noise.Measured, value)
+	}
+	return noise
+}
+
+// readsAndWrites measures as many GETs as SETs, on keys that would take so many times the memory.
+func (b *bench) readsAndWrites(t *report.Table, name string, set workload.RecordSet, memories float64) func(...*server) {
+	return func(pair ...*server) {
+		keys := int(memories*float64(b.fitting(set))) + 1
+		for _, s := range pair {
+			s.add(set.Measured, keys)
+			s.settle()
+		}
+
+		b.compare(t, "GET and SET: "+name, pair, 1, func(_ *server, c *conn) {
+			number := rand.IntN(keys)
+			if rand.IntN(2) == 0 {
+				c.queue("GET", number)
+			} else {
+				c.queueSet(number, workload.PickRecord(set.Measured, number))
+			}
+		})
+	}
+}
+
+// reads measures hits on full nodes.
+func (b *bench) reads(t *report.Table, set workload.RecordSet) func(...*server) {
+	return func(pair ...*server) {
+		present := map[*server][]int{}
+		for _, s := range pair {
+			b.fill(s, set)
+			for len(present[s]) < 20_000 && s.err == nil {
+				first := rand.IntN(s.written)
+				for i := range batch {
+					s.queue("GET", first+i)
+				}
+				for i := range batch {
+					if s.hit(workload.PickRecord(set.Measured, first+i)) {
+						present[s] = append(present[s], first+i)
+					}
+				}
+			}
+		}
+
+		share := 100 * pair[1].info("ringcache_compress_entries") / max(1, pair[1].count())
+		for _, depth := range []int{1, 16} {
+			name := fmt.Sprintf("GET: %s, %d %% compressed, pipeline of %d", set.Name, share, depth)
+			b.compare(t, name, pair, depth, func(s *server, c *conn) { c.queue("GET", present[s][rand.IntN(len(present[s]))]) })
+		}
+	}
+}
+
+// compare adds a row for the requests that queue makes.
+func (b *bench) compare(t *report.Table, name string, pair []*server, depth int, queue func(*server, *conn)) {
+	var conns [2][]*conn
+	for side, s := range pair {
+		for range connections {
+			c, err := dial(s.process.Addr)
+			s.fail(err)
+			if s.err != nil {
+				return
+			}
+			defer c.Close()
+			conns[side] = append(conns[side], c)
+		}
+	}
+
+	rounds := max(1, min(b.mib, 128)/depth)
+	used := [2]float64{-pair[0].cpuTime().Seconds(), -pair[1].cpuTime().Seconds()}
+	for round := range 2 * turns * rounds {
+		side := round / rounds % 2
+		for _, c := range conns[side] {
+			for range depth {
+				queue(pair[side], c)
+			}
+			c.flush()
+		}
+		for _, c := range conns[side] {
+			c.skip(depth)
+			pair[side].fail(c.err)
+		}
+	}
+
+	for side, column := range []string{"without a rule", "with"} {
+		used[side] += pair[side].cpuTime().Seconds()
+		t.Set(name, column, "%.2f", 1e6*used[side]/float64(turns*rounds*connections*depth))
+	}
+	t.Set(name, "times", "%.2f", used[1]/used[0])
+}

@@ -1,0 +1,112 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/lab/workload"
+)
+
+// hardLoad is an application that a rule has trouble with. It reads at full speed, and stores what it misses.
+type hardLoad struct {
+	name   string
+	shapes []workload.RecordSet // each is what the application stores for a time
+	writes int                  // of a batch's requests, so many store without a read
+}
+
+// harm runs the same requests without a rule and with one. The node trains on what it happens to
+// hold, since retraining is what is tried, so these rows are no measure of the gain.
+func (b *bench) harm() (t *report.Table, failures error) {
+	t = &report.Table{Title: fmt.Sprintf("Hard loads at full speed on %d MiB. The p99 is that of single GETs beside the load.", b.mib), Head: []string{"load"}}
+	noise := noiseLike(b.rows)
+
+	for _, load := range []hardLoad{
+		{name: "incompressible values", shapes: []workload.RecordSet{noise}},
+		{name: "values change shape", shapes: []workload.RecordSet{b.rows, b.setNear(350), noise, b.setNear(550)}},
+		{name: "three writes for each read", shapes: []workload.RecordSet{b.rows}, writes: batch * 3 / 4},
+	} {
+		failures = errors.Join(failures,
+			b.with(func(s ...*server) { b.endure(t, load.name+", without a rule", s[0], load) }, plain(b.ringcache)),
+			b.with(func(s ...*server) { b.endure(t, load.name+", with", s[0], load) }, ruled(b.ringcache)))
+	}
+	return t, failures
+}
+
+func (b *bench) endure(t *report.Table, row string, s *server, load hardLoad) {
+	keys := 10 * b.fitting(b.rows)
+	zipf, err := workload.NewZipf(1, keys, 0.9)
+	s.fail(err)
+	probe, err := dial(s.process.Addr)
+	s.fail(err)
+	if s.err != nil {
+		return
+	}
+	defer probe.Close()
+
+	app := application{hardLoad: load, server: s, zipf: zipf, shapeOf: make([]uint8, keys)}
+	batches := keys / batch
+	for range batches / 3 {
+		app.serveBatch(0)
+	}
+
+	var waits workload.Histogram
+	stop := proc.Watch(context.Background(), time.Millisecond, func() {
+		began := time.Now()
+		probe.queue("GET", 0)
+		probe.reply()
+		waits.Record(time.Since(began))
+	})
+
+	hits := 0
+	cpu := s.cpuTime()
+	for i := range batches {
+		hits += app.serveBatch(i * len(load.shapes) / batches)
+	}
+	stop()
+	s.fail(probe.err)
+
+	t.Set(row, "hit ratio", "%.2f %%", 100*float64(hits)/float64(batches*(batch-load.writes)))
+	t.Set(row, "CPU per request", "%.2f µs", 1e6*(s.cpuTime()-cpu).Seconds()/float64(batches*batch))
+	t.Set(row, "p99", "%d µs", waits.Quantile(0.99).Microseconds())
+}
+
+// application is a hardLoad at work.
+type application struct {
+	hardLoad
+	*server
+	zipf    *workload.Zipf
+	shapeOf []uint8 // in which each key was stored last
+}
+
+func (a *application) valueOf(number int) []byte {
+	return workload.PickRecord(a.shapes[a.shapeOf[number]].Measured, number)
+}
+
+func (a *application) serveBatch(shape int) (hits int) {
+	var numbers [batch]int
+	for i := range numbers {
+		numbers[i] = int(a.zipf.Next())
+	}
+
+	reads := numbers[a.writes:]
+	for _, number := range reads {
+		a.queue("GET", number)
+	}
+	stores := numbers[:a.writes]
+	for _, number := range reads {
+		if !a.hit(a.valueOf(number)) {
+			stores = append(stores, number)
+		}
+	}
+
+	for _, number := range stores {
+		a.shapeOf[number] = uint8(shape)
+		a.queueSet(number, a.valueOf(number))
+	}
+	a.skip(len(stores))
+	return batch - len(stores)
+}

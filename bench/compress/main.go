@@ -1,0 +1,107 @@
+// Compress measures what a rule of `ringcache compress` saves and costs, with real records on real
+// processes. It needs Linux. docs/operate/compression.md says how to give it your own records.
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/internal/lab/workload"
+)
+
+const leastMiB = 16
+
+// bench is the options of a run.
+type bench struct {
+	ringcache, base, valkey, memcached string
+
+	mib         int
+	sets        []workload.RecordSet
+	rows, pages workload.RecordSet // for the parts that take one set, or two
+}
+
+func (b *bench) memory() int { return b.mib << 20 }
+
+// smaller is for the parts whose results depend little on the memory, but whose time does.
+func (b *bench) smaller(divisor int) *bench {
+	small := *b
+	small.mib = max(leastMiB, b.mib/divisor)
+	return &small
+}
+
+func main() { report.Main("compress", run) }
+
+func run(args []string, stdout, stderr io.Writer) error {
+	b := &bench{}
+	parts := map[string]func() (*report.Table, error){
+		"entries": b.entries,
+		"writes":  b.steadyWrites,
+		"cpu":     func() (*report.Table, error) { return b.smaller(4).cpu() },
+		"harm":    func() (*report.Table, error) { return b.smaller(4).harm() },
+		"restart": func() (*report.Table, error) { return b.smaller(8).restart() },
+	}
+	var chosen []func() (*report.Table, error)
+
+	out := report.Output{W: stdout}
+	flags := out.Flags("compress", stderr)
+	dir := flags.String("records", "", "directory of files *.rec, in which each record follows its length as a little-endian uint32")
+	report.Var(flags, &chosen, "parts", "entries,cpu,writes,restart,harm", "what to measure", report.List(report.Choice(parts)))
+	report.Var(flags, &b.mib, "memory", "256", "MiB of a server; cpu and harm take a quarter, restart an eighth, and none less than 16", report.AtLeast(leastMiB))
+	flags.StringVar(&b.ringcache, "ringcache", "../bin/ringcache", "the executable of ring-cache")
+	flags.StringVar(&b.base, "base", "", "another build of it, to compare the CPU without a rule")
+	flags.StringVar(&b.valkey, "valkey", "valkey-server", "the executable of Valkey")
+	flags.StringVar(&b.memcached, "memcached", "memcached", "the executable of memcached")
+	err := flags.Parse(args)
+	if err != nil {
+		return err
+	}
+
+	if *dir == "" || flags.NArg() > 0 {
+		return errors.New("name a directory of files *.rec, as in: make bench-compress RECORDS=DIR")
+	}
+	if b.ringcache, err = filepath.Abs(b.ringcache); err != nil {
+		return err
+	}
+	if b.sets, err = workload.ReadRecordSets(*dir); err != nil {
+		return err
+	}
+	b.rows = b.setNear(700)
+	b.pages = b.setNear(10_000)
+
+	// A part that fails does not cost the results of the others.
+	var tables []*report.Table
+	var failures error
+	for i, part := range chosen {
+		began := time.Now()
+		table, err := part()
+		tables = append(tables, table)
+		failures = errors.Join(failures, err)
+		fmt.Fprintf(stderr, "part %d of %d took %v\n", i+1, len(chosen), time.Since(began).Round(time.Second))
+	}
+	return errors.Join(failures, out.Write(report.ThisMachine(), tables, tables...))
+}
+
+// setNear returns the set whose mean size is closest to so many bytes.
+func (b *bench) setNear(size int) workload.RecordSet {
+	distance := func(s workload.RecordSet) int { return max(meanSize(s)-size, size-meanSize(s)) }
+	return slices.MinFunc(b.sets, func(x, y workload.RecordSet) int { return distance(x) - distance(y) })
+}
+
+func meanSize(s workload.RecordSet) int {
+	total := 0
+	for _, r := range s.Measured {
+		total += len(r)
+	}
+	return total / len(s.Measured)
+}
+
+// fitting returns about how many uncompressed records fill a server.
+func (b *bench) fitting(s workload.RecordSet) int {
+	const keyAndHeader = 40
+	return b.memory() / (meanSize(s) + keyAndHeader)
+}

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/internal/lab/drill"
+	"github.com/ringcache/ringcache/internal/lab/workload"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
+)
+
+// restart counts the keys that a full cluster keeps when its nodes restart in turn. A node without a
+// warm file must train on what arrives, so all of this part uses the training records.
+func (b *bench) restart() (t *report.Table, failures error) {
+	t = &report.Table{Title: fmt.Sprintf("Keys kept in a rolling restart of three full nodes of %d MiB", b.mib), Head: []string{b.rows.Name}}
+
+	for _, row := range [][2]string{{"with warm files", ""}, {"without", "--warm-dir off"}} {
+		for _, column := range [][2]string{{"without a rule", ""}, {"with", " --compress product:*"}} {
+			before, after, err := b.restartInTurn(context.Background(), strings.Fields(row[1]+column[1]))
+			failures = errors.Join(failures, err)
+			t.Set(row[0], column[0], "%.1f %% of %d", 100*float64(after)/float64(before), before)
+		}
+	}
+	return t, failures
+}
+
+func (b *bench) restartInTurn(ctx context.Context, flags []string) (before, after int, err error) {
+	cluster, err := drill.StartRing(ctx, drill.Layout{Binary: b.ringcache, Flags: flags, Machines: drill.Zones, Memory: int64(b.memory())})
+	if err != nil {
+		return 0, 0, err
+	}
+	defer cluster.Close()
+
+	// Each round stores as much as the cluster holds without a rule.
+	round := drill.Zones * b.fitting(b.rows)
+	written := 0
+	for last := -1; before > last+last/100; written += round {
+		err = onOwners(ctx, cluster, written, written+round, func(c *conn, number int) {
+			c.queueSet(number, workload.PickRecord(b.rows.Training, number))
+			if number%256 == 0 {
+				time.Sleep(time.Millisecond) // for three compressors on few processors
+			}
+		}, func(c *conn, _ int) { c.reply() })
+		if err != nil {
+			return 0, 0, err
+		}
+
+		last = before
+		if before, err = countKeys(ctx, cluster); err != nil {
+			return 0, 0, err
+		}
+	}
+
+	for machine := range drill.Zones {
+		if err := cluster.Restart(ctx, machine); err != nil {
+			return before, 0, err
+		}
+	}
+
+	err = onOwners(ctx, cluster, 0, written, func(c *conn, number int) { c.queue("GET", number) }, func(c *conn, number int) {
+		if c.hit(workload.PickRecord(b.rows.Training, number)) {
+			after++
+		}
+	})
+	return before, after, err
+}
+
+func countKeys(ctx context.Context, cluster *drill.Machines) (total int, err error) {
+	nodes, err := cluster.Servers(ctx)
+	for _, n := range nodes {
+		var keys int
+		_, _ = fmt.Sscanf(n.Info["db0"], "keys=%d", &keys) // an empty node has no such line
+		total += keys
+	}
+	return total, err
+}
+
+// onOwners has a request queued and its reply read for each key from first to before end.
+func onOwners(ctx context.Context, cluster *drill.Machines, first, end int, queue, read func(*conn, int)) error {
+	owners, err := cluster.Owners(ctx)
+	if err != nil {
+		return err
+	}
+	conns := map[string]*conn{}
+	for _, addr := range owners {
+		if conns[addr] != nil {
+			continue
+		}
+		if conns[addr], err = dial(addr); err != nil {
+			return err
+		}
+		defer conns[addr].Close()
+	}
+
+	for ; first < end; first += drill.Zones * batch {
+		for _, step := range []func(*conn, int){queue, read} {
+			for number := first; number < min(end, first+drill.Zones*batch); number++ {
+				step(conns[owners[ring.Slot(keyOf(number))]], number)
+			}
+		}
+	}
+
+	for _, c := range conns {
+		err = errors.Join(err, c.err)
+	}
+	return err
+}

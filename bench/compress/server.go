@@ -1,0 +1,190 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringcache/ringcache/bench/internal/servers"
+	"github.com/ringcache/ringcache/internal/lab/fleet"
+	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/lab/workload"
+)
+
+const (
+	batch = 64 // requests in a pipeline
+	// trainedField counts the dictionaries that a node has put to use.
+	trainedField = "ringcache_compress_trained"
+)
+
+// product is a server and its flags.
+type product struct {
+	binary, flags string
+}
+
+func plain(binary string) product {
+	return product{binary, "serve --addr 127.0.0.1:{port} --max-memory {mb}mb --log-level error"}
+}
+
+func ruled(binary string) product {
+	return product{binary, plain(binary).flags + " --compress product:*"}
+}
+
+// server is a process with a connection to it, which keeps the first error of any method.
+type server struct {
+	*conn
+	process   *proc.Process
+	ruled     bool
+	memcached bool
+	written   int // the keys below this number were stored
+	trained   int // dictionaries, when the measurement began
+}
+
+// with runs a measurement on new processes.
+func (b *bench) with(measure func(...*server), products ...product) (err error) {
+	var started []*server
+	for _, p := range products {
+		flags := servers.Replace(servers.Split(p.flags), "{mb}", strconv.Itoa(b.mib))
+		s := &server{ruled: slices.Contains(flags, "--compress"), memcached: p.binary == b.memcached}
+		if s.process, err = servers.Start(append([]string{p.binary}, flags...)...); err != nil {
+			return err
+		}
+		defer s.process.Kill()
+
+		if s.conn, err = dial(s.process.Addr); err != nil {
+			return err
+		}
+		defer s.Close()
+		s.settle()
+		started = append(started, s)
+	}
+
+	measure(started...)
+
+	for _, s := range started {
+		if s.trained > 0 && s.info(trainedField) > s.trained {
+			s.fail(errors.New("the node has trained again, on the measured records, so its figures are void; shuffle the file"))
+		}
+		err = errors.Join(err, s.err)
+	}
+	return err
+}
+
+func (s *server) fail(err error) { s.err = cmp.Or(s.err, err) }
+
+func (c *conn) info(field string) int {
+	c.out = append(c.out, "INFO compress\r\n"...)
+	n, err := strconv.Atoi(fleet.Fields(string(c.reply()))[field])
+	c.err = cmp.Or(c.err, err)
+	return n
+}
+
+func (s *server) count() (entries int) {
+	if !s.memcached {
+		s.out = append(s.out, "DBSIZE\r\n"...)
+		entries, _ = strconv.Atoi(strings.TrimPrefix(string(s.reply()), ":"))
+		return entries
+	}
+
+	s.out = append(s.out, "stats\r\n"...)
+	for line := s.reply(); line != nil && string(line) != "END"; line = s.reply() {
+		if number, ok := strings.CutPrefix(string(line), "STAT curr_items "); ok {
+			entries, _ = strconv.Atoi(number)
+		}
+	}
+	return entries
+}
+
+func (s *server) cpuTime() time.Duration {
+	used, err := servers.CPUTime(s.process.PID())
+	s.fail(err)
+	return used
+}
+
+// add stores records under new keys.
+func (s *server) add(records [][]byte, count int) {
+	for ; count > 0 && s.err == nil; count -= batch {
+		for range min(count, batch) {
+			value := workload.PickRecord(records, s.written)
+			if s.memcached {
+				s.out = fmt.Appendf(s.out, "set %s 0 0 %d\r\n%s\r\n", keyOf(s.written), len(value), value)
+			} else {
+				s.queueSet(s.written, value)
+			}
+			s.written++
+		}
+		s.skip(min(count, batch))
+	}
+}
+
+// settle waits until no thread of the server wants a processor, however busy the machine is.
+func (s *server) settle() {
+	runnable := func(path string) bool {
+		stat, _ := os.ReadFile(path)
+		return bytes.Contains(stat, []byte(") R "))
+	}
+
+	began := time.Now()
+	for idle := 0; idle < 3 && time.Since(began) < 5*time.Second; idle++ {
+		time.Sleep(time.Millisecond)
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", s.process.PID()))
+		if slices.ContainsFunc(threads, runnable) {
+			idle = -1
+		}
+	}
+}
+
+// train gives a node with a rule its dictionary. It then deletes all but a few entries, because a
+// dictionary goes with its last one.
+func (b *bench) train(s *server, set workload.RecordSet) {
+	const firstKey = 1 << 30 // beyond those that are measured
+	if !s.ruled {
+		return
+	}
+
+	// For incompressible records, only the bound ends this.
+	s.written = firstKey
+	for step := 0; step < 320 && s.err == nil && s.info("ringcache_compress_entries") < min(b.fitting(set)/2, 16*batch); step++ {
+		s.add(set.Training, b.fitting(set)/16+1)
+		s.settle()
+	}
+
+	for ; s.written > firstKey; s.written -= batch {
+		for i := 1; i < batch; i++ {
+			s.queue("DEL", s.written-i)
+		}
+		s.skip(batch - 1)
+	}
+	s.written = 0
+	s.trained = s.info(trainedField)
+}
+
+// fill stores records until half a memory's worth adds less than 1 % to the entries. It pauses for
+// the compressor, which steadyWrites and harm do not.
+func (b *bench) fill(s *server, set workload.RecordSet) {
+	b.train(s, set)
+
+	for before := -1; s.err == nil && s.count() > before+before/100; {
+		before = s.count()
+		for range 16 {
+			s.add(set.Measured, b.fitting(set)/32+1)
+			if s.ruled {
+				s.settle()
+			}
+		}
+
+		if s.ruled && s.count() <= before+before/100 {
+			time.Sleep(200 * time.Millisecond) // the compressor may be in its longest pause
+			s.settle()
+			s.add(set.Measured, b.fitting(set)/8+1)
+			s.settle()
+		}
+	}
+}
