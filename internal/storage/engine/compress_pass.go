@@ -39,9 +39,11 @@ type compressor struct {
 	e       *Engine
 	started bool // New has returned
 
-	epoch     uint64 // for which the segments were marked
-	turn      int    // the shard that is being worked on
-	hotCredit int    // bytes of hot records that may stay plain
+	epoch     uint64         // in which the running work began
+	rules     *CompressRules // by which the segments were examined
+	flushes   uint64         // of the engine, when the groups began anew
+	turn      int            // the shard that is being worked on
+	hotCredit int            // bytes of hot records that may stay plain
 	copies    [passRecords]plainCopy
 
 	trainer
@@ -73,13 +75,14 @@ type compressCursor struct {
 // work compresses about so many bytes, and reports whether more may be left.
 func (c *compressor) work(bytes int, sparesHot bool) (more bool) {
 	e := c.e
-	epoch := e.compression.epoch.Load()
+	c.epoch = e.compression.epoch.Load()
 	rules := e.compression.rules.Load()
 	if rules == nil || (!rules.Eager && !e.NearlyFull()) {
 		return false
 	}
-	if epoch != c.epoch {
-		c.epoch = epoch
+	if flushes := e.Flushes(); rules != c.rules || flushes != c.flushes {
+		c.rules = rules
+		c.flushes = flushes
 		c.keepGroupsOf(rules)
 		c.examineAnew()
 	}

@@ -104,7 +104,7 @@ func (s *shard) dropDamaged(l loc, r record) {
 func (t *Txn) readable(key []byte) (loc, record) {
 	t.turn(key)
 	l, r := t.liveAs(t.hash(key), key)
-	if l != 0 && r.compressed() {
+	if t.s.uses != nil && l != 0 && r.compressed() {
 		l = t.s.ifIntact(l, r)
 	}
 

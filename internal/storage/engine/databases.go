@@ -129,7 +129,7 @@ func (s *shard) recount(old loc, r record) {
 	if old != 0 {
 		was = s.e.arena.record(old)
 	}
-	if was.extended() && r.extended() && (was.form() == formNone) == (r.form() == formNone) && !was.compressed() && !r.compressed() {
+	if was.extended() && r.extended() && (was.form() == formNone) == (r.form() == formNone) && s.uses == nil {
 		return
 	}
 

@@ -253,7 +253,7 @@ func (s *shard) countRemoval(m *mutation, l loc) {
 	charge := s.e.arena.charge(body, r.klen(), r.vlen())
 	if r.paged() {
 		charge += s.weightOf(r)
-	} else if r.compressed() {
+	} else if s.uses != nil && r.compressed() {
 		s.countCompressed(r, -1)
 	}
 	s.chargeSlot(st, -charge)

@@ -1,5 +1,7 @@
 package engine
 
+import "unsafe"
+
 // Collections without a deadline are evicted last. Frameworks keep the index of their cache in them,
 // and when that goes, the entries that it lists can no longer be invalidated. Such records are called
 // lasting here.
@@ -16,7 +18,17 @@ func (e *Engine) LastingPercent() int64 { return e.lastingPercent.Load() }
 func (e *Engine) SetLastingPercent(percent int64) { e.lastingPercent.Store(percent) }
 
 // lasting reports whether a record is a collection without a deadline.
-func (r record) lasting() bool { return r.typ() != TypeString && r.form() == formNone }
+// It spells out record.typ and record.form, so that it is inlined.
+func (r record) lasting() bool {
+	if r.lo&formMask != formMask {
+		return false
+	}
+	b := *(*byte)(unsafe.Add(r.p, headBytes)) % pagedBit
+	if b == compressedBits|formNone {
+		b = *(*byte)(unsafe.Add(r.p, headBytes+extBytes+r.hi>>slotBits))
+	}
+	return b != 0 && b&3 == formNone
+}
 
 func (s *shard) addLasting(bytes int64) {
 	s.lastingBytes += bytes

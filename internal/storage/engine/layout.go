@@ -262,7 +262,7 @@ func (s *shard) key(r record) []byte {
 // value returns the value of a record, borrowed until the next mutation. That
 // of a large record is a copy if it does not lie in one run.
 func (s *shard) value(r record) []byte {
-	if r.compressed() {
+	if s.uses != nil && r.compressed() {
 		return s.decoded(r)
 	}
 	if r.large() {

@@ -44,7 +44,7 @@ func (t *Txn) Find(p *Pages, key []byte, counts bool) (value []byte, found bool)
 	t.turn(key)
 	h := t.hash(key)
 	l, r := t.liveAs(h, key)
-	if l != 0 && r.compressed() {
+	if t.s.uses != nil && l != 0 && r.compressed() {
 		l = t.s.ifIntact(l, r)
 	}
 	if counts {

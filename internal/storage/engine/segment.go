@@ -95,7 +95,7 @@ type data struct {
 	dead         int64                      // filled bytes that no live record takes
 	vols         int64                      // live records with a deadline
 	censuses     []census                   // by rising tag: databases.go
-	uses         *dictionaryUses            // of its compressed records; nil before the first
+	uses         *dictionaryUses            // of its compressed records; nil before the first, which is quicker to test than a record
 	bindings     []binding                  // of its paged records: paged_record.go
 	freeBindings []uint32
 	lastingKeys  int64 // lasting.go

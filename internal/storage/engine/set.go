@@ -436,7 +436,7 @@ func (s *shard) append(w *write, old loc) {
 		had := a.chargeOf(was)
 		if was.paged() {
 			had += s.weightOf(was)
-		} else if was.compressed() {
+		} else if s.uses != nil && was.compressed() {
 			s.countCompressed(was, -1)
 		}
 		s.chargeSlot(s.slot(w.slot), charge-had)
