@@ -40,11 +40,20 @@ func (m *memory) Register(r *service.Registry) {
 // newRoom makes the place where large buffers ask for memory.
 func (m *memory) newRoom() *footprint.Room {
 	o := footprint.RoomOptions{Grant: sessionGrant, Unused: m.n.eng.Unused, Most: m.n.eng.MostOutside,
-		SetOutside: func(bytes int64) { _ = m.n.eng.SetOutside(max(bytes, m.spared.bytes())) }} // what is refused after Close concerns nobody
+		SetOutside: m.setOutside}
 	if m.n.o.WholeProcess {
 		o.Grant, o.RuntimeGrant = sessionGrant-peakMargin, RuntimeGrant-peakMargin
 	}
 	return footprint.NewRoom(o)
+}
+
+func (m *memory) setOutside(bytes int64) {
+	// The measure of the runtime includes the dictionaries, for which the engine has made room already.
+	if m.n.o.WholeProcess {
+		bytes -= m.n.eng.DictionaryBytes()
+	}
+
+	_ = m.n.eng.SetOutside(max(bytes, m.spared.bytes())) // what is refused after Close concerns nobody
 }
 
 // Room is for a second server in the node's process. It is nil before Attach.

@@ -58,7 +58,7 @@ type Dictionary interface {
 	Bytes() []byte
 	// Memory is how many bytes the engine takes from its limit for the dictionary.
 	Memory() int
-	// ReleaseEncoder says that Encode will seldom be called again.
+	// ReleaseEncoder says that Encode was not called for a while.
 	ReleaseEncoder()
 }
 
@@ -118,6 +118,9 @@ func (e *Engine) SetCompressRules(rules *CompressRules) {
 
 // Compressing reports whether there are rules or dictionaries. Otherwise Compress has nothing to do.
 func (e *Engine) Compressing() bool { return e.compression.active.Load() }
+
+// DictionaryBytes returns how much of the limit is kept for dictionaries, which lie on the Go heap.
+func (e *Engine) DictionaryBytes() int64 { return e.compression.booked.Load() }
 
 // NearlyFull reports whether so much memory is used that values are compressed.
 func (e *Engine) NearlyFull() bool {

@@ -145,6 +145,23 @@ func TestWarmFileKeepsCompressedEntries(t *testing.T) {
 	}
 }
 
+// A training takes memory, for which a full node evicts.
+func TestWarmStartTrainedWithoutNeed(t *testing.T) {
+	slowUnderRace(t)
+	file, n, _ := compressedFile(t, warmCompressing(), func(*Engine) {})
+	e := openCopy(t, t.TempDir(), file, warmCompressing())
+
+	for want, form := range []byte("rs") {
+		for end := n + 4*driftValues; n < end; n++ {
+			putRow(e, n, TypeString, rowOf(form, n, 500))
+			compressAll(e)
+		}
+		if got := e.CompressStats().Trainings; got != int64(want) {
+			t.Errorf("%d trainings after rows of form %c, want %d", got, form, want)
+		}
+	}
+}
+
 func TestPlainFileIsCompressedIntoALowerLimit(t *testing.T) {
 	slowUnderRace(t)
 	o := warmCompressing()

@@ -23,6 +23,8 @@ const (
 	tryOneIn    = 32
 
 	tendEvery = 1000 // ms
+	// After idleRounds an encoder is freed. A draining node, whose heap is at its largest, would evict for it.
+	idleRounds = 3
 	// A new dictionary has firstRecordWithin to get a record, and payWithin to save more than it takes.
 	firstRecordWithin = 5_000 // ms
 	payWithin         = 60_000
@@ -41,11 +43,13 @@ type dictionary struct {
 	id        uint8
 	inherited bool // from a warm file
 	memory    int64
-	born      int64 // ms
+	born      int64         // ms
+	kept      dictionaryUse // its records in the warm file
 
 	retired  atomic.Bool
 	failures atomic.Int64 // values in a row that it has not compressed
 	recent   recentYield
+	idle     atomic.Int64 // rounds of tendDictionaries since it last encoded
 }
 
 // dictionaryUse counts the records of a dictionary, and the bytes of their values.
@@ -76,6 +80,7 @@ func (d *dictionary) decode(room, packed []byte, size int) []byte {
 
 // encode adds the value of a compressed record to b and returns it, or nil if it would be longer than most.
 func (d *dictionary) encode(b *batch, typ Type, value []byte, most int) []byte {
+	d.idle.Store(0)
 	start := len(b.bytes)
 	b.bytes = append(b.bytes, byte(typ)<<typeShift, d.id)
 	b.bytes = binary.AppendUvarint(b.bytes, uint64(len(value)))
@@ -288,6 +293,9 @@ func (c *compressor) tend(d *dictionary, use dictionaryUse, now int64) {
 	rules := e.compression.rules.Load()
 	age := now - d.born
 	pays := use.saved() > d.memory
+	if d.idle.Add(1) == idleRounds {
+		d.codec.ReleaseEncoder()
+	}
 
 	switch {
 	case age < firstRecordWithin: // after a start, the rules may have yet to come
@@ -300,8 +308,6 @@ func (c *compressor) tend(d *dictionary, use dictionaryUse, now int64) {
 	if !d.retired.Load() {
 		return
 	}
-
-	d.codec.ReleaseEncoder()
 
 	// Under a limit that was lowered far, even those that pay may take more than can be booked.
 	excessive := memoryOf(e.compression.dictionaries()) > e.limit.Load()/dictionariesPart

@@ -89,15 +89,32 @@ func (s *shard) notePartUse(h uint64) (often bool) {
 // decodedPart returns the bytes [from, to) of a compressed string.
 func (s *shard) decodedPart(r record, h uint64, from, to int) []byte {
 	value := s.decoded(r)
-	if len(value) >= longPartly && to-from <= len(value)/8 && s.notePartUse(h) {
-		p := s.partUses
-		if len(p.toExpand) < maxToExpand && !slices.ContainsFunc(p.toExpand, func(k keyCopy) bool { return k.h == h }) {
-			p.toExpand = append(p.toExpand, s.copyKeyOf(r, h))
-			s.e.compression.compressor.expandsAsked.Store(true)
-		}
+	if len(value) >= longPartly && to-from <= len(value)/8 {
+		s.notePartRead(r, h)
 	}
 
 	return value[from:to]
+}
+
+// noteSearch is for a compressed collection that is opened. The engine cannot tell HGET from HGETALL, so only
+// a long one counts that is read several times a second.
+func (s *shard) noteSearch(r record, h uint64) {
+	if accessed(r.lo, s.e.tick()) == r.lo && s.sizeOfValue(r) >= longPartly {
+		s.notePartRead(r, h)
+	}
+}
+
+// notePartRead is notePartUse that has the value expanded once that was often.
+func (s *shard) notePartRead(r record, h uint64) {
+	if !s.notePartUse(h) {
+		return
+	}
+
+	p := s.partUses
+	if len(p.toExpand) < maxToExpand && !slices.ContainsFunc(p.toExpand, func(k keyCopy) bool { return k.h == h }) {
+		p.toExpand = append(p.toExpand, s.copyKeyOf(r, h))
+		s.e.compression.compressor.expandsAsked.Store(true)
+	}
 }
 
 // emptying is a walk over all slots, for the records of some dictionaries.

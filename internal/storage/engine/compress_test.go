@@ -299,6 +299,28 @@ func TestValuesUsedInPartsStayPlain(t *testing.T) {
 	}
 }
 
+func TestLongHotCollectionIsExpanded(t *testing.T) {
+	e, _ := newTest(t, compressing(1<<20))
+	fillRows(e, TypeHash, func(i int) []byte { return rowOf('r', i, 5000) })
+	i := firstCompressed(t, e, 200)
+
+	for reads := 1; reads <= maxFreq+partUseOften; reads++ {
+		if !isCompressed(e, i) {
+			t.Fatalf("it is plain before read %d", reads)
+		}
+
+		tx := e.LockAny(slotFor(i))
+		tx.Find(new(Pages), keyFor(i), true)
+		tx.Unlock()
+		compressAll(e)
+	}
+
+	if isCompressed(e, i) || !has(e, slotFor(i), keyFor(i)) {
+		t.Error("it was not expanded")
+	}
+	verifyAll(t, e)
+}
+
 func TestShrinkingWritesSucceedWithoutEviction(t *testing.T) {
 	slowUnderRace(t)
 	o := compressing(2 << 20)

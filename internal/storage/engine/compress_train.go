@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 )
@@ -18,7 +19,7 @@ const (
 	// heldOutPart is the part of the samples by which a dictionary is judged, as a divisor.
 	heldOutPart = 6
 
-	// Drift is a change by driftFactor, in driftValues values or in driftBytes.
+	// Drift is a change by driftFactor, twice in a row, in driftValues values or in driftBytes.
 	driftValues = 512
 	driftBytes  = 8 << 20
 	driftFactor = 1.25
@@ -58,8 +59,8 @@ func (y *recentYield) add(u dictionaryUse) {
 }
 
 // take returns the sums and begins anew, if they are of enough values.
-func (y *recentYield) take() (sums dictionaryUse, enough bool) {
-	if y.entries.Load() < driftValues && y.original.Load() < driftBytes {
+func (y *recentYield) take(values int64) (sums dictionaryUse, enough bool) {
+	if y.entries.Load() < values && y.original.Load() < driftBytes {
 		return sums, false
 	}
 	return dictionaryUse{y.entries.Swap(0), y.original.Swap(0), y.stored.Swap(0)}, true
@@ -75,9 +76,10 @@ type trainer struct {
 // groupState is what the trainer knows of a group.
 type groupState struct {
 	group
-	waiting dictionaryUse // values that have found no dictionary since the last training
-	usual   dictionaryUse // the yield that is expected of its dictionary; zero: unknown
-	drifted dictionaryUse // the latest yield, if that was clearly another
+	waiting  dictionaryUse // values that have found no dictionary since the last training
+	usual    dictionaryUse // the yield that is expected of its dictionary; zero: unknown
+	drifted  dictionaryUse // the latest yield, if that and the one before were clearly others
+	drifting bool          // the latest was; a few large values can cause that once
 
 	trainedAt, pause int64 // ms
 }
@@ -118,16 +120,23 @@ func (t *trainer) noteWaiting(of group, bytes int) {
 // watchDrift compares the recent yields of the current dictionaries with their usual ones.
 func (c *compressor) watchDrift() {
 	for d := range present(c.e.compression.dictionaries()) {
-		recent, enough := d.recent.take()
+		values := int64(driftValues)
+		if d.failures.Load() >= driftValues {
+			values /= tryOneIn // the others were skipped
+		}
+
+		recent, enough := d.recent.take(values)
 		if !enough || d.retired.Load() {
 			continue
 		}
 
 		if g := c.stateOf(d.group); g != nil {
 			g.drifted = dictionaryUse{}
-			if recent.driftsFrom(g.usual) {
+			drifts := recent.driftsFrom(cmp.Or(g.usual, d.kept))
+			if drifts && g.drifting {
 				g.drifted = recent
 			}
+			g.drifting = drifts
 		}
 	}
 }
@@ -163,6 +172,7 @@ func (c *compressor) trainIfDue(rules *CompressRules) bool {
 
 	g.trainedAt = c.e.now()
 	g.waiting = dictionaryUse{}
+	g.drifting = false
 	g.drifted = dictionaryUse{}
 	return true
 }

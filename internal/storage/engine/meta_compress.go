@@ -29,6 +29,7 @@ type keptDictionary struct {
 	id      uint8
 	retired bool
 	stored  []byte
+	use     dictionaryUse // of all shards
 }
 
 // dictionaryPart collects that part of the section.
@@ -103,6 +104,9 @@ func (e *Engine) decodeDictionaries(r *metaReader) (kept []keptDictionary) {
 			r.check(known[number-1], "shard %d: dictionary %d is missing", s.id, number-1)
 			s.uses[number-1] = dictionaryUse{int64(r.num(uint64(s.keys))), r.sint(), r.sint()}
 		}
+		for j := range kept {
+			kept[j].use.add(s.uses[kept[j].id])
+		}
 	}
 
 	return kept
@@ -124,7 +128,7 @@ func (e *Engine) loadDictionaries(kept []keptDictionary) (table []*dictionary, c
 			continue
 		}
 
-		d := &dictionary{group: k.group, codec: codec, id: k.id, inherited: true, memory: int64(codec.Memory()), born: e.now()}
+		d := &dictionary{group: k.group, codec: codec, id: k.id, inherited: true, memory: int64(codec.Memory()), born: e.now(), kept: k.use}
 		d.retired.Store(k.retired)
 		table[k.id] = d
 	}

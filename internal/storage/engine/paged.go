@@ -45,6 +45,7 @@ func (t *Txn) Find(p *Pages, key []byte, counts bool) (value []byte, found bool)
 	h := t.hash(key)
 	l, r := t.liveAs(h, key)
 	if t.s.uses != nil && l != 0 && r.compressed() {
+		t.s.noteSearch(r, h)
 		l = t.s.ifIntact(l, r)
 	}
 	if counts {
