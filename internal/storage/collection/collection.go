@@ -95,6 +95,7 @@ type Collection struct {
 	reshaped bool // it has changed a count, or added or freed a page: the head is out of date
 	removals int  // of this round
 	shrunk   bool // some round has had removals
+	thinned  bool // the unused page numbers have reached a multiple of gapsPerTry
 
 	element Element
 	scratch scratch
@@ -123,6 +124,7 @@ func (c *Collection) reset(kind Kind) {
 	c.expired, c.changed, c.grown, c.NamesOnly, c.Lazy = 0, false, false, false, false
 	c.err, c.pages, c.reshaped, c.removals = nil, nil, false, 0
 	c.shrunk = false
+	c.thinned = false
 	c.Prepared = false
 	c.Expected = 0
 }

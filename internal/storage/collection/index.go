@@ -62,11 +62,12 @@ func (x *index) findInteger(run, name []byte) int {
 	at := x.next
 	for step := 0; step < nearby && at < len(run); step++ {
 		end := at + 1 + int(run[at])
-		order := compareIntegers(run[at+1:end], name)
-		if order == 0 {
-			x.next = at
+		if string(run[at+1:end]) == string(name) {
+			x.next = end
 			return at
 		}
+
+		order := compareIntegers(run[at+1:end], name)
 		if order > 0 && (step > 0 || at == 0) {
 			return -1
 		}

@@ -15,17 +15,27 @@ const (
 // locate reads the entry of a name, expired or not, and returns its bytes [from, to) in the packed
 // run or in the leaf of names. from is -1 if there is none.
 func (c *Collection) locate(name []byte, e *entry) (from, to int) {
-	var run []byte
-	if c.pages == nil {
-		run = c.packed.run()
-		from = c.findPacked(run, name)
-	} else {
-		run, from = c.names.seekName(name)
-	}
+	run, from := c.seek(name)
 	if from < 0 {
 		return -1, 0
 	}
 	return from, c.shape.read(run, from, e)
+}
+
+// seek returns the run that has or would have a name, and where its entry begins there, or -1.
+func (c *Collection) seek(name []byte) (run []byte, at int) {
+	if c.pages != nil {
+		return c.names.seekName(name)
+	}
+
+	run = c.packed.run()
+	return run, c.findPacked(run, name)
+}
+
+// Has reports whether a set or sorted set has a member.
+func (c *Collection) Has(name []byte) bool {
+	_, at := c.seek(name)
+	return at >= 0
 }
 
 // Get returns the element of a name, or nil.

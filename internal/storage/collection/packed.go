@@ -31,7 +31,8 @@ type packed struct {
 	ins      []byte
 	head     [packedHead]byte
 
-	index index
+	index  index
+	newest int // where sortIn has put a new member, if that was the last change; else 0
 }
 
 var emptyPacked = make([]byte, packedHead)
@@ -54,6 +55,7 @@ func (p *packed) open(kind Kind, data []byte) {
 	p.stored = len(data)
 	p.size = max(len(data), packedHead)
 	p.written = 0
+	p.newest = 0
 	p.index.covered = 0
 	p.index.next = 0
 	p.index.searches = 0
@@ -81,6 +83,7 @@ func (p *packed) splice(from, to int, ins []byte, delta int) {
 	if from < p.size-packedHead && to-from != len(ins) {
 		p.index.abandon()
 	}
+	p.newest = 0
 	p.count += delta
 	p.size += len(ins) - (to - from)
 	p.written += len(ins)
@@ -204,9 +207,19 @@ func (c *Collection) placeInPacked(run, name []byte) (at int, found bool) {
 func (c *Collection) sortIn(e *entry, from, to int) {
 	p := &c.packed
 	run := p.run()
-	at, _ := (&probe{score: decodeScore(e.value), name: e.name}).search(run)
+	place := probe{score: decodeScore(e.value), name: e.name}
+
+	// The members of one command tend to come in order, so the search begins with the previous one.
+	at, _ := place.search(run[p.newest:])
+	if at > 0 {
+		at += p.newest
+	} else {
+		at, _ = place.search(run[:p.newest])
+	}
+
 	if from == to {
 		p.splice(at, at, c.encode(e), 1)
+		p.newest = at
 		return
 	}
 

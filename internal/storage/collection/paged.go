@@ -83,7 +83,9 @@ func (c *Collection) addPage(data []byte) (uint32, error) {
 
 func (c *Collection) freePage(n uint32) error {
 	c.reshaped = true
-	binary.LittleEndian.PutUint32(c.head[unusedAt:], binary.LittleEndian.Uint32(c.head[unusedAt:])+1)
+	gaps := binary.LittleEndian.Uint32(c.head[unusedAt:]) + 1
+	binary.LittleEndian.PutUint32(c.head[unusedAt:], gaps)
+	c.thinned = c.thinned || gaps%gapsPerTry == 0
 	return c.pages.Put(n, nil)
 }
 

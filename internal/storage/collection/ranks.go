@@ -42,12 +42,32 @@ func (c *Collection) runAt(rank int) (run []byte, index, count int) {
 func (c *Collection) visitRun(run []byte, index, n int, visit func(*Element) bool) bool {
 	var e entry
 	at := c.shape.skip(run, 0, index)
+	if c.kind == Set {
+		return c.visitMembers(run[at:], n, visit)
+	}
 	for range n {
 		at = c.shape.read(run, at, &e)
 		if !c.lapsed(e.deadline) && !visit(c.lend(&e)) {
 			return false
 		}
 	}
+	return true
+}
+
+// visitMembers is visitRun for a set, whose entries need no decoding.
+func (c *Collection) visitMembers(run []byte, n int, visit func(*Element) bool) bool {
+	el := &c.element
+	*el = Element{}
+
+	for at := 0; n > 0; n-- {
+		size, from := number(run, at)
+		at = from + size
+		el.Member = run[from:at]
+		if !visit(el) {
+			return false
+		}
+	}
+
 	return true
 }
 

@@ -12,6 +12,8 @@ const (
 	// rowBytes is about what a row of that table takes, and leastGaps how many unused rows are worth saving.
 	rowBytes  = 48
 	leastGaps = 128
+	// gapsPerTry keeps a full node, in which writing anew fails, from trying that for each removal.
+	gapsPerTry = 32
 	// maxRewritten bounds the time and the buffer that writing anew takes.
 	maxRewritten = 256 << 10
 )
@@ -30,7 +32,7 @@ func (c *Collection) shrink() {
 	}
 	packs := c.stored() <= few && size <= PackedBytes/2
 	gaps := int(binary.LittleEndian.Uint32(c.head[unusedAt:]))
-	if !packs && (gaps < leastGaps || gaps*rowBytes < size) {
+	if !packs && (!c.thinned || gaps < leastGaps || gaps*rowBytes < size) {
 		return
 	}
 

@@ -119,3 +119,19 @@ func TestEstimatesOfPagesAreALittleHigh(t *testing.T) {
 		}
 	}
 }
+
+func TestAFullNodeKeepsACollectionThatItCannotWriteAnew(t *testing.T) {
+	l := newLocal(t, engine.Options{MaxBytes: 4 << 20, MaxValue: 8 << 10, Policy: "noeviction"})
+	addEach(l, "ZADD z # @", 10_000, 8)
+	addEach(l, "SET other# @", 500, 8000)
+	if err := l.eng.SetMaxBytes(1 << 20); err != nil {
+		t.Fatal(err)
+	}
+
+	story(t, l, `
+		ZREMRANGEBYRANK z 300 -1 => :9700
+		ZRANK z 00000299 => :299
+		ZREMRANGEBYRANK z 0 249 => :250
+		ZRANGE z 0 1 => *2 "00000250" "00000251"
+		ZCARD z => :50`)
+}

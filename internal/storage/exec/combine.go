@@ -344,6 +344,10 @@ func (o *combination) deliver(c *Call, result *bag) {
 // filter visits the members of the first source that all others have or, for a difference, lack.
 func (o *combination) filter(visit func(*collection.Element) bool) {
 	first := o.sources[0]
+	if o.typ == engine.TypeSet || o.operation == difference || o.outcome == counted {
+		o.filterNames(visit)
+		return
+	}
 	var kept collection.Element
 	first.Each(func(e *collection.Element) bool {
 		kept.Member, kept.Score = e.Member, notNaN(first.score(e))
@@ -353,14 +357,30 @@ func (o *combination) filter(visit func(*collection.Element) bool) {
 			if s.view != first.view {
 				other = s.Get(kept.Member)
 			}
-			if (other != nil) != (o.operation == intersection) {
+			if other == nil {
 				return o.steps <= maxSteps
 			}
-			if other != nil {
-				kept.Score = o.aggregate(kept.Score, s.score(other))
-			}
+			kept.Score = o.aggregate(kept.Score, s.score(other))
 		}
 		return o.steps <= maxSteps && visit(&kept)
+	})
+}
+
+// filterNames is filter where the scores in the other sources do not matter.
+func (o *combination) filterNames(visit func(*collection.Element) bool) {
+	first := o.sources[0]
+	wanted := o.operation == intersection
+
+	first.Each(func(e *collection.Element) bool {
+		for _, s := range o.sources[1:] {
+			o.steps++
+			if (s.view == first.view || s.Has(e.Member)) != wanted {
+				return o.steps <= maxSteps
+			}
+		}
+
+		e.Score = first.score(e)
+		return o.steps <= maxSteps && visit(e)
 	})
 }
 

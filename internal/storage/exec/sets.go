@@ -46,7 +46,7 @@ func smisMember(c *Call) {
 	}
 	c.W.Array(len(c.Args) - 2)
 	for _, member := range c.Args[2:] {
-		c.writeBool(v.Get(member) != nil)
+		c.writeBool(v.Has(member))
 	}
 }
 
@@ -102,7 +102,7 @@ func smove(c *Call) {
 	if from == nil {
 		return
 	}
-	found := from.Get(member) != nil
+	found := from.Has(member)
 	to := c.edit(destination, engine.TypeSet)
 	if to == nil {
 		return

@@ -27,6 +27,7 @@ func TestAnEndedScriptLeavesCollectionsAsTheyWere(t *testing.T) {
 			redis.call('hset', 'h', 'n' .. i, i) redis.call('srem', 's', 'm' .. i)
 			redis.call('zadd', 'z', -i, 'm' .. i) redis.call('lmove', 'l', 'new', 'left', 'right')
 		end
+		redis.call('ltrim', 'l', 0, 9) redis.call('zremrangebyrank', 'z', 10, -1)
 		redis.call('hexpire', 'h', 100, 'fields', 1, 'f1') redis.call('zunionstore', 'z', 2, 'z', 's')
 		redis.call('rename', 'h', 'moved') redis.call('del', 's')
 		while true do end`
