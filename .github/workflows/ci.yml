@@ -31,7 +31,7 @@ jobs:
       - uses: ./.github/actions/prepare
       - run: .ci/run
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: logs
           path: bin/*.log

@@ -44,7 +44,7 @@ jobs:
       - uses: ./.github/actions/prepare
       - run: make ${{ matrix.make }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: logs-${{ matrix.name }}
           path: bin/*.log
