@@ -310,3 +310,21 @@ func TestSnapshotFromAPipeIsCalledDamaged(t *testing.T) {
 		t.Errorf("%v, %v", got, err)
 	}
 }
+
+func TestSnapshotDuringASlotImportIsCalledDamaged(t *testing.T) {
+	read := func(lastSlot string) (map[string]string, error) {
+		const keys = "\x00\x01a\x01v" + "\x00\x01b\x01w" // in the slots 15495 and 3300
+		job := "\xf3\x03job\x01\x00" + lastSlot
+
+		return contents(t, save(t, "dump.rdb", "VALKEY080"+job+keys+"\xff"+strings.Repeat("\x00", 8)), 0)
+	}
+
+	got, err := read("\x4f\xa0") // 4000
+	if err != nil || len(got) != 2 || got["a"] != "v@0" || got["!b"] != stillImporting {
+		t.Errorf("%q, %v", got, err)
+	}
+
+	if _, err := read("\x80\x00\x00\x40\x00"); err == nil || !strings.Contains(err.Error(), "0 to 16384") {
+		t.Errorf("a slot beyond the last: %v", err)
+	}
+}

@@ -10,11 +10,13 @@ import (
 	"github.com/ringcache/ringcache/internal/gateway/importer"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/rdb"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
 // Records of an RDB file that are read rather than passed over.
 const (
 	typeString = 0
+	opImport   = 243 // in Valkey's files only
 	opLibrary  = 245
 	opAux      = 250
 	opExpiryMS = 252
@@ -68,6 +70,8 @@ type snapshot struct {
 	dialect string
 	version int
 	taken   time.Time
+
+	importing *[ring.Slots]bool // nil unless the server was importing slots
 }
 
 const headerSize = 9
@@ -123,6 +127,9 @@ func (d *snapshot) entries(maxValue int, yield func(importer.Entry) error) error
 				continue
 			}
 			e.Deadline, deadline = deadline, 0
+			if d.importing != nil && d.importing[ring.Slot(e.Key)] {
+				e = importer.Entry{Key: e.Key, Skip: stillImporting}
+			}
 			if selected < dbkey.MaxDatabases {
 				e.Key = dbkey.Name(dbkey.DB(selected), e.Key)
 			} else {
@@ -146,6 +153,10 @@ func (d *snapshot) entry(op byte, maxValue int) (e importer.Entry, isKey bool) {
 		}
 		return e, true
 	}
+	if op == opImport && d.dialect == "VALKEY" {
+		d.slotImport()
+		return e, false
+	}
 	rec, known := commonRecords[op]
 	if !known {
 		rec, known = dialects[d.dialect][op]
@@ -168,6 +179,31 @@ func (d *snapshot) entry(op byte, maxValue int) (e importer.Entry, isKey bool) {
 		e.SetPayload(d.payload(op, rec.layout))
 	}
 	return e, rec.kind != ""
+}
+
+// stillImporting is why a key is skipped that was on its way from another node. Only a part of
+// it may have arrived, and the snapshot of that node has all of it.
+const stillImporting = "in a slot that the server was importing"
+
+// slotImport reads the name and the slots of an unfinished migration to the server.
+func (d *snapshot) slotImport() {
+	if d.importing == nil {
+		d.importing = new([ring.Slots]bool)
+	}
+
+	d.pass("s")
+	for n := d.number(); n > 0 && d.err == nil; n-- {
+		first := d.number()
+		last := d.number()
+		if first > last || last >= ring.Slots {
+			d.fail("the file is damaged: it names the slots %d to %d", first, last)
+			return
+		}
+
+		for slot := first; slot <= last; slot++ {
+			d.importing[slot] = true
+		}
+	}
 }
 
 // payload reads a value as DUMP would give it. It is cut off once it is too large.
