@@ -65,6 +65,9 @@ func gzipped(data []byte) []byte {
 // tree reads the files below a directory in lexical order, without hidden ones.
 func tree(dir, prefix string) (files []file) {
 	check(fs.WalkDir(os.DirFS(dir), ".", func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.IsDir() && path != "." && strings.HasPrefix(d.Name(), ".") {
+			return fs.SkipDir
+		}
 		if err == nil && !d.IsDir() && !strings.HasPrefix(d.Name(), ".") {
 			files = append(files, text(prefix+path, read(dir+"/"+path)))
 		}
@@ -82,6 +85,7 @@ func (r *release) archive(name string, b binary) []byte {
 		text("completions/ringcache.bash", r.completions["bash"]),
 		text("completions/_ringcache", r.completions["zsh"]),
 		text("completions/ringcache.fish", r.completions["fish"]))
+	files = append(files, tree("docs", "docs/")...) // --help names its pages
 	if b.os == "linux" {
 		for _, name := range []string{"ringcache.service", "ringcache.yaml", "ringcache.env", "ringcache-proxy.service", "proxy.yaml", "proxy.env", "sysusers.conf"} {
 			files = append(files, text("systemd/"+name, read("deploy/linux/"+name)))

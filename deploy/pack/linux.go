@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/md5"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/google/rpmpack"
@@ -11,7 +12,7 @@ import (
 
 // installed lists the files of a package. Distributions differ in where zsh looks.
 func (r *release) installed(b binary, zshDir string) []file {
-	return append([]file{
+	return slices.Concat([]file{
 		{path: "etc/ringcache/proxy.env", mode: 0o600, data: read("deploy/linux/proxy.env")},
 		text("etc/ringcache/proxy.yaml", read("deploy/linux/proxy.yaml")),
 		{path: "etc/ringcache/ringcache.env", mode: 0o600, data: read("deploy/linux/ringcache.env")},
@@ -24,7 +25,7 @@ func (r *release) installed(b binary, zshDir string) []file {
 		text("usr/share/fish/vendor_completions.d/ringcache.fish", r.completions["fish"]),
 		text("usr/share/zsh/"+zshDir+"/_ringcache", r.completions["zsh"]),
 		text("usr/share/doc/ringcache/copyright", fmt.Appendf(read("LICENSE"), "\n%s", b.notices)),
-	}, tree("deploy/helm/monitoring", "usr/share/ringcache/")...)
+	}, tree("deploy/helm/monitoring", "usr/share/ringcache/"), tree("docs", "usr/share/doc/ringcache/docs/"))
 }
 
 // isConfig tells whether an upgrade must keep the user's changes to the file.
@@ -88,7 +89,7 @@ func (r *release) rpm(b binary) []byte {
 		name, isDir := strings.CutSuffix("/"+f.path, "/")
 		entry := rpmpack.RPMFile{Name: name, Body: f.data, Mode: uint(f.mode), Owner: "root", Group: "root", MTime: uint32(r.time.Unix())}
 		switch {
-		case isDir && !strings.HasSuffix(name, "/ringcache"):
+		case isDir && !strings.Contains(name+"/", "/ringcache/"):
 			continue // belongs to another package
 		case isDir:
 			entry.Mode |= 0o40000

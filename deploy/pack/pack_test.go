@@ -127,3 +127,15 @@ func TestGoInstallAcceptsTheModule(t *testing.T) {
 		t.Errorf("go install refuses a version whose go.mod has %s", directive)
 	}
 }
+
+func TestPackagesLackThePagesThatHelpNames(t *testing.T) {
+	r := sample(t)
+	var paths string
+	for _, f := range r.installed(r.binaries[0], "zsh") {
+		paths += f.path + "\n"
+	}
+
+	if !strings.Contains(paths, "usr/share/doc/ringcache/docs/reference/configuration.md") || strings.Contains(paths, "/.") {
+		t.Errorf("want the manual without the site's tools:\n%s", paths)
+	}
+}
