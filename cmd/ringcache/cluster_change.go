@@ -217,8 +217,9 @@ others had stopped is then undone. See docs/concepts/guarantees.md.`,
 
 func newMigrate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "migrate", Short: "Watch, pause and throttle running changes", Args: subcommandArgs, RunE: help,
+		Use: "migrate", Short: "Watch, pause and throttle moves between nodes (to leave Redis, see import)", Args: subcommandArgs, RunE: help,
 		Long: `Watch slots and keys move, pause the transfer of keys, or limit its rate.
+To migrate from another cache, use "ringcache import".
 See docs/operate/operations.md.`,
 	}
 	cmd.AddCommand(newMigrateWatch(), order(&cobra.Command{

@@ -48,17 +48,17 @@ func yes(v bool, text string) string {
 
 func statusTable(w io.Writer, s controlapi.Status) {
 	fmt.Fprintf(w, "cluster\t%s\n", s.Cluster)
+	fmt.Fprintf(w, "state\t%s\n", s.State)
+	for _, p := range s.Problems {
+		fmt.Fprintf(w, "\t%s\n", p)
+	}
 	f := s.Finding
 	// "unknown" is said of a node's first second, before it has any history. The lines below need none.
 	if f.Rule != "" && f.Rule != "ok" && f.Rule != "unknown" {
 		fmt.Fprintf(w, "finding\t%s: %s\n", f.Level, pasteable(w, f.Title))
 	}
-	fmt.Fprintf(w, "state\t%s\n", s.State)
 	if s.State == controlapi.StateOK && (f.Level == diagnose.Warning || f.Level == diagnose.Critical) {
-		fmt.Fprintln(w, pasteable(w, "\tall slots are served, but the finding needs attention; `ringcache top` says what to do"))
-	}
-	for _, p := range s.Problems {
-		fmt.Fprintf(w, "\t%s\n", p)
+		fmt.Fprintln(w, pasteable(w, "\tthe state is ok because all slots are served, but this needs attention; `ringcache top` says what to do"))
 	}
 	for _, text := range s.Notes {
 		fmt.Fprintf(w, "note\t%s\n", pasteable(w, text))

@@ -74,7 +74,7 @@ On a timeout the exit code is 1 and the reason is printed to standard error.`,
 			}
 		}
 		return output.print(cmd.OutOrStdout(), s, func(w io.Writer) {
-			fmt.Fprintf(w, "%s\t%d nodes\t%d slots served\n", s.State, s.Members, s.SlotsServed)
+			fmt.Fprintf(w, "%s\t%d node%s\t%d slots served\n", s.State, s.Members, yes(s.Members != 1, "s"), s.SlotsServed)
 		})
 	})
 }

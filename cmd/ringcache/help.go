@@ -92,11 +92,22 @@ func usageHead(cmd *cobra.Command) string {
 	return head
 }
 
+// whereDocsAre returns the last lines of a help that names a page of the manual.
+func whereDocsAre(help string) string {
+	if !strings.Contains(help, "docs/") {
+		return ""
+	}
+
+	return "\ndocs/ is in the release archive, in /usr/share/doc/ringcache with the deb or rpm, and at\n" +
+		"https://github.com/ringcache/ringcache/tree/main/docs\n"
+}
+
 // showBySubject makes the help of every command without subcommands list its flags by subject.
 func showBySubject(root *cobra.Command) {
 	listCommands := root.UsageFunc()
 	root.SetUsageFunc(func(cmd *cobra.Command) error {
 		if cmd.HasSubCommands() && cmd.Flag("addr") == nil {
+			defer fmt.Fprint(cmd.OutOrStderr(), whereDocsAre(cmd.Long))
 			return listCommands(cmd)
 		}
 		text := usageHead(cmd)
@@ -109,7 +120,7 @@ func showBySubject(root *cobra.Command) {
 		for _, s := range sections(cmd.Flags()) {
 			text += s.described()
 		}
-		_, err := fmt.Fprint(cmd.OutOrStderr(), text)
+		_, err := fmt.Fprint(cmd.OutOrStderr(), text+whereDocsAre(cmd.Long+text))
 		return err
 	})
 }
@@ -150,7 +161,7 @@ func showEssentialsFirst(cmd *cobra.Command, essentials string) {
 				text += s.named()
 			}
 		}
-		_, err := fmt.Fprint(cmd.OutOrStderr(), text)
+		_, err := fmt.Fprint(cmd.OutOrStderr(), text+whereDocsAre(cmd.Long+text))
 		return err
 	})
 }

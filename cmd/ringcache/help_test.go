@@ -21,7 +21,7 @@ func helpOf(t *testing.T, args ...string) string {
 
 func TestLaboratoryToolsStandApart(t *testing.T) {
 	everyday, laboratory, _ := strings.Cut(helpOf(t, "--help"), "Laboratory")
-	contains(t, everyday, "\n  dev ", "\n  serve ", "\n  top ", "\n  why ")
+	contains(t, everyday, "\n  dev ", "\n  serve ", "\n  top ", "\n  why ", "\n  completion ")
 	contains(t, laboratory, "\n  bench ", "\n  drill ", "\n  placement ", "\n  replay ")
 	if strings.Contains(laboratory, "Additional Commands") {
 		t.Errorf("a command is in no group:\n%s", laboratory)
@@ -34,6 +34,12 @@ func TestHelpOfServeIsShortAndComplete(t *testing.T) {
 		t.Errorf("the help has %d words", words)
 	}
 	for _, k := range config.Keys() {
+		if k.Name == "mirror-reads" {
+			if strings.Contains(short+long, k.Name) {
+				t.Errorf("%s has no effect, but is listed", k.Name)
+			}
+			continue
+		}
 		contains(t, short, "--"+k.Name, k.Group)
 		contains(t, strings.Join(strings.Fields(long), " "), k.Usage)
 	}
@@ -41,5 +47,11 @@ func TestHelpOfServeIsShortAndComplete(t *testing.T) {
 		if len(line) > helpWidth+10 {
 			t.Errorf("too long: %s", line)
 		}
+	}
+}
+
+func TestHelpNamesPagesThatCannotBeFound(t *testing.T) {
+	for _, name := range []string{"serve", "cluster", "why"} {
+		contains(t, helpOf(t, name, "--help"), "/usr/share/doc/ringcache")
 	}
 }

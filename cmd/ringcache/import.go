@@ -22,8 +22,8 @@ import (
 func newImport() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import",
-		Short: "Move in from Redis, Valkey, Twemproxy, Codis or memcached",
-		Long: `Move in from another cache while it is in use. Put proxies with --old in front of it,
+		Short: "Migrate from Redis, Valkey, Twemproxy, Codis or memcached",
+		Long: `Migrate from another cache while it is in use. Put proxies with --old in front of it,
 take them to steps 1, 2 and 3, copy, verify, and go on to steps 4 and 5.
 See docs/operate/moving-in.md.`,
 		Args: subcommandArgs,

@@ -108,12 +108,11 @@ protocol, so every Redis Cluster client is a client of it.`,
   ringcache serve redis.conf               one node in place of a Redis
   ringcache top --config ring.yaml         watch that node's cluster
   ringcache why user:42                    why is this key missing?`,
-		Args:              subcommandArgs,
-		RunE:              help,
-		Version:           buildVersion().Version,
-		SilenceErrors:     true,
-		SilenceUsage:      true,
-		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
+		Args:          subcommandArgs,
+		RunE:          help,
+		Version:       buildVersion().Version,
+		SilenceErrors: true,
+		SilenceUsage:  true,
 	}
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 { // the flag belongs to a misspelt command
@@ -135,6 +134,7 @@ protocol, so every Redis Cluster client is a client of it.`,
 		}
 	}
 	root.SetHelpCommandGroupID(aboutGroup)
+	root.SetCompletionCommandGroupID(aboutGroup)
 	showBySubject(root)
 	return root
 }
