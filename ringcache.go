@@ -24,6 +24,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/event"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/notify"
 	"github.com/ringcache/ringcache/internal/transport/certs"
 	"github.com/ringcache/ringcache/internal/transport/server"
@@ -101,7 +102,8 @@ func OpenContext(ctx context.Context, o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if ln.Addr().Network() == "unix" { // there is no address to advertise
+	if ln.Addr().Network() == "unix" { // there is no port to advertise
+		no.Host = topology.SocketHost(ln.Addr().String())
 		return r.start(ctx, no, ln, o)
 	}
 	if no.Host, no.Port, err = o.advertised(ctx, ln, no.Discovery); err != nil {

@@ -68,7 +68,7 @@ func selectDatabase(cmd *cobra.Command, db string) error {
 // dialSocket connects to the Unix socket for an address without a port. The members that the node
 // names with a port are reached as usual.
 func (f *accessFlags) dialSocket(ctx context.Context, addr string) (net.Conn, error) {
-	if strings.HasSuffix(addr, ":0") {
+	if strings.HasSuffix(addr, ":0") || strings.HasPrefix(addr, config.SocketScheme) {
 		return new(net.Dialer).DialContext(ctx, "unix", f.socket)
 	}
 

@@ -102,6 +102,8 @@ func TestUnixSocketWithoutTCP(t *testing.T) {
 	h.run(exitOK, "ringcache cluster restart --config redis.conf")
 	h.run(exitOK, "redis-cli -s s getdel a", "kept")
 	h.run(exitOK, "ringcache why a --addr unix://s", "deleted")
+	h.run(exitOK, "ringcache cluster nodes --addr unix://s", " unix://")
+	h.run(exitOK, "ringcache top --once --addr unix://s", "\n unix://s ")
 
 	health := fmt.Sprint("ringcache health --pid ", p.cmd.Process.Pid)
 	h.run(exitOK, health)
@@ -131,4 +133,11 @@ func TestDaemonWithTLSPort(t *testing.T) {
 	h.run(exitOK, "ringcache health --pid "+h.read("pid"))
 	h.run(exitOK, "ringcache cluster status --config redis.conf --insecure")
 	h.run(exitFailed, "redis-cli -p "+port+" ping", "requires TLS")
+}
+
+func TestUnixSocketWithASpaceInItsPath(t *testing.T) {
+	h := newRedisHome(t, "port 0\nunixsocket \"a b\"")
+	start(t, h.command("ringcache serve redis.conf"))
+
+	h.run(exitOK, "ringcache cluster nodes --config redis.conf", "a?b")
 }

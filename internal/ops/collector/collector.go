@@ -38,6 +38,7 @@ type Options struct {
 	Replicas          int
 	AfterCrash        string
 	TLS, Single       bool
+	NoSystemd         bool         // as in diagnose.State
 	Now               func() int64 // Unix ms
 	// Members lists the members by ID, without figures. The list is never modified.
 	Members func() []diagnose.Member

@@ -176,6 +176,7 @@ func (s *Service) refresh(v *viewer, at int64, past bool) {
 			m.Health, m.Symptom = diagnose.Silent, p.symptom
 		}
 	}
-	state := diagnose.State{Cluster: s.o.Cluster, AtMS: at, EveryMS: every, Past: past, Replicas: s.o.Replicas, TLS: s.o.TLS, Single: s.o.Single, Members: members}
+	state := diagnose.State{Cluster: s.o.Cluster, AtMS: at, EveryMS: every, Past: past, Replicas: s.o.Replicas, TLS: s.o.TLS, Single: s.o.Single,
+		NoSystemd: s.o.NoSystemd, Members: members}
 	v.clusterReport, v.encoded = v.analysis.ClusterReport(state), nil
 }

@@ -44,6 +44,11 @@ func kindOf(command string) string {
 	return ""
 }
 
+// connects tells a command that talks to the cluster from one such as journalctl.
+func connects(command string) bool {
+	return strings.HasPrefix(command, "ringcache ") || kindOf(command) != ""
+}
+
 // Missing returns the flags that a command lacks, each after a space.
 func (a Access) Missing(command string) (flags string) {
 	kind, words := kindOf(command), strings.Fields(command)
@@ -67,8 +72,8 @@ func (a Access) Missing(command string) (flags string) {
 
 // Complete adds the flags that a command lacks.
 func (a Access) Complete(command string) string {
-	if command == "" {
-		return ""
+	if !connects(command) {
+		return command
 	}
 	if kindOf(command) == RedisCLI { // it takes no flags behind its command
 		return RedisCLI + a.Missing(command) + strings.TrimPrefix(command, RedisCLI)
@@ -101,7 +106,7 @@ func (a Access) InFinding(f Finding) Finding {
 // PasswordNote says how a command gets the password. It is empty if there is nothing to do.
 func (a Access) PasswordNote(command string) Words {
 	kind := kindOf(command)
-	if !a.Password || command == "" || kind == "" && a.PasswordInFile {
+	if !a.Password || !connects(command) || kind == "" && a.PasswordInFile {
 		return Words{}
 	}
 	variable := map[string]string{"": "RINGCLI_PASSWORD", Proxy: "RINGCACHE_UPSTREAM_PASSWORD", RedisCLI: "REDISCLI_AUTH"}[kind]

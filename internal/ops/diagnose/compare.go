@@ -60,6 +60,15 @@ func (s *draft) compare() {
 	}
 }
 
+// excusePair takes the marks off two members of which each is worse in some figure, since neither is
+// then the odd one. It comes after the rules, which each look at a single figure.
+func (s *draft) excusePair() {
+	if len(s.live) == 2 && len(s.live[0].Unlike) > 0 && len(s.live[1].Unlike) > 0 {
+		s.live[0].Unlike = nil
+		s.live[1].Unlike = nil
+	}
+}
+
 const (
 	fullShare = 0.95 // of its limit makes a node full
 	maxDays   = 1000
@@ -98,11 +107,39 @@ func (s *draft) capacity() Capacity {
 		c.Text = say("{0} of the memory is used, with no steady growth so far.", "内存已用 {0}，目前没有持续增长。", percent(used))
 	case 0:
 		c.Addr, c.Days = first.Addr, 0
-		c.Text = say("{0} is full: new keys evict old ones.", "{0} 内存已满：新键会淘汰旧键。", c.Addr)
+		c.Text = s.whoIsFull(first)
 	default:
 		c.Addr, c.Days = first.Addr, days
 		c.Text = say("At this rate {0} is full in about {1}.", "按当前增速，{0} 约 {1}后写满。", c.Addr, duration(int64(days*history.Day)))
 		c.OneMore = say("{0} Memory would then last about {1}.", "{0}届时约 {1}后写满。", c.OneMore, duration(int64(first.daysLeft(part)*history.Day)))
 	}
 	return c
+}
+
+func (s *draft) fullMembers() (n int) {
+	for _, m := range s.live {
+		if m.full() {
+			n++
+		}
+	}
+
+	return n
+}
+
+// whoIsFull names a full member only if it is the only one.
+func (s *draft) whoIsFull(one *member) Words {
+	switch n := s.fullMembers(); n {
+	case 1:
+		return say("{0} is full: new keys evict old ones.", "{0} 内存已满：新键会淘汰旧键。", one.Addr)
+	case len(s.live):
+		return say("Every node is full: new keys evict old ones.", "每个节点的内存都已满：新键会淘汰旧键。")
+	default:
+		return say("{0} of {1} nodes are full: new keys evict old ones.", "{1} 个节点中有 {0} 个内存已满：新键会淘汰旧键。", n, len(s.live))
+	}
+}
+
+// allFull reports whether a notice that one member is full holds for all. Members fill up one after
+// the other, and the rule sees only those for which that is news.
+func (s *draft) allFull(f *Finding) bool {
+	return f.Cause == "memory_full" && f.Level == Info && len(s.live) > 1 && s.fullMembers() == len(s.live)
 }

@@ -26,6 +26,8 @@ type State struct {
 	Past          bool
 	Replicas      int
 	TLS, Single   bool
+	// NoSystemd says that this node is no service of systemd. The others are taken to be started alike.
+	NoSystemd bool
 	// Members are those of today, without figures. Their Health is Silent if they have not
 	// answered for a while.
 	Members []Member
@@ -39,6 +41,7 @@ type draft struct {
 	a           *Analysis
 	replicas    int
 	tls, single bool
+	noSystemd   bool
 	events      []*sighting
 	all         []*member // by address
 	live        []*member // those with fresh rows
@@ -61,6 +64,7 @@ func (s *draft) watch(series history.Series) watched { return watched{&s.a.bands
 func (a *Analysis) ClusterReport(st State) *ClusterReport {
 	s := &draft{a: a, replicas: st.Replicas, tls: st.TLS, single: st.Single, events: a.credible(), ClusterReport: &ClusterReport{Cluster: st.Cluster, AtMS: st.AtMS,
 		Past: st.Past, EveryMS: st.EveryMS, Changes: []change{}, Timeline: []Moment{}}}
+	s.noSystemd = st.NoSystemd
 	s.findMembers(st.Members)
 	s.readStatus()
 	s.Links, s.Fading, s.Losses = s.links(), s.fading(), s.losses()
@@ -79,6 +83,7 @@ func (a *Analysis) ClusterReport(st State) *ClusterReport {
 	// The rules need all of the above, and the timeline needs their top finding.
 	s.judge()
 	s.tell()
+	s.excusePair()
 	s.Members = make([]Member, len(s.all))
 	for i, m := range s.all {
 		s.Members[i] = m.Member
@@ -150,6 +155,10 @@ func (s *draft) findMembers(today []Member) {
 func (s *draft) readStatus() {
 	for _, m := range s.all {
 		m.Version = m.status.Version
+		m.UptimeS = 0
+		if m.status.StartedMS != 0 && !m.Old {
+			m.UptimeS = max((s.AtMS-m.status.StartedMS+m.clock.Offset)/second, 1)
+		}
 		if m.status.Weight != nil {
 			m.Weight = *m.status.Weight
 		}

@@ -126,8 +126,9 @@ type Member struct {
 	Unlike  []string `json:"unlike,omitempty"` // JSON names of the figures in which it differs from the others
 	Figures Figures  `json:"figures"`
 
-	Version  string `json:"version,omitempty"` // of ring-cache, if it has told
-	Answered bool   `json:"-"`                 // the latest question for its rows
+	Version  string `json:"version,omitempty"`  // of ring-cache, if it has told
+	UptimeS  int64  `json:"uptime_s,omitempty"` // of its process, if it has told and still answers
+	Answered bool   `json:"-"`                  // the latest question for its rows
 }
 
 // Figures are those of the latest row. Counts are per second. In a total, times and pressures

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/ops/history"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // rule finds one kind of trouble, of a member or of the cluster, or returns nil. It sets a cause
@@ -125,12 +126,12 @@ func (s *draft) apply(r *rule) *Finding {
 		f.Addrs = append(f.Addrs, other.Addr)
 	}
 	switch {
-	case len(all) > 1 && len(all) == len(s.live) && !r.gone: // no node is to blame
+	case len(all) > 1 && len(all) == len(s.live) && !r.gone, s.allFull(f): // no node is to blame
 		f.Node, f.Addr, subject = "", "", say("Every node", "每个节点")
 	case len(all) == 2:
-		subject = say("{0}, like {1},", "{0} 和 {1}", f.Addr, all[1].Addr)
+		f.Title = say("{0}; the same goes for {1}", "{0}；{1} 也是如此", f.Title, all[1].Addr)
 	case len(all) > 2:
-		subject = say("{0}, like {1} others,", "{0} 及另外 {1} 个节点", f.Addr, len(all)-1)
+		f.Title = say("{0}; the same goes for {1} other nodes", "{0}；另有 {1} 个节点也是如此", f.Title, len(all)-1)
 	}
 	f.Title = say("{0} {1}", "{0} {1}", subject, f.Title)
 	return f
@@ -176,9 +177,24 @@ func (s *draft) ringcache(args string) string {
 	return "ringcache " + args
 }
 
-func (m *member) redisCLI(args string) string {
-	colon := strings.LastIndexByte(m.Addr, ':')
-	host, port := strings.Trim(m.Addr[:max(colon, 0)], "[]"), m.Addr[colon+1:]
+// systemd is a command of systemd, or none where that does not run the nodes.
+func (s *draft) systemd(command string) string {
+	if s.noSystemd {
+		return ""
+	}
+	return command
+}
+
+func (m *member) redisCLI(args string) string { return RedisCLIAt(m.Addr, args) }
+
+// RedisCLIAt is a command line of redis-cli for the node at an address.
+func RedisCLIAt(addr, args string) string {
+	if path, ok := strings.CutPrefix(addr, topology.SocketScheme); ok {
+		return "redis-cli -s " + ShellWord(path) + " " + args
+	}
+
+	colon := strings.LastIndexByte(addr, ':')
+	host, port := strings.Trim(addr[:max(colon, 0)], "[]"), addr[colon+1:]
 	return "redis-cli -h " + ShellWord(host) + " -p " + port + " " + args
 }
 

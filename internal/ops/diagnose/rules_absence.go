@@ -117,16 +117,16 @@ func (s *draft) whyGone(f *Finding, m *member, last *history.Row, verdict string
 	switch order := s.shutdownOf(m, f.SinceMS); {
 	case order != nil && order.Code == event.Restart:
 		f.because("shutdown", say("User {0} restarted it in place.", "用户 {0} 原地重启了它。", order.User)).
-			step(say("If {0} is not back within seconds, read its log.", "如果 {0} 未在数秒内恢复，请查看其日志。", m.Addr), "journalctl -u ringcache -n 50")
+			step(say("If {0} is not back within seconds, read its log.", "如果 {0} 未在数秒内恢复，请查看其日志。", m.Addr), s.systemd("journalctl -u ringcache -n 50"))
 	case order != nil:
 		f.because("shutdown", say("User {0} shut it down.", "用户 {0} 关闭了它。", order.User)).
-			step(say("Start {0} again when that work is done.", "维护完成后重新启动 {0}。", m.Addr), start)
+			step(say("Start {0} again when that work is done.", "维护完成后重新启动 {0}。", m.Addr), s.systemd(start))
 	case ShortOfMemory(last):
 		f.because("machine_memory", memoryUse(m, last)).
-			step(say("On {0}, find what took the memory, then start the node again.", "在 {0} 上查明是什么占用了内存，然后重启节点。", m.Addr), start)
+			step(say("On {0}, find what took the memory, then start the node again.", "在 {0} 上查明是什么占用了内存，然后重启节点。", m.Addr), s.systemd(start))
 	case verdict == event.CauseRefused:
 		f.because("process_ended", say("Its port refused connections: the process ended without handing over.", "其端口拒绝连接：进程未移交数据就已退出。")).
-			step(say("On {0}, read why it ended, then start it again.", "在 {0} 上查看退出原因，然后重启节点。", m.Addr), "journalctl -u ringcache -n 50; "+start)
+			step(say("On {0}, read why it ended, then start it again.", "在 {0} 上查看退出原因，然后重启节点。", m.Addr), s.systemd("journalctl -u ringcache -n 50; "+start))
 	case verdict == event.CauseSilent:
 		f.because("unresponsive", say("It went silent: the process is frozen, or its machine or network is down.", "它不再应答：进程卡住，或者机器、网络故障。"))
 		fallthrough
@@ -164,7 +164,7 @@ func returned(s *draft, m *member) *Finding {
 		f.detail(s.aftermath(death))
 	}
 	f.Steps = f.Steps[:0]
-	return s.withDatabase(f.step(say("On {0}, read in the log what happened.", "在 {0} 上查看日志了解原因。", m.Addr), "journalctl -u ringcache -n 100"))
+	return s.withDatabase(f.step(say("On {0}, read in the log what happened.", "在 {0} 上查看日志了解原因。", m.Addr), s.systemd("journalctl -u ringcache -n 100")))
 }
 
 func lost(s *draft, m *member) *Finding {

@@ -120,9 +120,26 @@ func (m Member) Canonical() Member {
 	return m
 }
 
+// SocketScheme begins the Host of a single node that listens only on a Unix socket. The path follows,
+// and the two are its whole address.
+const SocketScheme = "unix://"
+
+// SocketHost returns that Host. A character of the path that no Host may have becomes a question mark.
+func SocketHost(path string) string {
+	return SocketScheme + strings.Map(func(r rune) rune {
+		if r == utf8.RuneError || !printable(string(r)) {
+			return '?'
+		}
+		return r
+	}, path)
+}
+
 // Addr returns the data address, host:port; an IPv6 host is put in brackets.
 func (m Member) Addr() string {
 	host := m.Host
+	if m.Port == 0 && strings.HasPrefix(host, SocketScheme) {
+		return host
+	}
 	if strings.IndexByte(host, ':') >= 0 { // IPv6 literals need brackets
 		host = "[" + host + "]"
 	}
