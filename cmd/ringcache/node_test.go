@@ -4,9 +4,13 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/node/selfcheck"
 )
 
 func TestServe(t *testing.T) {
@@ -107,4 +111,20 @@ func TestClientsLeaveFilesForPeers(t *testing.T) {
 func TestMisspeltCommandWithFlags(t *testing.T) {
 	_, stderr := runTo(t, exitUsage, command(t, nil, "serv", "--addr", "127.0.0.1:0"))
 	contains(t, stderr, "did you mean `ringcache serve`?")
+}
+
+func TestNodesMayTakeMoreThanTheirMachineWithoutAWarning(t *testing.T) {
+	_, memory := selfcheck.Host(os.DirFS("/"))
+	limit := strconv.FormatInt(memory*6/10, 10)
+	base := freePorts(t, 2)
+	first := devAddr(base)
+
+	start(t, command(t, nil, "serve", "--addr", first, "--max-memory", limit))
+	out, _ := runTo(t, exitOK, command(t, nil, "cluster", "wait", "--addr", first))
+	contains(t, out, " 1 node ")
+
+	start(t, command(t, nil, "serve", "--addr", devAddr(base+1), "--seeds", first, "--max-memory", limit))
+	runTo(t, exitOK, command(t, nil, "cluster", "wait", "--addr", first, "--nodes", "2", "--healthy"))
+	out, _ = runTo(t, exitOK, command(t, nil, "cluster", "status", "--addr", first))
+	contains(t, out, "the 2 nodes on the machine of", "lower their max-memory")
 }

@@ -62,7 +62,7 @@ to the old one. See docs/operate/proxy.md.
 			return usage(errors.New("upstream is missing; name a node behind the proxy, as in --upstream 127.0.0.1:7001"))
 		}
 		c.Options.Logger = newLogger(cmd.ErrOrStderr(), c)
-		return blameEnvironment(blameOverrides(runProxy(cmd.Context(), cmd.OutOrStdout(), c), c))
+		return blameEnvironment(blameOverrides(runProxy(cmd.Context(), startLines(cmd, c), c), c))
 	}
 	return cmd
 }

@@ -85,7 +85,7 @@ other node takes or has room for, and "ringcache cluster restart" restarts it in
 			return detach(cmd.Context(), cmd.OutOrStdout(), c, self)
 		}
 		c.Options.Logger = newLogger(log, c)
-		return blameOverrides(serve(cmd.Context(), cmd.OutOrStdout(), c, self), c)
+		return blameOverrides(serve(cmd.Context(), startLines(cmd, c), c, self), c)
 	}
 	return cmd
 }
@@ -158,7 +158,8 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 		serving.Admin = ops.Addr()
 		defer attachConsole(ops, &parts, c, "")()
 		ops.Attach(probed{node})
-		fmt.Fprintf(out, "ringcache: admin http://%s/ (metrics, healthz, readyz)\n", ops.Addr())
+		fmt.Fprintf(out, "ringcache: admin http://%s/ (metrics, healthz, readyz)%s\n", ops.Addr(),
+			yes(c.Console, "; the console is there too, and `ringcache console` prints a link that logs you in"))
 	}
 	for _, ln := range listeners[1:] {
 		o.Logger.Info("also listening", "addr", ln.Addr().String())
@@ -167,6 +168,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 	notifyReady(o.Logger)
 	fmt.Fprintf(out, servingLine+"%s, node %s, cluster %q (%s), max-memory %s, policy %s\n",
 		node.Addr(), node.ID(), o.ClusterName, joinedBy(o), setting.FormatSize(o.MaxMemory), o.Policy)
+	defer warnOfOvercommit(&parts, o.Logger)()
 	for {
 		select {
 		case <-recheck:

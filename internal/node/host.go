@@ -1,11 +1,13 @@
 package node
 
 import (
+	"os"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/node/introspect"
+	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
@@ -89,6 +91,9 @@ func (n host) FillFigures(f *controlapi.Figures, probe bool) {
 	f.Replicas = n.o.Replicas
 	f.AfterCrash = n.afterCrash()
 	f.Copies = n.copies.measuredCopies()
+	if n.o.Now == nil { // a simulated node has no machine
+		f.Machine, f.MachineMemory = selfcheck.Host(os.DirFS("/"))
+	}
 	if probe {
 		f.Unreached = n.conns.Unreached(control.ProbeWait)
 	}

@@ -179,6 +179,9 @@ type Figures struct {
 	Replicas   int    `json:"replicas"`    // as configured
 	AfterCrash string `json:"after_crash"` // AfterCrashFade or AfterCrashKeep
 	Copies     Copies `json:"copies"`      // of its own keys, at other members
+
+	Machine       string `json:"machine"`        // the same for members that share a machine; "" if unknown
+	MachineMemory int64  `json:"machine_memory"` // bytes, whatever a container's limit is
 }
 
 // SlotRange is a run of slots with one owner, all pinned or none.
