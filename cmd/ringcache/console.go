@@ -24,10 +24,15 @@ func newConsole() *cobra.Command {
 		Long: `Log in to a node's data port and print a link to that node's console. The link logs one
 browser in as the same user, within a minute. The node needs --admin.
 
+Without admin-tls or admin-proxies, the link opens only on the node's machine. From another,
+make a tunnel to the admin address, as in ssh -L 8500:10.0.0.1:8500 10.0.0.1, and give --url.
+
 The node's ACL decides what a user can do there. These rules make the two usual roles:
 
   viewer    ` + console.Viewer + `
-  operator  ` + console.Operator,
+  operator  ` + console.Operator + `
+
+Neither can delete keys. To allow that for the keys page:*, add ~page:* +del +delprefix.`,
 		Example: "  ringcache console\n  ringcache console --addr 10.0.0.1:7001 --user li --url http://localhost:8500",
 	}
 	base := cmd.Flags().String("url", "", "where your browser reaches this node's admin listener, if through a tunnel or proxy")
@@ -59,9 +64,12 @@ func attachConsole(ops *adminhttp.Server, n *node.Parts, c *config.Config, lasti
 		addr := n.Control.Admin().Addr
 		advertised, _, _ := net.SplitHostPort(addr)
 		bound, _, _ := net.SplitHostPort(c.Admin)
+		listening, _ := netip.ParseAddrPort(ops.Addr()) // that of a TCP socket
 		pages := console.New(n.Local, console.Options{Cluster: o.ClusterName, Single: o.Single, Secret: o.ClusterSecret, Accepted: o.AcceptedSecrets, Addr: addr, TLS: o.TLSCert != "",
 			CA: authorityOf(c), ClientCerts: o.TLSCA != "" && !strings.EqualFold(o.TLSAuthClients, "no") && !strings.EqualFold(o.TLSAuthClients, "optional"),
 			Hosts: append([]string{advertised, bound}, c.AdminHosts...), Proxies: c.AdminProxies, ClusterReport: n.Node.Collector().ClusterReport, Spent: n.Control.Spent,
+			Bound:         listening.Addr().WithZone(""),
+			Deleter:       n.Deleter,
 			LastingTicket: lastingTicket,
 			OnLogin:       func(user string, from netip.Addr) { n.Node.Record(event.New(event.Login, user, from)) }})
 		cluster.Console, listener.Ticket, listener.Scheme, stop = pages, pages.Ticket, "http", pages.Close

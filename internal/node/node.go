@@ -103,6 +103,7 @@ type Node struct {
 	hotspots      *hotspot.Service
 	protect       *protect.Service // protect.go
 	purges        *purge.Service
+	deleter       Deleter
 	messageRelay  messageRelay
 	refreshHints  refreshHints
 	redirects     redirects

@@ -13,6 +13,7 @@ type Parts struct {
 	Local   server.Local
 	Control *control.Service
 	Server  *server.Server
+	Deleter Deleter
 }
 
 type partsKey struct{}
@@ -26,6 +27,6 @@ func WithParts(ctx context.Context, p *Parts) context.Context {
 // ShareParts fills in what WithParts has asked for, if anything.
 func (n *Node) ShareParts(ctx context.Context, srv *server.Server) {
 	if p, ok := ctx.Value(partsKey{}).(*Parts); ok {
-		*p = Parts{n, srv.Local(), n.control, srv}
+		*p = Parts{n, srv.Local(), n.control, srv, n.deleter}
 	}
 }

@@ -42,6 +42,7 @@ func (n *Node) openServices() error {
 	add(w.openTwins())
 	add(&n.copies)      // leaves before the links do, which end all serving
 	add(w.openPurges()) // stops before the copies, which it waits for
+	add(w.openDeleter())
 	add(w.openProtect())
 	add(w.openCompression())
 	add(w.openHotspots(hotRules))

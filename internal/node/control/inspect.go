@@ -19,6 +19,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
+	"github.com/ringcache/ringcache/stats"
 )
 
 const (
@@ -29,6 +30,7 @@ const (
 // Recorder is what the node has noted about the commands that it executed.
 type Recorder interface {
 	Logged(n int) map[string][]latency.Entry
+	CommandStats() []stats.Command
 	SlotTime(slot uint16) time.Duration
 }
 
@@ -67,7 +69,7 @@ func (s *Service) Admin() controlapi.Admin {
 	l, _ := s.listener()
 	self := s.node.State().Self
 	a := controlapi.Admin{ID: self.ID.String(), Addr: self.Addr(), Zone: self.Zone, Admin: l.Addr}
-	if host, port, _ := net.SplitHostPort(l.Addr); net.ParseIP(host).IsUnspecified() {
+	if host, port, _ := net.SplitHostPort(l.Addr); net.ParseIP(host).IsUnspecified() && self.Port != 0 {
 		a.Admin = net.JoinHostPort(self.Host, port)
 	}
 	if l.Scheme != "" {
@@ -151,8 +153,12 @@ func (s *Service) inspect(args []string, user keypattern.Reader) (any, error) {
 		return s.slotMap(strings.ToUpper(args[1]))
 	case what == "LOGS" && len(args) == 2:
 		return s.logsOf(args[1], user)
+	case what == "COMMANDS" && len(args) == 1:
+		return s.sumCommands(commandsTopic.Gather(s.o.Members, peer.None{})), nil
+	case what == "COMMANDS" && len(args) == 3 && strings.EqualFold(args[1], "NODE"):
+		return s.commandsOf(args[2])
 	}
-	return nil, errors.New("syntax error: INSPECT VIEW [AT ms] | ADMINS | MAP OWNER|STATE|KEYS|BYTES|TIME [AT ms] | LOGS node")
+	return nil, errors.New("syntax error: INSPECT VIEW [AT ms] | ADMINS | MAP OWNER|STATE|KEYS|BYTES|TIME [AT ms] | LOGS node | COMMANDS [NODE node]")
 }
 
 func (s *Service) layout() controlapi.Layout {

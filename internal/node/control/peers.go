@@ -27,6 +27,7 @@ var (
 	changesTopic  = peer.Topic[peer.None, []controlapi.Change]{Name: "CHANGES"}
 	adminTopic    = peer.Topic[peer.None, controlapi.Admin]{Name: "ADMIN"}
 	logsTopic     = peer.Topic[peer.None, []controlapi.Logged]{Name: "LOGS"}
+	commandsTopic = peer.Topic[peer.None, []controlapi.CommandStats]{Name: "COMMANDS"}
 	curveTopic    = peer.Topic[peer.None, controlapi.NodeCurve]{Name: "CURVE"}
 	cellsTopic    = peer.Topic[peer.None, string]{Name: "CELLS"}
 	slotsTopic    = peer.Topic[peer.None, string]{Name: "SLOTS"}
@@ -93,6 +94,7 @@ func (s *Service) handleQuestions(ms *peer.Members) {
 	changesTopic.Report(ms, s.OwnChanges)
 	adminTopic.Report(ms, s.Admin)
 	logsTopic.Report(ms, s.ownLogs)
+	commandsTopic.Report(ms, s.ownCommands)
 	curveTopic.Report(ms, s.ownCurve)
 	maxValueTopic.Report(ms, s.ownValueRoom)
 	cellsTopic.Report(ms, func() string { return string(s.packCells()) })

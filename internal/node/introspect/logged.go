@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/ops/latency"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/stats"
 )
 
 // Logged returns the latest n entries of each log: "slow", "request" and "reply". Their
@@ -50,3 +51,6 @@ func (r *Recorder) SlotTime(slot uint16) time.Duration {
 	}
 	return 0
 }
+
+// CommandStats returns the figures of each command that clients have sent.
+func (r *Recorder) CommandStats() []stats.Command { return r.commands() }

@@ -56,7 +56,8 @@ func zip(z *gzip.Writer, body []byte) []byte {
 }
 
 func loadAssets() map[string]*answer {
-	all, z := map[string]*answer{}, gzip.NewWriter(nil)
+	all := map[string]*answer{}
+	z, _ := gzip.NewWriterLevel(nil, gzip.BestCompression) // the level is valid
 	for name, kind := range map[string]string{"index.html": "text/html", "app.js": "text/javascript", "app.css": "text/css", "icon.svg": "image/svg+xml"} {
 		body, _ := built.ReadFile("assets/" + name) // embedded
 		zipped := zip(z, body)
@@ -139,7 +140,7 @@ func forbidden(user, subcommand string) error {
 
 // chinese has the refusals that a browser gets instead of a page, by code.
 var chinese = map[string]string{
-	"insecure": "控制台不通过明文 HTTP 响应其他机器或未知代理，以免密码泄露。请启用 admin-tls 并使用 https，或在 admin-proxies 中列出 TLS 代理，或使用 SSH 隧道、kubectl port-forward。/metrics 和 /readyz 不受影响。",
+	"insecure": "控制台不通过明文 HTTP 响应其他机器或未知代理，以免密码泄露。请启用 admin-tls 并使用 https，或在 admin-proxies 中列出 TLS 代理，或使用通往 admin 地址的 SSH 隧道、kubectl port-forward。/metrics 和 /readyz 不受影响。",
 	"host":     "控制台不响应该域名。请将它加入 admin-hosts，或改用 IP 地址。",
 	"busy":     "该节点的控制台繁忙。请 3 秒后重试，或改用其他节点。",
 	"path":     "页面不存在。",

@@ -8,7 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/delprefix"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
 
 // planTime is how long a plan can be confirmed.
@@ -33,6 +36,7 @@ type proposal struct {
 	Trial *controlapi.HotTrial `json:"trial,omitempty"`
 
 	Protection *controlapi.ProtectTrial `json:"protection,omitempty"`
+	Count      *delprefix.Progress      `json:"count,omitempty"` // of the keys with a prefix; a part of them unless it is done
 }
 
 // promise is the content of a proposal's token. The node keeps nothing until it comes back.
@@ -47,6 +51,7 @@ type planner struct {
 	c      *Console
 	r      *call
 	layout controlapi.Layout
+	target keypattern.Pattern // of a deletion
 }
 
 func (p *planner) ask(into any, words ...string) error {
@@ -65,6 +70,8 @@ func (c *Console) newPlanner(r *call, o order) (*planner, error) {
 		return nil, invalid("there is no change of the kind %.40q", o.Kind)
 	case len(o.Args) != k.args:
 		return nil, invalid("%s takes %d arguments, not %d", o.Kind, k.args, len(o.Args))
+	case k.deletes != command.None:
+		return c.newDeletionPlanner(r, o, k.deletes)
 	case !c.node.May(r.User, k.words(o.Args)...):
 		return nil, forbidden(r.User, k.ring)
 	}
@@ -76,7 +83,9 @@ func (p *planner) propose() (*answer, error) {
 	if err := kinds[p.Kind].prepare(p); err != nil {
 		return nil, err
 	}
-	p.Command = p.command(kinds[p.Kind].cli, p.Args...)
+	if p.Command == "" {
+		p.Command = p.command(kinds[p.Kind].cli, p.Args...)
+	}
 	p.Token = p.c.sealer.seal("plan "+p.r.ID, planTime, promise{p.order, rand.Text(), p.layout.View, p.Name})
 	return marshal(p.proposal)
 }
@@ -118,12 +127,15 @@ func (c *Console) confirm(r *call) (*answer, error) {
 	case p.layout.View != made.View && !kinds[p.Kind].anyView:
 		return nil, failf(http.StatusConflict, "stale", "the cluster has changed since the plan was made; make a new one")
 	case strings.TrimSpace(form.Name) != made.Name:
-		return nil, invalid("type the node's name, %s, to confirm", made.Name)
+		return nil, invalid("type %s to confirm", made.Name)
 	}
 	if c.spent.has(made.ID) || c.o.Spent(made.ID, true) {
 		return nil, failf(http.StatusConflict, "stale", "the plan has been confirmed already")
 	}
 	defer c.cache.forget()
+	if kinds[p.Kind].deletes != command.None {
+		return p.delete(made.ID)
+	}
 	if _, err := c.node.Ring(r.from, r.User, kinds[p.Kind].words(p.Args)...); err != nil {
 		return nil, err
 	}

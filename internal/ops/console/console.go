@@ -1,8 +1,8 @@
 // Package console owns the web console: its pages, its sessions, and the JSON API between
 // them. Every figure and every change is a RING command, run through Source as the user
-// who has logged in.
+// who has logged in. Only deletions go through Deleter, after a check of that user's rules.
 //
-// It never keeps users of its own, stores a value, or does anything while nobody looks. A
+// It never keeps users of its own, stores a value, or begins anything while nobody looks. A
 // Console may be used from any goroutine. DESIGN.md says which file does what.
 package console
 
@@ -56,6 +56,11 @@ type Options struct {
 	ClientCerts bool   // clients need certificates
 	// Hosts are the names that the console answers to, beside localhost and IP addresses.
 	Hosts []string
+	// Bound is the IP address of the listener, if it has only one. Loopback does not reach such a
+	// listener: a browser or an SSH tunnel on this machine comes from that same address.
+	Bound netip.Addr
+	// Deleter may be nil, and then nobody can delete keys.
+	Deleter Deleter
 	// Proxies are trusted to protect what they forward.
 	Proxies []netip.Prefix
 	// ClusterReport is RING HISTORY PICTURE before it is encoded, which every poll would pay for
@@ -87,6 +92,8 @@ type Console struct {
 	degraded atomic.Bool  // said the latest status
 	requests atomic.Int32
 	logins   [loginLanes]atomic.Int32
+
+	deletions deletions
 }
 
 // New returns the console of a node.
@@ -101,8 +108,11 @@ func New(node Source, o Options) *Console {
 	return c
 }
 
-// Close waits for the commands that are still running for pages.
-func (c *Console) Close() { c.cache.close() }
+// Close waits for the commands that are still running for pages, and cuts deletions short.
+func (c *Console) Close() {
+	c.deletions.close()
+	c.cache.close()
+}
 
 // call is a request that has passed the guard.
 type call struct {
@@ -159,7 +169,8 @@ func (c *Console) route(r *call) (a *answer, err error) {
 var (
 	beforeLogin = map[string]func(*Console, *call) (*answer, error){"POST login": (*Console).login, "POST logout": (*Console).logout}
 	afterLogin  = map[string]func(*Console, *call) (*answer, error){
-		"GET session": (*Console).describe, "POST plan": (*Console).plan, "POST confirm": (*Console).confirm}
+		"GET session": (*Console).describe, "POST plan": (*Console).plan, "POST confirm": (*Console).confirm,
+		"POST deletion": (*Console).deletionState}
 )
 
 // Routes lists the API as a method and a name below /console/api/, such as "GET view".

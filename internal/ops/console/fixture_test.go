@@ -32,6 +32,7 @@ func newSite(t *testing.T) site {
 		t.Fatal(err)
 	}
 	s := site{t: t, Console: New(parts.Local, Options{Cluster: "shop", Secret: "0123456789abcdef", Addr: n.Addr(), Hosts: []string{"cache.example"},
+		Deleter: parts.Deleter, Bound: netip.MustParseAddr("192.0.2.77"),
 		Proxies: []netip.Prefix{netip.MustParsePrefix("192.0.2.8/32")}, ClusterReport: parts.Node.Collector().ClusterReport, OnLogin: func(string, netip.Addr) {}})}
 	s.data, _ = controlclient.NewClient(respclient.Options{}, n.Addr())
 	t.Cleanup(func() {

@@ -26,6 +26,7 @@ func protect(h http.Header) {
 type visitor struct {
 	from   netip.AddrPort
 	local  bool // this machine, and through no proxy
+	inside bool // the same, but it may have come by Options.Bound, where nobody looks without a login
 	secure bool // the browser speaks TLS
 }
 
@@ -35,9 +36,9 @@ func (c *Console) admit(r *http.Request) (visitor, error) {
 	host := (&url.URL{Host: r.Host}).Hostname()
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	switch {
-	case !v.local && !proxied && r.TLS == nil:
+	case !v.inside && !proxied && r.TLS == nil:
 		return v, failf(http.StatusForbidden, "insecure", "The console does not answer other machines or unknown proxies over plain HTTP, because passwords could be read. "+
-			"Set admin-tls and use https, name your TLS proxy in admin-proxies, or use an SSH tunnel or kubectl port-forward. /metrics and /readyz are not affected.")
+			"Set admin-tls and use https, name your TLS proxy in admin-proxies, or use an SSH tunnel to the admin address or kubectl port-forward. /metrics and /readyz are not affected.")
 	case !c.knownHost(host):
 		return v, failf(http.StatusMisdirectedRequest, "host", "The console does not answer to the name %.100q. Add it to admin-hosts, or use the IP address.", host)
 	case r.Method == http.MethodGet || r.Method == http.MethodHead:
@@ -62,8 +63,9 @@ func (c *Console) locate(r *http.Request) (v visitor, proxied bool) {
 	v.secure = r.TLS != nil
 	peer := v.from.Addr().Unmap().WithZone("")
 	if !slices.ContainsFunc(c.o.Proxies, func(p netip.Prefix) bool { return p.Contains(peer) }) {
-		v.local = peer.IsLoopback() && !slices.ContainsFunc([]string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"},
+		v.inside = (peer.IsLoopback() || (peer.IsValid() && peer == c.o.Bound)) && !slices.ContainsFunc([]string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"},
 			func(name string) bool { return r.Header[name] != nil })
+		v.local = v.inside && peer.IsLoopback()
 		return v, false
 	}
 	// The proxy appends its client; what comes before that, the client may have invented.

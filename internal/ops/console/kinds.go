@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
@@ -17,6 +18,8 @@ type kind struct {
 	// anyView is for the changes that steer a running move, whose every step is a new View.
 	anyView bool
 	prepare func(*planner) error // says what it would do, and how to undo it
+	// deletes stands in place of ring and cli: the command that the user needs for the keys.
+	deletes command.ID
 }
 
 const (
@@ -43,6 +46,9 @@ var kinds = map[string]kind{
 
 	"protect-set":    {ring: "PROTECT SET", cli: setProtection, args: 1, anyView: true, prepare: (*planner).setProtection},
 	"protect-remove": {ring: "PROTECT REMOVE", cli: removeProtection, args: 1, anyView: true, prepare: (*planner).removeProtection},
+
+	"delete-key":    {deletes: command.Del, args: 2, anyView: true, prepare: (*planner).deleteKey},
+	"delete-prefix": {deletes: command.DelPrefix, args: 2, anyView: true, prepare: (*planner).deletePrefix},
 
 	"scan": {ring: "BIGKEYS SCAN", cli: "bigkeys", anyView: true, prepare: func(*planner) error { return nil }},
 }

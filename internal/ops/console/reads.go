@@ -29,6 +29,7 @@ var queries = map[string]query{
 	"admins":     {words: "INSPECT ADMINS", periods: 5, large: 30},
 	"map":        {words: "INSPECT MAP $by AT?", periods: 2, large: 10},
 	"logs":       {words: "INSPECT LOGS $node", periods: 3, large: 3, private: true},
+	"commands":   {words: "INSPECT COMMANDS NODE?", periods: 3, large: 10},
 	"slot":       {words: "SLOTS $slot", periods: 5, large: 5},
 	"growth":     {words: "PLAN ADD", periods: 10, large: 10},
 	"memory":     {words: "MEMORY", periods: 5, large: 10},

@@ -75,8 +75,9 @@ func TestRolesHoldAgainstTheAPI(t *testing.T) {
 	token := object{"token": s.propose(op, "pause").Token}
 	s.expect(401, request(nil, "confirm", token))
 	s.expect(409, request(viewer, "confirm", token))
-	if regexp.MustCompile(`"may":{[^}]*false`).Match(s.expect(200, request(op, "session", nil)).Body.Bytes()) {
-		t.Error("an operator lacks a button")
+	may := regexp.MustCompile(`"may":{[^}]*`).FindString(s.expect(200, request(op, "session", nil)).Body.String())
+	if strings.Count(may, "false") != 2 || !strings.Contains(may, `"delete-key":false,"delete-prefix":false`) {
+		t.Errorf("an operator must have every button but those that delete: %s", may)
 	}
 }
 
@@ -196,4 +197,23 @@ func TestTheLinkOfDevWorksAgainUntilAPasswordIsSet(t *testing.T) {
 	s.expect(401, request(nil, "login", object{"ticket": "another"}))
 	s.redis("CONFIG", "SET", "requirepass", "closed")
 	s.expect(401, request(nil, "login", object{"ticket": "lasting"}))
+}
+
+func TestListenerOnOneAddressLocksItsOwnMachineOut(t *testing.T) {
+	s := newSite(t)
+	viewer := s.as("viewer")
+	from := func(ip string, cookie *http.Cookie) *http.Request {
+		r := request(cookie, "view", nil)
+		r.RemoteAddr = ip + ":50000"
+		return r
+	}
+
+	own := s.o.Bound.String()
+	s.expect(200, from(own, viewer))
+	s.expect(401, from(own, nil))
+	s.expect(403, from(s.o.Bound.Next().String(), viewer))
+
+	forwarded := from(own, viewer)
+	forwarded.Header.Set("X-Forwarded-For", "192.0.2.1")
+	s.expect(403, forwarded)
 }

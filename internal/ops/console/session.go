@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 )
 
 const (
@@ -194,6 +195,10 @@ func (c *Console) logout(r *call) (*answer, error) {
 func (c *Console) describe(r *call) (*answer, error) {
 	may := map[string]bool{}
 	for name, k := range kinds {
+		if k.deletes != command.None {
+			may[name] = r.ID != "" && c.offersDeletion(r.User, k.deletes)
+			continue
+		}
 		may[name] = r.ID != "" && !(c.o.Single && k.movesSlots()) && c.node.May(r.User, k.words(make([]string, k.args))...)
 	}
 	return marshal(map[string]any{"cluster": c.o.Cluster, "addr": c.o.Addr, "user": r.User, "logged_in": r.ID != "", "single": c.o.Single, "may": may,

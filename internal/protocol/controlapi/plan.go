@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/bytesize"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -146,7 +147,7 @@ func planNodes(out *Plan, v *topology.View, p *Proposal, all *SlotContents, node
 		e.SlotsAfter, e.KeysAfter, e.BytesAfter = sums(p.view, id)
 		if e.MemoryLimit > 0 && e.BytesAfter > e.MemoryLimit && e.BytesAfter > e.BytesBefore {
 			out.KeysEvicted += int64(math.Ceil(float64(e.KeysAfter) * float64(e.BytesAfter-e.MemoryLimit) / float64(e.BytesAfter)))
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s would get %d bytes with a limit of %d: it would evict", e.Addr, e.BytesAfter, e.MemoryLimit))
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s would get %s with a limit of %s: it would evict", e.Addr, bytesize.Format(e.BytesAfter), bytesize.Format(e.MemoryLimit)))
 		}
 		out.Nodes = append(out.Nodes, e)
 	}

@@ -110,7 +110,7 @@ func (s *site) startProxy(clientAuth bool) *proxy.Proxy {
 func (s *site) startAdmin() *adminhttp.Server {
 	a, err := adminhttp.Start(adminhttp.Options{Addr: "127.0.0.1:0", Pprof: true, Logger: quiet})
 	check(s.t, err)
-	pages := console.New(s.parts.Local, console.Options{Cluster: "ringcache", Addr: s.node.Addr(),
+	pages := console.New(s.parts.Local, console.Options{Cluster: "ringcache", Addr: s.node.Addr(), Deleter: s.parts.Deleter,
 		ClusterReport: s.parts.Node.Collector().ClusterReport, OnLogin: func(string, netip.Addr) {}})
 	s.t.Cleanup(func() {
 		a.Close()

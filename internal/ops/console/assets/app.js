@@ -21,10 +21,1805 @@ LIABILITY, WHETHER IN AN ACTION OF CONTRACT, TORT OR OTHERWISE, ARISING FROM,
 OUT OF OR IN CONNECTION WITH THE SOFTWARE OR THE USE OR OTHER DEALINGS IN THE
 SOFTWARE.
 */
-(()=>{var at,j,ds,Uo,we,is,us,ms,Tt,Qe,Ue,ps,Lt,Ct,St,fs,st={},ot=[],jo=/acit|ex(?:s|g|n|p|$)|rph|grid|ows|mnc|ntw|ine[ch]|zoo|^ord|itera/i,rt=Array.isArray;function ve(e,t){for(var o in t)e[o]=t[o];return e}function Pt(e){e&&e.parentNode&&e.parentNode.removeChild(e)}function s(e,t,o){var a,i,r,l={};for(r in t)r=="key"?a=t[r]:r=="ref"?i=t[r]:l[r]=t[r];if(arguments.length>2&&(l.children=arguments.length>3?at.call(arguments,2):o),typeof e=="function"&&e.defaultProps!=null)for(r in e.defaultProps)l[r]===void 0&&(l[r]=e.defaultProps[r]);return et(e,l,a,i,null)}function et(e,t,o,a,i){var r={type:e,props:t,key:o,ref:a,__k:null,__:null,__b:0,__e:null,__c:null,constructor:void 0,__v:i??++ds,__i:-1,__u:0};return i==null&&j.vnode!=null&&j.vnode(r),r}function _(e){return e.children}function tt(e,t){this.props=e,this.context=t}function Se(e,t){if(t==null)return e.__?Se(e.__,e.__i+1):null;for(var o;t<e.__k.length;t++)if((o=e.__k[t])!=null&&o.__e!=null)return o.__e;return typeof e.type=="function"?Se(e):null}function Bo(e){if(e.__P&&e.__d){var t=e.__v,o=t.__e,a=[],i=[],r=ve({},t);r.__v=t.__v+1,j.vnode&&j.vnode(r),Nt(e.__P,r,t,e.__n,e.__P.namespaceURI,32&t.__u?[o]:null,a,o??Se(t),!!(32&t.__u),i),r.__v=t.__v,r.__.__k[r.__i]=r,vs(a,r,i),t.__e=t.__=null,r.__e!=o&&_s(r)}}function _s(e){if((e=e.__)!=null&&e.__c!=null)return e.__e=e.__c.base=null,e.__k.some(function(t){if(t!=null&&t.__e!=null)return e.__e=e.__c.base=t.__e}),_s(e)}function Mt(e){(!e.__d&&(e.__d=!0)&&we.push(e)&&!nt.__r++||is!=j.debounceRendering)&&((is=j.debounceRendering)||us)(nt)}function nt(){try{for(var e,t=1;we.length;)we.length>t&&we.sort(ms),e=we.shift(),t=we.length,Bo(e)}finally{we.length=nt.__r=0}}function ys(e,t,o,a,i,r,l,c,m,u,y){var h,d,f,k,L,g,x=a&&a.__k||ot,v=t.length;for(m=qo(o,t,x,m,v),h=0;h<v;h++)(f=o.__k[h])!=null&&(d=f.__i!=-1&&x[f.__i]||st,f.__i=h,g=Nt(e,f,d,i,r,l,c,m,u,y),k=f.__e,f.ref&&d.ref!=f.ref&&(d.ref&&At(d.ref,null,f),y.push(f.ref,f.__c||k,f)),L==null&&k!=null&&(L=k),4&f.__u?(m=gs(f,m,e),d.__e&&(d.__e=null)):typeof f.type=="function"&&g!==void 0?m=g:k&&(m=k.nextSibling),f.__u&=-7);return o.__e=L,m}function qo(e,t,o,a,i){var r,l,c,m,u,y=o.length,h=y,d=0;for(e.__k=new Array(i),r=0;r<i;r++)(l=t[r])!=null&&typeof l!="boolean"&&typeof l!="function"?(typeof l=="string"||typeof l=="number"||typeof l=="bigint"||l.constructor==String?l=e.__k[r]=et(null,l,null,null,null):rt(l)?l=e.__k[r]=et(_,{children:l},null,null,null):l.constructor===void 0&&l.__b>0?l=e.__k[r]=et(l.type,l.props,l.key,l.ref?l.ref:null,l.__v):e.__k[r]=l,m=r+d,l.__=e,l.__b=e.__b+1,c=null,(u=l.__i=Fo(l,o,m,h))!=-1&&(h--,(c=o[u])&&(c.__u|=2)),c==null||c.__v==null?(u==-1&&(i>y?d--:i<y&&d++),typeof l.type!="function"&&(l.__u|=4)):u!=m&&(u==m-1?d--:u==m+1?d++:(u>m?d--:d++,l.__u|=4))):e.__k[r]=null;if(h)for(r=0;r<y;r++)(c=o[r])!=null&&(2&c.__u)==0&&(c.__e==a&&(a=Se(c)),ws(c,c));return a}function gs(e,t,o){var a,i;if(typeof e.type=="function"){for(a=e.__k,i=0;a&&i<a.length;i++)a[i]&&(a[i].__=e,t=gs(a[i],t,o));return t}e.__e!=t&&(t&&e.type&&!t.parentNode&&(t=Se(e)),t=o.insertBefore(e.__e,t||null));do t=t&&t.nextSibling;while(t!=null&&t.nodeType==8);return t}function Fo(e,t,o,a){var i,r,l,c=e.key,m=e.type,u=t[o],y=u!=null&&(2&u.__u)==0;if(u===null&&c==null||y&&c==u.key&&m==u.type)return o;if(a>(y?1:0)){for(i=o-1,r=o+1;i>=0||r<t.length;)if((u=t[l=i>=0?i--:r++])!=null&&(2&u.__u)==0&&c==u.key&&m==u.type)return l}return-1}function ls(e,t,o){t[0]=="-"?e.setProperty(t,o??""):e[t]=o==null?"":typeof o!="number"||jo.test(t)?o:o+"px"}function Xe(e,t,o,a,i){var r,l;e:if(t=="style")if(typeof o=="string")e.style.cssText=o;else{if(typeof a=="string"&&(e.style.cssText=a=""),a)for(t in a)o&&t in o||ls(e.style,t,"");if(o)for(t in o)a&&o[t]==a[t]||ls(e.style,t,o[t])}else if(t[0]=="o"&&t[1]=="n")r=t!=(t=t.replace(ps,"$1")),l=t.toLowerCase(),t=l in e||t=="onFocusOut"||t=="onFocusIn"?l.slice(2):t.slice(2),e.l||(e.l={}),e.l[t+r]=o,o?a?o[Ue]=a[Ue]:(o[Ue]=Lt,e.addEventListener(t,r?St:Ct,r)):e.removeEventListener(t,r?St:Ct,r);else{if(i=="http://www.w3.org/2000/svg")t=t.replace(/xlink(H|:h)/,"h").replace(/sName$/,"s");else if(t!="width"&&t!="height"&&t!="href"&&t!="list"&&t!="form"&&t!="tabIndex"&&t!="download"&&t!="rowSpan"&&t!="colSpan"&&t!="role"&&t!="popover"&&t in e)try{e[t]=o??"";break e}catch{}typeof o=="function"||(o==null||o===!1&&t[4]!="-"?e.removeAttribute(t):e.setAttribute(t,t=="popover"&&o==1?"":o))}}function cs(e){return function(t){if(this.l){var o=this.l[t.type+e];if(t[Qe]==null)t[Qe]=Lt++;else if(t[Qe]<o[Ue])return;return o(j.event?j.event(t):t)}}}function Nt(e,t,o,a,i,r,l,c,m,u){var y,h,d,f,k,L,g,x,v,U,E,z,ae,ye,w,$,G=t.type;if(t.constructor!==void 0)return null;128&o.__u&&(m=!!(32&o.__u),r=[c=t.__e=o.__e]),(y=j.__b)&&y(t);e:if(typeof G=="function"){h=l.length;try{if(v=t.props,U=G.prototype&&G.prototype.render,E=(y=G.contextType)&&a[y.__c],z=y?E?E.props.value:y.__:a,o.__c?x=(d=t.__c=o.__c).__=d.__E:(U?t.__c=d=new G(v,z):(t.__c=d=new tt(v,z),d.constructor=G,d.render=Go),E&&E.sub(d),d.state||(d.state={}),d.__n=a,f=d.__d=!0,d.__h=[],d._sb=[]),U&&d.__s==null&&(d.__s=d.state),U&&G.getDerivedStateFromProps!=null&&(d.__s==d.state&&(d.__s=ve({},d.__s)),ve(d.__s,G.getDerivedStateFromProps(v,d.__s))),k=d.props,L=d.state,d.__v=t,f)U&&G.getDerivedStateFromProps==null&&d.componentWillMount!=null&&d.componentWillMount(),U&&d.componentDidMount!=null&&d.__h.push(d.componentDidMount);else{if(U&&G.getDerivedStateFromProps==null&&v!==k&&d.componentWillReceiveProps!=null&&d.componentWillReceiveProps(v,z),t.__v==o.__v||!d.__e&&d.shouldComponentUpdate!=null&&d.shouldComponentUpdate(v,d.__s,z)===!1){t.__v!=o.__v&&(d.props=v,d.state=d.__s,d.__d=!1),t.__e=o.__e,t.__k=o.__k,t.__k.some(function(C){C&&(C.__=t)}),ot.push.apply(d.__h,d._sb),d._sb=[],d.__h.length&&l.push(d),c=Se(o);break e}d.componentWillUpdate!=null&&d.componentWillUpdate(v,d.__s,z),U&&d.componentDidUpdate!=null&&d.__h.push(function(){d.componentDidUpdate(k,L,g)})}if(d.context=z,d.props=v,d.__P=e,d.__e=!1,ae=j.__r,ye=0,U)d.state=d.__s,d.__d=!1,ae&&ae(t),y=d.render(d.props,d.state,d.context),ot.push.apply(d.__h,d._sb),d._sb=[];else do d.__d=!1,ae&&ae(t),y=d.render(d.props,d.state,d.context),d.state=d.__s;while(d.__d&&++ye<25);d.state=d.__s,d.getChildContext!=null&&(a=ve(ve({},a),d.getChildContext())),U&&!f&&d.getSnapshotBeforeUpdate!=null&&(g=d.getSnapshotBeforeUpdate(k,L)),w=y!=null&&y.type===_&&y.key==null?bs(y.props.children):y,c=ys(e,rt(w)?w:[w],t,o,a,i,r,l,c,m,u),d.base=t.__e,t.__u&=-161,d.__h.length&&l.push(d),x&&(d.__E=d.__=null)}catch(C){if(l.length=h,t.__v=null,m||r!=null){if(C.then){for(t.__u|=m?160:128;c&&c.nodeType==8&&c.nextSibling;)c=c.nextSibling;r!=null&&(r[r.indexOf(c)]=null),t.__e=c}else if(r!=null)for($=r.length;$--;)Pt(r[$])}else t.__e=o.__e;t.__k==null&&(t.__k=o.__k||[]),C.then||hs(t),j.__e(C,t,o)}}else r==null&&t.__v==o.__v?(t.__k=o.__k,t.__e=o.__e):c=t.__e=Vo(o.__e,t,o,a,i,r,l,m,u);return(y=j.diffed)&&y(t),128&t.__u?void 0:c}function hs(e){e&&(e.__c&&(e.__c.__e=!0),e.__k&&e.__k.some(hs))}function vs(e,t,o){for(var a=0;a<o.length;a++)At(o[a],o[++a],o[++a]);j.__c&&j.__c(t,e),e.some(function(i){try{e=i.__h,i.__h=[],e.some(function(r){r.call(i)})}catch(r){j.__e(r,i.__v)}})}function bs(e){return typeof e!="object"||e==null||e.__b>0?e:rt(e)?e.map(bs):e.constructor!==void 0?null:ve({},e)}function Vo(e,t,o,a,i,r,l,c,m){var u,y,h,d,f,k,L,g=o.props||st,x=t.props,v=t.type;if(v=="svg"?i="http://www.w3.org/2000/svg":v=="math"?i="http://www.w3.org/1998/Math/MathML":i||(i="http://www.w3.org/1999/xhtml"),r!=null){for(u=0;u<r.length;u++)if((f=r[u])&&"setAttribute"in f==!!v&&(v?f.localName==v:f.nodeType==3)){e=f,r[u]=null;break}}if(e==null){if(v==null)return document.createTextNode(x);e=document.createElementNS(i,v,x.is&&x),c&&(j.__m&&j.__m(t,r),c=!1),r=null}if(v==null)g===x||c&&e.data==x||(e.data=x);else{if(r=v=="textarea"&&x.defaultValue!=null?null:r&&at.call(e.childNodes),!c&&r!=null)for(g={},u=0;u<e.attributes.length;u++)g[(f=e.attributes[u]).name]=f.value;for(u in g)f=g[u],u=="dangerouslySetInnerHTML"?h=f:u=="children"||u in x||u=="value"&&"defaultValue"in x||u=="checked"&&"defaultChecked"in x||Xe(e,u,null,f,i);for(u in x)f=x[u],u=="children"?d=f:u=="dangerouslySetInnerHTML"?y=f:u=="value"?k=f:u=="checked"?L=f:c&&typeof f!="function"||g[u]===f||Xe(e,u,f,g[u],i);if(y)c||h&&(y.__html==h.__html||y.__html==e.innerHTML)||(e.innerHTML=y.__html),t.__k=[];else if(h&&(e.innerHTML=""),ys(t.type=="template"?e.content:e,rt(d)?d:[d],t,o,a,v=="foreignObject"?"http://www.w3.org/1999/xhtml":i,r,l,r?r[0]:o.__k&&Se(o,0),c,m),r!=null)for(u=r.length;u--;)Pt(r[u]);c&&v!="textarea"||(u="value",v=="progress"&&k==null?e.removeAttribute("value"):k!=null&&(k!==e[u]||v=="progress"&&!k||v=="option"&&k!=g[u])&&Xe(e,u,k,g[u],i),u="checked",L!=null&&L!=e[u]&&Xe(e,u,L,g[u],i))}return e}function At(e,t,o){try{if(typeof e=="function"){var a=typeof e.__u=="function";a&&e.__u(),a&&t==null||(e.__u=e(t))}else e.current=t}catch(i){j.__e(i,o)}}function ws(e,t,o){var a,i;if(j.unmount&&j.unmount(e),(a=e.ref)&&(a.current&&a.current!=e.__e||At(a,null,t)),(a=e.__c)!=null){if(a.componentWillUnmount)try{a.componentWillUnmount()}catch(r){j.__e(r,t)}a.base=a.__P=a.__n=null}if(a=e.__k)for(i=0;i<a.length;i++)a[i]&&ws(a[i],t,o||typeof e.type!="function");o||Pt(e.__e),e.__c=e.__=e.__e=void 0}function Go(e,t,o){return this.constructor(e,o)}function ks(e,t,o){var a,i,r,l;t==document&&(t=document.documentElement),j.__&&j.__(e,t),i=(a=typeof o=="function")?null:o&&o.__k||t.__k,r=[],l=[],Nt(t,e=(!a&&o||t).__k=s(_,null,[e]),i||st,st,t.namespaceURI,!a&&o?[o]:i?null:t.firstChild?at.call(t.childNodes):null,r,!a&&o?o:i?i.__e:t.firstChild,a,l),vs(r,e,l),e.props.children=null}function xs(e){function t(o){var a,i;return this.getChildContext||(a=new Set,(i={})[t.__c]=this,this.getChildContext=function(){return i},this.componentWillUnmount=function(){a=null},this.shouldComponentUpdate=function(r){this.props.value!=r.value&&a.forEach(function(l){l.__e=!0,Mt(l)})},this.sub=function(r){a.add(r);var l=r.componentWillUnmount;r.componentWillUnmount=function(){a&&a.delete(r),l&&l.call(r)}}),o.children}return t.__c="__cC"+fs++,t.__=e,t.Provider=t.__l=(t.Consumer=function(o,a){return o.children(a)}).contextType=t,t}at=ot.slice,j={__e:function(e,t,o,a){for(var i,r,l;t=t.__;)if((i=t.__c)&&!i.__)try{if((r=i.constructor)&&r.getDerivedStateFromError!=null&&(i.setState(r.getDerivedStateFromError(e)),l=i.__d),i.componentDidCatch!=null&&(i.componentDidCatch(e,a||{}),l=i.__d),l)return i.__E=i}catch(c){e=c}throw e}},ds=0,Uo=function(e){return e!=null&&e.constructor===void 0},tt.prototype.setState=function(e,t){var o;o=this.__s!=null&&this.__s!=this.state?this.__s:this.__s=ve({},this.state),typeof e=="function"&&(e=e(ve({},o),this.props)),e&&ve(o,e),e!=null&&this.__v&&(t&&this._sb.push(t),Mt(this))},tt.prototype.forceUpdate=function(e){this.__v&&(this.__e=!0,e&&this.__h.push(e),Mt(this))},tt.prototype.render=_,we=[],us=typeof Promise=="function"?Promise.prototype.then.bind(Promise.resolve()):setTimeout,ms=function(e,t){return e.__v.__b-t.__v.__b},nt.__r=0,Tt=Math.random().toString(8),Qe="__d"+Tt,Ue="__a"+Tt,ps=/(PointerCapture)$|Capture$/i,Lt=0,Ct=cs(!1),St=cs(!0),fs=0;var ke,B,Et,Ts,lt=0,Es=[],V=j,Cs=V.__b,Ss=V.__r,Ms=V.diffed,Ls=V.__c,Ps=V.unmount,Ns=V.__;function Ie(e,t){V.__h&&V.__h(B,e,lt||t),lt=0;var o=B.__H||(B.__H={__:[],__h:[]});return e>=o.__.length&&o.__.push({}),o.__[e]}function S(e){return lt=1,Yo(Is,e)}function Yo(e,t,o){var a=Ie(ke++,2);if(a.t=e,!a.__c&&(a.__=[o?o(t):Is(void 0,t),function(c){var m=a.__N?a.__N[0]:a.__[0],u=a.t(m,c);m!==u&&(a.__N=[u,a.__[1]],a.__c.setState({}))}],a.__c=B,!B.__f)){var i=function(c,m,u){if(!a.__c.__H)return!0;var y=!1,h=a.__c.props!==c;if(a.__c.__H.__.some(function(f){if(f.__N){y=!0;var k=f.__[0];f.__=f.__N,f.__N=void 0,k!==f.__[0]&&(h=!0)}}),r){var d=r.call(this,c,m,u);return y?d||h:d}return!y||h};B.__f=!0;var r=B.shouldComponentUpdate,l=B.componentWillUpdate;B.componentWillUpdate=function(c,m,u){if(this.__e){var y=r;r=void 0,i(c,m,u),r=y}l&&l.call(this,c,m,u)},B.shouldComponentUpdate=i}return a.__N||a.__}function F(e,t){var o=Ie(ke++,3);!V.__s&&$t(o.__H,t)&&(o.__=e,o.u=t,B.__H.__h.push(o))}function Rs(e,t){var o=Ie(ke++,4);!V.__s&&$t(o.__H,t)&&(o.__=e,o.u=t,B.__h.push(o))}function Me(e){return lt=5,je(function(){return{current:e}},[])}function je(e,t){var o=Ie(ke++,7);return $t(o.__H,t)&&(o.__=e(),o.__H=t,o.__h=e),o.__}function $s(e){var t=B.context[e.__c],o=Ie(ke++,9);return o.c=e,t?(o.__==null&&(o.__=!0,t.sub(B)),t.props.value):e.__}function Ds(e){var t=Ie(ke++,10),o=S();return t.__=e,B.componentDidCatch||(B.componentDidCatch=function(a,i){t.__&&t.__(a,i),o[1](a)}),[o[0],function(){o[1](void 0)}]}function Jo(){for(var e;e=Es.shift();){var t=e.__H;if(e.__P&&t)try{t.__h.some(it),t.__h.some(Rt),t.__h=[]}catch(o){t.__h=[],V.__e(o,e.__v)}}}V.__b=function(e){B=null,Cs&&Cs(e)},V.__=function(e,t){e&&t.__k&&t.__k.__m&&(e.__m=t.__k.__m),Ns&&Ns(e,t)},V.__r=function(e){Ss&&Ss(e),ke=0;var t=(B=e.__c).__H;t&&(Et===B?(t.__h=[],B.__h=[],t.__.some(function(o){o.__N&&(o.__=o.__N),o.u=o.__N=void 0})):(t.__h.some(it),t.__h.some(Rt),t.__h=[],ke=0)),Et=B},V.diffed=function(e){Ms&&Ms(e);var t=e.__c;t&&t.__H&&(t.__H.__h.length&&(Es.push(t)!==1&&Ts===V.requestAnimationFrame||((Ts=V.requestAnimationFrame)||Zo)(Jo)),t.__H.__.some(function(o){o.u&&(o.__H=o.u,o.u=void 0)})),Et=B=null},V.__c=function(e,t){t.some(function(o){try{o.__h.some(it),o.__h=o.__h.filter(function(a){return!a.__||Rt(a)})}catch(a){t.some(function(i){i.__h&&(i.__h=[])}),t=[],V.__e(a,o.__v)}}),Ls&&Ls(e,t)},V.unmount=function(e){Ps&&Ps(e);var t,o=e.__c;o&&o.__H&&(o.__H.__.some(function(a){try{it(a)}catch(i){t=i}}),o.__H=void 0,t&&V.__e(t,o.__v))};var As=typeof requestAnimationFrame=="function";function Zo(e){var t,o=function(){clearTimeout(a),As&&cancelAnimationFrame(t),setTimeout(e)},a=setTimeout(o,35);As&&(t=requestAnimationFrame(o))}function it(e){var t=B,o=e.__c;typeof o=="function"&&(e.__c=void 0,o()),B=t}function Rt(e){var t=B;e.__c=e.__(),B=t}function $t(e,t){return!e||e.length!==t.length||t.some(function(o,a){return o!==e[a]})}function Is(e,t){return typeof t=="function"?t(e):t}var Y=JSON.parse(document.getElementById("incident")?.textContent??"null"),qe=(e,t={})=>`${e} ${t.node??t.by??""}`,pe=new EventTarget;function ze(e={}){let t=String(new URLSearchParams(Object.entries(e).filter(([,o])=>o!=null)));return t&&"?"+t}async function Os(e,t){let o=await fetch("api/"+e,{...t,signal:AbortSignal.timeout(t?15e3:6e3)}).catch(()=>Promise.reject({code:t?"unsure":"offline"})),a=await o.json().catch(()=>null);if(o.ok&&a)return a;let i=1e3*o.headers.get("Retry-After")||0;throw a?.code=="login"&&e!="session"&&pe.dispatchEvent(new Event("login")),{code:i?"busy":"offline",...a,retry:i}}var Le=(e,t={})=>Os(e,{method:"POST",headers:{"Content-Type":"application/json"},body:JSON.stringify(t)});async function ge(e,t){return Y?Y[qe(e,t)]??Promise.reject({code:"unsaved"}):Os(e+ze(t))}var Dt=1e3;function It(e,t,o,a){let[i,r]=S({});return F(()=>{if(!e)return;let l,c,m,u;async function y(){if(clearTimeout(l),m||u||document.hidden)return;let h;m=!0,await a(c,()=>u).then(d=>c=d,d=>h=d),m=!1,!u&&(r(d=>({subject:t,error:h,data:c??(h?.retry!=0&&d.subject==t?d.data:void 0)})),!Y&&(h?.retry||h?.code=="offline"?l=setTimeout(y,h.retry||2*Dt):o&&(l=setTimeout(y,o*Dt))))}return y(),document.addEventListener("visibilitychange",y),pe.addEventListener("changed",y),()=>{u=!0,clearTimeout(l),document.removeEventListener("visibilitychange",y),pe.removeEventListener("changed",y)}},[e,o]),e&&i.subject==t?i:{}}var Be=Promise.resolve();function O(e,t={},o=1){return It(e&&e+ze(t),e+ze({...t,since:null,until:null}),o,(a,i)=>{let r=Be.then(()=>i()||ge(e,t));return Be=r.catch(()=>{}),r})}function Hs(e,t,o){return It(t.length&&e+t.map(ze),e,o,async(a,i)=>{let r=[];for(let l of t)Be=Be.then(async()=>i()||r.push(await ge(e,l))).catch(()=>{}),await Be;return r})}function zs(e,t){if(!t.news_ms)return{...t,whole_ms:t.at_ms};for(let[o,a]of t.curves.entries()){let i=e.curves.find(l=>l.series==a.series&&l.node==a.node&&l.step_ms==a.step_ms),r=(a.from_ms-i?.from_ms)/a.step_ms;if(!Number.isInteger(r)||r<0||r+t.skipped[o]>i.values.length)return null;a.values=i.values.slice(r,r+t.skipped[o]).concat(a.values)}return{...t,whole_ms:e.whole_ms,events:e.events.filter(o=>o.at_ms<t.news_ms).concat(t.events)}}function Ws(e,t){return It(t&&`${t.user} ${e}`,"picture",e?0:1,async o=>{let a=o&&o.at_ms-o.whole_ms<6e4?o.at_ms:null,i=zs(o,await ge("picture",{at:e,since:a}))??zs(null,await ge("picture",{at:e})),r=Object.keys(i.total);for(let l of i.members){let[c,m,u,y]=l.copies??[];l.figures=Object.fromEntries(l.values.split(" ").map((h,d)=>[r[d],+h])),l.figures.copies={copied_keys:c,measured_keys:m,copied_reads:u,measured_reads:y},l.version=i.versions?.[l.version_index??0]}return e||(Dt=i.every_ms),i})}function Ks(){let[,e="now",t]=location.hash.match(/^#\/(\w+)\??(.*)/)??[],o=Object.fromEntries(new URLSearchParams(t));return{...o,screen:e,at:/^[1-9]\d{12}$/.test(o.at)?+o.at:null}}var zt=Ks(),N=(e,t)=>"#/"+e+ze({at:zt.at,...t}),ue=(e,t)=>location.hash=N(e,t);function Us(){let[,e]=S();return F(()=>{let t=()=>e(zt=Ks());addEventListener("hashchange",t),t()},[]),zt}var Fe={"screen.now":["Now","现在"],"screen.nodes":["Nodes","节点"],"screen.slots":["Slots and moves","槽与迁移"],"screen.hot":["Hot keys","热点键"],"screen.large":["Large values","大值"],"screen.past":["Past","回放"],"screen.keys":["Keys","键浏览"],"screen.why":["Why did this key miss?","这个键为什么未命中？"],whyTab:["Why a miss?","未命中原因"],screens:["Screens","切换页面"],otherLanguage:["中文","English"],theme:["Switch between dark and light","切换深色或浅色"],live:["Live {0}","实时 {0}"],find:["Find","查找"],findWhat:["Find a node, slot or key","查找节点、槽或键"],keyboard:["Keyboard shortcuts","快捷键"],nextRow:["Next and previous row","下一行、上一行"],openRow:["Open the row","打开所选行"],servedBy:["Served by {0}.","由 {0} 提供。"],timesIn:["Times are in {0}.","时区为 {0}。"],savedAt:["This is a saved incident: the cluster at {0} {1}.","这是保存的事故记录：集群在 {0}（{1}）的状态。"],showing:["You are looking at the past: {0}","正在回放：{0}"],backToLive:["Back to live","回到实时"],offline:["No news from {0} since {1}. Any figures below are old.","{0} 自 {1} 起没有响应，以下数据已过时。"],others:["Continue on another node:","可改用其他节点："],login:["Log in","登录"],loginToChange:["Log in to change","登录以变更"],logout:["Log out","退出"],user:["User","用户"],password:["Password","密码"],loginHint:["Use the same user as on the data port, or get a link that logs you in:","使用数据端口的用户登录，或用以下命令获取登录链接："],loginDev:["This cluster has no password. Open the link in the first line that “ringcache dev” printed: it logs you in for as long as the cluster runs.","此集群没有密码。请打开 ringcache dev 输出的第一行链接，集群运行期间它始终有效。"],loginOther:["Log in as another user","以其他用户登录"],onlyLooking:["That link no longer logs you in. You can look at everything; to change something, log in.","该链接已无法用于登录。你仍可查看全部内容；如需变更，请先登录。"],operator:["operator","运维"],viewer:["viewer","只读"],"error.offline":["The node does not answer.","节点没有响应。"],"error.unsure":["The node did not answer. The request may still have been carried out.","节点没有响应，但请求可能已经执行。"],"error.busy":["This node's console is busy. Please wait a moment.","该节点的控制台繁忙，请稍候。"],"error.login":["Your session has ended. Log in again.","会话已结束，请重新登录。"],"error.password":["Wrong user or password.","用户名或密码错误。"],"error.ticket":["This link has been used or is more than a minute old. Run “ringcache console” for a new one.","该链接已被使用或已超过一分钟。请运行 ringcache console 获取新链接。"],"error.forbidden":["Your user's ACL does not allow this. “ringcache console --help” lists the rules that it needs.","当前用户的 ACL 不允许此操作。所需规则见 ringcache console --help。"],"error.stale":["The plan was out of date. This is a new one: check it and confirm again.","原计划已失效。这是新的计划，请检查后再次确认。"],"error.unsaved":["This is not part of the saved incident.","事故记录中没有这部分数据。"],"level.ok":["All is well","正常"],"level.info":["Notice","提示"],"level.warning":["Warning","警告"],"level.critical":["Critical","严重"],seconds:["{0} s","{0} 秒"],minutes:["{0} min","{0} 分钟"],hours:["{0} h","{0} 小时"],days:["{0} days","{0} 天"],loading:["Loading…","加载中…"],silent:["No answer from {0}, so this may be incomplete.","{0} 没有响应，结果可能不完整。"],filter:["Filter","筛选"],copy:["Copy","复制"],earlierVersion:["An earlier version","较早的版本"],copied:["Copied","已复制"],close:["Close","关闭"],cancel:["Cancel","取消"],sortBy:["Sort by","排序"],recorded:["As recorded at {0}.","记录于 {0}。"],nothing:["Nothing to show.","暂无内容。"],actions:["Actions","操作"],time:["Time","时间"],since:["Since {0}, for {1}.","{0} 起，已持续 {1}。"],from:["Since","开始于"],todo:["What to do","该做什么"],open:["Open {0}","查看 {0}"],copyAll:["Copy all this as text","复制为文本"],first:["What came first","先后顺序"],lately:["Unusual, but no fault","有波动，但不是故障"],latest:["Latest events","最近事件"],noEvents:["Nothing has happened.","暂无事件。"],allEvents:["All events","全部事件"],sameTime:["(at the same time)","（同时发生）"],clocks:["Clocks are aligned to within {0} ms.","节点间的时间误差在 {0} 毫秒以内。"],lastChange:["Last change by a person, at {0}: {1}","最近一次人工变更（{0}）：{1}"],noChange:["No change by a person is on record.","没有人工变更的记录。"],curves:["The last minutes","最近几分钟"],curvesUnlike:["The hit ratio, then what left its usual range, earliest first","命中率，以及按先后排列的异常指标"],usual:["usual range","常态范围"],noReads:["Nothing has been read in this time.","这段时间没有读请求。"],together:["Cluster","集群"],byNode:["By node","按节点"],moreOwners:["and {0} more nodes","另有 {0} 个节点"],zoomOut:["Zoom out","还原缩放"],zoomHint:["Drag across a chart to zoom in.","在图表上拖动可放大。"],"marker.join":["joined","加入"],"marker.restart":["restarted","重启"],"marker.leave":["left","离开"],"marker.death":["died","故障"],"marker.note":["note","备注"],noCurves:["No history for this time.","这段时间没有历史数据。"],also:["Also worth a look","其他值得关注"],nothingElse:["Nothing else needs attention.","没有其他需要关注的问题。"],nodesAre:["Nodes: {0}","节点：{0}"],nOut:["{0} out","{0} 个下线"],nUnlike:["{0} unlike the others","{0} 个异于其他"],nAlike:["{0} normal","{0} 个正常"],alike:["{0} alike","{0} 个相近节点"],unlike:["Unlike the other nodes","与其他节点明显不同"],node:["Node","节点"],state:["State","状态"],legacy:["older release","旧版本"],seen:["seen {0}","最后上报 {0}"],"state.active":["active","服务中"],"state.joining":["joining","加入中"],"state.warming":["warming","预热中"],"state.draining":["draining","迁出中"],"state.degraded":["degraded","降级"],"state.suspect":["suspect","疑似故障"],"state.silent":["silent","无响应"],"state.out":["out","已下线"],"state.left":["left","已离开"],"figure.commands":["Commands/s","命令/秒"],"figure.hit_ratio":["Hit ratio","命中率"],"figure.p99_us":["p99","p99 耗时"],"figure.memory":["Memory","内存"],"figure.evicted":["Evicted/s","淘汰/秒"],"figure.keys":["Keys","键数"],"figure.bytes_in":["Received","入流量"],"figure.bytes_out":["Sent","出流量"],"figure.cpu_percent":["CPU","CPU"],"figure.rtt_us":["Round trip","往返时延"],of:["of {0}","共 {0}"],clients:["Clients","客户端连接"],sideBySide:["Side by side","节点对比"],omitted:["{0} more nodes do not fit here. “ringcache cluster nodes” lists all.","另有 {0} 个节点未列出，可用 ringcache cluster nodes 查看全部。"],capacity:["Capacity","容量"],"sizing.title":["How much memory?","需要多少内存？"],"sizing.chart":["Misses a second, by the memory of all nodes","每秒未命中数与全部节点内存的关系"],"sizing.half":["Half","减半"],"sizing.present":["Now","当前"],"sizing.twice":["Twice","加倍"],"sizing.now":["{0} hits, {1} misses/s","命中率 {0}，每秒未命中 {1} 次"],"sizing.same":["{0} hits, {1} misses/s: the database would not notice","命中率 {0}，每秒未命中 {1} 次：数据库负载不变"],"sizing.more":["{0} hits, {1} misses/s: {2}% more reads for the database","命中率 {0}，每秒未命中 {1} 次：数据库读取增加 {2}%"],"sizing.less":["{0} hits, {1} misses/s: {2}% fewer reads for the database","命中率 {0}，每秒未命中 {1} 次：数据库读取减少 {2}%"],"sizing.basis":["Estimated from the reads of the last {0}, with {1} sampled keys.","根据最近 {0} 的读取估算，抽样 {1} 个键。"],"sizing.noReads":["Nothing was read lately, so there is no curve.","最近没有读取，因此没有曲线。"],"sizing.noLimit":["No node has a memory limit, so nothing is evicted.","所有节点都未设内存上限，因此不会淘汰任何键。"],"sizing.after":["Afterwards","变更之后"],"sizing.afterPlan":["The hit ratio goes from {0} to {1}: {2} misses/s","命中率从 {0} 变为 {1}：每秒未命中 {2} 次"],growth:["Growth per day","每日增长"],oneMore:["With one more node","如果增加一个节点"],noNode:["No such node is known at this time.","此时间点没有这个节点。"],lastMinutes:["Its last minutes","离开前的几分钟"],version:["Version","版本"],copiedKeys:["{0} have a copy","{0} 有副本"],copiedHits:["{0} of hits have a copy","{0} 的命中有副本"],zone:["Zone","可用区"],weight:["Weight","权重"],machine:["Machine","机器内存"],free:["{0} of {1} free","剩余 {0}，共 {1}"],pressure:["Pressure","资源压力"],pressures:["memory {0}%, CPU {1}%","内存 {0}%，CPU {1}%"],commands:["Slow and large commands","慢命令与大命令"],noCommands:["No command was slow or large.","没有慢命令或大命令。"],command:["Command","命令"],client:["Client","客户端"],why:["Reason","原因"],"logged.slow":["took","耗时"],"logged.request":["request of","请求"],"logged.reply":["reply of","响应"],slot:["Slot","槽"],slots:["Slots","槽"],slotN:["Slot {0}","槽 {0}"],map:["Slot map","槽分布图"],most:["most","最多"],"by.owner":["Owner","归属"],"by.state":["State","状态"],"by.keys":["Keys","键数"],"by.bytes":["Bytes","字节"],"by.time":["Time","耗时"],"cell.served":["served","正常服务"],"cell.pinned":["pinned","已固定"],"cell.importing":["receiving keys","正在迁入"],"cell.inherited":["taken over from a lost node","接管自故障节点"],"cell.waiting":["not served yet","等待服务"],"cell.unknown":["no record","无记录"],"cell.silent":["owner does not answer","所属节点无响应"],noSlotTime:["Time is counted per slot only with cluster-slot-stats-enabled.","开启 cluster-slot-stats-enabled 后才会按槽统计耗时。"],shares:["Shares by node","各节点份额"],running:["Under way","进行中"],nothingMoves:["Nothing moves.","没有迁移。"],limits:["In the background, each node fetches at most {0} keys/s and {1} from each source. Keys that requests need come at once.","每个节点在后台从每个来源每秒最多迁入 {0} 个键，带宽上限 {1}。请求用到的键会立即取回。"],limitsKeys:["In the background, each node fetches at most {0} keys/s from each source. Keys that requests need come at once.","每个节点在后台从每个来源每秒最多迁入 {0} 个键。请求用到的键会立即取回。"],limitsBytes:["In the background, each node fetches at most {0} from each source. Keys that requests need come at once.","每个节点在后台从每个来源迁入键，带宽上限 {0}。请求用到的键会立即取回。"],limitsNone:["In the background, keys move as fast as the latency of requests allows. Keys that requests need come at once.","后台迁移的速度随请求延迟自动调整。请求用到的键会立即取回。"],paused:["paused","已暂停"],waitsFor:["after {0}","等待 {0}"],change:["Change","变更"],progress:["Progress","进度"],keysRate:["Keys/s","键/秒"],ends:["Ends","结束"],"move.join":["join","加入"],"move.drain":["drain","迁出"],"move.weight":["new weight","调整权重"],"move.pin":["pin","固定槽"],"move.unpin":["unpin","取消固定"],"move.open":["awaits agreement","等待成员确认"],"move.release":["releases slots","释放槽"],"move.gain":["takes keys from","迁入，来自"],"move.cede":["gives keys to","迁出至"],pins:["Pinned slots","固定的槽"],noPins:["No slot is pinned.","没有固定的槽。"],reports:["Reports of changes","变更报告"],noReports:["No change is on record.","没有变更记录。"],reportsNote:["The figures are those of the whole cluster while a change ran, so overlapping changes share them.","数据为变更期间整个集群的统计，时间重叠的变更会相互计入。"],takes:["Duration","时长"],moved:["Keys moved","迁移的键"],dropped:["Keys dropped","丢弃的键"],trafficRose:["not comparable: reads rose","读流量上升，无法比较"],missesPeak:["Misses/s, before → peak","未命中/秒（之前 → 峰值）"],key:["Key","键"],noHot:["No key is hot","没有热点键"],hotOff:["Detection of hot keys is off","热点键检测已关闭"],sampled:["The node that owns a key samples 1 in {0} of its accesses.","键所在的节点按 1/{0} 的比例对访问采样。"],takesShare:["One key takes {0} of {1}: {2}","一个键占 {1} 访问量的 {0}：{2}"],keyLoad:["{0} reads/s, {1} writes/s, {2}. Slot {3}.","每秒读 {0} 次、写 {1} 次，{2}。槽 {3}。"],proposes:["Rule {0} proposes this, and waits for you","规则 {0} 的建议，等待确认"],byRule:["Rule {0}: {1}","规则 {0}：{1}"],always:["Always do it for {0}","对 {0} 始终执行"],splitCounter:["Copies do not help a key that is mostly written. If it is a counter, split it with client.Counter.","以写为主的键无法靠副本缓解。如果它是计数器，可用 client.Counter 拆分。"],remedy:["Remedy","缓解措施"],"remedy.none":["None","无"],"remedy.0":["Callers in one process share a request (level 0)","同一进程内合并请求（0 级）"],"remedy.1":["Clients keep the value and are told of changes (level 1)","客户端缓存该值，变更时收到通知（1 级）"],"remedy.1t":["Clients keep the value for a moment (level 1t)","客户端短暂缓存该值（1t 级）"],"remedy.2":["Other nodes keep copies (level 2)","其他节点保存副本（2 级）"],"tier.none":["none","无"],"tier.0":["0, shared request","0 级 合并请求"],"tier.1":["1, at clients","1 级 客户端缓存"],"tier.1t":["1t, briefly at clients","1t 级 短暂缓存"],"tier.2":["2, on other nodes","2 级 节点副本"],atOwner:["Reads at the node","到达节点的读"],fromTo:["{0} → about {1}/s","每秒 {0} → 约 {1}"],estimatedReads:["{0} → about {1}/s, if all readers take part","每秒 {0} → 约 {1}（若所有读者都参与）"],unchangedReads:["{0}/s, unchanged until readers use the SDK or a proxy with near-cache","每秒 {0} 次；读者改用 SDK 或启用 near-cache 的代理后才会下降"],prefixExample:["such as user:","例如 user:"],measuredReads:["{0} of {1}/s, measured","每秒 {1} 次中的 {0} 次（实测）"],unrelieved:["Not relieved","尚未缓解"],"help.title":["Ordinary clients read this key. What would help?","普通客户端正在读取这个键。怎样缓解？"],"help.proxy":["The proxy's near cache. Your clients need no change but the address:","使用代理的近端缓存。客户端只需更改连接地址："],"help.tracking":["Or the client's own cache (CLIENT TRACKING, as in redis-py, node-redis, Jedis, Lettuce and rueidis), which would leave about {0} reads/s.","或启用客户端自身的缓存（CLIENT TRACKING，redis-py、node-redis、Jedis、Lettuce 和 rueidis 均支持），届时每秒约剩 {0} 次读取。"],"help.noTracking":["The client's own cache (CLIENT TRACKING) would not help: {0} writes/s would empty it at up to {1} connections.","客户端自身的缓存（CLIENT TRACKING）帮助不大：每秒 {0} 次写入会使最多 {1} 个连接的缓存不断失效。"],whoFollows:["Most reads still reach the node. Typed caches in Go follow a level, plain reads in Go need a rule or pin, and other clients need a proxy with near-cache.","大部分读仍到达节点。Go 的类型化缓存会遵循级别；Go 的普通读需要规则或固定；其他客户端需要启用 near-cache 的代理。"],price:["Price","代价"],staleness:["A read may be up to {0} old. Writers see their own writes.","读到的值最多滞后 {0}；写入方总能读到自己的写入。"],noStaleness:["None","无"],who:["Who takes part","参与者"],processes:["SDK processes: {0}. Connections at the node: {1}.","{0} 个 SDK 进程；该节点共有 {1} 个连接。"],noProcesses:["No SDK client is connected. Other clients keep asking the node.","当前没有 SDK 客户端；其他客户端仍会直接访问节点。"],endsBelow:["By itself, below {0} reads/s for {1}","每秒读低于 {0} 次并持续 {1}后自动结束"],hotNow:["Hot keys: {0}","热点键：{0} 个"],wanted:["Wanted reads/s","应用读/秒"],reach:["Reach the node","到达节点"],reads:["Reads/s","读/秒"],writes:["Writes/s","写/秒"],traffic:["Traffic","流量"],share:["Share of node","节点占比"],"hot.announced":["clients told","已通知客户端"],"hot.relieved":["relieved","已缓解"],"hot.pinned":["pinned","已固定"],"hot.proposed":["waits for you","等待确认"],"hot.cooling":["cooling down","冷却中"],"hot.held":["held back","暂不缓解"],"hot.ignored":["left alone","不处理"],"hot.writes":["mostly writes","以写为主"],"hot.cold":["no longer hot","不再是热点"],"hot.rule-set":["rule set","已设置规则"],"hot.rule-removed":["rule removed","已删除规则"],rule:["Rule","规则"],rules:["Rules: the first that matches applies","规则：按顺序匹配第一条"],newRule:["New rule","新建规则"],edit:["Edit","编辑"],remove:["Remove","删除"],hotFrom:["Hot from","阈值"],nReads:["{0} reads/s","读 {0}/秒"],nWrites:["{0} writes/s","写 {0}/秒"],atMost:["Highest level","最高级别"],decides:["Who decides","决策方式"],"mode.never":["never","从不"],"mode.ask":["asks you","人工确认"],"mode.auto":["automatic","自动"],"mode.pin":["pinned","固定"],lastDay:["Last 24 h","最近 24 小时"],ruleAsked:["{0} proposed, {1} done","建议 {0} 次，执行 {1} 次"],ruleDid:["{0} hot, {1} changed","{0} 个热点，{1} 次调整"],done:["What was done","操作记录"],byUser:["by {0}","操作人 {0}"],itself:["(automatic)","（自动）"],noRefusals:["No value was refused in the last 10 minutes","最近 10 分钟没有大值被拒绝"],refusals:["Writes refused as too large: {0}","{0} 次写入因值过大被拒绝"],valueLimit:["The limit (max-value) is {0}.","上限（max-value）为 {0}。"],mostFrom:["Most often {0} wrote {1}, with up to {2}.","最频繁的是 {0} 写入 {1}，最大 {2}。"],largeStep1:["Have this client compress or split the value. Until then the new value is not cached.","让该客户端压缩或拆分这个值。在此之前，新值不会被缓存。"],largeStep2:["If the size is intended, raise max-value on all members. That needs no restart.","如果确实需要这么大的值，请调高所有节点的 max-value，无需重启。"],elementCount:["Elements","元素数"],nearCollectionLimit:["A collection has reached an eighth of max-collection, where it cannot grow any more. Trim or split it, or raise the limit.","有集合已达到 max-collection 的八分之一；到达上限后将无法再增长。请裁剪或拆分它，或调高上限。"],acceptedLarge:["Values above 256 KiB: {0}. They are stored, but delay other requests.","超过 256 KiB 的值：{0} 个。它们已被存储，但会拖慢其他请求。"],refused:["Refused, by key and client","被拒绝的写入（按键和客户端）"],size:["Size","大小"],times:["Times","次数"],last:["Last","最近一次"],byTraffic:["Most traffic: size × reads","流量最大：大小 × 读次数"],noTraffic:["No key causes notable traffic.","没有流量突出的键。"],bySize:["Largest values","最大的值"],largePast:["Each node keeps ten entries of each list.","每个节点为每个列表保留十条记录。"],noScan:["No scan had found any by then.","截至当时尚无扫描结果。"],noSizes:["A scan finds the largest values.","扫描后可列出最大的值。"],scanning:["Scanning: {0} keys so far.","扫描中：已扫描 {0} 个键。"],scanned:["Scanned {0} keys at {1}.","{1} 扫描了 {0} 个键。"],cluster:["The whole cluster","整个集群"],allCurves:["All curves","全部曲线"],fewerCurves:["Fewer curves","收起曲线"],showAll:["Show all {0}","显示全部 {0} 行"],show:["Show","查看"],pickHint:["Or click a curve or an event. Every screen then shows that time.","也可以点击曲线或事件。所有页面都会显示该时刻。"],saveIncident:["Save as incident","保存事故记录"],prefix:["Prefix","前缀"],withPrefix:["Keys with this prefix","以此为前缀的键"],allDatabases:["All","全部"],type:["Type","类型"],ownedBy:["Owner","所属节点"],noTTL:["No TTL","永不过期"],whyShort:["Why?","查原因"],keysFound:["Keys listed: {0}","已列出 {0} 个键"],noKeys:["There is no such key that your user may see.","没有当前用户可见的匹配键。"],noKeysYet:["No such key so far.","目前尚未找到匹配的键。"],moreKeys:["Find more","继续查找"],searched:["{0} of the slots are searched.","已查找 {0} 的槽。"],narrow:["Choose a longer prefix to see others.","请使用更长的前缀查看其他键。"],byPrefix:["What takes the memory","内存占用（按前缀）"],keysTake:["Keys: {0}. Memory: {1}.","{0} 个键，占用 {1}。"],otherKeys:["all others","其他"],estimated:["Estimated from a sample of every slot. Rare prefixes may be missing.","根据每个槽的抽样估算，少见的前缀可能遗漏。"],elements:["length {0}","{0} 个元素"],element:["Element","元素"],value:["Value","值"],score:["Score","分数"],valueHidden:["Your user may not read this value.","当前用户无权读取该值。"],valuePartial:["Only the beginning is shown.","仅显示开头部分。"],keyAbsent:["The key is not there.","该键不存在。"],keysOnlyLive:["Keys can be browsed only live: history keeps none.","历史记录不保存键，只能在实时状态下浏览。"],explain:["Explain","查询"],whyHint:['Quote a binary key: "a\\x00b".','二进制键请加引号，如 "a\\x00b"。'],ifExisted:["{0}, if it existed then","{0}（如果当时存在）"],sure:["How sure","可信度"],"sure.certain":["Certain","确定"],"sure.likely":["Likely: a record names this key, but a later one may be missing","很可能：有该键的记录，但可能缺少更晚的记录"],"sure.possible":["Possible: no record names this key","可能：没有该键的记录"],where:["Where","发生节点"],expires:["Expires","过期时间"],owner:["Owner now","当前所属"],records:["Records since","记录始于"],"cause.present":["It is there now","该键现在存在"],"cause.withheld":["It is saved, but waits for a node that has not come back","该键已保存，但正在等待尚未恢复的节点"],"cause.never_written":["It has not been written since the cache started","缓存启动以来未写入过该键"],"cause.expired":["It expired","该键已过期"],"cause.evicted":["It was evicted","该键已被淘汰"],"cause.deleted":["A client deleted it","该键已被客户端删除"],"cause.flushed":["It was flushed with all other keys","该键已随其他键一起被清空"],"cause.refused":["Its last write was refused","该键最近一次写入被拒绝"],"cause.lost":["It was lost with a node","该键随故障节点丢失"],"cause.dropped":["The cluster dropped it","该键已被集群丢弃"],"cause.unknown":["No record of it is left","没有该键的记录"],"advice.present":["If a client missed it, it has been written since, or that client uses another key or cluster.","如果客户端曾未命中，可能是之后才写入，或该客户端使用了别的键或集群。"],"advice.withheld":["Start the missing node with its data directory, or see ringcache cluster trust --help.","请使用原数据目录启动缺失的节点，或查看 ringcache cluster trust --help。"],"advice.never_written":["Check the key's spelling and prefix, and that the writer uses this cluster.","请检查键的拼写和前缀，并确认写入方连接的是本集群。"],"advice.expired":["If that was too early, give it a longer TTL.","如果过期太早，请设置更长的 TTL。"],"advice.evicted":["Memory was full. Raise max-memory or add a node.","当时内存已满。请调高 max-memory 或增加节点。"],"advice.deleted":["Look at the code that invalidates this key.","请检查使该键失效的代码。"],"advice.flushed":["The events of that time say who ordered it.","可在当时的事件中查看操作人。"],"advice.refused":["The writer got an error; check that it logs errors.","写入方收到了错误，请确认它会记录错误日志。"],"advice.lost":["The next write brings it back. With replicas, keys survive the loss of a node.","下次写入后即可恢复。配置 replicas 后，节点故障不会丢键。"],"advice.dropped":["The next write brings it back.","下次写入后即可恢复。"],"advice.unknown":["It was never written, or it went before the records begin.","它从未写入，或在记录开始之前就已消失。"],"reason.too_large":["The value was larger than max-value.","值超过了 max-value。"],"reason.no_memory":["There was no memory for it.","内存不足。"],"reason.changed_elsewhere":["It was changed elsewhere while its node was away.","所在节点离开期间，它在别处被修改过。"],"reason.faded":["It might have been out of date after a node returned.","节点恢复后，它的值可能已过时。"],"reason.unverified":["Nobody could confirm that it was up to date.","无法确认它的值是最新的。"],"reason.not_handed_over":["It was not handed over in time when its slot moved.","槽迁移时未能及时移交。"],"reason.no_room":["The new owner had no room for it.","新的所属节点没有空间。"],"reason.copied":["Replicas took over, so it was lost only if it had no copy yet.","副本已接管，只有尚未复制的键才会丢失。"],"reason.no_owner":["No node that answers serves its slot.","它的槽目前没有可用的节点。"],usualCause:["The usual cause for keys without a record: {0}","没有记录的键最常见的原因：{0}"],"reason.foreign_file":["It came from another node's warm file.","它来自其他节点的预热文件。"],plan:["Plan","计划"],confirm:["Confirm","确认"],watch:["Watch","观察"],showPlan:["Show the plan","查看计划"],"do.weight":["Change weight","调整权重"],"do.drain":["Drain","迁出节点"],"do.pin":["Pin slots","固定槽"],movesMore:["Some slots also move between the other nodes, to keep each near its fair share.","为保持各节点份额均衡，其他节点之间也会迁移少量槽。"],"do.unpin":["Unpin","取消固定"],"do.pause":["Pause moves","暂停迁移"],"do.resume":["Resume moves","继续迁移"],"do.rate":["Set rate","调整速率"],"do.hot-approve":["Do it","执行"],"do.hot-cool":["Cool down","冷却"],"do.hot-pin":["Pin","固定"],"do.hot-unpin":["Unpin","取消固定"],"do.hot-never":["Never","从不处理"],"do.rule-set":["Set rule","设置规则"],"do.rule-remove":["Remove rule","删除规则"],"screen.database":["Database","数据库"],"do.protect-set":["Protect the database","保护数据库"],"do.protect-remove":["Remove rule","删除规则"],"effect.protect-set":["Reads of these keys may then wait or miss early, and their values may expire sooner. Never give a rule to sessions or locks.","此后，对这些键的读取可能等待或提前未命中，其值也可能提前过期。切勿为会话或锁设置规则。"],"effect.protect-remove":["These keys then follow the next wider rule, or none.","此后，这些键适用范围更宽的规则；没有这样的规则则不再受保护。"],"protect.caused":["{0} caused {1} loads a minute, {2} of them duplicates","{0} 每分钟回源 {1} 次，其中 {2} 是重复的"],"protect.raced":["A delete overtook {0} loads a minute, which may have stored an old row.","每分钟有 {0} 次回源期间发生了删除，可能写入了旧数据。"],"protect.caution":["The rule needs no change to your application. Add it only if these keys are loaded after a miss: a session or a lock must never miss early.","使用规则无需修改应用。仅当这些键会在未命中后回源时才添加：会话和锁绝不能提前未命中。"],"protect.advice":["The rule to add","建议添加的规则"],"protect.add":["Add the rule","添加规则"],"protect.spared":["Rules have spared the database {0} loads","规则已为数据库省去 {0} 次回源"],"protect.fine":["No new rule is advised","没有建议添加的规则"],"protect.noLoads":["No recent loads","最近没有回源"],"protect.what":["A load is a miss whose key is then stored. It is a duplicate if another client was loading that key already.","回源是指未命中之后该键被写入。如果当时已有其他客户端在加载同一个键，即为重复回源。"],"protect.present":["This screen always shows the present.","本页面始终显示当前状态。"],"protect.prefixes":["Loads by prefix","各前缀的回源"],"protect.loads":["Loads/min","回源/分钟"],"protect.duplicates":["Duplicates","重复比例"],"protect.loadTime":["Load time","回源耗时"],"protect.unfilled":["Never stored/min","未写回/分钟"],"protect.afterDelete":["Stored after a delete/min","删除后写入/分钟"],"protect.sampled":["Estimated from a sample of the last ten minutes, or less on a busy node. The Go SDK protects the database by itself, and is not counted.","根据最近十分钟（繁忙节点上更短）的采样估算。Go SDK 自带数据库保护，不计入其中。"],"protect.rules":["Rules, and what they have saved","规则及其效果"],"protect.noRules":["No rules. Without one, no reply changes.","没有规则。未设置规则时，任何响应都不会改变。"],"protect.beforeNow":["Loads/min before and now","回源/分钟：之前 → 现在"],"protect.saved":["Loads saved","省去的回源"],"protect.savedOf":["{0} of {1}","{1} 次中的 {0} 次"],"protect.inVain":["Waits in vain","无效等待"],"protect.refills":["Early refills","提前刷新"],"protect.heldOff":["Cut short after a delete","删除后缩短存活"],"protect.mostlyInVain":["Most waits for {0} were in vain: its rows are missing, its loads take longer than collapse, or its loaders read the cache on the connection that waits for them.","{0} 的等待大多无效：可能是数据行不存在、回源耗时超过 collapse，或回源过程在正在等待它的连接上读取了缓存。"],"protect.overLimit":["{0} requests for {1} were answered as without the rule, because a node's table was full.","由于节点的表已满，{1} 的 {0} 个请求按没有规则的方式作了响应。"],"protect.trial":["In each of the last minutes, with this rule","若采用此规则，最近每分钟"],"protect.waitOnce":["{0}; under collapse, readers of such a key wait once","{0}；启用 collapse 后，这类键的读取方会等待一次"],"protect.collapse":["collapse: wait for another's load up to","collapse：等待他人回源的最长时间"],"protect.early":["early: refill before expiry","early：过期前提前刷新"],"protect.holdoff":["holdoff: distrust stores after a delete for","holdoff：删除后不信任写入的时长"],"protect.jitter":["jitter: shorten TTLs by up to","jitter：TTL 最多缩短"],"protect.slow":["slow: for a row that exists, wait up to","slow：数据行存在时的最长等待时间"],"protect.overtaken":["overtaken: distrust loads that a delete overtook for","overtaken：回源期间发生删除时，不信任其写入的时长"],"protect.timeout":["Under this rule, clients need a read timeout of at least {0} s.","采用此规则后，客户端的读超时至少需要 {0} 秒。"],"protect.covers":["It would also cover","该规则还会覆盖"],"protect.withheld":["A rule for {0} is not advised.","不建议为 {0} 添加规则。"],"protect.harmful":["Loads or waits of {0} have risen under its rule","{0} 的回源或等待在规则生效后增多了"],"protect.flood":["{0} has a flood of misses that nobody stores","{0} 有大量未命中之后没有写入"],"protect.seeFinding":["The finding on the overview says what to do.","处理方法见概览页的诊断结论。"],"protectWithheld.others":["It would also cover these keys. Give the loaded ones a prefix of their own.","它还会覆盖下列键。请为需要回源的键使用单独的前缀。"],"protectWithheld.too_wide":["It might cover the whole application. Give these keys a prefix of their own.","它可能覆盖整个应用。请为这些键使用单独的前缀。"],"protectWithheld.rereads":["Loaders read a key twice before they load it, so under collapse each would wait for itself.","回源方在回源前会读取同一个键两次，启用 collapse 后会等待自己。"],"protectWithheld.unchecked":["A member is silent or of an earlier release, and cannot say what else the rule would cover.","有成员未响应或版本较旧，无法确认该规则还会覆盖哪些键。"],"protectUse.counter":["looks like a counter","像是计数器"],"protectUse.lock":["looks like a lock","像是锁"],"protectUse.login":["looks like a login","像是登录会话"],"protectUse.rewritten":["is rewritten without a miss, like a login","未经未命中即被改写，类似登录会话"],"protectUse.stored":["was not seen to be loaded","未观察到回源"],"protect.on":["on","开启"],"protect.off":["off","关闭"],"said.protectTime":["must be a time with its unit, from 1ms to {0} in whole milliseconds","必须是带单位的时间，范围为 1ms 到 {0}，且为整毫秒。"],"said.protectSlow":["slow needs a shorter collapse beside it, as in collapse=500ms slow=5s","slow 需要搭配更短的 collapse，例如 collapse=500ms slow=5s。"],"said.protectPart":["must be a part of the TTL with the sign {0}, up to {1}","必须是带 {0} 的 TTL 比例，最大为 {1}。"],"said.protectRules":["there are {0} rules, the limit; remove some, or use shorter prefixes","规则数已达上限 {0}；请删除部分规则或使用更短的前缀。"],"do.scan":["Scan","扫描"],"effect.weight":["Slots move in steps and their keys follow. Without a data directory, the weight lasts until the node restarts.","槽会分步迁移，键随之移动。如果节点没有数据目录，新权重只保留到重启。"],"effect.drain":["The node hands over its slots and keys, leaves the cluster and exits. A supervisor may start it again.","该节点将移交槽和键，离开集群并退出。进程管理器可能会再次启动它。"],"effect.pin":["These slots stay on this node, whatever the weights are. Their keys follow.","这些槽将固定在该节点上，不受权重影响。键随之移动。"],"effect.unpin":["These slots go back to where the ring puts them. Their keys follow.","这些槽将回到哈希环分配的节点。键随之移动。"],"effect.pause":["All nodes stop moving keys at once. Requests still fetch the keys they need, so the database feels nothing at first. Keys that have not moved after ten minutes are dropped.","所有节点立即停止迁移。请求仍会取回所需的键，数据库暂时不受影响。十分钟后仍未迁移的键将被丢弃。"],"effect.resume":["All nodes go on moving keys at once. The database feels nothing.","所有节点立即继续迁移，数据库不受影响。"],"effect.rate":["The rate holds on each node until it restarts. Requests still fetch the keys they need, so the database feels nothing.","该速率在各节点重启前有效。请求仍会取回所需的键，数据库不受影响。"],"effect.hot-approve":["The remedy applies until the key is no longer hot.","缓解措施将持续到该键不再是热点。"],"effect.hot-cool":["The remedy ends for now, and all reads reach the node again.","暂时停止缓解措施，所有读请求重新到达节点。"],"effect.hot-pin":["The remedy stays in force, whether the key is hot or not.","无论该键是否为热点，缓解措施始终生效。"],"effect.hot-unpin":["The other rules decide about this key again.","该键重新由其他规则决定。"],"effect.hot-never":["A new rule leaves this key alone, however hot it gets.","新增一条规则：无论多热都不处理该键。"],"effect.rule-set":["The rule applies on all nodes, and replaces one for the same keys.","该规则在所有节点生效，并替换针对相同键的规则。"],"effect.rule-remove":["The next rule that matches decides about these keys.","这些键改由下一条匹配的规则决定。"],"effect.scan":["Every node goes through its keys in the background. Nothing is changed.","各节点在后台遍历自己的键，不会修改任何数据。"],atOnce:["This takes effect within seconds. No key moves, and the database feels nothing.","几秒内生效。不迁移任何键，数据库不受影响。"],newWeight:["New weight of {0} (0 to 100)","{0} 的新权重（0 到 100）"],slotRange:["Slots, such as 5 or 100-199","槽，如 5 或 100-199"],keyOrPrefix:["Key, or a prefix such as sku:*","键或前缀，如 sku:*"],position:["Position (optional)","顺序（可选）"],moves:["What moves","迁移内容"],movesThis:["{0} slots, {1} keys, {2} ({3} of all keys)","{0} 个槽，{1} 个键，{2}（占全部键的 {3}）"],takesAbout:["About {0} for the keys, plus any pauses between steps","迁移键约需 {0}，另加各步之间的间隔"],restTakes:["The keys on their way then need about {0}.","剩余的键约需 {0}。"],database:["Database","数据库"],databaseFeels:["{0} misses/s now, {1} expected, {2} at worst","当前每秒未命中 {0} 次，预计 {1} 次，最坏 {2} 次"],trial:["What this rule would have done since {0}","按 {0} 以来的记录试算"],trialEmpty:["It would not have applied to any key.","没有键会触发这条规则。"],commandPassword:["It takes the password from {0}.","密码从环境变量 {0} 读取。"],commandCertificate:["Add your certificate and its key: {0}.","请加上你的证书和私钥：{0}。"],commandAuthority:["The CA file is named as on this node.","CA 路径以本节点为准。"],asCommand:["The same as a command","等效命令"],undo:["To undo it","如何撤销"],undoDrain:["Start the node again. It rejoins and takes its share back.","重新启动该节点，它会再次加入并取回自己的份额。"],typeName:["Type {0} to confirm","输入 {0} 以确认"],underWay:["Under way. It goes on if you close this page.","进行中。关闭页面不会中断变更。"],finished:["Done.","已完成。"],hotWaits:["A hot key takes {0} of {1}, and a remedy waits for you","一个热点键占 {1} 访问量的 {0}，缓解措施等待确认"],hotWrites:["A key that is mostly written takes {0} of {1}","一个以写为主的键占 {1} 访问量的 {0}"],linkTo:["Link to {0}","与 {0} 的链路"],"link.up":["up","正常"],"link.catching-up":["catching up","追赶中"],"link.down":["down","中断"],twinRefuses:["{0} refuses connections.","{0} 拒绝连接。"],twinSilent:["{0} does not answer.","{0} 没有响应。"],side:["Cluster","集群"],thisCluster:["This cluster","本集群"],lastKnown:["as last heard","最后已知"],linkedNodes:["Nodes linked","已连通节点"],copying:["Copying values","复制值"],copyingOn:["on","开启"],owed:["Deletes to deliver","待送达的删除"],expectedHits:["Hit ratio if its clients switch","其客户端切换后的命中率"],heard:["Last heard","最近同步"],budget:["Incoming","入向流量"],usedOf:["{0} of {1}","{0}，预算 {1}"],dropsOnly:["deletes only","仅同步删除"],ageing:["Slots ageing","老化中的槽"],untranslated:["{0}","出现错误，原文为：{0}"],"said.linkBack":["the twin has no link to this cluster, or cannot reach it; add the link there too","对端未添加与本集群的链路，或无法连接本集群；请在对端也添加链路。"],"said.linkSecret":["link-secret is not set; give all nodes of both clusters the same one","未设置 link-secret；请为两个集群的所有节点设置相同的值。"],"said.linkTLS":["a link beyond loopback needs TLS; set tls-cert and tls-key on all nodes of both clusters","跨机器的链路需要 TLS；请在两个集群的所有节点上设置 tls-cert 和 tls-key。"],"said.linkNew":["no answer yet","尚无响应。"],"said.large":["the answer has {0} bytes, limit {1}; the ringcache command has no such limit","结果有 {0} 字节，超过上限 {1}；ringcache 命令没有此限制。"],"said.origin":["requests from other sites are refused","不接受来自其他站点的请求。"],"said.name":["type the node's name, {0}, to confirm","请输入节点名称 {0} 以确认。"],"said.member":["no member has the address or ID {0}","没有地址或 ID 为 {0} 的成员。"],"said.called":["no member is called {0}: give a node ID, the beginning of one, or host:port (RING NODES lists them)","没有名为 {0} 的成员。请给出节点 ID、其前缀或 host:port。"],"said.history":["no member has a history of {0}: give a node ID, the beginning of one, or host:port; earlier releases keep none","没有成员保存 {0} 的历史；旧版本不保留历史。"],"said.record":["no member has a record of that time","没有成员保存该时刻的记录。"],"said.time":["time {0} is not within the last 24 hours; give Unix milliseconds from {1} to {2}","时间 {0} 不在最近 24 小时内；请给出 {1} 到 {2} 之间的 Unix 毫秒数。"],"said.whole":["the rate {0} must be a whole number above 0","速率 {0} 必须是正整数。"],"said.keysRate":["rate {0} must be 1 to {1} keys per second","速率 {0} 必须在每秒 1 到 {1} 个键之间。"],"said.bytesRate":["rate {0} must be {1} to {2} bytes per second","速率 {0} 必须在每秒 {1} 到 {2} 字节之间。"],"said.weight":["weight {0} must be 0 to {1}","权重 {0} 必须在 0 到 {1} 之间。"],"said.slot":["Invalid or out of range slot","槽号无效或超出范围。"],"said.slots":["Invalid slot: give one, such as 5, or several, such as 5-9; the last is 16383","槽号无效：请给出一个槽（如 5）或一个范围（如 5-9），最大为 16383。"],"said.integer":["value is not an integer or out of range","该值不是整数或超出范围。"],"said.embedded":["this node belongs to another program, which has to drain it","该节点内嵌于其他程序，须由该程序迁出。"],"said.alone":["this node stands alone: there is nobody to take its slots over","该节点独立运行，没有节点可以接管它的槽。"],"said.notDone":["RCUNAVAILABLE not done by {0}, which did not answer","{0} 没有响应，未执行该操作。"],"said.noAnswer":["RCUNAVAILABLE the node at {0} did not answer: {1}","节点 {0} 没有响应：{1}"],"said.uncounted":["{0} does not answer: what it holds is not counted","{0} 没有响应，其数据未计入。"],"said.nobody":["nobody would own any slot","将没有任何节点持有槽。"],"said.evict":["{0} would get {1} bytes with a limit of {2}: it would evict","{0} 将持有 {1} 字节，而上限为 {2}，会发生淘汰。"],"said.paused":["{0} has paused its migrations","{0} 已暂停迁移。"],"said.drop":["{0} would drop about {1} keys when its drain-timeout of {2} is over: raise the pace with `ringcache migrate rate`, or give it weight 0 first","{0} 在 drain-timeout（{2}）到期时将丢弃约 {1} 个键。请用 ringcache migrate rate 提高速率，或先将其权重设为 0。"],"said.quotes":['{0} has bad quotes or escapes; write "a key" or "a prefix"*','{0} 的引号或转义有误；应写作 "键" 或 "前缀"*。'],"said.ambiguous":["{0} is ambiguous: put the * of a prefix after the quotes, and write \\x2a for a key that ends in one","{0} 有歧义：前缀的 * 应写在引号之后，键末尾的星号请写作 \\x2a。"],"said.pattern":["{0} is neither a key nor a prefix followed by *; there are no other wildcards, and special characters go in plain double quotes","{0} 既不是键，也不是以 * 结尾的前缀。不支持其他通配符，特殊字符须放在英文双引号内。"],"said.long":["the key has {0} bytes, limit {1}; use a prefix","键长 {0} 字节，超过上限 {1}；请使用前缀。"],"said.mode":["{0} must be followed by never, ask, auto or pin, as in: sku:* ask reads=1000 level=1","{0} 之后必须是 never、ask、auto 或 pin，例如：sku:* ask reads=1000 level=1"],"said.always":["a pin applies always; leave the thresholds out, or use auto","固定规则始终生效；请去掉阈值，或改用自动模式。"],"said.count":["give a whole number per second, from 1 to 1000000000","请给出每秒次数，为 1 到 1000000000 的整数。"],"said.size":["give a size per second, such as 32mb, up to 1tb","请给出每秒字节数，如 32mb，最大 1tb。"],"said.share":["give 0.1% to 100%","请给出 0.1% 到 100%。"],"said.shadowed":["the rule for {0} would never apply, because that for {1} comes first; put the narrower one first","{0} 的规则永远不会生效，因为 {1} 的规则排在前面；请把范围较小的规则放在前面。"],"said.rules":["there are {0} rules, the limit; remove some, or use prefixes","规则数已达上限 {0}；请删除部分规则或使用前缀。"],"said.keys":["this user has no permissions to access the keys {0}","当前用户无权访问键 {0}。"],"said.unset":["no rule for {0} has been set at run time","运行期间没有为 {0} 设置过规则。"],"said.exactly":["no {0} was set for exactly {1}; it falls under rule {2} ({3}, origin: {4})","没有专门为 {1} 设置 {0}；它适用第 {2} 条规则（{3}，来源：{4}）。"],"said.coldHere":["{0} is not hot on the members that answered; {1} did not","在有响应的成员上 {0} 不是热点键；{1} 没有响应。"],"said.cold":["{0} is not hot; pin and never apply to any key","{0} 不是热点键；只有 pin 和 never 适用于任意键。"]};function Ve(e,t){try{return t&&localStorage.setItem("ringcache."+e,t),localStorage.getItem("ringcache."+e)}catch{return t}}var Qo=[new URLSearchParams(location.search).get("lang"),Ve("lang"),...navigator.languages,"en"],fe=Qo.find(e=>/^(en|zh)\b/.test(e)).slice(0,2);function js(){fe=Ve("lang",fe=="en"?"zh":"en")}var ie=(e,...t)=>Fe[e][fe=="zh"?1:0].split(/\{(\d)\}/).map((o,a)=>a%2?t[o]:o),n=(e,...t)=>ie(e,...t).join(""),T=(e,t,o=t)=>Fe[`${e}.${t}`]?n(`${e}.${t}`):o,J=e=>e.replace(/(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}]/gu,t=>{let o=t.codePointAt(0).toString(16);return o.length>4?"\\U"+o.padStart(8,"0"):"\\u"+o.padStart(4,"0")});function Te(e){if(fe=="en")return J(e);for(let t of Object.keys(Fe).filter(o=>o.startsWith("said."))){let o=Fe[t][0].split(/\{\d\}/).map(i=>i.replace(/[^\w ]/g,"\\$&")),a=e.match(new RegExp(`^(.*?: )??${o.join("(.*?)")}$`,"s"));if(a)return J((a[1]??"")+n(t,...a.slice(2)))}return n("untranslated",J(e))}var D=e=>J(e?.[fe]??"");function Bs(e){let{read:t}=new TextEncoder().encodeInto(e,new Uint8Array(200));return J(e.slice(0,t))+(t<e.length?"…":"")}var en=new Intl.NumberFormat("en",{maximumFractionDigits:0}),p=e=>en.format(e),Oe=e=>Math.abs(e)<10?String(+e.toFixed(1)):p(e),H=e=>(e>.99&&e<1?Math.floor(e*1e3)/10:Oe(e*100))+"%",he=e=>e<1e3?p(e)+" µs":e<1e6?Oe(e/1e3)+" ms":Oe(e/1e6)+" s";function A(e){let t=0;for(;Math.abs(e)>=1024&&t<4;t++)e/=1024;return Oe(e)+" "+["B","KiB","MiB","GiB","TiB"][t]}var ee=e=>A(e)+"/s",ct=(e,t)=>({B:A,"B/s":ee,us:he})[t]?.(e)??Oe(e)+t;function Z(e){let t=Math.max(e,0)/1e3;return t<120?n("seconds",t<1?Oe(t):p(t)):t<7200?n("minutes",p(t/60)):t<172800?n("hours",p(t/3600)):n("days",p(t/86400))}var xe=e=>new Date(e-new Date(e).getTimezoneOffset()*6e4).toISOString().slice(0,19),Ge=e=>xe(e).slice(11),Pe=e=>xe(e).replace("T"," "),R=e=>xe(e).slice(0,10)==xe(Date.now()).slice(0,10)?Ge(e):Pe(e).slice(5),Ye=()=>new Date().toTimeString().slice(9,17).replace(/GMT(...)(..)/,"UTC$1:$2").replace("+00:00","");var Ot=xs(),b=()=>$s(Ot),Ht={ok:"✓",info:"i",warning:"!",critical:"✕"},Ne=({level:e})=>s("span",{class:"sign "+e,role:"img","aria-label":T("level",e)},Ht[e]),oe=({level:e="",children:t})=>s("span",{class:"tag "+e},t),me=({children:e})=>s("p",{class:"empty"},e),M=({name:e})=>s("bdi",{class:"key"},Bs(e)),X=({addr:e})=>e?s("a",{href:N("nodes",{node:e})},e):"–",_e=({error:e})=>e&&s("p",{class:"failure",role:"alert"},T("error",e.code,Te(e.error??String(e)))),W=({error:e})=>e?s(_e,{error:e}):s("p",{class:"empty","aria-busy":"true"},n("loading")),te=({addrs:e})=>e?.length>0&&s("p",{class:"failure"},n("silent",e.join(", "))),P=({title:e,actions:t,children:o,...a})=>s("section",{...a,class:"card "+(a.class??"")},s("div",{class:"head"},s("h2",null,e),s("div",{class:"row"},t)),o),Q=({ratio:e,children:t=H(e)})=>s("span",{class:"meter"},s("span",null,s("i",{style:{width:Math.min(e||0,1)*100+"%"}})),s("span",null,t)),q=({of:e,kind:t="facts"})=>s("dl",{class:t},e.map(o=>o&&s("div",null,s("dt",null,o[0]),s("dd",null,o[1])))),He=({of:e,value:t,set:o})=>s("div",{class:"choice"},e.map(([a,i])=>s("button",{value:a,"aria-pressed":a==t,onClick:()=>o(a)},i))),dt=({set:e})=>s("input",{type:"search","aria-label":n("filter"),placeholder:n("filter"),onInput:t=>e(t.target.value.toLowerCase())}),se=({label:e,options:t,...o})=>s("label",null,e,t?s("select",{name:o.name},t.map(([a,i=a])=>s("option",{value:a,defaultSelected:a==o.defaultValue},i))):s("input",{required:!0,autocomplete:"off",autocapitalize:"off",spellcheck:!1,...o}));function le({submit:e,...t}){return s("form",{...t,onSubmit:a=>{a.preventDefault(),e(Object.fromEntries(new FormData(a.target)))}})}function ut({text:e,children:t=n("copy")}){let[o,a]=S();async function i(){await navigator.clipboard.writeText(e()),a(!0),setTimeout(a,1500)}return navigator.clipboard&&s("button",{type:"button",onClick:i},o?n("copied"):t)}function K({kind:e,args:t,preset:o,children:a=T("do",e),...i}){let{session:r,past:l,ask:c}=b();return r.may[e]&&!l&&s("button",{...i,"data-kind":e,onClick:()=>c({kind:e,args:t,preset:o})},a)}function I({label:e,columns:t,rows:o,id:a,rowClass:i,empty:r,all:l,children:c}){let[[m,u],y]=S([]),[h,d]=S(l?1/0:25);t=t.filter(Boolean);let f=t[m]?.by;if(f&&(o=o.toSorted((L,g)=>u*(f(L)-f(g)))),!o.length&&!c)return s(me,null,r);let k=(L,g)=>s("th",{class:L.left&&"left","aria-sort":g==m?u<0?"descending":"ascending":null},L.by?s("button",{onClick:()=>y([g,g==m?-u:-1])},L.name):L.name);return s("div",{class:"scroll",tabindex:"0",role:"group","aria-label":e},s("table",null,s("thead",{class:o.length>1&&t.some(L=>L.by)?"sortable":null},s("tr",{"data-label":n("sortBy")},t.map(k))),s("tbody",null,o.slice(0,h).map(L=>s("tr",{key:a?.(L),class:i?.(L),tabindex:"-1","data-row":!0},t.map(g=>s("td",{class:g.left&&"left","data-label":typeof g.name=="string"?g.name:null},g.cell(L))))),c)),o.length>h&&s("button",{class:"quiet",onClick:()=>d(1/0)},n("showAll",o.length)))}function Wt({of:e,empty:t=n("noEvents")}){return e.length?s("ol",{class:"log"},e.map(([o,a])=>s("li",{tabindex:"-1","data-row":!0},s("a",{href:N("past",{at:o+5e3})},R(o)),s("span",null,a)))):s(me,null,t)}var Ae=({of:e})=>s(Wt,{of:e.map(t=>[t.at_ms,D(t.says)]).reverse()}),We=({ms:e})=>e>0&&s("b",null,n("since",R(e),Z(b().picture.at_ms-e))," "),ne=({level:e,title:t,aside:o,children:a})=>s("section",{class:"headline "+e},s("div",null,s("h1",null,s(Ne,{level:e}),s("span",null,t)),a),o&&s("div",null,o));function Ee({title:e,close:t,children:o}){let a=Me();return Rs(()=>a.current.showModal(),[]),s("dialog",{ref:a,onClose:t,"aria-labelledby":"dialog-title"},s("h2",{id:"dialog-title"},e),o,s("button",{class:"quiet close","aria-label":n("close"),onClick:Ce},"✕"))}var Ce=()=>document.querySelector("dialog")?.close();var tn=25,sn=10,qs=1e3,mt=(e,t)=>N("keys",{prefix:e.prefix,db:e.db,at:null,...t}),Fs=e=>e.type=="string"?A(e.length):n("elements",p(e.length)),Vs=(e,t)=>e.deadline?Z(e.deadline-t):n("noTTL");function on(e,t){let[o,a]=S({keys:[],cursor:0,busy:!0}),[i,r]=S(0);return F(()=>{let l,{keys:c,cursor:m,silent:u=[]}=o,y=c.length;async function h(){for(let d=1,f=!0;f;d++){let k=await ge("keys",{prefix:e,db:t,cursor:m});if(l)return;c=c.concat(k.keys),m=k.cursor,f=m>0&&c.length-y<tn&&d<sn,u=[...new Set(u.concat(k.silent))],a({keys:c,cursor:m,busy:f,silent:u})}}return a({...o,busy:!0,error:null}),h().catch(d=>l||a({keys:c,cursor:m,silent:u,error:d})),()=>l=!0},[i]),{...o,more:()=>r(i+1)}}function nn({withDB:e}){let{route:t,now:o}=b(),{keys:a,cursor:i,busy:r,error:l,silent:c,more:m}=on(t.prefix,t.db),u=d=>mt(t,{key:d.key,in:d.db||null}),y=[{name:n("key"),left:!0,cell:d=>d.cut?s(M,{name:d.key}):s("a",{href:u(d)},s(M,{name:d.key}))},e&&{name:n("database"),by:d=>d.db,cell:d=>d.db},{name:n("type"),left:!0,cell:d=>s(oe,null,d.type)},{name:n("size"),cell:Fs},{name:n("figure.memory"),by:d=>d.bytes,cell:d=>A(d.bytes)},{name:"TTL",by:d=>d.deadline||Number.MAX_SAFE_INTEGER,cell:d=>Vs(d,o)},{name:n("ownedBy"),cell:d=>s(X,{addr:d.owner})},{name:n("actions"),cell:d=>!d.cut&&s("a",{href:N("why",{key:d.key,db:d.db||null,at:null})},n("whyShort"))}],h=Math.floor(i/2**32)/16384;return s(P,{id:"key-list",title:n("keysFound",p(a.length))},a.length>0&&s(I,{label:n("screen.keys"),columns:y,rows:a,id:d=>`${d.db} ${d.key}`,rowClass:d=>d.key==t.key&&d.db==(t.in??0)?"open":null,all:!0}),(l||r&&!a.length)&&s(W,{error:l}),!a.length&&!r&&!l&&s(me,null,i?n("noKeysYet"):n("noKeys")),s(te,{addrs:c}),i>0&&s("div",{class:"row"},a.length<qs&&s("button",{id:"more-keys",disabled:r,onClick:m},n("moreKeys")),s("span",{class:"note"},n("searched",H(h))," ",a.length>=qs&&n("narrow"))))}function an({data:e,error:t}){let{route:o}=b();if(!e)return s(P,{id:"prefixes",title:n("byPrefix")},s(W,{error:t}));let a=l=>Math.max(e.total[l]-e.prefixes.reduce((c,m)=>c+m.usage[l],0),0),i=a("keys")>e.total.keys/200?[{usage:{keys:a("keys"),bytes:a("bytes"),lasting:a("lasting")}}]:[],r=e.estimated?"≈ ":"";return s(P,{id:"prefixes",title:n("byPrefix")},s("p",{class:"lead"},n("keysTake",r+p(e.total.keys),r+A(e.total.bytes))),e.prefixes.length>0&&s(I,{label:n("byPrefix"),rows:e.prefixes.concat(i),id:l=>l.prefix??"",all:!0,columns:[{name:n("prefix"),left:!0,cell:l=>l.prefix?s("a",{href:mt(o,{prefix:l.prefix})},s(M,{name:l.prefix})):s("span",{class:"dim"},n("otherKeys"))},{name:n("figure.memory"),by:l=>l.usage.bytes,cell:l=>s(Q,{ratio:l.usage.bytes/e.total.bytes},A(l.usage.bytes))},{name:n("figure.keys"),by:l=>l.usage.keys,cell:l=>p(l.usage.keys)},{name:n("noTTL"),cell:l=>H(Math.min(l.usage.lasting/Math.max(l.usage.keys,1),1))}]}),e.estimated&&s("p",{class:"note"},n("estimated")),s(te,{addrs:e.silent}))}function rn({peek:e}){if(!e.readable)return s("p",{class:"note"},n("valueHidden"));let t=[{name:n("element"),left:!0,cell:o=>s(M,{name:o.name})},e.info.type=="hash"||e.info.type=="zset"?{name:e.info.type=="hash"?n("value"):n("score"),left:!0,cell:o=>s(M,{name:o.value})}:null];return s(_,null,e.info.type=="string"?s("pre",{class:"value",tabindex:"0"},e.value.split(`
-`).map(J).join(`
-`)):s(I,{label:n("value"),rows:e.elements,columns:t}),e.partial&&s("p",{class:"note"},n("valuePartial")))}function ln(){let{route:e,now:t}=b(),{data:o,error:a}=O("peek",{key:e.key,db:e.in},3),i=o?.info,r=s("a",{href:N("why",{key:e.key,db:e.in,at:null})},n("screen.why"));return s(P,{id:"chosen-key",title:s(M,{name:e.key}),actions:s("a",{class:"button quiet",href:mt(e),"aria-label":n("close")},"✕")},!o||a?s(W,{error:a}):i.type=="none"?s("p",null,n("keyAbsent")," ",r):s(_,null,s(q,{of:[[n("type"),`${i.type}, ${Fs(i)}`],i.db>0&&[n("database"),i.db],[n("figure.memory"),A(i.bytes)],["TTL",i.deadline?`${Vs(i,t)} (${R(i.deadline)})`:n("noTTL")],[n("ownedBy"),s(_,null,s(X,{addr:i.owner})," · ",s("a",{href:N("slots",{slot:i.slot})},n("slotN",i.slot)))]]}),s(rn,{peek:o})))}function Gs(){let{route:e}=b(),[t,o]=S(0),a=O(!e.at&&"prefixes",{prefix:e.prefix,db:e.db},0);if(e.at)return s(me,null,n("keysOnlyLive"));let i=[...new Set([...(a.data?.databases??[]).map(String),e.db])].filter(Boolean),r=i.some(c=>c!=0),l=c=>{ue("keys",{prefix:c.prefix||null,db:c.db||null}),o(t+1),pe.dispatchEvent(new Event("changed"))};return s(_,null,s("div",{class:"title"},s("h1",null,e.prefix?s(_,null,s("a",{href:mt(e,{prefix:null})},n("screen.keys"))," / ",s(M,{name:e.prefix})):n("screen.keys"))),s(le,{key:`${e.db} ${e.prefix}`,class:"picker",submit:l},s(se,{label:n("prefix"),name:"prefix",size:"40",defaultValue:e.prefix,maxlength:"500",required:!1,placeholder:n("prefixExample")}),r&&s(se,{label:n("database"),name:"db",defaultValue:e.db??"",options:[["",n("allDatabases")],...i.map(c=>[c])]}),s("button",{class:"primary"},n("show"))),s("div",{class:"columns browse"},s(nn,{key:`${t} ${e.db} ${e.prefix}`,withDB:r}),s("div",{class:"stack"},e.key!=null&&s(ln,null),s(an,{...a}))))}var cn=["#3d85e0","#e8923a","#2fa889","#9a6fdb","#d9609f","#a3a63a","#3fb5d6","#a9744f","#7c8aa0","#6bb84f"];function Re(e,t){let o=[...new Set(e.members.map(i=>i.addr))].sort(),a=o.includes(t)?o.indexOf(t):o.length;return cn[a]??`hsl(${a*137.5%360} 50% 56%)`}var ce=e=>!e.state,be=e=>e.health!="alive"||e.state!="active"||e.old||e.unlike?.length>0,Je=e=>e.memory/e.memory_limit||0;function Kt({member:e}){let t={alive:e.state=="active"?"ok":"info",left:"",out:"critical"}[e.health]??"warning";return s(_,null,s(oe,{level:t},T("state",e.health=="alive"?e.state:e.health)),e.legacy?s("small",null," ",n("legacy")):e.old&&e.seen_ms>0&&s("small",null," ",n("seen",R(e.seen_ms))))}var dn=[{id:"commands",show:p},{id:"hit_ratio",show:H,of:e=>e.hits+e.misses?e.hit_ratio:-1},{id:"p99_us",show:he,of:e=>e.p99_us||-1},{id:"memory",show:H,of:Je},{id:"evicted",show:p},{id:"keys",show:p,extra:!0},{id:"bytes_in",show:ee,extra:!0},{id:"bytes_out",show:ee},{id:"cpu_percent",show:e=>e+"%",extra:!0},{id:"rtt_us",show:he,of:e=>e.rtt_us||-1}],Ut=(e,t)=>ce(e)||!e.seen_ms?-1:t.of?.(e.figures)??e.figures[t.id];function un(e,t){let o=Ut(e,t);if(o<0)return"–";let a=t.id=="memory"?s(Q,{ratio:o}):t.show(o);return e.unlike?.includes(t.id)?s("b",{class:"odd",title:n("unlike")},t.id=="hit_ratio"?"▼":"▲"," ",a):a}function mn(e,t){let o=e.map(r=>Ut(r,t)).filter(r=>r>=0);if(!o.length)return"–";let a=t.show(Math.min(...o)),i=t.show(Math.max(...o));return a==i?a:a.replace(i.match(/[^\d]*$/)[0],"")+"–"+i}function pt({members:e,alike:t}){let o=dn.filter(i=>!t||!i.extra||e.some(r=>r.unlike?.includes(i.id))),a=[{name:n("node"),left:!0,cell:i=>s(X,{addr:i.addr})},{name:n("state"),left:!0,cell:i=>s(Kt,{member:i})},...o.map(i=>({name:T("figure",i.id),cell:r=>un(r,i),by:!t&&(r=>Ut(r,i))}))];return s(I,{label:n("screen.nodes"),columns:a,rows:e,id:i=>i.id,rowClass:i=>i.old?"old":null,empty:n("nothing")},t?.length>0&&s("tr",{tabindex:"-1","data-row":!0},s("td",{class:"left"},s("a",{href:N("nodes")},n("alike",t.length))),s("td",{class:"left"},s(oe,{level:"ok"},n("state.active"))),o.map(i=>s("td",{"data-label":T("figure",i.id)},mn(t,i)))))}var Ys=5;function Js(e,t,o,a){let i=(m,u,y)=>Array.from({length:y+1},(h,d)=>m+d*u);if(e=="hit_ratio")return o>=85?i(80,5,4):o>=65?i(60,10,4):i(0,25,4);a=Math.max(a,2);let r=t[0]=="B"?1024**Math.floor(Math.log2(a)/10):1,l=r*10**Math.floor(Math.log10(a/r/Ys)),c=l*[1,2,5,10].find(m=>m*l*Ys>=a*.999);return i(0,c,Math.ceil(a/c))}var pn=new Intl.NumberFormat("en",{notation:"compact",maximumFractionDigits:1}),Zs=(e,t)=>e?t==""||t=="/s"?pn.format(e)+t:ct(e,t):"0";function Xs(e,t,o){let a=1e3*([2,5,10,15,30,60,120,300,600,900,1800,3600,7200,14400].find(c=>(t-e)/c<=1e3*o)??28800),i=new Date(e).getTimezoneOffset()*6e4,r=(t-e)/16,l=[];for(let c=Math.ceil((e+r-i)/a)*a+i;c<t-r;c+=a)l.push(c);return{times:l,step:a}}var Qs=10,eo={"member.joined":"join","member.restarted":"restart","member.left":"leave","member.dead":"death","note.added":"note"},ft={death:"✕",restart:"↻",join:"+",leave:"−",note:"i"};function fn(e){let t=new Set;return e.filter(o=>eo[o.code]).map(o=>{let a=eo[o.code];return(a=="leave"||a=="death")&&t.add(o.addr),{...o,kind:a=="join"&&t.has(o.addr)?"restart":a}})}function to(e,t){let o=[];for(let a of e)a.at_ms-o.at(-1)?.[0].at_ms<t?o.at(-1).push(a):o.push([a]);return o}function _n(e,t,o){let a="",i="",r=[];for(let l=0;l<=e.values.length;l++)e.values[l]>=0?r.push([t(e.from_ms+(l+.5)*e.step_ms).toFixed(2),o(e.values[l]).toFixed(1)]):r.length&&(a+=`M${r.join("L")}h0`,i+=`M${r[0][0]},100L${r.join("L")}V100Z`,r=[]);return{line:a,area:i}}function jt(e,t){let o=Math.floor((t-e.from_ms)/e.step_ms),a=e.values.slice(Math.max(o-Math.ceil(4e3/e.step_ms),0),Math.max(o+1,0)).findLast(i=>i>=0);return{value:a,text:a>=0?e.series=="hit_ratio"?H(a/100):ct(a,e.unit):"–"}}function yn({curve:e,from:t,to:o,bottom:a,top:i,x:r,y:l,filled:c}){let{line:m,area:u}=je(()=>_n(e,r,l),[e.values,t,o,a,i]);return s("g",{style:{"--pen":e.colour}},c&&s("path",{class:"area",d:u}),s("path",{class:"line",d:m}))}function gn({ms:e,left:t,lines:o,markers:a}){let i=o.map(r=>({...r,...jt(r,e)})).sort((r,l)=>(l.value??-1)-(r.value??-1));return s("div",{class:"tip",style:t<50?{left:t+"%"}:{right:100-t+"%"}},s("time",null,R(e)),i.map(r=>s("p",null,s("span",null,s("i",{class:"swatch",style:{background:r.colour??"var(--pen)"}}),r.addr||n("cluster")),s("b",null,r.text))),a.slice(0,4).map(r=>s("p",{class:"said"},D(r.says))))}function hn({curve:e,nodes:t,lead:o,from:a,to:i,cursor:r,pointer:l,marks:c,markers:m,named:u,handlers:y}){let h=t?.length?t:[e],d=h[0]==e,f=d&&e.high>0,k=h.flatMap(C=>C.values).filter(C=>C>=0),L=Js(e.series,e.unit,Math.min(100,...k),Math.max(f&&e.unit!="%"?e.high:0,...k)),g=L[0],x=L.at(-1),{times:v,step:U}=Xs(a,i,o?7:4),E=C=>(C-a)/(i-a)*100,z=C=>100-(Math.min(C,x)-g)/(x-g)*100,ae=(C,re)=>s("path",{class:re,d:`M${E(C)},0V100`}),ye=C=>({left:E(C)+"%"}),w=jt(e,r??i-1).text,$=D(e.title),G=C=>{let{value:re}=jt(C,r);return re>=0&&s("i",{class:"dot",style:{...ye(r),top:z(re)+"%","--pen":C.colour}})};return s("div",{class:"curve"+(e.since_ms?" unlike":"")+(o?" first":""),"data-series":e.series},s("div",{class:"label"},s("span",null,$," ",u&&d&&s("small",null,e.addr)),s("b",null,w)),s("div",{class:"scale","aria-hidden":"true"},L.map(C=>s("span",{style:{top:z(C)+"%"}},Zs(C,e.unit)))),s("div",{class:"plot",role:"img","aria-label":`${$} ${w}`,...y},s("svg",{viewBox:"0 0 100 100",preserveAspectRatio:"none"},f&&s("rect",{class:"band",width:"100",y:z(e.high),height:Math.max(z(e.low)-z(e.high),1)}),s("path",{class:"grid",d:L.map(C=>`M0,${z(C)}H100`).join("")+v.map(C=>`M${E(C)},0V100`).join("")}),c.map(C=>ae(C.at_ms,"moment")),m.map(C=>ae(C.at_ms,"marker "+C.kind)),h.map(C=>s(yn,{key:C.node,curve:C,filled:d&&!f&&!g,from:a,to:i,bottom:g,top:x,x:E,y:z})),l?.began&&s("rect",{class:"chosen",x:E(Math.min(l.began,l.ms)),width:Math.abs(E(l.ms)-E(l.began)),height:"100"}),r&&ae(r,"cursor")),!k.length&&s("span",{class:"none"},n("noReads")),r>=a&&r<=i&&h.map(G),o&&to(c.filter(C=>C.mark),(i-a)/25).map(([C,...re])=>s("b",{class:"letter",style:ye(C.at_ms)},C.mark,re.length>0&&"–"+re.at(-1).mark)),e.mark&&e.since_ms>=a&&s("span",{class:"mark",style:ye(e.since_ms)},e.mark),to(m,(i-a)/(o?45:22)).map(C=>{let re=Object.keys(ft).map(Wo=>C.find(Ko=>Ko.kind==Wo)).find(Boolean);return s("span",{class:"flag "+re.kind,style:ye(re.at_ms)},ft[re.kind])}),l?.over==e.series+e.node&&s(gn,{ms:l.ms,left:E(l.ms),lines:h,markers:m.filter(C=>Math.abs(E(C.at_ms)-E(l.ms))<2.5)})),s("div",{class:"ticks","aria-hidden":"true"},v.map(C=>s("span",{style:ye(C)},Ge(C).slice(0,U<6e4?8:5)))))}function vn(e){let{picture:t}=b(),o=e?t.members.filter(c=>!c.legacy&&c.seen_ms>(e.since??t.at_ms-9e5)):[],a=o.length>Qs?o.toSorted((c,m)=>be(m)-be(c)).slice(0,Qs):o,i=a.map(c=>c.id).sort(),l=(Hs("curves",i.map(c=>({...e,node:c})),e?.since?0:3).data??[]).flat().map(c=>({...c,colour:Re(t,c.addr)}));return{lines:e?l:[],addrs:[...new Set(a.map(c=>c.addr))],others:o.length-a.length}}function Ke({curves:e,marks:t=[],events:o,at:a,named:i,byNode:r,zoom:l}){let{picture:c}=b(),[m,u]=S(),[y,h]=S(!1),[d,f]=S(),k=vn(y&&r),L=w=>w.values.some($=>$>=0),g=e.filter(L);if(!g.length)return s(me,null,n("noCurves"));e=[...e.filter(w=>w.series=="hit_ratio"),...g.filter(w=>w.series!="hit_ratio")];let x=Math.max(...g.map(w=>w.from_ms+w.values.length*w.step_ms)),v=Math.min(Math.max(x-6e4,g[0].from_ms),...g.map(w=>w.from_ms+w.values.findIndex($=>$>=0)*w.step_ms)),U=w=>w.at_ms>=v&&w.at_ms<=x,E=fn(o??c.events).filter(U),z=w=>{let $=w.currentTarget.getBoundingClientRect();return Math.round(v+Math.min(Math.max((w.clientX-$.left)/$.width,0),1)*(x-v))},ae=w=>({onPointerDown:$=>l&&u({over:w,ms:z($),began:z($)}),onPointerMove:$=>u({over:w,ms:z($),began:$.buttons?m?.began:null}),onPointerLeave:()=>u(),onClick:$=>{let G=[z($),m?.began??z($)].sort((C,re)=>C-re);u(),G[1]-G[0]>(x-v)/50?l(Math.min(G[0],G[1]-1e4),G[1]):ue("past",{at:Math.round(z($)/1e3)*1e3})}}),ye=w=>k.lines.filter($=>$.series==w.series&&L($)&&(!k.addrs.includes(d)||$.addr==d));return s("div",{class:"curves"},s("div",{class:"legend"},r&&c.members.length>1&&s(He,{of:[["cluster",n("together")],["nodes",n("byNode")]],value:y?"nodes":"cluster",set:w=>h(w=="nodes")}),k.addrs.map(w=>s("button",{class:"quiet","aria-pressed":d==w,onClick:()=>f(d==w?null:w)},s("i",{class:"swatch",style:{background:Re(c,w)}}),w)),k.others>0&&s("span",null,n("moreOwners",k.others)),!y&&e.some(w=>w.high>0)&&s("span",null,s("i",{class:"swatch band"}),n("usual")),Object.keys(ft).filter(w=>E.some($=>$.kind==w)).map(w=>s("span",null,s("i",{class:"flag "+w},ft[w]),T("marker",w)))),e.map((w,$)=>s(hn,{key:w.series+w.node,nodes:ye(w),lead:$==0,cursor:m?.ms??a,marks:t.filter(U),handlers:ae(w.series+w.node),curve:w,from:v,to:x,pointer:m,markers:E,named:i})))}var so={"redis-cli":"REDISCLI_AUTH","ringcache proxy":"RINGCACHE_UPSTREAM_PASSWORD",ringcache:"RINGCLI_PASSWORD"},bn={"redis-cli":"--cert, --key","ringcache proxy":"--upstream-tls-cert, --upstream-tls-key",ringcache:"--tls-cert, --tls-key"},oo=e=>Object.keys(so).find(t=>e.startsWith(t+" ")),_t=e=>/^[\w.:/-]+$/.test(e)?e:`'${e.replaceAll("'","'\\''")}'`;function Bt(e,t){let o=oo(e),a=t?.flags[o];if(!a)return e;let i=e.replace(/ --tls(?= |$)/,"");return o=="redis-cli"?o+a+i.slice(o.length):i+a}var wn=e=>e.split(/( )/).map(t=>t.startsWith("--")?s("span",null,t):t);function de({text:e,connect:t,quiet:o,access:a}){let{session:i}=b(),r=a??i?.access,l=oo(e),c=t?Bt(e,r):e,m=o||!l?"":[r?.password&&n("commandPassword",so[l]),r?.certificate&&n("commandCertificate",bn[l]),r?.authority&&n("commandAuthority")].filter(Boolean).join(" ");return s("div",null,s("div",{class:"command"},s("code",null,wn(J(c))),s(ut,{text:()=>c})),m&&s("p",{class:"note"},m))}var no=({of:e})=>e.help?.proxy&&s("div",{id:"help",class:"stack"},s("h3",null,n("help.title")),s("p",null,n("help.proxy")),s(de,{connect:!0,text:`ringcache proxy --upstream ${_t(e.addr)} --near-cache 64mb`}),s("p",null,e.help.tracking?n("help.tracking",p(e.help.tracked_reads)):n("help.noTracking",p(e.writes),p(e.remedy.connections))));var qt={proposed:["hot-approve","hot-never"],announced:["hot-pin","hot-cool","hot-never"],relieved:["hot-pin","hot-cool","hot-never"],cooling:["hot-pin","hot-never"],held:["hot-approve","hot-pin","hot-never"],pinned:["hot-unpin"]},yt=e=>e.state=="proposed"||e.state=="writes",ao=e=>(e?.keys??[]).filter(yt).slice(0,1).map(t=>({rule:"hot",level:"warning",key:t.key,title:{[fe]:t.state=="writes"?n("hotWrites",H(t.share),t.addr):n("hotWaits",H(t.share),t.addr)}})),ro=e=>e.level!="none"&&!e.source&&!e.relieved&&e.owner_reads>0,kn=e=>e.level!="none"&&!e.source?n("measuredReads",p(e.owner_reads),p(e.wanted_reads)):e.remedy.processes?n("estimatedReads",p(e.wanted_reads),p(e.remedy.owner_reads)):n("unchangedReads",p(e.wanted_reads)),Ft=({of:e,of:{remedy:t,state:o}})=>s(q,{of:[[n("remedy"),s("b",null,T("remedy",t.level))],[n("atOwner"),s("b",null,kn(e))],ro(e)&&[n("unrelieved"),n("whoFollows")],[n("price"),t.staleness_ms?n("staleness",Z(t.staleness_ms)):n("noStaleness")],[n("who"),t.processes?n("processes",t.processes,t.connections):n("noProcesses")],o!="pinned"&&t.ends_below>0&&[n("ends"),n("endsBelow",p(t.ends_below),Z(t.ends_after_ms))]]});function xn({hot:e,rule:t}){let{route:{at:o},session:a,past:i,ask:r}=b(),l=O("curves",{node:e.node,until:o,since:o&&o-9e5},o?0:3).data??[],c=e.state=="proposed"&&t&&[t.keys+t.text.slice(t.keys.length).replace("ask","auto"),""],m=s(_,null,s("h2",null,e.state=="proposed"?n("proposes",e.rule):n("byRule",e.rule,T("hot",e.state))),e.state=="writes"?s("p",null,n("splitCounter")):e.state!="ignored"&&s(Ft,{of:e}),s("div",{class:"row"},qt[e.state]?.map(u=>s(K,{kind:u,args:[e.key],class:u=="hot-approve"?"primary":null})),!a.logged_in&&!i&&qt[e.state]&&s("button",{onClick:()=>r("login")},n("loginToChange")),c&&s(K,{kind:"rule-set",args:c},ie("always",s(M,{name:t.keys})))));return s(ne,{level:yt(e)?"warning":"info",aside:m,title:ie("takesShare",H(e.share),J(e.source)||e.addr,s(M,{name:e.key}))},s("p",null,s(We,{ms:e.since_ms}),n("keyLoad",p(e.wanted_reads),p(e.writes),ee(e.bytes),e.slot)),s(no,{of:e}),l.length>0&&s(Ke,{curves:l.filter(u=>u.series=="commands"),marks:[{at_ms:e.since_ms}],named:!0}))}var Vt=({of:e})=>s(_,null,s(oe,{level:yt(e)||e.state=="announced"&&ro(e)?"warning":e.relieved?"ok":""},T("hot",e.state))," ",e.level!="none"&&T("tier",e.level));function Tn({hot:e}){let{picture:t,session:o,past:a}=b(),i=(r,l,c=p)=>({name:r,by:m=>m[l],cell:m=>c(m[l])});return s(P,{id:"keys",title:n("hotNow",e.keys.length)},s(I,{label:n("screen.hot"),rows:e.keys,id:r=>r.source+r.addr+r.key,columns:[{name:n("key"),left:!0,cell:r=>s("a",{href:N("hot",{key:r.key})},s(M,{name:r.key}))},{name:n("node"),left:!0,cell:r=>J(r.source)||s(X,{addr:r.addr})},i(n("wanted"),"wanted_reads"),i(n("reach"),"owner_reads"),i(n("writes"),"writes"),i(n("traffic"),"bytes",ee),i(n("share"),"share",r=>s(Q,{ratio:r})),{name:n("takes"),cell:r=>Z(t.at_ms-r.since_ms)},{name:n("remedy"),left:!0,cell:r=>s(Vt,{of:r})},{name:n("rule"),cell:r=>r.rule},o.may["hot-pin"]&&!a&&{name:n("actions"),cell:r=>qt[r.state]?.slice(0,2).map(l=>s(_,null," ",s(K,{kind:l,args:[r.key]})))}]}),s("p",{class:"note"},n("sampled",e.sample)))}var Cn=e=>[e.reads&&n("nReads",p(e.reads)),e.writes&&n("nWrites",p(e.writes)),e.bytes&&ee(e.bytes),e.share&&H(e.share)].filter(Boolean).join(" · ");function Sn({rules:e}){let{session:t,past:o}=b(),a=i=>s(_,null,s(K,{kind:"rule-set",preset:i},n("edit"))," ",i.origin=="cluster"&&s(K,{kind:"rule-remove",args:[i.keys]},n("remove")));return s(P,{id:"rules",title:n("rules"),actions:s(K,{kind:"rule-set",preset:{mode:"ask",level:"1",reads:1e3}},n("newRule"))},s(I,{label:n("rules"),rows:e,id:i=>i.origin+i.keys,empty:n("nothing"),columns:[{name:"#",left:!0,cell:i=>i.position},{name:n("key"),left:!0,cell:i=>s(M,{name:i.keys})},{name:n("hotFrom"),left:!0,cell:i=>s("span",{class:"wrap"},i.mode=="pin"||i.mode=="never"?"–":Cn(i))},{name:n("atMost"),left:!0,cell:i=>i.mode=="never"?"–":T("tier",i.level)},{name:n("decides"),left:!0,cell:i=>s(oe,null,T("mode",i.mode))},{name:n("lastDay"),left:!0,cell:i=>i.proposals?n("ruleAsked",i.proposals,i.approved):n("ruleDid",i.hot_keys,i.changes)},t.may["rule-set"]&&!o&&{name:n("actions"),cell:a}]}))}var Mn=e=>[e.at_ms,s(_,null,s(M,{name:e.key})," ",T("hot",e.what)," ",e.to&&e.to!="none"&&`(${T("tier",e.to)})`," ",s("small",null,e.user?n("byUser",J(e.user)):n("itself")))];function io(){let{route:e}=b(),{data:t,error:o}=O("hot",{at:e.at},e.at?0:1);if(!t)return s(W,{error:o});let a=t.keys.find(i=>i.key==e.key)??t.keys.find(yt)??t.keys[0];return s(_,null,a?s(_,null,s(xn,{hot:a,rule:t.rules[a.rule-1]}),s(Tn,{hot:t})):s(ne,{level:t.sample?"ok":"info",title:t.sample?n("noHot"):n("hotOff")},t.sample>0&&s("p",null,n("sampled",t.sample))),s(te,{addrs:t.silent}),s("div",{class:"columns"},s(Sn,{rules:t.rules}),s(P,{id:"done",title:n("done")},s(Wt,{of:t.log.map(Mn)}))))}var Ln=50,Gt=e=>e.loads?e.duplicates/e.loads:0,lo=e=>e.prefixes.find(t=>t.advice),co=(e,t)=>e.slice(t.length).trim();function uo({keys:e,rule:t=""}){let o=Object.fromEntries(co(t,e??"").split(" ").map(i=>i.split("="))),a=(i,r)=>({name:i,label:T("protect",i),defaultValue:o[i],placeholder:r,required:!1});return[[{name:"keys",label:n("keyOrPrefix"),defaultValue:e,placeholder:"page:*"},a("collapse","500ms"),a("slow","5s"),{name:"early",label:n("protect.early"),defaultValue:o.early??"off",options:[["off",n("protect.off")],["on",n("protect.on")]]},a("overtaken","2s"),a("holdoff","2s"),a("jitter","10%")],i=>[[i.keys,...["collapse","slow","early","overtaken","holdoff","jitter"].filter(r=>i[r].trim()).map(r=>`${r}=${i[r].trim()}`)].join(" ")]]}var mo=({ms:e})=>e>0&&s("p",null,n("protect.timeout",e/1e3)),po=({of:e})=>e?.map(t=>s("p",{class:"note"},s(M,{name:t.keys})," ",T("protectUse",t.use))),fo=({of:{per_minute:e,saved:t,held_off:o,silent:a,timeout_ms:i,others:r,unchecked:l,rereads:c}})=>s(_,null,s("h3",null,n("protect.trial")),s(q,{of:[[n("protect.saved"),s("b",null,n("protect.savedOf",p(t),p(e.loads)))],e.loads>0&&[n("protect.loadTime"),e.load_ms+" ms"],o>0&&[n("protect.heldOff"),p(o)],e.unfilled>0&&[n("protect.unfilled"),n("protect.waitOnce",p(e.unfilled))]]}),s(mo,{ms:i}),c&&s("p",null,n("protectWithheld.rereads")),r?.length>0&&s("h3",null,n("protect.covers")),s(po,{of:r}),l?.length>0&&s("p",null,n("protectWithheld.unchecked")),s(te,{addrs:a}));function Pn({of:e}){let{session:t,past:o,ask:a}=b(),i=e.per_minute,r=`'${e.advice.replaceAll("'","\\x27")}'`,l=s(_,null,s("h2",null,n("protect.advice")),s(de,{text:"ringcache protect rule set "+(e.advice[0]=="-"?`${t.connection} -- ${r}`:`${r} ${t.connection}`)}),s("div",{class:"row"},s(K,{kind:"protect-set",args:[e.advice],class:"primary"},n("protect.add")),!t.logged_in&&!o&&s("button",{onClick:()=>a("login")},n("loginToChange"))));return s(ne,{level:"warning",aside:l,title:ie("protect.caused",s(M,{name:e.keys}),p(i.loads),H(Gt(i)))},i.raced>0&&s("p",null,n("protect.raced",p(i.raced))),s("p",null,n("protect.caution")),s(mo,{ms:e.timeout_ms}))}function Nn({of:{prefixes:e,rules:t}}){let o=t.find(l=>l.harm);if(o)return s(ne,{level:"warning",title:ie("protect.harmful",s(M,{name:o.keys}))},s("p",null,n("protect.seeFinding")));let a=e.find(l=>l.flood?.loaded);if(a)return s(ne,{level:"warning",title:ie("protect.flood",s(M,{name:a.keys}))},s("p",null,n("protect.seeFinding")));let i=t.reduce((l,c)=>l+c.counts.saved,0),r=i?n("protect.spared",p(i)):e.length?n("protect.fine"):n("protect.noLoads");return s(ne,{level:"ok",title:r},s("p",null,n("protect.what")))}function An({rows:e}){let t=(o,a,i=p)=>({name:o,by:r=>r.per_minute[a],cell:r=>i(r.per_minute[a])});return s(P,{id:"loads",title:n("protect.prefixes")},s(I,{label:n("protect.prefixes"),rows:e,id:o=>o.keys,empty:n("protect.noLoads"),columns:[{name:n("key"),left:!0,cell:o=>s(M,{name:o.keys})},t(n("protect.loads"),"loads"),{name:n("protect.duplicates"),by:o=>Gt(o.per_minute),cell:o=>s(Q,{ratio:Gt(o.per_minute)})},t(n("protect.loadTime"),"load_ms",o=>o+" ms"),t(n("protect.unfilled"),"unfilled"),t(n("protect.afterDelete"),"after_delete"),{name:n("rule"),left:!0,cell:o=>s(_,null,o.rule?s(M,{name:o.rule}):!o.advice&&"–"," ",o.advice&&s(K,{kind:"protect-set",args:[o.advice]},n("protect.add")))}]}),e.filter(o=>o.withheld).map(o=>s(_,null,s("p",{class:"note"},ie("protect.withheld",s(M,{name:o.keys}))," ",T("protectWithheld",o.withheld)),s(po,{of:o.others}))),s("p",{class:"note"},n("protect.sampled")))}function En({rules:e}){let{session:t,past:o}=b(),a=(r,l)=>({name:r,by:c=>c.counts[l],cell:c=>p(c.counts[l])}),i=r=>s(_,null,s(K,{kind:"protect-set",preset:r},n("edit"))," ",s(K,{kind:"protect-remove",args:[r.keys]},n("remove")));return s(P,{id:"protections",title:n("protect.rules"),actions:s(K,{kind:"protect-set",preset:{rule:"collapse=500ms"}},n("newRule"))},s(I,{label:n("protect.rules"),rows:e,id:r=>r.keys,empty:n("protect.noRules"),columns:[{name:n("key"),left:!0,cell:r=>s(M,{name:r.keys})},{name:n("rule"),left:!0,cell:r=>s("span",{class:"wrap"},co(r.rule,r.keys))},{name:n("protect.beforeNow"),cell:r=>`${p(r.before.loads)} → ${p(r.now.loads)}`},a(n("protect.saved"),"saved"),a(n("protect.inVain"),"in_vain"),a(n("protect.refills"),"early"),a(n("protect.heldOff"),"held_off"),t.may["protect-set"]&&!o&&{name:n("actions"),cell:i}]}),e.filter(r=>r.counts.in_vain>Math.max(r.counts.saved,Ln)).map(r=>s("p",{class:"note"},ie("protect.mostlyInVain",s(M,{name:r.keys})))),e.filter(r=>r.counts.over_limit).map(r=>s("p",{class:"note"},ie("protect.overLimit",p(r.counts.over_limit),s(M,{name:r.keys})))))}function _o(){let{past:e}=b(),{data:t,error:o}=O("protection",{},2);return t?s(_,null,lo(t)?s(Pn,{of:lo(t)}):s(Nn,{of:t}),e&&s("p",{class:"note"},n("protect.present")),s(te,{addrs:t.silent}),s(An,{rows:t.prefixes}),s(En,{rules:t.rules})):s(W,{error:o})}var yo=["served","pinned","importing","inherited","waiting","silent","unknown"],Yt=24,gt=e=>e.changes.length>0||e.total.slots!=16384||e.members.some(t=>t.old&&t.health!="left"&&e.at_ms-t.seen_ms<6e5);function ht({map:{cells:e,owners:t},by:o,width:a=128}){let i=Me(),r=Me(),{theme:l,picture:c}=b(),[m,u]=S(),y=g=>e.charCodeAt(g)-48,h=je(()=>{let g=[];for(let x=0;x<e.length;x++)g[y(x)]=(g[y(x)]??0)+1;return g},[e]),d=o=="owner"?t.map(g=>Re(c,g)):null;F(()=>{let g=i.current.getContext("2d"),x=d??[...r.current.querySelectorAll(".swatch")].map(v=>getComputedStyle(v).backgroundColor);g.clearRect(0,0,a,128);for(let v of e.matchAll(/(.)\1*/g)){let U=y(v.index);if(x[U]){g.fillStyle=x[U],g.globalAlpha=h[m]&&m!=U?.12:1;for(let E=v.index,z=E+v[0].length;E<z;E+=a-E%a)g.fillRect(E%a,Math.floor(E/a),z-E,1)}}},[e,o,l,m,String(d)]);let f=g=>{let x=v=>Math.min(Math.max(Math.floor(v/g.target.clientWidth*a),0),a-1);return Math.min(x(g.offsetY)*a+x(g.offsetX),16383)},k=o=="owner"?t:o=="state"?yo.map(g=>T("cell",g)):null,L=g=>[n("slotN",g),k?.[y(g)]].filter(Boolean).join(" · ");return s(_,null,s("canvas",{ref:i,width:a,height:16384/a,role:"img","aria-label":n("map"),onPointerMove:g=>g.target.title=L(f(g)),onClick:g=>ue("slots",{slot:f(g),at:null})}),s("div",{class:"legend",ref:r},k?k.slice(0,Yt).map((g,x)=>s("button",{key:g,class:"quiet",hidden:!h[x],"aria-pressed":m===x,onClick:()=>u(m===x?null:x)},s("i",{class:"swatch "+(d?"":yo[x]),style:d&&{background:d[x]}}),g," · ",s("b",null,p(h[x]??0)))):s("span",null,"0 ",Array.from({length:10},(g,x)=>s("i",{class:"swatch heat",style:{"--heat":x*11+"%"}}))," ",n("most")),k?.length>Yt&&n("moreOwners",k.length-Yt)))}var bt=1e7,vt=2**40;function Jt(e,t){return e<bt?t<vt?n("limits",p(e),ee(t)):n("limitsKeys",p(e)):t<vt?n("limitsBytes",ee(t)):n("limitsNone")}function wt(){let{picture:e}=b(),t=a=>a.paused?n("paused"):a.waits_for?n("waitsFor",a.waits_for):a.eta_ms<0?"–":R(e.at_ms+a.eta_ms),o=new Set(e.changes.map(a=>a.kind=="gain"&&a.peer+a.node));return s(I,{label:n("running"),rows:e.changes.filter(a=>a.kind!="cede"||!o.has(a.node+a.peer)),id:a=>a.id,empty:n("nothingMoves"),columns:[{name:n("node"),left:!0,cell:a=>a.addr},{name:n("change"),left:!0,cell:a=>`${T("move",a.kind)} ${a.peer_addr}`},{name:n("progress"),cell:a=>s(Q,{ratio:a.percent/100})},{name:n("keysRate"),cell:a=>a.rate?p(a.rate):"–"},{name:n("ends"),cell:t}]})}function Rn(){let{picture:e,session:t,past:o}=b(),a=e.members.filter(r=>!ce(r)),i=Math.max(...a.map(r=>r.figures.slots));return s(P,{title:n("shares"),id:"shares"},s(I,{label:n("shares"),rows:a,id:r=>r.id,rowClass:r=>r.old?"old":null,columns:[{name:n("node"),left:!0,cell:r=>s(_,null,s("i",{class:"swatch",style:{background:Re(e,r.addr)}}),s(X,{addr:r.addr}))},{name:n("slots"),left:!0,by:r=>r.figures.slots,cell:r=>s(Q,{ratio:r.figures.slots/i},p(r.figures.slots))},{name:n("weight"),cell:r=>r.weight},{name:n("figure.keys"),by:r=>r.figures.keys,cell:r=>p(r.figures.keys)},(t.may.weight||t.may.drain)&&!o&&{name:n("actions"),cell:r=>s(_,null,s(K,{kind:"weight",preset:r})," ",s(K,{kind:"drain",args:[r.addr]}))}]}))}function $n(){let{route:e,picture:t}=b(),[o,a]=S(),i=o??(gt(t)?"state":"owner"),r=i!="state"&&i!="owner",{data:l,error:c}=O("map",{by:i,at:e.at},e.at?0:r?5:2);return s(P,{id:"map",title:n("map"),actions:s(He,{of:["owner","state","keys","bytes","time"].map(m=>[m,T("by",m)]),value:i,set:a})},l?s(ht,{key:i,map:l,by:i}):s(W,{error:c}),l&&r&&s(I,{label:n("most"),rows:l.top,empty:i=="time"?n("noSlotTime"):n("nothing"),columns:[{name:n("slot"),left:!0,cell:m=>s("a",{href:N("slots",{slot:m.slot,at:null})},n("slotN",m.slot))},{name:n("node"),left:!0,cell:m=>m.addr},{name:T("by",i),cell:m=>({keys:p,bytes:A,time:he})[i](m.value)}]}),l?.taken_ms>0&&s("p",{class:"note"},n("recorded",R(l.taken_ms))))}function Dn({slot:e}){let{data:t,error:o}=O("slot",{slot:e},5),a=t?.[0];return s(P,{id:"slot",title:n("slotN",parseInt(e)),actions:a?.pinned?s(K,{kind:"unpin",args:[e]}):s(K,{kind:"pin",preset:{slots:e}})},a?s(q,{of:[[n("node"),s(X,{addr:a.addr})],[n("state"),T("cell",a.served?a.pinned?"pinned":"served":"waiting")],[n("figure.keys"),`${p(a.keys)} (${A(a.bytes)})`]]}):s(W,{error:o}))}function In({pins:e}){let{session:t,past:o}=b(),a=i=>i.first==i.last?`${i.first}`:`${i.first}-${i.last}`;return s(P,{id:"pins",title:n("pins"),actions:s(K,{kind:"pin",preset:{}})},s(I,{label:n("pins"),rows:e,id:a,empty:n("noPins"),columns:[{name:n("slots"),left:!0,cell:a},{name:n("node"),left:!0,cell:i=>s(_,null,s(X,{addr:i.addr})," ",i.group&&s(oe,null,i.group))},t.may.unpin&&!o&&{name:n("actions"),cell:i=>s(K,{kind:"unpin",args:[a(i)]})}]}))}var zn=({reports:e})=>s(P,{id:"reports",title:n("reports")},s(I,{label:n("reports"),rows:e,empty:n("noReports"),columns:[{name:n("time"),left:!0,cell:t=>R(t.began_ms)},{name:n("change"),left:!0,cell:t=>s("span",{title:D(t.text)},T("move",t.unpin?"unpin":t.kind)," ",t.addr&&s(X,{addr:t.addr}))},{name:n("user"),left:!0,cell:t=>t.user||"–"},{name:n("takes"),cell:t=>t.ended_ms?Z(t.ended_ms-t.began_ms):s(oe,{level:"info"},n("running"))},{name:n("slots"),cell:t=>p(t.slots)},{name:n("moved"),cell:t=>p(t.keys)+(t.bytes?` (${A(t.bytes)})`:"")},{name:n("dropped"),cell:t=>t.dropped?s("b",{class:"odd"},"▲ ",p(t.dropped)):0},{name:n("missesPeak"),cell:t=>t.traffic_rose?s("span",{class:"dim"},n("trafficRose")):`${p(t.misses_before)} → ${p(t.misses_peak)}`}]}),e.length>1&&s("p",{class:"note"},n("reportsNote")));function go(){let{picture:e,route:t}=b(),o=O("view",{at:t.at},t.at?0:2).data,a=o&&s(_,null,s(K,{kind:o.paused?"resume":"pause",args:[]}),s(K,{kind:"rate",preset:o}));return s(_,null,s("div",{class:"title"},s("h1",null,n("screen.slots")),o?.paused&&s(oe,{level:"warning"},n("paused"))),s("div",{class:"columns"},s("div",{class:"stack"},t.slot&&!t.at&&s(Dn,{slot:t.slot}),s(P,{id:"running",title:n("running"),actions:a},s(wt,null),o&&s("p",{class:"note"},Jt(o.keys_limit,o.bytes_limit))),s(Rn,null),o&&s(In,{pins:o.pins})),s($n,null)),s(zn,{reports:e.reports}))}var Ze=1<<20,ho=(e,t,o,a)=>({name:e,label:t,defaultValue:o,type:"number",min:0,...a}),$e=(e,t,o,a)=>ho(e,t,o||"",{required:!1,...a}),On={weight:e=>[[ho("weight",n("newWeight",e.addr),e.weight,{max:100,step:"any"})],t=>[e.addr,t.weight]],pin:({slots:e},t)=>[[{name:"slots",label:n("slotRange"),defaultValue:e,pattern:"\\d+(-\\d+)?"},{name:"node",label:n("node"),options:t.filter(o=>!ce(o)).map(o=>[o.addr])}],o=>[o.slots,o.node]],rate:e=>[[$e("keys",n("keysRate"),e.keys_limit<bt&&e.keys_limit,{min:1,max:bt,placeholder:"auto"}),$e("mib","MiB/s",e.bytes_limit<vt&&e.bytes_limit/Ze,{min:1/16,max:Ze,step:"any",placeholder:"auto"})],t=>[t.keys?String(+t.keys):"auto",t.mib?String(Math.round(t.mib*Ze)):"auto"]],"protect-set":uo,"rule-set":e=>[[{name:"keys",label:n("keyOrPrefix"),defaultValue:e.keys},$e("position",n("position"),e.position,{min:1}),{name:"mode",label:n("decides"),defaultValue:e.mode,options:["never","ask","auto","pin"].map(t=>[t,T("mode",t)])},{name:"level",label:n("atMost"),defaultValue:e.level,options:["0","1","1t","2"].map(t=>[t,T("tier",t)])},$e("reads",n("reads"),e.reads),$e("writes",n("writes"),e.writes),$e("mib","MiB/s",e.bytes/Ze,{step:"any"}),$e("share",n("share")+" (%)",+(e.share*100).toFixed(4),{max:100,step:"any"})],t=>{let o={reads:t.reads,writes:t.writes,bytes:t.mib&&Math.round(t.mib*Ze),share:t.share&&t.share+"%",level:t.level};return[[t.keys,t.mode,...Object.entries(o).filter(([,a])=>a&&t.mode!="never").map(a=>a.join("="))].join(" "),t.position]}]};function Zt({plan:e}){let t=e.origin;return s(q,{of:[[n("moves"),s("b",null,e.slots?n("movesThis",p(e.slots),p(e.keys),A(e.bytes),H(e.share)):n("nothingMoves"))],e.slots>0&&[n("takes"),n("takesAbout",Z(Math.max(e.duration_ms,1e3)))],[n("database"),n("databaseFeels",p(t.misses_per_second_now),p(t.misses_per_second_expected),p(t.misses_per_second_worst))],t.by_curve&&[n("sizing.after"),n("sizing.afterPlan",H(t.hit_ratio_now),H(t.hit_ratio_after),p(t.misses_per_second_after))],e.keys_lost>0&&[n("dropped"),s("b",{class:"odd"},"▲ ",p(e.keys_lost))]]})}var Hn=({plan:e})=>s(_,null,s(Zt,{plan:e}),e.warnings.map(t=>s("p",{class:"failure"},Te(t))),e.slots>Math.max(...e.nodes.map(t=>Math.abs(t.slots_after-t.slots_before)))&&s("p",{class:"note"},n("movesMore")),e.nodes.length>0&&s(I,{label:n("moves"),rows:e.nodes.toSorted((t,o)=>Math.abs(o.slots_after-o.slots_before)-Math.abs(t.slots_after-t.slots_before)),columns:[{name:n("node"),left:!0,cell:t=>t.addr},{name:n("slots"),cell:t=>`${p(t.slots_before)} → ${p(t.slots_after)}`},{name:n("figure.memory"),cell:t=>`${A(t.bytes_before)} → ${A(t.bytes_after)}`}]})),Wn=({trial:e})=>s(_,null,s("h3",null,n("trial",R(e.since_ms))),s(I,{label:n("screen.hot"),rows:e.keys,empty:n("trialEmpty"),columns:[{name:n("key"),left:!0,cell:t=>s(M,{name:t.key})},{name:n("wanted"),cell:t=>p(t.wanted_reads)},{name:n("remedy"),left:!0,cell:t=>s(Vt,{of:t})}]}),s(te,{addrs:e.silent})),vo=({of:e})=>(e.undo.length>0||e.kind=="drain")&&s(_,null,s("h3",null,n("undo")),e.kind=="drain"?s("p",null,n("undoDrain")):e.undo.map(t=>s(de,{text:t,quiet:!0})));function Kn({of:e}){let{changes:t}=b().picture,o=Math.max(0,...t.map(a=>a.keys_left));return s(_,null,s("p",null,T("effect",e.kind)),e.plan&&s(Hn,{plan:e.plan}),e.kind=="rate"&&s("p",null,s("b",null,Jt(+e.args[0],+e.args[1]))," ",o>0&&e.args[0]!="auto"&&n("restTakes",Z(o/e.args[0]*1e3))),["pause","resume","rate"].includes(e.kind)&&s(wt,null),e.key&&(["hot-approve","hot-pin"].includes(e.kind)?s(Ft,{of:e.key}):s(q,{of:[[n("atOwner"),n("fromTo",p(e.key.owner_reads),p(e.key.wanted_reads))]]})),e.trial&&s(Wn,{trial:e.trial}),e.protection&&s(fo,{of:e.protection}),/^(hot|rule|protect)/.test(e.kind)&&s("p",{class:"note"},n("atOnce")),s("h3",null,n("asCommand")),s(de,{text:e.command}),s(vo,{of:e}))}function Un({of:e}){let{picture:t}=b(),[o]=S(t.at_ms),a=e.plan&&t.reports.find(l=>l.began_ms>=o),i=t.at_ms<o+2e3+2*t.every_ms||t.members.some(l=>l.addr==e.name&&!ce(l)),r=!e.plan||!(i||t.changes.length);return s("div",{class:"stack","data-stage":r?"done":"watch"},s("p",{class:"lead",role:"status"},s(Ne,{level:r?"ok":"info"})," ",r?n("finished"):n("underWay")),r?a?.ended_ms>0&&s("p",null,D(a.text)):t.changes.length>0&&s(wt,null),s(vo,{of:e}),s("div",{class:"row end"},s("button",{class:"primary",onClick:Ce},n("close"))))}function bo({order:{kind:e,args:t,preset:o},close:a}){let{picture:i}=b(),[{proposal:r,error:l,busy:c,confirmed:m},u]=S({}),[y,h]=S(""),d=(v,U)=>Le("plan",{kind:e,args:v}).then(E=>u({proposal:E,error:U}),E=>u({error:E}));async function f(){u({proposal:r,busy:!0});try{await Le("confirm",{token:r.token,name:y}),u({proposal:r,confirmed:!0}),pe.dispatchEvent(new Event("changed"))}catch(v){v.code=="stale"?d(r.args,v):u({proposal:r,error:v})}}let k=m?2:r?1:0;F(()=>{t&&d(t)},[]),F(()=>(document.querySelector("dialog input")??document.querySelector("dialog .end button"))?.focus({preventScroll:!0}),[k]);let[L,g]=t?[]:On[e](o,i.members),x=v=>s("div",{class:"row end"},s("button",{type:"button",onClick:Ce},n("cancel")),v);return s(Ee,{close:a,title:s(_,null,T("do",e)," ",r&&e!="rate"&&s(M,{name:r.args.slice(0,e=="rule-set"?1:2).join(" → ")}))},s("ol",{class:"stages"},[n("plan"),n("confirm"),n("watch")].map((v,U)=>s("li",{"aria-current":U==k?"step":null},v))),m?s(Un,{of:r}):r?s(le,{key:"confirm",class:"stack","data-stage":"confirm",submit:f},s(Kn,{of:r}),r.name&&s(se,{label:n("typeName",r.name),name:"name",onInput:v=>h(v.target.value.trim())}),s(_e,{error:l}),x(s("button",{class:r.name?"primary danger":"primary",disabled:c||y!=r.name},n("confirm")))):t?s(W,{error:l}):s(le,{key:"plan",class:"stack","data-stage":"plan",submit:v=>d(g(v))},s("div",{class:"fields"},L.map(v=>s(se,{...v}))),s(_e,{error:l}),x(s("button",{class:"primary"},n("showPlan")))))}function wo(e){let t=[...document.querySelectorAll("main [data-row]")];t[Math.max(t.indexOf(document.activeElement.closest("[data-row]"))+e,0)]?.focus()}function ko(e,t){F(()=>addEventListener("keydown",o=>{if(o.ctrlKey||o.metaKey||o.altKey||o.target.matches("input, select")||document.querySelector("dialog[open]"))return;let a=e[o.key-1]?()=>ue(e[o.key-1]):{"/":()=>t("find"),"?":()=>t("help"),j:()=>wo(1),k:()=>wo(-1),Enter:o.target.matches("[data-row]")&&(()=>o.target.querySelector("a, button")?.click())}[o.key];a&&(o.preventDefault(),a())}),[])}function xo({close:e}){let{picture:t}=b(),[o,a]=S(""),r=[...t.members.filter(l=>l.addr.includes(o)||o.length>3&&l.id.startsWith(o)).filter(l=>!/^\d+$/.test(o)||l.addr.endsWith(":"+o)).slice(0,6).map(l=>[N("nodes",{node:l.addr}),n("node"),l.addr]),/^\d+$/.test(o)&&o<16384&&[N("slots",{slot:+o,at:null}),n("slot"),o],o&&[N("why",{key:o,at:null}),n("screen.why"),o],o&&[N("keys",{prefix:o,at:null}),n("withPrefix"),o]].filter(Boolean);return s(Ee,{title:n("find"),close:e},s(le,{class:"stack",submit:()=>document.querySelector(".found a").click()},s(se,{label:n("findWhat"),name:"find",onInput:l=>a(l.target.value)}),s("div",{class:"found"},r.map(([l,c,m])=>s("a",{href:l,onClick:Ce},s(M,{name:m}),s("span",{class:"dim"},c))))))}var To=({close:e})=>s(Ee,{title:n("keyboard"),close:e},s(q,{of:[["1 – 8",n("screens")],["/",n("findWhat")],["j k",n("nextRow")],["Enter",n("openRow")],["Esc",n("close")],["?",n("keyboard")]].map(([t,o])=>[s("kbd",null,t),o])}));var jn=12;async function Bn({picture:e,session:t,route:{at:o}}){let a={since:Math.min(e.at_ms-9e5,(e.sentence.since_ms||1/0)-3e5),until:e.at_ms},i=e.members.toSorted((c,m)=>be(m)-be(c)).slice(0,jn),r=[["curves",a],["events",a],["hot",{at:o}],["big",{at:o}],["view",{at:o}],...["owner","state","keys","bytes","time"].map(c=>["map",{by:c,at:o}]),...i.map(c=>["curves",{...a,node:c.id}]),...i.filter(c=>!c.old).map(c=>["logs",{node:c.addr}])],l={[qe("picture")]:{...e,news_ms:0},[qe("session")]:{cluster:t.cluster,may:{}}};for(let c of r){let m=await ge(...c).catch(u=>u);if(m.code=="offline")break;m.code||(l[qe(...c)]=m)}return l}async function Co(e){let t=await fetch(e,{cache:"force-cache"});return t.ok?t.text():Promise.reject({code:"busy"})}async function qn(e){let t=JSON.stringify(await Bn(e)).replaceAll("<","\\u003c"),o=`<!doctype html><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
+(()=>{var rn,j,pt,Gs,Te,dt,ft,yt,Tn,Qe,Ue,_t,Ln,Sn,Mn,gt,tn={},sn=[],Ys=/acit|ex(?:s|g|n|p|$)|rph|grid|ows|mnc|ntw|ine[ch]|zoo|^ord|itera/i,an=Array.isArray;function be(e,n){for(var s in n)e[s]=n[s];return e}function Nn(e){e&&e.parentNode&&e.parentNode.removeChild(e)}function t(e,n,s){var r,i,a,l={};for(a in n)a=="key"?r=n[a]:a=="ref"?i=n[a]:l[a]=n[a];if(arguments.length>2&&(l.children=arguments.length>3?rn.call(arguments,2):s),typeof e=="function"&&e.defaultProps!=null)for(a in e.defaultProps)l[a]===void 0&&(l[a]=e.defaultProps[a]);return en(e,l,r,i,null)}function en(e,n,s,r,i){var a={type:e,props:n,key:s,ref:r,__k:null,__:null,__b:0,__e:null,__c:null,constructor:void 0,__v:i??++pt,__i:-1,__u:0};return i==null&&j.vnode!=null&&j.vnode(a),a}function y(e){return e.children}function nn(e,n){this.props=e,this.context=n}function Le(e,n){if(n==null)return e.__?Le(e.__,e.__i+1):null;for(var s;n<e.__k.length;n++)if((s=e.__k[n])!=null&&s.__e!=null)return s.__e;return typeof e.type=="function"?Le(e):null}function Js(e){if(e.__P&&e.__d){var n=e.__v,s=n.__e,r=[],i=[],a=be({},n);a.__v=n.__v+1,j.vnode&&j.vnode(a),En(e.__P,a,n,e.__n,e.__P.namespaceURI,32&n.__u?[s]:null,r,s??Le(n),!!(32&n.__u),i),a.__v=n.__v,a.__.__k[a.__i]=a,kt(r,a,i),n.__e=n.__=null,a.__e!=s&&ht(a)}}function ht(e){if((e=e.__)!=null&&e.__c!=null)return e.__e=e.__c.base=null,e.__k.some(function(n){if(n!=null&&n.__e!=null)return e.__e=e.__c.base=n.__e}),ht(e)}function Pn(e){(!e.__d&&(e.__d=!0)&&Te.push(e)&&!on.__r++||dt!=j.debounceRendering)&&((dt=j.debounceRendering)||ft)(on)}function on(){try{for(var e,n=1;Te.length;)Te.length>n&&Te.sort(yt),e=Te.shift(),n=Te.length,Js(e)}finally{Te.length=on.__r=0}}function vt(e,n,s,r,i,a,l,c,u,m,_){var h,d,f,b,M,g,k=r&&r.__k||sn,C=n.length;for(u=Zs(s,n,k,u,C),h=0;h<C;h++)(f=s.__k[h])!=null&&(d=f.__i!=-1&&k[f.__i]||tn,f.__i=h,g=En(e,f,d,i,a,l,c,u,m,_),b=f.__e,f.ref&&d.ref!=f.ref&&(d.ref&&An(d.ref,null,f),_.push(f.ref,f.__c||b,f)),M==null&&b!=null&&(M=b),4&f.__u?(u=bt(f,u,e),d.__e&&(d.__e=null)):typeof f.type=="function"&&g!==void 0?u=g:b&&(u=b.nextSibling),f.__u&=-7);return s.__e=M,u}function Zs(e,n,s,r,i){var a,l,c,u,m,_=s.length,h=_,d=0;for(e.__k=new Array(i),a=0;a<i;a++)(l=n[a])!=null&&typeof l!="boolean"&&typeof l!="function"?(typeof l=="string"||typeof l=="number"||typeof l=="bigint"||l.constructor==String?l=e.__k[a]=en(null,l,null,null,null):an(l)?l=e.__k[a]=en(y,{children:l},null,null,null):l.constructor===void 0&&l.__b>0?l=e.__k[a]=en(l.type,l.props,l.key,l.ref?l.ref:null,l.__v):e.__k[a]=l,u=a+d,l.__=e,l.__b=e.__b+1,c=null,(m=l.__i=Xs(l,s,u,h))!=-1&&(h--,(c=s[m])&&(c.__u|=2)),c==null||c.__v==null?(m==-1&&(i>_?d--:i<_&&d++),typeof l.type!="function"&&(l.__u|=4)):m!=u&&(m==u-1?d--:m==u+1?d++:(m>u?d--:d++,l.__u|=4))):e.__k[a]=null;if(h)for(a=0;a<_;a++)(c=s[a])!=null&&(2&c.__u)==0&&(c.__e==r&&(r=Le(c)),Ct(c,c));return r}function bt(e,n,s){var r,i;if(typeof e.type=="function"){for(r=e.__k,i=0;r&&i<r.length;i++)r[i]&&(r[i].__=e,n=bt(r[i],n,s));return n}e.__e!=n&&(n&&e.type&&!n.parentNode&&(n=Le(e)),n=s.insertBefore(e.__e,n||null));do n=n&&n.nextSibling;while(n!=null&&n.nodeType==8);return n}function Xs(e,n,s,r){var i,a,l,c=e.key,u=e.type,m=n[s],_=m!=null&&(2&m.__u)==0;if(m===null&&c==null||_&&c==m.key&&u==m.type)return s;if(r>(_?1:0)){for(i=s-1,a=s+1;i>=0||a<n.length;)if((m=n[l=i>=0?i--:a++])!=null&&(2&m.__u)==0&&c==m.key&&u==m.type)return l}return-1}function ut(e,n,s){n[0]=="-"?e.setProperty(n,s??""):e[n]=s==null?"":typeof s!="number"||Ys.test(n)?s:s+"px"}function Xe(e,n,s,r,i){var a,l;e:if(n=="style")if(typeof s=="string")e.style.cssText=s;else{if(typeof r=="string"&&(e.style.cssText=r=""),r)for(n in r)s&&n in s||ut(e.style,n,"");if(s)for(n in s)r&&s[n]==r[n]||ut(e.style,n,s[n])}else if(n[0]=="o"&&n[1]=="n")a=n!=(n=n.replace(_t,"$1")),l=n.toLowerCase(),n=l in e||n=="onFocusOut"||n=="onFocusIn"?l.slice(2):n.slice(2),e.l||(e.l={}),e.l[n+a]=s,s?r?s[Ue]=r[Ue]:(s[Ue]=Ln,e.addEventListener(n,a?Mn:Sn,a)):e.removeEventListener(n,a?Mn:Sn,a);else{if(i=="http://www.w3.org/2000/svg")n=n.replace(/xlink(H|:h)/,"h").replace(/sName$/,"s");else if(n!="width"&&n!="height"&&n!="href"&&n!="list"&&n!="form"&&n!="tabIndex"&&n!="download"&&n!="rowSpan"&&n!="colSpan"&&n!="role"&&n!="popover"&&n in e)try{e[n]=s??"";break e}catch{}typeof s=="function"||(s==null||s===!1&&n[4]!="-"?e.removeAttribute(n):e.setAttribute(n,n=="popover"&&s==1?"":s))}}function mt(e){return function(n){if(this.l){var s=this.l[n.type+e];if(n[Qe]==null)n[Qe]=Ln++;else if(n[Qe]<s[Ue])return;return s(j.event?j.event(n):n)}}}function En(e,n,s,r,i,a,l,c,u,m){var _,h,d,f,b,M,g,k,C,N,R,D,ie,ge,w,O,J=n.type;if(n.constructor!==void 0)return null;128&s.__u&&(u=!!(32&s.__u),a=[c=n.__e=s.__e]),(_=j.__b)&&_(n);e:if(typeof J=="function"){h=l.length;try{if(C=n.props,N=J.prototype&&J.prototype.render,R=(_=J.contextType)&&r[_.__c],D=_?R?R.props.value:_.__:r,s.__c?k=(d=n.__c=s.__c).__=d.__E:(N?n.__c=d=new J(C,D):(n.__c=d=new nn(C,D),d.constructor=J,d.render=eo),R&&R.sub(d),d.state||(d.state={}),d.__n=r,f=d.__d=!0,d.__h=[],d._sb=[]),N&&d.__s==null&&(d.__s=d.state),N&&J.getDerivedStateFromProps!=null&&(d.__s==d.state&&(d.__s=be({},d.__s)),be(d.__s,J.getDerivedStateFromProps(C,d.__s))),b=d.props,M=d.state,d.__v=n,f)N&&J.getDerivedStateFromProps==null&&d.componentWillMount!=null&&d.componentWillMount(),N&&d.componentDidMount!=null&&d.__h.push(d.componentDidMount);else{if(N&&J.getDerivedStateFromProps==null&&C!==b&&d.componentWillReceiveProps!=null&&d.componentWillReceiveProps(C,D),n.__v==s.__v||!d.__e&&d.shouldComponentUpdate!=null&&d.shouldComponentUpdate(C,d.__s,D)===!1){n.__v!=s.__v&&(d.props=C,d.state=d.__s,d.__d=!1),n.__e=s.__e,n.__k=s.__k,n.__k.some(function(T){T&&(T.__=n)}),sn.push.apply(d.__h,d._sb),d._sb=[],d.__h.length&&l.push(d),c=Le(s);break e}d.componentWillUpdate!=null&&d.componentWillUpdate(C,d.__s,D),N&&d.componentDidUpdate!=null&&d.__h.push(function(){d.componentDidUpdate(b,M,g)})}if(d.context=D,d.props=C,d.__P=e,d.__e=!1,ie=j.__r,ge=0,N)d.state=d.__s,d.__d=!1,ie&&ie(n),_=d.render(d.props,d.state,d.context),sn.push.apply(d.__h,d._sb),d._sb=[];else do d.__d=!1,ie&&ie(n),_=d.render(d.props,d.state,d.context),d.state=d.__s;while(d.__d&&++ge<25);d.state=d.__s,d.getChildContext!=null&&(r=be(be({},r),d.getChildContext())),N&&!f&&d.getSnapshotBeforeUpdate!=null&&(g=d.getSnapshotBeforeUpdate(b,M)),w=_!=null&&_.type===y&&_.key==null?xt(_.props.children):_,c=vt(e,an(w)?w:[w],n,s,r,i,a,l,c,u,m),d.base=n.__e,n.__u&=-161,d.__h.length&&l.push(d),k&&(d.__E=d.__=null)}catch(T){if(l.length=h,n.__v=null,u||a!=null){if(T.then){for(n.__u|=u?160:128;c&&c.nodeType==8&&c.nextSibling;)c=c.nextSibling;a!=null&&(a[a.indexOf(c)]=null),n.__e=c}else if(a!=null)for(O=a.length;O--;)Nn(a[O])}else n.__e=s.__e;n.__k==null&&(n.__k=s.__k||[]),T.then||wt(n),j.__e(T,n,s)}}else a==null&&n.__v==s.__v?(n.__k=s.__k,n.__e=s.__e):c=n.__e=Qs(s.__e,n,s,r,i,a,l,u,m);return(_=j.diffed)&&_(n),128&n.__u?void 0:c}function wt(e){e&&(e.__c&&(e.__c.__e=!0),e.__k&&e.__k.some(wt))}function kt(e,n,s){for(var r=0;r<s.length;r++)An(s[r],s[++r],s[++r]);j.__c&&j.__c(n,e),e.some(function(i){try{e=i.__h,i.__h=[],e.some(function(a){a.call(i)})}catch(a){j.__e(a,i.__v)}})}function xt(e){return typeof e!="object"||e==null||e.__b>0?e:an(e)?e.map(xt):e.constructor!==void 0?null:be({},e)}function Qs(e,n,s,r,i,a,l,c,u){var m,_,h,d,f,b,M,g=s.props||tn,k=n.props,C=n.type;if(C=="svg"?i="http://www.w3.org/2000/svg":C=="math"?i="http://www.w3.org/1998/Math/MathML":i||(i="http://www.w3.org/1999/xhtml"),a!=null){for(m=0;m<a.length;m++)if((f=a[m])&&"setAttribute"in f==!!C&&(C?f.localName==C:f.nodeType==3)){e=f,a[m]=null;break}}if(e==null){if(C==null)return document.createTextNode(k);e=document.createElementNS(i,C,k.is&&k),c&&(j.__m&&j.__m(n,a),c=!1),a=null}if(C==null)g===k||c&&e.data==k||(e.data=k);else{if(a=C=="textarea"&&k.defaultValue!=null?null:a&&rn.call(e.childNodes),!c&&a!=null)for(g={},m=0;m<e.attributes.length;m++)g[(f=e.attributes[m]).name]=f.value;for(m in g)f=g[m],m=="dangerouslySetInnerHTML"?h=f:m=="children"||m in k||m=="value"&&"defaultValue"in k||m=="checked"&&"defaultChecked"in k||Xe(e,m,null,f,i);for(m in k)f=k[m],m=="children"?d=f:m=="dangerouslySetInnerHTML"?_=f:m=="value"?b=f:m=="checked"?M=f:c&&typeof f!="function"||g[m]===f||Xe(e,m,f,g[m],i);if(_)c||h&&(_.__html==h.__html||_.__html==e.innerHTML)||(e.innerHTML=_.__html),n.__k=[];else if(h&&(e.innerHTML=""),vt(n.type=="template"?e.content:e,an(d)?d:[d],n,s,r,C=="foreignObject"?"http://www.w3.org/1999/xhtml":i,a,l,a?a[0]:s.__k&&Le(s,0),c,u),a!=null)for(m=a.length;m--;)Nn(a[m]);c&&C!="textarea"||(m="value",C=="progress"&&b==null?e.removeAttribute("value"):b!=null&&(b!==e[m]||C=="progress"&&!b||C=="option"&&b!=g[m])&&Xe(e,m,b,g[m],i),m="checked",M!=null&&M!=e[m]&&Xe(e,m,M,g[m],i))}return e}function An(e,n,s){try{if(typeof e=="function"){var r=typeof e.__u=="function";r&&e.__u(),r&&n==null||(e.__u=e(n))}else e.current=n}catch(i){j.__e(i,s)}}function Ct(e,n,s){var r,i;if(j.unmount&&j.unmount(e),(r=e.ref)&&(r.current&&r.current!=e.__e||An(r,null,n)),(r=e.__c)!=null){if(r.componentWillUnmount)try{r.componentWillUnmount()}catch(a){j.__e(a,n)}r.base=r.__P=r.__n=null}if(r=e.__k)for(i=0;i<r.length;i++)r[i]&&Ct(r[i],n,s||typeof e.type!="function");s||Nn(e.__e),e.__c=e.__=e.__e=void 0}function eo(e,n,s){return this.constructor(e,s)}function Tt(e,n,s){var r,i,a,l;n==document&&(n=document.documentElement),j.__&&j.__(e,n),i=(r=typeof s=="function")?null:s&&s.__k||n.__k,a=[],l=[],En(n,e=(!r&&s||n).__k=t(y,null,[e]),i||tn,tn,n.namespaceURI,!r&&s?[s]:i?null:n.firstChild?rn.call(n.childNodes):null,a,!r&&s?s:i?i.__e:n.firstChild,r,l),kt(a,e,l),e.props.children=null}function St(e){function n(s){var r,i;return this.getChildContext||(r=new Set,(i={})[n.__c]=this,this.getChildContext=function(){return i},this.componentWillUnmount=function(){r=null},this.shouldComponentUpdate=function(a){this.props.value!=a.value&&r.forEach(function(l){l.__e=!0,Pn(l)})},this.sub=function(a){r.add(a);var l=a.componentWillUnmount;a.componentWillUnmount=function(){r&&r.delete(a),l&&l.call(a)}}),s.children}return n.__c="__cC"+gt++,n.__=e,n.Provider=n.__l=(n.Consumer=function(s,r){return s.children(r)}).contextType=n,n}rn=sn.slice,j={__e:function(e,n,s,r){for(var i,a,l;n=n.__;)if((i=n.__c)&&!i.__)try{if((a=i.constructor)&&a.getDerivedStateFromError!=null&&(i.setState(a.getDerivedStateFromError(e)),l=i.__d),i.componentDidCatch!=null&&(i.componentDidCatch(e,r||{}),l=i.__d),l)return i.__E=i}catch(c){e=c}throw e}},pt=0,Gs=function(e){return e!=null&&e.constructor===void 0},nn.prototype.setState=function(e,n){var s;s=this.__s!=null&&this.__s!=this.state?this.__s:this.__s=be({},this.state),typeof e=="function"&&(e=e(be({},s),this.props)),e&&be(s,e),e!=null&&this.__v&&(n&&this._sb.push(n),Pn(this))},nn.prototype.forceUpdate=function(e){this.__v&&(this.__e=!0,e&&this.__h.push(e),Pn(this))},nn.prototype.render=y,Te=[],ft=typeof Promise=="function"?Promise.prototype.then.bind(Promise.resolve()):setTimeout,yt=function(e,n){return e.__v.__b-n.__v.__b},on.__r=0,Tn=Math.random().toString(8),Qe="__d"+Tn,Ue="__a"+Tn,_t=/(PointerCapture)$|Capture$/i,Ln=0,Sn=mt(!1),Mn=mt(!0),gt=0;var Se,B,Rn,Mt,cn=0,$t=[],V=j,Pt=V.__b,Lt=V.__r,Nt=V.diffed,Et=V.__c,At=V.unmount,Rt=V.__;function Ie(e,n){V.__h&&V.__h(B,e,cn||n),cn=0;var s=B.__H||(B.__H={__:[],__h:[]});return e>=s.__.length&&s.__.push({}),s.__[e]}function S(e){return cn=1,no(Ht,e)}function no(e,n,s){var r=Ie(Se++,2);if(r.t=e,!r.__c&&(r.__=[s?s(n):Ht(void 0,n),function(c){var u=r.__N?r.__N[0]:r.__[0],m=r.t(u,c);u!==m&&(r.__N=[m,r.__[1]],r.__c.setState({}))}],r.__c=B,!B.__f)){var i=function(c,u,m){if(!r.__c.__H)return!0;var _=!1,h=r.__c.props!==c;if(r.__c.__H.__.some(function(f){if(f.__N){_=!0;var b=f.__[0];f.__=f.__N,f.__N=void 0,b!==f.__[0]&&(h=!0)}}),a){var d=a.call(this,c,u,m);return _?d||h:d}return!_||h};B.__f=!0;var a=B.shouldComponentUpdate,l=B.componentWillUpdate;B.componentWillUpdate=function(c,u,m){if(this.__e){var _=a;a=void 0,i(c,u,m),a=_}l&&l.call(this,c,u,m)},B.shouldComponentUpdate=i}return r.__N||r.__}function F(e,n){var s=Ie(Se++,3);!V.__s&&$n(s.__H,n)&&(s.__=e,s.u=n,B.__H.__h.push(s))}function It(e,n){var s=Ie(Se++,4);!V.__s&&$n(s.__H,n)&&(s.__=e,s.u=n,B.__h.push(s))}function we(e){return cn=5,je(function(){return{current:e}},[])}function je(e,n){var s=Ie(Se++,7);return $n(s.__H,n)&&(s.__=e(),s.__H=n,s.__h=e),s.__}function Ot(e){var n=B.context[e.__c],s=Ie(Se++,9);return s.c=e,n?(s.__==null&&(s.__=!0,n.sub(B)),n.props.value):e.__}function zt(e){var n=Ie(Se++,10),s=S();return n.__=e,B.componentDidCatch||(B.componentDidCatch=function(r,i){n.__&&n.__(r,i),s[1](r)}),[s[0],function(){s[1](void 0)}]}function to(){for(var e;e=$t.shift();){var n=e.__H;if(e.__P&&n)try{n.__h.some(ln),n.__h.some(Dn),n.__h=[]}catch(s){n.__h=[],V.__e(s,e.__v)}}}V.__b=function(e){B=null,Pt&&Pt(e)},V.__=function(e,n){e&&n.__k&&n.__k.__m&&(e.__m=n.__k.__m),Rt&&Rt(e,n)},V.__r=function(e){Lt&&Lt(e),Se=0;var n=(B=e.__c).__H;n&&(Rn===B?(n.__h=[],B.__h=[],n.__.some(function(s){s.__N&&(s.__=s.__N),s.u=s.__N=void 0})):(n.__h.some(ln),n.__h.some(Dn),n.__h=[],Se=0)),Rn=B},V.diffed=function(e){Nt&&Nt(e);var n=e.__c;n&&n.__H&&(n.__H.__h.length&&($t.push(n)!==1&&Mt===V.requestAnimationFrame||((Mt=V.requestAnimationFrame)||so)(to)),n.__H.__.some(function(s){s.u&&(s.__H=s.u,s.u=void 0)})),Rn=B=null},V.__c=function(e,n){n.some(function(s){try{s.__h.some(ln),s.__h=s.__h.filter(function(r){return!r.__||Dn(r)})}catch(r){n.some(function(i){i.__h&&(i.__h=[])}),n=[],V.__e(r,s.__v)}}),Et&&Et(e,n)},V.unmount=function(e){At&&At(e);var n,s=e.__c;s&&s.__H&&(s.__H.__.some(function(r){try{ln(r)}catch(i){n=i}}),s.__H=void 0,n&&V.__e(n,s.__v))};var Dt=typeof requestAnimationFrame=="function";function so(e){var n,s=function(){clearTimeout(r),Dt&&cancelAnimationFrame(n),setTimeout(e)},r=setTimeout(s,35);Dt&&(n=requestAnimationFrame(s))}function ln(e){var n=B,s=e.__c;typeof s=="function"&&(e.__c=void 0,s()),B=n}function Dn(e){var n=B;e.__c=e.__(),B=n}function $n(e,n){return!e||e.length!==n.length||n.some(function(s,r){return s!==e[r]})}function Ht(e,n){return typeof n=="function"?n(e):n}var Z=JSON.parse(document.getElementById("incident")?.textContent??"null"),Fe=(e,n={})=>`${e} ${n.node??n.by??""}`,ne=new EventTarget;function Oe(e={}){let n=String(new URLSearchParams(Object.entries(e).filter(([,s])=>s!=null)));return n&&"?"+n}async function Kt(e,n){let s=await fetch("api/"+e,{...n,signal:AbortSignal.timeout(n?15e3:6e3)}).catch(()=>Promise.reject({code:n?"unsure":"offline"})),r=await s.json().catch(()=>null);if(s.ok&&r)return r;let i=1e3*s.headers.get("Retry-After")||0;throw r?.code=="login"&&e!="session"&&ne.dispatchEvent(new Event("login")),{code:i?"busy":"offline",...r,retry:i}}var ke=(e,n={})=>Kt(e,{method:"POST",headers:{"Content-Type":"application/json"},body:JSON.stringify(n)});async function he(e,n){return Z?Z[Fe(e,n)]??Promise.reject({code:"unsaved"}):Kt(e+Oe(n))}var In=1e3;function On(e,n,s,r){let[i,a]=S({});return F(()=>{if(!e)return;let l,c,u,m;async function _(){if(clearTimeout(l),u||m||document.hidden)return;let h;u=!0,await r(c,()=>m).then(d=>c=d,d=>h=d),u=!1,!m&&(a(d=>({subject:n,error:h,data:c??(h?.retry!=0&&d.subject==n?d.data:void 0)})),!Z&&(h?.retry||h?.code=="offline"?l=setTimeout(_,h.retry||2*In):s&&(l=setTimeout(_,s*In))))}return _(),document.addEventListener("visibilitychange",_),ne.addEventListener("changed",_),()=>{m=!0,clearTimeout(l),document.removeEventListener("visibilitychange",_),ne.removeEventListener("changed",_)}},[e,s]),e&&i.subject==n?i:{}}var Be=Promise.resolve();function z(e,n={},s=1){return On(e&&e+Oe(n),e+Oe({...n,since:null,until:null}),s,(r,i)=>{let a=Be.then(()=>i()||he(e,n));return Be=a.catch(()=>{}),a})}function Ut(e,n,s){return On(n.length&&e+n.map(Oe),e,s,async(r,i)=>{let a=[];for(let l of n)Be=Be.then(async()=>i()||a.push(await he(e,l))).catch(()=>{}),await Be;return a})}function Wt(e,n){if(!n.news_ms)return{...n,whole_ms:n.at_ms};for(let[s,r]of n.curves.entries()){let i=e.curves.find(l=>l.series==r.series&&l.node==r.node&&l.step_ms==r.step_ms),a=(r.from_ms-i?.from_ms)/r.step_ms;if(!Number.isInteger(a)||a<0||a+n.skipped[s]>i.values.length)return null;r.values=i.values.slice(a,a+n.skipped[s]).concat(r.values)}return{...n,whole_ms:e.whole_ms,events:e.events.filter(s=>s.at_ms<n.news_ms).concat(n.events)}}function jt(e,n){return On(n&&`${n.user} ${e}`,"picture",e?0:1,async s=>{let r=s&&s.at_ms-s.whole_ms<6e4?s.at_ms:null,i=Wt(s,await he("picture",{at:e,since:r}))??Wt(null,await he("picture",{at:e})),a=Object.keys(i.total);for(let l of i.members){let[c,u,m,_]=l.copies??[];l.figures=Object.fromEntries(l.values.split(" ").map((h,d)=>[a[d],+h])),l.figures.copies={copied_keys:c,measured_keys:u,copied_reads:m,measured_reads:_},l.version=i.versions?.[l.version_index??0]}return e||(In=i.every_ms),i})}function Bt(){let[,e="now",n]=location.hash.match(/^#\/(\w+)\??(.*)/)??[],s=Object.fromEntries(new URLSearchParams(n));return{...s,screen:e,at:/^[1-9]\d{12}$/.test(s.at)?+s.at:null}}var zn=Bt(),A=(e,n)=>"#/"+e+Oe({at:zn.at,...n}),pe=(e,n)=>location.hash=A(e,n);function Ft(){let[,e]=S();return F(()=>{let n=()=>e(zn=Bt());addEventListener("hashchange",n),n()},[]),zn}var[oo,ro,ao]=[`screen.now
+screen.nodes
+screen.slots
+screen.hot
+screen.large
+screen.past
+screen.keys
+screen.why
+whyTab
+screens
+otherLanguage
+theme
+live
+find
+findWhat
+keyboard
+nextRow
+openRow
+servedBy
+timesIn
+savedAt
+showing
+backToLive
+offline
+others
+login
+loginToChange
+logout
+user
+password
+loginHint
+loginDev
+loginOther
+onlyLooking
+operator
+viewer
+error.offline
+error.unsure
+error.busy
+error.login
+error.password
+error.ticket
+error.forbidden
+error.stale
+error.unsaved
+level.ok
+level.info
+level.warning
+level.critical
+seconds
+minutes
+hours
+days
+loading
+silent
+filter
+copy
+earlierVersion
+copied
+close
+cancel
+sortBy
+recorded
+nothing
+actions
+time
+since
+from
+todo
+open
+copyAll
+first
+lately
+latest
+noEvents
+allEvents
+sameTime
+clocks
+lastChange
+noChange
+curves
+curvesUnlike
+usual
+noReads
+together
+byNode
+moreOwners
+zoomOut
+zoomHint
+marker.join
+marker.restart
+marker.leave
+marker.death
+marker.note
+noCurves
+also
+nothingElse
+nodesAre
+nOut
+nUnlike
+nAlike
+alike
+unlike
+node
+state
+legacy
+seen
+state.active
+state.joining
+state.warming
+state.draining
+state.degraded
+state.suspect
+state.silent
+state.out
+state.left
+figure.commands
+figure.hit_ratio
+figure.p99_us
+figure.memory
+figure.evicted
+figure.keys
+figure.bytes_in
+figure.bytes_out
+figure.cpu_percent
+figure.rtt_us
+of
+clients
+sideBySide
+omitted
+capacity
+sizing.title
+sizing.chart
+sizing.half
+sizing.present
+sizing.twice
+sizing.now
+sizing.same
+sizing.more
+sizing.less
+sizing.basis
+sizing.noReads
+sizing.noLimit
+sizing.after
+sizing.afterPlan
+growth
+oneMore
+noNode
+lastMinutes
+version
+uptime
+replicated
+copiedKeys
+copiedHits
+zone
+weight
+machine
+free
+pressure
+pressures
+commands
+noCommands
+command
+byCommand
+callRate
+calls
+timeShare
+meanTime
+failedCalls
+rejectedCalls
+commandsCounted
+worstP99
+client
+why
+logged.slow
+logged.request
+logged.reply
+slot
+slots
+slotN
+map
+most
+by.owner
+by.state
+by.keys
+by.bytes
+by.time
+cell.served
+cell.pinned
+cell.importing
+cell.inherited
+cell.waiting
+cell.unknown
+cell.silent
+noSlotTime
+shares
+running
+nothingMoves
+limits
+limitsKeys
+limitsBytes
+limitsNone
+paused
+waitsFor
+change
+progress
+keysRate
+ends
+move.join
+move.drain
+move.weight
+move.pin
+move.unpin
+move.open
+move.release
+move.gain
+move.cede
+pins
+noPins
+reports
+noReports
+reportsNote
+takes
+moved
+dropped
+trafficRose
+missesPeak
+key
+noHot
+hotOff
+sampled
+takesShare
+keyLoad
+proposes
+byRule
+always
+splitCounter
+remedy
+remedy.none
+remedy.0
+remedy.1
+remedy.1t
+remedy.2
+tier.none
+tier.0
+tier.1
+tier.1t
+tier.2
+atOwner
+fromTo
+estimatedReads
+unchangedReads
+prefixExample
+measuredReads
+unrelieved
+help.title
+help.proxy
+help.tracking
+help.noTracking
+whoFollows
+price
+staleness
+noStaleness
+who
+processes
+noProcesses
+endsBelow
+hotNow
+wanted
+reach
+reads
+writes
+traffic
+share
+hot.announced
+hot.relieved
+hot.pinned
+hot.proposed
+hot.cooling
+hot.held
+hot.ignored
+hot.writes
+hot.cold
+hot.rule-set
+hot.rule-removed
+rule
+rules
+newRule
+edit
+remove
+hotFrom
+nReads
+nWrites
+atMost
+decides
+mode.never
+mode.ask
+mode.auto
+mode.pin
+lastDay
+ruleAsked
+ruleDid
+done
+byUser
+itself
+noRefusals
+refusals
+valueLimit
+mostFrom
+largeStep1
+largeStep2
+elementCount
+nearCollectionLimit
+acceptedLarge
+refused
+size
+times
+last
+byTraffic
+noTraffic
+bySize
+largePast
+noScan
+noSizes
+scanning
+scanned
+cluster
+allCurves
+fewerCurves
+showAll
+show
+pickHint
+saveIncident
+prefix
+withPrefix
+allDatabases
+type
+ownedBy
+noTTL
+whyShort
+keysFound
+noKeys
+noKeysYet
+moreKeys
+searched
+searchedLittle
+narrow
+byPrefix
+keysTake
+otherKeys
+estimated
+elements
+element
+value
+score
+valueHidden
+valuePartial
+keyAbsent
+keysOnlyLive
+explain
+whyHint
+ifExisted
+sure
+sure.certain
+sure.likely
+sure.possible
+where
+expires
+owner
+records
+cause.present
+cause.withheld
+cause.never_written
+cause.expired
+cause.evicted
+cause.deleted
+cause.flushed
+cause.refused
+cause.lost
+cause.dropped
+cause.unknown
+advice.present
+advice.withheld
+advice.never_written
+advice.expired
+advice.evicted
+advice.deleted
+advice.flushed
+advice.refused
+advice.lost
+advice.dropped
+advice.unknown
+reason.too_large
+reason.no_memory
+reason.changed_elsewhere
+reason.faded
+reason.unverified
+reason.not_handed_over
+reason.no_room
+reason.copied
+reason.no_owner
+usualCause
+reason.foreign_file
+plan
+confirm
+watch
+showPlan
+do.weight
+do.drain
+do.pin
+movesMore
+do.unpin
+do.pause
+do.resume
+do.rate
+do.hot-approve
+do.hot-cool
+do.hot-pin
+do.hot-unpin
+do.hot-never
+do.rule-set
+do.rule-remove
+screen.database
+do.protect-set
+do.protect-remove
+effect.protect-set
+effect.protect-remove
+protect.caused
+protect.raced
+protect.caution
+protect.advice
+protect.add
+protect.spared
+protect.fine
+protect.noLoads
+protect.what
+protect.present
+protect.prefixes
+protect.loads
+protect.duplicates
+protect.loadTime
+protect.unfilled
+protect.afterDelete
+protect.sampled
+protect.rules
+protect.noRules
+protect.beforeNow
+protect.saved
+protect.savedOf
+protect.inVain
+protect.refills
+protect.heldOff
+protect.mostlyInVain
+protect.overLimit
+protect.trial
+protect.waitOnce
+protect.collapse
+protect.early
+protect.holdoff
+protect.jitter
+protect.slow
+protect.overtaken
+protect.timeout
+protect.covers
+protect.withheld
+protect.harmful
+protect.flood
+protect.seeFinding
+protectWithheld.others
+protectWithheld.too_wide
+protectWithheld.rereads
+protectWithheld.unchecked
+protectUse.counter
+protectUse.lock
+protectUse.login
+protectUse.rewritten
+protectUse.stored
+protect.on
+protect.off
+said.protectTime
+said.protectSlow
+said.protectPart
+said.protectRules
+do.scan
+do.delete-key
+do.delete-prefix
+effect.delete-key
+effect.delete-prefix
+wouldDelete
+wouldDeleteMore
+deletedKeys
+incomplete
+deletionWaits
+effect.weight
+effect.drain
+effect.pin
+effect.unpin
+effect.pause
+effect.resume
+effect.rate
+effect.hot-approve
+effect.hot-cool
+effect.hot-pin
+effect.hot-unpin
+effect.hot-never
+effect.rule-set
+effect.rule-remove
+effect.scan
+atOnce
+newWeight
+slotRange
+keyOrPrefix
+position
+moves
+movesThis
+takesAbout
+restTakes
+database
+dbNumber
+databaseFeels
+trial
+trialEmpty
+commandPassword
+commandCertificate
+commandAuthority
+asCommand
+undo
+undoDrain
+typeName
+underWay
+finished
+hotWaits
+hotWrites
+linkTo
+link.up
+link.catching-up
+link.down
+twinRefuses
+twinSilent
+side
+thisCluster
+lastKnown
+linkedNodes
+copying
+copyingOn
+owed
+expectedHits
+heard
+budget
+usedOf
+dropsOnly
+ageing
+untranslated
+said.linkBack
+said.linkSecret
+said.linkTLS
+said.linkNew
+said.large
+said.origin
+said.name
+said.deletion
+said.database
+said.member
+said.called
+said.history
+said.record
+said.time
+said.whole
+said.keysRate
+said.bytesRate
+said.weight
+said.slot
+said.slots
+said.integer
+said.embedded
+said.alone
+said.notDone
+said.noAnswer
+said.uncounted
+said.nobody
+said.evict
+said.paused
+said.drop
+said.quotes
+said.ambiguous
+said.pattern
+said.long
+said.mode
+said.always
+said.count
+said.size
+said.share
+said.shadowed
+said.rules
+said.keys
+said.unset
+said.exactly
+said.coldHere
+said.cold`,`Now
+Nodes
+Slots and moves
+Hot keys
+Large values
+Past
+Keys
+Why did this key miss?
+Why a miss?
+Screens
+中文
+Switch between dark and light
+Live {0}
+Find
+Find a node, slot or key
+Keyboard shortcuts
+Next and previous row
+Open the row
+Served by {0}.
+Times are in {0}.
+This is a saved incident: the cluster at {0} {1}.
+You are looking at the past: {0}
+Back to live
+No news from {0} since {1}. Any figures below are old.
+Continue on another node:
+Log in
+Log in to change
+Log out
+User
+Password
+Use the same user as on the data port, or get a link that logs you in:
+This cluster has no password. Open the link in the first line that “ringcache dev” printed: it logs you in for as long as the cluster runs.
+Log in as another user
+That link no longer logs you in. You can look at everything; to change something, log in.
+operator
+viewer
+The node does not answer.
+The node did not answer. The request may still have been carried out.
+This node's console is busy. Please wait a moment.
+Your session has ended. Log in again.
+Wrong user or password.
+This link has been used or is more than a minute old. Run “ringcache console” for a new one.
+Your user's ACL does not allow this. “ringcache console --help” lists the rules that it needs.
+The plan was out of date. This is a new one: check it and confirm again.
+This is not part of the saved incident.
+All is well
+Notice
+Warning
+Critical
+{0} s
+{0} min
+{0} h
+{0} days
+Loading…
+No answer from {0}, so this may be incomplete.
+Filter
+Copy
+An earlier version
+Copied
+Close
+Cancel
+Sort by
+As recorded at {0}.
+Nothing to show.
+Actions
+Time
+Since {0}, for {1}.
+Since
+What to do
+Open {0}
+Copy all this as text
+What came first
+Unusual, but no fault
+Latest events
+Nothing has happened.
+All events
+(at the same time)
+Clocks are aligned to within {0} ms.
+Last change by a person, at {0}: {1}
+No change by a person is on record.
+The last minutes
+The hit ratio, then what left its usual range, earliest first
+usual range
+Nothing has been read in this time.
+Cluster
+By node
+and {0} more nodes
+Zoom out
+Drag across a chart to zoom in.
+joined
+restarted
+left
+died
+note
+No history for this time.
+Also worth a look
+Nothing else needs attention.
+Nodes: {0}
+{0} out
+{0} unlike the others
+{0} normal
+{0} alike
+Unlike the other nodes
+Node
+State
+older release
+seen {0}
+active
+joining
+warming
+draining
+degraded
+suspect
+silent
+out
+left
+Commands/s
+Hit ratio
+p99
+Memory
+Evicted/s
+Keys
+Received
+Sent
+CPU
+Round trip
+of {0}
+Clients
+Side by side
+{0} more nodes do not fit here. “ringcache cluster nodes” lists all.
+Capacity
+How much memory?
+Misses a second, by the memory of all nodes
+Half
+Now
+Twice
+{0} hits, {1} misses/s
+{0} hits, {1} misses/s: the database would not notice
+{0} hits, {1} misses/s: {2}% more reads for the database
+{0} hits, {1} misses/s: {2}% fewer reads for the database
+Estimated from the reads of the last {0}, with {1} sampled keys.
+Nothing was read lately, so there is no curve.
+No node has a memory limit, so nothing is evicted.
+Afterwards
+The hit ratio goes from {0} to {1}: {2} misses/s
+Growth per day
+With one more node
+No such node is known at this time.
+Its last minutes
+Version
+Uptime
+Replicated
+{0} have a replica
+{0} of hits have a replica
+Zone
+Weight
+Machine
+{0} of {1} free
+Pressure
+memory {0}%, CPU {1}%
+Slow and large commands
+No command was slow or large.
+Command
+By command
+Calls/s
+Calls
+Share of time
+Mean
+Failed
+Rejected
+Calls/s is the current rate. The other figures count from a node's start or its last CONFIG RESETSTAT.
+The p99 is that of the slowest node.
+Client
+Reason
+took
+request of
+reply of
+Slot
+Slots
+Slot {0}
+Slot map
+most
+Owner
+State
+Keys
+Bytes
+Time
+served
+pinned
+receiving keys
+taken over from a lost node
+not served yet
+no record
+owner does not answer
+Time is counted per slot only with cluster-slot-stats-enabled.
+Shares by node
+Under way
+Nothing moves.
+In the background, each node fetches at most {0} keys/s and {1} from each source. Keys that requests need come at once.
+In the background, each node fetches at most {0} keys/s from each source. Keys that requests need come at once.
+In the background, each node fetches at most {0} from each source. Keys that requests need come at once.
+In the background, keys move as fast as the latency of requests allows. Keys that requests need come at once.
+paused
+after {0}
+Change
+Progress
+Keys/s
+Ends
+join
+drain
+new weight
+pin
+unpin
+awaits agreement
+releases slots
+takes keys from
+gives keys to
+Pinned slots
+No slot is pinned.
+Reports of changes
+No change is on record.
+The figures are those of the whole cluster while a change ran, so overlapping changes share them.
+Duration
+Keys moved
+Keys dropped
+not comparable: reads rose
+Misses/s, before → peak
+Key
+No key is hot
+Detection of hot keys is off
+The node that owns a key samples 1 in {0} of its accesses.
+One key takes {0} of {1}: {2}
+{0} reads/s, {1} writes/s, {2}. Slot {3}.
+Rule {0} proposes this, and waits for you
+Rule {0}: {1}
+Always do it for {0}
+Copies do not help a key that is mostly written. If it is a counter, split it with client.Counter.
+Remedy
+None
+Callers in one process share a request (level 0)
+Clients keep the value and are told of changes (level 1)
+Clients keep the value for a moment (level 1t)
+Other nodes keep copies (level 2)
+none
+level 0: shared request
+level 1: client cache
+level 1t: brief client cache
+level 2: other nodes
+Reads at the node
+{0} → about {1}/s
+{0} → about {1}/s, if all readers take part
+{0}/s, unchanged until readers use the SDK or a proxy with near-cache
+such as user:
+{0} of {1}/s, measured
+Not relieved
+Ordinary clients read this key. What would help?
+The proxy's near cache. Your clients need no change but the address:
+Or the client's own cache (CLIENT TRACKING, as in redis-py, node-redis, Jedis, Lettuce and rueidis), which would leave about {0} reads/s.
+The client's own cache (CLIENT TRACKING) would not help: {0} writes/s would empty it at up to {1} connections.
+Most reads still reach the node. Typed caches in Go follow a level, plain reads in Go need a rule or pin, and other clients need a proxy with near-cache.
+Price
+A read may be up to {0} old. Writers see their own writes.
+None
+Who takes part
+SDK processes: {0}. Connections at the node: {1}.
+No SDK client is connected. Other clients keep asking the node.
+By itself, below {0} reads/s for {1}
+Hot keys: {0}
+Wanted reads/s
+Reach the node
+Reads/s
+Writes/s
+Traffic
+Share of node
+announced
+relieved
+pinned
+waits for you
+cooling down
+held back
+left alone
+mostly writes
+no longer hot
+rule set
+rule removed
+Rule
+Rules: the first that matches applies
+New rule
+Edit
+Remove
+Hot from
+{0} reads/s
+{0} writes/s
+Highest level
+Who decides
+never
+asks you
+automatic
+pinned
+Last 24 h
+{0} proposed, {1} done
+{0} hot, {1} changed
+What was done
+by user “{0}”
+(automatic)
+No value was refused in the last 10 minutes
+Writes refused as too large: {0}
+The limit (max-value) is {0}.
+Most often {0} wrote {1}, with up to {2}.
+Have this client compress or split the value. Until then the new value is not cached.
+If the size is intended, raise max-value on all members. That needs no restart.
+Elements
+A collection has reached an eighth of max-collection, where it cannot grow any more. Trim or split it, or raise the limit.
+Values above 256 KiB: {0}. They are stored, but delay other requests.
+Refused, by key and client
+Size
+Times
+Last
+Most traffic: size × reads
+No key causes notable traffic.
+Largest values
+Each node keeps ten entries of each list.
+No scan had found any by then.
+A scan finds the largest values.
+Scanning: {0} keys so far.
+Scanned {0} keys at {1}.
+The whole cluster
+All curves
+Fewer curves
+Show all {0}
+Show
+Or click a curve or an event. Every screen then shows that time.
+Save as incident
+Prefix
+Keys with this prefix
+All
+Type
+Owner
+No TTL
+Why?
+Keys listed: {0}
+There is no such key that your user may see.
+No such key so far.
+Find more
+About {0} of the cache has been searched.
+These are the first matches; most of the cache has not been searched yet.
+Choose a longer prefix to see others.
+What takes the memory
+Keys: {0}. Memory: {1}.
+all others
+Estimated from a sample of every slot. Rare prefixes may be missing.
+length {0}
+Element
+Value
+Score
+Your user may not read this value.
+Only the beginning is shown.
+The key is not there.
+Keys can be browsed only live: history keeps none.
+Explain
+Quote a binary key: "a\\x00b".
+{0}, if it existed then
+How sure
+Certain
+Likely: a record names this key, but a later one may be missing
+Possible: no record names this key
+Where
+Expires
+Owner now
+Records since
+It is there now
+It is saved, but waits for a node that has not come back
+It has not been written since the cache started
+It expired
+It was evicted
+A client deleted it
+It was flushed with all other keys
+Its last write was refused
+It was lost with a node
+The cluster dropped it
+No record of it is left
+If a client missed it, it has been written since, or that client uses another key or cluster.
+Start the missing node with its data directory, or see ringcache cluster trust --help.
+Check the key's spelling and prefix, and that the writer uses this cluster.
+If that was too early, give it a longer TTL.
+Memory was full. Raise max-memory or add a node.
+Look at the code that invalidates this key.
+The events of that time say who ordered it.
+The writer got an error; check that it logs errors.
+The next write brings it back. With replicas, keys survive the loss of a node.
+The next write brings it back.
+It was never written, or it went before the records begin.
+The value was larger than max-value.
+There was no memory for it.
+It was changed elsewhere while its node was away.
+It might have been out of date after a node returned.
+Nobody could confirm that it was up to date.
+It was not handed over in time when its slot moved.
+The new owner had no room for it.
+Replicas took over, so it was lost only if it had no copy yet.
+No node that answers serves its slot.
+The usual cause for keys without a record: {0}
+It came from another node's warm file.
+Plan
+Confirm
+Watch
+Show the plan
+Change weight
+Drain
+Pin slots
+Some slots also move between the other nodes, to keep each near its fair share.
+Unpin
+Pause moves
+Resume moves
+Set rate
+Do it
+Cool down
+Pin
+Unpin
+Never
+Set rule
+Remove rule
+Stampedes
+Protect the database
+Remove rule
+Reads of these keys may then wait or miss early, and their values may expire sooner. Never give a rule to sessions or locks.
+These keys then follow the next wider rule, or none.
+{0} caused {1} loads a minute, {2} of them duplicates
+A delete overtook {0} loads a minute, which may have stored an old row.
+The rule needs no change to your application. Add it only if these keys are loaded after a miss: a session or a lock must never miss early.
+The rule to add
+Add the rule
+Rules have spared the database {0} loads
+No new rule is advised
+No recent loads
+A load is a miss whose key is then stored. It is a duplicate if another client was loading that key already.
+This screen always shows the present.
+Loads by prefix
+Loads/min
+Duplicates
+Load time
+Never stored/min
+Stored after a delete/min
+Estimated from a sample of the last ten minutes, or less on a busy node. The Go SDK protects the database by itself, and is not counted.
+Rules, and what they have saved
+No rules. Without one, no reply changes.
+Loads/min before and now
+Loads saved
+{0} of {1}
+Waits in vain
+Early refills
+Cut short after a delete
+Most waits for {0} were in vain: its rows are missing, its loads take longer than collapse, or its loaders read the cache on the connection that waits for them.
+{0} requests for {1} were answered as without the rule, because a node's table was full.
+In each of the last minutes, with this rule
+{0}; under collapse, readers of such a key wait once
+collapse: wait for another's load up to
+early: refill before expiry
+holdoff: distrust stores after a delete for
+jitter: shorten TTLs by up to
+slow: for a row that exists, wait up to
+overtaken: distrust loads that a delete overtook for
+Under this rule, clients need a read timeout of at least {0} s.
+It would also cover
+A rule for {0} is not advised.
+Loads or waits of {0} have risen under its rule
+{0} has a flood of misses that nobody stores
+The finding on the overview says what to do.
+It would also cover these keys. Give the loaded ones a prefix of their own.
+It might cover the whole application. Give these keys a prefix of their own.
+Loaders read a key twice before they load it, so under collapse each would wait for itself.
+A member is silent or of an earlier release, and cannot say what else the rule would cover.
+looks like a counter
+looks like a lock
+looks like a login
+is rewritten without a miss, like a login
+was not seen to be loaded
+on
+off
+must be a time with its unit, from 1ms to {0} in whole milliseconds
+slow needs a shorter collapse beside it, as in collapse=500ms slow=5s
+must be a part of the TTL with the sign {0}, up to {1}
+there are {0} rules, the limit; remove some, or use shorter prefixes
+Scan
+Delete key
+Delete by prefix
+The key is deleted, and its next read misses. This cannot be undone.
+All keys that begin with this text are deleted, on every node. Their next reads miss and may reach your database together. This cannot be undone.
+Keys to delete: {0} ({1}).
+Keys to delete: at least {0}. Counting did not finish, so there may be many more.
+Keys deleted: {0}.
+Some keys may be left. Repeat the deletion.
+Waiting for nodes that do not answer: {0}.
+Slots move in steps and their keys follow. Without a data directory, the weight lasts until the node restarts.
+The node hands over its slots and keys, leaves the cluster and exits. A supervisor may start it again.
+These slots stay on this node, whatever the weights are. Their keys follow.
+These slots go back to where the ring puts them. Their keys follow.
+All nodes stop moving keys at once. Requests still fetch the keys they need, so the database feels nothing at first. Keys that have not moved after ten minutes are dropped.
+All nodes go on moving keys at once. The database feels nothing.
+The rate holds on each node until it restarts. Requests still fetch the keys they need, so the database feels nothing.
+The remedy applies until the key is no longer hot.
+The remedy ends for now, and all reads reach the node again.
+The remedy stays in force, whether the key is hot or not.
+The other rules decide about this key again.
+A new rule leaves this key alone, however hot it gets.
+The rule applies on all nodes, and replaces one for the same keys.
+The next rule that matches decides about these keys.
+Every node goes through its keys in the background. Nothing is changed.
+This takes effect within seconds. No key moves, and the database feels nothing.
+New weight of {0} (0 to 100)
+Slots, such as 5 or 100-199
+Key, or a prefix such as sku:*
+Position (optional)
+What moves
+{0} slots, {1} keys, {2} ({3} of all keys)
+About {0} for the keys, plus any pauses between steps
+The keys on their way then need about {0}.
+Database load
+DB number
+{0} misses/s now, {1} expected, {2} at worst
+What this rule would have done since {0}
+It would not have applied to any key.
+It takes the password from {0}.
+Add your certificate and its key: {0}.
+The CA file is named as on this node.
+The same as a command
+To undo it
+Start the node again. It rejoins and takes its share back.
+Type {0} to confirm
+Under way. It goes on if you close this page.
+Done.
+A hot key takes {0} of {1}, and a remedy waits for you
+A key that is mostly written takes {0} of {1}
+Link to {0}
+up
+catching up
+down
+{0} refuses connections.
+{0} does not answer.
+Cluster
+This cluster
+as last heard
+Nodes linked
+Copying values
+on
+Deletes to deliver
+Hit ratio if its clients switch
+Last heard
+Incoming
+{0} of {1}
+deletes only
+Slots ageing
+{0}
+the twin has no link to this cluster, or cannot reach it; add the link there too
+link-secret is not set; give all nodes of both clusters the same one
+a link beyond loopback needs TLS; set tls-cert and tls-key on all nodes of both clusters
+no answer yet
+the answer has {0} bytes, limit {1}; the ringcache command has no such limit
+requests from other sites are refused
+type {0} to confirm
+this node no longer knows the deletion, which may be incomplete; repeat it
+the database {0} must be a number from 0 to {1}
+no member has the address or ID {0}
+no member is called {0}: give a node ID, the beginning of one, or host:port (RING NODES lists them)
+no member has a history of {0}: give a node ID, the beginning of one, or host:port; earlier releases keep none
+no member has a record of that time
+time {0} is not within the last 24 hours; give Unix milliseconds from {1} to {2}
+the rate {0} must be a whole number above 0
+rate {0} must be 1 to {1} keys per second
+rate {0} must be {1} to {2} bytes per second
+weight {0} must be 0 to {1}
+Invalid or out of range slot
+Invalid slot: give one, such as 5, or several, such as 5-9; the last is 16383
+value is not an integer or out of range
+this node belongs to another program, which has to drain it
+this node stands alone: there is nobody to take its slots over
+RCUNAVAILABLE not done by {0}, which did not answer
+RCUNAVAILABLE the node at {0} did not answer: {1}
+{0} does not answer: what it holds is not counted
+nobody would own any slot
+{0} would get {1} with a limit of {2}: it would evict
+{0} has paused its migrations
+{0} would drop about {1} keys when its drain-timeout of {2} is over: raise the pace with \`ringcache migrate rate\`, or give it weight 0 first
+{0} has bad quotes or escapes; write "a key" or "a prefix"*
+{0} is ambiguous: put the * of a prefix after the quotes, and write \\x2a for a key that ends in one
+{0} is neither a key nor a prefix followed by *; there are no other wildcards, and special characters go in plain double quotes
+the key has {0} bytes, limit {1}; use a prefix
+{0} must be followed by never, ask, auto or pin, as in: sku:* ask reads=1000 level=1
+a pin applies always; leave the thresholds out, or use auto
+give a whole number per second, from 1 to 1000000000
+give a size per second, such as 32mb, up to 1tb
+give 0.1% to 100%
+the rule for {0} would never apply, because that for {1} comes first; put the narrower one first
+there are {0} rules, the limit; remove some, or use prefixes
+this user has no permissions to access the keys {0}
+no rule for {0} has been set at run time
+no {0} was set for exactly {1}; it falls under rule {2} ({3}, origin: {4})
+{0} is not hot on the members that answered; {1} did not
+{0} is not hot; pin and never apply to any key`,`现在
+节点
+槽与迁移
+热点键
+大值
+回放
+键浏览
+这个键为什么未命中？
+未命中原因
+切换页面
+English
+切换深色或浅色
+实时 {0}
+查找
+查找节点、槽或键
+快捷键
+下一行、上一行
+打开所选行
+由 {0} 提供。
+时区为 {0}。
+这是保存的事故记录：集群在 {0}（{1}）的状态。
+正在回放：{0}
+回到实时
+{0} 自 {1} 起没有响应，以下数据已过时。
+可改用其他节点：
+登录
+登录以变更
+退出
+用户
+密码
+使用数据端口的用户登录，或用以下命令获取登录链接：
+此集群没有密码。请打开 ringcache dev 输出的第一行链接，集群运行期间它始终有效。
+以其他用户登录
+该链接已无法用于登录。你仍可查看全部内容；如需变更，请先登录。
+运维
+只读
+节点没有响应。
+节点没有响应，但请求可能已经执行。
+该节点的控制台繁忙，请稍候。
+会话已结束，请重新登录。
+用户名或密码错误。
+该链接已被使用或已超过一分钟。请运行 ringcache console 获取新链接。
+当前用户的 ACL 不允许此操作。所需规则见 ringcache console --help。
+原计划已失效。这是新的计划，请检查后再次确认。
+事故记录中没有这部分数据。
+正常
+提示
+警告
+严重
+{0} 秒
+{0} 分钟
+{0} 小时
+{0} 天
+加载中…
+{0} 没有响应，结果可能不完整。
+筛选
+复制
+较早的版本
+已复制
+关闭
+取消
+排序
+记录于 {0}。
+暂无内容。
+操作
+时间
+{0} 起，已持续 {1}。
+开始于
+该做什么
+查看 {0}
+复制为文本
+先后顺序
+有波动，但不是故障
+最近事件
+暂无事件。
+全部事件
+（同时发生）
+节点间的时间误差在 {0} 毫秒以内。
+最近一次人工变更（{0}）：{1}
+没有人工变更的记录。
+最近几分钟
+命中率，以及按先后排列的异常指标
+常态范围
+这段时间没有读请求。
+集群
+按节点
+另有 {0} 个节点
+还原缩放
+在图表上拖动可放大。
+加入
+重启
+离开
+故障
+备注
+这段时间没有历史数据。
+其他值得关注
+没有其他需要关注的问题。
+节点：{0}
+{0} 个下线
+{0} 个异于其他
+{0} 个正常
+{0} 个相近节点
+与其他节点明显不同
+节点
+状态
+旧版本
+最后上报 {0}
+服务中
+加入中
+预热中
+迁出中
+降级
+疑似故障
+无响应
+已下线
+已离开
+命令/秒
+命中率
+p99 耗时
+内存
+淘汰/秒
+键数
+入流量
+出流量
+CPU
+往返时延
+共 {0}
+客户端连接
+节点对比
+另有 {0} 个节点未列出，可用 ringcache cluster nodes 查看全部。
+容量
+需要多少内存？
+每秒未命中数与全部节点内存的关系
+减半
+当前
+加倍
+命中率 {0}，每秒未命中 {1} 次
+命中率 {0}，每秒未命中 {1} 次：数据库负载不变
+命中率 {0}，每秒未命中 {1} 次：数据库读取增加 {2}%
+命中率 {0}，每秒未命中 {1} 次：数据库读取减少 {2}%
+根据最近 {0} 的读取估算，抽样 {1} 个键。
+最近没有读取，因此没有曲线。
+所有节点都未设内存上限，因此不会淘汰任何键。
+变更之后
+命中率从 {0} 变为 {1}：每秒未命中 {2} 次
+每日增长
+如果增加一个节点
+此时间点没有这个节点。
+离开前的几分钟
+版本
+运行时长
+副本覆盖
+{0} 有副本
+{0} 的命中有副本
+可用区
+权重
+机器内存
+剩余 {0}，共 {1}
+资源压力
+内存 {0}%，CPU {1}%
+慢命令与大命令
+没有慢命令或大命令。
+命令
+按命令统计
+调用/秒
+调用次数
+耗时占比
+平均耗时
+失败
+被拒绝
+“调用/秒”为当前速率，其余数据自节点启动或上次 CONFIG RESETSTAT 起累计。
+p99 取最慢节点的值。
+客户端
+原因
+耗时
+请求
+响应
+槽
+槽
+槽 {0}
+槽分布图
+最多
+归属
+状态
+键数
+字节
+耗时
+正常服务
+已固定
+正在迁入
+接管自故障节点
+等待服务
+无记录
+所属节点无响应
+开启 cluster-slot-stats-enabled 后才会按槽统计耗时。
+各节点份额
+进行中
+没有迁移。
+每个节点在后台从每个来源每秒最多迁入 {0} 个键，带宽上限 {1}。请求用到的键会立即取回。
+每个节点在后台从每个来源每秒最多迁入 {0} 个键。请求用到的键会立即取回。
+每个节点在后台从每个来源迁入键，带宽上限 {0}。请求用到的键会立即取回。
+后台迁移的速度随请求延迟自动调整。请求用到的键会立即取回。
+已暂停
+等待 {0}
+变更
+进度
+键/秒
+结束
+加入
+迁出
+调整权重
+固定槽
+取消固定
+等待成员确认
+释放槽
+迁入，来自
+迁出至
+固定的槽
+没有固定的槽。
+变更报告
+没有变更记录。
+数据为变更期间整个集群的统计，时间重叠的变更会相互计入。
+时长
+迁移的键
+丢弃的键
+读流量上升，无法比较
+未命中/秒（之前 → 峰值）
+键
+没有热点键
+热点键检测已关闭
+键所在的节点按 1/{0} 的比例对访问采样。
+一个键占 {1} 访问量的 {0}：{2}
+每秒读 {0} 次、写 {1} 次，{2}。槽 {3}。
+规则 {0} 的建议，等待确认
+规则 {0}：{1}
+对 {0} 始终执行
+以写为主的键无法靠副本缓解。如果它是计数器，可用 client.Counter 拆分。
+缓解措施
+无
+同一进程内合并请求（0 级）
+客户端缓存该值，变更时收到通知（1 级）
+客户端短暂缓存该值（1t 级）
+其他节点保存副本（2 级）
+无
+0 级 合并请求
+1 级 客户端缓存
+1t 级 短暂缓存
+2 级 节点副本
+到达节点的读
+每秒 {0} → 约 {1}
+每秒 {0} → 约 {1}（若所有读者都参与）
+每秒 {0} 次；读者改用 SDK 或启用 near-cache 的代理后才会下降
+例如 user:
+每秒 {1} 次中的 {0} 次（实测）
+尚未缓解
+普通客户端正在读取这个键。怎样缓解？
+使用代理的近端缓存。客户端只需更改连接地址：
+或启用客户端自身的缓存（CLIENT TRACKING，redis-py、node-redis、Jedis、Lettuce 和 rueidis 均支持），届时每秒约剩 {0} 次读取。
+客户端自身的缓存（CLIENT TRACKING）帮助不大：每秒 {0} 次写入会使最多 {1} 个连接的缓存不断失效。
+大部分读仍到达节点。Go 的类型化缓存会遵循级别；Go 的普通读需要规则或固定；其他客户端需要启用 near-cache 的代理。
+代价
+读到的值最多滞后 {0}；写入方总能读到自己的写入。
+无
+参与者
+{0} 个 SDK 进程；该节点共有 {1} 个连接。
+当前没有 SDK 客户端；其他客户端仍会直接访问节点。
+每秒读低于 {0} 次并持续 {1}后自动结束
+热点键：{0} 个
+应用读/秒
+到达节点
+读/秒
+写/秒
+流量
+节点占比
+已通知客户端
+已缓解
+已固定
+等待确认
+冷却中
+暂不缓解
+不处理
+以写为主
+不再是热点
+已设置规则
+已删除规则
+规则
+规则：按顺序匹配第一条
+新建规则
+编辑
+删除
+阈值
+读 {0}/秒
+写 {0}/秒
+最高级别
+决策方式
+从不
+人工确认
+自动
+固定
+最近 24 小时
+建议 {0} 次，执行 {1} 次
+{0} 个热点，{1} 次调整
+操作记录
+操作用户“{0}”
+（自动）
+最近 10 分钟没有大值被拒绝
+{0} 次写入因值过大被拒绝
+上限（max-value）为 {0}。
+最频繁的是 {0} 写入 {1}，最大 {2}。
+让该客户端压缩或拆分这个值。在此之前，新值不会被缓存。
+如果确实需要这么大的值，请调高所有节点的 max-value，无需重启。
+元素数
+有集合已达到 max-collection 的八分之一；到达上限后将无法再增长。请裁剪或拆分它，或调高上限。
+超过 256 KiB 的值：{0} 个。它们已被存储，但会拖慢其他请求。
+被拒绝的写入（按键和客户端）
+大小
+次数
+最近一次
+流量最大：大小 × 读次数
+没有流量突出的键。
+最大的值
+每个节点为每个列表保留十条记录。
+截至当时尚无扫描结果。
+扫描后可列出最大的值。
+扫描中：已扫描 {0} 个键。
+{1} 扫描了 {0} 个键。
+整个集群
+全部曲线
+收起曲线
+显示全部 {0} 行
+查看
+也可以点击曲线或事件。所有页面都会显示该时刻。
+保存事故记录
+前缀
+以此为前缀的键
+全部
+类型
+所属节点
+永不过期
+查原因
+已列出 {0} 个键
+没有当前用户可见的匹配键。
+目前尚未找到匹配的键。
+继续查找
+已查找约 {0} 的缓存。
+这些是最先找到的键，大部分缓存尚未查找。
+请使用更长的前缀查看其他键。
+内存占用（按前缀）
+{0} 个键，占用 {1}。
+其他
+根据每个槽的抽样估算，少见的前缀可能遗漏。
+{0} 个元素
+元素
+值
+分数
+当前用户无权读取该值。
+仅显示开头部分。
+该键不存在。
+历史记录不保存键，只能在实时状态下浏览。
+查询
+二进制键请加引号，如 "a\\x00b"。
+{0}（如果当时存在）
+可信度
+确定
+很可能：有该键的记录，但可能缺少更晚的记录
+可能：没有该键的记录
+发生节点
+过期时间
+当前所属
+记录始于
+该键现在存在
+该键已保存，但正在等待尚未恢复的节点
+缓存启动以来未写入过该键
+该键已过期
+该键已被淘汰
+该键已被客户端删除
+该键已随其他键一起被清空
+该键最近一次写入被拒绝
+该键随故障节点丢失
+该键已被集群丢弃
+没有该键的记录
+如果客户端曾未命中，可能是之后才写入，或该客户端使用了别的键或集群。
+请使用原数据目录启动缺失的节点，或查看 ringcache cluster trust --help。
+请检查键的拼写和前缀，并确认写入方连接的是本集群。
+如果过期太早，请设置更长的 TTL。
+当时内存已满。请调高 max-memory 或增加节点。
+请检查使该键失效的代码。
+可在当时的事件中查看操作人。
+写入方收到了错误，请确认它会记录错误日志。
+下次写入后即可恢复。配置 replicas 后，节点故障不会丢键。
+下次写入后即可恢复。
+它从未写入，或在记录开始之前就已消失。
+值超过了 max-value。
+内存不足。
+所在节点离开期间，它在别处被修改过。
+节点恢复后，它的值可能已过时。
+无法确认它的值是最新的。
+槽迁移时未能及时移交。
+新的所属节点没有空间。
+副本已接管，只有尚未复制的键才会丢失。
+它的槽目前没有可用的节点。
+没有记录的键最常见的原因：{0}
+它来自其他节点的预热文件。
+计划
+确认
+观察
+查看计划
+调整权重
+迁出节点
+固定槽
+为保持各节点份额均衡，其他节点之间也会迁移少量槽。
+取消固定
+暂停迁移
+继续迁移
+调整速率
+执行
+冷却
+固定
+取消固定
+从不处理
+设置规则
+删除规则
+防击穿
+保护数据库
+删除规则
+此后，对这些键的读取可能等待或提前未命中，其值也可能提前过期。切勿为会话或锁设置规则。
+此后，这些键适用范围更宽的规则；没有这样的规则则不再受保护。
+{0} 每分钟回源 {1} 次，其中 {2} 是重复的
+每分钟有 {0} 次回源期间发生了删除，可能写入了旧数据。
+使用规则无需修改应用。仅当这些键会在未命中后回源时才添加：会话和锁绝不能提前未命中。
+建议添加的规则
+添加规则
+规则已为数据库省去 {0} 次回源
+没有建议添加的规则
+最近没有回源
+回源是指未命中之后该键被写入。如果当时已有其他客户端在加载同一个键，即为重复回源。
+本页面始终显示当前状态。
+各前缀的回源
+回源/分钟
+重复比例
+回源耗时
+未写回/分钟
+删除后写入/分钟
+根据最近十分钟（繁忙节点上更短）的采样估算。Go SDK 自带数据库保护，不计入其中。
+规则及其效果
+没有规则。未设置规则时，任何响应都不会改变。
+回源/分钟：之前 → 现在
+省去的回源
+{1} 次中的 {0} 次
+无效等待
+提前刷新
+删除后缩短存活
+{0} 的等待大多无效：可能是数据行不存在、回源耗时超过 collapse，或回源过程在正在等待它的连接上读取了缓存。
+由于节点的表已满，{1} 的 {0} 个请求按没有规则的方式作了响应。
+若采用此规则，最近每分钟
+{0}；启用 collapse 后，这类键的读取方会等待一次
+collapse：等待他人回源的最长时间
+early：过期前提前刷新
+holdoff：删除后不信任写入的时长
+jitter：TTL 最多缩短
+slow：数据行存在时的最长等待时间
+overtaken：回源期间发生删除时，不信任其写入的时长
+采用此规则后，客户端的读超时至少需要 {0} 秒。
+该规则还会覆盖
+不建议为 {0} 添加规则。
+{0} 的回源或等待在规则生效后增多了
+{0} 有大量未命中之后没有写入
+处理方法见概览页的诊断结论。
+它还会覆盖下列键。请为需要回源的键使用单独的前缀。
+它可能覆盖整个应用。请为这些键使用单独的前缀。
+回源方在回源前会读取同一个键两次，启用 collapse 后会等待自己。
+有成员未响应或版本较旧，无法确认该规则还会覆盖哪些键。
+像是计数器
+像是锁
+像是登录会话
+未经未命中即被改写，类似登录会话
+未观察到回源
+开启
+关闭
+必须是带单位的时间，范围为 1ms 到 {0}，且为整毫秒。
+slow 需要搭配更短的 collapse，例如 collapse=500ms slow=5s。
+必须是带 {0} 的 TTL 比例，最大为 {1}。
+规则数已达上限 {0}；请删除部分规则或使用更短的前缀。
+扫描
+删除键
+按前缀删除
+该键将被删除，下次读取会未命中。此操作无法撤销。
+所有节点上以此开头的键都将被删除。之后的读取会未命中，可能同时落到数据库。此操作无法撤销。
+将删除 {0} 个键（{1}）。
+将删除至少 {0} 个键。统计尚未完成，实际可能多得多。
+已删除 {0} 个键。
+可能仍有键未删除，请重新执行。
+正在等待 {0} 个无响应的节点。
+槽会分步迁移，键随之移动。如果节点没有数据目录，新权重只保留到重启。
+该节点将移交槽和键，离开集群并退出。进程管理器可能会再次启动它。
+这些槽将固定在该节点上，不受权重影响。键随之移动。
+这些槽将回到哈希环分配的节点。键随之移动。
+所有节点立即停止迁移。请求仍会取回所需的键，数据库暂时不受影响。十分钟后仍未迁移的键将被丢弃。
+所有节点立即继续迁移，数据库不受影响。
+该速率在各节点重启前有效。请求仍会取回所需的键，数据库不受影响。
+缓解措施将持续到该键不再是热点。
+暂时停止缓解措施，所有读请求重新到达节点。
+无论该键是否为热点，缓解措施始终生效。
+该键重新由其他规则决定。
+新增一条规则：无论多热都不处理该键。
+该规则在所有节点生效，并替换针对相同键的规则。
+这些键改由下一条匹配的规则决定。
+各节点在后台遍历自己的键，不会修改任何数据。
+几秒内生效。不迁移任何键，数据库不受影响。
+{0} 的新权重（0 到 100）
+槽，如 5 或 100-199
+键或前缀，如 sku:*
+顺序（可选）
+迁移内容
+{0} 个槽，{1} 个键，{2}（占全部键的 {3}）
+迁移键约需 {0}，另加各步之间的间隔
+剩余的键约需 {0}。
+数据库负载
+库编号
+当前每秒未命中 {0} 次，预计 {1} 次，最坏 {2} 次
+按 {0} 以来的记录试算
+没有键会触发这条规则。
+密码从环境变量 {0} 读取。
+请加上你的证书和私钥：{0}。
+CA 路径以本节点为准。
+等效命令
+如何撤销
+重新启动该节点，它会再次加入并取回自己的份额。
+输入 {0} 以确认
+进行中。关闭页面不会中断变更。
+已完成。
+一个热点键占 {1} 访问量的 {0}，缓解措施等待确认
+一个以写为主的键占 {1} 访问量的 {0}
+与 {0} 的链路
+正常
+追赶中
+中断
+{0} 拒绝连接。
+{0} 没有响应。
+集群
+本集群
+最后已知
+已连通节点
+复制值
+开启
+待送达的删除
+其客户端切换后的命中率
+最近同步
+入向流量
+{0}，预算 {1}
+仅同步删除
+老化中的槽
+出现错误，原文为：{0}
+对端未添加与本集群的链路，或无法连接本集群；请在对端也添加链路。
+未设置 link-secret；请为两个集群的所有节点设置相同的值。
+跨机器的链路需要 TLS；请在两个集群的所有节点上设置 tls-cert 和 tls-key。
+尚无响应。
+结果有 {0} 字节，超过上限 {1}；ringcache 命令没有此限制。
+不接受来自其他站点的请求。
+请输入 {0} 以确认。
+该节点已没有这次删除的记录，删除可能未完成；请重新执行。
+库编号 {0} 必须是 0 到 {1} 之间的整数。
+没有地址或 ID 为 {0} 的成员。
+没有名为 {0} 的成员。请给出节点 ID、其前缀或 host:port。
+没有成员保存 {0} 的历史；旧版本不保留历史。
+没有成员保存该时刻的记录。
+时间 {0} 不在最近 24 小时内；请给出 {1} 到 {2} 之间的 Unix 毫秒数。
+速率 {0} 必须是正整数。
+速率 {0} 必须在每秒 1 到 {1} 个键之间。
+速率 {0} 必须在每秒 {1} 到 {2} 字节之间。
+权重 {0} 必须在 0 到 {1} 之间。
+槽号无效或超出范围。
+槽号无效：请给出一个槽（如 5）或一个范围（如 5-9），最大为 16383。
+该值不是整数或超出范围。
+该节点内嵌于其他程序，须由该程序迁出。
+该节点独立运行，没有节点可以接管它的槽。
+{0} 没有响应，未执行该操作。
+节点 {0} 没有响应：{1}
+{0} 没有响应，其数据未计入。
+将没有任何节点持有槽。
+{0} 将持有 {1}，而上限为 {2}，会发生淘汰。
+{0} 已暂停迁移。
+{0} 在 drain-timeout（{2}）到期时将丢弃约 {1} 个键。请用 ringcache migrate rate 提高速率，或先将其权重设为 0。
+{0} 的引号或转义有误；应写作 "键" 或 "前缀"*。
+{0} 有歧义：前缀的 * 应写在引号之后，键末尾的星号请写作 \\x2a。
+{0} 既不是键，也不是以 * 结尾的前缀。不支持其他通配符，特殊字符须放在英文双引号内。
+键长 {0} 字节，超过上限 {1}；请使用前缀。
+{0} 之后必须是 never、ask、auto 或 pin，例如：sku:* ask reads=1000 level=1
+固定规则始终生效；请去掉阈值，或改用自动模式。
+请给出每秒次数，为 1 到 1000000000 的整数。
+请给出每秒字节数，如 32mb，最大 1tb。
+请给出 0.1% 到 100%。
+{0} 的规则永远不会生效，因为 {1} 的规则排在前面；请把范围较小的规则放在前面。
+规则数已达上限 {0}；请删除部分规则或使用前缀。
+当前用户无权访问键 {0}。
+运行期间没有为 {0} 设置过规则。
+没有专门为 {1} 设置 {0}；它适用第 {2} 条规则（{3}，来源：{4}）。
+在有响应的成员上 {0} 不是热点键；{1} 没有响应。
+{0} 不是热点键；只有 pin 和 never 适用于任意键。`].map(e=>e.split(`
+`)),qe=Object.fromEntries(oo.map((e,n)=>[e,[ro[n],ao[n]]]));function Ve(e,n){try{return n&&localStorage.setItem("ringcache."+e,n),localStorage.getItem("ringcache."+e)}catch{return n}}var io=[new URLSearchParams(location.search).get("lang"),Ve("lang"),...navigator.languages,"en"],_e=io.find(e=>/^(en|zh)\b/.test(e)).slice(0,2);function qt(){_e=Ve("lang",_e=="en"?"zh":"en")}var ce=(e,...n)=>qe[e][_e=="zh"?1:0].split(/\{(\d)\}/).map((s,r)=>r%2?n[s]:s),o=(e,...n)=>ce(e,...n).join(""),x=(e,n,s=n)=>qe[`${e}.${n}`]?o(`${e}.${n}`):s,X=e=>e.replace(/(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}]/gu,n=>{let s=n.codePointAt(0).toString(16);return s.length>4?"\\U"+s.padStart(8,"0"):"\\u"+s.padStart(4,"0")});function Pe(e){if(_e=="en")return X(e);for(let n of Object.keys(qe).filter(s=>s.startsWith("said."))){let s=qe[n][0].split(/\{\d\}/).map(i=>i.replace(/[^\w ]/g,"\\$&")),r=e.match(new RegExp(`^(.*?: )??${s.join("(.*?)")}$`,"s"));if(r)return X((r[1]??"")+o(n,...r.slice(2)))}return o("untranslated",X(e))}var H=e=>X(e?.[_e]??"");function Vt(e){let{read:n}=new TextEncoder().encodeInto(e,new Uint8Array(200));return X(e.slice(0,n))+(n<e.length?"…":"")}var lo=new Intl.NumberFormat("en",{maximumFractionDigits:0}),p=e=>lo.format(e),ze=e=>Math.abs(e)<10?String(+e.toFixed(1)):p(e),U=e=>(e>.99&&e<1?Math.floor(e*1e3)/10:ze(e*100))+"%",fe=e=>e<1e3?p(e)+" µs":e<1e6?ze(e/1e3)+" ms":ze(e/1e6)+" s";function E(e){let n=0;for(;Math.abs(e)>=1024&&n<4;n++)e/=1024;return ze(e)+" "+["B","KiB","MiB","GiB","TiB"][n]}var te=e=>E(e)+"/s",dn=(e,n)=>({B:E,"B/s":te,us:fe})[n]?.(e)??ze(e)+n;function Y(e){let n=Math.max(e,0)/1e3;return n<120?o("seconds",n<1?ze(n):p(n)):n<7200?o("minutes",p(n/60)):n<172800?o("hours",p(n/3600)):o("days",p(n/86400))}var Me=e=>new Date(e-new Date(e).getTimezoneOffset()*6e4).toISOString().slice(0,19),Ge=e=>Me(e).slice(11),Ne=e=>Me(e).replace("T"," "),$=e=>Me(e).slice(0,10)==Me(Date.now()).slice(0,10)?Ge(e):Ne(e).slice(5),Ye=()=>new Date().toTimeString().slice(9,17).replace(/GMT(...)(..)/,"UTC$1:$2").replace("+00:00","");var Hn=St(),v=()=>Ot(Hn),Wn={ok:"✓",info:"i",warning:"!",critical:"✕"},xe=({level:e})=>t("span",{class:"sign "+e,role:"img","aria-label":x("level",e)},Wn[e]),oe=({level:e="",children:n})=>t("span",{class:"tag "+e},n),ye=({children:e})=>t("p",{class:"empty"},e),P=({name:e})=>t("bdi",{class:"key"},Vt(e)),ee=({addr:e})=>e?t("a",{href:A("nodes",{node:e})},e):"–",de=({error:e})=>e&&t("p",{class:"failure",role:"alert"},x("error",e.code,Pe(e.error??String(e)))),K=({error:e})=>e?t(de,{error:e}):t("p",{class:"empty","aria-busy":"true"},o("loading")),Q=({addrs:e})=>e?.length>0&&t("p",{class:"failure"},o("silent",e.join(", "))),L=({title:e,actions:n,children:s,...r})=>t("section",{...r,class:"card "+(r.class??"")},t("div",{class:"head"},t("h2",null,e),t("div",{class:"row"},n)),s),G=({ratio:e,children:n=U(e)})=>t("span",{class:"meter"},t("span",null,t("i",{style:{width:Math.min(e||0,1)*100+"%"}})),t("span",null,n)),q=({of:e,kind:n="facts"})=>t("dl",{class:n},e.map(s=>s&&t("div",null,t("dt",null,s[0]),t("dd",null,s[1])))),He=({of:e,value:n,set:s})=>t("div",{class:"choice"},e.map(([r,i])=>t("button",{value:r,"aria-pressed":r==n,onClick:()=>s(r)},i))),un=({set:e})=>t("input",{type:"search","aria-label":o("filter"),placeholder:o("filter"),onInput:n=>e(n.target.value.toLowerCase())}),se=({label:e,options:n,...s})=>t("label",null,e,n?t("select",{name:s.name},n.map(([r,i=r])=>t("option",{value:r,defaultSelected:r==s.defaultValue},i))):t("input",{required:!0,autocomplete:"off",autocapitalize:"off",spellcheck:!1,...s}));function ue({submit:e,...n}){return t("form",{...n,onSubmit:r=>{r.preventDefault(),e(Object.fromEntries(new FormData(r.target)))}})}function mn({text:e,children:n=o("copy")}){let[s,r]=S();async function i(){await navigator.clipboard.writeText(e()),r(!0),setTimeout(r,1500)}return navigator.clipboard&&t("button",{type:"button",onClick:i},s?o("copied"):n)}function W({kind:e,args:n,preset:s,children:r=x("do",e),...i}){let{session:a,past:l,ask:c}=v();return a.may[e]&&!l&&t("button",{...i,"data-kind":e,onClick:()=>c({kind:e,args:n,preset:s})},r)}function I({label:e,columns:n,rows:s,id:r,rowClass:i,empty:a,all:l,children:c}){let[[u,m],_]=S([]),[h,d]=S(l?1/0:25);n=n.filter(Boolean);let f=n[u]?.by;if(f&&(s=s.toSorted((M,g)=>m*(f(M)-f(g)))),!s.length&&!c)return t(ye,null,a);let b=(M,g)=>t("th",{class:M.left&&"left","aria-sort":g==u?m<0?"descending":"ascending":null},M.by?t("button",{onClick:()=>_([g,g==u?-m:-1])},M.name):M.name);return t("div",{class:"scroll",tabindex:"0",role:"group","aria-label":e},t("table",null,t("thead",{class:s.length>1&&n.some(M=>M.by)?"sortable":null},t("tr",{"data-label":o("sortBy")},n.map(b))),t("tbody",null,s.slice(0,h).map(M=>t("tr",{key:r?.(M),class:i?.(M),tabindex:"-1","data-row":!0},n.map(g=>t("td",{class:g.left&&"left","data-label":typeof g.name=="string"?g.name:null},g.cell(M))))),c)),s.length>h&&t("button",{class:"quiet",onClick:()=>d(1/0)},o("showAll",s.length)))}function Kn({of:e,empty:n=o("noEvents")}){return e.length?t("ol",{class:"log"},e.map(([s,r])=>t("li",{tabindex:"-1","data-row":!0},t("a",{href:A("past",{at:s+5e3})},$(s)),t("span",null,r)))):t(ye,null,n)}var Ee=({of:e})=>t(Kn,{of:e.map(n=>[n.at_ms,H(n.says)]).reverse()}),We=({ms:e})=>e>0&&t("b",null,o("since",$(e),Y(v().picture.at_ms-e))," "),re=({level:e,title:n,aside:s,children:r})=>t("section",{class:"headline "+e},t("div",null,t("h1",null,t(xe,{level:e}),t("span",null,n)),r),s&&t("div",null,s));function Ae({title:e,close:n,children:s}){let r=we();return It(()=>r.current.showModal(),[]),t("dialog",{ref:r,onClose:n,"aria-labelledby":"dialog-title"},t("h2",{id:"dialog-title"},e),s,t("button",{class:"quiet close","aria-label":o("close"),onClick:ve},"✕"))}var ve=()=>document.querySelector("dialog")?.close();var co=25,uo=10,Gt=1e3,pn=(e,n)=>A("keys",{prefix:e.prefix,db:e.db,at:null,...n}),Yt=e=>e.type=="string"?E(e.length):o("elements",p(e.length)),Jt=(e,n)=>e.deadline?Y(e.deadline-n):o("noTTL");function mo(e,n){let[s,r]=S({keys:[],cursor:0,busy:!0}),[i,a]=S(0);return F(()=>{let l,{keys:c,cursor:u,silent:m=[]}=s,_=c.length;async function h(){for(let d=1,f=!0;f;d++){let b=await he("keys",{prefix:e,db:n,cursor:u});if(l)return;c=c.concat(b.keys),u=b.cursor,f=u>0&&c.length-_<co&&d<uo,m=[...new Set(m.concat(b.silent))],r({keys:c,cursor:u,busy:f,silent:m})}}return r({...s,busy:!0,error:null}),h().catch(d=>l||r({keys:c,cursor:u,silent:m,error:d})),()=>l=!0},[i]),{...s,more:()=>a(i+1)}}function po({withDB:e}){let{route:n,now:s}=v(),{keys:r,cursor:i,busy:a,error:l,silent:c,more:u}=mo(n.prefix,n.db),m=d=>pn(n,{key:d.key,in:d.db||null}),_=[{name:o("key"),left:!0,cell:d=>d.cut?t(P,{name:d.key}):t("a",{href:m(d)},t(P,{name:d.key}))},e&&{name:o("dbNumber"),by:d=>d.db,cell:d=>d.db},{name:o("type"),left:!0,cell:d=>t(oe,null,d.type)},{name:o("size"),cell:Yt},{name:o("figure.memory"),by:d=>d.bytes,cell:d=>E(d.bytes)},{name:"TTL",by:d=>d.deadline||Number.MAX_SAFE_INTEGER,cell:d=>Jt(d,s)},{name:o("ownedBy"),cell:d=>t(ee,{addr:d.owner})},{name:o("actions"),cell:d=>!d.cut&&t("a",{href:A("why",{key:d.key,db:d.db||null,at:null})},o("whyShort"))}],h=Math.floor(i/2**32)/16384;return t(L,{id:"key-list",title:o("keysFound",p(r.length))},r.length>0&&t(I,{label:o("screen.keys"),columns:_,rows:r,id:d=>`${d.db} ${d.key}`,rowClass:d=>d.key==n.key&&d.db==(n.in??0)?"open":null,all:!0}),(l||a&&!r.length)&&t(K,{error:l}),!r.length&&!a&&!l&&t(ye,null,i?o("noKeysYet"):o("noKeys")),t(Q,{addrs:c}),i>0&&t("div",{class:"row"},r.length<Gt&&t("button",{id:"more-keys",disabled:a,onClick:u},o("moreKeys")),t("span",{class:"note"},h<.01?o("searchedLittle"):o("searched",U(h))," ",r.length>=Gt&&o("narrow"))))}function fo({data:e,error:n}){let{route:s}=v();if(!e)return t(L,{id:"prefixes",title:o("byPrefix")},t(K,{error:n}));let r=l=>Math.max(e.total[l]-e.prefixes.reduce((c,u)=>c+u.usage[l],0),0),i=r("keys")>e.total.keys/200?[{usage:{keys:r("keys"),bytes:r("bytes"),lasting:r("lasting")}}]:[],a=e.estimated?"≈ ":"";return t(L,{id:"prefixes",title:o("byPrefix")},t("p",{class:"lead"},o("keysTake",a+p(e.total.keys),a+E(e.total.bytes))),e.prefixes.length>0&&t(I,{label:o("byPrefix"),rows:e.prefixes.concat(i),id:l=>l.prefix??"",all:!0,columns:[{name:o("prefix"),left:!0,cell:l=>l.prefix?t("a",{href:pn(s,{prefix:l.prefix})},t(P,{name:l.prefix})):t("span",{class:"dim"},o("otherKeys"))},{name:o("figure.memory"),by:l=>l.usage.bytes,cell:l=>t(G,{ratio:l.usage.bytes/e.total.bytes},E(l.usage.bytes))},{name:o("figure.keys"),by:l=>l.usage.keys,cell:l=>p(l.usage.keys)},{name:o("noTTL"),cell:l=>U(Math.min(l.usage.lasting/Math.max(l.usage.keys,1),1))}]}),e.estimated&&t("p",{class:"note"},o("estimated")),t(Q,{addrs:e.silent}))}function yo({peek:e}){if(!e.readable)return t("p",{class:"note"},o("valueHidden"));let n=[{name:o("element"),left:!0,cell:s=>t(P,{name:s.name})},e.info.type=="hash"||e.info.type=="zset"?{name:e.info.type=="hash"?o("value"):o("score"),left:!0,cell:s=>t(P,{name:s.value})}:null];return t(y,null,e.info.type=="string"?t("pre",{class:"value",tabindex:"0"},e.value.split(`
+`).map(X).join(`
+`)):t(I,{label:o("value"),rows:e.elements,columns:n}),e.partial&&t("p",{class:"note"},o("valuePartial")))}function _o(){let{route:e,now:n}=v(),{data:s,error:r}=z("peek",{key:e.key,db:e.in},3),i=s?.info,a=t("a",{href:A("why",{key:e.key,db:e.in,at:null})},o("screen.why"));return t(L,{id:"chosen-key",title:t(P,{name:e.key}),actions:t("a",{class:"button quiet",href:pn(e),"aria-label":o("close")},"✕")},!s||r?t(K,{error:r}):i.type=="none"?t("p",null,o("keyAbsent")," ",a):t(y,null,t(q,{of:[[o("type"),`${i.type}, ${Yt(i)}`],i.db>0&&[o("dbNumber"),i.db],[o("figure.memory"),E(i.bytes)],["TTL",i.deadline?`${Jt(i,n)} (${$(i.deadline)})`:o("noTTL")],[o("ownedBy"),t(y,null,t(ee,{addr:i.owner})," · ",t("a",{href:A("slots",{slot:i.slot})},o("slotN",i.slot)))]]}),t(yo,{peek:s}),t("div",{class:"row"},t(W,{kind:"delete-key",args:[e.key,String(i.db)],class:"danger"}))))}function Zt(){let{route:e}=v(),[n,s]=S(0),r=z(!e.at&&"prefixes",{prefix:e.prefix,db:e.db},0);if(F(()=>{let u=()=>s(m=>m+1);return ne.addEventListener("deleted",u),()=>ne.removeEventListener("deleted",u)},[]),e.at)return t(ye,null,o("keysOnlyLive"));let i=[...new Set([...(r.data?.databases??[]).map(String),e.db])].filter(Boolean),a=i.some(u=>u!=0),l=a&&!e.db?{preset:{prefix:e.prefix,databases:i}}:{args:[e.prefix,e.db??"0"]},c=u=>{pe("keys",{prefix:u.prefix||null,db:u.db||null}),s(n+1),ne.dispatchEvent(new Event("changed"))};return t(y,null,t("div",{class:"title"},t("h1",null,e.prefix?t(y,null,t("a",{href:pn(e,{prefix:null})},o("screen.keys"))," / ",t(P,{name:e.prefix})):o("screen.keys")),e.prefix&&(r.data||r.error)&&t("div",{class:"row"},t(W,{kind:"delete-prefix",...l,class:"danger"}))),t(ue,{key:`${e.db} ${e.prefix}`,class:"picker",submit:c},t(se,{label:o("prefix"),name:"prefix",size:"40",defaultValue:e.prefix,maxlength:"500",required:!1,placeholder:o("prefixExample")}),a&&t(se,{label:o("dbNumber"),name:"db",defaultValue:e.db??"",options:[["",o("allDatabases")],...i.map(u=>[u])]}),t("button",{class:"primary"},o("show"))),t("div",{class:"columns browse"},t(po,{key:`${n} ${e.db} ${e.prefix}`,withDB:a}),t("div",{class:"stack"},e.key!=null&&t(_o,null),t(fo,{...r}))))}var go=16384,ho=500,Xt=({prefix:e,databases:n})=>[[{name:"in",label:o("dbNumber"),options:n.map(s=>[s])}],s=>[e,s.in]],Qt=({of:e})=>t("p",{class:"lead"},t("b",null,e.done?o("wouldDelete",p(e.keys),E(e.bytes)):o("wouldDeleteMore",p(e.keys))));function vo(e){let[n,s]=S(e);return F(()=>{if(n.done||n.error){ne.dispatchEvent(new Event("changed")),ne.dispatchEvent(new Event("deleted"));return}let r=a=>{let l=a.retry||["unsure","offline"].includes(a.code);s(l?{...n,trouble:a}:{...n,error:a.error})},i=setTimeout(()=>ke("deletion",{id:e.id}).then(s,r),ho);return()=>clearTimeout(i)},[n]),n}function es({begun:e}){let n=vo(e),[s,r]=n.done?["ok",o("finished")]:n.error?["critical",o("incomplete")]:["info",o("underWay")];return t("div",{class:"stack","data-stage":n.done?"done":"watch"},t("p",{class:"lead",role:"status"},t(xe,{level:s})," ",r),t("p",null,o("deletedKeys",p(n.keys))," ",!n.done&&t(G,{ratio:n.slots/go})),n.silent>0&&t("p",{class:"note"},o("deletionWaits",n.silent)),t(de,{error:n.error?n:n.trouble}),t("div",{class:"row end"},t("button",{class:"primary",onClick:ve},o("close"))))}var bo=["#3d85e0","#e8923a","#2fa889","#9a6fdb","#d9609f","#a3a63a","#3fb5d6","#a9744f","#7c8aa0","#6bb84f"];function Re(e,n){let s=[...new Set(e.members.map(i=>i.addr))].sort(),r=s.includes(n)?s.indexOf(n):s.length;return bo[r]??`hsl(${r*137.5%360} 50% 56%)`}var ae=e=>!e.state,Ce=e=>e.health!="alive"||e.state!="active"||e.old||e.unlike?.length>0,Je=e=>e.memory/e.memory_limit||0;function jn({member:e}){let n={alive:e.state=="active"?"ok":"info",left:"",out:"critical"}[e.health]??"warning";return t(y,null,t(oe,{level:n},x("state",e.health=="alive"?e.state:e.health)),e.legacy?t("small",null," ",o("legacy")):e.old&&e.seen_ms>0&&t("small",null," ",o("seen",$(e.seen_ms))))}var wo=[{id:"commands",show:p},{id:"hit_ratio",show:U,of:e=>e.hits+e.misses?e.hit_ratio:-1},{id:"p99_us",show:fe,of:e=>e.p99_us||-1},{id:"memory",show:U,of:Je},{id:"evicted",show:p},{id:"keys",show:p,extra:!0},{id:"bytes_in",show:te,extra:!0},{id:"bytes_out",show:te},{id:"cpu_percent",show:e=>e+"%",extra:!0},{id:"rtt_us",show:fe,of:e=>e.rtt_us||-1}],Bn=(e,n)=>ae(e)||!e.seen_ms?-1:n.of?.(e.figures)??e.figures[n.id];function ko(e,n){let s=Bn(e,n);if(s<0)return"–";let r=n.id=="memory"?t(G,{ratio:s}):n.show(s);return e.unlike?.includes(n.id)?t("b",{class:"odd",title:o("unlike")},n.id=="hit_ratio"?"▼":"▲"," ",r):r}function xo(e,n){let s=e.map(a=>Bn(a,n)).filter(a=>a>=0);if(!s.length)return"–";let r=n.show(Math.min(...s)),i=n.show(Math.max(...s));return r==i?r:r.replace(i.match(/[^\d]*$/)[0],"")+"–"+i}var Fn=e=>e.uptime_s?Y(1e3*e.uptime_s):"–";function Un(e){let n=e.figures.copies;return!ae(e)&&n?.measured_keys>0?Math.min(n.copied_keys/n.measured_keys,1):-1}var Co=()=>[{name:o("replicated"),by:Un,cell:e=>Un(e)<0?"–":U(Un(e))},{name:o("uptime"),by:e=>e.uptime_s??-1,cell:Fn},{name:o("version"),cell:e=>t("span",{class:"version",title:e.version},e.version||"–")}];function fn({members:e,alike:n}){let s=wo.filter(i=>!n||!i.extra||e.some(a=>a.unlike?.includes(i.id))),r=[{name:o("node"),left:!0,cell:i=>t(ee,{addr:i.addr})},{name:o("state"),left:!0,cell:i=>t(jn,{member:i})},...s.map(i=>({name:x("figure",i.id),cell:a=>ko(a,i),by:!n&&(a=>Bn(a,i))})),...n?[]:Co()];return t(I,{label:o("screen.nodes"),columns:r,rows:e,id:i=>i.id,rowClass:i=>i.old?"old":null,empty:o("nothing")},n?.length>0&&t("tr",{tabindex:"-1","data-row":!0},t("td",{class:"left"},t("a",{href:A("nodes")},o("alike",n.length))),t("td",{class:"left"},t(oe,{level:"ok"},o("state.active"))),s.map(i=>t("td",{"data-label":x("figure",i.id)},xo(n,i)))))}var ns=5;function ts(e,n,s,r){let i=(u,m,_)=>Array.from({length:_+1},(h,d)=>u+d*m);if(e=="hit_ratio")return s>=85?i(80,5,4):s>=65?i(60,10,4):i(0,25,4);r=Math.max(r,2);let a=n[0]=="B"?1024**Math.floor(Math.log2(r)/10):1,l=a*10**Math.floor(Math.log10(r/a/ns)),c=l*[1,2,5,10].find(u=>u*l*ns>=r*.999);return i(0,c,Math.ceil(r/c))}var To=new Intl.NumberFormat("en",{notation:"compact",maximumFractionDigits:1}),ss=(e,n)=>e?n==""||n=="/s"?To.format(e)+n:dn(e,n):"0";function os(e,n,s){let r=1e3*([2,5,10,15,30,60,120,300,600,900,1800,3600,7200,14400].find(c=>(n-e)/c<=1e3*s)??28800),i=new Date(e).getTimezoneOffset()*6e4,a=(n-e)/16,l=[];for(let c=Math.ceil((e+a-i)/r)*r+i;c<n-a;c+=r)l.push(c);return{times:l,step:r}}var rs=10,as={"member.joined":"join","member.restarted":"restart","member.left":"leave","member.dead":"death","note.added":"note"},yn={death:"✕",restart:"↻",join:"+",leave:"−",note:"i"};function So(e){let n=new Set;return e.filter(s=>as[s.code]).map(s=>{let r=as[s.code];return(r=="leave"||r=="death")&&n.add(s.addr),{...s,kind:r=="join"&&n.has(s.addr)?"restart":r}})}function is(e,n){let s=[];for(let r of e)r.at_ms-s.at(-1)?.[0].at_ms<n?s.at(-1).push(r):s.push([r]);return s}function Mo(e,n,s){let r="",i="",a=[];for(let l=0;l<=e.values.length;l++)e.values[l]>=0?a.push([n(e.from_ms+(l+.5)*e.step_ms).toFixed(2),s(e.values[l]).toFixed(1)]):a.length&&(r+=`M${a.join("L")}h0`,i+=`M${a[0][0]},100L${a.join("L")}V100Z`,a=[]);return{line:r,area:i}}function qn(e,n){let s=Math.floor((n-e.from_ms)/e.step_ms),r=e.values.slice(Math.max(s-Math.ceil(4e3/e.step_ms),0),Math.max(s+1,0)).findLast(i=>i>=0);return{value:r,text:r>=0?e.series=="hit_ratio"?U(r/100):dn(r,e.unit):"–"}}function Po({curve:e,from:n,to:s,bottom:r,top:i,x:a,y:l,filled:c}){let{line:u,area:m}=je(()=>Mo(e,a,l),[e.values,n,s,r,i]);return t("g",{style:{"--pen":e.colour}},c&&t("path",{class:"area",d:m}),t("path",{class:"line",d:u}))}function Lo({ms:e,left:n,lines:s,markers:r}){let i=s.map(a=>({...a,...qn(a,e)})).sort((a,l)=>(l.value??-1)-(a.value??-1));return t("div",{class:"tip",style:n<50?{left:n+"%"}:{right:100-n+"%"}},t("time",null,$(e)),i.map(a=>t("p",null,t("span",null,t("i",{class:"swatch",style:{background:a.colour??"var(--pen)"}}),a.addr||o("cluster")),t("b",null,a.text))),r.slice(0,4).map(a=>t("p",{class:"said"},H(a.says))))}function No({curve:e,nodes:n,lead:s,from:r,to:i,cursor:a,pointer:l,marks:c,markers:u,named:m,handlers:_}){let h=n?.length?n:[e],d=h[0]==e,f=d&&e.high>0,b=h.flatMap(T=>T.values).filter(T=>T>=0),M=ts(e.series,e.unit,Math.min(100,...b),Math.max(f&&e.unit!="%"?e.high:0,...b)),g=M[0],k=M.at(-1),{times:C,step:N}=os(r,i,s?7:4),R=T=>(T-r)/(i-r)*100,D=T=>100-(Math.min(T,k)-g)/(k-g)*100,ie=(T,le)=>t("path",{class:le,d:`M${R(T)},0V100`}),ge=T=>({left:R(T)+"%"}),w=qn(e,a??i-1).text,O=H(e.title),J=T=>{let{value:le}=qn(T,a);return le>=0&&t("i",{class:"dot",style:{...ge(a),top:D(le)+"%","--pen":T.colour}})};return t("div",{class:"curve"+(e.since_ms?" unlike":"")+(s?" first":""),"data-series":e.series},t("div",{class:"label"},t("span",null,O," ",m&&d&&t("small",null,e.addr)),t("b",null,w)),t("div",{class:"scale","aria-hidden":"true"},M.map(T=>t("span",{style:{top:D(T)+"%"}},ss(T,e.unit)))),t("div",{class:"plot",role:"img","aria-label":`${O} ${w}`,..._},t("svg",{viewBox:"0 0 100 100",preserveAspectRatio:"none"},f&&t("rect",{class:"band",width:"100",y:D(e.high),height:Math.max(D(e.low)-D(e.high),1)}),t("path",{class:"grid",d:M.map(T=>`M0,${D(T)}H100`).join("")+C.map(T=>`M${R(T)},0V100`).join("")}),c.map(T=>ie(T.at_ms,"moment")),u.map(T=>ie(T.at_ms,"marker "+T.kind)),h.map(T=>t(Po,{key:T.node,curve:T,filled:d&&!f&&!g,from:r,to:i,bottom:g,top:k,x:R,y:D})),l?.began&&t("rect",{class:"chosen",x:R(Math.min(l.began,l.ms)),width:Math.abs(R(l.ms)-R(l.began)),height:"100"}),a&&ie(a,"cursor")),!b.length&&t("span",{class:"none"},o("noReads")),a>=r&&a<=i&&h.map(J),s&&is(c.filter(T=>T.mark),(i-r)/25).map(([T,...le])=>t("b",{class:"letter",style:ge(T.at_ms)},T.mark,le.length>0&&"–"+le.at(-1).mark)),e.mark&&e.since_ms>=r&&t("span",{class:"mark",style:ge(e.since_ms)},e.mark),is(u,(i-r)/(s?45:22)).map(T=>{let le=Object.keys(yn).map(qs=>T.find(Vs=>Vs.kind==qs)).find(Boolean);return t("span",{class:"flag "+le.kind,style:ge(le.at_ms)},yn[le.kind])}),l?.over==e.series+e.node&&t(Lo,{ms:l.ms,left:R(l.ms),lines:h,markers:u.filter(T=>Math.abs(R(T.at_ms)-R(l.ms))<2.5)})),t("div",{class:"ticks","aria-hidden":"true"},C.map(T=>t("span",{style:ge(T)},Ge(T).slice(0,N<6e4?8:5)))))}function Eo(e){let{picture:n}=v(),s=e?n.members.filter(c=>!c.legacy&&c.seen_ms>(e.since??n.at_ms-9e5)):[],r=s.length>rs?s.toSorted((c,u)=>Ce(u)-Ce(c)).slice(0,rs):s,i=r.map(c=>c.id).sort(),l=(Ut("curves",i.map(c=>({...e,node:c})),e?.since?0:3).data??[]).flat().map(c=>({...c,colour:Re(n,c.addr)}));return{lines:e?l:[],addrs:[...new Set(r.map(c=>c.addr))],others:s.length-r.length}}function Ke({curves:e,marks:n=[],events:s,at:r,named:i,byNode:a,zoom:l}){let{picture:c}=v(),[u,m]=S(),[_,h]=S(!1),[d,f]=S(),b=Eo(_&&a),M=w=>w.values.some(O=>O>=0),g=e.filter(M);if(!g.length)return t(ye,null,o("noCurves"));e=[...e.filter(w=>w.series=="hit_ratio"),...g.filter(w=>w.series!="hit_ratio")];let k=Math.max(...g.map(w=>w.from_ms+w.values.length*w.step_ms)),C=Math.min(Math.max(k-6e4,g[0].from_ms),...g.map(w=>w.from_ms+w.values.findIndex(O=>O>=0)*w.step_ms)),N=w=>w.at_ms>=C&&w.at_ms<=k,R=So(s??c.events).filter(N),D=w=>{let O=w.currentTarget.getBoundingClientRect();return Math.round(C+Math.min(Math.max((w.clientX-O.left)/O.width,0),1)*(k-C))},ie=w=>({onPointerDown:O=>l&&m({over:w,ms:D(O),began:D(O)}),onPointerMove:O=>m({over:w,ms:D(O),began:O.buttons?u?.began:null}),onPointerLeave:()=>m(),onClick:O=>{let J=[D(O),u?.began??D(O)].sort((T,le)=>T-le);m(),J[1]-J[0]>(k-C)/50?l(Math.min(J[0],J[1]-1e4),J[1]):pe("past",{at:Math.round(D(O)/1e3)*1e3})}}),ge=w=>b.lines.filter(O=>O.series==w.series&&M(O)&&(!b.addrs.includes(d)||O.addr==d));return t("div",{class:"curves"},t("div",{class:"legend"},a&&c.members.length>1&&t(He,{of:[["cluster",o("together")],["nodes",o("byNode")]],value:_?"nodes":"cluster",set:w=>h(w=="nodes")}),b.addrs.map(w=>t("button",{class:"quiet","aria-pressed":d==w,onClick:()=>f(d==w?null:w)},t("i",{class:"swatch",style:{background:Re(c,w)}}),w)),b.others>0&&t("span",null,o("moreOwners",b.others)),!_&&e.some(w=>w.high>0)&&t("span",null,t("i",{class:"swatch band"}),o("usual")),Object.keys(yn).filter(w=>R.some(O=>O.kind==w)).map(w=>t("span",null,t("i",{class:"flag "+w},yn[w]),x("marker",w)))),e.map((w,O)=>t(No,{key:w.series+w.node,nodes:ge(w),lead:O==0,cursor:u?.ms??r,marks:n.filter(N),handlers:ie(w.series+w.node),curve:w,from:C,to:k,pointer:u,markers:R,named:i})))}var ls={"redis-cli":"REDISCLI_AUTH","ringcache proxy":"RINGCACHE_UPSTREAM_PASSWORD",ringcache:"RINGCLI_PASSWORD"},Ao={"redis-cli":"--cert, --key","ringcache proxy":"--upstream-tls-cert, --upstream-tls-key",ringcache:"--tls-cert, --tls-key"},cs=e=>Object.keys(ls).find(n=>e.startsWith(n+" ")),_n=e=>/^[\w.:/-]+$/.test(e)?e:`'${e.replaceAll("'","'\\''")}'`;function Vn(e,n){let s=cs(e),r=n?.flags[s];if(!r)return e;let i=e.replace(/ --tls(?= |$)/,"");return s=="redis-cli"?s+r+i.slice(s.length):i+r}var Ro=e=>e.split(/( )/).map(n=>n.startsWith("--")?t("span",null,n):n);function me({text:e,connect:n,quiet:s,access:r}){let{session:i}=v(),a=r??i?.access,l=cs(e),c=n?Vn(e,a):e,u=s||!l?"":[a?.password&&o("commandPassword",ls[l]),a?.certificate&&o("commandCertificate",Ao[l]),a?.authority&&o("commandAuthority")].filter(Boolean).join(" ");return t("div",null,t("div",{class:"command"},t("code",null,Ro(X(c))),t(mn,{text:()=>c})),u&&t("p",{class:"note"},u))}var ds=({of:e})=>e.help?.proxy&&t("div",{id:"help",class:"stack"},t("h3",null,o("help.title")),t("p",null,o("help.proxy")),t(me,{connect:!0,text:`ringcache proxy --upstream ${_n(e.addr)} --near-cache 64mb`}),t("p",null,e.help.tracking?o("help.tracking",p(e.help.tracked_reads)):o("help.noTracking",p(e.writes),p(e.remedy.connections))));var Gn={proposed:["hot-approve","hot-never"],announced:["hot-pin","hot-cool","hot-never"],relieved:["hot-pin","hot-cool","hot-never"],cooling:["hot-pin","hot-never"],held:["hot-approve","hot-pin","hot-never"],pinned:["hot-unpin"]},gn=e=>e.state=="proposed"||e.state=="writes",us=e=>(e?.keys??[]).filter(gn).slice(0,1).map(n=>({rule:"hot",level:"warning",key:n.key,title:{[_e]:n.state=="writes"?o("hotWrites",U(n.share),n.addr):o("hotWaits",U(n.share),n.addr)}})),ms=e=>e.level!="none"&&!e.source&&!e.relieved&&e.owner_reads>0,Do=e=>e.level!="none"&&!e.source?o("measuredReads",p(e.owner_reads),p(e.wanted_reads)):e.remedy.processes?o("estimatedReads",p(e.wanted_reads),p(e.remedy.owner_reads)):o("unchangedReads",p(e.wanted_reads)),Yn=({of:e,of:{remedy:n,state:s}})=>t(q,{of:[[o("remedy"),t("b",null,x("remedy",n.level))],[o("atOwner"),t("b",null,Do(e))],ms(e)&&[o("unrelieved"),o("whoFollows")],[o("price"),n.staleness_ms?o("staleness",Y(n.staleness_ms)):o("noStaleness")],[o("who"),n.processes?o("processes",n.processes,n.connections):o("noProcesses")],s!="pinned"&&n.ends_below>0&&[o("ends"),o("endsBelow",p(n.ends_below),Y(n.ends_after_ms))]]});function $o({hot:e,rule:n}){let{route:{at:s},session:r,past:i,ask:a}=v(),l=z("curves",{node:e.node,until:s,since:s&&s-9e5},s?0:3).data??[],c=e.state=="proposed"&&n&&[n.keys+n.text.slice(n.keys.length).replace("ask","auto"),""],u=t(y,null,t("h2",null,e.state=="proposed"?o("proposes",e.rule):o("byRule",e.rule,x("hot",e.state))),e.state=="writes"?t("p",null,o("splitCounter")):e.state!="ignored"&&t(Yn,{of:e}),t("div",{class:"row"},Gn[e.state]?.map(m=>t(W,{kind:m,args:[e.key],class:m=="hot-approve"?"primary":null})),!r.logged_in&&!i&&Gn[e.state]&&t("button",{onClick:()=>a("login")},o("loginToChange")),c&&t(W,{kind:"rule-set",args:c},ce("always",t(P,{name:n.keys})))));return t(re,{level:gn(e)?"warning":"info",aside:u,title:ce("takesShare",U(e.share),X(e.source)||e.addr,t(P,{name:e.key}))},t("p",null,t(We,{ms:e.since_ms}),o("keyLoad",p(e.wanted_reads),p(e.writes),te(e.bytes),e.slot)),t(ds,{of:e}),l.length>0&&t(Ke,{curves:l.filter(m=>m.series=="commands"),marks:[{at_ms:e.since_ms}],named:!0}))}var Jn=({of:e})=>t(y,null,t(oe,{level:gn(e)||e.state=="announced"&&ms(e)?"warning":e.relieved?"ok":""},x("hot",e.state))," ",e.level!="none"&&x("tier",e.level));function Io({hot:e}){let{picture:n,session:s,past:r}=v(),i=(a,l,c=p)=>({name:a,by:u=>u[l],cell:u=>c(u[l])});return t(L,{id:"keys",title:o("hotNow",e.keys.length)},t(I,{label:o("screen.hot"),rows:e.keys,id:a=>a.source+a.addr+a.key,columns:[{name:o("key"),left:!0,cell:a=>t("a",{href:A("hot",{key:a.key})},t(P,{name:a.key}))},{name:o("node"),left:!0,cell:a=>X(a.source)||t(ee,{addr:a.addr})},i(o("wanted"),"wanted_reads"),i(o("reach"),"owner_reads"),i(o("writes"),"writes"),i(o("traffic"),"bytes",te),i(o("share"),"share",a=>t(G,{ratio:a})),{name:o("takes"),cell:a=>Y(n.at_ms-a.since_ms)},{name:o("remedy"),left:!0,cell:a=>t(Jn,{of:a})},{name:o("rule"),cell:a=>a.rule},s.may["hot-pin"]&&!r&&{name:o("actions"),cell:a=>Gn[a.state]?.slice(0,2).map(l=>t(y,null," ",t(W,{kind:l,args:[a.key]})))}]}),t("p",{class:"note"},o("sampled",e.sample)))}var Oo=e=>[e.reads&&o("nReads",p(e.reads)),e.writes&&o("nWrites",p(e.writes)),e.bytes&&te(e.bytes),e.share&&U(e.share)].filter(Boolean).join(" · ");function zo({rules:e}){let{session:n,past:s}=v(),r=i=>t(y,null,t(W,{kind:"rule-set",preset:i},o("edit"))," ",i.origin=="cluster"&&t(W,{kind:"rule-remove",args:[i.keys]},o("remove")));return t(L,{id:"rules",title:o("rules"),actions:t(W,{kind:"rule-set",preset:{mode:"ask",level:"1",reads:1e3}},o("newRule"))},t(I,{label:o("rules"),rows:e,id:i=>i.origin+i.keys,empty:o("nothing"),columns:[{name:"#",left:!0,cell:i=>i.position},{name:o("key"),left:!0,cell:i=>t(P,{name:i.keys})},{name:o("hotFrom"),left:!0,cell:i=>t("span",{class:"wrap"},i.mode=="pin"||i.mode=="never"?"–":Oo(i))},{name:o("atMost"),left:!0,cell:i=>i.mode=="never"?"–":x("tier",i.level)},{name:o("decides"),left:!0,cell:i=>t(oe,null,x("mode",i.mode))},{name:o("lastDay"),left:!0,cell:i=>i.proposals?o("ruleAsked",i.proposals,i.approved):o("ruleDid",i.hot_keys,i.changes)},n.may["rule-set"]&&!s&&{name:o("actions"),cell:r}]}))}var Ho=e=>[e.at_ms,t(y,null,t(P,{name:e.key})," ",x("hot",e.what)," ",e.to&&e.to!="none"&&`(${x("tier",e.to)})`," ",t("small",null,e.user?o("byUser",X(e.user)):o("itself")))];function ps(){let{route:e}=v(),{data:n,error:s}=z("hot",{at:e.at},e.at?0:1);if(!n)return t(K,{error:s});let r=n.keys.find(i=>i.key==e.key)??n.keys.find(gn)??n.keys[0];return t(y,null,r?t(y,null,t($o,{hot:r,rule:n.rules[r.rule-1]}),t(Io,{hot:n})):t(re,{level:n.sample?"ok":"info",title:n.sample?o("noHot"):o("hotOff")},n.sample>0&&t("p",null,o("sampled",n.sample))),t(Q,{addrs:n.silent}),t("div",{class:"columns"},t(zo,{rules:n.rules}),t(L,{id:"done",title:o("done")},t(Kn,{of:n.log.map(Ho)}))))}var Wo=50,Zn=e=>e.loads?e.duplicates/e.loads:0,fs=e=>e.prefixes.find(n=>n.advice),ys=(e,n)=>e.slice(n.length).trim();function _s({keys:e,rule:n=""}){let s=Object.fromEntries(ys(n,e??"").split(" ").map(i=>i.split("="))),r=(i,a)=>({name:i,label:x("protect",i),defaultValue:s[i],placeholder:a,required:!1});return[[{name:"keys",label:o("keyOrPrefix"),defaultValue:e,placeholder:"page:*"},r("collapse","500ms"),r("slow","5s"),{name:"early",label:o("protect.early"),defaultValue:s.early??"off",options:[["off",o("protect.off")],["on",o("protect.on")]]},r("overtaken","2s"),r("holdoff","2s"),r("jitter","10%")],i=>[[i.keys,...["collapse","slow","early","overtaken","holdoff","jitter"].filter(a=>i[a].trim()).map(a=>`${a}=${i[a].trim()}`)].join(" ")]]}var gs=({ms:e})=>e>0&&t("p",null,o("protect.timeout",e/1e3)),hs=({of:e})=>e?.map(n=>t("p",{class:"note"},t(P,{name:n.keys})," ",x("protectUse",n.use))),vs=({of:{per_minute:e,saved:n,held_off:s,silent:r,timeout_ms:i,others:a,unchecked:l,rereads:c}})=>t(y,null,t("h3",null,o("protect.trial")),t(q,{of:[[o("protect.saved"),t("b",null,o("protect.savedOf",p(n),p(e.loads)))],e.loads>0&&[o("protect.loadTime"),e.load_ms+" ms"],s>0&&[o("protect.heldOff"),p(s)],e.unfilled>0&&[o("protect.unfilled"),o("protect.waitOnce",p(e.unfilled))]]}),t(gs,{ms:i}),c&&t("p",null,o("protectWithheld.rereads")),a?.length>0&&t("h3",null,o("protect.covers")),t(hs,{of:a}),l?.length>0&&t("p",null,o("protectWithheld.unchecked")),t(Q,{addrs:r}));function Ko({of:e}){let{session:n,past:s,ask:r}=v(),i=e.per_minute,a=`'${e.advice.replaceAll("'","\\x27")}'`,l=t(y,null,t("h2",null,o("protect.advice")),t(me,{text:"ringcache protect rule set "+(e.advice[0]=="-"?`${n.connection} -- ${a}`:`${a} ${n.connection}`)}),t("div",{class:"row"},t(W,{kind:"protect-set",args:[e.advice],class:"primary"},o("protect.add")),!n.logged_in&&!s&&t("button",{onClick:()=>r("login")},o("loginToChange"))));return t(re,{level:"warning",aside:l,title:ce("protect.caused",t(P,{name:e.keys}),p(i.loads),U(Zn(i)))},i.raced>0&&t("p",null,o("protect.raced",p(i.raced))),t("p",null,o("protect.caution")),t(gs,{ms:e.timeout_ms}))}function Uo({of:{prefixes:e,rules:n}}){let s=n.find(l=>l.harm);if(s)return t(re,{level:"warning",title:ce("protect.harmful",t(P,{name:s.keys}))},t("p",null,o("protect.seeFinding")));let r=e.find(l=>l.flood?.loaded);if(r)return t(re,{level:"warning",title:ce("protect.flood",t(P,{name:r.keys}))},t("p",null,o("protect.seeFinding")));let i=n.reduce((l,c)=>l+c.counts.saved,0),a=i?o("protect.spared",p(i)):e.length?o("protect.fine"):o("protect.noLoads");return t(re,{level:"ok",title:a},t("p",null,o("protect.what")))}function jo({rows:e}){let n=(s,r,i=p)=>({name:s,by:a=>a.per_minute[r],cell:a=>i(a.per_minute[r])});return t(L,{id:"loads",title:o("protect.prefixes")},t(I,{label:o("protect.prefixes"),rows:e,id:s=>s.keys,empty:o("protect.noLoads"),columns:[{name:o("key"),left:!0,cell:s=>t(P,{name:s.keys})},n(o("protect.loads"),"loads"),{name:o("protect.duplicates"),by:s=>Zn(s.per_minute),cell:s=>t(G,{ratio:Zn(s.per_minute)})},n(o("protect.loadTime"),"load_ms",s=>s+" ms"),n(o("protect.unfilled"),"unfilled"),n(o("protect.afterDelete"),"after_delete"),{name:o("rule"),left:!0,cell:s=>t(y,null,s.rule?t(P,{name:s.rule}):!s.advice&&"–"," ",s.advice&&t(W,{kind:"protect-set",args:[s.advice]},o("protect.add")))}]}),e.filter(s=>s.withheld).map(s=>t(y,null,t("p",{class:"note"},ce("protect.withheld",t(P,{name:s.keys}))," ",x("protectWithheld",s.withheld)),t(hs,{of:s.others}))),t("p",{class:"note"},o("protect.sampled")))}function Bo({rules:e}){let{session:n,past:s}=v(),r=(a,l)=>({name:a,by:c=>c.counts[l],cell:c=>p(c.counts[l])}),i=a=>t(y,null,t(W,{kind:"protect-set",preset:a},o("edit"))," ",t(W,{kind:"protect-remove",args:[a.keys]},o("remove")));return t(L,{id:"protections",title:o("protect.rules"),actions:t(W,{kind:"protect-set",preset:{rule:"collapse=500ms"}},o("newRule"))},t(I,{label:o("protect.rules"),rows:e,id:a=>a.keys,empty:o("protect.noRules"),columns:[{name:o("key"),left:!0,cell:a=>t(P,{name:a.keys})},{name:o("rule"),left:!0,cell:a=>t("span",{class:"wrap"},ys(a.rule,a.keys))},{name:o("protect.beforeNow"),cell:a=>`${p(a.before.loads)} → ${p(a.now.loads)}`},r(o("protect.saved"),"saved"),r(o("protect.inVain"),"in_vain"),r(o("protect.refills"),"early"),r(o("protect.heldOff"),"held_off"),n.may["protect-set"]&&!s&&{name:o("actions"),cell:i}]}),e.filter(a=>a.counts.in_vain>Math.max(a.counts.saved,Wo)).map(a=>t("p",{class:"note"},ce("protect.mostlyInVain",t(P,{name:a.keys})))),e.filter(a=>a.counts.over_limit).map(a=>t("p",{class:"note"},ce("protect.overLimit",p(a.counts.over_limit),t(P,{name:a.keys})))))}function bs(){let{past:e}=v(),{data:n,error:s}=z("protection",{},2);return n?t(y,null,fs(n)?t(Ko,{of:fs(n)}):t(Uo,{of:n}),e&&t("p",{class:"note"},o("protect.present")),t(Q,{addrs:n.silent}),t(jo,{rows:n.prefixes}),t(Bo,{rules:n.rules})):t(K,{error:s})}var ws=["served","pinned","importing","inherited","waiting","silent","unknown"],Xn=24,hn=e=>e.changes.length>0||e.total.slots!=16384||e.members.some(n=>n.old&&n.health!="left"&&e.at_ms-n.seen_ms<6e5);function vn({map:{cells:e,owners:n},by:s,width:r=128}){let i=we(),a=we(),{theme:l,picture:c}=v(),[u,m]=S(),_=g=>e.charCodeAt(g)-48,h=je(()=>{let g=[];for(let k=0;k<e.length;k++)g[_(k)]=(g[_(k)]??0)+1;return g},[e]),d=s=="owner"?n.map(g=>Re(c,g)):null;F(()=>{let g=i.current.getContext("2d"),k=d??[...a.current.querySelectorAll(".swatch")].map(C=>getComputedStyle(C).backgroundColor);g.clearRect(0,0,r,128);for(let C of e.matchAll(/(.)\1*/g)){let N=_(C.index);if(k[N]){g.fillStyle=k[N],g.globalAlpha=h[u]&&u!=N?.12:1;for(let R=C.index,D=R+C[0].length;R<D;R+=r-R%r)g.fillRect(R%r,Math.floor(R/r),D-R,1)}}},[e,s,l,u,String(d)]);let f=g=>{let k=C=>Math.min(Math.max(Math.floor(C/g.target.clientWidth*r),0),r-1);return Math.min(k(g.offsetY)*r+k(g.offsetX),16383)},b=s=="owner"?n:s=="state"?ws.map(g=>x("cell",g)):null,M=g=>[o("slotN",g),b?.[_(g)]].filter(Boolean).join(" · ");return t(y,null,t("canvas",{ref:i,width:r,height:16384/r,role:"img","aria-label":o("map"),onPointerMove:g=>g.target.title=M(f(g)),onClick:g=>pe("slots",{slot:f(g),at:null})}),t("div",{class:"legend",ref:a},b?b.slice(0,Xn).map((g,k)=>t("button",{key:g,class:"quiet",hidden:!h[k],"aria-pressed":u===k,onClick:()=>m(u===k?null:k)},t("i",{class:"swatch "+(d?"":ws[k]),style:d&&{background:d[k]}}),g," · ",t("b",null,p(h[k]??0)))):t("span",null,"0 ",Array.from({length:10},(g,k)=>t("i",{class:"swatch heat",style:{"--heat":k*11+"%"}}))," ",o("most")),b?.length>Xn&&o("moreOwners",b.length-Xn)))}var wn=1e7,bn=2**40;function Qn(e,n){return e<wn?n<bn?o("limits",p(e),te(n)):o("limitsKeys",p(e)):n<bn?o("limitsBytes",te(n)):o("limitsNone")}function kn(){let{picture:e}=v(),n=r=>r.paused?o("paused"):r.waits_for?o("waitsFor",r.waits_for):r.eta_ms<0?"–":$(e.at_ms+r.eta_ms),s=new Set(e.changes.map(r=>r.kind=="gain"&&r.peer+r.node));return t(I,{label:o("running"),rows:e.changes.filter(r=>r.kind!="cede"||!s.has(r.node+r.peer)),id:r=>r.id,empty:o("nothingMoves"),columns:[{name:o("node"),left:!0,cell:r=>r.addr},{name:o("change"),left:!0,cell:r=>`${x("move",r.kind)} ${r.peer_addr}`},{name:o("progress"),cell:r=>t(G,{ratio:r.percent/100})},{name:o("keysRate"),cell:r=>r.rate?p(r.rate):"–"},{name:o("ends"),cell:n}]})}function Fo(){let{picture:e,session:n,past:s}=v(),r=e.members.filter(a=>!ae(a)),i=Math.max(...r.map(a=>a.figures.slots));return t(L,{title:o("shares"),id:"shares"},t(I,{label:o("shares"),rows:r,id:a=>a.id,rowClass:a=>a.old?"old":null,columns:[{name:o("node"),left:!0,cell:a=>t(y,null,t("i",{class:"swatch",style:{background:Re(e,a.addr)}}),t(ee,{addr:a.addr}))},{name:o("slots"),left:!0,by:a=>a.figures.slots,cell:a=>t(G,{ratio:a.figures.slots/i},p(a.figures.slots))},{name:o("weight"),cell:a=>a.weight},{name:o("figure.keys"),by:a=>a.figures.keys,cell:a=>p(a.figures.keys)},(n.may.weight||n.may.drain)&&!s&&{name:o("actions"),cell:a=>t(y,null,t(W,{kind:"weight",preset:a})," ",t(W,{kind:"drain",args:[a.addr]}))}]}))}function qo(){let{route:e,picture:n}=v(),[s,r]=S(),i=s??(hn(n)?"state":"owner"),a=i!="state"&&i!="owner",{data:l,error:c}=z("map",{by:i,at:e.at},e.at?0:a?5:2);return t(L,{id:"map",title:o("map"),actions:t(He,{of:["owner","state","keys","bytes","time"].map(u=>[u,x("by",u)]),value:i,set:r})},l?t(vn,{key:i,map:l,by:i}):t(K,{error:c}),l&&a&&t(I,{label:o("most"),rows:l.top,empty:i=="time"?o("noSlotTime"):o("nothing"),columns:[{name:o("slot"),left:!0,cell:u=>t("a",{href:A("slots",{slot:u.slot,at:null})},o("slotN",u.slot))},{name:o("node"),left:!0,cell:u=>u.addr},{name:x("by",i),cell:u=>({keys:p,bytes:E,time:fe})[i](u.value)}]}),l?.taken_ms>0&&t("p",{class:"note"},o("recorded",$(l.taken_ms))))}function Vo({slot:e}){let{data:n,error:s}=z("slot",{slot:e},5),r=n?.[0];return t(L,{id:"slot",title:o("slotN",parseInt(e)),actions:r?.pinned?t(W,{kind:"unpin",args:[e]}):t(W,{kind:"pin",preset:{slots:e}})},r?t(q,{of:[[o("node"),t(ee,{addr:r.addr})],[o("state"),x("cell",r.served?r.pinned?"pinned":"served":"waiting")],[o("figure.keys"),`${p(r.keys)} (${E(r.bytes)})`]]}):t(K,{error:s}))}function Go({pins:e}){let{session:n,past:s}=v(),r=i=>i.first==i.last?`${i.first}`:`${i.first}-${i.last}`;return t(L,{id:"pins",title:o("pins"),actions:t(W,{kind:"pin",preset:{}})},t(I,{label:o("pins"),rows:e,id:r,empty:o("noPins"),columns:[{name:o("slots"),left:!0,cell:r},{name:o("node"),left:!0,cell:i=>t(y,null,t(ee,{addr:i.addr})," ",i.group&&t(oe,null,i.group))},n.may.unpin&&!s&&{name:o("actions"),cell:i=>t(W,{kind:"unpin",args:[r(i)]})}]}))}var Yo=({reports:e})=>t(L,{id:"reports",title:o("reports")},t(I,{label:o("reports"),rows:e,empty:o("noReports"),columns:[{name:o("time"),left:!0,cell:n=>$(n.began_ms)},{name:o("change"),left:!0,cell:n=>t("span",{title:H(n.text)},x("move",n.unpin?"unpin":n.kind)," ",n.addr&&t(ee,{addr:n.addr}))},{name:o("user"),left:!0,cell:n=>n.user||"–"},{name:o("takes"),cell:n=>n.ended_ms?Y(n.ended_ms-n.began_ms):t(oe,{level:"info"},o("running"))},{name:o("slots"),cell:n=>p(n.slots)},{name:o("moved"),cell:n=>p(n.keys)+(n.bytes?` (${E(n.bytes)})`:"")},{name:o("dropped"),cell:n=>n.dropped?t("b",{class:"odd"},"▲ ",p(n.dropped)):0},{name:o("missesPeak"),cell:n=>n.traffic_rose?t("span",{class:"dim"},o("trafficRose")):`${p(n.misses_before)} → ${p(n.misses_peak)}`}]}),e.length>1&&t("p",{class:"note"},o("reportsNote")));function ks(){let{picture:e,route:n}=v(),s=z("view",{at:n.at},n.at?0:2).data,r=s&&t(y,null,t(W,{kind:s.paused?"resume":"pause",args:[]}),t(W,{kind:"rate",preset:s}));return t(y,null,t("div",{class:"title"},t("h1",null,o("screen.slots")),s?.paused&&t(oe,{level:"warning"},o("paused"))),t("div",{class:"columns"},t("div",{class:"stack"},n.slot&&!n.at&&t(Vo,{slot:n.slot}),t(L,{id:"running",title:o("running"),actions:r},t(kn,null),s&&t("p",{class:"note"},Qn(s.keys_limit,s.bytes_limit))),t(Fo,null),s&&t(Go,{pins:s.pins})),t(qo,null)),t(Yo,{reports:e.reports}))}var Ze=1<<20,xs=(e,n,s,r)=>({name:e,label:n,defaultValue:s,type:"number",min:0,...r}),De=(e,n,s,r)=>xs(e,n,s||"",{required:!1,...r}),Jo={weight:e=>[[xs("weight",o("newWeight",e.addr),e.weight,{max:100,step:"any"})],n=>[e.addr,n.weight]],pin:({slots:e},n)=>[[{name:"slots",label:o("slotRange"),defaultValue:e,pattern:"\\d+(-\\d+)?"},{name:"node",label:o("node"),options:n.filter(s=>!ae(s)).map(s=>[s.addr])}],s=>[s.slots,s.node]],rate:e=>[[De("keys",o("keysRate"),e.keys_limit<wn&&e.keys_limit,{min:1,max:wn,placeholder:"auto"}),De("mib","MiB/s",e.bytes_limit<bn&&e.bytes_limit/Ze,{min:1/16,max:Ze,step:"any",placeholder:"auto"})],n=>[n.keys?String(+n.keys):"auto",n.mib?String(Math.round(n.mib*Ze)):"auto"]],"protect-set":_s,"delete-prefix":Xt,"rule-set":e=>[[{name:"keys",label:o("keyOrPrefix"),defaultValue:e.keys},De("position",o("position"),e.position,{min:1}),{name:"mode",label:o("decides"),defaultValue:e.mode,options:["never","ask","auto","pin"].map(n=>[n,x("mode",n)])},{name:"level",label:o("atMost"),defaultValue:e.level,options:["0","1","1t","2"].map(n=>[n,x("tier",n)])},De("reads",o("reads"),e.reads),De("writes",o("writes"),e.writes),De("mib","MiB/s",e.bytes/Ze,{step:"any"}),De("share",o("share")+" (%)",+(e.share*100).toFixed(4),{max:100,step:"any"})],n=>{let s={reads:n.reads,writes:n.writes,bytes:n.mib&&Math.round(n.mib*Ze),share:n.share&&n.share+"%",level:n.level};return[[n.keys,n.mode,...Object.entries(s).filter(([,r])=>r&&n.mode!="never").map(r=>r.join("="))].join(" "),n.position]}]};function et({plan:e}){let n=e.origin;return t(q,{of:[[o("moves"),t("b",null,e.slots?o("movesThis",p(e.slots),p(e.keys),E(e.bytes),U(e.share)):o("nothingMoves"))],e.slots>0&&[o("takes"),o("takesAbout",Y(Math.max(e.duration_ms,1e3)))],[o("database"),o("databaseFeels",p(n.misses_per_second_now),p(n.misses_per_second_expected),p(n.misses_per_second_worst))],n.by_curve&&[o("sizing.after"),o("sizing.afterPlan",U(n.hit_ratio_now),U(n.hit_ratio_after),p(n.misses_per_second_after))],e.keys_lost>0&&[o("dropped"),t("b",{class:"odd"},"▲ ",p(e.keys_lost))]]})}var Zo=e=>e.replace(/ ([\d.]+)([kmgt])b\b/g,(n,s,r)=>` ${s} ${r.toUpperCase()}iB`),Xo=({plan:e})=>t(y,null,t(et,{plan:e}),e.warnings.map(n=>t("p",{class:"failure"},Zo(Pe(n)))),e.slots>Math.max(...e.nodes.map(n=>Math.abs(n.slots_after-n.slots_before)))&&t("p",{class:"note"},o("movesMore")),e.nodes.length>0&&t(I,{label:o("moves"),rows:e.nodes.toSorted((n,s)=>Math.abs(s.slots_after-s.slots_before)-Math.abs(n.slots_after-n.slots_before)),columns:[{name:o("node"),left:!0,cell:n=>n.addr},{name:o("slots"),cell:n=>`${p(n.slots_before)} → ${p(n.slots_after)}`},{name:o("figure.memory"),cell:n=>`${E(n.bytes_before)} → ${E(n.bytes_after)}`}]})),Qo=({trial:e})=>t(y,null,t("h3",null,o("trial",$(e.since_ms))),t(I,{label:o("screen.hot"),rows:e.keys,empty:o("trialEmpty"),columns:[{name:o("key"),left:!0,cell:n=>t(P,{name:n.key})},{name:o("wanted"),cell:n=>p(n.wanted_reads)},{name:o("remedy"),left:!0,cell:n=>t(Jn,{of:n})}]}),t(Q,{addrs:e.silent})),Cs=({of:e})=>(e.undo.length>0||e.kind=="drain")&&t(y,null,t("h3",null,o("undo")),e.kind=="drain"?t("p",null,o("undoDrain")):e.undo.map(n=>t(me,{text:n,quiet:!0})));function er({of:e}){let{changes:n}=v().picture,s=Math.max(0,...n.map(r=>r.keys_left));return t(y,null,t("p",null,x("effect",e.kind)),e.plan&&t(Xo,{plan:e.plan}),e.kind=="rate"&&t("p",null,t("b",null,Qn(+e.args[0],+e.args[1]))," ",s>0&&e.args[0]!="auto"&&o("restTakes",Y(s/e.args[0]*1e3))),["pause","resume","rate"].includes(e.kind)&&t(kn,null),e.key&&(["hot-approve","hot-pin"].includes(e.kind)?t(Yn,{of:e.key}):t(q,{of:[[o("atOwner"),o("fromTo",p(e.key.owner_reads),p(e.key.wanted_reads))]]})),e.count&&t(Qt,{of:e.count}),e.trial&&t(Qo,{trial:e.trial}),e.protection&&t(vs,{of:e.protection}),/^(hot|rule|protect)/.test(e.kind)&&t("p",{class:"note"},o("atOnce")),t("h3",null,o("asCommand")),t(me,{text:e.command}),t(Cs,{of:e}))}function nr({of:e}){let{picture:n}=v(),[s]=S(n.at_ms),r=e.plan&&n.reports.find(l=>l.began_ms>=s),i=n.at_ms<s+2e3+2*n.every_ms||n.members.some(l=>l.addr==e.name&&!ae(l)),a=!e.plan||!(i||n.changes.length);return t("div",{class:"stack","data-stage":a?"done":"watch"},t("p",{class:"lead",role:"status"},t(xe,{level:a?"ok":"info"})," ",a?o("finished"):o("underWay")),a?r?.ended_ms>0&&t("p",null,H(r.text)):n.changes.length>0&&t(kn,null),t(Cs,{of:e}),t("div",{class:"row end"},t("button",{class:"primary",onClick:ve},o("close"))))}function Ts({order:{kind:e,args:n,preset:s},close:r}){let{picture:i}=v(),[{proposal:a,error:l,busy:c,confirmed:u},m]=S({}),[_,h]=S(""),d=(N,R)=>ke("plan",{kind:e,args:N}).then(D=>m({proposal:D,error:R}),D=>m({error:D}));async function f(){m({proposal:a,busy:!0});try{let N=await ke("confirm",{token:a.token,name:_});m({proposal:a,confirmed:N}),ne.dispatchEvent(new Event("changed"))}catch(N){N.code=="stale"?d(a.args,N):m({proposal:a,error:N})}}let b=e.startsWith("delete-"),M=u?2:a?1:0;F(()=>{n&&d(n)},[]),F(()=>(document.querySelector("dialog input")??document.querySelector("dialog .end button"))?.focus({preventScroll:!0}),[M]);let[g,k]=n?[]:Jo[e](s,i.members),C=N=>t("div",{class:"row end"},t("button",{type:"button",onClick:ve},o("cancel")),N);return t(Ae,{close:r,title:t(y,null,x("do",e)," ",a&&e!="rate"&&t(P,{name:a.args.slice(0,e=="rule-set"||b?1:2).join(" → ")}))},t("ol",{class:"stages"},[o("plan"),o("confirm"),o("watch")].map((N,R)=>t("li",{"aria-current":R==M?"step":null},N))),u&&b?t(es,{begun:u}):u?t(nr,{of:a}):a?t(ue,{key:"confirm",class:"stack","data-stage":"confirm",submit:f},t(er,{of:a}),t("div",{class:"stack foot"},a.name&&t(se,{label:o("typeName",a.name),name:"name",onInput:N=>h(N.target.value.trim())}),t(de,{error:l}),C(t("button",{class:a.name||b?"primary danger":"primary",disabled:c||_!=a.name},o("confirm"))))):n?t(K,{error:l}):t(ue,{key:"plan",class:"stack","data-stage":"plan",submit:N=>d(k(N))},t("div",{class:"fields"},g.map(N=>t(se,{...N}))),t(de,{error:l}),C(t("button",{class:"primary"},o("showPlan")))))}function Ss(e){let n=[...document.querySelectorAll("main [data-row]")];n[Math.max(n.indexOf(document.activeElement.closest("[data-row]"))+e,0)]?.focus()}function Ms(e,n){F(()=>addEventListener("keydown",s=>{if(s.ctrlKey||s.metaKey||s.altKey||s.target.matches("input, select")||document.querySelector("dialog[open]"))return;let r=e[s.key-1]?()=>pe(e[s.key-1]):{"/":()=>n("find"),"?":()=>n("help"),j:()=>Ss(1),k:()=>Ss(-1),Enter:s.target.matches("[data-row]")&&(()=>s.target.querySelector("a, button")?.click())}[s.key];r&&(s.preventDefault(),r())}),[])}function Ps({close:e}){let{picture:n}=v(),[s,r]=S(""),a=[...n.members.filter(l=>l.addr.includes(s)||s.length>3&&l.id.startsWith(s)).filter(l=>!/^\d+$/.test(s)||l.addr.endsWith(":"+s)).slice(0,6).map(l=>[A("nodes",{node:l.addr}),o("node"),l.addr]),/^\d+$/.test(s)&&s<16384&&[A("slots",{slot:+s,at:null}),o("slot"),s],s&&[A("why",{key:s,at:null}),o("screen.why"),s],s&&[A("keys",{prefix:s,at:null}),o("withPrefix"),s]].filter(Boolean);return t(Ae,{title:o("find"),close:e},t(ue,{class:"stack",submit:()=>document.querySelector(".found a").click()},t(se,{label:o("findWhat"),name:"find",onInput:l=>r(l.target.value)}),t("div",{class:"found"},a.map(([l,c,u])=>t("a",{href:l,onClick:ve},t(P,{name:u}),t("span",{class:"dim"},c))))))}var Ls=({close:e})=>t(Ae,{title:o("keyboard"),close:e},t(q,{of:[["1 – 8",o("screens")],["/",o("findWhat")],["j k",o("nextRow")],["Enter",o("openRow")],["Esc",o("close")],["?",o("keyboard")]].map(([n,s])=>[t("kbd",null,n),s])}));function tr(e,n){let s=n?.view==e.view&&String(n.silent)==String(e.silent),r=new Map(n?.commands.map(a=>[a.name,a.calls])),i=a=>1e3*(a.calls-(r.get(a.name)??0))/(e.at_ms-n.at_ms);return e.commands.map(a=>({...a,rate:s?i(a):-1}))}function sr({data:e}){let n=we([]);n.current[0]?.at_ms!=e.at_ms&&(n.current=[e,n.current[0]]);let s=tr(...n.current),r=Math.max(s.reduce((c,u)=>c+u.total_us,0),1),i=(c,u,m)=>({name:c,by:u,cell:_=>u(_)<0?"–":m(u(_))}),a=c=>c<1?"< 1 µs":fe(c),l=[{name:o("command"),left:!0,cell:c=>t("b",null,c.name.toUpperCase().replace("|"," "))},i(o("callRate"),c=>c.rate,p),i(o("calls"),c=>c.calls,p),i(o("timeShare"),c=>c.total_us/r,c=>t(G,{ratio:c})),i(o("meanTime"),c=>c.calls?c.total_us/c.calls:-1,a),i(o("figure.p99_us"),c=>c.calls?c.p99_us:-1,a),i(o("failedCalls"),c=>c.failed,p),i(o("rejectedCalls"),c=>c.rejected,p)];return t(I,{label:o("byCommand"),columns:l,rows:s,id:c=>c.name,empty:o("nothing")})}function nt({node:e}){let{past:n}=v(),{data:s,error:r}=z(!n&&"commands",{node:e},3);return!n&&t(L,{id:"by-command",title:o("byCommand")},s&&!r?t(sr,{data:s}):t(K,{error:r}),t(Q,{addrs:s?.silent}),t("p",{class:"note"},o("commandsCounted")," ",!e&&o("worstP99")))}var or=12;async function rr({picture:e,session:n,route:{at:s}}){let r={since:Math.min(e.at_ms-9e5,(e.sentence.since_ms||1/0)-3e5),until:e.at_ms},i=e.members.toSorted((c,u)=>Ce(u)-Ce(c)).slice(0,or),a=[["curves",r],["events",r],["hot",{at:s}],["big",{at:s}],["view",{at:s}],...["owner","state","keys","bytes","time"].map(c=>["map",{by:c,at:s}]),...i.map(c=>["curves",{...r,node:c.id}]),...i.filter(c=>!c.old).map(c=>["logs",{node:c.addr}])],l={[Fe("picture")]:{...e,news_ms:0},[Fe("session")]:{cluster:n.cluster,may:{}}};for(let c of a){let u=await he(...c).catch(m=>m);if(u.code=="offline")break;u.code||(l[Fe(...c)]=u)}return l}async function Ns(e){let n=await fetch(e,{cache:"force-cache"});return n.ok?n.text():Promise.reject({code:"busy"})}async function ar(e){let n=JSON.stringify(await rr(e)).replaceAll("<","\\u003c"),s=`<!doctype html><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; require-trusted-types-for 'script'">
-<style>${await Co("app.css")}</style><div id="app"></div>
-<script type="application/json" id="incident">${t}<\/script><script>${await Co("app.js")}<\/script>`,a=document.createElement("a");a.href=URL.createObjectURL(new Blob([o],{type:"text/html"})),a.download=`incident-${e.session.cluster}-${xe(e.picture.at_ms).replaceAll(":","")}.html`,a.click(),setTimeout(()=>URL.revokeObjectURL(a.href),6e4)}function kt(){let e=b(),[{busy:t,error:o},a]=S({});return!Y&&s(_,null,s("button",{id:"save",disabled:t,onClick:()=>{a({busy:!0}),qn(e).then(()=>a({}),r=>a({error:r}))}},n("saveIncident")),s(_e,{error:o}))}function Fn(e){let[,t,o]=e.match(/^(\S+): .*(?:(connection refused)|timeout|deadline exceeded)$/)??[];return t?o?n("twinRefuses",J(t)):n("twinSilent",J(t)):Te(e)}function Vn({of:e}){let{picture:t}=b(),o=e.state=="down",a=r=>l=>l.nodes?r(l):"–",i=[{...e.here,name:n("thisCluster")},{...e.twin,name:J(e.name),old:o&&!e.twin.linked}];return s(P,{class:"link",title:s(_,null,n("linkTo",J(e.name))," ",s(oe,{level:o?"critical":e.state=="up"?"ok":"info"},T("link",e.state)))},e.problem&&s("p",{class:"failure"},Fn(e.problem)),s("div",{class:"columns"},s(I,{label:n("linkTo",e.name),rows:i,rowClass:r=>r.old?"old":null,columns:[{name:n("side"),left:!0,cell:r=>s(_,null,s("b",null,r.name),r.old&&r.nodes>0&&s("small",null," ",n("lastKnown")))},{name:n("linkedNodes"),cell:a(r=>`${r.linked} / ${r.nodes}`)},{name:n("copying"),cell:a(r=>r.paused?s(oe,{level:"warning"},n("paused")):o?"–":n("copyingOn"))},{name:n("owed"),cell:a(r=>p(r.owed_keys))},{name:n("expectedHits"),cell:r=>o||r.expected_hit_ratio<0?"–":H(r.expected_hit_ratio)}]}),s(q,{of:[e.twin.nodes>0&&(e.state!="up"||!t.past)&&[n("heard"),R(e.heard_at_ms)],!o&&[n("figure.rtt_us"),`${e.round_trip_ms||"< 1"} ms`],[n("budget"),e.budget_bytes?s(Q,{ratio:e.bytes_per_sec/e.budget_bytes},n("usedOf",ee(e.bytes_per_sec),ee(e.budget_bytes))):n("dropsOnly")],e.ageing_slots>0&&[n("ageing"),s("b",{class:"odd"},"▲ ",p(e.ageing_slots))]]})))}var Xt=()=>b().picture.links.map(e=>s(Vn,{key:e.name,of:e}));var De=({rule:e,addr:t,cause:o})=>({hot:"hot",protect:"database",status:"nodes",overloaded:o?"hot":"nodes",large_values:"large",refusals:"large",changing:"slots",capacity:"nodes",uncopied:"nodes",twin_unheard:"now"})[e]??(t?"nodes":"past"),Qt=({sentence:e})=>e.level=="ok"||e.rule=="status"||e.rule=="protect",Mo=e=>N(De(e),{node:De(e)=="nodes"&&e.addr?e.addr:null});function Gn({cluster:e,at_ms:t,sentence:o,timeline:a,order:i},r){return[`[${e} ${Pe(t)} ${Ye()}] ${D(o.title)}`,o.since_ms&&`${n("from")} ${Pe(o.since_ms)}`,...o.details.map(D),...a.map(l=>`${l.mark} ${R(l.at_ms)} ${D(l.text)}`),D(i),...o.steps.map((l,c)=>`${c+1}. ${D(l.text)} ${Bt(l.command,r)}`)].filter(Boolean).join(`
-`)}function es(){let{picture:e,route:t,session:o}=b(),a=e.sentence,i=a.steps.length>0&&s(_,null,s("h2",null,n("todo")),s("ol",{class:"steps"},a.steps.map(r=>s("li",null,D(r.text),r.command&&s(de,{connect:!0,text:r.command})))));return s(ne,{level:a.level,title:D(a.title),aside:i},s("p",null,s(We,{ms:a.since_ms}),D(a.details[0])),s("p",null,a.details.slice(1).map(D).join(" ")),a.level!="ok"&&s("div",{class:"row"},De(a)!=t.screen&&s("a",{class:"button primary",href:Mo(a)},n("open",De(a)=="nodes"&&a.addr||T("screen",De(a)))),s(ut,{text:()=>Gn(e,o.access)},n("copyAll"))))}var So=({part:e,of:t,words:o})=>t>0&&s("small",{class:"copied"},o(H(Math.min(e/t,1)))),xt=({of:e})=>s(q,{kind:"totals",of:[[n("figure.hit_ratio"),s(_,null,e.hits+e.misses?H(e.hit_ratio):"–",s(So,{part:e.copies?.copied_reads,of:e.copies?.measured_reads,words:t=>n("copiedHits",t)}))],[n("figure.commands"),p(e.commands)],[n("figure.p99_us"),e.p99_us?he(e.p99_us):"–"],[n("figure.memory"),s(_,null,H(Je(e))," ",s("small",null,n("of",A(e.memory_limit))))],[n("figure.keys"),s(_,null,p(e.keys),s(So,{part:e.copies?.copied_keys,of:e.copies?.measured_keys,words:t=>n("copiedKeys",t)}))],[n("clients"),p(e.clients)]]});function Yn({picture:e}){let t=e.last_change,o=Qt(e),a=e.timeline.length>0,i=!o&&e.timeline.find(r=>r.at_ms+r.within_ms>=e.sentence.since_ms&&(!e.sentence.node||r.node==e.sentence.node));return s(P,{id:"timeline",title:a?o?n("lately"):n("first"):n("latest")},a?s(_,null,s("ol",{class:"timeline"},e.timeline.map(r=>s("li",{class:r==i?"onset":null},s("span",{class:"mark"},r.mark),s("time",null,R(r.at_ms)),s("span",null,D(r.text),r.same_time&&s("small",null," ",n("sameTime")))))),o?s(_,null,s("h3",null,n("latest")),s(Ae,{of:e.events.slice(-4)})):s("p",{class:"note"},s("b",null,D(e.order))," ",n("clocks",p(Math.max(e.clock_ms,1))))):s(Ae,{of:e.events.slice(-6)}),s("p",{class:"note"},t?n("lastChange",R(t.at_ms),D(t.says)):n("noChange")),s("div",{class:"row"},s("a",{class:"button",href:N("past")},n("allEvents")),s(kt,null)))}var Jn=12;function ts(){let{picture:e,also:t,route:o}=b(),a=e.members.filter(f=>f.health!="left"),i=a.filter(be),r=a.filter(f=>!be(f)),l=i.filter(f=>f.health=="out"),c=r.length<2||a.length<=5,m=gt(e)?"state":"owner",u=O("map",{by:m,at:o.at},o.at?0:m=="state"?2:10).data,y=e.links.some(f=>f.state!="up")&&!e.sentence.addr,h=[l.length&&n("nOut",l.length),i.length>l.length&&n("nUnlike",i.length-l.length),r.length&&n("nAlike",r.length+(e.omitted??0))],d=[...new Set([...l,...i])].slice(0,Jn);return s(_,null,s(es,null),y&&s(Xt,null),(Qt(e)||!e.timeline.length)&&s(xt,{of:e.total}),s("div",{class:Qt(e)?"columns calm":"columns first-aside"},s(P,{title:e.curves.some(f=>f.since_ms)?n("curvesUnlike"):n("curves")},s(Ke,{curves:e.curves,marks:e.timeline,byNode:o.at?{since:o.at-9e5,until:o.at}:{},named:!0}),s("p",{class:"note"},D(e.database))),s("div",{class:"aside"},s(Yn,{picture:e}),u&&s(P,{title:n("map")},s(ht,{key:m,map:u,by:m,width:256})))),s("div",{class:"columns"},s(P,{title:n("nodesAre",h.filter(Boolean).join(" · "))},s(pt,{members:c?d.concat(r):d,alike:c?[]:r})),s(P,{title:n("also")},s("ul",{class:"also"},t.map(f=>s("li",null,s(Ne,{level:f.level}),s("a",{href:Mo(f)},D(f.title),f.key&&s(_,null,s("br",null),s(M,{name:f.key}))))),!t.length&&s("li",{class:"dim"},n("nothingElse"))))),!y&&s(Xt,null))}var Zn=/^(hit_ratio|commands|misses|p99_us|memory|evicted|errors|gauge:.*)$/;function os({title:e,actions:t,node:o,since:a,until:i,at:r,events:l}){let[c,m]=S(),[u,y]=S(),h=u??{since:a,until:i},{data:d,error:f}=O("curves",{node:o,...h},h.since?0:3),k=!Y&&((L,g)=>y({since:L,until:g}));return s(P,{id:"history",title:e,actions:u?s("button",{id:"unzoom",onClick:()=>y()},n("zoomOut")):t},d?s(Ke,{curves:d.filter(L=>c||Zn.test(L.series)),byNode:!o&&h,at:r,events:l,zoom:k}):s(W,{error:f}),s("div",{class:"row"},s("button",{"aria-expanded":!!c,onClick:()=>m(!c)},c?n("fewerCurves"):n("allCurves")),k&&s("span",{class:"note"},n("zoomHint"))))}var ss=[9e5,36e5,216e5,864e5];function Xn({at:e}){let{now:t}=b(),o=r=>ue("past",{at:r<t?Math.max(r,t-ss.at(-1)):null}),a=r=>s("button",{type:"button",onClick:()=>o(e+r)},r<0?"−":"+",Z(Math.abs(r))),[i]=S(e);return s(le,{class:"picker",submit:r=>o(+new Date(r.at))},s(se,{label:n("time"),name:"at",type:"datetime-local",step:"1",defaultValue:xe(i)}),s("button",{class:"primary"},n("show")),s("div",{class:"choice"},[-3e5,-1e4,1e4,3e5].map(a)),s("span",{class:"dim"},n("pickHint")))}function Lo(){let{picture:e,route:{at:t},past:o,now:a}=b(),[i,r]=S(ss[0]),[l,c]=S(""),m=Math.max(i/300,e.every_ms>1e3?12e4:1e4),u=Math.floor((a-i)/m)*m+m,y=t&&t<u?{since:t-i/2,until:t+i/2}:{since:u},h=O("events",y,0),d=!Y&&s(He,{of:ss.map(f=>[f,Z(f)]),value:i,set:r});return s(_,null,s("div",{class:"title"},s("h1",null,n("screen.past")),s("div",{class:"row"},s(kt,null))),!Y&&s(Xn,{key:t,at:t??e.at_ms}),o&&s(es,null),s("div",{class:"columns"},s(os,{title:n("cluster"),actions:d,...y,at:o?e.at_ms:null,events:h.data}),s(P,{id:"events",title:n("allEvents"),actions:s(dt,{set:c})},h.data?s(Ae,{of:h.data.filter(f=>D(f.says).toLowerCase().includes(l))}):s(W,{...h}))))}var ns=e=>(e*100).toFixed(1)+"%";function Qn({points:e}){let t=Math.max(...e.map(l=>l.misses_per_second))||1,o=Math.log(e.at(-1).factor/e[0].factor),a=l=>30+420*Math.log(l.factor/e[0].factor)/o,i=l=>140-118*l.misses_per_second/t,r=e.filter(l=>Number.isInteger(Math.log2(l.factor)));return s("svg",{class:"sizing",viewBox:"0 0 480 164",role:"img","aria-label":n("sizing.chart")},s("path",{d:"M30,140H450"}),s("path",{class:"fit",d:"M"+e.map(l=>[a(l),i(l)]).join("L")}),r.map(l=>s("g",{class:l.factor==1?"now":null},s("circle",{cx:a(l),cy:i(l),r:"4"}),s("text",{x:a(l),y:i(l)-9},p(l.misses_per_second)),s("text",{x:a(l),y:"157"},A(l.memory)))))}function Po(e,t){let o=t.misses_per_second/e.misses_per_second-1,a=[ns(t.hit_ratio),p(t.misses_per_second)];return Math.abs(o)>=.005?Number.isFinite(o)?n(o>0?"sizing.more":"sizing.less",...a,p(Math.abs(o)*100)):n("sizing.now",...a):n("sizing.same",...a)}function ea({of:e}){let t=(i,r)=>i.find(l=>l.factor==r),o=t(e.points,1);if(!o)return s(me,null,n("sizing.noReads"));if(!o.memory)return s(me,null,n("sizing.noLimit"));let a=(i,r)=>({name:n(i),cell:l=>l.reads?ns(t(l.points,r).hit_ratio):"–"});return s("div",{class:"columns even"},s("div",null,s("h3",null,n("sizing.chart")),s(Qn,{points:e.points})),s("div",{class:"stack"},s(q,{of:[[n("sizing.half"),s("b",null,Po(o,t(e.points,.5)))],[n("sizing.present"),n("sizing.now",ns(o.hit_ratio),p(o.misses_per_second))],[n("sizing.twice"),s("b",null,Po(o,t(e.points,2)))]]}),e.nodes.length>1&&s(I,{label:n("sizing.title"),rows:e.nodes,columns:[{name:n("node"),left:!0,cell:i=>i.addr},a("sizing.half",.5),a("sizing.present",1),a("sizing.twice",2)]}),s("p",{class:"note"},n("sizing.basis",Z(Math.max(...e.nodes.map(i=>i.covers_ms))),p(e.nodes.reduce((i,r)=>i+r.sampled_keys,0))))))}function No(){let{past:e}=b(),{data:t,error:o}=O(!e&&"memory",{},10);return!e&&s(P,{title:n("sizing.title"),id:"sizing"},t?s(_,null,s(ea,{of:t}),s(te,{addrs:t.silent})):s(W,{error:o}))}function ta(){let{picture:{capacity:e,total:t},past:o,session:a}=b(),[i,r]=S(),l=O(i&&"growth",{},0);return s("div",{class:"columns even"},s(P,{title:n("capacity"),id:"capacity"},s("p",{class:"lead"},D(e.text)),s(q,{of:[[n("figure.memory"),s(Q,{ratio:Je(t)},A(t.memory)," / ",A(t.memory_limit))],e.bytes_per_day>0&&[n("growth"),A(e.bytes_per_day)]]})),s(P,{title:n("oneMore"),id:"growth",hidden:a.single,actions:!o&&!i&&s("button",{onClick:()=>r(!0)},n("showPlan"))},s("p",{class:"lead"},D(e.one_more)),i&&(l.data?s(Zt,{plan:l.data}):s(W,{...l}))))}var as=({name:e,addr:t})=>s(_,null,e&&s(M,{name:e})," ",s("span",{class:"dim"},t));function sa({addr:e}){let{at:t}=b().route,{data:o,error:a}=O("logs",{node:e},3),i=[{name:n("time"),left:!0,cell:r=>R(r.at_ms)},{name:n("command"),left:!0,cell:r=>s(_,null,s("b",null,r.command)," ",s(M,{name:r.key}))},{name:n("client"),left:!0,cell:r=>s(as,{name:r.name,addr:r.client})},{name:n("why"),cell:r=>`${T("logged",r.kind)} ${(r.kind=="slow"?he:A)(r.value)}`}];return s(P,{title:n("commands"),id:"commands"},o?s(I,{label:n("commands"),columns:i,rows:o.filter(r=>!t||r.at_ms<=t),empty:n("noCommands")}):s(W,{error:a}))}function oa({member:e}){let{picture:t,route:o}=b(),a=e.figures,i=ce(e)&&e.seen_ms?e.seen_ms+1e4:o.at;return s(_,null,s("div",{class:"title"},s("h1",null,s("a",{href:N("nodes")},n("screen.nodes"))," / ",e.addr),s(Kt,{member:e}),!ce(e)&&s("div",{class:"row"},s(K,{kind:"weight",preset:e}),s(K,{kind:"drain",args:[e.addr],class:"danger"}))),!e.old&&s(xt,{of:a}),s("div",{class:"columns"},s(os,{title:ce(e)?n("lastMinutes"):n("curves"),node:e.id,until:i,since:i&&i-9e5}),s(P,{title:n("node")},s(q,{of:[["ID",s(M,{name:e.id})],e.version&&[n("version"),e.version],e.zone&&[n("zone"),e.zone],[n("weight"),e.weight],[n("slots"),p(a.slots)],a.machine_memory>0&&[n("machine"),n("free",A(a.machine_free),A(a.machine_memory))],a.machine_memory>0&&[n("pressure"),n("pressures",a.memory_pressure,a.cpu_pressure)]]}),s("h3",null,n("latest")),s(Ae,{of:t.events.filter(r=>r.addr==e.addr).slice(-8)}))),!ce(e)&&s(sa,{addr:e.addr}))}function na({members:e}){let t=e.filter(r=>!ce(r)&&(!r.old||r.legacy)),o=[...new Set(t.map(r=>r.version))],a=r=>t.filter(l=>l.version===r).map(l=>l.addr),i=r=>r.slice(0,8).join(", ")+(r.length>8?" …":"");return o.map(r=>s("p",{class:"note"},r?`${n("version")} ${r}`:n("earlierVersion"),o.length>1&&`: ${i(a(r))}`))}function aa(){let{picture:e}=b(),[t,o]=S(""),a=r=>r.health=="left"?2:r.health!="alive"||r.unlike&&e.members.length>25?0:1,i=e.members.filter(r=>`${r.addr} ${r.zone??""}`.toLowerCase().includes(t)||r.id.startsWith(t));return s(_,null,s("div",{class:"title"},s("h1",null,n("screen.nodes"))),s(xt,{of:e.total}),s(P,{title:n("sideBySide"),actions:s(dt,{set:o})},s(pt,{members:i.sort((r,l)=>a(r)-a(l))}),s(na,{members:e.members}),i.some(r=>r.unlike)&&s("p",{class:"note"},"▲ ",n("unlike")),e.omitted&&s("p",{class:"note"},n("omitted",e.omitted))),s(ta,null),s(No,null))}function Ao(){let{picture:e,route:t}=b();if(!t.node)return s(aa,null);let o=e.members.filter(i=>i.addr==t.node),a=o.find(i=>!ce(i))??o[0];return a?s(oa,{key:a.id,member:a}):s(me,null,n("noNode"))}var ra=6e5,Eo=15,Ro=1<<20,ia=262144;function la({recent:e,limit:t,large:o}){if(!e.length)return s(ne,{level:"ok",title:n("noRefusals")},s("p",null,n("valueLimit",t)),o>0&&s("p",null,n("acceptedLarge",p(o))));let a=e.reduce((c,m)=>m.count>c.count?m:c),i=Math.min(2**Math.ceil(Math.log2(Math.max(Ro,...e.map(c=>c.size))/Ro)),512),r=s(de,{connect:!0,text:`ringcache cluster max-value ${i}mb --addr ${_t(a.addr)}`}),l=s(_,null,s("h2",null,n("todo")),s("ol",{class:"steps"},s("li",null,n("largeStep1")),s("li",null,n("largeStep2"),r)));return s(ne,{level:"warning",aside:l,title:n("refusals",p(e.reduce((c,m)=>c+m.count,0)))},s("p",null,s(We,{ms:Math.min(...e.map(c=>c.first_ms))}),n("valueLimit",t)),s("p",null,ie("mostFrom",s(M,{name:a.client_name||a.client||a.addr}),s(M,{name:a.key}),A(a.size))))}function $o(){let{picture:e,route:{at:t}}=b(),{data:o,error:a}=O("big",{at:t},t?0:2);if(!o)return s(W,{error:a});let{refused:i}=o,r=[{name:n("key"),left:!0,cell:c=>s("a",{href:N("why",{key:c.key,at:null})},s(M,{name:c.key}))},{name:n("node"),left:!0,cell:c=>s(X,{addr:c.addr})}],l={name:n("size"),by:c=>c.size,cell:c=>A(c.size)};return s(_,null,s(la,{recent:i.filter(c=>c.last_ms>e.at_ms-ra),limit:A(o.max_value),large:o.by_size.filter(c=>!c.type&&c.size>ia).length}),s(te,{addrs:o.silent}),i.length>0&&s(P,{id:"refused",title:n("refused")},s(I,{label:n("refused"),rows:i,columns:[{...r[0],cell:c=>s(M,{name:c.key})},r[1],{name:n("client"),left:!0,cell:c=>s(as,{name:c.client_name,addr:c.client})},{name:n("user"),left:!0,cell:c=>s(M,{name:c.user})},l,{name:n("times"),by:c=>c.count,cell:c=>p(c.count)},{name:n("last"),by:c=>c.last_ms,cell:c=>R(c.last_ms)}]})),s("div",{class:"columns even"},s(P,{id:"traffic",title:n("byTraffic")},s(I,{label:n("byTraffic"),rows:o.by_traffic.slice(0,Eo),empty:n("noTraffic"),columns:[...r,l,{name:n("reads"),cell:c=>p(c.reads)},{name:n("traffic"),cell:c=>ee(c.traffic)}]})),s(P,{id:"sizes",title:n("bySize"),actions:!o.scanning&&s(K,{kind:"scan",args:[]})},s(I,{label:n("bySize"),rows:o.by_size.slice(0,Eo),empty:t?n("noScan"):n("noSizes"),columns:[...r,{...l,cell:c=>s(Q,{ratio:c.size/(c.limit||o.max_value)},A(c.size))},{name:n("elementCount"),cell:c=>c.type?`${p(c.elements)} (${c.type})`:""}]}),o.by_size.some(c=>c.type&&c.warning)&&s("p",{class:"note"},n("nearCollectionLimit")),o.scanned_ms>0&&s("p",{class:"note"},o.scanning?n("scanning",p(o.scanned)):n("scanned",p(o.scanned),R(o.scanned_ms))))),o.taken_ms>0&&s("p",{class:"note"},n("recorded",R(o.taken_ms))," ",n("largePast")))}function Do(){let[e,t]=S({}),o=i=>ge("session").then(r=>t({session:r,error:i}),r=>{if(r.code=="login")return t({session:null,error:i,access:r.access});t(l=>({...l,error:r})),setTimeout(o,3e3)});function a(){let[,i]=location.hash.match(/^#ticket=(.+)/)??[];return i?(history.replaceState(null,"","#/now"),Le("login",{ticket:i}).then(r=>t({session:r}),o)):!1}return F(()=>{a()||o(),addEventListener("hashchange",a),pe.addEventListener("login",()=>o())},[]),F(()=>{let i=e.session&&e.error&&setTimeout(t,15e3,{session:e.session});return()=>clearTimeout(i)},[e]),[e,i=>t({session:i}),()=>Le("logout").then(()=>o(),o)]}function rs({access:e,dev:t,error:o,done:a}){let[i,r]=S(),[l,c]=S();return t&&!l?s("div",{id:"login",class:"stack"},s("p",null,n("loginDev")),s("button",{onClick:()=>c(!0)},n("loginOther"))):s(le,{id:"login",class:"stack",submit:m=>Le("login",m).then(a,r)},s(se,{label:n("user"),name:"user",placeholder:"default",autocomplete:"username",required:!1,autofocus:!0}),s(se,{label:n("password"),name:"password",type:"password",autocomplete:"current-password"}),s(_e,{error:i??o}),s("button",{class:"primary"},n("login")),s("p",{class:"note"},n("loginHint")),s(de,{connect:!0,access:e,text:"ringcache console"+(e?" --addr "+e.addr:"")}))}function ca({name:e,why:t}){let o=t.cause=="present"?"ok":["evicted","refused","lost","dropped","withheld"].includes(t.cause)?"warning":"info",a=T("cause",t.cause,t.text),i=t.sure=="possible"&&t.cause!="unknown",r=s(q,{of:[[n("sure"),T("sure",t.sure)],t.at>0&&[n("time"),s("a",{href:N("past",{at:t.at})},R(t.at))],t.node&&[n("where"),s(X,{addr:t.node})],t.cause=="present"&&[n("size"),A(t.size)+(t.type?` (${t.type})`:"")],t.deadline>0&&[n("expires"),R(t.deadline)],[n("owner"),s(_,null,s(X,{addr:t.owner})," · ",s("a",{href:N("slots",{slot:t.slot})},n("slotN",t.slot)))],t.since>0&&[n("records"),R(t.since)]]});return s(ne,{level:o,title:i?n("ifExisted",a):a,aside:r},s("p",null,s(M,{name:e})),t.reason&&s("p",null,s("b",null,T("reason",t.reason,n("usualCause",T("cause",t.reason))))),s("p",null,T("advice",t.cause,t.advice)),s(te,{addrs:t.silent}))}function Io(){let{key:e,db:t}=b().route,{data:o,error:a}=O(e&&"why",{key:e,db:t},0);return s(_,null,s("div",{class:"title"},s("h1",null,n("screen.why"))),s(le,{key:`${t} ${e}`,class:"picker",submit:i=>i.key==e&&i.db==(t??0)?pe.dispatchEvent(new Event("changed")):ue("why",{key:i.key,db:+i.db||null,at:null})},s(se,{label:n("key"),name:"key",size:"48",defaultValue:e,maxlength:"2000"}),s(se,{label:n("database"),name:"db",type:"number",min:"0",max:"1023",defaultValue:t??0}),s("button",{class:"primary"},n("explain")),s("span",{class:"dim"},n("whyHint"))),e&&(o?s(ca,{name:e,why:o}):s(W,{error:a})))}var zo=new Map(Object.entries({now:ts,nodes:Ao,slots:go,hot:io,large:$o,past:Lo,keys:Gs,database:_o,why:Io})),Oo=[...zo.keys()].slice(0,Y?6:8),Ho=document.documentElement,da=({name:e})=>s("b",{class:"brand"},s("svg",{viewBox:"0 0 24 24","aria-hidden":"true"},s("circle",{cx:"12",cy:"12",r:"9",pathLength:"30"})),e);function ua(){let e=matchMedia("(prefers-color-scheme: dark)"),t=()=>Ve("theme")??(e.matches?"dark":"light"),[o,a]=S(t);return F(()=>e.addEventListener("change",()=>a(t())),[]),Ho.style.colorScheme=o,[o,()=>a(Ve("theme",o=="dark"?"light":"dark"))]}function ma(e,t){let[o,a]=S();return F(()=>{let i=e&&setTimeout(a,Math.max(5e3,2.5*e.every_ms),e.at_ms);return()=>clearTimeout(i)},[e?.at_ms]),!!e&&!t&&o==e.at_ms}function pa(e){let t=Me(0);return F(()=>{e&&!e.past&&(t.current=e.at_ms-Date.now())},[e]),Date.now()+t.current}function fa(){let{picture:e,also:t,route:o}=b(),a=e?[e.sentence,...t].filter(r=>r.level=="warning"||r.level=="critical"):[];F(()=>{document.querySelector("nav [aria-current]")?.scrollIntoView({block:"nearest"})},[o.screen]);let i=r=>{let l=a.find(c=>r=="now"?c==e.sentence:r!="past"&&De(c)==r);return s("a",{href:N(r),"aria-current":r==o.screen?"page":null},T("screen",r),l&&s(Ne,{level:l.level}))};return s("nav",{"aria-label":n("screens")},Oo.map(i),!Y&&s("a",{href:N("why",{at:null}),"aria-current":o.screen=="why"?"page":null},n("whyTab")))}function _a({stale:e,error:t}){let{picture:o,route:a,session:i}=b(),l=(O(!Y&&o&&"admins",{},10).data??[]).filter(c=>c.addr!=i.addr&&/^https?:/.test(c.console)).slice(0,8);return Y?o&&s("p",{class:"banner info"},n("savedAt",Pe(o.at_ms),Ye())):e&&t?s("p",{class:"banner critical",id:"offline",role:"alert"},s("b",null,n("offline",i.addr,R(o.at_ms)))," ",t.code!="offline"&&T("error",t.code,Te(t.error??""))," ",l.length>0&&n("others"),l.map(c=>s("a",{href:c.console+location.hash},c.addr))):a.at&&s("p",{class:"banner info"},s("b",null,n("showing",Pe(o?.past&&!t?o.at_ms:a.at))),s("a",{id:"live",href:N(a.screen,{at:null})},n("backToLive")))}function ya({name:e}){let[t]=Ds(a=>reportError(a)),o=zo.get(e)??ts;return t?s(_e,{error:t}):s(o,null)}function ga(){let e=Us(),[{session:t,error:o,access:a},i,r]=Do(),[l,c]=ua(),[,m]=S(),[u,y]=S();Y&&(e.at=null);let h=!!(Y||e.at),{data:d,error:f}=Ws(e.at,t),k=ma(d,h)||!!d&&f?.code=="offline",L=pa(d),g=()=>y(),x=O(d&&(Y?"hot":"hints"),{at:e.at},e.at?0:5).data,v=[...ao(x),...d?.also??[]];ko(Oo,y),F(()=>{scrollTo(0,0)},[e.screen,e.node,e.key,e.slot]);let U=[d&&!k&&`${Ht[d.sentence.level]} ${D(d.sentence.title)}`,t?.cluster,"ring-cache"].filter(Boolean).join(" · ");F(()=>{document.title=U,Ho.lang=fe=="zh"?"zh-CN":"en"},[U,fe]);let E=t?.logged_in?s(_,null,s("span",{class:"dim",id:"user"},t.user," · ",Object.entries(t.may).some(([z,ae])=>ae&&z!="scan")?n("operator"):n("viewer")),s("button",{id:"logout",class:"quiet",onClick:r},n("logout"))):t&&!Y&&s("button",{id:"enter",onClick:()=>y("login")},n("loginToChange"));return s(Ot.Provider,{value:{session:t,picture:d,also:v,route:e,past:h,now:L,theme:l,ask:y}},s("header",null,s(da,{name:t?.cluster??"ring-cache"}),t&&s(fa,null),s("div",{class:"tools"},d&&!h&&!k&&s("span",{class:"live"},n("live",Ge(d.at_ms))),d&&s("button",{class:"quiet find",onClick:()=>y("find")},n("find")," ",s("kbd",null,"/")),s("button",{id:"lang",class:"quiet",lang:fe=="en"?"zh-CN":"en",onClick:()=>m([js()])},n("otherLanguage")),s("button",{id:"theme",class:"quiet","aria-label":n("theme"),title:n("theme"),onClick:c},s("i",null)),E)),s("main",{class:k?"stale":null,"data-screen":e.screen},t===null?s("section",{class:"card login"},s("h1",null,n("login")),s(rs,{access:a,error:o,done:i})):s(_,null,t&&s(_a,{stale:k,error:f}),t&&o?.code=="ticket"?!t.logged_in&&s("p",{class:"banner info"},n("onlyLooking")):!t?.logged_in&&s(_e,{error:o}),d?s(ya,{key:e.screen,name:e.screen}):s(W,{error:f}))),d&&s("footer",null,t.addr&&n("servedBy",t.addr)," ",n("timesIn",Ye())," ",s("button",{class:"quiet",onClick:()=>y("help")},n("keyboard")," ",s("kbd",null,"?")),s("span",{class:"spoken",role:"status"},T("level",d.sentence.level)," ",d.sentence.addr)),u=="help"&&s(To,{close:g}),u=="find"&&d&&s(xo,{close:g}),u=="login"&&t&&s(Ee,{title:n("login"),close:g},s(rs,{access:t.access,dev:t.dev,done:z=>(Ce(),i(z))})),u?.kind&&d&&s(bo,{order:u,close:g}))}ks(s(ga,null),document.getElementById("app"));})();
+<style>${await Ns("app.css")}</style><div id="app"></div>
+<script type="application/json" id="incident">${n}<\/script><script>${await Ns("app.js")}<\/script>`,r=document.createElement("a");r.href=URL.createObjectURL(new Blob([s],{type:"text/html"})),r.download=`incident-${e.session.cluster}-${Me(e.picture.at_ms).replaceAll(":","")}.html`,r.click(),setTimeout(()=>URL.revokeObjectURL(r.href),6e4)}function xn(){let e=v(),[{busy:n,error:s},r]=S({});return!Z&&t(y,null,t("button",{id:"save",disabled:n,onClick:()=>{r({busy:!0}),ar(e).then(()=>r({}),a=>r({error:a}))}},o("saveIncident")),t(de,{error:s}))}function ir(e){let[,n,s]=e.match(/^(\S+): .*(?:(connection refused)|timeout|deadline exceeded)$/)??[];return n?s?o("twinRefuses",X(n)):o("twinSilent",X(n)):Pe(e)}function lr({of:e}){let{picture:n}=v(),s=e.state=="down",r=a=>l=>l.nodes?a(l):"–",i=[{...e.here,name:o("thisCluster")},{...e.twin,name:X(e.name),old:s&&!e.twin.linked}];return t(L,{class:"link",title:t(y,null,o("linkTo",X(e.name))," ",t(oe,{level:s?"critical":e.state=="up"?"ok":"info"},x("link",e.state)))},e.problem&&t("p",{class:"failure"},ir(e.problem)),t("div",{class:"columns"},t(I,{label:o("linkTo",e.name),rows:i,rowClass:a=>a.old?"old":null,columns:[{name:o("side"),left:!0,cell:a=>t(y,null,t("b",null,a.name),a.old&&a.nodes>0&&t("small",null," ",o("lastKnown")))},{name:o("linkedNodes"),cell:r(a=>`${a.linked} / ${a.nodes}`)},{name:o("copying"),cell:r(a=>a.paused?t(oe,{level:"warning"},o("paused")):s?"–":o("copyingOn"))},{name:o("owed"),cell:r(a=>p(a.owed_keys))},{name:o("expectedHits"),cell:a=>s||a.expected_hit_ratio<0?"–":U(a.expected_hit_ratio)}]}),t(q,{of:[e.twin.nodes>0&&(e.state!="up"||!n.past)&&[o("heard"),$(e.heard_at_ms)],!s&&[o("figure.rtt_us"),`${e.round_trip_ms||"< 1"} ms`],[o("budget"),e.budget_bytes?t(G,{ratio:e.bytes_per_sec/e.budget_bytes},o("usedOf",te(e.bytes_per_sec),te(e.budget_bytes))):o("dropsOnly")],e.ageing_slots>0&&[o("ageing"),t("b",{class:"odd"},"▲ ",p(e.ageing_slots))]]})))}var tt=()=>v().picture.links.map(e=>t(lr,{key:e.name,of:e}));var $e=({rule:e,addr:n,cause:s})=>({hot:"hot",protect:"database",status:"nodes",overloaded:s?"hot":"nodes",large_values:"large",refusals:"large",changing:"slots",capacity:"nodes",uncopied:"nodes",twin_unheard:"now"})[e]??(n?"nodes":"past"),As=({sentence:e})=>e.level=="ok"||e.rule=="status"||e.rule=="protect",Rs=e=>A($e(e),{node:$e(e)=="nodes"&&e.addr?e.addr:null});function cr({cluster:e,at_ms:n,sentence:s,timeline:r,order:i},a){return[`[${e} ${Ne(n)} ${Ye()}] ${H(s.title)}`,s.since_ms&&`${o("from")} ${Ne(s.since_ms)}`,...s.details.map(H),...r.map(l=>`${l.mark} ${$(l.at_ms)} ${H(l.text)}`),H(i),...s.steps.map((l,c)=>`${c+1}. ${H(l.text)} ${Vn(l.command,a)}`)].filter(Boolean).join(`
+`)}function st(){let{picture:e,route:n,session:s}=v(),r=e.sentence,i=r.steps.length>0&&t(y,null,t("h2",null,o("todo")),t("ol",{class:"steps"},r.steps.map(a=>t("li",null,H(a.text),a.command&&t(me,{connect:!0,text:a.command})))));return t(re,{level:r.level,title:H(r.title),aside:i},t("p",null,t(We,{ms:r.since_ms}),H(r.details[0])),t("p",null,r.details.slice(1).map(H).join(" ")),r.level!="ok"&&t("div",{class:"row"},$e(r)!=n.screen&&t("a",{class:"button primary",href:Rs(r)},o("open",$e(r)=="nodes"&&r.addr||x("screen",$e(r)))),t(mn,{text:()=>cr(e,s.access)},o("copyAll"))))}var Es=({part:e,of:n,words:s})=>n>0&&t("small",{class:"copied"},s(U(Math.min(e/n,1)))),Cn=({of:e})=>t(q,{kind:"totals",of:[[o("figure.hit_ratio"),t(y,null,e.hits+e.misses?U(e.hit_ratio):"–",t(Es,{part:e.copies?.copied_reads,of:e.copies?.measured_reads,words:n=>o("copiedHits",n)}))],[o("figure.commands"),p(e.commands)],[o("figure.p99_us"),e.p99_us?fe(e.p99_us):"–"],[o("figure.memory"),t(y,null,U(Je(e))," ",t("small",null,o("of",E(e.memory_limit))))],[o("figure.keys"),t(y,null,p(e.keys),t(Es,{part:e.copies?.copied_keys,of:e.copies?.measured_keys,words:n=>o("copiedKeys",n)}))],[o("clients"),p(e.clients)]]});function dr({picture:e}){let n=e.last_change,s=As(e),r=e.timeline.length>0,i=!s&&e.timeline.find(a=>a.at_ms+a.within_ms>=e.sentence.since_ms&&(!e.sentence.node||a.node==e.sentence.node));return t(L,{id:"timeline",title:r?s?o("lately"):o("first"):o("latest")},r?t(y,null,t("ol",{class:"timeline"},e.timeline.map(a=>t("li",{class:a==i?"onset":null},t("span",{class:"mark"},a.mark),t("time",null,$(a.at_ms)),t("span",null,H(a.text),a.same_time&&t("small",null," ",o("sameTime")))))),s?t(y,null,t("h3",null,o("latest")),t(Ee,{of:e.events.slice(-4)})):t("p",{class:"note"},t("b",null,H(e.order))," ",o("clocks",p(Math.max(e.clock_ms,1))))):t(Ee,{of:e.events.slice(-6)}),t("p",{class:"note"},n?o("lastChange",$(n.at_ms),H(n.says)):o("noChange")),t("div",{class:"row"},t("a",{class:"button",href:A("past")},o("allEvents")),t(xn,null)))}var ur=12;function ot(){let{picture:e,also:n,route:s}=v(),r=e.members.filter(f=>f.health!="left"),i=r.filter(Ce),a=r.filter(f=>!Ce(f)),l=i.filter(f=>f.health=="out"),c=a.length<2||r.length<=5,u=hn(e)?"state":"owner",m=z("map",{by:u,at:s.at},s.at?0:u=="state"?2:10).data,_=e.links.some(f=>f.state!="up")&&!e.sentence.addr,h=[l.length&&o("nOut",l.length),i.length>l.length&&o("nUnlike",i.length-l.length),a.length&&o("nAlike",a.length+(e.omitted??0))],d=[...new Set([...l,...i])].slice(0,ur);return t(y,null,t(st,null),_&&t(tt,null),t(Cn,{of:e.total}),t("div",{class:As(e)?"columns calm":"columns first-aside"},t(L,{title:e.curves.some(f=>f.since_ms)?o("curvesUnlike"):o("curves")},t(Ke,{curves:e.curves,marks:e.timeline,byNode:s.at?{since:s.at-9e5,until:s.at}:{},named:!0}),t("p",{class:"note"},H(e.database))),t("div",{class:"aside"},t(dr,{picture:e}),m&&t(L,{title:o("map")},t(vn,{key:u,map:m,by:u,width:256})))),t("div",{class:"columns"},t(L,{title:o("nodesAre",h.filter(Boolean).join(" · "))},t(fn,{members:c?d.concat(a):d,alike:c?[]:a})),t(L,{title:o("also")},t("ul",{class:"also"},n.map(f=>t("li",null,t(xe,{level:f.level}),t("a",{href:Rs(f)},H(f.title),f.key&&t(y,null,t("br",null),t(P,{name:f.key}))))),!n.length&&t("li",{class:"dim"},o("nothingElse"))))),!_&&t(tt,null))}var mr=/^(hit_ratio|commands|misses|p99_us|memory|evicted|errors|gauge:.*)$/;function at({title:e,actions:n,node:s,since:r,until:i,at:a,events:l}){let[c,u]=S(),[m,_]=S(),h=m??{since:r,until:i},{data:d,error:f}=z("curves",{node:s,...h},h.since?0:3),b=!Z&&((M,g)=>_({since:M,until:g}));return t(L,{id:"history",title:e,actions:m?t("button",{id:"unzoom",onClick:()=>_()},o("zoomOut")):n},d?t(Ke,{curves:d.filter(M=>c||mr.test(M.series)),byNode:!s&&h,at:a,events:l,zoom:b}):t(K,{error:f}),t("div",{class:"row"},t("button",{"aria-expanded":!!c,onClick:()=>u(!c)},c?o("fewerCurves"):o("allCurves")),b&&t("span",{class:"note"},o("zoomHint"))))}var rt=[9e5,36e5,216e5,864e5];function pr({at:e}){let{now:n}=v(),s=a=>pe("past",{at:a<n?Math.max(a,n-rt.at(-1)):null}),r=a=>t("button",{type:"button",onClick:()=>s(e+a)},a<0?"−":"+",Y(Math.abs(a))),[i]=S(e);return t(ue,{class:"picker",submit:a=>s(+new Date(a.at))},t(se,{label:o("time"),name:"at",type:"datetime-local",step:"1",defaultValue:Me(i)}),t("button",{class:"primary"},o("show")),t("div",{class:"choice"},[-3e5,-1e4,1e4,3e5].map(r)),t("span",{class:"dim"},o("pickHint")))}function Ds(){let{picture:e,route:{at:n},past:s,now:r}=v(),[i,a]=S(rt[0]),[l,c]=S(""),u=Math.max(i/300,e.every_ms>1e3?12e4:1e4),m=Math.floor((r-i)/u)*u+u,_=n&&n<m?{since:n-i/2,until:n+i/2}:{since:m},h=z("events",_,0),d=!Z&&t(He,{of:rt.map(f=>[f,Y(f)]),value:i,set:a});return t(y,null,t("div",{class:"title"},t("h1",null,o("screen.past")),t("div",{class:"row"},t(xn,null))),!Z&&t(pr,{key:n,at:n??e.at_ms}),s&&t(st,null),t("div",{class:"columns"},t(at,{title:o("cluster"),actions:d,..._,at:s?e.at_ms:null,events:h.data}),t(L,{id:"events",title:o("allEvents"),actions:t(un,{set:c})},h.data?t(Ee,{of:h.data.filter(f=>H(f.says).toLowerCase().includes(l))}):t(K,{...h}))))}var it=e=>(e*100).toFixed(1)+"%";function fr({points:e}){let n=Math.max(...e.map(l=>l.misses_per_second))||1,s=Math.log(e.at(-1).factor/e[0].factor),r=l=>30+420*Math.log(l.factor/e[0].factor)/s,i=l=>140-118*l.misses_per_second/n,a=e.filter(l=>Number.isInteger(Math.log2(l.factor)));return t("svg",{class:"sizing",viewBox:"0 0 480 164",role:"img","aria-label":o("sizing.chart")},t("path",{d:"M30,140H450"}),t("path",{class:"fit",d:"M"+e.map(l=>[r(l),i(l)]).join("L")}),a.map(l=>t("g",{class:l.factor==1?"now":null},t("circle",{cx:r(l),cy:i(l),r:"4"}),t("text",{x:r(l),y:i(l)-9},p(l.misses_per_second)),t("text",{x:r(l),y:"157"},E(l.memory)))))}function $s(e,n){let s=n.misses_per_second/e.misses_per_second-1,r=[it(n.hit_ratio),p(n.misses_per_second)];return Math.abs(s)>=.005?Number.isFinite(s)?o(s>0?"sizing.more":"sizing.less",...r,p(Math.abs(s)*100)):o("sizing.now",...r):o("sizing.same",...r)}function yr({of:e}){let n=(i,a)=>i.find(l=>l.factor==a),s=n(e.points,1);if(!s)return t(ye,null,o("sizing.noReads"));if(!s.memory)return t(ye,null,o("sizing.noLimit"));let r=(i,a)=>({name:o(i),cell:l=>l.reads?it(n(l.points,a).hit_ratio):"–"});return t("div",{class:"columns even"},t("div",null,t("h3",null,o("sizing.chart")),t(fr,{points:e.points})),t("div",{class:"stack"},t(q,{of:[[o("sizing.half"),t("b",null,$s(s,n(e.points,.5)))],[o("sizing.present"),o("sizing.now",it(s.hit_ratio),p(s.misses_per_second))],[o("sizing.twice"),t("b",null,$s(s,n(e.points,2)))]]}),e.nodes.length>1&&t(I,{label:o("sizing.title"),rows:e.nodes,columns:[{name:o("node"),left:!0,cell:i=>i.addr},r("sizing.half",.5),r("sizing.present",1),r("sizing.twice",2)]}),t("p",{class:"note"},o("sizing.basis",Y(Math.max(...e.nodes.map(i=>i.covers_ms))),p(e.nodes.reduce((i,a)=>i+a.sampled_keys,0))))))}function Is(){let{past:e}=v(),{data:n,error:s}=z(!e&&"memory",{},10);return!e&&t(L,{title:o("sizing.title"),id:"sizing"},n?t(y,null,t(yr,{of:n}),t(Q,{addrs:n.silent})):t(K,{error:s}))}function _r(){let{picture:{capacity:e,total:n},past:s,session:r}=v(),[i,a]=S(),l=z(i&&"growth",{},0);return t("div",{class:"columns even"},t(L,{title:o("capacity"),id:"capacity"},t("p",{class:"lead"},H(e.text)),t(q,{of:[[o("figure.memory"),t(G,{ratio:Je(n)},E(n.memory)," / ",E(n.memory_limit))],e.bytes_per_day>0&&[o("growth"),E(e.bytes_per_day)]]})),t(L,{title:o("oneMore"),id:"growth",hidden:r.single,actions:!s&&!i&&t("button",{onClick:()=>a(!0)},o("showPlan"))},t("p",{class:"lead"},H(e.one_more)),i&&(l.data?t(et,{plan:l.data}):t(K,{...l}))))}var lt=({name:e,addr:n})=>t(y,null,e&&t(P,{name:e})," ",t("span",{class:"dim"},n));function gr({addr:e}){let{at:n}=v().route,{data:s,error:r}=z("logs",{node:e},3),i=[{name:o("time"),left:!0,cell:a=>$(a.at_ms)},{name:o("command"),left:!0,cell:a=>t(y,null,t("b",null,a.command)," ",t(P,{name:a.key}))},{name:o("client"),left:!0,cell:a=>t(lt,{name:a.name,addr:a.client})},{name:o("why"),cell:a=>`${x("logged",a.kind)} ${(a.kind=="slow"?fe:E)(a.value)}`}];return t(L,{title:o("commands"),id:"commands"},s?t(I,{label:o("commands"),columns:i,rows:s.filter(a=>!n||a.at_ms<=n),empty:o("noCommands")}):t(K,{error:r}))}function hr({member:e}){let{picture:n,route:s}=v(),r=e.figures,i=ae(e)&&e.seen_ms?e.seen_ms+1e4:s.at;return t(y,null,t("div",{class:"title"},t("h1",null,t("a",{href:A("nodes")},o("screen.nodes"))," / ",e.addr),t(jn,{member:e}),!ae(e)&&t("div",{class:"row"},t(W,{kind:"weight",preset:e}),t(W,{kind:"drain",args:[e.addr],class:"danger"}))),!e.old&&t(Cn,{of:r}),t("div",{class:"columns"},t(at,{title:ae(e)?o("lastMinutes"):o("curves"),node:e.id,until:i,since:i&&i-9e5}),t(L,{title:o("node")},t(q,{of:[["ID",t(P,{name:e.id})],e.version&&[o("version"),e.version],e.uptime_s>0&&[o("uptime"),Fn(e)],e.zone&&[o("zone"),e.zone],[o("weight"),e.weight],[o("slots"),p(r.slots)],r.machine_memory>0&&[o("machine"),o("free",E(r.machine_free),E(r.machine_memory))],r.machine_memory>0&&[o("pressure"),o("pressures",r.memory_pressure,r.cpu_pressure)]]}),t("h3",null,o("latest")),t(Ee,{of:n.events.filter(a=>a.addr==e.addr).slice(-8)}))),!ae(e)&&t(nt,{node:e.addr}),!ae(e)&&t(gr,{addr:e.addr}))}function vr({members:e}){let n=e.filter(a=>!ae(a)&&(!a.old||a.legacy)),s=[...new Set(n.map(a=>a.version))],r=a=>n.filter(l=>l.version===a).map(l=>l.addr),i=a=>a.slice(0,8).join(", ")+(a.length>8?" …":"");return s.map(a=>t("p",{class:"note"},a?`${o("version")} ${a}`:o("earlierVersion"),s.length>1&&`: ${i(r(a))}`))}function br(){let{picture:e}=v(),[n,s]=S(""),r=a=>a.health=="left"?2:a.health!="alive"||a.unlike&&e.members.length>25?0:1,i=e.members.filter(a=>`${a.addr} ${a.zone??""}`.toLowerCase().includes(n)||a.id.startsWith(n));return t(y,null,t("div",{class:"title"},t("h1",null,o("screen.nodes"))),t(Cn,{of:e.total}),t(L,{title:o("sideBySide"),actions:t(un,{set:s})},t(fn,{members:i.sort((a,l)=>r(a)-r(l))}),t(vr,{members:e.members}),i.some(a=>a.unlike)&&t("p",{class:"note"},"▲ ",o("unlike")),e.omitted&&t("p",{class:"note"},o("omitted",e.omitted))),t(_r,null),t(Is,null),t(nt,null))}function Os(){let{picture:e,route:n}=v();if(!n.node)return t(br,null);let s=e.members.filter(i=>i.addr==n.node),r=s.find(i=>!ae(i))??s[0];return r?t(hr,{key:r.id,member:r}):t(ye,null,o("noNode"))}var wr=6e5,zs=15,Hs=1<<20,kr=262144;function xr({recent:e,limit:n,large:s}){if(!e.length)return t(re,{level:"ok",title:o("noRefusals")},t("p",null,o("valueLimit",n)),s>0&&t("p",null,o("acceptedLarge",p(s))));let r=e.reduce((c,u)=>u.count>c.count?u:c),i=Math.min(2**Math.ceil(Math.log2(Math.max(Hs,...e.map(c=>c.size))/Hs)),512),a=t(me,{connect:!0,text:`ringcache cluster max-value ${i}mb --addr ${_n(r.addr)}`}),l=t(y,null,t("h2",null,o("todo")),t("ol",{class:"steps"},t("li",null,o("largeStep1")),t("li",null,o("largeStep2"),a)));return t(re,{level:"warning",aside:l,title:o("refusals",p(e.reduce((c,u)=>c+u.count,0)))},t("p",null,t(We,{ms:Math.min(...e.map(c=>c.first_ms))}),o("valueLimit",n)),t("p",null,ce("mostFrom",t(P,{name:r.client_name||r.client||r.addr}),t(P,{name:r.key}),E(r.size))))}function Ws(){let{picture:e,route:{at:n}}=v(),{data:s,error:r}=z("big",{at:n},n?0:2);if(!s)return t(K,{error:r});let{refused:i}=s,a=[{name:o("key"),left:!0,cell:c=>t("a",{href:A("why",{key:c.key,at:null})},t(P,{name:c.key}))},{name:o("node"),left:!0,cell:c=>t(ee,{addr:c.addr})}],l={name:o("size"),by:c=>c.size,cell:c=>E(c.size)};return t(y,null,t(xr,{recent:i.filter(c=>c.last_ms>e.at_ms-wr),limit:E(s.max_value),large:s.by_size.filter(c=>!c.type&&c.size>kr).length}),t(Q,{addrs:s.silent}),i.length>0&&t(L,{id:"refused",title:o("refused")},t(I,{label:o("refused"),rows:i,columns:[{...a[0],cell:c=>t(P,{name:c.key})},a[1],{name:o("client"),left:!0,cell:c=>t(lt,{name:c.client_name,addr:c.client})},{name:o("user"),left:!0,cell:c=>t(P,{name:c.user})},l,{name:o("times"),by:c=>c.count,cell:c=>p(c.count)},{name:o("last"),by:c=>c.last_ms,cell:c=>$(c.last_ms)}]})),t("div",{class:"columns even"},t(L,{id:"traffic",title:o("byTraffic")},t(I,{label:o("byTraffic"),rows:s.by_traffic.slice(0,zs),empty:o("noTraffic"),columns:[...a,l,{name:o("reads"),cell:c=>p(c.reads)},{name:o("traffic"),cell:c=>te(c.traffic)}]})),t(L,{id:"sizes",title:o("bySize"),actions:!s.scanning&&t(W,{kind:"scan",args:[]})},t(I,{label:o("bySize"),rows:s.by_size.slice(0,zs),empty:n?o("noScan"):o("noSizes"),columns:[...a,{...l,cell:c=>t(G,{ratio:c.size/(c.limit||s.max_value)},E(c.size))},{name:o("elementCount"),cell:c=>c.type?`${p(c.elements)} (${c.type})`:""}]}),s.by_size.some(c=>c.type&&c.warning)&&t("p",{class:"note"},o("nearCollectionLimit")),s.scanned_ms>0&&t("p",{class:"note"},s.scanning?o("scanning",p(s.scanned)):o("scanned",p(s.scanned),$(s.scanned_ms))))),s.taken_ms>0&&t("p",{class:"note"},o("recorded",$(s.taken_ms))," ",o("largePast")))}function Ks(){let[e,n]=S({}),s=i=>he("session").then(a=>n({session:a,error:i}),a=>{if(a.code=="login")return n({session:null,error:i,access:a.access});n(l=>({...l,error:a})),setTimeout(s,3e3)});function r(){let[,i]=location.hash.match(/^#ticket=(.+)/)??[];return i?(history.replaceState(null,"","#/now"),ke("login",{ticket:i}).then(a=>n({session:a}),s)):!1}return F(()=>{r()||s(),addEventListener("hashchange",r),ne.addEventListener("login",()=>s())},[]),F(()=>{let i=e.session&&e.error&&setTimeout(n,15e3,{session:e.session});return()=>clearTimeout(i)},[e]),[e,i=>n({session:i}),()=>ke("logout").then(()=>s(),s)]}function ct({access:e,dev:n,error:s,done:r}){let[i,a]=S(),[l,c]=S();return n&&!l?t("div",{id:"login",class:"stack"},t("p",null,o("loginDev")),t("button",{onClick:()=>c(!0)},o("loginOther"))):t(ue,{id:"login",class:"stack",submit:u=>ke("login",u).then(r,a)},t(se,{label:o("user"),name:"user",placeholder:"default",autocomplete:"username",required:!1,autofocus:!0}),t(se,{label:o("password"),name:"password",type:"password",autocomplete:"current-password"}),t(de,{error:i??s}),t("button",{class:"primary"},o("login")),t("p",{class:"note"},o("loginHint")),t(me,{connect:!0,access:e,text:"ringcache console"+(e?" --addr "+e.addr:"")}))}function Cr({name:e,why:n}){let s=n.cause=="present"?"ok":["evicted","refused","lost","dropped","withheld"].includes(n.cause)?"warning":"info",r=x("cause",n.cause,n.text),i=n.sure=="possible"&&n.cause!="unknown",a=t(q,{of:[[o("sure"),x("sure",n.sure)],n.at>0&&[o("time"),t("a",{href:A("past",{at:n.at})},$(n.at))],n.node&&[o("where"),t(ee,{addr:n.node})],n.cause=="present"&&[o("size"),E(n.size)+(n.type?` (${n.type})`:"")],n.deadline>0&&[o("expires"),$(n.deadline)],[o("owner"),t(y,null,t(ee,{addr:n.owner})," · ",t("a",{href:A("slots",{slot:n.slot})},o("slotN",n.slot)))],n.since>0&&[o("records"),$(n.since)]]});return t(re,{level:s,title:i?o("ifExisted",r):r,aside:a},t("p",null,t(P,{name:e})),n.reason&&t("p",null,t("b",null,x("reason",n.reason,o("usualCause",x("cause",n.reason))))),t("p",null,x("advice",n.cause,n.advice)),t(Q,{addrs:n.silent}))}function Us(){let{key:e,db:n}=v().route,{data:s,error:r}=z(e&&"why",{key:e,db:n},0);return t(y,null,t("div",{class:"title"},t("h1",null,o("screen.why"))),t(ue,{key:`${n} ${e}`,class:"picker",submit:i=>i.key==e&&i.db==(n??0)?ne.dispatchEvent(new Event("changed")):pe("why",{key:i.key,db:+i.db||null,at:null})},t(se,{label:o("key"),name:"key",size:"48",defaultValue:e,maxlength:"2000"}),t(se,{label:o("dbNumber"),name:"db",type:"number",min:"0",max:"1023",defaultValue:n??0}),t("button",{class:"primary"},o("explain")),t("span",{class:"dim"},o("whyHint"))),e&&(s?t(Cr,{name:e,why:s}):t(K,{error:r})))}var js=new Map(Object.entries({now:ot,nodes:Os,slots:ks,hot:ps,large:Ws,past:Ds,keys:Zt,database:bs,why:Us})),Bs=[...js.keys()].slice(0,Z?6:8),Fs=document.documentElement,Tr=({name:e})=>t("b",{class:"brand"},t("svg",{viewBox:"0 0 24 24","aria-hidden":"true"},t("circle",{cx:"12",cy:"12",r:"9",pathLength:"30"})),e);function Sr(){let e=matchMedia("(prefers-color-scheme: dark)"),n=()=>Ve("theme")??(e.matches?"dark":"light"),[s,r]=S(n);return F(()=>e.addEventListener("change",()=>r(n())),[]),Fs.style.colorScheme=s,[s,()=>r(Ve("theme",s=="dark"?"light":"dark"))]}function Mr(e,n){let[s,r]=S();return F(()=>{let i=e&&setTimeout(r,Math.max(5e3,2.5*e.every_ms),e.at_ms);return()=>clearTimeout(i)},[e?.at_ms]),!!e&&!n&&s==e.at_ms}function Pr(e){let n=we(0);return F(()=>{e&&!e.past&&(n.current=e.at_ms-Date.now())},[e]),Date.now()+n.current}function Lr(){let{picture:e,also:n,route:s}=v(),r=e?[e.sentence,...n].filter(a=>a.level=="warning"||a.level=="critical"):[];F(()=>{document.querySelector("nav [aria-current]")?.scrollIntoView({block:"nearest"})},[s.screen]);let i=a=>{let l=r.find(c=>a=="now"?c==e.sentence:a!="past"&&$e(c)==a);return t("a",{href:A(a),"aria-current":a==s.screen?"page":null},x("screen",a),l&&t(xe,{level:l.level}))};return t("nav",{"aria-label":o("screens")},Bs.map(i),!Z&&t("a",{href:A("why",{at:null}),"aria-current":s.screen=="why"?"page":null},o("whyTab")))}function Nr({stale:e,error:n}){let{picture:s,route:r,session:i}=v(),l=(z(!Z&&s&&"admins",{},10).data??[]).filter(c=>c.addr!=i.addr&&/^https?:/.test(c.console)).slice(0,8);return Z?s&&t("p",{class:"banner info"},o("savedAt",Ne(s.at_ms),Ye())):e&&n?t("p",{class:"banner critical",id:"offline",role:"alert"},t("b",null,o("offline",i.addr,$(s.at_ms)))," ",n.code!="offline"&&x("error",n.code,Pe(n.error??""))," ",l.length>0&&o("others"),l.map(c=>t("a",{href:c.console+location.hash},c.addr))):r.at&&t("p",{class:"banner info"},t("b",null,o("showing",Ne(s?.past&&!n?s.at_ms:r.at))),t("a",{id:"live",href:A(r.screen,{at:null})},o("backToLive")))}function Er({name:e}){let[n]=zt(r=>reportError(r)),s=js.get(e)??ot;return n?t(de,{error:n}):t(s,null)}function Ar(){let e=Ft(),[{session:n,error:s,access:r},i,a]=Ks(),[l,c]=Sr(),[,u]=S(),[m,_]=S();Z&&(e.at=null);let h=!!(Z||e.at),{data:d,error:f}=jt(e.at,n),b=Mr(d,h)||!!d&&f?.code=="offline",M=Pr(d),g=()=>_(),k=z(d&&(Z?"hot":"hints"),{at:e.at},e.at?0:5).data,C=[...us(k),...d?.also??[]];Ms(Bs,_),F(()=>{scrollTo(0,0)},[e.screen,e.node,e.key,e.slot]);let N=[d&&!b&&`${Wn[d.sentence.level]} ${H(d.sentence.title)}`,n?.cluster,"ring-cache"].filter(Boolean).join(" · ");F(()=>{document.title=N,Fs.lang=_e=="zh"?"zh-CN":"en"},[N,_e]);let R=n?.logged_in?t(y,null,t("span",{class:"dim",id:"user"},n.user," · ",Object.entries(n.may).some(([D,ie])=>ie&&D!="scan")?o("operator"):o("viewer")),t("button",{id:"logout",class:"quiet",onClick:a},o("logout"))):n&&!Z&&t("button",{id:"enter",onClick:()=>_("login")},o("loginToChange"));return t(Hn.Provider,{value:{session:n,picture:d,also:C,route:e,past:h,now:M,theme:l,ask:_}},t("header",null,t(Tr,{name:n?.cluster??"ring-cache"}),n&&t(Lr,null),t("div",{class:"tools"},d&&!h&&!b&&t("span",{class:"live"},o("live",Ge(d.at_ms))),d&&t("button",{class:"quiet find",onClick:()=>_("find")},o("find")," ",t("kbd",null,"/")),t("button",{id:"lang",class:"quiet",lang:_e=="en"?"zh-CN":"en",onClick:()=>u([qt()])},o("otherLanguage")),t("button",{id:"theme",class:"quiet","aria-label":o("theme"),title:o("theme"),onClick:c},t("i",null)),R)),t("main",{class:b?"stale":null,"data-screen":e.screen},n===null?t("section",{class:"card login"},t("h1",null,o("login")),t(ct,{access:r,error:s,done:i})):t(y,null,n&&t(Nr,{stale:b,error:f}),n&&s?.code=="ticket"?!n.logged_in&&t("p",{class:"banner info"},o("onlyLooking")):!n?.logged_in&&t(de,{error:s}),d?t(Er,{key:e.screen,name:e.screen}):t(K,{error:f}))),d&&t("footer",null,n.addr&&o("servedBy",n.addr)," ",o("timesIn",Ye())," ",t("button",{class:"quiet",onClick:()=>_("help")},o("keyboard")," ",t("kbd",null,"?")),t("span",{class:"spoken",role:"status"},x("level",d.sentence.level)," ",d.sentence.addr)),m=="help"&&t(Ls,{close:g}),m=="find"&&d&&t(Ps,{close:g}),m=="login"&&n&&t(Ae,{title:o("login"),close:g},t(ct,{access:n.access,dev:n.dev,done:D=>(ve(),i(D))})),m?.kind&&d&&t(Ts,{order:m,close:g}))}Tt(t(Ar,null),document.getElementById("app"));})();

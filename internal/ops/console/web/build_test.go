@@ -44,8 +44,8 @@ func TestWords(t *testing.T) {
 	// The words that the pages name, and those that the node may send.
 	for _, source := range []struct{ files, pattern, prefix string }{
 		{"src/*.js*", `\b(?:t|rich)\('([\w.]+)'`, ""},
-		{"../kinds.go", `"([\w-]+)": +\{ring:`, "do."},
-		{"../kinds.go", `"([\w-]+)": +\{ring:`, "effect."},
+		{"../kinds.go", `"([\w-]+)": +\{(?:ring|deletes):`, "do."},
+		{"../kinds.go", `"([\w-]+)": +\{(?:ring|deletes):`, "effect."},
 		{"../../../protocol/controlapi/why.go", `\tWhy\w+ += "(\w+)"`, "cause."},
 		{"../../../protocol/controlapi/why.go", `\tWhy\w+ += "(\w+)"`, "advice."},
 		{"../../../protocol/controlapi/why.go", `\tSure\w+ += "(\w+)"`, "sure."},

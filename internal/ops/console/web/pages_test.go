@@ -49,6 +49,7 @@ func TestPages(t *testing.T) {
 	step("large", largeValues)
 	step("why", why)
 	step("keys", browse)
+	step("delete", deletions)
 	step("database", database)
 	c.whole = time.Now()
 	step("moves", moves)
@@ -101,10 +102,16 @@ func logins(b tab, c *cluster) {
 	}
 }
 
+// cellOf is the text of a cell. Its arguments are an element around the table, the row's first cell and the column.
+const cellOf = `([...document.querySelectorAll(a[0] + ' tr')].find(row => row.cells[0].textContent == a[1])
+	?.querySelector('[data-label="' + a[2] + '"]').textContent ?? '')`
+
 func nodes(b tab, c *cluster) {
 	b.press("2")
 	b.click("#growth button")
 	b.shows("#growth", "of all keys")
+	b.until("parseInt("+cellOf+") > 0", "#by-command", "GET", "Calls/s")
+	b.until("parseInt("+cellOf+".replace(',', '')) >= 2000", "#by-command", "SET", "Calls") // no node alone has had so many
 	b.inspect("nodes")
 	b.do(chromedp.EmulateViewport(420, 900))
 	b.click("th button")
@@ -114,6 +121,8 @@ func nodes(b tab, c *cluster) {
 	b.shows("h1", "Nodes / 127.0.0.1:")
 	b.js("location.hash = '#/nodes?node=' + a[0]", c.router.Table().Addr(ring.SlotString("report:"+hostile)))
 	b.shows("#commands", "SET", "<img src=x>", `\x00\xff`, "order-svc", "98 KiB")
+	b.shows("#by-command", "GET", "SET")
+	b.shows("main .facts", "Uptime")
 	b.inspect("node")
 }
 
@@ -181,7 +190,7 @@ func hotKeys(b tab, c *cluster) {
 	b.shows("dialog", "sku:* auto")
 	b.click("dialog .close")
 	b.until("!$('dialog')")
-	for _, step := range [][2]string{{"approve", "clients told"}, {"cool", "held back"}, {"pin", "pinned"}} {
+	for _, step := range [][2]string{{"approve", "announced"}, {"cool", "held back"}, {"pin", "pinned"}} {
 		b.change(".headline [data-kind=hot-" + step[0] + "]")
 		b.shows(".headline h2", step[1])
 	}
@@ -197,7 +206,7 @@ func hotKeys(b tab, c *cluster) {
 	undo = b.change("[data-kind=rule-remove]")
 	b.until("!$('[data-kind=rule-remove]')")
 	c.shell(undo)
-	b.shows("#done", "rule removed", "by li")
+	b.shows("#done", "rule removed", "by user “li”")
 }
 
 func moves(b tab, c *cluster) {
@@ -239,6 +248,9 @@ func moves(b tab, c *cluster) {
 	c.cli("cluster", "wait")
 	b.plan("#shares tr:last-child [data-kind=drain]")
 	b.until("$('dialog .primary').disabled")
+	b.do(chromedp.EmulateViewport(1360, 600))
+	b.until("$('dialog .primary').getBoundingClientRect().bottom < $('dialog').getBoundingClientRect().bottom")
+	b.screenshot("drain-low")
 	b.inspect("drain")
 	b.fill("name", c.nodes[3].Addr)
 	b.confirm("done")
@@ -252,6 +264,10 @@ func incident(b tab, c *cluster) {
 	b.press("1")
 	b.shows("h1", dead.Addr, "is out")
 	b.until("$('.curve:nth-child(2)[data-series=hit_ratio] .flag.death')")
+	b.shows(".totals", "Hit ratio")
+	b.do(chromedp.EmulateViewport(1360, 900))
+	b.until("$('header').offsetHeight < 60 && $('nav').scrollWidth <= $('nav').clientWidth")
+	b.screenshot("now-laptop")
 	b.inspect("now-out")
 	b.click("#lang")
 	b.shows("h1", "下线")
@@ -319,10 +335,13 @@ func TestCopiesAndVersions(t *testing.T) {
 
 	b := openTab(t)
 	b.do(chromedp.Navigate(c.url))
-	b.shows(".totals", "100% have a copy", "100% of hits have a copy")
+	b.shows(".totals", "100% have a replica", "100% of hits have a replica")
 
 	b.follow("nav", "Nodes")
 	b.shows("main", "Version v")
+	for column, pattern := range map[string]string{"Replicated": "^100%", "Uptime": `^\d+ (s|min)`, "Version": "^v"} {
+		b.until(cellOf+".match(a[3])", "main", c.nodes[1].Addr, column, pattern)
+	}
 	b.inspect("copies")
 
 	b.follow("main table", c.nodes[1].Addr)

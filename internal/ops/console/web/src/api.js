@@ -4,7 +4,7 @@ import { useEffect, useState } from 'preact/hooks'
 export const saved = JSON.parse(document.getElementById('incident')?.textContent ?? 'null')
 export const savedName = (name, params = {}) => `${name} ${params.node ?? params.by ?? ''}`
 
-// news carries 'changed' after a change, and 'login' when the session has ended.
+// news carries 'changed' after a change, 'deleted' when a deletion has ended, and 'login' when the session has ended.
 export const news = new EventTarget()
 
 export function query(params = {}) {

@@ -1,7 +1,7 @@
 // Keys: which prefixes take the memory, the keys that begin with one, and a single key.
 import { useEffect, useState } from 'preact/hooks'
 import { get, news, useData } from './api.js'
-import { Card, Empty, Facts, Field, Form, Key, Meter, NodeLink, Pending, Silent, Table, Tag, usePage } from './parts.jsx'
+import { Act, Card, Empty, Facts, Field, Form, Key, Meter, NodeLink, Pending, Silent, Table, Tag, usePage } from './parts.jsx'
 import { go, href } from './route.js'
 import { bytes, count, duration, percent, t, visible, when } from './text.js'
 
@@ -42,7 +42,7 @@ function KeyList({ withDB }) {
   const open = k => link(route, { key: k.key, in: k.db || null })
   const columns = [
     { name: t('key'), left: true, cell: k => (k.cut ? <Key name={k.key} /> : <a href={open(k)}><Key name={k.key} /></a>) },
-    withDB && { name: t('database'), by: k => k.db, cell: k => k.db },
+    withDB && { name: t('dbNumber'), by: k => k.db, cell: k => k.db },
     { name: t('type'), left: true, cell: k => <Tag>{k.type}</Tag> },
     { name: t('size'), cell: length },
     { name: t('figure.memory'), by: k => k.bytes, cell: k => bytes(k.bytes) },
@@ -60,7 +60,7 @@ function KeyList({ withDB }) {
       {cursor > 0 && (
         <div class="row">
           {keys.length < maxListed && <button id="more-keys" disabled={busy} onClick={more}>{t('moreKeys')}</button>}
-          <span class="note">{t('searched', percent(searched))} {keys.length >= maxListed && t('narrow')}</span>
+          <span class="note">{searched < 0.01 ? t('searchedLittle') : t('searched', percent(searched))} {keys.length >= maxListed && t('narrow')}</span>
         </div>
       )}
     </Card>
@@ -109,12 +109,13 @@ function Chosen() {
         <>
           <Facts of={[
             [t('type'), `${k.type}, ${length(k)}`],
-            k.db > 0 && [t('database'), k.db],
+            k.db > 0 && [t('dbNumber'), k.db],
             [t('figure.memory'), bytes(k.bytes)],
             ['TTL', k.deadline ? `${lifetime(k, now)} (${when(k.deadline)})` : t('noTTL')],
             [t('ownedBy'), <><NodeLink addr={k.owner} /> · <a href={href('slots', { slot: k.slot })}>{t('slotN', k.slot)}</a></>],
           ]} />
           <Value peek={data} />
+          <div class="row"><Act kind="delete-key" args={[route.key, String(k.db)]} class="danger" /></div>
         </>
       )}
     </Card>
@@ -124,8 +125,14 @@ function Chosen() {
 export function Browse() {
   const { route } = usePage(), [searches, setSearches] = useState(0)
   const usage = useData(!route.at && 'prefixes', { prefix: route.prefix, db: route.db }, 0)
+  useEffect(() => {
+    const listAgain = () => setSearches(n => n + 1)
+    news.addEventListener('deleted', listAgain)
+    return () => news.removeEventListener('deleted', listAgain)
+  }, [])
   if (route.at) return <Empty>{t('keysOnlyLive')}</Empty>
   const databases = [...new Set([...(usage.data?.databases ?? []).map(String), route.db])].filter(Boolean), withDB = databases.some(db => db != 0)
+  const toDelete = withDB && !route.db ? { preset: { prefix: route.prefix, databases } } : { args: [route.prefix, route.db ?? '0'] }
   const search = form => {
     go('keys', { prefix: form.prefix || null, db: form.db || null })
     setSearches(searches + 1)
@@ -133,10 +140,13 @@ export function Browse() {
   }
   return (
     <>
-      <div class="title"><h1>{route.prefix ? <><a href={link(route, { prefix: null })}>{t('screen.keys')}</a> / <Key name={route.prefix} /></> : t('screen.keys')}</h1></div>
+      <div class="title">
+        <h1>{route.prefix ? <><a href={link(route, { prefix: null })}>{t('screen.keys')}</a> / <Key name={route.prefix} /></> : t('screen.keys')}</h1>
+        {route.prefix && (usage.data || usage.error) && <div class="row"><Act kind="delete-prefix" {...toDelete} class="danger" /></div>}
+      </div>
       <Form key={`${route.db} ${route.prefix}`} class="picker" submit={search}>
         <Field label={t('prefix')} name="prefix" size="40" defaultValue={route.prefix} maxlength="500" required={false} placeholder={t('prefixExample')} />
-        {withDB && <Field label={t('database')} name="db" defaultValue={route.db ?? ''} options={[['', t('allDatabases')], ...databases.map(db => [db])]} />}
+        {withDB && <Field label={t('dbNumber')} name="db" defaultValue={route.db ?? ''} options={[['', t('allDatabases')], ...databases.map(db => [db])]} />}
         <button class="primary">{t('show')}</button>
       </Form>
       <div class="columns browse">

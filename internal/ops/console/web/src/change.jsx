@@ -1,6 +1,7 @@
 // The dialog of every change: plan, confirm, watch.
 import { useEffect, useState } from 'preact/hooks'
 import { news, post } from './api.js'
+import { Deletion, PrefixCount, prefixForm } from './delete.jsx'
 import { HotState, Remedy } from './hot.jsx'
 import { gone } from './members.jsx'
 import { Command } from './command.jsx'
@@ -25,6 +26,7 @@ const forms = {
     optional('mib', 'MiB/s', view.bytes_limit < noBytesLimit && view.bytes_limit / MiB, { min: 1 / 16, max: MiB, step: 'any', placeholder: 'auto' }),
   ], f => [f.keys ? String(+f.keys) : 'auto', f.mib ? String(Math.round(f.mib * MiB)) : 'auto']],
   'protect-set': protectForm,
+  'delete-prefix': prefixForm,
   'rule-set': rule => [[
     { name: 'keys', label: t('keyOrPrefix'), defaultValue: rule.keys },
     optional('position', t('position'), rule.position, { min: 1 }),
@@ -51,10 +53,13 @@ export function PlanFacts({ plan: p }) {
   ]} />
 }
 
+// withUnits writes the sizes in a text of the node as the pages do: 32mb becomes 32 MiB.
+const withUnits = text => text.replace(/ ([\d.]+)([kmgt])b\b/g, (_, n, unit) => ` ${n} ${unit.toUpperCase()}iB`)
+
 const Moves = ({ plan }) => (
   <>
     <PlanFacts plan={plan} />
-    {plan.warnings.map(text => <p class="failure">{message(text)}</p>)}
+    {plan.warnings.map(text => <p class="failure">{withUnits(message(text))}</p>)}
     {plan.slots > Math.max(...plan.nodes.map(n => Math.abs(n.slots_after - n.slots_before))) && <p class="note">{t('movesMore')}</p>}
     {plan.nodes.length > 0 && <Table label={t('moves')} rows={plan.nodes.toSorted((a, b) => Math.abs(b.slots_after - b.slots_before) - Math.abs(a.slots_after - a.slots_before))} columns={[
       { name: t('node'), left: true, cell: n => n.addr },
@@ -89,6 +94,7 @@ function Proposal({ of: p }) {
       {p.kind == 'rate' && <p><b>{paceText(+p.args[0], +p.args[1])}</b> {left > 0 && p.args[0] != 'auto' && t('restTakes', duration((left / p.args[0]) * 1000))}</p>}
       {['pause', 'resume', 'rate'].includes(p.kind) && <Running />}
       {p.key && (['hot-approve', 'hot-pin'].includes(p.kind) ? <Remedy of={p.key} /> : <Facts of={[[t('atOwner'), t('fromTo', count(p.key.owner_reads), count(p.key.wanted_reads))]]} />)}
+      {p.count && <PrefixCount of={p.count} />}
       {p.trial && <Trial trial={p.trial} />}
       {p.protection && <ProtectTrial of={p.protection} />}
       {/^(hot|rule|protect)/.test(p.kind) && <p class="note">{t('atOnce')}</p>}
@@ -122,14 +128,15 @@ export function Change({ order: { kind, args, preset }, close }) {
   async function confirm() {
     setState({ proposal, busy: true })
     try {
-      await post('confirm', { token: proposal.token, name: typed })
-      setState({ proposal, confirmed: true })
+      const confirmed = await post('confirm', { token: proposal.token, name: typed })
+      setState({ proposal, confirmed })
       news.dispatchEvent(new Event('changed'))
     } catch (error) {
       if (error.code == 'stale') plan(proposal.args, error)
       else setState({ proposal, error })
     }
   }
+  const deletes = kind.startsWith('delete-')
   const stage = confirmed ? 2 : proposal ? 1 : 0
   useEffect(() => void (args && plan(args)), [])
   // The first button is never the one that confirms, so a key that is held down changes nothing.
@@ -137,14 +144,16 @@ export function Change({ order: { kind, args, preset }, close }) {
   const [fields, toArgs] = args ? [] : forms[kind](preset, picture.members)
   const buttons = next => <div class="row end"><button type="button" onClick={closeDialog}>{t('cancel')}</button>{next}</div>
   return (
-    <Dialog close={close} title={<>{term('do', kind)} {proposal && kind != 'rate' && <Key name={proposal.args.slice(0, kind == 'rule-set' ? 1 : 2).join(' → ')} />}</>}>
+    <Dialog close={close} title={<>{term('do', kind)} {proposal && kind != 'rate' && <Key name={proposal.args.slice(0, kind == 'rule-set' || deletes ? 1 : 2).join(' → ')} />}</>}>
       <ol class="stages">{[t('plan'), t('confirm'), t('watch')].map((name, i) => <li aria-current={i == stage ? 'step' : null}>{name}</li>)}</ol>
-      {confirmed ? <Watch of={proposal} /> : proposal ? (
+      {confirmed && deletes ? <Deletion begun={confirmed} /> : confirmed ? <Watch of={proposal} /> : proposal ? (
         <Form key="confirm" class="stack" data-stage="confirm" submit={confirm}>
           <Proposal of={proposal} />
-          {proposal.name && <Field label={t('typeName', proposal.name)} name="name" onInput={e => setTyped(e.target.value.trim())} />}
-          <Failure error={error} />
-          {buttons(<button class={proposal.name ? 'primary danger' : 'primary'} disabled={busy || typed != proposal.name}>{t('confirm')}</button>)}
+          <div class="stack foot">
+            {proposal.name && <Field label={t('typeName', proposal.name)} name="name" onInput={e => setTyped(e.target.value.trim())} />}
+            <Failure error={error} />
+            {buttons(<button class={proposal.name || deletes ? 'primary danger' : 'primary'} disabled={busy || typed != proposal.name}>{t('confirm')}</button>)}
+          </div>
         </Form>
       ) : args ? <Pending error={error} /> : (
         <Form key="plan" class="stack" data-stage="plan" submit={form => plan(toArgs(form))}>

@@ -1,7 +1,7 @@
 // The table of members, for Now and Nodes.
 import { Meter, NodeLink, Table, Tag } from './parts.jsx'
 import { href } from './route.js'
-import { bandwidth, count, micros, percent, t, term, when } from './text.js'
+import { bandwidth, count, duration, micros, percent, t, term, when } from './text.js'
 
 export const gone = m => !m.state
 export const conspicuous = m => m.health != 'alive' || m.state != 'active' || m.old || m.unlike?.length > 0
@@ -46,6 +46,21 @@ function range(members, figure) {
   return low == high ? low : low.replace(high.match(/[^\d]*$/)[0], '') + '–' + high
 }
 
+export const uptime = m => (m.uptime_s ? duration(1000 * m.uptime_s) : '–')
+
+// copied is the share of a member's keys that have a replica; -1 where that is not measured.
+function copied(m) {
+  const c = m.figures.copies
+  return !gone(m) && c?.measured_keys > 0 ? Math.min(c.copied_keys / c.measured_keys, 1) : -1
+}
+
+// details are the columns of the full table that are not compared between members.
+const details = () => [
+  { name: t('replicated'), by: copied, cell: m => (copied(m) < 0 ? '–' : percent(copied(m))) },
+  { name: t('uptime'), by: m => m.uptime_s ?? -1, cell: uptime },
+  { name: t('version'), cell: m => <span class="version" title={m.version}>{m.version || '–'}</span> },
+]
+
 // Members puts those that are alike in one row. Without them it is the full, sortable table.
 export function Members({ members, alike }) {
   const shown = figures.filter(f => !alike || !f.extra || members.some(m => m.unlike?.includes(f.id)))
@@ -53,6 +68,7 @@ export function Members({ members, alike }) {
     { name: t('node'), left: true, cell: m => <NodeLink addr={m.addr} /> },
     { name: t('state'), left: true, cell: m => <State member={m} /> },
     ...shown.map(f => ({ name: term('figure', f.id), cell: m => cell(m, f), by: !alike && (m => valueOf(m, f)) })),
+    ...(alike ? [] : details()),
   ]
   return (
     <Table label={t('screen.nodes')} columns={columns} rows={members} id={m => m.id} rowClass={m => (m.old ? 'old' : null)} empty={t('nothing')}>

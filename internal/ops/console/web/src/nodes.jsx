@@ -2,7 +2,8 @@
 import { useState } from 'preact/hooks'
 import { useData } from './api.js'
 import { PlanFacts } from './change.jsx'
-import { fullness, gone, Members, State } from './members.jsx'
+import { ByCommand } from './commands.jsx'
+import { fullness, gone, Members, State, uptime } from './members.jsx'
 import { Totals } from './now.jsx'
 import { Act, Card, Empty, Events, Facts, Filter, Key, Meter, Pending, Table, usePage } from './parts.jsx'
 import { History } from './past.jsx'
@@ -65,6 +66,7 @@ function Node({ member: m }) {
           <Facts of={[
             ['ID', <Key name={m.id} />],
             m.version && [t('version'), m.version],
+            m.uptime_s > 0 && [t('uptime'), uptime(m)],
             m.zone && [t('zone'), m.zone],
             [t('weight'), m.weight],
             [t('slots'), count(f.slots)],
@@ -75,6 +77,7 @@ function Node({ member: m }) {
           <Events of={picture.events.filter(e => e.addr == m.addr).slice(-8)} />
         </Card>
       </div>
+      {!gone(m) && <ByCommand node={m.addr} />}
       {!gone(m) && <Commands addr={m.addr} />}
     </>
   )
@@ -107,6 +110,7 @@ function All() {
       </Card>
       <Capacity />
       <Sizing />
+      <ByCommand />
     </>
   )
 }

@@ -108,7 +108,7 @@ export function Now() {
     <>
       <Sentence />
       {linksFirst && <Links />}
-      {(isCalm(p) || !p.timeline.length) && <Totals of={p.total} />}
+      <Totals of={p.total} />
       <div class={isCalm(p) ? 'columns calm' : 'columns first-aside'}>
         <Card title={p.curves.some(c => c.since_ms) ? t('curvesUnlike') : t('curves')}>
           <Curves curves={p.curves} marks={p.timeline} byNode={route.at ? { since: route.at - 900000, until: route.at } : {}} named />

@@ -33,7 +33,7 @@ export function Why() {
       <div class="title"><h1>{t('screen.why')}</h1></div>
       <Form key={`${db} ${key}`} class="picker" submit={form => (form.key == key && form.db == (db ?? 0) ? news.dispatchEvent(new Event('changed')) : go('why', { key: form.key, db: +form.db || null, at: null }))}>
         <Field label={t('key')} name="key" size="48" defaultValue={key} maxlength="2000" />
-        <Field label={t('database')} name="db" type="number" min="0" max="1023" defaultValue={db ?? 0} />
+        <Field label={t('dbNumber')} name="db" type="number" min="0" max="1023" defaultValue={db ?? 0} />
         <button class="primary">{t('explain')}</button>
         <span class="dim">{t('whyHint')}</span>
       </Form>
