@@ -106,3 +106,29 @@ func TestALinkHearsOfABitWithoutTheWholeString(t *testing.T) {
 		}
 	}
 }
+
+func TestLoopsOverWordsAgreeWithSingleBytes(t *testing.T) {
+	random := rand.NewChaCha8([32]byte{})
+	for size := range 140 {
+		a := make([]byte, size)
+		b := make([]byte, size)
+		_, _ = random.Read(a)
+		_, _ = random.Read(b)
+
+		and := slices.Clone(a)
+		or := slices.Clone(a)
+		bitAnd(and, b)
+		bitOr(or, b)
+
+		ones := countBits(a, 0, 8*int64(size))
+		for i := range a {
+			ones -= countBits(a[i:], 0, 8)
+			if and[i] != a[i]&b[i] || or[i] != a[i]|b[i] {
+				t.Fatalf("byte %d of %d differs", i, size)
+			}
+		}
+		if ones != 0 {
+			t.Errorf("the count of %d bytes is off by %d", size, ones)
+		}
+	}
+}

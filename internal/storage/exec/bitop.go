@@ -3,16 +3,24 @@ package exec
 import (
 	"crypto/subtle"
 	"encoding/binary"
+	"slices"
+	"sync"
 
+	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // word reads eight bytes; their order does not matter to those who call it.
 func word(b []byte) uint64 { return binary.LittleEndian.Uint64(b) }
 
+// stride is what one turn of a loop over a bitmap takes: four words share one check of bounds.
+type stride = [32]byte
+
+// bitResults has empty buffers for the results of BITOP.
+var bitResults = sync.Pool{New: func() any { return new([]byte) }}
+
 // bitOp: BITOP AND | OR | XOR | NOT destkey key [key ...]. Shorter values count
-// as filled up with zeros. The result is composed in the free room of the
-// reply buffer.
+// as filled up with zeros.
 func bitOp(c *Call) {
 	var op func(dst, src []byte)
 	switch name := c.Args[1]; {
@@ -33,12 +41,23 @@ func bitOp(c *Call) {
 	}
 	size, ok := c.longestString(c.Args[3:])
 	dest := c.Args[2]
-	mark := len(c.W.Buf)
-	if !ok || !c.fits(dest, int64(size)) || !c.W.Reserve(mark, size) {
+	if !ok || !c.fits(dest, int64(size)) {
 		return
 	}
 
-	result := c.W.Buf[mark : mark+size]
+	var result []byte
+	switch mark := len(c.W.Buf); {
+	case size <= resp.LargeReply:
+		room := bitResults.Get().(*[]byte)
+		defer bitResults.Put(room)
+		*room = slices.Grow(*room, size)
+		result = (*room)[:size]
+	case c.W.Reserve(mark, size): // so it counts towards the limit of all buffers
+		result = c.W.Buf[mark : mark+size]
+	default:
+		return
+	}
+
 	var x engine.String
 	c.Tx.FindString(&x, c.Args[3], toRead)
 	x.ReadAt(result, 0)
@@ -87,8 +106,13 @@ func (c *Call) longestString(keys [][]byte) (size int, ok bool) {
 func bitAnd(dst, src []byte) {
 	clear(dst[len(src):])
 	i := 0
-	for ; i+8 <= len(src); i += 8 {
-		binary.LittleEndian.PutUint64(dst[i:], word(dst[i:])&word(src[i:]))
+	for ; i+len(stride{}) <= len(src); i += len(stride{}) {
+		to := (*stride)(dst[i : i+len(stride{})])
+		from := (*stride)(src[i : i+len(stride{})])
+		binary.LittleEndian.PutUint64(to[0:], word(to[0:])&word(from[0:]))
+		binary.LittleEndian.PutUint64(to[8:], word(to[8:])&word(from[8:]))
+		binary.LittleEndian.PutUint64(to[16:], word(to[16:])&word(from[16:]))
+		binary.LittleEndian.PutUint64(to[24:], word(to[24:])&word(from[24:]))
 	}
 	for ; i < len(src); i++ {
 		dst[i] &= src[i]
@@ -97,8 +121,13 @@ func bitAnd(dst, src []byte) {
 
 func bitOr(dst, src []byte) {
 	i := 0
-	for ; i+8 <= len(src); i += 8 {
-		binary.LittleEndian.PutUint64(dst[i:], word(dst[i:])|word(src[i:]))
+	for ; i+len(stride{}) <= len(src); i += len(stride{}) {
+		to := (*stride)(dst[i : i+len(stride{})])
+		from := (*stride)(src[i : i+len(stride{})])
+		binary.LittleEndian.PutUint64(to[0:], word(to[0:])|word(from[0:]))
+		binary.LittleEndian.PutUint64(to[8:], word(to[8:])|word(from[8:]))
+		binary.LittleEndian.PutUint64(to[16:], word(to[16:])|word(from[16:]))
+		binary.LittleEndian.PutUint64(to[24:], word(to[24:])|word(from[24:]))
 	}
 	for ; i < len(src); i++ {
 		dst[i] |= src[i]

@@ -182,6 +182,11 @@ func countBits(v []byte, from, to int64) int64 {
 	}
 	n := bits.OnesCount8(v[first]&head) + bits.OnesCount8(v[last]&tail)
 	v = v[first+1 : last]
+	for ; len(v) > len(stride{}); v = v[len(stride{}):] {
+		four := (*stride)(v)
+		n += bits.OnesCount64(word(four[0:])) + bits.OnesCount64(word(four[8:]))
+		n += bits.OnesCount64(word(four[16:])) + bits.OnesCount64(word(four[24:]))
+	}
 	for ; len(v) >= 8; v = v[8:] {
 		n += bits.OnesCount64(word(v))
 	}
