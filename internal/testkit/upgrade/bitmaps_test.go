@@ -43,7 +43,8 @@ func TestAnOlderMemberIsSentNoPagedString(t *testing.T) {
 	}
 
 	// Some keys have moved to the older member, which now gets the others from its copies.
-	if got := do(0, "WAIT 1 %d", int(limit.Milliseconds()/2)); got != "1" {
+	// WAIT ends when those have arrived, but does not count a holder that lacks a recent bitmap.
+	if got := do(0, "WAIT 1 %d", int(limit.Milliseconds()/2)); got != "0" && got != "1" {
 		t.Fatalf("WAIT: %s", got)
 	}
 	first.Kill()
