@@ -183,7 +183,7 @@ type Options struct {
 	// MaxValue limits one value, in bytes; default 256 KiB, and with Single 16 MiB or a quarter
 	// of MaxMemory. An operator can override it with RING MAXVALUE.
 	MaxValue int
-	// MaxCollection limits one hash, set, sorted set or list, in bytes; default 64 MiB, with Single
+	// MaxCollection limits one hash, set, sorted set, list or bitmap, in bytes; default 64 MiB, with Single
 	// half of MaxMemory within 64 MiB and 1 GiB. None may take more than half of MaxMemory.
 	MaxCollection int
 	// SparedCollections is the fraction of MaxMemory up to which collections without a TTL are

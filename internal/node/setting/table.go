@@ -227,7 +227,7 @@ func memoryKeys(v *Values, p *Process) []Key {
 		{Name: "max-value", Default: "256kb", Example: "1mb", Kind: size(&v.MaxValue, LeastMaxValue, GreatestMaxValue), follows: v.defaultMaxValue,
 			Usage: "maximum size of a value; larger values are refused with an error; with single the default is 16mb, or a quarter of max-memory if that is less; 'ringcache cluster max-value' overrides it until you change it here"},
 		{Name: "max-collection", Default: "64mb", Example: "256mb", Kind: size(&v.MaxCollection, LeastMaxCollection, GreatestMaxCollection), follows: v.defaultMaxCollection,
-			Usage: "maximum size of a hash, set, sorted set or list; a command that would exceed it, or half of max-memory, is refused with an error and changes nothing; with single the default is half of max-memory, from 64mb to 1gb"},
+			Usage: "maximum size of a hash, set, sorted set, list or bitmap; a command that would exceed it, or half of max-memory, is refused with an error and changes nothing; with single the default is half of max-memory, from 64mb to 1gb"},
 		{Name: "spared-collections", Default: "75", Example: "10", Kind: sparedCollections(&v.SparedCollections),
 			Usage: "per cent of max-memory up to which collections without a TTL are evicted last, since frameworks keep tag indexes in them; lower it if yours are cached values, or 0 to evict them like any key"},
 		{Name: "warm-dir", Example: "/dev/shm", Kind: text(&v.WarmDir, maxText),
