@@ -130,6 +130,9 @@ func (b *budget) fits(n int) bool { return b.held.Load()+int64(n) <= b.limit }
 // their clients have read.
 func (b *budget) scarce() bool { return b.held.Load() > b.limit/4*3 }
 
+// tight reports that buffers are about to displace entries, so that sessions should keep no empty ones.
+func (b *budget) tight() bool { return b.held.Load() > min(b.headroom.Load(), b.limit)/2 }
+
 // refuse counts a refusal and returns its error reply.
 func (b *budget) refuse(what string) string {
 	b.refusals.Add(1)

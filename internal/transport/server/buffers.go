@@ -61,7 +61,7 @@ func (t *buffers) grow() bool {
 // the last pass was given.
 func (t *buffers) widen(used int) {
 	crowded := used >= readSize && used > t.filled
-	if crowded && len(t.in) < keepSize && t.s.trusted() && !t.srv.budget.scarce() && t.bookAs(keepSize, t.lists, false) {
+	if crowded && len(t.in) < keepSize && t.s.trusted() && !t.srv.budget.tight() && t.bookAs(keepSize, t.lists, false) {
 		t.in = append(make([]byte, 0, keepSize), t.in[:t.filled]...)[:keepSize]
 	}
 }

@@ -91,7 +91,7 @@ func (s *Session) process(in []byte) (n int, v verdict) {
 }
 
 func (s *Session) passIsFull() bool {
-	return s.overBudget || len(s.w.Buf) >= flushAt || s.commands >= maxPassCommands
+	return s.overBudget || len(s.w.Buf) >= flushAt || s.commands >= maxPassCommands || s.scriptsHadTheirTurn()
 }
 
 // execute runs one command, whose request has size bytes.

@@ -187,7 +187,7 @@ func (s *Server) Publish(channel, message []byte, shard bool) (n int) {
 		w.BulkString(word)
 		w.Bulk(channel)
 		w.Bulk(message)
-		n += all.push(w.Buf)
+		n += s.pushToAll(all, w.Buf)
 	}
 	if shard || len(h.names[onPattern]) == 0 {
 		return n
@@ -203,7 +203,7 @@ func (s *Server) Publish(channel, message []byte, shard bool) (n int) {
 		w.BulkString(pattern)
 		w.Bulk(channel)
 		w.Bulk(message)
-		n += all.push(w.Buf)
+		n += s.pushToAll(all, w.Buf)
 	}
 	return n
 }
@@ -236,15 +236,6 @@ func matchName(pattern, name string) bool {
 		return pattern == ""
 	}
 	return glob.Match(pattern, name)
-}
-
-func (a subscribers) push(msg []byte) (n int) {
-	for s := range a {
-		if s.Push(msg) {
-			n++
-		}
-	}
-	return n
 }
 
 // LeaveShards unsubscribes everybody from the shard channels that are gone, and tells them. gone

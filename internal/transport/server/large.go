@@ -22,7 +22,7 @@ const (
 	// others wait for its memory.
 	stalledAfter = 5 * time.Second
 	// maxPooledLarge is how many large buffers are remembered for reuse.
-	maxPooledLarge = 8
+	maxPooledLarge = 32
 )
 
 // retryLarge executes a command again whose reply needs s.w.Wanted bytes, or answers

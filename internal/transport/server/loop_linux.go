@@ -1,6 +1,7 @@
 package server
 
 import (
+	"math"
 	"os"
 	"runtime"
 	"slices"
@@ -71,6 +72,8 @@ type loop struct {
 	senders    [maxBatch]*loopConn // of sends
 	slots      [maxBatch][]byte
 	pool       pool
+	spare      spareBuffer
+	handshakes handshakeQueue
 	warm       *loopConn // see takeWarm; it is on this loop, and not on a worker
 	plain      []byte    // of the last read with TLS
 	sealed     []byte    // the records in sends
@@ -85,12 +88,11 @@ type loop struct {
 
 	load atomic.Int64 // connections that are assigned to it
 
-	mu         sync.Mutex // guards what follows; held for moments only
-	inbox      []message
-	taken      []message // the array of the inbox before
-	handshakes int       // connections that will arrive after theirs
-	awake      bool      // a wake-up is on its way
-	closed     bool      // the loop has ended
+	mu     sync.Mutex // guards what follows; held for moments only
+	inbox  []message
+	taken  []message // the array of the inbox before
+	awake  bool      // a wake-up is on its way
+	closed bool      // the loop has ended
 }
 
 // run is the loop's goroutine. It keeps its thread where it holds a processor.
@@ -120,6 +122,9 @@ func (l *loop) run() {
 		l.serveReady()
 		if relay != nil {
 			relay.Flush(l.loopIndex)
+		}
+		if len(l.handshakes.waiting) > 0 {
+			l.startHandshakes()
 		}
 		l.expire()
 		if l.loopPool.working.Load() > 0 {
@@ -172,6 +177,8 @@ func (l *loop) handleEvent(e *unix.EpollEvent) {
 		if c.stream.first == 0 { // otherwise handleStreams adds it, behind these
 			l.ready = append(l.ready, c)
 		}
+	case c.state >= awaitingHello:
+		c.greeted()
 	case e.Events&(unix.EPOLLERR|unix.EPOLLHUP) != 0:
 		c.broken()
 	case e.Events&unix.EPOLLRDHUP != 0 && c.awaitsHangUp():
@@ -206,7 +213,11 @@ func (l *loop) serveReady() {
 		l.prefetch()
 		for i := range l.reads {
 			t := &l.reads[i]
-			l.readers[i].received(t, i)
+			c := l.readers[i]
+			c.received(t, i)
+			if c.readFull {
+				c.readRest(i)
+			}
 			*t, l.readers[i] = poller.Transfer{}, nil
 			if l.scheduled >= flushAt {
 				l.flush() // while they are in the processor's cache; the next session takes the same buffer
@@ -255,6 +266,7 @@ func (l *loop) read(batch []*loopConn) {
 		if t := &l.reads[i]; t.N > 0 {
 			l.received++
 			c := l.readers[i]
+			c.readFull = t.N == len(t.Buf)
 			if l.loopPool.loopFor(c.assigned) != l {
 				l.misplaced = append(l.misplaced, c)
 			} else if i < sockets {
@@ -308,6 +320,7 @@ func (c *loopConn) readBuffer(i int) []byte {
 	if len(c.in) == 0 || c.state == lingering {
 		return c.l.slot(i)
 	}
+	c.takeSpare(c.filled + 1)
 	c.widen(c.used)
 	c.takeWarm()
 	if !c.grow() && !c.drop() {
@@ -371,6 +384,9 @@ func (c *loopConn) execute(data []byte, slot int) {
 
 // borrowReplyBuffer gives the session a reply buffer from the pool, unless it has one.
 func (c *loopConn) borrowReplyBuffer() {
+	if c.largeReply > 0 {
+		c.borrowLarge()
+	}
 	if c.bulky > 0 && cap(c.s.w.Buf) == 0 {
 		c.bulky--
 		c.s.w.Buf = c.l.pool.getGrown()
@@ -432,6 +448,9 @@ func (c *loopConn) scheduleFlush() {
 	}
 	if len(c.s.w.Buf) > poolLarge && !c.s.relayed {
 		c.bulky = bulkyPasses
+		if len(c.s.w.Buf) > largeSize {
+			c.largeReply = int32(min(len(c.s.w.Buf), math.MaxInt32))
+		}
 	}
 	if !c.inDirty {
 		c.l.scheduled += len(c.s.w.Buf)
@@ -537,9 +556,12 @@ func (c *loopConn) afterFlush() {
 		c.lists, c.s.peakArgs = 0, 0 // they are the loop's again
 	}
 	if c.holdsBuffers() {
+		c.passOnLarge()
 		c.shrinkIfIdle(c.used)
 		c.giveBack()
-		c.idleUntil = c.l.now.Add(idleAfter)
+		if c.used > firstRead || c.filled > 0 || c.lists > 0 { // a pool's PINGs must not keep a large buffer
+			c.idleUntil = c.l.now.Add(idleAfter)
+		}
 	}
 	if c.state == finishing && c.waiting == 0 && !c.s.hasDeferred() {
 		c.linger()

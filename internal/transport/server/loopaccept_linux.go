@@ -34,8 +34,8 @@ func (a *rawArrival) serve(s *Session) {
 	}
 	a.loop.load.Add(1)
 	if s.srv.o.TLS != nil && !isUnix(a.local) {
-		c.startHandshake()
-		return
+		c.tls = new(secure)
+		c.state = awaitingHello
 	}
 	c.l.post(c, arrived)
 }
@@ -85,7 +85,9 @@ func (s *Server) startLoops(ln net.Listener) (_ acceptor, err error) {
 	if count > 1 && l.loops[0].poller.MayHold() && s.o.Relay == nil {
 		l.working.Store(1)
 	}
+	gate := newHandshakeGate(s.o.BufferLimit)
 	for _, loop := range l.loops {
+		loop.handshakes.gate = gate
 		s.work.Go(loop.run)
 	}
 	s.io = io

@@ -16,6 +16,11 @@ const (
 	finishing           // executes nothing more, ends when its replies are sent
 	lingering           // has shut down its side, drops what still comes
 	over
+
+	// With TLS, these come before serving.
+	awaitingHello
+	awaitingTurn
+	shakingHands
 )
 
 // loopConn is the transport of a session on an event loop. An idle session owns no buffers; it
@@ -44,10 +49,13 @@ type loopConn struct {
 	inBacklog  bool
 	bulky      uint8 // passes for which it is still expected to need a grown reply buffer
 	inDirty    bool
+	readFull   bool // the last read has filled its buffer, so more may have arrived
 
 	taken   int     // bytes of in that were consumed before it moved to a worker
 	used    int     // bytes that the worker consumed, or that the last pass needed
 	verdict verdict // of the worker's pass
+
+	largeReply int32 // size of the last replies, if that was above largeSize
 
 	queue     []chunk   // replies that the client has not read yet
 	waiting   int       // bytes of it
@@ -61,9 +69,6 @@ type loopConn struct {
 }
 
 func (c *loopConn) interrupt(bool) {
-	if c.tls != nil {
-		c.tls.abortHandshake()
-	}
 	if !c.stopRequested.Swap(true) {
 		c.l.post(c, stopRequested)
 	}
@@ -78,15 +83,30 @@ func (c *loopConn) wake() {
 // deliver sends deferred replies and pushed messages to an idle session. One that is on a worker
 // gets them when it returns, at the latest.
 func (c *loopConn) deliver() {
+	if c.state >= awaitingHello {
+		return
+	}
 	if !c.onWorker && c.s.deferred != nil {
 		c.sendDeferred()
 	}
 	if c.fd < 0 || c.onWorker || c.state != serving || !c.s.pushed() {
 		return
 	}
-	c.borrowReplyBuffer()
+	c.borrowForPushes()
 	c.s.takePushes()
 	c.scheduleFlush()
+}
+
+// borrowForPushes is borrowReplyBuffer for the messages that wait. A buffer that had to grow for
+// each subscriber would leave as much garbage as a copy for each.
+func (c *loopConn) borrowForPushes() {
+	switch size := c.s.pushBytes(); {
+	case size > poolLarge:
+		c.bulky = max(c.bulky, 1)
+	case size > poolMedium && cap(c.s.w.Buf) == 0:
+		c.s.w.Buf = c.l.pool.get(size)
+	}
+	c.borrowReplyBuffer()
 }
 
 func (c *loopConn) queued() int { return int(c.waits.Load()) }
@@ -168,13 +188,20 @@ func (c *loopConn) control(op int, events uint32) bool {
 	return err == nil
 }
 
-// giveBack returns an empty, small read buffer to the pool.
+// giveBack returns an empty read buffer to the loop: a small one always, a large one if memory is tight.
 func (c *loopConn) giveBack() {
-	if c.filled > 0 || len(c.in) == 0 || len(c.in) > readSize {
+	switch {
+	case c.filled > 0 || len(c.in) == 0:
+		return
+	case len(c.in) <= readSize:
+		c.l.pool.put(c.in)
+		c.in = nil
+	case c.srv.budget.tight():
+		c.giveSpare()
+	default:
+		c.widen(c.used) // now, since most of a smaller buffer would hide from the budget in the allowance
 		return
 	}
-	c.l.pool.put(c.in)
-	c.in = nil
 	c.book(true)
 }
 
@@ -218,6 +245,12 @@ func (c *loopConn) returnFromWorker() {
 
 // checkStop acts on the session's stop flag.
 func (c *loopConn) checkStop() {
+	if c.state >= awaitingHello {
+		if c.s.stop.Load() != stopNot {
+			c.abortHandshake()
+		}
+		return
+	}
 	switch c.s.stop.Load() {
 	case stopCut:
 		c.cut()

@@ -9,6 +9,8 @@ func (l *loop) timeout() int {
 		return 0
 	case len(l.corked) > 0:
 		return 1
+	case len(l.handshakes.waiting) > 0: // the gate tells nobody when it opens
+		return 5
 	case l.nextScan.IsZero():
 		return -1
 	}
@@ -67,12 +69,13 @@ func (l *loop) expire() {
 	}
 	clear(l.timed[len(kept):])
 	l.timed = kept
+	l.expireSpare()
 	l.flush()
 }
 
 // due returns the connection's next deadline, or zero.
 func (c *loopConn) due() time.Time {
-	reading := c.state == serving && !c.onWorker
+	reading := (c.state == serving || c.state == awaitingHello) && !c.onWorker
 	switch {
 	case c.fd < 0:
 	case reading && !c.s.trusted() && (c.waiting == 0 || c.s.authDeadline().Before(c.until)):
@@ -91,6 +94,9 @@ func (c *loopConn) due() time.Time {
 func (c *loopConn) expired() {
 	now := c.l.now
 	switch {
+	case c.state == awaitingHello:
+		c.s.authTimedOut() // counts one that was accepted beyond the limit
+		c.cut()
 	case c.state == lingering:
 		c.cut()
 	case c.waiting > 0 && !now.Before(c.until):

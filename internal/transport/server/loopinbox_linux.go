@@ -15,7 +15,7 @@ type messageKind uint8
 
 const (
 	arrived       messageKind = iota // a new connection
-	secured                          // the same, after its TLS handshake
+	secured                          // its TLS handshake is over
 	returned                         // its goroutine has executed what might have waited
 	stopRequested                    // look at its stop flag
 	pushPending                      // look at its outbox
@@ -58,7 +58,6 @@ func (l *loop) readInbox() {
 			l.registered++
 			m.c.begin()
 		case secured:
-			l.registered++
 			m.c.beginSecure()
 		case returned:
 			m.c.returnFromWorker()
@@ -70,6 +69,9 @@ func (l *loop) readInbox() {
 			m.c.deliver()
 		}
 		messages[i] = message{}
+		if len(l.dirty) >= maxBatch || l.scheduled >= flushAt {
+			l.flush() // the next subscribers take the same buffers
+		}
 	}
 	l.taken = messages
 }
@@ -82,10 +84,10 @@ func (l *loop) finished() bool {
 		return false
 	}
 	// The server admits nobody after quit was closed: who is not in the inbox
-	// or in a handshake now will never be.
+	// now will never be.
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.registered == 0 && l.handshakes == 0 && len(l.inbox) == 0 && l.streams.armed == 0
+	return l.registered == 0 && len(l.inbox) == 0 && l.streams.armed == 0
 }
 
 // release closes what the loop has of the kernel, and ends its workers.
@@ -94,6 +96,7 @@ func (l *loop) release() {
 	l.closed = true
 	l.mu.Unlock()
 	close(l.workers.next)
+	l.spare.release(l.srv)
 	l.streams.close()
 	l.poller.Close()
 	l.io.Close()

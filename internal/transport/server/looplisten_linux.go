@@ -25,6 +25,9 @@ const (
 	keepAliveSeconds = 15
 	// maxAccepts is how many connections are accepted in one iteration.
 	maxAccepts = 32
+	// maxKernelUnsent bounds what the kernel takes of replies that it cannot send yet, since no budget
+	// sees them there. It is enough for any reply that does not wait for memory before it is made.
+	maxKernelUnsent = largeSize
 )
 
 // socketListener is a TCP or Unix listener of package net.
@@ -167,6 +170,7 @@ func (l *rawListener) accept() (*rawArrival, unix.Errno) {
 	if path := l.Addr(); isUnix(path) {
 		return &rawArrival{fd: int(fd), remote: path, local: path, loop: idlest}, 0
 	}
+	boundUnsent(fd)
 	remote := tcpAddr(&sa)
 	if l.last == nil || l.Addr().(*net.TCPAddr).IP.IsUnspecified() {
 		size = uint32(unsafe.Sizeof(sa))
@@ -181,6 +185,13 @@ func (l *rawListener) accept() (*rawArrival, unix.Errno) {
 		}
 	}
 	return &rawArrival{fd: int(fd), remote: remote, local: l.last, loop: idlest}, 0
+}
+
+// boundUnsent applies maxKernelUnsent, where the system can. A listener that offers Multipath TCP, as
+// Go's do, does not pass this option on.
+func boundUnsent(fd uintptr) {
+	most := int32(maxKernelUnsent)
+	syscall.RawSyscall6(unix.SYS_SETSOCKOPT, fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, uintptr(unsafe.Pointer(&most)), unsafe.Sizeof(most), 0)
 }
 
 // tcpAddr is the net package's form of an address of either family.

@@ -60,7 +60,7 @@ func (c *loopConn) enqueue(n int) error {
 		// The buffer is beyond the budget; what waits must find room in it.
 		c.s.w.Buf = nil
 		c.account(len(c.in)+c.lists, c.queueHeld, 0, true)
-	case cap(buf) > keepSize && len(b) > min(cap(buf)/2, largeSize):
+	case cap(buf) > keepSize && len(b) > min(cap(buf)/2, maxSend):
 		c.s.w.Buf = nil
 		c.account(len(c.in)+c.lists, c.queueHeld+cap(buf), 0, true)
 		c.queue = append(c.queue, chunk{b, cap(buf), buf})

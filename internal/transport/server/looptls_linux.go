@@ -1,11 +1,11 @@
 package server
 
 import (
+	"bytes"
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"net"
-	"os"
 	"slices"
 	"time"
 
@@ -35,9 +35,11 @@ var errKeyUpdates = errors.New("too many unread answers to TLS messages")
 
 // secure is the TLS state of a loop's connection.
 type secure struct {
-	conn      *tls.Conn
-	records   records
-	handshake *os.File // the socket during the handshake, closed afterwards; never written
+	conn     *tls.Conn
+	records  records
+	fd       int           // the socket as the handshake has left it; -1 if that has failed
+	input    *bytes.Buffer // where conn keeps received records, or nil; see tlsbuffers_linux.go
+	borrowed *recordBuffer // the memory of input, or nil
 	// unsent are records that the socket has not taken. They count in loopConn.waiting, and go
 	// before its queue.
 	unsent  []byte
@@ -47,9 +49,9 @@ type secure struct {
 
 // records is what crypto/tls has in place of a socket.
 type records struct {
-	file    *os.File // during the handshake
-	in, out []byte   // afterwards, for one call: what it may read, and what it has written
-	framing framing  // of what it has read
+	handshake *handshake // while it lasts
+	in, out   []byte     // afterwards, for one call: what it may read, and what it has written
+	framing   framing    // of what it has read
 }
 
 // framing follows the bounds of the records in a stream.
@@ -81,8 +83,8 @@ func (f *framing) take(b []byte) int {
 // make room for two, and keep that as long as the connection lasts.
 func (r *records) Read(b []byte) (int, error) {
 	switch {
-	case r.file != nil:
-		n, err := r.file.Read(b)
+	case r.handshake != nil:
+		n, err := r.handshake.Read(b)
 		for at := 0; at < n; {
 			at += r.framing.take(b[at:n])
 		}
@@ -97,8 +99,8 @@ func (r *records) Read(b []byte) (int, error) {
 }
 
 func (r *records) Write(b []byte) (int, error) {
-	if r.file != nil {
-		return r.file.Write(b)
+	if r.handshake != nil {
+		return r.handshake.Write(b)
 	}
 	r.out = append(r.out, b...)
 	return len(b), nil
@@ -136,6 +138,7 @@ func (c *loopConn) unseal(t *poller.Transfer) {
 func (c *loopConn) decrypt(in []byte) []byte {
 	t, plain := c.tls, c.l.plain[:0]
 	t.records.in = in
+	t.borrowInput()
 	var err error
 	for err == nil {
 		plain = slices.Grow(plain, maxPlain)
@@ -144,7 +147,9 @@ func (c *loopConn) decrypt(in []byte) []byte {
 		plain = plain[:len(plain)+n]
 	}
 	t.records.in, c.l.plain = nil, plain
-	if err != unix.EAGAIN {
+	if err == unix.EAGAIN {
+		t.returnInput()
+	} else {
 		// From now on the socket reports its end, whenever the session is ready for that.
 		t.ended = true
 		_ = unix.Shutdown(int(c.fd), unix.SHUT_RD) // if it fails, it has ended already
@@ -155,6 +160,7 @@ func (c *loopConn) decrypt(in []byte) []byte {
 // extend returns room for n bytes behind those in the session's own buffer. They have been read, so
 // the budget cannot refuse them; they are at most one record more than it has allowed.
 func (c *loopConn) extend(n int) []byte {
+	c.takeSpare(c.filled + n)
 	if size := max(c.filled+n, firstRead); size > len(c.in) {
 		c.in = c.region.resize(c.srv, c.in, c.filled, size)
 		c.book(true)

@@ -1,16 +1,24 @@
 package server
 
 import (
+	"math/bits"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"unsafe"
 )
 
 const (
 	// outboxFree is how many bytes the messages of one session may take without
-	// asking the budget, and what an idle session keeps of its outbox.
+	// asking the budget.
 	outboxFree = 1 << 10
-	// outboxStep is the size that an outbox takes next; such buffers are reused.
-	outboxStep = readSize
+	// An outbox doubles from outboxFirst bytes. Buffers of the first outboxSizes sizes are reused.
+	outboxFirst = 64
+	outboxSizes = 9
+	// queuedBytes is the size of a queuedMessage.
+	queuedBytes = 16
+	// keptMessages is the longest list of messages that an idle session keeps.
+	keptMessages = 32
 	// outboxCheck is how many bytes of messages wait before those in the queue of
 	// the transport, which has a lock, are counted as well.
 	outboxCheck = flushSlice
@@ -19,17 +27,24 @@ const (
 // outbox holds pushed messages until the session can put them between two replies. It is allocated
 // for the first message.
 type outbox struct {
-	// waiting tells that buf is not empty, for a look without mu.
+	// waiting tells that messages is not empty, for a look without mu.
 	waiting atomic.Bool
 	taken   int64 // messages put between replies so far; belongs to the session
 
 	mu         sync.Mutex
-	buf        []byte // whole messages, each a RESP3 push
-	starts     []int  // where each message in buf starts
-	booked     int64  // what the budget counts for buf
-	processing bool   // the session is in a pass, at whose end it looks
-	closed     bool   // the session has ended, or is being cut off
-	why        error  // why it is cut off: errOutputLimit or errBufferLimit
+	messages   []queuedMessage // each a RESP3 push
+	buf        []byte          // those that are not shared, one after the other
+	size       int             // bytes of all messages
+	booked     int64           // what the budget counts for messages and buf
+	processing bool            // the session is in a pass, at whose end it looks
+	closed     bool            // the session has ended, or is being cut off
+	why        error           // why it is cut off: errOutputLimit or errBufferLimit
+}
+
+// queuedMessage is a shared message, or else the next size bytes of outbox.buf.
+type queuedMessage struct {
+	shared *sharedMessage
+	size   int
 }
 
 // noOutbox is the outbox of a session that ended without ever having had one.
@@ -45,7 +60,10 @@ var noOutbox = &outbox{closed: true}
 // Push never blocks and any goroutine may call it, also under a lock. It reports
 // false if the session has ended, or is cut off because what it has not sent
 // exceeds the output limit or the buffer limit.
-func (s *Session) Push(msg []byte) bool {
+func (s *Session) Push(msg []byte) bool { return s.push(msg, nil) }
+
+// push is Push. If shared is not nil, it has msg, and is held in place of a copy.
+func (s *Session) push(msg []byte, shared *sharedMessage) bool {
 	if s.outbox.Load() == nil {
 		s.outbox.CompareAndSwap(nil, new(outbox))
 	}
@@ -55,7 +73,7 @@ func (s *Session) Push(msg []byte) bool {
 		o.mu.Unlock()
 		return false
 	}
-	o.why = s.admitPush(o, len(msg))
+	o.why = s.addPush(o, msg, shared)
 	if o.why != nil {
 		o.closed = true
 		o.drop(s.srv)
@@ -63,8 +81,6 @@ func (s *Session) Push(msg []byte) bool {
 		s.interrupt(stopCut)
 		return false
 	}
-	o.starts = append(o.starts, len(o.buf))
-	o.buf = append(o.buf, msg...)
 	wake := !o.processing && !o.waiting.Load()
 	o.waiting.Store(true)
 	o.mu.Unlock()
@@ -74,50 +90,62 @@ func (s *Session) Push(msg []byte) bool {
 	return true
 }
 
-// admitPush makes room for a message of size bytes and tells why there is none.
-// o.mu is held.
-func (s *Session) admitPush(o *outbox, size int) error {
-	need := len(o.buf) + size
-	if need > outboxCheck && need+s.transport.queued() > s.srv.o.OutputLimit {
+// addPush puts a message into the outbox, or tells why there is no room. o.mu is held.
+func (s *Session) addPush(o *outbox, msg []byte, shared *sharedMessage) error {
+	size := o.size + len(msg)
+	if size > outboxCheck && size+s.transport.queued() > s.srv.o.OutputLimit {
 		return errOutputLimit
 	}
-	if need <= cap(o.buf) {
-		return nil
+
+	room := cap(o.buf)
+	if need := len(o.buf) + len(msg); shared == nil && need > room {
+		room = outboxRoom(max(need, 2*room))
 	}
-	room := outboxFree
-	switch {
-	case need > outboxStep:
-		room = max(need, 2*cap(o.buf))
-	case need > outboxFree:
-		room = outboxStep
-	case need <= outboxFree/4:
-		room = outboxFree / 4
+	o.messages = append(o.messages, queuedMessage{shared, len(msg)})
+	if shared != nil {
+		shared.holders.Add(1)
 	}
-	want := int64(room - outboxFree)
-	more := want - o.booked
-	if want > 0 {
-		if !s.srv.budget.take(more) {
+
+	if want := int64(max(room-outboxFree, 0) + max(cap(o.messages)*queuedBytes-outboxFree, 0)); want > o.booked {
+		if !s.srv.budget.take(want - o.booked) {
 			return errBufferLimit
 		}
 		o.booked = want
 	}
-	var buf []byte
-	if room == outboxStep {
-		buf = s.srv.outboxes.get()
-	} else {
-		buf = make([]byte, 0, room)
+
+	if was := o.buf; room > cap(was) {
+		o.buf = append(s.srv.outboxes.get(room), was...)
+		s.srv.outboxes.put(was)
 	}
-	was := o.buf
-	o.buf = append(buf, was...)
-	s.srv.outboxes.put(was)
+	if shared == nil {
+		o.buf = append(o.buf, msg...)
+	}
+	o.size = size
 	return nil
 }
 
-// drop forgets the messages. o.mu is held.
+// drop forgets the messages and returns their memory. o.mu is held.
 func (o *outbox) drop(srv *Server) {
-	srv.outboxes.put(o.buf)
-	srv.budget.held.Add(-o.booked)
-	o.buf, o.starts, o.booked = nil, nil, 0
+	for _, m := range o.messages {
+		m.shared.release(srv)
+	}
+	clear(o.messages)
+	o.messages = o.messages[:0]
+	if cap(o.messages) > keptMessages {
+		o.messages = nil
+	}
+
+	o.buf = o.buf[:0]
+	if cap(o.buf) > outboxFree/4 {
+		srv.outboxes.put(o.buf)
+		o.buf = nil
+	}
+
+	if o.booked > 0 {
+		srv.budget.held.Add(-o.booked)
+		o.booked = 0
+	}
+	o.size = 0
 	o.waiting.Store(false)
 }
 
@@ -135,7 +163,7 @@ func (s *Session) pushBytes() int {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return len(o.buf)
+	return o.size
 }
 
 // takePushes puts the messages that wait behind the replies, and reports whether
@@ -155,15 +183,23 @@ func (s *Session) takePushes() bool {
 // takeFrom is takePushes with o.mu held and without accounting for the reply
 // buffer.
 func (s *Session) takeFrom(o *outbox) bool {
-	if len(o.buf) == 0 {
+	if o.size == 0 {
 		return false
 	}
-	o.taken += int64(len(o.starts))
+	o.taken += int64(len(o.messages))
 	start := len(s.w.Buf)
-	s.w.Buf = append(s.w.Buf, o.buf...)
-	for _, at := range o.starts {
-		if s.w.Proto != 3 && o.buf[at] == '>' { // a line of MONITOR is no push
-			s.w.Buf[start+at] = '*'
+	s.w.Buf = slices.Grow(s.w.Buf, o.size)
+	copied := o.buf
+	for _, m := range o.messages {
+		at := len(s.w.Buf)
+		if m.shared != nil {
+			s.w.Buf = append(s.w.Buf, m.shared.bytes...)
+		} else {
+			s.w.Buf = append(s.w.Buf, copied[:m.size]...)
+			copied = copied[m.size:]
+		}
+		if s.w.Proto != 3 && s.w.Buf[at] == '>' { // a line of MONITOR is no push
+			s.w.Buf[at] = '*'
 		}
 	}
 	// A message must not overtake the reply to SUBSCRIBE, nor an invalidation the value that it is about.
@@ -172,12 +208,7 @@ func (s *Session) takeFrom(o *outbox) bool {
 		s.queueBehind()
 	}
 	s.mark = len(s.w.Buf)
-	if cap(o.buf) > outboxFree {
-		o.drop(s.srv)
-		return true
-	}
-	o.buf, o.starts = o.buf[:0], o.starts[:0]
-	o.waiting.Store(false)
+	o.drop(s.srv)
 	return true
 }
 
@@ -220,7 +251,7 @@ func (s *Session) endPushes() {
 	o := s.outbox.Load()
 	o.mu.Lock()
 	o.closed = true
-	waiting := len(o.buf)
+	waiting := o.size
 	why := o.why
 	o.why = nil
 	o.drop(s.srv)
@@ -230,18 +261,33 @@ func (s *Session) endPushes() {
 	}
 }
 
-// outboxPool keeps buffers of outboxStep bytes.
-type outboxPool struct{ pool sync.Pool }
+// outboxPool keeps buffers by size. It holds the address of each one's first byte, since putting a
+// slice into a sync.Pool allocates.
+type outboxPool [outboxSizes]sync.Pool
 
-func (p *outboxPool) get() []byte {
-	if b, _ := p.pool.Get().(*[outboxStep]byte); b != nil {
-		return b[:0]
+// outboxClass returns how often outboxFirst must be doubled to hold size bytes.
+func outboxClass(size int) int { return bits.Len(uint(size-1) / outboxFirst) }
+
+// outboxRoom returns the capacity of a buffer for size bytes.
+func outboxRoom(size int) int {
+	if class := outboxClass(size); class < outboxSizes {
+		return outboxFirst << class
 	}
-	return make([]byte, 0, outboxStep)
+	return size
+}
+
+// get returns an empty buffer whose capacity is room, a result of outboxRoom.
+func (p *outboxPool) get(room int) []byte {
+	if class := outboxClass(room); class < outboxSizes {
+		if first, ok := p[class].Get().(*byte); ok {
+			return unsafe.Slice(first, room)[:0]
+		}
+	}
+	return make([]byte, 0, room)
 }
 
 func (p *outboxPool) put(b []byte) {
-	if cap(b) == outboxStep {
-		p.pool.Put((*[outboxStep]byte)(b[:outboxStep]))
+	if class := outboxClass(cap(b)); class < outboxSizes && cap(b) == outboxFirst<<class {
+		p[class].Put(unsafe.SliceData(b))
 	}
 }

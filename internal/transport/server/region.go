@@ -14,6 +14,20 @@ func (s *Server) SetRoom(room Room) {
 	room.Count(s.budget.held.Load)
 }
 
+// ConnectionBytes estimates what the connections hold beside their buffers.
+func (s *Server) ConnectionBytes() int64 {
+	const plain, withTLS = 1500, 6000
+
+	each := int64(plain)
+	if s.o.TLS != nil {
+		each = withTLS
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return int64(len(s.sessions))*each + s.handshakeBytes.Load()
+}
+
 // MakeRoom evicts, if need be, for n more bytes than the budget counts. No shard may be held.
 func (s *Server) MakeRoom(n int) {
 	if s.room != nil {

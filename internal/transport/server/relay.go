@@ -92,7 +92,7 @@ func (s *Server) Subscribers(channel []byte, shard bool) (subscriptions, names i
 func (s *Server) Forward(kind command.ID, name, msg []byte) {
 	s.hub.mu.RLock()
 	defer s.hub.mu.RUnlock()
-	s.hub.names[subscribing[kind].topic][string(name)].push(msg)
+	s.pushToAll(s.hub.names[subscribing[kind].topic][string(name)], msg)
 }
 
 // subscribesTo has the command for each kind of topic.

@@ -15,7 +15,7 @@ const (
 	// processor time, so that a pause of the process does not cut a transaction in half.
 	execScripts = 5 * time.Second
 
-	// loopScripts is how long a pass on an event loop goes on trying scripts. A worker runs the rest.
+	// loopScripts is how long a pass on an event loop goes on trying scripts. The rest waits for the next.
 	loopScripts = time.Millisecond
 
 	errLastScripts = "ERR the script was not run: the connection is being closed"
@@ -26,6 +26,12 @@ const (
 // would see the commands of one that it gives up and runs again.
 func (s *Session) mayTryScript() bool {
 	return s.relayed || s.srv.monitors.n.Load() == 0 && s.timer.since-s.now.Sub(s.srv.started) < loopScripts
+}
+
+// scriptsHadTheirTurn reports whether a pass on a loop should end after the script that it has just
+// run. The next one would go to a worker, where on a single node it locks all shards.
+func (s *Session) scriptsHadTheirTurn() bool {
+	return !s.mayWait && s.lastSeen != nil && s.lastSeen.ID.Is(command.Script) && !s.mayTryScript()
 }
 
 // startScript shows a script to monitors, or refuses it if it would delay the session's end.

@@ -179,6 +179,7 @@ type Server struct {
 
 	counters       counters
 	budget         budget
+	handshakeBytes atomic.Int64 // what open TLS handshakes hold
 	outboxes       outboxPool
 	largePool      largePool
 	room           Room          // or nil; never written after Start

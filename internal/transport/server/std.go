@@ -180,6 +180,9 @@ func (t *stdTransport) loop() bool {
 		if v == endSession {
 			return true
 		}
+		if t.filled == 0 && t.own > allowance && t.srv.budget.tight() {
+			t.shrink(firstRead)
+		}
 	}
 	return t.s.closing || t.s.stop.Load() == stopDrain
 }

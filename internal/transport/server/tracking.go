@@ -273,8 +273,9 @@ func (s *Session) InvalidateKeys(keys []string, own bool) {
 	if t == nil || own && t.noLoop || t.lease.Load().covers(s) {
 		return
 	}
-	var room [256]byte
-	w := resp.Writer{Proto: 3, Buf: room[:0]}
+	room := s.srv.outboxes.get(outboxRoom(256)) // an array would escape to the heap
+	defer s.srv.outboxes.put(room)
+	w := resp.Writer{Proto: 3, Buf: room}
 	if to := s.invalidating(t, &w); to != nil {
 		w.Array(len(keys))
 		for _, key := range keys {

@@ -1,0 +1,148 @@
+package server
+
+import (
+	"time"
+
+	"github.com/ringcache/ringcache/internal/transport/poller"
+)
+
+// A command that is longer than one read needs a buffer of its own. If every connection of a large
+// pool held one, the buffers would displace entries. So a loop finishes such a command before it turns
+// to the next connection, and when memory is tight its connections pass one buffer around.
+
+const (
+	// maxSpare is the largest buffer that is passed on. Fresh pages cost more than the bytes read into them.
+	maxSpare = 4 * largeSize
+	// spareTime is how long a loop keeps it unused.
+	spareTime = 100 * time.Millisecond
+)
+
+// spareBuffer is an empty read buffer, larger than readSize, that no connection holds.
+type spareBuffer struct {
+	bytes  []byte
+	region region
+	until  time.Time
+}
+
+func (b *spareBuffer) release(srv *Server) {
+	b.region.release(srv, b.bytes)
+	b.bytes = nil
+}
+
+// readRest reads and executes the rest of a long command, as far as it has arrived. The last read
+// has filled its buffer. slot is a buffer of the loop that the connection may use.
+func (c *loopConn) readRest(slot int) {
+	for total := 0; total < largeSize && c.awaitsRest(); {
+		c.l.warm = nil // its buffer may hold bytes of this batch that are not counted as filled yet
+		t := poller.Transfer{FD: c.fd, Buf: c.readBuffer(slot)}
+		if t.Buf == nil {
+			return
+		}
+
+		t.Receive()
+		arrived := t.N
+		if arrived > 0 {
+			c.l.received++
+			if c.tls != nil {
+				c.unseal(&t)
+			}
+			c.l.netIn += int64(t.N)
+			c.l.flushStats()
+		}
+
+		before := c.s.Commands()
+		c.received(&t, slot)
+		if arrived == 0 || c.onWorker || c.fd < 0 {
+			return
+		}
+		if c.s.Commands() != before {
+			c.giveBack() // for the next connection of the batch
+			return
+		}
+		total += arrived
+	}
+}
+
+// awaitsRest reports whether the connection holds much of an unfinished command or TLS record, and
+// its socket may be read now.
+func (c *loopConn) awaitsRest() bool {
+	if c.fd < 0 || c.state != serving || !c.readable() || c.stream.state != polled || c.stream.first != 0 {
+		return false
+	}
+	if c.s.passIsFull() { // its replies go first
+		return false
+	}
+	return c.filled > poolMedium || (c.tls != nil && c.tls.borrowed != nil)
+}
+
+// takeSpare moves the unread bytes to the loop's spare buffer, if they need size bytes that only
+// that one has.
+func (c *loopConn) takeSpare(size int) {
+	spare := c.l.spare
+	if size <= max(len(c.in), readSize) || size > len(spare.bytes) || len(c.in) > keepSize {
+		return
+	}
+	if !c.s.trusted() || !c.bookAs(len(spare.bytes), c.lists, false) {
+		return
+	}
+
+	copy(spare.bytes, c.in[:c.filled])
+	c.l.pool.put(c.in)
+	c.in = spare.bytes
+	c.region = spare.region
+	c.l.spare = spareBuffer{}
+}
+
+// giveSpare takes the connection's empty read buffer away. The loop keeps the largest, up to maxSpare.
+func (c *loopConn) giveSpare() {
+	given := spareBuffer{c.in, c.region, c.l.now.Add(spareTime)}
+	c.in = nil
+	c.region = region{}
+
+	if len(given.bytes) <= len(c.l.spare.bytes) || len(given.bytes) > maxSpare {
+		given.release(c.srv)
+		return
+	}
+	c.l.spare.release(c.srv)
+	c.l.spare = given
+	c.l.expireSpare()
+}
+
+// expireSpare releases the spare buffer if it is due, and otherwise schedules that.
+func (l *loop) expireSpare() {
+	switch until := l.spare.until; {
+	case l.spare.bytes == nil:
+	case !l.now.Before(until):
+		l.spare.release(l.srv)
+	case l.nextScan.IsZero() || until.Before(l.nextScan):
+		l.nextScan = until
+	}
+}
+
+// passOnLarge makes a read buffer above largeSize the spare one, where shrinkIfIdle would free it.
+func (c *loopConn) passOnLarge() {
+	if len(c.in) <= largeSize || c.filled >= readSize {
+		return
+	}
+
+	small := c.l.pool.get(readSize)[:readSize]
+	copy(small, c.in[:c.filled])
+	c.giveSpare()
+	c.in = small
+}
+
+// borrowLarge gives a session whose last reply was large a buffer that has been sent, if one is left.
+// GET cannot ask for it beforehand.
+func (c *loopConn) borrowLarge() {
+	size := int(c.largeReply)
+	c.largeReply = 0
+
+	budget := &c.srv.budget
+	if cap(c.s.w.Buf) > 0 || budget.held.Load()+int64(size) > budget.headroom.Load() {
+		return
+	}
+	c.s.w.Buf = c.srv.largePool.reuse(size)
+	if !c.book(false) {
+		c.s.w.Buf = nil
+	}
+}
