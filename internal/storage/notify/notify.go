@@ -30,7 +30,7 @@ type Notifier struct {
 	events  atomic.Uint32 // Events
 	shards  []shard
 
-	maxKeys            atomic.Int64
+	maxKeys, maxBytes  atomic.Int64
 	keys, items, bytes atomic.Int64 // of the tables of all shards
 	orphans            atomic.Int64 // at most that many items are of sessions that ended
 	clients            atomic.Int64 // that track now
@@ -45,7 +45,7 @@ type Notifier struct {
 
 // shard is what belongs to one shard of the engine, whose lock guards it.
 type shard struct {
-	slots   map[uint16]map[string]*readers
+	read    keyTable
 	one     [1]string             // room for a message about one key
 	pending map[audience][]string // keys of the running hold, for BCAST
 	order   []audience            // of pending
@@ -69,6 +69,7 @@ func New(eng *engine.Engine, maxKeys int, publish func(channel, message []byte))
 		maxKeys = DefaultKeys
 	}
 	n.maxKeys.Store(int64(max(maxKeys, 0)))
+	n.maxBytes.Store(MaxBytes)
 	return n
 }
 
@@ -145,20 +146,19 @@ func (n *Notifier) Changed(shard int, kind engine.EventKind, slot uint16, db eng
 	}
 	if kind == engine.EventFlush || kind == engine.EventFlushDB || n.clients.Load() == 0 {
 		// Nobody tracks any more, or Flushed follows.
-		for slot := range s.slots {
-			n.clearSlot(s, slot, false)
-		}
+		n.forgetAll(s)
 		return
 	}
-	if r := s.slots[slot][string(key)]; r != nil {
-		n.invalidate(s, slot, r, author)
+	if at := s.read.find(slot, key); at >= 0 {
+		n.invalidate(s, at, author)
+		s.read.shrink()
 	}
 	n.broadcast(s, key, author)
 }
 
 // Lost is part of engine.Observer. What lies in the slot goes next, which those
 // hear of who follow prefixes.
-func (n *Notifier) Lost(shard int, slot uint16) { n.clearSlot(&n.shards[shard], slot, true) }
+func (n *Notifier) Lost(shard int, slot uint16) { n.invalidateSlot(&n.shards[shard], slot) }
 
 // Flushed is part of engine.Observer. It comes after the last shard, so that what
 // was read in between is covered.

@@ -121,3 +121,25 @@ func FuzzParseEvents(f *testing.F) {
 		}
 	})
 }
+
+func TestTableOutgrowsItsShareOfMemory(t *testing.T) {
+	const reads = 500
+	f := open(t)
+	c := &client{id: 1}
+	f.Track(c, nil)
+	f.SetMaxBytes(20_000)
+
+	tx := f.eng.LockAny(0)
+	for i := range reads {
+		f.Read(c.id, 0, fmt.Append(nil, i))
+	}
+	tx.Unlock()
+
+	for _, most := range []int64{20_000, 5000, 0} {
+		f.SetMaxBytes(most)
+		_, keys, _, _ := f.Figures()
+		if f.Bytes() > most || f.Bytes() < most*9/10 || int(keys)+len(c.told) != reads {
+			t.Errorf("limit %d: %d keys take %d bytes, %d were invalidated", most, keys, f.Bytes(), len(c.told))
+		}
+	}
+}

@@ -1,8 +1,6 @@
 package notify
 
 import (
-	"cmp"
-	"maps"
 	"runtime"
 	"slices"
 )
@@ -10,10 +8,10 @@ import (
 const (
 	// DefaultKeys is how many keys are remembered for clients that track what they read.
 	DefaultKeys = 1_000_000
-	// maxBytes bounds what those keys take, whatever their number: their bytes, and
-	// about keyCost for each key and itemCost for each client that read it.
-	maxBytes = 128 << 20
-	keyCost  = 96
+	// MaxBytes bounds what those keys take until SetMaxBytes is called: costOf each key, and itemCost
+	// for each client that read it.
+	MaxBytes = 128 << 20
+	keyCost  = 40
 	itemCost = 16
 	// dropsPerRead is how many keys one read drops at most while there are too many.
 	dropsPerRead = 16
@@ -24,53 +22,38 @@ const (
 	purgeShare = 8
 )
 
-// readers are the sessions that have read a key, sorted by ID.
-type readers struct {
-	key string
-	all []*tracker
-}
+// costOf returns about what a key takes, with its share of the table's spare room.
+func costOf(key []byte) int64 { return keyCost + int64(len(key))*3/2 }
 
 // Read notes that a session read a key. The slot is held, as it is for a change, so
 // no change falls between the read and the note.
 func (n *Notifier) Read(id uint64, slot uint16, key []byte) {
 	s := &n.shards[n.eng.ShardOf(slot)]
-	r := s.slots[slot][string(key)]
-	if r == nil {
-		r = &readers{key: string(key)}
-	}
-	at, has := slices.BinarySearchFunc(r.all, id, func(f *tracker, id uint64) int { return cmp.Compare(f.id, id) })
-	if has {
+	at := s.read.find(slot, key)
+	if at >= 0 && s.read.entries[at].has(id) {
 		return
 	}
+
 	n.mu.RLock()
 	f := n.byID[id]
 	n.mu.RUnlock()
 	if f == nil {
 		return
 	}
-	if len(r.all) == 0 {
-		n.add(s, slot, r)
-	}
-	r.all = slices.Insert(r.all, at, f)
-	n.count(f, 1)
-	for i := 0; i < dropsPerRead && n.tooMany(); i++ {
-		if !n.dropOne(s, r) {
-			n.invalidate(s, slot, r, 0)
-			return
-		}
-	}
-}
 
-func (n *Notifier) add(s *shard, slot uint16, r *readers) {
-	if s.slots == nil {
-		s.slots = map[uint16]map[string]*readers{}
+	if at >= 0 {
+		s.read.entries[at].addReader(f)
+	} else {
+		s.read.add(slot, key, f)
+		n.keys.Add(1)
+		n.bytes.Add(costOf(key))
 	}
-	if s.slots[slot] == nil {
-		s.slots[slot] = map[string]*readers{}
+	n.count(f, 1)
+
+	for i := 0; i < dropsPerRead && s.read.live > 0 && n.tooMany(); i++ {
+		n.invalidate(s, s.read.oldest, 0)
+		s.read.shrink()
 	}
-	s.slots[slot][r.key] = r
-	n.keys.Add(1)
-	n.bytes.Add(int64(len(r.key)) + keyCost)
 }
 
 func (n *Notifier) count(f *tracker, items int64) {
@@ -79,59 +62,53 @@ func (n *Notifier) count(f *tracker, items int64) {
 	n.bytes.Add(items * itemCost)
 }
 
-func (n *Notifier) forget(s *shard, slot uint16, r *readers) {
-	delete(s.slots[slot], r.key)
-	if len(s.slots[slot]) == 0 {
-		delete(s.slots, slot)
-	}
+func (n *Notifier) forget(s *shard, at int) {
 	n.keys.Add(-1)
-	n.bytes.Add(-int64(len(r.key)) - keyCost)
-	for _, f := range r.all {
+	n.bytes.Add(-costOf(s.read.key(at)))
+	for f := range s.read.entries[at].readers {
 		n.count(f, -1)
 	}
+	s.read.remove(at)
 }
 
 // tooMany tells whether a living client has to be told to forget a key.
 func (n *Notifier) tooMany() bool {
 	most, orphans := n.maxKeys.Load(), n.orphans.Load()
-	return most > 0 && n.keys.Load()-orphans > most || n.bytes.Load()-min(orphans*2*keyCost, maxBytes/2) > maxBytes
-}
-
-// dropOne invalidates some key of the shard other than spared, if there is one.
-func (n *Notifier) dropOne(s *shard, spared *readers) bool {
-	for slot, keys := range s.slots {
-		for _, r := range keys {
-			if r != spared {
-				n.invalidate(s, slot, r, 0)
-				return true
-			}
-		}
-	}
-	return false
+	maxBytes := n.maxBytes.Load()
+	return most > 0 && n.keys.Load()-orphans > most || n.bytes.Load()-min(orphans*4*keyCost, maxBytes/2) > maxBytes
 }
 
 // invalidate tells who has read a key, and forgets it.
-func (n *Notifier) invalidate(s *shard, slot uint16, r *readers, author uint64) {
-	n.forget(s, slot, r)
-	s.one[0] = r.key
+func (n *Notifier) invalidate(s *shard, at int, author uint64) {
+	e := s.read.entries[at]
+	s.one[0] = string(s.read.key(at))
+	n.forget(s, at)
+
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	for _, f := range r.all {
+	for f := range e.readers {
 		if f.client != nil && len(f.prefixes) == 0 {
 			f.client.InvalidateKeys(s.one[:], f.id == author)
 		}
 	}
 }
 
-// clearSlot forgets a slot and tells, if asked to, who has read keys of it.
-func (n *Notifier) clearSlot(s *shard, slot uint16, telling bool) {
-	for _, r := range s.slots[slot] {
-		if telling {
-			n.invalidate(s, slot, r, 0)
-		} else {
-			n.forget(s, slot, r)
+// invalidateSlot is invalidate for the keys of a slot.
+func (n *Notifier) invalidateSlot(s *shard, slot uint16) {
+	for at := s.read.oldest; at < len(s.read.entries); at++ {
+		if e := &s.read.entries[at]; e.first != nil && e.slot == slot {
+			n.invalidate(s, at, 0)
 		}
 	}
+	s.read.shrink()
+}
+
+// forgetAll empties a shard, and tells nobody.
+func (n *Notifier) forgetAll(s *shard) {
+	for s.read.live > 0 {
+		n.forget(s, s.read.oldest)
+	}
+	s.read.shrink()
 }
 
 // MaxKeys is how many keys are remembered at most; 0: any number.
@@ -140,15 +117,29 @@ func (n *Notifier) MaxKeys() int64 { return n.maxKeys.Load() }
 // SetMaxKeys changes MaxKeys and drops the keys that are too many.
 func (n *Notifier) SetMaxKeys(most int64) {
 	n.maxKeys.Store(most)
+	n.dropSurplus()
+}
+
+// Bytes returns about what the remembered keys take.
+func (n *Notifier) Bytes() int64 { return n.bytes.Load() }
+
+// SetMaxBytes bounds Bytes, and drops the keys that are too many. No shard may be held.
+func (n *Notifier) SetMaxBytes(most int64) {
+	if n.maxBytes.Swap(most) > most && n.tooMany() {
+		n.dropSurplus()
+	}
+}
+
+func (n *Notifier) dropSurplus() {
 	if n.orphans.Load() > 0 {
 		n.purge()
 	}
 	if !n.tooMany() {
 		return
 	}
-	n.eachKey(func(s *shard, slot uint16, r *readers) {
+	n.eachKey(func(s *shard, at int) {
 		if n.tooMany() {
-			n.invalidate(s, slot, r, 0)
+			n.invalidate(s, at, 0)
 		}
 	})
 }
@@ -165,46 +156,52 @@ func (n *Notifier) purge() {
 	n.purging.Lock()
 	defer n.purging.Unlock()
 	defer n.orphans.Add(-n.orphans.Load())
-	n.eachKey(func(s *shard, slot uint16, r *readers) {
-		living := r.all[:0]
-		for _, f := range r.all {
-			if f.ended.Load() {
-				n.count(f, -1)
-			} else {
-				living = append(living, f)
-			}
-		}
-		clear(r.all[len(living):])
-		r.all = living
-		if len(living) == 0 {
-			n.forget(s, slot, r)
-		}
-	})
+	n.eachKey(n.dropEnded)
 }
 
-// eachKey calls fn for every remembered key, under short holds of its shard.
-func (n *Notifier) eachKey(fn func(s *shard, slot uint16, r *readers)) {
-	seen := 0
-	for i := range n.shards {
-		s, first := &n.shards[i], uint16(i)
-		tx := n.eng.LockAny(first)
-		for slot, keys := range s.slots {
-			before := len(keys)
-			for key := range keys {
-				if r := s.slots[slot][key]; r != nil { // the map may have been replaced between two holds
-					fn(s, slot, r)
-				}
-				seen++
-				if seen%holdKeys == 0 {
-					tx.Unlock()
-					runtime.Gosched()
-					tx = n.eng.LockAny(first)
-				}
+// dropEnded removes the readers of a key whose sessions have ended, and the key with its last reader.
+func (n *Notifier) dropEnded(s *shard, at int) {
+	e := &s.read.entries[at]
+	if e.others != nil {
+		*e.others = slices.DeleteFunc(*e.others, func(f *tracker) bool {
+			ended := f.ended.Load()
+			if ended {
+				n.count(f, -1)
 			}
-			if left := s.slots[slot]; left != nil && len(left) < min(before/4, 16*holdKeys) {
-				s.slots[slot] = maps.Collect(maps.All(left)) // a map never shrinks by itself
+			return ended
+		})
+	}
+
+	switch {
+	case !e.first.ended.Load():
+	case e.others == nil || len(*e.others) == 0:
+		n.forget(s, at)
+	default:
+		n.count(e.first, -1)
+		e.first = (*e.others)[0]
+		*e.others = slices.Delete(*e.others, 0, 1)
+	}
+}
+
+// eachKey calls fn at least once for every remembered key, under short holds of its shard. It goes
+// backwards, so that it misses no entry that moves between two holds.
+func (n *Notifier) eachKey(fn func(s *shard, at int)) {
+	for i := range n.shards {
+		s := &n.shards[i]
+		tx := n.eng.LockAny(uint16(i))
+
+		for at := len(s.read.entries) - 1; at >= 0; at = min(at, len(s.read.entries)) - 1 {
+			if s.read.entries[at].first != nil {
+				fn(s, at)
+			}
+			if at > 0 && at%holdKeys == 0 {
+				tx.Unlock()
+				runtime.Gosched()
+				tx = n.eng.LockAny(uint16(i))
 			}
 		}
+
+		s.read.shrink()
 		tx.Unlock()
 	}
 }
