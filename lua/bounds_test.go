@@ -22,8 +22,8 @@ const (
 	wide = "local t = {} for i = 1, 15 do t = {t, t, t, t, t, t, t, t} end "
 	// long are two equal strings in different places.
 	long = "local a, b = ('1'):rep(2e6), ('1'):rep(2e6) "
-	// backtrack is one call that would never end.
-	backtrack = "string.find(('a'):rep(1000), ('.-'):rep(20) .. 'b')"
+	// backtrack is one call that would never end. Its back reference keeps the matcher from remembering failures.
+	backtrack = "string.find(('a'):rep(1000), '(a)' .. ('.-'):rep(20) .. '%1b')"
 )
 
 func checkEnds(t *testing.T, e *Engine, source, want string) {
@@ -48,7 +48,7 @@ func TestScriptsEndInTime(t *testing.T) {
 		"yields":            "for _ in coroutine.wrap(function() while true do coroutine.yield(1) end end) do end",
 		"native iterator":   "for _ in type, 1 do end",
 		"optional items":    "string.match(('a'):rep(60), ('a?'):rep(60) .. ('a'):rep(60))",
-		"gmatch":            long + "for x in a:gmatch('.-.-b') do end",
+		"gmatch":            long + "for x in a:gmatch('(.-).-%1b') do end",
 		"long set":          long + "a:find('[' .. ('x'):rep(1e6) .. '1]*y')",
 		"balance":           long + "a:find('%b12')",
 		"back reference":    long + "a:find('(.*)%1x')",

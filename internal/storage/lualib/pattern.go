@@ -22,6 +22,7 @@ const (
 // matcher matches a pattern of Lua by backtracking. That can take exponential
 // time, so every step polls the budget.
 type matcher struct {
+	memo
 	s                *vm.State
 	subject, pattern string
 	count            int // of captures
@@ -157,20 +158,28 @@ func (m *matcher) match(pos int, pattern string, depth int) int {
 	return pos
 }
 
-func (m *matcher) repeat(pos int, item string, how byte, rest string, depth int) int {
-	least, most := pos, len(m.subject)
-	switch how {
-	case '-':
-		for ; ; pos++ {
-			if end := m.match(pos, rest, depth); end != noMatch || !m.accepts(item, pos) {
-				return end
+// shortestFirst tries the rest of the pattern at pos, and behind each further byte up to most that the
+// item accepts. It returns the end of the match or noMatch, and then also the last place of the run.
+func (m *matcher) shortestFirst(pos, most int, item, rest string, depth int) (end, last int) {
+	var next opening
+	for least := pos; ; pos++ {
+		if pos == least+openingAfter {
+			next = m.openingOf(rest)
+		}
+		if !next.known || m.allows(&next, pos) {
+			if end := m.match(pos, rest, depth); end != noMatch {
+				return end, pos
 			}
 		}
-	case '+':
-		least++
-	case '?':
-		most = min(pos+1, most)
+		if pos == most || (item != "." && !m.accepts(item, pos)) {
+			return noMatch, pos
+		}
 	}
+}
+
+// longestFirst is shortestFirst in the opposite order.
+func (m *matcher) longestFirst(pos, most int, item, rest string, depth int) (end, last int) {
+	least := pos
 	switch item[0] { // the common runs without a call per byte
 	case '.':
 		pos = most
@@ -183,12 +192,19 @@ func (m *matcher) repeat(pos int, item string, how byte, rest string, depth int)
 			pos++
 		}
 	}
-	for ; pos >= least; pos-- {
+	var next opening
+	for last = pos; pos >= least; pos-- {
+		if pos == last-openingAfter {
+			next = m.openingOf(rest)
+		}
+		if next.known && !m.allows(&next, pos) {
+			continue
+		}
 		if end := m.match(pos, rest, depth); end != noMatch {
-			return end
+			return end, last
 		}
 	}
-	return noMatch
+	return noMatch, last
 }
 
 // special matches %b, %f or a back reference.
@@ -209,6 +225,7 @@ func (m *matcher) special(pos int, kind byte, pattern string) (end int, rest str
 		}
 		return pos, rest
 	}
+	m.references++
 	i := int(kind) - '1'
 	if i < 0 || i >= m.count || m.captures[i].end == stillOpen {
 		m.s.Errorf("invalid capture index")
