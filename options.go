@@ -235,8 +235,14 @@ type Options struct {
 	// Databases is how many numbered databases the clients of the port can select; default 16, at
 	// most 1024. Give all members the same. The methods of Node work in database 0.
 	Databases int
+	// ScriptTime limits the processor time of one script. The default is 250 ms, and up to 5 s
+	// for a script that reads a large collection.
+	ScriptTime time.Duration
+	// ScriptMemory limits the bytes that one script allocates. The default is 16 MiB of strings
+	// and 48 MiB of tables, and more for a script that reads a large collection.
+	ScriptMemory int64
 	// TrackingKeys limits the keys remembered for CLIENT TRACKING; default 1,000,000.
-	// Above this number, or 128 MiB, some keys are invalidated early.
+	// Above this number, or an eighth of MaxMemory (8 to 128 MiB), some keys are invalidated early.
 	TrackingKeys int
 	// KeyspaceEvents selects the keyspace notifications for this node's subscribers, as
 	// in Redis's notify-keyspace-events, for example "Ex"; default none.

@@ -28,6 +28,7 @@ func (s *state) reserve(w *resp.Writer, text string) string {
 	if need := len(w.Buf) + len(text) + framing; need > cap(w.Buf) && need-s.mark > keepBytes {
 		size := max(need, 2*len(w.Buf)-s.mark)
 		s.Charge(size - cap(w.Buf))
+		s.Expect(size)
 		w.Buf = append(make([]byte, 0, size), w.Buf...)
 	}
 	return text
@@ -109,48 +110,4 @@ func (s *state) tagged(tag string, v vm.Value) vm.Value {
 	t := s.NewTable(0, 1)
 	s.SetField(t, tag, v)
 	return t.Value()
-}
-
-// value converts the reply of a command.
-func (s *state) value(v *resp.Value) vm.Value {
-	switch v.Kind {
-	case resp.SimpleString:
-		return s.tagged("ok", s.NewString(v.Str))
-	case resp.Error:
-		t := s.tagged("err", s.NewString(v.Str))
-		s.SetField(t.Table(), "ignore_error_stats_update", vm.Bool(true))
-		return t
-	case resp.Integer:
-		return vm.Number(float64(v.Int))
-	case resp.Bulk, resp.Verbatim:
-		return s.NewString(v.Str)
-	case resp.Double:
-		return s.tagged("double", vm.Number(v.Float))
-	case resp.Boolean:
-		return vm.Bool(v.Int != 0)
-	case resp.BigNumber:
-		return s.tagged("big_number", s.NewString(v.Str))
-	case resp.Map:
-		t := s.NewTable(0, 0)
-		for i := 0; i+1 < len(v.Elems); i += 2 {
-			s.Set(t, s.value(&v.Elems[i]), s.value(&v.Elems[i+1]))
-		}
-		return s.tagged("map", t.Value())
-	case resp.Set:
-		t := s.NewTable(0, 0)
-		for i := range v.Elems {
-			s.Set(t, s.value(&v.Elems[i]), vm.Bool(true))
-		}
-		return s.tagged("set", t.Value())
-	case resp.Array, resp.Push:
-		t := s.NewTable(len(v.Elems), 0)
-		for i := range v.Elems {
-			s.SetAt(t, i+1, s.value(&v.Elems[i]))
-		}
-		return t.Value()
-	}
-	if s.w.Proto == 3 {
-		return vm.Value{}
-	}
-	return vm.Bool(false)
 }

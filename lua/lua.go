@@ -3,7 +3,7 @@
 // that does not import this package links no interpreter.
 //
 // A script never reaches I/O, a clock or anything that another script has made. It
-// runs while its slot is held, so it is bounded by the constants below, whatever
+// runs while its slot is held, so its time and memory are bounded, whatever
 // it does. One that goes beyond ends with an error, and its writes are
 // undone. docs/reference/lua.md has the details.
 package lua
@@ -19,7 +19,8 @@ import (
 	vm "github.com/ringcache/ringcache/internal/storage/luavm"
 )
 
-// Bounds of one script and of what is kept.
+// Bounds of one script and of what is kept. The first four are defaults: they grow for a script that
+// reads a large collection, and Options.ScriptTime and ScriptMemory replace them.
 const (
 	MaxSteps   = 1 << 24   // rounds of loops and calls of Lua functions
 	MaxBytes   = 16 << 20  // of the strings that one script makes
@@ -97,6 +98,7 @@ func (e *Engine) Run(r *exec.Script) {
 	default:
 		r.ReadOnly = r.ReadOnly || k.noWrites
 		s := e.take(r)
+		s.SetLimits(e.limitsOf(r))
 		e.give(s, s.run(k, false))
 	}
 }

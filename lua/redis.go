@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/lualib"
 	vm "github.com/ringcache/ringcache/internal/storage/luavm"
 )
@@ -113,25 +112,9 @@ func (s *state) command() (result vm.Value, failed bool) {
 	if refusal := s.collectArgs(); refusal != "" {
 		return s.errorTable(refusal), true
 	}
-	room := cap(s.w.Buf)
-	s.w.Buf = s.w.Buf[:0]
-	s.script.Call(s.args, &s.w)
-	if s.script.GaveUp() {
-		s.Stop("the command does not suit a trial")
-	}
-	s.CheckTrial()
-	s.Charge(cap(s.w.Buf) - room)
-	if b := s.w.Buf; len(b) > 3 && b[0] == ':' { // the most common reply needs no parser
-		if n, ok := resp.ParseInt(b[1 : len(b)-2]); ok {
-			return vm.Number(float64(n)), false
-		}
-	}
-	v, _, err := s.parser.Next(s.w.Buf, nil)
-	if err != nil {
-		s.parser = resp.ReplyParser{}
-		return s.errorTable("ERR " + err.Error()), true
-	}
-	return s.value(&v), v.Kind == resp.Error
+	s.execute()
+	failed = s.w.Buf[0] == '-'
+	return s.result(), failed
 }
 
 func (s *state) checkCommand(*vm.State) int {

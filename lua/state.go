@@ -44,7 +44,8 @@ type state struct {
 }
 
 func newState(e *Engine) *state {
-	s := &state{State: vm.NewState(e.limits), log: e.log, w: resp.Writer{Limit: MaxString}}
+	s := &state{State: vm.NewState(e.limits), log: e.log}
+	s.Room = func(n int) bool { return s.script.MakeRoom(n) }
 	s.libraries = lualib.Open(s.State)
 	library := s.redisLibrary().Value()
 	s.SetField(s.Globals, "redis", library)
@@ -88,6 +89,7 @@ func (s *state) run(k *kept, trial bool) (reusable bool) {
 	r := s.script
 	before := r.W.Buf
 	s.mark, s.logged, s.w.Proto = len(before), 0, 2
+	s.w.Limit = max(r.LargestReply(), MaxString)
 	body := func() {
 		s.keys.fill(s.State, r.Keys)
 		s.argv.fill(s.State, r.Args)
@@ -105,7 +107,8 @@ func (s *state) run(k *kept, trial bool) (reusable bool) {
 	stopped := err != nil && err.Stop != ""
 	if stopped && trial {
 		r.GiveUp()
-		return false
+		s.tidy()
+		return err.Stop == vm.NotShort // a new interpreter costs as much as dozens of scripts
 	}
 	if stopped && err.Stop != errReplyLarge && err.Stop != errReplyDeep {
 		r.Ended()
@@ -114,12 +117,18 @@ func (s *state) run(k *kept, trial bool) (reusable bool) {
 		r.W.Buf = before
 		r.W.Error(failure(err, k.sha))
 	}
+	s.tidy()
+	return !stopped
+}
+
+// tidy drops what a script has left in the interpreter.
+func (s *state) tidy() {
+	s.w.Wanted = 0
 	s.keys, s.argv = arguments{}, arguments{}
 	s.libraries.Reset()
 	if cap(s.w.Buf)+cap(s.argBytes) > keepBytes {
 		s.w.Buf, s.args, s.argBytes, s.parser = nil, nil, nil, resp.ReplyParser{}
 	}
-	return !stopped
 }
 
 // failure is the reply for an error that ended the script, in the form of Redis 7.

@@ -30,6 +30,8 @@ type memory struct {
 	room    *footprint.Room // nil without a Front
 	changed await.Signal    // wakes memoryLoop
 	spared  spared          // memory_list.go
+	crowd   crowd           // memory_clients.go
+	scripts *footprint.Work // nil without a Front
 }
 
 // Register implements service.Service.
@@ -39,12 +41,18 @@ func (m *memory) Register(r *service.Registry) {
 
 // newRoom makes the place where large buffers ask for memory.
 func (m *memory) newRoom() *footprint.Room {
-	o := footprint.RoomOptions{Grant: sessionGrant, Unused: m.n.eng.Unused, Most: m.n.eng.MostOutside,
+	o := footprint.RoomOptions{Grant: sessionGrant, Unused: m.n.eng.Unused, Vacant: m.n.eng.Vacant, Most: m.n.eng.MostOutside,
 		SetOutside: m.setOutside}
 	if m.n.o.WholeProcess {
 		o.Grant, o.RuntimeGrant = sessionGrant-peakMargin, RuntimeGrant-peakMargin
 	}
-	return footprint.NewRoom(o)
+	room := footprint.NewRoom(o)
+
+	m.scripts = footprint.NewWork(RuntimeGrant-peakMargin, room.Held)
+	if m.n.o.WholeProcess {
+		m.n.scriptHost.Room = scriptRoom{m.scripts, m}
+	}
+	return room
 }
 
 func (m *memory) setOutside(bytes int64) {
@@ -53,7 +61,7 @@ func (m *memory) setOutside(bytes int64) {
 		bytes -= m.n.eng.DictionaryBytes()
 	}
 
-	_ = m.n.eng.SetOutside(max(bytes, m.spared.bytes())) // what is refused after Close concerns nobody
+	_ = m.n.eng.SetOutside(max(bytes, m.spared.bytes(), m.scripts.Claimed())) // what is refused after Close concerns nobody
 }
 
 // Room is for a second server in the node's process. It is nil before Attach.
@@ -73,12 +81,14 @@ func (m *memory) memoryLoop() {
 		buffers, unused := m.n.introspect.Sessions().BufferBytes, m.n.eng.Unused()
 		outside := footprint.Round(buffers - sessionGrant)
 		if m.n.o.WholeProcess {
+			m.scripts.Settle()
 			meter.Tidy(unused)
-			outside = max(meter.Excess(buffers, m.n.eng.Vacant()), m.listRoom(), m.spared.bytes())
+			outside = max(meter.Excess(buffers, m.n.eng.Vacant()), m.listRoom(), m.spared.bytes(), m.crowdRoom())
 		}
 		// Half of the grant: the heap takes more than its buffers have.
 		m.n.front.SetHeadroom(sessionGrant/2 + max(0, unused-outside))
-		again := m.room.Settle(outside) || m.spared.bytes() > 0
+		again := m.room.Settle(outside) || m.spared.bytes() > 0 || m.scripts.Claimed() > 0 || m.crowd.growing
+		m.boundTracking(max(0, unused-outside))
 		if !changed && !again && unused == last {
 			await.Within(m.n.ctx, meter.Patience(), m.changed)
 		}

@@ -84,6 +84,7 @@ type Node struct {
 
 	// Services of this package that others call; services.go lists all.
 	memory        memory
+	scriptHost    exec.ScriptHost
 	health        health
 	losses        losses
 	refusedValues refusedValues
@@ -122,6 +123,8 @@ type Node struct {
 func Open(o Options) (*Node, error) {
 	o.complete()
 	n := &Node{o: o, clock: selfcheck.NewClock(o.Now), views: viewWriter{news: await.NewSignal()}, place: o.PlaceSlots}
+	n.scriptHost.Millis.Store(n.o.ScriptTime.Milliseconds())
+	n.scriptHost.Bytes.Store(n.o.ScriptMemory)
 	n.memory = memory{n: n, changed: await.NewSignal()}
 	n.health = health{n: n}
 	n.losses = losses{n: n}

@@ -58,6 +58,7 @@ type Front interface {
 	LastSessionID() uint64
 	KeysAskedWithin(time.Duration) bool
 	Users() *acl.Users
+	ConnectionBytes() int64  // what connections hold beside their buffers
 	SetHeadroom(bytes int64) // what buffers can hold before entries have to go
 	WatchBuffers(await.Signal)
 	SetRoom(server.Room)

@@ -229,6 +229,7 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 	if s := r.session; s != nil {
 		if r.cmd.ID.Is(command.Script) {
 			c.Guard = s.Guard()
+			c.Host = &n.scriptHost
 		}
 		if !s.Plain() && (r.cmd.HasKeys(r.args) || tx.Whole()) {
 			n.trackReads(s, c)

@@ -23,6 +23,8 @@ type RoomOptions struct {
 	Grant, RuntimeGrant int64
 	// Unused is what the entries leave free, and Most what they can be made to leave free.
 	Unused, Most func() int64
+	// Vacant is the part of Unused that is not resident; it may be nil.
+	Vacant func() int64
 	// SetOutside returns when the entries leave so much free, as far as they can be evicted.
 	SetOutside func(int64)
 }
@@ -98,7 +100,7 @@ func (r *Room) claim(n int64) {
 	r.reserved = true
 	need := Round(buffers - r.o.Grant)
 	// Garbage must not displace entries, so the runtime counts only as far as it is known to be in use.
-	if r.o.RuntimeGrant > 0 && r.Held()+n-r.o.RuntimeGrant > max(r.measured, r.claimed, need) && r.tidy(n >= urgent) {
+	if r.o.RuntimeGrant > 0 && r.Held()+n-r.o.RuntimeGrant > max(r.measured, r.claimed, need, r.vacant()) && r.tidy(n >= urgent) {
 		need = max(need, Round(r.Held()+n-r.o.RuntimeGrant))
 	}
 	need = min(need, r.o.Most())
@@ -106,6 +108,15 @@ func (r *Room) claim(n int64) {
 		r.claimed = need
 		r.o.SetOutside(max(r.measured, need))
 	}
+}
+
+// vacant returns how much garbage needs no collection. It is half of what the entries leave, since
+// they may grow meanwhile.
+func (r *Room) vacant() int64 {
+	if r.o.Vacant == nil {
+		return 0
+	}
+	return r.o.Vacant() / 2
 }
 
 // Settle sets what a Meter has found, and gives the entries back what buffers no longer need. It

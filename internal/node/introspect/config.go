@@ -67,6 +67,9 @@ func (s *Service) params() map[string]param {
 
 		"spared-collections": variable("spared-collections", eng.LastingPercent, parseSparedPercent, eng.SetLastingPercent),
 
+		"script-time":   scriptTime(s.o.ScriptHost),
+		"script-memory": scriptMemory(s.o.ScriptHost),
+
 		"hotkey-sample": variable("hotkey-sample", sample, upTo(hotkey.MaxSample), func(v int64) { s.o.Detector.SetSample(int(v)) }),
 
 		"notify-keyspace-events":  variable("notify-keyspace-events", notifier.Events, notify.ParseEvents, notifier.SetEvents),

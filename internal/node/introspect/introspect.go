@@ -23,6 +23,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/storage/exec"
 	"github.com/ringcache/ringcache/internal/storage/notify"
 	"github.com/ringcache/ringcache/stats"
 )
@@ -61,11 +62,12 @@ type Options struct {
 	Port           int    // advertised
 	Release        string // the version of ring-cache
 
-	Node     Node
-	Engine   *engine.Engine
-	Notifier *notify.Notifier
-	Detector *hotkey.Detector
-	Transfer *transfer.Transfer
+	Node       Node
+	Engine     *engine.Engine
+	Notifier   *notify.Notifier
+	ScriptHost *exec.ScriptHost
+	Detector   *hotkey.Detector
+	Transfer   *transfer.Transfer
 
 	Now    func() time.Time
 	Done   <-chan struct{} // ends DEBUG SLEEP

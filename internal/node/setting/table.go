@@ -75,6 +75,8 @@ type Values struct {
 	OutputLimit                      int
 	BufferLimit                      int64
 	Databases                        int
+	ScriptTime                       time.Duration
+	ScriptMemory                     int64
 	TrackingKeys                     int
 	KeyspaceEvents                   string
 	HotKeySample                     int
@@ -285,8 +287,12 @@ func clientKeys(v *Values) []Key {
 			Usage: "maximum memory for incomplete commands and unsent replies across all connections; auto is a quarter of max-memory, but at least 64mb and twice max-value"},
 		{Name: "databases", Default: "16", Example: "64", Kind: count(&v.Databases, 1, dbkey.MaxDatabases),
 			Usage: "number of databases that SELECT accepts; give all nodes the same; see docs/develop/compatibility.md#numbered-databases"},
+		{Name: "script-time", Default: auto, Example: "2s", Kind: duration(&v.ScriptTime, 10*time.Millisecond, time.Minute).orAuto(func() { v.ScriptTime = 0 }),
+			Usage: "processor time after which a script is ended and undone; auto is 250ms, and up to 5s for a script that reads a large collection"},
+		{Name: "script-memory", Default: auto, Example: "256mb", Kind: size(&v.ScriptMemory, 1<<20, 16<<30).orAuto(func() { v.ScriptMemory = 0 }),
+			Usage: "memory that one script may allocate before it is ended and undone; auto is 16mb of strings and 48mb of tables, and more for a script that reads a large collection"},
 		{Name: "tracking-table-max-keys", Default: "1000000", Example: "100000", Kind: count(&v.TrackingKeys, 1, 1<<30),
-			Usage: "maximum number of keys remembered for CLIENT TRACKING; above this number, or 128mb, some keys are invalidated early"},
+			Usage: "maximum number of keys remembered for CLIENT TRACKING; above this number, or an eighth of max-memory (8mb to 128mb), some keys are invalidated early"},
 		{Name: "notify-keyspace-events", Example: "Ex", Kind: events(&v.KeyspaceEvents),
 			Usage: "keyspace notifications for this node's subscribers, as in Redis: K or E selects the channels, and x (expired), e (evicted), g (generic), $ (strings) or A (all) the events"},
 		{Name: "redis-version", Default: "7.4.0", Example: "8.0.0", Kind: text(&v.Version, maxText),

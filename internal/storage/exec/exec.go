@@ -34,6 +34,8 @@ type Call struct {
 	Eng *engine.Engine
 	// Scripts runs EVAL; nil if there are none.
 	Scripts Scripts
+	// Host has the settings and the memory for scripts; nil: the defaults.
+	Host *ScriptHost
 	// Messages takes what scripts publish; nil refuses it.
 	Messages Messages
 	// Read is told of the keys that a script reads; nil: nobody wants to know.

@@ -73,6 +73,9 @@ type Script struct {
 	starved bool         // a write found no memory
 	narrow  bool         // it has tried to list keys without holding all slots
 	gaveUp  bool         // see GiveUp
+
+	room     ScriptRoom // nil until it has asked for memory
+	undoRoom int64      // the size of undo when it last asked
 }
 
 var executions = sync.Pool{New: func() any { return new(Script) }}
@@ -90,7 +93,11 @@ func (r *Script) Call(args [][]byte, w *resp.Writer) {
 		return
 	}
 	r.inner.Args, r.inner.W = args, w
+	mark := len(w.Buf)
 	r.inner.fromScript(r)
+	if len(w.Buf) > mark && w.Buf[mark] == '-' {
+		nameReplyLimit(w, mark)
+	}
 	if r.undo != nil {
 		r.undo.Trim()
 	}
@@ -165,6 +172,9 @@ func eval(c *Call) {
 	r.inner, r.began = *c, c.DB
 	defer func() {
 		c.Refused = r.inner.Refused
+		if r.room != nil {
+			r.room.Leave()
+		}
 		*r = Script{}
 		executions.Put(r)
 	}()
@@ -256,7 +266,7 @@ func (c *Call) fromScript(r *Script) {
 		if cmd.Flags.Has(command.Write) {
 			r.write(c)
 		} else {
-			Run(c)
+			r.read(c)
 		}
 	case cmd.ID == command.Ping && len(c.Args) == 1:
 		c.W.Simple("PONG")

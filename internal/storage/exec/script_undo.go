@@ -75,7 +75,7 @@ func (r *Script) save(c *Call) bool {
 	var room [32]int
 	ok := true
 	for _, k := range c.Cmd.AppendKeys(room[:0], c.Args) {
-		ok = r.undo.Save(c.Args[k]) == nil && ok
+		ok = r.saveKey(c, c.Args[k]) && ok
 	}
 	return ok
 }

@@ -17,6 +17,7 @@ type Limits struct {
 	String  int           // bytes of one string
 	Strings int           // bytes of all strings
 	Objects int           // bytes of everything else: tables, functions, stacks, buffers
+	Total   int           // bytes of strings and objects together; 0: no further limit
 	Source  int           // bytes of a source that Load takes
 	Pool    *Pool
 }
@@ -26,6 +27,8 @@ type Limits struct {
 type Pool struct {
 	Limit int64
 	used  atomic.Int64
+	// extension is added to Limit: the largest that an execution has had since none was using the pool.
+	extension atomic.Int64
 }
 
 // What things are charged, in bytes.
@@ -42,12 +45,20 @@ const (
 	grant = 1 << 20 // an execution draws from its Pool in such pieces
 )
 
+// The ends of errors, which name the setting behind a limit.
+const (
+	raiseTime   = "; do less at once, or raise script-time."
+	raiseMemory = "; do less at once, or raise script-memory."
+)
+
 // tick is how often a running execution looks at its processor time. Reading that takes a system
 // call, so the measurement begins at the first tick, and the time before it is free.
 const tick = 5 * time.Millisecond
 
 type budget struct {
-	limits Limits
+	limits    Limits
+	extension Extension
+	excused   time.Duration // spent in Room
 	// What is left of the limits, and of the memory that the pool has granted.
 	steps, strings, objects, credit int
 	drawn                           int64 // from the pool
@@ -71,9 +82,11 @@ func (b *budget) begin() {
 
 // end lifts the limits: between executions only the host works on the State.
 func (b *budget) end() {
-	if b.drawn > 0 {
-		b.limits.Pool.used.Add(-b.drawn)
+	if b.drawn > 0 && b.limits.Pool.used.Add(-b.drawn) == 0 {
+		b.limits.Pool.extension.Store(0)
 	}
+	b.extension = Extension{}
+	b.excused = 0
 	b.strings, b.objects, b.credit, b.drawn = math.MaxInt32/2, math.MaxInt32/2, math.MaxInt32/2, 0
 	b.work.Stop()
 }
@@ -113,9 +126,9 @@ func (s *State) attend(at *site) {
 	case reason != nil:
 		s.stop(at, *reason)
 	case s.steps < 0:
-		s.exceeded(at, "more than %d instructions (rounds of loops and calls)", int64(s.limits.Steps))
-	case s.work.Elapsed() >= s.limits.Time:
-		s.exceeded(at, "it ran for more than %d ms", s.limits.Time.Milliseconds())
+		s.exceeded(at, "more than %d instructions (rounds of loops and calls)"+raiseTime, int64(s.limits.Steps+s.extension.Steps))
+	case s.work.Elapsed() >= s.limits.Time+s.extension.Time+s.excused:
+		s.exceeded(at, "it ran for more than %d ms"+raiseTime, (s.limits.Time + s.extension.Time).Milliseconds())
 	}
 	s.timer.Reset(tick)
 }
@@ -155,21 +168,27 @@ func (s *State) chargeString(n int) {
 func (s *State) overdrawn() {
 	switch {
 	case s.trial.on:
-		s.Stop(notShort)
+		s.Stop(NotShort)
+	case s.limits.Total > 0 && s.Used() > s.limits.Total:
+		s.exceeded(nil, "it takes more than %d bytes"+raiseMemory, int64(s.limits.Total))
 	case s.strings < 0:
-		s.exceeded(nil, "its strings take more than %d bytes", int64(s.limits.Strings))
+		s.exceeded(nil, "its strings take more than %d bytes"+raiseMemory, int64(s.limits.Strings+s.extension.Bytes))
 	case s.objects < 0:
-		s.exceeded(nil, "its tables, functions and reply take more than %d bytes", int64(s.limits.Objects))
+		s.exceeded(nil, "its tables, functions and reply take more than %d bytes"+raiseMemory, int64(s.limits.Objects+s.extension.Bytes))
 	}
 	more := int64(grant - s.credit)
 	s.credit = grant
 	if pool := s.limits.Pool; pool != nil {
 		s.drawn += more
-		if pool.used.Add(more) > pool.Limit {
-			s.exceeded(nil, "the scripts that run now take more than %d bytes together", pool.Limit)
+		limit := pool.Limit + max(pool.extension.Load(), int64(s.extension.Bytes), int64(s.limits.Total))
+		if pool.used.Add(more) > limit {
+			s.exceeded(nil, "the scripts that run now take more than %d bytes together"+raiseMemory, limit)
 		}
 	}
+	s.makeRoom(int(more))
 }
 
 // Used returns the bytes that the execution has been charged.
-func (s *State) Used() int { return s.limits.Strings - s.strings + s.limits.Objects - s.objects }
+func (s *State) Used() int {
+	return s.limits.Strings - s.strings + s.limits.Objects - s.objects + 2*s.extension.Bytes
+}

@@ -21,6 +21,8 @@ type State struct {
 	budget
 	Globals    *Table
 	StringMeta *Table // the metatable of all strings
+	// Room, if set, is told before an execution allocates n more bytes, and reports whether they are there.
+	Room func(n int) bool
 
 	tail       *Function // the target of the tail call that is being made
 	nested     int

@@ -8,8 +8,8 @@ const (
 
 // CheckLength raises an error if a string may not have n bytes.
 func (s *State) CheckLength(n int64) {
-	if n > int64(s.limits.String) {
-		s.Errorf("string is %d bytes, limit %d", n, s.limits.String)
+	if n > int64(s.maxString()) {
+		s.Errorf("string is %d bytes, limit %d"+raiseMemory, n, s.maxString())
 	}
 }
 
@@ -93,8 +93,9 @@ func (s *State) Buffer() Buffer {
 func (b *Buffer) grow(n int) {
 	n += len(b.b)
 	b.s.CheckLength(int64(n))
-	n = min(max(n, 2*cap(b.b), 64), b.s.limits.String)
+	n = min(max(n, 2*cap(b.b), 64), b.s.maxString())
 	b.s.Charge(n - cap(b.b))
+	b.s.Expect(n)
 	b.b = append(make([]byte, 0, n), b.b...)
 }
 

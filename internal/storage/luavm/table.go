@@ -255,6 +255,7 @@ func (s *State) resize(t *Table, items, fields int) {
 	if items > cap(array) {
 		room := max(items, 4)
 		s.Charge((room - cap(array)) * valueSize)
+		s.Expect(room * valueSize)
 		t.array = make([]Value, room)
 		copy(t.array, array)
 	}

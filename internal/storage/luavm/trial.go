@@ -15,7 +15,8 @@ const (
 	trialPolls    = 1 << 16
 	pollsPerClock = 16
 
-	notShort = "the script is not short"
+	// NotShort is the Stop of a trial that must be run again without hurry.
+	NotShort = "the script is not short"
 )
 
 // trial is the part of a budget for this file.
@@ -51,7 +52,7 @@ func (s *State) CheckTrial() {
 	case t.until == 0:
 		t.until = time.Since(t.epoch) + TrialTime
 	case time.Since(t.epoch) > t.until:
-		s.Stop(notShort)
+		s.Stop(NotShort)
 	}
 }
 
@@ -59,7 +60,7 @@ func (s *State) attendTrial() {
 	s.trial.polls++
 	switch {
 	case s.trial.polls > trialPolls:
-		s.Stop(notShort)
+		s.Stop(NotShort)
 	case s.trial.polls%pollsPerClock == 0:
 		s.CheckTrial()
 	}

@@ -283,19 +283,25 @@ func (a *Arena) file(c int) {
 
 // Trim returns to the system what an arena with so many bytes in use can do without.
 func (a *Arena) Trim(used int64) {
-	a.releaseEmpty(used)
-	a.releaseGaps()
+	a.releaseEmpty(used, len(a.free))
+	a.releaseGaps(len(a.free))
+}
+
+// TrimTo is Trim as if the arena were bound to a lower limit.
+func (a *Arena) TrimTo(used, limit int64) {
+	a.releaseEmpty(used, a.chunksFor(limit))
+	a.releaseGaps(a.chunksFor(limit))
 }
 
 // releaseEmpty returns empty chunks to the system, except for a few that will soon be needed again. It
 // holds the arena's lock for one chunk at a time.
-func (a *Arena) releaseEmpty(used int64) {
+func (a *Arena) releaseEmpty(used int64, most int) {
 	a.huge.Lock()
 	defer a.huge.Unlock()
 	keep := int(used/trimKeep>>a.ChunkShift) + 1
 	for w := len(a.taken) - 1; w >= 0; {
 		a.mu.Lock()
-		if a.slack == 0 || a.slack <= keep && a.open <= a.most { // none stays beyond the limit
+		if a.slack == 0 || a.slack <= keep && a.open <= min(a.most, most) { // none stays beyond the limit
 			a.mu.Unlock()
 			return
 		}
@@ -316,12 +322,12 @@ func (a *Arena) releaseEmpty(used int64) {
 
 // releaseGaps returns the free blocks of partly used chunks to the system, while more chunks
 // are open than a lowered limit allows. Best fit empties those chunks over time.
-func (a *Arena) releaseGaps() {
+func (a *Arena) releaseGaps(most int) {
 	a.huge.Lock()
 	defer a.huge.Unlock()
 	for c := range a.free {
 		a.mu.Lock()
-		if a.open <= a.most {
+		if a.open <= min(a.most, most) {
 			a.mu.Unlock()
 			return
 		}

@@ -1,0 +1,86 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+)
+
+// numbered returns so many commands that begin with head and go on with 1,000 different names each.
+func numbered(commands int, head ...string) (pipeline []byte) {
+	for i := range commands {
+		args := slices.Clone(head)
+		for j := range 1000 {
+			args = append(args, fmt.Sprintf("q:%032d", i*1000+j))
+		}
+		pipeline = resp.AppendCommandStrings(pipeline, args...)
+	}
+	return pipeline
+}
+
+func TestTrackingAndScriptsBrokeTheMemoryBound(t *testing.T) {
+	if testing.Short() {
+		t.Skip("short")
+	}
+
+	const bound = (64 + 48) << 20
+	const entries = 1400
+	var fill []byte
+	for i := range entries {
+		fill = resp.AppendCommandStrings(fill, "SET", fmt.Sprint("k", i), strings.Repeat("v", 50_000))
+	}
+
+	eval := func(source string) []byte { return resp.AppendCommandStrings(nil, "EVAL", source, "0") }
+	keep := func(mb int) []byte {
+		return eval(fmt.Sprintf("local t = {} for i = 1, %d do t[i] = ('x'):rep(1e6) end return #t", mb))
+	}
+	flushTag := eval("for _, key in ipairs(redis.call('smembers', 'tag')) do redis.call('del', key) end return redis.call('del', 'tag')")
+
+	for _, tc := range []struct {
+		name, mode, want string
+		replies          int
+		pipeline         []byte
+	}{
+		{"tracking", "--single", ":0", 401, slices.Concat([]byte("CLIENT TRACKING ON\r\n"), numbered(400, "EXISTS"))},
+		{"script of 32 MB", "--single", ":32", 1, keep(32)},
+		{"the same without a shard", "--single=false", ":32", 1, keep(32)},
+		{"script of 100 MB", "--single", "the node cannot spare", 1, keep(100)},
+		{"large tag", "--single", ":1", 121, slices.Concat(numbered(120, "SADD", "tag"), flushTag)},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			addr := devAddr(freePorts(t, 1))
+			p := start(t, command(t, nil, "serve", tc.mode, "--addr", addr, "--max-memory", "64mb", "--script-memory", "1gb", "--script-time", "1m"))
+			contains(t, lastReply(t, addr, fill, entries), "+OK")
+
+			contains(t, lastReply(t, addr, tc.pipeline, tc.replies), tc.want)
+
+			peak := peakOf(t, p.cmd.Process.Pid)
+			t.Logf("peak %d MiB, keys%s", peak>>20, call(t, addr, "DBSIZE"))
+			if peak > bound {
+				t.Errorf("want at most %d MiB", bound>>20)
+			}
+		})
+	}
+}
+
+func TestErrorsOfScriptsNameTheirSettings(t *testing.T) {
+	_, addr := plainNode(t, "--script-time", "20ms")
+	const endless = `EVAL "while true do redis.call('ping') end" 0`
+	const large = `EVAL "local t = {} for i = 1, 20 do t[i] = ('x'):rep(1e6) end return #t" 0`
+
+	contains(t, call(t, addr, endless), "more than 20 ms; do less at once, or raise script-time")
+	contains(t, call(t, addr, "CONFIG SET script-time 2h"), "-ERR")
+	contains(t, call(t, addr, "CONFIG SET script-time 1m"), "+OK")
+
+	for setting, want := range map[string]string{
+		"auto": "more than 16777216 bytes; do less at once, or raise script-memory",
+		"8mb":  "more than 8388608 bytes; do less at once, or raise script-memory",
+		"32mb": ":20",
+	} {
+		contains(t, call(t, addr, "CONFIG SET script-memory "+setting), "+OK")
+		contains(t, call(t, addr, large), want)
+	}
+}

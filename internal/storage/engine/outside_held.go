@@ -1,0 +1,51 @@
+package engine
+
+// RaiseOutside is SetOutside for a caller that holds shards, and so may wait for no other. It never
+// lowers the amount, and evicts only what is within reach. t is nil for a caller that holds nothing.
+// Borrowed values are invalid afterwards.
+func (e *Engine) RaiseOutside(t *Txn, n int64) {
+	if t == nil {
+		t = e.LockAny(0)
+		defer t.Unlock()
+	}
+	defer t.mutated()
+
+	for was := e.outside.Load(); was < n && !e.outside.CompareAndSwap(was, n); {
+		was = e.outside.Load()
+	}
+
+	// The ceiling follows the evictions down. Lowered at once, it would make each writer evict all the rest.
+	limit := e.allowed()
+	for e.used.Load() > limit && t.s.evictWithinReach() {
+		e.lowerCeiling(max(limit, e.used.Load()))
+	}
+	e.lowerCeiling(max(limit, e.used.Load()))
+
+	e.arena.TrimTo(e.used.Load(), limit)
+}
+
+func (e *Engine) lowerCeiling(to int64) {
+	for was := e.ceiling.Load(); was > to && !e.ceiling.CompareAndSwap(was, to); {
+		was = e.ceiling.Load()
+	}
+}
+
+// evictWithinReach frees some memory as a writer would, but leaves the collections that are evicted
+// last: the caller may be about to read one. It reports whether it could. The shard lock is held.
+func (s *shard) evictWithinReach() bool {
+	p := s.e.policy.Load()
+	now := s.e.now()
+
+	switch {
+	case s.e.closed.Load():
+		return false
+	case s.evictReplicas(now):
+		return true
+	case p.volatile:
+		return s.makeVolatileRoom(p, now)
+	}
+	return p.evicts && s.makeRoom(p, now)
+}
+
+// MaxBytes returns the memory limit.
+func (e *Engine) MaxBytes() int64 { return e.limit.Load() }

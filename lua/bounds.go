@@ -1,0 +1,61 @@
+package lua
+
+import (
+	"math"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/storage/exec"
+	vm "github.com/ringcache/ringcache/internal/storage/luavm"
+)
+
+// The default bounds are tight, so that a runaway script does little harm. But a script must be able
+// to work through any collection that the node accepts. So a bound that the operator has not set
+// grows with the largest reply that the script has got from a command.
+const (
+	// largeReply is the size from which a reply extends the bounds, and its strings are not copied.
+	largeReply = 256 << 10
+
+	bytesPerByte    = 4
+	bytesPerElement = 128
+	stepsPerElement = 64
+	timePerByte     = 20 * time.Nanosecond
+	timePerElement  = 10 * time.Microsecond
+	// maxExtraTime keeps a script within the 5 s after which Redis calls one busy.
+	maxExtraTime = 5*time.Second - MaxMillis*time.Millisecond
+)
+
+// limitsOf returns the limits of a script under the settings of its node.
+func (e *Engine) limitsOf(r *exec.Script) vm.Limits {
+	limits := e.limits
+	span, bytes := r.Bounds()
+
+	if span > 0 {
+		limits.Time = span
+		limits.Steps = int(min(max(span.Milliseconds()*(MaxSteps/MaxMillis), MaxSteps), math.MaxInt/2))
+	}
+	if bytes > 0 {
+		limits.Total = int(min(bytes, math.MaxInt/4))
+		limits.String = limits.Total
+		limits.Strings = limits.Total
+		limits.Objects = limits.Total
+	}
+	return limits
+}
+
+// extendFor extends the bounds for a large reply. That ends a trial.
+func (s *state) extendFor(size, elements int) {
+	if s.InTrial() {
+		s.Stop(vm.NotShort)
+	}
+
+	var to vm.Extension
+	span, bytes := s.script.Bounds()
+	if span == 0 {
+		to.Time = min(time.Duration(size)*timePerByte+time.Duration(elements)*timePerElement, maxExtraTime)
+		to.Steps = int(min(int64(elements)*stepsPerElement, math.MaxInt/2))
+	}
+	if bytes == 0 {
+		to.Bytes = int(min(int64(size)*bytesPerByte+int64(elements)*bytesPerElement, math.MaxInt))
+	}
+	s.Extend(to)
+}
