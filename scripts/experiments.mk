@@ -47,10 +47,15 @@ bench-growth: build ## each cost at ten times the keys, connections and nodes (A
 	@cd bench && go run ./growth $(ARGS)
 
 .PHONY: bench-sweep bench-commands
-bench-sweep: bench-commands ## look for cliffs beside REDIS and VALKEY
+bench-sweep: bench-commands bench-crowds ## look for cliffs beside REDIS and VALKEY
 
 bench-commands: build ## CPU of every data command and memory of every type, over a ladder of sizes (ARGS='-run cpu -only ^HGET')
 	@cd bench && go run ./sweep $(foreach s,$(or $(REDIS),redis-server) $(VALKEY),-peer $(s)) $(ARGS)
+
+.PHONY: bench-crowds
+bench-crowds: build ## 5,000 connections on a full node beside REDIS and VALKEY: evictions and memory (ARGS='-only TLS')
+	@cd bench && go run ./crowds -server '../bin/ringcache serve --single --addr 127.0.0.1:{port}' \
+		$(foreach s,$(or $(REDIS),redis-server) $(VALKEY),-server "$(s) --bind 127.0.0.1 --save '' --port {port}") $(ARGS)
 
 .PHONY: bench-collections
 bench-collections: build ## CPU and memory of hashes, sets and sorted sets beside REDIS and VALKEY (ARGS='-run cpu')

@@ -49,7 +49,7 @@ func (o *options) measureOnSameServers(progress io.Writer, loads []load) (all []
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	if err := writeCertificate(dir); err != nil {
+	if err := servers.WriteCertificate(dir); err != nil {
 		return nil, err
 	}
 	var sides []*side
