@@ -556,7 +556,6 @@ func (c *loopConn) afterFlush() {
 		c.lists, c.s.peakArgs = 0, 0 // they are the loop's again
 	}
 	if c.holdsBuffers() {
-		c.passOnLarge()
 		c.shrinkIfIdle(c.used)
 		c.giveBack()
 		if c.used > firstRead || c.filled > 0 || c.lists > 0 { // a pool's PINGs must not keep a large buffer

@@ -10,12 +10,8 @@ import (
 // pool held one, the buffers would displace entries. So a loop finishes such a command before it turns
 // to the next connection, and when memory is tight its connections pass one buffer around.
 
-const (
-	// maxSpare is the largest buffer that is passed on. Fresh pages cost more than the bytes read into them.
-	maxSpare = 4 * largeSize
-	// spareTime is how long a loop keeps it unused.
-	spareTime = 100 * time.Millisecond
-)
+// spareTime is how long a loop keeps that buffer unused.
+const spareTime = 100 * time.Millisecond
 
 // spareBuffer is an empty read buffer, larger than readSize, that no connection holds.
 type spareBuffer struct {
@@ -93,13 +89,13 @@ func (c *loopConn) takeSpare(size int) {
 	c.l.spare = spareBuffer{}
 }
 
-// giveSpare takes the connection's empty read buffer away. The loop keeps the largest, up to maxSpare.
+// giveSpare takes the connection's empty read buffer away. The loop keeps the largest, up to largeSize.
 func (c *loopConn) giveSpare() {
 	given := spareBuffer{c.in, c.region, c.l.now.Add(spareTime)}
 	c.in = nil
 	c.region = region{}
 
-	if len(given.bytes) <= len(c.l.spare.bytes) || len(given.bytes) > maxSpare {
+	if len(given.bytes) <= len(c.l.spare.bytes) || len(given.bytes) > largeSize {
 		given.release(c.srv)
 		return
 	}
@@ -117,18 +113,6 @@ func (l *loop) expireSpare() {
 	case l.nextScan.IsZero() || until.Before(l.nextScan):
 		l.nextScan = until
 	}
-}
-
-// passOnLarge makes a read buffer above largeSize the spare one, where shrinkIfIdle would free it.
-func (c *loopConn) passOnLarge() {
-	if len(c.in) <= largeSize || c.filled >= readSize {
-		return
-	}
-
-	small := c.l.pool.get(readSize)[:readSize]
-	copy(small, c.in[:c.filled])
-	c.giveSpare()
-	c.in = small
 }
 
 // borrowLarge gives a session whose last reply was large a buffer that has been sent, if one is left.
