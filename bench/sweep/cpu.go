@@ -22,6 +22,7 @@ func sweepCPU(o options, loads []load) (cells []cell, err error) {
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and all requests are garbage
 
+	o.memory = "1gb"
 	limited := []bool{false}
 	if slices.ContainsFunc(loads, func(l load) bool { return l.has(oneProcessor) }) {
 		limited = append(limited, true)

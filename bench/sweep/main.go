@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"regexp"
 	"time"
 
@@ -28,6 +29,8 @@ type options struct {
 	rounds int
 	turn   time.Duration
 	worst  int
+	save   string
+	memory string // the nodes' limit
 	core   string // the processor that the servers share; "" for any
 }
 
@@ -70,7 +73,21 @@ func run(args []string, stdout, stderr io.Writer) error {
 
 	worstFirst(r.CPU)
 	worstFirst(r.Memory)
-	return out.Write(report.ThisMachine(), r, r.tables(o.worst)...)
+	machine := report.ThisMachine()
+	return errors.Join(out.Write(machine, r, r.tables(o.worst)...), r.save(o.save, machine))
+}
+
+// save writes the results to a file, unless path is empty.
+func (r results) save(path string, machine report.Machine) error {
+	if path == "" {
+		return nil
+	}
+
+	file, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(report.Output{Format: "json", W: file}.Write(machine, r), file.Close())
 }
 
 func parseFlags(out *report.Output, args []string, stderr io.Writer) (o options, err error) {
@@ -88,6 +105,7 @@ func parseFlags(out *report.Output, args []string, stderr io.Writer) (o options,
 	report.Var(f, &o.rounds, "rounds", "5", "turns of each server in a cell", report.AtLeast(1))
 	f.DurationVar(&o.turn, "turn", 2*time.Millisecond, "CPU time of the slowest server's turn")
 	report.Var(f, &o.worst, "worst", "10", "how many of the worst cells to print; 0 for all", report.AtLeast(0))
+	f.StringVar(&o.save, "save", "", "also write all cells to this file, as JSON")
 
 	err = f.Parse(args)
 	if err == nil && f.NArg() > 0 {

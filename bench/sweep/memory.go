@@ -21,6 +21,9 @@ const (
 )
 
 func sweepMemory(o options, shapes []shape) ([]cell, error) {
+	// Under a larger limit a node has more half-written segments, which become resident in steps.
+	o.memory = "160mb"
+
 	cells := make([][]cell, len(shapes))
 	var group errgroup.Group
 	group.SetLimit(shapesAtOnce)
@@ -46,7 +49,11 @@ func bytesPerKey(o options, sh shape) ([]cell, error) {
 		return nil, err
 	}
 
-	const mostKeys, mostElements, mostBytes = 300_000, 600_000, 64 << 20
+	const mostKeys, mostBytes = 300_000, 32 << 20
+	mostElements := 600_000
+	if sh.kind == list || sh.kind == integerSet { // theirs take only a few bytes
+		mostElements *= 3
+	}
 	keys := min(mostKeys, mostElements/sh.elements, mostBytes/(sh.elements*sh.bytes))
 	first := keys / 3
 

@@ -62,7 +62,7 @@ func (o options) startNode(kind string, oneProcessor bool) (*server, error) {
 		line = append(line, "GOMAXPROCS=1")
 	}
 
-	line = append(line, o.binary, "serve", "--addr", "127.0.0.1:{port}", "--max-memory", "1gb", "--max-value", "4mb")
+	line = append(line, o.binary, "serve", "--addr", "127.0.0.1:{port}", "--max-memory", o.memory, "--max-value", "4mb")
 	if kind == single {
 		line = append(line, "--single")
 	}
