@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/lib/invariant"
 )
 
 // rowCodec stands in for zstd at a small part of its cost. Its dictionary is one sample, and it
@@ -220,7 +221,7 @@ func TestCompressedValuesAreReadWithoutLockOrAllocation(t *testing.T) {
 		tx.AppendValue(room[:0], key)
 		tx.Unlock()
 	})
-	if allocs > 0 && !raceEnabled { // pools drop buffers under the race detector
+	if allocs > 0 && !raceEnabled && !invariant.Enabled { // those builds allocate by themselves
 		t.Errorf("%v allocations", allocs)
 	}
 

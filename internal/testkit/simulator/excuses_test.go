@@ -39,7 +39,7 @@ func TestNoExcuseAsksTheProduct(t *testing.T) {
 		"Barrier":    {"hasSettled", "describe", "fades", "countRules"},
 		"fades":      {"checkStatus", "finish"},
 		"Introspect": {"checkBounds", "checkCold"},
-		"Engine":     {"peek"},
+		"Engine":     {"peek", "countCompressed"},
 	}
 
 	paths, err := filepath.Glob("*.go")

@@ -65,6 +65,11 @@ func (w *world) setUp(a Act) bool {
 		w.tb.Fatalf("%s: after-crash is %q; allowed: fade, keep", a, mode)
 	}
 	w.keep = mode == "keep"
+
+	w.compress = a.Options["compress"]
+	if w.compress != "" && w.compress != "full" && w.compress != "always" {
+		w.tb.Fatalf("%s: compress is %q; allowed: full, always", a, w.compress)
+	}
 	return true
 }
 

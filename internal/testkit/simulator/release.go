@@ -3,6 +3,7 @@ package simulator
 import (
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/testkit/smallcodec"
 )
 
 // All that the simulator uses of the product and release c39995a lacks is in this file, so that
@@ -10,11 +11,22 @@ import (
 
 func (w *world) newerOptions(o *node.Options, m *machine) {
 	o.Discovers = m.seeds == seedsLate
+	if w.compress != "" {
+		smallcodec.Enable(&o.Engine, w.compress == "always")
+	}
 	if w.keep {
 		o.AfterCrash = "keep"
 	}
 	if m.site.accepted != m.site.secret {
 		o.AcceptedSecrets = []string{secretOf(m.site.accepted)}
+	}
+}
+
+// countCompressed adds the compressed entries that a process ends with. w.mu is held.
+func (w *world) countCompressed(p *process) {
+	w.result.Counts[compressedEntries] += smallcodec.Entries(p.node.Engine())
+	if damaged := p.node.Engine().CompressStats().Damaged; damaged > 0 {
+		w.report("lost", "%s could not decode %d entries", p, damaged)
 	}
 }
 

@@ -36,7 +36,11 @@ func TestScripts(t *testing.T) {
 	}
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
-			r := Run(t, load(t, path), traceTo())
+			s := load(t, path)
+			r := Run(t, s, traceTo())
+			if s[0].Options["compress"] != "" && r.Counts[compressedEntries] == 0 {
+				t.Error("the script has compressed nothing")
+			}
 			for _, f := range r.Findings {
 				t.Error(f)
 			}

@@ -190,7 +190,7 @@ func (w *world) fill(a Act) bool {
 		calls := make([]*call, count/rounds)
 		w.mu.Lock()
 		for i := range calls {
-			calls[i] = &call{args: []string{"SET", fillerName(s.filled), value}}
+			calls[i] = &call{args: []string{"SET", fillerName(s.filled), w.filler(value, s.filled)}}
 			s.filled++
 		}
 		w.mu.Unlock()

@@ -64,7 +64,8 @@ type world struct {
 	sites    []*site
 	machines map[string]*machine
 	replicas int
-	keep     bool // after-crash
+	keep     bool   // after-crash
+	compress string // when nodes compress; "": never
 	warmRate int
 	linkable bool // the nodes have a link secret
 	faults   faults
