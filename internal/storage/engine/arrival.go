@@ -55,16 +55,19 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 	if a.Type >= typeCompressed {
 		return Touched, errs.ErrWrongType
 	}
-	if e.Compressing() {
-		b := e.newBatch()
-		defer e.freeBatch(b)
-		e.compressArrival(b, &a)
+	if !a.Urgent {
+		e.CatchUp(len(a.Key) + len(a.Value))
 	}
 	p, how := e.policy.Load(), inUnused
 	if p.custom || !p.evicts && !p.volatile {
 		how = byPolicy
 	} else if a.Lent && !a.Urgent && e.Full() && !e.hasColder(p, e.worthOfArrival(p, &a)) {
 		how = outranked // the last free bytes are for hotter ones, which would displace a whole segment
+	}
+	if how != outranked && e.Compressing() {
+		b := e.newBatch()
+		defer e.freeBatch(b)
+		e.compressArrival(b, &a)
 	}
 	for {
 		result, err := e.addOnce(slot&(Slots-1), gen, &a, how)

@@ -224,6 +224,16 @@ func TestUndecodableRecordIsAMiss(t *testing.T) {
 			_, found := tx.Find(new(Pages), key, true)
 			return found
 		},
+		func(tx *Txn, key []byte) (found bool) {
+			v := Visitor{Full: func() bool { return false }, Visit: func(name []byte, _ Item, _ Heat) bool {
+				found = found || string(name) == string(key)
+				return false
+			}}
+			for p := new(Passes); p.Tier() < Tiers; {
+				tx.Advance(p, &v)
+			}
+			return found
+		},
 	}
 
 	var damaged []int

@@ -30,7 +30,7 @@ const (
 	overdraftPart     = 32
 )
 
-// CatchUp is for a caller that is about to store so many bytes of copies. In a nearly full engine it first
+// CatchUp is for a caller that is about to store so many bytes from elsewhere. In a nearly full engine it first
 // compresses more than that, as far as anything is left to compress. No shard lock may be held.
 func (e *Engine) CatchUp(bytes int) {
 	all := &e.compression
@@ -91,11 +91,8 @@ func (e *Engine) compressNew(b *batch, rules *CompressRules, db DB, key []byte, 
 	return d, d.attempt(b, rules, typ, b.bytes)
 }
 
-// compressArrival gives an arrival its compressed form, in b. No shard lock may be held.
+// compressArrival gives an arrival its compressed form, in b.
 func (e *Engine) compressArrival(b *batch, a *Arrival) {
-	if !a.Urgent {
-		e.CatchUp(len(a.Key) + len(a.Value) + len(a.stored))
-	}
 	if !a.Paged && a.stored == nil {
 		a.dictionary, a.stored = e.compressNew(b, e.compressesArrivals(), a.DB, a.Key, a.Type, a.Value)
 	}

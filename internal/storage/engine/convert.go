@@ -167,6 +167,7 @@ func (c *conversion) copyRecord(s *shard, r record, a Arrival, now int64) error 
 	if r.paged() {
 		return c.copyPages(s, r.slot(), a, now)
 	}
+	c.e.CatchUp(r.klen() + r.vlen())
 	c.e.compressArrival(&c.encoded, &a)
 	c.e.restore(r.slot(), &a, now)
 	return nil

@@ -92,7 +92,7 @@ func (t *Txn) Advance(p *Passes, v *Visitor) (looked int) {
 		}
 
 		r := s.e.arena.record(f.l)
-		if expired(s.deadline(r), now) || s.withholdsRecord(r) {
+		if expired(s.deadline(r), now) || s.withholdsRecord(r) || (r.compressed() && s.ifIntact(f.l, r) == 0) {
 			continue
 		}
 		v.name = dbkey.Append(v.name[:0], s.e.dbOf(r), s.key(r))
