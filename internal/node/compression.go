@@ -27,7 +27,7 @@ func (n *Node) codec() engine.Codec {
 }
 
 func (n wiring) openCompression() service.Service {
-	return compression.New(n.ctx, compression.Options{ID: n.id, Engine: n.eng, Codec: n.codec(), Configured: n.o.Compress,
+	return compression.New(n.ctx, compression.Options{ID: n.id, Engine: n.eng, Configured: n.o.Compress,
 		Preset: n.o.Engine.CompressRules, Members: n.asker, Shared: n.shared, View: n.View, Features: n.Features, Record: n.Record,
 		Logger: n.log})
 }

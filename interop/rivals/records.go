@@ -99,10 +99,10 @@ func (r *run) compresses() bool {
 	return r.options.records != nil && r.Product != valkey && r.Fill == full
 }
 
-// checkTrainings fails if the nodes have more new dictionaries than train gave them, since a later one
-// has seen the measured records. A node that has restarted counts from 0.
-func (r *run) checkTrainings(ctx context.Context, seeds []string, restarted bool) error {
-	if !r.compresses() {
+// noteTrainings marks a result if the nodes have more new dictionaries than train gave them, since a
+// later one has seen the measured records. A node that has restarted counts from 0.
+func (r *result) noteTrainings(ctx context.Context, seeds []string, restarted bool) error {
+	if !r.Compressed {
 		return nil
 	}
 	client := connect(seeds)
@@ -110,7 +110,7 @@ func (r *run) checkTrainings(ctx context.Context, seeds []string, restarted bool
 
 	trainings, _, err := countTrainings(ctx, client)
 	if trainings > int64(len(seeds)) || (restarted && trainings > 0) {
-		return errors.New("a node has trained on the measured records, which flatters it; shuffle the files, and keep warm files on")
+		r.Retrained = true
 	}
 	return err
 }

@@ -154,6 +154,10 @@ func (r *result) flaw() error {
 	switch {
 	case r.Counts[wrongValues] != nil:
 		return fmt.Errorf("%v returned values that nobody wrote: %q", r.runID, r.Examples[wrongValues])
+	case r.Fill == full && r.Event == rolling.name && r.Events[len(r.Events)-1].At > float64(r.Before+len(r.watched(reads))):
+		return fmt.Errorf("%v: the restarts have outlasted the load; raise -watch", r.runID)
+	case r.Retrained:
+		return fmt.Errorf("%v has trained on the measured records, which flatters it; repeat the run", r.runID)
 	case r.Fill == full && infoSum(r.ServersBefore, "evicted_keys") == 0:
 		return fmt.Errorf("%v was not full; raise -rows or -row-size", r.runID)
 	case r.Fill == room && infoSum(r.ServersAfter, "evicted_keys") > 0:

@@ -34,6 +34,7 @@ type result struct {
 	Move     *moveResult   `json:"move,omitempty"`
 
 	Compressed bool `json:"compressed,omitempty"`
+	Retrained  bool `json:"retrained,omitempty"`
 
 	Counts   map[counter][]int    `json:"counts"` // see tally
 	Examples map[counter][]string `json:"examples"`

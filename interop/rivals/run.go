@@ -76,9 +76,6 @@ func (r *run) execute(ctx context.Context, warmed func()) error {
 	if err := app.warm(ctx, cluster.Addrs(), r.Fill); err != nil {
 		return fmt.Errorf("warming: %w", err)
 	}
-	if err := r.checkTrainings(ctx, cluster.Addrs(), false); err != nil {
-		return err
-	}
 	warmed()
 	r.progress.Printf("%v: warm", r.runID)
 
@@ -90,7 +87,7 @@ func (r *run) execute(ctx context.Context, warmed func()) error {
 	if result.ServersAfter, err = cluster.Servers(ctx); err != nil {
 		return err
 	}
-	if err := r.checkTrainings(ctx, cluster.Addrs(), r.Event == rolling.name); err != nil {
+	if err := result.noteTrainings(ctx, cluster.Addrs(), r.Event == rolling.name); err != nil {
 		return err
 	}
 	if err := app.audit(ctx, cluster.Addrs()); err != nil {
@@ -146,6 +143,9 @@ func (r *run) watch(ctx context.Context, cluster *drill.Machines, app *applicati
 	load.Go(func() { result.Lag = r.send(ctx, seeds, app, plan).Seconds() }) // ends with the watch, or with ctx
 
 	if err := proc.Pause(ctx, o.before); err != nil {
+		return err
+	}
+	if err := result.noteTrainings(ctx, seeds, false); err != nil {
 		return err
 	}
 	if result.ServersBefore, err = cluster.Servers(ctx); err != nil {

@@ -40,7 +40,6 @@ const turnsPerSleep = 3
 type Options struct {
 	ID         topology.NodeID
 	Engine     *engine.Engine
-	Codec      engine.Codec
 	Configured []string // the setting compress
 	// Preset are the rules of a test. They count while there are no others, which inherit Eager.
 	Preset *engine.CompressRules

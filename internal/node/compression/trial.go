@@ -72,8 +72,9 @@ func (s *Service) trial(match func(dbkey.DB, []byte) bool) (controlapi.CompressT
 		return t, nil
 	}
 
+	// No room is made for this training, because a question must not evict.
 	heldOut := sample.Values[:len(sample.Values)/heldOutPart]
-	d, err := s.o.Codec.Train(sample.Values[len(heldOut):])
+	d, err := dictcodec.Train(sample.Values[len(heldOut):])
 	if err != nil {
 		return t, err
 	}
