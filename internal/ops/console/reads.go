@@ -41,6 +41,8 @@ var queries = map[string]query{
 	"peek":       {words: "PEEK $key DB?", private: true},
 	"protection": {words: "PROTECTION", periods: 2, large: 10, private: true},
 	"why":        {words: "WHY $key DB?", private: true},
+
+	"compression": {words: "COMPRESSION", periods: 5, large: 10, private: true},
 }
 
 func (q query) fill(r *call) (words []string, err error) {

@@ -126,7 +126,8 @@ func evicting(s *draft, m *member) *Finding {
 		return nil // the fills after the misses may be what evicts
 	default:
 		f.because("memory_full", written).
-			step(say("Look for large values.", "检查是否有大值。"), s.ringcache("bigkeys"))
+			step(say("Look for large values.", "检查是否有大值。"), s.ringcache("bigkeys")).
+			step(say("See what compression would gain.", "评估压缩的效果。"), s.ringcache("compress"))
 	}
 	if over {
 		f.detail(say("Nothing is evicted now, and {0} of the memory is used.", "目前没有淘汰，内存已用 {0}。", percent(share(s.Total.Memory, s.Total.MemoryLimit))))

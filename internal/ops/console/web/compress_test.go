@@ -1,0 +1,27 @@
+package web
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+func TestAFullClusterOffersCompressionAndShowsTheSaving(t *testing.T) {
+	c := startCluster(t, 1, "--max-memory", "16mb")
+	for i := range 3000 {
+		c.send("SET", fmt.Sprint("<page>:", i), strings.Repeat(fmt.Sprintf("<td>%d</td>", i), 500))
+	}
+
+	b := openTab(t)
+	b.do(chromedp.Navigate(c.url + "#/nodes"))
+	b.shows("#compression", "times as many would fit", "<page>:* takes", "ringcache compress --addr")
+	b.inspect("compression-advice")
+
+	c.cli("compress", "set", "<page>:*")
+	b.shows("#compression", "Compression saves", "<page>:*", "→")
+	b.click("#lang")
+	b.shows("#compression", "压缩节省了")
+	b.inspect("compression")
+}
