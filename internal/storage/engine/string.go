@@ -253,7 +253,12 @@ func (x *String) Commit() error {
 		return x.err
 	}
 	if x.pages.Paged() {
-		return x.pages.Commit()
+		err := x.pages.Commit()
+		// Other strings are counted where their size is checked against MaxValue.
+		if err == nil && x.Size > DefaultMaxValue {
+			s.e.largeValues.Add(1)
+		}
+		return err
 	}
 
 	defer t.mutated()
