@@ -55,11 +55,11 @@ func TestBenchShowsAStop(t *testing.T) {
 		t.Fatal(err)
 	}
 	untilLoaded(t, addr)
-	if err := node.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+	if err := node.cmd.Process.Signal(freezeSignal); err != nil {
 		t.Fatal(err)
 	}
 	<-time.After(stop)
-	if err := node.cmd.Process.Signal(syscall.SIGCONT); err != nil {
+	if err := node.cmd.Process.Signal(thawSignal); err != nil {
 		t.Fatal(err)
 	}
 	if err := cmd.Wait(); err != nil {

@@ -211,7 +211,7 @@ func TestClusterDetach(t *testing.T) {
 		t.Errorf("earlier events are shown: %s", events.String())
 	}
 	// A stopped member keeps a change from ending.
-	if err := nodes[1].cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+	if err := nodes[1].cmd.Process.Signal(freezeSignal); err != nil {
 		t.Fatal(err)
 	}
 	looks := func() int { // how often somebody has asked node 0 for all members
@@ -232,7 +232,7 @@ func TestClusterDetach(t *testing.T) {
 	until(t, "the drain is followed", func() bool { return looks() >= before+2 }) // after the look at whom to drain
 	interrupt(t, drain)
 	contains(t, errOut.String(), "detached; the change goes on in the cluster")
-	if err := nodes[1].cmd.Process.Signal(syscall.SIGCONT); err != nil {
+	if err := nodes[1].cmd.Process.Signal(thawSignal); err != nil {
 		t.Fatal(err)
 	}
 	<-nodes[0].rest // it went on
