@@ -30,7 +30,7 @@ func TestWaitReturnedBeforeTheRestartedNodeHadJoined(t *testing.T) {
 	}
 
 	clusterCmd(t, addrs[0], "drain", addrs[1])
-	if stdout, stderr := wait(exitOK, "--absence 1h"); !strings.HasPrefix(stdout, "ok  1 nodes") || stderr != "" {
+	if stdout, stderr := wait(exitOK, "--absence 1h"); !strings.HasPrefix(stdout, "ok  1 node  ") || stderr != "" {
 		t.Errorf("after a removal: %q, %q", stdout, stderr)
 	}
 }
@@ -41,7 +41,7 @@ func TestStatusHasALineForEachTrouble(t *testing.T) {
 		Losses:  []controlapi.Loss{{Keys: 500, Addrs: []string{"a:1"}, Text: "their node failed"}},
 		Links:   []controlapi.LinkSummary{{Name: "north", State: controlapi.LinkUp}, {Name: "west", State: controlapi.LinkDown, HeardMS: 20_100, OwedKeys: 7, Problem: "refused"}},
 		Finding: controlapi.Finding{Rule: "out", Level: "critical", Title: "a:1 is out"}})
-	contains(t, out.String(), "finding\tcritical: a:1 is out\nstate\tok\n\tall slots are served, but", "0 misses/s\n", "fading\t12 slots", "fading\t3 slots", "lost\t500 keys on a:1, last at ",
+	contains(t, out.String(), "state\tok\nfinding\tcritical: a:1 is out\n\tthe state is ok because all slots are served, but", "0 misses/s\n", "fading\t12 slots", "fading\t3 slots", "lost\t500 keys on a:1, last at ",
 		": their node failed\nlink\twest is down, not heard for 20s; it is owed 7 keys: refused\nmembers")
 }
 
