@@ -58,6 +58,7 @@ func (r *Runtime) compress(how Compression, data []byte) ([]byte, Compression) {
 	switch {
 	case len(data) < compressFrom:
 	case how == S2:
+		//lint:ignore SA1019 S2 is part of a released format, which earlier releases must still read.
 		small = s2.Encode(nil, data)
 	case how == Zstd:
 		small = r.zstd.ready().enc.EncodeAll(data, binary.AppendUvarint(nil, uint64(len(data))))

@@ -24,7 +24,7 @@ func (r record) lasting() bool {
 		return false
 	}
 	b := *(*byte)(unsafe.Add(r.p, headBytes)) % pagedBit
-	if b == compressedBits|formNone {
+	if b == compressedBits { // with formNone, which is 0
 		b = *(*byte)(unsafe.Add(r.p, headBytes+extBytes+r.hi>>slotBits))
 	}
 	return b != 0 && b&3 == formNone
