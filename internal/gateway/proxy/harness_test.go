@@ -43,7 +43,8 @@ func check(t testing.TB, err error) {
 
 func eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	// A join touches every slot, which takes seconds of CPU under the race detector.
+	ctx, cancel := context.WithTimeout(t.Context(), 6*patience)
 	defer cancel()
 	check(t, clustertest.Await(ctx, what, ok))
 }

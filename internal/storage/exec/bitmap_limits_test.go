@@ -87,7 +87,7 @@ func (a *editKinds) Edited(e *engine.Edit) {
 	a.bytes += len(e.Old) + len(e.New)
 }
 
-func TestALinkHearsOfABitWithoutTheWholeString(t *testing.T) {
+func TestALinkHearsOfABitWithoutAllocatingTheWholeString(t *testing.T) {
 	for _, size := range []int{20_000, 125_000, 2 << 20} {
 		l := newLocal(t, engine.Options{})
 		l.line(fmt.Sprint("SETBIT k ", 8*size, " 1"))
