@@ -1,4 +1,4 @@
-// Compress measures what a rule of `ringcache compress` saves and costs, with real records on real
+// Command compress measures what a rule of `ringcache compress` saves and costs, with real records on real
 // processes. It needs Linux. docs/operate/compression.md says how to give it your own records.
 package main
 

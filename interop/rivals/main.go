@@ -1,4 +1,4 @@
-// Rivals runs ring-cache beside Valkey Cluster, in the same memory and under the same requests from
+// Command rivals runs ring-cache beside Valkey Cluster, in the same memory and under the same requests from
 // go-redis, lets the same thing happen to both, and reports what the database and the users feel.
 //
 // Crashes are only counted, so their runs may share one machine. Moves are timed, and run one by one.
