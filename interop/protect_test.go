@@ -99,7 +99,7 @@ func TestExamplesOfProtectYourDatabase(t *testing.T) {
 }
 
 // TestCrowdsOfStockClients checks that 200 readers of a cold key cause one load or two. With
-// RINGCACHE_LONG it also prints the tables of docs/performance/protect.md, beside the redis-server in PATH.
+// RINGCACHE_LONG it also prints the figures of docs/performance/sdk.md, beside the redis-server in PATH.
 func TestCrowdsOfStockClients(t *testing.T) {
 	f, memcached := startCluster(t, 3), freeAddr(t)
 	proxy := startProxy(t, freeAddr(t), f, "--timeout", "1m", "--memcached-addr", memcached).Addr

@@ -1,6 +1,5 @@
 // Command hot shows the near cache on real processes: how a hot key is relieved, beside other
-// clients and on Redis Cluster, and how stale reads get under faults. docs/performance/sdk.md has the
-// method and the results.
+// clients and on Redis Cluster, and how stale reads get under faults.
 package main
 
 import (

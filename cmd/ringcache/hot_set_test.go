@@ -111,7 +111,7 @@ func (c *fullCluster) read(keys []string) (found []string) {
 	return found
 }
 
-// A fifth of the keys is read three times, and the rest never. The log has the figures of docs/performance/faults.md.
+// A fifth of the keys is read three times, and the rest never. The log has the shares that were kept.
 func TestFullNodesLostTheirHotSet(t *testing.T) {
 	if testing.Short() {
 		t.Skip("short")

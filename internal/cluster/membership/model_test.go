@@ -11,8 +11,8 @@ import (
 )
 
 // A model of how news spread, for clusters that are too large to be simulated with
-// their real code in minutes. TestSimScale runs the same cases with that code; where
-// both were run, docs/performance/scale.md has both.
+// their real code in minutes. TestSimScale runs the same cases with that code, and
+// `make sim-scale` prints both.
 
 // modelDelay is one way through the network, as in the simulation.
 const modelDelay = 200 * time.Microsecond
@@ -196,7 +196,7 @@ func TestModelOfNews(t *testing.T) {
 	}
 }
 
-// TestSimScaleModel gives the rows of docs/performance/scale.md for the model.
+// TestSimScaleModel gives the rows of `make sim-scale` for the model.
 func TestSimScaleModel(t *testing.T) {
 	if os.Getenv("RINGCACHE_SIM_SCALE") == "" {
 		t.Skip("a long simulation: make sim-scale")

@@ -23,7 +23,7 @@ const (
 	updateTimeout = time.Millisecond // the broadcast goes on after it
 	leaveTimeout  = 5 * time.Second  // without a deadline in the context
 	// How long Leave spreads its last entry, and then memberlist's leave message.
-	// Twenty rounds of gossip reach everybody, see docs/performance/scale.md.
+	// Twenty rounds of gossip reach everybody, see `make sim-scale`.
 	entrySpread = 20 * gossipEvery
 	leaveSpread = 10 * gossipEvery
 	maxRejoins  = 4 // push/pulls and seed rounds at a time

@@ -131,7 +131,7 @@ func (f *fleet) traffic(d time.Duration, alive int) (packets, packetBytes, strea
 	return float64(p2-p) / per, float64(b2-b) / per, float64(s2-s) / per
 }
 
-// TestSimScale gives the figures of docs/performance/scale.md.
+// TestSimScale gives the figures of `make sim-scale`.
 func TestSimScale(t *testing.T) {
 	if os.Getenv("RINGCACHE_SIM_SCALE") == "" {
 		t.Skip("a long simulation: make sim-scale")

@@ -160,7 +160,7 @@ func (u *users) visit(s *site, reads int) (hits int) {
 	return hits
 }
 
-// TestHitsOfAFullReceiver prints figures of docs/performance/faults.md.
+// TestHitsOfAFullReceiver prints figures of `make link-hits`.
 func TestHitsOfAFullReceiver(t *testing.T) {
 	if !long {
 		t.Skip("a measurement: make link-hits")

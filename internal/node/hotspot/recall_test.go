@@ -125,7 +125,7 @@ func TestRecall(t *testing.T) {
 	}
 }
 
-// TestRecallOnTraces prints the table of docs/performance/monitoring.md.
+// TestRecallOnTraces prints the table of `make hot-recall`.
 func TestRecallOnTraces(t *testing.T) {
 	dir := os.Getenv("RINGCACHE_TRACES")
 	if dir == "" {

@@ -34,7 +34,7 @@ func fleetView(t testing.TB, n int, params topology.Params, place ring.Placement
 	return v, snap
 }
 
-// TestSimScaleViews gives the second table of docs/performance/scale.md: what a View costs, and
+// TestSimScaleViews gives the second table of `make sim-scale`: what a View costs, and
 // how large the replies are that clients get of it.
 func TestSimScaleViews(t *testing.T) {
 	if os.Getenv("RINGCACHE_SIM_SCALE") == "" {

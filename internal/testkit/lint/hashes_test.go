@@ -30,11 +30,6 @@ func CheckCommitHashes(pages map[string]string) []Fault {
 			continue
 		}
 
-		// A measurement may say which code it was taken on.
-		if strings.HasPrefix(file, "docs/performance/") {
-			continue
-		}
-
 		prose := indentedCode.ReplaceAllString(fencedCode.ReplaceAllString(text, ""), "")
 		for _, word := range hexWord.FindAllString(prose, -1) {
 			if looksLikeCommit(word) {
@@ -62,6 +57,7 @@ func TestCommitHashesAreFound(t *testing.T) {
 	for _, tt := range []struct{ name, file, text, want string }{
 		{"as code", contentsPage, "Release `c39995a` lacks it.", "names the commit c39995a"},
 		{"in a table", "README.zh.md", "| 46a1007 | yes |", "names the commit 46a1007"},
+		{"beside a measurement", "docs/performance/server.md", "`46a1007`", "names the commit 46a1007"},
 		{"on the page about upgrades", pagesWithCommits[0], "`c39995a`", ""},
 		{"in a package's design", "internal/x/DESIGN.md", "`c39995a`", ""},
 		{"node IDs in output", contentsPage, "    acdc5fb5  active\n\n```text\nbcc8b4db\n```\n", ""},

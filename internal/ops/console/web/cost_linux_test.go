@@ -35,7 +35,7 @@ import (
 
 var phase = flag.Duration("phase", 0, "how long TestCost measures each state; 0 skips it")
 
-// TestCost prints the figures of docs/performance/monitoring.md.
+// TestCost prints the figures of `make console-cost`.
 func TestCost(t *testing.T) {
 	if *phase == 0 {
 		t.Skip("a measurement: make console-cost")
