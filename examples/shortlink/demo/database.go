@@ -13,9 +13,9 @@ import (
 // queryDelay makes a local file answer like a busy database across a network.
 const queryDelay = 20 * time.Millisecond
 
-// seed creates the links 0 to 4999.
+// seed creates the links 0 to 9999.
 const seed = `
-WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 4999)
+WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 9999)
 INSERT INTO links SELECT i, 'https://example.com/articles/' || i FROM n`
 
 // database counts and delays the service's reads, and can make them fail.

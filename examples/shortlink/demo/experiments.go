@@ -132,7 +132,7 @@ func (d *demo) crawl(ctx context.Context) (result, error) {
 }
 
 func (d *demo) outage(ctx context.Context) (result, error) {
-	// Cache the links with a short TTL, to save waiting a minute for them to expire.
+	// Cache the links with a short TTL, to save waiting for them to expire.
 	o := options(d.fleet.current.Load().off).Links
 	o.TTL, o.Loader = 50*time.Millisecond, client.LoaderFunc[string, string](d.db.SQLite.Link)
 	shortLived, err := client.NewCache(d.cluster.admin, o)

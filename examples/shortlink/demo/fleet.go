@@ -88,6 +88,7 @@ func (f *fleet) deploy(off map[string]bool) error {
 func options(off map[string]bool) shortlink.Options {
 	o := shortlink.DefaultOptions()
 	o.Links.LoadTimeout, o.Files.LoadTimeout = time.Minute, time.Minute // bursts queue up on a slow machine
+	o.Links.TTL = linkTTL
 	o.Links.NoLease = off["lease"]
 	o.Files.Chunk = !off["chunk"]
 	if off["negative"] {

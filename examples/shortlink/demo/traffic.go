@@ -14,14 +14,21 @@ import (
 )
 
 const (
-	popularLinks = 500  // the steady traffic visits these; experiments use higher numbers
-	maxVisitors  = 2000 // that wait for an answer
+	// The steady traffic visits so many links, and so evenly, that those of a killed node take about
+	// half a minute to come back. Experiments use the numbers below firstPopular.
+	firstPopular = 5000
+	popularLinks = 5000
+	// linkTTL is longer than the service's own, under which most of those links would expire between two visits.
+	linkTTL = 15 * time.Minute
+
+	maxVisitors = 2000 // that wait for an answer
 )
 
 // warm caches the popular links as if the service had run for long: they expire at random times.
-// Links that are loaded together expire together, and the database would get a wave every minute.
+// Links that are loaded together expire together, and the database would get them in waves.
 func (d *demo) warm(ctx context.Context) error {
 	o := shortlink.DefaultOptions().Links
+	o.TTL = linkTTL
 	o.Jitter, o.LoadRate, o.LoadTimeout = 0.99, 0, time.Minute
 	o.Loader = client.LoaderFunc[string, string](d.db.SQLite.Link)
 	links, err := client.NewCache(d.cluster.admin, o)
@@ -29,7 +36,7 @@ func (d *demo) warm(ctx context.Context) error {
 		return err
 	}
 	const loaders = 10
-	codes := linkCodes(0, popularLinks)
+	codes := linkCodes(firstPopular, popularLinks)
 	burst(ctx, loaders, len(codes)/loaders, func(ctx context.Context, loader, round int) error {
 		_, err := links.Get(ctx, codes[round*loaders+loader]) // one that fails is loaded by its first visit
 		return err
@@ -41,7 +48,7 @@ func (d *demo) warm(ctx context.Context) error {
 // visitors, they do not wait for each other.
 func (d *demo) traffic(ctx context.Context, rate int) {
 	const tick = 20 * time.Millisecond
-	zipf := rand.NewZipf(rand.New(rand.NewPCG(1, 2)), 1.2, 2, popularLinks-1)
+	zipf := rand.NewZipf(rand.New(rand.NewPCG(1, 2)), 1.01, 50, popularLinks-1)
 	var waiting atomic.Int64
 	var visitors sync.WaitGroup
 	defer visitors.Wait()
@@ -52,7 +59,7 @@ func (d *demo) traffic(ctx context.Context, rate int) {
 				continue
 			}
 			waiting.Add(1)
-			code := strconv.FormatUint(zipf.Uint64(), 10)
+			code := strconv.FormatUint(firstPopular+zipf.Uint64(), 10)
 			visitors.Go(func() {
 				defer waiting.Add(-1)
 				_, _ = d.fleet.service(rand.Int()).Resolve(ctx, code) // the meter sees the outcome
