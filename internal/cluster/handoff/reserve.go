@@ -100,8 +100,9 @@ func (b *Barrier) spareReserve(c *exportedSlot) bool {
 		return false
 	}
 
-	b.slots.Export(c.Slot, Export{})
+	// The owner's changes keep arriving, and a slot that is neither reserve nor replica would refuse them.
 	b.slots.SetReplica(c.Slot, true)
+	b.slots.Export(c.Slot, Export{})
 	c.Entries = 0
 	c.Remainders = nil
 
