@@ -25,6 +25,7 @@ ip -batch - <<<"link set lo up$(printf '\naddress add 10.0.0.%d/32 dev lo' 1 2 3
 
 fail() {
     echo "$0:${BASH_LINENO[-1]}: after the block at $place: $*"
+    tail -qn 6 "${output:-/dev/null}" | cut -c 1-240 # first, since a summary shows only the start and the end
     tail -n 15 "$outputs"/* | cut -c 1-240
     exit 1
 } >&3 2>&1
