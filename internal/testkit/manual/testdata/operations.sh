@@ -1,4 +1,7 @@
 page docs/operate/operations.md
+# Other scripts run go build, which touches the shared binary. A restart in place refuses one that changes under it.
+install -D bin/ringcache installed/ringcache
+PATH=$PWD/installed:$PATH
 secrets
 host=10.0.0.1
 start() {
