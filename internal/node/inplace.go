@@ -168,7 +168,7 @@ func (p *inPlace) beginRestart(user string, cautions []string, force bool) error
 		return errors.New(strings.Join(cautions, "; ") + "; FORCE restarts all the same")
 	}
 	if obstacle := controlapi.RestartObstacle(p.n.control.Nodes()); obstacle != "" {
-		return errors.New(obstacle + ": run `ringcache cluster wait` first")
+		return errors.New(obstacle + controlapi.RestartLater)
 	}
 	if err := p.n.Ready(); err != nil { // the check took a while
 		return err

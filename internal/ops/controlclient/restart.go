@@ -61,7 +61,7 @@ func (c *Client) Restart(ctx context.Context, addr string, force bool, timeout t
 	if force {
 		mode = "FORCE"
 	}
-	before, err := askRestart[controlapi.RestartCheck](ctx, c, addr, mode)
+	before, err := c.orderRestart(ctx, addr, mode, timeout)
 	if err != nil {
 		return controlapi.RestartStatus{}, err
 	}
@@ -86,6 +86,20 @@ func (c *Client) Restart(ctx context.Context, addr string, force bool, timeout t
 		}
 	}
 	return controlapi.RestartStatus{}, fmt.Errorf("it did not return within %s; see its log", timeout)
+}
+
+// orderRestart repeats the order while the member sees an obstacle. Another member has just found
+// the cluster settled, but this one may learn that a moment later.
+func (c *Client) orderRestart(ctx context.Context, addr, mode string, patience time.Duration) (controlapi.RestartCheck, error) {
+	end := time.Now().Add(patience)
+
+	for {
+		check, err := askRestart[controlapi.RestartCheck](ctx, c, addr, mode)
+		passing := err != nil && strings.HasSuffix(err.Error(), controlapi.RestartLater)
+		if !passing || time.Now().After(end) || !await.Sleep(ctx, restartPoll) {
+			return check, err
+		}
+	}
 }
 
 // AwaitSettled waits until the next member may restart: all of members are there, nothing moves,

@@ -20,6 +20,9 @@ type RestartStatus struct {
 	Fault   string `json:"fault"`    // what went wrong in that restart
 }
 
+// RestartLater ends a member's refusal that names a RestartObstacle, and so will pass.
+const RestartLater = ": run `ringcache cluster wait` first"
+
 // RestartObstacle says why no member should restart in place right now; "" if one may. The entries
 // of a member that returns are served only once all others have answered it.
 func RestartObstacle(nodes []Node) string {
