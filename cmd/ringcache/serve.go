@@ -185,10 +185,18 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 			stopProxy()
 			return shutdown(node, cmp.Or(o.DrainTimeout, ringcache.DefaultDrainLimit))
 		case <-node.Done():
-			fmt.Fprintln(out, "ringcache: stopped by SHUTDOWN or `ringcache cluster`, or because a later node took over its ID (a copied data directory: remove node.id from the copy); the log says which")
+			fmt.Fprintln(out, "ringcache:", whyStopped(parts.Node))
 			return node.Close()
 		}
 	}
+}
+
+// whyStopped explains a stop that no signal has caused.
+func whyStopped(n *node.Node) string {
+	if n.Superseded() {
+		return "stopped because a later node took over its ID; if you copied a data directory, remove node.id from the copy"
+	}
+	return "stopped by SHUTDOWN or `ringcache cluster`"
 }
 
 // joinedBy says how a node finds its cluster.

@@ -43,6 +43,9 @@ func (n *Node) Ready() error {
 	return nil
 }
 
+// Superseded reports whether a later process has taken over the ID of this node.
+func (n *Node) Superseded() bool { return n.superseded.Load() }
+
 // Replicated returns nil from the first time that it finds the cluster's copies
 // complete, and after JoinTime at the latest. Until then it asks all members.
 func (n *Node) Replicated() error {

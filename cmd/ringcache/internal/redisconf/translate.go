@@ -193,7 +193,8 @@ func (t *translation) persistence(port string) {
 
 	snapshot := t.path(cmp.Or(t.last["dbfilename"].value(), "dump.rdb"))
 	if _, err := os.Stat(snapshot); err == nil {
-		t.warn(dir, "%s is neither loaded nor changed: `ringcache import copy --force --from %[1]s` copies its keys into an empty node", snapshot)
+		t.warn(dir, "%s is neither loaded nor changed, so remove it before Redis starts again. Until a client writes, "+
+			"`ringcache import copy --force --config FILE --from %[1]s` can copy its keys", snapshot)
 	}
 }
 
