@@ -12,7 +12,7 @@ import (
 // to work through any collection that the node accepts. So a bound that the operator has not set
 // grows with the largest reply that the script has got from a command.
 const (
-	// largeReply is the size from which a reply extends the bounds, and its strings are not copied.
+	// largeReply is the size from which a reply extends the bounds.
 	largeReply = 256 << 10
 
 	bytesPerByte    = 4
@@ -58,4 +58,17 @@ func (s *state) extendFor(size, elements int) {
 		to.Bytes = int(min(int64(size)*bytesPerByte+int64(elements)*bytesPerElement, math.MaxInt))
 	}
 	s.Extend(to)
+}
+
+// makeRoom is vm.State.Room. A script within the default bounds is promised its memory, and takes none
+// from the entries: that could evict a key between two of its reads, or leave no room for its writes.
+func (s *state) makeRoom(n int) bool {
+	_, setting := s.script.Bounds()
+	strings := s.UsedByStrings()
+	objects := s.Used() - strings - s.buffered
+
+	if setting == 0 && !s.readsLarge && strings <= MaxBytes && objects <= maxObjects {
+		return true
+	}
+	return s.script.MakeRoom(n)
 }

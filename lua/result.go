@@ -13,6 +13,9 @@ import (
 // replySlack is spare room behind a large reply. A Writer doubles a buffer that is nearly full.
 const replySlack = 4 << 10
 
+// surelyLarge is the size of a buffer whose reply is above MaxString, even if it was measured generously.
+const surelyLarge = 4 * MaxString
+
 // execute runs s.args and leaves the reply in s.w.Buf. A command that finds its reply to be large
 // asks for the buffer first, so that the memory is charged before it is taken.
 func (s *state) execute() {
@@ -28,8 +31,13 @@ func (s *state) execute() {
 	if size := int(s.w.Wanted); size > 0 {
 		s.w.Wanted = 0
 		s.extendFor(size, 0)
-		if size+replySlack > cap(buffer) {
-			s.Charge(size + replySlack)
+		if size > surelyLarge && !s.script.WantsSpare() {
+			s.readsLarge = true
+		}
+		if more := size + replySlack - cap(buffer); more > 0 {
+			s.buffered += more
+			s.Charge(more)
+			s.Expect(size)
 			buffer = make([]byte, 0, size+replySlack)
 		}
 		s.w.Buf = buffer
@@ -49,7 +57,8 @@ func (s *state) execute() {
 // result converts the reply in s.w.Buf.
 func (s *state) result() vm.Value {
 	r := resultReader{s: s, rest: s.w.Buf}
-	if len(r.rest) >= largeReply {
+	if len(r.rest) > MaxString+replySlack {
+		s.readsLarge = true
 		r.borrows = true
 		s.w.Buf = nil
 	}

@@ -41,11 +41,14 @@ type state struct {
 	argBytes []byte // behind args
 	w        resp.Writer
 	parser   resp.ReplyParser
+
+	readsLarge bool // a command's reply was above MaxString
+	buffered   int  // bytes that were charged because a command asked for a buffer
 }
 
 func newState(e *Engine) *state {
 	s := &state{State: vm.NewState(e.limits), log: e.log}
-	s.Room = func(n int) bool { return s.script.MakeRoom(n) }
+	s.Room = s.makeRoom
 	s.libraries = lualib.Open(s.State)
 	library := s.redisLibrary().Value()
 	s.SetField(s.Globals, "redis", library)
@@ -124,6 +127,8 @@ func (s *state) run(k *kept, trial bool) (reusable bool) {
 // tidy drops what a script has left in the interpreter.
 func (s *state) tidy() {
 	s.w.Wanted = 0
+	s.readsLarge = false
+	s.buffered = 0
 	s.keys, s.argv = arguments{}, arguments{}
 	s.libraries.Reset()
 	if cap(s.w.Buf)+cap(s.argBytes) > keepBytes {

@@ -84,3 +84,29 @@ func TestErrorsOfScriptsNameTheirSettings(t *testing.T) {
 		contains(t, call(t, addr, large), want)
 	}
 }
+
+func TestASmallOrFullNodeFailedAScriptWithinTheDefaultBounds(t *testing.T) {
+	// It takes 15 MB of strings and 45 MB of tables, and must still find all keys and room for a write.
+	const script = `local keys, kept = redis.call('dbsize'), {}
+		for i = 1, 50 do kept[i] = redis.call('mget', 'k0', 'k0', 'k0', 'k0', 'k0', 'k0') end
+		local row = {('x'):rep(4096):byte(1, -1)}
+		for i = 1, 690 do kept[50 + i] = {unpack(row)} end
+		assert(redis.call('dbsize') == keys, 'keys were evicted')
+		return redis.call('set', 'new', kept[1][1]:rep(4))`
+
+	for policy, entries := range map[string]int{"noeviction": 200, "volatile-lru": 200, "allkeys-lru": 400} {
+		t.Run(policy, func(t *testing.T) {
+			addr := devAddr(freePorts(t, 1))
+			start(t, command(t, nil, "serve", "--single", "--addr", addr, "--max-memory", "16mb", "--script-time", "1m"))
+			pipeline := resp.AppendCommandStrings(nil, "CONFIG", "SET", "maxmemory-policy", policy)
+			contains(t, lastReply(t, addr, pipeline, 1), "+OK")
+
+			pipeline = nil
+			for i := entries - 1; i >= 0; i-- {
+				pipeline = resp.AppendCommandStrings(pipeline, "SET", fmt.Sprint("k", i), strings.Repeat("v", 50_000))
+			}
+			pipeline = resp.AppendCommandStrings(pipeline, "EVAL", script, "0")
+			contains(t, lastReply(t, addr, pipeline, entries+1), "+OK")
+		})
+	}
+}

@@ -4,23 +4,30 @@ package collection
 type Scale interface {
 	// PageWeight returns the memory that a page of n bytes takes.
 	PageWeight(n int) int
+	// LeastWeight returns the least that pages take which have so many bytes together.
+	LeastWeight(pages, bytes int) int
 }
 
-// Tally estimates the paged form of elements before any of it is built. Kind and Scale must be set.
+// Tally measures the paged form of elements before any of it is built. Kind and Scale must be set.
 type Tally struct {
 	Kind  Kind
 	Scale Scale
 
 	names, order leafTally
 	size, weight int // of the values that have pages of their own
+
+	scores   int // bytes of all scores
+	longest  int // bytes of the longest score
+	rescored int
 }
 
 // leafTally counts what the leaves of one tree hold.
-type leafTally struct{ entries, bytes int }
+type leafTally struct{ entries, bytes, longest int }
 
 func (l *leafTally) add(bytes int) {
 	l.entries++
 	l.bytes += bytes
+	l.longest = max(l.longest, bytes)
 }
 
 // Add counts an element.
@@ -34,7 +41,11 @@ func (t *Tally) Add(el *Element) {
 		t.order.add(t.place(el.Member))
 	case SortedSet:
 		var room [scoreBytes]byte
-		size := name + valueBytes(len(encodeScore(&room, el.Score)))
+		score := len(encodeScore(&room, el.Score))
+		t.scores += score
+		t.longest = max(t.longest, score)
+
+		size := name + valueBytes(score)
 		t.names.add(size + directoryBytes)
 		t.order.add(size)
 	case Hash:
@@ -61,35 +72,23 @@ func (t *Tally) place(value []byte) int {
 // Len returns the number of elements.
 func (t *Tally) Len() int { return max(t.names.entries, t.order.entries) }
 
-// Estimate returns the bytes of all pages and the memory that they take. How full the leaves get
-// depends on chance, so both are those of a bad case.
-func (t *Tally) Estimate() (size, weight int) {
-	size = t.size + headBytes
-	weight = t.weight
+// Rescore notes that a member which was counted gets another score, which may be shorter.
+func (t *Tally) Rescore() { t.rescored++ }
 
-	for _, l := range [...]leafTally{t.names, t.order} {
-		if l.entries == 0 {
-			continue
-		}
-
-		// A list fills its leaves. Others are between half full and full.
-		each := (l.bytes + l.entries - 1) / l.entries
-		most := max(min(leafBytes/each, leafEntries), 1)
-		least := (most + 1) / 2
-		if t.Kind == List {
-			most = max(min(leafBytes/each, leafItems), 1)
-			least = most
-		}
-
-		sum := 0
-		for n := least; n <= most; n++ {
-			sum += (l.entries/n + 1) * (t.Scale.PageWeight(n*each) + 2*linkBytes)
-		}
-		mean := sum / (most - least + 1)
-
-		size += l.bytes + (l.entries/least+1)*(linkBytes+1)
-		weight += mean + mean/8
+// Least returns lower bounds for the bytes of all pages and for the memory that they take. How full
+// the leaves get depends on chance, so both are those of full leaves.
+func (t *Tally) Least() (size, weight int) {
+	perLeaf := leafEntries
+	if t.Kind == List {
+		perLeaf = leafItems
 	}
 
-	return size, weight
+	for _, l := range [...]leafTally{t.names, t.order} {
+		bytes := l.bytes - min(t.scores, t.rescored*t.longest)
+		leaves := max(l.entries/perLeaf, bytes/max(leafBytes, l.longest))
+		size += bytes + leaves*linkBytes
+		weight += t.Scale.LeastWeight(leaves, bytes+leaves*linkBytes)
+	}
+
+	return t.size + size, t.weight + weight
 }

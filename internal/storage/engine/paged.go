@@ -360,7 +360,7 @@ func (p *Pages) CopyTo(db DB, key []byte) error {
 	if b.freed {
 		return errs.ErrNotFound
 	}
-	if err := t.s.e.AdmitPages(b.size, int(t.s.e.arena.weight(b)), 0); err != nil {
+	if err := t.s.e.AdmitPages(b.size, t.s.e.weightOfCopy(b), 0); err != nil {
 		return err
 	}
 	b.users++
@@ -393,20 +393,30 @@ func (e *Engine) PageWeight(n int) int {
 	return a.BlockBytes/int(cellsPerBlock[w.slab]) + pageRefBytes
 }
 
-// AdmitPages returns the error that Splice would end with while it builds pages of an estimated size
-// and weight, so that nothing is evicted for them first. If they and the caller's working memory fit
-// into what is free, a try costs no entry, and the exact figures are left to decide.
-func (e *Engine) AdmitPages(size, weight, work int) error {
-	if int64(weight+work) <= e.ceiling.Load()-e.used.Load() {
-		return nil
-	}
+// LeastWeight returns the least memory that pages take which have so many bytes together.
+func (e *Engine) LeastWeight(pages, bytes int) int { return bytes + pages*pageRefBytes }
 
+// weightOfCopy returns the least memory that a copy of b takes. Its pages get the smallest cells.
+func (e *Engine) weightOfCopy(b *body) (weight int) {
+	for i := range b.refs {
+		if size := b.refs[i].size; size > 0 {
+			weight += e.PageWeight(int(size))
+		}
+	}
+	return weight
+}
+
+// AdmitPages returns the error that Splice is certain to end with while it builds pages, so that
+// nothing is evicted for them first. All arguments are lower bounds. outside is what SetOutside
+// will have taken from the entries by then.
+func (e *Engine) AdmitPages(size, weight, outside int) error {
 	if limit := e.MaxCollection(); size > limit {
 		return aboveMaxCollection(size, limit)
 	}
 
-	// The working memory is taken from that for entries, of which the pages may have a share.
-	return e.checkWeight(int64(weight + work/collectionShare))
+	limit := e.limit.Load()
+	left := limit - min(int64(outside), limit/outsideShare)
+	return checkShare(int64(weight), min(left, e.allowed()))
 }
 
 // MaxCollection returns the limit of the pages of one entry, in bytes.

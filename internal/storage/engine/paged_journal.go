@@ -210,8 +210,10 @@ func (w *pageWriter) reserve(bytes int64) error {
 }
 
 // checkWeight refuses a paged entry that would leave too little room for all others.
-func (e *Engine) checkWeight(bytes int64) error {
-	if most := e.allowed() / collectionShare; bytes > most {
+func (e *Engine) checkWeight(bytes int64) error { return checkShare(bytes, e.allowed()) }
+
+func checkShare(bytes, allowed int64) error {
+	if most := allowed / collectionShare; bytes > most {
 		return fmt.Errorf("collection needs %d bytes, limit %d (half of the memory for entries); split it or raise max-memory: %w",
 			bytes, most, errs.ErrNoMemory)
 	}

@@ -393,14 +393,20 @@ func (v *view) load(n int, element func(i int) collection.Element) bool {
 	return true
 }
 
-// admits answers, and reports false, if what was tallied cannot be stored beside so much working memory.
+// admits answers, and reports false, if what was tallied certainly cannot be stored beside so much
+// working memory.
 func (c *Call) admits(tally *collection.Tally, work int) bool {
-	size, weight := tally.Estimate()
+	size, weight := tally.Least()
 	if size <= collection.MaxPackedBytes {
 		return true
 	}
 
-	err := c.Eng.AdmitPages(size, weight, work)
+	outside := 0
+	if c.W.Deferrable && !c.scripted { // the server is about to book it
+		outside = max(work-bufferGrant, 0)
+	}
+
+	err := c.Eng.AdmitPages(size, weight, outside)
 	if err != nil {
 		c.notStoredAs(engine.Type(tally.Kind), err, nil, nil)
 	}

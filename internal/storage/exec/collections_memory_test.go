@@ -95,7 +95,51 @@ func TestAUnionIsNotRefusedForMembersThatItCountedTwice(t *testing.T) {
 	}
 }
 
-func TestEstimatesOfPagesAreALittleHigh(t *testing.T) {
+func TestADifferenceWasRefusedForMembersThatItTakesAway(t *testing.T) {
+	l := newLocal(t, engine.Options{MaxBytes: 32 << 20})
+	fillLarge(l)
+	crowd(l)
+	l.eng.SetMaxCollection(100 << 10)
+
+	l.w = resp.Writer{Proto: 2, Deferrable: true}
+	got := l.line("SDIFFSTORE d s s none none none")
+	if l.w.Wanted == 0 {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestAFullNodeRefusedAResultThatFits(t *testing.T) {
+	for _, line := range []string{
+		"SUNIONSTORE d s s", "SDIFFSTORE d s none", "ZRANGESTORE d z 0 -1", "COPY z d",
+		"ZUNIONSTORE d 2 z z WEIGHTS 0.1 0 AGGREGATE MIN", // the second score is the shorter one
+	} {
+		l := newLocal(t, engine.Options{MaxBytes: 64 << 20, Shards: 1})
+		if line[0] == 'S' {
+			addEach(l, "SADD s @", 30_000, 8)
+		} else {
+			addEach(l, "ZADD z # @", 15_000, 8)
+		}
+		want := string(l.line(line))
+
+		tx, _ := l.eng.Lock(testSlot)
+		stat, _ := tx.Stat([]byte("d"))
+		tx.Unlock()
+		l.eng.SetMaxCollection(stat.Size * 1005 / 1000)
+		weight := usageOf(t, l, "d")
+		l.line("DEL d")
+
+		if err := l.eng.SetMaxBytes(int64(weight) * 215 / 100); err != nil {
+			t.Fatal(err)
+		}
+		addEach(l, "SET other# @", 1000, 1000)
+
+		if got := string(l.line(line)); got != want {
+			t.Errorf("%s: got %q, want %q", line, got, want)
+		}
+	}
+}
+
+func TestTallyIsALowerBound(t *testing.T) {
 	for _, add := range []string{"HSET k # @", "SADD k @", "ZADD k # @", "RPUSH k @"} {
 		for _, width := range []int{8, 40, 300, 2500} {
 			l := newLocal(t, engine.Options{})
@@ -112,8 +156,9 @@ func TestEstimatesOfPagesAreALittleHigh(t *testing.T) {
 			})
 			tx.Unlock()
 
-			size, heavy := tally.Estimate()
-			if size < stat.Size || size > stat.Size*105/100 || heavy < weight*95/100 || heavy > weight*130/100 {
+			size, heavy := tally.Least()
+			t.Log(add, width, size*1000/stat.Size, heavy*100/weight)
+			if size > stat.Size || size < stat.Size*98/100 || heavy > weight || heavy < weight*60/100 {
 				t.Errorf("%s of %d bytes: size %d, estimated %d; weight %d, estimated %d", add, width, stat.Size, size, weight, heavy)
 			}
 		}

@@ -17,6 +17,8 @@ import (
 const (
 	// headerBytes is enough for what a reply has before its elements.
 	headerBytes = 32
+	// bufferGrant is the most that a node's buffers hold without taking memory from the entries.
+	bufferGrant = 16 << 20
 	// scoreText is the most that a score and the header of its pair take in a reply.
 	scoreText = len("*2\r\n$24\r\n-2.2250738585072014e-308\r\n")
 )
@@ -146,6 +148,7 @@ func (c *Call) completeDraws(n int) bool {
 		if c.W.Limit > 0 {
 			room = min(room, c.W.Limit)
 		}
+		c.wantsSpare = true
 		return c.reserve(need{reply: room})
 	}
 	return c.complete()
@@ -169,6 +172,7 @@ func (c *Call) reserve(n need) bool {
 // more than a MiB, so the command does not go on with it.
 func (c *Call) reserveBag(n need) bool {
 	if c.sizing != nil || c.W.Deferrable && n.reply+n.work > resp.LargeReply {
+		c.wantsSpare = true
 		return c.reserve(n)
 	}
 	return true

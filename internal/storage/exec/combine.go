@@ -68,7 +68,7 @@ type combination struct {
 	limit     int  // of a count; 0: none
 	steps     int  // members that it has looked at
 	exact     bool // a union that is only measured seeks each member in all earlier sources
-	unsure    bool // it may have counted members twice
+	unsure    bool // it may have counted too many members
 }
 
 func notNaN(f float64) float64 {
@@ -397,6 +397,7 @@ func (o *combination) takesAwayLittle() bool {
 func (o *combination) subtract(result *bag) {
 	o.unite(o.sources[1:], result)
 	result.forget()
+	o.unsure = result.overflowed // it does not know all that is taken away
 	first := o.sources[0]
 	first.Each(func(e *collection.Element) bool {
 		known, _ := result.find(e.Member)
@@ -412,7 +413,9 @@ func (o *combination) unite(sources []source, result *bag) {
 			switch end, i := result.find(e.Member); {
 			case end > 0 && result.scored:
 				result.setScore(end, o.aggregate(result.score(end), score))
+				result.tally.Rescore()
 			case end > 0, result.overflowed && o.isInAny(sources[:k], s, e.Member):
+				result.tally.Rescore()
 			case result.n < maxUnionMembers && result.size <= maxUnionBytes:
 				result.include(&collection.Element{Member: e.Member, Score: score}, i)
 			case !result.overflowed: // else it may have counted members twice

@@ -154,8 +154,11 @@ func (c *Call) undump(payload []byte) (d dumped, ok bool) {
 	default:
 		d = dumped{typ: engine.Type(slices.Index(typeNames[:], string(p.Type()))), payload: p}
 		d.tally = collection.Tally{Kind: collection.Kind(d.typ), Scale: c.Eng}
+		now := c.Eng.Now()
 		err = p.Each(unpackedShare*limit, func(e *rdb.Element) bool {
-			d.tally.Add(&collection.Element{Member: e.Member, Value: e.Value, Score: e.Score, Deadline: e.Deadline})
+			if e.Deadline == 0 || e.Deadline >= now {
+				d.tally.Add(&collection.Element{Member: e.Member, Value: e.Value, Score: e.Score, Deadline: e.Deadline})
+			}
 			return true
 		})
 	}

@@ -68,7 +68,8 @@ type Call struct {
 	// Space, if not nil, is used in place of one from a pool. Nothing else may use it during the call.
 	Space *Space
 
-	scripted bool // a script has called the command
+	scripted   bool // a script has called the command
+	wantsSpare bool // see Script.WantsSpare
 
 	work   *workspace // of a command on collections, until Run returns
 	sizing *need      // if not nil, the command only says here what it needs; see sizeOf

@@ -93,6 +93,7 @@ func (r *Script) Call(args [][]byte, w *resp.Writer) {
 		return
 	}
 	r.inner.Args, r.inner.W = args, w
+	r.inner.wantsSpare = false
 	mark := len(w.Buf)
 	r.inner.fromScript(r)
 	if len(w.Buf) > mark && w.Buf[mark] == '-' {

@@ -79,6 +79,9 @@ func (r *Script) MakeRoom(n int) bool {
 	return r.room.Take(r.inner.Tx, int64(n))
 }
 
+// WantsSpare reports whether the buffer that the last Call has asked for may be far larger than its reply.
+func (r *Script) WantsSpare() bool { return r.inner.wantsSpare }
+
 // Repeat executes the command of the last Call again. That has had no effect, and has asked for a
 // larger buffer instead (resp.Writer.Reserve).
 func (r *Script) Repeat() {
@@ -111,6 +114,10 @@ func (r *Script) saveKey(c *Call, key []byte) bool {
 	deletes := c.Cmd.ID == command.Del || c.Cmd.ID == command.Unlink
 	if deletes && r.undo.Size() > longUndo && r.undo.IgnoresDelete(key) {
 		return true
+	}
+
+	if _, bytes := r.Bounds(); bytes == 0 && r.room == nil { // so far it takes nothing from the entries
+		return r.undo.Save(key) == nil
 	}
 
 	size, _ := stringSize(c.Tx, key)

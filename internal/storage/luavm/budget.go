@@ -192,3 +192,6 @@ func (s *State) overdrawn() {
 func (s *State) Used() int {
 	return s.limits.Strings - s.strings + s.limits.Objects - s.objects + 2*s.extension.Bytes
 }
+
+// UsedByStrings returns the part of Used that strings take.
+func (s *State) UsedByStrings() int { return s.limits.Strings + s.extension.Bytes - s.strings }
