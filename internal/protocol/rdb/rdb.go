@@ -9,7 +9,6 @@ package rdb
 import (
 	"encoding/binary"
 	"errors"
-	"hash/crc64"
 )
 
 // Type is the type of a value, as the command TYPE names it.
@@ -83,12 +82,6 @@ const (
 
 // footer is the size of the version and the checksum.
 const footer = 2 + 8
-
-// jones is the polynomial of the checksum, reflected.
-var jones = crc64.MakeTable(0x95ac9329ac4bc9b5)
-
-// Checksum continues the checksum of a file or a payload, which begins with 0.
-func Checksum(sum uint64, data []byte) uint64 { return ^crc64.Update(^sum, jones, data) }
 
 // Seal makes a payload of the encoding and the value that dst has from start on.
 func Seal(dst []byte, start, version int) []byte {

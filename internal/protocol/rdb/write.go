@@ -20,13 +20,23 @@ func AppendString(dst, value []byte) []byte {
 
 // Append appends the payload of a collection. It goes through the elements twice.
 func Append(dst []byte, typ Type, dialect Dialect, elements iter.Seq[*Element]) []byte {
-	start, count, earliest := len(dst), uint64(0), int64(0)
+	count, earliest := uint64(0), int64(0)
 	for e := range elements {
 		count++
 		if e.Deadline != 0 && (earliest == 0 || e.Deadline < earliest) {
 			earliest = e.Deadline
 		}
 	}
+	return appendSurveyed(dst, typ, dialect, count, earliest, elements)
+}
+
+// AppendUntimed is Append in one pass, for count elements of which none has a deadline.
+func AppendUntimed(dst []byte, typ Type, count int, elements iter.Seq[*Element]) []byte {
+	return appendSurveyed(dst, typ, Redis, uint64(count), 0, elements)
+}
+
+func appendSurveyed(dst []byte, typ Type, dialect Dialect, count uint64, earliest int64, elements iter.Seq[*Element]) []byte {
+	start := len(dst)
 	version := versionPlain
 	switch {
 	case typ == List:

@@ -1,8 +1,11 @@
 package collection
 
-import "slices"
+import (
+	"encoding/binary"
+	"slices"
+)
 
-// This file adds and replaces the items of lists. None of them may be borrowed from a Collection.
+// This file finds, adds and replaces the items of lists. None of them may be borrowed from a Collection.
 
 // Push adds items one after another at the tail of a list, or at its head.
 func (c *Collection) Push(items [][]byte, atTail bool) {
@@ -149,5 +152,31 @@ func (c *Collection) Replace(rank int, item []byte) {
 	default:
 		c.check(c.spread())
 		c.Replace(rank, item)
+	}
+}
+
+// Search visits the ranks of the items that equal one, among the n from a rank on, until visit
+// returns false. visit must not call c.
+func (c *Collection) Search(item []byte, from, n int, visit func(rank int) bool) {
+	for end := from + n; from < end; {
+		run, index, count := c.runAt(from)
+		at := c.shape.skip(run, 0, index)
+
+		for stop := min(end, from+count-index); from < stop; from++ {
+			length, begin := number(run, at)
+			at = begin + length>>valueShift
+			value := run[begin:at]
+			if length&valueOutside != 0 {
+				value = c.pages.Page(binary.LittleEndian.Uint32(value))
+			}
+
+			// Items tend to share their beginning, so the last byte tells most of them apart.
+			if last := len(item) - 1; len(value) != len(item) || (last >= 0 && value[last] != item[last]) {
+				continue
+			}
+			if string(value) == string(item) && !visit(from) {
+				return
+			}
+		}
 	}
 }

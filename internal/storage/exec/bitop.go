@@ -105,7 +105,7 @@ func (c *Call) longestString(keys [][]byte) (size int, ok bool) {
 
 func bitAnd(dst, src []byte) {
 	clear(dst[len(src):])
-	i := 0
+	i := andVectors(dst, src)
 	for ; i+len(stride{}) <= len(src); i += len(stride{}) {
 		to := (*stride)(dst[i : i+len(stride{})])
 		from := (*stride)(src[i : i+len(stride{})])
@@ -120,7 +120,7 @@ func bitAnd(dst, src []byte) {
 }
 
 func bitOr(dst, src []byte) {
-	i := 0
+	i := orVectors(dst, src)
 	for ; i+len(stride{}) <= len(src); i += len(stride{}) {
 		to := (*stride)(dst[i : i+len(stride{})])
 		from := (*stride)(src[i : i+len(stride{})])

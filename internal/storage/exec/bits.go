@@ -181,7 +181,9 @@ func countBits(v []byte, from, to int64) int64 {
 		return int64(bits.OnesCount8(v[first] & head & tail))
 	}
 	n := bits.OnesCount8(v[first]&head) + bits.OnesCount8(v[last]&tail)
-	v = v[first+1 : last]
+	ones, done := countVectors(v[first+1 : last])
+	n += ones
+	v = v[first+1+int64(done) : last]
 	for ; len(v) > len(stride{}); v = v[len(stride{}):] {
 		four := (*stride)(v)
 		n += bits.OnesCount64(word(four[0:])) + bits.OnesCount64(word(four[8:]))

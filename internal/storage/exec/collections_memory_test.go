@@ -157,7 +157,6 @@ func TestTallyIsALowerBound(t *testing.T) {
 			tx.Unlock()
 
 			size, heavy := tally.Least()
-			t.Log(add, width, size*1000/stat.Size, heavy*100/weight)
 			if size > stat.Size || size < stat.Size*98/100 || heavy > weight || heavy < weight*60/100 {
 				t.Errorf("%s of %d bytes: size %d, estimated %d; weight %d, estimated %d", add, width, stat.Size, size, weight, heavy)
 			}

@@ -107,21 +107,32 @@ func dumpedBytes(b []byte) int {
 
 // appendCollection appends the payload of a collection to the reply, unless all its fields have expired.
 func (c *Call) appendCollection(key []byte) bool {
-	typ, n := c.elements(key, nil)
-	if n > 0 {
-		c.W.Buf = rdb.Append(c.W.Buf, rdb.Type(typeNames[typ]), rdb.Redis, func(yield func(*rdb.Element) bool) {
-			var out rdb.Element
-			c.elements(key, func(e *collection.Element) bool {
-				// Field by field: a literal would be built and then copied.
-				out.Member = e.Member
-				out.Value = e.Value
-				out.Score = e.Score
-				out.Deadline = e.Deadline
-				return yield(&out)
-			})
+	w := workspaces.Get().(*workspace)
+	defer w.release()
+	v := w.inspect(c.Tx, key)
+	if v == nil || v.Len() == 0 {
+		return false
+	}
+
+	elements := func(yield func(*rdb.Element) bool) {
+		var out rdb.Element
+		v.Each(func(e *collection.Element) bool {
+			// Field by field: a literal would be built and then copied.
+			out.Member = e.Member
+			out.Value = e.Value
+			out.Score = e.Score
+			out.Deadline = e.Deadline
+			return yield(&out)
 		})
 	}
-	return n > 0
+
+	typ := rdb.Type(typeNames[v.Kind()])
+	if v.Timed() {
+		c.W.Buf = rdb.Append(c.W.Buf, typ, rdb.Redis, elements)
+	} else {
+		c.W.Buf = rdb.AppendUntimed(c.W.Buf, typ, v.Len(), elements)
+	}
+	return true
 }
 
 // dumped is the value in a payload that was found to be sound.

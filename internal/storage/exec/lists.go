@@ -239,13 +239,15 @@ func lset(c *Call) {
 
 // matches visits the ranks of the items that equal one, among n from the head or the tail that follow those to skip.
 func matches(v *view, item []byte, skip, n int, fromTail bool, visit func(rank int) bool) {
-	from, rank, step := skip, skip, 1
-	if fromTail {
-		from, rank, step = v.Len()-skip-n, v.Len()-skip-1, -1
+	if !fromTail {
+		v.Search(item, skip, n, visit)
+		return
 	}
-	v.Range(from, n, fromTail, func(e *collection.Element) bool {
-		rank += step
-		return !bytes.Equal(e.Member, item) || visit(rank-step)
+
+	rank := v.Len() - skip
+	v.Range(rank-n, n, true, func(e *collection.Element) bool {
+		rank--
+		return !bytes.Equal(e.Member, item) || visit(rank)
 	})
 }
 
