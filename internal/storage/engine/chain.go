@@ -1,6 +1,9 @@
 package engine
 
-import "unsafe"
+import (
+	"slices"
+	"unsafe"
+)
 
 // A large record's key and value lie in a chain of runs of whole blocks. A run
 // begins with the first block of the next run (0 = last) and its own number of
@@ -57,6 +60,11 @@ func (a *memory) run(block uint32) (b []byte, off int) {
 
 // appendChain appends n bytes from off on to dst.
 func (a *memory) appendChain(dst []byte, block uint32, off, n int) []byte {
+	if n > cap(dst)-len(dst) {
+		const framing = 16 // a reply goes on with some, for which it should not be copied again
+		dst = slices.Grow(dst, n+framing)
+	}
+
 	for n > 0 {
 		run, at := a.run(block)
 		content := run[at:]
@@ -110,6 +118,20 @@ func (a *memory) flat(block uint32, off, n int) []byte {
 		return run[at+off : end : end]
 	}
 	return a.appendChain(make([]byte, 0, n), block, off, n)
+}
+
+// valueOf is shard.value that puts a chain together in the hold's buffer, which leaves no garbage.
+// A span does not, since it would keep such a buffer for each of its shards.
+func (t *Txn) valueOf(r record) []byte {
+	if !r.large() || r.compressed() || t.span != nil {
+		return t.s.value(r)
+	}
+
+	a := &t.s.e.arena
+	if run, at := a.run(r.chain()); at+r.klen()+r.vlen() <= len(run) {
+		return t.s.value(r)
+	}
+	return a.appendChain(t.s.roomForHold(r.vlen()), r.chain(), r.klen(), r.vlen())
 }
 
 // putChain gives all blocks of a chain back and returns how many there were.

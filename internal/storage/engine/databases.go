@@ -193,6 +193,25 @@ func (s *shard) keysOf(tag dbTag) int64 {
 	return own
 }
 
+// servedKeysOf is keysOf for the slots that are served.
+func (s *shard) servedKeysOf(tag dbTag) (n int64) {
+	all := s.keysOf(tag)
+	if all == 0 || s.serving == len(s.slots) {
+		return all
+	}
+	if all == s.keys {
+		s.refreshSums()
+		return s.sums.servedKeys
+	}
+
+	for i := range s.slots {
+		if s.served(i) {
+			n += s.keysIn(tag, i)
+		}
+	}
+	return n
+}
+
 // DBStats counts the entries of a database, expired ones that were not met yet included.
 type DBStats struct {
 	DB       DB

@@ -162,7 +162,7 @@ func (e *Engine) Scan(cursor uint64, count int, fn func(key []byte, it Item)) ui
 // Scan is Engine.Scan for the keys of one database.
 func (k Keyspace) Scan(cursor uint64, count int, fn func(key []byte, it Item)) uint64 {
 	if cursor >= byPages {
-		return k.scanPages(cursor, count, fn)
+		return k.scanPages(cursor, count, false, fn)
 	}
 	return k.scan(cursor, count, copyKey, fn)
 }

@@ -241,7 +241,8 @@ func (s *shard) afterFlush() {
 // from before comes in, be it from a previous owner, an old cache or a member that was away.
 func (s *shard) beforeFlushDB(db DB) {
 	flush := []DBFlush{{db, s.e.now()}}
-	for i := range s.slots {
+	bySlot := s.fenced || s.windows > 0 || s.log.flushed != nil || s.audit != nil
+	for i := 0; bySlot && i < len(s.slots); i++ {
 		s.endFences(i)
 		if win := s.slots[i].win; win != nil {
 			win.bar(db)

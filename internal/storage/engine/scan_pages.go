@@ -1,8 +1,12 @@
 package engine
 
+import (
+	"cmp"
+	"math"
+)
+
 // Small slots share a page of the index, so a scan in the order of slots reads each page once for
-// every slot in it. A scan by pages reads it once. It goes shard by shard, and cannot stop within a
-// shared page, so it returns more keys at a time than it was asked for.
+// every slot in it. A scan by pages reads it once. It goes shard by shard.
 
 const (
 	// byPages marks the cursors of such a scan. The rest of one is the slot's place in the order of
@@ -16,25 +20,37 @@ const (
 // ScanPages is Scan at a fraction of the cost, for a caller who can take several hundred keys more
 // than count. Each of the two continues the other's cursors.
 func (k Keyspace) ScanPages(cursor uint64, count int, fn func(key []byte, it Item)) uint64 {
-	if cursor == 0 {
-		cursor = byPages
+	if cursor > 0 && cursor < byPages {
+		return k.Scan(cursor, count, fn)
 	}
-	return k.Scan(cursor, count, fn)
+	return k.scanPages(max(cursor, byPages), max(count, stepEntries), true, fn)
 }
 
-func (k Keyspace) scanPages(cursor uint64, count int, fn func(key []byte, it Item)) uint64 {
+// ScanShards is ScanPages that keeps to count, for a caller who does not need the order of slots.
+func (k Keyspace) ScanShards(cursor uint64, count int, fn func(key []byte, it Item)) uint64 {
+	return k.Scan(cmp.Or(cursor, byPages), count, fn)
+}
+
+func (k Keyspace) scanPages(cursor uint64, count int, wholePages bool, fn func(key []byte, it Item)) uint64 {
 	e := k.e
 	place, at := (cursor-byPages)>>placeShift, cursor%(1<<placeShift)<<coarseBits
 	b := e.newBatch()
 	defer e.freeBatch(b)
-	for count = max(count, stepEntries); count > 0 && place < Slots; b.reset() {
+	passed := 0 // keys that were left out and have not counted yet
+	for count = max(count, 1); count > 0 && place < Slots; b.reset() {
 		s := &e.shards[place>>(slotBits-e.bits)]
 		i := int(place) % len(s.slots)
+		most := count
+		if wholePages {
+			most = math.MaxInt
+		}
 		k.lock(s)
-		slots, next, seen := s.copyPage(b, k.tag(), i, at)
+		slots, next, seen := s.copyPage(b, k.tag(), i, at, most)
 		k.unlock(s)
 		place, at = place+uint64(slots), next
-		count -= len(b.items) + (seen-len(b.items))/foreignPart
+		passed += seen - len(b.items)
+		count -= len(b.items) + passed/foreignPart
+		passed %= foreignPart
 		for i := range b.items {
 			fn(b.get(i, false))
 		}
@@ -45,10 +61,10 @@ func (k Keyspace) scanPages(cursor uint64, count int, fn func(key []byte, it Ite
 	return byPages + place<<placeShift + at>>coarseBits
 }
 
-// copyPage copies the keys of a database from position at in slot i of the shard on: to the end of
-// a shared page, or one step of a slot with several pages. It returns how many slots it has
+// copyPage copies the keys of a database from position at in slot i of the shard on: the slots of
+// a shared page until they have most keys, or one step of a larger slot. It returns how many slots it has
 // finished, the position in the next one, and how many keys of any database it saw.
-func (s *shard) copyPage(b *batch, tag dbTag, i int, at uint64) (slots int, next uint64, seen int) {
+func (s *shard) copyPage(b *batch, tag dbTag, i int, at uint64, most int) (slots int, next uint64, seen int) {
 	now := s.e.now()
 	take := func(r record) {
 		seen++
@@ -57,21 +73,26 @@ func (s *shard) copyPage(b *batch, tag dbTag, i int, at uint64) (slots int, next
 		}
 	}
 	switch cell := s.cells[i].Load(); {
-	case cell&cellBlock != 0:
+	case cell&cellBlock != 0 && s.slots[i].keys <= int64(most):
 		g := s.e.arena.page(cell & cellBlock)
+		width := 1 << (s.slotDepth() - min(g.depth(), s.slotDepth()))
+		end := i + 1
+		for keys := s.slots[i].keys; end%width != 0 && keys < int64(most) && s.slots[end].keys <= int64(most); end++ {
+			keys += s.slots[end].keys
+		}
+
 		g.each(func(_ place, _ byte, l loc) {
 			r := s.e.arena.record(l)
-			if own := int(r.slot() >> s.e.bits); own > i || own == i && (at == 0 || s.hashOf(r)>>32 >= at) {
+			if own := int(r.slot() >> s.e.bits); uint(own-i) < uint(end-i) && (at == 0 || own > i || s.hashOf(r)>>32 >= at) {
 				take(r)
 			}
 		})
-		width := 1 << (s.slotDepth() - min(g.depth(), s.slotDepth()))
-		return width - i%width, 0, seen
-	case cell&cellDir == 0, !s.served(i), s.keysIn(tag, i) == 0:
+		return end - i, 0, seen
+	case cell&(cellBlock|cellDir) == 0, !s.served(i), s.keysIn(tag, i) == 0:
 		return 1, 0, 0
 	}
 	slot := s.slotNumber(i)
-	for at < scanEnd && seen < stepEntries {
+	for at < scanEnd && seen < min(most, stepEntries) {
 		at = s.from(slot, at, func(_ loc, r record, _ uint64) { take(r) })
 	}
 	next = (at + 1<<coarseBits - 1) >> coarseBits << coarseBits

@@ -8,7 +8,7 @@ import (
 
 // Keys come and go between the calls, so that pages split and join under the cursor.
 func TestScanByPagesReturnsEachLastingKeyOnce(t *testing.T) {
-	for seed, shards := range []int{1, 4, 64} {
+	for seed, shards := range []int{1, 4, 64, 1, 4, 64} {
 		e, err := New(Options{MaxBytes: 64 << 20, Shards: shards, Seed: uint64(seed + 1), NoBackground: true, Now: func() int64 { return 1 }})
 		if err != nil {
 			t.Fatal(err)
@@ -42,12 +42,27 @@ func TestScanByPagesReturnsEachLastingKeyOnce(t *testing.T) {
 		for i := range passing {
 			passing[i] = anySlot()
 		}
+		keys := e.Keyspace(nil).In(1)
+		if keys.Len() != int64(len(lasting)) {
+			t.Fatalf("%d shards: counted %d keys of %d", shards, keys.Len(), len(lasting))
+		}
+		scan := keys.ScanPages
+		most := len(lasting) + len(passing)
+		if seed >= 3 {
+			scan = keys.ScanShards
+			most = 50
+		}
 		for cursor, round := uint64(0), 0; round == 0 || cursor != 0; round++ {
-			cursor = e.Keyspace(nil).In(1).ScanPages(cursor, 10, func(key []byte, _ Item) {
+			given := 0
+			cursor = scan(cursor, 10, func(key []byte, _ Item) {
+				given++
 				if key[0] == 'l' {
 					lasting[string(key)]++
 				}
 			})
+			if given > most {
+				t.Fatalf("%d shards: %d keys for a count of 10", shards, given)
+			}
 			if cursor >= 1e14 {
 				t.Fatal("Lua would round the cursor", cursor)
 			}

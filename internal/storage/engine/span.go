@@ -227,13 +227,14 @@ func (k Keyspace) unlock(s *shard) {
 }
 
 // Len returns the number of entries in slots that are served.
-func (k Keyspace) Len() int64 {
-	for _, d := range k.databases() {
-		if d.DB == k.db {
-			return d.Keys
-		}
+func (k Keyspace) Len() (n int64) {
+	for i := range k.e.shards {
+		s := &k.e.shards[i]
+		k.lock(s)
+		n += s.servedKeysOf(k.tag())
+		k.unlock(s)
 	}
-	return 0
+	return n
 }
 
 // Alone reports whether no other database has an entry, in any slot.

@@ -99,6 +99,8 @@ func (t *Txn) Value(key []byte, pages *Pages) (value []byte, typ Type, ok bool) 
 		*pages = t.pagesOf(key, r)
 	case invariant.Enabled:
 		value = t.lend(r).Value
+	case r.large():
+		value = t.valueOf(r)
 	default:
 		value = t.s.value(r)
 	}
@@ -319,7 +321,7 @@ func (t *Txn) lend(r record) Item {
 	if it.Paged {
 		return it
 	}
-	it.Value = t.s.value(r)
+	it.Value = t.valueOf(r)
 	if invariant.Enabled {
 		it.Value = append([]byte(nil), it.Value...)
 		t.borrowed = append(t.borrowed, it.Value)

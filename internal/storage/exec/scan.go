@@ -21,9 +21,12 @@ const (
 // scan: SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]
 func scan(c *Call) {
 	keys := c.keyspace()
-	if c.scripted { // it goes through all keys within its time limit, and no reply has to cross the network
+	switch {
+	case c.scripted: // it goes through all keys within its time limit, and no reply has to cross the network
 		ScanBy(c, keys.ScanPages)
-	} else {
+	case c.Single:
+		ScanBy(c, keys.ScanShards)
+	default: // a proxy may merge the pages of all members by their slots
 		ScanBy(c, keys.Scan)
 	}
 }
