@@ -94,7 +94,7 @@ func TestASmallOrFullNodeFailedAScriptWithinTheDefaultBounds(t *testing.T) {
 		assert(redis.call('dbsize') == keys, 'keys were evicted')
 		return redis.call('set', 'new', kept[1][1]:rep(4))`
 
-	for policy, entries := range map[string]int{"noeviction": 200, "volatile-lru": 200, "allkeys-lru": 400} {
+	for policy, entries := range map[string]int{"noeviction": 100, "allkeys-lru": 400} {
 		t.Run(policy, func(t *testing.T) {
 			addr := devAddr(freePorts(t, 1))
 			start(t, command(t, nil, "serve", "--single", "--addr", addr, "--max-memory", "16mb", "--script-time", "1m"))

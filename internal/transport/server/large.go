@@ -156,9 +156,13 @@ func (p *largePool) wait(more int) {
 
 // put takes a buffer that nobody uses any more.
 func (p *largePool) put(b []byte) {
-	if cap(b) <= largeSize {
-		return
+	if cap(b) > largeSize {
+		p.add(b)
 	}
+}
+
+// add is put for a buffer of any size.
+func (p *largePool) add(b []byte) {
 	empty := b[:0]
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -73,6 +73,9 @@ type loop struct {
 	slots      [maxBatch][]byte
 	pool       pool
 	spare      spareBuffer
+
+	mediumPool largePool // for reply buffers between keepSize and largeSize
+
 	handshakes handshakeQueue
 	warm       *loopConn // see takeWarm; it is on this loop, and not on a worker
 	plain      []byte    // of the last read with TLS
@@ -384,12 +387,9 @@ func (c *loopConn) execute(data []byte, slot int) {
 
 // borrowReplyBuffer gives the session a reply buffer from the pool, unless it has one.
 func (c *loopConn) borrowReplyBuffer() {
-	if c.largeReply > 0 {
-		c.borrowLarge()
-	}
 	if c.bulky > 0 && cap(c.s.w.Buf) == 0 {
 		c.bulky--
-		c.s.w.Buf = c.l.pool.getGrown()
+		c.s.w.Buf = c.sentBuffer()
 		if !c.book(false) {
 			c.s.w.Buf = nil
 		}
@@ -448,9 +448,7 @@ func (c *loopConn) scheduleFlush() {
 	}
 	if len(c.s.w.Buf) > poolLarge && !c.s.relayed {
 		c.bulky = bulkyPasses
-		if len(c.s.w.Buf) > largeSize {
-			c.largeReply = int32(min(len(c.s.w.Buf), math.MaxInt32))
-		}
+		c.largeReply = int32(min(len(c.s.w.Buf), math.MaxInt32))
 	}
 	if !c.inDirty {
 		c.l.scheduled += len(c.s.w.Buf)
@@ -540,8 +538,8 @@ func (c *loopConn) afterFlush() {
 	if cap(c.s.w.Buf) > 0 && !c.s.overBudget {
 		if c.s.relayed || !c.l.pool.putGrown(c.s.w.Buf) {
 			c.l.pool.put(c.s.w.Buf)
+			c.keepSent(c.s.w.Buf) // each takes its own sizes only
 		}
-		c.srv.largePool.put(c.s.w.Buf) // each takes its own sizes only
 		if c.s.relayed {
 			c.srv.recycle(c.s.w.Buf)
 		}

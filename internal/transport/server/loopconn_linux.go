@@ -55,7 +55,7 @@ type loopConn struct {
 	used    int     // bytes that the worker consumed, or that the last pass needed
 	verdict verdict // of the worker's pass
 
-	largeReply int32 // size of the last replies, if that was above largeSize
+	largeReply int32 // size of the last replies that were bulky
 
 	queue     []chunk   // replies that the client has not read yet
 	waiting   int       // bytes of it

@@ -115,18 +115,37 @@ func (l *loop) expireSpare() {
 	}
 }
 
-// borrowLarge gives a session whose last reply was large a buffer that has been sent, if one is left.
-// GET cannot ask for it beforehand.
-func (c *loopConn) borrowLarge() {
+// sentBuffer returns a buffer that has been sent and suits the session's last bulky replies, or nil.
+// GET cannot ask for one beforehand.
+func (c *loopConn) sentBuffer() []byte {
 	size := int(c.largeReply)
-	c.largeReply = 0
+	if size > 4*largeSize { // too much of the budget for more than one guess
+		c.largeReply = 0
+	}
 
 	budget := &c.srv.budget
-	if cap(c.s.w.Buf) > 0 || budget.held.Load()+int64(size) > budget.headroom.Load() {
-		return
+	var buf []byte
+	switch {
+	case size <= keepSize, size <= maxGrown && len(c.l.pool.grown) > 0:
+	case budget.held.Load()+int64(size) > budget.headroom.Load():
+	case size > largeSize:
+		buf = c.srv.largePool.reuse(size)
+	default:
+		buf = c.l.mediumPool.reuse(size)
 	}
-	c.s.w.Buf = c.srv.largePool.reuse(size)
-	if !c.book(false) {
-		c.s.w.Buf = nil
+
+	if buf == nil {
+		return c.l.pool.getGrown()
+	}
+	return buf
+}
+
+// keepSent offers a reply buffer that nobody uses any more to sentBuffer, if it is above keepSize.
+func (c *loopConn) keepSent(buf []byte) {
+	switch {
+	case cap(buf) > largeSize:
+		c.srv.largePool.put(buf)
+	case cap(buf) > keepSize && !c.s.relayed: // a relay has Server.recycle
+		c.l.mediumPool.add(buf)
 	}
 }

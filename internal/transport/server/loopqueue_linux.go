@@ -175,7 +175,7 @@ func (c *loopConn) dequeue(n int) {
 		}
 		n -= len(q.rest)
 		freed += q.size
-		c.srv.largePool.put(q.from)
+		c.keepSent(q.from)
 		done++
 	}
 	if done == 0 {
