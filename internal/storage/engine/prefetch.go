@@ -17,8 +17,12 @@ const (
 	// among large ones.
 	maxReadAhead = 17 * cacheLine
 	// Each key of a batch gets between these two.
-	minBatchAhead = 3 * cacheLine / 2
+	minBatchAhead = 2 * cacheLine
 	maxBatchAhead = 4 * cacheLine
+
+	// A shard begins with what every hold needs, followed by what every write does.
+	commonBytes  = unsafe.Offsetof(shardState{}.counters)
+	writersBytes = unsafe.Offsetof(shardState{}.queues) - commonBytes
 )
 
 // fitReadAhead makes lookups prefetch a record of average size.
@@ -59,6 +63,7 @@ func (e *Engine) PrefetchIn(db DB, slots []uint16, keys [][]byte) {
 	}
 	var at [MaxPrefetch]unsafe.Pointer
 	n := min(len(keys), len(slots), MaxPrefetch)
+	e.prefetchShards(slots[:n])
 	e.guessRecords(&at, salt(e.swaps.Load().tagOf(db)), slots[:n], keys[:n])
 	for i, p := range at[:n] {
 		prefetch(p, min(max(int(e.shards[slots[i]&e.mask].readAhead), minBatchAhead), maxBatchAhead))
@@ -66,10 +71,21 @@ func (e *Engine) PrefetchIn(db DB, slots []uint16, keys [][]byte) {
 	runtime.KeepAlive(e)
 }
 
-// PrefetchCounts starts loading the state of slots, which writes need beside what Prefetch loads.
+// prefetchShards starts loading the locks of slots, and what a hold looks at beside them.
+func (e *Engine) prefetchShards(slots []uint16) {
+	for i, slot := range slots {
+		if i == 0 || slot != slots[i-1] {
+			prefetch(unsafe.Pointer(&e.shards[slot&e.mask]), int(commonBytes))
+		}
+	}
+}
+
+// PrefetchCounts starts loading the state of slots and their shards, which writes need beside what Prefetch loads.
 func (e *Engine) PrefetchCounts(slots []uint16) {
 	for _, slot := range slots {
-		_, st := e.at(slot)
+		s, st := e.at(slot)
+		prefetch(unsafe.Pointer(&s.counters), int(writersBytes))
+		prefetch(unsafe.Pointer(&s.log), 1)
 		prefetch(unsafe.Pointer(st), int(unsafe.Sizeof(*st)))
 	}
 }
@@ -78,16 +94,18 @@ func (e *Engine) PrefetchCounts(slots []uint16) {
 // It is free of branches that the processor would guess wrong.
 func (e *Engine) guessRecords(at *[MaxPrefetch]unsafe.Pointer, salt uint64, slots []uint16, keys [][]byte) {
 	var (
+		hashes   [MaxPrefetch]uint64
 		patterns [MaxPrefetch]uint64
 		next     [MaxPrefetch]unsafe.Pointer
 		late     [MaxPrefetch + 1]uint8 // keys that are not in their home bucket
 	)
-	for _, slot := range slots { // in a loop this short, the waits for the cells overlap too
-		e.shards[slot&e.mask].cells[(slot&(Slots-1))>>e.bits].Load()
-	}
-	for i, key := range keys {
+	for i, key := range keys { // the cells arrive while the keys are hashed
 		slot := slots[i] & (Slots - 1)
-		h := e.hash.sum(key) ^ salt
+		prefetch(unsafe.Pointer(&e.shards[slot&e.mask].cells[slot>>e.bits]), 1)
+		hashes[i] = e.hash.sum(key) ^ salt
+	}
+	for i, h := range hashes[:len(keys)] {
+		slot := slots[i] & (Slots - 1)
 		at[i], next[i] = e.bucketsOf(&e.shards[slot&e.mask], slot, h)
 		prefetch(at[i], 2*bucketBytes)
 		patterns[i] = uint64(tagOf(h)) * lowBits

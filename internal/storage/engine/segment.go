@@ -83,6 +83,11 @@ type queue struct {
 
 // data is what a shard stores, beside the index.
 type data struct {
+	uses *dictionaryUses // of its compressed records; nil before the first, which is quicker to test than a record
+	live int64           // bytes of live records
+	dead int64           // filled bytes that no live record takes
+	vols int64           // live records with a deadline
+
 	segs         []segment // 0 is not used
 	freeIDs      []uint32  // of segs
 	queues       [queues]queue
@@ -91,11 +96,7 @@ type data struct {
 	classed      [eviction.MaxClasses]int32 // of those in the policies' queues, by class
 	classBytes   [eviction.MaxClasses]int64 // charges of the entries of a class, where there are classes
 	begun        uint32                     // segments begun since the start, wraps
-	live         int64                      // bytes of live records
-	dead         int64                      // filled bytes that no live record takes
-	vols         int64                      // live records with a deadline
 	censuses     []census                   // by rising tag: databases.go
-	uses         *dictionaryUses            // of its compressed records; nil before the first, which is quicker to test than a record
 	bindings     []binding                  // of its paged records: paged_record.go
 	freeBindings []uint32
 	lastingKeys  int64 // lasting.go

@@ -34,44 +34,46 @@ type shardState struct {
 	mu      lock // guards all fields; readers without it (get.go) see what its version tells
 	pending bool // events were written during this hold: wake the feeds after it
 	lending bool // this hold has compressState.holdBytes
+
+	// Nearly every hold looks at these. They stand together, so that they take few cache lines: prefetch.go.
+	fenced    bool                     // one of the fences may be open
+	windows   int32                    // import windows that are open
+	serving   int                      // slots whose bit is on
+	span      *Span                    // that holds the shard and has entered it
+	claimed   int64                    // bytes that the running hold has set aside: claim.go
+	unsettled *Observer                // who was told of a change in the running hold
+	shadow    *shadow                  // nil before the first eviction, and where others have one
+	audit     *audit                   // nil without an Auditor
+	undo      *Undo                    // holds back what is told of the running hold's writes; nil without one
+	watched   map[watchedKey][]watcher // nil if there is none
+	feeds     []*Feed                  // replaced, never changed in place
+	keys      int64                    // entries of all its slots
+	txn       Txn
+
 	counters
 	sums sums
 	data
 	ghosts  ghosts
 	pages   int           // of the index
-	keys    int64         // entries of all its slots
-	shadow  *shadow       // nil before the first eviction, and where others have one
 	present atomic.Uint32 // classes of its segments, as bits, for the choice of a shard to evict from
 	oldest  atomic.Int64  // birth of the segment that leaves next, for the choice of a shard to evict from
 
-	audit   *audit // nil without an Auditor
-	log     changeLog
-	windows int32 // import windows that are open
-	fenced  bool  // one of the fences may be open
-	fences  [2]fence
+	log    changeLog
+	fences [2]fence
 
 	latches *latchTable // nil until the first
 
-	watched map[watchedKey][]watcher // nil if there is none
-
-	feeds []*Feed // replaced, never changed in place
-	told  []byte  // the key that the Observer is being told
-	rand  rng
+	told []byte // the key that the Observer is being told
+	rand rng
 	sweep
 	replicaState
 	pagedState
 	compressState
-	scratch   *batch           // copies of the running write's key and value, once anything may move
-	unsettled *Observer        // who was told of a change in the running hold
-	restored  map[uint64]usage // by hash of the key: txn.go
-	claimed   int64            // bytes that the running hold has set aside: claim.go
-	undo      *Undo            // holds back what is told of the running hold's writes; nil without one
-	txn       Txn
-	checks    uint32 // holds ended, for the sampling of checked builds
+	scratch  *batch           // copies of the running write's key and value, once anything may move
+	restored map[uint64]usage // by hash of the key: txn.go
+	checks   uint32           // holds ended, for the sampling of checked builds
 
-	span     *Span       // that holds the shard and has entered it
 	lendable atomic.Bool // a span holds it and waits; whoever clears this may evict here
-	serving  int         // slots whose bit is on
 	departed departures
 
 	newBytes int64 // moving sum of the sizes of new entries: shelter.go
