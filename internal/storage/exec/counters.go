@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // incr: INCR key
@@ -31,11 +32,16 @@ func decrBy(c *Call) {
 // the deadline.
 func (c *Call) add(by int64) {
 	key := c.Args[1]
-	it, found := c.Tx.Peek(key)
-	if c.notString(it) {
+	var entry engine.Pages
+	old, found := c.Tx.Find(&entry, key, false)
+	if entry.Type() != engine.TypeString {
+		c.W.Error(errWrongType)
 		return
 	}
-	n, ok := resp.ParseInt(it.Value)
+	if entry.Paged() && entry.Size() <= len("-9223372036854775808") {
+		old = entry.AppendString(nil)
+	}
+	n, ok := resp.ParseInt(old)
 	if found && !ok {
 		c.W.Error(errNotInteger)
 		return
@@ -47,9 +53,13 @@ func (c *Call) add(by int64) {
 	n += by
 	var room [20]byte
 	value := strconv.AppendInt(room[:0], n, 10)
-	if c.put(key, value, it.Deadline) {
+	if len(value) > c.Eng.MaxValue() {
+		c.entryTooLarge(key, value)
+		return
+	}
+	if c.stored(entry.Store(engine.TypeString, value), len(c.W.Buf), key, value) {
 		c.Tx.Announce(opIncrBy, key)
-		c.W.Int(n)
+		c.W.Buf = append(append(append(c.W.Buf, ':'), value...), '\r', '\n')
 	}
 }
 
