@@ -131,7 +131,7 @@ func (s *Service) answeredEach(q *Read, tx *engine.Txn, mark int, out *outcome) 
 	to := from // the values move up behind an early miss
 	for _, key := range q.keys() {
 		size, null := valueSize(w.Buf[from:])
-		if s.answered(q, tx, key, null, out) {
+		if (null || s.Ruled()) && s.answered(q, tx, key, null, out) {
 			miss := resp.Writer{Buf: w.Buf[:to], Proto: w.Proto} // a null is shorter than any value
 			miss.Null()
 			from, to = from+size, len(miss.Buf)

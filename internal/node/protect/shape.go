@@ -34,7 +34,14 @@ func partEnd(key []byte, from int) int {
 	return from
 }
 
-func isHex(part []byte) bool { return len(bytes.TrimLeft(part, "0123456789abcdefABCDEF")) == 0 }
+func isHex(part []byte) bool {
+	for _, c := range part {
+		if !isDigit(c) && (c|0x20 < 'a' || c|0x20 > 'f') {
+			return false
+		}
+	}
+	return true
+}
 
 // idIn returns where the ID in a part begins, or -1 if the part is a word.
 func idIn(part []byte) int {

@@ -137,6 +137,12 @@ func appendHeader(dst []byte, kind byte, n int) []byte {
 	if uint(n) < 10 {
 		return append(dst, kind, byte('0'+n), '\r', '\n')
 	}
+	if u := uint(n); u < 100 {
+		return append(dst, kind, byte('0'+u/10), byte('0'+u%10), '\r', '\n')
+	}
+	if u := uint(n); u < 1000 {
+		return append(dst, kind, byte('0'+u/100), byte('0'+u/10%10), byte('0'+u%10), '\r', '\n')
+	}
 	dst = append(dst, kind)
 	dst = strconv.AppendInt(dst, int64(n), 10)
 	return append(dst, '\r', '\n')
