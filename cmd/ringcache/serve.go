@@ -247,7 +247,7 @@ func hangUp(node *ringcache.Node, o ringcache.Options) {
 
 // addProcessor takes GOMAXPROCS in the environment as a CPU limit, which containers copy there: the
 // node gets that many loops, and one more processor so that they can hold theirs. Loops that cannot
-// need a third more CPU for requests without pipelines. Whoever sets loops too gets both as given.
+// need about 15 % more CPU for requests without pipelines. Whoever sets loops too gets both as given.
 func addProcessor(o *ringcache.Options) {
 	canHold := runtime.GOOS == "linux" && o.IO != "std" && !strings.Contains(os.Getenv("GODEBUG"), "asyncpreemptoff=1")
 	if !canHold || os.Getenv("GOMAXPROCS") == "" || o.Loops != 0 {
