@@ -27,7 +27,7 @@ func (s *Service) order(c service.Caller, args []string) (any, error) {
 	}
 
 	edit := func(records []record, by rulestore.Author) ([]record, error) {
-		r := record{Keys: p.String(), Stamp: by.Stamp, Writer: by.Writer, User: by.User}
+		r := by.Record(p.String(), "")
 		if set {
 			r.Rule = r.Keys
 		}

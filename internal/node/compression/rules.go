@@ -12,19 +12,8 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
-// record is the last word about the rule for one pattern.
-type record struct {
-	Keys   string `json:"keys"`
-	Rule   string `json:"rule"` // the same as Keys; "": removed
-	Stamp  uint64 `json:"stamp"`
-	Writer string `json:"writer"`
-	User   string `json:"user"`
-}
-
-// Head implements rulestore.Record.
-func (r record) Head() rulestore.Head {
-	return rulestore.Head{Keys: r.Keys, Rule: r.Rule, Stamp: r.Stamp, Writer: r.Writer}
-}
+// A rule has no options, so the Rule of its record repeats the Keys.
+type record = rulestore.Base
 
 func schema() lww.Schema[record] {
 	return rulestore.Schema(lww.Schema[record]{Name: "rules of compression", Command: "RC.COMPRESS", File: "compress.json",

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringcache/ringcache/internal/node/rulestore"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 )
 
@@ -27,7 +28,7 @@ func extensionOf(base record, all []record) (extension record, found bool) {
 
 // split returns the records that stand for a new one.
 func (r record) split(all []record) []record {
-	extension := record{Keys: r.Keys + extensionSuffix, Stamp: r.Stamp, Writer: r.Writer}
+	extension := record{Base: rulestore.Base{Keys: r.Keys + extensionSuffix, Stamp: r.Stamp, Writer: r.Writer}}
 	if rule, err := protection.ParseRule(r.Rule); err == nil && rule != rule.Basic() {
 		extension.Rule = r.Rule
 		r.Rule = rule.Basic().String()

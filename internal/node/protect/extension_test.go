@@ -1,8 +1,11 @@
 package protect
 
 import (
+	"encoding/json"
 	"fmt"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/node/rulestore"
 )
 
 func TestLaterOptionsLeaveEarlierReleasesTheRestOfARule(t *testing.T) {
@@ -17,15 +20,16 @@ func TestLaterOptionsLeaveEarlierReleasesTheRestOfARule(t *testing.T) {
 	}
 
 	const whole = "k* collapse=1s slow=5s overtaken=2s"
-	stored := record{Keys: "k*", Rule: whole, Stamp: 5, Writer: "a"}.split(nil)
-	if got := fmt.Sprint(stored); got != "[{k* k* collapse=1s 5 a  0 0 0} {k* + "+whole+" 5 a  0 0 0}]" {
+	stored := record{Base: rulestore.Base{Keys: "k*", Rule: whole, Stamp: 5, Writer: "a"}}.split(nil)
+	const rest = `","stamp":5,"writer":"a","user":"","at_ms":0,"loads":0,"duplicates":0}`
+	if got, _ := json.Marshal(stored); string(got) != `[{"keys":"k*","rule":"k* collapse=1s`+rest+`,{"keys":"k* +","rule":"`+whole+rest+"]" {
 		t.Errorf("stored as %s", got)
 	}
 
 	for want, byEarlierRelease := range map[string][]record{
 		"[" + whole + "]":  nil,
-		"[k* collapse=1s]": {{Keys: "k*", Rule: "k* collapse=1s", Stamp: 6, Writer: "b"}},
-		"[]":               {{Keys: "k*", Stamp: 6, Writer: "b"}},
+		"[k* collapse=1s]": {{Base: rulestore.Base{Keys: "k*", Rule: "k* collapse=1s", Stamp: 6, Writer: "b"}}},
+		"[]":               {{Base: rulestore.Base{Keys: "k*", Stamp: 6, Writer: "b"}}},
 	} {
 		if got := inForce(ruleSchema().Merge(stored, byEarlierRelease)); got != want {
 			t.Errorf("%s in force, want %s", got, want)

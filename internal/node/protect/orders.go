@@ -107,11 +107,11 @@ func (s *Service) set(c service.Caller, text string) error {
 	return s.change(c, r.Pattern, func(old *record, rules int) (record, error) {
 		switch {
 		case old != nil:
-			return record{Rule: r.String(), Loads: old.Loads, Duplicates: old.Duplicates}, nil
+			return record{Base: rulestore.Base{Rule: r.String()}, Loads: old.Loads, Duplicates: old.Duplicates}, nil
 		case rules >= protection.MaxRules:
 			return record{}, fmt.Errorf("there are %d rules, the limit; remove some, or use shorter prefixes", protection.MaxRules)
 		}
-		return record{Rule: r.String(), Loads: before.PerMinute.Loads, Duplicates: before.PerMinute.Duplicates}, nil
+		return record{Base: rulestore.Base{Rule: r.String()}, Loads: before.PerMinute.Loads, Duplicates: before.PerMinute.Duplicates}, nil
 	})
 }
 
@@ -151,8 +151,8 @@ func (s *Service) change(c service.Caller, p keypattern.Pattern, edit func(old *
 			return nil, err
 		}
 
-		r = record{Keys: p.String(), Rule: r.Rule, Stamp: by.Stamp, Writer: by.Writer, User: by.User, AtMS: s.o.Now(),
-			Loads: r.Loads, Duplicates: r.Duplicates}
+		r.Base = by.Record(p.String(), r.Rule)
+		r.AtMS = s.o.Now()
 		return r.split(records), nil
 	}
 

@@ -17,20 +17,11 @@ import (
 
 // record is the last word about the rule for one pattern.
 type record struct {
-	Keys   string `json:"keys"`
-	Rule   string `json:"rule"` // "": removed
-	Stamp  uint64 `json:"stamp"`
-	Writer string `json:"writer"`
-	User   string `json:"user"`
-	AtMS   int64  `json:"at_ms"`
+	rulestore.Base
+	AtMS int64 `json:"at_ms"`
 	// Per minute, before there was a rule for these keys.
 	Loads      int64 `json:"loads"`
 	Duplicates int64 `json:"duplicates"`
-}
-
-// Head implements rulestore.Record.
-func (r record) Head() rulestore.Head {
-	return rulestore.Head{Keys: r.Keys, Rule: r.Rule, Stamp: r.Stamp, Writer: r.Writer}
 }
 
 func ruleSchema() lww.Schema[record] {

@@ -1,8 +1,8 @@
 // Package rulestore owns how a cluster keeps rules about keys: a shared map with one record for each
 // pattern, in which the last writer wins, and who may put a rule there.
 //
-// It never knows what a rule says, or which of two rules counts for a key. Each user also keeps its
-// own type of record, because the bytes of a record make the digest that releases compare.
+// It never knows what a rule says, or which of two rules counts for a key. Each user chooses its
+// type of record, because the bytes of a record make the digest that releases compare.
 //
 // Any goroutine may use a Store.
 package rulestore
@@ -37,6 +37,18 @@ type Head struct {
 
 // Record is the last word about the rule for one pattern.
 type Record interface{ Head() Head }
+
+// Base is a Record with its author. A user that stores more embeds it before its own fields.
+type Base struct {
+	Keys   string `json:"keys"`
+	Rule   string `json:"rule"` // "": removed
+	Stamp  uint64 `json:"stamp"`
+	Writer string `json:"writer"`
+	User   string `json:"user"`
+}
+
+// Head implements Record.
+func (b Base) Head() Head { return Head{Keys: b.Keys, Rule: b.Rule, Stamp: b.Stamp, Writer: b.Writer} }
 
 // Schema completes a schema that has its names. Records are kept in the given order or, if that is
 // nil, the newest first.
@@ -122,6 +134,11 @@ type Author struct {
 	Stamp  uint64
 	Writer string
 	User   string
+}
+
+// Record returns the author's record for some keys. An empty rule removes theirs.
+func (a Author) Record(keys, rule string) Base {
+	return Base{Keys: keys, Rule: rule, Stamp: a.Stamp, Writer: a.Writer, User: a.User}
 }
 
 // Change writes the records that edit returns, and returns when the members that can be reached follow
