@@ -13,22 +13,44 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
-// restart counts the keys that a full cluster keeps when its nodes restart in turn. A node without a
-// warm file must train on what arrives, so all of this part uses the training records.
-func (b *bench) restart() (t *report.Table, failures error) {
-	t = &report.Table{Title: fmt.Sprintf("Keys kept in a rolling restart of three full nodes of %d MiB", b.mib), Head: []string{b.rows.Name}}
+// move is what happens to a full cluster.
+type move struct {
+	name, flags string
+	do          func(context.Context, *drill.Machines) error
+}
 
-	for _, row := range [][2]string{{"with warm files", ""}, {"without", "--warm-dir off"}} {
+var moves = []move{
+	{"rolling restart with warm files", "", restartInTurn},
+	{"rolling restart without", "--warm-dir off", restartInTurn},
+	{"a fourth node joins", "", func(ctx context.Context, c *drill.Machines) error { return c.Join(ctx) }},
+	{"a node is drained", "--warm-dir off", func(ctx context.Context, c *drill.Machines) error { return c.Drain(ctx, 0, drill.MoveLimit) }},
+}
+
+func restartInTurn(ctx context.Context, cluster *drill.Machines) error {
+	for machine := range drill.Zones {
+		if err := cluster.Restart(ctx, machine); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restart counts the keys that a full cluster keeps in each move. A node without a warm file must
+// train on what arrives, so all of this part uses the training records.
+func (b *bench) restart() (t *report.Table, failures error) {
+	t = &report.Table{Title: fmt.Sprintf("Keys that three full nodes of %d MiB keep", b.mib), Head: []string{b.rows.Name}}
+
+	for _, m := range moves {
 		for _, column := range [][2]string{{"without a rule", ""}, {"with", " --compress product:*"}} {
-			before, after, err := b.restartInTurn(context.Background(), strings.Fields(row[1]+column[1]))
+			before, after, err := b.keptIn(context.Background(), m, strings.Fields(m.flags+column[1]))
 			failures = errors.Join(failures, err)
-			t.Set(row[0], column[0], "%.1f %% of %d", 100*float64(after)/float64(before), before)
+			t.Set(m.name, column[0], "%.1f %% of %d", 100*float64(after)/float64(before), before)
 		}
 	}
 	return t, failures
 }
 
-func (b *bench) restartInTurn(ctx context.Context, flags []string) (before, after int, err error) {
+func (b *bench) keptIn(ctx context.Context, m move, flags []string) (before, after int, err error) {
 	cluster, err := drill.StartRing(ctx, drill.Layout{Binary: b.ringcache, Flags: flags, Machines: drill.Zones, Memory: int64(b.memory())})
 	if err != nil {
 		return 0, 0, err
@@ -55,10 +77,8 @@ func (b *bench) restartInTurn(ctx context.Context, flags []string) (before, afte
 		}
 	}
 
-	for machine := range drill.Zones {
-		if err := cluster.Restart(ctx, machine); err != nil {
-			return before, 0, err
-		}
+	if err := m.do(ctx, cluster); err != nil {
+		return before, 0, err
 	}
 
 	err = onOwners(ctx, cluster, 0, written, func(c *conn, number int) { c.queue("GET", number) }, func(c *conn, number int) {

@@ -28,7 +28,7 @@ func (n *Node) newStepper() *rebalance.Stepper {
 		Moves: func() rebalance.Moves {
 			c, f := n.barrier.Counts(), n.transfer.Figures()
 			return rebalance.Moves{Gained: c.Gained, Lost: c.Lost, Importing: f.Windows, Exporting: c.Exported,
-				HotExporting: f.HotExported, Given: f.Given, MissShare: f.PullShare, Paused: n.transfer.Paused()}
+				HotExporting: n.exportsBeforeNextStep(f), Given: f.Given, MissShare: f.PullShare, Paused: n.transfer.Paused()}
 		},
 	})
 }

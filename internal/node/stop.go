@@ -34,6 +34,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	n.copies.endWaits()
 	n.log.Info("leaving: the other members take the slots over")
 	n.handedOver.Store(true)
+	n.makeRoomToDrain()
 	// A node that was removed for good lends nothing: what the others refuse would be lost to them.
 	lends := n.savesEntries() && !n.control.Removed()
 	if n.savesEntries() {

@@ -168,6 +168,9 @@ func factsOf(charge, deadline, now int64) entryFacts {
 // admit makes the sample ready for one request, and reports whether its key is still sampled.
 func (c *curve) admit(e *Engine, h uint64, now int64) bool {
 	below := c.writesBelow.Load()
+	if below == 0 { // EndCurve has come between
+		return false
+	}
 	if c.sample == nil || c.sample.outlived(now) {
 		c.sample = newSample(now, len(e.shards))
 	}
@@ -234,13 +237,23 @@ func (c *curve) measureFill(s *shard) {
 // forgetSample empties the models after a flush. What has stayed is learned again as it is read.
 func (e *Engine) forgetSample() {
 	c := &e.curve
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if c.writesBelow.Load() == 0 {
 		return
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.sample = nil
 	c.setThreshold(e, math.MaxUint64)
+}
+
+// EndCurve stops sampling for good, which frees up to 4 MB of the Go heap.
+func (e *Engine) EndCurve() {
+	c := &e.curve
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.sample = nil
+	c.setThreshold(e, 0)
 }
 
 // Curve returns the miss-ratio curve of the last ten to twenty minutes, or since the limit or the

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/node/setting"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/testkit/smallcodec"
 )
 
@@ -147,4 +148,43 @@ func TestFullCompressedClusterKeepsItsShareOfKeys(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A process of its own evicts for its Go heap. Simulated nodes share one, so this watches what had filled it.
+func TestDrainOfCompressedNodeEvictedForItsHeap(t *testing.T) {
+	if testing.Short() {
+		t.Skip("short")
+	}
+	const steps = 4
+	dirs := map[string]string{"a": t.TempDir(), "b": t.TempDir(), "c": t.TempDir()}
+
+	simulate(t, func(t *testing.T, s *Sim) {
+		c := &fullRows{heated: newHeated(t, s, 0, func(o *node.Options) {
+			o.MaxMemory = 4 << 20
+			o.Engine.Shards = 1
+			o.Engine.Curve = true
+			o.JoinSteps = steps
+			o.WarmRate = 1000
+			o.WarmDir = dirs[o.Host]
+			smallcodec.Enable(&o.Engine, false)
+		})}
+		c.fill()
+		n := c.Get("c").Node
+		sampled := n.Engine().Curve().SampledKeys
+
+		drained := make(chan error, 1)
+		go func() { drained <- n.Drain(t.Context()) }() // ends with the drain
+		most := 0
+		for len(drained) == 0 {
+			most = max(most, n.Transfer().Figures().Exported)
+			pass(10 * time.Millisecond)
+		}
+
+		if err := <-drained; err != nil || most == 0 || most > ring.Slots/3/steps {
+			t.Errorf("%d slots were exported together, more than a step has: %v", most, err)
+		}
+		if left := n.Engine().Curve().SampledKeys; sampled == 0 || left > 0 {
+			t.Errorf("the sample of the miss-ratio curve had %d keys, and has %d", sampled, left)
+		}
+	})
 }
