@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 )
@@ -170,18 +171,52 @@ func (c *compressor) step(s *shard, rules *CompressRules, sparesHot bool) (encod
 // beginExamining points the cursor at the next segment. The small queue comes last: a compressor that
 // lags would spend its time there on entries that are about to be evicted.
 func (s *shard) beginExamining(openToo bool) {
+	evicting := s.e.Full() && s.e.policy.Load().evicts
+
 	for _, q := range [queues]int{main, replicas, shelter, small} {
-		for id := s.queues[q].oldest; id != 0; id = s.segs[id].newer {
-			g := &s.segs[id]
-			if !g.examined && g.count > 0 && (openToo || !s.isOpen(id)) {
-				s.closeSegment(id)
-				s.compressing = compressCursor{seg: id}
-				return
-			}
+		id := s.nextToExamine(s.queues[q].oldest, openToo)
+		if id == 0 {
+			continue
 		}
+		if evicting {
+			id = cmp.Or(s.nextToExamine(s.aheadOfEviction(q), openToo), id)
+		}
+
+		s.closeSegment(id)
+		s.compressing = compressCursor{seg: id}
+		return
 	}
 
 	s.allExamined.Store(true)
+}
+
+// nextToExamine returns the first segment from id on that is due, or 0.
+func (s *shard) nextToExamine(id uint32, openToo bool) uint32 {
+	for ; id != 0; id = s.segs[id].newer {
+		if g := &s.segs[id]; !g.examined && g.count > 0 && (openToo || !s.isOpen(id)) {
+			break
+		}
+	}
+	return id
+}
+
+// aheadOfEviction returns from where on a queue is worth the work. At its old end each segment would be evicted as
+// soon as it is compressed, and the compressor would never catch up. So that keeps to the newer half. When it has
+// fallen out of it, it skips to the newest quarter, since only segments in a row can be packed.
+func (s *shard) aheadOfEviction(q int) uint32 {
+	var examined, quarter uint32
+	passed := int64(0)
+	for id := s.queues[q].newest; id != 0 && passed <= s.queues[q].bytes/2; id = s.segs[id].older {
+		if s.segs[id].examined {
+			examined = id
+		}
+		if passed <= s.queues[q].bytes/4 {
+			quarter = id
+		}
+		passed += s.heldBy(&s.segs[id])
+	}
+
+	return cmp.Or(examined, quarter)
 }
 
 func (s *shard) isOpen(id uint32) bool { return s.open[s.segs[id].queue][s.segs[id].lane] == id }

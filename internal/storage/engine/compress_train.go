@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"sync/atomic"
 )
@@ -23,6 +24,7 @@ const (
 	driftValues = 512
 	driftBytes  = 8 << 20
 	driftFactor = 1.25
+	logUnit     = 1024
 	// betterPart is how much of the stored bytes a dictionary must save to replace another, as a divisor.
 	betterPart = 10
 
@@ -39,31 +41,55 @@ func yieldOf(value, stored []byte) dictionaryUse {
 	return dictionaryUse{1, int64(len(value)), int64(len(stored))}
 }
 
-// driftsFrom reports whether the mean size or the gain is clearly another. A value of a new shape may
-// shrink as little with the wrong dictionary as the old ones did with the right one.
-func (u dictionaryUse) driftsFrom(usual dictionaryUse) bool {
-	differ := func(a, b float64) bool { return a > b*driftFactor || b > a*driftFactor }
-	size := func(u dictionaryUse) float64 { return min(float64(u.original)/float64(u.entries), maxSampleValue) }
-	gain := func(u dictionaryUse) float64 { return float64(u.original) / float64(u.stored) }
+// yield describes some values by what shows that their shape has changed. A value of a new shape may
+// shrink as little with the wrong dictionary as the old ones did with the right one, so size counts too.
+type yield struct {
+	gain float64
+	size float64 // the geometric mean, which a few pages among many rows hardly move
+}
 
-	return usual.entries == 0 || differ(size(u), size(usual)) || differ(gain(u), gain(usual))
+func (u dictionaryUse) gain() float64 { return float64(u.original) / float64(max(u.stored, 1)) }
+
+// logSize returns the logarithm of a size in fixed point, so that it can be added atomically.
+func logSize(size int64) int64 { return int64(logUnit * math.Log(float64(min(size, maxSampleValue)))) }
+
+func meanSize(logSizes, values int64) float64 {
+	return math.Exp(float64(logSizes) / logUnit / float64(values))
+}
+
+func meanSizeOf(values [][]byte) float64 {
+	var logSizes int64
+	for _, value := range values {
+		logSizes += logSize(int64(len(value)))
+	}
+	return meanSize(logSizes, int64(len(values)))
+}
+
+// driftsFrom reports whether the size or the gain is clearly another.
+func (y yield) driftsFrom(usual yield) bool {
+	differ := func(a, b float64) bool { return a > b*driftFactor || b > a*driftFactor }
+	return differ(y.size, usual.size) || differ(y.gain, usual.gain)
 }
 
 // recentYield adds up what a dictionary has made of the latest values.
-type recentYield struct{ entries, original, stored atomic.Int64 }
+type recentYield struct{ entries, original, stored, logSizes atomic.Int64 }
 
+// add takes one value.
 func (y *recentYield) add(u dictionaryUse) {
 	y.original.Add(u.original)
 	y.stored.Add(u.stored)
-	y.entries.Add(u.entries)
+	y.logSizes.Add(logSize(u.original))
+	y.entries.Add(1)
 }
 
-// take returns the sums and begins anew, if they are of enough values.
-func (y *recentYield) take(values int64) (sums dictionaryUse, enough bool) {
+// take returns the yield and begins anew, if it is of enough values.
+func (y *recentYield) take(values int64) (recent yield, enough bool) {
 	if y.entries.Load() < values && y.original.Load() < driftBytes {
-		return sums, false
+		return recent, false
 	}
-	return dictionaryUse{y.entries.Swap(0), y.original.Swap(0), y.stored.Swap(0)}, true
+
+	sums := dictionaryUse{y.entries.Swap(0), y.original.Swap(0), y.stored.Swap(0)}
+	return yield{sums.gain(), meanSize(y.logSizes.Swap(0), sums.entries)}, true
 }
 
 // trainer is the part of the compressor that decides on dictionaries.
@@ -77,8 +103,8 @@ type trainer struct {
 type groupState struct {
 	group
 	waiting  dictionaryUse // values that have found no dictionary since the last training
-	usual    dictionaryUse // the yield that is expected of its dictionary; zero: unknown
-	drifted  dictionaryUse // the latest yield, if that and the one before were clearly others
+	usual    yield         // what is expected of its dictionary; zero: unknown
+	drifted  yield         // the latest yield, if that and the one before were clearly others
 	drifting bool          // the latest was; a few large values can cause that once
 
 	trainedAt, pause int64 // ms
@@ -131,8 +157,9 @@ func (c *compressor) watchDrift() {
 		}
 
 		if g := c.stateOf(d.group); g != nil {
-			g.drifted = dictionaryUse{}
-			drifts := recent.driftsFrom(cmp.Or(g.usual, d.kept))
+			g.drifted = yield{}
+			g.usual = cmp.Or(g.usual, yield{d.kept.gain(), recent.size}) // a warm file tells only the gain
+			drifts := recent.driftsFrom(g.usual)
 			if drifts && g.drifting {
 				g.drifted = recent
 			}
@@ -147,7 +174,7 @@ func (c *compressor) dueGroup(rules *CompressRules) (due *groupState) {
 	for _, g := range c.groups {
 		waits := g.waiting.entries >= leastSamples && (rules.Eager || g.waiting.original >= trainAfter)
 		pauses := now >= g.trainedAt && now < g.trainedAt+g.pause
-		if (waits || g.drifted.entries > 0) && !pauses && (due == nil || g.waiting.original > due.waiting.original) {
+		if (waits || g.drifted.gain > 0) && !pauses && (due == nil || g.waiting.original > due.waiting.original) {
 			due = g
 		}
 	}
@@ -173,7 +200,7 @@ func (c *compressor) trainIfDue(rules *CompressRules) bool {
 	g.trainedAt = c.e.now()
 	g.waiting = dictionaryUse{}
 	g.drifting = false
-	g.drifted = dictionaryUse{}
+	g.drifted = yield{}
 	return true
 }
 
@@ -215,7 +242,7 @@ func (c *compressor) train(g *groupState, rules *CompressRules) bool {
 		return false
 	}
 
-	g.usual = after
+	g.usual = yield{after.gain(), meanSizeOf(sample.Values)}
 	c.book(saving)
 	return true
 }
