@@ -13,6 +13,7 @@ const decodeSlack = 64
 // compressState is what a shard has for compression beside its records.
 type compressState struct {
 	allExamined atomic.Bool // the compressor has found no segment to look at, and none was added since
+	removing    bool        // the running write is a Pages.StoreAfterRemoval
 
 	// holdBytes has the decoded values that the running hold has borrowed; nil if there is none. The
 	// last of them is remembered, since a command often asks for one value several times.

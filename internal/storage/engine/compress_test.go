@@ -156,6 +156,32 @@ func TestFullEngineCompressesBeforeItEvicts(t *testing.T) {
 	}
 }
 
+func TestLateCompressorNeverCaughtUp(t *testing.T) {
+	slowUnderRace(t)
+
+	// One call of Compress does about 120 rows.
+	for writesPerCall, gain := range map[int]float64{90: 3, 180: 1.3} {
+		e, _ := newTest(t, compressing(4<<20))
+		n := 0
+		for ; e.shards[0].removed[EventEvict] == 0; n++ {
+			putRow(e, n, TypeString, row(n))
+		}
+		plain := e.Stats().Keys
+
+		for end := 10 * n; n < end; n++ {
+			putRow(e, n, TypeString, row(n))
+			if n%writesPerCall == 0 {
+				e.Compress()
+			}
+		}
+		t.Log(writesPerCall, float64(e.Stats().Keys)/float64(plain))
+		if got := e.Stats().Keys; float64(got) < gain*float64(plain) {
+			t.Errorf("%d writes for each call: %d entries, and %d without compression", writesPerCall, got, plain)
+		}
+		verifyAll(t, e)
+	}
+}
+
 func TestCompressionKeepsOrderHeatAndDeadlines(t *testing.T) {
 	e, c := newTest(t, compressing(1<<20))
 	for i := 0; !e.NearlyFull(); i++ {
@@ -322,6 +348,15 @@ func TestLongHotCollectionIsExpanded(t *testing.T) {
 	verifyAll(t, e)
 }
 
+func removeFromRow(e *Engine, i int, rest []byte) error {
+	tx := e.LockAny(slotFor(i))
+	defer tx.Unlock()
+
+	var p Pages
+	tx.Find(&p, keyFor(i), false)
+	return p.StoreAfterRemoval(TypeHash, rest)
+}
+
 func TestShrinkingWritesSucceedWithoutEviction(t *testing.T) {
 	slowUnderRace(t)
 	o := compressing(2 << 20)
@@ -337,7 +372,7 @@ func TestShrinkingWritesSucceedWithoutEviction(t *testing.T) {
 		return row(i)[:499]
 	}
 	for i := range n {
-		if err := putRow(e, i, TypeHash, shorter(i)); err != nil {
+		if err := removeFromRow(e, i, shorter(i)); err != nil {
 			t.Fatalf("key %d of %d: %v", i, n, err)
 		}
 		putRow(e, n+i, TypeString, row(i)) // other writers take whatever they can get

@@ -14,6 +14,10 @@ import (
 // A change of a compressed entry needs room for the plain value, which a policy may refuse. But HDEL
 // or a rollback must not fail for memory. Such a write is compressed at once, and stays in its place. If
 // it has become longer by that, it takes from the overdraft, which other writes leave free.
+//
+// No overdraft is always enough: a value may compress worse with every element that it loses, and the limit
+// may be lowered. So removals and rollbacks pass the limit as their last resort. Refusing them would leave
+// an application no way to free memory. They bring no new data, and writes that do are refused meanwhile.
 
 const (
 	// catchUpFactor is how many bytes an import compresses for each one that it brings. That frees more
@@ -129,6 +133,17 @@ func (s *shard) compressInHold(w *write, rules *CompressRules) {
 	}
 }
 
+// StoreAfterRemoval is Store for a command that must work in a full node, as HDEL.
+func (p *Pages) StoreAfterRemoval(typ Type, value []byte) error {
+	p.t.turn(p.key)
+	s := p.t.s
+
+	s.removing = true
+	err := p.Store(typ, value)
+	s.removing = false
+	return err
+}
+
 // storeAmongCompressed is store for a client's write while the engine is Compressing.
 func (s *shard) storeAmongCompressed(w *write, old loc, r record) error {
 	e := s.e
@@ -189,24 +204,63 @@ func (s *shard) storeTightly(w *write, restores, grows bool) error {
 		return nil
 	}
 
-	// Strings could use the overdraft up, by taking values that shrink less. They get half.
-	most := e.overdraft()
-	if w.typ == TypeString && !restores {
-		most /= 2
+	if grows {
+		return s.store(w, old)
+	}
+	return s.storeOverdrawn(w, old, restores || s.removing)
+}
+
+// storeOverdrawn stores a write that is no longer than the value it replaces, or that it restores.
+func (s *shard) storeOverdrawn(w *write, old loc, mustSucceed bool) error {
+	e := s.e
+
+	// Other writes could use the overdraft up, by bringing values that shrink less. They get half.
+	most := e.overdraft() / 2
+	if mustSucceed {
+		most = e.overdraft()
+	}
+
+	// The open segment mostly has room, which spares the search for holes in all shards.
+	if mustSucceed && s.fitsBeside(w, old) {
+		return s.store(w, old)
+	}
+
+	// A record that finds no run of blocks draws a second time, for a chain.
+	need := 2 * int64(e.arena.chainBlocks(maxBody+len(w.key)+len(w.value))+2) << e.arena.BlockShift
+	if !s.overdraw(need, most) {
+		if !mustSucceed {
+			old, _ = s.find(w.slot, w.tag, w.h, w.key)
+			return s.store(w, old)
+		}
+		e.used.Add(need)
 	}
 
 	claimed := s.claimed
-	if !grows {
-		s.claimed += s.overdraw(w, most)
+	s.claimed += need
+	err := errs.ErrNoMemory
+	if e.arena.Stretch(e.used.Load()) {
 		old, _ = s.find(w.slot, w.tag, w.h, w.key)
+		err = s.store(w, old)
+		e.arena.EndStretch()
 	}
 
-	err := s.store(w, old)
 	if left := s.claimed - claimed; left > 0 {
 		s.claimed = claimed
 		e.used.Add(-left)
 	}
 	return err
+}
+
+// fitsBeside reports whether store will need no memory to replace the record of a served slot.
+func (s *shard) fitsBeside(w *write, old loc) bool {
+	if old == 0 || w.typ == TypeString || s.e.reclasses() { // those may change their queue or class
+		return false
+	}
+
+	w.class = s.classOfWrite(w)
+	w.queue = int(s.segs[s.segOf(old)].queue)
+	s.shape(w, false)
+	return s.fitsNow(w, old)
 }
 
 // compressLike compresses the value of w with the dictionary of the record that it replaces. That may be
@@ -256,17 +310,16 @@ func (e *Engine) overdraft() int64 {
 	return min(bytes, e.limit.Load()/overdraftPart)
 }
 
-// overdraw reserves all that w can need, up to most bytes above the ceiling, and returns how much that is, or 0.
-// Earlier such writes have left holes, which it closes if it must.
-func (s *shard) overdraw(w *write, most int64) int64 {
+// overdraw reserves need bytes, up to most above the ceiling, and reports whether it could. Earlier such
+// writes have left holes, which it closes if it must.
+func (s *shard) overdraw(need, most int64) bool {
 	e := s.e
-	need := int64(e.arena.chainBlocks(maxBody+len(w.key)+len(w.value))+2) << e.arena.BlockShift
 
 	for tried := 0; tried < len(e.shards); {
 		used := e.used.Load()
 		if used+need <= e.ceiling.Load()+most {
 			if e.used.CompareAndSwap(used, used+need) {
-				return need
+				return true
 			}
 			continue
 		}
@@ -279,5 +332,5 @@ func (s *shard) overdraw(w *write, most int64) int64 {
 		}
 	}
 
-	return 0
+	return false
 }

@@ -47,6 +47,8 @@ type view struct {
 	tx    *engine.Txn
 	key   []byte
 	pages engine.Pages
+
+	removes bool // the change that is being saved must work in a full node
 }
 
 // CreatePages is part of collection.Home.
@@ -57,6 +59,9 @@ func (v *view) CreatePages() collection.Pages {
 
 // StorePacked is part of collection.Home.
 func (v *view) StorePacked(data []byte) error {
+	if v.removes {
+		return v.pages.StoreAfterRemoval(engine.Type(v.Kind()), data)
+	}
 	return v.pages.Store(engine.Type(v.Kind()), data)
 }
 
@@ -247,6 +252,7 @@ func (c *Call) edit(key []byte, typ engine.Type) *view {
 // save stores the changes of a view, if any, and announces them as op. It reports false when it has
 // replaced the reply by an error; then nothing has changed.
 func (c *Call) save(v *view, op engine.Operation) bool {
+	v.removes = !c.Cmd.Flags.Has(command.DenyOOM)
 	err := v.save(op)
 	if err != nil {
 		c.W.Buf = c.W.Buf[:c.work.mark]

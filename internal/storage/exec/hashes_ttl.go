@@ -73,6 +73,7 @@ func (v *view) purge(limit int) {
 		return
 	}
 	v.Purge(limit)
+	v.removes = true
 	_ = v.save(opHExpired) // the fields stay hidden if it fails
 }
 

@@ -57,6 +57,9 @@ type Arena struct {
 	open  int      // chunks whose memory may be taken
 	most  int      // bound of open: what the limit needs, and one
 
+	stretches int // calls of Stretch that have not ended
+	stretched int // the bound of open while there are any, if it is above most
+
 	huge huge
 }
 
@@ -154,7 +157,7 @@ func (a *Arena) search(n int) (chunk, at, got int) {
 	if c := firstOf(a.taken); c >= 0 {
 		return c, 0, n
 	}
-	if a.open < a.most {
+	if a.open < max(a.most, a.stretched) {
 		return firstOf(a.empty), 0, n
 	}
 	if c, got := a.rows.below(n); got > 0 {
@@ -177,6 +180,33 @@ func (a *Arena) Bound(limit int64) {
 	a.mu.Lock()
 	a.most = a.chunksFor(limit)
 	a.mu.Unlock()
+}
+
+// Stretch lets so many bytes be in use until EndStretch, whatever the bound. It reports false, and needs
+// no EndStretch, if the address space or the file system has no room for them.
+func (a *Arena) Stretch(used int64) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	chunks := a.chunksFor(used)
+	if used >= a.Reach() || a.mem.reserve(chunks, a.ChunkShift) != nil {
+		return false
+	}
+
+	a.stretches++
+	a.stretched = max(a.stretched, chunks)
+	return true
+}
+
+// EndStretch leaves the chunks that were opened meanwhile as a lowered limit would.
+func (a *Arena) EndStretch() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+
+	a.stretches--
+	if a.stretches == 0 {
+		a.stretched = 0
+	}
 }
 
 // Touched returns the bytes of the chunks whose memory was taken and not given
@@ -202,6 +232,7 @@ func (a *Arena) Shrink(limit int64) {
 	defer a.huge.Unlock()
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	most = max(most, a.stretched)
 	end := a.mem.shrink(most)
 	for c := most; c < end; {
 		n := 0
