@@ -53,18 +53,6 @@ func (u dictionaryUse) gain() float64 { return float64(u.original) / float64(max
 // logSize returns the logarithm of a size in fixed point, so that it can be added atomically.
 func logSize(size int64) int64 { return int64(logUnit * math.Log(float64(min(size, maxSampleValue)))) }
 
-func meanSize(logSizes, values int64) float64 {
-	return math.Exp(float64(logSizes) / logUnit / float64(values))
-}
-
-func meanSizeOf(values [][]byte) float64 {
-	var logSizes int64
-	for _, value := range values {
-		logSizes += logSize(int64(len(value)))
-	}
-	return meanSize(logSizes, int64(len(values)))
-}
-
 // driftsFrom reports whether the size or the gain is clearly another.
 func (y yield) driftsFrom(usual yield) bool {
 	differ := func(a, b float64) bool { return a > b*driftFactor || b > a*driftFactor }
@@ -89,7 +77,8 @@ func (y *recentYield) take(values int64) (recent yield, enough bool) {
 	}
 
 	sums := dictionaryUse{y.entries.Swap(0), y.original.Swap(0), y.stored.Swap(0)}
-	return yield{sums.gain(), meanSize(y.logSizes.Swap(0), sums.entries)}, true
+	size := math.Exp(float64(y.logSizes.Swap(0)) / logUnit / float64(sums.entries))
+	return yield{sums.gain(), size}, true
 }
 
 // trainer is the part of the compressor that decides on dictionaries.
@@ -158,7 +147,8 @@ func (c *compressor) watchDrift() {
 
 		if g := c.stateOf(d.group); g != nil {
 			g.drifted = yield{}
-			g.usual = cmp.Or(g.usual, yield{d.kept.gain(), recent.size}) // a warm file tells only the gain
+			g.usual.gain = cmp.Or(g.usual.gain, d.kept.gain())
+			g.usual.size = cmp.Or(g.usual.size, recent.size) // a sample favours the large values with which segments begin
 			drifts := recent.driftsFrom(g.usual)
 			if drifts && g.drifting {
 				g.drifted = recent
@@ -242,7 +232,7 @@ func (c *compressor) train(g *groupState, rules *CompressRules) bool {
 		return false
 	}
 
-	g.usual = yield{after.gain(), meanSizeOf(sample.Values)}
+	g.usual = yield{gain: after.gain()}
 	c.book(saving)
 	return true
 }
