@@ -40,18 +40,18 @@ func run(args []string, stdout, stderr io.Writer) error {
 	b := &bench{}
 	parts := map[string]func() (*report.Table, error){
 		"entries": b.entries,
-		"writes":  b.steadyWrites,
+		"writes":  func() (*report.Table, error) { return b.smaller(4).steadyWrites() },
 		"cpu":     func() (*report.Table, error) { return b.smaller(4).cpu() },
 		"harm":    func() (*report.Table, error) { return b.smaller(4).harm() },
-		"restart": func() (*report.Table, error) { return b.smaller(8).restart() },
+		"restart": func() (*report.Table, error) { return b.smaller(16).restart() },
 	}
 	var chosen []func() (*report.Table, error)
 
 	out := report.Output{W: stdout}
 	flags := out.Flags("compress", stderr)
 	dir := flags.String("records", "", "directory of files *.rec, in which each record follows its length as a little-endian uint32")
-	report.Var(flags, &chosen, "parts", "entries,cpu,writes,restart,harm", "what to measure", report.List(report.Choice(parts)))
-	report.Var(flags, &b.mib, "memory", "256", "MiB of a server; cpu and harm take a quarter, restart an eighth, and none less than 16", report.AtLeast(leastMiB))
+	report.Var(flags, &chosen, "parts", "entries,cpu,writes,harm,restart", "what to measure", report.List(report.Choice(parts)))
+	report.Var(flags, &b.mib, "memory", "256", "MiB of a server; cpu, writes and harm take a quarter, restart a sixteenth, and none less than 16", report.AtLeast(leastMiB))
 	flags.StringVar(&b.ringcache, "ringcache", "../bin/ringcache", "the executable of ring-cache")
 	flags.StringVar(&b.base, "base", "", "another build of it, to compare the CPU without a rule")
 	flags.StringVar(&b.valkey, "valkey", "valkey-server", "the executable of Valkey")
@@ -73,7 +73,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 	b.rows = b.setNear(700)
 	b.pages = b.setNear(10_000)
 
-	// A part that fails does not cost the results of the others.
+	// A part that fails or is interrupted does not cost the results of the others.
 	var tables []*report.Table
 	var failures error
 	for i, part := range chosen {
@@ -81,7 +81,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 		table, err := part()
 		tables = append(tables, table)
 		failures = errors.Join(failures, err)
-		fmt.Fprintf(stderr, "part %d of %d took %v\n", i+1, len(chosen), time.Since(began).Round(time.Second))
+		fmt.Fprintf(stderr, "part %d of %d took %v\n%v", i+1, len(chosen), time.Since(began).Round(time.Second), table)
 	}
 	return errors.Join(failures, out.Write(report.ThisMachine(), tables, tables...))
 }

@@ -160,7 +160,7 @@ func TestLateCompressorNeverCaughtUp(t *testing.T) {
 	slowUnderRace(t)
 
 	// One call of Compress does about 120 rows.
-	for writesPerCall, gain := range map[int]float64{90: 3, 180: 1.3} {
+	for writesPerCall, gain := range map[int]float64{90: 3, 180: 1.7} {
 		e, _ := newTest(t, compressing(4<<20))
 		n := 0
 		for ; e.shards[0].removed[EventEvict] == 0; n++ {
@@ -174,7 +174,6 @@ func TestLateCompressorNeverCaughtUp(t *testing.T) {
 				e.Compress()
 			}
 		}
-		t.Log(writesPerCall, float64(e.Stats().Keys)/float64(plain))
 		if got := e.Stats().Keys; float64(got) < gain*float64(plain) {
 			t.Errorf("%d writes for each call: %d entries, and %d without compression", writesPerCall, got, plain)
 		}
