@@ -171,7 +171,7 @@ rivals: $(if $(RINGCACHE),,build) ## crashes beside Valkey Cluster in the same m
 .PHONY: rivals-compress bench-compress
 records = $(abspath $(or $(RECORDS),$(error give RECORDS=DIR, a directory of files *.rec; see docs/operate/compression.md)))
 rivals-compress: ## peace, a kill and a rolling restart with real records in half of Valkey's memory, 5 minutes (RECORDS=DIR)
-	@$(MAKE) rivals ARGS="-records $(records) -memory 32 -valkey-factor 2 -rows 400000 -warm 3 -rate 500 -before 20s -watch 2m -dir bin/rivals-compress $(ARGS)"
+	@$(MAKE) rivals ARGS="-records $(records) -memory 32 -valkey-factor 2 -rows 400000 -warm 2 -rate 500 -before 20s -watch 2m -dir bin/rivals-compress $(ARGS)"
 
 bench-compress: build ## what compression saves and costs, 8 minutes (RECORDS=DIR VALKEY=PATH ARGS='-memory 32 -parts entries')
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)); cd bench && go run ./compress -records $(records) -valkey "$$valkey" $(ARGS)
