@@ -68,6 +68,18 @@ func (c *cluster) store(prefix string, value func(int) []byte, memories float64)
 	}
 }
 
+// meanEntries counts while it writes on, because each eviction of a segment takes about 1 % of the entries.
+func (c *cluster) meanEntries(prefix string, value func(int) []byte) int64 {
+	const counts = 50
+
+	var sum int64
+	for range counts {
+		c.store(prefix, value, 0.003)
+		sum += c.Do("a", "DBSIZE").Int
+	}
+	return sum / counts
+}
+
 func (c *cluster) expect(at, command, want string) {
 	c.t.Helper()
 	if got := c.Do(at, strings.Fields(command)...).Text(); !strings.Contains(got, want) {
@@ -121,7 +133,7 @@ func TestTheAdvisedRuleGainsWhatWasPromised(t *testing.T) {
 func TestIncompressibleValuesGetNoAdviceAndCostNoEntries(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		c.store("blob:", noise, 1.5)
-		before := c.Do("a", "DBSIZE").Int
+		before := c.meanEntries("blob:", noise)
 		if state := ask[controlapi.Compression](c); !state.Full || len(state.Advice) > 0 {
 			c.t.Errorf("the state is %+v", state)
 		}
@@ -132,7 +144,7 @@ func TestIncompressibleValuesGetNoAdviceAndCostNoEntries(t *testing.T) {
 		c.expect("a", "RING COMPRESS SET *", "OK")
 		c.store("blob:", noise, 1)
 		c.expect("a", "INFO compress", "ringcache_compress_dictionary_bytes:0")
-		if after := c.Do("a", "DBSIZE").Int; after < before-before/100 {
+		if after := c.meanEntries("blob:", noise); after < before-before/100 {
 			c.t.Errorf("%d entries are left of %d", after, before)
 		}
 	})
