@@ -98,16 +98,26 @@ func compressRulesTable(w io.Writer, c controlapi.Compression) {
 	}
 
 	for _, r := range c.Rules {
-		singleKeyNote(w, r.Keys)
+		patternNote(w, r.Keys)
 		if r.Members > 0 && r.Members < c.Members {
 			fmt.Fprintf(w, "\nOnly %d of %d members have the rule %s. Give all the same setting compress.\n", r.Members, c.Members, r.Keys)
 		}
 	}
 }
 
-func singleKeyNote(w io.Writer, keys string) {
-	if p, err := keypattern.Parse(keys); err == nil && !p.Prefix {
+// patternNote names the pattern that the user has probably meant, if this one is a common slip.
+func patternNote(w io.Writer, keys string) {
+	p, err := keypattern.Parse(keys)
+	if err != nil {
+		return
+	}
+
+	var db uint
+	var rest string
+	if !p.Prefix {
 		fmt.Fprintf(w, "\n%s is a single key, which is too little to train on. Did you mean %s*?\n", keys, keys)
+	} else if n, _ := fmt.Sscanf(keys, "db%d:%s", &db, &rest); n == 2 && !p.OneDB {
+		fmt.Fprintf(w, "\n%s means keys that begin with db%d. For those in database %[2]d, write 'db%[2]d:%q*'.\n", keys, db, rest[:len(rest)-1])
 	}
 }
 
@@ -133,7 +143,7 @@ func compressTrialText(w io.Writer, t controlapi.CompressTrial) {
 	if t.Sampled == 0 {
 		fmt.Fprintf(w, "%s has about %d values that could be compressed, too few to tell. Those are strings and small\n"+
 			"collections of 64 bytes or more. A framework may add a prefix to your keys.\n", t.Keys, t.Entries)
-		singleKeyNote(w, t.Keys)
+		patternNote(w, t.Keys)
 		return
 	}
 

@@ -24,6 +24,7 @@ func TestCompress(t *testing.T) {
 
 	contains(t, cli(0, "compress"), "page:*", "cart:*", "config", "All nodes have room")
 	contains(t, cli(0, "compress try product:"), "too few to tell", "Did you mean product:*?")
+	contains(t, cli(0, "compress try db1:cart:*"), `write 'db1:"cart:"*'`)
 	contains(t, cli(exitUsage, "compress set a.txt b.txt"), "in quotes")
 	contains(t, cli(exitUsage, "compress set *:1"), "no other wildcards")
 	contains(t, cli(exitUsage, "serve --compress on"), "is no prefix")

@@ -38,7 +38,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 		{arena.Arena{}, map[string]string{
 			"mem": kept, "Shape": follows, "mu": fresh, "free": kept,
 			"rows": follows, "empty": follows, "taken": fresh, "slack": fresh, "open": follows, "most": fresh,
-			"huge": fresh}},
+			"stretches": fresh, "stretched": fresh, "huge": fresh}},
 		{shard{}, map[string]string{"shardState": kept, "_": fresh}},
 		{shardState{}, map[string]string{
 			"cells": kept, "sums": follows, "audit": fresh, "readAhead": fresh, "_": fresh, "mu": fresh, "e": follows, "id": follows, "slots": kept, "data": kept, "ghosts": kept, "pages": follows, "keys": follows,
