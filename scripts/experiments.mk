@@ -173,7 +173,7 @@ records = $(abspath $(or $(RECORDS),$(error give RECORDS=DIR, a directory of fil
 rivals-compress: ## peace, a kill and a rolling restart with real records in half of Valkey's memory, 5 minutes (RECORDS=DIR)
 	@$(MAKE) rivals ARGS="-records $(records) -memory 32 -valkey-factor 2 -rows 400000 -warm 2 -rate 500 -before 20s -watch 2m -dir bin/rivals-compress $(ARGS)"
 
-bench-compress: build ## what compression saves and costs, 8 minutes (RECORDS=DIR VALKEY=PATH ARGS='-memory 32 -parts entries')
+bench-compress: build ## what compression saves and costs, 10 minutes (RECORDS=DIR VALKEY=PATH ARGS='-memory 32 -parts entries')
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)); cd bench && go run ./compress -records $(records) -valkey "$$valkey" $(ARGS)
 
 .PHONY: rivals-moves

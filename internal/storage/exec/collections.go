@@ -252,7 +252,7 @@ func (c *Call) edit(key []byte, typ engine.Type) *view {
 // save stores the changes of a view, if any, and announces them as op. It reports false when it has
 // replaced the reply by an error; then nothing has changed.
 func (c *Call) save(v *view, op engine.Operation) bool {
-	v.removes = !c.Cmd.Flags.Has(command.DenyOOM)
+	v.removes = c.Cmd != nil && !c.Cmd.Flags.Has(command.DenyOOM)
 	err := v.save(op)
 	if err != nil {
 		c.W.Buf = c.W.Buf[:c.work.mark]
