@@ -3,7 +3,7 @@
 // Command postgres runs a service of three processes on real PostgreSQL and three real nodes, breaks
 // the cache and the database in turn, and reports what the database and the readers have felt. The
 // service uses the SDK as the README shows it, rueidisaside, or go-redis with singleflight.
-// docs/performance/sdk.md has the method and results.
+// bench/README.md has the method.
 package main
 
 import (
