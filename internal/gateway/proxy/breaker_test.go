@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -51,7 +52,7 @@ func withFreezer(t *testing.T, o Options, test func(*freezer)) {
 
 		o.Addr = "127.0.0.1:6379"
 		o.MemcachedAddr = "127.0.0.1:11211"
-		o.Timeout = time.Second
+		o.Timeout = cmp.Or(o.Timeout, time.Second)
 		o.Server = server.Options{IO: server.IOStd, Unprotected: true}
 		o.Upstream.Dialer = sim.Net.Dialer("proxy")
 		o.listen = func(addr string) net.Listener { return tcpListener{sim.Net.Listen("proxy", addr)} }

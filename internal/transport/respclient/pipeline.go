@@ -146,7 +146,7 @@ func (p *Pipeline) place(c *Call) {
 			c.To.Receive(nil, w.cause)
 			return
 		}
-		p.stale = p.stale || w.cause != nil
+		p.stale = p.stale || w.cause != nil || w.dialIsSlow()
 		p.hold(c)
 	case slot.sent > 0 && slot.via != w.id, len(w.out) > maxWireQueue:
 		p.hold(c)

@@ -32,6 +32,7 @@ type wire struct {
 	conn      io.ReadWriteCloser // never blocks; nil while there is none
 	listener  *Exclusive         // gets conn's invalidations, if that speaks RESP2
 	dialing   bool
+	dialedAt  time.Duration
 	fails     int
 	notBefore time.Duration // of the next dial
 	cause     error         // why there is no connection
@@ -228,6 +229,7 @@ func (w *wire) expire(passed time.Duration) {
 		r.refreshSoon("", false)
 	}
 	w.silent += passed
+	w.followFailover()
 	if w.silent > w.p.o.Conn.StallAfter {
 		w.fail(errStalled)
 	}

@@ -16,6 +16,7 @@ func (w *wire) dial() {
 		return
 	}
 	w.dialing = true
+	w.dialedAt = time.Since(m.epoch)
 	m.wg.Go(func() { // ends within twice the dial timeout
 		conn, listener, err := w.connect()
 		m.Lock()

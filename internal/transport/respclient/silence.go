@@ -1,0 +1,47 @@
+package respclient
+
+import "time"
+
+// A machine that loses power sends neither a redirect nor a reset. Calls with a long deadline would wait
+// for it even after the cluster has replaced it. So a Pipeline keeps its table fresh during a silence.
+
+// longSilence is after how long a node that owes a reply or a connection may have been replaced.
+const longSilence = time.Second
+
+// dialIsSlow reports whether a dial has gone unanswered for a longSilence.
+func (w *wire) dialIsSlow() bool { return w.dialing && w.p.m.now-w.dialedAt >= longSilence }
+
+// followFailover repeats the reads of a silent node at the new owners of their slots. A write stays,
+// since it may have run, and so do the reads of its slot, which must keep their order with it.
+func (w *wire) followFailover() {
+	router := w.p.o.Router
+	if router == nil || w.silent < longSilence {
+		return
+	}
+	router.refreshSoon("", false)
+
+	table := router.Table()
+	waiting := w.pending[w.head:]
+	stays := map[uint16]bool{}
+	for _, entry := range waiting {
+		if c := entry.call; c != nil && table.Addr(c.Slot) != w.addr && !c.repeatable() {
+			stays[c.Slot] = true
+		}
+	}
+
+	for i, entry := range waiting {
+		c := entry.call
+		if c == nil || table.Addr(c.Slot) == w.addr || stays[c.Slot] {
+			continue
+		}
+
+		w.p.track()
+		waiting[i].call = nil // a late reply is dropped
+		c.setback().repeated = true
+		w.p.landed(c)
+		w.p.hold(c)
+	}
+}
+
+// repeatable reports whether a call may be sent again although it may have run.
+func (c *Call) repeatable() bool { return c.Read && (c.retry == nil || !c.retry.repeated) }
