@@ -1,17 +1,19 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/internal/lab/workload"
 )
 
 const (
 	// Two servers take so many turns, so that the machine's changes of speed meet both.
-	turns       = 40
+	turns       = 400
 	connections = 32
 )
 
@@ -22,14 +24,21 @@ func (b *bench) cpu() (t *report.Table, failures error) {
 		failures = errors.Join(failures, b.with(measure, plain(b.ringcache), ruled(b.ringcache)))
 	}
 
-	if b.base != "" {
-		failures = b.with(b.readsAndWrites(t, "the other build, then this one without a rule", b.rows, 0.25), plain(b.base), plain(b.ringcache))
+	core, release, err := servers.ReserveCore()
+	if err != nil {
+		return t, err
 	}
+	b.core = core
+
+	// Without another build, this row shows how much two equal servers differ.
+	control := b.readsAndWrites(t, "control, both without a rule", b.rows, 0.25)
+	failures = b.with(control, plain(cmp.Or(b.base, b.ringcache)), plain(b.ringcache))
+
 	pair(b.readsAndWrites(t, b.rows.Name+", with room", b.rows, 0.25))
 	pair(b.readsAndWrites(t, "random bytes, full", noiseLike(b.rows), 2))
 	pair(b.reads(t, b.rows))
 	pair(b.reads(t, b.pages))
-	return t, failures
+	return t, errors.Join(failures, release())
 }
 
 // noiseLike returns incompressible values. They are so many that a sample has none of them eight times.
@@ -106,7 +115,7 @@ func (b *bench) compare(t *report.Table, name string, pair []*server, depth int,
 		}
 	}
 
-	rounds := max(1, min(b.mib, 128)/depth)
+	rounds := max(1, min(b.mib, 32)/depth)
 	used := [2]float64{-pair[0].cpuTime().Seconds(), -pair[1].cpuTime().Seconds()}
 	for round := range 2 * turns * rounds {
 		side := round / rounds % 2

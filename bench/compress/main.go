@@ -20,6 +20,7 @@ const leastMiB = 16
 type bench struct {
 	ringcache, base, valkey, memcached string
 
+	core        string // the processor of all servers; "": any
 	mib         int
 	sets        []workload.RecordSet
 	rows, pages workload.RecordSet // for the parts that take one set, or two

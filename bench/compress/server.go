@@ -53,7 +53,11 @@ func (b *bench) with(measure func(...*server), products ...product) (err error) 
 	for _, p := range products {
 		flags := servers.Replace(servers.Split(p.flags), "{mb}", strconv.Itoa(b.mib))
 		s := &server{ruled: slices.Contains(flags, "--compress"), memcached: p.binary == b.memcached}
-		if s.process, err = servers.Start(append([]string{p.binary}, flags...)...); err != nil {
+		command := append([]string{p.binary}, flags...)
+		if b.core != "" {
+			command = append([]string{"taskset", "-c", b.core}, command...)
+		}
+		if s.process, err = servers.Start(command...); err != nil {
 			return err
 		}
 		defer s.process.Kill()

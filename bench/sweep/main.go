@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/bench/internal/servers"
 )
 
 func main() { report.Main("sweep", run) }
@@ -59,7 +60,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 		return errors.New("give -peer with the path of valkey-server or redis-server")
 	}
 
-	if o.core, err = reserveCore(); err != nil {
+	if o.core, _, err = servers.ReserveCore(); err != nil {
 		return err
 	}
 

@@ -2,10 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
-	"runtime"
-	"strconv"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -25,25 +21,4 @@ func cpuTime(pid int) (time.Duration, error) {
 		return 0, fmt.Errorf("the CPU clock of process %d: %w", pid, err)
 	}
 	return time.Duration(t.Nano()), nil
-}
-
-// reserveCore moves this process to one processor, and returns another one if there is one.
-func reserveCore() (string, error) {
-	var allowed unix.CPUSet
-	if err := unix.SchedGetaffinity(0, &allowed); err != nil {
-		return "", err
-	}
-
-	var cores []string
-	for i := 0; len(cores) < allowed.Count(); i++ {
-		if allowed.IsSet(i) {
-			cores = append(cores, strconv.Itoa(i))
-		}
-	}
-
-	runtime.GOMAXPROCS(1)
-	if out, err := exec.Command("taskset", "-apc", cores[0], strconv.Itoa(os.Getpid())).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("taskset: %w %s", err, out)
-	}
-	return cores[len(cores)-1], nil
 }

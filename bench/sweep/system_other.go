@@ -10,5 +10,3 @@ import (
 var errNeedsLinux = errors.New("the sweep reads the CPU clocks of other processes, which needs Linux")
 
 func cpuTime(int) (time.Duration, error) { return 0, errNeedsLinux }
-
-func reserveCore() (string, error) { return "", errNeedsLinux }
