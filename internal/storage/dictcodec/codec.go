@@ -12,8 +12,8 @@ const (
 	windowSize = 2 * pieceSize
 
 	// Slack is how much spare capacity behind a value lets Decode use its faster loop, which copies
-	// whole words. Decode may overwrite it.
-	Slack = 16
+	// whole words. Decode may overwrite it. The library calls this number compressedBlockOverAlloc.
+	Slack = 32
 
 	// frameStart is zstd's magic number, the flags for a single segment with a size of four bytes and a
 	// dictionary ID of one, and that ID (RFC 8878, 3.1.1).
@@ -135,7 +135,7 @@ func (dec *decoder) fill(piece, body []byte) bool {
 	frame := append(dec.frame[:0], frameStart...)
 	frame = binary.LittleEndian.AppendUint32(frame, uint32(len(piece)))
 	frame = append(frame, byte(header), byte(header>>8), byte(header>>16))
-	dec.frame = append(frame, body...)
+	dec.frame = append(slices.Grow(frame, len(body)+Slack), body...) // literals are copied from here
 
 	out, err := dec.zstd.DecodeAll(dec.frame, piece[:0])
 	if err != nil || len(out) != len(piece) {
