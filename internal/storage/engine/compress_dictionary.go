@@ -317,16 +317,17 @@ func (c *compressor) tend(d *dictionary, use dictionaryUse, now int64) {
 }
 
 // book takes the memory of the dictionaries and of the overdraft from the limit, or gives it back.
-// saved is what compression saves, or soon will.
+// saved is what compression saves.
 func (c *compressor) book(saved int64) {
 	e := c.e
 	all := &e.compression
 	table := all.dictionaries()
 	memory := memoryOf(table)
+	c.saved = saved
 
 	overdraft := int64(0)
 	if len(table) > 0 {
-		overdraft = min(max(all.overdraft.Load(), saved/overdraftOfSaving), e.limit.Load()/overdraftPart)
+		overdraft = e.wantedOverdraft(saved)
 	}
 	if memory == all.booked.Load() && overdraft == all.overdraft.Load() {
 		return

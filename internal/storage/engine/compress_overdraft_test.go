@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"errors"
+	"math/rand/v2"
 	"path/filepath"
 	"testing"
 
@@ -51,6 +52,61 @@ func TestRemovalsFailedOnceTheOverdraftWasUsed(t *testing.T) {
 			e.CloseWith(CloseOptions{Discard: true})
 		}
 	}
+}
+
+func TestRemovingAFieldFromEveryRowPassedTheLimit(t *testing.T) {
+	slowUnderRace(t)
+	for _, policy := range []string{"noeviction", "volatile-lru"} {
+		o := compressing(4 << 20)
+		o.Policy = policy
+		e, _ := newTest(t, o)
+		n := fillRows(e, TypeHash, row)
+
+		// Each is shorter now, and takes eight bytes more.
+		rest := func(i int) []byte { return append(row(i)[:390], bytes.Repeat([]byte("x"), 108)...) }
+		for i := range n {
+			if err := removeFromRow(e, i, rest(i)); err != nil {
+				t.Fatalf("%s: key %d of %d: %v", policy, i, n, err)
+			}
+			if used := e.used.Load(); used+rowMemory > o.MaxBytes {
+				t.Fatalf("%s: %d bytes are used after key %d of %d", policy, used, i, n)
+			}
+		}
+
+		if got := countRows(t, e, n, rest); got != n {
+			t.Errorf("%s: %d of %d entries are left", policy, got, n)
+		}
+		verifyAll(t, e)
+	}
+}
+
+func TestHolesOfRepeatedRemovalsPassedTheLimit(t *testing.T) {
+	slowUnderRace(t)
+	o := compressing(4 << 20)
+	o.Policy = "noeviction"
+	e, _ := newTest(t, o)
+	n := fillRows(e, TypeHash, row)
+
+	// Some rows shrink in their place and others move, so that their total stays the same.
+	random := rand.New(rand.NewPCG(1, 0))
+	values := make([][]byte, n)
+	for round := range 8 {
+		for _, i := range random.Perm(n) {
+			own := 60 + random.IntN(80)
+			values[i] = append(row(i)[:450-round-own], bytes.Repeat([]byte("x"), own)...)
+			if err := removeFromRow(e, i, values[i]); err != nil {
+				t.Fatal(err)
+			}
+			if used := e.used.Load(); used+rowMemory > o.MaxBytes {
+				t.Fatalf("%d bytes are used in round %d", used, round)
+			}
+		}
+	}
+
+	if got := countRows(t, e, n, func(i int) []byte { return values[i] }); got != n {
+		t.Errorf("%d of %d entries are left", got, n)
+	}
+	verifyAll(t, e)
 }
 
 func TestRollbackFailedAboveALoweredLimit(t *testing.T) {

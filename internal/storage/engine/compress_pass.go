@@ -45,6 +45,7 @@ type compressor struct {
 	flushes   uint64         // of the engine, when the groups began anew
 	turn      int            // the shard that is being worked on
 	hotCredit int            // bytes of hot records that may stay plain
+	saved     int64          // bytes, as last counted, and what the compressor has saved since
 	copies    [passRecords]plainCopy
 
 	trainer
@@ -91,6 +92,7 @@ func (c *compressor) work(bytes int, sparesHot bool) (more bool) {
 		return true
 	}
 
+	defer c.growOverdraft()
 	for idle := 0; bytes > 0; {
 		s := &e.shards[c.turn]
 		if idle == len(e.shards) || e.closed.Load() {
@@ -160,7 +162,7 @@ func (c *compressor) step(s *shard, rules *CompressRules, sparesHot bool) (encod
 		shrinks = shrinks || p.stored != nil
 	}
 	if shrinks {
-		s.shrinkUnchanged(copies)
+		c.saved += s.shrinkUnchanged(copies)
 		s.mu.yield()
 	}
 
@@ -292,7 +294,7 @@ func (c *compressor) spares(s *shard, r record, now int64) bool {
 }
 
 // shrinkUnchanged stores the compressed values of the entries that still have the plain ones.
-func (s *shard) shrinkUnchanged(copies []plainCopy) {
+func (s *shard) shrinkUnchanged(copies []plainCopy) (saved int64) {
 	s.mu.Lock()
 	defer s.unlock()
 
@@ -308,8 +310,11 @@ func (s *shard) shrinkUnchanged(copies []plainCopy) {
 		}
 		if s.shrink(l, r, p.stored) {
 			s.sampleResize(p.h, l)
+			saved += int64(len(p.value) - len(p.stored))
 		}
 	}
+
+	return saved
 }
 
 // packSome goes on closing the holes of the cursor's segment.

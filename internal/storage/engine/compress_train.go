@@ -233,7 +233,7 @@ func (c *compressor) train(g *groupState, rules *CompressRules) bool {
 	}
 
 	g.usual = yield{gain: after.gain()}
-	c.book(saving)
+	c.book(c.saved)
 	return true
 }
 

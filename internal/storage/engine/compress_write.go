@@ -28,10 +28,6 @@ const (
 
 	// maxEncodedInHold is the longest copy that is compressed under its shard's lock.
 	maxEncodedInHold = 16 << 10
-
-	// The overdraft is a part of what compression saves, up to a part of the limit.
-	overdraftOfSaving = 4
-	overdraftPart     = 32
 )
 
 // CatchUp is for a caller that is about to store so many bytes from elsewhere. In a nearly full engine it first
@@ -298,39 +294,4 @@ func (s *shard) overwriteCompressed(w *write, old loc, r record) bool {
 	r.hit(s.e.tick())
 	s.after(&w.mutation, updated)
 	return true
-}
-
-// overdraft returns the bytes between the ceiling and the limit that are kept for storeTightly.
-func (e *Engine) overdraft() int64 {
-	bytes := e.compression.overdraft.Load()
-	if bytes == 0 || e.policy.Load().evicts || e.limit.Load() == unlimited {
-		return 0
-	}
-
-	return min(bytes, e.limit.Load()/overdraftPart)
-}
-
-// overdraw reserves need bytes, up to most above the ceiling, and reports whether it could. Earlier such
-// writes have left holes, which it closes if it must.
-func (s *shard) overdraw(need, most int64) bool {
-	e := s.e
-
-	for tried := 0; tried < len(e.shards); {
-		used := e.used.Load()
-		if used+need <= e.ceiling.Load()+most {
-			if e.used.CompareAndSwap(used, used+need) {
-				return true
-			}
-			continue
-		}
-
-		o := &e.shards[(s.id+tried)&int(e.mask)]
-		gained := false
-		s.within(o, func() { gained = o.reclaim(replicaShare) })
-		if !gained {
-			tried++
-		}
-	}
-
-	return false
 }
