@@ -10,8 +10,9 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
-// patience bounds the life of a connection, and so of a trial.
-const patience = 5 * time.Minute
+// patience is how long a client waits for replies, counted from its latest request. So a client that a
+// server leaves hanging fails by itself, and the trial goes on.
+const patience = time.Minute
 
 // conn is a client. After its first failure it does nothing.
 type conn struct {
@@ -29,7 +30,6 @@ func (c *conn) dial(addr string, secure bool) {
 		return
 	}
 
-	c.err = c.socket.SetDeadline(time.Now().Add(patience))
 	if secure {
 		// The certificate is the run's own. All servers have this curve, so all do the same work.
 		c.socket = tls.Client(c.socket, &tls.Config{
@@ -48,6 +48,9 @@ func (c *conn) close() {
 }
 
 func (c *conn) send(commands []byte) {
+	if c.err == nil {
+		c.err = c.socket.SetDeadline(time.Now().Add(patience))
+	}
 	if c.err == nil {
 		_, c.err = c.socket.Write(commands)
 	}
