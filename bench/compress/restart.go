@@ -22,6 +22,7 @@ type move struct {
 var moves = []move{
 	{"rolling restart with warm files", "", restartInTurn},
 	{"rolling restart without", "--warm-dir off", restartInTurn},
+	{"rolling restart with warm files and a replica", "--replicas 1 --after-crash keep", restartInTurn},
 	{"a fourth node joins", "", func(ctx context.Context, c *drill.Machines) error { return c.Join(ctx) }},
 	{"a node is drained", "--warm-dir off", func(ctx context.Context, c *drill.Machines) error { return c.Drain(ctx, 0, drill.MoveLimit) }},
 }

@@ -29,6 +29,10 @@ const (
 	// The sample has one key for each bytesPerSampled of the limit, within these bounds.
 	minSampled, maxSampled = 1 << 10, 1 << 15
 	bytesPerSampled        = 1 << 10
+	// A node that compresses moves several times as many keys in a restart, for which it needs the heap.
+	// A small one would evict a tenth of its entries to keep a full sample, so it has a sparser one.
+	bytesPerSampledCompressed = 16 << 10
+	minSampledCompressed      = 4 << 10
 	// The models see curveRate requests a second in the long run, and curveBurst beyond that.
 	curveRate  = 20_000
 	curveBurst = 1 << 20
@@ -171,7 +175,7 @@ func (c *curve) admit(e *Engine, h uint64, now int64) bool {
 	if below == 0 { // EndCurve has come between
 		return false
 	}
-	if c.sample == nil || c.sample.outlived(now) {
+	if c.sample == nil || c.sample.outlived(now) || c.oversized(e) {
 		c.sample = newSample(now, len(e.shards))
 	}
 	if now > c.credited {
@@ -208,9 +212,25 @@ func (c *curve) admit(e *Engine, h uint64, now int64) bool {
 // mostKeys bounds the sample, which reaches its full size when half of the memory has been in use.
 // If it grew sooner, it would spend time and memory on keys that it has to drop as the engine fills.
 func (c *curve) mostKeys(e *Engine) int {
-	full := min(e.limit.Load()/bytesPerSampled, maxSampled)
+	full := e.fullSample()
 	part := min(2*float64(c.sample.mostUsed)/float64(max(e.allowed(), 1)), 1)
 	return max(int(part*float64(full)), minSampled)
+}
+
+// oversized reports whether the sample has grown before there was a compression rule. Only a new one frees memory.
+func (c *curve) oversized(e *Engine) bool {
+	return e.Compressing() && int64(len(c.sample.keys)) > 2*max(e.fullSample(), minSampled)
+}
+
+// fullSample returns the number of sampled keys in a full engine.
+func (e *Engine) fullSample() int64 {
+	limit := e.limit.Load()
+	keys := min(limit/bytesPerSampled, maxSampled)
+	if e.Compressing() {
+		keys = min(keys, max(limit/bytesPerSampledCompressed, minSampledCompressed))
+	}
+
+	return keys
 }
 
 // measureFill learns from a shard of a full engine which part of the limit holds entries. The
