@@ -157,7 +157,7 @@ func (r *result) flaw() error {
 	case r.Fill == full && r.Event == rolling.name && r.Events[len(r.Events)-1].At > float64(r.Before+len(r.watched(reads))):
 		return fmt.Errorf("%v: the restarts have outlasted the load; raise -watch", r.runID)
 	case r.Retrained && r.Event == rolling.name:
-		return fmt.Errorf("%v: nodes that came back empty have trained on the measured records, which flatters it; repeat the run on an idle machine", r.runID)
+		return fmt.Errorf("%v: nodes that came back empty have trained on the measured records, which flatters it; repeat the run", r.runID)
 	case r.Retrained:
 		return fmt.Errorf("%v has trained on the measured records, which flatters it; repeat the run", r.runID)
 	case r.Fill == full && infoSum(r.ServersBefore, "evicted_keys") == 0:
