@@ -181,7 +181,8 @@ func (d *deployment) command(ctx context.Context, addr string, args []string, se
 	return nil
 }
 
-var planToken = regexp.MustCompile(`"token":"([^"]+)"`)
+// handle is a field by which a later request names a plan or a deletion, as $token or $id.
+var handle = regexp.MustCompile(`"(token|id)":"([^"]+)"`)
 
 func (d *deployment) http(ctx context.Context, method, url, body string, seen shape) error {
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+url, strings.NewReader(body))
@@ -203,8 +204,8 @@ func (d *deployment) http(ctx context.Context, method, url, body string, seen sh
 	if kind == "application/json" || strings.HasSuffix(url, "/metrics") {
 		seen.text(string(text))
 	}
-	if m := planToken.FindSubmatch(text); m != nil {
-		d.vars["token"] = string(m[1])
+	for _, m := range handle.FindAllSubmatch(text, -1) {
+		d.vars[string(m[1])] = string(m[2])
 	}
 	return nil
 }

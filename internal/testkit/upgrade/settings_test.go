@@ -41,8 +41,11 @@ func recordKeys(t *testing.T, r release) {
 	var examples, choices []setting
 	for _, section := range strings.Split(configurationPage(t, r), "\n### ")[1:] {
 		find := func(pattern string) []string { return regexp.MustCompile(pattern).FindStringSubmatch(section) }
-		example := find("- example: `([^:]+): (.*)`")
+		example := find("- example: `([^:]+): ([^`]*)`")
 		s := setting{example[1], find("`(RINGCACHE_\\w+)`\n")[1], example[2]}
+		if strings.HasSuffix(s.key, "-file") && s.value == "" {
+			continue // another way to give a secret; see TestReleasedSecretsCanBeGivenAsFiles
+		}
 		examples = append(examples, s)
 		if kind := find("- kind: (?:one of|switch) `(.*)`"); kind != nil {
 			for value := range strings.SplitSeq(kind[1], "`, `") {
@@ -71,6 +74,38 @@ func recordKeys(t *testing.T, r release) {
 	all, _ := show(t, r.binary, nil)
 	if len(all) != len(examples) {
 		t.Errorf("the release has %d keys, but its configuration page has %d", len(all), len(examples))
+	}
+}
+
+func TestReleasedSecretsCanBeGivenAsFiles(t *testing.T) {
+	tried := 0
+	for lines := range strings.SplitSeq(readText(t, releasesDir, firstThatKeeps, "keys.tsv"), "\n\n") {
+		var set []setting
+		var secrets []string
+		for line := range strings.SplitSeq(lines, "\n") {
+			switch fields := strings.Split(line, "\t"); {
+			case len(fields) < 4:
+			case fields[3] == "(set)":
+				file := filepath.Join(t.TempDir(), "secret")
+				must(t, os.WriteFile(file, []byte(fields[2]+"\n"), 0o600))
+				set = append(set, setting{key: fields[0] + "-file", value: file})
+				secrets = append(secrets, fields[0])
+			default:
+				set = append(set, setting{key: fields[0], value: fields[2]})
+			}
+		}
+
+		shown, faults := show(t, current, set)
+		for _, key := range secrets {
+			tried++
+			if shown[key] != "(set)" {
+				t.Errorf("%s-file gives %q: %s", key, shown[key], faults)
+			}
+		}
+	}
+
+	if tried < 10 {
+		t.Errorf("the release has ten secrets, but %d were tried", tried)
 	}
 }
 

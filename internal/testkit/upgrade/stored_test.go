@@ -82,6 +82,7 @@ func recordStored(t *testing.T, r release) {
 	must(t, os.WriteFile(filepath.Join(dir, "users.acl"), nil, 0o600))
 	node, memcached := serveStored(t, r.binary, dir)
 	addr := node.Addr
+	storeCompressed(t, addr) // first, because it fills the node
 	fillDataDir(t, r.binary, addr)
 	typed(t, r.source, "write", addr, true)
 	storeCollections(t, addr, dir)
@@ -118,6 +119,7 @@ func TestEverythingStoredOpensWhole(t *testing.T) {
 			return err
 		}))
 		id := readText(t, dir, "node.id")
+		compressed := hasCompressed(dir)
 		node, memcached := serveStored(t, current, dir)
 		addr := node.Addr
 		checkDataDir(t, addr, id)
@@ -155,6 +157,9 @@ func TestEverythingStoredOpensWhole(t *testing.T) {
 
 		if hasCollections(dir) {
 			checkCollections(t, addr, dir)
+		}
+		if compressed {
+			checkCompressed(t, addr)
 		}
 	})
 }

@@ -1,0 +1,35 @@
+package upgrade
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// ea7e5b9 promised that a node becomes another release in place, with all its keys.
+func TestRestartInPlaceChangesTheReleaseAndKeepsEveryKey(t *testing.T) {
+	old := oldBinary(t, firstThatKeeps)
+	t.Parallel() // most of it is waiting
+
+	installed := filepath.Join(t.TempDir(), "ringcache")
+	must(t, os.Symlink(old, installed))
+	node := serve(t, installed, freeAddr(t), "--data-dir", t.TempDir())
+	cluster(t, current, node.Addr, "wait")
+
+	want := map[string][]byte{}
+	for round, binary := range []string{current, old} {
+		checkAndChange(t, node.Addr, want, round+1)
+
+		must(t, os.Remove(installed))
+		must(t, os.Symlink(binary, installed))
+		cluster(t, binary, node.Addr, "restart", "--timeout", limit.String())
+
+		running, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", node.PID()))
+		must(t, err)
+		if filepath.Base(running) != filepath.Base(binary) {
+			t.Fatalf("the node runs %s, want %s", running, binary)
+		}
+	}
+	holds(t, connect(t, node.Addr), want)
+}
