@@ -101,6 +101,26 @@ func (s *shard) reserve(kind writeKind, n, least int64) error {
 	return nil
 }
 
+// outrunsReplicas evicts replica entries that have no share until w has room for a segment of want
+// blocks, and reports whether those within reach were too few. The write should then do with a short
+// segment: a long one would cost several segments of served entries, of which it needs one at most.
+func (s *shard) outrunsReplicas(w *write, want int) bool {
+	e := s.e
+	evictsByPolicy := w.kind != replicaWrite && w.kind != expansion && w.kind != gentleArrival
+	if !evictsByPolicy || e.KeepsReplicas() || !e.replicasExceed() || !e.policy.Load().evicts {
+		return false
+	}
+
+	for e.used.Load()+int64(s.needs(w, want))<<e.arena.BlockShift > e.ceiling.Load() {
+		e.markLimitReached()
+		if !s.evictReplicas(e.now()) {
+			return true
+		}
+	}
+
+	return false
+}
+
 // tryReserve takes n bytes if they fit under the ceiling. The second check closes a race:
 // either enforceLimit sees these bytes, or they are given back here.
 func (e *Engine) tryReserve(n int64) bool {

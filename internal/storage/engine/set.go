@@ -481,6 +481,7 @@ func (s *shard) prepare(w *write) error {
 		w.value = b[len(w.key):]
 	}
 	s.scratch.bytes, w.key = b, b[:len(w.key):len(w.key)]
+	modest := false // the shortest segment will do
 	for all, claimed := false, false; ; {
 		least := a.BlocksFor(w.size)
 		if err := s.e.checkNeed(w.blocks + least + 1); err != nil {
@@ -490,7 +491,8 @@ func (s *shard) prepare(w *write) error {
 		}
 		w.lane = s.openLane(w)
 		want := max(s.target(w.queue, w.lane, w.size), least)
-		if w.large || claimed {
+		modest = modest || (!w.large && !claimed && s.outrunsReplicas(w, want))
+		if w.large || claimed || modest {
 			want = least
 		}
 		ask := s.needs(w, want)
