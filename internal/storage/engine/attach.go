@@ -251,6 +251,7 @@ func (e *Engine) CloseWith(o CloseOptions) (Kept, error) {
 		if o.AsFound && o.Note == nil {
 			o.Note = e.Attachment().Note
 		}
+		e.flattenStrings(o.Until)
 		k, err = e.keep(o)
 	} else if e.file != nil {
 		err = errors.Join(e.file.Truncate(arena.FileHead), e.file.mark(fileHeader{State: stateDiscarded, Layout: e.layout()}))

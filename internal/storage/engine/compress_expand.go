@@ -213,10 +213,7 @@ func (s *shard) expand(k keyCopy) {
 		return
 	}
 
-	w := write{mutation: mutation{key: k.key, value: s.decoded(r), h: k.h, deadline: s.deadline(r), now: e.now(), slot: k.slot, tag: k.tag, typ: r.typ()}}
-	w.class = s.classAt(old)
-	w.queue = int(s.segs[s.segOf(old)].queue)
-	w.lo = r.lo & (1<<formShift - 1) &^ vlenMask
+	w := s.restatement(k, old, s.decoded(r))
 	w.kind = expansion
 	if s.slot(k.slot).replica && e.KeepsReplicas() {
 		w.queue = replicas
@@ -238,6 +235,17 @@ func (s *shard) expand(k keyCopy) {
 		s.putBehindHand(&s.segs[s.open[replicas][w.lane]])
 	}
 	s.append(&w, old)
+}
+
+// restatement begins a write that stores an entry's value in another form, with its class, queue and reads.
+func (s *shard) restatement(k keyCopy, old loc, value []byte) write {
+	r := s.e.arena.record(old)
+	w := write{mutation: mutation{key: k.key, value: value, h: k.h, deadline: s.deadline(r), now: s.e.now(), slot: k.slot, tag: k.tag, typ: r.typ()}}
+	w.class = s.classAt(old)
+	w.queue = int(s.segs[s.segOf(old)].queue)
+	w.lo = r.lo & (1<<formShift - 1) &^ vlenMask
+
+	return w
 }
 
 // reserveToExpand is reserve that never waits, and gives up rather than evict the entry itself.

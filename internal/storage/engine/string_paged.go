@@ -207,19 +207,27 @@ func (t *Txn) moveToPages(key []byte) {
 }
 
 // hasPagedString reports whether the shard has one.
-func (s *shard) hasPagedString() (found bool) {
+func (s *shard) hasPagedString() bool {
+	for range s.pagedStrings {
+		return true
+	}
+
+	return false
+}
+
+// pagedStrings yields their records, none of which may move meanwhile.
+func (s *shard) pagedStrings(yield func(record) bool) {
 	searched := map[uint32]bool{}
+	more := true
 	for _, bound := range s.bindings {
-		if found || bound.body == nil || searched[bound.seg] {
+		if !more || bound.body == nil || searched[bound.seg] {
 			continue
 		}
 
 		searched[bound.seg] = true
 		s.eachRecord(&s.segs[bound.seg], 0, func(_ loc, r record) bool {
-			found = r.pagedString()
-			return !found
+			more = !r.pagedString() || yield(r)
+			return more
 		})
 	}
-
-	return found
 }
