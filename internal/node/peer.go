@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -119,6 +120,9 @@ func (n *Node) sendRelease(ctx context.Context, a handoff.Ask) (handoff.Answer, 
 		n.memory.spareToTake(len(v.Elems[1].Str))
 	}
 	answer, err := handoff.ParseAnswer(v)
+	if answer.Inventory != nil && !n.Features().Of(a.To).Has(feature.ExactHandovers) {
+		answer.Inventory.AllowForLateHandovers()
+	}
 	if answer.Ready { // it serves some of the slots: dial now, their entries are needed in a moment
 		for _, lane := range []peer.Lane{peer.Keys, peer.Batches} {
 			n.transfer.Background(func(ctx context.Context) {

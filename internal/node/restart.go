@@ -16,6 +16,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node/setting"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -62,6 +63,8 @@ type warmNote struct {
 	// Idle are the boots of later processes that left the file as they found it. A member may have
 	// heard of one in its last moment, and would wait for a file of that process.
 	Idle []uint64 `json:",omitempty"`
+	// Level is that of the process which made Report; missing up to release ea7e5b9.
+	Level feature.Level `json:",omitempty"`
 }
 
 // previousBoot is the boot of the process that left the warm file; 0 if there is none.
@@ -76,7 +79,11 @@ func (n *Node) previousBoot() uint64 {
 // report describes the entries that were found.
 func (note *warmNote) report(eng *engine.Engine) (*reconcile.Inventory, error) {
 	if note.Report != nil {
-		return reconcile.Decode(note.Report)
+		r, err := reconcile.Decode(note.Report)
+		if err == nil && !note.Level.Has(feature.ExactHandovers) {
+			r.AllowForLateHandovers()
+		}
+		return r, err
 	}
 	stopped := eng.Attachment().Stopped
 	r := &reconcile.Inventory{Now: stopped, Started: int64(note.Boot >> 16)}
@@ -295,7 +302,7 @@ func (n *Node) describe() (note warmNote, saved *handoff.Set) {
 	}
 	n.eng.TrimChanges(math.MaxInt64) // the report has them, and its encoding needs their memory
 	collect()
-	note = warmNote{ID: n.id, Cluster: n.o.ClusterName, Boot: n.boot, Report: report.Encode(), Seeking: seeking}
+	note = warmNote{ID: n.id, Cluster: n.o.ClusterName, Boot: n.boot, Report: report.Encode(), Seeking: seeking, Level: feature.Current}
 	// Those that stop at the same moment may have left the latest View already.
 	for _, v := range append([]*topology.View{p.view}, p.previous...) {
 		for _, m := range v.Members() {

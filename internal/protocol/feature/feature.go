@@ -41,6 +41,8 @@ const (
 	DatabaseRules = KeptCopies
 	// PagedStrings adds strings that are stored and sent in pages, and so bitmaps above max-value.
 	PagedStrings = KeptCopies
+	// ExactHandovers dates no handover later than the taker's first changes.
+	ExactHandovers = KeptCopies
 
 	// Current is the level of this build.
 	Current = KeptCopies
