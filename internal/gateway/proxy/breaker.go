@@ -18,9 +18,9 @@ import (
 // two suspicions of one node.
 const suspectEvery = 100 * time.Millisecond
 
-var errHung = errors.New("no answer, not even to PING; its commands fail at once until it answers or is replaced (see fail-fast)")
+var errHung = errors.New("no answer, not even to PING; its commands fail until it answers or is replaced (see fail-fast)")
 
-// breakers fail the commands for the hung nodes of one upstream at once. A client gets its replies in
+// breakers stop the commands for the hung nodes of one upstream (hung.go). A client gets its replies in
 // order, so each command that waited for its timeout would hold up those for healthy nodes.
 //
 // One timeout proves little: the command may be slow, or the pause nearly over. A breaker opens only
@@ -111,7 +111,7 @@ func (b *breakers) probe(addr string, s *suspect) {
 	p := b.u.p
 	for b.silent(s.ctx, addr) {
 		if !s.open.Swap(true) {
-			p.log.Warn("a node hangs; its commands fail at once until it answers or is replaced", "addr", addr)
+			p.log.Warn("a node hangs; its commands fail until it answers or is replaced", "addr", addr)
 		}
 	}
 

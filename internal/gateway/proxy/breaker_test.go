@@ -216,3 +216,54 @@ func TestCommandsStillWaitUnlessTheirNodeHangs(t *testing.T) {
 		})
 	}
 }
+
+func TestCallsFailThatWouldHaveOutlastedAPause(t *testing.T) {
+	const rest = 700 * time.Millisecond
+	withFreezer(t, Options{}, func(f *freezer) {
+		for commands, replies := range map[string]string{
+			"GET $a":                          "A",
+			"GET $b; GET $a":                  "B; A",
+			"SET $a X; GET $a; SET $a A":      "OK; X; OK",
+			"EXISTS $a $b":                    "2",
+			"MULTI; SET $a A; SET $b B; EXEC": "OK; QUEUED; QUEUED; [OK OK]",
+			"WATCH $a":                        "OK",
+			"DBSIZE":                          "2",
+		} {
+			f.freeze("GET $a")
+			if f.proxy.metric("hung_nodes") != 1 {
+				f.t.Fatal("the breaker is not open")
+			}
+
+			time.AfterFunc(rest, func() { f.sim.Net.Pause("a", false) })
+			f.wantAfter(rest, commands, replies)
+			<-time.After(time.Second)
+		}
+	})
+}
+
+func TestCallForAHungNodeWaitsUntilItHoldsUpAnother(t *testing.T) {
+	const hung = "-RCUNAVAILABLE a:7001: no answer, not even to PING..."
+	withFreezer(t, Options{}, func(f *freezer) {
+		f.freeze("GET $a")
+		f.wantAfter(time.Second, "GET $a", hung)
+		f.wantAfter(0, strings.Repeat("GET $a; ", 300)+"GET $b", hung+"; B")
+
+		for _, first := range []string{"SET $a X", "WATCH $a"} {
+			began := time.Now()
+			c := f.dial()
+			c.send(f.keys.Replace(first))
+			<-time.After(300 * time.Millisecond)
+			c.send(f.keys.Replace("GET $b"))
+
+			if got := c.read(2); !strings.HasSuffix(got, "; B") || time.Since(began) > 310*time.Millisecond {
+				f.t.Errorf("behind %s: %s after %v", first, got, time.Since(began))
+			}
+		}
+	})
+
+	withFreezer(t, Options{FailHungAtOnce: true}, func(f *freezer) {
+		f.freeze("GET $a")
+		f.wantAfter(0, "GET $a", hung)
+		f.wantAfter(0, "WATCH $a", hung)
+	})
+}

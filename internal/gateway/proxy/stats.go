@@ -67,7 +67,7 @@ func (p *Proxy) figures() []figure {
 	return append([]figure{
 		{"ready", ready, "1 while the upstream answers and the proxy is not draining."},
 		{"nodes", int64(len(p.sides[New].nodes())), "Upstream nodes that serve slots."},
-		{"hung_nodes", p.sides[New].breakers.countOpen(), "Upstream nodes whose commands fail at once, because they answer nothing."},
+		{"hung_nodes", p.sides[New].breakers.countOpen(), "Upstream nodes that get no commands, because they answer nothing."},
 		{"clients", st.Connected, "Connected clients."},
 		{"in_flight", int64(inFlight), "Commands that wait for their replies."},
 		{"paused_clients", int64(paused), "Clients that are not read until replies have arrived or been read."},

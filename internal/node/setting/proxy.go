@@ -19,7 +19,7 @@ type Proxy struct {
 	Timeout           time.Duration
 	InFlight, Links   int
 	SplitTransactions bool
-	FailFast          bool
+	FailFast          string
 }
 
 // Upstream says how a proxy reaches the servers behind it.
@@ -45,8 +45,8 @@ func proxyKeys(p *Proxy) []Key {
 			Usage: "time limit for a command in the proxy, including redirects and waiting for a failover"},
 		{Name: "on-failure", Default: "error", Example: "miss", Kind: oneOf(&p.OnFailure, "error", "miss"),
 			Usage: "what MGET through the proxy answers when a node fails: an error, or null for that node's keys"},
-		{Name: "fail-fast", Default: "on", Example: "off", Kind: toggle(&p.FailFast),
-			Usage: "fail commands at once while their node hangs, so that they do not hold up those for other nodes; a node hangs once a command and then a PING have timed out"},
+		{Name: "fail-fast", Default: auto, Example: "off", Kind: toggleOrAuto(&p.FailFast),
+			Usage: "fail commands at once while their node hangs: all of them with on, and with auto those that hold up other replies on their connection; a node hangs once a command and then a PING have timed out"},
 		{Name: "split-transactions", Default: "on", Example: "off", Kind: toggle(&p.SplitTransactions),
 			Usage: "split a transaction across slots into one for each slot, if it holds only unconditional writes, deletes and expiries and follows no WATCH, and RENAME into a copy and a delete; off answers CROSSSLOT"},
 		{Name: "in-flight", Default: "1024", Example: "256", Kind: count(&p.InFlight, 1, 65536),

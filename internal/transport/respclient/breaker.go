@@ -11,7 +11,7 @@ type Breaker interface {
 	Heard(addr string)
 	// Calm reports that Check would pass every node, which spares a call the look-up of its own.
 	Calm() bool
-	// Check returns an *Error if new calls for a node should fail at once.
+	// Check returns an *Error if new calls for a node should not be sent.
 	Check(addr string) error
 }
 
@@ -23,8 +23,16 @@ func (noBreaker) Heard(string)       {}
 func (noBreaker) Calm() bool         { return true }
 func (noBreaker) Check(string) error { return nil }
 
-// failFast ends a new call if the breaker of its node is open, and reports whether it did.
-func (p *Pipeline) failFast(c *Call) bool {
+// Patient is a Receiver whose call need not fail at once when the breaker of its node is open.
+type Patient interface {
+	// HoldsUp reports whether anything else waits for the call. It runs under the lock of the Mux.
+	HoldsUp() bool
+}
+
+// stopAtBreaker holds or ends a call if the breaker of its node is open, and reports whether it did.
+// A held call is not sent, so one that fails here has certainly not been executed.
+func (p *Pipeline) stopAtBreaker(c *Call) bool {
+	c.stopped = false
 	if p.closed {
 		return false
 	}
@@ -37,8 +45,15 @@ func (p *Pipeline) failFast(c *Call) bool {
 		return false
 	}
 
+	p.m.now = time.Since(p.m.epoch) // with nothing in flight, nobody else reads the clock
+	if to, patient := c.To.(Patient); patient && p.m.now < c.Deadline && !to.HoldsUp() {
+		c.stopped = true
+		p.track()
+		p.hold(c)
+		return true
+	}
+
 	w.count.Failures++
-	p.m.now = time.Since(p.m.epoch) // for the Receiver; with nothing in flight, nobody else reads the clock
 	c.To.Receive(nil, err)
 	return true
 }
