@@ -231,8 +231,8 @@ func (r *Node) Done() <-chan struct{} { return r.done }
 
 // Drain leaves the cluster gracefully and closes the node. The other members take over its
 // slots and entries within Options.DrainTimeout, then connections get SessionTimeout to
-// finish. While Redis clients still ask for its former slots, the node first redirects them, for a
-// minute at most and within both DrainTimeout and ctx.
+// finish. While Redis clients still ask for its former slots, the node first redirects them, usually for
+// a few seconds, for a minute at most, and within both DrainTimeout and ctx.
 // If ctx ends first, the rest is cut off and the error says so. A node that is
 // alone saves its entries for the next start, see Options.WarmDir.
 func (r *Node) Drain(ctx context.Context) error { return r.drain(ctx, SessionTimeout) }

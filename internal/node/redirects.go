@@ -15,9 +15,12 @@ import (
 
 // A MOVED shows that a client's slot table is old. A drained node stays for such clients, and one
 // that never catches up is reported to the operator.
+//
+// Supervisors kill a process that is slow to stop, Docker after 10 s. So the node stays only for clients
+// that can be expected to learn. Scripts, and clients that ignore MOVED, would come for ever.
 
 const (
-	// lingerQuiet is how long after its last MOVED a drained node goes.
+	// lingerQuiet is how long a drained node stays after its last MOVED to a client that may learn.
 	lingerQuiet = 5 * time.Second
 	// lingerExpects is how long after a request the client's next one is waited for. A small node
 	// drains between two requests, before anybody has had a MOVED.
@@ -25,10 +28,16 @@ const (
 	// lingerLimit outlasts a reload of go-redis that meets two silent addresses, at 25 s each.
 	lingerLimit = time.Minute
 	// lingerBriefly is the limit while an impatient supervisor's SIGKILL would lose something.
+	// It is also all that clients get which are not expected to learn.
 	lingerBriefly = 2 * time.Second
 	// lingerReserve is what is left of the caller's time for leaving and for closing sessions.
 	lingerReserve = 5 * time.Second
 	lingerPoll    = 100 * time.Millisecond
+
+	// lastingAge tells a connection of a client's pool from that of a script or a PHP request.
+	lastingAge = time.Second
+	// dialledFor is how long clients may go on dialling an address that has left the cluster.
+	dialledFor = 3 * time.Minute
 
 	// A connection is stuck if it gets MOVED in stuckSeconds different seconds and for at least
 	// stuckFor, although the View stays the same.
@@ -38,8 +47,62 @@ const (
 
 // redirects is what a node remembers of the MOVED replies to its clients.
 type redirects struct {
-	latest     atomic.Pointer[time.Time] // during the drain, to within lingerPoll
-	nextReport atomic.Int64              // no event before this time, in ms
+	drainBegan moment
+
+	// The latest during the drain.
+	toAnybody moment
+	toLasting moment // to a connection of lastingAge
+	firstNews moment // the first under a View, to a connection that is older than the drain
+
+	nextReport atomic.Int64 // no event before this time, in ms
+}
+
+// moment is when something last happened, to within lingerPoll.
+type moment struct{ at atomic.Pointer[time.Time] }
+
+func (m *moment) note() {
+	if !m.within(lingerPoll) {
+		m.at.Store(new(time.Now()))
+	}
+}
+
+func (m *moment) within(span time.Duration) bool {
+	at := m.at.Load()
+	return at != nil && time.Since(*at) < span
+}
+
+// noteInDrain records a MOVED to a connection of some age.
+func (r *redirects) noteInDrain(age time.Duration, first bool) {
+	r.toAnybody.note()
+	if age >= lastingAge {
+		r.toLasting.note()
+	}
+	if first && r.drainBegan.within(age) {
+		r.firstNews.note()
+	}
+}
+
+// departures are the addresses that have left the View and are not back, with the time of that.
+// A value is immutable.
+type departures map[string]time.Time
+
+// after returns the departures that clients may still dial after a change of the View.
+func (d departures) after(old, next *topology.View, now time.Time) departures {
+	gone := departures{}
+	for addr, at := range d {
+		if now.Sub(at) < dialledFor {
+			gone[addr] = at
+		}
+	}
+
+	for _, m := range old.Members() {
+		gone[m.Addr()] = now
+	}
+	for _, m := range next.Members() {
+		delete(gone, m.Addr())
+	}
+
+	return gone
 }
 
 // redirectStreak is the MOVED replies to one connection under one View.
@@ -71,14 +134,13 @@ func (n *Node) noteRedirect(s Session, p *published) {
 		return
 	}
 
+	streak := &openState(s).redirects
 	if n.draining.Load() {
-		if at := n.redirects.latest.Load(); at == nil || time.Since(*at) >= lingerPoll {
-			n.redirects.latest.Store(new(time.Now()))
-		}
+		n.redirects.noteInDrain(s.Age(), streak.view != p.view.Hash())
 	}
 
 	now := n.clock.Millis()
-	if !openState(s).redirects.add(p.view.Hash(), now) {
+	if !streak.add(p.view.Hash(), now) {
 		return
 	}
 
@@ -102,31 +164,43 @@ func (n *Node) linger(ctx context.Context, began time.Time, lends bool) {
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(deadline)-lingerReserve)
 	}
-	if limit <= 0 || !n.clientsStillCome() {
+	drained := time.Now()
+	if limit <= 0 || !n.clientsStillCome(drained) {
 		return
 	}
 
 	n.log.Info("the slots are handed over; redirecting clients while they still come", "limit", limit.Round(lingerPoll).String())
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for ctx.Err() == nil && n.clientsStillCome() {
+	for ctx.Err() == nil && n.clientsStillCome(drained) {
 		await.Sleep(ctx, lingerPoll)
 	}
 }
 
 // clientsStillCome reports whether a drained node has somebody to redirect, and somewhere to.
-func (n *Node) clientsStillCome() bool {
+func (n *Node) clientsStillCome(drained time.Time) bool {
 	if n.steps.Hurried() || n.ctx.Err() != nil || n.superseded.Load() || n.control.Frozen() {
 		return false
 	}
 
-	at := n.redirects.latest.Load()
-	redirected := at != nil && time.Since(*at) < lingerQuiet
-	if !redirected && (n.front == nil || !n.front.KeysAskedWithin(lingerExpects)) {
+	return n.awaitsClients(time.Since(drained)) && slices.ContainsFunc(n.View().Members(), func(m topology.Member) bool {
+		return m.State == topology.Active || m.State == topology.Warming
+	})
+}
+
+// awaitsClients reports whether clients are worth more than the time that the node has waited for them.
+func (n *Node) awaitsClients(waited time.Duration) bool {
+	r := &n.redirects
+
+	// Most clients reload their table at the first MOVED. But a reload can hang at an address that has
+	// fallen silent, and an operator who sets drain-timeout has said how long a stop may take.
+	patient := len(n.pub.Load().departed) > 0 || n.o.DrainTimeout != 0
+	if r.firstNews.within(lingerQuiet) || (patient && r.toLasting.within(lingerQuiet)) {
+		return true
+	}
+	if waited >= lingerBriefly {
 		return false
 	}
 
-	return slices.ContainsFunc(n.View().Members(), func(m topology.Member) bool {
-		return m.State == topology.Active || m.State == topology.Warming
-	})
+	return r.toAnybody.within(lingerQuiet) || (n.front != nil && n.front.KeysAskedWithin(lingerExpects))
 }

@@ -27,6 +27,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	if n.membership() == nil || n.superseded.Load() || n.Staying() || n.control.Frozen() || n.draining.Swap(true) {
 		return nil
 	}
+	n.redirects.drainBegan.note()
 	n.steps.Stop()
 	if n.View().Len() == 1 { // the entries may stay for the next start
 		return n.membership().Leave(ctx)

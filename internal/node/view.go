@@ -24,8 +24,9 @@ type published struct {
 	snap     membership.Snapshot
 	self     topology.NodeID
 	boot     uint64
-	addrs    []string             // host:port per member, as in MOVED and CLUSTER SLOTS
-	features *feature.Cluster     // what the members can do
+	addrs    []string         // host:port per member, as in MOVED and CLUSTER SLOTS
+	features *feature.Cluster // what the members can do
+	departed departures
 	topology *introspect.Topology // the replies of CLUSTER
 	absent   introspect.Absentees
 }
@@ -160,6 +161,7 @@ func (n *Node) rebuild() (again time.Duration) {
 	if old != nil {
 		p.absent = old.absent.After(old.view, v, time.Now(), n.control.LeftForGood)
 		p.topology.ListAbsent(p.absent)
+		p.departed = old.departed.after(old.view, v, time.Now())
 	}
 	if end := p.absent.NextEnd(time.Now()); end > 0 && (again == 0 || end < again) {
 		again = end

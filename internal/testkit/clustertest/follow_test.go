@@ -126,6 +126,52 @@ func TestDrainedNodeRedirectsWhileClientsCome(t *testing.T) {
 	}
 }
 
+func TestStopTakesAMinuteForClientsThatNeverLearn(t *testing.T) {
+	const second = time.Second
+	for name, c := range map[string]struct {
+		lives    time.Duration // each connection
+		departed time.Duration // so long ago another node has left; 0: none has
+		takes    time.Duration
+	}{
+		"a script":                      {lives: second / 2, takes: 2 * second},
+		"a script in a rollout":         {lives: second / 2, departed: 30 * second, takes: 2 * second},
+		"short jobs":                    {lives: 3 * second, takes: 5 * second},
+		"a client that ignores MOVED":   {lives: time.Hour, takes: 5 * second},
+		"a reload that may hang":        {lives: time.Hour, departed: 30 * second, takes: time.Minute},
+		"the address is long forgotten": {lives: time.Hour, departed: 4 * time.Minute, takes: 5 * second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withKeyOnB(t, func(o *node.Options) { o.DrainTimeout = 0 }, func(t *testing.T, s *Sim, key string) {
+				drain := func(name string) {
+					if err := s.Get(name).Node.Drain(t.Context()); err != nil {
+						t.Fatal(err)
+					}
+				}
+				if c.departed > 0 {
+					s.Add("c", "a")
+					await.Sleep(t.Context(), 5*second)
+					drain("c")
+					s.Kill("c")
+					await.Sleep(t.Context(), c.departed)
+				}
+
+				go func() { // ends with the test
+					for await.Sleep(t.Context(), time.Millisecond) {
+						askStubbornly(t, s, "b", key, 300*time.Millisecond, c.lives)
+					}
+				}()
+				await.Sleep(t.Context(), 400*time.Millisecond)
+
+				began := time.Now()
+				drain("b")
+				if took := time.Since(began); (took - c.takes).Abs() > second/2 {
+					t.Errorf("the drain took %v, want %v", took, c.takes)
+				}
+			})
+		})
+	}
+}
+
 func TestKillOfARedirectingNodeLosesNothing(t *testing.T) {
 	withKeyOnB(t, nil, func(t *testing.T, s *Sim, key string) {
 		ctx, cancel := context.WithCancel(t.Context())
