@@ -72,7 +72,7 @@ spec:
             limits: {memory: 2Gi} # max-memory is 60% of this by default
           readinessProbe:
             # The pause lets go-redis forget the old pod. Unlike minReadySeconds, it paces evictions too.
-            httpGet: {path: "/readyz?refilled&pause=60s", port: 8500}
+            httpGet: {path: "/readyz?refilled&pause=60s&rollout=150s", port: 8500}
             periodSeconds: 2
             timeoutSeconds: 2
           env:

@@ -25,12 +25,12 @@ import (
 
 var (
 	rolloutKeys   = flag.Int("rollout-keys", 0, "run TestRollout with so many keys")
+	rolloutPods   = flag.Int("rollout-pods", 3, "the number of nodes")
 	rolloutMemory = flag.String("rollout-memory", "1228mb", "max-memory of each node")
 	rolloutPause  = flag.String("rollout-pause", "", "seconds between pods, if not the chart's")
 )
 
 const (
-	rolloutPods  = 3
 	rolloutValue = 100             // bytes
 	podStart     = 3 * time.Second // from the end of a pod to the start of the next
 	probePeriod  = 2 * time.Second
@@ -44,9 +44,9 @@ func TestRollout(t *testing.T) {
 		t.Skip("takes minutes: make rollout")
 	}
 
-	probe := "/readyz?refilled&pause=" + chartPause(t) + "s"
+	probe := chartProbe(t)
 	f := newCluster(t, "")
-	for range rolloutPods {
+	for range *rolloutPods {
 		f.startPod(probe)
 	}
 	f.settled()
@@ -87,16 +87,16 @@ func mustSucceed(t *testing.T, err error) {
 	}
 }
 
-func chartPause(t *testing.T) (seconds string) {
+func chartProbe(t *testing.T) (path string) {
 	if *rolloutPause != "" {
-		return *rolloutPause
+		return "/readyz?refilled&pause=" + *rolloutPause + "s"
 	}
 
-	values, err := os.ReadFile("../deploy/helm/values.yaml")
+	template, err := os.ReadFile("../deploy/helm/templates/statefulset.yaml")
 	mustSucceed(t, err)
-	found := regexp.MustCompile(`(?m)^rolloutPauseSeconds: (\d+)`).FindSubmatch(values)
+	found := regexp.MustCompile(`"(/readyz[^"{]*)"`).FindSubmatch(template)
 	if found == nil {
-		t.Fatal("the chart has no rolloutPauseSeconds")
+		t.Fatal("the chart has no default readiness probe")
 	}
 
 	return string(found[1])

@@ -14,8 +14,9 @@ imagePullSecrets: []
 config: {}
 
 # How long a new pod that has taken its keys over serves before it counts as ready, and the next one
-# may stop. go-redis goes on dialling the old pod's address for a minute.
-rolloutPauseSeconds: 60
+# may stop. go-redis goes on dialling the old pod's address for a minute. Without a value, the pods share
+# half of the five minutes that `helm upgrade --wait` allows: 44 s each for three pods, 24 s for five.
+rolloutPauseSeconds: null
 
 # A Secret with the keys "secret" (between nodes, 16 bytes or more) and "password" (for clients).
 # If empty, the chart generates one and keeps it across upgrades. Set it if you deploy with

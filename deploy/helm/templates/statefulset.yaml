@@ -80,9 +80,11 @@ spec:
             {{- end }}
           readinessProbe:
             # The pause stands in for minReadySeconds, which evictions ignore, as does Parallel in many versions.
-            {{- /* An upgrade with --reuse-values lacks the values that its old chart did not have. */}}
-            {{- $pause := hasKey .Values "rolloutPauseSeconds" | ternary .Values.rolloutPauseSeconds 60 }}
-            httpGet: {path: "/readyz?refilled&pause={{ $pause }}s", port: 8500}
+            {{- if kindIs "invalid" .Values.rolloutPauseSeconds }}
+            httpGet: {path: "/readyz?refilled&pause=60s&rollout=150s", port: 8500}
+            {{- else }}
+            httpGet: {path: "/readyz?refilled&pause={{ .Values.rolloutPauseSeconds }}s", port: 8500}
+            {{- end }}
             periodSeconds: 2
             timeoutSeconds: 2
           # Patient, because a restart loses the node's keys.

@@ -158,7 +158,7 @@ func (s *Server) routes(profiles bool) http.Handler {
 	}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
-		pause, err := parsePause(r.URL.Query().Get("pause"))
+		wanted, err := parsePace(r.URL.Query())
 		if err != nil {
 			say(w, http.StatusBadRequest, err.Error())
 			return
@@ -166,8 +166,8 @@ func (s *Server) routes(profiles bool) http.Handler {
 		err = s.ready()
 		if src := s.source.Load(); err == nil && src != nil && r.URL.Query().Has("refilled") {
 			err = s.refill.check(*src)
-			if err == nil && pause > 0 {
-				err = s.pause.check(*src, pause, time.Now())
+			if err == nil && wanted.pause > 0 {
+				err = s.pause.check(*src, wanted, time.Now())
 			}
 		}
 		if err != nil {

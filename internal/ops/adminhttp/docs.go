@@ -32,6 +32,7 @@ metrics of the Go runtime and of the process (` + "`go_*`, `process_*`" + `).
 
 Rollouts should wait for ` + "`/readyz?refilled`" + `, which a new process passes once it has all its slots
 and their keys. With ` + "`&pause=60s`" + ` appended, it passes that much later if it has taken keys over.
+` + "`&rollout=150s`" + ` shortens that pause to the node's share of this time, less 6 s for its replacement.
 
 ## ring-cache's own metrics
 `

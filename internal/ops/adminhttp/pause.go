@@ -2,11 +2,16 @@ package adminhttp
 
 import (
 	"fmt"
+	"net/url"
 	"sync"
 	"time"
 )
 
-const maxPause = time.Hour
+const (
+	maxPause = time.Hour
+	// replacementTime is about what a small node takes to drain, start again and refill.
+	replacementTime = 6 * time.Second
+)
 
 // rolloutPause holds a refilled node's readiness back, so that clients forget the address of its
 // predecessor before the next node stops. Kubernetes's minReadySeconds cannot do that: evictions
@@ -15,24 +20,52 @@ type rolloutPause struct {
 	mu       sync.Mutex
 	refilled time.Time // when a probe first found that
 	waived   bool
+	owners   int // the most that a probe has found, so that a node stays ready while the next is away
 }
 
-// parsePause reads the parameter pause of /readyz.
-func parsePause(text string) (time.Duration, error) {
+// pace is the parameters pause and rollout of /readyz.
+type pace struct {
+	pause   time.Duration
+	rollout time.Duration // that the replacement of all nodes should fit into; 0: any
+}
+
+func parsePace(query url.Values) (pace, error) {
+	pause, err := parseSpan(query, "pause")
+	if err != nil {
+		return pace{}, err
+	}
+
+	rollout, err := parseSpan(query, "rollout")
+	return pace{pause, rollout}, err
+}
+
+func parseSpan(query url.Values, name string) (time.Duration, error) {
+	text := query.Get(name)
 	if text == "" {
 		return 0, nil
 	}
 
-	pause, err := time.ParseDuration(text)
-	if err != nil || pause < 0 || pause > maxPause {
-		return 0, fmt.Errorf("pause is %.32q; give a duration of up to 1h with its unit, such as 60s", text)
+	span, err := time.ParseDuration(text)
+	if err != nil || span < 0 || span > maxPause {
+		return 0, fmt.Errorf("%s is %.32q; give a duration of up to 1h with its unit, such as 60s", name, text)
 	}
 
-	return pause, nil
+	return span, nil
+}
+
+// pauseAmong returns the pause of one of so many nodes. The chart cannot divide: a probe that changed
+// with the number of pods would restart them all whenever the cluster is scaled.
+func (p pace) pauseAmong(nodes int) time.Duration {
+	if p.rollout == 0 {
+		return p.pause
+	}
+
+	share := p.rollout / time.Duration(max(nodes, 1))
+	return min(p.pause, share-replacementTime)
 }
 
 // check says why a node that is refilled is not ready yet.
-func (p *rolloutPause) check(src Source, pause time.Duration, now time.Time) error {
+func (p *rolloutPause) check(src Source, wanted pace, now time.Time) error {
 	node := src.Stats()
 
 	p.mu.Lock()
@@ -45,7 +78,8 @@ func (p *rolloutPause) check(src Source, pause time.Duration, now time.Time) err
 		p.waived = true
 	}
 
-	left := pause - now.Sub(p.refilled)
+	p.owners = max(p.owners, node.Cluster.Owners)
+	left := wanted.pauseAmong(p.owners) - now.Sub(p.refilled)
 	if p.waived || left <= 0 {
 		return nil
 	}

@@ -28,8 +28,8 @@ func TestRolloutPausesOnlyWhileOthersServe(t *testing.T) {
 	} {
 		var p rolloutPause
 		began := time.Unix(1e6, 0)
-		_ = p.check(c.first, time.Minute, began) // starts the pause
-		if err := p.check(c.then, time.Minute, began.Add(c.after)); (err == nil) != c.ready {
+		_ = p.check(c.first, pace{pause: time.Minute}, began) // starts the pause
+		if err := p.check(c.then, pace{pause: time.Minute}, began.Add(c.after)); (err == nil) != c.ready {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
@@ -47,9 +47,33 @@ func TestPauseIsAParameterOfTheProbe(t *testing.T) {
 		"refilled&pause=60":  400,
 		"refilled&pause=-1s": 400,
 		"refilled&pause=2h":  400,
+
+		"refilled&pause=1h&rollout=1h": 503,
+		"refilled&pause=1h&rollout=9s": 200,
+		"refilled&pause=1h&rollout=90": 400,
 	} {
 		if status, body := get(t, s, "/readyz?"+query); status != want {
 			t.Errorf("%s: %d %q, want %d", query, status, body, want)
+		}
+	}
+}
+
+func TestPausesOfManyPodsOutlastHelmWait(t *testing.T) {
+	chart := pace{pause: time.Minute, rollout: 150 * time.Second}
+
+	for pods, want := range map[int]time.Duration{2: time.Minute, 3: 44 * time.Second, 5: 24 * time.Second, 25: 0, 50: 0} {
+		var p rolloutPause
+		began := time.Unix(1e6, 0)
+		now := began
+		for p.check(refilledSource(9, pods), chart, now) != nil {
+			now = now.Add(time.Second)
+		}
+
+		if paused := now.Sub(began); paused != want {
+			t.Errorf("one of %d pods pauses for %v, want %v", pods, paused, want)
+		}
+		if err := p.check(refilledSource(9, pods-1), chart, now); err != nil {
+			t.Errorf("when the next of %d pods stops: %v", pods, err)
 		}
 	}
 }
