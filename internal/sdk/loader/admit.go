@@ -73,10 +73,7 @@ func (c *Cache[K, V]) attemptOf(flights []*flight[K, V], p *permit) attempt {
 	a := attempt{id: flights[0].name, nested: flights[0].depth.level() > 0, inner: p.inner}
 	if need := c.needOf(flights); need.pressing {
 		a.asked = p.since
-		a.budget = unknownPatience
-		if need.bounded {
-			a.budget = need.budget
-		}
+		a.budget = need.budget
 	}
 
 	if len(flights) > 1 {

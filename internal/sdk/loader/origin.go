@@ -16,6 +16,8 @@ const (
 	failuresInARow = 8
 	// An origin has stalled when so many loads are overdue and none has ended since they began.
 	stalledLoads = 4
+	// slowQuery is how long queries may suddenly take without any caller failing because it looks like a hang.
+	slowQuery = 2 * time.Second
 
 	// Failures that a success follows are scattered ones. Each lengthens the streak that is tolerated
 	// by scatterWeight, and is forgotten over scatterMemory successes. At most mostScattered of one
@@ -79,6 +81,7 @@ type origin struct {
 	latency  latency
 	capacity capacity
 	ceiling  ceiling
+	lateness lateness
 	running  list.List // of *attempt, oldest first
 
 	failing   map[string]*failingKey
@@ -104,6 +107,7 @@ func newOrigin(maxLoads int, adapts bool) *origin {
 		adapts:   adapts,
 		capacity: capacity{most: maxLoads, limit: maxLoads},
 		ceiling:  ceiling{most: maxLoads, limit: maxLoads},
+		lateness: lateness{most: maxLoads, limit: maxLoads},
 		failing:  map[string]*failingKey{},
 	}
 }
@@ -188,6 +192,9 @@ func (o *origin) conditionAt(a *attempt, now time.Time) (c condition, probes *ba
 // stalledFor tells whether overdue loads hold this one up. They never do if it is nested, since they may
 // be waiting for it. And an origin that has become slow looks like a hung one until it answers. So a caller
 // gets its chance until the silence has lasted longer than it could wait, or has taken half of the places.
+//
+// A caller with plenty of time needs no such chance, which all processes together would grant hundreds of
+// times. It can wait for the first answer, and still has time for its own query.
 func (o *origin) stalledFor(a *attempt, now time.Time) bool {
 	switch {
 	case a.nested, o.stallAt.IsZero(), !now.After(o.stallAt):
@@ -195,7 +202,11 @@ func (o *origin) stalledFor(a *attempt, now time.Time) bool {
 	case a.asked.IsZero(), o.unanswered >= o.places.limit/2:
 		return true
 	}
-	return o.unanswered >= o.tolerance() && now.Sub(o.silentSince) > a.budget
+
+	silence := now.Sub(o.silentSince)
+	query := min(a.budget, slowQuery)
+	canWait := (query-silence)+query < a.budget
+	return o.unanswered >= o.tolerance() && canWait
 }
 
 // tolerance returns the length of a streak that the usual share of bad rows does not explain.
@@ -301,7 +312,9 @@ func (o *origin) end(a *attempt, err error) {
 	if a.probing {
 		o.endProbe(a, !keysOwn)
 	}
-	if !timedOut || keysOwn {
+	// An overdue error is the origin's own timeout, as under a locked table, and no sign of life.
+	overdue := err != nil && now.Sub(a.began) > o.latency.patience()
+	if !(timedOut || overdue) || keysOwn {
 		o.unanswered = 0
 		o.stallAt = time.Time{}
 	}
@@ -338,6 +351,7 @@ func (o *origin) succeed(a *attempt, now time.Time) {
 
 	if !a.nested {
 		o.capacity.succeed(a.began, now, a.crowd)
+		o.lateness.note(a, now)
 	}
 }
 
@@ -389,18 +403,21 @@ func (o *origin) forgive(id string) {
 	delete(o.failing, id)
 }
 
-// adjust brings the two limits up to date, and applies the lower one.
+// adjust brings the limits up to date, and applies the lowest.
 func (o *origin) adjust(now time.Time) {
 	o.capacity.forget(now)
+	o.lateness.forget(now)
 	o.ceiling.relax(now, o.places.demand())
-	o.places.setOuter(min(o.capacity.limit, o.ceiling.limit))
+	o.places.setOuter(o.limit())
 }
 
-// outlook returns how long loads take, and whether fewer than MaxLoads may run.
+func (o *origin) limit() int { return min(o.capacity.limit, o.ceiling.limit, o.lateness.limit) }
+
+// outlook returns how long loads take, and whether fewer than MaxLoads may run or even those are too few.
 func (o *origin) outlook() (takes latency, limited bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.latency, min(o.capacity.limit, o.ceiling.limit) < o.places.limit
+	return o.latency, o.limit() < o.places.limit || o.lateness.recent(time.Now())
 }
 
 // hurry is called when a caller can wait no longer for a place. It lifts the limits that are only
