@@ -19,7 +19,7 @@ const (
 	allPlatforms = "linux/amd64 linux/arm64 darwin/amd64 darwin/arm64"
 	homepage     = "https://github.com/ringcache/ringcache"
 	summary      = "Distributed in-memory cache that speaks the Redis Cluster protocol"
-	description  = "ring-cache keeps its hit ratio when nodes join, leave or restart."
+	description  = "ring-cache hands its keys over when nodes join, leave or restart."
 )
 
 func main() {
