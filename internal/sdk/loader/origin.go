@@ -314,7 +314,7 @@ func (o *origin) end(a *attempt, err error) {
 	}
 	// An overdue error is the origin's own timeout, as under a locked table, and no sign of life.
 	overdue := err != nil && now.Sub(a.began) > o.latency.patience()
-	if !(timedOut || overdue) || keysOwn {
+	if (!timedOut && !overdue) || keysOwn {
 		o.unanswered = 0
 		o.stallAt = time.Time{}
 	}
