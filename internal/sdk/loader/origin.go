@@ -313,7 +313,8 @@ func (o *origin) end(a *attempt, err error) {
 		o.endProbe(a, !keysOwn)
 	}
 	// An overdue error is the origin's own timeout, as under a locked table, and no sign of life.
-	overdue := err != nil && now.Sub(a.began) > o.latency.patience()
+	// But a hang ends with its last load, or a few slow bad rows would leave it standing.
+	overdue := err != nil && now.Sub(a.began) > o.latency.patience() && o.running.Len() > 0
 	if (!timedOut && !overdue) || keysOwn {
 		o.unanswered = 0
 		o.stallAt = time.Time{}
