@@ -163,22 +163,15 @@ drill-matrix: build ## SETS of drills side by side, in one table (FROM=an older 
 	scripts/drill-matrix.sh $(SETS)
 
 .PHONY: rivals
-rivals: $(if $(RINGCACHE),,build) ## crashes beside Valkey Cluster in the same memory, 20 minutes (VALKEY=PATH RINGCACHE=PATH ARGS='-only /kill/')
+rivals: $(if $(RINGCACHE),,build) ## a drawn application through all events, beside Valkey Cluster, 20 minutes (VALKEY=PATH RINGCACHE=PATH ARGS='-seed 7 -short')
 	go build -C interop -o ../bin/ringcache-rivals ./rivals
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)); \
 		exec bin/ringcache-rivals -ringcache $(or $(RINGCACHE),bin/ringcache) -valkey "$$valkey" -dir bin/rivals $(ARGS)
 
-.PHONY: rivals-compress bench-compress
+.PHONY: bench-compress
 records = $(abspath $(or $(RECORDS),$(error give RECORDS=DIR, a directory of files *.rec; see docs/operate/compression.md)))
-rivals-compress: ## peace, a kill and a rolling restart with real records in half of Valkey's memory, 5 minutes (RECORDS=DIR)
-	@$(MAKE) rivals ARGS="-records $(records) -memory 32 -valkey-factor 2 -rows 400000 -warm 2 -rate 500 -before 20s -watch 2m -dir bin/rivals-compress $(ARGS)"
-
 bench-compress: build ## what compression saves and costs, 10 minutes (RECORDS=DIR VALKEY=PATH ARGS='-memory 32 -parts entries')
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)); cd bench && go run ./compress -records $(records) -valkey "$$valkey" $(ARGS)
-
-.PHONY: rivals-moves
-rivals-moves: ## joins, drains and restarts beside Valkey Cluster with 24 million keys, 30 minutes and 16 GB
-	@$(MAKE) rivals ARGS="-only ^busy/ $(ARGS)"
 
 .PHONY: drill-twins sim-twins
 drill-twins: build ## two linked clusters of processes: every figure in an hour, or ONLY=twin-kill in two minutes

@@ -24,7 +24,7 @@ var moves = []move{
 	{"rolling restart without", "--warm-dir off", restartInTurn},
 	{"rolling restart with warm files and a replica", "--replicas 1 --after-crash keep", restartInTurn},
 	{"a fourth node joins", "", func(ctx context.Context, c *drill.Machines) error { return c.Join(ctx) }},
-	{"a node is drained", "--warm-dir off", func(ctx context.Context, c *drill.Machines) error { return c.Drain(ctx, 0, drill.MoveLimit) }},
+	{"a node is drained", "--warm-dir off", func(ctx context.Context, c *drill.Machines) error { return c.Drain(ctx, 0) }},
 }
 
 func restartInTurn(ctx context.Context, cluster *drill.Machines) error {

@@ -3,128 +3,119 @@ package main
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
+	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"github.com/ringcache/ringcache/internal/lab/workload"
-)
-
-// The shares of the requests. The rest is for rows.
-const (
-	loginShare = 0.06
-	lockShare  = 0.01
-	pageShare  = 0.05
-)
-
-// The share of each kind's requests that deletes.
-const (
-	updateShare     = 0.02
-	logoutShare     = 0.05
-	unlockShare     = 0.2
-	invalidateShare = 0.02
 )
 
 const (
-	zipfExponent = 0.99
+	counterCount = 1000
+	tagCount     = 300
 	pageSize     = 512
-	waitLimit    = 250 * time.Millisecond // of WAIT
-	// lifetime is the TTL of logins and locks. It outlasts every run, so one that is gone was lost.
-	lifetime = 24 * time.Hour
+
+	waitLimit = 250 * time.Millisecond // of WAIT
+	poolSize  = 32                     // connections of a client to each server
 )
 
 // application is a web application in front of a database. It remembers what the cache has
 // acknowledged, and counts where later answers differ.
 type application struct {
-	options   *options
-	replicas  int
-	tally     tally
-	latencies latencies
+	*setting
+	tally tally
+
+	client *redis.ClusterClient
+	waiter *redis.ClusterClient // for WAIT, which would otherwise take all connections while a replica is away
 
 	rows, pages   *table
 	logins, locks []token
 	tags          []tagSet
-
-	// Only the goroutine that calls next uses these.
-	random *rand.Rand
-	zipf   *workload.Zipf
+	counters      [counterCount]atomic.Int64 // the latest answers
 }
 
-func newApplication(o *options, rowSize, replicas int) (*application, error) {
-	zipf, err := workload.NewZipf(o.seed, o.rows, zipfExponent)
-	if err != nil {
-		return nil, err
-	}
-
+func newApplication(s *setting, seeds []string) *application {
 	a := &application{
-		options:  o,
-		replicas: replicas,
-		logins:   newTokens(login, o.logins),
-		locks:    newTokens(lock, o.locks),
-		tags:     newTagSets(o.tags),
-		random:   rand.New(rand.NewPCG(o.seed, 0)),
-		zipf:     zipf,
+		setting: s,
+		client:  connect(seeds, s.Timeout),
+		waiter:  connect(seeds, s.Timeout),
+		logins:  newTokens(login, s.Logins),
+		locks:   newTokens(lock, s.Locks),
+		tags:    newTagSets(tagCount),
 	}
-	a.rows = newTable("row:", o.rows, rowSize, &a.tally, oldValues)
-	a.pages = newTable("page:", o.tags*pagesPerTag, pageSize, &a.tally, oldPages)
-	return a, nil
+	a.rows = newTable("row:", s.Rows, s.RowSize, &a.tally, staleValues)
+	a.pages = newTable("page:", tagCount*pagesPerTag, pageSize, &a.tally, stalePages)
+	a.tally.begin()
+
+	return a
 }
 
-type kind string
-
-const (
-	row   kind = "row"
-	login kind = "login"
-	lock  kind = "lock"
-	page  kind = "page"
-
-	overwrite kind = "overwrite" // of a row
-)
-
-type request struct {
-	kind    kind
-	number  int
-	deletes bool
+func (a *application) close() {
+	_ = a.client.Close()
+	_ = a.waiter.Close()
 }
 
-// next draws a request. The sequence depends on the options alone, never on the answers.
-func (a *application) next() request {
-	which := a.random.Float64()
-	action := a.random.Float64()
+// connect returns a client in which a request's deadline ends its retries and its wait for a connection,
+// but not a call that has been sent. That would close the connection of every request that had queued
+// for long, and the new connections would keep the queue long after its cause is gone.
+func connect(seeds []string, timeout time.Duration) *redis.ClusterClient {
+	return redis.NewClusterClient(&redis.ClusterOptions{Addrs: seeds, PoolSize: poolSize, ReadTimeout: timeout})
+}
 
-	switch {
-	case which < loginShare:
-		return request{login, a.random.IntN(len(a.logins)), action < logoutShare}
-	case which < loginShare+lockShare:
-		return request{lock, a.random.IntN(len(a.locks)), action < unlockShare}
-	case which < loginShare+lockShare+pageShare:
-		return request{page, a.random.IntN(len(a.tags) * pagesPerTag), action < invalidateShare}
+// answer serves a request within the timeout, and counts it.
+func (a *application) answer(ctx context.Context, r request, sent time.Time) {
+	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
+	defer cancel()
+
+	if err := a.serve(ctx, r); err != nil {
+		a.tally.note(failedRequests, err.Error())
+		// By itself go-redis tries a dead address for up to a minute, which is no server's fault.
+		a.client.ReloadState(ctx)
+		a.waiter.ReloadState(ctx)
 	}
-	return request{row, int(a.zipf.Next()), action < updateShare}
+	a.tally.answered(time.Since(sent))
 }
 
 // serve handles a request, up to the first call that fails.
-func (a *application) serve(ctx context.Context, client *redis.ClusterClient, r request) error {
+func (a *application) serve(ctx context.Context, r request) error {
 	switch {
 	case r.kind == login:
-		return a.useToken(ctx, client, &a.logins[r.number], r.deletes)
+		return a.useToken(ctx, &a.logins[r.number], r.deletes)
 	case r.kind == lock:
-		return a.useToken(ctx, client, &a.locks[r.number], r.deletes)
+		return a.useToken(ctx, &a.locks[r.number], r.deletes)
+	case r.kind == increment:
+		return a.increment(ctx, r.number)
 	case r.kind == page && r.deletes:
-		return a.invalidate(ctx, client, &a.tags[r.number/pagesPerTag])
+		return a.invalidate(ctx, a.client, &a.tags[r.number/pagesPerTag])
 	case r.kind == page:
-		return a.showPage(ctx, client, r.number)
+		return a.showPage(ctx, a.client, r.number)
 	case r.kind == overwrite:
-		return a.rows.fill(ctx, client, r.number)
+		return a.rows.fill(ctx, a.client, r.number)
 	case r.deletes:
-		return a.rows.remove(ctx, client, r.number)
+		return a.rows.remove(ctx, a.client, r.number)
 	}
 
-	hit, err := a.rows.read(ctx, client, r.number)
-	if hit || err != nil {
+	hit, err := a.rows.read(ctx, a.client, r.number)
+	if hit || err != nil || r.kind == lookup {
 		return err
 	}
-	return a.rows.fill(ctx, client, r.number)
+	return a.rows.fill(ctx, a.client, r.number)
+}
+
+// increment counts an answer that is no higher than one which had arrived before the request was sent.
+func (a *application) increment(ctx context.Context, number int) error {
+	key := fmt.Sprint("counter:", number)
+	before := a.counters[number].Load()
+	answer, err := a.raiseCounter(key).send(ctx, a.client)
+	if err != nil {
+		return err
+	}
+
+	now, _ := answer.(int64)
+	if a.counters[number].CompareAndSwap(before, now) && now <= before {
+		a.tally.note(countersBack, key)
+	}
+	return nil
 }
 
 // receipt is what is known about a write. The zero value stands for none.
@@ -134,29 +125,46 @@ type receipt struct {
 	at        time.Time
 }
 
-// writeAndWait sends a write and WAIT in one pipeline to the key's owner, since WAIT speaks only
-// for the connection that wrote.
-func (a *application) writeAndWait(ctx context.Context, client *redis.ClusterClient, key string, write func(redis.Cmdable) redis.Cmder) (receipt, error) {
-	owner, err := client.MasterForKey(ctx, key)
-	if err != nil {
+// writeAndWait writes to a key, and has that confirmed if it can.
+func (a *application) writeAndWait(ctx context.Context, key string, write commands) (receipt, error) {
+	if owner, err := a.waiter.MasterForKey(ctx, key); err == nil {
+		if written, err := a.writeAt(ctx, owner, write, waitLimit); err == nil {
+			return written, nil
+		}
+	}
+
+	// Only the cluster client follows redirects and retries. It has no way to send WAIT.
+	a.waiter.ReloadState(ctx)
+	_, err := write.send(ctx, a.client)
+	return receipt{stored: err == nil, at: time.Now()}, err
+}
+
+// writeAt sends writes and WAIT in one pipeline, since WAIT speaks only for the connection that wrote.
+func (a *application) writeAt(ctx context.Context, owner *redis.Client, writes commands, limit time.Duration) (receipt, error) {
+	pipeline := owner.Pipeline()
+	writes.queue(ctx, pipeline)
+	wait := pipeline.Do(ctx, "WAIT", a.Replicas, limit.Milliseconds())
+	if err := execute(ctx, pipeline); err != nil {
 		return receipt{}, err
 	}
 
-	a.tally.add(awaitedWrites)
-	pipeline := owner.Pipeline()
-	write(pipeline)
-	wait := pipeline.Do(ctx, "WAIT", a.replicas, waitLimit.Milliseconds())
-	if _, err := pipeline.Exec(ctx); err != nil {
-		// Only the cluster client follows redirects and retries. It has no way to send WAIT.
-		err = write(client).Err()
-		return receipt{stored: err == nil, at: time.Now()}, err
+	copies, err := wait.Int()
+	return receipt{stored: true, confirmed: copies >= a.Replicas, at: time.Now()}, err
+}
+
+// execute sends a pipeline, and returns its first error that is not a miss.
+func execute(ctx context.Context, pipeline redis.Pipeliner) error {
+	sent, err := pipeline.Exec(ctx)
+	if !errors.Is(err, redis.Nil) {
+		return err
 	}
 
-	copies, err := wait.Int()
-	if copies >= a.replicas {
-		a.tally.add(confirmedWrites)
+	for _, command := range sent {
+		if err := command.Err(); err != nil && !errors.Is(err, redis.Nil) {
+			return err
+		}
 	}
-	return receipt{stored: true, confirmed: copies >= a.replicas, at: time.Now()}, err
+	return nil
 }
 
 // get tells a miss from a failure.
@@ -166,25 +174,4 @@ func get(ctx context.Context, client *redis.ClusterClient, key string) (value []
 		return nil, false, nil
 	}
 	return value, err == nil, err
-}
-
-// audit finds the losses that no request has met yet. No request may be under way.
-func (a *application) audit(ctx context.Context, seeds []string) error {
-	client := connect(seeds)
-	defer client.Close()
-
-	for _, tokens := range [][]token{a.logins, a.locks} {
-		for i := range tokens {
-			if err := a.auditToken(ctx, client, &tokens[i]); err != nil {
-				return err
-			}
-		}
-	}
-
-	for i := range a.tags {
-		if _, err := a.checkTagSet(ctx, client, &a.tags[i]); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -4,124 +4,154 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lab/drill"
 	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
-// event is something that happens to a cluster, in the same way for every product.
+const (
+	takeoverLimit = time.Minute
+	stallLength   = 400 * time.Millisecond
+	// A woken machine is killed wokenLife after it has slots again, or after wokenLimit without any.
+	wokenLife  = 500 * time.Millisecond
+	wokenLimit = 5 * time.Second
+)
+
+// event is what happens in one period.
 type event struct {
-	name     string
-	replicas int
-	// scale multiplies the machines and the size of a row, so that the cluster is as full as the
-	// others under the same requests.
-	scale     int
-	ringFlags string
-	script    func(*stage, context.Context) error
+	// script returns when all members run and the cluster has settled. The traffic goes on meanwhile.
+	script      func(*run, context.Context) error
+	adds        int     // machines
+	plainWrites float64 // see requests
 }
 
-// control names the event that the others are compared with.
-const control = "none"
+// usualEvents are those whose order a seed draws.
+var usualEvents = []string{"bulk", "rolling", "in-place", "join", "drain", "freeze", "kill", "silent"}
 
-// crashes happen to clusters that are full, and to those with room.
-var crashes = []event{
-	{name: control, replicas: 1, scale: 1, script: func(*stage, context.Context) error { return nil }},
-	{name: "kill", replicas: 1, scale: 1, script: (*stage).kill},
-	{name: "restart", replicas: 1, scale: 1, script: (*stage).killAndRestart},
-	{name: "crash-loop", replicas: 1, scale: 1, script: (*stage).crashLoop},
-	{name: "freeze", replicas: 1, scale: 1, script: (*stage).freeze},
-	{name: "zone", replicas: 2, scale: 2, script: (*stage).loseZone},
+var events = map[string]event{
+	"bulk":     {script: (*run).bulk},
+	"rolling":  {script: (*run).rolling},
+	"in-place": {script: func(r *run, ctx context.Context) error { return r.cluster.RestartInPlace(ctx) }},
+	"join":     {script: func(r *run, ctx context.Context) error { return r.cluster.Join(ctx) }, adds: 1},
+	"drain":    {script: func(r *run, ctx context.Context) error { return r.cluster.Drain(ctx, r.victim) }, adds: -1},
+	"freeze":   {script: (*run).freeze},
+	"kill":     {script: (*run).kill},
+	"silent":   {script: (*run).silent},
+
+	"bulk-kill":   {script: func(r *run, ctx context.Context) error { return r.killInBulk(ctx, 0) }},
+	"stall-kill":  {script: func(r *run, ctx context.Context) error { return r.killInBulk(ctx, stallLength) }},
+	"freeze-kill": {script: (*run).killAfterFreeze},
+	"join-kill":   {script: (*run).killInJoin, adds: 1},
+
+	"half-writes":  {plainWrites: 0.5},
+	"mostly-reads": {plainWrites: 0.1},
 }
 
-// moves happen to busy clusters. Only Valkey has replicas there, where it needs them for failovers.
-// A node that leaves for good keeps no entries back for a warm file.
-var moves = []event{
-	{name: "join", scale: 1, script: (*stage).join},
-	{name: "drain", scale: 1, ringFlags: "--warm-dir off", script: (*stage).drain},
-	{name: "preempt", scale: 1, ringFlags: "--warm-dir off", script: (*stage).preempt},
-	rolling,
-	{name: "in-place", scale: 1, script: (*stage).restartInPlace},
-}
-
-// rolling also happens to clusters that are full of records, which arrive larger than they are stored.
-var rolling = event{name: "rolling", scale: 1, replicas: 1, script: (*stage).restartInTurn}
-
-// victim is the machine that fails.
-const victim = 1
-
-// stage is what an event's script acts on.
-type stage struct {
-	options  *options
-	cluster  *drill.Machines
-	machines int
-	note     func(what string)
-}
-
-func (s *stage) kill(context.Context) error {
-	s.note("a machine is killed")
-	s.cluster.Kill(victim)
-	return nil
-}
-
-func (s *stage) killAndRestart(ctx context.Context) error {
-	if err := s.kill(ctx); err != nil {
+func (r *run) bulk(ctx context.Context) error {
+	if err := r.runBulkLoad(ctx, nil); err != nil {
 		return err
 	}
-	if err := proc.Pause(ctx, s.options.down); err != nil {
+	return r.cluster.Settle(ctx)
+}
+
+func (r *run) runBulkLoad(ctx context.Context, climax func()) error {
+	owners, err := r.cluster.Owners(ctx)
+	if err != nil {
 		return err
 	}
 
-	s.note("it starts again")
-	return s.cluster.Start(ctx, victim)
+	r.app.newBulkLoad(owners).run(ctx, climax)
+	return ctx.Err()
 }
 
-// crashLoop lets the machine live longer each time, so that the kills meet different phases of its refill.
-func (s *stage) crashLoop(ctx context.Context) error {
-	for life := time.Second; life <= 8*time.Second; life *= 2 {
-		if err := s.killAndRestart(ctx); err != nil {
+func (r *run) rolling(ctx context.Context) error {
+	for _, machine := range r.cluster.Members() {
+		r.mark("machine %d restarts", machine)
+		if err := r.cluster.Restart(ctx, machine); err != nil {
 			return err
 		}
-		if err := proc.Pause(ctx, life); err != nil {
-			return err
-		}
-	}
-	return s.killAndRestart(ctx)
-}
-
-func (s *stage) freeze(ctx context.Context) error {
-	s.note("a machine is frozen")
-	defer s.note("it continues")
-	return s.cluster.Freeze(ctx, victim, s.options.frozen)
-}
-
-func (s *stage) loseZone(context.Context) error {
-	var zone []int
-	for machine := victim; machine < s.machines; machine += drill.Zones {
-		zone = append(zone, machine)
-	}
-
-	s.note("a zone is killed")
-	s.cluster.Kill(zone...)
-	return nil
-}
-
-func (s *stage) join(ctx context.Context) error { return s.cluster.Join(ctx) }
-
-func (s *stage) drain(ctx context.Context) error {
-	return s.cluster.Drain(ctx, victim, drill.MoveLimit)
-}
-
-func (s *stage) preempt(ctx context.Context) error {
-	return s.cluster.Drain(ctx, victim, s.options.busy.grace)
-}
-
-func (s *stage) restartInTurn(ctx context.Context) error {
-	for machine := range s.machines {
-		if err := s.cluster.Restart(ctx, machine); err != nil {
-			return err
-		}
-		s.note("a machine is back")
 	}
 	return nil
 }
 
-func (s *stage) restartInPlace(ctx context.Context) error { return s.cluster.RestartInPlace(ctx) }
+// standStill ends early with ctx, which the next step then reports.
+func (r *run) standStill(ctx context.Context, machine int, length time.Duration) {
+	r.mark("machine %d stands still for %v", machine, length)
+	thaw := r.cluster.Freeze(machine)
+	defer thaw()
+
+	_ = proc.Pause(ctx, length)
+}
+
+func (r *run) freeze(ctx context.Context) error {
+	r.standStill(ctx, r.victim, r.Freeze)
+	return r.cluster.Settle(ctx)
+}
+
+func (r *run) crash() {
+	r.mark("machine %d is killed", r.victim)
+	r.cluster.Kill(r.victim)
+}
+
+func (r *run) kill(ctx context.Context) error {
+	r.crash()
+	return r.replace(ctx)
+}
+
+// silent is a machine that loses power. Unlike after a kill, nothing tells its peers and clients.
+func (r *run) silent(ctx context.Context) error {
+	r.mark("machine %d falls silent", r.victim)
+	r.cluster.Freeze(r.victim)
+	return r.replace(ctx)
+}
+
+// replace starts the victim again, empty, after its time away.
+func (r *run) replace(ctx context.Context) error {
+	if err := proc.Pause(ctx, r.Away); err != nil {
+		return err
+	}
+	if r.Replicas > 0 { // a primary of Valkey that is back before the failover empties its replica
+		if err := r.cluster.AwaitOwner(ctx, r.victim, false, takeoverLimit); err != nil {
+			r.remark("no takeover: %v", err)
+		}
+	}
+
+	r.cluster.Kill(r.victim) // if it was only silent
+	r.mark("machine %d starts again", r.victim)
+	if err := r.cluster.Start(ctx, r.victim); err != nil {
+		return err
+	}
+	return r.cluster.Settle(ctx)
+}
+
+// killInBulk kills the victim while a bulk load runs at full speed. With a stall, a holder of its
+// replicas has stood still just before.
+func (r *run) killInBulk(ctx context.Context, stall time.Duration) error {
+	err := r.runBulkLoad(ctx, func() {
+		if stall > 0 {
+			r.standStill(ctx, r.cluster.Next(r.victim), stall)
+			_ = proc.Pause(ctx, stall)
+		}
+		r.crash()
+	})
+	if err != nil {
+		return err
+	}
+
+	return r.replace(ctx)
+}
+
+func (r *run) killAfterFreeze(ctx context.Context) error {
+	r.standStill(ctx, r.victim, r.Freeze)
+	if r.cluster.AwaitOwner(ctx, r.victim, true, wokenLimit) == nil {
+		_ = proc.Pause(ctx, wokenLife)
+	}
+	return r.kill(ctx)
+}
+
+func (r *run) killInJoin(ctx context.Context) error {
+	if err := r.cluster.BeginJoin(ctx); err != nil {
+		return err
+	}
+
+	r.victim = r.cluster.Members()[0] // it is sending keys
+	return r.kill(ctx)
+}

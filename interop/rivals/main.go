@@ -1,8 +1,8 @@
-// Command rivals runs ring-cache beside Valkey Cluster, in the same memory and under the same requests from
-// go-redis, lets the same thing happen to both, and reports what the database and the users feel.
-//
-// Crashes are only counted, so their runs may share one machine. Moves are timed, and run one by one.
+// Command rivals runs ring-cache and Valkey Cluster, one after the other, in the same memory and under the
+// same requests from go-redis. A seed draws the application, and one cluster lives through all events.
 // docs/internals/drill.md has the method.
+//
+// It prints tables in Markdown, and exits with 0 when it has measured, whatever the figures are.
 package main
 
 import (
@@ -16,19 +16,18 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"slices"
-	"sync"
+	"runtime/debug"
+	"strings"
 	"syscall"
+	"time"
 
 	"github.com/redis/go-redis/v9/logging"
+	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
-// maxWarming is how many runs start and warm their cluster at a time, which takes all the CPU that
-// it gets. Taking turns also keeps the events of different runs apart.
-const maxWarming = 3
-
 func main() {
-	logging.Disable() // go-redis would log every refused connection
+	logging.Disable()       // go-redis would log every refused connection
+	debug.SetGCPercent(300) // the load shares its processors with the servers
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := rivals(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()
@@ -44,104 +43,73 @@ func rivals(ctx context.Context, args []string, stdout, stderr io.Writer) error 
 	if err != nil {
 		return err
 	}
-	runs, err := plan(o, log.New(stderr, "", log.Ltime))
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(o.dir, 0o755); err != nil {
-		return err
+	if o.report {
+		return reportAll(o.dir, stdout)
 	}
 
-	results, failures := collect(ctx, o, runs)
-	if len(results) == 0 {
-		return failures
-	}
-	return errors.Join(failures, results.print(stdout), results.draw(o.dir), results.judge(stdout))
-}
+	var failures []error
+	progress := log.New(stderr, "", log.Ltime)
+	for _, s := range o.settings {
+		folder := s.folder(o.dir)
+		if err := os.MkdirAll(folder, 0o755); err != nil {
+			return err
+		}
+		fmt.Fprintf(stderr, "%v\nThe results go to %s.\n", s, folder)
 
-// plan returns the runs that the options choose.
-func plan(o *options, progress *log.Logger) (runs []*run, err error) {
-	add := func(fill string, events []event, products ...string) {
-		for _, event := range events {
-			for _, product := range products {
-				id := runID{Fill: fill, Event: event.name, Product: product}
-				if o.only.MatchString(id.String()) {
-					runs = append(runs, &run{runID: id, options: o, event: event, progress: progress})
-				}
+		for _, product := range products {
+			if (o.only == "" || o.only == product) && ctx.Err() == nil {
+				failures = append(failures, o.runAndSave(ctx, s, product, progress))
 			}
 		}
-	}
-	add(full, crashes, keep, fade, valkey)
-	if o.records != nil {
-		add(full, []event{rolling}, keep, fade, valkey)
-	}
-	add(room, crashes, keep, fade, valkey)
-	add(busy, moves, ringcache, valkey)
-	if len(runs) == 0 {
-		return nil, fmt.Errorf("-only %s matches no run; their names are like full/kill/keep and room/none/valkey", o.only)
+		failures = append(failures, report(folder, stdout))
 	}
 
-	for _, r := range runs {
-		if r.binary, err = executable(o, r.Product); err != nil && !o.reportOnly {
-			return nil, err
-		}
-	}
-	return runs, nil
+	return errors.Join(failures...)
 }
 
-// executable returns an absolute path, since every server runs in a directory of its own.
-func executable(o *options, product string) (string, error) {
-	name := o.ringcache
-	if product == valkey {
-		name = o.valkey
-	}
-
-	path, err := exec.LookPath(name)
+func (o *options) runAndSave(ctx context.Context, s setting, product string, progress *log.Logger) error {
+	binary, err := exec.LookPath(*o.binaries[product])
 	if err != nil {
-		return "", fmt.Errorf("%w; name the executables with -ringcache and -valkey", err)
+		return fmt.Errorf("-%s: %w", product, err)
 	}
-	return filepath.Abs(path)
+	if binary, err = filepath.Abs(binary); err != nil { // each server runs in a directory of its own
+		return err
+	}
+	version, err := proc.Output(ctx, binary, "--version")
+	if err != nil {
+		return fmt.Errorf("%s --version: %w", binary, err)
+	}
+
+	result := &result{Setting: s, Product: product, Version: strings.TrimSpace(string(version)), Began: time.Now()}
+	r := &run{setting: &s, result: result, binary: binary, records: o.records, progress: progress, trained: map[string]int{}}
+	if err = r.execute(ctx); err != nil {
+		r.remark("**the run ended here**: %v", err)
+		err = fmt.Errorf("%s, %s: %w", product, r.period.Name, err)
+	}
+
+	return errors.Join(err, result.save(s.folder(o.dir)))
 }
 
-// collect makes the runs side by side, and returns the results of those that did not fail.
-func collect(ctx context.Context, o *options, runs []*run) (report, error) {
-	failures := make([]error, len(runs))
-	if !o.reportOnly {
-		jobs := o.jobs
-		if slices.ContainsFunc(runs, func(r *run) bool { return r.Fill == busy }) {
-			jobs = 1
-		}
-
-		running := make(chan struct{}, jobs)
-		warming := make(chan struct{}, maxWarming)
-		var wg sync.WaitGroup
-		for i, r := range runs {
-			running <- struct{}{}
-			warming <- struct{}{}
-			wg.Go(func() { // ends with its run
-				warmed := sync.OnceFunc(func() { <-warming })
-				if err := r.execute(ctx, warmed); err != nil {
-					failures[i] = fmt.Errorf("%v: %w", r.runID, err)
-					r.progress.Print(failures[i])
-				}
-				warmed()
-				<-running
-			})
-		}
-		wg.Wait()
+func report(folder string, w io.Writer) error {
+	results, err := loadResults(folder)
+	if len(results) == 0 {
+		return err
 	}
 
-	var results report
-	for i, r := range runs {
-		if failures[i] != nil {
-			continue
-		}
-		result, err := loadResult(o.dir, r.runID)
-		if err != nil {
-			failures[i] = err
-			continue
-		}
-		results = append(results, result)
+	results.print(w)
+	return results.draw(folder)
+}
+
+func reportAll(dir string, w io.Writer) error {
+	folders, _ := filepath.Glob(filepath.Join(dir, "seed-*"))
+	if len(folders) == 0 {
+		return fmt.Errorf("%s has no results; run without -report first", dir)
 	}
-	return results, errors.Join(failures...)
+
+	for _, folder := range folders {
+		if err := report(folder, w); err != nil {
+			return err
+		}
+	}
+	return nil
 }

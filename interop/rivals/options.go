@@ -6,155 +6,184 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"regexp"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/lab/checker"
 	"github.com/ringcache/ringcache/internal/lab/drill"
 	"github.com/ringcache/ringcache/internal/lab/workload"
 )
 
-// defaultRuns is every crash for keep and Valkey, and the kill for fade.
-const defaultRuns = `^(full|room)/.*/(keep|valkey)$|/kill/fade$`
+// shortened are the defaults under -short.
+const shortened = "-peace 15s -watch 5s -away 12s -settle 30s -warm 200000"
 
 type options struct {
-	ringcache, valkey      string
-	ringFlags, valkeyFlags string
-	only                   *regexp.Regexp
-	dir                    string
-	reportOnly             bool
-	jobs                   int
-
-	machines   int
-	full, room size
-	busy       busyOptions
-
-	records      recordSets
-	valkeyFactor float64
-
-	rows, logins, locks, tags int
-	rate, clients, warm       int
-	seed                      uint64
-
-	before, watch, down, frozen time.Duration
+	settings []setting // each gets one cluster of each product
+	only     string
+	binaries map[string]*string
+	records  recordSets
+	dir      string
+	report   bool
 }
 
-// size decides whether a cluster is full.
-type size struct {
-	memory  int // MiB of each machine
-	rowSize int // mean bytes of a row
-}
-
-// busyOptions are those of the moves.
-type busyOptions struct {
-	size
-	rows, rate   int
-	valkeyFactor float64
-	peace, grace time.Duration
-}
-
-func parseOptions(args []string, usage io.Writer) (*options, error) {
-	o := &options{}
+func parseOptions(args []string, stderr io.Writer) (*options, error) {
 	flags := flag.NewFlagSet("rivals", flag.ContinueOnError)
-	flags.SetOutput(usage)
+	flags.SetOutput(stderr)
 
-	flags.StringVar(&o.ringcache, "ringcache", "ringcache", "the executable of ring-cache; the runs of fade take any release")
-	flags.StringVar(&o.valkey, "valkey", "valkey-server", "the executable of Valkey")
-	flags.StringVar(&o.ringFlags, "ringcache-flags", "", "further flags of ringcache serve")
-	flags.StringVar(&o.valkeyFlags, "valkey-flags", "", "further flags of valkey-server")
-	only := flags.String("only", defaultRuns, "regular expression for the runs, whose names are like full/kill/keep and busy/join/ringcache")
-	flags.StringVar(&o.dir, "dir", "rivals", "directory for each run's result and the pictures")
-	flags.BoolVar(&o.reportOnly, "report", false, "run nothing, and report the results that are in -dir")
-	flags.IntVar(&o.jobs, "jobs", 32, "runs at the same time; with a move among them it is 1")
+	o := &options{binaries: map[string]*string{
+		ringcache: flags.String(ringcache, "ringcache", "the executable of ring-cache"),
+		valkey:    flags.String(valkey, "valkey-server", "the executable of Valkey"),
+	}}
+	choiceVar(flags, &o.only, "only", "run one product", products)
+	flags.StringVar(&o.dir, "dir", "rivals", "directory for results and pictures")
+	flags.BoolVar(&o.report, "report", false, "run nothing, and print all results in -dir")
+	short := flags.Bool("short", false, "change the defaults to "+shortened)
+	fits := flags.String("fits", "0", "memory in % of the data, without its replicas; a list makes one run for each; 0 draws it")
 
-	flags.IntVar(&o.machines, "machines", 3, "machines of a cluster, in three zones")
-	flags.IntVar(&o.full.memory, "memory", 64, "MiB of each machine of a full cluster")
-	flags.IntVar(&o.full.rowSize, "row-size", 8192, "mean bytes of a row in a full cluster")
-	flags.Float64Var(&o.valkeyFactor, "valkey-factor", 1, "times the memory for Valkey in a full cluster")
-	flags.Func("records", "directory of files *.rec, whose records are the rows of a full cluster; ring-cache compresses them", func(dir string) (err error) {
-		o.records, err = workload.ReadRecordSets(dir)
-		return err
-	})
-	flags.IntVar(&o.room.memory, "room-memory", 128, "MiB of each machine of a cluster with room")
-	flags.IntVar(&o.room.rowSize, "room-row-size", 128, "mean bytes of a row in a cluster with room")
-
-	flags.IntVar(&o.rows, "rows", 72_000, "rows in the database")
-	flags.IntVar(&o.logins, "logins", 600, "users who are logged in")
-	flags.IntVar(&o.locks, "locks", 100, "locks that are held")
-	flags.IntVar(&o.tags, "tags", 300, "tag sets, of four pages each")
-	flags.IntVar(&o.rate, "rate", 200, "requests a second to each cluster")
-	flags.IntVar(&o.clients, "clients", 3, "go-redis clients of each cluster")
-	flags.IntVar(&o.warm, "warm", 4, "requests for each row that warm a full cluster at top speed")
-	flags.Uint64Var(&o.seed, "seed", 1, "of the requests")
-
-	flags.DurationVar(&o.before, "before", 3*time.Minute, "load before the event")
-	flags.DurationVar(&o.watch, "watch", 15*time.Minute, "load from the event on")
-	flags.DurationVar(&o.down, "down", 15*time.Second, "time from a kill to the restart")
-	flags.DurationVar(&o.frozen, "frozen", 45*time.Second, "length of the freeze")
-
-	flags.IntVar(&o.busy.memory, "busy-memory", 1228, "MiB of each node of a busy cluster")
-	flags.Float64Var(&o.busy.valkeyFactor, "busy-valkey-factor", 1.2, "times that memory for each Valkey server, so that it is as full")
-	flags.IntVar(&o.busy.rows, "busy-rows", 24_000_000, "rows in a busy cluster")
-	flags.IntVar(&o.busy.rowSize, "busy-row-size", 118, "their mean bytes")
-	flags.IntVar(&o.busy.rate, "busy-rate", 8000, "requests a second to a busy cluster, half of them writes")
-	flags.DurationVar(&o.busy.peace, "peace", 20*time.Second, "load before a move, and after it")
-	flags.DurationVar(&o.busy.grace, "grace", 30*time.Second, "time from SIGTERM to SIGKILL in preempt")
+	var s setting
+	s.applicationFlags(flags)
+	s.clusterFlags(flags)
 
 	err := flags.Parse(args)
+	if err == nil && *short { // once more, so that the given flags win
+		err = flags.Parse(append(strings.Fields(shortened), args...))
+	}
 	if err != nil {
 		return nil, err
 	}
 	if flags.NArg() > 0 {
-		return nil, fmt.Errorf("unexpected argument %q; choose runs with -only", flags.Arg(0))
+		return nil, fmt.Errorf("%q is no flag; -h lists them", flags.Arg(0))
 	}
-	if o.records != nil && *only == defaultRuns {
-		*only = recordRuns
+
+	if s.Records != "" {
+		if o.records, err = workload.ReadRecordSets(s.Records); err != nil {
+			return nil, err
+		}
+		s.RowSize = o.records.meanSize()
 	}
-	if o.only, err = regexp.Compile(*only); err != nil {
-		return nil, fmt.Errorf("-only: %w", err)
+	s.Seed = cmp.Or(s.Seed, 1+rand.Uint64N(1_000_000))
+
+	for percent := range strings.SplitSeq(*fits, ",") {
+		if s.Fits, err = strconv.Atoi(strings.TrimSpace(percent)); err != nil {
+			return nil, fmt.Errorf("-fits is %q; give whole numbers, such as 75,400", *fits)
+		}
+		if err := s.check(); err != nil {
+			return nil, err
+		}
+
+		drawn := s.drawn()
+		if err := errors.Join(within("rows", drawn.Rows, 1000, 200_000_000), drawn.checkEvents()); err != nil {
+			return nil, err
+		}
+		o.settings = append(o.settings, drawn)
 	}
-	return o, o.validate()
+
+	return o, nil
 }
 
-func (o *options) validate() error {
-	var uneven error
-	if o.machines%drill.Zones != 0 {
-		uneven = fmt.Errorf("-machines is %d; give a multiple of the %d zones", o.machines, drill.Zones)
-	}
+func (s *setting) applicationFlags(flags *flag.FlagSet) {
+	flags.Uint64Var(&s.Seed, "seed", 0, "draws what no flag fixes (default: a new one)")
+	flags.IntVar(&s.RowSize, "row-size", 0, "mean bytes of a row")
+	flags.Float64Var(&s.Zipf, "zipf", 0, "exponent of the rows' popularity")
+	choiceVar(flags, &s.Popularity, "popularity", "whether other rows become hot", popularities)
+	flags.IntVar(&s.LoginSize, "login-size", 0, "bytes of a login")
+	choiceVar(flags, &s.LoginForm, "login-form", "how a login is stored", loginForms)
+	choiceVar(flags, &s.Renewal, "renewal", "how a login is renewed", renewals)
+	choiceVar(flags, &s.LockForm, "lock-form", "how a lock is taken and released", lockForms)
+	choiceVar(flags, &s.CounterForm, "counter-form", "how a counter is raised", counterForms)
+	choiceVar(flags, &s.TagForm, "tag-form", "how a tag lists its pages", tagForms)
+	flags.IntVar(&s.Rate, "rate", 0, "requests a second")
+	flags.IntVar(&s.Writes, "writes", 0, "% of the requests for rows that write")
 
+	flags.IntVar(&s.Rows, "rows", 0, "number of rows, in place of -fits")
+	flags.IntVar(&s.Logins, "logins", 6000, "number of logins")
+	flags.IntVar(&s.Locks, "locks", 900, "number of locks")
+	flags.IntVar(&s.Warm, "warm", 1_000_000, "reads that show the cache which rows are hot")
+	flags.IntVar(&s.Bulk, "bulk", 10, "size of a bulk load's keys, in % of the memory")
+	flags.StringVar(&s.Records, "records", "", "directory of files *.rec, whose records are the rows; ring-cache compresses them")
+	flags.DurationVar(&s.Timeout, "timeout", 2*time.Second, "for an answer, and for the retries of a request")
+}
+
+func (s *setting) clusterFlags(flags *flag.FlagSet) {
+	flags.IntVar(&s.Machines, "machines", 3, "number of machines at the start")
+	flags.IntVar(&s.Memory, "memory", 128, "MiB on each machine, for entries and replicas")
+	flags.IntVar(&s.Replicas, "replicas", 1, "replicas of each slot")
+	flags.IntVar(&s.Millicores, "millicores", 0, "CPU limit of each machine, once it is filled")
+	flags.StringVar(&s.RingFlags, "ring-flags", "", "further flags of each node, such as '--replica-memory 50%'")
+	flags.StringVar(&s.ValkeyFlags, "valkey-flags", "", "further flags of each server, such as '--maxmemory-policy allkeys-lru'")
+	flags.Float64Var(&s.ValkeyFactor, "valkey-factor", 1, "Valkey gets so many times the memory")
+
+	flags.StringVar(&s.Events, "events", "", "none, or a list in order, of "+eventNames())
+	flags.DurationVar(&s.Peace, "peace", 45*time.Second, "length of the peace before and after all events; 0 leaves it out")
+	flags.DurationVar(&s.Watch, "watch", 30*time.Second, "how long an event is watched once the cluster has settled")
+	flags.DurationVar(&s.Away, "away", 30*time.Second, "how long a dead machine stays away; 15m is the long watch after a crash")
+	flags.DurationVar(&s.Freeze, "freeze", 20*time.Second, "length of a freeze")
+	flags.DurationVar(&s.Settle, "settle", 3*time.Minute, "after which a run goes on although ring-cache has not settled")
+}
+
+func choiceVar(flags *flag.FlagSet, value *string, name, usage string, choices []string) {
+	list := strings.Join(choices, ", ")
+	flags.Func(name, usage+": "+list, func(given string) error {
+		if !slices.Contains(choices, given) {
+			return errors.New("give one of " + list)
+		}
+		*value = given
+		return nil
+	})
+}
+
+func eventNames() string { return strings.Join(slices.Sorted(maps.Keys(events)), ", ") }
+
+// check runs before the draw, so 0 may stand for a value that is still open.
+func (s setting) check() error {
 	return errors.Join(
-		uneven,
-		within("jobs", o.jobs, 1, 64),
-		within("machines", o.machines, drill.Zones, drill.MaxNodes),
-		within("memory", o.full.memory, 8, 1<<16),
-		within("room-memory", o.room.memory, 8, 1<<16),
-		within("valkey-factor", o.valkeyFactor, 0.1, 10),
-		within("row-size", o.full.rowSize, 2*checker.Header, 64<<10),
-		within("room-row-size", o.room.rowSize, 2*checker.Header, 64<<10),
-		within("rows", o.rows, 100, 50_000_000),
-		within("logins", o.logins, 1, 1_000_000),
-		within("locks", o.locks, 1, 1_000_000),
-		within("tags", o.tags, 1, 1_000_000),
-		within("rate", o.rate, 1, 100_000),
-		within("clients", o.clients, 1, 64),
-		within("warm", o.warm, 1, 100),
-		within("busy-memory", o.busy.memory, 8, 1<<16),
-		within("busy-valkey-factor", o.busy.valkeyFactor, 0.1, 10),
-		within("busy-rows", o.busy.rows, 1000, 200_000_000),
-		within("busy-row-size", o.busy.rowSize, 2*checker.Header, 64<<10),
-		within("busy-rate", o.busy.rate, 100, 100_000),
-		within("peace", o.busy.peace, time.Second, time.Hour),
-		within("grace", o.busy.grace, 0, drill.MoveLimit),
-		within("before", o.before, time.Second, time.Hour),
-		within("watch", o.watch, time.Second, 6*time.Hour),
-		within("down", o.down, 0, time.Hour),
-		within("frozen", o.frozen, 0, time.Hour),
+		within("row-size", s.RowSize, 0, 128<<10),
+		within("zipf", s.Zipf, 0, 2),
+		within("login-size", s.LoginSize, 0, 128<<10),
+		within("rate", s.Rate, 0, 200_000),
+		within("writes", s.Writes, 0, 100),
+		within("fits", s.Fits, 0, 100_000),
+		within("logins", s.Logins, 1, 1_000_000),
+		within("locks", s.Locks, 1, 1_000_000),
+		within("warm", s.Warm, 0, 1_000_000_000),
+		within("bulk", s.Bulk, 1, 200),
+		within("machines", s.Machines, 3, 100),
+		within("memory", s.Memory, 16, 1<<20),
+		within("replicas", s.Replicas, 0, 2),
+		within("millicores", s.Millicores, 0, 64_000),
+		within("valkey-factor", s.ValkeyFactor, 0.1, 10),
+		within("timeout", s.Timeout, 2*waitLimit, time.Minute),
+		within("peace", s.Peace, 0, time.Hour),
+		within("watch", s.Watch, time.Second, time.Hour),
+		within("away", s.Away, 0, time.Hour),
+		within("freeze", s.Freeze, 0, time.Hour),
+		within("settle", s.Settle, time.Second, drill.MoveLimit),
 	)
 }
 
-func within[T cmp.Ordered](name string, value, least, most T) error {
-	if value < least || value > most {
-		return fmt.Errorf("-%s is %v; give %v to %v", name, value, least, most)
+func (s setting) checkEvents() error {
+	machines := s.Machines
+	for _, name := range s.events() {
+		event, known := events[name]
+		if !known {
+			return fmt.Errorf("-events has %q; choose from %s", name, eventNames())
+		}
+
+		machines += event.adds
+		if machines < max(2, 1+s.Replicas) {
+			return errors.New("-events drains too many machines; put a join first, or raise -machines")
+		}
 	}
+
 	return nil
+}
+
+func within[T cmp.Ordered](name string, value, low, high T) error {
+	if value >= low && value <= high {
+		return nil
+	}
+	return fmt.Errorf("-%s is %v; give %v to %v", name, value, low, high)
 }

@@ -51,9 +51,7 @@ func (a *application) showPage(ctx context.Context, client *redis.ClusterClient,
 		}
 	}
 	if !member.stored {
-		*member, err = a.writeAndWait(ctx, client, set.key(), func(to redis.Cmdable) redis.Cmder {
-			return to.SAdd(ctx, set.key(), a.pages.key(number))
-		})
+		*member, err = a.writeAndWait(ctx, set.key(), a.addToTag(set.key(), a.pages.key(number)))
 		if err != nil {
 			return err
 		}
@@ -90,11 +88,15 @@ func (a *application) invalidate(ctx context.Context, client *redis.ClusterClien
 
 // checkTagSet returns which of its pages a set lists. It counts one loss if any that were added are missing.
 func (a *application) checkTagSet(ctx context.Context, client *redis.ClusterClient, set *tagSet) (listed [pagesPerTag]bool, err error) {
-	keys, err := client.SMembers(ctx, set.key()).Result()
+	keys, err := a.listTag(ctx, client, set.key())
 	if err != nil {
 		return listed, err
 	}
+	return a.compareTagSet(set, keys), nil
+}
 
+// compareTagSet is checkTagSet for a set that is known to list these keys.
+func (a *application) compareTagSet(set *tagSet, keys []string) (listed [pagesPerTag]bool) {
 	var lost receipt
 	for i, member := range set.members {
 		listed[i] = slices.Contains(keys, a.pages.key(set.number*pagesPerTag+i))
@@ -110,5 +112,5 @@ func (a *application) checkTagSet(ctx context.Context, client *redis.ClusterClie
 	if lost.stored {
 		a.tally.lose(lostTagSets, set.key(), lost)
 	}
-	return listed, nil
+	return listed
 }

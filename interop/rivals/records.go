@@ -17,11 +17,16 @@ import (
 
 // With -records, rows are real records, which ring-cache compresses under one rule.
 
-// recordRuns are the default runs then.
-const recordRuns = `^full/(none|kill|rolling)/(keep|valkey)$`
-
 // recordSets take turns in giving a row its value.
 type recordSets []workload.RecordSet
+
+func (sets recordSets) meanSize() int {
+	total := 0
+	for number := range sampleSize {
+		total += len(sets.value(number, 1))
+	}
+	return total / sampleSize
+}
 
 // value is a record, followed by the numbers of the row and its version.
 func (sets recordSets) value(number int, version uint32) []byte {
@@ -41,13 +46,13 @@ func (sets recordSets) forChecker(number int, value []byte) []byte {
 // train stores the training records until every node has a dictionary. It then deletes all but a few,
 // because a dictionary goes with its last entry.
 func (sets recordSets) train(ctx context.Context, seeds []string, memory int) error {
-	client := connect(seeds)
+	client := connect(seeds, batchTimeout)
 	defer client.Close()
 	pipeline := client.Pipeline()
 
 	var keys []string
 	for stored := 0; ; {
-		for range warmBatch {
+		for range batchSize {
 			number := len(keys)
 			record := workload.PickRecord(sets[number%len(sets)].Training, number)
 			keys = append(keys, "row:training:"+strconv.Itoa(number))
@@ -56,7 +61,7 @@ func (sets recordSets) train(ctx context.Context, seeds []string, memory int) er
 		}
 
 		_, err := pipeline.Exec(ctx)
-		_, untrained, infoErr := countTrainings(ctx, client)
+		untrained, infoErr := countUntrained(ctx, client)
 		if err := errors.Join(err, infoErr); err != nil {
 			return err
 		}
@@ -68,7 +73,7 @@ func (sets recordSets) train(ctx context.Context, seeds []string, memory int) er
 		}
 	}
 
-	for batch := range slices.Chunk(keys, warmBatch) {
+	for batch := range slices.Chunk(keys, batchSize) {
 		for _, key := range batch[1:] {
 			pipeline.Del(ctx, key)
 		}
@@ -79,38 +84,35 @@ func (sets recordSets) train(ctx context.Context, seeds []string, memory int) er
 	return nil
 }
 
-// countTrainings returns how many dictionaries the nodes have put to use since they started, and how
-// many nodes have not trained.
-func countTrainings(ctx context.Context, client *redis.ClusterClient) (trainings, untrained int64, err error) {
-	var total, without atomic.Int64
-	err = client.ForEachMaster(ctx, func(ctx context.Context, node *redis.Client) error {
+const trainedField = "ringcache_compress_trained"
+
+// countUntrained returns how many nodes have no dictionary yet.
+func countUntrained(ctx context.Context, client *redis.ClusterClient) (int64, error) {
+	var without atomic.Int64
+	err := client.ForEachMaster(ctx, func(ctx context.Context, node *redis.Client) error {
 		info, err := node.Info(ctx, "compress").Result()
-		trained, _ := strconv.ParseInt(fleet.Fields(info)["ringcache_compress_trained"], 10, 64)
-		total.Add(trained)
-		if trained == 0 {
+		if fleet.Fields(info)[trainedField] == "0" {
 			without.Add(1)
 		}
 		return err
 	})
-	return total.Load(), without.Load(), err
+	return without.Load(), err
 }
 
-func (r *run) compresses() bool {
-	return r.options.records != nil && r.Product != valkey && r.Fill == full
-}
+func (r *run) compresses() bool { return r.records != nil && r.result.Product == ringcache }
 
-// noteTrainings marks a result if the nodes have more new dictionaries than train gave them, since a
-// later one has seen the measured records. A node that has restarted counts from 0.
-func (r *result) noteTrainings(ctx context.Context, seeds []string, restarted bool) error {
-	if !r.Compressed {
-		return nil
-	}
-	client := connect(seeds)
-	defer client.Close()
+// noteTrainings remarks on dictionaries other than those from train. They have seen the measured
+// records, which repeat, and so flatter the result.
+func (r *run) noteTrainings() {
+	for _, server := range r.period.Servers {
+		process := server.Info["run_id"] // a node that has restarted counts from 0
+		if r.period.Name == filling {
+			r.trained[process] = 1
+		}
 
-	trainings, _, err := countTrainings(ctx, client)
-	if trainings > int64(len(seeds)) || (restarted && trainings > 0) {
-		r.Retrained = true
+		if trained, _ := strconv.Atoi(server.Info[trainedField]); trained > r.trained[process] {
+			r.trained[process] = trained
+			r.remark("a node has trained on the measured records, which flatters it")
+		}
 	}
-	return err
 }

@@ -1,171 +1,191 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"text/tabwriter"
+	"strconv"
+	"strings"
 )
 
-// The goals of ring-cache under keep.
-const (
-	maxPeaceLoads = 0.85 // full, over Valkey's
-	maxKillLoads  = 1.0  // full, the worst ten seconds over Valkey's worst
-	maxKillMinute = 1.1  // with room, the worst minute over the same minute in peace
+var labels = map[string]string{ringcache: "ring-cache", valkey: "Valkey"}
 
-	maxCompressedLoads = 1.0 // full of records, over those of a Valkey with more memory
-)
+// comparison is the results of one setting, in the order of products.
+type comparison []*result
 
-var errMissed = errors.New("a goal was missed")
-
-// report is the results of runs with the same options.
-type report []*result
-
-// find returns nil if there was no such run.
-func (results report) find(fill, event, product string) *result {
-	for _, r := range results {
-		if r.runID == (runID{fill, event, product}) {
-			return r
-		}
-	}
-	return nil
+type column struct {
+	title string
+	cell  func(*period) string
 }
 
-// peace returns the run of the same cluster without an event, or nil.
-func (results report) peace(r *result) *result {
-	product := r.Product
-	if r.Fill == room && product == fade { // with room, after-crash changes nothing before a crash
-		product = keep
-	}
-
-	for _, peace := range []*result{results.find(r.Fill, control, r.Product), results.find(r.Fill, control, product)} {
-		if peace != nil && (r.Fill == room || peace.Replicas == r.Replicas) {
-			return peace
+var trafficColumns = []column{
+	{"took, s", func(p *period) string { return unlessZero("%.1f", p.Took) }},
+	{"loads/s", func(p *period) string { return grouped(float64(p.Counts[loads]) / p.Seconds) }},
+	{"worst 10 s", func(p *period) string { return grouped(p.worstLoads()) }},
+	{"reads to the database: during", func(p *period) string {
+		if p.Took == 0 {
+			return ""
 		}
-	}
-	return nil
+		return percent(p.BeforeWatch[loads], p.BeforeWatch[reads])
+	}},
+	{"settled", func(p *period) string {
+		return percent(p.Counts[loads]-p.BeforeWatch[loads], p.Counts[reads]-p.BeforeWatch[reads])
+	}},
+	{"failed requests", count(failedRequests)},
+	{"p99, ms", func(p *period) string { return fmt.Sprintf("%.1f", 1000*p.P99.Seconds()) }},
 }
 
-func (results report) print(out io.Writer) error {
-	var crashed, moved report
-	for _, r := range results {
-		if r.Move == nil {
-			crashed = append(crashed, r)
-		} else {
-			moved = append(moved, r)
-		}
-	}
-	return errors.Join(crashed.printCrashes(out), moved.printMoves(out))
+var lossColumns = []column{
+	{"lost logins", losses(lostLogins)},
+	{"locks granted twice", losses(lostLocks)},
+	{"lost tag sets", losses(lostTagSets)},
+	{"counters set back", count(countersBack)},
+	{"stale values", count(staleValues)},
+	{"stale pages", count(stalePages)},
+	{"keys kept", func(p *period) string { return percent(p.Kept, p.Sampled) }},
 }
 
-func (results report) printCrashes(out io.Writer) error {
-	if len(results) == 0 {
-		return nil
-	}
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+var costColumns = []column{
+	{"CPU, s", func(p *period) string { return fmt.Sprintf("%.1f", p.CPU.Seconds()) }},
+	{"µs a request", func(p *period) string { return fmt.Sprintf("%.1f", p.microsEach()) }},
+	{"between nodes, MiB", func(p *period) string { return fmt.Sprintf("%.1f", float64(p.PeerBytes)/(1<<20)) }},
+	{"B a request", func(p *period) string { return grouped(p.bytesEach()) }},
+	{"resident, MiB", func(p *period) string { return grouped(int(p.Resident >> 20)) }},
+}
 
-	fmt.Fprintln(w, "Database loads a second, from the event on. A read that fails is a load, but no miss.")
-	fmt.Fprintln(w, "RUN\tMEAN\tWORST 10 S\tWORST MINUTE\tOVER PEACE\tMISSES, WORST 10 S\tRESIDENT\tSENT LATE")
+// print writes the tables in Markdown.
+func (results comparison) print(w io.Writer) {
+	fmt.Fprint(w, results[0].Setting)
 	for _, r := range results {
-		overPeace := "-"
-		if peace := results.peace(r); peace != nil {
-			overPeace = fmt.Sprintf("%.2f", r.worstMinuteOver(peace))
-		}
-		fmt.Fprintf(w, "%v\t%.1f\t%.1f\t%.1f\t%s\t%.1f\t%d MiB\t%.1f s\n", r.runID, mean(r.watched(loads)), r.worst(loads, 10),
-			r.worst(loads, 60), overPeace, r.worst(misses, 10), infoSum(r.ServersBefore, "used_memory_rss")>>20, r.Lag)
+		fmt.Fprintf(w, "- Measured on %s: `%s`\n", r.Began.Format("2006-01-02 15:04 MST"), r.Version)
 	}
 
-	fmt.Fprintln(w, "\nWhat users feel, from the event on. In brackets are the losses that WAIT had confirmed.")
-	fmt.Fprintln(w, "RUN\tFAILED REQUESTS\tLOST LOGINS\tLOCKS\tTAG SETS\tOLD VALUES\tOLD PAGES\tWAIT CONFIRMED")
-	for _, r := range results {
-		fmt.Fprintf(w, "%v\t%d\t", r.runID, r.total(failedRequests))
-		for _, lost := range []counter{lostLogins, lostLocks, lostTagSets} {
-			fmt.Fprintf(w, "%d (%d)\t", r.total(lost), r.total(lost.confirmed()))
-		}
-		fmt.Fprintf(w, "%d\t%d\t%d of %d\n", r.total(oldValues), r.total(oldPages), r.total(confirmedWrites), r.total(awaitedWrites))
-	}
+	results.table(w, 1, trafficColumns) // the fill has costs only
+	results.table(w, 1, lossColumns)
+	fmt.Fprintln(w, "\nIn brackets are the losses that `WAIT` had confirmed.")
+	results.table(w, 0, costColumns)
+	results.ratios(w)
 
 	fmt.Fprintln(w)
-	return w.Flush()
-}
-
-// goal is a figure with its upper limit.
-type goal struct {
-	what            string
-	measured, limit float64
-}
-
-// goals returns those that a run has to meet, as far as the runs to compare it with were made.
-func (results report) goals(r *result) (goals []goal) {
-	if r.Move != nil && r.Product == ringcache {
-		return results.moveGoals(r)
+	for _, r := range results {
+		for _, line := range append(r.summary(), r.Remarks...) {
+			fmt.Fprintf(w, "- %s, %s\n", labels[r.Product], line)
+		}
 	}
-	if r.Product != keep {
+	fmt.Fprintln(w)
+}
+
+// periods is how many the longest run has. One that failed has fewer.
+func (results comparison) periods() (most int) {
+	for _, r := range results {
+		most = max(most, len(r.Periods))
+	}
+	return most
+}
+
+func (results comparison) table(w io.Writer, first int, columns []column) {
+	fmt.Fprint(w, "\n| event | |")
+	for _, c := range columns {
+		fmt.Fprintf(w, " %s |", c.title)
+	}
+	fmt.Fprintf(w, "\n|---|---|%s\n", strings.Repeat("--:|", len(columns)))
+
+	for i := first; i < results.periods(); i++ {
+		named := false
+		for _, r := range results {
+			if i >= len(r.Periods) {
+				continue
+			}
+
+			cells := []string{"", labels[r.Product]}
+			if !named {
+				cells[0] = r.Periods[i].Name
+				named = true
+			}
+			for _, c := range columns {
+				cells = append(cells, c.cell(r.Periods[i]))
+			}
+			fmt.Fprintf(w, "| %s |\n", strings.Join(cells, " | "))
+		}
+	}
+}
+
+func (results comparison) ratios(w io.Writer) {
+	if len(results) < 2 {
+		return
+	}
+
+	fmt.Fprintln(w, "\n| ring-cache over Valkey | CPU a request | bytes between nodes a request |\n|---|--:|--:|")
+	for i := range min(len(results[0].Periods), len(results[1].Periods)) {
+		ours := results[0].Periods[i]
+		theirs := results[1].Periods[i]
+		fmt.Fprintf(w, "| %s | %s | %s |\n", ours.Name, ratio(ours.microsEach(), theirs.microsEach()), ratio(ours.bytesEach(), theirs.bytesEach()))
+	}
+}
+
+func (r *result) summary() (lines []string) {
+	if len(r.Periods) < 2 {
 		return nil
 	}
 
-	if r.Fill == room {
-		lost := 0
-		for _, c := range []counter{lostLogins, lostLocks, lostTagSets} {
-			lost += sum(r.Counts[c.confirmed()])
+	// To lose nothing that was confirmed means little if nothing was.
+	all := r.Setting.Logins + r.Setting.Locks
+	fewest := all
+	for _, p := range r.Periods[1:] {
+		fewest = min(fewest, p.Confirmed)
+		if p.Counts[wrongValues] > 0 {
+			lines = append(lines, fmt.Sprintf("%s: **%d values were torn or invented**", p.Name, p.Counts[wrongValues]))
 		}
-		goals = append(goals, goal{"confirmed logins, locks and tag sets lost", float64(lost), 0})
+	}
+	lines = append(lines, "logins and locks that were confirmed when a period began: at least "+percent(fewest, all))
 
-		if peace := results.peace(r); peace != nil && r.Event == "kill" {
-			goals = append(goals, goal{"loads of the worst minute over peace", r.worstMinuteOver(peace), maxKillMinute})
-		}
-		return goals
+	before := r.Periods[1]
+	if after := r.Periods[len(r.Periods)-1]; after.Name == peaceAfter {
+		lines = append(lines, fmt.Sprintf("CPU a request after all events: **%s** of that before (%.1f µs on %d machines, then %.1f µs on %d)",
+			ratio(after.microsEach(), before.microsEach()), before.microsEach(), before.Machines, after.microsEach(), after.Machines))
 	}
 
-	rival := results.find(full, r.Event, valkey)
-	switch {
-	case rival == nil:
-	case r.Compressed:
-		goals = append(goals, goal{"loads over Valkey's", mean(r.watched(loads)) / mean(rival.watched(loads)), maxCompressedLoads},
-			goal{"loads of the worst 10 s over Valkey's", r.worst(loads, 10) / rival.worst(loads, 10), maxCompressedLoads})
-	case r.Event == control:
-		goals = append(goals, goal{"loads over Valkey's", mean(r.watched(loads)) / mean(rival.watched(loads)), maxPeaceLoads})
-	case r.Event == "kill":
-		goals = append(goals, goal{"loads of the worst 10 s over Valkey's", r.worst(loads, 10) / rival.worst(loads, 10), maxKillLoads})
-	}
-	return goals
+	return lines
 }
 
-// judge prints the goals. It fails if one was missed, or if a run cannot be trusted.
-func (results report) judge(out io.Writer) error {
-	var missed, flaws error
-	for _, r := range results {
-		flaws = errors.Join(flaws, r.flaw())
-
-		for _, g := range results.goals(r) {
-			verdict := "met"
-			if g.measured > g.limit {
-				verdict = "MISSED"
-				missed = errMissed
-			}
-			fmt.Fprintf(out, "%-6s  %v: %s: %.3g, at most %g\n", verdict, r.runID, g.what, g.measured, g.limit)
-		}
-	}
-	return errors.Join(missed, flaws)
+func count(c counter) func(*period) string {
+	return func(p *period) string { return grouped(p.Counts[c]) }
 }
 
-// flaw says why a run does not show what its name claims.
-func (r *result) flaw() error {
-	switch {
-	case r.Counts[wrongValues] != nil:
-		return fmt.Errorf("%v returned values that nobody wrote: %q", r.runID, r.Examples[wrongValues])
-	case r.Fill == full && r.Event == rolling.name && r.Events[len(r.Events)-1].At > float64(r.Before+len(r.watched(reads))):
-		return fmt.Errorf("%v: the restarts have outlasted the load; raise -watch", r.runID)
-	case r.Retrained && r.Event == rolling.name:
-		return fmt.Errorf("%v: nodes that came back empty have trained on the measured records, which flatters it; repeat the run", r.runID)
-	case r.Retrained:
-		return fmt.Errorf("%v has trained on the measured records, which flatters it; repeat the run", r.runID)
-	case r.Fill == full && infoSum(r.ServersBefore, "evicted_keys") == 0:
-		return fmt.Errorf("%v was not full; raise -rows or -row-size", r.runID)
-	case r.Fill == room && infoSum(r.ServersAfter, "evicted_keys") > 0:
-		return fmt.Errorf("%v had no room; raise -room-memory", r.runID)
-	case r.Fill == room && r.Counts[confirmedWrites] == nil:
-		return fmt.Errorf("%v: WAIT confirmed no write, so no confirmed one could be lost", r.runID)
+func losses(c counter) func(*period) string {
+	return func(p *period) string {
+		if p.Counts[c] == 0 {
+			return "0"
+		}
+		return fmt.Sprintf("%s (%s)", grouped(p.Counts[c]), grouped(p.Counts[c.confirmed()]))
 	}
-	return nil
+}
+
+func unlessZero(format string, value float64) string {
+	if value == 0 {
+		return ""
+	}
+	return fmt.Sprintf(format, value)
+}
+
+func ratio(value, base float64) string {
+	if base == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%.2f", value/base)
+}
+
+func percent(part, whole int) string {
+	if whole == 0 {
+		return ""
+	}
+	return ratio(100*float64(part), float64(whole)) + " %"
+}
+
+// grouped rounds a number that is not negative, and separates its thousands.
+func grouped[T int | float64](n T) string {
+	text := strconv.FormatFloat(float64(n), 'f', 0, 64)
+	for at := len(text) - 3; at > 0; at -= 3 {
+		text = text[:at] + "," + text[at:]
+	}
+	return text
 }

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"time"
@@ -13,217 +15,248 @@ import (
 	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
-// How much memory a cluster has.
 const (
-	full = "full"
-	room = "room"
-	busy = "busy" // nine tenths full, and under many writes
-)
-
-// The products. The first two are ring-cache with that value of after-crash.
-const (
-	keep      = "keep"
-	fade      = "fade"
-	ringcache = "ringcache" // without replicas
+	ringcache = "ringcache"
 	valkey    = "valkey"
 )
 
+var products = []string{ringcache, valkey}
+
+// The periods that are no events.
 const (
-	// tick is how often requests are sent. Several at a time cost less CPU than each by itself.
-	tick = 500 * time.Millisecond
-	// maxPending bounds the requests of one run that wait for an answer.
-	maxPending = 50_000
-	// slotReload is how often go-redis fetches the slot table unless it is redirected.
-	slotReload = time.Minute
+	filling     = "fill"
+	peaceBefore = "peace before"
+	peaceAfter  = "peace after"
 )
 
-// run is one cluster, from its start to the end of the watch.
+const (
+	tick       = time.Millisecond // how often requests are sent
+	maxPending = 50_000           // requests that wait for an answer
+	// leadIn is the traffic before an event, so that the event meets requests under way.
+	leadIn     = time.Second
+	auditLimit = 3 * time.Minute
+)
+
+// run is the life of one cluster.
 type run struct {
-	runID
-	options  *options
-	event    event
+	*setting
+	result   *result
 	binary   string
+	records  recordSets
 	progress *log.Logger
+
+	cluster *drill.Machines
+	app     *application
+	meter   *meter
+	period  *period        // the current one
+	victim  int            // the machine that its event hits
+	trained map[string]int // dictionaries so far, by process
 }
 
-// execute makes the run and saves its result. It calls warmed when the steady load begins.
-func (r *run) execute(ctx context.Context, warmed func()) error {
-	if err := ctx.Err(); err != nil {
+// execute fills in the result. After an error, that has the periods which were complete.
+func (r *run) execute(ctx context.Context) (err error) {
+	r.period = &period{Name: "start"}
+	if r.cluster, err = r.startCluster(ctx); err != nil {
 		return err
 	}
-	if r.Fill == busy {
-		return r.executeMove(ctx)
+	defer r.cluster.Close()
+
+	r.meter = startMeter(ctx, r.cluster)
+	defer r.meter.stop()
+	r.app = newApplication(r.setting, r.cluster.Addrs())
+	defer r.app.close()
+
+	if err := r.fill(ctx); err != nil {
+		return err
+	}
+	if r.Millicores > 0 {
+		defer r.cluster.Throttle(ctx, float64(r.Millicores)/1000)()
 	}
 
-	cluster, err := r.startCluster(ctx)
-	if err != nil {
+	if err := r.live(ctx, peaceBefore, r.Peace); err != nil {
 		return err
 	}
-	defer cluster.Close()
-
-	app, err := newApplication(r.options, r.size().rowSize*r.event.scale, r.event.replicas)
-	if err != nil {
-		return err
-	}
-	if r.Fill == full {
-		app.rows.records = r.options.records
-	}
-	if r.compresses() {
-		if err := r.options.records.train(ctx, cluster.Addrs(), r.machines()*r.size().memory<<20); err != nil {
-			return fmt.Errorf("training: %w", err)
+	victims := rand.New(rand.NewPCG(0, r.Seed))
+	for _, name := range r.events() {
+		members := r.cluster.Members()
+		r.victim = members[victims.IntN(len(members))]
+		if err := r.live(ctx, name, r.Watch); err != nil {
+			return err
 		}
 	}
-	if err := app.warm(ctx, cluster.Addrs(), r.Fill); err != nil {
-		return fmt.Errorf("warming: %w", err)
-	}
-	warmed()
-	r.progress.Printf("%v: warm", r.runID)
 
-	result := &result{runID: r.runID, Replicas: r.event.replicas, Before: int(r.options.before.Seconds())}
-	result.Compressed = r.compresses()
-	if err := r.watch(ctx, cluster, app, result); err != nil {
-		return err
-	}
-	if result.ServersAfter, err = cluster.Servers(ctx); err != nil {
-		return err
-	}
-	if err := result.noteTrainings(ctx, cluster.Addrs(), r.Event == rolling.name); err != nil {
-		return err
-	}
-	if err := app.audit(ctx, cluster.Addrs()); err != nil {
-		return fmt.Errorf("reading logins, locks and tag sets back: %w", err)
-	}
-
-	result.Counts = app.tally.counts
-	result.Examples = app.tally.examples
-	return result.save(r.options.dir)
+	return r.live(ctx, peaceAfter, r.Peace)
 }
-
-func (r *run) size() size {
-	if r.Fill == full {
-		return r.options.full
-	}
-	return r.options.room
-}
-
-func (r *run) machines() int { return r.options.machines * r.event.scale }
 
 func (r *run) startCluster(ctx context.Context) (*drill.Machines, error) {
-	layout := drill.Layout{Binary: r.binary, Machines: r.machines(), Replicas: r.event.replicas, Memory: int64(r.size().memory) << 20}
-	if r.Product == valkey {
-		layout.Flags = strings.Fields(r.options.valkeyFlags)
-		if r.Fill == full {
-			layout.Memory = int64(float64(layout.Memory) * r.options.valkeyFactor)
-		}
+	layout := drill.Layout{Binary: r.binary, Machines: r.Machines, Replicas: r.Replicas, Memory: int64(r.Memory) << 20}
+	if r.result.Product == valkey {
+		layout.Flags = strings.Fields(r.ValkeyFlags)
+		layout.Memory = int64(float64(layout.Memory) * r.ValkeyFactor)
 		return drill.StartValkey(ctx, layout)
 	}
 
-	layout.Flags = strings.Fields(r.options.ringFlags)
-	layout.Env = []string{"GOMAXPROCS=1"} // dozens of nodes share the processors
-	if r.Product == keep {                // fade is the default, also of releases that lack the flag
-		layout.Flags = append(layout.Flags, "--after-crash", keep)
+	if r.Replicas > 0 {
+		layout.Flags = []string{"--after-crash", "keep"}
 	}
 	if r.compresses() {
 		layout.Flags = append(layout.Flags, "--compress", "row:*")
 	}
+	layout.Flags = append(layout.Flags, strings.Fields(r.RingFlags)...)
+	layout.Patience = r.Settle
+	layout.Impatient = func(err error) { r.remark("went on before the cluster had settled: %v", err) }
+
 	return drill.StartRing(ctx, layout)
 }
 
-// watch sends the steady load, and lets the event happen meanwhile.
-func (r *run) watch(ctx context.Context, cluster *drill.Machines, app *application, result *result) (err error) {
-	o := r.options
-	seeds := cluster.Addrs()
-	began := app.tally.begin(o.before + o.watch)
-
-	ctx, cancel := context.WithCancel(ctx)
-	plan := schedule{began: began, length: o.before + o.watch, stop: ctx, tick: tick, rate: o.rate, next: app.next, spread: min(slotReload, o.before)}
-	var load sync.WaitGroup
-	defer load.Wait()
-	defer cancel()
-	load.Go(func() { result.Lag = r.send(ctx, seeds, app, plan).Seconds() }) // ends with the watch, or with ctx
-
-	if err := proc.Pause(ctx, o.before); err != nil {
-		return err
+// fill is the first period. It lasts until the replicas are complete, since they are part of its cost.
+func (r *run) fill(ctx context.Context) error {
+	r.period = &period{Name: filling}
+	r.app.rows.records = r.records
+	if r.compresses() {
+		if err := r.records.train(ctx, r.cluster.Addrs(), r.bytes()); err != nil {
+			return fmt.Errorf("training: %w", err)
+		}
 	}
-	if err := result.noteTrainings(ctx, seeds, false); err != nil {
-		return err
-	}
-	if result.ServersBefore, err = cluster.Servers(ctx); err != nil {
+
+	err := r.measure(func() error {
+		if err := r.app.fill(ctx, r.cluster.Addrs()); err != nil {
+			return err
+		}
+		return r.cluster.Settle(ctx)
+	})
+	if err != nil {
 		return err
 	}
 
-	if err := r.event.script(r.stage(cluster, result, began), ctx); err != nil {
+	r.period.Took = r.period.Seconds
+	if err := r.finish(ctx); err != nil {
 		return err
 	}
-
-	load.Wait()
-	return ctx.Err()
+	return r.app.warm(ctx, r.cluster.Addrs())
 }
 
-func (r *run) stage(cluster *drill.Machines, result *result, began time.Time) *stage {
-	note := func(what string) {
-		result.Events = append(result.Events, drill.Event{At: time.Since(began).Seconds(), What: what})
-		r.progress.Printf("%v: %s", r.runID, what)
+// live is one period under traffic: its event, if the name is that of one, and then the watch.
+func (r *run) live(ctx context.Context, name string, watch time.Duration) error {
+	if watch == 0 {
+		return nil
 	}
-	return &stage{options: r.options, cluster: cluster, machines: r.machines(), note: note}
+
+	r.period = &period{Name: name}
+	if err := r.inspect(ctx, r.app.prepare); err != nil {
+		return fmt.Errorf("storing logins and locks: %w", err)
+	}
+
+	event := events[name]
+	err := r.measure(func() error {
+		stop := r.send(ctx, newRequests(r.setting, len(r.result.Periods), event.plainWrites))
+		defer stop()
+
+		if event.script != nil && proc.Pause(ctx, leadIn) == nil {
+			began := time.Now()
+			if err := event.script(r, ctx); err != nil {
+				return err
+			}
+			r.period.Took = time.Since(began).Seconds()
+		}
+
+		r.period.BeforeWatch = r.app.tally.snapshot()
+		return proc.Pause(ctx, watch)
+	})
+	if err != nil {
+		return err
+	}
+
+	if err := r.inspect(ctx, r.app.audit); err != nil {
+		return fmt.Errorf("reading logins and locks back: %w", err)
+	}
+	return r.finish(ctx)
 }
 
-// schedule says when which requests are sent.
-type schedule struct {
-	began  time.Time
-	length time.Duration
-	stop   context.Context // ends it early, without failing the requests that are under way
-	tick   time.Duration
-	rate   int
-	next   func() request
-	// spread is the time over which the clients start. One may learn of a failover only at its next
-	// reload of the slot table, and a crash should be neither just before nor just after all of those.
-	spread time.Duration
+// inspect repeats a step between periods until it succeeds, each time with a fresh slot table.
+func (r *run) inspect(ctx context.Context, step func(context.Context, *redis.ClusterClient, *period) error) error {
+	return proc.PollEach(ctx, time.Second, auditLimit, func(ctx context.Context) error {
+		client := connect(r.cluster.Addrs(), batchTimeout)
+		defer client.Close()
+		return step(ctx, client, r.period)
+	})
 }
 
-// send starts each request at its time, whether or not earlier ones were answered, as users do. It
-// returns how far it fell behind at most.
-func (r *run) send(ctx context.Context, seeds []string, app *application, plan schedule) (lag time.Duration) {
-	o := r.options
-	var clients []*redis.ClusterClient
-	var requests sync.WaitGroup
+// measure notes what the servers spend while work runs.
+func (r *run) measure(work func() error) error {
+	r.progress.Printf("%s: %s", r.result.Product, r.period.Name)
+	r.app.tally.begin()
+	if _, err := r.meter.take(); err != nil {
+		return err
+	}
+
+	workErr := work()
+	spent, err := r.meter.take()
+	r.period.cost = spent
+	r.period.Seconds = time.Since(r.app.tally.began).Seconds()
+
+	return cmp.Or(workErr, err)
+}
+
+// finish adds the current period to the result.
+func (r *run) finish(ctx context.Context) (err error) {
+	p := r.period
+	p.counted = r.app.tally.counted
+	p.P99 = r.app.tally.latencies.Quantile(0.99)
+	p.Longest = r.app.tally.latencies.Quantile(1)
+	p.Machines = len(r.cluster.Members())
+	r.app.tally.begin()
+	r.result.Periods = append(r.result.Periods, p)
+
+	if p.Lag > time.Second {
+		r.remark("requests were sent up to %.1f s late; the machine was too busy", p.Lag.Seconds())
+	}
+	if p.Servers, err = r.cluster.Servers(ctx); err != nil {
+		return err
+	}
+	r.noteTrainings()
+
+	return nil
+}
+
+// send starts each request at its time, whether or not earlier ones were answered, as users do.
+// stop waits for those that are under way.
+func (r *run) send(ctx context.Context, requests *requests) (stop func()) {
+	var running sync.WaitGroup
 	pending := make(chan struct{}, maxPending)
+	began := time.Now()
+	gap := time.Second / time.Duration(r.Rate)
 
-	sent := 0
-	for due := time.Duration(0); due < plan.length; due += plan.tick {
-		if proc.Pause(plan.stop, due-time.Since(plan.began)) != nil {
-			break
-		}
-		lag = max(lag, time.Since(plan.began)-due)
+	stopTicks := proc.Watch(ctx, tick, func() {
+		elapsed := time.Since(began)
+		r.period.Lag = max(r.period.Lag, elapsed-time.Duration(requests.count)*gap)
 
-		nextClient := plan.spread * time.Duration(len(clients)) / time.Duration(o.clients)
-		if len(clients) < o.clients && due >= nextClient {
-			clients = append(clients, connect(seeds))
-		}
-
-		for ; sent < int((due+plan.tick).Seconds()*float64(plan.rate)); sent++ {
-			request := plan.next()
-			client := clients[sent%len(clients)]
-			answered := app.latencies.begin()
+		for requests.count < int(elapsed/gap) {
+			request := requests.next()
 			pending <- struct{}{}
-			requests.Go(func() { // ends with go-redis's timeouts
-				if err := app.serve(ctx, client, request); err != nil {
-					app.tally.note(failedRequests, err.Error())
-				}
-				answered()
+			running.Go(func() { // ends with the request's timeout
+				r.app.answer(ctx, request, began.Add(elapsed))
 				<-pending
 			})
 		}
-	}
+	})
 
-	requests.Wait()
-	for _, client := range clients {
-		_ = client.Close()
+	return func() {
+		stopTicks()
+		running.Wait()
 	}
-	return lag
 }
 
-// connect returns a client with go-redis's defaults.
-func connect(seeds []string) *redis.ClusterClient {
-	return redis.NewClusterClient(&redis.ClusterOptions{Addrs: seeds})
+// mark notes a step of an event.
+func (r *run) mark(format string, args ...any) {
+	what := fmt.Sprintf(format, args...)
+	r.period.Steps = append(r.period.Steps, drill.Event{At: time.Since(r.app.tally.began).Seconds(), What: what})
+	r.progress.Printf("%s:   %s", r.result.Product, what)
+}
+
+// remark notes what a reader of the tables must know.
+func (r *run) remark(format string, args ...any) {
+	what := r.period.Name + ": " + strings.Join(strings.Fields(fmt.Sprintf(format, args...)), " ")
+	r.result.Remarks = append(r.result.Remarks, what)
+	r.progress.Printf("%s: %s", r.result.Product, what)
 }

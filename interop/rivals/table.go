@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"strconv"
+	"sync/atomic"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/ringcache/ringcache/internal/lab/checker"
@@ -21,10 +22,32 @@ type table struct {
 	checker  *checker.Checker
 	tally    *tally
 	old      counter
+
+	sample []atomic.Int32 // the state of every stride-th value
+	stride int
 }
 
+const sampleSize = 20_000
+
 func newTable(prefix string, count, meanSize int, tally *tally, old counter) *table {
-	return &table{prefix: prefix, meanSize: meanSize, checker: checker.New(checker.Options{Keys: count}), tally: tally, old: old}
+	t := &table{prefix: prefix, meanSize: meanSize, checker: checker.New(checker.Options{Keys: count}), tally: tally, old: old}
+	t.stride = 1 + count/sampleSize
+	t.sample = make([]atomic.Int32, 1+(count-1)/t.stride)
+	return t
+}
+
+func (t *table) sampledKeys() (keys []string) {
+	for i := range t.sample {
+		keys = append(keys, t.key(i*t.stride))
+	}
+	return keys
+}
+
+// watch notes the first thing that happens to a sampled value in a period.
+func (t *table) watch(number int, state int32) {
+	if number%t.stride == 0 {
+		t.sample[number/t.stride].CompareAndSwap(present, state)
+	}
 }
 
 func (t *table) key(number int) string { return t.prefix + strconv.Itoa(number) }
@@ -45,9 +68,9 @@ func (t *table) read(ctx context.Context, client *redis.ClusterClient, number in
 	key := t.key(number)
 	mark := t.checker.Look(number, 0)
 	value, hit, err := get(ctx, client, key)
-	t.tally.add(reads)
+	t.tally.add(reads, 1)
 	if err != nil {
-		t.tally.add(loads)
+		t.tally.add(loads, 1)
 		return false, err
 	}
 
@@ -57,8 +80,9 @@ func (t *table) read(ctx context.Context, client *redis.ClusterClient, number in
 	switch t.checker.Judge(mark, value, hit) {
 	case checker.Legal:
 	case checker.Absent:
-		t.tally.add(loads)
-		t.tally.add(misses)
+		t.tally.add(loads, 1)
+		t.tally.add(misses, 1)
+		t.watch(number, missed)
 	case checker.Stale, checker.Resurrected:
 		t.tally.note(t.old, key)
 	default:
@@ -73,6 +97,7 @@ func (t *table) fill(ctx context.Context, client redis.Cmdable, number int) erro
 		return nil
 	}
 
+	t.watch(number, unwatched)
 	err := client.Set(ctx, t.key(number), t.value(write), 0).Err()
 	t.checker.End(write, err == nil, 0)
 	return err
@@ -84,6 +109,7 @@ func (t *table) remove(ctx context.Context, client redis.Cmdable, number int) er
 		return nil
 	}
 
+	t.watch(number, unwatched)
 	err := client.Del(ctx, t.key(number)).Err()
 	t.checker.End(write, err == nil, 0)
 	return err

@@ -2,92 +2,104 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"sync"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/lab/workload"
 )
 
-// counter names something that is counted for each second.
 type counter string
 
 const (
-	reads           counter = "reads" // of rows and pages
-	loads           counter = "loads" // from the database: misses, and reads that failed
-	misses          counter = "misses"
-	failedRequests  counter = "failed_requests"
-	oldValues       counter = "old_values"   // read after their delete was acknowledged
-	oldPages        counter = "old_pages"    // read after their tag was invalidated
-	wrongValues     counter = "wrong_values" // torn, or never written under their key
-	awaitedWrites   counter = "awaited_writes"
-	confirmedWrites counter = "confirmed_writes"
-	lostLogins      counter = "lost_logins"
-	lostLocks       counter = "lost_locks"
-	lostTagSets     counter = "lost_tag_sets"
-	foundAgain      counter = "found_again" // lost logins and locks that the cache had only hidden for a time
+	served         counter = "requests"
+	reads          counter = "reads" // of rows and pages
+	loads          counter = "loads" // reads that missed or failed
+	misses         counter = "misses"
+	failedRequests counter = "failed_requests"
+	lostLogins     counter = "lost_logins"
+	lostLocks      counter = "locks_granted_twice"
+	lostTagSets    counter = "lost_tag_sets"
+	countersBack   counter = "counters_set_back"
+	staleValues    counter = "stale_values"
+	stalePages     counter = "stale_pages"
+	wrongValues    counter = "wrong_values" // torn, or written by nobody
+	batchWrites    counter = "batch_writes" // of the fill or a bulk load
 )
 
-// confirmed counts those of the losses in c whose write WAIT had confirmed.
+// confirmed counts those losses whose write WAIT had confirmed.
 func (c counter) confirmed() counter { return c + "_confirmed" }
 
-// maxExamples bounds the cases of one counter that are kept in words.
-const maxExamples = 20
+const maxExamples = 5 // for each counter
 
-// tally counts from begin on. It is safe for concurrent use.
+// counted is what the application has noticed in one period.
+type counted struct {
+	Counts   map[counter]int      `json:"counts"`
+	Loads    []int                `json:"loads_by_second"`
+	Examples map[counter][]string `json:"examples,omitempty"`
+}
+
+// tally counts for the current period. It is safe for concurrent use.
 type tally struct {
-	mu      sync.Mutex
-	began   time.Time
-	seconds int
-	// counts has one more element than seconds, for all that is counted after the watch.
-	counts   map[counter][]int
-	examples map[counter][]string
+	mu sync.Mutex
+	counted
+	began     time.Time
+	latencies workload.Histogram
 }
 
-func (t *tally) begin(length time.Duration) time.Time {
+func (t *tally) begin() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
+	t.counted = counted{Counts: map[counter]int{}, Examples: map[counter][]string{}}
 	t.began = time.Now()
-	t.seconds = int(length.Seconds())
-	t.counts = map[counter][]int{}
-	t.examples = map[counter][]string{}
-	return t.began
+	t.latencies = workload.Histogram{}
 }
 
-// end ends the watch now, and not after the length that begin was given.
-func (t *tally) end() {
+func (t *tally) add(c counter, n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	t.seconds = min(t.seconds, int(time.Since(t.began).Seconds()))
-	for c, counts := range t.counts {
-		t.counts[c] = counts[:t.seconds+1]
+	t.Counts[c] += n
+	if c == loads {
+		second := int(time.Since(t.began).Seconds())
+		for len(t.Loads) <= second {
+			t.Loads = append(t.Loads, 0)
+		}
+		t.Loads[second] += n
 	}
 }
 
-func (t *tally) add(c counter) { t.note(c, "") }
-
-// note counts a case, and keeps the first descriptions for whoever looks for the cause.
-func (t *tally) note(c counter, description string) {
+func (t *tally) answered(after time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.began.IsZero() {
-		return
-	}
 
-	now := time.Since(t.began).Seconds()
-	if t.counts[c] == nil {
-		t.counts[c] = make([]int, t.seconds+1)
-	}
-	t.counts[c][min(int(now), t.seconds)]++
+	t.Counts[served]++
+	t.latencies.Record(after)
+}
 
-	if description != "" && len(t.examples[c]) < maxExamples {
-		t.examples[c] = append(t.examples[c], fmt.Sprintf("%.1f s: %s", now, description))
+// note counts one, and keeps the first few as examples.
+func (t *tally) note(c counter, example string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.Counts[c]++
+	if len(t.Examples[c]) < maxExamples {
+		t.Examples[c] = append(t.Examples[c], fmt.Sprintf("%.1f s: %s", time.Since(t.began).Seconds(), example))
 	}
 }
 
-// lose counts the loss of what a write had stored under key.
 func (t *tally) lose(c counter, key string, write receipt) {
-	t.add(c)
+	example := fmt.Sprintf("%s, written %.1f s before", key, time.Since(write.at).Seconds())
+	t.note(c, example)
 	if write.confirmed {
-		t.note(c.confirmed(), fmt.Sprintf("%s, written %.1f s before", key, time.Since(write.at).Seconds()))
+		t.note(c.confirmed(), example)
 	}
+}
+
+func (t *tally) snapshot() map[counter]int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	return maps.Clone(t.Counts)
 }

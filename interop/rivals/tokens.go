@@ -3,9 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
-
-	"github.com/redis/go-redis/v9"
 )
 
 // token is a login or a lock: a key that only the cache has, so that its loss cannot be made good.
@@ -18,8 +17,8 @@ type token struct {
 	// and must not look like the loss of the next one.
 	generation int
 	write      receipt
-	deleted    string // an earlier key whose delete was acknowledged, until that has been checked
-	lost       string // the latest key that was missing
+	deleted    []string // earlier keys whose deletes were acknowledged, and which must stay away
+	doubtful   int      // a generation with a failed write, which may yet arrive after the delete
 }
 
 func newTokens(kind kind, count int) []token {
@@ -33,85 +32,108 @@ func newTokens(kind kind, count int) []token {
 
 func (t *token) key() string { return fmt.Sprintf("%s:%d:%d", t.kind, t.number, t.generation) }
 
-// useToken checks a token, and renews it if it is a login. If it is gone or ends, a new one takes its place.
-func (a *application) useToken(ctx context.Context, client *redis.ClusterClient, t *token, ends bool) (err error) {
+func (a *application) createToken(t *token) commands {
+	if t.kind == login {
+		return a.storeLogin(t.key(), true)
+	}
+	return a.takeLock(t.key())
+}
+
+// useToken checks a token. If it is gone or ends, a new one takes its place.
+func (a *application) useToken(ctx context.Context, t *token, ends bool) (err error) {
 	if !t.busy.TryLock() {
 		return nil
 	}
 	defer t.busy.Unlock()
 
-	if err := a.checkToken(ctx, client, t); err != nil {
-		return err
+	check := a.contend
+	if t.kind == login {
+		check = a.visit
+	}
+	if t.write.stored {
+		if err := check(ctx, t); err != nil {
+			t.doubtful = t.generation
+			return err
+		}
 	}
 
 	if t.write.stored && ends {
-		t.write = receipt{}
-		if err := client.Del(ctx, t.key()).Err(); err != nil {
+		if err := a.endToken(ctx, t); err != nil {
 			return err
 		}
-		t.deleted = t.key()
 	}
-
-	switch {
-	case !t.write.stored:
+	if !t.write.stored {
 		t.generation++
-		t.write, err = a.writeAndWait(ctx, client, t.key(), func(to redis.Cmdable) redis.Cmder {
-			return to.SetNX(ctx, t.key(), t.key(), lifetime)
-		})
-	case t.kind == login:
-		err = client.Expire(ctx, t.key(), lifetime).Err()
+		t.write, err = a.writeAndWait(ctx, t.key(), a.createToken(t))
 	}
 	return err
 }
 
-// checkToken counts a token that is gone, and a deleted one that is back, once each.
-func (a *application) checkToken(ctx context.Context, client *redis.ClusterClient, t *token) error {
-	if t.deleted != "" {
-		_, found, err := get(ctx, client, t.deleted)
-		if err != nil {
-			return err
-		}
-		if found {
-			a.tally.note(oldValues, t.deleted)
-		}
-		t.deleted = ""
-	}
-	if !t.write.stored {
-		return nil
-	}
+// visit reads a login, and renews it.
+func (a *application) visit(ctx context.Context, t *token) error {
+	key := t.key()
+	value, err := a.readLogin(key).send(ctx, a.client)
 
-	value, found, err := get(ctx, client, t.key())
 	switch {
 	case err != nil:
-		return err
-	case !found:
-		a.tally.lose(t.losses(), t.key(), t.write)
-		t.lost = t.key()
-		t.write = receipt{}
-	case string(value) != t.key():
-		a.tally.note(wrongValues, t.key())
+	case value == nil:
+		a.loseToken(t)
+	case value != string(a.loginValue(key)):
+		a.tally.note(wrongValues, key)
+	case a.Renewal == "write":
+		_, err = a.storeLogin(key, false).send(ctx, a.client)
+	case a.Renewal == "expire":
+		_, err = commands{{"EXPIRE", key, lifetime}}.send(ctx, a.client)
 	}
-	return nil
+	return err
 }
 
-// auditToken is the last check of a token. A key that was missing and is there again has logged its user
-// out all the same, but the cause is another.
-func (a *application) auditToken(ctx context.Context, client *redis.ClusterClient, t *token) error {
-	if t.lost != "" {
-		_, found, err := get(ctx, client, t.lost)
-		if err != nil {
-			return err
-		}
-		if found {
-			a.tally.note(foundAgain, t.lost)
-		}
+// contend asks for a lock that is held.
+func (a *application) contend(ctx context.Context, t *token) error {
+	granted, err := a.takeLock(t.key()).send(ctx, a.client)
+	if err == nil && granted != nil {
+		a.loseToken(t)
 	}
-	return a.checkToken(ctx, client, t)
+	return err
 }
 
-func (t *token) losses() counter {
+func (a *application) endToken(ctx context.Context, t *token) error {
+	const remembered = 2 // deleted keys of each token
+
+	end := commands{{"DEL", t.key()}}
+	if t.kind == lock {
+		end = a.releaseLock(t.key())
+	}
+
+	t.write = receipt{}
+	_, err := end.send(ctx, a.client)
+	if err == nil && t.doubtful != t.generation {
+		t.deleted = append(t.deleted, t.key())
+		t.deleted = t.deleted[max(0, len(t.deleted)-remembered):]
+	}
+	return err
+}
+
+func (a *application) loseToken(t *token) {
+	losses := lostLocks
 	if t.kind == login {
-		return lostLogins
+		losses = lostLogins
 	}
-	return lostLocks
+
+	a.tally.lose(losses, t.key(), t.write)
+	t.write = receipt{}
+}
+
+// auditToken counts a token that is gone, and deleted ones that are back, once each.
+func (a *application) auditToken(t *token, found map[string]bool) {
+	if t.write.stored && !found[t.key()] {
+		a.loseToken(t)
+	}
+
+	t.deleted = slices.DeleteFunc(t.deleted, func(key string) bool {
+		if found[key] {
+			a.tally.note(staleValues, key)
+		}
+		return found[key]
+	})
 }

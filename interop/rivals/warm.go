@@ -5,130 +5,91 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 )
 
 const (
-	warmBatch   = 256 // requests in one pipeline
-	warmCallers = 32  // for requests that cannot share one
+	batchSize    = 500 // commands in one pipeline, which go-redis splits among the servers
+	batchTimeout = time.Minute
+	fillCallers  = 8
 )
 
-// warm brings a cluster close to the state that hours of the load would leave.
-func (a *application) warm(ctx context.Context, seeds []string, fill string) error {
-	client := connect(seeds)
+// fill stores the rows at top speed, the hottest last. It leaves out cold ones that neither product could keep.
+func (a *application) fill(ctx context.Context, seeds []string) error {
+	count := a.Rows
+	if a.Records == "" {
+		count = min(count, int(1.5*max(1, a.ValkeyFactor)*float64(a.bytes()))/(a.RowSize+rowOverhead))
+	}
+
+	client := connect(seeds, batchTimeout)
 	defer client.Close()
 
-	if fill == room {
-		if err := a.storeRows(ctx, client); err != nil {
-			return err
-		}
-		return a.storeOthers(ctx, client)
-	}
-
-	// What a full cache holds is up to its eviction, so it has to see the requests. Only the last
-	// round has logins, locks and pages, which cost round trips of their own.
-	if err := a.replay(ctx, client, (a.options.warm-1)*a.options.rows, false); err != nil {
-		return err
-	}
-	if err := a.storeOthers(ctx, client); err != nil {
-		return err
-	}
-	return a.replay(ctx, client, a.options.rows, true)
-}
-
-// storeRows stores what a cache with room has in the long run: each row, unless the last request for
-// it was an update. That is equally likely for all rows.
-func (a *application) storeRows(ctx context.Context, client *redis.ClusterClient) error {
-	pipeline := client.Pipeline()
-	for number := range a.options.rows {
-		if a.random.Float64() >= updateShare {
-			_ = a.rows.fill(ctx, pipeline, number) // Exec has the error
-		}
-
-		if pipeline.Len() == warmBatch || number == a.options.rows-1 {
-			if _, err := pipeline.Exec(ctx); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// storeOthers stores every login, lock and page.
-func (a *application) storeOthers(ctx context.Context, client *redis.ClusterClient) error {
-	var requests []request
-	for number := range a.logins {
-		requests = append(requests, request{kind: login, number: number})
-	}
-	for number := range a.locks {
-		requests = append(requests, request{kind: lock, number: number})
-	}
-	for number := range len(a.tags) * pagesPerTag {
-		requests = append(requests, request{kind: page, number: number})
-	}
-	return a.serveAll(ctx, client, requests)
-}
-
-// replay serves the next count requests at top speed: those for rows, and the others if asked.
-func (a *application) replay(ctx context.Context, client *redis.ClusterClient, count int, withOthers bool) error {
-	for ; count > 0; count -= warmBatch {
-		var rows, others []request
-		for range min(count, warmBatch) {
-			r := a.next()
-			if r.kind == row {
-				rows = append(rows, r)
-			} else if withOthers {
-				others = append(others, r)
-			}
-		}
-
-		if err := errors.Join(a.serveRows(ctx, client, rows), a.serveAll(ctx, client, others)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// serveRows sends the reads in one pipeline, and the fills and deletes in a second one.
-func (a *application) serveRows(ctx context.Context, client *redis.ClusterClient, requests []request) error {
-	pipeline := client.Pipeline()
-	reads := make([]*redis.StringCmd, len(requests))
-	for i, r := range requests {
-		if !r.deletes {
-			reads[i] = pipeline.Get(ctx, a.rows.key(r.number))
-		}
-	}
-	_, _ = pipeline.Exec(ctx) // each read has its own error
-
-	for i, r := range requests {
-		switch {
-		case r.deletes:
-			_ = a.rows.remove(ctx, pipeline, r.number) // Exec has the error
-		case errors.Is(reads[i].Err(), redis.Nil):
-			_ = a.rows.fill(ctx, pipeline, r.number)
-		case reads[i].Err() != nil:
-			return reads[i].Err()
-		}
-	}
-	_, err := pipeline.Exec(ctx)
-	return err
-}
-
-// serveAll serves requests side by side. Those for one token or tag set have one caller, so none is left out.
-func (a *application) serveAll(ctx context.Context, client *redis.ClusterClient, requests []request) error {
-	failures := make([]error, warmCallers)
-	var callers sync.WaitGroup
-	for caller := range warmCallers {
-		callers.Go(func() { // ends with its requests
-			for _, r := range requests {
-				if (r.number/pagesPerTag)%warmCallers == caller && failures[caller] == nil {
-					failures[caller] = a.serve(ctx, client, r)
+	var taken atomic.Int64
+	var running sync.WaitGroup
+	failures := make([]error, fillCallers)
+	for caller := range fillCallers {
+		running.Go(func() { // ends with the rows, or with ctx
+			for failures[caller] == nil && ctx.Err() == nil {
+				first := int(taken.Add(batchSize)) - batchSize
+				if first >= count {
+					return
 				}
+
+				pipeline := client.Pipeline()
+				for number := first; number < min(count, first+batchSize); number++ {
+					_ = a.rows.fill(ctx, pipeline, count-1-number) // the pipeline has the error
+				}
+				a.tally.add(batchWrites, pipeline.Len())
+				failures[caller] = execute(ctx, pipeline)
 			}
 		})
 	}
+	running.Wait()
 
-	callers.Wait()
-	return cmp.Or(failures...)
+	return cmp.Or(ctx.Err(), cmp.Or(failures...))
+}
+
+// warm reads rows at top speed and stores what misses, because what a full cache holds is up to the
+// requests that it has seen. Then it shows every page once.
+func (a *application) warm(ctx context.Context, seeds []string) error {
+	client := connect(seeds, batchTimeout)
+	defer client.Close()
+	pipeline := client.Pipeline()
+	requests := newRequests(a.setting, 0, 0)
+
+	for range a.Warm / batchSize {
+		var numbers [batchSize]int
+		var answers [batchSize]*redis.StringCmd
+		for i := range numbers {
+			numbers[i] = requests.row()
+			answers[i] = pipeline.Get(ctx, a.rows.key(numbers[i]))
+		}
+		if err := execute(ctx, pipeline); err != nil {
+			return err
+		}
+
+		for i, number := range numbers {
+			if errors.Is(answers[i].Err(), redis.Nil) {
+				_ = a.rows.fill(ctx, pipeline, number) // the pipeline has the error
+			}
+		}
+		if err := execute(ctx, pipeline); err != nil {
+			return err
+		}
+	}
+
+	var showing sync.WaitGroup
+	for tag := range tagCount {
+		showing.Go(func() { // ends with its pages
+			for i := range pagesPerTag {
+				a.answer(ctx, request{kind: page, number: tag*pagesPerTag + i}, time.Now())
+			}
+		})
+	}
+	showing.Wait()
+
+	return ctx.Err()
 }

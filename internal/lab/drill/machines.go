@@ -3,6 +3,7 @@ package drill
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -17,10 +18,14 @@ const Zones = 3
 type Layout struct {
 	Binary   string   // ringcache, or valkey-server
 	Flags    []string // further flags of each server
-	Env      []string // further variables of each node of ring-cache, as NAME=value
-	Machines int      // a multiple of Zones
+	Machines int
 	Replicas int
 	Memory   int64 // bytes on each machine, for entries and their copies
+
+	// Patience bounds each wait for ring-cache to settle. The next step is then taken all the same, and
+	// Impatient is told why. Without them a wait fails after MoveLimit.
+	Patience  time.Duration
+	Impatient func(error)
 }
 
 // Machines is a cluster whose processes are grouped by the machine that they would run on, so that
@@ -34,6 +39,7 @@ type Machines struct {
 	set     *nodeSet
 	restart func(context.Context, *node) error
 	placed  [][]node // by machine, whether they run or not
+	members []int    // the machines that have not been drained
 }
 
 // startMachines places perMachine nodes on each machine, and has form make a cluster of them.
@@ -44,14 +50,12 @@ func startMachines(l Layout, perMachine int, form func(*Machines) error) (*Machi
 		return nil, err
 	}
 
-	m := &Machines{layout: l, host: ownHost(), set: set, placed: make([][]node, l.Machines)}
-	for i := range l.Machines * perMachine {
-		n, err := set.place(m.host)
-		if err != nil {
+	m := &Machines{layout: l, host: ownHost(), set: set}
+	for range l.Machines {
+		if _, err := m.addMachine(perMachine); err != nil {
 			m.Close()
 			return nil, err
 		}
-		m.placed[i/perMachine] = append(m.placed[i/perMachine], n)
 	}
 
 	if err := form(m); err != nil {
@@ -74,7 +78,7 @@ func StartRing(ctx context.Context, l Layout) (*Machines, error) {
 				return err
 			}
 		}
-		return await(ctx, cluster.settled)
+		return operator.Settle(ctx)
 	})
 }
 
@@ -83,43 +87,40 @@ func (m *Machines) Start(ctx context.Context, machine int) error {
 	return together(m.placed[machine], func(n node) error { return m.restart(ctx, &n) })
 }
 
-// Kill ends all processes of the machines with SIGKILL, at the same time.
-func (m *Machines) Kill(machines ...int) {
-	var victims []*node
-	for _, machine := range machines {
-		victims = append(victims, m.running(machine)...)
-	}
-
-	_ = together(victims, func(n *node) error {
+// Kill ends all processes of a machine with SIGKILL, at the same time.
+func (m *Machines) Kill(machine int) {
+	_ = together(m.running(machine), func(n *node) error {
 		m.set.kill(n)
 		return nil
 	})
 }
 
-// Freeze stops the processes of a machine with SIGSTOP, and lets them continue after a time.
-func (m *Machines) Freeze(ctx context.Context, machine int, length time.Duration) error {
-	return together(m.running(machine), func(n *node) error {
-		resume, err := n.proc.Freeze()
-		if err != nil {
-			return err
+func (m *Machines) running(machine int) []*node {
+	return slices.DeleteFunc(m.set.nodes(), func(n *node) bool { return n.machine != machine })
+}
+
+// Members returns the numbers of the machines that have not been drained, oldest first.
+func (m *Machines) Members() []int { return slices.Clone(m.members) }
+
+// Next returns the member after a machine. It holds replicas of that machine's keys.
+func (m *Machines) Next(machine int) int {
+	return m.members[(slices.Index(m.members, machine)+1)%len(m.members)]
+}
+
+// AwaitOwner waits until the next member shows a machine with slots, or with none.
+func (m *Machines) AwaitOwner(ctx context.Context, machine int, wanted bool, limit time.Duration) error {
+	return proc.PollEach(ctx, askEvery, limit, func(ctx context.Context) error {
+		owners, err := m.set.ask.Slots(ctx, m.placed[m.Next(machine)][0].addr)
+		owns := slices.ContainsFunc(m.placed[machine], func(n node) bool { return slices.Contains(owners, n.addr) })
+		if err == nil && owns != wanted {
+			return fmt.Errorf("machine %d owns slots: %v", machine, owns)
 		}
-		defer resume()
-		return proc.Pause(ctx, length)
+		return err
 	})
 }
 
-func (m *Machines) running(machine int) (nodes []*node) {
-	for _, n := range m.set.nodes() {
-		for _, placed := range m.placed[machine] {
-			if n.addr == placed.addr {
-				nodes = append(nodes, n)
-			}
-		}
-	}
-	return nodes
-}
-
-// Addrs returns the addresses of the running servers.
+// Addrs returns the addresses of the running servers, and is safe for concurrent use. They share a
+// host, from which they also connect to each other.
 func (m *Machines) Addrs() []string { return m.set.addrs() }
 
 // Owners returns the slot table.

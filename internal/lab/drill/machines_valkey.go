@@ -40,10 +40,7 @@ func StartValkey(ctx context.Context, l Layout) (*Machines, error) {
 		if err := m.introduce(ctx); err != nil {
 			return err
 		}
-		if err := m.attachReplicas(ctx); err != nil {
-			return err
-		}
-		return await(ctx, operator.settled)
+		return operator.attachReplicas(ctx)
 	})
 }
 
@@ -53,7 +50,9 @@ func (m *Machines) startValkeyServer(ctx context.Context, n *node) error {
 	host, _, _ := net.SplitHostPort(n.addr)
 	n.flags = append([]string{
 		"--cluster-announce-ip", host,
-		"--bind-source-addr", "127.0.0.1", // protected mode admits no other loopback address
+		"--bind-source-addr", host,
+		"--protected-mode", "no", // it would admit no loopback address but 127.0.0.1
+		"--cluster-allow-replica-migration", "no", // the operator knows the machines, Valkey does not
 		"--maxmemory-policy", "allkeys-lfu",
 		"--repl-backlog-size", strconv.Itoa(valkeyBacklog),
 		"--repl-diskless-sync-delay", "0",
@@ -81,7 +80,7 @@ func (m *Machines) startValkeyServer(ctx context.Context, n *node) error {
 
 // assignSlots makes the first server of a machine the primary of that machine's share.
 func (m *Machines) assignSlots(ctx context.Context, machine int) error {
-	first, count := m.share(machine)
+	first, count := share(machine, m.layout.Machines)
 	_, err := m.set.ask.Do(ctx, m.placed[machine][0].addr, "CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(first), strconv.Itoa(first+count-1))
 	return err
 }
@@ -97,27 +96,6 @@ func (m *Machines) introduce(ctx context.Context) error {
 		for _, earlier := range addrs[:i] {
 			host, port, _ := net.SplitHostPort(earlier)
 			if _, err := m.set.ask.Do(ctx, addr, "CLUSTER", "MEET", host, port); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func (m *Machines) attachReplicas(ctx context.Context) error {
-	for machine, nodes := range m.placed {
-		id, err := m.set.ask.Do(ctx, nodes[0].addr, "CLUSTER", "MYID")
-		if err != nil {
-			return err
-		}
-
-		for i := 1; i < len(nodes); i++ {
-			replica := m.placed[(machine+i)%len(m.placed)][i]
-			err := await(ctx, func(ctx context.Context) error { // it fails until the two have met
-				_, err := m.set.ask.Do(ctx, replica.addr, "CLUSTER", "REPLICATE", id.Text())
-				return err
-			})
-			if err != nil {
 				return err
 			}
 		}

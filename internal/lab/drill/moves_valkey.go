@@ -4,37 +4,24 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/fleet"
 	"github.com/ringcache/ringcache/internal/lab/proc"
-	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
-// valkeyLinger is how long a server that has given up its slots goes on redirecting. Without that,
-// go-redis would try its address for up to a minute.
+// valkeyLinger is how long a server that has given up its slots goes on redirecting, so that
+// clients learn of the change without a failed request.
 const valkeyLinger = time.Second
 
-// valkeyOperator moves slots by the atomic migration of Valkey 9. Join and Drain expect the slots as
-// StartValkey has assigned them, and no replicas. Restart needs replicas.
+// valkeyOperator keeps one primary on each machine, with equal shares and its replicas on the next
+// machines. It moves slots by the atomic migration of Valkey 9.
 type valkeyOperator struct {
 	m       *Machines
 	cluster *redisSystem
-}
-
-// migration is the slots from first to last, on their way between two addresses.
-type migration struct {
-	from, to    string
-	first, last int
-}
-
-// share returns the first slot of a machine's share, and how many it has.
-func (m *Machines) share(machine int) (first, count int) {
-	first = machine * ring.Slots / m.layout.Machines
-	return first, (machine+1)*ring.Slots/m.layout.Machines - first
 }
 
 func (o valkeyOperator) do(ctx context.Context, addr string, args ...string) error {
@@ -49,153 +36,173 @@ func (o valkeyOperator) settled(ctx context.Context) error {
 	return o.cluster.settled(ctx)
 }
 
-func (o valkeyOperator) Join(ctx context.Context) error {
-	added, err := o.m.addMachine()
-	if err != nil {
-		return err
-	}
-	newcomer := &o.m.placed[added][0]
-	if err := o.m.startValkeyServer(ctx, newcomer); err != nil {
+func (o valkeyOperator) Settle(ctx context.Context) error {
+	if err := awaitMove(ctx, o.settled); err != nil {
 		return err
 	}
 
-	var migrations []migration
-	host, port, _ := net.SplitHostPort(newcomer.addr)
-	for machine := range added {
-		from := o.m.placed[machine][0].addr
-		if err := o.do(ctx, from, "CLUSTER", "MEET", host, port); err != nil {
-			return err
-		}
-		first, count := o.m.share(machine)
-		migrations = append(migrations, migration{from, newcomer.addr, first, first + count/(added+1) - 1})
-	}
-
-	if err := await(ctx, o.settled); err != nil {
-		return err
-	}
-	if err := o.migrate(ctx, migrations); err != nil {
-		return err
-	}
-	return await(ctx, o.settled)
-}
-
-func (o valkeyOperator) Drain(ctx context.Context, machine int, grace time.Duration) error {
-	from := o.m.placed[machine][0].addr
-	id, err := o.m.set.ask.Do(ctx, from, "CLUSTER", "MYID")
-	if err != nil {
-		return err
-	}
-
-	var migrations []migration
-	first, count := o.m.share(machine)
-	others := slices.DeleteFunc(o.m.Addrs(), func(addr string) bool { return addr == from })
-	for i, to := range others {
-		migrations = append(migrations, migration{from, to, first + i*count/len(others), first + (i+1)*count/len(others) - 1})
-	}
-
-	err = withinGrace(ctx, grace, func(ctx context.Context) error {
-		if err := o.migrate(ctx, migrations); err != nil {
-			return err
-		}
-		return proc.Pause(ctx, valkeyLinger)
-	})
-	if err != nil {
-		return err
-	}
-	o.m.Kill(machine)
-
-	// Slots that have not arrived begin empty. Both commands fail where they are not needed.
-	return await(ctx, func(ctx context.Context) error {
-		for _, g := range migrations {
-			_ = o.do(ctx, g.to, "CLUSTER", "FORGET", id.Text())
-			_ = o.do(ctx, g.to, "CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(g.first), strconv.Itoa(g.last))
-		}
-		return o.settled(ctx)
-	})
-}
-
-// migrate starts all migrations at once, and waits for them.
-func (o valkeyOperator) migrate(ctx context.Context, migrations []migration) error {
-	for _, g := range migrations {
-		id, err := o.m.set.ask.Do(ctx, g.to, "CLUSTER", "MYID")
-		if err != nil {
-			return err
-		}
-		if err := o.do(ctx, g.from, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", strconv.Itoa(g.first), strconv.Itoa(g.last), "NODE", id.Text()); err != nil {
+	// After a failover one machine has two primaries. Its loss would leave no majority.
+	for _, machine := range o.m.members {
+		if err := o.promote(ctx, o.m.placed[machine][0].addr); err != nil {
 			return err
 		}
 	}
-
-	return together(migrations, func(g migration) error {
-		return awaitMove(ctx, func(ctx context.Context) error { return o.arrived(ctx, g) })
-	})
-}
-
-// arrived returns nil once the source names the new owner, and a fatal error if a migration has failed.
-func (o valkeyOperator) arrived(ctx context.Context, g migration) error {
-	owners, err := o.m.set.ask.Slots(ctx, g.from)
-	if err != nil || owners[g.first] == g.to {
+	if err := o.rebalance(ctx); err != nil {
 		return err
 	}
 
-	jobs, err := o.m.set.ask.Do(ctx, g.to, "CLUSTER", "GETSLOTMIGRATIONS")
-	if err != nil {
-		return err
-	}
-	for _, job := range jobs.Elems {
-		var words []string
-		for _, field := range job.Elems {
-			words = append(words, field.Text())
-		}
-		if slices.Contains(words, "failed") {
-			return proc.Fatal(fmt.Errorf("a migration to %s has failed: %s", g.to, strings.Join(words, " ")))
-		}
-	}
-	return fmt.Errorf("slot %d is still at %s", g.first, g.from)
+	return awaitMove(ctx, o.settled)
 }
 
-func (o valkeyOperator) Restart(ctx context.Context, machine int) error {
-	for _, n := range o.m.running(machine) {
-		if err := o.demote(ctx, n.addr); err != nil {
-			return err
-		}
-	}
-	if err := proc.Pause(ctx, valkeyLinger); err != nil {
-		return err
-	}
-	return o.m.stopAndStart(ctx, machine, o.settled)
-}
-
-// demote has a replica take the place of the server at addr, if that is a primary.
-func (o valkeyOperator) demote(ctx context.Context, addr string) error {
+// promote makes a server a primary by a planned failover, unless it is one.
+func (o valkeyOperator) promote(ctx context.Context, addr string) error {
 	const failoverLimit = 6 * time.Second // Valkey gives an attempt up after five
 	var asked time.Time
 
 	return await(ctx, func(ctx context.Context) error {
-		owners, err := o.m.set.ask.Slots(ctx, o.m.Addrs()...)
-		if err != nil || !slices.Contains(owners, addr) {
+		info, err := o.m.info(ctx, addr)
+		if err != nil || info["role"] == "master" {
 			return err
 		}
 
-		for _, other := range o.m.Addrs() {
-			info, err := o.m.info(ctx, other)
-			follows := err == nil && fleet.JoinHost(info["master_host"], info["master_port"], other) == addr
-			if follows && time.Since(asked) > failoverLimit && o.do(ctx, other, "CLUSTER", "FAILOVER") == nil {
-				asked = time.Now()
-			}
+		if time.Since(asked) > failoverLimit && o.do(ctx, addr, "CLUSTER", "FAILOVER") == nil {
+			asked = time.Now()
 		}
-		return fmt.Errorf("no replica has taken the place of %s", addr)
+		return fmt.Errorf("%s has not taken the place of its primary", addr)
 	})
 }
 
-func (o valkeyOperator) RestartInPlace(ctx context.Context) error {
-	for machine, nodes := range o.m.placed {
-		if err := o.do(ctx, nodes[0].addr, "CONFIG", "SET", "shutdown-on-sigterm", "save", "rdbcompression", "no"); err != nil {
+// attachReplicas has each replica follow the primary that its place calls for. The newest machine
+// goes first and each sync is awaited, so that a join leaves no primary without a replica.
+func (o valkeyOperator) attachReplicas(ctx context.Context) error {
+	members := o.m.members
+	for place, machine := range slices.Backward(members) {
+		for i, replica := range o.m.placed[machine][1:] {
+			primary := o.m.placed[members[(place+len(members)-1-i)%len(members)]][0]
+			if err := awaitMove(ctx, func(ctx context.Context) error { return o.follow(ctx, replica.addr, primary.addr) }); err != nil {
+				return err
+			}
+		}
+	}
+
+	return awaitMove(ctx, o.settled)
+}
+
+// follow returns nil if a replica is in sync with a primary, and orders that if it has another.
+func (o valkeyOperator) follow(ctx context.Context, replica, primary string) error {
+	info, err := o.m.info(ctx, replica)
+	if err != nil {
+		return err
+	}
+
+	if fleet.JoinHost(info["master_host"], info["master_port"], replica) != primary {
+		id, err := o.m.set.ask.Do(ctx, primary, "CLUSTER", "MYID")
+		if err != nil {
 			return err
 		}
-		if err := o.m.stopAndStart(ctx, machine, o.settled); err != nil {
+		if err := o.do(ctx, replica, "CLUSTER", "REPLICATE", id.Text()); err != nil {
+			return err // until the two have met
+		}
+	} else if info["master_link_status"] == "up" {
+		return nil
+	}
+
+	return fmt.Errorf("%s is not in sync with %s", replica, primary)
+}
+
+func (o valkeyOperator) BeginJoin(ctx context.Context) error {
+	added, err := o.m.addMachine(1 + o.m.layout.Replicas)
+	if err != nil {
+		return err
+	}
+
+	for i := range o.m.placed[added] {
+		others := o.m.Addrs()
+		newcomer := &o.m.placed[added][i]
+		if err := o.m.startValkeyServer(ctx, newcomer); err != nil {
+			return err
+		}
+
+		host, port, _ := net.SplitHostPort(newcomer.addr)
+		if err := together(others, func(addr string) error { return o.do(ctx, addr, "CLUSTER", "MEET", host, port) }); err != nil {
+			return err
+		}
+	}
+	if err := o.attachReplicas(ctx); err != nil {
+		return err
+	}
+
+	return await(ctx, func(ctx context.Context) error {
+		_, err := o.beginMigration(ctx)
+		return err
+	})
+}
+
+func (o valkeyOperator) Drain(ctx context.Context, machine int) error {
+	o.m.retire(machine)
+	if err := o.rebalance(ctx); err != nil {
+		return err
+	}
+	if err := o.attachReplicas(ctx); err != nil {
+		return err
+	}
+	if err := proc.Pause(ctx, valkeyLinger); err != nil {
+		return err
+	}
+
+	var ids []string
+	for _, n := range o.m.running(machine) {
+		id, err := o.m.set.ask.Do(ctx, n.addr, "CLUSTER", "MYID")
+		if err != nil {
+			return err
+		}
+		ids = append(ids, id.Text())
+	}
+	o.m.Kill(machine)
+
+	for _, addr := range o.m.Addrs() {
+		for _, id := range ids {
+			_ = o.do(ctx, addr, "CLUSTER", "FORGET", id) // it fails where gossip was faster
+		}
+	}
+
+	return awaitMove(ctx, o.settled)
+}
+
+func (o valkeyOperator) Restart(ctx context.Context, machine int) error {
+	if o.m.layout.Replicas == 0 {
+		return o.restartWithFiles(ctx, machine)
+	}
+
+	if err := o.promote(ctx, o.m.placed[o.m.Next(machine)][1].addr); err != nil {
+		return err
+	}
+	if err := proc.Pause(ctx, valkeyLinger); err != nil {
+		return err
+	}
+
+	return o.m.stopAndStart(ctx, machine)
+}
+
+func (o valkeyOperator) RestartInPlace(ctx context.Context) error {
+	for _, machine := range o.m.members {
+		if err := o.restartWithFiles(ctx, machine); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (o valkeyOperator) restartWithFiles(ctx context.Context, machine int) error {
+	for _, n := range o.m.placed[machine] {
+		if err := o.do(ctx, n.addr, "CONFIG", "SET", "shutdown-on-sigterm", "save", "rdbcompression", "no"); err != nil {
+			return err
+		}
+	}
+	if err := o.m.stopAndStart(ctx, machine); err != nil {
+		return err
+	}
+
+	// A start after a later crash would load these files, and serve old values.
+	return together(o.m.placed[machine], func(n node) error { return os.RemoveAll(filepath.Join(n.dir, "dump.rdb")) })
 }

@@ -53,7 +53,9 @@ type node struct {
 	proc   *proc.Process
 	front  *front   // nil without a faulty network
 	flags  []string // its own, which override those that all nodes have
-	env    []string // further variables, as NAME=value
+
+	machine int // its number among Machines
+	brake   *brake
 }
 
 // nodeSet is what the systems have in common: directories, processes, and a way to ask nodes.
@@ -65,9 +67,10 @@ type nodeSet struct {
 	ask   *fleet.Inspector
 	net   *network // nil if the nodes reach each other directly
 
-	mu   sync.Mutex
-	list []*node
-	dead int // deaths logged by processes that have exited
+	mu    sync.Mutex
+	list  []*node
+	dead  int           // deaths logged by processes that have exited
+	spent time.Duration // their CPU
 }
 
 const (
@@ -124,7 +127,7 @@ func (f *nodeSet) run(ctx context.Context, n node, binary string, args ...string
 	if f.o.Nice > 0 {
 		binary, args = "nice", append([]string{"-n", strconv.Itoa(f.o.Nice), binary}, args...)
 	}
-	spec := proc.Spec{Binary: binary, Args: args, Addr: n.listen, Dir: n.dir, Env: n.env, Count: deadLine}
+	spec := proc.Spec{Binary: binary, Args: args, Addr: n.listen, Dir: n.dir, Count: deadLine}
 	if n.front != nil {
 		spec.Started = func(int) error { return n.front.raise() }
 	}
@@ -133,6 +136,7 @@ func (f *nodeSet) run(ctx context.Context, n node, binary string, args ...string
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	n.brake = new(brake)
 	f.list = append(f.list, &n)
 	return &n, nil
 }
@@ -152,6 +156,7 @@ func (f *nodeSet) kill(n *node) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.dead += n.proc.Counted()
+	f.spent += n.proc.Usage().CPU
 	f.list = slices.DeleteFunc(f.list, func(o *node) bool { return o == n })
 }
 

@@ -1,0 +1,110 @@
+package drill
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/lab/proc"
+)
+
+const (
+	throttleEvery = 10 * time.Millisecond
+	// throttlePeriod is for how long a machine can save up unused CPU, as under a container's limit.
+	throttlePeriod = 100 * time.Millisecond
+)
+
+// Usage returns the CPU of all servers that ever ran, and the memory of those that run.
+func (m *Machines) Usage() proc.Usage {
+	m.set.mu.Lock()
+	defer m.set.mu.Unlock()
+
+	total := proc.Usage{CPU: m.set.spent}
+	for _, n := range m.set.list {
+		usage := n.proc.Usage()
+		total.CPU += usage.CPU
+		total.Resident += usage.Resident
+	}
+
+	return total
+}
+
+// Freeze stops the processes of a machine with SIGSTOP until thaw is called, once. It is safe for
+// concurrent use, and a process continues when all that froze it have thawed it.
+func (m *Machines) Freeze(machine int) (thaw func()) {
+	nodes := m.running(machine)
+	for _, n := range nodes {
+		n.brake.hold(n.proc)
+	}
+
+	return func() {
+		for _, n := range nodes {
+			n.brake.release()
+		}
+	}
+}
+
+// brake counts the reasons for which a process stands still.
+type brake struct {
+	mu      sync.Mutex
+	reasons int
+	resume  func()
+}
+
+func (b *brake) hold(p *proc.Process) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	b.reasons++
+	b.resume, _ = p.Freeze() // it may have just ended
+}
+
+func (b *brake) release() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	b.reasons--
+	if b.reasons == 0 && b.resume != nil {
+		b.resume()
+	}
+}
+
+// Throttle gives each machine, later ones too, so many cores until stop is called. It freezes one
+// that has used more, which unlike a control group needs no privileges.
+func (m *Machines) Throttle(ctx context.Context, cores float64) (stop func()) {
+	charged := map[*node]time.Duration{}
+	for _, n := range m.set.nodes() {
+		charged[n] = n.proc.Usage().CPU
+	}
+	credit := map[int]float64{} // by machine, in seconds of CPU
+	thaws := map[int]func(){}
+	last := time.Now()
+
+	stopWatch := proc.Watch(ctx, throttleEvery, func() {
+		earned := cores * time.Since(last).Seconds()
+		last = time.Now()
+		for _, n := range m.set.nodes() {
+			used := max(charged[n], n.proc.Usage().CPU)
+			credit[n.machine] -= (used - charged[n]).Seconds()
+			charged[n] = used
+		}
+
+		for machine := range credit {
+			credit[machine] = min(credit[machine]+earned, cores*throttlePeriod.Seconds())
+			switch thaw, frozen := thaws[machine]; {
+			case credit[machine] < 0 && !frozen:
+				thaws[machine] = m.Freeze(machine)
+			case credit[machine] >= 0 && frozen:
+				thaw()
+				delete(thaws, machine)
+			}
+		}
+	})
+
+	return func() {
+		stopWatch()
+		for _, thaw := range thaws {
+			thaw()
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/lab/drill"
+	"github.com/ringcache/ringcache/internal/lab/proc"
+)
+
+// sampleEvery is short because a connection takes its counts with it when it closes.
+const sampleEvery = 50 * time.Millisecond
+
+// cost is what all servers have spent in a period. The kernel counts it, in the same way for both products.
+type cost struct {
+	CPU       time.Duration `json:"cpu_ns"`
+	PeerBytes uint64        `json:"bytes_between_nodes"`
+	Resident  int64         `json:"peak_resident_bytes"`
+}
+
+// socket is one end of a TCP connection.
+type socket struct {
+	id            uint64
+	local, remote netip.AddrPort
+	bytes         uint64 // sent and received
+}
+
+type meter struct {
+	cluster *drill.Machines
+	stop    func()
+
+	mu        sync.Mutex
+	spent     cost
+	cpuBefore time.Duration
+	counted   map[uint64]uint64 // bytes, by socket
+	err       error
+}
+
+func startMeter(ctx context.Context, cluster *drill.Machines) *meter {
+	m := &meter{cluster: cluster, counted: map[uint64]uint64{}}
+	m.stop = proc.Watch(ctx, sampleEvery, m.sample)
+	return m
+}
+
+func (m *meter) sample() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	usage := m.cluster.Usage()
+	m.spent.CPU = usage.CPU - m.cpuBefore
+	m.spent.Resident = max(m.spent.Resident, usage.Resident)
+
+	servers := map[netip.AddrPort]bool{}
+	for _, addr := range m.cluster.Addrs() {
+		servers[netip.MustParseAddrPort(addr)] = true
+	}
+
+	err := eachSocket(func(s socket) {
+		// Servers connect from the host on which they listen, and clients from 127.0.0.1.
+		if servers[s.local] && s.remote.Addr() == s.local.Addr() {
+			m.spent.PeerBytes += s.bytes - m.counted[s.id]
+			m.counted[s.id] = s.bytes
+		}
+	})
+	if err != nil {
+		m.err = fmt.Errorf("counting the bytes between nodes: %w", err)
+	}
+}
+
+// take returns the cost since the previous call.
+func (m *meter) take() (cost, error) {
+	m.sample()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	spent := m.spent
+	m.cpuBefore += spent.CPU
+	m.spent = cost{}
+
+	return spent, m.err
+}
