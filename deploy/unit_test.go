@@ -26,7 +26,7 @@ func TestUnitAllowsEverySystemCall(t *testing.T) {
 	}
 	for _, arch := range []string{"amd64", "arm64"} {
 		used := systemCalls(t, arch)
-		for _, known := range []string{"mincore", "io_uring_enter", "flock", "mmap"} { // by number and by function
+		for _, known := range []string{"io_uring_enter", "flock", "mmap"} { // by number and by function
 			if used[known] == "" {
 				t.Errorf("%s: the search misses %s", arch, known)
 			}
@@ -34,6 +34,26 @@ func TestUnitAllowsEverySystemCall(t *testing.T) {
 		for _, call := range slices.Sorted(maps.Keys(used)) {
 			if !allowed[call] {
 				t.Errorf("%s: %s calls %s; add it to SystemCallFilter in linux/ringcache.service", arch, used[call], call)
+			}
+		}
+	}
+}
+
+// The unit of Debian's Redis, which users keep, kills a process for a forbidden call.
+func TestRedisUnitKillsTheNode(t *testing.T) {
+	if _, err := exec.LookPath("systemd-analyze"); err != nil {
+		t.Skip("systemd-analyze is not installed")
+	}
+
+	allowed := map[string]bool{}
+	denied := map[string]bool{}
+	expand(t, []string{"@system-service"}, allowed)
+	expand(t, []string{"@privileged", "@resources"}, denied)
+
+	for _, arch := range []string{"amd64", "arm64"} {
+		for call, user := range systemCalls(t, arch) {
+			if !allowed[call] || denied[call] {
+				t.Errorf("%s: %s calls %s; do without it", arch, user, call)
 			}
 		}
 	}

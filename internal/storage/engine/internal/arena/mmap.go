@@ -230,14 +230,23 @@ func (b *backing) resident(off, n int) (bytes int) {
 	if b.file != nil {
 		return n // collapse refuses it
 	}
-	var pages [hugeBytes / 4096]byte
-	size := os.Getpagesize()
-	at := unsafe.Pointer(&b.regions[0][off])
-	if _, _, e := unix.Syscall(unix.SYS_MINCORE, uintptr(at), uintptr(n), uintptr(unsafe.Pointer(&pages))); e != 0 {
+
+	// mincore would say the same, but systemd's usual filter of system calls kills a process for it.
+	pagemap, err := unix.Open("/proc/self/pagemap", unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	if err != nil {
 		return 0
 	}
-	for i := range n / size {
-		bytes += int(pages[i]&1) * size
+	defer unix.Close(pagemap)
+
+	// The file has a word for each page, whose highest bit says that the page is present.
+	const word = 8
+	var pages [hugeBytes / 4096 * word]byte
+	size := os.Getpagesize()
+	first := (int64(uintptr(b.base)) + int64(off)) / int64(size)
+	read, _ := unix.Pread(pagemap, pages[:n/size*word], first*word) // negative after an error
+
+	for last := word - 1; last < read; last += word {
+		bytes += int(pages[last]>>7) * size
 	}
 	return bytes
 }
