@@ -235,9 +235,11 @@ type Options struct {
 	// Databases is how many numbered databases the clients of the port can select; default 16, at
 	// most 1024. Give all members the same. The methods of Node work in database 0.
 	Databases int
-	// ScriptTime limits the processor time of one script. The default is 250 ms, and up to 5 s
-	// for a script that reads a large collection.
+	// ScriptTime limits the processor time of one script. The default is 250 ms, and more for a
+	// script that reads a large collection or goes through many keys.
 	ScriptTime time.Duration
+	// LuaTimeLimit raises the 250 ms from which the default of ScriptTime grows, to at most a minute.
+	LuaTimeLimit time.Duration
 	// ScriptMemory limits the bytes that one script allocates. The default is 16 MiB of strings
 	// and 48 MiB of tables, and more for a script that reads a large collection.
 	ScriptMemory int64

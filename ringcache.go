@@ -149,7 +149,7 @@ func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Op
 		_, more := server.ListenersOf(ctx)
 		denied := func(remote net.Addr) { r.n.Record(event.New(event.Denied, remote)) }
 		r.srv, err = server.New(server.Options{Listener: ln, Handler: r.n, Password: o.Password, Users: o.Users, ACLFile: o.ACLFile,
-			MoreListeners: more, Unprotected: !no.Protected(), Denied: denied, IdleTimeout: o.IdleTimeout,
+			MoreListeners: more, Unprotected: !no.Protected(), Denied: denied, Disabled: no.StandIn.Disabled, IdleTimeout: o.IdleTimeout,
 			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, PeerReserve: min(membership.MaxPeers, server.OpenFiles().PeerReserve()), MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
 			BufferLimit: o.BufferLimit, Zone: o.Zone, Single: o.Single, Version: o.Version, Logger: o.Logger,
 			IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors, BatchDelay: o.BatchDelay, TLS: r.tls})
@@ -163,7 +163,9 @@ func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Op
 		if r.tls != nil {
 			r.wg.Go(func() { r.tls.WatchExpiry(r.done) }) // ends at Close
 		}
-		if no.Inherited != nil { // clients are waiting already, and must not see a node without slots
+		// After a restart in place clients are waiting already, and those of a single Redis do not know
+		// TRYAGAIN. Neither must see a node without slots.
+		if no.Inherited != nil || o.Single {
 			defer r.srv.HoldClients(o.JoinTimeout)()
 		}
 		if err := r.srv.Start(); err != nil {

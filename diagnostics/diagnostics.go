@@ -36,7 +36,7 @@ type Options struct {
 	// ConfigFile is the file that INFO reports.
 	ConfigFile string
 	// Rewrite saves values, by configuration key, for CONFIG REWRITE. If it is nil,
-	// the command fails.
+	// the command fails. If users were changed, the key "users" has all of them.
 	Rewrite func(values map[string]string) error
 }
 

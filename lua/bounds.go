@@ -10,7 +10,7 @@ import (
 
 // The default bounds are tight, so that a runaway script does little harm. But a script must be able
 // to work through any collection that the node accepts. So a bound that the operator has not set
-// grows with the largest reply that the script has got from a command.
+// grows with the largest reply that the script has got from a command, and with its walk (walk.go).
 const (
 	// largeReply is the size from which a reply extends the bounds.
 	largeReply = 256 << 10
@@ -29,6 +29,9 @@ func (e *Engine) limitsOf(r *exec.Script) vm.Limits {
 	limits := e.limits
 	span, bytes := r.Bounds()
 
+	if base := r.BaseTime(); span == 0 && base > limits.Time {
+		span = base
+	}
 	if span > 0 {
 		limits.Time = span
 		limits.Steps = int(min(max(span.Milliseconds()*(MaxSteps/MaxMillis), MaxSteps), math.MaxInt/2))
@@ -48,14 +51,19 @@ func (s *state) extendFor(size, elements int) {
 		s.Stop(vm.NotShort)
 	}
 
+	s.extend(int64(size), int64(elements), maxExtraTime)
+}
+
+// extend raises the bounds that the operator has not set to what so much data needs.
+func (s *state) extend(size, elements int64, mostTime time.Duration) {
 	var to vm.Extension
 	span, bytes := s.script.Bounds()
 	if span == 0 {
-		to.Time = min(time.Duration(size)*timePerByte+time.Duration(elements)*timePerElement, maxExtraTime)
-		to.Steps = int(min(int64(elements)*stepsPerElement, math.MaxInt/2))
+		to.Time = min(time.Duration(size)*timePerByte+time.Duration(elements)*timePerElement, mostTime)
+		to.Steps = int(min(elements*stepsPerElement, math.MaxInt/2))
 	}
 	if bytes == 0 {
-		to.Bytes = int(min(int64(size)*bytesPerByte+int64(elements)*bytesPerElement, math.MaxInt))
+		to.Bytes = int(min(size*bytesPerByte+elements*bytesPerElement, math.MaxInt))
 	}
 	s.Extend(to)
 }

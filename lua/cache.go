@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/storage/exec"
@@ -39,6 +40,7 @@ type kept struct {
 	size, code int    // bytes of the source, and compiled
 	main       vm.Value
 	trials     record
+	ended      atomic.Int64 // runs that were stopped
 }
 
 // refusal returns the error if the script's flags forbid this execution.

@@ -51,6 +51,9 @@ func (s *state) execute() {
 		}
 		s.extendFor(len(reply), elements)
 	}
+	if !s.InTrial() && s.w.Buf[0] != '-' && s.script.GotPage() {
+		s.extendForPage(s.w.Buf)
+	}
 	s.Charge(max(cap(s.w.Buf)-cap(buffer), 0))
 }
 

@@ -44,6 +44,7 @@ type state struct {
 
 	readsLarge bool // a command's reply was above MaxString
 	buffered   int  // bytes that were charged because a command asked for a buffer
+	walk       walk
 }
 
 func newState(e *Engine) *state {
@@ -115,6 +116,7 @@ func (s *state) run(k *kept, trial bool) (reusable bool) {
 	}
 	if stopped && err.Stop != errReplyLarge && err.Stop != errReplyDeep {
 		r.Ended()
+		s.logEnd(k, err.Stop)
 	}
 	if !exec.TooLong(r.W, s.mark) && err != nil {
 		r.W.Buf = before
@@ -124,11 +126,22 @@ func (s *state) run(k *kept, trial bool) (reusable bool) {
 	return !stopped
 }
 
+// logEnd reports a script that was ended, since many clients hide the error. Of one that is ended again
+// and again, only some runs are logged.
+func (s *state) logEnd(k *kept, why string) {
+	const first, every = 10, 100
+
+	if times := k.ended.Add(1); times <= first || times%every == 0 {
+		s.log.Warn("a script was ended, and is rolled back", "sha", k.sha, "why", why, "times", times)
+	}
+}
+
 // tidy drops what a script has left in the interpreter.
 func (s *state) tidy() {
 	s.w.Wanted = 0
 	s.readsLarge = false
 	s.buffered = 0
+	s.walk = walk{}
 	s.keys, s.argv = arguments{}, arguments{}
 	s.libraries.Reset()
 	if cap(s.w.Buf)+cap(s.argBytes) > keepBytes {

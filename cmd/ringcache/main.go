@@ -13,6 +13,7 @@ import (
 	"os/signal"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -45,6 +46,7 @@ func run() int {
 	root.SetOut(textOnly{w: os.Stdout})
 	root.SetErr(textOnly{w: os.Stderr})
 	root.SetContext(ctx)
+	hideRedisSecrets(root)
 	root.SetArgs(commandLine(root, os.Args))
 	cmd, err := root.ExecuteC()
 	if err == nil {
@@ -81,14 +83,28 @@ func signals() (context.Context, func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ch := make(chan os.Signal, 2)
 	signal.Notify(ch, syscall.SIGINT, syscall.SIGTERM)
-	go twoSignals(ch, cancel, os.Exit) // ends with the process
-	return ctx, cancel
+	patient := new(atomic.Bool)
+	go twoSignals(ch, patient, cancel, os.Exit) // ends with the process
+	return context.WithValue(ctx, patienceKey{}, patient), cancel
 }
 
-func twoSignals(ch <-chan os.Signal, first func(), second func(code int)) {
+type patienceKey struct{}
+
+// ignoreRepeatedTerm leaves it to SIGINT to cut a stop short, as in Redis. Its init scripts repeat
+// SIGTERM until the process has gone, which would end the saving of the keys.
+func ignoreRepeatedTerm(ctx context.Context) {
+	if patient, ok := ctx.Value(patienceKey{}).(*atomic.Bool); ok {
+		patient.Store(true)
+	}
+}
+
+func twoSignals(ch <-chan os.Signal, patient *atomic.Bool, first func(), second func(code int)) {
 	<-ch
 	first()
 	sig := <-ch
+	for sig == syscall.SIGTERM && patient.Load() {
+		sig = <-ch
+	}
 	code := exitFailed
 	if s, ok := sig.(syscall.Signal); ok {
 		code = 128 + int(s)

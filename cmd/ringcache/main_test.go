@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -342,7 +343,7 @@ func TestProgress(t *testing.T) {
 
 func TestTwoSignals(t *testing.T) {
 	ch, cancelled, code := make(chan os.Signal), make(chan bool, 1), make(chan int, 1)
-	go twoSignals(ch, func() { cancelled <- true }, func(c int) { code <- c })
+	go twoSignals(ch, new(atomic.Bool), func() { cancelled <- true }, func(c int) { code <- c })
 	ch <- syscall.SIGINT
 	<-cancelled
 	if len(code) != 0 {

@@ -44,7 +44,7 @@ func commandLine(root *cobra.Command, argv []string) []string {
 // redisServerLine reads every flag as Redis does, also one that `serve` has with another meaning.
 func redisServerLine(args []string) []string {
 	if len(args) == 1 && (args[0] == "-v" || args[0] == "--version") {
-		return []string{"--version"}
+		return []string{"version", "--" + asRedisFlag}
 	}
 
 	line := []string{"serve", "--" + asRedisFlag}

@@ -40,7 +40,7 @@ the log says when a variable does. The RINGCLI_ variables of other commands are 
 
 On the first signal the node hands its slots and entries to the other nodes (see
 --drain-timeout), then gives running requests up to %s to finish. A second signal
-stops it at once.
+stops it at once; with Redis's defaults, only SIGINT does.
 
 A node is a cluster even while it is alone, and answers CROSSSLOT to a command with
 keys of several slots. With --single it stands in for one Redis instead.
@@ -105,6 +105,9 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 	reload := make(chan os.Signal, 1)
 	signal.Notify(reload, syscall.SIGHUP)
 	signal.Ignore(syscall.SIGPIPE)
+	if c.HasRedisDefaults() {
+		ignoreRepeatedTerm(ctx)
+	}
 	o := c.Options
 	o.WholeProcess = true
 	limitRuntime(o, os.Getenv("GOMEMLIMIT"), debug.SetMemoryLimit)
@@ -139,8 +142,10 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 		return startError(err)
 	}
 	defer removerOf(c.UnixSocket)()
+	defer claimSnapshotDir(ctx, c, &o)()
 	defer writePID(c)()
 	ctx = server.WithListeners(ctx, listeners)
+	ctx = node.WithStandIn(ctx, c.StandIn())
 	var parts node.Parts
 	node, err := open(node.WithParts(node.WithProgram(ctx, self), &parts), o)
 	if err != nil || node == nil {
@@ -168,6 +173,9 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 	notifyReady(o.Logger)
 	fmt.Fprintf(out, servingLine+"%s, node %s, cluster %q (%s), max-memory %s, policy %s\n",
 		node.Addr(), node.ID(), o.ClusterName, joinedBy(o), setting.FormatSize(o.MaxMemory), o.Policy)
+	if c.HasRedisName() {
+		sayReadyAsRedis(out, c)
+	}
 	defer warnOfOvercommit(&parts, o.Logger)()
 	for {
 		select {
@@ -326,7 +334,7 @@ func open(ctx context.Context, o ringcache.Options) (*ringcache.Node, error) {
 	if errors.Is(err, context.Canceled) {
 		return nil, nil
 	}
-	return node, startError(err)
+	return node, startError(adviseOwner(err, &o))
 }
 
 // shutdown drains a node, which also closes it.

@@ -18,7 +18,7 @@ import (
 
 // This file has what init scripts expect of a server: a log file, a PID file and the background.
 
-// servingLine begins the last line that a node prints when it starts.
+// servingLine begins the line that a node prints when it has started.
 const servingLine = "ringcache: serving "
 
 // logFile is opened for each line, as Redis does it, so that its rules for logrotate go on working.

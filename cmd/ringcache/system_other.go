@@ -4,6 +4,7 @@ package main
 
 import (
 	"io/fs"
+	"os"
 	"syscall"
 )
 
@@ -11,3 +12,5 @@ import (
 func createWith(fs.FileMode) (restore func()) { return func() {} }
 
 func ownSession() *syscall.SysProcAttr { return nil }
+
+func lockedByOther(*os.File) bool { return false }

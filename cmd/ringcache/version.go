@@ -54,8 +54,13 @@ func buildVersion() versionInfo {
 func newVersion() *cobra.Command {
 	cmd := &cobra.Command{Use: "version", Short: "Print the version", Example: "  ringcache version -o json", Args: cobra.NoArgs}
 	output := addOutput(cmd)
+	asRedis := cmd.Flags().Bool(asRedisFlag, false, "print it as redis-server does")
+	cmd.Flags().Lookup(asRedisFlag).Hidden = true
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		v := buildVersion()
+		if *asRedis {
+			return printRedisVersion(cmd.OutOrStdout(), v)
+		}
 		return output.print(cmd.OutOrStdout(), v, func(w io.Writer) {
 			fmt.Fprintf(w, "ringcache %s", v.Version)
 			if v.Revision != "" {

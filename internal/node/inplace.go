@@ -56,8 +56,9 @@ func WithProgram(ctx context.Context, p Program) context.Context {
 	return context.WithValue(ctx, programKey{}, p)
 }
 
-// UseProgram applies what WithProgram has given, if anything.
+// UseProgram applies what WithProgram and WithStandIn have given, if anything.
 func (o *Options) UseProgram(ctx context.Context) {
+	o.StandIn, _ = ctx.Value(standInKey{}).(StandIn)
 	o.Program, _ = ctx.Value(programKey{}).(Program)
 	if o.Program != nil {
 		o.Inherited = o.Program.Inherited()

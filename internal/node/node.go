@@ -124,6 +124,7 @@ func Open(o Options) (*Node, error) {
 	o.complete()
 	n := &Node{o: o, clock: selfcheck.NewClock(o.Now), views: viewWriter{news: await.NewSignal()}, place: o.PlaceSlots}
 	n.scriptHost.Millis.Store(n.o.ScriptTime.Milliseconds())
+	n.scriptHost.BaseMillis.Store(n.o.LuaTimeLimit.Milliseconds())
 	n.scriptHost.Bytes.Store(n.o.ScriptMemory)
 	n.memory = memory{n: n, changed: await.NewSignal()}
 	n.health = health{n: n}
@@ -149,6 +150,7 @@ func Open(o Options) (*Node, error) {
 		n.o.Engine.ReplicaShare = n.o.ReplicaMemory
 	}
 	n.o.Engine.MaxValue = control.SavedMaxValue(o.DataDir, o.MaxValue)
+	n.o.Engine.CopyToFile = o.StandIn.SnapshotDir
 	if n.o.Engine.File, err = warmFile(&n.o, n.id); err != nil {
 		return nil, err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
-	"github.com/ringcache/ringcache/internal/transport/acl"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
@@ -57,7 +56,6 @@ type Front interface {
 	introspect.Server
 	LastSessionID() uint64
 	KeysAskedWithin(time.Duration) bool
-	Users() *acl.Users
 	ConnectionBytes() int64  // what connections hold beside their buffers
 	SetHeadroom(bytes int64) // what buffers can hold before entries have to go
 	WatchBuffers(await.Signal)
@@ -116,6 +114,8 @@ type Options struct {
 	// Program is nil if the node cannot restart in place, and Inherited unless it has just done so.
 	Program   Program
 	Inherited *Inherited
+	// StandIn is zero unless the node is configured in Redis's words.
+	StandIn StandIn
 }
 
 // complete applies the defaults and passes the settings on to engine and membership.

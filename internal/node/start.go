@@ -38,7 +38,11 @@ func (n *Node) begin(ctx context.Context) error {
 	}
 	if n.o.Standalone || n.o.Port == 0 {
 		n.active.Store(true)
-		return n.setState(topology.Active)
+		err := n.setState(topology.Active)
+		if err == nil && n.o.Single {
+			n.awaitShare(ctx)
+		}
+		return err
 	}
 	began := time.Now()
 	o := n.o.Membership

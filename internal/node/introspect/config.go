@@ -33,6 +33,7 @@ type config struct {
 	maxClients, mirrorReads atomic.Int64
 	changed                 sync.Map   // the names that were set since the start
 	rewriting               sync.Mutex // one CONFIG REWRITE at a time
+	firstUsers              []string   // at the start; nil once CONFIG REWRITE has written others
 }
 
 // params is the table of CONFIG GET and SET. A row has the configuration key that
@@ -69,6 +70,9 @@ func (s *Service) params() map[string]param {
 
 		"script-time":   scriptTime(s.o.ScriptHost),
 		"script-memory": scriptMemory(s.o.ScriptHost),
+
+		"lua-time-limit":       luaTimeLimit(s.o.ScriptHost),
+		"busy-reply-threshold": luaTimeLimit(s.o.ScriptHost),
 
 		"hotkey-sample": variable("hotkey-sample", sample, upTo(hotkey.MaxSample), func(v int64) { s.o.Detector.SetSample(int(v)) }),
 
@@ -113,6 +117,9 @@ var fixedParams = map[string]string{
 func (s *Service) openConfig() {
 	s.config.params = s.params()
 	for name, value := range fixedParams {
+		s.config.params[name] = fixed(value)
+	}
+	for name, value := range s.o.Params {
 		s.config.params[name] = fixed(value)
 	}
 	if s.o.Single {
@@ -240,7 +247,7 @@ func (s *Service) configSet(user string, cmd *command.Command, args [][]byte, w 
 	w.Simple("OK")
 }
 
-// configRewrite writes the parameters that were set since the start into the
+// configRewrite writes the users and parameters that were set since the start into the
 // configuration file, and leaves the rest of it alone.
 func (s *Service) configRewrite(w *resp.Writer) {
 	if s.o.Diagnostics.Rewrite == nil {
@@ -255,7 +262,7 @@ func (s *Service) configRewrite(w *resp.Writer) {
 			values[p.key] = p.stored()
 		}
 	}
-	if err := s.o.Diagnostics.Rewrite(values); err != nil {
+	if err := s.rewriteWithUsers(values); err != nil {
 		w.Error("ERR Rewriting config file: " + err.Error())
 		return
 	}

@@ -47,3 +47,11 @@ func scriptMemory(host *exec.ScriptHost) param {
 	show := func(bytes int64) string { return format(bytes) }
 	return scriptBound("script-memory", &host.Bytes, show, func(v setting.Values) int64 { return v.ScriptMemory })
 }
+
+func luaTimeLimit(host *exec.ScriptHost) param {
+	parse := func(text string) (int64, error) {
+		v, err := parseSetting("lua-time-limit", text)
+		return v.LuaTimeLimit.Milliseconds(), err
+	}
+	return variable("lua-time-limit", host.BaseMillis.Load, parse, host.BaseMillis.Store)
+}

@@ -25,6 +25,7 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/exec"
 	"github.com/ringcache/ringcache/internal/storage/notify"
+	"github.com/ringcache/ringcache/internal/transport/acl"
 	"github.com/ringcache/ringcache/stats"
 )
 
@@ -48,6 +49,7 @@ type Node interface {
 type Server interface {
 	Stats() stats.Sessions
 	ResetStats()
+	Users() *acl.Users
 	SetPassword(password string)
 	SetMaxClients(n int) (effective int)
 	// SetNotable sets the duration and the sizes from which commands are reported to
@@ -59,8 +61,9 @@ type Server interface {
 type Options struct {
 	setting.Values // as at the start
 	ID             topology.NodeID
-	Port           int    // advertised
-	Release        string // the version of ring-cache
+	Port           int               // advertised
+	Release        string            // the version of ring-cache
+	Params         map[string]string // further answers to CONFIG GET
 
 	Node       Node
 	Engine     *engine.Engine
@@ -96,6 +99,7 @@ func New(o Options) (*Service, *Recorder) {
 // Attach names the server in front of the node, before that executes commands.
 func (s *Service) Attach(server Server) {
 	s.server = server
+	s.config.firstUsers = server.Users().Lines()
 	s.rec.configure(server)
 }
 

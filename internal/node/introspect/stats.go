@@ -44,7 +44,7 @@ func (s *Service) snapshot(want info.Selection) *stats.Node {
 	st.Server.UserCPU, st.Server.SystemCPU = CPUTime()
 	st.Intake = stats.Intake(s.o.Engine.Offers())
 	c.Tracking, c.TrackedKeys, c.TrackedItems, c.TrackedPrefixes = s.o.Notifier.Figures()
-	if want["Stats"] || want["Keyspace"] || want["Memory"] {
+	if want["Stats"] || want["Keyspace"] || want["Memory"] || (want["Persistence"] && s.o.Single) {
 		e := s.o.Engine.Stats()
 		st.Keys = stats.Keys{Stored: e.Keys, Served: e.ServedKeys, WithTTL: min(e.Volatile-e.ReplicaVolatile, e.ServedKeys),
 			Replicas: e.ReplicaKeys, Hits: e.Hits, Misses: e.Misses, Expired: e.Expired, Evicted: e.Evicted}

@@ -257,6 +257,21 @@ func percentUpTo(p *float64, most int64) Kind {
 	})
 }
 
+// luaTimeLimit takes every number that Redis takes. There, 0 or less means no limit.
+func luaTimeLimit(p *time.Duration) Kind {
+	const most = 60_000
+
+	k := converted(p, 1, most, func(n int) time.Duration { return time.Duration(n) * time.Millisecond })
+	set := k.set
+	k.set = func(s string) (string, error) {
+		if n, err := strconv.ParseInt(s, 10, 64); err == nil && (n <= 0 || n > most) {
+			s = strconv.Itoa(most)
+		}
+		return set(s)
+	}
+	return k
+}
+
 func millis(p *time.Duration) Kind {
 	return converted(p, 0, math.MaxInt32, func(n int) time.Duration { return time.Duration(n) * time.Millisecond })
 }

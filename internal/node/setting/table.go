@@ -76,6 +76,7 @@ type Values struct {
 	BufferLimit                      int64
 	Databases                        int
 	ScriptTime                       time.Duration
+	LuaTimeLimit                     time.Duration
 	ScriptMemory                     int64
 	TrackingKeys                     int
 	KeyspaceEvents                   string
@@ -288,7 +289,9 @@ func clientKeys(v *Values) []Key {
 		{Name: "databases", Default: "16", Example: "64", Kind: count(&v.Databases, 1, dbkey.MaxDatabases),
 			Usage: "number of databases that SELECT accepts; give all nodes the same; see docs/develop/compatibility.md#numbered-databases"},
 		{Name: "script-time", Default: auto, Example: "2s", Kind: duration(&v.ScriptTime, 10*time.Millisecond, time.Minute).orAuto(func() { v.ScriptTime = 0 }),
-			Usage: "processor time after which a script is ended and undone; auto is 250ms, and up to 5s for a script that reads a large collection"},
+			Usage: "processor time after which a script is ended and undone; auto is lua-time-limit, and more for a script that reads a large collection or goes through many keys"},
+		{Name: "lua-time-limit", Default: "250", Example: "5000", Kind: luaTimeLimit(&v.LuaTimeLimit),
+			Usage: "milliseconds of processor time that every script gets while script-time is auto; less than 250 counts as 250, and 0 as the maximum"},
 		{Name: "script-memory", Default: auto, Example: "256mb", Kind: size(&v.ScriptMemory, 1<<20, 16<<30).orAuto(func() { v.ScriptMemory = 0 }),
 			Usage: "memory that one script may allocate before it is ended and undone; auto is 16mb of strings and 48mb of tables, and more for a script that reads a large collection"},
 		{Name: "tracking-table-max-keys", Default: "1000000", Example: "100000", Kind: count(&v.TrackingKeys, 1, 1<<30),

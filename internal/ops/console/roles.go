@@ -5,5 +5,5 @@ package console
 const (
 	Viewer = "%R~* +ring|console +ring|history +ring|inspect +ring|status +ring|nodes +ring|slots +ring|plan " +
 		"+ring|pins +ring|changes +ring|events +ring|hotkeys +ring|bigkeys +ring|why +ring|memory +ring|browse +ring|peek +ring|protection +ring|compression"
-	Operator = "%R~* +ring -ring|stop"
+	Operator = "%R~* +ring -ring|stop -ring|restart"
 )

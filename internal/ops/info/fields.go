@@ -190,11 +190,17 @@ func arena(m *stats.Memory, replicaKeys int64) []Field {
 	}
 }
 
-func persistence(*stats.Node) []Field {
+func persistence(s *stats.Node) []Field {
+	// Whoever watches a single Redis reads here what a crash would lose. A running node has nothing on disk.
+	var unsaved int64
+	if s.Server.Single {
+		unsaved = s.Keys.Served
+	}
+
 	return []Field{
 		field("loading", 0).exporter("redis_loading_dump_file"),
 		field("async_loading", 0).exporter("redis_async_loading"),
-		field("rdb_changes_since_last_save", 0).exporter("redis_rdb_changes_since_last_save"),
+		field("rdb_changes_since_last_save", unsaved).exporter("redis_rdb_changes_since_last_save"),
 		field("rdb_bgsave_in_progress", 0).exporter("redis_rdb_bgsave_in_progress"),
 		field("rdb_last_save_time", 0).exporter("redis_rdb_last_save_timestamp_seconds"),
 		field("rdb_saves", 0).exporter("redis_rdb_saves_total"),

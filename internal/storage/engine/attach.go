@@ -51,13 +51,14 @@ func (e *Engine) Attachment() Attachment {
 }
 
 // openFile opens and locks the file before the arena is laid out.
-func (e *Engine) openFile(path string) (err error) {
+func (e *Engine) openFile(path string, copies bool) (err error) {
 	if path == "" {
 		return nil
 	}
 	if e.file, err = openArenaFile(path); err != nil {
 		return fmt.Errorf("engine: %w", err)
 	}
+	e.file.Live = e.file.Live && !copies
 	e.found.Live = e.file.Live
 	return nil
 }

@@ -89,6 +89,7 @@ type Options struct {
 	Codec         Codec                   // for compression, also of a warm file without rules; nil = none
 	CompressRules *CompressRules          // at the start; see SetCompressRules
 	File          string                  // keeps the entries over a clean Close for the next New (Attachment says what it found); "" = nowhere; needs MaxBytes
+	CopyToFile    bool                    // File is written at Close even if it lies in memory, where it would else be the arena itself
 }
 
 // Engine is a memory-bounded cache of bytes, split into 16384 slots.
@@ -205,7 +206,7 @@ func New(o Options) (*Engine, error) {
 	e.SetMaxCollection(o.MaxCollection)
 	e.SetLastingPercent(int64(max(o.LastingShare, 0)*100 + 0.5))
 	e.scratch.New = func() any { return new(batch) }
-	if err := e.openFile(o.File); err != nil {
+	if err := e.openFile(o.File, o.CopyToFile); err != nil {
 		return nil, err
 	}
 	e.reads, e.optimistic = newStripes(), e.file == nil || !e.file.Live

@@ -50,6 +50,8 @@ type Call struct {
 	Single bool
 	// Features is what the members can do; nil without a cluster.
 	Features *feature.Cluster
+	// walk adds up over the commands of a script.
+	walk keyWalk
 	// Refused is set by a command that met a value above the limit.
 	Refused *RefusedValue
 	// Lacking is set by a script that was undone because it went to another database, in which its

@@ -61,6 +61,7 @@ func ScanBy(c *Call, walk func(cursor uint64, count int, fn func(key []byte, it 
 	}
 	mark, n, pat := len(c.W.Buf), 0, glob.New(pattern)
 	next := walk(cursor, int(min(count, maxScanCount)), func(key []byte, it engine.Item) {
+		c.walk.visited++
 		if (typeName == nil || string(typeName) == typeNames[it.Type]) && !c.W.Over(mark) && pat.Match(key) {
 			c.W.Bulk(key)
 			n++
@@ -101,6 +102,7 @@ func keys(c *Call) {
 	rest := 0 // bytes of a large reply that were only measured, so that the server can make room for it
 	over := func() bool { return c.W.Limit > 0 && len(c.W.Buf)-mark+rest > c.W.Limit }
 	add := func(key []byte, _ engine.Item) {
+		c.walk.visited++
 		switch {
 		case over() || !pat.Match(key):
 		case c.W.Deferrable && len(c.W.Buf)-mark > resp.LargeReply:

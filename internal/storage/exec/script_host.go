@@ -23,6 +23,8 @@ const (
 type ScriptHost struct {
 	// Millis and Bytes are the settings script-time and script-memory; 0 stands for auto.
 	Millis, Bytes atomic.Int64
+	// BaseMillis is the setting lua-time-limit.
+	BaseMillis atomic.Int64
 	// Room is nil where the memory of scripts is not taken from the entries.
 	Room ScriptRoom
 }
@@ -43,6 +45,14 @@ func (r *Script) Bounds() (time.Duration, int64) {
 		return 0, 0
 	}
 	return time.Duration(host.Millis.Load()) * time.Millisecond, host.Bytes.Load()
+}
+
+// BaseTime returns the setting lua-time-limit.
+func (r *Script) BaseTime() time.Duration {
+	if r.inner.Host == nil {
+		return 0
+	}
+	return time.Duration(min(r.inner.Host.BaseMillis.Load(), time.Minute.Milliseconds())) * time.Millisecond
 }
 
 // LargestReply returns a size that is enough for any one value or collection that the node accepts.

@@ -125,7 +125,9 @@ func (s *Session) dispatch(args [][]byte) *command.Command {
 		cmd = s.srv.o.Relay.Lookup(args[0])
 	}
 	if cmd == nil || cmd.Flags.Has(command.Internal) && !s.mayUse(cmd) {
-		s.unknown(args)
+		if !s.answersWithoutFeature(args) {
+			s.unknown(args)
+		}
 		return nil
 	}
 	if cmd.Subs != nil && len(args) > 1 {
@@ -135,6 +137,10 @@ func (s *Session) dispatch(args [][]byte) *command.Command {
 			return cmd
 		}
 		cmd = sub
+	}
+	if s.isDisabled(cmd) {
+		s.unknown(args)
+		return nil
 	}
 	s.lastSeen = cmd
 	switch {

@@ -115,7 +115,7 @@ func (s *Session) ordinary() bool {
 // executeIn is execute for an ordinary session. It declines all but commands on one key.
 func (s *Session) executeIn(slot uint16, args [][]byte, size int) bool {
 	cmd, w := command.Lookup(args[0]), &s.w
-	if cmd == nil || (!oneKey[cmd.ID] && !hasLoneKey(cmd, args)) || !cmd.ArityOK(len(args)) || s.hasDeferred() {
+	if cmd == nil || (!oneKey[cmd.ID] && !hasLoneKey(cmd, args)) || !cmd.ArityOK(len(args)) || s.hasDeferred() || s.isDisabled(cmd) {
 		return false
 	}
 	s.mark, s.lastSeen, s.skip, s.timer.ran, w.Deferrable = len(w.Buf), cmd, false, true, !s.peer

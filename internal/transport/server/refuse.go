@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"slices"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
@@ -69,6 +70,38 @@ func refusedKey(e *resp.TooLargeError) (key string, ok bool) {
 		return e.Head[0], true
 	}
 	return "", false
+}
+
+// isDisabled reports whether Options.Disabled has a command.
+func (s *Session) isDisabled(cmd *command.Command) bool {
+	for _, id := range s.srv.o.Disabled {
+		if id == cmd.ID || (cmd.Parent != nil && id == cmd.Parent.ID) {
+			return !s.peer
+		}
+	}
+	return false
+}
+
+// answersWithoutFeature answers the forms of omitted commands that ask for nothing which is missing.
+// Launchers and installers send them, and give up at an error. The commands get no row in the table,
+// since COMMAND would then offer them.
+func (s *Session) answersWithoutFeature(args [][]byte) bool {
+	if !s.authed || s.multi != nil || s.inSubscribeMode() {
+		return false
+	}
+
+	is := func(words ...string) bool {
+		return slices.EqualFunc(args, words, func(arg []byte, word string) bool { return bytes.EqualFold(arg, []byte(word)) })
+	}
+	switch {
+	case is("module", "list"):
+		s.w.Array(0)
+	case s.srv.o.Single && (is("slaveof", "no", "one") || is("replicaof", "no", "one")):
+		s.w.Simple("OK")
+	default:
+		return false
+	}
+	return true
 }
 
 // unknown answers a command that does not exist. A browser that was tricked

@@ -58,13 +58,16 @@ func (t *transaction) outOfTime(i int) bool {
 // With a nil cmd the script is only asking, so nothing is logged or shown.
 func (s *Session) Guard() func(cmd *command.Command, args [][]byte) string {
 	monitored := s.srv.monitors.n.Load() != 0
-	if !monitored && !s.Restricted() {
+	if !monitored && !s.Restricted() && len(s.srv.o.Disabled) == 0 {
 		return nil
 	}
 	db := s.DB() // of the script, which may select another
 	return func(cmd *command.Command, args [][]byte) string {
 		if cmd == nil {
 			return s.check(db, resolve(args), args, "").script
+		}
+		if s.isDisabled(cmd) {
+			return "ERR Unknown Redis command called from script"
 		}
 		refusal := s.check(db, cmd, args, "lua").script
 		if refusal == "" {

@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/acl"
 	"github.com/ringcache/ringcache/internal/transport/certs"
@@ -65,6 +66,8 @@ type Options struct {
 	// Denied is told of a client that protected mode has refused, once a minute at most. It must not
 	// block, and may be nil.
 	Denied func(remote net.Addr)
+	// Disabled are commands or subcommands that are unknown to clients and their scripts.
+	Disabled []command.ID
 	// IdleTimeout closes a client that has sent nothing for so long. Default 0: never.
 	IdleTimeout time.Duration
 	// MaxClients bounds the sessions of clients; peers do not count.

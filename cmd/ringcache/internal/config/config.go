@@ -44,6 +44,8 @@ type Input struct {
 
 	RedisFlags [][]string // Redis's flags, each as its name and its values
 	AsRedis    bool       // the program has Redis's name, so Redis's syntax and defaults apply
+
+	draft *string // stands for the text of File
 }
 
 // Config is a valid configuration.
@@ -58,6 +60,7 @@ type Config struct {
 
 	input     Input
 	redisFile bool
+	redisDir  bool // data-dir follows from Redis's dir or save, or from their defaults
 }
 
 // keys is the table for looking things up. Nothing is set through it.
@@ -122,6 +125,7 @@ func Load(in Input) (*Config, error) {
 	all := from.all()
 	c.Redis = from.redis
 	c.redisFile = from.redisFile
+	c.redisDir = lastOf(all, "data-dir").isRedisDir()
 	faults = append(faults, mistakenTLS(in.Environ, all)...)
 	c.Proxy.Alone = in.Proxy || gives(all, "upstream") && !gives(all, "proxy-addr")
 	c.Options.Standalone = c.Proxy.Alone // a proxy does not gossip
@@ -202,6 +206,9 @@ func gather(in Input) (*sources, Faults) {
 	var faults Faults
 	if in.File != "" {
 		text, err := textfile.ReadUpTo(in.File, maxFile)
+		if in.draft != nil {
+			text = []byte(*in.draft)
+		}
 		if err != nil {
 			var pathErr *os.PathError
 			if errors.As(err, &pathErr) {

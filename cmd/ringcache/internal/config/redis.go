@@ -7,10 +7,15 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/redisconf"
+	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
 // RedisDefault is the origin of a value that nobody gave to a node which was started as Redis is.
 const RedisDefault Origin = "Redis's default"
+
+// ImageVariable is 1 in the image that behaves as Redis's does. It changes a default, which a variable
+// of a setting could not do: that would override the redis.conf.
+const ImageVariable = "AS_REDIS_IMAGE"
 
 // sources is what the file, the environment and the flags give.
 type sources struct {
@@ -81,6 +86,10 @@ func (s *sources) redisContext(in Input) redisconf.Context {
 	}
 	c.Seeded = own("seeds") != "" || cmp.Or(own("discovery"), "static") != "static"
 
+	single, err := setting.ParseSwitch(own("single"))
+	c.OwnDir = own("data-dir")+own("warm-dir") != "" || (err == nil && !single)
+	c.InImage = slices.Contains(in.Environ, ImageVariable+"=1")
+
 	if c.Defaults {
 		c.Addr = ":6379"
 	} else { // the first node of a cluster has no seeds
@@ -137,7 +146,7 @@ func (c *Config) redisWarnings() []string {
 	if slices.Contains(c.Entries, Entry{"policy", "noeviction", RedisDefault}) {
 		out = append(out, "writes fail when memory is full, as in Redis: for a cache, set maxmemory-policy to s3fifo or allkeys-lru")
 	}
-	return out
+	return append(out, c.accessWarnings()...)
 }
 
 // Detaches reports whether the node is to go into the background.

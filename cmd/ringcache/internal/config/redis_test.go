@@ -49,7 +49,7 @@ func TestDirectivesHaveRedissMeaning(t *testing.T) {
 	save(t, "dump.rdb", "")
 
 	for text, want := range map[string]string{
-		"hz 10\nhz 20\nrepl-timeout 1":                           ";addr=:6379;|single=on|policy=noeviction|data-dir=;|here: hz, repl-timeout |(protected mode)",
+		"hz 10\nhz 20\nrepl-timeout 1":                           ";addr=:6379;|single=on|policy=noeviction|data-dir=ringcache-6379;|here: hz, repl-timeout |(protected mode)",
 		"\ufeff# it's\r\n\tMAXMEMORY\t1GB \r\n":                  "max-memory=1gb",
 		"# port 1":                                               "sets nothing",
 		"maxmemory 0":                                            "60% of 8gb|0 means 60%",
@@ -63,6 +63,10 @@ func TestDirectivesHaveRedissMeaning(t *testing.T) {
 		"logfile log\ndir /d\ndir e":                             "logfile=/d/e/log|data-dir=/d/e/ringcache-6379|a crash loses",
 		"save 60 1":                                              "data-dir=ringcache-6379|dump.rdb is neither loaded",
 		"dir /d\nsave 60 1\nsave \"\"":                           "data-dir=;",
+		"warm-dir /w":                                            "data-dir=;",
+		"busy-reply-threshold 0":                                 "lua-time-limit=60000;|script-time=auto",
+		"user a on nopass ~* +@all -flushall":                    "add -ring|stop -delprefix",
+		"requirepass a\nuser default on nopass":                  "requirepass has no effect",
 		"appendonly yes\nappendonly no":                          "single=on",
 		"tls-cert-file c\ntls-ciphers x":                         ";tls-cert=;|TLS is off",
 		"admin 127.0.0.1:8500":                                   "admin=127.0.0.1:8500",
@@ -80,6 +84,7 @@ func TestWhatCannotBeHonouredIsRefusedWithItsLine(t *testing.T) {
 		"appendonly YES":                          "write appendonly no",
 		"replicaof 10.0.0.1 6379":                 "ringcache import",
 		"rename-command CONFIG hunter2":           "-config",
+		`rename-command FLUSHAL ""`:               "no command",
 		"cluster-enabled yes":                     "add seeds",
 		"unixsocketgroup www":                     "setgid",
 		"requirepas hunter2":                      `did you mean "requirepass"`,

@@ -28,6 +28,26 @@ func Rewrite(text, head string, values map[string]string) string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
+// ReplaceUsers returns the text of a file with other users, which are lines of an ACL file. They go to
+// the end, below head.
+func ReplaceUsers(text, head string, users []string) string {
+	lines := slices.DeleteFunc(strings.Split(strings.TrimSuffix(text, "\n"), "\n"), func(line string) bool {
+		words, _ := resp.Words(strings.ToLower(line))
+		return len(words) > 0 && among("user users", words[0])
+	})
+	if len(users) > 0 && !slices.Contains(lines, head) {
+		lines = append(lines, head)
+	}
+
+	for _, user := range users {
+		if strings.ContainsAny(user, `"'`) {
+			user = Line(strings.Split(user, " ")...)
+		}
+		lines = append(lines, user)
+	}
+	return strings.Join(lines, "\n") + "\n"
+}
+
 func decidingLine(lines []string, key string) int {
 	for i, line := range slices.Backward(lines) {
 		words, _ := resp.Words(strings.ToLower(line))
@@ -49,7 +69,7 @@ func lineFor(key, value string) string {
 	}
 
 	for name, own := range renamed {
-		if own == key && !strings.HasPrefix(name, "commandlog-") { // only Valkey has those
+		if own == key && !strings.HasPrefix(name, "commandlog-") && key != "lua-time-limit" { // older servers lack those names
 			return Line(name, value)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 var renamed = map[string]string{
 	"availability-zone":                 "zone",
 	"bind-source-addr":                  "source-addr",
+	"busy-reply-threshold":              "lua-time-limit",
 	"commandlog-execution-slower-than":  "slowlog-log-slower-than",
 	"commandlog-slow-execution-max-len": "slowlog-max-len",
 	"loglevel":                          "log-level",
@@ -58,7 +59,7 @@ var refused = map[string]objection{
 	"min-replicas-to-write":     {"0", noQuorum},
 	"min-slaves-to-write":       {"0", noQuorum},
 	"rdma-port":                 {"0", "there is no RDMA; remove it, and connect by TCP"},
-	"rename-command":            {"", "commands cannot be renamed; deny them instead, as in: user default on >PASSWORD ~* &* +@all -flushall -config"},
+	"rename-command":            {"", "a single node can remove a command, with \"\" as the new name, but none can be renamed; deny it instead, as in: user default on >PASSWORD ~* &* +@all -flushall -config -ring -delprefix"},
 	"replicaof":                 {"no one", noPrimary},
 	"sentinel":                  {"no", "there is no Sentinel; run a cluster with replicas 1, which fails over by itself"},
 	"slaveof":                   {"no one", noPrimary},
@@ -86,12 +87,12 @@ var replaced = map[string]objection{
 // another form. They include those of old releases, whose files are still in use.
 const meaningless = `acllog-max-len active-expire-effort activedefrag activerehashing always-show-logo
 	aof_rewrite_cpulist appenddirname appendfilename appendfsync bgsave-cpulist bgsave_cpulist bio-cpulist bio_cpulist
-	busy-reply-threshold client-output-buffer-limit crash-log-enabled crash-memcheck-enabled disable-thp
+	client-output-buffer-limit crash-log-enabled crash-memcheck-enabled disable-thp
 	dual-channel-replication-enabled dynamic-hz enable-module-command enable-protected-configs events-per-io-thread
 	extended-redis-compatibility glueoutputbuf gopher-enabled hash-seed hide-user-data-from-log hll-sparse-max-bytes hz
 	ignore-warnings import-mode io-threads io-threads-do-reads jemalloc-bg-thread key-memory-histograms latency-tracking
 	latency-tracking-info-percentiles lfu-decay-time lfu-log-factor list-compress-depth locale-collate
-	log-timestamp-format lookahead lua-replicate-commands lua-time-limit masterauth masteruser
+	log-timestamp-format lookahead lua-replicate-commands masterauth masteruser
 	max-new-connections-per-cycle max-new-tls-connections-per-cycle maxmemory-eviction-tenacity maxmemory-samples
 	min-replicas-max-lag min-slaves-max-lag mptcp no-appendfsync-on-rewrite oom-score-adj oom-score-adj-values
 	prefetch-batch-max-size primaryauth primaryuser proc-title-template propagation-error-behavior rdbchecksum

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/node/setting"
+	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/transport/acl"
 )
 
@@ -19,6 +20,8 @@ type Context struct {
 	Defaults bool     // Redis's defaults apply to what nobody gives
 	Addr     string   // supplies the host or port that no directive gives
 	Seeded   bool     // the node is told where to find a cluster
+	OwnDir   bool     // ring-cache's own settings say what becomes of the entries at a stop
+	InImage  bool     // the defaults are those of Redis's image
 }
 
 // Setting is a value for a key, and the directive that it comes from.
@@ -33,7 +36,10 @@ type Result struct {
 	Listening  Listening
 	TLSPort    Directive // that has turned TLS on, if any
 	Daemonize  bool
-	Ignored    []string // the names of the directives without a meaning here
+	Dir        string       // Redis's working directory; "" is that of the process
+	Bind       string       // as it was written
+	Disabled   []command.ID // by rename-command
+	Ignored    []string     // the names of the directives without a meaning here
 	Warnings   []string
 	Faults     []Fault
 	Incomplete bool // a line or a file could not be read, so the settings may name another server
@@ -63,6 +69,8 @@ func (s *Source) Translate(c Context) Result {
 	t.persistence(port)
 	t.users()
 	t.Daemonize = t.isYes("daemonize")
+	t.Dir = s.dir
+	t.Bind = t.last["bind"].value()
 
 	for i, d := range s.Directives {
 		if lastAt[d.Name] == i || among("rename-command loadmodule", d.Name) {
@@ -106,6 +114,8 @@ func (t *translation) translate(d Directive) {
 	case among(combined, d.Name):
 	case dormant && Knows(d.Name):
 		t.Ignored = append(t.Ignored, d.Name)
+	case d.Name == "rename-command" && len(d.Args) == 2 && d.Args[1] == "" && !t.Seeded:
+		t.disable(d)
 	case isRefused:
 		if !strings.EqualFold(d.value(), refusal.harmless) {
 			t.refuse(d, "%s", refusal.why)
@@ -116,6 +126,32 @@ func (t *translation) translate(d Directive) {
 		t.Ignored = append(t.Ignored, d.Name)
 	default:
 		t.set(cmp.Or(renamed[d.Name], d.Name), t.convert(d), d)
+	}
+}
+
+// Equivalents returns the commands of ring-cache that can do the harm of one of Redis's. A configuration
+// that was written for Redis does not know of them.
+func Equivalents(id command.ID) []command.ID {
+	switch id {
+	case command.Shutdown:
+		return []command.ID{command.RingStop, command.RingRestart}
+	case command.FlushAll:
+		return []command.ID{command.RingStop, command.DelPrefix}
+	}
+	return nil
+}
+
+// disable handles a rename-command that removes a command.
+func (t *translation) disable(d Directive) {
+	name := []byte(d.Args[0])
+	cmd := command.Lookup(name)
+
+	switch {
+	case cmd != nil:
+		t.Disabled = append(t.Disabled, cmd.ID)
+		t.Disabled = append(t.Disabled, Equivalents(cmd.ID)...)
+	case command.WhyOmitted(name) == "":
+		t.refuse(d, "there is no command %.64q; correct the name", name)
 	}
 }
 
@@ -166,6 +202,9 @@ func (t *translation) mode() {
 	if t.Defaults {
 		t.set("policy", "noeviction", Directive{})
 	}
+	if t.Defaults && t.InImage {
+		t.set("protected-mode", "no", Directive{})
+	}
 }
 
 // persistence gives the node a data directory where Redis would write snapshots.
@@ -177,7 +216,11 @@ func (t *translation) persistence(port string) {
 		t.refuse(save, `takes pairs of seconds and changes, or "" to keep nothing`)
 		return
 	}
-	if len(points) == 0 && (save.given() || !dir.given()) {
+
+	// Without a word on it, Redis saves in its working directory. A member of a cluster hands its keys
+	// over instead, and a data directory would give it another ID.
+	byDefault := t.Defaults && !t.Seeded && !t.OwnDir
+	if len(points) == 0 && (save.given() || (!dir.given() && !byDefault)) {
 		return
 	}
 
@@ -261,7 +304,10 @@ func (t *translation) set(key, value string, from Directive) {
 
 func (t *translation) warn(d Directive, format string, a ...any) {
 	where := d.Where
-	if where != "--"+d.Name {
+	switch {
+	case !d.given():
+		where = "Redis's default"
+	case where != "--"+d.Name:
 		where += ": " + d.Name
 	}
 	t.Warnings = append(t.Warnings, where+": "+fmt.Sprintf(format, a...))
