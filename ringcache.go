@@ -148,8 +148,9 @@ func (r *Node) start(ctx context.Context, no node.Options, ln net.Listener, o Op
 	if ln != nil {
 		_, more := server.ListenersOf(ctx)
 		denied := func(remote net.Addr) { r.n.Record(event.New(event.Denied, remote)) }
+		unsupported := func(u server.Unsupported) { r.n.Record(event.New(event.Unsupported, u.Command, u.Reason, u.Client)) }
 		r.srv, err = server.New(server.Options{Listener: ln, Handler: r.n, Password: o.Password, Users: o.Users, ACLFile: o.ACLFile,
-			MoreListeners: more, Unprotected: !no.Protected(), Denied: denied, Disabled: no.StandIn.Disabled, IdleTimeout: o.IdleTimeout,
+			MoreListeners: more, Unprotected: !no.Protected(), Denied: denied, Unsupported: unsupported, Disabled: no.StandIn.Disabled, IdleTimeout: o.IdleTimeout,
 			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, PeerReserve: min(membership.MaxPeers, server.OpenFiles().PeerReserve()), MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
 			BufferLimit: o.BufferLimit, Zone: o.Zone, Single: o.Single, Version: o.Version, Logger: o.Logger,
 			IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors, BatchDelay: o.BatchDelay, TLS: r.tls})

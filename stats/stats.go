@@ -28,6 +28,14 @@ type Node struct {
 	Protect     Protect
 	Compress    Compress
 	Links       []Link // to other clusters
+	Refusals    []Refusal
+}
+
+// Refusal counts the calls of a command that a single Redis would have run.
+type Refusal struct {
+	Command string // in lower case
+	Reason  string // "unsupported" or "cross-slot"
+	Count   uint64
 }
 
 // Server describes the node and its process.

@@ -262,6 +262,11 @@ func (n *Node) run(r *request, tx *engine.Txn) {
 	if c.Refused != nil {
 		n.countRefused(r.session, r.db, c.Refused.Key, c.Refused.Size)
 	}
+	if c.Omitted != "" && !r.gaveUp && !r.wantsAll { // else the script runs again
+		if s, ok := r.session.(*server.Session); ok {
+			s.NoteOmitted(c.Omitted)
+		}
+	}
 	space := c.Space
 	*c = exec.Call{}
 	c.Space = space

@@ -16,6 +16,7 @@ type handler struct{ *Proxy }
 func (h handler) Exec(s server.Client, cmd *command.Command, args [][]byte, w *resp.Writer, _ bool) bool {
 	if k := h.kindOf(cmd, args); k == refused {
 		w.Error(refusal(cmd))
+		noteNotProxied(s, cmd, cmd.ID == command.Wait) // the others come from tools that look around
 	} else if cmd.ID == command.ClientTracking {
 		h.clientTracking(s, Command{Spec: cmd, Args: args}, w)
 	} else if !h.escapesRules(s, cmd, w) && !h.missesDatabase(s, cmd, k, w) {
@@ -57,6 +58,7 @@ func (h handler) Admit(s server.Client, cmd *command.Command, args [][]byte, w *
 	default:
 		w.Error("ERR the proxy cannot run '" + cmd.FullName() + "' inside a transaction; send it by itself")
 	}
+	noteNotProxied(s, cmd, true)
 	return false
 }
 
@@ -123,6 +125,8 @@ func (h handler) Failed(cmd *command.Command, _ bool, reply []byte) (refused boo
 	defer l.Unlock()
 	c := l.stats.of(cmd)
 	c.requests, c.errors = c.requests+1, c.errors+1
+	c.rejected++
+	l.stats.countError(reply)
 	return true
 }
 

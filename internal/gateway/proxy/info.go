@@ -12,6 +12,9 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/ops/info"
+	"github.com/ringcache/ringcache/stats"
 )
 
 // census returns the fields of INFO of each node that answers. It asks them at most once.
@@ -111,9 +114,16 @@ func (p *Proxy) info(u *upstream, nodes census, asked [][]byte) string {
 		for _, name := range []string{"expired_keys", "evicted_keys", "keyspace_hits", "keyspace_misses"} {
 			put(name, nodes.sum(name))
 		}
+		b.WriteString(info.Lines(info.Refusals(p.srv.Refusals())))
 	}
 	if section("Replication") {
 		put("role", "master", "connected_slaves", 0)
+	}
+	if max(wordAt(asked, "all"), wordAt(asked, "everything"), wordAt(asked, "commandstats")) >= 0 && section("Commandstats") {
+		b.WriteString(info.Lines(info.Commands(&stats.Node{Commands: p.commandFigures()})))
+	}
+	if section("Errorstats") {
+		b.WriteString(info.Lines(info.ErrorCodes(&stats.Node{Errors: p.errorCodes()})))
 	}
 	if section("Cluster") {
 		put("cluster_enabled", 0)

@@ -104,6 +104,7 @@ type Proxy struct {
 	untracked         atomic.Int64 // see request.disown
 	binary            binaryClients
 	protect           protectState
+	unreported        chan server.Unsupported
 
 	ctx  context.Context // ends with Close
 	stop context.CancelFunc
@@ -135,6 +136,8 @@ func Start(o Options) (_ *Proxy, err error) {
 	s.WriteTimeout = cmp.Or(s.WriteTimeout, writeTimeout)
 	p := &Proxy{started: time.Now()}
 	p.protect.open()
+	p.unreported = make(chan server.Unsupported, maxUnreported)
+	s.Unsupported = p.queueUnsupported
 	s.Handler, s.Relay, s.Single = handler{p}, handler{p}, true
 	if o.ClientAuth {
 		s.Login, s.Unprotected = p.login, true
@@ -168,6 +171,7 @@ func Start(o Options) (_ *Proxy, err error) {
 		p.wg.Go(u.subs.run)
 	}
 	p.wg.Go(p.tidy)
+	p.wg.Go(p.reportUnsupported)
 	if o.ClientAuth {
 		p.wg.Go(p.recheckUsers)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -234,6 +235,9 @@ func (r *request) finish(now time.Duration) {
 		return
 	}
 	r.c.loop.stats.count(r, now)
+	if r.reply.Buf[0] == '-' && server.CrossesSlots(r.reply.Buf) {
+		r.c.s.NoteRefusal(r.cmd.FullName(), event.ReasonCrossSlot, true)
+	}
 	if r.queued > 0 && r.reply.Buf[0] == '-' {
 		r.spreadError()
 	}

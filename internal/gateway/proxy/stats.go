@@ -2,12 +2,15 @@ package proxy
 
 import (
 	"cmp"
+	"maps"
 	"math/bits"
 	"slices"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
+	"github.com/ringcache/ringcache/stats"
 )
 
 // The buckets of durations double from firstBucket on; the last has no bound.
@@ -15,6 +18,7 @@ const firstBucket, buckets = 62500 * time.Nanosecond, 18
 
 type commandStats struct {
 	requests, errors uint64
+	rejected         uint64        // those of errors that were answered at once
 	own, upstream    time.Duration // before the request was last written, and after
 }
 
@@ -23,6 +27,7 @@ type loopStats struct {
 	foreign   map[*command.Command]*commandStats
 	durations [buckets]uint64
 	total     time.Duration
+	codes     map[string]uint64 // error replies by their first word
 }
 
 func (s *loopStats) of(cmd *command.Command) *commandStats {
@@ -46,9 +51,66 @@ func (s *loopStats) count(r *request, now time.Duration) {
 	c.requests, c.own, c.upstream = c.requests+1, c.own+written-r.began, c.upstream+now-written
 	if r.reply.Buf[0] == '-' {
 		c.errors++
+		s.countError(r.reply.Buf)
 	}
 	s.durations[min(bits.Len64(uint64((now-r.began)/firstBucket)), buckets-1)]++
 	s.total += now - r.began
+}
+
+func (s *loopStats) countError(reply []byte) {
+	if s.codes == nil {
+		s.codes = map[string]uint64{}
+	}
+	s.codes[info.ErrorCode(reply, s.codes)]++
+}
+
+// sumLoops adds up the figures of all loops, by command and by node.
+func (p *Proxy) sumLoops() (map[string]commandStats, map[string]respclient.NodeStats) {
+	commands, nodes := map[string]commandStats{}, map[string]respclient.NodeStats{}
+	add := func(cmd *command.Command, c commandStats) {
+		if c.requests > 0 {
+			name := cmp.Or(cmd, &command.Command{Name: "unknown"}).FullName()
+			s := commands[name]
+			commands[name] = commandStats{s.requests + c.requests, s.errors + c.errors, s.rejected + c.rejected, s.own + c.own, s.upstream + c.upstream}
+		}
+	}
+	for _, l := range p.loops {
+		l.Lock()
+		for id, c := range &l.stats.byID {
+			add(command.ByID(command.ID(id)), c)
+		}
+		for cmd, c := range l.stats.foreign {
+			add(cmd, *c)
+		}
+		l.AddStats(nodes)
+		l.Unlock()
+	}
+	return commands, nodes
+}
+
+// commandFigures returns the commands as a node describes its own. Their time includes the upstream's.
+func (p *Proxy) commandFigures() (all []stats.Command) {
+	commands, _ := p.sumLoops()
+	delete(commands, "unknown")
+
+	for _, name := range slices.Sorted(maps.Keys(commands)) {
+		c := commands[name]
+		all = append(all, stats.Command{Name: name, Calls: c.requests - c.rejected, Rejected: c.rejected,
+			Failed: c.errors - c.rejected, Total: c.own + c.upstream})
+	}
+	return all
+}
+
+func (p *Proxy) errorCodes() map[string]uint64 {
+	sums := map[string]uint64{}
+	for _, l := range p.loops {
+		l.Lock()
+		for code, count := range l.stats.codes {
+			sums[code] += count
+		}
+		l.Unlock()
+	}
+	return sums
 }
 
 // figure is a field of INFO proxy, and a metric. The names of counters end in _total.
@@ -84,25 +146,10 @@ func (p *Proxy) Metrics(emit func(name, help string, value float64, labels ...st
 	for _, f := range p.figures() {
 		emit(f.name, f.help, float64(f.value))
 	}
-	commands, nodes := map[string]commandStats{}, map[string]respclient.NodeStats{}
-	add := func(cmd *command.Command, c commandStats) {
-		if c.requests > 0 {
-			name := cmp.Or(cmd, &command.Command{Name: "unknown"}).FullName()
-			s := commands[name]
-			commands[name] = commandStats{s.requests + c.requests, s.errors + c.errors, s.own + c.own, s.upstream + c.upstream}
-		}
+	for _, r := range p.srv.Refusals() {
+		emit("refused_total", "Commands that a single Redis would have run.", float64(r.Count), "command", r.Command, "reason", r.Reason)
 	}
-	for _, l := range p.loops {
-		l.Lock()
-		for id, c := range &l.stats.byID {
-			add(command.ByID(command.ID(id)), c)
-		}
-		for cmd, c := range l.stats.foreign {
-			add(cmd, *c)
-		}
-		l.AddStats(nodes)
-		l.Unlock()
-	}
+	commands, nodes := p.sumLoops()
 	const secondsHelp = "Time of commands in the proxy's own queues, and upstream."
 	for name, c := range commands {
 		emit("requests_total", "Commands that were answered.", float64(c.requests), "command", name)

@@ -9,6 +9,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -26,6 +27,10 @@ func (s *Service) Register(r *service.Registry) {
 	r.Operator(command.RingPlan, func(_ service.Caller, args []string) (any, error) { return s.plan(args) })
 	r.Operator(command.RingChanges, func(service.Caller, []string) (any, error) { return s.allChanges(), nil })
 	r.Operator(command.RingEvents, func(_ service.Caller, args []string) (any, error) { return s.listEvents(args) })
+	r.Operator(command.RingRefused, func(_ service.Caller, args []string) (any, error) {
+		s.Record(event.New(event.Unsupported, args[0], args[1], args[2]))
+		return nil, nil
+	})
 	r.Operator(command.RingNote, func(c service.Caller, args []string) (any, error) { return nil, s.note(c.UserName(), args) })
 	r.Operator(command.RingConsole, func(c service.Caller, _ []string) (any, error) { return s.ConsoleLink(c.UserName()) })
 

@@ -49,6 +49,7 @@ type Node interface {
 type Server interface {
 	Stats() stats.Sessions
 	ResetStats()
+	Refusals() []stats.Refusal
 	Users() *acl.Users
 	SetPassword(password string)
 	SetMaxClients(n int) (effective int)

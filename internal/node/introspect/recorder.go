@@ -6,25 +6,17 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/diagnostics"
+	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/ops/latency"
 	"github.com/ringcache/ringcache/internal/protocol/command"
-	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/transport/server"
 	"github.com/ringcache/ringcache/stats"
-)
-
-const (
-	// maxErrorCodes bounds the error codes that are told apart; the rest is
-	// counted together, as Redis does.
-	maxErrorCodes = 128
-	otherErrors   = "ERRORSTATS_OVERFLOW"
 )
 
 // The kinds of latency events, as in Redis.
@@ -140,20 +132,9 @@ func (r *Recorder) Failed(cmd *command.Command, executed bool, reply []byte) (re
 	if !redirected && (cmd == nil || !cmd.Flags.Has(command.Internal)) {
 		r.errors.Add(1)
 	}
-	code := reply[1:]
-	if i := bytes.IndexAny(code, " \r"); i >= 0 {
-		code = code[:i]
-	}
-	if len(code) > event.MaxArg || bytes.ContainsFunc(code, func(c rune) bool { return c < '!' || c > '~' || c == ':' }) {
-		// A script chooses the code, and it becomes the name of a field of INFO and a label.
-		code = []byte(strings.ReplaceAll(event.Printable(string(code)), ":", "_"))
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if _, known := r.codes[string(code)]; !known && len(r.codes) >= maxErrorCodes {
-		code = []byte(otherErrors)
-	}
-	r.codes[string(code)]++
+	r.codes[info.ErrorCode(reply, r.codes)]++
 	return redirected
 }
 

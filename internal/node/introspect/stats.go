@@ -58,6 +58,9 @@ func (s *Service) snapshot(want info.Selection) *stats.Node {
 			st.Memory = s.memory(&e, st.Sessions.BufferBytes)
 		}
 	}
+	if s.server != nil {
+		st.Refusals = s.server.Refusals()
+	}
 	if want["Commandstats"] || want["Latencystats"] {
 		st.Commands = s.rec.commands()
 	}

@@ -125,6 +125,8 @@ func labelled(s *stats.Node) []family {
 		{"ringcache_commands_total", counter, "Commands by name.", calls},
 		{"ringcache_commands_failed_total", counter, "Commands by name that were answered with an error.", failed},
 		{"ringcache_errors_total", counter, "Error replies by their first word.", byLabel("code", s.Errors)},
+		{"ringcache_commands_refused_total", counter, "Commands by name that are unsupported, or had keys in several slots.",
+			sumBy("command", s.Refusals, func(r stats.Refusal) (string, uint64) { return r.Command, r.Count })},
 		{"ringcache_keys", gauge, "Keys that the node serves.", single(s.Keys.Served)},
 		{"ringcache_keys_with_deadline", gauge, "Keys with a TTL.", single(s.Keys.WithTTL)},
 		{"ringcache_cpu_seconds_total", counter, "Processor time of the process.",

@@ -76,7 +76,7 @@ func duplicateLoads(p controlapi.LoadedPrefix, connection string) *Finding {
 func Headline(status *controlapi.Status, advice func() (controlapi.Protection, error)) controlapi.Finding {
 	history := Finding{Rule: status.Finding.Rule, Level: status.Finding.Level, Title: Words{EN: status.Finding.Title}}
 	top, _ := Agree(history, nil, OfStatus(status, ""))
-	if top.Incident() {
+	if top.Acute() {
 		return top.Brief()
 	}
 	if p, err := advice(); err == nil {
@@ -94,8 +94,8 @@ func Agree(top Finding, also, present []Finding) (Finding, []Finding) {
 		switch {
 		case !f.Incident():
 			also = append(also, f)
-		case f.Rule == "status" && top.Incident(): // which says more
-		case f.Rule == "status" && changing, top.Incident(): // views differ for a moment at each step of a change
+		case f.Rule == "status" && top.Acute(): // which says more
+		case f.Rule == "status" && changing, top.Acute(): // views differ for a moment at each step of a change
 			after := 0
 			for after < len(also) && also[after].Incident() {
 				after++

@@ -135,6 +135,12 @@ var scenarios = []struct {
 	}},
 	{"spared_unread", victim, "spared_collections", "", set(h.Values{}, event.New(event.SparedUnread, 70, 40, 75))},
 	{"redirected", victim, "old_slot_table", "", set(h.Values{}, event.New(event.Redirected, "10.0.0.9:4711", "Lettuce"))},
+	{"unsupported", "", "", "", set(h.Values{}, event.New(event.Unsupported, "BRPOP", event.ReasonOmitted, "10.0.0.9:4711"))},
+	{"unsupported_earlier", "", "", "", func(c *cluster) {
+		c.record(event.New(event.Unsupported, "EXEC", event.ReasonCrossSlot, "10.0.0.9:4711"))
+		c.AtMS += hour
+		c.run(6, nil)
+	}},
 	{"keys_lost_earlier", "", "faded", "", func(c *cluster) {
 		c.record(event.New(event.Dropped, 7, "faded", ""))
 		c.run(70, nil)

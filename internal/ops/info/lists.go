@@ -1,11 +1,14 @@
 package info
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/stats"
 )
 
@@ -23,7 +26,8 @@ func line(prefix string, key any, format string, parts ...any) Field {
 // Micros is a duration in microseconds.
 func Micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 
-func commands(s *stats.Node) (out []Field) {
+// Commands is the section Commandstats.
+func Commands(s *stats.Node) (out []Field) {
 	for _, c := range s.Commands {
 		out = append(out, line("cmdstat_", c.Name, "calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
 			c.Calls, c.Total.Microseconds(), Micros(c.Total)/float64(max(c.Calls, 1)), c.Rejected, c.Failed))
@@ -41,11 +45,40 @@ func latencies(s *stats.Node) (out []Field) {
 	return out
 }
 
-func errorCodes(s *stats.Node) (out []Field) {
+// ErrorCodes is the section Errorstats.
+func ErrorCodes(s *stats.Node) (out []Field) {
 	for _, code := range slices.Sorted(maps.Keys(s.Errors)) {
 		out = append(out, line("errorstat_", code, "count=%d", s.Errors[code]))
 	}
 	return out
+}
+
+// Refusals has a line for each command that was refused, and each reason.
+func Refusals(all []stats.Refusal) (out []Field) {
+	for i, r := range all {
+		out = append(out, line("ringcache_refused", i, "command=%s,reason=%s,count=%d", r.Command, r.Reason, r.Count))
+	}
+	return out
+}
+
+// ErrorCode returns the name under which an error reply is counted, given the counts so far.
+func ErrorCode(reply []byte, counts map[string]uint64) string {
+	// Beyond so many codes the rest is counted together, as Redis does.
+	const most, others = 128, "ERRORSTATS_OVERFLOW"
+
+	code := reply[1:]
+	if i := bytes.IndexAny(code, " \r"); i >= 0 {
+		code = code[:i]
+	}
+	if len(code) > event.MaxArg || bytes.ContainsFunc(code, func(c rune) bool { return c < '!' || c > '~' || c == ':' }) {
+		// A script chooses the code, and it becomes the name of a field of INFO and a label.
+		code = []byte(strings.ReplaceAll(event.Printable(string(code)), ":", "_"))
+	}
+
+	if _, known := counts[string(code)]; !known && len(counts) >= most {
+		return others
+	}
+	return string(code)
 }
 
 func sum(counts map[string]uint64) (total uint64) {

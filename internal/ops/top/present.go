@@ -22,12 +22,12 @@ func (s *Snapshot) complete(ctx context.Context, c *controlclient.Client, last *
 		connection += " --tls"
 	}
 	var degraded []diagnose.Finding
-	if !s.Sentence.Incident() && (due || last.troubled) {
+	if !s.Sentence.Acute() && (due || last.troubled) {
 		if status, err := controlclient.Get[controlapi.Status](ctx, c, "STATUS"); err == nil {
 			degraded = diagnose.OfStatus(&status, connection)
 		}
 	}
-	s.troubled = s.Sentence.Incident() || len(degraded) > 0
+	s.troubled = s.Sentence.Acute() || len(degraded) > 0
 	if !due {
 		s.advice = last.advice
 	} else if p, err := controlclient.Get[controlapi.Protection](ctx, c, "PROTECTION"); err == nil {

@@ -434,6 +434,7 @@ const (
 	RingProtection
 	RingCompress
 	RingCompression
+	RingRefused
 	RingRestart
 	RingSlots
 	RingStatus

@@ -63,3 +63,32 @@ func WhyOmitted(name []byte) string {
 	}
 	return ""
 }
+
+// Sender says who usually sends a command that ring-cache lacks, and so what its refusal means.
+type Sender uint8
+
+// The senders.
+const (
+	Application Sender = iota // which then does not work
+	Operator                  // or a script for backups or failover
+	Prober                    // a tool that looks around, and does without
+)
+
+// SenderOf takes a name as INFO commandstats has it, such as "brpop" or "function|list".
+func SenderOf(name string) Sender {
+	top, _, _ := strings.Cut(name, "|")
+
+	switch top {
+	case "function":
+		if name == "function|load" {
+			return Application
+		}
+		return Prober
+	case "module", "lolwut", "lastsave", "sentinel", "ft._list", "post", "host:":
+		return Prober
+	case "save", "bgsave", "bgrewriteaof", "replicaof", "slaveof", "sync", "psync", "replconf", "failover",
+		"migrate", "restore-asking", "trimslots", "sflush", "client", "cluster", "script":
+		return Operator
+	}
+	return Application
+}

@@ -142,6 +142,8 @@ var ringSubs = []*Command{
 		Summary: "Sets or removes a rule of compression, on all members.", Complexity: linear("number of members")},
 	{ID: RingCompression, Usage: "COMPRESSION [TRY keys]", Flags: ringFlags, Tips: []string{outputVaries},
 		Summary: "Returns what the rules of compression save, or what a rule would gain.", Complexity: linear("number of members")},
+	{ID: RingRefused, Usage: "REFUSED command reason client", Flags: ringFlags, Tips: []string{outputVaries},
+		Summary: "Records that a proxy has refused a command, which raises a finding."},
 	{ID: RingRestart, Usage: "RESTART mode=(CHECK | NOW | FORCE | STATUS)", Flags: ringFlags, Tips: []string{outputVaries},
 		Summary:    "Restarts this node in place: NOW if its check has no cautions, FORCE in spite of them. STATUS tells how the last restart went.",
 		Complexity: linear("number of members")},

@@ -59,6 +59,7 @@ const (
 	LoginsFailed  Code = "login.failed"
 	Login         Code = "login.console"
 	ValueRefused  Code = "refused.value"
+	Unsupported   Code = "refused.command"
 	Redirected    Code = "client.redirected"
 	Denied        Code = "client.denied"
 	HotKey        Code = "hotkey.found"
@@ -66,6 +67,14 @@ const (
 	HotKeyRules   Code = "hotkey.rules"
 	ProtectRules  Code = "protect.rules"
 	CompressRules Code = "compress.rules"
+)
+
+// The reasons of Unsupported, which has the command, the reason and the client as its arguments.
+const (
+	ReasonOmitted   = "unsupported"
+	ReasonCrossSlot = "cross-slot"
+	ReasonProxy     = "not-proxied"
+	ReasonTooLarge  = "too-large"
 )
 
 // RedirectedEveryMS is how often a node repeats Redirected while it holds.
@@ -143,6 +152,7 @@ var catalog = map[Code]struct {
 	LoginsFailed:  {0, "failed logins: {0}", "登录失败 {0} 次"},
 	Login:         {0, "{0} logged in to the console from {1}", "{0} 从 {1} 登录了控制台"},
 	ValueRefused:  {0, "refused a value of {1} bytes in slot {0} from {2}", "拒绝了来自 {2} 的大值：槽 {0}，{1} 字节"},
+	Unsupported:   {hasTerms, "{0} from {2} was refused: {1}", "来自 {2} 的 {0} 被拒绝：{1}"},
 	Redirected:    {0, "the client {0} (library: {1}) keeps getting MOVED", "客户端 {0}（客户端库：{1}）持续收到 MOVED"},
 	Denied:        {0, "protected mode refused the client {0}", "保护模式拒绝了客户端 {0}"},
 	HotKeyLevel:   {0, "a hot key of slot {0} is set to level {1}", "槽 {0} 的热点键已设为级别 {1}"},
@@ -155,5 +165,6 @@ var catalog = map[Code]struct {
 var terms = map[string]string{
 	"joining": "加入中", "warming": "预热中", "active": "服务中", "draining": "迁出中", "left": "已退出",
 	"alive": "正常", "degraded": "降级", "suspect": "疑似故障", "dead": "故障",
+	ReasonOmitted: "不支持该命令", ReasonCrossSlot: "键位于不同的槽", ReasonProxy: "代理不支持", ReasonTooLarge: "值过大",
 	"pause": "暂停", "resume": "继续", "(hidden)": "（已隐藏）",
 }

@@ -54,6 +54,9 @@ type Call struct {
 	walk keyWalk
 	// Refused is set by a command that met a value above the limit.
 	Refused *RefusedValue
+	// Omitted is set by a script that has called a command which only Redis's scripts have, even if it
+	// has caught the error.
+	Omitted string
 	// Lacking is set by a script that was undone because it went to another database, in which its
 	// keys may still be at the slot's previous owner. It has their names (package dbkey).
 	Lacking [][]byte

@@ -173,6 +173,7 @@ func eval(c *Call) {
 	r.inner, r.began = *c, c.DB
 	defer func() {
 		c.Refused = r.inner.Refused
+		c.Omitted = r.inner.Omitted
 		if r.room != nil {
 			r.room.Leave()
 		}
@@ -226,7 +227,11 @@ func scriptCommand(args [][]byte) *command.Command {
 func (c *Call) fromScript(r *Script) {
 	cmd := scriptCommand(c.Args)
 	if cmd == nil {
-		c.W.Error(unknownInScript(c.Args[0]))
+		text := unknownInScript(c.Args[0])
+		if text != errScriptUnknown {
+			c.Omitted = string(c.Args[0])
+		}
+		c.W.Error(text)
 		return
 	}
 	c.Cmd = cmd

@@ -320,6 +320,7 @@ func (s *Session) observe(cmd *command.Command, args [][]byte, size int) {
 		if s.refused != nil {
 			s.refused.note(cmd, s.w.Buf[s.mark:])
 		}
+		s.noteCrossSlot(cmd, args)
 		refused := s.srv.o.Handler.Failed(cmd, s.timer.ran, s.w.Buf[s.mark:])
 		s.timer.ran = s.timer.ran && !refused
 	}

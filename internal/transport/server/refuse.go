@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
@@ -52,6 +53,9 @@ func (s *Session) refuse(e *resp.TooLargeError) {
 		how = "in the proxy's configuration"
 	}
 	s.w.Error(fmt.Sprintf(replycode.TooLarge+" value is %d bytes, limit %d; raise max-value %s or store the value in parts", e.Size, limit, how))
+	if cmd := command.Lookup([]byte(e.Command)); cmd != nil && s.relayed && s.authed { // no node learns of this value
+		s.NoteRefusal(cmd.Name, event.ReasonTooLarge, true)
+	}
 	if key, ok := refusedKey(e); ok {
 		s.srv.o.Handler.ValueRefused(s, key, e.Size)
 	}
@@ -126,6 +130,7 @@ func (s *Session) unknown(args [][]byte) {
 	}
 	if why := command.WhyOmitted(args[0]); why != "" { // at the end, since clients match Redis's words
 		b = append(append(b, "- "...), why...)
+		s.noteUnknown(args)
 	}
 	s.w.Error(string(b))
 }

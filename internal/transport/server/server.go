@@ -66,6 +66,9 @@ type Options struct {
 	// Denied is told of a client that protected mode has refused, once a minute at most. It must not
 	// block, and may be nil.
 	Denied func(remote net.Addr)
+	// Unsupported is told of a refused command, again and again but minutes apart. It must not block,
+	// and may be nil.
+	Unsupported func(Unsupported)
 	// Disabled are commands or subcommands that are unknown to clients and their scripts.
 	Disabled []command.ID
 	// IdleTimeout closes a client that has sent nothing for so long. Default 0: never.
@@ -172,9 +175,10 @@ type Server struct {
 	o   Options
 	log *slog.Logger
 
-	users      *acl.Users
-	failures   failures // of logins
-	maxClients atomic.Int64
+	users       *acl.Users
+	failures    failures // of logins
+	unsupported unsupportedLedger
+	maxClients  atomic.Int64
 
 	preAuth, normal, peer atomic.Pointer[resp.Limits]
 	maxValue              atomic.Int64

@@ -152,6 +152,7 @@ func (s *Server) Stats() stats.Sessions {
 
 // ResetStats sets all counters to zero.
 func (s *Server) ResetStats() {
+	s.unsupported.reset()
 	c := &s.counters
 	for _, v := range []*atomic.Int64{&c.total, &c.rejected, &c.outputLimit, &s.budget.refusals} {
 		v.Store(0)
