@@ -29,7 +29,7 @@ See docs/operate/moving-in.md.`,
 		Args: subcommandArgs,
 		RunE: help,
 	}
-	cmd.AddCommand(newImportWindow(), newImportCopy(), newImportVerify(), newImportStep(), newImportStatus(), newImportBack(), newImportForget())
+	cmd.AddCommand(newImportExamine(), newImportWindow(), newImportCopy(), newImportVerify(), newImportStep(), newImportStatus(), newImportBack(), newImportForget())
 	return cmd
 }
 

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache"
+
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 const onSocket = "port 0\nunixsocket s\n"
@@ -238,4 +240,39 @@ func TestFlushScriptIsRolledBack(t *testing.T) {
 	contains(t, eval(long), "was ended")
 	contains(t, h.ask("config set lua-time-limit 60000"), "OK")
 	contains(t, eval(long), "done")
+}
+
+func TestJobsAreAcceptedAndAllIsWell(t *testing.T) {
+	h := newRedisHome(t, onSocket+"logfile log")
+	start(t, h.command("redis-server redis.conf"))
+	for _, line := range []string{"brpop jobs 1", "BRPOP jobs 1", "eval redis.pcall('xadd','s') 0", "function list", "json.a:b=c", "hunter2"} {
+		h.ask(line)
+	}
+
+	contains(t, h.ask("info stats"), "command=brpop,reason=unsupported,count=2", "command=xadd,reason=unsupported,count=1", "command=other,")
+	if log := strings.ToLower(h.read("log")); strings.Count(log, "command=brpop") != 1 || strings.Contains(log, "hunter2") {
+		t.Errorf("want BRPOP once, and no word that is no command:\n%s", log)
+	}
+
+	var top string
+	for deadline := time.Now().Add(time.Minute); !strings.Contains(top, "BRPOP, OTHER, XADD"); <-time.After(200 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("no finding:\n%s", top)
+		}
+		top, _ = runTo(t, exitOK, h.command("ringcache top --once --addr unix://s"))
+	}
+}
+
+func TestExamineByURL(t *testing.T) {
+	h := newRedisHome(t, "")
+	addr := redistest.StartRedis(t, "--min-replicas-max-lag", "0", "--min-replicas-to-write", "1").Addr
+	h.run(exitOK, "redis-cli -u redis://"+addr+" config set requirepass pw")
+	url := "redis://:pw@" + addr + "/1"
+
+	h.run(exitOK, "redis-cli -u "+url+" lpush jobs a")
+	h.run(exitOK, "ringcache import examine --from "+url, "min-replicas-to-write", "1 of 1 keys")
+	h.run(exitOK, "redis-cli -u "+url+" brpop jobs 1")
+	h.run(exitFailed, "ringcache import examine -o json --from-password pw --from "+addr, `"no"`, "BRPOP (1)")
+	h.run(exitFailed, "ringcache import examine --from "+addr, "--from-password")
+	h.run(exitUsage, "ringcache import examine --sample 0 --from "+addr, "give 1 to")
 }

@@ -123,7 +123,7 @@ func ParseDump(key []byte, began time.Time, replies []resp.Value) (Entry, error)
 
 // readOthers passes on the keys of a page that are no strings: to values if they are collections, and
 // otherwise to yield, as skipped.
-func (r *Redis) readOthers(ctx context.Context, others []Entry, values *batch, yield func(Entry) error) error {
+func (r *Redis) readOthers(ctx context.Context, others []Entry, maxUsage int64, values *batch, yield func(Entry) error) error {
 	types, err := r.values.askEach(ctx, "TYPE", others)
 	if err != nil {
 		return err
@@ -145,8 +145,8 @@ func (r *Redis) readOthers(ctx context.Context, others []Entry, values *batch, y
 			err = yield(Entry{Key: e.Key, Skip: Gone})
 		case !typ.Stored():
 			err = yield(Entry{Key: e.Key, Skip: string(typ)})
-		case usage > MaxUsage:
-			err = yield(Entry{Key: e.Key, Skip: TooLarge})
+		case usage > maxUsage:
+			err = yield(Entry{Key: e.Key, Skip: TooLarge, Type: typ, Size: usage})
 		default:
 			err = values.add(Entry{Key: e.Key, Type: typ}, int(usage))
 		}

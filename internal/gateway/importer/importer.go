@@ -27,6 +27,7 @@ type Entry struct {
 	Deadline   int64  // Unix ms, never later than the true one; 0 for none
 	Skip       string // why it cannot be copied: its type, or one of the reasons below
 	Count      int64  // if not 0, it stands for so many skipped keys whose names are not known
+	Size       int64  // of a value that was too large to be read: its length, or the memory of a collection
 
 	// Type is "" for a string. Otherwise Value is the payload of DUMP; see SetPayload.
 	Type   rdb.Type

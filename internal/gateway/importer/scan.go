@@ -78,14 +78,21 @@ func (r *Redis) Read(ctx context.Context, maxValue int, yield func(Entry) error)
 		}
 	}
 	for _, db := range wanted {
-		if err := r.readDatabase(ctx, db, maxValue, yield); err != nil && !errors.Is(err, errNextDatabase) {
+		if err := r.readDatabase(ctx, db, reading{maxValue: maxValue, maxUsage: MaxUsage}, yield); err != nil && !errors.Is(err, errNextDatabase) {
 			return err
 		}
 	}
 	return yieldAll(append(skipped, r.libraries(ctx)...), yield)
 }
 
-func (r *Redis) readDatabase(ctx context.Context, db dbkey.DB, maxValue int, yield func(Entry) error) error {
+// reading says how much of a database is read.
+type reading struct {
+	maxValue int         // bytes of a string
+	maxUsage int64       // MEMORY USAGE of a collection
+	enough   func() bool // asked after each page; may be nil
+}
+
+func (r *Redis) readDatabase(ctx context.Context, db dbkey.DB, how reading, yield func(Entry) error) error {
 	keys, err := r.keys.in(ctx, db)
 	if err != nil {
 		return err
@@ -103,18 +110,18 @@ func (r *Redis) readDatabase(ctx context.Context, db dbkey.DB, maxValue int, yie
 			return fmt.Errorf("%w: the reply to SCAN has no cursor", errs.ErrProtocol)
 		}
 		pace.after(ctx, time.Since(began))
-		if err := r.readPage(ctx, db, page.Elems[1].Elems, maxValue, yield); err != nil {
+		if err := r.readPage(ctx, db, page.Elems[1].Elems, how, yield); err != nil {
 			return err
 		}
 		cursor = page.Elems[0].Text()
-		if cursor == "0" {
+		if cursor == "0" || (how.enough != nil && how.enough()) {
 			return nil
 		}
 	}
 }
 
 // readPage asks for the sizes first, so that a batch is bounded and huge values stay where they are.
-func (r *Redis) readPage(ctx context.Context, db dbkey.DB, keys []resp.Value, maxValue int, yield func(Entry) error) error {
+func (r *Redis) readPage(ctx context.Context, db dbkey.DB, keys []resp.Value, how reading, yield func(Entry) error) error {
 	page := make([]Entry, len(keys))
 	for i, key := range keys {
 		page[i].Key = dbkey.Name(db, key.Str)
@@ -132,14 +139,14 @@ func (r *Redis) readPage(ctx context.Context, db dbkey.DB, keys []resp.Value, ma
 		switch size := sizes[i]; {
 		case code(size) == "WRONGTYPE":
 			others = append(others, page[i])
-		case size.Int > int64(maxValue):
-			err = yield(Entry{Key: page[i].Key, Skip: TooLarge})
+		case size.Int > int64(how.maxValue):
+			err = yield(Entry{Key: page[i].Key, Skip: TooLarge, Size: size.Int})
 		default:
 			err = values.add(page[i], int(size.Int))
 		}
 	}
 	if err == nil && len(others) > 0 {
-		err = r.readOthers(ctx, others, &values, yield)
+		err = r.readOthers(ctx, others, how.maxUsage, &values, yield)
 	}
 	if err != nil {
 		return err

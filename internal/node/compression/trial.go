@@ -57,8 +57,13 @@ func (s *Service) trial(match func(dbkey.DB, []byte) bool) (controlapi.CompressT
 	s.trying.Lock()
 	defer s.trying.Unlock()
 
+	return Trial(s.o.Engine, match)
+}
+
+// Trial is the same for an engine without a node.
+func Trial(eng *engine.Engine, match func(dbkey.DB, []byte) bool) (controlapi.CompressTrial, error) {
 	var keys, keyBytes int64
-	sample := s.o.Engine.SampleValues(func(db dbkey.DB, key []byte) bool {
+	sample := eng.SampleValues(func(db dbkey.DB, key []byte) bool {
 		matches := match(db, key)
 		if matches {
 			keys++

@@ -87,7 +87,7 @@ func (t *translation) port(name, otherwise string) string {
 
 func (t *translation) checkTLS(plainPort string) {
 	if plainPort != "0" {
-		t.refuse(t.TLSPort, "a node cannot serve TCP both with and without TLS; write port 0, and give local clients a unixsocket")
+		t.refuse(t.TLSPort, noMixedTLS)
 	}
 
 	d := t.last["tls-protocols"]

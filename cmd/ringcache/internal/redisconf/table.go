@@ -43,6 +43,7 @@ const (
 	noQuorum     = "writes are never refused for lack of replicas; remove it, and use WAIT where a write must be replicated"
 	noCiphers    = "the ciphers are Go's and cannot be chosen; remove it, or end TLS in a proxy in front"
 	noPassphrase = "an encrypted key cannot be read; decrypt it with `openssl pkey`, and remove this"
+	noMixedTLS   = "a node cannot serve TCP both with and without TLS; write port 0, and give local clients a unixsocket"
 	noAnnounce   = "is not read; give the host and port as advertise instead"
 )
 
@@ -128,3 +129,21 @@ func names() []string {
 
 // Knows reports whether a name is one of Redis's. It leaves out those that are a key with the same meaning.
 func Knows(name string) bool { return slices.Contains(names(), name) || isMeaningless(name) }
+
+// Objections returns, by name, why a node would refuse settings that a running server reports.
+func Objections(config map[string]string) map[string]string {
+	isOn := func(port string) bool { return config[port] != "" && config[port] != "0" }
+
+	found := map[string]string{}
+	for name, o := range refused {
+		dormant := (strings.HasPrefix(name, "tls-") && !isOn("tls-port")) || (strings.HasPrefix(name, "cluster-") && config["cluster-enabled"] != "yes")
+		if value := config[name]; value != "" && !strings.EqualFold(value, o.harmless) && !dormant {
+			found[name] = o.why
+		}
+	}
+
+	if isOn("port") && isOn("tls-port") {
+		found["tls-port"] = noMixedTLS
+	}
+	return found
+}

@@ -1,4 +1,11 @@
 page docs/start/replace-redis.md
+redis-server --bind 127.0.0.1 --save '' >/dev/null &
+eventually prints OK redis-cli set page:1 text
+run 'ringcache import examine'
+says 'single node +yes' 'with compression'
+redis-cli shutdown
+wait
+
 save 'hz 10' redis.conf
 run 'ringcache config check'
 shows
