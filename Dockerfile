@@ -7,6 +7,24 @@ COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o /ringcache ./cmd/ringcache && mkdir /data
 RUN mkdir /names && for name in redis-server valkey-server redis-cli valkey-cli; do ln -s ringcache /names/$name; done
 
+FROM build AS redis-files
+RUN mkdir -p /tree/usr/local/bin /tree/etc && mkdir -m 1777 /tree/tmp && cp deploy/image/passwd deploy/image/group /tree/etc
+RUN for name in docker-entrypoint.sh ringcache redis-server valkey-server redis-cli valkey-cli; do ln -s ../../../ringcache /tree/usr/local/bin/$name; done
+
+# The tag that behaves as Redis's image: docker build --target redis
+FROM scratch AS redis
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
+COPY --from=build /ringcache /ringcache
+COPY --from=redis-files /tree/ /
+COPY --from=build --chown=999:999 /data /data
+COPY LICENSE /licenses/LICENSE
+ENV PATH=/usr/local/bin AS_REDIS_IMAGE=1 RINGCLI_ADDR=127.0.0.1:6379
+WORKDIR /data
+VOLUME /data
+EXPOSE 6379/tcp
+ENTRYPOINT ["/usr/local/bin/docker-entrypoint.sh"]
+CMD ["redis-server"]
+
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /ringcache /ringcache

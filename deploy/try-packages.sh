@@ -118,3 +118,13 @@ container() { contained 65532 /data --setenv RINGCACHE_CONFIG /etc/ringcache/rin
 serves_twice container --setenv RINGCACHE_CLUSTER_SECRET 'sixteen bytes or more' \
     /ringcache serve --advertise 127.0.0.1 --data-dir /data --admin :8500
 echo "ok  image: both formats, asks for its secret, serves from a read-only root"
+
+skopeo copy -q "oci-archive:$name.redis-image.tar" "oci:$work/oci:redis"
+root=$work/redis-image
+umoci raw unpack --image "$work/oci:redis" "$root"
+[ "$(stat -c %u "$root/data")" = 999 ]
+chown 0 "$root/data"
+mkdir "$root"/{dev,proc}
+serves_twice contained 999 /data --chdir /data --setenv PATH /usr/local/bin \
+    docker-entrypoint.sh --bind 127.0.0.1 --port 7001 --admin 127.0.0.1:8500
+echo "ok  image for Redis's services: starts from flags alone, keeps its keys in /data"

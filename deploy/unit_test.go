@@ -93,7 +93,7 @@ func systemCalls(t *testing.T, arch string) map[string]string {
 	var users []string
 	for line := range strings.Lines(packages) {
 		fields := strings.Fields(line)
-		if wrappers[fields[0]] == "" {
+		if wrappers[fields[0]] == "" && !strings.HasSuffix(fields[0], "/entrypoint") { // which runs only in a container
 			users = append(users, fields[0])
 		}
 		for _, name := range fields[2:] {

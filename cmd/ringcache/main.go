@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -21,6 +22,7 @@ import (
 
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
+	"github.com/ringcache/ringcache/cmd/ringcache/internal/entrypoint"
 	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
@@ -39,6 +41,10 @@ cluster), 128 + signal on a second signal.`
 func main() { os.Exit(run()) }
 
 func run() int {
+	if len(os.Args) > 0 && filepath.Base(os.Args[0]) == entrypoint.Name {
+		fmt.Fprintln(os.Stderr, "ringcache:", entrypoint.Run(os.Args[1:], os.Stderr))
+		return exitStart
+	}
 	ctx, stop := signals()
 	defer stop()
 	cobra.EnableCommandSorting = false // commands are added in the order of their use

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/crypto/x509roots/fallback/bundle"
@@ -13,13 +15,16 @@ import (
 const (
 	imageUser = 65532
 	oci       = "application/vnd.oci.image."
+
+	redisUser       = 999
+	redisImageNames = "docker-entrypoint.sh ringcache redis-server valkey-server redis-cli valkey-cli"
 )
 
 type object = map[string]any
 
 // image is a container image of one layer. A test holds the Dockerfile to it.
 type image struct {
-	arch          string
+	arch, tag     string
 	config, layer []byte
 }
 
@@ -44,23 +49,52 @@ func imageFiles(b binary) []file {
 }
 
 func (r *release) image(b binary) image {
+	return r.imageOf(b, r.version, imageFiles(b), object{
+		"User":         fmt.Sprintf("%d:%[1]d", imageUser),
+		"Env":          []string{"PATH=/", "RINGCACHE_CONFIG=/etc/ringcache/ringcache.yaml"},
+		"Entrypoint":   []string{"/ringcache"},
+		"Cmd":          []string{"serve"},
+		"ExposedPorts": map[string]struct{}{"6379/tcp": {}, "7001/tcp": {}, "17001/tcp": {}, "17001/udp": {}},
+		"Healthcheck": object{"Test": []string{"CMD", "/ringcache", "health"},
+			"Interval": 10 * time.Second, "Timeout": 5 * time.Second, "StartPeriod": time.Minute},
+	})
+}
+
+// redisImage behaves as Redis's image does. Like that, it starts as root and has no health check.
+func (r *release) redisImage(b binary) image {
+	files := slices.DeleteFunc(imageFiles(b), func(f file) bool {
+		return f.link != "" || f.path == "data/" || strings.HasPrefix(f.path, "etc/ringcache/")
+	})
+	files = append(files,
+		file{path: "data/", mode: 0o755, owner: redisUser},
+		file{path: "tmp/", mode: 0o1777},
+		text("etc/passwd", read("deploy/image/passwd")),
+		text("etc/group", read("deploy/image/group")))
+	for _, name := range strings.Fields(redisImageNames) {
+		files = append(files, file{path: "usr/local/bin/" + name, mode: 0o777, link: "../../../ringcache"})
+	}
+
+	return r.imageOf(b, r.version+"-redis", files, object{
+		"Env":          []string{"PATH=/usr/local/bin", "AS_REDIS_IMAGE=1", "RINGCLI_ADDR=127.0.0.1:6379"},
+		"Entrypoint":   []string{"/usr/local/bin/docker-entrypoint.sh"},
+		"Cmd":          []string{"redis-server"},
+		"WorkingDir":   "/data",
+		"Volumes":      map[string]struct{}{"/data": {}},
+		"ExposedPorts": map[string]struct{}{"6379/tcp": {}},
+	})
+}
+
+func (r *release) imageOf(b binary, tag string, files []file, config object) image {
 	const label = "org.opencontainers.image."
-	layer := r.tar("", imageFiles(b)...)
-	return image{b.arch, encode(object{
+	config["Labels"] = object{label + "title": "ring-cache", label + "description": summary, label + "source": homepage,
+		label + "version": r.version, label + "revision": r.revision, label + "licenses": "Apache-2.0"}
+
+	layer := r.tar("", files...)
+	return image{b.arch, tag, encode(object{
 		"created": r.time, "os": b.os, "architecture": b.arch,
 		"rootfs":  object{"type": "layers", "diff_ids": []string{"sha256:" + digest(layer)}},
 		"history": []object{{"created": r.time, "created_by": "make dist"}},
-		"config": object{
-			"User":         fmt.Sprintf("%d:%[1]d", imageUser),
-			"Env":          []string{"PATH=/", "RINGCACHE_CONFIG=/etc/ringcache/ringcache.yaml"},
-			"Entrypoint":   []string{"/ringcache"},
-			"Cmd":          []string{"serve"},
-			"ExposedPorts": map[string]struct{}{"6379/tcp": {}, "7001/tcp": {}, "17001/tcp": {}, "17001/udp": {}},
-			"Healthcheck": object{"Test": []string{"CMD", "/ringcache", "health"},
-				"Interval": 10 * time.Second, "Timeout": 5 * time.Second, "StartPeriod": time.Minute},
-			"Labels": object{label + "title": "ring-cache", label + "description": summary, label + "source": homepage,
-				label + "version": r.version, label + "revision": r.revision, label + "licenses": "Apache-2.0"},
-		},
+		"config":  config,
 	}), gzipped(layer)}
 }
 
@@ -83,14 +117,14 @@ func (r *release) layout(images ...image) []byte {
 		m["platform"] = object{"os": "linux", "architecture": img.arch}
 		manifests = append(manifests, m)
 	}
-	top, name := manifests[0], "ringcache:"+r.version
+	top, name := manifests[0], "ringcache:"+images[0].tag
 	if len(images) > 1 {
 		top = add("index.v1+json", index(manifests...))
 	} else {
 		files = append(files, text("manifest.json", encode([]object{{"RepoTags": []string{name},
 			"Config": blobs + digest(images[0].config), "Layers": []string{blobs + digest(images[0].layer)}}})))
 	}
-	top["annotations"] = object{"org.opencontainers.image.ref.name": r.version, "io.containerd.image.name": "docker.io/library/" + name}
+	top["annotations"] = object{"org.opencontainers.image.ref.name": images[0].tag, "io.containerd.image.name": "docker.io/library/" + name}
 	return r.tar("", append(files, text("index.json", index(top)))...)
 }
 

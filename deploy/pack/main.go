@@ -45,7 +45,7 @@ func main() {
 // artifacts returns the files of the release by name.
 func (r *release) artifacts() map[string][]byte {
 	all := map[string][]byte{"ringcache-" + r.version + ".tgz": r.chart()}
-	var images []image
+	var images, redisImages []image
 	for _, b := range r.binaries {
 		name := fmt.Sprintf("ringcache_%s_%s_%s", r.version, b.os, b.arch)
 		all[name+".tar.gz"] = r.archive(name, b)
@@ -53,10 +53,15 @@ func (r *release) artifacts() map[string][]byte {
 			img := r.image(b)
 			images = append(images, img)
 			all[name+".deb"], all[name+".rpm"], all[name+".image.tar"] = r.deb(b), r.rpm(b), r.layout(img)
+
+			asRedis := r.redisImage(b)
+			redisImages = append(redisImages, asRedis)
+			all[name+".redis-image.tar"] = r.layout(asRedis)
 		}
 	}
 	if len(images) > 0 {
 		all["ringcache_"+r.version+"_linux.oci.tar"] = r.layout(images...)
+		all["ringcache_"+r.version+"_linux.redis-oci.tar"] = r.layout(redisImages...)
 	}
 	return all
 }

@@ -23,8 +23,8 @@ func sample(t *testing.T) *release {
 func TestArtifactsAreReproducible(t *testing.T) {
 	r := sample(t)
 	first, second := r.artifacts(), r.artifacts()
-	if len(first) != 11 {
-		t.Errorf("%d artifacts, want 11", len(first))
+	if len(first) != 14 {
+		t.Errorf("%d artifacts, want 14", len(first))
 	}
 	for name := range first {
 		if !bytes.Equal(first[name], second[name]) {
@@ -75,12 +75,32 @@ func TestDockerfileMakesTheSameImage(t *testing.T) {
 		}
 		want = append(want, " /"+strings.TrimSuffix(f.path, "/")+"\n")
 	}
-	build, stage, _ := strings.Cut(string(read("Dockerfile")), "FROM scratch")
+	build, stage, _ := strings.Cut(string(read("Dockerfile")), "FROM scratch\n")
 	if !strings.Contains(build, " in "+strings.Join(links, " ")+"; do ln -s ringcache ") {
 		t.Errorf("the Dockerfile does not link %v", links)
 	}
 	for _, part := range want {
 		if !strings.Contains(stage, part) {
+			t.Errorf("the Dockerfile lacks %q", part)
+		}
+	}
+}
+
+func TestDockerfileMakesTheSameRedisImage(t *testing.T) {
+	r := sample(t)
+	var img struct {
+		Config struct {
+			WorkingDir           string
+			Env, Entrypoint, Cmd []string
+		}
+	}
+	check(json.Unmarshal(r.redisImage(r.binaries[0]).config, &img))
+	c := img.Config
+
+	stages, _, _ := strings.Cut(string(read("Dockerfile")), "FROM scratch\n")
+	for _, part := range []string{"ENV " + strings.Join(c.Env, " "), "WORKDIR " + c.WorkingDir, "VOLUME " + c.WorkingDir,
+		"ENTRYPOINT " + string(encode(c.Entrypoint)), "CMD " + string(encode(c.Cmd)), redisImageNames, fmt.Sprint("--chown=", redisUser)} {
+		if !strings.Contains(stages, part) {
 			t.Errorf("the Dockerfile lacks %q", part)
 		}
 	}

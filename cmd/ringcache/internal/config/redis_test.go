@@ -162,3 +162,12 @@ func TestSecretsFromFiles(t *testing.T) {
 		t.Errorf("%+v, %v", a, err)
 	}
 }
+
+func TestImageChangesOnlyTheDefaultOfProtectedMode(t *testing.T) {
+	t.Chdir(t.TempDir())
+	image := []string{ImageVariable + "=1"}
+
+	expect(t, Input{Environ: image, AsRedis: true}, "protected-mode=no|anybody who reaches")
+	expect(t, Input{Environ: image, File: save(t, "redis.conf", "protected-mode yes")}, "protected-mode=yes")
+	expect(t, Input{Environ: image}, "protected-mode=auto")
+}
