@@ -17,6 +17,9 @@ import (
 // socketAddr stands for a Unix socket where host:port is expected. The dialer knows the path.
 const socketAddr = "unixsocket:0"
 
+// socketSeed is the same where port 0 is refused.
+const socketSeed = "unixsocket:1"
+
 // useURL takes the login, TLS and the database from an address that is a URL, and leaves host:port in
 // its place. A flag overrides the URL, which overrides the environment and the file.
 func (f *accessFlags) useURL(addrs *[]string, a *config.Access, cmd *cobra.Command) error {
@@ -68,7 +71,7 @@ func selectDatabase(cmd *cobra.Command, db string) error {
 // dialSocket connects to the Unix socket for an address without a port. The members that the node
 // names with a port are reached as usual.
 func (f *accessFlags) dialSocket(ctx context.Context, addr string) (net.Conn, error) {
-	if strings.HasSuffix(addr, ":0") || strings.HasPrefix(addr, config.SocketScheme) {
+	if addr == socketSeed || strings.HasSuffix(addr, ":0") || strings.HasPrefix(addr, config.SocketScheme) {
 		return new(net.Dialer).DialContext(ctx, "unix", f.socket)
 	}
 

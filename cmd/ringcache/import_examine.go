@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/redisconf"
 	"github.com/ringcache/ringcache/internal/gateway/examine"
 	"github.com/ringcache/ringcache/internal/gateway/importer"
+	"github.com/ringcache/ringcache/internal/lib/errs"
 )
 
 const maxExamined = 1_000_000 // keys
@@ -43,6 +44,9 @@ The exit code is 1 if ring-cache would not serve, or if the server tells too lit
 		}
 
 		report, err := f.examine(cmd, *sample)
+		if errors.Is(err, errs.ErrAuth) { // plain would name the flags for a node
+			return errors.New("--from: the server wants another login; give --from-password and perhaps --from-user, or set RINGCLI_OLD_PASSWORD")
+		}
 		if err != nil {
 			return plain(err)
 		}
@@ -71,6 +75,9 @@ func (f *importFlags) useServers(cmd *cobra.Command) error {
 	a := config.Access{Password: f.oldAccess.password}
 	if err := f.oldAccess.useURL(&f.from, &a, cmd); err != nil {
 		return err
+	}
+	if f.oldAccess.socket != "" {
+		f.from = []string{socketSeed}
 	}
 	f.oldAccess.inherit(a, func(name string) bool { return cmd.Flags().Changed("from-" + name) })
 

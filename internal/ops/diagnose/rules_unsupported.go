@@ -12,6 +12,8 @@ const (
 	unsupportedRule = "unsupported"
 	// unsupportedLasts is long because a worker may exit at its first refusal, while its jobs pile up.
 	unsupportedLasts = hour
+	// maxRefusedNames is enough for all that a job queue misses.
+	maxRefusedNames = 8
 )
 
 // Acute reports whether a finding is an incident of the cluster itself. Refused commands go on until an
@@ -41,7 +43,7 @@ func (s *draft) refusedSince(from int64, level string) *Finding {
 		}
 
 		f.SinceMS = e.AtMS
-		if slices.Contains(names, e.Arg(0)) || len(names) == maxProblems {
+		if slices.Contains(names, e.Arg(0)) || len(names) == maxRefusedNames {
 			continue
 		}
 		names = append(names, e.Arg(0))

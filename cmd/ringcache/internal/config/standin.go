@@ -71,7 +71,7 @@ func (c *Config) accessWarnings() (out []string) {
 	if err != nil { // the node reports it
 		return out
 	}
-	if password := c.Options.Password; password != "" && !users.Default().Rules().Login([]byte(password)) {
+	if password := c.Options.Password; password != "" && !slices.Contains(users.Default().Rules().Passwords(), acl.Hash(password)) {
 		out = append(out, "requirepass has no effect, since the user default has rules of its own: change the password there")
 	}
 	for _, name := range users.Names() {
