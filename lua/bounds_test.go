@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"runtime"
@@ -168,9 +169,19 @@ func (f onLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
+// scriptLines drops the engine's own lines. The handler is locked while an onLog runs further scripts.
+type scriptLines struct{ slog.Handler }
+
+func (h scriptLines) Handle(ctx context.Context, r slog.Record) error {
+	if strings.HasPrefix(r.Message, "a script was ended") {
+		return nil
+	}
+	return h.Handler.Handle(ctx, r)
+}
+
 func (f onLog) engine() *Engine {
 	e := withTime(time.Hour)
-	e.log = slog.New(slog.NewTextHandler(f, nil))
+	e.log = slog.New(scriptLines{slog.NewTextHandler(f, nil)})
 	return e
 }
 
