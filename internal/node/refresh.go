@@ -64,22 +64,28 @@ func ownerDied(old, now *topology.View) bool {
 	return false
 }
 
-// hintRefresh answers a request for one of this node's slots with MOVED, once per session and
-// round.
-func (n *Node) hintRefresh(r *request) bool {
-	s, slot, round := r.session, r.slot, n.refreshHints.round.Load()
-	if s == nil || s.ID() > n.refreshHints.last.Load() {
+// owes reports whether a session has yet to get the hint of the latest round. Rounds never end, since a session may
+// be idle for hours. So whatever makes way for a hint must ask this, or one death would slow the node for good.
+func (g *refreshHints) owes(s Session) bool { return g.round.Load() != 0 && g.owesSession(s) }
+
+func (g *refreshHints) owesSession(s Session) bool {
+	if s == nil || s.ID() > g.last.Load() {
 		return false
+	}
+	if st := stateOf(s); st != nil && (st.hinted >= g.round.Load() || st.watch.Keys() > 0) {
+		return false // a client that changes its connection would lose its watches
 	}
 	if _, peer := s.Attachment().(*peerSession); peer {
 		return false // it hears of Views by gossip
 	}
-	if st := stateOf(s); st != nil && (st.hinted >= round || st.watch.Keys() > 0) {
-		return false // a client that changes its connection would lose its watches
-	}
-	if strings.HasPrefix(s.Library(), "SE.Redis") {
-		return false // StackExchange.Redis would reconnect, and fail its commands in flight
-	}
+
+	// StackExchange.Redis would reconnect, and fail its commands in flight.
+	return !strings.HasPrefix(s.Library(), "SE.Redis")
+}
+
+// hintRefresh answers a request for one of this node's slots with MOVED, for a session that is owed a hint.
+func (n *Node) hintRefresh(r *request) bool {
+	s, slot, round := r.session, r.slot, n.refreshHints.round.Load()
 	p := n.pub.Load()
 	owner := p.view.Owner(slot)
 	if owner < 0 || !p.isSelf(owner) || !n.eng.Serving(slot) {

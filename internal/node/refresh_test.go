@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/storage/luavm"
 )
 
 type numbered struct {
@@ -103,5 +105,32 @@ func TestClientsThatWouldReconnectAreNotHinted(t *testing.T) {
 	n.refreshHints.begin(1)
 	if v := runAs(t, n, &stackExchange{numbered{id: 1}}, 2, "INCR", "k"); v.Int != 1 {
 		t.Errorf("%q", v.Text())
+	}
+}
+
+func TestOneCrashSlowedEverySurvivorForGood(t *testing.T) {
+	defer func(usual time.Duration) { luavm.TrialTime = usual }(luavm.TrialTime)
+	luavm.TrialTime = time.Hour // see staysOnLoop
+
+	n := withScripts(t, false, nil)
+	n.refreshHints.begin(2)
+
+	hinted := &numbered{id: 1}
+	if v := runAs(t, n, hinted, 2, "GET", "k"); v.Kind != resp.Error {
+		t.Fatalf("no hint: %q", v.Text())
+	}
+
+	for name, s := range map[string]Session{"hinted": hinted, "never hinted": &stackExchange{numbered{id: 2}}, "new": &numbered{id: 3}} {
+		w := resp.Writer{Proto: 2}
+		incr := bytes.Fields([]byte("INCR k"))
+		if !n.ExecIn(7629, s, command.Lookup(incr[0]), incr, &w) {
+			t.Errorf("a %s session cannot take the short path", name)
+		}
+
+		runAs(t, n, s, 2, "EVAL", "return(1)", "1", "k")
+		eval := bytes.Fields([]byte("EVAL return(1) 1 k"))
+		if !n.Exec(s, command.Lookup(eval[0]), eval, &w, false) {
+			t.Errorf("the script of a %s session needs a worker", name)
+		}
 	}
 }

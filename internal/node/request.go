@@ -58,7 +58,7 @@ var _ server.Store = (*Node)(nil)
 // ExecIn is the short form of Exec for a command on one key; see server.Store. It leaves everything
 // unusual to Exec.
 func (n *Node) ExecIn(slot uint16, s Session, cmd *command.Command, args [][]byte, w *resp.Writer) (done bool) {
-	if n.refreshHints.round.Load() != 0 {
+	if n.refreshHints.owes(s) {
 		return false
 	}
 	if cmd.ID == command.Get {
@@ -102,7 +102,7 @@ func (n *Node) execute(r *request) (done bool) {
 		if r.wantsAll {
 			n.runWide(r, false)
 		}
-	case n.refreshHints.round.Load() != 0 && n.hintRefresh(r): // only after an owner has died
+	case n.refreshHints.owes(r.session) && n.hintRefresh(r): // only after an owner has died
 	case r.cmd.ID == command.Get && n.get(r.session, slot, r.args[1], r.w):
 	default:
 		if r.listsKeys() {

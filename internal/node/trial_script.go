@@ -19,11 +19,14 @@ func (n *Node) tryScript(r *request, keys exec.Keys) (done bool) {
 	for _, arg := range r.args {
 		size += len(arg)
 	}
-	if _, ok := n.o.Scripts.(exec.Trier); !ok || size > maxTrialBytes || n.transfer.Open() || n.refreshHints.round.Load() != 0 {
+	if _, ok := n.o.Scripts.(exec.Trier); !ok || size > maxTrialBytes || n.transfer.Open() {
 		return false
 	}
 	if n.track.Wants(engine.OpMiss) { // a miss is told at once, and would be told again
 		return false
+	}
+	if keys == exec.OneSlot && n.refreshHints.owes(r.session) && n.hintRefresh(r) {
+		return true
 	}
 	r.trial = true
 	switch {
