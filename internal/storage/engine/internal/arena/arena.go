@@ -57,6 +57,8 @@ type Arena struct {
 	open  int      // chunks whose memory may be taken
 	most  int      // bound of open: what the limit needs, and one
 
+	gapsReleased bool // by releaseGaps, and none has become resident since
+
 	stretches int // calls of Stretch that have not ended
 	stretched int // the bound of open while there are any, if it is above most
 
@@ -179,6 +181,7 @@ func firstOf(set []uint64) int {
 func (a *Arena) Bound(limit int64) {
 	a.mu.Lock()
 	a.most = a.chunksFor(limit)
+	a.gapsReleased = false
 	a.mu.Unlock()
 }
 
@@ -290,6 +293,8 @@ func (a *Arena) putMask(c int, m uint64) {
 	}
 	if a.open > a.most { // else writers would fill the gaps of releaseGaps, and leave as many new ones resident
 		a.discard(c, m)
+	} else {
+		a.gapsReleased = false
 	}
 	a.free[c] |= m
 	a.file(c)
@@ -356,9 +361,20 @@ func (a *Arena) releaseEmpty(used int64, most int) {
 func (a *Arena) releaseGaps(most int) {
 	a.huge.Lock()
 	defer a.huge.Unlock()
+
+	// A full node may stay above its bound for good, and the sweeper comes here ten times a second.
+	a.mu.Lock()
+	released := a.gapsReleased && a.open > min(a.most, most) && a.stretches == 0
+	a.gapsReleased = true
+	a.mu.Unlock()
+	if released {
+		return
+	}
+
 	for c := range a.free {
 		a.mu.Lock()
 		if a.open <= min(a.most, most) {
+			a.gapsReleased = false
 			a.mu.Unlock()
 			return
 		}
