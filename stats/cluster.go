@@ -80,6 +80,14 @@ type Replication struct {
 	Resyncs  uint64 // slots that had to be sent again
 	Lost     uint64 // changes that overflowed their queue
 
+	// FullSyncs counts the refills of a holder in which slots began from nothing, and PartialSyncs those
+	// that only mended what it had.
+	FullSyncs, PartialSyncs uint64
+	// RefillKeys is how many of this node's keys the running refills have to go through, and RefillLeftKeys how
+	// many of them are still to come. RefillLeft is how long that will take at the pace so far; 0: not known yet.
+	RefillKeys, RefillLeftKeys int64
+	RefillLeft                 time.Duration
+
 	// CopiedKeys of MeasuredKeys is the share of this node's keys that have a copy at the member that
 	// would take over, by that member's own count. CopiedReads of MeasuredReads is the same for the
 	// recent reads that found their key, estimated from a sample. All four can be added up over nodes.

@@ -108,6 +108,7 @@ const lastTimeout = 2 * time.Second
 func followChange(cmd *cobra.Command, c *controlclient.Client, of *controlapi.Node, gone bool) (back bool, err error) {
 	bars := newBars(cmd.ErrOrStderr())
 	defer bars.clear()
+	line := newProgress(cmd.ErrOrStderr(), "", "")
 	quiet, timeout := time.Now(), watchTimeout
 	alone := gone && isAlone(cmd, c)
 	if alone {
@@ -129,6 +130,9 @@ func followChange(cmd *cobra.Command, c *controlclient.Client, of *controlapi.No
 			lines = append([]string{barLine("leaving "+of.Addr, ratioOf(given, of.Slots), fmt.Sprintf("%d of %d slots", given, of.Slots))}, lines...)
 		}
 		bars.show(lines)
+		if at != nil && busy {
+			line.noteWait(fmt.Sprintf("%s is %s with %d slots; transfers under way: %d", at.Addr, at.State, at.Slots, len(changes)))
+		}
 		if gone {
 			back = at != nil && at.Answers && at.Figures.UptimeMS < of.Figures.UptimeMS
 			return at == nil || back

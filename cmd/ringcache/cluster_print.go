@@ -69,6 +69,9 @@ func statusTable(w io.Writer, s controlapi.Status) {
 	fmt.Fprintf(w, "view\t%s, epoch %d\n", s.View, s.Epoch)
 	fmt.Fprintf(w, "keys\t%d\n", s.Keys)
 	copiesLine(w, s.Copies)
+	if refill := s.Copies.Refill(); refill != "" {
+		fmt.Fprintf(w, "refill\t%s\n", refill)
+	}
 	fmt.Fprintf(w, "memory\t%s\n", memoryText(s.Bytes, s.MemoryLimit))
 	fmt.Fprintf(w, "commands\t%.0f/s\n", s.CommandsPerSecond)
 	fmt.Fprintf(w, "reads\t%.0f hits/s, %.0f misses/s%s\n", s.HitsPerSecond, s.MissesPerSecond,

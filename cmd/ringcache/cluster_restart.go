@@ -149,7 +149,7 @@ func (r *rollingRestart) awaitSettled() error {
 	line := newProgress(r.cmd.ErrOrStderr(), "", "")
 	defer line.clear()
 
-	return r.client.AwaitSettled(r.cmd.Context(), r.members, r.settle, line.say)
+	return r.client.AwaitSettled(r.cmd.Context(), r.members, r.settle, line.waiting)
 }
 
 // stopped says why the restarts end early, and which nodes have not had their turn.

@@ -83,7 +83,7 @@ func awaitGoal(cmd *cobra.Command, c *controlclient.Client, goal *waitGoal, time
 	ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 	defer cancel()
 	line, began := newProgress(cmd.ErrOrStderr(), "", ""), time.Now()
-	s, err := c.Wait(ctx, watchPeriod, func(s *controlapi.Status) string { return goal.missing(s, time.Since(began)) }, line.say)
+	s, err := c.Wait(ctx, watchPeriod, func(s *controlapi.Status) string { return goal.missing(s, time.Since(began)) }, line.waiting)
 	line.clear()
 	switch {
 	case err == nil:

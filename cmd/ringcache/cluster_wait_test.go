@@ -1,9 +1,12 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
@@ -56,4 +59,25 @@ func TestStatusGivesTheMeasuredCopies(t *testing.T) {
 	var out strings.Builder
 	statusTable(&out, controlapi.Status{Copies: controlapi.Copies{CopiedKeys: 1, MeasuredKeys: 4, CopiedReads: 9, MeasuredReads: 10}})
 	contains(t, out.String(), "copies\t25.0% of the keys and 90.0% of the reads have one\n")
+}
+
+func TestStatusWasSilentAboutARefill(t *testing.T) {
+	var out strings.Builder
+	statusTable(&out, controlapi.Status{Copies: controlapi.Copies{RefillKeys: 4000, RefillLeftKeys: 3000, RefillRate: 40}})
+	contains(t, out.String(), "refill\t25% of 4000 keys, about 1m15s left\n")
+}
+
+func TestCommandWaitedWithoutAWord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		line := newProgress(&out, "", "")
+		for second := range 20 {
+			line.waiting(fmt.Sprint("second ", second))
+			<-time.After(time.Second)
+		}
+
+		if want := "waiting: second 3\nwaiting: second 18\n"; out.String() != want {
+			t.Errorf("a log gets %q, want %q", out.String(), want)
+		}
+	})
 }

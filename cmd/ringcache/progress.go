@@ -9,7 +9,7 @@ import (
 )
 
 // progress is a bar on one line of a terminal. On anything else it prints
-// nothing, so that logs and pipes stay clean.
+// only what a long wait is for, so that logs and pipes stay clean.
 type progress struct {
 	w          io.Writer
 	verb, noun string
@@ -21,6 +21,9 @@ type progress struct {
 const (
 	barWidth  = 30
 	barPeriod = 100 * time.Millisecond
+	// Without a terminal, a wait is explained after waitNoteAfter, and again every waitNoteEvery.
+	waitNoteAfter = 3 * time.Second
+	waitNoteEvery = 15 * time.Second
 )
 
 func newProgress(w io.Writer, verb, noun string) *progress {
@@ -59,6 +62,25 @@ func (p *progress) say(text string) {
 	p.last = time.Now()
 	p.clear()
 	fmt.Fprint(p.w, text)
+}
+
+// waiting says what the command waits for. Whoever reads the log of a deployment needs that too.
+func (p *progress) waiting(why string) {
+	if p.terminal {
+		p.say(why)
+	} else {
+		p.noteWait(why)
+	}
+}
+
+// noteWait is waiting for a command that shows a terminal something else.
+func (p *progress) noteWait(why string) {
+	if p.terminal || why == "" || time.Since(p.start) < waitNoteAfter || time.Since(p.last) < waitNoteEvery {
+		return
+	}
+
+	p.last = time.Now()
+	fmt.Fprintln(p.w, "waiting:", why)
 }
 
 // barLine is a bar with a name in front and a text behind.

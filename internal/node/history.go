@@ -60,6 +60,9 @@ func (h historian) sampleCopies(v *history.Values) {
 	v[history.MeasuredKeys] = c.MeasuredKeys
 	v[history.CopiedReads] = c.CopiedReads
 	v[history.MeasuredReads] = c.MeasuredReads
+	v[history.RefillKeys] = c.RefillKeys
+	v[history.RefillLeftKeys] = c.RefillLeftKeys
+	v[history.RefillRate] = c.RefillRate
 	v[history.AwaitedKeys] = h.n.losses.awaitedKeys()
 }
 

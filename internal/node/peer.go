@@ -59,9 +59,8 @@ func (h *handovers) Register(r *service.Registry) {
 	}, command.RCTenure)
 
 	r.Hook(service.Hooks{
-		Tick:       h.sampleLoad,
-		Figures:    h.fillStats,
-		SlotLosing: h.n.transfer.ForgetOrigin, // also before a merge, which may remove entries that the giver keeps
+		Tick:    h.sampleLoad,
+		Figures: h.fillStats,
 	})
 	if !h.n.o.Standalone && h.n.o.Port != 0 {
 		r.Hook(service.Hooks{Run: h.lenderLoop})

@@ -3,21 +3,18 @@ package node
 import (
 	"context"
 	"errors"
-	"slices"
+	"math"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/cluster/replica"
-	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/feature"
-	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -28,9 +25,6 @@ import (
 )
 
 const (
-	// copyGather is how long changes of bits and Views gather before the places of
-	// copies follow them.
-	copyGather = 10 * time.Millisecond
 	// maxWait is how long WAIT waits at most; so long does 0, for ever in Redis.
 	maxWait = 10 * time.Minute
 )
@@ -80,10 +74,10 @@ var ended = func() context.Context {
 func (c *copies) open(n *Node) {
 	c.n = n
 	c.waits, c.endWaits = context.WithCancel(n.ctx)
-	c.receiver = replica.NewReceiver(n.barrier, n.eng)
+	c.receiver = replica.NewReceiver(n.id, n.barrier, n.eng)
 	if n.o.Port != 0 && !n.o.Standalone {
-		c.streams = replica.NewStreams(replica.StreamOptions{Engine: n.eng, Origins: n.transfer, AfterMove: n.transfer.CopyRate,
-			Send: c.sendCopies, OnTheHalfSecond: n.o.Now == nil, Logger: n.log})
+		c.streams = replica.NewStreams(replica.StreamOptions{Engine: n.eng, Origins: n.transfer, RefillRate: n.transfer.CopyRate,
+			Send: c.sendCopies, Post: c.postCopies, OnTheHalfSecond: n.o.Now == nil, Logger: n.log})
 		n.barrier.SetSyncer(c.streams)
 		if n.o.Replicas > 0 {
 			n.transfer.SetCopies(c.streams)
@@ -93,7 +87,7 @@ func (c *copies) open(n *Node) {
 
 // Register implements service.Service.
 func (c *copies) Register(r *service.Registry) {
-	r.MemberLoopCommand(c.store, command.RCCopy)
+	r.MemberLoopCommand(c.store, command.RCCopy, command.RCCopies)
 	r.Command(func(s Session, _ *command.Command, args [][]byte, w *resp.Writer) { c.waitCommand(c.waits, s, args, w) }, command.Wait)
 
 	r.Hook(service.Hooks{Figures: c.fillStats, Leave: c.flushCopies, Stop: c.close})
@@ -106,6 +100,8 @@ func (c *copies) fillStats(st *stats.Node, want info.Selection) {
 	st.Clients.Waiting = c.waiting.Load()
 	if want["Replication"] {
 		st.Replication = c.replicationStats()
+	} else if c.streams != nil { // INFO has these in another section
+		st.Replication.FullSyncs, st.Replication.PartialSyncs = c.streams.Syncs()
 	}
 }
 
@@ -116,80 +112,28 @@ func (c *copies) close() {
 	}
 }
 
-// copyLoop keeps the places of copies in line with Views and serving bits. It ends
-// with the node.
-func (c *copies) copyLoop() {
-	for {
-		changed := c.n.barrier.Changed() // before the look, so that no change is missed
-		c.placeCopies()
-		if !await.Receive(c.n.ctx, changed) || !await.Sleep(c.n.ctx, copyGather) {
-			return
-		}
-	}
-}
-
-// placeCopies sends copies of what this node serves to the successors, and drops
-// those here of slots whose successor it is not any more.
-func (c *copies) placeCopies() {
-	p := c.n.pub.Load()
-	v := p.view
-	if c.routed != p {
-		c.routed = p
-		c.installCopies(p)
-	}
-	if c.n.o.Replicas > 0 || c.receiver.Figures().Slots > 0 {
-		v.Successor(0) // computed before locks are taken
-	}
-	if c.receiver.Figures().Slots > 0 {
-		c.n.barrier.DisplaceCopies(func(slot uint16) bool {
-			var room [topology.MaxReplicas]int
-			return slices.ContainsFunc(v.Successors(room[:0], slot, topology.MaxReplicas), p.isSelf)
-		})
-	}
-	if c.streams == nil || c.n.o.Replicas == 0 {
-		return
-	}
-	targets := make([]replica.Target, v.Len())
-	for i := range targets {
-		m := v.Member(i)
-		targets[i] = replica.Target{Peer: handoff.Peer{ID: m.ID, Boot: m.Boot}, Addr: m.Addr()}
-		targets[i].Measures = p.features.Of(m.ID).Has(feature.KeptCopies)
-	}
-	c.streams.Plan(targets, c.n.o.Replicas, func(slot uint16, room []int) []int {
-		owner := v.Owner(slot)
-		switch {
-		case owner < 0 || !c.n.eng.Serving(slot):
-			return nil
-		case !p.isSelf(owner):
-			if c.streams.Keeps(slot, targets[owner].Peer) {
-				return append(room, owner) // until the slot is given up: it may go on with them
-			}
-			return nil
-		}
-		return v.Successors(room, slot, c.n.o.Replicas)
-	})
-}
-
 func (c *copies) sendCopies(ctx context.Context, to handoff.Peer, addr string, b *replica.Batch) (replica.Ack, error) {
 	v, err := c.n.conns.CallAt(ctx, peer.Copies, to.ID, addr, b.Command(to.ID, c.n.boot))
 	if err != nil {
 		return replica.Ack{}, err
 	}
-	return replica.ParseAnswer(v)
+	answer, err := replica.ParseAnswer(v)
+	if errors.Is(err, errs.ErrUnavailable) { // it may be the refusal of a Batch that was posted
+		c.n.conns.Lane(peer.Copies).Forget(addr)
+	}
+	return answer, err
 }
 
-// store answers RC.COPY. On an event loop it stores only brief batches.
-func (c *copies) store(from topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
-	forThisNode := string(args[1]) == c.n.id.String()
+func (c *copies) postCopies(to handoff.Peer, addr string, b *replica.Batch) bool {
+	return c.n.conns.Post(peer.Copies, to.ID, addr, b.Command(to.ID, c.n.boot))
+}
 
-	switch {
-	case !mayWait:
-		return forThisNode && c.receiver.ServeBrief(from, args, w, func() bool { return c.n.long.Load() > 0 })
-	case forThisNode:
-		c.receiver.Serve(from, args, w)
-	default:
-		w.Error(replycode.NotYet + " this is node " + c.n.id.String())
+// store answers RC.COPY and RC.COPIES. On an event loop it stores only brief batches.
+func (c *copies) store(from topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
+	if !mayWait {
+		return c.receiver.ServeBrief(from, args, w, func() bool { return c.n.long.Load() > 0 })
 	}
+	c.receiver.Serve(from, args, w)
 	return true
 }
 
@@ -382,7 +326,11 @@ func (c *copies) replicationStats() stats.Replication {
 		r.MeasuredKeys = out.Keys.Measured
 		r.CopiedReads = out.Reads.Copied
 		r.MeasuredReads = out.Reads.Measured
+		r.FullSyncs, r.PartialSyncs = c.streams.Syncs()
 		for _, t := range out.Targets {
+			r.RefillKeys += t.Refill.Keys
+			r.RefillLeftKeys += t.Refill.LeftKeys
+			r.RefillLeft = max(r.RefillLeft, t.Refill.Left)
 			r.Targets = append(r.Targets, stats.Target{Addr: t.Addr, Slots: t.Slots, Complete: t.Full,
 				LagKeys: t.LagKeys, Lag: time.Duration(t.LagMs) * time.Millisecond, Sent: t.Sent, Filled: t.Filled})
 		}
@@ -398,5 +346,12 @@ func (c *copies) measuredCopies() controlapi.Copies {
 
 	r := c.replicationStats()
 
-	return controlapi.Copies{CopiedKeys: r.CopiedKeys, MeasuredKeys: r.MeasuredKeys, CopiedReads: r.CopiedReads, MeasuredReads: r.MeasuredReads}
+	copies := controlapi.Copies{CopiedKeys: r.CopiedKeys, MeasuredKeys: r.MeasuredKeys, CopiedReads: r.CopiedReads, MeasuredReads: r.MeasuredReads}
+	copies.RefillKeys = r.RefillKeys
+	copies.RefillLeftKeys = r.RefillLeftKeys
+	if r.RefillLeft > 0 {
+		copies.RefillRate = int64(math.Ceil(float64(r.RefillLeftKeys) / r.RefillLeft.Seconds()))
+	}
+
+	return copies
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
-// What the barrier asks about copies. Both run under its lock, under which Views are published too.
+// What the barrier asks about copies. All run under its lock, under which Views are published too.
 
 // holdsCopies is handoff.RunnerOptions.HoldsCopies.
 func (c *copies) holdsCopies(owner handoff.Peer, slot uint16) bool {
@@ -30,4 +30,9 @@ func (c *copies) missedByCopies(holder uint64, slot uint16) *reconcile.Missed {
 	}
 
 	return c.streams.Missed(holder, slot)
+}
+
+// isSteady is handoff.RunnerOptions.Steady.
+func (c *copies) isSteady(p handoff.Peer) bool {
+	return c.n.o.Replicas > 0 && c.n.pub.Load().features.Of(p.ID).Has(feature.SteadyCopies)
 }

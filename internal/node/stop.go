@@ -43,6 +43,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	}
 	why, err := n.steps.Drain(ctx)
 	if err == nil {
+		n.copies.awaitSuccessors(ctx, began)
 		n.linger(ctx, began, lends)
 	}
 	if !lends {

@@ -120,9 +120,12 @@ type Barrier struct {
 	nextRetiring time.Time            // when kept copies are looked at next; zero: there are none
 	lostMember   time.Time            // when a member vanished last
 	reserved     map[uint16]time.Time // since when the copies of a slot are a reserve
+	backups      map[uint16]backup
 
 	holdsCopies func(owner Peer, slot uint16) bool                 // see RunnerOptions
 	missed      func(holder uint64, slot uint16) *reconcile.Missed // likewise
+	steady      func(Peer) bool                                    // likewise
+	moves       Moves                                              // likewise
 }
 
 // Counts are the figures of a Barrier, in slots.
@@ -209,6 +212,7 @@ func (b *Barrier) Adopt(t *Targets) []Ask {
 	b.noteLostMembers(t)
 	b.reassigned = t.reassigns(b.cur) || b.reassigned && !b.lost.Empty()
 	b.cur = t
+	b.reviewBackups()
 	b.stepping = false
 	b.holders.adopt(t, b.now())
 	return b.askAnew()

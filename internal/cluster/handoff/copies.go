@@ -25,7 +25,8 @@ const (
 	laggingCopy = 1 << 30 // see Lagging
 	crowdedOut  = 1 << 29 // see CrowdedOut
 	reserveCopy = 1 << 28 // see reserve.go
-	copyFlags   = secondCopy | laggingCopy | crowdedOut | reserveCopy
+	backupCopy  = 1 << 26 // see backup.go
+	copyFlags   = secondCopy | laggingCopy | crowdedOut | reserveCopy | backupCopy
 
 	// unclaimedCopy marks a reserve that no stream feeds. It is none of copyFlags, so Write and Held pass it over.
 	unclaimedCopy = 1 << 27
@@ -34,29 +35,42 @@ const (
 // Copies says which of the slots that this node does not serve hold copies, and
 // of whose content. Barrier decides what becomes of them. Of is for any goroutine.
 type Copies struct {
-	mu    sync.Mutex // held while copies are written, and to change a tag; after the Runner's, before a shard's
 	tags  [MaxSlots]atomic.Uint32
-	peers atomic.Pointer[[]Peer] // tag - 1 is an index; only grows
+	peers atomic.Pointer[[]*copier] // tag - 1 is an index; only grows
+}
+
+// copier is a process whose copies were accepted. Each has a lock of its own, so streams do not wait for each other.
+type copier struct {
+	Peer
+	mu sync.Mutex // held while its copies are written, and to take a slot from it; after the Runner's, before a shard's
 }
 
 // Of returns the process whose content a slot holds copies of.
 func (c *Copies) Of(slot uint16) (Peer, bool) {
 	tag := c.tags[slot%MaxSlots].Load()
-	if tag&crowdedOut != 0 {
+	if tag&(crowdedOut|backupCopy) != 0 {
 		return Peer{}, false
 	}
 	return c.peerOf(tag)
 }
 
-// sender returns the process whose copies of a slot are accepted, even if they are crowded out.
+// sender returns the process whose copies of a slot are accepted, even if they are crowded out or a backup.
 func (c *Copies) sender(slot uint16) (Peer, bool) { return c.peerOf(c.tags[slot%MaxSlots].Load()) }
 
 func (c *Copies) peerOf(tag uint32) (Peer, bool) {
+	if of := c.copierOf(tag); of != nil {
+		return of.Peer, true
+	}
+	return Peer{}, false
+}
+
+// copierOf returns nil for the tag of a slot without copies.
+func (c *Copies) copierOf(tag uint32) *copier {
 	tag &^= copyFlags | unclaimedCopy
 	if tag == 0 {
-		return Peer{}, false
+		return nil
 	}
-	return (*c.peers.Load())[tag-1], true
+	return (*c.peers.Load())[tag-1]
 }
 
 // CrowdedOut tells whether the copies of a slot must not be stored, because the entries here are left
@@ -70,45 +84,57 @@ func (c *Copies) Lagging(slot uint16) bool { return c.tags[slot].Load()&laggingC
 // second tells whether copies are those of the second successor.
 func (c *Copies) second(slot uint16) bool { return c.tags[slot].Load()&secondCopy != 0 }
 
-// Write runs fn, to which holds tells whether a slot holds copies of p. Until fn
-// has returned no slot changes in that.
-func (c *Copies) Write(p Peer, fn func(holds func(slot uint16) bool)) {
-	c.mu.Lock()
-	c.write(p, fn)
+// Writing is the right to change the copies of one process. Until Unlock, no slot is taken from it.
+type Writing struct {
+	c   *Copies
+	tag uint32 // 0: the process has never had copies here
 }
 
-// TryWrite is Write that does nothing if it would have to wait.
-func (c *Copies) TryWrite(p Peer, fn func(holds func(slot uint16) bool)) {
-	if c.mu.TryLock() {
-		c.write(p, fn)
+// Lock begins a Writing.
+func (c *Copies) Lock(p Peer) Writing {
+	w := Writing{c, c.find(p)}
+	if w.tag != 0 {
+		c.copierOf(w.tag).mu.Lock()
+	}
+
+	return w
+}
+
+// TryLock is Lock that fails if it would have to wait.
+func (c *Copies) TryLock(p Peer) (Writing, bool) {
+	w := Writing{c, c.find(p)}
+
+	return w, w.tag == 0 || c.copierOf(w.tag).mu.TryLock()
+}
+
+// Holds tells whether a slot holds copies of the process.
+func (w Writing) Holds(slot uint16) bool {
+	return w.tag != 0 && w.c.tags[slot%MaxSlots].Load()&^copyFlags == w.tag
+}
+
+// Unlock ends the Writing.
+func (w Writing) Unlock() {
+	if w.tag != 0 {
+		w.c.copierOf(w.tag).mu.Unlock()
 	}
 }
 
-// write runs fn and releases mu.
-func (c *Copies) write(p Peer, fn func(holds func(slot uint16) bool)) {
-	defer c.mu.Unlock()
-	tag := c.find(p)
-	fn(func(slot uint16) bool { return tag != 0 && c.tags[slot%MaxSlots].Load()&^copyFlags == tag })
-}
-
-// Held returns the slots with copies of p.
+// Held returns the slots with copies of p. Backups are left out, so a p that serves on begins their copies anew.
 func (c *Copies) Held(p Peer) (s Set) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	tag := c.find(p)
 	for i := range c.tags {
-		if tag != 0 && c.tags[i].Load()&^copyFlags == tag {
+		if tag != 0 && c.tags[i].Load()&^(copyFlags&^backupCopy) == tag {
 			s.Add(uint16(i))
 		}
 	}
 	return s
 }
 
-// find returns the tag of p, 0 if there is none. mu is held.
+// find returns the tag of p, 0 if there is none.
 func (c *Copies) find(p Peer) uint32 {
 	if all := c.peers.Load(); all != nil {
 		for i := len(*all) - 1; i >= 0; i-- { // the latest are the likely ones
-			if (*all)[i] == p {
+			if (*all)[i].Peer == p {
 				return uint32(i + 1)
 			}
 		}
@@ -121,14 +147,14 @@ func (c *Copies) tagFor(p Peer) uint32 {
 	if tag := c.find(p); tag != 0 {
 		return tag
 	}
-	var all []Peer
+	var all []*copier
 	if old := c.peers.Load(); old != nil {
 		all = *old
 	}
 	if len(all) == maxCopied {
 		return 0
 	}
-	all = append(all[:len(all):len(all)], p)
+	all = append(all[:len(all):len(all)], &copier{Peer: p})
 	c.peers.Store(&all)
 	return uint32(len(all))
 }
@@ -136,8 +162,10 @@ func (c *Copies) tagFor(p Peer) uint32 {
 // change gives a slot another tag, 0 for none, and runs fn with it: nothing is
 // written to the copies of the slot in between.
 func (c *Copies) change(slot uint16, tag uint32, fn func()) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	if old := c.copierOf(c.tags[slot].Load()); old != nil {
+		old.mu.Lock()
+		defer old.mu.Unlock()
+	}
 	c.tags[slot].Store(0)
 	fn()
 	c.tags[slot].Store(tag)
@@ -212,10 +240,13 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 	if why := b.refusesCopies(p, slot); why != "" {
 		return why
 	}
-	if b.copies.Reserve(slot) {
+	if _, exported := b.exported[slot]; exported && b.awaitsClaim(p, slot) {
+		return "the owner has yet to merge what the slot has here"
+	}
+	if _, backedUp := b.backups[slot]; backedUp || b.copies.Reserve(slot) {
 		b.dropCopies(slot)
 	}
-	if b.exported[slot].Entries > 0 || (b.keeping && b.leftOver[slot].entries > 0) {
+	if b.exported[slot].Entries > 0 || b.rescues(slot) || (b.keeping && b.leftOver[slot].entries > 0) {
 		return "what the slot has here is being taken"
 	}
 	tag := b.copies.tagFor(p)
@@ -239,10 +270,10 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 	return ""
 }
 
-// EndCopies drops the copies of a slot that are those of p.
+// EndCopies drops the copies of a slot that are those of p, but no reserve that p may not know of yet.
 func (b *Barrier) EndCopies(p Peer, slot uint16) {
-	if of, ok := b.copies.sender(slot); ok && of == p {
-		b.dropCopies(slot)
+	if !b.awaitsClaim(p, slot) {
+		b.DisclaimReserve(p, slot)
 	}
 }
 
@@ -267,6 +298,11 @@ func (b *Barrier) dropCopies(slot uint16) {
 	delete(b.inSync, slot)
 	delete(b.seals, slot)
 	delete(b.reserved, slot)
+	if b.rescues(slot) {
+		b.copies.change(slot, b.copies.tags[slot].Load()|backupCopy|unclaimedCopy, func() {})
+		return
+	}
+	b.forgetBackup(slot)
 	exported := b.copies.Reserve(slot) && b.exported[slot].Entries > 0 // its owner still fetches them
 	stored := !b.copies.CrowdedOut(slot) && !exported
 	b.copies.change(slot, 0, func() {
@@ -280,6 +316,7 @@ func (b *Barrier) dropCopies(slot uint16) {
 // keepCopies makes the copies of a slot its content, but for what is known to be
 // behind what the process that they are of had last.
 func (b *Barrier) keepCopies(slot uint16) {
+	b.forgetBackup(slot)
 	b.copies.change(slot, 0, func() {
 		b.slots.RemoveKeys(slot, b.inSync[slot].lagging)
 		b.slots.SetReplica(slot, false)
@@ -303,9 +340,10 @@ func (b *Barrier) parkCopies(slot uint16, of Peer) {
 }
 
 // yieldCopies ends the copies of a slot that this node has just agreed to, unless they are the
-// asker's own. While their process lives, it gives its entries to the asker itself. If it is
+// asker's own or become a backup. While their process lives, it gives its entries to the asker itself. If it is
 // gone, they may be all that is left, and are exported.
 func (b *Barrier) yieldCopies(slot uint16, asker Peer, wanted bool) {
+	b.backUp(slot, asker)
 	switch of, ok := b.copies.Of(slot); {
 	case !ok || of == asker:
 	case wanted && (!b.alive(of) || of.ID == asker.ID && asker.Boot > of.Boot):
@@ -326,6 +364,9 @@ func (b *Barrier) settleCopies(slot uint16, parts []reported) Export {
 	case !b.alive(of):
 		b.parkCopies(slot, of)
 		b.counts.TakenOver++
+		if b.keepsCopies {
+			b.noteLoan(slot, wakesWithin)
+		}
 	case slices.ContainsFunc(parts, func(r reported) bool { return r.from == from }):
 		b.keepCopies(slot)
 		b.counts.Kept++

@@ -104,9 +104,13 @@ func (b *Barrier) export(slot uint16, q *Request, wanted bool) exportedSlot {
 	c.Slot, c.Remainders, c.Lent = slot, b.slots.Remainders(slot), b.lends(slot, q)
 	c.second = p.second
 	reserves := b.reserves(slot, q)
+	if reserves && p.live && b.isSteady(q.From) && !b.slots.Full() { // a loan would not outlive a crash of the taker
+		c.Lent = false
+	}
 	c.Branch = b.branch(slot, true)
 	b.stamps[slot] = b.lastAsk
 	b.tried(q.From)
+	b.noteOrigin(slot, Origin{})
 	switch {
 	case c.Entries == 0:
 	case wanted && (!q.Legacy || p.live || p.copies), (p.live || p.stored) && !q.Legacy: // see pullable
@@ -204,6 +208,9 @@ func (b *Barrier) endExports(gone func(taker Peer) bool) {
 func (b *Barrier) Taken(by Peer, ranges, full []Range) {
 	refused := SetOf(full)
 	for slot := range SlotsOf(ranges) {
+		if k, backedUp := b.backups[slot]; backedUp && k.taker == by {
+			b.endBackup(slot)
+		}
 		c := b.exported[slot]
 		if c.Peer != by && c.told != by {
 			continue

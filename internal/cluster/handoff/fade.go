@@ -61,6 +61,7 @@ func (b *Barrier) Tick() (dropped bool, since int64) {
 	b.tickRoster()
 	b.retireKept()
 	b.expireReserves()
+	b.expireBackups()
 	b.expireLoans()
 	now := b.millis()
 	for slot, f := range b.fading {

@@ -210,12 +210,12 @@ func (c *copyWorld) deliverCopy(r *rand.Rand) {
 		if m.reset {
 			answer.refused = b.AcceptCopies(m.of.from, m.of.slot, false) != ""
 		} else {
-			b.copies.Write(m.of.from, func(holds func(uint16) bool) {
-				answer.refused = !holds(m.of.slot)
-				if !answer.refused {
-					c.slots[to].cell(m.of.slot).value = m.value
-				}
-			})
+			writing := b.copies.Lock(m.of.from)
+			answer.refused = !writing.Holds(m.of.slot)
+			if !answer.refused {
+				c.slots[to].cell(m.of.slot).value = m.value
+			}
+			writing.Unlock()
 		}
 	default:
 		return

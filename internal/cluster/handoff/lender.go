@@ -20,6 +20,8 @@ const (
 	fingerprintBytes = 4
 	// maxNews bounds the keys of one RC.CHANGED.
 	maxNews = 1 << 16
+	// wakesWithin is for how long an owner that has vanished counts as a lender. It may only be frozen.
+	wakesWithin = 2 * time.Minute
 )
 
 // loans are the served slots whose entries a lender may still keep.
@@ -29,9 +31,12 @@ type loans struct {
 }
 
 // noteLoan gives the changes of a slot the first claim on the log.
-func (b *Barrier) noteLoan(slot uint16) {
+// Meanwhile, what it had as copies still counts against their share.
+func (b *Barrier) noteLoan(slot uint16, backWithin time.Duration) {
 	b.loans.slots.Add(slot)
-	b.loans.until = b.now().Add(KeepFor)
+	if until := b.now().Add(backWithin); until.After(b.loans.until) {
+		b.loans.until = until
+	}
 	b.slots.SetLent(slot, true)
 }
 

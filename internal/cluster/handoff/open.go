@@ -12,16 +12,18 @@ const wakeEvery = 256
 
 // unmergedSlot is what the agreements of members have said of one slot.
 type unmergedSlot struct {
-	parts []reported
-	lost  []reconcile.Term
+	parts  []reported
+	lost   []reconcile.Term
+	backup Export // see backupOf
 }
 
 // reported is a branch that is to be merged.
 type reported struct {
 	reconcile.Part
-	from   Export // zero: it is here; without Ask: no entries can be taken
-	legacy bool
-	second bool // see Answer.Seconds
+	from    Export // zero: it is here; without Ask: no entries can be taken
+	legacy  bool
+	second  bool // see Answer.Seconds
+	reserve bool // see Answer.Reserves
 }
 
 // noteInventory keeps what an agreement says until its slots are merged, and returns those that
@@ -44,10 +46,12 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 	if b.unmerged == nil {
 		b.unmerged = make(map[uint16]unmergedSlot, len(inventory.Parts))
 	}
+	b.noteBackups(from, a.Backups)
 	seconds := SetOf(a.Seconds)
+	reserves := SetOf(a.Reserves)
 	for _, p := range inventory.Parts {
 		p.Roster = inventory.Roster
-		r := reported{p, Export{from, asks[p.Slot]}, a.Inventory == nil, seconds.Has(p.Slot)}
+		r := reported{p, Export{from, asks[p.Slot]}, a.Inventory == nil, seconds.Has(p.Slot), reserves.Has(p.Slot)}
 		if !b.owns(p.Slot) || r.from.Ask != 0 && b.slots.Takes(p.Slot, r.from) {
 			continue
 		}
@@ -120,7 +124,7 @@ func (b *Barrier) parkReported() {
 			return
 		}
 		b.lastAsk++
-		b.unmerged[slot] = unmergedSlot{parts: parts}
+		b.unmerged[slot] = unmergedSlot{parts: parts, backup: b.unmerged[slot].backup}
 		b.merge(slot, blank)
 		b.parked[slot] = parkedSlot{live: parts[0].Live, since: b.now()}
 	})
@@ -168,7 +172,13 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 		lost = withLost(lost, t)
 	}
 	afresh := b.history[slot] == nil
+	if offered := b.unmerged[slot].backup; offered != (Export{}) {
+		defer b.slots.Decline(slot, offered) // does nothing if an import relies on it
+	}
 	parts, local, inSync := b.gather(slot)
+	if afresh || len(parts) > 1 { // the merge may remove entries that an earlier giver keeps
+		b.noteOrigin(slot, Origin{})
+	}
 	b.checkSeal(slot, parts, local, lost)
 	for i := range parts {
 		inUse := i == local && b.slots.Serving(slot) // clients may be adding to its log
@@ -227,16 +237,18 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	for n, i := range sources {
 		p := &parts[i]
 		if p.Lent {
-			b.noteLoan(slot)
+			b.noteLoan(slot, KeepFor)
 		}
 		if p.Lent && !b.cur.anyLeaves() { // changes are listed in a drain anyway
 			b.borrowing()
 		}
 		b.slots.Import(slot, Import{From: p.from, Afresh: afresh && n == 0, Filter: results[i].Filter, Legacy: p.legacy, Lent: p.Lent, InSync: inSync && local == i,
-			Sole:       afresh && len(sources) == 1 && (local < 0 || (inSync && local == i)),
+			Backup:     b.backupOf(slot, p),
 			Replace:    local >= 0 && results[local].Unsure && parts[local].Born < p.Born,
 			Remainders: append(slices.Clone(p.Remainders), reconcile.Remainder{Holder: p.Term()})})
 	}
+	sole := afresh && len(sources) == 1 && (local < 0 || (inSync && local == sources[0]))
+	b.findOrigin(slot, parts, branches, results, sole)
 	b.takeCensus(slot, lost, parts, sources)
 }
 
@@ -260,6 +272,9 @@ func (b *Barrier) gather(slot uint16) (parts []reported, local int, inSync bool)
 	all := slices.Clip(b.chooseCopies(slot, b.unmerged[slot].parts))
 	from := b.settleCopies(slot, all)
 	inSync = from != Export{}
+	if b.copies.isBackup(slot) {
+		from = b.adoptBackup(slot, all)
+	}
 	if c, ok := b.exported[slot]; ok {
 		if !inSync {
 			from = b.takeBack(&c, all)

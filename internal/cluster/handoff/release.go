@@ -32,6 +32,8 @@ type Answer struct {
 	Exports   []Exported           // the entries that the asker may take
 	InSync    InSync               // of Exports: which of the asker's copies are the latest
 	Seconds   []Range              // slots whose branches are the second copies of a vanished owner
+	Reserves  []Range              // of Exports: slots whose entries stay as a reserve
+	Backups   []Exported           // see backupExport
 }
 
 // Exported lists slots whose entries were exported to one Ask.
@@ -129,7 +131,7 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Inventory) Answer {
 	a := Answer{Agreed: true}
 	by, room := map[uint64]*Set{}, inventoryKeys
-	var exact, seconds Set
+	var exact, seconds, reserves Set
 	for slot := range SlotsOf(q.Ranges) {
 		c, ok := b.exported[slot]
 		if !ok {
@@ -153,6 +155,9 @@ func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Invent
 			by[c.Ask] = new(Set)
 		}
 		by[c.Ask].Add(slot)
+		if b.awaitsClaim(q.From, slot) {
+			reserves.Add(slot)
+		}
 		if c.inSync {
 			exact.Add(slot)
 			for _, k := range c.lagging {
@@ -165,6 +170,8 @@ func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Invent
 	}
 	a.InSync.Slots = exact.Ranges()
 	a.Seconds = seconds.Ranges()
+	a.Reserves = reserves.Ranges()
+	a.Backups = b.listBackups(q)
 	return a
 }
 

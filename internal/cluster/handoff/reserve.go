@@ -16,6 +16,9 @@ import (
 //	the owner claims it      what was deleted meanwhile goes, and from now on every change arrives
 //	the owner has them all   what the owner lacks goes, and the rest are ordinary copies
 //
+// So does a stand-in whose owner returns. A giver that is not to hold the copies keeps a reserve too if it has room, until
+// the new holder has them all.
+//
 // A reserve takes over like any copies. But it answers no read, and is never sealed or in sync, so it can yield an
 // old value only after a crash. Package replica has the owner's side.
 
@@ -29,15 +32,34 @@ func (c *Copies) Reserve(slot uint16) bool { return c.tags[slot%MaxSlots].Load()
 func (c *Copies) Unclaimed(slot uint16) bool { return c.tags[slot%MaxSlots].Load()&unclaimedCopy != 0 }
 
 // reserves tells whether the entries of a parked branch become a reserve when they are exported. They
-// must be all that the slot holds, and no side of a split.
+// must be all that the slot holds.
 func (b *Barrier) reserves(slot uint16, q *Request) bool {
 	p := b.parked[slot]
 	sound := (p.live || p.copies) && b.fading[slot].withheld == 0 && b.slots.Taking(slot).Ask == 0
-	if !sound || b.keeping || q.Legacy || b.holdsCopies == nil {
+	if !sound || (b.keeping && b.lending) || q.Legacy || b.holdsCopies == nil {
 		return false
 	}
 
-	return !b.wasApart(q.From) && b.holdsCopies(q.From, slot)
+	if !b.isSteady(q.From) { // it could not claim one side of a split
+		return !b.keeping && !b.wasApart(q.From) && b.holdsCopies(q.From, slot)
+	}
+
+	return b.holdsCopies(q.From, slot) || (p.live && !b.slots.Full())
+}
+
+// awaitsClaim tells whether a slot has a reserve that p has yet to claim or disclaim. Until then, what its
+// stream says of the slot may be from before the handover.
+func (b *Barrier) awaitsClaim(p Peer, slot uint16) bool {
+	of, ok := b.copies.Of(slot)
+
+	return ok && of == p && b.copies.Unclaimed(slot) && !b.copies.second(slot) && b.isSteady(p)
+}
+
+// DisclaimReserve drops whatever copies of p a slot has.
+func (b *Barrier) DisclaimReserve(p Peer, slot uint16) {
+	if of, ok := b.copies.sender(slot); ok && of == p {
+		b.dropCopies(slot)
+	}
 }
 
 // reserve makes the entries of a slot an unclaimed reserve of a process.
@@ -60,13 +82,16 @@ func (b *Barrier) reserve(slot uint16, of Peer, flags uint32) {
 // ClaimReserve is AcceptCopies for an owner that has taken the slot from this node. outdated names what was
 // removed since. Without a reserve the copies begin from nothing.
 func (b *Barrier) ClaimReserve(p Peer, slot uint16, second bool, outdated reconcile.Filter) string {
+	if why := b.refusesCopies(p, slot); why != "" {
+		return why
+	}
+	if why := b.claimBackup(p, slot); why != "" {
+		return why
+	}
+
 	of, ok := b.copies.Of(slot)
 	if !ok || of != p || !b.copies.Reserve(slot) {
 		return b.AcceptCopies(p, slot, second)
-	}
-
-	if why := b.refusesCopies(p, slot); why != "" {
-		return why
 	}
 
 	tag := b.copies.tagFor(p) | reserveCopy
@@ -87,6 +112,7 @@ func (b *Barrier) SettleReserve(p Peer, slot uint16, foreign reconcile.Filter) {
 	}
 
 	b.dropExported(slot)
+	b.forgetBackup(slot)
 	delete(b.reserved, slot)
 
 	tag := b.copies.tags[slot].Load() &^ reserveCopy

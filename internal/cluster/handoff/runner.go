@@ -46,6 +46,10 @@ type RunnerOptions struct {
 	HoldsCopies func(owner Peer, slot uint16) bool
 	// Missed returns which changes of a slot have not reached its copies at a process; nil if that is unknown.
 	Missed func(holder uint64, slot uint16) *reconcile.Missed
+	// Steady tells whether there are replicas, and a process has feature.SteadyCopies; nil: never. It must not block.
+	Steady func(Peer) bool
+	// Moves may be nil without HoldsCopies and Steady.
+	Moves Moves
 
 	// Census hears of each slot that is gained; it may be nil. It must not call the Runner.
 	Census func(Census)
@@ -85,6 +89,8 @@ func NewRunner(o RunnerOptions) *Runner {
 	r.b.keepsCopies = o.KeepCopies
 	r.b.holdsCopies = o.HoldsCopies
 	r.b.missed = o.Missed
+	r.b.steady = o.Steady
+	r.b.moves = o.Moves
 	r.b.census = o.Census
 	if o.Linked != nil {
 		r.b.linked = o.Linked
@@ -217,8 +223,11 @@ func (r *Runner) Recheck(stood time.Duration) {
 func (r *Runner) Taken(by Peer, ranges, full []Range) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	exports := len(r.b.exported)
 	r.b.Taken(by, ranges, full)
-	r.changed.Notify()
+	if len(r.b.exported) != exports { // the end of a backup concerns nobody
+		r.changed.Notify()
+	}
 }
 
 // DropExported drops all content that is kept for other nodes.

@@ -56,7 +56,7 @@ func (r *Runner) DropCopies(keep func(slot uint16, of Peer) bool) int {
 }
 
 // DisplaceCopies is Barrier.DisplaceCopies.
-func (r *Runner) DisplaceCopies(belongHere func(slot uint16) bool) {
+func (r *Runner) DisplaceCopies(belongHere func(slot uint16, of Peer) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
@@ -77,4 +77,28 @@ func (r *Runner) SettleReserve(p Peer, slot uint16, foreign reconcile.Filter) {
 	defer r.mu.Unlock()
 
 	r.b.SettleReserve(p, slot, foreign)
+}
+
+// DisclaimReserve is Barrier.DisclaimReserve.
+func (r *Runner) DisclaimReserve(p Peer, slot uint16) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.b.DisclaimReserve(p, slot)
+}
+
+// PassCopies is Barrier.PassCopies.
+func (r *Runner) PassCopies(p Peer, slot uint16) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.b.PassCopies(p, slot)
+}
+
+// RankCopies is Barrier.RankCopies.
+func (r *Runner) RankCopies(p Peer, slot uint16, second bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.b.RankCopies(p, slot, second)
 }

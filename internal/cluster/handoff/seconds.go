@@ -5,6 +5,8 @@ import "slices"
 // When an owner and the holder of its first copies are lost together, as with a zone, the second copies
 // are all that is left. Their holder cannot know that, so it always offers them, and the new owner chooses.
 // It takes one set only: a key that just one of them has may have been deleted.
+//
+// The same choice protects a slot whose copies are moving: the new holder has second ones until they are complete.
 
 // chooseCopies leaves the entries of one holder in the reports about a slot, and drops the copies here if
 // they are not those.
@@ -51,6 +53,19 @@ func largestSecond(parts []reported) (from Export) {
 	return from
 }
 
+// RankCopies takes the word of p on whether another node has the first copies of a slot.
+func (b *Barrier) RankCopies(p Peer, slot uint16, second bool) {
+	if of, ok := b.copies.Of(slot); !ok || of != p || b.copies.Unclaimed(slot) {
+		return
+	}
+
+	if second {
+		b.copies.tags[slot].Or(secondCopy)
+	} else {
+		b.copies.tags[slot].And(^uint32(secondCopy))
+	}
+}
+
 // guardsCopies tells whether agreeing to an asker would end the copies of a member. That member may be dead
 // without anybody knowing yet, so they are kept until the last Ask shows that it has answered.
 func (b *Barrier) guardsCopies(slot uint16, asker Peer) bool {
@@ -62,12 +77,12 @@ func (b *Barrier) guardsCopies(slot uint16, asker Peer) bool {
 // DisplaceCopies is for copies whose owner, by a new View, keeps them at other members. They usually go.
 // But the deaths of a zone are noticed one by one, and an owner that is dead too sends no new ones. So for a
 // while after a member has vanished they become a reserve, which a living owner ends.
-func (b *Barrier) DisplaceCopies(belongHere func(slot uint16) bool) {
+func (b *Barrier) DisplaceCopies(belongHere func(slot uint16, of Peer) bool) {
 	afterLoss := b.now().Sub(b.lostMember) < settleAfter
 
 	for slot := range uint16(len(b.history)) {
 		of, ok := b.copies.sender(slot)
-		if !ok || !b.Owns(of, slot) || b.copies.Unclaimed(slot) || belongHere(slot) {
+		if !ok || !b.Owns(of, slot) || b.copies.Unclaimed(slot) || b.copies.isBackup(slot) || belongHere(slot, of) {
 			continue
 		}
 

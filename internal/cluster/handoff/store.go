@@ -65,6 +65,7 @@ type Slots interface {
 // Import says what a window takes.
 type Import struct {
 	From       Export
+	Backup     Export                // has the same entries, should the source vanish; zero: nobody
 	Filter     reconcile.Filter      // of what must stay out
 	Remainders []reconcile.Remainder // of the source, and those that it takes from in turn
 	Replace    bool                  // what comes is likely to be newer than what is here
@@ -72,7 +73,6 @@ type Import struct {
 	// Afresh says that the slot has been elsewhere, so that a window which is still open ends.
 	Afresh bool
 	Lent   bool // the source keeps what finds no room here
-	Sole   bool // the slot holds nothing but the source's entries, and what clients make of them
 	Legacy bool // the source cannot repeat a batch
 }
 

@@ -23,7 +23,8 @@ import (
 //
 //	-RCNOTYET <why>
 //	+READY
-//	OK [<served>] [CEDED 0 <ask> <ranges> ...] [SECOND <ranges>] [SEALED <ranges> <slot>:<key in base64> ...]
+//	OK [<served>] [CEDED 0 <ask> <ranges> ...] [SECOND <ranges>] [RESERVE <ranges>]
+//	   [BACKUP <process of the giver> <ranges> ...] [SEALED <ranges> <slot>:<key in base64> ...]
 //
 // SEALED carries InSync, which is not the seal of sealed.go. With REPORT, an agreement is an array of the OK and a reconcile.Inventory.
 
@@ -111,11 +112,15 @@ func (a *Answer) text() string {
 	if len(a.Exports) > 0 {
 		words = append(words, "CEDED", "0")
 	}
-	for _, o := range a.Exports {
-		words = append(words, strconv.FormatUint(o.Ask, 10), FormatRanges(o.Ranges))
-	}
+	words = appendExports(words, a.Exports)
 	if len(a.Seconds) > 0 {
 		words = append(words, "SECOND", FormatRanges(a.Seconds))
+	}
+	if len(a.Reserves) > 0 {
+		words = append(words, "RESERVE", FormatRanges(a.Reserves))
+	}
+	if len(a.Backups) > 0 {
+		words = appendExports(append(words, "BACKUP"), a.Backups)
 	}
 	if len(a.InSync.Slots) > 0 {
 		words = append(words, "SEALED", FormatRanges(a.InSync.Slots))
@@ -124,6 +129,13 @@ func (a *Answer) text() string {
 		words = append(words, strconv.Itoa(int(k.Slot))+":"+base64.RawStdEncoding.EncodeToString(k.Key))
 	}
 	return strings.Join(words, " ")
+}
+
+func appendExports(words []string, list []Exported) []string {
+	for _, o := range list {
+		words = append(words, strconv.FormatUint(o.Ask, 10), FormatRanges(o.Ranges))
+	}
+	return words
 }
 
 // ParseAnswer reads what Write writes.
@@ -151,12 +163,20 @@ func ParseAnswer(v resp.Value) (a Answer, err error) {
 	if len(words) > 1 && words[1][0] <= '9' {
 		a.Served = ranges(words[1])
 	}
-	for i := slices.Index(words, "CEDED") + 2; i > 1 && i+1 < len(words); i += 2 {
-		ask, other := strconv.ParseUint(words[i], 10, 64)
-		if other != nil {
-			break
+	exports := func(from int) (list []Exported) {
+		for i := from; i > 1 && i+1 < len(words); i += 2 {
+			ask, other := strconv.ParseUint(words[i], 10, 64)
+			if other != nil {
+				break
+			}
+			list = append(list, Exported{ask, ranges(words[i+1])})
 		}
-		a.Exports = append(a.Exports, Exported{ask, ranges(words[i+1])})
+		return list
+	}
+	a.Exports = exports(slices.Index(words, "CEDED") + 2)
+	a.Backups = exports(slices.Index(words, "BACKUP") + 1)
+	if i := slices.Index(words, "RESERVE"); i > 0 && i+1 < len(words) {
+		a.Reserves = ranges(words[i+1])
 	}
 	if i := slices.Index(words, "SECOND"); i > 0 && i+1 < len(words) {
 		a.Seconds = ranges(words[i+1])

@@ -27,13 +27,14 @@ type Lane int
 
 // The lanes.
 const (
-	Control  Lane = iota // the barrier, and forwarded requests
-	Messages             // pub/sub, and operators' questions
-	Copies               // replication
-	Keys                 // imported keys that requests wait for
-	Batches              // the background import
-	Probes               // the question whom a member cannot reach, which takes long if there is somebody
-	Lanes                // their number
+	Control      Lane = iota // the barrier, and forwarded requests
+	Messages                 // pub/sub, and operators' questions
+	Copies                   // replication
+	Keys                     // imported keys that requests wait for
+	Batches                  // the background import
+	Probes                   // the question whom a member cannot reach, which takes long if there is somebody
+	passedCopies             // those of other members that this node relays: see respclient.Peers.Post
+	Lanes                    // their number
 )
 
 // strayConns is how many connections of a lane may lead to nodes that have left or are about to join.
@@ -126,6 +127,11 @@ func (l *Conns) CallAt(ctx context.Context, lane Lane, to topology.NodeID, addr 
 		l.divert(to, addr)
 	}
 	return v, err
+}
+
+// Post is respclient.Peers.Post. It does nothing while calls to the member go through another.
+func (l *Conns) Post(lane Lane, to topology.NodeID, addr string, command []byte) bool {
+	return l.middleFor(to) == "" && l.lanes[lane].Post(addr, command)
 }
 
 // Report tells membership the result of a call. The member is not to blame for one that was

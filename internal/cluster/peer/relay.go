@@ -172,6 +172,9 @@ func (l *Conns) Relayed(from topology.NodeID, args [][]byte, w *resp.Writer) (se
 		w.Error(replycode.NoRelay + " " + to.String() + " is not a member here")
 		return sender, nil
 	}
+	if Lane(lane) == Copies {
+		lane = uint64(passedCopies)
+	}
 	ctx, cancel := context.WithTimeout(l.ctx, relayWait)
 	defer cancel()
 	reply, err := l.lanes[lane].Do(ctx, v.Member(i).Addr(), resp.AppendCommand(nil, args...))

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 )
 
 // Most Batches have a few keys. Storing those costs less than handing them to a goroutine that may
@@ -10,28 +9,9 @@ import (
 
 const (
 	// briefRecords and briefBytes bound a Batch that an event loop stores.
-	briefRecords = 128
+	briefRecords = 1024
 	briefBytes   = 128 << 10
 )
-
-// brief reports whether the Batch is well formed, small, and only sets and removes single keys.
-func (b *Batch) brief() bool {
-	if b.Len() == 0 || b.Len() > briefRecords {
-		return false
-	}
-	plain, bytes := true, 0
-	err := b.records(func(r record) {
-		bytes += len(r.key) + len(r.value)
-		switch r.kind {
-		case recordSet, recordPut, recordDelete:
-		case recordDrop:
-			plain = plain && !dbkey.IsWhole(r.key)
-		default:
-			plain = false
-		}
-	})
-	return err == nil && plain && bytes <= briefBytes
-}
 
 // receiveBrief is Receive for a caller that must not wait. It reports whether it has taken the
 // whole Batch. Otherwise Receive has to follow.
@@ -39,10 +19,15 @@ func (b *Batch) brief() bool {
 //
 // longHold tells whether a shard may be locked for long.
 func (v *Receiver) receiveBrief(p handoff.Peer, b *Batch, longHold func() bool) (answer Ack, done bool) {
-	if v.flushes.Load() != v.eng.Flushes() || !b.brief() {
+	if v.flushes.Load() != v.eng.Flushes() || b.size() == 0 || b.size() > briefBytes {
 		return answer, false
 	}
-	in := v.inbound(p)
+	if plain, wellFormed := b.check(); !plain || !wellFormed || b.Len() > v.briefRecords() {
+		return answer, false
+	}
+
+	now := v.eng.Now()
+	in := v.inbound(p, now)
 	if !in.mu.TryLock() {
 		return answer, false
 	}
@@ -50,24 +35,32 @@ func (v *Receiver) receiveBrief(p handoff.Peer, b *Batch, longHold func() bool) 
 	if in.peer != p || in.stream != b.Stream || b.Number != in.number+1 {
 		return answer, false
 	}
-	answer = Ack{Heat: true, Types: true, Seals: true}
-	late, stored := in.late(v.eng.Now(), b), uint64(0)
-	v.run.Copies().TryWrite(p, func(holds func(slot uint16) bool) {
-		done = true
-		b.each(func(r record) {
-			done = done && holds(r.slot) && !v.run.Copies().CrowdedOut(r.slot) && !longHold()
-			if done && v.put(&r, late) {
-				stored++
-			} else {
-				answer.noteRefusal(&r)
-			}
-		})
+
+	a := arrival{in: in, late: in.late(now, b), ahead: b.buffer[b.start:]}
+	a.writing, a.locked = v.run.Copies().TryLock(p)
+	done = a.locked
+	b.each(func(r record) {
+		if done && r.kind != recordAsk {
+			done = a.writing.Holds(r.slot) && !longHold()
+		}
+		if done && r.kind != recordAsk {
+			v.prefetch(&a)
+			v.changeCopies(&a, &r)
+		}
 	})
-	if done {
-		v.stored.Add(stored)
-		v.noteEvictions(in, &answer)
-		in.number = b.Number
-		in.answer = answer
+	v.unlock(&a)
+
+	if !done {
+		return answer, false
 	}
-	return answer, done
+	return v.conclude(&a, b), true
+}
+
+// briefRecords is how many records an event loop stores at once.
+func (v *Receiver) briefRecords() int {
+	if v.eng.Compressing() { // that takes longer, and a worker also helps the compressor to keep up
+		return briefRecords / 8
+	}
+
+	return briefRecords
 }

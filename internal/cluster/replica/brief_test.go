@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
@@ -25,9 +24,9 @@ func (s *streamTest) args(b *Batch) (args [][]byte) {
 	return args
 }
 
-// serve takes a Batch as a node does: on the loop if it can. In every third one, a script begins
+// reply takes a Batch as a node does: on the loop if it can. In every third one, a script begins
 // after the first record.
-func (s *streamTest) serve(b *Batch) (Ack, error) {
+func (s *streamTest) reply(b *Batch) []byte {
 	var w resp.Writer
 	args, records := s.args(b), 0
 	script := func() bool {
@@ -37,8 +36,12 @@ func (s *streamTest) serve(b *Batch) (Ack, error) {
 	if !s.receiver.ServeBrief(s.owner.ID, args, &w, script) {
 		s.receiver.Serve(s.owner.ID, args, &w)
 	}
+	return w.Buf
+}
+
+func (s *streamTest) serve(b *Batch) (Ack, error) {
 	var parser resp.ReplyParser
-	v, _, err := parser.Next(w.Buf, nil)
+	v, _, err := parser.Next(s.reply(b), nil)
 	if err != nil {
 		return Ack{}, err
 	}
@@ -56,7 +59,10 @@ func TestALoopStoresOnlyBriefBatches(t *testing.T) {
 		}
 		script := false
 		stores := func(change func(b *Batch)) bool {
-			b := &Batch{Stream: 1, Number: 2}
+			b := new(Batch).reset(0)
+			b.Stream = 1
+			b.Number = 2
+			b.steady = true
 			b.add(recordSet, 5, 0, []byte("k"), []byte("v"))
 			change(b)
 			var w resp.Writer
@@ -69,8 +75,8 @@ func TestALoopStoresOnlyBriefBatches(t *testing.T) {
 		for name, change := range map[string]func(b *Batch){
 			"a gap":            func(b *Batch) { b.Number++ },
 			"another stream":   func(b *Batch) { b.Stream++ },
-			"a heartbeat":      func(b *Batch) { b.Heads, b.Data = nil, nil },
-			"no value":         func(b *Batch) { b.Data = b.Data[:1] },
+			"a heartbeat":      func(b *Batch) { b.buffer = b.buffer[:b.start] },
+			"no value":         func(b *Batch) { b.buffer = b.buffer[:len(b.buffer)-1] },
 			"a reset":          func(b *Batch) { b.add(recordReset, 6, resetFirst) },
 			"a flush":          func(b *Batch) { b.add(recordDrop, 5, 0, dbkey.Whole(1)) },
 			"a slot not taken": func(b *Batch) { b.add(recordDelete, 6, 0, []byte("k")) },
@@ -86,11 +92,11 @@ func TestALoopStoresOnlyBriefBatches(t *testing.T) {
 			}
 		}
 		plain := func(*Batch) {}
-		s.run.Copies().Write(handoff.Peer{}, func(func(uint16) bool) {
-			if stores(plain) {
-				t.Error("it took a Batch while the copies were locked")
-			}
-		})
+		writing := s.run.Copies().Lock(s.owner)
+		if stores(plain) {
+			t.Error("it took a Batch while the copies were locked")
+		}
+		writing.Unlock()
 		for _, script = range []bool{true, false} {
 			if stores(plain) == script {
 				t.Errorf("with a script: %v, stored: %v", script, script)
@@ -111,11 +117,10 @@ func TestStoringACopyWokeTheSender(t *testing.T) {
 		s.from.SetReplica(7, true)
 		s.plan()
 		s.wait(1)
-		feed := s.streams.feeds[s.from.ShardOf(7)]
 		tx := s.from.LockAny(7)
 		err := tx.SetReplica([]byte("k"), 0, []byte("v"), 0)
 		tx.Unlock()
-		if err != nil || feed.Fresh() {
+		if err != nil || s.streams.gathering.Load() {
 			t.Errorf("the feed has the change, or: %v", err)
 		}
 	})

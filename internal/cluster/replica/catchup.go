@@ -12,10 +12,7 @@ const catchUpEvery = 250 * time.Millisecond
 // done before. Unlike Wait it does not need the copies to be complete.
 func (s *Streams) CaughtUp(ctx context.Context) bool {
 	for ctx.Err() == nil && s.ctx.Err() == nil {
-		s.mu.Lock()
-		idle := len(s.feeds) == 0
-		s.mu.Unlock()
-		if idle || s.catchUp(ctx) {
+		if s.feeds.Load() == nil || s.catchUp(ctx) {
 			return true
 		}
 	}
@@ -38,5 +35,5 @@ func (s *Streams) catchUp(ctx context.Context) bool {
 func (t *target) caughtUp(goal uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.acked >= goal && t.behind.Empty()
+	return t.queue.acked >= goal && !t.overflow.pending() && t.behind.Empty()
 }

@@ -17,11 +17,14 @@ const (
 	// idleRest the same if that takes a Batch of its own.
 	censusRest = 5_000
 	idleRest   = 30_000
+	// censusBlur is the part of the keys, as a divisor, that a busy receiver may seem to lack without lacking any.
+	censusBlur = 128
 	// readsHalfLife is after how many ms a sampled read counts half.
 	readsHalfLife = 15_000
 	// maxSampleBytes bounds the sampled reads that wait for one receiver.
 	maxSampleBytes = 32 << 10
-	// slotBitmapBytes is the length of the data of a recordCount, which has a bit for each slot.
+	// slotBitmapBytes is the length of the data of a recordCount, which has a bit for each slot. To a steady
+	// receiver it may be empty, for all slots.
 	slotBitmapBytes = handoff.MaxSlots / 8
 )
 
@@ -74,7 +77,7 @@ func (s *Streams) dealSample() {
 
 	p := s.plan.Load()
 	sample.each(func(_ uint16, k listedKey) {
-		t := p.slots[k.Slot][0]
+		t := p.holder(k.Slot, 0)
 		if t == nil || !t.measures.Load() {
 			return
 		}
@@ -91,7 +94,7 @@ func (s *Streams) dealSample() {
 // count as covered by the copy that it has brought about.
 func (t *target) listSample(w *writer) {
 	t.census.reads = 0
-	if !t.census.due && len(t.fill.wanted) == 0 {
+	if !t.census.due && !t.heat.wanted.any() {
 		return
 	}
 
@@ -127,9 +130,7 @@ func (t *target) addCensus(w *writer) {
 		return
 	}
 
-	t.mu.Lock()
-	sent := t.sent + uint64(w.n)
-	t.mu.Unlock()
+	sent := t.sent.Load() + uint64(w.n)
 	quiet := sent == c.sent
 	rest := int64(censusRest)
 	if w.b.Len() == 0 {
@@ -145,20 +146,24 @@ func (t *target) addCensus(w *writer) {
 	c.own = KeyCount{}
 
 	p := t.s.plan.Load()
-	firsts := make([]byte, slotBitmapBytes)
+	var firsts [slotBitmapBytes]byte
 	t.s.eng.EachSlotKeys(func(slot uint16, keys int64) {
-		for place, holder := range &p.slots[slot] {
-			if holder != t {
-				continue
+		p.each(slot, func(holder *target) {
+			if holder == t {
+				c.own.All += keys
 			}
-			c.own.All += keys
-			if place == 0 {
-				c.own.First += keys
-				firsts[slot/8] |= 1 << (slot % 8)
-			}
+		})
+		if p.holder(slot, 0) == t {
+			c.own.First += keys
+			firsts[slot/8] |= 1 << (slot % 8)
 		}
 	})
-	w.b.add(recordCount, 0, 0, firsts)
+
+	if t.steady.Load() && c.own.First == c.own.All {
+		w.b.add(recordCount, 0, 0, nil)
+	} else {
+		w.b.add(recordCount, 0, 0, firsts[:])
+	}
 }
 
 // countCopies answers a recordCount.
@@ -170,7 +175,7 @@ func (v *Receiver) countCopies(p handoff.Peer, firsts []byte) *KeyCount {
 			return
 		}
 		count.All += keys
-		if firsts[slot/8]&(1<<(slot%8)) != 0 {
+		if len(firsts) == 0 || firsts[slot/8]&(1<<(slot%8)) != 0 {
 			count.First += keys
 		}
 	})
@@ -193,7 +198,10 @@ func (t *target) noteCensus(answer *Ack, now int64) {
 	}
 
 	t.keys = Share{min(answer.Keys.First, c.own.First), c.own.First}
-	c.lacks = answer.Keys.All < c.own.All
+
+	// While clients write, the two counts are not of the same moment.
+	blur := int64(t.queue.waiting()) + c.own.All/censusBlur
+	c.lacks = answer.Keys.All < c.own.All-blur || (c.quiet && answer.Keys.All < c.own.All)
 	if c.quiet && answer.Keys.All == c.own.All {
 		t.unstored = unstored{} // whatever it lacked has gone, or was copied since
 	}

@@ -1,11 +1,12 @@
 package replica
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -34,10 +35,24 @@ const (
 	// Likewise. Each has a slot and a list of fingerprints: reserve.go.
 	recordClaim  = 'K' // a recordReset that keeps the slot's reserve, but for these keys
 	recordSettle = 'O' // the slot has only these keys, and its reserve becomes ordinary copies
+
+	// Only to a receiver with feature.SteadyCopies.
+	recordOutdated = 'Z' // a slot with outdatedKeys, which go: overflow.go
+	recordOffers   = 'V' // in the place of a recordList: offers.go
+	recordAged     = 'T' // slots of two bytes each, of which lists name only the keys that were used lately
+	recordRank     = 'J' // a slot with the new kind of its copies
+	recordPassed   = 'M' // a slot that has another owner, after its last change: handoff/backup.go
+	recordAsk      = 'A' // nothing; a Batch without any record would be a heartbeat
 )
 
-// usageBytes is what a value has in a recordUsage.
-const usageBytes = 1 + 2
+// What a recordEnd and a recordOutdated have in the place of a time to live.
+const (
+	endCopies  = 0
+	endReserve = 1 // also one that has not been claimed
+
+	outdatedList   = 0
+	outdatedBitmap = 1
+)
 
 // why is the reason for which a value is sent.
 type why byte
@@ -58,18 +73,28 @@ func (y why) age(heat engine.Heat) (ms int64, counts bool) {
 	return 0, y == whyChanged
 }
 
-// headBytes is what a record has in Heads: kind, slot, and the remaining time to
-// live in ms, 0 for none. Of a reset, it is the kind of the copies, and of a seal the age of the slot.
-const headBytes = 1 + 2 + 8
-
+// The kinds of copies.
 const (
 	resetFirst  = 0
 	resetSecond = 1 // somebody else has the first copies
 	resetMirror = 2 // only of keys that are read, from an earlier release; refused
 )
 
-// MaxRecords is the most records of a Batch.
-const MaxRecords = 1024
+// MaxRecords is the most records of a Batch to a receiver that is not steady, and maxSteadyRecords the most of any.
+const (
+	MaxRecords       = 1024
+	maxSteadyRecords = handoff.MaxSlots // an answer numbers parts as it numbers slots
+)
+
+// Mode says how a Batch is answered: window.go.
+type Mode byte
+
+// The modes. What has come of a Batch that is not Asked is told in the answer to the next that is.
+const (
+	Asked    Mode = iota
+	Posted        // it gets no reply
+	Repeated      // it was posted before, and gets a bare OK
+)
 
 // Batch is a part of a stream of copies. A value is what the key had when the
 // Batch was made, so that Batches in their order never lead back.
@@ -82,136 +107,209 @@ type Batch struct {
 	// receiver compares them where there are no records.
 	Count int
 	Sum   uint64
-	Heads []byte
-	Data  [][]byte // the key, value and type of records that have them; the heat map of H
+	Mode  Mode
 
-	list    keyList // of its recordList
-	usage   []byte  // of its recordUsage
-	values  []byte  // room for those in Data
-	command []byte  // room for the result of Command
+	// buffer has the records from start on. Each is
+	//
+	//	kind | slot (2) | uvarint ttl | [uvarint length | key | [why << 4 + type | heat (2) | uvarint length | value]]
+	//
+	// The ttl is what remains in ms, 0 for none. Of a reset, it is the kind of the copies, and of a seal the age of the slot.
+	buffer  []byte
+	start   int
+	records int
+
+	// Only at the sender:
+	steady, usage bool    // what the receiver takes: see Target and target.lists
+	offers        bool    // list is that of a recordOffers
+	list          keyList // of its recordList
+	scratch       []byte
 }
 
-// keepRoom is the most bytes that a Batch keeps for the next one, in each of its buffers.
+// keepRoom is how many bytes of a buffer are worth keeping for an idle stream.
 const keepRoom = 16 << 10
 
 // reset empties a Batch for its next use.
 func (b *Batch) reset(sent int64) *Batch {
-	if max(cap(b.values), cap(b.command), cap(b.list)) > keepRoom {
-		*b = Batch{}
-	}
-	clear(b.Data)
-	*b = Batch{Sent: sent, Heads: b.Heads[:0], Data: b.Data[:0], values: b.values[:0], command: b.command, list: b.list[:0], usage: b.usage[:0]}
+	buffer := slices.Grow(b.buffer[:0], headRoom)[:headRoom]
+	*b = Batch{Sent: sent, buffer: buffer, start: headRoom, list: b.list[:0], scratch: b.scratch}
 	return b
 }
 
-// keep returns a copy of a value that is valid until reset.
-func (b *Batch) keep(value []byte) []byte {
-	n := len(b.values)
-	if n+len(value) > keepRoom/2 { // append may double it
-		return bytes.Clone(value)
-	}
-	b.values = append(b.values, value...)
-	return b.values[n:]
-}
+// Len is the number of records.
+func (b *Batch) Len() int { return b.records }
+
+// size is the bytes of the records.
+func (b *Batch) size() int { return len(b.buffer) - b.start }
+
+func (b *Batch) memory() int { return cap(b.buffer) + cap(b.list) + cap(b.scratch) }
 
 var errCopyBatch = errors.New("malformed batch of copies")
 
-func (b *Batch) add(kind byte, slot uint16, ttl int64, data ...[]byte) {
-	b.Heads = append(b.Heads, kind)
-	b.Heads = binary.BigEndian.AppendUint16(b.Heads, slot)
-	b.Heads = binary.BigEndian.AppendUint64(b.Heads, uint64(ttl))
-	b.Data = append(b.Data, data...)
-}
-
-// Len is the number of records.
-func (b *Batch) Len() int { return len(b.Heads) / headBytes }
-
-// record is one record as the receiver reads it.
+// record is one record of a Batch.
 type record struct {
 	kind       byte
 	slot       uint16
 	ttl        int64
 	typ        engine.Type
-	number     uint16 // of a part, among those of its Batch
 	why        why
 	heat       engine.Heat
 	key, value []byte
 }
 
-// records checks the Batch and calls fn for each record. Nothing is done by half.
-func (b *Batch) records(fn func(r record)) error {
-	if len(b.Heads)%headBytes != 0 || b.Len() > MaxRecords {
-		return errCopyBatch
+// fieldsOf returns how many of key, value and type a kind of record has; -1 if it is unknown.
+func fieldsOf(kind byte) int {
+	switch kind {
+	case recordPut, recordPart:
+		return 3
+	case recordSet, recordOffers:
+		return 2
+	case recordDelete, recordDrop, recordHeat, recordList, recordCount, recordClaim, recordSettle, recordOutdated, recordAged:
+		return 1
+	case recordReset, recordEnd, recordClear, recordSeal, recordRank, recordPassed, recordAsk:
+		return 0
 	}
 
-	wellFormed := true
-	complete := b.each(func(r record) {
-		switch r.kind {
-		case recordList:
-			wellFormed = wellFormed && keyList(r.key).each(func(uint16, listedKey) {})
-		case recordClaim, recordSettle:
-			wellFormed = wellFormed && len(r.key)%fingerprintBytes == 0 && len(r.key) <= maxFingerprints*fingerprintBytes
-		case recordCount:
-			wellFormed = wellFormed && len(r.key) == slotBitmapBytes
-		}
-	})
-	if !complete || !wellFormed {
-		return errCopyBatch
+	return -1
+}
+
+// add is append for a record without type and heat; data is its key and value.
+func (b *Batch) add(kind byte, slot uint16, ttl int64, data ...[]byte) {
+	r := record{kind: kind, slot: slot, ttl: ttl}
+	if len(data) > 0 {
+		r.key = data[0]
+	}
+	if len(data) > 1 {
+		r.value = data[1]
 	}
 
-	b.each(fn)
-	return nil
+	b.append(&r)
+}
+
+// append copies a record into the Batch.
+func (b *Batch) append(r *record) {
+	const beside = 48 // a record's other fields, and the end of the command
+	data := b.buffer
+	if need := len(r.key) + len(r.value) + beside; need > cap(data)-len(data) {
+		data = slices.Grow(data, max(need, min(len(data), copyBytes))) // small steps would leave much garbage
+	}
+
+	data = binary.BigEndian.AppendUint16(append(data, r.kind), r.slot)
+	data = binary.AppendUvarint(data, uint64(r.ttl))
+
+	fields := fieldsOf(r.kind)
+	if fields > 0 {
+		data = append(binary.AppendUvarint(data, uint64(len(r.key))), r.key...)
+	}
+	if fields > 1 {
+		data = binary.BigEndian.AppendUint16(append(data, byte(r.why)<<4|byte(r.typ)), uint16(r.heat))
+		data = append(binary.AppendUvarint(data, uint64(len(r.value))), r.value...)
+	}
+
+	b.buffer = data
+	b.records++
+}
+
+// parse reads the record at the beginning of data, and returns what follows.
+func (r *record) parse(data []byte) (rest []byte, ok bool) {
+	if len(data) < 3 {
+		return nil, false
+	}
+
+	ttl, size := binary.Uvarint(data[3:])
+	*r = record{kind: data[0], slot: binary.BigEndian.Uint16(data[1:]), ttl: int64(ttl)}
+	fields := fieldsOf(r.kind)
+	if size <= 0 || fields < 0 || r.slot >= handoff.MaxSlots || r.ttl < 0 {
+		return nil, false
+	}
+	rest = data[3+size:]
+	if fields == 0 {
+		return rest, true
+	}
+
+	r.key, rest, ok = cutField(rest)
+	if fields == 1 {
+		return rest, ok
+	}
+	if len(rest) < 3 || rest[0]&0xf >= engine.MaxTypes {
+		return nil, false
+	}
+
+	r.why = why(rest[0] >> 4)
+	r.typ = engine.Type(rest[0] & 0xf)
+	r.heat = engine.Heat(binary.BigEndian.Uint16(rest[1:]))
+	r.value, rest, ok = cutField(rest[3:])
+
+	return rest, ok
+}
+
+// cutField reads a length and so many bytes.
+func cutField(data []byte) (field, rest []byte, ok bool) {
+	length, size := binary.Uvarint(data)
+	if size <= 0 || length > uint64(len(data)-size) {
+		return nil, nil, false
+	}
+
+	end := size + int(length)
+
+	return data[size:end:end], data[end:], true
 }
 
 // each calls fn for the records up to the first fault, and reports whether there was none.
 func (b *Batch) each(fn func(r record)) bool {
-	data := b.Data
-	heads := b.Heads
-	var usage []byte
-	if last := len(heads) - headBytes; last >= 0 && heads[last] == recordUsage && len(data) > 0 {
-		usage = data[len(data)-1]
-		data = data[:len(data)-1]
-		heads = heads[:last]
+	var r record
+	for data := b.buffer[b.start:]; len(data) > 0; {
+		rest, ok := r.parse(data)
+		if !ok {
+			return false
+		}
+
+		fn(r)
+		data = rest
 	}
 
-	for h := heads; len(h) > 0; h = h[headBytes:] {
-		r := record{kind: h[0], slot: binary.BigEndian.Uint16(h[1:]), ttl: int64(binary.BigEndian.Uint64(h[3:]))}
-		n := 0
-		switch r.kind {
-		case recordPut, recordPart:
-			n = 3
-		case recordSet:
-			n = 2
-		case recordDelete, recordDrop, recordHeat, recordList, recordCount, recordClaim, recordSettle:
-			n = 1
-		case recordReset, recordEnd, recordClear, recordSeal:
-		default:
-			return false
-		}
-		if r.slot >= handoff.MaxSlots || r.ttl < 0 || len(data) < n {
-			return false
-		}
-		if n > 0 {
-			r.key = data[0]
-		}
-		if n > 1 {
-			r.value = data[1]
-		}
-		if n > 1 && len(usage) >= usageBytes {
-			r.why = why(usage[0])
-			r.heat = engine.Heat(binary.BigEndian.Uint16(usage[1:]))
-			usage = usage[usageBytes:]
-		}
-		if n > 2 {
-			if len(data[2]) != 1 || data[2][0] >= engine.MaxTypes {
-				return false
-			}
-			r.typ = engine.Type(data[2][0])
-		}
-		data = data[n:]
-		fn(r)
+	return true
+}
+
+// check counts the records of a Batch that has arrived, and reports whether all are well formed, so that nothing
+// is done by half. plain says that they only set and remove single keys.
+func (b *Batch) check() (plain, wellFormed bool) {
+	plain = true
+	wellFormed = true
+	b.records = 0
+
+	complete := b.each(func(r record) {
+		b.records++
+		plain = plain && r.isPlain()
+		wellFormed = wellFormed && r.isWellFormed()
+	})
+
+	return plain, complete && wellFormed && b.records <= maxSteadyRecords
+}
+
+func (r *record) isPlain() bool {
+	switch r.kind {
+	case recordSet, recordPut, recordDelete, recordAsk:
+		return true
+	case recordDrop:
+		return !dbkey.IsWhole(r.key)
 	}
-	return len(data) == 0 && len(usage) == 0
+
+	return false
+}
+
+func (r *record) isWellFormed() bool {
+	switch r.kind {
+	case recordList, recordOffers:
+		return keyList(r.key).each(func(uint16, listedKey) {})
+	case recordClaim, recordSettle, recordOutdated:
+		return len(r.key)%fingerprintBytes == 0 && len(r.key) <= maxFingerprints*fingerprintBytes
+	case recordCount:
+		return len(r.key) == slotBitmapBytes || len(r.key) == 0
+	case recordAged:
+		return len(r.key)%2 == 0 && len(r.key) <= 2*handoff.MaxSlots
+	}
+
+	return true
 }
 
 // sumOf is what Batch.Sum has of a set of slots.

@@ -1,21 +1,34 @@
 package replica
 
 import (
+	"encoding/binary"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
-// Reads change no copy, so copies that took over would all seem unread, and be the first to be
-// evicted. The owner therefore goes round its slots and sends the engine's heat map of each, as
-// long as clients read. It looks at StreamOptions.Rate keys a second.
-
-// heatKeys is how many keys make one portion. Portions are spread over time: a second's worth at
-// once would hold requests and changes up for milliseconds.
-const heatKeys = 256
+// Reads change no copy. So a full receiver would not know which copies to keep, and those that take over
+// would be the first to be evicted. The owner therefore goes round its slots and tells their heat.
+//
+// Where copies have a share of the memory, a round lists by name the keys that were used since the one
+// before. The receiver answers which of them it lacks although they are hot enough, and those are copied
+// again. Elsewhere the round sends the engine's heat map of each slot.
+//
+// All receivers share one budget, and one with much room is told nothing.
 
 const (
+	// heatKeys and heatLooks bound the keys that one portion of a round names, and that it looks at.
+	// Portions are spread over time: a second's worth at once would hold changes up for milliseconds.
+	heatKeys  = 256
+	heatLooks = 8192
+	// looksPerName is how many keys a round may pass over in the place of naming one.
+	looksPerName = 6
+	// maxMapped is up to how many keys a slot has a heat map: changes would wait too long behind a larger one.
+	maxMapped = 1 << 14
+
 	// keysPerRead is how many keys of a round one read pays for.
 	keysPerRead = 4
 	// roundEvery is after how many ms a round begins that reads have not paid for, and ageEvery the
@@ -23,84 +36,170 @@ const (
 	roundEvery = 10_000
 	ageEvery   = 60_000
 	// Such rounds take at most one part in so many of the time: with few reads, and with none.
-	quietRounds  = 4
-	unreadRounds = 20
+	quietRounds  = 12
+	unreadRounds = 40
 )
 
 // heatPass is how far the round through the slots is. The goroutine that sends owns it.
 type heatPass struct {
-	taken bool        // the receiver takes heat maps
-	due   bool        // slots were filled since the round began
-	hits  int64       // of the engine when it began
-	left  int         // slots that it has not come to yet
-	next  int64       // when the next portion is due, in ms
-	warm  handoff.Set // slots whose last map named a key
-	began int64       // ms
-	keys  int64       // of the slots that it has come to
+	walk   slotWalk
+	wanted wantedKeys
+	warm   handoff.Set // slots whose last map named a key
 
-	// For lists (recopy.go):
-	large []uint16 // slots that it has come to, and that take several portions
-	at    uint64   // the position in the first of them
+	taken bool  // the receiver takes heat maps
+	due   bool  // it has copies that came without their heat
+	hits  int64 // of the engine when it began
+	keys  int64 // that it has looked at
+
+	// In ms:
+	began, ended int64
+	since        int64 // when the round before began; 0: the receiver may not know any heat
+	next         int64 // when the next portion is due
 }
 
-func (h *heatPass) underWay() bool { return h.left > 0 || len(h.large) > 0 }
+// lists reports whether the receiver is told heat by lists, and with each value.
+func (t *target) lists() bool { return t.s.eng.KeepsReplicas() && t.measures.Load() }
 
 // allowHeat begins a round if there is anything to tell.
 func (t *target) allowHeat() {
 	h := &t.heat
-	if !h.taken || h.underWay() {
+	if !h.taken || h.walk.underWay() || (t.appetite.Roomy && !t.hasRoomAgain()) {
 		return
 	}
-	if hits := t.s.eng.Hits(); h.due || t.roundIsDue(hits-h.hits) {
-		h.due, h.hits, h.left = false, hits, handoff.MaxSlots
-		h.began = t.s.eng.Now()
-		h.keys = 0
+
+	hits := t.s.eng.Hits()
+	now := t.s.eng.Now()
+	if !h.due && !t.roundIsDue(hits-h.hits, now) {
+		return
 	}
+
+	t.mu.Lock()
+	for slot, state := range t.slots {
+		if state >= copyFills {
+			h.walk.todo.add(uint16(slot))
+		}
+	}
+	t.mu.Unlock()
+
+	h.since = h.began
+	if h.due {
+		h.since = 0
+	}
+
+	h.due = false
+	h.hits = hits
+	h.began = now
+	h.keys = 0
 }
 
-// roundIsDue keeps the cost of rounds in proportion to the reads since the last one began. Without
+// hasRoomAgain tells whether the receiver lacks keys that it could hold by now.
+func (t *target) hasRoomAgain() bool {
+	return t.census.lacks && t.lists() && t.appetite.Spare && !t.refill.underWay()
+}
+
+// roundIsDue keeps the cost of rounds in proportion to the node's reads since the last one began. Without
 // reads, lists still have to age the copies, and to use memory that has become free.
-func (t *target) roundIsDue(reads int64) bool {
+func (t *target) roundIsDue(reads, now int64) bool {
 	h := &t.heat
-	passed := t.s.eng.Now() - h.began
-	takes := 1000 * h.keys / int64(t.s.o.Rate)
+	passed := now - h.began
+	took := h.ended - h.began
 
 	switch {
 	case reads != 0:
-		return reads*keysPerRead >= h.keys || passed >= max(roundEvery, quietRounds*takes)
+		paid := reads*keysPerRead >= h.keys*int64(t.s.receivers())
+		return paid || passed >= max(roundEvery, quietRounds*took)
 	case !t.lists():
 		return false
 	case t.census.lacks:
-		return passed >= max(roundEvery, unreadRounds*takes)
+		return passed >= max(roundEvery, unreadRounds*took)
 	}
 
-	return passed >= max(ageEvery, unreadRounds*takes)
+	return passed >= max(ageEvery, unreadRounds*took)
 }
 
 // addHeat adds the next portion of the round if that is due, and returns when to call it again.
-func (t *target) addHeat(w *writer) (wait time.Duration) {
-	h, now, rate := &t.heat, t.s.eng.Now(), max(int64(t.s.o.Rate), 1)
-	if !h.taken || h.left == 0 || w.lists {
+func (t *target) addHeat(w *writer) time.Duration {
+	h := &t.heat
+	if !h.walk.underWay() {
 		return heartbeatEvery
 	}
-	if now >= h.next {
-		h.next = now + 1000*t.addHeatMaps(w, min(heatKeys, rate))/rate
+
+	// The round waits for the keys that were asked for, which bounds them.
+	now := w.b.Sent
+	if now >= h.next && !h.wanted.any() {
+		var names int
+		if t.lists() {
+			names = t.listPortion(w)
+		} else {
+			names = t.addHeatMaps(w)
+		}
+
+		o := &t.s.o
+		share := 1000 * t.s.receivers()
+		h.next = now + int64(max(share*names/o.Rate, share*len(w.b.list)/o.Bytes))
+		h.ended = h.next
 	}
+
 	return time.Duration(max(h.next-now, 1)) * time.Millisecond
 }
 
-// addHeatMaps goes on with the round for about so many keys, and returns at how many it has looked.
-func (t *target) addHeatMaps(w *writer, enough int64) (looked int64) {
+// listPortion goes on with a round of lists, and returns what that has cost, in names.
+func (t *target) listPortion(w *writer) (names int) {
 	h := &t.heat
-	for looked < enough && h.left > 0 && w.room() && w.b.Len() < MaxRecords {
-		maps, keys := t.nextToHeat(enough-looked, MaxRecords-w.b.Len())
+
+	// An earlier release ages no copy by itself, and has to hear of them all.
+	all := !t.steady.Load() || t.hasRoomAgain()
+
+	// Times of access are whole seconds of a coarse clock.
+	recent := uint32(min((w.b.Sent-h.since)/1000+2, math.MaxUint16))
+	visit := func(k engine.KeyHeat) {
+		if all || (k.Heat.Used() && k.Heat.Idle() <= recent) {
+			w.list(listedKey{KeyHeat: k})
+		}
+	}
+
+	looked := 0
+	slots := w.b.scratch[:0]
+	for h.walk.underWay() && looked < heatLooks && w.listed < heatKeys && len(w.b.list) < copyBytes {
+		goesOn := h.walk.large
+		keys := h.walk.step(t.s.eng, visit)
 		looked += keys
-		t.s.eng.FillHeatMaps(maps)
-		for _, m := range maps {
-			if len(m.Entries) > 0 || h.warm.Has(m.Slot) {
+		if goesOn || (keys == 0 && !h.walk.large) {
+			continue
+		}
+
+		for _, m := range h.walk.group {
+			slots = binary.BigEndian.AppendUint16(slots, m.Slot)
+		}
+	}
+
+	if len(slots) > 0 && !all {
+		w.b.add(recordAged, 0, 0, slots)
+	}
+	w.b.scratch = slots
+	h.keys += int64(looked)
+
+	return max(w.listed, looked/looksPerName)
+}
+
+// addHeatMaps goes on with a round of maps, and returns at how many keys it has looked.
+func (t *target) addHeatMaps(w *writer) (looked int) {
+	h := &t.heat
+	for h.walk.underWay() && looked < heatKeys && w.room() && w.b.Len()+stepSlots < MaxRecords-slotlessRecords {
+		keys := h.walk.nextGroup(t.s.eng)
+		h.keys += keys
+		if keys == 0 || keys > maxMapped {
+			continue
+		}
+
+		looked += int(keys)
+		t.s.eng.FillHeatMaps(h.walk.group)
+		for _, m := range h.walk.group {
+			if (len(m.Entries) > 0 || h.warm.Has(m.Slot)) && t.state(m.Slot) >= copyFills {
 				w.b.add(recordHeat, m.Slot, 0, m.Entries)
-				w.bytes += len(m.Entries) + changeCost
+				w.n++
 			}
+
 			if len(m.Entries) > 0 {
 				h.warm.Add(m.Slot)
 			} else {
@@ -108,37 +207,18 @@ func (t *target) addHeatMaps(w *writer, enough int64) (looked int64) {
 			}
 		}
 	}
+
 	return looked
 }
 
-// nextToHeat returns empty maps for the next slots of the round, which goes shard by shard, and how
-// many keys those have. It stops at the end of a shard, or at enough keys or slots. A slot of more
-// than maxSort keys is passed over: the changes behind its map would wait too long. For lists,
-// large slots are set aside instead.
-func (t *target) nextToHeat(enoughKeys int64, mostSlots int) (maps []engine.HeatMap, keys int64) {
-	h, shards := &t.heat, t.s.eng.Shards()
-	each := handoff.MaxSlots / shards
-	maps = make([]engine.HeatMap, 0, min(each, mostSlots))
-	for more := true; more && keys < enoughKeys && len(maps) < mostSlots; more = h.left%each != 0 {
-		place := handoff.MaxSlots - h.left
-		h.left--
-		slot := uint16(place%each*shards + place/each)
-		if !t.s.eng.Serving(slot) || !t.isFull(slot) {
-			continue
-		}
-		n := t.s.eng.SlotStats(slot).Keys
-		h.keys += n
-		if n > listedSlotKeys && t.lists() {
-			h.large = append(h.large, slot)
-		} else if n > 0 && n <= maxSort {
-			maps, keys = append(maps, engine.HeatMap{Slot: slot}), keys+n
+// takeAged carries out a recordAged.
+func (v *Receiver) takeAged(a *arrival, r *record) {
+	slots := make([]engine.HeatMap, 0, len(r.key)/2)
+	for number := range slices.Chunk(r.key, 2) {
+		if slot := binary.BigEndian.Uint16(number) % handoff.MaxSlots; a.writing.Holds(slot) {
+			slots = append(slots, engine.HeatMap{Slot: slot})
 		}
 	}
-	return maps, keys
-}
 
-func (t *target) isFull(slot uint16) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.slots[slot] == copyFull
+	v.eng.AgeReplicas(slots)
 }

@@ -52,17 +52,21 @@ func TestFinalSyncTellsWhatIsBehind(t *testing.T) {
 			time.AfterFunc(20*time.Millisecond, func() { close(gate) })
 		}, true, "[k l]"},
 		{"deleted", func(m *moveTest) { _, _ = m.from.Delete(slot, []byte("k")) }, true, "[k]"},
-		{"found the slot not served", func(m *moveTest) {
+		{"sent although the slot is not served", func(m *moveTest) {
 			m.write(slot, "k", "2")
 			m.from.SetServing(slot, false)
 			<-time.After(20 * time.Millisecond)
 			m.write(slot+1, "x", "2") // whatever comes then
 			<-time.After(20 * time.Millisecond)
-		}, true, "[k]"},
-		{"lost by the feed", func(m *moveTest) {
-			for i := range maxFeed {
-				m.write(slot, fmt.Sprint("x", i%100), "2")
+			m.same()
+		}, true, "[]"},
+		{"left out of a full queue", func(m *moveTest) {
+			for i := range maxQueue {
+				m.write(slot+1, fmt.Sprint("x", i), "2")
+				m.write(slot+1, fmt.Sprint("x", i), "3")
 			}
+			m.streams.drainAll()
+			m.write(slot, "k", "2")
 		}, false, "[]"},
 		{"flushed", func(m *moveTest) { m.from.Flush() }, false, "[]"},
 		{"more than an answer can name", func(m *moveTest) {
@@ -76,7 +80,7 @@ func TestFinalSyncTellsWhatIsBehind(t *testing.T) {
 			}
 		}, false, "[]"},
 		{"the receiver has forgotten", func(m *moveTest) {
-			in := m.receiver.inbound(m.owner)
+			in := m.receiver.inbound(m.owner, 0)
 			in.mu.Lock()
 			in.number += 5
 			in.mu.Unlock()

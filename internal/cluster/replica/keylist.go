@@ -33,53 +33,70 @@ func (l keyList) append(k listedKey) keyList {
 	return append(l, k.Name...)
 }
 
+// first returns the first key and the list of the others; false if that key is damaged.
+func (l keyList) first() (k listedKey, rest keyList, ok bool) {
+	var fields [5]int
+	for i, most := range [...]uint64{handoff.MaxSlots - 1, math.MaxUint16, math.MaxInt32, math.MaxInt32, math.MaxInt32} {
+		n, size := binary.Uvarint(l)
+		if size <= 0 || n > most {
+			return k, nil, false
+		}
+		fields[i] = int(n)
+		l = l[size:]
+	}
+
+	length := fields[4]
+	if length > len(l) {
+		return k, nil, false
+	}
+
+	key := engine.KeyHeat{Slot: uint16(fields[0]), Heat: engine.Heat(fields[1]), Size: fields[2], Name: l[:length]}
+
+	return listedKey{key, fields[3]}, l[length:], true
+}
+
 // each calls fn for the keys up to the first fault, and reports whether there was none.
 func (l keyList) each(fn func(number uint16, k listedKey)) bool {
 	for number := uint16(0); len(l) > 0; number++ {
-		var fields [5]int
-		for i, most := range [...]uint64{handoff.MaxSlots - 1, math.MaxUint16, math.MaxInt32, math.MaxInt32, math.MaxInt32} {
-			n, size := binary.Uvarint(l)
-			if size <= 0 || n > most {
-				return false
-			}
-			fields[i] = int(n)
-			l = l[size:]
-		}
-
-		length := fields[4]
-		if length > len(l) || number == maxListed {
+		k, rest, ok := l.first()
+		if !ok || number == maxListed {
 			return false
 		}
 
-		key := engine.KeyHeat{Slot: uint16(fields[0]), Heat: engine.Heat(fields[1]), Size: fields[2], Name: l[:length]}
-		fn(number, listedKey{key, fields[3]})
-		l = l[length:]
+		fn(number, k)
+		l = rest
 	}
 
 	return true
 }
 
-// takeList gives the copies of a process the heat that a list names. It answers which of the keys
+// list adds a key to the list of the Batch.
+func (w *writer) list(k listedKey) {
+	if w.listed < maxListed {
+		w.b.list = w.b.list.append(k)
+		w.listed++
+	}
+}
+
+// takeList gives copies the heat that a list names. It answers which of the keys
 // should be sent, and how many of the sampled reads have a copy.
-func (v *Receiver) takeList(p handoff.Peer, list keyList, answer *Ack) {
+func (v *Receiver) takeList(a *arrival, list keyList) {
 	var wants handoff.Set
 	now := v.eng.Now()
 
-	v.run.Copies().Write(p, func(holds func(slot uint16) bool) {
-		list.each(func(number uint16, k listedKey) {
-			if !holds(k.Slot) {
-				return
-			}
+	list.each(func(number uint16, k listedKey) {
+		if !a.writing.Holds(k.Slot) {
+			return
+		}
 
-			has, wanted := v.eng.CheckReplica(k.KeyHeat, k.reads == 0, now)
-			if has {
-				answer.CopiedReads += int64(k.reads)
-			}
-			if wanted {
-				wants.Add(number)
-			}
-		})
+		has, wanted := v.eng.CheckReplica(k.KeyHeat, k.reads == 0, now)
+		if has {
+			a.answer.CopiedReads += int64(k.reads)
+		}
+		if wanted {
+			wants.Add(number)
+		}
 	})
 
-	answer.Wants = wants.Ranges()
+	a.answer.Wants = wants.Ranges()
 }

@@ -107,7 +107,7 @@ func (t *target) holding(slot uint16) holding { return holding{t.peer.Process(),
 // noteState follows the state of a slot. mu is held.
 func (t *target) noteState(slot uint16, from, to slotCopy) {
 	switch {
-	case from >= copyFills && to < copyFills:
+	case from >= copyFills && to < copyFills && !t.overflow.slots.Has(slot): // else nobody knows what they lack
 		t.s.missed.end(t.holding(slot), t.s.eng.Now())
 		t.ending = true
 	case from < copyFills && to >= copyFills:
@@ -122,8 +122,8 @@ func (t *target) noteMissed() {
 	}
 
 	t.ending = false
-	for _, changes := range [][]change{t.flight, t.late, t.queue} {
-		t.s.missed.add(t.peer.Process(), changes...)
+	for c := range t.queue.from(t.queue.acked) {
+		t.s.missed.add(t.peer.Process(), c)
 	}
 }
 
@@ -140,6 +140,7 @@ func (t *target) abandon() {
 		}
 	}
 	t.noteMissed()
+	t.forgetOverflow()
 }
 
 // Missed returns which changes of a slot have not reached its copies at a process; nil if that is unknown.

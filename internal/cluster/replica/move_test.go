@@ -62,8 +62,9 @@ func newMoveTest(tb testing.TB, seed uint64, o StreamOptions) *moveTest {
 		}
 		return v, nil
 	}})
-	s.receiver = NewReceiver(s.run, s.to)
+	s.receiver = NewReceiver(nodeID(0), s.run, s.to)
 	o.Engine, o.Send = s.from, s.send
+	o.Post = s.post
 	s.streams = NewStreams(o)
 	m.giver.SetSyncer(s.streams)
 	m.adopt(0)
@@ -98,14 +99,7 @@ func (m *moveTest) adopt(first int) {
 }
 
 // copy has the first slots copied.
-func (m *moveTest) copy() {
-	m.streams.Plan([]Target{{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Addr: "0"}}, 1, func(slot uint16, room []int) []int {
-		if slot < moveSlots && m.from.Serving(slot) {
-			return append(room, 0)
-		}
-		return nil
-	})
-}
+func (m *moveTest) copy() { m.planBelow(moveSlots) }
 
 func (m *moveTest) any() (slot uint16, key []byte) {
 	return uint16(m.r.IntN(moveSlots)), fmt.Appendf(nil, "k%d", m.r.IntN(moveKeys))

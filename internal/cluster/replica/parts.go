@@ -37,6 +37,7 @@ type pagedCopy struct {
 	unfinished bool        // more parts have to follow
 	listed     bool        // in pagedCopies.unfinished
 	lackedAt   int64       // ms: when the receiver last lacked it
+	inBatch    bool        // in pagedCopies.sent
 	resting    bool        // it is left out until lackPause after that
 }
 
@@ -92,6 +93,30 @@ func (p *pagedCopies) setUnfinished(c *pagedCopy, on bool) {
 	}
 }
 
+// beginBatch forgets the parts of the Batch before.
+func (p *pagedCopies) beginBatch() {
+	for _, c := range p.sent {
+		c.inBatch = false
+	}
+
+	p.sent = p.sent[:0]
+}
+
+// sendWhole prepares for a key that the receiver has asked for. It returns false if that is on its way already.
+func (p *pagedCopies) sendWhole(slot uint16, name []byte) bool {
+	c := p.bySlot[slot][string(name)]
+	if c == nil {
+		return true
+	}
+	if c.unfinished || c.inBatch {
+		return false
+	}
+
+	c.have = engine.Cursor{}
+
+	return true
+}
+
 // next returns the collection whose turn it is, or nil.
 func (p *pagedCopies) next() *pagedCopy {
 	for len(p.unfinished) > 0 && !p.unfinished[0].unfinished {
@@ -122,6 +147,10 @@ func (p *pagedCopies) lacked(parts []handoff.Range, now int64, gaveUp func(why, 
 			continue
 		}
 		c := p.sent[i]
+		if !c.inBatch { // an earlier part of this Batch was lacked too
+			continue
+		}
+		c.inBatch = false
 		c.resting = c.lackedAt != 0 && now-c.lackedAt < lackPause
 		c.have, c.lackedAt = engine.Cursor{}, now
 		p.setUnfinished(c, !c.resting)
@@ -157,30 +186,27 @@ func (w *writer) part(tx *engine.Txn, name []byte, reason why, heat engine.Heat)
 	}
 	c.have, c.resting, copies.sent = part.Next, false, append(copies.sent, c)
 	copies.setUnfinished(c, !part.Last)
+	c.inBatch = true
+	w.needsAnswer = true
 	return part.Bytes
 }
 
 // goOn adds the next part of an unfinished collection, and reports whether the Batch may take more.
 func (t *target) goOn(w *writer, c *pagedCopy) bool {
-	t.mu.Lock()
-	state := t.slots[c.slot]
-	t.mu.Unlock()
-	before := w.bytes
-	switch {
-	case state < copyFills:
+	before := w.b.size()
+	if t.state(c.slot) < copyFills {
 		t.paged.forget(c)
-	case !w.key(c.slot, []byte(c.name), c.why):
-		t.unsent(change{kind: recordSet, slot: c.slot, key: []byte(c.name)})
-		t.paged.forget(c)
+	} else if !c.inBatch {
+		w.key(c.slot, []byte(c.name), c.why)
 	}
-	t.fill.bytesLeft -= float64(w.bytes - before)
+	t.refill.bytesLeft -= float64(w.b.size() - before)
 	return !c.unfinished
 }
 
 // prunePaged forgets the collections of slots whose copies have ended. mu is held.
 func (t *target) prunePaged() {
 	for slot := range t.paged.bySlot {
-		if t.slots[slot] < copyFills {
+		if !t.feeds(slot) {
 			t.paged.forgetSlot(slot, nil)
 		}
 	}

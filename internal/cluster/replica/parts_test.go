@@ -56,9 +56,7 @@ func (s *streamTest) countBytes(check func()) *atomic.Int64 {
 	sent := new(atomic.Int64)
 	s.setFault(func(b *Batch) (error, error) {
 		check()
-		for _, data := range b.Data {
-			sent.Add(int64(len(data)))
-		}
+		b.each(func(r record) { sent.Add(int64(len(r.key) + len(r.value))) })
 		return nil, nil
 	})
 	return sent

@@ -2,12 +2,12 @@ package replica
 
 import (
 	"fmt"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -26,8 +26,10 @@ type Receiver struct {
 	run *handoff.Runner
 	eng *engine.Engine
 
-	mu      sync.Mutex
-	streams map[topology.NodeID]*inbound
+	self topology.NodeID
+
+	mu      sync.Mutex // held to replace streams; who only reads them takes no lock
+	streams atomic.Pointer[map[topology.NodeID]*inbound]
 	flushes atomic.Uint64 // of the engine, that copies were dropped for
 
 	stored, refused, gaps atomic.Uint64
@@ -39,10 +41,12 @@ type inbound struct {
 	peer   handoff.Peer
 	stream uint64
 	number uint64
-	answer Ack   // to the last Batch
-	best   int64 // least difference between arrival and Sent
-	bestAt int64 // when it was seen
-	used   int64 // ms; guarded by Receiver.mu
+	answer Ack          // to the last Batch that was asked
+	best   int64        // least difference between arrival and Sent
+	bestAt int64        // when it was seen
+	used   atomic.Int64 // ms
+
+	untold untold
 
 	evictions int64 // of copies, at the last answer
 }
@@ -73,55 +77,82 @@ type Ack struct {
 	CopiedReads int64
 	// Keys answers a recordCount; nil without one.
 	Keys *KeyCount
+	// Appetite comes from a steady receiver, unless the Batch had only changes.
+	Appetite *engine.Appetite
 }
 
-// GapError says that a Batch does not follow the one before: the stream has to
-// begin anew.
+// GapError says that a Batch does not follow the one before: unless the sender still has
+// those between, the stream has to begin anew.
 type GapError struct{ Want uint64 }
 
 func (e *GapError) Error() string { return fmt.Sprintf("batch %d is the next", e.Want) }
 
 // NewReceiver makes the receiver of a node. The Slots of run are those of eng.
-func NewReceiver(run *handoff.Runner, eng *engine.Engine) *Receiver {
-	v := &Receiver{run: run, eng: eng, streams: map[topology.NodeID]*inbound{}}
+func NewReceiver(self topology.NodeID, run *handoff.Runner, eng *engine.Engine) *Receiver {
+	v := &Receiver{run: run, eng: eng, self: self}
+	v.streams.Store(&map[topology.NodeID]*inbound{})
 	v.flushes.Store(eng.Flushes())
 	return v
 }
 
-func (v *Receiver) inbound(p handoff.Peer) *inbound {
+func (v *Receiver) inbound(p handoff.Peer, now int64) *inbound {
+	in := (*v.streams.Load())[p.ID]
+	if in == nil {
+		in = v.addInbound(p.ID)
+	}
+	in.used.Store(now)
+	return in
+}
+
+func (v *Receiver) addInbound(from topology.NodeID) *inbound {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	in := v.streams[p.ID]
-	if in == nil {
-		if len(v.streams) >= maxStreams {
-			oldest := p.ID
-			for id, o := range v.streams {
-				if oldest == p.ID || o.used < v.streams[oldest].used {
-					oldest = id
-				}
-			}
-			delete(v.streams, oldest)
-		}
-		in = new(inbound)
-		v.streams[p.ID] = in
+
+	streams := maps.Clone(*v.streams.Load())
+	if in := streams[from]; in != nil {
+		return in
 	}
-	in.used = v.eng.Now()
-	return in
+
+	if len(streams) >= maxStreams {
+		oldest := from
+		for id, o := range streams {
+			if oldest == from || o.used.Load() < streams[oldest].used.Load() {
+				oldest = id
+			}
+		}
+		delete(streams, oldest)
+	}
+
+	streams[from] = new(inbound)
+	v.streams.Store(&streams)
+
+	return streams[from]
+}
+
+// HeardSince tells whether a Batch has come from a node after a time, in ms.
+func (v *Receiver) HeardSince(from topology.NodeID, since int64) bool {
+	in := (*v.streams.Load())[from]
+
+	return in != nil && in.used.Load() > since
 }
 
 // Receive stores a Batch. A Batch that was taken before is answered as
 // it was then. Errors: *GapError, or what is wrong with the Batch.
 func (v *Receiver) Receive(p handoff.Peer, b *Batch) (Ack, error) {
+	plain, wellFormed := b.check()
+	if !wellFormed {
+		return Ack{}, errCopyBatch
+	}
 	v.dropFlushed()
-	in := v.inbound(p)
+	in := v.inbound(p, v.eng.Now())
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.peer != p || in.stream != b.Stream {
 		if b.Number != 1 || in.peer == p && b.Stream < in.stream || in.peer.Boot > p.Boot && !v.run.Alive(p) {
-			v.gaps.Add(1)
-			return Ack{}, &GapError{1}
+			return Ack{}, v.gap(b, 1)
 		}
 		in.peer, in.stream, in.number, in.bestAt = p, b.Stream, 0, 0
+		in.untold = untold{}
 		in.evictions, _ = v.eng.EvictedReplicas()
 		// What the streams before have left is not kept up to date any more.
 		v.run.DropCopies(func(slot uint16, of handoff.Peer) bool { return of != p || v.run.Copies().Unclaimed(slot) })
@@ -131,15 +162,25 @@ func (v *Receiver) Receive(p handoff.Peer, b *Batch) (Ack, error) {
 		return in.answer, nil
 	case in.number + 1:
 	default:
+		return Ack{}, v.gap(b, in.number+1)
+	}
+
+	a := arrival{in: in, late: in.late(v.eng.Now(), b)}
+	v.take(&a, b)
+	if !plain || b.Len() == 0 {
+		a.answer.Appetite = new(v.eng.ReplicaAppetite())
+	}
+
+	return v.conclude(&a, b), nil
+}
+
+// gap counts a gap once, however many Batches are posted behind it.
+func (v *Receiver) gap(b *Batch, want uint64) error {
+	if b.Mode != Posted {
 		v.gaps.Add(1)
-		return Ack{}, &GapError{in.number + 1}
 	}
-	t, err := v.take(p, b, in.late(v.eng.Now(), b))
-	if err == nil {
-		v.noteEvictions(in, &t)
-		in.number, in.answer = b.Number, t
-	}
-	return t, err
+
+	return &GapError{want}
 }
 
 // late returns how long a Batch has waited, at the sender and on its way, as far
@@ -152,132 +193,6 @@ func (in *inbound) late(now int64, b *Batch) int64 {
 		in.best, in.bestAt = way, now
 	}
 	return max(b.Age, 0) + way - in.best
-}
-
-// take stores what a Batch carries.
-func (v *Receiver) take(p handoff.Peer, b *Batch, late int64) (t Ack, err error) {
-	var refused, lacked handoff.Set
-	parts := uint16(0)
-	some := make([]record, 0, min(b.Len(), MaxRecords)) // to be stored in one go
-	store := func() {
-		if len(some) > 0 {
-			v.store(p, some, late, &refused, &lacked, &t)
-			some = some[:0]
-		}
-	}
-	err = b.records(func(r record) {
-		switch r.kind {
-		case recordReset:
-			store()
-			if r.ttl == resetMirror || v.run.AcceptCopies(p, r.slot, r.ttl == resetSecond) != "" {
-				// What is here of it from before is not kept up to date any more.
-				v.run.EndCopies(p, r.slot)
-				refused.Add(r.slot)
-			}
-		case recordClaim:
-			store()
-			if !v.takeClaim(p, &r) {
-				refused.Add(r.slot)
-			}
-		case recordSettle:
-			store()
-			v.takeSettlement(p, &r)
-		case recordEnd:
-			store()
-			v.run.EndCopies(p, r.slot)
-		case recordSeal:
-			store()
-			v.run.SealCopies(p, r.slot, max(v.eng.Now()-late-r.ttl, 1))
-		case recordList:
-			store()
-			v.takeList(p, r.key, &t)
-		case recordCount:
-			store()
-			t.Keys = v.countCopies(p, r.key)
-		case recordPart:
-			r.number = parts
-			some, parts = append(some, r), parts+1
-		default:
-			some = append(some, r)
-		}
-	})
-	if err != nil {
-		return t, err
-	}
-	store()
-	t.Refused, t.Heat, t.Types, t.Seals = refused.Ranges(), true, true, true
-	t.Lacked = lacked.Ranges()
-	v.refused.Add(uint64(refused.Len()))
-	if b.Len() == 0 {
-		held := v.run.Copies().Held(p)
-		t.Differs = held.Len() != b.Count || sumOf(&held) != b.Sum
-		if t.Differs {
-			t.Held = held.Ranges()
-		}
-	}
-	return t, nil
-}
-
-// store changes the copies of one process.
-func (v *Receiver) store(p handoff.Peer, some []record, late int64, refused, lacked *handoff.Set, answer *Ack) {
-	for i := 0; i < len(some) && v.eng.Compressing(); i++ {
-		v.eng.CatchUp(len(some[i].value)) // before Write, which a takeover waits for
-	}
-	v.run.Copies().Write(p, func(holds func(slot uint16) bool) {
-		var heat []engine.HeatMap // applied last, since the maps of neighbours share their work
-		for _, r := range some {
-			if !holds(r.slot) {
-				refused.Add(r.slot)
-				continue
-			}
-			switch {
-			case v.run.Copies().CrowdedOut(r.slot):
-				answer.noteRefusal(&r)
-				if r.kind == recordPart {
-					lacked.Add(r.number)
-				}
-			case r.kind == recordClear:
-				v.eng.DropSlot(r.slot)
-			case r.kind == recordDrop && dbkey.IsWhole(r.key):
-				flushed, _ := dbkey.Split(r.key)
-				v.eng.DropDB(r.slot, flushed)
-			case r.kind == recordHeat:
-				heat = append(heat, engine.HeatMap{Slot: r.slot, Entries: r.key})
-			case v.put(&r, late):
-				v.stored.Add(1)
-			case r.kind == recordPart:
-				lacked.Add(r.number)
-			default:
-				answer.noteRefusal(&r)
-			}
-		}
-		v.eng.ApplyHeatMaps(heat)
-	})
-}
-
-// put stores or removes one copy, and reports whether it stored. What has no room is not there: an
-// older value must not stay.
-func (v *Receiver) put(r *record, late int64) (stored bool) {
-	tx := v.eng.LockAny(r.slot)
-	defer tx.Unlock()
-	deadline := int64(0)
-	if r.ttl > 0 {
-		deadline = max(tx.Now()+r.ttl-late, 1) // one that has passed removes the key
-	}
-	key := r.key
-	if r.kind == recordPut || r.kind == recordPart || r.kind == recordDrop {
-		key = tx.SelectName(key)
-	}
-	if r.kind == recordSet || r.kind == recordPut || r.kind == recordPart {
-		stored = tx.StoreReplica(&engine.Replica{
-			Key: key, Value: r.value, Type: r.typ, Deadline: deadline,
-			Heat: r.heat, Paged: r.kind == recordPart, Refill: r.why != whyChanged,
-		}) == nil
-	}
-	if !stored {
-		tx.Invalidate(key)
-	}
-	return stored
 }
 
 // dropFlushed drops all copies once everything in the engine was flushed, copies
@@ -300,9 +215,7 @@ type ReceiverFigures struct {
 // Figures returns what the receiver has done.
 func (v *Receiver) Figures() ReceiverFigures {
 	f := ReceiverFigures{Stored: v.stored.Load(), Refused: v.refused.Load(), Gaps: v.gaps.Load()}
-	v.mu.Lock()
-	f.Streams = len(v.streams)
-	v.mu.Unlock()
+	f.Streams = len(*v.streams.Load())
 	c := v.run.Copies()
 	for slot := range uint16(handoff.MaxSlots) {
 		if _, ok := c.Of(slot); ok {

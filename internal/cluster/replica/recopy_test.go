@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -97,11 +98,11 @@ func TestEarlierReleaseIsNotAskedToMeasure(t *testing.T) {
 		defer s.close()
 		s.older = true
 		s.setFault(func(b *Batch) (error, error) {
-			for h := b.Heads; len(h) > 0; h = h[headBytes:] {
-				if h[0] == recordList || h[0] == recordCount || h[0] == recordUsage {
-					t.Errorf("it is sent a record %c", h[0])
+			b.each(func(r record) {
+				if !strings.ContainsRune("RECSDH", rune(r.kind)) || b.usage || b.packs() {
+					t.Errorf("it is sent a record %c", r.kind)
 				}
-			}
+			})
 			return nil, nil
 		})
 

@@ -36,7 +36,7 @@ func (t *target) resend() {
 			now := t.s.eng.Now()
 			r.at, done = t.s.eng.SlotKeys(slot, r.at, copyKeys, func(name []byte) {
 				if db, _ := dbkey.Split(name); db == r.db {
-					t.push(change{kind: recordSet, sameValue: true, slot: slot, key: name, at: now})
+					t.push(&change{kind: recordSet, sameValue: true, slot: slot, key: name, at: now})
 				}
 			})
 		}
@@ -57,5 +57,5 @@ func (t *target) readyToResend() bool {
 			delete(t.resendAt, db)
 		}
 	}
-	return t.resending.on && len(t.queue) < copyKeys
+	return t.resending.on && t.queue.waiting() < copyKeys
 }

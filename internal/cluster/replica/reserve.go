@@ -17,37 +17,59 @@ const (
 	// settleEvery is how often the claimed slots are searched for those whose import is over.
 	settleEvery = 100 * time.Millisecond
 	// maxFingerprints bounds the keys of a claim and of a settlement. A slot with more is copied from nothing.
-	maxFingerprints  = 1 << 16
+	// A receiver that is not steady takes only fewFingerprints.
+	maxFingerprints  = 1 << 20
+	fewFingerprints  = 1 << 16
 	fingerprintBytes = 4
 )
 
 // Origins knows where the entries of served slots have come from; transfer.Transfer has the methods' meanings.
 type Origins interface {
-	TakenFrom(slot uint16, giver handoff.Peer) (taken, complete bool)
+	OriginOf(slot uint16) handoff.Origin
+	Importing(slot uint16) bool
 	ChangedSinceTaken(slot uint16) (fingerprints []uint32, known bool)
-	ForgetOrigin(slot uint16)
+	ForgetOrigin(slot uint16, keeper handoff.Peer)
 }
 
 // claims are the slots of one receiver that are claimed and not settled yet.
 type claims struct {
-	slots handoff.Set
-	next  int64 // ms: when they are looked at again
+	slots  slotCount
+	merged handoff.Set // see handoff.Origin
+	next   int64       // ms: when they are looked at again
+}
+
+func (c *claims) remove(slot uint16) {
+	c.slots.remove(slot)
+	c.merged.Remove(slot)
+}
+
+// canName tells whether one record can have the fingerprints of so many keys.
+func (t *target) canName(keys int) bool {
+	return keys <= fewFingerprints || (keys <= maxFingerprints && t.steady.Load())
 }
 
 // claim begins the copies of a slot from the receiver's reserve; false if they must begin from nothing.
 // The slot's changes are being queued already, so the change log has all that the queue lacks.
-func (t *target) claim(w *writer, slot uint16, kind int64) bool {
-	t.claims.slots.Remove(slot)
+func (t *target) claim(w *writer, slot uint16, rank int64) bool {
+	t.claims.remove(slot)
 
 	origins := t.s.o.Origins
 	if origins == nil || !t.measures.Load() {
 		return false
 	}
-	if taken, _ := origins.TakenFrom(slot, t.peer); !taken {
+	o := origins.OriginOf(slot)
+	if !o.KeptBy(t.peer) {
 		return false
 	}
+
 	changed, known := origins.ChangedSinceTaken(slot)
-	if !known || len(changed) > maxFingerprints || t.s.eng.SlotStats(slot).Keys > maxFingerprints {
+	changed = append(changed, o.Doubted...)
+	keys := max(len(changed)+len(o.Outdated), int(t.s.eng.SlotStats(slot).Keys))
+	if !known || o.Unusable || !t.canName(keys) {
+		origins.ForgetOrigin(slot, t.peer)
+		if t.steady.Load() {
+			w.b.add(recordEnd, slot, endReserve)
+		}
 		return false
 	}
 
@@ -60,20 +82,23 @@ func (t *target) claim(w *writer, slot uint16, kind int64) bool {
 		t.eachFingerprint(slot, func(fingerprint uint32) { delete(removed, fingerprint) })
 	}
 
-	var list []byte
+	list := appendFingerprints(nil, o.Outdated)
 	for fingerprint := range removed {
 		list = binary.BigEndian.AppendUint32(list, fingerprint)
 	}
-	w.b.add(recordClaim, slot, kind, list)
-	w.bytes += len(list)
-	t.claims.slots.Add(slot)
+	w.b.add(recordClaim, slot, rank, list)
+
+	t.claims.slots.add(slot)
+	if o.Merged {
+		t.claims.merged.Add(slot)
+	}
 
 	return true
 }
 
 // settleClaims adds the settlements that are due, and returns when to look again.
 func (t *target) settleClaims(w *writer) time.Duration {
-	if t.claims.slots.Empty() {
+	if t.claims.slots.n == 0 {
 		return heartbeatEvery
 	}
 	now := t.s.eng.Now()
@@ -81,10 +106,11 @@ func (t *target) settleClaims(w *writer) time.Duration {
 		return settleEvery
 	}
 
+	w.allow(copyKeys)
 	claimed := t.claims.slots
 	claimed.Each(func(slot uint16) {
 		if w.room() && t.settle(w, slot) {
-			t.claims.slots.Remove(slot)
+			t.claims.remove(slot)
 		}
 	})
 	if w.room() {
@@ -96,34 +122,41 @@ func (t *target) settleClaims(w *writer) time.Duration {
 
 // settle names the keys of a claimed slot once they have all arrived, and reports whether the claim is over.
 func (t *target) settle(w *writer, slot uint16) (over bool) {
-	t.mu.Lock()
-	state := t.slots[slot]
-	t.mu.Unlock()
-
 	origins := t.s.o.Origins
-	taken, complete := origins.TakenFrom(slot, t.peer)
-	switch {
+	switch state := t.state(slot); {
+	case state == copyNone:
+		origins.ForgetOrigin(slot, t.peer)
+		return true
 	case state < copyOpening:
 		return true
-	case t.s.final.Load(), taken && (!complete || state != copyFull):
+	case !t.s.eng.Serving(slot):
+		return false
+	case origins.Importing(slot):
+		// A later merge may have barred keys that have not come yet, and no change tells the reserve of those.
+		if o := origins.OriginOf(slot); !o.KeptBy(t.peer) {
+			t.resync(slot)
+			return true
+		}
+		return false
+	case state != copyFull:
 		return false
 	}
 
-	origins.ForgetOrigin(slot)
-	if !taken || t.s.eng.SlotStats(slot).Keys > maxFingerprints {
-		t.resync(slot)
-		return true
-	}
+	origins.ForgetOrigin(slot, t.peer)
 
-	var list []byte
-	t.eachFingerprint(slot, func(fingerprint uint32) { list = binary.BigEndian.AppendUint32(list, fingerprint) })
-	if len(list) > maxFingerprints*fingerprintBytes { // it has grown meanwhile
+	list := w.b.scratch[:0]
+	t.eachFingerprint(slot, func(fingerprint uint32) {
+		if len(list) <= maxFingerprints*fingerprintBytes {
+			list = binary.BigEndian.AppendUint32(list, fingerprint)
+		}
+	})
+	w.b.scratch = list
+	if !t.canName(len(list) / fingerprintBytes) { // it has grown meanwhile
 		t.resync(slot)
 		return true
 	}
 
 	w.b.add(recordSettle, slot, 0, list)
-	w.bytes += len(list)
 	w.n++
 	t.heat.due = true
 
@@ -133,7 +166,7 @@ func (t *target) settle(w *writer, slot uint16) (over bool) {
 func (t *target) eachFingerprint(slot uint16, fn func(fingerprint uint32)) {
 	at := uint64(0)
 	for done := false; !done; {
-		at, done = t.s.eng.SlotKeys(slot, at, restKeys, func(name []byte) { fn(engine.Fingerprint(name)) })
+		at, done = t.s.eng.SlotKeys(slot, at, stepKeys, func(name []byte) { fn(engine.Fingerprint(name)) })
 	}
 }
 

@@ -27,7 +27,7 @@ func (t *target) queueSeals(births map[uint16]int64) {
 	complete := t.upToDate()
 	for slot, born := range births {
 		if complete.Has(slot) {
-			t.enqueue(recordSeal, slot, binary.BigEndian.AppendUint64(nil, uint64(born)), now)
+			t.queue.add(&change{kind: recordSeal, slot: slot, key: binary.BigEndian.AppendUint64(nil, uint64(born)), at: now})
 		}
 	}
 }
@@ -39,10 +39,7 @@ func (t *target) upToDate() (slots handoff.Set) {
 			slots.Add(uint16(s))
 		}
 	}
-	for _, c := range t.late {
-		slots.Remove(c.slot)
-	}
-	return slots
+	return slots.Without(t.unsettled).Without(t.overflow.pendingSlots())
 }
 
 // seal adds a seal that was queued. Clocks differ, so the birth travels as an age, and rather too high.
@@ -50,6 +47,5 @@ func (w *writer) seal(c change) {
 	if w.t.seals {
 		born := int64(binary.BigEndian.Uint64(c.key))
 		w.b.add(recordSeal, c.slot, max(w.t.s.eng.Now()-born, 0)+copyMargin+w.t.way)
-		w.n++
 	}
 }

@@ -20,11 +20,12 @@ func TestSealsGoOnlyToWhoTakesThem(t *testing.T) {
 			<-time.After(time.Minute)
 			ages := map[uint16]int64{}
 			s.setFault(func(b *Batch) (before, after error) {
-				return b.records(func(r record) {
+				b.each(func(r record) {
 					if r.kind == recordSeal {
 						ages[r.slot] = r.ttl
 					}
-				}), nil
+				})
+				return nil, nil
 			})
 			age := s.from.Now() - born
 			if !s.streams.Flush(t.Context(), func() {}) {

@@ -31,13 +31,16 @@ type streamTest struct {
 	fault func(b *Batch) (before, after error) // of a call; the Batch is taken if before is nil
 	calls int
 	older bool // the receiver answers as a release without databases does
+
+	unsteady bool // it lacks feature.SteadyCopies
+	posts    bool // Batches are posted, and arrive at once
 }
 
 func newStreamTest(tb testing.TB, o StreamOptions) *streamTest { return newSharingTest(tb, o, 0) }
 
 // newSharingTest gives copies a share of the memory.
 func newSharingTest(tb testing.TB, o StreamOptions, share float64) *streamTest {
-	s := &streamTest{tb: tb, owner: handoff.Peer{ID: nodeID(1), Boot: 1}}
+	s := &streamTest{tb: tb, owner: handoff.Peer{ID: nodeID(1), Boot: 1}, posts: true}
 	now := func() int64 { return time.Now().UnixMilli() }
 	open := func() *engine.Engine {
 		e, err := engine.New(engine.Options{Now: now, MaxBytes: 32 << 20, Shards: 16, NoBackground: true, ReplicaShare: share})
@@ -59,8 +62,9 @@ func newSharingTest(tb testing.TB, o StreamOptions, share float64) *streamTest {
 		owner[i] = 1
 	}
 	s.run.Adopt(targets([]int{0, 1}, owner), false, func() {})
-	s.receiver = NewReceiver(s.run, s.to)
+	s.receiver = NewReceiver(nodeID(0), s.run, s.to)
 	o.Engine, o.Send = s.from, s.send
+	o.Post = s.post
 	s.streams = NewStreams(o)
 	return s
 }
@@ -98,12 +102,43 @@ func (s *streamTest) setFault(f func(b *Batch) (error, error)) {
 	s.mu.Unlock()
 }
 
-func (s *streamTest) plan() {
-	s.streams.Plan([]Target{{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Addr: "0", Measures: !s.older}}, 1, func(slot uint16, room []int) []int {
-		if !s.from.Serving(slot) {
-			return nil
+// post loses a Batch for which the fault has an error, as a connection does that breaks.
+func (s *streamTest) post(_ handoff.Peer, _ string, b *Batch) bool {
+	s.mu.Lock()
+	fault := s.fault
+	s.mu.Unlock()
+
+	if !s.posts {
+		return false
+	}
+	if fault != nil {
+		if lost, _ := fault(b); lost != nil {
+			return true
 		}
-		return append(room, 0)
+	}
+	if reply := s.reply(b); len(reply) > 0 {
+		s.tb.Errorf("a posted Batch is answered with %q", reply)
+	}
+
+	return true
+}
+
+func (s *streamTest) plan() { s.planBelow(handoff.MaxSlots) }
+
+// planBelow has the first slots copied, as far as they are served.
+func (s *streamTest) planBelow(slots uint16) {
+	holder := Target{Peer: handoff.Peer{ID: nodeID(0), Boot: 1}, Addr: "0", Measures: !s.older, Steady: !s.older && !s.unsteady}
+	s.streams.Plan(Placement{
+		Members: []Target{holder, {Peer: s.owner}},
+		Self:    1,
+		Want:    1,
+		Holders: func(_ uint16, room []int) []int { return append(room, 0) },
+		Owner: func(slot uint16) int {
+			if slot >= slots || !s.from.Serving(slot) {
+				return -1
+			}
+			return 1
+		},
 	})
 }
 
@@ -290,8 +325,8 @@ func TestStreamFaults(t *testing.T) {
 				}
 				s.wait(1)
 				s.same()
-				if f := s.receiver.Figures(); f.Gaps != 0 {
-					t.Errorf("%d gaps", f.Gaps)
+				if f := s.streams.Figures(); f.Resyncs != 0 {
+					t.Errorf("%d slots were sent anew", f.Resyncs)
 				}
 			})
 		})
@@ -308,9 +343,10 @@ func TestStreamGap(t *testing.T) {
 		s.churn(r, 3000)
 		s.plan()
 		s.wait(1)
-		s.receiver.mu.Lock()
-		s.receiver.streams[s.owner.ID].number += 5 // as if batches had been taken that were not sent
-		s.receiver.mu.Unlock()
+		in := s.receiver.inbound(s.owner, 0)
+		in.mu.Lock()
+		in.number += 5 // as if batches had been taken that were not sent
+		in.mu.Unlock()
 		s.churn(r, 10)
 		<-time.After(10 * time.Millisecond)
 		s.wait(1)
@@ -322,38 +358,6 @@ func TestStreamGap(t *testing.T) {
 		<-time.After(3 * time.Second)
 		s.wait(1)
 		s.same()
-	})
-}
-
-// TestStreamOverflow: a receiver that is away for long costs bounded memory, and
-// gets what it missed.
-func TestStreamOverflow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newStreamTest(t, StreamOptions{})
-		defer s.close()
-		r := rand.New(rand.NewPCG(1, 1))
-		s.plan()
-		s.wait(1)
-		s.setFault(func(*Batch) (error, error) { return errors.New("away"), nil })
-		for range 300 {
-			s.churn(r, 500)
-			<-time.After(2 * time.Millisecond)
-		}
-		f := s.streams.Figures().Targets[0]
-		if f.LagKeys > maxQueue+copyKeys || f.LagKeys < maxQueue/2 || f.LagMs < 400 {
-			t.Errorf("%+v", f)
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		defer cancel()
-		if n, _ := s.streams.Wait(ctx, 1, Mark{}); n != 0 {
-			t.Errorf("%d copies while nothing arrives", n)
-		}
-		s.setFault(nil)
-		s.wait(1)
-		s.same()
-		if f := s.streams.Figures(); f.Resyncs == 0 {
-			t.Error("nothing was sent anew")
-		}
 	})
 }
 
@@ -415,27 +419,6 @@ func TestStreamDelay(t *testing.T) {
 			t.Errorf("the copy lives until %d, the key until %d", it.Deadline, deadline)
 		}
 	})
-}
-
-// TestCopyBatch: a batch that makes no sense changes nothing.
-func TestCopyBatch(t *testing.T) {
-	for name, change := range map[string]func(b *Batch){
-		"half a record":   func(b *Batch) { b.Heads = b.Heads[:len(b.Heads)-1] },
-		"unknown kind":    func(b *Batch) { b.Heads[headBytes] = 'X' },
-		"too high a slot": func(b *Batch) { b.Heads[headBytes+1] = 0xff },
-		"negative TTL":    func(b *Batch) { b.Heads[headBytes+3] = 0xff },
-		"no value":        func(b *Batch) { b.Data = b.Data[:1] },
-		"one too many":    func(b *Batch) { b.Data = append(b.Data, []byte("x")) },
-	} {
-		b := &Batch{}
-		b.add(recordReset, 5, 0)
-		b.add(recordSet, 5, 0, []byte("k"), []byte("v"))
-		change(b)
-		n := 0
-		if err := b.records(func(record) { n++ }); err == nil || n > 0 {
-			t.Errorf("%s: %v after %d records", name, err, n)
-		}
-	}
 }
 
 func nodeID(i int) (id topology.NodeID) {

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,21 +9,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
-)
-
-// Bounds of one receiver.
-const (
-	// maxQueue and queueBytes bound the changes that wait for a receiver; a slot
-	// with a change beyond them is sent anew.
-	maxQueue   = 64 << 10
-	queueBytes = 8 << 20
-	// copyKeys and copyBytes bound a Batch; a single value may be larger.
-	copyKeys  = 512
-	copyBytes = 256 << 10
-	// opened is how many slots are begun at once. It leaves room for the records without a slot.
-	opened = MaxRecords - copyKeys - 3
-	// arenaBytes is how much room for keys is taken at a time.
-	arenaBytes = 32 << 10
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // slotCopy is what a receiver has of a slot.
@@ -35,9 +20,11 @@ const (
 	copyInSync                  // it has taken the slot over, or is about to; see FinalSync
 	copyWaits                   // copies are to be begun; changes do not matter yet
 	copyOpening                 // the receiver is being asked; from here on changes are sent
-	copyFills                   // what is there is being sent
+	copyFills                   // what it lacks is being sent
 	copyFull                    // everything is there
 )
+
+func (c slotCopy) incomplete() bool { return c >= copyWaits && c < copyFull }
 
 // target is the queue of one receiver.
 type target struct {
@@ -48,93 +35,55 @@ type target struct {
 	cancel context.CancelFunc
 	kick   await.Signal // there may be something to send
 
-	measures atomic.Bool // see Target
+	measures, steady atomic.Bool // see Target
+	handingOver      atomic.Bool // see wants
+	asking           atomic.Bool // an answer is awaited
+	sent             atomic.Uint64
 
 	// Of the goroutine that sends:
 	stream, number uint64
-	batch          Batch // the one that is being made or sent
-	fill           fill
+	window         window
+	refill         refill
+	backgroundAt   int64 // ms: see addBackground
+	hadPartial     bool  // unsettled or partial may have slots
+	filling        bool  // see setFilling
 	heat           heatPass
 	census         census
 	claims         claims
-	seen           seenKeys
 	resending      resending
 	paged          pagedCopies
+	appetite       engine.Appetite
 	types, seals   bool  // see Ack
 	way            int64 // ms: the least that a Batch took of late to be answered, rounded up
 
-	mu      sync.Mutex
-	slots   [handoff.MaxSlots]slotCopy
-	counts  [copyFull + 1]int // of slots in each state but copyNone
-	seconds handoff.Set       // of which somebody else has the first copies
-	partial handoff.Set       // of which a collection is still being sent, or whose claim is not settled
-	ending  bool              // copies have ended since noteMissed
-	behind  handoff.Set       // whose copies have missed changes, until the receiver has dropped them
-	begin   []uint16          // slots that wait, in the order in which they are begun
-	again   []uint16          // slots that were refused
-	at      int64             // ms: when again becomes begin
-	queue   []change
-	short   [8]change // room for its first changes
-	bytes   int
-	room    []byte   // for keys
-	queued  uint64   // changes so far
-	acked   uint64   // of these, those that the receiver has, or need not have
-	flight  []change // taken from the queue for the Batch that is under way
-	late    []change // their slots were not served any more
-	oldest  int64    // ms: when the first that is under way was queued; 0: none
+	mu       sync.Mutex // writers take it under the lock of their shard
+	queue    changeQueue
+	overflow overflow
+	ending   bool     // copies have ended since noteMissed
+	begin    []uint16 // slots that wait, in the order in which they are begun
+	again    []uint16 // slots that were refused
+	at       int64    // ms: when again becomes begin
+	rankedAt uint64   // the position after the latest recordRank
+
+	slots     [handoff.MaxSlots]slotCopy
+	counts    [copyFull + 1]int // of slots in each state but copyNone
+	full      handoff.Set       // in the state copyFull
+	sound     handoff.Set       // see standing
+	seconds   handoff.Set       // see wants
+	interim   handoff.Set       // likewise
+	passing   handoff.Set       // that have another owner, and whose last changes are still in the queue
+	unsettled handoff.Set       // that are claimed
+	partial   handoff.Set       // of which a collection is still being sent, or whose reserve may have deleted keys
+	behind    handoff.Set       // whose copies have missed changes, until the receiver has dropped them
+	owed      slotCount         // whose refill has yet to begin
+	progress  progress
 
 	resendAt map[dbkey.DB]int64 // ms: when the keys of flushed databases are sent again
 
 	sample   keyList // reads that it has not been asked about: census.go
 	keys     Share   // at the last census
 	unstored unstored
-
-	sent, filled uint64
-}
-
-// change is a key that has changed, or what happened to a slot.
-type change struct {
-	kind      byte // recordSet: look at the key
-	sameValue bool // only its deadline has changed, or it was evicted
-	slot      uint16
-	at        int64
-	key       []byte
-}
-
-const changeCost = 48 // bytes of a change beside its key
-
-// wants are the slots that a receiver is to have copies of.
-type wants struct {
-	slots   handoff.Set
-	seconds handoff.Set // of which somebody else has the first copies
-}
-
-// want says which slots the receiver is to have.
-func (t *target) want(w *wants) {
-	t.mu.Lock()
-	for s := range t.slots {
-		slot := uint16(s)
-		kind := t.seconds.Has(slot) != w.seconds.Has(slot)
-		switch has := t.slots[s] > copyInSync; {
-		case w.slots.Has(slot) && !has:
-			t.set(slot, copyWaits)
-			t.begin = append(t.begin, slot)
-		case !w.slots.Has(slot) && has:
-			t.set(slot, copyNone)
-			t.enqueue(recordEnd, slot, nil, t.s.eng.Now())
-		case has && kind && t.slots[s] >= copyOpening:
-			t.resyncLocked(slot) // the receiver has to know what its copies are
-		}
-	}
-	for _, c := range t.late {
-		if t.slots[c.slot] >= copyOpening {
-			t.resyncLocked(c.slot) // it is served again, and a change was not sent
-		}
-	}
-	t.noteMissed()
-	t.late, t.seconds = nil, w.seconds
-	t.mu.Unlock()
-	t.kick.Notify()
+	filled   uint64
 }
 
 // set changes the state of a slot. mu is held.
@@ -143,17 +92,44 @@ func (t *target) set(slot uint16, to slotCopy) {
 	t.counts[t.slots[slot]]--
 	t.counts[to]++
 	t.slots[slot] = to
+	t.noteProgress(slot)
+
 	if to != copyWaits && to != copyOpening {
 		t.behind.Remove(slot)
 	}
+	if to != copyFills {
+		t.overflow.slots.Remove(slot)
+	}
+
+	t.full.Remove(slot)
+	if to == copyFull {
+		t.full.Add(slot)
+		t.sound.Add(slot)
+	} else if to < copyFills {
+		t.sound.Remove(slot)
+	}
 }
 
-// push queues a change of a slot that the receiver has.
-func (t *target) push(c change) {
+func (t *target) state(slot uint16) slotCopy {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
+	return t.slots[slot]
+}
+
+// feeds tells whether the queued changes of a slot are sent. mu is held.
+func (t *target) feeds(slot uint16) bool { return t.slots[slot] >= copyFills || t.passing.Has(slot) }
+
+// complete returns the slots whose copies need nothing but the queue. mu is held.
+func (t *target) complete() handoff.Set { return t.full.Without(t.partial).Without(t.unsettled) }
+
+// push queues a change of a slot that the receiver has.
+func (t *target) push(c *change) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
 	if t.slots[c.slot] < copyFills {
-		t.s.missed.add(t.peer.Process(), c)
+		t.s.missed.add(t.peer.Process(), *c)
 	}
 	if t.slots[c.slot] < copyOpening {
 		return
@@ -161,25 +137,26 @@ func (t *target) push(c change) {
 	if dbkey.IsWhole(c.key) {
 		t.noteFlush(c.key, c.at)
 	}
-	if len(t.queue) >= maxQueue || t.bytes+len(c.key)+changeCost > queueBytes {
-		t.resyncLocked(c.slot)
-		t.s.missed.add(t.peer.Process(), c)
-		return
+
+	switch {
+	case c.kind == recordSet && t.queue.merge(c):
+	case t.hasRoom(c):
+		t.queue.add(c)
+	default:
+		t.leaveOut(c)
 	}
-	t.enqueue(c.kind, c.slot, c.key, c.at)
-	t.queue[len(t.queue)-1].sameValue = c.sameValue
 }
 
-// enqueue runs under mu.
-func (t *target) enqueue(kind byte, slot uint16, key []byte, now int64) {
-	if len(t.room)+len(key) > cap(t.room) {
-		t.room = make([]byte, 0, max(arenaBytes, len(key)))
+// postpone has a slot begun later, since its copies cannot be kept now. mu is held.
+func (t *target) postpone(slot uint16, now int64) {
+	if t.slots[slot] < copyOpening {
+		return
 	}
-	n := len(t.room)
-	t.room = append(t.room, key...)
-	t.queue = append(t.queue, change{kind: kind, slot: slot, at: now, key: t.room[n:len(t.room):len(t.room)]})
-	t.bytes += len(key) + changeCost
-	t.queued++
+
+	t.set(slot, copyWaits)
+	t.behind.Remove(slot)
+	t.again = append(t.again, slot)
+	t.at = now + refusedWait.Milliseconds()
 }
 
 // resync makes the copies of a slot begin anew.
@@ -204,64 +181,74 @@ func (t *target) resyncLocked(slot uint16) {
 func (t *target) position() uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.queued
+	return t.queue.end()
 }
 
 // reached returns which slots are full, if all changes up to a goal are with the
-// receiver.
-func (t *target) reached(goal uint64) *[handoff.MaxSlots]bool {
+// receiver; else nil.
+func (t *target) reached(goal uint64) *handoff.Set {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.acked < goal {
+	if t.queue.acked < goal || t.overflow.pending() {
 		return nil
 	}
-	full := new([handoff.MaxSlots]bool)
-	for s := range t.slots {
-		full[s] = t.slots[s] == copyFull && !t.partial.Has(uint16(s))
-	}
-	return full
+	return new(t.full.Without(t.partial))
 }
 
 func (t *target) figures() TargetFigures {
 	now := t.s.eng.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f := TargetFigures{Peer: t.peer, Addr: *t.addr.Load(), LagKeys: t.queued - t.acked, Sent: t.sent, Filled: t.filled, Keys: t.keys}
-	f.Full = t.counts[copyFull]
-	f.Slots = t.counts[copyWaits] + t.counts[copyOpening] + t.counts[copyFills] + f.Full
-	t.partial.Each(func(slot uint16) {
-		if t.slots[slot] == copyFull {
-			f.Full--
+
+	q := &t.queue
+	f := TargetFigures{Peer: t.peer, Addr: *t.addr.Load(), Sent: t.sent.Load(), Filled: t.filled, Keys: t.keys, Refill: t.progress.Refill}
+	f.LagKeys = q.end() - q.acked + t.overflow.changes
+	f.Full = t.complete().Without(t.interim).Len()
+	for slot, state := range t.slots {
+		if state >= copyWaits && !t.interim.Has(uint16(slot)) {
+			f.Slots++
 		}
-	})
-	if t.oldest != 0 {
-		f.LagMs = max(now-t.oldest, 0)
-	} else if len(t.queue) > 0 {
-		f.LagMs = max(now-t.queue[0].at, 0)
 	}
+
+	// A change that was posted is not late before anybody has asked for it.
+	oldest := q.taken
+	if t.asking.Load() {
+		oldest = q.acked
+	}
+	if oldest < q.end() {
+		f.LagMs = max(now-q.at(oldest).at, 0)
+	}
+	if t.overflow.pending() {
+		f.LagMs = max(f.LagMs, now-t.overflow.since)
+	}
+
 	return f
 }
 
-// run sends what waits, a Batch at a time, until the receiver is not one any more.
+// run sends what waits, until the receiver is not one any more.
 func (t *target) run() {
 	idle := time.NewTimer(heartbeatEvery)
 	defer idle.Stop()
+	defer t.setFilling(false)
+
 	for beat := t.nextBeat(); t.ctx.Err() == nil; {
-		left := time.Duration(beat-t.s.eng.Now()) * time.Millisecond
-		if left <= 0 {
-			t.deliver(t.heartbeat())
+		now := t.s.eng.Now()
+		if now >= beat {
+			t.measureRefill()
+			t.heartbeat(now)
 			t.allowHeat()
 			t.census.due = true
 			beat = t.nextBeat()
 			continue
 		}
+
 		t.resend()
-		b, upTo, wait := t.build()
-		if b != nil {
-			t.deliver(b, upTo)
+		wait := t.sendNext(now)
+		if wait <= 0 || t.resending.on {
 			continue
 		}
-		idle.Reset(min(wait, left))
+
+		idle.Reset(min(wait, time.Duration(beat-now)*time.Millisecond))
 		select {
 		case <-t.kick:
 		case <-idle.C:
@@ -283,36 +270,10 @@ func (t *target) nextBeat() int64 {
 // kickIfDue wakes the goroutine that sends if changes or slots wait for it.
 func (t *target) kickIfDue() {
 	t.mu.Lock()
-	due := len(t.queue) > 0 || len(t.begin) > 0
+	due := t.queue.waiting() > 0 || len(t.begin) > 0
 	t.mu.Unlock()
 	if due {
 		t.kick.Notify()
-	}
-}
-
-// deliver sends a Batch until it is answered.
-func (t *target) deliver(b *Batch, upTo uint64) {
-	for pause := resendMin; t.ctx.Err() == nil; pause = min(2*pause, maxResend) {
-		b.Age = max(t.s.eng.Now()-b.Sent, 0)
-		began := time.Now()
-		ctx, cancel := context.WithTimeout(t.ctx, sendWait)
-		answer, err := t.s.o.Send(ctx, t.peer, *t.addr.Load(), b)
-		cancel()
-		switch {
-		case err == nil:
-			t.noteRoundTrip(time.Since(began))
-			t.answered(b, upTo, answer)
-			return
-		case errors.As(err, new(*GapError)):
-			t.s.o.Logger.Debug("copies begin anew", "peer", t.peer.ID.String(), "batch", b.Number, "why", err)
-			t.restart()
-			if b.Number == 1 { // it knows a later process of this node, and nothing else will do
-				await.Sleep(t.ctx, refusedWait)
-			}
-			return
-		}
-		t.s.o.Logger.Debug("copies wait for a receiver", "peer", t.peer.ID.String(), "batch", b.Number, "why", err)
-		await.Sleep(t.ctx, pause)
 	}
 }
 
@@ -327,52 +288,86 @@ func (t *target) noteRoundTrip(d time.Duration) {
 	}
 }
 
-// answered takes the answer to a Batch.
-func (t *target) answered(b *Batch, upTo uint64, answer Ack) {
+// answered takes the answer to a Batch, which goes for all before it too.
+func (t *target) answered(b *Batch, answer Ack) {
 	now := t.s.eng.Now()
 	t.heat.taken, t.types, t.seals = answer.Heat, answer.Types, answer.Seals
 	t.paged.lacked(answer.Lacked, now, t.noteLeftOut)
-	t.noteWants(b.list, answer.Wants)
+	if answer.Appetite != nil {
+		t.appetite = *answer.Appetite
+	}
 	if answer.Unstored {
 		t.noteUnstored(now - answer.UnstoredAge)
 	}
+
+	switch {
+	case len(answer.Wants) == 0:
+	case b.offers:
+		t.refill.wanted.add(b.list, answer.Wants)
+	case t.lists() && len(t.heat.wanted.list)-t.heat.wanted.sent < copyBytes:
+		t.heat.wanted.add(b.list, answer.Wants)
+	}
+
 	t.mu.Lock()
+	defer t.mu.Unlock()
+
 	t.noteCensus(&answer, now)
 	for slot := range handoff.SlotsOf(answer.Refused) {
-		if t.slots[slot] >= copyOpening {
-			t.set(slot, copyWaits)
-			t.behind.Remove(slot)
-			t.again = append(t.again, slot)
-			t.at = now + refusedWait.Milliseconds()
-		}
+		t.postpone(slot, now)
 	}
 	if answer.Differs {
 		t.compare(answer.Held)
 	}
-	for h := b.Heads; len(h) > 0; h = h[headBytes:] {
-		if slot := uint16(h[1])<<8 | uint16(h[2]); (h[0] == recordReset || h[0] == recordClaim) && t.slots[slot] == copyOpening {
-			t.set(slot, copyFills)
-			t.fill.first = append(t.fill.first, slot)
-		}
+	if t.counts[copyOpening] > 0 {
+		b.each(t.noteOpened)
 	}
-	t.noteMissed()
-	t.acked, t.oldest, t.flight = upTo, 0, t.flight[:0]
-	t.filledUp()
-	t.mu.Unlock()
-	t.s.moved.Notify()
+
+	t.window.acknowledge()
+	t.acknowledge()
 }
 
-// filledUp notes that the receiver has all of some slots. mu is held.
-func (t *target) filledUp() {
-	for _, slot := range t.fill.done {
-		if t.slots[slot] == copyFills {
-			t.set(slot, copyFull)
-			t.heat.due = true
-		}
+// noteOpened begins the refill of a slot if a record has opened it. mu is held.
+func (t *target) noteOpened(r record) {
+	if (r.kind != recordReset && r.kind != recordClaim) || t.slots[r.slot] != copyOpening {
+		return
 	}
-	t.fill.done, t.partial = nil, t.paged.slots()
-	if !t.claims.slots.Empty() {
-		t.claims.slots.Each(func(slot uint16) { t.partial.Add(slot) })
+
+	t.set(r.slot, copyFills)
+	t.owed.add(r.slot)
+	if r.kind == recordClaim {
+		t.sound.Add(r.slot)
+	} else {
+		t.noteReset()
+	}
+}
+
+// skipped follows a Batch that stayed empty, and was not sent.
+func (t *target) skipped() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if len(t.window.posted) == 0 {
+		t.acknowledge()
+	}
+}
+
+// acknowledge notes that the receiver has all that was taken for it, or need not have it. mu is held.
+func (t *target) acknowledge() {
+	moved := t.queue.acked < t.queue.taken || t.overflow.pending() || len(t.refill.done) > 0 || t.asking.Load()
+
+	t.noteMissed()
+	t.queue.acknowledge()
+	t.overflow.acknowledge()
+	t.filledUp()
+
+	if t.hadPartial || t.claims.slots.n+len(t.paged.unfinished) > 0 {
+		t.hadPartial = t.claims.slots.n+len(t.paged.unfinished) > 0
+		t.unsettled = t.claims.slots.Set
+		t.partial = t.paged.slots().Or(t.claims.merged)
+		moved = true
+	}
+	if moved {
+		t.s.moved.Notify()
 	}
 }
 
@@ -386,8 +381,8 @@ func (t *target) compare(held []handoff.Range) {
 			t.resyncLocked(uint16(s))
 		case !is && t.slots[s] == copyInSync:
 			t.set(uint16(s), copyNone)
-		case is && t.slots[s] == copyNone:
-			t.enqueue(recordEnd, uint16(s), nil, t.s.eng.Now())
+		case is && t.slots[s] == copyNone && !t.passing.Has(uint16(s)):
+			t.queue.add(&change{kind: recordEnd, slot: uint16(s), at: t.s.eng.Now()})
 		}
 	}
 }
@@ -400,11 +395,12 @@ func (t *target) restart() {
 	t.s.mu.Unlock()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.fill, t.paged = fill{}, pagedCopies{}
+	t.refill = refill{}
+	t.paged = pagedCopies{}
+	t.passing = handoff.Set{}
 	t.census = census{}
 	t.begin = nil
 	t.again = nil
-	t.acked, t.oldest = t.queued, 0
 	for s := range t.slots {
 		switch {
 		case t.slots[s] > copyInSync:
@@ -414,5 +410,8 @@ func (t *target) restart() {
 		}
 	}
 	t.noteMissed()
-	t.queue, t.bytes, t.flight, t.late = nil, 0, nil, nil
+	t.forgetOverflow()
+	t.window.acknowledge()
+	t.queue.taken = t.queue.end()
+	t.queue.acknowledge()
 }

@@ -71,6 +71,12 @@ func (a *Ack) noteRefusal(r *record) {
 	}
 }
 
+// noteDeclined adds a value of a refill that is not even sent.
+func (a *Ack) noteDeclined(heat engine.Heat) {
+	age, _ := whyFilled.age(heat)
+	a.addUnstored(age)
+}
+
 // noteEvictions adds the copies that were evicted since the last answer to a stream.
 func (v *Receiver) noteEvictions(in *inbound, answer *Ack) {
 	count, storedAt := v.eng.EvictedReplicas()

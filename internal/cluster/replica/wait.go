@@ -39,12 +39,13 @@ func (s *Streams) Wait(ctx context.Context, enough int, since Mark) (arrived, st
 // change, and waits until the receivers have every change; false if ctx is done before.
 // Later Plans do nothing.
 func (s *Streams) Flush(ctx context.Context, stop func()) bool {
-	// Before stop: a change that finds its slot not served would not be sent.
+	// Before stop: a Plan would end the copies of slots that are not served.
 	s.mu.Lock()
 	s.final.Store(true)
-	idle := len(s.feeds) == 0
+	idle := s.feeds.Load() == nil
 	s.mu.Unlock()
 	stop()
+	s.drainAll()
 	return idle || s.await(ctx, allReached)
 }
 
@@ -60,23 +61,20 @@ func allReached(goals map[*target]uint64) bool {
 // await has all changes up to now queued, and waits until done is true of the queues'
 // positions at that moment.
 func (s *Streams) await(ctx context.Context, done func(goals map[*target]uint64) bool) bool {
-	s.mu.Lock()
-	s.asked++
-	pass := s.asked
-	s.mu.Unlock()
-	s.wake()
-	var goals map[*target]uint64
+	s.waiters.Add(1)
+	defer s.waiters.Add(-1)
+
+	s.drainFresh()
+	goals := map[*target]uint64{}
 	for {
-		s.mu.Lock()
-		moved, queued := s.moved.Changed(), s.passed >= pass
-		s.mu.Unlock()
-		if queued && goals == nil {
-			goals = map[*target]uint64{}
-			for _, t := range s.all() {
+		moved := s.moved.Changed()
+		for _, t := range s.all() { // also those that a later Plan has added
+			if _, known := goals[t]; !known {
 				goals[t] = t.position()
+				t.kickIfUnacknowledged()
 			}
 		}
-		if queued && done(goals) {
+		if done(goals) {
 			return true
 		}
 		select {
@@ -89,9 +87,16 @@ func (s *Streams) await(ctx context.Context, done func(goals map[*target]uint64)
 	}
 }
 
+// kickIfUnacknowledged has the receiver asked at once, if that can bring any news.
+func (t *target) kickIfUnacknowledged() {
+	if !t.caughtUp(t.position()) {
+		t.kick.Notify()
+	}
+}
+
 // copies is the result of Wait for what was queued up to the goals.
 func (s *Streams) copies(goals map[*target]uint64, since Mark) (arrived, stored int) {
-	reached := map[*target]*[handoff.MaxSlots]bool{}
+	reached := map[*target]*handoff.Set{}
 	for t, goal := range goals {
 		if full := t.reached(goal); full != nil {
 			reached[t] = full
@@ -100,7 +105,7 @@ func (s *Streams) copies(goals map[*target]uint64, since Mark) (arrived, stored 
 	arrived = s.fewestHolders(reached)
 
 	all := len(reached)
-	maps.DeleteFunc(reached, func(t *target, _ *[handoff.MaxSlots]bool) bool { return !t.storedAll(since) })
+	maps.DeleteFunc(reached, func(t *target, _ *handoff.Set) bool { return !t.storedAll(since) })
 	if len(reached) == all {
 		return arrived, arrived
 	}
@@ -108,8 +113,17 @@ func (s *Streams) copies(goals map[*target]uint64, since Mark) (arrived, stored 
 }
 
 // fewestHolders returns at how many of some receivers every served slot is full.
-func (s *Streams) fewestHolders(reached map[*target]*[handoff.MaxSlots]bool) int {
+func (s *Streams) fewestHolders(reached map[*target]*handoff.Set) int {
 	p := s.plan.Load()
+	sets := make([]*handoff.Set, len(p.targets))
+	for i, t := range p.targets {
+		sets[i] = reached[t]
+	}
+	has := func(slot uint16, place int) bool {
+		set := sets[p.slots[slot][place]]
+		return set != nil && set.Has(slot)
+	}
+
 	least := p.want
 	served := false
 	for slot := range uint16(handoff.MaxSlots) {
@@ -117,9 +131,13 @@ func (s *Streams) fewestHolders(reached map[*target]*[handoff.MaxSlots]bool) int
 			continue
 		}
 		served = true
+		// The copies of an interim holder would be the ones to take over.
+		if p.holder(slot, interimPlace) != nil && !has(slot, interimPlace) {
+			return 0
+		}
 		n := 0
-		for _, t := range p.slots[slot] {
-			if full := reached[t]; t != nil && full != nil && full[slot] {
+		for place := range interimPlace {
+			if has(slot, place) {
 				n++
 			}
 		}

@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
+	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
 // Words of the answer to RC.COPY.
@@ -28,84 +28,54 @@ const (
 	wordWants    = "WANTS"
 	wordReads    = "READS"
 	wordKeys     = "KEYS"
+	wordAppetite = "APPETITE"
 
 	answerOK = "OK " + wordHeat + " " + wordTypes + " " + wordSeals
 )
 
-// RC.COPY has commandFields words before its data. None but the heads takes more than fieldBytes.
-const commandFields, fieldBytes = 10, 48
-
-// Command encodes a batch of the process with that boot: RC.COPY <ID of the receiver> <boot>
-// <stream> <number> <sent> <age> <count> <sum> <heads> [<key> [<value>] ...].
-// The result is valid until the next call.
-func (b *Batch) Command(to topology.NodeID, boot uint64) []byte {
-	size := len(b.Heads) + commandFields*fieldBytes
-	for _, data := range b.Data {
-		size += len(data) + len("$1048576\r\n\r\n")
-	}
-	w := resp.Writer{Buf: slices.Grow(b.command[:0], size)}
-	w.Array(commandFields + len(b.Data))
-	w.BulkString("RC.COPY")
-	w.BulkString(to.String())
-	var digits [20]byte
-	for _, n := range [...]uint64{boot, b.Stream, b.Number, uint64(b.Sent), uint64(b.Age), uint64(b.Count), b.Sum} {
-		w.Bulk(strconv.AppendUint(digits[:0], n, 10))
-	}
-	w.Bulk(b.Heads)
-	for _, data := range b.Data {
-		w.Bulk(data)
-	}
-	b.command = w.Buf
-	return w.Buf
-}
-
-// parseCommand reads what Command writes. The Batch borrows the arguments.
-func parseCommand(from topology.NodeID, args [][]byte) (p handoff.Peer, b Batch, ok bool) {
-	var nums [7]uint64
-	for i := range nums {
-		var err error
-		if nums[i], err = strconv.ParseUint(string(args[2+i]), 10, 64); err != nil {
-			return p, b, false
-		}
-	}
-	return handoff.Peer{ID: from, Boot: nums[0]}, Batch{Stream: nums[1], Number: nums[2], Sent: int64(nums[3]), Age: int64(nums[4]),
-		Count: int(nums[5]), Sum: nums[6], Heads: args[9], Data: args[commandFields:]}, true
-}
-
 // ServeBrief is Serve for an event loop. If it returns false it has not answered, and Serve has to
 // follow. longHold tells whether a shard may be locked for long.
 func (v *Receiver) ServeBrief(from topology.NodeID, args [][]byte, w *resp.Writer, longHold func() bool) (done bool) {
-	p, b, ok := parseCommand(from, args)
-	if !ok {
+	if len(args) > commandFields+3*briefRecords {
 		return false
 	}
-	answer, done := v.receiveBrief(p, &b, longHold)
-	if done {
+
+	var b Batch
+	boot, err := b.parseCommand(v.self, args)
+	if err != nil {
+		return false
+	}
+
+	answer, done := v.receiveBrief(handoff.Peer{ID: from, Boot: boot}, &b, longHold)
+	if done && b.Mode != Posted {
 		w.Simple(answer.text())
 	}
 	return done
 }
 
-// Serve answers RC.COPY: OK HEAT TYPES SEALS, with REFUSED and slots that this node takes no copies of,
+// Serve answers RC.COPY and RC.COPIES: OK HEAT TYPES SEALS, with REFUSED and slots that this node takes no copies of,
 // LACKED and the numbers of parts that it has not stored, or
 // HELD and those that it has copies of if the sender thinks of others; RCGAP and a number
 // if the batch is not the next one. The other words are fields of Ack.
 func (v *Receiver) Serve(from topology.NodeID, args [][]byte, w *resp.Writer) {
-	p, b, ok := parseCommand(from, args)
-	if !ok {
-		w.Error("ERR " + errCopyBatch.Error())
-		return
+	var b Batch
+	var answer Ack
+	boot, err := b.parseCommand(v.self, args)
+	if err == nil {
+		answer, err = v.Receive(handoff.Peer{ID: from, Boot: boot}, &b)
 	}
-	t, err := v.Receive(p, &b)
-	switch gap := (*GapError)(nil); {
-	case errors.As(err, &gap):
+
+	switch gap, isGap := errors.AsType[*GapError](err); {
+	case b.Mode == Posted: // if it has failed, the next Batch finds a gap
+	case isGap:
 		w.Error(replycode.Gap + " " + strconv.FormatUint(gap.Want, 10) + " is the next batch")
-		return
+	case errors.Is(err, errs.ErrOtherNode):
+		w.Error(replycode.NotYet + " this is node " + v.self.String())
 	case err != nil:
 		w.Error("ERR " + err.Error())
-		return
+	default:
+		w.Simple(answer.text())
 	}
-	w.Simple(t.text())
 }
 
 func (a *Ack) text() string {
@@ -122,6 +92,9 @@ func (a *Ack) text() string {
 	if a.Keys != nil {
 		text += fmt.Sprintf(" %s %d/%d", wordKeys, a.Keys.First, a.Keys.All)
 	}
+	if a.Appetite != nil {
+		text += fmt.Sprintf(" %s %d/%t/%t", wordAppetite, a.Appetite.ColdBelow, a.Appetite.Spare, a.Appetite.Roomy)
+	}
 	if len(a.Refused) > 0 {
 		text += " " + wordRefused + " " + handoff.FormatRanges(a.Refused)
 	}
@@ -134,7 +107,7 @@ func (a *Ack) text() string {
 	return text
 }
 
-// parseMeasure reads the argument of a word that came with feature.KeptCopies.
+// parseMeasure reads the argument of a word that came with feature.KeptCopies or later.
 func (a *Ack) parseMeasure(word, argument string) (err error) {
 	number := func(text string) int64 {
 		n, fault := strconv.ParseUint(text, 10, 62)
@@ -149,6 +122,9 @@ func (a *Ack) parseMeasure(word, argument string) (err error) {
 		a.Wants, err = handoff.ParseRanges(argument)
 	case wordReads:
 		a.CopiedReads = number(argument)
+	case wordAppetite:
+		a.Appetite = new(engine.Appetite)
+		_, err = fmt.Sscanf(argument, "%d/%t/%t", &a.Appetite.ColdBelow, &a.Appetite.Spare, &a.Appetite.Roomy)
 	case wordKeys:
 		first, all, _ := strings.Cut(argument, "/")
 		a.Keys = &KeyCount{First: number(first), All: number(all)}
@@ -187,7 +163,7 @@ func ParseAnswer(v resp.Value) (t Ack, err error) {
 			if i < len(words) {
 				t.Lacked, err = handoff.ParseRanges(words[i])
 			}
-		case wordUnstored, wordWants, wordReads, wordKeys:
+		case wordUnstored, wordWants, wordReads, wordKeys, wordAppetite:
 			i++
 			if i < len(words) {
 				err = t.parseMeasure(words[i-1], words[i])

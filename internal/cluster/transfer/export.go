@@ -173,6 +173,7 @@ func (t *Transfer) serveKeys(by handoff.Peer, forget bool, f form, args [][]byte
 	if slot >= handoff.MaxSlots || len(keys) > maxTake {
 		return fmt.Errorf("slot %d or %d keys are out of range", slot, len(keys))
 	}
+	t.exportBackup(uint16(slot), handoff.Export{Peer: by, Ask: ask})
 	var coming [][]byte
 	visit := func(tx *engine.Txn, key []byte) {
 		switch e, found := t.peek(tx, key, by); {
@@ -190,7 +191,11 @@ func (t *Transfer) serveKeys(by handoff.Peer, forget bool, f form, args [][]byte
 		}
 	}
 	if forget {
-		stay := t.loanOf(uint16(slot), by).isReserve()
+		loan := t.loanOf(uint16(slot), by)
+		stay := loan.isReserve()
+		if stay && t.exported(uint16(slot), handoff.Export{Peer: by, Ask: ask}) {
+			t.noteNamed(uint16(slot), &loan.taker, keys)
+		}
 		visit = func(tx *engine.Txn, name []byte) {
 			key := tx.SelectName(name)
 			if f >= withHeat {

@@ -18,9 +18,7 @@ const (
 	slowPart = 0.01
 	// peaceSeconds is over about how long peace is averaged.
 	peaceSeconds = 16
-	// copiesFollow is for how long after a move copies are taken to be following it.
-	copiesFollow = 5 * time.Minute
-	// maxCopyRate is how many keys a second they may do that with.
+	// maxCopyRate is how many keys a second a node sends to refill its copies.
 	maxCopyRate = 250_000
 )
 
@@ -164,18 +162,11 @@ func (t *Transfer) SetDeadline(end time.Time) {
 	}
 }
 
-// CopyRate is how many keys a second may be copied to the holders that a move has given to this node's
-// slots; 0 if there was no move lately.
+// CopyRate is how many keys a second this node may send to refill its copies, to all holders together.
 func (t *Transfer) CopyRate() int {
-	g := &t.gauge
-	g.mu.Lock()
-	lately := time.Since(g.moved) < copiesFollow
-	g.mu.Unlock()
-	if !lately {
-		return 0
-	}
-
 	t.readGauge()
+
+	g := &t.gauge
 	g.mu.Lock()
 	defer g.mu.Unlock()
 

@@ -36,6 +36,7 @@ type packer struct {
 	// Of the present slot:
 	tx    *engine.Txn
 	out   *outgoing
+	loan  *loan
 	keeps bool // its entries are lent, or a reserve
 	begun bool // the batch has only the first part of a collection
 }
@@ -54,6 +55,9 @@ func (t *Transfer) servePacked(by handoff.Peer, args [][]byte, w *resp.Writer) e
 		return err
 	}
 	by.Boot = n[0]
+	for pair := range slices.Chunk(pairs, 2) {
+		t.exportBackup(uint16(pair[0]), handoff.Export{Peer: by, Ask: pair[1]})
+	}
 
 	t.mu.Lock()
 	g := t.importers[by]
@@ -160,7 +164,8 @@ func (p *packer) packSlot(g *importer, slot uint16, to handoff.Export) (left int
 
 	t.mu.Lock()
 	p.out = g.outgoing[slot]
-	p.keeps = g.left[slot] != nil
+	p.loan = g.left[slot]
+	p.keeps = p.loan != nil
 	exported := p.out != nil && t.exported(slot, to)
 	t.mu.Unlock()
 	if !exported {
@@ -225,6 +230,11 @@ func (p *packer) finishPass(slot uint16, to handoff.Export) bool {
 
 // visit implements engine.Visitor.
 func (p *packer) visit(name []byte, it engine.Item, heat engine.Heat) (remove bool) {
+	if p.t.takerHas(p.loan, name) {
+		p.out.stayed++
+		return false
+	}
+
 	e, alive := describe(p.tx, name, it, heat)
 	if !alive {
 		return false

@@ -56,9 +56,7 @@ type Window struct {
 	onlyStrings atomic.Bool // the source has said that it has no collection
 	shared      atomic.Bool // the slot has several sources: queue.go
 
-	// filtering is held for reading while an entry is added, which may take long in a full engine.
-	filtering sync.RWMutex
-	filters   []reconcile.Filter // of keys that were changed elsewhere
+	*sieve
 
 	mu      sync.Mutex
 	flights map[string]*flight
@@ -69,6 +67,13 @@ type Window struct {
 	// flight.
 	drained bool
 	refused bool // it has ended the export itself, and may have made another since
+}
+
+// sieve says which entries of a source stay out. It holds for the source's backup too.
+type sieve struct {
+	// filtering is held for reading while an entry is added, which may take long in a full engine.
+	filtering sync.RWMutex
+	filters   []reconcile.Filter // of keys that were changed elsewhere
 }
 
 // flight is a key under way. Requests for one key share it.

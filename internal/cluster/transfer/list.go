@@ -52,6 +52,7 @@ func (t *Transfer) serveList(by handoff.Peer, f form, args [][]byte, w *resp.Wri
 	if err := handoff.ParseNumbers(args[1:], &slot, &by.Boot, &ask); err != nil {
 		return err
 	}
+	t.exportBackup(uint16(slot), handoff.Export{Peer: by, Ask: ask})
 	if slot >= handoff.MaxSlots || !t.exported(uint16(slot), handoff.Export{Peer: by, Ask: ask}) {
 		w.Error(replycode.NotExported)
 		return nil

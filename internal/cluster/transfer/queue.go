@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -25,7 +26,7 @@ func (t *Transfer) imports(slot uint16) []*Window {
 
 // takes runs under mu.
 func (t *Transfer) takes(slot uint16, from handoff.Export) bool {
-	is := func(w *Window) bool { return w != nil && w.From == from }
+	is := func(w *Window) bool { return w != nil && (w.From == from || w.Backup == from) }
 	return is(t.Window(slot)) || slices.ContainsFunc(t.queued[slot], is)
 }
 
@@ -40,6 +41,7 @@ func (t *Transfer) dequeue(slot uint16) *Window {
 	if t.closed || !t.eng.Window(slot).Open {
 		for _, w := range queue {
 			t.decline(slot, w.From.Peer)
+			t.releaseBackup(w)
 		}
 		return nil
 	}
@@ -49,11 +51,16 @@ func (t *Transfer) dequeue(slot uint16) *Window {
 	return queue[0]
 }
 
-// unqueue forgets the queued windows whose source is gone.
+// unqueue forgets the queued windows whose source is gone, unless it has a backup.
 func (t *Transfer) unqueue(gone func(handoff.Peer) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for slot, queue := range t.queued {
+		for i, w := range queue {
+			if gone(w.From.Peer) {
+				queue[i] = cmp.Or(w.fromBackup(gone), w)
+			}
+		}
 		t.queued[slot] = slices.DeleteFunc(queue, func(w *Window) bool { return gone(w.From.Peer) })
 	}
 }

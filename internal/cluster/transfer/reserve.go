@@ -2,6 +2,10 @@ package transfer
 
 import (
 	"hash/maphash"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 )
@@ -29,50 +33,126 @@ func (t *Transfer) sentFromReserve(l *loan, keys [][]byte) {
 	l.sent += int64(len(keys))
 }
 
-// origin is where all entries of a served slot have come from.
+// fewLacking is up to how many keys a taker may lack for a reserve to send it only those.
+const fewLacking = 64
+
+// takersKeys is what RC.HAVE has said about a reserve. Entries that are given go when they are named there,
+// but those of a reserve stay, and would all be sent to a taker that has had their copies.
+type takersKeys struct {
+	mu      sync.Mutex
+	named   []uint64                 // hashes, until lacking is known
+	lacking atomic.Pointer[[]uint64] // sorted hashes of all others; nil: it may lack any
+}
+
+// noteNamed takes the keys of one RC.HAVE.
+func (t *Transfer) noteNamed(slot uint16, has *takersKeys, names [][]byte) {
+	has.mu.Lock()
+	defer has.mu.Unlock()
+
+	if has.lacking.Load() != nil {
+		return
+	}
+	for _, name := range names {
+		has.named = append(has.named, maphash.Bytes(t.seed, name))
+	}
+	if int64(len(has.named)+fewLacking) < t.Keys(slot) {
+		return
+	}
+
+	// All slots are named before any is sent, so the long list must not stay.
+	var lacking []uint64
+	slices.Sort(has.named)
+	t.eng.KeysInSlot(slot, math.MaxInt, func(name []byte) {
+		hash := maphash.Bytes(t.seed, name)
+		if _, named := slices.BinarySearch(has.named, hash); !named {
+			lacking = append(lacking, hash)
+		}
+	})
+	slices.Sort(lacking)
+
+	has.named = nil
+	has.lacking.Store(&lacking)
+}
+
+// takerHas tells whether an entry of l, which may be nil, need not be sent.
+func (t *Transfer) takerHas(l *loan, name []byte) bool {
+	if l == nil || l.taker.lacking.Load() == nil {
+		return false
+	}
+
+	_, lacks := slices.BinarySearch(*l.taker.lacking.Load(), maphash.Bytes(t.seed, name))
+
+	return !lacks
+}
+
+// origin is who has kept entries of a served slot, and since when.
 type origin struct {
-	giver  handoff.Peer
+	handoff.Origin
 	opened int64 // ms
 }
 
-// noteOrigin follows the beginning of an import. mu is held.
-func (t *Transfer) noteOrigin(w *Window) {
-	delete(t.origins, w.slot)
-	if !t.o.Replicated || !w.Sole || w.Lent || !w.Filter.IsZero() {
+// NoteOrigin implements handoff.Moves.
+func (t *Transfer) NoteOrigin(slot uint16, o handoff.Origin) {
+	if !t.o.Replicated {
+		return
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.setOrigin(slot, origin{o, t.eng.Now()})
+}
+
+// setOrigin runs under mu.
+func (t *Transfer) setOrigin(slot uint16, o origin) {
+	if o.Giver == (handoff.Peer{}) && o.Backup == (handoff.Peer{}) {
+		delete(t.origins, slot)
 		return
 	}
 
 	if t.origins == nil {
-		t.origins = map[uint16]origin{}
+		t.origins = map[uint16]*origin{}
 	}
-	t.origins[w.slot] = origin{giver: w.From.Peer, opened: w.opened}
+	t.origins[slot] = new(o)
 }
 
 func (t *Transfer) originOf(slot uint16) origin {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	return t.origins[slot]
+	if o := t.origins[slot]; o != nil {
+		return *o
+	}
+
+	return origin{}
 }
 
-// ForgetOrigin says that what the giver of a slot has kept is of no more use as its copies.
-func (t *Transfer) ForgetOrigin(slot uint16) {
+// OriginOf returns who has kept entries of a slot that may become its copies.
+func (t *Transfer) OriginOf(slot uint16) handoff.Origin { return t.originOf(slot).Origin }
+
+// ForgetOrigin says that what a process has kept of a slot is of no more use as its copies.
+func (t *Transfer) ForgetOrigin(slot uint16, keeper handoff.Peer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	delete(t.origins, slot)
+	switch o := t.origins[slot]; {
+	case o == nil:
+	case o.Giver == keeper: // that comes when the move is over, and with it the backup
+		delete(t.origins, slot)
+	case o.Backup == keeper:
+		o.Backup = handoff.Peer{}
+		t.setOrigin(slot, *o)
+	}
 }
 
-// TakenFrom tells whether a slot holds nothing but the entries of a giver and what clients have made of them,
-// and whether all of those have arrived.
-func (t *Transfer) TakenFrom(slot uint16, giver handoff.Peer) (taken, complete bool) {
-	return t.originOf(slot).giver == giver, t.Window(slot) == nil
-}
+// Importing tells whether entries of a slot have yet to arrive.
+func (t *Transfer) Importing(slot uint16) bool { return t.Window(slot) != nil }
 
 // ChangedSinceTaken returns the fingerprints of the keys that clients have changed since a slot was taken.
 // known is false if the change log cannot tell.
 func (t *Transfer) ChangedSinceTaken(slot uint16) (fingerprints []uint32, known bool) {
-	opened := t.originOf(slot).opened
+	o := t.originOf(slot)
+	opened := o.opened
 	log := t.eng.Changes(slot, false)
 
 	// Changes are listed during an import, but one may be over within its first millisecond.
@@ -82,7 +162,7 @@ func (t *Transfer) ChangedSinceTaken(slot uint16) (fingerprints []uint32, known 
 	}
 
 	for _, c := range log.Keys {
-		if c.At >= opened {
+		if c.At >= opened && !slices.Contains(o.Latest, c) {
 			fingerprints = append(fingerprints, c.Fingerprint)
 		}
 	}

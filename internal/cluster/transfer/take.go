@@ -3,7 +3,6 @@ package transfer
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 	"time"
 
@@ -146,16 +145,7 @@ func (s *source) insist(call func(context.Context) (resp.Value, error)) (resp.Va
 
 // store adds the entries of one slot, and counts them in r.
 func (t *Transfer) store(w *Window, packed []byte, at int64, r *round) (large []begun, err error) {
-	mostKeys := math.MaxInt
-	mostBytes := math.MaxInt
-	copies := t.copies
-	if copies != nil && len(packed) > 0 {
-		mostKeys, mostBytes = copies.Burst()
-		defer copies.Collect()
-	}
-
 	var e entry
-	var keys, bytes int // since the copies last collected them
 	for len(packed) > 0 {
 		packed, err = e.unpack(packed)
 		if err != nil {
@@ -168,14 +158,6 @@ func (t *Transfer) store(w *Window, packed []byte, at int64, r *round) (large []
 		}
 		r.keys++
 		r.bytes += len(e.key) + len(e.value)
-
-		keys++
-		bytes += len(e.key) + len(e.value)
-		if keys >= mostKeys || bytes >= mostBytes {
-			copies.Collect()
-			keys = 0
-			bytes = 0
-		}
 	}
 
 	return large, nil

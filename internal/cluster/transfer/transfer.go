@@ -57,8 +57,6 @@ type Options struct {
 
 // Copies is the part of replica.Streams by which an import avoids overrunning them.
 type Copies interface {
-	Burst() (keys, bytes int)
-	Collect()
 	AwaitRoom(ctx context.Context, patience time.Duration)
 }
 
@@ -72,6 +70,7 @@ type Transfer struct {
 	windows   atomic.Int64 // how many are open
 	tables    atomic.Pointer[tables]
 	figures   counters
+	standbys  standbys
 	rate      atomic.Int64 // keys per second and source
 	bytes     atomic.Int64
 	paused    atomic.Bool
@@ -93,8 +92,8 @@ type Transfer struct {
 
 	cut map[uint16]reconcile.Gap // by slot, under mu: see CutOff
 
-	origins map[uint16]origin // by slot, under mu: reserve.go
-	seed    maphash.Seed      // for loan.hottest
+	origins map[uint16]*origin // by slot, under mu: reserve.go
+	seed    maphash.Seed       // for loan.hottest
 }
 
 // tables have a place per slot. They are made when the first slot moves.
@@ -158,8 +157,7 @@ func (t *Transfer) Import(slot uint16, in handoff.Import) {
 	if t.closed {
 		return
 	}
-	w := &Window{Import: in, t: t, slot: slot, opened: t.eng.Now()}
-	t.noteOrigin(w)
+	w := &Window{Import: in, t: t, slot: slot, opened: t.eng.Now(), sieve: new(sieve)}
 	if !in.Filter.IsZero() {
 		w.filters = append(w.filters, in.Filter)
 	}
@@ -235,6 +233,7 @@ func (t *Transfer) end(w *Window, tell bool) {
 		return
 	}
 	w.src.remove(w, tell)
+	t.releaseBackup(w)
 	next := t.dequeue(w.slot)
 	if next != nil {
 		t.sourceOf(next.From.Peer).add(next)
@@ -254,7 +253,7 @@ func (t *Transfer) CloseAll() {
 	}
 }
 
-// Adopted closes the windows whose source is gone.
+// Adopted closes the windows whose source is gone, unless it has a backup.
 func (t *Transfer) Adopted(targets *handoff.Targets) {
 	if !t.Open() {
 		return
@@ -262,8 +261,10 @@ func (t *Transfer) Adopted(targets *handoff.Targets) {
 	gone := func(p handoff.Peer) bool { return !slices.Contains(targets.Members, p) }
 	t.unqueue(gone)
 	for _, w := range t.openOf(gone) {
-		t.cutOff(w)
-		t.end(w, false)
+		t.cutOff(w) // a backup may lack the cold keys
+		if !t.turnToBackup(w, gone) {
+			t.end(w, false)
+		}
 	}
 }
 

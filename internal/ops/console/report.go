@@ -83,7 +83,8 @@ func (p *clusterReport) compact() any {
 
 		Version      any      `json:"version,omitempty"`       // hides the member's
 		VersionIndex int      `json:"version_index,omitempty"` // in Versions
-		Copies       [4]int64 `json:"copies,omitzero"`         // the fields of controlapi.Copies
+		Copies       [4]int64 `json:"copies,omitzero"`         // the first fields of controlapi.Copies
+		Refill       [3]int64 `json:"refill,omitzero"`         // the others
 	}
 	members := make([]member, len(p.Members))
 	var text []byte
@@ -105,7 +106,8 @@ func (p *clusterReport) compact() any {
 		}
 		c := m.Figures.Copies
 		members[i] = member{Member: m, Values: string(text[1:]), VersionIndex: slices.Index(versions, m.Version),
-			Copies: [...]int64{c.CopiedKeys, c.MeasuredKeys, c.CopiedReads, c.MeasuredReads}}
+			Copies: [...]int64{c.CopiedKeys, c.MeasuredKeys, c.CopiedReads, c.MeasuredReads},
+			Refill: [...]int64{c.RefillKeys, c.RefillLeftKeys, c.RefillRate}}
 	}
 	return struct {
 		*clusterReport

@@ -21,6 +21,7 @@ func copiesOf(r *history.Row) controlapi.Copies {
 	return controlapi.Copies{
 		CopiedKeys: r.V[history.CopiedKeys], MeasuredKeys: r.V[history.MeasuredKeys],
 		CopiedReads: r.V[history.CopiedReads], MeasuredReads: r.V[history.MeasuredReads],
+		RefillKeys: r.V[history.RefillKeys], RefillLeftKeys: r.V[history.RefillLeftKeys], RefillRate: r.V[history.RefillRate],
 	}
 }
 

@@ -48,6 +48,9 @@ var labels = [history.NumSeries]struct{ en, zh, unit string }{
 	history.CopiedReads:    {"Recent hits with a copy", "有副本的近期命中", ""},
 	history.MeasuredReads:  {"Recent hits checked for a copy", "已检查副本的近期命中", ""},
 	history.AwaitedKeys:    {"Keys still to arrive", "尚待迁入的键", ""},
+	history.RefillKeys:     {"Keys in the refill of copies", "副本补齐涉及的键", ""},
+	history.RefillLeftKeys: {"Keys left in the refill", "副本补齐剩余的键", ""},
+	history.RefillRate:     {"Keys refilled a second", "每秒补齐的键", ""},
 }
 
 // number writes 15200 as 15,200, and a small fraction with two digits.

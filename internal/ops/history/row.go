@@ -53,6 +53,9 @@ const (
 	CopiedReads
 	MeasuredReads
 	AwaitedKeys
+	RefillKeys
+	RefillLeftKeys
+	RefillRate
 	NumSeries
 )
 
@@ -83,6 +86,7 @@ var series = [NumSeries]struct {
 	MemoryPressure: {"memory_pressure", Level}, CPUPressure: {"cpu_pressure", Level},
 	CopiedKeys: {"copied_keys", Level}, MeasuredKeys: {"measured_keys", Level},
 	CopiedReads: {"copied_reads", Level}, MeasuredReads: {"measured_reads", Level}, AwaitedKeys: {"awaited_keys", Level},
+	RefillKeys: {"refill_keys", Level}, RefillLeftKeys: {"refill_left_keys", Level}, RefillRate: {"refill_rate", Level},
 }
 
 func (s Series) String() string { return series[s].name }

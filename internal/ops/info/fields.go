@@ -291,8 +291,8 @@ func traffic(s *stats.Node) []Field {
 		counter("total_net_repl_output_bytes", 0).exporter("redis_net_repl_output_bytes_total"),
 		counter("rejected_connections", s.Sessions.Rejected).exporter("redis_rejected_connections_total").
 			metric("ringcache_sessions_rejected_total", "Connections that were refused: limits, protected mode."),
-		field("sync_full", 0).exporter("redis_replica_resyncs_full"),
-		field("sync_partial_ok", 0).exporter("redis_replica_partial_resync_accepted"),
+		field("sync_full", s.Replication.FullSyncs).exporter("redis_replica_resyncs_full"),
+		field("sync_partial_ok", s.Replication.PartialSyncs).exporter("redis_replica_partial_resync_accepted"),
 		field("sync_partial_err", 0).exporter("redis_replica_partial_resync_denied"),
 	}
 }
@@ -319,8 +319,16 @@ func replication(s *stats.Node) []Field {
 		field("ringcache_replica_slots", all.Slots),
 		field("ringcache_replica_slots_complete", all.Complete),
 		field("ringcache_replica_sent", all.Sent),
-		field("ringcache_replica_resyncs", r.Resyncs),
-		field("ringcache_replica_lost", r.Lost),
+		counter("ringcache_replica_resyncs", r.Resyncs).
+			metric("ringcache_replica_resyncs_total", "Slots whose replicas had to begin anew."),
+		counter("ringcache_replica_lost", r.Lost).
+			metric("ringcache_replica_overflowed_changes_total", "Changes for which the queue of a holder had no room. Their keys are refilled."),
+		field("ringcache_replica_refill_keys", r.RefillKeys).
+			metric("ringcache_replica_refill_keys", "Keys of this node that the running refills of its replicas have to go through."),
+		field("ringcache_replica_refill_left_keys", r.RefillLeftKeys).
+			metric("ringcache_replica_refill_left_keys", "Of those, the keys that are still to come."),
+		field("ringcache_replica_refill_left_seconds", decimal{r.RefillLeft.Seconds(), 1}).
+			metric("ringcache_replica_refill_left_seconds", "How long the refills will take at their pace so far; 0 if that is not known."),
 		field("ringcache_replica_copied_keys", r.CopiedKeys).
 			metric("ringcache_replica_copied_keys", "Of the measured keys, those that have a replica at the node that would take over."),
 		field("ringcache_replica_measured_keys", r.MeasuredKeys).

@@ -139,6 +139,7 @@ const (
 	RCStanding
 	RCTenure
 	RCCopy
+	RCCopies
 	RCLoad
 	RCLink
 	RCLinks

@@ -67,6 +67,8 @@ var internalCommands = group(Command{Group: "internal", Since: sinceFirst, Flags
 	{ID: RCCopy, Usage: "RC.COPY node-id boot:int stream:int number:int sent:int age:int count:int sum:int heads [data...]",
 		Flags:   Loading | Stale,
 		Summary: "Gives this node copies of what the peer serves.", Complexity: linear("number of records")},
+	{ID: RCCopies, Usage: "RC.COPIES batch", Flags: Loading | Stale,
+		Summary: "Is RC.COPY in one argument. The batch says whether it wants a reply.", Complexity: linear("number of records")},
 	{ID: RCLink, Usage: "RC.LINK question", Flags: Loading | Stale | SkipSlowLog,
 		Summary: "Tells a node of a linked cluster what has changed, within a second.", Complexity: linear("number of keys")},
 	{ID: RCLinks, Usage: "RC.LINKS digest [records]", Flags: Loading | Stale,

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Copies says how many keys, and how many recent hits, have a copy at the member that would take
@@ -14,6 +15,12 @@ type Copies struct {
 	MeasuredKeys  int64 `json:"measured_keys"`
 	CopiedReads   int64 `json:"copied_reads"`
 	MeasuredReads int64 `json:"measured_reads"`
+
+	// While copies are refilled: the keys that this has to go through, those still to come, and how many
+	// a second it does; 0 if that is not known yet.
+	RefillKeys     int64 `json:"refill_keys,omitempty"`
+	RefillLeftKeys int64 `json:"refill_left_keys,omitempty"`
+	RefillRate     int64 `json:"refill_rate,omitempty"`
 }
 
 // Add adds the counts of another member.
@@ -22,6 +29,23 @@ func (c *Copies) Add(other Copies) {
 	c.MeasuredKeys += other.MeasuredKeys
 	c.CopiedReads += other.CopiedReads
 	c.MeasuredReads += other.MeasuredReads
+	c.RefillKeys += other.RefillKeys
+	c.RefillLeftKeys += other.RefillLeftKeys
+	c.RefillRate += other.RefillRate
+}
+
+// Refill describes the progress of a refill; "" if there is none.
+func (c Copies) Refill() string {
+	if c.RefillLeftKeys <= 0 || c.RefillKeys < c.RefillLeftKeys {
+		return ""
+	}
+
+	text := fmt.Sprintf("%d%% of %d keys", 100*(c.RefillKeys-c.RefillLeftKeys)/c.RefillKeys, c.RefillKeys)
+	if c.RefillRate > 0 {
+		text += fmt.Sprintf(", about %v left", time.Duration(max(c.RefillLeftKeys/c.RefillRate, 1))*time.Second)
+	}
+
+	return text
 }
 
 // OfKeys returns the share of the keys that have a copy, or -1 if it is not known.

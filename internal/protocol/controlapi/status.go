@@ -198,7 +198,11 @@ func Unreplicated(nodes []Node) string {
 		case e.moving() || e.Figures.View != nodes[0].Figures.View:
 			return e.Addr + " is moving slots or keys"
 		case e.Figures.CopiesMissing > 0:
-			return fmt.Sprintf("%s is still copying %d slots", e.Addr, e.Figures.CopiesMissing)
+			why := fmt.Sprintf("%s is still copying %d slots", e.Addr, e.Figures.CopiesMissing)
+			if refill := e.Figures.Copies.Refill(); refill != "" {
+				why += ": " + refill
+			}
+			return why
 		}
 	}
 	return ""

@@ -44,8 +44,12 @@ const (
 	// ExactHandovers dates no handover later than the taker's first changes.
 	ExactHandovers = KeptCopies
 
+	// SteadyCopies adds RC.COPIES with its records, and backups. Such a node keeps copies that have
+	// fallen behind or are moving, until their successors are complete.
+	SteadyCopies Level = 3
+
 	// Current is the level of this build.
-	Current = KeptCopies
+	Current = SteadyCopies
 )
 
 // Has reports whether a node of this level has a feature.

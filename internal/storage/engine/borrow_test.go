@@ -21,7 +21,7 @@ func TestBorrowedKeysAndValuesMayBeWritten(t *testing.T) {
 }
 
 func testBorrowed(t *testing.T, e *Engine, size int, full bool) {
-	f := subscribe(t, e, 1, 1<<14)
+	f := subscribe(t, e, 1)
 	name := []byte("the name of another key")
 	value := append(append([]byte(nil), name...), bytes.Repeat([]byte("v"), size)...)
 	n := len(name)
@@ -44,7 +44,7 @@ func testBorrowed(t *testing.T, e *Engine, size int, full bool) {
 		}
 		mustSet(t, e, 1, []byte("source"), value, 0)
 		mustSet(t, e, 1, name, value, 0) // some rounds replace it, in its place or not
-		f.Read(nil, 1<<20)
+		f.Read()
 		source := []byte("source")
 		if round%2 == 1 {
 			source = name
@@ -65,7 +65,7 @@ func testBorrowed(t *testing.T, e *Engine, size int, full bool) {
 		if got, _, err := e.Get(1, wantKey, nil); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("round %d: key %q holds %.40q, want %.40q", round, wantKey, got, want)
 		}
-		events, _ := f.Read(nil, 1<<20)
+		events := f.Read()
 		if ev := events[len(events)-1]; ev.Kind != EventWrite || !bytes.Equal(ev.Key, wantKey) {
 			t.Fatalf("round %d: the event is %v of %.40q, want a write of %.40q", round, ev.Kind, ev.Key, wantKey)
 		}

@@ -212,7 +212,7 @@ func TestCompressionKeepsOrderHeatAndDeadlines(t *testing.T) {
 	}
 
 	before := queues()
-	feed := e.shards[0].subscribe(16, nil)
+	feed := e.shards[0].recordEvents()
 	compressAll(e)
 	for e.compression.compressor.work(1<<30, true) {
 	}
@@ -223,7 +223,7 @@ func TestCompressionKeepsOrderHeatAndDeadlines(t *testing.T) {
 			t.Errorf("lane %s has changed", lane)
 		}
 	}
-	if events, lost := feed.Read(nil, 1); len(events) > 0 || lost > 0 {
+	if events := feed.Read(); len(events) > 0 {
 		t.Errorf("a feed has heard %v", events)
 	}
 }

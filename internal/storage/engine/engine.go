@@ -154,8 +154,7 @@ type Engine struct {
 	undos     sync.Pool    // of idle *Undo
 	undoBytes atomic.Int64 // see maxUndo
 
-	limitMu   sync.Mutex // serialises changes of limit and policy; never taken under a shard lock
-	shrinking func()     // see WhileShrinking; limitMu guards it
+	limitMu sync.Mutex // serialises changes of limit and policy; never taken under a shard lock
 
 	logsDepartures bool
 

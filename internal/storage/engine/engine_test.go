@@ -181,7 +181,7 @@ func TestClosedEngineRefuses(t *testing.T) {
 	e.SetServing(1, true)
 	_, _, err := e.Get(1, []byte("k"), nil)
 	_, errDelete := e.Delete(1, []byte("k"))
-	_, errFeed := e.SubscribeAll(1, nil)
+	_, errFeed := e.SubscribeAll(unheard)
 	if err != errs.ErrClosed || errDelete != errs.ErrClosed || errFeed != errs.ErrClosed {
 		t.Fatalf("%v, %v, %v", err, errDelete, errFeed)
 	}
@@ -314,8 +314,7 @@ func TestAllocations(t *testing.T) {
 	mustSet(t, e, 1, key, value, c.in(1000))
 	feedEngine, _ := newTest(t, Options{})
 	mustSet(t, feedEngine, 1, key, value, 0)
-	feed := subscribe(t, feedEngine, 1, 64)
-	events := make([]Event, 0, 64)
+	feed := feedEngine.shards[feedEngine.ShardOf(1)].subscribe(&unheard)
 	i := 0
 	for name, fn := range map[string]func(){
 		"get hit":        func() { e.Get(1, key, dst) },
@@ -348,7 +347,7 @@ func TestAllocations(t *testing.T) {
 		"delete miss": func() { e.Delete(1, value[:5]) },
 		"write with feed": func() {
 			feedEngine.Set(1, key, value, 0)
-			events, _ = feed.Read(events[:0], 64)
+			feed.Drain()
 		},
 	} {
 		fn() // what is kept for reuse is made by the first call

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -9,11 +8,46 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
-	"github.com/ringcache/ringcache/internal/lib/errs"
 )
 
-func subscribe(t *testing.T, e *Engine, slot uint16, size int) *Feed {
-	f := e.shards[e.ShardOf(slot)].subscribe(size, nil)
+// recorder is a Feed whose events are kept until a test reads them.
+type recorder struct {
+	*Feed
+	kept []Event // guarded by the shard lock
+}
+
+// unheard is a Subscriber that does nothing with its events.
+var unheard = Subscriber{Wants: func(uint16) bool { return true }, Wake: func(int) {}, Take: func(int, []Event) {}}
+
+func (s *shard) recordEvents() *recorder {
+	r := new(recorder)
+	to := unheard
+	to.Take = func(_ int, events []Event) {
+		for _, ev := range events {
+			ev.Key = append([]byte(nil), ev.Key...)
+			r.kept = append(r.kept, ev)
+		}
+	}
+	r.Feed = s.subscribe(&to)
+
+	return r
+}
+
+// Read returns the events since the last call.
+func (r *recorder) Read() []Event {
+	r.Drain()
+
+	r.s.mu.Lock()
+	defer r.s.unlock()
+
+	events := r.kept
+	r.kept = nil
+
+	return events
+}
+
+func subscribe(t *testing.T, e *Engine, slot uint16) *recorder {
+	f := e.shards[e.ShardOf(slot)].recordEvents()
 	t.Cleanup(f.Close)
 	return f
 }
@@ -21,7 +55,7 @@ func subscribe(t *testing.T, e *Engine, slot uint16, size int) *Feed {
 func TestFeedReportsEveryKindInOrder(t *testing.T) {
 	e, c := newTest(t, Options{Shards: 1, MaxBytes: 1536})
 	mustSet(t, e, 1, []byte("before"), nil, 0)
-	f := subscribe(t, e, 1, 4096)
+	f := subscribe(t, e, 1)
 	mustSet(t, e, 1, []byte("a"), []byte("1"), c.in(5))
 	tx := e.LockAny(1)
 	tx.SetDeadline([]byte("a"), c.in(7))
@@ -39,105 +73,93 @@ func TestFeedReportsEveryKindInOrder(t *testing.T) {
 	e.DropSlot(1)
 	e.Flush()
 	var got []string
-	events, lost := f.Read(nil, 100)
-	for i, ev := range events {
-		if ev.Number != uint64(i+1) {
-			t.Errorf("event %d has number %d", i, ev.Number)
-		}
+	for _, ev := range f.Read() {
 		got = append(got, fmt.Sprintf("%v %d %s %d", ev.Kind, ev.Slot, ev.Key, max(0, ev.Deadline-1_000_000)))
 	}
 	want := []string{
 		"write 1 a 5", "ttl 1 a 7", "delete 1 before 0", "write 1 b 0", "invalidate 1 b 0", "expire 1 a 7",
 		"write 2 c 0", "evict 2 c 0", "write 1 d 0", "invalidate 1 d 0", "flush 65535  0",
 	}
-	if strings.Join(got, "\n") != strings.Join(want, "\n") || lost != 0 {
-		t.Fatalf("lost %d, got\n%s\nwant\n%s", lost, strings.Join(got, "\n"), strings.Join(want, "\n"))
+	if strings.Join(got, "\n") != strings.Join(want, "\n") {
+		t.Fatalf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
-func TestFeedShowsAGapAndNeverBlocks(t *testing.T) {
-	for _, tc := range []struct {
-		name      string
-		writes    int
-		key       string
-		kept      int
-		firstLeft uint64
-	}{
-		{"room for all", 10, "k", 10, 1},
-		{"one too many", 11, "k", 10, 2},
-		{"several rounds", 1000, "k", 10, 991},
-		{"long keys shorten it", 10, strings.Repeat("k", feedKeyBytes*5/2), 4, 7},
-		{"one key above the whole ring", 3, strings.Repeat("k", 20*feedKeyBytes), 1, 3},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			e, _ := newTest(t, Options{})
-			f := subscribe(t, e, 1, 10)
-			for range tc.writes {
-				mustSet(t, e, 1, []byte(tc.key), nil, 0)
+func TestBurstInOneShardOverflowedItsFeed(t *testing.T) {
+	for _, padding := range []int{0, feedKeyBytes / 3, 5 * feedKeyBytes} {
+		e, _ := newTest(t, Options{})
+		f := subscribe(t, e, 1)
+		key := func(i int) string { return fmt.Sprint(strings.Repeat("k", padding), i/2) }
+
+		const writes = 20 * feedEvents
+		for i := range writes {
+			mustSet(t, e, 1, []byte(key(i)), nil, 0)
+		}
+
+		events := f.Read()
+		if held := e.Stats().FeedBytes; len(events) != writes || held > 4*feedKeyBytes {
+			t.Fatalf("%d of %d events have come, and the feed holds %d bytes", len(events), writes, held)
+		}
+		for i, ev := range events {
+			if string(ev.Key) != key(i) || ev.Created != (i%2 == 0) {
+				t.Fatalf("event %d is %+v", i, ev)
 			}
-			events, lost := f.Read(nil, 3)
-			if len(events) != min(3, tc.kept) || events[0].Number != tc.firstLeft || lost != tc.firstLeft-1 {
-				t.Fatalf("first read: %d events from %d, lost %d", len(events), events[0].Number, lost)
-			}
-			events, lost = f.Read(events, 100)
-			if len(events) != tc.kept || lost != 0 || events[len(events)-1].Number != uint64(tc.writes) {
-				t.Fatalf("in all %d events, lost %d more", len(events), lost)
-			}
-			events, lost = f.Read(nil, 100)
-			if len(events) != 0 || lost != 0 {
-				t.Fatalf("read again: %d events, lost %d", len(events), lost)
-			}
-		})
+		}
+	}
+}
+
+func TestLowerLimitOverflowedTheFeeds(t *testing.T) {
+	e, _ := newTest(t, Options{MaxBytes: 8 << 20, Shards: 1})
+	for i := range 15_000 {
+		mustSet(t, e, 1, keyFor(i), make([]byte, 500), 0)
+	}
+
+	f := subscribe(t, e, 1)
+	before := e.Stats().Keys
+	if err := e.SetOutside(4 << 20); err != nil {
+		t.Fatal(err)
+	}
+
+	evicted := int(before - e.Stats().Keys)
+	if read := len(f.Read()); read != evicted || evicted < 2000 {
+		t.Errorf("%d of %d evictions were read", read, evicted)
 	}
 }
 
 func TestFeedWakesAndCloses(t *testing.T) {
 	e, _ := newTest(t, Options{})
-	f := subscribe(t, e, 1, 4096)
+	f := subscribe(t, e, 1)
 	wakes := 0
-	f.wake = func() { wakes++ }
-	f.Only(func(slot uint16) bool { return slot == 1 })
+	f.to.Wake = func(int) { wakes++ }
+	f.to.Wants = func(slot uint16) bool { return slot == 1 }
 	mustSet(t, e, uint16(1+e.Shards()), []byte("k"), nil, 0)
-	if wakes != 0 || f.Fresh() {
+	if wakes != 0 {
 		t.Fatal("woken without an event")
 	}
 	mustSet(t, e, 1, []byte("k"), nil, 0)
-	if wakes != 1 || !f.Fresh() {
+	if wakes != 1 {
 		t.Fatalf("woken %d times by one event", wakes)
 	}
 	f.Close()
 	f.Close()
 	mustSet(t, e, 1, []byte("k"), nil, 0)
-	if events, _ := f.Read(nil, 100); len(events) != 0 {
+	if events := f.Read(); len(events) != 0 {
 		t.Fatalf("%d events after Close", len(events))
 	}
 	if n := len(e.shards[e.ShardOf(1)].feeds); n != 0 {
 		t.Fatalf("%d feeds are left", n)
-	}
-	for _, bad := range []int{-1, 0, MaxFeedSize + 1} {
-		if _, err := e.SubscribeAll(bad, nil); !errors.Is(err, errs.ErrConfig) {
-			t.Errorf("subscribe %+v: %v", bad, err)
-		}
 	}
 }
 
 // A follower that reads while writers run ends with what the engine holds.
 func TestFeedReplayEqualsStateUnderParallelWriters(t *testing.T) {
 	e, _ := newTest(t, Options{Shards: 2, MaxBytes: 20_000})
-	f := subscribe(t, e, 1, MaxFeedSize/16)
+	f := subscribe(t, e, 1)
 	var writers, reader sync.WaitGroup
 	stop := make(chan struct{})
-	state, number := map[string]bool{}, uint64(0)
+	state := map[string]bool{}
 	apply := func() {
-		events, lost := f.Read(nil, 1000)
-		if lost != 0 {
-			t.Errorf("lost %d events", lost)
-		}
-		for _, ev := range events {
-			number++
-			if ev.Number != number {
-				t.Errorf("event %d comes as %d-th", ev.Number, number)
-			}
+		for _, ev := range f.Read() {
 			switch ev.Kind {
 			case EventWrite:
 				state[string(ev.Key)] = true
@@ -150,7 +172,7 @@ func TestFeedReplayEqualsStateUnderParallelWriters(t *testing.T) {
 		}
 	}
 	wake := await.NewSignal()
-	f.wake = wake.Notify
+	f.to.Wake = func(int) { wake.Notify() }
 	reader.Go(func() {
 		for {
 			select {
@@ -180,10 +202,7 @@ func TestFeedReplayEqualsStateUnderParallelWriters(t *testing.T) {
 	writers.Wait()
 	close(stop)
 	reader.Wait()
-	for last := uint64(1) << 63; last != number; {
-		last = number
-		apply()
-	}
+	apply()
 	n := 0
 	e.KeysInSlot(1, 1<<30, func(key []byte) {
 		n++

@@ -35,7 +35,7 @@ func (e *Engine) ApplyHeatMaps(maps []HeatMap) {
 	if len(maps) == 0 {
 		return
 	}
-	tick := e.tick()
+	second := secondOf(e.now())
 	n := 0
 	for _, m := range maps {
 		n += len(m.Entries) / heatMapEntry
@@ -51,7 +51,7 @@ func (e *Engine) ApplyHeatMaps(maps []HeatMap) {
 		if !s.slot(m.Slot).replica {
 			return
 		}
-		s.timesOf(m.Slot).heated = tick
+		s.timesOf(m.Slot).heated = second
 		if named || r.freq() > 0 {
 			s.setHeat(l, r, h)
 		}

@@ -22,11 +22,11 @@ func TestTheReplacedRecordLeavesLast(t *testing.T) {
 				tx.Touch([]byte("replaced"))
 				tx.Unlock()
 			}
-			f := subscribe(t, e, 1, 1<<12)
+			f := subscribe(t, e, 1)
 			for n := 1000; n < 16_000; n += 1000 {
 				mustSet(t, e, 1, []byte("replaced"), make([]byte, n), c.in(10))
 			}
-			events, _ := f.Read(nil, 1<<12)
+			events := f.Read()
 			evicted := 0
 			for _, ev := range events {
 				if ev.Kind == EventEvict {

@@ -59,16 +59,6 @@ func (e *Engine) SetMaxBytes(n int64) error {
 	return nil
 }
 
-// WhileShrinking names a function that empties the feeds. It is called, without a shard lock, after each segment that
-// is evicted for a lower limit: those go faster than a reader in the background could follow. It must not change
-// the limit or the policy.
-func (e *Engine) WhileShrinking(collect func()) {
-	e.limitMu.Lock()
-	defer e.limitMu.Unlock()
-
-	e.shrinking = collect
-}
-
 // enforceLimit brings ceiling and use to the limit. limitMu is held.
 func (e *Engine) enforceLimit(p *policy) {
 	limit := e.allowed()
@@ -88,9 +78,6 @@ func (e *Engine) enforceLimit(p *policy) {
 			if !e.evictStep(p) && !e.evictStep(e.asLastResort(p)) {
 				e.dropAssemblies(maxTime)
 				runtime.Gosched() // what is used is just being stored or removed
-			}
-			if e.shrinking != nil {
-				e.shrinking()
 			}
 		}
 	}

@@ -26,7 +26,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 		{Engine{}, map[string]string{
 			"now": fresh, "lease": fresh, "observer": fresh, "hash": follows, "seed": kept, "arena": kept, "shards": kept, "mask": follows, "bits": follows,
 			"maxValue": kept, "largeValues": fresh, "maxKey": kept, "used": follows, "reads": fresh, "optimistic": fresh, "births": kept, "_": fresh, "ceiling": fresh, "limit": fresh,
-			"deficit": fresh, "windows": fresh, "hasReplicas": fresh, "replicaShare": fresh, "replicas": fresh, "hitSample": fresh, "flushes": fresh, "policy": fresh, "picks": kept, "file": fresh, "found": fresh, "limitMu": fresh, "shrinking": fresh, "scratch": fresh,
+			"deficit": fresh, "windows": fresh, "hasReplicas": fresh, "replicaShare": fresh, "replicas": fresh, "hitSample": fresh, "flushes": fresh, "policy": fresh, "picks": kept, "file": fresh, "found": fresh, "limitMu": fresh, "scratch": fresh,
 			"closed": fresh, "stop": fresh, "ended": fresh, "background": fresh, "hasSweeper": fresh, "clock": fresh,
 			"realTime": fresh, "dirty": fresh, "wakeSweeper": fresh, "onChange": fresh, "rounds": fresh,
 			"tally": fresh, "curve": fresh, "classes": kept, "outside": fresh, "jobs": fresh, "wake": fresh, "limitReached": fresh,
@@ -38,7 +38,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 		{arena.Arena{}, map[string]string{
 			"mem": kept, "Shape": follows, "mu": fresh, "free": kept,
 			"rows": follows, "empty": follows, "taken": fresh, "slack": fresh, "open": follows, "most": fresh,
-			"stretches": fresh, "stretched": fresh, "huge": fresh}},
+			"gapsReleased": fresh, "stretches": fresh, "stretched": fresh, "huge": fresh}},
 		{shard{}, map[string]string{"shardState": kept, "_": fresh}},
 		{shardState{}, map[string]string{
 			"cells": kept, "sums": follows, "audit": fresh, "readAhead": fresh, "_": fresh, "mu": fresh, "e": follows, "id": follows, "slots": kept, "data": kept, "ghosts": kept, "pages": follows, "keys": follows,

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,8 +23,7 @@ type model struct {
 	file  string // "" = no restarts
 	shape shape
 	clock int64
-	feeds []*Feed // by shard, nil where no slot of the model is
-	buf   []Event
+	feeds []*recorder // by shard, nil where no slot of the model is
 
 	slots    []uint16
 	space    int // keys of a slot
@@ -165,10 +163,10 @@ func (m *model) open(sh shape, seed uint64) error {
 		return err
 	}
 	m.e, m.shape = e, sh
-	m.feeds = make([]*Feed, sh.shards)
+	m.feeds = make([]*recorder, sh.shards)
 	for _, slot := range m.slots {
 		if i := e.ShardOf(slot); m.feeds[i] == nil {
-			m.feeds[i] = e.shards[i].subscribe(1<<13, nil)
+			m.feeds[i] = e.shards[i].recordEvents()
 		}
 	}
 	return e.SetMaxBytes(m.limit) // last, so that the feeds have what it evicts
@@ -264,15 +262,9 @@ func (m *model) enforceLimit() error {
 		if f == nil {
 			continue
 		}
-		m.buf = m.buf[:0]
-		var lost uint64
-		m.buf, lost = f.Read(m.buf, math.MaxInt)
-		if lost != 0 {
-			return fmt.Errorf("feed of shard %d lost %d events", shard, lost)
-		}
-		for _, ev := range m.buf {
+		for i, ev := range f.Read() {
 			if err := m.replay(shard, ev); err != nil {
-				return fmt.Errorf("shard %d event %d %v slot %d key %q: %w", shard, ev.Number, ev.Kind, ev.Slot, ev.Key, err)
+				return fmt.Errorf("shard %d event %d %v slot %d key %q: %w", shard, i, ev.Kind, ev.Slot, ev.Key, err)
 			}
 		}
 	}

@@ -82,7 +82,7 @@ const (
 	toWatches
 	toObserver
 	toFeeds
-	toReserves // see Feed.ForReserves
+	toReserves // see Subscriber.ForReserves
 
 	toWatchers = toWatches | toObserver
 	toAll      = toLog | toWindow | toWatchers | toFeeds
@@ -213,7 +213,7 @@ func (s *shard) deliver(m *mutation, to audience) {
 	}
 	if len(s.feeds) > 0 && to&toFeeds != 0 {
 		for _, f := range s.feeds {
-			if f.only == nil || f.only(m.slot) {
+			if f.to.Wants(m.slot) {
 				f.push(m)
 				s.pending = true
 			}

@@ -35,8 +35,12 @@ type replicaState struct {
 // replicaTimes belong to a replica slot.
 type replicaTimes struct {
 	stored int64  // ms: when its latest copy was stored
-	heated uint32 // the tick at which its owner last told its heat
+	heated uint32 // the second at which its owner last told its heat
+	aged   uint32 // see AgeReplicas
 }
+
+// secondOf is tickOf that does not wrap.
+func secondOf(now int64) uint32 { return uint32(now / 1000) }
 
 func (s *shard) timesOf(slot uint16) *replicaTimes { return &s.replicaTimes[s.e.place(slot)] }
 
@@ -75,7 +79,7 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 		if s.replicaTimes == nil {
 			s.replicaTimes = make([]replicaTimes, len(s.slots))
 		}
-		s.timesOf(slot).heated = s.e.tick()
+		s.timesOf(slot).heated = secondOf(s.e.now())
 		s.chargeReplicas(st.bytes)
 		s.step(slot, 0, int(st.keys)+1, minTime, func(l loc, r record, _ uint64) {
 			if s.e.KeepsReplicas() {
@@ -159,7 +163,7 @@ func (t *Txn) setReplica(w *write) error {
 	times := s.timesOf(t.slot)
 	times.stored = w.now
 	if t.st.keys == 1 {
-		times.heated = tickOf(w.now) // owners tell nothing of empty slots
+		times.heated = secondOf(w.now) // owners tell nothing of empty slots
 	}
 	s.setHasReplicas(true)
 	t.mutated()

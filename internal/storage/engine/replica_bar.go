@@ -83,13 +83,15 @@ func (h Heat) Idle() uint32 { return uint32(h) & (1<<timeBits - 1) }
 
 // gradeOfReplica goes by the moment at which the owner last told the heat of the slot. By the present
 // time, even the hottest key would cool down until the owner comes round again.
-func (s *shard) gradeOfReplica(r record) coldness {
+func (s *shard) gradeOfReplica(r record) coldness { return gradeOf(r.freq(), s.idleOfReplica(r)) }
+
+func (s *shard) idleOfReplica(r record) uint32 {
 	idle := (s.timesOf(r.slot()).heated - r.lo>>timeShift) & (1<<timeBits - 1)
 	if idle >= aheadFrom {
 		idle = 0
 	}
 
-	return gradeOf(r.freq(), idle)
+	return idle
 }
 
 // isHotReplica draws lots within the bar's own grade. By the key's hash, the winners would pile up.

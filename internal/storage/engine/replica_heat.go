@@ -39,14 +39,21 @@ func (t *Txn) StoreReplica(c *Replica) error {
 	} else {
 		err = t.SetReplica(c.Key, c.Type, c.Value, c.Deadline)
 	}
-	if err != nil || c.Heat == 0 || !t.st.replica {
-		return err
+	if err == nil && c.Heat != 0 {
+		t.HeatReplica(c.Key, c.Heat)
+	}
+	return err
+}
+
+// HeatReplica gives a copy the heat of its original, and reports whether there is one. The entries of a
+// reserve that is still being fetched keep their own.
+func (t *Txn) HeatReplica(key []byte, heat Heat) (found bool) {
+	l, r := t.live(key)
+	if l != 0 && t.st.replica {
+		t.s.heatReplica(l, r, heat)
 	}
 
-	if l, r := t.live(c.Key); l != 0 {
-		t.s.heatReplica(l, r, c.Heat)
-	}
-	return nil
+	return l != 0
 }
 
 // admitReplica refuses a copy that could not stay, before anything is evicted for it.
@@ -97,16 +104,65 @@ func (e *Engine) CheckReplica(k KeyHeat, wholeSlot bool, now int64) (has, wanted
 
 	t.now = now
 	if wholeSlot {
-		t.s.timesOf(t.slot).heated = tickOf(now)
+		t.s.timesOf(t.slot).heated = secondOf(now)
 	}
 
-	key := t.SelectName(k.Name)
-	if l, r := t.live(key); l != 0 {
-		t.s.heatReplica(l, r, k.Heat)
+	if t.HeatReplica(t.SelectName(k.Name), k.Heat) {
 		return true, false
 	}
 
 	return false, t.s.wantsReplica(k.Heat, int64(k.Size), wantMargin, now)
+}
+
+// ageEvery is after how many seconds the copies of a slot are walked to hold their idle times at maxIdle.
+const ageEvery = (aheadFrom - maxIdle) / 2
+
+// AgeReplicas lets time pass for the copies of the maps' slots. Their owner then has to tell only the heat of keys
+// that were used since. It may overwrite the maps.
+func (e *Engine) AgeReplicas(slots []HeatMap) {
+	tick := secondOf(e.now())
+	inReplica := func(slot uint16, fn func(*replicaTimes)) {
+		t := e.LockAny(slot)
+		defer t.Unlock()
+
+		if t.st.replica {
+			fn(t.s.timesOf(slot))
+		}
+	}
+
+	due := slots[:0]
+	for _, m := range slots {
+		inReplica(m.Slot, func(times *replicaTimes) {
+			if tick-times.aged < ageEvery {
+				times.heated = tick
+			} else {
+				due = append(due, m)
+			}
+		})
+	}
+
+	// The time in a header wraps, so a copy that is left alone would become hot again.
+	e.eachInSlots(due, func(m *HeatMap, s *shard, _ loc, r record) {
+		if r.freq() == 0 || !s.slot(m.Slot).replica {
+			return
+		}
+		if passed := tick - min(s.timesOf(m.Slot).heated, tick); s.idleOfReplica(r)+passed > maxIdle {
+			r.holdIdle(tick)
+		}
+	})
+	for _, m := range due {
+		inReplica(m.Slot, func(times *replicaTimes) {
+			times.heated = tick
+			times.aged = tick
+		})
+	}
+}
+
+// holdIdle dates the last access of a record maxIdle before a tick.
+func (r *record) holdIdle(tick uint32) {
+	const ticks = 1<<timeBits - 1
+	r.lo = r.lo&^(ticks<<timeShift) | ((tick-maxIdle)&ticks)<<timeShift
+	write32(r.p, r.lo)
 }
 
 // Describe returns the size of a key's value and the heat that its copy should have, without counting.
@@ -117,6 +173,18 @@ func (t *Txn) Describe(key []byte) (size int, heat Heat, found bool) {
 	}
 
 	return t.s.sizeOfValue(r), t.s.heatForReplica(l, r, tickOf(t.Now())), true
+}
+
+// OpenToCopy is OpenToWrite with the heat that the key's copy should have, in one lookup.
+func (t *Txn) OpenToCopy(key []byte) (it Item, pages Pages, heat Heat, found bool) {
+	l, r := t.readable(key)
+	if l == 0 {
+		return it, pages, 0, false
+	}
+
+	heat = t.s.heatForReplica(l, r, tickOf(t.Now()))
+
+	return t.lend(r), t.pagesOf(key, r), heat, true
 }
 
 // heatForReplica is the heat of a record, but the highest for a lasting one as long as those are few:
@@ -160,8 +228,7 @@ func (w *heatWalk) visit(s *shard, l loc, r record) KeyHeat {
 		w.tick = tickOf(s.e.now()) // it may have been read since the walk began
 	}
 	if (w.tick-r.lo>>timeShift)&ticks > maxIdle {
-		r.lo = r.lo&^(ticks<<timeShift) | ((w.tick-maxIdle)&ticks)<<timeShift
-		write32(r.p, r.lo)
+		r.holdIdle(w.tick)
 	}
 
 	w.name = dbkey.Append(w.name[:0], s.e.dbOf(r), s.key(r))

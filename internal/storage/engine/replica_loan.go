@@ -1,6 +1,6 @@
 package engine
 
-// When a member stops for a restart, its copies here become served entries. If their part of the share were
+// When a member stops for a restart or falls silent, its copies here become served entries. If their part of the share were
 // filled with other copies, a full node would evict as many of its own entries, which exist nowhere else. So
 // these stand-ins count against the share until they are copies again, or the loan has run out.
 

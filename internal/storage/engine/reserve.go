@@ -18,15 +18,6 @@ func (e *Engine) SetReserve(slot uint16, on bool) {
 
 func (st *slotState) takesCopies() bool { return st.replica || st.reserve }
 
-// ForReserves makes the feed also report a client's removal of a key that an import window had yet to bring.
-// No entry goes here then, but a reserve still has one.
-func (f *Feed) ForReserves() {
-	f.s.mu.Lock()
-	defer f.s.unlock()
-
-	f.forReserves = true
-}
-
 // tellReserves is the consumer behind toReserves.
 func (s *shard) tellReserves(m *mutation) {
 	if s.slot(m.slot).win == nil {
@@ -34,7 +25,7 @@ func (s *shard) tellReserves(m *mutation) {
 	}
 
 	for _, f := range s.feeds {
-		if f.forReserves && (f.only == nil || f.only(m.slot)) {
+		if f.to.ForReserves && f.to.Wants(m.slot) {
 			f.push(&mutation{key: m.key, slot: m.slot, db: m.db, event: EventDelete})
 			s.pending = true
 		}

@@ -154,11 +154,10 @@ func TestScanReturnsWhatStaysBesideWriters(t *testing.T) {
 			}
 		})
 	}
-	whole := 0
 	for range 8 {
-		var feeds []*Feed
+		var feeds []*recorder
 		for shard := range e.Shards() {
-			f := e.shards[shard].subscribe(1<<16, nil)
+			f := e.shards[shard].recordEvents()
 			feeds = append(feeds, f)
 		}
 		for i := range stay {
@@ -168,10 +167,9 @@ func TestScanReturnsWhatStaysBesideWriters(t *testing.T) {
 		for cursor, first := uint64(0), true; first || cursor != 0; first = false {
 			cursor = e.Scan(cursor, 50, func(key []byte, _ Item) { seen[string(key)]++ })
 		}
-		gone, lost := map[string]bool{}, uint64(0)
+		gone := map[string]bool{}
 		for _, f := range feeds {
-			events, n := f.Read(nil, 1<<16)
-			lost += n
+			events := f.Read()
 			for _, ev := range events {
 				if ev.Kind == EventEvict {
 					gone[string(ev.Key)] = true
@@ -185,18 +183,11 @@ func TestScanReturnsWhatStaysBesideWriters(t *testing.T) {
 				missed++
 			}
 		}
-		if lost > 0 {
-			continue
-		}
-		whole++
 		if missed > 0 {
 			t.Errorf("%d of %d keys were missed or returned twice, %d were evicted", missed, stay, len(gone))
 		}
 	}
 	close(stop)
 	writers.Wait()
-	if whole == 0 {
-		t.Error("every round lost events")
-	}
 	verifyAll(t, e)
 }

@@ -148,7 +148,7 @@ func (s *shard) unlock() {
 	s.pending = false
 	s.mu.Unlock()
 	for _, f := range feeds {
-		f.signal()
+		f.to.Wake(s.id)
 	}
 }
 

@@ -195,18 +195,11 @@ func (s *stress) disturb(r *rand.Rand, feeds *[]*Feed) {
 			s.c.add(maxEra + 1)
 		}
 	case 10, 11:
-		*feeds = append(*feeds, e.shards[r.IntN(e.Shards())].subscribe(64, nil))
+		*feeds = append(*feeds, e.shards[r.IntN(e.Shards())].subscribe(&unheard))
 	case 12, 13:
 		if n := len(*feeds); n > 0 {
 			f := (*feeds)[n-1]
-			last := uint64(0)
-			events, _ := f.Read(nil, 64)
-			for _, ev := range events {
-				if ev.Number <= last {
-					s.t.Errorf("event %d comes after %d", ev.Number, last)
-				}
-				last = ev.Number
-			}
+			f.Drain()
 			if n > 4 {
 				f.Close()
 				*feeds = (*feeds)[:n-1]

@@ -161,7 +161,7 @@ func (t *Txn) gainsByPages(size int) bool {
 
 // isFed reports whether a feed hears of the changes in a slot.
 func (s *shard) isFed(slot uint16) bool {
-	return slices.ContainsFunc(s.feeds, func(f *Feed) bool { return f.only == nil || f.only(slot) })
+	return slices.ContainsFunc(s.feeds, func(f *Feed) bool { return f.to.Wants(slot) })
 }
 
 // openPages begins an edit in pages. A string that had none gets them at Commit.

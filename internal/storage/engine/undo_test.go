@@ -13,7 +13,7 @@ import (
 // ones exist. Key i is in slot i.
 type listeners struct {
 	e     *Engine
-	feeds []*Feed
+	feeds []*recorder
 	watch Watch
 	heard map[string]bool // what does not depend on order or number
 	order []string        // operations and messages
@@ -40,7 +40,9 @@ func newListeners(t *testing.T) *listeners {
 	for i := range audienceKeys {
 		e.OpenWindow(uint16(i), 100)
 	}
-	a.feeds, _ = e.SubscribeAll(100, nil)
+	for i := range e.shards {
+		a.feeds = append(a.feeds, e.shards[i].recordEvents())
+	}
 	e.Observe(a)
 	e.Listen(a)
 	e.Audit(listenersAuditor{a})
@@ -88,7 +90,7 @@ func (a listenersAuditor) Edited(e *Edit) {
 // gather adds those who have to be asked, and returns the entries.
 func (a *listeners) gather() (entries []string) {
 	for _, f := range a.feeds {
-		events, _ := f.Read(nil, 100)
+		events := f.Read()
 		for _, event := range events {
 			a.note("feed", event.Key)
 		}

@@ -181,6 +181,7 @@ func TestOwnerDiesWhileCopying(t *testing.T) {
 	for _, after := range []time.Duration{0, 50 * time.Millisecond, 150 * time.Millisecond, 2 * time.Second} {
 		t.Run(after.String(), func(t *testing.T) {
 			simulate(t, func(t *testing.T, s *Sim) {
+				s.Change = func(o *node.Options) { o.WarmRate = 40_000 } // or the refill would be over at once
 				replicaCluster(t, s, 1, "a", "b", "c")
 				b := s.Get("b")
 				slots := slotsOf(b, "b")
@@ -309,6 +310,7 @@ func TestOwnerAndSuccessorDie(t *testing.T) {
 			put(t, owner, slot, "k", fmt.Sprint(slot), 0)
 		}
 		copied(t, s, 1, "a", "b", "c", "d")
+		pass(time.Second) // until the holders from before the last join have let go
 		die(s, "b", "c")
 		s.Settled(everySlot()...)
 		kept, lost := 0, 0

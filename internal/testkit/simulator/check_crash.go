@@ -26,6 +26,9 @@ type copying struct {
 	lagged time.Time // when a fault of the network last held copies up
 	synced time.Time // changes before this have had the time to reach all copies
 	exits  []exit
+
+	syncedHolders int  // of each slot, when synced was set
+	syncedAtMove  bool // all copies were in their places when the latest move began
 }
 
 // exit is the end of a process whose copies may lack its last changes.
@@ -54,6 +57,7 @@ func (w *world) noteMove(p *process) {
 	}
 
 	s := p.machine.site
+	s.syncedAtMove = s.synced.After(s.moved) && s.syncedHolders > 0 && time.Since(s.synced) < 2*copiedWithin
 	s.moved = time.Now()
 	s.movers++
 	w.values(s, func(_ *key, v *change) { v.copies = 0 })
@@ -81,6 +85,7 @@ func (w *world) observeCopies(s *site) {
 	s.movers = 0
 	if time.Since(s.lagged) >= calmAfter {
 		s.synced = time.Now().Add(-copiedWithin)
+		s.syncedHolders = w.holders(s)
 	}
 }
 
@@ -125,6 +130,9 @@ func (w *world) countCopies(p *process) {
 	complete := w.atRest(s) && s.synced.After(maxTime(s.moved, s.lastHarm))
 	// The nodes that refill p have to keep what they give until it has other copies.
 	refilling := s.movers == 1 && s.moved.Equal(p.born) && !p.warm && !s.lastHarm.After(p.born)
+	// With room, a join ends no copies before others are complete, whoever crashes in it.
+	joined := func(q *process) bool { return s.moved.Equal(q.born) && !q.warm }
+	inJoin := s.movers == 1 && s.filled == 0 && s.syncedAtMove && !s.lastHarm.After(s.synced) && slices.ContainsFunc(s.running(), joined)
 
 	w.values(s, func(_ *key, v *change) {
 		switch {
@@ -132,7 +140,7 @@ func (w *world) countCopies(p *process) {
 			v.copies = 0
 		case complete && v.to.Before(s.synced):
 			v.copies = w.holders(s)
-		case refilling && (v.by != p || !v.confirmed.IsZero()):
+		case refilling && (v.by != p || !v.confirmed.IsZero()), inJoin && v.to.Before(s.synced):
 			v.copies = 1
 		case time.Since(s.lastHarm) > atOnce && v.confirmed.Before(maxTime(s.lastHarm, s.disturbed)):
 			v.copies = 0

@@ -30,7 +30,7 @@ func (w *world) dialer(p *process) func(ctx context.Context, addr string) (net.C
 		if err != nil {
 			return nil, err
 		}
-		return laggingConn{conn, p}, nil
+		return laggingConn{conn, p, addr}, nil
 	}
 }
 

@@ -38,6 +38,7 @@ func Draw(seed uint64) Script {
 	d := &author{Rand: rand.New(rand.NewPCG(seed, 0x72696e67)), up: map[string]bool{}, used: map[string]bool{}}
 	if seed%3 == 2 {
 		d.drawFailovers()
+		d.addPressure()
 		d.addCompression(seed)
 		return d.script
 	}

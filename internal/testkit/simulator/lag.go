@@ -3,6 +3,7 @@ package simulator
 import (
 	"bytes"
 	"net"
+	"slices"
 	"time"
 )
 
@@ -11,12 +12,29 @@ import (
 func (w *world) lag(a Act) bool {
 	last := len(a.Words) - 1
 	delay := w.duration(a.Words[last], 0)
-	senders := w.processes(a.Words[:last])
 
+	return w.delayCopies(w.processes(a.Words[:last]), "", delay)
+}
+
+// slow is lag for the batches that all others send to one holder.
+func (w *world) slow(a Act) bool {
+	holder := w.entry(a.Words[:1])
+	if holder == nil {
+		return false
+	}
+
+	others := slices.DeleteFunc(w.processes([]string{holder.machine.site.name}), func(p *process) bool { return p == holder })
+
+	return w.delayCopies(others, holder.addr(), w.duration(a.Words[1], 0))
+}
+
+// delayCopies takes the place of any earlier delay of the senders. to is the address of a holder; "": all.
+func (w *world) delayCopies(senders []*process, to string, delay time.Duration) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.observe()
 	for _, p := range senders {
+		p.lagsTo.Store(to)
 		p.lag.Store(int64(delay))
 	}
 	w.observe()
@@ -29,11 +47,13 @@ func (p *process) lags() bool { return p.lag.Load() > 0 }
 // laggingConn is a connection that a process has opened.
 type laggingConn struct {
 	net.Conn
-	p *process
+	p  *process
+	to string
 }
 
 func (c laggingConn) Write(b []byte) (int, error) {
-	if delay := c.p.lag.Load(); delay > 0 && bytes.Contains(b, []byte("RC.COPY")) {
+	only := c.p.lagsTo.Load()
+	if delay := c.p.lag.Load(); delay > 0 && (only == "" || only == c.to) && bytes.Contains(b, []byte("RC.COPIES")) {
 		select {
 		case <-time.After(time.Duration(delay)):
 		case <-c.p.killed:

@@ -166,6 +166,24 @@ func (d *author) handOver() {
 	d.restart(running[:1])
 }
 
+// addPressure goes through a finished script. Where copies lag, it may be one holder that is slow, and a job may
+// overflow its queue. It comes last, so that it changes nothing else that a seed draws.
+func (d *author) addPressure() {
+	acts := d.script
+	d.script = nil
+	for _, a := range acts {
+		d.script = append(d.script, a)
+		if a.Verb != "lag" || d.full || !d.chance(30) {
+			continue
+		}
+
+		if d.chance(50) {
+			d.say("slow %c %s", eastNames[d.IntN(2)], a.Words[1])
+		}
+		d.say("job %s %d", a.Words[0], pick(d, []int{90_000, 180_000}))
+	}
+}
+
 // addClients goes through a finished script. It chooses what becomes of copies, has clients renew
 // keys, and keeps them busy while nodes come and go.
 func (d *author) addClients() {

@@ -38,6 +38,7 @@ var verbs = map[string]verb{
 	"loss":   {"PERCENT", 1, (*world).lose},
 	"freeze": {"NODE... DURATION", 2, (*world).freeze},
 	"lag":    {"NODE... DURATION", 2, (*world).lag},
+	"slow":   {"NODE DURATION", 2, (*world).slow},
 	"heal":   {"", 0, func(w *world, _ Act) bool { return w.heal() }},
 	"outage": {"DURATION", 1, (*world).outage},
 	"wait":   {"DURATION|settled|stopped", 1, (*world).wait},
@@ -48,6 +49,7 @@ var verbs = map[string]verb{
 	"use":    {"NODE|SITE [for=DURATION]", 1, (*world).use},
 	"fill":   {"SITE", 1, (*world).fill},
 	"burst":  {"NODE|SITE CHANGES", 2, (*world).burst},
+	"job":    {"NODE KEYS", 2, (*world).job},
 	"crowd":  {"NODE|SITE", 1, (*world).crowd},
 	"check":  {"", 0, func(w *world, _ Act) bool { return w.audit() }},
 

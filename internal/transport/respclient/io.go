@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
@@ -221,8 +222,7 @@ func (c *Conn) writeDirect(req []byte) error {
 	}
 	c.mu.Lock()
 	if n < len(req) && c.err == nil {
-		rest := make([]byte, 0, len(req)-n+len(c.out))
-		c.out = append(append(rest, req[n:]...), c.out...)
+		c.out = slices.Insert(c.out, 0, req[n:]...)
 	}
 	if len(c.out) == 0 {
 		c.busy = false

@@ -220,7 +220,7 @@ func (s *Session) handle(cmd *command.Command, args [][]byte) {
 	case cmd.ID == command.Exec:
 		s.timer.paying = s.multi.account
 		s.endMulti()
-	case len(w.Buf) == s.mark && !s.closing && !s.hasDeferred():
+	case len(w.Buf) == s.mark && !s.closing && !s.hasDeferred() && cmd.ID != command.RCCopies:
 		w.Error("ERR internal error, the command gave no reply")
 	}
 }

@@ -108,8 +108,9 @@ export function usePicture(at, session) {
     const names = Object.keys(picture.total)
     for (const m of picture.members) {
       const [copied_keys, measured_keys, copied_reads, measured_reads] = m.copies ?? []
+      const [refill_keys, refill_left_keys, refill_rate] = m.refill ?? []
       m.figures = Object.fromEntries(m.values.split(' ').map((value, i) => [names[i], +value]))
-      m.figures.copies = { copied_keys, measured_keys, copied_reads, measured_reads }
+      m.figures.copies = { copied_keys, measured_keys, copied_reads, measured_reads, refill_keys, refill_left_keys, refill_rate }
       m.version = picture.versions?.[m.version_index ?? 0]
     }
     if (!at) period = picture.every_ms

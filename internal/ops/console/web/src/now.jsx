@@ -8,7 +8,7 @@ import { Command, connected } from './command.jsx'
 import { Card, Copy, Events, Facts, Headline, Key, Sign, Since, usePage } from './parts.jsx'
 import { href } from './route.js'
 import { SlotMap, troubled } from './slotmap.jsx'
-import { bytes, count, fullTime, micros, percent, say, t, term, when, zone } from './text.js'
+import { bytes, count, duration, fullTime, micros, percent, say, t, term, when, zone } from './text.js'
 
 // screenOf is where a finding can be looked into.
 export const screenOf = ({ rule, addr, cause }) =>
@@ -55,6 +55,19 @@ export function Sentence() {
 // Copied is a measured share, and nothing where there is no measurement.
 const Copied = ({ part, of, words }) => of > 0 && <small class="copied">{words(percent(Math.min(part / of, 1)))}</small>
 
+/**
+ * Refill is the progress of a refill of replicas, and nothing while there is none.
+ * @param {{of?: {refill_keys?: number, refill_left_keys?: number, refill_rate?: number}}} props
+ */
+function Refill({ of: c }) {
+  if (!(c?.refill_left_keys > 0)) return null
+
+  const done = percent(1 - c.refill_left_keys / c.refill_keys)
+  const seconds = Math.ceil(c.refill_left_keys / c.refill_rate)
+
+  return <small class="copied">{c.refill_rate > 0 ? t('refillLeft', done, duration(1000 * seconds)) : t('refill', done)}</small>
+}
+
 export const Totals = ({ of: f }) => (
   <Facts kind="totals" of={[
     [t('figure.hit_ratio'), <>
@@ -67,6 +80,7 @@ export const Totals = ({ of: f }) => (
     [t('figure.keys'), <>
       {count(f.keys)}
       <Copied part={f.copies?.copied_keys} of={f.copies?.measured_keys} words={share => t('copiedKeys', share)} />
+      <Refill of={f.copies} />
     </>],
     [t('clients'), count(f.clients)],
   ]} />

@@ -1,0 +1,246 @@
+package handoff
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// While a slot moves, the entries that have not been fetched are only at the giver. So the third node
+// that had the giver's copies keeps them as a backup:
+//
+//	it agrees to the taker       the copies answer no read and do not take over any more
+//	the giver's stream ends      they have every change that the giver has made
+//	the giver vanishes           the taker fetches the rest from them, behind the same window
+//	the taker has all entries    they go
+//
+// The taker may also claim them as a reserve (reserve.go), and they are then both.
+
+const (
+	// lastChangesWait is how long a taker's claim waits for the end of the giver's stream.
+	lastChangesWait = 2 * time.Second
+	// backupFor is how long a backup waits for the end of its move, of whose progress it hears nothing.
+	backupFor = time.Hour
+)
+
+// backup describes the copies that a slot had when it began to move.
+type backup struct {
+	giver    Peer
+	taker    Peer // zero until this node has agreed to one
+	since    time.Time
+	complete bool // the giver has stopped serving, and all of its changes have arrived
+	// overtaken says that others may have served the slot since. An import that knows of the backup may
+	// still use it, but no further one is told.
+	overtaken bool
+}
+
+// backupExport names a backup between its holder and the taker; other is the one of them that is not this node.
+// The giver stands in the place of an Ask, since the taker may ask many times for one move.
+func backupExport(other, giver Peer) Export { return Export{other, giver.Process()} }
+
+// isBackup tells whether the entries of a slot are a backup and nothing else.
+func (c *Copies) isBackup(slot uint16) bool { return c.tags[slot].Load()&backupCopy != 0 }
+
+// mayBackUp tells whether the copies of a slot can stand for the entries of their process.
+func (b *Barrier) mayBackUp(slot uint16, giver Peer) bool {
+	_, exported := b.exported[slot]
+
+	return !exported && !b.copies.Reserve(slot) && !b.copies.second(slot) && b.alive(giver) && b.isSteady(giver)
+}
+
+// setBackup notes the state of a backup, and lets its taker fetch from it if that is safe.
+func (b *Barrier) setBackup(slot uint16, k backup) {
+	if b.backups == nil {
+		b.backups = map[uint16]backup{}
+	}
+	b.backups[slot] = k
+
+	if b.trusts(k) {
+		b.moves.StandBy(slot, backupExport(k.taker, k.giver))
+	}
+}
+
+// trusts tells whether a backup may replace its giver. Fetched entries do not fade, so one that may
+// lack the last changes will do only where copies would not fade either.
+func (b *Barrier) trusts(k backup) bool { return k.taker != Peer{} && (k.complete || b.keepsCopies) }
+
+// backUp follows an agreement to a taker that is not the process of the slot's copies.
+func (b *Barrier) backUp(slot uint16, taker Peer) {
+	k, known := b.backups[slot]
+	switch {
+	case !known:
+		giver, ok := b.copies.Of(slot)
+		if ok && giver.ID != taker.ID && b.mayBackUp(slot, giver) && b.isSteady(taker) {
+			b.copies.tags[slot].Or(backupCopy)
+			b.setBackup(slot, backup{giver: giver, taker: taker, since: b.now()})
+		}
+	case taker == k.giver || !b.isSteady(taker):
+		b.endBackup(slot)
+	case k.taker == Peer{}:
+		k.taker = taker
+		b.setBackup(slot, k)
+	case k.taker != taker:
+		k.overtaken = true
+		b.backups[slot] = k
+	}
+}
+
+// PassCopies takes the word of a process that it has given a slot up, and has sent all of its changes.
+// That may come before this node has heard from the taker.
+func (b *Barrier) PassCopies(giver Peer, slot uint16) {
+	if sender, ok := b.copies.sender(slot); !ok || sender != giver {
+		return
+	}
+
+	k, known := b.backups[slot]
+	if !known && !b.copies.CrowdedOut(slot) && b.mayBackUp(slot, giver) {
+		k = backup{giver: giver, since: b.now()}
+	}
+	if k.giver != giver {
+		b.dropCopies(slot)
+		return
+	}
+
+	k.complete = true
+	b.copies.tags[slot].Or(backupCopy | unclaimedCopy)
+	b.setBackup(slot, k)
+}
+
+// listBackups returns those that an asker may rely on, by the processes of their givers.
+func (b *Barrier) listBackups(q *Request) (list []Exported) {
+	byGiver := map[uint64]*Set{}
+	for slot := range SlotsOf(q.Ranges) {
+		k, known := b.backups[slot]
+		if !known || k.taker != q.From || k.overtaken {
+			continue
+		}
+
+		giver := k.giver.Process()
+		if byGiver[giver] == nil {
+			byGiver[giver] = new(Set)
+		}
+		byGiver[giver].Add(slot)
+	}
+
+	for _, giver := range slices.Sorted(maps.Keys(byGiver)) {
+		list = append(list, Exported{giver, byGiver[giver].Ranges()})
+	}
+
+	return list
+}
+
+// noteBackups keeps what a member says of its backups until their slots are merged.
+func (b *Barrier) noteBackups(holder Peer, list []Exported) {
+	for _, some := range list {
+		for slot := range SlotsOf(some.Ranges) {
+			if b.gained.Has(slot) {
+				all := b.unmerged[slot]
+				all.backup = Export{holder, some.Ask}
+				b.unmerged[slot] = all
+			}
+		}
+	}
+}
+
+// backupOf returns where the entries of a branch can be had if its giver vanishes; zero: nowhere.
+func (b *Barrier) backupOf(slot uint16, part *reported) Export {
+	offered := b.unmerged[slot].backup
+	if !part.Live || offered != backupExport(offered.Peer, part.from.Peer) {
+		return Export{}
+	}
+
+	return offered
+}
+
+// rescues tells whether a backup is all that is left of entries which its taker still wants.
+func (b *Barrier) rescues(slot uint16) bool {
+	k, known := b.backups[slot]
+
+	return known && b.trusts(k) && !b.alive(k.giver) && !b.retired
+}
+
+// forgetBackup ends the taker's right to fetch, and leaves the entries as they are.
+func (b *Barrier) forgetBackup(slot uint16) {
+	if _, known := b.backups[slot]; known {
+		delete(b.backups, slot)
+		b.moves.StandBy(slot, Export{})
+	}
+}
+
+// endBackup also drops the entries, unless the taker has made them its own copies.
+func (b *Barrier) endBackup(slot uint16) {
+	giver := b.backups[slot].giver
+	b.forgetBackup(slot)
+
+	if sender, ok := b.copies.sender(slot); ok && (sender == giver || b.copies.isBackup(slot)) {
+		b.dropCopies(slot)
+	}
+}
+
+// reviewBackups follows new targets.
+func (b *Barrier) reviewBackups() {
+	for slot, k := range b.backups {
+		switch {
+		case k.taker != Peer{} && !b.alive(k.taker):
+			b.endBackup(slot)
+		case !b.alive(k.giver) && !k.overtaken:
+			// A giver that died before its last word may never have given the slot up. Then its copies
+			// have to take over as after any crash. If it has, they give way to the taker's branch.
+			if !k.complete {
+				b.copies.tags[slot].And(^uint32(backupCopy))
+			}
+
+			k.overtaken = true
+			b.backups[slot] = k
+		}
+	}
+}
+
+// expireBackups ends those whose taker has never said that it is done.
+func (b *Barrier) expireBackups() {
+	for slot, k := range b.backups {
+		patience := backupFor
+		if k.taker == (Peer{}) {
+			patience = claimWithin
+		}
+		if b.now().Sub(k.since) >= patience {
+			b.endBackup(slot)
+		}
+	}
+}
+
+// claimBackup makes a backup an unclaimed reserve of its taker, if it can be one. It returns why the
+// claim has to come again; "" if it may go ahead.
+func (b *Barrier) claimBackup(taker Peer, slot uint16) string {
+	k, known := b.backups[slot]
+	sender, _ := b.copies.sender(slot)
+
+	switch {
+	case !known || k.taker != taker || sender != k.giver:
+	case k.complete || b.rescues(slot):
+		b.reserve(slot, taker, secondCopy)
+	case b.now().Sub(k.since) < lastChangesWait:
+		return "the last changes of the previous owner are on their way"
+	}
+
+	return ""
+}
+
+// adoptBackup ends the backup of a slot that this node opens itself. If one of the branches was still
+// fetching from it, the rest stays as a part of that branch, which adoptBackup then names.
+func (b *Barrier) adoptBackup(slot uint16, parts []reported) Export {
+	k := b.backups[slot]
+	for _, p := range parts {
+		for _, remainder := range p.Remainders {
+			if b.rescues(slot) && remainder.Holder.Process == k.giver.Process() {
+				b.keepCopies(slot)
+				b.slots.Remove(slot, remainder.Filter().PurgedSince(k.since.UnixMilli(), p.Changes), Redundant)
+				return p.from
+			}
+		}
+	}
+
+	b.endBackup(slot)
+
+	return Export{}
+}

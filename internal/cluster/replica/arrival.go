@@ -1,0 +1,245 @@
+package replica
+
+import (
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+// arrival is a Batch while its records are carried out. The lock of its stream is held.
+type arrival struct {
+	in     *inbound
+	late   int64 // see inbound.late
+	answer Ack
+	stored uint64
+
+	writing handoff.Writing
+	locked  bool
+
+	ahead   []byte           // the records whose keys have not been prefetched
+	fetched int              // how many before them have yet to be carried out
+	parts   uint16           // so far
+	heat    []engine.HeatMap // applied together, since the maps of neighbours share their work
+}
+
+// untold is what has come of the Batches since the last one that was asked.
+type untold struct {
+	unstoredAt int64 // ms: see Ack.Unstored; 0: all were stored
+	refused    slotCount
+}
+
+// holds tells whether a slot takes the copies of the stream. Otherwise the sender will hear of it.
+func (a *arrival) holds(slot uint16) bool {
+	if a.writing.Holds(slot) {
+		return true
+	}
+
+	a.in.untold.refused.add(slot)
+
+	return false
+}
+
+// take carries out the records of a Batch.
+func (v *Receiver) take(a *arrival, b *Batch) {
+	if v.eng.Compressing() { // before the lock, which a takeover waits for
+		b.each(func(r record) { v.eng.CatchUp(len(r.value)) })
+	}
+
+	a.ahead = b.buffer[b.start:]
+	b.each(func(r record) {
+		v.prefetch(a)
+
+		switch r.kind {
+		case recordAsk:
+		case recordReset, recordClaim, recordSettle, recordEnd, recordSeal, recordRank, recordPassed, recordCount:
+			v.unlock(a) // the barrier's lock comes first
+			v.changeSlot(a, &r)
+		default:
+			v.changeCopies(a, &r)
+		}
+	})
+	v.unlock(a)
+
+	if b.Len() == 0 {
+		held := v.run.Copies().Held(a.in.peer)
+		a.answer.Differs = held.Len() != b.Count || sumOf(&held) != b.Sum
+		if a.answer.Differs {
+			a.answer.Held = held.Ranges()
+		}
+	}
+}
+
+// prefetch precedes each record. Now and then it has the keys of the next ones loaded, so that their waits for memory overlap.
+func (v *Receiver) prefetch(a *arrival) {
+	if a.fetched > 0 {
+		a.fetched--
+		return
+	}
+
+	var run keyRun
+	var r record
+	for ; len(a.ahead) > 0 && run.n < len(run.slots); a.fetched++ {
+		a.ahead, _ = r.parse(a.ahead)
+		if r.isPlain() {
+			run.slots[run.n] = r.slot
+			run.names[run.n] = r.key
+			run.n++
+		}
+	}
+	a.fetched--
+
+	v.eng.PrefetchCounts(run.slots[:run.n])
+	v.eng.Prefetch(run.slots[:run.n], run.names[:run.n])
+}
+
+func (v *Receiver) unlock(a *arrival) {
+	if !a.locked {
+		return
+	}
+
+	v.eng.ApplyHeatMaps(a.heat)
+	a.heat = nil
+	a.writing.Unlock()
+	a.locked = false
+}
+
+// changeSlot carries out a record that is for the barrier.
+func (v *Receiver) changeSlot(a *arrival, r *record) {
+	p := a.in.peer
+	refused := &a.in.untold.refused
+
+	switch r.kind {
+	case recordReset:
+		refused.remove(r.slot) // that was about the copies before
+		if r.ttl == resetMirror || v.run.AcceptCopies(p, r.slot, r.ttl == resetSecond) != "" {
+			// What is here of it from before is not kept up to date any more.
+			v.run.EndCopies(p, r.slot)
+			refused.add(r.slot)
+		}
+	case recordClaim:
+		refused.remove(r.slot)
+		if !v.takeClaim(p, r) {
+			refused.add(r.slot)
+		}
+	case recordSettle:
+		v.takeSettlement(p, r)
+	case recordEnd:
+		if r.ttl == endReserve {
+			v.run.DisclaimReserve(p, r.slot)
+		} else {
+			v.run.EndCopies(p, r.slot)
+		}
+	case recordSeal:
+		v.run.SealCopies(p, r.slot, max(v.eng.Now()-a.late-r.ttl, 1))
+	case recordRank:
+		v.run.RankCopies(p, r.slot, r.ttl == resetSecond)
+	case recordPassed:
+		v.run.PassCopies(p, r.slot)
+	case recordCount:
+		a.answer.Keys = v.countCopies(p, r.key)
+	}
+}
+
+// changeCopies carries out a record that is for the engine.
+func (v *Receiver) changeCopies(a *arrival, r *record) {
+	if !a.locked {
+		a.writing = v.run.Copies().Lock(a.in.peer)
+		a.locked = true
+	}
+
+	switch {
+	case r.kind == recordList:
+		v.takeList(a, r.key)
+	case r.kind == recordOffers:
+		v.takeOffers(a, r)
+	case r.kind == recordAged:
+		v.takeAged(a, r)
+	case !a.holds(r.slot):
+	case v.run.Copies().CrowdedOut(r.slot):
+		a.noteUnstored(r)
+	case r.kind == recordClear:
+		v.eng.DropSlot(r.slot)
+	case r.kind == recordDrop && dbkey.IsWhole(r.key):
+		flushed, _ := dbkey.Split(r.key)
+		v.eng.DropDB(r.slot, flushed)
+	case r.kind == recordOutdated:
+		v.removeOutdated(r)
+	case r.kind == recordHeat:
+		a.heat = append(a.heat, engine.HeatMap{Slot: r.slot, Entries: r.key})
+	case v.put(r, a.late):
+		a.stored++
+	default:
+		a.noteUnstored(r)
+	}
+
+	if r.kind == recordPart {
+		a.parts++
+	}
+}
+
+func (a *arrival) noteUnstored(r *record) {
+	a.answer.noteRefusal(r)
+	if r.kind == recordPart {
+		a.answer.Lacked = append(a.answer.Lacked, handoff.Range{First: a.parts, Last: a.parts})
+	}
+}
+
+// put stores or removes one copy, and reports whether it stored. What has no room is not there: an
+// older value must not stay.
+func (v *Receiver) put(r *record, late int64) (stored bool) {
+	tx := v.eng.LockAny(r.slot)
+	defer tx.Unlock()
+	deadline := int64(0)
+	if r.ttl > 0 {
+		deadline = max(tx.Now()+r.ttl-late, 1) // one that has passed removes the key
+	}
+	key := r.key
+	if r.kind == recordPut || r.kind == recordPart || r.kind == recordDrop {
+		key = tx.SelectName(key)
+	}
+	if r.kind == recordSet || r.kind == recordPut || r.kind == recordPart {
+		stored = tx.StoreReplica(&engine.Replica{
+			Key: key, Value: r.value, Type: r.typ, Deadline: deadline,
+			Heat: r.heat, Paged: r.kind == recordPart, Refill: r.why != whyChanged,
+		}) == nil
+	}
+	if !stored {
+		tx.Invalidate(key)
+	}
+	return stored
+}
+
+// conclude notes that a Batch has been taken, and returns its answer.
+func (v *Receiver) conclude(a *arrival, b *Batch) Ack {
+	in := a.in
+	in.number = b.Number
+	v.stored.Add(a.stored)
+
+	untold := &in.untold
+	if b.Mode != Asked {
+		if a.answer.Unstored {
+			untold.unstoredAt = max(untold.unstoredAt, v.eng.Now()-a.answer.UnstoredAge)
+		}
+		return Ack{}
+	}
+
+	answer := &a.answer
+	answer.Heat = true
+	answer.Types = true
+	answer.Seals = true
+	v.noteEvictions(in, answer)
+
+	if untold.unstoredAt != 0 {
+		answer.addUnstored(v.eng.Now() - untold.unstoredAt)
+		untold.unstoredAt = 0
+	}
+	if untold.refused.n > 0 {
+		v.refused.Add(uint64(untold.refused.n))
+		answer.Refused = untold.refused.Ranges()
+		untold.refused = slotCount{}
+	}
+
+	in.answer = *answer
+
+	return in.answer
+}

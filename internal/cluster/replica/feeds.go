@@ -1,0 +1,135 @@
+package replica
+
+import (
+	"math/bits"
+	"sync/atomic"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+// feeds are the engine's changes on their way to the queues.
+type feeds struct {
+	all []*engine.Feed
+	// fresh has a bit for each shard with events. Asking every feed would cost a light load more than its changes.
+	fresh []atomic.Uint64
+}
+
+// beginFeeds subscribes to the changes of the engine. mu is held.
+func (s *Streams) beginFeeds() bool {
+	f := &feeds{fresh: make([]atomic.Uint64, (s.eng.Shards()+63)/64)}
+	subscriber := engine.Subscriber{
+		// Storing a copy of another node is a change too, and must wake nobody.
+		Wants: func(slot uint16) bool { return s.plan.Load().some.Has(slot) },
+		Wake: func(shard int) {
+			f.mark(shard)
+			s.wake()
+		},
+		Take:        s.enqueue,
+		ForReserves: true,
+	}
+
+	var err error
+	f.all, err = s.eng.SubscribeAll(subscriber)
+	if err != nil {
+		s.o.Logger.Warn("no copies are kept", "error", err)
+		return false
+	}
+
+	s.feeds.Store(f)
+	s.eng.SampleHits(true)
+	s.reader.Do(func() { s.wg.Go(s.read) }) // ends at Close
+
+	return true
+}
+
+// endFeeds runs under mu.
+func (s *Streams) endFeeds() {
+	if f := s.feeds.Swap(nil); f != nil {
+		for _, feed := range f.all {
+			feed.Close()
+		}
+	}
+
+	s.eng.SampleHits(false)
+}
+
+func (f *feeds) mark(shard int) {
+	word := &f.fresh[shard/64]
+	if bit := uint64(1) << (shard % 64); word.Load()&bit == 0 {
+		word.Or(bit)
+	}
+}
+
+// wake makes the reader pass over the feeds within gatherFor. The writer sets the timer itself:
+// waking the reader for that would cost a thread's wake-up for every Batch.
+func (s *Streams) wake() {
+	if !s.gathering.Load() && !s.gathering.Swap(true) {
+		s.gathered.Reset(gatherFor)
+	}
+}
+
+// read has the changes sent that have gathered.
+func (s *Streams) read() {
+	for await.Receive(s.ctx, s.gathered.C) {
+		s.gathering.Store(false) // before the pass: what that misses brings about another
+		s.drainFresh()
+
+		for _, t := range s.plan.Load().receivers {
+			t.kickIfDue()
+		}
+	}
+}
+
+// drainFresh queues the changes of all commands that have ended.
+func (s *Streams) drainFresh() {
+	f := s.feeds.Load()
+	if f == nil {
+		return
+	}
+
+	// Whoever finds a bit cleared must also find that feed drained.
+	s.draining.Lock()
+	defer s.draining.Unlock()
+
+	for i := range f.fresh {
+		for marks := f.fresh[i].Swap(0); marks != 0; marks &= marks - 1 {
+			f.all[64*i+bits.TrailingZeros64(marks)].Drain()
+		}
+	}
+}
+
+// drainAll also queues those of commands that have released their shard just now.
+func (s *Streams) drainAll() {
+	if f := s.feeds.Load(); f != nil {
+		for _, feed := range f.all {
+			feed.Drain()
+		}
+	}
+}
+
+// enqueue gives the events of a shard to the queues. The shard's lock is held.
+func (s *Streams) enqueue(shard int, events []engine.Event) {
+	p := s.plan.Load()
+	now := s.eng.Now()
+
+	for i := range events {
+		ev := &events[i]
+		c := change{kind: recordSet, created: ev.Created, slot: ev.Slot, key: ev.Key, at: now}
+		push := func(t *target) { t.push(&c) }
+
+		if ev.Kind != engine.EventFlush && ev.Kind != engine.EventFlushDB {
+			c.renewal = ev.Kind == engine.EventTTL
+			c.sameValue = c.renewal || ev.Kind == engine.EventEvict
+			p.each(c.slot, push)
+			continue
+		}
+
+		c.kind = recordClear
+		for slot := shard; slot < handoff.MaxSlots; slot += s.eng.Shards() {
+			c.slot = uint16(slot)
+			p.each(c.slot, push)
+		}
+	}
+}

@@ -1,0 +1,346 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
+)
+
+// The View says where the copies of a slot belong. But a new holder has nothing at first. So whoever has
+// the slot's copies or a reserve of it stays an interim holder, and is fed, until the new one is complete:
+//
+//	               interim holder    new holder
+//	the refill     first copies      second copies
+//	then           first copies      first copies
+//	acknowledged   none              first copies
+//
+// After a crash, first copies are preferred (handoff/seconds.go), so a complete set takes over at any moment.
+
+// Target is a node that may keep copies.
+type Target struct {
+	Peer handoff.Peer
+	Addr string
+	// Measures says that it has feature.KeptCopies: it takes lists of keys, and counts its copies.
+	Measures bool
+	// Steady says that it has feature.SteadyCopies.
+	Steady bool
+}
+
+// Placement is what a View says about copies. Its numbers are indexes into Members.
+type Placement struct {
+	Members []Target
+	Self    int
+	Want    int // copies of each slot
+	// Owner returns who is to serve a slot, or -1.
+	Owner func(slot uint16) int
+	// Holders appends who is to keep the copies of a slot that this node owns.
+	Holders func(slot uint16, room []int) []int
+}
+
+// holders are the receivers of one slot: the planned ones in their order, and then the interim holder,
+// which may be one of them too. Each is an index into plan.targets; 0: nobody.
+type holders [topology.MaxReplicas + 1]uint16
+
+const interimPlace = topology.MaxReplicas
+
+// plan says where the copies of a slot are kept. It is immutable.
+type plan struct {
+	slots   [handoff.MaxSlots]holders
+	targets []*target   // the first is nil, and so are members that hold nothing
+	some    handoff.Set // slots with a target
+	want    int         // copies of each slot
+
+	receivers []*target
+}
+
+// noPlan has no receivers.
+var noPlan = plan{targets: []*target{nil}}
+
+// holder returns nil if a place is empty.
+func (p *plan) holder(slot uint16, place int) *target { return p.targets[p.slots[slot][place]] }
+
+// each calls fn once for every receiver of a slot.
+func (p *plan) each(slot uint16, fn func(t *target)) {
+	all := &p.slots[slot]
+	for place, i := range all {
+		if i != 0 && !slices.Contains(all[:place], i) {
+			fn(p.targets[i])
+		}
+	}
+}
+
+// wants are the slots that a receiver is to have copies of.
+type wants struct {
+	slots       handoff.Set
+	seconds     handoff.Set // of which somebody else has the first copies
+	interim     handoff.Set // that it has only until somebody else is complete
+	handingOver bool        // it is about to take some of them over
+}
+
+// standing is how good the copies at a receiver are.
+type standing struct {
+	complete handoff.Set
+	sound    handoff.Set // that are complete but for recent changes
+	seconds  handoff.Set
+	ranked   bool // it has heard which those are
+}
+
+// planner makes the next plan.
+type planner struct {
+	Placement
+	s         *Streams
+	old, next *plan
+	numbers   map[handoff.Peer]uint16 // of the members in next
+	wants     map[*target]*wants
+	standings map[*target]*standing
+	passed    handoff.Set // slots that have gone to another member
+	interim   bool        // some slot has an interim holder
+	room      [topology.MaxReplicas]int
+}
+
+// Plan says where copies are kept from now on. It reports whether some are on their way to other holders,
+// so that it should be called again soon although nothing has changed.
+func (s *Streams) Plan(placement Placement) (again bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if s.closed || s.final.Load() {
+		return false
+	}
+
+	p := s.newPlanner(placement)
+	for slot := range uint16(handoff.MaxSlots) {
+		p.place(slot)
+	}
+	if len(p.wants) > 0 && s.feeds.Load() == nil && !s.beginFeeds() {
+		return false
+	}
+
+	// The last changes of a slot go by the old plan. The new one comes before any slot is opened, so
+	// that a change which the refill misses finds its way.
+	s.drainAll()
+	p.publish()
+
+	for peer, t := range s.targets {
+		again = p.instruct(peer, t) || again
+	}
+	if len(p.wants) == 0 {
+		s.endFeeds()
+	}
+	s.moved.Notify()
+
+	return again || p.interim
+}
+
+func (s *Streams) newPlanner(placement Placement) *planner {
+	if s.draft == nil {
+		s.draft = new(plan)
+	}
+	*s.draft = plan{want: placement.Want, targets: make([]*target, len(placement.Members)+1)}
+
+	p := &planner{Placement: placement, s: s, old: s.plan.Load(), next: s.draft}
+	p.wants = map[*target]*wants{}
+	p.standings = map[*target]*standing{}
+	p.numbers = map[handoff.Peer]uint16{}
+	for i, m := range placement.Members {
+		p.numbers[m.Peer] = uint16(i + 1)
+	}
+
+	return p
+}
+
+// publish makes the next plan count. Most are the same as the one before, and then leave no garbage.
+func (p *planner) publish() {
+	if p.next.slots != p.old.slots || p.next.want != p.old.want || !slices.Equal(p.next.targets, p.old.targets) {
+		p.s.plan.Store(p.next)
+		p.s.draft = nil
+	}
+}
+
+// instruct tells a receiver its slots, and reports whether it stays only to hear of their end.
+func (p *planner) instruct(peer handoff.Peer, t *target) (ending bool) {
+	if w := p.wants[t]; w != nil {
+		t.want(w, &p.passed)
+		return false
+	}
+
+	// An earlier release drops its copies by its own View.
+	if p.numbers[peer] != 0 && t.steady.Load() {
+		t.want(new(wants), &p.passed)
+		ending = !t.caughtUp(t.position())
+	}
+	if !ending {
+		t.abandon()
+		delete(p.s.targets, peer)
+	}
+
+	return ending
+}
+
+func (p *planner) place(slot uint16) {
+	owner := p.Owner(slot)
+	serving := p.s.eng.Serving(slot)
+
+	switch {
+	case owner < 0:
+	case owner == p.Self && serving:
+		p.placeOwn(slot)
+	case owner == p.Self || serving:
+		p.keepHolders(slot, owner)
+	default:
+		p.passed.Add(slot)
+	}
+}
+
+// assign gives a member a place among the holders of a slot, and returns what it is to have.
+func (p *planner) assign(slot uint16, place int, number uint16, second bool) *wants {
+	t := p.next.targets[number]
+	if t == nil {
+		t = p.s.target(p.Members[number-1])
+		p.next.targets[number] = t
+		p.next.receivers = append(p.next.receivers, t)
+		p.wants[t] = new(wants)
+	}
+	p.next.slots[slot][place] = number
+	p.next.some.Add(slot)
+
+	w := p.wants[t]
+	if place == interimPlace && !w.slots.Has(slot) {
+		w.interim.Add(slot)
+	}
+	w.slots.Add(slot)
+	if second {
+		w.seconds.Add(slot)
+	} else {
+		w.seconds.Remove(slot)
+	}
+
+	return w
+}
+
+// keepHolders leaves the copies of a slot where they are while it waits for its next owner, or for this node to serve it again.
+func (p *planner) keepHolders(slot uint16, owner int) {
+	for place := range p.old.slots[slot] {
+		t := p.old.holder(slot, place)
+		if t == nil {
+			continue
+		}
+
+		number := p.numbers[t.peer]
+		takesOver := int(number) == owner+1
+		if takesOver || (number != 0 && t.steady.Load()) {
+			w := p.assign(slot, place, number, p.standingOf(t).seconds.Has(slot))
+			w.handingOver = w.handingOver || takesOver
+		}
+	}
+}
+
+// placeOwn finds the holders of a slot that this node owns and serves.
+func (p *planner) placeOwn(slot uint16) {
+	planned := p.Holders(slot, p.room[:0])
+	for place, i := range planned {
+		p.assign(slot, place, uint16(i+1), place > 0)
+	}
+
+	first := p.next.holder(slot, 0)
+	if first == nil || !first.steady.Load() {
+		return
+	}
+
+	has := p.standingOf(first)
+	origins := p.s.o.Origins
+	complete := has.complete.Has(slot) && (origins == nil || !origins.Importing(slot))
+	if complete && has.ranked && !has.seconds.Has(slot) {
+		return
+	}
+
+	number := p.numbers[p.bestCopies(slot)]
+	if number == 0 || p.next.targets[number] == first || !p.Members[number-1].Steady {
+		return
+	}
+
+	p.interim = true
+	p.assign(slot, interimPlace, number, false)
+	if !complete {
+		p.wants[first].seconds.Add(slot)
+	}
+}
+
+// bestCopies returns who has copies or a reserve of a slot that are worth keeping; zero: nobody.
+func (p *planner) bestCopies(slot uint16) handoff.Peer {
+	for _, place := range [...]int{interimPlace, 0, 1} {
+		if t := p.old.holder(slot, place); t != nil && p.numbers[t.peer] != 0 && p.standingOf(t).sound.Has(slot) {
+			return t.peer
+		}
+	}
+
+	origins := p.s.o.Origins
+	if origins == nil {
+		return handoff.Peer{}
+	}
+
+	switch o := origins.OriginOf(slot); {
+	case o.Told && p.numbers[o.Giver] != 0:
+		return o.Giver
+	case origins.Importing(slot): // a backup lasts no longer
+		return o.Backup
+	}
+
+	return handoff.Peer{}
+}
+
+func (p *planner) standingOf(t *target) *standing {
+	if known := p.standings[t]; known != nil {
+		return known
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	p.standings[t] = &standing{complete: t.complete(), sound: t.sound, seconds: t.seconds, ranked: t.queue.acked >= t.rankedAt}
+
+	return p.standings[t]
+}
+
+// want says which slots the receiver is to have. Of the others, those in passed have gone to another owner.
+func (t *target) want(w *wants, passed *handoff.Set) {
+	now := t.s.eng.Now()
+	steady := t.steady.Load()
+	t.handingOver.Store(w.handingOver)
+	defer t.kick.Notify()
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	doubtful := t.overflow.pendingSlots().Or(t.unsettled)
+	for s, state := range t.slots {
+		slot := uint16(s)
+		wanted := w.slots.Has(slot)
+		has := state > copyInSync
+
+		switch {
+		case wanted && !has:
+			t.set(slot, copyWaits)
+			t.passing.Remove(slot)
+			t.begin = append(t.begin, slot)
+		case !wanted && state >= copyFills && steady && passed.Has(slot) && !doubtful.Has(slot):
+			t.set(slot, copyNone)
+			t.passing.Add(slot)
+			t.queue.add(&change{kind: recordPassed, slot: slot, at: now})
+		case !wanted && has:
+			t.set(slot, copyNone)
+			t.queue.add(&change{kind: recordEnd, slot: slot, at: now})
+		case state < copyOpening || t.seconds.Has(slot) == w.seconds.Has(slot):
+		case steady:
+			t.queue.add(&change{kind: recordRank, slot: slot, at: now})
+			t.rankedAt = t.queue.end()
+		default:
+			t.resyncLocked(slot) // an earlier release learns only from a reset what its copies are
+		}
+	}
+
+	t.noteMissed()
+	t.seconds = w.seconds
+	t.interim = w.interim
+}

@@ -1,0 +1,106 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+)
+
+// Refill is the progress of a refill, in keys of the owner that it has to go through. The zero value says that there is none.
+type Refill struct {
+	Keys, LeftKeys int64
+	Left           time.Duration // at its pace so far; 0: not known yet
+}
+
+// Syncs counts the refills of one receiver in which slots began from nothing, and those that only mended what it had.
+func (s *Streams) Syncs() (full, partial uint64) { return s.fullSyncs.Load(), s.partialSyncs.Load() }
+
+// progress follows one refill, from the first slot that is incomplete until there is none. target.mu guards it.
+type progress struct {
+	Refill
+	slots handoff.Set // that have been incomplete
+	began int64       // ms; 0: there is no refill
+	anew  bool        // some of them have begun from nothing
+}
+
+// noteProgress follows the new state of a slot. mu is held.
+func (t *target) noteProgress(slot uint16) {
+	p := &t.progress
+	if t.slots[slot].incomplete() {
+		p.slots.Add(slot)
+		if p.began == 0 {
+			p.began = t.s.eng.Now()
+		}
+		return
+	}
+
+	if p.began != 0 && t.counts[copyWaits]+t.counts[copyOpening]+t.counts[copyFills] == 0 {
+		if !p.anew && t.slots[slot] == copyFull {
+			t.s.partialSyncs.Add(1)
+		}
+		*p = progress{}
+	}
+}
+
+// noteReset follows the receiver's word that a slot has begun from nothing. mu is held.
+func (t *target) noteReset() {
+	if !t.progress.anew {
+		t.progress.anew = true
+		t.s.fullSyncs.Add(1)
+	}
+}
+
+// measureRefill brings the figures up to date. It looks at every slot, so it is not for every Batch.
+func (t *target) measureRefill() {
+	t.mu.Lock()
+	p := t.progress
+	var open handoff.Set
+	for slot := range p.slots.All() {
+		if t.slots[slot].incomplete() {
+			open.Add(slot)
+		}
+	}
+	t.mu.Unlock()
+
+	if p.began == 0 {
+		return
+	}
+
+	var r Refill
+	walk := &t.refill.all
+	t.s.eng.EachSlotKeys(func(slot uint16, keys int64) {
+		if p.slots.Has(slot) {
+			r.Keys += keys
+		}
+
+		switch {
+		case !open.Has(slot):
+		case walk.has(slot) && keys > smallSlot: // the walk for the keys in use has done its part
+			r.LeftKeys += keys - keys/usedPart
+		default:
+			r.LeftKeys += keys
+		}
+	})
+	if walk.large {
+		r.LeftKeys = max(r.LeftKeys-(walk.seen-walk.seen/usedPart), 0)
+	}
+
+	if done := r.Keys - r.LeftKeys; done > 0 {
+		passed := time.Duration(t.s.eng.Now()-p.began) * time.Millisecond
+		r.Left = time.Duration(min(float64(passed)*float64(r.LeftKeys)/float64(done), float64(longestRefill)))
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if t.progress.began == p.began {
+		t.progress.Refill = r
+	}
+}
+
+const (
+	// usedPart is the part of a refill, as a divisor, that its first walk is taken to be.
+	usedPart = 4
+	// longestRefill bounds the estimate for one that hardly moves.
+	longestRefill = 24 * time.Hour
+)

@@ -1,0 +1,93 @@
+package transfer
+
+import (
+	"sync"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+)
+
+// A third node may have a backup of the entries that are moving (handoff/backup.go). If their giver
+// vanishes, the import goes on from there. The engine's window stays the same, so whatever clients have
+// changed meanwhile is refused from the backup too.
+
+// standbys are the backups that this node has for others. Nearly all go unused, so they become exports,
+// and show as transfers, only when their taker asks.
+type standbys struct {
+	mu sync.Mutex // before Transfer.mu
+	to map[uint16]handoff.Export
+}
+
+// StandBy implements handoff.Moves.
+func (t *Transfer) StandBy(slot uint16, to handoff.Export) {
+	s := &t.standbys
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if to != (handoff.Export{}) {
+		if s.to == nil {
+			s.to = map[uint16]handoff.Export{}
+		}
+		s.to[slot] = to
+		return
+	}
+
+	if t.exported(slot, s.to[slot]) {
+		t.Export(slot, handoff.Export{})
+	}
+	delete(s.to, slot)
+	if len(s.to) == 0 {
+		s.to = nil // a map never shrinks
+	}
+}
+
+// exportBackup precedes an answer about a slot. It begins the export if the question is for a backup.
+func (t *Transfer) exportBackup(slot uint16, asked handoff.Export) {
+	if t.exported(slot, asked) {
+		return
+	}
+
+	s := &t.standbys
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if to, ok := s.to[slot]; ok && to == asked && !t.exported(slot, asked) {
+		t.beginExport(slot, asked, &loan{retained: true})
+	}
+}
+
+// fromBackup returns the window that goes on in the place of w, whose source has vanished; nil if there is none.
+func (w *Window) fromBackup(gone func(handoff.Peer) bool) *Window {
+	if w.Backup == (handoff.Export{}) || gone(w.Backup.Peer) {
+		return nil
+	}
+
+	next := &Window{t: w.t, slot: w.slot, gen: w.gen, opened: w.opened, sieve: w.sieve}
+	next.Import = handoff.Import{From: w.Backup, Remainders: w.Remainders}
+	next.shared.Store(w.shared.Load())
+
+	return next
+}
+
+// turnToBackup replaces an open window whose source has vanished, and reports whether it could.
+func (t *Transfer) turnToBackup(w *Window, gone func(handoff.Peer) bool) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	next := w.fromBackup(gone)
+	if next == nil || t.closed || t.Window(w.slot) != w {
+		return false
+	}
+
+	w.src.remove(w, false)
+	t.sourceOf(next.From.Peer).add(next)
+	t.table().windows[w.slot].Store(next)
+
+	return true
+}
+
+// releaseBackup lets the holder know that a window needs it no more. mu is held.
+func (t *Transfer) releaseBackup(w *Window) {
+	if w.Backup != (handoff.Export{}) {
+		t.decline(w.slot, w.Backup.Peer)
+	}
+}

@@ -1,0 +1,140 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/cluster/replica"
+	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
+)
+
+const (
+	// copyGather is how long changes of bits and Views gather before the places of
+	// copies follow them.
+	copyGather = 10 * time.Millisecond
+	// interimEvery is how often the places are looked at while copies are on their way to other holders.
+	interimEvery = 100 * time.Millisecond
+	// unfedAfter is after how many ms of silence an owner is taken to have given its stream up.
+	unfedAfter = 10_000
+	// successorsStall is how long a leaving holder waits while no slot gets complete copies elsewhere.
+	successorsStall = 15 * time.Second
+)
+
+// copyLoop keeps the places of copies in line with Views and serving bits. It ends
+// with the node.
+func (c *copies) copyLoop() {
+	for {
+		changed := c.n.barrier.Changed() // before the look, so that no change is missed
+		p := c.n.pub.Load()
+		if c.routed != p {
+			c.routed = p
+			c.installCopies(p)
+		}
+
+		displaced := c.displaceCopies(p)
+		if c.planCopies(p) {
+			await.Within(c.n.ctx, interimEvery, changed)
+		} else if displaced {
+			await.Within(c.n.ctx, time.Second, changed)
+		} else {
+			await.Receive(c.n.ctx, changed)
+		}
+
+		if !await.Sleep(c.n.ctx, copyGather) {
+			return
+		}
+	}
+}
+
+// displaceCopies drops the copies of slots whose successor this node is not any more. A steady owner
+// ends them itself once their new holder is complete; the result says that some wait for that.
+func (c *copies) displaceCopies(p *published) (waiting bool) {
+	if c.receiver.Figures().Slots == 0 {
+		return false
+	}
+
+	p.view.Successor(0) // computed before locks are taken
+	lately := c.n.eng.Now() - unfedAfter
+	suspects := p.suspects() // a silent owner may be dead, and its copies needed
+
+	c.n.barrier.DisplaceCopies(func(slot uint16, of handoff.Peer) bool {
+		var room [topology.MaxReplicas]int
+		if slices.ContainsFunc(p.view.Successors(room[:0], slot, topology.MaxReplicas), p.isSelf) {
+			return true
+		}
+
+		fed := p.features.Of(of.ID).Has(feature.SteadyCopies) && (suspects || c.receiver.HeardSince(of.ID, lately))
+		waiting = waiting || fed
+
+		return fed
+	})
+
+	return waiting
+}
+
+// planCopies has copies of what this node serves sent to the successors; see replica.Streams.Plan.
+func (c *copies) planCopies(p *published) (again bool) {
+	if c.n.o.Replicas == 0 {
+		return false
+	}
+
+	v := p.view
+	v.Successor(0) // computed before locks are taken
+
+	placement := replica.Placement{Self: -1, Want: c.n.o.Replicas, Owner: v.Owner}
+	placement.Holders = func(slot uint16, room []int) []int { return v.Successors(room, slot, c.n.o.Replicas) }
+	for i, m := range v.Members() {
+		level := p.features.Of(m.ID)
+		placement.Members = append(placement.Members, replica.Target{
+			Peer:     handoff.Peer{ID: m.ID, Boot: m.Boot},
+			Addr:     m.Addr(),
+			Measures: level.Has(feature.KeptCopies),
+			Steady:   level.Has(feature.SteadyCopies),
+		})
+		if p.isSelf(i) {
+			placement.Self = i
+		}
+	}
+
+	return c.streams.Plan(placement)
+}
+
+// awaitSuccessors keeps a node that is removed for good until the copies that it holds are complete elsewhere.
+// One that is only told to stop does not wait: its supervisor has a deadline.
+func (c *copies) awaitSuccessors(ctx context.Context, drainBegan time.Time) {
+	if !c.n.control.Removed() || c.n.steps.Hurried() {
+		return
+	}
+
+	ctx, cancel := context.WithDeadline(ctx, drainBegan.Add(c.n.o.DrainLimit()/2))
+	defer cancel()
+
+	left := ring.Slots + 1
+	for progressed := time.Now(); time.Since(progressed) < successorsStall; {
+		fed := c.fedSlots()
+		if fed < left {
+			left = fed
+			progressed = time.Now()
+		}
+		if fed == 0 || !await.Sleep(ctx, interimEvery) {
+			return
+		}
+	}
+}
+
+// fedSlots counts the slots whose copies here their owners keep up to date.
+func (c *copies) fedSlots() (slots int) {
+	all := c.n.barrier.Copies()
+	for slot := range uint16(ring.Slots) {
+		if _, held := all.Of(slot); held && !all.Unclaimed(slot) {
+			slots++
+		}
+	}
+
+	return slots
+}

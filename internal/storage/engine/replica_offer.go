@@ -1,0 +1,81 @@
+package engine
+
+import (
+	"math"
+
+	"github.com/zeebo/xxh3"
+)
+
+// A refill names its keys before it sends their values. This file is how a holder chooses among them, so
+// that no value travels which it has already, or would evict at once.
+
+// Appetite tells an owner what is worth offering to this holder.
+type Appetite struct {
+	// ColdBelow is the size below which it takes values that nobody has used lately; AnySize if it has room.
+	ColdBelow int64
+	// Spare says that it has room enough for a search for the keys that it lacks to pay.
+	Spare bool
+	// Roomy says that it will not have to choose among its copies soon, and so needs no heat.
+	Roomy bool
+}
+
+// AnySize is Appetite.ColdBelow of a holder with room.
+const AnySize = math.MaxInt32
+
+// sparePart is the part of the share, as a divisor, that has to be free for Appetite.Spare.
+const sparePart = 16
+
+// ReplicaAppetite returns the present Appetite.
+func (e *Engine) ReplicaAppetite() Appetite {
+	// Telling the heat of all keys takes a while, so it has to begin well before the first eviction.
+	a := Appetite{Roomy: e.used.Load() < e.ceiling.Load()/2}
+	a.Spare = e.takesColdReplica(e.replicaLimit()/sparePart, e.now())
+
+	if e.takesColdReplica(0, e.now()) {
+		a.ColdBelow = AnySize
+	} else if class := e.replicas.survey.tinyBelow.Load(); class > 0 {
+		a.ColdBelow = 32 << class // see sizeClass
+	}
+
+	return a
+}
+
+// Takes tells whether a holder with this appetite might want a key.
+func (a Appetite) Takes(k KeyHeat) bool {
+	return k.Heat.Used() || k.Heat.Idle() <= justUsed || int64(k.Size) < a.ColdBelow
+}
+
+// Used tells whether the entry has a read to its credit, or counts as if it had.
+func (h Heat) Used() bool { return h.reads() > 0 }
+
+func (e *Engine) takesColdReplica(size, now int64) bool {
+	if e.KeepsReplicas() {
+		return e.hasRoomForReplica(size, now)
+	}
+
+	return e.used.Load()+size <= e.ceiling.Load()-2*e.headroom() // see reserveForReplica
+}
+
+// WantsRefill tells whether StoreReplica would keep the refill of a key that has no copy yet.
+func (t *Txn) WantsRefill(k KeyHeat) bool {
+	size := int64(k.Size)
+	if k.Heat.Idle() <= justUsed {
+		return true
+	}
+	if !t.s.e.KeepsReplicas() {
+		return t.s.e.takesColdReplica(size, t.Now())
+	}
+
+	return t.s.wantsReplica(k.Heat, size, refillMargin, t.Now())
+}
+
+// Digest returns a hash of the type and value of a key that is the same on all nodes, and its deadline.
+// It is 0 for an absent key, and for a paged one, which would take too long.
+func (t *Txn) Digest(key []byte) (digest uint64, deadline int64) {
+	it, _, found := t.OpenToWrite(key)
+	if !found || it.Paged {
+		return 0, 0
+	}
+
+	return xxh3.Hash(it.Value) + uint64(it.Type), it.Deadline
+}

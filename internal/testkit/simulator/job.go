@@ -1,0 +1,46 @@
+package simulator
+
+import (
+	"strconv"
+
+	"github.com/ringcache/ringcache/internal/protocol/ring"
+)
+
+// job stores and deletes so many keys at one node, at once. They lie in the slots of the keys that are checked,
+// so if the queue of a slow holder overflows, that may cost their neighbours.
+func (w *world) job(a Act) bool {
+	entry := w.entry(a.Words[:1])
+	if entry == nil {
+		return false
+	}
+
+	var tags []string
+	for _, k := range w.keys {
+		tag := "{" + k.name + "}"
+		if entry.node.Serving(k.slot) && ring.SlotString(tag) == k.slot {
+			tags = append(tags, tag)
+		}
+	}
+	if len(tags) == 0 {
+		return false
+	}
+
+	keys := w.number(a.Words[1], 0)
+	w.mu.Lock()
+	w.noteBurst(entry, keys)
+	w.mu.Unlock()
+
+	var calls []*call
+	for _, tag := range tags {
+		store := []string{"MSET"}
+		remove := []string{"DEL"}
+		for n := range keys/len(tags) + 1 {
+			store = append(store, tag+strconv.Itoa(n), "")
+			remove = append(remove, tag+strconv.Itoa(n))
+		}
+		calls = append(calls, &call{args: store}, &call{args: remove})
+	}
+	w.route(entry, calls)
+
+	return true
+}
