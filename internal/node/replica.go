@@ -128,6 +128,22 @@ func (c *copies) postCopies(to handoff.Peer, addr string, b *replica.Batch) bool
 	return c.n.conns.Post(peer.Copies, to.ID, addr, b.Command(to.ID, c.n.boot))
 }
 
+var _ server.Errands = (*Node)(nil)
+
+// Attend implements server.Errands.
+func (n *Node) Attend() {
+	if n.copies.sends() {
+		n.copies.streams.Attend()
+	}
+}
+
+// RunErrands implements server.Errands.
+func (n *Node) RunErrands(mayPutOff bool) (again bool) {
+	return n.copies.sends() && n.copies.streams.RunErrands(mayPutOff, n.long.Load() > 0)
+}
+
+func (c *copies) sends() bool { return c.streams != nil && c.n.o.Replicas > 0 }
+
 // store answers RC.COPY and RC.COPIES. On an event loop it stores only brief batches.
 func (c *copies) store(from topology.NodeID, _ *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
 	if !mayWait {

@@ -117,19 +117,24 @@ func (t *target) addBackground(w *writer) time.Duration {
 	return wait
 }
 
-// send numbers the Batch of a writer and sends it. Unless it could be posted, it waits for the answer.
+// send sends the Batch of a writer. Unless it could be posted, it waits for the answer.
 func (t *target) send(w *writer) (posted bool) {
-	t.sent.Add(uint64(w.n))
-	t.number++
-	w.b.Stream = t.stream
-	w.b.Number = t.number
-
-	if t.mayPost(w) && t.post(w.b) {
+	if t.tryPost(w) {
 		return true
 	}
 	t.ask(w.b)
 
 	return false
+}
+
+// tryPost numbers the Batch of a writer. If it returns false, that has to be asked next.
+func (t *target) tryPost(w *writer) bool {
+	t.sent.Add(uint64(w.n))
+	t.number++
+	w.b.Stream = t.stream
+	w.b.Number = t.number
+
+	return t.mayPost(w) && t.post(w.b)
 }
 
 // heartbeat sends a Batch without records.

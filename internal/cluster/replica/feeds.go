@@ -65,7 +65,14 @@ func (f *feeds) mark(shard int) {
 // wake makes the reader pass over the feeds within gatherFor. The writer sets the timer itself:
 // waking the reader for that would cost a thread's wake-up for every Batch.
 func (s *Streams) wake() {
-	if !s.gathering.Load() && !s.gathering.Swap(true) {
+	if !s.gathering.Load() && !s.gathering.Swap(true) && !s.errand.attended.Load() {
+		s.setTimer()
+	}
+}
+
+// setTimer never puts off a pass that is due.
+func (s *Streams) setTimer() {
+	if !s.timed.Swap(true) {
 		s.gathered.Reset(gatherFor)
 	}
 }
@@ -73,6 +80,7 @@ func (s *Streams) wake() {
 // read has the changes sent that have gathered.
 func (s *Streams) read() {
 	for await.Receive(s.ctx, s.gathered.C) {
+		s.timed.Store(false)
 		s.gathering.Store(false) // before the pass: what that misses brings about another
 		s.drainFresh()
 

@@ -76,7 +76,9 @@ type Streams struct {
 
 	feeds     atomic.Pointer[feeds] // nil without receivers
 	reader    sync.Once
-	gathering atomic.Bool // gathered has been set, and the reader has not begun that pass yet
+	gathering atomic.Bool // there are changes, and no pass has begun since
+	timed     atomic.Bool // gathered is set
+	errand    errand
 	gathered  *time.Timer
 	draining  sync.Mutex // see drainFresh
 

@@ -40,7 +40,11 @@ type target struct {
 	asking           atomic.Bool // an answer is awaited
 	sent             atomic.Uint64
 
-	// Of the goroutine that sends:
+	// Of the goroutine that sends. It holds sending unless it is idle: errand.go.
+	sending        sync.Mutex
+	unsent         *Batch // that a loop has made, and could not post
+	wakesAt        int64  // ms
+	postedAt       int64  // ms
 	stream, number uint64
 	window         window
 	refill         refill
@@ -230,8 +234,14 @@ func (t *target) run() {
 	idle := time.NewTimer(heartbeatEvery)
 	defer idle.Stop()
 	defer t.setFilling(false)
+	t.sending.Lock() // and stays locked at the end
 
 	for beat := t.nextBeat(); t.ctx.Err() == nil; {
+		if t.unsent != nil {
+			t.ask(t.unsent)
+			t.unsent = nil
+		}
+
 		now := t.s.eng.Now()
 		if now >= beat {
 			t.measureRefill()
@@ -248,12 +258,16 @@ func (t *target) run() {
 			continue
 		}
 
-		idle.Reset(min(wait, time.Duration(beat-now)*time.Millisecond))
+		wait = min(wait, time.Duration(beat-now)*time.Millisecond)
+		idle.Reset(wait)
+		t.wakesAt = now + wait.Milliseconds()
+		t.sending.Unlock()
 		select {
 		case <-t.kick:
 		case <-idle.C:
 		case <-t.ctx.Done():
 		}
+		t.sending.Lock()
 	}
 }
 

@@ -79,6 +79,8 @@ func (w *window) shrink() {
 // untilAsk returns how long a silent stream may put off the question whether its window has arrived.
 func (t *target) untilAsk(now int64) time.Duration {
 	switch {
+	case len(t.window.posted) == 0 && now < t.postedAt+2*askAfter: // a loop that posts again then need not wake the goroutine
+		return 2 * askAfter * time.Millisecond
 	case len(t.window.posted) == 0:
 		return heartbeatEvery
 	case t.s.waiters.Load() > 0 || t.handingOver.Load():
@@ -116,6 +118,7 @@ func (t *target) post(b *Batch) bool {
 	win.spare = win.spare[:len(win.spare)-1]
 	win.posted = append(win.posted, b)
 	win.bytes += b.size()
+	t.postedAt = b.Sent
 
 	return true
 }

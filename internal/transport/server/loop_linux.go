@@ -48,6 +48,7 @@ type loop struct {
 	batchDelay batchDelay
 	streams    streams
 	workers    workers
+	errand     errandState
 	loopIndex  int      // its position among the loops
 	sockets    sync.Map // the ready functions of listeners and adopted connections, by descriptor
 
@@ -112,6 +113,7 @@ func (l *loop) run() {
 			// Only a descriptor or an address that is not the loop's leads here.
 			panic(os.NewSyscallError("epoll_wait", err))
 		}
+		l.attend()
 		if relay != nil || slices.ContainsFunc(events, ofSocket) {
 			l.serveSockets(events)
 		}
@@ -134,7 +136,9 @@ func (l *loop) run() {
 			l.balance()
 		}
 		l.flushStats()
-		if l.finished() {
+		finished := l.finished()
+		l.runErrands(finished)
+		if finished {
 			l.release()
 			return
 		}

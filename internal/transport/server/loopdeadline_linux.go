@@ -7,7 +7,7 @@ func (l *loop) timeout() int {
 	switch {
 	case l.streams.hasUnread(), len(l.backlog) > 0:
 		return 0
-	case len(l.corked) > 0:
+	case len(l.corked) > 0, l.errand.putOff:
 		return 1
 	case len(l.handshakes.waiting) > 0: // the gate tells nobody when it opens
 		return 5

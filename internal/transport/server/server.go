@@ -193,7 +193,8 @@ type Server struct {
 	replyBuffers   sync.Pool     // of *[]byte; see ReplyBuffer
 	largeReplyLock chan struct{} // capacity 1: held while a large reply is made
 	pause          pause
-	store          Store // the Handler, if it is one
+	store          Store   // the Handler, if it is one
+	errands        Errands // likewise
 	hub            hub
 	monitors       monitors
 	notable        atomic.Pointer[thresholds]
@@ -252,6 +253,7 @@ func New(o Options) (*Server, error) {
 		realClock:      realClock,
 	}
 	s.store, _ = o.Handler.(Store)
+	s.errands, _ = o.Handler.(Errands)
 	if o.Room != nil {
 		s.SetRoom(o.Room)
 	}

@@ -1,0 +1,102 @@
+package replica
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Under a light load a Batch has a key or two, and the threads that wake up for its timer and its goroutine cost
+// several times as much as sending it. An event loop is awake anyway. While one attends, writers set no timer, and the
+// loop posts their changes itself. It leaves to the goroutines whatever is large, may block or needs an answer.
+
+const (
+	// errandAfter is gatherFor for a loop, which comes by at no set time but within a millisecond.
+	errandAfter = gatherFor * 3 / 4
+	// errandKeys and errandBytes bound what a loop sends to one receiver.
+	errandKeys  = 32
+	errandBytes = 32 << 10
+)
+
+// errand is the state of the loop that attends.
+type errand struct {
+	attended atomic.Bool
+
+	mu    sync.Mutex // a server with several listeners has such a loop for each
+	since time.Time  // when it first saw the changes that are gathering
+}
+
+// Attend implements server.Errands.
+func (s *Streams) Attend() { s.errand.attended.Store(true) }
+
+// RunErrands implements server.Errands. longHold says that a shard may be locked for long.
+func (s *Streams) RunErrands(mayPutOff, longHold bool) (again bool) {
+	if mayPutOff && !longHold && s.gathering.Load() && s.postGathered() {
+		return true
+	}
+
+	// A writer that has seen the loop attend has set gathering before.
+	s.errand.attended.Store(false)
+	if s.gathering.Load() {
+		s.setTimer()
+	}
+
+	return false
+}
+
+// postGathered sends the changes that have gathered, or reports that it is too early for that.
+func (s *Streams) postGathered() (early bool) {
+	e := &s.errand
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	now := time.Now()
+	if e.since.IsZero() {
+		e.since = now
+	}
+	if now.Sub(e.since) < errandAfter {
+		return true
+	}
+
+	e.since = time.Time{}
+	s.gathering.Store(false)
+	s.drainFresh()
+	for _, t := range s.plan.Load().receivers {
+		t.postChanges()
+		t.kickIfDue()
+	}
+
+	return false
+}
+
+// postChanges sends a few changes in the place of the goroutine, if that is idle.
+func (t *target) postChanges() {
+	t.mu.Lock()
+	waiting := t.queue.waiting()
+	t.mu.Unlock()
+
+	if waiting == 0 || waiting > errandKeys || !t.sending.TryLock() {
+		return
+	}
+	defer t.sending.Unlock()
+
+	// The parts of large collections take long to make.
+	if t.unsent != nil || !t.steady.Load() || len(t.paged.bySlot) > 0 {
+		return
+	}
+
+	now := t.s.eng.Now()
+	w := t.newWriter(now)
+	w.mostBytes = errandBytes
+	t.addChanges(&w)
+
+	switch {
+	case w.b.Len() == 0: // the goroutine acknowledges what was passed over
+		t.kick.Notify()
+	case !t.tryPost(&w):
+		t.unsent = w.b
+		t.kick.Notify()
+	case t.wakesAt > now+t.untilAsk(now).Milliseconds():
+		t.kick.Notify()
+	}
+}
