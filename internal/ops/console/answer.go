@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -47,10 +48,18 @@ var zippers = sync.Pool{New: func() any {
 	return z
 }}
 
+// zipBlock is after how many bytes gzip chooses its codes anew. Code, English and Chinese need different ones.
+const zipBlock = 32 << 10
+
 func zip(z *gzip.Writer, body []byte) []byte {
 	var b bytes.Buffer
 	z.Reset(&b)
-	_, _ = z.Write(body) // a Buffer takes everything
+	for block := range slices.Chunk(body, zipBlock) {
+		_, _ = z.Write(block) // a Buffer takes everything
+		if len(block) == zipBlock {
+			_ = z.Flush()
+		}
+	}
 	_ = z.Close()
 	return b.Bytes()
 }
