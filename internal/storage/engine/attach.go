@@ -118,6 +118,7 @@ func (e *Engine) takeOver() (*image, error) {
 	if err != nil {
 		return nil, err
 	}
+	e.flattened = e.file.readFlatList(&h)
 	if h.Layout != e.layout() || !e.hasRoomFor(section) {
 		return e.convert(h.Layout, section)
 	}
@@ -160,6 +161,7 @@ func (e *Engine) resume(im *image) {
 		}
 		e.resumeDictionaries(im.dictionaries)
 		if im.maxKey > e.maxKey || im.maxValue > e.MaxValue() {
+			e.unflattenTooLarge()
 			e.dropTooLarge()
 		}
 	}
@@ -294,6 +296,7 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 		return k, fmt.Errorf("the note has %d bytes, limit %d", len(o.Note), maxNote)
 	}
 	im := image{note: o.Note, stop: e.now()}
+	flatList := e.flatList()
 	var body, extension, collections, section metaWriter
 	collections.num(collectionsMark)
 	anyCollection := false
@@ -350,6 +353,9 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 	// The mark is not waited for: if a loss of power leaves it on the disk
 	// without the rest, the checksums tell.
 	h := fileHeader{Version: version, State: stateClean, Layout: layout, Place: uint64(place), Length: uint64(len(section.b)), Sum: arena.SumOf(section.b)}
+	if err = e.file.writeFlatList(&h, flatList); err != nil {
+		return Kept{}, err
+	}
 	if err = e.file.markSoon(h); err != nil {
 		return Kept{}, err
 	}

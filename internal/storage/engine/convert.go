@@ -148,7 +148,8 @@ func (c *conversion) copySegment(s *shard, g *segment) error {
 
 // copyRecord completes an arrival with the key and value of its record, and stores it.
 func (c *conversion) copyRecord(s *shard, r record, a Arrival, now int64) error {
-	if !r.compressed() && !c.e.admits(s, r) {
+	tooLarge := !r.compressed() && !c.e.admits(s, r)
+	if tooLarge && (len(c.e.flattened) == 0 || r.klen() > c.e.maxKey || r.paged()) {
 		c.e.found.TooLarge++
 		return nil
 	}
@@ -163,7 +164,15 @@ func (c *conversion) copyRecord(s *shard, r record, a Arrival, now int64) error 
 	if r.compressed() && !c.carryCompressed(&c.decoded, &a) {
 		return nil
 	}
+	if tooLarge && !c.e.flattened[flatName{a.DB, r.slot(), string(a.Key)}] {
+		c.e.found.TooLarge++
+		return nil
+	}
 	c.met++
+	if tooLarge {
+		c.e.restoreInPages(r.slot(), a, now)
+		return nil
+	}
 	if r.paged() {
 		return c.copyPages(s, r.slot(), a, now)
 	}

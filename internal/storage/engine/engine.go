@@ -161,6 +161,8 @@ type Engine struct {
 	seed  uint64 // of the hash
 	file  *arenaFile
 	found Attachment
+	// flattened are the strings that have lost their pages for a warm file. Only New and Close use it.
+	flattened map[flatName]bool
 	// foundNote is the Note of found, which can take many megabytes.
 	foundNote atomic.Pointer[[]byte]
 

@@ -175,15 +175,21 @@ func (c *conversion) copyPages(s *shard, slot uint16, a Arrival, now int64) erro
 		return arena.ErrContent
 	}
 	b := s.bindings[id].body
+	head := partHead{after: Cursor{ID: b.id}, size: uint64(b.size)}
+	return c.e.restoreParts(slot, a, head, now, func(add func(uint32, []byte)) error { return c.eachPage(b, add) })
+}
+
+// restoreParts is restore for an entry whose pages come from eachPage, and returns the error of that.
+func (e *Engine) restoreParts(slot uint16, a Arrival, h partHead, now int64, eachPage func(add func(uint32, []byte)) error) error {
 	a.Key, a.Paged = slices.Clone(a.Key), true
-	h, fits := partHead{after: Cursor{ID: b.id}, size: uint64(b.size)}, true
+	fits := true
 	var pages []byte
 	send := func(last bool) {
 		h.before, h.after.Version, h.last = h.after.Version, h.after.Version+1, last
 		a.Value, pages = append(h.append(nil), pages...), pages[:0]
-		fits = fits && c.e.restore(slot, &a, now)
+		fits = fits && e.restore(slot, &a, now)
 	}
-	err := c.eachPage(b, func(n uint32, page []byte) {
+	err := eachPage(func(n uint32, page []byte) {
 		pages = appendPartPage(pages, n, page)
 		if len(pages) >= PartBytes {
 			send(false)
