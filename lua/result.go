@@ -53,6 +53,9 @@ func (s *state) execute() {
 	}
 	if !s.InTrial() && s.w.Buf[0] != '-' && s.script.GotPage() {
 		s.extendForPage(s.w.Buf)
+	} else if s.walk.keys > 0 {
+		s.walk.arguments += int64(len(s.args) - 1)
+		s.extendForWalk()
 	}
 	s.Charge(max(cap(s.w.Buf)-cap(buffer), 0))
 }

@@ -14,6 +14,10 @@ const (
 	maxWalkTime = time.Minute
 	// seenBytes is the memory of an item of walk.seen.
 	seenBytes = 16
+	// elementsPerKey allows for the cursor and the heads of a page, even if it has only one key.
+	elementsPerKey = 3
+	// argumentsPerKey is enough to look at a key, and then to delete it or to give it a TTL.
+	argumentsPerKey = 3
 )
 
 // walk adds up the pages of keys and elements that a script has got. None of them is large, but a
@@ -21,26 +25,82 @@ const (
 type walk struct {
 	size, elements int64
 	seen           map[uint32]struct{} // checksums of pages
+	unread         map[uint32]int64    // bytes that a collection can still add, by the checksum of its name
+
+	keys      int64 // that SCAN and KEYS have looked at
+	listed    int64 // that they have returned
+	arguments int64 // of the other commands since then
+
+	progress   int64
+	progressAt time.Duration // the script's time when that last grew
 }
 
 // extendForPage extends the bounds for one more page.
 func (s *state) extendForPage(page []byte) {
 	w := &s.walk
-	if w.elements < exec.ShortWalk || s.isNew(page) {
-		w.size += int64(len(page))
-		w.elements += int64(bytes.Count(page, []byte{'\n'}) / 2) // a string takes two lines
+	w.keys = s.script.KeysVisited()
+
+	size := int64(len(page))
+	elements := int64(bytes.Count(page, []byte{'\n'}) / 2) // a string takes two lines
+
+	// Most scripts read little, and are spared the checks.
+	short := w.elements < exec.ShortWalk && w.size < largeReply
+	if short || (s.isNew(page) && s.takeFromSource(size)) {
+		w.size += size
+		w.elements += elements
+		if _, _, ofCollection := s.script.PageSource(); !ofCollection {
+			w.listed += elements
+		}
 	}
 
-	keys := s.script.KeysVisited()
-	if keys+w.elements < exec.ShortWalk {
-		return
+	if w.keys+w.elements >= exec.ShortWalk {
+		s.extendForWalk()
 	}
+}
 
-	mostTime := maxExtraTime
+func (s *state) extendForWalk() {
+	w := &s.walk
 	if !s.script.Clustered() {
-		mostTime = min(mostTime+time.Duration(keys)*timePerElement, maxWalkTime)
+		w.noteProgress(s.Elapsed)
 	}
-	s.extend(w.size, keys+w.elements, mostTime)
+
+	s.extend(w.size, w.keys+w.elements, w.mostTime())
+}
+
+// noteProgress looks whether the script has reached further keys, or has worked on those that it got.
+// Reading the clock is a system call, so small steps add up first.
+func (w *walk) noteProgress(elapsed func() time.Duration) {
+	progress := w.keys + min(w.arguments, argumentsPerKey*w.listed)
+	if progress >= w.progress+exec.ShortWalk {
+		w.progress = progress
+		w.progressAt = elapsed()
+	}
+}
+
+// mostTime counts from the last progress, so that a runaway script cannot spend what a quick pass has earned.
+func (w *walk) mostTime() time.Duration { return min(w.progressAt+maxExtraTime, maxWalkTime) }
+
+// takeFromSource reports whether a page is within what its collection or database had to give. A script
+// that changes one and reads it again gets new pages for ever, and their memory would evict entries.
+func (s *state) takeFromSource(size int64) bool {
+	w := &s.walk
+	db, key, ofCollection := s.script.PageSource()
+	if !ofCollection {
+		return w.listed <= elementsPerKey*w.keys
+	}
+
+	name := crc32.Update(uint32(db), crc32.IEEETable, key)
+	unread, known := w.unread[name]
+	if !known {
+		if w.unread == nil {
+			w.unread = map[uint32]int64{}
+		}
+		s.Charge(2 * seenBytes)
+		unread = size + s.script.SourceBytes() // a command that pops has taken its page out already
+	}
+
+	w.unread[name] = unread - size
+	return unread > 0
 }
 
 // isNew tells progress from a script that reads the same page for ever.

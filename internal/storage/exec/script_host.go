@@ -55,16 +55,19 @@ func (r *Script) BaseTime() time.Duration {
 	return time.Duration(min(r.inner.Host.BaseMillis.Load(), time.Minute.Milliseconds())) * time.Millisecond
 }
 
+// replyGrowth is how much larger than its collection a reply can be. A packed element takes as little
+// as 2 bytes, and 7 in a reply.
+const replyGrowth = 4
+
 // LargestReply returns a size that is enough for any one value or collection that the node accepts.
 func (r *Script) LargestReply() int {
-	// A packed element takes as little as 2 bytes, and 7 in a reply.
-	const growth, most = 4, 1 << 30
+	const most = 1 << 30
 
 	eng := r.inner.Eng
 	if eng == nil {
 		return 0
 	}
-	return int(min(growth*int64(max(eng.MaxCollection(), eng.MaxValue())), most))
+	return int(min(replyGrowth*int64(max(eng.MaxCollection(), eng.MaxValue())), most))
 }
 
 // nameReplyLimit corrects the advice of aboveLimit, since output-limit does not apply inside a script.

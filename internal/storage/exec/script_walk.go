@@ -1,6 +1,9 @@
 package exec
 
-import "github.com/ringcache/ringcache/internal/protocol/command"
+import (
+	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
 
 // A script that flushes a part of the cache walks through keys or collections, page by page. Its
 // bounds grow with that work, which this file measures.
@@ -33,6 +36,18 @@ var givesPage = [command.NumCommands]bool{
 
 // GotPage reports whether the last Call was of such a command.
 func (r *Script) GotPage() bool { return givesPage[r.inner.Cmd.ID] }
+
+// PageSource returns the collection that the page is from. ok is false for a page of keys.
+func (r *Script) PageSource() (db engine.DB, key []byte, ok bool) {
+	c := &r.inner
+	return c.DB, c.Args[1], !listsKeys(c.Cmd)
+}
+
+// SourceBytes returns a size that is enough for all pages which that collection still has.
+func (r *Script) SourceBytes() int64 {
+	size, _ := r.inner.Tx.Size(r.inner.Args[1])
+	return replyGrowth * int64(size)
+}
 
 // keyWalk counts the keys that SCAN and KEYS have looked at, whether they matched or not.
 type keyWalk struct {

@@ -18,6 +18,9 @@ const smallExecution = 4 * grant
 // SetLimits replaces the limits. No execution may be running.
 func (s *State) SetLimits(limits Limits) { s.limits = limits }
 
+// Elapsed returns the time that counts against the limit of the running execution, which must be no trial.
+func (s *State) Elapsed() time.Duration { return s.work.Elapsed() - s.excused }
+
 // Extend raises each part of the running execution's extension that is below that of to.
 func (s *State) Extend(to Extension) {
 	e := &s.extension
