@@ -19,6 +19,8 @@ import (
 const (
 	// lastChangesWait is how long a taker's claim waits for the end of the giver's stream.
 	lastChangesWait = 2 * time.Second
+	// rescueWithin is how long a backup whose giver has vanished waits to be fetched from.
+	rescueWithin = 30 * time.Second
 	// backupFor is how long a backup waits for the end of its move, of whose progress it hears nothing.
 	backupFor = time.Hour
 )
@@ -28,7 +30,8 @@ type backup struct {
 	giver    Peer
 	taker    Peer // zero until this node has agreed to one
 	since    time.Time
-	complete bool // the giver has stopped serving, and all of its changes have arrived
+	orphaned time.Time // when the giver vanished
+	complete bool      // the giver has stopped serving, and all of its changes have arrived
 	// overtaken says that others may have served the slot since. An import that knows of the backup may
 	// still use it, but no further one is told.
 	overtaken bool
@@ -133,11 +136,17 @@ func (b *Barrier) listBackups(q *Request) (list []Exported) {
 func (b *Barrier) noteBackups(holder Peer, list []Exported) {
 	for _, some := range list {
 		for slot := range SlotsOf(some.Ranges) {
-			if b.gained.Has(slot) {
-				all := b.unmerged[slot]
-				all.backup = Export{holder, some.Ask}
-				b.unmerged[slot] = all
+			offer := Export{holder, some.Ask}
+			all := b.unmerged[slot]
+
+			// One is enough, and a holder that is never told would keep its own.
+			if !b.gained.Has(slot) || (all.backup != Export{} && all.backup != offer) {
+				b.slots.Decline(slot, offer)
+				continue
 			}
+
+			all.backup = offer
+			b.unmerged[slot] = all
 		}
 	}
 }
@@ -183,14 +192,15 @@ func (b *Barrier) reviewBackups() {
 		switch {
 		case k.taker != Peer{} && !b.alive(k.taker):
 			b.endBackup(slot)
-		case !b.alive(k.giver) && !k.overtaken:
+		case !b.alive(k.giver) && k.orphaned.IsZero():
 			// A giver that died before its last word may never have given the slot up. Then its copies
 			// have to take over as after any crash. If it has, they give way to the taker's branch.
-			if !k.complete {
+			if !k.complete && !k.overtaken {
 				b.copies.tags[slot].And(^uint32(backupCopy))
 			}
 
 			k.overtaken = true
+			k.orphaned = b.now()
 			b.backups[slot] = k
 		}
 	}
@@ -203,7 +213,10 @@ func (b *Barrier) expireBackups() {
 		if k.taker == (Peer{}) {
 			patience = claimWithin
 		}
-		if b.now().Sub(k.since) >= patience {
+
+		// One that rescues keeps new copies out, so it stays only while its taker fetches.
+		unused := !k.orphaned.IsZero() && min(b.now().Sub(k.orphaned), b.now().Sub(b.slots.LastGiven(k.taker))) >= rescueWithin
+		if unused || b.now().Sub(k.since) >= patience {
 			b.endBackup(slot)
 		}
 	}

@@ -80,7 +80,7 @@ func (b *Barrier) findOrigin(slot uint16, parts []reported, branches []reconcile
 			}
 		}
 		if o.Merged {
-			o.listDifferences(branches, i, result)
+			o.listDifferences(branches, results, i)
 		}
 		b.noteOrigin(slot, o)
 
@@ -89,8 +89,12 @@ func (b *Barrier) findOrigin(slot uint16, parts []reported, branches []reconcile
 }
 
 // listDifferences notes what the entries of branch i may lack of the changes of the others.
-func (o *Origin) listDifferences(branches []reconcile.Branch, i int, result *reconcile.Result) {
-	o.Unusable = result.Unsure || result.Rules&^listedRules != 0
+func (o *Origin) listDifferences(branches []reconcile.Branch, results []reconcile.Result, i int) {
+	// Entries in doubt would be streamed into the reserve, over newer ones that have yet to be fetched from it.
+	doubtful := slices.ContainsFunc(results, func(r reconcile.Result) bool { return r.Unsure && !r.Drop })
+
+	result := &results[i]
+	o.Unusable = doubtful || result.Unsure || result.Rules&^listedRules != 0
 	if o.Unusable {
 		return
 	}

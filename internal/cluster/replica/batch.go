@@ -315,7 +315,8 @@ func (t *target) addSlotChange(w *writer, c change) {
 	w.n++
 	w.mostKeys = copyKeys // the receiver may have to walk the slot, so there are no bursts of these
 
-	switch state := t.slots[c.slot]; {
+	state := t.slots[c.slot]
+	switch {
 	case c.kind == recordEnd:
 		if state == copyNone || state == copyWaits {
 			w.b.add(recordEnd, c.slot, endCopies)

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
-	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -79,15 +78,39 @@ func (s *Streams) setTimer() {
 
 // read has the changes sent that have gathered.
 func (s *Streams) read() {
-	for await.Receive(s.ctx, s.gathered.C) {
-		s.timed.Store(false)
+	for {
+		select {
+		case <-s.gathered.C:
+			s.timed.Store(false)
+		case <-s.urgent:
+		case <-s.ctx.Done():
+			return
+		}
+
+		pass := s.asked.Load()
 		s.gathering.Store(false) // before the pass: what that misses brings about another
 		s.drainFresh()
 
+		awaited := s.passed.Swap(pass) < pass
 		for _, t := range s.plan.Load().receivers {
+			if awaited {
+				t.hurry()
+			}
 			t.kickIfDue()
 		}
+		if awaited {
+			s.moved.Notify()
+		}
 	}
+}
+
+// askForPass has all changes so far queued at once. That is done when passed has reached the result. The caller
+// cannot do it itself: it may be a transaction that holds a shard, or have a deadline while a script holds one.
+func (s *Streams) askForPass() uint64 {
+	pass := s.asked.Add(1)
+	s.urgent.Notify()
+
+	return pass
 }
 
 // drainFresh queues the changes of all commands that have ended.
@@ -114,6 +137,13 @@ func (s *Streams) drainAll() {
 		for _, feed := range f.all {
 			feed.Drain()
 		}
+	}
+}
+
+// drainSlot is drainAll for the shard of one slot.
+func (s *Streams) drainSlot(slot uint16) {
+	if f := s.feeds.Load(); f != nil {
+		f.all[s.eng.ShardOf(slot)].Drain()
 	}
 }
 

@@ -173,6 +173,7 @@ func (p *planner) instruct(peer handoff.Peer, t *target) (ending bool) {
 	if !ending {
 		t.abandon()
 		delete(p.s.targets, peer)
+		p.s.listTargets()
 	}
 
 	return ending

@@ -156,6 +156,12 @@ func (t *target) settle(w *writer, slot uint16) (over bool) {
 		return true
 	}
 
+	// A key that was created just now would keep an old copy from the reserve, if its change is left out.
+	t.s.drainSlot(slot)
+	if t.state(slot) != copyFull {
+		return false
+	}
+
 	w.b.add(recordSettle, slot, 0, list)
 	w.n++
 	t.heat.due = true

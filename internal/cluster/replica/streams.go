@@ -82,6 +82,12 @@ type Streams struct {
 	gathered  *time.Timer
 	draining  sync.Mutex // see drainFresh
 
+	urgent        await.Signal // see askForPass
+	asked, passed atomic.Uint64
+
+	// listed has the values of targets, for those who must not wait for mu: a Plan may be waiting for their shard.
+	listed atomic.Pointer[[]*target]
+
 	mu      sync.Mutex
 	targets map[handoff.Peer]*target
 	draft   *plan           // room for the next one
@@ -89,9 +95,9 @@ type Streams struct {
 	moved   await.Broadcast // notified at each acknowledgement
 	closed  bool
 
-	waiters       atomic.Int32 // for acknowledgements
-	filling       atomic.Int32 // see shareOf
-	outdatedBytes atomic.Int64 // overflow.go
+	lacking       atomic.Uint32 // see fewestHolders
+	filling       atomic.Int32  // see shareOf
+	outdatedBytes atomic.Int64  // overflow.go
 	missed        missedChanges
 
 	resyncs, lost           atomic.Uint64
@@ -106,6 +112,8 @@ func NewStreams(o StreamOptions) *Streams {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	s := &Streams{o: o, eng: o.Engine, gathered: time.NewTimer(gatherFor), targets: map[handoff.Peer]*target{}}
 	s.gathered.Stop()
+	s.urgent = await.NewSignal()
+	s.listTargets()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.plan.Store(&noPlan)
 	return s
@@ -135,6 +143,7 @@ func (s *Streams) target(to Target) *target {
 		t.appetite.ColdBelow = engine.AnySize
 		t.addr.Store(new(to.Addr))
 		s.targets[to.Peer] = t
+		s.listTargets()
 		s.wg.Go(t.run) // ends with t.ctx
 	}
 	if *t.addr.Load() != to.Addr {
@@ -157,11 +166,10 @@ func (s *Streams) Resync(slot uint16) {
 	s.plan.Load().each(slot, func(t *target) { t.resync(slot) })
 }
 
-func (s *Streams) all() []*target {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Collect(maps.Values(s.targets))
-}
+func (s *Streams) all() []*target { return *s.listed.Load() }
+
+// listTargets follows a change of targets. mu is held.
+func (s *Streams) listTargets() { s.listed.Store(new(slices.Collect(maps.Values(s.targets)))) }
 
 // TargetFigures are those of one receiver.
 type TargetFigures struct {

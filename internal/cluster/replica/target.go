@@ -37,7 +37,8 @@ type target struct {
 
 	measures, steady atomic.Bool // see Target
 	handingOver      atomic.Bool // see wants
-	asking           atomic.Bool // an answer is awaited
+	asking           atomic.Bool // a Batch waits for its answer
+	awaited          atomic.Bool // awaitedAt has not been acknowledged
 	sent             atomic.Uint64
 
 	// Of the goroutine that sends. It holds sending unless it is idle: errand.go.
@@ -60,14 +61,15 @@ type target struct {
 	types, seals   bool  // see Ack
 	way            int64 // ms: the least that a Batch took of late to be answered, rounded up
 
-	mu       sync.Mutex // writers take it under the lock of their shard
-	queue    changeQueue
-	overflow overflow
-	ending   bool     // copies have ended since noteMissed
-	begin    []uint16 // slots that wait, in the order in which they are begun
-	again    []uint16 // slots that were refused
-	at       int64    // ms: when again becomes begin
-	rankedAt uint64   // the position after the latest recordRank
+	mu        sync.Mutex // writers take it under the lock of their shard
+	queue     changeQueue
+	overflow  overflow
+	ending    bool     // copies have ended since noteMissed
+	begin     []uint16 // slots that wait, in the order in which they are begun
+	again     []uint16 // slots that were refused
+	at        int64    // ms: when again becomes begin
+	rankedAt  uint64   // the position after the latest recordRank
+	awaitedAt uint64   // see hurry
 
 	slots     [handoff.MaxSlots]slotCopy
 	counts    [copyFull + 1]int // of slots in each state but copyNone
@@ -371,6 +373,7 @@ func (t *target) acknowledge() {
 
 	t.noteMissed()
 	t.queue.acknowledge()
+	t.awaited.Store(t.queue.acked < t.awaitedAt)
 	t.overflow.acknowledge()
 	t.filledUp()
 

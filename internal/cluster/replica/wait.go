@@ -61,20 +61,21 @@ func allReached(goals map[*target]uint64) bool {
 // await has all changes up to now queued, and waits until done is true of the queues'
 // positions at that moment.
 func (s *Streams) await(ctx context.Context, done func(goals map[*target]uint64) bool) bool {
-	s.waiters.Add(1)
-	defer s.waiters.Add(-1)
+	if ctx.Err() != nil { // a transaction, whose own writes cannot have arrived
+		return false
+	}
 
-	s.drainFresh()
+	pass := s.askForPass()
 	goals := map[*target]uint64{}
 	for {
 		moved := s.moved.Changed()
+		queued := s.passed.Load() >= pass
 		for _, t := range s.all() { // also those that a later Plan has added
-			if _, known := goals[t]; !known {
-				goals[t] = t.position()
-				t.kickIfUnacknowledged()
+			if _, known := goals[t]; queued && !known {
+				goals[t] = t.hurry()
 			}
 		}
-		if done(goals) {
+		if queued && done(goals) {
 			return true
 		}
 		select {
@@ -87,11 +88,18 @@ func (s *Streams) await(ctx context.Context, done func(goals map[*target]uint64)
 	}
 }
 
-// kickIfUnacknowledged has the receiver asked at once, if that can bring any news.
-func (t *target) kickIfUnacknowledged() {
-	if !t.caughtUp(t.position()) {
+// hurry has all changes so far sent and acknowledged without delay, and returns their position.
+func (t *target) hurry() uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.awaitedAt = t.queue.end()
+	if t.queue.acked < t.awaitedAt {
+		t.awaited.Store(true)
 		t.kick.Notify()
 	}
+
+	return t.awaitedAt
 }
 
 // copies is the result of Wait for what was queued up to the goals.
@@ -126,23 +134,28 @@ func (s *Streams) fewestHolders(reached map[*target]*handoff.Set) int {
 
 	least := p.want
 	served := false
-	for slot := range uint16(handoff.MaxSlots) {
+
+	// Every waiter comes here at every acknowledgement. The slot that held the last one up most likely still does.
+	first := uint16(s.lacking.Load())
+	for i := range uint16(handoff.MaxSlots) {
+		slot := (first + i) % handoff.MaxSlots
 		if !s.eng.Serving(slot) {
 			continue
 		}
 		served = true
-		// The copies of an interim holder would be the ones to take over.
-		if p.holder(slot, interimPlace) != nil && !has(slot, interimPlace) {
-			return 0
-		}
 		n := 0
 		for place := range interimPlace {
 			if has(slot, place) {
 				n++
 			}
 		}
+		// The copies of an interim holder would be the ones to take over.
+		if p.holder(slot, interimPlace) != nil && !has(slot, interimPlace) {
+			n = 0
+		}
 		least = min(least, n)
 		if least == 0 {
+			s.lacking.Store(uint32(slot))
 			return 0
 		}
 	}

@@ -83,7 +83,7 @@ func (t *target) untilAsk(now int64) time.Duration {
 		return 2 * askAfter * time.Millisecond
 	case len(t.window.posted) == 0:
 		return heartbeatEvery
-	case t.s.waiters.Load() > 0 || t.handingOver.Load():
+	case t.awaited.Load() || t.handingOver.Load():
 		return 0
 	}
 
@@ -104,7 +104,7 @@ func (t *target) mayPost(w *writer) bool {
 		return true
 	}
 
-	return w.unacknowledged < askKeys && t.s.waiters.Load() == 0 && !t.handingOver.Load()
+	return w.unacknowledged < askKeys && !t.awaited.Load() && !t.handingOver.Load()
 }
 
 // post sends the next Batch of the window without waiting, and reports whether it could.
@@ -142,6 +142,8 @@ func (t *target) ask(b *Batch) {
 		switch {
 		case err == nil:
 			next = t.window.find(next.Number+1, b)
+		case isGap && next != b && gap.Want == b.Number+1: // the whole window has come late, by the old connection
+			next = b
 		case isGap && gap.Want != next.Number && t.window.find(gap.Want, b) != nil:
 			next = t.window.find(gap.Want, b)
 		case isGap:

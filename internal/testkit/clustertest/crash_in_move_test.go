@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/protocol/ring"
 )
 
 // slowlyMoving is a cluster with room, in which every key of the ledger has a copy, and moves last.
@@ -115,20 +116,79 @@ func TestWokenNodeHadNoReplicas(t *testing.T) {
 	}
 }
 
+// The owner and its holder were both away, and the log of the stand-in is full.
+func TestWokenNodeOverwroteNewerEntriesBeforeItFetchedThem(t *testing.T) {
+	simulate(t, func(t *testing.T, s *Sim) {
+		clocks := NewClocks()
+		s.Clock = clocks.Of
+		keys := slowlyMoving(t, s, "keep", "a", "b", "c", "d")
+		pass(30 * time.Second)
+
+		s.Rumours.Deaf(s.ID("c"), true)
+		s.Rumours.Deaf(s.ID("d"), true)
+		s.Rumours.Bury(s.ID("a"), s.ID("c"), s.ID("d"))
+		s.Rumours.Bury(s.ID("b"), s.ID("c"), s.ID("d"))
+		pass(15 * time.Second)
+
+		var blank []uint16
+		for slot := uint16(0); slot < ring.Slots; slot += 16 {
+			if s.Get(s.Servers(slot)[0]).Node.Engine().SlotStats(slot).Keys == 0 {
+				blank = append(blank, slot)
+			}
+		}
+		s.Get("a").Node.Engine().ListChanges(false)
+		s.Get("b").Node.Engine().ListChanges(false)
+		keys.write("changed", "new")
+		pass(5 * time.Second)
+
+		for _, name := range []string{"c", "d"} {
+			clocks.Away(name, 20*time.Second)
+			s.Do(name, "GET", "k")
+			s.Rumours.Deaf(s.ID(name), false)
+		}
+		back(s, "c")
+		back(s, "d")
+		pass(5 * time.Second)
+		hurry(s)
+		pass(5 * time.Second)
+
+		found := map[string]int{}
+		for _, slot := range blank {
+			e, _, _ := lookUp(t, s, slot, "changed")
+			found[e.value]++
+		}
+		if found["old"] > 0 || found["new"] == 0 {
+			t.Errorf("the values are %v", found)
+		}
+	})
+}
+
+// A backup that nobody had ended would keep new copies out once its giver is dead.
 func TestCopiesOfAMoveEndWithIt(t *testing.T) {
 	simulate(t, func(t *testing.T, s *Sim) {
 		keys := slowlyMoving(t, s, "keep", "a", "b", "c", "d")
+		wantOneCopy := func() {
+			keys.check()
+			pass(5 * time.Second)
+
+			var entries int64
+			for _, n := range s.Nodes {
+				if !n.dead {
+					entries += n.Node.Engine().Stats().Keys
+				}
+			}
+			if want := 2 * len(keys.values); entries != int64(want) {
+				t.Errorf("the nodes have %d entries, want %d", entries, want)
+			}
+		}
+
 		openReplica(t, s, 1, "e", "a")
 		hurry(s)
-		keys.check()
-		pass(2 * time.Second)
+		wantOneCopy()
 
-		var entries int64
-		for _, n := range s.Nodes {
-			entries += n.Node.Engine().Stats().Keys
-		}
-		if want := 2 * len(keys.values); entries != int64(want) {
-			t.Errorf("the nodes have %d entries, want %d", entries, want)
+		for _, victim := range []string{"a", "b"} {
+			die(s, victim)
+			wantOneCopy()
 		}
 	})
 }
