@@ -86,7 +86,8 @@ func (c *copies) planCopies(p *published) (again bool) {
 	v := p.view
 	v.Successor(0) // computed before locks are taken
 
-	placement := replica.Placement{Self: -1, Want: c.n.o.Replicas, Owner: v.Owner}
+	served := c.n.barrier.Served()
+	placement := replica.Placement{Self: -1, Serving: served.Has, Want: c.n.o.Replicas, Owner: v.Owner}
 	placement.Holders = func(slot uint16, room []int) []int { return v.Successors(room, slot, c.n.o.Replicas) }
 	for i, m := range v.Members() {
 		level := p.features.Of(m.ID)

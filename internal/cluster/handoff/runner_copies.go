@@ -102,3 +102,17 @@ func (r *Runner) RankCopies(p Peer, slot uint16, second bool) {
 
 	r.b.RankCopies(p, slot, second)
 }
+
+// Served returns the serving bits as they are between two agreements.
+func (r *Runner) Served() (slots Set) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	for slot := range uint16(MaxSlots) {
+		if r.b.slots.Serving(slot) {
+			slots.Add(slot)
+		}
+	}
+
+	return slots
+}

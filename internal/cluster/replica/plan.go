@@ -32,6 +32,8 @@ type Placement struct {
 	Members []Target
 	Self    int
 	Want    int // copies of each slot
+	// Serving must count a slot as served until its FinalSync, or the copies at its taker would be ended just before that.
+	Serving func(slot uint16) bool
 	// Owner returns who is to serve a slot, or -1.
 	Owner func(slot uint16) int
 	// Holders appends who is to keep the copies of a slot that this node owns.
@@ -181,7 +183,7 @@ func (p *planner) instruct(peer handoff.Peer, t *target) (ending bool) {
 
 func (p *planner) place(slot uint16) {
 	owner := p.Owner(slot)
-	serving := p.s.eng.Serving(slot)
+	serving := p.Serving(slot)
 
 	switch {
 	case owner < 0:
@@ -321,6 +323,7 @@ func (t *target) want(w *wants, passed *handoff.Set) {
 		has := state > copyInSync
 
 		switch {
+		case state == copyInSync && !t.s.eng.Serving(slot): // it was handed over while the plan was made
 		case wanted && !has:
 			t.set(slot, copyWaits)
 			t.passing.Remove(slot)

@@ -132,6 +132,7 @@ func (s *streamTest) planBelow(slots uint16) {
 		Members: []Target{holder, {Peer: s.owner}},
 		Self:    1,
 		Want:    1,
+		Serving: s.from.Serving,
 		Holders: func(_ uint16, room []int) []int { return append(room, 0) },
 		Owner: func(slot uint16) int {
 			if slot >= slots || !s.from.Serving(slot) {
