@@ -236,7 +236,7 @@ func (h *replicaHistogram) divide(share float64) (bar coldness, tinyBelow int32)
 func (e *Engine) hasRoomForReplica(size, now int64) bool {
 	p := e.policy.Load()
 	limit := e.replicaLimit()
-	left := limit - e.replicas.bytes.Load() - size
+	left := limit - e.replicas.bytes.Load() - e.replicas.standIns.Load() - size
 	if trimmed := e.replicas.trimmedAt.Load(); trimmed != 0 && now-trimmed < crampedFor {
 		return p.evicts && left > limit/8
 	}
@@ -260,7 +260,7 @@ func (s *shard) wantsReplica(h Heat, size int64, margin coldness, now int64) boo
 	if e.isTiny(size) && (h.reads() > 0 || margin == refillMargin) { // unread ones are not worth asking for
 		return true
 	}
-	if h.reads() == 0 || size > min(e.replicaLimit(), e.replicas.bytes.Load())*hotPercent/100 {
+	if h.reads() == 0 || size > min(e.replicaLimit(), e.replicas.bytes.Load()+e.replicas.standIns.Load())*hotPercent/100 {
 		return false
 	}
 

@@ -2,7 +2,8 @@ package engine
 
 // When a member stops for a restart or falls silent, its copies here become served entries. If their part of the share were
 // filled with other copies, a full node would evict as many of its own entries, which exist nowhere else. So
-// these stand-ins count against the share until they are copies again, or the loan has run out.
+// cold keys get no copies in the place of these stand-ins until those are copies again, or the loan has run out.
+// Hot and new keys keep the whole share: a second crash must not cost them.
 
 // standIn is what a slot had as copies when it was lent to this node.
 type standIn struct {

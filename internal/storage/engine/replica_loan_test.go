@@ -5,15 +5,15 @@ import "testing"
 func TestCopiesEvictedOwnEntriesWhileAMemberRestarted(t *testing.T) {
 	const slot = 0
 	const standIns = shareKeys * 2 / 5
+	const unreadForAMinute = Heat(60)
 
 	for name, end := range map[string]func(h *holder){
 		"the loan runs out": func(h *holder) { h.SetLent(slot, false) },
 		"the lender returns": func(h *holder) {
-			limit := h.replicaLimit()
 			h.SetServing(slot, false)
 			h.SetLent(slot, false)
 			h.SetReserve(slot, true)
-			if h.replicaLimit() != limit {
+			if h.ReplicaAppetite().Spare {
 				h.t.Error("the share is back before the entries have been fetched")
 			}
 			h.SetReserve(slot, false)
@@ -35,12 +35,16 @@ func TestCopiesEvictedOwnEntriesWhileAMemberRestarted(t *testing.T) {
 			h.SetLent(slot, true)
 			h.SetServing(slot, true)
 			before := h.Stats().ServedKeys
-			h.copy(0, shareKeys, hottest, false)
+			h.copy(0, shareKeys, unreadForAMinute, true)
 			if lost := before - h.Stats().ServedKeys; lost > standIns/5 {
 				t.Errorf("%d entries were evicted beside %d stand-ins", lost, standIns)
 			}
 
 			end(h)
+			if !h.ReplicaAppetite().Spare {
+				t.Error("the stand-ins still count against the share")
+			}
+
 			h.copy(shareKeys, shareKeys, hottest, false)
 			h.checkShare()
 		})

@@ -51,12 +51,8 @@ type replicaTotals struct {
 // KeepsReplicas reports whether copies have a share of the memory.
 func (e *Engine) KeepsReplicas() bool { return e.replicaShare > 0 }
 
-// replicaLimit is the share in bytes. Stand-ins take half of it at most.
-func (e *Engine) replicaLimit() int64 {
-	share := int64(float64(e.ceiling.Load()) * e.replicaShare)
-
-	return share - min(e.replicas.standIns.Load(), share/2)
-}
+// replicaLimit is the share in bytes.
+func (e *Engine) replicaLimit() int64 { return int64(float64(e.ceiling.Load()) * e.replicaShare) }
 
 // replicasExceed reports whether there are copies that go before any other entry.
 func (e *Engine) replicasExceed() bool {
