@@ -60,7 +60,10 @@ func TestCrashDuringAMoveLostReplicatedKeys(t *testing.T) {
 					keys := slowlyMoving(t, s, afterCrash, "a", "b", "c", "d")
 					slowCopies(s)
 					move(t, s)
-					pass(400 * time.Millisecond)
+					pass(200 * time.Millisecond)
+					if name != "drain" { // whose takers have the keys already, and are done sooner
+						pass(200 * time.Millisecond)
+					}
 					if !slices.ContainsFunc(s.Nodes, func(n *SimNode) bool { return n.Node.Transfer().Open() }) {
 						t.Fatal("nothing is moving")
 					}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -175,17 +176,38 @@ func TestWaitIsAboutTheWritesSinceTheLastOne(t *testing.T) {
 }
 
 // What a has no room for stays at its previous owners for a while, which are also its holders.
+// That needs a previous owner to be full at the moment of the move, when it also drops copies. So not every cluster gets there.
 func TestWaitCountedCopiesThatWereCrowdedOut(t *testing.T) {
-	simulate(t, func(t *testing.T, s *Sim) {
-		h := newFullWithCopies(t, s, func(*node.Options) {})
-		h.heatUp()
-		wantText(t, s.Do("a", "RING", "WEIGHT", "a:7001", "2"), "OK")
-		pass(40 * time.Second)
-		s.Settled(everySlot()...)
+	crowdedOut := false
+	for clusters := 0; !crowdedOut && clusters < 20; clusters++ {
+		simulate(t, func(t *testing.T, s *Sim) {
+			h := newFullWithCopies(t, s, func(*node.Options) {})
+			h.heatUp()
+			wantText(t, s.Do("a", "RING", "WEIGHT", "a:7001", "2"), "OK")
+			pass(40 * time.Second)
+			s.Settled(everySlot()...)
+			h.flood("more", 3000)
 
-		h.flood("more", 3000)
-		if v := s.Do("a", "WAIT", "1", "0"); v.Int != 0 {
-			t.Errorf("WAIT counts %d copies", v.Int)
-		}
-	})
+			// Enough slots for some of the last writes to have gone there.
+			crowdedOut = handoff.MaxSlots-replicaTotal(s, "held_slots") > 150
+			if v := s.Do("a", "WAIT", "1", "0"); crowdedOut && v.Int != 0 {
+				t.Errorf("WAIT counts %d copies", v.Int)
+			}
+		})
+	}
+
+	if !crowdedOut {
+		t.Error("no copies were crowded out")
+	}
+}
+
+// replicaTotal adds up a figure of INFO replication over all nodes.
+func replicaTotal(s *Sim, name string) (total int) {
+	for _, node := range s.Nodes {
+		_, rest, _ := strings.Cut(s.Do(node.Name, "INFO", "replication").Text(), "ringcache_replica_"+name+":")
+		n, _ := strconv.Atoi(strings.Fields(rest)[0])
+		total += n
+	}
+
+	return total
 }
