@@ -76,8 +76,7 @@ func (s *shard) reserve(kind writeKind, n, least int64) error {
 	e.markLimitReached()
 	now := e.now()
 	if !e.policy.Load().evicts {
-		s.expireAll(now) // room that only expired entries take is no reason to refuse
-		s.reclaim(fullShare)
+		s.tidy(n, now)
 	}
 	for !e.tryReserve(n) {
 		if err := e.checkNeed(int(least >> e.arena.BlockShift)); err != nil {

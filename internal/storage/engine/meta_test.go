@@ -52,7 +52,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"censuses": kept, "uses": kept, "bindings": kept, "freeBindings": follows, "lastingKeys": follows, "lastingBytes": kept, "replaced": fresh, "working": fresh}},
 		{segment{}, map[string]string{
 			"start": kept, "blocks": kept, "newer": follows, "older": follows, "queue": follows, "lane": kept, "size": kept, "live": kept,
-			"count": kept, "lasting": kept, "vols": kept, "turn": kept, "held": kept, "born": kept, "soonest": kept, "latest": kept, "proven": kept, "floor": fresh, "examined": fresh, "lent": fresh, "judged": fresh, "postponed": fresh}},
+			"count": kept, "lasting": kept, "vols": kept, "turn": kept, "held": kept, "born": kept, "soonest": kept, "latest": kept, "proven": kept, "floor": fresh, "examined": fresh, "passedOver": fresh, "lent": fresh, "judged": fresh, "postponed": fresh}},
 		{body{}, map[string]string{
 			"refs": kept, "slabs": kept, "spare": fresh, "size": follows, "blocks": follows, "versions": fresh, "journal": fresh, "keeper": fresh,
 			"leastRoom": fresh, "recent": fresh, "draft": fresh, "users": fresh, "freed": fresh, "home": follows}},

@@ -137,7 +137,7 @@ func (s *shard) leaveShare(n int64) error {
 	if s.evictByPolicy(p, now) {
 		return nil
 	}
-	s.expireAll(now)
+	s.tidy(n+e.replicaLimit()-e.replicas.bytes.Load(), now)
 	if !intrudes() {
 		return nil
 	}

@@ -59,6 +59,7 @@ type segment struct {
 	floor        uint8  // no record has a lower rank: displace.go
 	lent         bool   // it was begun for an Arrival that is Lent, and so is displaced first
 	examined     bool   // by the compressor: compress_pass.go
+	passedOver   bool   // it has left records plain that it could compress
 	size         uint32 // bytes filled
 	live         uint32 // of these, bytes of live records
 	count        uint32 // live records
