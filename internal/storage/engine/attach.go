@@ -139,7 +139,7 @@ func (e *Engine) takeOver() (*image, error) {
 // hasRoomFor reports whether the blocks of a section of this layout lie within the memory limit.
 func (e *Engine) hasRoomFor(section []byte) bool {
 	r := &metaReader{b: section}
-	im, _ := decodeImage(r, e.arena.Chunks)
+	im := decodeImage(r, e.arena.Chunks)
 	return r.err == nil && im.chunks[len(im.chunks)-1].Index < e.arena.MostChunks() && im.blocks<<e.arena.BlockShift <= e.ceiling.Load()
 }
 
@@ -304,9 +304,7 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 	extension.num(extensionMark)
 	e.swaps.Load().encode(&extension)
 	version := uint32(plainVersion)
-	for i := range e.shards {
-		s := &e.shards[i]
-		s.mu.Lock()
+	for s := range e.eachShard {
 		k.Entries += s.keys
 		s.mergeQueue(replicas)
 		s.mergeQueue(shelter)
@@ -316,14 +314,14 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 		anyCollection = anyCollection || s.hasCollections()
 		s.encodeCensuses(&extension)
 		dictionaries.addShard(s)
-		if s.extended() {
+		if s.hasExtended() || (s.keys > 0 && e.swaps.Load() != nil) { // version 1 cannot describe either
 			version = max(version, fileVersion)
 		}
-		if s.hasPagedString() {
+		for range s.pagedStrings {
 			version = latestVersion
+			break
 		}
 		s.detach()
-		s.unlock()
 	}
 	if version != plainVersion {
 		body.b = append(body.b, extension.b...)

@@ -46,14 +46,11 @@ const auditKeep = 16 << 10
 
 // Audit makes a the Auditor; nil for none.
 func (e *Engine) Audit(a Auditor) {
-	for i := range e.shards {
-		s := &e.shards[i]
-		s.mu.Lock()
+	for s := range e.eachShard {
 		s.audit = nil
 		if a != nil {
 			s.audit = &audit{Auditor: a}
 		}
-		s.unlock()
 	}
 }
 

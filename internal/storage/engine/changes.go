@@ -38,7 +38,7 @@ func Fingerprint(name []byte) uint32 { return fingerprintOf(dbkey.Split(name)) }
 
 func fingerprintOf(db DB, key []byte) uint32 { return uint32(fingerprinter.sum(key) ^ salt(db)) }
 
-func (s *shard) fingerprint(r record) uint32 { return fingerprintOf(s.e.dbOf(r), s.key(r)) }
+func (rs *records) fingerprint(r record) uint32 { return fingerprintOf(rs.e.dbOf(r), rs.key(r)) }
 
 // Change is the latest change of one key. Times are ms on the engine's clock.
 type Change struct {
@@ -132,16 +132,16 @@ type changeLog struct {
 	listed   []changeSet
 	mix      uint64 // see changeSet.place
 	shedding bool   // lists have given way to those of lent slots: changes_loan.go
+
+	e     *Engine
+	slots []slotState
 }
 
 // TrackChanges turns the change log on. Call it before any slot is served.
 func (e *Engine) TrackChanges() {
-	for i := range e.shards {
-		s := &e.shards[i]
-		s.mu.Lock()
+	for s := range e.eachShard {
 		n := len(s.slots)
-		s.log = changeLog{unlisted: make([]int64, n), flushed: make([]int64, n), listed: make([]changeSet, n), mix: rand.Uint64() | 1}
-		s.unlock()
+		s.log = changeLog{e: e, slots: s.slots, unlisted: make([]int64, n), flushed: make([]int64, n), listed: make([]changeSet, n), mix: rand.Uint64() | 1}
 	}
 }
 
@@ -167,8 +167,7 @@ func (e *Engine) Listed() (keys, most int64, changes uint64) {
 
 // ListedIn returns how many keys of a slot are listed.
 func (e *Engine) ListedIn(slot uint16) int64 {
-	s, _ := e.at(slot)
-	s.mu.Lock()
+	s, _ := e.hold(slot)
 	defer s.unlock()
 	if s.log.listed == nil {
 		return 0
@@ -202,63 +201,62 @@ func (s *shard) logChange(m *mutation) {
 		c.Written = cmp.Or(m.basis, c.At)
 		c.Blind = m.blind
 	}
-	s.list(i, c)
+	s.log.list(i, c)
 }
 
-func (s *shard) list(i int, c Change) {
-	set := &s.log.listed[i]
+func (l *changeLog) list(i int, c Change) {
+	set := &l.listed[i]
 	k := listedKey{fingerprint: c.Fingerprint, at: max(stampOf(c.At), 1), written: stampOf(c.Written)}
 	if c.Blind {
 		k.at |= blindBit
 	}
 	if set.n > 0 {
-		if was := set.place(c.Fingerprint, s.log.mix); was.at != 0 {
+		if was := set.place(c.Fingerprint, l.mix); was.at != 0 {
 			k.written = cmp.Or(k.written, was.written)
 			*was = k
 			return
 		}
 	}
-	if !s.roomInList(i) {
-		s.log.unlisted[i] = max(s.log.unlisted[i], c.At)
+	if !l.roomInList(i) {
+		l.unlisted[i] = max(l.unlisted[i], c.At)
 		return
 	}
-	s.e.logs.keys.Add(1)
-	set.add(k, s.log.mix)
+	l.e.logs.keys.Add(1)
+	set.add(k, l.mix)
 }
 
 // lastChange returns what the log knows of a key in slot i of the shard; zero if nothing.
-func (s *shard) lastChange(i int, fingerprint uint32, now int64) Change {
-	if s.log.listed == nil {
+func (l *changeLog) lastChange(i int, fingerprint uint32, now int64) Change {
+	if l.listed == nil {
 		return Change{}
 	}
-	return s.log.listed[i].get(fingerprint, s.log.mix).change(now)
+	return l.listed[i].get(fingerprint, l.mix).change(now)
 }
 
 // logDBFlushes adds to the flushes of slot i of the shard.
-func (s *shard) logDBFlushes(i int, flushes []DBFlush) {
+func (l *changeLog) logDBFlushes(i int, flushes []DBFlush) {
 	if len(flushes) == 0 {
 		return
 	}
-	if s.log.dbs == nil {
-		s.log.dbs = make([][]DBFlush, len(s.slots))
+	if l.dbs == nil {
+		l.dbs = make([][]DBFlush, len(l.slots))
 	}
-	if all := JoinDBFlushes(s.log.dbs[i], flushes); !slices.Equal(all, s.log.latest) {
-		s.log.latest = all
+	if all := JoinDBFlushes(l.dbs[i], flushes); !slices.Equal(all, l.latest) {
+		l.latest = all
 	}
-	s.log.dbs[i] = s.log.latest
+	l.dbs[i] = l.latest
 }
 
 // Changes returns the log of a slot; with take, the slot has an empty one afterwards.
 func (e *Engine) Changes(slot uint16, take bool) (c Changes) {
-	s, _ := e.at(slot)
+	s, _ := e.hold(slot)
 	i := e.place(slot)
-	s.mu.Lock()
 	defer s.unlock()
 	if s.log.unlisted == nil {
 		return c
 	}
 	now := e.now()
-	c = Changes{Unlisted: min(s.log.unlisted[i], now), Flushed: s.log.flushed[i], Purges: s.purgesOf(i)}
+	c = Changes{Unlisted: min(s.log.unlisted[i], now), Flushed: s.log.flushed[i], Purges: s.log.purgesOf(i)}
 	if s.log.dbs != nil {
 		c.FlushedDBs = s.log.dbs[i]
 		if take {
@@ -276,7 +274,7 @@ func (e *Engine) Changes(slot uint16, take bool) (c Changes) {
 	}
 	if take {
 		e.logs.keys.Add(-int64(len(c.Keys)))
-		s.setPurges(i, nil)
+		s.log.setPurges(i, nil)
 		s.log.unlisted[i], s.log.flushed[i], *set = 0, 0, changeSet{}
 	}
 	return c
@@ -284,9 +282,8 @@ func (e *Engine) Changes(slot uint16, take bool) (c Changes) {
 
 // AddChanges adds changes that were made elsewhere to the log of a slot.
 func (e *Engine) AddChanges(slot uint16, c Changes) {
-	s, _ := e.at(slot)
+	s, _ := e.hold(slot)
 	i := e.place(slot)
-	s.mu.Lock()
 	defer s.unlock()
 	if s.log.unlisted == nil {
 		return
@@ -294,8 +291,8 @@ func (e *Engine) AddChanges(slot uint16, c Changes) {
 	now := e.now()
 	s.log.unlisted[i] = max(s.log.unlisted[i], c.Unlisted)
 	s.log.flushed[i] = max(s.log.flushed[i], c.Flushed)
-	s.logDBFlushes(i, c.FlushedDBs)
-	s.addPurges(i, c.Purges)
+	s.log.logDBFlushes(i, c.FlushedDBs)
+	s.log.addPurges(i, c.Purges)
 	for _, k := range c.Keys {
 		if now-k.Written > maxStampAge {
 			k.Written, k.Blind = 0, false
@@ -303,8 +300,8 @@ func (e *Engine) AddChanges(slot uint16, c Changes) {
 		switch {
 		case now-k.At > maxStampAge:
 			s.log.unlisted[i] = max(s.log.unlisted[i], k.At)
-		case k.At >= s.lastChange(i, k.Fingerprint, now).At:
-			s.list(i, k)
+		case k.At >= s.log.lastChange(i, k.Fingerprint, now).At:
+			s.log.list(i, k)
 		}
 	}
 }
@@ -316,13 +313,13 @@ func (e *Engine) TrimChanges(before int64) {
 	}
 }
 
-func (s *shard) trim(i int, before int64) {
-	set, now, left := &s.log.listed[i], s.e.now(), 0
+func (l *changeLog) trim(i int, before int64) {
+	set, now, left := &l.listed[i], l.e.now(), 0
 	for j := range set.places {
 		switch k := &set.places[j]; {
 		case k.at == 0:
 		case timeOf(k.at, now) < before:
-			s.log.unlisted[i] = max(s.log.unlisted[i], timeOf(k.at, now))
+			l.unlisted[i] = max(l.unlisted[i], timeOf(k.at, now))
 			*k = listedKey{}
 		default:
 			left++
@@ -331,10 +328,10 @@ func (s *shard) trim(i int, before int64) {
 			}
 		}
 	}
-	s.e.logs.keys.Add(int64(left - set.n))
+	l.e.logs.keys.Add(int64(left - set.n))
 	if left == 0 {
 		*set = changeSet{}
 	} else if left < set.n {
-		set.rebuild(left, s.log.mix)
+		set.rebuild(left, l.mix)
 	}
 }

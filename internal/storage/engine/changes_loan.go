@@ -6,8 +6,7 @@ package engine
 
 // SetLent says whether another node keeps entries of a slot, which are good only while its changes are listed.
 func (e *Engine) SetLent(slot uint16, on bool) {
-	s, st := e.at(slot)
-	s.mu.Lock()
+	s, st := e.hold(slot)
 	defer s.unlock()
 
 	switch {
@@ -25,13 +24,12 @@ func (e *Engine) SetLent(slot uint16, on bool) {
 
 // TrimSlot is TrimChanges for one slot.
 func (e *Engine) TrimSlot(slot uint16, before int64) {
-	s, st := e.at(slot)
-	s.mu.Lock()
+	s, st := e.hold(slot)
 	defer s.unlock()
 
 	i := e.place(slot)
 	if st.win == nil && s.log.listed[i].n > 0 {
-		s.trim(i, before)
+		s.log.trim(i, before)
 	}
 }
 
@@ -41,30 +39,30 @@ func (st *slotState) needsList() bool {
 }
 
 // roomInList tells whether slot i of the shard may list one more key.
-func (s *shard) roomInList(i int) bool {
-	st := &s.slots[i]
-	listed := s.e.logs.keys.Load()
-	capacity := s.e.listCapacity()
+func (l *changeLog) roomInList(i int) bool {
+	st := &l.slots[i]
+	listed := l.e.logs.keys.Load()
+	capacity := l.e.listCapacity()
 
-	if s.log.shedding && !st.needsList() { // it must not fill the room that was made for others
+	if l.shedding && !st.needsList() { // it must not fill the room that was made for others
 		return listed < capacity/2
 	}
 	if listed < capacity {
 		return true
 	}
 
-	st.lent = st.lent && s.shedList()
+	st.lent = st.lent && l.shedList()
 
 	return st.lent
 }
 
 // shedList makes the changes of one slot unlisted that can do without its list; false if there is none.
-func (s *shard) shedList() bool {
-	s.log.shedding = true
+func (l *changeLog) shedList() bool {
+	l.shedding = true
 
-	for i := range s.slots {
-		if s.log.listed[i].n > 0 && !s.slots[i].needsList() {
-			s.trim(i, maxTime)
+	for i := range l.slots {
+		if l.listed[i].n > 0 && !l.slots[i].needsList() {
+			l.trim(i, maxTime)
 			return true
 		}
 	}

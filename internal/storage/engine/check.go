@@ -17,6 +17,12 @@ const (
 	checkEntries = 512
 )
 
+// checker compares the counts of a shard with the records that its index links.
+type checker struct {
+	*shard
+	linked map[loc]bool
+}
+
 // sampleCheck verifies the shard now and then; the shard lock is held.
 func (s *shard) sampleCheck() {
 	s.checks++
@@ -32,9 +38,9 @@ func (s *shard) verify() error {
 	if s.e.closed.Load() {
 		return nil
 	}
-	linked := map[loc]bool{}
+	c := checker{s, map[loc]bool{}}
 	held := make([]SlotStats, len(s.slots))
-	pages, err := s.verifyPages(linked, held)
+	pages, err := c.verifyPages(held)
 	if err != nil {
 		return fmt.Errorf("shard %d: %w", s.id, err)
 	}
@@ -51,9 +57,9 @@ func (s *shard) verify() error {
 		}
 		keys += n
 	}
-	if keys != s.keys || int(keys) != len(linked) || pages != s.pages {
+	if keys != s.keys || int(keys) != len(c.linked) || pages != s.pages {
 		return fmt.Errorf("shard %d: counts %d keys and %d pages, holds %d and %d, links %d",
-			s.id, s.keys, s.pages, keys, pages, len(linked))
+			s.id, s.keys, s.pages, keys, pages, len(c.linked))
 	}
 	if s.sums.valid && s.sums != s.addUp() {
 		return fmt.Errorf("shard %d: has kept the sums %+v, holds %+v", s.id, s.sums, s.addUp())
@@ -64,43 +70,43 @@ func (s *shard) verify() error {
 	if keys == 0 && s.e.arenaOf(s) != 0 {
 		return fmt.Errorf("shard %d: is empty and has %d bytes", s.id, s.e.arenaOf(s))
 	}
-	if err := cmp.Or(s.verifySegments(linked), s.verifyCensuses(linked), s.verifyCollections(linked), s.verifyCompressed(linked)); err != nil {
+	if err := cmp.Or(c.verifySegments(), c.verifyCensuses(), c.verifyCollections(), c.verifyCompressed()); err != nil {
 		return fmt.Errorf("shard %d: %w", s.id, err)
 	}
 	return nil
 }
 
-func (s *shard) verifyPages(linked map[loc]bool, held []SlotStats) (pages int, err error) {
-	s.eachPage(func(block uint32) {
+func (c *checker) verifyPages(held []SlotStats) (pages int, err error) {
+	c.eachPage(func(block uint32) {
 		pages++
-		g := s.e.arena.page(block)
+		g := c.e.arena.page(block)
 		n := 0
 		var off, stash int
 		g.each(func(at place, tag byte, l loc) {
 			n++
-			r := s.e.arena.record(l)
+			r := c.e.arena.record(l)
 			if r.lo&deadBit != 0 {
 				err = fmt.Errorf("page %d links a dead record", block)
 				return
 			}
-			h := s.hashOf(r)
-			if hit, _ := s.find(r.slot(), r.tag(), h, s.key(r)); hit != l {
-				err = fmt.Errorf("key %q is not found", s.key(r))
+			h := c.hashOf(r)
+			if hit, _ := c.find(r.slot(), r.tag(), h, c.key(r)); hit != l {
+				err = fmt.Errorf("key %q is not found", c.key(r))
 			}
-			slot := &held[s.e.place(r.slot())]
+			slot := &held[c.e.place(r.slot())]
 			slot.Keys++
-			slot.Bytes += s.chargeOf(r)
-			home := g.home(h, s.prefixOf(g))
+			slot.Bytes += c.chargeOf(r)
+			home := g.home(h, c.prefixOf(g))
 			switch {
 			case at.bucket >= g.homes:
 				stash++
 			case at.bucket != home:
 				off++
 			}
-			if linked[l] || tag != tagOf(h) {
+			if c.linked[l] || tag != tagOf(h) {
 				err = fmt.Errorf("page %d links %d twice or with a wrong tag", block, l)
 			}
-			linked[l] = true
+			c.linked[l] = true
 		})
 		for b := range g.homes {
 			off -= int(*g.displaced(b))
@@ -113,32 +119,32 @@ func (s *shard) verifyPages(linked map[loc]bool, held []SlotStats) (pages int, e
 	return pages, err
 }
 
-func (s *shard) verifyDirectory(slot int) (err error) {
-	if dir := s.slots[slot].dir.Load(); dir != nil {
+func (x *index) verifyDirectory(slot int) (err error) {
+	if dir := x.slots[slot].dir.Load(); dir != nil {
 		var deep int32
 		for i := 0; i < len(dir.pages); {
-			d := s.prefixOf(s.e.arena.page(dir.pages[i] & cellBlock))
+			d := x.prefixOf(x.e.arena.page(dir.pages[i] & cellBlock))
 			if d == dir.depth {
 				deep++
 			}
 			i += 1 << (dir.depth - d)
 		}
-		if deep != dir.deep || deep == 0 || s.blockAt(slot) != 0 {
+		if deep != dir.deep || deep == 0 || x.blockAt(slot) != 0 {
 			err = fmt.Errorf("%d pages at depth %d, counted %d", deep, dir.depth, dir.deep)
 		}
 	}
 	return err
 }
 
-func (s *shard) verifySegments(linked map[loc]bool) error {
+func (c *checker) verifySegments() error {
 	var live, dead, vols, records, replicaVols int64
 	var bytes [queues]int64
 	var blocks [queues][lanes]uint32
 	var charged [eviction.MaxClasses]int64
 	var classed [eviction.MaxClasses]int32
 	full := 0
-	for id := range s.segs {
-		g := &s.segs[id]
+	for id := range c.segs {
+		g := &c.segs[id]
 		if g.blocks == 0 {
 			continue
 		}
@@ -148,34 +154,34 @@ func (s *shard) verifySegments(linked map[loc]bool) error {
 		}
 		var seg segment
 		for off := uint32(0); off < g.size; {
-			l := s.e.arena.LocOf(g.start, off)
-			r := s.e.arena.record(l)
+			l := c.e.arena.LocOf(g.start, off)
+			r := c.e.arena.record(l)
 			if r.lo&deadBit != 0 {
-				off += r.lo &^ deadBit << s.e.arena.Unit
+				off += r.lo &^ deadBit << c.e.arena.Unit
 				continue
 			}
-			n := uint32(s.e.arena.sizeOf(r))
+			n := uint32(c.e.arena.sizeOf(r))
 			off += n
 			seg.live += n
-			charged[classOfLane(g.lane)] += s.chargeOf(r)
+			charged[classOfLane(g.lane)] += c.chargeOf(r)
 			seg.count++
-			if err := s.verifyPlace(g, r); err != nil {
+			if err := c.verifyPlace(g, r); err != nil {
 				return fmt.Errorf("segment %d: %w", id, err)
 			}
 			if r.form() != formNone {
 				seg.vols++
-				if s.slot(r.slot()).replica {
+				if c.slot(r.slot()).replica {
 					replicaVols++
 				}
-				if d := s.deadline(r); d < g.soonest && !(s.walkSeg == uint32(id)) || d > g.latest {
+				if d := c.deadline(r); d < g.soonest && !(c.walkSeg == uint32(id)) || d > g.latest {
 					return fmt.Errorf("segment %d: a deadline of %d is not within %d and %d", id, d, g.soonest, g.latest)
 				}
 			}
 			if r.large() {
-				seg.held += int64(s.e.arena.chainLen(r.chain())) << s.e.arena.BlockShift
+				seg.held += int64(c.e.arena.chainLen(r.chain())) << c.e.arena.BlockShift
 			}
-			seg.held += s.weightOf(r)
-			if !linked[l] || s.segOf(l) != uint32(id) {
+			seg.held += c.weightOf(r)
+			if !c.linked[l] || c.segOf(l) != uint32(id) {
 				return fmt.Errorf("segment %d: the record at %d is not linked", id, l)
 			}
 		}
@@ -183,52 +189,52 @@ func (s *shard) verifySegments(linked map[loc]bool) error {
 			return fmt.Errorf("segment %d counts %+v, holds %+v", id, *g, seg)
 		}
 		live, dead, vols, records = live+int64(g.live), dead+int64(g.size-g.live), vols+int64(g.vols), records+int64(g.count)
-		bytes[g.queue] += s.heldBy(g)
+		bytes[g.queue] += c.heldBy(g)
 		blocks[g.queue][g.lane] += g.blocks
 	}
-	for i := range s.slots {
-		replicaVols -= int64(s.slots[i].replicaVols)
+	for i := range c.slots {
+		replicaVols -= int64(c.slots[i].replicaVols)
 	}
 	if replicaVols != 0 {
 		return fmt.Errorf("%d more entries of replica slots have a deadline than are counted", replicaVols)
 	}
-	if live != s.live || dead != s.dead || vols != s.vols || records != int64(len(linked)) || full != s.full {
+	if live != c.live || dead != c.dead || vols != c.vols || records != int64(len(c.linked)) || full != c.full {
 		return fmt.Errorf("%d live, %d dead bytes, %d with a deadline, %d records in %d segments; counted %d, %d, %d, %d, %d",
-			live, dead, vols, records, full, s.live, s.dead, s.vols, len(linked), s.full)
+			live, dead, vols, records, full, c.live, c.dead, c.vols, len(c.linked), c.full)
 	}
-	if classed != s.classed || s.e.classes != nil && charged != s.classBytes {
-		return fmt.Errorf("segments of classes are counted as %v, there are %v; bytes as %v, there are %v", s.classed, classed, s.classBytes, charged)
+	if classed != c.classed || c.e.classes != nil && charged != c.classBytes {
+		return fmt.Errorf("segments of classes are counted as %v, there are %v; bytes as %v, there are %v", c.classed, classed, c.classBytes, charged)
 	}
-	for q := range s.queues {
-		if s.queues[q].bytes != bytes[q] || s.queues[q].blocks != blocks[q] {
-			return fmt.Errorf("queue %d counts %d bytes and blocks %d, holds %d and %d", q, s.queues[q].bytes, s.queues[q].blocks, bytes[q], blocks[q])
+	for q := range c.queues {
+		if c.queues[q].bytes != bytes[q] || c.queues[q].blocks != blocks[q] {
+			return fmt.Errorf("queue %d counts %d bytes and blocks %d, holds %d and %d", q, c.queues[q].bytes, c.queues[q].blocks, bytes[q], blocks[q])
 		}
 	}
 	return nil
 }
 
 // verifyPlace checks the invariants of replica_share.go for a record of g.
-func (s *shard) verifyPlace(g *segment, r record) error {
-	isCopy := s.slot(r.slot()).replica
+func (c *checker) verifyPlace(g *segment, r record) error {
+	isCopy := c.slot(r.slot()).replica
 	switch {
 	case !isCopy && g.queue == replicas:
 		return fmt.Errorf("an entry of slot %d is in the queue of copies", r.slot())
-	case isCopy && s.e.KeepsReplicas() && (g.judged == 0 || s.nextJudged.Load() == 0):
+	case isCopy && c.e.KeepsReplicas() && (g.judged == 0 || c.nextJudged.Load() == 0):
 		return fmt.Errorf("a copy of slot %d would never be judged", r.slot())
 	}
 
 	return nil
 }
 
-func (s *shard) verifyCensuses(linked map[loc]bool) error {
+func (c *checker) verifyCensuses() error {
 	var held shard
-	held.e, held.slots = s.e, s.slots
-	for l := range linked {
-		if r := s.e.arena.record(l); r.extended() {
+	held.e, held.slots = c.e, c.slots
+	for l := range c.linked {
+		if r := c.e.arena.record(l); r.extended() {
 			held.countExtended(r, 1)
 		}
 	}
-	counted := slices.DeleteFunc(slices.Clone(s.censuses), func(c census) bool { return c.keys == 0 })
+	counted := slices.DeleteFunc(slices.Clone(c.censuses), func(c census) bool { return c.keys == 0 })
 	same := func(a, b census) bool { return a.tag == b.tag && a.keys == b.keys && slices.Equal(a.slots, b.slots) }
 	if !slices.EqualFunc(counted, held.censuses, same) {
 		return fmt.Errorf("extended records are counted as %v, there are %v", counted, held.censuses)
@@ -237,57 +243,57 @@ func (s *shard) verifyCensuses(linked map[loc]bool) error {
 }
 
 // verifyCompressed checks that each compressed record is counted, and has a dictionary of its database.
-func (s *shard) verifyCompressed(linked map[loc]bool) error {
+func (c *checker) verifyCompressed() error {
 	var held dictionaryUses
-	for l := range linked {
-		r := s.e.arena.record(l)
+	for l := range c.linked {
+		r := c.e.arena.record(l)
 		if !r.compressed() {
 			continue
 		}
 
-		id, size := s.originOf(r)
-		if d := s.e.compression.dictionary(id); d == nil || d.tag != r.tag() || size == 0 || r.paged() {
-			return fmt.Errorf("key %q is compressed from %d bytes with dictionary %d, which is missing or another's", s.key(r), size, id)
+		id, size := c.originOf(r)
+		if d := c.e.compression.dictionary(id); d == nil || d.tag != r.tag() || size == 0 || r.paged() {
+			return fmt.Errorf("key %q is compressed from %d bytes with dictionary %d, which is missing or another's", c.key(r), size, id)
 		}
 		held[id].add(dictionaryUse{1, int64(size), int64(r.vlen())})
 	}
 
-	if counted := cmp.Or(s.uses, new(dictionaryUses)); *counted != held {
+	if counted := cmp.Or(c.uses, new(dictionaryUses)); *counted != held {
 		return fmt.Errorf("compressed records are counted as %v, there are %v", *counted, held)
 	}
 	return nil
 }
 
 // verifyCollections checks bindings, bodies and the counts of lasting records.
-func (s *shard) verifyCollections(linked map[loc]bool) error {
+func (c *checker) verifyCollections() error {
 	var paged, keys, bytes int64
 	lasting := map[uint32]uint32{}
-	for l := range linked {
-		r := s.e.arena.record(l)
+	for l := range c.linked {
+		r := c.e.arena.record(l)
 		if r.lasting() {
-			lasting[s.segOf(l)]++
+			lasting[c.segOf(l)]++
 			keys++
-			bytes += int64(s.e.arena.sizeOf(r)) + s.weightOf(r)
+			bytes += int64(c.e.arena.sizeOf(r)) + c.weightOf(r)
 		}
 		if !r.paged() {
 			continue
 		}
 		paged++
-		id, b := s.bindingOf(r), s.bodyOf(r)
-		if s.bindings[id] != (binding{b, s.segOf(l), r.slot(), r.lasting()}) || b.home != (address{s, id}) || b.users != 1 || b.journal != nil {
-			return fmt.Errorf("key %q has the binding %+v and a body with %d users", s.key(r), s.bindings[id], b.users)
+		id, b := c.bindingOf(r), c.bodyOf(r)
+		if c.bindings[id] != (binding{b, c.segOf(l), r.slot(), r.lasting()}) || b.home != (address{c.shard, id}) || b.users != 1 || b.journal != nil {
+			return fmt.Errorf("key %q has the binding %+v and a body with %d users", c.key(r), c.bindings[id], b.users)
 		}
-		if err := s.e.arena.verifyBody(b); err != nil {
-			return fmt.Errorf("key %q: %w", s.key(r), err)
-		}
-	}
-	for id := range s.segs {
-		if s.segs[id].lasting != lasting[uint32(id)] {
-			return fmt.Errorf("segment %d counts %d lasting records, holds %d", id, s.segs[id].lasting, lasting[uint32(id)])
+		if err := c.e.arena.verifyBody(b); err != nil {
+			return fmt.Errorf("key %q: %w", c.key(r), err)
 		}
 	}
-	if bound := len(s.bindings) - len(s.freeBindings); int(paged) != bound || keys != s.lastingKeys || bytes != s.lastingBytes {
-		return fmt.Errorf("%d paged records, %d lasting ones of %d bytes; counted %d, %d, %d", paged, keys, bytes, bound, s.lastingKeys, s.lastingBytes)
+	for id := range c.segs {
+		if c.segs[id].lasting != lasting[uint32(id)] {
+			return fmt.Errorf("segment %d counts %d lasting records, holds %d", id, c.segs[id].lasting, lasting[uint32(id)])
+		}
+	}
+	if bound := len(c.bindings) - len(c.freeBindings); int(paged) != bound || keys != c.lastingKeys || bytes != c.lastingBytes {
+		return fmt.Errorf("%d paged records, %d lasting ones of %d bytes; counted %d, %d, %d", paged, keys, bytes, bound, c.lastingKeys, c.lastingBytes)
 	}
 	return nil
 }
@@ -318,13 +324,13 @@ func (a *memory) verifyBody(b *body) error {
 }
 
 // eachPage calls fn for every page of the shard.
-func (s *shard) eachPage(fn func(block uint32)) {
+func (x *index) eachPage(fn func(block uint32)) {
 	var last uint32
-	for i := range s.slots {
-		st := &s.slots[i]
+	for i := range x.slots {
+		st := &x.slots[i]
 		dir := st.dir.Load()
 		if dir == nil {
-			block := s.blockAt(i)
+			block := x.blockAt(i)
 			if block != 0 && block != last {
 				fn(block)
 			}

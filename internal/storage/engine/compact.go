@@ -120,7 +120,9 @@ func (s *shard) compactSome(moves, looks int) (done, gained bool) {
 			c.from, c.off = s.partner(g), 0
 		}
 		if c.from == 0 || !s.drainSome(c, g, &moves, &looks) {
-			return true, s.endCompaction(c, g)
+			gained = c.gained || s.trimSegment(g)
+			*c = compaction{}
+			return true, gained
 		}
 	}
 	return false, false
@@ -168,18 +170,17 @@ func (s *shard) drainSome(c *compaction, g *segment, moves, looks *int) (fits bo
 	return fits
 }
 
-// endCompaction gives back the last blocks of a segment that gave no other back.
-func (s *shard) endCompaction(c *compaction, g *segment) (gained bool) {
+// trimSegment frees the unused blocks at the end of a segment, and reports whether it had any.
+func (s *shard) trimSegment(g *segment) bool {
 	need := uint32(max(1, s.e.arena.BlocksFor(int(g.size))))
-	if unused := g.blocks - need; unused > 0 && !c.gained {
+	unused := g.blocks - need
+	if unused > 0 {
 		s.e.free(g.start+need, int(unused))
 		s.queues[g.queue].bytes -= int64(unused) << s.e.arena.BlockShift
 		s.queues[g.queue].blocks[g.lane] -= unused
-		g.blocks, c.gained = need, true
+		g.blocks = need
 	}
-	gained = c.gained
-	s.compacting = compaction{}
-	return gained
+	return unused > 0
 }
 
 // compactHold does one hold of the sweep's compaction and reports whether there is more to do.

@@ -205,13 +205,10 @@ func (e *Engine) install(d *dictionary, epoch uint64) bool {
 
 // dictionaryUses adds up the counts of all shards.
 func (k Keyspace) dictionaryUses() (all dictionaryUses) {
-	for i := range k.e.shards {
-		s := &k.e.shards[i]
-		k.lock(s)
+	for s := range k.eachShard {
 		for id := 0; s.uses != nil && id < maxDictionaries; id++ {
 			all[id].add(s.uses[id])
 		}
-		k.unlock(s)
 	}
 
 	return all

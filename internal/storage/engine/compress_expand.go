@@ -49,8 +49,8 @@ type keyCopy struct {
 	tag  dbTag
 }
 
-func (s *shard) copyKeyOf(r record, h uint64) keyCopy {
-	return keyCopy{slices.Clone(s.key(r)), h, r.slot(), r.tag()}
+func (rs *records) copyKeyOf(r record, h uint64) keyCopy {
+	return keyCopy{slices.Clone(rs.key(r)), h, r.slot(), r.tag()}
 }
 
 // find returns the place of a key, and what it should hold now.

@@ -103,11 +103,11 @@ func (s *shard) gatherHoles() (gained bool) {
 }
 
 // mostDead returns the closed segment with the most dead bytes, or 0.
-func (s *shard) mostDead() (best uint32) {
+func (d *data) mostDead() (best uint32) {
 	most := uint32(0)
-	for id := range s.segs {
-		g := &s.segs[id]
-		if g.blocks > 0 && g.size-g.live > most && !s.isOpen(uint32(id)) {
+	for id := range d.segs {
+		g := &d.segs[id]
+		if g.blocks > 0 && g.size-g.live > most && !d.isOpen(uint32(id)) {
 			best = uint32(id)
 			most = g.size - g.live
 		}

@@ -118,15 +118,12 @@ func (c *compressor) work(bytes int, sparesHot bool) (more bool) {
 
 // examineAnew makes the compressor look at all segments again.
 func (c *compressor) examineAnew() {
-	for i := range c.e.shards {
-		s := &c.e.shards[i]
-		s.mu.Lock()
+	for s := range c.e.eachShard {
 		for id := range s.segs {
 			s.segs[id].examined = false
 		}
 		s.compressing = compressCursor{}
 		s.allExamined.Store(false)
-		s.unlock()
 	}
 }
 
@@ -221,7 +218,7 @@ func (s *shard) aheadOfEviction(q int) uint32 {
 	return cmp.Or(examined, quarter)
 }
 
-func (s *shard) isOpen(id uint32) bool { return s.open[s.segs[id].queue][s.segs[id].lane] == id }
+func (d *data) isOpen(id uint32) bool { return d.open[d.segs[id].queue][d.segs[id].lane] == id }
 
 // copySome moves the cursor on, and copies the entries that are to be compressed into b.
 func (c *compressor) copySome(s *shard, b *batch, rules *CompressRules, sparesHot bool) []plainCopy {
@@ -367,11 +364,11 @@ func (s *shard) endExamining(id, before uint32) {
 }
 
 // neighbour returns the next segment of the same lane in one direction, or 0.
-func (s *shard) neighbour(id uint32, next func(*segment) uint32) uint32 {
-	lane := s.segs[id].lane
+func (d *data) neighbour(id uint32, next func(*segment) uint32) uint32 {
+	lane := d.segs[id].lane
 	for range laneLooks {
-		id = next(&s.segs[id])
-		if id == 0 || s.segs[id].lane == lane {
+		id = next(&d.segs[id])
+		if id == 0 || d.segs[id].lane == lane {
 			return id
 		}
 	}
@@ -389,12 +386,5 @@ func (s *shard) trimUnlessFollowed(id uint32) {
 		return
 	}
 
-	g := &s.segs[id]
-	need := uint32(max(1, s.e.arena.BlocksFor(int(g.size))))
-	if unused := g.blocks - need; unused > 0 {
-		s.e.free(g.start+need, int(unused))
-		s.queues[g.queue].bytes -= int64(unused) << s.e.arena.BlockShift
-		s.queues[g.queue].blocks[g.lane] -= unused
-		g.blocks = need
-	}
+	s.trimSegment(&s.segs[id])
 }

@@ -67,7 +67,7 @@ func (s *shard) decoded(r record) []byte {
 }
 
 // hasStored reports whether the value of a record, as it is stored, has these bytes.
-func (s *shard) hasStored(r record, value []byte) bool {
+func (rs *records) hasStored(r record, value []byte) bool {
 	if r.vlen() != len(value) {
 		return false
 	}
@@ -77,7 +77,7 @@ func (s *shard) hasStored(r record, value []byte) bool {
 	}
 
 	same := true
-	s.e.arena.eachPiece(r.chain(), r.klen(), len(value), func(piece []byte) bool {
+	rs.e.arena.eachPiece(r.chain(), r.klen(), len(value), func(piece []byte) bool {
 		value, same = bytes.CutPrefix(value, piece)
 		return same
 	})

@@ -60,18 +60,18 @@ func parseCompressed(stored []byte) (id uint8, size int, packed []byte) {
 }
 
 // appendStored appends the first n bytes of a value as the record has them.
-func (s *shard) appendStored(dst []byte, r record, n int) []byte {
+func (rs *records) appendStored(dst []byte, r record, n int) []byte {
 	if r.large() {
-		return s.e.arena.appendChain(dst, r.chain(), r.klen(), n)
+		return rs.e.arena.appendChain(dst, r.chain(), r.klen(), n)
 	}
 
 	return append(dst, view(r.p, r.body()+r.klen(), n)...)
 }
 
 // originOf returns the number of a compressed record's dictionary, and the length of its original value.
-func (s *shard) originOf(r record) (id uint8, size int) {
+func (rs *records) originOf(r record) (id uint8, size int) {
 	var prefix [maxPreamble]byte
-	id, size, _ = parseCompressed(s.appendStored(prefix[:0], r, min(maxPreamble, r.vlen())))
+	id, size, _ = parseCompressed(rs.appendStored(prefix[:0], r, min(maxPreamble, r.vlen())))
 	return id, size
 }
 
@@ -126,18 +126,8 @@ func (s *shard) shrink(l loc, r record, stored []byte) bool {
 
 	if gap := had - size; gap > 0 {
 		a.markDead(unsafe.Add(r.p, size), gap)
-		g.live -= uint32(gap)
-		s.live -= int64(gap)
-		s.dead += int64(gap)
-		if r.lasting() {
-			s.addLasting(-int64(gap))
-		}
 	}
-
-	change := a.chargeOf(r) - charged
-	s.chargeSlot(s.slot(r.slot()), change)
-	s.charge(classOfLane(g.lane), change)
-	s.modified()
+	s.countResize(g, r, size-had, a.chargeOf(r)-charged)
 	return true
 }
 

@@ -112,15 +112,15 @@ type census struct {
 type slotCensus struct{ keys, vols int32 }
 
 // censusOf returns nil for a tag that the shard has never had.
-func (s *shard) censusOf(tag dbTag) *census {
-	if i, ok := s.searchCensus(tag); ok {
-		return &s.censuses[i]
+func (d *data) censusOf(tag dbTag) *census {
+	if i, ok := d.searchCensus(tag); ok {
+		return &d.censuses[i]
 	}
 	return nil
 }
 
-func (s *shard) searchCensus(tag dbTag) (int, bool) {
-	return slices.BinarySearchFunc(s.censuses, tag, func(c census, tag dbTag) int { return int(c.tag) - int(tag) })
+func (d *data) searchCensus(tag dbTag) (int, bool) {
+	return slices.BinarySearchFunc(d.censuses, tag, func(c census, tag dbTag) int { return int(c.tag) - int(tag) })
 }
 
 // recount counts a new record in place of the one at old, which may be 0.
@@ -231,9 +231,7 @@ func (k Keyspace) databases() []DBStats {
 		}
 		return &all[db]
 	}
-	for i := range k.e.shards {
-		s := &k.e.shards[i]
-		k.lock(s)
+	for s := range k.eachShard {
 		s.refreshSums()
 		keys, vols := s.sums.servedKeys, s.vols-s.sums.replicaVols
 		for j := range s.censuses {
@@ -244,7 +242,6 @@ func (k Keyspace) databases() []DBStats {
 			}
 		}
 		of(0).add(keys, vols)
-		k.unlock(s)
 	}
 	return slices.DeleteFunc(all, func(d DBStats) bool { return d.Keys == 0 })
 }
@@ -254,12 +251,12 @@ func (d *DBStats) add(keys, volatile int64) {
 	d.Volatile += volatile
 }
 
-func (s *shard) sumCensus(c *census) (served, volatile int64) {
+func (x *index) sumCensus(c *census) (served, volatile int64) {
 	for i, slot := range c.slots {
-		if s.served(i) {
+		if x.served(i) {
 			served += int64(slot.keys)
 		}
-		if !s.slots[i].replica {
+		if !x.slots[i].replica {
 			volatile += int64(slot.vols)
 		}
 	}
@@ -268,20 +265,21 @@ func (s *shard) sumCensus(c *census) (served, volatile int64) {
 
 // CountInSlot returns how many entries a database has in a slot, served or not.
 func (e *Engine) CountInSlot(db DB, slot uint16) int64 {
-	s, _ := e.at(slot)
-	s.mu.Lock()
+	s, _ := e.hold(slot)
 	defer s.unlock()
 	return s.keysIn(e.swaps.Load().tagOf(db), e.place(slot))
 }
 
 // HasExtended reports whether there is any entry but strings of database 0.
 func (e *Engine) HasExtended() bool {
-	found := false
-	for i := 0; i < len(e.shards) && !found; i++ {
-		s := &e.shards[i]
-		s.mu.Lock()
-		found = slices.ContainsFunc(s.censuses, func(c census) bool { return c.keys > 0 })
-		s.unlock()
+	for s := range e.eachShard {
+		if s.hasExtended() {
+			return true
+		}
 	}
-	return found
+	return false
+}
+
+func (d *data) hasExtended() bool {
+	return slices.ContainsFunc(d.censuses, func(c census) bool { return c.keys > 0 })
 }

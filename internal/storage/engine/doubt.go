@@ -6,8 +6,7 @@ package engine
 
 // Doubt says that the entries of a slot which were written before a time may be out of date; 0: none are.
 func (e *Engine) Doubt(slot uint16, before int64) {
-	s, st := e.at(slot)
-	s.mu.Lock()
+	s, st := e.hold(slot)
 	defer s.unlock()
 
 	st.doubted = before
@@ -23,7 +22,7 @@ func (t *Txn) Edits(on bool) {
 
 // noteBasis notes that an edit has looked at the entry of a key, in a slot that is in doubt.
 func (t *Txn) noteBasis(key []byte) {
-	last := t.s.lastChange(t.s.e.place(t.slot), fingerprintOf(t.db, key), t.Now())
+	last := t.s.log.lastChange(t.s.e.place(t.slot), fingerprintOf(t.db, key), t.Now())
 
 	// To merges a key without any time of writing is one that was never written here.
 	written := max(last.Written, t.st.doubted-1)

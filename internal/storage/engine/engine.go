@@ -327,8 +327,7 @@ func (e *Engine) Delete(slot uint16, key []byte) (bool, error) {
 // when the slot's serving bit is off, errs.ErrClosed after Close. The Txn
 // belongs to the shard: nothing is allocated, and it is invalid after Unlock.
 func (e *Engine) Lock(slot uint16) (*Txn, error) {
-	s, st := e.at(slot)
-	s.mu.Lock()
+	s, st := e.hold(slot)
 	if !s.served(e.place(slot)) {
 		s.unlock()
 		return nil, e.refusal()
@@ -353,8 +352,7 @@ func (e *Engine) TryLock(slot uint16) (tx *Txn, busy bool, err error) {
 // LockAny is Lock regardless of the serving bit: for handoff, which reads and
 // fills slots that are not served.
 func (e *Engine) LockAny(slot uint16) *Txn {
-	s, st := e.at(slot)
-	s.mu.Lock()
+	s, st := e.hold(slot)
 	return s.begin(slot, st)
 }
 
@@ -369,8 +367,7 @@ func (e *Engine) refusal() error {
 // returns, no request that saw the old bit is still executing. All bits are off
 // at the start, and stay off after Close.
 func (e *Engine) SetServing(slot uint16, on bool) {
-	s, _ := e.at(slot)
-	s.mu.Lock()
+	s, _ := e.hold(slot)
 	if on {
 		e.foundNote.Store(nil)
 		s.setReplica(slot&(Slots-1), &s.slots[e.place(slot)], false)

@@ -6,12 +6,15 @@ import "sync/atomic"
 // here since it was opened. It uses the filter of import windows but is independent of them, so a
 // slot can have both. Eviction and expiry are no changes: an evicted key may be offered again.
 type fence struct {
+	e       *Engine
 	id      uint64
 	filters []window // by the place of a slot in its shard; max is 0 where the fence has ended
 	open    int      // filters that have not ended
 }
 
 // A shard's present fence stays in use while the next one waits for writes under way to end.
+type fences [2]fence
+
 const (
 	presentFence = iota
 	nextFence
@@ -39,8 +42,8 @@ func (e *Engine) SkipOffers(n int64) { e.offers.skipped.Add(n) }
 // or flushed, or whose filter is full. Its filters are bounded like those of import windows.
 func (e *Engine) OpenFence(id uint64) {
 	e.withFences(func(s *shard) {
-		s.dropFence(nextFence)
-		f := fence{id: id, filters: make([]window, len(s.slots))}
+		s.fences[nextFence].drop()
+		f := fence{e: e, id: id, filters: make([]window, len(s.slots))}
 		for i := range f.filters {
 			if s.served(i) {
 				f.filters[i].max = MaxWindowKeys
@@ -57,8 +60,8 @@ func (e *Engine) AdoptFence(id uint64) (adopted bool) {
 	e.withFences(func(s *shard) {
 		adopted = s.fences[nextFence].id == id
 		if adopted {
-			s.dropFence(presentFence)
-			s.fences = [2]fence{presentFence: s.fences[nextFence]}
+			s.fences[presentFence].drop()
+			s.fences = fences{presentFence: s.fences[nextFence]}
 		}
 	})
 	return adopted
@@ -67,8 +70,8 @@ func (e *Engine) AdoptFence(id uint64) (adopted bool) {
 // CloseFences ends both fences.
 func (e *Engine) CloseFences() {
 	e.withFences(func(s *shard) {
-		s.dropFence(presentFence)
-		s.dropFence(nextFence)
+		s.fences[presentFence].drop()
+		s.fences[nextFence].drop()
 	})
 }
 
@@ -79,47 +82,42 @@ func (e *Engine) FencedSlots() (n int) {
 }
 
 func (e *Engine) withFences(fn func(*shard)) {
-	for i := range e.shards {
-		s := &e.shards[i]
-		s.mu.Lock()
+	for s := range e.eachShard {
 		fn(s)
 		s.fenced = s.fences[presentFence].open+s.fences[nextFence].open > 0
-		s.unlock()
 	}
 }
 
 func (f *fence) openAt(i int) bool { return f.open > 0 && f.filters[i].max != 0 }
 
-func (f *fence) end(e *Engine, i int) {
+func (f *fence) end(i int) {
 	if f.openAt(i) {
-		e.offers.filterBytes.Add(-8 * int64(len(f.filters[i].sets)))
+		f.e.offers.filterBytes.Add(-8 * int64(len(f.filters[i].sets)))
 		f.filters[i] = window{}
 		f.open--
 	}
 }
 
-func (s *shard) dropFence(which int) {
-	f := &s.fences[which]
+func (f *fence) drop() {
 	for i := range f.filters {
-		f.end(s.e, i)
+		f.end(i)
 	}
 	*f = fence{}
 }
 
 // endFences ends both fences in slot i of the shard.
-func (s *shard) endFences(i int) {
-	s.fences[presentFence].end(s.e, i)
-	s.fences[nextFence].end(s.e, i)
+func (both *fences) endFences(i int) {
+	both[presentFence].end(i)
+	both[nextFence].end(i)
 }
 
 // fenceOff records a client's change of a key.
-func (s *shard) fenceOff(m *mutation) {
-	i := s.e.place(m.slot)
-	for which := range s.fences {
-		if f := &s.fences[which]; f.openAt(i) {
-			ok, grown := f.filters[i].add(m.h)
-			if !ok || grown != 0 && s.e.offers.filterBytes.Add(int64(grown)) > s.e.maxWindowBytes() {
-				f.end(s.e, i)
+func (both *fences) fenceOff(i int, h uint64) {
+	for which := range both {
+		if f := &both[which]; f.openAt(i) {
+			ok, grown := f.filters[i].add(h)
+			if !ok || grown != 0 && f.e.offers.filterBytes.Add(int64(grown)) > f.e.maxWindowBytes() {
+				f.end(i)
 			}
 		}
 	}

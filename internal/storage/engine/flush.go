@@ -254,7 +254,7 @@ func (e *Engine) RemoveIf(slot uint16, cause Cause, gone func(db DB, key []byte,
 func (e *Engine) RemoveOlder(slot uint16, cause Cause, since int64, from, to float64) int {
 	now := e.now()
 	return e.removeIn(slot, cause, uint64(from*scanEnd), uint64(min(to, 1)*scanEnd), byNode, func(s *shard, r record) bool {
-		return s.log.listed == nil || s.lastChange(e.place(slot), s.fingerprint(r), now).Written < since
+		return s.log.listed == nil || s.log.lastChange(e.place(slot), s.fingerprint(r), now).Written < since
 	})
 }
 

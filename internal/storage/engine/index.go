@@ -2,6 +2,7 @@ package engine
 
 import (
 	"math/bits"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
@@ -12,6 +13,23 @@ import (
 // are small; a slot that outgrows its page gets a directory of its own, by the
 // upper bits of the hash. So one slot's keys are contiguous, a split never
 // moves a key across a scan position, and growth costs one page.
+type index struct {
+	records
+	cells      []atomic.Uint32 // written under the lock
+	shadowMask uint32          // bits of a hash that are 0 for keys that are sampled; all without shadow
+	readAhead  int32           // bytes of a record to prefetch before its length is known; 0: prefetch nothing
+	slots      []slotState
+	id         int // of the shard
+	pages      int
+}
+
+// served returns the serving bit of slot i of the shard.
+func (x *index) served(i int) bool { return x.cells[i].Load()&cellServing != 0 }
+
+func (x *index) slot(n uint16) *slotState { return &x.slots[n>>x.e.bits] }
+
+// slotNumber is the inverse of Engine.at.
+func (x *index) slotNumber(i int) uint16 { return uint16(i<<x.e.bits | x.id) }
 
 // directory is that of one slot with several pages. depth and pages are never
 // changed, only the elements: who reads without the lock must not meet a depth
@@ -48,16 +66,16 @@ func (s *shard) mark(i int, bits uint32, on bool) {
 
 // blockAt returns the page of slot i of the shard, 0 if it has none or a
 // directory.
-func (s *shard) blockAt(i int) uint32 { return s.cells[i].Load() & cellBlock }
+func (x *index) blockAt(i int) uint32 { return x.cells[i].Load() & cellBlock }
 
-func (s *shard) setBlock(i int, block uint32) {
-	s.cells[i].Store(s.cells[i].Load()&^(cellBlock|cellDir) | block)
+func (x *index) setBlock(i int, block uint32) {
+	x.cells[i].Store(x.cells[i].Load()&^(cellBlock|cellDir) | block)
 }
 
 // setDir gives slot i a directory in place of its page.
-func (s *shard) setDir(i int, dir *directory) {
-	s.slots[i].dir.Store(dir)
-	s.cells[i].Store(s.cells[i].Load()&^cellBlock | cellDir)
+func (x *index) setDir(i int, dir *directory) {
+	x.slots[i].dir.Store(dir)
+	x.cells[i].Store(x.cells[i].Load()&^cellBlock | cellDir)
 }
 
 const pagePlaces = arena.MaxBlockBytes / bucketBytes * ways
@@ -69,11 +87,11 @@ type found struct {
 }
 
 // slotDepth is how many bits number the slots of a shard.
-func (s *shard) slotDepth() uint8 { return slotBits - s.e.bits }
+func (x *index) slotDepth() uint8 { return slotBits - x.e.bits }
 
-func (s *shard) prefixOf(g page) uint8 {
-	if d := g.depth(); d > s.slotDepth() {
-		return d - s.slotDepth()
+func (x *index) prefixOf(g page) uint8 {
+	if d := g.depth(); d > x.slotDepth() {
+		return d - x.slotDepth()
 	}
 	return 0
 }
@@ -83,23 +101,23 @@ const prefixInPage = 0xff
 
 // pageBlock returns the block of a hash's page, and how many bits of the hash
 // lead to it.
-func (s *shard) pageBlock(slot uint16, h uint64) (block uint32, prefix uint8) {
-	i := int(slot >> s.e.bits)
-	c := s.cells[i].Load()
+func (x *index) pageBlock(slot uint16, h uint64) (block uint32, prefix uint8) {
+	i := int(slot >> x.e.bits)
+	c := x.cells[i].Load()
 	if c&cellDir == 0 {
 		return c & cellBlock, 0
 	}
-	block, prefix = s.inDirectory(i, h)
+	block, prefix = x.inDirectory(i, h)
 	if prefix == prefixInPage {
-		prefix = s.prefixOf(s.e.arena.page(block))
+		prefix = x.prefixOf(x.e.arena.page(block))
 	}
 	return block, prefix
 }
 
 // inDirectory is pageBlock for a slot with a directory, without a look at the
 // page. Without the lock the directory may have gone: then block is 0.
-func (s *shard) inDirectory(i int, h uint64) (block uint32, prefix uint8) {
-	d := s.slots[i].dir.Load()
+func (x *index) inDirectory(i int, h uint64) (block uint32, prefix uint8) {
+	d := x.slots[i].dir.Load()
 	if d == nil {
 		return 0, 0
 	}
@@ -112,37 +130,37 @@ func (s *shard) inDirectory(i int, h uint64) (block uint32, prefix uint8) {
 
 // pageFor returns the page of a hash and its home in it; ok is false for a slot
 // without one.
-func (s *shard) pageFor(slot uint16, h uint64) (g page, home uint32, ok bool) {
-	block, prefix := s.pageBlock(slot, h)
+func (x *index) pageFor(slot uint16, h uint64) (g page, home uint32, ok bool) {
+	block, prefix := x.pageBlock(slot, h)
 	if block == 0 {
 		return page{}, 0, false
 	}
-	g = s.e.arena.page(block)
+	g = x.e.arena.page(block)
 	return g, g.home(h, prefix), true
 }
 
 // find returns the record of key in the slot; the location is 0 if there is
 // none.
-func (s *shard) find(slot uint16, tag dbTag, h uint64, key []byte) (loc, record) {
-	g, home, ok := s.pageFor(slot, h)
+func (x *index) find(slot uint16, tag dbTag, h uint64, key []byte) (loc, record) {
+	g, home, ok := x.pageFor(slot, h)
 	if !ok {
 		return 0, record{}
 	}
-	s.prefetchHome(unsafe.Add(g.p, home*bucketBytes))
+	x.prefetchHome(unsafe.Add(g.p, home*bucketBytes))
 	pattern := uint64(tagOf(h)) * lowBits
-	l, r, meta := s.findIn(g, home, pattern, slot, tag, key)
+	l, r, meta := x.findIn(g, home, pattern, slot, tag, key)
 	if l != 0 || meta == 0 {
 		return l, r
 	}
 	if meta&0xff != 0 {
-		l, r, _ = s.findIn(g, g.next(home), pattern, slot, tag, key)
+		l, r, _ = x.findIn(g, g.next(home), pattern, slot, tag, key)
 		if l != 0 {
 			return l, r
 		}
 	}
 	if meta>>8 != 0 {
 		for b := g.homes; b < g.homes+g.stash; b++ {
-			l, r, _ = s.findIn(g, b, pattern, slot, tag, key)
+			l, r, _ = x.findIn(g, b, pattern, slot, tag, key)
 			if l != 0 {
 				return l, r
 			}
@@ -153,25 +171,25 @@ func (s *shard) find(slot uint16, tag dbTag, h uint64, key []byte) (loc, record)
 
 // findIn looks through one bucket. meta is how many keys the bucket passed on, to
 // the next one (lower byte) and to the stash.
-func (s *shard) findIn(g page, b uint32, pattern uint64, slot uint16, tag dbTag, key []byte) (l loc, r record, meta uint32) {
+func (x *index) findIn(g page, b uint32, pattern uint64, slot uint16, tag dbTag, key []byte) (l loc, r record, meta uint32) {
 	p := unsafe.Add(g.p, b*bucketBytes)
 	low, high := read64(p), read64(unsafe.Add(p, 8))
 	locs := unsafe.Add(p, locsAt)
-	a := &s.e.arena
+	a := &x.e.arena
 	want := uint32(len(key))<<slotBits | uint32(slot)
 	for m := zeroMarks(low ^ pattern); m != 0; m &= m - 1 {
 		l = loc(read32(unsafe.Add(locs, bits.TrailingZeros64(m)>>3*4)))
-		s.prefetchRecord(a.At(l, headBytes))
+		x.prefetchRecord(a.At(l, headBytes))
 		r = a.record(l)
-		if r.hi == want && s.is(r, tag, key) {
+		if r.hi == want && x.is(r, tag, key) {
 			return l, r, 0
 		}
 	}
 	for m := zeroMarks(high^pattern) & (1<<32 - 1); m != 0; m &= m - 1 {
 		l = loc(read32(unsafe.Add(locs, 32+bits.TrailingZeros64(m)>>3*4)))
-		s.prefetchRecord(a.At(l, headBytes))
+		x.prefetchRecord(a.At(l, headBytes))
 		r = a.record(l)
-		if r.hi == want && s.is(r, tag, key) {
+		if r.hi == want && x.is(r, tag, key) {
 			return l, r, 0
 		}
 	}
@@ -179,30 +197,30 @@ func (s *shard) findIn(g page, b uint32, pattern uint64, slot uint16, tag dbTag,
 }
 
 // hasRoom says whether a new key of this hash can be linked.
-func (s *shard) hasRoom(slot uint16, h uint64) bool {
-	g, home, ok := s.pageFor(slot, h)
+func (x *index) hasRoom(slot uint16, h uint64) bool {
+	g, home, ok := x.pageFor(slot, h)
 	return ok && g.room(home)
 }
 
 // indexInsert links a record; hasRoom was true.
-func (s *shard) indexInsert(slot uint16, h uint64, l loc) {
-	g, home, _ := s.pageFor(slot, h)
+func (x *index) indexInsert(slot uint16, h uint64, l loc) {
+	g, home, _ := x.pageFor(slot, h)
 	g.insert(home, tagOf(h), l)
 }
 
 // indexDelete unlinks a record and joins pages that became sparse.
-func (s *shard) indexDelete(slot uint16, h uint64, l loc) {
-	g, home, _ := s.pageFor(slot, h)
+func (x *index) indexDelete(slot uint16, h uint64, l loc) {
+	g, home, _ := x.pageFor(slot, h)
 	at, _ := g.locate(home, tagOf(h), l)
 	g.take(home, at)
 	if g.count()*4 <= g.capacity() {
-		s.join(slot, h)
+		x.join(slot, h)
 	}
 }
 
 // move makes the index name a record's new place.
-func (s *shard) move(slot uint16, h uint64, from, to loc) {
-	g, home, _ := s.pageFor(slot, h)
+func (x *index) move(slot uint16, h uint64, from, to loc) {
+	g, home, _ := x.pageFor(slot, h)
 	at, _ := g.locate(home, tagOf(h), from)
 	g.relocate(at, to)
 }

@@ -327,22 +327,13 @@ func (k Keyspace) RandomKey(dst []byte) ([]byte, bool) {
 	total := k.entries()
 	for try := 0; try < randomTries && total > 0; try++ {
 		at := int64(e.pick(int(total)))
-		for i := range e.shards {
-			s := &e.shards[i]
-			k.lock(s)
-			n := s.keysOf(k.tag())
-			if at >= n {
+		for s := range k.eachShard {
+			if n := s.keysOf(k.tag()); at >= n {
 				at -= n
-				k.unlock(s)
 				continue
 			}
-			l := s.random(k.tag(), at, e.now())
-			if l != 0 {
-				dst = append(dst, s.key(e.arena.record(l))...)
-			}
-			k.unlock(s)
-			if l != 0 {
-				return dst, true
+			if l := s.random(k.tag(), at, e.now()); l != 0 {
+				return append(dst, s.key(e.arena.record(l))...), true
 			}
 			break
 		}
@@ -399,21 +390,21 @@ func (s *shard) random(tag dbTag, nth, now int64) loc {
 // or after position at (the upper half of a hash), those before at excepted,
 // and returns the position where the next home begins; end means that none
 // follows.
-func (s *shard) from(slot uint16, at uint64, fn func(l loc, r record, h uint64)) (next uint64) {
+func (x *index) from(slot uint16, at uint64, fn func(l loc, r record, h uint64)) (next uint64) {
 	for n := 0; at < scanEnd && n == 0; {
-		at, n = s.fromHome(slot, at, fn)
+		at, n = x.fromHome(slot, at, fn)
 	}
 	return at
 }
 
 // fromHome is from for one home, and returns how many keys there were.
-func (s *shard) fromHome(slot uint16, at uint64, fn func(l loc, r record, h uint64)) (next uint64, n int) {
-	g, b, ok := s.pageFor(slot, at<<32)
+func (x *index) fromHome(slot uint16, at uint64, fn func(l loc, r record, h uint64)) (next uint64, n int) {
+	g, b, ok := x.pageFor(slot, at<<32)
 	if !ok {
 		return scanEnd, 0
 	}
-	prefix := s.prefixOf(g)
-	n = s.visit(g, b, prefix, slot, at, fn)
+	prefix := x.prefixOf(g)
+	n = x.visit(g, b, prefix, slot, at, fn)
 	return at&^(1<<(32-prefix)-1) + g.start(b+1, prefix), n
 }
 
@@ -421,15 +412,15 @@ func (s *shard) fromHome(slot uint16, at uint64, fn func(l loc, r record, h uint
 const scanEnd = 1 << 32
 
 // visit calls fn for the keys of one home at or after a position.
-func (s *shard) visit(g page, home uint32, prefix uint8, slot uint16, at uint64, fn func(l loc, r record, h uint64)) (n int) {
+func (x *index) visit(g page, home uint32, prefix uint8, slot uint16, at uint64, fn func(l loc, r record, h uint64)) (n int) {
 	bucket := func(b uint32) {
 		for taken := g.takenWays(b); taken != 0; taken &= taken - 1 {
 			l := g.loc(b, uint32(bits.TrailingZeros32(taken)))
-			r := s.e.arena.record(l)
+			r := x.e.arena.record(l)
 			if r.slot() != slot {
 				continue
 			}
-			h := s.hashOf(r)
+			h := x.hashOf(r)
 			if h>>32 >= at && g.home(h, prefix) == home {
 				fn(l, r, h)
 				n++

@@ -3,6 +3,7 @@ package engine
 import (
 	"math"
 	"slices"
+	"sync/atomic"
 )
 
 // A latch keeps the proxies of a move out of each other's way: while some of them change a key on
@@ -41,6 +42,7 @@ type latch struct {
 // latchTable belongs to a shard, from its first latch on.
 type latchTable struct {
 	byKey    map[uint64][]latch
+	count    *atomic.Int64 // of all shards
 	sweptAt  int64
 	released [latchStripes]int64 // when a writer last let go of a key of the stripe
 }
@@ -55,7 +57,7 @@ func (l latch) blocks(other latch) bool {
 // nothing and has a place in the queue. It also tells whether the key exists, and is no change of it.
 func (t *Txn) Latch(key []byte, ticket uint64, mode LatchMode) (granted, exists bool) {
 	h, now := t.beginLatch(key)
-	t.s.dropLatch(h, ticket, now)
+	t.s.latches.drop(h, ticket, now)
 	if t.s.e.latches.Load() >= maxLatches {
 		return false, false
 	}
@@ -63,7 +65,7 @@ func (t *Txn) Latch(key []byte, ticket uint64, mode LatchMode) (granted, exists 
 	if slices.ContainsFunc(t.s.latches.byKey[h], func(l latch) bool { return l.until > now && l.blocks(own) }) {
 		own.waits, own.until = true, now+placeLife
 	}
-	t.s.addLatch(h, own)
+	t.s.latches.add(h, own)
 	at, _, _ := t.s.alive(t.slot, t.tag, h, key, now)
 	return !own.waits, at != 0
 }
@@ -71,10 +73,10 @@ func (t *Txn) Latch(key []byte, ticket uint64, mode LatchMode) (granted, exists 
 // Unlatch lets go of key. With keepPlace the ticket stays in the queue.
 func (t *Txn) Unlatch(key []byte, ticket uint64, keepPlace bool) {
 	h, now := t.beginLatch(key)
-	own, found := t.s.dropLatch(h, ticket, now)
+	own, found := t.s.latches.drop(h, ticket, now)
 	if found && keepPlace {
 		own.waits, own.until = true, now+placeLife
-		t.s.addLatch(h, own)
+		t.s.latches.add(h, own)
 	}
 }
 
@@ -104,49 +106,48 @@ func (t *Txn) beginLatch(key []byte) (h uint64, now int64) {
 	t.check()
 	s, now := t.s, t.Now()
 	if s.latches == nil {
-		s.latches = &latchTable{sweptAt: now}
+		s.latches = &latchTable{count: &s.e.latches, sweptAt: now}
 	}
 	if now-s.latches.sweptAt >= latchLife {
 		s.latches.sweptAt = now
 		for h := range s.latches.byKey {
-			s.removeLatches(h, func(l latch) bool { return l.until <= now })
+			s.latches.remove(h, func(l latch) bool { return l.until <= now })
 		}
 	}
 	return t.hash(key), now
 }
 
-func (s *shard) addLatch(h uint64, l latch) {
-	if s.latches.byKey == nil {
-		s.latches.byKey = map[uint64][]latch{}
+func (t *latchTable) add(h uint64, l latch) {
+	if t.byKey == nil {
+		t.byKey = map[uint64][]latch{}
 	}
-	s.latches.byKey[h] = append(s.latches.byKey[h], l)
-	s.e.latches.Add(1)
+	t.byKey[h] = append(t.byKey[h], l)
+	t.count.Add(1)
 }
 
-func (s *shard) dropLatch(h, ticket uint64, now int64) (own latch, found bool) {
-	s.removeLatches(h, func(l latch) bool {
+func (t *latchTable) drop(h, ticket uint64, now int64) (own latch, found bool) {
+	t.remove(h, func(l latch) bool {
 		if l.ticket == ticket {
 			own, found = l, true
 		}
 		return l.ticket == ticket || l.until <= now
 	})
 	if found && own.writes() {
-		s.latches.released[h%latchStripes] = now
+		t.released[h%latchStripes] = now
 	}
 	return own, found
 }
 
-func (s *shard) removeLatches(h uint64, goes func(latch) bool) {
-	table := s.latches
-	before := table.byKey[h]
+func (t *latchTable) remove(h uint64, goes func(latch) bool) {
+	before := t.byKey[h]
 	rest := slices.DeleteFunc(before, goes)
-	s.e.latches.Add(int64(len(rest) - len(before)))
+	t.count.Add(int64(len(rest) - len(before)))
 	if len(rest) > 0 {
-		table.byKey[h] = rest
+		t.byKey[h] = rest
 		return
 	}
-	delete(table.byKey, h)
-	if len(table.byKey) == 0 {
-		table.byKey = nil // a map never shrinks
+	delete(t.byKey, h)
+	if len(t.byKey) == 0 {
+		t.byKey = nil // a map never shrinks
 	}
 }

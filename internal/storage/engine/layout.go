@@ -195,25 +195,31 @@ func (r record) setFreq(f int) {
 // still lives in the millisecond of the deadline itself.
 func expired(deadline, now int64) bool { return deadline != 0 && now > deadline }
 
+// records is what it takes to read the records of a shard, wherever they are linked.
+type records struct {
+	e   *Engine
+	era int64 // ms: what short deadlines are relative to; no live one is before it
+}
+
 // formOf returns the shortest form that holds a deadline exactly.
-func (s *shard) formOf(deadline int64) int {
+func (rs *records) formOf(deadline int64) int {
 	switch {
 	case deadline == 0:
 		return formNone
-	case deadline >= s.era && deadline-s.era <= math.MaxUint32:
+	case deadline >= rs.era && deadline-rs.era <= math.MaxUint32:
 		return formShort
 	}
 	return formLong
 }
 
-func (s *shard) deadline(r record) int64 {
+func (rs *records) deadline(r record) int64 {
 	form, at := r.lo>>formShift&3, unsafe.Add(r.p, headBytes)
 	if form == formExtended {
 		form, at = uint32(*(*byte)(at)&3), unsafe.Add(at, extBytes)
 	}
 	switch form {
 	case formShort:
-		return s.era + int64(read32(at)-uint32(s.era))
+		return rs.era + int64(read32(at)-uint32(rs.era))
 	case formLong:
 		return int64(read64(at))
 	}
@@ -241,20 +247,20 @@ func writeDeadline(p unsafe.Pointer, w *write) {
 }
 
 // is reports whether r holds a key, whose length is its own.
-func (s *shard) is(r record, tag dbTag, key []byte) bool {
+func (rs *records) is(r record, tag dbTag, key []byte) bool {
 	if r.tag() != tag {
 		return false
 	}
 	if r.large() {
-		return bytes.Equal(s.key(r), key)
+		return bytes.Equal(rs.key(r), key)
 	}
 	return string(view(r.p, r.body(), len(key))) == string(key)
 }
 
 // key returns the key of a record, borrowed until the next mutation.
-func (s *shard) key(r record) []byte {
+func (rs *records) key(r record) []byte {
 	if r.large() {
-		return s.e.arena.flat(r.chain(), 0, r.klen())
+		return rs.e.arena.flat(r.chain(), 0, r.klen())
 	}
 	return view(r.p, r.body(), r.klen())
 }
@@ -271,11 +277,11 @@ func (s *shard) value(r record) []byte {
 	return view(r.p, r.body()+r.klen(), int(r.lo&vlenMask))
 }
 
-func (s *shard) hashOf(r record) uint64 {
+func (rs *records) hashOf(r record) uint64 {
 	if r.lo&largeBit == 0 && !r.extended() { // without a call: eviction and growth hash every record
-		return s.e.hash.sum(view(r.p, headBytes+formBytes[r.lo>>formShift&3], r.klen()))
+		return rs.e.hash.sum(view(r.p, headBytes+formBytes[r.lo>>formShift&3], r.klen()))
 	}
-	return s.e.hash.sum(s.key(r)) ^ salt(r.tag())
+	return rs.e.hash.sum(rs.key(r)) ^ salt(r.tag())
 }
 
 // The time of the last access is kept in steps of a second, modulo 2^timeBits.

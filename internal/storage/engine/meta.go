@@ -32,6 +32,13 @@ var errMeta = errors.New("the description of its content is damaged")
 type metaReader struct {
 	b   []byte
 	err error
+
+	// What the rest of a section is held against, once decodeImage has read its beginning.
+	claims
+	births uint64
+	// classed is false if the classes of the keys have changed: all entries then belong to the first
+	// one until they are written again.
+	classed bool
 }
 
 // fail keeps the first fault.
@@ -57,6 +64,9 @@ func (r *metaReader) skip(n int, ok bool) bool {
 	r.b = r.b[n:]
 	return true
 }
+
+// begins takes the mark of an optional part, if that comes next.
+func (r *metaReader) begins(mark byte) bool { return len(r.b) > 0 && r.b[0] == mark && r.skip(1, true) }
 
 // num reads a number of at most most.
 func (r *metaReader) num(most uint64) uint64 {
@@ -110,19 +120,19 @@ func (r *metaReader) text(most int) []byte {
 
 // claim marks a run of blocks as belonging to something that was decoded. No
 // block may belong to two, and a run lies within one chunk.
-func (r *metaReader) claim(c *claims, block uint64, blocks uint64) {
-	if blocks == 0 || blocks > arena.ChunkBlocks || block/arena.ChunkBlocks >= uint64(len(c.free)) || block%arena.ChunkBlocks+blocks > arena.ChunkBlocks {
+func (r *metaReader) claim(block uint64, blocks uint64) {
+	if blocks == 0 || blocks > arena.ChunkBlocks || block/arena.ChunkBlocks >= uint64(len(r.free)) || block%arena.ChunkBlocks+blocks > arena.ChunkBlocks {
 		r.fail("a run of %d blocks at %d is outside of the arena", blocks, block)
 		return
 	}
 	m := arena.MaskOf(int(block%arena.ChunkBlocks), int(blocks))
-	chunk := &c.free[block/arena.ChunkBlocks]
+	chunk := &r.free[block/arena.ChunkBlocks]
 	if *chunk&m != m {
 		r.fail("the blocks %d+%d are in use twice, or not at all", block, blocks)
 		return
 	}
 	*chunk &^= m
-	c.left -= int64(blocks)
+	r.left -= int64(blocks)
 }
 
 // claims are the blocks of an image that nothing has claimed yet, by chunk.
@@ -172,17 +182,18 @@ func (im *image) encode(w *metaWriter, e *Engine) {
 }
 
 // decodeImage reads what image.encode writes, for an arena of so many chunks.
-func decodeImage(r *metaReader, chunks int) (*image, *claims) {
+func decodeImage(r *metaReader, chunks int) *image {
 	im := new(image)
 	im.stop = r.sint()
 	im.note = r.text(maxNote)
 	im.seed, im.births, im.picks = r.word(), r.word(), r.word()
 	im.maxKey, im.maxValue = int(r.num(maxKeyLimit)), int(r.num(maxValueLimit))
 	im.classes = r.word()
-	c := &claims{free: make([]uint64, chunks)}
-	im.decodeChunks(r, c)
-	im.blocks = c.left
-	return im, c
+	r.free = make([]uint64, chunks)
+	im.decodeChunks(r)
+	im.blocks = r.left
+	r.births = im.births
+	return im
 }
 
 // describe reads the section into the shards of e, which is empty, and whose arena has the layout
@@ -190,16 +201,17 @@ func decodeImage(r *metaReader, chunks int) (*image, *claims) {
 // Engine.wipe.
 func (e *Engine) describe(section []byte) (*image, error) {
 	r, a := &metaReader{b: section}, &e.arena
-	im, c := decodeImage(r, a.Chunks)
+	im := decodeImage(r, a.Chunks)
+	r.classed = im.classes == e.classes.identity()
 	var chains int64
 	for i := range e.shards {
-		chains += e.shards[i].decode(r, c, im.births, im.classes == e.classes.identity())
+		chains += r.shard(&e.shards[i])
 	}
 	e.decodeExtension(r)
-	chains += e.decodeCollections(r, c)
+	chains += e.decodeCollections(r)
 	im.dictionaries = e.decodeDictionaries(r)
 	r.check(len(r.b) == 0, "%d bytes are left over", len(r.b))
-	r.check(c.left<<a.BlockShift == chains, "%d blocks belong to nothing, chains have %d bytes", c.left, chains)
+	r.check(r.left<<a.BlockShift == chains, "%d blocks belong to nothing, chains have %d bytes", r.left, chains)
 	if r.err != nil {
 		return nil, r.err
 	}
@@ -232,15 +244,15 @@ func (e *Engine) decode(section []byte) (*image, error) {
 	return im, nil
 }
 
-func (im *image) decodeChunks(r *metaReader, c *claims) {
-	n := r.count(len(c.free))
+func (im *image) decodeChunks(r *metaReader) {
+	n := r.count(len(r.free))
 	im.chunks = make([]arena.Chunk, 0, n)
 	at := 0
 	for i := range n {
-		step := int(r.num(uint64(len(c.free))))
+		step := int(r.num(uint64(len(r.free))))
 		k := arena.Chunk{Index: at + step, Free: r.word(), Sum: r.word()}
-		if k.Index >= len(c.free) || step == 0 && i > 0 {
-			r.fail("chunk %d of %d", k.Index, len(c.free))
+		if k.Index >= len(r.free) || step == 0 && i > 0 {
+			r.fail("chunk %d of %d", k.Index, len(r.free))
 			return
 		}
 		at = k.Index
@@ -249,8 +261,8 @@ func (im *image) decodeChunks(r *metaReader, c *claims) {
 			r.check(taken&1 == 1, "block 0 is free")
 			taken &^= 1
 		}
-		c.free[k.Index] = taken
-		c.left += int64(bits.OnesCount64(taken))
+		r.free[k.Index] = taken
+		r.left += int64(bits.OnesCount64(taken))
 		im.chunks = append(im.chunks, k)
 	}
 	r.check(n > 0 && im.chunks[0].Index == 0, "chunk 0 is missing")

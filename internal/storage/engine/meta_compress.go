@@ -79,10 +79,9 @@ func (p *dictionaryPart) encode(w *metaWriter) {
 
 // decodeDictionaries reads the part, if it is there.
 func (e *Engine) decodeDictionaries(r *metaReader) (kept []keptDictionary) {
-	if len(r.b) == 0 || r.b[0] != dictionariesMark {
+	if !r.begins(dictionariesMark) {
 		return nil
 	}
-	r.skip(1, true)
 
 	var known [maxDictionaries]bool
 	for number := r.num(maxDictionaries); number != 0; number = r.num(maxDictionaries) {

@@ -8,19 +8,9 @@ import "github.com/ringcache/ringcache/internal/protocol/dbkey"
 // extensionMark begins what version 2 appends to the section.
 const extensionMark = 2
 
-// extended reports whether the shard has what version 1 cannot describe; its lock is held.
-func (s *shard) extended() bool {
-	for i := range s.censuses {
-		if s.censuses[i].keys > 0 {
-			return true
-		}
-	}
-	return s.keys > 0 && s.e.swaps.Load() != nil
-}
-
-func (s *shard) encodeCensuses(w *metaWriter) {
-	for i := range s.censuses {
-		c := &s.censuses[i]
+func (d *data) encodeCensuses(w *metaWriter) {
+	for i := range d.censuses {
+		c := &d.censuses[i]
 		if c.keys == 0 {
 			continue
 		}
@@ -35,8 +25,8 @@ func (s *shard) encodeCensuses(w *metaWriter) {
 	w.num(0)
 }
 
-// decodeCensuses follows decode.
-func (s *shard) decodeCensuses(r *metaReader) {
+// censuses follows shard.
+func (r *metaReader) censuses(s *shard) {
 	for least := uint64(1); r.err == nil; {
 		number := r.num(dbkey.MaxDatabases)
 		if number == 0 {
@@ -84,12 +74,11 @@ func decodeSwaps(r *metaReader) (t *swapTable) {
 
 // decodeExtension reads what version 2 appends, if it is there.
 func (e *Engine) decodeExtension(r *metaReader) {
-	if len(r.b) == 0 || r.b[0] != extensionMark {
+	if !r.begins(extensionMark) {
 		return
 	}
-	r.skip(1, true)
 	e.swaps.Store(decodeSwaps(r))
 	for i := range e.shards {
-		e.shards[i].decodeCensuses(r)
+		r.censuses(&e.shards[i])
 	}
 }

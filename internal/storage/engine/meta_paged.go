@@ -24,8 +24,8 @@ func (s *shard) reweighAll(sign int64) {
 	}
 }
 
-func (s *shard) hasCollections() bool {
-	return s.lastingKeys > 0 || len(s.bindings) > len(s.freeBindings)
+func (d *data) hasCollections() bool {
+	return d.lastingKeys > 0 || len(d.bindings) > len(d.freeBindings)
 }
 
 func (s *shard) encodeCollections(w *metaWriter) {
@@ -79,18 +79,17 @@ func (b *body) encode(w *metaWriter) {
 }
 
 // decodeCollections reads the part, if it is there, and returns the bytes of the chains of pages.
-func (e *Engine) decodeCollections(r *metaReader, c *claims) (chains int64) {
-	if len(r.b) == 0 || r.b[0] != collectionsMark {
+func (e *Engine) decodeCollections(r *metaReader) (chains int64) {
+	if !r.begins(collectionsMark) {
 		return 0
 	}
-	r.skip(1, true)
 	for i := 0; i < len(e.shards) && r.err == nil; i++ {
-		chains += e.shards[i].decodeCollections(r, c)
+		chains += r.collections(&e.shards[i])
 	}
 	return chains
 }
 
-func (s *shard) decodeCollections(r *metaReader, c *claims) (chains int64) {
+func (r *metaReader) collections(s *shard) (chains int64) {
 	ids := make(map[uint64]uint32, len(s.segs))
 	for id := 1; id < len(s.segs); id++ {
 		ids[uint64(s.segs[id].start)] = uint32(id)
@@ -115,13 +114,13 @@ func (s *shard) decodeCollections(r *metaReader, c *claims) (chains int64) {
 		}
 		place, b := r.num(uint64(2*len(s.slots)-1)), newBody()
 		b.users, b.home = 1, address{s, uint32(id)}
-		chains += b.decode(r, c, &s.e.arena)
+		chains += b.decode(r, &s.e.arena)
 		s.bindings[id] = binding{b, seg, s.slotNumber(int(place >> 1)), place&1 != 0}
 	}
 	return chains
 }
 
-func (b *body) decode(r *metaReader, c *claims, a *memory) (chains int64) {
+func (b *body) decode(r *metaReader, a *memory) (chains int64) {
 	b.refs = make([]pageRef, r.num(maxPages))
 	page := func(w storage) uint32 {
 		n, size := uint32(r.num(maxPages)), uint32(r.num(uint64(w.room)))
@@ -137,7 +136,7 @@ func (b *body) decode(r *metaReader, c *claims, a *memory) (chains int64) {
 		l, cells := &b.slabs[i], uint32(r.count(len(b.refs)))
 		for range (cells + cellsPerBlock[i] - 1) / cellsPerBlock[i] {
 			block := r.num(cellBlock)
-			r.claim(c, block, 1)
+			r.claim(block, 1)
 			l.blocks = append(l.blocks, uint32(block))
 		}
 		for at := range cells {

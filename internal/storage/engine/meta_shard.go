@@ -72,9 +72,8 @@ func (g *segment) encode(w *metaWriter, flags uint64) {
 	w.sint(g.latest)
 }
 
-// decode fills an empty shard. If classed is false, the classes of the keys
-// have changed: all entries belong to the first one until they are written again.
-func (s *shard) decode(r *metaReader, c *claims, births uint64, classed bool) (chains int64) {
+// shard fills an empty shard.
+func (r *metaReader) shard(s *shard) (chains int64) {
 	s.era = r.sint()
 	s.rand.state = r.word()
 	s.begun = uint32(r.num(1<<32 - 1))
@@ -87,12 +86,12 @@ func (s *shard) decode(r *metaReader, c *claims, births uint64, classed bool) (c
 				return 0
 			}
 			id := s.newSegmentID()
-			s.link(r, c, id, q, births, classed)
+			r.link(s, id, q)
 			keys += int64(s.segs[id].count)
 			chains += s.segs[id].held
 		}
 	}
-	s.decodeGhosts(r, c)
+	s.decodeGhosts(r)
 	// See savedTurn. A file of an earlier release says that all are proven, which cannot be in a
 	// shard without ghosts: it has not evicted.
 	for id := s.queues[main].oldest; id != 0; id = s.segs[id].newer {
@@ -103,14 +102,14 @@ func (s *shard) decode(r *metaReader, c *claims, births uint64, classed bool) (c
 	for i := range s.classBytes {
 		s.classBytes[i] = int64(r.num(1 << 62))
 	}
-	s.decodeSlots(r, c)
-	s.countClasses(r, classed)
+	s.keys = s.decodeSlots(r)
+	r.countClasses(s)
 	r.check(keys == s.keys, "shard %d: %d records for %d keys", s.id, keys, s.keys)
 	return chains
 }
 
 // countClasses brings the bytes of classes in line with what the slots hold.
-func (s *shard) countClasses(r *metaReader, classed bool) {
+func (r *metaReader) countClasses(s *shard) {
 	var all, sum int64
 	for i := range s.slots {
 		all += s.slots[i].bytes
@@ -121,7 +120,7 @@ func (s *shard) countClasses(r *metaReader, classed bool) {
 	switch {
 	case s.e.classes == nil:
 		clear(s.classBytes[:])
-	case !classed:
+	case !r.classed:
 		clear(s.classBytes[:])
 		s.classBytes[0] = all
 	default:
@@ -130,20 +129,20 @@ func (s *shard) countClasses(r *metaReader, classed bool) {
 }
 
 // link decodes a segment as the newest of its queue and adds it to the sums.
-func (s *shard) link(r *metaReader, c *claims, id uint32, q int, births uint64, classed bool) {
+func (r *metaReader) link(s *shard, id uint32, q int) {
 	flags := r.num(segOpen)
 	g := &s.segs[id]
-	g.decode(r, c, &s.e.arena, births)
+	g.decode(r, &s.e.arena)
 	if r.err != nil {
 		*g = segment{}
 		return
 	}
-	if !classed {
+	if !r.classed {
 		g.lane %= buckets
 	}
 	g.queue = uint8(q)
 	s.enqueue(id)
-	if open := &s.open[q][g.lane]; flags&segOpen != 0 && (classed || *open == 0) {
+	if open := &s.open[q][g.lane]; flags&segOpen != 0 && (r.classed || *open == 0) {
 		r.check(*open == 0, "shard %d: two segments are open side by side", s.id)
 		*open = id
 	}
@@ -153,9 +152,9 @@ func (s *shard) link(r *metaReader, c *claims, id uint32, q int, births uint64, 
 	s.vols += int64(g.vols)
 }
 
-func (g *segment) decode(r *metaReader, c *claims, a *memory, births uint64) {
+func (g *segment) decode(r *metaReader, a *memory) {
 	start, blocks := r.num(1<<32-1), r.num(arena.ChunkBlocks)
-	r.claim(c, start, blocks)
+	r.claim(start, blocks)
 	g.start, g.blocks = uint32(start), uint32(blocks)
 	g.lane = uint8(r.num(lanes - 1))
 	g.size = uint32(r.num(blocks << a.BlockShift))
@@ -163,19 +162,19 @@ func (g *segment) decode(r *metaReader, c *claims, a *memory, births uint64) {
 	g.count = uint32(r.num(uint64(g.live) / headBytes))
 	g.vols = uint32(r.num(uint64(g.count)))
 	g.turn = uint32(r.num(1<<32 - 1))
-	g.held = int64(r.num(uint64(len(c.free)) << a.ChunkShift))
-	g.born = r.num(births)
+	g.held = int64(r.num(uint64(len(r.free)) << a.ChunkShift))
+	g.born = r.num(r.births)
 	g.soonest, g.latest = r.sint(), r.sint()
 	r.check(g.size&(1<<a.Unit-1) == 0 && g.live&(1<<a.Unit-1) == 0, "a segment's size is no multiple of the unit")
 	r.check(g.held&(int64(a.BlockBytes)-1) == 0 && (g.held == 0 || g.count > 0), "a segment holds %d bytes of chains", g.held)
 }
 
-func (s *shard) decodeGhosts(r *metaReader, c *claims) {
-	n := r.count(len(c.free) * arena.ChunkBlocks)
+func (s *shard) decodeGhosts(r *metaReader) {
+	n := r.count(len(r.free) * arena.ChunkBlocks)
 	r.check(n&(n-1) == 0, "shard %d: %d blocks of evicted keys", s.id, n)
 	for range n {
 		b := r.num(1<<32 - 1)
-		r.claim(c, b, 1)
+		r.claim(b, 1)
 		if r.err != nil {
 			return
 		}
@@ -190,10 +189,10 @@ func (s *shard) decodeGhosts(r *metaReader, c *claims) {
 // encodeSlots writes, for each page, its block and how many neighbours share it
 // with their counts; 0, 0 and a directory for a slot that has one; 0 and the number
 // of slots for those without keys.
-func (s *shard) encodeSlots(w *metaWriter) {
-	for i := 0; i < len(s.slots); {
-		n, block, dir := 1, s.blockAt(i), s.slots[i].dir.Load()
-		for dir == nil && i+n < len(s.slots) && s.blockAt(i+n) == block && s.slots[i+n].dir.Load() == nil {
+func (x *index) encodeSlots(w *metaWriter) {
+	for i := 0; i < len(x.slots); {
+		n, block, dir := 1, x.blockAt(i), x.slots[i].dir.Load()
+		for dir == nil && i+n < len(x.slots) && x.blockAt(i+n) == block && x.slots[i+n].dir.Load() == nil {
 			n++
 		}
 		w.num(uint64(block))
@@ -209,28 +208,27 @@ func (s *shard) encodeSlots(w *metaWriter) {
 			w.num(uint64(n))
 		}
 		for ; n > 0; n-- {
-			w.num(uint64(s.slots[i].keys))
-			w.num(uint64(s.slots[i].bytes))
+			w.num(uint64(x.slots[i].keys))
+			w.num(uint64(x.slots[i].bytes))
 			i++
 		}
 	}
 }
 
-func (s *shard) decodeSlots(r *metaReader, c *claims) {
-	var keys int64
-	for i := 0; i < len(s.slots) && r.err == nil; {
-		block, n := r.num(cellBlock), int(r.num(uint64(len(s.slots)-i)))
+func (x *index) decodeSlots(r *metaReader) (keys int64) {
+	for i := 0; i < len(x.slots) && r.err == nil; {
+		block, n := r.num(cellBlock), int(r.num(uint64(len(x.slots)-i)))
 		switch {
 		case block != 0:
-			r.check(n > 0 && n&(n-1) == 0 && i%n == 0, "shard %d: a page covers %d slots from %d on", s.id, n, i)
-			r.claim(c, block, 1)
-			s.pages++
+			r.check(n > 0 && n&(n-1) == 0 && i%n == 0, "shard %d: a page covers %d slots from %d on", x.id, n, i)
+			r.claim(block, 1)
+			x.pages++
 			for j := range n {
-				s.setBlock(i+j, uint32(block))
+				x.setBlock(i+j, uint32(block))
 			}
 		case n == 0:
-			if dir := decodeDirectory(r, c, &s.pages); dir != nil {
-				s.setDir(i, dir)
+			if dir := decodeDirectory(r, &x.pages); dir != nil {
+				x.setDir(i, dir)
 			}
 			n = 1
 		default:
@@ -239,13 +237,13 @@ func (s *shard) decodeSlots(r *metaReader, c *claims) {
 		}
 		for ; n > 0 && r.err == nil; n-- {
 			k := int64(r.num(1 << 32))
-			s.slots[i].keys = k
-			s.slots[i].bytes = int64(r.num(1 << 62))
+			x.slots[i].keys = k
+			x.slots[i].bytes = int64(r.num(1 << 62))
 			keys += k
 			i++
 		}
 	}
-	s.keys = keys
+	return keys
 }
 
 // encode writes the pages with the number of cells that each takes.
@@ -262,12 +260,12 @@ func (d *directory) encode(w *metaWriter) {
 	}
 }
 
-func decodeDirectory(r *metaReader, c *claims, count *int) *directory {
+func decodeDirectory(r *metaReader, count *int) *directory {
 	d := &directory{depth: uint8(r.num(maxDirDepth))}
 	// A directory is wide where its deepest page is, and has a page for each few
 	// cells: one that is far wider than there are blocks is damaged.
 	cells := 1 << d.depth
-	if d.depth == 0 || cells > max(1<<16, 64*int(c.left)) {
+	if d.depth == 0 || cells > max(1<<16, 64*int(r.left)) {
 		r.fail("a directory has %d cells", cells)
 		return nil
 	}
@@ -275,7 +273,7 @@ func decodeDirectory(r *metaReader, c *claims, count *int) *directory {
 	for at := 0; at < cells; *count++ {
 		block, shift := r.num(cellBlock), uint8(r.num(uint64(d.depth)))
 		n := 1 << shift
-		r.claim(c, block, 1)
+		r.claim(block, 1)
 		r.check(at%n == 0 && at+n <= cells, "a page takes %d cells of a directory from %d on", n, at)
 		if r.err != nil {
 			return nil

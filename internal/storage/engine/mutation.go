@@ -193,7 +193,7 @@ func (s *shard) after(m *mutation, what effect) {
 func (s *shard) deliver(m *mutation, to audience) {
 	if to&toLog != 0 {
 		if s.fenced {
-			s.fenceOff(m)
+			s.fenceOff(s.e.place(m.slot), m.h)
 		}
 		if s.log.unlisted != nil {
 			s.logChange(m)
@@ -206,7 +206,7 @@ func (s *shard) deliver(m *mutation, to audience) {
 		s.touch(m)
 	}
 	if s.watched != nil && to&toWatches != 0 {
-		s.noteChange(m)
+		s.watched.noteChange(m)
 	}
 	if o := s.e.observer.Load(); o != nil && to&toObserver != 0 {
 		s.tell(o, m)
@@ -233,7 +233,7 @@ func (s *shard) afterFlush() {
 			s.audit.Flushed(s.slotNumber(i))
 		}
 	}
-	s.noteFlush(func(_ watchedKey, there bool) bool { return there })
+	s.watched.noteFlush(func(_ watchedKey, there bool) bool { return there })
 	s.afterBulk(&mutation{event: EventFlush, slot: AllSlots})
 }
 
@@ -248,13 +248,13 @@ func (s *shard) beforeFlushDB(db DB) {
 			win.bar(db)
 		}
 		if s.served(i) && s.log.flushed != nil {
-			s.logDBFlushes(i, flush)
+			s.log.logDBFlushes(i, flush)
 		}
 		if s.served(i) && s.audit != nil {
 			s.audit.FlushedDB(s.slotNumber(i), db)
 		}
 	}
-	s.noteFlush(func(k watchedKey, there bool) bool { return k.db == db && (there || s.has(k.slot, db, k.key)) })
+	s.watched.noteFlush(func(k watchedKey, there bool) bool { return k.db == db && (there || s.has(k.slot, db, k.key)) })
 }
 
 // afterFlushDB ends it. Keys that were written meanwhile may have gone too.
@@ -286,7 +286,7 @@ func (s *shard) afterBulk(m *mutation) {
 func (s *shard) afterLoss(slot uint16) {
 	s.slot(slot).losses++
 	s.endFences(s.e.place(slot))
-	s.noteLoss(slot)
+	s.watched.noteFlush(func(k watchedKey, _ bool) bool { return k.slot == slot })
 	if o := s.e.observer.Load(); o != nil {
 		(*o).Lost(s.id, slot)
 	}

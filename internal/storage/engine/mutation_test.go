@@ -12,7 +12,7 @@ import (
 // A writer that calls one consumer by itself has forgotten the others.
 func TestOnlyMutationsReachConsumers(t *testing.T) {
 	consumers := map[string]bool{
-		"fenceOff": true, "logChange": true, "touch": true, "noteChange": true, "noteFlush": true, "noteLoss": true,
+		"fenceOff": true, "logChange": true, "touch": true, "noteChange": true, "noteFlush": true,
 		"noteDeparture": true, "announceMutation": true, "holdMutation": true, "clearWithheld": true,
 	}
 	called := map[string]bool{}

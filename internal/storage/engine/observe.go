@@ -68,9 +68,9 @@ func (s *shard) tell(o *Observer, m *mutation) {
 }
 
 func (s *shard) settled() {
-	if o := s.unsettled; o != nil {
+	if s.unsettled != nil {
+		(*s.unsettled).Settled(s.id)
 		s.unsettled = nil
-		(*o).Settled(s.id)
 	}
 }
 

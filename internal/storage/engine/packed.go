@@ -73,23 +73,26 @@ func (s *shard) resize(l loc, r record, vlen int) bool {
 	}
 	write32(r.p, r.lo&^vlenMask|uint32(vlen))
 
-	g := &s.segs[id]
+	s.countResize(&s.segs[id], r, more, int64(more))
+	return true
+}
+
+// countResize counts a record of g that has taken more dead bytes, or left some, and the change of its charge.
+func (s *shard) countResize(g *segment, r record, more int, charge int64) {
 	g.live += uint32(more)
 	s.live += int64(more)
 	s.dead -= int64(more)
 	if r.lasting() {
 		s.addLasting(int64(more))
 	}
-	s.chargeSlot(s.slot(r.slot()), int64(more))
-	s.charge(classOfLane(g.lane), int64(more))
+	s.chargeSlot(s.slot(r.slot()), charge)
+	s.charge(classOfLane(g.lane), charge)
 	s.modified()
-
-	return true
 }
 
 // markRest marks as dead what a record, as it was before resize, has beyond a value of vlen bytes.
-func (s *shard) markRest(r record, vlen int) {
-	a := &s.e.arena
+func (rs *records) markRest(r record, vlen int) {
+	a := &rs.e.arena
 	size := a.Pad(r.body() + r.klen() + vlen)
 	if rest := a.sizeOf(r) - size; rest > 0 {
 		a.markDead(unsafe.Add(r.p, size), rest)

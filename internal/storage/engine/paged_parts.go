@@ -309,8 +309,7 @@ func (s *shard) storePart(w *write) (stored bool, err error) {
 
 // Assembled returns how much has arrived of an entry that AddToWindow has called Incomplete.
 func (e *Engine) Assembled(slot uint16, db DB, key []byte) Cursor {
-	s, _ := e.at(slot)
-	s.mu.Lock()
+	s, _ := e.hold(slot)
 	defer s.unlock()
 	if was := s.arriving[assemblyName(slot&(Slots-1), db, key)]; was != nil {
 		return was.body.source
@@ -320,8 +319,7 @@ func (e *Engine) Assembled(slot uint16, db DB, key []byte) Cursor {
 
 // DropAssembly forgets what has arrived of such an entry.
 func (e *Engine) DropAssembly(slot uint16, db DB, key []byte) {
-	s, _ := e.at(slot)
-	s.mu.Lock()
+	s, _ := e.hold(slot)
 	defer s.unlock()
 	s.dropAssembly(&mutation{slot: slot & (Slots - 1), db: db, key: key})
 }

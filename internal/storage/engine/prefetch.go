@@ -35,15 +35,15 @@ func (s *shard) fitReadAhead() {
 }
 
 // prefetchHome starts loading a home bucket and the next, where its other keys are.
-func (s *shard) prefetchHome(bucket unsafe.Pointer) {
-	if s.readAhead != 0 {
+func (x *index) prefetchHome(bucket unsafe.Pointer) {
+	if x.readAhead != 0 {
 		prefetch(bucket, 2*bucketBytes)
 	}
 }
 
-func (s *shard) prefetchRecord(p unsafe.Pointer) {
-	if s.readAhead != 0 {
-		prefetch(p, int(s.readAhead))
+func (x *index) prefetchRecord(p unsafe.Pointer) {
+	if x.readAhead != 0 {
+		prefetch(p, int(x.readAhead))
 	}
 }
 

@@ -51,15 +51,12 @@ type Purger struct {
 // NewPurger begins a purge.
 func (e *Engine) NewPurger(o PurgeOptions) *Purger {
 	p := &Purger{e: e, o: o, joined: map[*Purge][]Purge{}}
-	for i := range e.shards {
-		s := &e.shards[i]
-		s.mu.Lock()
+	for s := range e.eachShard {
 		for j := range s.slots {
 			if s.served(j) {
 				p.terms[s.slotNumber(j)] = uint32(s.slots[j].losses) + 1
 			}
 		}
-		s.unlock()
 	}
 	p.purge = []Purge{{o.Prefix, e.now()}} // no earlier than the opening of any of those slots
 	if !o.DryRun {
@@ -106,7 +103,7 @@ func (p *Purger) note(s *shard, slot uint16) {
 	}
 	i := p.e.place(slot)
 	if s.log.unlisted != nil {
-		s.setPurges(i, p.with(s.purgesOf(i)))
+		s.log.setPurges(i, p.with(s.log.purgesOf(i)))
 	}
 	if win := s.slots[i].win; win != nil {
 		win.purged = p.with(win.purged)

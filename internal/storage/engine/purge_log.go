@@ -89,28 +89,28 @@ func (c *Changes) LastPurge() (last int64) {
 }
 
 // purgesOf returns the purges of slot i of the shard.
-func (s *shard) purgesOf(i int) []Purge {
-	if s.log.purges == nil {
+func (l *changeLog) purgesOf(i int) []Purge {
+	if l.purges == nil {
 		return nil
 	}
-	return s.log.purges[i]
+	return l.purges[i]
 }
 
-func (s *shard) setPurges(i int, list []Purge) {
-	if s.log.purges == nil && len(list) > 0 {
-		s.log.purges = make([][]Purge, len(s.slots))
+func (l *changeLog) setPurges(i int, list []Purge) {
+	if l.purges == nil && len(list) > 0 {
+		l.purges = make([][]Purge, len(l.slots))
 	}
-	if s.log.purges != nil {
-		s.log.purges[i] = list
+	if l.purges != nil {
+		l.purges[i] = list
 	}
 }
 
 // addPurges adds purges that were made elsewhere to slot i of the shard.
-func (s *shard) addPurges(i int, list []Purge) {
-	if own := s.purgesOf(i); len(own) > 0 && len(list) > 0 {
-		s.setPurges(i, s.e.logs.purges.join(own, list))
+func (l *changeLog) addPurges(i int, list []Purge) {
+	if own := l.purgesOf(i); len(own) > 0 && len(list) > 0 {
+		l.setPurges(i, l.e.logs.purges.join(own, list))
 	} else if len(list) > 0 {
-		s.setPurges(i, list)
+		l.setPurges(i, list)
 	}
 }
 

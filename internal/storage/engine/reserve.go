@@ -4,8 +4,7 @@ package engine
 // It takes copies like a replica slot. But some of its entries exist nowhere else yet, so they are evicted
 // like those that are served.
 func (e *Engine) SetReserve(slot uint16, on bool) {
-	s, st := e.at(slot)
-	s.mu.Lock()
+	s, st := e.hold(slot)
 	defer s.unlock()
 
 	if on {

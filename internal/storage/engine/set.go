@@ -361,16 +361,8 @@ func (s *shard) overwrite(w *write, old loc) bool {
 		s.lowerDeadline(g, r.p, w)
 	}
 	if gap := had - w.size; gap > 0 {
-		s.modified()
-		g.live -= uint32(gap)
-		s.live -= int64(gap)
-		s.dead += int64(gap)
 		a.markDead(unsafe.Add(r.p, w.size), gap)
-		if r.lasting() {
-			s.addLasting(-int64(gap))
-		}
-		s.chargeSlot(s.slot(w.slot), -int64(gap))
-		s.charge(classOfLane(g.lane), -int64(gap))
+		s.countResize(g, r, -gap, -int64(gap))
 	}
 	return true
 }
@@ -541,7 +533,7 @@ func (s *shard) build(w *write, ask, want int) (left int, fits bool) {
 	}
 	if s.replaced == 0 && !s.hasRoom(w.slot, w.h) {
 		block, _ := a.TakeRun(1, a.BlockBytes)
-		s.grow(w.slot, w.h, block)
+		s.grow(w.slot, w.h, block, s.orphan)
 		ask--
 	}
 	return ask, true

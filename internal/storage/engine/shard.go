@@ -21,45 +21,38 @@ type shard struct {
 // shardState is a shard without padding. What leads a read to its bucket stands first and seldom
 // changes. The lock has another cache line, so waiting for that overlaps with waiting for the bucket.
 type shardState struct {
-	cells       []atomic.Uint32 // index.go; written under the lock
-	era         int64           // ms: what short deadlines are relative to; no live one is before it
-	shadowMask  uint32          // bits of a hash that are 0 for keys that are sampled; all without shadow
-	readAhead   int32           // bytes of a record to prefetch before its length is known; 0: prefetch nothing
-	e           *Engine
-	slots       []slotState
-	id          int
+	index
 	withholding atomic.Int32 // slots that withhold entries: withhold.go
-	_           [44]byte
+	_           [36]byte
 
 	mu      lock // guards all fields; readers without it (get.go) see what its version tells
 	pending bool // events were written during this hold: wake the feeds after it
 	lending bool // this hold has compressState.holdBytes
 
 	// Nearly every hold looks at these. They stand together, so that they take few cache lines: prefetch.go.
-	fenced    bool                     // one of the fences may be open
-	windows   int32                    // import windows that are open
-	serving   int                      // slots whose bit is on
-	span      *Span                    // that holds the shard and has entered it
-	claimed   int64                    // bytes that the running hold has set aside: claim.go
-	unsettled *Observer                // who was told of a change in the running hold
-	shadow    *shadow                  // nil before the first eviction, and where others have one
-	audit     *audit                   // nil without an Auditor
-	undo      *Undo                    // holds back what is told of the running hold's writes; nil without one
-	watched   map[watchedKey][]watcher // nil if there is none
-	feeds     []*Feed                  // replaced, never changed in place
-	keys      int64                    // entries of all its slots
+	fenced    bool      // one of the fences may be open
+	windows   int32     // import windows that are open
+	serving   int       // slots whose bit is on
+	span      *Span     // that holds the shard and has entered it
+	claimed   int64     // bytes that the running hold has set aside: claim.go
+	unsettled *Observer // who was told of a change in the running hold
+	shadow    *shadow   // nil before the first eviction, and where others have one
+	audit     *audit    // nil without an Auditor
+	undo      *Undo     // holds back what is told of the running hold's writes; nil without one
+	watched   watches   // nil if there is none
+	feeds     []*Feed   // replaced, never changed in place
+	keys      int64     // entries of all its slots
 	txn       Txn
 
 	counters
 	sums sums
 	data
 	ghosts  ghosts
-	pages   int           // of the index
 	present atomic.Uint32 // classes of its segments, as bits, for the choice of a shard to evict from
 	oldest  atomic.Int64  // birth of the segment that leaves next, for the choice of a shard to evict from
 
-	log    changeLog
-	fences [2]fence
+	log changeLog
+	fences
 
 	latches *latchTable // nil until the first
 
@@ -104,9 +97,6 @@ type slotState struct {
 	win *window // nil = no import window is open
 }
 
-// served returns the serving bit of slot i of the shard.
-func (s *shard) served(i int) bool { return s.cells[i].Load()&cellServing != 0 }
-
 // emptyStamp is the published age of a shard without segments.
 const emptyStamp = math.MaxInt64
 
@@ -122,11 +112,6 @@ func (s *shard) init(e *Engine, id int, seed uint64) {
 	s.shadowMask = math.MaxUint32
 	s.txn.s = s
 }
-
-func (s *shard) slot(n uint16) *slotState { return &s.slots[n>>s.e.bits] }
-
-// slotNumber is the inverse of Engine.at.
-func (s *shard) slotNumber(i int) uint16 { return uint16(i<<s.e.bits | s.id) }
 
 // unlock ends a hold: it evicts what waiting writers need, releases the lock and
 // wakes the readers of the feeds.

@@ -226,25 +226,37 @@ func (k Keyspace) unlock(s *shard) {
 	}
 }
 
-// Len returns the number of entries in slots that are served.
-func (k Keyspace) Len() (n int64) {
-	for i := range k.e.shards {
+// eachShard yields one shard after the other, and holds it meanwhile.
+func (k Keyspace) eachShard(yield func(*shard) bool) {
+	for i, more := 0, true; more && i < len(k.e.shards); i++ {
 		s := &k.e.shards[i]
 		k.lock(s)
-		n += s.servedKeysOf(k.tag())
+		more = yield(s)
 		k.unlock(s)
+	}
+}
+
+func (e *Engine) eachShard(yield func(*shard) bool) { Keyspace{e: e}.eachShard(yield) }
+
+// hold is at, and locks the shard.
+func (e *Engine) hold(slot uint16) (*shard, *slotState) {
+	s, st := e.at(slot)
+	s.mu.Lock()
+	return s, st
+}
+
+// Len returns the number of entries in slots that are served.
+func (k Keyspace) Len() (n int64) {
+	for s := range k.eachShard {
+		n += s.servedKeysOf(k.tag())
 	}
 	return n
 }
 
 // Alone reports whether no other database has an entry, in any slot.
 func (k Keyspace) Alone() bool {
-	for i := range k.e.shards {
-		s := &k.e.shards[i]
-		k.lock(s)
-		others := s.keys - s.keysOf(k.tag())
-		k.unlock(s)
-		if others > 0 {
+	for s := range k.eachShard {
+		if s.keys > s.keysOf(k.tag()) {
 			return false
 		}
 	}
@@ -253,11 +265,8 @@ func (k Keyspace) Alone() bool {
 
 // entries returns the number of entries in all slots.
 func (k Keyspace) entries() (n int64) {
-	for i := range k.e.shards {
-		s := &k.e.shards[i]
-		k.lock(s)
+	for s := range k.eachShard {
 		n += s.keysOf(k.tag())
-		k.unlock(s)
 	}
 	return n
 }

@@ -77,8 +77,7 @@ type SlotStats struct {
 
 // SlotStats returns exact figures of slot.
 func (e *Engine) SlotStats(slot uint16) SlotStats {
-	s, st := e.at(slot)
-	s.mu.Lock()
+	s, st := e.hold(slot)
 	defer s.unlock()
 	return SlotStats{Keys: st.keys, Bytes: st.bytes}
 }
@@ -89,9 +88,7 @@ func (e *Engine) Stats() Stats {
 	r := Stats{WindowBytes: e.windows.Load() + e.offers.filterBytes.Load(), Policy: e.Policy(), Shards: len(e.shards)}
 	c := e.reads.sum()
 	c.addTo(&r)
-	for i := range e.shards {
-		s := &e.shards[i]
-		s.mu.Lock()
+	for s := range e.eachShard {
 		s.counters.addTo(&r)
 		r.Keys += s.keys
 		r.Volatile += s.vols
@@ -105,7 +102,6 @@ func (e *Engine) Stats() Stats {
 		for _, f := range s.feeds {
 			r.FeedBytes += f.holds()
 		}
-		s.unlock()
 	}
 	r.ArenaBytes, r.OutsideBytes = e.used.Load(), e.outside.Load()
 	r.SlackBytes = max(0, e.arena.Touched()-r.ArenaBytes)
@@ -168,11 +164,8 @@ func (t *sums) addTo(r *Stats) {
 // ResetStats sets all counters to 0; Keys and Bytes are no counters.
 func (e *Engine) ResetStats() {
 	e.reads.reset()
-	for i := range e.shards {
-		s := &e.shards[i]
-		s.mu.Lock()
+	for s := range e.eachShard {
 		s.counters = counters{}
-		s.unlock()
 	}
 	e.restartCurve()
 	if t := e.classes; t != nil {
@@ -188,16 +181,13 @@ func (e *Engine) ResetStats() {
 func (e *Engine) StaleShare() float64 {
 	var stale, all float64
 	now := e.now()
-	for i := range e.shards {
-		s := &e.shards[i]
-		s.mu.Lock()
+	for s := range e.eachShard {
 		all += float64(s.vols)
 		for j := range s.segs {
 			if g := &s.segs[j]; g.vols > 0 && g.soonest < now {
 				stale += float64(g.vols) * min(1, float64(now-g.soonest)/(float64(g.latest-g.soonest)+1))
 			}
 		}
-		s.unlock()
 	}
 	return stale / max(all, 1)
 }
@@ -253,14 +243,11 @@ func (s *stripes) reset() {
 
 // EachSlotKeys calls fn for every slot that has entries, with their number. fn runs under a shard's lock.
 func (e *Engine) EachSlotKeys(fn func(slot uint16, keys int64)) {
-	for i := range e.shards {
-		s := &e.shards[i]
-		s.mu.Lock()
+	for s := range e.eachShard {
 		for j := 0; j < len(s.slots) && s.keys > 0; j++ {
 			if keys := s.slots[j].keys; keys > 0 {
 				fn(s.slotNumber(j), keys)
 			}
 		}
-		s.unlock()
 	}
 }

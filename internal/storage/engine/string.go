@@ -203,11 +203,7 @@ func (x *String) extend(size int) {
 	a := &s.e.arena
 	had := a.chargeOf(x.r)
 	write32(unsafe.Add(x.r.p, x.r.body()), uint32(size))
-
-	more := a.chargeOf(x.r) - had
-	s.chargeSlot(x.t.st, more)
-	s.charge(s.classAt(x.at), more)
-	s.modified()
+	s.countResize(&s.segs[s.segOf(x.at)], x.r, 0, a.chargeOf(x.r)-had)
 
 	end := x.Size
 	x.Size = size

@@ -12,15 +12,12 @@ func (e *Engine) flattenStrings(stop <-chan struct{}) {
 	var keys []keyCopy
 	var dictionaries dictionaryPart
 	longest := 0
-	for i := range e.shards {
-		s := &e.shards[i]
-		s.mu.Lock()
+	for s := range e.eachShard {
 		dictionaries.addShard(s)
 		for r := range s.pagedStrings {
 			keys = append(keys, s.copyKeyOf(r, s.hashOf(r)))
 			longest = max(longest, s.sizeOfValue(r))
 		}
-		s.unlock()
 	}
 	if longest > e.MaxValue() || dictionaries.needed() {
 		return
@@ -38,8 +35,7 @@ func (e *Engine) flattenStrings(stop <-chan struct{}) {
 		default:
 		}
 
-		s, _ := e.at(k.slot)
-		s.mu.Lock()
+		s, _ := e.hold(k.slot)
 		defer s.unlock()
 
 		return s.flatten(k, &buffer)

@@ -206,15 +206,6 @@ func (t *Txn) moveToPages(key []byte) {
 	}
 }
 
-// hasPagedString reports whether the shard has one.
-func (s *shard) hasPagedString() bool {
-	for range s.pagedStrings {
-		return true
-	}
-
-	return false
-}
-
 // pagedStrings yields their records, none of which may move meanwhile.
 func (s *shard) pagedStrings(yield func(record) bool) {
 	searched := map[uint32]bool{}

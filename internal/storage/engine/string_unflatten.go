@@ -24,8 +24,7 @@ type flatName struct {
 
 // findFlat calls visit under the shard's lock, if the key still has a string without pages.
 func (e *Engine) findFlat(name flatName, visit func(*shard, found, record)) {
-	s, _ := e.at(name.slot)
-	s.mu.Lock()
+	s, _ := e.hold(name.slot)
 	defer s.unlock()
 
 	key := []byte(name.key)

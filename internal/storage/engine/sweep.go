@@ -137,12 +137,12 @@ func (s *shard) sweepRecord(l loc, r record, now int64) int {
 // nextExpiring returns the segment whose first deadline passed the longest ago;
 // 0 if there is none. A walk to its end brings that deadline up to date, so
 // none is passed over for ever.
-func (s *shard) nextExpiring(now int64) (best uint32) {
-	if s.vols == 0 {
+func (d *data) nextExpiring(now int64) (best uint32) {
+	if d.vols == 0 {
 		return 0
 	}
-	for id := range s.segs {
-		if g := &s.segs[id]; g.vols > 0 && g.soonest < now {
+	for id := range d.segs {
+		if g := &d.segs[id]; g.vols > 0 && g.soonest < now {
 			best, now = uint32(id), g.soonest
 		}
 	}

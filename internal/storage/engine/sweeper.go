@@ -67,13 +67,10 @@ func (e *Engine) awaitWork(p *pacer, due int64) {
 // nextDeadline returns a time before which no entry expires; maxTime if none has a deadline.
 func (e *Engine) nextDeadline() int64 {
 	due := int64(maxTime)
-	for i := range e.shards {
-		s := &e.shards[i]
-		s.mu.Lock()
+	for s := range e.eachShard {
 		if id := s.nextExpiring(due); id != 0 {
 			due = s.segs[id].soonest
 		}
-		s.unlock()
 	}
 	return due
 }

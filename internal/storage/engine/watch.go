@@ -34,6 +34,9 @@ type watchedKey struct {
 	key  string
 }
 
+// watches are those of one shard.
+type watches map[watchedKey][]watcher
+
 // watcher is one Watch of a key.
 type watcher struct {
 	w     *Watch
@@ -55,7 +58,7 @@ func (t *Txn) Watch(w *Watch, key []byte) {
 		}
 	}
 	if s.watched == nil {
-		s.watched = map[watchedKey][]watcher{}
+		s.watched = watches{}
 	}
 	s.watched[name] = append(s.watched[name], watcher{w, l != 0})
 	w.keys = append(w.keys, name)
@@ -103,16 +106,16 @@ func (k Keyspace) unwatch(w *Watch) {
 }
 
 // noteChange tells the watches of a key; the shard lock is held.
-func (s *shard) noteChange(m *mutation) {
-	for _, x := range s.watched[watchedKey{m.slot, m.db, string(m.key)}] {
+func (all watches) noteChange(m *mutation) {
+	for _, x := range all[watchedKey{m.slot, m.db, string(m.key)}] {
 		x.w.changed.Store(true)
 	}
 }
 
 // noteFlush tells the watches for which a change of many keys is one. there says that the key existed
 // when the watch began.
-func (s *shard) noteFlush(changed func(k watchedKey, there bool) bool) {
-	for k, list := range s.watched {
+func (all watches) noteFlush(changed func(k watchedKey, there bool) bool) {
+	for k, list := range all {
 		for _, x := range list {
 			if changed(k, x.there) {
 				x.w.changed.Store(true)
@@ -122,20 +125,8 @@ func (s *shard) noteFlush(changed func(k watchedKey, there bool) bool) {
 }
 
 // has reports whether a key has an entry that has not expired.
-func (s *shard) has(slot uint16, db DB, key string) bool {
-	tag, b := s.e.swaps.Load().tagOf(db), []byte(key)
-	l, r := s.find(slot, tag, s.e.hash.sum(b)^salt(tag), b)
-	return l != 0 && !expired(s.deadline(r), s.e.now())
-}
-
-// noteLoss tells the watches of a slot that is not served any more.
-func (s *shard) noteLoss(slot uint16) {
-	for name, list := range s.watched {
-		if name.slot != slot {
-			continue
-		}
-		for _, x := range list {
-			x.w.changed.Store(true)
-		}
-	}
+func (x *index) has(slot uint16, db DB, key string) bool {
+	tag, b := x.e.swaps.Load().tagOf(db), []byte(key)
+	l, r := x.find(slot, tag, x.e.hash.sum(b)^salt(tag), b)
+	return l != 0 && !expired(x.deadline(r), x.e.now())
 }

@@ -157,9 +157,8 @@ func (s *shard) closeWindow(i int) {
 // beside the memory limit; Stats.WindowBytes tells the sum, which is bounded too.
 // It returns the number of the window, 0 for a closed engine.
 func (e *Engine) OpenWindow(slot uint16, maxKeys int) (gen uint64) {
-	s, st := e.at(slot)
+	s, st := e.hold(slot)
 	i := e.place(slot)
-	s.mu.Lock()
 	s.closeWindow(i)
 	if !e.closed.Load() {
 		gen = e.windowGen.Add(1)
@@ -173,8 +172,7 @@ func (e *Engine) OpenWindow(slot uint16, maxKeys int) (gen uint64) {
 
 // ReplaceInWindow lets what the open window of slot brings replace entries from before it.
 func (e *Engine) ReplaceInWindow(slot uint16) {
-	s, st := e.at(slot)
-	s.mu.Lock()
+	s, st := e.hold(slot)
 	if st.win != nil {
 		st.win.replace = true
 	}
@@ -183,16 +181,14 @@ func (e *Engine) ReplaceInWindow(slot uint16) {
 
 // CloseWindow ends the import window of slot, if one is open.
 func (e *Engine) CloseWindow(slot uint16) {
-	s, _ := e.at(slot)
-	s.mu.Lock()
+	s, _ := e.hold(slot)
 	s.closeWindow(e.place(slot))
 	s.unlock()
 }
 
 // Window returns the state of slot's import window.
 func (e *Engine) Window(slot uint16) WindowState {
-	s, st := e.at(slot)
-	s.mu.Lock()
+	s, st := e.hold(slot)
 	defer s.unlock()
 	if st.win == nil {
 		return WindowState{Full: st.winFull}

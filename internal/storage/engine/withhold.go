@@ -7,8 +7,7 @@ package engine
 
 // Withhold sets the time before which the entries of a slot are withheld; 0: none are.
 func (e *Engine) Withhold(slot uint16, since int64) {
-	s, st := e.at(slot)
-	s.mu.Lock()
+	s, st := e.hold(slot)
 	defer s.unlock()
 	s.setWithheld(st, since)
 }
@@ -35,7 +34,7 @@ func (s *shard) withholdsRecord(r record) bool {
 func (s *shard) isWithheld(slot uint16, db DB, key []byte) bool {
 	i := s.e.place(slot)
 	since := s.slots[i].withheld
-	return since != 0 && s.served(i) && s.lastChange(i, fingerprintOf(db, key), s.e.now()).Written < since
+	return since != 0 && s.served(i) && s.log.lastChange(i, fingerprintOf(db, key), s.e.now()).Written < since
 }
 
 // clearWithheld removes the entry of a key if it is withheld, so that a change finds none.
@@ -56,8 +55,7 @@ func (s *shard) clearWithheld(m *mutation) {
 
 // DropWithheld removes the entries that a slot withholds.
 func (e *Engine) DropWithheld(slot uint16) {
-	s, st := e.at(slot)
-	s.mu.Lock()
+	s, st := e.hold(slot)
 	defer s.unlock()
 	if st.withheld != 0 {
 		s.dropWithheld(slot)
