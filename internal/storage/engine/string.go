@@ -157,10 +157,13 @@ func (x *String) openFlat(size int) {
 		return
 	}
 
-	if x.at != 0 && x.body == nil && x.r.compressed() {
-		x.t.s.notePartUse(x.h)
+	// Many strings grow only once. Room, and the whole blocks of its chain, would cost those up to a quarter.
+	creeps := size >= longString && size > x.Size && size-x.Size < size/growthPart
+	again := false
+	if creeps || (x.at != 0 && x.body == nil && x.r.compressed()) {
+		again = x.t.s.notePartUse(x.h)
 	}
-	if size >= longString && size > x.Size && size-x.Size < size/growthPart && x.t.s.affordsSpare(size) {
+	if creeps && (again || x.r.large()) && x.t.s.affordsSpare(size) {
 		x.spare = size / growthPart
 	}
 
