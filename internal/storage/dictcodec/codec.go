@@ -23,7 +23,7 @@ const (
 )
 
 // Encode appends the compressed form of value to dst. That of an incompressible value is longer than
-// the value by three bytes in 64 KiB at most. Calls take turns, a piece at a time.
+// the value by three bytes in 64 KiB at most. Calls take turns at the encoders, a piece at a time.
 func (d *Dictionary) Encode(dst, value []byte) []byte {
 	for len(value) > 0 {
 		n := min(len(value), pieceSize)
@@ -34,35 +34,35 @@ func (d *Dictionary) Encode(dst, value []byte) []byte {
 }
 
 func (d *Dictionary) encodePiece(dst, piece []byte, last bool) []byte {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	e := d.lockEncoder()
+	defer e.mu.Unlock()
 
-	body := d.blockBody(piece)
+	body := d.blockBody(e, piece)
 	if !last {
 		dst = binary.AppendUvarint(dst, uint64(len(body)))
 	}
 	return append(dst, body...)
 }
 
-// blockBody returns the body of a piece, which is valid while d.mu is held. It is always correct to
+// blockBody returns the body of a piece, which is valid while e.mu is held. It is always correct to
 // return the piece itself, so that is the answer to whatever is unexpected.
-func (d *Dictionary) blockBody(piece []byte) []byte {
-	if d.encoder == nil {
+func (d *Dictionary) blockBody(e *encoder, piece []byte) []byte {
+	if e.zstd == nil {
 		encoder, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderDict(d.tables()),
 			zstd.WithWindowSize(windowSize), zstd.WithEncoderCRC(false), zstd.WithEncoderConcurrency(1),
 			zstd.WithLowerEncoderMem(true), zstd.WithAllLitEntropyCompression(true))
 		if err != nil {
 			return piece
 		}
-		d.encoder = encoder
+		e.zstd = encoder
 	}
-	d.frame = d.encoder.EncodeAll(piece, d.frame[:0])
+	e.frame = e.zstd.EncodeAll(piece, e.frame[:0])
 
 	var h zstd.Header
-	if h.Decode(d.frame) != nil || !h.FirstBlock.Last || h.FirstBlock.CompressedSize >= len(piece) {
+	if h.Decode(e.frame) != nil || !h.FirstBlock.Last || h.FirstBlock.CompressedSize >= len(piece) {
 		return piece
 	}
-	return d.frame[h.HeaderSize+blockHeaderSize:]
+	return e.frame[h.HeaderSize+blockHeaderSize:]
 }
 
 // Decode appends the value of size bytes for which Encode has returned packed. It allocates nothing

@@ -37,10 +37,13 @@ var ErrDamaged = errors.New("compressed data is damaged")
 type Dictionary struct {
 	stored   []byte
 	decoders sync.Pool // of *decoder, so that readers share no lock
+	encoders []encoder
+}
 
-	mu      sync.Mutex
-	encoder *zstd.Encoder // nil until it is needed
-	frame   []byte        // the encoder's output
+type encoder struct {
+	mu    sync.Mutex
+	zstd  *zstd.Encoder // nil until it is needed
+	frame []byte        // its output
 }
 
 // Load returns the dictionary whose Bytes are given. It copies them.
@@ -53,7 +56,7 @@ func Load(stored []byte) (*Dictionary, error) {
 		return nil, fmt.Errorf("a dictionary has format %d, and this release reads only %d", stored[0], format)
 	}
 
-	d := &Dictionary{stored: bytes.Clone(stored)}
+	d := &Dictionary{stored: bytes.Clone(stored), encoders: make([]encoder, 1)}
 	if _, err := zstd.InspectDictionary(d.tables()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
@@ -71,11 +74,28 @@ func (d *Dictionary) Bytes() []byte { return d.stored }
 
 func (d *Dictionary) tables() []byte { return d.stored[1 : len(d.stored)-crc32.Size] }
 
-// ReleaseEncoder frees about a megabyte, which the next Encode takes again.
-func (d *Dictionary) ReleaseEncoder() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+// SetEncoders lets n calls of Encode run at once, in place of one. It must precede the first.
+func (d *Dictionary) SetEncoders(n int) { d.encoders = make([]encoder, n) }
 
-	d.encoder = nil
-	d.frame = nil
+// lockEncoder prefers the first ones, so that the others take memory only if calls overlap.
+func (d *Dictionary) lockEncoder() *encoder {
+	for i := range d.encoders {
+		if e := &d.encoders[i]; e.mu.TryLock() {
+			return e
+		}
+	}
+
+	d.encoders[0].mu.Lock()
+	return &d.encoders[0]
+}
+
+// ReleaseEncoder frees about a megabyte for each encoder, which Encode takes again.
+func (d *Dictionary) ReleaseEncoder() {
+	for i := range d.encoders {
+		e := &d.encoders[i]
+		e.mu.Lock()
+		e.zstd = nil
+		e.frame = nil
+		e.mu.Unlock()
+	}
 }
