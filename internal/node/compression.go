@@ -1,6 +1,8 @@
 package node
 
 import (
+	"runtime"
+
 	"github.com/ringcache/ringcache/internal/node/compression"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -9,17 +11,18 @@ import (
 // withCompression completes the engine's options. It gets the codec even without a rule, because a
 // warm file may have compressed entries.
 func (n *Node) withCompression(o engine.Options) engine.Options {
-	o.Codec = n.codec()
+	o.Compressors = compression.Compressors(min(runtime.GOMAXPROCS(0), runtime.NumCPU()), o.MaxBytes)
+	o.Codec = n.codec(o.Compressors)
 	o.CompressRules = compression.SavedRules(n.o.DataDir, n.o.Compress, o.CompressRules)
 	return o
 }
 
-func (n *Node) codec() engine.Codec {
+func (n *Node) codec(encoders int) engine.Codec {
 	if n.o.Engine.Codec != nil {
 		return n.o.Engine.Codec
 	}
 
-	return compression.Codec{MakeRoom: func(bytes int64) {
+	return compression.Codec{Encoders: encoders, MakeRoom: func(bytes int64) {
 		if room := n.Room(); room != nil {
 			room.Expect(bytes)
 		}

@@ -12,8 +12,18 @@ const (
 	trainingFactor = 6
 )
 
+// Compressors returns on how many cores a node compresses. Half of them stay for requests. Each compressor
+// needs an encoder in every dictionary, and a quarter of the memory must still hold 64 dictionaries.
+func Compressors(cores int, maxMemory int64) int {
+	const most, memoryOfEach = 4, 4 * 64 * dictionaryMemory
+
+	return max(1, min(cores/2, int(maxMemory/memoryOfEach), most))
+}
+
 // Codec is package dictcodec as an engine.Codec.
 type Codec struct {
+	// Encoders is how many values a dictionary compresses at once; 0 = one.
+	Encoders int
 	// MakeRoom, if not nil, is told what a training is about to allocate.
 	MakeRoom func(bytes int64)
 }
@@ -23,21 +33,27 @@ func (c Codec) Train(samples [][]byte) (engine.Dictionary, error) {
 	if c.MakeRoom != nil {
 		c.MakeRoom(trainingFactor * totalSize(samples))
 	}
-	return adapt(dictcodec.Train(samples))
+	return c.adapt(dictcodec.Train(samples))
 }
 
 // Load implements engine.Codec.
-func (Codec) Load(stored []byte) (engine.Dictionary, error) { return adapt(dictcodec.Load(stored)) }
+func (c Codec) Load(stored []byte) (engine.Dictionary, error) { return c.adapt(dictcodec.Load(stored)) }
 
-type dictionary struct{ *dictcodec.Dictionary }
+type dictionary struct {
+	*dictcodec.Dictionary
+	encoders int
+}
 
-func (dictionary) Memory() int { return dictionaryMemory }
+func (d dictionary) Memory() int { return d.encoders * dictionaryMemory }
 
-func adapt(d *dictcodec.Dictionary, err error) (engine.Dictionary, error) {
+func (c Codec) adapt(d *dictcodec.Dictionary, err error) (engine.Dictionary, error) {
 	if err != nil {
 		return nil, err
 	}
-	return dictionary{d}, nil
+
+	encoders := max(c.Encoders, 1)
+	d.SetEncoders(encoders)
+	return dictionary{d, encoders}, nil
 }
 
 func totalSize(values [][]byte) (sum int64) {

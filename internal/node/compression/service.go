@@ -34,7 +34,11 @@ const (
 	longestPause  = 100 * time.Millisecond
 )
 
-const turnsPerSleep = 3
+// The loop sleeps after turnsPerSleep turns, and after a long one, as of compressors that share a processor.
+const (
+	turnsPerSleep = 3
+	longTurn      = 3 * time.Millisecond
+)
 
 // Options are what the service needs of its node.
 type Options struct {
@@ -104,12 +108,13 @@ func (s *Service) run() {
 	pause := shortestPause
 
 	for turn := 0; s.ctx.Err() == nil; turn++ {
+		began := time.Now()
 		switch {
 		case !s.o.Engine.Compressing():
 			await.Receive(s.ctx, s.changed)
 		case s.o.Engine.Compress():
 			pause = shortestPause
-			s.giveWay(turn)
+			s.giveWay(turn, time.Since(began))
 		default:
 			await.Within(s.ctx, pause, s.changed)
 			pause = min(2*pause, longestPause)
@@ -120,8 +125,8 @@ func (s *Service) run() {
 // giveWay lets other goroutines run between two slices of work. All but the event loops may share one
 // processor, which polls the network only when nothing is runnable. So a mere yield would keep replicas
 // and gossip waiting for 10 ms. A sleep lasts up to a millisecond, which is too long for every turn.
-func (s *Service) giveWay(turn int) {
-	if turn%turnsPerSleep == 0 {
+func (s *Service) giveWay(turn int, took time.Duration) {
+	if turn%turnsPerSleep == 0 || took >= longTurn {
 		await.Sleep(s.ctx, 50*time.Microsecond)
 	} else {
 		runtime.Gosched()

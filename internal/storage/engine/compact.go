@@ -156,6 +156,7 @@ func (s *shard) drainSome(c *compaction, g *segment, moves, looks *int) (fits bo
 		}
 		g.proven = g.proven || f.proven
 		g.examined = g.examined && f.examined
+		g.passedOver = g.passedOver || f.passedOver
 		s.transfer(f, g, l, r, size)
 		*moves--
 		return *moves > 0

@@ -14,13 +14,13 @@ import (
 //
 // Clients' writes are stored as they come. The compressor follows them through the closed segments
 // (compress_pass.go), and trains a dictionary for each rule and database (compress_train.go). It has
-// no goroutine: it runs in whoever calls Compress, and in whoever brings entries from elsewhere,
-// because those would otherwise displace several times their final size (compress_write.go).
+// no goroutine of its own. It runs for whoever calls Compress, would be refused (tidy.go), or brings entries from
+// elsewhere, because those would otherwise displace several times their final size (compress_write.go).
 //
 // Invariants:
 //   - A dictionary stays in the table while any record names it (compress_dictionary.go).
 //   - A value is stored compressed only after it was decoded and compared.
-//   - Locks are taken in this order: compressor.mu, limitMu, a shard, compression.tableMu.
+//   - Locks are taken in this order: curator.mu, limitMu, a shard, compression.tableMu.
 
 const (
 	// CompressedOverhead is what a compressed row takes beside the output of Dictionary.Encode.
@@ -68,6 +68,8 @@ type CompressRules struct {
 	Names []string
 	// Match returns a position in Names, or -1. It runs under shard locks, and must not keep key.
 	Match func(db DB, key []byte) int
+	// Elements, if not nil, counts those of a packed collection, on the same terms.
+	Elements func(packed []byte) int
 	// Eager is for tests. It compresses whatever the memory, the heat and the gain, and new values at once.
 	Eager bool
 }
@@ -95,9 +97,10 @@ type compression struct {
 	overdraft atomic.Int64 // see Engine.overdraft
 	debt      atomic.Int64 // see CatchUp
 
-	trainings, rejected, damaged atomic.Int64
+	saved   atomic.Int64 // see countSaving
+	damaged atomic.Int64
 
-	compressor compressor
+	curator curator
 }
 
 // SetCompressRules replaces the rules; nil stands for none. They have no effect without Options.Codec.
@@ -135,13 +138,13 @@ func (e *Engine) Compress() (more bool) {
 		return false
 	}
 
-	c := &e.compression.compressor
+	c := &e.compression.curator
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	c.tendDictionaries()
 	expanding := c.expandSome()
-	return c.work(sliceBytes, true) || expanding
+	return c.work(sliceBytes, leisurely) || expanding
 }
 
 // CompressStats describes what is compressed, copies included.
@@ -163,7 +166,7 @@ type CompressedRule struct {
 // CompressStats locks one shard after the other, if there is any dictionary.
 func (e *Engine) CompressStats() CompressStats {
 	c := &e.compression
-	stats := CompressStats{Trainings: c.trainings.Load(), Rejected: c.rejected.Load(), Damaged: c.damaged.Load()}
+	stats := CompressStats{Trainings: c.curator.trainer.Trainings.Load(), Rejected: c.curator.trainer.Rejected.Load(), Damaged: c.damaged.Load()}
 	table := c.dictionaries()
 	if len(table) == 0 {
 		return stats

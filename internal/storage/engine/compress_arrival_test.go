@@ -147,6 +147,8 @@ func TestWarmFileKeepsCompressedEntries(t *testing.T) {
 
 // A training takes memory, for which a full node evicts.
 func TestWarmStartTrainedWithoutNeed(t *testing.T) {
+	const driftValues = 512 // by which package training judges a dictionary
+
 	slowUnderRace(t)
 	file, n, _ := compressedFile(t, warmCompressing(), func(*Engine) {})
 	e := openCopy(t, t.TempDir(), file, warmCompressing())

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"slices"
 	"sync/atomic"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/training"
 )
 
 // A dictionary is current until a better one replaces it, its rule goes, or its database is flushed.
@@ -17,10 +19,6 @@ const (
 	maxDictionaries = 64
 	// dictionariesPart is the part of the limit that all dictionaries take at most, as a divisor.
 	dictionariesPart = 4
-
-	// After giveUpAfter values in a row that did not shrink, only one in tryOneIn is tried.
-	giveUpAfter = 32
-	tryOneIn    = 32
 
 	tendEvery = 1000 // ms
 	// After idleRounds an encoder is freed. A draining node, whose heap is at its largest, would evict for it.
@@ -46,10 +44,9 @@ type dictionary struct {
 	born      int64         // ms
 	kept      dictionaryUse // its records in the warm file
 
-	retired  atomic.Bool
-	failures atomic.Int64 // values in a row that it has not compressed
-	recent   recentYield
-	idle     atomic.Int64 // rounds of tendDictionaries since it last encoded
+	retired atomic.Bool
+	meter   training.Meter
+	idle    atomic.Int64 // rounds of tendDictionaries since it last encoded
 }
 
 // dictionaryUse counts the records of a dictionary, and the bytes of their values.
@@ -110,18 +107,8 @@ func (d *dictionary) attempt(b *batch, rules *CompressRules, typ Type, value []b
 	}
 
 	stored := d.encode(b, typ, value, most)
-	d.recent.add(yieldOf(value, stored))
-	if stored == nil {
-		d.failures.Add(1)
-	} else {
-		d.failures.Store(0)
-	}
+	d.meter.Add(len(value), len(stored))
 	return stored
-}
-
-// skips reports whether the next value is left alone, because so many before it did not shrink.
-func (d *dictionary) skips() bool {
-	return d.failures.Load() >= giveUpAfter && d.failures.Add(1)%tryOneIn != 0
 }
 
 func (c *compression) dictionaries() []*dictionary {
@@ -262,7 +249,7 @@ func (k Keyspace) flushDictionaries(all bool) {
 }
 
 // tendDictionaries retires, empties and frees the dictionaries that are of no use any more.
-func (c *compressor) tendDictionaries() {
+func (c *curator) tendDictionaries() {
 	e := c.e
 	now := e.now()
 	epoch := e.compression.epoch.Load()
@@ -272,20 +259,25 @@ func (c *compressor) tendDictionaries() {
 	c.tendedAt = now
 	c.tendedEpoch = epoch
 
-	saved := int64(0)
 	if table := e.compression.dictionaries(); len(table) > 0 {
 		uses := e.Keyspace(nil).dictionaryUses()
 		for d := range present(table) {
 			c.tend(d, uses[d.id], now)
-			saved += uses[d.id].saved()
 		}
 		e.Keyspace(nil).freeDictionaries()
+
+		for s := range e.eachShard {
+			if s.lookAgainAt != 0 && now >= s.lookAgainAt {
+				s.lookAgainAt = 0
+				s.reopen(false)
+			}
+		}
 	}
 
-	c.book(saved)
+	c.book(0)
 }
 
-func (c *compressor) tend(d *dictionary, use dictionaryUse, now int64) {
+func (c *curator) tend(d *dictionary, use dictionaryUse, now int64) {
 	e := c.e
 	rules := e.compression.rules.Load()
 	age := now - d.born
@@ -298,7 +290,7 @@ func (c *compressor) tend(d *dictionary, use dictionaryUse, now int64) {
 	case age < firstRecordWithin: // after a start, the rules may have yet to come
 	case rules == nil || !slices.Contains(rules.Names, d.rule):
 		d.retired.Store(true)
-	case rules.Eager:
+	case rules.Eager, e.trainsAhead() && !e.Full():
 	case use.entries == 0, !pays && age >= payWithin && e.Full():
 		d.retired.Store(true)
 	}
@@ -314,17 +306,22 @@ func (c *compressor) tend(d *dictionary, use dictionaryUse, now int64) {
 }
 
 // book takes the memory of the dictionaries and of the overdraft from the limit, or gives it back.
-// saved is what compression saves.
-func (c *compressor) book(saved int64) {
+// arriving is the saving of entries that a warm file is about to bring.
+func (c *curator) book(arriving int64) {
 	e := c.e
 	all := &e.compression
 	table := all.dictionaries()
 	memory := memoryOf(table)
-	c.saved = saved
 
 	overdraft := int64(0)
 	if len(table) > 0 {
-		overdraft = e.wantedOverdraft(saved)
+		for s := range e.eachShard {
+			s.countSaving()
+		}
+		overdraft = e.wantedOverdraft(all.saved.Load() + arriving)
+		if !c.started { // a training on the way must not give their part back
+			overdraft = max(overdraft, all.overdraft.Load())
+		}
 	}
 	if memory == all.booked.Load() && overdraft == all.overdraft.Load() {
 		return

@@ -74,7 +74,7 @@ func (p *partUses) often(h uint64, now int64) bool {
 	return use.count >= partUseOften
 }
 
-// notePartUse notes that a compressed value is decoded for a part of it, and reports whether that was often.
+// notePartUse notes that a whole value is decoded or copied for a part of it, and reports whether that was often.
 func (s *shard) notePartUse(h uint64) (often bool) {
 	if s.partUses == nil {
 		s.partUses = new(partUses)
@@ -113,7 +113,7 @@ func (s *shard) notePartRead(r record, h uint64) {
 	p := s.partUses
 	if len(p.toExpand) < maxToExpand && !slices.ContainsFunc(p.toExpand, func(k keyCopy) bool { return k.h == h }) {
 		p.toExpand = append(p.toExpand, s.copyKeyOf(r, h))
-		s.e.compression.compressor.expandsAsked.Store(true)
+		s.e.compression.curator.expandsAsked.Store(true)
 	}
 }
 
@@ -133,7 +133,7 @@ func (w *emptying) begin(d *dictionary, now int64) {
 
 // expandSome expands the values that readers have asked for, and goes on with the walk. It reports whether
 // that is unfinished.
-func (c *compressor) expandSome() (more bool) {
+func (c *curator) expandSome() (more bool) {
 	e := c.e
 	if c.expandsAsked.Swap(false) {
 		for i := range e.shards {

@@ -26,13 +26,33 @@ func (e *Engine) wantedOverdraft(saved int64) int64 {
 		most = limit / smallOverdraftPart
 	}
 
-	return min(max(e.compression.overdraft.Load(), saved/overdraftOfSaving), most)
+	return min(max(saved, 0)/overdraftOfSaving, most)
 }
 
-// growOverdraft books a part of the latest savings, before writers can fill the room.
-func (c *compressor) growOverdraft() {
-	if !c.e.policy.Load().evicts {
-		c.book(c.saved)
+// countSaving brings the shard's part of compression.saved up to date. To do so for each record would make
+// all writers share a cache line.
+func (s *shard) countSaving() {
+	saved := int64(0)
+	for id := 0; s.uses != nil && id < maxDictionaries; id++ {
+		saved += s.uses[id].saved()
+	}
+
+	s.e.compression.saved.Add(saved - s.countedSaving)
+	s.countedSaving = saved
+}
+
+// growOverdraft books a part of the latest savings, before writers can fill the room. Its caller may hold a
+// shard, so it neither waits nor evicts. The next call makes up for one that has found the limit changing.
+func (e *Engine) growOverdraft() {
+	c := &e.compression
+	if e.policy.Load().evicts || !e.limitMu.TryLock() {
+		return
+	}
+	defer e.limitMu.Unlock()
+
+	if wanted := e.wantedOverdraft(c.saved.Load()); wanted > c.overdraft.Load() {
+		c.overdraft.Store(wanted)
+		e.ceiling.Store(min(e.ceiling.Load(), e.allowed()))
 	}
 }
 

@@ -1,10 +1,6 @@
 package engine
 
-import (
-	"cmp"
-	"sync"
-	"sync/atomic"
-)
+import "cmp"
 
 // The compressor examines each closed segment once, and again when an eviction has reused it or there is
 // a new dictionary. It copies a few values out, encodes them without the lock, and shrinks the records
@@ -27,33 +23,39 @@ const (
 	hotPart      = 16
 	maxHotCredit = 1 << 20
 
+	// To read one of manyElements in a collection of longSearched bytes costs several times as much if all are decoded.
+	longSearched = 8 << 10
+	manyElements = 16
+
 	// packPart is the part of a segment that must be dead for it to be packed, as a divisor.
 	packPart = 32
 	// laneLooks is how far along its queue the next segment of a lane is sought.
 	laneLooks = 64
 )
 
-// compressor is the state of the background work. Whoever does that holds mu, which guards all but
-// the atomic field. It is held over calls of the codec, so that imports wait for a dictionary.
+// haste says which values stay plain because that is quicker.
+type haste uint8
+
+const (
+	leisurely  haste = iota // hot ones, long collections, and those that are used in parts
+	catchingUp              // only the last, since arrivals would displace entries
+	urgent                  // none, since a write would be refused
+)
+
+// compressor is what one goroutine keeps from step to step.
 type compressor struct {
-	mu      sync.Mutex
-	e       *Engine
-	started bool // New has returned
-
-	epoch     uint64         // in which the running work began
-	rules     *CompressRules // by which the segments were examined
-	flushes   uint64         // of the engine, when the groups began anew
-	turn      int            // the shard that is being worked on
-	hotCredit int            // bytes of hot records that may stay plain
-	saved     int64          // bytes, as last counted, and what the compressor has saved since
+	e         *Engine
+	turn      int // the shard that is being worked on
+	hotCredit int // bytes of hot records that may stay plain
 	copies    [passRecords]plainCopy
+}
 
-	trainer
-	tendedAt    int64
-	tendedEpoch uint64
-
-	emptying     emptying
-	expandsAsked atomic.Bool // some shard has keys in partUses.toExpand
+// shardPass is the work of a compressor in one shard, which is held for all but encode.
+type shardPass struct {
+	*shard
+	by    *compressor
+	rules *CompressRules
+	haste haste
 }
 
 // plainCopy is an entry that is being compressed.
@@ -74,42 +76,27 @@ type compressCursor struct {
 	packing bool
 }
 
-// work compresses about so many bytes, and reports whether more may be left.
-func (c *compressor) work(bytes int, sparesHot bool) (more bool) {
-	e := c.e
-	c.epoch = e.compression.epoch.Load()
-	rules := e.compression.rules.Load()
-	if rules == nil || (!rules.Eager && !e.NearlyFull()) {
-		return false
-	}
-	if flushes := e.Flushes(); rules != c.rules || flushes != c.flushes {
-		c.rules = rules
-		c.flushes = flushes
-		c.keepGroupsOf(rules)
-		c.examineAnew()
-	}
-	if c.trainIfDue(rules) {
-		return true
-	}
+// run compresses about so many bytes in some shards, and reports whether more may be left.
+func (c *compressor) run(shards []shard, rules *CompressRules, bytes int, h haste) (more bool) {
+	defer c.e.growOverdraft()
 
-	defer c.growOverdraft()
 	for idle := 0; bytes > 0; {
-		s := &e.shards[c.turn]
-		if idle == len(e.shards) || e.closed.Load() {
-			return c.dueGroup(rules) != nil
+		if idle == len(shards) || c.e.closed.Load() {
+			return false
 		}
 
+		c.turn %= len(shards)
 		goesOn := false
-		if s.allExamined.Load() {
+		if s := &shards[c.turn]; s.allExamined.Load() {
 			idle++
 		} else {
-			var encoded int
-			encoded, goesOn = c.step(s, rules, sparesHot && !rules.Eager)
-			bytes -= encoded + holdCost
+			var work int
+			work, goesOn = c.step(s, rules, h)
+			bytes -= work
 			idle = 0
 		}
 		if !goesOn {
-			c.turn = (c.turn + 1) & int(e.mask)
+			c.turn++
 		}
 	}
 
@@ -117,82 +104,104 @@ func (c *compressor) work(bytes int, sparesHot bool) (more bool) {
 }
 
 // examineAnew makes the compressor look at all segments again.
-func (c *compressor) examineAnew() {
-	for s := range c.e.eachShard {
-		for id := range s.segs {
-			s.segs[id].examined = false
-		}
+func (e *Engine) examineAnew() {
+	for s := range e.eachShard {
 		s.compressing = compressCursor{}
-		s.allExamined.Store(false)
+		s.reopen(true)
 	}
 }
 
-// step works on a few records. It returns how many bytes it has encoded, and whether their segment is unfinished.
-func (c *compressor) step(s *shard, rules *CompressRules, sparesHot bool) (encoded int, goesOn bool) {
+// reopen makes the segments due that were passed over, or all.
+func (s *shard) reopen(all bool) {
+	for id := range s.segs {
+		if g := &s.segs[id]; all || g.passedOver {
+			g.examined = false
+		}
+	}
+	s.allExamined.Store(false)
+}
+
+// step works on a few records. It returns that work in bytes, and whether their segment is unfinished.
+func (c *compressor) step(s *shard, rules *CompressRules, h haste) (work int, goesOn bool) {
+	p := shardPass{s, c, rules, h}
 	b := c.e.newBatch()
 	defer c.e.freeBatch(b)
 
-	var copies []plainCopy
 	s.mu.Lock()
-	switch {
-	case c.e.closed.Load():
-	case s.compressing.seg == 0:
-		s.beginExamining(rules.Eager)
-	case s.compressing.packing:
-		s.packSome()
-	default:
-		copies = c.copySome(s, b, rules, sparesHot)
-		if s.compressing.off >= s.segs[s.compressing.seg].size {
-			s.compressing = compressCursor{seg: s.compressing.seg, packing: true}
-		}
-	}
+	copies := p.advance(b)
 	goesOn = s.compressing.seg != 0
 	s.unlock()
 	s.mu.yield()
 
-	shrinks := false
-	for i := range copies {
-		p := &copies[i]
-		p.stored = p.dictionary.attempt(b, rules, p.typ, p.value)
-		encoded += len(p.value)
-		c.earnHotCredit(len(p.stored))
-		shrinks = shrinks || p.stored != nil
-	}
+	work, shrinks := p.encode(b, copies)
 	if shrinks {
-		c.saved += s.shrinkUnchanged(copies)
+		s.mu.Lock()
+		p.shrinkUnchanged(copies)
+		s.unlock()
 		s.mu.yield()
 	}
 
 	clear(copies)
-	return encoded, goesOn
+	return work, goesOn
+}
+
+// advance moves the cursor on by one hold, and returns the entries that it has copied into b.
+func (p shardPass) advance(b *batch) (copies []plainCopy) {
+	switch cursor := &p.compressing; {
+	case p.e.closed.Load():
+	case cursor.seg == 0:
+		p.beginExamining()
+	case cursor.packing:
+		p.packSome()
+	default:
+		copies = p.copySome(b)
+		if cursor.off >= p.segs[cursor.seg].size {
+			*cursor = compressCursor{seg: cursor.seg, packing: true}
+		}
+	}
+
+	return copies
+}
+
+func (p shardPass) encode(b *batch, copies []plainCopy) (work int, shrinks bool) {
+	for i := range copies {
+		c := &copies[i]
+		c.stored = c.dictionary.attempt(b, p.rules, c.typ, c.value)
+		work += len(c.value)
+		p.by.earnHotCredit(len(c.stored))
+		shrinks = shrinks || c.stored != nil
+	}
+
+	return work + holdCost, shrinks
 }
 
 // beginExamining points the cursor at the next segment. The small queue comes last: a compressor that
 // lags would spend its time there on entries that are about to be evicted.
-func (s *shard) beginExamining(openToo bool) {
-	evicting := s.e.Full() && s.e.policy.Load().evicts
+func (p shardPass) beginExamining() {
+	evicting := p.e.Full() && p.e.policy.Load().evicts
 
 	for _, q := range [queues]int{main, replicas, shelter, small} {
-		id := s.nextToExamine(s.queues[q].oldest, openToo)
+		id := p.nextToExamine(p.queues[q].oldest)
 		if id == 0 {
 			continue
 		}
 		if evicting {
-			id = cmp.Or(s.nextToExamine(s.aheadOfEviction(q), openToo), id)
+			id = cmp.Or(p.nextToExamine(p.aheadOfEviction(q)), id)
 		}
 
-		s.closeSegment(id)
-		s.compressing = compressCursor{seg: id}
+		p.closeSegment(id)
+		p.segs[id].passedOver = false
+		p.compressing = compressCursor{seg: id}
 		return
 	}
 
-	s.allExamined.Store(true)
+	p.allExamined.Store(true)
 }
 
 // nextToExamine returns the first segment from id on that is due, or 0.
-func (s *shard) nextToExamine(id uint32, openToo bool) uint32 {
-	for ; id != 0; id = s.segs[id].newer {
-		if g := &s.segs[id]; !g.examined && g.count > 0 && (openToo || !s.isOpen(id)) {
+func (p shardPass) nextToExamine(id uint32) uint32 {
+	for ; id != 0; id = p.segs[id].newer {
+		if g := &p.segs[id]; !g.examined && g.count > 0 && (p.rules.Eager || !p.isOpen(id)) {
 			break
 		}
 	}
@@ -202,17 +211,17 @@ func (s *shard) nextToExamine(id uint32, openToo bool) uint32 {
 // aheadOfEviction returns from where on a queue is worth the work. At its old end each segment would be evicted as
 // soon as it is compressed, and the compressor would never catch up. So that keeps to the newer half. When it has
 // fallen out of it, it skips to the newest quarter, since only segments in a row can be packed.
-func (s *shard) aheadOfEviction(q int) uint32 {
+func (p shardPass) aheadOfEviction(q int) uint32 {
 	var examined, quarter uint32
 	passed := int64(0)
-	for id := s.queues[q].newest; id != 0 && passed <= s.queues[q].bytes/2; id = s.segs[id].older {
-		if s.segs[id].examined {
+	for id := p.queues[q].newest; id != 0 && passed <= p.queues[q].bytes/2; id = p.segs[id].older {
+		if p.segs[id].examined {
 			examined = id
 		}
-		if passed <= s.queues[q].bytes/4 {
+		if passed <= p.queues[q].bytes/4 {
 			quarter = id
 		}
-		passed += s.heldBy(&s.segs[id])
+		passed += p.heldBy(&p.segs[id])
 	}
 
 	return cmp.Or(examined, quarter)
@@ -221,25 +230,31 @@ func (s *shard) aheadOfEviction(q int) uint32 {
 func (d *data) isOpen(id uint32) bool { return d.open[d.segs[id].queue][d.segs[id].lane] == id }
 
 // copySome moves the cursor on, and copies the entries that are to be compressed into b.
-func (c *compressor) copySome(s *shard, b *batch, rules *CompressRules, sparesHot bool) []plainCopy {
-	copies := c.copies[:0]
-	cursor := &s.compressing
-	now := c.e.now()
+func (p shardPass) copySome(b *batch) []plainCopy {
+	copies := p.by.copies[:0]
+	cursor := &p.compressing
+	now := p.e.now()
 
-	cursor.off, _ = s.someRecords(&s.segs[cursor.seg], cursor.off, holdLooks, func(_ loc, r record) bool {
-		d := c.dictionaryFor(s, r, rules, now)
-		if d == nil {
-			c.earnHotCredit(r.vlen())
+	cursor.off, _ = p.someRecords(&p.segs[cursor.seg], cursor.off, holdLooks, func(l loc, r record) bool {
+		d := p.dictionaryFor(r, now)
+		if d == nil || l == p.replaced { // its writer may count on its form
+			p.by.earnHotCredit(r.vlen())
 			return true
 		}
 
-		h := s.hashOf(r)
-		if s.partUses.often(h, now) || (sparesHot && c.spares(s, r, now)) {
+		h := p.hashOf(r)
+		if p.haste != urgent && p.partUses.often(h, now) {
+			p.lookAgainAt = cmp.Or(p.lookAgainAt, now+(partUseMinutes+1)*60_000)
+			p.passOver()
+			return true
+		}
+		if p.haste == leisurely && !p.rules.Eager && p.by.spares(p.shard, r, now) {
+			p.passOver()
 			return true
 		}
 
 		start := len(b.bytes)
-		b.bytes = s.appendStored(append(b.bytes, s.key(r)...), r, r.vlen())
+		b.bytes = p.appendStored(append(b.bytes, p.key(r)...), r, r.vlen())
 		entry := b.bytes[start:]
 		copies = append(copies, plainCopy{key: entry[:r.klen()], value: entry[r.klen():], dictionary: d, h: h, slot: r.slot(), typ: r.typ()})
 		return len(copies) < passRecords && len(b.bytes) < passBytes
@@ -249,26 +264,46 @@ func (c *compressor) copySome(s *shard, b *batch, rules *CompressRules, sparesHo
 }
 
 // dictionaryFor returns the dictionary with which a record should be compressed, or nil.
-func (c *compressor) dictionaryFor(s *shard, r record, rules *CompressRules, now int64) *dictionary {
-	if r.compressed() || !s.compressible(r, rules, now) {
+func (p shardPass) dictionaryFor(r record, now int64) *dictionary {
+	if r.compressed() || !p.compressible(r, p.rules, now) {
 		return nil
 	}
 
-	rule := rules.Match(c.e.dbOf(r), s.key(r))
+	rule := p.rules.Match(p.e.dbOf(r), p.key(r))
 	if rule < 0 {
 		return nil
 	}
-
-	of := group{rules.Names[rule], r.tag()}
-	d := c.e.compression.current(of)
-	if d == nil {
-		c.noteWaiting(of, r.vlen())
+	if p.staysSearchable(r) {
+		p.passOver()
 		return nil
 	}
-	if d.skips() {
+
+	of := group{p.rules.Names[rule], r.tag()}
+	d := p.e.compression.current(of)
+	if d == nil {
+		p.e.compression.curator.trainer.Wait(of, r.vlen())
+		return nil
+	}
+	if d.meter.Skips() {
 		return nil
 	}
 	return d
+}
+
+// passOver notes that the cursor's segment keeps a value plain which an urgent pass would compress.
+func (p shardPass) passOver() {
+	p.segs[p.compressing.seg].passedOver = true
+	p.anyPassedOver.Store(true)
+}
+
+// staysSearchable reports whether a collection stays plain for the reads of single elements. Lists are
+// mostly read in ranges, and where writes may be refused, room counts for more.
+func (p shardPass) staysSearchable(r record) bool {
+	if r.typ() == TypeString || r.typ() == TypeList || r.vlen() < longSearched || p.rules.Elements == nil {
+		return false
+	}
+
+	return p.haste == leisurely && !p.rules.Eager && p.e.policy.Load().evicts && p.rules.Elements(p.value(r)) >= manyElements
 }
 
 // compressible reports whether a record is of a kind that is compressed. rules may be nil.
@@ -291,54 +326,51 @@ func (c *compressor) spares(s *shard, r record, now int64) bool {
 }
 
 // shrinkUnchanged stores the compressed values of the entries that still have the plain ones.
-func (s *shard) shrinkUnchanged(copies []plainCopy) (saved int64) {
-	s.mu.Lock()
-	defer s.unlock()
-
+func (p shardPass) shrinkUnchanged(copies []plainCopy) {
 	for i := range copies {
-		p := &copies[i]
-		if p.stored == nil || p.dictionary.retired.Load() || s.e.closed.Load() {
+		c := &copies[i]
+		if c.stored == nil || c.dictionary.retired.Load() || p.e.closed.Load() {
 			continue
 		}
 
-		l, r := s.find(p.slot, p.dictionary.tag, p.h, p.key)
-		if l == 0 || r.compressed() || r.paged() || r.typ() != p.typ || !s.hasStored(r, p.value) {
+		l, r := p.find(c.slot, c.dictionary.tag, c.h, c.key)
+		if l == 0 || r.compressed() || r.paged() || r.typ() != c.typ || !p.hasStored(r, c.value) {
 			continue
 		}
-		if s.shrink(l, r, p.stored) {
-			s.sampleResize(p.h, l)
-			saved += int64(len(p.value) - len(p.stored))
+		if p.shrink(l, r, c.stored) {
+			p.sampleResize(c.h, l)
 		}
 	}
 
-	return saved
+	p.countSaving()
 }
 
 // packSome goes on closing the holes of the cursor's segment.
-func (s *shard) packSome() {
-	a := &s.e.arena
-	cursor := s.compressing
+func (p shardPass) packSome() {
+	a := &p.e.arena
+	cursor := p.compressing
 	id := cursor.seg
-	g := &s.segs[id]
-	before := s.neighbour(id, func(g *segment) uint32 { return g.older })
-	s.closeSegment(id)
+	g := &p.segs[id]
+	before := p.neighbour(id, func(g *segment) uint32 { return g.older })
+	p.closeSegment(id)
 
 	if cursor.off == 0 && g.size-g.live <= g.size/packPart {
-		s.endExamining(id, before)
+		p.endExamining(id, before)
 		return
 	}
 
 	// The two flags are the heat of all records in a segment.
-	into := &s.segs[before]
+	into := &p.segs[before]
 	joins := before != 0 && into.proven == g.proven && into.lent == g.lent && g.lane%buckets != bucketLarge
 
 	moves := passRecords
-	cursor.off, _ = s.someRecords(g, cursor.off, holdLooks, func(l loc, r record) bool {
+	cursor.off, _ = p.someRecords(g, cursor.off, holdLooks, func(l loc, r record) bool {
 		size := a.sizeOf(r)
 		if joins && cursor.kept == 0 && int(into.size)+size <= int(into.blocks)<<a.BlockShift {
-			s.transfer(g, into, l, r, size)
+			into.passedOver = into.passedOver || g.passedOver
+			p.transfer(g, into, l, r, size)
 		} else {
-			s.slide(g, l, cursor.kept, uint32(size))
+			p.slide(g, l, cursor.kept, uint32(size))
 			cursor.kept += uint32(size)
 		}
 
@@ -348,19 +380,19 @@ func (s *shard) packSome() {
 
 	switch {
 	case g.count == 0:
-		s.freeSegment(id)
-		s.trimUnlessFollowed(before)
-	case s.endSlide(g, cursor.kept, cursor.off):
-		s.endExamining(id, before)
+		p.freeSegment(id)
+		p.trimUnlessFollowed(before)
+	case p.endSlide(g, cursor.kept, cursor.off):
+		p.endExamining(id, before)
 	default:
-		s.compressing = cursor
+		p.compressing = cursor
 	}
 }
 
-func (s *shard) endExamining(id, before uint32) {
-	s.segs[id].examined = true
-	s.trimUnlessFollowed(before)
-	s.trimUnlessFollowed(id)
+func (p shardPass) endExamining(id, before uint32) {
+	p.segs[id].examined = true
+	p.trimUnlessFollowed(before)
+	p.trimUnlessFollowed(id)
 }
 
 // neighbour returns the next segment of the same lane in one direction, or 0.
@@ -378,13 +410,13 @@ func (d *data) neighbour(id uint32, next func(*segment) uint32) uint32 {
 
 // trimUnlessFollowed frees the unused blocks at the end of a segment, unless the next one is still to be
 // packed into them. id may be 0.
-func (s *shard) trimUnlessFollowed(id uint32) {
-	if id == 0 || s.isOpen(id) {
+func (p shardPass) trimUnlessFollowed(id uint32) {
+	if id == 0 || p.isOpen(id) {
 		return
 	}
-	if next := s.neighbour(id, func(g *segment) uint32 { return g.newer }); next != 0 && !s.segs[next].examined {
+	if next := p.neighbour(id, func(g *segment) uint32 { return g.newer }); next != 0 && !p.segs[next].examined {
 		return
 	}
 
-	s.trimSegment(&s.segs[id])
+	p.trimSegment(&p.segs[id])
 }

@@ -12,15 +12,18 @@ const decodeSlack = 64
 
 // compressState is what a shard has for compression beside its records.
 type compressState struct {
-	allExamined atomic.Bool // the compressor has found no segment to look at, and none was added since
-	removing    bool        // the running write is a Pages.StoreAfterRemoval
+	allExamined   atomic.Bool // the compressor has found no segment to look at, and none was added since
+	anyPassedOver atomic.Bool // some segment may be passedOver
+	removing      bool        // the running write is a Pages.StoreAfterRemoval
 
 	// holdBytes has the decoded values that the running hold has borrowed; nil if there is none. The
 	// last of them is remembered, since a command often asks for one value several times.
 	holdBytes             *batch
 	lastStored, lastValue []byte
 
-	partUses *partUses // nil until the first
+	partUses      *partUses // nil until the first
+	lookAgainAt   int64     // when values that were passed over for those may be compressed; 0: there are none
+	countedSaving int64     // its part of compression.saved
 }
 
 // roomForHold returns an empty slice with room for n bytes that stay until the hold ends. A full buffer

@@ -3,12 +3,14 @@ package engine
 import (
 	"cmp"
 	"slices"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/training"
 )
 
 const (
 	maxSamples     = 1000
 	maxSampleBytes = 1 << 20
-	maxSampleValue = 32 << 10
+	maxSampleValue = training.MaxSampleValue
 
 	// A sample looks at the first segmentLooks records of a segment, in one hold, and at sampleLooks in all.
 	segmentLooks = 256
@@ -84,9 +86,7 @@ func (v *ValueSample) addScaled(part ValueSample, factor float64) {
 // segmentsToSample returns the segments in the order to look at them, how many at its front are in random
 // order, and the bytes of all their records.
 func (e *Engine) segmentsToSample(upcoming bool) (segments []candidate, preferred int, memory int64) {
-	for i := range e.shards {
-		s := &e.shards[i]
-		s.mu.Lock()
+	for s := range e.eachShard {
 		for id := range s.segs {
 			g := &s.segs[id]
 			if g.count == 0 {
@@ -101,7 +101,6 @@ func (e *Engine) segmentsToSample(upcoming bool) (segments []candidate, preferre
 			segments = append(segments, candidate{s, uint32(id), g.born, turn})
 			memory += int64(g.live) + g.held
 		}
-		s.unlock()
 	}
 
 	slices.SortFunc(segments, func(a, b candidate) int { return cmp.Compare(a.turn, b.turn) })

@@ -214,7 +214,7 @@ func TestCompressionKeepsOrderHeatAndDeadlines(t *testing.T) {
 	before := queues()
 	feed := e.shards[0].recordEvents()
 	compressAll(e)
-	for e.compression.compressor.work(1<<30, true) {
+	for e.compression.curator.work(1<<30, leisurely) {
 	}
 
 	firstCompressed(t, e, 0)
@@ -312,7 +312,7 @@ func TestValuesUsedInPartsStayPlain(t *testing.T) {
 			c.add(2 * hotWithin)
 			write(200)
 			for s, _ := e.at(slotFor(i)); !s.allExamined.Load(); {
-				e.compression.compressor.step(s, allKeys, true)
+				e.compression.curator.compressors[0].step(s, allKeys, leisurely)
 			}
 			if isCompressed(e, i) != (round == 0) {
 				t.Errorf("%s %d times: compressed is %v", name, round+1, round != 0)

@@ -2,245 +2,131 @@ package engine
 
 import (
 	"cmp"
-	"math"
 	"slices"
+	"sync"
 	"sync/atomic"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/training"
 )
 
-// A group is trained when the compressor has passed enough of its values without a dictionary, and again when
-// their size or their gain drifts. A new dictionary is judged by samples that it was not trained on. It is
-// kept only if it will save more memory than it takes.
+// curator looks after the dictionaries, and runs the compressors. It is the training.Store of its trainer.
+// Whoever does that work holds mu, also over calls of the codec, so that imports wait for a dictionary.
+type curator struct {
+	mu      sync.Mutex
+	e       *Engine
+	started bool // New has returned
 
-const (
-	// maxGroups bounds the groups that are watched. Further ones get no dictionary.
-	maxGroups = 1024
+	epoch   uint64         // in which the running work began
+	rules   *CompressRules // by which the segments were examined
+	flushes uint64         // of the engine, when the groups began anew
 
-	leastSamples = 8
-	trainAfter   = 32 << 10 // bytes of values that have found no dictionary
-	// heldOutPart is the part of the samples by which a dictionary is judged, as a divisor.
-	heldOutPart = 6
+	compressors []compressor
+	lags        bool // their last turn has left work
 
-	// Drift is a change by driftFactor, twice in a row, in driftValues values or in driftBytes.
-	driftValues = 512
-	driftBytes  = 8 << 20
-	driftFactor = 1.25
-	logUnit     = 1024
-	// betterPart is how much of the stored bytes a dictionary must save to replace another, as a divisor.
-	betterPart = 10
+	trainer     training.Trainer[group, *dictionary]
+	tendedAt    int64
+	tendedEpoch uint64
 
-	// The pause after a training grows fourfold with each one that is in vain.
-	firstPause = 1000 // ms
-	maxPause   = 64_000
-)
-
-// yieldOf describes one value. stored is nil if it stays plain.
-func yieldOf(value, stored []byte) dictionaryUse {
-	if stored == nil {
-		stored = value
-	}
-	return dictionaryUse{1, int64(len(value)), int64(len(stored))}
+	emptying     emptying
+	expandsAsked atomic.Bool // some shard has keys in partUses.toExpand
 }
 
-// yield describes some values by what shows that their shape has changed. A value of a new shape may
-// shrink as little with the wrong dictionary as the old ones did with the right one, so size counts too.
-type yield struct {
-	gain float64
-	size float64 // the geometric mean, which a few pages among many rows hardly move
+func (c *curator) init(e *Engine, compressors int) {
+	c.e = e
+	c.compressors = slices.Repeat([]compressor{{e: e}}, min(max(compressors, 1), len(e.shards)))
+	c.trainer.Store = c
+	c.trainer.Now = func() int64 { return e.now() } // a warm start may replace the clock
 }
 
-func (u dictionaryUse) gain() float64 { return float64(u.original) / float64(max(u.stored, 1)) }
-
-// logSize returns the logarithm of a size in fixed point, so that it can be added atomically.
-func logSize(size int64) int64 { return int64(logUnit * math.Log(float64(min(size, maxSampleValue)))) }
-
-// driftsFrom reports whether the size or the gain is clearly another.
-func (y yield) driftsFrom(usual yield) bool {
-	differ := func(a, b float64) bool { return a > b*driftFactor || b > a*driftFactor }
-	return differ(y.size, usual.size) || differ(y.gain, usual.gain)
+// trainsAhead reports whether a dictionary should be ready before it is needed. A writer that would be
+// refused can compress, but it cannot train while it holds its shard.
+func (e *Engine) trainsAhead() bool {
+	return !e.policy.Load().evicts && e.used.Load() >= e.ceiling.Load()/2
 }
 
-// recentYield adds up what a dictionary has made of the latest values.
-type recentYield struct{ entries, original, stored, logSizes atomic.Int64 }
-
-// add takes one value.
-func (y *recentYield) add(u dictionaryUse) {
-	y.original.Add(u.original)
-	y.stored.Add(u.stored)
-	y.logSizes.Add(logSize(u.original))
-	y.entries.Add(1)
-}
-
-// take returns the yield and begins anew, if it is of enough values.
-func (y *recentYield) take(values int64) (recent yield, enough bool) {
-	if y.entries.Load() < values && y.original.Load() < driftBytes {
-		return recent, false
-	}
-
-	sums := dictionaryUse{y.entries.Swap(0), y.original.Swap(0), y.stored.Swap(0)}
-	size := math.Exp(float64(y.logSizes.Swap(0)) / logUnit / float64(sums.entries))
-	return yield{sums.gain(), size}, true
-}
-
-// trainer is the part of the compressor that decides on dictionaries.
-type trainer struct {
-	groups      map[group]*groupState
-	last        *groupState // that was asked for
-	usualMemory int64       // of the latest dictionary, kept or not
-}
-
-// groupState is what the trainer knows of a group.
-type groupState struct {
-	group
-	waiting  dictionaryUse // values that have found no dictionary since the last training
-	usual    yield         // what is expected of its dictionary; zero: unknown
-	drifted  yield         // the latest yield, if that and the one before were clearly others
-	drifting bool          // the latest was; a few large values can cause that once
-
-	trainedAt, pause int64 // ms
-}
-
-// stateOf returns nil if there are too many groups.
-func (t *trainer) stateOf(of group) *groupState {
-	if t.last != nil && t.last.group == of {
-		return t.last
-	}
-
-	t.last = t.groups[of]
-	if t.last == nil && len(t.groups) < maxGroups {
-		t.last = &groupState{group: of}
-		t.groups[of] = t.last
-	}
-	return t.last
-}
-
-// keepGroupsOf forgets the groups of other rules, and ends all pauses.
-func (t *trainer) keepGroupsOf(rules *CompressRules) {
-	kept := map[group]*groupState{}
-	for of, g := range t.groups {
-		if slices.Contains(rules.Names, of.rule) {
-			kept[of] = &groupState{group: of, usual: g.usual}
-		}
-	}
-
-	t.groups = kept
-	t.last = nil
-}
-
-func (t *trainer) noteWaiting(of group, bytes int) {
-	if g := t.stateOf(of); g != nil {
-		g.waiting.add(dictionaryUse{entries: 1, original: int64(bytes)})
-	}
-}
-
-// watchDrift compares the recent yields of the current dictionaries with their usual ones.
-func (c *compressor) watchDrift() {
-	for d := range present(c.e.compression.dictionaries()) {
-		values := int64(driftValues)
-		if d.failures.Load() >= driftValues {
-			values /= tryOneIn // the others were skipped
-		}
-
-		recent, enough := d.recent.take(values)
-		if !enough || d.retired.Load() {
-			continue
-		}
-
-		if g := c.stateOf(d.group); g != nil {
-			g.drifted = yield{}
-			g.usual.gain = cmp.Or(g.usual.gain, d.kept.gain())
-			g.usual.size = cmp.Or(g.usual.size, recent.size) // a sample favours the large values with which segments begin
-			drifts := recent.driftsFrom(g.usual)
-			if drifts && g.drifting {
-				g.drifted = recent
-			}
-			g.drifting = drifts
-		}
-	}
-}
-
-// dueGroup returns the group that needs a training most, or nil.
-func (c *compressor) dueGroup(rules *CompressRules) (due *groupState) {
-	now := c.e.now()
-	for _, g := range c.groups {
-		waits := g.waiting.entries >= leastSamples && (rules.Eager || g.waiting.original >= trainAfter)
-		pauses := now >= g.trainedAt && now < g.trainedAt+g.pause
-		if (waits || g.drifted.gain > 0) && !pauses && (due == nil || g.waiting.original > due.waiting.original) {
-			due = g
-		}
-	}
-
-	return due
-}
-
-// trainIfDue trains one group, and reports whether any was due.
-func (c *compressor) trainIfDue(rules *CompressRules) bool {
-	c.watchDrift()
-	g := c.dueGroup(rules)
-	if g == nil {
-		return false
-	}
-
-	if c.train(g, rules) {
-		g.pause = firstPause
-		c.examineAnew()
-	} else if !rules.Eager {
-		g.pause = min(max(4*g.pause, firstPause), maxPause)
-	}
-
-	g.trainedAt = c.e.now()
-	g.waiting = dictionaryUse{}
-	g.drifting = false
-	g.drifted = yield{}
-	return true
-}
-
-// train reports whether it has given the group a new dictionary.
-func (c *compressor) train(g *groupState, rules *CompressRules) bool {
+// work trains a dictionary, or lets each compressor do about so many bytes. It reports whether more may be left.
+func (c *curator) work(bytes int, h haste) (more bool) {
 	e := c.e
-	all := &e.compression
-	if !e.affords(all.dictionaries(), c.usualMemory) {
+	c.epoch = e.compression.epoch.Load()
+	rules := e.compression.rules.Load()
+	table := e.compression.dictionaries()
+	if rules == nil || !(rules.Eager || e.NearlyFull() || (len(table) == 0 && e.trainsAhead())) {
+		c.lags = false
 		return false
 	}
-
-	old := all.current(g.group)
-	db := e.swaps.Load().dbOf(g.tag)
-	rule := slices.Index(rules.Names, g.rule)
-	sample := e.sampleValues(rules, true, func(s *shard, r record) bool { return r.tag() == g.tag && rules.Match(db, s.key(r)) == rule })
-	if len(sample.Values) < leastSamples || (!rules.Eager && sample.ValueBytes <= c.usualMemory) {
-		return false
+	if flushes := e.Flushes(); rules != c.rules || flushes != c.flushes {
+		c.rules = rules
+		c.flushes = flushes
+		c.trainer.Reset(rules.Eager, func(of group) bool { return slices.Contains(rules.Names, of.rule) })
+		e.examineAnew()
 	}
 
-	g.usual = g.drifted // if nothing better is found, this is what to expect
-	heldOut := len(sample.Values) / heldOutPart
-	all.trainings.Add(1)
-	codec, err := all.codec.Train(sample.Values[heldOut:])
-	if err != nil {
-		all.rejected.Add(1)
-		return false
+	for d := range present(table) {
+		if !d.retired.Load() {
+			c.trainer.Watch(d.group, &d.meter, training.Gain(d.kept.original, d.kept.stored))
+		}
+	}
+	if of, due := c.trainer.Due(); due {
+		if c.trainer.Train(of) {
+			e.examineAnew()
+			c.book(0)
+		}
+		return true
 	}
 
-	d := &dictionary{group: g.group, codec: codec, memory: int64(codec.Memory()), born: e.now()}
-	c.usualMemory = d.memory
-	before := e.yieldOn(old, sample.Values[:heldOut])
-	after := e.yieldOn(d, sample.Values[:heldOut])
-	gain := before.stored - after.stored
-	saving := int64(float64(sample.ValueBytes) * float64(gain) / float64(after.original))
-
-	better := old == nil || gain > before.stored/betterPart
-	if !better || (!rules.Eager && saving <= d.memory) || !e.install(d, c.epoch) {
-		all.rejected.Add(1)
-		return false
-	}
-
-	g.usual = yield{gain: after.gain()}
-	c.book(c.saved)
-	return true
+	c.lags = c.runCompressors(bytes, h)
+	_, due := c.trainer.Due()
+	return c.lags || due
 }
 
-// yieldOn returns what a dictionary makes of some values. With nil they stay plain.
-func (e *Engine) yieldOn(d *dictionary, values [][]byte) (sums dictionaryUse) {
-	b := e.newBatch()
-	defer e.freeBatch(b)
+// runCompressors divides the shards among all compressors, unless one keeps up.
+func (c *curator) runCompressors(bytes int, h haste) (more bool) {
+	shards := c.e.shards
+	n := len(c.compressors)
+	if n == 1 || !c.lags {
+		return c.compressors[0].run(shards, c.rules, bytes, h)
+	}
+
+	var running sync.WaitGroup
+	var unfinished atomic.Bool
+	for i := range n {
+		running.Go(func() {
+			if c.compressors[i].run(shards[i*len(shards)/n:(i+1)*len(shards)/n], c.rules, bytes, h) {
+				unfinished.Store(true)
+			}
+		})
+	}
+
+	running.Wait()
+	return unfinished.Load()
+}
+
+func (c *curator) Affords(memory int64) bool {
+	return c.e.affords(c.e.compression.dictionaries(), memory)
+}
+func (c *curator) Current(of group) *dictionary { return c.e.compression.current(of) }
+func (c *curator) Install(d *dictionary) bool   { return c.e.install(d, c.epoch) }
+
+func (c *curator) Sample(of group) (values [][]byte, total int64) {
+	db := c.e.swaps.Load().dbOf(of.tag)
+	rule := slices.Index(c.rules.Names, of.rule)
+	sample := c.e.sampleValues(c.rules, true, func(s *shard, r record) bool { return r.tag() == of.tag && c.rules.Match(db, s.key(r)) == rule })
+	return sample.Values, sample.ValueBytes
+}
+
+func (c *curator) Make(of group, samples [][]byte) (*dictionary, int64, error) {
+	codec, err := c.e.compression.codec.Train(samples)
+	if err != nil {
+		return nil, 0, err
+	}
+
+	d := &dictionary{group: of, codec: codec, memory: int64(codec.Memory()), born: c.e.now()}
+	return d, d.memory, nil
+}
+
+func (c *curator) StoredBytes(d *dictionary, values [][]byte) (sum int64) {
+	b := c.e.newBatch()
+	defer c.e.freeBatch(b)
 
 	for _, value := range values {
 		var stored []byte
@@ -248,8 +134,8 @@ func (e *Engine) yieldOn(d *dictionary, values [][]byte) (sums dictionaryUse) {
 			b.reset()
 			stored = d.encode(b, TypeString, value, longestUseful(len(value)))
 		}
-		sums.add(yieldOf(value, stored))
+		sum += int64(cmp.Or(len(stored), len(value)))
 	}
 
-	return sums
+	return sum
 }

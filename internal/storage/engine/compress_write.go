@@ -41,12 +41,12 @@ func (e *Engine) CatchUp(bytes int) {
 		return
 	}
 
-	c := &all.compressor
+	c := &all.curator
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	left := catchUpFactor * int(all.debt.Swap(0))
-	for left > 0 && c.work(min(left, sliceBytes), false) {
+	for left > 0 && c.work(min(left, sliceBytes), catchingUp) {
 		left -= sliceBytes
 	}
 }
@@ -80,7 +80,7 @@ func (e *Engine) compressNew(b *batch, rules *CompressRules, db DB, key []byte, 
 	}
 
 	d = e.compression.current(group{rules.Names[rule], e.swaps.Load().tagOf(db)})
-	if d == nil || d.skips() {
+	if d == nil || d.meter.Skips() {
 		return nil, nil
 	}
 

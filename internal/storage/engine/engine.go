@@ -88,8 +88,10 @@ type Options struct {
 	OnChange      await.Signal            // if not nil, is notified when Unused may have changed, at most once per sweep
 	Codec         Codec                   // for compression, also of a warm file without rules; nil = none
 	CompressRules *CompressRules          // at the start; see SetCompressRules
-	File          string                  // keeps the entries over a clean Close for the next New (Attachment says what it found); "" = nowhere; needs MaxBytes
-	CopyToFile    bool                    // File is written at Close even if it lies in memory, where it would else be the arena itself
+	// Compressors is on how many goroutines Compress works while it lags; 0 = one.
+	Compressors int
+	File        string // keeps the entries over a clean Close for the next New (Attachment says what it found); "" = nowhere; needs MaxBytes
+	CopyToFile  bool   // File is written at Close even if it lies in memory, where it would else be the arena itself
 }
 
 // Engine is a memory-bounded cache of bytes, split into 16384 slots.
@@ -226,7 +228,7 @@ func New(o Options) (*Engine, error) {
 	}
 	e.fitDepartures()
 	e.compression.codec = o.Codec
-	e.compression.compressor.e = e
+	e.compression.curator.init(e, o.Compressors)
 	e.SetCompressRules(o.CompressRules)
 	if err := e.attach(); err != nil {
 		return nil, errors.Join(err, e.closeArena(), e.closeFile())
@@ -237,7 +239,7 @@ func New(o Options) (*Engine, error) {
 	if o.Departures { // after attach: a warm file may fill the whole limit
 		e.ceiling.Store(e.allowed())
 	}
-	e.compression.compressor.started = true
+	e.compression.curator.started = true
 	if o.Curve {
 		e.openCurve()
 	}

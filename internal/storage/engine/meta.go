@@ -287,5 +287,5 @@ func (e *Engine) wipe(seed uint64) {
 	}
 	e.arena.Reset()
 	e.compression.publish(nil)
-	e.compression.compressor.book(0)
+	e.compression.curator.book(0)
 }

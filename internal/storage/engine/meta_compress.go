@@ -147,7 +147,7 @@ func (e *Engine) resumeDictionaries(kept []keptDictionary) {
 		e.shards[i].dropUndecodable()
 	}
 
-	e.compression.compressor.book(e.savedBytes())
+	e.compression.curator.book(0)
 }
 
 func (e *Engine) savedBytes() (saved int64) {
@@ -195,7 +195,7 @@ func (c *conversion) adoptDictionaries(kept []keptDictionary) {
 	}
 
 	e.compression.publish(table)
-	e.compression.compressor.book(c.old.savedBytes())
+	e.compression.curator.book(c.old.savedBytes())
 }
 
 // carryCompressed completes an arrival whose Value is that of a compressed record, and reports whether it

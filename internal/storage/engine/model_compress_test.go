@@ -88,7 +88,7 @@ func (m *model) savedBy(slot uint16, name string) int64 {
 
 // compressStep does one thing of which the model must notice nothing.
 func (m *model) compressStep(r *rand.Rand) error {
-	c := &m.e.compression.compressor
+	c := &m.e.compression.curator
 	switch n := r.IntN(200); {
 	case (n == 0 && r.IntN(3) == 0) || m.rules == nil:
 		m.rules = &CompressRules{
@@ -106,9 +106,9 @@ func (m *model) compressStep(r *rand.Rand) error {
 	case n < 35:
 		m.e.Compress()
 		m.followExpansions()
-	case c.groups != nil: // single holds, so that other operations meet segments that are half done
+	case c.rules != nil: // single holds, so that other operations meet segments that are half done
 		s, _ := m.e.at(m.slots[r.IntN(len(m.slots))])
-		c.step(s, m.rules, n%2 == 0)
+		c.compressors[0].step(s, m.rules, haste(n%3))
 	}
 
 	m.transient = true // what an expansion has evicted for may be compressed again

@@ -1,13 +1,22 @@
 package engine
 
+import "slices"
+
 // Under a policy that may refuse, memory that background work would free is no reason to do so. The
 // writer does that work itself, until it has room. Its turn is bounded, and the next writer goes on
 // where it has stopped, so a full node in which nothing can be gained refuses cheaply.
 
-// tidyLooks is how many records that have not expired one turn passes: about a millisecond.
-const tidyLooks = 16 << 10
+const (
+	// tidyLooks is how many records that have not expired one turn passes: about a millisecond.
+	tidyLooks = 16 << 10
+	// A turn compresses tidyBytes at most, and tidyFactor times what its write needs. That frees enough
+	// if values shrink by a sixth.
+	tidyBytes  = 2 << 20
+	tidyFactor = 8
+)
 
-// tidy is that turn, for a write that could not reserve n bytes. It evicts nothing, but records may move.
+// tidy is that turn, for a write that could not reserve n bytes. It evicts nothing, but records may move,
+// and all but the replaced one may be compressed.
 func (s *shard) tidy(n, now int64) {
 	for looks := 0; looks < tidyLooks && s.e.lacks(n) > 0; {
 		passed := s.cur.passed
@@ -24,6 +33,55 @@ func (s *shard) tidy(n, now int64) {
 			break
 		}
 	}
+
+	// A writer that can evict is not refused, so it need not wait for the codec. One record may be the replaced one.
+	evictable := func(g segment) bool { return g.vols > 1 && g.queue != replicas }
+	rules := s.e.compression.rules.Load()
+	if rules != nil && !(s.e.policy.Load().volatile && slices.ContainsFunc(s.segs, evictable)) {
+		s.compressFor(n, rules)
+	}
+}
+
+// compressFor compresses in the shards within reach until n bytes are free: first what the compressor has
+// not come to, and then what it has passed over.
+func (s *shard) compressFor(n int64, rules *CompressRules) {
+	e := s.e
+	left := tidyBytes + tidyFactor*n
+
+	for i := 0; i < 2*len(e.shards) && left > 0 && e.lacks(n) > 0; i++ {
+		o := &e.shards[(s.id+i)&int(e.mask)]
+		again := i >= len(e.shards) && o.anyPassedOver.Load()
+		if !again && o.allExamined.Load() {
+			continue
+		}
+
+		s.within(o, func() {
+			if again {
+				o.reopen(false)
+			}
+			left = shardPass{o, &compressor{e: e}, rules, urgent}.until(n, left)
+		})
+	}
+}
+
+// until works in one hold until n bytes are free or its bytes of work are spent, and returns the rest of those.
+func (p shardPass) until(n, left int64) int64 {
+	b := p.e.newBatch()
+	defer p.e.freeBatch(b)
+
+	for left > 0 && p.e.lacks(n) > 0 && !p.allExamined.Load() {
+		b.reset()
+		copies := p.advance(b)
+		work, shrinks := p.encode(b, copies)
+		if shrinks {
+			p.shrinkUnchanged(copies)
+			p.e.growOverdraft()
+		}
+		left -= int64(work)
+	}
+
+	p.anyPassedOver.Store(slices.ContainsFunc(p.segs, func(g segment) bool { return g.passedOver && g.examined }) || !p.allExamined.Load())
+	return left
 }
 
 // lacks returns how many bytes must be freed before n can be reserved.

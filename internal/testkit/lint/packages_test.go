@@ -103,6 +103,8 @@ var Limits = []Limit{
 		Why:   "memory and eviction are tested without a cluster or a socket"},
 	{Path: "internal/storage/engine/internal/arena", Modules: []string{xSys}, NoStd: []string{"net", "context", "time"},
 		Why: "the allocator hands out blocks, and knows nothing of entries or their time"},
+	{Path: "internal/storage/engine/internal/training", NoStd: []string{"net", "context", "time"}, NoGo: true,
+		Why: "the decisions on dictionaries are tested without a shard, a codec or a clock"},
 	{Path: "internal/storage/exec", Modules: []string{xxh3, xSys}, NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "commands over one held slot run without a cluster, a session or a clock of their own"},
 	{Path: "internal/storage/lualib", NoStd: []string{"net", "os", "context", "time", "unsafe"}, NoGo: true,
