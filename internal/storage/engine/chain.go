@@ -65,19 +65,10 @@ func (a *memory) appendChain(dst []byte, block uint32, off, n int) []byte {
 		dst = slices.Grow(dst, n+framing)
 	}
 
-	for n > 0 {
-		run, at := a.run(block)
-		content := run[at:]
-		if off < len(content) {
-			content = content[off:min(len(content), off+n)]
-			dst = append(dst, content...)
-			n -= len(content)
-			off = 0
-		} else {
-			off -= len(content)
-		}
-		block = read32(unsafe.Pointer(unsafe.SliceData(run)))
-	}
+	a.eachPiece(block, off, n, func(piece []byte) bool {
+		dst = append(dst, piece...)
+		return true
+	})
 	return dst
 }
 

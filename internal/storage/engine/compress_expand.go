@@ -138,7 +138,12 @@ func (c *curator) expandSome() (more bool) {
 	if c.expandsAsked.Swap(false) {
 		for i := range e.shards {
 			s := &e.shards[i]
-			s.expandAll(s.takeToExpand())
+			for _, k := range s.takeToExpand() {
+				s.mu.Lock()
+				s.expand(k)
+				s.unlock()
+				s.mu.yield()
+			}
 		}
 	}
 
@@ -172,12 +177,7 @@ func (s *shard) takeToExpand() (keys []keyCopy) {
 func (e *Engine) emptySlot(slot uint16, of []*dictionary) (passed int) {
 	belongs := func(s *shard, r record) bool {
 		passed++
-		if !r.compressed() {
-			return false
-		}
-
-		id, _ := s.originOf(r)
-		return slices.Contains(of, e.compression.dictionary(id))
+		return r.compressed() && slices.Contains(of, s.dictionaryOf(r))
 	}
 
 	var keys []keyCopy
@@ -192,16 +192,6 @@ func (e *Engine) emptySlot(slot uint16, of []*dictionary) (passed int) {
 	})
 
 	return passed
-}
-
-// expandAll expands each key in a hold of its own.
-func (s *shard) expandAll(keys []keyCopy) {
-	for _, k := range keys {
-		s.mu.Lock()
-		s.expand(k)
-		s.unlock()
-		s.mu.yield()
-	}
 }
 
 // expand stores a compressed entry plain again, if there is room, and tells nobody. It keeps its reads and

@@ -90,8 +90,7 @@ func (rs *records) hasStored(r record, value []byte) bool {
 // ifIntact returns l if the compressed record there can be decoded. Otherwise it removes the record
 // and returns 0. Only one from a warm file has to be tried: the others were when they were made.
 func (s *shard) ifIntact(l loc, r record) loc {
-	id, _ := s.originOf(r)
-	if d := s.e.compression.dictionary(id); (d != nil && !d.inherited) || s.decoded(r) != nil {
+	if d := s.dictionaryOf(r); (d != nil && !d.inherited) || s.decoded(r) != nil {
 		return l
 	}
 

@@ -75,6 +75,12 @@ func (rs *records) originOf(r record) (id uint8, size int) {
 	return id, size
 }
 
+// dictionaryOf returns that of a compressed record, or nil if it is missing.
+func (rs *records) dictionaryOf(r record) *dictionary {
+	id, _ := rs.originOf(r)
+	return rs.e.compression.dictionary(id)
+}
+
 // plainChargeOf returns what an entry would be charged if it were not compressed. Users see only this,
 // because the stored size would tell them how much a value resembles those of others.
 func (s *shard) plainChargeOf(r record) int64 {

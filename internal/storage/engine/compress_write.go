@@ -265,8 +265,7 @@ func (s *shard) compressLike(w *write, r record) {
 	b := s.e.newBatch()
 	defer s.e.freeBatch(b)
 
-	id, _ := s.originOf(r)
-	d := s.e.compression.dictionary(id)
+	d := s.dictionaryOf(r)
 	b.bytes = append(b.bytes, w.value...)
 	if d == nil || len(w.value) == 0 || (s.e.lease != nil && s.e.lease(b.bytes)) {
 		return

@@ -246,23 +246,24 @@ func (e *Engine) admits(s *shard, r record) bool {
 // dropTooLarge removes the entries of a file that was taken over as it is, if they are beyond the
 // limits on keys or values. Nothing else runs yet.
 func (e *Engine) dropTooLarge() {
-	var beyond []loc
+	e.found.TooLarge += e.dropFound(CauseTooLarge, func(s *shard, r record) bool { return !e.admits(s, r) })
+}
+
+// dropFound removes and counts entries of such a file. They do not show in the statistics of this process.
+func (e *Engine) dropFound(cause Cause, goes func(*shard, record) bool) (dropped int64) {
 	for i := range e.shards {
 		s := &e.shards[i]
 		for id := range s.segs {
-			beyond = beyond[:0]
 			s.eachRecord(&s.segs[id], 0, func(l loc, r record) bool {
-				if !e.admits(s, r) {
-					beyond = append(beyond, l)
+				if goes(s, r) {
+					s.invalidate(byNode, r.slot(), found{l, s.hashOf(r)}, cause)
+					dropped++
 				}
 				return true
 			})
-			for _, l := range beyond {
-				r := e.arena.record(l)
-				s.invalidate(byNode, r.slot(), found{l, s.hashOf(r)}, CauseTooLarge)
-			}
-			e.found.TooLarge += int64(len(beyond))
 		}
 		s.counters = counters{}
 	}
+
+	return dropped
 }

@@ -232,7 +232,7 @@ func TestEveryWayToLookAgreesOnTheMillisecondOfExpiry(t *testing.T) {
 			return ok
 		},
 		"random": func(e *Engine, _ []byte) bool {
-			_, ok := e.RandomKey(nil)
+			_, ok := e.Keyspace(nil).RandomKey(nil)
 			return ok
 		},
 		"drop": func(e *Engine, _ []byte) bool { return e.DropSlot(1) == 1 },

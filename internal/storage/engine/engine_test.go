@@ -46,7 +46,7 @@ func TestSlotsAreNotServedAtTheStart(t *testing.T) {
 		t.Errorf("slot %d: %v", tx.Slot(), err)
 	}
 	tx.Unlock()
-	if _, ok := e.RandomKey(nil); ok || e.Scan(0, 10, func(key []byte, _ Item) { t.Errorf("scanned %q", key) }) != 0 {
+	if _, ok := e.Keyspace(nil).RandomKey(nil); ok || e.Scan(0, 10, func(key []byte, _ Item) { t.Errorf("scanned %q", key) }) != 0 {
 		t.Error("a slot that is not served is enumerated")
 	}
 }
@@ -205,7 +205,7 @@ func TestRandomKeyIsRoughlyUniform(t *testing.T) {
 	e.SetServing(8, false)
 	mean := max(100, scale(250))
 	for range 400 * mean {
-		key, ok := e.RandomKey(nil)
+		key, ok := e.Keyspace(nil).RandomKey(nil)
 		if !ok {
 			t.Fatal("no key")
 		}

@@ -313,15 +313,10 @@ func (e *Engine) HottestFirst(slot uint16, fn func(key []byte, it Item) bool) {
 	}
 }
 
-// RandomKey appends a random live key of database 0 in the served slots to dst. All keys are
+// RandomKey appends a random live key of the database in the served slots to dst. All keys are
 // about equally likely: the shard is chosen by its number of keys, the slot in
 // it too, and the key among randomSpread neighbours of a random hash. false
 // means that there is no such key.
-func (e *Engine) RandomKey(dst []byte) ([]byte, bool) {
-	return e.Keyspace(nil).RandomKey(dst)
-}
-
-// RandomKey is described at Engine.RandomKey.
 func (k Keyspace) RandomKey(dst []byte) ([]byte, bool) {
 	e := k.e
 	total := k.entries()

@@ -143,8 +143,9 @@ func (e *Engine) resumeDictionaries(kept []keptDictionary) {
 
 	table, complete := e.loadDictionaries(kept)
 	e.compression.publish(table)
-	for i := 0; i < len(e.shards) && !complete; i++ {
-		e.shards[i].dropUndecodable()
+	if !complete {
+		e.found.Undecodable = e.dropFound(0, func(s *shard, r record) bool { return r.compressed() && s.dictionaryOf(r) == nil })
+		e.compression.damaged.Add(e.found.Undecodable)
 	}
 
 	e.compression.curator.book(0)
@@ -155,30 +156,6 @@ func (e *Engine) savedBytes() (saved int64) {
 		saved += use.saved()
 	}
 	return saved
-}
-
-// dropUndecodable removes the records whose dictionaries are missing.
-func (s *shard) dropUndecodable() {
-	var lost []loc
-	for seg := range s.segs {
-		lost = lost[:0]
-		s.eachRecord(&s.segs[seg], 0, func(l loc, r record) bool {
-			if !r.compressed() {
-				return true
-			}
-			if id, _ := s.originOf(r); s.e.compression.dictionary(id) == nil {
-				lost = append(lost, l)
-			}
-			return true
-		})
-
-		for _, l := range lost {
-			s.dropDamaged(l, s.e.arena.record(l))
-		}
-		s.e.found.Undecodable += int64(len(lost))
-	}
-
-	s.counters = counters{}
 }
 
 // adoptDictionaries gives the new engine the file's dictionaries under their old numbers, as many as it affords.

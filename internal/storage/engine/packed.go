@@ -10,17 +10,13 @@ import "unsafe"
 // slackShare is the part of its size, as a divisor, that is left behind a record which has grown.
 const slackShare = 16
 
-// needsWholeValues reports whether somebody looks at the value of every write: an Auditor compares
-// it with the old one, and a custom policy classifies by it.
-func (s *shard) needsWholeValues() bool { return s.audit != nil || s.e.reclasses() }
-
 // EditsInPlace reports whether a change of the packed value is likely to cost only the bytes that it
 // moves. A replica is sent the whole value, and an undo log copies it.
 func (p *Pages) EditsInPlace() bool {
 	p.t.turn(p.key)
 	s := p.t.s
 
-	return len(s.feeds) == 0 && s.undo == nil && !s.needsWholeValues()
+	return len(s.feeds) == 0 && s.undo == nil && !s.needsWholeValue(0)
 }
 
 // Edit changes the packed value that Find has returned: head overwrites its first bytes, and ins
@@ -30,7 +26,7 @@ func (p *Pages) Edit(head []byte, from, to int, ins []byte) bool {
 	t := p.t
 	t.turn(p.key)
 	s := t.s
-	if p.at == 0 || t.db != p.db || s.needsWholeValues() || s.withholding.Load() != 0 {
+	if p.at == 0 || t.db != p.db || s.needsWholeValue(0) || s.withholding.Load() != 0 {
 		return false
 	}
 

@@ -81,7 +81,7 @@ func parallelStep(t *testing.T, e *Engine, c *clock, r *rand.Rand, slot uint16, 
 		e.Sweep()
 	case op < 940:
 		e.Scan(r.Uint64N(Slots)<<32, 50, func(key []byte, _ Item) {})
-		_, _ = e.RandomKey(nil)
+		_, _ = e.Keyspace(nil).RandomKey(nil)
 	case op < 960:
 		e.HottestFirst(slot, func(key []byte, it Item) bool {
 			if !isWhole(key, it.Value) {

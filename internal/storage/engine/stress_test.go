@@ -210,7 +210,7 @@ func (s *stress) disturb(r *rand.Rand, feeds *[]*Feed) {
 		e.Window(slot)
 		e.SlotStats(slot)
 	default:
-		_, _ = e.RandomKey(nil)
+		_, _ = e.Keyspace(nil).RandomKey(nil)
 		e.Stats()
 	}
 }

@@ -175,7 +175,7 @@ func (x *String) openFlat(size int) {
 }
 
 // needsWholeValue reports whether somebody looks at an edited value of that size: a custom policy
-// classifies by it, and an Auditor compares a short one with the old one.
+// classifies by it, and an Auditor compares a short one with the old one. Collections count as size 0.
 func (s *shard) needsWholeValue(size int) bool {
 	return (s.audit != nil && size < longString) || s.e.reclasses()
 }

@@ -70,13 +70,13 @@ func TestWithheldEntriesAreAbsentUntilTheyAreCleared(t *testing.T) {
 
 func TestRandomKeyNeverReturnedAmongWithheldEntries(t *testing.T) {
 	e := withholding(t)
-	if key, found := e.RandomKey(nil); found {
+	if key, found := e.Keyspace(nil).RandomKey(nil); found {
 		t.Errorf("got %s", key)
 	}
 	if err := e.Set(0, []byte("new"), []byte("v"), 0); err != nil {
 		t.Fatal(err)
 	}
-	if key, _ := e.RandomKey(nil); string(key) != "new" {
+	if key, _ := e.Keyspace(nil).RandomKey(nil); string(key) != "new" {
 		t.Errorf("got %q, want the only key that is served", key)
 	}
 }
