@@ -64,6 +64,7 @@ func (c *Bytes) Expire(ctx context.Context, key string, ttl time.Duration) (bool
 		return false, err
 	}
 	defer t.Unlock()
+	t.BeginUse()
 	done := t.SetDeadline(k, deadline(t, ttl))
 	if !done && t.Has(k) {
 		return false, fmt.Errorf("local: %w: no room to store the new time to live; remove keys or raise the limit", ErrNoMemory)

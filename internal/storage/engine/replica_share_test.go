@@ -232,11 +232,12 @@ func TestWarmFileHasNoQueueOfCopies(t *testing.T) {
 }
 
 func TestKeyThatIsRenewedIsInUse(t *testing.T) {
-	for share, want := range map[float64]int{0: 0, 0.25: 2} {
+	for share, want := range map[float64]int{0: 2, 0.25: 2} {
 		e, c := newTest(t, Options{ReplicaShare: share})
 		mustSet(t, e, 0, keyFor(0), nil, 0)
 
 		tx := e.LockAny(0)
+		tx.BeginUse()
 		for range 3 {
 			tx.SetDeadline(keyFor(0), c.in(1000))
 		}

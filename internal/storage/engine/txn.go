@@ -37,6 +37,7 @@ type Txn struct {
 	editing   *body    // that has writes without a Commit
 	journal   *journal // a small one that is idle, or nil
 	borrowed  [][]byte // checked builds only: what was lent, to be overwritten
+	use       commandUse
 }
 
 func (s *shard) begin(slot uint16, st *slotState) *Txn {
@@ -55,6 +56,7 @@ func (t *Txn) Unlock() {
 		if t.editing != nil {
 			t.abortEdit()
 		}
+		t.EndUse()
 		t.edits = false
 		t.basis = 0
 		if t.span != nil {
@@ -228,8 +230,8 @@ func (t *Txn) redate(w *write, deadline int64) bool {
 		return t.drop(&w.mutation, l)
 	}
 	defer t.mutated()
-	if l != 0 && t.s.e.KeepsReplicas() && r.form() != formNone && !t.noTouch {
-		r.hit(t.s.e.tick()) // a key that is renewed is in use; a first deadline only completes a write
+	if l != 0 && t.use.active && !t.noTouch {
+		t.noteRenewal(r)
 	}
 	if l != 0 && t.s.setDeadline(w, l) {
 		return true
@@ -297,6 +299,9 @@ func (t *Txn) liveAs(h uint64, key []byte) (loc, record) {
 	}
 	if l != 0 {
 		t.found = true
+		if t.use.looking {
+			t.noteFound(h, r)
+		}
 		if t.edits && t.st.doubted != 0 {
 			t.noteBasis(key)
 		}
@@ -331,6 +336,7 @@ func (t *Txn) lend(r record) Item {
 
 // mutated ends the time of all borrowed values.
 func (t *Txn) mutated() {
+	t.use.looking = false
 	if invariant.Enabled {
 		for _, b := range t.borrowed {
 			invariant.Poison(b)
@@ -423,9 +429,7 @@ func (t *Txn) SetUsage(key []byte, reads int, idle int64) {
 	s, now := t.s, t.Now()
 	idle = min(idle, now/1000)
 	tick := tickOf(now - 1000*min(idle, 1<<timeBits/2)) // leaves it time to age before it wraps
-	header := r.lo&^(1<<formShift-1<<timeShift) | uint32(min(reads, maxFreq))<<freqShift | tick<<timeShift
-	write32(r.p, header)
-	s.segs[s.segOf(l)].floor = 0
+	header := t.writeUsage(l, r, uint32(min(reads, maxFreq))<<freqShift|tick<<timeShift)
 	if s.restored == nil || len(s.restored) == maxRestored {
 		s.restored = map[uint64]usage{}
 	}

@@ -94,10 +94,14 @@ func moveKey(c *Call) {
 	c.W.Int(1)
 }
 
+// hasIn reports whether a key is in the way in a database, which is a use of it.
 func (c *Call) hasIn(db engine.DB, key []byte) bool {
 	c.Tx.Select(db)
 	defer c.Tx.Select(c.DB)
-	return c.Tx.Has(key)
+
+	found := c.Tx.Has(key)
+	c.Tx.SettleUse(key) // the end of the command reaches only its own database
+	return found
 }
 
 func (c *Call) announceIn(db engine.DB, op engine.Operation, key []byte) {
@@ -115,6 +119,7 @@ const (
 // carry stores the entry of a key that exists, of any type, as a new key of a database. It reports
 // false when it has answered why it cannot.
 func (c *Call) carry(from []byte, db engine.DB, to []byte, move bool) bool {
+	c.Tx.EndUse() // the destination becomes a new entry, even under NO-TOUCH
 	existed := c.Tx.Heard() && c.hasIn(db, to)
 	it, pages, _ := c.Tx.OpenToWrite(from)
 	if (db != 0 || it.Type != engine.TypeString) && !c.MayExtend() {

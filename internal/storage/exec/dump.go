@@ -276,6 +276,7 @@ func restore(c *Call) {
 	if !c.storeDumped(key, value, ttl) {
 		return
 	}
+	c.Tx.EndUse() // the new entry has its own history
 	if o.idle >= 0 || o.freq >= 0 {
 		c.Tx.SetUsage(key, int(max(o.freq, 0)), max(o.idle, 0))
 	}

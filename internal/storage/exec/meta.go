@@ -9,6 +9,10 @@ import (
 func meta(c *Call) {
 	key := c.Args[2]
 	m := memcache.Meta{Key: key, Verb: c.Args[3], Data: c.Args[4], Flags: c.Args[5:], Now: c.Tx.Now()}
+	if !m.Counts() && (string(m.Verb) == "mg" || string(m.Verb) == "me") {
+		c.Tx.EndUse() // memcached has these to look at a key without using it
+	}
+
 	reads, last := c.Tx.Usage(key)
 	lookUp := c.Tx.Peek
 	if m.Counts() {

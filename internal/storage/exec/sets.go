@@ -94,6 +94,7 @@ func spop(c *Call) {
 func smove(c *Call) {
 	source, destination, member := c.Args[1], c.Args[2], c.Args[3]
 	if !c.Tx.Has(source) {
+		c.Tx.NoteUsage(destination) // Redis looks both up first
 		c.Tx.Outdate(source)
 		c.W.Int(0)
 		return
