@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/exec"
+	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
 const (
@@ -66,19 +67,13 @@ func (s *Service) cluster(c service.Caller, cmd *command.Command, args [][]byte,
 	}
 	t := s.o.Node.Topology()
 	switch cmd.ID {
-	case command.ClusterSlots:
-		kind := replySlots
-		if c.ReadOnly() && t.replicas > 0 {
-			kind = replyFramed
-			if native(c) {
-				kind = replyCopies
-			}
+	case command.ClusterSlots, command.ClusterShards, command.ClusterNodes:
+		kind := t.kindOf(c, cmd)
+		text := t.reply(kind, w.Proto)
+		if session, ok := c.(*server.Session); ok {
+			session.ExpectShared(w, &t.encoded(kind, w.Proto).text)
 		}
-		w.Raw(t.reply(kind, w.Proto))
-	case command.ClusterShards:
-		w.Raw(t.reply(replyShards, w.Proto))
-	case command.ClusterNodes:
-		w.Raw(t.reply(replyNodes, w.Proto))
+		w.Raw(text)
 	case command.ClusterInfo:
 		w.Verbatim("txt", s.ClusterInfo())
 	case command.ClusterMyID, command.ClusterMyShardID:
@@ -102,6 +97,36 @@ func (s *Service) cluster(c service.Caller, cmd *command.Command, args [][]byte,
 	default:
 		exec.UnknownSubcommand(w, command.ByID(command.Cluster), args[1])
 	}
+}
+
+// quickMembers is up to how many members a table is encoded quickly enough for an event loop.
+const quickMembers = 64
+
+// table answers CLUSTER SLOTS, SHARDS and NODES on the event loop. After a crash all clients ask at
+// once, and on workers each would hold a copy of the reply.
+func (s *Service) table(c service.Caller, cmd *command.Command, args [][]byte, w *resp.Writer, mayWait bool) (done bool) {
+	t := s.o.Node.Topology()
+	if !mayWait && t.view.Len() > quickMembers && !t.encoded(t.kindOf(c, cmd), w.Proto).done.Load() {
+		return false
+	}
+
+	s.Execute(c, cmd, args, w)
+	return true
+}
+
+// kindOf returns which reply a caller gets to one of those.
+func (t *Topology) kindOf(c service.Caller, cmd *command.Command) int {
+	switch {
+	case cmd.ID == command.ClusterShards:
+		return replyShards
+	case cmd.ID == command.ClusterNodes:
+		return replyNodes
+	case !c.ReadOnly() || t.replicas == 0:
+		return replySlots
+	case native(c):
+		return replyCopies
+	}
+	return replyFramed
 }
 
 func validSlot(v int64) bool { return v >= 0 && v < ring.Slots }

@@ -108,6 +108,7 @@ func (s *Service) Attach(server Server) {
 func (s *Service) Register(r *service.Registry) {
 	r.Command(s.Execute, command.Info, command.Config, command.Cluster, command.SlowLog, command.CommandLog,
 		command.Latency, command.Memory, command.Debug, command.HotKeys, command.Role)
+	r.LoopCommand(s.table, command.ClusterSlots, command.ClusterShards, command.ClusterNodes)
 	r.Hook(service.Hooks{SlotGained: s.rec.ResetSlot})
 }
 

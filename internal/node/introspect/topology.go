@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -25,10 +26,22 @@ type Topology struct {
 	boot     uint64
 	replicas int                  // copies of each slot
 	stats    func() stats.Cluster // count, computed once
-	replies  [numReplies]struct {
-		once sync.Once
-		text []byte
+	replies  [numReplies]encoded
+}
+
+// encoded is a reply that all clients get.
+type encoded struct {
+	once sync.Once
+	done atomic.Bool
+	text []byte
+}
+
+// encoded returns the place of a reply.
+func (t *Topology) encoded(kind, proto int) *encoded {
+	if proto == 3 {
+		kind += replyKinds
 	}
+	return &t.replies[kind]
 }
 
 // NewTopology describes a View from the standpoint of one process.
@@ -58,11 +71,7 @@ const (
 
 // reply returns one of the encoded replies; the bytes are shared.
 func (t *Topology) reply(kind, proto int) []byte {
-	slot := kind
-	if proto == 3 {
-		slot += replyKinds
-	}
-	r := &t.replies[slot]
+	r := t.encoded(kind, proto)
 	r.once.Do(func() {
 		w := resp.Writer{Proto: proto}
 		switch kind {
@@ -76,6 +85,7 @@ func (t *Topology) reply(kind, proto int) []byte {
 			t.writeCopies(&w, kind == replyFramed)
 		}
 		r.text = w.Buf
+		r.done.Store(true)
 	})
 	return r.text
 }

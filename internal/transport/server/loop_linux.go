@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"golang.org/x/sys/unix"
 
@@ -73,9 +74,12 @@ type loop struct {
 	senders    [maxBatch]*loopConn // of sends
 	slots      [maxBatch][]byte
 	pool       pool
+	share      poolShare
 	spare      spareBuffer
 
 	mediumPool largePool // for reply buffers between keepSize and largeSize
+
+	sharedReply weak.Pointer[[]byte] // the last of Session.ExpectShared
 
 	handshakes handshakeQueue
 	warm       *loopConn // see takeWarm; it is on this loop, and not on a worker
@@ -108,6 +112,7 @@ func (l *loop) run() {
 	}
 	relay := l.srv.o.Relay
 	for {
+		l.fitPool()
 		events, err := l.wait()
 		if err != nil {
 			// Only a descriptor or an address that is not the loop's leads here.
@@ -214,7 +219,7 @@ func (l *loop) resumeBacklog() {
 // serveReady reads from the ready connections, executes their commands and sends the replies.
 func (l *loop) serveReady() {
 	for rest := l.ready; len(rest) > 0; {
-		n := batchSize(rest)
+		n := batchSize(rest, l.batchLimit())
 		l.read(rest[:n])
 		rest = rest[n:]
 		l.prefetch()
@@ -240,8 +245,8 @@ func (l *loop) serveReady() {
 
 // batchSize returns how many of the ready connections are read together. One that sends large values
 // ends the batch, so that they are stored while they are still in the processor's cache.
-func batchSize(ready []*loopConn) int {
-	n := min(len(ready), maxBatch)
+func batchSize(ready []*loopConn, limit int) int {
+	n := min(len(ready), limit)
 	for i, c := range ready[:n] {
 		if len(c.in) > keepSize {
 			return i + 1
@@ -310,6 +315,7 @@ func (l *loop) prefetch() {
 
 // slot is the i-th read buffer of a batch.
 func (l *loop) slot(i int) []byte {
+	l.share.slots = max(l.share.slots, i+1)
 	switch {
 	case l.slots[i] != nil:
 	case l.pool.has(slotSize): // a session that moved to a worker with one has put it there
@@ -540,7 +546,7 @@ func (c *loopConn) afterFlush() {
 		return
 	}
 	if cap(c.s.w.Buf) > 0 && !c.s.overBudget {
-		if c.s.relayed || !c.l.pool.putGrown(c.s.w.Buf) {
+		if c.s.relayed || !c.l.putGrown(c.s.w.Buf) {
 			c.l.pool.put(c.s.w.Buf)
 			c.keepSent(c.s.w.Buf) // each takes its own sizes only
 		}
@@ -582,6 +588,9 @@ func (c *loopConn) holdsBuffers() bool {
 // flushStats adds the loop's traffic to the server's counters.
 func (l *loop) flushStats() {
 	own := &l.srv.counters.lanes[l.loopIndex]
+	if l.netIn != 0 || l.netOut != 0 {
+		l.share.lastUsed = l.now
+	}
 	if l.netIn != 0 {
 		own.netIn.Add(l.netIn)
 		own.reads.Add(l.received)

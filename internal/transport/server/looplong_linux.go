@@ -1,7 +1,9 @@
 package server
 
 import (
+	"bytes"
 	"time"
+	"weak"
 
 	"github.com/ringcache/ringcache/internal/transport/poller"
 )
@@ -135,9 +137,42 @@ func (c *loopConn) sentBuffer() []byte {
 	}
 
 	if buf == nil {
-		return c.l.pool.getGrown()
+		return c.l.getGrown()
 	}
 	return buf
+}
+
+// expectShared notes the reply, and exchanges the buffer for a used one that has room for it.
+func (c *loopConn) expectShared(reply *[]byte) {
+	c.l.sharedReply = weak.Make(reply)
+
+	more := len(*reply)
+	was := c.s.w.Buf
+	if len(was)+more <= max(cap(was), poolLarge) {
+		return
+	}
+
+	c.largeReply = int32(len(was) + more)
+	if buf := c.sentBuffer(); cap(buf) >= len(was)+more {
+		c.s.w.Buf = append(buf, was...)
+		c.l.pool.put(was)
+	}
+}
+
+// sharedEnd returns the part of that reply with which the unsent bytes end, or nil.
+func (l *loop) sharedEnd(unsent []byte) []byte {
+	reply := l.sharedReply.Value()
+	if reply == nil {
+		return nil
+	}
+
+	// It has no capacity left, or the queue would append to it.
+	size := len(*reply)
+	end := (*reply)[max(0, size-len(unsent)):size:size]
+	if len(end) < allowance || !bytes.HasSuffix(unsent, end) {
+		return nil
+	}
+	return end
 }
 
 // keepSent offers a reply buffer that nobody uses any more to sentBuffer, if it is above keepSize.

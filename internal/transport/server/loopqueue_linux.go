@@ -55,11 +55,19 @@ func (c *loopConn) enqueue(n int) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	shared := c.l.sharedEnd(b)
 	switch {
 	case c.s.overBudget:
 		// The buffer is beyond the budget; what waits must find room in it.
 		c.s.w.Buf = nil
 		c.account(len(c.in)+c.lists, c.queueHeld, 0, true)
+	case shared != nil:
+		if err := c.copyToQueue(b[:len(b)-len(shared)]); err != nil {
+			return err
+		}
+		c.queue = append(c.queue, chunk{rest: shared})
+		c.addWaiting(len(shared))
+		return nil
 	case cap(buf) > keepSize && len(b) > min(cap(buf)/2, maxSend):
 		c.s.w.Buf = nil
 		c.account(len(c.in)+c.lists, c.queueHeld+cap(buf), 0, true)

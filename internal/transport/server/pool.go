@@ -1,5 +1,10 @@
 package server
 
+import (
+	"sync"
+	"sync/atomic"
+)
+
 const (
 	// The buffers of a pool have one of these sizes or, those that replies made
 	// grow, up to keepSize.
@@ -10,12 +15,39 @@ const (
 	poolKeep = 1 << 20
 	// maxGrown is the largest buffer of replies that is kept.
 	maxGrown = poolKeep / 2
+	// A loop's share of the budget has poolParts: the three sizes, grown buffers and read slots.
+	poolParts = 5
+	// minPoolBudget lets two loops keep all that they can use.
+	minPoolBudget = 2 * poolParts * poolKeep
+	// sharedKeep bounds the grown buffers that loops pass to each other.
+	sharedKeep = 2 * poolKeep
 )
+
+// pools is what the pools of all loops have in common.
+type pools struct {
+	budget atomic.Int64
+	held   atomic.Int64 // as far as the loops have told
+
+	mu     sync.Mutex
+	shared pool // grown buffers that do not fit into the share of their loop
+}
+
+// SetPoolBudget says how many bytes of empty buffers all loops may keep together; at least 10 MiB.
+func (s *Server) SetPoolBudget(n int64) { s.pools.budget.Store(max(n, minPoolBudget)) }
+
+// PoolBytes returns about how many they keep.
+func (s *Server) PoolBytes() int64 {
+	s.pools.mu.Lock()
+	defer s.pools.mu.Unlock()
+
+	return s.pools.held.Load() + int64(s.pools.shared.grownHeld)
+}
 
 // pool keeps buffers that the connections of one loop use for moments: the
 // beginning of a command whose rest is on its way, and replies until they are
 // sent. It belongs to the loop's goroutine.
 type pool struct {
+	keep      int // the most bytes of each size
 	free      [3][][]byte
 	held      [3]int
 	grown     [][]byte // by the replies of a whole pass
@@ -65,7 +97,7 @@ func (p *pool) put(b []byte) {
 	case c >= poolMedium:
 		i = 1
 	}
-	if p.held[i]+cap(b) > poolKeep {
+	if p.held[i]+cap(b) > p.keep {
 		return
 	}
 	p.held[i] += cap(b)
@@ -74,7 +106,7 @@ func (p *pool) put(b []byte) {
 
 // putGrown takes a buffer that many replies have made grow, and reports whether it did.
 func (p *pool) putGrown(b []byte) bool {
-	if cap(b) <= poolLarge || cap(b) > maxGrown || p.grownHeld+cap(b) > poolKeep {
+	if cap(b) <= poolLarge || cap(b) > maxGrown || p.grownHeld+cap(b) > p.keep {
 		return false
 	}
 	p.grownHeld += cap(b)

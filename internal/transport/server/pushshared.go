@@ -3,6 +3,8 @@ package server
 import (
 	"bytes"
 	"sync/atomic"
+
+	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
 // shareFrom is the number of subscribers from which a message is not copied for each of them.
@@ -47,4 +49,13 @@ func (s *Server) pushToAll(all subscribers, msg []byte) (n int) {
 		}
 	}
 	return n
+}
+
+// ExpectShared precedes a long reply whose bytes never change, and which many sessions may ask for at
+// once. On an event loop, what the client does not take at once then waits without a copy.
+func (s *Session) ExpectShared(w *resp.Writer, reply *[]byte) {
+	c, hasLoop := s.transport.(interface{ expectShared(*[]byte) })
+	if hasLoop && !s.mayWait && w == &s.w { // a script has a Writer of its own
+		c.expectShared(reply)
+	}
 }

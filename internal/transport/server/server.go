@@ -177,7 +177,7 @@ type Server struct {
 
 	users       *acl.Users
 	failures    failures // of logins
-	unsupported unsupportedLedger
+	unsupported unsupportedRoom
 	maxClients  atomic.Int64
 
 	preAuth, normal, peer atomic.Pointer[resp.Limits]
@@ -189,6 +189,7 @@ type Server struct {
 	handshakeBytes atomic.Int64 // what open TLS handshakes hold
 	outboxes       outboxPool
 	largePool      largePool
+	pools          pools
 	room           Room          // or nil; never written after Start
 	replyBuffers   sync.Pool     // of *[]byte; see ReplyBuffer
 	largeReplyLock chan struct{} // capacity 1: held while a large reply is made
@@ -264,6 +265,8 @@ func New(o Options) (*Server, error) {
 	s.SetMaxValue(o.MaxValue)
 	s.maxClients.Store(int64(o.MaxClients))
 	s.SetHeadroom(o.BufferLimit)
+	s.SetPoolBudget(MaxLoops * poolParts * poolKeep)
+	s.pools.shared.keep = sharedKeep
 	return s, nil
 }
 
