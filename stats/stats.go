@@ -138,6 +138,8 @@ type Memory struct {
 	Replicas int64 // copies of other nodes' keys
 	Outside  int64 // the part of Limit that buffers and the runtime take from the entries
 
+	Booked []Booking // memory beside the entries
+
 	Scripts     int   // number of cached scripts
 	ScriptBytes int64 // their sources
 
@@ -145,6 +147,12 @@ type Memory struct {
 	RedisPolicy       string // the nearest one of Redis, as CONFIG GET maxmemory-policy names it
 	SmallQueuePercent int    // the share of new keys under s3fifo and priority
 	Classes           []Class
+}
+
+// Booking is the memory that a node holds for one purpose, such as "buffers" or "moves".
+type Booking struct {
+	Purpose string
+	Bytes   int64
 }
 
 // Class is an eviction class and its use.

@@ -20,7 +20,8 @@ func newClusterMemory() *cobra.Command {
 		Long: `Show the miss-ratio curve: how many of the reads of the last 10 to 20 minutes would
 have missed if every node had between a quarter and four times its memory. Nodes
 estimate it from a sample of the keys. Below it is what compression saves, or would
-gain in a full cluster. See docs/operate/sizing.md#the-miss-ratio-curve.`,
+gain in a full cluster, and what each node has booked beside its entries.
+See docs/operate/sizing.md#the-miss-ratio-curve.`,
 	}, askMemory, memoryReportText)
 }
 
@@ -45,6 +46,24 @@ func memoryReportText(w io.Writer, m memoryReport) {
 	sizingTable(w, m.Sizing)
 	if m.Compression != nil {
 		savingText(w, *m.Compression)
+	}
+	bookingTable(w, m.Nodes)
+}
+
+func bookingTable(w io.Writer, nodes []controlapi.NodeCurve) {
+	head := "\nNODE\tABOVE THE GRANT\tBOOKED BESIDE THE ENTRIES\n"
+	for _, n := range nodes {
+		var parts []string
+		for _, b := range n.Booked {
+			if b.Bytes > 0 {
+				parts = append(parts, b.Purpose+" "+bytesText(b.Bytes))
+			}
+		}
+
+		if len(parts) > 0 {
+			fmt.Fprintf(w, "%s%s\t%s\t%s\n", head, n.Addr, bytesText(n.Outside), strings.Join(parts, ", "))
+			head = ""
+		}
 	}
 }
 

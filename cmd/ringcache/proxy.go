@@ -24,6 +24,7 @@ import (
 	"github.com/ringcache/ringcache/internal/gateway/cutover"
 	"github.com/ringcache/ringcache/internal/gateway/proxy"
 	"github.com/ringcache/ringcache/internal/node/footprint"
+	"github.com/ringcache/ringcache/internal/node/ledger"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/ops/adminhttp"
 	"github.com/ringcache/ringcache/internal/transport/certs"
@@ -98,7 +99,8 @@ func runProxy(ctx context.Context, out io.Writer, c *config.Config) error {
 	}
 	holdProcessors(&c.Options)
 	limitRuntime(c.Options, os.Getenv("GOMEMLIMIT"), debug.SetMemoryLimit)
-	p, err := startProxy(ctx, c, "", footprint.NewBareRoom(c.Options.Buffers(), runtimeBase), nil)
+	room := ledger.New(ledger.Options{Grant: c.Options.Buffers() + runtimeBase, Base: runtimeBase, Process: new(footprint.Process)})
+	p, err := startProxy(ctx, c, "", room, nil)
 	if err != nil {
 		return err
 	}
@@ -130,7 +132,7 @@ func sayMemcached(out io.Writer, p *proxy.Proxy) {
 }
 
 // startProxy starts the proxy of a configuration: by itself, or beside the node at an address.
-func startProxy(ctx context.Context, c *config.Config, node string, room server.Room, self *inplace.Process) (p *proxy.Proxy, err error) {
+func startProxy(ctx context.Context, c *config.Config, node string, room server.Ledger, self *inplace.Process) (p *proxy.Proxy, err error) {
 	o, keys, alone := &c.Options, &c.Proxy, node == ""
 	po := proxy.Options{Addr: o.Addr, Timeout: keys.Timeout, MissOnFailure: keys.OnFailure == "miss", MaxDedicated: keys.Links,
 		ClientAuth: keys.Auth == "client", WholeProcess: alone, NearBytes: keys.NearBytes, MemcachedAddr: keys.Memcached,
@@ -142,7 +144,7 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 		Server: server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: !(*setting.Values)(o).Protected(),
 			MaxClients: o.MaxClients, MaxClientsPerAddress: o.MaxClientsPerAddress, MaxValue: o.MaxValue, OutputLimit: o.OutputLimit,
 			BufferLimit: o.Buffers(), InFlight: keys.InFlight, Version: o.Version, Logger: o.Logger,
-			Room: room, IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors && alone}}
+			Ledger: room, IO: o.IO, Loops: o.Loops, HoldProcessor: o.HoldProcessors && alone}}
 	if po.Server.TLS, err = proxyTLS(ctx, o); err != nil {
 		return nil, err
 	}
@@ -216,7 +218,7 @@ func upstreamOf(name string, u setting.Upstream) (proxy.Upstream, error) {
 type valueLimit interface{ FollowMaxValue(set func(bytes int)) }
 
 // proxyBeside starts the proxy of proxy-addr, if there is one. stop drains it.
-func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *ringcache.Node, limit valueLimit, room server.Room,
+func proxyBeside(ctx context.Context, out io.Writer, c *config.Config, node *ringcache.Node, limit valueLimit, room server.Ledger,
 	ops *adminhttp.Server, self *inplace.Process) (p *proxy.Proxy, stop func(), err error) {
 	if c.Proxy.Addr == "" {
 		return nil, func() {}, nil

@@ -153,7 +153,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 	}
 	confinement.Beside(parts.Node.Engine().Vacant)
 	defer sendAlerts(parts.Node.Collector(), c)()
-	beside, stopProxy, err := proxyBeside(ctx, out, c, node, parts.Node, parts.Node.Room(), ops, self)
+	beside, stopProxy, err := proxyBeside(ctx, out, c, node, parts.Node, parts.Node.Ledger(), ops, self)
 	if err != nil {
 		return err
 	}

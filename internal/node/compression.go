@@ -4,6 +4,7 @@ import (
 	"runtime"
 
 	"github.com/ringcache/ringcache/internal/node/compression"
+	"github.com/ringcache/ringcache/internal/node/ledger"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -22,10 +23,11 @@ func (n *Node) codec(encoders int) engine.Codec {
 		return n.o.Engine.Codec
 	}
 
-	return compression.Codec{Encoders: encoders, MakeRoom: func(bytes int64) {
-		if room := n.Room(); room != nil {
-			room.Expect(bytes)
+	return compression.Codec{Encoders: encoders, Book: func(bytes int64) (giveBack func()) {
+		if n.front == nil { // nothing would balance the ledger
+			return func() {}
 		}
+		return n.memory.book(ledger.Training, bytes)
 	}}
 }
 

@@ -1,11 +1,17 @@
 package node
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/footprint"
+	"github.com/ringcache/ringcache/internal/node/ledger"
 	"github.com/ringcache/ringcache/internal/node/service"
+	"github.com/ringcache/ringcache/internal/ops/info"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/storage/notify"
+	"github.com/ringcache/ringcache/stats"
 )
 
 // One limit for the process: what sessions hold, and in a process of its own
@@ -19,79 +25,165 @@ const (
 	// the process stays within 48 MiB of its limit.
 	sessionGrant = 16 << 20
 	RuntimeGrant = 28 << 20
-	// peakMargin is what a process of its own keeps clear of that bound when it makes a large
-	// buffer, for the garbage of the command.
-	peakMargin = 4 << 20
+
+	// The tracking table and the loops' pools take at most these parts of max-memory, as divisors.
+	trackingShare = 8
+	poolShare     = 16
+	// trackingStep is by how much the table may grow between two looks where that displaces entries.
+	trackingStep = 8 << 20
+	// From crowdBytes on, connections and the table book ahead: they can grow faster than they are looked at.
+	crowdBytes = 4 << 20
 )
 
-// memory takes room from the entries for what else the process holds.
+// memory keeps the node's ledger.
 type memory struct {
 	n       *Node
-	room    *footprint.Room // nil without a Front
-	changed await.Signal    // wakes memoryLoop
-	spared  spared          // memory_list.go
-	crowd   crowd           // memory_clients.go
-	scripts *footprint.Work // nil without a Front
+	ledger  *ledger.Ledger
+	process footprint.Process
+	changed await.Signal // wakes memoryLoop
+}
+
+// open follows the start of the engine.
+func (m *memory) open() {
+	o := ledger.Options{Grant: RuntimeGrant, Base: RuntimeGrant - sessionGrant, Entries: m.n.eng}
+	if m.n.o.WholeProcess {
+		m.process.Paid = m.n.eng.DictionaryBytes
+		o.Process = &m.process
+	}
+	m.ledger = ledger.New(o)
+}
+
+// attach precedes the first command of the server.
+func (m *memory) attach(f Front) {
+	f.SetLedger(m.ledger)
+	if m.n.o.WholeProcess {
+		m.n.scriptHost.Room = &scriptBooking{m: m}
+	}
 }
 
 // Register implements service.Service.
 func (m *memory) Register(r *service.Registry) {
-	r.Hook(service.Hooks{RunWithServer: m.memoryLoop, SessionClosed: func(Session) { m.changed.Notify() }})
+	r.Hook(service.Hooks{RunWithServer: m.memoryLoop, Figures: m.figures, SessionClosed: func(Session) { m.changed.Notify() }})
 }
 
-// newRoom makes the place where large buffers ask for memory.
-func (m *memory) newRoom() *footprint.Room {
-	o := footprint.RoomOptions{Grant: sessionGrant, Unused: m.n.eng.Unused, Vacant: m.n.eng.Vacant, Most: m.n.eng.MostOutside,
-		SetOutside: m.setOutside}
-	if m.n.o.WholeProcess {
-		o.Grant, o.RuntimeGrant = sessionGrant-peakMargin, RuntimeGrant-peakMargin
-	}
-	room := footprint.NewRoom(o)
+// Ledger is for a second server in the node's process.
+func (n *Node) Ledger() *ledger.Ledger { return n.memory.ledger }
 
-	m.scripts = footprint.NewWork(RuntimeGrant-peakMargin, room.Held)
-	if m.n.o.WholeProcess {
-		m.n.scriptHost.Room = scriptRoom{m.scripts, m}
-	}
-	return room
-}
-
-func (m *memory) setOutside(bytes int64) {
-	// The measure of the runtime includes the dictionaries, for which the engine has made room already.
-	if m.n.o.WholeProcess {
-		bytes -= m.n.eng.DictionaryBytes()
-	}
-
-	_ = m.n.eng.SetOutside(max(bytes, m.spared.bytes(), m.scripts.Claimed())) // what is refused after Close concerns nobody
-}
-
-// Room is for a second server in the node's process. It is nil before Attach.
-func (n *Node) Room() *footprint.Room { return n.memory.room }
-
-// memoryLoop takes memory from the entries for what else the process holds. While nothing
-// changes it sleeps. It ends with the node.
+// memoryLoop balances the ledger. While nothing changes it sleeps. It ends with the node.
 func (m *memory) memoryLoop() {
-	meter := footprint.New(RuntimeGrant, m.room.Held)
-	m.n.front.WatchBuffers(m.changed)
-	if m.n.o.WholeProcess {
-		footprint.AfterCollections(m.n.ctx.Done(), m.changed.Notify)
+	n := m.n
+	n.front.WatchBuffers(m.changed)
+	if n.o.WholeProcess {
+		footprint.AfterCollections(n.ctx.Done(), m.changed.Notify)
 	}
-	for last := int64(-1); await.Sleep(m.n.ctx, memoryEvery); {
-		changed := len(m.changed) > 0 && await.Receive(m.n.ctx, m.changed)
-		m.n.track.Purge()
-		buffers, unused := m.n.introspect.Sessions().BufferBytes, m.n.eng.Unused()
-		outside := footprint.Round(buffers - sessionGrant)
-		if m.n.o.WholeProcess {
-			m.scripts.Settle()
-			meter.Tidy(unused)
-			outside = max(meter.Excess(buffers, m.n.eng.Vacant()), m.listRoom(), m.spared.bytes(), m.crowdRoom())
+
+	for last := int64(-1); await.Sleep(n.ctx, memoryEvery); {
+		changed := len(m.changed) > 0 && await.Receive(n.ctx, m.changed)
+		n.track.Purge()
+		if n.o.WholeProcess {
+			m.process.MeasureProgram()
+			m.bookStanding()
 		}
-		// Half of the grant: the heap takes more than its buffers have.
-		m.n.front.SetHeadroom(sessionGrant/2 + max(0, unused-outside))
-		again := m.room.Settle(outside) || m.spared.bytes() > 0 || m.scripts.Claimed() > 0 || m.crowd.growing
-		m.boundTracking(max(0, unused-outside))
-		if !changed && !again && unused == last {
-			await.Within(m.n.ctx, meter.Patience(), m.changed)
+
+		patience := m.ledger.Balance()
+		unused := n.eng.Unused()
+		m.bound(max(0, unused-n.eng.Outside()))
+
+		if !changed && unused == last && patience > 0 {
+			await.Within(n.ctx, patience, m.changed)
 		}
 		last = unused
 	}
+}
+
+// bookStanding books what grows without asking.
+func (m *memory) bookStanding() {
+	m.ledger.Set(ledger.Pools, m.n.front.PoolBytes(), 0)
+	m.ledger.Set(ledger.Moves, m.moveBytes(m.n.transfer.Figures()), 0)
+
+	// A list that grows leaves garbage.
+	listed, _, _ := m.n.eng.Listed()
+	m.ledger.Set(ledger.Changes, listed*engine.ChangeBytes, max(0, listed-listGranted)*engine.ChangeBytes/4)
+
+	connections := m.n.front.ConnectionBytes()
+	m.ledger.Set(ledger.Connections, connections, aheadOf(connections, crowdBytes))
+
+	table := m.n.track.Bytes()
+	m.ledger.Set(ledger.Tracking, table, aheadOf(table, min(m.trackingLimit()-table, trackingStep)))
+}
+
+// aheadOf returns what clients that hold so many bytes need for their growth and its garbage.
+func aheadOf(held, growth int64) int64 {
+	if held < crowdBytes {
+		return 0
+	}
+	return max(growth, crowdBytes) + held/8
+}
+
+// trackingLimit returns the most bytes that the tracking table may take.
+func (m *memory) trackingLimit() int64 {
+	return min(max(m.n.eng.MaxBytes()/trackingShare, trackingStep), notify.MaxBytes)
+}
+
+// bound says how far each may grow until the next look. Nothing needs the free bytes.
+func (m *memory) bound(free int64) {
+	m.n.front.SetHeadroom(sessionGrant/2 + free) // half of the grant: the heap takes more than its buffers have
+	m.n.front.SetPoolBudget(m.n.eng.MaxBytes() / poolShare)
+
+	limit := m.trackingLimit()
+	if m.n.o.WholeProcess {
+		limit = min(limit, m.n.track.Bytes()+trackingStep+free/2)
+	}
+	m.n.track.SetMaxBytes(limit)
+}
+
+// book is Ledger.Book, and wakes the loop that will return the memory to the entries.
+func (m *memory) book(p ledger.Purpose, bytes int64) (giveBack func()) {
+	defer m.changed.Notify()
+	return m.ledger.Book(p, bytes)
+}
+
+func (m *memory) figures(st *stats.Node, want info.Selection) {
+	if want["Memory"] {
+		st.Memory.Booked = m.bookings()
+	}
+}
+
+// bookings lists all purposes.
+func (m *memory) bookings() []stats.Booking {
+	departures, compression := m.n.eng.OwnBookings()
+	all := []stats.Booking{{Purpose: "departures", Bytes: departures}, {Purpose: "compression", Bytes: compression}}
+
+	for p, bytes := range m.ledger.Bytes() {
+		all = append(all, stats.Booking{Purpose: ledger.Purpose(p).String(), Bytes: bytes})
+	}
+	return all
+}
+
+// scriptBooking implements exec.ScriptRoom. Scripts that run together share one booking, since no
+// measure tells their memory apart.
+type scriptBooking struct {
+	m       *memory
+	running atomic.Int64
+	booked  atomic.Int64
+}
+
+func (b *scriptBooking) Enter() { b.running.Add(1) }
+
+func (b *scriptBooking) Leave() {
+	if b.running.Add(-1) == 0 {
+		b.m.ledger.GiveBack(ledger.Scripts, b.booked.Swap(0))
+	}
+}
+
+func (b *scriptBooking) Take(tx *engine.Txn, n int64) bool {
+	eng := b.m.n.eng
+	booked, need := b.m.ledger.Grow(ledger.Scripts, n)
+	b.booked.Add(booked)
+
+	if need > 0 {
+		eng.FitOutsideHeld(tx)
+		b.m.changed.Notify()
+	}
+	return need <= eng.Unused()
 }

@@ -6,8 +6,17 @@ import "github.com/ringcache/ringcache/internal/cluster/transfer"
 // here and at its taker. A full node would evict for what exceeds RuntimeGrant, and so lose entries
 // that its warm file was to keep.
 
-// smallNode is the limit below which the exports of all slots together take a noticeable part of it.
-const smallNode = 512 << 20
+const (
+	// movingSlotBytes is that kilobyte.
+	movingSlotBytes = 1 << 10
+	// moveShare is the part of max-memory, as a divisor, that is worth evicting to send hot keys sooner.
+	moveShare = 512
+)
+
+// moveBytes returns what the open imports and exports hold.
+func (m *memory) moveBytes(f transfer.Figures) int64 {
+	return int64(f.Windows+f.Exported)*movingSlotBytes + m.n.eng.WindowBytes()
+}
 
 // makeRoomToDrain frees what a node that leaves has no more use for.
 func (n *Node) makeRoomToDrain() {
@@ -17,9 +26,9 @@ func (n *Node) makeRoomToDrain() {
 }
 
 // exportsBeforeNextStep returns for how many slots the next step of a drain waits. Usually those are the ones
-// with hot keys left. But compressed entries are so many that all steps would be under way together.
+// with hot keys left. It waits for all if as many exports again would displace entries.
 func (n *Node) exportsBeforeNextStep(f transfer.Figures) int {
-	if n.eng.DictionaryBytes() > 0 && n.eng.MaxBytes() < smallNode {
+	if n.memory.moveBytes(f) > max(n.memory.ledger.Free(), n.eng.MaxBytes()/moveShare) {
 		return f.Exported
 	}
 	return f.HotExported

@@ -160,6 +160,7 @@ func Open(o Options) (*Node, error) {
 		return nil, err
 	}
 	took := time.Since(began)
+	n.memory.open()
 	n.boot = newBoot(n.started, n.previousBoot())
 	n.openTracking()
 	n.detector = hotkey.NewDetector(o.HotKeySample)
@@ -217,8 +218,8 @@ func (n *Node) openHandoff() {
 // Attach tells the node about the server in front of it. It must be called
 // before that server executes commands.
 func (n *Node) Attach(f Front) {
-	n.front, n.memory.room = f, n.memory.newRoom()
-	f.SetRoom(n.memory.room)
+	n.front = f
+	n.memory.attach(f)
 	f.SetMaxValue(n.eng.MaxValue())
 	n.secrets.Begin(f.Users().Credentials())
 	n.gate.Attach(f.HoldAfter)

@@ -59,7 +59,9 @@ type Front interface {
 	ConnectionBytes() int64  // what connections hold beside their buffers
 	SetHeadroom(bytes int64) // what buffers can hold before entries have to go
 	WatchBuffers(await.Signal)
-	SetRoom(server.Room)
+	SetLedger(server.Ledger)
+	PoolBytes() int64
+	SetPoolBudget(bytes int64)
 	SetMaxValue(bytes int)
 	// Publish hands a message to the sessions that listen to a channel, or to a
 	// shard channel, and counts them. LeaveShards ends the subscriptions to the

@@ -94,7 +94,8 @@ func (h *handovers) release(from topology.NodeID, _ *command.Command, args [][]b
 		w.Error("ERR " + err.Error())
 		return
 	}
-	h.n.memory.spareToGive(&q)
+	giveBack := h.n.memory.bookToGive(&q)
+	defer giveBack()
 	// After a standstill, its slots would pass for sound. A refusal would make an asker that has stood still too suspend.
 	if h.n.gate.Unnoted() {
 		w.Error("TRYAGAIN this node has stood still")
@@ -116,7 +117,8 @@ func (n *Node) sendRelease(ctx context.Context, a handoff.Ask) (handoff.Answer, 
 		return handoff.Answer{}, err
 	}
 	if len(v.Elems) > 1 {
-		n.memory.spareToTake(len(v.Elems[1].Str))
+		giveBack := n.memory.bookToTake(len(v.Elems[1].Str))
+		defer giveBack()
 	}
 	answer, err := handoff.ParseAnswer(v)
 	if answer.Inventory != nil && !n.Features().Of(a.To).Has(feature.ExactHandovers) {

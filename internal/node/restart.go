@@ -138,7 +138,8 @@ func (n *Node) restore(took time.Duration) {
 		n.log.Warn("dropped compressed entries of the previous process", "entries", a.Undecodable, "why", a.UndecodableWhy)
 	}
 	args = append(args, "converted", a.Converted)
-	n.memory.spareToRestore(len(a.Note))
+	giveBack := n.memory.bookToRestore(len(a.Note))
+	defer giveBack()
 	var note warmNote
 	unreadable := json.Unmarshal(a.Note, &note)
 	report, err := note.report(n.eng)
@@ -261,7 +262,8 @@ func (n *Node) closeEngine() error {
 // idleNote returns the note that was found, with this process among the idle ones; nil if that fails.
 func (n *Node) idleNote() []byte {
 	found := n.eng.Attachment().Note
-	n.memory.spareToRestore(len(found))
+	giveBack := n.memory.bookToRestore(len(found))
+	defer giveBack()
 	var note warmNote
 	if json.Unmarshal(found, &note) != nil {
 		return nil
@@ -292,7 +294,8 @@ func (n *Node) parting(p *published) handoff.Parting {
 
 // describe ends all serving, and returns the note for the next process and the slots that it has.
 func (n *Node) describe() (note warmNote, saved *handoff.Set) {
-	collect := n.memory.spareToSave()
+	collect, giveBack := n.memory.bookToSave()
+	defer giveBack()
 	defer collect()
 	p := n.pub.Load()
 	report, seeking := n.barrier.Save(n.parting(p))

@@ -84,8 +84,8 @@ func newUpstream(p *Proxy, side Side, o Upstream) (u *upstream, err error) {
 func (u *upstream) connOptions(as *credentials, proto int) respclient.Options {
 	o := respclient.Options{Dialer: u.o.Dialer, Username: u.o.Username, Password: u.o.Password, Proto: proto,
 		DialTimeout: max(u.p.o.Timeout, respclient.DefaultDialTimeout), StallAfter: max(2*u.p.o.Timeout, minStall), MaxReply: u.p.o.Server.OutputLimit}
-	if room := u.p.o.Server.Room; room != nil {
-		o.BeforeGrowth = func(bytes int) { room.Expect(int64(bytes)) }
+	if ledger := u.p.o.Server.Ledger; ledger != nil {
+		o.BeforeGrowth = func(bytes int) { ledger.Expect(int64(bytes)) }
 	}
 	// Clients' accounts exist only at the new side. The old cache is always used with its own login.
 	if as != nil && u.side == New {

@@ -24,14 +24,15 @@ func Compressors(cores int, maxMemory int64) int {
 type Codec struct {
 	// Encoders is how many values a dictionary compresses at once; 0 = one.
 	Encoders int
-	// MakeRoom, if not nil, is told what a training is about to allocate.
-	MakeRoom func(bytes int64)
+	// Book, if not nil, is told what a training is about to allocate.
+	Book func(bytes int64) (giveBack func())
 }
 
 // Train implements engine.Codec.
 func (c Codec) Train(samples [][]byte) (engine.Dictionary, error) {
-	if c.MakeRoom != nil {
-		c.MakeRoom(trainingFactor * totalSize(samples))
+	if c.Book != nil {
+		giveBack := c.Book(trainingFactor * totalSize(samples))
+		defer giveBack()
 	}
 	return c.adapt(dictcodec.Train(samples))
 }

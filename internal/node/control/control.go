@@ -73,7 +73,8 @@ type Options struct {
 	Engine    *engine.Engine
 	Barrier   *handoff.Runner
 	Transfer  *transfer.Transfer
-	Conns     *respclient.Peers // not the barrier's, which must not wait; nil without a listener
+	Bookings  func() []stats.Booking // may be nil
+	Conns     *respclient.Peers      // not the barrier's, which must not wait; nil without a listener
 	Members   *peer.Members
 	Weight    *Weight
 	MaxValue  ValueLimit

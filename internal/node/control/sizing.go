@@ -21,5 +21,12 @@ func (s *Service) ownCurve() controlapi.NodeCurve {
 		out.Points = append(out.Points, controlapi.CurvePoint{Factor: factor, Memory: int64(factor * float64(limit)),
 			HitRatio: hits, MissesPerSecond: out.ReadsPerSecond * (1 - hits)})
 	}
+
+	if s.o.Bookings != nil {
+		out.Outside = s.o.Engine.Outside()
+		for _, b := range s.o.Bookings() {
+			out.Booked = append(out.Booked, controlapi.Booking(b))
+		}
+	}
 	return out
 }

@@ -11,7 +11,7 @@ import (
 const garbageShare = 8
 
 // Confinement keeps garbage within the room that the entries leave. By itself the collector lets
-// the heap grow to twice what is live, and a Meter could only make room for that afterwards.
+// the heap grow to twice what is live, and the ledger could only make room for that afterwards.
 type Confinement struct {
 	grant, most   int64
 	need, program func() int64
@@ -27,7 +27,7 @@ type Confinement struct {
 // grant and what the entries leave unused, or what is live if that is more. It never goes above
 // the present limit.
 func Confine(grant int64) *Confinement {
-	c := &Confinement{grant: grant, most: debug.SetMemoryLimit(-1), need: need, program: programExcess, set: debug.SetMemoryLimit, done: make(chan struct{})}
+	c := &Confinement{grant: grant, most: debug.SetMemoryLimit(-1), need: need, program: uncounted, set: debug.SetMemoryLimit, done: make(chan struct{})}
 	c.adjust()
 	AfterCollections(c.done, c.adjust)
 	return c
@@ -66,11 +66,8 @@ func (c *Confinement) adjust() {
 	c.set(min(max(room, c.need()), c.most))
 }
 
-// ExcessWith returns the bytes above a grant that the process will hold when more bytes than at the
-// last collection are live.
-func ExcessWith(more, grant int64) int64 {
-	return Round(need() + programExcess() + more + more/garbageShare - grant)
-}
+// uncounted is by how much more the process holds than the runtime thinks; it may be negative.
+func uncounted() int64 { return programExcess() - idleChunks() }
 
 // need is the least memory that the runtime can work in: all that is no heap object, those that
 // the last collection left, and some garbage.
@@ -89,4 +86,4 @@ func need() int64 {
 }
 
 // runtimeHeadroom makes up for what the runtime keeps free below its limit, 1 MiB at least.
-const runtimeHeadroom = 2 * Step
+const runtimeHeadroom = 2 << 20

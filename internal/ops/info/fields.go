@@ -166,7 +166,14 @@ func Memory(s *stats.Node) []Field {
 		field("active_defrag_running", 0).exporter("redis_active_defrag_running"),
 		field("lazyfree_pending_objects", 0).exporter("redis_lazyfree_pending_objects"),
 		field("lazyfreed_objects", 0).exporter("redis_lazyfreed_objects"),
-	}, arena(m, s.Keys.Replicas))
+	}, arena(m, s.Keys.Replicas), booked(m))
+}
+
+func booked(m *stats.Memory) (fields []Field) {
+	for _, b := range m.Booked {
+		fields = append(fields, field("ringcache_booked_"+b.Purpose+"_bytes", b.Bytes))
+	}
+	return fields
 }
 
 func arena(m *stats.Memory, replicaKeys int64) []Field {

@@ -33,6 +33,15 @@ type NodeCurve struct {
 	ReadsPerSecond float64      `json:"reads_per_second"`
 	SampledKeys    int          `json:"sampled_keys"` // 0 while its memory is too empty to matter
 	Points         []CurvePoint `json:"points"`
+
+	Booked  []Booking `json:"booked,omitempty"`        // memory beside the entries; earlier releases do not tell
+	Outside int64     `json:"outside_bytes,omitempty"` // what the entries give up for it
+}
+
+// Booking is the memory that a member holds for one purpose.
+type Booking struct {
+	Purpose string `json:"purpose"`
+	Bytes   int64  `json:"bytes"`
 }
 
 // SumCurves adds the curves of members up: each point is for all of them having that part of their memory.

@@ -116,9 +116,8 @@ func TestLowerLimitOverflowedTheFeeds(t *testing.T) {
 
 	f := subscribe(t, e, 1)
 	before := e.Stats().Keys
-	if err := e.SetOutside(4 << 20); err != nil {
-		t.Fatal(err)
-	}
+	e.BookOutside(4 << 20)
+	e.FitOutside()
 
 	evicted := int(before - e.Stats().Keys)
 	if read := len(f.Read()); read != evicted || evicted < 2000 {

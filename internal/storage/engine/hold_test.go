@@ -138,13 +138,12 @@ func TestLongWorkHoldsShardsForFewRecords(t *testing.T) {
 				t.Fatal(err)
 			}
 		}, keys / 3},
-		{"SetOutside", holdRecords, func(e *Engine, _ *clock) {
+		{"FitOutside", holdRecords, func(e *Engine, _ *clock) {
 			if err := e.SetMaxBytes(4 << 20); err != nil {
 				t.Fatal(err)
 			}
-			if err := e.SetOutside(2 << 20); err != nil {
-				t.Fatal(err)
-			}
+			e.BookOutside(2 << 20)
+			e.FitOutside()
 		}, keys / 20},
 		{"DropSlot", holdRecords - 1 + homeMost, func(e *Engine, _ *clock) {
 			for slot := range 3 {

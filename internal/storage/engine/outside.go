@@ -1,33 +1,30 @@
 package engine
 
-import (
-	"fmt"
-
-	"github.com/ringcache/ringcache/internal/lib/errs"
-)
-
 // outsideShare is the part of the limit, as a divisor, that memory outside of
 // the engine may take away from the entries at most.
 const outsideShare = 2
 
-// SetOutside says how many bytes the process holds beside the engine that count
-// against the memory limit, such as the buffers of sessions: entries get the rest,
-// at least half of the limit. When that is less than is used, SetOutside returns
-// after as much was evicted, as SetMaxBytes does; under noeviction writes fail
-// until there is room again. A negative n is an error.
-func (e *Engine) SetOutside(n int64) error {
-	if n < 0 {
-		return fmt.Errorf("engine: %d bytes outside, must not be negative: %w", n, errs.ErrConfig)
+// BookOutside says how many bytes the process holds beside the engine that count against the memory
+// limit: entries get the rest, at least half of the limit. It never waits. FitOutside or
+// FitOutsideHeld must follow.
+func (e *Engine) BookOutside(n int64) { e.outside.Store(max(n, 0)) }
+
+// FitOutside returns when the entries leave free what is booked, after evicting as SetMaxBytes does.
+// Under noeviction writes fail instead, until there is room again. No shard may be held.
+func (e *Engine) FitOutside() {
+	if e.limit.Load() == unlimited || (e.ceiling.Load() == e.allowed() && e.used.Load() <= e.allowed()) {
+		return
 	}
+
 	e.limitMu.Lock()
 	defer e.limitMu.Unlock()
-	if e.outside.Swap(n) != n && e.limit.Load() != unlimited && !e.closed.Load() {
+
+	if e.ceiling.Load() != e.allowed() && !e.closed.Load() {
 		e.enforceLimit(e.policy.Load())
 	}
-	return nil
 }
 
-// Outside returns what SetOutside was told last.
+// Outside returns what BookOutside was told last.
 func (e *Engine) Outside() int64 { return e.outside.Load() }
 
 // allowed is how much of the limit is left for entries.
@@ -36,31 +33,40 @@ func (e *Engine) allowed() int64 {
 	if e.limit.Load() == unlimited {
 		return limit
 	}
-	return limit - min(e.outside.Load()+e.ownRoom(limit), limit/outsideShare)
+	return limit - min(e.outside.Load()+e.ownBooked(), limit/outsideShare)
 }
 
-// ownRoom is the part of the limit that the engine keeps from the entries for its own needs.
-func (e *Engine) ownRoom(limit int64) int64 {
-	return e.departureRoom(limit) + e.compression.booked.Load() + e.overdraft()
+// OwnBookings returns the bytes that the engine takes from the entries by itself, since it also runs
+// without a node: for the log of departures, and for the dictionaries and the overdraft.
+func (e *Engine) OwnBookings() (departures, compression int64) {
+	return e.departureRoom(e.limit.Load()), e.DictionaryBytes() + e.overdraft()
 }
 
-// MostOutside is the most bytes that SetOutside can take from the entries.
+func (e *Engine) ownBooked() int64 {
+	departures, compression := e.OwnBookings()
+	return departures + compression
+}
+
+// WindowBytes is Stats.WindowBytes without a lock.
+func (e *Engine) WindowBytes() int64 { return e.windows.Load() + e.offers.filterBytes.Load() }
+
+// MostOutside is the most bytes that BookOutside can take from the entries.
 func (e *Engine) MostOutside() int64 {
 	limit := e.limit.Load()
-	return max(0, limit/outsideShare-e.ownRoom(limit))
+	return max(0, limit/outsideShare-e.ownBooked())
 }
 
-// Unused is how many bytes SetOutside can be told without evicting anything.
+// Unused is how many bytes BookOutside can be told without evicting anything.
 func (e *Engine) Unused() int64 {
 	limit := e.limit.Load()
-	return max(0, limit-e.ownRoom(limit)-e.used.Load())
+	return max(0, limit-e.ownBooked()-e.used.Load())
 }
 
 // Vacant is how many bytes the process can hold beside the entries without going above the limit.
 // It is less than Unused while blocks that entries have left are still resident.
 func (e *Engine) Vacant() int64 {
 	limit := e.limit.Load()
-	return min(e.Unused(), max(e.outside.Load(), limit-e.ownRoom(limit)-e.arena.Touched()))
+	return min(e.Unused(), max(e.outside.Load(), limit-e.ownBooked()-e.arena.Touched()))
 }
 
 // Full reports whether new entries displace others.

@@ -1,18 +1,13 @@
 package engine
 
-// RaiseOutside is SetOutside for a caller that holds shards, and so may wait for no other. It never
-// lowers the amount, and evicts only what is within reach. t is nil for a caller that holds nothing.
-// Borrowed values are invalid afterwards.
-func (e *Engine) RaiseOutside(t *Txn, n int64) {
+// FitOutsideHeld is FitOutside for a caller that holds shards, and so may wait for no other. It evicts
+// only what is within reach. t is nil for a caller that holds nothing. Borrowed values are invalid afterwards.
+func (e *Engine) FitOutsideHeld(t *Txn) {
 	if t == nil {
 		t = e.LockAny(0)
 		defer t.Unlock()
 	}
 	defer t.mutated()
-
-	for was := e.outside.Load(); was < n && !e.outside.CompareAndSwap(was, n); {
-		was = e.outside.Load()
-	}
 
 	// The ceiling follows the evictions down. Lowered at once, it would make each writer evict all the rest.
 	limit := e.allowed()

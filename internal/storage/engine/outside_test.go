@@ -23,9 +23,8 @@ func TestOutsideCountsAgainstTheLimit(t *testing.T) {
 	}
 	fill()
 	for _, outside := range []int64{1 << 20, 3 << 20, 0, 64 << 20} {
-		if err := e.SetOutside(outside); err != nil {
-			t.Fatal(err)
-		}
+		e.BookOutside(outside)
+		e.FitOutside()
 		want := limit - min(outside, limit/outsideShare)
 		if used := e.used.Load(); used > want {
 			t.Fatalf("%d bytes are used at once with %d outside, want at most %d", used, outside, want)
@@ -48,9 +47,6 @@ func TestOutsideCountsAgainstTheLimit(t *testing.T) {
 	if got := e.ceiling.Load(); got != limit {
 		t.Fatalf("a limit of %d with much outside leaves %d", 2*limit, got)
 	}
-	if err := e.SetOutside(-1); !errors.Is(err, errs.ErrConfig) {
-		t.Fatalf("a negative size: %v", err)
-	}
 	verifyAll(t, e)
 }
 
@@ -61,9 +57,8 @@ func TestOutsideUnderNoeviction(t *testing.T) {
 	for i := range 3000 {
 		mustSet(t, e, slotFor(i), keyFor(i), value, 0)
 	}
-	if err := e.SetOutside(2 << 20); err != nil {
-		t.Fatal(err)
-	}
+	e.BookOutside(2 << 20)
+	e.FitOutside()
 	var err error
 	for i := 3000; i < 3600 && err == nil; i++ {
 		err = e.Set(slotFor(i), keyFor(i), value, 0)
@@ -71,8 +66,7 @@ func TestOutsideUnderNoeviction(t *testing.T) {
 	if st := e.Stats(); !errors.Is(err, errs.ErrNoMemory) || st.Evicted > 0 || st.Keys < 3000 {
 		t.Fatalf("%v, %+v", err, st)
 	}
-	if err := e.SetOutside(0); err != nil {
-		t.Fatal(err)
-	}
+	e.BookOutside(0)
+	e.FitOutside()
 	mustSet(t, e, slotFor(4000), keyFor(4000), value, 0)
 }

@@ -407,7 +407,7 @@ func (e *Engine) weightOfCopy(b *body) (weight int) {
 }
 
 // AdmitPages returns the error that Splice is certain to end with while it builds pages, so that
-// nothing is evicted for them first. All arguments are lower bounds. outside is what SetOutside
+// nothing is evicted for them first. All arguments are lower bounds. outside is what BookOutside
 // will have taken from the entries by then.
 func (e *Engine) AdmitPages(size, weight, outside int) error {
 	if limit := e.MaxCollection(); size > limit {

@@ -59,7 +59,7 @@ type Stats struct {
 	FreeBytes  int64 // bytes of segments behind their records: open ones, and ends
 	SlackBytes int64 // memory of blocks that are free, beside ArenaBytes: kept, or between others
 
-	OutsideBytes int64 // of MaxBytes, what SetOutside took away
+	OutsideBytes int64 // of MaxBytes, what BookOutside took away
 	WindowBytes  int64 // filters of import windows, beside MaxBytes
 	FeedBytes    int64 // events that change feeds can hold, beside MaxBytes
 	Policy       string
@@ -85,7 +85,7 @@ func (e *Engine) SlotStats(slot uint16) SlotStats {
 // Stats returns the figures of the whole engine; it locks one shard after the
 // other.
 func (e *Engine) Stats() Stats {
-	r := Stats{WindowBytes: e.windows.Load() + e.offers.filterBytes.Load(), Policy: e.Policy(), Shards: len(e.shards)}
+	r := Stats{WindowBytes: e.WindowBytes(), Policy: e.Policy(), Shards: len(e.shards)}
 	c := e.reads.sum()
 	c.addTo(&r)
 	for s := range e.eachShard {

@@ -202,6 +202,8 @@ var Limits = []Limit{
 	{Path: "internal/node", Modules: []string{xSys}, NoStd: []string{"net/http"},
 		Why: "a node is the Handler of a server, and works without one for an embedder"},
 	{Path: "internal/node/footprint", NoStd: []string{"net", "context"}, NoGo: true,
+		Why: "it only measures the runtime, and sets its limit"},
+	{Path: "internal/node/ledger", NoStd: []string{"net", "context"}, NoGo: true,
 		Why: "when garbage is collected and when it counts is tested without a node or a real heap"},
 	{Path: "internal/node/hotspot", NoStd: []string{"net"},
 		Why: "what is done about hot keys reaches clients and peers through the node alone"},

@@ -115,7 +115,7 @@ type fixedRoom struct {
 }
 
 func (r *fixedRoom) Count(held func() int64) { r.held = held }
-func (r *fixedRoom) Reserve(n int64) bool    { return r.held()+n <= r.size }
+func (r *fixedRoom) Admit(n int64) bool      { return r.held()+n <= r.size }
 func (r *fixedRoom) Expect(int64)            {}
 func (r *fixedRoom) Mapped(int64)            {}
 
@@ -123,7 +123,7 @@ func TestLargeReplyWasRefusedForTheUnreadOneBeforeIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ln, value := newMemListener(), strings.Repeat("v", 2<<20)
 		s, _ := start(t, Options{Listener: ln, Handler: measuring{value: value}})
-		s.SetRoom(&fixedRoom{size: 3 << 20})
+		s.SetLedger(&fixedRoom{size: 3 << 20})
 		c := ln.dial(t, local)
 		c.send("MGET k\r\nMGET k\r\n")
 		pass(2 * stalledAfter)

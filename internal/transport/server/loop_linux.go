@@ -313,20 +313,6 @@ func (l *loop) prefetch() {
 	}
 }
 
-// slot is the i-th read buffer of a batch.
-func (l *loop) slot(i int) []byte {
-	l.share.slots = max(l.share.slots, i+1)
-	switch {
-	case l.slots[i] != nil:
-	case l.pool.has(slotSize): // a session that moved to a worker with one has put it there
-		l.slots[i] = l.pool.get(slotSize)[:slotSize:slotSize]
-	default:
-		at := i * slotShift % (slotRoom - slotSize)
-		l.slots[i] = make([]byte, slotRoom)[at : at+slotSize : at+slotSize]
-	}
-	return l.slots[i]
-}
-
 // readBuffer returns the session's own buffer or, if it has none, the loop's i-th. It returns nil
 // if the session has to end for lack of memory.
 func (c *loopConn) readBuffer(i int) []byte {

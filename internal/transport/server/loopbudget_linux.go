@@ -55,6 +55,20 @@ func (l *loop) emptyPool() {
 // batchLimit is for how many connections the loop may have read slots.
 func (l *loop) batchLimit() int { return min(max(l.pool.keep/slotSize, minBatch), maxBatch) }
 
+// slot is the i-th read buffer of a batch.
+func (l *loop) slot(i int) []byte {
+	l.share.slots = max(l.share.slots, i+1)
+	switch {
+	case l.slots[i] != nil:
+	case l.pool.has(slotSize): // a session that moved to a worker with one has put it there
+		l.slots[i] = l.pool.get(slotSize)[:slotSize:slotSize]
+	default:
+		at := i * slotShift % (slotRoom - slotSize)
+		l.slots[i] = make([]byte, slotRoom)[at : at+slotSize : at+slotSize]
+	}
+	return l.slots[i]
+}
+
 // putGrown is pool.putGrown. A loop with less than a full share falls back on the pool of all loops.
 func (l *loop) putGrown(b []byte) bool {
 	if kept := l.pool.putGrown(b); kept || cap(b) <= poolLarge || l.pool.keep == poolKeep {

@@ -1,17 +1,17 @@
 package server
 
-// Room is memory that buffers share with the entries of a node; see footprint.Room.
-type Room interface {
+// Ledger books the memory that buffers share with the entries of a node; see package ledger.
+type Ledger interface {
 	Count(held func() int64)
-	Reserve(n int64) bool
+	Admit(n int64) bool
 	Expect(n int64)
 	Mapped(n int64)
 }
 
-// SetRoom makes the server ask room before it makes a large buffer. Call it before Start.
-func (s *Server) SetRoom(room Room) {
-	s.room = room
-	room.Count(s.budget.held.Load)
+// SetLedger makes the server ask ledger before it makes a large buffer. Call it before Start.
+func (s *Server) SetLedger(ledger Ledger) {
+	s.ledger = ledger
+	ledger.Count(s.budget.held.Load)
 }
 
 // ConnectionBytes estimates what the connections hold beside their buffers.
@@ -30,18 +30,18 @@ func (s *Server) ConnectionBytes() int64 {
 
 // MakeRoom evicts, if need be, for n more bytes than the budget counts. No shard may be held.
 func (s *Server) MakeRoom(n int) {
-	if s.room != nil {
-		s.room.Expect(int64(n))
+	if s.ledger != nil {
+		s.ledger.Expect(int64(n))
 	}
 }
 
 // askRoom is MakeRoom for what can be refused. Peers never are, as in the budget.
 func (s *Session) askRoom(n int) bool {
-	if s.peer || s.srv.room == nil {
+	if s.peer || s.srv.ledger == nil {
 		s.srv.MakeRoom(n)
 		return true
 	}
-	return s.srv.room.Reserve(int64(n))
+	return s.srv.ledger.Admit(int64(n))
 }
 
 // region keeps a growing buffer outside the Go heap once it is large. There it grows without a
@@ -85,7 +85,7 @@ func (r *region) release(srv *Server, b []byte) {
 }
 
 func (s *Server) countMapped(more int) {
-	if s.room != nil {
-		s.room.Mapped(int64(more))
+	if s.ledger != nil {
+		s.ledger.Mapped(int64(more))
 	}
 }

@@ -58,8 +58,8 @@ type Options struct {
 	// read and write. The user "default" there replaces Password.
 	Users   []string
 	ACLFile string
-	// Room is as for SetRoom; it may be nil.
-	Room Room
+	// Ledger is as for SetLedger; it may be nil.
+	Ledger Ledger
 	// Unprotected accepts peers that are not on the loopback interface even
 	// without a password. Set it when a cluster secret protects the node.
 	Unprotected bool
@@ -177,7 +177,7 @@ type Server struct {
 
 	users       *acl.Users
 	failures    failures // of logins
-	unsupported unsupportedRoom
+	unsupported unsupportedLedger
 	maxClients  atomic.Int64
 
 	preAuth, normal, peer atomic.Pointer[resp.Limits]
@@ -190,7 +190,7 @@ type Server struct {
 	outboxes       outboxPool
 	largePool      largePool
 	pools          pools
-	room           Room          // or nil; never written after Start
+	ledger         Ledger        // or nil; never written after Start
 	replyBuffers   sync.Pool     // of *[]byte; see ReplyBuffer
 	largeReplyLock chan struct{} // capacity 1: held while a large reply is made
 	pause          pause
@@ -255,8 +255,8 @@ func New(o Options) (*Server, error) {
 	}
 	s.store, _ = o.Handler.(Store)
 	s.errands, _ = o.Handler.(Errands)
-	if o.Room != nil {
-		s.SetRoom(o.Room)
+	if o.Ledger != nil {
+		s.SetLedger(o.Ledger)
 	}
 	s.HoldAfter(time.Time{})
 	s.SetNotable(-1, -1, -1, false)
