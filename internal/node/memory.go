@@ -31,7 +31,7 @@ const (
 	poolShare     = 16
 	// trackingStep is by how much the table may grow between two looks where that displaces entries.
 	trackingStep = 8 << 20
-	// From crowdBytes on, connections and the table book ahead: they can grow faster than they are looked at.
+	// From crowdBytes on, pools, connections and the table book ahead: they can grow faster than they are looked at.
 	crowdBytes = 4 << 20
 )
 
@@ -98,7 +98,8 @@ func (m *memory) memoryLoop() {
 
 // bookStanding books what grows without asking.
 func (m *memory) bookStanding() {
-	m.ledger.Set(ledger.Pools, m.n.front.PoolBytes(), 0)
+	pools := m.n.front.PoolBytes()
+	m.ledger.Set(ledger.Pools, pools, aheadOf(pools, crowdBytes))
 	m.ledger.Set(ledger.Moves, m.moveBytes(m.n.transfer.Figures()), 0)
 
 	// A list that grows leaves garbage.

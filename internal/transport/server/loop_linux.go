@@ -383,8 +383,8 @@ func (c *loopConn) execute(data []byte, slot int) {
 
 // borrowReplyBuffer gives the session a reply buffer from the pool, unless it has one.
 func (c *loopConn) borrowReplyBuffer() {
-	if c.bulky > 0 && cap(c.s.w.Buf) == 0 {
-		c.bulky--
+	if (c.bulky > 0 || c.l.share.bulky) && cap(c.s.w.Buf) == 0 {
+		c.bulky -= min(c.bulky, 1)
 		c.s.w.Buf = c.sentBuffer()
 		if !c.book(false) {
 			c.s.w.Buf = nil
@@ -447,7 +447,7 @@ func (c *loopConn) scheduleFlush() {
 		c.largeReply = int32(min(len(c.s.w.Buf), math.MaxInt32))
 	}
 	if !c.inDirty {
-		c.l.scheduled += len(c.s.w.Buf)
+		c.l.schedule(c.s)
 		c.inDirty = true
 		c.l.dirty = append(c.l.dirty, c)
 	}

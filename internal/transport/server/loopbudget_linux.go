@@ -15,6 +15,7 @@ const (
 type poolShare struct {
 	slots    int       // how many read slots it has used
 	told     int       // the most bytes that it has kept, which pools.held counts
+	bulky    bool      // see schedule
 	lastUsed time.Time // for a read or a send
 }
 
@@ -67,6 +68,19 @@ func (l *loop) slot(i int) []byte {
 		l.slots[i] = make([]byte, slotRoom)[at : at+slotSize : at+slotSize]
 	}
 	return l.slots[i]
+}
+
+// schedule counts a session's replies towards the next flush. A loop that cannot keep a grown buffer
+// for each session passes one around: it sends from it at once, and after a long reply lends it to the
+// next session too. Many loops that each let buffers grow would outrun the collector.
+func (l *loop) schedule(s *Session) {
+	passes := l.pool.keep < maxGrown && cap(s.w.Buf) > keepSize && !s.relayed
+	l.share.bulky = passes && len(s.w.Buf) > poolLarge
+
+	l.scheduled += len(s.w.Buf)
+	if passes {
+		l.scheduled += flushAt
+	}
 }
 
 // putGrown is pool.putGrown. A loop with less than a full share falls back on the pool of all loops.
