@@ -151,7 +151,7 @@ func serve(ctx context.Context, out io.Writer, c *config.Config, self *inplace.P
 	if err != nil || node == nil {
 		return err
 	}
-	confinement.Beside(parts.Node.Engine().Vacant)
+	confinement.Beside(parts.Node.GarbageRoom)
 	defer sendAlerts(parts.Node.Collector(), c)()
 	beside, stopProxy, err := proxyBeside(ctx, out, c, node, parts.Node, parts.Node.Ledger(), ops, self)
 	if err != nil {

@@ -69,6 +69,14 @@ func (m *memory) Register(r *service.Registry) {
 // Ledger is for a second server in the node's process.
 func (n *Node) Ledger() *ledger.Ledger { return n.memory.ledger }
 
+// GarbageRoom returns by how much the runtime may exceed its grant until the next collection. Of memory
+// that is merely not filled yet it gets a quarter, since a bulk load may fill the rest before then.
+func (n *Node) GarbageRoom() int64 {
+	vacant := n.eng.Vacant()
+	booked := min(n.eng.Outside(), vacant)
+	return booked + (vacant-booked)/4
+}
+
 // memoryLoop balances the ledger. While nothing changes it sleeps. It ends with the node.
 func (m *memory) memoryLoop() {
 	n := m.n
