@@ -33,6 +33,9 @@ const (
 	trackingStep = 8 << 20
 	// From crowdBytes on, pools, connections and the table book ahead: they can grow faster than they are looked at.
 	crowdBytes = 4 << 20
+	// receiverBytes is two full batches of replicas. They are booked for mostReceivers at most.
+	receiverBytes = 512 << 10
+	mostReceivers = 12
 )
 
 // memory keeps the node's ledger.
@@ -109,6 +112,13 @@ func (m *memory) bookStanding() {
 	pools := m.n.front.PoolBytes()
 	m.ledger.Set(ledger.Pools, pools, aheadOf(pools, crowdBytes))
 	m.ledger.Set(ledger.Moves, m.moveBytes(m.n.transfer.Figures()), 0)
+
+	// A burst of writes fills the batches for all receivers at once, sooner than a measure would count them.
+	var batches int64
+	if m.n.o.Replicas > 0 {
+		batches = int64(min(m.n.View().Len()-1, mostReceivers)) * receiverBytes
+	}
+	m.ledger.Set(ledger.Replication, 0, aheadOf(batches, batches))
 
 	// A list that grows leaves garbage.
 	listed, _, _ := m.n.eng.Listed()

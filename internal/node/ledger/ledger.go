@@ -27,13 +27,14 @@ const (
 	Scripts                    // those that run beyond the default bounds
 	Changes                    // the list of changed keys, and its copies
 	Moves                      // slots whose entries are on their way
+	Replication                // batches for the holders of replicas
 	Training                   // of a dictionary
 	Rest                       // what nobody has booked
 	Purposes                   // their number
 )
 
 func (p Purpose) String() string {
-	return [Purposes]string{"buffers", "pools", "connections", "tracking", "scripts", "changes", "moves", "training", "rest"}[p]
+	return [Purposes]string{"buffers", "pools", "connections", "tracking", "scripts", "changes", "moves", "replication", "training", "rest"}[p]
 }
 
 const (
