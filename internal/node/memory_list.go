@@ -80,7 +80,7 @@ func (m *memory) listIsBurden(listed int64) bool {
 		return false
 	}
 
-	return engine.Slots*historyBytes+listed*restoredBytes > m.ledger.Free()
+	return engine.Slots*historyBytes+listed*restoredBytes+ledger.Margin > m.ledger.Free()
 }
 
 // bookToRestore makes room for reading the note of a warm file, which has a third more bytes

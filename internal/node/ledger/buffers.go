@@ -38,8 +38,8 @@ func (l *Ledger) Expect(n int64) {
 	}
 
 	need := l.leastFor(n)
-	if l.lacks(n+margin) && l.tidy(n >= urgent) {
-		need = max(need, l.excess(n+margin))
+	if l.lacks(n+Margin) && l.tidy(n >= urgent) {
+		need = max(need, l.excess(n+Margin))
 	}
 	l.awaited = true
 	l.setOutside(max(l.outside, min(need, l.o.Entries.MostOutside())))
@@ -52,7 +52,7 @@ func (l *Ledger) Expect(n int64) {
 // booked. Refusals go by that, so the largest command does not depend on what else the node is doing.
 func (l *Ledger) leastFor(n int64) int64 {
 	if l.o.Process != nil && l.o.Entries != (noEntries{}) {
-		n += margin
+		n += Margin
 	}
 	return round(l.countBuffers() + n + l.o.Base - l.o.Grant)
 }

@@ -42,8 +42,8 @@ const (
 	Step = 1 << 20
 	// So few bytes are small enough to wait for the next Balance.
 	small = 3 * Step
-	// margin comes on top of anything larger, for the garbage of the work that needs it.
-	margin = 4 * Step
+	// Margin comes on top of anything larger, for the garbage of the work that needs it.
+	Margin = 4 * Step
 	// urgent is the size that is worth a collection however recent the last one was.
 	urgent = 8 * Step
 )
@@ -117,7 +117,7 @@ func (l *Ledger) Set(p Purpose, held, ahead int64) {
 func (l *Ledger) Book(p Purpose, n int64) (giveBack func()) {
 	l.mu.Lock()
 	if n > small {
-		n += margin
+		n += Margin
 		if l.lacks(n) && l.tidy(true) {
 			l.meter.rest = l.measureRest()
 		}
@@ -140,11 +140,11 @@ func (l *Ledger) Grow(p Purpose, n int64) (booked, need int64) {
 	defer l.mu.Unlock()
 
 	vacant := l.o.Entries.Vacant()
-	if l.excess(n+margin) > vacant {
+	if l.excess(n+Margin) > vacant {
 		l.tidy(true)
 	}
 
-	need = l.excess(n + margin)
+	need = l.excess(n + Margin)
 	most := max(l.o.Entries.MostOutside(), l.o.Entries.Unused())
 	if need <= vacant {
 		return 0, 0
@@ -154,7 +154,7 @@ func (l *Ledger) Grow(p Purpose, n int64) (booked, need int64) {
 	}
 
 	// It gets more than it needs, so that the next allocations cost no collection.
-	wanted := min(need+max(margin, need/8), most)
+	wanted := min(need+max(Margin, need/8), most)
 	booked = max(0, wanted-l.overGrant())
 	l.accounts[p].booked += booked
 	l.setOutside(max(l.outside, l.owed()))
