@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
 // urgentLooks is at how many segments an urgent arrival looks for cold entries, before it makes
@@ -84,7 +85,7 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 			most--
 		}
 		if p.volatile {
-			most = min(most, levels-1) // keys without a deadline never go
+			most = min(most, rank.Worths-1) // keys without a deadline never go
 		}
 		switch {
 		case e.displace(p, most, looks):
@@ -99,15 +100,20 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 	}
 }
 
-// queueOfArrival returns the queue of a shaped write that has moved here. In a full engine a new
-// segment displaces a whole one. So an entry with reads takes what room the small queue has left,
-// whose eviction will promote it.
+// queueOfArrival returns the queue of a shaped write that has moved here.
 func (s *shard) queueOfArrival(w *write) int {
-	own, lane := w.heat.queue(), w.class*buckets+s.bucketOf(w)
-	if w.kind == gentleArrival && w.heat.level() >= levelProven+promoteFrom && s.e.Full() && !s.hasSpace(own, lane, w.size) && s.hasSpace(small, lane, w.size) {
+	lane := w.class*buckets + s.bucketOf(w)
+
+	switch {
+	case w.heat&rank.Sheltered != 0 && s.e.shelters():
+		return shelter
+	case w.heat.Level() == rank.Unread:
 		return small
+	case w.kind == gentleArrival && w.heat.Reads() > 0 && s.e.Full() && !s.hasSpace(main, lane, w.size) && s.hasSpace(small, lane, w.size):
+		return small // a new segment would displace a whole one, and the small queue will promote it
 	}
-	return own
+
+	return main
 }
 
 // worthOfArrival is the worth that an arrival will have once it is stored.
@@ -116,11 +122,11 @@ func (e *Engine) worthOfArrival(p *policy, a *Arrival) int {
 	if e.classes != nil {
 		class = e.classes.of(a.Key)
 	}
-	level := a.Heat.level()
-	if a.Type != TypeString && a.Deadline == 0 && e.LastingPercent() > 0 { // see lasting.go
-		level = levels - 1
+	heat := a.Heat &^ rank.Spared // that depends on this engine's share: lasting.go
+	if a.Type != TypeString && a.Deadline == 0 && e.sparesLasting(p) {
+		heat |= rank.Spared
 	}
-	return e.worthOf(p, class, p.rankOf(level, a.Deadline != 0))
+	return e.worthOf(p, class, p.rankOf(heat, a.Deadline != 0))
 }
 
 // addOnce is one attempt of AddToWindow, in one hold.

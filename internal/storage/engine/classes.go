@@ -190,30 +190,10 @@ func (s *shard) victimOf(class int) uint32 {
 			oldest[g.queue] = uint32(id)
 		}
 	}
-	if oldest[main] == 0 || oldest[small] != 0 && bytes[small]*100 > (bytes[small]+bytes[main])*s.e.smallShare() {
+	if oldest[main] == 0 || oldest[small] != 0 && bytes[small]*100 > (bytes[small]+bytes[main])*s.e.returns.SmallShare() {
 		return oldest[small]
 	}
 	return oldest[main]
-}
-
-// evictLowerClass evicts from another shard whose class to give memory next is below all
-// classes of this one, if the lock of one is free.
-func (s *shard) evictLowerClass(p *policy, now int64) bool {
-	t := s.e.classes
-	if t == nil || t.custom != nil {
-		return false
-	}
-	_, own := t.lowest(s.present.Load())
-	for range olderSamples {
-		o := s.e.lowestShard(t, s.rand.below(len(s.e.shards)), own)
-		if o == nil {
-			return false
-		}
-		if o != s && s.tryEvict(o, p, now) {
-			return true
-		}
-	}
-	return false
 }
 
 // lowestShard returns, from shard number first on, the one whose next class is

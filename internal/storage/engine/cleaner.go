@@ -75,3 +75,20 @@ func (e *Engine) idleCleaner() {
 		e.limitReached.Store(false)
 	}
 }
+
+// cleanFor is the cleaner's job for a shard that has taken memory. It evicts what the writer
+// would have evicted, only earlier.
+func (e *Engine) cleanFor(s *shard) {
+	for range cleanerSteps {
+		if !e.Evicts() || e.closed.Load() || e.lacks(e.headroom()) <= 0 {
+			return
+		}
+
+		s.mu.Lock()
+		done := s.makeRoom(rightsOfCleaner, 0)
+		s.unlock()
+		if !done {
+			return
+		}
+	}
+}

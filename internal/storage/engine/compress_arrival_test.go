@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
 // Nobody calls Compress at the receiver, which begins without a dictionary.
@@ -25,7 +26,7 @@ func TestArrivalsAreCompressedBeforeTheyDisplace(t *testing.T) {
 			if !taker.Window(slot).Open {
 				taker.OpenWindow(slot, 100)
 			}
-			heat := Heat((n-i)*levels/(n+1)) << timeBits // the hottest first
+			heat := Heat((n-i)*rank.Levels/(n+1)) << timeBits // the hottest first
 			taker.AddToWindow(slot, 0, Arrival{Key: keyFor(i), Value: row(i), Heat: heat})
 
 			holder.SetServing(slot, false)

@@ -2,8 +2,6 @@ package engine
 
 import (
 	"slices"
-
-	"github.com/ringcache/ringcache/internal/lib/errs"
 )
 
 // Some values are better left plain. A change of one part decodes and rewrites the whole, and so does
@@ -236,20 +234,4 @@ func (s *shard) restatement(k keyCopy, old loc, value []byte) write {
 	w.lo = r.lo & (1<<formShift - 1) &^ vlenMask
 
 	return w
-}
-
-// reserveToExpand is reserve that never waits, and gives up rather than evict the entry itself.
-func (s *shard) reserveToExpand(n int64) error {
-	e := s.e
-	p := *e.policy.Load()
-	p.keepsReplaced = true
-
-	for !e.tryReserve(n) {
-		now := e.now()
-		if !s.evictReplicas(now) && !s.evictByPolicy(&p, now) {
-			return errs.ErrNoMemory
-		}
-	}
-
-	return nil
 }

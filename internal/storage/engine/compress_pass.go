@@ -317,7 +317,7 @@ func (c *compressor) earnHotCredit(bytes int) {
 
 // spares reports whether a record stays plain for being hot. A copy has only its owner's heat.
 func (c *compressor) spares(s *shard, r record, now int64) bool {
-	if r.freq() < maxFreq || now-lastAccess(r, now) > hotWithin || c.hotCredit < 0 || s.slot(r.slot()).replica {
+	if !r.heat(false, tickOf(now)).Hot(maxFreq, hotWithin/1000) || c.hotCredit < 0 || s.slot(r.slot()).replica {
 		return false
 	}
 

@@ -181,7 +181,5 @@ func (s *shard) sampleResize(h uint64, l loc) {
 	if c.sample == nil {
 		return
 	}
-	if id := c.sample.find(h); id != 0 {
-		c.sample.resize(id, uint32(s.chargeOf(s.e.arena.record(l))))
-	}
+	c.sample.Resize(h, uint32(s.chargeOf(s.e.arena.record(l))))
 }

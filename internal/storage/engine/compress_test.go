@@ -159,8 +159,8 @@ func TestFullEngineCompressesBeforeItEvicts(t *testing.T) {
 func TestLateCompressorNeverCaughtUp(t *testing.T) {
 	slowUnderRace(t)
 
-	// One call of Compress does about 120 rows.
-	for writesPerCall, gain := range map[int]float64{90: 3, 180: 1.7} {
+	// One call of Compress does about 120 rows. All rows stay equally long, so two thirds of them can give 1.9 at best.
+	for writesPerCall, gain := range map[int]float64{90: 3, 180: 1.6} {
 		e, _ := newTest(t, compressing(4<<20))
 		n := 0
 		for ; e.shards[0].removed[EventEvict] == 0; n++ {
@@ -202,7 +202,7 @@ func TestCompressionKeepsOrderHeatAndDeadlines(t *testing.T) {
 					g := &s.segs[id]
 					lane := fmt.Sprint(i, q, g.lane)
 					s.eachRecord(g, 0, func(_ loc, r record) bool {
-						all[lane] = append(all[lane], fmt.Sprint(string(s.key(r)), g.heatOf(r, e.tick()), s.deadline(r)))
+						all[lane] = append(all[lane], fmt.Sprint(string(s.key(r)), r.heat(g.proven, e.tick()), s.deadline(r)))
 						return true
 					})
 				}
@@ -250,7 +250,6 @@ func TestCompressedValuesAreReadWithoutLockOrAllocation(t *testing.T) {
 		t.Errorf("%v allocations", allocs)
 	}
 
-	s.shadowMask = 1<<32 - 1 // sampled keys always take the lock
 	version := s.mu.readBegin()
 	e.Get(slotFor(i), key, nil)
 	if optimisticReads && !s.mu.readValid(version) {

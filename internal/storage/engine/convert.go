@@ -139,7 +139,7 @@ func (c *conversion) copySegment(s *shard, g *segment) error {
 		if dead || expired(s.deadline(r), now) {
 			continue
 		}
-		if err := c.copyRecord(s, r, Arrival{DB: c.old.dbOf(r), Type: r.typ(), Deadline: s.deadline(r), Heat: g.heatOf(r, tickOf(now))}, now); err != nil {
+		if err := c.copyRecord(s, r, Arrival{DB: c.old.dbOf(r), Type: r.typ(), Deadline: s.deadline(r), Heat: r.heat(g.proven, tickOf(now))}, now); err != nil {
 			return err
 		}
 	}

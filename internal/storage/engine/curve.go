@@ -4,13 +4,16 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/curve"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
 // The miss-ratio curve says how many reads would hit under other memory limits.
 //
 // Keys whose hash is below a threshold are a sample (SHARDS: Waldspurger et al. 2015). Their reads,
 // writes and deletions drive one model of the cache for each of CurveFactors, whose size is scaled
-// down like the keys (curve_model.go). Models are needed because S3-FIFO has no stack distance.
+// down like the keys (package curve). Models are needed because S3-FIFO has no stack distance.
 //
 // Only differences are estimated: the reads that a model answers otherwise than the engine has.
 // They are added to the engine's exact counts. So a key that always hits or always misses adds no
@@ -23,11 +26,11 @@ import (
 func CurveFactors() [curveSizes]float64 { return [...]float64{0.25, 0.5, 0.75, 1, 1.5, 2, 4} }
 
 const (
-	curveSizes = 7
+	curveSizes = curve.Sizes
 	curveOwn   = 3 // where the factor is 1
 
 	// The sample has one key for each bytesPerSampled of the limit, within these bounds.
-	minSampled, maxSampled = 1 << 10, 1 << 15
+	minSampled, maxSampled = 1 << 10, curve.MaxKeys
 	bytesPerSampled        = 1 << 10
 	// A node that compresses moves several times as many keys in a restart, for which it needs the heap.
 	// A small one would evict a tenth of its entries to keep a full sample, so it has a sparser one.
@@ -61,18 +64,19 @@ type curveCounts struct {
 	extra        [curveSizes]float64 // misses of each model beyond the engine's, scaled to all keys
 }
 
-// curve is the sample of an engine.
-type curve struct {
+// curveState is the sample of an engine.
+type curveState struct {
 	// Hashes below these are sampled. readsBelow is 0 or writesBelow. Both change under mu.
 	readsBelow, writesBelow atomic.Uint64
 	_                       [cacheLine]byte
 
-	mu        sync.Mutex // the last lock to be taken but for a tally's
-	sample    *keySample // nil until the first write
-	credit    int64      // requests that may still be sampled
-	credited  int64      // when credit was last given
-	fill      float64    // 0 until it has been measured
-	fills     int        // measurements of it
+	mu        sync.Mutex    // the last lock to be taken but for that of rank.Returns
+	sample    *curve.Sample // nil until the first write
+	mostUsed  int64         // the most memory that the engine has used since that began
+	credit    int64         // requests that may still be sampled
+	credited  int64         // when credit was last given
+	fill      float64       // 0 until it has been measured
+	fills     int           // measurements of it
 	writes    int
 	limit     int64 // and policy: under which the periods were counted
 	policy    *policy
@@ -91,7 +95,7 @@ func (e *Engine) openCurve() {
 }
 
 // setThreshold samples the hashes below a number. mu is held.
-func (c *curve) setThreshold(e *Engine, below uint64) {
+func (c *curveState) setThreshold(e *Engine, below uint64) {
 	c.writesBelow.Store(below)
 	if e.used.Load() < e.allowed()/curveRestShare {
 		below = 0
@@ -102,7 +106,7 @@ func (c *curve) setThreshold(e *Engine, below uint64) {
 }
 
 // share is the part of all keys that is sampled.
-func (c *curve) share() float64 { return float64(c.writesBelow.Load()) / (1 << 64) }
+func (c *curveState) share() float64 { return float64(c.writesBelow.Load()) / (1 << 64) }
 
 // sampleRead tells the models of a read of a sampled key. l is 0 for a miss.
 func (s *shard) sampleRead(h uint64, l loc, r record) {
@@ -113,11 +117,11 @@ func (s *shard) sampleRead(h uint64, l loc, r record) {
 	if !c.admit(s.e, h, now) {
 		return
 	}
-	var found entryFacts
+	var found curve.Entry
 	if l != 0 {
-		found = factsOf(s.chargeOf(r), s.deadline(r), now)
+		found = factsOf(s.chargeOf(r), s.deadline(r), now, s.familyOf(r))
 	}
-	hits, known := c.sample.read(h, found, now)
+	hits, known := c.sample.Read(h, found, now)
 	if !known {
 		return
 	}
@@ -150,33 +154,34 @@ func (s *shard) sampleChange(m *mutation) {
 	}
 	switch m.effect {
 	case refused: // a larger cache may have room
-		c.sample.write(m.h, factsOf(s.e.arena.charge(headBytes, len(m.key), len(m.value)), m.deadline, now), false, now)
+		c.sample.Write(m.h, factsOf(s.e.arena.charge(headBytes, len(m.key), len(m.value)), m.deadline, now, 0), false, now)
 	case created, updated:
 		c.measureFill(s)
 		if l, r := s.find(m.slot, m.tag, m.h, m.key); l != 0 {
-			c.sample.write(m.h, factsOf(s.chargeOf(r), s.deadline(r), now), m.event == EventTTL, now)
+			c.sample.Write(m.h, factsOf(s.chargeOf(r), s.deadline(r), now, s.familyOf(r)), m.event == EventTTL, now)
 		}
 	default:
-		c.sample.remove(m.h)
+		c.sample.Remove(m.h)
 	}
 }
 
-func factsOf(charge, deadline, now int64) entryFacts {
-	f := entryFacts{bytes: uint32(charge)}
+func factsOf(charge, deadline, now int64, family rank.Family) curve.Entry {
+	f := curve.Entry{Bytes: uint32(charge), Family: family}
 	if deadline != 0 {
-		f.ttl = max(deadline-now, 1)
+		f.TTL = max(deadline-now, 1)
 	}
 	return f
 }
 
 // admit makes the sample ready for one request, and reports whether its key is still sampled.
-func (c *curve) admit(e *Engine, h uint64, now int64) bool {
+func (c *curveState) admit(e *Engine, h uint64, now int64) bool {
 	below := c.writesBelow.Load()
 	if below == 0 { // EndCurve has come between
 		return false
 	}
-	if c.sample == nil || c.sample.outlived(now) || c.oversized(e) {
-		c.sample = newSample(now, len(e.shards))
+	if c.sample == nil || c.sample.Outlived(now) || c.oversized(e) {
+		c.sample = curve.New(now)
+		c.mostUsed = 0
 	}
 	if now > c.credited {
 		c.credit = min(c.credit+min(now-c.credited, curvePeriod)*curveRate/1000, curveBurst)
@@ -185,41 +190,42 @@ func (c *curve) admit(e *Engine, h uint64, now int64) bool {
 	c.credit--
 	if c.credit < 0 {
 		below, c.credit = below/2+1, curveRate
-		c.sample.keepBelow(below)
+		c.sample.KeepBelow(below)
 	}
-	c.sample.mostUsed = max(c.sample.mostUsed, e.used.Load())
-	for c.sample.count >= c.mostKeys(e) {
+	c.mostUsed = max(c.mostUsed, e.used.Load())
+	for c.sample.Keys() >= c.mostKeys(e) {
 		below -= below / 8
-		c.sample.keepBelow(below)
+		c.sample.KeepBelow(below)
 	}
 	c.setThreshold(e, below)
 	fill, limit := c.fill, e.limit.Load()
 	if fill == 0 {
 		fill = usualFill
 	}
-	c.sample.policy = e.policy.Load()
+	p := e.policy.Load()
+	c.sample.Policy = curve.Policy{Evicts: p.evicts || p.volatile, Probes: p.probes, Verdict: p.verdict}
 	beside := float64(limit - e.allowed()) // the process needs it under any limit
 	for i, factor := range CurveFactors() {
 		room := max(factor*float64(limit)-beside, factor*float64(limit)/2)
 		if i == curveOwn {
 			room = float64(limit) - beside
 		}
-		c.sample.models[i].room = int64(min(room*fill*c.share(), unlimited))
+		c.sample.SetRoom(i, int64(min(room*fill*c.share(), unlimited)))
 	}
 	return h < below
 }
 
 // mostKeys bounds the sample, which reaches its full size when half of the memory has been in use.
 // If it grew sooner, it would spend time and memory on keys that it has to drop as the engine fills.
-func (c *curve) mostKeys(e *Engine) int {
+func (c *curveState) mostKeys(e *Engine) int {
 	full := e.fullSample()
-	part := min(2*float64(c.sample.mostUsed)/float64(max(e.allowed(), 1)), 1)
+	part := min(2*float64(c.mostUsed)/float64(max(e.allowed(), 1)), 1)
 	return max(int(part*float64(full)), minSampled)
 }
 
 // oversized reports whether the sample has grown before there was a compression rule. Only a new one frees memory.
-func (c *curve) oversized(e *Engine) bool {
-	return e.Compressing() && int64(len(c.sample.keys)) > 2*max(e.fullSample(), minSampled)
+func (c *curveState) oversized(e *Engine) bool {
+	return e.Compressing() && int64(c.sample.MostKeys()) > 2*max(e.fullSample(), minSampled)
 }
 
 // fullSample returns the number of sampled keys in a full engine.
@@ -235,7 +241,7 @@ func (e *Engine) fullSample() int64 {
 
 // measureFill learns from a shard of a full engine which part of the limit holds entries. The
 // rest is index, dead bytes and open segments.
-func (c *curve) measureFill(s *shard) {
+func (c *curveState) measureFill(s *shard) {
 	e := s.e
 	c.writes++
 	used, allowed := e.used.Load(), e.allowed()
@@ -289,7 +295,7 @@ func (e *Engine) Curve() Curve {
 	out := Curve{Millis: now - c.last.began, Hits: st.Hits - c.last.hits}
 	out.Reads = out.Hits + st.Misses - c.last.misses
 	if c.sample != nil && c.readsBelow.Load() != 0 {
-		out.SampledKeys = c.sample.models[curveOwn].keys()
+		out.SampledKeys = c.sample.Held(curveOwn)
 	}
 	if out.Reads == 0 {
 		return out
@@ -321,7 +327,7 @@ func (e *Engine) tendCurve() {
 }
 
 // rotate begins a new period if it is time, and forgets the earlier ones if they no longer apply.
-func (c *curve) rotate(e *Engine, st *Stats, now int64) {
+func (c *curveState) rotate(e *Engine, st *Stats, now int64) {
 	limit, policy := e.limit.Load(), e.policy.Load()
 	fresh := curveCounts{began: now, hits: st.Hits, misses: st.Misses}
 	switch below := c.writesBelow.Load(); {
@@ -333,7 +339,7 @@ func (c *curve) rotate(e *Engine, st *Stats, now int64) {
 	case now-c.now.began >= curvePeriod:
 		c.last, c.now = c.now, fresh
 		rested := c.credit+(now-c.credited)*curveRate/1000 >= curveBurst-curveRate
-		if c.sample != nil && c.sample.count < c.mostKeys(e)/4 && rested { // the keys or the load have shrunk
+		if c.sample != nil && c.sample.Keys() < c.mostKeys(e)/4 && rested { // the keys or the load have shrunk
 			c.setThreshold(e, below+min(below, math.MaxUint64-below))
 		}
 	}

@@ -84,32 +84,12 @@ func TestCurvePredictsHalfAndTwiceTheMemory(t *testing.T) {
 	}
 }
 
-// checkSample compares the sums of the models with their queues.
+// checkSample holds the sample to its bound.
 func checkSample(t *testing.T, e *Engine) {
 	t.Helper()
 	s := e.curve.sample
-	if s.count > e.curve.mostKeys(e) {
-		t.Errorf("%d keys are sampled", s.count)
-	}
-	inSome := map[uint16]bool{}
-	for i := range s.models {
-		for queue, q := range s.models[i].queues {
-			keys, bytes := 0, int64(0)
-			for id := q.oldest; id != 0; id = s.keys[id].places[i].newer {
-				keys++
-				bytes += int64(s.keys[id].bytes)
-				inSome[id] = true
-				if k := &s.keys[id]; k.states[i].queue() != queue || s.find(k.hash) != id {
-					t.Fatalf("model %d, queue %d has %+v", i, queue, *k)
-				}
-			}
-			if keys != q.keys || bytes != q.bytes {
-				t.Errorf("model %d, queue %d has %d keys and %d bytes, but counts %+v", i, queue, keys, bytes, q)
-			}
-		}
-	}
-	if len(inSome) != s.count {
-		t.Errorf("the models have %d keys, the sample counts %d", len(inSome), s.count)
+	if s.Keys() > e.curve.mostKeys(e) {
+		t.Errorf("%d keys are sampled", s.Keys())
 	}
 }
 
@@ -204,7 +184,7 @@ func TestNearlyEmptyEngineDoesNotSampleEveryKey(t *testing.T) {
 	}
 
 	checkSample(t, e)
-	if keys := e.curve.sample.count; keys < minSampled/2 || keys > minSampled {
+	if keys := e.curve.sample.Keys(); keys < minSampled/2 || keys > minSampled {
 		t.Errorf("%d keys are sampled, want nearly %d", keys, minSampled)
 	}
 }
@@ -215,7 +195,7 @@ func TestSampleTookTheHeapOfASmallCompressedNode(t *testing.T) {
 		for i := range 30_000 {
 			mustSet(t, e, slotFor(i), keyFor(i), row(i), 0)
 		}
-		return len(e.curve.sample.keys) - 1
+		return e.curve.sample.MostKeys()
 	}
 
 	without := sampledAfterFill()

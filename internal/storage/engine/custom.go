@@ -65,12 +65,12 @@ func (s *shard) judge(l loc, r record, now int64, round int) (verdict eviction.V
 }
 
 // leastScore is the score of the segment to leave next.
-func leastScore(s *shard) (int64, bool) {
+func leastScore(s *shard) int64 {
 	id := byScore(s)
 	if id == 0 {
-		return 0, false
+		return maxTime
 	}
-	return s.score(&s.segs[id], s.e.now()), true
+	return s.score(&s.segs[id], s.e.now())
 }
 
 // ask returns the lane in which a record stays, if it does.

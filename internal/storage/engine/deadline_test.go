@@ -41,7 +41,7 @@ func TestSweepGoesOnInASegmentThatWasCleaned(t *testing.T) {
 			}
 		}
 		s.mu.Lock()
-		s.evictSome(s.walkSeg, e.policy.Load(), c.now(), 0, unbounded, unbounded)
+		emptySegment(s, s.walkSeg, e.policy.Load(), c.now())
 		s.unlock()
 		for range 30 {
 			e.Sweep()
@@ -83,7 +83,7 @@ func TestDeadlinesAreExactAcrossEras(t *testing.T) {
 				s := &e.shards[i]
 				s.mu.Lock()
 				if id := oldestSegment(s); id != 0 {
-					s.evictSome(id, policyNamed("noeviction"), e.now(), 0, unbounded, unbounded)
+					emptySegment(s, id, policyNamed("noeviction"), e.now())
 				}
 				s.unlock()
 			}

@@ -203,7 +203,7 @@ func (e *Engine) Trace(slot uint16, name []byte) Trace {
 	if d.horizon != 0 {
 		tr.Horizon, tr.Forgotten = d.timeOf(d.horizon), d.forgotten
 		tr.Forgotten[0] = 0
-		tr.Ghost = d.forgotten[CauseEvicted] > 0 && t.s.ghostOf(h) != nil
+		tr.Ghost = d.forgotten[CauseEvicted] > 0 && t.s.ghosts.find(&t.s.e.arena, h) != nil
 	}
 	return tr
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/ringcache/ringcache/eviction"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
 // An entry that arrives from another node or from a warm file is no request, and must not count
@@ -20,9 +21,9 @@ import (
 var errNoneUnused = errors.New("no memory is unused")
 
 const (
-	// ranks is how many ranks one class has: the levels, and above them the levels of the entries
+	// ranks is how many ranks one class has: the worths, and above them those of the entries
 	// that volatile policies never evict.
-	ranks = 2 * levels
+	ranks = 2 * rank.Worths
 	// surveyPart is the part of all segments, as a divisor, that may be begun before the coldest
 	// ones are looked for anew. That keeps the cost of looking constant per segment.
 	surveyPart = 64
@@ -46,11 +47,11 @@ type candidate struct {
 }
 
 // rankOf orders the entries of one class: the lowest is displaced first.
-func (p *policy) rankOf(level int, volatile bool) int {
+func (p *policy) rankOf(h Heat, volatile bool) int {
 	if p.volatile && !volatile {
-		return levels + level
+		return rank.Worths + h.Worth()
 	}
-	return level
+	return h.Worth()
 }
 
 // worthOf orders all entries: by class where the policy has classes, and then by rank.
@@ -64,27 +65,9 @@ func (e *Engine) worthOf(p *policy, class, rank int) int {
 // leastRank is a rank that no record of the segment is below.
 func (g *segment) leastRank() int {
 	if g.proven {
-		return max(int(g.floor), levelProven)
+		return max(int(g.floor), rank.Proven)
 	}
 	return int(g.floor)
-}
-
-// reserveUnused takes n bytes for an arrival. It leaves the cleaner its headroom, which that
-// would otherwise restore by the policy.
-func (s *shard) reserveUnused(n int64) error {
-	e := s.e
-	for {
-		room := e.ceiling.Load()
-		if e.limitReached.Load() && e.policy.Load().evicts {
-			room -= e.headroom()
-		}
-		if e.used.Load()+n <= room && e.tryReserve(n) {
-			return nil
-		}
-		if !s.evictReplicas(e.now()) && !s.reclaim(fullShare) {
-			return errNoneUnused
-		}
-	}
 }
 
 // displace removes some of the coldest entries and reports whether it could: they must not be
@@ -177,8 +160,6 @@ func (s *shard) nominate(d *displacer, p *policy) {
 			turn = g.latest
 		} else if g.lent { // their previous owner still has them
 			turn = int64(g.born)
-		} else if g.queue == shelter {
-			turn += maxTime / 4
 		}
 		d.coldest = append(d.coldest, candidate{s, uint32(id), g.born, turn})
 	}
@@ -193,13 +174,8 @@ func (s *shard) displaceIn(c candidate, p *policy, rank int) bool {
 	if s.reclaim(fullShare) {
 		return true
 	}
-	g, now, floor := &s.segs[c.id], s.e.now(), ranks
-	rankOf := func(r record) int {
-		if r.lasting() && s.e.LastingPercent() > 0 {
-			return p.rankOf(levels-1, false)
-		}
-		return p.rankOf(g.levelOf(r), r.form() != formNone)
-	}
+	g, floor := &s.segs[c.id], ranks
+	rankOf := func(r record) int { return p.rankOf(s.heatOf(g, r, 0), r.form() != formNone) }
 	s.eachRecord(g, 0, func(_ loc, r record) bool {
 		floor = min(floor, rankOf(r))
 		return floor > rank
@@ -208,7 +184,7 @@ func (s *shard) displaceIn(c candidate, p *policy, rank int) bool {
 		g.floor = uint8(floor)
 		return false
 	}
-	hotter := policy{probes: p.probes, spares: func(r record) bool { return rankOf(r) > rank }}
-	s.evictSome(c.id, &hotter, now, 0, unbounded, unbounded)
+	ev := evictor{policy: p, now: s.e.now(), keeps: func(r record) bool { return rankOf(r) > rank }}
+	ev.empty(s, c.id, unbounded, unbounded)
 	return true
 }

@@ -8,9 +8,10 @@ import (
 
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
-const hottest = Heat(levels-1) << timeBits
+const hottest = Heat(rank.Levels-1) << timeBits
 
 // crowd is an engine of 1 MiB with windows in all slots, whose keys are numbers.
 type crowd struct {
@@ -120,13 +121,13 @@ func TestPromotedKeysWereTakenForUnread(t *testing.T) {
 	c.write(0, n+n/4)
 	c.write(1e6, n/50)
 	c.read(1e6, n/50, 1)
-	c.write(2e6, n/2)
+	c.write(2e6, n+n/4) // all older keys go first
 	tx := c.e.LockAny(1_000_000 % crowdSlots)
-	level := tx.Heat(keyFor(1e6)).level()
+	level := tx.Heat(keyFor(1e6)).Level()
 	tx.Unlock()
 	c.open()
 	c.flood(3e6, 2*n, 0)
-	if left := c.count(1e6, n/50, 1); left != n/50 || level != levelProven {
+	if left := c.count(1e6, n/50, 1); left != n/50 || level != rank.Proven {
 		t.Errorf("%d of %d are left, from level %d", left, n/50, level)
 	}
 }
@@ -147,7 +148,7 @@ func TestArrivalAmongHotterKeys(t *testing.T) {
 	c.open()
 	c.flood(0, 2*c.fits(), hottest)
 	before := c.e.Stats()
-	c.flood(1e6, 1000, levelRead<<timeBits)
+	c.flood(1e6, 1000, rank.Read<<timeBits)
 	after := c.e.Stats()
 	if stored := c.count(1e6, 1000, 1); after.Keys != before.Keys+int64(stored) || after.Evicted != before.Evicted+int64(1000-stored) || stored > 200 {
 		t.Errorf("%d were stored; %d keys and %d evictions before, %d and %d after", stored, before.Keys, before.Evicted, after.Keys, after.Evicted)
@@ -208,12 +209,12 @@ func TestArrivalsKeepThePromisesOfPolicies(t *testing.T) {
 func TestHeatArrivesAsItLeft(t *testing.T) {
 	c := newCrowd(t, Options{}, 10)
 	c.open()
-	for i, h := range []Heat{0, 7, 1<<10 | 1023, 2<<10 | 5, 3 << 10, 4<<10 | 600, 63 << 10} {
+	for i, h := range []Heat{0, 7, 1<<10 | 1023, 2<<10 | 5, 3 << 10, 4<<10 | 600, 7 << 10, 1<<13 | 2<<10} {
 		c.flood(i, 1, h)
 		tx := c.e.LockAny(uint16(i))
 		got := tx.Heat(keyFor(i))
 		tx.Unlock()
-		if want := min(h, 4<<10|h&1023); got != want {
+		if want := min(h, 4<<10|h&(1<<13|1023)); got != want {
 			t.Errorf("%#x became %#x, want %#x", h, got, want)
 		}
 	}
@@ -248,11 +249,11 @@ func TestAWarmFileMadeUnreadKeysProven(t *testing.T) {
 	c.write(0, n)
 	c.read(n*9/10, n/10, 2)
 	c.write(n, n/2)
-	count := func() (keys [levels]int) {
+	count := func() (keys [rank.Levels]int) {
 		for i := range n + n/2 {
 			if slot := uint16(i % crowdSlots); has(c.e, slot, keyFor(i)) {
 				tx := c.e.LockAny(slot)
-				keys[tx.Heat(keyFor(i)).level()]++
+				keys[tx.Heat(keyFor(i)).Level()]++
 				tx.Unlock()
 			}
 		}
@@ -261,7 +262,7 @@ func TestAWarmFileMadeUnreadKeysProven(t *testing.T) {
 	before := count()
 	mustClose(t, c.e)
 	c.e = reopen(t, path, o)
-	if after := count(); after != before || before[levelProven] == 0 || before[levelUnread] < n/2 {
+	if after := count(); after != before || before[rank.Proven] == 0 || before[rank.Unread] < n/2 {
 		t.Errorf("keys by level: %v, and %v before the restart", after, before)
 	}
 }

@@ -3,7 +3,7 @@
 // counts, changes and the import window. It never deals with networks, topology or RESP; the
 // caller passes the slot with every key. Values are copied in, and appended or lent out.
 //
-// Start reading at get.go, set.go and evict.go. DESIGN.md lists the other files.
+// Start reading at get.go, set.go and room.go. DESIGN.md lists the other files.
 //
 // Concurrency: slots are spread over shards, each with one lock. The time for which a lock is
 // held is called a hold. Get usually takes no lock. A caller has at most one Txn at a time and
@@ -25,6 +25,7 @@ import (
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
 const (
@@ -134,7 +135,7 @@ type Engine struct {
 	replicaShare float64 // see Options
 	hitSample    hitSample
 
-	curve     curve
+	curve     curveState
 	displacer displacer
 
 	maxCollection  atomic.Int64
@@ -147,7 +148,7 @@ type Engine struct {
 
 	compression compression
 
-	tally   tally
+	returns rank.Returns
 	logs    changeLogs
 	offers  offerCounts
 	latches atomic.Int64 // of all shards
@@ -222,7 +223,6 @@ func New(o Options) (*Engine, error) {
 	e.arena.Bound(e.ceiling.Load())
 	e.policy.Store(policyNamed(o.Policy))
 	e.picks.Store(o.Seed)
-	e.tally.best = shareAtFirst
 	for i := range e.shards {
 		e.shards[i].init(e, i, o.Seed)
 	}

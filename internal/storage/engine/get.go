@@ -101,7 +101,10 @@ func (e *Engine) getOptimistic(s *shard, slot uint16, db DB, h uint64, key, dst 
 	}
 	tag := e.swaps.Load().tagOf(db) // a swap holds all shards, so the version covers it
 	h ^= salt(tag)
-	if uint32(h)&s.shadowMask == 0 || h < e.curve.readsBelow.Load() || s.withholding.Load() != 0 {
+	if e.returns.Samples(h) {
+		e.returns.Read(h)
+	}
+	if h < e.curve.readsBelow.Load() || s.withholding.Load() != 0 {
 		return dst, 0, readNeedsLock
 	}
 	r, value, result := e.findOptimistic(s, c, slot, h, key)
@@ -259,8 +262,8 @@ func (e *Engine) getLocked(s *shard, slot uint16, db DB, h uint64, key, dst []by
 	if l != 0 && s.withholds(slot, db, key) {
 		l = 0
 	}
-	if uint32(h)&s.shadowMask == 0 {
-		s.sample(h, true)
+	if e.returns.Samples(h) {
+		e.returns.Read(h)
 	}
 	if h < e.curve.readsBelow.Load() {
 		s.sampleRead(h, l, r)

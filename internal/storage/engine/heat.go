@@ -1,59 +1,52 @@
 package engine
 
-// Heat is what the policies know of an entry's use, in a form that means the same on every node:
-// a level, and in the lowest timeBits the seconds since the last access. It is sent to other
-// nodes, so the numbers must not change. The zero value is that of an entry just written.
-type Heat uint16
+import "github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 
-// The levels of heat. A read raises the level, and an eviction that spares the entry lowers it.
-const (
-	levelUnread = iota // nobody is known to have read it
-	levelProven        // it has survived an eviction, which used up its reads
-	levelRead          // it has one read to its credit; each further one is a level more
-	levels      = levelRead + maxFreq
-)
+// Heat is the rank of an entry, which travels with it.
+type Heat = rank.Heat
 
-func (h Heat) level() int { return min(int(h>>timeBits), levels-1) }
+// usageBits are the reads and the time of access in a header.
+const usageBits = 1<<formShift - 1<<timeShift
 
-// header returns the frequency and last access of a record that has this heat at a tick.
-func (h Heat) header(tick uint32) uint32 {
-	freq := max(h.level()-levelProven, 0)
-	return uint32(freq)<<freqShift | (tick-uint32(h))&(1<<timeBits-1)<<timeShift
-}
+// heatOf ranks a record of g at a tick. Whoever has to choose among entries asks here.
+func (s *shard) heatOf(g *segment, r record, tick uint32) Heat {
+	h := r.heat(g.proven, tick)
 
-// queue returns the queue of an entry that arrives with this heat.
-func (h Heat) queue() int {
-	if h.level() == levelUnread {
-		return small
-	}
-	return main
-}
-
-// levelOf returns the level of a record of g.
-func (g *segment) levelOf(r record) int {
 	switch {
-	case r.freq() > 0:
-		return levelProven + r.freq()
-	case g.proven:
-		return levelProven
+	case r.lasting() && s.e.sparesLasting(s.e.policy.Load()):
+		h |= rank.Spared
+	case g.queue == shelter && !s.flooded:
+		h |= rank.Sheltered
+	case g.queue == small && s.e.shelters() && s.e.returns.Seldom(s.familyOf(r)):
+		h |= rank.Sheltered
 	}
-	return levelUnread
+
+	return h
 }
 
-// heatOf returns the heat of a record of g at a tick.
-func (g *segment) heatOf(r record, tick uint32) Heat {
-	idle := (tick - r.lo>>timeShift) & (1<<timeBits - 1)
-	return Heat(g.levelOf(r))<<timeBits | Heat(idle)
+// heat is heatOf without the marks, for those to whom only use matters.
+func (r record) heat(proven bool, tick uint32) Heat {
+	return rank.Of(r.freq(), proven, tick-r.lo>>timeShift)
 }
 
-// setHeat gives a record that stays in its place another heat. A record cannot be proven by
-// itself, so it gets one read instead.
-func (s *shard) setHeat(l loc, r record, h Heat) {
+func (s *shard) familyOf(r record) rank.Family {
+	return rank.FamilyOf(s.key(r), s.sizeOfValue(r), int(r.typ()))
+}
+
+// usageOf returns the usageBits of a record with so many reads, the last at a tick.
+func usageOf(reads int, tick uint32) uint32 {
+	return uint32(reads)<<freqShift | tick%(1<<timeBits)<<timeShift
+}
+
+// setHeat gives a record that stays in its place another heat, as of a tick.
+func (s *shard) setHeat(l loc, r record, h Heat, tick uint32) {
 	g := &s.segs[s.segOf(l)]
-	if h.level() == levelProven && !g.proven {
-		h += 1 << timeBits
+	reads := h.AsReads()
+	if h.Worth() == rank.Proven && g.proven && !s.slot(r.slot()).replica {
+		reads = 0
 	}
-	write32(r.p, r.lo&^(1<<formShift-1<<timeShift)|h.header(s.e.tick()))
+
+	write32(r.p, r.lo&^usageBits|usageOf(reads, tick-min(h.Idle(), rank.MaxIdle)))
 	g.floor = 0
 }
 
@@ -63,7 +56,7 @@ func (t *Txn) Heat(key []byte) Heat {
 	if l == 0 {
 		return 0
 	}
-	return t.s.segs[t.s.segOf(l)].heatOf(r, t.s.e.tick())
+	return t.s.heatOf(&t.s.segs[t.s.segOf(l)], r, t.s.e.tick())
 }
 
 // Warm raises the level of key, if it is there, to what it had on another node.
@@ -77,8 +70,10 @@ func (s *shard) warm(l loc, r record, h Heat) {
 	if l == 0 {
 		return
 	}
-	if own := s.segs[s.segOf(l)].heatOf(r, s.e.tick()); h.level() > own.level() {
-		s.setHeat(l, r, own+Heat(h.level()-own.level())<<timeBits)
+
+	tick := s.e.tick()
+	if own := s.heatOf(&s.segs[s.segOf(l)], r, tick); h.Worth() > own.Worth() {
+		s.setHeat(l, r, h-Heat(h.Idle())+Heat(own.Idle()), tick)
 	}
 }
 

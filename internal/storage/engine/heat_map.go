@@ -24,7 +24,7 @@ func (e *Engine) FillHeatMaps(maps []HeatMap) {
 	e.eachInSlots(maps, func(m *HeatMap, s *shard, l loc, r record) {
 		if r.freq() > 0 {
 			m.Entries = binary.LittleEndian.AppendUint32(m.Entries, s.fingerprint(r))
-			m.Entries = binary.LittleEndian.AppendUint16(m.Entries, uint16(s.segs[s.segOf(l)].heatOf(r, tick)))
+			m.Entries = binary.LittleEndian.AppendUint16(m.Entries, uint16(r.heat(false, tick)))
 		}
 	})
 }
@@ -53,7 +53,7 @@ func (e *Engine) ApplyHeatMaps(maps []HeatMap) {
 		}
 		s.timesOf(m.Slot).heated = second
 		if named || r.freq() > 0 {
-			s.setHeat(l, r, h)
+			s.setHeat(l, r, h, second)
 		}
 	})
 }

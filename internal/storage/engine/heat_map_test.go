@@ -3,6 +3,8 @@ package engine
 import (
 	"fmt"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
 // Slots share pages at the owner, and others at the successor. Slot 3 has several of its own.
@@ -50,13 +52,13 @@ func TestHeatMapsOfManySlotsAtOnce(t *testing.T) {
 	owner.FillHeatMaps(maps)
 	successor.ApplyHeatMaps(maps)
 	eachKey(func(slot uint16, key []byte, reads int) {
-		want := levelUnread
+		want := rank.Unread
 		if reads > 0 && slot%5 != 0 {
-			want = levelProven + reads
+			want = rank.Proven + reads
 		}
 		tx := successor.LockAny(slot)
 		defer tx.Unlock()
-		if got := tx.Heat(key).level(); got != want {
+		if got := tx.Heat(key).Level(); got != want {
 			t.Fatalf("%s in slot %d has level %d, want %d", key, slot, got, want)
 		}
 	})

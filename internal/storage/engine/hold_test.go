@@ -58,7 +58,7 @@ func TestHoldsOfBackgroundWorkAreBounded(t *testing.T) {
 				_, _, _ = e.Get(slotFor(2*i), keyFor(2*i), nil)
 			}
 		}, func(s *shard, _ bool) bool {
-			found, _ := s.evictHold(s.e.policy.Load(), s.e.now())
+			found, _ := evictorOf(s.e).hold(s)
 			return found
 		}},
 	} {
@@ -222,12 +222,12 @@ func TestWorkInHoldsMayBeInterruptedAnywhere(t *testing.T) {
 				func(first bool) { s.compactHold(first) },
 				func(bool) {
 					if evicts {
-						s.evictHold(e.policy.Load(), c.now())
+						evictorOf(s.e).hold(s)
 					}
 				},
 				func(bool) {
 					if id := oldestSegment(s); evicts && id != 0 && r.IntN(8) == 0 {
-						s.evictSome(id, e.policy.Load(), c.now(), 0, unbounded, unbounded)
+						emptySegment(s, id, e.policy.Load(), c.now())
 					}
 				},
 				func(bool) {

@@ -16,7 +16,6 @@ import (
 type index struct {
 	records
 	cells      []atomic.Uint32 // written under the lock
-	shadowMask uint32          // bits of a hash that are 0 for keys that are sampled; all without shadow
 	readAhead  int32           // bytes of a record to prefetch before its length is known; 0: prefetch nothing
 	slots      []slotState
 	id         int // of the shard

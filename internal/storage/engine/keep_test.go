@@ -75,7 +75,7 @@ func TestEvictionPassesOverTheReplacedRecord(t *testing.T) {
 		s.freeScratch()
 		s.replaced, _ = s.find(1, 0, e.hash.sum(key), key)
 		for range 3 {
-			s.evictSegment(e.policy.Load(), e.now())
+			evictorOf(e).in(s)
 			if s.keys == 1 {
 				break
 			}

@@ -35,11 +35,9 @@ func (s *shard) addLasting(bytes int64) {
 	s.e.lastingBytes.Add(bytes)
 }
 
-// sparesLasting reports whether a policy must leave the shard's lasting records alone now. Classes and
-// custom policies are the user's own order.
-func (s *shard) sparesLasting(p *policy) bool {
-	e := s.e
-	if s.lastingKeys == 0 || !p.evicts || p.lastResort || p.custom || p.classed && e.classes != nil {
+// sparesLasting reports whether lasting records are spared now. Classes and custom policies are the user's own order.
+func (e *Engine) sparesLasting(p *policy) bool {
+	if p.custom || (p.classed && e.classes != nil) {
 		return false
 	}
 	return e.lastingBytes.Load() < e.ceiling.Load()*e.LastingPercent()/100
@@ -47,38 +45,6 @@ func (s *shard) sparesLasting(p *policy) bool {
 
 // sparesAny reports whether there may be entries that go only as the last resort.
 func (e *Engine) sparesAny() bool { return e.lastingBytes.Load() != 0 || e.KeepsReplicas() }
-
-// asLastResort returns the policy for a writer that has found nothing else to evict.
-func (e *Engine) asLastResort(p *policy) *policy {
-	if !e.sparesAny() {
-		return p
-	}
-	last := *p
-	last.lastResort = true
-	return &last
-}
-
-// sparingVictim is victim for a policy that spares lasting records. Segments that have no others
-// become the newest, without a look at their records. It returns 0 if there are only such.
-func (s *shard) sparingVictim(p *policy, now int64) uint32 {
-	for n := 0; n <= s.full && s.keys > s.lastingKeys; n++ {
-		id := s.anyVictim(p, now)
-		if id == 0 {
-			break
-		}
-		g := &s.segs[id]
-		if g.count == 0 || g.lasting < g.count {
-			return id
-		}
-		wasOpen := s.open[main][g.lane] == id
-		s.unlinkSegment(id)
-		s.pushNewest(id, main, int(g.lane))
-		if wasOpen {
-			s.setOpen(main, int(g.lane), id)
-		}
-	}
-	return s.oldestMixed()
-}
 
 // oldestMixed returns the oldest segment with a record that is not lasting, or 0.
 func (s *shard) oldestMixed() uint32 {

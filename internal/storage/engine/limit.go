@@ -65,7 +65,7 @@ func (e *Engine) enforceLimit(p *policy) {
 	e.arena.Bound(max(limit+e.overdraft(), e.ceiling.Load())) // before anybody may use more
 	at := min(e.ceiling.Load(), max(limit, e.used.Load()))
 	if p.volatile {
-		e.shrinkVolatile(p, limit)
+		e.shrinkVolatile(limit)
 	}
 	if !p.evicts {
 		at = limit
@@ -75,7 +75,7 @@ func (e *Engine) enforceLimit(p *policy) {
 		at = max(limit, at-step)
 		e.ceiling.Store(at)
 		for e.used.Load() > at && !e.closed.Load() { // Close may leave what is used to a file
-			if !e.evictStep(p) && !e.evictStep(e.asLastResort(p)) {
+			if !e.evictStep(false) && !e.evictStep(true) {
 				e.dropAssemblies(maxTime)
 				runtime.Gosched() // what is used is just being stored or removed
 			}
@@ -89,11 +89,14 @@ func (e *Engine) enforceLimit(p *policy) {
 
 // evictStep evicts a segment from the shard with the oldest one of a few, and
 // says whether there was any. No shard lock may be held.
-func (e *Engine) evictStep(p *policy) (found bool) {
+func (e *Engine) evictStep(lastResort bool) (found bool) {
+	ev := e.newEvictor(rightsOfCleaner)
+	ev.lastResort = lastResort
+
 	if e.replicasExceed() {
 		s := &e.shards[e.pick(len(e.shards))]
 		s.mu.Lock()
-		done := s.evictReplicas(e.now())
+		done := s.makeRoom(rights{}, 0)
 		s.unlock()
 		if done {
 			return true
@@ -101,11 +104,11 @@ func (e *Engine) evictStep(p *policy) (found bool) {
 	}
 	var s *shard
 	first := e.pick(len(e.shards))
-	if p.classed && e.classes != nil {
+	if ev.classed && e.classes != nil {
 		s = e.lowestShard(e.classes, first, math.MaxInt)
 	}
 	for i := range e.shards {
-		if s != nil && p.classed {
+		if s != nil && ev.classed {
 			break
 		}
 		o := &e.shards[(first+i*7919)&int(e.mask)] // 7919 is odd: all shards come by
@@ -119,19 +122,19 @@ func (e *Engine) evictStep(p *policy) (found bool) {
 	if s == nil {
 		return false
 	}
-	found = s.evictInHolds(p)
+	found = ev.inHolds(s)
 	for i := 0; !found && i < len(e.shards) && e.sparesAny(); i++ { // it may have only those
 		o := &e.shards[(first+i)&int(e.mask)]
-		found = o.oldest.Load() != emptyStamp && o.evictInHolds(p)
+		found = o.oldest.Load() != emptyStamp && ev.inHolds(o)
 	}
 	return found
 }
 
-// evictInHolds evicts one segment, and says whether there was any.
-func (s *shard) evictInHolds(p *policy) (found bool) {
+// inHolds evicts one segment, and says whether there was any.
+func (ev *evictor) inHolds(s *shard) (found bool) {
 	for more := true; more; {
 		s.mu.Lock()
-		found, more = s.evictHold(p, s.e.now())
+		found, more = ev.hold(s)
 		s.unlock()
 		s.mu.yield()
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
 func opWindow(m *model, t *tape) error {
@@ -44,7 +45,7 @@ func opAdd(m *model, t *tape) error {
 	m.writing = key
 	db, plain := dbkey.Split([]byte(key))
 	typ := typeFor(value)
-	got, err := m.e.AddToWindow(slot, 0, Arrival{DB: db, Key: plain, Type: typ, Value: value, Deadline: deadline, Heat: Heat(len(value)%levels) << timeBits, Urgent: true})
+	got, err := m.e.AddToWindow(slot, 0, Arrival{DB: db, Key: plain, Type: typ, Value: value, Deadline: deadline, Heat: Heat(len(value)%rank.Levels) << timeBits, Urgent: true})
 	if err != nil && errors.Is(err, errs.ErrNoMemory) && want == Added {
 		return m.refused(slot, key, typ, len(value), deadline, err)
 	}

@@ -38,7 +38,7 @@ const (
 )
 
 // writeKind says what a write stores. It decides which queue the record enters, and whose memory it
-// may take (shard.reserve).
+// may take (rightsOf).
 type writeKind uint8
 
 const (
@@ -178,6 +178,9 @@ func (s *shard) after(m *mutation, what effect) {
 	}
 	if m.h < s.e.curve.writesBelow.Load() {
 		s.sampleChange(m)
+	}
+	if s.e.returns.Samples(m.h) && m.origin == byClient {
+		s.e.returns.Changed(m.h, !m.blind && m.event != EventDelete)
 	}
 	to := audienceOfOrigin[m.origin&3] & audienceOfEffect[what&7]
 	if s.undo != nil {

@@ -28,18 +28,7 @@ func (e *Engine) lowerCeiling(to int64) {
 // evictWithinReach frees some memory as a writer would, but leaves the collections that are evicted
 // last: the caller may be about to read one. It reports whether it could. The shard lock is held.
 func (s *shard) evictWithinReach() bool {
-	p := s.e.policy.Load()
-	now := s.e.now()
-
-	switch {
-	case s.e.closed.Load():
-		return false
-	case s.evictReplicas(now):
-		return true
-	case p.volatile:
-		return s.makeVolatileRoom(p, now)
-	}
-	return p.evicts && s.makeRoom(p, now)
+	return !s.e.closed.Load() && s.makeRoom(rights{entries: true}, 0)
 }
 
 // MaxBytes returns the memory limit.

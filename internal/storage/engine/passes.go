@@ -45,12 +45,12 @@ func (p *Passes) Tier() Tier { return p.tier }
 // Repeat adds a pass that meets all entries that are left, if Visitor.Hotter is set.
 func (p *Passes) Repeat() { *p = Passes{tier: TierCold} }
 
+// tierOf leaves the marks aside, which can come and go between two passes.
 func (p *Passes) tierOf(r record) Tier {
-	idle := (p.tick - r.lo>>timeShift) & (1<<timeBits - 1)
-	switch {
-	case r.freq() > 1 && idle <= hotSeconds:
+	switch heat := r.heat(false, p.tick); {
+	case heat.Hot(2, hotSeconds):
 		return TierHot
-	case r.freq() > 0:
+	case heat.Used():
 		return TierUsed
 	}
 
@@ -96,7 +96,7 @@ func (t *Txn) Advance(p *Passes, v *Visitor) (looked int) {
 			continue
 		}
 		v.name = dbkey.Append(v.name[:0], s.e.dbOf(r), s.key(r))
-		if v.Visit(v.name, t.lend(r), s.segs[s.segOf(f.l)].heatOf(r, tick)) {
+		if v.Visit(v.name, t.lend(r), s.heatOf(&s.segs[s.segOf(f.l)], r, tick)) {
 			s.invalidate(byNode, t.slot, f, causeOfEvent[EventInvalidate])
 			t.mutated()
 		}

@@ -1,23 +1,16 @@
 package engine
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/binary"
 	"fmt"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
-const (
-	// forceFrom and forceAll are after how many segments of one eviction that
-	// gave nothing back the frequency of a record counts less, and no more: so
-	// the time of one write is bounded whatever is hot.
-	forceFrom = 8
-	forceAll  = 16
-	// promoteFrom is how many reads a record of the small queue needs to stay.
-	promoteFrom = 1
-)
+// staleTurnovers is after how many turnovers of the memory a segment of the main queue is judged, even if
+// nothing presses into that queue.
+const staleTurnovers = 10
 
 // policy decides what leaves when the memory limit is reached. It is asked per
 // segment and per record of a segment that is being emptied, never on a read:
@@ -33,39 +26,27 @@ type policy struct {
 	byDeadline bool // it evicts what expires next, except for leases: spare.go
 	classed    bool // classes count
 	custom     bool // the embedding program's
-	lastResort bool // it evicts lasting records like others (lasting.go), and copies within their share
-	// keepsReplaced: it gives up rather than evict the record that the running write replaces.
-	keepsReplaced bool
 	// cost orders what shards would give up next, the lowest first; nil if the
-	// age of their segments does.
-	cost func(s *shard) (int64, bool)
+	// age of their segments does. A shard with nothing to give costs maxTime.
+	cost func(s *shard) int64
 	// victim returns the segment of s to empty next, 0 if there is none.
 	victim func(s *shard) uint32
-	// turn takes the place of victim in a volatile policy: the segment with the lowest goes first.
-	turn func(s *shard, g *segment) int64
-	// verdict says whether a record read freq times since it was last asked
-	// about stays, and with which count. round is how many segments this
-	// eviction has emptied without gain.
-	verdict func(freq, from, round int) (left int, stay bool)
-	// spares takes the place of verdict while an arrival displaces: a record for which it
-	// returns true stays with its count.
-	spares func(r record) bool
+	// verdict is asked about each of its records. A policy that probes asks Engine.returns instead.
+	verdict rank.Verdict
 }
 
 var policies = []policy{
-	{name: "s3fifo", evicts: true, probes: true, victim: bySmallShare, verdict: twoQueues},
-	{name: "lru", alias: "allkeys-lru", evicts: true, victim: oldestSegment, verdict: secondChance},
-	{name: "lfu", alias: "allkeys-lfu", evicts: true, victim: oldestSegment, verdict: countDown},
-	{name: "ttl", evicts: true, deadlines: true, byDeadline: true, cost: soonest, victim: soonestSegment, verdict: noChance},
-	{name: "priority", evicts: true, probes: true, classed: true, victim: byPriority, verdict: twoQueues},
-	{name: "noeviction", victim: func(*shard) uint32 { return 0 }, verdict: func(freq, _, _ int) (int, bool) {
-		return freq, true
-	}},
-	byDeadline(volatilePolicy("volatile-ttl", bySoonest, noChance)),
-	volatilePolicy("volatile-lru", byAge, secondChance),
-	volatilePolicy("volatile-lfu", byAge, countDown),
-	volatilePolicy("volatile-random", byChance, noChance),
-	{name: "allkeys-random", evicts: true, victim: randomSegment, verdict: noChance},
+	{name: "s3fifo", evicts: true, probes: true, victim: bySmallShare},
+	{name: "lru", alias: "allkeys-lru", evicts: true, victim: oldestSegment, verdict: rank.SecondChance},
+	{name: "lfu", alias: "allkeys-lfu", evicts: true, victim: oldestSegment, verdict: rank.CountDown},
+	{name: "ttl", evicts: true, deadlines: true, byDeadline: true, cost: soonest, victim: soonestSegment, verdict: rank.NoChance},
+	{name: "priority", evicts: true, probes: true, classed: true, victim: byPriority},
+	{name: "noeviction", victim: func(*shard) uint32 { return 0 }, verdict: rank.NoChance},
+	byDeadline(volatilePolicy("volatile-ttl", bySoonest, rank.NoChance)),
+	volatilePolicy("volatile-lru", byAge, rank.SecondChance),
+	volatilePolicy("volatile-lfu", byAge, rank.CountDown),
+	volatilePolicy("volatile-random", byChance, rank.NoChance),
+	{name: "allkeys-random", evicts: true, victim: randomSegment, verdict: rank.NoChance},
 	{name: PolicyCustom, evicts: true, custom: true, cost: leastScore, victim: byScore},
 }
 
@@ -77,38 +58,19 @@ func byDeadline(p policy) policy {
 // PolicyCustom is the name of the policy that is Options.Custom.
 const PolicyCustom = "custom"
 
-// secondChance is the verdict that approximates LRU, and countDown that for LFU.
-func secondChance(freq, _, round int) (int, bool) { return 0, freq > bar(round) }
-func countDown(freq, _, round int) (int, bool)    { return freq - 1, freq > bar(round) }
-
-// noChance is the verdict of policies for which reads do not count.
-func noChance(int, int, int) (int, bool) { return 0, false }
-
-// twoQueues is S3-FIFO's verdict.
-func twoQueues(freq, from, round int) (int, bool) {
-	if from == small || from == shelter {
-		return 0, freq >= promoteFrom && round < forceAll
-	}
-	return freq - 1, freq > bar(round)
-}
-
-// bar is the frequency that is not enough to stay.
-func bar(round int) int {
-	switch {
-	case round < forceFrom:
-		return 0
-	case round < forceAll:
-		return maxFreq - 1
-	}
-	return maxFreq
-}
-
-// bySmallShare takes from the small queue while it has more than its share.
+// bySmallShare takes from the small queue while it has more than its share, unless the main queue is stale.
 func bySmallShare(s *shard) uint32 {
-	if s.queues[main].oldest == 0 || s.smallExceeds() {
-		return cmp.Or(s.oldestSmall(), s.queues[shelter].oldest)
+	veteran := s.queues[main].oldest
+	if veteran != 0 && !s.smallExceeds() {
+		return veteran
 	}
-	return s.queues[main].oldest
+
+	novice := cmp.Or(s.oldestSmall(), s.queues[shelter].oldest)
+	if veteran != 0 && s.e.births.Load()-s.segs[veteran].born > uint64(staleTurnovers*s.full)<<s.e.bits {
+		return s.olderOf(veteran, novice)
+	}
+
+	return novice
 }
 
 // smallExceeds reports whether the small queue and the shelter together have more than the share of
@@ -119,7 +81,7 @@ func (s *shard) smallExceeds() bool {
 	if s.queues[shelter].bytes != 0 {
 		bytes = min(both, 2*(s.queues[small].bytes+s.shelterExcess()))
 	}
-	return bytes*100 > (both+s.queues[main].bytes)*s.e.smallShare()
+	return bytes*100 > (both+s.queues[main].bytes)*s.e.returns.SmallShare()
 }
 
 func oldestSegment(s *shard) uint32 {
@@ -162,30 +124,56 @@ func soonestSegment(s *shard) uint32 {
 }
 
 // soonest is when the deadlines of the segment to leave next have passed.
-func soonest(s *shard) (int64, bool) {
+func soonest(s *shard) int64 {
 	id := soonestSegment(s)
 	if id == 0 {
-		return 0, false
+		return maxTime
 	}
 	g := &s.segs[id]
 	if g.vols == g.count {
-		return s.rankOf(g, g.latest), true
+		return s.rankOf(g, g.latest)
 	}
-	return maxTime/2 + int64(g.born), true
+	return maxTime/2 + int64(g.born)
 }
 
 // queueOf returns the queue of a new key.
-func (s *shard) queueOf(p *policy, h uint64) int {
-	switch {
-	case !p.probes:
+func (s *shard) queueOf(w *write) int {
+	if !s.e.policy.Load().probes {
 		return main
-	case s.takeGhost(h):
+	}
+
+	remembered := s.ghosts.take(&s.e.arena, w.h)
+	s.e.noteAdded(w, remembered)
+	if remembered {
 		s.returned++
 		return main
-	case s.ghosts.sets == 0 && s.smallExceeds():
-		return main // nothing was evicted yet: the queues fill in their proportion
 	}
+	if s.onDemand && s.smallExceeds() {
+		return main
+	}
+
 	return small
+}
+
+// fitPolicy is called whenever a segment is begun or evicted.
+func (s *shard) fitPolicy() {
+	e := s.e
+	if s.keys == 0 || e.limit.Load() == unlimited || !e.policy.Load().probes {
+		return
+	}
+
+	e.returns.Fit(e.ceiling.Load() / (e.arenaOf(s)/s.keys + 1))
+
+	// Keys that somebody has asked for may take the empty main queue, so that a loop over more than the memory
+	// hits in its second round. Those of a bulk load stay in the small queue, and go before any newer key.
+	s.onDemand = s.ghosts.sets == 0 && s.misses+e.reads.sum().misses>>e.bits > s.keys/2
+}
+
+// noteAdded tells Engine.returns of a new entry.
+func (e *Engine) noteAdded(w *write, remembered bool) {
+	if size := len(w.key) + len(w.value) + Overhead; e.returns.Weighs(w.h, size) {
+		e.returns.Added(w.h, rank.FamilyOf(w.key, w.plainSize(), int(w.typ)), size, remembered)
+	}
 }
 
 // Policies returns the names that Options.Policy and SetPolicy take. Where
@@ -241,126 +229,4 @@ func (e *Engine) SetPolicy(name string) error {
 	e.policy.Store(p)
 	e.enforceLimit(p)
 	return nil
-}
-
-// ghosts remembers keys that were recently evicted from the small queue, as 16-bit
-// fingerprints in small FIFO sets. It takes blocks of the arena from the first eviction on. It
-// remembers about as many keys as the shard holds; with many more, a repeated scan would look
-// popular. A false positive (1 in 2000) costs one place in the main queue.
-type ghosts struct {
-	blocks []uint32 // a power of two
-	sets   uint32   // in use, a power of two, from the first block on
-	ways   uint32   // fingerprints of each that are in use
-}
-
-const (
-	ghostSet   = 64
-	ghostPrint = 2
-	ghostWays  = ghostSet / ghostPrint
-)
-
-func ghostPrintOf(h uint64) uint16 { return max(1, uint16(h>>8)) }
-
-// ghostSetAt returns set i.
-func (s *shard) ghostSetAt(i uint32) []byte {
-	a := &s.e.arena
-	perBlock := uint32(a.BlockBytes / ghostSet)
-	at := i % perBlock * ghostSet
-	return a.BlockBytesAt(s.ghosts.blocks[i/perBlock], 1)[at : at+ghostSet : at+ghostSet]
-}
-
-// ghostSet returns the part of a key's set that is in use. It is chosen by bits
-// of the hash that neither the print nor the tag uses.
-func (s *shard) ghostSet(h uint64) []byte {
-	g := &s.ghosts
-	return s.ghostSetAt(uint32(h>>24) & (g.sets - 1))[:g.ways*ghostPrint]
-}
-
-func (s *shard) addGhost(h uint64) {
-	if len(s.ghosts.blocks) == 0 {
-		return
-	}
-	set := s.ghostSet(h)
-	copy(set[ghostPrint:], set)
-	binary.LittleEndian.PutUint16(set, ghostPrintOf(h))
-}
-
-// takeGhost says whether h is remembered, and forgets it.
-func (s *shard) takeGhost(h uint64) bool {
-	rest := s.ghostOf(h)
-	if rest != nil {
-		clear(rest[copy(rest, rest[ghostPrint:]):])
-	}
-	return rest != nil
-}
-
-// ghostOf returns the set of h from its print on, or nil if it is not remembered.
-func (s *shard) ghostOf(h uint64) []byte {
-	if len(s.ghosts.blocks) == 0 {
-		return nil
-	}
-	set := s.ghostSet(h)
-	var fp [ghostPrint]byte
-	binary.LittleEndian.PutUint16(fp[:], ghostPrintOf(h))
-	for at := 0; ; {
-		i := bytes.Index(set[at:], fp[:])
-		if i < 0 {
-			return nil
-		}
-		i += at
-		if i%ghostPrint == 0 {
-			return set[i:]
-		}
-		at = i + 1
-	}
-}
-
-// fitGhosts makes the table remember an eighth more keys than the shard holds.
-// Sets double while they are too few, if the limit has room for their blocks: a
-// copy of a set answers like the original.
-func (s *shard) fitGhosts() {
-	g, a := &s.ghosts, &s.e.arena
-	keys := s.keys
-	if keys == 0 {
-		return // an empty shard has no memory
-	}
-	aim := max(1, uint32(keys+keys/8))
-	perBlock := uint32(a.BlockBytes / ghostSet)
-	for aim > g.sets*ghostWays {
-		if g.sets == uint32(len(g.blocks))*perBlock && !s.moreGhosts() {
-			break
-		}
-		for i := range g.sets {
-			copy(s.ghostSetAt(g.sets+i), s.ghostSetAt(i))
-		}
-		g.sets = max(1, g.sets*2)
-	}
-	for g.sets > 1 && aim < g.sets*ghostWays/4 {
-		g.sets /= 2
-	}
-	if g.sets > 0 {
-		g.ways = max(1, min(ghostWays, aim/g.sets))
-	}
-}
-
-// moreGhosts doubles the blocks.
-func (s *shard) moreGhosts() bool {
-	g, a := &s.ghosts, &s.e.arena
-	n := max(1, len(g.blocks))
-	if !s.e.tryReserve(int64(n * a.BlockBytes)) {
-		return false
-	}
-	for range n {
-		block, _ := a.TakeRun(1, a.BlockBytes)
-		clear(a.BlockBytesAt(block, 1))
-		g.blocks = append(g.blocks, block)
-	}
-	return true
-}
-
-func (s *shard) dropGhosts() {
-	for _, b := range s.ghosts.blocks {
-		s.e.free(b, 1)
-	}
-	s.ghosts = ghosts{}
 }

@@ -128,40 +128,29 @@ func TestLFUResistsScansAndForgets(t *testing.T) {
 	}
 }
 
-// The small queue's share follows the load, and a policy without shadows costs
-// none.
-func TestSmallShareAdapts(t *testing.T) {
+// Each key is read twice, some keys apart. The memory holds about 11,000.
+func TestNewKeysStayUntilTheirLikeReturn(t *testing.T) {
 	oneGoroutine(t)
-	share := func(policy string, far int) int {
-		e, _ := newTest(t, Options{MaxBytes: 1 << 20, Shards: 1, Policy: policy, Seed: 1})
-		dst := make([]byte, 0, 64)
-		get := func(i int) {
-			if _, _, err := e.Get(slotFor(i), keyFor(i), dst); err != nil {
-				mustSet(t, e, slotFor(i), keyFor(i), make([]byte, 60), 0)
+	const keys = 60_000
+
+	for _, apart := range []int{10, 1000, 4000} {
+		e, _ := newTest(t, Options{MaxBytes: 1 << 20, Shards: 1, Seed: 1})
+		value := make([]byte, 60)
+		for i := range keys {
+			for _, k := range []int{i + apart, i} {
+				if _, _, err := e.Get(slotFor(k), keyFor(k), value[:0]); err != nil {
+					mustSet(t, e, slotFor(k), keyFor(k), value, 0)
+				}
 			}
 		}
-		n := sized(80_000, 200_000)
-		for i := range n { // every key twice, so many keys apart
-			get(i)
-			if i >= far {
-				get(i - far)
-			}
+
+		if hits := e.Stats().Hits; hits < int64(keys-apart)*85/100 {
+			t.Errorf("%d keys apart: %d second reads of %d hit", apart, hits, keys-apart)
 		}
-		if got := e.shards[0].shadow != nil; got != policyNamed(policy).probes {
-			t.Errorf("%s: shadow is there: %v", policy, got)
-		}
-		return e.Stats().SmallShare
-	}
-	near, far := share("s3fifo", 100), share("s3fifo", 2000)
-	if near > 10 || far != 30 {
-		t.Errorf("keys that return soon have %d %%, those that return late %d %%", near, far)
-	}
-	if got := share("lru", 2000); got != 10 {
-		t.Errorf("lru: %d %%", got)
 	}
 }
 
-func TestShadowsAllocateNothing(t *testing.T) {
+func TestMeasuringReturnsAllocatesNothing(t *testing.T) {
 	slowUnderRace(t)
 	e, _ := newTest(t, Options{MaxBytes: 256 << 10, Shards: 1, Seed: 1})
 	dst, n := make([]byte, 0, 128), 0
@@ -179,5 +168,38 @@ func TestShadowsAllocateNothing(t *testing.T) {
 	}
 	if a := testing.AllocsPerRun(20_000, step); a > 0.01 && !raceEnabled {
 		t.Errorf("%v allocations per request", a)
+	}
+}
+
+func TestKeysJustReadWereEvictedBeforeUnreadOnes(t *testing.T) {
+	oneGoroutine(t)
+	const tenth = 4 << 20 / 240 / 10
+	value := make([]byte, 200)
+
+	for _, policy := range []string{"s3fifo", "lru", "lfu", "volatile-lru"} {
+		e, c := newTest(t, Options{MaxBytes: 4 << 20, Shards: 1, Policy: policy})
+		for i := range 26 * tenth {
+			mustSet(t, e, slotFor(i), keyFor(i), value, c.in(oneDay))
+
+			for row := 0; i >= 6*tenth && i%tenth == 0 && row < 6*tenth; row++ {
+				if _, _, err := e.Get(slotFor(row), keyFor(row), value[:0]); err != nil {
+					t.Fatalf("%s: row %d is gone after %d writes", policy, row, i)
+				}
+			}
+		}
+	}
+}
+
+func TestNewKeysWereEvictedWhileOlderUnreadOnesStayed(t *testing.T) {
+	const keys = 4 << 20 / 750
+	e, _ := newTest(t, Options{MaxBytes: 4 << 20, Shards: 2})
+	for i := range 2 * keys {
+		mustSet(t, e, slotFor(i), keyFor(i), make([]byte, 700), 0)
+	}
+
+	for i := 2*keys - keys/2; i < 2*keys; i++ {
+		if !has(e, slotFor(i), keyFor(i)) {
+			t.Fatalf("key %d of %d is gone", i, 2*keys)
+		}
 	}
 }

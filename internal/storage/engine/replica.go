@@ -170,26 +170,6 @@ func (t *Txn) setReplica(w *write) error {
 	return nil
 }
 
-// reserveForReplica takes n bytes for a replica entry, and none of those that are kept
-// free for others.
-func (s *shard) reserveForReplica(n int64) error {
-	e := s.e
-	if e.KeepsReplicas() {
-		return s.reserveInShare(n)
-	}
-	for {
-		if e.used.Load()+n <= e.ceiling.Load()-2*e.headroom() && e.tryReserve(n) {
-			return nil
-		}
-		if e.closed.Load() {
-			return errs.ErrClosed
-		}
-		if !s.evictReplicas(e.now()) {
-			return errs.ErrNoMemory
-		}
-	}
-}
-
 // evictReplicas takes back at least one block at the expense of replica entries, of this
 // shard or of another whose lock is free. It leaves them their share. The shard lock is held.
 func (s *shard) evictReplicas(now int64) bool {
@@ -217,7 +197,7 @@ func (s *shard) evictReplicas(now int64) bool {
 	return false
 }
 
-// evictOwnReplicas is evictSegment for replica entries. It ends with the last of them.
+// evictOwnReplicas is evictor.in for replica entries. It ends with the last of them.
 func (s *shard) evictOwnReplicas(now int64) bool {
 	if !s.hasReplicas.Load() {
 		return false

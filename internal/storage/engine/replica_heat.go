@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
 // Reads change no copy, so only an owner knows which keys are hot. This file has both ends of
@@ -50,7 +51,10 @@ func (t *Txn) StoreReplica(c *Replica) error {
 func (t *Txn) HeatReplica(key []byte, heat Heat) (found bool) {
 	l, r := t.live(key)
 	if l != 0 && t.st.replica {
-		t.s.heatReplica(l, r, heat)
+		if heat.AsReads() != r.freq() {
+			t.s.e.replicas.survey.changed.Add(t.s.chargeOf(r))
+		}
+		t.s.setHeat(l, r, heat, t.s.timesOf(t.slot).heated)
 	}
 
 	return l != 0
@@ -114,8 +118,8 @@ func (e *Engine) CheckReplica(k KeyHeat, wholeSlot bool, now int64) (has, wanted
 	return false, t.s.wantsReplica(k.Heat, int64(k.Size), wantMargin, now)
 }
 
-// ageEvery is after how many seconds the copies of a slot are walked to hold their idle times at maxIdle.
-const ageEvery = (aheadFrom - maxIdle) / 2
+// ageEvery is after how many seconds the copies of a slot are walked to hold their idle times at rank.MaxIdle.
+const ageEvery = (aheadFrom - rank.MaxIdle) / 2
 
 // AgeReplicas lets time pass for the copies of the maps' slots. Their owner then has to tell only the heat of keys
 // that were used since. It may overwrite the maps.
@@ -146,7 +150,7 @@ func (e *Engine) AgeReplicas(slots []HeatMap) {
 		if r.freq() == 0 || !s.slot(m.Slot).replica {
 			return
 		}
-		if passed := tick - min(s.timesOf(m.Slot).heated, tick); s.idleOfReplica(r)+passed > maxIdle {
+		if passed := tick - min(s.timesOf(m.Slot).heated, tick); s.heatOfReplica(r).Idle()+passed > rank.MaxIdle {
 			r.holdIdle(tick)
 		}
 	})
@@ -158,10 +162,10 @@ func (e *Engine) AgeReplicas(slots []HeatMap) {
 	}
 }
 
-// holdIdle dates the last access of a record maxIdle before a tick.
+// holdIdle dates the last access of a record rank.MaxIdle before a tick.
 func (r *record) holdIdle(tick uint32) {
 	const ticks = 1<<timeBits - 1
-	r.lo = r.lo&^(ticks<<timeShift) | ((tick-maxIdle)&ticks)<<timeShift
+	r.lo = r.lo&^(ticks<<timeShift) | ((tick-rank.MaxIdle)&ticks)<<timeShift
 	write32(r.p, r.lo)
 }
 
@@ -187,14 +191,14 @@ func (t *Txn) OpenToCopy(key []byte) (it Item, pages Pages, heat Heat, found boo
 	return t.lend(r), t.pagesOf(key, r), heat, true
 }
 
-// heatForReplica is the heat of a record, but the highest for a lasting one as long as those are few:
-// the index of a framework's cache is seldom read, and its loss leaves old pages behind.
+// heatForReplica is heatOf, but a spared record never idles as long as all of them fit into the share, and
+// has no mark otherwise. The index of a framework's cache is seldom read, and its loss leaves old pages behind.
 func (s *shard) heatForReplica(l loc, r record, tick uint32) Heat {
 	if r.lasting() && s.e.LastingPercent() > 0 && s.e.lastingBytes.Load() < s.e.replicaLimit() {
-		return (levels - 1) << timeBits
+		return rank.Spared
 	}
 
-	return s.segs[s.segOf(l)].heatOf(r, tick)
+	return s.heatOf(&s.segs[s.segOf(l)], r, tick) &^ rank.Spared
 }
 
 // EachHeat calls fn for the entries of the maps' slots, under the shard's lock. The name is borrowed.
@@ -227,7 +231,7 @@ func (w *heatWalk) visit(s *shard, l loc, r record) KeyHeat {
 	if (w.tick-r.lo>>timeShift)&ticks >= aheadFrom {
 		w.tick = tickOf(s.e.now()) // it may have been read since the walk began
 	}
-	if (w.tick-r.lo>>timeShift)&ticks > maxIdle {
+	if (w.tick-r.lo>>timeShift)&ticks > rank.MaxIdle {
 		r.holdIdle(w.tick)
 	}
 

@@ -31,10 +31,9 @@ func (e *Engine) ReplicaAppetite() Appetite {
 	a := Appetite{Roomy: e.used.Load() < e.ceiling.Load()/2}
 	a.Spare = e.takesColdReplica(e.replicaLimit()/sparePart, e.now())
 
+	a.ColdBelow = e.replicas.survey.tinyBelow.Load()
 	if e.takesColdReplica(0, e.now()) {
 		a.ColdBelow = AnySize
-	} else if class := e.replicas.survey.tinyBelow.Load(); class > 0 {
-		a.ColdBelow = 32 << class // see sizeClass
 	}
 
 	return a
@@ -45,15 +44,12 @@ func (a Appetite) Takes(k KeyHeat) bool {
 	return k.Heat.Used() || k.Heat.Idle() <= justUsed || int64(k.Size) < a.ColdBelow
 }
 
-// Used tells whether the entry has a read to its credit, or counts as if it had.
-func (h Heat) Used() bool { return h.reads() > 0 }
-
 func (e *Engine) takesColdReplica(size, now int64) bool {
 	if e.KeepsReplicas() {
 		return e.hasRoomForReplica(size, now)
 	}
 
-	return e.used.Load()+size <= e.ceiling.Load()-2*e.headroom() // see reserveForReplica
+	return e.used.Load()+size <= e.ceiling.Load()-2*e.headroom() // see rightsOf
 }
 
 // WantsRefill tells whether StoreReplica would keep the refill of a key that has no copy yet.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
 // With Options.ReplicaShare, a full engine keeps the copies of hot keys.
@@ -22,7 +23,7 @@ import (
 //     shard's whole queue joins the main one. Sorting its records would need memory and time.
 //   - Every segment with a copy has segment.judged set. So the hand also finds the strays, which
 //     are the copies that were carried into the main queue. Evictions bring them back.
-//   - A writer that finds nothing else to evict takes copies (policy.lastResort), so it never waits
+//   - A writer that finds nothing else to evict takes copies (evictor.lastResort), so it never waits
 //     for memory that they hold.
 
 const (
@@ -84,37 +85,6 @@ func (s *shard) putBehindHand(g *segment) {
 	}
 }
 
-// reserveInShare is reserve for a copy.
-func (s *shard) reserveInShare(n int64) error {
-	e := s.e
-	for !e.tryReserve(n) {
-		if e.closed.Load() {
-			return errs.ErrClosed
-		}
-		e.markLimitReached()
-
-		// The pages of a collection are not charged before all have arrived.
-		coming := n
-		if s.growing != nil && s.growing.home.s == nil {
-			coming += e.arena.weight(s.growing)
-		}
-
-		now := e.now()
-		fits := e.replicas.bytes.Load()+coming <= e.replicaLimit()
-		p := *e.policy.Load()
-		p.keepsReplaced = true // a copy may be refused, and then leaves the old one
-		if fits && s.evictByPolicy(&p, now) {
-			continue
-		}
-		if coming > e.replicaLimit() || !s.trimReplicas(now) {
-			return errs.ErrNoMemory
-		}
-	}
-
-	s.notifyCleaner()
-	return nil
-}
-
 // leaveShare refuses a client's write that would take memory from the share, once copies have needed
 // it. It is for policies under which they could not get it back: they would lose some for good each
 // time that they make room for each other.
@@ -134,7 +104,7 @@ func (s *shard) leaveShare(n int64) error {
 	}
 
 	now := e.now()
-	if s.evictByPolicy(p, now) {
+	if s.makeRoom(rights{entries: true}, n) {
 		return nil
 	}
 	s.tidy(n+e.replicaLimit()-e.replicas.bytes.Load(), now)
@@ -144,18 +114,6 @@ func (s *shard) leaveShare(n int64) error {
 
 	return fmt.Errorf("%d of %d bytes are used, %d are for copies and the policy is %s: %w",
 		e.used.Load(), e.limit.Load(), e.replicaLimit(), p.name, errs.ErrNoMemory)
-}
-
-// evictByPolicy makes room as a client's write would, short of the last resort.
-func (s *shard) evictByPolicy(p *policy, now int64) bool {
-	switch {
-	case p.evicts:
-		return s.makeRoom(p, now)
-	case p.volatile:
-		return s.makeVolatileRoom(p, now)
-	}
-
-	return s.reclaim(fullShare)
 }
 
 // yieldReplicas evicts some copies even within their share. No shard lock may be held.
@@ -247,7 +205,7 @@ func (s *shard) nextToJudge() (next uint32, judged uint64) {
 
 // judgeNext moves the hand over one segment. If the one that the shard had published has gone or was
 // written to since, it only publishes the next: another shard's may be older.
-func (s *shard) judgeNext(bar coldness, now int64) (records int) {
+func (s *shard) judgeNext(bar rank.Bar, now int64) (records int) {
 	id, judged := s.nextToJudge()
 	if id != 0 && (judged <= s.nextJudged.Load() || bar == 0) {
 		records = int(s.segs[id].count)
@@ -265,26 +223,26 @@ func (s *shard) judgeNext(bar coldness, now int64) (records int) {
 }
 
 // judgeReplicas evicts the cold copies of a segment in their queue, and closes its holes.
-func (s *shard) judgeReplicas(id uint32, bar coldness, now int64) {
+func (s *shard) judgeReplicas(id uint32, bar rank.Bar, now int64) {
 	g := &s.segs[id]
 	s.putBehindHand(g)
 
 	intact := g.count > 0 && g.live == g.size
 	s.eachRecord(g, 0, func(_ loc, r record) bool {
-		intact = intact && s.gradeOfReplica(r) < bar>>gradeBits
+		intact = intact && bar.Admits(s.heatOfReplica(r), rank.GradeStep-1)
 		return intact
 	})
 	if intact {
 		return
 	}
 
-	hot := policy{spares: func(r record) bool { return s.isHotReplica(r, bar) }}
-	s.evictSome(id, &hot, now, 0, unbounded, unbounded)
+	ev := evictor{policy: &policy{}, now: now, keeps: func(r record) bool { return s.isHotReplica(r, bar) }}
+	ev.empty(s, id, unbounded, unbounded)
 }
 
 // judgeStrays evicts the cold copies of a segment that has other entries too. Those keep their place
 // in the policy's order.
-func (s *shard) judgeStrays(id uint32, bar coldness, now int64) {
+func (s *shard) judgeStrays(id uint32, bar rank.Bar, now int64) {
 	g := &s.segs[id]
 	g.judged = 0
 
@@ -312,18 +270,4 @@ func (s *shard) judgeStrays(id uint32, bar coldness, now int64) {
 		s.pushNewest(id, replicas, int(g.lane))
 	}
 	s.reclaim(strayShare)
-}
-
-// strayRounds counts the segments with copies that one eviction by the policy has met.
-type strayRounds int
-
-// excuses reports whether g does not count as a round without gain. Such a segment frees little
-// through no fault of its other records.
-func (n *strayRounds) excuses(g *segment, round int) bool {
-	if g.judged == 0 || round == 0 || *n >= trimSegments {
-		return false
-	}
-
-	*n++
-	return true
 }

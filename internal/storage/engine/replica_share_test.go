@@ -10,10 +10,11 @@ import (
 
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
 const (
-	readOnce   = Heat(levelRead) << timeBits
+	readOnce   = Heat(rank.Read) << timeBits
 	shareLimit = 4 << 20
 	shareValue = 500
 	shareKeys  = shareLimit / 4 / (shareValue + 32) // copies that fit the share
@@ -258,7 +259,7 @@ func TestForgottenKeySeemedHotEvery17Minutes(t *testing.T) {
 		c.add(60_000)
 		var idle uint32
 		e.SomeHeat(0, 0, func(k KeyHeat) { idle = k.Heat.Idle() })
-		if idle != min(60*minute, maxIdle) {
+		if idle != min(60*minute, rank.MaxIdle) {
 			t.Fatalf("idle for %d s after %d minutes", idle, minute)
 		}
 	}

@@ -55,7 +55,7 @@ func (w *scanWorld) mutate(steps int) {
 			s := &w.e.shards[w.e.ShardOf(slot)]
 			s.mu.Lock()
 			if id := oldestSegment(s); id != 0 && w.r.IntN(8) == 0 {
-				s.evictSome(id, policyNamed("noeviction"), w.e.now(), 0, unbounded, unbounded)
+				emptySegment(s, id, policyNamed("noeviction"), w.e.now())
 			} else {
 				s.reclaim(8)
 			}

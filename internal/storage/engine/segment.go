@@ -103,7 +103,7 @@ type data struct {
 	lastingKeys  int64 // lasting.go
 	lastingBytes int64
 	replaced     loc    // the record that the running write replaces: it may move, but leaves last
-	working      uint32 // the segment that evictSome is walking: it must not be freed meanwhile
+	working      uint32 // the segment that the evictor is walking: it must not be freed meanwhile
 }
 
 // queuedBytes is the memory of all segments.
@@ -129,6 +129,9 @@ func (s *shard) target(q, b, size int) int {
 		aimed *= 4 // a segment's unused end matters more than fine queues
 	}
 	own := int(s.queues[q].blocks[b]) << a.BlockShift / ownAimed
+	if q == small && s.ghosts.sets > 0 {
+		own = min(own, total/(2*segmentsAimed)) // so that new segments fit into the cleaner's headroom
+	}
 	if b%buckets == bucketLarge {
 		own = total // that counts with chains
 	}
@@ -246,6 +249,7 @@ func (s *shard) beginSegment(q, b int, block uint32, blocks int, lent bool) {
 	id := s.newSegmentID()
 	s.begun++
 	s.fitReadAhead()
+	s.fitPolicy()
 	s.segs[id] = segment{start: block, blocks: uint32(blocks), turn: s.begun, lent: lent}
 	for i := range uint32(blocks) {
 		*s.e.arena.Owner(block + i) = id
@@ -279,6 +283,18 @@ func (s *shard) pushNewest(id uint32, q, b int) {
 	s.publish()
 }
 
+// renew makes a segment the newest of the main queue. One that was open there stays so.
+func (s *shard) renew(id uint32) {
+	lane := int(s.segs[id].lane)
+	wasOpen := s.open[main][lane] == id
+
+	s.unlinkSegment(id)
+	s.pushNewest(id, main, lane)
+	if wasOpen {
+		s.open[main][lane] = id
+	}
+}
+
 // mergeQueue appends a queue to the main one.
 func (s *shard) mergeQueue(q int) {
 	for s.queues[q].oldest != 0 {
@@ -288,8 +304,7 @@ func (s *shard) mergeQueue(q int) {
 			continue
 		}
 
-		s.unlinkSegment(id)
-		s.pushNewest(id, main, int(s.segs[id].lane))
+		s.renew(id)
 	}
 }
 
@@ -381,7 +396,7 @@ func (s *shard) admitRecord(g *segment, r record, size int) {
 	g.count++
 	s.live += int64(size)
 	if g.floor != 0 {
-		g.floor = min(g.floor, uint8(g.levelOf(r)))
+		g.floor = min(g.floor, uint8(r.heat(g.proven, 0).Worth()))
 	}
 	if r.lo&formMask != 0 {
 		if r.form() != formNone {

@@ -5,10 +5,11 @@ import (
 	"unsafe"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
 // A SET goes put -> store -> append. If the record fits neither in the place of the old one nor
-// in the open segment, prepare reserves memory first, and that may evict (evict.go).
+// in the open segment, prepare reserves memory first, and that may evict (room.go).
 
 // maxInlineBytes is the largest record that may lie in a segment. Beyond it, or
 // where no run of blocks is long enough, key and value go to a chain.
@@ -251,7 +252,8 @@ func (s *shard) store(w *write, old loc) error {
 	}
 	w.lo = s.e.tick() << timeShift
 	if w.kind.arrives() {
-		w.queue, w.lo = s.queueOfArrival(w), w.heat.header(s.e.tick())
+		w.queue, w.lo = s.queueOfArrival(w), usageOf(w.heat.Reads(), s.e.tick()-w.heat.Idle())
+		s.e.noteAdded(w, false)
 	} else if old != 0 {
 		s.inherit(w, old)
 	} else if w.kind == guestWrite && s.e.policy.Load().probes {
@@ -260,14 +262,9 @@ func (s *shard) store(w *write, old loc) error {
 		w.queue = main
 		// A large bitmap alone would overfill the small queue, and be evicted before its second use.
 		if w.kind != replicaWrite && !(w.paged && w.typ == TypeString) {
-			w.queue = s.queueOf(s.e.policy.Load(), w.h)
+			w.queue = s.queueOf(w)
 			s.noteSize(w)
-			if s.needsShelter(w) {
-				s.giveShelter(w)
-			}
-		}
-		if uint32(w.h)&s.shadowMask == 0 && w.kind != replicaWrite {
-			s.sample(w.h, false)
+			s.giveShelter(w)
 		}
 	}
 	if s.replicaSlots > 0 && s.e.KeepsReplicas() && s.slot(w.slot).replica {
@@ -291,7 +288,7 @@ func (s *shard) store(w *write, old loc) error {
 	if w.queue == replicas {
 		s.putBehindHand(&s.segs[s.open[replicas][w.lane]])
 		s.e.replicas.survey.changed.Add(int64(len(w.key) + len(w.value) + Overhead))
-	} else if w.heat.level() == levelProven || w.queue == shelter {
+	} else if w.heat.Level() == rank.Proven || w.queue == shelter {
 		s.segs[s.open[w.queue][w.lane]].proven = true
 	}
 	s.append(w, old)
@@ -314,13 +311,13 @@ func (s *shard) inherit(w *write, old loc) {
 	w.queue = int(s.segs[s.segOf(old)].queue)
 	if w.event == EventTTL {
 		w.lo = r.lo & (1<<formShift - 1) &^ vlenMask
-		if r.form() == formNone && s.needsShelter(w) { // a first deadline completes a write
+		if r.form() == formNone { // a first deadline completes a write
 			s.giveShelter(w)
 		}
 		return
 	}
 	if w.queue == shelter && w.typ == TypeString && len(w.value) > 2*s.sizeOfValue(r) {
-		w.queue = s.queueOf(s.e.policy.Load(), w.h) // a lease has become a value, which must not crowd locks out
+		w.queue = s.queueOf(w) // a lease has become a value, which must not crowd locks out
 	}
 	w.lo |= uint32(min(r.freq()+1, maxFreq)) << freqShift
 }

@@ -36,7 +36,6 @@ type shardState struct {
 	span      *Span     // that holds the shard and has entered it
 	claimed   int64     // bytes that the running hold has set aside: claim.go
 	unsettled *Observer // who was told of a change in the running hold
-	shadow    *shadow   // nil before the first eviction, and where others have one
 	audit     *audit    // nil without an Auditor
 	undo      *Undo     // holds back what is told of the running hold's writes; nil without one
 	watched   watches   // nil if there is none
@@ -74,6 +73,7 @@ type shardState struct {
 	shelteredBytes int64 // the same of those that want shelter
 	flooded        bool  // the shelter has no share
 
+	onDemand bool    // the shard has not evicted yet, and its keys come after misses: fitPolicy
 	rankedBy *policy // by which the floors of the segments were found
 }
 
@@ -109,7 +109,6 @@ func (s *shard) init(e *Engine, id int, seed uint64) {
 	s.era = e.now()
 	s.departed.epoch = s.era/1000 - epochLead
 	s.walkSoonest = maxTime
-	s.shadowMask = math.MaxUint32
 	s.txn.s = s
 }
 
@@ -213,7 +212,7 @@ func (s *shard) publish() {
 // closeAll gives back what an empty shard has: a writer that waits for memory
 // looks for it only where there are segments.
 func (s *shard) closeAll() {
-	s.dropGhosts()
+	s.ghosts.drop(s.e)
 	for q := range s.open {
 		for _, id := range s.open[q] {
 			if id != 0 && id != s.working && s.segs[id].count == 0 {

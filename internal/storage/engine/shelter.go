@@ -65,16 +65,19 @@ func (s *shard) needsShelter(w *write) bool {
 	return !w.paged && !w.keepsChain && int64(len(w.key)+len(w.value))*loginPart < s.newBytes>>usualShift
 }
 
-// giveShelter moves a write that needs it from the queue that it was given to the shelter.
+// shelters reports whether the policy keeps any keys for what they look like. Classes are the user's own order.
+func (e *Engine) shelters() bool { return e.classes == nil && e.policy.Load().probes }
+
+// giveShelter moves a write that needs it from the small queue to the shelter.
 func (s *shard) giveShelter(w *write) {
-	if !s.e.policy.Load().probes || s.e.classes != nil { // classes are the user's own order
+	if !s.e.shelters() || !s.needsShelter(w) {
 		return
 	}
 
 	s.shelteredBytes += int64(len(w.key) + len(w.value))
 
-	// Before the first eviction, keys enter the main queue without having earned it.
-	if w.queue == small || (s.ghosts.sets == 0 && s.shelterExcess() == 0) {
+	// Before the first eviction, keys may enter the main queue without having earned it.
+	if w.queue == small || (s.onDemand && s.shelterExcess() == 0) {
 		w.queue = shelter
 	}
 }

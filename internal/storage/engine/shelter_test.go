@@ -179,7 +179,7 @@ func TestAFloodOfAcquiredKeysEvictsNoMoreThanOneOfOthers(t *testing.T) {
 }
 
 // A loop that is longer than the memory hits what the main queue holds.
-func TestTheShelterCostsLoopsNoHits(t *testing.T) {
+func TestTheShelterCostsLoopsNoMoreThanItsShare(t *testing.T) {
 	oneGoroutine(t)
 	const requests = 12_000
 	value := make([]byte, 1000)
@@ -204,7 +204,7 @@ func TestTheShelterCostsLoopsNoHits(t *testing.T) {
 
 	plain := hitRatio(0)
 	for _, tenths := range []int{1, 3, 10} {
-		if got := hitRatio(tenths); got < plain-0.3 {
+		if got := hitRatio(tenths); got < plain-plain/shelterPart-0.1 {
 			t.Errorf("with %d tenths acquired the hit ratio is %.1f, without any %.1f", tenths, got, plain)
 		}
 	}

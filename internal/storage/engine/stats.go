@@ -105,7 +105,7 @@ func (e *Engine) Stats() Stats {
 	}
 	r.ArenaBytes, r.OutsideBytes = e.used.Load(), e.outside.Load()
 	r.SlackBytes = max(0, e.arena.Touched()-r.ArenaBytes)
-	r.SmallShare, r.Classes = int(e.smallShare()), e.classStats()
+	r.SmallShare, r.Classes = int(e.returns.SmallShare()), e.classStats()
 	if t := e.classes; t != nil {
 		r.PolicyFaults = t.faults.Load()
 	}

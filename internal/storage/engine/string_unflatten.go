@@ -110,7 +110,7 @@ func (e *Engine) unflattenTooLarge() {
 
 			a.Value = slices.Clone(s.value(r))
 			a.Deadline = s.deadline(r)
-			a.Heat = s.segs[s.segOf(at.l)].heatOf(r, tickOf(now))
+			a.Heat = s.heatOf(&s.segs[s.segOf(at.l)], r, tickOf(now))
 			s.invalidate(byNode, name.slot, at, CauseTooLarge) // a full engine cannot hold both forms
 		})
 

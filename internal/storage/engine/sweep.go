@@ -28,7 +28,7 @@ type sweep struct {
 	compacted   int // segments in this Sweep
 	evicting    evictCursor
 	compressing compressCursor
-	fruitless   int // segments that evictHold has begun since it last removed a record
+	fruitless   int // segments that evictor.hold has begun since it last removed a record
 	evictRound  int // what that count was when it began the current one
 }
 

@@ -133,10 +133,10 @@ func (t *Txn) read(key []byte) (record, bool) {
 
 // count counts a read of key, whose record is at l if there is one.
 func (t *Txn) count(key []byte, l loc, r record) {
-	if below := t.s.e.curve.readsBelow.Load(); (below != 0 || t.s.shadow != nil) && !t.noTouch {
+	if below := t.s.e.curve.readsBelow.Load(); (below != 0 || t.s.ghosts.sets > 0) && !t.noTouch {
 		h := t.hash(key)
-		if uint32(h)&t.s.shadowMask == 0 {
-			t.s.sample(h, true)
+		if t.s.e.returns.Samples(h) {
+			t.s.e.returns.Read(h)
 		}
 		if h < below {
 			t.s.sampleRead(h, l, r)

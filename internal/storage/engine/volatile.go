@@ -1,16 +1,22 @@
 package engine
 
-import "runtime"
+import "github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 
 // The volatile policies are noeviction for keys without a deadline. The others
 // leave when a writer needs their memory, segment by segment in the policy's order.
 
-func volatilePolicy(name string, turn func(*shard, *segment) int64, verdict func(freq, from, round int) (int, bool)) policy {
-	cost := func(s *shard) (int64, bool) {
-		id, at := s.nextVolatile(turn)
-		return at, id != 0
+func volatilePolicy(name string, turn func(*shard, *segment) int64, verdict rank.Verdict) policy {
+	p := policy{name: name, volatile: true, deadlines: true, verdict: verdict}
+	p.cost = func(s *shard) int64 {
+		_, at := s.nextVolatile(turn)
+		return at
 	}
-	return policy{name: name, volatile: true, deadlines: true, turn: turn, cost: cost, victim: func(*shard) uint32 { return 0 }, verdict: verdict}
+	p.victim = func(s *shard) uint32 {
+		id, _ := s.nextVolatile(turn)
+		return id
+	}
+
+	return p
 }
 
 // The orders of segments.
@@ -18,15 +24,12 @@ func bySoonest(s *shard, g *segment) int64 { return s.rankOf(g, g.soonest) }
 func byAge(_ *shard, g *segment) int64     { return int64(g.born) }
 func byChance(s *shard, _ *segment) int64  { return int64(s.rand.next() >> 1) }
 
-// volatileTries is how often a writer looks again at shards that were held, before
-// it is refused.
-const volatileTries = 256
-
 // nextVolatile returns the segment with deadlines whose turn is the lowest, and that
 // turn; 0 if nothing can be evicted.
 func (s *shard) nextVolatile(turn func(*shard, *segment) int64) (best uint32, at int64) {
+	at = maxTime
 	if s.vols == 0 {
-		return 0, 0
+		return 0, at
 	}
 	for id := range s.segs {
 		g := &s.segs[id]
@@ -43,59 +46,16 @@ func (s *shard) nextVolatile(turn func(*shard, *segment) int64) (best uint32, at
 	return best, at
 }
 
-// evictVolatile evicts keys with a deadline from the shard, which is held, and says whether
-// there were any. In the last round no key is read often enough to stay.
-func (s *shard) evictVolatile(p *policy, now int64) bool {
-	var strays strayRounds
-	for round, before := 0, s.keys; round <= forceAll && s.keys == before; round++ {
-		id, _ := s.nextVolatile(p.turn)
-		if id == 0 {
-			return false
-		}
-		if strays.excuses(&s.segs[id], round) {
-			round--
-		}
-		s.evictSome(id, p, now, round, unbounded, unbounded)
-	}
-	return true
-}
-
-// makeVolatileRoom is makeRoom for a volatile policy.
-func (s *shard) makeVolatileRoom(p *policy, now int64) bool {
-	busy := false
-	from := func(o *shard) (done bool) {
-		if !s.borrow(o, func() { done = o.evictVolatile(p, now) }) {
-			busy = true
-		}
-		return done
-	}
-	if o := s.cheaper(p); o != nil && from(o) || s.evictVolatile(p, now) {
-		return true
-	}
-	for range volatileTries {
-		busy = false
-		for i := 1; i < len(s.e.shards); i++ {
-			if from(&s.e.shards[(s.id+i)&int(s.e.mask)]) {
-				return true
-			}
-		}
-		if !busy {
-			break
-		}
-		runtime.Gosched()
-	}
-	return false
-}
-
 // shrinkVolatile evicts keys with a deadline until limit bytes are used or none is
 // left. No shard lock may be held.
-func (e *Engine) shrinkVolatile(p *policy, limit int64) {
+func (e *Engine) shrinkVolatile(limit int64) {
+	ev := e.newEvictor(rights{entries: true})
 	for found := true; found; {
 		found = false
 		for i := 0; i < len(e.shards) && e.used.Load() > limit && !e.closed.Load(); i++ {
 			s := &e.shards[i]
 			s.mu.Lock()
-			found = s.evictVolatile(p, e.now()) || found
+			found = ev.in(s) || found
 			s.unlock()
 			s.mu.yield()
 		}

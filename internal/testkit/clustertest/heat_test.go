@@ -21,8 +21,6 @@ type heated struct {
 	*Sim
 	t   *testing.T
 	hot []string
-
-	evictedEarly int // keys that heatUp chose and lost before any fault
 }
 
 // newHeated writes so many keys, and reads a fifth of those that stay.
@@ -91,7 +89,7 @@ func (h *heated) check() {
 			left++
 		}
 	}
-	if left != len(h.hot) || left < 400-h.evictedEarly {
+	if left != len(h.hot) || left < 400 {
 		h.t.Errorf("%d of %d hot keys are left", left, len(h.hot))
 	}
 }

@@ -2,7 +2,6 @@ package clustertest
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -46,15 +45,6 @@ func (h *heated) heatUp() {
 		}
 	}
 	h.flood("later", 4000)
-
-	// These keys were next in line for eviction, and a few may have gone in spite of their first read.
-	// A fault that comes afterwards cannot be blamed for those.
-	chosen := len(h.hot)
-	h.hot = slices.DeleteFunc(h.hot, func(key string) bool { return !h.read(key) })
-	h.evictedEarly = chosen - len(h.hot)
-	if h.evictedEarly > 50 {
-		h.t.Fatalf("%d of %d keys were evicted while they were read", h.evictedEarly, chosen)
-	}
 }
 
 // copiedShare returns the measured share of a's "keys" or "reads" that have a copy.

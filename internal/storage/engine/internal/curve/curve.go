@@ -1,15 +1,26 @@
-package engine
-
-import "math"
-
+// Package curve models a cache under several memory limits at once, on a sample of its keys.
+//
 // A sample holds no keys and no values. It knows a key by its hash, and for each model in which
 // queue the key is, how often it was read and when it expires. A model follows the engine's policy
 // key by key, where the engine takes a segment at a time. It knows no classes and no custom policy.
 //
 // The application is taken to load what it misses. So a model that lacks a key which the engine has
 // gets it at once, and the write that follows a miss of the engine is nothing to a model that hit.
+//
+// Concurrency: the caller guards a Sample.
+package curve
+
+import (
+	"math"
+
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
+)
 
 const (
+	// Sizes is the number of models, and MaxKeys the most keys that the caller may let a Sample have.
+	Sizes   = 7
+	MaxKeys = 1 << 15
+
 	sampleHeads = 1 << 13
 	// Deadlines are counted in units of so many ms from the beginning of the sample, which is
 	// replaced after sampleLife ms, long before they could overflow.
@@ -25,10 +36,11 @@ const (
 	inGhosts
 )
 
-// entryFacts describe an entry of the engine; bytes is 0 if there is none.
-type entryFacts struct {
-	bytes uint32
-	ttl   int64 // ms; 0: no deadline
+// Entry describes an entry of the engine; Bytes is 0 if there is none.
+type Entry struct {
+	Family rank.Family
+	Bytes  uint32
+	TTL    int64 // ms; 0: no deadline
 }
 
 // sampledKey is a key that some model has or remembers.
@@ -37,9 +49,10 @@ type sampledKey struct {
 	bytes  uint32
 	ttl    uint32 // in sampleUnit, that it was last stored with; 0: none
 	next   uint16 // in its chain
-	missed bool   // the engine's last read of it has missed, and no write has followed
-	states [curveSizes]keyState
-	places [curveSizes]keyPlace
+	family rank.Family
+	missed bool // the engine's last read of it has missed, and no write has followed
+	states [Sizes]keyState
+	places [Sizes]keyPlace
 }
 
 // keyState has a key's queue in one model, and its reads in the lower two bits.
@@ -55,30 +68,23 @@ type keyPlace struct {
 	deadline     uint32 // in sampleUnit; 0: none
 }
 
-// keySample is the keys and the models. Keys are numbered from 1.
-type keySample struct {
+// Sample is the keys and the models. Keys are numbered from 1.
+type Sample struct {
 	keys   []sampledKey
 	heads  [sampleHeads]uint16
 	free   uint16 // chain of unused keys
 	count  int
 	began  int64
-	parts  uint32 // into which a model's keys are divided, like the engine's into shards
-	policy *policy
-	models [curveSizes]cacheModel
-
-	mostUsed int64 // the most memory that the engine has used since the sample began
+	Policy Policy
+	models [Sizes]cacheModel
 }
 
 // cacheModel is the cache under one limit.
 type cacheModel struct {
 	room    int64
 	queues  [inGhosts + 1]modelQueue
-	evicted bool
-	// The small queue's share adapts as the engine's does.
-	shadows    [shadowShards]*shadow
-	shadowMask uint32
-	tally      tally
-	sweep      uint16 // the key that was last checked for expiry
+	returns rank.Returns
+	sweep   uint16 // the key that was last checked for expiry
 }
 
 type modelQueue struct {
@@ -96,38 +102,62 @@ const segmentExcess = 2
 
 // smallExceeds reports whether the small queue has more than its share.
 func (m *cacheModel) smallExceeds() bool {
-	return m.queues[inSmall].bytes*100 > m.bytes()*(smallShares[m.tally.best]+segmentExcess)
+	return m.queues[inSmall].bytes*100 > m.bytes()*(m.returns.SmallShare()+segmentExcess)
 }
 
-func newSample(now int64, shards int) *keySample {
-	s := &keySample{keys: make([]sampledKey, 1), began: now, parts: uint32(min(shards, 4*shadowShards))}
-	for i := range s.models {
-		s.models[i].tally.best = shareAtFirst
+// Policy is as much of the engine's as a model knows.
+type Policy struct {
+	Evicts  bool
+	Probes  bool         // new keys go through the small queue
+	Verdict rank.Verdict // nil: that of the default policy
+}
+
+// New returns an empty sample, which needs its Policy and SetRoom.
+func New(now int64) *Sample { return &Sample{keys: make([]sampledKey, 1), began: now} }
+
+// SetRoom gives model i so many bytes.
+func (s *Sample) SetRoom(i int, bytes int64) { s.models[i].room = bytes }
+
+// Held returns the number of entries in model i.
+func (s *Sample) Held(i int) int { return s.models[i].keys() }
+
+// Keys returns how many keys the sample knows.
+func (s *Sample) Keys() int { return s.count }
+
+// MostKeys returns for how many keys it has memory.
+func (s *Sample) MostKeys() int { return len(s.keys) - 1 }
+
+// Resize gives a key another size without using it.
+func (s *Sample) Resize(h uint64, bytes uint32) {
+	if id := s.find(h); id != 0 {
+		s.resize(id, bytes)
 	}
-	return s
 }
 
-func (s *keySample) outlived(now int64) bool { return now < s.began || now-s.began > sampleLife }
+// Outlived reports whether the sample must be replaced.
+func (s *Sample) Outlived(now int64) bool { return now < s.began || now-s.began > sampleLife }
 
-func (s *keySample) clock(now int64) uint32 { return uint32((now-s.began)/sampleUnit) + 1 }
+func (s *Sample) clock(now int64) uint32 { return uint32((now-s.began)/sampleUnit) + 1 }
 
-// read applies a read that has found an entry or not, and returns which models had the key. known is
+// Read applies a read that has found an entry or not, and returns which models had the key. known is
 // false for an entry that the sample has not seen coming, such as one from a warm file.
-func (s *keySample) read(h uint64, found entryFacts, now int64) (hits [curveSizes]bool, known bool) {
+func (s *Sample) Read(h uint64, found Entry, now int64) (hits [Sizes]bool, known bool) {
 	id, clock := s.find(h), s.clock(now)
 	for i := range s.models {
-		s.shade(i, h, true)
+		if returns := &s.models[i].returns; returns.Samples(h) {
+			returns.Read(h)
+		}
 	}
 	if id == 0 {
-		if found.bytes != 0 {
-			s.write(h, found, false, now)
+		if found.Bytes != 0 {
+			s.Write(h, found, false, now)
 		}
 		return hits, false
 	}
 	k := &s.keys[id]
-	k.missed = found.bytes == 0
+	k.missed = found.Bytes == 0
 	if !k.missed {
-		s.resize(id, found.bytes)
+		s.resize(id, found.Bytes)
 	}
 	for i := range s.models {
 		s.expire(i, id, clock)
@@ -142,24 +172,24 @@ func (s *keySample) read(h uint64, found entryFacts, now int64) (hits [curveSize
 	return hits, true
 }
 
-// write applies a write, or only a new deadline.
-func (s *keySample) write(h uint64, entry entryFacts, onlyTTL bool, now int64) {
+// Write applies a write, or only a new deadline.
+func (s *Sample) Write(h uint64, entry Entry, onlyTTL bool, now int64) {
 	id, clock := s.find(h), s.clock(now)
 	if id == 0 {
 		id = s.add(h)
 	}
 	k := &s.keys[id]
-	s.resize(id, entry.bytes)
-	k.ttl = uint32((min(entry.ttl, sampleLife) + sampleUnit - 1) / sampleUnit)
+	s.resize(id, entry.Bytes)
+	k.family = entry.Family
+	k.ttl = uint32((min(entry.TTL, sampleLife) + sampleUnit - 1) / sampleUnit)
 	for i := range s.models {
 		s.expire(i, id, clock)
 		switch {
 		case !k.states[i].held():
-			s.shade(i, h, false)
 			s.insert(i, id, clock)
-		case onlyTTL:
+		case onlyTTL && k.places[i].deadline == 0: // a first deadline only completes a write
 			k.renew(i, clock)
-		case !k.missed:
+		case onlyTTL || !k.missed:
 			k.renew(i, clock)
 			k.countRead(i)
 		}
@@ -168,24 +198,24 @@ func (s *keySample) write(h uint64, entry entryFacts, onlyTTL bool, now int64) {
 	s.release(id)
 }
 
-// remove applies a deletion.
-func (s *keySample) remove(h uint64) {
+// Remove applies a deletion.
+func (s *Sample) Remove(h uint64) {
 	if id := s.find(h); id != 0 {
 		s.drop(id)
 	}
 }
 
-// keepBelow takes the keys out that are no longer sampled.
-func (s *keySample) keepBelow(below uint64) {
+// KeepBelow takes the keys out that are no longer sampled.
+func (s *Sample) KeepBelow(below uint64) {
 	for id := 1; id < len(s.keys); id++ {
-		if k := &s.keys[id]; k.hash >= below && k.states != [curveSizes]keyState{} {
+		if k := &s.keys[id]; k.hash >= below && k.states != [Sizes]keyState{} {
 			s.drop(uint16(id))
 		}
 	}
 }
 
 func (k *sampledKey) countRead(i int) {
-	if k.states[i].reads() < maxFreq {
+	if k.states[i].reads() < rank.MaxReads {
 		k.states[i]++
 	}
 }
@@ -198,7 +228,7 @@ func (k *sampledKey) renew(i int, clock uint32) {
 }
 
 // expire takes a key out of model i if its deadline there has passed, and reports whether it did.
-func (s *keySample) expire(i int, id uint16, clock uint32) bool {
+func (s *Sample) expire(i int, id uint16, clock uint32) bool {
 	k := &s.keys[id]
 	deadline := k.places[i].deadline
 	if deadline == 0 || clock < deadline || !k.states[i].held() {
@@ -209,20 +239,23 @@ func (s *keySample) expire(i int, id uint16, clock uint32) bool {
 }
 
 // insert stores a key that model i lacks. The caller releases the key.
-func (s *keySample) insert(i int, id uint16, clock uint32) {
-	m, k, p := &s.models[i], &s.keys[id], s.policy
+func (s *Sample) insert(i int, id uint16, clock uint32) {
+	m, k, p := &s.models[i], &s.keys[id], s.Policy
 	remembered := k.states[i].queue() == inGhosts
 	s.unlink(i, id)
 	s.sweep(i, id, clock)
-	if !p.evicts && !p.volatile && m.bytes()+int64(k.bytes) > m.room {
+	if !p.Evicts && m.bytes()+int64(k.bytes) > m.room {
 		return
 	}
 	for m.keys() > 0 && m.bytes()+int64(k.bytes) > m.room {
 		s.evict(i, clock)
 	}
 	queue := inSmall
-	if !p.probes || remembered || !m.evicted && m.smallExceeds() {
+	if !p.Probes || remembered {
 		queue = inMain
+	}
+	if remembered && m.returns.Samples(k.hash) {
+		m.returns.Added(k.hash, k.family, int(k.bytes), true)
 	}
 	s.push(i, id, stateOf(queue, 0))
 	k.renew(i, clock)
@@ -231,7 +264,7 @@ func (s *keySample) insert(i int, id uint16, clock uint32) {
 // sweepLooks is how many keys an insertion checks for expiry, in place of the engine's sweeper.
 const sweepLooks = 8
 
-func (s *keySample) sweep(i int, busy uint16, clock uint32) {
+func (s *Sample) sweep(i int, busy uint16, clock uint32) {
 	if s.keys[busy].ttl == 0 {
 		return
 	}
@@ -245,28 +278,35 @@ func (s *keySample) sweep(i int, busy uint16, clock uint32) {
 }
 
 // evict takes one step towards room in model i.
-func (s *keySample) evict(i int, clock uint32) {
+func (s *Sample) evict(i int, clock uint32) {
 	m := &s.models[i]
-	queue, from := inMain, main
-	if m.queues[inMain].keys == 0 || m.smallExceeds() || !s.policy.probes && m.queues[inSmall].keys > 0 {
-		queue, from = inSmall, small
+	queue := inMain
+	if m.queues[inMain].keys == 0 || m.smallExceeds() || !s.Policy.Probes && m.queues[inSmall].keys > 0 {
+		queue = inSmall
 	}
 	id := m.queues[queue].oldest
 	if s.expire(i, id, clock) {
 		s.release(id)
 		return
 	}
-	reads, stay := 0, false
-	if verdict := s.policy.verdict; verdict != nil && (s.policy.evicts || s.policy.volatile) {
-		reads, stay = verdict(s.keys[id].states[i].reads(), from, 0)
-	} else if s.policy.custom {
-		reads, stay = twoQueues(s.keys[id].states[i].reads(), from, 0)
+
+	k := &s.keys[id]
+	reads := k.states[i].reads()
+	var stay bool
+	switch {
+	case s.Policy.Verdict != nil:
+		reads, stay = s.Policy.Verdict(reads)
+	case queue == inMain:
+		reads, stay = m.returns.JudgeOld(reads)
+	default:
+		m.returns.Fit(int64(m.keys()))
+		reads, stay = m.returns.JudgeNew(k.hash, k.family, int(k.bytes), reads, m.queues[inSmall].bytes > m.bytes()/5*3)
 	}
+
 	s.unlink(i, id)
-	m.evicted = true
 	switch {
 	case stay:
-		s.push(i, id, stateOf(inMain, max(reads, 0)))
+		s.push(i, id, stateOf(inMain, reads))
 	case queue == inSmall:
 		s.push(i, id, stateOf(inGhosts, 0))
 		for ghosts := &m.queues[inGhosts]; ghosts.keys > m.keys()+m.keys()/8; {
@@ -275,26 +315,14 @@ func (s *keySample) evict(i int, clock uint32) {
 			s.release(oldest)
 		}
 	default:
+		if m.returns.Samples(k.hash) {
+			m.returns.Evicted(k.hash)
+		}
 		s.release(id)
 	}
 }
 
-// shade shows a request to the shadows of model i, which begin when it first evicts.
-func (s *keySample) shade(i int, h uint64, read bool) {
-	m := &s.models[i]
-	part := uint32(h>>16) % s.parts
-	if !m.evicted || part >= shadowShards || uint32(h)&m.shadowMask != 0 || !s.policy.probes {
-		return
-	}
-	if m.shadows[part] == nil {
-		m.shadows[part] = new(shadow)
-	}
-	d := m.shadows[part]
-	m.shadowMask = d.fit(m.keys() / int(s.parts))
-	d.see(uint32(h>>20), read, &m.tally)
-}
-
-func (s *keySample) find(h uint64) uint16 {
+func (s *Sample) find(h uint64) uint16 {
 	id := s.heads[h%sampleHeads]
 	for id != 0 && s.keys[id].hash != h {
 		id = s.keys[id].next
@@ -302,14 +330,14 @@ func (s *keySample) find(h uint64) uint16 {
 	return id
 }
 
-func (s *keySample) add(h uint64) uint16 {
+func (s *Sample) add(h uint64) uint16 {
 	id := s.free
 	if id != 0 {
 		s.free = s.keys[id].next
 	} else {
 		id = uint16(len(s.keys))
 		if len(s.keys) == cap(s.keys) { // append's small steps would leave four times its size as garbage
-			s.keys = append(make([]sampledKey, 0, min(3*len(s.keys), maxSampled+1)), s.keys...)
+			s.keys = append(make([]sampledKey, 0, min(3*len(s.keys), MaxKeys+1)), s.keys...)
 		}
 		s.keys = append(s.keys, sampledKey{})
 	}
@@ -320,9 +348,9 @@ func (s *keySample) add(h uint64) uint16 {
 }
 
 // release frees a key that no model has or remembers.
-func (s *keySample) release(id uint16) {
+func (s *Sample) release(id uint16) {
 	k := &s.keys[id]
-	if k.states != [curveSizes]keyState{} {
+	if k.states != [Sizes]keyState{} {
 		return
 	}
 	at := &s.heads[k.hash%sampleHeads]
@@ -333,16 +361,16 @@ func (s *keySample) release(id uint16) {
 	s.count--
 }
 
-func (s *keySample) drop(id uint16) {
+func (s *Sample) drop(id uint16) {
 	for i := range s.models {
 		s.unlink(i, id)
 	}
 	s.release(id)
 }
 
-func (s *keySample) resize(id uint16, bytes uint32) {
+func (s *Sample) resize(id uint16, bytes uint32) {
 	k := &s.keys[id]
-	for i := 0; i < curveSizes && bytes != k.bytes; i++ {
+	for i := 0; i < Sizes && bytes != k.bytes; i++ {
 		if queue := k.states[i].queue(); queue != inNone {
 			s.models[i].queues[queue].bytes += int64(bytes) - int64(k.bytes)
 		}
@@ -350,7 +378,7 @@ func (s *keySample) resize(id uint16, bytes uint32) {
 	k.bytes = bytes
 }
 
-func (s *keySample) push(i int, id uint16, state keyState) {
+func (s *Sample) push(i int, id uint16, state keyState) {
 	k, q := &s.keys[id], &s.models[i].queues[state.queue()]
 	k.states[i] = state
 	k.places[i].older, k.places[i].newer = q.newest, 0
@@ -365,7 +393,7 @@ func (s *keySample) push(i int, id uint16, state keyState) {
 }
 
 // unlink takes a key out of its queue in model i, if it is in one.
-func (s *keySample) unlink(i int, id uint16) {
+func (s *Sample) unlink(i int, id uint16) {
 	k := &s.keys[id]
 	if k.states[i].queue() == inNone {
 		return

@@ -1,0 +1,79 @@
+package rank
+
+import (
+	"math"
+	"slices"
+)
+
+// rate estimates how often a watched key returns in a turnover.
+type rate struct {
+	watching int32
+	returns  float32
+	exposure float32 // turnovers for which keys were watched
+}
+
+func (r *rate) value() float32 { return r.returns / (r.exposure + 1) }
+
+// exceeds asks for one standard deviation more than that rate would give.
+func (r *rate) exceeds(rate float32) bool {
+	expected := float64(rate * r.exposure)
+	return float64(r.returns) > expected+math.Sqrt(expected)
+}
+
+func (r *rate) end(returned bool) {
+	r.watching--
+	if returned {
+		r.returns++
+	}
+}
+
+// age ends an epoch. A large group forgets within a few, and a small one keeps enough to go by.
+func (r *rate) age() {
+	const enough, kept = 30, 5.0 / 6
+	r.exposure += float32(r.watching) / epochs
+
+	if r.exposure > enough {
+		left := max(enough/r.exposure, kept)
+		r.returns = max(r.returns*left, 1e-6) // processors are slow with numbers next to zero
+		r.exposure *= left
+	}
+}
+
+// flow has the bytes of about one turnover.
+type flow struct {
+	all   float32
+	bytes [families]float32
+}
+
+// age ends an epoch, and returns the bytes from which on a family is not among the rare ones.
+func (f *flow) age() (common float32) {
+	f.all = faded(f.all)
+
+	sizes := make([]float32, 0, families)
+	for i, bytes := range f.bytes {
+		f.bytes[i] = faded(bytes)
+		if f.bytes[i] > 0 {
+			sizes = append(sizes, f.bytes[i])
+		}
+	}
+	slices.Sort(sizes)
+
+	left := f.all / rarePart
+	for _, bytes := range sizes {
+		left -= bytes
+		if left < 0 {
+			return bytes
+		}
+	}
+
+	return math.MaxFloat32
+}
+
+// faded returns what is left of a sum of bytes after an epoch.
+func faded(bytes float32) float32 {
+	if bytes < 1 {
+		return 0
+	}
+
+	return bytes * (1 - 1.0/epochs)
+}
