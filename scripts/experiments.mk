@@ -25,6 +25,11 @@ bench: ## run the benchmarks
 bench-hitratio: ## hit ratios on traces and Zipf beside other caches (ARGS=-quick)
 	@cd bench && go run ./hitratio $(ARGS)
 
+.PHONY: bench-eviction
+bench-eviction: $(if $(RINGCACHE),,build) ## drawn loads on a full node beside Valkey's LRU and LFU, 4 minutes (VALKEY=PATH RINGCACHE=PATH ARGS='-seeds 7,20-24')
+	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)) && go test -v -run='^$$' -bench=BesideValkey -benchtime=1x -timeout=0 \
+		./internal/testkit/evictiontest -ringcache $(abspath $(or $(RINGCACHE),bin/ringcache)) -valkey "$$valkey" $(ARGS)
+
 .PHONY: bench-curve bench-curve-cost
 bench-curve-cost: ## GET and SET of a full engine with and without the sample of the miss-ratio curve
 	@go test -run='^$$' -bench='^BenchmarkCurve$$' -benchtime=2000000x ./internal/storage/engine

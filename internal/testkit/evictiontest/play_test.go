@@ -1,0 +1,106 @@
+package evictiontest
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+)
+
+// Bounds of the misses, as multiples of those under the better of LRU and LFU.
+const (
+	worstRatio = 1.05 // on any load
+	meanGoal   = 0.95 // geometric mean, beside Valkey
+)
+
+var filler = strings.Repeat("v", maxValue)
+
+// spell appends the arguments of one of the request's commands to args. now is in ms.
+func (r request) spell(args, words []string, now int64) []string {
+	for _, word := range words {
+		switch word {
+		case "$k":
+			word = r.key
+		case "$v":
+			word = filler[:r.size]
+		case "$s":
+			word = strconv.Itoa(r.ttl)
+		case "$ms":
+			word = strconv.Itoa(1000 * r.ttl)
+		case "$at":
+			word = strconv.FormatInt(now+1000*int64(r.ttl), 10)
+		}
+		args = append(args, word)
+	}
+	return args
+}
+
+// saysFound reports whether a reply in RESP2 is other than nil, empty or 0.
+func saysFound(reply []byte) bool {
+	return string(reply) != "$-1\r\n" && string(reply) != "*0\r\n" && string(reply) != ":0\r\n"
+}
+
+// answered counts the result of request i, and returns the commands that follow it.
+func (l *load) answered(i int, found bool, lost *tally) [][]string {
+	r := l.requests[i]
+	if found {
+		return r.ifFound
+	}
+
+	if i >= l.warmUp {
+		lost[r.costs]++
+	}
+	return r.ifMissing
+}
+
+// outcome is what the three caches lost under one load.
+type outcome struct {
+	seed           int
+	ours, lru, lfu tally
+}
+
+func (o outcome) ratio() float64 {
+	return float64(o.ours[miss]) / float64(min(o.lru[miss], o.lfu[miss]))
+}
+
+// faults names the bounds that were missed.
+func (o outcome) faults() []string {
+	var faults []string
+	if o.ratio() > worstRatio || o.ours[miss] == 0 { // every load deletes rows, so none means that counting has failed
+		faults = append(faults, "misses")
+	}
+	if o.ours[login] > o.lru[login] {
+		faults = append(faults, "logins")
+	}
+	if o.ours[lock] > o.lru[lock] {
+		faults = append(faults, "locks")
+	}
+	return faults
+}
+
+func meanRatio(all []outcome) float64 {
+	sum := 0.0
+	for _, o := range all {
+		sum += math.Log(o.ratio())
+	}
+	return math.Exp(sum / float64(len(all)))
+}
+
+func table(all []outcome) string {
+	var text strings.Builder
+	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(w, "seed\tload\tratio\tmisses\tLRU\tLFU\tlogins lost\tLRU\tLFU\tlocks lost\tLRU\tLFU\t  fails in")
+
+	for _, o := range all {
+		fmt.Fprintf(w, "%d\t%s\t%.3f\t", o.seed, subjectOf(o.seed), o.ratio())
+		for kind := miss; kind < losses; kind++ {
+			fmt.Fprintf(w, "%d\t%d\t%d\t", o.ours[kind], o.lru[kind], o.lfu[kind])
+		}
+		fmt.Fprintf(w, "  %s\n", strings.Join(o.faults(), ", "))
+	}
+
+	_ = w.Flush() // a Builder takes everything
+	fmt.Fprintf(&text, "misses to those of the better of LRU and LFU, geometric mean: %.3f", meanRatio(all))
+	return text.String()
+}
