@@ -248,7 +248,7 @@ func TestAWarmFileMadeUnreadKeysProven(t *testing.T) {
 	n := c.fits()
 	c.write(0, n)
 	c.read(n*9/10, n/10, 2)
-	c.write(n, n/2)
+	c.write(n, n+n/4)
 	count := func() (keys [rank.Levels]int) {
 		for i := range n + n/2 {
 			if slot := uint16(i % crowdSlots); has(c.e, slot, keyFor(i)) {

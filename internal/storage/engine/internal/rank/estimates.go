@@ -39,6 +39,30 @@ func (r *rate) age() {
 	}
 }
 
+// earlyRate is a rate in the first soonEpochs of each watch.
+type earlyRate struct {
+	rate
+	begun [soonEpochs]int32 // the parts of watching, by epoch
+}
+
+func (r *earlyRate) begin(epoch uint8) {
+	r.watching++
+	r.begun[epoch%soonEpochs]++
+}
+
+func (r *earlyRate) end(begun uint8, returned bool) {
+	r.rate.end(returned)
+	r.begun[begun%soonEpochs]--
+}
+
+func (r *earlyRate) age(epoch uint8) {
+	r.rate.age()
+
+	oldest := &r.begun[(epoch+1)%soonEpochs]
+	r.watching -= *oldest
+	*oldest = 0
+}
+
 // flow has the bytes of about one turnover.
 type flow struct {
 	all   float32

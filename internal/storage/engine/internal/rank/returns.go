@@ -51,8 +51,8 @@ const (
 	// them must reach wholeRate, unless new keys return soon at shiftRate, which shows that popularity has moved.
 	wholeRate = 0.8
 	shiftRate = 0.2
-	// A family is kept anyway if so many of its bytes are read in the small queue for each that is not. When
-	// writes speed up, the reads of such a family come too late before any rate can show it.
+	// A family is kept anyway if so many of its bytes are read in the small queue for each that is not; a small
+	// one needs fewer. When writes speed up, its reads come too late before any rate can show it.
 	readPerUnread = 0.75
 )
 
@@ -83,11 +83,11 @@ type Returns struct {
 	passed   int // keys in this epoch
 	added    int // keys ever
 	groups   [families + 1]rate
-	soon     rate              // of all families, in their first soonEpochs
-	begun    [soonEpochs]int32 // the parts of soon.watching, by epoch
-	unread   flow              // of the keys that pass the small queue
-	read     [families]float32 // the bytes of the others that pass it
-	written  flow              // of new keys
+	soon     [families + 1]earlyRate // the last is that of all families
+	unread   flow                    // of the keys that pass the small queue
+	read     [families]float32       // the bytes of the others that pass it
+	trusted  [families]int8          // for how many more epochs a family counts as returning
+	written  flow                    // of new keys
 }
 
 // watch is the lower 48 bits of a hash, the key's group plus one, and the epoch in which it began.
@@ -163,6 +163,10 @@ func (r *Returns) Added(h uint64, f Family, size int, skipsSmall bool) {
 		if seldom := bytes < common; r.seldom[f].Load() != seldom {
 			r.seldom[f].Store(seldom)
 		}
+
+		if r.unread.all == 0 && r.standing[f].Load() == rare && bytes > r.written.all/2 {
+			r.standing[f].Store(fleeting) // the first evictions have nothing else to go by
+		}
 	}
 }
 
@@ -203,8 +207,8 @@ func (r *Returns) beginWatch(h uint64, group int) {
 	slot.Store(h&watchedBits | uint64(group+1)<<48 | uint64(r.epoch)<<57)
 	r.groups[group].watching++
 	if group != veterans {
-		r.soon.watching++
-		r.begun[r.epoch%soonEpochs]++
+		r.soon[group].begin(r.epoch)
+		r.soon[families].begin(r.epoch)
 	}
 }
 
@@ -213,8 +217,8 @@ func (r *Returns) endWatch(slot *atomic.Uint64, returned bool) {
 	r.groups[w.group()].end(returned)
 
 	if age := w.age(r.epoch); w.group() != veterans && age < soonEpochs {
-		r.soon.end(returned)
-		r.begun[(r.epoch-age)%soonEpochs]--
+		r.soon[w.group()].end(r.epoch-age, returned)
+		r.soon[families].end(r.epoch-age, returned)
 	}
 }
 
@@ -231,13 +235,13 @@ func (r *Returns) pass() {
 	if int(r.reads.Swap(0))*4 >= r.passed {
 		r.groups[veterans].age()
 	}
-	r.soon.age()
+	for i := range r.soon {
+		r.soon[i].age(r.epoch)
+	}
 	r.decide()
 
 	r.passed = 0
 	r.epoch++
-	r.soon.watching -= r.begun[r.epoch%soonEpochs]
-	r.begun[r.epoch%soonEpochs] = 0
 
 	// Each epoch looks through one part of the table, so a watch ends a little early or late.
 	const parts = 8
@@ -252,7 +256,7 @@ func (r *Returns) pass() {
 // decide publishes what follows from the rates.
 func (r *Returns) decide() {
 	old := r.groups[veterans].value() + leastRate
-	soon := r.soon.value()
+	soon := r.soon[families].value()
 
 	switch {
 	case r.epoch%shareEpochs != 0:
@@ -276,11 +280,19 @@ func (r *Returns) decide() {
 		all += bytes
 
 		standing := fleeting
-		if bytes < common {
+		switch {
+		case bytes < common:
 			standing = rare
-		} else if group.exceeds(max(old*keepAbove, ratePerByte*bytes)) || r.read[f] > bytes*readPerUnread {
+		case group.exceeds(max(old*keepAbove, ratePerByte*bytes)),
+			r.read[f] > bytes*min(readPerUnread, 2*bytes/r.unread.all),
+			r.soon[f].exceeds(max(old, soon, shiftRate) * keepAbove): // the small queue is too short for it alone
+			standing = returning
+			r.trusted[f] = epochs
+		case r.trusted[f] > 0 && bytes < r.unread.all/2: // a few returns more or less must not cost it its keys
 			standing = returning
 		}
+		r.trusted[f] = max(r.trusted[f]-1, 0)
+
 		if standing == returning && group.value() > old*recencyAbove {
 			recent += bytes
 		}
