@@ -226,3 +226,43 @@ func TestShardChannelMovesWithItsSlot(t *testing.T) {
 		}
 	}
 }
+
+// go-redis ignores sunsubscribe, and also the MOVED that it gets while its table of slots is old.
+func TestMovesSilencedShardSubscribers(t *testing.T) {
+	f := startCluster(t, 1)
+	proxy := startProxy(t, freeAddr(t), f)
+	clients := []redis.UniversalClient{plain(t, proxy)}
+	for _, protocol := range []int{2, 3} {
+		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: f.addrs(), Protocol: protocol, ClusterStateReloadInterval: time.Second})
+		t.Cleanup(func() { c.Close() })
+		clients = append(clients, c)
+	}
+
+	heard := map[string]<-chan *redis.Message{}
+	for i := range 48 {
+		channel := fmt.Sprintf("{%d}news", i)
+		heard[channel] = listen(t, clients[i%len(clients)].SSubscribe(t.Context(), channel, channel+":more"))
+	}
+
+	allHear := func(message string) {
+		f.settled()
+		speaker := goRedis(t, f)
+
+		for channel, messages := range heard {
+			f.await(waitLimit, "a subscriber of "+channel, func() error {
+				receivers, err := speaker.SPublish(t.Context(), channel, message).Result()
+				if err == nil && receivers == 0 {
+					return errors.New("nobody listens " + message)
+				}
+				return err
+			})
+			expectMessages(t, messages, channel, message)
+		}
+	}
+
+	joined := f.add()
+	allHear("after the join")
+
+	f.leave(joined)
+	allHear("after the leave")
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/glob"
 	"github.com/ringcache/ringcache/internal/protocol/replycode"
@@ -51,6 +52,8 @@ type hub struct {
 type subscriptions struct {
 	of    [topics]map[string]struct{}
 	total atomic.Int64
+
+	stranded *time.Timer // see closeIfStranded; guarded by the hub's mu
 }
 
 // count is the number that replies to SUBSCRIBE and its relatives tell: shard
@@ -86,6 +89,7 @@ func (h *hub) add(s *Session, t topic, name []byte) int64 {
 	if s.subs == nil {
 		s.subs = &subscriptions{}
 	}
+	s.subs.cancelClose()
 	own := s.subs.of[t]
 	if _, has := own[string(name)]; has {
 		return s.subs.count(t)
@@ -149,7 +153,7 @@ func (h *hub) list(s *Session, t topic) []string {
 
 // forget ends all subscriptions of a session.
 func (h *hub) forget(s *Session) {
-	if s.subs != nil && s.subs.total.Load() > 0 {
+	if s.subs != nil {
 		h.evict(s)
 	}
 }
@@ -161,6 +165,7 @@ func (h *hub) evict(s *Session) {
 	if s.subs == nil {
 		return
 	}
+	s.subs.cancelClose()
 	for t := range topics {
 		for name := range s.subs.of[t] {
 			h.drop(s, t, name)
@@ -259,6 +264,10 @@ func (s *Server) LeaveShards(gone func(channel string) bool) {
 			w.BulkString(name)
 			w.Int(left)
 			s.Push(w.Buf)
+
+			if s.onlyListens() {
+				h.closeIfStranded(s, graceAfterMove)
+			}
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (s *Session) subscription(cmd *command.Command, args [][]byte) {
 		defer relay.Subscribed()
 	}
 	if refusal := s.maySubscribe(does.topic, args); refusal != "" {
-		s.w.Error(refusal)
+		s.refuseSubscription(refusal)
 		return
 	}
 	for _, name := range names {
@@ -92,7 +92,7 @@ func (s *Session) subscription(cmd *command.Command, args [][]byte) {
 		for _, name := range names {
 			s.srv.hub.remove(s, onShard, string(name))
 		}
-		s.w.Error(refusal)
+		s.refuseSubscription(refusal)
 	}
 }
 
