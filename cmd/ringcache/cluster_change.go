@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -190,9 +189,7 @@ cannot take part, nothing is stopped. If a save fails after all, so does the com
 	}
 	keep := cmd.Flags().Bool("keep", false, "keep the entries for the next start")
 	return operator(cmd, func(c *controlclient.Client, _ []string) error {
-		ctx, cancel := context.WithTimeout(cmd.Context(), controlclient.StopWait)
-		defer cancel()
-		members, unseen, err := c.Stop(ctx, *keep)
+		members, unseen, err := c.Stop(cmd.Context(), *keep)
 		if err != nil {
 			return err
 		}

@@ -22,10 +22,6 @@ import (
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
-// keepLimit is the longest time that a stop spends on writing the entries for the
-// next process; beyond it they are given up.
-const keepLimit = 30 * time.Second
-
 const (
 	// flushCopiesWait is how long a process that is to be back at once waits until its copies are
 	// up to date. It is enough to notice a broken connection and to go through another member.
@@ -217,10 +213,11 @@ func (n *Node) closeEngine() error {
 	if n.o.Engine.File == "" {
 		return n.eng.Close()
 	}
-	until := make(chan struct{})
-	timer := time.AfterFunc(keepLimit, func() { close(until) })
-	defer timer.Stop()
-	o := engine.CloseOptions{Until: until}
+
+	stalled, stopWatching := n.saving.watch()
+	defer stopWatching()
+
+	o := engine.CloseOptions{Until: stalled, Steps: &n.saving.steps}
 	why, optional := "", false
 	switch {
 	case n.discardEntries.Load():

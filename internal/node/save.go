@@ -5,8 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
@@ -17,9 +20,11 @@ const (
 	// served slot and for a listed key.
 	notePerSlot   = 96
 	notePerChange = 20
-	// saveWait is how long the end of a save is waited for: keepLimit, and the moves and copies
-	// that are completed before.
-	saveWait = keepLimit + 30*time.Second
+	// saveStall is how long a save may stand still before the entries are given up.
+	saveStall = 30 * time.Second
+	// saveWait is how long the next step of a save is waited for: saveStall, and the moves and copies
+	// that are completed before the first.
+	saveWait = saveStall + 30*time.Second
 )
 
 // encode is json.Marshal, which would hold a report of many megabytes three times over.
@@ -38,8 +43,27 @@ func (note warmNote) encode() ([]byte, error) {
 
 // saving is the outcome of closeEngine.
 type saving struct {
-	done chan struct{}
-	err  error // set before done is closed
+	done  chan struct{}
+	err   error        // set before done is closed
+	steps atomic.Int64 // see engine.CloseOptions
+}
+
+// watch returns a channel that is closed if the save stalls before stop is called.
+func (s *saving) watch() (stalled <-chan struct{}, stop func()) {
+	giveUp := make(chan struct{})
+	stopped := make(chan struct{})
+
+	var watcher sync.WaitGroup
+	watcher.Go(func() { // ends with stop
+		if !await.UnlessStalled(stopped, &s.steps, saveStall) {
+			close(giveUp)
+		}
+	})
+
+	return giveUp, func() {
+		close(stopped)
+		watcher.Wait()
+	}
 }
 
 // save is closeEngine, and tells those who wait for it.
@@ -58,14 +82,11 @@ func (n *Node) prepareSave() error {
 // awaitSave waits until a node that is stopping has closed its engine, and returns why the
 // entries were not saved.
 func (n *Node) awaitSave() error {
-	timer := time.NewTimer(saveWait)
-	defer timer.Stop()
-	select {
-	case <-n.saving.done:
-		return n.saving.err
-	case <-timer.C:
-		return fmt.Errorf("the entries were not saved within %s", saveWait)
+	if !await.UnlessStalled(n.saving.done, &n.saving.steps, saveWait) {
+		return fmt.Errorf("the entries were not saved: no progress for %s", saveWait)
 	}
+
+	return n.saving.err
 }
 
 // refusesSave answers SHUTDOWN SAVE with an error, and says so, if the save would fail.

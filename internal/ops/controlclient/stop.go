@@ -14,8 +14,27 @@ import (
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
-// StopWait is how long the members have to write their entries and end.
-const StopWait = 2 * time.Minute
+const (
+	// stopWait is how long the members have to end, beside the time for their entries.
+	stopWait = 2 * time.Minute
+	// slowestSave is in bytes a second. A member reports a stalled save by itself, so this only ends
+	// the wait for one that has frozen.
+	slowestSave = 10 << 20
+)
+
+// stopLimit is how long a stop of these members is watched.
+func stopLimit(nodes []controlapi.Node, keep bool) time.Duration {
+	if !keep {
+		return stopWait
+	}
+
+	var largest int64
+	for i := range nodes {
+		largest = max(largest, nodes[i].Figures.Bytes)
+	}
+
+	return stopWait + time.Duration(largest/slowestSave)*time.Second
+}
 
 // Stop stops the whole cluster and waits until each member has closed its connection. With keep it
 // fails unless each has confirmed that its entries are saved; earlier releases cannot, and are
@@ -25,13 +44,13 @@ func (c *Client) Stop(ctx context.Context, keep bool) (members int, unseen []str
 	if err != nil {
 		return 0, nil, err
 	}
-	watching, cancel := context.WithTimeout(ctx, StopWait)
+	watching, cancel := context.WithTimeout(ctx, stopLimit(nodes, keep))
 	var watchers sync.WaitGroup
 	defer watchers.Wait()
 	defer cancel()
 	faults := make([]string, len(nodes))
 	for i := range nodes {
-		conn, err := respclient.Dial(ctx, nodes[i].Addr, c.o)
+		conn, err := respclient.Dial(watching, nodes[i].Addr, c.o)
 		if err != nil {
 			unseen = append(unseen, nodes[i].Addr)
 			continue
@@ -42,7 +61,7 @@ func (c *Client) Stop(ctx context.Context, keep bool) (members int, unseen []str
 	if keep {
 		mode = "KEEP"
 	}
-	v, err := c.Ask(ctx, "RING", "STOP", mode)
+	v, err := c.Ask(watching, "RING", "STOP", mode)
 	if err != nil {
 		return 0, nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"runtime"
+	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
@@ -197,6 +198,8 @@ type CloseOptions struct {
 	Note []byte
 	// Until ends writing the entries when it is closed; they are lost then.
 	Until <-chan struct{}
+	// Steps, if not nil, grows for as long as the save advances.
+	Steps *atomic.Int64
 }
 
 // Kept counts what was left for the next process.
@@ -224,6 +227,11 @@ func (e *Engine) CloseWith(o CloseOptions) (Kept, error) {
 	defer e.clearing.Unlock()
 	e.limitMu.Lock() // a change of the limit gives memory back, also of chunks that are written now
 	defer e.limitMu.Unlock()
+
+	if o.Steps == nil {
+		o.Steps = new(atomic.Int64)
+	}
+
 	keep := e.file != nil && !o.Discard
 	for i := range e.shards {
 		s := &e.shards[i]
@@ -245,6 +253,7 @@ func (e *Engine) CloseWith(o CloseOptions) (Kept, error) {
 		for _, slot := range rest {
 			if keep && !o.AsFound {
 				e.DropSlot(slot)
+				o.Steps.Add(1)
 			}
 		}
 	}
@@ -254,7 +263,7 @@ func (e *Engine) CloseWith(o CloseOptions) (Kept, error) {
 		if o.AsFound && o.Note == nil {
 			o.Note = e.Attachment().Note
 		}
-		e.flattenStrings(o.Until)
+		e.flattenStrings(o.Until, o.Steps)
 		k, err = e.keep(o)
 	} else if e.file != nil {
 		err = errors.Join(e.file.Truncate(arena.FileHead), e.file.mark(fileHeader{State: stateDiscarded, Layout: e.layout()}))
@@ -305,6 +314,7 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 	e.swaps.Load().encode(&extension)
 	version := uint32(plainVersion)
 	for s := range e.eachShard {
+		o.Steps.Add(1)
 		k.Entries += s.keys
 		s.mergeQueue(replicas)
 		s.mergeQueue(shelter)
@@ -335,7 +345,7 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 	}
 	k.Bytes = e.used.Load()
 	im.chunks = e.arena.Kept()
-	if err = e.file.Store(&e.arena.Arena, im.chunks, o.Until); err != nil {
+	if err = e.file.Store(&e.arena.Arena, im.chunks, o.Until, o.Steps); err != nil {
 		return Kept{}, err
 	}
 	section.b = make([]byte, 0, len(im.note)+len(body.b)+imageBytes*(len(im.chunks)+8))

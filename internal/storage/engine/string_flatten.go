@@ -1,6 +1,9 @@
 package engine
 
-import "slices"
+import (
+	"slices"
+	"sync/atomic"
+)
 
 // Release 46a1007 refuses a whole warm file for one paged string, and a single node has nobody to get its
 // keys back from. So the strings that this release can hold are saved in chains, as it stores them.
@@ -8,7 +11,7 @@ import "slices"
 
 // flattenStrings turns the paged strings of a closed engine into chains, until stop is closed. It does
 // nothing if the file needs latestVersion anyway.
-func (e *Engine) flattenStrings(stop <-chan struct{}) {
+func (e *Engine) flattenStrings(stop <-chan struct{}, steps *atomic.Int64) {
 	var keys []keyCopy
 	var dictionaries dictionaryPart
 	longest := 0
@@ -33,6 +36,7 @@ func (e *Engine) flattenStrings(stop <-chan struct{}) {
 		case <-stop:
 			return false
 		default:
+			steps.Add(1)
 		}
 
 		s, _ := e.hold(k.slot)

@@ -140,8 +140,11 @@ func (af *File) readChunk(b []byte, a *Shape, c *Chunk) error {
 
 // Store writes the chunks to the file, if they are not there already, and
 // notes their checksums.
-func (af *File) Store(a *Arena, chunks []Chunk, until <-chan struct{}) error {
+// It counts each chunk in steps.
+func (af *File) Store(a *Arena, chunks []Chunk, until <-chan struct{}, steps *atomic.Int64) error {
 	return eachChunk(chunks, until, func(c *Chunk) error {
+		defer steps.Add(1)
+
 		b := a.chunkAt(c.Index)
 		c.Sum = SumOf(b)
 		if af.Live {
