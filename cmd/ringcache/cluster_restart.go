@@ -13,6 +13,9 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
 
+// pauseMargin is how many times its expected pause a node may take, unless --timeout is given.
+const pauseMargin = 10
+
 // rollingRestart is one run of `cluster restart`.
 type rollingRestart struct {
 	checkOnly bool
@@ -44,7 +47,7 @@ warm-dir, and this command must reach each at its own address.`,
 	r := &rollingRestart{cmd: cmd}
 	cmd.Flags().BoolVar(&r.checkOnly, "check", false, "only check whether the nodes could restart")
 	cmd.Flags().BoolVar(&r.force, "force", false, "restart although changes made at run time are lost, or limits of memory change")
-	cmd.Flags().DurationVar(&r.timeout, "timeout", time.Minute, "how long a node may take to return")
+	cmd.Flags().DurationVar(&r.timeout, "timeout", time.Minute, "how long a node may take to return; unless given, longer for large nodes")
 	cmd.Flags().DurationVar(&r.settle, "settle", 30*time.Minute, "how long to wait between nodes for moves and replicas")
 
 	return operator(cmd, func(c *controlclient.Client, names []string) error {
@@ -105,6 +108,13 @@ func (r *rollingRestart) check() error {
 		}
 
 		fmt.Fprintf(r.cmd.OutOrStdout(), "%s runs %s; %s is %s\n", addr, check.Version, check.Binary, check.Next)
+		if check.Warning != "" {
+			fmt.Fprintf(r.cmd.ErrOrStderr(), "warning: %s: %s\n", addr, check.Warning)
+		}
+		if !r.cmd.Flags().Changed("timeout") {
+			r.timeout = max(r.timeout, pauseMargin*time.Duration(check.PauseMS)*time.Millisecond)
+		}
+
 		for _, caution := range check.Cautions {
 			if r.force {
 				fmt.Fprintf(r.cmd.ErrOrStderr(), "warning: %s: %s\n", addr, caution)
@@ -122,11 +132,12 @@ func (r *rollingRestart) check() error {
 
 func (r *rollingRestart) run() error {
 	out := r.cmd.OutOrStdout()
-	for i, addr := range r.addrs {
-		if err := r.awaitSettled(); err != nil {
-			return r.stopped(err, r.addrs[i:])
-		}
+	before, err := r.awaitSettled()
+	if err != nil {
+		return r.stopped(err, r.addrs)
+	}
 
+	for i, addr := range r.addrs {
 		step := fmt.Sprintf("[%d/%d] %s", i+1, len(r.addrs), addr)
 		fmt.Fprintln(out, step, "restarts")
 		status, err := r.client.Restart(r.cmd.Context(), addr, r.force, r.timeout)
@@ -136,16 +147,34 @@ func (r *rollingRestart) run() error {
 
 		pause := time.Duration(status.PauseMS) * time.Millisecond
 		fmt.Fprintf(out, "%s is back after %s with %d keys, and runs %s\n", step, pause, status.Keys, status.Version)
+
+		after, err := r.awaitSettled()
+		if err != nil {
+			return r.stopped(err, r.addrs[i+1:])
+		}
+
+		if loss := controlapi.RestartLoss(before, after, r.idOf(addr)); loss != "" {
+			fmt.Fprintf(r.cmd.ErrOrStderr(), "warning: %s: %s\n", addr, loss)
+		}
+		before = after
 	}
 
-	if err := r.awaitSettled(); err != nil {
-		return r.stopped(err, nil)
-	}
-	_, err := fmt.Fprintf(out, "%d of %d members have restarted in place\n", len(r.addrs), len(r.members))
+	_, err = fmt.Fprintf(out, "%d of %d members have restarted in place\n", len(r.addrs), len(r.members))
 	return err
 }
 
-func (r *rollingRestart) awaitSettled() error {
+// idOf returns the ID of the member at one of addrs.
+func (r *rollingRestart) idOf(addr string) string {
+	for _, m := range r.members {
+		if m.Addr == addr || len(r.members) == 1 {
+			return m.ID
+		}
+	}
+
+	return ""
+}
+
+func (r *rollingRestart) awaitSettled() ([]controlapi.Node, error) {
 	line := newProgress(r.cmd.ErrOrStderr(), "", "")
 	defer line.clear()
 

@@ -293,3 +293,17 @@ func TestRestartInPlaceNeedsNoSeed(t *testing.T) {
 	clusterCmd(t, third.addr, "drain", second.addr)
 	contains(t, third.restart(exitOK), "1 of 1 members")
 }
+
+func TestRestartInPlaceLostKeysInSilence(t *testing.T) {
+	n := newInstalled(t, freePorts(t, 1)).start()
+	clusterCmd(t, n.addr, "wait", "--healthy")
+	contains(t, call(t, n.addr, "SET small v"), "OK")
+	contains(t, call(t, n.addr, "SET large "+strings.Repeat("v", 8<<10)), "OK")
+
+	if text := n.restart(exitOK); strings.Contains(text, "warning") {
+		t.Errorf("nothing was lost, but: %s", text)
+	}
+
+	n.configure("max-value: 4kb")
+	contains(t, n.restart(exitOK, "--force"), "lost about 1 of its 2 keys")
+}

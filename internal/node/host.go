@@ -89,6 +89,7 @@ func (n host) Rebuild(wait bool) {
 func (n host) FillFigures(f *controlapi.Figures, probe bool) {
 	f.DrainLimitMS, f.KeepsEntries, f.CopiesMissing = max(n.o.DrainLimit().Milliseconds(), 1), n.o.Engine.File != "", n.copies.copiesMissing()
 	f.Version = n.o.Release
+	f.Removals = n.removals()
 	f.Replicas = n.o.Replicas
 	f.AfterCrash = n.afterCrash()
 	f.Copies = n.copies.measuredCopies()

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -107,6 +108,20 @@ func (p *inPlace) restartStatus() controlapi.RestartStatus {
 	return status
 }
 
+// removals are the counts by which `cluster restart` tells a loss from the work of clients.
+func (n *Node) removals() controlapi.Removals {
+	found := n.eng.Attachment()
+	dropped := found.NoRoom + found.TooLarge + found.Undecodable
+	for why, entries := range n.transfer.Figures().Dropped {
+		if handoff.Reason(why) != handoff.ChangedElsewhere {
+			dropped += int64(entries)
+		}
+	}
+
+	st := n.eng.Stats()
+	return controlapi.Removals{Ended: st.Expired + st.Deleted, Evicted: st.Evicted, Dropped: dropped}
+}
+
 func (p *inPlace) restartInPlace(user, mode string) (controlapi.RestartCheck, error) {
 	if p.busy.Swap(true) {
 		return controlapi.RestartCheck{}, errors.New("another restart is being checked or has begun: wait for its end")
@@ -140,6 +155,7 @@ func (p *inPlace) checkRestart() (check controlapi.RestartCheck, err error) {
 		return check, err
 	}
 	check.Boot = strconv.FormatUint(p.n.boot, 10)
+	p.forecastPause(&check)
 
 	if err := p.n.prepareSave(); err != nil {
 		return check, fmt.Errorf("the entries cannot be saved: %w; mend that, or restart the node by SIGTERM", err)

@@ -104,28 +104,29 @@ func (c *Client) orderRestart(ctx context.Context, addr, mode string, patience t
 
 // AwaitSettled waits until the next member may restart: all of members are there, nothing moves,
 // and the copies that a restarted member held were made again. report gets each reason why not.
-func (c *Client) AwaitSettled(ctx context.Context, members []controlapi.Node, timeout time.Duration, report func(why string)) error {
+// It returns the members as they are then.
+func (c *Client) AwaitSettled(ctx context.Context, members []controlapi.Node, timeout time.Duration, report func(why string)) ([]controlapi.Node, error) {
 	for end := time.Now().Add(timeout); ; {
-		why, err := c.unsettled(ctx, members)
+		nodes, err := c.Nodes(ctx)
+		if err != nil {
+			return nil, err
+		}
+		nodes = Living(nodes)
+
+		why, err := c.unsettled(nodes, members)
 		if err != nil || why == "" {
-			return err
+			return nodes, err
 		}
 
 		report(why)
 		if time.Now().After(end) || !await.Sleep(ctx, restartPoll) {
-			return fmt.Errorf("the cluster has not settled within %s: %s", timeout, why)
+			return nil, fmt.Errorf("the cluster has not settled within %s: %s", timeout, why)
 		}
 	}
 }
 
 // unsettled returns what is worth waiting for, or an error if a member is gone.
-func (c *Client) unsettled(ctx context.Context, members []controlapi.Node) (why string, err error) {
-	nodes, err := c.Nodes(ctx)
-	if err != nil {
-		return "", err
-	}
-	nodes = Living(nodes)
-
+func (c *Client) unsettled(nodes, members []controlapi.Node) (why string, err error) {
 	for _, m := range members {
 		if !slices.ContainsFunc(nodes, func(n controlapi.Node) bool { return n.ID == m.ID }) {
 			return "", fmt.Errorf("%s is no member any more in the eyes of %s; see their logs", m.Addr, c.Addr())

@@ -8,6 +8,10 @@ type RestartCheck struct {
 	Next    string `json:"next"`    // its version
 	// Cautions say what the restart would lose. If there are any, it needs FORCE.
 	Cautions []string `json:"cautions"`
+
+	// These two are missing up to release ea7e5b9.
+	PauseMS int64  `json:"pause_ms"` // an estimate
+	Warning string `json:"warning"`  // a risk that needs no FORCE
 }
 
 // RestartStatus is the reply to RING RESTART STATUS: how the member's process began.

@@ -182,6 +182,8 @@ type Figures struct {
 
 	Machine       string `json:"machine"`        // the same for members that share a machine; "" if unknown
 	MachineMemory int64  `json:"machine_memory"` // bytes, whatever a container's limit is
+
+	Removals Removals `json:"removals"` // zero up to release ea7e5b9
 }
 
 // SlotRange is a run of slots with one owner, all pinned or none.
