@@ -47,6 +47,10 @@ type CacheOptions[K comparable, V any] struct {
 	// callers without an old value wait for their turn within their deadline. Policy, StaleIfError
 	// and LoadRate each replace their part of this; see docs/reference/sdk.md.
 	MaxStale time.Duration
+	// StaleAfter, if set, is how long a load may take before its readers get the expired value that
+	// MaxStale or StaleIfError has kept. None waits for more than half of its remaining time. The load
+	// goes on. Without it, readers wait for a slow origin until their deadline.
+	StaleAfter time.Duration
 	// InvalidateAgain, if set, is the time after which Invalidate, InvalidateTags and Refresh delete
 	// a second time. Make it longer than the lag of the database replicas that the Loader reads.
 	InvalidateAgain time.Duration
@@ -182,7 +186,7 @@ func (o CacheOptions[K, V]) config(h hooks) (loader.Config[K, V], error) {
 		TTL: o.TTL, SoftTTL: o.SoftTTL, StaleIfError: o.StaleIfError, NegativeTTL: o.NegativeTTL, Jitter: o.Jitter,
 		LoadTimeout: o.LoadTimeout, LoadRate: o.LoadRate, MaxLoads: o.MaxLoads, NoLease: o.NoLease,
 		Chunk: o.Chunk, MaxValue: o.MaxValue, MaxSize: o.MaxSize,
-		MaxStale: o.MaxStale, InvalidateAgain: o.InvalidateAgain, Version: o.Version, Tags: o.Tags,
+		MaxStale: o.MaxStale, StaleAfter: o.StaleAfter, InvalidateAgain: o.InvalidateAgain, Version: o.Version, Tags: o.Tags,
 		Plain: o.Plain, VerbatimKeys: o.ExactKeys, NoBackoff: o.NoBackoff, NoRateWait: o.NoRateWait,
 	}
 	if o.Loader != nil {

@@ -205,3 +205,26 @@ func TestReturningNodeServesNothingOlderThanMaxStale(t *testing.T) {
 		w.gets(c, "unread", "v", client.SourceLoader) // its writer has yet to reconnect
 	})
 }
+
+func TestMaxStaleAnsweredOnlyAtTheDeadlineOfASlowDatabase(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		c := w.process(options{TTL: 10 * time.Second, MaxStale: time.Minute, StaleAfter: 200 * ms})
+		w.takes(time.Second)
+		for _, key := range numbered(3) {
+			w.gets(c, key, "v")
+			w.rows.Store(key, "new")
+		}
+		pass(11 * time.Second)
+
+		for key, deadline := range map[string]time.Duration{"0": 300 * ms, "1": time.Minute} {
+			began := time.Now()
+			w.equal("the answer", fmt.Sprint(c.Get(w.within(deadline), key)), "v<nil>")
+			w.equal("the wait", time.Since(began).Round(50*ms), min(deadline/2, 200*ms))
+		}
+
+		w.ok(w.process(options{}).Invalidate(w.Context(), "2"))
+		w.gets(c, "2", "new", client.SourceLoader)
+		w.gets(c, "0", "new")
+		w.equal("one load for each life", w.loads.Load() == 6, true)
+	})
+}

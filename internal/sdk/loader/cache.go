@@ -32,7 +32,7 @@ const (
 type Config[K comparable, V any] struct {
 	Name                                    string
 	TTL, SoftTTL, NegativeTTL, StaleIfError time.Duration
-	MaxStale, InvalidateAgain               time.Duration
+	MaxStale, StaleAfter, InvalidateAgain   time.Duration
 	Version                                 string
 	Plain, VerbatimKeys                     bool
 	Jitter                                  float64
@@ -173,6 +173,8 @@ func New[K comparable, V any](rt *Runtime, o Config[K, V]) (*Cache[K, V], error)
 	need(o.NegativeTTL < 0 || o.NegativeTTL >= min(time.Millisecond, o.TTL), "NegativeTTL", o.NegativeTTL, duration)
 	need(o.StaleIfError == 0 || o.StaleIfError >= time.Millisecond, "StaleIfError", o.StaleIfError, duration)
 	need(o.MaxStale == 0 || o.MaxStale >= time.Millisecond, "MaxStale", o.MaxStale, duration)
+	need(o.StaleAfter == 0 || o.StaleAfter >= time.Millisecond, "StaleAfter", o.StaleAfter, duration)
+	need(o.StaleAfter == 0 || o.StaleIfError > 0, "StaleAfter", o.StaleAfter, "0 unless MaxStale or StaleIfError keeps expired values, which Plain rules out")
 	need(o.InvalidateAgain == 0 || o.InvalidateAgain >= time.Millisecond, "InvalidateAgain", o.InvalidateAgain, duration)
 	need(len(o.Version) <= 32 && !strings.ContainsFunc(o.Version, odd), "Version", fmt.Sprintf("%.34q", o.Version), "at most 32 bytes of letters, digits and -_./")
 	need(!o.Plain || o.SoftTTL == 0 && o.StaleIfError == 0 && o.Version == "" && o.Tags == nil && !o.Chunk,

@@ -159,11 +159,14 @@ func (c *Cache[K, V]) collect(ctx context.Context, q *request[K, V]) bool {
 	if q.patience > 0 {
 		overdue = time.After(time.Until(f.started.Add(q.patience)))
 	}
+	slow := c.whenSlow(ctx, q)
 	impatient := false
 	for waiting := true; waiting; {
 		select {
 		case <-f.done:
 		case <-ctx.Done():
+		case <-slow:
+			_, impatient = c.fallback(ctx, q)
 		case <-overdue:
 			if c.merelySlow(q) {
 				overdue = time.After(leastPatience)

@@ -153,6 +153,21 @@ func (c *Cache[K, V]) merelySlow(q *request[K, V]) bool {
 	return state.answers && !state.failed && q.seen.pace() == unpaced && time.Since(q.flight.started) < c.LoadTimeout/2
 }
 
+// whenSlow returns when StaleAfter ends the wait of q, or nil. Only an entry that is still in the cluster
+// is known not to have been invalidated. A loader waits on, or it would make a new value of an old one.
+func (c *Cache[K, V]) whenSlow(ctx context.Context, q *request[K, V]) <-chan time.Time {
+	if c.StaleAfter == 0 || q.seen.state != expired || q.forced || Nesting(ctx) > 0 {
+		return nil
+	}
+
+	wait := c.StaleAfter - time.Since(q.flight.started)
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)/2)
+	}
+
+	return time.After(max(wait, time.Nanosecond))
+}
+
 // staleAtDeadline answers q from memory if the cluster has used up the caller's time and
 // the policy says so.
 func (c *Cache[K, V]) staleAtDeadline(ctx context.Context, q *request[K, V]) bool {
