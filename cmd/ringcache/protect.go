@@ -26,6 +26,7 @@ A rule is KEYS OPTION..., and the narrowest rule that fits a key counts.
   overtaken=2s    a value whose load a DEL has overtaken lives only until so long after the DEL
   holdoff=2s      the same for every value that is stored so soon after a DEL
   jitter=10%      TTLs are up to so much shorter
+  versions=any    a version or commit in KEYS stands for any, so the rule outlasts a deploy
   off             no option: exempts these keys from a wider rule
 Give rules only to keys that are loaded after a miss, never to sessions or locks.`
 
@@ -51,7 +52,7 @@ func unmatchedNote(w io.Writer, rule string, loaded []controlapi.LoadedPrefix) {
 	hint := pasteable(w, "`ringcache protect` lists those that are.")
 	for _, row := range slices.Backward(loaded) {
 		p, err := keypattern.Parse(row.Keys)
-		if err != nil || r.Overlaps(p) {
+		if err != nil || r.Reach().Overlaps(p) {
 			return
 		}
 		if strings.Contains(p.Key, r.Key) {
@@ -171,6 +172,7 @@ func protectRulesTable(w io.Writer, rules []controlapi.ProtectRule) {
 			fmt.Fprintf(w, "\nMost waits for %s were in vain: its rows are missing, its loads take longer than collapse, or its loaders\n"+
 				"read the cache on the connection that waits for them.\n", r.Keys)
 		}
+		pausedText(w, r)
 		if r.Counts.OverLimit > 0 {
 			fmt.Fprintf(w, "\n%d requests for %s were answered as without the rule, because a node's table was full.\n", r.Counts.OverLimit, r.Keys)
 		}

@@ -76,3 +76,12 @@ func protectTroubleText(w io.Writer, p controlapi.Protection) {
 		}
 	}
 }
+
+func pausedText(w io.Writer, r controlapi.ProtectRule) {
+	switch r.Paused {
+	case controlapi.PausedBatches:
+		fmt.Fprintf(w, "\nReaders of %s do not wait at present: they load in batches, so waiting saves no query.\n", r.Keys)
+	case controlapi.PausedInVain:
+		fmt.Fprintf(w, "\nSome readers of %s do not wait at present, because such waits have been ending without a value.\n", r.Keys)
+	}
+}

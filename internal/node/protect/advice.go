@@ -170,6 +170,8 @@ type ruleFigures struct {
 	Now    rates                  `json:"now"`
 	Counts controlapi.RuleEffects `json:"counts"`
 	Recent effectTally            `json:"recent"`
+	IdleMS int64                  `json:"idle_ms"`
+	Paused string                 `json:"paused"`
 }
 
 // figures describes this node's keys. What happened before a key's rule was set is left out.
@@ -201,7 +203,7 @@ func (s *Service) figures() (f figures) {
 	f.Prefixes = worst(f.Prefixes, maxPrefixes)
 	for _, r := range b.all() {
 		f.Rules = append(f.Rules, ruleFigures{r.record.Keys, ratesOf(byRule[r], max(since, r.since), now, protection.Rule{}), r.counts(),
-			r.recent.advance(r.tally(now))})
+			r.recent.advance(r.tally(now)), r.idleFor(now), r.paused(now)})
 	}
 	return f
 }
@@ -219,10 +221,13 @@ func worst(prefixes []rates, most int) []rates {
 func (s *Service) trial(r protection.Rule) rates {
 	all, since := s.episodes()
 	b := s.book.Load()
+	tried := &book{rules: []*Rule{{Rule: r}}}
+	tried.findVersioned()
 	all = slices.DeleteFunc(all, func(e episode) bool {
 		db, key := dbkey.Split(e.name)
 		other := b.match(db, []byte(key))
-		return !r.Matches(e.name) || (other != nil && keypattern.Compare(other.Pattern, r.Pattern) < 0)
+		fits := r.Matches(e.name) || tried.matchVersioned(nil, db, []byte(key)) != nil
+		return !fits || (other != nil && keypattern.Compare(other.Pattern, r.Pattern) < 0)
 	})
 	return ratesOf(all, since, endOf(all, s.o.Now()), r)
 }

@@ -56,8 +56,9 @@ func (b *bulkDeletes) addKey(id keyID, limit int64) {
 // notePurge begins holdoff for a prefix, if a rule for any of its keys has that.
 func (s *Service) notePurge(p engine.Prefix) {
 	var longest int64
-	for _, r := range s.book.Load().all() {
-		if strings.HasPrefix(r.Key, p.Text) || (r.Prefix && strings.HasPrefix(p.Text, r.Key)) {
+	b := s.book.Load()
+	for _, r := range b.all() {
+		if len(b.versioned) > 0 || strings.HasPrefix(r.Key, p.Text) || (r.Prefix && strings.HasPrefix(p.Text, r.Key)) {
 			longest = max(longest, r.holdoff)
 		}
 	}

@@ -136,6 +136,9 @@ func (s *Service) judgeStore(r *Rule, at place, l *load, f *fill) {
 		l.trail.undoDelete(f.moment)
 	}
 	o := l.trail.store(f.by, f.at < s.pooledUntil.Load(), f.at-r.lead())
+	if o.loaded {
+		l.judgeWaits(f.at)
+	}
 	if o.stranger {
 		s.pooledUntil.Store(f.at + keepPooled)
 	}
@@ -207,6 +210,7 @@ func (s *Service) interrupt(l *load, m moment, foundValue bool) {
 		l.trail.forget(m.at - max(r.window(), r.overtaken))
 	}
 	l.trail.delete(m)
+	l.contest = contest{}
 
 	if foundValue {
 		l.cut = cut{}

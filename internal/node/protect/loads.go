@@ -43,6 +43,11 @@ type load struct {
 	hash        bool  // its reader expects one
 	stalled     bool  // a reader has waited for it in vain
 
+	contest   contest
+	abandoned bool   // its loaders come back without a row
+	round     *round // of its first miss
+	lastRound *round // of its last further reader
+
 	trail  trail
 	storer Caller // of the last store
 	doubt  doubt
@@ -104,15 +109,19 @@ func (l *load) nextMiss() int64 {
 }
 
 // holds reports whether a reader who misses the key now should wait.
-func (l *load) holds(now int64) bool { return l.began != 0 && now < l.nextMiss() }
+func (l *load) holds(now int64) bool { return l.began != 0 && !l.abandoned && now < l.nextMiss() }
 
 // miss notes that a reader has been sent to the database. The stripe is locked.
 func (s *Service) miss(l *load, id keyID, m moment) {
 	r := l.rule
+	l.closeContest(m.at)
 	if l.began == 0 || (l.misses < 2 && m.at >= l.end()) {
 		l.began = m.at
 		l.misses = 0
 		l.stalled = false
+		l.abandoned = false
+		l.contest = contest{}
+		r.batches.began(l, m.by, m.at)
 		l.hadValue = s.marks.Load().has(id, hadValue)
 		l.patient = r.slow > 0 && (l.hadValue || r.databaseIsSlow(m.at))
 	}
@@ -134,7 +143,7 @@ func (s *Service) open(st *stripe, r *Rule, at place) *load {
 	l := st.loads[at.id]
 	switch {
 	case l != nil:
-		l.rule = r
+		l.follow(r)
 	case s.loads.Load() >= maxLoads:
 		r.overLimit.Add(1)
 	default:
@@ -146,6 +155,15 @@ func (s *Service) open(st *stripe, r *Rule, at place) *load {
 		s.loads.Add(1)
 	}
 	return l
+}
+
+// follow puts a load under the rule that its key has now.
+func (l *load) follow(r *Rule) {
+	if l.rule.batches != r.batches {
+		l.round = nil // another lock guards it
+	}
+
+	l.rule = r
 }
 
 // doubts reports whether the key's value must not answer a read that has waited.
@@ -170,6 +188,7 @@ type hold struct {
 	until    int64 // 0: it does not
 	longest  int64 // in ms, over all loads that it may meet
 	hadValue bool
+	few      bool // fewer than manyReaders have come
 	// ownMiss is the order of the miss of the loader, if that is on the connection of this first waiter.
 	ownMiss uint64
 }
@@ -182,7 +201,7 @@ func (s *Service) held(q *Read, r *Rule, at place, found bool, now int64) hold {
 	if l == nil {
 		return hold{}
 	}
-	l.rule = r
+	l.follow(r)
 
 	h := hold{until: l.end(), longest: l.longestWait(), hadValue: l.hadValue}
 	switch {
@@ -190,11 +209,14 @@ func (s *Service) held(q *Read, r *Rule, at place, found bool, now int64) hold {
 		h.until = now + h.longest
 	case !l.holds(now), found && (!l.doubts(q) || l.doubt.unsure >= maxDoubts):
 		return hold{}
+	case !q.waited() && !s.worthWaiting(st, l, q, now):
+		return hold{}
 	}
 
 	if n := len(l.trail.misses); n > 0 && !l.awaited && l.trail.misses[n-1].by.is(q.Caller) {
 		h.ownMiss = l.trail.misses[n-1].order
 	}
+	h.few = l.contest.readers < manyReaders
 	l.shared = true
 	l.awaited = true
 	if q.polls() {
@@ -215,6 +237,9 @@ func (s *Service) missed(q *Read, r *Rule, at place, now int64) {
 	if q.waited() && l.began != 0 && now-l.began >= r.collapse/2 && !l.stalled {
 		l.stalled = true
 		r.stalls.Add(1)
+	}
+	if q.waited() {
+		l.noteRelease(q, now)
 	}
 	l.hash = q.Cmd != nil && protection.ReadsHash(q.Cmd.ID)
 	s.miss(l, at.id, s.moment(q.Caller, now))
@@ -249,6 +274,8 @@ func (r *Rule) databaseIsSlow(now int64) bool {
 func (s *Service) forgetLoads(st *stripe, now int64) {
 	crowded := s.loads.Load() > maxLoads/2
 	for id, l := range st.loads {
+		l.closeContest(now)
+
 		until := l.seen + l.rule.horizon()
 		switch {
 		case crowded && l.misses < 2 && l.deadline == 0:

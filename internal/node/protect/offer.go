@@ -120,14 +120,13 @@ func namesAreIDs(shapes []rates) bool {
 func (c candidate) row(b *book) controlapi.LoadedPrefix {
 	row := controlapi.LoadedPrefix{Keys: c.String(), PerMinute: c.seen.shown()}
 	var current protection.Rule
-	rules := b.all()
-	if i := slices.IndexFunc(rules, func(r *Rule) bool { return r.Covers(c.Pattern) }); i >= 0 {
-		current = rules[i].Rule
+	if r := b.covering(c.Pattern); r != nil {
+		current = r.Rule
 		row.Rule = current.String()
 	}
 
 	current.Pattern = c.Pattern
-	if row.Rule != "" && current == (protection.Rule{Pattern: c.Pattern}) { // the keys are exempt
+	if row.Rule != "" && current.Exempts() { // the keys are exempt
 		return row
 	}
 
@@ -253,6 +252,10 @@ func (s *Service) prefixes(members []figures, silent []string, user keypattern.R
 		if len(narrower) == 0 || own.PerMinute.Loads > 0 || own.PerMinute.Unfilled > 0 {
 			list = append(list, own)
 		}
+	}
+
+	for i := range list {
+		list[i].Advice = forAnyVersion(list[i].Advice, user)
 	}
 
 	slices.SortStableFunc(list, func(a, b controlapi.LoadedPrefix) int { return int(b.PerMinute.Duplicates - a.PerMinute.Duplicates) })

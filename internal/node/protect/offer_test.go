@@ -98,6 +98,11 @@ func TestOneClientsHabitsWereTakenForRaces(t *testing.T) {
 func TestARuleThatDoesHarmIsAFinding(t *testing.T) {
 	for rule, want := range map[string]string{"h:* holdoff=2s": "loads", "u:* collapse=500ms": "waits", "h:* overtaken=2s collapse=1s": ""} {
 		simulate(t, rule, func(t *testing.T, c cluster) {
+			// One after the other, such waits would be paused before they are many.
+			for i := range 10 {
+				c.dial().send(times(fmt.Sprint("GET u:", 100+i), 2))
+			}
+
 			r := c.dial()
 			for i := range 60 {
 				if key := fmt.Sprint(" h:", i%5); r.do("HVALS"+key) == "[]" {

@@ -46,12 +46,12 @@ func (s *Service) Execute(c service.Caller, cmd *command.Command, args [][]byte,
 	controlapi.WriteOutcome(w, reply, err)
 }
 
-// answerPeer answers RC.RING PROTECT [<basic rule> [<rule>]]. Earlier releases read only the first.
+// answerPeer answers RC.RING PROTECT [<basic rule> [<extended rule> [<rule>]]].
 func (s *Service) answerPeer(args []string) (any, error) {
 	if len(args) == 0 {
 		return s.figures(), nil
 	}
-	r, err := protection.ParseRule(args[min(len(args)-1, 1)])
+	r, err := protection.ParseRule(args[min(len(args)-1, 2)])
 	return s.trial(r), err
 }
 
@@ -66,12 +66,18 @@ func (s *Service) report(c service.Caller) (out controlapi.Protection) {
 			Before: controlapi.Loads{Loads: r.record.Loads, Duplicates: r.record.Duplicates}}
 		var now rates
 		var recent effectTally
+		idle := r.idleFor(s.o.Now())
 		for _, f := range members {
 			if i := slices.IndexFunc(f.Rules, func(f ruleFigures) bool { return f.Keys == row.Keys }); i >= 0 {
 				now.add(f.Rules[i].Now)
 				recent.add(f.Rules[i].Recent)
+				idle = min(idle, f.Rules[i].IdleMS)
+				row.Paused = max(row.Paused, f.Rules[i].Paused)
 				addEffects(&row.Counts, f.Rules[i].Counts)
 			}
+		}
+		if len(silent) == 0 {
+			row.Unmatched = unmatched(r, idle, out.Prefixes)
 		}
 		row.Now = now.shown()
 		row.Harm = harmOf(r, row, recent, s.o.Now())
@@ -85,10 +91,13 @@ func (s *Service) try(c service.Caller, text string) (controlapi.ProtectTrial, e
 	if err == nil {
 		r.Pattern, err = s.rules.shared.Admit(c, r.Pattern)
 	}
+	if err == nil && !r.Reach().ReadableBy(c) {
+		err = r.Reach().Denied()
+	}
 	if err != nil {
 		return controlapi.ProtectTrial{}, err
 	}
-	members, silent := trialTopic.Gather(s.o.Members, trialQuestion{r.Basic().String(), r.String()})
+	members, silent := trialTopic.Gather(s.o.Members, trialQuestion{r.Basic().String(), r.Extended().String(), r.String()})
 	var sum rates
 	for _, m := range members {
 		sum.add(m)
@@ -134,6 +143,15 @@ func (s *Service) remove(c service.Caller, text string) error {
 // change replaces the record of a pattern, and returns when the members that can be reached follow it.
 // edit gets the pattern's rule or nil, and the number of rules.
 func (s *Service) change(c service.Caller, p keypattern.Pattern, edit func(old *record, rules int) (record, error)) error {
+	for _, r := range s.book.Load().all() {
+		// A rule below one with versions=any follows it to keys that the user may have no right to.
+		if (&Rule{Rule: protection.Rule{Pattern: p}}).partUnder(r) > 0 || (r.AnyVersion && r.Pattern == p) {
+			if reach := r.Reach().In(p.Scope); !reach.ReadableBy(c) {
+				return reach.Denied()
+			}
+		}
+	}
+
 	write := func(records []record, by rulestore.Author) ([]record, error) {
 		var old *record
 		rules := 0

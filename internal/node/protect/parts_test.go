@@ -10,7 +10,7 @@ import (
 func TestTablesAreBounded(t *testing.T) {
 	now := int64(1000)
 	s := &Service{o: Options{Now: func() int64 { return now }}}
-	r := &Rule{Rule: protection.Rule{}, collapse: 500, holdoff: 500, effects: new(effects)}
+	r := &Rule{Rule: protection.Rule{}, collapse: 500, holdoff: 500, effects: new(effects), batches: new(batches)}
 	for i := range maxDeletes + 1 {
 		at := place{id: keyID(i), slot: uint16(i)}
 		s.deleted(r, at, moment{at: now}, false)

@@ -90,6 +90,7 @@ func (s *Service) Hold(q *Read, tx *engine.Txn, patience func() *protection.Pati
 			return false
 		}
 		w.overdue = overdue
+		w.yields = h.few
 		r.waited.Add(1)
 		s.enqueue(w, at, now, until)
 		return true
@@ -177,6 +178,9 @@ func (s *Service) answered(q *Read, tx *engine.Txn, key []byte, null bool, out *
 	}
 	if r.collapse > 0 && out.rule == nil {
 		out.rule = r
+		if q.waited() {
+			r.batches.resumed(q.Caller, s.o.Now())
+		}
 	}
 	if !null && !r.Early && r.slow == 0 && !q.waited() {
 		return false

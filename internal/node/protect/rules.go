@@ -37,6 +37,8 @@ type Rule struct {
 	collapse, holdoff int64  // in ms
 	slow, overtaken   int64
 	recent            *recentEffects
+	payoff            *payoff
+	batches           *batches
 	*effects
 }
 
@@ -48,6 +50,9 @@ type effects struct {
 	slowLoads atomic.Int64 // the last so many have outlasted collapse
 	slowAt    atomic.Int64 // when the last of those ended
 	stalls    atomic.Int64 // loads for which somebody has waited in vain
+
+	used     atomic.Bool // since lastUsed was set
+	lastUsed atomic.Int64
 }
 
 func (e *effects) counts() controlapi.RuleEffects {
@@ -70,6 +75,8 @@ func addEffects(sum *controlapi.RuleEffects, e controlapi.RuleEffects) {
 type book struct {
 	rules   []*Rule      // the narrowest first
 	byFirst [256][]*Rule // those that a key with this first byte may fit
+
+	versioned []versionedRule
 }
 
 // match returns the rule for a key, or nil. b may be nil.
@@ -83,10 +90,10 @@ func (b *book) match(db dbkey.DB, key []byte) *Rule {
 	}
 	for _, r := range rules {
 		if keypattern.Fits(&r.Pattern, db, key) {
-			return r
+			return b.matchVersioned(r, db, key)
 		}
 	}
-	return nil
+	return b.matchVersioned(nil, db, key)
 }
 
 // all returns the rules. b may be nil.
@@ -99,7 +106,13 @@ func (b *book) all() []*Rule {
 
 // ForReads returns the rule for a key if that says anything about reads, or else nil.
 func (s *Service) ForReads(db dbkey.DB, key []byte) *Rule {
-	if r := s.book.Load().match(db, key); r != nil && (r.Early || r.collapse > 0 || r.overtaken > 0) {
+	r := s.book.Load().match(db, key)
+	if r == nil {
+		return nil
+	}
+
+	r.noteUse()
+	if r.Early || r.collapse > 0 || r.overtaken > 0 {
 		return r
 	}
 	return nil
@@ -168,6 +181,9 @@ func (s *Service) applyRules(records []record) {
 			}
 		}
 	}
+	if b != nil {
+		b.findVersioned()
+	}
 	s.book.Store(b)
 	s.sample.mu.Lock()
 	s.updateActive()
@@ -183,7 +199,11 @@ func (s *Service) enact(p protection.Rule, rec record, old *Rule) *Rule {
 		r.effects = old.effects
 	}
 	r.recent = newRecentEffects(r.tally(r.since))
+	r.payoff = new(payoff)
+	r.batches = new(batches)
 	if old != nil && old.Rule == p {
+		r.payoff = old.payoff
+		r.batches = old.batches
 		r.recent = old.recent
 		r.since = old.since
 	}

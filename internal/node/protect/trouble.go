@@ -67,6 +67,7 @@ func (r *recentEffects) advance(now effectTally) effectTally {
 func (s *Service) tickEffects() {
 	for _, r := range s.book.Load().all() {
 		r.recent.advance(r.tally(s.o.Now()))
+		r.idleFor(s.o.Now())
 	}
 }
 

@@ -35,6 +35,7 @@ type waiter struct {
 	limit   int // of its reply
 	size    int
 	tracked bool
+	yields  bool   // it is not one of manyReaders
 	until   int64  // it has waited for as long as its rule allows
 	came    uint64 // its order among the moments
 	told    protection.Wait
@@ -218,6 +219,13 @@ func (w *waiter) Hurry() {
 	w.hurried.Store(true)
 	if t := w.ticket.Load(); t != nil && t.take() {
 		go w.s.resume([]*waiter{w}, protection.Late) // ends within resumeWait; Close waits for its waiter
+	}
+}
+
+// Yield implements server.Yielder.
+func (w *waiter) Yield() {
+	if w.yields {
+		w.Hurry()
 	}
 }
 

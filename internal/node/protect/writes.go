@@ -177,6 +177,7 @@ func (e *Edits) judge(tx *engine.Txn, d *edit, key []byte, patience *protection.
 	if r == nil || !found && !deleted {
 		return 0
 	}
+	r.noteUse()
 	at, now := s.place(d.db, d.slot, key), tx.Now()
 	f.moment = s.moment(e.by, now)
 	if deleted {

@@ -6,12 +6,21 @@ import (
 )
 
 // OfProtectionTrouble returns the findings that no new rule answers: for the first rule that does harm,
-// and for the greatest flood of reads for rows that do not exist.
+// for the first that has stopped matching, and for the greatest flood of reads for rows that do not exist.
 func OfProtectionTrouble(p *controlapi.Protection, connection string) (found []Finding) {
 	for _, r := range p.Rules {
 		if f := harmfulRule(r); f != nil {
 			f.step(say("Change the rule, or remove it.", "修改或删除该规则。"), "ringcache protect rule list "+connection)
 			f.Rule = "protect-harm"
+			found = append(found, *f)
+			break
+		}
+	}
+
+	for _, r := range p.Rules {
+		if r.Unmatched.ForMS > 0 {
+			f := unmatchedRule(r).step(say("Change the rule, or remove it.", "修改或删除该规则。"), "ringcache protect rule list "+connection)
+			f.Rule = "protect-unmatched"
 			found = append(found, *f)
 			break
 		}
@@ -45,6 +54,16 @@ func harmfulRule(r controlapi.ProtectRule) *Finding {
 				"可能是数据行不存在、回源耗时超过 collapse，或回源方在正在等待的连接上读取了缓存。"))
 	}
 	return nil
+}
+
+func unmatchedRule(r controlapi.ProtectRule) *Finding {
+	title := say("The rule for {0} has stopped matching", "{0} 的规则已不再匹配任何键", r.Keys)
+	if r.Unmatched.Successor == "" {
+		return finding(Info, 0, title).detail(say("No such key was read or written for an hour or more.", "至少一小时没有读写过这样的键。"))
+	}
+
+	return finding(Warning, 0, title).detail(say("{0} is loaded without a rule. With versions=any, the rule covers every version.",
+		"{0} 正在回源且没有规则。加上 versions=any 后，该规则适用于所有版本。", r.Unmatched.Successor))
 }
 
 // missingRows is only a hint for keys that are never loaded: those of a deny list are meant to be missing.

@@ -78,6 +78,21 @@ type ProtectRule struct {
 	Now    Loads       `json:"now"`
 	Counts RuleEffects `json:"counts"`
 	Harm   string      `json:"harm"` // in the last minutes, or ""
+
+	Paused    string    `json:"paused"` // why some of its readers do not wait at present, or ""
+	Unmatched Unmatched `json:"unmatched"`
+}
+
+// Why readers do not wait.
+const (
+	PausedInVain  = "in_vain" // such waits have been ending without a value
+	PausedBatches = "batches" // they query for other keys anyway
+)
+
+// Unmatched is zero unless a rule has stopped matching.
+type Unmatched struct {
+	ForMS     int64  `json:"for_ms"`
+	Successor string `json:"successor"` // the same keys with another version, which are being loaded; or ""
 }
 
 // RuleEffects are exact counts, since the rule was first set or the nodes were started.

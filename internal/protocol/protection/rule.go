@@ -35,13 +35,24 @@ type Rule struct {
 
 	Slow      time.Duration // how long readers wait instead of Collapse, for a row that is known to exist
 	Overtaken time.Duration // like Holdoff, but only for a store whose miss came before the delete
+
+	AnyVersion bool // the versions in the pattern stand for any; see Versioned
+}
+
+// Exempts reports whether the rule does nothing for its keys.
+func (r Rule) Exempts() bool { return r.Extended() == Rule{Pattern: r.Pattern} }
+
+// Extended returns the rule with only those options that release ea7e5b9 knows.
+func (r Rule) Extended() Rule {
+	r.AnyVersion = false
+	return r
 }
 
 // Basic returns the rule with only those options that every release with rules knows.
 func (r Rule) Basic() Rule {
 	r.Slow = 0
 	r.Overtaken = 0
-	return r
+	return r.Extended()
 }
 
 // Timeout returns the least timeout that clients need under the rule, or 0 if no read waits. It leaves
@@ -51,7 +62,7 @@ func (r Rule) Timeout() time.Duration {
 	return wait + min(wait, time.Second)
 }
 
-const options = "collapse=500ms, slow=5s, early=on, overtaken=2s, holdoff=2s and jitter=10%, or off"
+const options = "collapse=500ms, slow=5s, early=on, overtaken=2s, holdoff=2s, jitter=10% and versions=any, or off"
 
 // ParseRule reads a pattern and its options.
 func ParseRule(text string) (r Rule, err error) {
@@ -83,6 +94,9 @@ func ParseRule(text string) (r Rule, err error) {
 	if r.Slow > 0 && (r.Collapse == 0 || r.Slow <= r.Collapse) {
 		return r, errors.New("slow needs a shorter collapse beside it, as in collapse=500ms slow=5s")
 	}
+	if r.AnyVersion && r.Versions() == nil {
+		return r, errors.New("versions=any needs a version in the keys, as in :1:page:*, v2:page:* or shop:3fa9c1e:page:*")
+	}
 	return r, nil
 }
 
@@ -100,6 +114,11 @@ func (r *Rule) set(name, value string) (err error) {
 		r.Early = value == "on"
 		if !r.Early && value != "off" {
 			err = errors.New("must be early=on or early=off")
+		}
+	case "versions":
+		r.AnyVersion = value == "any"
+		if !r.AnyVersion && value != "off" {
+			err = errors.New("must be versions=any or versions=off")
 		}
 	case "jitter":
 		r.Jitter, err = parsePercent(value)
@@ -165,6 +184,9 @@ func (r Rule) String() string {
 	}
 	if r.Jitter > 0 {
 		words = append(words, "jitter="+strconv.FormatFloat(r.Jitter, 'f', -1, 64)+"%")
+	}
+	if r.AnyVersion {
+		words = append(words, "versions=any")
 	}
 	if len(words) == 1 {
 		words = append(words, "off")

@@ -73,7 +73,7 @@ func (a *site) compare(t *testing.T, control *site) {
 			allowed = s.loads.Load()
 		}
 		for _, harm := range harms(&s.tally, &other.tally, allowed) {
-			t.Errorf("%s: %s", habits[i].name, harm)
+			t.Errorf("%s: %s", a.habits[i].name, harm)
 		}
 	}
 
@@ -93,9 +93,16 @@ type site struct {
 	advised           bool
 	loaded            map[string]bool // patterns of the keys that an operator would give rules to
 	scenes            []*scene
+	habits            []habit
+	workers           chan struct{} // holds one value for each that is busy; nil: there are enough
 }
 
 func runSite(t *testing.T, seed int, protection string) *site {
+	return runHabits(t, seed, protection, habits, 0)
+}
+
+// runHabits runs an application with so many blocking workers, or with any number for 0.
+func runHabits(t *testing.T, seed int, protection string, habits []habit, workers int) *site {
 	naming := [][2]string{{":1:", "_"}, {"", ":"}, {"shop_database_shop_cache:", "_"}, {"shop:1:", ":"}}[seed%4]
 	a := &site{prefix: naming[0], separator: naming[1], timeout: time.Second, loaded: map[string]bool{}}
 
@@ -105,6 +112,11 @@ func runSite(t *testing.T, seed int, protection string) *site {
 		sim.Net.Latency(0)
 		sim.Add("a")
 		sim.Settled(0, 1, 2, 3)
+
+		a.habits = habits
+		if workers > 0 {
+			a.workers = make(chan struct{}, workers)
+		}
 
 		a.t = t
 		a.client = &stockClient{t: t, sim: sim, style: []connections{perRequest, perCommand, oneForAll}[seed%3]}
@@ -156,7 +168,7 @@ func (a *site) protect(protection string) {
 
 func (a *site) draw(seed, round int) {
 	a.scenes = nil
-	for i, h := range habits {
+	for i, h := range a.habits {
 		s := &scene{site: a, Rand: rand.New(rand.NewPCG(uint64(seed), uint64(round*len(habits)+i)))}
 		h.draw(s)
 		a.scenes = append(a.scenes, s)
@@ -179,7 +191,8 @@ type scene struct {
 	*site
 	*rand.Rand
 	tally
-	acts []func()
+	acts  []func()
+	times timings
 
 	lives      int64 // of values that expire
 	updates    int64
@@ -229,6 +242,13 @@ func (s *scene) loadedKey(kind string, id int) string {
 func (s *scene) at(begins time.Duration, handle func(*request)) {
 	s.acts = append(s.acts, func() {
 		<-time.After(begins + time.Nanosecond)
+		defer s.times.add(time.Now())
+
+		if s.workers != nil {
+			s.workers <- struct{}{}
+			defer func() { <-s.workers }()
+		}
+
 		r := &request{scene: s}
 		if s.client.style == perRequest {
 			r.conn = s.client.take()

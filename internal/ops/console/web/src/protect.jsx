@@ -23,7 +23,8 @@ export function protectForm({ keys, rule = '' }) {
     text('overtaken', '2s'),
     text('holdoff', '2s'),
     text('jitter', '10%'),
-  ], f => [[f.keys, ...['collapse', 'slow', 'early', 'overtaken', 'holdoff', 'jitter'].filter(name => f[name].trim()).map(name => `${name}=${f[name].trim()}`)].join(' ')]]
+    { name: 'versions', label: t('protect.versions'), defaultValue: now.versions ?? '', required: false, options: [['', t('protect.off')], ['any', t('protect.on')]] },
+  ], f => [[f.keys, ...['collapse', 'slow', 'early', 'overtaken', 'holdoff', 'jitter', 'versions'].filter(name => f[name].trim()).map(name => `${name}=${f[name].trim()}`)].join(' ')]]
 }
 
 const Timeout = ({ ms }) => ms > 0 && <p>{t('protect.timeout', ms / 1000)}</p>
@@ -122,6 +123,8 @@ function Rules({ rules }) {
         session.may['protect-set'] && !past && { name: t('actions'), cell: actions },
       ]} />
       {rules.filter(r => r.counts.in_vain > Math.max(r.counts.saved, fewWaits)).map(r => <p class="note">{rich('protect.mostlyInVain', <Key name={r.keys} />)}</p>)}
+      {rules.filter(r => r.paused).map(r => <p class="note"><Key name={r.keys} /> {term('protectPaused', r.paused)}</p>)}
+      {rules.filter(r => r.unmatched?.for_ms).map(r => <p class="note">{rich('protect.unmatched', <Key name={r.keys} />)}</p>)}
       {rules.filter(r => r.counts.over_limit).map(r => <p class="note">{rich('protect.overLimit', count(r.counts.over_limit), <Key name={r.keys} />)}</p>)}
     </Card>
   )
