@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -21,7 +22,7 @@ const (
 
 // heldUp has times of the server's clock. It belongs to the goroutine that drives the session.
 type heldUp struct {
-	since   time.Duration // from when on the present wait has not been counted
+	since   time.Duration // when the last reply was queued behind the present wait; 0: none was
 	evenOut time.Duration // when the waits are within their share again
 }
 
@@ -34,7 +35,7 @@ func (s *Session) noteHeldUp() {
 
 	h := &s.deferred.heldUp
 	now := s.timer.since
-	h.evenOut = min(max(h.evenOut, now)+(now-h.since)*heldUpShare, now+mostHeldUp*heldUpShare)
+	h.evenOut = min(max(h.evenOut, now)+(now-cmp.Or(h.since, now))*heldUpShare, now+mostHeldUp*heldUpShare)
 	h.since = now
 
 	if s.HoldsUpOthers() && s.deferred.parked.Load() < fewParked {
