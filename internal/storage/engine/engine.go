@@ -235,6 +235,9 @@ func New(o Options) (*Engine, error) {
 	}
 	for i := range e.shards {
 		e.shards[i].fitReadAhead()
+		for range 2*rank.LeastSurveys>>e.bits + 1 { // of a warm file
+			e.shards[i].fitPolicy()
+		}
 	}
 	if o.Departures { // after attach: a warm file may fill the whole limit
 		e.ceiling.Store(e.allowed())

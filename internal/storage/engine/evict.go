@@ -20,7 +20,9 @@ func (ev *evictor) empty(s *shard, id uint32, changes, looks int) (done bool) {
 	if s.evicting.seg == id {
 		c = s.evicting
 	}
-	s.fitPolicy()
+	if c.off == 0 {
+		s.fitPolicy()
+	}
 	s.closeSegment(id)
 	s.working, g.floor = id, 0
 	from, own := int(g.queue), int(g.lane)
@@ -125,11 +127,21 @@ func (ev *evictor) empty(s *shard, id uint32, changes, looks int) (done bool) {
 	return true
 }
 
+// ageing keeps minor families from wearing out while the main queue spins, as it does when all its entries have
+// been read. For them a turn counts only once for each half of the shard that is evicted.
+type ageing struct {
+	until   uint64 // the last birth of a segment whose turn counts
+	evicted int64  // bytes since that was set
+}
+
 // judge returns the policy's verdict on a record of a queue.
 func (ev *evictor) judge(s *shard, r record, from int) (reads int, stays bool) {
 	switch {
 	case !ev.probes:
 		reads, stays = ev.verdict(r.freq())
+	case from == main && s.segs[s.working].born > s.ageing.until && s.isMinor(r):
+		reads = r.freq()
+		stays = true
 	case from == main:
 		reads, stays = s.e.returns.JudgeOld(r.freq())
 	default:
@@ -162,6 +174,11 @@ func (s *shard) allRead(g *segment) bool {
 // expel removes a record for the evictor. One that leaves the small queue alive leaves a ghost.
 func (s *shard) expel(l loc, r record, expired bool, from int) {
 	h, why := s.hashOf(r), EventEvict
+	s.ageing.evicted += s.chargeOf(r)
+	if s.ageing.evicted > s.queuedBytes()/2 {
+		s.ageing = ageing{until: s.e.births.Load()}
+	}
+
 	if expired {
 		why = EventExpire
 	} else if from == small || from == shelter {

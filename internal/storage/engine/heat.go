@@ -17,7 +17,7 @@ func (s *shard) heatOf(g *segment, r record, tick uint32) Heat {
 		h |= rank.Spared
 	case g.queue == shelter && !s.flooded:
 		h |= rank.Sheltered
-	case g.queue == small && s.e.shelters() && s.e.returns.Seldom(s.familyOf(r)):
+	case s.isMinor(r):
 		h |= rank.Sheltered
 	}
 
@@ -28,6 +28,8 @@ func (s *shard) heatOf(g *segment, r record, tick uint32) Heat {
 func (r record) heat(proven bool, tick uint32) Heat {
 	return rank.Of(r.freq(), proven, tick-r.lo>>timeShift)
 }
+
+func (s *shard) isMinor(r record) bool { return s.e.shelters() && s.e.returns.Minor(s.familyOf(r)) }
 
 func (s *shard) familyOf(r record) rank.Family {
 	return rank.FamilyOf(s.key(r), s.sizeOfValue(r), int(r.typ()))

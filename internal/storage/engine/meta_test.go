@@ -48,7 +48,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"counters": fresh, "log": fresh, "checks": fresh, "present": follows, "watched": fresh, "replicaState": fresh,
 			"unsettled": fresh, "restored": fresh, "claimed": fresh, "span": fresh, "lendable": fresh, "serving": fresh, "departed": fresh, "fenced": fresh, "fences": fresh,
 			"undo": fresh, "pagedState": fresh, "compressState": fresh, "lending": fresh, "windows": fresh,
-			"latches": fresh, "withholding": fresh, "newBytes": fresh, "shelteredBytes": fresh, "flooded": fresh, "onDemand": fresh, "rankedBy": fresh}},
+			"latches": fresh, "withholding": fresh, "newBytes": fresh, "shelteredBytes": fresh, "flooded": fresh, "onDemand": fresh, "ageing": fresh, "rankedBy": fresh}},
 		{data{}, map[string]string{
 			"segs": kept, "classed": follows, "classBytes": kept, "freeIDs": fresh, "queues": kept, "open": kept, "full": follows, "live": follows, "dead": follows, "vols": follows, "begun": kept,
 			"censuses": kept, "uses": kept, "bindings": kept, "freeBindings": follows, "lastingKeys": follows, "lastingBytes": kept, "replaced": fresh, "working": fresh}},

@@ -142,9 +142,10 @@ func (s *shard) queueOf(w *write) int {
 		return main
 	}
 
-	remembered := s.ghosts.take(&s.e.arena, w.h)
-	s.e.noteAdded(w, remembered)
-	if remembered {
+	if s.ghosts.take(&s.e.arena, w.h) {
+		if s.e.returns.Samples(w.h) {
+			s.e.returns.Remembered(len(w.key) + len(w.value) + Overhead)
+		}
 		s.returned++
 		return main
 	}
@@ -164,16 +165,23 @@ func (s *shard) fitPolicy() {
 
 	e.returns.Fit(e.ceiling.Load() / (e.arenaOf(s)/s.keys + 1))
 
+	var families [8]rank.Family
+	var sizes [len(families)]int64
+	n := 0
+	g := &s.segs[s.rand.below(len(s.segs))]
+	s.someRecords(g, 0, holdLooks, func(_ loc, r record) bool {
+		families[n] = s.familyOf(r)
+		sizes[n] = s.chargeOf(r)
+		n++
+		return n < len(families)
+	})
+	if n > 0 {
+		e.returns.Surveyed(int64(g.live)+g.held, families[:n], sizes[:n])
+	}
+
 	// Keys that somebody has asked for may take the empty main queue, so that a loop over more than the memory
 	// hits in its second round. Those of a bulk load stay in the small queue, and go before any newer key.
 	s.onDemand = s.ghosts.sets == 0 && s.misses+e.reads.sum().misses>>e.bits > s.keys/2
-}
-
-// noteAdded tells Engine.returns of a new entry.
-func (e *Engine) noteAdded(w *write, remembered bool) {
-	if size := len(w.key) + len(w.value) + Overhead; e.returns.Weighs(w.h, size) {
-		e.returns.Added(w.h, rank.FamilyOf(w.key, w.plainSize(), int(w.typ)), size, remembered)
-	}
 }
 
 // Policies returns the names that Options.Policy and SetPolicy take. Where

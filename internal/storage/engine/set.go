@@ -253,7 +253,6 @@ func (s *shard) store(w *write, old loc) error {
 	w.lo = s.e.tick() << timeShift
 	if w.kind.arrives() {
 		w.queue, w.lo = s.queueOfArrival(w), usageOf(w.heat.Reads(), s.e.tick()-w.heat.Idle())
-		s.e.noteAdded(w, false)
 	} else if old != 0 {
 		s.inherit(w, old)
 	} else if w.kind == guestWrite && s.e.policy.Load().probes {

@@ -73,7 +73,8 @@ type shardState struct {
 	shelteredBytes int64 // the same of those that want shelter
 	flooded        bool  // the shelter has no share
 
-	onDemand bool    // the shard has not evicted yet, and its keys come after misses: fitPolicy
+	onDemand bool // the shard has not evicted yet, and its keys come after misses: fitPolicy
+	ageing   ageing
 	rankedBy *policy // by which the floors of the segments were found
 }
 

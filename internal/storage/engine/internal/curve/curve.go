@@ -255,7 +255,7 @@ func (s *Sample) insert(i int, id uint16, clock uint32) {
 		queue = inMain
 	}
 	if remembered && m.returns.Samples(k.hash) {
-		m.returns.Added(k.hash, k.family, int(k.bytes), true)
+		m.returns.Remembered(int(k.bytes))
 	}
 	s.push(i, id, stateOf(queue, 0))
 	k.renew(i, clock)

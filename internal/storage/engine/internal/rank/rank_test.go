@@ -45,9 +45,7 @@ func TestUnreadKeysStayIfTheyAreFewOrComeBack(t *testing.T) {
 			}
 
 			_, stays[family] = r.JudgeNew(hash(next), family, 100, 0, false)
-			if r.Samples(hash(next)) {
-				r.Added(hash(next), family, 100, false)
-			}
+			r.Surveyed(100, []Family{family}, []int64{100})
 			if earlier := hash(next - keys/4); resultsReturn && family == results && r.Samples(earlier) {
 				r.Read(earlier)
 			}
@@ -61,8 +59,8 @@ func TestUnreadKeysStayIfTheyAreFewOrComeBack(t *testing.T) {
 			t.Errorf("phase %d: these families stay: %v", i, stays)
 		}
 	}
-	if !r.Seldom(locks) || r.Seldom(results) {
-		t.Error("only the locks are seldom written")
+	if !r.Minor(locks) || r.Minor(results) {
+		t.Error("only the locks are minor")
 	}
 }
 

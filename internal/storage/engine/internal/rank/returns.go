@@ -73,7 +73,7 @@ type Returns struct {
 	extra     atomic.Int64  // SmallShare above its least
 	byRecency atomic.Bool
 	standing  [families]atomic.Uint32
-	seldom    [families]atomic.Bool
+	minor     [families]atomic.Bool
 	watched   [watchSlots]atomic.Uint64 // of watch; changed under mu
 	reads     atomic.Int32              // in this epoch, as far as it matters
 
@@ -81,13 +81,13 @@ type Returns struct {
 	capacity int64 // keys
 	epoch    uint8
 	passed   int // keys in this epoch
-	added    int // keys ever
+	surveys  int
 	groups   [families + 1]rate
 	soon     [families + 1]earlyRate // the last is that of all families
 	unread   flow                    // of the keys that pass the small queue
 	read     [families]float32       // the bytes of the others that pass it
 	trusted  [families]int8          // for how many more epochs a family counts as returning
-	written  flow                    // of new keys
+	stored   flow                    // of the surveys
 }
 
 // watch is the lower 48 bits of a hash, the key's group plus one, and the epoch in which it began.
@@ -99,12 +99,9 @@ func (w watch) is(h uint64) bool      { return w != 0 && uint64(w)&watchedBits =
 func (w watch) group() int            { return int(w>>48&511) - 1 }
 func (w watch) age(epoch uint8) uint8 { return (epoch - uint8(w>>57)) & 127 }
 
-// Samples reports whether Returns wants to hear of the key with this hash. Read, Changed and
-// Evicted are for such keys only.
+// Samples reports whether Returns wants to hear of the key with this hash. Read, Changed,
+// Remembered and Evicted are for such keys only.
 func (r *Returns) Samples(h uint64) bool { return uint32(h) < r.below.Load() }
-
-// Weighs reports whether it wants an entry to be Added.
-func (r *Returns) Weighs(h uint64, size int) bool { return size >= largeBytes || r.Samples(h) }
 
 // weight scales a large entry down like the sample.
 func (r *Returns) weight(size int) float32 {
@@ -118,10 +115,6 @@ func (r *Returns) weight(size int) float32 {
 // SmallShare is the part of the memory that the small queue should have, in per cent.
 func (r *Returns) SmallShare() int64 { return leastShare + r.extra.Load() }
 
-// Seldom reports whether a family is known to have a small part of the new entries. Such a family will be
-// rare when its keys are judged.
-func (r *Returns) Seldom(f Family) bool { return r.seldom[f].Load() }
-
 // Fit sizes the sample by an estimate of how many keys the full cache holds.
 func (r *Returns) Fit(keys int64) {
 	r.mu.Lock()
@@ -134,40 +127,13 @@ func (r *Returns) Fit(keys int64) {
 	}
 }
 
-// Added tells of a new entry. skipsSmall says that the ghosts have remembered it.
-func (r *Returns) Added(h uint64, f Family, size int, skipsSmall bool) {
+// Remembered tells of a new entry that skips the small queue, because the ghosts knew it.
+func (r *Returns) Remembered(size int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	bytes := r.weight(size)
-	r.written.all += bytes
-	r.written.bytes[f] += bytes
-	if skipsSmall {
-		r.unread.all += bytes
-	}
-
-	if !r.Samples(h) {
-		return
-	}
-	if skipsSmall {
-		r.pass()
-	}
-
-	r.added++
-	if r.added%r.epochKeys() != 0 || r.added < r.epochKeys()*epochs/2 {
-		return
-	}
-
-	common := r.written.age()
-	for f, bytes := range r.written.bytes {
-		if seldom := bytes < common; r.seldom[f].Load() != seldom {
-			r.seldom[f].Store(seldom)
-		}
-
-		if r.unread.all == 0 && r.standing[f].Load() == rare && bytes > r.written.all/2 {
-			r.standing[f].Store(fleeting) // the first evictions have nothing else to go by
-		}
-	}
+	r.unread.all += float32(size)
+	r.pass()
 }
 
 // Read tells of a read, whether it has found its key or not. Only the first one of a watched key takes the lock.

@@ -15,7 +15,7 @@ func NoChance(int) (int, bool) { return 0, false }
 // JudgeNew is the default policy's verdict at the end of the small queue. overdue says that the entry has waited
 // longer than any of the main queue, so keeping it unread would cost one that was used more recently.
 func (r *Returns) JudgeNew(h uint64, f Family, size, reads int, overdue bool) (left int, stays bool) {
-	if r.Weighs(h, size) {
+	if size >= largeBytes || r.Samples(h) {
 		r.noteJudged(h, f, size, reads)
 	}
 

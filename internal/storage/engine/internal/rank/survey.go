@@ -1,0 +1,43 @@
+package rank
+
+// Logins and locks are a small part of a cache. Surveys of its segments tell which families are minor like that. Those
+// cost next to nothing to keep when a move or a lower limit makes the cache evict much at once.
+
+const (
+	// LeastSurveys is after how many surveys any family is known to be minor.
+	LeastSurveys = 8 * epochSurveys
+	epochSurveys = 16
+)
+
+// Surveyed tells of a segment that was drawn by lot: its bytes, and the families and sizes of some entries.
+func (r *Returns) Surveyed(bytes int64, some []Family, sizes []int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	var seen int64
+	for _, size := range sizes {
+		seen += size
+	}
+	for i, f := range some {
+		r.stored.bytes[f] += float32(bytes) * float32(sizes[i]) / float32(seen)
+	}
+	r.stored.all += float32(bytes)
+
+	r.surveys++
+	if r.surveys%epochSurveys != 0 {
+		return
+	}
+
+	common := r.stored.age()
+	for f, bytes := range r.stored.bytes {
+		if minor := bytes < common && r.surveys >= LeastSurveys; r.minor[f].Load() != minor {
+			r.minor[f].Store(minor)
+		}
+		if r.unread.all == 0 && bytes > r.stored.all/2 {
+			r.standing[f].Store(fleeting) // the first evictions have nothing else to go by
+		}
+	}
+}
+
+// Minor reports whether a family is among those that have a sixteenth of the memory together.
+func (r *Returns) Minor(f Family) bool { return r.minor[f].Load() }
