@@ -20,6 +20,7 @@ func (m *memory) moveBytes(f transfer.Figures) int64 {
 
 // makeRoomToDrain frees what a node that leaves has no more use for.
 func (n *Node) makeRoomToDrain() {
+	n.eng.ExpectReturn()
 	if n.eng.NearlyFull() {
 		n.eng.EndCurve()
 	}

@@ -242,7 +242,9 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 		if p.Lent && !b.cur.anyLeaves() { // changes are listed in a drain anyway
 			b.borrowing()
 		}
-		b.slots.Import(slot, Import{From: p.from, Afresh: afresh && n == 0, Filter: results[i].Filter, Legacy: p.legacy, Lent: p.Lent, InSync: inSync && local == i,
+		b.slots.Import(slot, Import{From: p.from, Afresh: afresh && n == 0, Filter: results[i].Filter, Legacy: p.legacy, Lent: p.Lent,
+			Saved:      p.Lent && inSync && local == i && b.cur.anyLeaves() && b.isSteady(p.from.Peer),
+			InSync:     inSync && local == i,
 			Backup:     b.backupOf(slot, p),
 			Replace:    local >= 0 && results[local].Unsure && parts[local].Born < p.Born,
 			Remainders: append(slices.Clone(p.Remainders), reconcile.Remainder{Holder: p.Term()})})

@@ -192,7 +192,7 @@ func (t *Transfer) serveKeys(by handoff.Peer, forget bool, f form, args [][]byte
 	}
 	if forget {
 		loan := t.loanOf(uint16(slot), by)
-		stay := loan.isReserve()
+		stay := loan != nil
 		if stay && t.exported(uint16(slot), handoff.Export{Peer: by, Ask: ask}) {
 			t.noteNamed(uint16(slot), &loan.taker, keys)
 		}

@@ -148,6 +148,10 @@ func (t *Transfer) table() *tables {
 
 // Import implements Slots.
 func (t *Transfer) Import(slot uint16, in handoff.Import) {
+	if in.Saved {
+		t.eng.ExpectReturn()
+	}
+
 	if old := t.Window(slot); old != nil && in.Afresh {
 		t.eng.CloseWindow(slot)
 		t.end(old, old.From.Peer != in.From.Peer)

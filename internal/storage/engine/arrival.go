@@ -27,6 +27,8 @@ type Arrival struct {
 	// Lent says that its previous owner keeps it if it is not stored. Then nothing is gained by
 	// displacing an entry that is as hot, and it may be offered again.
 	Lent bool
+	// Saved says that it does so in a warm file, and that this node has had its copies.
+	Saved bool
 
 	stored     []byte      // the compressed form of Value, or nil
 	dictionary *dictionary // of stored
@@ -62,7 +64,7 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 	p, how := e.policy.Load(), inUnused
 	if p.custom || !p.evicts && !p.volatile {
 		how = byPolicy
-	} else if a.Lent && !a.Urgent && e.Full() && !e.hasColder(p, e.worthOfArrival(p, &a)) {
+	} else if a.Lent && !a.Urgent && e.Full() && (e.waitsAtLender(&a) || !e.hasColder(p, e.worthOfArrival(p, &a))) {
 		how = outranked // the last free bytes are for hotter ones, which would displace a whole segment
 	}
 	if how != outranked && e.Compressing() {
@@ -98,6 +100,12 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 			how = outranked
 		}
 	}
+}
+
+// waitsAtLender reports whether a lent arrival takes unused memory only. The hot keys of a member that restarts
+// are here already, as its copies, and the others are safe in its warm file.
+func (e *Engine) waitsAtLender(a *Arrival) bool {
+	return a.Saved && e.KeepsReplicas() && e.shelters() && a.Heat.Worth() < rank.Levels
 }
 
 // queueOfArrival returns the queue of a shaped write that has moved here.

@@ -11,7 +11,7 @@ func (e *Engine) SetLent(slot uint16, on bool) {
 
 	switch {
 	case on:
-		s.beginStandIn(slot)
+		s.countStandIn(slot, true)
 	case s.served(e.place(slot)): // the lender has not returned
 		s.endStandIn(slot)
 	default:

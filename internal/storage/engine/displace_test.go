@@ -246,9 +246,10 @@ func TestAWarmFileMadeUnreadKeysProven(t *testing.T) {
 	path, o := filepath.Join(t.TempDir(), "arena"), Options{Now: newClock().now, MaxBytes: 1 << 20, Shards: 4, Seed: 1}
 	c := &crowd{T: t, e: reopen(t, path, o), value: make([]byte, 200)}
 	n := c.fits()
+	c.read(0, n, 1) // they are loaded on demand
 	c.write(0, n)
 	c.read(n*9/10, n/10, 2)
-	c.write(n, n+n/4)
+	c.write(n, n/2)
 	count := func() (keys [rank.Levels]int) {
 		for i := range n + n/2 {
 			if slot := uint16(i % crowdSlots); has(c.e, slot, keyFor(i)) {

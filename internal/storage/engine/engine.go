@@ -239,6 +239,9 @@ func New(o Options) (*Engine, error) {
 			e.shards[i].fitPolicy()
 		}
 	}
+	if e.used.Load() > 0 {
+		e.ExpectReturn() // it is this one that restarts
+	}
 	if o.Departures { // after attach: a warm file may fill the whole limit
 		e.ceiling.Store(e.allowed())
 	}

@@ -203,3 +203,27 @@ func TestNewKeysWereEvictedWhileOlderUnreadOnesStayed(t *testing.T) {
 		}
 	}
 }
+
+func TestLoginsWentWhenTheMainQueueSpun(t *testing.T) {
+	const rows, logins = 3600, 100
+	login := func(i int) []byte { return fmt.Appendf(nil, "session:%032d", i) }
+	row := make([]byte, 1000)
+
+	e, c := newTest(t, Options{MaxBytes: 4 << 20, Shards: 4})
+	for i := range logins {
+		mustSet(t, e, slotFor(i), login(i), row[:400], c.in(oneDay))
+	}
+	for i := range rows {
+		mustSet(t, e, slotFor(i), keyFor(i), row, c.in(oneDay))
+		e.Get(slotFor(i), keyFor(i), row[:0])
+	}
+
+	if err := e.SetMaxBytes(3500 << 10); err != nil {
+		t.Fatal(err)
+	}
+	for i := range logins {
+		if !has(e, slotFor(i), login(i)) {
+			t.Fatalf("login %d is gone", i)
+		}
+	}
+}

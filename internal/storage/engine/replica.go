@@ -75,6 +75,7 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 	}
 	st.replica, st.replicaVols, s.sums.valid = on, 0, false
 	if on {
+		s.endStandIn(slot)
 		s.replicaSlots++
 		if s.replicaTimes == nil {
 			s.replicaTimes = make([]replicaTimes, len(s.slots))
@@ -95,6 +96,7 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 	s.chargeReplicas(-st.bytes)
 	if st.keys > 0 {
 		s.mergeQueue(replicas)
+		s.beginStandIn(slot)
 	}
 	s.replicaSlots--
 	if s.replicaSlots == 0 {

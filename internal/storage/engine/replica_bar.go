@@ -144,6 +144,9 @@ func (s *shard) wantsReplica(h Heat, size int64, margin int, now int64) bool {
 	if e.isTiny(size) && (h.Used() || margin == refillMargin) { // unread ones are not worth asking for
 		return true
 	}
+	if h.Worth() < rank.Levels && e.standInsFillShare(size) {
+		return false
+	}
 	if size > min(e.replicaLimit(), e.replicas.bytes.Load()+e.replicas.standIns.Load())*rank.HotPercent/100 {
 		return false
 	}

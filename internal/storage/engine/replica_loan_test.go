@@ -50,3 +50,32 @@ func TestCopiesEvictedOwnEntriesWhileAMemberRestarted(t *testing.T) {
 		})
 	}
 }
+
+func TestHotCopiesAndTheHeapEvictedOwnEntriesInARestart(t *testing.T) {
+	const slot = 0
+	const standIns = shareKeys * 2 / 5
+
+	h := newHolder(t, "")
+	h.flood(4 * shareKeys)
+	h.SetServing(slot, false)
+	h.DropSlot(slot)
+	h.SetReplica(slot, true)
+	for i := range standIns {
+		if err := storeReplica(h.Engine, slot, Replica{Key: keyFor(i), Value: make([]byte, shareValue), Heat: hottest}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	h.copy(0, shareKeys-standIns, hottest, false)
+
+	// The owner is back from a restart in place, and fetches what it lacks.
+	h.SetReplica(slot, false)
+	h.SetReserve(slot, true)
+	before := h.Stats().ServedKeys
+
+	h.copy(shareKeys, shareKeys, hottest, false)
+	h.BookOutside(h.replicaLimit() / 4)
+	h.FitOutside()
+	if lost := before - h.Stats().ServedKeys; lost > standIns/10 {
+		t.Errorf("%d entries were evicted beside %d stand-ins", lost, standIns)
+	}
+}

@@ -47,6 +47,8 @@ type replicaTotals struct {
 	evictions atomic.Int64 // see EvictedReplicas
 	evictedAt atomic.Int64 // the same
 	survey    replicaSurvey
+
+	expectedUntil atomic.Int64 // ms: see ExpectReturn
 }
 
 // KeepsReplicas reports whether copies have a share of the memory.

@@ -7,9 +7,10 @@ func (e *Engine) SetReserve(slot uint16, on bool) {
 	s, st := e.hold(slot)
 	defer s.unlock()
 
-	if on {
+	if _, stoodIn := s.standIns[slot]; on && stoodIn {
+		e.ExpectReturn()
 		s.countStandIn(slot, true) // a loan is on its way back
-	} else if st.reserve {
+	} else if !on && st.reserve {
 		s.endStandIn(slot)
 	}
 	st.reserve = on

@@ -59,8 +59,9 @@ var (
 		expansion:      {entries: true, refusal: errs.ErrNoMemory},
 		replicaWrite:   {headrooms: 2, refusal: errs.ErrNoMemory},
 	}
-	rightsOfKeptCopy = rights{entries: true, inShare: true, refusal: errs.ErrNoMemory}
-	rightsOfCleaner  = rights{entries: true, patient: true}
+	rightsOfKeptCopy     = rights{entries: true, inShare: true, refusal: errs.ErrNoMemory}
+	rightsBesideStandIns = rights{inShare: true, headrooms: 1, refusal: errs.ErrNoMemory}
+	rightsOfCleaner      = rights{entries: true, patient: true}
 )
 
 // reserve takes n bytes for a writer, evicting as much as that needs. least is the minimum
@@ -70,6 +71,9 @@ func (s *shard) reserve(kind writeKind, n, least int64) error {
 	may := rightsOf[kind]
 	if kind == replicaWrite && e.KeepsReplicas() {
 		may = rightsOfKeptCopy
+		if e.Evicts() && e.standInsFillShare(n) {
+			may = rightsBesideStandIns
+		}
 	}
 	if kind == gentleArrival && (!e.limitReached.Load() || !e.Evicts()) {
 		may.headrooms = 0 // the cleaner is not at work
