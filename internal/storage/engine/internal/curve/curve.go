@@ -1,4 +1,5 @@
-// Package curve models a cache under several memory limits at once, on a sample of its keys.
+// Package curve owns the models of a cache under several memory limits, on a sample of its keys. It never
+// chooses that sample.
 //
 // A sample holds no keys and no values. It knows a key by its hash, and for each model in which
 // queue the key is, how often it was read and when it expires. A model follows the engine's policy

@@ -33,11 +33,18 @@ func (r *Returns) Surveyed(bytes int64, some []Family, sizes []int64) {
 		if minor := bytes < common && r.surveys >= LeastSurveys; r.minor[f].Load() != minor {
 			r.minor[f].Store(minor)
 		}
-		if r.unread.all == 0 && bytes > r.stored.all/2 {
-			r.standing[f].Store(fleeting) // the first evictions have nothing else to go by
+
+		if r.unread.all > 0 {
+			continue
 		}
+		standing := rare // the first evictions have nothing else to go by
+		if bytes > r.stored.all/2 {
+			standing = fleeting
+		}
+		r.standing[f].Store(standing)
 	}
 }
 
-// Minor reports whether a family is among those that have a sixteenth of the memory together.
-func (r *Returns) Minor(f Family) bool { return r.minor[f].Load() }
+// Minor reports whether a family is among those that have a sixteenth of the memory together, and not
+// just because its keys are evicted at once.
+func (r *Returns) Minor(f Family) bool { return r.minor[f].Load() && r.standing[f].Load() != fleeting }
