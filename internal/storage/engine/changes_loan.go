@@ -12,6 +12,9 @@ func (e *Engine) SetLent(slot uint16, on bool) {
 	switch {
 	case on:
 		s.countStandIn(slot, true)
+		if _, stoodIn := s.standIns[slot]; stoodIn {
+			e.replicas.expectedUntil.Store(0) // the owner may have crashed; if it restarts, ExpectReturn follows
+		}
 	case s.served(e.place(slot)): // the lender has not returned
 		s.endStandIn(slot)
 	default:

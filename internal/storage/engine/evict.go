@@ -36,9 +36,9 @@ func (ev *evictor) empty(s *shard, id uint32, changes, looks int) (done bool) {
 	filled := g.size
 	intact := looks == unbounded && ev.keeps == nil && !ev.custom && s.allRead(g)
 	if intact {
-		ev.work += int(g.count) / 16
+		ev.work += int(g.count/8 + g.live/2048)
 	} else {
-		ev.work += int(g.count)
+		ev.work += int(g.count + g.live/512)
 	}
 
 	onlyCopies := c.kept == 0 // stay here

@@ -12,7 +12,7 @@ const (
 
 	// The time of a write is bounded, whatever is hot: from a pressure of forceFrom on only the hottest
 	// records survive, and from forceAll on none. It rises by one with every pressureWork records that were
-	// moved without freeing a block.
+	// moved without freeing a block. Large ones count for several.
 	forceFrom    = 8
 	forceAll     = 16
 	pressureWork = 2048
