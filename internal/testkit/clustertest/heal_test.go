@@ -85,6 +85,12 @@ func healed(t *testing.T, cut time.Duration, from ...string) {
 		if n := s.Get("a").Node.View().Len(); n != 2 {
 			t.Fatalf("a has %d members in its View, want 2 without c", n)
 		}
+
+		// A router that still reaches c may never ask the others, and then nothing has to be merged.
+		for i := range 50 {
+			s.Do("a", "SET", fmt.Sprint("key:", i), "v")
+		}
+
 		mu.Lock()
 		healed = time.Now()
 		mu.Unlock()
