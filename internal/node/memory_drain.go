@@ -27,9 +27,10 @@ func (n *Node) makeRoomToDrain() {
 }
 
 // exportsBeforeNextStep returns for how many slots the next step of a drain waits. Usually those are the ones
-// with hot keys left. It waits for all if as many exports again would displace entries.
+// with hot keys left. It waits for all if as many exports again would displace entries. It does not count on
+// RuntimeGrant, which a drain's garbage fills before the ledger has measured that.
 func (n *Node) exportsBeforeNextStep(f transfer.Figures) int {
-	if n.memory.moveBytes(f) > max(n.memory.ledger.Free(), n.eng.MaxBytes()/moveShare) {
+	if n.memory.moveBytes(f) > max(n.eng.Unused(), n.eng.MaxBytes()/moveShare) {
 		return f.Exported
 	}
 	return f.HotExported
