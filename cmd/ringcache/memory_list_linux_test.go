@@ -91,7 +91,9 @@ func TestRestartInPlaceEvictedForTheChangeList(t *testing.T) {
 		n.must(err)
 	}
 
-	newInstalled(t, base+1, seeds, "weight: 0.15", "join-steps: 1").start()
+	// The join must be large enough to book its heap ahead. A smaller one evicts when that has been measured,
+	// which can be during the restart.
+	newInstalled(t, base+1, seeds, "weight: 0.25", "join-steps: 1").start()
 	keys := func() int {
 		return int(clusterJSON[controlapi.Status](t, n.addr, "wait", "--healthy", "--nodes", "2").Keys)
 	}
