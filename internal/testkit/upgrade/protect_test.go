@@ -70,3 +70,20 @@ func awaitRule(t *testing.T, addr, want string) {
 		}
 	}
 }
+
+func TestAMemberWithoutVersionsFollowsTheRestOfTheRule(t *testing.T) {
+	const known = ":1:page:* collapse=1s slow=5s"
+	const whole = known + " versions=any"
+
+	addrs := []string{freeAddr(t), freeAddr(t)}
+	for i, binary := range []string{oldBinary(t, "ea7e5b9"), current} {
+		serve(t, binary, addrs[i], "--seeds", strings.Join(addrs, ","), "--cluster-secret", "the secret of this test", "--join-steps", "1")
+	}
+	cluster(t, current, addrs[1], "wait", "--healthy", "--nodes", "2", "--timeout", limit.String())
+
+	for i, rule := range []string{known, whole, known} {
+		must(t, reply(t, addrs[i%2], "RING", "PROTECT", "SET", rule).Err())
+		awaitRule(t, addrs[0], known)
+		awaitRule(t, addrs[1], rule)
+	}
+}
