@@ -15,11 +15,11 @@ import (
 // moves a key across a scan position, and growth costs one page.
 type index struct {
 	records
-	cells      []atomic.Uint32 // written under the lock
-	readAhead  int32           // bytes of a record to prefetch before its length is known; 0: prefetch nothing
-	slots      []slotState
-	id         int // of the shard
-	pages      int
+	cells     []atomic.Uint32 // written under the lock
+	readAhead int32           // bytes of a record to prefetch before its length is known; 0: prefetch nothing
+	slots     []slotState
+	id        int // of the shard
+	pages     int
 }
 
 // served returns the serving bit of slot i of the shard.
