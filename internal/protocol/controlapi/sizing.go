@@ -34,8 +34,8 @@ type NodeCurve struct {
 	SampledKeys    int          `json:"sampled_keys"` // 0 while its memory is too empty to matter
 	Points         []CurvePoint `json:"points"`
 
-	Booked  []Booking `json:"booked,omitempty"`        // memory beside the entries; earlier releases do not tell
-	Outside int64     `json:"outside_bytes,omitempty"` // what the entries give up for it
+	Booked  []Booking `json:"booked"`        // memory beside the entries; earlier releases do not tell
+	Outside int64     `json:"outside_bytes"` // what the entries give up for it
 }
 
 // Booking is the memory that a member holds for one purpose.
