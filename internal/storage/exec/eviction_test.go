@@ -38,10 +38,11 @@ func TestAFullCacheKeepsNewLocksLoginsAndTagSets(t *testing.T) {
 	}
 
 	fill("new:")
+	fill("newer:")
 	for key := range kept {
 		expect(t, l, "EXISTS "+key, ":1")
 	}
-	expect(t, l, "EXISTS new:0", ":0")
+	expect(t, l, "EXISTS new:500", ":0") // the first of its family are few, and stay for that
 }
 
 func TestUnreadHashesKeepOnlyTheShareThatIsSpared(t *testing.T) {
