@@ -87,6 +87,7 @@ func (s *shard) reserve(kind writeKind, n, least int64) error {
 	wait := waiter{e: e}
 	defer wait.end()
 
+	tidies := may.insists
 	for round := 0; e.lacks(n+may.headrooms*e.headroom()) > 0 || !e.tryReserve(n); round++ {
 		if may.entries {
 			e.markLimitReached()
@@ -95,8 +96,8 @@ func (s *shard) reserve(kind writeKind, n, least int64) error {
 		err := e.checkNeed(int(least >> e.arena.BlockShift))
 		switch {
 		case err != nil:
-		case may.insists && round == 0 && !e.Evicts():
-			s.tidy(n, e.now())
+		case tidies && round < tidyTurns && !e.Evicts():
+			tidies = s.tidy(n, e.now())
 		case s.makeRoom(may, n):
 		case e.closed.Load():
 			err = errs.ErrClosed // Close may keep what others have

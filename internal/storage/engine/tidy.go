@@ -13,11 +13,13 @@ const (
 	// if values shrink by a sixth.
 	tidyBytes  = 2 << 20
 	tidyFactor = 8
+	// tidyTurns is how many turns one write has while others take the room that it makes.
+	tidyTurns = 16
 )
 
 // tidy is that turn, for a write that could not reserve n bytes. It evicts nothing, but records may move,
-// and all but the replaced one may be compressed.
-func (s *shard) tidy(n, now int64) {
+// and all but the replaced one may be compressed. It reports whether it has made any room.
+func (s *shard) tidy(n, now int64) (gained bool) {
 	for looks := 0; looks < tidyLooks && s.e.lacks(n) > 0; {
 		passed := s.cur.passed
 		gone, end := s.sweepSome(now)
@@ -38,13 +40,15 @@ func (s *shard) tidy(n, now int64) {
 	evictable := func(g segment) bool { return g.vols > 1 && g.queue != replicas }
 	rules := s.e.compression.rules.Load()
 	if rules != nil && !(s.e.policy.Load().volatile && slices.ContainsFunc(s.segs, evictable)) {
-		s.compressFor(n, rules)
+		gained = s.compressFor(n, rules)
 	}
+
+	return gained || s.e.lacks(n) <= 0
 }
 
 // compressFor compresses in the shards within reach until n bytes are free: first what the compressor has
 // not come to, and then what it has passed over.
-func (s *shard) compressFor(n int64, rules *CompressRules) {
+func (s *shard) compressFor(n int64, rules *CompressRules) (gained bool) {
 	e := s.e
 	left := tidyBytes + tidyFactor*n
 
@@ -59,9 +63,13 @@ func (s *shard) compressFor(n int64, rules *CompressRules) {
 			if again {
 				o.reopen(false)
 			}
+			before := e.arenaOf(o)
 			left = shardPass{o, &compressor{e: e}, rules, urgent}.until(n, left)
+			gained = gained || e.arenaOf(o) < before
 		})
 	}
+
+	return gained
 }
 
 // until works in one hold until n bytes are free or its bytes of work are spent, and returns the rest of those.
