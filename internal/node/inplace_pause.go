@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -18,7 +19,8 @@ const (
 	// tellingBytes is the size from which a pause depends on the entries more than on the start.
 	tellingBytes = 512 << 20
 
-	// These two are membership's.
+	// These are membership's. Earlier releases wait for silenceLimit at most.
+	maxHoldDown     = time.Minute
 	defaultHoldDown = 3 * time.Second
 	silenceLimit    = 10 * time.Second
 )
@@ -43,7 +45,7 @@ func expectedPause(keys, bytes int64, found engine.Attachment, last time.Duratio
 }
 
 // pauseWarning says why the other members may not wait for a pause to end; "" if they will.
-func pauseWarning(pause, holdDown time.Duration, inMemory bool) string {
+func pauseWarning(pause, holdDown time.Duration, inMemory, longHoldDown bool) string {
 	holdDown = cmp.Or(holdDown, defaultHoldDown)
 	remedy := "use a rolling restart"
 	if !inMemory {
@@ -52,8 +54,10 @@ func pauseWarning(pause, holdDown time.Duration, inMemory bool) string {
 
 	var limit string
 	switch {
-	case pause > silenceLimit:
-		limit = fmt.Sprintf("the %s of silence that no hold-down extends", silenceLimit)
+	case pause > silenceLimit && !longHoldDown:
+		limit = fmt.Sprintf("the %s of silence that members of earlier releases allow", silenceLimit)
+	case pause > maxHoldDown:
+		limit = fmt.Sprintf("the longest hold-down (%s)", maxHoldDown)
 	case pause > holdDown:
 		limit = fmt.Sprintf("hold-down (%s)", holdDown)
 		remedy = "raise hold-down on all members, or " + remedy
@@ -76,6 +80,6 @@ func (p *inPlace) forecastPause(check *controlapi.RestartCheck) {
 	check.PauseMS = pause.Milliseconds()
 
 	if p.n.View().Len() > 1 {
-		check.Warning = pauseWarning(pause, p.n.o.HoldDown, found.Live)
+		check.Warning = pauseWarning(pause, p.n.o.HoldDown, found.Live, p.n.Features().Has(feature.LongHoldDown))
 	}
 }

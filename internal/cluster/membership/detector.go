@@ -20,7 +20,7 @@ const (
 	silentGap      = 500 * time.Millisecond // after a silent dial
 	refusalWindow  = 2 * time.Second
 	refusalProof   = 3
-	silenceLimit   = 10 * time.Second // silence that proves a death, if others agree
+	silenceLimit   = 10 * time.Second // silence that proves a death, if others agree; at least the hold-down
 	silenceDials   = 5
 	guardMin       = 15 * time.Second // how long we suspect ourselves
 	guardJitter    = 15 * time.Second
@@ -110,6 +110,10 @@ type peer struct {
 	hintAt, rejoinAt              time.Time
 	rtt, dialRTT                  time.Duration // smoothed; of gossip probes and own dials
 
+	lastPrompt time.Time     // start of the last dial that was answered or refused in time
+	slowness   time.Duration // of its last answer, if that was late
+	starved    time.Duration // the part of its present silence in which this node did not run
+
 	degraded bool          // by its own report
 	level    feature.Level // see Peer
 	failing  bool          // requests to it fail, whatever its heartbeats say
@@ -141,6 +145,8 @@ func (p *detector) step(now time.Time, ev event) []action {
 		p.gone(now, ev)
 	case evDial:
 		p.dialled(now, ev)
+	case evLate:
+		p.answeredLate(now, ev)
 	case evHeard:
 		if q := p.current[ev.id]; q != nil && !p.hasRival(q) {
 			p.heard(now, q)
@@ -176,8 +182,10 @@ func (p *detector) step(now time.Time, ev event) []action {
 
 // tick runs everything that depends on time alone.
 func (p *detector) tick(now time.Time) {
-	if now.Sub(p.lastTick) > pauseGap {
+	if gap := now.Sub(p.lastTick); gap > pauseGap {
 		p.paused(now)
+	} else {
+		p.discountStarvation(gap)
 	}
 	p.lastTick = now
 	p.updateGuard(now)
@@ -266,6 +274,10 @@ func (p *detector) dialled(now time.Time, ev event) {
 		return
 	}
 	q.dialing = false
+	if ev.result == dialOK || ev.result == dialRefused {
+		q.lastPrompt = ev.started
+		q.slowness = 0
+	}
 	if ev.result == dialOK {
 		p.measured(&q.dialRTT, ev.rtt)
 		if ev.started.After(q.outAt) {
@@ -343,7 +355,7 @@ func (p *detector) checkHoldDown(now time.Time, q *peer) {
 // holdEnd is when the hold of a gone peer is over: a dial begun later decides.
 // The mass guard extends it.
 func (p *detector) holdEnd(q *peer) time.Time {
-	end := q.goneAt.Add(p.hold)
+	end := q.goneAt.Add(p.hold + q.grace())
 	if p.guard == guardHolding && end.Before(p.guardUntil) {
 		return p.guardUntil
 	}
@@ -356,7 +368,8 @@ func (p *detector) holdEnd(q *peer) time.Time {
 // checkSilence declares q dead if its data port has long been silent for us and for half
 // of the other members. Gossip may not notice such a fault.
 func (p *detector) checkSilence(now time.Time, q *peer) {
-	if q.fails < silenceDials || now.Sub(q.failSince) < silenceLimit || q.lastStart.Before(p.guardEnd) {
+	limit := max(silenceLimit, p.hold) + q.grace()
+	if q.fails < silenceDials || now.Sub(q.failSince) < limit || q.lastStart.Before(p.guardEnd) {
 		return
 	}
 	agree, others := 0, 0
@@ -403,7 +416,7 @@ func (p *detector) dialSucceeded(now time.Time, q *peer) {
 		p.reindex(q.member.ID)
 	}
 	p.acquit(now, q)
-	if (q.watched || q.failing) && !q.forced {
+	if q.followed() && !q.forced {
 		q.nextDial = p.nextWatch(now, q)
 	}
 	if q.gone {
@@ -516,6 +529,7 @@ func (q *peer) health() Health {
 
 func (q *peer) forgetFailures() {
 	q.fails, q.silent, q.refusals, q.failSince = 0, false, q.refusals[:0], time.Time{}
+	q.starved = 0
 }
 
 // change runs f and asks for a new snapshot if that changed q's health.

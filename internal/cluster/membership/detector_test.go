@@ -70,6 +70,13 @@ func TestDetectorScripts(t *testing.T) {
 	}
 }
 
+func newScript(t *testing.T) *script {
+	s := &script{t: t, start: time.Unix(1e9, 0), outcome: map[string]dialResult{},
+		peers: map[string]topology.Member{}, deaths: map[string]bool{}}
+	s.p = newDetector(s.member("A"), 3*time.Second, false, 1, s.start)
+	return s
+}
+
 func runScript(t *testing.T, file string) {
 	var events, checks []scriptLine
 	end := time.Duration(0)
@@ -92,9 +99,7 @@ func runScript(t *testing.T, file string) {
 			events = append(events, scriptLine{duration(t, words[0]), words[1:], no})
 		}
 	}
-	s := &script{t: t, start: time.Unix(1e9, 0), outcome: map[string]dialResult{},
-		peers: map[string]topology.Member{}, deaths: map[string]bool{}}
-	s.p = newDetector(s.member("A"), 3*time.Second, false, 1, s.start)
+	s := newScript(t)
 	var probes []scriptLine
 	for _, c := range checks {
 		if c.words[0] == "health" {

@@ -15,7 +15,7 @@ const (
 )
 
 // drainOrder is the order in which the detector gets the events of one turn.
-var drainOrder = []eventKind{evSelf, evJoin, evDial, evAck, evProbeFailed, evHint, evCheck, evOut, evTrouble, evDegraded}
+var drainOrder = []eventKind{evSelf, evJoin, evDial, evLate, evAck, evProbeFailed, evHint, evCheck, evOut, evTrouble, evDegraded}
 
 // inbox queues events for the loop. It never blocks, because memberlist's callbacks fill
 // it under memberlist's locks. An event replaces an earlier one with the same topic, so

@@ -35,6 +35,7 @@ const (
 	evDegraded              // this node is degraded, or no longer
 	evSelf                  // this node's entry has changed
 	evOut                   // the member by has dropped id
+	evLate                  // a dial of name that counted as silent was answered after rtt
 )
 
 type dialResult uint8
@@ -302,31 +303,6 @@ func (m *Membership) background(semaphore chan struct{}, f func()) {
 		})
 	default:
 	}
-}
-
-// dial probes a peer's data port; the detector bounds how many run.
-func (m *Membership) dial(name string, peer topology.Member, dead bool) {
-	ctx, cancel := context.WithTimeout(m.ctx, m.o.dialTimeout())
-	defer cancel()
-	started := m.o.Now()
-	err := m.o.Prober.Probe(ctx, peer)
-	if m.ctx.Err() != nil {
-		return
-	}
-	if err != nil {
-		m.log.Debug("peer's data port did not answer", "addr", peer.Addr(), "error", err)
-	}
-	result, rtt := classify(err), m.o.Now().Sub(started)
-	if dead && result == dialSilent && m.othersReach(peer) {
-		result = dialOK // only our own way to it is broken, and calls can go through a third
-	}
-	m.in.put(event{kind: evDial, name: name, started: started, result: result, rtt: rtt})
-}
-
-func (m *Membership) othersReach(peer topology.Member) bool {
-	ctx, cancel := context.WithTimeout(m.ctx, m.o.dialTimeout())
-	defer cancel()
-	return m.o.OthersReach != nil && m.o.OthersReach(ctx, peer)
 }
 
 // hint sends one packet per target, best effort.

@@ -28,7 +28,7 @@ type Discovery interface {
 }
 
 // Prober reaches data ports. Both methods must return when ctx is done and are
-// called concurrently, Probe at most once at a time per incarnation.
+// called concurrently, Probe also while earlier ones of the same peer still wait.
 type Prober interface {
 	// Probe reaches the data port of m and verifies that the process there is
 	// m.ID with incarnation m.Boot. nil means that it answered. An error that
@@ -60,7 +60,7 @@ type Peer struct {
 	topology.Member
 	Health Health
 	// RTT is the smoothed round trip of gossip probes, DialRTT that of own dials of
-	// the data port: a connection, the proof of the secret and one look at the data.
+	// the data port: one look at the data, and a handshake if no connection stands.
 	// 0: none yet.
 	RTT, DialRTT time.Duration
 	// Degraded: the peer says of itself that it serves badly. Failing: requests from

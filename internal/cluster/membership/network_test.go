@@ -7,7 +7,9 @@ import (
 	"net/netip"
 	"sync"
 	"syscall"
+	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/testkit/memnet"
@@ -32,6 +34,7 @@ type host struct {
 	// guarded by n.mu
 	killed   bool
 	dataPort dataPort
+	delay    time.Duration // of its answers
 }
 
 type dataPort uint8
@@ -83,6 +86,7 @@ func (h *host) reach(ctx context.Context, ip string) (*host, error) {
 	if err := h.n.Reach(ctx, h.ip, ip); err != nil {
 		return nil, err
 	}
+	var delay time.Duration
 	h.n.mu.Lock()
 	to, port := h.n.hosts[ip], dataRefuses
 	switch {
@@ -90,6 +94,7 @@ func (h *host) reach(ctx context.Context, ip string) (*host, error) {
 		port = dataSilent
 	case to != nil && !to.killed:
 		port = to.dataPort
+		delay = to.delay
 	}
 	h.n.mu.Unlock()
 	switch port {
@@ -98,6 +103,9 @@ func (h *host) reach(ctx context.Context, ip string) (*host, error) {
 		return nil, ctx.Err()
 	case dataRefuses:
 		return nil, syscall.ECONNREFUSED
+	}
+	if delay > 0 && !await.Sleep(ctx, delay) {
+		return nil, ctx.Err()
 	}
 	return to, nil
 }

@@ -137,7 +137,7 @@ func replay(lines []string) (deaths, steps int, err error) {
 			return 0, 0, err
 		}
 		ev := event{kind: s.Kind, name: s.Name, id: s.ID, by: s.By, member: s.Member.member(), result: s.Result, rtt: s.RTT, degraded: s.Degraded}
-		if s.Kind == evDial {
+		if s.Kind == evDial || s.Kind == evLate {
 			ev.started = start.At.Add(s.Started)
 		}
 		did := p.step(start.At.Add(s.At), ev)

@@ -55,6 +55,7 @@ type Membership struct {
 	rejoins  chan struct{} // semaphore, maxRejoins
 	hints    chan struct{} // semaphore, maxDials
 	warned   atomic.Int64  // when warnRefusals last logged, in Unix ns
+	patient  patientDials
 
 	mu       sync.Mutex
 	self     topology.Member
@@ -115,6 +116,7 @@ func create(o Options, t *transport, logger *log.Logger) (*Membership, error) {
 		announce: make(chan struct{}, 1),
 		rejoins:  make(chan struct{}, maxRejoins),
 		hints:    make(chan struct{}, maxDials),
+		patient:  patientDials{count: map[string]int{}},
 	}
 	m.d = &delegate{self: nodeName(o.Self.ID, o.Self.Boot), in: m.in}
 	if err := m.setSelf(o.Self); err != nil {

@@ -28,7 +28,7 @@ func (p *detector) dialIfDue(now time.Time, q *peer) {
 		return
 	}
 	if p.isMember(q) {
-		if (q.watched || q.failing) && q.nextDial.IsZero() {
+		if q.followed() && q.nextDial.IsZero() {
 			q.nextDial = now.Add(time.Duration(p.rng.Float64() * float64(watchEvery)))
 		}
 		if end := p.holdEnd(q); q.gone && !now.Before(end) && q.lastStart.Before(end) {
@@ -39,11 +39,11 @@ func (p *detector) dialIfDue(now time.Time, q *peer) {
 		return
 	}
 	if !q.forced && q.fails == 0 && p.isMember(q) {
-		if !q.watched && !q.failing {
+		if !q.followed() {
 			q.nextDial = time.Time{}
 			return
 		}
-		if !q.failing && now.Sub(q.lastGood) < watchEvery*3/4 {
+		if !q.needsDials() && now.Sub(q.lastGood) < watchEvery*3/4 {
 			q.nextDial = p.nextWatch(now, q)
 			return
 		}

@@ -72,13 +72,15 @@ type Conns struct {
 	relays  [Lanes]*respclient.Peers
 	detours detours
 
+	standing standingConns // of probes
+
 	adopted  atomic.Pointer[time.Time] // when this node last took a seed's secret over
 	timedOut atomic.Pointer[unreached] // the last result of Unreached that had to wait
 }
 
 // Open makes the connections of a node that ends with ctx.
 func Open(ctx context.Context, o Options) (l *Conns, err error) {
-	l = &Conns{o: o, ctx: ctx}
+	l = &Conns{o: o, ctx: ctx, standing: standingConns{idle: map[topology.NodeID]probeConn{}}}
 	for i := 0; i < len(l.lanes) && err == nil; i++ {
 		l.lanes[i], err = respclient.NewPeers(o.Conn)
 		if err == nil {
@@ -96,6 +98,7 @@ func (l *Conns) Close() (err error) {
 		}
 	}
 	l.detours.close()
+	l.standing.close()
 	return err
 }
 
@@ -145,6 +148,9 @@ func (l *Conns) Report(ctx context.Context, id topology.NodeID, err error) {
 	case errors.Is(ctx.Err(), context.Canceled), errors.Is(err, context.Canceled), l.ctx.Err() != nil:
 	case errors.Is(err, errs.ErrShed), errors.Is(err, errs.ErrClosed):
 	default:
+		if respclient.Refused(err) || errors.Is(err, errs.ErrAuth) {
+			l.standing.drop(id) // its answers would hide that the port takes no new connections
+		}
 		m.Failed(id)
 		if respclient.Broke(err) || respclient.Refused(err) {
 			m.Check(id) // its process may have ended
@@ -156,6 +162,7 @@ func (l *Conns) Report(ctx context.Context, id topology.NodeID, err error) {
 // addresses, and a lane has limited room.
 func (l *Conns) Prune() {
 	v := l.o.View()
+	l.standing.prune(v)
 	for _, lane := range slices.Concat(l.lanes[:], l.relays[:]) {
 		if lane.Len() <= v.Len()+strayConns {
 			continue

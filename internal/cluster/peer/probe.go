@@ -26,27 +26,64 @@ var pingData = resp.AppendCommandStrings(nil, "RC.PING", "DATA")
 
 // Probe implements membership.Prober.
 func (l *Conns) Probe(ctx context.Context, m topology.Member) error {
-	c, err := l.dial(ctx, m.Addr())
+	switch c, found := l.standing.take(m.ID); {
+	case !found:
+	case !c.proves(m, l.o.Secrets.Ring()):
+		c.Close()
+	default:
+		// If it has broken, only a new connection tells whether the process has ended.
+		if answered, err := l.ping(ctx, c); answered || ctx.Err() != nil {
+			return err
+		}
+	}
+
+	c, err := l.dialProbe(ctx, m)
+	if err == nil {
+		_, err = l.ping(ctx, c)
+	}
+
+	return err
+}
+
+// dialProbe opens a connection to this very incarnation of a member.
+func (l *Conns) dialProbe(ctx context.Context, m topology.Member) (probeConn, error) {
+	options := l.o.Conn
+	options.DialTimeout = membership.DialPatience
+	secrets := l.o.Secrets.Ring()
+	c, err := respclient.Dial(ctx, m.Addr(), options)
 	if err != nil {
-		return err
+		return probeConn{}, err
 	}
-	defer c.Close()
-	if c.PeerID() != m.ID {
-		return fmt.Errorf("%w: %s is node %s, not %s", errs.ErrOtherNode, m.Addr(), c.PeerID(), m.ID)
+
+	switch boot, known := c.PeerInfo().Find("boot"); {
+	case c.PeerID() != m.ID:
+		err = fmt.Errorf("%w: %s is node %s, not %s", errs.ErrOtherNode, m.Addr(), c.PeerID(), m.ID)
+	case known && boot.Text() != strconv.FormatUint(m.Boot, 10):
+		err = fmt.Errorf("%w: %s has restarted", errs.ErrOtherNode, m.Addr())
+	default:
+		return probeConn{c, m.Boot, secrets}, nil
 	}
-	if v, ok := c.PeerInfo().Find("boot"); ok && v.Text() != strconv.FormatUint(m.Boot, 10) {
-		return fmt.Errorf("%w: %s has restarted", errs.ErrOtherNode, m.Addr())
-	}
-	// A process may shake hands and still not serve: it must get at its data too.
+
+	c.Close()
+	return probeConn{}, err
+}
+
+// ping has a member get at its data, since a process may shake hands and still not serve. It keeps
+// c for the next probe if there is an answer, and closes it otherwise.
+func (l *Conns) ping(ctx context.Context, c probeConn) (answered bool, err error) {
 	v, err := c.Do(ctx, pingData)
-	switch {
-	case err != nil:
-		return fmt.Errorf("its data: %w", err)
-	case v.Kind == resp.Error:
-		return fmt.Errorf("%w: %s: %s", errs.ErrUnavailable, m.Addr(), v.Text())
+	if err != nil {
+		c.Close()
+		return false, fmt.Errorf("its data: %w", err)
 	}
+
+	l.standing.keep(c)
+	if v.Kind == resp.Error {
+		return true, fmt.Errorf("%w: %s: %s", errs.ErrUnavailable, c.Addr(), v.Text())
+	}
+
 	l.o.OnContact()
-	return nil
+	return true, nil
 }
 
 // Contact implements membership.Prober.

@@ -47,6 +47,8 @@ const (
 	// SteadyCopies adds RC.COPIES with its records, and backups. Such a node keeps copies that have
 	// fallen behind or are moving, until their successors are complete.
 	SteadyCopies Level = 3
+	// LongHoldDown waits for a silent member for all of hold-down, also above 10 s.
+	LongHoldDown = SteadyCopies
 
 	// Current is the level of this build.
 	Current = SteadyCopies

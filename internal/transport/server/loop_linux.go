@@ -82,6 +82,7 @@ type loop struct {
 	sharedReply weak.Pointer[[]byte] // the last of Session.ExpectShared
 
 	handshakes handshakeQueue
+	peers      peerConns
 	warm       *loopConn // see takeWarm; it is on this loop, and not on a worker
 	plain      []byte    // of the last read with TLS
 	sealed     []byte    // the records in sends
@@ -123,6 +124,7 @@ func (l *loop) run() {
 			l.serveSockets(events)
 		}
 		l.readInbox()
+		l.readyPeers(events)
 		for i := range events {
 			l.handleEvent(&events[i])
 		}
@@ -398,6 +400,9 @@ func (c *loopConn) borrowReplyBuffer() {
 
 // afterPass keeps the bytes behind the n that a pass has consumed, and acts on its verdict.
 func (c *loopConn) afterPass(data []byte, n int, v verdict, slot int) {
+	if c.s.peer && !c.inPeers && c.fd >= 0 {
+		c.l.peers.add(c)
+	}
 	switch {
 	case v == needWorker:
 		if slot >= 0 { // the command's arguments are in it

@@ -49,6 +49,7 @@ type loopConn struct {
 	inBacklog  bool
 	bulky      uint8 // passes for which it is still expected to need a grown reply buffer
 	inDirty    bool
+	inPeers    bool
 	readFull   bool // the last read has filled its buffer, so more may have arrived
 
 	taken   int     // bytes of in that were consumed before it moved to a worker
@@ -310,6 +311,9 @@ func (c *loopConn) cut() {
 
 // vacate gives the token back.
 func (c *loopConn) vacate() {
+	if c.inPeers {
+		c.l.peers.remove(c)
+	}
 	c.l.conns[c.token], c.l.warm = nil, nil
 	c.l.vacant = append(c.l.vacant, c.token)
 }

@@ -1,0 +1,95 @@
+package membership
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func (c *cluster) setDelay(ip string, delay time.Duration) {
+	c.net.mu.Lock()
+	defer c.net.mu.Unlock()
+
+	c.net.hosts[ip].delay = delay
+}
+
+func TestBusyNodeWasDeclaredDead(t *testing.T) {
+	for name, then := range map[string]struct {
+		recovers bool
+		port     dataPort
+		within   time.Duration
+	}{
+		"killed":               {port: dataRefuses, within: 3 * time.Second},
+		"stuck":                {port: dataSilent, within: 40 * time.Second},
+		"stuck after recovery": {recovers: true, port: dataSilent, within: 13 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 3, nil)
+				defer c.close()
+
+				ip := ipOfNode(2)
+				for _, seconds := range []time.Duration{2, 8, 14} {
+					c.setDelay(ip, seconds*time.Second)
+					c.wait(30 * time.Second)
+				}
+				if then.recovers {
+					c.setDelay(ip, 0)
+					c.wait(15 * time.Second)
+				}
+				if deaths := c.find(0, "", "", "dead"); len(deaths) > 0 {
+					t.Fatalf("it answered every dial: %v", deaths)
+				}
+
+				at := c.now()
+				c.setData(ip, then.port)
+				c.wait(time.Minute)
+				if took, missing := c.out(at, ip); len(missing) > 0 || took > then.within {
+					t.Errorf("out after %s, not for %v", took, missing)
+				}
+				if c.alive(ipOfNode(0)) != 2 {
+					t.Error("an old answer has revived it")
+				}
+			})
+		})
+	}
+}
+
+func TestSilenceIgnoredALongHoldDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const hold = 45 * time.Second
+		c := newCluster(t, 3, func(o *Options) { o.HoldDown = hold })
+		defer c.close()
+
+		at := c.now()
+		ip := ipOfNode(2)
+		c.net.isolate(ip, true)
+		c.wait(hold + 3*time.Second)
+
+		if took, missing := c.out(at, ip); len(missing) > 0 || took < hold {
+			t.Errorf("out after %s, not for %v", took, missing)
+		}
+	})
+}
+
+func TestStarvedNodeTrustedItsVerdicts(t *testing.T) {
+	verdictAfter := func(gap time.Duration, result dialResult) time.Duration {
+		s := newScript(t)
+		s.line(scriptLine{words: []string{"join", "B"}})
+		s.outcome["B"] = result
+
+		for !s.deaths["B"] && s.now < time.Minute {
+			s.now += gap - tickEvery
+			s.until(s.now + tickEvery)
+		}
+		return s.now
+	}
+
+	usual := verdictAfter(tickEvery, dialSilent)
+	if starved := verdictAfter(800*time.Millisecond, dialSilent); starved < 2*usual || starved > 4*usual {
+		t.Errorf("silence convicts after %s, and after %s on a starved node", usual, starved)
+	}
+	if took := verdictAfter(800*time.Millisecond, dialRefused); took > 5*time.Second {
+		t.Errorf("refusals convict after %s on a starved node", took)
+	}
+}
