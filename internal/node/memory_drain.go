@@ -1,6 +1,9 @@
 package node
 
-import "github.com/ringcache/ringcache/internal/cluster/transfer"
+import (
+	"github.com/ringcache/ringcache/internal/cluster/transfer"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
 
 // A drain is the peak of a node's Go heap: each slot whose entries are on their way takes about a kilobyte
 // here and at its taker. A full node would evict for what exceeds RuntimeGrant, and so lose entries
@@ -20,7 +23,7 @@ func (m *memory) moveBytes(f transfer.Figures) int64 {
 
 // makeRoomToDrain frees what a node that leaves has no more use for.
 func (n *Node) makeRoomToDrain() {
-	n.eng.ExpectReturn()
+	n.eng.NoteAbsence(engine.Leaving)
 	if n.eng.NearlyFull() {
 		n.eng.EndCurve()
 	}

@@ -162,6 +162,7 @@ func (n *Node) rebuild() (again time.Duration) {
 		p.absent = old.absent.After(old.view, v, time.Now(), n.control.LeftForGood)
 		p.topology.ListAbsent(p.absent)
 		p.departed = old.departed.after(old.view, v, time.Now())
+		n.copies.noteAbsences(old.view, snap.Members)
 	}
 	if end := p.absent.NextEnd(time.Now()); end > 0 && (again == 0 || end < again) {
 		again = end

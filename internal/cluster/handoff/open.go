@@ -245,6 +245,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 		b.slots.Import(slot, Import{From: p.from, Afresh: afresh && n == 0, Filter: results[i].Filter, Legacy: p.legacy, Lent: p.Lent,
 			Saved:      p.Lent && inSync && local == i && b.cur.anyLeaves() && b.isSteady(p.from.Peer),
 			InSync:     inSync && local == i,
+			Overlaps:   local >= 0 && overlaps(&results[local], &results[i]),
 			Backup:     b.backupOf(slot, p),
 			Replace:    local >= 0 && results[local].Unsure && parts[local].Born < p.Born,
 			Remainders: append(slices.Clone(p.Remainders), reconcile.Remainder{Holder: p.Term()})})
@@ -252,6 +253,11 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	sole := afresh && len(sources) == 1 && (local < 0 || (inSync && local == sources[0]))
 	b.findOrigin(slot, parts, branches, results, sole)
 	b.takeCensus(slot, lost, parts, sources)
+}
+
+// overlaps is Import.Overlaps. Entries that the merge has found out of date must still arrive, to be reported.
+func overlaps(local, source *reconcile.Result) bool {
+	return !local.Drop && !local.Unsure && !source.Served && (source.IsZero() || source.Copies)
 }
 
 func (b *Barrier) countRules(results []reconcile.Result) {

@@ -70,6 +70,8 @@ type Import struct {
 	Remainders []reconcile.Remainder // of the source, and those that it takes from in turn
 	Replace    bool                  // what comes is likely to be newer than what is here
 	InSync     bool                  // the entries here are copies of the source's, which is to forget them
+	// Overlaps says that the entries here come first, so the source need not send its own of their keys.
+	Overlaps bool
 	// Afresh says that the slot has been elsewhere, so that a window which is still open ends.
 	Afresh bool
 	Lent   bool // the source keeps what finds no room here

@@ -130,6 +130,7 @@ func (v *Receiver) changeSlot(a *arrival, r *record) {
 			v.run.EndCopies(p, r.slot)
 		}
 	case recordSeal:
+		a.in.sealed.Store(p.Boot)
 		v.run.SealCopies(p, r.slot, max(v.eng.Now()-a.late-r.ttl, 1))
 	case recordRank:
 		v.run.RankCopies(p, r.slot, r.ttl == resetSecond)

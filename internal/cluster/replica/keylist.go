@@ -82,6 +82,7 @@ func (w *writer) list(k listedKey) {
 // should be sent, and how many of the sampled reads have a copy.
 func (v *Receiver) takeList(a *arrival, list keyList) {
 	var wants handoff.Set
+	var coming int64
 	now := v.eng.Now()
 
 	list.each(func(number uint16, k listedKey) {
@@ -89,12 +90,13 @@ func (v *Receiver) takeList(a *arrival, list keyList) {
 			return
 		}
 
-		has, wanted := v.eng.CheckReplica(k.KeyHeat, k.reads == 0, now)
+		has, wanted := v.eng.CheckReplica(k.KeyHeat, k.reads == 0, coming, now)
 		if has {
 			a.answer.CopiedReads += int64(k.reads)
 		}
 		if wanted {
 			wants.Add(number)
+			coming += int64(k.Size)
 		}
 	})
 

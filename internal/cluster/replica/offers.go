@@ -97,6 +97,7 @@ func (t *target) appendProof(proofs []byte, k listedKey) []byte {
 // takeOffers answers a recordOffers. A copy that differs stays until its value has come.
 func (v *Receiver) takeOffers(a *arrival, r *record) {
 	var wants handoff.Set
+	var coming int64
 	proofs := r.value
 
 	keyList(r.key).each(func(number uint16, k listedKey) {
@@ -116,8 +117,9 @@ func (v *Receiver) takeOffers(a *arrival, r *record) {
 		key := tx.SelectName(k.Name)
 		switch has := tx.HeatReplica(key, k.Heat); {
 		case has && p.matches(tx, key, a.late):
-		case has || tx.WantsRefill(k.KeyHeat):
+		case has || tx.WantsRefill(k.KeyHeat, coming):
 			wants.Add(number)
+			coming += int64(k.Size)
 		default:
 			a.answer.noteDeclined(k.Heat)
 		}

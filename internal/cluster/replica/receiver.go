@@ -46,6 +46,8 @@ type inbound struct {
 	bestAt int64        // when it was seen
 	used   atomic.Int64 // ms
 
+	sealed atomic.Uint64 // the boot of the latest process that has sealed copies
+
 	untold untold
 
 	evictions int64 // of copies, at the last answer
@@ -134,6 +136,13 @@ func (v *Receiver) HeardSince(from topology.NodeID, since int64) bool {
 	in := (*v.streams.Load())[from]
 
 	return in != nil && in.used.Load() > since
+}
+
+// SealedBy tells whether a process has sealed its copies, as it does before it saves.
+func (v *Receiver) SealedBy(p handoff.Peer) bool {
+	in := (*v.streams.Load())[p.ID]
+
+	return in != nil && in.sealed.Load() == p.Boot
 }
 
 // Receive stores a Batch. A Batch that was taken before is answered as

@@ -50,8 +50,9 @@ func (t *target) beginRefills() {
 
 	f := &t.refill
 	idle := !f.underWay()
+	keepsAll := t.appetite.ColdBelow == engine.AnySize && !t.s.eng.Full() // it will soon be as full as this node
 	for slot := range owed.All() {
-		if t.appetite.ColdBelow == engine.AnySize && t.s.eng.SlotStats(slot).Keys <= smallSlot {
+		if keepsAll && t.s.eng.SlotStats(slot).Keys <= smallSlot {
 			f.all.todo.add(slot)
 		} else {
 			f.used.todo.add(slot)

@@ -37,6 +37,7 @@ import (
 //	    is RC.HEAT with the engine.Type after the heat, and with names (package dbkey) for keys.
 //	    Whoever does not ask this way is given only strings of database 0; the rest is dropped.
 //	RC.BATCH                                 takes the place of RC.TAKEMANY: packed.go
+//	RC.OVERLAP                               takes the place of RC.HAVE for whole slots: overlap.go
 //	RC.PART                                  more of a large collection: parts.go
 
 const (
@@ -135,6 +136,8 @@ func (t *Transfer) Serve(from topology.NodeID, cmd *command.Command, args [][]by
 		err = t.serveBatch(by, f, args, w)
 	case command.RCBatch:
 		err = t.servePacked(by, args, w)
+	case command.RCOverlap:
+		err = t.serveOverlap(by, args, w)
 	case command.RCPart:
 		err = t.servePart(by, args, w)
 	case command.RCTaken:
@@ -191,11 +194,7 @@ func (t *Transfer) serveKeys(by handoff.Peer, forget bool, f form, args [][]byte
 		}
 	}
 	if forget {
-		loan := t.loanOf(uint16(slot), by)
-		stay := loan != nil
-		if stay && t.exported(uint16(slot), handoff.Export{Peer: by, Ask: ask}) {
-			t.noteNamed(uint16(slot), &loan.taker, keys)
-		}
+		stay := t.loanOf(uint16(slot), by) != nil
 		visit = func(tx *engine.Txn, name []byte) {
 			key := tx.SelectName(name)
 			if f >= withHeat {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
@@ -20,6 +21,8 @@ type outgoing struct {
 	stayed   int64 // entries that were sent and not removed
 	again    bool  // entries may lie behind the passes
 	repeated bool  // they have been completed before
+
+	selected atomic.Pointer[selection] // by RC.OVERLAP, which may come at any time
 }
 
 // packer makes the answers to one importer's RC.BATCH.
@@ -36,7 +39,6 @@ type packer struct {
 	// Of the present slot:
 	tx    *engine.Txn
 	out   *outgoing
-	loan  *loan
 	keeps bool // its entries are lent, or a reserve
 	begun bool // the batch has only the first part of a collection
 }
@@ -164,12 +166,16 @@ func (p *packer) packSlot(g *importer, slot uint16, to handoff.Export) (left int
 
 	t.mu.Lock()
 	p.out = g.outgoing[slot]
-	p.loan = g.left[slot]
-	p.keeps = p.loan != nil
+	p.keeps = g.left[slot] != nil
 	exported := p.out != nil && t.exported(slot, to)
 	t.mu.Unlock()
 	if !exported {
 		return -1, engine.TierCold
+	}
+
+	if p.keeps && p.out.selected.Load().isEmpty() {
+		t.hotGiven(to.Peer, slot)
+		return 0, engine.TierCold
 	}
 
 	// What this node is still importing itself can slip in behind a pass. One more pass finds it, but only
@@ -230,9 +236,11 @@ func (p *packer) finishPass(slot uint16, to handoff.Export) bool {
 
 // visit implements engine.Visitor.
 func (p *packer) visit(name []byte, it engine.Item, heat engine.Heat) (remove bool) {
-	if p.t.takerHas(p.loan, name) {
-		p.out.stayed++
-		return false
+	if !p.out.selected.Load().has(name) {
+		if p.keeps {
+			p.out.stayed++
+		}
+		return !p.keeps
 	}
 
 	e, alive := describe(p.tx, name, it, heat)

@@ -24,9 +24,8 @@ type loan struct {
 	keys  [][]byte // that it has met, and that were not sent yet
 	sent  int64
 
-	retained bool       // the entries are a reserve: reserve.go
-	hottest  []uint64   // of a reserve, hashes of the keys that were sent before the walk
-	taker    takersKeys // of a reserve
+	retained bool     // the entries are a reserve: reserve.go
+	hottest  []uint64 // of a reserve, hashes of the keys that were sent before the walk
 }
 
 // loanOf returns nil for a slot whose entries are given.

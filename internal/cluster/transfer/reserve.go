@@ -2,10 +2,7 @@ package transfer
 
 import (
 	"hash/maphash"
-	"math"
 	"slices"
-	"sync"
-	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 )
@@ -31,58 +28,6 @@ func (t *Transfer) sentFromReserve(l *loan, keys [][]byte) {
 		l.hottest = append(l.hottest, maphash.Bytes(t.seed, key))
 	}
 	l.sent += int64(len(keys))
-}
-
-// fewLacking is up to how many keys a taker may lack for a reserve to send it only those.
-const fewLacking = 64
-
-// takersKeys is what RC.HAVE has said about a reserve. Entries that are given go when they are named there,
-// but those of a reserve stay, and would all be sent to a taker that has had their copies.
-type takersKeys struct {
-	mu      sync.Mutex
-	named   []uint64                 // hashes, until lacking is known
-	lacking atomic.Pointer[[]uint64] // sorted hashes of all others; nil: it may lack any
-}
-
-// noteNamed takes the keys of one RC.HAVE.
-func (t *Transfer) noteNamed(slot uint16, has *takersKeys, names [][]byte) {
-	has.mu.Lock()
-	defer has.mu.Unlock()
-
-	if has.lacking.Load() != nil {
-		return
-	}
-	for _, name := range names {
-		has.named = append(has.named, maphash.Bytes(t.seed, name))
-	}
-	if int64(len(has.named)+fewLacking) < t.Keys(slot) {
-		return
-	}
-
-	// All slots are named before any is sent, so the long list must not stay.
-	var lacking []uint64
-	slices.Sort(has.named)
-	t.eng.KeysInSlot(slot, math.MaxInt, func(name []byte) {
-		hash := maphash.Bytes(t.seed, name)
-		if _, named := slices.BinarySearch(has.named, hash); !named {
-			lacking = append(lacking, hash)
-		}
-	})
-	slices.Sort(lacking)
-
-	has.named = nil
-	has.lacking.Store(&lacking)
-}
-
-// takerHas tells whether an entry of l, which may be nil, need not be sent.
-func (t *Transfer) takerHas(l *loan, name []byte) bool {
-	if l == nil || l.taker.lacking.Load() == nil {
-		return false
-	}
-
-	_, lacks := slices.BinarySearch(*l.taker.lacking.Load(), maphash.Bytes(t.seed, name))
-
-	return !lacks
 }
 
 // origin is who has kept entries of a served slot, and since when.

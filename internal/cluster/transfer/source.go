@@ -37,15 +37,15 @@ type source struct {
 	peer handoff.Peer
 	wake await.Signal // windows came or went, or the rate has changed
 
-	windows   map[uint16]*Window
-	queues    [engine.Tiers][]*Window // by Window.tier
-	inSync    []*Window               // they began with copies, and the source was not told of those yet
-	done      handoff.Set             // slots that the source need not keep any more and was not told of
-	full      handoff.Set             // those of them of which it should keep what it has lent
-	tries     int                     // to tell it
-	told      time.Time
-	unreached []*Window // by the last batch; they come before their queue
-	reach     int       // how many slots the last batch had
+	windows     map[uint16]*Window
+	queues      [engine.Tiers][]*Window // by Window.tier
+	overlapping []*Window               // they began with entries, and the source was not told of those yet
+	done        handoff.Set             // slots that the source need not keep any more and was not told of
+	full        handoff.Set             // those of them of which it should keep what it has lent
+	tries       int                     // to tell it
+	told        time.Time
+	unreached   []*Window // by the last batch; they come before their queue
+	reach       int       // how many slots the last batch had
 
 	id          uint64
 	started     time.Time
@@ -93,14 +93,16 @@ func (s *source) add(w *Window) {
 	w.src = s
 	s.windows[w.slot] = w
 	s.queues[w.tier] = append(s.queues[w.tier], w)
-	if w.InSync {
-		s.inSync = append(s.inSync, w)
+	if w.InSync || (w.Overlaps && !w.shared.Load() && s.knowsOverlaps()) {
+		s.overlapping = append(s.overlapping, w)
 	}
 	s.done.Remove(w.slot)
 	s.full.Remove(w.slot)
 	s.slots++
 	s.wake.Notify()
 }
+
+func (s *source) knowsOverlaps() bool { return s.t.o.Overlaps != nil && s.t.o.Overlaps(s.peer) }
 
 // remove forgets a window; mu is held.
 func (s *source) remove(w *Window, tell bool) {
@@ -231,13 +233,18 @@ func (s *source) hasWork() bool {
 	return (queued || len(s.unreached) > 0) && len(s.windows) > 0 && !s.t.paused.Load()
 }
 
-// haveAll calls have for every window that began with copies. That comes before any batch, whose
+// haveAll tells the source of the entries that windows began with. That comes before any batch, whose
 // entries would displace copies that do not have their heat yet. After a failure the other
 // windows wait for the next batch.
 func (s *source) haveAll() {
+	tellSome := s.haveSome
+	if s.knowsOverlaps() {
+		tellSome = s.tellOverlaps
+	}
+
 	for owed := time.Duration(0); ; {
 		began := time.Now()
-		keys, more := s.haveSome()
+		keys, more := tellSome()
 		if !more {
 			return
 		}
@@ -260,7 +267,7 @@ func (s *source) haveSome() (keys int64, more bool) {
 	var failed atomic.Bool
 
 	for range haveSlots {
-		w := s.nextInSync()
+		w := s.nextOverlapping()
 		more = w != nil
 		if !more {
 			break
@@ -278,13 +285,13 @@ func (s *source) haveSome() (keys int64, more bool) {
 	return keys, more && !failed.Load()
 }
 
-// nextInSync returns an open window for which have is due, or nil.
-func (s *source) nextInSync() *Window {
+// nextOverlapping returns an open window whose entries the source has yet to hear of, or nil.
+func (s *source) nextOverlapping() *Window {
 	s.t.mu.Lock()
 	defer s.t.mu.Unlock()
-	for len(s.inSync) > 0 {
-		w := s.inSync[0]
-		s.inSync = s.inSync[1:]
+	for len(s.overlapping) > 0 {
+		w := s.overlapping[0]
+		s.overlapping = s.overlapping[1:]
 		if s.windows[w.slot] == w {
 			return w
 		}

@@ -51,6 +51,8 @@ type Options struct {
 	Rate, Bytes int
 	// Paced tells whether a member has feature.PacedMoves. If it is nil, none has.
 	Paced func(handoff.Peer) bool
+	// Overlaps is the same for feature.Overlaps.
+	Overlaps func(handoff.Peer) bool
 	// Requests counts the clients' requests so far, and those that took SlowRequest or longer. It may be nil.
 	Requests func() (all, slow uint64)
 }
@@ -149,7 +151,7 @@ func (t *Transfer) table() *tables {
 // Import implements Slots.
 func (t *Transfer) Import(slot uint16, in handoff.Import) {
 	if in.Saved {
-		t.eng.ExpectReturn()
+		t.eng.NoteAbsence(engine.Restarting)
 	}
 
 	if old := t.Window(slot); old != nil && in.Afresh {

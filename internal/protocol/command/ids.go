@@ -128,6 +128,7 @@ const (
 	RCTyped
 	RCPart
 	RCBatch
+	RCOverlap
 	RCRelay
 	RCMoves
 	RCLimits

@@ -43,6 +43,8 @@ var internalCommands = group(Command{Group: "internal", Since: sinceFirst, Flags
 		Summary: "Returns the next pages of a large collection that was exported to the peer.", Complexity: linear("bytes of the part")},
 	{ID: RCBatch, Usage: "RC.BATCH boot:int number:int keys:int bytes:int source=(slot:int ask:int)...", Flags: Loading | Stale,
 		Summary: "Hands the hottest entries of exported slots over to the peer, and says how fast it may go on.", Complexity: linear("number of keys")},
+	{ID: RCOverlap, Usage: "RC.OVERLAP boot:int source=(slot:int ask:int wants:int fingerprints:string)...", Flags: Loading | Stale,
+		Summary: "Names the keys of exported slots that the peer has already.", Complexity: linear("number of keys")},
 	{ID: RCRelay, Usage: "RC.RELAY sender receiver lane:int command [arg...]", Flags: Loading | Stale,
 		Summary: "Carries a command between two peers that cannot reach each other.", Complexity: "that of the command"},
 	{ID: RCMoves, Usage: "RC.MOVES digest [records]", Flags: Loading | Stale,

@@ -50,8 +50,11 @@ const (
 	// LongHoldDown waits for a silent member for all of hold-down, also above 10 s.
 	LongHoldDown = SteadyCopies
 
+	// Overlaps adds RC.OVERLAP.
+	Overlaps Level = 4
+
 	// Current is the level of this build.
-	Current = SteadyCopies
+	Current = Overlaps
 )
 
 // Has reports whether a node of this level has a feature.

@@ -102,10 +102,12 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 	}
 }
 
-// waitsAtLender reports whether a lent arrival takes unused memory only. The hot keys of a member that restarts
-// are here already, as its copies, and the others are safe in its warm file.
+// LeavesRowsToLenders reports whether Saved arrivals without a mark are refused. The hot keys of a member that
+// restarts are here already, as its copies, and the others are safe in its warm file.
+func (e *Engine) LeavesRowsToLenders() bool { return e.Full() && e.KeepsReplicas() && e.shelters() }
+
 func (e *Engine) waitsAtLender(a *Arrival) bool {
-	return a.Saved && e.KeepsReplicas() && e.shelters() && a.Heat.Worth() < rank.Levels
+	return a.Saved && !a.Heat.Marked() && e.LeavesRowsToLenders()
 }
 
 // queueOfArrival returns the queue of a shaped write that has moved here.

@@ -11,14 +11,11 @@ func (e *Engine) SetLent(slot uint16, on bool) {
 
 	switch {
 	case on:
-		s.countStandIn(slot, true)
-		if _, stoodIn := s.standIns[slot]; stoodIn {
-			e.replicas.expectedUntil.Store(0) // the owner may have crashed; if it restarts, ExpectReturn follows
-		}
+		s.countStandIn(st, true)
 	case s.served(e.place(slot)): // the lender has not returned
-		s.endStandIn(slot)
+		s.endStandIn(st)
 	default:
-		s.countStandIn(slot, false)
+		s.countStandIn(st, false)
 	}
 
 	st.lent = on

@@ -240,7 +240,7 @@ func New(o Options) (*Engine, error) {
 		}
 	}
 	if e.used.Load() > 0 {
-		e.ExpectReturn() // it is this one that restarts
+		e.NoteAbsence(Restarting) // it is this one that restarts
 	}
 	if o.Departures { // after attach: a warm file may fill the whole limit
 		e.ceiling.Store(e.allowed())

@@ -142,6 +142,7 @@ func (s *shard) detachEntries() (rest trash) {
 			st.dir.Store(nil)
 			s.setBlock(i, 0)
 		}
+		s.endStandIn(st)
 		st.keys = 0
 		st.bytes = 0
 		st.replicaVols = 0

@@ -1,6 +1,9 @@
 package engine
 
-import "github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
+import (
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
+)
 
 // Heat is the rank of an entry, which travels with it.
 type Heat = rank.Heat
@@ -59,6 +62,17 @@ func (t *Txn) Heat(key []byte) Heat {
 		return 0
 	}
 	return t.s.heatOf(&t.s.segs[t.s.segOf(l)], r, t.s.e.tick())
+}
+
+// EachRank calls fn for the entries of a slot, in short holds of its shard. The name (package dbkey) is borrowed.
+func (e *Engine) EachRank(slot uint16, fn func(name []byte, heat Heat)) {
+	var name []byte
+	tick := e.tick()
+
+	e.eachInSlots([]HeatMap{{Slot: slot}}, func(_ *HeatMap, s *shard, l loc, r record) {
+		name = dbkey.Append(name[:0], e.dbOf(r), s.key(r))
+		fn(name, s.heatOf(&s.segs[s.segOf(l)], r, tick))
+	})
 }
 
 // Warm raises the level of key, if it is there, to what it had on another node.

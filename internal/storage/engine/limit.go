@@ -93,9 +93,6 @@ func (e *Engine) evictStep(lastResort bool) (found bool) {
 	ev := e.newEvictor(rightsOfCleaner)
 	ev.lastResort = lastResort
 
-	if e.standInsFillShare(0) && e.yieldReplicas() {
-		return true
-	}
 	if e.replicasExceed() {
 		s := &e.shards[e.pick(len(e.shards))]
 		s.mu.Lock()

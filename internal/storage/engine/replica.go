@@ -28,8 +28,6 @@ type replicaState struct {
 	replicaBytes int64          // charges of the entries of replica slots
 	replicaTimes []replicaTimes // by slot; nil before the first replica slot
 	nextJudged   atomic.Uint64  // no segment.judged is lower; 0: none is set
-
-	standIns map[uint16]standIn // by slot
 }
 
 // replicaTimes belong to a replica slot.
@@ -75,7 +73,7 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 	}
 	st.replica, st.replicaVols, s.sums.valid = on, 0, false
 	if on {
-		s.endStandIn(slot)
+		s.endStandIn(st)
 		s.replicaSlots++
 		if s.replicaTimes == nil {
 			s.replicaTimes = make([]replicaTimes, len(s.slots))
@@ -96,7 +94,7 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 	s.chargeReplicas(-st.bytes)
 	if st.keys > 0 {
 		s.mergeQueue(replicas)
-		s.beginStandIn(slot)
+		st.wasReplica = s.e.KeepsReplicas()
 	}
 	s.replicaSlots--
 	if s.replicaSlots == 0 {

@@ -112,7 +112,7 @@ func (s *shard) surveyReplicas() (bar rank.Bar, tinyBelow int64) {
 		})
 	})
 
-	fitting := min(float64(e.replicaLimit())/float64(e.replicas.bytes.Load()+1), 1)
+	fitting := min(float64(e.shareLeft())/float64(e.replicas.bytes.Load()+1), 1)
 	return bytes.Divide(fitting)
 }
 
@@ -120,7 +120,7 @@ func (s *shard) surveyReplicas() (bar rank.Bar, tinyBelow int64) {
 func (e *Engine) hasRoomForReplica(size, now int64) bool {
 	p := e.policy.Load()
 	limit := e.replicaLimit()
-	left := limit - e.replicas.bytes.Load() - e.replicas.standIns.Load() - size
+	left := min(e.shareLeft(), limit-e.replicas.standIns.Load()) - e.replicas.bytes.Load() - size
 	if trimmed := e.replicas.trimmedAt.Load(); trimmed != 0 && now-trimmed < crampedFor {
 		return p.evicts && left > limit/8
 	}
@@ -135,16 +135,16 @@ func (e *Engine) hasUnused(size int64) bool {
 }
 
 // wantsReplica reports whether an entry that has no copy here should get one.
-func (s *shard) wantsReplica(h Heat, size int64, margin int, now int64) bool {
+func (s *shard) wantsReplica(h Heat, size, coming int64, margin int, now int64) bool {
 	e := s.e
-	if e.hasRoomForReplica(size, now) {
+	if e.hasRoomForReplica(size+coming, now) {
 		return true
 	}
 	bar := s.replicaBar(now)
 	if e.isTiny(size) && (h.Used() || margin == refillMargin) { // unread ones are not worth asking for
 		return true
 	}
-	if h.Worth() < rank.Levels && e.standInsFillShare(size) {
+	if !h.Marked() && e.refillsWait() {
 		return false
 	}
 	if size > min(e.replicaLimit(), e.replicas.bytes.Load()+e.replicas.standIns.Load())*rank.HotPercent/100 {

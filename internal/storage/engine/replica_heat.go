@@ -81,7 +81,7 @@ func (t *Txn) admitReplica(c *Replica) error {
 		return errs.ErrNoMemory
 	case !c.Refill || c.Heat.Idle() <= justUsed:
 		return nil
-	case t.s.wantsReplica(c.Heat, size, refillMargin, t.Now()) || t.Has(c.Key):
+	case t.s.wantsReplica(c.Heat, size, 0, refillMargin, t.Now()) || t.Has(c.Key):
 		e.replicas.survey.changed.Add(refillChange * size)
 		return nil
 	}
@@ -99,7 +99,8 @@ type KeyHeat struct {
 
 // CheckReplica gives a copy the heat of its original. If there is no copy, it reports whether the
 // owner should send one. wholeSlot says that the owner is telling the heat of all keys of the slot.
-func (e *Engine) CheckReplica(k KeyHeat, wholeSlot bool, now int64) (has, wanted bool) {
+// For coming, see WantsRefill.
+func (e *Engine) CheckReplica(k KeyHeat, wholeSlot bool, coming, now int64) (has, wanted bool) {
 	t := e.LockAny(k.Slot)
 	defer t.Unlock()
 	if !t.st.replica {
@@ -115,7 +116,7 @@ func (e *Engine) CheckReplica(k KeyHeat, wholeSlot bool, now int64) (has, wanted
 		return true, false
 	}
 
-	return false, t.s.wantsReplica(k.Heat, int64(k.Size), wantMargin, now)
+	return false, t.s.wantsReplica(k.Heat, int64(k.Size), coming, wantMargin, now)
 }
 
 // ageEvery is after how many seconds the copies of a slot are walked to hold their idle times at rank.MaxIdle.

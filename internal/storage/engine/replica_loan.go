@@ -1,63 +1,84 @@
 package engine
 
-// When a member stops for a restart or falls silent, its copies here become served entries. If their part of the share were
-// filled with other copies, a full node would evict as many of its own entries, which exist nowhere else. So
-// cold keys get no copies in the place of these stand-ins until those are copies again, or the loan has run out.
-// After a fault, hot and new keys keep the whole share: a second crash must not cost them. In a restart they get
-// only what the stand-ins leave of it, since the member will be back before the copies could be of use.
+// When a member stops for a restart or falls silent, its copies here become served entries, the stand-ins. If their
+// part of the share were filled with other copies, a full node would evict as many of its own entries, which exist
+// nowhere else. So whatever its slots hold counts against the share, until they are copies again or the loan runs out:
+//
+//	the member      copies get                          refills bring
+//	restarts        what the stand-ins leave of it      logins, locks and keys that were used just now
+//	is silent       the same                            the hottest keys, since it may be dead
+//	has crashed     the whole share                     the hottest keys
 
-// restartsWithin is for how many ms that holds.
-const restartsWithin = 120_000
+// Absence is what is known about a member whose slots this node serves.
+type Absence int32
 
-// ExpectReturn says that a member is restarting.
-func (e *Engine) ExpectReturn() { e.replicas.expectedUntil.Store(e.now() + restartsWithin) }
+// The kinds of Absence.
+const (
+	Crashed Absence = iota
+	Silent
+	Restarting
+	// Leaving is said by a node of itself, and is final. Its copies are about to end, so they displace no entry.
+	Leaving
+)
 
-// standInsFillShare reports whether copies of so many more bytes would take the stand-ins' part of the share in a restart.
-func (e *Engine) standInsFillShare(more int64) bool {
+// returnsWithin is after how many ms a member that is not back counts as Crashed.
+const returnsWithin = 120_000
+
+// NoteAbsence says why a member is away. The latest word counts for all stand-ins.
+func (e *Engine) NoteAbsence(why Absence) {
+	if e.absence() != Leaving {
+		e.replicas.absentAt.Store(e.now())
+		e.replicas.absence.Store(int32(why))
+	}
+}
+
+func (e *Engine) absence() Absence {
+	why := Absence(e.replicas.absence.Load())
+	if (why == Silent || why == Restarting) && e.now()-e.replicas.absentAt.Load() >= returnsWithin {
+		return Crashed
+	}
+
+	return why
+}
+
+// shareLeft is what stand-ins leave of replicaLimit.
+func (e *Engine) shareLeft() int64 {
 	limit := e.replicaLimit()
+	least := limit / 4 // for new writes
 
-	// What the move takes of the heap is at the cost of copies too, and new writes need some of the share.
-	standIns := min(e.replicas.standIns.Load()+e.outside.Load(), limit/4*3)
+	switch why := e.absence(); {
+	case why == Crashed || !e.Evicts():
+		return limit
+	case why == Leaving:
+		return least
+	}
 
-	return standIns > 0 && e.replicas.bytes.Load()+standIns+more > limit && e.now() < e.replicas.expectedUntil.Load()
+	// What the move takes of the heap is at the cost of copies too.
+	return max(limit-e.replicas.standIns.Load()-e.outside.Load(), least)
 }
 
-// standIn is what a slot had as copies when it was lent to this node.
-type standIn struct {
-	bytes   int64
-	counted bool // in replicaTotals.standIns
+// refillsWait reports whether rows get no new copies, because a member will be back before those could be of use.
+func (e *Engine) refillsWait() bool {
+	why := e.absence()
+
+	return why == Leaving || (why == Restarting && e.replicas.standIns.Load() > 0)
 }
 
-// beginStandIn notes what a slot has when its copies become ordinary entries.
-func (s *shard) beginStandIn(slot uint16) {
-	if !s.e.KeepsReplicas() || s.slot(slot).bytes == 0 {
+// countStandIn says whether a slot that has been copies counts against the share.
+func (s *shard) countStandIn(st *slotState, on bool) {
+	if !st.wasReplica || st.standIn == on {
 		return
 	}
 
-	if s.standIns == nil {
-		s.standIns = map[uint16]standIn{}
-	}
-	s.countStandIn(slot, false)
-	s.standIns[slot] = standIn{bytes: s.slot(slot).bytes}
-}
-
-// countStandIn says whether the stand-ins of a slot, if it has any, count against the share.
-func (s *shard) countStandIn(slot uint16, on bool) {
-	in, ok := s.standIns[slot]
-	if !ok || in.counted == on {
-		return
-	}
-
-	in.counted = on
-	s.standIns[slot] = in
+	st.standIn = on
 	if on {
-		s.e.replicas.standIns.Add(in.bytes)
+		s.e.replicas.standIns.Add(st.bytes)
 	} else {
-		s.e.replicas.standIns.Add(-in.bytes)
+		s.e.replicas.standIns.Add(-st.bytes)
 	}
 }
 
-func (s *shard) endStandIn(slot uint16) {
-	s.countStandIn(slot, false)
-	delete(s.standIns, slot)
+func (s *shard) endStandIn(st *slotState) {
+	s.countStandIn(st, false)
+	st.wasReplica = false
 }

@@ -20,17 +20,7 @@ func TestCopiesEvictedOwnEntriesWhileAMemberRestarted(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := newHolder(t, "")
-			h.flood(4 * shareKeys)
-			h.SetServing(slot, false)
-			h.DropSlot(slot)
-			h.SetReplica(slot, true)
-			for i := range standIns {
-				if err := storeReplica(h.Engine, slot, Replica{Key: keyFor(i), Value: make([]byte, shareValue), Heat: hottest}); err != nil {
-					t.Fatal(err)
-				}
-			}
-
+			h := newHolderOfSlot(t, slot, standIns)
 			h.SetReplica(slot, false)
 			h.SetLent(slot, true)
 			h.SetServing(slot, true)
@@ -55,27 +45,48 @@ func TestHotCopiesAndTheHeapEvictedOwnEntriesInARestart(t *testing.T) {
 	const slot = 0
 	const standIns = shareKeys * 2 / 5
 
+	for name, begin := range map[string]func(h *holder){
+		"the owner is back from a restart in place": func(h *holder) { h.SetReserve(slot, true) },
+		"this node stops": func(h *holder) { h.NoteAbsence(Leaving) },
+		"the owner is frozen": func(h *holder) {
+			h.NoteAbsence(Silent)
+			h.SetLent(slot, true)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHolderOfSlot(t, slot, standIns)
+			h.copy(0, shareKeys-standIns, hottest, false)
+
+			h.SetReplica(slot, false)
+			begin(h)
+			before := h.Stats().ServedKeys
+
+			h.copy(shareKeys, shareKeys, hottest, false)
+			h.BookOutside(h.replicaLimit() / 4)
+			h.FitOutside()
+			if lost := before - h.Stats().ServedKeys; lost > standIns/10 {
+				t.Errorf("%d entries were evicted beside %d stand-ins", lost, standIns)
+			}
+			if h.ReplicaAppetite().Spare {
+				t.Error("it asks for the copies that it has just evicted")
+			}
+		})
+	}
+}
+
+// newHolderOfSlot is a full holder with so many hot copies in one more slot.
+func newHolderOfSlot(t *testing.T, slot uint16, copies int) *holder {
 	h := newHolder(t, "")
 	h.flood(4 * shareKeys)
 	h.SetServing(slot, false)
 	h.DropSlot(slot)
 	h.SetReplica(slot, true)
-	for i := range standIns {
+
+	for i := range copies {
 		if err := storeReplica(h.Engine, slot, Replica{Key: keyFor(i), Value: make([]byte, shareValue), Heat: hottest}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	h.copy(0, shareKeys-standIns, hottest, false)
 
-	// The owner is back from a restart in place, and fetches what it lacks.
-	h.SetReplica(slot, false)
-	h.SetReserve(slot, true)
-	before := h.Stats().ServedKeys
-
-	h.copy(shareKeys, shareKeys, hottest, false)
-	h.BookOutside(h.replicaLimit() / 4)
-	h.FitOutside()
-	if lost := before - h.Stats().ServedKeys; lost > standIns/10 {
-		t.Errorf("%d entries were evicted beside %d stand-ins", lost, standIns)
-	}
+	return h
 }

@@ -53,16 +53,17 @@ func (e *Engine) takesColdReplica(size, now int64) bool {
 }
 
 // WantsRefill tells whether StoreReplica would keep the refill of a key that has no copy yet.
-func (t *Txn) WantsRefill(k KeyHeat) bool {
+// coming are the bytes that were asked for just before, and will take their room first.
+func (t *Txn) WantsRefill(k KeyHeat, coming int64) bool {
 	size := int64(k.Size)
 	if k.Heat.Idle() <= justUsed {
 		return true
 	}
 	if !t.s.e.KeepsReplicas() {
-		return t.s.e.takesColdReplica(size, t.Now())
+		return t.s.e.takesColdReplica(size+coming, t.Now())
 	}
 
-	return t.s.wantsReplica(k.Heat, size, refillMargin, t.Now())
+	return t.s.wantsReplica(k.Heat, size, coming, refillMargin, t.Now())
 }
 
 // Digest returns a hash of the type and value of a key that is the same on all nodes, and its deadline.

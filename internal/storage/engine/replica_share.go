@@ -48,7 +48,8 @@ type replicaTotals struct {
 	evictedAt atomic.Int64 // the same
 	survey    replicaSurvey
 
-	expectedUntil atomic.Int64 // ms: see ExpectReturn
+	absence  atomic.Int32 // see NoteAbsence
+	absentAt atomic.Int64 // ms
 }
 
 // KeepsReplicas reports whether copies have a share of the memory.
@@ -60,7 +61,7 @@ func (e *Engine) replicaLimit() int64 { return int64(float64(e.ceiling.Load()) *
 // replicasExceed reports whether there are copies that go before any other entry.
 func (e *Engine) replicasExceed() bool {
 	if e.KeepsReplicas() {
-		return e.replicas.bytes.Load() > e.replicaLimit()
+		return e.replicas.bytes.Load() > e.shareLeft()
 	}
 
 	return e.hasReplicas.Load() > 0
@@ -71,6 +72,8 @@ func (s *shard) chargeSlot(st *slotState, bytes int64) {
 	st.bytes += bytes
 	if st.replica {
 		s.chargeReplicas(bytes)
+	} else if st.standIn {
+		s.e.replicas.standIns.Add(bytes)
 	}
 }
 

@@ -331,7 +331,7 @@ func churnCopies(t *testing.T, e *Engine, c *clock, r *rand.Rand, firstSlot uint
 			c.add(r.Int64N(500))
 			e.Sweep()
 		case n < 200:
-			e.CheckReplica(KeyHeat{Slot: slot, Name: keyFor(i), Heat: Heat(r.Uint32())}, true, c.now())
+			e.CheckReplica(KeyHeat{Slot: slot, Name: keyFor(i), Heat: Heat(r.Uint32())}, true, 0, c.now())
 		default:
 			value := bytes.Repeat([]byte{byte(step)}, r.IntN(1000)+n/998*70_000)
 			write := Replica{Key: keyFor(i), Value: value, Deadline: r.Int64N(2) * c.in(r.Int64N(60_000)), Heat: Heat(r.IntN(int(hottest) + 9))}

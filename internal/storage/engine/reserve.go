@@ -7,11 +7,11 @@ func (e *Engine) SetReserve(slot uint16, on bool) {
 	s, st := e.hold(slot)
 	defer s.unlock()
 
-	if _, stoodIn := s.standIns[slot]; on && stoodIn {
-		e.ExpectReturn()
-		s.countStandIn(slot, true) // a loan is on its way back
+	if on && st.wasReplica {
+		e.NoteAbsence(Restarting)
+		s.countStandIn(st, true) // a loan is on its way back
 	} else if !on && st.reserve {
-		s.endStandIn(slot)
+		s.endStandIn(st)
 	}
 	st.reserve = on
 }

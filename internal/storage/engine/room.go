@@ -59,9 +59,8 @@ var (
 		expansion:      {entries: true, refusal: errs.ErrNoMemory},
 		replicaWrite:   {headrooms: 2, refusal: errs.ErrNoMemory},
 	}
-	rightsOfKeptCopy     = rights{entries: true, inShare: true, refusal: errs.ErrNoMemory}
-	rightsBesideStandIns = rights{inShare: true, headrooms: 1, refusal: errs.ErrNoMemory}
-	rightsOfCleaner      = rights{entries: true, patient: true}
+	rightsOfKeptCopy = rights{entries: true, inShare: true, refusal: errs.ErrNoMemory}
+	rightsOfCleaner  = rights{entries: true, patient: true}
 )
 
 // reserve takes n bytes for a writer, evicting as much as that needs. least is the minimum
@@ -71,9 +70,6 @@ func (s *shard) reserve(kind writeKind, n, least int64) error {
 	may := rightsOf[kind]
 	if kind == replicaWrite && e.KeepsReplicas() {
 		may = rightsOfKeptCopy
-		if e.Evicts() && e.standInsFillShare(n) {
-			may = rightsBesideStandIns
-		}
 	}
 	if kind == gentleArrival && (!e.limitReached.Load() || !e.Evicts()) {
 		may.headrooms = 0 // the cleaner is not at work
@@ -127,7 +123,7 @@ func (s *shard) makeRoom(may rights, n int64) bool {
 	if s.growing != nil && s.growing.home.s == nil {
 		n += e.arena.weight(s.growing)
 	}
-	beyondShare := may.inShare && e.replicas.bytes.Load()+n > e.replicaLimit()
+	beyondShare := may.inShare && e.replicas.bytes.Load()+n > e.shareLeft()
 
 	switch {
 	case may.inShare && n > e.replicaLimit():

@@ -88,6 +88,9 @@ type slotState struct {
 	reserve bool                      // it takes copies without being a replica: reserve.go
 	lent    bool                      // see SetLent
 
+	wasReplica bool // its copies have become ordinary entries
+	standIn    bool // and it counts against their share: replica_loan.go
+
 	losses uint16 // how often it has ceased to be served: purge.go
 
 	replicaVols int32 // of a replica slot, entries with a deadline

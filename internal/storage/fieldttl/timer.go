@@ -188,7 +188,7 @@ func (t *Timer) survey(now int64) {
 		return
 	}
 	db := w.databases[0].DB
-	w.cursor = t.eng.Keyspace(nil).In(db).Scan(w.cursor, 4*holdsPerRound, func(key []byte, it engine.Item) {
+	w.cursor = t.eng.Keyspace(nil).In(db).ScanPages(w.cursor, 4*holdsPerRound, func(key []byte, it engine.Item) {
 		if it.Type == engine.TypeHash {
 			t.expire(db, key)
 		}

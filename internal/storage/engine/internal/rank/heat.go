@@ -72,6 +72,9 @@ func (h Heat) Worth() int {
 	return h.Level()
 }
 
+// Marked tells whether the entry is worth more than any reads make it.
+func (h Heat) Marked() bool { return h&(Sheltered|Spared) != 0 }
+
 // AsReads expresses the worth in reads alone, for a record whose segment cannot show the rest.
 func (h Heat) AsReads() int { return [Worths]int{0, 1, 1, 2, 3, 3, 3}[h.Worth()] }
 

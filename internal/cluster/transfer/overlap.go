@@ -1,0 +1,250 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strconv"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+// A taker often has most of a slot before the move begins: as copies, or from its warm file. It would refuse those
+// entries, since a key that is there is never imported. So it names them before the first batch:
+//
+//	RC.OVERLAP <boot> <slot> <ask> <wants> <fingerprints> ...
+//	    for each slot a string with the heat of the named keys
+//
+// Fingerprints have four bytes and are sorted; heats are uvarints. RC.BATCH then leaves the named entries out.
+// If the call is lost, they travel in vain. A giver without feature.Overlaps is told by RC.HAVE.
+
+// What a taker wants of the entries that it lacks.
+const (
+	wantsAll = iota
+	// wantsMarked leaves all but logins, locks and their like with a lender; see engine.LeavesRowsToLenders.
+	wantsMarked
+)
+
+const (
+	fingerprintBytes = 4
+	overlapFields    = 4
+	// overlapKeys is after how many keys no further slot is added to a call.
+	overlapKeys = 1 << 13
+)
+
+var errOverlap = errors.New("RC.OVERLAP needs for each slot an Ask, what is wanted, and up to 65536 fingerprints of four bytes")
+
+// namedKey is a key that the taker has.
+type namedKey struct {
+	fingerprint uint32
+	name        []byte
+}
+
+// tellOverlaps makes one call for the next windows. It returns how many keys they have, and whether to go on.
+func (s *source) tellOverlaps() (keys int64, more bool) {
+	t := s.t
+
+	var work []*Window
+	for len(work) < batchSlots && keys < overlapKeys {
+		w := s.nextOverlapping()
+		if w == nil {
+			break
+		}
+		work = append(work, w)
+		keys += t.Keys(w.slot)
+	}
+	if len(work) == 0 {
+		return 0, false
+	}
+
+	var args [][]byte
+	named := make([][]namedKey, len(work))
+	for i, w := range work {
+		named[i] = t.nameKeys(w.slot)
+		args = w.appendOverlap(args, named[i])
+	}
+
+	ctx, cancel := context.WithTimeout(t.ctx, batchTimeout)
+	defer cancel()
+
+	got, err := t.call(ctx, s.peer, "RC.OVERLAP", []uint64{t.o.Boot}, args...)
+	if err != nil || len(got.Elems) != len(work) {
+		return keys, false
+	}
+
+	for i, w := range work {
+		w.takeOverlap(named[i], got.Elems[i].Str)
+	}
+
+	return keys, true
+}
+
+// nameKeys returns up to maxHave keys of a slot, by their fingerprints.
+func (t *Transfer) nameKeys(slot uint16) (keys []namedKey) {
+	note := func(k engine.KeyHeat) {
+		if len(keys) < maxHave {
+			keys = append(keys, namedKey{engine.Fingerprint(k.Name), bytes.Clone(k.Name)})
+		}
+	}
+
+	keys = make([]namedKey, 0, min(t.Keys(slot), maxHave))
+	at := uint64(0)
+	for done := false; !done && len(keys) < maxHave; {
+		at, done = t.eng.SomeHeat(slot, at, note)
+	}
+	slices.SortFunc(keys, func(a, b namedKey) int { return cmp.Compare(a.fingerprint, b.fingerprint) })
+
+	return keys
+}
+
+func (w *Window) appendOverlap(args [][]byte, keys []namedKey) [][]byte {
+	wants := uint64(wantsAll)
+	if w.Saved && w.t.eng.LeavesRowsToLenders() {
+		wants = wantsMarked
+		w.full.Store(true) // also if the answer is lost: the lender must save what it does not send
+	}
+
+	list := make([]byte, 0, len(keys)*fingerprintBytes)
+	for _, k := range keys {
+		list = binary.BigEndian.AppendUint32(list, k.fingerprint)
+	}
+	for _, n := range [...]uint64{uint64(w.slot), w.From.Ask, wants} {
+		args = append(args, strconv.AppendUint(nil, n, 10))
+	}
+
+	return append(args, list)
+}
+
+// takeOverlap gives the named keys the heat that they had at the source.
+func (w *Window) takeOverlap(keys []namedKey, heats []byte) {
+	for part := range slices.Chunk(keys, keysPerLock) {
+		tx := w.t.eng.LockAny(w.slot)
+		for _, k := range part {
+			heat, size := binary.Uvarint(heats)
+			heats = heats[max(size, 0):]
+			if heat != 0 {
+				tx.Warm(tx.SelectName(k.name), engine.Heat(heat))
+			}
+		}
+		tx.Unlock()
+	}
+}
+
+// selection says which entries of an exported slot are sent. It is immutable, and nil selects all.
+type selection struct {
+	listed  []uint32 // sorted fingerprints
+	skipped bool     // they are of the entries that are not sent; whichever list is shorter is kept
+}
+
+func (s *selection) has(name []byte) bool {
+	if s == nil {
+		return true
+	}
+	_, listed := slices.BinarySearch(s.listed, engine.Fingerprint(name))
+
+	return listed != s.skipped
+}
+
+func (s *selection) isEmpty() bool { return s != nil && !s.skipped && len(s.listed) == 0 }
+
+// serveOverlap answers RC.OVERLAP.
+func (t *Transfer) serveOverlap(by handoff.Peer, args [][]byte, w *resp.Writer) error {
+	slots := args[2:]
+	if handoff.ParseNumbers(args[1:], &by.Boot) != nil || len(slots)%overlapFields != 0 {
+		return errOverlap
+	}
+
+	mark := len(w.Buf)
+	w.Array(len(slots) / overlapFields)
+	for fields := range slices.Chunk(slots, overlapFields) {
+		var slot, ask, wants uint64
+		err := handoff.ParseNumbers(fields, &slot, &ask, &wants)
+		list := fields[overlapFields-1]
+		if err != nil || slot >= handoff.MaxSlots || len(list)%fingerprintBytes != 0 || len(list) > maxHave*fingerprintBytes {
+			w.Buf = w.Buf[:mark]
+			return errOverlap
+		}
+
+		named := make([]uint32, 0, len(list)/fingerprintBytes)
+		for one := range slices.Chunk(list, fingerprintBytes) {
+			named = append(named, binary.BigEndian.Uint32(one))
+		}
+
+		var reply []byte
+		for _, heat := range t.narrowExport(uint16(slot), handoff.Export{Peer: by, Ask: ask}, named, wants) {
+			reply = binary.AppendUvarint(reply, uint64(heat))
+		}
+		w.Bulk(reply)
+	}
+
+	return nil
+}
+
+// narrowExport selects the entries of a slot that its taker wants, and returns the heat of the named ones.
+func (t *Transfer) narrowExport(slot uint16, to handoff.Export, named []uint32, wants uint64) []engine.Heat {
+	out := t.outgoingOf(slot, to)
+	if out == nil {
+		return nil
+	}
+	complete := t.Window(slot) == nil // else more entries will come, of which no list can speak
+
+	var sent, skipped []uint32
+	heats := make([]engine.Heat, len(named))
+	met := make([]bool, len(named))
+	t.eng.EachRank(slot, func(name []byte, heat engine.Heat) {
+		fingerprint := engine.Fingerprint(name)
+		i, isNamed := slices.BinarySearch(named, fingerprint)
+
+		switch {
+		case isNamed && !met[i]:
+			met[i] = true
+			if heat.Used() {
+				heats[i] = heat
+			}
+			skipped = append(skipped, fingerprint)
+		case !isNamed && wants == wantsMarked && !heat.Marked():
+			skipped = append(skipped, fingerprint)
+		default: // also the second key of one fingerprint: nobody knows which the taker has
+			sent = append(sent, fingerprint)
+		}
+	})
+
+	if complete {
+		out.selected.Store(newSelection(sent, skipped))
+	}
+
+	return heats
+}
+
+// newSelection sends the keys whose fingerprint is in both lists.
+func newSelection(sent, skipped []uint32) *selection {
+	slices.Sort(sent)
+	if len(sent) <= len(skipped) {
+		return &selection{listed: sent}
+	}
+
+	slices.Sort(skipped)
+	skipped = slices.DeleteFunc(skipped, func(fingerprint uint32) bool {
+		_, isSent := slices.BinarySearch(sent, fingerprint)
+		return isSent
+	})
+
+	return &selection{listed: skipped, skipped: true}
+}
+
+// outgoingOf returns nil unless a slot is exported like that.
+func (t *Transfer) outgoingOf(slot uint16, to handoff.Export) *outgoing {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if g := t.importers[to.Peer]; g != nil && t.exported(slot, to) {
+		return g.outgoing[slot]
+	}
+
+	return nil
+}

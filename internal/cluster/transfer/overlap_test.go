@@ -1,0 +1,114 @@
+package transfer
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/handoff"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+// moveOnto gives the taker some of the giver's keys, and runs the whole move. It returns how many keys were sent.
+func (p *pair) moveOnto(has []string) int {
+	p.taker.o.Overlaps = func(handoff.Peer) bool { return true }
+	p.taker.SetServing(p.slot, true)
+	for _, key := range has {
+		if err := p.taker.eng.Set(p.slot, []byte(key), []byte("v"), 0); err != nil {
+			p.tb.Fatal(err)
+		}
+	}
+
+	p.giver.SetServing(p.slot, false)
+	if p.lend {
+		p.giver.Lend(p.slot, p.to)
+	} else {
+		p.giver.Export(p.slot, p.to)
+	}
+
+	p.taker.Import(p.slot, handoff.Import{From: p.from, Overlaps: true})
+	p.taker.SetPaused(false)
+	pass(5 * time.Second)
+	if p.taker.Open() {
+		p.tb.Fatal("the move has not ended")
+	}
+
+	return int(p.taker.Figures().Moved)
+}
+
+func TestKeysThatTheTakerHadWereSentAgain(t *testing.T) {
+	const all = 1000
+
+	for _, lend := range []bool{false, true} {
+		for _, had := range []int{0, 100, 900, all} {
+			within(t, func(t *testing.T, p *pair) {
+				var keys []string
+				for i := range all {
+					keys = append(keys, fmt.Sprint("k", i))
+					p.set(keys[i], "v", 0)
+				}
+
+				p.lend = lend
+				if sent := p.moveOnto(keys[:had]); sent != all-had || p.taker.Keys(p.slot) != all {
+					t.Errorf("lend %t: with %d keys there, %d were sent and %d are there now", lend, had, sent, p.taker.Keys(p.slot))
+				}
+				if left := p.giver.Keys(p.slot); (lend && left != all) || (!lend && left != 0) {
+					t.Errorf("lend %t: the giver has %d keys left", lend, left)
+				}
+			})
+		}
+	}
+}
+
+func TestKeyWithTheFingerprintOfANamedOneIsSent(t *testing.T) {
+	var twins []string
+	seen := map[uint32]string{}
+	for i := 0; twins == nil; i++ {
+		key := fmt.Sprint("k", i)
+		fingerprint := engine.Fingerprint([]byte(key))
+		if other, ok := seen[fingerprint]; ok {
+			twins = []string{key, other}
+		}
+		seen[fingerprint] = key
+	}
+
+	// With other keys to send, the selection lists those to skip.
+	for _, others := range []int{0, 10} {
+		for _, had := range twins {
+			within(t, func(t *testing.T, p *pair) {
+				p.set(twins[0], "v", 0)
+				p.set(twins[1], "v", 0)
+				for i := range others {
+					p.set(fmt.Sprint("other", i), "v", 0)
+				}
+
+				p.moveOnto([]string{had})
+				p.want(twins[0], "v")
+				p.want(twins[1], "v")
+			})
+		}
+	}
+}
+
+func FuzzOverlap(f *testing.F) {
+	f.Add("9", "1", []byte("abcdefgh"))
+	f.Add("16384", "0", []byte("abcd"))
+	f.Add("9", "x", []byte("abc"))
+
+	p := newPair(f)
+	defer p.close()
+	p.set("k", "v", 0)
+	p.begin()
+
+	f.Fuzz(func(t *testing.T, slot, wants string, list []byte) {
+		p.tb = t
+		v := p.serve(p.to.Peer, [][]byte{[]byte("RC.OVERLAP"), []byte("1"), []byte(slot), []byte("5"), []byte(wants), list})
+		if v.Kind != resp.Error && (len(v.Elems) != 1 || len(list)%fingerprintBytes != 0) {
+			t.Errorf("the answer is %+v", v)
+		}
+		if p.giver.Keys(p.slot) != 1 {
+			t.Error("the giver has lost its key")
+		}
+	})
+}

@@ -1,0 +1,80 @@
+package clustertest
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/node"
+	"github.com/ringcache/ringcache/internal/node/setting"
+)
+
+const (
+	fullMemory = 16 << 20
+	rowsToFill = 3 * fullMemory / heatValue
+)
+
+// newFullWithFiles is a cluster with the production settings whose memory is full. An eighth of its rows are in use.
+func newFullWithFiles(t *testing.T, s *Sim, dir string) *heated {
+	h := newHeated(t, s, 0, func(o *node.Options) {
+		o.MaxMemory = fullMemory
+		o.WarmDir = dir
+		o.Replicas = 1
+		o.AfterCrash = setting.AfterCrashKeep
+	})
+	pass(4 * time.Second) // until holders accept the slots that have just moved
+
+	h.write("row", rowsToFill)
+	for i := 0; i < rowsToFill; i += 8 {
+		key := fmt.Sprint("row", i)
+		h.read(key)
+		if h.read(key) {
+			h.hot = append(h.hot, key)
+		}
+	}
+	pass(15 * time.Second)
+
+	return h
+}
+
+func (h *heated) servedKeys() (keys int64) {
+	for _, n := range h.Nodes {
+		if !n.dead {
+			keys += n.Node.Engine().Stats().ServedKeys
+		}
+	}
+
+	return keys
+}
+
+func TestRestartOfAFullNodeMovedAllItsEntries(t *testing.T) {
+	const written = 300
+
+	dir := t.TempDir()
+	simulate(t, func(t *testing.T, s *Sim) {
+		h := newFullWithFiles(t, s, dir)
+		keys := h.servedKeys()
+		_, _, before := s.Net.Traffic()
+
+		h.drain("a")
+		h.check() // in case that it never returns
+		h.write("new", written)
+		h.join("a", "b")
+		pass(5 * time.Second)
+		h.check()
+
+		moved := uint64(0)
+		for _, name := range []string{"a", "b", "c"} {
+			moved += s.Get(name).Node.Transfer().Figures().Moved
+		}
+		_, _, after := s.Net.Traffic()
+		t.Logf("%d keys moved; %d bytes between the nodes; %d of %d keys are left", moved, after-before, h.servedKeys(), keys)
+
+		if moved > written {
+			t.Errorf("%d keys have moved, and only %d were written", moved, written)
+		}
+		if h.servedKeys() < keys*98/100 {
+			t.Errorf("%d of %d keys are left", h.servedKeys(), keys)
+		}
+	})
+}
