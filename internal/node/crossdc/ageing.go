@@ -99,6 +99,7 @@ func (st *slotState) asChanges(now moment) (c engine.Changes) {
 // at once.
 func (s *Service) ageSlot(slot uint16, order *slotState, atOnce bool) (changed, kept int) {
 	by := order.agedBy
+	s.eng.Disinherit(slot)
 	s.eng.DropWithheld(slot) // they could not be given a deadline
 	s.eng.KeysInSlot(slot, 1<<31-1, func(name []byte) {
 		if !slices.ContainsFunc(s.all(), func(l *clusterLink) bool { return !l.record.Load().skips(name) }) {

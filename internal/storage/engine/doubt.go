@@ -10,6 +10,9 @@ func (e *Engine) Doubt(slot uint16, before int64) {
 	defer s.unlock()
 
 	st.doubted = before
+	if before != 0 {
+		e.disinheritHeld(slot)
+	}
 }
 
 // Edits says whether the next writes of the hold are made from the entries that it looks at from now on.

@@ -122,6 +122,7 @@ type Engine struct {
 	ceiling     atomic.Int64  // what writers hold to: the limit, or above it while SetMaxBytes steps down
 	limit       atomic.Int64  // configured limit, unlimited if none
 	outside     atomic.Int64  // bytes of the process beside the engine that count against the limit
+	heirBytes   atomic.Int64  // see BookHeir
 	deficit     atomic.Int64  // bytes that waiting writers need from shards held by others
 	windows     atomic.Int64  // bytes of the filters of import windows
 	hasReplicas atomic.Int32  // shards whose replica slots may have entries
@@ -129,6 +130,7 @@ type Engine struct {
 	policy      atomic.Pointer[policy]
 	observer    atomic.Pointer[Observer]  // nil: nobody wants to know
 	listener    atomic.Pointer[Listener]  // the same
+	heir        atomic.Pointer[Heir]      // the same
 	swaps       atomic.Pointer[swapTable] // replaced only while all shards are held
 	picks       atomic.Uint64             // state of sampling outside any shard lock
 

@@ -218,6 +218,7 @@ func (e *Engine) DropSlot(slot uint16) int { return e.DropSlotFor(slot, 0) }
 // DropSlotFor is DropSlot with a cause for the departure log.
 func (e *Engine) DropSlotFor(slot uint16, cause Cause) (dropped int) {
 	slot &= Slots - 1
+	e.Disinherit(slot)
 	e.slotInHolds(slot, 0, scanEnd, nil, func(s *shard, some []found) {
 		s.closeWindow(e.place(slot))
 		now := e.now()
@@ -235,6 +236,7 @@ func (e *Engine) DropSlotFor(slot uint16, cause Cause) (dropped int) {
 
 // DropDB removes the entries that a database has in one slot.
 func (e *Engine) DropDB(slot uint16, db DB) {
+	e.Disinherit(slot)
 	if e.CountInSlot(db, slot) > 0 {
 		e.removeIn(slot, 0, 0, scanEnd, byNode, func(_ *shard, r record) bool { return e.dbOf(r) == db })
 	}
@@ -262,6 +264,7 @@ func (e *Engine) RemoveOlder(slot uint16, cause Cause, since int64, from, to flo
 // removeIn invalidates the matching entries between two scan positions.
 func (e *Engine) removeIn(slot uint16, cause Cause, at, end uint64, by origin, gone func(*shard, record) bool) (removed int) {
 	slot &= Slots - 1
+	e.Disinherit(slot)
 	e.slotInHolds(slot, at, end, gone, func(s *shard, some []found) {
 		for _, f := range some {
 			s.invalidate(by, slot, f, cause)

@@ -257,6 +257,9 @@ func (s *shard) countRemoval(m *mutation, l loc) {
 			s.noteEvictedReplica(m.slot)
 		}
 	}
+	if m.event == EventExpire {
+		bequeath(s, m, r)
+	}
 	s.removed[m.event]++
 	s.after(m, removed)
 	st.keys--

@@ -182,6 +182,9 @@ func (s *shard) after(m *mutation, what effect) {
 	if s.e.returns.Samples(m.h) && m.origin == byClient {
 		s.e.returns.Changed(m.h, !m.blind && m.event != EventDelete)
 	}
+	if s.e.heir.Load() != nil {
+		tellHeir(s, m)
+	}
 	to := audienceOfOrigin[m.origin&3] & audienceOfEffect[what&7]
 	if s.undo != nil {
 		to = s.undo.holdMutation(m, to)
@@ -276,6 +279,7 @@ func (s *shard) afterSwap(a, b DB) {
 // afterBulk tells the Observer and the feeds of a change of many keys.
 func (s *shard) afterBulk(m *mutation) {
 	s.e.forgetSample()
+	tellHeirOfFlush(s, m)
 	if o := s.e.observer.Load(); o != nil {
 		s.tell(o, m)
 	}
@@ -288,6 +292,7 @@ func (s *shard) afterBulk(m *mutation) {
 // afterLoss is after for a slot that is not served any more: its keys may now change unseen.
 func (s *shard) afterLoss(slot uint16) {
 	s.slot(slot).losses++
+	s.e.disinheritHeld(slot)
 	s.endFences(s.e.place(slot))
 	s.watched.noteFlush(func(k watchedKey, _ bool) bool { return k.slot == slot })
 	if o := s.e.observer.Load(); o != nil {

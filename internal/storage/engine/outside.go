@@ -44,7 +44,7 @@ func (e *Engine) OwnBookings() (departures, compression int64) {
 
 func (e *Engine) ownBooked() int64 {
 	departures, compression := e.OwnBookings()
-	return departures + compression
+	return departures + compression + e.HeirBytes()
 }
 
 // WindowBytes is Stats.WindowBytes without a lock.

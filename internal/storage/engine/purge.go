@@ -70,6 +70,8 @@ func (p *Purger) Has(slot uint16) bool { return p.terms[slot] != 0 }
 
 // Slot purges one slot, and reports whether that is complete.
 func (p *Purger) Slot(slot uint16) (done bool) {
+	defer p.tellHeir(slot)
+
 	s, st := p.e.at(slot)
 	for at, looked := uint64(0), 0; at < scanEnd; {
 		s.mu.Lock()

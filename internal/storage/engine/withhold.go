@@ -10,6 +10,9 @@ func (e *Engine) Withhold(slot uint16, since int64) {
 	s, st := e.hold(slot)
 	defer s.unlock()
 	s.setWithheld(st, since)
+	if since != 0 {
+		e.disinheritHeld(slot)
+	}
 }
 
 func (s *shard) setWithheld(st *slotState, since int64) {

@@ -1,0 +1,289 @@
+// Package expired owns the values that are kept beyond their TTL, for the option grace of a rule.
+//
+// They lie in an engine of their own. So no command, walk, replica or warm file can meet one, and the usual
+// policy ranks them. Only a key that was nominated is kept, and any change ends that: whatever is not
+// known of a value costs it its grace.
+//
+// The package never decides who is served. The lock of a slot in the live engine guards that slot here,
+// and comes before the locks of the second engine. One goroutine calls Fit and Close.
+package expired
+
+import (
+	"encoding/binary"
+	"hash/maphash"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/storage/engine"
+)
+
+const (
+	// The values get half of the free memory, within these parts of the limit as divisors.
+	leastShare = 128
+	mostShare  = 4
+	leastBytes = 64 << 10
+	// noLimit stands for the limit of an engine that has none.
+	noLimit = 16 << 30
+
+	// MaxValue is the longest value that is kept.
+	MaxValue = 1 << 20
+	// maxNominees bounds those of one slot, and so the time to insert one.
+	maxNominees  = 1 << 16
+	nomineeBytes = 4
+	// maxSweeps bounds the work of one Fit.
+	maxSweeps = 16
+
+	// A kept value follows its deadline, its epoch and its note.
+	epochAt   = 8
+	noteAt    = 12
+	headBytes = 13
+)
+
+// Store is the engine.Heir of a node.
+type Store struct {
+	live, kept *engine.Engine
+	seed       maphash.Seed
+	keepFor    atomic.Int64 // ms
+	listed     atomic.Int64 // capacity of all lists of nominees
+	buffers    sync.Pool    // of *[]byte
+	flushes    uint64       // of the live engine, at the last Fit
+
+	slots    [engine.Slots]slotState
+	dbEpochs [dbkey.MaxDatabases]atomic.Uint32
+}
+
+type slotState struct {
+	// nominees are the sorted hashes of live keys. The lowest bit is Value.Loaded.
+	nominees []uint32
+	// A value counts only while the sum of this and its database's epoch is what it was. So a slot is
+	// forgotten in one step.
+	epoch   uint32
+	hasKept bool // in this epoch
+}
+
+// Value describes an expired value.
+type Value struct {
+	Deadline int64
+	Size     int
+	Loaded   bool // its store answered a miss
+}
+
+// Open returns an empty store for the values of an engine. The caller makes it the engine's Heir.
+func Open(live *engine.Engine) (*Store, error) {
+	s := &Store{live: live, seed: maphash.MakeSeed(), flushes: live.Flushes()}
+	s.buffers.New = func() any { return new([]byte) }
+
+	shards := 1
+	for shards < 16 && int64(shards)*4*MaxValue < s.limit()/leastShare {
+		shards *= 2
+	}
+
+	kept, err := engine.New(engine.Options{MaxBytes: max(s.limit()/mostShare, leastBytes), Shards: shards, Now: live.Now,
+		MaxValue: headBytes + MaxValue, NoBackground: true})
+	if err != nil {
+		return nil, err
+	}
+
+	for slot := range uint16(engine.Slots) {
+		kept.SetServing(slot, true)
+	}
+
+	s.kept = kept
+	s.resize()
+	return s, nil
+}
+
+// Close frees the memory of a store that new holds can no longer reach.
+func (s *Store) Close() {
+	for shard := range s.live.Shards() {
+		s.live.LockAny(uint16(shard)).Unlock() // earlier holds have ended
+	}
+
+	_ = s.kept.Close() // it has no file
+	s.live.BookHeir(0)
+}
+
+// KeepFor sets for how many ms after their deadline further values are kept.
+func (s *Store) KeepFor(ms int64) { s.keepFor.Store(ms) }
+
+func (s *Store) limit() int64 {
+	if limit := s.live.MaxBytes(); limit <= engine.MaxBytesLimit {
+		return limit
+	}
+
+	return noLimit
+}
+
+func (s *Store) resize() {
+	limit := s.limit()
+	free := s.live.Unused() - s.live.Outside() + s.live.HeirBytes()
+	share := min(max(free/2, limit/leastShare), limit/mostShare)
+
+	// Beyond the arena's reach, the earlier limit stays.
+	_ = s.kept.SetMaxBytes(max(share-s.listed.Load()*nomineeBytes, share/2, leastBytes))
+}
+
+// Fit drops what is too old, yields to the live entries, and books the rest against their limit.
+func (s *Store) Fit() {
+	if flushes := s.live.Flushes(); flushes != s.flushes {
+		s.flushes = flushes
+		s.kept.Flush()
+	}
+
+	for range maxSweeps {
+		if _, more := s.kept.Sweep(); !more {
+			break
+		}
+	}
+
+	s.resize()
+	s.live.BookHeir(s.kept.MaxBytes() - s.kept.Unused() + s.listed.Load()*nomineeBytes)
+}
+
+// seek returns the place of a name among the nominees, and its hash.
+func (s *Store) seek(st *slotState, name []byte) (at int, hash uint32, found bool) {
+	hash = uint32(maphash.Bytes(s.seed, name)) &^ 1
+	at, _ = slices.BinarySearch(st.nominees, hash)
+	return at, hash, at < len(st.nominees) && st.nominees[at]&^1 == hash
+}
+
+func (s *Store) setNominees(st *slotState, list []uint32) {
+	if grown := cap(list) - cap(st.nominees); grown != 0 {
+		s.listed.Add(int64(grown))
+	}
+
+	st.nominees = list
+}
+
+// Nominate has the value that a key was just given kept when it expires, unless it changes before.
+func (s *Store) Nominate(slot uint16, db dbkey.DB, key []byte, loaded bool) {
+	var room [256]byte
+	st := &s.slots[slot]
+	at, hash, found := s.seek(st, dbkey.Append(room[:0], db, key))
+	if found || len(st.nominees) >= maxNominees {
+		return
+	}
+
+	if loaded {
+		hash |= 1
+	}
+
+	s.setNominees(st, slices.Insert(st.nominees, at, hash))
+}
+
+// Follows implements engine.Heir.
+func (s *Store) Follows(slot uint16) bool {
+	return len(s.slots[slot].nominees) > 0 || s.slots[slot].hasKept
+}
+
+// Claims implements engine.Heir. It ends the nomination.
+func (s *Store) Claims(slot uint16, name []byte) (note byte, ok bool) {
+	st := &s.slots[slot]
+	at, _, found := s.seek(st, name)
+	if !found {
+		return 0, false
+	}
+
+	note = byte(st.nominees[at] & 1)
+	st.nominees = slices.Delete(st.nominees, at, at+1)
+	if cap(st.nominees) > 4*(len(st.nominees)+4) {
+		s.setNominees(st, append([]uint32(nil), st.nominees...))
+	}
+
+	return note, true
+}
+
+func (s *Store) epoch(slot uint16, db dbkey.DB) uint32 {
+	return s.slots[slot].epoch + s.dbEpochs[db].Load()
+}
+
+func (s *Store) hold(slot uint16, db dbkey.DB) *engine.Txn {
+	tx := s.kept.LockAny(slot)
+	tx.Select(db)
+	return tx
+}
+
+// Inherit implements engine.Heir.
+func (s *Store) Inherit(slot uint16, name, value []byte, deadline int64, note byte) {
+	if len(value) > MaxValue {
+		return
+	}
+
+	db, key := dbkey.Split(name)
+	buf := s.buffers.Get().(*[]byte)
+	defer s.buffers.Put(buf)
+
+	*buf = binary.LittleEndian.AppendUint64((*buf)[:0], uint64(deadline))
+	*buf = binary.LittleEndian.AppendUint32(*buf, s.epoch(slot, db))
+	*buf = append(append(*buf, note), value...)
+
+	tx := s.hold(slot, db)
+	defer tx.Unlock()
+
+	s.slots[slot].hasKept = true
+	_ = tx.Set(key, *buf, deadline+s.keepFor.Load()) // without room it is simply gone
+}
+
+// Changed implements engine.Heir.
+func (s *Store) Changed(slot uint16, name []byte) {
+	s.Claims(slot, name)
+	if !s.slots[slot].hasKept {
+		return
+	}
+
+	db, key := dbkey.Split(name)
+	tx := s.hold(slot, db)
+	defer tx.Unlock()
+
+	tx.Invalidate(key)
+}
+
+// Forget implements engine.Heir.
+func (s *Store) Forget(slot uint16) {
+	st := &s.slots[slot]
+	st.epoch++
+	st.hasKept = false
+	s.setNominees(st, nil)
+}
+
+// FlushedDB implements engine.Heir.
+func (s *Store) FlushedDB(db dbkey.DB) { s.dbEpochs[db].Add(1) }
+
+// Purged implements engine.Heir.
+func (s *Store) Purged(slot uint16, prefix engine.Prefix) {
+	s.kept.RemoveIf(slot, 0, func(db engine.DB, key []byte, _ uint32) bool { return prefix.Covers(db, key) })
+}
+
+// Find describes the expired value of a key that the live engine has just failed to find.
+func (s *Store) Find(slot uint16, db dbkey.DB, key []byte) (Value, bool) {
+	if !s.slots[slot].hasKept {
+		return Value{}, false
+	}
+
+	tx := s.hold(slot, db)
+	defer tx.Unlock()
+
+	g, found := tx.Glance(key)
+	if !found || binary.LittleEndian.Uint32(g.Head()[epochAt:]) != s.epoch(slot, db) {
+		return Value{}, false
+	}
+
+	head := g.Head()
+	return Value{Deadline: int64(binary.LittleEndian.Uint64(head)), Size: g.Size - headBytes, Loaded: head[noteAt] != 0}, true
+}
+
+// Append appends the value that Find has described in the same hold, unless it was evicted since.
+func (s *Store) Append(dst []byte, slot uint16, db dbkey.DB, key []byte) (_ []byte, ok bool) {
+	tx := s.hold(slot, db)
+	defer tx.Unlock()
+
+	from := len(dst)
+	dst = tx.AppendValue(dst, key)
+	if len(dst) == from {
+		return dst, false
+	}
+
+	return slices.Delete(dst, from, from+headBytes), true
+}
