@@ -93,6 +93,12 @@ var drills = map[string]func(*cluster){
 		c.await(`ringcache_link_up{job="$job"} == 1`)
 		twin.Kill()
 	},
+	"RingCacheServingExpired": func(c *cluster) {
+		c.start("")
+		sh(c.t, "%s ring protect set 'page:* collapse=100ms grace=1h'", c.cli())
+		sh(c.t, "(seq -f 'get page:%%g' 9; seq -f 'set page:%%g html ex 1' 9) | %s", c.cli())
+		c.t.Cleanup(proc.Watch(c.t.Context(), time.Second, func() { _, _ = shell("seq -f 'get page:%%g' 9 | %s", c.cli()) }))
+	},
 	"RingCacheCertificateExpires": func(c *cluster) {
 		c.start(fmt.Sprintf("--tls-cert %s/tls.crt --tls-key %[1]s/tls.key", certificate(c.t)))
 	},

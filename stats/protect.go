@@ -14,4 +14,9 @@ type Protect struct {
 	HeldOff   uint64 // stores whose life was cut because of a delete
 	Jittered  uint64 // TTLs that were shortened
 	OverLimit uint64 // requests that were answered as without a rule, because a table was full
+
+	GraceServed   uint64 // expired values
+	GraceBytes    int64  // that are taken by those which are kept
+	GraceSinceMS  int64  // Unix time since which they are being served; 0: they are not
+	GraceOldestMS int64  // the most by which one was past its TTL since then
 }

@@ -35,6 +35,9 @@ const (
 type options struct {
 	binary, postgres                            string
 	warm, fault, ttl, maxStale, deadline, again time.Duration
+
+	valkey string
+	full   bool
 }
 
 func main() {
@@ -53,7 +56,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 		return serve(ctx, j)
 	}
 	var o options
-	var chosen, names []string
+	var chosen, names, events []string
 	out := report.Output{W: stdout}
 	f := out.Flags("postgres", stderr)
 	f.StringVar(&o.binary, "binary", "../bin/ringcache", "the ringcache executable")
@@ -66,6 +69,12 @@ func run(args []string, stdout, stderr io.Writer) error {
 	f.DurationVar(&o.maxStale, "max-stale", time.Minute, "the SDK's MaxStale")
 	f.DurationVar(&o.deadline, "deadline", 3*time.Second, "of a read")
 	f.DurationVar(&o.again, "again", time.Second, "lag: the SDK's InvalidateAgain")
+	f.Func("plain", "instead, an application without the SDK in these events: slow,down,expiry,flush,removed,peace", func(text string) (err error) {
+		events, err = report.List(report.Word("slow", "down", "expiry", "flush", "removed", "peace"))(text)
+		return err
+	})
+	f.BoolVar(&o.full, "full", false, "plain: the rows do not fit into the caches")
+	f.StringVar(&o.valkey, "valkey", "valkey-server", "plain: the server to compare with")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
@@ -79,6 +88,14 @@ func run(args []string, stdout, stderr io.Writer) error {
 		return errors.New("PostgreSQL was not found; install it (apt-get install postgresql) or name its directory with -postgres")
 	}
 	var tables []*report.Table
+	for _, event := range events {
+		t, err := measurePlain(ctx, o, event, stderr)
+		if err != nil {
+			return fmt.Errorf("%s: %w", event, err)
+		}
+		tables = append(tables, t)
+		names = nil
+	}
 	for _, name := range names {
 		t := &report.Table{Title: name, Head: []string{"phase"}}
 		for _, s := range scenarios(o, chosen) {

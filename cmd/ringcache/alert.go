@@ -7,14 +7,16 @@ import (
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
 	"github.com/ringcache/ringcache/internal/ops/alert"
 	"github.com/ringcache/ringcache/internal/ops/diagnose"
+	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
 
 // sendAlerts serves alert-url until stop is called, so also while the node drains.
-func sendAlerts(src alert.Source, c *config.Config) (stop func()) {
+func sendAlerts(src alert.Source, inGrace func() []controlapi.ProtectRule, c *config.Config) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	if c.AlertURL != "" {
 		o := alert.Options{URL: c.AlertURL, Format: c.AlertFormat, Secret: c.AlertSecret, Language: c.AlertLanguage, Logger: c.Options.Logger}
+		o.Live = func() []diagnose.Finding { return diagnose.OfGrace(inGrace(), "") }
 		if ca := authorityOf(c); ca != "" {
 			o.Access.Flags = []diagnose.Flag{{Name: "tls-ca", Value: ca}}
 		}

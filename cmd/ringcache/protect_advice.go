@@ -63,6 +63,7 @@ func trialCautions(w io.Writer, t controlapi.ProtectTrial) {
 		fmt.Fprintln(w, "It would also cover:")
 		otherKeysText(w, t.Others)
 	}
+	gracedText(w, t.Graced)
 	if len(t.Unchecked) > 0 {
 		fmt.Fprintf(w, "What else it would cover is not fully known: no answer from %s.\n", strings.Join(t.Unchecked, ", "))
 	}
@@ -83,5 +84,20 @@ func pausedText(w io.Writer, r controlapi.ProtectRule) {
 		fmt.Fprintf(w, "\nReaders of %s do not wait at present: they load in batches, so waiting saves no query.\n", r.Keys)
 	case controlapi.PausedInVain:
 		fmt.Fprintf(w, "\nSome readers of %s do not wait at present, because such waits have been ending without a value.\n", r.Keys)
+	}
+}
+
+func gracedText(w io.Writer, graced []controlapi.GracedKeys) {
+	if len(graced) > 0 {
+		fmt.Fprintln(w, "It would serve expired values of these keys. Exempt any whose TTL must hold:")
+	}
+
+	for _, g := range graced {
+		use := "is stored after a miss"
+		if g.Unsure {
+			use = "cannot be told from a login that is written once"
+		}
+
+		fmt.Fprintf(w, "  %s\t%s\n", g.Keys, use)
 	}
 }

@@ -212,3 +212,13 @@ tests:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples: [{labels: '{alertname="RingCacheTwinUnheard",job="bad"}', value: 1}]
+
+  - name: RingCacheServingExpired
+    interval: 1m
+    input_series:
+      - {series: 'ringcache_protect_grace_since_timestamp_seconds{job="bad",instance="a"}', values: 0x25 1500x4}
+      - {series: 'ringcache_protect_grace_since_timestamp_seconds{job="fine",instance="a"}', values: 0x29 1790}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="RingCacheServingExpired",job="bad"}', value: 1}]

@@ -171,7 +171,8 @@ func (m *memory) figures(st *stats.Node, want info.Selection) {
 // bookings lists all purposes.
 func (m *memory) bookings() []stats.Booking {
 	departures, compression := m.n.eng.OwnBookings()
-	all := []stats.Booking{{Purpose: "departures", Bytes: departures}, {Purpose: "compression", Bytes: compression}}
+	all := []stats.Booking{{Purpose: "departures", Bytes: departures}, {Purpose: "compression", Bytes: compression},
+		{Purpose: "grace", Bytes: m.n.eng.HeirBytes()}}
 
 	for p, bytes := range m.ledger.Bytes() {
 		all = append(all, stats.Booking{Purpose: ledger.Purpose(p).String(), Bytes: bytes})

@@ -8,6 +8,7 @@ import (
 	"github.com/ringcache/ringcache/internal/node/protect"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -19,10 +20,14 @@ import (
 
 func (n wiring) openProtect() service.Service {
 	n.protect = protect.New(n.ctx, protect.Options{ID: n.id, Members: n.asker, Shared: n.shared, Record: n.Record, Features: n.Features,
+		Engine: n.eng, Size: func() int { return n.pub.Load().view.Len() },
 		Scan: n.eng.Scan, Now: n.eng.Now, Resume: n.resumeRead}) // the engine's clock is ahead of one that was set back in a restart
 
 	return n.protect
 }
+
+// InGrace is protect.Service.InGrace.
+func (n *Node) InGrace() []controlapi.ProtectRule { return n.protect.InGrace() }
 
 // readingOf says how a session's read takes part in the rules. One that follows WATCH is a part of a
 // transaction.

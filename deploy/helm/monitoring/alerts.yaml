@@ -160,6 +160,15 @@ groups:
           description: "`ringcache cluster link status` says why. Check the other cluster and the network between the two."
           runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/reference/alerts.md#ringcachetwinunheard
 
+      - alert: RingCacheServingExpired
+        expr: min by (job) (ringcache_protect_grace_since_timestamp_seconds > 0)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The database is slow or down, and {{ $labels.job }} has served expired values since {{ $value | humanizeTimestamp }}"
+          description: "Check the database. `ringcache protect` says for which keys, and how old the values are."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/reference/alerts.md#ringcacheservingexpired
+
       - alert: RingCacheCertificateExpires
         expr: (ringcache_tls_expiry_timestamp_seconds > 0) - time() < 7 * 86400
         for: 5m

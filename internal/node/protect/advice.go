@@ -40,6 +40,9 @@ type rates struct {
 	Rereads   float64 `json:"rereads"`    // loads whose loader has missed twice
 	SlowestMS int64   `json:"slowest_ms"` // of the loads with duplicates
 	Flood     flood   `json:"flood"`
+
+	Slowdown controlapi.Slowdown `json:"slowdown"`
+
 	// Parts are the shapes of a prefix, or the keys of a shape. Their names are plain.
 	Parts []rates `json:"parts"`
 	// Of a shape: one of its keys, and what they all begin with.
@@ -58,6 +61,9 @@ func (r *rates) add(o rates) {
 	r.Rereads += o.Rereads
 	r.SlowestMS = max(r.SlowestMS, o.SlowestMS)
 	r.Flood.add(o.Flood)
+	if o.Slowdown.NowMS > r.Slowdown.NowMS {
+		r.Slowdown = o.Slowdown
+	}
 	r.Adds = r.Adds || o.Adds
 	r.LoadMS, r.Recurs = max(r.LoadMS, o.LoadMS), r.Recurs || o.Recurs
 }
@@ -172,6 +178,7 @@ type ruleFigures struct {
 	Recent effectTally            `json:"recent"`
 	IdleMS int64                  `json:"idle_ms"`
 	Paused string                 `json:"paused"`
+	Grace  controlapi.Grace       `json:"grace"`
 }
 
 // figures describes this node's keys. What happened before a key's rule was set is left out.
@@ -198,12 +205,13 @@ func (s *Service) figures() (f figures) {
 		r.Name = p.Listed()
 		r.Parts = partsOf(episodes, rateOfOne(episodes, from[p], now))
 		r.Flood = s.floodOf(episodes, now)
+		r.Slowdown = slowdownOf(episodes, now)
 		f.Prefixes = append(f.Prefixes, r)
 	}
 	f.Prefixes = worst(f.Prefixes, maxPrefixes)
 	for _, r := range b.all() {
 		f.Rules = append(f.Rules, ruleFigures{r.record.Keys, ratesOf(byRule[r], max(since, r.since), now, protection.Rule{}), r.counts(),
-			r.recent.advance(r.tally(now)), r.idleFor(now), r.paused(now)})
+			r.recent.advance(r.tally(now)), r.idleFor(now), r.paused(now), r.pace.state(now)})
 	}
 	return f
 }

@@ -67,6 +67,9 @@ type shapeID struct {
 type shapeEntry struct {
 	usage
 	seen int64
+
+	verdict string // of use, for grace
+	judged  int64
 }
 
 // picker picks every event while they are few, and some hundreds a second otherwise.
@@ -151,16 +154,23 @@ func parentOf(shape []byte) int { return bytes.LastIndexAny(shape, keypattern.Se
 
 // note adds to what is known of a key's shape. It allocates only for a new one.
 func (c *census) note(db dbkey.DB, key []byte, u usage, now int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	e := c.entry(db, key, u.telling())
+	e.add(u, 1)
+	e.seen = now
+}
+
+// entry returns that of a key's shape, which may be new. The census is locked.
+func (c *census) entry(db dbkey.DB, key []byte, telling bool) *shapeEntry {
 	var room [4 * maxName]byte
 	shape := appendShape(room[:0], key)
 	parent := shape[:parentOf(shape)]
 	limit := maxSiblings
-	if u.telling() {
+	if telling {
 		limit *= 4
 	}
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
 
 	e := c.shapes[shapeID{db, string(shape)}]
 	if e == nil && c.siblings[shapeID{db, string(parent)}] >= limit {
@@ -174,8 +184,7 @@ func (c *census) note(db dbkey.DB, key []byte, u usage, now int64) {
 		c.siblings[shapeID{db, e.Shape[:len(parent)]}]++
 	}
 
-	e.add(u, 1)
-	e.seen = now
+	return e
 }
 
 // makeRoom forgets a random shape if the table is full, but seldom one of locks or counters.

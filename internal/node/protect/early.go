@@ -84,7 +84,7 @@ func (s *Service) Early(q *Read, r *Rule, slot uint16, key, head []byte, deadlin
 	if r.slow > 0 { // the value may be older than the rule, or have come from another node
 		s.marks.Load().change(at.id, hadValue, 0)
 	}
-	if !r.Early || deadline == 0 {
+	if !r.Early || deadline == 0 || r.pace.troubled() {
 		return false
 	}
 
@@ -114,8 +114,11 @@ func (s *Service) leadOf(r *Rule, at place) int64 {
 // one until it is seen to be loaded.
 func (s *Service) mayKeepState(at place, head []byte) bool {
 	known := s.marks.Load().of(at.id)
-	number := len(head) > 0 && len(bytes.TrimLeft(head, "-.0123456789")) == 0
-	return known&keepsState != 0 || (number && known&crowdLoaded == 0)
+	return known&keepsState != 0 || (isNumber(head) && known&crowdLoaded == 0)
+}
+
+func isNumber(head []byte) bool {
+	return len(head) > 0 && len(bytes.TrimLeft(head, "-.0123456789")) == 0
 }
 
 // chooses counts a read near the deadline, and reports whether it is the one to refill the key.

@@ -31,6 +31,11 @@ type fill struct {
 	grew       bool
 	alone      bool  // no part of a transaction or script
 	deadline   int64 // of the key now
+
+	// What judgeStore has found.
+	missed    int64 // the earliest miss that it may answer; 0: none
+	overtaken bool
+	refills   bool // it is the first after an early miss
 }
 
 // stores reports whether a write can be the answer to a miss. One that goes on with the previous
@@ -135,7 +140,12 @@ func (s *Service) judgeStore(r *Rule, at place, l *load, f *fill) {
 	if f.collection && f.alone {
 		l.trail.undoDelete(f.moment)
 	}
+	if len(l.trail.misses) > 0 {
+		f.missed = l.trail.misses[0].at
+	}
 	o := l.trail.store(f.by, f.at < s.pooledUntil.Load(), f.at-r.lead())
+	f.refills = l.refilled && l.began != 0
+	f.overtaken = o.overtakenBy != 0
 	if o.loaded {
 		l.judgeWaits(f.at)
 	}

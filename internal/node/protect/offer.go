@@ -248,8 +248,9 @@ func (s *Service) prefixes(members []figures, silent []string, user keypattern.R
 	for _, c := range candidates {
 		own, narrower := c.rows(all)
 		own.Flood = c.seen.Flood.shown()
+		own.Slowdown = offerGrace(c.seen.Slowdown, c.Pattern, b)
 		list = append(list, narrower...)
-		if len(narrower) == 0 || own.PerMinute.Loads > 0 || own.PerMinute.Unfilled > 0 {
+		if len(narrower) == 0 || own.PerMinute.Loads > 0 || own.PerMinute.Unfilled > 0 || own.Slowdown.NowMS > 0 {
 			list = append(list, own)
 		}
 	}

@@ -72,6 +72,7 @@ func (s *Service) report(c service.Caller) (out controlapi.Protection) {
 				now.add(f.Rules[i].Now)
 				recent.add(f.Rules[i].Recent)
 				idle = min(idle, f.Rules[i].IdleMS)
+				row.Grace.Add(f.Rules[i].Grace)
 				row.Paused = max(row.Paused, f.Rules[i].Paused)
 				addEffects(&row.Counts, f.Rules[i].Counts)
 			}
@@ -104,6 +105,7 @@ func (s *Service) try(c service.Caller, text string) (controlapi.ProtectTrial, e
 	}
 	covered := s.gatherUses(c, s.book.Load(), []string{r.Pattern.String()}, silent)
 	return controlapi.ProtectTrial{Rule: r.String(), PerMinute: sum.shown(), Saved: whole(sum.Saved), HeldOff: whole(sum.HeldOff), Silent: silent,
+		Graced:    covered.graced(r),
 		TimeoutMS: r.Timeout().Milliseconds(), Others: covered.others(r.Pattern), Unchecked: covered.silent, Rereads: r.Collapse > 0 && sum.rereads()}, nil
 }
 

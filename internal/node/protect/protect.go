@@ -2,7 +2,7 @@
 // the cluster's rules, readers that wait for another's load, early misses, remembered deletes, and the
 // sample from which it gives advice.
 //
-// It never runs a command or locks a slot: the node calls it around commands, with their slot held.
+// It never runs a command: the node calls it around commands, with their slot held.
 // Any goroutine may call it. Its locks come after the engine's. DESIGN.md says which file does what.
 package protect
 
@@ -15,6 +15,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/lww"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
@@ -32,7 +33,9 @@ type Options struct {
 	Shared   *lww.Replicator
 	Features func() *feature.Cluster
 	Record   func(event.Event)
-	Now      func() int64 // Unix ms, the clock of deadlines
+	Now      func() int64   // Unix ms, the clock of deadlines
+	Engine   *engine.Engine // for the option grace
+	Size     func() int     // of the cluster
 	// Scan is that of the engine.
 	Scan func(cursor uint64, count int, fn func(name []byte, it engine.Item)) uint64
 	// Resume executes a read that has waited, wherever its slot is by now. It may block until ctx ends.
@@ -54,6 +57,7 @@ type Service struct {
 	sample  sample
 	census  census
 	waiting waiting
+	grace   graceState
 	edits   sync.Pool // of *Edits
 
 	stripes     [stripes]stripe
@@ -122,6 +126,7 @@ func (s *Service) Tick() {
 	s.tickSample()
 	s.tickCensus()
 	s.tickEffects()
+	s.tendGrace(false)
 	if s.bulk.until.Load() != 0 {
 		s.bulk.forget(s.o.Now())
 	}
@@ -146,5 +151,15 @@ func (s *Service) Stats() stats.Protect {
 	if b := s.book.Load(); b != nil {
 		st.Rules = len(b.rules)
 	}
+
+	var sum controlapi.Grace
+	for _, state := range s.graceFigures() {
+		sum.Add(state.Grace)
+	}
+
+	st.GraceServed = s.grace.served.Load()
+	st.GraceBytes = s.o.Engine.HeirBytes()
+	st.GraceSinceMS = sum.SinceMS
+	st.GraceOldestMS = sum.OldestMS
 	return st
 }

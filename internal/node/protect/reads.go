@@ -57,6 +57,9 @@ func (s *Service) Hold(q *Read, tx *engine.Txn, patience func() *protection.Pati
 			continue
 		}
 		at, now := s.place(q.DB, ring.Slot(key), key), s.o.Now()
+		if !found && s.sparesWait(q, r, at, now) {
+			continue
+		}
 		h := s.held(q, r, at, found, now)
 		until := h.until
 		overdue := max(until-h.longest+r.collapse/2, now)
@@ -112,6 +115,9 @@ func (s *Service) Answered(q *Read, tx *engine.Txn, mark int) {
 	w, use := q.W, protection.Uses[q.Cmd.ID]
 	if len(w.Buf) == mark || w.Buf[mark] == '-' || w.Wanted > 0 {
 		return
+	}
+	if store := s.grace.store.Load(); store != nil && q.takesExpired() {
+		s.giveExpired(store, q, tx, mark)
 	}
 	var out outcome
 	if use == protection.ReadValues {

@@ -23,6 +23,7 @@ type trialQuestion struct{ Basic, Extended, Rule string }
 func (s *Service) Register(r *service.Registry) {
 	r.Command(s.Execute, command.RingProtect, command.RingProtection)
 	protectTopic.Handle(s.o.Members, s.answerPeer)
+	graceTopic.Report(s.o.Members, s.graceFigures)
 	usesTopic.Handle(s.o.Members, s.answerUses)
 
 	r.Hook(service.Hooks{

@@ -39,6 +39,7 @@ type Rule struct {
 	recent            *recentEffects
 	payoff            *payoff
 	batches           *batches
+	pace              *pace // nil without grace
 	*effects
 }
 
@@ -185,6 +186,7 @@ func (s *Service) applyRules(records []record) {
 		b.findVersioned()
 	}
 	s.book.Store(b)
+	s.openGrace()
 	s.sample.mu.Lock()
 	s.updateActive()
 	s.sample.mu.Unlock()
@@ -206,6 +208,13 @@ func (s *Service) enact(p protection.Rule, rec record, old *Rule) *Rule {
 		r.batches = old.batches
 		r.recent = old.recent
 		r.since = old.since
+	}
+	switch {
+	case p.Grace == 0:
+	case old != nil && old.pace != nil && old.collapse == r.collapse: // grace may be lengthened in an outage
+		r.pace = old.pace
+	default:
+		r.pace = newPace(r, s.o.Size)
 	}
 	if p.Early && s.leads.Load() == nil {
 		s.leads.Store(new(leads))

@@ -1,6 +1,7 @@
 package protect
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -27,7 +28,7 @@ func (u *usage) use() string {
 		return controlapi.UseCounter
 	case named != "":
 		return named
-	case isLaravelLogin(u.Example):
+	case isLaravelLogin([]byte(u.Example)):
 		return controlapi.UseLogin
 	case u.Adds > u.Loads, u.QuickAdds > u.Loads/4:
 		return controlapi.UseLock
@@ -55,9 +56,9 @@ func useByName(shape string) string {
 }
 
 // isLaravelLogin reports whether a key ends in 40 random letters and digits, which no hash is spelled in.
-func isLaravelLogin(key string) bool {
+func isLaravelLogin(key []byte) bool {
 	const length = 40
-	last := []byte(key[strings.LastIndexAny(key, ":_-")+1:])
+	last := key[bytes.LastIndexAny(key, ":_-")+1:]
 	return len(last) == length && partEnd(last, 0) == length && !isHex(last)
 }
 

@@ -292,4 +292,5 @@ func (s *Service) Close() {
 		st.mu.Unlock()
 	}
 	s.waiting.wg.Wait()
+	s.tendGrace(true)
 }

@@ -47,6 +47,9 @@ type edit struct {
 	found    bool  // before the hold
 	size     int   // then
 	deadline int64 // before the hold; in the end, the one to set or 0
+
+	cut            bool // a delete limits its life
+	graced, loaded bool // see graceStore
 }
 
 // Edits begins a hold that may write. Settle must end it. alone says that it is no transaction or script.
@@ -143,6 +146,9 @@ func (e *Edits) Settle(tx *engine.Txn, patience *protection.Patience) {
 		if d.deadline != 0 {
 			d.shorten(tx, e.names[d.from:d.to])
 		}
+		if d.graced {
+			e.s.nominate(tx, &d, e.names[d.from:d.to])
+		}
 	}
 	if cap(e.edits) <= keepEdits && cap(e.names) <= keepNames {
 		e.session = nil
@@ -202,6 +208,10 @@ func (e *Edits) judge(tx *engine.Txn, d *edit, key []byte, patience *protection.
 	if limit >= now && (f.deadline == 0 || limit < f.deadline) && !loader.IsLease(g.Head()) {
 		r.heldOff.Add(1)
 		deadline = limit
+		d.cut = true
+	}
+	if r.pace != nil && !d.reads {
+		d.graceStore(at, &f, g.Head())
 	}
 
 	if patience != nil && !d.reads {
@@ -221,7 +231,9 @@ func (s *Service) shortened(r *Rule, at place, d *edit, stored, now int64) (dead
 	if r.holdoff == 0 {
 		return deadline
 	}
-	if limit := s.distrustedUntil(r, at, d, now); limit >= now && (stored == 0 || limit < cmp.Or(deadline, stored)) {
+	limit := s.distrustedUntil(r, at, d, now)
+	d.cut = limit >= now
+	if d.cut && (stored == 0 || limit < cmp.Or(deadline, stored)) {
 		r.heldOff.Add(1)
 		return limit
 	}

@@ -43,6 +43,9 @@ type Options struct {
 	Transport                     http.RoundTripper // nil: the default
 	Logger                        *slog.Logger
 	Access                        diagnose.Access // for the commands of the steps
+
+	// Live, if set, returns findings that history does not have. It may wait for members.
+	Live func() []diagnose.Finding
 }
 
 // notes is what a sender leaves for its successor.
@@ -69,6 +72,7 @@ func Run(ctx context.Context, src Source, o Options) {
 	// leftover ends the incidents that this node reported while the cluster was split.
 	shared := new(pace)
 	s, leftover := &sender{Options: o, pace: shared}, &sender{Options: o, pace: shared}
+	live := liveFindings{ask: o.Live}
 	await.Every(ctx, time.Second, func() {
 		before, ok := src.OnDuty()
 		if !ok {
@@ -84,6 +88,7 @@ func Run(ctx context.Context, src Source, o Options) {
 		if err != nil {
 			return // the node is closing
 		}
+		p = live.addTo(p)
 		leftover.resolve(p)
 		leftover.deliver(ctx, p.AtMS)
 		if !ok {
@@ -92,6 +97,11 @@ func Run(ctx context.Context, src Source, o Options) {
 		s.notes = notes{}
 		_ = json.Unmarshal(before, &s.notes) // none yet
 		s.announce(p)
+		for _, f := range live.found { // a slow database brings other warnings, which must not hide these
+			alone := *p
+			alone.TopFinding = f
+			s.announce(&alone)
+		}
 		s.resolve(p)
 		s.deliver(ctx, p.AtMS)
 		if after, _ := json.Marshal(s.notes); !slices.Equal(before, after) && (before != nil || s.Open != nil) {

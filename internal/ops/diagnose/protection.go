@@ -5,9 +5,11 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 )
 
-// OfProtectionTrouble returns the findings that no new rule answers: for the first rule that does harm,
-// for the first that has stopped matching, and for the greatest flood of reads for rows that do not exist.
+// OfProtectionTrouble returns the findings that no advice answers: for a database in trouble, for the first
+// rule that does harm, for the first that has stopped matching, and for the greatest flood of reads for rows that do not exist.
 func OfProtectionTrouble(p *controlapi.Protection, connection string) (found []Finding) {
+	found = append(OfGrace(p.Rules, connection), ofSlowLoads(p.Prefixes, connection)...)
+
 	for _, r := range p.Rules {
 		if f := harmfulRule(r); f != nil {
 			f.step(say("Change the rule, or remove it.", "修改或删除该规则。"), "ringcache protect rule list "+connection)

@@ -27,5 +27,13 @@ func protect(s *stats.Node) []Field {
 			metric("ringcache_protect_jittered_total", "TTLs that were shortened."),
 		counter("ringcache_protect_over_limit", p.OverLimit).
 			metric("ringcache_protect_over_limit_total", "Requests that were answered as without their rule, because a table was full."),
+		counter("ringcache_protect_grace_served", p.GraceServed).
+			metric("ringcache_protect_grace_served_total", "Expired values that were served under grace."),
+		field("ringcache_protect_grace_bytes", p.GraceBytes).
+			metric("ringcache_protect_grace_bytes", "Memory of the expired values that are kept for grace."),
+		field("ringcache_protect_grace_since", p.GraceSinceMS/1000).
+			metric("ringcache_protect_grace_since_timestamp_seconds", "Since when expired values are being served; 0 if they are not."),
+		field("ringcache_protect_grace_oldest", p.GraceOldestMS/1000).
+			metric("ringcache_protect_grace_oldest_seconds", "The most by which one of them was past its TTL."),
 	}
 }

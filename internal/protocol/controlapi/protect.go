@@ -30,6 +30,14 @@ type LoadedPrefix struct {
 	Withheld  string      `json:"withheld"`   // why a rule that the loads call for is not advised, or ""
 	Others    []OtherKeys `json:"others"`     // for WithheldOthers
 	Flood     Flood       `json:"flood"`
+	Slowdown  Slowdown    `json:"slowdown"`
+}
+
+// Slowdown is zero unless the loads of keys without grace take much longer than they did.
+type Slowdown struct {
+	UsualMS int64  `json:"usual_ms"`
+	NowMS   int64  `json:"now_ms"`
+	Offer   string `json:"offer"` // a rule with grace; unlike advice, it changes what readers get
 }
 
 // Why advice is withheld.
@@ -81,6 +89,30 @@ type ProtectRule struct {
 
 	Paused    string    `json:"paused"` // why some of its readers do not wait at present, or ""
 	Unmatched Unmatched `json:"unmatched"`
+	Grace     Grace     `json:"grace"`
+}
+
+// Grace is zero unless expired values are being served.
+type Grace struct {
+	SinceMS  int64 `json:"since_ms"`
+	Served   int64 `json:"served"`    // since then
+	OldestMS int64 `json:"oldest_ms"` // the most by which one was past its TTL
+}
+
+// Add joins the state of another member or rule.
+func (g *Grace) Add(o Grace) {
+	if g.SinceMS == 0 || (o.SinceMS != 0 && o.SinceMS < g.SinceMS) {
+		g.SinceMS = o.SinceMS
+	}
+
+	g.Served += o.Served
+	g.OldestMS = max(g.OldestMS, o.OldestMS)
+}
+
+// GracedKeys are keys of one shape whose expired values a rule would serve.
+type GracedKeys struct {
+	Keys   string `json:"keys"`
+	Unsure bool   `json:"unsure"` // they cannot be told from logins that are written once
 }
 
 // Why readers do not wait.
@@ -119,4 +151,6 @@ type ProtectTrial struct {
 	Others    []OtherKeys `json:"others"`     // that it would cover too
 	Unchecked []string    `json:"unchecked"`  // addresses of members whose keys are not among those
 	Rereads   bool        `json:"rereads"`    // loaders would wait for themselves
+
+	Graced []GracedKeys `json:"graced"`
 }

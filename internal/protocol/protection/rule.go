@@ -21,6 +21,7 @@ const (
 	MaxCollapse  = 30 * time.Second
 	MaxHoldoff   = time.Hour
 	MaxOvertaken = time.Minute
+	MaxGrace     = 24 * time.Hour
 	MaxJitter    = 90 // per cent
 )
 
@@ -36,7 +37,8 @@ type Rule struct {
 	Slow      time.Duration // how long readers wait instead of Collapse, for a row that is known to exist
 	Overtaken time.Duration // like Holdoff, but only for a store whose miss came before the delete
 
-	AnyVersion bool // the versions in the pattern stand for any; see Versioned
+	AnyVersion bool          // the versions in the pattern stand for any; see Versioned
+	Grace      time.Duration // for how long beyond its TTL a value is served while reloads are late
 }
 
 // Exempts reports whether the rule does nothing for its keys.
@@ -45,6 +47,7 @@ func (r Rule) Exempts() bool { return r.Extended() == Rule{Pattern: r.Pattern} }
 // Extended returns the rule with only those options that release ea7e5b9 knows.
 func (r Rule) Extended() Rule {
 	r.AnyVersion = false
+	r.Grace = 0
 	return r
 }
 
@@ -62,7 +65,7 @@ func (r Rule) Timeout() time.Duration {
 	return wait + min(wait, time.Second)
 }
 
-const options = "collapse=500ms, slow=5s, early=on, overtaken=2s, holdoff=2s, jitter=10% and versions=any, or off"
+const options = "collapse=500ms, slow=5s, early=on, overtaken=2s, holdoff=2s, jitter=10%, grace=10m and versions=any, or off"
 
 // ParseRule reads a pattern and its options.
 func ParseRule(text string) (r Rule, err error) {
@@ -94,6 +97,9 @@ func ParseRule(text string) (r Rule, err error) {
 	if r.Slow > 0 && (r.Collapse == 0 || r.Slow <= r.Collapse) {
 		return r, errors.New("slow needs a shorter collapse beside it, as in collapse=500ms slow=5s")
 	}
+	if r.Grace > 0 && r.Collapse == 0 {
+		return r, errors.New("grace needs collapse beside it, after which a reload is late, as in collapse=1s grace=10m")
+	}
 	if r.AnyVersion && r.Versions() == nil {
 		return r, errors.New("versions=any needs a version in the keys, as in :1:page:*, v2:page:* or shop:3fa9c1e:page:*")
 	}
@@ -115,6 +121,8 @@ func (r *Rule) set(name, value string) (err error) {
 		if !r.Early && value != "off" {
 			err = errors.New("must be early=on or early=off")
 		}
+	case "grace":
+		r.Grace, err = parseTime(value, MaxGrace)
 	case "versions":
 		r.AnyVersion = value == "any"
 		if !r.AnyVersion && value != "off" {
@@ -184,6 +192,9 @@ func (r Rule) String() string {
 	}
 	if r.Jitter > 0 {
 		words = append(words, "jitter="+strconv.FormatFloat(r.Jitter, 'f', -1, 64)+"%")
+	}
+	if r.Grace > 0 {
+		words = append(words, "grace="+spell(r.Grace))
 	}
 	if r.AnyVersion {
 		words = append(words, "versions=any")

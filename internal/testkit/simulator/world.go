@@ -60,6 +60,8 @@ type world struct {
 	started await.Signal  // a process has been opened
 	over    chan struct{} // closed at the end of the script
 
+	revoked [graceLots]string // what has removed each lot; only acts change it
+
 	mu       sync.Mutex
 	sites    []*site
 	machines map[string]*machine

@@ -71,9 +71,9 @@ func awaitRule(t *testing.T, addr, want string) {
 	}
 }
 
-func TestAMemberWithoutVersionsFollowsTheRestOfTheRule(t *testing.T) {
+func TestAMemberWithoutGraceOrVersionsFollowsTheRestOfTheRule(t *testing.T) {
 	const known = ":1:page:* collapse=1s slow=5s"
-	const whole = known + " versions=any"
+	const whole = known + " grace=10m versions=any"
 
 	addrs := []string{freeAddr(t), freeAddr(t)}
 	for i, binary := range []string{oldBinary(t, "ea7e5b9"), current} {

@@ -2,7 +2,7 @@
 import { useData } from './api.js'
 import { Command } from './command.jsx'
 import { Act, Card, Facts, Headline, Key, Meter, Pending, Silent, Table, usePage } from './parts.jsx'
-import { count, percent, rich, t, term } from './text.js'
+import { count, duration, percent, rich, t, term, when } from './text.js'
 
 // Up to so many waits in vain say nothing about a rule: one stall of the application has as many.
 const fewWaits = 50
@@ -23,14 +23,15 @@ export function protectForm({ keys, rule = '' }) {
     text('overtaken', '2s'),
     text('holdoff', '2s'),
     text('jitter', '10%'),
+    text('grace', '10m'),
     { name: 'versions', label: t('protect.versions'), defaultValue: now.versions ?? '', required: false, options: [['', t('protect.off')], ['any', t('protect.on')]] },
-  ], f => [[f.keys, ...['collapse', 'slow', 'early', 'overtaken', 'holdoff', 'jitter', 'versions'].filter(name => f[name].trim()).map(name => `${name}=${f[name].trim()}`)].join(' ')]]
+  ], f => [[f.keys, ...['collapse', 'slow', 'early', 'overtaken', 'holdoff', 'jitter', 'grace', 'versions'].filter(name => f[name].trim()).map(name => `${name}=${f[name].trim()}`)].join(' ')]]
 }
 
 const Timeout = ({ ms }) => ms > 0 && <p>{t('protect.timeout', ms / 1000)}</p>
 const Others = ({ of }) => of?.map(other => <p class="note"><Key name={other.keys} /> {term('protectUse', other.use)}</p>)
 
-export const ProtectTrial = ({ of: { per_minute: l, saved, held_off, silent, timeout_ms, others, unchecked, rereads } }) => (
+export const ProtectTrial = ({ of: { per_minute: l, saved, held_off, silent, timeout_ms, others, unchecked, rereads, graced } }) => (
   <>
     <h3>{t('protect.trial')}</h3>
     <Facts of={[
@@ -43,6 +44,8 @@ export const ProtectTrial = ({ of: { per_minute: l, saved, held_off, silent, tim
     {rereads && <p>{t('protectWithheld.rereads')}</p>}
     {others?.length > 0 && <h3>{t('protect.covers')}</h3>}
     <Others of={others} />
+    {graced?.length > 0 && <h3>{t('protect.graced')}</h3>}
+    {graced?.map(g => <p class="note"><Key name={g.keys} /> {g.unsure && t('protect.unsure')}</p>)}
     {unchecked?.length > 0 && <p>{t('protectWithheld.unchecked')}</p>}
     <Silent addrs={silent} />
   </>
@@ -70,9 +73,18 @@ function Advice({ of: p }) {
   )
 }
 
+const InGrace = ({ of: { keys, grace } }) => (
+  <Headline level="warning" title={rich('protect.inGrace', <Key name={keys} />)}>
+    <p>{t('protect.graceSince', when(grace.since_ms), count(grace.served), duration(grace.oldest_ms))}</p>
+  </Headline>
+)
+
 function Verdict({ of: { prefixes, rules } }) {
   const harmful = rules.find(r => r.harm)
   if (harmful) return <Headline level="warning" title={rich('protect.harmful', <Key name={harmful.keys} />)}><p>{t('protect.seeFinding')}</p></Headline>
+
+  const slow = prefixes.find(p => p.slowdown?.now_ms)
+  if (slow) return <Headline level="warning" title={rich('protect.slowed', <Key name={slow.keys} />)}><p>{t('protect.seeFinding')}</p></Headline>
 
   const flooded = prefixes.find(p => p.flood?.loaded)
   if (flooded) return <Headline level="warning" title={rich('protect.flood', <Key name={flooded.keys} />)}><p>{t('protect.seeFinding')}</p></Headline>
@@ -133,9 +145,12 @@ function Rules({ rules }) {
 export function Protect() {
   const { past } = usePage(), { data, error } = useData('protection', {}, 2)
   if (!data) return <Pending error={error} />
+
+  const inGrace = data.rules.filter(r => r.grace?.since_ms)
   return (
     <>
-      {advised(data) ? <Advice of={advised(data)} /> : <Verdict of={data} />}
+      {inGrace.map(r => <InGrace of={r} />)}
+      {advised(data) ? <Advice of={advised(data)} /> : !inGrace.length && <Verdict of={data} />}
       {past && <p class="note">{t('protect.present')}</p>}
       <Silent addrs={data.silent} />
       <Prefixes rows={data.prefixes} />

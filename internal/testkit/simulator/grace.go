@@ -1,0 +1,132 @@
+package simulator
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+)
+
+// The option grace. Its acts have keys of their own, in lots, and their check knows no excuses. So a
+// script starves a site only when it must have heard of each revocation.
+
+const (
+	graceRule = "row:* collapse=100ms grace=1h"
+	graceLots = 8
+	lotKeys   = 12
+	// The first round of reads shows the trouble, and the others meet it.
+	starveRounds = 3
+	starveEvery  = 300 * time.Millisecond
+)
+
+func lotPrefix(lot int) string { return fmt.Sprintf("row:%d:", lot) }
+
+// eachRow calls fn for all keys of all lots at once.
+func eachRow(fn func(lot int, key string)) {
+	var wg sync.WaitGroup
+	for i := range graceLots * lotKeys {
+		wg.Go(func() { fn(i/lotKeys, fmt.Sprint(lotPrefix(i/lotKeys), i)) }) // ends with its calls
+	}
+	wg.Wait()
+}
+
+// stock sets the rule, loads all lots, and lets them expire. Lot 0 has a lock, a counter and a login
+// beside each key.
+func (w *world) stock(a Act) bool {
+	entry := w.entry(a.Words)
+	if entry == nil || !w.order(a.Words, func(*process) []string { return []string{"PROTECT", "SET", graceRule} }) {
+		return false
+	}
+
+	w.revoked = [graceLots]string{}
+	eachRow(func(lot int, key string) {
+		commands := []string{"DEL K", "GET K", "SET K row EX 1"}
+		if lot == 0 {
+			commands = append(commands, "SET K:a me NX EX 1", "GET K:b", "SET K:b 1 EX 1", "GET K:c", "SET K:c guest EX 1", "SET K:c ann EX 1")
+		}
+
+		for _, command := range commands {
+			w.follow(entry, 0, strings.Fields(strings.Replace(command, "K", key, 1))...)
+		}
+	})
+
+	pass(2 * time.Second)
+	return true
+}
+
+// revoke removes a lot by DEL or DELPREFIX, or all lots by a flush.
+func (w *world) revoke(a Act) bool {
+	entry := w.entry(a.Words)
+	if entry == nil {
+		return false
+	}
+
+	chosen := w.number(a.Options["lot"], 1) % graceLots
+	switch a.Options["by"] {
+	case "flush":
+		for lot := range w.revoked {
+			w.revoked[lot] = "a flush"
+		}
+		return w.flush(a)
+
+	case "prefix":
+		w.revoked[chosen] = "DELPREFIX"
+		a.Words = []string{a.Words[0], lotPrefix(chosen)}
+		return w.purge(a)
+	}
+
+	w.revoked[chosen] = "DEL"
+	eachRow(func(lot int, key string) {
+		if lot == chosen {
+			w.follow(entry, 0, "DEL", key)
+		}
+	})
+
+	return true
+}
+
+// starve reads all lots while the database is down, so that nothing is stored.
+func (w *world) starve(a Act) bool {
+	entry := w.entry(a.Words)
+	if entry == nil {
+		return false
+	}
+
+	served := 0
+	read := func(key, forbidden string) {
+		c := w.follow(entry, 0, "GET", key)
+		if !c.ok() || c.reply.IsNull() {
+			return
+		}
+
+		w.mu.Lock()
+		defer w.mu.Unlock()
+
+		served++
+		if forbidden != "" {
+			w.report("old", "%s returns the expired value of %s in spite of %s", c.by, key, forbidden)
+		}
+	}
+
+	for range starveRounds {
+		eachRow(func(lot int, key string) {
+			read(key, w.revoked[lot])
+			if lot == 0 {
+				read(key+":a", "its use as a lock")
+				read(key+":b", "its use as a counter")
+				read(key+":c", "its use as a login")
+			}
+		})
+		pass(starveEvery)
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	w.result.Counts["checked: expired values"] += served
+	if served == 0 && a.Options["served"] == "yes" {
+		w.report("lost", "no reader has got an expired value")
+	}
+
+	return true
+}
