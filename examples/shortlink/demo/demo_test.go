@@ -120,6 +120,11 @@ func checkProtections(b browser) {
 	}
 	b.press("stale-if-error")
 	b.expect("outage", "on", between{1, 50}, none, none)
+
+	b.press("grace")
+	b.expect("stop", "off", between{40, 40}, none, between{40, 40})
+	b.press("grace")
+	b.expect("stop", "on", between{3, 20}, none, between{3, 20})
 }
 
 func checkCut(b browser) {

@@ -20,7 +20,7 @@ const (
 // plain is a stampede on an application without the SDK. Like most, it sends GET, and after a
 // miss queries the database and sends SET. The switch changes only a rule in the cluster.
 func (d *demo) plain(ctx context.Context) (result, error) {
-	if err := d.cluster.protectPages(ctx, !d.fleet.current.Load().off["rule"]); err != nil {
+	if err := d.cluster.protect(ctx, pageKeys, pageRule, !d.fleet.current.Load().off["rule"]); err != nil {
 		return result{}, err
 	}
 	key := fmt.Sprint("page:", rand.Uint32())
@@ -53,11 +53,11 @@ func (d *demo) plain(ctx context.Context) (result, error) {
 	}), nil
 }
 
-// protectPages sets or removes the rule. It tells each node, so that none hears of it late.
-func (c *cluster) protectPages(ctx context.Context, on bool) error {
-	order, argument := "REMOVE", pageKeys
+// protect sets or removes a rule. It tells each node, so that none hears of it late.
+func (c *cluster) protect(ctx context.Context, keys, rule string, on bool) error {
+	order, argument := "REMOVE", keys
 	if on {
-		order, argument = "SET", pageRule
+		order, argument = "SET", rule
 	}
 	for _, addr := range c.addrs() {
 		_, err := c.admin.DoNode(ctx, addr, "RING", "PROTECT", order, argument)

@@ -1,0 +1,81 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/transport/respclient"
+)
+
+const (
+	articleKeys = "article:*"
+	articleRule = articleKeys + " collapse=200ms grace=10m"
+
+	articles   = 40
+	articleTTL = 500 * time.Millisecond
+)
+
+// stopDatabase lets the pages of an application without the SDK expire while every query fails. The
+// first few failures are what tells the node of the outage.
+func (d *demo) stopDatabase(ctx context.Context) (result, error) {
+	// Without its rule, the node forgets the last outage.
+	err := d.cluster.protect(ctx, articleKeys, articleRule, false)
+	if err == nil && !d.fleet.current.Load().off["grace"] {
+		err = d.cluster.protect(ctx, articleKeys, articleRule, true)
+	}
+	if err != nil {
+		return result{}, err
+	}
+
+	prefix := fmt.Sprintf("article:{%d}", rand.Uint32())
+	owner, err := d.cluster.owner(ctx, prefix)
+	if err != nil {
+		return result{}, err
+	}
+
+	redis, err := respclient.Dial(ctx, owner, respclient.Options{})
+	if err != nil {
+		return result{}, err
+	}
+	defer redis.Close()
+
+	read := func(ctx context.Context, article, _ int) error {
+		return d.readArticle(ctx, redis, fmt.Sprint(prefix, article))
+	}
+	if r := burst(ctx, articles, 1, read); r.unanswered() > 0 {
+		return result{}, fmt.Errorf("%d pages could not be cached; try again", r.unanswered())
+	}
+	if err := proc.Pause(ctx, 2*articleTTL); err != nil {
+		return result{}, err
+	}
+
+	d.db.down.Store(true)
+	defer d.db.down.Store(false)
+
+	return burst(ctx, 1, articles, func(ctx context.Context, _, round int) error {
+		return cmp.Or(read(ctx, round, 0), proc.Pause(ctx, 50*time.Millisecond))
+	}), nil
+}
+
+func (d *demo) readArticle(ctx context.Context, redis *respclient.Conn, key string) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+
+	page, err := redis.Do(ctx, resp.AppendCommandStrings(nil, "GET", key))
+	if err != nil || !page.IsNull() {
+		return cmp.Or(err, page.Err())
+	}
+
+	row, err := d.db.Link(ctx, "0")
+	if err != nil {
+		return err
+	}
+
+	reply, err := redis.Do(ctx, resp.AppendCommandStrings(nil, "SET", key, row, "PX", fmt.Sprint(articleTTL.Milliseconds())))
+	return cmp.Or(err, reply.Err())
+}
