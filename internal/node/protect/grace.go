@@ -2,11 +2,10 @@ package protect
 
 import (
 	"bytes"
-	"sync"
-	"sync/atomic"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
+	"github.com/ringcache/ringcache/internal/protocol/memcache"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
@@ -25,87 +24,25 @@ const (
 	keepUse = 1000
 )
 
-// graceState is what the rules with grace share.
-type graceState struct {
-	store  atomic.Pointer[expired.Store] // nil without such a rule; a hold uses only what it has loaded itself
-	served atomic.Uint64
-
-	mu      sync.Mutex // for changes of store; no shard is locked under it
-	stopped bool
-
-	upkeep sync.Mutex // for Fit and Close of a store
-}
-
-func (b *book) longestGrace() (ms int64) {
-	for _, r := range b.all() {
-		ms = max(ms, r.Grace.Milliseconds())
-	}
-
-	return ms
-}
-
-// openGrace makes sure of a store if a rule needs one. After a failure the next tick tries again.
-func (s *Service) openGrace() {
-	g := &s.grace
-	g.mu.Lock()
-	defer g.mu.Unlock()
-
-	longest := s.book.Load().longestGrace()
-	if longest == 0 || g.stopped {
-		return
-	}
-
-	if g.store.Load() == nil {
-		store, err := expired.Open(s.o.Engine)
-		if err != nil {
-			return
-		}
-
-		s.o.Engine.SetHeir(store) // first, so that it hears of each change of a nominee
-		g.store.Store(store)
-	}
-
-	g.store.Load().KeepFor(longest)
-}
-
-// tendGrace fits the store to the free memory, or closes it when it is no longer needed.
-func (s *Service) tendGrace(stop bool) {
-	g := &s.grace
-	g.upkeep.Lock()
-	defer g.upkeep.Unlock()
-
-	g.mu.Lock()
-	store := g.store.Load()
-	g.stopped = g.stopped || stop
-	needed := !g.stopped && s.book.Load().longestGrace() > 0
-	if store != nil && !needed {
-		g.store.Store(nil)
-		s.o.Engine.SetHeir(nil)
-	}
-	g.mu.Unlock()
-
-	switch {
-	case store == nil:
-		s.openGrace()
-	case needed:
-		store.Fit()
-	default:
-		store.Close()
-	}
-}
-
 // graceStore judges a write under a rule with grace. Locks are added, counters are numbers, and logins are
-// rewritten: none of them gets grace. Nor does a duplicate load, which looks like a login that was missed twice.
-func (d *edit) graceStore(at place, f *fill, head []byte) {
+// rewritten: none of them gets grace.
+func (d *edit) graceStore(at place, f *fill, size int, head []byte) {
 	d.rule.pace.stored(at.id, f.missed, f.at)
-	d.loaded = f.missed != 0
 
 	plain := f.alone && f.write == protection.Replaces && !f.collection && f.deadline != 0
-	if !plain || d.cut || f.overtaken || (f.existed && !f.refills) {
+	if !plain || d.cut || f.overtaken {
 		return
 	}
 
-	d.graced = !isNumber(head) && !loader.IsLease(head) && !isLaravelLogin(at.key)
+	// The most read keys are often loaded twice, and need grace most. But a login can be missed twice too, so
+	// a duplicate must have the same size, and is judged as strictly as a value that nobody has asked for.
+	rewrites := f.existed && !f.refills
+	if rewrites && (f.missed == 0 || size != d.size) {
+		return
+	}
+
+	d.loaded = f.missed != 0 && !rewrites
+	d.graced = !isNumber(memcache.Data(head)) && !loader.IsLease(head) && !isLaravelLogin(at.key)
 }
 
 // nominate comes after jitter, whose change of the deadline would end the nomination.
@@ -140,7 +77,7 @@ func (s *Service) expiredValue(store *expired.Store, r *Rule, at place, now int6
 
 // sparesWait reports whether a reader has no need to wait for a missing key.
 func (s *Service) sparesWait(q *Read, r *Rule, at place, now int64) bool {
-	if !r.pace.troubled() || !q.takesExpired() {
+	if !r.pace.troubled() || !q.takesExpired() || r.pace.lacksRow(at.id) {
 		return false
 	}
 

@@ -202,3 +202,33 @@ func TestRisingLoadTimesOfferGrace(t *testing.T) {
 		equal(t, row.Advice, "")
 	})
 }
+
+func TestADuplicateLoadCostAHotKeyItsGrace(t *testing.T) {
+	const login = "page:t:0123456789abcdef0123456789abcdef"
+	const twice = "GET K; CLIENT CAPA next=late; GET K; SET K one PX 900; SET K two PX 900"
+
+	simulate(t, grace, func(t *testing.T, c cluster) {
+		r := c.dial()
+		for _, key := range []string{"page:1", login} {
+			r.do(strings.ReplaceAll(twice, " K", " "+key))
+		}
+
+		r.stock()
+		r.outage()
+		r.want("GET page:1; GET "+login, "two; nil")
+	})
+}
+
+func TestReadersOfAProbedKeyStampededAtTheRecovery(t *testing.T) {
+	simulate(t, grace, func(t *testing.T, c cluster) {
+		r := c.dial()
+		r.stock()
+		r.outage()
+		r.want("GET page:1; SET page:1 v PX 9000; GET page:902", "nil; OK; nil")
+
+		second := c.dial()
+		second.send("GET page:902")
+		r.want("SET page:902 new PX 9000", "OK")
+		second.expect("new", 0)
+	})
+}

@@ -30,6 +30,8 @@ const (
 	// ends after keepTrouble.
 	calmFor     = 2000
 	keepTrouble = 30_000
+	// mostCaution bounds the members that widen allows for, so that large clusters recover as quickly.
+	mostCaution = 3
 	// longestRest bounds, in ms, the pause in which a member leaves the probing to others.
 	longestRest = 9000
 
@@ -79,7 +81,7 @@ func (p *pace) admits(id keyID, now int64) bool {
 	defer p.mu.Unlock()
 
 	p.age(now)
-	if at, was := p.unfilled[id]; was && p.timely > at { // the database answers, so this row is gone
+	if p.gone(id) {
 		return true
 	}
 
@@ -100,6 +102,20 @@ func (p *pace) admits(id keyID, now int64) bool {
 	return true
 }
 
+// gone reports whether a key's reload went unanswered although the database answers.
+func (p *pace) gone(id keyID) bool {
+	at, unfilled := p.unfilled[id]
+	return unfilled && p.timely > at
+}
+
+// lacksRow reports whether admits would let every reader of a key pass.
+func (p *pace) lacksRow(id keyID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	return p.gone(id)
+}
+
 func (p *pace) running(r reload) bool { return p.open[r.id] == r.at }
 
 // age draws the conclusions from the time that has passed.
@@ -115,7 +131,7 @@ func (p *pace) age(now int64) {
 	for len(p.late) > 0 && (now-p.late[0].at > lapse || len(p.late) > maxReloads) {
 		if p.running(p.late[0]) {
 			delete(p.open, p.late[0].id)
-			p.rest(lapse, now)
+			p.rest(lapse*int64(p.members()-1), now)
 		}
 		p.late = p.late[1:]
 	}
@@ -200,9 +216,9 @@ func (p *pace) count(reloads, removed int) {
 
 // rest follows a late probe. Each member has a window of one at least, which together would keep a
 // small pool busy.
-func (p *pace) rest(took, now int64) {
+func (p *pace) rest(pause, now int64) {
 	if p.troubled() && p.window < 2 {
-		p.restsUntil = now + min(took*int64(p.members()-1), longestRest)
+		p.restsUntil = now + min(pause, longestRest)
 	}
 }
 
@@ -221,7 +237,7 @@ func (p *pace) stored(id keyID, missed, now int64) {
 	delete(p.unfilled, id)
 
 	if reloaded && now-began > p.lateAfter {
-		p.rest(now-began, now)
+		p.rest((now-began)*int64(2*p.members()-1), now) // all probes together take half a connection
 	}
 	if missed == 0 || now-missed > p.lateAfter {
 		return
@@ -237,14 +253,23 @@ func (p *pace) stored(id keyID, missed, now int64) {
 	p.overload = max(p.overload-1, 0)
 	p.timely = max(p.timely, missed)
 
+	if p.troubled() {
+		p.widen(now-missed, now)
+	}
+}
+
+// widen follows a timely store in trouble. A member sees only its part of the reloads while all others widen
+// too, so in a cluster it takes longer to trust a calm, and makes smaller steps.
+func (p *pace) widen(took, now int64) {
+	caution := int64(min(max(p.members(), 1), mostCaution))
+
 	switch {
-	case !p.troubled():
-	case now-max(p.refused, p.lowered) > calmFor:
+	case now-max(p.refused, p.lowered) > caution*calmFor:
 		p.since.Store(0)
-	case 4*(now-missed) <= p.lateAfter: // far from late
+	case 4*took <= p.lateAfter: // far from late
 		p.window++
 	default:
-		p.window += 1 / p.window
+		p.window += 1 / (float64(caution) * p.window)
 	}
 }
 

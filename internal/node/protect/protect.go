@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/lww"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
@@ -96,6 +97,7 @@ func New(ctx context.Context, o Options) *Service {
 	s := &Service{o: o, ctx: ctx, seed: maphash.MakeSeed()}
 	s.sample.interval.Store(1)
 	s.edits.New = func() any { return &Edits{s: s} }
+	s.grace.opened = await.NewSignal()
 	s.openRules()
 	return s
 }
@@ -126,7 +128,7 @@ func (s *Service) Tick() {
 	s.tickSample()
 	s.tickCensus()
 	s.tickEffects()
-	s.tendGrace(false)
+	s.openGrace()
 	if s.bulk.until.Load() != 0 {
 		s.bulk.forget(s.o.Now())
 	}
@@ -157,8 +159,11 @@ func (s *Service) Stats() stats.Protect {
 		sum.Add(state.Grace)
 	}
 
+	if store := s.grace.store.Load(); store != nil {
+		st.GraceBytes = store.Bytes()
+	}
+
 	st.GraceServed = s.grace.served.Load()
-	st.GraceBytes = s.o.Engine.HeirBytes()
 	st.GraceSinceMS = sum.SinceMS
 	st.GraceOldestMS = sum.OldestMS
 	return st

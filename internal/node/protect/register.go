@@ -27,6 +27,7 @@ func (s *Service) Register(r *service.Registry) {
 	usesTopic.Handle(s.o.Members, s.answerUses)
 
 	r.Hook(service.Hooks{
+		Run:        s.runGrace,
 		Tick:       s.Tick,
 		SlotGained: s.Gained,
 		SlotLost:   s.Lost,

@@ -211,7 +211,7 @@ func (e *Edits) judge(tx *engine.Txn, d *edit, key []byte, patience *protection.
 		d.cut = true
 	}
 	if r.pace != nil && !d.reads {
-		d.graceStore(at, &f, g.Head())
+		d.graceStore(at, &f, g.Size, g.Head())
 	}
 
 	if patience != nil && !d.reads {

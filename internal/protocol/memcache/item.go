@@ -37,6 +37,9 @@ type item struct {
 // Stored returns the value under which data with client flags is stored. It may be data itself.
 func Stored(data []byte, flags uint32) []byte { return item{data: data, flags: flags}.encode() }
 
+// Data is the reverse of Stored. It also takes the beginning of a value.
+func Data(stored []byte) []byte { return decode(stored).data }
+
 func (it item) plain() bool {
 	return it.flags == 0 && it.marks == 0 && !bytes.HasPrefix(it.data, []byte(magic))
 }

@@ -110,7 +110,17 @@ func tellHeirOfFlush(s *shard, m *mutation) {
 	}
 
 	// The entries of a shard that is empty now may have gone without a mutation.
-	for i := 0; s.keys == 0 && i < len(s.slots); i++ {
+	if s.keys == 0 {
+		s.disinheritAll()
+	}
+}
+
+func (s *shard) disinheritAll() {
+	if s.e.heir.Load() == nil {
+		return
+	}
+
+	for i := range s.slots {
 		s.e.disinheritHeld(s.slotNumber(i))
 	}
 }

@@ -274,6 +274,8 @@ func (s *shard) afterSwap(a, b DB) {
 		s.beforeFlushDB(db)
 		s.afterFlushDB(db)
 	}
+
+	s.disinheritAll() // the Heir knows live keys by names that now belong to others
 }
 
 // afterBulk tells the Observer and the feeds of a change of many keys.

@@ -20,20 +20,11 @@ import (
 )
 
 const (
-	// The values get half of the free memory, within these parts of the limit as divisors.
-	leastShare = 128
-	mostShare  = 4
-	leastBytes = 64 << 10
-	// noLimit stands for the limit of an engine that has none.
-	noLimit = 16 << 30
-
 	// MaxValue is the longest value that is kept.
 	MaxValue = 1 << 20
 	// maxNominees bounds those of one slot, and so the time to insert one.
 	maxNominees  = 1 << 16
 	nomineeBytes = 4
-	// maxSweeps bounds the work of one Fit.
-	maxSweeps = 16
 
 	// A kept value follows its deadline, its epoch and its note.
 	epochAt   = 8
@@ -91,7 +82,7 @@ func Open(live *engine.Engine) (*Store, error) {
 	}
 
 	s.kept = kept
-	s.resize()
+	s.allow(leastBytes) // until Fit has booked more
 	return s, nil
 }
 
@@ -107,40 +98,6 @@ func (s *Store) Close() {
 
 // KeepFor sets for how many ms after their deadline further values are kept.
 func (s *Store) KeepFor(ms int64) { s.keepFor.Store(ms) }
-
-func (s *Store) limit() int64 {
-	if limit := s.live.MaxBytes(); limit <= engine.MaxBytesLimit {
-		return limit
-	}
-
-	return noLimit
-}
-
-func (s *Store) resize() {
-	limit := s.limit()
-	free := s.live.Unused() - s.live.Outside() + s.live.HeirBytes()
-	share := min(max(free/2, limit/leastShare), limit/mostShare)
-
-	// Beyond the arena's reach, the earlier limit stays.
-	_ = s.kept.SetMaxBytes(max(share-s.listed.Load()*nomineeBytes, share/2, leastBytes))
-}
-
-// Fit drops what is too old, yields to the live entries, and books the rest against their limit.
-func (s *Store) Fit() {
-	if flushes := s.live.Flushes(); flushes != s.flushes {
-		s.flushes = flushes
-		s.kept.Flush()
-	}
-
-	for range maxSweeps {
-		if _, more := s.kept.Sweep(); !more {
-			break
-		}
-	}
-
-	s.resize()
-	s.live.BookHeir(s.kept.MaxBytes() - s.kept.Unused() + s.listed.Load()*nomineeBytes)
-}
 
 // seek returns the place of a name among the nominees, and its hash.
 func (s *Store) seek(st *slotState, name []byte) (at int, hash uint32, found bool) {
@@ -170,6 +127,10 @@ func (s *Store) Nominate(slot uint16, db dbkey.DB, key []byte, loaded bool) {
 		hash |= 1
 	}
 
+	if n := len(st.nominees); n == cap(st.nominees) { // doubling would cost a full node hits
+		s.setNominees(st, append(slices.Grow([]uint32(nil), n+n/8+1), st.nominees...))
+	}
+
 	s.setNominees(st, slices.Insert(st.nominees, at, hash))
 }
 
@@ -188,7 +149,7 @@ func (s *Store) Claims(slot uint16, name []byte) (note byte, ok bool) {
 
 	note = byte(st.nominees[at] & 1)
 	st.nominees = slices.Delete(st.nominees, at, at+1)
-	if cap(st.nominees) > 4*(len(st.nominees)+4) {
+	if cap(st.nominees) > 2*(len(st.nominees)+4) {
 		s.setNominees(st, append([]uint32(nil), st.nominees...))
 	}
 

@@ -144,3 +144,54 @@ func hitsOfFullNode(t *testing.T, size int, grace bool) float64 {
 
 	return 100 * float64(hits) / float64(reads-keys)
 }
+
+func TestAMassExpiryAndItsReloadsKeepToTheLimit(t *testing.T) {
+	const limit = 16 << 20
+	b := newBed(t, limit)
+	value := make([]byte, 4000)
+	b.Fit()
+
+	for round := range 4 {
+		for i := range 5000 {
+			b.read(strconv.AppendInt(nil, int64(5000*(round-1)+i), 10))
+			b.load(strconv.AppendInt(nil, int64(5000*round+i), 10), value, 10, true)
+		}
+
+		if most := b.live.Ceiling() + b.kept.Ceiling(); most > limit {
+			t.Fatalf("round %d: the engines may use %d bytes of %d", round, most, limit)
+		}
+
+		b.now += 11
+		b.Fit()
+	}
+}
+
+func TestExpiredValuesYieldToLiveOnes(t *testing.T) {
+	const limit = 16 << 20
+	const keys = 3300 // four fifths of the limit
+	b := newBed(t, limit)
+	value := make([]byte, 4000)
+
+	fill := func(prefix string, ttl int64) {
+		for i := range keys {
+			key := []byte(prefix + strconv.Itoa(i))
+			b.load(key, value, ttl, true)
+			b.now += 2
+			b.read(key)
+
+			if i%100 == 0 {
+				b.Fit()
+			}
+		}
+	}
+
+	fill("old", 1)
+	if b.Bytes() < limit/5 {
+		t.Fatalf("only %d bytes are kept", b.Bytes())
+	}
+
+	fill("new", 100_000)
+	if got := b.live.Stats().ServedKeys; got != keys {
+		t.Errorf("%d of %d live keys are left", got, keys)
+	}
+}
