@@ -38,7 +38,7 @@ func (w *world) stock(a Act) bool {
 		return false
 	}
 
-	w.revoked = [graceLots]string{}
+	w.revoked.Clear()
 	eachRow(func(lot int, key string) {
 		commands := []string{"DEL K", "GET K", "SET K row EX 1"}
 		if lot == 0 {
@@ -54,7 +54,7 @@ func (w *world) stock(a Act) bool {
 	return true
 }
 
-// revoke removes a lot by DEL or DELPREFIX, or all lots by a flush.
+// revoke removes a lot by DEL or DELPREFIX, or all lots by a flush. What was not confirmed may stay.
 func (w *world) revoke(a Act) bool {
 	entry := w.entry(a.Words)
 	if entry == nil {
@@ -64,23 +64,24 @@ func (w *world) revoke(a Act) bool {
 	chosen := w.number(a.Options["lot"], 1) % graceLots
 	switch a.Options["by"] {
 	case "flush":
-		for lot := range w.revoked {
-			w.revoked[lot] = "a flush"
-		}
+		eachRow(func(_ int, key string) { w.revoked.Store(key, "a flush") })
 		return w.flush(a)
 
 	case "prefix":
-		w.revoked[chosen] = "DELPREFIX"
-		a.Words = []string{a.Words[0], lotPrefix(chosen)}
-		return w.purge(a)
-	}
+		confirmed := w.purgeThrough(entry, 0, lotPrefix(chosen))
+		eachRow(func(lot int, key string) {
+			if lot == chosen && confirmed {
+				w.revoked.Store(key, "DELPREFIX")
+			}
+		})
 
-	w.revoked[chosen] = "DEL"
-	eachRow(func(lot int, key string) {
-		if lot == chosen {
-			w.follow(entry, 0, "DEL", key)
-		}
-	})
+	default:
+		eachRow(func(lot int, key string) {
+			if lot == chosen && w.follow(entry, 0, "DEL", key).ok() {
+				w.revoked.Store(key, "DEL")
+			}
+		})
+	}
 
 	return true
 }
@@ -110,7 +111,8 @@ func (w *world) starve(a Act) bool {
 
 	for range starveRounds {
 		eachRow(func(lot int, key string) {
-			read(key, w.revoked[lot])
+			by, _ := w.revoked.LoadOrStore(key, "")
+			read(key, by.(string))
 			if lot == 0 {
 				read(key+":a", "its use as a lock")
 				read(key+":b", "its use as a counter")

@@ -22,7 +22,13 @@ func (w *world) purge(a Act) bool {
 	if entry == nil {
 		return false
 	}
-	db, request := w.number(a.Options["db"], 0), delprefix.Request{Prefix: a.Words[1]}
+
+	w.purgeThrough(entry, w.number(a.Options["db"], 0), a.Words[1])
+	return true
+}
+
+func (w *world) purgeThrough(entry *process, db int, prefix string) (confirmed bool) {
+	request := delprefix.Request{Prefix: prefix}
 	ctx, cancel := context.WithTimeout(context.Background(), purgeWait)
 	defer cancel()
 	from := time.Now()
@@ -48,7 +54,7 @@ func (w *world) purge(a Act) bool {
 			k.changes = append(k.changes, &change{what: "DELPREFIX", by: entry, from: from, to: to, sure: err == nil})
 		}
 	}
-	return true
+	return err == nil
 }
 
 // purgeAt says a deletion by prefix that enters at a machine.

@@ -60,7 +60,7 @@ type world struct {
 	started await.Signal  // a process has been opened
 	over    chan struct{} // closed at the end of the script
 
-	revoked [graceLots]string // what has removed each lot; only acts change it
+	revoked sync.Map // for keys under grace, what has removed them
 
 	mu       sync.Mutex
 	sites    []*site
