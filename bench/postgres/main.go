@@ -36,8 +36,9 @@ type options struct {
 	binary, postgres                            string
 	warm, fault, ttl, maxStale, deadline, again time.Duration
 
-	valkey string
-	full   bool
+	valkey      string
+	full        bool
+	connections int
 }
 
 func main() {
@@ -74,6 +75,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 		return err
 	})
 	f.BoolVar(&o.full, "full", false, "plain: the rows do not fit into the caches")
+	f.IntVar(&o.connections, "connections", 2, "plain: the size of the application's pool")
 	f.StringVar(&o.valkey, "valkey", "valkey-server", "plain: the server to compare with")
 	if err := f.Parse(args); err != nil {
 		return err

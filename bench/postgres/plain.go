@@ -30,7 +30,6 @@ const (
 	plainRows    = 1250
 	plainRate    = 50 // requests a second
 	plainWorkers = 16
-	plainPool    = 2
 	queryTakes   = 200 * time.Millisecond
 	slowerBy     = 7
 
@@ -40,7 +39,7 @@ const (
 
 	plainSetup = 40 * time.Second
 	plainLead  = 6 * time.Second
-	plainTail  = 30 * time.Second
+	plainTail  = 45 * time.Second
 
 	// uncached stands for the row of a request that always queries. Rows from missingFrom on do not exist.
 	uncached    = -1
@@ -65,6 +64,7 @@ type plainApp struct {
 	redis   *redis.Client
 	pool    *sql.DB
 	workers chan *redis.Conn
+	late    atomic.Int64 // loads during the event that took longer than plainCollapse
 
 	mu                                               sync.Mutex
 	reads, timely, hits, expired, direct, directGood int
@@ -242,7 +242,12 @@ func (a *plainApp) handle(ctx context.Context, cache redis.Cmdable, row int) (ti
 		return deadline, err
 	}
 
+	began := time.Now()
 	found, err := a.query(ctx, row, cost)
+	if time.Since(began) > plainCollapse && began.After(a.from) && began.Before(a.to) {
+		a.late.Add(1)
+	}
+
 	if found {
 		err = a.store(ctx, cache, row, time.Now().Add(a.ttl))
 	}
@@ -305,6 +310,7 @@ func (r *plainRun) table() *report.Table {
 		share("uncached in time", a.directGood, a.direct)
 		share("live hits", a.hits, a.reads)
 
+		t.Set(a.name, "late loads", "%d", a.late.Load())
 		t.Set(a.name, "expired values", "%d", a.expired)
 		t.Set(a.name, "the last, after the end", "%.0f s", max(a.lastExpired.Sub(r.to), 0).Seconds())
 	}

@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	plainGrace = 10 * time.Minute
+	plainCollapse = time.Second
+	plainGrace    = 10 * time.Minute
 	// A full cache has plainMemory MiB for rows of fullValue bytes, and so holds about two thirds of them.
 	plainMemory = 24
 	fullValue   = 28 << 10
@@ -37,10 +38,10 @@ type plainCache struct {
 
 func plainCaches() []plainCache {
 	const (
-		rule  = "product:* collapse=1s early=on"
 		long  = 5 * time.Second
 		short = 300 * time.Millisecond
 	)
+	rule := "product:* early=on collapse=" + plainCollapse.String()
 	grace := rule + " grace=" + plainGrace.String()
 
 	return []plainCache{
@@ -89,7 +90,8 @@ func (a *plainApp) open(ctx context.Context, cleanup *closers) error {
 	if a.pool, err = sql.Open("pgx", a.db.url()); err != nil {
 		return err
 	}
-	a.pool.SetMaxOpenConns(plainPool)
+	a.pool.SetMaxOpenConns(a.connections)
+	a.pool.SetMaxIdleConns(a.connections)
 	cleanup.add(func() { a.pool.Close() })
 
 	return proc.Poll(ctx, setupLimit, func(ctx context.Context) error { return a.redis.Set(ctx, "settings", "none", 0).Err() })
