@@ -51,6 +51,7 @@ func TestPages(t *testing.T) {
 	step("keys", browse)
 	step("delete", deletions)
 	step("database", database)
+	step("grace", grace)
 	c.whole = time.Now()
 	step("moves", moves)
 	step("incident", incident)

@@ -2,7 +2,9 @@ package web
 
 import (
 	"slices"
+	"time"
 
+	"github.com/ringcache/ringcache/internal/lab/proc"
 	"github.com/ringcache/ringcache/internal/ops/controlclient"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -44,4 +46,37 @@ func database(b tab, c *cluster) {
 	b.shows("#protections", "No rules")
 	c.shell(undo)
 	b.shows("#protections", "jitter=5%")
+}
+
+// grace sets the option, and shows the outage that it hides.
+func grace(b tab, c *cluster) {
+	plain, err := controlclient.NewClient(respclient.Options{}, c.router.Table().Addr(ring.SlotString("row")))
+	check(b.T, err)
+	defer plain.Close()
+
+	b.press("8")
+	b.change("#protections .head button", "keys", "{row}:*", "collapse", "100ms", "grace", "10m")
+	b.shows("#protections", "grace=10m")
+
+	ask := func(words ...string) { _, _ = plain.Ask(b.ctx, words...) } // a failure shows below
+
+	// Setting the rule again at the owner spares the wait until it gets there.
+	ask("RING", "PROTECT", "SET", "{row}:* collapse=100ms grace=10m")
+	keys := []string{"{row}:1", "{row}:2", "{row}:3"}
+	for _, key := range keys {
+		ask("GET", key)
+		ask("SET", key, "v", "PX", "1000")
+	}
+
+	stop := proc.Watch(b.ctx, 50*time.Millisecond, func() { ask(append([]string{"MGET"}, keys...)...) })
+	defer stop()
+
+	b.shows(".headline", "readers of {row}:* get expired values", "past its TTL")
+	b.inspect("grace")
+	b.click("#lang")
+	b.shows(".headline", "正在得到过期的值", "超出 TTL")
+	b.click("#lang")
+
+	c.on(c.nodes[0], "RING", "PROTECT", "REMOVE", "{row}:*")
+	b.until("!$('main').textContent.includes('expired values')")
 }
