@@ -10,7 +10,7 @@ type Heir interface {
 	Follows(slot uint16) bool
 	// Claims is told of an expiry, and reports whether Inherit shall follow.
 	Claims(slot uint16, name []byte) (note byte, ok bool)
-	Inherit(slot uint16, name, value []byte, deadline int64, note byte)
+	Inherit(slot uint16, name, value []byte, deadline int64, heat Heat, note byte)
 	// Changed is told of any other change, also of an attempt that has found no key.
 	Changed(slot uint16, name []byte)
 	// Forget says that any key of the slot may have changed.
@@ -70,7 +70,7 @@ func (e *Engine) heirOf(slot uint16) Heir {
 }
 
 // bequeath offers the Heir a record that expires.
-func bequeath(s *shard, m *mutation, r record) {
+func bequeath(s *shard, m *mutation, l loc, r record) {
 	h := s.e.heirOf(m.slot)
 	if h == nil {
 		return
@@ -82,8 +82,9 @@ func bequeath(s *shard, m *mutation, r record) {
 		return
 	}
 
+	heat := r.heat(s.segs[s.segOf(l)].proven, s.e.tick())
 	if value := s.value(r); value != nil { // or it is damaged
-		h.Inherit(m.slot, s.told, value, m.deadline, note)
+		h.Inherit(m.slot, s.told, value, m.deadline, heat, note)
 	}
 }
 

@@ -258,7 +258,7 @@ func (s *shard) countRemoval(m *mutation, l loc) {
 		}
 	}
 	if m.event == EventExpire {
-		bequeath(s, m, r)
+		bequeath(s, m, l, r)
 	}
 	s.removed[m.event]++
 	s.after(m, removed)

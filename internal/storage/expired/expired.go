@@ -1,8 +1,8 @@
 // Package expired owns the values that are kept beyond their TTL, for the option grace of a rule.
 //
 // They lie in an engine of their own. So no command, walk, replica or warm file can meet one, and the usual
-// policy ranks them. Only a key that was nominated is kept, and any change ends that: whatever is not
-// known of a value costs it its grace.
+// policy ranks them, by the heat that they had. Only a key that was nominated is kept, and any change ends
+// that: whatever is not known of a value costs it its grace.
 //
 // The package never decides who is served. The lock of a slot in the live engine guards that slot here,
 // and comes before the locks of the second engine. One goroutine calls Fit and Close.
@@ -167,7 +167,7 @@ func (s *Store) hold(slot uint16, db dbkey.DB) *engine.Txn {
 }
 
 // Inherit implements engine.Heir.
-func (s *Store) Inherit(slot uint16, name, value []byte, deadline int64, note byte) {
+func (s *Store) Inherit(slot uint16, name, value []byte, deadline int64, heat engine.Heat, note byte) {
 	if len(value) > MaxValue {
 		return
 	}
@@ -185,6 +185,7 @@ func (s *Store) Inherit(slot uint16, name, value []byte, deadline int64, note by
 
 	s.slots[slot].hasKept = true
 	_ = tx.Set(key, *buf, deadline+s.keepFor.Load()) // without room it is simply gone
+	tx.Warm(key, heat)
 }
 
 // Changed implements engine.Heir.

@@ -195,3 +195,29 @@ func TestExpiredValuesYieldToLiveOnes(t *testing.T) {
 		t.Errorf("%d of %d live keys are left", got, keys)
 	}
 }
+
+func TestAValueLostItsRankWhenItExpired(t *testing.T) {
+	b := newBed(t, 8<<20)
+	value := make([]byte, 1000)
+	b.KeepFor(1e8)
+	b.Fit()
+
+	// Twice as many as there is room for. Only the first is read while it lives.
+	for i := range 1000 {
+		key := strconv.AppendInt(nil, int64(i), 10)
+		b.load(key, value, 10_000, true)
+		for reads := 0; i == 0 && reads < 3; reads++ {
+			b.now += 2000
+			b.read(key)
+		}
+
+		b.now += 10_001
+		b.read(key)
+	}
+
+	_, hot := b.read([]byte("0"))
+	_, cold := b.read([]byte("1"))
+	if !hot || cold {
+		t.Errorf("the value that was read is kept: %v; its neighbour: %v", hot, cold)
+	}
+}
