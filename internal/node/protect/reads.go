@@ -68,7 +68,7 @@ func (s *Service) Hold(q *Read, tx *engine.Txn, patience func() *protection.Pati
 		case until == 0:
 			continue
 		case q.waiter != nil:
-			if now >= q.waiter.until {
+			if now >= q.waiter.until.Load() {
 				return false
 			}
 			s.enqueue(q.waiter, at, now, until)

@@ -36,13 +36,13 @@ type waiter struct {
 	size    int
 	tracked bool
 	yields  bool   // it is not one of manyReaders
-	until   int64  // it has waited for as long as its rule allows
 	came    uint64 // its order among the moments
 	told    protection.Wait
 	overdue int64 // see makeWay; it belongs to the session, and is 0 once it is used
 
 	ticket  atomic.Pointer[ticket]
 	hurried atomic.Bool
+	until   atomic.Int64 // it has waited for as long as its rule, or makeWay, allows
 }
 
 // ticket is a waiter's place in the queue of one load. Whoever takes it resumes the waiter.
@@ -93,7 +93,8 @@ func (s *Service) park(q *Read, told protection.Wait, until int64) *waiter {
 	if !s.waiting.admit(size) {
 		return nil
 	}
-	w := &waiter{s: s, session: q.Session, proto: q.W.Proto, limit: q.W.Limit, size: size, tracked: q.Session.Tracks(), until: until}
+	w := &waiter{s: s, session: q.Session, proto: q.W.Proto, limit: q.W.Limit, size: size, tracked: q.Session.Tracks()}
+	w.until.Store(until)
 	w.came = s.order.Add(1)
 	w.told = told
 	w.read = Read{Caller: q.Caller, Cmd: q.Cmd, DB: q.DB, Patience: q.Patience, waiter: w}
@@ -108,7 +109,7 @@ func (s *Service) park(q *Read, told protection.Wait, until int64) *waiter {
 // enqueue lets a waiter wait for a key, until the given time at most.
 func (s *Service) enqueue(w *waiter, at place, now, until int64) {
 	t := &ticket{w: w}
-	t.timer = time.AfterFunc(time.Duration(min(until, w.until)-now)*time.Millisecond, func() {
+	t.timer = time.AfterFunc(time.Duration(min(until, w.until.Load())-now)*time.Millisecond, func() {
 		if !t.taken.Swap(true) {
 			s.resume([]*waiter{w}, protection.Late)
 		}
@@ -144,6 +145,7 @@ func makeWay(session *server.Session, miss uint64, now int64) {
 			return
 		}
 		if t := w.ticket.Load(); t != nil && t.timer.Stop() {
+			w.until.Store(min(w.until.Load(), w.overdue)) // also if letOneGo takes the ticket, and it waits anew
 			t.timer.Reset(millis(max(w.overdue-now, 1)))
 			w.overdue = 0
 		}
