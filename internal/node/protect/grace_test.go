@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -230,5 +231,41 @@ func TestReadersOfAProbedKeyStampededAtTheRecovery(t *testing.T) {
 		second.send("GET page:902")
 		r.want("SET page:902 new PX 9000", "OK")
 		second.expect("new", 0)
+	})
+}
+
+func TestDeletesHoldWhileGraceComesAndGoes(t *testing.T) {
+	const rule = "page:* collapse=10ms"
+
+	simulate(t, rule, func(t *testing.T, c cluster) {
+		var wg sync.WaitGroup
+		for client := range 4 {
+			r := c.dial()
+			wg.Go(func() { // ends after its rounds
+				for round := range 30 {
+					key := fmt.Sprint("page:", 100*client+round)
+					r.do("GET " + key + "; SET " + key + " old PX 5")
+					pass(25 * ms)
+					r.do("GET " + key)
+					pass(25 * ms)
+
+					if got := r.do("GET " + key + "; DEL " + key + "; GET " + key); !strings.HasSuffix(got, "nil") {
+						t.Errorf("%s around its delete: %s", key, got)
+					}
+				}
+			})
+		}
+
+		admin := c.dial()
+		for _, removal := range []string{"FLUSHALL", "FLUSHDB", "DELPREFIX page:1"} {
+			c.order("SET", rule+" grace=1m")
+			pass(300 * ms)
+			admin.do(removal)
+			c.order("SET", rule)
+			pass(200 * ms)
+		}
+
+		wg.Wait()
+		equal(t, strings.Contains(admin.do("INFO protect"), "grace_served:0\r\n"), "false")
 	})
 }
