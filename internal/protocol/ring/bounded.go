@@ -17,11 +17,20 @@ type ring struct {
 	name   string
 	tokens int
 	bound  uint64 // in weightUnits of the fair share; 0 is no bound
+	memo   *memo  // may be nil
 }
 
 func (r *ring) Name() string { return r.name }
 
 func (r *ring) Place(nodes []Node, t *Table) {
+	if r.memo != nil {
+		r.memo.place(nodes, t, r.compute)
+	} else {
+		r.compute(nodes, t)
+	}
+}
+
+func (r *ring) compute(nodes []Node, t *Table) {
 	newCircle(nodes, r.tokens).place(t, r.bound, -1)
 }
 

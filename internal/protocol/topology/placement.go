@@ -198,6 +198,17 @@ func (v *View) placeSlots() error {
 	if err := v.assign(&r, &v.owners); err != nil {
 		return err
 	}
+
+	runs := 1
+	for s := 1; s < ring.Slots; s++ {
+		if v.owners[s] != v.owners[s-1] {
+			runs++
+		}
+	}
+	if runs > 1 { // thousands in a large cluster
+		v.ranges = make([]OwnedRange, 0, runs)
+	}
+
 	v.counts = make([]int, len(v.members))
 	for s, i := range v.owners {
 		if i == ring.NoOwner {

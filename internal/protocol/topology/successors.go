@@ -2,6 +2,8 @@ package topology
 
 import (
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"github.com/zeebo/xxh3"
 
@@ -50,25 +52,74 @@ func (v *View) Successors(dst []int, slot uint16, n int) []int {
 	return dst
 }
 
+// singleOwners is for how many owners the successors are computed one by one. A node needs those of few.
+// Whoever wants more is likely to want all, and those are cheaper together.
+const singleOwners = 8
+
+// successorTable is filled owner by owner.
+type successorTable struct {
+	known []atomic.Bool // by member: next has its slots, which are never written again
+
+	mu     sync.Mutex
+	next   *ring.Table // member indexes
+	single int         // owners that were computed one by one
+}
+
 // Successor returns the index of the member that owns the slot when its
-// present owner is gone, or -1. The first call of a View computes the table
-// for all slots, at the cost of one placement per owner.
+// present owner is gone, or -1. The first call for each owner costs a placement.
 func (v *View) Successor(slot uint16) int {
-	if v.Owner(slot) < 0 {
+	owner := v.Owner(slot)
+	if owner < 0 {
 		return -1
 	}
-	v.successorsOnce.Do(v.computeSuccessors)
-	if v.successors[slot] == ring.NoOwner {
-		return -1
+	if !v.successors.known[owner].Load() {
+		v.PrepareSuccessors(owner)
 	}
-	return int(v.successors[slot])
+	if next := v.successors.next[slot]; next != ring.NoOwner {
+		return int(next)
+	}
+
+	return -1
+}
+
+// PrepareSuccessors makes Successor quick for the slots of a member.
+func (v *View) PrepareSuccessors(owner int) {
+	t := &v.successors
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if t.known[owner].Load() || v.counts[owner] == 0 {
+		return
+	}
+	if t.next == nil {
+		t.next = new(ring.Table)
+	}
+
+	var found ring.Table
+	all := t.single == singleOwners
+	t.single++
+	if all {
+		v.computeSuccessors(&found)
+	} else if v.assign(new(v.newRoster(owner)), &found) != nil {
+		found.Clear()
+	}
+
+	fresh := func(member int) bool { return member == owner || (all && !t.known[member].Load()) }
+	for _, r := range v.ranges {
+		if fresh(r.Owner) {
+			copy(t.next[r.First:r.Last+1], found[r.First:])
+		}
+	}
+	for member := range t.known {
+		if fresh(member) {
+			t.known[member].Store(true)
+		}
+	}
 }
 
 // computeSuccessors asks for each slot who owns it without its owner.
-func (v *View) computeSuccessors() {
-	next := new(ring.Table)
+func (v *View) computeSuccessors(next *ring.Table) {
 	next.Clear()
-	v.successors = next
 	r := v.newRoster(-1)
 	for k := range r.sets() {
 		l, err := v.lay(&r, k)

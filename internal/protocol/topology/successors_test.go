@@ -122,3 +122,27 @@ func TestNoOwnerIsFirstOrLastMentionedAsACopy(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
+
+// Members ask for different owners, and must find the same holders.
+func TestSuccessorsAreTheSameOneByOneAndTogether(t *testing.T) {
+	var members []Member
+	for i := range byte(singleOwners + 4) {
+		members = append(members, Member{ID: NodeID{i + 1}, Host: "h", Port: 7001 + uint16(i), State: Active, Weight: 1, Boot: 1, Sequence: 1})
+	}
+	members[2].State = Warming
+	members[2].Progress = 0.5
+
+	pins := []ring.Pin{{Slot: 0, Node: members[0].ID.String()}, {Slot: 0, Node: members[1].ID.String()}}
+	v, err := NewView(Params{}, nil, members, pins)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var together ring.Table
+	v.computeSuccessors(&together)
+	for slot, want := range together {
+		if got := v.Successor(uint16(slot)); got != int(want) {
+			t.Fatalf("slot %d has the successor %d, want %d", slot, got, want)
+		}
+	}
+}

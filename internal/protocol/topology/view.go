@@ -5,8 +5,8 @@
 // decide who is alive.
 //
 // A View is immutable and safe for concurrent use. Only its table of successors is
-// computed on first use, because that costs one placement per owner and most views are
-// replaced before anybody asks.
+// computed on first use, because that costs one placement per owner and a node needs
+// those of few owners.
 package topology
 
 import (
@@ -14,7 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
+	"sync/atomic"
 
 	"github.com/zeebo/xxh3"
 
@@ -69,8 +69,7 @@ type View struct {
 
 	place ring.Placement
 
-	successorsOnce sync.Once
-	successors     *ring.Table // member indexes; set by successorsOnce
+	successors successorTable
 }
 
 // NewView copies and sorts members and pins, and places the slots.
@@ -92,6 +91,7 @@ func NewView(p Params, place ring.Placement, members []Member, pins []ring.Pin) 
 		return nil, fmt.Errorf("%w: view: %w", errs.ErrConfig, fault)
 	}
 	v.encoding = appendView(nil, v.params, v.members, v.pins)
+	v.successors.known = make([]atomic.Bool, len(v.members))
 	v.hash = xxh3.Hash(v.encoding)
 	for i := range v.members {
 		v.epoch = max(v.epoch, Epoch(v.members[i].Sequence))
