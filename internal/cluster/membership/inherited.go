@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -14,10 +15,31 @@ import (
 // readPause keeps a socket whose reads fail from taking a whole processor.
 const readPause = 10 * time.Millisecond
 
-// Sockets are a gossip port that is open already, because the previous process has passed it on.
+// packetRoom is the receive buffer that memberlist asks for.
+const packetRoom = 2 << 20
+
+// Sockets are an open gossip port, such as one that the previous process has passed on.
 type Sockets struct {
 	Streams net.Listener
 	Packets net.PacketConn // nil with Options.TCPOnly
+}
+
+// openSockets opens a gossip port. memberlist's own transport would allocate 64 KiB for each packet, which is
+// half of all that a node allocates while a large cluster starts.
+func openSockets(bind netip.AddrPort) (*Sockets, error) {
+	streams, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(bind))
+	if err != nil {
+		return nil, err
+	}
+
+	bind = netip.AddrPortFrom(bind.Addr(), streams.Addr().(*net.TCPAddr).AddrPort().Port())
+	packets, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(bind))
+	if err != nil {
+		return nil, errors.Join(err, streams.Close())
+	}
+	_ = packets.SetReadBuffer(packetRoom) // the system's default does too, but loses more of a burst
+
+	return &Sockets{Streams: streams, Packets: packets}, nil
 }
 
 // inherit makes the transport use open sockets, which memberlist's own transport cannot do.

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	contactTimeout  = 3 * time.Second
+	contactTimeout  = 5 * time.Second
 	maxContacts     = 8                      // at a time
 	stragglerWait   = 500 * time.Millisecond // for the other seeds, once one is joined
 	secondLookAfter = 300 * time.Millisecond // between the two exchanges of a rejoin

@@ -77,16 +77,33 @@ func (t *transport) listen(o *Options, logger *log.Logger) error {
 	}
 	bind, _ := netip.ParseAddrPort(o.Bind) // checked by withDefaults
 	for attempt := 1; ; attempt++ {
-		both, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{
-			BindAddrs: []string{bind.Addr().String()}, BindPort: int(bind.Port()), Logger: logger})
-		if err == nil {
-			t.Transport, t.port = both, both.GetAutoBindPort()
-		}
+		err := t.open(bind, o.Advertise, logger)
 		// For port 0 the kernel picks a free TCP port, which may be taken for UDP.
 		if err == nil || bind.Port() != 0 || attempt == 10 {
 			return err
 		}
 	}
+}
+
+// open listens for streams and packets.
+func (t *transport) open(bind netip.AddrPort, advertise string, logger *log.Logger) error {
+	if advertise != "" || !bind.Addr().IsUnspecified() {
+		sockets, err := openSockets(bind)
+		if err == nil {
+			t.inherit(sockets, logger)
+		}
+		return err
+	}
+
+	// Only memberlist's own transport can choose among the machine's addresses.
+	both, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{
+		BindAddrs: []string{bind.Addr().String()}, BindPort: int(bind.Port()), Logger: logger})
+	if err == nil {
+		t.Transport = both
+		t.port = both.GetAutoBindPort()
+	}
+
+	return err
 }
 
 // relayStreams passes accepted streams on. After Shutdown has begun it still takes
