@@ -55,6 +55,9 @@ func (p *Proposal) Plan(nodes []Node, all *SlotContents) Plan {
 	planDrains(&out, p.view, nodes)
 	planCurves(&out, p, all)
 	planOrigin(&out, nodes, moving)
+	if p.view.Len() > v.Len() {
+		out.Notes = append(out.Notes, sizeNotes(p.view)...)
+	}
 	for _, addr := range all.Lacking {
 		out.Warnings = append(out.Warnings, addr+" does not answer: what it holds is not counted")
 	}
@@ -286,4 +289,25 @@ func planOrigin(out *Plan, nodes []Node, moving map[topology.NodeID]int64) {
 		o.Expected = min(o.Expected, o.Now+o.HitsPerSecond)
 	}
 	o.Worst = max(o.Worst, o.Expected)
+}
+
+const (
+	// longTable is the number of ranges from which a plan advises fewTokens: about 300 KB of CLUSTER SLOTS.
+	longTable = 3000
+	fewTokens = 32
+	// largeCluster is the number of members beyond which a plan advises several clusters.
+	largeCluster = 50
+)
+
+// sizeNotes advises on a cluster that has grown to a View.
+func sizeNotes(v *topology.View) (notes []string) {
+	if p := v.Params(); p.Placement == ring.NameRing && p.Tokens >= 2*fewTokens && len(v.Ranges()) >= longTable {
+		notes = append(notes, fmt.Sprintf("clients will read %d slot ranges at each refresh; a new cluster with tokens: %d has far fewer, "+
+			"but moves more keys in a join; see `ringcache placement --nodes %d --tokens %[2]d`", len(v.Ranges()), fewTokens, v.Len()))
+	}
+	if v.Len() > largeCluster {
+		notes = append(notes, fmt.Sprintf("every member takes part in each change; beyond %d nodes, consider several clusters", largeCluster))
+	}
+
+	return notes
 }

@@ -1,6 +1,7 @@
 package controlapi
 
 import (
+	"strconv"
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -75,6 +76,26 @@ func TestPlanWithoutLimits(t *testing.T) {
 		planTime(&p, nodes)
 		if p.DurationMS != want || !p.Adaptive {
 			t.Errorf("%d takers: %d ms, want %d; adaptive: %v", taker+1, p.DurationMS, want, p.Adaptive)
+		}
+	}
+}
+
+func TestPlanAdvisesBySize(t *testing.T) {
+	for _, c := range []struct{ nodes, tokens, notes int }{{12, 160, 0}, {24, 160, 1}, {48, 32, 0}, {60, 32, 1}, {60, 160, 2}} {
+		place := func(members []topology.Member) (*topology.View, error) {
+			return topology.NewView(topology.Params{Tokens: c.tokens}, nil, members, nil)
+		}
+		v, err := place([]topology.Member{{ID: topology.NodeID{1}, Host: "h", Port: 7001, State: topology.Active, Weight: 1, Boot: 1, Sequence: 1}})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		p, err := Planner{View: v, Place: place}.Propose([]string{"ADD", "COUNT", strconv.Itoa(c.nodes - 1)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if notes := p.Plan(nil, new(SlotContents)).Notes; len(notes) != c.notes {
+			t.Errorf("%+v: %q", c, notes)
 		}
 	}
 }

@@ -262,7 +262,7 @@ type Plan struct {
 	Nodes      []PlanNode `json:"nodes"`
 	Origin     Origin     `json:"origin"`
 	Warnings   []string   `json:"warnings"`
-	Notes      []string   `json:"notes"` // where weights come from, and how long planned ones last
+	Notes      []string   `json:"notes"` // where weights come from, how long planned ones last, and advice by size
 }
 
 // Move is what one node gives to another.
