@@ -27,11 +27,18 @@ func (h *handovers) compare(from topology.NodeID, encoded []byte) {
 	}
 	h.catchUp(from, encoded, members)
 	theirs := make(map[topology.NodeID]bool, len(members))
+	starting := 0
 	for i := range members {
 		theirs[members[i].ID] = true
-		if _, known := own.Index(members[i].ID); !known {
+		if members[i].State == topology.Joining {
+			starting++
+		}
+		if _, known := own.Index(members[i].ID); !known && !h.n.hasNewsOf(members[i].ID) {
 			h.n.meet(members[i].Addr())
 		}
+	}
+	if starting > fewStarting { // the peer is gathering news, so whom it lacks is no sign of a death
+		return
 	}
 	for _, m := range own.Members() {
 		if !theirs[m.ID] && m.ID != h.n.id {
@@ -47,7 +54,7 @@ const (
 	// differsFor is longer than news are on their way in the largest cluster: there
 	// thousands answer one node, and few of them may come back to it.
 	differsFor = 2 * time.Second
-	differsGap = time.Second // without such a question for so long, it is over
+	differsGap = 3 * time.Second // without such a question for so long, it is over; a slow asker pauses for two
 )
 
 // difference is since when a member asks by a View with other entries than this node's.

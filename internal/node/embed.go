@@ -221,9 +221,10 @@ func (n *Node) installRoutes(p *published) {
 	if n.router == nil {
 		return
 	}
-	var runs []respclient.Owned
+	addrs := peerAddrs(p.view)
+	runs := make([]respclient.Owned, 0, len(p.view.Ranges()))
 	for _, r := range p.view.Ranges() {
-		runs = append(runs, respclient.Owned{First: r.First, Last: r.Last, Addr: p.view.Member(r.Owner).Addr()})
+		runs = append(runs, respclient.Owned{First: r.First, Last: r.Last, Addr: addrs[r.Owner]})
 	}
 	if err := n.router.Install(runs); err != nil {
 		n.log.Warn("routes of the new view", "error", err)

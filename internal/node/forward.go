@@ -103,6 +103,9 @@ func wait(ctx context.Context, s Session, changed <-chan struct{}) bool {
 func (n *Node) forward(r *request, p *published) bool {
 	ctx, cmd, args, slot, w := r.ctx, r.cmd, r.args, r.slot, r.w
 	servers := p.servers(slot)
+	if n.barrier.Stepping() {
+		servers = p.withStandIn(servers, slot)
+	}
 	if len(servers) == 0 {
 		return false
 	}

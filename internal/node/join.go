@@ -15,8 +15,12 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
-// joinInfoWait limits a joining node's question to the owners.
-const joinInfoWait = time.Second
+const (
+	// joinInfoWait is how long a joining node waits for all owners, and joinInfoLimit for enough of them.
+	// Steps are taken by one node at a time, so a slow start of dozens must not pass for a cluster with content.
+	joinInfoWait  = time.Second
+	joinInfoLimit = 10 * time.Second
+)
 
 func (n *Node) newStepper() *rebalance.Stepper {
 	o := &n.o
@@ -68,38 +72,65 @@ func (n *Node) awaitShare(ctx context.Context) {
 
 // firstProgress asks the owners where this node's join begins. If they still hold the place of
 // its previous process (see keepPlace), it goes on from there. If none has a key, it is complete
-// at once; an owner that does not answer may have keys.
+// at once. Keys are spread over all owners, so a majority speaks for those that do not answer.
 func (n *Node) firstProgress(ctx context.Context) float64 {
-	ctx, cancel := context.WithTimeout(ctx, joinInfoWait)
-	defer cancel()
-	owners := slices.DeleteFunc(slices.Clone(n.View().Members()), func(m topology.Member) bool { return m.ID == n.id || m.Presence() == 0 })
-	answers := make([]resp.Value, len(owners))
 	var wg sync.WaitGroup
-	for i, m := range owners {
+	defer wg.Wait()
+	ctx, cancel := context.WithTimeout(ctx, joinInfoLimit)
+	defer cancel()
+
+	owners := slices.DeleteFunc(slices.Clone(n.View().Members()), func(m topology.Member) bool { return m.ID == n.id || m.Presence() == 0 })
+	answers := make(chan resp.Value, len(owners))
+	for _, m := range owners {
 		wg.Go(func() { // ends with ctx
-			answers[i], _ = n.conns.Lane(peer.Control).Do(ctx, m.Addr(), resp.AppendCommandStrings(nil, "RC.STANDING"))
+			a, _ := n.conns.Lane(peer.Control).Do(ctx, m.Addr(), resp.AppendCommandStrings(nil, "RC.STANDING"))
+			answers <- a
 		})
 	}
-	wg.Wait()
-	keys, place, silent := int64(0), 0.0, 0
-	for _, a := range answers {
-		if len(a.Elems) < 2 {
-			silent++
-			continue
-		}
-		keys += a.Elems[0].Int
-		if p, err := strconv.ParseFloat(a.Elems[1].Text(), 64); err == nil && p <= 1 {
-			place = max(place, p)
+
+	said := ownersWord{owners: len(owners)}
+	overdue := time.After(joinInfoWait)
+	for left := len(owners); left > 0 && (overdue != nil || !said.decides()); {
+		select {
+		case a := <-answers:
+			said.add(a)
+			left--
+		case <-overdue:
+			overdue = nil
 		}
 	}
+
 	switch {
-	case place > 0:
-		return place
-	case keys == 0 && silent == 0:
+	case said.place > 0:
+		return said.place
+	case said.keys == 0 && said.decides():
 		return 1
 	}
-	n.log.Info("joining step by step: the owners have content", "steps", n.o.JoinSteps, "owners", len(owners), "silent", silent)
+	n.log.Info("joining step by step: the owners have content", "steps", n.o.JoinSteps, "owners", len(owners), "silent", len(owners)-said.answers)
 	return 0
+}
+
+// ownersWord adds up the answers to RC.STANDING.
+type ownersWord struct {
+	owners, answers int
+	keys            int64
+	place           float64
+}
+
+func (w *ownersWord) add(a resp.Value) {
+	if len(a.Elems) < 2 {
+		return
+	}
+
+	w.answers++
+	w.keys += a.Elems[0].Int
+	if p, err := strconv.ParseFloat(a.Elems[1].Text(), 64); err == nil && p <= 1 {
+		w.place = max(w.place, p)
+	}
+}
+
+func (w *ownersWord) decides() bool {
+	return w.keys > 0 || w.place > 0 || w.answers == w.owners || 2*w.answers > w.owners
 }
 
 // joinInfo answers RC.STANDING: how many keys this node serves, and the asker's presence in its View.

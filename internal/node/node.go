@@ -144,6 +144,7 @@ func Open(o Options) (*Node, error) {
 		if n.place, err = n.o.params().NewPlacement(); err != nil {
 			return nil, err
 		}
+		n.place = ring.Remembering(n.place)
 	}
 	n.o.Engine.Now, n.o.Engine.Lease = n.clock.Millis, loader.IsLease
 	if n.o.KeepsCopies() && n.o.Replicas > 0 {

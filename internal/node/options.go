@@ -31,6 +31,10 @@ const (
 	// newsWait is how long news of members are gathered before they make a View:
 	// when a cluster starts they come in bursts, and each View costs a placement.
 	newsWait = 3 * time.Millisecond
+	// newsWaitEach is that time for each starting member beyond fewStarting, up to newsWaitMax.
+	newsWaitEach = 50 * time.Millisecond
+	fewStarting  = 4
+	newsWaitMax  = time.Second
 	// restartHold is how long a restarted member keeps its place in the View
 	// while it is on its way to become active again.
 	restartHold = 2 * time.Second

@@ -35,8 +35,9 @@ type copies struct {
 	streams  *replica.Streams
 	receiver *replica.Receiver
 
-	reads  copyReads
-	routed *published // whose routes have copies; for copyLoop only
+	reads   copyReads
+	routed  *published  // whose routes have copies; for copyLoop only
+	routing atomic.Bool // an embedded call has used the router; a server never does
 
 	waiting  atomic.Int64    // clients in WAIT
 	waits    context.Context // of WAIT: ends before the node does
@@ -113,7 +114,7 @@ func (c *copies) close() {
 }
 
 func (c *copies) sendCopies(ctx context.Context, to handoff.Peer, addr string, b *replica.Batch) (replica.Ack, error) {
-	v, err := c.n.conns.CallAt(ctx, peer.Copies, to.ID, addr, b.Command(to.ID, c.n.boot))
+	v, err := c.n.conns.Insist(ctx, peer.Copies, to.ID, addr, b.Command(to.ID, c.n.boot))
 	if err != nil {
 		return replica.Ack{}, err
 	}
@@ -241,6 +242,10 @@ func (c *copies) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
 // ownerOrCopy asks the router, and answers from the copies that are here if the owner is
 // gone, or has been silent for long and does not answer within a half of the deadline.
 func (n *Node) ownerOrCopy(ctx context.Context, cmd *command.Command, args [][]byte) (resp.Value, error) {
+	if !n.copies.routing.Load() && !n.copies.routing.Swap(true) {
+		n.copies.installCopies(n.pub.Load())
+	}
+
 	slot, keys := exec.SlotOf(cmd, args)
 	all := n.barrier.Copies()
 	if _, here := all.Of(slot); keys != exec.OneSlot || !here || !readOnly(cmd, args) {
@@ -274,15 +279,12 @@ func parseReply(b []byte) (resp.Value, error) {
 }
 
 // installCopies gives the router the table of a View with the places of copies.
-// Those here are not among them: see ownerOrCopy.
+// Those here are not among them: see ownerOrCopy. It costs a placement for each member.
 func (c *copies) installCopies(p *published) {
-	if c.n.router == nil || c.n.o.Replicas == 0 {
+	if !c.routing.Load() || c.n.o.Replicas == 0 {
 		return
 	}
-	addrs := make([]string, p.view.Len())
-	for i := range addrs {
-		addrs[i] = p.view.Member(i).Addr()
-	}
+	addrs := peerAddrs(p.view)
 	var runs []respclient.Owned
 	for _, r := range p.view.Ranges() {
 		for slot := int(r.First); slot <= int(r.Last); slot++ {

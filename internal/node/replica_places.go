@@ -19,10 +19,14 @@ const (
 	// copyGather is how long changes of bits and Views gather before the places of
 	// copies follow them.
 	copyGather = 10 * time.Millisecond
+	// copyGatherEach is that time for each member of a large cluster, where a View brings as many changes.
+	copyGatherEach = time.Millisecond
 	// interimEvery is how often the places are looked at while copies are on their way to other holders.
 	interimEvery = 100 * time.Millisecond
 	// unfedAfter is after how many ms of silence an owner is taken to have given its stream up.
 	unfedAfter = 10_000
+	// unfedEvery is how often that is looked for.
+	unfedEvery = 5 * time.Second
 	// successorsStall is how long a leaving holder waits while no slot gets complete copies elsewhere.
 	successorsStall = 15 * time.Second
 )
@@ -38,42 +42,59 @@ func (c *copies) copyLoop() {
 			c.installCopies(p)
 		}
 
-		displaced := c.displaceCopies(p)
+		fed := c.displaceCopies(p)
 		if c.planCopies(p) {
 			await.Within(c.n.ctx, interimEvery, changed)
-		} else if displaced {
-			await.Within(c.n.ctx, time.Second, changed)
 		} else {
-			await.Receive(c.n.ctx, changed)
+			c.awaitChange(p, changed, fed)
 		}
 
-		if !await.Sleep(c.n.ctx, copyGather) {
+		if !await.Sleep(c.n.ctx, max(copyGather, time.Duration(p.view.Len())*copyGatherEach)) {
 			return
 		}
 	}
 }
 
-// displaceCopies drops the copies of slots whose successor this node is not any more. A steady owner
-// ends them itself once their new holder is complete; the result says that some wait for that.
-func (c *copies) displaceCopies(p *published) (waiting bool) {
-	if c.receiver.Figures().Slots == 0 {
-		return false
+// awaitChange looks meanwhile whether the owners of copies still feed them.
+func (c *copies) awaitChange(p *published, changed <-chan struct{}, fed bool) {
+	for fed {
+		select {
+		case <-time.After(await.ToAlignedTick(unfedEvery)):
+			fed = c.displaceCopies(p)
+		case <-changed:
+			return
+		case <-c.n.ctx.Done():
+			return
+		}
 	}
 
-	p.view.Successor(0) // computed before locks are taken
+	await.Receive(c.n.ctx, changed)
+}
+
+// displaceCopies drops the copies of slots whose successor this node is not any more. A steady owner
+// ends them itself once their new holder is complete; the result says that some may wait for that.
+func (c *copies) displaceCopies(p *published) (waiting bool) {
 	lately := c.n.eng.Now() - unfedAfter
 	suspects := p.suspects() // a silent owner may be dead, and its copies needed
 
+	// The successors of each owner cost a placement, so only those are computed that matter, and before locks are taken.
+	unfed := map[topology.NodeID]bool{}
+	for _, of := range c.n.barrier.Copies().Senders() {
+		if p.features.Of(of.ID).Has(feature.SteadyCopies) && (suspects || c.receiver.HeardSince(of.ID, lately)) {
+			waiting = true
+		} else if i, member := p.view.Index(of.ID); member {
+			unfed[of.ID] = true
+			p.view.PrepareSuccessors(i)
+		}
+	}
+	if len(unfed) == 0 {
+		return waiting
+	}
+
 	c.n.barrier.DisplaceCopies(func(slot uint16, of handoff.Peer) bool {
 		var room [topology.MaxReplicas]int
-		if slices.ContainsFunc(p.view.Successors(room[:0], slot, topology.MaxReplicas), p.isSelf) {
-			return true
-		}
 
-		fed := p.features.Of(of.ID).Has(feature.SteadyCopies) && (suspects || c.receiver.HeardSince(of.ID, lately))
-		waiting = waiting || fed
-
-		return fed
+		return !unfed[of.ID] || slices.ContainsFunc(p.view.Successors(room[:0], slot, topology.MaxReplicas), p.isSelf)
 	})
 
 	return waiting
@@ -86,8 +107,6 @@ func (c *copies) planCopies(p *published) (again bool) {
 	}
 
 	v := p.view
-	v.Successor(0) // computed before locks are taken
-
 	served := c.n.barrier.Served()
 	placement := replica.Placement{Self: -1, Serving: served.Has, Want: c.n.o.Replicas, Owner: v.Owner}
 	placement.Holders = func(slot uint16, room []int) []int { return v.Successors(room, slot, c.n.o.Replicas) }
@@ -101,6 +120,7 @@ func (c *copies) planCopies(p *published) (again bool) {
 		})
 		if p.isSelf(i) {
 			placement.Self = i
+			v.PrepareSuccessors(i) // before locks are taken
 		}
 	}
 

@@ -92,6 +92,15 @@ func (p *published) servers(slot uint16) []topology.Member {
 	return out
 }
 
+// withStandIn adds the member that serves a slot while this node is away. A node that stood still has no View of that time.
+func (p *published) withStandIn(servers []topology.Member, slot uint16) []topology.Member {
+	if i := p.view.Successor(slot); i >= 0 && !slices.Contains(servers, *p.view.Member(i)) {
+		return append(servers, *p.view.Member(i))
+	}
+
+	return servers
+}
+
 // viewWriter is the state of rebuild, the only function that replaces a node's View.
 type viewWriter struct {
 	latest atomic.Pointer[membership.Snapshot]
@@ -112,16 +121,16 @@ func (n *Node) viewLoop() {
 	t := time.NewTimer(time.Hour)
 	t.Stop()
 	defer t.Stop()
-	gathering := false
+	var due time.Time // of the View for which news are gathering
 	for {
 		select {
 		case <-n.views.news:
-			if !gathering {
-				gathering = true
-				t.Reset(newsWait)
+			if at := time.Now().Add(n.gatherTime()); due.IsZero() || at.Before(due) {
+				due = at
+				t.Reset(time.Until(due))
 			}
 		case <-t.C:
-			gathering = false
+			due = time.Time{}
 			if next := n.rebuild(); next > 0 {
 				t.Reset(next)
 			}
@@ -129,6 +138,43 @@ func (n *Node) viewLoop() {
 			return
 		}
 	}
+}
+
+// gatherTime is how long the latest news may wait for more. While many members start, each is about to announce
+// its slots, and every View in between would have this node ask all members in vain.
+func (n *Node) gatherTime() time.Duration {
+	snap := n.views.latest.Load()
+	v := n.View()
+	if snap == nil || v.Len() == 1 {
+		return newsWait
+	}
+
+	starting := 0
+	staying := 0
+	for _, p := range snap.Members {
+		i, known := v.Index(p.ID)
+		if p.Health == membership.Dead {
+			continue
+		}
+		if known && v.Member(i).Boot == p.Boot {
+			staying++
+		}
+		if !known || v.Member(i).State == topology.Joining {
+			starting++
+		}
+	}
+	if staying < v.Len() { // nobody serves the slots of a member that has ended
+		return newsWait
+	}
+
+	return min(max(time.Duration(starting-fewStarting)*newsWaitEach, newsWait), newsWaitMax)
+}
+
+// hasNewsOf tells whether the next View will have a member.
+func (n *Node) hasNewsOf(id topology.NodeID) bool {
+	snap := n.views.latest.Load()
+
+	return snap != nil && slices.ContainsFunc(snap.Members, func(p membership.Peer) bool { return p.ID == id && p.Health != membership.Dead })
 }
 
 // rebuild makes a View of the latest snapshot and this node's own entry and
@@ -310,6 +356,16 @@ func (n *Node) logChange(old *published, v *topology.View) {
 		level = slog.LevelDebug // somebody's own entry is new
 	}
 	n.log.Log(n.ctx, level, "new view", args...)
+}
+
+// peerAddrs returns where nodes reach each member.
+func peerAddrs(v *topology.View) []string {
+	addrs := make([]string, v.Len())
+	for i := range addrs {
+		addrs[i] = v.Member(i).Addr()
+	}
+
+	return addrs
 }
 
 func viewHash(v *topology.View) string { return fmt.Sprintf("%016x", v.Hash()) }

@@ -83,6 +83,7 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 	}
 	b.mergeReported()
 	b.rechecking, b.suspended = true, false
+	b.starved = b.now().Sub(b.rechecked) >= slowRecheck && !b.awaitsFiles()
 	return b.askEverybody()
 }
 
@@ -91,6 +92,9 @@ func (b *Barrier) suspend() []Ask {
 	b.suspended, b.objected = true, b.now()
 	b.counts.Suspensions++
 	b.parkAll()
+	if b.starved {
+		b.step = stepSlots
+	}
 	return b.askEverybody()
 }
 

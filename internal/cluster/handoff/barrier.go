@@ -99,6 +99,7 @@ type Barrier struct {
 	rechecking bool      // from Recheck until every member has agreed
 	rechecked  time.Time // when the latest Recheck began
 	suspended  bool      // a member has objected since
+	starved    bool      // that Recheck was slow, so slots that others have served return in steps
 
 	verifier
 	keeping bool // the process is stopping, and what nobody takes goes to its warm file
@@ -108,7 +109,7 @@ type Barrier struct {
 	flushed    flushHold
 	loans      loans
 	largeFile  bool // see Previous.Large
-	stepping   bool // the gained slots of cur are taken in steps
+	step       int  // how many of the gained slots of cur are taken at a time; 0: all
 
 	copies *Copies
 	syncer Syncer                  // nil: copies at a taker are never known to be the latest
@@ -213,7 +214,7 @@ func (b *Barrier) Adopt(t *Targets) []Ask {
 	b.reassigned = t.reassigns(b.cur) || b.reassigned && !b.lost.Empty()
 	b.cur = t
 	b.reviewBackups()
-	b.stepping = false
+	b.step = 0
 	b.holders.adopt(t, b.now())
 	return b.askAnew()
 }
@@ -276,7 +277,7 @@ func (b *Barrier) meet(t *Targets) {
 func (b *Barrier) ask(to topology.NodeID, want *Set, whole bool) Ask {
 	b.lastAsk++
 	opens := !b.gained.Empty()
-	a := Ask{ID: b.lastAsk, To: to, Targets: b.cur, Ranges: want.Ranges(), Last: !opens, Pull: b.pullable(want)}
+	a := Ask{ID: b.lastAsk, To: to, Targets: b.cur, Ranges: want.Ranges(), Last: !opens && !b.holdsOff(), Pull: b.pullable(want)}
 	b.pending[to] = pendingAsk{Ask: a, opens: opens, whole: whole}
 	return a
 }
@@ -289,7 +290,7 @@ func (b *Barrier) Current(a Ask) (Ask, bool) {
 	if !b.isPending(a) {
 		return a, false
 	}
-	a.Last = true
+	a.Last = !b.holdsOff()
 	if b.pending[a.To].opens {
 		a.Last = !b.flushed.holds(b)
 		for _, p := range b.pending {
@@ -321,16 +322,22 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 	if !b.isPending(a) || p.agreed {
 		return nil
 	}
-	p.ready, p.agreed = answer.Ready, answer.Agreed
+	// A late agreement opens nothing, but its inventory is as good as any.
+	late := p.opens && answer.took >= agreementLife
+	p.ready = answer.Ready
+	p.agreed = answer.Agreed && !late
 	b.pending[a.To] = p
 	peer, _ := b.cur.peer(a.To)
-	if answer.Ready && b.beginsSteps(peer) {
-		b.stepping = true
+	if answer.Ready && b.beginsSteps(peer, answer.took) {
+		b.step = stepSlots
 		return b.askEverybody()
 	}
 	if !answer.Agreed {
 		if b.rechecking && !b.suspended && (answer.Ready || answer.Why != "") {
 			return b.suspend() // others may be serving this node's slots
+		}
+		if a.Last && p.opens && answer.took >= askTimeout {
+			return b.shrinkStep()
 		}
 		return nil
 	}
@@ -344,6 +351,9 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 	b.noteInSync(peer, a.Ranges, answer.InSync)
 	if !clash.Empty() {
 		b.open(&clash)
+	}
+	if late && answer.Inventory != nil && len(answer.Inventory.Parts) > minStepSlots {
+		return b.shrinkStep()
 	}
 	b.openIfAgreed()
 	return append(b.nextStep(), b.announceFile()...)
@@ -364,7 +374,8 @@ func (b *Barrier) openIfAgreed() {
 	}
 	if len(b.pending) == 0 {
 		b.mergeReported()
-		b.rechecking, b.unmerged = false, nil
+		b.rechecking = b.rechecking && !b.later.Empty()
+		b.unmerged = nil
 		b.verifyStops(true)
 		b.revealVerified()
 	}

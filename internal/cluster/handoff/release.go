@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -34,6 +35,8 @@ type Answer struct {
 	Seconds   []Range              // slots whose branches are the second copies of a vanished owner
 	Reserves  []Range              // of Exports: slots whose entries stay as a reserve
 	Backups   []Exported           // see backupExport
+
+	took time.Duration // since the Ask left; the asker sets it
 }
 
 // Exported lists slots whose entries were exported to one Ask.

@@ -44,7 +44,7 @@ func (b *Barrier) reserves(slot uint16, q *Request) bool {
 		return !b.keeping && !b.wasApart(q.From) && b.holdsCopies(q.From, slot)
 	}
 
-	return b.holdsCopies(q.From, slot) || (p.live && !b.slots.Full())
+	return (p.live && !b.slots.Full()) || b.holdsCopies(q.From, slot) // the latter may cost a placement
 }
 
 // awaitsClaim tells whether a slot has a reserve that p has yet to claim or disclaim. Until then, what its

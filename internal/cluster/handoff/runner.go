@@ -3,8 +3,8 @@ package handoff
 import (
 	"context"
 	"log/slog"
-	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
@@ -14,13 +14,7 @@ import (
 
 // Bounds of the asking.
 const (
-	askTimeout     = time.Second            // one RELEASE call
 	adoptWait      = 500 * time.Millisecond // how long new targets wait for the answers under way
-	renewAfter     = time.Second            // age at which an agreement is asked for again; see Barrier.Renew
-	repeatMin      = 20 * time.Millisecond  // first wait before an Ask is repeated; each further one is half as long again
-	repeatJitter   = 30 * time.Millisecond  // added at random
-	repeatMax      = 60 * time.Millisecond  // longest wait after an answer: so late is a slot opened after the last news
-	failureMax     = 250 * time.Millisecond // longest wait after a call that failed
 	remindInterval = 500 * time.Millisecond // how often the owner of lost slots is reminded
 )
 
@@ -76,13 +70,16 @@ type Runner struct {
 	quiet  int             // callers of Quiesce that have not resumed
 	taking bool            // a last Ask has left for slots that are not open yet
 
+	stepping   atomic.Bool         // see Stepping
+	agreements map[uint64]datedAsk // by ID; see renewAgreements
+
 	changed await.Broadcast // notified, under mu, whenever bits or targets change
 }
 
 // NewRunner starts a Runner for a node that serves nothing yet.
 func NewRunner(o RunnerOptions) *Runner {
 	now := func() time.Time { return time.UnixMilli(o.Log.Now()) }
-	r := &Runner{o: o, flying: map[uint64]bool{},
+	r := &Runner{o: o, flying: map[uint64]bool{}, agreements: map[uint64]datedAsk{},
 		b: NewBarrier(o.Self, o.Slots, MaxSlots, now), rec: reconcile.NewRecorder(o.Log, o.Seeded)}
 	r.b.opening, r.b.serveUnverified = r.changed.Notify, o.ServeUnverified
 	r.b.doubting, r.b.borrowing = r.rec.Doubt, r.rec.Borrow
@@ -118,6 +115,7 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 		r.void()
 		r.askCtx, r.void = context.WithCancel(r.ctx)
 		clear(r.flying)
+		clear(r.agreements)
 		r.taking = false
 		r.rec.Found(t.addrs())
 		r.rec.Members(t.owners())
@@ -125,6 +123,7 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 	r.rec.Suspect(suspects || t.anyLeaves())
 	r.b.seeking, r.b.holders.suspects = r.rec.Seeking(), suspects
 	asks := r.b.Adopt(t)
+	r.stepping.Store(!r.b.later.Empty())
 	then()
 	r.changed.Notify()
 	r.start(asks)
@@ -273,6 +272,9 @@ func (r *Runner) Retire() {
 // Changed returns a channel that is closed at the next change of serving bits or targets.
 func (r *Runner) Changed() <-chan struct{} { return r.changed.Changed() }
 
+// Stepping tells whether slots wait for a later step. It takes no lock.
+func (r *Runner) Stepping() bool { return r.stepping.Load() }
+
 // Progress returns how many slots wait to be opened here and how many are still
 // served for another owner.
 func (r *Runner) Progress() (gained, lost int) {
@@ -287,110 +289,6 @@ func (r *Runner) Close() {
 	r.mu.Unlock()
 	r.cancel()
 	r.wg.Wait()
-}
-
-// start runs under mu; each goroutine ends when its Ask is agreed to or void.
-func (r *Runner) start(asks []Ask) {
-	for _, a := range asks {
-		ctx := r.askCtx
-		r.wg.Go(func() { r.askLoop(ctx, a) })
-	}
-}
-
-func (r *Runner) askLoop(ctx context.Context, a Ask) {
-	wait, last := repeatMin, ""
-	for failed := false; r.depart(ctx, a, !failed); {
-		call, done := context.WithTimeout(ctx, askTimeout)
-		sent := r.o.Log.Now()
-		answer, err := r.o.Send(call, a)
-		done()
-		if a.ID == 0 || ctx.Err() != nil {
-			return
-		}
-		longest, why := repeatMax, answer.Why
-		failed = err != nil
-		if failed {
-			answer, longest, why = Answer{}, failureMax, err.Error()
-		} else if answer.Inventory != nil {
-			answer.Inventory.Localize(sent, r.o.Log.Now())
-		}
-		if why != last {
-			last = why
-			r.o.Logger.Debug("slots wait for a member", "member", a.To.String(), "ranges", len(a.Ranges), "why", last)
-		}
-		next, changed, ok := r.answered(a, answer)
-		if ok && answer.Agreed {
-			if !await.Sleep(ctx, renewAfter) {
-				return
-			}
-			next, ok = r.renew(a)
-		}
-		if !ok {
-			return
-		}
-		if next.Last && !a.Last || answer.Agreed {
-			a = next
-			continue // no reason to wait
-		}
-		// Members that wait for each other's news are many when a whole cluster
-		// starts: at a fixed pace their questions alone would keep them busy.
-		if next, ok = r.backOff(ctx, next, changed, wait+rand.N(repeatJitter)); !ok {
-			return
-		}
-		a, wait = next, min(longest, wait*3/2)
-	}
-}
-
-// answered notes an answer and returns the Ask as it has to be sent next; false
-// if there is nothing left to ask.
-func (r *Runner) answered(a Ask, answer Answer) (next Ask, changed <-chan struct{}, ok bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.flying, a.ID)
-	if r.closed {
-		return a, nil, false
-	}
-	if answer.Inventory != nil {
-		for id, until := range answer.Inventory.Absent {
-			r.rec.Expect(id, until)
-		}
-	}
-	before, _ := r.b.Current(a)
-	r.start(r.b.Answered(a, answer))
-	r.taking = r.taking && !r.b.gained.Empty()
-	if next, ok = r.b.Current(a); !ok || answer.Agreed || r.quiet > 0 || next.Last != before.Last {
-		r.changed.Notify() // bits have changed, or another may send its last Ask now
-	}
-	return next, r.Changed(), ok
-}
-
-func (r *Runner) renew(a Ask) (Ask, bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.b.Renew(a)
-}
-
-// backOff waits before an Ask is repeated, and less if it has become the last one.
-func (r *Runner) backOff(ctx context.Context, a Ask, changed <-chan struct{}, d time.Duration) (next Ask, ok bool) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	for {
-		waiting := true
-		select {
-		case <-t.C:
-			waiting = false
-		case <-changed:
-		case <-ctx.Done():
-			return a, false
-		}
-		r.mu.Lock()
-		next, ok = r.b.Current(a)
-		changed = r.Changed()
-		r.mu.Unlock()
-		if !ok || !waiting || next.Last && !a.Last {
-			return next, ok
-		}
-	}
 }
 
 func (r *Runner) remindLoop() {

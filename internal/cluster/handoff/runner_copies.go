@@ -1,9 +1,28 @@
 package handoff
 
-import "github.com/ringcache/ringcache/internal/cluster/reconcile"
+import (
+	"slices"
+
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+)
 
 // Copies are those of this node.
 func (r *Runner) Copies() *Copies { return r.b.copies }
+
+// Senders returns the processes of which there are copies.
+func (c *Copies) Senders() (all []Peer) {
+	var before *copier
+	for slot := range c.tags {
+		if of := c.copierOf(c.tags[slot].Load()); of != nil && of != before {
+			before = of
+			if !slices.Contains(all, of.Peer) {
+				all = append(all, of.Peer)
+			}
+		}
+	}
+
+	return all
+}
 
 // AcceptCopies is Barrier.AcceptCopies.
 func (r *Runner) AcceptCopies(p Peer, slot uint16, second bool) (why string) {

@@ -1,27 +1,39 @@
 package handoff
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // A node that returns with a warm file has to go through the entries of each slot before it serves that. If the
 // stand-ins gave all slots up at once, the last would be unserved for seconds, and one answer would have to
 // carry all changed keys. So it asks for a few at a time, and the stand-ins serve the rest meanwhile.
+// So does a node that returns from an absence to slow stand-ins, and any whose agreements come too late.
 // Every member still agrees to every slot before it is opened.
 
 const (
 	// StepEntries and stepSlots bound one step. Going through so many entries takes about a twentieth of a second.
 	StepEntries = 1 << 17
 	stepSlots   = 256
+	// minStepSlots is the least that a step shrinks to. Below it, the round trips cost more than the slots.
+	minStepSlots = 32
+	// slowAnswer is a time for READY at which giving thousands of slots up would take seconds.
+	slowAnswer = 50 * time.Millisecond
+	// slowRecheck is the same for this node and their merge: the time that it took to note a standstill in its slots.
+	slowRecheck = 200 * time.Millisecond
 )
 
-// beginsSteps tells whether a member's word that it serves gained slots makes this node take them in steps. That member
-// must have run since the stop: otherwise the file is withheld until all of its slots are open.
-func (b *Barrier) beginsSteps(standIn Peer) bool {
-	if !b.largeFile || b.stepping || b.rechecking || !slices.Contains(b.roster.Last.Members, standIn.Process()) {
+// beginsSteps tells whether a member's word that it serves gained slots makes this node take them in steps.
+func (b *Barrier) beginsSteps(standIn Peer, took time.Duration) bool {
+	// The stand-in must have run since the stop: otherwise the file is withheld until all of its slots are open.
+	large := b.largeFile && !b.rechecking && slices.Contains(b.roster.Last.Members, standIn.Process())
+	slow := took >= slowAnswer && b.gained.Len() > stepSlots && !b.awaitsFiles()
+	if b.step != 0 || (!large && !slow) {
 		return false
 	}
 
 	for slot, p := range b.parked {
-		if p.stored && b.gained.Has(slot) {
+		if b.gained.Has(slot) && ((p.stored && large) || (p.live && slow)) {
 			return true
 		}
 	}
@@ -29,10 +41,27 @@ func (b *Barrier) beginsSteps(standIn Peer) bool {
 	return false
 }
 
+// holdsOff tells whether a recheck only asks who serves this node's slots. A stand-in would give all of them up at a last Ask.
+func (b *Barrier) holdsOff() bool { return b.starved && b.rechecking && !b.suspended }
+
+// shrinkStep follows a member that could not give the gained slots up in time, and asks for fewer.
+func (b *Barrier) shrinkStep() []Ask {
+	if b.gained.Len() <= minStepSlots || (b.step == 0 && b.awaitsFiles()) {
+		return nil
+	}
+
+	// As under new targets, the entries that were exported so far must not go with the Asks.
+	b.mergeReported()
+	b.parkReported()
+	b.step = min(max(b.gained.Len()/2, minStepSlots), stepSlots)
+
+	return b.askAnew()
+}
+
 // limitToStep moves the gained slots beyond one step out of gained and owned, to those for later.
 func (b *Barrier) limitToStep(owned *Set) {
 	b.later = Set{}
-	if !b.stepping {
+	if b.step == 0 {
 		return
 	}
 
@@ -40,7 +69,7 @@ func (b *Barrier) limitToStep(owned *Set) {
 	entries := int64(0)
 	all := b.gained
 	all.Each(func(slot uint16) {
-		if slots < stepSlots && entries < StepEntries {
+		if slots < b.step && entries < StepEntries {
 			slots++
 			entries += b.slots.Keys(slot)
 			return

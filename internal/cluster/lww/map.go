@@ -112,6 +112,8 @@ func (m *Map[R]) Records() []R {
 	return m.records
 }
 
+func (m *Map[R]) empty() bool { return len(m.Records()) == 0 }
+
 // Digest is the same on members that have the same records.
 func (m *Map[R]) Digest() uint64 {
 	m.mu.Lock()

@@ -11,6 +11,9 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
+// neighbours is how many members count as such: those that follow this one in the View.
+const neighbours = 4
+
 // Options are what the maps need of their node.
 type Options struct {
 	Self     topology.NodeID
@@ -35,6 +38,7 @@ type Replicator struct {
 // anyMap is a Map of any schema.
 type anyMap interface {
 	run()
+	empty() bool
 	fetch(ctx context.Context)
 	CompareWith(id topology.NodeID)
 }
@@ -61,10 +65,23 @@ func (r *Replicator) Fetch(ctx context.Context) {
 	wg.Wait()
 }
 
-// CompareWith has all maps compared with a member's, in the background.
+// CompareWith has all maps compared with a member's, in the background. An empty map has nothing to give,
+// and a member with records compares by itself. So it asks only its neighbours, or the start of a
+// cluster would cost a message for each map and pair of members.
 func (r *Replicator) CompareWith(id topology.NodeID) {
+	members := r.o.Members()
+	position := func(id topology.NodeID) int {
+		return slices.IndexFunc(members, func(m topology.Member) bool { return m.ID == id })
+	}
+	distance := position(id) - position(r.o.Self)
+	if distance < 0 {
+		distance += len(members)
+	}
+
 	for _, m := range r.maps {
-		m.CompareWith(id)
+		if distance <= neighbours || !m.empty() {
+			m.CompareWith(id)
+		}
 	}
 }
 

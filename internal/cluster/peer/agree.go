@@ -53,7 +53,7 @@ func standingOf(c *respclient.Conn) standing {
 // dialSeed reaches a seed. A node that is alone and has no cluster secret first takes over the
 // secret that the seed uses, if it may.
 func (l *Conns) dialSeed(ctx context.Context, seed string) (*respclient.Conn, error) {
-	c, err := l.dial(ctx, seed)
+	c, err := respclient.Dial(ctx, seed, l.patient())
 	s := l.o.Secrets
 	if s.Configured() || l.o.View().Len() > 1 || err != nil && !errors.Is(err, errs.ErrAuth) {
 		return c, err
@@ -76,13 +76,13 @@ func (l *Conns) dialSeed(ctx context.Context, seed string) (*respclient.Conn, er
 		s.changed.Notify()
 		break
 	}
-	return l.dial(ctx, seed)
+	return respclient.Dial(ctx, seed, l.patient())
 }
 
 // seedUses reports whether a seed proves this secret. Anybody can prove the empty one, so the
 // seed must then show that it has one of this node's passwords. Nothing is shown to it.
 func (l *Conns) seedUses(ctx context.Context, seed, secret string) bool {
-	o := l.o.Conn
+	o := l.patient()
 	o.Peer = &respclient.PeerAuth{Cluster: o.Peer.Cluster, Secret: []byte(secret), Self: o.Peer.Self}
 	c, err := respclient.Dial(ctx, seed, o)
 	if err != nil {

@@ -70,6 +70,7 @@ type Conns struct {
 	// relays carry calls to one member through another. Such a call may wait, and must not hold
 	// up those to the member in the middle.
 	relays  [Lanes]*respclient.Peers
+	answers answers
 	detours detours
 
 	standing standingConns // of probes
@@ -82,9 +83,9 @@ type Conns struct {
 func Open(ctx context.Context, o Options) (l *Conns, err error) {
 	l = &Conns{o: o, ctx: ctx, standing: standingConns{idle: map[topology.NodeID]probeConn{}}}
 	for i := 0; i < len(l.lanes) && err == nil; i++ {
-		l.lanes[i], err = respclient.NewPeers(o.Conn)
+		l.lanes[i], err = respclient.NewPeers(l.patient())
 		if err == nil {
-			l.relays[i], err = respclient.NewPeers(o.Conn)
+			l.relays[i], err = respclient.NewPeers(l.patient())
 		}
 	}
 	return l, err
@@ -119,16 +120,28 @@ func (l *Conns) Call(ctx context.Context, lane Lane, to topology.NodeID, command
 // the member does not answer directly, the command goes through another; see relay.go.
 func (l *Conns) CallAt(ctx context.Context, lane Lane, to topology.NodeID, addr string, command []byte) (v resp.Value, err error) {
 	if middle := l.middleFor(to); middle != "" {
-		v, err = l.relay(ctx, lane, middle, to, command)
-	} else {
-		v, err = l.lanes[lane].Do(ctx, addr, command)
-		if err == nil || lane != Keys { // a key is waited for only briefly: that proves nothing
-			l.Report(ctx, to, err)
-		}
+		return l.callThrough(ctx, lane, middle, to, addr, command)
+	}
+
+	return l.callDirectly(ctx, lane, to, addr, command)
+}
+
+func (l *Conns) callDirectly(ctx context.Context, lane Lane, to topology.NodeID, addr string, command []byte) (resp.Value, error) {
+	began := time.Now()
+	v, err := l.lanes[lane].Do(ctx, addr, command)
+	if err == nil {
+		l.answers.note(to, began)
+	} else if errors.Is(err, errs.ErrTimeout) && l.answers.onlySlow(to, began) {
+		return v, err
+	}
+
+	if err == nil || lane != Keys { // a key is waited for only briefly: that proves nothing
+		l.Report(ctx, to, err)
 	}
 	if silent(ctx, err) {
 		l.divert(to, addr)
 	}
+
 	return v, err
 }
 
@@ -161,6 +174,7 @@ func (l *Conns) Report(ctx context.Context, id topology.NodeID, err error) {
 // Prune closes the connections to former members once they are many: nodes come and go at ever new
 // addresses, and a lane has limited room.
 func (l *Conns) Prune() {
+	l.answers.prune()
 	v := l.o.View()
 	l.standing.prune(v)
 	for _, lane := range slices.Concat(l.lanes[:], l.relays[:]) {

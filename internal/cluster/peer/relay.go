@@ -22,7 +22,7 @@ import (
 
 // Two members can be cut off from each other while all others reach both. Membership then removes
 // neither, and since a takeover needs every member's agreement, none would succeed. So when a
-// call gets no answer, the next ones go through a third member until the direct way works again:
+// member is silent (patience.go), calls go through a third member until the direct way works again:
 //
 //	RC.RELAY <sender> <receiver> <lane> <command> <argument> ...
 //
@@ -103,9 +103,15 @@ func (l *Conns) reaches(to topology.NodeID, addr string) bool {
 	if i, member := v.Index(to); !member || v.Member(i).Addr() != addr {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(l.ctx, directEvery)
+	ctx, cancel := context.WithTimeout(l.ctx, laneWait)
 	defer cancel()
+
+	began := time.Now()
 	_, err := l.lanes[Control].Do(ctx, addr, resp.AppendCommandStrings(nil, "RC.PING"))
+	if err == nil {
+		l.answers.note(to, began)
+	}
+
 	return err == nil || errors.Is(err, errs.ErrClosed)
 }
 
@@ -114,6 +120,19 @@ func (d *detours) close() {
 	d.closed = true
 	d.mu.Unlock()
 	d.wg.Wait()
+}
+
+// callThrough relays a command. If that fails, the next one goes through another member.
+func (l *Conns) callThrough(ctx context.Context, lane Lane, middle string, to topology.NodeID, addr string, command []byte) (resp.Value, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.answers.patience())
+	defer cancel()
+
+	v, err := l.relay(ctx, lane, middle, to, command)
+	if silent(ctx, err) && l.middleFor(to) != "" { // else the direct way works again
+		l.divert(to, addr)
+	}
+
+	return v, err
 }
 
 // relay sends an encoded command to a member through the one at middle.

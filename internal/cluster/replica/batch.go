@@ -143,11 +143,11 @@ func (t *target) heartbeat(now int64) {
 	t.prunePaged()
 	t.queue.shrink()
 	var held handoff.Set
-	for s, state := range t.slots {
-		if state >= copyFills || state == copyInSync {
-			held.Add(uint16(s))
+	t.used.Each(func(slot uint16) {
+		if state := t.slots[slot]; state >= copyFills || state == copyInSync {
+			held.Add(slot)
 		}
-	}
+	})
 	t.mu.Unlock()
 
 	t.window.shrink()
@@ -390,7 +390,7 @@ func (t *target) open(w *writer) time.Duration {
 		return time.Duration(max(t.at-now, 1)) * time.Millisecond
 	}
 
-	return heartbeatEvery
+	return nothingDue
 }
 
 // openSlot adds a claim or a reset, and reports whether it could.

@@ -74,11 +74,11 @@ func (t *target) allowHeat() {
 	}
 
 	t.mu.Lock()
-	for slot, state := range t.slots {
-		if state >= copyFills {
-			h.walk.todo.add(uint16(slot))
+	t.used.Each(func(slot uint16) {
+		if t.slots[slot] >= copyFills {
+			h.walk.todo.add(slot)
 		}
-	}
+	})
 	t.mu.Unlock()
 
 	h.since = h.began
@@ -121,7 +121,7 @@ func (t *target) roundIsDue(reads, now int64) bool {
 func (t *target) addHeat(w *writer) time.Duration {
 	h := &t.heat
 	if !h.walk.underWay() {
-		return heartbeatEvery
+		return nothingDue
 	}
 
 	// The round waits for the keys that were asked for, which bounds them.

@@ -203,7 +203,8 @@ func (p *planner) assign(slot uint16, place int, number uint16, second bool) *wa
 		t = p.s.target(p.Members[number-1])
 		p.next.targets[number] = t
 		p.next.receivers = append(p.next.receivers, t)
-		p.wants[t] = new(wants)
+		t.planned = wants{}
+		p.wants[t] = &t.planned
 	}
 	p.next.slots[slot][place] = number
 	p.next.some.Add(slot)
@@ -301,7 +302,8 @@ func (p *planner) standingOf(t *target) *standing {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	p.standings[t] = &standing{complete: t.complete(), sound: t.sound, seconds: t.seconds, ranked: t.queue.acked >= t.rankedAt}
+	p.standings[t] = &t.standing
+	t.standing = standing{complete: t.complete(), sound: t.sound, seconds: t.seconds, ranked: t.queue.acked >= t.rankedAt}
 
 	return p.standings[t]
 }
@@ -317,8 +319,8 @@ func (t *target) want(w *wants, passed *handoff.Set) {
 	defer t.mu.Unlock()
 
 	doubtful := t.overflow.pendingSlots().Or(t.unsettled)
-	for s, state := range t.slots {
-		slot := uint16(s)
+	t.used.Or(w.slots).Each(func(slot uint16) {
+		state := t.slots[slot]
 		wanted := w.slots.Has(slot)
 		has := state > copyInSync
 
@@ -342,7 +344,7 @@ func (t *target) want(w *wants, passed *handoff.Set) {
 		default:
 			t.resyncLocked(slot) // an earlier release learns only from a reset what its copies are
 		}
-	}
+	})
 
 	t.noteMissed()
 	t.seconds = w.seconds

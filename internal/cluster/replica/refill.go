@@ -94,7 +94,7 @@ func (t *target) fillUp(w *writer) time.Duration {
 	busy := func() bool { return f.underWay() || t.heat.wanted.any() || t.paged.next() != nil }
 	t.setFilling(busy())
 	if !t.filling {
-		return heartbeatEvery
+		return nothingDue
 	}
 
 	t.pace(w.b.Sent)

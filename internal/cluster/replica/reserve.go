@@ -99,7 +99,7 @@ func (t *target) claim(w *writer, slot uint16, rank int64) bool {
 // settleClaims adds the settlements that are due, and returns when to look again.
 func (t *target) settleClaims(w *writer) time.Duration {
 	if t.claims.slots.n == 0 {
-		return heartbeatEvery
+		return nothingDue
 	}
 	now := t.s.eng.Now()
 	if now < t.claims.next {

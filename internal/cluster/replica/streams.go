@@ -20,10 +20,17 @@ import (
 const (
 	// gatherFor is how long changes gather before they are sent.
 	gatherFor = time.Millisecond
-	// sendWait is how long a receiver may take for a Batch.
-	sendWait = time.Second
+	// sendWait is how long a receiver should take for a Batch at most, and answerWait when that is sent again.
+	sendWait   = time.Second
+	answerWait = 5 * time.Second
 	// heartbeatEvery is how often an idle stream asks whether all is well.
 	heartbeatEvery = time.Second
+	// beatsPerSecond is the node's budget of heartbeats. With more receivers, each gets one only every few
+	// seconds, up to maxBeatPause: after ten, a receiver takes its stream for abandoned.
+	beatsPerSecond = 8
+	maxBeatPause   = 5
+	// nothingDue is the wait of a stream that has nothing to send before its heartbeat.
+	nothingDue = maxBeatPause * heartbeatEvery
 	// resendMin and maxResend are the pauses before a Batch is sent again.
 	resendMin = 20 * time.Millisecond
 	maxResend = time.Second

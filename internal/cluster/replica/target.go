@@ -41,6 +41,10 @@ type target struct {
 	awaited          atomic.Bool // awaitedAt has not been acknowledged
 	sent             atomic.Uint64
 
+	// Room for the planner, which holds Streams.mu. A View brings many plans.
+	planned  wants
+	standing standing
+
 	// Of the goroutine that sends. It holds sending unless it is idle: errand.go.
 	sending        sync.Mutex
 	unsent         *Batch // that a loop has made, and could not post
@@ -73,6 +77,7 @@ type target struct {
 
 	slots     [handoff.MaxSlots]slotCopy
 	counts    [copyFull + 1]int // of slots in each state but copyNone
+	used      handoff.Set       // in any state but copyNone; of many receivers each has few
 	full      handoff.Set       // in the state copyFull
 	sound     handoff.Set       // see standing
 	seconds   handoff.Set       // see wants
@@ -100,6 +105,11 @@ func (t *target) set(slot uint16, to slotCopy) {
 	t.slots[slot] = to
 	t.noteProgress(slot)
 
+	if to == copyNone {
+		t.used.Remove(slot)
+	} else {
+		t.used.Add(slot)
+	}
 	if to != copyWaits && to != copyOpening {
 		t.behind.Remove(slot)
 	}
@@ -210,11 +220,11 @@ func (t *target) figures() TargetFigures {
 	f := TargetFigures{Peer: t.peer, Addr: *t.addr.Load(), Sent: t.sent.Load(), Filled: t.filled, Keys: t.keys, Refill: t.progress.Refill}
 	f.LagKeys = q.end() - q.acked + t.overflow.changes
 	f.Full = t.complete().Without(t.interim).Len()
-	for slot, state := range t.slots {
-		if state >= copyWaits && !t.interim.Has(uint16(slot)) {
+	t.used.Each(func(slot uint16) {
+		if t.slots[slot] >= copyWaits && !t.interim.Has(slot) {
 			f.Slots++
 		}
-	}
+	})
 
 	// A change that was posted is not late before anybody has asked for it.
 	oldest := q.taken
@@ -280,6 +290,10 @@ func (t *target) nextBeat() int64 {
 		const early = 10 * time.Millisecond // a beat that came so much too soon was on time
 		wait = (await.ToAlignedTick(heartbeatEvery)+heartbeatEvery/2-early)%heartbeatEvery + early
 	}
+
+	beats := min((t.s.receivers()+beatsPerSecond-1)/beatsPerSecond, maxBeatPause)
+	wait += time.Duration(beats-1) * heartbeatEvery
+
 	return t.s.eng.Now() + wait.Milliseconds()
 }
 

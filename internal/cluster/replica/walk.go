@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"math/bits"
+
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
@@ -54,10 +56,11 @@ func (w *slotWalk) has(slot uint16) bool {
 func (w *slotWalk) nextGroup(e *engine.Engine) (keys int64) {
 	shards := e.Shards()
 	each := handoff.MaxSlots / shards
+	shift := bits.TrailingZeros(uint(each)) // it is a power of two, and dividing would cost more than all else
 	w.group = w.group[:0]
 
 	for ; w.todo.n > 0 && keys < stepKeys && len(w.group) < stepSlots; w.place = (w.place + 1) % handoff.MaxSlots {
-		slot := uint16(w.place%each*shards + w.place/each)
+		slot := uint16((w.place&(each-1))*shards + (w.place >> shift))
 		if !w.todo.Has(slot) {
 			continue
 		}

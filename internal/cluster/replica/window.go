@@ -22,6 +22,10 @@ import (
 const (
 	// askAfter is for how many ms Batches are posted before one is asked. A stream that has fallen silent waits twice as long.
 	askAfter = 50
+	// askAfterEach is that time for each of many receivers, up to askAfterMost. Their streams are thin,
+	// and nearly every write would have an answer of its own.
+	askAfterEach = 25
+	askAfterMost = 1250
 	// askKeys is after how many changes a stream that has caught up asks. A handover has to name all that are
 	// not acknowledged, and can name only so many.
 	askKeys = maxLaggingKeys / 4
@@ -76,18 +80,25 @@ func (w *window) shrink() {
 	w.peak = 0
 }
 
+// postFor is for how many ms Batches are posted before one is asked.
+func (s *Streams) postFor() int64 {
+	return int64(min(max(askAfterEach*s.receivers(), askAfter), askAfterMost))
+}
+
 // untilAsk returns how long a silent stream may put off the question whether its window has arrived.
 func (t *target) untilAsk(now int64) time.Duration {
+	silence := 2 * t.s.postFor()
+
 	switch {
-	case len(t.window.posted) == 0 && now < t.postedAt+2*askAfter: // a loop that posts again then need not wake the goroutine
-		return 2 * askAfter * time.Millisecond
+	case len(t.window.posted) == 0 && now < t.postedAt+silence: // a loop that posts again then need not wake the goroutine
+		return time.Duration(silence) * time.Millisecond
 	case len(t.window.posted) == 0:
-		return heartbeatEvery
+		return nothingDue
 	case t.awaited.Load() || t.handingOver.Load():
 		return 0
 	}
 
-	return time.Duration(t.window.posted[0].Sent+2*askAfter-now) * time.Millisecond
+	return time.Duration(t.window.posted[0].Sent+silence-now) * time.Millisecond
 }
 
 // mayPost tells whether the Batch of a writer can do without an answer.
@@ -98,7 +109,7 @@ func (t *target) mayPost(w *writer) bool {
 		return false
 	case len(win.posted) == windowBatches || win.bytes+w.b.size() >= win.most:
 		return false
-	case len(win.posted) > 0 && w.b.Sent-win.posted[0].Sent >= askAfter:
+	case len(win.posted) > 0 && w.b.Sent-win.posted[0].Sent >= t.s.postFor():
 		return false
 	case w.backlog: // more changes wait, and the answer can come after them
 		return true
@@ -182,7 +193,7 @@ func (w *window) find(number uint64, asked *Batch) *Batch {
 func (t *target) call(b *Batch) (Ack, error) {
 	b.Age = max(t.s.eng.Now()-b.Sent, 0)
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(t.ctx, sendWait)
+	ctx, cancel := context.WithTimeout(t.ctx, answerWait)
 	answer, err := t.s.o.Send(ctx, t.peer, *t.addr.Load(), b)
 	cancel()
 

@@ -178,6 +178,12 @@ func (c *Client) Watch(ctx context.Context, every, timeout time.Duration, look f
 	}
 }
 
+// A status makes every member ask others, which would slow a large cluster down while it settles.
+const (
+	statusSpacing  = 25 * time.Millisecond // for each member
+	maxStatusPause = 3 * time.Second
+)
+
 // Wait asks for the status every so often until ready returns "". report, if given,
 // gets each reason why not. A ctx that ends first gives an error with the last reason.
 func (c *Client) Wait(ctx context.Context, every time.Duration, ready func(*controlapi.Status) (why string), report func(why string)) (controlapi.Status, error) {
@@ -194,6 +200,9 @@ func (c *Client) Wait(ctx context.Context, every time.Duration, ready func(*cont
 			last, known = ready(&s), true
 			if last == "" {
 				return s, nil
+			}
+			if pause := time.Duration(s.Members) * statusSpacing; pause > every {
+				t.Reset(min(pause, maxStatusPause))
 			}
 		case ctx.Err() == nil && !(known && errors.Is(err, context.DeadlineExceeded)):
 			// A last call that the end of ctx cut short says less than the one before.

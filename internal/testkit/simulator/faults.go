@@ -57,8 +57,9 @@ func (w *world) heal() bool {
 	}
 	w.applyFaults()
 	for _, p := range w.all() {
-		had = had || p.lags()
+		had = had || p.lags() || p.late.Load() > 0
 		p.lag.Store(0)
+		p.late.Store(0)
 	}
 	return had
 }

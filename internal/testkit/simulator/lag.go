@@ -28,6 +28,17 @@ func (w *world) slow(a Act) bool {
 	return w.delayCopies(others, holder.addr(), w.duration(a.Words[1], 0))
 }
 
+// late delays each Ask that some processes send, until the act heal.
+func (w *world) late(a Act) bool {
+	last := len(a.Words) - 1
+	askers := w.processes(a.Words[:last])
+	for _, p := range askers {
+		p.late.Store(int64(w.duration(a.Words[last], 0)))
+	}
+
+	return len(askers) > 0
+}
+
 // delayCopies takes the place of any earlier delay of the senders. to is the address of a holder; "": all.
 func (w *world) delayCopies(senders []*process, to string, delay time.Duration) bool {
 	w.mu.Lock()
@@ -53,11 +64,20 @@ type laggingConn struct {
 
 func (c laggingConn) Write(b []byte) (int, error) {
 	only := c.p.lagsTo.Load()
-	if delay := c.p.lag.Load(); delay > 0 && (only == "" || only == c.to) && bytes.Contains(b, []byte("RC.COPIES")) {
+	if only == "" || only == c.to {
+		c.hold(b, "RC.COPIES", c.p.lag.Load())
+	}
+	c.hold(b, "RC.RELEASE", c.p.late.Load())
+
+	return c.Conn.Write(b)
+}
+
+// hold waits if b has a command.
+func (c laggingConn) hold(b []byte, command string, delay int64) {
+	if delay > 0 && bytes.Contains(b, []byte(command)) {
 		select {
 		case <-time.After(time.Duration(delay)):
 		case <-c.p.killed:
 		}
 	}
-	return c.Conn.Write(b)
 }

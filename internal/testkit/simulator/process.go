@@ -42,6 +42,7 @@ type process struct {
 	server  *server.Server
 	cancel  context.CancelFunc // ends its search for the cluster
 	stopped atomic.Int64       // when it was frozen, in Unix nanoseconds; 0: it runs
+	late    atomic.Int64       // by how many nanoseconds its Asks are delayed
 	lag     atomic.Int64       // by how many nanoseconds its copies are delayed
 	lagsTo  atomic.Value       // see delayCopies
 	killed  chan struct{}      // closed when it has crashed

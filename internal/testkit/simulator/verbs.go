@@ -38,6 +38,7 @@ var verbs = map[string]verb{
 	"loss":   {"PERCENT", 1, (*world).lose},
 	"freeze": {"NODE... DURATION", 2, (*world).freeze},
 	"lag":    {"NODE... DURATION", 2, (*world).lag},
+	"late":   {"NODE... DURATION", 2, (*world).late},
 	"slow":   {"NODE DURATION", 2, (*world).slow},
 	"heal":   {"", 0, func(w *world, _ Act) bool { return w.heal() }},
 	"outage": {"DURATION", 1, (*world).outage},

@@ -1,0 +1,135 @@
+package handoff
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/lib/await"
+)
+
+// delayAnswers holds back the answers that a node gets.
+func (g *group) delayAnswers(node int, delay func(Ask) time.Duration) {
+	send := g.sender(node)
+	g.runners[node].o.Send = func(ctx context.Context, a Ask) (Answer, error) {
+		answer, err := send(ctx, a)
+		if !await.Sleep(ctx, delay(a)) {
+			return Answer{}, ctx.Err()
+		}
+		return answer, err
+	}
+}
+
+// moveToSecond moves slots from node 0 to node 1 of three.
+func (g *group) moveToSecond(slots int) {
+	g.adopt(0, targets([]int{0}, make([]int, slots)))
+	for node := range 3 {
+		g.adopt(node, targets([]int{0, 1, 2}, slices.Repeat([]int{1}, slots)))
+	}
+}
+
+func TestLateAgreementOpensNothingUntilItIsConfirmed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, 3)
+		defer g.close()
+
+		var delay atomic.Int64
+		delay.Store(int64(agreementLife))
+		g.delayAnswers(1, func(Ask) time.Duration { return time.Duration(delay.Load()) })
+		g.moveToSecond(1)
+		pass(30 * time.Second)
+		if g.slots[1].Serving(0) {
+			t.Fatal("opened by agreements that had expired")
+		}
+
+		delay.Store(int64(agreementLife * 9 / 10))
+		pass(10 * time.Second)
+		want(t, g, 0, 1)
+	})
+}
+
+func TestAgreementDoesNotOutliveACut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, 3)
+		defer g.close()
+
+		g.setCut(0, 1, true)
+		g.moveToSecond(1)
+		pass(time.Second) // node 2 has agreed
+		g.setCut(1, 2, true)
+		g.setCut(0, 1, false)
+		pass(20 * time.Second)
+		want(t, g, 0, 0)
+
+		g.setCut(1, 2, false)
+		pass(20 * time.Second)
+		want(t, g, 0, 1)
+	})
+}
+
+func TestSlowGiverLeftItsSlotsUnserved(t *testing.T) {
+	for _, perSlot := range []time.Duration{5 * time.Millisecond, 30 * time.Millisecond} { // late, and timed out
+		synctest.Test(t, func(t *testing.T) {
+			g := newGroup(t, 3)
+			defer g.close()
+
+			g.delayAnswers(1, func(a Ask) time.Duration {
+				if a.To != nodeID(0) || !a.Last {
+					return time.Millisecond
+				}
+				return time.Duration(SetOf(a.Ranges).Len()) * perSlot
+			})
+
+			const slots = 600
+			g.moveToSecond(slots)
+			pass(time.Minute)
+			for slot := range uint16(slots) {
+				want(t, g, slot, 1)
+			}
+		})
+	}
+}
+
+func TestStarvedNodeTookAllSlotsBackAtOnce(t *testing.T) {
+	now := time.Unix(1000, 0)
+	starved := func() time.Time {
+		now = now.Add(time.Millisecond)
+		return now
+	}
+
+	const slots = 3 * stepSlots
+	self := Peer{nodeID(0), 1}
+	here := newBitSlots(slots)
+	there := newBitSlots(slots)
+	woken := NewBarrier(self, here, slots, starved)
+	standIn := NewBarrier(Peer{nodeID(1), 1}, there, slots, func() time.Time { return now })
+	woken.Adopt(targets([]int{0}, make([]int, slots)))
+	standIn.Adopt(targets([]int{1}, slices.Repeat([]int{1}, slots)))
+
+	both := targets([]int{0, 1}, make([]int, slots))
+	woken.Adopt(both)
+	standIn.Adopt(both)
+
+	for asks := woken.Recheck(20 * time.Second); len(asks) > 0; {
+		a, pending := woken.Current(asks[0])
+		if !pending {
+			asks = asks[1:]
+			continue
+		}
+
+		answer, _ := standIn.Release(requestOf(self, a))
+		if answer.Agreed && len(answer.Inventory.Parts) > stepSlots {
+			t.Fatalf("%d slots were given up at once", len(answer.Inventory.Parts))
+		}
+		asks = append(asks, woken.Answered(a, answer)...)
+	}
+
+	for slot := range uint16(slots) {
+		if !here.Serving(slot) || there.Serving(slot) {
+			t.Fatalf("slot %d has not returned", slot)
+		}
+	}
+}
