@@ -114,9 +114,11 @@ func (s *setting) clusterFlags(flags *flag.FlagSet) {
 	flags.IntVar(&s.Millicores, "millicores", 0, "CPU limit of each machine, once it is filled")
 	flags.StringVar(&s.RingFlags, "ring-flags", "", "further flags of each node, such as '--replica-memory 50%'")
 	flags.StringVar(&s.ValkeyFlags, "valkey-flags", "", "further flags of each server, such as '--maxmemory-policy allkeys-lru'")
+	flags.StringVar(&s.TLS, "tls", "", "PEM file with a self-signed certificate and its key; the run then ends after the start")
 	flags.Float64Var(&s.ValkeyFactor, "valkey-factor", 1, "Valkey gets so many times the memory")
 
 	flags.StringVar(&s.Events, "events", "", "none, or a list in order, of "+eventNames())
+	flags.DurationVar(&s.Idle, "idle", 0, "how long the filled cluster is measured without requests, after a pause as long")
 	flags.DurationVar(&s.Peace, "peace", 45*time.Second, "length of the peace before and after all events; 0 leaves it out")
 	flags.DurationVar(&s.Watch, "watch", 30*time.Second, "how long an event is watched once the cluster has settled")
 	flags.DurationVar(&s.Away, "away", 30*time.Second, "how long a dead machine stays away; 15m is the long watch after a crash")
@@ -156,6 +158,7 @@ func (s setting) check() error {
 		within("millicores", s.Millicores, 0, 64_000),
 		within("valkey-factor", s.ValkeyFactor, 0.1, 10),
 		within("timeout", s.Timeout, 2*waitLimit, time.Minute),
+		within("idle", s.Idle, 0, time.Hour),
 		within("peace", s.Peace, 0, time.Hour),
 		within("watch", s.Watch, time.Second, time.Hour),
 		within("away", s.Away, 0, time.Hour),

@@ -59,6 +59,7 @@ func (results comparison) print(w io.Writer) {
 		fmt.Fprintf(w, "- Measured on %s: `%s`\n", r.Began.Format("2006-01-02 15:04 MST"), r.Version)
 	}
 
+	results.starts(w)
 	results.table(w, 1, trafficColumns) // the fill has costs only
 	results.table(w, 1, lossColumns)
 	fmt.Fprintln(w, "\nIn brackets are the losses that `WAIT` had confirmed.")

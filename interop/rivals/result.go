@@ -17,6 +17,7 @@ type result struct {
 	Product string    `json:"product"`
 	Version string    `json:"version"`
 	Began   time.Time `json:"began"`
+	Start   started   `json:"start"`
 	Remarks []string  `json:"remarks,omitempty"`
 	Periods []*period `json:"periods"`
 }

@@ -64,6 +64,10 @@ func checkRun(t *testing.T, folder string) {
 	must(t, err)
 	periods := results[0].Periods
 
+	if start := results[0].Start; start.Took == 0 || start.CPU == 0 {
+		t.Errorf("the start was not measured: %+v", start)
+	}
+
 	// Each row travels once from the client, which must not count, and once to its replica.
 	if each := periods[0].bytesEach(); results[0].Product == valkey && (each < 100 || each > 1500) {
 		t.Errorf("the fill sent %.0f B between nodes for a row of 1,000 B", each)

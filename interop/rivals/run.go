@@ -61,12 +61,20 @@ func (r *run) execute(ctx context.Context) (err error) {
 	}
 	defer r.cluster.Close()
 
+	r.noteStart()
+	if r.TLS != "" { // the application has no TLS
+		return nil
+	}
+
 	r.meter = startMeter(ctx, r.cluster)
 	defer r.meter.stop()
 	r.app = newApplication(r.setting, r.cluster.Addrs())
 	defer r.app.close()
 
 	if err := r.fill(ctx); err != nil {
+		return err
+	}
+	if err := r.measureIdle(ctx); err != nil {
 		return err
 	}
 	if r.Millicores > 0 {
@@ -89,7 +97,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 }
 
 func (r *run) startCluster(ctx context.Context) (*drill.Machines, error) {
-	layout := drill.Layout{Binary: r.binary, Machines: r.Machines, Replicas: r.Replicas, Memory: int64(r.Memory) << 20}
+	layout := drill.Layout{Binary: r.binary, Machines: r.Machines, Replicas: r.Replicas, Memory: int64(r.Memory) << 20, TLS: r.TLS}
 	if r.result.Product == valkey {
 		layout.Flags = strings.Fields(r.ValkeyFlags)
 		layout.Memory = int64(float64(layout.Memory) * r.ValkeyFactor)

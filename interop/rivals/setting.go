@@ -46,8 +46,10 @@ type setting struct {
 	Millicores   int     `json:"millicores"`
 	RingFlags    string  `json:"ring_flags"`
 	ValkeyFlags  string  `json:"valkey_flags"`
+	TLS          string  `json:"tls,omitempty"`
 	ValkeyFactor float64 `json:"valkey_factor"`
 
+	Idle    time.Duration `json:"idle_ns,omitempty"`
 	Peace   time.Duration `json:"peace_ns"`
 	Watch   time.Duration `json:"watch_ns"`
 	Away    time.Duration `json:"away_ns"`
@@ -129,6 +131,9 @@ func (s setting) String() string {
 
 	if s.Millicores > 0 {
 		item("CPU limit: %d millicores a machine", s.Millicores)
+	}
+	if s.TLS != "" {
+		item("With TLS; only the start is measured")
 	}
 	if s.Records != "" {
 		item("Rows are real records, which ring-cache compresses")

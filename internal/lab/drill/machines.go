@@ -3,6 +3,7 @@ package drill
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -20,7 +21,8 @@ type Layout struct {
 	Flags    []string // further flags of each server
 	Machines int
 	Replicas int
-	Memory   int64 // bytes on each machine, for entries and their copies
+	Memory   int64  // bytes on each machine, for entries and their copies
+	TLS      string // a PEM file with a self-signed certificate and its key; "": none
 
 	// Patience bounds each wait for ring-cache to settle. The next step is then taken all the same, and
 	// Impatient is told why. Without them a wait fails after MoveLimit.
@@ -51,6 +53,10 @@ func startMachines(l Layout, perMachine int, form func(*Machines) error) (*Machi
 	}
 
 	m := &Machines{layout: l, host: ownHost(), set: set}
+	if err := m.useTLS(); err != nil {
+		m.Close()
+		return nil, err
+	}
 	for range l.Machines {
 		if _, err := m.addMachine(perMachine); err != nil {
 			m.Close()
@@ -65,7 +71,18 @@ func startMachines(l Layout, perMachine int, form func(*Machines) error) (*Machi
 	return m, nil
 }
 
-// StartRing starts one node of ring-cache on each machine, and waits until they have settled.
+func (m *Machines) useTLS() (err error) {
+	if m.layout.TLS == "" {
+		return nil
+	}
+	if m.layout.TLS, err = filepath.Abs(m.layout.TLS); err != nil { // each server runs in a directory of its own
+		return err
+	}
+
+	return m.set.ask.UseTLS(m.layout.TLS)
+}
+
+// StartRing starts one node of ring-cache on each machine, all at once, and waits until they have settled.
 func StartRing(ctx context.Context, l Layout) (*Machines, error) {
 	return startMachines(l, 1, func(m *Machines) error {
 		cluster := &ringSystem{nodeSet: m.set, binary: l.Binary}
@@ -73,10 +90,17 @@ func StartRing(ctx context.Context, l Layout) (*Machines, error) {
 		operator := ringOperator{m, cluster}
 		m.Operator = operator
 
-		for machine := range m.placed {
-			if err := operator.firstStart(ctx, machine); err != nil {
-				return err
-			}
+		var seeds []string
+		for _, nodes := range m.placed[:min(Zones, l.Machines)] {
+			seeds = append(seeds, nodes[0].addr)
+		}
+
+		err := together(m.members, func(machine int) error {
+			_, err := cluster.launch(ctx, operator.configure(machine), seeds)
+			return err
+		})
+		if err != nil {
+			return err
 		}
 		return operator.Settle(ctx)
 	})
@@ -125,6 +149,9 @@ func (m *Machines) Addrs() []string { return m.set.addrs() }
 
 // Owners returns the slot table.
 func (m *Machines) Owners(ctx context.Context) (fleet.SlotTable, error) { return m.set.owners(ctx) }
+
+// Deaths counts how often a server has declared another one dead.
+func (m *Machines) Deaths() int { return m.set.deaths() }
 
 // Server is what a running server says about itself.
 type Server struct {

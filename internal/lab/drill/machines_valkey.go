@@ -47,7 +47,7 @@ func StartValkey(ctx context.Context, l Layout) (*Machines, error) {
 // startValkeyServer starts a server for the first time, and leaves the flags for later starts in n.
 func (m *Machines) startValkeyServer(ctx context.Context, n *node) error {
 	l := m.layout
-	host, _, _ := net.SplitHostPort(n.addr)
+	host, port, _ := net.SplitHostPort(n.addr)
 	n.flags = append([]string{
 		"--cluster-announce-ip", host,
 		"--bind-source-addr", host,
@@ -59,6 +59,10 @@ func (m *Machines) startValkeyServer(ctx context.Context, n *node) error {
 		"--repl-diskless-load", "swapdb",
 		"--cluster-replica-validity-factor", "0", // a cache prefers any replica to none
 	}, l.Flags...)
+	if l.TLS != "" {
+		n.flags = append(n.flags, "--port", "0", "--tls-port", port, "--tls-cluster", "yes", "--tls-replication", "yes",
+			"--tls-cert-file", l.TLS, "--tls-key-file", l.TLS, "--tls-ca-cert-file", l.TLS)
+	}
 	if err := m.restart(ctx, n); err != nil {
 		return err
 	}

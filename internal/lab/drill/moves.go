@@ -85,11 +85,15 @@ type ringOperator struct {
 	cluster *ringSystem
 }
 
-// firstStart starts the node of a new machine.
-func (o ringOperator) firstStart(ctx context.Context, machine int) error {
+// configure gives the node of a new machine its flags.
+func (o ringOperator) configure(machine int) node {
 	n := &o.m.placed[machine][0]
 	n.flags = append([]string{"--zone", fmt.Sprint("zone-", machine%Zones), "--source-addr", o.m.host}, o.m.layout.Flags...)
-	return o.m.Start(ctx, machine)
+	if pem := o.m.layout.TLS; pem != "" {
+		n.flags = append(n.flags, "--tls-cert", pem, "--tls-key", pem, "--tls-ca", pem)
+	}
+
+	return *n
 }
 
 func (o ringOperator) patience() time.Duration { return cmp.Or(o.m.layout.Patience, MoveLimit) }
@@ -113,7 +117,8 @@ func (o ringOperator) BeginJoin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := o.firstStart(ctx, machine); err != nil {
+	o.configure(machine)
+	if err := o.m.Start(ctx, machine); err != nil {
 		return err
 	}
 	return o.tolerate(ctx, o.m.AwaitOwner(ctx, machine, true, o.patience()))

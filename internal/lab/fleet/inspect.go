@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
+	"github.com/ringcache/ringcache/internal/transport/certs"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
@@ -21,6 +23,23 @@ type Inspector struct{ router *respclient.Router }
 func NewInspector(timeout time.Duration) (*Inspector, error) {
 	router, err := respclient.NewRouter(respclient.RouterOptions{Manual: true, Timeout: timeout, NoRetry: true})
 	return &Inspector{router}, err
+}
+
+// UseTLS has questions asked over TLS, with a PEM file of a self-signed certificate and its key. It must precede the first.
+func (in *Inspector) UseTLS(file string) error {
+	store, err := certs.Load(certs.Files{Cert: file, Key: file, CA: file}, time.Now, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return err
+	}
+
+	conn := respclient.Options{Dialer: store.Dialer(new(net.Dialer)), DialTimeout: in.router.Timeout()}
+	router, err := respclient.NewRouter(respclient.RouterOptions{Conn: conn, Manual: true, Timeout: in.router.Timeout(), NoRetry: true})
+	if err == nil {
+		in.Close()
+		in.router = router
+	}
+
+	return err
 }
 
 // Close closes all connections.
