@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"os"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/node/control"
@@ -136,6 +137,7 @@ const idleMachineEvery = 8
 // sampler returns the function that reads a row.
 func (h historian) sampler() func(*history.Values) {
 	commands, machine := h.n.introspect.Sampler(), selfcheck.Machine{Root: os.DirFS("/")}
+	strain := h.n.newStrainReporter(machine.Root)
 	var room selfcheck.Room
 	var skipped int
 	return func(v *history.Values) {
@@ -155,6 +157,9 @@ func (h historian) sampler() func(*history.Values) {
 		calm := idle && room.Free > room.Total/8 && room.MemoryPressure == 0
 		if h.n.o.Now == nil && (!calm || skipped >= idleMachineEvery) { // a simulated node has no machine
 			room, skipped = machine.Read(), 0
+		}
+		if h.n.o.Now == nil {
+			strain.look(h.n.clock.Now(), time.Duration(v[history.CPU])*time.Microsecond, time.Duration(v[history.Stall])*time.Microsecond)
 		}
 		v[history.MachineFree], v[history.MachineMemory] = room.Free, room.Total
 		v[history.MemoryPressure], v[history.CPUPressure] = room.MemoryPressure, room.CPUPressure

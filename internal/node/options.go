@@ -60,6 +60,7 @@ type Front interface {
 	introspect.Server
 	LastSessionID() uint64
 	KeysAskedWithin(time.Duration) bool
+	TakeHeaviest(most int) []server.ClientLoad
 	ConnectionBytes() int64  // what connections hold beside their buffers
 	SetHeadroom(bytes int64) // what buffers can hold before entries have to go
 	WatchBuffers(await.Signal)

@@ -55,8 +55,10 @@ func machineMemory(s *draft, m *member) *Finding {
 
 func starved(s *draft, m *member) *Finding {
 	return s.while(m.watch(history.Stall), func(since int64) *Finding {
-		return finding(Warning, since, say("keeps stalling", "反复停顿")).
-			because("cpu_starved", say("Its timers fire late: the process does not get enough processor time.", "其定时器触发延迟：进程得不到足够的 CPU 时间。")).
+		f := finding(Warning, since, say("keeps stalling", "反复停顿")).
+			because("cpu_starved", say("Its timers fire late: the process does not get enough processor time.", "其定时器触发延迟：进程得不到足够的 CPU 时间。"))
+
+		return s.withClients(m, f).
 			step(say("On {0}, look for a CPU limit, a busy neighbour or swapping.", "在 {0} 上检查 CPU 限额、其他繁忙进程或换页。", m.Addr), "top -b -n 1 | head -20").
 			step(say("If that takes long, see what draining it would move.", "若短时间无法解决，可评估迁出该节点。"), s.ringcache("cluster plan remove "+ShellWord(m.Addr)))
 	})
@@ -207,7 +209,7 @@ func overloaded(s *draft, m *member) *Finding {
 	if e := s.find(event.HotKey, m.ID, w.since-causeSlack, w.since+minute); e != nil {
 		f.because("hot_key", say("A key in slot {0} is hot.", "槽 {0} 中有热点键。", e.Arg(0)))
 	}
-	return f.detail(s.reading(w)).step(say("Find the hot keys, and what would relieve them.", "查看热点键及处理方案。"), s.ringcache("hotkeys"))
+	return s.withClients(m, f.detail(s.reading(w))).step(say("Find the hot keys, and what would relieve them.", "查看热点键及处理方案。"), s.ringcache("hotkeys"))
 }
 
 func late(s *draft, m *member) *Finding {
@@ -216,7 +218,7 @@ func late(s *draft, m *member) *Finding {
 		return nil
 	}
 	return s.while(m.watch(history.RTT), func(since int64) *Finding {
-		return finding(Warning, since, say("answers late", "响应变慢")).
+		return s.withClients(m, finding(Warning, since, say("answers late", "响应变慢"))).
 			step(say("Check the network and the load of {0}.", "检查 {0} 的网络和负载。", m.Addr), m.redisCLI("--latency"))
 	})
 }

@@ -75,6 +75,8 @@ var scenarios = []struct {
 	{"machine_memory", victim, "machine_memory", "", set(h.Values{h.MachineFree: 1e8})},
 	{"machine_memory", victim, "machine_memory", "", set(h.Values{h.MemoryPressure: 60})},
 	{"starved", victim, "cpu_starved", "", set(h.Values{h.Stall: 4e5, h.Slowest: 4e5, h.RTT: 2e5})},
+	{"throttled", victim, "cpu_throttled", "", set(h.Values{}, event.New(event.Throttled, 250))},
+	{"saturated", victim, "", "", set(h.Values{}, event.New(event.HeavyClients, "10.0.0.9").Because(event.CauseSaturated))},
 	{"flushed", victim, "flush", "", set(h.Values{h.Misses: 5000}, event.New(event.Flushed, "FLUSHALL").By("chen"))},
 	{"evicting", victim, "memory_full", "", set(h.Values{h.Evicted: 900, h.Misses: 2000})},
 	{"evicting", victim, "limit_lowered", "", set(h.Values{h.Evicted: 900, h.MemoryLimit: 1 << 30}, event.New(event.Configured, "maxmemory", "1gb").By("chen"))},

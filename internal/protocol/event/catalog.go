@@ -62,6 +62,8 @@ const (
 	Unsupported   Code = "refused.command"
 	Redirected    Code = "client.redirected"
 	Denied        Code = "client.denied"
+	HeavyClients  Code = "client.heavy"
+	Throttled     Code = "cpu.throttled"
 	HotKey        Code = "hotkey.found"
 	HotKeyLevel   Code = "hotkey.level"
 	HotKeyRules   Code = "hotkey.rules"
@@ -79,6 +81,9 @@ const (
 
 // RedirectedEveryMS is how often a node repeats Redirected while it holds.
 const RedirectedEveryMS = 5 * 60_000
+
+// StrainEveryMS is the same for Throttled and HeavyClients.
+const StrainEveryMS = 60_000
 
 // SparedUnreadEveryMS is the same for SparedUnread.
 const SparedUnreadEveryMS = 10 * 60_000
@@ -155,6 +160,8 @@ var catalog = map[Code]struct {
 	Unsupported:   {hasTerms, "{0} from {2} was refused: {1}", "来自 {2} 的 {0} 被拒绝：{1}"},
 	Redirected:    {0, "the client {0} (library: {1}) keeps getting MOVED", "客户端 {0}（客户端库：{1}）持续收到 MOVED"},
 	Denied:        {0, "protected mode refused the client {0}", "保护模式拒绝了客户端 {0}"},
+	HeavyClients:  {0, "is short of CPU; its heaviest clients (share of commands, connections): {0}", "CPU 不足；负载最高的客户端（命令占比，连接数）：{0}"},
+	Throttled:     {0, "uses up its CPU limit of {0} millicores", "{0} 毫核的 CPU 限额已用尽"},
 	HotKeyLevel:   {0, "a hot key of slot {0} is set to level {1}", "槽 {0} 的热点键已设为级别 {1}"},
 	HotKeyRules:   {0, "rules for hot keys changed: {0}", "已修改 {0} 条热点键规则"},
 	ProtectRules:  {0, "a rule that protects the database was changed", "已修改一条数据库保护规则"},

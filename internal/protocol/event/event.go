@@ -36,6 +36,8 @@ const (
 	CauseOrder   = "order"   // a user asked for it
 	CauseRefused = "refused" // the member's port refuses connections
 	CauseSilent  = "silent"  // the member stopped answering
+
+	CauseSaturated = "saturated" // the member uses all its processors
 )
 
 // New makes an event. Arguments are formatted as by fmt.Sprint, and made Printable.

@@ -407,6 +407,7 @@ func (s *Session) endPass(v *verdict, args *[][]byte) {
 	s.active.Store(s.now.Sub(s.created).Milliseconds())
 	s.last.Store(s.lastSeen)
 	s.srv.counters.addCommands(s.traffic(), s.now, int64(s.commands))
+	s.sent.Add(s.commands)
 	s.earlier += uint16(s.commands)
 	s.commands = 0
 }

@@ -90,6 +90,7 @@ type Session struct {
 	outbox   atomic.Pointer[outbox]   // nil: nothing was ever pushed
 	tracks   atomic.Pointer[tracking] // nil: CLIENT TRACKING is off
 	active   atomic.Int64             // ms since created, at the last pass
+	sent     atomic.Uint32            // commands since TakeHeaviest
 	queued   atomic.Int32             // 1 + the length of the open transaction; 0 without one
 	pending  atomic.Int32             // bytes read and not yet parsed
 	held     atomic.Int64             // bytes of both buffers and the parser's lists

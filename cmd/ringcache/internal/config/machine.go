@@ -2,7 +2,6 @@ package config
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"math"
 	"os"
@@ -42,16 +41,8 @@ func memoryFrom(root fs.FS) (Memory, error) {
 func CPULimit() int { return cpuLimitFrom(os.DirFS("/")) }
 
 func cpuLimitFrom(root fs.FS) int {
-	limit := math.MaxInt
-	for _, dir := range selfcheck.Cgroups(root, "cpu") {
-		text := selfcheck.Content(root, dir, "cpu.max")
-		if text == "" {
-			text = selfcheck.Content(root, dir, "cpu.cfs_quota_us") + " " + selfcheck.Content(root, dir, "cpu.cfs_period_us")
-		}
-		var quota, period int
-		if _, err := fmt.Sscan(text, &quota, &period); err == nil && quota > 0 && period > 0 {
-			limit = min(limit, (quota+period-1)/period)
-		}
+	if cores := selfcheck.CPUQuota(root); cores > 0 {
+		return int(math.Ceil(cores))
 	}
-	return limit
+	return math.MaxInt
 }
