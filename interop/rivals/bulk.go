@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"net"
 	"strconv"
@@ -75,7 +76,7 @@ func (b *bulkLoad) run(ctx context.Context, climax func()) {
 
 			running.Go(func() { // ends with its passes, or with ctx
 				defer passed()
-				if err := b.pipe(ctx, owner, next); err != nil && ctx.Err() == nil {
+				if err := pipe(ctx, owner, bulkDepth, next, b.count); err != nil && ctx.Err() == nil {
 					b.tally.note(failedRequests, "bulk load: "+err.Error())
 				}
 			})
@@ -88,8 +89,15 @@ func (b *bulkLoad) run(ctx context.Context, climax func()) {
 	}
 }
 
-// pipe sends one pipeline after the other on a connection, until next has none.
-func (b *bulkLoad) pipe(ctx context.Context, addr string, next func() []byte) error {
+func (b *bulkLoad) count(refusals []string) {
+	for _, refusal := range refusals {
+		b.tally.note(failedRequests, "bulk load: "+refusal)
+	}
+	b.tally.add(batchWrites, bulkDepth)
+}
+
+// pipe sends one pipeline after the other on a connection, until next has none. done gets the errors of each.
+func pipe(ctx context.Context, addr string, depth int, next func() []byte, done func(refusals []string)) error {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return err
@@ -103,16 +111,22 @@ func (b *bulkLoad) pipe(ctx context.Context, addr string, next func() []byte) er
 			return err
 		}
 
-		for range bulkDepth {
+		var refusals []string
+		for range depth {
 			line, err := answers.ReadSlice('\n')
 			if err != nil {
 				return err
 			}
 			if line[0] == '-' {
-				b.tally.note(failedRequests, "bulk load: "+string(line))
+				refusals = append(refusals, string(line))
+			}
+			if size, _ := resp.ParseInt(bytes.TrimSpace(line[1:])); line[0] == '$' && size >= 0 {
+				if _, err := answers.Discard(int(size) + len("\r\n")); err != nil {
+					return err
+				}
 			}
 		}
-		b.tally.add(batchWrites, bulkDepth)
+		done(refusals)
 	}
 
 	return nil

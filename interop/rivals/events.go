@@ -41,6 +41,9 @@ var events = map[string]event{
 	"freeze-kill": {script: (*run).killAfterFreeze},
 	"join-kill":   {script: (*run).killInJoin, adds: 1},
 
+	"overload":      {script: (*run).onlyOverload},
+	"overload-join": {script: (*run).joinInOverload, adds: 1},
+
 	"half-writes":  {plainWrites: 0.5},
 	"mostly-reads": {plainWrites: 0.1},
 }

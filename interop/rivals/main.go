@@ -56,6 +56,7 @@ func rivals(ctx context.Context, args []string, stdout, stderr io.Writer) error 
 		}
 		fmt.Fprintf(stderr, "%v\nThe results go to %s.\n", s, folder)
 
+		o.offer = 0
 		for _, product := range products {
 			if (o.only == "" || o.only == product) && ctx.Err() == nil {
 				failures = append(failures, o.runAndSave(ctx, s, product, progress))
@@ -81,7 +82,7 @@ func (o *options) runAndSave(ctx context.Context, s setting, product string, pro
 	}
 
 	result := &result{Setting: s, Product: product, Version: strings.TrimSpace(string(version)), Began: time.Now()}
-	r := &run{setting: &s, result: result, binary: binary, records: o.records, progress: progress, trained: map[string]int{}}
+	r := &run{setting: &s, result: result, binary: binary, records: o.records, progress: progress, offer: &o.offer, trained: map[string]int{}}
 	if err = r.execute(ctx); err != nil {
 		r.remark("**the run ended here**: %v", err)
 		err = fmt.Errorf("%s, %s: %w", product, r.period.Name, err)

@@ -27,6 +27,7 @@ type options struct {
 	records  recordSets
 	dir      string
 	report   bool
+	offer    float64 // see run
 }
 
 func parseOptions(args []string, stderr io.Writer) (*options, error) {
@@ -123,6 +124,7 @@ func (s *setting) clusterFlags(flags *flag.FlagSet) {
 	flags.DurationVar(&s.Watch, "watch", 30*time.Second, "how long an event is watched once the cluster has settled")
 	flags.DurationVar(&s.Away, "away", 30*time.Second, "how long a dead machine stays away; 15m is the long watch after a crash")
 	flags.DurationVar(&s.Freeze, "freeze", 20*time.Second, "length of a freeze")
+	flags.DurationVar(&s.Overload, "overload", time.Minute, "how long an overload goes on after its first 15 s")
 	flags.DurationVar(&s.Settle, "settle", 3*time.Minute, "after which a run goes on although ring-cache has not settled")
 }
 
@@ -163,6 +165,7 @@ func (s setting) check() error {
 		within("watch", s.Watch, time.Second, time.Hour),
 		within("away", s.Away, 0, time.Hour),
 		within("freeze", s.Freeze, 0, time.Hour),
+		within("overload", s.Overload, overloadWindow, time.Hour),
 		within("settle", s.Settle, time.Second, drill.MoveLimit),
 	)
 }

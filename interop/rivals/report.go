@@ -65,6 +65,7 @@ func (results comparison) print(w io.Writer) {
 	fmt.Fprintln(w, "\nIn brackets are the losses that `WAIT` had confirmed.")
 	results.table(w, 0, costColumns)
 	results.ratios(w)
+	results.overloads(w)
 
 	fmt.Fprintln(w)
 	for _, r := range results {

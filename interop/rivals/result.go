@@ -38,6 +38,7 @@ type period struct {
 	Confirmed   int             `json:"confirmed_logins_and_locks"` // at the start
 	Sampled     int             `json:"sampled_rows"`
 	Kept        int             `json:"kept_rows"`
+	Overload    *overloaded     `json:"overload,omitempty"`
 
 	cost
 	Servers []drill.Server `json:"servers"` // at the end

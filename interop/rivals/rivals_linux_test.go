@@ -39,6 +39,7 @@ func TestWholeRuns(t *testing.T) {
 		t.Fatalf("building the server: %v\n%s", err, out)
 	}
 
+	t.Run("starved", func(t *testing.T) { starve(t, binary) })
 	for _, product := range products {
 		t.Run(product, func(t *testing.T) {
 			t.Parallel()
@@ -56,6 +57,29 @@ func TestWholeRuns(t *testing.T) {
 			folders, _ := filepath.Glob(filepath.Join(dir, "*"))
 			checkRun(t, folders[0])
 		})
+	}
+}
+
+// starve floods nodes that have the default timeouts and a twentieth of a core. Only counts are judged.
+func starve(t *testing.T, binary string) {
+	t.Parallel()
+	dir := t.TempDir()
+	args := strings.Fields("-seed 1 -events overload -overload 5s -millicores 50 -rows 2000 -row-size 100 -logins 200 -locks 50 -warm 0 -rate 20 -peace 0 -watch 1s -timeout 30s")
+	must(t, rivals(t.Context(), append(args, "-only", ringcache, "-ringcache", binary, "-dir", dir), t.Output(), t.Output()))
+
+	folders, _ := filepath.Glob(filepath.Join(dir, "*"))
+	results, err := loadResults(folders[0])
+	must(t, err)
+
+	p := results[0].Periods[1]
+	if p.Overload.Deaths > 0 || mean(p.Overload.Answered) == 0 {
+		t.Errorf("want answers and no verdict of death, got %+v", p.Overload)
+	}
+	if p.Sampled == 0 || p.Kept != p.Sampled || p.Counts[lostLogins]+p.Counts[lostLocks]+p.Counts[staleValues] > 0 {
+		t.Errorf("%d of %d rows were kept: %q", p.Kept, p.Sampled, p.Examples)
+	}
+	if remarks := strings.Join(results[0].Remarks, "; "); strings.Contains(remarks, "settled") {
+		t.Error(remarks)
 	}
 }
 

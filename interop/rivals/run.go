@@ -44,6 +44,7 @@ type run struct {
 	binary   string
 	records  recordSets
 	progress *log.Logger
+	offer    *float64 // commands a second in an overload; the first one of a comparison sets it
 
 	cluster *drill.Machines
 	app     *application

@@ -56,6 +56,8 @@ type setting struct {
 	Freeze  time.Duration `json:"freeze_ns"`
 	Settle  time.Duration `json:"settle_ns"`
 	Timeout time.Duration `json:"timeout_ns"`
+
+	Overload time.Duration `json:"overload_ns"`
 }
 
 var popularities = []string{"steady", "shifting"}

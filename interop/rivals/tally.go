@@ -24,7 +24,7 @@ const (
 	staleValues    counter = "stale_values"
 	stalePages     counter = "stale_pages"
 	wrongValues    counter = "wrong_values" // torn, or written by nobody
-	batchWrites    counter = "batch_writes" // of the fill or a bulk load
+	batchWrites    counter = "batch_writes" // of the fill or a bulk load, and the commands of a flood
 )
 
 // confirmed counts those losses whose write WAIT had confirmed.

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	throttleEvery = 10 * time.Millisecond
+	// throttleEvery is about the tick at which the kernel enforces a container's limit.
+	throttleEvery = 4 * time.Millisecond
 	// throttlePeriod is for how long a machine can save up unused CPU, as under a container's limit.
 	throttlePeriod = 100 * time.Millisecond
 )

@@ -22,6 +22,7 @@ const (
 func StartValkey(ctx context.Context, l Layout) (*Machines, error) {
 	return startMachines(l, 1+l.Replicas, func(m *Machines) error {
 		cluster := &redisSystem{nodeSet: m.set, server: l.Binary}
+		m.set.verdict = failingLine
 		m.restart = cluster.restart
 		operator := valkeyOperator{m, cluster}
 		m.Operator = operator

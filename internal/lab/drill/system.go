@@ -60,6 +60,8 @@ type node struct {
 
 // nodeSet is what the systems have in common: directories, processes, and a way to ask nodes.
 type nodeSet struct {
+	verdict string // what deaths counts in the logs
+
 	o    *Options
 	root string // directory of this system
 	// procs has the processes of list, and those on their way into it.
@@ -77,8 +79,9 @@ const (
 	askTimeout  = 10 * time.Second
 	askEvery    = 100 * time.Millisecond // questions cost the nodes time
 	settleLimit = 3 * time.Minute
-	leaveLimit  = 5 * time.Minute // for a drain
-	deadLine    = "peer is dead"  // what a node logs when it declares a peer dead
+	leaveLimit  = 5 * time.Minute      // for a drain
+	deadLine    = "peer is dead"       // what a node logs when it declares a peer dead
+	failingLine = "as failing (quorum" // the same of Valkey
 )
 
 func newNodeSet(o *Options) (*nodeSet, error) {
@@ -90,7 +93,7 @@ func newNodeSet(o *Options) (*nodeSet, error) {
 	if err != nil {
 		return nil, errors.Join(err, os.Remove(root))
 	}
-	return &nodeSet{o: o, root: root, procs: procs, ask: procs.Ask}, nil
+	return &nodeSet{o: o, root: root, procs: procs, ask: procs.Ask, verdict: deadLine}, nil
 }
 
 // nodes returns the running nodes, oldest first.
@@ -127,7 +130,7 @@ func (f *nodeSet) run(ctx context.Context, n node, binary string, args ...string
 	if f.o.Nice > 0 {
 		binary, args = "nice", append([]string{"-n", strconv.Itoa(f.o.Nice), binary}, args...)
 	}
-	spec := proc.Spec{Binary: binary, Args: args, Addr: n.listen, Dir: n.dir, Count: deadLine}
+	spec := proc.Spec{Binary: binary, Args: args, Addr: n.listen, Dir: n.dir, Count: f.verdict}
 	if n.front != nil {
 		spec.Started = func(int) error { return n.front.raise() }
 	}

@@ -2,6 +2,11 @@
 
 package proc
 
-import "syscall"
+import (
+	"syscall"
+	"time"
+)
 
 func dieWithParent() *syscall.SysProcAttr { return nil }
+
+func exactCPU(int) time.Duration { return 0 }

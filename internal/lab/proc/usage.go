@@ -34,7 +34,11 @@ func (p *Process) Usage() Usage {
 		n, _ := strconv.ParseInt(fromThird[number-3], 10, 64)
 		return n
 	}
-	ticks := field(utime) + field(stime) + field(cutime) + field(cstime)
 
-	return Usage{CPU: time.Duration(ticks) * 10 * time.Millisecond, Resident: field(rss) * int64(os.Getpagesize())}
+	// A tick is the whole quota of 400 ms at 25 millicores, so a throttle needs the exact time.
+	const tick = 10 * time.Millisecond
+	own := max(exactCPU(p.PID()), time.Duration(field(utime)+field(stime))*tick)
+	children := time.Duration(field(cutime)+field(cstime)) * tick
+
+	return Usage{CPU: own + children, Resident: field(rss) * int64(os.Getpagesize())}
 }
