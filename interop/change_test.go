@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -126,46 +125,32 @@ func owners(t *testing.T, f *cluster) map[int]string {
 	return o
 }
 
-// patient keeps nodes that get no processor for seconds from taking each other for dead.
-const patient = "--hold-down=1m"
-
+// With the settings for production a read waits for its key, so none may miss on any machine.
+// TestReadsInAJoinDoNotMiss in clustertest has the defaults, in virtual time.
 func TestJoinDisturbsOnlyTheMovedShare(t *testing.T) {
 	for i, name := range []string{"go-redis", "rueidis"} {
 		t.Run(name, func(t *testing.T) {
-			f := startCluster(t, 3, patient)
+			production := []string{"--replicas=1", "--after-crash=keep"}
+			f := startCluster(t, 3, production...)
 			w := startWatch(t, stores(t, f)[i])
 			w.onlyReads.Store(true)
 			before := owners(t, f)
-			joined := f.add(patient)
+			f.add(production...)
 			took := f.settled()
 			w.untilQuiet(t, f)
 			after := owners(t, f)
 			w.end()
 			t.Logf("the new node was an owner after %v", took.Round(10*time.Millisecond))
-			w.checkJoin(t, joined.Addr, before, after)
+			w.checkJoin(t, before, after)
 			movedAtMost(t, before, after, 0.25*1.25)
 		})
 	}
 }
 
-// checkJoin checks that all keys have moved with their slots. A read waits only 10 ms for the previous
-// owner, so how many miss meanwhile depends on the machine. None may unless the new owner has counted a delay.
-func (w *watch) checkJoin(t *testing.T, joined string, before, after map[int]string) {
+// checkJoin checks that all keys have moved with their slots, and that none has missed on its way.
+func (w *watch) checkJoin(t *testing.T, before, after map[int]string) {
 	t.Helper()
-	info := redisCLI(t, "", "-p", port(joined), "info", "everything")
-	counted := func(name string) bool {
-		_, value, found := strings.Cut(info, "ringcache_handoff_"+name+":")
-		if !found {
-			t.Fatalf("INFO lacks %s", name)
-		}
-		return value[0] != '0'
-	}
-
-	mayMiss := 0.0
-	if counted("pull_timeouts") || counted("pull_failures") {
-		mayMiss = 1
-	}
-	w.check(t, before, after, mayMiss)
+	w.check(t, before, after, 0)
 
 	var lost atomic.Int64
 	each(t, w.keys, func(k string) error {
@@ -176,13 +161,8 @@ func (w *watch) checkJoin(t *testing.T, joined string, before, after map[int]str
 		return err
 	})
 
-	// A late key still arrives. Only a call that is given up loses the keys that it has taken.
-	mayLose := 0
-	if counted("pull_failures") {
-		mayLose = changeKeys / 4 / 100
-	}
-	if lost.Load() > int64(mayLose) {
-		t.Errorf("%d keys are lost, want at most %d", lost.Load(), mayLose)
+	if lost.Load() > 0 {
+		t.Errorf("%d keys are lost", lost.Load())
 	}
 }
 
@@ -316,7 +296,7 @@ func (f *cluster) restartUnnoticed(victim *proc.Process) {
 	}
 
 	f.kill(victim)
-	spec := f.nodes.Spec(victim.Addr, f.addrs(), patient)
+	spec := f.nodes.Spec(victim.Addr, f.addrs())
 	spec.NoWait = true
 	f.start(spec)
 
@@ -333,7 +313,7 @@ func (f *cluster) restartUnnoticed(victim *proc.Process) {
 // incarnation with an empty cache: it serves nothing old, takes its slots back
 // and disturbs no other.
 func TestRestartFasterThanDetection(t *testing.T) {
-	f := startCluster(t, 3, patient)
+	f := startCluster(t, 3)
 	s := stores(t, f)[0]
 	before := owners(t, f)
 	victim := f.procs[1]

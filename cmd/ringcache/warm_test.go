@@ -134,7 +134,7 @@ func TestServeRestartInCluster(t *testing.T) {
 	serve := func(i int) *process {
 		t.Helper()
 		return start(t, command(t, nil, "serve", "--addr", addr(i), "--seeds", strings.Join([]string{addr(0), addr(1), addr(2)}, ","),
-			"--max-memory", "16mb", "--hold-down", "10s", "--data-dir", filepath.Join(dir, strconv.Itoa(i))))
+			"--max-memory", "16mb", "--data-dir", filepath.Join(dir, strconv.Itoa(i))))
 	}
 	nodes := []*process{serve(0), serve(1), serve(2)}
 	for i := range 3000 {

@@ -27,7 +27,6 @@ type cluster struct {
 func startCluster(ctx context.Context, binary string) (*cluster, error) {
 	group, err := processes.New(processes.Options{Binary: binary, Name: fmt.Sprint("shortlink-", os.Getpid()), Args: []string{
 		"--max-memory", "128mb", "--loops", "1", "--join-steps", "1", "--admin", "127.0.0.1:0",
-		"--hold-down", "1m", // a slow node keeps its slots; a killed one still loses them at once
 		"--hotkey-rules", "link:* auto reads=1000", // a third of the default, for slow machines
 	}})
 	if err != nil {

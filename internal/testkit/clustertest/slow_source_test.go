@@ -68,3 +68,35 @@ func TestSlowPreviousOwnerDelayedAllRequests(t *testing.T) {
 		}
 	})
 }
+
+// With the defaults a read waits only briefly for the previous owner, so only virtual time can bound
+// the misses of a join. The import is paused: each moved key has to come because it is read.
+func TestReadsInAJoinDoNotMiss(t *testing.T) {
+	const keys = 200
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Net.Distance("a", "b", 2*time.Millisecond)
+		giver := s.Add("a")
+		for i := range keys {
+			s.Do("a", "SET", fmt.Sprint("key:", i), "v")
+		}
+
+		taker := s.Open("b", func(o *node.Options) { o.JoinSteps = 1 }, giver.Addr)
+		taker.Node.Transfer().SetPaused(true)
+		if err := taker.Node.Start(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(time.Second)
+
+		var moved, missed int
+		for i := range keys {
+			reply, path := s.Follow(1, "a", "GET", fmt.Sprint("key:", i))
+			moved += len(path) - 1
+			if reply.Text() != "v" {
+				missed++
+			}
+		}
+		if moved < keys/3 || missed > 0 {
+			t.Errorf("%d of %d keys moved, and %d missed", moved, keys, missed)
+		}
+	})
+}

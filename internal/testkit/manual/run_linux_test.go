@@ -78,9 +78,6 @@ func (s script) run(t *testing.T, binary string) error {
 	cmd := isolated(ctx, "-c", `source "$ROOT/internal/testkit/manual/testdata/lib.bash"; `+s.text, s.name+".sh")
 	cmd.Dir = t.TempDir()
 	cmd.Env = append(cmd.Env, "ROOT="+filepath.Dir(filepath.Dir(binary)), "LONG="+os.Getenv("RINGCACHE_LONG"))
-	// With the default, nodes that get no processor for seconds would take each other for dead.
-	// A node that a script kills is still replaced at once, because its port refuses connections.
-	cmd.Env = append(cmd.Env, "RINGCACHE_HOLD_DOWN=1m")
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() == exitSkip {
 		t.Skipf("%s", out)

@@ -40,6 +40,7 @@ func Draw(seed uint64) Script {
 		d.drawFailovers()
 		d.addPressure()
 		d.addCompression(seed)
+		d.addStarving(seed)
 		return d.script
 	}
 
@@ -68,6 +69,7 @@ func Draw(seed uint64) Script {
 		d.at("restart %s pause=%v", d.around(15*time.Second))
 	}
 	d.addCompression(seed)
+	d.addStarving(seed)
 	return d.script
 }
 

@@ -46,6 +46,7 @@ func (w *world) delayCopies(senders []*process, to string, delay time.Duration) 
 	w.observe()
 	for _, p := range senders {
 		p.lagsTo.Store(to)
+		p.lagsInAll.Store(false)
 		p.lag.Store(int64(delay))
 	}
 	w.observe()
@@ -65,7 +66,11 @@ type laggingConn struct {
 func (c laggingConn) Write(b []byte) (int, error) {
 	only := c.p.lagsTo.Load()
 	if only == "" || only == c.to {
-		c.hold(b, "RC.COPIES", c.p.lag.Load())
+		command := "RC.COPIES"
+		if c.p.lagsInAll.Load() {
+			command = "" // every write has that
+		}
+		c.hold(b, command, c.p.lag.Load())
 	}
 	c.hold(b, "RC.RELEASE", c.p.late.Load())
 

@@ -24,6 +24,14 @@ type mutant struct {
 
 var mutants = []mutant{
 	{
+		name:    "a late answer is thrown away",
+		file:    "membership/dial.go",
+		right:   "if <-answer == nil {",
+		wrong:   "if cancel(); false {",
+		script:  "busy-node-is-declared-dead",
+		finding: "untrue",
+	},
+	{
 		name:    "a write just before a change elsewhere wins",
 		file:    "reconcile/horizon.go",
 		right:   "change+clearlyLater+1",

@@ -45,8 +45,11 @@ type process struct {
 	late    atomic.Int64       // by how many nanoseconds its Asks are delayed
 	lag     atomic.Int64       // by how many nanoseconds its copies are delayed
 	lagsTo  atomic.Value       // see delayCopies
-	killed  chan struct{}      // closed when it has crashed
-	done    chan struct{}      // closed when it has ended
+
+	lagsInAll atomic.Bool // not only in its copies
+
+	killed chan struct{} // closed when it has crashed
+	done   chan struct{} // closed when it has ended
 
 	keepsPort atomic.Bool // it restarts in place
 

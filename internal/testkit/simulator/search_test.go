@@ -25,9 +25,6 @@ var (
 const (
 	// maxUnchecked is Summary.Unchecked of the fixed seeds, with a margin for the turns of goroutines.
 	maxUnchecked = 10.0
-	// uncheckedPasses is how often the share must be too high. Now and then a seed takes a turn that adds two points,
-	// while a wider excuse shows in every pass. A finding fails the test in any of them.
-	uncheckedPasses = 3
 	// repeats is how often a failing script is run to say how often it fails.
 	repeats = 5
 	// runLimit is real time. A goroutine that spins stops the virtual clock for good.
@@ -52,6 +49,9 @@ func TestSearch(t *testing.T) {
 		r := Run(t, s, traceTo())
 		hung.Stop()
 		sum.Add(s, r)
+		if *searchFor == 0 {
+			t.Logf("%s: %d of %d values are unchecked", name, r.Unchecked, r.Found)
+		}
 		if len(r.Findings) > 0 {
 			t.Fail()
 			explain(t, fmt.Sprintf("%s, run %d", name, sum.Runs), s, r)
@@ -67,14 +67,8 @@ func TestSearch(t *testing.T) {
 	case *firstSeed != 0:
 		trySeed(*firstSeed)
 	default:
-		for range uncheckedPasses {
-			sum = Summary{}
-			for _, seed := range fixedSeeds() {
-				trySeed(seed)
-			}
-			if testing.Short() || t.Failed() || sum.Unchecked() <= maxUnchecked {
-				break
-			}
+		for _, seed := range fixedSeeds() {
+			trySeed(seed)
 		}
 		checkReach(t, &sum)
 	}

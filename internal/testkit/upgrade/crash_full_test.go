@@ -26,7 +26,7 @@ type fullCluster struct {
 
 func (f *fullCluster) start(i int, binary string) {
 	f.nodes[i] = serve(f.t, binary, f.addrs[i], "--data-dir", f.dirs[i], "--seeds", strings.Join(f.addrs[:], ","),
-		"--cluster-secret", clusterSecret, "--join-steps", "1", "--hold-down", "1m", "--loops", "1",
+		"--cluster-secret", clusterSecret, "--join-steps", "1", "--loops", "1",
 		"--replicas", "1", "--after-crash", "keep")
 }
 

@@ -21,7 +21,7 @@ type replicated struct{ stored }
 
 func (r *replicated) start(i int, binary string) {
 	flags := []string{"--data-dir", r.dirs[i], "--seeds", strings.Join(r.addrs[:], ","), "--cluster-secret", clusterSecret,
-		"--join-steps", "1", "--hold-down", "1m", "--loops", "1", "--replicas", "1"}
+		"--join-steps", "1", "--loops", "1", "--replicas", "1"}
 	if binary == current {
 		flags = append(flags, "--after-crash", "keep")
 	}

@@ -33,7 +33,7 @@ type hotCluster struct {
 
 func startHotCluster(t *testing.T) *hotCluster {
 	c := &hotCluster{t: t, addr: freeAddr(t)}
-	serve(t, current, c.addr, "--cluster-secret", clusterSecret, "--hold-down", "1m")
+	serve(t, current, c.addr, "--cluster-secret", clusterSecret)
 	cluster(t, current, c.addr, "wait")
 	cluster(t, current, c.addr, "pin", reply(t, c.addr, "CLUSTER", "KEYSLOT", hotKey).Text(), c.addr)
 	c.writer = connect(t, c.addr)
@@ -174,7 +174,7 @@ func TestPlainReadOfANodeMissesNoAcknowledgedWrite(t *testing.T) {
 	c := startHotCluster(t)
 	embed := func(nearPlain bool) map[string]reader {
 		n, err := ringcache.Open(ringcache.Options{Addr: freeAddr(t), Seeds: []string{c.addr}, ClusterSecret: clusterSecret, Password: password,
-			MaxMemory: 16 << 20, JoinSteps: 1, HoldDown: time.Minute, NearPlain: nearPlain})
+			MaxMemory: 16 << 20, JoinSteps: 1, NearPlain: nearPlain})
 		must(t, err)
 		t.Cleanup(func() { n.Close() })
 		cluster(t, current, n.Addr(), "wait", "--healthy", "--timeout", limit.String())

@@ -24,7 +24,7 @@ type stored struct {
 
 func (s *stored) start(i int, binary string) {
 	s.nodes[i] = serve(s.t, binary, s.addrs[i], "--data-dir", s.dirs[i], "--seeds", strings.Join(s.addrs[:], ","),
-		"--cluster-secret", clusterSecret, "--join-steps", "1", "--hold-down", "1m", "--loops", "1")
+		"--cluster-secret", clusterSecret, "--join-steps", "1", "--loops", "1")
 }
 
 func (s *stored) startAll(binary string) {

@@ -49,7 +49,7 @@ func TestRollingUpgradeLosesNoKey(t *testing.T) {
 			var nodes []*proc.Process
 			start := func(binary string, i int) *proc.Process {
 				return serve(t, binary, addrs[i], "--data-dir", dirs[i], "--seeds", strings.Join(addrs, ","), "--replicas", replicas,
-					"--cluster-secret", "the secret of this test", "--join-steps", "2", "--hold-down", "1m")
+					"--cluster-secret", "the secret of this test", "--join-steps", "2")
 			}
 			healthy := func(tool, addr string, members int) {
 				cluster(t, tool, addr, "wait", "--healthy", "--nodes", fmt.Sprint(members), "--timeout", limit.String())

@@ -35,7 +35,7 @@ func startRolled(t *testing.T, binary string, flags ...string) *rolled {
 }
 
 func (r *rolled) start(i int, binary string, flags []string) {
-	common := []string{"--seeds", strings.Join(r.addrs, ","), "--join-steps", "1", "--hold-down", "1m"}
+	common := []string{"--seeds", strings.Join(r.addrs, ","), "--join-steps", "1"}
 	r.nodes[i] = serve(r.t, binary, r.addrs[i], append(common, flags...)...)
 	cluster(r.t, current, r.addrs[i], "wait", "--healthy", "--nodes", fmt.Sprint(len(r.addrs)), "--timeout", limit.String())
 }

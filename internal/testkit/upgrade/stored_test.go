@@ -178,7 +178,7 @@ func TestHistoryPassesBetweenReleases(t *testing.T) {
 	eachRelease(t, func(t *testing.T, record string) {
 		addrs := []string{freeAddr(t), freeAddr(t)}
 		for i, binary := range []string{oldBinary(t, filepath.Base(record)), current} {
-			serve(t, binary, addrs[i], "--seeds", addrs[0], "--cluster-secret", clusterSecret, "--join-steps", "1", "--hold-down", "1m")
+			serve(t, binary, addrs[i], "--seeds", addrs[0], "--cluster-secret", clusterSecret, "--join-steps", "1")
 		}
 		cluster(t, current, addrs[1], "wait", "--nodes", "2", "--timeout", limit.String())
 		for i, writer := range addrs {

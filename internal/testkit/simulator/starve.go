@@ -1,0 +1,62 @@
+package simulator
+
+import (
+	"slices"
+	"time"
+)
+
+// starvedFor is well beyond the silence that convicts a node.
+const starvedFor = 25 * time.Second
+
+// starve lets all that the others send to a node's data port wait, as it would behind that node's
+// clients. Slow is not dead, so they must keep it. It needs a calm site, where nothing else removes a member.
+func (w *world) starve(a Act) bool {
+	victim := w.entry(a.Words[:1])
+	if victim == nil {
+		return false
+	}
+
+	w.mu.Lock()
+	calm := w.calm(victim.machine.site) && len(w.faults.cuts) == 0
+	others := slices.DeleteFunc(victim.machine.site.running(), func(p *process) bool { return p == victim })
+	w.mu.Unlock()
+	if !calm || len(others) == 0 {
+		return false
+	}
+
+	w.delayCopies(others, victim.addr(), w.duration(a.Words[1], 0))
+	for _, p := range others {
+		p.lagsInAll.Store(true)
+	}
+
+	dropped := false
+	for end := time.Now().Add(starvedFor); time.Now().Before(end) && !dropped; {
+		<-time.After(observeEvery)
+		dropped = slices.ContainsFunc(others, func(p *process) bool { return !p.sees(victim) })
+	}
+	w.delayCopies(others, "", 0)
+
+	if dropped {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.report("untrue", "%s was taken for dead, although it answered within %s", victim.machine.name, a.Words[1])
+	}
+
+	return true
+}
+
+// addStarving starves a node of every fifth seed, once it has keys. It comes last, so that it changes
+// nothing else that a seed draws.
+func (d *author) addStarving(seed uint64) {
+	at := slices.IndexFunc(d.script, func(a Act) bool { return a.Verb == "write" })
+	if seed%5 != 0 || at < 0 {
+		return
+	}
+
+	rest := slices.Clone(d.script[at+1:])
+	d.script = d.script[:at+1]
+	d.say("wait %v", calmAfter+time.Second)
+	d.say("starve a %dms", pick(d, []int{400, 1200, 4000}))
+	d.say("wait %v", 2*calmAfter)
+	d.script = append(d.script, rest...)
+}
