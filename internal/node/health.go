@@ -31,6 +31,8 @@ type health struct {
 	check   selfcheck.Check
 	sampled atomic.Pointer[engine.Stats] // for the latest row of history, until checkLoop takes it
 	pings   pings
+
+	overloaded atomic.Bool // its clients wait for the CPU: see strainReporter
 }
 
 // Register implements service.Service.

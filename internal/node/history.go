@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"os"
 	"sync/atomic"
-	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/node/control"
@@ -159,7 +158,8 @@ func (h historian) sampler() func(*history.Values) {
 			room, skipped = machine.Read(), 0
 		}
 		if h.n.o.Now == nil {
-			strain.look(h.n.clock.Now(), time.Duration(v[history.CPU])*time.Microsecond, time.Duration(v[history.Stall])*time.Microsecond)
+			strain.look(h.n.clock.Now(), v)
+			h.n.health.overloaded.Store(strain.overloaded)
 		}
 		v[history.MachineFree], v[history.MachineMemory] = room.Free, room.Total
 		v[history.MemoryPressure], v[history.CPUPressure] = room.MemoryPressure, room.CPUPressure

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/cluster/rebalance"
+	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -40,13 +41,13 @@ func (n *Node) newStepper() *rebalance.Stepper {
 // takeShare makes a new member an owner: at once if steps would protect nothing, else gradually
 // in the background.
 func (n *Node) takeShare(ctx context.Context) error {
-	from := n.firstProgress(ctx)
+	from, emptying := n.firstProgress(ctx)
 	if from == 1 || n.warm.restored && from == 0 || n.o.JoinSteps == 1 || n.self.get().Weight == 0 && !n.control.PinnedHere() {
 		return n.setState(topology.Active)
 	}
 	err := n.announce(func(m *topology.Member) { m.State, m.Progress = topology.Warming, from })
 	if err == nil {
-		n.steps.Join()
+		n.steps.Join(emptying)
 	}
 	return err
 }
@@ -73,7 +74,7 @@ func (n *Node) awaitShare(ctx context.Context) {
 // firstProgress asks the owners where this node's join begins. If they still hold the place of
 // its previous process (see keepPlace), it goes on from there. If none has a key, it is complete
 // at once. Keys are spread over all owners, so a majority speaks for those that do not answer.
-func (n *Node) firstProgress(ctx context.Context) float64 {
+func (n *Node) firstProgress(ctx context.Context) (from float64, emptying time.Duration) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, cancel := context.WithTimeout(ctx, joinInfoLimit)
@@ -102,12 +103,12 @@ func (n *Node) firstProgress(ctx context.Context) float64 {
 
 	switch {
 	case said.place > 0:
-		return said.place
+		return said.place, said.emptying
 	case said.keys == 0 && said.decides():
-		return 1
+		return 1, 0
 	}
 	n.log.Info("joining step by step: the owners have content", "steps", n.o.JoinSteps, "owners", len(owners), "silent", len(owners)-said.answers)
-	return 0
+	return 0, said.emptying
 }
 
 // ownersWord adds up the answers to RC.STANDING.
@@ -115,6 +116,7 @@ type ownersWord struct {
 	owners, answers int
 	keys            int64
 	place           float64
+	emptying        time.Duration // see rebalance.Stepper.Join
 }
 
 func (w *ownersWord) add(a resp.Value) {
@@ -124,6 +126,9 @@ func (w *ownersWord) add(a resp.Value) {
 
 	w.answers++
 	w.keys += a.Elems[0].Int
+	if len(a.Elems) > 2 { // earlier releases do not say
+		w.emptying = max(w.emptying, time.Duration(a.Elems[2].Int)*time.Millisecond)
+	}
 	if p, err := strconv.ParseFloat(a.Elems[1].Text(), 64); err == nil && p <= 1 {
 		w.place = max(w.place, p)
 	}
@@ -133,13 +138,22 @@ func (w *ownersWord) decides() bool {
 	return w.keys > 0 || w.place > 0 || w.answers == w.owners || 2*w.answers > w.owners
 }
 
-// joinInfo answers RC.STANDING: how many keys this node serves, and the asker's presence in its View.
+// joinInfo answers RC.STANDING: how many keys this node serves, the asker's presence in its View,
+// and in how many ms its entries would move at the floor if it is overloaded.
 func (h *handovers) joinInfo(asker topology.NodeID, _ *command.Command, _ [][]byte, w *resp.Writer) {
 	v, place := h.n.View(), 0.0
 	if i, ok := v.Index(asker); ok {
 		place = v.Member(i).Presence()
 	}
-	w.Array(2)
-	w.Int(h.n.eng.Stats().ServedKeys)
+
+	entries := h.n.eng.Stats()
+	var emptying time.Duration
+	if h.n.health.overloaded.Load() {
+		emptying = transfer.AtFloor(int(entries.ServedKeys), int(entries.ArenaBytes-entries.ReplicaBytes))
+	}
+
+	w.Array(3)
+	w.Int(entries.ServedKeys)
 	w.BulkString(strconv.FormatFloat(place, 'g', -1, 64))
+	w.Int(emptying.Milliseconds())
 }

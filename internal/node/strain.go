@@ -10,12 +10,17 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
+	"github.com/ringcache/ringcache/internal/ops/history"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
-// namedClients is how many hosts an event names.
-const namedClients = 3
+const (
+	// namedClients is how many hosts an event names.
+	namedClients = 3
+	// busyCommands between two judgements tell a node that its clients overload from one on a slow machine.
+	busyCommands = 5000
+)
 
 // strainReporter records the events that explain a slow node. It belongs to the sampler of history.
 type strainReporter struct {
@@ -23,8 +28,10 @@ type strainReporter struct {
 	heaviest func(most int) []server.ClientLoad
 	record   func(event.Event)
 
-	wasShort bool
-	reported time.Time
+	overloaded bool
+	commands   int64 // at the last judgement
+	wasShort   bool
+	reported   time.Time
 }
 
 func (n *Node) newStrainReporter(root fs.FS) *strainReporter {
@@ -39,15 +46,18 @@ func (n *Node) newStrainReporter(root fs.FS) *strainReporter {
 	return &strainReporter{strain: selfcheck.Strain{Root: root, Cores: float64(cores)}, heaviest: heaviest, record: n.Record}
 }
 
-// look has the arguments of selfcheck.Strain.Look.
-func (r *strainReporter) look(now time.Time, used, late time.Duration) {
-	short, judged := r.strain.Look(now, used, late)
+// look takes the totals of a row of history.
+func (r *strainReporter) look(now time.Time, v *history.Values) {
+	short, judged := r.strain.Look(now, time.Duration(v[history.CPU])*time.Microsecond, time.Duration(v[history.Stall])*time.Microsecond)
 	if !judged {
 		return
 	}
 
+	r.overloaded = (short.Serious() || short.Delayed) && v[history.Commands]-r.commands >= busyCommands
+	r.commands = v[history.Commands]
+
 	lasts := r.wasShort
-	r.wasShort = short != selfcheck.Shortage{}
+	r.wasShort = short.Serious()
 	if !r.wasShort {
 		return
 	}

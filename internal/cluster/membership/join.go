@@ -166,6 +166,9 @@ func (m *Membership) exchange(ctx context.Context, gossip string) error {
 		}
 		why = strings.TrimSpace(err.Error()[strings.LastIndex(err.Error(), ": ")+1:])
 	case <-ctx.Done():
+		if errors.Is(ctx.Err(), context.Canceled) {
+			return ctx.Err() // another seed was quicker, which says nothing about this one
+		}
 	}
 	return fmt.Errorf("its data port answers, but not its gossip at %s (%s): open that port for TCP and UDP, and map it to the same number", gossip, why)
 }

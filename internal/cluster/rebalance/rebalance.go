@@ -136,15 +136,21 @@ func (s *Stepper) start(what string, run func(context.Context)) {
 	})
 }
 
-// Join takes a Warming node to Active, in the background.
-func (s *Stepper) Join() {
+// Join takes a Warming node to Active, in the background. emptying is how long the entries of the fullest
+// overloaded owner would take at the floor of a transfer; 0 if none is overloaded.
+func (s *Stepper) Join(emptying time.Duration) {
+	steps := s.joinSteps(emptying)
+	if steps < s.o.Steps {
+		s.o.Logger.Info("an owner is short of CPU, so this node joins in fewer steps", "steps", steps)
+	}
+
 	s.start(Join, func(ctx context.Context) {
 		if s.o.Self().Progress == 0 && !await.Sleep(ctx, turnWait) {
 			return
 		}
 		// An error is in the log, and the node keeps the share that it has.
 		_ = s.run(ctx, func(m *topology.Member) (last bool) {
-			m.Progress = stepUp(m.Progress, s.o.Steps)
+			m.Progress = stepUp(m.Progress, steps)
 			if _, owners := others(s.o.View(), m.ID); m.Progress < 1 && owners > 0 {
 				return false
 			}

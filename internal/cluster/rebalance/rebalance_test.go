@@ -2,6 +2,7 @@ package rebalance
 
 import (
 	"context"
+	"log/slog"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -116,4 +117,30 @@ func TestAwaitFetched(t *testing.T) {
 			t.Errorf("in a hurry it took %v", took)
 		}
 	})
+}
+
+func TestJoinUnderOverloadBroughtNoRelief(t *testing.T) {
+	for emptying, want := range map[time.Duration]int{0: 8, time.Second: 1, 12 * time.Second: 3, time.Hour: 8} {
+		synctest.Test(t, func(t *testing.T) {
+			n, f := newFake(t)
+			defer n.Stop()
+
+			var steps atomic.Int64
+			f.members = []topology.Member{member(1, "a", topology.Warming), member(2, "b", topology.Active)}
+			n.o.Steps = 8
+			n.o.Now = time.Now
+			n.o.Logger = slog.New(slog.DiscardHandler)
+			n.o.Announce = func(change func(*topology.Member)) error {
+				change(&f.members[0])
+				steps.Add(1)
+				return nil
+			}
+
+			n.Join(emptying)
+			<-time.After(time.Minute)
+			if got := steps.Load(); got != int64(want) || f.members[0].State != topology.Active {
+				t.Errorf("with entries for %v it is %v after %d steps, want %d", emptying, f.members[0].State, got, want)
+			}
+		})
+	}
 }

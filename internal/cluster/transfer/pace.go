@@ -66,6 +66,11 @@ func (l limits) timeFor(keys, bytes int) time.Duration {
 	return time.Duration(max(float64(keys)/l.keys, float64(bytes)/l.bytes) * float64(time.Second))
 }
 
+// AtFloor returns how long entries take at the floor.
+func AtFloor(keys, bytes int) time.Duration {
+	return limits{FloorRate, FloorBytes}.timeFor(keys, bytes)
+}
+
 // round is what became of one batch.
 type round struct {
 	keys, bytes int
@@ -78,7 +83,7 @@ type round struct {
 // longest is the time within which the next batch must follow, for the floor and for deadlines.
 func (r *round) longest() time.Duration {
 	keys := max(r.keys, r.giver.looked/looksPerKey)
-	longest := limits{FloorRate, FloorBytes}.timeFor(keys, r.bytes)
+	longest := AtFloor(keys, r.bytes)
 	if needed := max(r.giver.needed, r.taker.needed); needed > 0 {
 		longest = min(longest, limits{needed, NoByteLimit}.timeFor(keys, 0))
 	}

@@ -11,6 +11,8 @@ const (
 	strainSpan = 5 * time.Second
 	// exhaustedAt is the part of its CPU from which a process has none to spare.
 	exhaustedAt = 0.9
+	// delayLimit is a delay of timers that is no fault yet, but shows that work waits for a processor.
+	delayLimit = 20 * time.Millisecond
 	// idleCores is below any limit under which a node can work. An idle node reads no files.
 	idleCores = 0.015
 )
@@ -40,7 +42,11 @@ type Shortage struct {
 	Quota     float64 // the limit of its cgroup in cores, if it uses that up
 	Saturated bool    // it uses all of Strain.Cores
 	Stalled   bool    // its timers were late most of the time
+	Delayed   bool    // the same, by as little as delayLimit
 }
+
+// Serious reports whether an operator should hear of it.
+func (s Shortage) Serious() bool { return s.Quota > 0 || s.Saturated || s.Stalled }
 
 // Strain finds a Shortage. A quota stops a process for less than 100 ms at a time, so timers do not
 // show it. It belongs to one goroutine.
@@ -48,9 +54,9 @@ type Strain struct {
 	Root  fs.FS   // the whole file system
 	Cores float64 // that can serve requests
 
-	since         time.Time
-	used          time.Duration // by then
-	looks, stalls int
+	since                 time.Time
+	used                  time.Duration // by then
+	looks, stalls, delays int
 }
 
 // Look takes the CPU time of the process so far, and the worst delay of a timer since the last call.
@@ -60,6 +66,9 @@ func (s *Strain) Look(now time.Time, used, late time.Duration) (short Shortage, 
 	if late >= lateLimit {
 		s.stalls++
 	}
+	if late >= delayLimit {
+		s.delays++
+	}
 	if now.Sub(s.since) < strainSpan {
 		return short, false
 	}
@@ -67,6 +76,7 @@ func (s *Strain) Look(now time.Time, used, late time.Duration) (short Shortage, 
 	cores := float64(used-s.used) / float64(now.Sub(s.since))
 	short.Saturated = cores >= exhaustedAt*s.Cores
 	short.Stalled = 2*s.stalls > s.looks
+	short.Delayed = 2*s.delays > s.looks
 	if cores >= idleCores {
 		if quota := CPUQuota(s.Root); cores >= exhaustedAt*quota {
 			short.Quota = quota
