@@ -40,7 +40,7 @@ var verbs = map[string]verb{
 	"lag":    {"NODE... DURATION", 2, (*world).lag},
 	"late":   {"NODE... DURATION", 2, (*world).late},
 	"slow":   {"NODE DURATION", 2, (*world).slow},
-	"starve": {"NODE DURATION", 2, (*world).starve},
+	"swamp":  {"NODE DURATION", 2, (*world).swamp},
 	"heal":   {"", 0, func(w *world, _ Act) bool { return w.heal() }},
 	"outage": {"DURATION", 1, (*world).outage},
 	"wait":   {"DURATION|settled|stopped", 1, (*world).wait},

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// starvedFor is well beyond the silence that convicts a node.
-const starvedFor = 25 * time.Second
+// swampedFor is well beyond the silence that convicts a node.
+const swampedFor = 25 * time.Second
 
-// starve lets all that the others send to a node's data port wait, as it would behind that node's
+// swamp lets all that the others send to a node's data port wait, as it would behind that node's
 // clients. Slow is not dead, so they must keep it. It needs a calm site, where nothing else removes a member.
-func (w *world) starve(a Act) bool {
+func (w *world) swamp(a Act) bool {
 	victim := w.entry(a.Words[:1])
 	if victim == nil {
 		return false
@@ -30,7 +30,7 @@ func (w *world) starve(a Act) bool {
 	}
 
 	dropped := false
-	for end := time.Now().Add(starvedFor); time.Now().Before(end) && !dropped; {
+	for end := time.Now().Add(swampedFor); time.Now().Before(end) && !dropped; {
 		<-time.After(observeEvery)
 		dropped = slices.ContainsFunc(others, func(p *process) bool { return !p.sees(victim) })
 	}
@@ -45,9 +45,9 @@ func (w *world) starve(a Act) bool {
 	return true
 }
 
-// addStarving starves a node of every fifth seed, once it has keys. It comes last, so that it changes
+// addSwamping swamps a node of every fifth seed, once it has keys. It comes last, so that it changes
 // nothing else that a seed draws.
-func (d *author) addStarving(seed uint64) {
+func (d *author) addSwamping(seed uint64) {
 	at := slices.IndexFunc(d.script, func(a Act) bool { return a.Verb == "write" })
 	if seed%5 != 0 || at < 0 {
 		return
@@ -56,7 +56,7 @@ func (d *author) addStarving(seed uint64) {
 	rest := slices.Clone(d.script[at+1:])
 	d.script = d.script[:at+1]
 	d.say("wait %v", calmAfter+time.Second)
-	d.say("starve a %dms", pick(d, []int{400, 1200, 4000}))
+	d.say("swamp a %dms", pick(d, []int{400, 1200, 4000}))
 	d.say("wait %v", 2*calmAfter)
 	d.script = append(d.script, rest...)
 }
