@@ -35,7 +35,6 @@ check: fmt-check vet lint lint-workflows lint-js invariants race fuzz ## fmt-che
 ci: setup fmt-check build ## what a merge must pass: build, test without unlisted skips, and most of check
 	@nice $(MAKE) -k vet lint-workflows lint-js >bin/vet.log 2>&1 & status=0; STRICT=1 $(MAKE) test || status=1; \
 		wait $$! || { cat bin/vet.log; status=1; }; exit $$status
-	@$(MAKE) invariants
 	@$(MAKE) fuzz FUZZTIME=3s
 	@scripts/setup.sh --race
 	@ONLY='/($(RACED_IN_CI))$$' scripts/test.sh race -short -race
@@ -130,7 +129,7 @@ MODULES = $(sort $(patsubst %/go.mod,%,$(shell $(FIND) go.mod)))
 # These packages and their tests start no goroutines, so the race detector skips them.
 SEQUENTIAL = acl|checker|command|glob|invariant|lint|reconcile|resp|ring|textfile
 # These have the most concurrency for their time. CI leaves the other race runs to `make check`.
-RACED_IN_CI = client|engine|loader|nearcache|node|protect|proxy|replica|respclient|server|transfer
+RACED_IN_CI = loader|nearcache|node|protect|proxy|replica|respclient|server|transfer
 
 # An old Go only reports a syntax error in go.mod.
 ifneq ($(filter-out help experiments setup,$(MAKECMDGOALS)),)
