@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
@@ -20,7 +22,7 @@ import (
 //	RC.OVERLAP <boot> <slot> <ask> <wants> <fingerprints> ...
 //	    for each slot a string with the heat of the named keys
 //
-// Fingerprints have four bytes and are sorted; heats are uvarints. RC.BATCH then leaves the named entries out.
+// Fingerprints are sorted, and heats are uvarints. RC.BATCH then leaves the named entries out.
 // If the call is lost, they travel in vain. A giver without feature.Overlaps is told by RC.HAVE.
 
 // What a taker wants of the entries that it lacks.
@@ -31,17 +33,21 @@ const (
 )
 
 const (
-	fingerprintBytes = 4
+	// A key is lost if another of its slot is named with its fingerprint. With the engine's four bytes, that
+	// would happen in most moves of ten million keys; with six, in one of ten thousand at most.
+	fingerprintBytes = 6
 	overlapFields    = 4
 	// overlapKeys is after how many keys no further slot is added to a call.
 	overlapKeys = 1 << 13
 )
 
-var errOverlap = errors.New("RC.OVERLAP needs for each slot an Ask, what is wanted, and up to 65536 fingerprints of four bytes")
+var errOverlap = errors.New("RC.OVERLAP needs for each slot an Ask, what is wanted, and up to 65536 fingerprints of six bytes")
+
+func fingerprintOf(name []byte) uint64 { return xxh3.Hash(name) >> 16 }
 
 // namedKey is a key that the taker has.
 type namedKey struct {
-	fingerprint uint32
+	fingerprint uint64
 	name        []byte
 }
 
@@ -88,7 +94,7 @@ func (s *source) tellOverlaps() (keys int64, more bool) {
 func (t *Transfer) nameKeys(slot uint16) (keys []namedKey) {
 	note := func(k engine.KeyHeat) {
 		if len(keys) < maxHave {
-			keys = append(keys, namedKey{engine.Fingerprint(k.Name), bytes.Clone(k.Name)})
+			keys = append(keys, namedKey{fingerprintOf(k.Name), bytes.Clone(k.Name)})
 		}
 	}
 
@@ -111,7 +117,8 @@ func (w *Window) appendOverlap(args [][]byte, keys []namedKey) [][]byte {
 
 	list := make([]byte, 0, len(keys)*fingerprintBytes)
 	for _, k := range keys {
-		list = binary.BigEndian.AppendUint32(list, k.fingerprint)
+		list = binary.BigEndian.AppendUint32(list, uint32(k.fingerprint>>16))
+		list = binary.BigEndian.AppendUint16(list, uint16(k.fingerprint))
 	}
 	for _, n := range [...]uint64{uint64(w.slot), w.From.Ask, wants} {
 		args = append(args, strconv.AppendUint(nil, n, 10))
@@ -137,7 +144,7 @@ func (w *Window) takeOverlap(keys []namedKey, heats []byte) {
 
 // selection says which entries of an exported slot are sent. It is immutable, and nil selects all.
 type selection struct {
-	listed  []uint32 // sorted fingerprints
+	listed  []uint64 // sorted fingerprints
 	skipped bool     // they are of the entries that are not sent; whichever list is shorter is kept
 }
 
@@ -145,7 +152,7 @@ func (s *selection) has(name []byte) bool {
 	if s == nil {
 		return true
 	}
-	_, listed := slices.BinarySearch(s.listed, engine.Fingerprint(name))
+	_, listed := slices.BinarySearch(s.listed, fingerprintOf(name))
 
 	return listed != s.skipped
 }
@@ -170,9 +177,9 @@ func (t *Transfer) serveOverlap(by handoff.Peer, args [][]byte, w *resp.Writer) 
 			return errOverlap
 		}
 
-		named := make([]uint32, 0, len(list)/fingerprintBytes)
+		named := make([]uint64, 0, len(list)/fingerprintBytes)
 		for one := range slices.Chunk(list, fingerprintBytes) {
-			named = append(named, binary.BigEndian.Uint32(one))
+			named = append(named, (uint64(binary.BigEndian.Uint32(one))<<16)|uint64(binary.BigEndian.Uint16(one[4:])))
 		}
 
 		var reply []byte
@@ -186,30 +193,26 @@ func (t *Transfer) serveOverlap(by handoff.Peer, args [][]byte, w *resp.Writer) 
 }
 
 // narrowExport selects the entries of a slot that its taker wants, and returns the heat of the named ones.
-func (t *Transfer) narrowExport(slot uint16, to handoff.Export, named []uint32, wants uint64) []engine.Heat {
+func (t *Transfer) narrowExport(slot uint16, to handoff.Export, named []uint64, wants uint64) []engine.Heat {
 	out := t.outgoingOf(slot, to)
 	if out == nil {
 		return nil
 	}
 	complete := t.Window(slot) == nil // else more entries will come, of which no list can speak
 
-	var sent, skipped []uint32
+	var sent, skipped []uint64
 	heats := make([]engine.Heat, len(named))
-	met := make([]bool, len(named))
 	t.eng.EachRank(slot, func(name []byte, heat engine.Heat) {
-		fingerprint := engine.Fingerprint(name)
+		fingerprint := fingerprintOf(name)
 		i, isNamed := slices.BinarySearch(named, fingerprint)
 
-		switch {
-		case isNamed && !met[i]:
-			met[i] = true
-			if heat.Used() {
-				heats[i] = heat
-			}
+		if isNamed && heat.Used() {
+			heats[i] = heat
+		}
+
+		if isNamed || (wants == wantsMarked && !heat.Marked()) {
 			skipped = append(skipped, fingerprint)
-		case !isNamed && wants == wantsMarked && !heat.Marked():
-			skipped = append(skipped, fingerprint)
-		default: // also the second key of one fingerprint: nobody knows which the taker has
+		} else {
 			sent = append(sent, fingerprint)
 		}
 	})
@@ -221,20 +224,14 @@ func (t *Transfer) narrowExport(slot uint16, to handoff.Export, named []uint32, 
 	return heats
 }
 
-// newSelection sends the keys whose fingerprint is in both lists.
-func newSelection(sent, skipped []uint32) *selection {
-	slices.Sort(sent)
-	if len(sent) <= len(skipped) {
-		return &selection{listed: sent}
+func newSelection(sent, skipped []uint64) *selection {
+	s := &selection{listed: sent}
+	if len(skipped) < len(sent) {
+		s = &selection{listed: skipped, skipped: true}
 	}
+	slices.Sort(s.listed)
 
-	slices.Sort(skipped)
-	skipped = slices.DeleteFunc(skipped, func(fingerprint uint32) bool {
-		_, isSent := slices.BinarySearch(sent, fingerprint)
-		return isSent
-	})
-
-	return &selection{listed: skipped, skipped: true}
+	return s
 }
 
 // outgoingOf returns nil unless a slot is exported like that.

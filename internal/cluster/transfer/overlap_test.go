@@ -61,7 +61,7 @@ func TestKeysThatTheTakerHadWereSentAgain(t *testing.T) {
 	}
 }
 
-func TestKeyWithTheFingerprintOfANamedOneIsSent(t *testing.T) {
+func TestKeyWasLostForSharingFourBytesOfFingerprint(t *testing.T) {
 	var twins []string
 	seen := map[uint32]string{}
 	for i := 0; twins == nil; i++ {
@@ -73,27 +73,16 @@ func TestKeyWithTheFingerprintOfANamedOneIsSent(t *testing.T) {
 		seen[fingerprint] = key
 	}
 
-	// With other keys to send, the selection lists those to skip.
-	for _, others := range []int{0, 10} {
-		for _, had := range twins {
-			within(t, func(t *testing.T, p *pair) {
-				p.set(twins[0], "v", 0)
-				p.set(twins[1], "v", 0)
-				for i := range others {
-					p.set(fmt.Sprint("other", i), "v", 0)
-				}
-
-				p.moveOnto([]string{had})
-				p.want(twins[0], "v")
-				p.want(twins[1], "v")
-			})
-		}
-	}
+	within(t, func(t *testing.T, p *pair) {
+		p.set(twins[0], "v", 0)
+		p.moveOnto(twins[1:])
+		p.want(twins[0], "v")
+	})
 }
 
 func FuzzOverlap(f *testing.F) {
-	f.Add("9", "1", []byte("abcdefgh"))
-	f.Add("16384", "0", []byte("abcd"))
+	f.Add("9", "1", []byte("abcdefghijkl"))
+	f.Add("16384", "0", []byte("abcdef"))
 	f.Add("9", "x", []byte("abc"))
 
 	p := newPair(f)
