@@ -133,3 +133,49 @@ func TestStarvedNodeTookAllSlotsBackAtOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestStandInThatDiedBetweenStepsLeftNoGap(t *testing.T) {
+	now := func() time.Time { return time.Unix(1000, 0) }
+
+	const slots = 3 * stepSlots
+	self := Peer{nodeID(0), 1}
+	standIn := Peer{nodeID(1), 1}
+	alone := targets([]int{0}, make([]int, slots))
+	woken := NewBarrier(self, newBitSlots(slots), slots, now)
+	woken.Adopt(alone)
+	woken.Adopt(targets([]int{0, 1}, make([]int, slots)))
+
+	asks := woken.Recheck(0)
+	for range 2 {
+		asks = woken.Answered(asks[0], Answer{Ready: true, took: slowAnswer})
+	}
+	if asked := SetOf(asks[0].Ranges).Len(); asked != stepSlots {
+		t.Fatalf("a slow stand-in is asked for %d slots", asked)
+	}
+
+	woken.Adopt(alone)
+	if gaps := woken.history[slots-1].Gaps; len(gaps) != 1 || gaps[0].Holder.Process != standIn.Process() {
+		t.Errorf("the last slot has the gaps %+v", gaps)
+	}
+}
+
+func TestShrinkingVoidedTheAnswerOfAnotherGiver(t *testing.T) {
+	const slots = 3 * stepSlots
+	taker := NewBarrier(Peer{nodeID(0), 1}, newBitSlots(slots), slots, time.Now)
+	asks := taker.Adopt(targets([]int{0, 1, 2}, make([]int, slots)))
+	for _, a := range asks {
+		taker.Answered(a, Answer{Ready: true})
+	}
+
+	first, _ := taker.Current(asks[0])
+	second, _ := taker.Current(asks[1])
+	taker.Answered(first, Answer{took: askTimeout})
+	if !taker.isPending(second) {
+		t.Fatal("the second giver's answer would be thrown away")
+	}
+
+	next := taker.Answered(second, Answer{Agreed: true})
+	if len(next) == 0 || SetOf(next[0].Ranges).Len() != stepSlots {
+		t.Errorf("then come the Asks %+v", next)
+	}
+}

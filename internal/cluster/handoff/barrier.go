@@ -111,6 +111,9 @@ type Barrier struct {
 	largeFile  bool // see Previous.Large
 	step       int  // how many of the gained slots of cur are taken at a time; 0: all
 
+	shrinking    bool             // see planShrinking
+	lostStandIns []reconcile.Term // see noteLostStandIns
+
 	copies *Copies
 	syncer Syncer                  // nil: copies at a taker are never known to be the latest
 	inSync map[uint16]syncedCopies // of slots with copies: what their process has said of them when it gave the slot up
@@ -173,7 +176,8 @@ type pendingAsk struct {
 	ready bool
 	// agreed stays until every other member has agreed too. It may be old by
 	// then: see Renew.
-	agreed bool
+	agreed  bool
+	awaited bool // the step shrinks only after its next answer
 }
 
 // NewBarrier returns the barrier of a node that serves none of count slots yet.
@@ -211,6 +215,7 @@ func (b *Barrier) Adopt(t *Targets) []Ask {
 	})
 	b.noteDepartures(t)
 	b.noteLostMembers(t)
+	b.noteLostStandIns(t)
 	b.reassigned = t.reassigns(b.cur) || b.reassigned && !b.lost.Empty()
 	b.cur = t
 	b.reviewBackups()
@@ -223,6 +228,7 @@ func (b *Barrier) Adopt(t *Targets) []Ask {
 func (b *Barrier) askAnew() []Ask {
 	t := b.cur
 	clear(b.pending)
+	b.shrinking = false
 	b.gained, b.lost, b.unmerged = Set{}, Set{}, nil
 	owned := t.owned(t.index(b.self.ID))
 	b.owning = !owned.Empty()
@@ -325,6 +331,7 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 	// A late agreement opens nothing, but its inventory is as good as any.
 	late := p.opens && answer.took >= agreementLife
 	p.ready = answer.Ready
+	p.awaited = false
 	p.agreed = answer.Agreed && !late
 	b.pending[a.To] = p
 	peer, _ := b.cur.peer(a.To)
@@ -337,9 +344,9 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 			return b.suspend() // others may be serving this node's slots
 		}
 		if a.Last && p.opens && answer.took >= askTimeout {
-			return b.shrinkStep()
+			b.planShrinking()
 		}
-		return nil
+		return b.shrinkStep()
 	}
 	if !p.opens {
 		delete(b.pending, a.To)
@@ -353,9 +360,12 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 		b.open(&clash)
 	}
 	if late && answer.Inventory != nil && len(answer.Inventory.Parts) > minStepSlots {
-		return b.shrinkStep()
+		b.planShrinking()
 	}
 	b.openIfAgreed()
+	if asks := b.shrinkStep(); asks != nil {
+		return asks
+	}
 	return append(b.nextStep(), b.announceFile()...)
 }
 
@@ -371,6 +381,10 @@ func (b *Barrier) openIfAgreed() {
 		maps.DeleteFunc(b.pending, func(_ topology.NodeID, p pendingAsk) bool { return p.opens })
 		b.open(&b.gained)
 		b.gained = Set{}
+	}
+	if b.later.Empty() {
+		b.step = 0
+		b.lostStandIns = nil
 	}
 	if len(b.pending) == 0 {
 		b.mergeReported()

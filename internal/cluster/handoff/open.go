@@ -171,6 +171,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	if t, ok := b.holders.replace(slot, b.self, b.lastAsk, b.cur, b.now()); ok {
 		lost = withLost(lost, t)
 	}
+	lost = b.withLostStandIns(slot, lost)
 	afresh := b.history[slot] == nil
 	if offered := b.unmerged[slot].backup; offered != (Export{}) {
 		defer b.slots.Decline(slot, offered) // does nothing if an import relies on it

@@ -3,6 +3,8 @@ package handoff
 import (
 	"slices"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 )
 
 // A node that returns with a warm file has to go through the entries of each slot before it serves that. If the
@@ -33,7 +35,7 @@ func (b *Barrier) beginsSteps(standIn Peer, took time.Duration) bool {
 	}
 
 	for slot, p := range b.parked {
-		if b.gained.Has(slot) && ((p.stored && large) || (p.live && slow)) {
+		if b.gained.Has(slot) && ((p.stored && large) || (!p.stored && b.rechecking && slow)) {
 			return true
 		}
 	}
@@ -44,8 +46,32 @@ func (b *Barrier) beginsSteps(standIn Peer, took time.Duration) bool {
 // holdsOff tells whether a recheck only asks who serves this node's slots. A stand-in would give all of them up at a last Ask.
 func (b *Barrier) holdsOff() bool { return b.starved && b.rechecking && !b.suspended }
 
-// shrinkStep follows a member that could not give the gained slots up in time, and asks for fewer.
+// planShrinking follows a member that could not give the gained slots up in time. Other givers may have done so,
+// and their answers must not be voided on their way: nobody else would be offered those entries.
+func (b *Barrier) planShrinking() {
+	if b.shrinking {
+		return
+	}
+
+	b.shrinking = true
+	for id, p := range b.pending {
+		p.awaited = p.ready
+		b.pending[id] = p
+	}
+}
+
+// shrinkStep asks for fewer slots, if that is planned and those answers are in.
 func (b *Barrier) shrinkStep() []Ask {
+	if !b.shrinking {
+		return nil
+	}
+	for _, p := range b.pending {
+		if p.awaited {
+			return nil
+		}
+	}
+
+	b.shrinking = false
 	if b.gained.Len() <= minStepSlots || (b.step == 0 && b.awaitsFiles()) {
 		return nil
 	}
@@ -92,3 +118,33 @@ func (b *Barrier) nextStep() []Ask {
 
 // awaits tells whether a slot is owned here and not open yet.
 func (b *Barrier) awaits(slot uint16) bool { return b.gained.Has(slot) || b.later.Has(slot) }
+
+// noteLostStandIns remembers the members that vanish during steps. The others have agreed to this node for all
+// slots at its first Ask, so they would not name a stand-in that has served on.
+func (b *Barrier) noteLostStandIns(next *Targets) {
+	if b.step == 0 && b.lostStandIns == nil {
+		return
+	}
+
+	for _, m := range b.cur.Members {
+		if !slices.Contains(next.Members, m) {
+			b.lostStandIns = withLost(b.lostStandIns, reconcile.Final(m.Process()))
+		}
+	}
+}
+
+// withLostStandIns adds them to the vanished holders of a parked slot, unless a member has served it until now.
+func (b *Barrier) withLostStandIns(slot uint16, lost []reconcile.Term) []reconcile.Term {
+	own, parked := b.parked[slot]
+	if !parked || own.live || slices.ContainsFunc(b.unmerged[slot].parts, func(r reported) bool { return r.Live }) {
+		return lost
+	}
+
+	for _, standIn := range b.lostStandIns {
+		if !slices.ContainsFunc(lost, func(t reconcile.Term) bool { return t.Process == standIn.Process }) {
+			lost = withLost(lost, standIn)
+		}
+	}
+
+	return lost
+}
