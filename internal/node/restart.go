@@ -34,10 +34,6 @@ const (
 // over by a drain count as a node's share.
 const leftOverShare = 8
 
-// manyEntries is from how many on a node returns in steps. Small slots share pages of the index, so going through
-// thousands of them takes seconds on a busy machine, however few entries each has.
-const manyEntries = 1 << 13
-
 // maxIdle bounds warmNote.Idle.
 const maxIdle = 16
 
@@ -151,7 +147,7 @@ func (n *Node) restore(took time.Duration) {
 		return
 	}
 	n.barrier.Restore(report, handoff.Previous{Self: handoff.Peer{ID: note.ID, Boot: note.Boot}, Members: note.Members, Seeking: note.Seeking, Idle: note.Idle,
-		ClockBack: a.ClockBack > 0, Large: a.Entries > manyEntries || n.o.MaxMemory > setting.DefaultMaxMemory})
+		ClockBack: a.ClockBack > 0, Entries: a.Entries, Large: a.Entries > handoff.StepEntries || n.o.MaxMemory > setting.DefaultMaxMemory})
 	whole := slices.ContainsFunc(report.Parts, func(p reconcile.Part) bool { return len(p.Given) == 0 })
 	n.warm = warmStart{restored: whole || a.Bytes > n.o.MaxMemory/leftOverShare, members: note.Addrs, noted: true}
 	if len(report.Parts) == 0 {

@@ -108,8 +108,8 @@ type Barrier struct {
 	reassigned bool
 	flushed    flushHold
 	loans      loans
-	largeFile  bool // see Previous.Large
-	step       int  // how many of the gained slots of cur are taken at a time; 0: all
+	fileStep   int // see stepOfFile
+	step       int // how many of the gained slots of cur are taken at a time; 0: all
 
 	shrinking    bool             // see planShrinking
 	lostStandIns []reconcile.Term // see noteLostStandIns
@@ -337,6 +337,9 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 	peer, _ := b.cur.peer(a.To)
 	if answer.Ready && b.beginsSteps(peer, answer.took) {
 		b.step = stepSlots
+		if !b.rechecking {
+			b.step = b.fileStep
+		}
 		return b.askEverybody()
 	}
 	if !answer.Agreed {

@@ -240,6 +240,9 @@ func (b *Barrier) AcceptCopies(p Peer, slot uint16, second bool) string {
 	if why := b.refusesCopies(p, slot); why != "" {
 		return why
 	}
+	if !b.later.Empty() && b.isSteady(p) { // a refill would hold up the steps, and p has an interim holder
+		return "this node is taking its own slots back"
+	}
 	if _, exported := b.exported[slot]; exported && b.awaitsClaim(p, slot) {
 		return "the owner has yet to merge what the slot has here"
 	}

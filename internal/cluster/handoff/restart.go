@@ -145,14 +145,15 @@ type Previous struct {
 	// ClockBack says that the wall clock is behind its end, so that nothing tells how long ago that was.
 	ClockBack bool
 	// Large says that its entries, or the changes that others have listed, may be too many for one step.
-	Large bool
+	Large   bool
+	Entries int64 // in its file
 }
 
 // Restore parks the branches that the previous process has saved. Call it before the first Adopt.
 func (b *Barrier) Restore(r *reconcile.Inventory, was Previous) {
 	now := b.millis()
 	b.started, b.saved = r.Started, r.Now
-	b.largeFile = was.Large
+	b.fileStep = stepOfFile(was)
 	b.roster = rosterOf(r, was).Resuming(now)
 	if was.ClockBack {
 		b.roster = b.roster.AfterUnknownStop()

@@ -17,6 +17,10 @@ const (
 	// StepEntries and stepSlots bound one step. Going through so many entries takes about a twentieth of a second.
 	StepEntries = 1 << 17
 	stepSlots   = 256
+	// Small slots share pages of the index, so from manyEntries on, going through thousands of them takes seconds
+	// on a busy machine. Their steps are wide, since requests are forwarded until the last.
+	manyEntries   = 1 << 13
+	wideStepSlots = 1024
 	// minStepSlots is the least that a step shrinks to. Below it, the round trips cost more than the slots.
 	minStepSlots = 32
 	// slowAnswer is a time for READY at which giving thousands of slots up would take seconds.
@@ -25,10 +29,22 @@ const (
 	slowRecheck = 200 * time.Millisecond
 )
 
+// stepOfFile returns how many slots a node takes back at a time; 0: all.
+func stepOfFile(was Previous) int {
+	switch {
+	case was.Large:
+		return stepSlots
+	case was.Entries > manyEntries:
+		return wideStepSlots
+	}
+
+	return 0
+}
+
 // beginsSteps tells whether a member's word that it serves gained slots makes this node take them in steps.
 func (b *Barrier) beginsSteps(standIn Peer, took time.Duration) bool {
 	// The stand-in must have run since the stop: otherwise the file is withheld until all of its slots are open.
-	large := b.largeFile && !b.rechecking && slices.Contains(b.roster.Last.Members, standIn.Process())
+	large := b.fileStep != 0 && !b.rechecking && slices.Contains(b.roster.Last.Members, standIn.Process())
 	slow := took >= slowAnswer && b.gained.Len() > stepSlots && !b.awaitsFiles()
 	if b.step != 0 || (!large && !slow) {
 		return false

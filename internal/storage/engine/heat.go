@@ -20,7 +20,7 @@ func (s *shard) heatOf(g *segment, r record, tick uint32) Heat {
 		h |= rank.Spared
 	case g.queue == shelter && !s.flooded:
 		h |= rank.Sheltered
-	case s.isMinor(r):
+	case s.e.shelters() && s.e.returns.Marked(s.familyOf(r)):
 		h |= rank.Sheltered
 	}
 

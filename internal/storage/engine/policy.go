@@ -175,7 +175,7 @@ func (s *shard) fitPolicy() {
 		n++
 		return n < len(families)
 	})
-	if n > 0 {
+	if n > 0 && g.queue != replicas { // all logins have copies, and few rows
 		e.returns.Surveyed(int64(g.live)+g.held, families[:n], sizes[:n])
 	}
 

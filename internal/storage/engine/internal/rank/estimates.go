@@ -72,17 +72,24 @@ type flow struct {
 // age ends an epoch, and returns the bytes from which on a family is not among the rare ones.
 func (f *flow) age() (common float32) {
 	f.all = faded(f.all)
-
-	sizes := make([]float32, 0, families)
 	for i, bytes := range f.bytes {
 		f.bytes[i] = faded(bytes)
-		if f.bytes[i] > 0 {
-			sizes = append(sizes, f.bytes[i])
+	}
+
+	return f.beyond(rarePart)
+}
+
+// beyond returns the bytes of the first family that does not fit into a part of all, as a divisor, with the smaller ones.
+func (f *flow) beyond(part float32) float32 {
+	sizes := make([]float32, 0, families)
+	for _, bytes := range f.bytes {
+		if bytes > 0 {
+			sizes = append(sizes, bytes)
 		}
 	}
 	slices.Sort(sizes)
 
-	left := f.all / rarePart
+	left := f.all / part
 	for _, bytes := range sizes {
 		left -= bytes
 		if left < 0 {

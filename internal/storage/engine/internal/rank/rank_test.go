@@ -89,3 +89,16 @@ func TestBarGivesTheShareToTinyAndHotCopies(t *testing.T) {
 		t.Errorf("the bar is %d, and copies are tiny below %d bytes", bar, tinySize)
 	}
 }
+
+func TestLoginsNearTheLimitLostTheirMarkInARestart(t *testing.T) {
+	const logins, rows Family = 1, 2
+
+	var r Returns
+	for range 2 * LeastSurveys {
+		r.Surveyed(1000, []Family{logins, rows}, []int64{7, 93})
+	}
+
+	if !r.Marked(logins) || r.Marked(rows) {
+		t.Errorf("logins are marked: %t; rows: %t", r.Marked(logins), r.Marked(rows))
+	}
+}

@@ -74,6 +74,7 @@ type Returns struct {
 	byRecency atomic.Bool
 	standing  [families]atomic.Uint32
 	minor     [families]atomic.Bool
+	marked    [families]atomic.Bool
 	watched   [watchSlots]atomic.Uint64 // of watch; changed under mu
 	reads     atomic.Int32              // in this epoch, as far as it matters
 

@@ -7,6 +7,9 @@ const (
 	// LeastSurveys is after how many surveys any family is known to be minor.
 	LeastSurveys = 8 * epochSurveys
 	epochSurveys = 16
+	// markedPart is rarePart for Marked. A move asks only once, so a family near the limit must not depend on the
+	// luck of the latest surveys. And logins take more of a node that stands in for another.
+	markedPart = rarePart / 2
 )
 
 // Surveyed tells of a segment that was drawn by lot: its bytes, and the families and sizes of some entries.
@@ -29,7 +32,11 @@ func (r *Returns) Surveyed(bytes int64, some []Family, sizes []int64) {
 	}
 
 	common := r.stored.age()
+	unmarked := r.stored.beyond(markedPart)
 	for f, bytes := range r.stored.bytes {
+		if marked := bytes < unmarked && r.surveys >= LeastSurveys; r.marked[f].Load() != marked {
+			r.marked[f].Store(marked)
+		}
 		if minor := bytes < common && r.surveys >= LeastSurveys; r.minor[f].Load() != minor {
 			r.minor[f].Store(minor)
 		}
@@ -48,3 +55,8 @@ func (r *Returns) Surveyed(bytes int64, some []Family, sizes []int64) {
 // Minor reports whether a family is among those that have a sixteenth of the memory together, and not
 // just because its keys are evicted at once.
 func (r *Returns) Minor(f Family) bool { return r.minor[f].Load() && r.standing[f].Load() != fleeting }
+
+// Marked is Minor with a margin, for the Heat by which entries move and get copies.
+func (r *Returns) Marked(f Family) bool {
+	return r.marked[f].Load() && r.standing[f].Load() != fleeting
+}
