@@ -56,6 +56,9 @@ type Window struct {
 	onlyStrings atomic.Bool // the source has said that it has no collection
 	shared      atomic.Bool // the slot has several sources: queue.go
 
+	pulled atomic.Int32 // keys that requests have sent for, until they are added to demand
+	demand int32        // under Transfer.mu: demand.go
+
 	*sieve
 
 	mu      sync.Mutex
@@ -134,6 +137,7 @@ func (w *Window) ask(keys [][]byte, firm bool) []*flight {
 	all, fresh := w.join(keys, firm)
 	if len(fresh) > 0 {
 		w.t.figures.pulls.Add(1)
+		w.pulled.Add(int32(len(fresh)))
 	}
 	for part := range slices.Chunk(fresh, maxTake) {
 		// Ends with the answer, flightTimeout later, or at Close.

@@ -45,6 +45,7 @@ type source struct {
 	tries       int                     // to tell it
 	told        time.Time
 	unreached   []*Window // by the last batch; they come before their queue
+	sorted      time.Time // see sortByDemand
 	reach       int       // how many slots the last batch had
 
 	id          uint64
@@ -206,6 +207,7 @@ func (s *source) next() (work []*Window, done []handoff.Range, more bool) {
 	if t.paused.Load() {
 		return nil, nil, true
 	}
+	s.sortByDemand()
 	for tier := 0; tier < len(s.queues) && len(work) == 0; tier++ {
 		if len(s.unreached) > 0 && int(s.unreached[0].tier) == tier {
 			work = slices.DeleteFunc(s.unreached, func(w *Window) bool { return s.windows[w.slot] != w })

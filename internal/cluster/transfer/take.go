@@ -192,6 +192,7 @@ func (s *source) requeue(work []*Window, got []slotBatch, r *round) {
 			continue
 		}
 		s.left[w.slot] = max(slot.left, 0)
+		w.demand = 0
 
 		// Slots take turns, so that a huge one holds up no other's hot keys. But in later tiers a slot
 		// that was cut short goes on, since it costs memory and latency until its window closes.
