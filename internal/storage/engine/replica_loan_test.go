@@ -90,3 +90,26 @@ func newHolderOfSlot(t *testing.T, slot uint16, copies int) *holder {
 
 	return h
 }
+
+func TestStepsOfATakeoverLeftSegmentsHalfEmpty(t *testing.T) {
+	const slot = 0
+	const steps = 50
+
+	h := newHolderOfSlot(t, slot, 0)
+	if err := h.SetMaxBytes(2 * h.MaxBytes()); err != nil {
+		t.Fatal(err)
+	}
+	before := h.used.Load()
+
+	for i := range steps {
+		h.SetReplica(slot, true)
+		if err := storeReplica(h.Engine, slot, Replica{Key: keyFor(i), Value: make([]byte, shareValue)}); err != nil {
+			t.Fatal(err)
+		}
+		h.SetReplica(slot, false)
+	}
+
+	if blocks := (h.used.Load() - before) >> h.arena.BlockShift; blocks > steps+steps/4 {
+		t.Errorf("%d copies take %d blocks", steps, blocks)
+	}
+}

@@ -304,7 +304,9 @@ func (s *shard) mergeQueue(q int) {
 			continue
 		}
 
+		// One that was open takes no more records, and every step of a takeover would leave such ends empty.
 		s.renew(id)
+		s.trimSegment(&s.segs[id])
 	}
 }
 
