@@ -64,6 +64,12 @@ func (e *Engine) refillsWait() bool {
 	return why == Leaving || (why == Restarting && e.replicas.standIns.Load() > 0)
 }
 
+// closeHolesOfStandIns frees a block by compacting sooner than usual. The share does not count the holes that
+// stand-ins and the copies among them leave, so the node's own entries would pay for those.
+func (s *shard) closeHolesOfStandIns() bool {
+	return s.e.replicas.standIns.Load() > 0 && s.e.absence() != Crashed && s.reclaim(strayShare)
+}
+
 // countStandIn says whether a slot that has been copies counts against the share.
 func (s *shard) countStandIn(st *slotState, on bool) {
 	if !st.wasReplica || st.standIn == on {
