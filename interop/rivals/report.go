@@ -42,6 +42,7 @@ var lossColumns = []column{
 	{"stale values", count(staleValues)},
 	{"stale pages", count(stalePages)},
 	{"keys kept", func(p *period) string { return percent(p.Kept, p.Sampled) }},
+	{"keys at the end", func(p *period) string { return grouped(p.servedKeys()) }},
 }
 
 var costColumns = []column{

@@ -104,3 +104,15 @@ func loadResults(folder string) (results comparison, err error) {
 
 	return results, nil
 }
+
+// servedKeys counts the keys at the end of the period, without replicas.
+func (p *period) servedKeys() (all int) {
+	for _, s := range p.Servers {
+		var keys int
+		if _, err := fmt.Sscanf(s.Info["db0"], "keys=%d", &keys); err == nil && s.Info["role"] == "master" {
+			all += keys
+		}
+	}
+
+	return all
+}
