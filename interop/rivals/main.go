@@ -1,6 +1,6 @@
 // Command rivals runs ring-cache and Valkey Cluster, one after the other, in the same memory and under the
 // same requests from go-redis. A seed draws the application, and one cluster lives through all events.
-// docs/internals/drill.md has the method.
+// "rivals comparison" makes the runs that the manual shows. docs/internals/drill.md has the method.
 //
 // It prints tables in Markdown, and exits with 0 when it has measured, whatever the figures are.
 package main
@@ -39,6 +39,10 @@ func main() {
 }
 
 func rivals(ctx context.Context, args []string, stdout, stderr io.Writer) error {
+	if len(args) > 0 && args[0] == "comparison" {
+		return compare(ctx, args[1:], stdout, stderr)
+	}
+
 	o, err := parseOptions(args, stderr)
 	if err != nil {
 		return err
@@ -69,16 +73,25 @@ func rivals(ctx context.Context, args []string, stdout, stderr io.Writer) error 
 }
 
 func (o *options) runAndSave(ctx context.Context, s setting, product string, progress *log.Logger) error {
+	result, err := o.run(ctx, s, product, progress)
+	if result == nil {
+		return err
+	}
+	return errors.Join(err, result.save(s.folder(o.dir)))
+}
+
+// run returns a result even with an error, unless the product's executable does not work.
+func (o *options) run(ctx context.Context, s setting, product string, progress *log.Logger) (*result, error) {
 	binary, err := exec.LookPath(*o.binaries[product])
 	if err != nil {
-		return fmt.Errorf("-%s: %w", product, err)
+		return nil, fmt.Errorf("-%s: %w", product, err)
 	}
 	if binary, err = filepath.Abs(binary); err != nil { // each server runs in a directory of its own
-		return err
+		return nil, err
 	}
 	version, err := proc.Output(ctx, binary, "--version")
 	if err != nil {
-		return fmt.Errorf("%s --version: %w", binary, err)
+		return nil, fmt.Errorf("%s --version: %w", binary, err)
 	}
 
 	result := &result{Setting: s, Product: product, Version: strings.TrimSpace(string(version)), Began: time.Now()}
@@ -88,7 +101,7 @@ func (o *options) runAndSave(ctx context.Context, s setting, product string, pro
 		err = fmt.Errorf("%s, %s: %w", product, r.period.Name, err)
 	}
 
-	return errors.Join(err, result.save(s.folder(o.dir)))
+	return result, err
 }
 
 func report(folder string, w io.Writer) error {

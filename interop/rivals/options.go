@@ -103,6 +103,7 @@ func (s *setting) applicationFlags(flags *flag.FlagSet) {
 	flags.IntVar(&s.Logins, "logins", 6000, "number of logins")
 	flags.IntVar(&s.Locks, "locks", 900, "number of locks")
 	flags.IntVar(&s.Warm, "warm", 1_000_000, "reads that show the cache which rows are hot")
+	flags.BoolVar(&s.Rewarm, "rewarm", false, "repeat those reads before an event if the cluster is no longer full")
 	flags.IntVar(&s.Bulk, "bulk", 10, "size of a bulk load's keys, in % of the memory")
 	flags.StringVar(&s.Records, "records", "", "directory of files *.rec, whose records are the rows; ring-cache compresses them")
 	flags.DurationVar(&s.Timeout, "timeout", 2*time.Second, "for an answer, and for the retries of a request")
@@ -114,7 +115,8 @@ func (s *setting) clusterFlags(flags *flag.FlagSet) {
 	flags.IntVar(&s.Replicas, "replicas", 1, "replicas of each slot")
 	flags.IntVar(&s.Millicores, "millicores", 0, "CPU limit of each machine, once it is filled")
 	flags.StringVar(&s.RingFlags, "ring-flags", "", "further flags of each node, such as '--replica-memory 50%'")
-	flags.StringVar(&s.ValkeyFlags, "valkey-flags", "", "further flags of each server, such as '--maxmemory-policy allkeys-lru'")
+	flags.StringVar(&s.ValkeyFlags, "valkey-flags", "", "further flags of each server, such as '--maxmemory-samples 10'")
+	flags.StringVar(&s.ValkeyPolicy, "valkey-policy", "allkeys-lfu", "Valkey's maxmemory-policy")
 	flags.StringVar(&s.TLS, "tls", "", "PEM file with a self-signed certificate and its key; the run then ends after the start")
 	flags.Float64Var(&s.ValkeyFactor, "valkey-factor", 1, "Valkey gets so many times the memory")
 

@@ -24,6 +24,12 @@ type overloaded struct {
 	Recovery float64   `json:"seconds_until_healthy"`
 }
 
+func (o *overloaded) before() float64 { return mean(o.Answered[:windowsBefore]) }
+
+func (o *overloaded) worst() float64 { return slices.Min(o.Answered[windowsBefore:]) }
+
+func (o *overloaded) last() float64 { return mean(o.Answered[len(o.Answered)-windowsBefore:]) }
+
 // overload offers twice what the first product of the comparison can serve, and makes a change meanwhile.
 func (r *run) overload(ctx context.Context, change func(context.Context) error) error {
 	deaths := r.cluster.Deaths()
@@ -84,11 +90,9 @@ func (results comparison) overloads(w io.Writer) {
 				continue
 			}
 
-			before := mean(o.Answered[:windowsBefore])
-			worst := slices.Min(o.Answered[windowsBefore:])
-			last := mean(o.Answered[len(o.Answered)-windowsBefore:])
+			before := o.before()
 			fmt.Fprintf(w, "%s| %s | %s | %s | %s | %s | %s | %s | %d | %.1f |\n", head, p.Name, labels[r.Product], grouped(o.Capacity),
-				grouped(o.Offered), percent(int(before), int(o.Offered)), ratio(worst, before), ratio(last, before), o.Deaths, o.Recovery)
+				grouped(o.Offered), percent(int(before), int(o.Offered)), ratio(o.worst(), before), ratio(o.last(), before), o.Deaths, o.Recovery)
 			head = ""
 		}
 	}

@@ -25,29 +25,10 @@ tspan { fill: currentColor; font-weight: 600 }
 <rect width="100%" height="100%" fill="#fff"/>
 `
 
-// draw writes a picture for each period under traffic, of the database loads over time.
+// draw writes a picture for each period under traffic.
 func (results comparison) draw(folder string) error {
 	for i := 1; i < results.periods(); i++ {
-		plot := drill.Plot{Unit: "/s", Zero: true}
-		var name, legend string
-		for _, r := range results {
-			if i >= len(r.Periods) {
-				continue
-			}
-
-			p := r.Periods[i]
-			name = p.Name
-			plot.Lines = append(plot.Lines, drill.Line{Class: r.Product, Points: p.curve()})
-			plot.Events = append(plot.Events, p.Steps...)
-			plot.End = max(plot.End, p.Seconds)
-			legend += fmt.Sprintf(`<tspan class="%s" dx="16">%s</tspan>`, r.Product, labels[r.Product])
-		}
-
-		picture := fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d">%s
-<text class="title" x="12" y="22">Database loads: %s</text><text class="y" x="%d" y="22">%s</text>
-<svg y="%d" height="%d">%s</svg></svg>
-`, drill.PlotWidth, titleHeight+drill.PlotHeight, pictureStyle, name, drill.PlotWidth-24, legend, titleHeight, drill.PlotHeight, plot.SVG())
-
+		name, picture := results.picture(i)
 		file := fmt.Sprintf("%02d-%s.svg", i, strings.ReplaceAll(name, " ", "-"))
 		if err := os.WriteFile(filepath.Join(folder, file), []byte(picture), 0o644); err != nil {
 			return err
@@ -55,6 +36,31 @@ func (results comparison) draw(folder string) error {
 	}
 
 	return nil
+}
+
+// picture shows the database loads in a period, with a curve for each result.
+func (results comparison) picture(i int) (name, svg string) {
+	plot := drill.Plot{Unit: "/s", Zero: true}
+	var legend string
+	for _, r := range results {
+		if i >= len(r.Periods) {
+			continue
+		}
+
+		p := r.Periods[i]
+		name = p.Name
+		plot.Lines = append(plot.Lines, drill.Line{Class: r.Product, Points: p.curve()})
+		plot.End = max(plot.End, p.Seconds)
+		if !strings.Contains(legend, r.Product) {
+			plot.Events = append(plot.Events, p.Steps...)
+			legend += fmt.Sprintf(`<tspan class="%s" dx="16">%s</tspan>`, r.Product, labels[r.Product])
+		}
+	}
+
+	return name, fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d">%s
+<text class="title" x="12" y="22">Database loads: %s</text><text class="y" x="%d" y="22">%s</text>
+<svg y="%d" height="%d">%s</svg></svg>
+`, drill.PlotWidth, titleHeight+drill.PlotHeight, pictureStyle, name, drill.PlotWidth-24, legend, titleHeight, drill.PlotHeight, plot.SVG())
 }
 
 func (p *period) curve() []drill.Point {

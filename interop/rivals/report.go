@@ -3,8 +3,9 @@ package main
 import (
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
+
+	"github.com/ringcache/ringcache/internal/lab/published"
 )
 
 var labels = map[string]string{ringcache: "ring-cache", valkey: "Valkey"}
@@ -42,7 +43,7 @@ var lossColumns = []column{
 	{"stale values", count(staleValues)},
 	{"stale pages", count(stalePages)},
 	{"keys kept", func(p *period) string { return percent(p.Kept, p.Sampled) }},
-	{"keys at the end", func(p *period) string { return grouped(p.servedKeys()) }},
+	{"keys at the end", func(p *period) string { return grouped(p.Keys) }},
 }
 
 var costColumns = []column{
@@ -184,11 +185,4 @@ func percent(part, whole int) string {
 	return ratio(100*float64(part), float64(whole)) + " %"
 }
 
-// grouped rounds a number that is not negative, and separates its thousands.
-func grouped[T int | float64](n T) string {
-	text := strconv.FormatFloat(float64(n), 'f', 0, 64)
-	for at := len(text) - 3; at > 0; at -= 3 {
-		text = text[:at] + "," + text[at:]
-	}
-	return text
-}
+func grouped[T int | float64](n T) string { return published.Number(float64(n), 0) }

@@ -38,10 +38,12 @@ type period struct {
 	Confirmed   int             `json:"confirmed_logins_and_locks"` // at the start
 	Sampled     int             `json:"sampled_rows"`
 	Kept        int             `json:"kept_rows"`
+	KeysBefore  int             `json:"keys_before"`
+	Keys        int             `json:"keys"`
 	Overload    *overloaded     `json:"overload,omitempty"`
 
 	cost
-	Servers []drill.Server `json:"servers"` // at the end
+	Servers []drill.Server `json:"servers,omitempty"` // at the end
 }
 
 // requests leaves out those that failed, or a cluster would look cheaper the less it answers.
@@ -86,18 +88,12 @@ func (r *result) save(folder string) error {
 
 func loadResults(folder string) (results comparison, err error) {
 	for _, product := range products {
-		path := filepath.Join(folder, product+".json")
-		text, err := os.ReadFile(path)
+		r, err := readResult(filepath.Join(folder, product+".json"))
 		if os.IsNotExist(err) {
 			continue
 		}
 		if err != nil {
 			return nil, err
-		}
-
-		r := new(result)
-		if err := json.Unmarshal(text, r); err != nil {
-			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 		results = append(results, r)
 	}
@@ -105,9 +101,23 @@ func loadResults(folder string) (results comparison, err error) {
 	return results, nil
 }
 
-// servedKeys counts the keys at the end of the period, without replicas.
-func (p *period) servedKeys() (all int) {
-	for _, s := range p.Servers {
+func readResult(path string) (*result, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+
+	r := new(result)
+	if err := json.Unmarshal(text, r); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+
+	return r, nil
+}
+
+// servedKeys leaves out replicas.
+func servedKeys(servers []drill.Server) (all int) {
+	for _, s := range servers {
 		var keys int
 		if _, err := fmt.Sscanf(s.Info["db0"], "keys=%d", &keys); err == nil && s.Info["role"] == "master" {
 			all += keys

@@ -128,7 +128,7 @@ func TestPlantedLossesAndOldValuesAreCountedOnce(t *testing.T) {
 
 			must(t, app.client.ForEachMaster(t.Context(), func(ctx context.Context, c *redis.Client) error { return c.FlushAll(ctx).Err() }))
 			must(t, app.fill(t.Context(), cluster.Addrs()))
-			must(t, app.warm(t.Context(), cluster.Addrs()))
+			must(t, app.warm(t.Context(), cluster.Addrs(), newRequests(app.setting, 0, 0)))
 			plantAndCount(t, app)
 		})
 	}

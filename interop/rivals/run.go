@@ -100,7 +100,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 func (r *run) startCluster(ctx context.Context) (*drill.Machines, error) {
 	layout := drill.Layout{Binary: r.binary, Machines: r.Machines, Replicas: r.Replicas, Memory: int64(r.Memory) << 20, TLS: r.TLS}
 	if r.result.Product == valkey {
-		layout.Flags = strings.Fields(r.ValkeyFlags)
+		layout.Flags = append([]string{"--maxmemory-policy", r.ValkeyPolicy}, strings.Fields(r.ValkeyFlags)...)
 		layout.Memory = int64(float64(layout.Memory) * r.ValkeyFactor)
 		return drill.StartValkey(ctx, layout)
 	}
@@ -142,7 +142,7 @@ func (r *run) fill(ctx context.Context) error {
 	if err := r.finish(ctx); err != nil {
 		return err
 	}
-	return r.app.warm(ctx, r.cluster.Addrs())
+	return r.app.warm(ctx, r.cluster.Addrs(), newRequests(r.setting, 0, 0))
 }
 
 // live is one period under traffic: its event, if the name is that of one, and then the watch.
@@ -152,6 +152,9 @@ func (r *run) live(ctx context.Context, name string, watch time.Duration) error 
 	}
 
 	r.period = &period{Name: name}
+	if err := r.rewarm(ctx); err != nil {
+		return fmt.Errorf("warming again: %w", err)
+	}
 	if err := r.inspect(ctx, r.app.prepare); err != nil {
 		return fmt.Errorf("storing logins and locks: %w", err)
 	}
@@ -223,6 +226,7 @@ func (r *run) finish(ctx context.Context) (err error) {
 	if p.Servers, err = r.cluster.Servers(ctx); err != nil {
 		return err
 	}
+	p.Keys = servedKeys(p.Servers)
 	r.noteTrainings()
 
 	return nil

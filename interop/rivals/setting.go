@@ -37,6 +37,7 @@ type setting struct {
 	Logins  int    `json:"logins"`
 	Locks   int    `json:"locks"`
 	Warm    int    `json:"warm"`
+	Rewarm  bool   `json:"rewarm,omitempty"`
 	Bulk    int    `json:"bulk_percent"`
 	Records string `json:"records,omitempty"`
 
@@ -46,6 +47,7 @@ type setting struct {
 	Millicores   int     `json:"millicores"`
 	RingFlags    string  `json:"ring_flags"`
 	ValkeyFlags  string  `json:"valkey_flags"`
+	ValkeyPolicy string  `json:"valkey_policy"`
 	TLS          string  `json:"tls,omitempty"`
 	ValkeyFactor float64 `json:"valkey_factor"`
 
@@ -146,6 +148,7 @@ func (s setting) String() string {
 	if s.RingFlags != "" {
 		item("ring-cache has `%s`", s.RingFlags)
 	}
+	item("Valkey evicts by `%s`", s.ValkeyPolicy)
 	if s.ValkeyFlags != "" {
 		item("Valkey has `%s`", s.ValkeyFlags)
 	}

@@ -38,14 +38,18 @@ func (results comparison) starts(w io.Writer) {
 	fmt.Fprintln(w, "\n| | start, s | its CPU, s | its verdicts of death | idle, millicores | µs a request in peace, less idle |\n|---|--:|--:|--:|--:|--:|")
 	for _, r := range results {
 		s := r.Start
-		each := 0.0
-		for _, p := range r.Periods {
-			if p.Name == peaceBefore && s.Idle > 0 {
-				each = 1e6 * (p.CPU.Seconds() - s.Idle*p.Seconds) / p.requests()
-			}
-		}
-
 		fmt.Fprintf(w, "| %s | %s | %s | %d | %s | %s |\n", labels[r.Product], unlessZero("%.1f", s.Took.Seconds()),
-			unlessZero("%.1f", s.CPU.Seconds()), s.Deaths, unlessZero("%.0f", 1000*s.Idle), unlessZero("%.1f", each))
+			unlessZero("%.1f", s.CPU.Seconds()), s.Deaths, unlessZero("%.0f", 1000*s.Idle), unlessZero("%.1f", r.microsLessIdle()))
 	}
+}
+
+// microsLessIdle is the CPU a request in peace, without what the idle cluster spends; 0 if that was not measured.
+func (r *result) microsLessIdle() float64 {
+	for _, p := range r.Periods {
+		if p.Name == peaceBefore && r.Start.Idle > 0 {
+			return 1e6 * (p.CPU.Seconds() - r.Start.Idle*p.Seconds) / p.requests()
+		}
+	}
+
+	return 0
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -54,11 +55,10 @@ func (a *application) fill(ctx context.Context, seeds []string) error {
 
 // warm reads rows at top speed and stores what misses, because what a full cache holds is up to the
 // requests that it has seen. Then it shows every page once.
-func (a *application) warm(ctx context.Context, seeds []string) error {
+func (a *application) warm(ctx context.Context, seeds []string, requests *requests) error {
 	client := connect(seeds, batchTimeout)
 	defer client.Close()
 	pipeline := client.Pipeline()
-	requests := newRequests(a.setting, 0, 0)
 
 	for range a.Warm / batchSize {
 		var numbers [batchSize]int
@@ -92,4 +92,34 @@ func (a *application) warm(ctx context.Context, seeds []string) error {
 	showing.Wait()
 
 	return ctx.Err()
+}
+
+// rewarm counts the keys at the start of a period. With -rewarm, it first refills a cluster that has
+// lost keys, because the next event would be easier in the memory that they left.
+func (r *run) rewarm(ctx context.Context) error {
+	const (
+		fullShare = 0.95 // of the keys that a machine had at the end of the first period
+		maxRounds = 3
+	)
+
+	// The period's own sequence would load the very rows that it is about to read.
+	done := r.result.Periods
+	requests := newRequests(r.setting, len(done), 0)
+	requests.random = rand.New(rand.NewPCG(r.Seed, ^uint64(len(done))))
+
+	for round := 0; ; round++ {
+		servers, err := r.cluster.Servers(ctx)
+		r.period.KeysBefore = servedKeys(servers)
+		if err != nil || !r.Rewarm || len(done) < 2 || round == maxRounds {
+			return err
+		}
+
+		full := done[1].Keys * len(r.cluster.Members()) / done[1].Machines
+		if float64(r.period.KeysBefore) >= fullShare*float64(full) || r.period.Name == peaceAfter {
+			return nil
+		}
+		if err := r.app.warm(ctx, r.cluster.Addrs(), requests); err != nil {
+			return err
+		}
+	}
 }

@@ -1,0 +1,72 @@
+package main
+
+import "slices"
+
+// figure is one number about a period, as the manual's tables show it.
+type figure struct {
+	title    string
+	decimals int
+	of       func(*period) float64
+}
+
+var (
+	took        = figure{"seconds until settled", 0, func(p *period) float64 { return p.Took }}
+	meanLoads   = figure{"loads a second", 0, func(p *period) float64 { return float64(p.Counts[loads]) / p.Seconds }}
+	peakLoads   = figure{"loads a second, worst 10 s", 0, (*period).worstLoads}
+	laterMisses = figure{"reads that load once settled, %", 1, func(p *period) float64 {
+		return share(p.Counts[loads]-p.BeforeWatch[loads], p.Counts[reads]-p.BeforeWatch[reads])
+	}}
+	failed     = counting("failed requests", failedRequests)
+	loginsLost = counting("lost logins", lostLogins)
+	locksLost  = counting("locks granted twice", lostLocks)
+	stale      = counting("stale values", staleValues)
+	keysKept   = figure{"keys kept, %", 1, func(p *period) float64 { return share(p.Kept, p.Sampled) }}
+	keyCount   = figure{"number of keys, % of before", 1, func(p *period) float64 { return share(p.Keys, p.KeysBefore) }}
+	cpuEach    = figure{"CPU a request, µs", 0, (*period).microsEach}
+	peerBytes  = figure{"MiB between nodes", 1, func(p *period) float64 { return float64(p.PeerBytes) / (1 << 20) }}
+	resident   = figure{"resident MiB", 0, func(p *period) float64 { return float64(p.Resident >> 20) }}
+	p99        = figure{"p99, ms", 0, func(p *period) float64 { return 1000 * p.P99.Seconds() }}
+)
+
+var eventFigures = []figure{
+	took, meanLoads, peakLoads, laterMisses, failed, p99, loginsLost, locksLost, counting("lost tag sets", lostTagSets),
+	counting("counters set back", countersBack), stale, counting("stale pages", stalePages), counting("torn values", wrongValues),
+	keysKept, keyCount, cpuEach, peerBytes, resident,
+}
+
+var scaleFigures = []figure{took, failed, loginsLost, locksLost, stale, keysKept, cpuEach, peerBytes}
+
+var overloadFigures = []figure{
+	{"commands answered before the join, %", 0, func(p *period) float64 { return 100 * p.Overload.before() / p.Overload.Offered }},
+	{"then, worst 5 s over that", 2, func(p *period) float64 { return p.Overload.worst() / p.Overload.before() }},
+	{"a minute later, over that", 2, func(p *period) float64 { return p.Overload.last() / p.Overload.before() }},
+	{"verdicts of death", 0, func(p *period) float64 { return float64(p.Overload.Deaths) }},
+	{"seconds until settled after the flood", 0, func(p *period) float64 { return p.Overload.Recovery }},
+	failed, loginsLost, locksLost, stale,
+}
+
+func counting(title string, c counter) figure {
+	return figure{title, 0, func(p *period) float64 { return float64(p.Counts[c]) }}
+}
+
+func share(part, whole int) float64 { return 100 * float64(part) / float64(max(1, whole)) }
+
+// in has a value for each run that has one of those periods: the sum over them.
+func (f figure) in(runs []*result, periods ...string) (values []float64) {
+	for _, r := range runs {
+		sum := 0.0
+		found := false
+		for _, p := range r.Periods {
+			if slices.Contains(periods, p.Name) {
+				sum += f.of(p)
+				found = true
+			}
+		}
+
+		if found {
+			values = append(values, sum)
+		}
+	}
+
+	return values
+}

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/ringcache/ringcache/internal/lab/published"
+)
+
+// startFigures are about a whole run. They are shown where the idle cluster was measured.
+var startFigures = []struct {
+	title string
+	of    func(*result) float64
+}{
+	{"seconds", func(r *result) float64 { return r.Start.Took.Seconds() }},
+	{"CPU, s", func(r *result) float64 { return r.Start.CPU.Seconds() }},
+	{"verdicts of death", func(r *result) float64 { return float64(r.Start.Deaths) }},
+	{"then idle, millicores", func(r *result) float64 { return 1000 * r.Start.Idle }},
+	{"CPU a request in peace less idle, µs", (*result).microsLessIdle},
+}
+
+func (o outcome) print(w io.Writer) {
+	fmt.Fprintf(w, "## %s\n\n%s\n", o.name, o.details())
+	if o.name == "full" {
+		fmt.Fprintf(w, "%s\n%s\n", o.goals(), o.headline(english))
+	}
+}
+
+// details has every period that was run. It leaves out only figures that are 0 in all runs.
+func (o outcome) details() string {
+	text := fmt.Sprintf("Runs of each cluster: %d.\n\n", len(o.runs[o.contenders[0].name]))
+	text += tableHead([]string{"event", "figure"}, o.titles())
+
+	previous := ""
+	add := func(event, title string, cells []string) {
+		if strings.Trim(strings.Join(cells, ""), "0.") == "" {
+			return
+		}
+
+		label := ""
+		if event != previous {
+			label = "**" + event + "**"
+		}
+		previous = event
+		text += tableRow(append([]string{label, title}, cells...))
+	}
+
+	for _, f := range startFigures {
+		add("start", f.title, o.cells(0, func(runs []*result) (values []float64) {
+			for _, r := range runs {
+				if r.Setting.Idle > 0 {
+					values = append(values, f.of(r))
+				}
+			}
+			return values
+		}))
+	}
+
+	for _, name := range o.periodNames() {
+		figures := o.figures
+		if name == filling {
+			figures = []figure{cpuEach}
+		}
+		for _, f := range figures {
+			add(name, f.title, o.row(f, name))
+		}
+	}
+
+	return text + o.remarks()
+}
+
+func (o outcome) titles() (titles []string) {
+	for _, who := range o.contenders {
+		titles = append(titles, who.title)
+	}
+
+	return titles
+}
+
+func (o outcome) periodNames() (names []string) {
+	for _, who := range o.contenders {
+		for _, r := range o.runs[who.name] {
+			for _, p := range r.Periods {
+				if !slices.Contains(names, p.Name) {
+					names = append(names, p.Name)
+				}
+			}
+		}
+	}
+
+	return names
+}
+
+// remarks gives the gist of each; the saved result has the whole.
+func (o outcome) remarks() (text string) {
+	for _, who := range o.contenders {
+		for _, r := range o.runs[who.name] {
+			for _, remark := range r.Remarks {
+				period, rest, _ := strings.Cut(remark, ": ")
+				gist, _, _ := strings.Cut(rest, ": ")
+				text += fmt.Sprintf("\n- %s, seed %d, %s: %s", who.title, r.Setting.Seed, period, gist)
+			}
+		}
+	}
+
+	return text + "\n"
+}
+
+func (o outcome) row(f figure, periods ...string) []string {
+	return o.cells(f.decimals, func(runs []*result) []float64 { return f.in(runs, periods...) })
+}
+
+func (o outcome) cells(decimals int, values func([]*result) []float64) (cells []string) {
+	for _, who := range o.contenders {
+		cells = append(cells, published.Spread(values(o.runs[who.name]), decimals))
+	}
+
+	return cells
+}
+
+func tableHead(words, numbers []string) string {
+	return tableRow(slices.Concat(words, numbers)) + "|" + strings.Repeat("---|", len(words)) + strings.Repeat("--:|", len(numbers)) + "\n"
+}
+
+func tableRow(cells []string) string { return "| " + strings.Join(cells, " | ") + " |\n" }

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"flag"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/ringcache/ringcache/internal/lab/published"
+)
+
+var update = flag.Bool("update", false, "write the manual's tables and pictures from the saved results")
+
+const pages = "../../docs/performance/"
+
+func TestPagesShowTheSavedResults(t *testing.T) {
+	hold := func(path, name, table string) {
+		if err := published.Hold(path, name, table, *update); err != nil {
+			t.Error(err)
+		}
+	}
+
+	for _, s := range studies {
+		o, err := archive{pages + "results"}.load(s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		checkSettings(t, o)
+		hold(pages+"events.md", s.name, o.details())
+
+		if s.name == "full" {
+			hold("../../README.md", "comparison", o.headline(english))
+			hold("../../README.zh.md", "comparison", o.headline(chinese))
+			hold(pages+"faults.md", "limits", o.goals())
+			holdPictures(t, o)
+		}
+	}
+}
+
+// checkSettings finds runs that were left out, or that today's command would not repeat.
+func checkSettings(t *testing.T, o outcome) {
+	wanted := max(1, len(o.runs[o.contenders[0].name]))
+	if o.name == "full" {
+		wanted = 3
+	}
+
+	for _, who := range o.contenders {
+		if got := len(o.runs[who.name]); got != wanted {
+			t.Errorf("%s has %d runs of %s, want %d", o.name, got, who.name, wanted)
+		}
+
+		for i, r := range o.runs[who.name] {
+			args := append(strings.Fields(o.flags+" "+who.flags), "-seed", strconv.Itoa(firstSeed+i), "-valkey-policy", r.Setting.ValkeyPolicy)
+			today, err := parseOptions(args, io.Discard)
+			if err != nil || today.settings[0] != r.Setting {
+				t.Errorf("%s, run %d of %s has other settings than the study (%v); measure it again", o.name, 1+i, who.name, err)
+			}
+		}
+	}
+}
+
+func holdPictures(t *testing.T, o outcome) {
+	runs := comparison(slices.Concat(o.runs[ringcache], o.runs[valkey]))
+	for _, event := range crashes {
+		_, picture := runs.picture(slices.Index(o.periodNames(), event))
+		path := pages + event + ".svg"
+		if *update {
+			_ = os.WriteFile(path, []byte(picture), 0o644) // it is read back below
+		}
+
+		if saved, err := os.ReadFile(path); string(saved) != picture {
+			t.Errorf("%s differs from the saved results (%v); run make docs", path, err)
+		}
+	}
+}
+
+func TestMissedLimitIsPrintedAsSuch(t *testing.T) {
+	o := outcome{runs: map[string][]*result{}}
+	for _, kept := range []int{99, 90, 97} {
+		o.runs[ringcache] = append(o.runs[ringcache], &result{Periods: []*period{{Name: "rolling", Sampled: 100, Kept: kept}}})
+	}
+
+	for _, want := range []string{"| 97.0 (90.0–99.0) | 98.0 | **missed** |", "planned events | 0 | 0 | met |", "in a freeze |  |  | **not measured** |"} {
+		if got := o.goals(); !strings.Contains(got, want) {
+			t.Errorf("no %q in\n%s", want, got)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package main
+
+// study is a group of clusters whose results stand side by side in the manual.
+type study struct {
+	name       string
+	flags      string // of all its contenders
+	contenders []contender
+	figures    []figure // of each period
+}
+
+// contender is one column of a study.
+type contender struct {
+	name    string // of its saved results
+	title   string
+	product string
+	flags   string
+	// bestOf names contenders of the study "policies". This one gets the eviction policy of that with the fewest loads.
+	bestOf []string
+}
+
+const (
+	// firstSeed is that of the first run. It draws the commands of logins, locks, counters and tags, and the victims.
+	firstSeed = 201
+
+	// The sizes are fixed, so that the median of several seeds means something.
+	fullCluster = "-row-size 500 -zipf 0.9 -rate 4000 -writes 10 -fits 80 -rewarm -peace 8s -watch 5s -away 12s "
+	flooded     = "-events overload-join -settle 15s -rows 60000 -row-size 100 -rate 50 -logins 500 -locks 100 -warm 0 -peace 0s -watch 1s "
+	lightLoad   = "-short -memory 64 -rows 50000 -row-size 100 -rate 1000 -idle 5s -peace 8s "
+	noReplicas  = "-replicas 0 -events in-place,rolling,kill,drain,join"
+)
+
+var (
+	ringDefault   = contender{name: ringcache, title: "ring-cache", product: ringcache}
+	valkeyDefault = contender{name: valkey, title: "Valkey", product: valkey}
+	valkeyTuned   = contender{name: valkey, title: "Valkey", product: valkey, bestOf: []string{"lru", "lfu"}}
+	bothProducts  = []contender{ringDefault, valkeyDefault}
+)
+
+// studies run in this order. The first two make the README's table.
+var studies = []study{
+	{
+		name:    "policies",
+		flags:   fullCluster + "-events none -peace 3s",
+		figures: []figure{meanLoads, loginsLost, locksLost},
+		contenders: []contender{
+			{name: "lru", title: "LRU", product: valkey, flags: "-valkey-policy allkeys-lru"},
+			{name: "lfu", title: "LFU", product: valkey},
+			{name: "lru-none", title: "LRU, no replicas", product: valkey, flags: "-valkey-policy allkeys-lru -replicas 0"},
+			{name: "lfu-none", title: "LFU, no replicas", product: valkey, flags: "-replicas 0"},
+		},
+	},
+	{
+		name:    "full",
+		flags:   fullCluster + "-events in-place,rolling,freeze,kill,silent,drain,join",
+		figures: eventFigures,
+		contenders: []contender{
+			{name: ringcache, title: "ring-cache, replicas of the hottest keys", product: ringcache},
+			{name: "ringcache-all", title: "ring-cache, of all keys", product: ringcache, flags: "-ring-flags --replica-memory=50%"},
+			{name: valkey, title: "Valkey, of all keys", product: valkey, bestOf: valkeyTuned.bestOf},
+			{name: "ringcache-none", title: "ring-cache, no replicas", product: ringcache, flags: noReplicas},
+			{name: "valkey-none", title: "Valkey, no replicas", product: valkey, flags: noReplicas, bestOf: []string{"lru-none", "lfu-none"}},
+		},
+	},
+	{"real-size", fullCluster + "-memory 1228 -rewarm=false -warm 3000000 -events in-place,rolling,freeze,drain,join", []contender{ringDefault, valkeyTuned}, eventFigures},
+	{"bad-moments", fullCluster + "-fits 1000 -rewarm=false -warm 0 -peace 0s -away 3s -events bulk-kill,stall-kill,freeze-kill,join-kill", bothProducts, eventFigures},
+	{"overload-250", flooded + "-millicores 250", bothProducts, overloadFigures},
+	{"overload-100", flooded + "-millicores 100", bothProducts, overloadFigures},
+	{"overload-25", flooded + "-millicores 25", bothProducts, overloadFigures},
+	{"nodes-3", lightLoad + "-events none", bothProducts, scaleFigures},
+	{"nodes-48", lightLoad + "-machines 48 -events kill,join", bothProducts, scaleFigures},
+}
