@@ -7,11 +7,6 @@ require github.com/ringcache/ringcache v0.0.0-00010101000000-000000000000
 replace github.com/ringcache/ringcache => ../
 
 require (
-	github.com/VictoriaMetrics/fastcache v1.13.2
-	github.com/Yiling-J/theine-go v0.6.3
-	github.com/allegro/bigcache/v3 v3.1.0
-	github.com/coocood/freecache v1.2.7
-	github.com/dgraph-io/ristretto/v2 v2.4.2
 	github.com/go-redis/cache/v9 v9.0.0
 	github.com/hashicorp/golang-lru/v2 v2.0.7
 	github.com/jackc/pgx/v5 v5.13.0
@@ -26,8 +21,6 @@ require (
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
-	github.com/dustin/go-humanize v1.0.1 // indirect
-	github.com/golang/snappy v1.0.0 // indirect
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
 	github.com/jackc/puddle/v2 v2.2.3 // indirect

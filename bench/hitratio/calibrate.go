@@ -21,10 +21,8 @@ const (
 	// for the units in which the caches take their memory.
 	payload = 16 << 20
 	// fitSlack is how far from the wanted number of items a cache may be, as a
-	// share. A cache that cannot be brought so near is left out. A coarse one
-	// takes whole entries per chunk, so it gets more.
-	fitSlack    = 0.02
-	coarseSlack = 0.05
+	// share. A cache that cannot be brought so near is left out.
+	fitSlack = 0.02
 	// exact ends the search.
 	exact = 0.002
 	// searchSteps bounds the search.
@@ -33,31 +31,20 @@ const (
 	refineSteps = 4
 )
 
-// calibrate finds the memory (or, for a coarse cache, the size of the values)
-// with which a memory-bounded cache holds capacity items on average.
+// calibrate finds the memory with which a memory-bounded cache holds capacity items on average.
 func calibrate(o options, k rivals.Kind, capacity int64) (setting, error) {
 	s := setting{value: min(max(payload/capacity-64, 64), 32<<10)}
-	s.limit = rivals.Limit{Items: int(capacity), Shards: 1, Seed: o.seed}
+	s.limit = rivals.Limit{Items: int(capacity), Seed: o.seed}
 	if !k.Copies {
 		s.fits = true
 		return s, nil
 	}
-	// Both searches are over a number that the count of items grows with.
 	lo, hi := float64(capacity*s.value/4), float64(capacity*(s.value+512)*4+(16<<20))
-	if k.Coarse {
-		lo, hi = 1.0/(60<<10), 1
-		s.limit.Memory = max(k.Least, payload)
-	}
 	best := s
 	best.held = math.Inf(1)
 	for range searchSteps {
 		mid := (lo + hi) / 2
-		if k.Coarse {
-			mid = math.Sqrt(lo * hi)
-			s.value = int64(1 / mid)
-		} else {
-			s.limit.Memory = int64(mid)
-		}
+		s.limit.Memory = int64(mid)
 		var err error
 		if s.held, err = fillItems(k, s, capacity); err != nil {
 			return s, err
@@ -74,19 +61,13 @@ func calibrate(o options, k rivals.Kind, capacity int64) (setting, error) {
 			lo = mid
 		}
 	}
-	slack := fitSlack
-	if k.Coarse {
-		slack = coarseSlack
-	}
-	best.fits = math.Abs(best.held/float64(capacity)-1) <= slack
+	best.fits = math.Abs(best.held/float64(capacity)-1) <= fitSlack
 	return best, nil
 }
 
 // fillItems stores three times as many distinct keys as the capacity and returns
-// how many items the cache held on average during the last third. A coarse cache
-// is asked for every key in the end instead, because fastcache counts entries
-// that it has overwritten. A limit that the cache refuses as too small counts as
-// 0 items.
+// how many items the cache held on average during the last third. A limit that the
+// cache refuses as too small counts as 0 items.
 func fillItems(k rivals.Kind, s setting, capacity int64) (float64, error) {
 	c, err := k.New(s.limit)
 	if err != nil {
@@ -101,36 +82,22 @@ func fillItems(k rivals.Kind, s setting, capacity int64) (float64, error) {
 	every := max(1, capacity/40)
 	for i := range 3 * capacity {
 		c.Set(fillKey(i), value)
-		if !k.Coarse && i > 2*capacity && i%every == 0 {
+		if i > 2*capacity && i%every == 0 {
 			sum += c.Len()
 			samples++
 		}
-	}
-	if k.Coarse {
-		return float64(present(c, 3*capacity)), nil
 	}
 	return float64(sum) / float64(max(samples, 1)), nil
 }
 
 func fillKey(i int64) string { return fmt.Sprintf("f:%016x", i) }
 
-// present counts which of the first n keys of a fill are there.
-func present(c rivals.Cache, n int64) (held int) {
-	var dst []byte
-	for i := range n {
-		if got, ok := c.Get(dst[:0], fillKey(i)); ok {
-			held, dst = held+1, got
-		}
-	}
-	return held
-}
-
 // calibrateBytes finds the memory with which a memory-bounded cache holds
 // capacity bytes of the load's values.
 func calibrateBytes(o options, k rivals.Kind, l *load, capacity int64) (setting, error) {
 	mean := float64(l.bytes) / float64(len(l.sizes))
 	s := setting{limit: rivals.Limit{
-		Items: int(float64(capacity) / mean), Weight: capacity / o.scale, Shards: 1, Seed: o.seed, MaxValue: int(l.maxSize),
+		Items: int(float64(capacity) / mean), Weight: capacity / o.scale, Seed: o.seed, MaxValue: int(l.maxSize),
 	}}
 	if !k.Copies {
 		s.fits = k.Weighted

@@ -26,7 +26,7 @@ func zipfLoad(objects int, sized bool, capacities ...int64) *load {
 }
 
 func TestItems(t *testing.T) {
-	kinds, err := rivals.Select("ring-cache,bigcache,otter,golang-lru")
+	kinds, err := rivals.Select("ring-cache,otter,golang-lru")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,6 @@ func run(args []string, stdout, stderr io.Writer) error {
 	f.BoolVar(&o.quick, "quick", false, "smaller Zipf loads, and two capacities of the sized trace with sizes divided by 16")
 	f.Uint64Var(&o.seed, "seed", 1, "of Zipf loads and of ring-cache")
 	f.Int64Var(&o.scale, "scale", 1, "divide the sizes and capacities of the sized trace by this for real caches; saves memory")
-	curves := f.Int("curve", 0, "check the miss-ratio curve instead, with so many seeds")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
@@ -56,13 +55,6 @@ func run(args []string, stdout, stderr io.Writer) error {
 	loads, err := openLoads(o)
 	if err != nil {
 		return err
-	}
-	if *curves > 0 {
-		results, err := measureCurves(o, loads, *curves)
-		if err != nil {
-			return err
-		}
-		return o.out.Write(report.ThisMachine(), results, curveTable(results, *curves))
 	}
 	results, err := measure(o, kinds, loads)
 	if err != nil {

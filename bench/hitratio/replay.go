@@ -99,11 +99,8 @@ func replay(o options, k rivals.Kind, l *load, capacity int64) (result, error) {
 		}
 	}
 	r.Held = float64(held) / float64(max(1, sampled))
-	switch {
-	case l.sized:
+	if l.sized {
 		r.Held = heldBytes(c, l.keys) * float64(o.scale)
-	case k.Coarse:
-		r.Held = s.held
 	}
 	r.count(misses)
 	return r, nil

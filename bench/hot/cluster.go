@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
-	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/internal/lab/fleet"
 	"github.com/ringcache/ringcache/internal/lab/proc"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -17,26 +15,17 @@ const nodes = 3
 // cluster is a set of server processes on loopback.
 type cluster struct {
 	*fleet.Fleet
-	dir string
 }
 
 // withCluster gives use an empty cluster, and ends whatever it starts.
 func withCluster(binary string, use func(*cluster) error) (err error) {
 	var c cluster
-	if c.dir, err = os.MkdirTemp("", "bench-hot-"); err != nil {
-		return err
-	}
-	defer os.RemoveAll(c.dir)
 	c.Fleet, err = fleet.New(fleet.Options{Binary: binary, Args: []string{"--loops", "1", "--max-memory", "128mb", "--join-steps", "1"}})
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	return use(&c)
-}
-
-func (c *cluster) startRedis(ctx context.Context, binary string) error {
-	return servers.RedisCluster{Binary: binary, Dir: c.dir, Masters: nodes}.Start(ctx, c.Fleet)
 }
 
 func (c *cluster) owner(ctx context.Context, key string) (*proc.Process, error) {

@@ -8,7 +8,6 @@ import (
 	"net/rpc"
 	"os"
 	"os/exec"
-	"slices"
 	"sync"
 	"time"
 
@@ -21,10 +20,9 @@ const workerEnv = "HOT_BENCH_WORKER"
 
 // Worker is a client process. Its parent calls the methods over standard input and output.
 type Worker struct {
-	ctx    context.Context
-	stop   context.CancelFunc
-	reader reader
-	wire   staleness.Wire
+	ctx  context.Context
+	stop context.CancelFunc
+	wire staleness.Wire
 }
 
 type pipes struct {
@@ -53,11 +51,10 @@ type process struct {
 	cmd *exec.Cmd
 }
 
-func withWorkers(ctx context.Context, use func([]process) error, launcher ...string) error {
-	words := slices.Concat(launcher, os.Args[:1])
+func withWorkers(ctx context.Context, use func([]process) error) error {
 	var all []process
 	for range staleness.Processes {
-		cmd := exec.CommandContext(ctx, words[0], words[1:]...)
+		cmd := exec.CommandContext(ctx, os.Args[0])
 		cmd.Env, cmd.Stderr = append(os.Environ(), workerEnv+"=1"), os.Stderr
 		in, _ := cmd.StdinPipe() // without a file descriptor, Start fails too
 		out, _ := cmd.StdoutPipe()
@@ -75,12 +72,7 @@ func withWorkers(ctx context.Context, use func([]process) error, launcher ...str
 type Order struct {
 	Process int
 	Seeds   []string
-	Client  string
-
-	Key    string
-	Rate   int
-	At     time.Time
-	Length time.Duration
+	Length  time.Duration
 }
 
 // begin calls a method of all workers, and returns a function that waits for their replies.

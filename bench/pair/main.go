@@ -42,9 +42,6 @@ type options struct {
 func main() { report.Main("pair", run) }
 
 func run(args []string, stdout, stderr io.Writer) error {
-	if sub := subcommand(args); sub != nil {
-		return sub(args[1:], stdout, stderr)
-	}
 	o := options{commands: make([]string, 1), out: report.Output{W: stdout}}
 	f := o.out.Flags("pair", stderr)
 	f.StringVar(&o.commands[0], "a", "", "command line of server A; {port} stands for its port")

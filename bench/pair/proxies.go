@@ -10,12 +10,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/bench/internal/servers"
-	"github.com/ringcache/ringcache/internal/lab/fleet"
+	"github.com/ringcache/ringcache/internal/lab/drill"
 	"github.com/ringcache/ringcache/internal/lab/proc"
 )
 
@@ -33,14 +34,15 @@ const (
 type setup struct {
 	name  string
 	front *proc.Process
-	nodes []*proc.Process
+	nodes []int // process IDs
 }
 
 // rig starts processes, and keeps the first error.
 type rig struct {
 	proc.Group
-	dir string
-	err error
+	clusters []*drill.Machines
+	dir      string
+	err      error
 }
 
 // start runs a command line, in which {config} names a file with that text.
@@ -56,44 +58,73 @@ func (r *rig) start(cpu int, line, config string) (p *proc.Process) {
 	return cmp.Or(p, new(proc.Process))
 }
 
-// nodes starts three. {seed} stands for the first one's address.
-func (r *rig) nodes(cpu int, line string) (nodes []*proc.Process, addrs []any) {
-	for seed := "127.0.0.1:{port}"; len(nodes) < 3; seed = nodes[0].Addr {
-		p := r.start(cpu, strings.ReplaceAll(line, "{seed}", seed), "")
-		nodes, addrs = append(nodes, p), append(addrs, p.Addr)
-	}
-	return nodes, addrs
+// backend is the servers behind a proxy.
+type backend struct {
+	addrs []any
+	pids  []int
 }
 
-// await waits until all nodes show a cluster of three.
-func (r *rig) await(nodes []*proc.Process) {
+// standalone starts servers that know nothing of each other.
+func (r *rig) standalone(count, cpu int, line string) (b backend) {
+	for range count {
+		p := r.start(cpu, line, "")
+		b.addrs = append(b.addrs, p.Addr)
+		if r.err == nil {
+			b.pids = append(b.pids, p.PID())
+		}
+	}
+	return b
+}
+
+// cluster starts three nodes, which inherit the generator's processor.
+func (r *rig) cluster(start func(context.Context, drill.Layout) (*drill.Machines, error), binary string, flags ...string) (b backend) {
+	// Each node runs in a directory of its own.
+	binary, lookErr := exec.LookPath(binary)
+	binary, absErr := filepath.Abs(binary)
+	if r.err = cmp.Or(r.err, lookErr, absErr); r.err != nil {
+		return b
+	}
+
+	machines, err := start(context.Background(), drill.Layout{Binary: binary, Flags: flags, Machines: 3, Memory: 128 << 20})
+	if err != nil {
+		r.err = err
+		return b
+	}
+	r.clusters = append(r.clusters, machines)
+
+	nodes, err := machines.Servers(context.Background())
+	r.err = err
 	for _, n := range nodes {
-		r.err = cmp.Or(r.err, proc.PollEach(context.Background(), 100*time.Millisecond, requestWait, func(ctx context.Context) error {
-			out, _ := proc.Output(ctx, "redis-cli", "-u", "redis://"+n.Addr, "CLUSTER", "INFO")
-			if info := fleet.Fields(string(out)); r.err == nil && (info["cluster_state"] != "ok" || info["cluster_size"] != "3") {
-				return fmt.Errorf("%s is in no cluster of three", n.Addr)
-			}
-			return nil
-		}))
+		pid, err := strconv.Atoi(n.Info["process_id"])
+		r.err = cmp.Or(r.err, err)
+		b.addrs = append(b.addrs, n.Addr)
+		b.pids = append(b.pids, pid)
+	}
+	return b
+}
+
+func (r *rig) stop() {
+	r.Close()
+	for _, machines := range r.clusters {
+		machines.Close()
 	}
 }
 
 func (o *options) setups(r *rig, progress io.Writer) []setup {
-	ring, _ := r.nodes(o.clientCPU, o.proxies+" serve --addr 127.0.0.1:{port} --seeds {seed} --max-memory 128mb --join-steps 1")
-	redis, addrs := r.nodes(o.clientCPU, redisLine+" --cluster-enabled yes --cluster-config-file {config}")
-	if r.err == nil {
-		_, r.err = proc.Output(context.Background(), "redis-cli", servers.Split(fmt.Sprintf("--cluster create %s %s %s --cluster-yes", addrs...))...)
+	ring := r.cluster(drill.StartRing, o.proxies, "--join-steps", "1")
+	redis := r.cluster(drill.StartValkey, "redis-server", "--maxmemory-policy", "noeviction") // like the direct one
+	if r.err != nil {
+		return nil
 	}
-	r.await(append(ring, redis...))
 	ours := o.proxies + " proxy --addr 127.0.0.1:{port} --upstream "
 	self, _ := os.Executable() // starting it tells if that has failed
-	single := r.start(o.clientCPU, o.proxies+" serve --single --addr 127.0.0.1:{port} --max-memory 128mb", "")
+	single := r.standalone(1, o.clientCPU, o.proxies+" serve --single --addr 127.0.0.1:{port} --max-memory 128mb")
 	all := []setup{
 		{"one Redis, direct", r.start(o.serverCPU, redisLine, ""), nil},
-		{"bare relay, one node", r.start(o.serverCPU, fmt.Sprintf("%s -size %d -relay 127.0.0.1:{port},%s", self, o.load.size, single.Addr), ""), []*proc.Process{single}},
-		{"ours, one node", r.start(o.serverCPU, ours+single.Addr, ""), []*proc.Process{single}},
-		{"ours, ring-cache", r.start(o.serverCPU, ours+ring[0].Addr, ""), ring},
-		{"ours, Redis", r.start(o.serverCPU, ours+redis[0].Addr, ""), redis},
+		{"bare relay, one node", r.start(o.serverCPU, fmt.Sprintf("%s -size %d -relay 127.0.0.1:{port},%s", self, o.load.size, single.addrs[0]), ""), single.pids},
+		{"ours, one node", r.start(o.serverCPU, fmt.Sprint(ours, single.addrs[0]), ""), single.pids},
+		{"ours, ring-cache", r.start(o.serverCPU, fmt.Sprint(ours, ring.addrs[0]), ""), ring.pids},
+		{"ours, Redis", r.start(o.serverCPU, fmt.Sprint(ours, redis.addrs[0]), ""), redis.pids},
 	}
 	has := func(binary string) bool {
 		_, err := exec.LookPath(binary)
@@ -103,11 +134,11 @@ func (o *options) setups(r *rig, progress io.Writer) []setup {
 		return err == nil
 	}
 	if has("predixy") {
-		all = append(all, setup{"predixy", r.start(o.serverCPU, "predixy {config}", fmt.Sprintf(predixyConfig, addrs...)), redis})
+		all = append(all, setup{"predixy", r.start(o.serverCPU, "predixy {config}", fmt.Sprintf(predixyConfig, redis.addrs...)), redis.pids})
 	}
 	if stats, err := proc.FreePorts("127.0.0.1", 1); has("nutcracker") && err == nil {
-		shards, addrs := r.nodes(o.clientCPU, redisLine)
-		all = append(all, setup{"twemproxy", r.start(o.serverCPU, fmt.Sprint("nutcracker -c {config} -a 127.0.0.1 -s ", stats), fmt.Sprintf(nutcrackerConfig, addrs...)), shards})
+		shards := r.standalone(3, o.clientCPU, redisLine)
+		all = append(all, setup{"twemproxy", r.start(o.serverCPU, fmt.Sprint("nutcracker -c {config} -a 127.0.0.1 -s ", stats), fmt.Sprintf(nutcrackerConfig, shards.addrs...)), shards.pids})
 	}
 	return all
 }
@@ -153,8 +184,8 @@ func (o *options) takeTurns(setups []setup, l load, stored bool) ([]samples, err
 }
 
 func (s setup) nodeTime() (sum time.Duration) {
-	for _, n := range s.nodes {
-		d, _ := servers.CPUTime(n.PID()) // a node that has ended fails the load
+	for _, pid := range s.nodes {
+		d, _ := servers.CPUTime(pid) // a node that has ended fails the load
 		sum += d
 	}
 	return sum
@@ -176,10 +207,11 @@ func (o *options) compareProxies(progress io.Writer) error {
 		return r.err
 	}
 	defer os.RemoveAll(r.dir)
-	defer r.Close()
+	defer r.stop()
+	r.err = pin(o.clientCPU)
 	setups := o.setups(&r, progress)
-	if err := cmp.Or(r.err, pin(o.clientCPU)); err != nil {
-		return err
+	if r.err != nil {
+		return r.err
 	}
 	t := report.Table{Title: fmt.Sprintf("%d keys of %d B, %d rounds of %s", o.load.keys, o.load.size, o.pairs, o.block), Head: []string{""}}
 	predixy, results := slices.IndexFunc(setups, func(s setup) bool { return s.name == "predixy" }), map[string]samples{}

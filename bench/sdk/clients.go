@@ -2,10 +2,8 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"log/slog"
-	"net"
 	"strconv"
 	"strings"
 	"time"
@@ -37,7 +35,6 @@ type store struct {
 type setup struct {
 	seeds   []string
 	timeout time.Duration // of one request
-	dial    func(ctx context.Context, addr string) (net.Conn, error)
 	load    client.LoaderFunc[string, []byte]
 }
 
@@ -56,7 +53,7 @@ func (c contender) connect(ctx context.Context, s setup) (store, error) {
 }
 
 func (s setup) sdk(ctx context.Context) (*client.Client, error) {
-	return client.Open(ctx, client.Options{Seeds: s.seeds, Timeout: s.timeout, Dialer: s.dial, Logger: slog.New(slog.DiscardHandler)})
+	return client.Open(ctx, client.Options{Seeds: s.seeds, Timeout: s.timeout, Logger: slog.New(slog.DiscardHandler)})
 }
 
 func rawSDK(ctx context.Context, s setup) (store, error) {
@@ -93,9 +90,6 @@ func typedSDK(o cacheOptions) opener {
 // goRedis returns the plain client for one node, and the cluster client for more.
 func (s setup) goRedis() redis.UniversalClient {
 	o := &redis.UniversalOptions{Addrs: s.seeds, ContextTimeoutEnabled: s.timeout > 0}
-	if s.dial != nil {
-		o.Dialer = func(ctx context.Context, _, addr string) (net.Conn, error) { return s.dial(ctx, addr) }
-	}
 	return redis.NewUniversalClient(o)
 }
 
@@ -105,16 +99,11 @@ func rawGoRedis(_ context.Context, s setup) (store, error) {
 		get:   func(ctx context.Context, key string) ([]byte, error) { return c.Get(ctx, key).Bytes() },
 		set:   func(ctx context.Context, key string, v []byte) error { return c.Set(ctx, key, v, ttl).Err() },
 		close: c.Close,
-	}.within(s.timeout), nil
+	}, nil
 }
 
 func rawRueidis(_ context.Context, s setup) (store, error) {
 	o := rueidis.ClientOption{InitAddress: s.seeds}
-	if s.dial != nil {
-		o.DialCtxFn = func(ctx context.Context, addr string, _ *net.Dialer, _ *tls.Config) (net.Conn, error) {
-			return s.dial(ctx, addr)
-		}
-	}
 	c, err := rueidis.NewClient(o)
 	return store{
 		get: func(ctx context.Context, key string) ([]byte, error) {
@@ -127,7 +116,7 @@ func rawRueidis(_ context.Context, s setup) (store, error) {
 			c.Close()
 			return nil
 		},
-	}.within(s.timeout), err
+	}, err
 }
 
 // goRedisSingleflight is cache-aside as it is commonly written by hand.
@@ -164,19 +153,6 @@ func goRedisCache(_ context.Context, s setup) (store, error) {
 		},
 		close: c.Close,
 	}, nil
-}
-
-// within gives every read a context with this timeout, unless it is zero.
-func (s store) within(timeout time.Duration) store {
-	get := s.get
-	if timeout > 0 {
-		s.get = func(ctx context.Context, key string) ([]byte, error) {
-			ctx, cancel := context.WithTimeout(ctx, timeout)
-			defer cancel()
-			return get(ctx, key)
-		}
-	}
-	return s
 }
 
 // fill stores n keys in the contender's format and returns them. It has a client of its

@@ -1,6 +1,6 @@
 // Command sdk compares the Go SDK with go-redis, go-redis/cache and rueidis against real
-// ring-cache processes on loopback: what the origin feels, how long callers wait when nodes
-// are slow, and what a call costs. docs/performance/sdk.md has the method and results.
+// ring-cache processes on loopback: what the origin feels in a stampede, and what a call costs.
+// docs/performance/sdk.md has the method and results.
 package main
 
 import (
@@ -17,7 +17,11 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/internal/lab/fleet"
 )
+
+// setupLimit bounds every wait that is not being measured.
+const setupLimit = time.Minute
 
 type options struct {
 	binary            string
@@ -30,16 +34,12 @@ type options struct {
 // experiment fills a table, on a new cluster of so many nodes.
 type experiment struct {
 	nodes int
-	run   func(context.Context, options, *cluster) (*report.Table, error)
+	run   func(ctx context.Context, o options, seeds []string) (*report.Table, error)
 }
 
 var experiments = map[string]experiment{
-	"stampede":  {3, stampede},
-	"outage":    {3, outage},
-	"delay":     {3, delay},
-	"blackhole": {5, blackHole},
-	"speed":     {1, speed},
-	"typed":     {1, typedSpeed},
+	"stampede": {3, stampede},
+	"speed":    {1, speed},
 }
 
 func main() {
@@ -58,15 +58,15 @@ func run(args []string, stdout, stderr io.Writer) error {
 	out, positive := report.Output{W: stdout}, report.AtLeast(1)
 	f := out.Flags("sdk", stderr)
 	f.StringVar(&o.binary, "binary", "../bin/ringcache", "the ringcache executable")
-	report.Var(f, &chosen, "run", "stampede,outage,delay,blackhole,speed,typed", "experiments", report.List(report.Choice(experiments)))
-	report.Var(f, &o.calls, "calls", "10000", "calls per stampede, and per second of outage; delay and blackhole make a fifth", report.AtLeast(100))
+	report.Var(f, &chosen, "run", "stampede,speed", "experiments", report.List(report.Choice(experiments)))
+	report.Var(f, &o.calls, "calls", "10000", "calls per stampede", report.AtLeast(100))
 	report.Var(f, &o.processes, "processes", "8", "stampede: client processes", positive)
-	report.Var(f, &o.keys, "keys", "50000", "keys of outage, and the most for other experiments", report.AtLeast(2))
-	f.DurationVar(&o.phase, "phase", 2*time.Second, "length of a fault, and of the time before it")
-	report.Var(f, &o.goroutines, "goroutines", "1,16,256", "speed, typed: concurrent callers", report.List(positive))
-	report.Var(f, &o.sizes, "sizes", "64,4096", "speed, typed: bytes per value", report.List(positive))
-	report.Var(f, &o.rounds, "rounds", "21", "speed, typed: blocks per client and case", positive)
-	f.DurationVar(&o.block, "block", 40*time.Millisecond, "speed, typed: length of a block")
+	report.Var(f, &o.keys, "keys", "1000", "speed: keys", report.AtLeast(2))
+	f.DurationVar(&o.phase, "phase", 2*time.Second, "stampede: twice the NegativeTTL, and 20 times the length of a load")
+	report.Var(f, &o.goroutines, "goroutines", "1,16,256", "speed: concurrent callers", report.List(positive))
+	report.Var(f, &o.sizes, "sizes", "64,4096", "speed: bytes per value", report.List(positive))
+	report.Var(f, &o.rounds, "rounds", "21", "speed: blocks per client and case", positive)
+	f.DurationVar(&o.block, "block", 40*time.Millisecond, "speed: length of a block")
 	profile := f.String("cpuprofile", "", "write a CPU profile to this file")
 	if err := f.Parse(args); err != nil {
 		return err
@@ -103,14 +103,14 @@ func run(args []string, stdout, stderr io.Writer) error {
 }
 
 func (e experiment) measure(ctx context.Context, o options) (*report.Table, error) {
-	c, err := newCluster(o.binary)
+	nodes, err := fleet.New(fleet.Options{Binary: o.binary, Args: []string{"--max-memory", "128mb", "--join-steps", "1"}})
 	if err != nil {
 		return nil, err
 	}
-	defer c.nodes.Close()
-	if err := c.create(ctx, e.nodes); err != nil {
+	defer nodes.Close()
+	if err := nodes.Grow(ctx, e.nodes); err != nil {
 		return nil, fmt.Errorf("starting nodes from -binary %s: %w", o.binary, err)
 	}
-	t, err := e.run(ctx, o, c)
+	t, err := e.run(ctx, o, nodes.Addrs())
 	return t, errors.Join(err, ctx.Err())
 }

@@ -10,10 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"testing/iotest"
-	"time"
 
 	"github.com/redis/go-redis/v9/logging"
 
@@ -27,26 +24,6 @@ func TestMain(m *testing.M) {
 	}
 	logging.Disable()
 	m.Run()
-}
-
-func TestPeakSlides(t *testing.T) {
-	var times []time.Time
-	for _, ms := range []int64{0, 800, 900, 1100, 1200, 1800, 5000} {
-		times = append(times, time.UnixMilli(ms))
-	}
-	if got := peak(times); got != 4 {
-		t.Errorf("peak = %d, want 4", got)
-	}
-}
-
-func TestProxyCountsCommands(t *testing.T) {
-	var p proxy
-	stream := strings.Repeat("*2\r\n$3\r\nGET\r\n$2\r\n*1\r\n", 3)
-	p.count(strings.NewReader(stream))
-	p.count(iotest.OneByteReader(strings.NewReader(stream)))
-	if got := p.commands.Load(); got != 6 {
-		t.Errorf("%d commands, want 6", got)
-	}
 }
 
 func TestBadArguments(t *testing.T) {
@@ -66,11 +43,9 @@ func TestExperiments(t *testing.T) {
 	if out, err := exec.Command("go", "build", "-C", "../..", "-o", binary, "./cmd/ringcache").CombinedOutput(); err != nil {
 		t.Fatalf("building the server: %v\n%s", err, out)
 	}
-	var all sync.WaitGroup // they mostly wait, so all run at once
 	for name := range experiments {
-		all.Go(func() { t.Run(name, func(t *testing.T) { smoke(t, binary, name) }) })
+		t.Run(name, func(t *testing.T) { smoke(t, binary, name) })
 	}
-	all.Wait()
 }
 
 func smoke(t *testing.T, binary, name string) {

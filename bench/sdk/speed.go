@@ -16,10 +16,8 @@ import (
 	"github.com/ringcache/ringcache/client"
 )
 
-func (o options) speedKeys() int { return min(o.keys, 1000) }
-
 // speed compares the clients' plain Get and Set.
-func speed(ctx context.Context, o options, c *cluster) (*report.Table, error) {
+func speed(ctx context.Context, o options, seeds []string) (*report.Table, error) {
 	t := &report.Table{
 		Title: "The SDK, and its ratio to each other client; allocations of the SDK, go-redis and rueidis",
 		Head:  []string{"goroutines, call", "calls/s", "÷ go-redis", "÷ rueidis", "CPU per call", "÷ go-redis", "÷ rueidis", "allocations"},
@@ -27,7 +25,7 @@ func speed(ctx context.Context, o options, c *cluster) (*report.Table, error) {
 	clients := []contender{{"SDK", rawSDK, 0}, {"go-redis", rawGoRedis, 0}, {"rueidis", rawRueidis, 0}}
 	for _, goroutines := range o.goroutines {
 		for _, size := range o.sizes {
-			if err := speedRows(ctx, o, c, t, clients, goroutines, size); err != nil {
+			if err := speedRows(ctx, o, seeds, t, clients, goroutines, size); err != nil {
 				return nil, err
 			}
 		}
@@ -36,16 +34,16 @@ func speed(ctx context.Context, o options, c *cluster) (*report.Table, error) {
 }
 
 // speedRows uses new clients, because rueidis changes its mode once it has seen concurrency.
-func speedRows(ctx context.Context, o options, c *cluster, t *report.Table, clients []contender, goroutines, size int) error {
+func speedRows(ctx context.Context, o options, seeds []string, t *report.Table, clients []contender, goroutines, size int) error {
 	value := make([]byte, size)
-	keys, err := clients[0].fill(ctx, c.addrs, o.speedKeys(), value)
+	keys, err := clients[0].fill(ctx, seeds, o.keys, value)
 	if err != nil {
 		return err
 	}
 	var ops []operation
 	var writes int // of ten calls
 	for _, who := range clients {
-		s, err := who.connect(ctx, setup{seeds: c.addrs})
+		s, err := who.connect(ctx, setup{seeds: seeds})
 		if err != nil {
 			return err
 		}
@@ -83,7 +81,7 @@ func checkSize(got, want int, err error) error {
 	return err
 }
 
-// operation makes one call with a key below speedKeys.
+// operation makes one call with a key below options.keys.
 type operation func(ctx context.Context, key int) error
 
 // series has one value per block: calls a second, and microseconds and allocations per call.
@@ -95,7 +93,7 @@ func alternate(ctx context.Context, o options, goroutines int, ops ...operation)
 	all := make([]series, len(ops))
 	for round := range o.rounds + 1 {
 		for _, i := range rand.Perm(len(ops)) {
-			if err := all[i].block(o.block, goroutines, o.speedKeys(), ops[i]); err != nil {
+			if err := all[i].block(o.block, goroutines, o.keys, ops[i]); err != nil {
 				return nil, err
 			}
 		}

@@ -51,15 +51,15 @@ type burst struct {
 type tally struct{ Loads, Errors int }
 
 // stampede counts the loads when many processes want the same missing key.
-func stampede(ctx context.Context, o options, c *cluster) (*report.Table, error) {
-	j := job{Seeds: c.addrs, NegativeTTL: o.phase / 2, LoadTime: o.phase / 20}
+func stampede(ctx context.Context, o options, seeds []string) (*report.Table, error) {
+	j := job{Seeds: seeds, NegativeTTL: o.phase / 2, LoadTime: o.phase / 20}
 	t := &report.Table{
 		Title: fmt.Sprintf("Loads for %d Gets of one key from %d processes; a load takes %v", o.calls, o.processes, j.LoadTime),
 		Head:  []string{"client", "each cold key", "absent key, 4 negative lives", "errors"},
 	}
 	for i, who := range stampeders(j.NegativeTTL) {
 		var err error
-		if j.Warm, err = who.fill(ctx, c.addrs, 30, row); err != nil {
+		if j.Warm, err = who.fill(ctx, seeds, 30, row); err != nil {
 			return nil, err
 		}
 		j.Contender = i
@@ -164,9 +164,9 @@ func work(ctx context.Context, text string, in io.Reader, out io.Writer) error {
 		if err := bursts.Decode(&b); err != nil {
 			return err
 		}
-		db.take()
+		db.loads.Store(0)
 		last.Errors = b.read(ctx, s)
-		last.Loads = len(db.take())
+		last.Loads = int(db.loads.Load())
 	}
 }
 

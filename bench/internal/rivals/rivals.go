@@ -2,9 +2,9 @@
 // the Go caches that it is compared with, each configured as its documentation
 // advises. It measures nothing.
 //
-// Two kinds differ in what they keep. Copying caches (ring-cache, freecache,
-// bigcache, fastcache) take bytes in and give bytes out, and are limited by
-// memory. Reference caches (otter, ristretto, theine, golang-lru) keep a pointer
+// Two kinds differ in what they keep. Copying caches (ring-cache)
+// take bytes in and give bytes out, and are limited by
+// memory. Reference caches (otter, golang-lru) keep a pointer
 // to the caller's value, and are limited by a number of items or by a weight
 // that the caller names; their values are what the garbage collector scans.
 package rivals
@@ -39,7 +39,6 @@ type Limit struct {
 	Memory int64 // of a copying cache, in the unit that it takes: bytes
 	Items  int   // of a reference cache, and the size hint of any
 	Weight int64 // of a reference cache instead: the sum of the values' lengths
-	Shards int   // of caches whose number of shards can be chosen; 0 = their default
 	Seed   uint64
 
 	MaxValue int // largest value; 0 = the default
@@ -47,12 +46,9 @@ type Limit struct {
 
 // Kind is one cache that can be made.
 type Kind struct {
-	Name   string
-	Ours   bool
-	Copies bool // takes bytes in and out, limited by Limit.Memory
-	// Coarse says that Limit.Memory has steps so large that a wanted number
-	// of items is met by the size of the values instead.
-	Coarse   bool
+	Name     string
+	Ours     bool
+	Copies   bool // takes bytes in and out, limited by Limit.Memory
 	Weighted bool // a reference cache that takes Limit.Weight
 	Least    int64
 	New      func(Limit) (Cache, error)
@@ -69,14 +65,8 @@ func All() []Kind {
 			New: func(l Limit) (Cache, error) { return newOurs(l, p) }})
 	}
 	return append(kinds,
-		Kind{Name: "freecache", Copies: true, Least: 512 << 10, New: newFreecache},
-		Kind{Name: "bigcache", Copies: true, Coarse: true, Least: 1 << 20, New: newBigcache},
-		Kind{Name: "fastcache", Copies: true, Coarse: true, Least: 32 << 20, New: newFastcache},
 		Kind{Name: "otter", Weighted: true, New: newOtter},
-		Kind{Name: "ristretto", Weighted: true, New: newRistretto},
-		Kind{Name: "theine", Weighted: true, New: newTheine},
 		Kind{Name: "golang-lru", New: newLRU},
-		Kind{Name: "golang-lru/2q", New: new2Q},
 	)
 }
 

@@ -63,7 +63,7 @@ func TestWeighted(t *testing.T) {
 }
 
 func TestSelect(t *testing.T) {
-	for list, want := range map[string]int{"": len(All()), "otter, fastcache": 2, "ring-cache": 1} {
+	for list, want := range map[string]int{"": len(All()), "otter, golang-lru": 2, "ring-cache": 1} {
 		if got, err := Select(list); err != nil || len(got) != want {
 			t.Errorf("Select(%q) = %d caches, %v; want %d", list, len(got), err, want)
 		}

@@ -52,9 +52,3 @@ func parseRSS(status string) (kb int64, err error) {
 	}
 	return kb << 10, nil
 }
-
-// OpenFiles counts the file descriptors of a process.
-func OpenFiles(pid int) (int64, error) {
-	files, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
-	return int64(len(files)), err
-}
