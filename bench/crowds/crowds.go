@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/ringcache/ringcache/bench/internal/loadconn"
 )
 
 // crowd is something that many clients do.
 type crowd struct {
 	name   string
 	secure bool
-	join   func(c *conn) // follows each connect; nil if connecting is part of the act
+	join   func(c *loadconn.Conn) // follows each connect; nil if connecting is part of the act
 	act    func(t *trial)
 }
 
@@ -27,13 +29,13 @@ var crowds = []crowd{
 
 var page = strings.Repeat("p", 20_000)
 
-func ping(c *conn) { c.do("PING") }
+func ping(c *loadconn.Conn) { c.Do("PING") }
 
-func subscribe(c *conn) { c.do("SUBSCRIBE", "news") }
+func subscribe(c *loadconn.Conn) { c.Do("SUBSCRIBE", "news") }
 
-func track(c *conn) {
-	c.do("HELLO", "3")
-	c.do("CLIENT", "TRACKING", "ON")
+func track(c *loadconn.Conn) {
+	c.Do("HELLO", "3")
+	c.Do("CLIENT", "TRACKING", "ON")
 }
 
 // storePages has every client store 20 KB at once. They share one key, so that only buffers displace entries.
@@ -42,8 +44,8 @@ func storePages(t *trial) { t.askAll(encode("SET", "page", page)) }
 // publish sends five messages of 2 KB to all.
 func publish(t *trial) {
 	for range 5 {
-		t.control.do("PUBLISH", "news", page[:2000])
-		t.each(func(_ int, c *conn) { c.receive(1) })
+		t.control.Do("PUBLISH", "news", page[:2000])
+		t.each(func(_ int, c *loadconn.Conn) { c.Skip(1) })
 	}
 }
 
@@ -51,14 +53,14 @@ func publish(t *trial) {
 func readMissing(t *trial) {
 	const keys = 200
 
-	t.each(func(i int, c *conn) {
+	t.each(func(i int, c *loadconn.Conn) {
 		args := []string{"EXISTS"}
 		for k := range keys {
 			args = append(args, fmt.Sprintf("app:cache:user:profile:%012d", i*keys+k))
 		}
-		c.send(encode(args...))
+		c.Send(encode(args...))
 	})
-	t.each(func(_ int, c *conn) { c.receive(1) })
+	t.each(func(_ int, c *loadconn.Conn) { c.Skip(1) })
 }
 
 // readSlowly has one client in a hundred ask for 5 MB and read nothing for two seconds. The others
@@ -68,19 +70,19 @@ func readSlowly(t *trial) {
 	slow := t.clients[:len(t.clients)/100+1]
 	others := t.clients[len(slow):]
 
-	t.control.do("SET", "page", page)
+	t.control.Do("SET", "page", page)
 	for i := range slow {
-		slow[i].send(bytes.Repeat(encode("GET", "page"), pages))
+		slow[i].Send(bytes.Repeat(encode("GET", "page"), pages))
 	}
 
 	pause := time.After(2 * time.Second)
 	for i := range others {
-		others[i].do("GET", "page")
+		others[i].Do("GET", "page")
 	}
 	<-pause
 
 	for i := range slow {
-		slow[i].receive(pages)
+		slow[i].Skip(pages)
 	}
 }
 
@@ -97,13 +99,13 @@ func flushTag(t *trial) {
 		for i := range batch {
 			args = append(args, fmt.Sprintf("q:%032x", at+i))
 		}
-		c.do(args...)
+		c.Do(args...)
 	}
-	c.do("EVAL", script, "1", "tag")
+	c.Do("EVAL", script, "1", "tag")
 }
 
 // connectAtOnce is what follows a deployment.
 func connectAtOnce(t *trial) {
-	t.each(func(_ int, c *conn) { c.dial(t.server.Addr, t.secure) })
+	t.each(func(_ int, c *loadconn.Conn) { *c = *t.dial() })
 	t.together(ping)
 }

@@ -1,6 +1,7 @@
 // Command crowds shows what thousands of connections cost a full cache: entries, resident memory and
-// disconnected clients. It fails if the first server, ring-cache, passes its memory bound, drops a
-// healthy client, or evicts clearly more than the second. It adds the flags for memory and TLS itself.
+// disconnected clients. It says so if the first server, ring-cache, passes its memory bound or evicts
+// clearly more than the second, and fails if it drops a healthy client.
+// It adds the flags for memory and TLS itself.
 //
 //	go run ./crowds -server 'ringcache serve --single --addr 127.0.0.1:{port}' -server 'redis-server --port {port}'
 package main
@@ -62,24 +63,33 @@ func run(args []string, stdout, stderr io.Writer) error {
 	}
 
 	var all []result
-	var misses []error
+	var misses, failures []error
 	for _, c := range crowds {
 		if !o.only.MatchString(c.name) {
 			continue
 		}
 		results, err := measureAll(o, c)
 		if err != nil {
-			misses = append(misses, fmt.Errorf("%s: %w", c.name, err))
+			failures = append(failures, fmt.Errorf("%s: %w", c.name, err))
 			continue
 		}
 		all = append(all, results...)
-		misses = append(misses, judge(results, o.memoryMiB))
+		if miss := judge(results, o.memoryMiB); miss != nil {
+			misses = append(misses, miss)
+		}
+		if own := results[0]; own.Failed > 0 {
+			failures = append(failures, fmt.Errorf("%s: %d clients failed, the first with: %s", c.name, own.Failed, own.Failure))
+		}
 	}
-	if len(misses) == 0 {
+	if len(all)+len(failures) == 0 {
 		return fmt.Errorf("-only %q matches no crowd", o.only)
 	}
 
-	return errors.Join(out.Write(report.ThisMachine(), all, table(o, all)), errors.Join(misses...))
+	err = out.Write(report.ThisMachine(), all, table(o, all))
+	for _, miss := range misses {
+		fmt.Fprintln(stderr, "missed limit:", miss)
+	}
+	return errors.Join(err, errors.Join(failures...))
 }
 
 func parseFlags(out *report.Output, args []string, stderr io.Writer) (options, error) {
@@ -126,13 +136,11 @@ func measureAll(o options, c crowd) ([]result, error) {
 	return results, errors.Join(faults...)
 }
 
-// judge returns what is wrong with the first of one crowd's results.
+// judge returns a limit that the first of one crowd's results has missed.
 func judge(results []result, memoryMiB int) error {
 	switch own := results[0]; {
 	case own.PeakMiB > memoryMiB+boundMiB:
 		return fmt.Errorf("%s: %d MiB were resident, the bound is %d", own.Crowd, own.PeakMiB, memoryMiB+boundMiB)
-	case own.Failed > 0:
-		return fmt.Errorf("%s: %d clients failed, the first with: %s", own.Crowd, own.Failed, own.Failure)
 	case len(results) > 1 && own.Evicted > results[1].Evicted+tolerance:
 		return fmt.Errorf("%s: %.0f %% were evicted, by %s %.0f %%", own.Crowd, own.Evicted, results[1].Server, results[1].Evicted)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/bench/internal/loadconn"
 	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/internal/lab/proc"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -28,8 +30,8 @@ type trial struct {
 	options
 	server  *proc.Process
 	secure  bool
-	control conn
-	clients []conn
+	control *loadconn.Conn
+	clients []loadconn.Conn
 }
 
 // measure compares the entries that a full server has after a crowd's act with those that it holds
@@ -40,16 +42,16 @@ func measure(o options, c crowd, command []string, r *result) error {
 	if err != nil {
 		return err
 	}
-	t := &trial{options: o, server: server, secure: c.secure, clients: make([]conn, o.connections)}
+	t := &trial{options: o, server: server, secure: c.secure, clients: make([]loadconn.Conn, o.connections)}
 	defer t.close()
 
-	t.control.dial(server.Addr, t.secure)
+	t.control = t.dial()
 	t.fill()
-	alone := t.control.do("DBSIZE")
+	alone := t.control.Do("DBSIZE")
 
 	if c.join != nil {
-		t.each(func(_ int, client *conn) {
-			client.dial(server.Addr, t.secure)
+		t.each(func(_ int, client *loadconn.Conn) {
+			*client = *t.dial()
 			c.join(client)
 		})
 		<-time.After(settleTime)
@@ -59,19 +61,19 @@ func measure(o options, c crowd, command []string, r *result) error {
 	wait, waitErr := t.longestWait(func() { c.act(t) })
 	<-time.After(afterTime)
 	t.askAll(encode("PING"))
-	left := t.control.do("DBSIZE")
+	left := t.control.Do("DBSIZE")
 	peak, peakErr := servers.PeakResident(server.PID())
 
 	r.Evicted = max(100-100*float64(left)/float64(alone), 0)
 	r.PeakMiB = int(peak >> 20)
 	r.WaitMs = wait.Milliseconds()
 	for _, client := range slices.Backward(t.clients) {
-		if client.err != nil {
+		if client.Err != nil {
 			r.Failed++
-			r.Failure = client.err.Error()
+			r.Failure = client.Err.Error()
 		}
 	}
-	return errors.Join(t.control.err, waitErr, peakErr)
+	return errors.Join(t.control.Err, waitErr, peakErr)
 }
 
 func flagsFor(o options, command []string, secure bool) []string {
@@ -92,10 +94,26 @@ func flagsFor(o options, command []string, secure bool) []string {
 	return plain
 }
 
+func encode(args ...string) []byte { return resp.AppendCommandStrings(nil, args...) }
+
+func (t *trial) dial() *loadconn.Conn {
+	const buffer = 4 << 10 // small, because there are thousands
+	if !t.secure {
+		return loadconn.DialWith(t.server.Addr, buffer, nil)
+	}
+
+	// The certificate is the run's own. All servers have this curve, so all do the same work.
+	return loadconn.DialWith(t.server.Addr, buffer, &tls.Config{
+		InsecureSkipVerify:          true,
+		CurvePreferences:            []tls.CurveID{tls.X25519},
+		DynamicRecordSizingDisabled: true,
+	})
+}
+
 func (t *trial) close() {
 	t.server.Kill()
-	t.control.close()
-	t.each(func(_ int, c *conn) { c.close() })
+	t.control.Close()
+	t.each(func(_ int, c *loadconn.Conn) { c.Close() })
 }
 
 // fill writes somewhat more than the server can hold.
@@ -109,37 +127,36 @@ func (t *trial) fill() {
 		for i := range pipeline {
 			commands = resp.AppendCommandStrings(commands, "SET", fmt.Sprint("fill:", at+i), value)
 		}
-		t.control.send(commands)
-		t.control.receive(pipeline)
+		t.control.Send(commands)
+		t.control.Skip(pipeline)
 	}
 }
 
 // each takes the clients one after the other.
-func (t *trial) each(fn func(i int, c *conn)) {
+func (t *trial) each(fn func(i int, c *loadconn.Conn)) {
 	for i := range t.clients {
 		fn(i, &t.clients[i])
 	}
 }
 
 // together takes all clients at once.
-func (t *trial) together(fn func(c *conn)) {
+func (t *trial) together(fn func(c *loadconn.Conn)) {
 	var all sync.WaitGroup
-	t.each(func(_ int, c *conn) { all.Go(func() { fn(c) }) })
+	t.each(func(_ int, c *loadconn.Conn) { all.Go(func() { fn(c) }) })
 	all.Wait()
 }
 
 // askAll has every client send a command before any reads its reply.
 func (t *trial) askAll(command []byte) {
-	t.each(func(_ int, c *conn) { c.send(command) })
-	t.each(func(_ int, c *conn) { c.receive(1) })
+	t.each(func(_ int, c *loadconn.Conn) { c.Send(command) })
+	t.each(func(_ int, c *loadconn.Conn) { c.Skip(1) })
 }
 
 // longestWait pings during act, and returns the most CPU time that the server has used during one PING.
 func (t *trial) longestWait(act func()) (longest time.Duration, err error) {
-	var bystander conn
-	bystander.dial(t.server.Addr, t.secure)
-	defer bystander.close()
-	bystander.do("PING")
+	bystander := t.dial()
+	defer bystander.Close()
+	bystander.Do("PING")
 
 	done := make(chan struct{})
 	go func() { // ends with the deadlines of the connections at the latest
@@ -149,13 +166,13 @@ func (t *trial) longestWait(act func()) (longest time.Duration, err error) {
 
 	for {
 		before, beforeErr := servers.CPUTime(t.server.PID())
-		bystander.do("PING")
+		bystander.Do("PING")
 		after, afterErr := servers.CPUTime(t.server.PID())
 		longest = max(longest, after-before)
 
 		select {
 		case <-done:
-			return longest, errors.Join(beforeErr, afterErr, bystander.err)
+			return longest, errors.Join(beforeErr, afterErr, bystander.Err)
 		case <-time.After(pingEvery):
 		}
 	}

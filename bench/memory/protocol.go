@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,15 +46,14 @@ var memcached = &protocol{
 
 // exchange sends a request and reads lines until complete says that they are all there.
 func (p *process) exchange(request []byte, complete func(lines []string) bool) (lines []string, err error) {
-	_ = p.conn.SetDeadline(time.Now().Add(ioTimeout))
-	_, err = p.conn.Write(request)
-	for err == nil && p.lines.Scan() {
-		lines = append(lines, p.lines.Text())
+	p.conn.Send(request)
+	for line := p.conn.Reply(); p.conn.Err == nil; line = p.conn.Reply() {
+		lines = append(lines, string(line))
 		if complete(lines) {
 			return lines, nil
 		}
 	}
-	return nil, fmt.Errorf("%w; the server's log ends: %s", cmp.Or(err, p.lines.Err(), io.EOF), p.Log())
+	return nil, fmt.Errorf("%w; the server's log ends: %s", p.conn.Err, p.Log())
 }
 
 // load stores the items from first to last - 1.

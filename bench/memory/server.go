@@ -1,17 +1,16 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"os/exec"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/bench/internal/loadconn"
 	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/internal/lab/proc"
@@ -79,8 +78,7 @@ func build(binary string) error {
 type process struct {
 	*proc.Process
 	speak *protocol
-	conn  net.Conn
-	lines *bufio.Scanner
+	conn  *loadconn.Conn
 }
 
 // start runs the server with a limit of mib and returns when it answers.
@@ -90,12 +88,9 @@ func start(s server, mib int) (p *process, err error) {
 		return nil, err
 	}
 	time.Sleep(settleEvery) // an open port does not say that the server has started
-	if p.conn, err = net.DialTimeout("tcp", p.Addr, ioTimeout); err != nil {
-		p.Kill()
-		return nil, err
-	}
-	p.lines = bufio.NewScanner(p.conn)
+	p.conn = loadconn.Dial(p.Addr)
 	err = proc.Poll(context.Background(), ioTimeout, func(context.Context) error {
+		_ = p.conn.TakeRefusal() // of a server that was still starting
 		_, err := p.items()
 		return err
 	})

@@ -2,18 +2,29 @@ package loadconn
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
-// Refusal is a reply which shows that a request did not do its work. After one, the caller may clear
-// Conn.Err and go on.
+// Refusal is a reply which shows that a request did not do its work.
 type Refusal string
 
 // Error returns the server's words.
 func (r Refusal) Error() string { return string(r) }
+
+// TakeRefusal clears and returns Err if that is a Refusal, after which the connection is still of use.
+func (c *Conn) TakeRefusal() error {
+	refusal, ok := errors.AsType[Refusal](c.Err)
+	if !ok {
+		return nil
+	}
+
+	c.Err = nil
+	return refusal
+}
 
 // Skipped describes replies that were not kept, with the elements of arrays.
 type Skipped struct {

@@ -23,7 +23,7 @@ func TestSkipLeavesTheNextReply(t *testing.T) {
 			t.Errorf("%q: %+v, %v", stream, got, c.Err)
 		}
 
-		c.Err = nil
+		_ = c.TakeRefusal()
 		if next := c.Reply(); string(next) != "next" {
 			t.Errorf("%q is followed by %q, %v", stream, next, c.Err)
 		}
