@@ -3,6 +3,8 @@
 // memory for every type and size. README.md has the method.
 //
 //	go run ./sweep -peer valkey-server -peer redis-server -only '^HGET,' -run cpu
+//
+// With the first argument "full", it measures the usual commands on full servers instead.
 package main
 
 import (
@@ -10,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"regexp"
 	"time"
 
@@ -42,6 +45,10 @@ type results struct {
 }
 
 func run(args []string, stdout, stderr io.Writer) error {
+	if len(args) > 0 && args[0] == "full" {
+		return runFull(args[1:], stdout, stderr)
+	}
+
 	out := report.Output{W: stdout}
 	o, err := parseFlags(&out, args, stderr)
 	if err != nil {
@@ -75,15 +82,18 @@ func run(args []string, stdout, stderr io.Writer) error {
 	worstFirst(r.CPU)
 	worstFirst(r.Memory)
 	machine := report.ThisMachine()
-	return errors.Join(out.Write(machine, r, r.tables(o.worst)...), r.save(o.save, machine))
+	return errors.Join(out.Write(machine, r, r.tables(o.worst)...), save(o.save, machine, r))
 }
 
 // save writes the results to a file, unless path is empty.
-func (r results) save(path string, machine report.Machine) error {
+func save(path string, machine report.Machine, r any) error {
 	if path == "" {
 		return nil
 	}
 
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
 	file, err := os.Create(path)
 	if err != nil {
 		return err

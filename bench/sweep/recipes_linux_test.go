@@ -16,6 +16,12 @@ func TestRecipesDoWorkInRedis(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	for _, request := range []string{"GET missing\r\n", "GET\r\n"} {
+		if err := all[0].send([]batch{{[]byte(request), 1}}, 1, false); !isBadReply(err) {
+			t.Fatalf("%q counts as work: %v", request, err)
+		}
+	}
+
 	fills := map[shape][]batch{}
 	for _, l := range allLoads() {
 		if !l.shape.isUsual() && l.shape != (shape{text, 1, 100}) {

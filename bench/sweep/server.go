@@ -1,20 +1,16 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
-	"net"
 	"strings"
 	"time"
 
+	"github.com/ringcache/ringcache/bench/internal/loadconn"
 	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/internal/lab/fleet"
 	"github.com/ringcache/ringcache/internal/lab/proc"
-	"github.com/ringcache/ringcache/internal/protocol/resp"
 )
 
 // These are the kinds of node.
@@ -26,8 +22,10 @@ const (
 const (
 	connections          = 50 // for loads without pipelines
 	pipelinedConnections = 8
-	replyTimeout         = 2 * time.Minute
+	startTimeout         = 2 * time.Minute
 )
+
+const errNothingToDo = loadconn.Refusal("a null, zero or empty reply shows that there was nothing to do")
 
 // server is a process with connections to it.
 type server struct {
@@ -35,13 +33,9 @@ type server struct {
 	name         string // a kind of node, or a peer with its version
 	peer         bool
 	oneProcessor bool
-	conns        []conn
+	conns        []*loadconn.Conn
+	empty        int   // null, zero and empty replies so far
 	holds        shape // what its keys are, or nothing after a load that writes
-}
-
-type conn struct {
-	net.Conn
-	replies *bufio.Reader
 }
 
 // batch is encoded commands that are sent at once.
@@ -49,11 +43,6 @@ type batch struct {
 	bytes   []byte
 	replies int
 }
-
-// badReply shows that a request did not do its work. The connection can still be used.
-type badReply string
-
-func (b badReply) Error() string { return string(b) }
 
 // startNode starts a single node, or the only member of a cluster.
 func (o options) startNode(kind string, oneProcessor bool) (*server, error) {
@@ -108,7 +97,7 @@ func (o options) startAll(kinds []string, oneProcessor ...bool) (all []*server, 
 func stopAll(all []*server) {
 	for _, s := range all {
 		for _, c := range s.conns {
-			_ = c.Close()
+			c.Close()
 		}
 		if s.Process != nil {
 			s.Kill()
@@ -126,14 +115,14 @@ func (s *server) start(core string, line ...string) (err error) {
 	}
 
 	for range connections {
-		c, err := net.Dial("tcp", s.Addr)
-		if err != nil {
-			return err
+		c := loadconn.Dial(s.Addr)
+		if c.Err != nil {
+			return c.Err
 		}
-		s.conns = append(s.conns, conn{c, bufio.NewReaderSize(c, 64<<10)})
+		s.conns = append(s.conns, c)
 	}
 
-	return proc.Poll(context.Background(), replyTimeout, func(context.Context) error {
+	return proc.Poll(context.Background(), startTimeout, func(context.Context) error {
 		_, err := s.ask("EXISTS", "key")
 		return err
 	})
@@ -142,53 +131,38 @@ func (s *server) start(core string, line ...string) (err error) {
 // ask sends one command whose reply is a string or a number.
 func (s *server) ask(args ...string) (string, error) {
 	c := s.conns[0]
-	_ = c.SetDeadline(time.Now().Add(replyTimeout))
-	if _, err := c.Write(resp.AppendCommandStrings(nil, args...)); err != nil {
-		return "", err
+	reply := strings.TrimPrefix(c.Ask(args...), ":")
+	if reply == "" {
+		c.Fail(errNothingToDo)
 	}
 
-	line, err := c.replies.ReadString('\n')
-	if err != nil {
-		return "", err
-	}
-
-	rest := strings.TrimSpace(line[1:])
-	size, _ := resp.ParseInt([]byte(rest))
-	switch {
-	case line[0] == '-' || size < 0:
-		return "", badReply(rest)
-	case line[0] != '$':
-		return rest, nil
-	}
-
-	bulk := make([]byte, size+2)
-	_, err = io.ReadFull(c.replies, bulk)
-	return string(bulk[:size]), err
+	err := c.Err
+	_ = c.TakeRefusal()
+	return reply, err
 }
 
 // send keeps one batch under way on each of so many connections. After a bad reply it goes on, so
 // that none is left unread.
 func (s *server) send(all []batch, width int, allowZero bool) (bad error) {
 	width = min(width, len(all))
-	for _, c := range s.conns[:width] {
-		_ = c.SetDeadline(time.Now().Add(replyTimeout))
-	}
+	before := s.empty
 
 	for i := range len(all) + width {
 		c := s.conns[i%width]
 		if i >= width {
-			err := skipReplies(c.replies, all[i-width].replies, allowZero)
-			if err != nil && !isBadReply(err) {
-				return err
-			}
-			bad = cmp.Or(bad, err)
+			s.empty += c.Skip(all[i-width].replies).Empty
+			bad = cmp.Or(bad, c.TakeRefusal())
 		}
-
 		if i < len(all) {
-			if _, err := c.Write(all[i].bytes); err != nil {
-				return err
-			}
+			c.Send(all[i].bytes)
 		}
+		if c.Err != nil {
+			return c.Err
+		}
+	}
+
+	if bad == nil && s.empty > before && !allowZero {
+		return errNothingToDo
 	}
 	return bad
 }
@@ -196,35 +170,4 @@ func (s *server) send(all []batch, width int, allowZero bool) (bad error) {
 // arrange sends commands that are not measured.
 func (s *server) arrange(all []batch) error { return s.send(all, pipelinedConnections, true) }
 
-func isBadReply(err error) bool { return errors.As(err, new(badReply)) }
-
-// skipReplies reads n replies, and returns the first that is bad, also inside an array.
-func skipReplies(r *bufio.Reader, n int, allowZero bool) (bad error) {
-	for ; n > 0; n-- {
-		line, err := r.ReadSlice('\n')
-		if err != nil {
-			return err
-		}
-
-		line = line[:max(len(line)-2, 1)]
-		number, numeric := resp.ParseInt(line[1:])
-		switch {
-		case bad != nil:
-		case line[0] == '-':
-			bad = badReply(line[1:])
-		case numeric && number <= 0 && !allowZero:
-			bad = badReply(fmt.Sprintf("the reply %q shows that there was nothing to do", line))
-		}
-
-		switch {
-		case number < 0:
-		case line[0] == '*':
-			n += int(number)
-		case line[0] == '$':
-			if _, err := r.Discard(int(number) + 2); err != nil {
-				return err
-			}
-		}
-	}
-	return bad
-}
+func isBadReply(err error) bool { return errors.As(err, new(loadconn.Refusal)) }
