@@ -86,6 +86,7 @@ docs: ## regenerate the reference pages, and copy the number in VERSION into the
 	go test -count=1 -run='^TestDocsCurrent$$' ./cmd/ringcache ./cmd/ringcache/internal/config -update
 	go test -count=1 -run='Docs' ./internal/protocol/command ./internal/protocol/replycode -update
 	go test -count=1 -run='^TestDocsCurrent$$' ./internal/ops/adminhttp -update
+	go test -C bench -count=1 -run='^TestDocsCurrent$$' ./sweep -update
 
 .PHONY: frameworks
 frameworks: ## install real frameworks of six languages, and run them against a node, a proxy and a cluster
@@ -115,7 +116,7 @@ fmt-check: ## fail if a file is not formatted
 setup: ## install the programs that the tests need (apt-get, as root)
 	@scripts/setup.sh
 
-experiments: ## list the benchmarks, soak tests, drills and simulations
+experiments: ## list the benchmarks, drills and simulations
 	@$(LIST) scripts/experiments.mk
 
 include scripts/experiments.mk

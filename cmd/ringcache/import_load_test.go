@@ -95,7 +95,7 @@ func (a *application) request(send func(...string) (resp.Value, bool), key, dice
 }
 
 // TestMoveUnderLoad follows docs/operate/moving-in.md with real processes. Every request also goes to a
-// second Redis that does not move, except for those of the keeper. `make drill-move` runs it at full size.
+// second Redis that does not move, except for those of the keeper. RINGCACHE_LONG=1 runs it at full size.
 func TestMoveUnderLoad(t *testing.T) {
 	command(t, nil) // skips a short run
 	t.Parallel()

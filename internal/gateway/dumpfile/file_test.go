@@ -259,7 +259,7 @@ func TestAOFAgreesWithItsServer(t *testing.T) {
 	}
 }
 
-// A 1 GB file took 16 GB in RedisShake (759). `make bench-import` measures that size.
+// A 1 GB file took 16 GB in RedisShake (759).
 func TestLargeFileTakesLittleMemory(t *testing.T) {
 	const huge = "\x80\x01\x00\x00\x00" // a length of 16 MiB
 	blob, small := strings.Repeat("x", 16<<20), "\x00\x01k\x50\x00"+strings.Repeat("v", 4096)

@@ -387,7 +387,7 @@ func TestAnAlertNamesAKilledProcess(t *testing.T) {
 	}
 }
 
-// TestSentenceDrills is `make drill-sentence`. It needs a machine with time to spare.
+// TestSentenceDrills checks that findings name node and cause. It needs a machine with time to spare.
 func TestSentenceDrills(t *testing.T) {
 	rounds, _ := strconv.Atoi(os.Getenv("RINGCACHE_SENTENCE_ROUNDS"))
 	if rounds == 0 {

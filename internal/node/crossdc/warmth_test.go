@@ -160,10 +160,10 @@ func (u *users) visit(s *site, reads int) (hits int) {
 	return hits
 }
 
-// TestHitsOfAFullReceiver prints figures of `make link-hits`.
+// TestHitsOfAFullReceiver prints the hit ratios of linked clusters that are full.
 func TestHitsOfAFullReceiver(t *testing.T) {
 	if !long {
-		t.Skip("a measurement: make link-hits")
+		t.Skip("a measurement: set RINGCACHE_LONG=1")
 	}
 	const count, rounds, reads = 50_000, 400, 2500
 	run := func(own string, bytes int64) (ratio float64) {

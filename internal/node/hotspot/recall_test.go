@@ -125,11 +125,11 @@ func TestRecall(t *testing.T) {
 	}
 }
 
-// TestRecallOnTraces prints the table of `make hot-recall`.
+// TestRecallOnTraces prints how many of each second's hottest keys are found.
 func TestRecallOnTraces(t *testing.T) {
 	dir := os.Getenv("RINGCACHE_TRACES")
 	if dir == "" {
-		t.Skip("run make hot-recall")
+		t.Skip("set RINGCACHE_TRACES")
 	}
 	oltp, web := readTrace(t, filepath.Join(dir, "oltp.gz"), "arc"), readTrace(t, filepath.Join(dir, "web07.trace.xz"), "int32be")
 	for _, r := range []recall{

@@ -23,7 +23,7 @@ const (
 	costMembers  = 100
 )
 
-// TestCostOfLooking is part of `make history-cost`. This process gathers from simulated members,
+// TestCostOfLooking measures the cost of history. This process gathers from simulated members,
 // which listen on sockets in a second one.
 func TestCostOfLooking(t *testing.T) {
 	switch os.Getenv(costVariable) {

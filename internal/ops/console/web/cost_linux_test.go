@@ -35,10 +35,10 @@ import (
 
 var phase = flag.Duration("phase", 0, "how long TestCost measures each state; 0 skips it")
 
-// TestCost prints the figures of `make console-cost`.
+// TestCost prints what open pages cost.
 func TestCost(t *testing.T) {
 	if *phase == 0 {
-		t.Skip("a measurement: make console-cost")
+		t.Skip("a measurement: give -phase 28s")
 	}
 	self, err := os.Executable()
 	check(t, err)
