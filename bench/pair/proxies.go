@@ -81,7 +81,8 @@ func (r *rig) cluster(start func(context.Context, drill.Layout) (*drill.Machines
 	// Each node runs in a directory of its own.
 	binary, lookErr := exec.LookPath(binary)
 	binary, absErr := filepath.Abs(binary)
-	if r.err = cmp.Or(r.err, lookErr, absErr); r.err != nil {
+	r.err = cmp.Or(r.err, lookErr, absErr)
+	if r.err != nil {
 		return b
 	}
 

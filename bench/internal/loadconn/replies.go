@@ -53,7 +53,8 @@ func (c *Conn) Reply() []byte {
 	}
 
 	c.value = slices.Grow(c.value[:0], int(size)+2)[:size+2]
-	if _, c.Err = io.ReadFull(c.in, c.value); c.Err != nil {
+	_, c.Err = io.ReadFull(c.in, c.value)
+	if c.Err != nil {
 		return nil
 	}
 	return c.value[:size]
