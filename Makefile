@@ -81,12 +81,13 @@ cross: ## build for Windows and macOS into bin/
 dist: ## archives, deb, rpm, images and the Helm chart in dist/ (VERSION=1.2.3 PLATFORMS=linux/amd64)
 	go run -C deploy ./pack -version '$(VERSION)' -platforms '$(PLATFORMS)'
 
-docs: ## regenerate the reference pages, and copy the number in VERSION into the manual and the chart
+docs: ## regenerate the reference pages and the tables of results, and copy the number in VERSION into the manual and the chart
 	go test -count=1 -run='^TestVersionIsTheSameEverywhere$$' . -update
 	go test -count=1 -run='^TestDocsCurrent$$' ./cmd/ringcache ./cmd/ringcache/internal/config -update
 	go test -count=1 -run='Docs' ./internal/protocol/command ./internal/protocol/replycode -update
 	go test -count=1 -run='^TestDocsCurrent$$' ./internal/ops/adminhttp -update
-	go test -C bench -count=1 -run='^TestDocsCurrent$$' ./sweep -update
+	go test -C bench -count=1 -run='^TestDocsCurrent$$' ./sweep ./compress -update
+	go test -C interop -count=1 -run='^TestDocsCurrent$$' ./rivals -update
 
 .PHONY: frameworks
 frameworks: ## install real frameworks of six languages, and run them against a node, a proxy and a cluster

@@ -16,7 +16,7 @@ var update = flag.Bool("update", false, "write the manual's tables and pictures 
 
 const pages = "../../docs/performance/"
 
-func TestPagesShowTheSavedResults(t *testing.T) {
+func TestDocsCurrent(t *testing.T) {
 	hold := func(path, name, table string) {
 		if err := published.Hold(path, name, table, *update); err != nil {
 			t.Error(err)

@@ -151,7 +151,7 @@ var Limits = []Limit{
 	{Path: "internal/cluster/replica",
 		Never: []string{"internal/cluster/membership"},
 		Why:   "copies are sent and stored here; the barrier, which decides what becomes of them, knows nothing of streams"},
-	{Path: "internal/cluster/transfer",
+	{Path: "internal/cluster/transfer", Modules: []string{xxh3},
 		Never: []string{"internal/cluster/membership"},
 		Why:   "entries move here; the barrier, which decides whose are valid, knows nothing of how"},
 
