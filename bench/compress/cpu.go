@@ -6,27 +6,27 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/internal/lab/workload"
 )
 
 const (
 	// Two servers take so many turns, so that the machine's changes of speed meet both.
-	turns       = 400
+	turns       = 100
 	connections = 32
 )
 
 // cpu compares the processor time of a request without a rule and with one.
-func (b *bench) cpu() (t *report.Table, failures error) {
-	t = &report.Table{Title: fmt.Sprintf("The server's CPU time per request in µs, with %d MiB and %d connections", b.mib, connections), Head: []string{"requests"}}
+func (b *bench) cpu(t *result) (failures error) {
+	t.Title = fmt.Sprintf("The server's CPU time per request in µs, with %d MiB and %d connections", b.mib, connections)
+	t.Corner = "requests"
 	pair := func(measure func(...*server)) {
 		failures = errors.Join(failures, b.with(measure, plain(b.ringcache), ruled(b.ringcache)))
 	}
 
 	core, release, err := servers.ReserveCore()
 	if err != nil {
-		return t, err
+		return err
 	}
 	b.core = core
 
@@ -38,7 +38,7 @@ func (b *bench) cpu() (t *report.Table, failures error) {
 	pair(b.readsAndWrites(t, "random bytes, full", noiseLike(b.rows), 2))
 	pair(b.reads(t, b.rows))
 	pair(b.reads(t, b.pages))
-	return t, errors.Join(failures, release())
+	return errors.Join(failures, release())
 }
 
 // noiseLike returns incompressible values. They are so many that a sample has none of them eight times.
@@ -54,7 +54,7 @@ func noiseLike(set workload.RecordSet) workload.RecordSet {
 }
 
 // readsAndWrites measures as many GETs as SETs, on keys that would take so many times the memory.
-func (b *bench) readsAndWrites(t *report.Table, name string, set workload.RecordSet, memories float64) func(...*server) {
+func (b *bench) readsAndWrites(t *result, name string, set workload.RecordSet, memories float64) func(...*server) {
 	return func(pair ...*server) {
 		keys := int(memories*float64(b.fitting(set))) + 1
 		for _, s := range pair {
@@ -74,12 +74,12 @@ func (b *bench) readsAndWrites(t *report.Table, name string, set workload.Record
 }
 
 // reads measures hits on full nodes.
-func (b *bench) reads(t *report.Table, set workload.RecordSet) func(...*server) {
+func (b *bench) reads(t *result, set workload.RecordSet) func(...*server) {
 	return func(pair ...*server) {
 		present := map[*server][]int{}
 		for _, s := range pair {
 			b.fill(s, set)
-			for len(present[s]) < 20_000 && s.err == nil {
+			for len(present[s]) < 20_000 && s.Err == nil {
 				first := rand.IntN(s.written)
 				for i := range batch {
 					s.queue("GET", first+i)
@@ -94,20 +94,21 @@ func (b *bench) reads(t *report.Table, set workload.RecordSet) func(...*server) 
 
 		share := 100 * pair[1].info("ringcache_compress_entries") / max(1, pair[1].count())
 		for _, depth := range []int{1, 16} {
-			name := fmt.Sprintf("GET: %s, %d %% compressed, pipeline of %d", set.Name, share, depth)
+			name := fmt.Sprintf("GET: %s, pipeline of %d", set.Name, depth)
 			b.compare(t, name, pair, depth, func(s *server, c *conn) { c.queue("GET", present[s][rand.IntN(len(present[s]))]) })
+			t.add(name, "entries compressed, %", 0, float64(share))
 		}
 	}
 }
 
 // compare adds a row for the requests that queue makes.
-func (b *bench) compare(t *report.Table, name string, pair []*server, depth int, queue func(*server, *conn)) {
+func (b *bench) compare(t *result, name string, pair []*server, depth int, queue func(*server, *conn)) {
 	var conns [2][]*conn
 	for side, s := range pair {
 		for range connections {
-			c, err := dial(s.process.Addr)
-			s.fail(err)
-			if s.err != nil {
+			c := dial(s.process.Addr)
+			s.Fail(c.Err)
+			if s.Err != nil {
 				return
 			}
 			defer c.Close()
@@ -123,17 +124,17 @@ func (b *bench) compare(t *report.Table, name string, pair []*server, depth int,
 			for range depth {
 				queue(pair[side], c)
 			}
-			c.flush()
+			c.Flush()
 		}
 		for _, c := range conns[side] {
-			c.skip(depth)
-			pair[side].fail(c.err)
+			c.Skip(depth)
+			pair[side].Fail(c.Err)
 		}
 	}
 
 	for side, column := range []string{"without a rule", "with"} {
 		used[side] += pair[side].cpuTime().Seconds()
-		t.Set(name, column, "%.2f", 1e6*used[side]/float64(turns*rounds*connections*depth))
+		t.add(name, column, 2, 1e6*used[side]/float64(turns*rounds*connections*depth))
 	}
-	t.Set(name, "times", "%.2f", used[1]/used[0])
+	t.add(name, "times", 2, used[1]/used[0])
 }

@@ -1,12 +1,13 @@
 package main
 
 import (
-	"errors"
+	"bytes"
+	"compress/zlib"
 	"fmt"
-	"math"
 	"time"
 
-	"github.com/ringcache/ringcache/bench/internal/report"
+	"golang.org/x/sync/errgroup"
+
 	"github.com/ringcache/ringcache/bench/internal/servers"
 	"github.com/ringcache/ringcache/internal/lab/workload"
 )
@@ -21,7 +22,7 @@ func (b *bench) capacity(p product, set workload.RecordSet) (c capacity, err err
 	err = b.with(func(s ...*server) {
 		b.fill(s[0], set)
 		resident, err := servers.Resident(s[0].process.PID())
-		s[0].fail(err)
+		s[0].Fail(err)
 
 		c.entries = float64(s[0].count())
 		c.perGiB = c.entries / float64(resident) * (1 << 30)
@@ -33,53 +34,74 @@ func (b *bench) capacity(p product, set workload.RecordSet) (c capacity, err err
 }
 
 // entries fills each product with each set.
-func (b *bench) entries() (t *report.Table, failures error) {
-	t = &report.Table{Title: fmt.Sprintf("Full servers of %d MiB. The four products' columns are thousands of entries per resident GiB.", b.mib),
-		Head: []string{"records", "bytes"}}
-	names := []string{"with a rule", "without", "Valkey", "memcached"}
-	products := []product{
-		ruled(b.ringcache),
-		plain(b.ringcache),
-		{b.valkey, "--port {port} --bind 127.0.0.1 --save '' --maxmemory {mb}mb --maxmemory-policy allkeys-lfu"},
-		{b.memcached, "-l 127.0.0.1 -p {port} -U 0 -m {mb} -u root"}, // it ignores -u unless it runs as root
-	}
+func (b *bench) entries(t *result) error {
+	t.Title = fmt.Sprintf("Entries per resident GiB under a rule, in full servers of %d MiB", b.mib)
+	t.Corner = "records, mean size"
 
-	logSums := map[string]float64{}
+	valkey := product{b.valkey, "--port {port} --bind 127.0.0.1 --save '' --maxmemory {mb}mb --maxmemory-policy allkeys-lfu"}
+	memcached := product{b.memcached, "-l 127.0.0.1 -p {port} -U 0 -m {mb} -u root"} // it ignores -u unless it runs as root
+
 	for _, set := range b.sets {
-		t.Set(set.Name, "bytes", "%d", meanSize(set))
-		ratio := func(column string, value float64) {
-			t.Set(set.Name, column, "%.2f", value)
-			logSums[column] += math.Log(value)
+		// Nothing is timed here, so the others fill while the node compresses.
+		var fills errgroup.Group
+		fills.SetLimit(2)
+		start := func(p product, values workload.RecordSet) *capacity {
+			held := new(capacity)
+			fills.Go(func() (err error) {
+				*held, err = b.capacity(p, values)
+				return err
+			})
+			return held
 		}
 
-		var held []capacity
-		for i, p := range products {
-			c, err := b.capacity(p, set)
-			failures = errors.Join(failures, err)
-			held = append(held, c)
-			t.Set(set.Name, names[i], "%.0f", c.perGiB/1000)
+		with := start(ruled(b.ringcache), set)
+		without := start(plain(b.ringcache), set)
+		inValkey := start(valkey, set)
+		withZlib := start(valkey, deflated(set))
+		inMemcached := start(memcached, set)
+		if err := fills.Wait(); err != nil {
+			return err
 		}
 
-		ratio("times Valkey's", held[0].perGiB/held[2].perGiB)
-		ratio("times memcached's", held[0].perGiB/held[3].perGiB)
-		ratio("entries, times without", held[0].entries/held[1].entries)
+		row := fmt.Sprintf("%s, %d B", set.Name, meanSize(set))
+		t.add(row, "thousands", 0, with.perGiB/1000)
+		t.add(row, "times Valkey's", 2, with.perGiB/inValkey.perGiB)
+		t.add(row, "times Valkey's with zlib in the client", 2, with.perGiB/withZlib.perGiB)
+		t.add(row, "times memcached's", 2, with.perGiB/inMemcached.perGiB)
+		t.add(row, "entries per node, times those without a rule", 2, with.entries/without.entries)
 	}
+	return nil
+}
 
-	for column, sum := range logSums {
-		t.Set("geometric mean", column, "%.2f", math.Exp(sum/float64(len(b.sets))))
+// deflated returns what a client with zlib stores. Like Rails, it keeps a value plain that would not shrink.
+func deflated(set workload.RecordSet) workload.RecordSet {
+	stored := workload.RecordSet{Name: set.Name}
+	writer := zlib.NewWriter(nil)
+
+	for _, value := range set.Measured {
+		var packed bytes.Buffer
+		writer.Reset(&packed)
+		_, _ = writer.Write(value) // a buffer cannot fail
+		_ = writer.Close()
+
+		if packed.Len() < len(value) {
+			value = packed.Bytes()
+		}
+		stored.Measured = append(stored.Measured, value)
 	}
-	return t, failures
+	return stored
 }
 
 // steadyWrites counts the entries of a node that gets new keys at a fixed rate, and no pause.
-func (b *bench) steadyWrites() (*report.Table, error) {
+func (b *bench) steadyWrites(t *result) error {
 	const (
 		rate = 20_000
 		step = 100
 	)
-	t := &report.Table{Title: fmt.Sprintf("Entries in %d MiB under %d SETs of new keys a second", b.mib, rate), Head: []string{"records"}}
+	t.Title = fmt.Sprintf("Entries in %d MiB under %d SETs of new keys a second", b.mib, rate)
+	t.Corner = "records"
 
-	return t, b.with(func(s ...*server) {
+	return b.with(func(s ...*server) {
 		without := s[0]
 		with := s[1]
 		b.fill(without, b.rows)
@@ -88,15 +110,15 @@ func (b *bench) steadyWrites() (*report.Table, error) {
 
 		began := time.Now()
 		cpu := with.cpuTime()
-		for sent := 0; sent < 4*b.fitting(b.rows) && with.err == nil; sent += step {
+		for sent := 0; sent < 4*b.fitting(b.rows) && with.Err == nil; sent += step {
 			time.Sleep(time.Duration(sent)*time.Second/rate - time.Since(began))
 			with.add(b.rows.Measured, step)
 		}
 
-		t.Set(b.rows.Name, "written", "%d", with.written)
-		t.Set(b.rows.Name, "held with a rule", "%d", with.count())
-		t.Set(b.rows.Name, "without", "%d", without.count())
-		t.Set(b.rows.Name, "times", "%.2f", float64(with.count())/float64(without.count()))
-		t.Set(b.rows.Name, "cores used", "%.2f", (with.cpuTime()-cpu).Seconds()/time.Since(began).Seconds())
+		t.add(b.rows.Name, "written", 0, float64(with.written))
+		t.add(b.rows.Name, "held with a rule", 0, float64(with.count()))
+		t.add(b.rows.Name, "without", 0, float64(without.count()))
+		t.add(b.rows.Name, "times", 2, float64(with.count())/float64(without.count()))
+		t.add(b.rows.Name, "cores used", 2, (with.cpuTime()-cpu).Seconds()/time.Since(began).Seconds())
 	}, plain(b.ringcache), ruled(b.ringcache))
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/internal/lab/proc"
 	"github.com/ringcache/ringcache/internal/lab/workload"
 )
@@ -20,8 +19,9 @@ type hardLoad struct {
 
 // harm runs the same requests without a rule and with one. The node trains on what it happens to
 // hold, since retraining is what is tried, so these rows are no measure of the gain.
-func (b *bench) harm() (t *report.Table, failures error) {
-	t = &report.Table{Title: fmt.Sprintf("Hard loads at full speed on %d MiB. The p99 is that of single GETs beside the load.", b.mib), Head: []string{"load"}}
+func (b *bench) harm(t *result) (failures error) {
+	t.Title = fmt.Sprintf("Hard loads at full speed on %d MiB. The p99 is that of single GETs beside the load", b.mib)
+	t.Corner = "load"
 	noise := noiseLike(b.rows)
 
 	for _, load := range []hardLoad{
@@ -33,16 +33,16 @@ func (b *bench) harm() (t *report.Table, failures error) {
 			b.with(func(s ...*server) { b.endure(t, load.name+", without a rule", s[0], load) }, plain(b.ringcache)),
 			b.with(func(s ...*server) { b.endure(t, load.name+", with", s[0], load) }, ruled(b.ringcache)))
 	}
-	return t, failures
+	return failures
 }
 
-func (b *bench) endure(t *report.Table, row string, s *server, load hardLoad) {
+func (b *bench) endure(t *result, row string, s *server, load hardLoad) {
 	keys := 10 * b.fitting(b.rows)
 	zipf, err := workload.NewZipf(1, keys, 0.9)
-	s.fail(err)
-	probe, err := dial(s.process.Addr)
-	s.fail(err)
-	if s.err != nil {
+	s.Fail(err)
+	probe := dial(s.process.Addr)
+	s.Fail(probe.Err)
+	if s.Err != nil {
 		return
 	}
 	defer probe.Close()
@@ -57,7 +57,7 @@ func (b *bench) endure(t *report.Table, row string, s *server, load hardLoad) {
 	stop := proc.Watch(context.Background(), time.Millisecond, func() {
 		began := time.Now()
 		probe.queue("GET", 0)
-		probe.reply()
+		probe.Reply()
 		waits.Record(time.Since(began))
 	})
 
@@ -67,11 +67,11 @@ func (b *bench) endure(t *report.Table, row string, s *server, load hardLoad) {
 		hits += app.serveBatch(i * len(load.shapes) / batches)
 	}
 	stop()
-	s.fail(probe.err)
+	s.Fail(probe.Err)
 
-	t.Set(row, "hit ratio", "%.2f %%", 100*float64(hits)/float64(batches*(batch-load.writes)))
-	t.Set(row, "CPU per request", "%.2f µs", 1e6*(s.cpuTime()-cpu).Seconds()/float64(batches*batch))
-	t.Set(row, "p99", "%d µs", waits.Quantile(0.99).Microseconds())
+	t.add(row, "hit ratio, %", 1, 100*float64(hits)/float64(batches*(batch-load.writes)))
+	t.add(row, "CPU per request, µs", 1, 1e6*(s.cpuTime()-cpu).Seconds()/float64(batches*batch))
+	t.add(row, "p99, ms", 2, 1e3*waits.Quantile(0.99).Seconds())
 }
 
 // application is a hardLoad at work.
@@ -107,6 +107,6 @@ func (a *application) serveBatch(shape int) (hits int) {
 		a.shapeOf[number] = uint8(shape)
 		a.queueSet(number, a.valueOf(number))
 	}
-	a.skip(len(stores))
+	a.Skip(len(stores))
 	return batch - len(stores)
 }

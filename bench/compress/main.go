@@ -8,6 +8,7 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
@@ -15,6 +16,8 @@ import (
 )
 
 const leastMiB = 16
+
+var partNames = []string{"entries", "cpu", "writes", "harm", "restart"}
 
 // bench is the options of a run.
 type bench struct {
@@ -24,6 +27,8 @@ type bench struct {
 	mib         int
 	sets        []workload.RecordSet
 	rows, pages workload.RecordSet // for the parts that take one set, or two
+
+	missed func(limit string) // notes it in the result of the running part
 }
 
 func (b *bench) memory() int { return b.mib << 20 }
@@ -39,20 +44,23 @@ func main() { report.Main("compress", run) }
 
 func run(args []string, stdout, stderr io.Writer) error {
 	b := &bench{}
-	parts := map[string]func() (*report.Table, error){
+	parts := map[string]func(*result) error{
 		"entries": b.entries,
-		"writes":  func() (*report.Table, error) { return b.smaller(4).steadyWrites() },
-		"cpu":     func() (*report.Table, error) { return b.smaller(4).cpu() },
-		"harm":    func() (*report.Table, error) { return b.smaller(4).harm() },
-		"restart": func() (*report.Table, error) { return b.smaller(16).restart() },
+		"writes":  func(t *result) error { return b.smaller(2).steadyWrites(t) },
+		"cpu":     func(t *result) error { return b.smaller(2).cpu(t) },
+		"harm":    func(t *result) error { return b.smaller(2).harm(t) },
+		"restart": func(t *result) error { return b.smaller(4).restart(t) },
 	}
-	var chosen []func() (*report.Table, error)
+	var chosen []string
+	var runs int
 
 	out := report.Output{W: stdout}
 	flags := out.Flags("compress", stderr)
 	dir := flags.String("records", "", "directory of files *.rec, in which each record follows its length as a little-endian uint32")
-	report.Var(flags, &chosen, "parts", "entries,cpu,writes,harm,restart", "what to measure", report.List(report.Choice(parts)))
-	report.Var(flags, &b.mib, "memory", "256", "MiB of a server; cpu, writes and harm take a quarter, restart a sixteenth, and none less than 16", report.AtLeast(leastMiB))
+	report.Var(flags, &chosen, "parts", strings.Join(partNames, ","), "what to measure", report.List(report.Word(partNames...)))
+	report.Var(flags, &runs, "runs", "1", "how often to measure each part", report.AtLeast(1))
+	file := flags.String("save", "", "JSON file in which the measured parts replace their earlier results")
+	report.Var(flags, &b.mib, "memory", "64", "MiB of a server; cpu, writes and harm take half, restart a quarter, and none less than 16", report.AtLeast(leastMiB))
 	flags.StringVar(&b.ringcache, "ringcache", "../bin/ringcache", "the executable of ring-cache")
 	flags.StringVar(&b.base, "base", "", "another build of it, to compare the CPU without a rule")
 	flags.StringVar(&b.valkey, "valkey", "valkey-server", "the executable of Valkey")
@@ -77,14 +85,44 @@ func run(args []string, stdout, stderr io.Writer) error {
 	// A part that fails or is interrupted does not cost the results of the others.
 	var tables []*report.Table
 	var failures error
-	for i, part := range chosen {
+	results := map[string]*result{}
+	for _, name := range chosen {
 		began := time.Now()
-		table, err := part()
-		tables = append(tables, table)
-		failures = errors.Join(failures, err)
-		fmt.Fprintf(stderr, "part %d of %d took %v\n%v", i+1, len(chosen), time.Since(began).Round(time.Second), table)
+		measured, err := b.repeat(parts[name], runs)
+		if err != nil {
+			failures = errors.Join(failures, fmt.Errorf("%s: %w", name, err))
+		}
+		if measured.Runs == 0 {
+			continue
+		}
+
+		results[name] = measured
+		tables = append(tables, measured.table())
+		fmt.Fprintf(stderr, "%s took %v\n%v", name, time.Since(began).Round(time.Second), measured.table())
+
+		if *file != "" {
+			failures = errors.Join(failures, save(*file, name, measured))
+		}
 	}
-	return errors.Join(failures, out.Write(report.ThisMachine(), tables, tables...))
+	return errors.Join(failures, out.Write(report.ThisMachine(), results, tables...))
+}
+
+// repeat measures a part so many times. After a failure it returns the runs before that.
+func (b *bench) repeat(part func(*result) error, runs int) (*result, error) {
+	r := &result{Machine: report.ThisMachine().String()}
+	b.missed = func(limit string) {
+		r.Missed = append(r.Missed, fmt.Sprintf("in run %d, %s", r.Runs+1, limit))
+	}
+
+	for ; r.Runs < runs; r.Runs++ {
+		if err := part(r); err != nil {
+			for _, c := range r.Cells {
+				c.Values = c.Values[:r.Runs]
+			}
+			return r, err
+		}
+	}
+	return r, nil
 }
 
 // setNear returns the set whose mean size is closest to so many bytes.

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/internal/lab/drill"
 	"github.com/ringcache/ringcache/internal/lab/workload"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
@@ -38,17 +37,19 @@ func restartInTurn(ctx context.Context, cluster *drill.Machines) error {
 
 // restart counts the keys that a full cluster keeps in each move. A node without a warm file must
 // train on what arrives, so all of this part uses the training records.
-func (b *bench) restart() (t *report.Table, failures error) {
-	t = &report.Table{Title: fmt.Sprintf("Keys that three full nodes of %d MiB keep", b.mib), Head: []string{b.rows.Name}}
+func (b *bench) restart(t *result) (failures error) {
+	t.Title = fmt.Sprintf("Keys that three full nodes of %d MiB keep", b.mib)
+	t.Corner = b.rows.Name
 
 	for _, m := range moves {
 		for _, column := range [][2]string{{"without a rule", ""}, {"with", " --compress product:*"}} {
 			before, after, err := b.keptIn(context.Background(), m, strings.Fields(m.flags+column[1]))
 			failures = errors.Join(failures, err)
-			t.Set(m.name, column[0], "%.1f %% of %d", 100*float64(after)/float64(before), before)
+			t.add(m.name, "thousands before, "+column[0], 0, float64(before)/1000)
+			t.add(m.name, "% kept, "+column[0], 1, 100*float64(after)/float64(before))
 		}
 	}
-	return t, failures
+	return failures
 }
 
 func (b *bench) keptIn(ctx context.Context, m move, flags []string) (before, after int, err error) {
@@ -67,7 +68,7 @@ func (b *bench) keptIn(ctx context.Context, m move, flags []string) (before, aft
 			if number%256 == 0 {
 				time.Sleep(time.Millisecond) // for three compressors on few processors
 			}
-		}, func(c *conn, _ int) { c.reply() })
+		}, func(c *conn, _ int) { c.Reply() })
 		if err != nil {
 			return 0, 0, err
 		}
@@ -111,9 +112,7 @@ func onOwners(ctx context.Context, cluster *drill.Machines, first, end int, queu
 		if conns[addr] != nil {
 			continue
 		}
-		if conns[addr], err = dial(addr); err != nil {
-			return err
-		}
+		conns[addr] = dial(addr)
 		defer conns[addr].Close()
 	}
 
@@ -126,7 +125,7 @@ func onOwners(ctx context.Context, cluster *drill.Machines, first, end int, queu
 	}
 
 	for _, c := range conns {
-		err = errors.Join(err, c.err)
+		err = errors.Join(err, c.Err)
 	}
 	return err
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -45,6 +44,7 @@ type server struct {
 	memcached bool
 	written   int // the keys below this number were stored
 	trained   int // dictionaries, when the measurement began
+	trainedOn string
 }
 
 // with runs a measurement on new processes.
@@ -62,9 +62,7 @@ func (b *bench) with(measure func(...*server), products ...product) (err error) 
 		}
 		defer s.process.Kill()
 
-		if s.conn, err = dial(s.process.Addr); err != nil {
-			return err
-		}
+		s.conn = dial(s.process.Addr)
 		defer s.Close()
 		s.settle()
 		started = append(started, s)
@@ -74,31 +72,26 @@ func (b *bench) with(measure func(...*server), products ...product) (err error) 
 
 	for _, s := range started {
 		if s.trained > 0 && s.info(trainedField) > s.trained {
-			s.fail(errors.New("the node has trained again, on the measured records, so its figures are void; shuffle the file"))
+			b.missed(s.trainedOn + ": a node trained again, on measured records, which flatters it")
 		}
-		err = errors.Join(err, s.err)
+		err = errors.Join(err, s.Err)
 	}
 	return err
 }
 
-func (s *server) fail(err error) { s.err = cmp.Or(s.err, err) }
-
 func (c *conn) info(field string) int {
-	c.out = append(c.out, "INFO compress\r\n"...)
-	n, err := strconv.Atoi(fleet.Fields(string(c.reply()))[field])
-	c.err = cmp.Or(c.err, err)
+	n, err := strconv.Atoi(fleet.Fields(c.Ask("INFO", "compress"))[field])
+	c.Fail(err)
 	return n
 }
 
 func (s *server) count() (entries int) {
 	if !s.memcached {
-		s.out = append(s.out, "DBSIZE\r\n"...)
-		entries, _ = strconv.Atoi(strings.TrimPrefix(string(s.reply()), ":"))
-		return entries
+		return int(s.Do("DBSIZE"))
 	}
 
-	s.out = append(s.out, "stats\r\n"...)
-	for line := s.reply(); line != nil && string(line) != "END"; line = s.reply() {
+	s.Out = append(s.Out, "stats\r\n"...)
+	for line := s.Reply(); line != nil && string(line) != "END"; line = s.Reply() {
 		if number, ok := strings.CutPrefix(string(line), "STAT curr_items "); ok {
 			entries, _ = strconv.Atoi(number)
 		}
@@ -108,23 +101,25 @@ func (s *server) count() (entries int) {
 
 func (s *server) cpuTime() time.Duration {
 	used, err := servers.CPUTime(s.process.PID())
-	s.fail(err)
+	s.Fail(err)
 	return used
 }
 
 // add stores records under new keys.
 func (s *server) add(records [][]byte, count int) {
-	for ; count > 0 && s.err == nil; count -= batch {
+	for ; count > 0 && s.Err == nil; count -= batch {
 		for range min(count, batch) {
 			value := workload.PickRecord(records, s.written)
 			if s.memcached {
-				s.out = fmt.Appendf(s.out, "set %s 0 0 %d\r\n%s\r\n", keyOf(s.written), len(value), value)
+				s.Out = fmt.Appendf(s.Out, "set %s 0 0 %d\r\n%s\r\n", keyOf(s.written), len(value), value)
 			} else {
 				s.queueSet(s.written, value)
 			}
 			s.written++
 		}
-		s.skip(min(count, batch))
+		for range min(count, batch) {
+			s.Reply() // Skip would overlook memcached's errors
+		}
 	}
 }
 
@@ -155,7 +150,7 @@ func (b *bench) train(s *server, set workload.RecordSet) {
 
 	// For incompressible records, only the bound ends this.
 	s.written = firstKey
-	for step := 0; step < 320 && s.err == nil && s.info("ringcache_compress_entries") < min(b.fitting(set)/2, 16*batch); step++ {
+	for step := 0; step < 320 && s.Err == nil && s.info("ringcache_compress_entries") < min(b.fitting(set)/2, 16*batch); step++ {
 		s.add(set.Training, b.fitting(set)/16+1)
 		s.settle()
 	}
@@ -164,10 +159,11 @@ func (b *bench) train(s *server, set workload.RecordSet) {
 		for i := 1; i < batch; i++ {
 			s.queue("DEL", s.written-i)
 		}
-		s.skip(batch - 1)
+		s.Skip(batch - 1)
 	}
 	s.written = 0
 	s.trained = s.info(trainedField)
+	s.trainedOn = set.Name
 }
 
 // fill stores records until half a memory's worth adds less than 1 % to the entries. It pauses for
@@ -175,7 +171,7 @@ func (b *bench) train(s *server, set workload.RecordSet) {
 func (b *bench) fill(s *server, set workload.RecordSet) {
 	b.train(s, set)
 
-	for before := -1; s.err == nil && s.count() > before+before/100; {
+	for before := -1; s.Err == nil && s.count() > before+before/100; {
 		before = s.count()
 		for range 16 {
 			s.add(set.Measured, b.fitting(set)/32+1)

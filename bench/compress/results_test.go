@@ -1,0 +1,28 @@
+package main
+
+import (
+	"flag"
+	"testing"
+
+	"github.com/ringcache/ringcache/internal/lab/published"
+)
+
+var update = flag.Bool("update", false, "write the page's tables from the saved results")
+
+func TestPublishedTables(t *testing.T) {
+	results, err := load("../../docs/performance/results/compression.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, name := range partNames {
+		if results[name] == nil {
+			t.Errorf("no result is saved for -parts %s", name)
+			continue
+		}
+
+		if err := published.Hold("../../docs/operate/compression.md", name, results[name].table().String(), *update); err != nil {
+			t.Error(err)
+		}
+	}
+}
