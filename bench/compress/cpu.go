@@ -13,6 +13,7 @@ import (
 const (
 	// Two servers take so many turns, so that the machine's changes of speed meet both.
 	turns       = 100
+	turnLength  = 16 // requests on each connection
 	connections = 32
 )
 
@@ -116,7 +117,7 @@ func (b *bench) compare(t *result, name string, pair []*server, depth int, queue
 		}
 	}
 
-	rounds := max(1, min(b.mib, 32)/depth)
+	rounds := turnLength / depth
 	used := [2]float64{-pair[0].cpuTime().Seconds(), -pair[1].cpuTime().Seconds()}
 	for round := range 2 * turns * rounds {
 		side := round / rounds % 2
