@@ -9,7 +9,7 @@ import (
 
 var update = flag.Bool("update", false, "write the page's tables from the saved results")
 
-func TestPublishedTables(t *testing.T) {
+func TestDocsCurrent(t *testing.T) {
 	results, err := load("../../docs/performance/results/compression.json")
 	if err != nil {
 		t.Fatal(err)
