@@ -84,6 +84,9 @@ func deflated(set workload.RecordSet) workload.RecordSet {
 		_, _ = writer.Write(value) // a buffer cannot fail
 		_ = writer.Close()
 
+		// Go ends a stream with an empty block that the C library of other languages does not write. Only sizes count here.
+		packed.Truncate(packed.Len() - 4)
+
 		if packed.Len() < len(value) {
 			value = packed.Bytes()
 		}

@@ -11,7 +11,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
+
+// runLimit ends the life of a cluster that is stuck, so that the others are still measured.
+const runLimit = 15 * time.Minute
 
 // comparer runs studies, and saves their results.
 type comparer struct {
@@ -101,8 +105,11 @@ func (c comparer) measure(ctx context.Context, s study, who contender, seed int)
 	}
 	o.offer = c.firstOffer(s, seed)
 
+	bounded, cancel := context.WithTimeout(ctx, runLimit)
+	defer cancel()
+
 	c.progress.Printf("%s, seed %d: %s", s.name, seed, who.title)
-	r, err := o.run(ctx, o.settings[0], who.product, c.progress)
+	r, err := o.run(bounded, o.settings[0], who.product, c.progress)
 	if r == nil || ctx.Err() != nil {
 		return err
 	}

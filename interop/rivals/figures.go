@@ -51,19 +51,19 @@ func counting(title string, c counter) figure {
 
 func share(part, whole int) float64 { return 100 * float64(part) / float64(max(1, whole)) }
 
-// in has a value for each run that has one of those periods: the sum over them.
+// in has a value for each run that got through all those periods: the sum over them.
 func (f figure) in(runs []*result, periods ...string) (values []float64) {
 	for _, r := range runs {
 		sum := 0.0
-		found := false
+		found := 0
 		for _, p := range r.Periods {
 			if slices.Contains(periods, p.Name) {
 				sum += f.of(p)
-				found = true
+				found++
 			}
 		}
 
-		if found {
+		if found == len(periods) {
 			values = append(values, sum)
 		}
 	}

@@ -7,10 +7,7 @@ const (
 	chinese
 )
 
-var (
-	planned = []string{"in-place", "rolling", "drain", "join"}
-	crashes = []string{"kill", "silent"}
-)
+var planned = []string{"in-place", "rolling", "drain", "join"}
 
 var chineseTitles = []string{"ring-cache，复制最热的键", "ring-cache，复制全部键", "Valkey，复制全部键", "ring-cache，无副本", "Valkey，无副本"}
 
@@ -30,8 +27,9 @@ var headlineRows = []struct {
 	{[2]string{"**Failed requests** in the four planned events", "**失败的请求**：四项计划内操作"}, failed, planned},
 	{[2]string{"in the kill", "进程被强杀"}, failed, []string{"kill"}},
 	{[2]string{"in the silent death", "机器宕机且无响应"}, failed, []string{"silent"}},
-	{[2]string{"**Lost logins**, of 6,000, in the planned events", "**丢失的登录会话**（共 6,000 个）：计划内操作"}, loginsLost, planned},
-	{[2]string{"in the deaths", "强杀和宕机"}, loginsLost, crashes},
+	{[2]string{"**Lost logins**, of 6,000, in 8 s of peace", "**丢失的登录会话**（共 6,000 个）：平时 8 秒"}, loginsLost, []string{peaceBefore}},
+	{[2]string{"in the four planned events", "四项计划内操作"}, loginsLost, planned},
+	{[2]string{"in the kill", "进程被强杀"}, loginsLost, []string{"kill"}},
 	{[2]string{"**CPU** a request in peace, µs", "平时每个请求的 **CPU**，微秒"}, cpuEach, []string{peaceBefore}},
 	{[2]string{"**Resident memory** in peace, MiB", "平时的**常驻内存**，MiB"}, resident, []string{peaceBefore}},
 }

@@ -124,6 +124,7 @@ func (s *setting) clusterFlags(flags *flag.FlagSet) {
 	flags.DurationVar(&s.Idle, "idle", 0, "how long the filled cluster is measured without requests, after a pause as long")
 	flags.DurationVar(&s.Peace, "peace", 45*time.Second, "length of the peace before and after all events; 0 leaves it out")
 	flags.DurationVar(&s.Watch, "watch", 30*time.Second, "how long an event is watched once the cluster has settled")
+	flags.DurationVar(&s.Least, "least", 0, "a quick event is watched until so long after its start")
 	flags.DurationVar(&s.Away, "away", 30*time.Second, "how long a dead machine stays away; 15m is the long watch after a crash")
 	flags.DurationVar(&s.Freeze, "freeze", 20*time.Second, "length of a freeze")
 	flags.DurationVar(&s.Overload, "overload", time.Minute, "how long an overload goes on after its first 15 s")
@@ -165,6 +166,7 @@ func (s setting) check() error {
 		within("idle", s.Idle, 0, time.Hour),
 		within("peace", s.Peace, 0, time.Hour),
 		within("watch", s.Watch, time.Second, time.Hour),
+		within("least", s.Least, 0, time.Hour),
 		within("away", s.Away, 0, time.Hour),
 		within("freeze", s.Freeze, 0, time.Hour),
 		within("overload", s.Overload, overloadWindow, time.Hour),

@@ -64,7 +64,7 @@ func checkSettings(t *testing.T, o outcome) {
 
 func holdPictures(t *testing.T, o outcome) {
 	runs := comparison(slices.Concat(o.runs[ringcache], o.runs[valkey]))
-	for _, event := range crashes {
+	for _, event := range []string{"kill", "silent"} {
 		_, picture := runs.picture(slices.Index(o.periodNames(), event))
 		path := pages + event + ".svg"
 		if *update {
@@ -83,7 +83,7 @@ func TestMissedLimitIsPrintedAsSuch(t *testing.T) {
 		o.runs[ringcache] = append(o.runs[ringcache], &result{Periods: []*period{{Name: "rolling", Sampled: 100, Kept: kept}}})
 	}
 
-	for _, want := range []string{"| 97.0 (90.0–99.0) | 98.0 | **missed** |", "planned events | 0 | 0 | met |", "in a freeze |  |  | **not measured** |"} {
+	for _, want := range []string{"| 97.0 (90.0–99.0) | 98.0 | **missed** |", "planned events |  |  | **not measured** |"} {
 		if got := o.goals(); !strings.Contains(got, want) {
 			t.Errorf("no %q in\n%s", want, got)
 		}

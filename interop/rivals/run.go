@@ -170,6 +170,7 @@ func (r *run) live(ctx context.Context, name string, watch time.Duration) error 
 				return err
 			}
 			r.period.Took = time.Since(began).Seconds()
+			watch = max(watch, r.Least-time.Since(began))
 		}
 
 		r.period.BeforeWatch = r.app.tally.snapshot()

@@ -54,6 +54,7 @@ type setting struct {
 	Idle    time.Duration `json:"idle_ns,omitempty"`
 	Peace   time.Duration `json:"peace_ns"`
 	Watch   time.Duration `json:"watch_ns"`
+	Least   time.Duration `json:"least_ns,omitempty"`
 	Away    time.Duration `json:"away_ns"`
 	Freeze  time.Duration `json:"freeze_ns"`
 	Settle  time.Duration `json:"settle_ns"`

@@ -23,10 +23,10 @@ const (
 	firstSeed = 201
 
 	// The sizes are fixed, so that the median of several seeds means something.
-	fullCluster = "-row-size 500 -zipf 0.9 -rate 4000 -writes 10 -fits 80 -rewarm -peace 8s -watch 5s -away 12s "
+	fullCluster = "-row-size 500 -zipf 0.9 -rate 4000 -writes 10 -fits 80 -rewarm -peace 8s -watch 5s -least 10s -away 12s "
 	flooded     = "-events overload-join -settle 15s -rows 60000 -row-size 100 -rate 50 -logins 500 -locks 100 -warm 0 -peace 0s -watch 1s "
 	lightLoad   = "-short -memory 64 -rows 50000 -row-size 100 -rate 1000 -idle 5s -peace 8s "
-	noReplicas  = "-replicas 0 -events in-place,rolling,kill,drain,join"
+	noReplicas  = "-replicas 0 -events in-place,rolling,drain,join,kill"
 )
 
 var (
@@ -51,7 +51,7 @@ var studies = []study{
 	},
 	{
 		name:    "full",
-		flags:   fullCluster + "-events in-place,rolling,freeze,kill,silent,drain,join",
+		flags:   fullCluster + "-events in-place,rolling,freeze,drain,join,kill,silent",
 		figures: eventFigures,
 		contenders: []contender{
 			{name: ringcache, title: "ring-cache, replicas of the hottest keys", product: ringcache},

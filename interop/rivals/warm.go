@@ -110,7 +110,7 @@ func (r *run) rewarm(ctx context.Context) error {
 	for round := 0; ; round++ {
 		servers, err := r.cluster.Servers(ctx)
 		r.period.KeysBefore = servedKeys(servers)
-		if err != nil || !r.Rewarm || len(done) < 2 || round == maxRounds {
+		if err != nil || !r.Rewarm || len(done) < 2 {
 			return err
 		}
 
@@ -118,8 +118,22 @@ func (r *run) rewarm(ctx context.Context) error {
 		if float64(r.period.KeysBefore) >= fullShare*float64(full) || r.period.Name == peaceAfter {
 			return nil
 		}
+		if round == maxRounds {
+			r.remark("began with %.0f %% of the keys of a full cluster", share(r.period.KeysBefore, full))
+			return nil
+		}
+
 		if err := r.app.warm(ctx, r.cluster.Addrs(), requests); err != nil {
 			return err
 		}
+		if err := r.inspect(ctx, r.app.forgetEvicted); err != nil {
+			return err
+		}
 	}
+}
+
+// forgetEvicted keeps what the warming has evicted from counting as a loss of the next event.
+func (a *application) forgetEvicted(ctx context.Context, client *redis.ClusterClient, _ *period) error {
+	clear(a.counters[:])
+	return a.audit(ctx, client, &period{})
 }
