@@ -10,3 +10,6 @@ healthy 3 --addr $host:7001
 has_console http://127.0.0.1:8500/
 prints ringcache_ curl -fsS http://127.0.0.1:8500/metrics
 prints NOAUTH redis-cli -h $host -p 7001 get b
+terminal 'ringcache proxy'
+says 'proxy serving'
+prints OK redis-cli -a "$RINGCACHE_PASSWORD" mset a 1 b 2
