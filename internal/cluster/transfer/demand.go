@@ -26,3 +26,9 @@ func (s *source) sortByDemand() {
 		slices.SortStableFunc(queue, func(a, b *Window) int { return cmp.Compare(b.demand, a.demand) })
 	}
 }
+
+// endsDemand tells whether a batch of slots that clients ask for should go without next, which nobody asks for. A key
+// cannot be read while its batch is under way, and one large value can make that long.
+func endsDemand(batch []*Window, next *Window) bool {
+	return len(batch) > 0 && batch[0].demand > 0 && next.demand == 0
+}

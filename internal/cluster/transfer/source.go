@@ -216,6 +216,9 @@ func (s *source) next() (work []*Window, done []handoff.Range, more bool) {
 		queue := &s.queues[tier]
 		for len(*queue) > 0 && len(work) < min(batchSlots, 2*s.reach+4) {
 			w := (*queue)[0]
+			if endsDemand(work, w) {
+				break
+			}
 			*queue = (*queue)[1:]
 			if s.windows[w.slot] == w {
 				work = append(work, w)

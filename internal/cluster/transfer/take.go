@@ -192,7 +192,7 @@ func (s *source) requeue(work []*Window, got []slotBatch, r *round) {
 			continue
 		}
 		s.left[w.slot] = max(slot.left, 0)
-		w.demand = 0
+		w.demand = min(w.demand, 1) // still ahead of the slots that nobody has asked for
 
 		// Slots take turns, so that a huge one holds up no other's hot keys. But in later tiers a slot
 		// that was cut short goes on, since it costs memory and latency until its window closes.
