@@ -40,7 +40,7 @@ func Draw(seed uint64) Script {
 		d.drawFailovers()
 		d.addPressure()
 		d.addCompression(seed)
-		d.addSwamping(seed)
+		d.addSlowness(seed)
 		return d.script
 	}
 
@@ -69,7 +69,7 @@ func Draw(seed uint64) Script {
 		d.at("restart %s pause=%v", d.around(15*time.Second))
 	}
 	d.addCompression(seed)
-	d.addSwamping(seed)
+	d.addSlowness(seed)
 	return d.script
 }
 

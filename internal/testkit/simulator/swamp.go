@@ -45,18 +45,30 @@ func (w *world) swamp(a Act) bool {
 	return true
 }
 
-// addSwamping swamps a node of every fifth seed, once it has keys. It comes last, so that it changes
-// nothing else that a seed draws.
-func (d *author) addSwamping(seed uint64) {
+// addSlowness swamps a node of every fifth seed, once it has keys. In every twentieth, slots move with
+// late Asks instead. It comes last, so that it changes nothing else that a seed draws.
+func (d *author) addSlowness(seed uint64) {
 	at := slices.IndexFunc(d.script, func(a Act) bool { return a.Verb == "write" })
-	if seed%5 != 0 || at < 0 {
+	if at < 0 {
 		return
 	}
 
 	rest := slices.Clone(d.script[at+1:])
 	d.script = d.script[:at+1]
-	d.say("wait %v", calmAfter+time.Second)
-	d.say("swamp a %dms", pick(d, []int{400, 1200, 4000}))
-	d.say("wait %v", 2*calmAfter)
+
+	switch {
+	case seed%5 == 0:
+		d.say("wait %v", calmAfter+time.Second)
+		d.say("swamp a %dms", pick(d, []int{400, 1200, 4000}))
+		d.say("wait %v", 2*calmAfter)
+	case seed%20 == 11:
+		d.say("late a %dms", pick(d, []int{60, 400, 1300}))
+		d.say("weigh a 2")
+		d.say("wait 5s")
+		d.say("heal")
+		d.say("weigh a 1")
+		d.say("wait settled")
+	}
+
 	d.script = append(d.script, rest...)
 }
