@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -44,9 +43,9 @@ func (s *Session) client(cmd *command.Command, args [][]byte) {
 		s.last.Store(cmd)
 		s.clientList(args)
 	case command.ClientNoEvict:
-		s.clientSwitch(args[2], &s.noEvict)
+		s.clientSwitch(args[2], func(on bool) { s.change(func(p *profile) { p.noEvict = on }) })
 	case command.ClientNoTouch:
-		s.clientSwitch(args[2], &s.noTouch)
+		s.clientSwitch(args[2], s.noTouch.Store)
 	case command.ClientCapa:
 		s.clientCapa(args[2:])
 	case command.ClientPause:
@@ -112,13 +111,13 @@ func (s *Session) clientCapa(words [][]byte) {
 	s.w.Simple("OK")
 }
 
-func (s *Session) clientSwitch(arg []byte, flag *atomic.Bool) {
+func (s *Session) clientSwitch(arg []byte, set func(bool)) {
 	on := isWord(arg, "ON")
 	if !on && !isWord(arg, "OFF") {
 		s.w.Error(errSyntax)
 		return
 	}
-	flag.Store(on)
+	set(on)
 	s.w.Simple("OK")
 }
 
@@ -263,7 +262,7 @@ func (s *Session) flags(p *profile, tr *tracking, listens bool) string {
 		{"B", tr != nil && tr.broadcast},
 		{"U", isUnix(s.local)},
 		{"r", p.readOnly},
-		{"e", s.noEvict.Load()},
+		{"e", p.noEvict},
 		{"T", s.NoTouch()},
 	})
 	return cmp.Or(strings.Join(letters, ""), "N")

@@ -81,7 +81,6 @@ func (s *Session) reset() {
 	s.db.Store(0)
 	s.refused = nil
 	s.noTouch.Store(false)
-	s.noEvict.Store(false)
 	s.endTracking()
 	s.replyOff, s.skip, s.skipNext = false, false, false
 	if s.trusted() {

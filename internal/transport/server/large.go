@@ -123,7 +123,7 @@ func (s *Server) closeStalled(waiter *Session, before map[*Session]progress) map
 		switch was, seen := before[c]; {
 		case !seen:
 			unread[c] = now
-		case now.after(was) || c.IsPeer() || c.noEvict.Load():
+		case now.after(was) || c.IsPeer() || c.profile.Load().noEvict:
 			c.transport.markSlow()
 		default:
 			c.logSendFailure(fmt.Errorf("others wait for its memory: %w", os.ErrDeadlineExceeded), n)

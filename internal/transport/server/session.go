@@ -82,7 +82,7 @@ type Session struct {
 	retired  atomic.Bool              // set under the mutex of the server: see retire
 	monitors atomic.Bool              // MONITOR is on
 	noTouch  atomic.Bool              // CLIENT NO-TOUCH is on
-	noEvict  atomic.Bool              // CLIENT NO-EVICT is on
+	sent     atomic.Uint32            // commands since TakeHeaviest
 	waits    atomic.Bool              // for the end of a pause
 	user     atomic.Pointer[acl.User] // whose session it is; set by the goroutine that drives it
 	stop     atomic.Uint32
@@ -90,7 +90,6 @@ type Session struct {
 	outbox   atomic.Pointer[outbox]   // nil: nothing was ever pushed
 	tracks   atomic.Pointer[tracking] // nil: CLIENT TRACKING is off
 	active   atomic.Int64             // ms since created, at the last pass
-	sent     atomic.Uint32            // commands since TakeHeaviest
 	queued   atomic.Int32             // 1 + the length of the open transaction; 0 without one
 	pending  atomic.Int32             // bytes read and not yet parsed
 	held     atomic.Int64             // bytes of both buffers and the parser's lists
@@ -104,6 +103,7 @@ type profile struct {
 	proto                     int
 	readOnly, triesAgain      bool
 	readsFresh                bool
+	noEvict                   bool
 }
 
 var emptyProfile = profile{proto: 2}
