@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +38,11 @@ func OfGrace(rules []controlapi.ProtectRule, connection string) []Finding {
 	f.Rule = "grace"
 
 	return []Finding{*f}
+}
+
+// servesExpired reports whether the finding of OfGrace covers a prefix.
+func servesExpired(rules []controlapi.ProtectRule, p controlapi.LoadedPrefix) bool {
+	return slices.ContainsFunc(rules, func(r controlapi.ProtectRule) bool { return r.Rule == p.Rule && r.Grace.SinceMS != 0 })
 }
 
 // ofSlowLoads returns a finding for the first prefix whose loads have slowed down, or none.

@@ -30,6 +30,10 @@ func OfProtectionTrouble(p *controlapi.Protection, connection string) (found []F
 
 	var worst controlapi.LoadedPrefix
 	for _, row := range p.Prefixes {
+		if servesExpired(p.Rules, row) { // its rows exist, but the database fails
+			continue
+		}
+
 		greater := row.Flood.Loaded == worst.Flood.Loaded && row.Flood.Reads > worst.Flood.Reads
 		if greater || (row.Flood.Loaded && !worst.Flood.Loaded) {
 			worst = row
