@@ -194,13 +194,25 @@ func (t *Txn) OpenToCopy(key []byte) (it Item, pages Pages, heat Heat, found boo
 
 // heatForReplica is heatOf, but a spared record never idles as long as all of them fit into the share, and
 // has no mark otherwise. The index of a framework's cache is seldom read, and its loss leaves old pages behind.
+//
+// Nor do logins and locks idle. In a busy cache, rows would push their copies out within seconds of their last use.
 func (s *shard) heatForReplica(l loc, r record, tick uint32) Heat {
 	if r.lasting() && s.e.LastingPercent() > 0 && s.e.lastingBytes.Load() < s.e.replicaLimit() {
 		return rank.Spared
 	}
 
-	return s.heatOf(&s.segs[s.segOf(l)], r, tick) &^ rank.Spared
+	g := &s.segs[s.segOf(l)]
+	h := s.heatOf(g, r, tick) &^ rank.Spared
+	if h.Marked() && h.Idle() > 0 && s.e.hasShareForIdlers() && (g.queue == shelter || s.isMinor(r)) {
+		h -= Heat(h.Idle())
+	}
+
+	return h
 }
+
+// hasShareForIdlers reports whether the shelter and the minor families, which have up to a tenth of the
+// entries' bytes, leave most of the share to other copies.
+func (e *Engine) hasShareForIdlers() bool { return e.replicaLimit() >= e.ceiling.Load()/5 }
 
 // EachHeat calls fn for the entries of the maps' slots, under the shard's lock. The name is borrowed.
 // It may change the order of the maps.

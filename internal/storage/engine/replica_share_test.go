@@ -179,6 +179,25 @@ func TestLocksAmongLargeValuesLostTheirCopies(t *testing.T) {
 	}
 }
 
+func TestIdleLoginsLostTheirCopiesInABusyCache(t *testing.T) {
+	h := newHolder(t, DefaultPolicy)
+	h.flood(8 * shareKeys)
+	login := []byte("session:4711")
+	if err := h.Set(lower(h.next), login, make([]byte, shareValue), h.clock.in(1e7)); err != nil {
+		t.Fatal(err)
+	}
+	h.clock.add(100_000)
+
+	tx := h.LockAny(lower(h.next))
+	defer tx.Unlock()
+	_, ofLogin, _ := tx.Describe(login)
+	_, ofRow, _ := tx.Describe(keyFor(h.next))
+
+	if ofLogin.Grade() != hottest.Grade() || ofRow.Idle() < 99 {
+		t.Errorf("the login's copy has grade %d, and the row's has idled for %d s", ofLogin.Grade(), ofRow.Idle())
+	}
+}
+
 func TestCopiesShrinkWithTheLimit(t *testing.T) {
 	h := newHolder(t, DefaultPolicy)
 	h.copy(0, 100, hottest, false)
