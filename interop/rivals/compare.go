@@ -92,7 +92,7 @@ func (c comparer) study(ctx context.Context, s study, runs int, resume bool, std
 func (c comparer) measure(ctx context.Context, s study, who contender, seed int) error {
 	args := append(strings.Fields(s.flags+" "+who.flags), "-seed", strconv.Itoa(seed), "-ringcache", c.ringcache, "-valkey", c.valkey)
 	if who.bestOf != nil {
-		policy, err := c.betterPolicy(who.bestOf, seed)
+		policy, err := c.betterPolicy(who.bestOf)
 		if err != nil {
 			return err
 		}
@@ -134,10 +134,10 @@ func (c comparer) firstOffer(s study, seed int) float64 {
 	return 0
 }
 
-func (c comparer) betterPolicy(candidates []string, seed int) (policy string, err error) {
+func (c comparer) betterPolicy(candidates []string) (policy string, err error) {
 	fewest := 0.0
 	for _, name := range candidates {
-		r, err := readResult(c.archive.path(studies[0], name, seed))
+		r, err := readResult(c.archive.path(studies[0], name, firstSeed))
 		if err != nil {
 			return "", fmt.Errorf("choosing Valkey's policy: %w; add policies to -studies", err)
 		}
