@@ -126,10 +126,29 @@ func (r *run) rewarm(ctx context.Context) error {
 		if err := r.app.warm(ctx, r.cluster.Addrs(), requests); err != nil {
 			return err
 		}
+		r.app.visitAll(ctx)
 		if err := r.inspect(ctx, r.app.forgetEvicted); err != nil {
 			return err
 		}
 	}
+}
+
+// visitAll uses every login, lock and counter, as the traffic would have done beside so many reads.
+// They would otherwise be the oldest keys, and the next event would be blamed for their eviction.
+func (a *application) visitAll(ctx context.Context) {
+	const callers = 16
+
+	var visiting sync.WaitGroup
+	for caller := range callers {
+		visiting.Go(func() { // ends with its share of the keys
+			for kind, count := range map[kind]int{login: a.Logins, lock: a.Locks, increment: counterCount} {
+				for number := caller; number < count; number += callers {
+					a.answer(ctx, request{kind: kind, number: number}, time.Now())
+				}
+			}
+		})
+	}
+	visiting.Wait()
 }
 
 // forgetEvicted keeps what the warming has evicted from counting as a loss of the next event.
