@@ -6,7 +6,7 @@ SETS ?= split kept soak locks
 
 .PHONY: comparison rivals bench-compress bench-postgres bench-eviction bench-hitratio
 
-comparison: $(if $(RINGCACHE),,build) ## the README's table, once, in 15 minutes (ARGS='-runs 3 -dir docs/performance/results')
+comparison: $(if $(RINGCACHE),,build) ## the README's table, once, in 20 minutes (ARGS='-runs 3 -dir docs/performance/results')
 	go build -C interop -o ../bin/ringcache-rivals ./rivals
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)); \
 		exec bin/ringcache-rivals comparison -ringcache $(or $(RINGCACHE),bin/ringcache) -valkey "$$valkey" -dir bin/comparison $(ARGS)

@@ -42,7 +42,7 @@ var goals = []goal{
 		reading: read(ringcache, meanLoads, "rolling"), limit: 1, times: read(valkey, meanLoads, "rolling"),
 	},
 	{
-		title:   "with replicas of all keys, against 1.1 times peace",
+		title:   "with 50 % for replicas, against 1.1 times peace",
 		reading: read("ringcache-all", meanLoads, "rolling"), limit: 1.1, times: read("ringcache-all", meanLoads, peaceBefore),
 	},
 	{

@@ -9,7 +9,7 @@ const (
 
 var planned = []string{"in-place", "rolling", "drain", "join"}
 
-var chineseTitles = []string{"ring-cache，复制最热的键", "ring-cache，复制全部键", "Valkey，复制全部键", "ring-cache，无副本", "Valkey，无副本"}
+var chineseTitles = []string{"ring-cache，副本占 25%", "ring-cache，50%", "Valkey，50%", "ring-cache，无副本", "Valkey，无副本"}
 
 var headlineRows = []struct {
 	title   [2]string // by language
@@ -24,11 +24,13 @@ var headlineRows = []struct {
 	{[2]string{"of a killed process", "进程被强杀"}, peakLoads, []string{"kill"}},
 	{[2]string{"of a machine that dies silently", "机器宕机且无响应"}, peakLoads, []string{"silent"}},
 	{[2]string{"of a freeze of 20 s", "机器停顿 20 秒"}, peakLoads, []string{"freeze"}},
-	{[2]string{"**Failed requests** in the four planned events", "**失败的请求**：四项计划内操作"}, failed, planned},
+	{[2]string{"**Failed requests** in the rolling restart", "**失败的请求**：滚动重启"}, failed, []string{"rolling"}},
+	{[2]string{"in the restart in place", "原地重启"}, failed, []string{"in-place"}},
 	{[2]string{"in the kill", "进程被强杀"}, failed, []string{"kill"}},
 	{[2]string{"in the silent death", "机器宕机且无响应"}, failed, []string{"silent"}},
-	{[2]string{"**Lost logins**, of 6,000, in 8 s of peace", "**丢失的登录会话**（共 6,000 个）：平时 8 秒"}, loginsLost, []string{peaceBefore}},
-	{[2]string{"in the four planned events", "四项计划内操作"}, loginsLost, planned},
+	{[2]string{"**Keys kept** in the rolling restart, %", "**保留的键**，%：滚动重启"}, keysKept, []string{"rolling"}},
+	{[2]string{"in the kill", "进程被强杀"}, keysKept, []string{"kill"}},
+	{[2]string{"**Lost logins**, of 6,000, in restarts, drain and join", "**丢失的登录会话**（共 6,000 个）：重启、缩容和加入"}, loginsLost, planned},
 	{[2]string{"in the kill", "进程被强杀"}, loginsLost, []string{"kill"}},
 	{[2]string{"**CPU** a request in peace, µs", "平时每个请求的 **CPU**，微秒"}, cpuEach, []string{peaceBefore}},
 	{[2]string{"**Resident memory** in peace, MiB", "平时的**常驻内存**，MiB"}, resident, []string{peaceBefore}},

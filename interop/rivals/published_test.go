@@ -28,6 +28,13 @@ func TestDocsCurrent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if len(o.runs) == 0 && s.name != "full" {
+			if page, _ := os.ReadFile(pages + "events.md"); strings.Contains(string(page), "table "+s.name+" ") {
+				t.Errorf("the manual shows the study %s, which has no saved results", s.name)
+			}
+			continue
+		}
+
 		checkSettings(t, o)
 		hold(pages+"events.md", s.name, o.details())
 

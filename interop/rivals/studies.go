@@ -54,9 +54,9 @@ var studies = []study{
 		flags:   fullCluster + "-events in-place,rolling,freeze,drain,join,kill,silent",
 		figures: eventFigures,
 		contenders: []contender{
-			{name: ringcache, title: "ring-cache, replicas of the hottest keys", product: ringcache},
-			{name: "ringcache-all", title: "ring-cache, of all keys", product: ringcache, flags: "-ring-flags --replica-memory=50%"},
-			{name: valkey, title: "Valkey, of all keys", product: valkey, bestOf: valkeyTuned.bestOf},
+			{name: ringcache, title: "ring-cache, 25 % for replicas", product: ringcache},
+			{name: "ringcache-all", title: "ring-cache, 50 %", product: ringcache, flags: "-ring-flags --replica-memory=50%"},
+			{name: valkey, title: "Valkey, 50 %", product: valkey, bestOf: valkeyTuned.bestOf},
 			{name: "ringcache-none", title: "ring-cache, no replicas", product: ringcache, flags: noReplicas},
 			{name: "valkey-none", title: "Valkey, no replicas", product: valkey, flags: noReplicas, bestOf: []string{"lru-none", "lfu-none"}},
 		},
