@@ -97,11 +97,17 @@ func (r *Rumours) Tell(to topology.NodeID, about ...topology.NodeID) {
 }
 
 // Bury lets one node take others for dead.
-func (r *Rumours) Bury(at topology.NodeID, dead ...topology.NodeID) {
+func (r *Rumours) Bury(at topology.NodeID, dead ...topology.NodeID) { r.bury(at, false, dead) }
+
+// BuryRefused is Bury for nodes whose ports refuse connections, so that nobody expects them back.
+func (r *Rumours) BuryRefused(at topology.NodeID, dead ...topology.NodeID) { r.bury(at, true, dead) }
+
+func (r *Rumours) bury(at topology.NodeID, refused bool, dead []topology.NodeID) {
 	r.change(at, func(m *rumourMember) {
 		for _, id := range dead {
 			if p, ok := m.known[id]; ok {
 				p.Health = membership.Dead
+				p.Refused = refused
 				m.known[id] = p
 			}
 		}

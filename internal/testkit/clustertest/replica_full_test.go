@@ -61,6 +61,16 @@ func (h *heated) copiedShare(of string) float64 {
 	return figure("copied_") / figure("measured_")
 }
 
+// dieRefusing is a killed process. After die, the others know only of silence, and keep less than the share of copies for a while.
+func dieRefusing(s *Sim, name string) {
+	s.Kill(name)
+	for _, n := range s.Nodes {
+		if !n.dead {
+			s.Rumours.BuryRefused(s.ID(n.Name), s.ID(name))
+		}
+	}
+}
+
 func TestCrashOfAFullNodeLostItsHotKeys(t *testing.T) {
 	for policy, replicas := range map[string]int{"s3fifo": 1, "lfu": 2, "volatile-lru": 1} { // the engine's tests try all
 		t.Run(policy, func(t *testing.T) {
@@ -77,7 +87,7 @@ func TestCrashOfAFullNodeLostItsHotKeys(t *testing.T) {
 				// Nobody reads between the crashes, so only the heat of promoted copies tells what to copy.
 				for _, victim := range []string{"c", "b"} {
 					pass(8 * time.Second)
-					die(s, victim)
+					dieRefusing(s, victim)
 					s.Settled(everySlot()...)
 				}
 				h.check()
