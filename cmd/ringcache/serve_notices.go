@@ -10,7 +10,6 @@ import (
 
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
 	"github.com/ringcache/ringcache/internal/node"
-	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 )
 
 // startLines returns where a server says that it serves. Scripts wait for those lines on the standard
@@ -37,7 +36,7 @@ func (l loggedLines) Write(line []byte) (int, error) {
 func warnOfOvercommit(parts *node.Parts, log *slog.Logger) (wait func()) {
 	var asking sync.WaitGroup
 	asking.Go(func() { // ends with one question to all members
-		for _, note := range controlapi.OvercommitNotes(parts.Control.Nodes()) {
+		for _, note := range parts.Control.NotesAtStart() {
 			log.Warn(note)
 		}
 	})

@@ -33,12 +33,14 @@ func (h *handovers) compare(from topology.NodeID, encoded []byte) {
 		if members[i].State == topology.Joining {
 			starting++
 		}
+	}
+	if starting > fewStarting { // both are gathering news, so whom either lacks is no sign of a death or a split
+		return
+	}
+	for i := range members {
 		if _, known := own.Index(members[i].ID); !known && !h.n.hasNewsOf(members[i].ID) {
 			h.n.meet(members[i].Addr())
 		}
-	}
-	if starting > fewStarting { // the peer is gathering news, so whom it lacks is no sign of a death
-		return
 	}
 	for _, m := range own.Members() {
 		if !theirs[m.ID] && m.ID != h.n.id {

@@ -19,8 +19,9 @@ import (
 const (
 	// joinInfoWait is how long a joining node waits for all owners, and joinInfoLimit for enough of them.
 	// Steps are taken by one node at a time, so a slow start of dozens must not pass for a cluster with content.
-	joinInfoWait  = time.Second
-	joinInfoLimit = 10 * time.Second
+	joinInfoWait       = time.Second
+	joinInfoLimit      = 10 * time.Second
+	congestedInfoLimit = 30 * time.Second
 )
 
 func (n *Node) newStepper() *rebalance.Stepper {
@@ -77,7 +78,12 @@ func (n *Node) awaitShare(ctx context.Context) {
 func (n *Node) firstProgress(ctx context.Context) (from float64, emptying time.Duration) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	ctx, cancel := context.WithTimeout(ctx, joinInfoLimit)
+
+	limit := joinInfoLimit
+	if n.conns.Congested() {
+		limit = congestedInfoLimit
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
 	owners := slices.DeleteFunc(slices.Clone(n.View().Members()), func(m topology.Member) bool { return m.ID == n.id || m.Presence() == 0 })
@@ -105,10 +111,20 @@ func (n *Node) firstProgress(ctx context.Context) (from float64, emptying time.D
 	case said.place > 0:
 		return said.place, said.emptying
 	case said.keys == 0 && said.decides():
+		n.joinedEmpty.Store(true)
 		return 1, 0
 	}
 	n.log.Info("joining step by step: the owners have content", "steps", n.o.JoinSteps, "owners", len(owners), "silent", len(owners)-said.answers)
 	return 0, said.emptying
+}
+
+// startsEmpty tells whether this node belongs to a large cluster in which it has seen no key yet.
+func (n *Node) startsEmpty() bool {
+	if n.joinedEmpty.Load() && n.eng.Stats().ServedKeys > 0 {
+		n.joinedEmpty.Store(false)
+	}
+
+	return n.joinedEmpty.Load() && n.View().Len() > fewMembers
 }
 
 // ownersWord adds up the answers to RC.STANDING.

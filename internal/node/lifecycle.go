@@ -62,6 +62,7 @@ func (n *Node) Replicated() error {
 // lifecycle is how far a node has come. Each flag is set once.
 type lifecycle struct {
 	active                      atomic.Bool // it may have served, so its entries may have changed
+	joinedEmpty                 atomic.Bool // until it has keys: see startsEmpty
 	running                     atomic.Bool // Start has succeeded
 	replicated                  atomic.Bool // see Replicated
 	superseded                  atomic.Bool // a later process has its ID

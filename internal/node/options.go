@@ -35,6 +35,8 @@ const (
 	newsWaitEach = 50 * time.Millisecond
 	fewStarting  = 4
 	newsWaitMax  = time.Second
+	// fewMembers is the size up to which work for each pair of members costs a cluster little.
+	fewMembers = 8
 	// restartHold is how long a restarted member keeps its place in the View
 	// while it is on its way to become active again.
 	restartHold = 2 * time.Second

@@ -124,7 +124,7 @@ func (n *Node) sendRelease(ctx context.Context, a handoff.Ask) (handoff.Answer, 
 	if answer.Inventory != nil && !n.Features().Of(a.To).Has(feature.ExactHandovers) {
 		answer.Inventory.AllowForLateHandovers()
 	}
-	if answer.Ready { // it serves some of the slots: dial now, their entries are needed in a moment
+	if answer.Ready && !n.startsEmpty() { // it serves some of the slots: dial now, their entries are needed in a moment
 		for _, lane := range []peer.Lane{peer.Keys, peer.Batches} {
 			n.transfer.Background(func(ctx context.Context) {
 				ctx, cancel := context.WithTimeout(ctx, respclient.DefaultDialTimeout)

@@ -19,8 +19,10 @@ const (
 	// copyGather is how long changes of bits and Views gather before the places of
 	// copies follow them.
 	copyGather = 10 * time.Millisecond
-	// copyGatherEach is that time for each member of a large cluster, where a View brings as many changes.
-	copyGatherEach = time.Millisecond
+	// planSpacingEach is the least time between two plans for each member beyond fewMembers, up to planSpacingMax.
+	// In a large cluster a View brings a change for each member, and each plan looks at them all.
+	planSpacingEach = 5 * time.Millisecond
+	planSpacingMax  = 500 * time.Millisecond
 	// interimEvery is how often the places are looked at while copies are on their way to other holders.
 	interimEvery = 100 * time.Millisecond
 	// unfedAfter is after how many ms of silence an owner is taken to have given its stream up.
@@ -43,13 +45,16 @@ func (c *copies) copyLoop() {
 		}
 
 		fed := c.displaceCopies(p)
-		if c.planCopies(p) {
+		again := c.planCopies(p)
+		planned := time.Now()
+		if again {
 			await.Within(c.n.ctx, interimEvery, changed)
 		} else {
 			c.awaitChange(p, changed, fed)
 		}
 
-		if !await.Sleep(c.n.ctx, max(copyGather, time.Duration(p.view.Len())*copyGatherEach)) {
+		spacing := min(time.Duration(p.view.Len()-fewMembers)*planSpacingEach, planSpacingMax)
+		if !await.Sleep(c.n.ctx, max(copyGather, spacing-time.Since(planned))) {
 			return
 		}
 	}
@@ -171,7 +176,7 @@ func (c *copies) awaitSuccessors(ctx context.Context, drainBegan time.Time) {
 // fedSlots counts the slots whose copies here their owners keep up to date.
 func (c *copies) fedSlots() (slots int) {
 	all := c.n.barrier.Copies()
-	for slot := range uint16(ring.Slots) {
+	for slot := range all.Tagged {
 		if _, held := all.Of(slot); held && !all.Unclaimed(slot) {
 			slots++
 		}

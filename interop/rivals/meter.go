@@ -14,6 +14,9 @@ import (
 // sampleEvery is short because a connection takes its counts with it when it closes.
 const sampleEvery = 50 * time.Millisecond
 
+// fewMachines is the size of cluster that sampleEvery is meant for.
+const fewMachines = 6
+
 // cost is what all servers have spent in a period. The kernel counts it, in the same way for both products.
 type cost struct {
 	CPU       time.Duration `json:"cpu_ns"`
@@ -41,7 +44,11 @@ type meter struct {
 
 func startMeter(ctx context.Context, cluster *drill.Machines) *meter {
 	m := &meter{cluster: cluster, counted: map[uint64]uint64{}}
-	m.stop = proc.Watch(ctx, sampleEvery, m.sample)
+
+	// The sockets grow with the square of the machines. Listing those of 48 so often would take most of a core.
+	size := time.Duration(max(1, len(cluster.Members())/fewMachines))
+	m.stop = proc.Watch(ctx, size*size*sampleEvery, m.sample)
+
 	return m
 }
 

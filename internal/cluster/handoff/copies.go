@@ -35,8 +35,9 @@ const (
 // Copies says which of the slots that this node does not serve hold copies, and
 // of whose content. Barrier decides what becomes of them. Of is for any goroutine.
 type Copies struct {
-	tags  [MaxSlots]atomic.Uint32
-	peers atomic.Pointer[[]*copier] // tag - 1 is an index; only grows
+	tags   [MaxSlots]atomic.Uint32
+	tagged [MaxSlots / 64]atomic.Uint64 // a bit for each slot whose tag names a process
+	peers  atomic.Pointer[[]*copier]    // tag - 1 is an index; only grows
 }
 
 // copier is a process whose copies were accepted. Each has a lock of its own, so streams do not wait for each other.
@@ -122,9 +123,9 @@ func (w Writing) Unlock() {
 // Held returns the slots with copies of p. Backups are left out, so a p that serves on begins their copies anew.
 func (c *Copies) Held(p Peer) (s Set) {
 	tag := c.find(p)
-	for i := range c.tags {
-		if tag != 0 && c.tags[i].Load()&^(copyFlags&^backupCopy) == tag {
-			s.Add(uint16(i))
+	for slot := range c.Tagged {
+		if tag != 0 && c.tags[slot].Load()&^(copyFlags&^backupCopy) == tag {
+			s.Add(slot)
 		}
 	}
 	return s
@@ -169,6 +170,12 @@ func (c *Copies) change(slot uint16, tag uint32, fn func()) {
 	c.tags[slot].Store(0)
 	fn()
 	c.tags[slot].Store(tag)
+
+	if bit := uint64(1) << (slot % 64); tag == 0 {
+		c.tagged[slot/64].And(^bit)
+	} else {
+		c.tagged[slot/64].Or(bit)
+	}
 }
 
 // agreement is what this node has agreed to lately for one process.

@@ -1,6 +1,8 @@
 package handoff
 
 import (
+	"iter"
+	"math/bits"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
@@ -9,10 +11,33 @@ import (
 // Copies are those of this node.
 func (r *Runner) Copies() *Copies { return r.b.copies }
 
+// Tagged yields the slots that may hold copies. The more members there are, the fewer these are, so a walk for each
+// member costs no more in a large cluster than in a small one.
+func (c *Copies) Tagged(yield func(slot uint16) bool) {
+	for i := range c.tagged {
+		for word := c.tagged[i].Load(); word != 0; word &= word - 1 {
+			if !yield(uint16(i*64 + bits.TrailingZeros64(word))) {
+				return
+			}
+		}
+	}
+}
+
+// SlotsOf yields the slots for which Of returns p.
+func (c *Copies) SlotsOf(p Peer) iter.Seq[uint16] {
+	return func(yield func(uint16) bool) {
+		for slot := range c.Tagged {
+			if of, held := c.Of(slot); held && of == p && !yield(slot) {
+				return
+			}
+		}
+	}
+}
+
 // Senders returns the processes of which there are copies.
 func (c *Copies) Senders() (all []Peer) {
 	var before *copier
-	for slot := range c.tags {
+	for slot := range c.Tagged {
 		if of := c.copierOf(c.tags[slot].Load()); of != nil && of != before {
 			before = of
 			if !slices.Contains(all, of.Peer) {

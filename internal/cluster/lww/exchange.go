@@ -1,6 +1,7 @@
 package lww
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
@@ -78,6 +79,14 @@ func (m *Map[R]) exchangeAll(ctx context.Context, members []topology.Member, pus
 
 func (m *Map[R]) fetch(ctx context.Context) {
 	others := m.r.others(m.schema.Needs)
+
+	// Each node begins behind itself, or all that start together would ask the same three.
+	next := max(0, slices.IndexFunc(others, func(o topology.Member) bool { return o.ID.Compare(m.r.o.Self) > 0 }))
+	others = slices.Concat(others[next:], others[:next])
+
+	// One that is starting too may have nothing yet.
+	slices.SortStableFunc(others, func(a, b topology.Member) int { return cmp.Compare(b.Presence(), a.Presence()) })
+
 	for _, o := range others[:min(fetchTries, len(others))] {
 		if m.exchange(ctx, o.Addr(), nil) == nil || ctx.Err() != nil {
 			return

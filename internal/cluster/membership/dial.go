@@ -14,6 +14,8 @@ const (
 	// maxPatient is how many dials of one peer may do so. One is not enough, because it may be
 	// waiting on a connection that a firewall has forgotten.
 	maxPatient = 2
+	// congestedTimeouts is how many timeouts a dial lasts in a congested cluster before it counts as silent.
+	congestedTimeouts = 8
 )
 
 // patientDials counts the dials that may outlast their timeout, by the name of their peer.
@@ -45,8 +47,8 @@ func (d *patientDials) end(name string) {
 	}
 }
 
-// dial probes a peer's data port. The detector always hears of it within the timeout, so that a
-// dead peer is found on time. It hears again if the answer comes after all.
+// dial probes a peer's data port. Unless the cluster is congested, the detector hears of it within the timeout,
+// so that a dead peer is found on time. It hears again if the answer comes after all.
 func (m *Membership) dial(name string, peer topology.Member, dead bool) {
 	ctx, cancel := context.WithTimeout(m.ctx, max(DialPatience, m.o.dialTimeout()))
 	defer cancel()
@@ -55,13 +57,21 @@ func (m *Membership) dial(name string, peer topology.Member, dead bool) {
 	answer := make(chan error, 1)
 	m.wg.Go(func() { answer <- m.o.Prober.Probe(ctx, peer) }) // ends with ctx
 
-	select {
-	case err := <-answer:
-		m.reportDial(name, peer, dead, started, err)
-		return
-	case <-time.After(m.o.dialTimeout()):
-		m.reportDial(name, peer, dead, started, context.DeadlineExceeded)
+	// A silent dial is repeated on a new connection, and its hints make eight others dial. Where everybody is
+	// slow, those handshakes would take all the CPU that is left.
+	for range congestedTimeouts {
+		select {
+		case err := <-answer:
+			m.reportDial(name, peer, dead, started, err)
+			return
+		case <-time.After(m.o.dialTimeout()):
+		}
+
+		if m.o.Congested == nil || !m.o.Congested() {
+			break
+		}
 	}
+	m.reportDial(name, peer, dead, started, context.DeadlineExceeded)
 
 	if !m.patient.begin(name) {
 		return

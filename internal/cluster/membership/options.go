@@ -61,6 +61,8 @@ type Options struct {
 	// OthersReach tells whether most of the other members get at the data of a peer. It is asked
 	// when a dead peer that gossip calls alive stays silent. nil: only an own dial revives a peer.
 	OthersReach func(ctx context.Context, peer topology.Member) bool
+	// Congested tells whether many members answer slowly. A dial then waits longer. nil: never.
+	Congested func() bool
 	// OnChange gets the latest snapshot after one or more changes, but not the one at
 	// Start. It has a goroutine of its own and may block; Close waits for it.
 	OnChange func(Snapshot)

@@ -93,3 +93,29 @@ func TestStarvedNodeTrustedItsVerdicts(t *testing.T) {
 		t.Errorf("refusals convict after %s on a starved node", took)
 	}
 }
+
+func TestCongestedClusterStillFindsItsDead(t *testing.T) {
+	for port, within := range map[dataPort]time.Duration{dataRefuses: 6 * time.Second, dataSilent: time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 5, func(o *Options) { o.Congested = func() bool { return true } })
+			defer c.close()
+
+			began := c.now()
+			for i := range 5 {
+				c.setDelay(ipOfNode(i), 3*time.Second)
+			}
+			c.wait(30 * time.Second)
+			if suspicions := c.find(began, "", "", "suspect"); len(suspicions) > 0 {
+				t.Errorf("all answered every dial: %v", suspicions)
+			}
+
+			at := c.now()
+			ip := ipOfNode(2)
+			c.setData(ip, port)
+			c.wait(time.Minute)
+			if took, missing := c.out(at, ip); len(missing) > 0 || took > within {
+				t.Errorf("port %v: out after %s, not for %v", port, took, missing)
+			}
+		})
+	}
+}

@@ -74,6 +74,7 @@ type Conns struct {
 	detours detours
 
 	standing standingConns // of probes
+	openings openings      // likewise
 
 	adopted  atomic.Pointer[time.Time] // when this node last took a seed's secret over
 	timedOut atomic.Pointer[unreached] // the last result of Unreached that had to wait
@@ -131,7 +132,7 @@ func (l *Conns) callDirectly(ctx context.Context, lane Lane, to topology.NodeID,
 	v, err := l.lanes[lane].Do(ctx, addr, command)
 	if err == nil {
 		l.answers.note(to, began)
-	} else if errors.Is(err, errs.ErrTimeout) && l.answers.onlySlow(to, began) {
+	} else if errors.Is(err, errs.ErrTimeout) && l.onlySlow(to, began) {
 		return v, err
 	}
 

@@ -33,12 +33,15 @@ func (l *Conns) patient() respclient.Options {
 	o := l.o.Conn
 	o.DialTimeout = laneWait
 	o.StallAfter = laneWait
+	o.Congested = l.Congested
 
 	return o
 }
 
 // answers remembers how direct calls were answered.
 type answers struct {
+	congestion congestion
+
 	mu        sync.Mutex
 	last      map[topology.NodeID]time.Time
 	slowest   time.Duration
@@ -47,6 +50,8 @@ type answers struct {
 
 // note takes the answer to a call that began at a time.
 func (a *answers) note(from topology.NodeID, began time.Time) {
+	a.congestion.note(from, began)
+
 	now := time.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -88,7 +93,7 @@ func (a *answers) patience() time.Duration {
 	return min(max(patienceFactor*a.slowest, minPatience), maxPatience)
 }
 
-// onlySlow tells whether slowness explains the timeout of a call that began at a time.
+// onlySlow is Conns.onlySlow in a cluster that is not congested.
 func (a *answers) onlySlow(to topology.NodeID, began time.Time) bool {
 	if time.Since(began) >= laneWait { // a firewall may pass old connections, and drop new ones
 		return false
@@ -137,7 +142,7 @@ func (l *Conns) goAround(ctx context.Context, lane Lane, to topology.NodeID, add
 		now := time.Now()
 		if l.answers.heardSince(to, since) {
 			since = now
-		} else if !l.answers.onlySlow(to, since) && l.middleFor(to) == "" {
+		} else if !l.onlySlow(to, since) && l.middleFor(to) == "" {
 			l.Report(ctx, to, errs.ErrTimeout)
 			l.divert(to, addr)
 		}

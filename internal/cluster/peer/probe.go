@@ -26,6 +26,16 @@ var pingData = resp.AppendCommandStrings(nil, "RC.PING", "DATA")
 
 // Probe implements membership.Prober.
 func (l *Conns) Probe(ctx context.Context, m topology.Member) error {
+	began := time.Now()
+	err := l.probe(ctx, m)
+	if err == nil {
+		l.answers.congestion.note(m.ID, began)
+	}
+
+	return err
+}
+
+func (l *Conns) probe(ctx context.Context, m topology.Member) error {
 	switch c, found := l.standing.take(m.ID); {
 	case !found:
 	case !c.proves(m, l.o.Secrets.Ring()):
@@ -37,12 +47,14 @@ func (l *Conns) Probe(ctx context.Context, m topology.Member) error {
 		}
 	}
 
-	c, err := l.dialProbe(ctx, m)
-	if err == nil {
-		_, err = l.ping(ctx, c)
-	}
+	return l.openings.share(ctx, m, time.Duration(l.o.View().Len())*openingEach, func(ctx context.Context) error {
+		c, err := l.dialProbe(ctx, m)
+		if err == nil {
+			_, err = l.ping(ctx, c)
+		}
 
-	return err
+		return err
+	})
 }
 
 // dialProbe opens a connection to this very incarnation of a member.

@@ -145,9 +145,13 @@ func (t *target) addCensus(w *writer) {
 	c.quiet = quiet
 	c.own = KeyCount{}
 
+	t.mu.Lock()
+	used := t.used
+	t.mu.Unlock()
+
 	p := t.s.plan.Load()
 	var firsts [slotBitmapBytes]byte
-	t.s.eng.EachSlotKeys(func(slot uint16, keys int64) {
+	t.s.eng.EachSlotKeys(used.All(), func(slot uint16, keys int64) {
 		p.each(slot, func(holder *target) {
 			if holder == t {
 				c.own.All += keys
@@ -169,11 +173,7 @@ func (t *target) addCensus(w *writer) {
 // countCopies answers a recordCount.
 func (v *Receiver) countCopies(p handoff.Peer, firsts []byte) *KeyCount {
 	count := new(KeyCount)
-	copies := v.run.Copies()
-	v.eng.EachSlotKeys(func(slot uint16, keys int64) {
-		if of, ok := copies.Of(slot); !ok || of != p {
-			return
-		}
+	v.eng.EachSlotKeys(v.run.Copies().SlotsOf(p), func(slot uint16, keys int64) {
 		count.All += keys
 		if len(firsts) == 0 || firsts[slot/8]&(1<<(slot%8)) != 0 {
 			count.First += keys

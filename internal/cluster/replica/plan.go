@@ -80,12 +80,12 @@ type wants struct {
 	handingOver bool        // it is about to take some of them over
 }
 
-// standing is how good the copies at a receiver are.
+// standing is how good the copies of a slot at a receiver are.
 type standing struct {
-	complete handoff.Set
-	sound    handoff.Set // that are complete but for recent changes
-	seconds  handoff.Set
-	ranked   bool // it has heard which those are
+	complete bool
+	sound    bool // complete but for recent changes
+	second   bool
+	ranked   bool // the receiver has heard which of its copies are the second ones
 }
 
 // planner makes the next plan.
@@ -95,7 +95,6 @@ type planner struct {
 	old, next *plan
 	numbers   map[handoff.Peer]uint16 // of the members in next
 	wants     map[*target]*wants
-	standings map[*target]*standing
 	passed    handoff.Set // slots that have gone to another member
 	interim   bool        // some slot has an interim holder
 	room      [topology.MaxReplicas]int
@@ -143,7 +142,6 @@ func (s *Streams) newPlanner(placement Placement) *planner {
 
 	p := &planner{Placement: placement, s: s, old: s.plan.Load(), next: s.draft}
 	p.wants = map[*target]*wants{}
-	p.standings = map[*target]*standing{}
 	p.numbers = map[handoff.Peer]uint16{}
 	for i, m := range placement.Members {
 		p.numbers[m.Peer] = uint16(i + 1)
@@ -234,7 +232,7 @@ func (p *planner) keepHolders(slot uint16, owner int) {
 		number := p.numbers[t.peer]
 		takesOver := int(number) == owner+1
 		if takesOver || (number != 0 && t.steady.Load()) {
-			w := p.assign(slot, place, number, p.standingOf(t).seconds.Has(slot))
+			w := p.assign(slot, place, number, t.standingOf(slot).second)
 			w.handingOver = w.handingOver || takesOver
 		}
 	}
@@ -252,10 +250,10 @@ func (p *planner) placeOwn(slot uint16) {
 		return
 	}
 
-	has := p.standingOf(first)
+	has := first.standingOf(slot)
 	origins := p.s.o.Origins
-	complete := has.complete.Has(slot) && (origins == nil || !origins.Importing(slot))
-	if complete && has.ranked && !has.seconds.Has(slot) {
+	complete := has.complete && (origins == nil || !origins.Importing(slot))
+	if complete && has.ranked && !has.second {
 		return
 	}
 
@@ -274,7 +272,7 @@ func (p *planner) placeOwn(slot uint16) {
 // bestCopies returns who has copies or a reserve of a slot that are worth keeping; zero: nobody.
 func (p *planner) bestCopies(slot uint16) handoff.Peer {
 	for _, place := range [...]int{interimPlace, 0, 1} {
-		if t := p.old.holder(slot, place); t != nil && p.numbers[t.peer] != 0 && p.standingOf(t).sound.Has(slot) {
+		if t := p.old.holder(slot, place); t != nil && p.numbers[t.peer] != 0 && t.standingOf(slot).sound {
 			return t.peer
 		}
 	}
@@ -294,18 +292,11 @@ func (p *planner) bestCopies(slot uint16) handoff.Peer {
 	return handoff.Peer{}
 }
 
-func (p *planner) standingOf(t *target) *standing {
-	if known := p.standings[t]; known != nil {
-		return known
-	}
-
+func (t *target) standingOf(slot uint16) standing {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	p.standings[t] = &t.standing
-	t.standing = standing{complete: t.complete(), sound: t.sound, seconds: t.seconds, ranked: t.queue.acked >= t.rankedAt}
-
-	return p.standings[t]
+	return standing{complete: t.complete(slot), sound: t.sound.Has(slot), second: t.seconds.Has(slot), ranked: t.queue.acked >= t.rankedAt}
 }
 
 // want says which slots the receiver is to have. Of the others, those in passed have gone to another owner.
@@ -313,7 +304,6 @@ func (t *target) want(w *wants, passed *handoff.Set) {
 	now := t.s.eng.Now()
 	steady := t.steady.Load()
 	t.handingOver.Store(w.handingOver)
-	defer t.kick.Notify()
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -349,4 +339,9 @@ func (t *target) want(w *wants, passed *handoff.Set) {
 	t.noteMissed()
 	t.seconds = w.seconds
 	t.interim = w.interim
+
+	// In a large cluster, most plans mean nothing to most receivers.
+	if w.handingOver || t.queue.waiting() > 0 || t.progress.began != 0 || !doubtful.Empty() {
+		t.kick.Notify()
+	}
 }

@@ -50,7 +50,7 @@ func (t *target) noteReset() {
 	}
 }
 
-// measureRefill brings the figures up to date. It looks at every slot, so it is not for every Batch.
+// measureRefill brings the figures up to date. It looks at each of its slots, so it is not for every Batch.
 func (t *target) measureRefill() {
 	t.mu.Lock()
 	p := t.progress
@@ -68,10 +68,8 @@ func (t *target) measureRefill() {
 
 	var r Refill
 	walk := &t.refill.all
-	t.s.eng.EachSlotKeys(func(slot uint16, keys int64) {
-		if p.slots.Has(slot) {
-			r.Keys += keys
-		}
+	t.s.eng.EachSlotKeys(p.slots.All(), func(slot uint16, keys int64) {
+		r.Keys += keys
 
 		switch {
 		case !open.Has(slot):

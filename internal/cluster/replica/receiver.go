@@ -226,7 +226,7 @@ func (v *Receiver) Figures() ReceiverFigures {
 	f := ReceiverFigures{Stored: v.stored.Load(), Refused: v.refused.Load(), Gaps: v.gaps.Load()}
 	f.Streams = len(*v.streams.Load())
 	c := v.run.Copies()
-	for slot := range uint16(handoff.MaxSlots) {
+	for slot := range c.Tagged {
 		if _, ok := c.Of(slot); ok {
 			f.Slots++
 		}

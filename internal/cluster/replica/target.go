@@ -42,8 +42,7 @@ type target struct {
 	sent             atomic.Uint64
 
 	// Room for the planner, which holds Streams.mu. A View brings many plans.
-	planned  wants
-	standing standing
+	planned wants
 
 	// Of the goroutine that sends. It holds sending unless it is idle: errand.go.
 	sending        sync.Mutex
@@ -136,8 +135,10 @@ func (t *target) state(slot uint16) slotCopy {
 // feeds tells whether the queued changes of a slot are sent. mu is held.
 func (t *target) feeds(slot uint16) bool { return t.slots[slot] >= copyFills || t.passing.Has(slot) }
 
-// complete returns the slots whose copies need nothing but the queue. mu is held.
-func (t *target) complete() handoff.Set { return t.full.Without(t.partial).Without(t.unsettled) }
+// complete tells whether the copies of a slot need nothing but the queue. mu is held.
+func (t *target) complete(slot uint16) bool {
+	return t.slots[slot] == copyFull && !t.partial.Has(slot) && !t.unsettled.Has(slot)
+}
 
 // push queues a change of a slot that the receiver has.
 func (t *target) push(c *change) {
@@ -219,10 +220,14 @@ func (t *target) figures() TargetFigures {
 	q := &t.queue
 	f := TargetFigures{Peer: t.peer, Addr: *t.addr.Load(), Sent: t.sent.Load(), Filled: t.filled, Keys: t.keys, Refill: t.progress.Refill}
 	f.LagKeys = q.end() - q.acked + t.overflow.changes
-	f.Full = t.complete().Without(t.interim).Len()
 	t.used.Each(func(slot uint16) {
-		if t.slots[slot] >= copyWaits && !t.interim.Has(slot) {
-			f.Slots++
+		if t.slots[slot] < copyWaits || t.interim.Has(slot) {
+			return
+		}
+
+		f.Slots++
+		if t.complete(slot) {
+			f.Full++
 		}
 	})
 

@@ -133,6 +133,11 @@ func (g *Group) Close() {
 	g.mu.Lock()
 	g.closed = true
 	g.mu.Unlock()
+
+	// All at once, or the survivors would busy themselves with each death.
+	for _, p := range g.List() {
+		_ = p.cmd.Process.Kill()
+	}
 	for _, p := range g.List() {
 		p.Kill()
 	}

@@ -37,6 +37,19 @@ func (s *Service) Nodes() []controlapi.Node {
 	return s.nodesOf(state, figuresTopic.AskAll(s.o.Members, state.View, nil))
 }
 
+// askedAtStart is the largest cluster in which a starting node asks all members for their figures.
+// In a larger one that starts together, the connections for that would cost more than the start.
+const askedAtStart = 8
+
+// NotesAtStart returns the notes on overcommitted machines in a small cluster. The status has them at any size.
+func (s *Service) NotesAtStart() []string {
+	if s.node.View().Len() > askedAtStart {
+		return nil
+	}
+
+	return controlapi.OvercommitNotes(s.Nodes())
+}
+
 // probedNodes is Nodes for which each member also tries its connections to the others. While one is
 // frozen, all the healthy ones need ProbeWait for that, which must not count against them.
 func (s *Service) probedNodes() []controlapi.Node {

@@ -32,6 +32,7 @@ type Subject struct {
 
 	taken, due int64
 	last       []byte
+	packer     history.Packer
 	pending    chan []byte // while a slow one is being taken
 }
 
@@ -39,11 +40,11 @@ type Subject struct {
 func (s *Service) take(sub *Subject) (data []byte) {
 	switch {
 	case !sub.Slow:
-		return history.Pack(sub.Take())
+		return sub.packer.Pack(sub.Take())
 	case sub.pending == nil:
 		done := make(chan []byte, 1)
 		sub.pending = done
-		s.calls.Go(func() { done <- history.Pack(sub.Take()) }) // ends with Take
+		s.calls.Go(func() { done <- sub.packer.Pack(sub.Take()) }) // ends with Take
 	case len(sub.pending) > 0:
 		data, sub.pending = <-sub.pending, nil
 	}

@@ -134,8 +134,8 @@ func TestAFloodOfEventsSparesTheRareOnes(t *testing.T) {
 
 func TestThinningKeepsWhatLastedAndWhatWasNotable(t *testing.T) {
 	var track Track
-	track.AddSnapshot(Snapshot{Kind: "pins", At: epoch - Day, Data: Pack("old")})
-	track.AddSnapshot(Snapshot{Kind: "pins", At: epoch - Hour, Data: Pack("lasting")})
+	track.AddSnapshot(Snapshot{Kind: "pins", At: epoch - Day, Data: new(Packer).Pack("old")})
+	track.AddSnapshot(Snapshot{Kind: "pins", At: epoch - Hour, Data: new(Packer).Pack("lasting")})
 	const incident = epoch + 18*Hour + 7*Minute
 	for at := int64(epoch); at < epoch+Day; at += Minute {
 		track.AddSnapshot(Snapshot{Kind: "big", At: at, Notable: at == incident, Data: make([]byte, 1000)})
@@ -212,4 +212,14 @@ func FuzzDecode(f *testing.F) {
 			t.Error("a track returns other rows than it was given")
 		}
 	})
+}
+
+func TestPackerFollowsItsValue(t *testing.T) {
+	var p Packer
+	for _, want := range []string{"a", "a", "b", "a"} {
+		var got string
+		if err := (Snapshot{Data: p.Pack(want)}).Unpack(&got); err != nil || got != want {
+			t.Errorf("%q came back as %q: %v", want, got, err)
+		}
+	}
 }

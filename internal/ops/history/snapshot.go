@@ -3,6 +3,7 @@ package history
 import (
 	"bytes"
 	"compress/lzw"
+	"crypto/sha256"
 	"encoding/json"
 	"io"
 	"math"
@@ -28,13 +29,30 @@ type Snapshot struct {
 	Data    []byte `json:"data"`              // never modified
 }
 
-// Pack encodes the value of a snapshot as JSON and LZW. Deflate would take a megabyte to do it.
-func Pack(value any) []byte {
+// Packer encodes the values of one kind of snapshot. Most are the same as the one before, and are not compressed again.
+// It is not safe for concurrent use.
+type Packer struct {
+	sum  [sha256.Size]byte
+	data []byte
+}
+
+// Pack encodes a value as JSON and LZW. Deflate would take a megabyte to do it.
+func (p *Packer) Pack(value any) []byte {
+	text, _ := json.Marshal(value) // Unpack reports what could not be encoded
+	sum := sha256.Sum256(text)
+	if sum == p.sum {
+		return p.data
+	}
+
 	var b bytes.Buffer
 	w := lzw.NewWriter(&b, lzw.LSB, 8)
-	_ = json.NewEncoder(w).Encode(value) // Unpack reports what could not be encoded
+	_, _ = w.Write(text)
 	_ = w.Close()
-	return bytes.Clone(b.Bytes())
+
+	p.sum = sum
+	p.data = bytes.Clone(b.Bytes())
+
+	return p.data
 }
 
 // Unpack decodes the value.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"iter"
 	"math/bits"
 	"runtime"
 	"sync/atomic"
@@ -241,13 +242,15 @@ func (s *stripes) reset() {
 	}
 }
 
-// EachSlotKeys calls fn for every slot that has entries, with their number. fn runs under a shard's lock.
-func (e *Engine) EachSlotKeys(fn func(slot uint16, keys int64)) {
-	for s := range e.eachShard {
-		for j := 0; j < len(s.slots) && s.keys > 0; j++ {
-			if keys := s.slots[j].keys; keys > 0 {
-				fn(s.slotNumber(j), keys)
-			}
+// EachSlotKeys calls fn for each of the slots that has entries, with their number.
+func (e *Engine) EachSlotKeys(slots iter.Seq[uint16], fn func(slot uint16, keys int64)) {
+	for slot := range slots {
+		s, st := e.hold(slot)
+		keys := st.keys
+		s.unlock()
+
+		if keys > 0 {
+			fn(slot, keys)
 		}
 	}
 }

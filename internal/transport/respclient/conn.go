@@ -211,7 +211,7 @@ func (c *Conn) sendAll(cls []*call, reqs [][]byte, size int, until, now time.Tim
 
 // breakAt gives the time at which a call without a reply breaks the connection.
 func (c *Conn) breakAt(until, now time.Time) time.Time {
-	at := now.Add(c.o.StallAfter)
+	at := now.Add(c.o.stretched(c.o.StallAfter))
 	if until.After(at) {
 		return until
 	}

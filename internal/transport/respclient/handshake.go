@@ -17,7 +17,7 @@ import (
 // dial connects, performs the handshake and starts the connection. o has its
 // defaults. onGone, if set, is called when the last goroutine ends.
 func dial(ctx context.Context, addr string, o *Options, calls *callPool, onGone func(*Conn)) (*Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, o.DialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, o.stretched(o.DialTimeout))
 	defer cancel()
 	nc, err := o.Dialer(ctx, addr)
 	if err != nil {

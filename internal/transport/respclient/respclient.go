@@ -73,6 +73,8 @@ type Options struct {
 	// StallAfter breaks the connection once its oldest unanswered request is
 	// older than this and past its own deadline: the peer hangs.
 	StallAfter time.Duration
+	// Congested, if set, tells whether slow answers are usual now. Both of those bounds are then longer.
+	Congested func() bool
 	// MaxInFlight bounds the requests without a reply on one connection, those
 	// that their callers abandoned included. A request above it is refused
 	// with ErrShed at once; nobody waits for room.
@@ -235,4 +237,15 @@ func endError(ctx context.Context, addr string, sent bool) *Error {
 	default:
 		return &Error{Addr: addr, Sent: sent, Err: err, kind: kindCanceled}
 	}
+}
+
+// congestedFactor is how many times longer a connection waits while Options.Congested says so.
+const congestedFactor = 4
+
+func (o *Options) stretched(bound time.Duration) time.Duration {
+	if o.Congested != nil && o.Congested() {
+		return congestedFactor * bound
+	}
+
+	return bound
 }

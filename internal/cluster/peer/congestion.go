@@ -1,0 +1,93 @@
+package peer
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/protocol/topology"
+)
+
+// When dozens of nodes are short of CPU, timeouts feed themselves: each one throws a handshake away, and brings a new
+// connection, a probe and a relay. So a node that gets slow answers from many members waits longer for all of them.
+// A cut or a dead zone does not count, because nothing is answered then.
+
+const (
+	// The cluster is congested while the last answers of congestedMembers took slowAnswer, and are younger than congestedFor.
+	congestedMembers = 4
+	slowAnswer       = 500 * time.Millisecond
+	congestedFor     = 10 * time.Second
+	// startingCrowd is how many members must start together for the same.
+	startingCrowd = 8
+	// congestedPatience is the silence, over all calls, after which a member then counts as cut off.
+	congestedPatience = 10 * time.Second
+)
+
+// congestion knows whose last answer was slow. The zero value knows of none.
+type congestion struct {
+	mu          sync.Mutex
+	slowAt      map[topology.NodeID]time.Time
+	silentSince map[topology.NodeID]time.Time // the start of the first call that is overdue
+}
+
+// note takes the answer to a call or a probe that began at a time.
+func (c *congestion) note(from topology.NodeID, began time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	delete(c.silentSince, from)
+	if time.Since(began) < slowAnswer {
+		delete(c.slowAt, from)
+		return
+	}
+
+	if c.slowAt == nil {
+		c.slowAt = map[topology.NodeID]time.Time{}
+	}
+	c.slowAt[from] = time.Now()
+}
+
+func (c *congestion) lasts() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	maps.DeleteFunc(c.slowAt, func(_ topology.NodeID, at time.Time) bool { return time.Since(at) >= congestedFor })
+
+	return len(c.slowAt) >= congestedMembers
+}
+
+// excuses takes an overdue call that began at a time, and tells whether its member has not been silent for too long.
+func (c *congestion) excuses(to topology.NodeID, began time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	// Those of members that have gone are never answered.
+	maps.DeleteFunc(c.silentSince, func(_ topology.NodeID, at time.Time) bool { return time.Since(at) > time.Minute })
+
+	if c.silentSince == nil {
+		c.silentSince = map[topology.NodeID]time.Time{}
+	}
+	if _, silent := c.silentSince[to]; !silent {
+		c.silentSince[to] = began
+	}
+
+	return time.Since(c.silentSince[to]) < congestedPatience
+}
+
+// Congested tells whether many members answer slowly, or are about to because a crowd is starting.
+func (l *Conns) Congested() bool {
+	v := l.o.View()
+	starting := 0
+	for i := range v.Len() {
+		if v.Member(i).State == topology.Joining {
+			starting++
+		}
+	}
+
+	return starting >= startingCrowd || l.answers.congestion.lasts()
+}
+
+// onlySlow tells whether slowness explains the timeout of a call that began at a time.
+func (l *Conns) onlySlow(to topology.NodeID, began time.Time) bool {
+	return (l.Congested() && l.answers.congestion.excuses(to, began)) || l.answers.onlySlow(to, began)
+}
