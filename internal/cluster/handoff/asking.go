@@ -4,6 +4,8 @@ import (
 	"context"
 	"math/rand/v2"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/lib/await"
 )
 
 // How the Runner sends an Ask and repeats it. The slower the answers, the less it asks.
@@ -23,14 +25,33 @@ const (
 	repeatSpacing = 10 * time.Millisecond
 	// slowRepeatMax bounds what slow answers and many members add.
 	slowRepeatMax = 2 * time.Second
+
+	// A step that has held requests for noticedHold is followed by restFactor times as much rest, up to maxRest.
+	noticedHold = 20 * time.Millisecond
+	restFactor  = 2
+	maxRest     = 500 * time.Millisecond
 )
 
 // start runs under mu; each goroutine ends when its Ask is agreed to or void.
 func (r *Runner) start(asks []Ask) {
 	for _, a := range asks {
 		ctx := r.askCtx
-		r.wg.Go(func() { r.askLoop(ctx, a) })
+		rest := time.Until(r.restsUntil)
+		r.wg.Go(func() {
+			if rest <= 0 || await.Sleep(ctx, rest) {
+				r.askLoop(ctx, a)
+			}
+		})
 	}
+}
+
+// restAfterStep delays the next step. Requests for the slots of a step wait, and soon take up all connections of
+// a client's pool. Without a rest the client's backlog would grow from step to step, until its requests fail. mu is held.
+func (r *Runner) restAfterStep() {
+	if held := time.Since(r.holdingSince); !r.holdingSince.IsZero() && held >= noticedHold {
+		r.restsUntil = time.Now().Add(min(restFactor*held, maxRest))
+	}
+	r.holdingSince = time.Time{}
 }
 
 func (r *Runner) askLoop(ctx context.Context, a Ask) {
@@ -113,8 +134,13 @@ func (r *Runner) answered(a Ask, answer Answer, sent time.Time) (asked int, agai
 	r.expireAgreements()
 	answer.took = time.Since(sent)
 	before, _ := r.b.Current(a)
-	r.start(r.b.Answered(a, answer))
-	r.stepping.Store(!r.b.later.Empty())
+	steps := r.b.steps
+	asks := r.b.Answered(a, answer)
+	if r.b.steps != steps {
+		r.restAfterStep()
+	}
+	r.start(asks)
+	r.stepping.Store(r.b.step != 0)
 	r.taking = r.taking && !r.b.gained.Empty()
 
 	next, pending := r.b.Current(a)

@@ -179,3 +179,44 @@ func TestShrinkingVoidedTheAnswerOfAnotherGiver(t *testing.T) {
 		t.Errorf("then come the Asks %+v", next)
 	}
 }
+
+func TestStepsHeldRequestsWithoutABreak(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, 3)
+		defer g.close()
+
+		const slots = 4 * stepSlots
+		const hold = 100 * time.Millisecond
+		steps := make(chan time.Time, slots)
+		send := g.sender(1)
+		g.runners[1].o.Send = func(ctx context.Context, a Ask) (Answer, error) {
+			if a.To != nodeID(0) || !a.Last {
+				return send(ctx, a)
+			}
+			if SetOf(a.Ranges).Len() == slots { // its timeout begins the steps
+				<-ctx.Done()
+				return Answer{}, ctx.Err()
+			}
+
+			steps <- time.Now()
+			await.Sleep(ctx, hold)
+
+			return send(ctx, a)
+		}
+		g.moveToSecond(slots)
+		pass(time.Minute)
+		want(t, g, slots-1, 1)
+
+		rests := 0
+		for last := <-steps; len(steps) > 0; {
+			next := <-steps
+			if next.Sub(last) >= (1+restFactor)*hold {
+				rests++
+			}
+			last = next
+		}
+		if rests != 3 {
+			t.Errorf("%d rests between four steps", rests)
+		}
+	})
+}

@@ -110,6 +110,7 @@ type Barrier struct {
 	loans      loans
 	fileStep   int // see stepOfFile
 	step       int // how many of the gained slots of cur are taken at a time; 0: all
+	steps      int // that have been followed by another
 
 	shrinking    bool             // see planShrinking
 	lostStandIns []reconcile.Term // see noteLostStandIns

@@ -171,7 +171,8 @@ func (c *Copies) change(slot uint16, tag uint32, fn func()) {
 	fn()
 	c.tags[slot].Store(tag)
 
-	if bit := uint64(1) << (slot % 64); tag == 0 {
+	bit := uint64(1) << (slot % 64)
+	if tag == 0 {
 		c.tagged[slot/64].And(^bit)
 	} else {
 		c.tagged[slot/64].Or(bit)

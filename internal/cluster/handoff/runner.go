@@ -70,6 +70,9 @@ type Runner struct {
 	quiet  int             // callers of Quiesce that have not resumed
 	taking bool            // a last Ask has left for slots that are not open yet
 
+	holdingSince time.Time // when the givers were first asked to give the present step up
+	restsUntil   time.Time // see restAfterStep
+
 	stepping   atomic.Bool         // see Stepping
 	agreements map[uint64]datedAsk // by ID; see renewAgreements
 
@@ -117,13 +120,14 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 		clear(r.flying)
 		clear(r.agreements)
 		r.taking = false
+		r.restsUntil = time.Time{}
 		r.rec.Found(t.addrs())
 		r.rec.Members(t.owners())
 	}
 	r.rec.Suspect(suspects || t.anyLeaves())
 	r.b.seeking, r.b.holders.suspects = r.rec.Seeking(), suspects
 	asks := r.b.Adopt(t)
-	r.stepping.Store(!r.b.later.Empty())
+	r.stepping.Store(r.b.step != 0)
 	then()
 	r.changed.Notify()
 	r.start(asks)
@@ -186,6 +190,9 @@ func (r *Runner) depart(ctx context.Context, a Ask, awaited bool) bool {
 	if awaited && a.ID != 0 {
 		r.flying[a.ID] = true
 	}
+	if a.Last && a.ID != 0 && (!r.taking || r.holdingSince.IsZero()) {
+		r.holdingSince = time.Now()
+	}
 	r.taking = r.taking || a.Last && a.ID != 0 && !r.b.gained.Empty()
 	return true
 }
@@ -213,6 +220,7 @@ func (r *Runner) Recheck(stood time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.closed {
+		r.restsUntil = time.Time{}
 		r.start(r.b.Recheck(stood))
 		r.changed.Notify()
 	}
@@ -272,7 +280,7 @@ func (r *Runner) Retire() {
 // Changed returns a channel that is closed at the next change of serving bits or targets.
 func (r *Runner) Changed() <-chan struct{} { return r.changed.Changed() }
 
-// Stepping tells whether slots wait for a later step. It takes no lock.
+// Stepping tells whether slots are being taken in steps. It takes no lock.
 func (r *Runner) Stepping() bool { return r.stepping.Load() }
 
 // Progress returns how many slots wait to be opened here and how many are still

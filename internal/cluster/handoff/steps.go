@@ -129,6 +129,8 @@ func (b *Barrier) nextStep() []Ask {
 		return nil
 	}
 
+	b.steps++
+
 	return b.askAnew()
 }
 
