@@ -14,3 +14,11 @@ func TestJudge(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedClientFailsTheRun(t *testing.T) {
+	for failed := range 2 {
+		if err := (result{Failed: failed}).clientFailure(); (err != nil) != (failed > 0) {
+			t.Errorf("%d failed clients: %v", failed, err)
+		}
+	}
+}

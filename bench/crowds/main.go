@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/bench/internal/servers"
+	"github.com/ringcache/ringcache/internal/lab/fleet"
 )
 
 const (
@@ -58,7 +59,7 @@ func run(args []string, stdout, stderr io.Writer) error {
 		return err
 	}
 	defer os.RemoveAll(o.certDir)
-	if err := servers.WriteCertificate(o.certDir); err != nil {
+	if err := fleet.WriteCertificate(o.certDir); err != nil {
 		return err
 	}
 
@@ -77,8 +78,8 @@ func run(args []string, stdout, stderr io.Writer) error {
 		if miss := judge(results, o.memoryMiB); miss != nil {
 			misses = append(misses, miss)
 		}
-		if own := results[0]; own.Failed > 0 {
-			failures = append(failures, fmt.Errorf("%s: %d clients failed, the first with: %s", c.name, own.Failed, own.Failure))
+		if err := results[0].clientFailure(); err != nil {
+			failures = append(failures, fmt.Errorf("%s: %w", c.name, err))
 		}
 	}
 	if len(all)+len(failures) == 0 {
@@ -90,6 +91,15 @@ func run(args []string, stdout, stderr io.Writer) error {
 		fmt.Fprintln(stderr, "missed limit:", miss)
 	}
 	return errors.Join(err, errors.Join(failures...))
+}
+
+// clientFailure is an error of the run, unlike a missed limit: a healthy client must not be dropped.
+func (r result) clientFailure() error {
+	if r.Failed == 0 {
+		return nil
+	}
+
+	return fmt.Errorf("%d clients failed, the first with: %s", r.Failed, r.Failure)
 }
 
 func parseFlags(out *report.Output, args []string, stderr io.Writer) (options, error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/bench/internal/servers"
+	"github.com/ringcache/ringcache/internal/lab/fleet"
 )
 
 // result compares A with one other server. Without load, CPU is in per cent of a core.
@@ -49,7 +50,7 @@ func (o *options) measureOnSameServers(progress io.Writer, loads []load) (all []
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	if err := servers.WriteCertificate(dir); err != nil {
+	if err := fleet.WriteCertificate(dir); err != nil {
 		return nil, err
 	}
 	var sides []*side

@@ -25,6 +25,7 @@ var (
 	cpuEach    = figure{"CPU a request, µs", 0, (*period).microsEach}
 	peerBytes  = figure{"MiB between nodes", 1, func(p *period) float64 { return float64(p.PeerBytes) / (1 << 20) }}
 	resident   = figure{"resident MiB", 0, func(p *period) float64 { return float64(p.Resident >> 20) }}
+	verdicts   = figure{"verdicts of death", 0, func(p *period) float64 { return float64(p.Deaths) }}
 	p99        = figure{"p99, ms", 0, func(p *period) float64 { return 1000 * p.P99.Seconds() }}
 )
 
@@ -34,13 +35,15 @@ var eventFigures = []figure{
 	keysKept, keyCount, cpuEach, peerBytes, resident,
 }
 
-var scaleFigures = []figure{took, failed, loginsLost, locksLost, stale, keysKept, cpuEach, peerBytes}
+var scaleFigures = []figure{took, verdicts, failed, p99, loginsLost, locksLost, stale, keysKept, cpuEach, peerBytes}
+
+var costFigures = []figure{cpuEach, peerBytes, failed, p99}
 
 var overloadFigures = []figure{
-	{"commands answered before the join, %", 0, func(p *period) float64 { return 100 * p.Overload.before() / p.Overload.Offered }},
+	{"commands answered in the first 15 s, %", 0, func(p *period) float64 { return 100 * p.Overload.before() / p.Overload.Offered }},
 	{"then, worst 5 s over that", 2, func(p *period) float64 { return p.Overload.worst() / p.Overload.before() }},
-	{"a minute later, over that", 2, func(p *period) float64 { return p.Overload.last() / p.Overload.before() }},
-	{"verdicts of death", 0, func(p *period) float64 { return float64(p.Overload.Deaths) }},
+	{"last 15 s, over that", 2, func(p *period) float64 { return p.Overload.last() / p.Overload.before() }},
+	verdicts,
 	{"seconds until settled after the flood", 0, func(p *period) float64 { return p.Overload.Recovery }},
 	failed, loginsLost, locksLost, stale,
 }

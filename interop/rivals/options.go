@@ -117,7 +117,7 @@ func (s *setting) clusterFlags(flags *flag.FlagSet) {
 	flags.StringVar(&s.RingFlags, "ring-flags", "", "further flags of each node, such as '--replica-memory 50%'")
 	flags.StringVar(&s.ValkeyFlags, "valkey-flags", "", "further flags of each server, such as '--maxmemory-samples 10'")
 	flags.StringVar(&s.ValkeyPolicy, "valkey-policy", "allkeys-lfu", "Valkey's maxmemory-policy")
-	flags.StringVar(&s.TLS, "tls", "", "PEM file with a self-signed certificate and its key; the run then ends after the start")
+	flags.BoolVar(&s.TLS, "tls", false, "use TLS; the run then ends after the start")
 	flags.Float64Var(&s.ValkeyFactor, "valkey-factor", 1, "Valkey gets so many times the memory")
 
 	flags.StringVar(&s.Events, "events", "", "none, or a list in order, of "+eventNames())

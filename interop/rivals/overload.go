@@ -20,7 +20,6 @@ type overloaded struct {
 	Capacity float64   `json:"capacity"`
 	Offered  float64   `json:"offered"`
 	Answered []float64 `json:"answered_by_window"`
-	Deaths   int       `json:"verdicts_of_death"`
 	Recovery float64   `json:"seconds_until_healthy"`
 }
 
@@ -32,7 +31,6 @@ func (o *overloaded) last() float64 { return mean(o.Answered[len(o.Answered)-win
 
 // overload offers twice what the first product of the comparison can serve, and makes a change meanwhile.
 func (r *run) overload(ctx context.Context, change func(context.Context) error) error {
-	deaths := r.cluster.Deaths()
 	f, stop := r.startFlood(ctx)
 	defer stop()
 
@@ -61,7 +59,6 @@ func (r *run) overload(ctx context.Context, change func(context.Context) error) 
 	}
 
 	o.Recovery = time.Since(ended).Seconds()
-	o.Deaths = r.cluster.Deaths() - deaths
 	r.period.Overload = o
 
 	return err
@@ -92,7 +89,7 @@ func (results comparison) overloads(w io.Writer) {
 
 			before := o.before()
 			fmt.Fprintf(w, "%s| %s | %s | %s | %s | %s | %s | %s | %d | %.1f |\n", head, p.Name, labels[r.Product], grouped(o.Capacity),
-				grouped(o.Offered), percent(int(before), int(o.Offered)), ratio(o.worst(), before), ratio(o.last(), before), o.Deaths, o.Recovery)
+				grouped(o.Offered), percent(int(before), int(o.Offered)), ratio(o.worst(), before), ratio(o.last(), before), p.Deaths, o.Recovery)
 			head = ""
 		}
 	}

@@ -40,6 +40,7 @@ type period struct {
 	Kept        int             `json:"kept_rows"`
 	KeysBefore  int             `json:"keys_before"`
 	Keys        int             `json:"keys"`
+	Deaths      int             `json:"verdicts_of_death,omitempty"`
 	Overload    *overloaded     `json:"overload,omitempty"`
 
 	cost

@@ -72,7 +72,7 @@ func starve(t *testing.T, binary string) {
 	must(t, err)
 
 	p := results[0].Periods[1]
-	if p.Overload.Deaths > 0 || mean(p.Overload.Answered) == 0 {
+	if p.Deaths > 0 || mean(p.Overload.Answered) == 0 {
 		t.Errorf("want answers and no verdict of death, got %+v", p.Overload)
 	}
 	if p.Sampled == 0 || p.Kept != p.Sampled || p.Counts[lostLogins]+p.Counts[lostLocks]+p.Counts[staleValues] > 0 {

@@ -63,7 +63,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 	defer r.cluster.Close()
 
 	r.noteStart()
-	if r.TLS != "" { // the application has no TLS
+	if r.TLS { // the application has no TLS
 		return nil
 	}
 
@@ -203,7 +203,9 @@ func (r *run) measure(work func() error) error {
 		return err
 	}
 
+	deaths := r.cluster.Deaths()
 	workErr := work()
+	r.period.Deaths = r.cluster.Deaths() - deaths
 	spent, err := r.meter.take()
 	r.period.cost = spent
 	r.period.Seconds = time.Since(r.app.tally.began).Seconds()

@@ -48,7 +48,7 @@ type setting struct {
 	RingFlags    string  `json:"ring_flags"`
 	ValkeyFlags  string  `json:"valkey_flags"`
 	ValkeyPolicy string  `json:"valkey_policy"`
-	TLS          string  `json:"tls,omitempty"`
+	TLS          bool    `json:"tls,omitempty"`
 	ValkeyFactor float64 `json:"valkey_factor"`
 
 	Idle    time.Duration `json:"idle_ns,omitempty"`
@@ -137,7 +137,7 @@ func (s setting) String() string {
 	if s.Millicores > 0 {
 		item("CPU limit: %d millicores a machine", s.Millicores)
 	}
-	if s.TLS != "" {
+	if s.TLS {
 		item("With TLS; only the start is measured")
 	}
 	if s.Records != "" {

@@ -25,7 +25,8 @@ const (
 	// The sizes are fixed, so that the median of several seeds means something.
 	fullCluster = "-row-size 500 -zipf 0.9 -rate 4000 -writes 10 -fits 80 -rewarm -peace 8s -watch 5s -least 10s -away 12s "
 	flooded     = "-events overload-join -settle 15s -rows 60000 -row-size 100 -rate 50 -logins 500 -locks 100 -warm 0 -peace 0s -watch 1s "
-	lightLoad   = "-short -memory 64 -rows 50000 -row-size 100 -rate 1000 -idle 5s -peace 8s "
+	lightLoad   = "-short -settle 3m -memory 64 -rows 50000 -row-size 100 -rate 1000 -idle 5s -peace 8s "
+	plainLoad   = "-short -memory 64 -row-size 100 -zipf 0.9 -popularity steady -rate 8000 -peace 0s -watch 10s -warm 0 -events half-writes,mostly-reads "
 	noReplicas  = "-replicas 0 -events in-place,rolling,drain,join,kill"
 )
 
@@ -63,9 +64,13 @@ var studies = []study{
 	},
 	{"real-size", fullCluster + "-memory 1228 -rewarm=false -warm 3000000 -events in-place,rolling,freeze,drain,join", []contender{ringDefault, valkeyTuned}, eventFigures},
 	{"bad-moments", fullCluster + "-fits 1000 -rewarm=false -warm 0 -peace 0s -away 3s -events bulk-kill,stall-kill,freeze-kill,join-kill", bothProducts, eventFigures},
+	{"cost-full", plainLoad + "-fits 75", bothProducts, costFigures},
+	{"cost-room", plainLoad + "-fits 400", bothProducts, costFigures},
 	{"overload-250", flooded + "-millicores 250", bothProducts, overloadFigures},
 	{"overload-100", flooded + "-millicores 100", bothProducts, overloadFigures},
 	{"overload-25", flooded + "-millicores 25", bothProducts, overloadFigures},
 	{"nodes-3", lightLoad + "-events none", bothProducts, scaleFigures},
 	{"nodes-48", lightLoad + "-machines 48 -events kill,join", bothProducts, scaleFigures},
+	{"nodes-48-tls", lightLoad + "-machines 48 -tls -events none", bothProducts, nil},
+	{"nodes-48-rolling", lightLoad + "-machines 48 -rate 200 -idle 0s -peace 0s -events rolling", []contender{ringDefault}, scaleFigures},
 }

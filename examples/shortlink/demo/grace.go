@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lab/proc"
-	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
 const (
@@ -33,19 +31,14 @@ func (d *demo) stopDatabase(ctx context.Context) (result, error) {
 	}
 
 	prefix := fmt.Sprintf("article:{%d}", rand.Uint32())
-	owner, err := d.cluster.owner(ctx, prefix)
-	if err != nil {
-		return result{}, err
-	}
-
-	redis, err := respclient.Dial(ctx, owner, respclient.Options{})
+	redis, err := d.cluster.dialOwner(ctx, prefix)
 	if err != nil {
 		return result{}, err
 	}
 	defer redis.Close()
 
 	read := func(ctx context.Context, article, _ int) error {
-		return d.readArticle(ctx, redis, fmt.Sprint(prefix, article))
+		return d.readAside(ctx, redis, fmt.Sprint(prefix, article), articleTTL)
 	}
 	if r := burst(ctx, articles, 1, read); r.unanswered() > 0 {
 		return result{}, fmt.Errorf("%d pages could not be cached; try again", r.unanswered())
@@ -60,22 +53,4 @@ func (d *demo) stopDatabase(ctx context.Context) (result, error) {
 	return burst(ctx, 1, articles, func(ctx context.Context, _, round int) error {
 		return cmp.Or(read(ctx, round, 0), proc.Pause(ctx, 50*time.Millisecond))
 	}), nil
-}
-
-func (d *demo) readArticle(ctx context.Context, redis *respclient.Conn, key string) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-
-	page, err := redis.Do(ctx, resp.AppendCommandStrings(nil, "GET", key))
-	if err != nil || !page.IsNull() {
-		return cmp.Or(err, page.Err())
-	}
-
-	row, err := d.db.Link(ctx, "0")
-	if err != nil {
-		return err
-	}
-
-	reply, err := redis.Do(ctx, resp.AppendCommandStrings(nil, "SET", key, row, "PX", fmt.Sprint(articleTTL.Milliseconds())))
-	return cmp.Or(err, reply.Err())
 }

@@ -24,33 +24,43 @@ func (d *demo) plain(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	key := fmt.Sprint("page:", rand.Uint32())
-	owner, err := d.cluster.owner(ctx, key)
-	if err != nil {
-		return result{}, err
-	}
 	// All readers share one connection, as with ioredis or Lettuce.
-	redis, err := respclient.Dial(ctx, owner, respclient.Options{})
+	redis, err := d.cluster.dialOwner(ctx, key)
 	if err != nil {
 		return result{}, err
 	}
 	defer redis.Close()
-	send := func(ctx context.Context, words ...string) (resp.Value, error) {
-		reply, err := redis.Do(ctx, resp.AppendCommandStrings(nil, words...))
-		return reply, cmp.Or(err, reply.Err())
-	}
 	return burst(ctx, 200, 1, func(ctx context.Context, _, _ int) error {
-		ctx, cancel := context.WithTimeout(ctx, time.Minute)
-		defer cancel()
-		page, err := send(ctx, "GET", key)
-		if err != nil || !page.IsNull() {
-			return err
-		}
-		row, err := d.db.Link(ctx, "0")
-		if err == nil {
-			_, err = send(ctx, "SET", key, row, "EX", "600")
-		}
-		return err
+		return d.readAside(ctx, redis, key, 10*time.Minute)
 	}), nil
+}
+
+func (c *cluster) dialOwner(ctx context.Context, key string) (*respclient.Conn, error) {
+	owner, err := c.owner(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+
+	return respclient.Dial(ctx, owner, respclient.Options{})
+}
+
+// readAside reads a page, and after a miss loads and stores it.
+func (d *demo) readAside(ctx context.Context, redis *respclient.Conn, key string, ttl time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+
+	page, err := redis.Do(ctx, resp.AppendCommandStrings(nil, "GET", key))
+	if err != nil || !page.IsNull() {
+		return cmp.Or(err, page.Err())
+	}
+
+	row, err := d.db.Link(ctx, "0")
+	if err != nil {
+		return err
+	}
+
+	reply, err := redis.Do(ctx, resp.AppendCommandStrings(nil, "SET", key, row, "PX", fmt.Sprint(ttl.Milliseconds())))
+	return cmp.Or(err, reply.Err())
 }
 
 // protect sets or removes a rule. It tells each node, so that none hears of it late.

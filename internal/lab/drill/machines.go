@@ -21,8 +21,8 @@ type Layout struct {
 	Flags    []string // further flags of each server
 	Machines int
 	Replicas int
-	Memory   int64  // bytes on each machine, for entries and their copies
-	TLS      string // a PEM file with a self-signed certificate and its key; "": none
+	Memory   int64 // bytes on each machine, for entries and their copies
+	TLS      bool  // with a self-signed certificate
 
 	// Patience bounds each wait for ring-cache to settle. The next step is then taken all the same, and
 	// Impatient is told why. Without them a wait fails after MoveLimit.
@@ -36,12 +36,13 @@ type Layout struct {
 type Machines struct {
 	Operator
 
-	layout  Layout
-	host    string
-	set     *nodeSet
-	restart func(context.Context, *node) error
-	placed  [][]node // by machine, whether they run or not
-	members []int    // the machines that have not been drained
+	layout    Layout
+	host      string
+	cert, key string // files; "" without TLS
+	set       *nodeSet
+	restart   func(context.Context, *node) error
+	placed    [][]node // by machine, whether they run or not
+	members   []int    // the machines that have not been drained
 }
 
 // startMachines places perMachine nodes on each machine, and has form make a cluster of them.
@@ -71,15 +72,18 @@ func startMachines(l Layout, perMachine int, form func(*Machines) error) (*Machi
 	return m, nil
 }
 
-func (m *Machines) useTLS() (err error) {
-	if m.layout.TLS == "" {
+func (m *Machines) useTLS() error {
+	if !m.layout.TLS {
 		return nil
 	}
-	if m.layout.TLS, err = filepath.Abs(m.layout.TLS); err != nil { // each server runs in a directory of its own
+	if err := fleet.WriteCertificate(m.set.root); err != nil {
 		return err
 	}
 
-	return m.set.ask.UseTLS(m.layout.TLS)
+	m.cert = filepath.Join(m.set.root, "cert.pem")
+	m.key = filepath.Join(m.set.root, "key.pem")
+
+	return m.set.ask.UseTLS(m.cert, m.key)
 }
 
 // StartRing starts one node of ring-cache on each machine, all at once, and waits until they have settled.

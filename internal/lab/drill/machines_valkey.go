@@ -60,9 +60,9 @@ func (m *Machines) startValkeyServer(ctx context.Context, n *node) error {
 		"--repl-diskless-load", "swapdb",
 		"--cluster-replica-validity-factor", "0", // a cache prefers any replica to none
 	}, l.Flags...)
-	if l.TLS != "" {
+	if l.TLS {
 		n.flags = append(n.flags, "--port", "0", "--tls-port", port, "--tls-cluster", "yes", "--tls-replication", "yes",
-			"--tls-cert-file", l.TLS, "--tls-key-file", l.TLS, "--tls-ca-cert-file", l.TLS)
+			"--tls-cert-file", m.cert, "--tls-key-file", m.key, "--tls-ca-cert-file", m.cert)
 	}
 	if err := m.restart(ctx, n); err != nil {
 		return err

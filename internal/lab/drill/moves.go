@@ -89,8 +89,8 @@ type ringOperator struct {
 func (o ringOperator) configure(machine int) node {
 	n := &o.m.placed[machine][0]
 	n.flags = append([]string{"--zone", fmt.Sprint("zone-", machine%Zones), "--source-addr", o.m.host}, o.m.layout.Flags...)
-	if pem := o.m.layout.TLS; pem != "" {
-		n.flags = append(n.flags, "--tls-cert", pem, "--tls-key", pem, "--tls-ca", pem)
+	if o.m.layout.TLS {
+		n.flags = append(n.flags, "--tls-cert", o.m.cert, "--tls-key", o.m.key, "--tls-ca", o.m.cert)
 	}
 
 	return *n

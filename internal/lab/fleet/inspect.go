@@ -25,9 +25,9 @@ func NewInspector(timeout time.Duration) (*Inspector, error) {
 	return &Inspector{router}, err
 }
 
-// UseTLS has questions asked over TLS, with a PEM file of a self-signed certificate and its key. It must precede the first.
-func (in *Inspector) UseTLS(file string) error {
-	store, err := certs.Load(certs.Files{Cert: file, Key: file, CA: file}, time.Now, slog.New(slog.DiscardHandler))
+// UseTLS makes later questions use a self-signed certificate, which the nodes must show too.
+func (in *Inspector) UseTLS(cert, key string) error {
+	store, err := certs.Load(certs.Files{Cert: cert, Key: key, CA: cert}, time.Now, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
 	}

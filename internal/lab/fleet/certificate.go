@@ -1,4 +1,4 @@
-package servers
+package fleet
 
 import (
 	"crypto/ecdsa"
@@ -19,6 +19,7 @@ func WriteCertificate(dir string) error {
 		return err
 	}
 	form := &x509.Certificate{DNSNames: []string{"localhost"}, NotBefore: time.Now(), NotAfter: time.Now().AddDate(1, 0, 0)}
+	form.Subject.CommonName = "localhost" // OpenSSL finds an authority by its name
 	cert, certErr := x509.CreateCertificate(rand.Reader, form, form, &key.PublicKey, key)
 	secret, keyErr := x509.MarshalECPrivateKey(key)
 	write := func(name, kind string, der []byte) error {
