@@ -22,7 +22,9 @@ const (
 	// planSpacingEach is the least time between two plans for each member beyond fewMembers, up to planSpacingMax.
 	// In a large cluster a View brings a change for each member, and each plan looks at them all.
 	planSpacingEach = 5 * time.Millisecond
-	planSpacingMax  = 500 * time.Millisecond
+	planSpacingMax  = time.Second
+	// planRestFactor is that time over what the last plan took. Plans would take a fifth of a starved node's CPU.
+	planRestFactor = 8
 	// interimEvery is how often the places are looked at while copies are on their way to other holders.
 	interimEvery = 100 * time.Millisecond
 	// unfedAfter is after how many ms of silence an owner is taken to have given its stream up.
@@ -45,6 +47,7 @@ func (c *copies) copyLoop() {
 		}
 
 		fed := c.displaceCopies(p)
+		began := time.Now()
 		again := c.planCopies(p)
 		planned := time.Now()
 		if again {
@@ -53,8 +56,8 @@ func (c *copies) copyLoop() {
 			c.awaitChange(p, changed, fed)
 		}
 
-		spacing := min(time.Duration(p.view.Len()-fewMembers)*planSpacingEach, planSpacingMax)
-		if !await.Sleep(c.n.ctx, max(copyGather, spacing-time.Since(planned))) {
+		spacing := max(time.Duration(p.view.Len()-fewMembers)*planSpacingEach, planRestFactor*planned.Sub(began))
+		if !await.Sleep(c.n.ctx, max(copyGather, min(spacing, planSpacingMax)-time.Since(planned))) {
 			return
 		}
 	}

@@ -84,6 +84,7 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 	b.mergeReported()
 	b.rechecking, b.suspended = true, false
 	b.starved = b.now().Sub(b.rechecked) >= slowRecheck && !b.awaitsFiles()
+	b.longAway = stood >= longStandstill && !b.awaitsFiles()
 	return b.askEverybody()
 }
 
@@ -93,7 +94,7 @@ func (b *Barrier) suspend() []Ask {
 	b.counts.Suspensions++
 	b.parkAll()
 	if b.starved {
-		b.step = stepSlots
+		b.step = starvedStepSlots
 	}
 	return b.askEverybody()
 }

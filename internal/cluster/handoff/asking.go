@@ -29,7 +29,7 @@ const (
 	// A step that has held requests for noticedHold is followed by restFactor times as much rest, up to maxRest.
 	noticedHold = 20 * time.Millisecond
 	restFactor  = 2
-	maxRest     = 500 * time.Millisecond
+	maxRest     = 3 * time.Second
 )
 
 // start runs under mu; each goroutine ends when its Ask is agreed to or void.
@@ -51,7 +51,6 @@ func (r *Runner) restAfterStep() {
 	if held := time.Since(r.holdingSince); !r.holdingSince.IsZero() && held >= noticedHold {
 		r.restsUntil = time.Now().Add(min(restFactor*held, maxRest))
 	}
-	r.holdingSince = time.Time{}
 }
 
 func (r *Runner) askLoop(ctx context.Context, a Ask) {
@@ -133,11 +132,17 @@ func (r *Runner) answered(a Ask, answer Answer, sent time.Time) (asked int, agai
 	// Only an answer opens slots, so no agreement is used beyond its life, however late timers are.
 	r.expireAgreements()
 	answer.took = time.Since(sent)
+	if !r.holdingSince.IsZero() {
+		answer.held = time.Since(r.holdingSince)
+	}
 	before, _ := r.b.Current(a)
 	steps := r.b.steps
 	asks := r.b.Answered(a, answer)
 	if r.b.steps != steps {
 		r.restAfterStep()
+	}
+	if len(asks) > 0 {
+		r.holdingSince = time.Time{}
 	}
 	r.start(asks)
 	r.stepping.Store(r.b.step != 0)

@@ -188,29 +188,28 @@ func TestStepsHeldRequestsWithoutABreak(t *testing.T) {
 		const slots = 4 * stepSlots
 		const hold = 100 * time.Millisecond
 		steps := make(chan time.Time, slots)
-		send := g.sender(1)
-		g.runners[1].o.Send = func(ctx context.Context, a Ask) (Answer, error) {
-			if a.To != nodeID(0) || !a.Last {
-				return send(ctx, a)
+		g.delayAnswers(1, func(a Ask) time.Duration {
+			if a.Last && SetOf(a.Ranges).Len() < slots {
+				steps <- time.Now()
 			}
-			if SetOf(a.Ranges).Len() == slots { // its timeout begins the steps
-				<-ctx.Done()
-				return Answer{}, ctx.Err()
-			}
+			return hold
+		})
 
-			steps <- time.Now()
-			await.Sleep(ctx, hold)
-
-			return send(ctx, a)
-		}
-		g.moveToSecond(slots)
+		// Node 1 wakes up, and hears from a slow node 0 that it serves all slots.
+		g.adopt(0, targets([]int{0}, make([]int, slots)))
+		g.adopt(1, targets([]int{1}, slices.Repeat([]int{1}, slots)))
+		both := targets([]int{0, 1}, slices.Repeat([]int{1}, slots))
+		g.adopt(1, both)
+		g.runners[1].Recheck(0)
+		pass(time.Second)
+		g.adopt(0, both)
 		pass(time.Minute)
 		want(t, g, slots-1, 1)
 
 		rests := 0
 		for last := <-steps; len(steps) > 0; {
 			next := <-steps
-			if next.Sub(last) >= (1+restFactor)*hold {
+			if next.Sub(last) >= (2+restFactor)*hold {
 				rests++
 			}
 			last = next

@@ -99,7 +99,8 @@ type Barrier struct {
 	rechecking bool      // from Recheck until every member has agreed
 	rechecked  time.Time // when the latest Recheck began
 	suspended  bool      // a member has objected since
-	starved    bool      // that Recheck was slow, so slots that others have served return in steps
+	longAway   bool      // it follows a longStandstill
+	starved    bool      // that Recheck or an answer to it was slow, so slots that others have served return in steps
 
 	verifier
 	keeping bool // the process is stopping, and what nobody takes goes to its warm file
@@ -110,10 +111,12 @@ type Barrier struct {
 	loans      loans
 	fileStep   int // see stepOfFile
 	step       int // how many of the gained slots of cur are taken at a time; 0: all
-	steps      int // that have been followed by another
+	steps      int // that may be followed by a rest
 
-	shrinking    bool             // see planShrinking
-	lostStandIns []reconcile.Term // see noteLostStandIns
+	shrinking    bool                          // see planShrinking
+	shrunk       bool                          // slots of later steps may have been given up already, so nobody serves them
+	remindedAt   map[topology.NodeID]time.Time // see heedsReminder
+	lostStandIns []reconcile.Term              // see noteLostStandIns
 
 	copies *Copies
 	syncer Syncer                  // nil: copies at a taker are never known to be the latest
@@ -336,10 +339,13 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 	p.agreed = answer.Agreed && !late
 	b.pending[a.To] = p
 	peer, _ := b.cur.peer(a.To)
+	b.noteStarvation(&answer)
 	if answer.Ready && b.beginsSteps(peer, answer.took) {
 		b.step = stepSlots
 		if !b.rechecking {
 			b.step = b.fileStep
+		} else if b.starved {
+			b.step = starvedStepSlots
 		}
 		return b.askEverybody()
 	}
@@ -370,7 +376,7 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 	if asks := b.shrinkStep(); asks != nil {
 		return asks
 	}
-	return append(b.nextStep(), b.announceFile()...)
+	return append(b.nextStep(answer.held), b.announceFile()...)
 }
 
 // openIfAgreed opens the gained slots if nobody is left to agree.
@@ -388,6 +394,8 @@ func (b *Barrier) openIfAgreed() {
 	}
 	if b.later.Empty() {
 		b.step = 0
+		b.shrunk = false
+		b.remindedAt = nil
 		b.lostStandIns = nil
 	}
 	if len(b.pending) == 0 {

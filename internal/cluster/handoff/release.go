@@ -37,6 +37,7 @@ type Answer struct {
 	Backups   []Exported           // see backupExport
 
 	took time.Duration // since the Ask left; the asker sets it
+	held time.Duration // likewise, since the givers were first asked to give these slots up; 0: they were not
 }
 
 // Exported lists slots whose entries were exported to one Ask.
@@ -181,7 +182,7 @@ func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Invent
 // remind handles a member that has branches of this node's slots: it is asked for
 // all of them, unless that is under way.
 func (b *Barrier) remind(from topology.NodeID) []Ask {
-	if b.cur.index(from) < 0 || from == b.self.ID {
+	if b.cur.index(from) < 0 || from == b.self.ID || !b.heedsReminder(from) {
 		return nil
 	}
 	b.unasked[from] = struct{}{}

@@ -1,7 +1,6 @@
 package handoff
 
 import (
-	"iter"
 	"math/bits"
 	"slices"
 
@@ -23,15 +22,15 @@ func (c *Copies) Tagged(yield func(slot uint16) bool) {
 	}
 }
 
-// SlotsOf yields the slots for which Of returns p.
-func (c *Copies) SlotsOf(p Peer) iter.Seq[uint16] {
-	return func(yield func(uint16) bool) {
-		for slot := range c.Tagged {
-			if of, held := c.Of(slot); held && of == p && !yield(slot) {
-				return
-			}
+// SlotsOf returns the slots for which Of returns p.
+func (c *Copies) SlotsOf(p Peer) (slots Set) {
+	for slot := range c.Tagged {
+		if of, held := c.Of(slot); held && of == p {
+			slots.Add(slot)
 		}
 	}
+
+	return slots
 }
 
 // Senders returns the processes of which there are copies.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 // A node that returns with a warm file has to go through the entries of each slot before it serves that. If the
@@ -23,9 +24,17 @@ const (
 	wideStepSlots = 1024
 	// minStepSlots is the least that a step shrinks to. Below it, the round trips cost more than the slots.
 	minStepSlots = 32
+	// A starved node begins with starvedStepSlots. Steps are halved towards that after a longHold, and doubled after a shortHold.
+	starvedStepSlots = 64
+	longHold         = 500 * time.Millisecond
+	shortHold        = 100 * time.Millisecond
 	// slowAnswer is a time for READY at which giving thousands of slots up would take seconds.
 	slowAnswer = 50 * time.Millisecond
-	// slowRecheck is the same for this node and their merge: the time that it took to note a standstill in its slots.
+	// longStandstill is one after which others are likely to serve this node's slots.
+	longStandstill = 10 * time.Second
+	// stepReminders is how often a member's reminders count during steps.
+	stepReminders = 10 * time.Second
+	// slowRecheck is slowAnswer for this node and their merge: the time that it took to note a standstill in its slots.
 	slowRecheck = 200 * time.Millisecond
 )
 
@@ -45,7 +54,7 @@ func stepOfFile(was Previous) int {
 func (b *Barrier) beginsSteps(standIn Peer, took time.Duration) bool {
 	// The stand-in must have run since the stop: otherwise the file is withheld until all of its slots are open.
 	large := b.fileStep != 0 && !b.rechecking && slices.Contains(b.roster.Last.Members, standIn.Process())
-	slow := took >= slowAnswer && b.gained.Len() > stepSlots && !b.awaitsFiles()
+	slow := (took >= slowAnswer || b.starved) && b.gained.Len() > stepSlots && !b.awaitsFiles()
 	if b.step != 0 || (!large && !slow) {
 		return false
 	}
@@ -59,8 +68,15 @@ func (b *Barrier) beginsSteps(standIn Peer, took time.Duration) bool {
 	return false
 }
 
+// noteStarvation judges by all answers to a recheck. Under a CPU limit, the one that matters can be quick by chance.
+func (b *Barrier) noteStarvation(a *Answer) {
+	if b.rechecking && (a.Ready || a.Why != "") && a.took >= slowRecheck && !b.awaitsFiles() {
+		b.starved = true
+	}
+}
+
 // holdsOff tells whether a recheck only asks who serves this node's slots. A stand-in would give all of them up at a last Ask.
-func (b *Barrier) holdsOff() bool { return b.starved && b.rechecking && !b.suspended }
+func (b *Barrier) holdsOff() bool { return (b.starved || b.longAway) && b.rechecking && !b.suspended }
 
 // planShrinking follows a member that could not give the gained slots up in time. Other givers may have done so,
 // and their answers must not be voided on their way: nobody else would be offered those entries.
@@ -96,6 +112,7 @@ func (b *Barrier) shrinkStep() []Ask {
 	b.mergeReported()
 	b.parkReported()
 	b.step = min(max(b.gained.Len()/2, minStepSlots), stepSlots)
+	b.shrunk = b.shrunk || b.later.Empty()
 
 	return b.askAnew()
 }
@@ -123,15 +140,46 @@ func (b *Barrier) limitToStep(owned *Set) {
 	})
 }
 
-// nextStep returns the Asks of the next step, once the last one is open.
-func (b *Barrier) nextStep() []Ask {
+// nextStep returns the Asks of the next step, once the last one is open. That has held its slots for a time.
+func (b *Barrier) nextStep(held time.Duration) []Ask {
 	if !b.gained.Empty() || b.later.Empty() {
 		return nil
 	}
 
+	if b.shrunk {
+		return b.askAnew()
+	}
+
 	b.steps++
+	switch {
+	case held >= longHold && b.step > starvedStepSlots:
+		b.step = max(b.step/2, starvedStepSlots)
+	case held > 0 && held < shortHold && b.step < stepSlots:
+		b.step = min(2*b.step, stepSlots)
+	}
 
 	return b.askAnew()
+}
+
+// heedsReminder tells whether a member's reminder leads to an Ask for all slots. During steps a stand-in keeps
+// reminding of the later ones, and each such Ask would have all earlier ones listed and merged again. A few still
+// count, since the member may also have taken this node for dead meanwhile.
+func (b *Barrier) heedsReminder(from topology.NodeID) bool {
+	if b.step == 0 {
+		return true
+	}
+
+	last, known := b.remindedAt[from]
+	if known && b.now().Sub(last) < stepReminders {
+		return false
+	}
+
+	if b.remindedAt == nil {
+		b.remindedAt = map[topology.NodeID]time.Time{}
+	}
+	b.remindedAt[from] = b.now()
+
+	return known
 }
 
 // awaits tells whether a slot is owned here and not open yet.

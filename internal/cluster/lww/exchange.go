@@ -17,6 +17,8 @@ import (
 const (
 	// repairPeriod is how often a node compares a map with that of one other member, at random.
 	repairPeriod = 5 * time.Second
+	// congestedRepairs is one in how many of those a congested cluster makes.
+	congestedRepairs = 12
 	// exchangeWait bounds one exchange, and exchangeParallel how many run at a time.
 	exchangeWait     = time.Second
 	exchangeParallel = 8
@@ -39,7 +41,8 @@ func (m *Map[R]) run() {
 		case <-m.wake:
 		case <-repair:
 			timer.Reset(await.ToAlignedTick(repairPeriod))
-			if others := m.r.others(m.schema.Needs); len(others) > 0 {
+			putOff := m.r.o.Congested != nil && m.r.o.Congested() && rand.IntN(congestedRepairs) > 0
+			if others := m.r.others(m.schema.Needs); len(others) > 0 && !putOff {
 				m.CompareWith(others[rand.IntN(len(others))].ID)
 			}
 		case <-ctx.Done():

@@ -21,6 +21,8 @@ type Options struct {
 	Features func() *feature.Cluster  // may be nil if no schema has Needs
 	// Handle has the node pass a command of other members to answer.
 	Handle func(command string, answer func(args [][]byte, w *resp.Writer))
+	// Congested puts off the comparisons at random, each of which may open a connection. It may be nil.
+	Congested func() bool
 	// Call sends a command to another member.
 	Call    func(ctx context.Context, addr string, command []byte) (resp.Value, error)
 	DataDir string       // "": nothing is saved

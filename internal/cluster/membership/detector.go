@@ -315,6 +315,9 @@ func (p *detector) dialFailed(now time.Time, q *peer, ev event) {
 		return
 	}
 	if ev.result == dialSilent {
+		if ev.congested {
+			q.slowness = silenceLimit
+		}
 		q.nextDial = now.Add(silentGap)
 		p.checkHoldDown(now, q)
 		return

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"net/http/httptrace"
 	"sync"
 	"time"
 
@@ -67,7 +68,7 @@ func (m *Membership) dial(name string, peer topology.Member, dead bool) {
 		case <-time.After(m.o.dialTimeout()):
 		}
 
-		if m.o.Congested == nil || !m.o.Congested() {
+		if !m.congested() {
 			break
 		}
 	}
@@ -93,15 +94,28 @@ func (m *Membership) reportDial(name string, peer topology.Member, dead bool, st
 	}
 
 	ev := event{kind: evDial, name: name, started: started, result: classify(err), rtt: m.o.Now().Sub(started)}
+	ev.congested = m.congested()
 	if dead && ev.result == dialSilent && m.othersReach(peer) {
 		ev.result = dialOK // only our own way to it is broken, and calls can go through a third
 	}
 	m.in.put(ev)
 }
 
+func (m *Membership) congested() bool { return m.o.Congested != nil && m.o.Congested() }
+
 func (m *Membership) othersReach(peer topology.Member) bool {
 	ctx, cancel := context.WithTimeout(m.ctx, m.o.dialTimeout())
 	defer cancel()
 
 	return m.o.OthersReach != nil && m.o.OthersReach(ctx, peer)
+}
+
+// OnAccepted has fn called when a machine accepts a TCP connection that is dialled with the result. That tells a slow
+// process from a cut, long before a dialer has made its handshakes and returns. Package net has no other hook for it.
+func OnAccepted(ctx context.Context, fn func()) context.Context {
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{ConnectDone: func(_, _ string, err error) {
+		if err == nil {
+			fn()
+		}
+	}})
 }

@@ -133,12 +133,10 @@ func (m *Membership) contact(ctx context.Context, seeds []string, found func(*se
 			r.err = ctx.Err()
 			continue
 		}
-		// Ends with Contact, within contactTimeout, and found; waited for below.
+		// Ends with Contact, within DialPatience, and found; waited for below.
 		wg.Go(func() {
 			defer func() { <-slots }()
-			ctx, cancel := context.WithTimeout(ctx, contactTimeout)
-			defer cancel()
-			r.gossip, r.id, r.err = m.o.Prober.Contact(ctx, seed)
+			r.gossip, r.id, r.err = m.contactSeed(ctx, seed)
 			// Another process with this ID is no reason to skip it: the later
 			// of the two has to be found out.
 			// This node itself may not know its gossip address yet.
@@ -150,6 +148,18 @@ func (m *Membership) contact(ctx context.Context, seeds []string, found func(*se
 	}
 	wg.Wait()
 	return results
+}
+
+// contactSeed waits longer for a seed that has accepted the connection. When dozens of nodes start together it is slow,
+// and a new attempt would begin at the end of its queue.
+func (m *Membership) contactSeed(ctx context.Context, seed string) (gossip string, id topology.NodeID, err error) {
+	ctx, cancel := context.WithTimeout(ctx, DialPatience)
+	defer cancel()
+
+	silent := time.AfterFunc(contactTimeout, cancel)
+	defer silent.Stop()
+
+	return m.o.Prober.Contact(OnAccepted(ctx, func() { silent.Stop() }), seed)
 }
 
 // exchange swaps state with a seed whose data port has answered, off the caller's

@@ -48,13 +48,14 @@ const (
 )
 
 type event struct {
-	kind    eventKind
-	name    string
-	id, by  topology.NodeID
-	member  topology.Member
-	result  dialResult
-	started time.Time
-	rtt     time.Duration
+	kind      eventKind
+	name      string
+	id, by    topology.NodeID
+	member    topology.Member
+	result    dialResult
+	started   time.Time
+	rtt       time.Duration
+	congested bool // of evDial: see Options.Congested
 
 	degraded bool          // of joins and updates
 	level    feature.Level // the same

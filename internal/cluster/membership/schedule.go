@@ -8,6 +8,9 @@ import (
 
 // When the detector dials, hints and rejoins.
 
+// rejoinGapEach is the least time between two rejoins of one peer, for each member of a large cluster.
+const rejoinGapEach = 200 * time.Millisecond
+
 // dialSoon plans a dial of q as early as dialGap allows.
 func (p *detector) dialSoon(now time.Time, q *peer) {
 	at := q.lastStart.Add(dialGap)
@@ -113,7 +116,8 @@ func (p *detector) heal(now time.Time) {
 }
 
 func (p *detector) rejoin(now time.Time, q *peer) {
-	if p.leaving || now.Sub(q.rejoinAt) < 2*time.Second {
+	// All members do this for the same peer, which may be slow already.
+	if p.leaving || now.Sub(q.rejoinAt) < max(2*time.Second, time.Duration(p.members)*rejoinGapEach) {
 		return
 	}
 	q.rejoinAt = now

@@ -3,6 +3,7 @@ package peer
 import (
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -19,12 +20,17 @@ const (
 	congestedFor     = 10 * time.Second
 	// startingCrowd is how many members must start together for the same.
 	startingCrowd = 8
+	// congestedAfter is how long a cluster that is larger than that still counts as congested.
+	congestedAfter = 20 * time.Second
 	// congestedPatience is the silence, over all calls, after which a member then counts as cut off.
-	congestedPatience = 10 * time.Second
+	// It outlasts a handshake, which may take 20 s then.
+	congestedPatience = 25 * time.Second
 )
 
 // congestion knows whose last answer was slow. The zero value knows of none.
 type congestion struct {
+	seenAt atomic.Int64 // when Congested last had a cause, in ns
+
 	mu          sync.Mutex
 	slowAt      map[topology.NodeID]time.Time
 	silentSince map[topology.NodeID]time.Time // the start of the first call that is overdue
@@ -84,7 +90,17 @@ func (l *Conns) Congested() bool {
 		}
 	}
 
-	return starting >= startingCrowd || l.answers.congestion.lasts()
+	c := &l.answers.congestion
+	now := time.Now().UnixNano()
+	if starting >= startingCrowd || c.lasts() {
+		c.seenAt.Store(now)
+		return true
+	}
+
+	// The last member to recover is the one that all the others are waiting for.
+	since := time.Duration(now - c.seenAt.Load())
+
+	return v.Len() > startingCrowd && since >= 0 && since < congestedAfter
 }
 
 // onlySlow tells whether slowness explains the timeout of a call that began at a time.

@@ -120,11 +120,13 @@ func TestCongestionHidesNoCutForLong(t *testing.T) {
 			return c.excuses(member, began)
 		}
 
-		if !timesOut() {
-			t.Error("one timeout passes for a cut")
+		for range congestedPatience/laneWait - 1 {
+			if !timesOut() {
+				t.Error("a short silence passes for a cut")
+			}
 		}
 		if timesOut() {
-			t.Error("two in a row do not")
+			t.Error("a long one does not")
 		}
 
 		c.note(member, time.Now())

@@ -2,10 +2,10 @@ package peer
 
 import (
 	"context"
-	"net/http/httptrace"
 	"sync"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/cluster/membership"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -47,12 +47,7 @@ func (s *openings) share(ctx context.Context, m topology.Member, limit time.Dura
 	o := &opening{boot: m.Boot, began: time.Now(), done: make(chan struct{})}
 	defer s.end(m.ID, o)
 
-	// A dialer returns only after the handshake of TLS. This hook of package net tells of TCP's.
-	o.err = probe(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{ConnectDone: func(_, _ string, err error) {
-		if err == nil {
-			s.add(m.ID, o)
-		}
-	}}))
+	o.err = probe(membership.OnAccepted(ctx, func() { s.add(m.ID, o) }))
 
 	return o.err
 }

@@ -47,6 +47,13 @@ func (l *Conns) probe(ctx context.Context, m topology.Member) error {
 		}
 	}
 
+	if l.Congested() && l.answersOnLane(ctx, m) {
+		return nil
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+
 	return l.openings.share(ctx, m, time.Duration(l.o.View().Len())*openingEach, func(ctx context.Context) error {
 		c, err := l.dialProbe(ctx, m)
 		if err == nil {
@@ -55,6 +62,23 @@ func (l *Conns) probe(ctx context.Context, m topology.Member) error {
 
 		return err
 	})
+}
+
+// answersOnLane probes on the connection that the barrier needs anyway. In a congested cluster everybody soon
+// probes everybody, and a further handshake for each pair would keep it so.
+func (l *Conns) answersOnLane(ctx context.Context, m topology.Member) bool {
+	c, err := l.lanes[Control].Conn(ctx, m.Addr())
+	if err != nil || checkIncarnation(c, m) != nil {
+		return false
+	}
+
+	v, err := c.Do(ctx, pingData)
+	if err != nil || v.Kind == resp.Error {
+		return false
+	}
+	l.o.OnContact()
+
+	return true
 }
 
 // dialProbe opens a connection to this very incarnation of a member.
@@ -67,17 +91,23 @@ func (l *Conns) dialProbe(ctx context.Context, m topology.Member) (probeConn, er
 		return probeConn{}, err
 	}
 
-	switch boot, known := c.PeerInfo().Find("boot"); {
-	case c.PeerID() != m.ID:
-		err = fmt.Errorf("%w: %s is node %s, not %s", errs.ErrOtherNode, m.Addr(), c.PeerID(), m.ID)
-	case known && boot.Text() != strconv.FormatUint(m.Boot, 10):
-		err = fmt.Errorf("%w: %s has restarted", errs.ErrOtherNode, m.Addr())
-	default:
-		return probeConn{c, m.Boot, secrets}, nil
+	if err := checkIncarnation(c, m); err != nil {
+		c.Close()
+		return probeConn{}, err
 	}
 
-	c.Close()
-	return probeConn{}, err
+	return probeConn{c, m.Boot, secrets}, nil
+}
+
+func checkIncarnation(c *respclient.Conn, m topology.Member) error {
+	switch boot, known := c.PeerInfo().Find("boot"); {
+	case c.PeerID() != m.ID:
+		return fmt.Errorf("%w: %s is node %s, not %s", errs.ErrOtherNode, m.Addr(), c.PeerID(), m.ID)
+	case known && boot.Text() != strconv.FormatUint(m.Boot, 10):
+		return fmt.Errorf("%w: %s has restarted", errs.ErrOtherNode, m.Addr())
+	}
+
+	return nil
 }
 
 // ping has a member get at its data, since a process may shake hands and still not serve. It keeps

@@ -151,7 +151,7 @@ func (t *target) addCensus(w *writer) {
 
 	p := t.s.plan.Load()
 	var firsts [slotBitmapBytes]byte
-	t.s.eng.EachSlotKeys(used.All(), func(slot uint16, keys int64) {
+	t.s.eng.EachSlotKeys(used, func(slot uint16, keys int64) {
 		p.each(slot, func(holder *target) {
 			if holder == t {
 				c.own.All += keys

@@ -91,13 +91,14 @@ type standing struct {
 // planner makes the next plan.
 type planner struct {
 	Placement
-	s         *Streams
-	old, next *plan
-	numbers   map[handoff.Peer]uint16 // of the members in next
-	wants     map[*target]*wants
-	passed    handoff.Set // slots that have gone to another member
-	interim   bool        // some slot has an interim holder
-	room      [topology.MaxReplicas]int
+	s          *Streams
+	old, next  *plan
+	numbers    map[handoff.Peer]uint16 // of the members in next
+	renumbered []uint16                // the same by their numbers in old, which is quicker for each slot
+	wants      map[*target]*wants
+	passed     handoff.Set // slots that have gone to another member
+	interim    bool        // some slot has an interim holder
+	room       [topology.MaxReplicas]int
 }
 
 // Plan says where copies are kept from now on. It reports whether some are on their way to other holders,
@@ -145,6 +146,13 @@ func (s *Streams) newPlanner(placement Placement) *planner {
 	p.numbers = map[handoff.Peer]uint16{}
 	for i, m := range placement.Members {
 		p.numbers[m.Peer] = uint16(i + 1)
+	}
+
+	p.renumbered = make([]uint16, len(p.old.targets))
+	for i, t := range p.old.targets {
+		if t != nil {
+			p.renumbered[i] = p.numbers[t.peer]
+		}
 	}
 
 	return p
@@ -207,7 +215,7 @@ func (p *planner) assign(slot uint16, place int, number uint16, second bool) *wa
 	p.next.slots[slot][place] = number
 	p.next.some.Add(slot)
 
-	w := p.wants[t]
+	w := &t.planned
 	if place == interimPlace && !w.slots.Has(slot) {
 		w.interim.Add(slot)
 	}
@@ -229,7 +237,7 @@ func (p *planner) keepHolders(slot uint16, owner int) {
 			continue
 		}
 
-		number := p.numbers[t.peer]
+		number := p.renumbered[p.old.slots[slot][place]]
 		takesOver := int(number) == owner+1
 		if takesOver || (number != 0 && t.steady.Load()) {
 			w := p.assign(slot, place, number, t.standingOf(slot).second)
@@ -272,7 +280,7 @@ func (p *planner) placeOwn(slot uint16) {
 // bestCopies returns who has copies or a reserve of a slot that are worth keeping; zero: nobody.
 func (p *planner) bestCopies(slot uint16) handoff.Peer {
 	for _, place := range [...]int{interimPlace, 0, 1} {
-		if t := p.old.holder(slot, place); t != nil && p.numbers[t.peer] != 0 && t.standingOf(slot).sound {
+		if t := p.old.holder(slot, place); t != nil && p.renumbered[p.old.slots[slot][place]] != 0 && t.standingOf(slot).sound {
 			return t.peer
 		}
 	}

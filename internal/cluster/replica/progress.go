@@ -68,7 +68,7 @@ func (t *target) measureRefill() {
 
 	var r Refill
 	walk := &t.refill.all
-	t.s.eng.EachSlotKeys(p.slots.All(), func(slot uint16, keys int64) {
+	t.s.eng.EachSlotKeys(p.slots, func(slot uint16, keys int64) {
 		r.Keys += keys
 
 		switch {

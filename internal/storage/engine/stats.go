@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"iter"
 	"math/bits"
 	"runtime"
 	"sync/atomic"
@@ -242,15 +241,14 @@ func (s *stripes) reset() {
 	}
 }
 
-// EachSlotKeys calls fn for each of the slots that has entries, with their number.
-func (e *Engine) EachSlotKeys(slots iter.Seq[uint16], fn func(slot uint16, keys int64)) {
-	for slot := range slots {
-		s, st := e.hold(slot)
-		keys := st.keys
-		s.unlock()
-
-		if keys > 0 {
-			fn(slot, keys)
+// EachSlotKeys calls fn for every slot of a bitmap that has entries, with their number. fn runs under a shard's lock.
+func (e *Engine) EachSlotKeys(slots [Slots / 64]uint64, fn func(slot uint16, keys int64)) {
+	for s := range e.eachShard {
+		for j := 0; j < len(s.slots) && s.keys > 0; j++ {
+			// The bit comes first, since reading the state of a slot misses the processor's cache.
+			if slot := s.slotNumber(j); slots[slot/64]&(1<<(slot%64)) != 0 && s.slots[j].keys > 0 {
+				fn(slot, s.slots[j].keys)
+			}
 		}
 	}
 }
