@@ -33,10 +33,11 @@ const (
 )
 
 // start runs under mu; each goroutine ends when its Ask is agreed to or void.
-func (r *Runner) start(asks []Ask) {
+func (r *Runner) start(asks []Ask) { r.startAfter(0, asks) }
+
+func (r *Runner) startAfter(rest time.Duration, asks []Ask) {
 	for _, a := range asks {
 		ctx := r.askCtx
-		rest := time.Until(r.restsUntil)
 		r.wg.Go(func() {
 			if rest <= 0 || await.Sleep(ctx, rest) {
 				r.askLoop(ctx, a)
@@ -45,12 +46,30 @@ func (r *Runner) start(asks []Ask) {
 	}
 }
 
-// restAfterStep delays the next step. Requests for the slots of a step wait, and soon take up all connections of
-// a client's pool. Without a rest the client's backlog would grow from step to step, until its requests fail. mu is held.
-func (r *Runner) restAfterStep() {
-	if held := time.Since(r.holdingSince); !r.holdingSince.IsZero() && held >= noticedHold {
-		r.restsUntil = time.Now().Add(min(restFactor*held, maxRest))
+// advance gives the barrier an answer, and sends the Asks that follow. mu is held.
+func (r *Runner) advance(a Ask, answer Answer) {
+	if !r.holdingSince.IsZero() {
+		answer.held = time.Since(r.holdingSince)
 	}
+
+	steps := r.b.steps
+	asks := r.b.Answered(a, answer)
+	r.stepping.Store(r.b.step != 0)
+	if len(r.b.pending) == 0 {
+		r.released = Set{}
+	}
+	if len(asks) == 0 {
+		return
+	}
+
+	// Requests for the slots of a step wait, and soon take up all connections of a client's pool. Without a rest its
+	// backlog would grow from step to step, until requests fail. But slots that have been given up must not wait.
+	var rest time.Duration
+	if r.b.steps != steps && answer.held >= noticedHold && r.b.gained.Or(r.b.later).And(r.released).Empty() {
+		rest = min(restFactor*answer.held, maxRest)
+	}
+	r.holdingSince = time.Time{}
+	r.startAfter(rest, asks)
 }
 
 func (r *Runner) askLoop(ctx context.Context, a Ask) {
@@ -132,20 +151,8 @@ func (r *Runner) answered(a Ask, answer Answer, sent time.Time) (asked int, agai
 	// Only an answer opens slots, so no agreement is used beyond its life, however late timers are.
 	r.expireAgreements()
 	answer.took = time.Since(sent)
-	if !r.holdingSince.IsZero() {
-		answer.held = time.Since(r.holdingSince)
-	}
 	before, _ := r.b.Current(a)
-	steps := r.b.steps
-	asks := r.b.Answered(a, answer)
-	if r.b.steps != steps {
-		r.restAfterStep()
-	}
-	if len(asks) > 0 {
-		r.holdingSince = time.Time{}
-	}
-	r.start(asks)
-	r.stepping.Store(r.b.step != 0)
+	r.advance(a, answer)
 	r.taking = r.taking && !r.b.gained.Empty()
 
 	next, pending := r.b.Current(a)

@@ -111,12 +111,11 @@ type Barrier struct {
 	loans      loans
 	fileStep   int // see stepOfFile
 	step       int // how many of the gained slots of cur are taken at a time; 0: all
-	steps      int // that may be followed by a rest
+	steps      int // that have been followed by another
 
-	shrinking    bool                          // see planShrinking
-	shrunk       bool                          // slots of later steps may have been given up already, so nobody serves them
-	remindedAt   map[topology.NodeID]time.Time // see heedsReminder
-	lostStandIns []reconcile.Term              // see noteLostStandIns
+	shrinking    bool // see planShrinking
+	offers       offers
+	lostStandIns []reconcile.Term // see noteLostStandIns
 
 	copies *Copies
 	syncer Syncer                  // nil: copies at a taker are never known to be the latest
@@ -222,6 +221,7 @@ func (b *Barrier) Adopt(t *Targets) []Ask {
 	b.noteLostStandIns(t)
 	b.reassigned = t.reassigns(b.cur) || b.reassigned && !b.lost.Empty()
 	b.cur = t
+	b.offers = offers{}
 	b.reviewBackups()
 	b.step = 0
 	b.holders.adopt(t, b.now())
@@ -394,8 +394,6 @@ func (b *Barrier) openIfAgreed() {
 	}
 	if b.later.Empty() {
 		b.step = 0
-		b.shrunk = false
-		b.remindedAt = nil
 		b.lostStandIns = nil
 	}
 	if len(b.pending) == 0 {

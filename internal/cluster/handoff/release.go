@@ -75,6 +75,7 @@ func (b *Barrier) Release(q Request) (Answer, []Ask) {
 		guarded = guarded || b.guardsCopies(slot, q.From)
 	}
 	if (guarded || !held.Empty()) && !q.Last {
+		b.offers.note(q.From.ID, held, b.now())
 		return Answer{Ready: true}, nil
 	}
 	answer := b.agree(&q, &held)
@@ -182,7 +183,7 @@ func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Invent
 // remind handles a member that has branches of this node's slots: it is asked for
 // all of them, unless that is under way.
 func (b *Barrier) remind(from topology.NodeID) []Ask {
-	if b.cur.index(from) < 0 || from == b.self.ID || !b.heedsReminder(from) {
+	if b.cur.index(from) < 0 || from == b.self.ID {
 		return nil
 	}
 	b.unasked[from] = struct{}{}
@@ -206,7 +207,12 @@ func (b *Barrier) Reminders() (asks []Ask) {
 			asks = append(asks, Ask{To: owner, Targets: b.cur, Last: true})
 		}
 	}
-	b.lost.Each(func(slot uint16) { remind(slot, b.self.ID) })
+	now := b.now()
+	b.lost.Each(func(slot uint16) {
+		if owner, _ := b.cur.owner(slot); !b.offers.awaited(slot, owner, now) {
+			remind(slot, b.self.ID)
+		}
+	})
 	for slot, p := range b.parked {
 		if b.exportable(p) {
 			remind(slot, b.self.ID)

@@ -71,7 +71,7 @@ type Runner struct {
 	taking bool            // a last Ask has left for slots that are not open yet
 
 	holdingSince time.Time // when the givers were first asked to give the present step up
-	restsUntil   time.Time // see restAfterStep
+	released     Set       // for which last Asks have left, so nobody may be serving them
 
 	stepping   atomic.Bool         // see Stepping
 	agreements map[uint64]datedAsk // by ID; see renewAgreements
@@ -120,7 +120,6 @@ func (r *Runner) Adopt(t *Targets, suspects bool, then func()) {
 		clear(r.flying)
 		clear(r.agreements)
 		r.taking = false
-		r.restsUntil = time.Time{}
 		r.rec.Found(t.addrs())
 		r.rec.Members(t.owners())
 	}
@@ -193,6 +192,9 @@ func (r *Runner) depart(ctx context.Context, a Ask, awaited bool) bool {
 	if a.Last && a.ID != 0 && (!r.taking || r.holdingSince.IsZero()) {
 		r.holdingSince = time.Now()
 	}
+	if a.Last {
+		r.released.AddRanges(a.Ranges...)
+	}
 	r.taking = r.taking || a.Last && a.ID != 0 && !r.b.gained.Empty()
 	return true
 }
@@ -220,7 +222,6 @@ func (r *Runner) Recheck(stood time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.closed {
-		r.restsUntil = time.Time{}
 		r.start(r.b.Recheck(stood))
 		r.changed.Notify()
 	}

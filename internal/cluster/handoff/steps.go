@@ -30,10 +30,10 @@ const (
 	shortHold        = 100 * time.Millisecond
 	// slowAnswer is a time for READY at which giving thousands of slots up would take seconds.
 	slowAnswer = 50 * time.Millisecond
+	// stepsWithin is how soon an owner that takes steps asks again. It is longer than maxRest.
+	stepsWithin = 5 * time.Second
 	// longStandstill is one after which others are likely to serve this node's slots.
 	longStandstill = 10 * time.Second
-	// stepReminders is how often a member's reminders count during steps.
-	stepReminders = 10 * time.Second
 	// slowRecheck is slowAnswer for this node and their merge: the time that it took to note a standstill in its slots.
 	slowRecheck = 200 * time.Millisecond
 )
@@ -112,7 +112,6 @@ func (b *Barrier) shrinkStep() []Ask {
 	b.mergeReported()
 	b.parkReported()
 	b.step = min(max(b.gained.Len()/2, minStepSlots), stepSlots)
-	b.shrunk = b.shrunk || b.later.Empty()
 
 	return b.askAnew()
 }
@@ -146,10 +145,6 @@ func (b *Barrier) nextStep(held time.Duration) []Ask {
 		return nil
 	}
 
-	if b.shrunk {
-		return b.askAnew()
-	}
-
 	b.steps++
 	switch {
 	case held >= longHold && b.step > starvedStepSlots:
@@ -161,25 +156,24 @@ func (b *Barrier) nextStep(held time.Duration) []Ask {
 	return b.askAnew()
 }
 
-// heedsReminder tells whether a member's reminder leads to an Ask for all slots. During steps a stand-in keeps
-// reminding of the later ones, and each such Ask would have all earlier ones listed and merged again. A few still
-// count, since the member may also have taken this node for dead meanwhile.
-func (b *Barrier) heedsReminder(from topology.NodeID) bool {
-	if b.step == 0 {
-		return true
-	}
+// offers are the slots for which this node has answered READY under its present targets. Their owners know where
+// they are. A reminder during steps would have an owner ask for all earlier ones again, and merge them.
+type offers struct {
+	slots   Set
+	askedAt map[topology.NodeID]time.Time
+}
 
-	last, known := b.remindedAt[from]
-	if known && b.now().Sub(last) < stepReminders {
-		return false
+func (o *offers) note(owner topology.NodeID, held Set, now time.Time) {
+	if o.askedAt == nil {
+		o.askedAt = map[topology.NodeID]time.Time{}
 	}
+	o.askedAt[owner] = now
+	o.slots = o.slots.Or(held)
+}
 
-	if b.remindedAt == nil {
-		b.remindedAt = map[topology.NodeID]time.Time{}
-	}
-	b.remindedAt[from] = b.now()
-
-	return known
+// awaited tells whether the owner of a slot knows of it, and is still asking.
+func (o *offers) awaited(slot uint16, owner topology.NodeID, now time.Time) bool {
+	return o.slots.Has(slot) && now.Sub(o.askedAt[owner]) < stepsWithin
 }
 
 // awaits tells whether a slot is owned here and not open yet.
