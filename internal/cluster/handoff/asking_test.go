@@ -221,3 +221,33 @@ func TestStepsHeldRequestsWithoutABreak(t *testing.T) {
 		}
 	})
 }
+
+func TestRemindersPauseOnlyWhileTheOwnerKnowsAndAsks(t *testing.T) {
+	now := time.Unix(1000, 0)
+	clock := func() time.Time { return now }
+
+	const slots = 2 * stepSlots
+	self := Peer{nodeID(0), 1}
+	alone := targets([]int{1}, slices.Repeat([]int{1}, slots))
+	both := targets([]int{0, 1}, make([]int, slots))
+	ask := NewBarrier(self, newBitSlots(slots), slots, clock).Adopt(both)[0]
+
+	standIn := NewBarrier(Peer{nodeID(1), 1}, newBitSlots(slots), slots, clock)
+	reminds := func(when string, want int) {
+		if got := len(standIn.Reminders()); got != want {
+			t.Errorf("%s: %d reminders", when, got)
+		}
+	}
+
+	for range 2 { // the second time, it has taken the owner for dead in between
+		standIn.Adopt(alone)
+		standIn.Adopt(both)
+		reminds("before it is asked", 1)
+
+		standIn.Release(requestOf(self, ask))
+		reminds("after READY", 0)
+	}
+
+	now = now.Add(stepsWithin)
+	reminds("when the owner has stopped asking", 1)
+}

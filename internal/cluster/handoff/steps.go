@@ -164,6 +164,10 @@ type offers struct {
 }
 
 func (o *offers) note(owner topology.NodeID, held Set, now time.Time) {
+	if _, known := o.askedAt[owner]; !known && held.Len() <= minStepSlots { // so few are not taken in steps
+		return
+	}
+
 	if o.askedAt == nil {
 		o.askedAt = map[topology.NodeID]time.Time{}
 	}
