@@ -82,9 +82,11 @@ func (b *Barrier) Recheck(stood time.Duration) []Ask {
 		b.markStopped(since)
 	}
 	b.mergeReported()
+
+	// A starved node hears nobody for seconds, and so begins another Recheck in the middle of its return.
+	b.starved = ((b.rechecking && b.starved) || b.now().Sub(b.rechecked) >= slowRecheck) && !b.awaitsFiles()
+	b.longAway = ((b.rechecking && b.longAway) || stood >= longStandstill) && !b.awaitsFiles()
 	b.rechecking, b.suspended = true, false
-	b.starved = b.now().Sub(b.rechecked) >= slowRecheck && !b.awaitsFiles()
-	b.longAway = stood >= longStandstill && !b.awaitsFiles()
 	return b.askEverybody()
 }
 

@@ -48,7 +48,8 @@ func (r *Runner) startAfter(rest time.Duration, asks []Ask) {
 
 // advance gives the barrier an answer, and sends the Asks that follow. mu is held.
 func (r *Runner) advance(a Ask, answer Answer) {
-	if !r.holdingSince.IsZero() {
+	// Slots that may have been given up must not wait for smaller steps, or for rests.
+	if !r.holdingSince.IsZero() && r.b.later.And(r.released).Empty() {
 		answer.held = time.Since(r.holdingSince)
 	}
 
@@ -63,9 +64,9 @@ func (r *Runner) advance(a Ask, answer Answer) {
 	}
 
 	// Requests for the slots of a step wait, and soon take up all connections of a client's pool. Without a rest its
-	// backlog would grow from step to step, until requests fail. But slots that have been given up must not wait.
+	// backlog would grow from step to step, until requests fail.
 	var rest time.Duration
-	if r.b.steps != steps && answer.held >= noticedHold && r.b.gained.Or(r.b.later).And(r.released).Empty() {
+	if r.b.steps != steps && answer.held >= noticedHold {
 		rest = min(restFactor*answer.held, maxRest)
 	}
 	r.holdingSince = time.Time{}

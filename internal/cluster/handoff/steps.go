@@ -54,7 +54,7 @@ func stepOfFile(was Previous) int {
 func (b *Barrier) beginsSteps(standIn Peer, took time.Duration) bool {
 	// The stand-in must have run since the stop: otherwise the file is withheld until all of its slots are open.
 	large := b.fileStep != 0 && !b.rechecking && slices.Contains(b.roster.Last.Members, standIn.Process())
-	slow := (took >= slowAnswer || b.starved) && b.gained.Len() > stepSlots && !b.awaitsFiles()
+	slow := (took >= slowAnswer || b.starved || b.longAway) && b.gained.Len() > stepSlots && !b.awaitsFiles()
 	if b.step != 0 || (!large && !slow) {
 		return false
 	}
