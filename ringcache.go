@@ -74,9 +74,10 @@ func OpenContext(ctx context.Context, o Options) (*Node, error) {
 	r := &Node{done: make(chan struct{})}
 	no := r.nodeOptions(o)
 	dialer := &net.Dialer{}
+	no.PlainDialer = func(ctx context.Context, addr string) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", addr) }
 	if ip := net.ParseIP(o.SourceAddr); ip != nil {
 		dialer.LocalAddr = &net.TCPAddr{IP: ip}
-		no.Dialer = func(ctx context.Context, addr string) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", addr) }
+		no.Dialer = no.PlainDialer
 	}
 	if o.TLSCert != "" && o.Addr != "" {
 		var err error

@@ -114,6 +114,8 @@ type Options struct {
 
 	// Dialer reaches peers; nil: TCP.
 	Dialer respclient.Dialer
+	// PlainDialer is Dialer without TLS; nil: that has none.
+	PlainDialer respclient.Dialer
 	// Now is the wall clock; nil: the real one, unmoved by clock steps.
 	Now func() time.Time
 	// OnShutdown is called once, on a goroutine of its own, when the node wants

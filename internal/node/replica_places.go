@@ -27,6 +27,9 @@ const (
 	planRestFactor = 8
 	// interimEvery is how often the places are looked at while copies are on their way to other holders.
 	interimEvery = 100 * time.Millisecond
+	// interimRestFactor is the least such time over what the last look took, up to interimMax.
+	interimRestFactor = 50
+	interimMax        = 3 * time.Second
 	// unfedAfter is after how many ms of silence an owner is taken to have given its stream up.
 	unfedAfter = 10_000
 	// unfedEvery is how often that is looked for.
@@ -51,7 +54,7 @@ func (c *copies) copyLoop() {
 		again := c.planCopies(p)
 		planned := time.Now()
 		if again {
-			await.Within(c.n.ctx, interimEvery, changed)
+			await.Within(c.n.ctx, min(max(interimEvery, interimRestFactor*planned.Sub(began)), interimMax), changed)
 		} else {
 			c.awaitChange(p, changed, fed)
 		}

@@ -68,7 +68,7 @@ var studies = []study{
 	{"cost-room", plainLoad + "-fits 400", bothProducts, costFigures},
 	{"overload-250", flooded + "-millicores 250", bothProducts, overloadFigures},
 	{"overload-100", flooded + "-millicores 100", bothProducts, overloadFigures},
-	{"overload-25", flooded + "-millicores 25", []contender{ringDefault}, overloadFigures},
+	{"overload-25", flooded + "-millicores 25 -settle 3m", []contender{ringDefault}, overloadFigures},
 	{"starved", flooded + "-millicores 25 -events overload -overload 15s -settle 1m", bothProducts, overloadFigures},
 	{"nodes-3", lightLoad + "-events none", bothProducts, scaleFigures},
 	{"nodes-48", lightLoad + "-machines 48 -events kill,join", bothProducts, scaleFigures},

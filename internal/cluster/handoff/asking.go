@@ -13,6 +13,8 @@ import (
 const (
 	// askTimeout bounds one call. After a call that has used it up, the next gets twice as much.
 	askTimeout = 5 * time.Second
+	// slowAskTimeout takes its place for as long after a slow answer: a second call would only add to the load.
+	slowAskTimeout = 20 * time.Second
 	// agreementLife is how long an agreement counts, from when its Ask left; see Barrier.Renew.
 	agreementLife = 2 * time.Second
 
@@ -79,13 +81,23 @@ func (r *Runner) askLoop(ctx context.Context, a Ask) {
 	last := ""
 
 	for failed := false; r.depart(ctx, a, !failed); {
+		limit := timeout
+		slowAt := r.slowAt.Load()
+		a.Long = slowAt != nil && time.Since(*slowAt) < slowAskTimeout
+		if a.Long && a.ID != 0 {
+			limit = slowAskTimeout
+		}
+
 		sent := time.Now()
-		answer, err := r.call(ctx, a, timeout)
+		answer, err := r.call(ctx, a, limit)
 		if a.ID == 0 || ctx.Err() != nil {
 			return
 		}
 
 		took := time.Since(sent)
+		if err == nil && took >= slowAgreement {
+			r.slowAt.Store(new(time.Now()))
+		}
 		if took >= timeout {
 			timeout = 2 * askTimeout
 		}
@@ -109,6 +121,9 @@ func (r *Runner) askLoop(ctx context.Context, a Ask) {
 		}
 
 		least := min(max(took, time.Duration(asked)*repeatSpacing), slowRepeatMax)
+		if answer.Ready && took >= slowAgreement { // a repeat that is under way would hold up the last Ask
+			least = min(2*took, longAgreementLife)
+		}
 		a, again = r.backOff(ctx, a, max(wait, least)+rand.N(repeatJitter))
 		if !again {
 			return
@@ -158,7 +173,7 @@ func (r *Runner) answered(a Ask, answer Answer, sent time.Time) (asked int, agai
 
 	next, pending := r.b.Current(a)
 	if pending && answer.Agreed {
-		r.agreements[a.ID] = datedAsk{a, sent}
+		r.agreements[a.ID] = datedAsk{a, sent.Add(lifeOf(answer.Long))}
 	}
 	r.renewAgreements()
 
@@ -173,7 +188,7 @@ func (r *Runner) answered(a Ask, answer Answer, sent time.Time) (asked int, agai
 // datedAsk is an Ask that was agreed to, while the slots wait for other members.
 type datedAsk struct {
 	Ask
-	sent time.Time
+	expires time.Time
 }
 
 // expireAgreements takes back those that are too old. mu is held.
@@ -181,7 +196,7 @@ func (r *Runner) expireAgreements() {
 	for id, a := range r.agreements {
 		if !r.b.isPending(a.Ask) {
 			delete(r.agreements, id)
-		} else if time.Since(a.sent) >= agreementLife {
+		} else if !time.Now().Before(a.expires) {
 			r.b.Renew(a.Ask)
 		}
 	}

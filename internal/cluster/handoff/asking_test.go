@@ -32,22 +32,65 @@ func (g *group) moveToSecond(slots int) {
 }
 
 func TestLateAgreementOpensNothingUntilItIsConfirmed(t *testing.T) {
+	for _, long := range []bool{false, true} { // members of an earlier release, and of this one
+		synctest.Test(t, func(t *testing.T) {
+			g := newGroup(t, 3)
+			defer g.close()
+
+			life := lifeOf(long)
+			var delay atomic.Int64
+			delay.Store(int64(life))
+			g.delayAnswers(1, func(Ask) time.Duration { return time.Duration(delay.Load()) })
+			send := g.runners[1].o.Send
+			g.runners[1].o.Send = func(ctx context.Context, a Ask) (Answer, error) {
+				a.Long = a.Long && long
+				return send(ctx, a)
+			}
+
+			g.moveToSecond(1)
+			pass(15 * life)
+			if g.slots[1].Serving(0) {
+				t.Fatal("opened by agreements that had expired")
+			}
+
+			delay.Store(int64(life * 9 / 10))
+			pass(5 * life)
+			want(t, g, 0, 1)
+		})
+	}
+}
+
+func TestStarvedJoinLeftSlotsUnservedForMinutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, 3)
 		defer g.close()
 
-		var delay atomic.Int64
-		delay.Store(int64(agreementLife))
-		g.delayAnswers(1, func(Ask) time.Duration { return time.Duration(delay.Load()) })
-		g.moveToSecond(1)
-		pass(30 * time.Second)
-		if g.slots[1].Serving(0) {
-			t.Fatal("opened by agreements that had expired")
+		const slots = 4 * stepSlots
+		const answer = 3 * time.Second
+		g.delayAnswers(1, func(Ask) time.Duration { return answer })
+		g.moveToSecond(slots)
+
+		var unserved time.Duration
+		for i := 0; i < 60 && !g.slots[1].Serving(slots-1); i++ {
+			if !g.slots[0].Serving(slots - 1) {
+				unserved += time.Second
+			}
+			pass(time.Second)
+		}
+		want(t, g, slots-1, 1)
+		if unserved > 2*answer {
+			t.Errorf("unserved for %s", unserved)
 		}
 
-		delay.Store(int64(agreementLife * 9 / 10))
-		pass(10 * time.Second)
-		want(t, g, 0, 1)
+		for _, member := range []int{0, 2} {
+			if !g.runners[member].Promised(nodeID(1)) {
+				t.Errorf("member %d could have written the joiner off", member)
+			}
+		}
+		pass(2 * longAgreementLife)
+		if g.runners[0].Promised(nodeID(1)) {
+			t.Error("the promise does not end")
+		}
 	})
 }
 

@@ -208,6 +208,7 @@ func (b *Barrier) reviewBackups() {
 
 // expireBackups ends those whose taker has never said that it is done.
 func (b *Barrier) expireBackups() {
+	now := b.now()
 	for slot, k := range b.backups {
 		patience := backupFor
 		if k.taker == (Peer{}) {
@@ -216,7 +217,7 @@ func (b *Barrier) expireBackups() {
 
 		// One that rescues keeps new copies out, so it stays only while its taker fetches.
 		unused := !k.orphaned.IsZero() && min(b.now().Sub(k.orphaned), b.now().Sub(b.slots.LastGiven(k.taker))) >= rescueWithin
-		if unused || b.now().Sub(k.since) >= patience {
+		if unused || now.Sub(k.since) >= patience {
 			b.endBackup(slot)
 		}
 	}

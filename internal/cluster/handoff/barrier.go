@@ -23,6 +23,8 @@ type Ask struct {
 	Last bool
 	// Pull are those of the slots whose entries this node would take.
 	Pull []Range
+	// Long asks for an agreement that counts longer: see promise.go.
+	Long bool
 }
 
 // Barrier is one node's side of the agreement by which a slot changes hands.
@@ -180,6 +182,7 @@ type pendingAsk struct {
 	// agreed stays until every other member has agreed too. It may be old by
 	// then: see Renew.
 	agreed  bool
+	late    bool // an agreement has come too late
 	awaited bool // the step shrinks only after its next answer
 }
 
@@ -333,7 +336,9 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 		return nil
 	}
 	// A late agreement opens nothing, but its inventory is as good as any.
-	late := p.opens && answer.took >= agreementLife
+	late := p.opens && answer.took >= lifeOf(answer.Long)
+	lateAgain := late && p.late
+	p.late = p.late || (late && answer.Agreed)
 	p.ready = answer.Ready
 	p.awaited = false
 	p.agreed = answer.Agreed && !late
@@ -369,7 +374,8 @@ func (b *Barrier) Answered(a Ask, answer Answer) []Ask {
 	if !clash.Empty() {
 		b.open(&clash)
 	}
-	if late && answer.Inventory != nil && len(answer.Inventory.Parts) > minStepSlots {
+	// The slots are given up already, so a renewal that comes in time opens them sooner than steps would.
+	if lateAgain && answer.Inventory != nil && len(answer.Inventory.Parts) > minStepSlots {
 		b.planShrinking()
 	}
 	b.openIfAgreed()

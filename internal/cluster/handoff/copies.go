@@ -181,15 +181,15 @@ func (c *Copies) change(slot uint16, tag uint32, fn func()) {
 
 // agreement is what this node has agreed to lately for one process.
 type agreement struct {
-	at    time.Time
+	until time.Time // the end of copyHold, which a long agreement puts off
 	slots Set
 }
 
 // noteAgreement remembers an agreement for as long as it can matter.
-func (b *Barrier) noteAgreement(asker Peer, ranges []Range) {
+func (b *Barrier) noteAgreement(asker Peer, ranges []Range, life time.Duration) {
 	now := b.now()
 	for p, a := range b.agreed {
-		if now.Sub(a.at) >= copyHold {
+		if !now.Before(a.until) {
 			delete(b.agreed, p)
 		}
 	}
@@ -198,7 +198,9 @@ func (b *Barrier) noteAgreement(asker Peer, ranges []Range) {
 		a = new(agreement)
 		b.agreed[asker] = a
 	}
-	a.at = now
+	if until := now.Add(copyHold + life - agreementLife); until.After(a.until) {
+		a.until = until
+	}
 	a.slots.AddRanges(ranges...)
 }
 
@@ -207,7 +209,7 @@ func (b *Barrier) noteAgreement(asker Peer, ranges []Range) {
 func (b *Barrier) agreedLately(p Peer, slot uint16) bool {
 	for asker, a := range b.agreed {
 		ended := asker.ID == p.ID && asker.Boot != 0 && asker.Boot < p.Boot
-		if asker != p && !ended && a.slots.Has(slot) && b.now().Sub(a.at) < copyHold {
+		if asker != p && !ended && a.slots.Has(slot) && b.now().Before(a.until) {
 			return true
 		}
 	}

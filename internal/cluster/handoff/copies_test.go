@@ -196,6 +196,13 @@ func TestAcceptCopies(t *testing.T) {
 			b.Adopt(targets([]int{0, 1, 2}, []int{1}))
 			*now = now.Add(copyHold - time.Millisecond)
 		}, owner, "may be about to serve"},
+		{"promised for long", func(b *Barrier, now *time.Time) {
+			b.Adopt(targets([]int{0, 1, 2}, []int{2}))
+			b.Release(Request{From: Peer{nodeID(2), 1}, Ranges: slot0, Last: true, Long: true})
+			release(b, Peer{nodeID(2), 1}, true)
+			b.Adopt(targets([]int{0, 1, 2}, []int{1}))
+			*now = now.Add(longAgreementLife)
+		}, owner, "may be about to serve"},
 		{"promised some time ago", func(b *Barrier, now *time.Time) {
 			b.Adopt(targets([]int{0, 1, 2}, []int{2}))
 			release(b, Peer{nodeID(2), 1}, true)

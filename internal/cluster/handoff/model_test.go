@@ -78,7 +78,7 @@ func (w *world) newBarrier(i int) *Barrier {
 }
 
 func requestOf(from Peer, a Ask) Request {
-	return Request{From: from, Ask: a.ID, Ranges: a.Ranges, Last: a.Last, Pull: a.Pull}
+	return Request{From: from, Ask: a.ID, Ranges: a.Ranges, Last: a.Last, Pull: a.Pull, Long: a.Long}
 }
 
 // targets builds Targets: members by index, owner per slot by index.

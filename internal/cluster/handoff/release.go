@@ -17,6 +17,7 @@ type Request struct {
 	Ranges []Range
 	Last   bool    // see Ask
 	Pull   []Range // see Ask
+	Long   bool    // see Ask
 	// Legacy says that the asker's release knows no inventories: it drops what it has of
 	// Answer.Served.
 	Legacy bool
@@ -27,6 +28,7 @@ type Answer struct {
 	Agreed bool   // the member serves none of the slots any more
 	Ready  bool   // it would agree to a Last Ask
 	Why    string // why it does neither
+	Long   bool   // the agreement is a long one; an earlier release gives none
 
 	Inventory *reconcile.Inventory // its branches of the slots; nil from and for a legacy process
 	Served    []Range              // slots that it served until this moment, and that somebody has used
@@ -56,7 +58,7 @@ func (b *Barrier) Release(q Request) (Answer, []Ask) {
 	case b.retired && q.Legacy:
 		return Answer{Agreed: true}, nil
 	case b.retired:
-		return Answer{Agreed: true, Inventory: &reconcile.Inventory{Now: b.millis(), Started: b.millis()}}, nil
+		return Answer{Agreed: true, Long: q.Long, Inventory: &reconcile.Inventory{Now: b.millis(), Started: b.millis()}}, nil
 	case b.cur == nil:
 		return Answer{Why: "this node has no view yet"}, nil
 	case len(q.Ranges) == 0:
@@ -75,7 +77,7 @@ func (b *Barrier) Release(q Request) (Answer, []Ask) {
 		guarded = guarded || b.guardsCopies(slot, q.From)
 	}
 	if (guarded || !held.Empty()) && !q.Last {
-		b.offers.note(q.From.ID, held, b.now())
+		b.offers.note(q.From.ID, held, b.now().Add(q.allowance()))
 		return Answer{Ready: true}, nil
 	}
 	answer := b.agree(&q, &held)
@@ -94,7 +96,7 @@ func ownerName(id topology.NodeID, ok bool) string {
 
 // agree gives up the slots of a request.
 func (b *Barrier) agree(q *Request, held *Set) Answer {
-	b.noteAgreement(q.From, q.Ranges)
+	b.noteAgreement(q.From, q.Ranges, lifeOf(q.Long))
 	inventory := &reconcile.Inventory{Started: b.started, Roster: b.roster, Partial: b.holdsBack(),
 		Parts: make([]reconcile.Part, 0, held.Len()), RecentPurges: b.slots.RecentPurges(nil)}
 	pull := SetOf(q.Pull)
@@ -134,8 +136,9 @@ func (b *Barrier) agree(q *Request, held *Set) Answer {
 // listExports tells the asker of every branch that no owner has acknowledged: the answer that
 // told of it first may have been lost.
 func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Inventory) Answer {
-	a := Answer{Agreed: true}
+	a := Answer{Agreed: true, Long: q.Long}
 	by, room := map[uint64]*Set{}, inventoryKeys
+	asked := b.now().Add(-q.allowance())
 	var exact, seconds, reserves Set
 	for slot := range SlotsOf(q.Ranges) {
 		c, ok := b.exported[slot]
@@ -148,7 +151,7 @@ func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Invent
 			b.dropExported(slot)
 			continue
 		}
-		part := c.part(b.now(), &room)
+		part := c.part(asked, &room)
 		inventory.Parts = append(inventory.Parts, part)
 		if c.second {
 			seconds.Add(slot)

@@ -137,8 +137,9 @@ func (b *Barrier) spareReserve(c *exportedSlot) bool {
 
 // expireReserves drops those that no owner has claimed in time.
 func (b *Barrier) expireReserves() {
+	now := b.now()
 	for slot, since := range b.reserved {
-		if b.copies.Unclaimed(slot) && b.now().Sub(since) >= claimWithin && !b.holders.suspects {
+		if b.copies.Unclaimed(slot) && now.Sub(since) >= claimWithin && !b.holders.suspects {
 			b.dropCopies(slot)
 		}
 	}

@@ -16,6 +16,9 @@ import (
 const (
 	adoptWait      = 500 * time.Millisecond // how long new targets wait for the answers under way
 	remindInterval = 500 * time.Millisecond // how often the owner of lost slots is reminded
+	// choreRestFactor is the least such interval over what its chores took, up to maxRest. They go through all slots
+	// that are moving, under the lock that every answer needs.
+	choreRestFactor = 16
 )
 
 // Sender sends one Ask to its member and waits for the answer.
@@ -73,8 +76,10 @@ type Runner struct {
 	holdingSince time.Time // when the givers were first asked to give the present step up
 	released     Set       // for which last Asks have left, so nobody may be serving them
 
-	stepping   atomic.Bool         // see Stepping
-	agreements map[uint64]datedAsk // by ID; see renewAgreements
+	stepping   atomic.Bool               // see Stepping
+	slowAt     atomic.Pointer[time.Time] // when an answer was slow last
+	agreements map[uint64]datedAsk       // by ID; see renewAgreements
+	promises   promises
 
 	changed await.Broadcast // notified, under mu, whenever bits or targets change
 }
@@ -208,6 +213,9 @@ func (r *Runner) Release(q Request) Answer {
 	}
 	a, asks := r.b.Release(q)
 	r.start(asks)
+	if a.Long {
+		r.promises.give(q.From.ID)
+	}
 	if a.Inventory != nil {
 		a.Inventory.Absent = r.rec.Absent()
 	}
@@ -303,6 +311,7 @@ func (r *Runner) Close() {
 func (r *Runner) remindLoop() {
 	for every := remindInterval; await.AlignedTick(r.ctx, every); {
 		r.mu.Lock()
+		began := time.Now()
 		every = remindInterval
 		if r.b.cur != nil && len(r.b.cur.Members) == 1 {
 			every = time.Second // there is nobody to remind
@@ -317,6 +326,8 @@ func (r *Runner) remindLoop() {
 			}
 		}
 		r.mu.Unlock()
+
+		every = max(every, min(choreRestFactor*time.Since(began), maxRest).Truncate(remindInterval))
 	}
 }
 

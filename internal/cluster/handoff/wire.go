@@ -18,12 +18,12 @@ import (
 
 // The barrier on the wire. Unknown words are ignored.
 //
-//	RC.RELEASE <view> <ranges> <ID of the member> [PREPARE] BOOT <boot> [REPORT <ask>]
+//	RC.RELEASE <view> <ranges> <ID of the member> [PREPARE] [LONG] BOOT <boot> [REPORT <ask>]
 //	           [PULL <boot> <ask> <ranges, or = for all>]
 //
 //	-RCNOTYET <why>
 //	+READY
-//	OK [<served>] [CEDED 0 <ask> <ranges> ...] [SECOND <ranges>] [RESERVE <ranges>]
+//	OK [<served>] [LONG] [CEDED 0 <ask> <ranges> ...] [SECOND <ranges>] [RESERVE <ranges>]
 //	   [BACKUP <process of the giver> <ranges> ...] [SEALED <ranges> <slot>:<key in base64> ...]
 //
 // SEALED carries InSync, which is not the seal of sealed.go. With REPORT, an agreement is an array of the OK and a reconcile.Inventory.
@@ -37,6 +37,9 @@ func (a *Ask) Command(boot uint64) []byte {
 	args := []string{"RC.RELEASE", string(a.Targets.View.AppendBinary(nil)), FormatRanges(a.Ranges), a.To.String()}
 	if !a.Last {
 		args = append(args, "PREPARE")
+	}
+	if a.Long {
+		args = append(args, "LONG")
 	}
 	args = append(args, "BOOT", own, "REPORT", id)
 	switch {
@@ -57,6 +60,8 @@ func ParseRequest(from topology.NodeID, args [][]byte) (q Request, err error) {
 		switch word, rest := string(args[i]), args[i+1:]; {
 		case word == "PREPARE":
 			q.Last = false
+		case word == "LONG":
+			q.Long = true
 		case word == "BOOT":
 			err = ParseNumbers(rest, &q.From.Boot)
 		case word == "REPORT":
@@ -108,6 +113,9 @@ func (a *Answer) text() string {
 	words := []string{"OK"}
 	if len(a.Served) > 0 {
 		words = append(words, FormatRanges(a.Served))
+	}
+	if a.Long {
+		words = append(words, "LONG")
 	}
 	if len(a.Exports) > 0 {
 		words = append(words, "CEDED", "0")
@@ -184,6 +192,7 @@ func ParseAnswer(v resp.Value) (a Answer, err error) {
 	if i := slices.Index(words, "SEALED"); i > 0 && i+1 < len(words) {
 		a.InSync = parseInSync(ranges(words[i+1]), words[i+2:])
 	}
+	a.Long = slices.Contains(words, "LONG")
 	a.Agreed = err == nil
 	return a, err
 }

@@ -14,6 +14,8 @@ func TestAgreementRoundTrip(t *testing.T) {
 	for _, v := range []Answer{
 		{},
 		{Served: some},
+		{Long: true},
+		{Long: true, Served: some, Exports: []Exported{{Ask: 7, Ranges: some}}},
 		{Served: some, Inventory: &reconcile.Inventory{Now: 9, Parts: []reconcile.Part{{Slot: 5}}}},
 		{Exports: []Exported{{Ask: 7, Ranges: some}}},
 		{Served: some, Exports: []Exported{{Ask: 7, Ranges: some}, {Ask: 18446744073709551615, Ranges: more}}},
@@ -56,6 +58,7 @@ func TestParseRequest(t *testing.T) {
 	from, some := Peer{nodeID(1), 7}, []Range{{First: 1, Last: 2}}
 	for words, want := range map[string]*Request{
 		"PREPARE BOOT 7 REPORT 3 PULL 7 3 = LATER 5": {From: from, Ask: 3, Ranges: some, Pull: some},
+		"LONG BOOT 7 REPORT 3":                       {From: from, Ask: 3, Ranges: some, Last: true, Long: true},
 		"BOOT 7 RETURN 6 AWAY 1 2 PULL 7 3 2":        {From: from, Ask: 3, Ranges: some, Last: true, Pull: []Range{{First: 2, Last: 2}}, Legacy: true},
 		"BOOT":                                       nil, "REPORT x": nil, "PULL 7 3 9-1": nil,
 	} {

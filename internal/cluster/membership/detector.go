@@ -46,6 +46,8 @@ const (
 // This file has the way from a failed dial to declareDead, by one of three rules:
 // checkRefusals, checkHoldDown and checkSilence.
 type detector struct {
+	spared func(topology.NodeID) bool // see Options.Spared
+
 	self     topology.Member
 	hold     time.Duration
 	seeds    bool // there is a Discovery
@@ -345,7 +347,7 @@ func (p *detector) checkRefusals(now time.Time, q *peer) bool {
 // dial that has just failed began after it.
 func (p *detector) checkHoldDown(now time.Time, q *peer) {
 	end := p.holdEnd(q)
-	if !q.gone || now.Before(end) || q.lastStart.Before(end) || q.silent && !p.trustsSilence(now) {
+	if !q.gone || now.Before(end) || q.lastStart.Before(end) || (q.silent && !p.mayConvictSilent(now, q)) {
 		return
 	}
 	why := "gossip reports it dead and its data port refuses connections"
@@ -385,11 +387,17 @@ func (p *detector) checkSilence(now time.Time, q *peer) {
 			agree++
 		}
 	}
-	if 2*agree >= others && p.trustsSilence(now) {
+	if 2*agree >= others && p.mayConvictSilent(now, q) {
 		p.declareDead(now, q, fmt.Sprintf("its data port is silent for %s, as %d of %d others say",
 			now.Sub(q.failSince).Round(time.Second), agree, others))
 	}
 }
+
+func (p *detector) mayConvictSilent(now time.Time, q *peer) bool {
+	return p.trustsSilence(now) && !p.spares(q)
+}
+
+func (p *detector) spares(q *peer) bool { return p.spared != nil && p.spared(q.member.ID) }
 
 func (p *detector) declareDead(now time.Time, q *peer, why string) {
 	// Hint once more. When many nodes die together, earlier hints may have gone to dead
@@ -410,6 +418,11 @@ func (p *detector) declareDead(now time.Time, q *peer, why string) {
 
 // dialSucceeded clears a peer of suspicion, and revives a dead one if gossip agrees.
 func (p *detector) dialSucceeded(now time.Time, q *peer) {
+	if q.dead && p.spares(q) { // it could still use an agreement from before its death
+		q.nextDial = now.Add(deadRedial)
+		return
+	}
+
 	if !q.forced { // else somebody asked meanwhile: this dial may be older than the trouble
 		q.nextDial = time.Time{}
 	}

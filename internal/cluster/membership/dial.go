@@ -68,7 +68,7 @@ func (m *Membership) dial(name string, peer topology.Member, dead bool) {
 		case <-time.After(m.o.dialTimeout()):
 		}
 
-		if !m.congested() {
+		if !m.congested(peer) {
 			break
 		}
 	}
@@ -94,14 +94,16 @@ func (m *Membership) reportDial(name string, peer topology.Member, dead bool, st
 	}
 
 	ev := event{kind: evDial, name: name, started: started, result: classify(err), rtt: m.o.Now().Sub(started)}
-	ev.congested = m.congested()
+	ev.congested = ev.result == dialSilent && m.congested(peer)
 	if dead && ev.result == dialSilent && m.othersReach(peer) {
 		ev.result = dialOK // only our own way to it is broken, and calls can go through a third
 	}
 	m.in.put(ev)
 }
 
-func (m *Membership) congested() bool { return m.o.Congested != nil && m.o.Congested() }
+func (m *Membership) congested(peer topology.Member) bool {
+	return m.o.Congested != nil && m.o.Congested(peer.Addr())
+}
 
 func (m *Membership) othersReach(peer topology.Member) bool {
 	ctx, cancel := context.WithTimeout(m.ctx, m.o.dialTimeout())

@@ -61,8 +61,12 @@ type Options struct {
 	// OthersReach tells whether most of the other members get at the data of a peer. It is asked
 	// when a dead peer that gossip calls alive stays silent. nil: only an own dial revives a peer.
 	OthersReach func(ctx context.Context, peer topology.Member) bool
-	// Congested tells whether many members answer slowly. A dial then waits longer. nil: never.
-	Congested func() bool
+	// Spared tells whether this node has promised not to declare a member dead for its silence just now, nor to take it back.
+	// It must not block. nil: never.
+	Spared func(topology.NodeID) bool
+	// Congested tells whether many members answer slowly, and the one at an address may be among them. Its dial then
+	// waits longer. nil: never.
+	Congested func(addr string) bool
 	// OnChange gets the latest snapshot after one or more changes, but not the one at
 	// Start. It has a goroutine of its own and may block; Close waits for it.
 	OnChange func(Snapshot)

@@ -125,6 +125,7 @@ func create(o Options, t *transport, logger *log.Logger) (*Membership, error) {
 	m.list.config, m.list.keys, m.list.tell = o.config(m.d, t, logger), o.Keyring, o.OnRounds
 	now := o.Now()
 	m.detector = newDetector(m.self, o.HoldDown, o.Discovery != nil, o.Seed, now)
+	m.detector.spared = o.Spared
 	s := m.detector.snapshot(now)
 	m.snapshot.Store(&s)
 	m.flags.Store(&map[topology.NodeID]*atomic.Bool{})

@@ -117,7 +117,7 @@ func (p *detector) heal(now time.Time) {
 
 func (p *detector) rejoin(now time.Time, q *peer) {
 	// All members do this for the same peer, which may be slow already.
-	if p.leaving || now.Sub(q.rejoinAt) < max(2*time.Second, time.Duration(p.members)*rejoinGapEach) {
+	if p.leaving || now.Sub(q.rejoinAt) < max(2*time.Second, min(time.Duration(p.members)*rejoinGapEach, silenceLimit)) {
 		return
 	}
 	q.rejoinAt = now

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
 func (c *cluster) setDelay(ip string, delay time.Duration) {
@@ -97,7 +99,7 @@ func TestStarvedNodeTrustedItsVerdicts(t *testing.T) {
 func TestCongestedClusterStillFindsItsDead(t *testing.T) {
 	for port, within := range map[dataPort]time.Duration{dataRefuses: 6 * time.Second, dataSilent: time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t, 5, func(o *Options) { o.Congested = func() bool { return true } })
+			c := newCluster(t, 5, func(o *Options) { o.Congested = func(string) bool { return true } })
 			defer c.close()
 
 			began := c.now()
@@ -117,5 +119,43 @@ func TestCongestedClusterStillFindsItsDead(t *testing.T) {
 				t.Errorf("port %v: out after %s, not for %v", port, took, missing)
 			}
 		})
+	}
+}
+
+func TestPromiseExcusesOnlySilence(t *testing.T) {
+	for _, result := range []dialResult{dialSilent, dialRefused} {
+		s := newScript(t)
+		s.line(scriptLine{words: []string{"join", "B"}})
+		s.outcome["B"] = result
+		s.p.spared = func(topology.NodeID) bool { return s.now < 30*time.Second }
+
+		s.until(29 * time.Second)
+		if s.deaths["B"] != (result == dialRefused) {
+			t.Errorf("result %v: dead is %v during the promise", result, s.deaths["B"])
+		}
+		s.until(33 * time.Second)
+		if !s.deaths["B"] {
+			t.Errorf("result %v: alive after it", result)
+		}
+	}
+}
+
+func TestLongAgreementOutlivedASplit(t *testing.T) {
+	s := newScript(t)
+	s.line(scriptLine{words: []string{"join", "B"}})
+	s.p.spared = func(topology.NodeID) bool { return s.now < 10*time.Second }
+	q := s.p.current[s.member("B").ID]
+
+	s.outcome["B"] = dialRefused
+	s.until(3 * time.Second)
+	s.outcome["B"] = dialOK
+	s.until(9 * time.Second)
+	if !q.dead {
+		t.Error("it is back while its agreement counts")
+	}
+
+	s.until(13 * time.Second)
+	if q.dead {
+		t.Error("it stays out")
 	}
 }

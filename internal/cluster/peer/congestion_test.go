@@ -29,10 +29,13 @@ func TestCongestionNeedsManySlowMembersAndEnds(t *testing.T) {
 			if c.lasts() != step.want {
 				t.Errorf("step %d: congested is not %v", i, step.want)
 			}
+			if c.starves() != (i >= 2) {
+				t.Errorf("step %d: calls wait longer, or do not, whether or not a second member is slow", i)
+			}
 		}
 
 		<-time.After(congestedFor)
-		if c.lasts() {
+		if c.lasts() || c.starves() {
 			t.Error("silence passes for congestion")
 		}
 	})
@@ -132,6 +135,38 @@ func TestCongestionHidesNoCutForLong(t *testing.T) {
 		c.note(member, time.Now())
 		if !timesOut() {
 			t.Error("a silence has outlasted an answer")
+		}
+	})
+}
+
+func TestCongestionExcusedAMachineThatWasGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cut atomic.Bool
+		var dials atomic.Int32
+		k := knocks{latest: map[string]knock{}, dial: func(ctx context.Context, _ string) (net.Conn, error) {
+			dials.Add(1)
+			if cut.Load() {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			c, _ := net.Pipe()
+
+			return c, nil
+		}}
+		defer k.close()
+
+		for _, isCut := range []bool{true, true, false, false, true} {
+			cut.Store(isCut)
+			k.accepted(t.Context(), "member")
+			<-time.After(time.Second)
+
+			if k.accepted(t.Context(), "member") == isCut {
+				t.Errorf("cut %v is not known after a second", isCut)
+			}
+			if got := dials.Swap(0); got != 1 {
+				t.Errorf("%d knocks in a second", got)
+			}
+			<-time.After(knockEvery)
 		}
 	})
 }

@@ -57,6 +57,8 @@ type Options struct {
 	OnContact func()          // any member has answered
 	Logger    *slog.Logger
 
+	PlainDialer respclient.Dialer // Conn.Dialer without TLS; nil: that has none
+
 	Secrets  *Secrets                 // those of Link.Peer
 	Members  func() []membership.Peer // all that membership lists
 	Exchange func(gossip string)      // swaps the state of gossip with a member
@@ -72,6 +74,7 @@ type Conns struct {
 	relays  [Lanes]*respclient.Peers
 	answers answers
 	detours detours
+	knocks  knocks
 
 	standing standingConns // of probes
 	openings openings      // likewise
@@ -83,6 +86,11 @@ type Conns struct {
 // Open makes the connections of a node that ends with ctx.
 func Open(ctx context.Context, o Options) (l *Conns, err error) {
 	l = &Conns{o: o, ctx: ctx, standing: standingConns{idle: map[topology.NodeID]probeConn{}}}
+	l.knocks = knocks{dial: o.PlainDialer, latest: map[string]knock{}}
+	if o.PlainDialer == nil {
+		l.knocks.dial = o.Conn.Dialer
+	}
+
 	for i := 0; i < len(l.lanes) && err == nil; i++ {
 		l.lanes[i], err = respclient.NewPeers(l.patient())
 		if err == nil {
@@ -100,6 +108,7 @@ func (l *Conns) Close() (err error) {
 		}
 	}
 	l.detours.close()
+	l.knocks.close()
 	l.standing.close()
 	return err
 }
@@ -132,7 +141,11 @@ func (l *Conns) callDirectly(ctx context.Context, lane Lane, to topology.NodeID,
 	v, err := l.lanes[lane].Do(ctx, addr, command)
 	if err == nil {
 		l.answers.note(to, began)
-	} else if errors.Is(err, errs.ErrTimeout) && l.onlySlow(to, began) {
+		l.knocks.forget(addr)
+		if lane != Probes { // its answers take long during a cut
+			l.answers.congestion.note(to, began)
+		}
+	} else if errors.Is(err, errs.ErrTimeout) && l.onlySlow(to, addr, began) {
 		return v, err
 	}
 

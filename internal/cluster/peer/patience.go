@@ -33,7 +33,7 @@ func (l *Conns) patient() respclient.Options {
 	o := l.o.Conn
 	o.DialTimeout = laneWait
 	o.StallAfter = laneWait
-	o.Congested = l.Congested
+	o.Congested = l.callsAreSlow
 
 	return o
 }
@@ -50,8 +50,6 @@ type answers struct {
 
 // note takes the answer to a call that began at a time.
 func (a *answers) note(from topology.NodeID, began time.Time) {
-	a.congestion.note(from, began)
-
 	now := time.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -93,7 +91,7 @@ func (a *answers) patience() time.Duration {
 	return min(max(patienceFactor*a.slowest, minPatience), maxPatience)
 }
 
-// onlySlow is Conns.onlySlow in a cluster that is not congested.
+// onlySlow is Conns.onlySlow unless calls are slow.
 func (a *answers) onlySlow(to topology.NodeID, began time.Time) bool {
 	if time.Since(began) >= laneWait { // a firewall may pass old connections, and drop new ones
 		return false
@@ -142,7 +140,7 @@ func (l *Conns) goAround(ctx context.Context, lane Lane, to topology.NodeID, add
 		now := time.Now()
 		if l.answers.heardSince(to, since) {
 			since = now
-		} else if !l.onlySlow(to, since) && l.middleFor(to) == "" {
+		} else if !l.onlySlow(to, addr, since) && l.middleFor(to) == "" {
 			l.Report(ctx, to, errs.ErrTimeout)
 			l.divert(to, addr)
 		}

@@ -30,6 +30,7 @@ func (l *Conns) Probe(ctx context.Context, m topology.Member) error {
 	err := l.probe(ctx, m)
 	if err == nil {
 		l.answers.congestion.note(m.ID, began)
+		l.knocks.forget(m.Addr())
 	}
 
 	return err
