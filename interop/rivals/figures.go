@@ -39,14 +39,21 @@ var scaleFigures = []figure{took, verdicts, failed, p99, loginsLost, locksLost, 
 
 var costFigures = []figure{cpuEach, peerBytes, failed, p99}
 
-var overloadFigures = []figure{
+var throughputs = []figure{
 	{"commands answered in the first 15 s, %", 0, func(p *period) float64 { return 100 * p.Overload.before() / p.Overload.Offered }},
 	{"then, worst 5 s over that", 2, func(p *period) float64 { return p.Overload.worst() / p.Overload.before() }},
 	{"last 15 s, over that", 2, func(p *period) float64 { return p.Overload.last() / p.Overload.before() }},
+}
+
+func isThroughput(title string) bool {
+	return slices.ContainsFunc(throughputs, func(f figure) bool { return f.title == title })
+}
+
+var overloadFigures = slices.Concat(throughputs, []figure{
 	verdicts,
 	{"seconds until settled after the flood", 0, func(p *period) float64 { return p.Overload.Recovery }},
 	failed, loginsLost, locksLost, stale,
-}
+})
 
 func counting(title string, c counter) figure {
 	return figure{title, 0, func(p *period) float64 { return float64(p.Counts[c]) }}

@@ -28,14 +28,15 @@ func (o outcome) print(w io.Writer) {
 	}
 }
 
-// details has every period that was run. It leaves out only figures that are 0 in all runs.
+// details has every period that was run. It leaves out only figures that are 0 in all runs, and no throughput.
 func (o outcome) details() string {
 	text := fmt.Sprintf("Runs of each cluster: %d.\n\n", len(o.runs[o.contenders[0].name]))
 	text += tableHead([]string{"event", "figure"}, o.titles())
 
 	previous := ""
 	add := func(event, title string, cells []string) {
-		if strings.Trim(strings.Join(cells, ""), "0.") == "" {
+		all := strings.Join(cells, "")
+		if all == "" || (strings.Trim(all, "0.") == "" && !isThroughput(title)) {
 			return
 		}
 

@@ -96,3 +96,13 @@ func TestMissedLimitIsPrintedAsSuch(t *testing.T) {
 		}
 	}
 }
+
+func TestStandstillUnderAFloodWasLeftOut(t *testing.T) {
+	flooded := &period{Name: "overload", Overload: &overloaded{Offered: 2, Answered: []float64{1, 1, 1, 0, 1, 1}}}
+	o := outcome{study: study{contenders: []contender{ringDefault}, figures: overloadFigures}}
+	o.runs = map[string][]*result{ringcache: {{Periods: []*period{flooded}}}}
+
+	if got := o.details(); !strings.Contains(got, "worst 5 s over that | 0.00 |") {
+		t.Errorf("no worst 5 s in\n%s", got)
+	}
+}
