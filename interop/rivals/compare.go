@@ -15,7 +15,7 @@ import (
 )
 
 // runLimit ends the life of a cluster that is stuck, so that the others are still measured.
-const runLimit = 45 * time.Minute
+const runLimit = time.Hour
 
 // comparer runs studies, and saves their results.
 type comparer struct {
