@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
@@ -84,15 +85,18 @@ func TestAccountOfCommands(t *testing.T) {
 
 // Counting allocates nothing.
 func TestAccountsAllocateNothing(t *testing.T) {
-	n := alone(t, func(o *Options) { o.Diagnostics.SlotStats = true })
-	get, args := command.ByID(command.Get), [][]byte{[]byte("GET"), []byte("k")}
-	if allocs := testing.AllocsPerRun(100, func() { n.Spent(n.Account(get, args), 20, 10, time.Microsecond) }); allocs != 0 {
-		t.Errorf("%v allocations for each command", allocs)
-	}
-	got := account(t, n, n.Account(get, args))
-	if took, in := got[0], got[1]; took != 101 || in != 101*20 {
-		t.Errorf("%d µs and %d bytes for 101 commands of 1 µs with 20 bytes", took, in)
-	}
+	synctest.Test(t, func(t *testing.T) { // see allocationsOf
+		n := alone(t, func(o *Options) { o.Diagnostics.SlotStats = true })
+		get, args := command.ByID(command.Get), [][]byte{[]byte("GET"), []byte("k")}
+		synctest.Wait()
+		if allocs := testing.AllocsPerRun(100, func() { n.Spent(n.Account(get, args), 20, 10, time.Microsecond) }); allocs != 0 {
+			t.Errorf("%v allocations for each command", allocs)
+		}
+		got := account(t, n, n.Account(get, args))
+		if took, in := got[0], got[1]; took != 101 || in != 101*20 {
+			t.Errorf("%d µs and %d bytes for 101 commands of 1 µs with 20 bytes", took, in)
+		}
+	})
 }
 
 func BenchmarkAccount(b *testing.B) {

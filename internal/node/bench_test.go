@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"testing"
+	"testing/synctest"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -20,12 +21,24 @@ func repeatable(t testing.TB, line string, mayWait bool) func() {
 	}
 }
 
-var hotCommands = []string{"GET k", "GET absent", "SET k value", "MGET k k", "WATCH k"}
+var hotCommands = []string{"GET k", "GET absent", "SET k value", "MGET k k", "MGET {k}1 {k}2 {k}3", "INCR n", "WATCH k"}
+
+// allocationsOf counts those of one call of what prepare returns. AllocsPerRun counts the whole process, and the chores
+// of a running node allocate. So this waits until the node has started up, and keeps its clock from moving.
+func allocationsOf(t *testing.T, prepare func(*testing.T) func()) (allocations float64) {
+	synctest.Test(t, func(t *testing.T) {
+		call := prepare(t)
+		synctest.Wait()
+		allocations = testing.AllocsPerRun(1000, call)
+	})
+
+	return allocations
+}
 
 func TestRequestsAllocateNothing(t *testing.T) {
 	for _, line := range hotCommands {
 		for _, mayWait := range []bool{false, true} {
-			if n := testing.AllocsPerRun(100, repeatable(t, line, mayWait)); n != 0 {
+			if n := allocationsOf(t, func(t *testing.T) func() { return repeatable(t, line, mayWait) }); n != 0 {
 				t.Errorf("%s, mayWait %v: %v allocations", line, mayWait, n)
 			}
 		}

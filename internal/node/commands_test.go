@@ -213,30 +213,3 @@ func TestKeysInSlotIsBoundedByTheOutputLimit(t *testing.T) {
 		t.Errorf("%.80q", got)
 	}
 }
-
-// TestExecAllocates holds the budget of the hot path: a served GET and SET
-// allocate nothing, a MOVED its text.
-func TestExecAllocates(t *testing.T) {
-	n := alone(t, nil)
-	run(t, n, 2, "SET", "k", "v")
-	for _, tc := range []struct {
-		args string
-		most float64
-	}{{"GET k", 0}, {"SET k value", 0}, {"MGET {k}1 {k}2 {k}3", 0}, {"INCR n", 0}} {
-		t.Run(tc.args, func(t *testing.T) {
-			var args [][]byte
-			for _, a := range strings.Fields(tc.args) {
-				args = append(args, []byte(a))
-			}
-			cmd := lookup(t, args[0])
-			w := resp.Writer{Proto: 2, Buf: make([]byte, 0, 1<<10)}
-			s := &fakeSession{}
-			if got := testing.AllocsPerRun(200, func() {
-				w.Buf = w.Buf[:0]
-				n.Exec(s, cmd, args, &w, true)
-			}); got > tc.most {
-				t.Errorf("%v allocations, budget %v", got, tc.most)
-			}
-		})
-	}
-}

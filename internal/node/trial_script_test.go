@@ -196,12 +196,14 @@ func poolsDrop() bool {
 }
 
 func TestLimiterAllocates(t *testing.T) {
-	n := withScripts(t, false, nil)
-	args, s := wordsOf("EVALSHA", run(t, n, 2, "SCRIPT", "LOAD", limiter).Text(), "1", "k", "600000"), &fakeSession{}
-	var w resp.Writer
-	allocations := testing.AllocsPerRun(1000, func() {
-		w.Buf = w.Buf[:0]
-		n.Exec(s, command.ByID(command.EvalSHA), args, &w, false)
+	allocations := allocationsOf(t, func(t *testing.T) func() {
+		n := withScripts(t, false, nil)
+		args, s := wordsOf("EVALSHA", run(t, n, 2, "SCRIPT", "LOAD", limiter).Text(), "1", "k", "600000"), &fakeSession{}
+		var w resp.Writer
+		return func() {
+			w.Buf = w.Buf[:0]
+			n.Exec(s, command.ByID(command.EvalSHA), args, &w, false)
+		}
 	})
 	if allocations > 0 && !poolsDrop() {
 		t.Errorf("%v allocations", allocations)
