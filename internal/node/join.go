@@ -127,6 +127,15 @@ func (n *Node) startsEmpty() bool {
 	return n.joinedEmpty.Load() && n.View().Len() > fewMembers
 }
 
+// firstStartLimit is for how long an empty node does without long agreements. One that is too slow for short ones gets its slots then.
+const firstStartLimit = time.Minute
+
+// inFirstStart tells whether this node has just joined an empty cluster. Nodes that start together are slow for a moment, and
+// pass slots on to those that come later. After a long agreement, such a slot would have no copies when the first keys arrive.
+func (n *Node) inFirstStart() bool {
+	return n.joinedEmpty.Load() && n.clock.Now().Sub(n.started) < firstStartLimit && n.eng.Stats().ServedKeys == 0
+}
+
 // ownersWord adds up the answers to RC.STANDING.
 type ownersWord struct {
 	owners, answers int

@@ -112,6 +112,7 @@ func (h *handovers) release(from topology.NodeID, _ *command.Command, args [][]b
 func (n *Node) sendRelease(ctx context.Context, a handoff.Ask) (handoff.Answer, error) {
 	i, _ := a.Targets.View.Index(a.To)
 	addr := a.Targets.View.Member(i).Addr()
+	a.Long = a.Long && !n.inFirstStart()
 	v, err := n.conns.Insist(ctx, peer.Control, a.To, addr, a.Command(n.boot))
 	if err != nil {
 		return handoff.Answer{}, err

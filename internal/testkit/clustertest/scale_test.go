@@ -30,7 +30,7 @@ type meteredSim struct {
 	sent peerTraffic
 }
 
-type peerTraffic struct{ messages, asks, relays, bytes, dials int }
+type peerTraffic struct{ messages, asks, longAsks, relays, bytes, dials int }
 
 type meteredConn struct {
 	net.Conn
@@ -42,6 +42,7 @@ func (c meteredConn) Write(b []byte) (int, error) {
 	c.s.sent.bytes += len(b)
 	c.s.sent.messages += bytes.Count(b, []byte("\nRC."))
 	c.s.sent.asks += bytes.Count(b, []byte("\nRC.RELEASE"))
+	c.s.sent.longAsks += bytes.Count(b, []byte("\nLONG\r"))
 	c.s.sent.relays += bytes.Count(b, []byte("\nRC.RELAY"))
 	c.s.sent.dials += bytes.Count(b, []byte("\nRC.HELLO"))
 	c.s.mu.Unlock()
@@ -162,17 +163,48 @@ func TestMessagesGrewFasterThanTheCluster(t *testing.T) {
 	})
 }
 
-// A round trip takes 1.2 s here, and a handshake three of those.
+// slowDown makes a round trip between the nodes n0, n1, ... take 1.2 s, and a handshake three of those.
+func (s *meteredSim) slowDown(nodes int) {
+	s.Net.Buffered = true // or bytes that are long on their way would miss their write deadline
+	for i := range nodes * nodes {
+		s.Net.Distance(fmt.Sprint("n", i/nodes), fmt.Sprint("n", i%nodes), 600*time.Millisecond)
+	}
+}
+
+// Long agreements kept copies away for 11 s after the start. A join of a cluster with keys still needs them.
+func TestKillSoonAfterASlowStartLostKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newMeteredSim(t)
+		defer s.Close()
+
+		const keys = 100
+		s.slowDown(4)
+		if sent := s.measure("start", func() { s.startTogether(3) }); sent.longAsks > 0 {
+			t.Errorf("an empty cluster asked for %d long agreements", sent.longAsks)
+		}
+
+		for i := range keys {
+			s.Follow(2, "n0", "SET", strconv.Itoa(i), "value")
+		}
+		if sent := s.measure("join", func() { s.Add("n3", "n0") }); sent.longAsks == 0 {
+			t.Error("a slow join asked for no long agreement")
+		}
+
+		for i := range keys {
+			if got, _ := s.Follow(2, "n0", "GET", strconv.Itoa(i)); got.Text() != "value" {
+				t.Errorf("key %d: %v", i, got)
+			}
+		}
+	})
+}
+
 func TestSlowNodesNeverSettled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newMeteredSim(t)
 		defer s.Close()
 
-		s.Net.Buffered = true // or bytes that are long on their way would miss their write deadline
 		const nodes = 4
-		for i := range nodes * nodes {
-			s.Net.Distance(fmt.Sprint("n", i/nodes), fmt.Sprint("n", i%nodes), 600*time.Millisecond)
-		}
+		s.slowDown(nodes)
 		s.measure("start", func() { s.startTogether(nodes) })
 
 		if sent := s.measure("idle", func() { <-time.After(10 * time.Second) }); sent.relays > 0 {
