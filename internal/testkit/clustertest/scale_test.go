@@ -172,7 +172,7 @@ func (s *meteredSim) slowDown(nodes int) {
 }
 
 // Long agreements kept copies away for 11 s after the start. A join of a cluster with keys still needs them.
-func TestKillSoonAfterASlowStartLostKeys(t *testing.T) {
+func TestSlowStartAskedForLongAgreements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newMeteredSim(t)
 		defer s.Close()
