@@ -12,17 +12,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/node/setting"
-	"github.com/ringcache/ringcache/internal/protocol/command"
 )
-
-func lookup(t testing.TB, name []byte) *command.Command {
-	t.Helper()
-	cmd := command.Lookup(name)
-	if cmd == nil {
-		t.Fatalf("no command %q", name)
-	}
-	return cmd
-}
 
 func TestEmbeddedCalls(t *testing.T) {
 	n := alone(t, func(o *Options) {

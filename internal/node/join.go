@@ -132,8 +132,9 @@ const firstStartLimit = time.Minute
 
 // inFirstStart tells whether this node has just joined an empty cluster. Nodes that start together are slow for a moment, and
 // pass slots on to those that come later. After a long agreement, such a slot would have no copies when the first keys arrive.
+// All keys count, not only the served ones: a node that wakes from a freeze serves none.
 func (n *Node) inFirstStart() bool {
-	return n.joinedEmpty.Load() && n.clock.Now().Sub(n.started) < firstStartLimit && n.eng.Stats().ServedKeys == 0
+	return n.joinedEmpty.Load() && n.clock.Now().Sub(n.started) < firstStartLimit && n.eng.Stats().Keys == 0
 }
 
 // ownersWord adds up the answers to RC.STANDING.
