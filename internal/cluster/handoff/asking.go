@@ -164,6 +164,10 @@ func (r *Runner) answered(a Ask, answer Answer, sent time.Time) (asked int, agai
 		}
 	}
 
+	if r.b.missesDeath(&answer) {
+		answer = Answer{} // as if it was lost, so the Ask is repeated
+	}
+
 	// Only an answer opens slots, so no agreement is used beyond its life, however late timers are.
 	r.expireAgreements()
 	answer.took = time.Since(sent)

@@ -14,7 +14,8 @@ import (
 //	the giver vanishes           the taker fetches the rest from them, behind the same window
 //	the taker has all entries    they go
 //
-// The taker may also claim them as a reserve (reserve.go), and they are then both.
+// The taker may also claim them as a reserve (reserve.go), and they are then both. If it never hears from the
+// giver, they are an orphan (orphan.go).
 
 const (
 	// lastChangesWait is how long a taker's claim waits for the end of the giver's stream.
@@ -35,7 +36,13 @@ type backup struct {
 	// overtaken says that others may have served the slot since. An import that knows of the backup may
 	// still use it, but no further one is told.
 	overtaken bool
+	heirs     []Peer // others than the taker whom this node has agreed to since
 }
+
+// fetchers returns the processes that may fetch from a backup.
+func (k backup) fetchers() []Peer { return append([]Peer{k.taker}, k.heirs...) }
+
+func (k backup) isFor(p Peer) bool { return k.taker == p || slices.Contains(k.heirs, p) }
 
 // backupExport names a backup between its holder and the taker; other is the one of them that is not this node.
 // The giver stands in the place of an Ask, since the taker may ask many times for one move.
@@ -59,7 +66,11 @@ func (b *Barrier) setBackup(slot uint16, k backup) {
 	b.backups[slot] = k
 
 	if b.trusts(k) {
-		b.moves.StandBy(slot, backupExport(k.taker, k.giver))
+		var to []Export
+		for _, p := range k.fetchers() {
+			to = append(to, backupExport(p, k.giver))
+		}
+		b.moves.StandBy(slot, to)
 	}
 }
 
@@ -74,7 +85,7 @@ func (b *Barrier) backUp(slot uint16, taker Peer) {
 	case !known:
 		giver, ok := b.copies.Of(slot)
 		if ok && giver.ID != taker.ID && b.mayBackUp(slot, giver) && b.isSteady(taker) {
-			b.copies.tags[slot].Or(backupCopy)
+			b.copies.tags[slot].Or(backupCopy | passingCopy)
 			b.setBackup(slot, backup{giver: giver, taker: taker, since: b.now()})
 		}
 	case taker == k.giver || !b.isSteady(taker):
@@ -82,9 +93,11 @@ func (b *Barrier) backUp(slot uint16, taker Peer) {
 	case k.taker == Peer{}:
 		k.taker = taker
 		b.setBackup(slot, k)
-	case k.taker != taker:
+	case !k.isFor(taker):
+		b.copies.tags[slot].And(^uint32(passingCopy))
 		k.overtaken = true
-		b.backups[slot] = k
+		k.heirs = append(k.heirs, taker)
+		b.setBackup(slot, k)
 	}
 }
 
@@ -110,11 +123,15 @@ func (b *Barrier) PassCopies(giver Peer, slot uint16) {
 }
 
 // listBackups returns those that an asker may rely on, by the processes of their givers.
-func (b *Barrier) listBackups(q *Request) (list []Exported) {
+func (b *Barrier) listBackups(q *Request) []Exported {
+	return b.backupsByGiver(q, func(_ uint16, k backup) bool { return k.taker == q.From && !k.overtaken })
+}
+
+func (b *Barrier) backupsByGiver(q *Request, chosen func(slot uint16, k backup) bool) (list []Exported) {
 	byGiver := map[uint64]*Set{}
 	for slot := range SlotsOf(q.Ranges) {
 		k, known := b.backups[slot]
-		if !known || k.taker != q.From || k.overtaken {
+		if !known || !chosen(slot, k) {
 			continue
 		}
 
@@ -172,7 +189,7 @@ func (b *Barrier) rescues(slot uint16) bool {
 func (b *Barrier) forgetBackup(slot uint16) {
 	if _, known := b.backups[slot]; known {
 		delete(b.backups, slot)
-		b.moves.StandBy(slot, Export{})
+		b.moves.StandBy(slot, nil)
 	}
 }
 
@@ -189,6 +206,10 @@ func (b *Barrier) endBackup(slot uint16) {
 // reviewBackups follows new targets.
 func (b *Barrier) reviewBackups() {
 	for slot, k := range b.backups {
+		if !b.Owns(k.taker, slot) || !b.alive(k.giver) {
+			b.copies.tags[slot].And(^uint32(passingCopy))
+		}
+
 		switch {
 		case k.taker != Peer{} && !b.alive(k.taker):
 			b.endBackup(slot)
@@ -209,6 +230,8 @@ func (b *Barrier) reviewBackups() {
 // expireBackups ends those whose taker has never said that it is done.
 func (b *Barrier) expireBackups() {
 	now := b.now()
+	fetches := func(p Peer) bool { return now.Sub(b.slots.LastGiven(p)) < rescueWithin }
+
 	for slot, k := range b.backups {
 		patience := backupFor
 		if k.taker == (Peer{}) {
@@ -216,7 +239,7 @@ func (b *Barrier) expireBackups() {
 		}
 
 		// One that rescues keeps new copies out, so it stays only while its taker fetches.
-		unused := !k.orphaned.IsZero() && min(b.now().Sub(k.orphaned), b.now().Sub(b.slots.LastGiven(k.taker))) >= rescueWithin
+		unused := !k.orphaned.IsZero() && now.Sub(k.orphaned) >= rescueWithin && !slices.ContainsFunc(k.fetchers(), fetches)
 		if unused || now.Sub(k.since) >= patience {
 			b.endBackup(slot)
 		}
@@ -230,7 +253,7 @@ func (b *Barrier) claimBackup(taker Peer, slot uint16) string {
 	sender, _ := b.copies.sender(slot)
 
 	switch {
-	case !known || k.taker != taker || sender != k.giver:
+	case !known || !k.isFor(taker) || sender != k.giver:
 	case k.complete || b.rescues(slot):
 		b.reserve(slot, taker, secondCopy)
 	case b.now().Sub(k.since) < lastChangesWait:

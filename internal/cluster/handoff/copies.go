@@ -26,7 +26,8 @@ const (
 	crowdedOut  = 1 << 29 // see CrowdedOut
 	reserveCopy = 1 << 28 // see reserve.go
 	backupCopy  = 1 << 26 // see backup.go
-	copyFlags   = secondCopy | laggingCopy | crowdedOut | reserveCopy | backupCopy
+	passingCopy = 1 << 25 // of a backup: its giver is about to give the slot up
+	copyFlags   = secondCopy | laggingCopy | crowdedOut | reserveCopy | backupCopy | passingCopy
 
 	// unclaimedCopy marks a reserve that no stream feeds. It is none of copyFlags, so Write and Held pass it over.
 	unclaimedCopy = 1 << 27
@@ -120,11 +121,14 @@ func (w Writing) Unlock() {
 	}
 }
 
-// Held returns the slots with copies of p. Backups are left out, so a p that serves on begins their copies anew.
+// Held returns the slots with copies of p. The backup of a move that was called off is left out, so that p begins its
+// copies anew. During the move, that would only end the backup.
 func (c *Copies) Held(p Peer) (s Set) {
 	tag := c.find(p)
 	for slot := range c.Tagged {
-		if tag != 0 && c.tags[slot].Load()&^(copyFlags&^backupCopy) == tag {
+		has := c.tags[slot].Load()
+		calledOff := has&(backupCopy|passingCopy) == backupCopy
+		if tag != 0 && has&^copyFlags == tag && !calledOff {
 			s.Add(slot)
 		}
 	}

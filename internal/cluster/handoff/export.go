@@ -208,7 +208,7 @@ func (b *Barrier) endExports(gone func(taker Peer) bool) {
 func (b *Barrier) Taken(by Peer, ranges, full []Range) {
 	refused := SetOf(full)
 	for slot := range SlotsOf(ranges) {
-		if k, backedUp := b.backups[slot]; backedUp && k.taker == by {
+		if k, backedUp := b.backups[slot]; backedUp && k.isFor(by) {
 			b.endBackup(slot)
 		}
 		c := b.exported[slot]

@@ -14,7 +14,8 @@ const wakeEvery = 256
 type unmergedSlot struct {
 	parts  []reported
 	lost   []reconcile.Term
-	backup Export // see backupOf
+	backup Export  // see backupOf
+	orphan *orphan // see inheritOrphan
 }
 
 // reported is a branch that is to be merged.
@@ -47,6 +48,7 @@ func (b *Barrier) noteInventory(from Peer, a *Answer) (clash Set) {
 		b.unmerged = make(map[uint16]unmergedSlot, len(inventory.Parts))
 	}
 	b.noteBackups(from, a.Backups)
+	b.noteOrphans(from, a.Orphans, inventory.Lost)
 	seconds := SetOf(a.Seconds)
 	reserves := SetOf(a.Reserves)
 	for _, p := range inventory.Parts {
@@ -176,6 +178,7 @@ func (b *Barrier) merge(slot uint16, blank *reconcile.History) {
 	if offered := b.unmerged[slot].backup; offered != (Export{}) {
 		defer b.slots.Decline(slot, offered) // does nothing if an import relies on it
 	}
+	b.inheritOrphan(slot, lost)
 	parts, local, inSync := b.gather(slot)
 	if afresh || len(parts) > 1 { // the merge may remove entries that an earlier giver keeps
 		b.noteOrigin(slot, Origin{})

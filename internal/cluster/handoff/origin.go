@@ -35,8 +35,8 @@ func (o *Origin) KeptBy(p Peer) bool { return o.Giver == p || o.Backup == p }
 type Moves interface {
 	// NoteOrigin is called before the slot is served.
 	NoteOrigin(slot uint16, o Origin)
-	// StandBy lets a process fetch the copies of a slot, should it ever ask; zero: nobody.
-	StandBy(slot uint16, to Export)
+	// StandBy lets processes fetch the copies of a slot, should they ever ask; nil: nobody.
+	StandBy(slot uint16, to []Export)
 }
 
 // listedRules are the cases of the merge in which keys go by their fingerprints, or not at all.

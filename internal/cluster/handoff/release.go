@@ -37,6 +37,7 @@ type Answer struct {
 	Seconds   []Range              // slots whose branches are the second copies of a vanished owner
 	Reserves  []Range              // of Exports: slots whose entries stay as a reserve
 	Backups   []Exported           // see backupExport
+	Orphans   []Exported           // likewise, of vanished givers: orphan.go
 
 	took time.Duration // since the Ask left; the asker sets it
 	held time.Duration // likewise, since the givers were first asked to give these slots up; 0: they were not
@@ -180,6 +181,7 @@ func (b *Barrier) listExports(q *Request, pull *Set, inventory *reconcile.Invent
 	a.Seconds = seconds.Ranges()
 	a.Reserves = reserves.Ranges()
 	a.Backups = b.listBackups(q)
+	a.Orphans = b.listOrphans(q)
 	return a
 }
 

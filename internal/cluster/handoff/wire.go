@@ -24,7 +24,8 @@ import (
 //	-RCNOTYET <why>
 //	+READY
 //	OK [<served>] [LONG] [CEDED 0 <ask> <ranges> ...] [SECOND <ranges>] [RESERVE <ranges>]
-//	   [BACKUP <process of the giver> <ranges> ...] [SEALED <ranges> <slot>:<key in base64> ...]
+//	   [BACKUP <process of the giver> <ranges> ...] [ORPHAN <process of the giver> <ranges> ...]
+//	   [SEALED <ranges> <slot>:<key in base64> ...]
 //
 // SEALED carries InSync, which is not the seal of sealed.go. With REPORT, an agreement is an array of the OK and a reconcile.Inventory.
 
@@ -130,6 +131,9 @@ func (a *Answer) text() string {
 	if len(a.Backups) > 0 {
 		words = appendExports(append(words, "BACKUP"), a.Backups)
 	}
+	if len(a.Orphans) > 0 {
+		words = appendExports(append(words, "ORPHAN"), a.Orphans)
+	}
 	if len(a.InSync.Slots) > 0 {
 		words = append(words, "SEALED", FormatRanges(a.InSync.Slots))
 	}
@@ -183,6 +187,7 @@ func ParseAnswer(v resp.Value) (a Answer, err error) {
 	}
 	a.Exports = exports(slices.Index(words, "CEDED") + 2)
 	a.Backups = exports(slices.Index(words, "BACKUP") + 1)
+	a.Orphans = exports(slices.Index(words, "ORPHAN") + 1)
 	if i := slices.Index(words, "RESERVE"); i > 0 && i+1 < len(words) {
 		a.Reserves = ranges(words[i+1])
 	}

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
@@ -14,24 +15,24 @@ import (
 // and show as transfers, only when their taker asks.
 type standbys struct {
 	mu sync.Mutex // before Transfer.mu
-	to map[uint16]handoff.Export
+	to map[uint16][]handoff.Export
 }
 
 // StandBy implements handoff.Moves.
-func (t *Transfer) StandBy(slot uint16, to handoff.Export) {
+func (t *Transfer) StandBy(slot uint16, to []handoff.Export) {
 	s := &t.standbys
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if to != (handoff.Export{}) {
+	if len(to) > 0 {
 		if s.to == nil {
-			s.to = map[uint16]handoff.Export{}
+			s.to = map[uint16][]handoff.Export{}
 		}
 		s.to[slot] = to
 		return
 	}
 
-	if t.exported(slot, s.to[slot]) {
+	if slices.ContainsFunc(s.to[slot], func(e handoff.Export) bool { return t.exported(slot, e) }) {
 		t.Export(slot, handoff.Export{})
 	}
 	delete(s.to, slot)
@@ -50,7 +51,7 @@ func (t *Transfer) exportBackup(slot uint16, asked handoff.Export) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if to, ok := s.to[slot]; ok && to == asked && !t.exported(slot, asked) {
+	if slices.Contains(s.to[slot], asked) && !t.exported(slot, asked) {
 		t.beginExport(slot, asked, &loan{retained: true})
 	}
 }

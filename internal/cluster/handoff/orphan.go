@@ -1,0 +1,117 @@
+package handoff
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringcache/ringcache/internal/cluster/reconcile"
+)
+
+// A giver can die after its last word to the backup, and before its agreement has reached the taker. Then no import
+// knows of the backup, and it is all that is left of the slot. Its holder cannot tell that from a move under way, in
+// which it lacks the taker's changes. So it names such an orphan to whoever asks for the slot. That heir has heard all
+// members, and takes the orphan only if none of them has a branch. The entries then count as copies after any crash.
+
+// deathNewsWait is how long a slot waits for the holder of its backup to hear of the giver's death.
+const deathNewsWait = 2 * time.Second
+
+// orphan is one that a member has named.
+type orphan struct {
+	Export
+	// lostBefore is a vanished holder of the slot whom that member knows of, and who therefore came before the giver.
+	lostBefore uint64
+}
+
+// isOrphan tells whether a slot has a backup with every change of a giver that has vanished. All who may have served
+// the slot since must be there to say so.
+func (b *Barrier) isOrphan(slot uint16) bool {
+	k := b.backups[slot]
+	gone := func(p Peer) bool { return !b.alive(p) }
+
+	return k.complete && gone(k.giver) && b.copies.isBackup(slot) && !slices.ContainsFunc(k.heirs, gone)
+}
+
+func (b *Barrier) listOrphans(q *Request) []Exported {
+	return b.backupsByGiver(q, func(slot uint16, _ backup) bool { return b.isOrphan(slot) })
+}
+
+// missesDeath tells whether a member still keeps a backup for a move that its giver has not lived to begin. The slot would open
+// empty on that agreement. In a moment the member offers those entries, as copies or as an orphan.
+func (b *Barrier) missesDeath(a *Answer) bool {
+	if b.now().Sub(b.lostMember) >= deathNewsWait {
+		return false
+	}
+
+	for _, some := range a.Backups {
+		for slot := range SlotsOf(some.Ranges) {
+			if !b.holders.alive[some.Ask] && b.gained.Has(slot) && b.history[slot] == nil {
+				return true
+			}
+		}
+	}
+
+	return false
+}
+
+// noteOrphans keeps them until their slots are merged. One that goes unused is not declined: the import of another
+// member may rely on it.
+func (b *Barrier) noteOrphans(holder Peer, list []Exported, lost []reconcile.Loss) {
+	if len(list) == 0 {
+		return
+	}
+
+	lostBefore := map[uint16]uint64{}
+	for _, l := range lost {
+		lostBefore[l.Slot] = l.Holder.Process
+	}
+
+	for _, some := range list {
+		for slot := range SlotsOf(some.Ranges) {
+			if b.gained.Has(slot) && !b.holders.alive[some.Ask] {
+				all := b.unmerged[slot]
+				all.orphan = &orphan{Export{holder, some.Ask}, lostBefore[slot]}
+				b.unmerged[slot] = all
+			}
+		}
+	}
+}
+
+// inheritOrphan precedes the merge of a slot, whose vanished holders are lost.
+func (b *Barrier) inheritOrphan(slot uint16, lost []reconcile.Term) {
+	all := b.unmerged[slot]
+	here := b.isOrphan(slot)
+	if !here && all.orphan == nil {
+		return
+	}
+
+	_, exported := b.exported[slot]
+	_, copied := b.copies.Of(slot)
+	if len(all.parts) > 0 || b.history[slot] != nil || exported || copied {
+		return
+	}
+
+	if here {
+		b.copies.tags[slot].And(^uint32(backupCopy)) // settleCopies does the rest
+		return
+	}
+
+	giver := reconcile.Term{Process: all.orphan.Ask}
+	for _, t := range lost {
+		if t.Process == giver.Process {
+			giver = t
+		} else if t.Process != all.orphan.lostBefore { // it may have served the slot since
+			return
+		}
+	}
+
+	part := reported{from: all.orphan.Export}
+	part.Slot = slot
+	part.History = reconcile.Copies(giver, b.millis()).HeldBy(reconcile.Term{Process: all.orphan.Peer.Process()})
+	part.After = b.roster.Finished()
+	part.Roster = b.roster
+	part.Entries = 1                                         // the holder does not say how many
+	part.Remainders = []reconcile.Remainder{{Holder: giver}} // for adoptBackup
+
+	all.parts = []reported{part}
+	b.unmerged[slot] = all
+}
