@@ -15,6 +15,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ringcache/ringcache/internal/lab/published"
 	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
@@ -115,6 +116,12 @@ func TestCrowdsOfStockClients(t *testing.T) {
 	if long {
 		targets = append(targets, target{"redis", crowd{Addr: redistest.StartRedis(t).Addr}})
 	}
+	loads := &published.Table{Name: "rules", Title: "Database queries", Head: []string{"client, server"}}
+	t.Cleanup(func() {
+		if err := published.SaveRun(loads); err != nil {
+			t.Error(err)
+		}
+	})
 	keys := 0
 	for _, client := range []struct {
 		name, script string
@@ -125,7 +132,7 @@ func TestCrowdsOfStockClients(t *testing.T) {
 	} {
 		for _, to := range client.targets {
 			t.Run(client.name+"/"+to.name, func(t *testing.T) {
-				run := func(rule, loader string, readers, millis int) (r crowdResult) {
+				run := func(column, rule, loader string, readers, millis int) (r crowdResult) {
 					keys++
 					c, before := to.crowd, f.waited()
 					c.Key, c.Loader, c.Readers, c.Millis, c.TTL = fmt.Sprint(rule, ":", keys), loader, readers, millis, 600
@@ -139,23 +146,24 @@ func TestCrowdsOfStockClients(t *testing.T) {
 					}
 					t.Logf("%-8s %-7s %3d readers %4d ms: %4d loads, %3d waited, longest read %4.0f ms, p99 of unrelated reads %4.0f ms",
 						rule, loader, readers, millis, r.Loads, f.waited()-before, r.Longest, r.Unrelated)
+					loads.Set(client.name+", "+to.name, column, "%d", r.Loads)
 					return r
 				}
 				if to.name == "redis" {
-					run("none", "", 200, 0)
-					run("none", "", 50, 6500)
+					run("cold", "none", "", 200, 0)
+					run("expiring", "none", "", 50, 6500)
 					return
 				}
-				if r := run("patient", "", 200, 0); r.Loads < 1 || r.Loads > 2 {
+				if r := run("cold", "patient", "", 200, 0); r.Loads < 1 || r.Loads > 2 {
 					t.Errorf("%d loads", r.Loads)
 				}
 				if !long {
 					return
 				}
-				run("collapse", "", 50, 6500)
-				run("early", "", 50, 6500)
+				run("expiring", "collapse", "", 50, 6500)
+				run("early", "early", "", 50, 6500)
 				for _, loader := range []string{"dies", "nested", "missing"} {
-					run("collapse", loader, 50, 0)
+					run(loader, "collapse", loader, 50, 0)
 				}
 			})
 		}

@@ -4,12 +4,15 @@ RUNS ?= 1000
 SIZES ?=
 SETS ?= split kept soak locks
 
-.PHONY: comparison rivals bench-compress bench-postgres bench-eviction bench-hitratio
+.PHONY: comparison results rivals bench-compress bench-postgres bench-eviction bench-hitratio
 
 comparison: $(if $(RINGCACHE),,build) ## the README's table, once, in 20 minutes (ARGS='-runs 3 -dir docs/performance/results')
 	go build -C interop -o ../bin/ringcache-rivals ./rivals
 	@valkey=$(or $(VALKEY),$$(scripts/valkey.sh)); \
 		exec bin/ringcache-rivals comparison -ringcache $(or $(RINGCACHE),bin/ringcache) -valkey "$$valkey" -dir bin/comparison $(ARGS)
+
+results: ## measure the tables on nodes, SDK, proxy and grace three times, and save them (ONLY='sdk proxy' REDIS=PATH VALKEY=PATH)
+	scripts/results.sh $(ONLY)
 
 rivals: $(if $(RINGCACHE),,build) ## a drawn application through all events, beside Valkey Cluster, 20 minutes (VALKEY=PATH RINGCACHE=PATH ARGS='-seed 7 -short')
 	go build -C interop -o ../bin/ringcache-rivals ./rivals

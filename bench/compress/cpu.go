@@ -97,7 +97,7 @@ func (b *bench) reads(t *result, set workload.RecordSet) func(...*server) {
 		for _, depth := range []int{1, 16} {
 			name := fmt.Sprintf("GET: %s, pipeline of %d", set.Name, depth)
 			b.compare(t, name, pair, depth, func(s *server, c *conn) { c.queue("GET", present[s][rand.IntN(len(present[s]))]) })
-			t.add(name, "entries compressed, %", 0, float64(share))
+			t.Add(name, "entries compressed, %", 0, float64(share))
 		}
 	}
 }
@@ -135,7 +135,7 @@ func (b *bench) compare(t *result, name string, pair []*server, depth int, queue
 
 	for side, column := range []string{"without a rule", "with"} {
 		used[side] += pair[side].cpuTime().Seconds()
-		t.add(name, column, 2, 1e6*used[side]/float64(turns*rounds*connections*depth))
+		t.Add(name, column, 2, 1e6*used[side]/float64(turns*rounds*connections*depth))
 	}
-	t.add(name, "times", 2, used[1]/used[0])
+	t.Add(name, "times", 2, used[1]/used[0])
 }

@@ -64,11 +64,11 @@ func (b *bench) entries(t *result) error {
 		}
 
 		row := fmt.Sprintf("%s, %d B", set.Name, meanSize(set))
-		t.add(row, "thousands", 0, with.perGiB/1000)
-		t.add(row, "times Valkey's", 2, with.perGiB/inValkey.perGiB)
-		t.add(row, "times Valkey's with zlib in the client", 2, with.perGiB/withZlib.perGiB)
-		t.add(row, "times memcached's", 2, with.perGiB/inMemcached.perGiB)
-		t.add(row, "entries per node, times those without a rule", 2, with.entries/without.entries)
+		t.Add(row, "thousands", 0, with.perGiB/1000)
+		t.Add(row, "times Valkey's", 2, with.perGiB/inValkey.perGiB)
+		t.Add(row, "times Valkey's with zlib in the client", 2, with.perGiB/withZlib.perGiB)
+		t.Add(row, "times memcached's", 2, with.perGiB/inMemcached.perGiB)
+		t.Add(row, "entries per node, times those without a rule", 2, with.entries/without.entries)
 	}
 	return nil
 }
@@ -118,10 +118,10 @@ func (b *bench) steadyWrites(t *result) error {
 			with.add(b.rows.Measured, step)
 		}
 
-		t.add(b.rows.Name, "written", 0, float64(with.written))
-		t.add(b.rows.Name, "held with a rule", 0, float64(with.count()))
-		t.add(b.rows.Name, "without", 0, float64(without.count()))
-		t.add(b.rows.Name, "times", 2, float64(with.count())/float64(without.count()))
-		t.add(b.rows.Name, "cores used", 2, (with.cpuTime()-cpu).Seconds()/time.Since(began).Seconds())
+		t.Add(b.rows.Name, "written", 0, float64(with.written))
+		t.Add(b.rows.Name, "held with a rule", 0, float64(with.count()))
+		t.Add(b.rows.Name, "without", 0, float64(without.count()))
+		t.Add(b.rows.Name, "times", 2, float64(with.count())/float64(without.count()))
+		t.Add(b.rows.Name, "cores used", 2, (with.cpuTime()-cpu).Seconds()/time.Since(began).Seconds())
 	}, plain(b.ringcache), ruled(b.ringcache))
 }

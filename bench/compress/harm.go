@@ -69,9 +69,9 @@ func (b *bench) endure(t *result, row string, s *server, load hardLoad) {
 	stop()
 	s.Fail(probe.Err)
 
-	t.add(row, "hit ratio, %", 1, 100*float64(hits)/float64(batches*(batch-load.writes)))
-	t.add(row, "CPU per request, µs", 1, 1e6*(s.cpuTime()-cpu).Seconds()/float64(batches*batch))
-	t.add(row, "p99, ms", 2, 1e3*waits.Quantile(0.99).Seconds())
+	t.Add(row, "hit ratio, %", 1, 100*float64(hits)/float64(batches*(batch-load.writes)))
+	t.Add(row, "CPU per request, µs", 1, 1e6*(s.cpuTime()-cpu).Seconds()/float64(batches*batch))
+	t.Add(row, "p99, ms", 2, 1e3*waits.Quantile(0.99).Seconds())
 }
 
 // application is a hardLoad at work.

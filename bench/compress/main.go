@@ -97,8 +97,8 @@ func run(args []string, stdout, stderr io.Writer) error {
 		}
 
 		results[name] = measured
-		tables = append(tables, measured.table())
-		fmt.Fprintf(stderr, "%s took %v\n%v", name, time.Since(began).Round(time.Second), measured.table())
+		tables = append(tables, measured.Table())
+		fmt.Fprintf(stderr, "%s took %v\n%v", name, time.Since(began).Round(time.Second), measured.Table())
 
 		if *file != "" {
 			failures = errors.Join(failures, save(*file, name, measured))

@@ -45,8 +45,8 @@ func (b *bench) restart(t *result) (failures error) {
 		for _, column := range [][2]string{{"without a rule", ""}, {"with", " --compress product:*"}} {
 			before, after, err := b.keptIn(context.Background(), m, strings.Fields(m.flags+column[1]))
 			failures = errors.Join(failures, err)
-			t.add(m.name, "thousands before, "+column[0], 0, float64(before)/1000)
-			t.add(m.name, "% kept, "+column[0], 1, 100*float64(after)/float64(before))
+			t.Add(m.name, "thousands before, "+column[0], 0, float64(before)/1000)
+			t.Add(m.name, "% kept, "+column[0], 1, 100*float64(after)/float64(before))
 		}
 	}
 	return failures

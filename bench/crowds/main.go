@@ -159,15 +159,12 @@ func judge(results []result, memoryMiB int) error {
 
 func table(o options, all []result) *report.Table {
 	t := &report.Table{
+		Name:  "crowds",
 		Title: fmt.Sprintf("%d connections on a full cache of %d MiB", o.connections, o.memoryMiB),
-		Head:  []string{"crowd", "server", "evicted, %", "peak, MiB", "clients failed", "longest PING, ms of CPU"},
+		Head:  []string{"crowd, server", "evicted, %", "peak, MiB", "clients failed", "longest PING, ms of CPU"},
 	}
-	for i, r := range all {
-		name := r.Crowd
-		if i%len(o.servers) > 0 {
-			name = ""
-		}
-		t.Add(name, r.Server, fmt.Sprintf("%.0f", r.Evicted), fmt.Sprint(r.PeakMiB), fmt.Sprint(r.Failed), fmt.Sprint(r.WaitMs))
+	for _, r := range all {
+		t.Add(r.Crowd+", "+r.Server, fmt.Sprintf("%.0f", r.Evicted), fmt.Sprint(r.PeakMiB), fmt.Sprint(r.Failed), fmt.Sprint(r.WaitMs))
 	}
 	return t
 }

@@ -13,7 +13,7 @@ import (
 // ones: caches down, loads across. The last row compares the default policy with the
 // simulations, if both were measured.
 func tables(results []result) []*report.Table {
-	items := &report.Table{Title: "Hit ratio in per cent, at a capacity in items", Head: []string{"cache"}}
+	items := &report.Table{Name: "traces", Title: "Hit ratio in per cent, at a capacity in items", Head: []string{"cache"}}
 	sized := &report.Table{Title: "Misses, at a capacity in bytes of values", Head: []string{"cache"}}
 	simulated := map[[2]string]result{}
 	for _, r := range results {

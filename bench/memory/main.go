@@ -132,6 +132,8 @@ func table(o options, results []result) *report.Table {
 	}
 	if o.processes > 1 {
 		t.Title += fmt.Sprintf(", in the best and the worst of %d processes", o.processes)
+	} else {
+		t.Name = "overhead"
 	}
 	byOverhead := func(a, b result) int { return cmp.Compare(a.Overhead, b.Overhead) }
 	for cell := range slices.Chunk(results, len(o.counts)*o.processes) {

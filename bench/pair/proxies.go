@@ -214,7 +214,7 @@ func (o *options) compareProxies(progress io.Writer) error {
 	if r.err != nil {
 		return r.err
 	}
-	t := report.Table{Title: fmt.Sprintf("%d keys of %d B, %d rounds of %s", o.load.keys, o.load.size, o.pairs, o.block), Head: []string{""}}
+	t := report.Table{Name: "proxy", Title: fmt.Sprintf("%d keys of %d B, %d rounds of %s", o.load.keys, o.load.size, o.pairs, o.block), Head: []string{""}}
 	predixy, results := slices.IndexFunc(setups, func(s setup) bool { return s.name == "predixy" }), map[string]samples{}
 	for _, l := range []load{{conns: o.load.conns, pipeline: 1}, {conns: o.load.conns, pipeline: 32}, {conns: 1, pipeline: 1}, {conns: 1, pipeline: 3000, mget: true}} {
 		l.size, l.keys, l.reads = o.load.size, o.load.keys, 100
@@ -228,9 +228,9 @@ func (o *options) compareProxies(progress io.Writer) error {
 			row := fmt.Sprint("pipeline ", l.pipeline, ": ")
 			switch {
 			case l.mget:
-				t.Set("MGET of 3,000 keys, ms", name, "%.2f (x%.2f)", elapsed*3, ratio(s.Elapsed, direct.Elapsed))
+				t.Set("MGET of 3,000 keys: time, of direct", name, "%.2f", ratio(s.Elapsed, direct.Elapsed))
 			case l.conns == 1:
-				t.Set("one GET, µs", name, "%.1f (%+.1f)", elapsed, elapsed-report.Median(direct.Elapsed))
+				t.Set("time of a lone GET, µs", name, "%.0f", elapsed)
 			default:
 				t.Set(row+"CPU per GET, µs", name, "%.2f", report.Median(s.Front))
 				if predixy >= 0 {

@@ -96,6 +96,7 @@ func (o *options) compareLoads(progress io.Writer) (err error) {
 		cpu.Head, latency.Head = append(cpu.Head, "A / "+name), append(latency.Head, name)
 	}
 	cpu.Head = append(cpu.Head, "A / best peer")
+	summary := report.Table{Name: "loads", Title: "CPU time over the better peer's; " + cpu.Title, Head: []string{"load", "ratio"}}
 	byName := map[string][]result{}
 	for i, results := range all {
 		own, ratio := "%.2f µs", "%.2f [%.2f, %.2f]"
@@ -114,7 +115,8 @@ func (o *options) compareLoads(progress io.Writer) (err error) {
 		if first.P50[0] > 0 {
 			latency.Add(waits...)
 		}
+		summary.Add(names[i], fmt.Sprintf("%.2f", best.Ratio))
 		byName[names[i]] = results
 	}
-	return o.out.Write(report.ThisMachine(), byName, &cpu, &latency)
+	return o.out.Write(report.ThisMachine(), byName, &cpu, &latency, &summary)
 }

@@ -89,15 +89,14 @@ func run(args []string, stdout, stderr io.Writer) error {
 	if o.postgres == "" {
 		return errors.New("PostgreSQL was not found; install it (apt-get install postgresql) or name its directory with -postgres")
 	}
-	var tables []*report.Table
-	for _, event := range events {
-		t, err := measurePlain(ctx, o, event, stderr)
+	if len(events) > 0 {
+		tables, err := measurePlain(ctx, o, events)
 		if err != nil {
-			return fmt.Errorf("%s: %w", event, err)
+			return err
 		}
-		tables = append(tables, t)
-		names = nil
+		return out.Write(report.ThisMachine(), tables, tables...)
 	}
+	var tables []*report.Table
 	for _, name := range names {
 		t := &report.Table{Title: name, Head: []string{"phase"}}
 		for _, s := range scenarios(o, chosen) {

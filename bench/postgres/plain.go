@@ -7,7 +7,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/internal/lab/proc"
@@ -71,9 +71,34 @@ type plainApp struct {
 	lastExpired                                      time.Time
 }
 
-func measurePlain(ctx context.Context, o options, event string, progress io.Writer) (t *report.Table, err error) {
-	fmt.Fprintln(progress, event)
-	r := &plainRun{options: o, event: event}
+// measurePlain runs the events side by side, each with its own database: they mostly wait for queries that sleep.
+func measurePlain(ctx context.Context, o options, events []string) ([]*report.Table, error) {
+	var runs []*plainRun
+	var starting sync.Mutex // or two servers could pick the same free port
+	group, ctx := errgroup.WithContext(ctx)
+
+	for _, event := range events {
+		r := &plainRun{options: o, event: event}
+		runs = append(runs, r)
+
+		starting.Lock()
+		group.Go(func() error { return r.measure(ctx, sync.OnceFunc(starting.Unlock)) })
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+
+	tables := plainTables(o)
+	for _, r := range runs {
+		r.figures(tables)
+	}
+
+	return tables, nil
+}
+
+// measure calls started once its servers run.
+func (r *plainRun) measure(ctx context.Context, started func()) (err error) {
+	defer started()
 	r.cost.Store(int64(queryTakes))
 
 	sum := 0.0
@@ -82,13 +107,13 @@ func measurePlain(ctx context.Context, o options, event string, progress io.Writ
 		r.popularity = append(r.popularity, sum)
 	}
 
-	if r.db, err = newDatabase(o.postgres); err != nil {
-		return nil, err
+	if r.db, err = newDatabase(r.postgres); err != nil {
+		return err
 	}
 	defer r.db.close()
 
 	if err := r.db.create(ctx); err != nil {
-		return nil, err
+		return err
 	}
 
 	var cleanup closers
@@ -97,18 +122,19 @@ func measurePlain(ctx context.Context, o options, event string, progress io.Writ
 	for _, cache := range plainCaches() {
 		a := &plainApp{plainRun: r, plainCache: cache}
 		if err := a.open(ctx, &cleanup); err != nil {
-			return nil, fmt.Errorf("%s: %w", cache.name, err)
+			return fmt.Errorf("%s: %w", cache.name, err)
 		}
 		r.apps = append(r.apps, a)
 	}
+	started()
 
 	r.from = time.Now().Add(plainSetup + plainLead)
-	r.to = r.from.Add(o.fault)
+	r.to = r.from.Add(r.fault)
 	if err := r.each(func(a *plainApp) error { return a.warmUp(ctx) }); err != nil {
-		return nil, err
+		return err
 	}
 	if time.Until(r.from) < plainLead {
-		return nil, fmt.Errorf("filling the caches took over %v; the machine is too busy", plainSetup)
+		return fmt.Errorf("filling the caches took over %v; the machine is too busy", plainSetup)
 	}
 
 	var wg sync.WaitGroup
@@ -116,7 +142,7 @@ func measurePlain(ctx context.Context, o options, event string, progress io.Writ
 	err = r.disturb(ctx)
 	wg.Wait()
 
-	return r.table(), errors.Join(err, ctx.Err())
+	return errors.Join(err, ctx.Err())
 }
 
 func (r *plainRun) each(fn func(*plainApp) error) error {
@@ -300,20 +326,31 @@ func (a *plainApp) store(ctx context.Context, cache redis.Cmdable, row int, dead
 	return err
 }
 
-func (r *plainRun) table() *report.Table {
-	t := &report.Table{Title: r.event, Head: []string{"cache"}}
+// figures gives the run's event a column in the tables of plainTables.
+func (r *plainRun) figures(tables []*report.Table) {
 	for _, a := range r.apps {
-		share := func(column string, part, all int) {
-			t.Set(a.name, column, "%.1f %%", 100*float64(part)/float64(max(all, 1)))
-		}
-		share("reads in time", a.timely, a.reads)
-		share("uncached in time", a.directGood, a.direct)
-		share("live hits", a.hits, a.reads)
+		share := func(part, all int) string { return fmt.Sprintf("%.1f", 100*float64(part)/float64(max(all, 1))) }
+		lasted := max(a.lastExpired.Sub(r.to), 0).Seconds()
 
-		t.Set(a.name, "late loads", "%d", a.late.Load())
-		t.Set(a.name, "expired values", "%d", a.expired)
-		t.Set(a.name, "the last, after the end", "%.0f s", max(a.lastExpired.Sub(r.to), 0).Seconds())
+		for i, figure := range []any{share(a.timely, a.reads), share(a.directGood, a.direct), math.Round(lasted), share(a.hits, a.reads), a.late.Load(), a.expired} {
+			tables[i].Set(a.name, r.event, "%v", figure)
+		}
+	}
+}
+
+func plainTables(o options) (tables []*report.Table) {
+	for _, title := range []string{"Reads answered in time, %", "Uncached requests answered in time, %",
+		"Seconds from the end of the event to the last expired value", "Live hits, %", "Late loads", "Expired values"} {
+		tables = append(tables, &report.Table{Title: title, Head: []string{"cache"}})
 	}
 
-	return t
+	if o.full {
+		tables[0].Name = "full"
+	} else {
+		tables[0].Name = "room"
+		tables[1].Name = "uncached"
+		tables[2].Name = "expired"
+	}
+
+	return tables
 }

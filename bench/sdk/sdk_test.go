@@ -3,12 +3,10 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -60,7 +58,7 @@ func smoke(t *testing.T, binary, name string) {
 	if err != nil || len(table.Rows) < 2 || len(table.Rows[0]) != len(table.Head) {
 		t.Fatalf("incomplete table: %v\n%s", err, &out)
 	}
-	if longTimeout := table.Rows[1]; name == "stampede" && (longTimeout[1] != fmt.Sprint(slices.Repeat([]int{1}, coldKeys)) || longTimeout[3] != "0") {
+	if longTimeout := table.Rows[1]; name == "stampede" && (longTimeout[1] != "1" || longTimeout[2] != "1" || longTimeout[4] != "0") {
 		t.Errorf("want one load per cold key and no errors, got %q", longTimeout)
 	}
 }

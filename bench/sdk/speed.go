@@ -19,8 +19,10 @@ import (
 // speed compares the clients' plain Get and Set.
 func speed(ctx context.Context, o options, seeds []string) (*report.Table, error) {
 	t := &report.Table{
-		Title: "The SDK, and its ratio to each other client; allocations of the SDK, go-redis and rueidis",
-		Head:  []string{"goroutines, call", "calls/s", "÷ go-redis", "÷ rueidis", "CPU per call", "÷ go-redis", "÷ rueidis", "allocations"},
+		Name:  "speed",
+		Title: "The SDK, and its ratio to each other client",
+		Head: []string{"goroutines, call", "thousand calls/s", "÷ go-redis", "÷ rueidis", "CPU per call, µs", "CPU ÷ go-redis", "CPU ÷ rueidis",
+			"allocations", "go-redis's", "rueidis's"},
 	}
 	clients := []contender{{"SDK", rawSDK, 0}, {"go-redis", rawGoRedis, 0}, {"rueidis", rawRueidis, 0}}
 	for _, goroutines := range o.goroutines {
@@ -67,9 +69,9 @@ func speedRows(ctx context.Context, o options, seeds []string, t *report.Table, 
 		}
 		sdk, goRedis, rueidis := all[0], all[1], all[2]
 		t.Add(fmt.Sprintf("%d, %s %s", goroutines, mix.name, report.Bytes(int64(size))),
-			fmt.Sprintf("%.0f", report.Median(sdk.rate)), ratio(sdk.rate, goRedis.rate), ratio(sdk.rate, rueidis.rate),
-			fmt.Sprintf("%.1f µs", report.Median(sdk.cpu)), ratio(sdk.cpu, goRedis.cpu), ratio(sdk.cpu, rueidis.cpu),
-			fmt.Sprintf("%.1f, %.1f, %.1f", report.Median(sdk.allocs), report.Median(goRedis.allocs), report.Median(rueidis.allocs)))
+			fmt.Sprintf("%.0f", report.Median(sdk.rate)/1000), ratio(sdk.rate, goRedis.rate), ratio(sdk.rate, rueidis.rate),
+			fmt.Sprintf("%.1f", report.Median(sdk.cpu)), ratio(sdk.cpu, goRedis.cpu), ratio(sdk.cpu, rueidis.cpu),
+			sdk.allocations(), goRedis.allocations(), rueidis.allocations())
 	}
 	return nil
 }
@@ -86,6 +88,8 @@ type operation func(ctx context.Context, key int) error
 
 // series has one value per block: calls a second, and microseconds and allocations per call.
 type series struct{ rate, cpu, allocs []float64 }
+
+func (s series) allocations() string { return fmt.Sprintf("%.1f", report.Median(s.allocs)) }
 
 // alternate runs the operations in short blocks, in a new order each round, so that
 // whatever else the machine does affects them alike. A first round only warms up.

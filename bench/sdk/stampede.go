@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -54,8 +55,9 @@ type tally struct{ Loads, Errors int }
 func stampede(ctx context.Context, o options, seeds []string) (*report.Table, error) {
 	j := job{Seeds: seeds, NegativeTTL: o.phase / 2, LoadTime: o.phase / 20}
 	t := &report.Table{
+		Name:  "stampede",
 		Title: fmt.Sprintf("Loads for %d Gets of one key from %d processes; a load takes %v", o.calls, o.processes, j.LoadTime),
-		Head:  []string{"client", "each cold key", "absent key, 4 negative lives", "errors"},
+		Head:  []string{"client", "an uncached key, least", "most", "the missing row", "errors"},
 	}
 	for i, who := range stampeders(j.NegativeTTL) {
 		var err error
@@ -103,7 +105,8 @@ func (j job) run(ctx context.Context, o options) ([]string, error) {
 			failed += got.Errors
 		}
 	}
-	return []string{fmt.Sprint(loads[:coldKeys]), fmt.Sprint(loads[coldKeys]), fmt.Sprint(failed)}, nil
+	cold := loads[:coldKeys]
+	return []string{fmt.Sprint(slices.Min(cold)), fmt.Sprint(slices.Max(cold)), fmt.Sprint(loads[coldKeys]), fmt.Sprint(failed)}, nil
 }
 
 // worker is a client process. It ends with its input.

@@ -86,7 +86,7 @@ func (r results) tables(worst int) []*report.Table {
 	cpu := filter(r.CPU, cell.measured)
 	memory := filter(r.Memory, cell.measured)
 
-	spread := distribution("CPU time over the better peer's, and the number of cells in each range:")
+	spread := distribution("cpu", "CPU time over the better peer's, and the number of cells in each range:")
 	addRange(spread, "all", cpu)
 	for _, node := range []string{single, member} {
 		addRange(spread, node, filter(cpu, func(c cell) bool { return c.Node == node }))
@@ -95,7 +95,7 @@ func (r results) tables(worst int) []*report.Table {
 		addRange(spread, string(k), filter(cpu, func(c cell) bool { return c.Kind == k }))
 	}
 
-	memorySpread := distribution("Resident memory over the better peer's:")
+	memorySpread := distribution("memory", "Resident memory over the better peer's:")
 	addRange(memorySpread, "all", memory)
 
 	missing := &report.Table{Title: "Not measured:", Head: []string{"cell", "node", "reason"}}
@@ -107,11 +107,11 @@ func (r results) tables(worst int) []*report.Table {
 
 	all := []*report.Table{
 		spread,
-		costs("The usual commands, in ns per request:", filter(cpu, cell.isUsual), 0),
-		costs("The worst cells, in ns per request:", cpu, worst),
+		costs("cpu-usual", "The usual commands, in ns per request:", filter(cpu, cell.isUsual), 0),
+		costs("cpu-worst", "The worst cells, in ns per request:", cpu, worst),
 		memorySpread,
-		costs("The usual sizes, in bytes per key:", filter(memory, cell.isUsual), 0),
-		costs("The worst sizes, in bytes per key:", memory, worst),
+		costs("memory-usual", "The usual sizes, in bytes per key:", filter(memory, cell.isUsual), 0),
+		costs("memory-worst", "The worst sizes, in bytes per key:", memory, worst),
 		missing,
 	}
 	return slices.DeleteFunc(all, func(t *report.Table) bool { return len(t.Rows) == 0 })
@@ -120,8 +120,8 @@ func (r results) tables(worst int) []*report.Table {
 // bounds are the upper ends of the ranges in a distribution.
 var bounds = []float64{0.5, 0.8, 1, 1.15, 1.5, 3}
 
-func distribution(title string) *report.Table {
-	t := &report.Table{Title: title, Head: []string{"cells", "geometric mean"}}
+func distribution(name, title string) *report.Table {
+	t := &report.Table{Name: name, Title: title, Head: []string{"cells", "geometric mean"}}
 	for _, bound := range bounds {
 		t.Head = append(t.Head, fmt.Sprint("≤", bound))
 	}
@@ -151,7 +151,7 @@ func addRange(t *report.Table, name string, cells []cell) {
 }
 
 // costs gives the cells of one name one row, with the cost of the first, which is the worse.
-func costs(title string, cells []cell, mostRows int) *report.Table {
+func costs(name, title string, cells []cell, mostRows int) *report.Table {
 	peers := map[string]float64{}
 	ratios := map[string]bool{}
 	for _, c := range cells {
@@ -159,7 +159,7 @@ func costs(title string, cells []cell, mostRows int) *report.Table {
 		ratios["ratio, "+c.Node] = true
 	}
 	head := slices.Concat([]string{"", "ring-cache"}, slices.Sorted(maps.Keys(peers)), slices.Sorted(maps.Keys(ratios)))
-	t := &report.Table{Title: title, Head: head}
+	t := &report.Table{Name: name, Title: title, Head: head}
 
 	shown := map[string]bool{}
 	for _, c := range cells {

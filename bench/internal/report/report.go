@@ -5,6 +5,7 @@ package report
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -14,11 +15,11 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"golang.org/x/term"
 
 	"github.com/ringcache/ringcache/internal/lab/fleet"
+	"github.com/ringcache/ringcache/internal/lab/published"
 )
 
 // Machine describes where a benchmark ran.
@@ -60,51 +61,8 @@ func (m Machine) String() string {
 	return fmt.Sprintf("%s, %d cores, %s, %s, %s, commit %s, %s", m.CPU, m.Cores, m.Memory, m.OS, m.Go, m.Commit, m.Date)
 }
 
-// Table is text in columns; the first is flush left, the others flush right.
-type Table struct {
-	Title string
-	Head  []string
-	Rows  [][]string
-}
-
-// Add appends a row.
-func (t *Table) Add(cells ...string) { t.Rows = append(t.Rows, cells) }
-
-// Set fills a cell, and adds its row and column if they are new.
-func (t *Table) Set(row, column, format string, a ...any) {
-	if !slices.Contains(t.Head, column) {
-		t.Head = append(t.Head, column)
-	}
-	i := slices.IndexFunc(t.Rows, func(r []string) bool { return r[0] == row })
-	if i < 0 {
-		i = len(t.Rows)
-		t.Add(row)
-	}
-	t.Rows[i] = append(t.Rows[i], make([]string, len(t.Head)-len(t.Rows[i]))...)
-	t.Rows[i][slices.Index(t.Head, column)] = fmt.Sprintf(format, a...)
-}
-
-// String returns the table as Markdown, which also reads well in a terminal.
-func (t *Table) String() string {
-	rows, widths := append([][]string{t.Head}, t.Rows...), make([]int, len(t.Head))
-	for _, row := range rows {
-		for i, c := range row {
-			widths[i] = max(widths[i], utf8.RuneCountInString(c), 3)
-		}
-	}
-	lines := make([]string, len(rows))
-	for n, row := range rows {
-		lines[n] = fmt.Sprintf("| %-*s |", widths[0], row[0])
-		for i, c := range row[1:] {
-			lines[n] += fmt.Sprintf(" %*s |", widths[i+1], c)
-		}
-	}
-	rule := "|" + strings.Repeat("-", widths[0]+2) + "|"
-	for _, w := range widths[1:] {
-		rule += strings.Repeat("-", w+1) + ":|"
-	}
-	return t.Title + "\n\n" + strings.Join(slices.Insert(lines, 1, rule), "\n") + "\n\n"
-}
+// Table is what a benchmark prints.
+type Table = published.Table
 
 // Output is where and how results go.
 type Output struct {
@@ -112,8 +70,12 @@ type Output struct {
 	W      io.Writer
 }
 
-// Write writes the tables, or the machine and results as one JSON object.
+// Write writes the tables, or the machine and results as one JSON object. It also passes the tables to [published.SaveRun].
 func (o Output) Write(m Machine, results any, tables ...*Table) error {
+	return errors.Join(o.print(m, results, tables), published.SaveRun(tables...))
+}
+
+func (o Output) print(m Machine, results any, tables []*Table) error {
 	if o.Format == "json" {
 		enc := json.NewEncoder(o.W)
 		enc.SetIndent("", "  ")

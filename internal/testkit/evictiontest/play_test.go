@@ -5,7 +5,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
-	"text/tabwriter"
+
+	"github.com/ringcache/ringcache/internal/lab/published"
 )
 
 // Bounds of the misses, as multiples of those under the better of LRU and LFU.
@@ -87,20 +88,20 @@ func meanRatio(all []outcome) float64 {
 	return math.Exp(sum / float64(len(all)))
 }
 
-func table(all []outcome) string {
-	var text strings.Builder
-	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "seed\tload\tratio\tmisses\tLRU\tLFU\tlogins lost\tLRU\tLFU\tlocks lost\tLRU\tLFU\t  fails in")
+func table(all []outcome) *published.Table {
+	t := &published.Table{Name: "eviction", Title: "What ring-cache, LRU and LFU lose; the ratio is of misses, to the better of those", Head: []string{"seed, load"}}
 
 	for _, o := range all {
-		fmt.Fprintf(w, "%d\t%s\t%.3f\t", o.seed, subjectOf(o.seed), o.ratio())
+		row := fmt.Sprintf("%d, %s", o.seed, subjectOf(o.seed))
+		t.Set(row, "ratio", "%.2f", o.ratio())
 		for kind := miss; kind < losses; kind++ {
-			fmt.Fprintf(w, "%d\t%d\t%d\t", o.ours[kind], o.lru[kind], o.lfu[kind])
+			lost := []string{miss: "misses", login: "logins", lock: "locks"}[kind]
+			t.Set(row, lost, "%d", o.ours[kind])
+			t.Set(row, "LRU's "+lost, "%d", o.lru[kind])
+			t.Set(row, "LFU's "+lost, "%d", o.lfu[kind])
 		}
-		fmt.Fprintf(w, "  %s\n", strings.Join(o.faults(), ", "))
 	}
+	t.Set("geometric mean", "ratio", "%.2f", meanRatio(all))
 
-	_ = w.Flush() // a Builder takes everything
-	fmt.Fprintf(&text, "misses to those of the better of LRU and LFU, geometric mean: %.3f", meanRatio(all))
-	return text.String()
+	return t
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lab/published"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/testkit/redistest"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -43,9 +44,12 @@ func BenchmarkBesideValkey(b *testing.B) {
 		return
 	}
 
-	fmt.Printf("%s (goal %v)\n", table(all), meanGoal)
+	fmt.Print(table(all))
+	if err := published.SaveRun(table(all)); err != nil {
+		b.Error(err)
+	}
 	if meanRatio(all) > meanGoal {
-		fmt.Println("missed limit: the geometric mean")
+		fmt.Println("missed limit: the geometric mean of", meanGoal)
 	}
 	for _, o := range all {
 		if o.ours[miss] == 0 {
