@@ -139,7 +139,7 @@ func (o *options) setups(r *rig, progress io.Writer) []setup {
 	}
 	if stats, err := proc.FreePorts("127.0.0.1", 1); has("nutcracker") && err == nil {
 		shards := r.standalone(3, o.clientCPU, redisLine)
-		all = append(all, setup{"twemproxy", r.start(o.serverCPU, fmt.Sprint("nutcracker -c {config} -a 127.0.0.1 -s ", stats), fmt.Sprintf(nutcrackerConfig, shards.addrs...)), shards.pids})
+		all = append(all, setup{"twemproxy", r.start(o.serverCPU, fmt.Sprint("nutcracker -c {config} -o {config}.log -a 127.0.0.1 -s ", stats), fmt.Sprintf(nutcrackerConfig, shards.addrs...)), shards.pids})
 	}
 	return all
 }
