@@ -4,18 +4,19 @@ import (
 	"cmp"
 	"flag"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 )
 
+const folder = "../../../docs/performance/"
+
 var update = flag.Bool("update", false, "write the saved tables into the manual")
 
 // Each file results/PAGE/NAME.json, which scripts/results.sh makes, is the table NAME of PAGE.md.
 func TestDocsCurrent(t *testing.T) {
-	const folder = "../../../docs/performance/"
-
 	for _, page := range []string{"server", "sdk", "grace"} {
 		files, _ := filepath.Glob(folder + "results/" + page + "/*.json")
 		if len(files) == 0 {
@@ -41,6 +42,21 @@ func TestDocsCurrent(t *testing.T) {
 			if err := Hold(folder+page+".md", name, r.Table().String(), *update); err != nil {
 				t.Error(err)
 			}
+		}
+	}
+}
+
+func TestREADMEsCiteTheSavedCPU(t *testing.T) {
+	r, err := load(folder + "results/server/cpu.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	mean := Number(Median(r.Cells[0].Values), 2)
+
+	for name, times := range map[string]string{"README.md": "times", "README.zh.md": "倍"} {
+		page, err := os.ReadFile("../../../" + name)
+		if want := "[" + mean + " " + times + "]"; !strings.Contains(string(page), want) {
+			t.Errorf("%s lacks %s (%v)", name, want, err)
 		}
 	}
 }
