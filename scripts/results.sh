@@ -6,14 +6,23 @@ cd "$(dirname "$0")/.."
 
 all="commands crowds memory production eviction hitratio sdk rules proxy grace grace-full"
 
-export VALKEY=${VALKEY:-$(scripts/valkey.sh)}
-export REDIS=${REDIS:-$(command -v redis-server)}
+VALKEY=${VALKEY:-$(scripts/valkey.sh)}
+REDIS=${REDIS:-redis-server}
+for peer in "$VALKEY" "$REDIS"; do
+    if ! command -v "$peer" >/dev/null; then
+        echo "$peer was not found. Name the servers with VALKEY=PATH REDIS=PATH." >&2
+        exit 2
+    fi
+done
+VALKEY=$(realpath "$(command -v "$VALKEY")" -s)
+REDIS=$(realpath "$(command -v "$REDIS")" -s)
+export VALKEY REDIS
 
 # Some benchmarks look for their peers on the PATH. Valkey's directory may have a redis-server that is Valkey.
 scratch=$(mktemp -d)
 trap 'rm -r "$scratch"' EXIT
-ln -s "$(realpath "$REDIS")" "$scratch/redis-server"
-ln -s "$(realpath "$VALKEY")" "$scratch/valkey-server"
+ln -s "$REDIS" "$scratch/redis-server"
+ln -s "$VALKEY" "$scratch/valkey-server"
 PATH=$scratch:$PATH
 
 # measure PAGE COMMAND... leaves the earlier results alone unless all runs succeed.

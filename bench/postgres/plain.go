@@ -82,7 +82,12 @@ func measurePlain(ctx context.Context, o options, events []string) ([]*report.Ta
 		runs = append(runs, r)
 
 		starting.Lock()
-		group.Go(func() error { return r.measure(ctx, sync.OnceFunc(starting.Unlock)) })
+		group.Go(func() error {
+			if err := r.measure(ctx, sync.OnceFunc(starting.Unlock)); err != nil {
+				return fmt.Errorf("%s: %w", event, err)
+			}
+			return nil
+		})
 	}
 	if err := group.Wait(); err != nil {
 		return nil, err
