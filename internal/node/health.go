@@ -74,7 +74,15 @@ func (n *Node) gateLoop() {
 }
 
 // recheck asks the members for this node's slots, and waits until all agree or one objects.
-func (n *Node) recheck(stood time.Duration) {
+func (n *Node) recheck(stood, isolated time.Duration) {
+	switch {
+	case n.front == nil:
+	case stood > 0:
+		n.front.StoodStill(stood)
+	default:
+		n.wg.Go(func() { n.afterIsolation(isolated) }) // ends within witnessWait
+	}
+
 	ctx, cancel := context.WithTimeout(n.ctx, selfcheck.RecheckWait)
 	defer cancel()
 	before := n.barrier.Counts().Suspensions

@@ -79,6 +79,10 @@ type Front interface {
 	// HoldAfter makes every batch of commands after t call AwaitFresh first. The zero
 	// time turns that off.
 	HoldAfter(t time.Time)
+	// These tell it when commands may be waiting in sockets: replaced.go.
+	StoodStill(time.Duration)
+	Suspect(on bool)
+	DoubtSilent(time.Duration)
 }
 
 // Options configure a node.

@@ -146,14 +146,18 @@ func (n *Node) sendImport(ctx context.Context, to handoff.Peer, urgent bool, arg
 	return n.conns.Call(ctx, lane, to.ID, resp.AppendCommand(nil, args...))
 }
 
-// memberFor answers RC.TENURE <boot>, by which a node of an earlier release asks for how many
-// ms it has been a member here. Anything short of "always" makes it ask for its slots anew.
+// memberFor answers RC.TENURE <boot>, by which a node asks for how many ms it has been a member here.
 func (h *handovers) memberFor(asker topology.NodeID, boot string) int64 {
 	v := h.n.View()
 	i, ok := v.Index(asker)
 	if !ok || strconv.FormatUint(v.Member(i).Boot, 10) != boot {
 		return 0
 	}
+	if h.n.Features().Of(asker).Has(feature.Collections) {
+		return h.n.views.tenures.of(handoff.Peer{ID: asker, Boot: v.Member(i).Boot}, h.n.clock.Now())
+	}
+
+	// Anything short of "always" makes the first release ask for its slots anew.
 	for slot := range uint16(ring.Slots) {
 		if v.Owner(slot) == i && h.n.eng.Serving(slot) {
 			return 0

@@ -108,6 +108,8 @@ type viewWriter struct {
 
 	mu   sync.Mutex                   // one View at a time is built and adopted
 	held map[topology.NodeID]heldTill // see keepPlace
+
+	tenures tenures // replaced.go
 }
 
 // onSnapshot takes news from membership; the latest wins.
@@ -208,6 +210,7 @@ func (n *Node) rebuild() (again time.Duration) {
 		p.absent = old.absent.After(old.view, v, time.Now(), n.control.LeftForGood)
 		p.topology.ListAbsent(p.absent)
 		p.departed = old.departed.after(old.view, v, time.Now())
+		n.views.tenures.note(old.view, v, snap.Members, n.clock.Now())
 		n.copies.noteAbsences(old.view, snap.Members)
 	}
 	if end := p.absent.NextEnd(time.Now()); end > 0 && (again == 0 || end < again) {
@@ -221,6 +224,9 @@ func (n *Node) rebuild() (again time.Duration) {
 		n.control.ViewChanged(old.view, v, old.snap.Members, snap.Members)
 	}
 	n.gate.Arm(v.Len() > 1)
+	if n.front != nil {
+		n.front.Suspect(p.suspects())
+	}
 	if old == nil || old.view.Hash() != v.Hash() {
 		if old != nil && ownerDied(old.view, v) && n.front != nil {
 			n.refreshHints.begin(n.front.LastSessionID())

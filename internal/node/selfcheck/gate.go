@@ -166,21 +166,24 @@ func (g *Gate) Wait(ctx context.Context) error {
 // Standstills counts the times that the gate has closed.
 func (g *Gate) Standstills() uint64 { return g.standstills.Load() }
 
-// Run keeps the gate open until ctx ends. It calls recheck after a standstill, with its length,
-// and with 0 at the first contact after an isolation. cluster returns the number of members and
+// Run keeps the gate open until ctx ends. It calls recheck after a standstill, and at the first
+// contact after an isolation, with the length of either. cluster returns the number of members and
 // whether any is suspected.
-func (g *Gate) Run(ctx context.Context, cluster func() (int, bool), recheck func(stood time.Duration)) {
+func (g *Gate) Run(ctx context.Context, cluster func() (int, bool), recheck func(stood, isolated time.Duration)) {
+	var isolatedAt time.Duration
 	for g.rest(ctx) {
 		for stood := g.renew(); stood > 0; stood = g.renew() {
 			g.standstills.Add(1)
-			recheck(stood)
+			recheck(stood, 0)
 		}
 		members, suspects := cluster()
 		switch silent := g.clock.Elapsed()-time.Duration(g.heard.Load()) > g.limit; {
 		case silent && members > 2 && suspects: // of two nodes, neither is the one that is cut off
-			g.isolated.Store(true)
+			if !g.isolated.Swap(true) {
+				isolatedAt = g.clock.Elapsed()
+			}
 		case !silent && members > 1 && g.isolated.Swap(false):
-			recheck(0)
+			recheck(0, g.clock.Elapsed()-isolatedAt)
 		}
 	}
 }

@@ -61,7 +61,7 @@ var table = []row{
 		advice: "Give the keys one hash tag: `MGET {user1}:name {user1}:mail`. If one node is enough, " +
 			"start it with [`--single`](../start/replace-redis.md#single-mode)."},
 	{code: "TRYAGAIN", err: errs.ErrUnavailable, verdict: TryAgain,
-		words:  regexp.MustCompile(`^(slot \d+ (is changing its owner|has moved and|had an earlier command)|Multiple keys request)`),
+		words:  regexp.MustCompile(`^(slot \d+ (is changing its owner|has moved and|had an earlier command)|Multiple keys request|this connection is older)`),
 		advice: "The key is [moving to another node](../reference/failures.md#locks-and-counters-while-slots-move). Repeat the command."},
 	{code: "LOADING", err: errs.ErrUnavailable, verdict: Loading,
 		words:  regexp.MustCompile(`^(\w+ is loading the dataset|the node is starting)`),
@@ -102,7 +102,7 @@ var table = []row{
 	{code: Mismatch, err: errs.ErrMismatch},
 	{code: NoRelay},
 	{code: NotExported},
-	{code: NotServing, err: errs.ErrUnavailable, verdict: Released, words: regexp.MustCompile(`^slot \d+$`)},
+	{code: NotServing, err: errs.ErrUnavailable, verdict: Released, words: regexp.MustCompile(`^(slot \d+$|this connection is older)`)},
 	{code: NotYet},
 }
 

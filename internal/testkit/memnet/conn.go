@@ -134,5 +134,8 @@ func (c *conn) shut() {
 	})
 }
 
+// OutOfReach tells whether TCP's probes would go unanswered. The kernel of a paused node answers them.
+func (c *conn) OutOfReach() bool { return !c.net.crosses(c.from, c.to) || !c.net.crosses(c.to, c.from) }
+
 func (c *conn) RemoteAddr() net.Addr { return address(c.to) }
 func (c *conn) LocalAddr() net.Addr  { return address(c.from) }

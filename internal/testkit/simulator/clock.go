@@ -54,6 +54,13 @@ type clockedConn struct {
 	p *process
 }
 
+// OutOfReach hides the cut that stands for a freeze: a frozen process looks at no socket.
+func (c clockedConn) OutOfReach() bool {
+	conn, ok := c.Conn.(interface{ OutOfReach() bool })
+
+	return ok && !c.p.frozen() && conn.OutOfReach()
+}
+
 func (c clockedConn) virtual(t time.Time) time.Time {
 	if t.IsZero() {
 		return t

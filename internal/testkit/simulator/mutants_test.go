@@ -16,13 +16,29 @@ var buildMutants = flag.Bool("mutants", false, "build the product with each plan
 // mutant is a fault that is planted in the product by replacing a piece of its source.
 type mutant struct {
 	name         string
-	file         string // below internal/cluster
+	file         string // relative to internal/cluster
 	right, wrong string
 	script       string // the one of CI's that has to find it
 	finding      string // the kind
 }
 
 var mutants = []mutant{
+	{
+		name:    "writes that waited through a freeze run",
+		file:    "../node/health.go",
+		right:   "n.front.StoodStill(stood)",
+		wrong:   "",
+		script:  "writes-wait-in-sockets",
+		finding: "old",
+	},
+	{
+		name:    "writes that waited through a cut run",
+		file:    "../node/view.go",
+		right:   "n.front.Suspect(p.suspects())",
+		wrong:   "",
+		script:  "writes-wait-in-sockets",
+		finding: "old",
+	},
 	{
 		name:    "a late answer is thrown away",
 		file:    "membership/dial.go",

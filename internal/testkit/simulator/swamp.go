@@ -46,7 +46,7 @@ func (w *world) swamp(a Act) bool {
 }
 
 // addSlowness swamps a node of every fifth seed, once it has keys. In every twentieth, slots move with
-// late Asks instead. It comes last, so that it changes nothing else that a seed draws.
+// late Asks instead, or writes wait in sockets. It comes last, so that it changes nothing else that a seed draws.
 func (d *author) addSlowness(seed uint64) {
 	at := slices.IndexFunc(d.script, func(a Act) bool { return a.Verb == "write" })
 	if at < 0 {
@@ -60,6 +60,10 @@ func (d *author) addSlowness(seed uint64) {
 	case seed%5 == 0:
 		d.say("wait %v", calmAfter+time.Second)
 		d.say("swamp a %dms", pick(d, []int{400, 1200, 4000}))
+		d.say("wait %v", 2*calmAfter)
+	case seed%20 == 19:
+		d.say("wait %v", calmAfter+time.Second)
+		d.say("strand a by=%s", pick(d, []string{"cut", "freeze"}))
 		d.say("wait %v", 2*calmAfter)
 	case seed%20 == 11:
 		d.say("late a %dms", pick(d, []int{60, 400, 1300}))

@@ -107,6 +107,7 @@ func (s *Server) admit(a arrival) {
 		s.lastID++
 		c.id, c.surplus = s.lastID, over > 0
 		c.prepare()
+		s.noteBacklog(c, a)
 		s.sessions[c.id] = c
 		s.countAddress(c, 1)
 		s.counters.total.Add(1)

@@ -204,8 +204,10 @@ func (s *Session) handle(cmd *command.Command, args [][]byte) {
 		s.srv.MakeRoom(len(args) * argWork)
 	}
 	switch {
-	case s.stale && !s.fresh(cmd), len(args) > maxLoopArgs && !s.mayWait:
+	case s.stale && !s.fresh(cmd, args), len(args) > maxLoopArgs && !s.mayWait:
 		done = false
+	case s.holdsLate(cmd, args):
+		done = s.mayWait
 	case cmd.ID == command.Exec:
 		done = s.multi.execute()
 	case !s.mayWait && cmd.ID.Is(command.Script) && !s.mayTryScript():
@@ -226,9 +228,9 @@ func (s *Session) handle(cmd *command.Command, args [][]byte) {
 }
 
 // fresh calls Handler.AwaitFresh, once per pass, or returns false if the session may not wait.
-// Peers skip it: the Handler may be waiting for them.
-func (s *Session) fresh(cmd *command.Command) bool {
-	if s.peer || cmd.Flags.Has(command.Internal) {
+// Peers skip it, but for their clients' writes: the Handler may be waiting for them.
+func (s *Session) fresh(cmd *command.Command, args [][]byte) bool {
+	if (s.peer || cmd.Flags.Has(command.Internal)) && !mayUndo(cmd, args) {
 		return true
 	}
 	if !s.mayWait {
@@ -254,6 +256,7 @@ func (s *Session) resume() {
 	case s.awaitsUnpause:
 		s.awaitsUnpause = false
 		if s.awaitUnpause(cmd) {
+			s.stale = s.srv.isHeld()
 			s.perform(cmd, args)
 		} else {
 			s.closing = true

@@ -28,7 +28,7 @@ func (s *Server) closeIdle(before map[uint64]time.Time) map[uint64]time.Time {
 	excused := map[uint64]time.Time{}
 
 	for _, c := range s.snapshot() {
-		active := c.created.Add(time.Duration(c.active.Load()) * time.Millisecond)
+		active := c.lastActive()
 		switch {
 		case now.Sub(active) <= s.o.IdleTimeout/idleLooks:
 		case c.mayBeSilent():
@@ -40,6 +40,11 @@ func (s *Server) closeIdle(before map[uint64]time.Time) map[uint64]time.Time {
 		}
 	}
 	return excused
+}
+
+// lastActive is the time of the session's last pass. Any goroutine may call it.
+func (s *Session) lastActive() time.Time {
+	return s.created.Add(time.Duration(s.active.Load()) * time.Millisecond)
 }
 
 // mayBeSilent reports whether the session is a peer's, or waits for something from the server.

@@ -38,7 +38,7 @@ func (s *Session) retryLarge(cmd *command.Command, args [][]byte) {
 		return
 	}
 	defer func() { <-s.srv.largeReplyLock }()
-	s.stale = int64(s.srv.elapsed()) > s.srv.holdAfter.Load()
+	s.stale = s.srv.isHeld()
 	s.handle(cmd, args)
 }
 

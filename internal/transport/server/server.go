@@ -203,6 +203,7 @@ type Server struct {
 	realClock      bool // Options.Now is the real clock
 
 	holdAfter atomic.Int64 // of the time since started; see HoldAfter
+	late      lateness
 
 	mu         sync.Mutex
 	listener   net.Listener
@@ -254,6 +255,7 @@ func New(o Options) (*Server, error) {
 		realClock:      realClock,
 	}
 	s.store, _ = o.Handler.(Store)
+	s.late.open(o.Handler)
 	s.errands, _ = o.Handler.(Errands)
 	if o.Ledger != nil {
 		s.SetLedger(o.Ledger)
@@ -321,6 +323,9 @@ func (s *Server) Start() error {
 	if s.o.IdleTimeout > 0 {
 		s.work.Go(s.closeIdleClients) // ends when the server stops
 	}
+	if s.late.judge != nil {
+		s.work.Go(s.watchReach) // ends when the server stops
+	}
 	return s.startDialect()
 }
 
@@ -347,6 +352,7 @@ func (s *Server) stop() []*Session {
 	s.mu.Unlock()
 	if first {
 		close(s.quit)
+		s.late.cancel()
 		s.closeListeners()
 	}
 	return s.snapshot()

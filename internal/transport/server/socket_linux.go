@@ -26,8 +26,9 @@ func (t *stdTransport) acked() (n uint64) {
 	return n
 }
 
-func (t *stdTransport) withSocket(fn func(fd uintptr)) {
-	conn := t.conn
+func (t *stdTransport) withSocket(fn func(fd uintptr)) { withSocketOf(t.conn, fn) }
+
+func withSocketOf(conn net.Conn, fn func(fd uintptr)) {
 	if secure, ok := conn.(interface{ NetConn() net.Conn }); ok {
 		conn = secure.NetConn()
 	}

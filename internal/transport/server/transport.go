@@ -40,6 +40,9 @@ type transport interface {
 	markSlow()
 	// acked returns the bytes that the client's TCP stack has acknowledged, or 0 if unknown.
 	acked() uint64
+	// probe has the kernel probe a silent client often, or ends that. outOfReach reports that it gets no answers.
+	probe(often bool)
+	outOfReach() bool
 }
 
 // acceptor is a listener together with the transport of its connections.
