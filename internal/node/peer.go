@@ -113,6 +113,7 @@ func (n *Node) sendRelease(ctx context.Context, a handoff.Ask) (handoff.Answer, 
 	i, _ := a.Targets.View.Index(a.To)
 	addr := a.Targets.View.Member(i).Addr()
 	a.Long = a.Long && !n.inFirstStart()
+	a.NoCopies = n.o.Replicas == 0
 	v, err := n.conns.Insist(ctx, peer.Control, a.To, addr, a.Command(n.boot))
 	if err != nil {
 		return handoff.Answer{}, err

@@ -25,6 +25,8 @@ type Ask struct {
 	Pull []Range
 	// Long asks for an agreement that counts longer: see promise.go.
 	Long bool
+	// NoCopies says that this node has no replicas, so it would never feed a reserve: see reserve.go.
+	NoCopies bool
 }
 
 // Barrier is one node's side of the agreement by which a slot changes hands.

@@ -12,12 +12,13 @@ import (
 
 // Request is an Ask as it comes to the member.
 type Request struct {
-	From   Peer
-	Ask    uint64 // Ask.ID
-	Ranges []Range
-	Last   bool    // see Ask
-	Pull   []Range // see Ask
-	Long   bool    // see Ask
+	From     Peer
+	Ask      uint64 // Ask.ID
+	Ranges   []Range
+	Last     bool    // see Ask
+	Pull     []Range // see Ask
+	Long     bool    // see Ask
+	NoCopies bool    // see Ask
 	// Legacy says that the asker's release knows no inventories: it drops what it has of
 	// Answer.Served.
 	Legacy bool

@@ -20,7 +20,8 @@ import (
 // the new holder has them all.
 //
 // A reserve takes over like any copies. But it answers no read, and is never sealed or in sync, so it can yield an
-// old value only after a crash. Package replica has the owner's side.
+// old value only after a crash. Package replica has the owner's side. An owner without replicas would never send
+// a change, so nothing is kept for it: its crash would bring back all that it had deleted.
 
 // claimWithin is how long a reserve waits for its owner. Meanwhile it hears of no change.
 const claimWithin = time.Minute
@@ -36,7 +37,7 @@ func (c *Copies) Unclaimed(slot uint16) bool { return c.tags[slot%MaxSlots].Load
 func (b *Barrier) reserves(slot uint16, q *Request) bool {
 	p := b.parked[slot]
 	sound := (p.live || p.copies) && b.fading[slot].withheld == 0 && b.slots.Taking(slot).Ask == 0
-	if !sound || (b.keeping && b.lending) || q.Legacy || b.holdsCopies == nil {
+	if !sound || (b.keeping && b.lending) || q.Legacy || q.NoCopies || b.holdsCopies == nil {
 		return false
 	}
 

@@ -18,7 +18,7 @@ import (
 
 // The barrier on the wire. Unknown words are ignored.
 //
-//	RC.RELEASE <view> <ranges> <ID of the member> [PREPARE] [LONG] BOOT <boot> [REPORT <ask>]
+//	RC.RELEASE <view> <ranges> <ID of the member> [PREPARE] [LONG] [NOCOPIES] BOOT <boot> [REPORT <ask>]
 //	           [PULL <boot> <ask> <ranges, or = for all>]
 //
 //	-RCNOTYET <why>
@@ -42,6 +42,9 @@ func (a *Ask) Command(boot uint64) []byte {
 	if a.Long {
 		args = append(args, "LONG")
 	}
+	if a.NoCopies {
+		args = append(args, "NOCOPIES")
+	}
 	args = append(args, "BOOT", own, "REPORT", id)
 	switch {
 	case len(a.Pull) == 0:
@@ -63,6 +66,8 @@ func ParseRequest(from topology.NodeID, args [][]byte) (q Request, err error) {
 			q.Last = false
 		case word == "LONG":
 			q.Long = true
+		case word == "NOCOPIES":
+			q.NoCopies = true
 		case word == "BOOT":
 			err = ParseNumbers(rest, &q.From.Boot)
 		case word == "REPORT":

@@ -36,6 +36,7 @@ type Options struct {
 	ID, Addr, Cluster string
 	Version           string // of ring-cache
 	Replicas          int
+	ReplicaMemory     float64 // see diagnose.Status
 	AfterCrash        string
 	TLS, Single       bool
 	NoSystemd         bool         // as in diagnose.State

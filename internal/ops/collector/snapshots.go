@@ -61,6 +61,8 @@ type camera struct {
 
 func (s *Service) status() diagnose.Status {
 	st := diagnose.Status{Changes: s.o.Changes(), StartedMS: s.started, Version: s.o.Version, AfterCrash: s.o.AfterCrash}
+	st.Replicas = new(s.o.Replicas)
+	st.ReplicaMemory = s.o.ReplicaMemory
 	if s.o.Fading != nil {
 		st.Fading = s.o.Fading()
 	}

@@ -120,6 +120,10 @@ type Status struct {
 	// Both are empty from releases before feature.KeptCopies.
 	Version    string `json:"version,omitempty"`
 	AfterCrash string `json:"after_crash,omitempty"`
+
+	// Both are missing up to release 31a23990.
+	Replicas      *int    `json:"replicas,omitempty"`
+	ReplicaMemory float64 `json:"replica_memory,omitempty"` // a fraction; 0 where it does not apply
 }
 
 // SetStatus replaces the status of a member.

@@ -47,6 +47,8 @@ type draft struct {
 	live        []*member // those with fresh rows
 	database    watched
 	found       []Finding // so far
+
+	usualReplicas, usualReplicaMemory int // see usualSetting
 }
 
 // watched is a series of a member, or of the cluster if of is nil.
@@ -67,6 +69,7 @@ func (a *Analysis) ClusterReport(st State) *ClusterReport {
 	s.noSystemd = st.NoSystemd
 	s.findMembers(st.Members)
 	s.readStatus()
+	s.readReplication()
 	s.Links, s.Fading, s.Losses = s.links(), s.fading(), s.losses()
 	// The cluster's bands get only the seconds that every prompt member has sent. A sum that lacks one
 	// would look like a drop.

@@ -1,6 +1,8 @@
 package diagnose
 
 import (
+	"fmt"
+	"math"
 	"slices"
 
 	"github.com/ringcache/ringcache/internal/ops/history"
@@ -46,7 +48,7 @@ func (s *draft) copiesFade() bool {
 func (s *draft) mayAdviseKeep() bool { return s.copiesFade() && len(s.Links) == 0 }
 
 func uncopied(s *draft, m *member) *Finding {
-	c := m.Figures.Copies
+	c := copiesOf(&m.last)
 	if !exposed(c) || len(s.Changes) > 0 {
 		return nil
 	}
@@ -88,4 +90,89 @@ func afterCrashDiffers(s *draft, m *member) *Finding {
 	}
 
 	return f.step(say("Set it on {0}, and restart that node.", "在 {0} 上设置后重启该节点。", m.Addr), "")
+}
+
+// replicas returns that setting of a member, if it tells.
+func (m *member) replicas() (count int, known bool) {
+	if m.status.Replicas == nil {
+		return 0, false
+	}
+
+	return *m.status.Replicas, true
+}
+
+// replicaMemory does likewise, in per cent.
+func (m *member) replicaMemory() (share int, known bool) {
+	return int(math.Round(100 * m.status.ReplicaMemory)), m.status.ReplicaMemory > 0
+}
+
+// readReplication compares the members' settings. Those without replicas measure nothing, so their keys are added to
+// the shares here. The one that makes the report may be among them.
+func (s *draft) readReplication() {
+	for _, m := range s.live {
+		count, _ := m.replicas()
+		s.replicas = max(s.replicas, count)
+	}
+
+	for _, m := range s.live {
+		if count, known := m.replicas(); known && count == 0 && s.replicas > 0 {
+			m.Figures.Copies.AddUnreplicated(m.Figures.Keys)
+			s.Total.Copies.AddUnreplicated(m.Figures.Keys)
+		}
+	}
+
+	s.usualReplicas = s.usualSetting((*member).replicas)
+	s.usualReplicaMemory = s.usualSetting((*member).replicaMemory)
+}
+
+// usualSetting returns the value that most members have; in a tie, the larger.
+func (s *draft) usualSetting(of func(*member) (int, bool)) (usual int) {
+	votes := map[int]int{}
+	for _, m := range s.live {
+		if value, known := of(m); known {
+			votes[value]++
+		}
+	}
+
+	for value, count := range votes {
+		if count > votes[usual] || (count == votes[usual] && value > usual) {
+			usual = value
+		}
+	}
+
+	return usual
+}
+
+// replicasDiffer names the members that were started without the cluster's settings.
+func replicasDiffer(s *draft, m *member) *Finding {
+	count, known := m.replicas()
+	if !known || count == s.usualReplicas {
+		return nil
+	}
+
+	f := finding(Info, 0, say("has replicas: {0}, while others have {1}", "设置了 replicas: {0}，而其他节点为 {1}", count, s.usualReplicas))
+	if count > s.usualReplicas { // a rolling restart may be raising it
+		return f.step(say("Give every node the same value.", "请为所有节点设置相同的值。"), "")
+	}
+	if count == 0 {
+		f.detail(say("A crash of {0} would lose its {1} keys.", "{0} 一旦故障，其 {1} 个键将丢失。", m.Addr, number(m.Figures.Keys)))
+	}
+
+	settings := fmt.Sprint("--replicas ", s.usualReplicas)
+	if afterCrashDiffers(s, m) != nil {
+		settings += " --after-crash keep"
+	}
+
+	return f.step(say("Restart {0} with {1}.", "请使用 {1} 重启 {0}。", m.Addr, settings), "")
+}
+
+func replicaMemoryDiffers(s *draft, m *member) *Finding {
+	share, known := m.replicaMemory()
+	if !known || share == s.usualReplicaMemory {
+		return nil
+	}
+
+	f := finding(Info, 0, say("has replica-memory: {0}, while others have {1}", "设置了 replica-memory: {0}，而其他节点为 {1}", share, s.usualReplicaMemory))
+
+	return f.step(say("Give every node the same value, or full nodes protect some keys less than others.", "请为所有节点设置相同的值，否则内存已满时各键受到的保护不同。"), "")
 }

@@ -131,6 +131,8 @@ var scenarios = []struct {
 	{"keys_lost", "", "no_room", "", set(h.Values{}, event.New(event.Dropped, 700, "no_room", ""))},
 	{"keys_lost", "", "not_handed_over", "", set(h.Values{}, event.New(event.Loss, "left without handing over 50 keys: SHUTDOWN NOW"))},
 	{"uncopied", victim, "", "", set(h.Values{h.CopiedKeys: 10, h.MeasuredKeys: 1000})},
+	{"replicas", victim, "", "", func(c *cluster) { c.differ(Status{Replicas: new(1)}, Status{Replicas: new(0)}) }},
+	{"replica_memory", victim, "", "", func(c *cluster) { c.differ(Status{ReplicaMemory: 0.5}, Status{ReplicaMemory: 0.25}) }},
 	{"after_crash", victim, "", "", func(c *cluster) {
 		c.choose("keep")
 		c.SetStatus(source(victim), Status{AfterCrash: "fade"})

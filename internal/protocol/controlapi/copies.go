@@ -1,9 +1,11 @@
 package controlapi
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -32,6 +34,16 @@ func (c *Copies) Add(other Copies) {
 	c.RefillKeys += other.RefillKeys
 	c.RefillLeftKeys += other.RefillLeftKeys
 	c.RefillRate += other.RefillRate
+}
+
+// AddUnreplicated adds the keys of a member without replicas to a complete sum. Such a member does not sample its
+// reads, so their share is not known any more.
+func (c *Copies) AddUnreplicated(keys int64) {
+	if keys > 0 {
+		c.MeasuredKeys += keys
+		c.CopiedReads = 0
+		c.MeasuredReads = 0
+	}
 }
 
 // Refill describes the progress of a refill; "" if there is none.
@@ -68,33 +80,52 @@ const (
 	AfterCrashKeep = "keep"
 )
 
-// afterCrashNote warns if what becomes of a copy depends on which member holds it.
-func afterCrashNote(nodes []Node) string {
-	replicated := false
-	byChoice := map[string][]string{}
+// judgeCopies accounts for members that do not replicate as the others do.
+func (s *Status) judgeCopies(nodes []Node) {
+	if !slices.ContainsFunc(nodes, func(n Node) bool { return n.Answers && n.Figures.Replicas > 0 }) {
+		return
+	}
+
+	byReplicas := map[string][]string{}
+	byAfterCrash := map[string][]string{}
 	for i := range nodes {
-		if n := &nodes[i]; n.Answers {
-			replicated = replicated || n.Figures.Replicas > 0
-			byChoice[n.Figures.AfterCrash] = append(byChoice[n.Figures.AfterCrash], n.Addr)
+		n := &nodes[i]
+		if !n.Answers {
+			continue
+		}
+
+		choice := cmp.Or(n.Figures.AfterCrash, "a release without it")
+		byAfterCrash[choice] = append(byAfterCrash[choice], n.Addr)
+		if n.Figures.AfterCrash == "" { // nor does that release tell its replicas
+			continue
+		}
+
+		count := strconv.Itoa(n.Figures.Replicas)
+		byReplicas[count] = append(byReplicas[count], n.Addr)
+		if n.Figures.Replicas == 0 {
+			s.Copies.AddUnreplicated(n.Figures.Keys)
 		}
 	}
-	if !replicated || len(byChoice) < 2 {
-		return ""
+
+	s.noteDifference("replicas", byReplicas, "a key has only as many as its owner asks for")
+	s.noteDifference("after-crash", byAfterCrash, "copies outlast a crash only where it is keep")
+}
+
+// noteDifference warns if a setting has more than one value, each with the addresses of its members.
+func (s *Status) noteDifference(setting string, byValue map[string][]string, effect string) {
+	if len(byValue) < 2 {
+		return
 	}
 
 	var groups []string
-	for _, choice := range slices.Sorted(maps.Keys(byChoice)) {
-		addrs := byChoice[choice]
-		if choice == "" {
-			choice = "a release without it"
-		}
-
-		group := choice + " on " + addrs[0]
+	for _, value := range slices.Sorted(maps.Keys(byValue)) {
+		addrs := byValue[value]
+		group := value + " on " + addrs[0]
 		if len(addrs) > 1 {
 			group += fmt.Sprintf(" and %d more", len(addrs)-1)
 		}
 		groups = append(groups, group)
 	}
 
-	return "members differ in after-crash (" + strings.Join(groups, "; ") + "): copies outlast a crash only where it is keep"
+	s.Notes = append(s.Notes, "members differ in "+setting+" ("+strings.Join(groups, "; ")+"): "+effect)
 }

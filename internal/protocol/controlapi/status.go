@@ -62,9 +62,7 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 			}
 		}
 	}
-	if note := afterCrashNote(nodes); note != "" {
-		s.Notes = append(s.Notes, note)
-	}
+	s.judgeCopies(nodes)
 	s.Notes = append(s.Notes, OvercommitNotes(nodes)...)
 	if s.SlotsOwned < ring.Slots {
 		problem("%d slots have no owner", ring.Slots-s.SlotsOwned)
