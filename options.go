@@ -158,6 +158,9 @@ type Options struct {
 	// ReplicaMemory is the fraction of MaxMemory that a full node spends on copies of the
 	// hottest keys, if AfterCrash is "keep"; default 0.25, at most 0.75.
 	ReplicaMemory float64
+	// RefreshHints says which clients get one MOVED to the same node after a crash, so that they
+	// reload their slot table: "auto" (default) leaves out those that may be redis-py; "all"; "off".
+	RefreshHints string
 
 	// Placement is "ring" (default), "ring-unbounded", "modulo" or "contiguous". Tokens
 	// is the number of virtual nodes per unit of weight (default 160, at most 4096).

@@ -6,7 +6,9 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"unicode"
 
+	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
@@ -83,9 +85,34 @@ func (g *refreshHints) owesSession(s Session) bool {
 	return !strings.HasPrefix(s.Library(), "SE.Redis")
 }
 
+// withholdsHint applies the setting refresh-hints to the sender of a request.
+//
+// Before version 7, redis-py takes the node that sends a MOVED for a replica from then on, and leaves it out of SCAN
+// and FLUSHALL. It needs no hint, since it reloads its table when a connection fails. Up to version 4 it has no name and
+// no greeting, and neither has go-redis up to 8. But go-redis writes its commands in small letters, and redis-py in capitals.
+func (n *Node) withholdsHint(r *request) bool {
+	library := r.session.Library()
+
+	switch {
+	case n.o.RefreshHints == setting.HintsOff:
+		return true
+	case n.o.RefreshHints == setting.HintsAll, r.session.TriesAgain(): // the SDK or the proxy
+		return false
+	case library == "":
+		return unicode.IsUpper(rune(r.args[0][0]))
+	}
+
+	return strings.Contains(library, "redis-py") || strings.Contains(library, "valkey-py")
+}
+
 // hintRefresh answers a request for one of this node's slots with MOVED, for a session that is owed a hint.
 func (n *Node) hintRefresh(r *request) bool {
 	s, slot, round := r.session, r.slot, n.refreshHints.round.Load()
+	if n.withholdsHint(r) {
+		openState(s).hinted = round
+		return false
+	}
+
 	p := n.pub.Load()
 	owner := p.view.Owner(slot)
 	if owner < 0 || !p.isSelf(owner) || !n.eng.Serving(slot) {

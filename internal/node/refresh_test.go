@@ -19,6 +19,7 @@ type numbered struct {
 }
 
 func (s *numbered) ID() uint64           { return s.id }
+func (*numbered) Library() string        { return "go-redis" }
 func (s *numbered) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(10, 0, 0, s.host)} }
 
 // A client that asks a dead owner for its slots, and the survivors for theirs,

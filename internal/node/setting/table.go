@@ -48,6 +48,7 @@ type Values struct {
 	Replicas                   int
 	AfterCrash                 string
 	ReplicaMemory              float64
+	RefreshHints               string
 
 	Placement  string
 	Tokens     int
@@ -263,6 +264,8 @@ func placementKeys(v *Values) []Key {
 			Usage: "what becomes of replicas when their owner has crashed: with keep they stay, as in Redis, and changes that had not reached them are undone; with fade they are removed after five to ten minutes unless they are overwritten, and a full node keeps none; choose keep for logins, locks and tag sets; should be the same on all nodes"},
 		{Name: "replica-memory", Default: "25", Example: "50", Kind: replicaMemory(&v.ReplicaMemory),
 			Usage: "per cent of max-memory that a full node spends on replicas of the hottest keys, if after-crash is keep; 50 holds one replica of everything"},
+		{Name: "refresh-hints", Default: HintsAuto, Example: HintsAll, Kind: oneOf(&v.RefreshHints, HintsAuto, HintsAll, HintsOff), strict: true,
+			Usage: "which clients get one MOVED to the same node after a crash, so that they reload their slot table; auto leaves out those that may be redis-py, which would then skip nodes in SCAN and FLUSHALL"},
 	}
 }
 

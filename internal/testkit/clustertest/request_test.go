@@ -135,7 +135,7 @@ func TestClientsHearOfADeadOwnerAfterResetStat(t *testing.T) {
 		s.Kill("b")
 		s.Rumours.Bury(s.ID("a"), s.ID("b"))
 		s.Settled(watched()...)
-		fmt.Fprintf(client, "GET %s\r\n", key)
+		fmt.Fprintf(client, "get %s\r\n", key) // as go-redis writes it
 		if reply, err := bufio.NewReader(client).ReadString('\n'); !strings.HasPrefix(reply, "-MOVED") {
 			t.Errorf("no hint to reload the slots: %q, %v", reply, err)
 		}

@@ -1,0 +1,48 @@
+package node
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/ringcache/ringcache/internal/node/setting"
+	"github.com/ringcache/ringcache/internal/protocol/command"
+	"github.com/ringcache/ringcache/internal/protocol/resp"
+)
+
+type ofLibrary struct {
+	numbered
+	library string
+}
+
+func (s *ofLibrary) Library() string { return s.library }
+
+func TestHintMadeRedisPyTakeOwnersForReplicas(t *testing.T) {
+	for _, mode := range []string{"", setting.HintsAll, setting.HintsOff} {
+		n := alone(t, func(o *Options) { o.RefreshHints = mode })
+
+		for _, c := range []struct {
+			library, get string
+			unharmed     bool
+		}{
+			{"", "GET", false},
+			{"redis-py", "GET", false},
+			{"redis-py(django-redis_v6)", "get", false},
+			{"valkey-py", "GET", false},
+			{"", "get", true},
+			{"go-redis(,go1.26)", "GET", true},
+			{"Lettuce", "GET", true},
+		} {
+			n.refreshHints.begin(1)
+			s := &ofLibrary{numbered{id: 1}, c.library}
+			want := mode == setting.HintsAll || (mode == "" && c.unharmed)
+			if v := runAs(t, n, s, 2, c.get, "k"); (v.Kind == resp.Error) != want {
+				t.Errorf("refresh-hints %q, %s of %q: %q", mode, c.get, c.library, v.Text())
+			}
+
+			get := bytes.Fields([]byte("get k"))
+			if !n.ExecIn(7629, s, command.Lookup(get[0]), get, &resp.Writer{Proto: 2}) {
+				t.Errorf("refresh-hints %q: %q cannot take the short path afterwards", mode, c.library)
+			}
+		}
+	}
+}
