@@ -99,8 +99,9 @@ func TestExamplesOfProtectYourDatabase(t *testing.T) {
 	}
 }
 
-// TestCrowdsOfStockClients checks that 200 readers of a cold key cause one load or two. With
-// RINGCACHE_LONG it also prints the figures of docs/performance/sdk.md, beside the redis-server in PATH.
+// TestCrowdsOfStockClients checks that 200 readers of a cold key cause one load or two, and 50 readers
+// of an expiring key about one for each expiry.
+// With RINGCACHE_LONG it also prints the figures of docs/performance/sdk.md, beside the redis-server in PATH.
 func TestCrowdsOfStockClients(t *testing.T) {
 	f, memcached := startCluster(t, 3), freeAddr(t)
 	proxy := startProxy(t, freeAddr(t), f, "--timeout", "1m", "--memcached-addr", memcached).Addr
@@ -157,10 +158,18 @@ func TestCrowdsOfStockClients(t *testing.T) {
 				if r := run("cold", "patient", "", 200, 0); r.Loads < 1 || r.Loads > 2 {
 					t.Errorf("%d loads", r.Loads)
 				}
+
+				// The key lives for a second after each store, so it expires at most once in each. The short
+				// run has a rule that no busy machine outlasts.
+				seconds := scaled(2, 6)
+				expiring := run("expiring", scaled("patient", "collapse"), "", 50, seconds*1000+500)
+				if expiring.Loads > seconds+2 {
+					t.Errorf("%d loads for at most %d expiries", expiring.Loads, seconds)
+				}
+
 				if !long {
 					return
 				}
-				run("expiring", "collapse", "", 50, 6500)
 				run("early", "early", "", 50, 6500)
 				for _, loader := range []string{"dies", "nested", "missing"} {
 					run(loader, "collapse", loader, 50, 0)

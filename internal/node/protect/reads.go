@@ -93,7 +93,6 @@ func (s *Service) Hold(q *Read, tx *engine.Txn, patience func() *protection.Pati
 			return false
 		}
 		w.overdue = overdue
-		w.yields = h.few
 		r.waited.Add(1)
 		s.enqueue(w, at, now, until)
 		return true
