@@ -138,7 +138,7 @@ func startProxy(ctx context.Context, c *config.Config, node string, room server.
 		ClientAuth: keys.Auth == "client", WholeProcess: alone, NearBytes: keys.NearBytes, MemcachedAddr: keys.Memcached,
 		WholeTransactions: !keys.SplitTransactions,
 		WaitForHungNodes:  keys.FailFast == "off",
-		FailHungAtOnce:    keys.FailFast == "on",
+		FailHungSooner:    keys.FailFast == "on",
 		Listener:          self.Listener(inplace.Proxy),
 		MemcachedListener: self.Listener(inplace.Memcached),
 		Server: server.Options{Password: o.Password, Users: o.Users, ACLFile: o.ACLFile, Unprotected: !(*setting.Values)(o).Protected(),

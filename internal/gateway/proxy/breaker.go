@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/await"
@@ -18,13 +19,17 @@ import (
 // two suspicions of one node.
 const suspectEvery = 100 * time.Millisecond
 
+// longestPause is the silence through which commands wait, unless their timeout is longer.
+const longestPause = 3 * time.Second
+
 var errHung = errors.New("no answer, not even to PING; its commands fail until it answers or is replaced (see fail-fast)")
 
-// breakers stop the commands for the hung nodes of one upstream (hung.go). A client gets its replies in
-// order, so each command that waited for its timeout would hold up those for healthy nodes.
+// breakers fail the commands for the hung nodes of one upstream at once. A command that waited for its
+// timeout would occupy a worker of the application, or hold up the replies behind it on its connection.
+// Either way the keys of healthy nodes would suffer too.
 //
 // One timeout proves little: the command may be slow, or the pause nearly over. A breaker opens only
-// if the node then also leaves a PING on a new connection unanswered, and sends nothing else meanwhile.
+// if the node also leaves a PING on a new connection unanswered, and is silent for longer than a pause.
 //
 // It implements respclient.Breaker, for all loops and users together.
 type breakers struct {
@@ -67,8 +72,11 @@ func (b *breakers) Heard(addr string) {
 	}
 }
 
-// Overdue starts to probe a node, unless that is under way.
-func (b *breakers) Overdue(addr string) {
+// Overdue is Silent for as long as a command waits.
+func (b *breakers) Overdue(addr string) { b.Silent(addr, b.u.p.o.Timeout) }
+
+// Silent starts to probe a node, unless that is under way.
+func (b *breakers) Silent(addr string, silence time.Duration) {
 	p := b.u.p
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -80,8 +88,29 @@ func (b *breakers) Overdue(addr string) {
 	s.ctx, s.clear = context.WithCancel(p.ctx)
 	b.change(func(suspects map[string]*suspect) { suspects[addr] = s })
 
-	p.wg.Go(func() { b.probe(addr, s) }) // both end with s.ctx
+	p.wg.Go(func() { b.probe(addr, s) }) // all three end with s.ctx
+	p.wg.Go(func() { b.openAfter(b.timeToAnswer(silence), addr, s) })
 	p.wg.Go(func() { b.awaitReplacement(addr, s) })
+}
+
+// timeToAnswer returns how much longer a silence may last before the breaker opens.
+func (b *breakers) timeToAnswer(silence time.Duration) time.Duration {
+	o := &b.u.p.o
+	tolerated := max(longestPause, o.Timeout)
+	if o.FailHungSooner {
+		tolerated = min(tolerated, 2*o.Timeout)
+	}
+
+	// However long a command has waited, only the PING shows that the whole node is silent.
+	return max(tolerated-silence, respclient.DefaultDialTimeout)
+}
+
+// openAfter opens the breaker of a suspect, unless that is cleared in time.
+func (b *breakers) openAfter(wait time.Duration, addr string, s *suspect) {
+	if await.Sleep(s.ctx, wait) {
+		s.open.Store(true)
+		b.u.p.log.Warn("a node hangs; its commands fail until it answers or is replaced", "addr", addr)
+	}
 }
 
 // oneOfSeveral reports whether a node has slots, and others have some too. Failing early for the only
@@ -106,13 +135,11 @@ func (b *breakers) change(edit func(map[string]*suspect)) {
 	}
 }
 
-// probe keeps the breaker open for as long as the node is silent, and then forgets the suspect.
+// probe asks until the node answers, and then clears and forgets the suspect.
 func (b *breakers) probe(addr string, s *suspect) {
 	p := b.u.p
-	for b.silent(s.ctx, addr) {
-		if !s.open.Swap(true) {
-			p.log.Warn("a node hangs; its commands fail until it answers or is replaced", "addr", addr)
-		}
+	for b.ignoresPing(s.ctx, addr) {
+		// Each attempt takes its time, so the next needs no pause.
 	}
 
 	s.clear()
@@ -126,9 +153,9 @@ func (b *breakers) probe(addr string, s *suspect) {
 	b.change(func(suspects map[string]*suspect) { delete(suspects, addr) })
 }
 
-// silent reports whether a PING on a new connection runs into its deadline. A refused connection is
+// ignoresPing reports whether a PING on a new connection runs into its deadline. A refused connection is
 // no silence: a dead node is replaced soon enough for its commands to wait.
-func (b *breakers) silent(ctx context.Context, addr string) bool {
+func (b *breakers) ignoresPing(ctx context.Context, addr string) bool {
 	o := b.u.connOptions(nil, 2)
 	deadline := time.Now().Add(o.DialTimeout)
 
@@ -139,6 +166,12 @@ func (b *breakers) silent(ctx context.Context, addr string) bool {
 		defer stop()
 		_, err = conn.Do(resp.AppendCommandStrings(nil, "PING"), 0, deadline)
 	}
+
+	// After a while the network itself reports a silent machine, but that is no answer of the node.
+	if errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH) {
+		return await.Sleep(ctx, suspectEvery)
+	}
+
 	return err != nil && ctx.Err() == nil && !time.Now().Before(deadline)
 }
 

@@ -3,10 +3,13 @@ package proxy
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"fmt"
 	"net"
 	"net/netip"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,8 +21,8 @@ import (
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
-// untilOpen is a little more than the timeouts of a command and of a PING.
-const untilOpen = 2100 * time.Millisecond
+// untilOpen is a little more than the silence through which commands wait.
+const untilOpen = 3100 * time.Millisecond
 
 // freezer is a proxy in front of the nodes a, b and c in virtual time. Node a is the one to freeze,
 // and stays a member until a test buries it.
@@ -29,6 +32,8 @@ type freezer struct {
 	proxy *Proxy
 	// keys replaces $a and $b with keys of those nodes, whose values are A and B.
 	keys *strings.Replacer
+	// noRoute lets the network report node a as unreachable.
+	noRoute atomic.Bool
 }
 
 // tcpListener gives a listener in memory the kind of address that the proxy expects.
@@ -54,14 +59,23 @@ func withFreezer(t *testing.T, o Options, test func(*freezer)) {
 		o.MemcachedAddr = "127.0.0.1:11211"
 		o.Timeout = cmp.Or(o.Timeout, time.Second)
 		o.Server = server.Options{IO: server.IOStd, Unprotected: true}
-		o.Upstream.Dialer = sim.Net.Dialer("proxy")
+		f := &freezer{t: t, sim: sim}
+		o.Upstream.Dialer = f.dialUpstream
 		o.listen = func(addr string) net.Listener { return tcpListener{sim.Net.Listen("proxy", addr)} }
-		f := &freezer{t: t, sim: sim, proxy: startProxy(t, o, sim.Get("a").Addr)}
+		f.proxy = startProxy(t, o, sim.Get("a").Addr)
 
 		f.keys = strings.NewReplacer("$a", f.keyOf("a"), "$b", f.keyOf("b"))
 		f.dial().want(f.keys.Replace("MSET $a A $b B"), "OK")
 		test(f)
 	})
+}
+
+func (f *freezer) dialUpstream(ctx context.Context, addr string) (net.Conn, error) {
+	if f.noRoute.Load() && addr == "a:7001" {
+		return nil, syscall.EHOSTUNREACH
+	}
+
+	return f.sim.Net.Dialer("proxy")(ctx, addr)
 }
 
 func (f *freezer) keyOf(name string) string {
@@ -83,10 +97,12 @@ func (f *freezer) dial() *conn {
 }
 
 // freeze stops node a, and lets some commands run into their timeout.
-func (f *freezer) freeze(commands string) {
+func (f *freezer) freeze(commands string) { f.freezeFor(untilOpen, commands) }
+
+func (f *freezer) freezeFor(wait time.Duration, commands string) {
 	f.sim.Net.Pause("a", true)
 	f.dial().send(f.keys.Replace(commands))
-	<-time.After(untilOpen)
+	<-time.After(wait)
 }
 
 // wantAfter checks the replies to a pipeline on a new connection, and how long they take.
@@ -151,9 +167,10 @@ func TestFrozenNodeDoesNotHoldUpMemcachedClients(t *testing.T) {
 		f.sim.Net.Pause("a", true)
 		exchange()
 		exchange()
+		exchange()
 		<-time.After(100 * time.Millisecond)
 		if took := exchange(); took > 10*time.Millisecond {
-			f.t.Errorf("after two timeouts, the replies still took %v", took)
+			f.t.Errorf("after three timeouts, the replies still took %v", took)
 		}
 	})
 }
@@ -175,7 +192,7 @@ func TestSlotsOfAFrozenNodeAreServedOnceItIsReplaced(t *testing.T) {
 
 func TestShortPausesFailNoMoreCommandsThanWithoutFailFast(t *testing.T) {
 	const gap = 100 * time.Millisecond
-	pauses := []time.Duration{950 * time.Millisecond, 1450 * time.Millisecond, 1950 * time.Millisecond, 950 * time.Millisecond}
+	pauses := []time.Duration{950 * time.Millisecond, 1450 * time.Millisecond, 2950 * time.Millisecond, 950 * time.Millisecond}
 
 	for _, waits := range []bool{false, true} {
 		withFreezer(t, Options{WaitForHungNodes: waits}, func(f *freezer) {
@@ -215,55 +232,4 @@ func TestCommandsStillWaitUnlessTheirNodeHangs(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestCallsFailThatWouldHaveOutlastedAPause(t *testing.T) {
-	const rest = 700 * time.Millisecond
-	withFreezer(t, Options{}, func(f *freezer) {
-		for commands, replies := range map[string]string{
-			"GET $a":                          "A",
-			"GET $b; GET $a":                  "B; A",
-			"SET $a X; GET $a; SET $a A":      "OK; X; OK",
-			"EXISTS $a $b":                    "2",
-			"MULTI; SET $a A; SET $b B; EXEC": "OK; QUEUED; QUEUED; [OK OK]",
-			"WATCH $a":                        "OK",
-			"DBSIZE":                          "2",
-		} {
-			f.freeze("GET $a")
-			if f.proxy.metric("hung_nodes") != 1 {
-				f.t.Fatal("the breaker is not open")
-			}
-
-			time.AfterFunc(rest, func() { f.sim.Net.Pause("a", false) })
-			f.wantAfter(rest, commands, replies)
-			<-time.After(time.Second)
-		}
-	})
-}
-
-func TestCallForAHungNodeWaitsUntilItHoldsUpAnother(t *testing.T) {
-	const hung = "-RCUNAVAILABLE a:7001: no answer, not even to PING..."
-	withFreezer(t, Options{}, func(f *freezer) {
-		f.freeze("GET $a")
-		f.wantAfter(time.Second, "GET $a", hung)
-		f.wantAfter(0, strings.Repeat("GET $a; ", 300)+"GET $b", hung+"; B")
-
-		for _, first := range []string{"SET $a X", "WATCH $a"} {
-			began := time.Now()
-			c := f.dial()
-			c.send(f.keys.Replace(first))
-			<-time.After(300 * time.Millisecond)
-			c.send(f.keys.Replace("GET $b"))
-
-			if got := c.read(2); !strings.HasSuffix(got, "; B") || time.Since(began) > 310*time.Millisecond {
-				f.t.Errorf("behind %s: %s after %v", first, got, time.Since(began))
-			}
-		}
-	})
-
-	withFreezer(t, Options{FailHungAtOnce: true}, func(f *freezer) {
-		f.freeze("GET $a")
-		f.wantAfter(0, "GET $a", hung)
-		f.wantAfter(0, "WATCH $a", hung)
-	})
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
@@ -26,7 +25,6 @@ type client struct {
 	tracker *tracker
 	// sentWatch holds from WATCH, even a refused one, to the end of the transaction.
 	sentWatch bool
-	accepted  uint64 // commands so far
 
 	// Guarded by the loop.
 	pipe     *respclient.Pipeline // of the requests in flight
@@ -39,14 +37,10 @@ type client struct {
 	patience *protection.Patience // nil until one of its reads was told to wait
 	habits   habits
 	unblock  context.CancelCauseFunc // ends the blocking command
-	// lastBehind is the serial of the latest command that has its reply or was queued, and so waits for all before it.
-	lastBehind uint64
 
 	// Owned by that goroutine while it runs, otherwise guarded by the loop.
 	watch    *watch
 	progress time.Duration // when it last finished a command without a failure
-
-	working atomic.Uint64 // the serial of the queued command whose turn it is
 }
 
 // job is a queued command. The zero value ends the client's watches.
@@ -101,9 +95,6 @@ func (c *client) work() {
 	for jobs := c.take(); len(jobs) > 0; jobs = c.take() {
 		for len(jobs) > 0 {
 			j, n := &jobs[0], 1
-			if j.r != nil {
-				c.working.Store(j.r.serial)
-			}
 			switch u, direct := c.p.route(); {
 			case j.r == nil:
 				c.unwatch()
@@ -152,7 +143,7 @@ func (c *client) execute(u *upstream, j *job) {
 	if err == nil && c.tryStart(u, j) {
 		return
 	}
-	ctx, cancel := context.WithDeadline(onBehalfOf(c.p.ctx, r), c.p.started.Add(r.call.Deadline))
+	ctx, cancel := context.WithDeadline(c.p.ctx, c.p.started.Add(r.call.Deadline))
 	defer cancel()
 	r.call.Written = time.Since(c.p.started)
 	switch {

@@ -181,11 +181,8 @@ func (c *client) follow(ctx context.Context, u *upstream, j *job, slot uint16) (
 	for n, table := 1, u.table(u.shape.Load()); ; n++ {
 		addr := cmp.Or(next.Ask, next.Moved, u.owner(slot))
 		// A blocking command has no deadline, so it may outlast the hang.
-		if j.kind != blocking && u.breakers.Check(addr) != nil {
-			if err := u.breakers.await(ctx, addr); err != nil {
-				return nil, err
-			}
-			addr = cmp.Or(next.Ask, u.owner(slot)) // the node may have been replaced
+		if err := u.breakers.Check(addr); err != nil && j.kind != blocking {
+			return nil, err
 		}
 		p, err := c.p.dedicated.get(ctx, connKey{u, j.r.account, addr, j.r.proto})
 		if err == nil {

@@ -45,8 +45,8 @@ type Options struct {
 	MissOnFailure bool
 	// WaitForHungNodes lets every command wait for its Timeout, even if its node is known to hang.
 	WaitForHungNodes bool
-	// FailHungAtOnce fails every command for such a node, not only those that hold up others.
-	FailHungAtOnce bool
+	// FailHungSooner takes a node for hung after two timeouts, if those are shorter than longestPause.
+	FailHungSooner bool
 	// WholeTransactions refuses every transaction across slots, even a batch of unconditional writes.
 	WholeTransactions bool
 	// MaxDedicated bounds the connections that clients have to themselves, and likewise the clients

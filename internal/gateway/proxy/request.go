@@ -29,7 +29,6 @@ type request struct {
 	account *account
 	tracker *tracker      // nil without CLIENT TRACKING
 	began   time.Duration // since Proxy.started
-	serial  uint64        // its place among the commands of the client
 	proto   int
 	heard   int32 // what PUBLISH adds to the upstream's count
 	queued  int32 // for EXEC: how many errors stand for one; 0: it stays one
@@ -84,8 +83,6 @@ func (c *client) accept(cmd Command, k kind, proto int) {
 	}
 	cmd.DB = c.s.DB()
 	r := c.newRequest(cmd.Spec, c.account.in(cmd.DB), proto, c.arrived)
-	c.accepted++
-	r.serial = c.accepted
 	r.tracked, r.exempt = r.tracked && cmd.reads(), c.exemptionOf(&cmd)
 	if cmd.Queued != nil && c.expectsReplies(proto) {
 		r.queued = int32(len(cmd.Queued))
@@ -103,7 +100,6 @@ func (c *client) accept(cmd Command, k kind, proto int) {
 	}
 	if c.running || !direct || !c.start(r, u, &cmd, k) {
 		cmd.Args = cloneArgs(cmd.Args)
-		c.lastBehind = r.serial
 		c.enqueue(job{cmd, k, r})
 	}
 }
@@ -221,7 +217,6 @@ func (r *request) complete() {
 	if !r.cmd.Flags.Has(command.ReadOnly) {
 		c.writing--
 	}
-	c.lastBehind = max(c.lastBehind, r.serial)
 	c.inFlight--
 	if c.inFlight == 0 && c.running {
 		c.drained.Signal()

@@ -5,38 +5,63 @@ import (
 	"time"
 )
 
-// replaceAfter silences node a, and has the others declare it dead after a while.
-func (f *freezer) replaceAfter(wait time.Duration) {
-	f.sim.Net.Pause("a", true)
-	time.AfterFunc(wait, func() {
-		f.sim.Rumours.Bury(f.sim.ID("b"), f.sim.ID("a"))
-		f.sim.Rumours.Bury(f.sim.ID("c"), f.sim.ID("a"))
-	})
-}
+const hungReply = "-RCUNAVAILABLE a:7001: no answer, not even to PING..."
 
-func TestReadsWaitedForASilentNodeThatHadBeenReplaced(t *testing.T) {
-	const failover = 6 * time.Second
-	const timeout = 20 * time.Second
+// Each call has a connection of its own, as a blocking worker has.
+func TestCallsOutlastAPauseButASilentNodeBlocksNoWorker(t *testing.T) {
+	const margin = 100 * time.Millisecond
+
+	calls := map[string]string{
+		"GET $a":                          "A",
+		"SET $a X; GET $a; SET $a A":      "OK; X; OK",
+		"EXISTS $a $b":                    "2",
+		"MULTI; SET $a A; SET $b B; EXEC": "OK; QUEUED; QUEUED; [OK OK]",
+		"WATCH $a":                        "OK",
+		"DBSIZE":                          "2",
+	}
 
 	for name, c := range map[string]struct {
-		commands, replies string
-		within            time.Duration
+		options   Options
+		tolerated time.Duration
 	}{
-		"reads":                {"GET $a; MGET $a $b", "nil; [nil B]", failover},
-		"without a connection": {"HELLO 3; SET $a X; GET $a", "...; OK; X", failover},
-		"a write is not repeated, nor overtaken": {"INCR $a; GET $a",
-			"-RCUNAVAILABLE ...may have been executed; -RCUNAVAILABLE ...", timeout},
+		"defaults":      {Options{}, 3 * time.Second},
+		"short timeout": {Options{Timeout: 300 * time.Millisecond}, 3 * time.Second},
+		"long timeout":  {Options{Timeout: 5 * time.Second}, 5 * time.Second},
+		"fail-fast on":  {Options{FailHungSooner: true}, 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withFreezer(t, Options{Timeout: timeout}, func(f *freezer) {
-				f.replaceAfter(failover)
-				began := time.Now()
-
-				f.dial().want(f.keys.Replace(c.commands), c.replies)
-				if took := time.Since(began); took > c.within+time.Second {
-					f.t.Errorf("the replies took %v, want about %v", took, c.within)
+			withFreezer(t, c.options, func(f *freezer) {
+				for commands, replies := range calls {
+					f.freezeFor(c.tolerated-margin, "GET $a")
+					time.AfterFunc(margin/2, func() { f.sim.Net.Pause("a", false) })
+					f.wantAfter(margin/2, commands, replies)
+					<-time.After(time.Second)
 				}
+
+				f.freezeFor(c.tolerated+margin, "GET $a")
+				for commands := range calls {
+					f.wantAfter(0, commands, "..."+hungReply)
+				}
+				f.wantAfter(0, "GET $b", "B")
+
+				f.sim.Net.Pause("a", false)
+				<-time.After(margin)
+				f.wantAfter(0, "GET $a", "A")
 			})
 		})
 	}
+}
+
+func TestUnreachableMachineBlockedWorkersAgain(t *testing.T) {
+	withFreezer(t, Options{}, func(f *freezer) {
+		f.freeze("GET $a")
+		f.noRoute.Store(true)
+		<-time.After(2 * time.Second)
+		f.wantAfter(0, "GET $a", hungReply)
+
+		f.noRoute.Store(false)
+		f.sim.Net.Pause("a", false)
+		<-time.After(2 * suspectEvery)
+		f.wantAfter(0, "GET $a", "A")
+	})
 }

@@ -29,12 +29,13 @@ func (u *upstream) ask(ctx context.Context, as *account, nodes []string, args ..
 	}
 	var wg sync.WaitGroup
 	for i, addr := range nodes {
+		if err := u.breakers.Check(addr); err != nil {
+			replies[i] = errorValue(unavailable(err))
+			continue
+		}
 		wg.Go(func() { // ends with ctx
-			err := u.breakers.await(ctx, addr)
-			if err == nil {
-				replies[i], err = peers.Do(ctx, addr, req)
-			}
-			if err != nil {
+			var err error
+			if replies[i], err = peers.Do(ctx, addr, req); err != nil {
 				replies[i] = errorValue(unavailable(err))
 			}
 		})

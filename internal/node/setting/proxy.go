@@ -46,7 +46,7 @@ func proxyKeys(p *Proxy) []Key {
 		{Name: "on-failure", Default: "error", Example: "miss", Kind: oneOf(&p.OnFailure, "error", "miss"),
 			Usage: "what MGET through the proxy answers when a node fails: an error, or null for that node's keys"},
 		{Name: "fail-fast", Default: auto, Example: "off", Kind: toggleOrAuto(&p.FailFast),
-			Usage: "fail commands at once while their node hangs: all of them with on, and with auto those that hold up other replies on their connection; a node hangs once a command and then a PING have timed out"},
+			Usage: "fail commands at once while their node hangs: with auto after a silence of 3s or of timeout, whichever is longer; with on already once a command and then a PING have timed out"},
 		{Name: "split-transactions", Default: "on", Example: "off", Kind: toggle(&p.SplitTransactions),
 			Usage: "split a transaction across slots into one for each slot, if it holds only unconditional writes, deletes and expiries and follows no WATCH, and RENAME into a copy and a delete; off answers CROSSSLOT"},
 		{Name: "in-flight", Default: "1024", Example: "256", Kind: count(&p.InFlight, 1, 65536),

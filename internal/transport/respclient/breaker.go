@@ -7,32 +7,38 @@ import "time"
 type Breaker interface {
 	// Overdue says that a call for a node has run into its deadline.
 	Overdue(addr string)
+	// Silent says that a connection has awaited replies for so long, whether or not a call is overdue.
+	Silent(addr string, silence time.Duration)
 	// Heard says that bytes have come from a node.
 	Heard(addr string)
 	// Calm reports that Check would pass every node, which spares a call the look-up of its own.
 	Calm() bool
-	// Check returns an *Error if new calls for a node should not be sent.
+	// Check returns an *Error if new calls for a node should fail at once.
 	Check(addr string) error
 }
 
 // noBreaker lets every call wait until its deadline.
 type noBreaker struct{}
 
-func (noBreaker) Overdue(string)     {}
-func (noBreaker) Heard(string)       {}
-func (noBreaker) Calm() bool         { return true }
-func (noBreaker) Check(string) error { return nil }
+func (noBreaker) Overdue(string)               {}
+func (noBreaker) Silent(string, time.Duration) {}
+func (noBreaker) Heard(string)                 {}
+func (noBreaker) Calm() bool                   { return true }
+func (noBreaker) Check(string) error           { return nil }
 
-// Patient is a Receiver whose call need not fail at once when the breaker of its node is open.
-type Patient interface {
-	// HoldsUp reports whether anything else waits for the call. It runs under the lock of the Mux.
-	HoldsUp() bool
+// addSilence counts time in which replies were due. It tells the Breaker once, so that the node can be
+// checked while calls with distant deadlines still wait.
+func (w *wire) addSilence(passed time.Duration) {
+	before := w.silent
+	w.silent += passed
+
+	if before < DefaultDialTimeout && w.silent >= DefaultDialTimeout {
+		w.p.o.Breaker.Silent(w.addr, before)
+	}
 }
 
-// stopAtBreaker holds or ends a call if the breaker of its node is open, and reports whether it did.
-// A held call is not sent, so one that fails here has certainly not been executed.
-func (p *Pipeline) stopAtBreaker(c *Call) bool {
-	c.stopped = false
+// failFast ends a new call if the breaker of its node is open, and reports whether it did.
+func (p *Pipeline) failFast(c *Call) bool {
 	if p.closed {
 		return false
 	}
@@ -45,15 +51,8 @@ func (p *Pipeline) stopAtBreaker(c *Call) bool {
 		return false
 	}
 
-	p.m.now = time.Since(p.m.epoch) // with nothing in flight, nobody else reads the clock
-	if to, patient := c.To.(Patient); patient && p.m.now < c.Deadline && !to.HoldsUp() {
-		c.stopped = true
-		p.track()
-		p.hold(c)
-		return true
-	}
-
 	w.count.Failures++
+	p.m.now = time.Since(p.m.epoch) // for the Receiver; with nothing in flight, nobody else reads the clock
 	c.To.Receive(nil, err)
 	return true
 }

@@ -35,7 +35,6 @@ type Call struct {
 	Impatient bool
 	// Tracked asks the server to report changes of the keys that it reads; see Tracking.
 	Tracked bool
-	stopped bool // it is held for an open breaker
 
 	// Written is when it last went to a socket; 0: never.
 	Written time.Duration
@@ -107,11 +106,11 @@ func (m *Mux) NewPipeline(o PipelineOptions) *Pipeline {
 
 // Submit starts a call; Mux.Flush must follow. Its Receiver may be called at once.
 func (p *Pipeline) Submit(c *Call) {
-	p.seq++
-	c.seq = p.seq
-	if !p.o.Breaker.Calm() && p.stopAtBreaker(c) {
+	if !p.o.Breaker.Calm() && p.failFast(c) {
 		return
 	}
+	p.seq++
+	c.seq = p.seq
 	if w := p.steadyWire(c.Slot); w != nil {
 		if c.Tracked {
 			w.askToTrack(c)
@@ -193,9 +192,6 @@ func (p *Pipeline) release() {
 		p.slots[c.Slot].held = false
 	}
 	for _, c := range held {
-		if c.stopped && p.stopAtBreaker(c) {
-			continue
-		}
 		if p.m.now < c.Deadline {
 			p.place(c)
 		} else {

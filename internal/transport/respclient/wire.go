@@ -228,7 +228,7 @@ func (w *wire) expire(passed time.Duration) {
 	if r := w.p.o.Router; overdue != nil && r != nil {
 		r.refreshSoon("", false)
 	}
-	w.silent += passed
+	w.addSilence(passed)
 	w.followFailover()
 	if w.silent > w.p.o.Conn.StallAfter {
 		w.fail(errStalled)

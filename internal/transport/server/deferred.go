@@ -168,9 +168,6 @@ func (r *Reply) release() {
 // hasDeferred reports whether deferred replies are outstanding.
 func (s *Session) hasDeferred() bool { return s.deferred != nil && s.deferred.head != nil }
 
-// AtInFlightLimit reports whether a session of a Relay is not read until replies arrive. Any goroutine may call it.
-func (s *Session) AtInFlightLimit() bool { return s.deferred.shown.Load() < 0 }
-
 // canCollect reports whether the next deferred reply is finished.
 func (s *Session) canCollect() bool {
 	return s.hasDeferred() && s.deferred.head.state.Load() == replyFinished
