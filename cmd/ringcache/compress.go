@@ -151,6 +151,10 @@ func compressTrialText(w io.Writer, t controlapi.CompressTrial) {
 	fmt.Fprintf(w, "  memory\t%s instead of %s, so %.1f times as many fit\n", bytesText(t.MemoryThen), bytesText(t.MemoryNow), t.Gain())
 	fmt.Fprintf(w, "  a read\t%s more\n", nanosText(t.ReadNS))
 	fmt.Fprintf(w, "  a write\t%s more, in the background\n", nanosText(t.WriteNS))
+	if t.Collections {
+		fmt.Fprintln(w, "\nThere are hashes or other collections among them. A read of one field, as by HGET, decompresses\n"+
+			"the whole value. If that must stay quick, choose a pattern that leaves those keys out.")
+	}
 
 	if !t.Worthwhile() {
 		fmt.Fprintln(w, "\nA rule would gain little. The values may be compressed already, encrypted, or very short.")

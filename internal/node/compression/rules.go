@@ -9,7 +9,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
-	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -67,7 +66,7 @@ func (all rules) forEngine(preset *engine.CompressRules) *engine.CompressRules {
 		return preset
 	}
 
-	out := &engine.CompressRules{Match: all.match, Elements: collection.PackedCount, Eager: preset != nil && preset.Eager}
+	out := &engine.CompressRules{Match: all.match, Eager: preset != nil && preset.Eager}
 	for _, r := range all {
 		out.Names = append(out.Names, r.String())
 	}

@@ -32,6 +32,7 @@ func (s *Service) try(p keypattern.Pattern) controlapi.CompressTrial {
 	sum := controlapi.CompressTrial{Keys: p.String(), Silent: silent}
 	for _, m := range members {
 		sum.Entries += m.Entries
+		sum.Collections = sum.Collections || m.Collections
 		sum.Sampled += m.Sampled
 		sum.MemoryNow += m.MemoryNow
 		sum.MemoryThen += m.MemoryThen
@@ -72,7 +73,7 @@ func Trial(eng *engine.Engine, match func(dbkey.DB, []byte) bool) (controlapi.Co
 		return matches
 	})
 
-	t := controlapi.CompressTrial{Entries: sample.Entries, MemoryNow: sample.Charged, MemoryThen: sample.Charged}
+	t := controlapi.CompressTrial{Entries: sample.Entries, MemoryNow: sample.Charged, MemoryThen: sample.Charged, Collections: sample.Collections}
 	if len(sample.Values) < minSampled {
 		return t, nil
 	}

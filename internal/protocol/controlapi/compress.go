@@ -54,6 +54,9 @@ type CompressTrial struct {
 	ReadNS     int64    `json:"read_ns"`  // to decompress one
 	WriteNS    int64    `json:"write_ns"` // to compress one
 	Silent     []string `json:"silent"`
+
+	// Collections says that some entries are hashes or the like, where a read of one element takes ReadNS too.
+	Collections bool `json:"collections"`
 }
 
 // Gain returns how many times as many entries would fit.

@@ -37,8 +37,8 @@ type packed struct {
 
 var emptyPacked = make([]byte, packedHead)
 
-// PackedCount returns the number of elements of a packed form, expired fields included.
-func PackedCount(data []byte) int { return int(binary.LittleEndian.Uint16(data[1:])) }
+// packedCount returns the number of elements of a packed form, expired fields included.
+func packedCount(data []byte) int { return int(binary.LittleEndian.Uint16(data[1:])) }
 
 // OpenPacked begins to work on a packed form, which it borrows, or on a new collection if data is
 // empty.
@@ -64,7 +64,7 @@ func (p *packed) open(kind Kind, data []byte) {
 	p.index.searches = 0
 
 	if len(data) > 0 {
-		p.data, p.flags, p.count = data, data[0], PackedCount(data)
+		p.data, p.flags, p.count = data, data[0], packedCount(data)
 		return
 	}
 	p.data, p.flags, p.count = emptyPacked, 0, 0

@@ -68,8 +68,6 @@ type CompressRules struct {
 	Names []string
 	// Match returns a position in Names, or -1. It runs under shard locks, and must not keep key.
 	Match func(db DB, key []byte) int
-	// Elements, if not nil, counts those of a packed collection, on the same terms.
-	Elements func(packed []byte) int
 	// Eager is for tests. It compresses whatever the memory, the heat and the gain, and new values at once.
 	Eager bool
 }

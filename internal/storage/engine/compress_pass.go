@@ -23,10 +23,6 @@ const (
 	hotPart      = 16
 	maxHotCredit = 1 << 20
 
-	// To read one of manyElements in a collection of longSearched bytes costs several times as much if all are decoded.
-	longSearched = 8 << 10
-	manyElements = 16
-
 	// packPart is the part of a segment that must be dead for it to be packed, as a divisor.
 	packPart = 32
 	// laneLooks is how far along its queue the next segment of a lane is sought.
@@ -37,7 +33,7 @@ const (
 type haste uint8
 
 const (
-	leisurely  haste = iota // hot ones, long collections, and those that are used in parts
+	leisurely  haste = iota // hot ones, and those that are used in parts
 	catchingUp              // only the last, since arrivals would displace entries
 	urgent                  // none, since a write would be refused
 )
@@ -273,10 +269,6 @@ func (p shardPass) dictionaryFor(r record, now int64) *dictionary {
 	if rule < 0 {
 		return nil
 	}
-	if p.staysSearchable(r) {
-		p.passOver()
-		return nil
-	}
 
 	of := group{p.rules.Names[rule], r.tag()}
 	d := p.e.compression.current(of)
@@ -294,16 +286,6 @@ func (p shardPass) dictionaryFor(r record, now int64) *dictionary {
 func (p shardPass) passOver() {
 	p.segs[p.compressing.seg].passedOver = true
 	p.anyPassedOver.Store(true)
-}
-
-// staysSearchable reports whether a collection stays plain for the reads of single elements. Lists are
-// mostly read in ranges, and where writes may be refused, room counts for more.
-func (p shardPass) staysSearchable(r record) bool {
-	if r.typ() == TypeString || r.typ() == TypeList || r.vlen() < longSearched || p.rules.Elements == nil {
-		return false
-	}
-
-	return p.haste == leisurely && !p.rules.Eager && p.e.policy.Load().evicts && p.rules.Elements(p.value(r)) >= manyElements
 }
 
 // compressible reports whether a record is of a kind that is compressed. rules may be nil.

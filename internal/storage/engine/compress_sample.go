@@ -28,6 +28,8 @@ type ValueSample struct {
 	// Entries estimates how many there are in all, ValueBytes the original bytes of their values, and
 	// Charged the memory that they take now.
 	Entries, ValueBytes, Charged int64
+	// Collections says that some of them are no strings.
+	Collections bool
 }
 
 // SampleValues samples the entries whose keys match, copies included. It leaves no trace of a read, and its
@@ -72,7 +74,7 @@ func (e *Engine) sampleValues(rules *CompressRules, upcoming bool, match func(*s
 		p.Values[i], p.Values[j] = p.Values[j], p.Values[i]
 	}
 
-	whole := ValueSample{Values: p.Values}
+	whole := ValueSample{Values: p.Values, Collections: p.Collections}
 	whole.addScaled(p.ValueSample, float64(memory)/float64(max(p.memory, 1)))
 	return whole
 }
@@ -120,6 +122,7 @@ func (p *sampler) addSegment(s *shard, g *segment) {
 			return true
 		}
 
+		p.Collections = p.Collections || r.typ() != TypeString
 		seen.Entries++
 		seen.ValueBytes += int64(s.sizeOfValue(r))
 		seen.Charged += s.chargeOf(r)

@@ -120,24 +120,6 @@ func TestOverdraftOutlivedTheSaving(t *testing.T) {
 	}
 }
 
-func TestOneFieldCostTheWholeCompressedHash(t *testing.T) {
-	for _, tc := range []struct {
-		policy         string
-		size, elements int
-		plain          bool
-	}{{"lru", 9000, 60, true}, {"lru", 9000, 2, false}, {"lru", 2000, 60, false}, {"noeviction", 9000, 60, false}} {
-		o := compressing(1 << 20)
-		o.Policy = tc.policy
-		o.CompressRules = &CompressRules{Names: allKeys.Names, Match: allKeys.Match, Elements: func([]byte) int { return tc.elements }}
-		e, _ := newTest(t, o)
-
-		fillRows(e, TypeHash, func(i int) []byte { return rowOf('r', i, tc.size) })
-		if (compressedEntries(e) == 0) != tc.plain || (e.DictionaryBytes() == 0) != tc.plain {
-			t.Errorf("%+v: %+v", tc, e.CompressStats())
-		}
-	}
-}
-
 func TestOneAppendCostAQuarterOfTheEntries(t *testing.T) {
 	e, _ := newTest(t, Options{MaxBytes: 16 << 20})
 	putRow(e, 0, TypeString, make([]byte, 9000))
