@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/node"
 )
 
 const (
@@ -36,7 +37,7 @@ func claimSnapshotDir(ctx context.Context, c *config.Config, o *ringcache.Option
 	}
 
 	if c.DataDirIsDefault() { // otherwise the node finds the same fault
-		o.Logger.Warn(`the keys will be lost at a stop: set dir to keep them, or save "" if that is meant`, "error", adviseOwner(err, o))
+		node.WarnOfNoDir(o.Logger, o.DataDir, adviseOwner(err, o))
 		o.DataDir = ""
 	}
 	return func() {}

@@ -21,7 +21,7 @@ import (
 func (n wiring) openIntrospect() service.Service {
 	n.introspect, n.Recorder = introspect.New(introspect.Options{
 		Node: host{n.Node}, Engine: n.eng, Notifier: n.track, ScriptHost: &n.scriptHost, Detector: n.detector, Transfer: n.transfer,
-		Values: n.o.Values, ID: n.id, Port: int(n.o.Port), Release: n.o.Release, Params: n.o.StandIn.Params,
+		Values: n.o.Values, ID: n.id, Port: int(n.o.Port), Release: n.o.Release, Params: n.o.StandIn.Params, Save: n.savePoints(),
 		Now: func() time.Time { return time.UnixMilli(n.clock.Millis()) }, Done: n.ctx.Done(), Logger: n.log,
 	})
 

@@ -121,6 +121,15 @@ type Node struct {
 // Open makes a node that serves nothing yet: it answers peers, and clients
 // about the cluster, so that a server may be put in front of it before Start.
 func Open(o Options) (*Node, error) {
+	n, err := openNode(o)
+	if err != nil && o.StandIn.DirIsDefault && o.DataDir != "" {
+		return openWithoutDir(o, err)
+	}
+
+	return n, err
+}
+
+func openNode(o Options) (*Node, error) {
 	o.complete()
 	n := &Node{o: o, clock: selfcheck.NewClock(o.Now), views: viewWriter{news: await.NewSignal()}, place: o.PlaceSlots}
 	n.scriptHost.Millis.Store(n.o.ScriptTime.Milliseconds())

@@ -204,7 +204,7 @@ func (c *copies) flushCopies() {
 
 // savesEntries tells whether this process is to leave a warm file.
 func (n *Node) savesEntries() bool {
-	return n.o.Engine.File != "" && !n.discardEntries.Load() && !n.superseded.Load()
+	return n.o.Engine.File != "" && !n.discardEntries.Load() && !n.savingIsOff() && !n.superseded.Load()
 }
 
 // closeEngine ends the engine and leaves the entries in their file, as far as
@@ -222,6 +222,8 @@ func (n *Node) closeEngine() error {
 	switch {
 	case n.discardEntries.Load():
 		why = "NOSAVE"
+	case n.savingIsOff():
+		why = `save ""`
 	case n.superseded.Load():
 		why = "another process has taken over"
 	case n.membership() == nil && !n.active.Load(): // a standalone node serves without one
@@ -247,6 +249,9 @@ func (n *Node) closeEngine() error {
 		return nil
 	case err != nil:
 		n.log.Error("the entries are lost", "error", err)
+		if n.o.StandIn.DirIsDefault && !n.Staying() { // nobody has asked for them, so the stop has not failed
+			return nil
+		}
 	case why != "":
 		n.log.Info("no entries are kept for the next start", "why", why)
 	default:

@@ -29,7 +29,7 @@ const (
 // config is the table of CONFIG, and the values that have no other home.
 type config struct {
 	params                  map[string]param
-	password                atomic.Pointer[string]
+	password, save          atomic.Pointer[string]
 	maxClients, mirrorReads atomic.Int64
 	changed                 sync.Map   // the names that were set since the start
 	rewriting               sync.Mutex // one CONFIG REWRITE at a time
@@ -67,6 +67,8 @@ func (s *Service) params() map[string]param {
 		"mirror-reads": variable("mirror-reads", c.mirrorReads.Load, upTo(100), s.setMirrorReads),
 
 		"spared-collections": variable("spared-collections", eng.LastingPercent, parseSparedPercent, eng.SetLastingPercent),
+
+		"save": variable("save", s.SavePoints, s.parseSavePoints, s.setSavePoints),
 
 		"script-time":   scriptTime(s.o.ScriptHost),
 		"script-memory": scriptMemory(s.o.ScriptHost),
@@ -110,7 +112,7 @@ var fixedParams = map[string]string{
 	"cluster-preferred-endpoint-type": "ip", "cluster-require-full-coverage": "no", "dbfilename": "", "dir": "",
 	"hz": "10", "io-threads": "1", "latency-tracking": "yes", "latency-tracking-info-percentiles": "50 99 99.9", "lazyfree-lazy-eviction": "no", "lazyfree-lazy-expire": "no",
 	"loglevel": "notice", "maxmemory-samples": "5", "proto-max-bulk-len": "536870912",
-	"replica-read-only": "yes", "save": "", "tcp-backlog": "511",
+	"replica-read-only": "yes", "tcp-backlog": "511",
 	"tcp-keepalive": "300",
 }
 
@@ -125,6 +127,7 @@ func (s *Service) openConfig() {
 	if s.o.Single {
 		s.config.params["cluster-enabled"] = fixed("no")
 	}
+	s.setSavePoints(s.o.Save)
 	s.setPassword(s.o.Password)
 	s.setMaxClients(int64(s.o.MaxClients))
 	s.setMirrorReads(int64(s.o.MirrorReads))

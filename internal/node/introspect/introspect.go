@@ -65,6 +65,7 @@ type Options struct {
 	Port           int               // advertised
 	Release        string            // the version of ring-cache
 	Params         map[string]string // further answers to CONFIG GET
+	Save           string            // Redis's save points; "" unless they decide whether the entries are kept
 
 	Node       Node
 	Engine     *engine.Engine

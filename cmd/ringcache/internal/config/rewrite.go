@@ -88,6 +88,9 @@ func (c *Config) rewritten(name string, text []byte, values map[string]string) (
 	if c.redisFile {
 		return redisconf.Rewrite(string(text), rewriteHead, values), nil
 	}
+
+	values = maps.Clone(values)
+	delete(values, "save") // YAML has no such key
 	return replaceValues(name, text, values)
 }
 

@@ -36,6 +36,10 @@ func (g given) isRedisDir() bool {
 // StandIn returns what the node has to know of Redis's directives.
 func (c *Config) StandIn() node.StandIn {
 	s := node.StandIn{SnapshotDir: c.redisDir && c.Options.WarmDir == "", Disabled: c.Redis.Disabled}
+	if s.SnapshotDir {
+		s.DirIsDefault = c.DataDirIsDefault()
+		s.Save = c.Redis.Save
+	}
 
 	host, _, _ := net.SplitHostPort(c.Options.Addr)
 	if len(c.Redis.Listening.Binds) > 0 {

@@ -127,6 +127,9 @@ func (q *question) cautions(c *config.Config, users *acl.Users) (all []string) {
 		}
 	}
 
+	if points, changed := q.Changed["save"]; changed && points == "" && c.StandIn().Save != "" {
+		all = append(all, `save was set to "" at run time, and the keys would be saved again: set it again after the restart`)
+	}
 	if q.Users != q.FirstUsers && q.Users != digest(users.Lines()...) {
 		all = append(all, "users or passwords were changed at run time and differ from the configuration: "+
 			"keep them with ACL SAVE or CONFIG REWRITE")

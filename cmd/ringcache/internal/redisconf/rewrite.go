@@ -14,6 +14,10 @@ import (
 func Rewrite(text, head string, values map[string]string) string {
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if key == "save" { // its lines add up, so none of the old ones may stay
+			lines = withoutDirectives(lines, key)
+		}
+
 		line := lineFor(key, values[key])
 		if at := decidingLine(lines, key); at >= 0 {
 			lines[at] = line
@@ -31,10 +35,7 @@ func Rewrite(text, head string, values map[string]string) string {
 // ReplaceUsers returns the text of a file with other users, which are lines of an ACL file. They go to
 // the end, below head.
 func ReplaceUsers(text, head string, users []string) string {
-	lines := slices.DeleteFunc(strings.Split(strings.TrimSuffix(text, "\n"), "\n"), func(line string) bool {
-		words, _ := resp.Words(strings.ToLower(line))
-		return len(words) > 0 && among("user users", words[0])
-	})
+	lines := withoutDirectives(strings.Split(strings.TrimSuffix(text, "\n"), "\n"), "user users")
 	if len(users) > 0 && !slices.Contains(lines, head) {
 		lines = append(lines, head)
 	}
@@ -46,6 +47,13 @@ func ReplaceUsers(text, head string, users []string) string {
 		lines = append(lines, user)
 	}
 	return strings.Join(lines, "\n") + "\n"
+}
+
+func withoutDirectives(lines []string, names string) []string {
+	return slices.DeleteFunc(lines, func(line string) bool {
+		words, _ := resp.Words(strings.ToLower(line))
+		return len(words) > 0 && among(names, words[0])
+	})
 }
 
 func decidingLine(lines []string, key string) int {
@@ -64,6 +72,9 @@ func decidingLine(lines []string, key string) int {
 
 // lineFor uses Redis's words where it has some, so that the file can still start a Redis.
 func lineFor(key, value string) string {
+	if key == "save" && value != "" {
+		return key + " " + value
+	}
 	if key == "policy" && among("lru lfu", value) {
 		value = "allkeys-" + value
 	}

@@ -37,6 +37,7 @@ type Result struct {
 	TLSPort    Directive // that has turned TLS on, if any
 	Daemonize  bool
 	Dir        string       // Redis's working directory; "" is that of the process
+	Save       string       // the save points, if they give the node a data directory
 	Bind       string       // as it was written
 	Disabled   []command.ID // by rename-command
 	Ignored    []string     // the names of the directives without a meaning here
@@ -231,6 +232,7 @@ func (t *translation) persistence(port string) {
 	if !dir.given() {
 		dir = Directive{Name: save.Name, Where: save.Where} // a data-dir from anywhere overrides this guess
 	}
+	t.Save = t.savePoints()
 	t.set("data-dir", t.path("ringcache-"+port), dir)
 	t.warn(strongest(save, dir), "there are no periodic snapshots: the keys are saved at a clean stop, and a crash loses them")
 
@@ -239,6 +241,27 @@ func (t *translation) persistence(port string) {
 		t.warn(dir, "%s is neither loaded nor changed, so remove it before Redis starts again. Until a client writes, "+
 			"`ringcache import copy --force --config FILE --from %[1]s` can copy its keys", snapshot)
 	}
+}
+
+// defaultSave is what Redis has without a directive.
+const defaultSave = "3600 1 300 100 60 10000"
+
+// savePoints adds the directives up as Redis does: an empty one removes those before it.
+func (t *translation) savePoints() string {
+	var points []string
+	for _, d := range t.Directives {
+		if d.Name != "save" {
+			continue
+		}
+
+		more := strings.Fields(d.value())
+		if len(more) == 0 {
+			points = nil
+		}
+		points = append(points, more...)
+	}
+
+	return cmp.Or(strings.Join(points, " "), defaultSave)
 }
 
 // users joins all "user" directives into the key users.
