@@ -20,21 +20,23 @@ type service struct {
 func inServices(t *testing.T, test func(*service)) {
 	for _, processes := range []int{1, 4, 16} {
 		t.Run(fmt.Sprint(processes), func(t *testing.T) {
-			underLoad(t, 1, func(w *world) {
-				s := &service{world: w}
-				s.caches = w.processes(processes, options{Loader: byNumber(func(int) error {
-					s.count(1)
-					defer s.count(-1)
-
-					return (*s.query.Load())()
-				})})
-
-				s.answersAfter(40*ms, nil)
-				s.offer(160, 40, time.Second)
-				test(s)
-			})
+			underLoad(t, 1, func(w *world) { test(newService(w, processes)) })
 		})
 	}
+}
+
+func newService(w *world, processes int) *service {
+	s := &service{world: w}
+	s.caches = w.processes(processes, options{Loader: byNumber(func(int) error {
+		s.count(1)
+		defer s.count(-1)
+
+		return (*s.query.Load())()
+	})})
+
+	s.answersAfter(40*ms, nil)
+	s.offer(160, 40, time.Second)
+	return s
 }
 
 func (s *service) count(queries int) {

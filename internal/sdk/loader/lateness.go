@@ -27,10 +27,10 @@ const (
 type lateness struct {
 	most, limit int
 
-	streak    int       // rows in a row that came after their callers' deadline
-	firstLate float64   // the mean share of the first fewLoads of them
-	seen      time.Time // when a streak was last long
-	gaveUp    time.Time // when a limit was last found not to help; the next needs more evidence
+	streak int       // rows in a row that came after their callers' deadline
+	climb  climb     // among them
+	seen   time.Time // when a streak was last long
+	gaveUp time.Time // when a limit was last found not to help; the next needs more evidence
 
 	// The present round: the loads that began since the last verdict.
 	began       time.Time
@@ -49,7 +49,7 @@ func (l *lateness) note(a *attempt, now time.Time) {
 
 	share := float64(now.Sub(a.began)) / float64(a.budget)
 	if l.limit == l.most {
-		l.watch(share, now.Sub(a.asked) >= a.budget, now)
+		l.watch(a, now)
 		return
 	}
 	if a.began.Before(l.began) {
@@ -64,18 +64,17 @@ func (l *lateness) note(a *attempt, now time.Time) {
 	}
 }
 
-// watch sets a limit when late loads get ever slower, as they do in a growing queue. Slow queries all take
-// alike, and after a pause of the origin each has waited less than the one before.
-func (l *lateness) watch(share float64, late bool, now time.Time) {
-	if !late {
+// watch sets a limit when late loads get ever slower, as they do in a growing queue.
+func (l *lateness) watch(a *attempt, now time.Time) {
+	if now.Sub(a.asked) < a.budget {
 		l.streak = 0
+		l.climb = climb{}
 		return
 	}
 
+	took := now.Sub(a.began)
+	l.climb.add(a.began, took)
 	l.streak++
-	if l.streak <= fewLoads {
-		l.firstLate += (share - l.firstLate) / float64(l.streak)
-	}
 	if l.streak < leastRound {
 		return
 	}
@@ -86,12 +85,49 @@ func (l *lateness) watch(share float64, late bool, now time.Time) {
 		growth = 2
 	}
 
-	if share > max(1, growth*l.firstLate) {
+	if took > a.budget && l.climb.reaches(growth) {
 		l.streak = 0
+		l.climb = climb{}
 		l.hopeless = 0
 		l.best = 1
 		l.beginRound(fewLoads, now)
 	}
+}
+
+// climb is a series of loads of which each began later, and took longer, than the one before. A growing
+// queue makes a long one. Scattered times do not: their records are rare, and quick loads keep coming.
+// The order of the ends would not tell them apart, since the quickest loads of any slow spell end first.
+type climb struct {
+	first, top time.Duration // 0 before the first load
+	topBegan   time.Time
+	steps      int // the records that are clearly above first
+}
+
+func (c *climb) add(began time.Time, took time.Duration) {
+	switch {
+	case began.Before(c.topBegan):
+		// A queue lets no load overtake another by much, so that speaks for scatter.
+		if clearlyLonger(took, c.top) {
+			c.steps = max(c.steps-1, 0)
+		}
+
+	case c.first == 0, clearlyLonger(c.top, took):
+		*c = climb{first: took, top: took, topBegan: began}
+
+	case took > c.top:
+		c.top = took
+		c.topBegan = began
+		if clearlyLonger(took, c.first) {
+			c.steps++
+		}
+	}
+}
+
+func clearlyLonger(a, b time.Duration) bool { return float64(a) > clearlySlower*float64(b) }
+
+// reaches reports whether loads have become slower by a factor, in more steps than chance explains.
+func (c *climb) reaches(growth float64) bool {
+	return c.steps >= leastRound && float64(c.top) > growth*float64(c.first)
 }
 
 // judge ends a round.
