@@ -16,9 +16,9 @@ type service struct {
 	atOnce int // the most queries; guarded by the world's database
 }
 
-// inServices runs a test with 1, 4 and 16 processes. Each sees only its own share of the database's trouble.
+// inServices runs a test with 1, 2, 4 and 16 processes. Each sees only its own share of the database's trouble.
 func inServices(t *testing.T, test func(*service)) {
-	for _, processes := range []int{1, 4, 16} {
+	for _, processes := range []int{1, 2, 4, 16} {
 		t.Run(fmt.Sprint(processes), func(t *testing.T) {
 			underLoad(t, 1, func(w *world) { test(newService(w, processes)) })
 		})

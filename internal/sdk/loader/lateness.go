@@ -100,26 +100,40 @@ func (l *lateness) watch(a *attempt, now time.Time) {
 type climb struct {
 	first, top time.Duration // 0 before the first load
 	topBegan   time.Time
-	steps      int // the records that are clearly above first
+
+	lowSteps, highSteps int // the records near first, and those clearly above it
+	stayedHigh          int // loads in a row that were clearly above it
 }
 
 func (c *climb) add(began time.Time, took time.Duration) {
-	switch {
-	case began.Before(c.topBegan):
+	if began.Before(c.topBegan) {
 		// A queue lets no load overtake another by much, so that speaks for scatter.
 		if clearlyLonger(took, c.top) {
-			c.steps = max(c.steps-1, 0)
+			c.highSteps = max(c.highSteps-1, 0)
 		}
+		return
+	}
 
-	case c.first == 0, clearlyLonger(c.top, took):
+	if c.first == 0 || clearlyLonger(c.top, took) {
 		*c = climb{first: took, top: took, topBegan: began}
+		return
+	}
 
-	case took > c.top:
-		c.top = took
-		c.topBegan = began
-		if clearlyLonger(took, c.first) {
-			c.steps++
-		}
+	high := clearlyLonger(took, c.first)
+	c.stayedHigh++
+	if !high {
+		c.stayedHigh = 0
+	}
+	if took <= c.top {
+		return
+	}
+
+	c.top = took
+	c.topBegan = began
+	if high {
+		c.highSteps++
+	} else {
+		c.lowSteps++
 	}
 }
 
@@ -127,7 +141,10 @@ func clearlyLonger(a, b time.Duration) bool { return float64(a) > clearlySlower*
 
 // reaches reports whether loads have become slower by a factor, in more steps than chance explains.
 func (c *climb) reaches(growth float64) bool {
-	return c.steps >= leastRound && float64(c.top) > growth*float64(c.first)
+	// The queue of a few processes soon stops growing, because each has reached MaxLoads.
+	levelled := c.lowSteps >= fewLoads && c.stayedHigh >= 3*leastRound
+
+	return (c.highSteps >= leastRound || levelled) && float64(c.top) > growth*float64(c.first)
 }
 
 // judge ends a round.
