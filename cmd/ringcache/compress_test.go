@@ -29,6 +29,9 @@ func TestCompress(t *testing.T) {
 	contains(t, cli(exitUsage, "compress set *:1"), "no other wildcards")
 	contains(t, cli(exitUsage, "serve --compress on"), "is no prefix")
 
+	call(t, addr, `EVAL "for i=1,200 do redis.call('hset','cart:'..i,'lines',string.rep('<td>'..i..'</td>',20)) end" 0`)
+	contains(t, cli(0, "compress try cart:*"), "HGET")
+
 	for range 40 {
 		call(t, addr, `EVAL "for i=1,500 do redis.call('set','product:'..redis.call('incr','n'),string.rep('<td>'..i..'</td>',80)) end" 0`)
 	}
