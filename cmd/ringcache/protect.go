@@ -27,6 +27,7 @@ A rule is KEYS OPTION..., and the narrowest rule that fits a key counts.
   holdoff=2s      the same for every value that is stored so soon after a DEL
   jitter=10%      TTLs are up to so much shorter
   grace=10m       while reloads take longer than collapse, values are served so long past their TTL
+  yield=on        waits end early where they hold up a shared connection; more readers load then
   versions=any    a version or commit in KEYS stands for any, so the rule outlasts a deploy
   off             no option: exempts these keys from a wider rule
 Give rules only to keys that are loaded after a miss, never to sessions or locks.`

@@ -18,7 +18,7 @@ import (
 const extensionSuffix = " +"
 
 // extensions is how many a rule can have.
-const extensions = 2
+const extensions = 3
 
 func (r record) isExtension() bool { return strings.HasSuffix(r.Keys, extensionSuffix) }
 
@@ -34,7 +34,7 @@ func extensionOf(base record, all []record) (extension record, found bool) {
 func (r record) split(all []record) []record {
 	var forms [1 + extensions]string
 	if rule, err := protection.ParseRule(r.Rule); err == nil {
-		forms = [...]string{rule.Basic().String(), rule.Extended().String(), rule.String()}
+		forms = [...]string{rule.Basic().String(), rule.Extended().String(), rule.Unyielding().String(), rule.String()}
 	}
 
 	r.Rule = forms[0]

@@ -36,3 +36,15 @@ func TestLaterOptionsLeaveEarlierReleasesTheRestOfARule(t *testing.T) {
 		}
 	}
 }
+
+func TestYieldLeavesTheReleaseBeforeItsGrace(t *testing.T) {
+	const known = "k* collapse=1s grace=10m"
+	stored := record{Base: rulestore.Base{Keys: "k*", Rule: known + " yield=on"}}.split(nil)
+
+	if len(stored) != 3 || stored[1].Keys != "k* + +" || stored[1].Rule != known {
+		t.Errorf("stored as %+v", stored)
+	}
+	if rule, _ := stored[0].rule(stored); !rule.Yield {
+		t.Errorf("read as %s", rule)
+	}
+}

@@ -188,6 +188,7 @@ type hold struct {
 	until    int64 // 0: it does not
 	longest  int64 // in ms, over all loads that it may meet
 	hadValue bool
+	few      bool // fewer than manyReaders have come
 	// ownMiss is the order of the miss of the loader, if that is on the connection of this first waiter.
 	ownMiss uint64
 }
@@ -215,6 +216,7 @@ func (s *Service) held(q *Read, r *Rule, at place, found bool, now int64) hold {
 	if n := len(l.trail.misses); n > 0 && !l.awaited && l.trail.misses[n-1].by.is(q.Caller) {
 		h.ownMiss = l.trail.misses[n-1].order
 	}
+	h.few = l.contest.readers < manyReaders
 	l.shared = true
 	l.awaited = true
 	if q.polls() {

@@ -98,7 +98,7 @@ func (s *Service) try(c service.Caller, text string) (controlapi.ProtectTrial, e
 	if err != nil {
 		return controlapi.ProtectTrial{}, err
 	}
-	members, silent := trialTopic.Gather(s.o.Members, trialQuestion{r.Basic().String(), r.Extended().String(), r.String()})
+	members, silent := trialTopic.Gather(s.o.Members, trialQuestion{r.Basic().String(), r.Extended().String(), r.Unyielding().String()})
 	var sum rates
 	for _, m := range members {
 		sum.add(m)

@@ -23,7 +23,7 @@ const (
 
 const (
 	fewReaders = 3
-	// manyReaders of one key wait even among batch loaders, which bounds the queries of a stampede.
+	// manyReaders of one key wait even where that costs latency, which bounds the queries of a stampede.
 	manyReaders = 16
 
 	// A wait in vain takes longer than the query that a good one saves, so it weighs more.
@@ -121,9 +121,9 @@ func (s *Service) worthWaiting(st *stripe, l *load, q *Read, now int64) bool {
 	c.until = l.end()
 	c.lastCame = now
 
-	inBatch := l.rule.batches.met(l, q.Caller, now)
+	costly := l.rule.batches.met(l, q.Caller, now) || (l.rule.Yield && q.Session.HoldsUpOthers())
 	if !c.echo(now) {
-		return (!inBatch || c.readers >= manyReaders) && !l.rule.payoff.pauses(sort, now)
+		return (!costly || c.readers >= manyReaders) && !l.rule.payoff.pauses(sort, now)
 	}
 
 	if c.echoes >= maxEchoes {

@@ -93,6 +93,7 @@ func (s *Service) Hold(q *Read, tx *engine.Txn, patience func() *protection.Pati
 			return false
 		}
 		w.overdue = overdue
+		w.yields = r.Yield && h.few
 		r.waited.Add(1)
 		s.enqueue(w, at, now, until)
 		return true

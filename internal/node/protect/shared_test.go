@@ -98,7 +98,7 @@ func TestSharedConnectionWaitsForValuesButNotForNothing(t *testing.T) {
 
 func TestRuleBoundsTheDelayOfASharedConnection(t *testing.T) {
 	for rule, allowed := range map[string]time.Duration{
-		"page:* collapse=50ms":           50 * ms,
+		"page:* collapse=500ms yield=on": 80 * ms,
 		"page:* collapse=500ms early=on": 0,
 	} {
 		simulate(t, rule, func(t *testing.T, c cluster) {

@@ -35,6 +35,7 @@ type waiter struct {
 	limit   int // of its reply
 	size    int
 	tracked bool
+	yields  bool   // its rule says so, and it is not one of manyReaders
 	came    uint64 // its order among the moments
 	told    protection.Wait
 	overdue int64 // see makeWay; it belongs to the session, and is 0 once it is used
@@ -220,6 +221,13 @@ func (w *waiter) Hurry() {
 	w.hurried.Store(true)
 	if t := w.ticket.Load(); t != nil && t.take() {
 		go w.s.resume([]*waiter{w}, protection.Late) // ends within resumeWait; Close waits for its waiter
+	}
+}
+
+// Yield implements server.Yielder.
+func (w *waiter) Yield() {
+	if w.yields {
+		w.Hurry()
 	}
 }
 

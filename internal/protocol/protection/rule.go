@@ -39,16 +39,24 @@ type Rule struct {
 
 	AnyVersion bool          // the versions in the pattern stand for any; see Versioned
 	Grace      time.Duration // for how long beyond its TTL a value is served while reloads are late
+
+	Yield bool // waits end early where they hold up other callers on their connection
 }
 
 // Exempts reports whether the rule does nothing for its keys.
 func (r Rule) Exempts() bool { return r.Extended() == Rule{Pattern: r.Pattern} }
 
+// Unyielding returns the rule with only those options that release 31a23990 knows.
+func (r Rule) Unyielding() Rule {
+	r.Yield = false
+	return r
+}
+
 // Extended returns the rule with only those options that release ea7e5b9 knows.
 func (r Rule) Extended() Rule {
 	r.AnyVersion = false
 	r.Grace = 0
-	return r
+	return r.Unyielding()
 }
 
 // Basic returns the rule with only those options that every release with rules knows.
@@ -65,7 +73,7 @@ func (r Rule) Timeout() time.Duration {
 	return wait + min(wait, time.Second)
 }
 
-const options = "collapse=500ms, slow=5s, early=on, overtaken=2s, holdoff=2s, jitter=10%, grace=10m and versions=any, or off"
+const options = "collapse=500ms, slow=5s, early=on, overtaken=2s, holdoff=2s, jitter=10%, grace=10m, yield=on and versions=any, or off"
 
 // ParseRule reads a pattern and its options.
 func ParseRule(text string) (r Rule, err error) {
@@ -100,6 +108,9 @@ func ParseRule(text string) (r Rule, err error) {
 	if r.Grace > 0 && r.Collapse == 0 {
 		return r, errors.New("grace needs collapse beside it, after which a reload is late, as in collapse=1s grace=10m")
 	}
+	if r.Yield && r.Collapse == 0 {
+		return r, errors.New("yield needs collapse beside it, whose waits it ends, as in collapse=500ms yield=on")
+	}
 	if r.AnyVersion && r.Versions() == nil {
 		return r, errors.New("versions=any needs a version in the keys, as in :1:page:*, v2:page:* or shop:3fa9c1e:page:*")
 	}
@@ -120,6 +131,11 @@ func (r *Rule) set(name, value string) (err error) {
 		r.Early = value == "on"
 		if !r.Early && value != "off" {
 			err = errors.New("must be early=on or early=off")
+		}
+	case "yield":
+		r.Yield = value == "on"
+		if !r.Yield && value != "off" {
+			err = errors.New("must be yield=on or yield=off")
 		}
 	case "grace":
 		r.Grace, err = parseTime(value, MaxGrace)
@@ -195,6 +211,9 @@ func (r Rule) String() string {
 	}
 	if r.Grace > 0 {
 		words = append(words, "grace="+spell(r.Grace))
+	}
+	if r.Yield {
+		words = append(words, "yield=on")
 	}
 	if r.AnyVersion {
 		words = append(words, "versions=any")

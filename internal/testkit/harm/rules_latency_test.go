@@ -43,7 +43,7 @@ func TestAdviceSlowsNoHealthyApplication(t *testing.T) {
 		for _, app := range applications {
 			t.Run(fmt.Sprintf("seed %d/%s", seed, app[0].name), func(t *testing.T) {
 				control := runHabits(t, seed, "", app, workers)
-				advised := runHabits(t, seed, followAdvice, app, workers)
+				advised := runHabits(t, seed, preferLatency, app, workers)
 				t.Logf("%s: %q", advised.client.style, advised.rules)
 
 				for i, h := range app {

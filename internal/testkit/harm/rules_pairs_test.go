@@ -20,6 +20,8 @@ const (
 	sceneLasts = 12 * time.Second
 	// followAdvice stands for the rules that the product offers after it has watched the application.
 	followAdvice = "advice"
+	// preferLatency is the same with yield=on where callers share a connection, as the manual suggests.
+	preferLatency = "advice for latency"
 )
 
 func TestRulesDoNoHarm(t *testing.T) {
@@ -139,12 +141,15 @@ func (a *site) ask(into any, args ...string) {
 func (a *site) protect(protection string) {
 	switch protection {
 	case "":
-	case followAdvice:
+	case followAdvice, preferLatency:
 		a.advised = true
 		a.play()
 		var p controlapi.Protection
 		a.ask(&p, "RING", "PROTECTION")
 		for _, row := range p.Prefixes {
+			if protection == preferLatency && a.client.style == oneForAll && strings.Contains(row.Advice, "collapse=") {
+				row.Advice += " yield=on"
+			}
 			if row.Advice != "" {
 				a.rules = append(a.rules, row.Advice)
 			}

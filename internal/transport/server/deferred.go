@@ -86,6 +86,8 @@ type deferred struct {
 	settled     int
 	lastSettled *Reply
 
+	heldUp heldUp
+
 	parked      atomic.Int32 // replies in the queue that are or were parked
 	shown       atomic.Int32 // count, negated at the limit of commands in flight
 	writesFirst atomic.Bool  // see deadlockAfter
@@ -231,6 +233,7 @@ func (s *Session) queueBehind() {
 		return
 	}
 	s.deferred.multiplexes.Store(true)
+	s.noteHeldUp()
 	d, reply := s.deferred, s.w.Buf[s.mark:]
 	if d.tail.behind == nil {
 		d.tail.behind = new([]byte)

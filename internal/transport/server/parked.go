@@ -19,6 +19,8 @@ func (s *Session) Park(r *Reply, size int) {
 	}
 	if s.hasDeferred() {
 		s.deferred.multiplexes.Store(true)
+	} else {
+		s.deferred.heldUp.since = 0
 	}
 	s.Defer(r, size)
 	r.parked.Store(true)
