@@ -24,8 +24,9 @@ export function protectForm({ keys, rule = '' }) {
     text('holdoff', '2s'),
     text('jitter', '10%'),
     text('grace', '10m'),
+    { name: 'yield', label: t('protect.yield'), defaultValue: now.yield ?? '', required: false, options: [['', t('protect.off')], ['on', t('protect.on')]] },
     { name: 'versions', label: t('protect.versions'), defaultValue: now.versions ?? '', required: false, options: [['', t('protect.off')], ['any', t('protect.on')]] },
-  ], f => [[f.keys, ...['collapse', 'slow', 'early', 'overtaken', 'holdoff', 'jitter', 'grace', 'versions'].filter(name => f[name].trim()).map(name => `${name}=${f[name].trim()}`)].join(' ')]]
+  ], f => [[f.keys, ...['collapse', 'slow', 'early', 'overtaken', 'holdoff', 'jitter', 'grace', 'yield', 'versions'].filter(name => f[name].trim()).map(name => `${name}=${f[name].trim()}`)].join(' ')]]
 }
 
 const Timeout = ({ ms }) => ms > 0 && <p>{t('protect.timeout', ms / 1000)}</p>
