@@ -29,7 +29,7 @@ type lateness struct {
 
 	streak int       // rows in a row that came after their callers' deadline
 	climb  climb     // among them
-	seen   time.Time // when a streak was last long
+	seen   time.Time // when a long streak last showed a queue, here or at the origin
 	gaveUp time.Time // when a limit was last found not to help; the next needs more evidence
 
 	// The present round: the loads that began since the last verdict.
@@ -79,13 +79,18 @@ func (l *lateness) watch(a *attempt, now time.Time) {
 		return
 	}
 
-	l.seen = now
+	if took <= a.budget { // only the wait for a place has made it late
+		l.seen = now
+		return
+	}
+
 	growth := clearlySlower
 	if now.Sub(l.gaveUp) < latenessMemory {
 		growth = 2
 	}
 
-	if took > a.budget && l.climb.reaches(growth) {
+	if l.climb.reaches(growth) {
+		l.seen = now
 		l.streak = 0
 		l.climb = climb{}
 		l.hopeless = 0
@@ -108,7 +113,7 @@ type climb struct {
 func (c *climb) add(began time.Time, took time.Duration) {
 	if began.Before(c.topBegan) {
 		// A queue lets no load overtake another by much, so that speaks for scatter.
-		if clearlyLonger(took, c.top) {
+		if took > c.top+c.top/10 {
 			c.highSteps = max(c.highSteps-1, 0)
 		}
 		return
@@ -123,6 +128,7 @@ func (c *climb) add(began time.Time, took time.Duration) {
 	c.stayedHigh++
 	if !high {
 		c.stayedHigh = 0
+		c.highSteps = 0
 	}
 	if took <= c.top {
 		return
@@ -186,5 +192,5 @@ func (l *lateness) forget(now time.Time) {
 	}
 }
 
-// recent tells whether rows have lately kept coming too late, if only after a long wait for a place.
+// recent tells whether rows have lately kept coming too late because of a queue.
 func (l *lateness) recent(now time.Time) bool { return now.Sub(l.seen) < latenessMemory }
