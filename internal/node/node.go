@@ -46,6 +46,7 @@ type Node struct {
 	started time.Time
 	log     *slog.Logger
 	clock   *selfcheck.Clock
+	wall    *selfcheck.Wall
 
 	// Life: start.go, join.go, stop.go, restart.go, health.go.
 	lifecycle
@@ -156,6 +157,8 @@ func openNode(o Options) (*Node, error) {
 		n.place = ring.Remembering(n.place)
 	}
 	n.o.Engine.Now, n.o.Engine.Lease = n.clock.Millis, loader.IsLease
+	n.wall = selfcheck.NewWall(n.clock, o.Wall)
+	n.o.Engine.Lead = n.wall.Lead
 	if n.o.KeepsCopies() && n.o.Replicas > 0 {
 		n.o.Engine.ReplicaShare = n.o.ReplicaMemory
 	}

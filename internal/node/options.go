@@ -122,6 +122,8 @@ type Options struct {
 	PlainDialer respclient.Dialer
 	// Now is the wall clock; nil: the real one, unmoved by clock steps.
 	Now func() time.Time
+	// Wall is Now with those steps (tests).
+	Wall func() time.Time
 	// OnShutdown is called once, on a goroutine of its own, when the node wants
 	// its process or embedder to close it: SHUTDOWN, or a later incarnation of
 	// its ID appeared.

@@ -114,6 +114,7 @@ func (n *Node) sendRelease(ctx context.Context, a handoff.Ask) (handoff.Answer, 
 	addr := a.Targets.View.Member(i).Addr()
 	a.Long = a.Long && !n.inFirstStart()
 	a.NoCopies = n.o.Replicas == 0
+	sent := n.eng.Now()
 	v, err := n.conns.Insist(ctx, peer.Control, a.To, addr, a.Command(n.boot))
 	if err != nil {
 		return handoff.Answer{}, err
@@ -123,6 +124,9 @@ func (n *Node) sendRelease(ctx context.Context, a handoff.Ask) (handoff.Answer, 
 		defer giveBack()
 	}
 	answer, err := handoff.ParseAnswer(v)
+	if answer.Inventory != nil {
+		n.transfer.NoteClock(a.To, answer.Inventory.Now, sent, n.eng.Now())
+	}
 	if answer.Inventory != nil && !n.Features().Of(a.To).Has(feature.ExactHandovers) {
 		answer.Inventory.AllowForLateHandovers()
 	}

@@ -26,6 +26,7 @@ func (n *Node) openServices() error {
 
 	add(w)
 	add(service.Func(n.registerRequests))
+	add(service.Func(n.registerWallClock))
 	add(&admission{n: n})
 	add(&handovers{n: n})
 	add(&n.memory)

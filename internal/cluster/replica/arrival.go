@@ -3,6 +3,7 @@ package replica
 import (
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 )
 
@@ -167,7 +168,7 @@ func (v *Receiver) changeCopies(a *arrival, r *record) {
 		v.removeOutdated(r)
 	case r.kind == recordHeat:
 		a.heat = append(a.heat, engine.HeatMap{Slot: r.slot, Entries: r.key})
-	case v.put(r, a.late):
+	case v.put(r, a.late, a.in.skew()):
 		a.stored++
 	default:
 		a.noteUnstored(r)
@@ -187,7 +188,7 @@ func (a *arrival) noteUnstored(r *record) {
 
 // put stores or removes one copy, and reports whether it stored. What has no room is not there: an
 // older value must not stay.
-func (v *Receiver) put(r *record, late int64) (stored bool) {
+func (v *Receiver) put(r *record, late, skew int64) (stored bool) {
 	tx := v.eng.LockAny(r.slot)
 	defer tx.Unlock()
 	deadline := int64(0)
@@ -202,6 +203,7 @@ func (v *Receiver) put(r *record, late int64) (stored bool) {
 		stored = tx.StoreReplica(&engine.Replica{
 			Key: key, Value: r.value, Type: r.typ, Deadline: deadline,
 			Heat: r.heat, Paged: r.kind == recordPart, Refill: r.why != whyChanged,
+			Redate: collection.Redater(collection.Kind(r.typ), skew),
 		}) == nil
 	}
 	if !stored {

@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"maps"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,6 +45,7 @@ type inbound struct {
 	answer Ack          // to the last Batch that was asked
 	best   int64        // least difference between arrival and Sent
 	bestAt int64        // when it was seen
+	former int64        // best, before it last began anew
 	used   atomic.Int64 // ms
 
 	sealed atomic.Uint64 // the boot of the latest process that has sealed copies
@@ -160,6 +162,9 @@ func (v *Receiver) Receive(p handoff.Peer, b *Batch) (Ack, error) {
 		if b.Number != 1 || in.peer == p && b.Stream < in.stream || in.peer.Boot > p.Boot && !v.run.Alive(p) {
 			return Ack{}, v.gap(b, 1)
 		}
+		if in.peer != p || in.number == 0 {
+			in.best = math.MaxInt64 // nothing is known of its clock
+		}
 		in.peer, in.stream, in.number, in.bestAt = p, b.Stream, 0, 0
 		in.untold = untold{}
 		in.evictions, _ = v.eng.EvictedReplicas()
@@ -199,10 +204,14 @@ func (v *Receiver) gap(b *Batch, want uint64) error {
 func (in *inbound) late(now int64, b *Batch) int64 {
 	way := now - b.Sent - b.Age
 	if in.bestAt == 0 || way < in.best || now-in.bestAt > bestFor.Milliseconds() {
+		in.former = in.best
 		in.best, in.bestAt = way, now
 	}
 	return max(b.Age, 0) + way - in.best
 }
+
+// skew is by how many ms the sender's clock is behind. When best begins anew it rests on one Batch, which may have been held up.
+func (in *inbound) skew() int64 { return min(in.best, in.former) }
 
 // dropFlushed drops all copies once everything in the engine was flushed, copies
 // included: the senders hear of it and send them again.

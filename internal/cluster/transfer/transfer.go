@@ -73,6 +73,7 @@ type Transfer struct {
 	tables    atomic.Pointer[tables]
 	figures   counters
 	standbys  standbys
+	skews     skews
 	rate      atomic.Int64 // keys per second and source
 	bytes     atomic.Int64
 	paused    atomic.Bool

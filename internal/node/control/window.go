@@ -110,7 +110,7 @@ func (s *Service) windowFromPeer(phase string, id int64) (any, error) {
 	case phase == "OPEN":
 		s.o.Engine.OpenFence(uint64(id))
 	case phase == "READY" && s.o.Engine.AdoptFence(uint64(id)):
-		w.id, w.readyMS = id, s.o.Now()
+		w.id, w.readyMS = id, s.o.Engine.Now()
 	case phase == "CLOSE":
 		s.o.Engine.CloseFences()
 		w.id, w.readyMS = 0, 0
@@ -129,7 +129,7 @@ func (s *Service) ownWindow() controlapi.Window {
 	}
 	s.window.mu.Lock()
 	defer s.window.mu.Unlock()
-	return controlapi.Window{ID: s.window.id, ReadyMS: s.window.readyMS, Slots: e.FencedSlots(),
+	return controlapi.Window{ID: s.window.id, ReadyMS: e.Lead().ToWall(s.window.readyMS), Slots: e.FencedSlots(),
 		MaxKey: e.MaxKey(), MaxValue: e.MaxValue(), MaxCollection: collection, Databases: databases, WarmRate: keys, WarmBytes: bytes,
 		Stored: offers.Stored, Refused: offers.Refused, Skipped: offers.Skipped, Bytes: offers.Bytes}
 }
@@ -150,6 +150,6 @@ func (s *Service) windowStatus() controlapi.Window {
 		all.Skipped += w.Skipped
 		all.Bytes += w.Bytes
 	}
-	all.Slots, all.NowMS = slots[all.ID], s.o.Now()
+	all.Slots, all.NowMS = slots[all.ID], s.o.Engine.Lead().ToWall(s.o.Engine.Now())
 	return all
 }

@@ -78,12 +78,14 @@ func casOf(stored []byte) uint64 { return xxh3.Hash(stored) & casBits }
 const maxRelative = 30 * 24 * 60 * 60
 
 // deadlineOf turns an expiration time into Unix ms; 0 is none.
-func deadlineOf(exptime, now int64) int64 {
+func (m *Meta) deadlineOf(exptime int64) int64 {
 	switch {
 	case exptime < 0:
 		return 1
 	case exptime > 0 && exptime <= maxRelative:
-		return now + exptime*1000
+		return m.Now + exptime*1000
+	case exptime > 0 && m.Clock != nil:
+		return m.Clock.FromWall(exptime * 1000)
 	}
 	return exptime * 1000
 }

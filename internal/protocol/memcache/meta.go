@@ -24,6 +24,8 @@ type Meta struct {
 	Key, Verb, Data []byte
 	Flags           [][]byte
 	Now             int64 // Unix ms
+	// Clock converts a time of the wall clock to that of Now and Deadline; nil if they are the same.
+	Clock interface{ FromWall(ms int64) int64 }
 
 	// The entry. Execute changes Value and Deadline.
 	Found    bool
@@ -89,13 +91,13 @@ func (m *Meta) store(it item) { m.Value, m.Effect = it.encode(), Store }
 
 // create gives a missing key the TTL of the flag N.
 func (m *Meta) create() {
-	m.Deadline = deadlineOf(m.vivify, m.Now)
+	m.Deadline = m.deadlineOf(m.vivify)
 	m.before = m.Deadline
 }
 
 func (m *Meta) touch() {
 	if m.has('T') {
-		m.Deadline, m.Effect = deadlineOf(m.ttl, m.Now), max(m.Effect, Touch)
+		m.Deadline, m.Effect = m.deadlineOf(m.ttl), max(m.Effect, Touch)
 	}
 }
 
@@ -111,7 +113,7 @@ func (m *Meta) get(dst []byte) []byte {
 	if !m.Found {
 		m.create()
 	}
-	if marks == "" && (!m.Found || m.Deadline != 0 && m.Deadline < deadlineOf(m.recache, m.Now)) {
+	if marks == "" && (!m.Found || m.Deadline != 0 && m.Deadline < m.deadlineOf(m.recache)) {
 		marks = " W"
 	}
 	if marks != "" && it.marks&won == 0 {
@@ -123,7 +125,7 @@ func (m *Meta) get(dst []byte) []byte {
 }
 
 func (m *Meta) set() (code string) {
-	old, it, deadline := decode(m.Value), item{data: m.Data, flags: uint32(m.flags)}, deadlineOf(m.ttl, m.Now)
+	old, it, deadline := decode(m.Value), item{data: m.Data, flags: uint32(m.flags)}, m.deadlineOf(m.ttl)
 	joins := m.mode == 'A' || m.mode == 'P'
 	switch {
 	case m.mode == 'E' && m.Found, joins && !m.Found, m.mode == 'R' && !m.Found && !m.has('C'):

@@ -79,6 +79,7 @@ type Collection struct {
 	kind    Kind
 	shape   shape
 	now     int64 // 0 if no field had a deadline when it was opened
+	shift   int64 // add it to now or a stored deadline to get the time of Home: redate.go
 	expired int   // fields that are stored although their deadline has passed
 	changed bool
 	err     error
@@ -123,6 +124,7 @@ func (c *Collection) reset(kind Kind) {
 	c.kind, c.shape, c.now = kind, shapes[kind], 0
 	c.expired, c.changed, c.grown, c.NamesOnly, c.Lazy = 0, false, false, false, false
 	c.err, c.pages, c.reshaped, c.removals = nil, nil, false, 0
+	c.shift = 0
 	c.shrunk = false
 	c.thinned = false
 	c.Prepared = false
@@ -212,7 +214,7 @@ func (c *Collection) lapsed(deadline int64) bool { return deadline != 0 && deadl
 // lend turns an entry into an element.
 func (c *Collection) lend(e *entry) *Element {
 	el := &c.element
-	el.Member, el.Deadline, el.Page = e.name, e.deadline, 0
+	el.Member, el.Deadline, el.Page = e.name, shifted(e.deadline, c.shift), 0
 	switch c.kind {
 	case Hash:
 		el.Value = nil

@@ -13,7 +13,7 @@ func (c *Collection) SetDeadline(name []byte, deadline int64) {
 		return
 	}
 	c.scratch.name = append(c.scratch.name[:0], e.value...)
-	e.name, e.value, e.deadline = name, c.scratch.name, deadline
+	e.name, e.value, e.deadline = name, c.scratch.name, shifted(deadline, -c.shift)
 	c.put(&e)
 }
 
@@ -57,7 +57,7 @@ func (c *Collection) Soonest() (soonest int64) {
 	case c.pages != nil:
 		leaf, _ := c.order.seekRank(0)
 		c.shape.read(leaf, 0, &e)
-		soonest = int64(decodeScore(e.value))
+		soonest = shifted(int64(decodeScore(e.value)), c.shift)
 	case c.changed:
 		_, soonest = surveyDeadlines(c.packed.run(), c.now)
 	default:

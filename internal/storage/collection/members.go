@@ -64,7 +64,7 @@ func (c *Collection) Put(el *Element) Outcome {
 func (c *Collection) entryOf(el *Element, e *entry) {
 	switch c.kind {
 	case Hash:
-		e.value, e.deadline = el.Value, el.Deadline
+		e.value, e.deadline = el.Value, shifted(el.Deadline, -c.shift)
 	case SortedSet:
 		e.value = encodeScore(&c.scratch.score, el.Score)
 	case List:

@@ -30,13 +30,15 @@ func (c *Collection) OpenPaged(kind Kind, pages Pages) {
 	c.pages = pages
 	c.loadHead()
 	if c.Timed() {
-		c.now = c.Home.Now()
+		c.now = c.Home.Now() - c.shift
 		c.expired = c.order.rankOf(&probe{score: float64(c.now), bound: beforeScore})
 	}
 }
 
 func (c *Collection) loadHead() {
-	copy(c.head[:], c.pages.Page(0))
+	page := c.pages.Page(0)
+	copy(c.head[:], page)
+	c.shift = shiftOf(page)
 	c.openTrees()
 }
 

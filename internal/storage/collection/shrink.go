@@ -65,6 +65,8 @@ func (c *Collection) gather() {
 	}
 
 	c.pages = nil
+	c.now = shifted(c.now, c.shift)
+	c.shift = 0
 }
 
 func (c *Collection) gatherEntry(e entry) {
@@ -74,6 +76,7 @@ func (c *Collection) gatherEntry(e entry) {
 		e.outside = false
 	}
 	if e.deadline != 0 {
+		e.deadline = shifted(e.deadline, c.shift)
 		p.flags |= packedTimed
 	}
 

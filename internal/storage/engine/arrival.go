@@ -29,6 +29,8 @@ type Arrival struct {
 	Lent bool
 	// Saved says that it does so in a warm file, and that this node has had its copies.
 	Saved bool
+	// Redate is nil unless it comes from a node with another clock.
+	Redate Redate
 
 	stored     []byte      // the compressed form of Value, or nil
 	dictionary *dictionary // of stored
@@ -57,6 +59,9 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 	}
 	if a.Type >= typeCompressed {
 		return Touched, errs.ErrWrongType
+	}
+	if a.Redate != nil && !a.Paged {
+		a.Value = a.Redate(a.Value, false)
 	}
 	if !a.Urgent {
 		e.CatchUp(len(a.Key) + len(a.Value))
@@ -211,7 +216,7 @@ func (e *Engine) writeOf(a *Arrival, how placing, slot uint16, now int64) write 
 // storeArrival is store for an arrival.
 func (s *shard) storeArrival(w *write, old loc, a *Arrival) (stored bool, err error) {
 	if a.Paged {
-		return s.storePart(w)
+		return s.storePart(w, a.Redate)
 	}
 	return true, s.store(w, old)
 }

@@ -119,9 +119,13 @@ func (e *Engine) takeOver() (*image, error) {
 	if err != nil {
 		return nil, err
 	}
+	lead, err := e.file.readLead(&h)
+	if err != nil {
+		return nil, err
+	}
 	e.flattened = e.file.readFlatList(&h)
 	if h.Layout != e.layout() || !e.hasRoomFor(section) {
-		return e.convert(h.Layout, section)
+		return e.convert(h.Layout, section, lead)
 	}
 	im, err := e.decode(section)
 	if err != nil {
@@ -133,7 +137,7 @@ func (e *Engine) takeOver() (*image, error) {
 	if err := e.arena.Provide(0); err != nil {
 		return nil, err
 	}
-	e.resumeClock(im)
+	e.resumeClock(im, lead)
 	return im, nil
 }
 
@@ -142,15 +146,6 @@ func (e *Engine) hasRoomFor(section []byte) bool {
 	r := &metaReader{b: section}
 	im := decodeImage(r, e.arena.Chunks)
 	return r.err == nil && im.chunks[len(im.chunks)-1].Index < e.arena.MostChunks() && im.blocks<<e.arena.BlockShift <= e.ceiling.Load()
-}
-
-// resumeClock makes time go on from the end of the previous process, if the clock is behind that.
-func (e *Engine) resumeClock(im *image) {
-	if back := im.stop - e.now(); back > 0 {
-		clock := e.now
-		e.now = func() int64 { return clock() + back }
-		e.found.ClockBack = back
-	}
 }
 
 // resume finishes taking an image over. The file is marked as in use.
@@ -362,6 +357,9 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 	// without the rest, the checksums tell.
 	h := fileHeader{Version: version, State: stateClean, Layout: layout, Place: uint64(place), Length: uint64(len(section.b)), Sum: arena.SumOf(section.b)}
 	if err = e.file.writeFlatList(&h, flatList); err != nil {
+		return Kept{}, err
+	}
+	if err = e.file.writeLead(&h, e.leadToKeep()); err != nil {
 		return Kept{}, err
 	}
 	if err = e.file.markSoon(h); err != nil {

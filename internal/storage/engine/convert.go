@@ -34,7 +34,7 @@ type conversion struct {
 // convert fills an empty engine from a file that it cannot take over as it is. Unless the file
 // lives in memory, it is only read. One in memory is given back to the system as it is read, so
 // that old and new together need no more memory than the larger one.
-func (e *Engine) convert(layout fileLayout, section []byte) (*image, error) {
+func (e *Engine) convert(layout fileLayout, section []byte, lead int64) (*image, error) {
 	old, err := describedBy(layout, e.now)
 	if err != nil {
 		return nil, err
@@ -46,7 +46,10 @@ func (e *Engine) convert(layout fileLayout, section []byte) (*image, error) {
 	if err := e.file.Verify(&old.arena.Shape, im.chunks); err != nil {
 		return nil, err
 	}
-	e.resumeClock(im)
+	e.resumeClock(im, lead)
+	for i := range e.shards {
+		e.shards[i].era = e.now() // no live deadline may lie before it
+	}
 	e.ceiling.Store(e.allowed())
 	c := &conversion{e: e, old: old}
 	c.adoptDictionaries(im.dictionaries)

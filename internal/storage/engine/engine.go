@@ -85,6 +85,7 @@ type Options struct {
 	Departures    bool                    // log why keys leave, for Trace; takes 1/256 of MaxBytes, 4 MiB at most
 	Curve         bool                    // sample requests for Engine.Curve; takes up to 4 MiB of the Go heap
 	NoBackground  bool                    // no goroutines: the caller calls Sweep, and only writers evict
+	Lead          func() int64            // by how many ms Now is ahead of the wall clock, which was set meanwhile; nil = 0
 	RealTime      bool                    // Now keeps pace with timers, so the sweeper may sleep until a deadline instead of polling for it
 	OnChange      await.Signal            // if not nil, is notified when Unused may have changed, at most once per sweep
 	Codec         Codec                   // for compression, also of a warm file without rules; nil = none
@@ -147,6 +148,7 @@ type Engine struct {
 	retained       atomic.Int64 // by the writers that wait for memory: see shard.retained
 
 	replicas replicaTotals
+	wall     wallClock
 
 	compression compression
 
@@ -202,7 +204,8 @@ func New(o Options) (*Engine, error) {
 		o.Seed = binary.LittleEndian.Uint64(b[:])
 	}
 	e := &Engine{
-		now: o.Now, lease: o.Lease, hash: newHasher(o.Seed),
+		wall: wallClock{stepped: o.Lead},
+		now:  o.Now, lease: o.Lease, hash: newHasher(o.Seed),
 		shards: make([]shard, o.Shards), mask: uint16(o.Shards - 1), bits: uint8(bits.TrailingZeros(uint(o.Shards))),
 		classes: newClasses(&o), maxKey: o.MaxKey, replicaShare: o.ReplicaShare,
 		stop: make(chan struct{}), ended: make(chan struct{}),

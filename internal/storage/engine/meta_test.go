@@ -32,7 +32,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"returns": fresh, "curve": fresh, "classes": kept, "outside": fresh, "jobs": fresh, "wake": fresh, "limitReached": fresh,
 			"expiredByReads": fresh, "logs": fresh, "clearing": fresh, "windowGen": fresh, "listener": fresh, "logsDepartures": fresh, "offers": fresh,
 			"dbFlushes": fresh, "maxCollection": fresh, "lastingBytes": follows, "assemblies": fresh, "retained": fresh,
-			"lastingPercent": fresh, "undos": fresh, "undoBytes": fresh,
+			"wall": kept, "lastingPercent": fresh, "undos": fresh, "undoBytes": fresh,
 			"swaps": kept, "heir": fresh, "heirBytes": fresh, "compression": kept, "latches": fresh, "displacer": fresh, "foundNote": fresh}},
 		{memory{}, map[string]string{"Arena": kept, "homes": follows, "stash": follows}},
 		{arena.Arena{}, map[string]string{

@@ -41,6 +41,7 @@ type versions struct {
 	version        uint64
 	oldest, newest uint32 // page numbers plus one
 	source         Cursor // of the last part that was applied; zero once a client has written
+	redated        int    // bytes by which a Redate has made page 0 longer than at the source
 }
 
 // Cursor says how much of a paged entry somebody has. The zero value stands for nothing.
@@ -239,7 +240,7 @@ func (s *shard) evictAssemblies() {
 }
 
 // applyPart writes the pages of a part, for the key of m. After an error some of them are written.
-func (s *shard) applyPart(m *mutation, b *body, h partHead, pages *metaReader) error {
+func (s *shard) applyPart(m *mutation, b *body, h partHead, pages *metaReader, redate Redate) error {
 	defer s.e.settle(b)
 	if err := s.e.checkWeight(int64(h.size)); err != nil && h.before == 0 {
 		return err // before anything is evicted for it
@@ -255,11 +256,18 @@ func (s *shard) applyPart(m *mutation, b *body, h partHead, pages *metaReader) e
 		if int(n) < len(b.refs) {
 			had = int(b.refs[n].size)
 		}
+		if n == 0 {
+			sent := len(page)
+			if redate != nil {
+				page = redate(page, true)
+			}
+			b.redated = len(page) - sent
+		}
 		if err := w.splice(n, 0, had, page); err != nil {
 			return err
 		}
 	}
-	if pages.err != nil || h.last && uint64(b.size) != h.size {
+	if pages.err != nil || h.last && uint64(b.size-b.redated) != h.size {
 		return errPart
 	}
 	b.source = h.after
@@ -268,7 +276,7 @@ func (s *shard) applyPart(m *mutation, b *body, h partHead, pages *metaReader) e
 
 // storePart is store for an arrival whose value is a part. It reports false while others are to come.
 // A part that does not follow the last one is ignored, since two callers may bring the same entry.
-func (s *shard) storePart(w *write) (stored bool, err error) {
+func (s *shard) storePart(w *write, redate Redate) (stored bool, err error) {
 	h, pages := parsePart(w.value)
 	if pages.err != nil {
 		return false, errPart
@@ -288,7 +296,7 @@ func (s *shard) storePart(w *write) (stored bool, err error) {
 	have := b.source
 	follows := have.Version == h.before
 	if follows {
-		err = s.applyPart(&w.mutation, b, h, pages)
+		err = s.applyPart(&w.mutation, b, h, pages, redate)
 	}
 	if follows && err == nil && h.last {
 		old, _ := s.find(w.slot, w.tag, w.h, w.key)
@@ -326,10 +334,10 @@ func (e *Engine) DropAssembly(slot uint16, db DB, key []byte) {
 
 // SetReplicaPart is SetReplica for a part. The key is absent from a part that is not the last until
 // the last, and after an error. One more error is ErrPartGap.
-func (t *Txn) SetReplicaPart(key []byte, typ Type, part []byte, deadline int64) error {
+func (t *Txn) SetReplicaPart(key []byte, typ Type, part []byte, deadline int64, redate Redate) error {
 	m := t.mutation(byNode, EventInvalidate, key)
 	s, name := t.s, assemblyName(m.slot, m.db, key)
-	b, err := t.applyReplicaPart(&m, name, part)
+	b, err := t.applyReplicaPart(&m, name, part, redate)
 	if b == nil {
 		t.Invalidate(key)
 		return err
@@ -346,7 +354,7 @@ func (t *Txn) SetReplicaPart(key []byte, typ Type, part []byte, deadline int64) 
 }
 
 // applyReplicaPart returns the body if it is complete. The caller becomes its user.
-func (t *Txn) applyReplicaPart(m *mutation, name string, part []byte) (*body, error) {
+func (t *Txn) applyReplicaPart(m *mutation, name string, part []byte, redate Redate) (*body, error) {
 	s := t.s
 	h, pages := parsePart(part)
 	b := s.takeAssembly(name)
@@ -375,7 +383,7 @@ func (t *Txn) applyReplicaPart(m *mutation, name string, part []byte) (*body, er
 		err = ErrPartGap
 	default:
 		m.kind = replicaWrite
-		err = s.applyPart(m, b, h, pages)
+		err = s.applyPart(m, b, h, pages, redate)
 	}
 	switch {
 	case err != nil:

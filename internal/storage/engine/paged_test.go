@@ -195,7 +195,7 @@ func TestAReplicaGetsChangedPagesAndNeverShowsAMixture(t *testing.T) {
 	send := func(most int) (part Part) {
 		hold(owner, 0, func(tx *Txn) { part, _ = tx.Part(key, have, most) })
 		var err error
-		hold(replica, 0, func(tx *Txn) { err = tx.SetReplicaPart(key, TypeHash, part.Bytes, 0) })
+		hold(replica, 0, func(tx *Txn) { err = tx.SetReplicaPart(key, TypeHash, part.Bytes, 0, nil) })
 		if err != nil || wholeOrAbsent(t, replica, 0, key, set) != part.Last {
 			t.Fatalf("last %v: %v", part.Last, err)
 		}
@@ -226,7 +226,7 @@ func TestAReplicaGetsChangedPagesAndNeverShowsAMixture(t *testing.T) {
 		next, _ = tx.Part(key, lost.Next, PartBytes)
 	})
 	hold(replica, 0, func(tx *Txn) {
-		if err := tx.SetReplicaPart(key, TypeHash, next.Bytes, 0); !errors.Is(err, ErrPartGap) || tx.Has(key) {
+		if err := tx.SetReplicaPart(key, TypeHash, next.Bytes, 0, nil); !errors.Is(err, ErrPartGap) || tx.Has(key) {
 			t.Errorf("after a lost part: %v, present %v", err, tx.Has(key))
 		}
 	})
@@ -280,7 +280,7 @@ func FuzzPart(f *testing.F) {
 	e.SetReplica(0, true)
 	f.Fuzz(func(t *testing.T, part []byte) {
 		hold(e, 0, func(tx *Txn) {
-			if err := tx.SetReplicaPart(keyFor(0), TypeSet, part, 0); err != nil && tx.Has(keyFor(0)) {
+			if err := tx.SetReplicaPart(keyFor(0), TypeSet, part, 0, nil); err != nil && tx.Has(keyFor(0)) {
 				t.Errorf("the key stays after %v", err)
 			}
 			if err := tx.s.verify(); err != nil {

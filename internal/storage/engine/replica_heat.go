@@ -24,8 +24,9 @@ type Replica struct {
 	Type       Type
 	Deadline   int64
 	Heat       Heat
-	Paged      bool // Value is the bytes of a Part
-	Refill     bool // it is sent because it is there, and not because it has changed
+	Paged      bool   // Value is the bytes of a Part
+	Refill     bool   // it is sent because it is there, and not because it has changed
+	Redate     Redate // see Arrival
 }
 
 // StoreReplica is SetReplica or SetReplicaPart with heat. One more error is ErrColdReplica, for a refill.
@@ -35,9 +36,12 @@ func (t *Txn) StoreReplica(c *Replica) error {
 		return err
 	}
 
-	if c.Paged {
-		err = t.SetReplicaPart(c.Key, c.Type, c.Value, c.Deadline)
-	} else {
+	switch {
+	case c.Paged:
+		err = t.SetReplicaPart(c.Key, c.Type, c.Value, c.Deadline, c.Redate)
+	case c.Redate != nil:
+		err = t.SetReplica(c.Key, c.Type, c.Redate(c.Value, false), c.Deadline)
+	default:
 		err = t.SetReplica(c.Key, c.Type, c.Value, c.Deadline)
 	}
 	if err == nil && c.Heat != 0 {

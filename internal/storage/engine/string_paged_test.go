@@ -66,7 +66,7 @@ func (c *stringCopy) send(t testing.TB, most int) []byte {
 	c.unfinished = !part.Last
 
 	hold(c.replica, 0, func(tx *Txn) {
-		err := tx.SetReplicaPart(c.key, TypeString, part.Bytes, 0)
+		err := tx.SetReplicaPart(c.key, TypeString, part.Bytes, 0, nil)
 		if it, found := tx.Peek(c.key); err != nil || found != part.Last || (found && !bytes.Equal(it.Value, want)) {
 			t.Errorf("last %v: the copy has %d bytes, which differ from the %d expected: %v", part.Last, it.Size, len(want), err)
 		}
@@ -147,8 +147,8 @@ func FuzzPatches(f *testing.F) {
 	f.Fuzz(func(t *testing.T, patches []byte) {
 		hold(c.replica, 0, func(tx *Txn) {
 			err := errors.Join(
-				tx.SetReplicaPart(c.key, TypeString, whole, 0),
-				tx.SetReplicaPart(c.key, TypeString, append(head.append(nil), patches...), 0))
+				tx.SetReplicaPart(c.key, TypeString, whole, 0, nil),
+				tx.SetReplicaPart(c.key, TypeString, append(head.append(nil), patches...), 0, nil))
 
 			var x String
 			found := tx.FindString(&x, c.key, false)

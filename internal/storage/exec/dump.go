@@ -114,6 +114,7 @@ func (c *Call) appendCollection(key []byte) bool {
 		return false
 	}
 
+	lead := c.Eng.Lead()
 	elements := func(yield func(*rdb.Element) bool) {
 		var out rdb.Element
 		v.Each(func(e *collection.Element) bool {
@@ -121,7 +122,7 @@ func (c *Call) appendCollection(key []byte) bool {
 			out.Member = e.Member
 			out.Value = e.Value
 			out.Score = e.Score
-			out.Deadline = e.Deadline
+			out.Deadline = lead.ToWall(e.Deadline)
 			return yield(&out)
 		})
 	}
@@ -141,6 +142,7 @@ type dumped struct {
 	text    []byte      // of a string
 	payload rdb.Payload // of a collection
 	tally   collection.Tally
+	lead    engine.Lead // a payload has the deadlines of fields by the wall clock
 }
 
 // undump checks a payload, and answers if it is of no use.
@@ -165,7 +167,8 @@ func (c *Call) undump(payload []byte) (d dumped, ok bool) {
 	default:
 		d = dumped{typ: engine.Type(slices.Index(typeNames[:], string(p.Type()))), payload: p}
 		d.tally = collection.Tally{Kind: collection.Kind(d.typ), Scale: c.Eng}
-		now := c.Eng.Now()
+		d.lead = c.Eng.Lead()
+		now := d.lead.ToWall(c.Eng.Now())
 		err = p.Each(unpackedShare*limit, func(e *rdb.Element) bool {
 			if e.Deadline == 0 || e.Deadline >= now {
 				d.tally.Add(&collection.Element{Member: e.Member, Value: e.Value, Score: e.Score, Deadline: e.Deadline})
@@ -203,7 +206,7 @@ func (d *dumped) elements(yield func(*collection.Element) bool) {
 		out.Member = e.Member
 		out.Value = e.Value
 		out.Score = e.Score
-		out.Deadline = e.Deadline
+		out.Deadline = d.lead.FromWall(e.Deadline)
 		if !yield(&out) {
 			return
 		}
@@ -264,7 +267,9 @@ func restore(c *Call) {
 	if !ok {
 		return
 	}
-	if ttl > 0 && !o.absolute {
+	if o.absolute {
+		ttl = c.Eng.FromWall(ttl)
+	} else if ttl > 0 {
 		now := c.Tx.Now()
 		if ttl > math.MaxInt64-now {
 			c.W.Error(errTTL)

@@ -207,6 +207,9 @@ func (o *fieldOptions) expiration(c *Call, arg []byte, unit expireUnit) bool {
 		c.W.Error("ERR invalid expire time in '" + c.Cmd.Name + "' command")
 		return false
 	}
+	if unit == absSeconds || unit == absMillis {
+		n = min(c.Eng.FromWall(n), collection.MaxDeadline)
+	}
 	o.timed, o.expires, o.deadline = true, true, n
 	return true
 }
@@ -287,6 +290,8 @@ func httl(unit expireUnit) handler {
 		c.eachDeadline(v, func(_ []byte, deadline int64) int64 {
 			if unit == relSeconds || unit == relMillis {
 				deadline -= c.Tx.Now()
+			} else {
+				deadline = c.Eng.Lead().ToWall(deadline)
 			}
 			if unit == relSeconds || unit == absSeconds {
 				return (deadline + 999) / 1000

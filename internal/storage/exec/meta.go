@@ -8,7 +8,7 @@ import (
 // meta: RING META key verb data [flag ...]. To memcached a collection is absent.
 func meta(c *Call) {
 	key := c.Args[2]
-	m := memcache.Meta{Key: key, Verb: c.Args[3], Data: c.Args[4], Flags: c.Args[5:], Now: c.Tx.Now()}
+	m := memcache.Meta{Key: key, Verb: c.Args[3], Data: c.Args[4], Flags: c.Args[5:], Now: c.Tx.Now(), Clock: c.Eng}
 	if !m.Counts() && (string(m.Verb) == "mg" || string(m.Verb) == "me") {
 		c.Tx.EndUse() // memcached has these to look at a key without using it
 	}

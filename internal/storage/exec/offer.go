@@ -39,6 +39,7 @@ func offer(c *Call) {
 		if !ok {
 			return
 		}
+		latest = c.Eng.FromWall(latest)
 		if deadline == 0 || latest < deadline {
 			deadline = latest
 		}

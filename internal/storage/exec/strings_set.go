@@ -100,7 +100,7 @@ func (o *setOptions) deadline(c *Call) (int64, bool) {
 	return c.deadline(o.expire, o.unit, 1)
 }
 
-// deadline parses a TTL or a point in time, not below least, into Unix milliseconds.
+// deadline parses a TTL or a point in time, not below least, into milliseconds on the engine's clock.
 func (c *Call) deadline(arg []byte, unit expireUnit, least int64) (int64, bool) {
 	n, ok := c.integer(arg)
 	if !ok {
@@ -115,6 +115,8 @@ func (c *Call) deadline(arg []byte, unit expireUnit, least int64) (int64, bool) 
 		now := c.Tx.Now()
 		ok = ok && n <= math.MaxInt64-now
 		n += now
+	} else {
+		n = c.Eng.FromWall(n)
 	}
 	if !ok {
 		c.W.Error("ERR invalid expire time in '" + c.Cmd.FullName() + "' command")

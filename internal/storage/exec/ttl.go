@@ -103,9 +103,9 @@ func ttl(c *Call) {
 	case command.PTTL:
 		c.W.Int(left)
 	case command.ExpireTime:
-		c.W.Int(seconds(it.Deadline))
+		c.W.Int(seconds(c.Eng.Lead().ToWall(it.Deadline)))
 	default:
-		c.W.Int(it.Deadline)
+		c.W.Int(c.Eng.Lead().ToWall(it.Deadline))
 	}
 }
 
