@@ -66,7 +66,7 @@ type Options struct {
 	// Token authenticates this node: an ACL token for Consul, "user:password" for etcd.
 	Token string
 	// CA is a PEM file with the authorities of the registry's certificate (default:
-	// the system's); Cert and Key are the node's own for it.
+	// the system's); Cert and Key are the node's own for it. Files that change are read again.
 	CA, Cert, Key string
 	// TTL is how long an entry outlives its node, DefaultTTL if 0; 5 s to 10 min.
 	// The entry is renewed three times in it.

@@ -14,7 +14,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/lib/textfile"
@@ -29,12 +28,11 @@ type registry struct {
 func newRegistry(name string, o Options) (*registry, error) {
 	rt := o.Transport
 	if rt == nil {
-		conf, err := tlsConfig(o)
-		if err != nil {
+		renewing := &renewingTransport{o: o}
+		if _, err := renewing.current(); err != nil {
 			return nil, err
 		}
-		rt = &http.Transport{TLSClientConfig: conf, Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 1,
-			IdleConnTimeout: time.Minute, TLSHandshakeTimeout: Timeout, ForceAttemptHTTP2: true}
+		rt = renewing
 	}
 	return &registry{name, &http.Client{Transport: rt, Timeout: Timeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}, nil
