@@ -33,17 +33,18 @@ The exit code is 1 if ring-cache would not serve, or if the server tells too lit
 	f := &importFlags{}
 	f.addFrom(cmd.Flags(), "the running Redis: a URL, or host:port of each server (one node of a cluster)")
 	sample := cmd.Flags().Int64("sample", 10000, "about how many keys to read")
+	all := cmd.Flags().Bool("all", false, "read every key; a sample alone never gives the verdict yes")
 	output := addOutput(cmd)
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *sample < 1 || *sample > maxExamined {
-			return usage(fmt.Errorf("--sample is %d; give 1 to %d", *sample, maxExamined))
+			return usage(fmt.Errorf("--sample is %d; give 1 to %d, or --all", *sample, maxExamined))
 		}
 		if err := f.useServers(cmd); err != nil {
 			return usage(err)
 		}
 
-		report, err := f.examine(cmd, *sample)
+		report, err := f.examine(cmd, *sample, *all)
 		if errors.Is(err, errs.ErrAuth) { // plain would name the flags for a node
 			return errors.New("--from: the server wants another login; give --from-password and perhaps --from-user, or set RINGCLI_OLD_PASSWORD")
 		}
@@ -84,7 +85,7 @@ func (f *importFlags) useServers(cmd *cobra.Command) error {
 	return cmp.Or(checkAddrs(f.from), f.check())
 }
 
-func (f *importFlags) examine(cmd *cobra.Command, sample int64) (*examine.Report, error) {
+func (f *importFlags) examine(cmd *cobra.Command, sample int64, all bool) (*examine.Report, error) {
 	sources, err := f.open(cmd.Context())
 
 	var servers []*importer.Redis
@@ -100,7 +101,7 @@ func (f *importFlags) examine(cmd *cobra.Command, sample int64) (*examine.Report
 		return nil, err
 	}
 
-	return examine.Run(cmd.Context(), servers, examine.Options{Sample: sample, Objections: redisconf.Objections})
+	return examine.Run(cmd.Context(), servers, examine.Options{Sample: sample, All: all, Objections: redisconf.Objections})
 }
 
 func examinationTable(w io.Writer, r *examine.Report) {

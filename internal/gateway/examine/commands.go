@@ -39,6 +39,12 @@ func (r *Report) judgeCommands(surveys []*importer.Survey) {
 		if cmd.ID == command.Wait {
 			r.find(Verdicts{Check, No, Check}, evidence, "only a cluster with replicas confirms writes, and not through the proxy")
 		}
+		if cmd.ID.Is(command.Script) {
+			r.find(everyWay(Check), evidence, "Redis does not show its scripts; try them on a node, where they cannot call commands about the server, such as INFO")
+		}
+		if slices.Contains([]string{"lpop", "rpop", "lmpop", "lmove", "rpoplpush"}, name) {
+			r.find(everyWay(Check), evidence, polledQueue)
+		}
 		if !clustered { // else its clients keep to the slots already
 			r.judgeSlots(cmd, evidence)
 		}
@@ -84,7 +90,7 @@ func lookUp(name string) *command.Command {
 
 func (r *Report) judgeMissing(name, evidence string) {
 	top, _, _ := strings.Cut(name, "|")
-	why := cmp.Or(command.WhyOmitted([]byte(top)), "ring-cache has no such command")
+	why := cmp.Or(command.WhyOmitted([]byte(top)), "ring-cache has no such command; that does not matter if only your hosting service sends it")
 
 	switch command.SenderOf(name) {
 	case command.Application:

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/ringcache/ringcache/internal/gateway/importer"
 	"github.com/ringcache/ringcache/internal/protocol/event"
@@ -22,7 +23,7 @@ type Verdict string
 // The verdicts.
 const (
 	Yes     Verdict = "yes"
-	Check   Verdict = "check"   // if a condition holds, which the server cannot show
+	Check   Verdict = "check"   // if a condition holds, which the server cannot show or was not asked for
 	Unknown Verdict = "unknown" // the server tells too little
 	No      Verdict = "no"
 )
@@ -63,6 +64,7 @@ type Report struct {
 
 	Keys             int64 `json:"keys"`
 	Sampled          int64 `json:"sampled"`
+	Whole            bool  `json:"whole"`      // every key was read
 	MemoryNow        int64 `json:"memory_now"` // used_memory of the servers
 	Memory           int64 `json:"memory"`     // of the entries, without replicas
 	MemoryCompressed int64 `json:"memory_compressed"`
@@ -72,13 +74,15 @@ type Report struct {
 type Options struct {
 	// Sample is about how many keys are read in all.
 	Sample int64
+	// All has the other keys read and judged too.
+	All bool
 	// Objections returns, by name, why a node would refuse settings of a configuration.
 	Objections func(config map[string]string) map[string]string
 }
 
 // Run examines servers that together hold one cache.
 func Run(ctx context.Context, servers []*importer.Redis, o Options) (*Report, error) {
-	r := &Report{Verdicts: everyWay(Yes), Findings: []Finding{}}
+	r := &Report{Verdicts: everyWay(Yes), Findings: []Finding{}, Whole: true}
 
 	// All are asked first, so that their statistics do not show the sample.
 	var surveys []*importer.Survey
@@ -94,11 +98,10 @@ func Run(ctx context.Context, servers []*importer.Redis, o Options) (*Report, er
 	r.judgeCommands(surveys)
 
 	for i, server := range servers {
-		if err := r.sampleServer(ctx, server, surveys[i], o.Sample); err != nil {
+		if err := r.sampleServer(ctx, server, surveys[i], o); err != nil {
 			return nil, fmt.Errorf("sampling the keys of %s: %w", server, err)
 		}
 	}
-	r.judgeEstimate()
 
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
 		return cmp.Or(b.Single.weight()-a.Single.weight(), b.Proxy.weight()-a.Proxy.weight(), b.Cluster.weight()-a.Cluster.weight())
@@ -140,10 +143,15 @@ func (r *Report) find(v Verdicts, evidence, text string) {
 // judgeSetup looks at how a server is configured, and at what is attached to it.
 func (r *Report) judgeSetup(s *importer.Survey, o Options) {
 	if len(s.Config) == 0 {
-		r.find(everyWay(Yes), "CONFIG GET is refused", "the configuration was not examined; `ringcache config check` reads a redis.conf")
+		r.find(everyWay(Check), "CONFIG GET is refused", "the configuration was not examined; allow CONFIG GET, or give the redis.conf to `ringcache config check`")
 	}
 	if s.Number("aof_enabled") == 1 {
 		s.Config["appendonly"] = "yes"
+	}
+
+	// Up to Redis 6 this is the default, and without a file of users it hardly concerns anybody.
+	if strings.HasPrefix(s.Info["redis_version"], "6.") && s.Config["aclfile"] == "" {
+		delete(s.Config, "acl-pubsub-default")
 	}
 
 	objections := o.Objections(s.Config)
@@ -159,6 +167,7 @@ func (r *Report) judgeSetup(s *importer.Survey, o Options) {
 	}
 	if s.Number("connected_slaves") > 0 {
 		r.find(everyWay(Check), "connected replicas", "no Redis can follow a node, and there is no Sentinel; a cluster with replicas 1 fails over by itself")
+		r.find(everyWay(Check), "commands at the replicas", "they are not in these statistics; if clients read there, examine each replica too")
 	}
 
 	if s.Number("cluster_enabled") == 1 {

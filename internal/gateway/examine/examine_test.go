@@ -12,7 +12,12 @@ import (
 )
 
 // examined starts a Redis, sends it commands that are separated by semicolons, and examines it twice.
-func examined(t *testing.T, commands string) (r *Report) {
+func examined(t *testing.T, commands string) *Report {
+	t.Helper()
+	return examinedBy(t, commands, false)
+}
+
+func examinedBy(t *testing.T, commands string, all bool) (r *Report) {
 	t.Helper()
 	check := func(err error) {
 		t.Helper()
@@ -27,7 +32,7 @@ func examined(t *testing.T, commands string) (r *Report) {
 	defer conn.Close()
 
 	// The examination runs as a user who cannot write.
-	for line := range strings.SplitSeq(commands+";ACL SETUSER reader on >pw ~* +@read +@connection +info +cluster|slots", ";") {
+	for line := range strings.SplitSeq(commands+";ACL SETUSER reader on >pw ~* +@read +@connection +info +cluster|slots +config|get", ";") {
 		reply, err := conn.Do(t.Context(), resp.AppendCommandStrings(nil, strings.Split(line, " ")...))
 		check(err)
 		check(reply.Err())
@@ -38,7 +43,7 @@ func examined(t *testing.T, commands string) (r *Report) {
 
 	// The second must not take the commands of the first for an application's.
 	for range 2 {
-		r, err = Run(t.Context(), servers, Options{Sample: 1000, Objections: func(map[string]string) map[string]string { return nil }})
+		r, err = Run(t.Context(), servers, Options{Sample: 1000, All: all, Objections: func(map[string]string) map[string]string { return nil }})
 		check(err)
 	}
 	return r

@@ -37,35 +37,44 @@ var queuePrefixes = []struct{ prefix, queue string }{
 	{"rq:job:", "RQ"},
 }
 
+// polledQueue is the finding for a queue whose workers need no blocking command.
+const polledQueue = "if this is a job queue, its jobs would run, but a crash or a full node would lose them; leave a queue on Redis"
+
 // sample is that of one database.
 type sample struct {
 	report          *Report
 	single, cluster setting.Values // the defaults
 	scratch         *engine.Engine
-	keys            int64
+	keys            int64 // that the estimate rests on
+	bytes           int64 // of these
+	full            bool  // further keys are only judged
+	huge            int64 // bytes of all values that were too large to read
 	unstored        int64 // bytes of the entries that are not in scratch
 }
 
 // sampleServer gives each database its share of the sample.
-func (r *Report) sampleServer(ctx context.Context, server *importer.Redis, s *importer.Survey, size int64) error {
+func (r *Report) sampleServer(ctx context.Context, server *importer.Redis, s *importer.Survey, o Options) error {
 	for _, db := range slices.Sorted(maps.Keys(s.Keys)) {
 		name := fmt.Sprint("db", db)
 		if db >= dbkey.MaxDatabases {
 			r.find(everyWay(No), name, fmt.Sprintf("ring-cache has at most %d databases", dbkey.MaxDatabases))
 			continue
 		}
+		if usual := (setting.Values{Single: true}).WithDefaults().Databases; db >= usual {
+			r.find(everyWay(Check), name, fmt.Sprintf("raise databases: its default is %d", usual))
+		}
 		if db > 0 {
 			r.find(Verdicts{Yes, Yes, Check}, name, "many cluster clients refuse to select a database")
 		}
 
-		if err := r.sampleDatabase(ctx, server, dbkey.DB(db), s.Keys[db], size); err != nil {
+		if err := r.sampleDatabase(ctx, server, dbkey.DB(db), s.Keys[db], o); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *Report) sampleDatabase(ctx context.Context, server *importer.Redis, db dbkey.DB, keys, size int64) error {
+func (r *Report) sampleDatabase(ctx context.Context, server *importer.Redis, db dbkey.DB, keys int64, o Options) error {
 	s := sample{report: r}
 	s.single = setting.Values{Single: true, MaxMemory: engine.MaxBytesLimit}.WithDefaults()
 	s.cluster = setting.Values{MaxMemory: engine.MaxBytesLimit}.WithDefaults()
@@ -80,8 +89,22 @@ func (r *Report) sampleDatabase(ctx context.Context, server *importer.Redis, db 
 	defer s.scratch.Close()
 
 	share := float64(keys) / float64(r.Keys)
-	if err := server.Sample(ctx, db, int64(share*float64(size)), int64(share*sampleBytes), s.add); err != nil {
+	enough := func() bool {
+		s.full = s.keys > int64(share*float64(o.Sample)) || s.bytes >= int64(share*sampleBytes)
+		return s.full && !o.All
+	}
+
+	before := r.Sampled
+	whole, err := server.Sample(ctx, db, enough, s.add)
+	if err != nil {
 		return err
+	}
+	if !whole {
+		r.Whole = false
+		r.find(everyWay(Check), fmt.Sprintf("%d of %d keys in db%d of %s", r.Sampled-before, keys, db, server),
+			"only this sample was read, and another key may be too large, of a missing type, or a queue's; add --all to read every key")
+		s.unstored += s.huge // they stand for others too
+		s.huge = 0
 	}
 
 	// Values on which no dictionary can be trained save nothing, and the trial says so beside its error.
@@ -91,19 +114,27 @@ func (r *Report) sampleDatabase(ctx context.Context, server *importer.Redis, db 
 	saved := savedShare * float64(min(trial.MemoryNow, stored))
 
 	scale := float64(keys) / float64(max(s.keys, 1))
-	r.Sampled += s.keys
-	r.Memory += int64(scale * float64(stored+s.unstored))
-	r.MemoryCompressed += int64(scale * (float64(stored+s.unstored) - saved))
+	r.Memory += s.huge + int64(scale*float64(stored+s.unstored))
+	r.MemoryCompressed += s.huge + int64(scale*(float64(stored+s.unstored)-saved))
 	return nil
 }
 
 func (s *sample) add(e importer.Entry) error {
 	_, key := dbkey.Split(e.Key)
-	s.keys++
+	s.report.Sampled++
 	s.judgeKind(&e, key)
 	s.judgeSize(&e, key)
 
-	if e.Skip != "" || !s.store(&e, key) {
+	if e.Skip == importer.TooLarge {
+		s.huge += e.Size
+	}
+	if s.full {
+		return nil
+	}
+
+	s.keys++
+	s.bytes += e.Unpacked()
+	if e.Skip != importer.TooLarge && (e.Skip != "" || !s.store(&e, key)) {
 		s.unstored += e.Size + int64(len(e.Value))
 	}
 	return nil
@@ -149,6 +180,9 @@ func (s *sample) judgeKind(e *importer.Entry, key []byte) {
 	if e.Type == "" && (bytes.HasPrefix(e.Value, []byte("HYLL\x00")) || bytes.HasPrefix(e.Value, []byte("HYLL\x01"))) {
 		r.find(everyWay(No), shown(e), command.WhyOmitted([]byte("PFADD")))
 	}
+	if e.Type != "" && bytes.Contains(key, []byte("queues:")) { // Laravel's, behind the application's prefix
+		r.find(everyWay(Check), shown(e), polledQueue)
+	}
 	for _, q := range queuePrefixes {
 		if e.Type != "" && bytes.HasPrefix(key, []byte(q.prefix)) {
 			r.find(everyWay(No), "keys "+q.prefix+"*", "these belong to "+q.queue+", whose jobs would never run; leave the queue on Redis, and move only the cache")
@@ -174,16 +208,14 @@ func (s *sample) judgeSize(e *importer.Entry, key []byte) {
 	if e.Type != "" {
 		against("max-collection", e.Size, s.single.MaxCollection, s.cluster.MaxCollection)
 	}
+	if e.Type != "" && e.Skip == importer.TooLarge {
+		v := Verdicts{Yes, Check, Check}
+		if e.Size > int64(s.single.MaxValue) {
+			v.Single = Check
+		}
+		s.report.find(v, shown(e), "reading so large a collection would hold up the server; make sure that none of its elements is above max-value")
+	}
 	if len(key) > engine.DefaultMaxKey {
 		s.report.find(everyWay(No), shown(e), "a key's name has at most "+setting.FormatSize(engine.DefaultMaxKey))
-	}
-}
-
-// judgeEstimate warns if the sample explains little of the servers' memory. A few huge keys are easily missed.
-func (r *Report) judgeEstimate() {
-	const plausibleGain, idleServer = 3, 8 << 20
-
-	if r.Sampled < r.Keys && r.MemoryNow > plausibleGain*r.Memory+idleServer*int64(len(r.Servers)) {
-		r.find(everyWay(Check), "used_memory", "it is far above the estimate, so the sample may have missed large keys; look with `redis-cli --memkeys`")
 	}
 }

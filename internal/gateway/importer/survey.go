@@ -62,18 +62,22 @@ func clientField(line, name string) string {
 	return value
 }
 
-// Sample yields keys of a database until it has read so many keys or bytes. SCAN goes by the hashes of
-// the keys, so its first pages are a fair sample. The last page is read whole, because within a page
-// the entries come by type and size.
-func (r *Redis) Sample(ctx context.Context, db dbkey.DB, keys, bytes int64, yield func(Entry) error) error {
-	how := reading{maxValue: maxSampled, maxUsage: maxSampled, enough: func() bool { return keys <= 0 || bytes <= 0 }}
+// Sample yields keys of a database until there are enough, and reports whether these were all. SCAN goes by
+// the hashes of the keys, so its first pages are a fair sample. enough is asked between pages, because
+// within one the entries come by type and size.
+func (r *Redis) Sample(ctx context.Context, db dbkey.DB, enough func() bool, yield func(Entry) error) (whole bool, err error) {
+	whole = true
+	how := reading{maxValue: maxSampled, maxUsage: maxSampled, enough: func() bool {
+		whole = !enough()
+		return !whole
+	}}
 
-	return r.readDatabase(ctx, db, how, func(e Entry) error {
-		keys--
-		bytes -= int64(len(e.Key) + max(len(e.Value), e.extent.bytes))
-		return yield(e)
-	})
+	err = r.readDatabase(ctx, db, how, yield)
+	return whole, err
 }
+
+// Unpacked returns the bytes of what was read, without Redis's compression.
+func (e *Entry) Unpacked() int64 { return int64(len(e.Key) + max(len(e.Value), e.extent.bytes)) }
 
 // Largest returns the bytes that max-value has to admit: those of a string, or of a collection's largest
 // element if that is known.
