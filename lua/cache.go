@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"container/list"
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
@@ -32,7 +33,7 @@ func parseDigest(text []byte) (d digest) {
 	return digest{}
 }
 
-// kept is a compiled script. Nothing but trials changes.
+// kept is a compiled script. Nothing but trials and shelf changes.
 type kept struct {
 	shebang
 	digest     digest
@@ -40,6 +41,7 @@ type kept struct {
 	size, code int    // bytes of the source, and compiled
 	main       vm.Value
 	trials     record
+	shelf      *shelf       // guarded by Engine.mu
 	ended      atomic.Int64 // runs that were stopped
 }
 
@@ -100,15 +102,21 @@ func cutShebang(source string) (flags shebang, body string, err error) {
 // Load compiles a script and keeps it. It returns its SHA-1 in hexadecimal
 // digits.
 func (e *Engine) Load(source []byte) (string, error) {
-	k, err := e.load(source, loadTimeout)
+	k, err := e.load(source, loadTimeout, &e.loaded)
 	if err != nil {
 		return "", err
 	}
+	e.keep(k, &e.loaded) // EVAL may have brought it before
 	return k.sha, nil
 }
 
+// Compile prepares a script that EVAL is about to run. Unlike Load, it displaces no loaded script.
+func (e *Engine) Compile(source []byte) {
+	_, _ = e.load(source, loadTimeout, &e.evaled) // Run reports it
+}
+
 // load waits at most timeout for its turn to compile.
-func (e *Engine) load(source []byte, timeout time.Duration) (*kept, error) {
+func (e *Engine) load(source []byte, timeout time.Duration, on *shelf) (*kept, error) {
 	if len(source) > MaxSource {
 		return nil, fmt.Errorf("the script is %d bytes, limit %d", len(source), MaxSource)
 	}
@@ -135,23 +143,66 @@ func (e *Engine) load(source []byte, timeout time.Duration) (*kept, error) {
 		return nil, err
 	}
 	k = &kept{shebang: flags, digest: sum, sha: hex.EncodeToString(sum[:]), size: len(source), code: proto.Size(), main: proto.Main()}
-	e.keep(k)
+	e.keep(k, on)
 	return k, nil
 }
 
-func (e *Engine) keep(k *kept) {
+// shelf is the scripts that came in one way. A client that sends EVAL has the source at hand. One that has
+// loaded a script may call it in a transaction, where it cannot make up for NOSCRIPT.
+type shelf struct {
+	recent list.List // of *kept, the last used first
+	bytes  int       // of their sources
+	code   int       // of their compiled form
+}
+
+// evalShare is the part of the limits, as a divisor, that EVAL has even if loaded scripts fill them.
+const evalShare = 8
+
+// overfull tells whether shelves together exceed a part of the limits.
+func overfull(share int, shelves ...*shelf) bool {
+	var scripts, bytes, code int
+	for _, s := range shelves {
+		scripts += s.recent.Len()
+		bytes += s.bytes
+		code += s.code
+	}
+
+	return scripts > MaxScripts/share || bytes > MaxKept/share || code > maxKeptCode/share
+}
+
+// keep puts a script on a shelf. A loaded one stays where it is.
+func (e *Engine) keep(k *kept, on *shelf) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+
+	if at := e.scripts[k.digest]; at != nil {
+		if was := at.Value.(*kept).shelf; was == on || was == &e.loaded {
+			return
+		}
+		e.forget(at)
+	}
+
 	e.changes.Add(1)
-	if e.scripts[k.digest] == nil {
-		e.scripts[k.digest] = e.recent.PushFront(k)
-		e.bytes, e.code = e.bytes+k.size, e.code+k.code
+	k.shelf = on
+	e.scripts[k.digest] = on.recent.PushFront(k)
+	on.bytes += k.size
+	on.code += k.code
+
+	for overfull(1, &e.loaded) {
+		e.forget(e.loaded.recent.Back())
 	}
-	for len(e.scripts) > MaxScripts || e.bytes > MaxKept || e.code > maxKeptCode {
-		old := e.recent.Remove(e.recent.Back()).(*kept)
-		delete(e.scripts, old.digest)
-		e.bytes, e.code = e.bytes-old.size, e.code-old.code
+	for overfull(1, &e.loaded, &e.evaled) && overfull(evalShare, &e.evaled) {
+		e.forget(e.evaled.recent.Back())
 	}
+}
+
+// forget removes a script. mu is held.
+func (e *Engine) forget(at *list.Element) {
+	k := at.Value.(*kept)
+	delete(e.scripts, k.digest)
+	k.shelf.recent.Remove(at)
+	k.shelf.bytes -= k.size
+	k.shelf.code -= k.code
 }
 
 // find returns a kept script and notes that it was used.
@@ -162,15 +213,16 @@ func (e *Engine) find(d digest) *kept {
 	if at == nil {
 		return nil
 	}
-	e.recent.MoveToFront(at)
-	return at.Value.(*kept)
+	k := at.Value.(*kept)
+	k.shelf.recent.MoveToFront(at)
+	return k
 }
 
 // Kept returns how many scripts are kept and the bytes of their sources.
 func (e *Engine) Kept() (scripts int, bytes int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return len(e.scripts), int64(e.bytes)
+	return len(e.scripts), int64(e.loaded.bytes + e.evaled.bytes)
 }
 
 // Exists tells whether a script is kept; it counts as no use.
@@ -186,6 +238,6 @@ func (e *Engine) Flush() {
 	defer e.mu.Unlock()
 	e.changes.Add(1)
 	clear(e.scripts)
-	e.recent.Init()
-	e.bytes, e.code = 0, 0
+	e.loaded = shelf{}
+	e.evaled = shelf{}
 }

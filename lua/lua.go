@@ -27,7 +27,7 @@ const (
 	MaxString  = 4 << 20   // bytes of one string
 	MaxMillis  = 250       // of processor time, for one execution
 	MaxSource  = 256 << 10 // bytes of one script
-	MaxScripts = 1024      // kept; the one that was not used for longest gives way
+	MaxScripts = 1024      // kept; those of EVAL give way first, and never displace a loaded one
 	MaxKept    = 8 << 20   // bytes of the sources that are kept
 
 	maxObjects    = 48 << 20 // bytes of one script's tables, functions, stacks and reply
@@ -53,9 +53,8 @@ type Engine struct {
 
 	mu      sync.Mutex
 	scripts map[digest]*list.Element // of *kept
-	recent  *list.List               // the last used first
-	bytes   int                      // of the sources in scripts
-	code    int                      // of their compiled form
+	loaded  shelf                    // by Load
+	evaled  shelf                    // by EVAL alone
 	idle    []*state
 	running []*state // each at its index
 }
@@ -76,7 +75,7 @@ func New(logger *slog.Logger) *Engine {
 		Steps: MaxSteps, Time: MaxMillis * time.Millisecond, Source: MaxSource,
 		String: MaxString, Strings: MaxBytes, Objects: maxObjects, Pool: &vm.Pool{Limit: maxTogether},
 	}
-	return &Engine{log: logger, limits: limits, compiling: make(chan struct{}, 1), scripts: map[digest]*list.Element{}, recent: list.New()}
+	return &Engine{log: logger, limits: limits, compiling: make(chan struct{}, 1), scripts: map[digest]*list.Element{}}
 }
 
 // Run executes a script and appends its reply.
@@ -86,7 +85,7 @@ func (e *Engine) Run(r *exec.Script) {
 	if r.Source == nil {
 		k = e.find(parseDigest(r.SHA))
 	} else {
-		k, err = e.load(r.Source, e.limits.Time) // a slot is held
+		k, err = e.load(r.Source, e.limits.Time, &e.evaled) // a slot is held
 	}
 	switch {
 	case err != nil:

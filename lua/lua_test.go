@@ -117,20 +117,20 @@ func TestScriptsAreBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if !e.Exists([]byte(first)) || !e.Exists([]byte(strings.ToUpper(first))) || len(e.scripts) != MaxScripts || e.recent.Len() != MaxScripts {
+	if !e.Exists([]byte(first)) || !e.Exists([]byte(strings.ToUpper(first))) || len(e.scripts) != MaxScripts || e.loaded.recent.Len() != MaxScripts {
 		t.Errorf("%d scripts are kept", len(e.scripts))
 	}
 	for i := range 100 {
 		_, _ = e.Load([]byte("return '" + strings.Repeat("x", 200_000+i) + "'"))
 	}
-	if e.bytes > MaxKept {
-		t.Errorf("%d bytes are kept", e.bytes)
+	if e.loaded.bytes > MaxKept {
+		t.Errorf("%d bytes are kept", e.loaded.bytes)
 	}
 	if _, err := e.Load(make([]byte, MaxSource+1)); err == nil {
 		t.Error("a script above the limit is taken")
 	}
 	e.Flush()
-	if e.Exists([]byte(first)) || e.bytes != 0 {
+	if e.Exists([]byte(first)) || e.loaded.bytes != 0 {
 		t.Error("something is left after a flush")
 	}
 }

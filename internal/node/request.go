@@ -80,7 +80,7 @@ func (n *Node) execute(r *request) (done bool) {
 		return false
 	}
 	if id := r.cmd.ID; (id == command.Eval || id == command.EvalRO) && n.o.Scripts != nil {
-		_, _ = n.o.Scripts.Load(r.args[1]) // compile before locking; running it reports any error
+		n.compileScript(r.args[1])
 	}
 	r.mayWiden = r.cmd.ID.Is(command.Script)
 	switch {

@@ -53,3 +53,13 @@ func (n *Node) trySpanning(r *request) (ran bool) {
 	tx.Unlock()
 	return true
 }
+
+// compileScript compiles the source of an EVAL before its slot is locked. Running it reports any error.
+func (n *Node) compileScript(source []byte) {
+	if scripts, ok := n.o.Scripts.(interface{ Compile(source []byte) }); ok {
+		scripts.Compile(source)
+		return
+	}
+
+	_, _ = n.o.Scripts.Load(source)
+}

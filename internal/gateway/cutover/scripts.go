@@ -18,8 +18,13 @@ import (
 // A client may send a script once and call it by its digest ever after. So the proxy gives both
 // sides the scripts that it has seen, and warns of those of which it knows only the digest.
 
-// maxScripts and maxScriptBytes bound what is remembered; further scripts are not looked at.
+// maxScripts and maxScriptBytes bound what is remembered; further scripts are not looked at. SCRIPT LOAD
+// has twice that room, so that EVAL cannot take it all.
 const maxScripts, maxScriptBytes = 1024, 8 << 20
+
+// unaskedShare is the part of those limits, as a divisor, up to which scripts of EVAL are shared before anybody
+// has called them by their digests. Sharing loads them, so a flood would push the loaded ones out.
+const unaskedShare = 4
 
 type scriptCache struct {
 	mu       sync.Mutex
@@ -32,6 +37,7 @@ type script struct {
 	foreign []string // the commands that it calls and ring-cache lacks
 	write   string   // one that it calls and that writes
 	leaves  string   // one by which it reaches another database
+	wanted  bool     // both sides are to get it
 	shared  bool     // both sides have got it
 }
 
@@ -54,17 +60,29 @@ func readScript(source []byte) script {
 }
 
 // see returns what is known of a script. source may be nil.
-func (c *scriptCache) see(digest string, source []byte) script {
+func (c *scriptCache) see(digest string, source []byte, loaded bool) script {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
+	room := 1
+	if loaded {
+		room = 2
+	}
 	s, known := c.byDigest[digest]
-	if s.source != nil || !known && len(c.byDigest) == maxScripts || c.bytes+len(source) > maxScriptBytes {
+	if !known && len(c.byDigest) >= room*maxScripts {
 		return s
 	}
-	if source != nil {
+
+	wanted := s.wanted || loaded || source == nil || (len(c.byDigest) < maxScripts/unaskedShare && c.bytes < maxScriptBytes/unaskedShare)
+	if s.source == nil && source != nil {
+		if c.bytes+len(source) > room*maxScriptBytes {
+			return s
+		}
 		s = readScript(source)
 		c.bytes += len(source)
 	}
+
+	s.wanted = wanted
 	c.byDigest[digest] = s
 	return s
 }
@@ -79,7 +97,7 @@ func (c *scriptCache) flush() {
 func (p *Plan) observeScript(c proxy.Command) {
 	bySource := func(source []byte) script {
 		digest := sha1.Sum(source)
-		return p.scripts.see(hex.EncodeToString(digest[:]), source)
+		return p.scripts.see(hex.EncodeToString(digest[:]), source, c.Spec.ID == command.ScriptLoad)
 	}
 	var s script
 	switch c.Spec.ID {
@@ -93,7 +111,7 @@ func (p *Plan) observeScript(c proxy.Command) {
 		s = bySource(c.Args[1])
 	default:
 		if len(c.Args[1]) == 2*sha1.Size {
-			s = p.scripts.see(strings.ToLower(string(c.Args[1])), nil)
+			s = p.scripts.see(strings.ToLower(string(c.Args[1])), nil, false)
 		}
 	}
 	for _, name := range s.foreign {
@@ -116,7 +134,7 @@ func (c *scriptCache) unshared(loading bool) (loads []proxy.Command, unknown [][
 		switch {
 		case s.source == nil:
 			unknown = append(unknown, []byte(digest))
-		case loading && !s.shared:
+		case loading && s.wanted && !s.shared:
 			loads = append(loads, newCommand([]byte("SCRIPT"), []byte("LOAD"), s.source))
 			s.shared = true
 			c.byDigest[digest] = s

@@ -57,6 +57,7 @@ type upstream struct {
 	subs   *subscriber
 
 	breakers breakers
+	scripts  loadedScripts
 
 	shape     atomic.Pointer[shape] // nil until it has answered once
 	version   atomic.Value          // string: redis_version of a foreign server
