@@ -51,6 +51,8 @@ type Server struct {
 	Single             bool          // it stands in for a Redis without cluster support
 
 	Release string // the version of ring-cache that the node runs, such as "v1.2.3"
+
+	LogLinesDropped uint64 // because the log was blocked or failed; 0 for an embedded node
 }
 
 // Intake counts the keys that were offered from an old cache.

@@ -67,6 +67,7 @@ RINGCACHE_ variables and configuration files are ignored.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return dev(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
+	cmd.PreRun = queueOutput
 	return cmd
 }
 
@@ -80,7 +81,7 @@ func dev(ctx context.Context, out, errOut io.Writer, o devOptions) error {
 	if err := portsFree(o.port, o.nodes); err != nil {
 		return &codedError{err, exitStart}
 	}
-	log := slog.New(slog.NewTextHandler(errOut, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	log := queuedLogger(errOut, slog.LevelWarn, "text")
 	if m, err := config.MachineMemory(); err == nil && memory > m.Bytes/int64(o.nodes) {
 		log.Warn("together the nodes may use more memory than there is: lower --max-memory", "available", setting.FormatSize(m.Bytes))
 	}

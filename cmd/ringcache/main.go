@@ -23,6 +23,7 @@ import (
 	"github.com/ringcache/ringcache"
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/entrypoint"
+	"github.com/ringcache/ringcache/internal/lib/logqueue"
 	"github.com/ringcache/ringcache/internal/node/setting"
 )
 
@@ -55,6 +56,7 @@ func run() int {
 	hideRedisSecrets(root)
 	root.SetArgs(commandLine(root, os.Args))
 	cmd, err := root.ExecuteC()
+	defer flushOutput(root.OutOrStdout(), root.ErrOrStderr())
 	if err == nil {
 		return exitOK
 	}
@@ -115,7 +117,9 @@ func twoSignals(ch <-chan os.Signal, patient *atomic.Bool, first func(), second 
 	if s, ok := sig.(syscall.Signal); ok {
 		code = 128 + int(s)
 	}
-	fmt.Fprintf(os.Stderr, "ringcache: %s again, stopping at once\n", sig)
+	stderr := logqueue.New(os.Stderr)
+	fmt.Fprintf(stderr, "ringcache: %s again, stopping at once\n", sig)
+	flushOutput(stderr)
 	second(code)
 }
 

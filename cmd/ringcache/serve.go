@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"os/signal"
 	"runtime"
@@ -21,6 +20,7 @@ import (
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/config"
 	"github.com/ringcache/ringcache/cmd/ringcache/internal/inplace"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/lib/logqueue"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/node/footprint"
 	"github.com/ringcache/ringcache/internal/node/introspect"
@@ -62,6 +62,7 @@ other node takes or has room for, and "ringcache cluster restart" restarts it in
 	load := addConfigFlags(cmd)
 	checkRestart := cmd.Flags().Bool(inplace.CheckFlag, false, "answer the node that is about to execute this binary")
 	cmd.Flags().Lookup(inplace.CheckFlag).Hidden = true
+	cmd.PreRun = queueOutput
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		self, err := inplace.Open(buildVersion().Version)
 		if err != nil {
@@ -85,6 +86,9 @@ other node takes or has room for, and "ringcache cluster restart" restarts it in
 			return detach(cmd.Context(), cmd.OutOrStdout(), c, self)
 		}
 		c.Options.Logger = newLogger(log, c)
+		if c.LogFile != "" {
+			defer flushOutput(logqueue.Of(c.Options.Logger))
+		}
 		return blameOverrides(serve(cmd.Context(), startLines(cmd, c), c, self), c)
 	}
 	return cmd
@@ -357,14 +361,4 @@ func startError(err error) error {
 		return &codedError{err, exitStart}
 	}
 	return &codedError{fmt.Errorf("cannot start: %w", err), exitStart}
-}
-
-func newLogger(w io.Writer, c *config.Config) *slog.Logger {
-	var level slog.Level
-	_ = level.UnmarshalText([]byte(c.LogLevel)) // Load has checked it
-	o := &slog.HandlerOptions{Level: level}
-	if c.LogFormat == "json" {
-		return slog.New(slog.NewJSONHandler(w, o))
-	}
-	return slog.New(slog.NewTextHandler(w, o))
 }

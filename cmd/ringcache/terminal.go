@@ -8,6 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/ringcache/ringcache/internal/lib/logqueue"
 	"github.com/ringcache/ringcache/internal/ops/diagnose"
 )
 
@@ -50,6 +51,9 @@ func harmless(text string) string {
 func steer(w io.Writer, sequence string) { fmt.Fprint(unfiltered(w), sequence) }
 
 func unfiltered(w io.Writer) io.Writer {
+	if queue, ok := w.(*logqueue.Writer); ok {
+		w = queue.Unwrap()
+	}
 	if t, ok := w.(textOnly); ok {
 		return t.w
 	}

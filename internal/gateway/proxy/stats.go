@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/logqueue"
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
@@ -146,6 +147,7 @@ func (p *Proxy) Metrics(emit func(name, help string, value float64, labels ...st
 	for _, f := range p.figures() {
 		emit(f.name, f.help, float64(f.value))
 	}
+	emit("log_lines_dropped_total", "Lines that were dropped because the log was blocked or failed.", float64(logqueue.Of(p.o.Server.Logger).Dropped()))
 	for _, r := range p.srv.Refusals() {
 		emit("refused_total", "Commands that a single Redis would have run.", float64(r.Count), "command", r.Command, "reason", r.Reason)
 	}

@@ -3,6 +3,7 @@ package introspect
 import (
 	"os"
 
+	"github.com/ringcache/ringcache/internal/lib/logqueue"
 	"github.com/ringcache/ringcache/internal/node/footprint"
 	"github.com/ringcache/ringcache/internal/node/selfcheck"
 	"github.com/ringcache/ringcache/internal/ops/info"
@@ -42,6 +43,7 @@ func (s *Service) snapshot(want info.Selection) *stats.Node {
 	st.Server = stats.Server{ID: s.o.ID.String(), Version: s.o.Version, Release: s.o.Release, Zone: s.o.Zone, Port: s.o.Port, Single: s.o.Single,
 		ConfigFile: s.o.Diagnostics.ConfigFile, Time: now, Uptime: now.Sub(s.started)}
 	st.Server.UserCPU, st.Server.SystemCPU = CPUTime()
+	st.Server.LogLinesDropped = logqueue.Of(s.o.Values.Logger).Dropped()
 	st.Intake = stats.Intake(s.o.Engine.Offers())
 	c.Tracking, c.TrackedKeys, c.TrackedItems, c.TrackedPrefixes = s.o.Notifier.Figures()
 	if want["Stats"] || want["Keyspace"] || want["Memory"] || (want["Persistence"] && s.o.Single) {

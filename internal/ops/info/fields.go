@@ -69,6 +69,8 @@ func server(s *stats.Node) []Field {
 		field("uptime_in_days", up/86400),
 		field("ringcache_tls_expiry_time", s.Sessions.CertExpiry).
 			metric("ringcache_tls_expiry_timestamp_seconds", "When the first of the TLS certificates in use expires; 0 without TLS."),
+		counter("ringcache_log_lines_dropped", s.Server.LogLinesDropped).
+			metric("ringcache_log_lines_dropped_total", "Lines that were dropped because the log was blocked or failed."),
 		field("hz", 10).exporter("redis_hz"),
 		field("configured_hz", 10).exporter("redis_configured_hz"),
 		field("lru_clock", s.Server.Time.Unix()&(1<<24-1)),

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/membership"
+	"github.com/ringcache/ringcache/internal/lib/logqueue"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
@@ -115,6 +116,7 @@ func (p *Process) Replace(ctx context.Context) error {
 	}
 
 	log.Info("executing the next binary", "binary", p.binary, "stopped_in", time.Since(next.Paused).Round(time.Millisecond).String())
+	logqueue.Of(log).Flush(time.Second / 4) // clients are waiting
 	err = errors.New("it was changed after the check")
 	if unchanged(p.binary, p.checked) {
 		err = next.passTo(p.binary)
