@@ -221,9 +221,6 @@ func (n *Node) PrepareRestart(ctx context.Context) error {
 	return err
 }
 
-// inheritedJoinWait bounds joinInherited.
-const inheritedJoinWait = 2 * time.Second
-
 // joinInherited goes straight back to the members of the previous process, and reports whether that
 // has worked. Clients are waiting, and the seeds may be slow to name or long gone.
 func (n *Node) joinInherited(ctx context.Context) bool {
@@ -234,15 +231,5 @@ func (n *Node) joinInherited(ctx context.Context) bool {
 		return true
 	}
 
-	round, cancel := context.WithTimeout(ctx, inheritedJoinWait)
-	defer cancel()
-	n.seeds.Override(n.o.Inherited.Members)
-	reached, _ := n.askSeeds(round) // the ordinary join says what is wrong
-	n.seeds.Override(nil)
-	if reached == 0 {
-		return false
-	}
-
-	n.awaitPeers(ctx)
-	return true
+	return n.joinAt(ctx, n.o.Inherited.Members)
 }

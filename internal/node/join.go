@@ -165,7 +165,7 @@ func (w *ownersWord) decides() bool {
 }
 
 // joinInfo answers RC.STANDING: how many keys this node serves, the asker's presence in its View,
-// and in how many ms its entries would move at the floor if it is overloaded.
+// in how many ms its entries would move at the floor if it is overloaded, and 1 if it welcomes the asker as a former member.
 func (h *handovers) joinInfo(asker topology.NodeID, _ *command.Command, _ [][]byte, w *resp.Writer) {
 	v, place := h.n.View(), 0.0
 	if i, ok := v.Index(asker); ok {
@@ -178,8 +178,14 @@ func (h *handovers) joinInfo(asker topology.NodeID, _ *command.Command, _ [][]by
 		emptying = transfer.AtFloor(int(entries.ServedKeys), int(entries.ArenaBytes-entries.ReplicaBytes))
 	}
 
-	w.Array(3)
+	var welcome int64
+	if h.n.former.welcomes(asker) {
+		welcome = 1
+	}
+
+	w.Array(4)
 	w.Int(entries.ServedKeys)
 	w.BulkString(strconv.FormatFloat(place, 'g', -1, 64))
 	w.Int(emptying.Milliseconds())
+	w.Int(welcome)
 }

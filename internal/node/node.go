@@ -68,6 +68,7 @@ type Node struct {
 	mem     atomic.Pointer[Members] // nil for a node that is alone; set once by Start
 	seeds   *membership.SeedList
 	contact contacts
+	former  formerMembers
 
 	// Entries, and how they move: import.go, replica.go.
 	eng       *engine.Engine
@@ -138,6 +139,7 @@ func openNode(o Options) (*Node, error) {
 	n.scriptHost.Bytes.Store(n.o.ScriptMemory)
 	n.memory = memory{n: n, changed: await.NewSignal()}
 	n.health = health{n: n}
+	n.former = formerMembers{n: n}
 	n.losses = losses{n: n}
 	n.refusedValues = refusedValues{n: n, lines: make(chan []any, 1)}
 	n.inPlace = inPlace{n: n}

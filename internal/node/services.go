@@ -36,6 +36,7 @@ func (n *Node) openServices() error {
 	add(&sparedCost{n: n})
 	add(&n.groups)
 	add(&n.inPlace)
+	add(&n.former)
 	add(&n.messageRelay)
 	add(w.openIntrospect())
 	add(w.openControl()) // adds to the figures of handovers

@@ -109,7 +109,7 @@ func (n *Node) join(ctx context.Context) error {
 	if n.joinInherited(ctx) {
 		return nil
 	}
-	joined, err := membership.Bootstrap{Self: n.self.get(), Discovery: n.seeds, Join: n.askSeeds,
+	joined, err := membership.Bootstrap{Self: n.self.get(), Discovery: n.seeds, Join: n.askSeeds, Former: n.former.join,
 		Timeout: n.o.JoinTimeout, KeepTrying: n.o.KeepJoining, Logger: n.log}.Run(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot join cluster %q: %w", n.o.ClusterName, err)

@@ -34,6 +34,9 @@ type Bootstrap struct {
 	Discovery Discovery
 	// Join is one round over the seeds, see Membership.Join.
 	Join func(context.Context) (int, error)
+	// Former follows each round, with its result. It looks for the members that the node had before, and
+	// reports whether it has joined one. It may be nil.
+	Former func(ctx context.Context, joined bool) bool
 	// Timeout is how long silent seeds are waited for. A node that may not found a
 	// cluster then gives up, unless KeepTrying is set.
 	Timeout    time.Duration
@@ -50,6 +53,9 @@ func (b Bootstrap) Run(ctx context.Context) (joined bool, err error) {
 	var told time.Time
 	for limit := min(firstRound, b.Timeout); ; {
 		joined, failed := b.round(ctx, limit)
+		if b.findsFormer(ctx, joined, began) {
+			return true, nil
+		}
 		if failed == nil {
 			return joined, nil
 		}
@@ -85,6 +91,20 @@ func (b Bootstrap) Run(ctx context.Context) (joined bool, err error) {
 			limit = b.Timeout - time.Since(began)
 		}
 	}
+}
+
+// findsFormer calls Former within the time that is left.
+func (b Bootstrap) findsFormer(ctx context.Context, joined bool, began time.Time) bool {
+	if b.Former == nil {
+		return false
+	}
+
+	if !b.KeepTrying {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, began.Add(b.Timeout))
+		defer cancel()
+	}
+	return b.Former(ctx, joined)
 }
 
 // round asks every seed once. It returns neither if there are no other seeds.

@@ -173,6 +173,7 @@ type Figures struct {
 	KeepsEntries  bool     `json:"keeps_entries"`  // over a restart
 	CopiesMissing int      `json:"copies_missing"` // of its slots, not yet complete at other members
 	Unreached     []string `json:"unreached"`      // members that do not answer it; tried for a status only
+	SeedsGone     []string `json:"seeds_gone"`     // of its configuration, at which no member answers; likewise
 
 	// Releases before feature.KeptCopies tell none of these.
 	Version    string `json:"version"`     // of ring-cache

@@ -6,8 +6,15 @@ import (
 	"time"
 )
 
-func copyDir(from, to string) error {
-	return errors.Join(os.RemoveAll(to), os.CopyFS(to, os.DirFS(from)))
+func copyDir(from, to string) (err error) {
+	for range 3 {
+		err = errors.Join(os.RemoveAll(to), os.CopyFS(to, os.DirFS(from)))
+		if !errors.Is(err, os.ErrNotExist) { // else a running node has just renamed a file
+			break
+		}
+	}
+
+	return err
 }
 
 // backUp copies the directory of a stopped node.
