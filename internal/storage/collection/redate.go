@@ -42,15 +42,37 @@ func redatePacked(data []byte, skew int64) []byte {
 		return data
 	}
 
-	out := append(make([]byte, 0, len(data)), data[:packedHead]...)
-	var e entry
-	for at := packedHead; at < len(data); {
-		at = shapes[Hash].read(data, at, &e)
-		e.deadline = shifted(e.deadline, skew)
-		out = shapes[Hash].encode(out, &e)
+	// The bytes come from another node, so no length in them is trusted.
+	out := slices.Clone(data)
+	for run := out[packedHead:]; len(run) > 0; {
+		name, n := binary.Uvarint(run)
+		if n <= 0 || name > uint64(len(run)-n) {
+			return data
+		}
+		run = run[n+int(name):]
+
+		value, n := binary.Uvarint(run)
+		size := (value >> valueShift) + (value&valueTimed)*deadlineBytes
+		if n <= 0 || size > uint64(len(run)-n) {
+			return data
+		}
+
+		end := n + int(size)
+		if value&valueTimed != 0 {
+			shiftStored(run[end-deadlineBytes:end], skew)
+		}
+		run = run[end:]
 	}
 
 	return out
+}
+
+func shiftStored(deadline []byte, by int64) {
+	var word [8]byte
+	copy(word[:], deadline)
+	moved := shifted(int64(binary.LittleEndian.Uint64(word[:])), by)
+	binary.LittleEndian.PutUint64(word[:], uint64(moved))
+	copy(deadline, word[:])
 }
 
 // shiftOf reads page 0.
