@@ -54,6 +54,7 @@ to the old one. See docs/operate/proxy.md.
   RINGCACHE_PASSWORD=... ringcache proxy --addr :6379 --upstream 10.0.0.1:7001,10.0.0.2:7001`,
 	}
 	load := addFlagsOf(cmd, config.Input{Proxy: true})
+	cmd.PreRun = queueOutput
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, err := load()
 		if err != nil {

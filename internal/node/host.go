@@ -2,6 +2,7 @@ package node
 
 import (
 	"os"
+	"sync"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
@@ -97,7 +98,10 @@ func (n host) FillFigures(f *controlapi.Figures, probe bool) {
 		f.Machine, f.MachineMemory = selfcheck.Host(os.DirFS("/"))
 	}
 	if probe {
+		var wg sync.WaitGroup
+		wg.Go(func() { f.SeedsGone = n.goneSeeds() }) // ends within ProbeWait
 		f.Unreached = n.conns.Unreached(control.ProbeWait)
+		wg.Wait()
 	}
 }
 

@@ -169,6 +169,7 @@ func Start(o Options) (_ *Proxy, err error) {
 	for _, u := range p.sides {
 		p.wg.Go(u.watch) // these end with p.ctx
 		p.wg.Go(u.subs.run)
+		p.wg.Go(u.keepScripts)
 	}
 	p.wg.Go(p.tidy)
 	p.wg.Go(p.reportUnsupported)

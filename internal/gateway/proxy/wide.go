@@ -81,6 +81,7 @@ func (u *upstream) everywhere(ctx context.Context, j *job) resp.Value {
 		return replies[i]
 	}
 	all := replies[0]
+	u.scripts.note(&j.Command, all)
 	for _, v := range replies[1:] {
 		switch policy {
 		case "agg_sum":

@@ -64,6 +64,7 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 	}
 	s.judgeCopies(nodes)
 	s.Notes = append(s.Notes, OvercommitNotes(nodes)...)
+	s.noteGoneSeeds(nodes)
 	if s.SlotsOwned < ring.Slots {
 		problem("%d slots have no owner", ring.Slots-s.SlotsOwned)
 	}
