@@ -208,11 +208,11 @@ func (w *world) noteStart(p *process) {
 		w.excuse(lostWithheld, occasion{site: s})
 	}
 	if w.inheritClock(p, before) {
-		if p.clock-before.clock+before.missed > listedFor {
+		if p.clock-before.wallAhead()+before.missed > listedFor {
 			w.excuse(lostFileLog, occasion{site: s})
 		}
-		if s.apart() && p.clock > before.clock {
-			s.skipped += p.clock - before.clock
+		if s.apart() && p.clock > before.wallAhead() {
+			s.skipped += p.clock - before.wallAhead()
 			w.backdate(p)
 		}
 	}
@@ -221,7 +221,7 @@ func (w *world) noteStart(p *process) {
 // inheritClock follows a start with the warm file of before, and tells whether the wall clock gives its stop a wrong length.
 func (w *world) inheritClock(p, before *process) (wrong bool) {
 	p.latestClock = max(p.clock, before.latestClock)
-	wrong = before.clock != p.clock || p.clock < p.latestClock
+	wrong = before.wallAhead() != p.clock || p.clock < p.latestClock
 	if wrong {
 		w.noteClockChange(p.machine.site)
 	}

@@ -8,12 +8,29 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/await"
 )
 
-// now is the process's clock. As in a real one, a step of the wall clock shows only at the next start.
+// now is the process's clock. As in a real one, a step of the wall clock shows in it only at the next start.
 func (p *process) now() time.Time {
 	if at := p.stopped.Load(); at != 0 {
 		return time.Unix(0, at).Add(p.clock)
 	}
 	return time.Now().Add(p.clock)
+}
+
+// wallClock is now with the steps that come later.
+func (m *machine) wallClock(now func() time.Time) func() time.Time {
+	before := m.steps.Load()
+	return func() time.Time { return now().Add(time.Duration(m.steps.Load() - before)) }
+}
+
+// wallAhead is by how much the wall clock of a process is wrong.
+func (p *process) wallAhead() time.Duration { return p.clock + p.stepped }
+
+// stepClock gives the running process the machine's clock, as NTP does. That excuses nothing, not even at its next start. w.mu is held.
+func (m *machine) stepClock() {
+	p := m.process
+	m.steps.Add(int64(m.clock - p.wallAhead()))
+	p.stepped = m.clock - p.clock
+	p.latestClock = m.clock
 }
 
 // dialer opens the connections of a process. A frozen one runs no code, so it learns of no closed

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/topology"
@@ -34,6 +35,7 @@ type machine struct {
 	seeds  string
 	zone   string
 	clock  time.Duration // by how much its wall clock is ahead
+	steps  atomic.Int64  // the sum of stepClock, in nanoseconds
 
 	moves   int      // to another address
 	used    bool     // a process has run here
@@ -88,6 +90,9 @@ func (w *world) configure(a Act) bool {
 		m.weight = float64(w.number(a.Options["weight"], int(m.weight)))
 		m.zone = cmp.Or(a.Options["zone"], m.zone)
 		m.clock = w.duration(a.Options["clock"], m.clock)
+		if a.Options["step"] == "yes" && m.process != nil {
+			m.stepClock()
+		}
 		if a.Options["address"] != "" && m.process == nil {
 			m.moves++
 			m.host = m.name + strconv.Itoa(m.moves)

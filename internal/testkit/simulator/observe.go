@@ -74,6 +74,8 @@ type standing struct {
 	// met are the processes that it has had among its members. One that is leaving may take it for a
 	// member, and be gone before that is mutual.
 	met map[*process]bool
+	// stepped is by how much its wall clock was set ahead while it ran.
+	stepped time.Duration
 	// latestClock is the furthest that its wall clock, or one before its warm file, has been ahead.
 	latestClock time.Duration
 	// stray says that it stopped on one side of a split, or comes from the file of one that did.

@@ -11,6 +11,7 @@ import (
 
 func (w *world) newerOptions(o *node.Options, m *machine) {
 	o.Discovers = m.seeds == seedsLate
+	o.Wall = m.wallClock(o.Now)
 	if w.compress != "" {
 		smallcodec.Enable(&o.Engine, w.compress == "always")
 	}
