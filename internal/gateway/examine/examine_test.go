@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ringcache/ringcache/internal/gateway/importer"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -27,7 +28,7 @@ func examinedBy(t *testing.T, commands string, all bool) (r *Report) {
 	}
 
 	addr := redistest.StartRedis(t).Addr
-	conn, err := respclient.Dial(t.Context(), addr, respclient.Options{Proto: 2})
+	conn, err := respclient.Dial(t.Context(), addr, respclient.Options{Proto: 2, StallAfter: time.Minute})
 	check(err)
 	defer conn.Close()
 
