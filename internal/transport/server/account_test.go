@@ -57,7 +57,7 @@ func keeping(t testing.TB, b *bookkeeper) *Session {
 func TestAccounts(t *testing.T) {
 	b := newBookkeeper()
 	c := keeping(t, b)
-	clock := c.created
+	clock := c.created()
 	c.srv.realClock, c.srv.started = false, clock
 	c.srv.o.Now = func() time.Time {
 		clock = clock.Add(time.Millisecond)
@@ -100,7 +100,7 @@ func TestAccountsAllocateNothing(t *testing.T) {
 	c := keeping(t, newBookkeeper())
 	c.srv.SetNotable(-1, -1, -1, true)
 	in := pipeline(32)
-	at := c.created
+	at := c.created()
 	c.srv.o.Now = func() time.Time { return at } // a new second allocates a sample
 	if n := testing.AllocsPerRun(100, func() {
 		c.w.Buf = c.w.Buf[:0]

@@ -153,7 +153,7 @@ func (s *Session) authDeadline() time.Time {
 	if s.surplus {
 		limit = min(limit, surplusTime)
 	}
-	return s.created.Add(s.since + limit)
+	return s.created().Add(s.since + limit)
 }
 
 // authTimedOut handles a session that has missed authDeadline. It reports whether there is a last

@@ -158,7 +158,7 @@ func (s *Server) KeysAskedWithin(span time.Duration) bool {
 	return slices.ContainsFunc(s.clients(), func(c *Session) bool {
 		cmd := c.last.Load()
 		keyed := cmd != nil && (cmd.FirstKey > 0 || len(cmd.KeySpecs) > 0 || cmd.ID == command.Exec)
-		idle := now.Sub(c.created).Milliseconds() - c.active.Load()
+		idle := now.Sub(c.created()).Milliseconds() - c.active.Load()
 
 		return keyed && idle < span.Milliseconds() && !c.TriesAgain()
 	})
@@ -190,7 +190,7 @@ func (s *Server) parseFilter(name string, value []byte) (_ filter, fault string)
 		} else if n < 1 {
 			return nil, "ERR maxage must be greater than 0"
 		}
-		return func(c *Session) bool { return int64(s.o.Now().Sub(c.created)/time.Second) >= n }, ""
+		return func(c *Session) bool { return int64(s.o.Now().Sub(c.created())/time.Second) >= n }, ""
 	case "ADDR":
 		return func(c *Session) bool { return addrText(c.remote) == string(value) }, ""
 	case "LADDR":
@@ -236,7 +236,7 @@ func (s *Session) clientList(args [][]byte) {
 
 // appendInfo appends the session's line of CLIENT LIST. Any goroutine may call it.
 func (s *Session) appendInfo(b []byte) []byte {
-	now := s.srv.o.Now().Sub(s.created)
+	now := s.srv.o.Now().Sub(s.created())
 	p := s.profile.Load()
 	tr := s.tracks.Load()
 	channels, shards, patterns := s.srv.hub.counts(s)

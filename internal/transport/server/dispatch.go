@@ -407,7 +407,7 @@ func (s *Session) endPass(v *verdict, args *[][]byte) {
 		s.endTracking()
 	}
 	s.srv.counters.largest[1].note(len(s.w.Buf))
-	s.active.Store(s.now.Sub(s.created).Milliseconds())
+	s.active.Store(s.Age().Milliseconds())
 	s.last.Store(s.lastSeen)
 	s.srv.counters.addCommands(s.traffic(), s.now, int64(s.commands))
 	s.sent.Add(s.commands)

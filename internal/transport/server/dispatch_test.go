@@ -50,7 +50,7 @@ func TestProcessAllocatesNothing(t *testing.T) {
 	}
 	c := detached(t)
 	in := append(pipeline(32), "PING\r\nASKING\r\nECHO abc\r\n"...)
-	at := c.created
+	at := c.created()
 	c.srv.o.Now = func() time.Time { return at } // a new second allocates a sample
 	run := func() {
 		c.w.Buf = c.w.Buf[:0]

@@ -44,7 +44,7 @@ func (s *Server) closeIdle(before map[uint64]time.Time) map[uint64]time.Time {
 
 // lastActive is the time of the session's last pass. Any goroutine may call it.
 func (s *Session) lastActive() time.Time {
-	return s.created.Add(time.Duration(s.active.Load()) * time.Millisecond)
+	return s.created().Add(time.Duration(s.active.Load()) * time.Millisecond)
 }
 
 // mayBeSilent reports whether the session is a peer's, or waits for something from the server.

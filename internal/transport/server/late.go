@@ -103,7 +103,7 @@ func (s *Server) StoodStill(stood time.Duration) {
 
 	s.late.standstill.Store(d)
 	for _, c := range s.sessions {
-		if !c.cameAwake || d.to.Sub(c.created) > stood/2 {
+		if !c.cameAwake || d.to.Sub(c.created()) > stood/2 {
 			c.raise(d)
 		}
 	}
@@ -115,7 +115,7 @@ func (s *Server) StoodStill(stood time.Duration) {
 func (s *Server) noteBacklog(c *Session, a arrival) {
 	d := s.late.standstill.Load()
 	held := s.isHeld()
-	if !held && (d == nil || c.created.Sub(d.to) > time.Minute) {
+	if !held && (d == nil || c.created().Sub(d.to) > time.Minute) {
 		return
 	}
 
@@ -123,7 +123,7 @@ func (s *Server) noteBacklog(c *Session, a arrival) {
 	switch {
 	case waited <= acceptedWithin:
 		c.cameAwake = held
-	case d != nil && c.created.Add(-waited).Before(d.to):
+	case d != nil && c.created().Add(-waited).Before(d.to):
 		c.raise(d)
 		s.late.news.Notify()
 	}

@@ -27,7 +27,7 @@ type Session struct {
 	id        uint64
 	remote    net.Addr
 	local     net.Addr
-	created   time.Time
+	born      time.Duration // since the server started; a third of the size of a time.Time
 
 	// Owned by the goroutine that drives the session. The order leaves no gaps:
 	// there are many idle sessions.
@@ -117,10 +117,10 @@ func newSession(srv *Server, ends interface {
 	RemoteAddr() net.Addr
 	LocalAddr() net.Addr
 }) *Session {
-	s := &Session{srv: srv, remote: ends.RemoteAddr(), local: ends.LocalAddr(), created: srv.o.Now()}
+	s := &Session{srv: srv, remote: ends.RemoteAddr(), local: ends.LocalAddr(), now: srv.o.Now()}
 	s.profile.Store(&emptyProfile)
 	s.w = resp.Writer{Proto: 2, Limit: srv.o.OutputLimit}
-	s.now = s.created
+	s.born = s.now.Sub(srv.started)
 	if srv.o.Relay != nil {
 		s.relayed, s.deferred = true, new(deferred)
 	}
@@ -129,7 +129,7 @@ func newSession(srv *Server, ends interface {
 
 // prepare logs the session in as the default user, authenticated if that user needs no password.
 func (s *Session) prepare() {
-	s.since = s.now.Sub(s.created)
+	s.since = s.Age()
 	s.preAuthOutput = 0
 	s.user.Store(s.srv.users.Default())
 	s.setAuthed(s.srv.openDefault())
@@ -165,7 +165,9 @@ func (s *Session) Attachment() any { return s.attachment }
 func (s *Session) SetAttachment(v any) { s.attachment = v }
 
 // Age returns how long the session had existed when the current pass began.
-func (s *Session) Age() time.Duration { return s.now.Sub(s.created) }
+func (s *Session) Age() time.Duration { return s.now.Sub(s.srv.started) - s.born }
+
+func (s *Session) created() time.Time { return s.srv.started.Add(s.born) }
 
 // Commands counts the session's commands so far. It wraps.
 func (s *Session) Commands() uint16 { return s.earlier + uint16(s.commands) }
