@@ -41,12 +41,24 @@ func TestScanKeysAndFlushAllSkippedNodes(t *testing.T) {
 	check := func(when string) {
 		f.settled()
 		for name, client := range clients {
-			f.await(waitLimit/2, name+" "+when, func() error { return f.checkSweep(client) }) // before go-redis reloads by itself
+			took := f.await(waitLimit/2, name+" "+when, func() error { return f.checkSweep(client) }) // before go-redis reloads by itself
+			t.Logf("%s %s: right after %v", name, when, took)
 		}
 	}
 
 	check("at the start")
-	f.kill(f.procs[2])
+
+	// redis-py 4.3.4 never reloads its table if the first node in it has died: it fails to copy its own options.
+	owners, err := slotOwners(seed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	victim := f.procs[1]
+	if victim.Addr == owners[0] {
+		victim = f.procs[2]
+	}
+
+	f.kill(victim)
 	check("after a crash")
 	f.add()
 	check("after a join")

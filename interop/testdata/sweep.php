@@ -20,15 +20,12 @@ function sweep(RedisCluster $client, int $keys): string
     return "$scanned $listed";
 }
 
-// phpredis never forgets a node. So after an error the client is made anew, as the next request of a site would do.
-set_error_handler(fn (int $level, string $text) => throw new ErrorException($text));
-$client = null;
+// Each sweep has its own client, as each request of a site does. One of phpredis 5.3 that is kept never forgets a dead
+// node, and can crash PHP after a join.
 while ($line = fgets(STDIN)) {
     try {
-        $client ??= new RedisCluster(null, [$argv[1]], 2, 2);
-        echo sweep($client, (int) $line), "\n";
-    } catch (Exception $error) {
-        $client = null;
+        echo sweep(new RedisCluster(null, [$argv[1]], 10, 10), (int) $line), "\n";
+    } catch (RedisClusterException $error) {
         echo $error->getMessage(), "\n";
     }
 }
