@@ -52,8 +52,9 @@ func (s spell) needlessFailures(w *world, seed uint64) int {
 }
 
 func TestBackOffSparesScatterAndSpellsButNotALockedTable(t *testing.T) {
+	// At higher rates, calls would fail in the wait for MaxLoads, also without any back-off.
 	for name, s := range map[string]spell{
-		"scatter":     {perSecond: 50, timeout: 1000 * ms, usual: 20 * ms, least: 200 * ms, most: 2000 * ms, lasts: 12 * time.Second},
+		"scatter":     {perSecond: 40, timeout: 1000 * ms, usual: 20 * ms, least: 200 * ms, most: 2000 * ms, lasts: 12 * time.Second},
 		"mostly late": {perSecond: 20, timeout: 1000 * ms, usual: 20 * ms, least: 800 * ms, most: 3000 * ms, lasts: 8 * time.Second},
 		"short spell": {perSecond: 100, timeout: 500 * ms, usual: 250 * ms, least: 500 * ms, most: 900 * ms, lasts: 2 * time.Second},
 	} {

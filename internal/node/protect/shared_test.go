@@ -36,8 +36,8 @@ func (s sharedConn) do(command string) string {
 	return s.conn.read(1)
 }
 
-// visit reads a key every 20 ms for a second, and calls load after each miss. It returns the loads and
-// the longest wait for a reply.
+// visit reads a key every 20 ms for a second, between reads of another, and calls load after each miss.
+// It returns the loads and the longest wait for a reply.
 func (s sharedConn) visit(key string, load func()) (loads int64, longest time.Duration) {
 	var misses atomic.Int64
 	var visitors sync.WaitGroup
@@ -54,7 +54,10 @@ func (s sharedConn) visit(key string, load func()) (loads int64, longest time.Du
 				load()
 			}
 		})
-		pass(20 * ms)
+		pass(5 * ms)
+
+		visitors.Go(func() { s.do("GET unrelated") })
+		pass(15 * ms)
 	}
 
 	visitors.Wait()

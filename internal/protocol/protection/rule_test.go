@@ -30,6 +30,8 @@ var rules = map[string]string{
 	"k overtaken=2s slow=5s collapse=1s":     "k collapse=1s slow=5s overtaken=2s",
 	"k slow=5s":                              "needs a shorter collapse",
 	"k overtaken=2m":                         "to 1m",
+	"k yield=on":                             "needs collapse",
+	"k yield":                                "yield=on or yield=off",
 	"k early":                                "early=on or early=off",
 	"k early=on early=on":                    "given twice",
 	"k off early=on":                         "no such option",
@@ -52,9 +54,10 @@ func TestEveryRuleIsReadAsWritten(t *testing.T) {
 		}
 		r := Rule{keypattern.Pattern{Key: string(key), Prefix: random.IntN(2) == 0}, time.Duration(random.IntN(3)*random.IntN(15_000)) * time.Millisecond,
 			random.IntN(2) == 0, time.Duration(random.IntN(3)*random.IntN(1800)) * time.Second, float64(random.IntN(2)) * random.Float64() * MaxJitter,
-			0, time.Duration(random.IntN(3)) * time.Second, false, 0}
+			0, time.Duration(random.IntN(3)) * time.Second, false, 0, false}
 		if r.Collapse > 0 && random.IntN(2) == 0 {
 			r.Slow = MaxCollapse
+			r.Yield = random.IntN(2) == 0
 		}
 		if got, err := ParseRule(r.String()); got != r || err != nil {
 			t.Fatalf("%s: %v, %v", r, got, err)
