@@ -5,19 +5,18 @@ import (
 	"go/parser"
 	"go/token"
 	"maps"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 // The unit's filter answers a forbidden call with EPERM, and the product mostly carries on without
 // what the call was for. A trace shows only the calls of the paths that ran, so this test reads the
 // sources of the binary. try-packages.sh traces the runtime and the standard library.
 func TestUnitAllowsEverySystemCall(t *testing.T) {
-	if _, err := exec.LookPath("systemd-analyze"); err != nil {
-		t.Skip("systemd-analyze is not installed")
-	}
+	redistest.Program(t, "systemd-analyze")
 	allowed := map[string]bool{}
 	for line := range strings.Lines(read(t, "linux/ringcache.service")) {
 		if names, ok := strings.CutPrefix(line, "SystemCallFilter="); ok {
@@ -41,9 +40,7 @@ func TestUnitAllowsEverySystemCall(t *testing.T) {
 
 // The unit of Debian's Redis, which users keep, kills a process for a forbidden call.
 func TestRedisUnitKillsTheNode(t *testing.T) {
-	if _, err := exec.LookPath("systemd-analyze"); err != nil {
-		t.Skip("systemd-analyze is not installed")
-	}
+	redistest.Program(t, "systemd-analyze")
 
 	allowed := map[string]bool{}
 	denied := map[string]bool{}

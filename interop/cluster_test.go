@@ -4,9 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lab/fleet"
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/testkit/binarytest"
 )
 
 const slots = 16384
@@ -35,21 +35,12 @@ func scaled[T any](usual, long T) T {
 var binary string
 
 func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "ringcache-interop")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
+	var err error
+	if binary, err = binarytest.Build(); err != nil {
+		log.Fatal(err)
 	}
-	binary = filepath.Join(dir, "ringcache")
-	build := exec.Command("go", "build", "-ldflags=-s", "-o", binary, "./cmd/ringcache")
-	build.Dir = ".."
-	if out, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "building the server: %v\n%s", err, out)
-		os.Exit(1)
-	}
-	code := m.Run()
-	os.RemoveAll(dir)
-	os.Exit(code)
+
+	m.Run()
 }
 
 // cluster is real processes on loopback. Its methods fail the test.

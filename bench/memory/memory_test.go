@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -52,9 +51,7 @@ func TestServers(t *testing.T) {
 }
 
 func TestTooSmallLimit(t *testing.T) {
-	if _, err := exec.LookPath("memcached"); err != nil {
-		t.Skip("memcached is not installed")
-	}
+	redistest.Program(t, "memcached")
 	servers, err := known("memcached", "", io.Discard)
 	if err != nil {
 		t.Fatal(err)

@@ -5,14 +5,13 @@ import (
 	"encoding/json"
 	"io"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/internal/testkit/binarytest"
 )
 
 func TestMain(m *testing.M) {
@@ -34,13 +33,7 @@ func TestBadArguments(t *testing.T) {
 
 // Every experiment runs at a tiny size. Only what a busy machine cannot change is checked.
 func TestExperiments(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the server and takes seconds")
-	}
-	binary := filepath.Join(t.TempDir(), "ringcache")
-	if out, err := exec.Command("go", "build", "-C", "../..", "-o", binary, "./cmd/ringcache").CombinedOutput(); err != nil {
-		t.Fatalf("building the server: %v\n%s", err, out)
-	}
+	binary := binarytest.Path(t)
 	for name := range experiments {
 		t.Run(name, func(t *testing.T) { smoke(t, binary, name) })
 	}

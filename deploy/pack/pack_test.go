@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
 // sample is a release whose binaries are a few bytes; make try-packages tries real ones.
@@ -34,9 +36,7 @@ func TestArtifactsAreReproducible(t *testing.T) {
 }
 
 func TestDpkgReadsThePackage(t *testing.T) {
-	if _, err := exec.LookPath("dpkg-deb"); err != nil {
-		t.Skip(err)
-	}
+	redistest.Program(t, "dpkg-deb")
 	r, path := sample(t), filepath.Join(t.TempDir(), "p.deb")
 	check(os.WriteFile(path, r.deb(r.binaries[1]), 0o600))
 	for flag, want := range map[string]string{"--field": "Version: 1.2.3~rc.1-1\nArchitecture: arm64", "--contents": "./usr/bin/ringcache"} {

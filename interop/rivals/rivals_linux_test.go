@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/xml"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/ringcache/ringcache/internal/lab/checker"
 	"github.com/ringcache/ringcache/internal/lab/drill"
+	"github.com/ringcache/ringcache/internal/testkit/binarytest"
 	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
@@ -34,10 +34,7 @@ func must(t *testing.T, err error) {
 
 func TestWholeRuns(t *testing.T) {
 	t.Parallel()
-	binary := filepath.Join(t.TempDir(), "ringcache")
-	if out, err := exec.Command("go", "build", "-C", "../..", "-ldflags=-s", "-o", binary, "./cmd/ringcache").CombinedOutput(); err != nil {
-		t.Fatalf("building the server: %v\n%s", err, out)
-	}
+	binary := binarytest.Path(t)
 
 	t.Run("starved", func(t *testing.T) { starve(t, binary) })
 	for _, product := range products {

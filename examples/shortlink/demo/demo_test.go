@@ -7,14 +7,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/ringcache/ringcache/internal/testkit/binarytest"
 )
 
 var binary = flag.String("ringcache", "", "the ringcache program; built if empty")
@@ -25,10 +25,7 @@ func startDemo(t *testing.T) (url <-chan string, stop func()) {
 	// With this timeout a busy machine does not look like a failed cache.
 	c := config{binary: *binary, rate: 100, timeout: 20 * time.Second}
 	if c.binary == "" {
-		c.binary = filepath.Join(t.TempDir(), "ringcache")
-		if out, err := exec.Command("go", "build", "-C", "../../..", "-o", c.binary, "./cmd/ringcache").CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
+		c.binary = binarytest.Path(t)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ready := make(chan string)

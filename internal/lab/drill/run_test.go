@@ -6,50 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
-	"sync"
 	"testing"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/testkit/binarytest"
 )
-
-// built is the server, built once from this tree when a test wants it.
-var built struct {
-	sync.Mutex
-	dir, path string
-}
-
-func TestMain(m *testing.M) {
-	code := m.Run()
-	if built.dir != "" {
-		os.RemoveAll(built.dir)
-	}
-	os.Exit(code)
-}
 
 func server(t *testing.T) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("real processes are not started with -short")
-	}
-	built.Lock()
-	defer built.Unlock()
-	if path := cmp.Or(built.path, os.Getenv("RINGCACHE_DRILL_BINARY")); path != "" {
-		return path
-	}
-	dir, err := os.MkdirTemp("", "ringcache-drill-test")
-	if err != nil {
-		t.Fatal(err)
-	}
-	built.dir = dir
-	path := filepath.Join(dir, "ringcache")
-	if out, err := exec.Command("go", "build", "-ldflags=-s", "-o", path, "github.com/ringcache/ringcache/cmd/ringcache").CombinedOutput(); err != nil {
-		t.Fatalf("building the server: %v\n%s", err, out)
-	}
-	built.path = path
-	return path
+	return cmp.Or(os.Getenv("RINGCACHE_DRILL_BINARY"), binarytest.Path(t))
 }
 
 // shortTimeout lets calls fail during a brief cut. Other tests wait out a busy machine.

@@ -3,12 +3,12 @@ package manual
 import (
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/testkit/binarytest"
 )
 
 var (
@@ -18,33 +18,10 @@ var (
 	makeCall    = regexp.MustCompile(`(?m)^make ((?:[a-z-]+ ?)+)`)
 )
 
-// build makes bin/ringcache as the pages do, so that their own builds find it up to date.
-var build = sync.OnceValue(func() error {
-	if out, err := exec.Command("go", "build", "-C", root, "-o", "bin/ringcache", "./cmd/ringcache").CombinedOutput(); err != nil {
-		return fmt.Errorf("go build: %w\n%s", err, out)
-	}
-	return nil
-})
-
-func program(t *testing.T) string {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("builds and runs the program")
-	}
-	if err := build(); err != nil {
-		t.Fatal(err)
-	}
-	path, err := filepath.Abs(filepath.Join(root, "bin", "ringcache"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
 // TestCommandsAndFlagsExist is all that the blocks outside the guides get, and those that need
 // Docker, Kubernetes or systemd.
 func TestCommandsAndFlagsExist(t *testing.T) {
-	binary := program(t)
+	binary := binarytest.Path(t)
 	targets := "\n" + read(t, root+"/Makefile") + read(t, root+"/scripts/experiments.mk")
 	helps := map[string]string{}
 	for _, b := range readBlocks(t, slices.Concat(guides, otherPages)...) {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/testkit/binarytest"
 	"github.com/ringcache/ringcache/internal/testkit/redistest"
 )
 
@@ -41,7 +42,7 @@ func isolated(ctx context.Context, args ...string) *exec.Cmd {
 }
 
 func TestBlocksAsPasted(t *testing.T) {
-	binary := program(t)
+	binary := binarytest.Path(t)
 	t.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin:/sbin")
 	t.Setenv("PATH", redistest.PathWith(t, "redis-server", "redis-cli", "ip", "ss", "nc", "curl", "jq", "openssl"))
 	if out, err := isolated(t.Context(), "-c", "ip link set lo up").CombinedOutput(); err != nil {

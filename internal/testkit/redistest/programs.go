@@ -7,12 +7,20 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/testkit/binarytest"
 )
 
 // Program returns the path of a program, or skips the test if it is not installed. Valkey's programs
 // stand in for those of Redis, since some of its packages install only the names valkey-*.
 func Program(tb testing.TB, name string) string {
 	tb.Helper()
+	binarytest.NoCache()
+
+	// Else a test without its tag would pass here, and be skipped on a machine that has only Go.
+	if os.Getenv("TESTS_WITHOUT_PROGRAMS") != "" {
+		tb.Fatalf("make test must not need %s; move this test to a file with the build tag integration", name)
+	}
 
 	path, err := lookPath(name)
 	if err != nil {

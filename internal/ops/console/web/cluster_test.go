@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lab/proc"
 	"github.com/ringcache/ringcache/internal/ops/console"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/testkit/binarytest"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
 
@@ -39,10 +39,7 @@ func startCluster(t *testing.T, size int, flags ...string) *cluster {
 	}
 	c := &cluster{T: t, binary: *binary}
 	if c.binary == "" {
-		c.binary = filepath.Join(t.TempDir(), "ringcache")
-		if out, err := exec.Command("go", "build", "-C", "../../../..", "-o", c.binary, "./cmd/ringcache").CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
+		c.binary = binarytest.Path(t)
 	}
 	base, err := proc.FreePorts("127.0.0.1", 2*size)
 	check(t, err)
