@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/bench/internal/report"
+	"github.com/ringcache/ringcache/internal/lab/published"
 	"github.com/ringcache/ringcache/internal/lab/workload"
 )
 
@@ -72,6 +73,9 @@ func run(args []string, stdout, stderr io.Writer) error {
 
 	if *dir == "" || flags.NArg() > 0 {
 		return errors.New("name a directory of files *.rec, as in: make bench-compress RECORDS=DIR")
+	}
+	if err := published.MaySave(*file); err != nil {
+		return err
 	}
 	if b.ringcache, err = filepath.Abs(b.ringcache); err != nil {
 		return err

@@ -45,6 +45,9 @@ func runFull(args []string, stdout, stderr io.Writer) (err error) {
 		return fmt.Errorf("%q is no flag", f.Arg(0))
 	}
 
+	if err := published.MaySave(o.save); err != nil {
+		return err
+	}
 	if o.core, _, err = servers.ReserveCore(); err != nil {
 		return err
 	}

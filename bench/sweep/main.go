@@ -18,6 +18,7 @@ import (
 
 	"github.com/ringcache/ringcache/bench/internal/report"
 	"github.com/ringcache/ringcache/bench/internal/servers"
+	"github.com/ringcache/ringcache/internal/lab/published"
 )
 
 func main() { report.Main("sweep", run) }
@@ -67,6 +68,9 @@ func run(args []string, stdout, stderr io.Writer) error {
 		return errors.New("give -peer with the path of valkey-server or redis-server")
 	}
 
+	if err := published.MaySave(o.save); err != nil {
+		return err
+	}
 	if o.core, _, err = servers.ReserveCore(); err != nil {
 		return err
 	}
@@ -91,6 +95,9 @@ func save(path string, machine report.Machine, r any) error {
 		return nil
 	}
 
+	if err := published.MaySave(path); err != nil { // the tree may have changed meanwhile
+		return err
+	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}

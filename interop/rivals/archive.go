@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/ringcache/ringcache/internal/lab/published"
 )
 
 // archive holds the current results of studies, with a file for each run of each contender.
@@ -43,6 +45,10 @@ func (a archive) clear(s study) (err error) {
 
 // save leaves out the servers' INFO and logs, which are a hundred times the rest.
 func (a archive) save(s study, who contender, r *result) error {
+	if err := published.MaySave(a.dir); err != nil { // the tree may have changed meanwhile
+		return err
+	}
+
 	for _, p := range r.Periods {
 		p.Servers = nil
 	}

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ringcache/ringcache/internal/lab/published"
 )
 
 // runLimit ends the life of a cluster that is stuck, so that the others are still measured.
@@ -36,7 +38,7 @@ func compare(ctx context.Context, args []string, stdout, stderr io.Writer) error
 	flags.SetOutput(stderr)
 	flags.StringVar(&c.ringcache, ringcache, "ringcache", "the executable of ring-cache")
 	flags.StringVar(&c.valkey, valkey, "valkey-server", "the executable of Valkey")
-	flags.StringVar(&c.archive.dir, "dir", "comparison", "directory for results")
+	flags.StringVar(&c.archive.dir, "dir", "bin/comparison", "directory for results")
 	list := flags.String("studies", "policies,full", "a list of "+strings.Join(known, ", "))
 	runs := flags.Int("runs", 1, "runs of each cluster")
 	resume := flags.Bool("resume", false, "keep the saved runs of these studies, and make only those that are missing")
@@ -52,6 +54,10 @@ func compare(ctx context.Context, args []string, stdout, stderr io.Writer) error
 		if !slices.Contains(known, name) || flags.NArg() > 0 {
 			return fmt.Errorf("unexpected %q; -studies takes a list with commas, of %s", cmp.Or(flags.Arg(0), name), strings.Join(known, ", "))
 		}
+	}
+
+	if err := published.MaySave(c.archive.dir); err != nil {
+		return err
 	}
 
 	var failures []error

@@ -13,7 +13,8 @@ type reading struct {
 	periods   []string
 }
 
-// goal is a limit on a median. It is a number, or that many times another median.
+// goal is a limit on a median. It is a number, or that many times another median. A limit of zero says
+// "never", so it holds for every run.
 type goal struct {
 	title   string
 	reading reading
@@ -75,10 +76,14 @@ func (o outcome) judge(g goal) (cells []string) {
 		return []string{"", "", "**not measured**"}
 	}
 
-	median := published.Median(values)
+	judged := published.Median(values)
+	if g.limit == 0 {
+		judged = slices.Max(values)
+	}
+
 	limit := g.limit * published.Median(base)
 	verdict := "met"
-	if (g.atLeast && median < limit) || (!g.atLeast && median > limit) {
+	if (g.atLeast && judged < limit) || (!g.atLeast && judged > limit) {
 		verdict = "**missed**"
 	}
 

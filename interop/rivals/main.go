@@ -23,6 +23,7 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/lab/published"
 )
 
 func main() {
@@ -94,7 +95,7 @@ func (o *options) run(ctx context.Context, s setting, product string, progress *
 		return nil, fmt.Errorf("%s --version: %w", binary, err)
 	}
 
-	result := &result{Setting: s, Product: product, Version: strings.TrimSpace(string(version)), Began: time.Now()}
+	result := &result{Setting: s, Product: product, Version: strings.TrimSpace(string(version)), Commit: published.Describe(), Began: time.Now()}
 	r := &run{setting: &s, result: result, binary: binary, records: o.records, progress: progress, offer: &o.offer, trained: map[string]int{}}
 	if err = r.execute(ctx); err != nil {
 		r.remark("**the run ended here**: %v", err)

@@ -97,6 +97,20 @@ func TestMissedLimitIsPrintedAsSuch(t *testing.T) {
 	}
 }
 
+func TestLossInOneRunOfThreeMetALimitOfZero(t *testing.T) {
+	for worst, want := range map[int]string{0: "met", 47: "**missed**"} {
+		o := outcome{runs: map[string][]*result{}}
+		for _, lost := range []int{0, worst, 0} {
+			rolling := &period{Name: "rolling", counted: counted{Counts: map[counter]int{lostLogins: lost}}}
+			o.runs[ringcache] = append(o.runs[ringcache], &result{Periods: []*period{rolling}})
+		}
+
+		if cells := o.judge(goal{reading: read(ringcache, loginsLost, "rolling")}); cells[2] != want {
+			t.Errorf("%v, want %s", cells, want)
+		}
+	}
+}
+
 func TestStandstillUnderAFloodWasLeftOut(t *testing.T) {
 	flooded := &period{Name: "overload", Overload: &overloaded{Offered: 2, Answered: []float64{1, 1, 1, 0, 1, 1}}}
 	o := outcome{study: study{contenders: []contender{ringDefault}, figures: overloadFigures}}

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"runtime"
 	"slices"
 	"strconv"
@@ -44,9 +43,7 @@ func ThisMachine() Machine {
 	if kb, err := strconv.Atoi(strings.TrimSuffix(m.Memory, " kB")); err == nil {
 		m.Memory = fmt.Sprintf("%.1f GiB", float64(kb)/(1<<20))
 	}
-	if out, err := exec.Command("git", "describe", "--always", "--dirty").Output(); err == nil {
-		m.Commit = strings.TrimSpace(string(out))
-	}
+	m.Commit = published.Describe()
 	return m
 }
 

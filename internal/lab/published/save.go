@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -23,8 +22,13 @@ func SaveRun(tables ...*Table) error {
 			continue
 		}
 
+		commit, err := Commit()
+		if err != nil {
+			return err
+		}
+
 		path := filepath.Join(dir, t.Name+".json")
-		if err := saveRun(path, t); err != nil {
+		if err := saveRun(path, commit, t); err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
 	}
@@ -32,7 +36,7 @@ func SaveRun(tables ...*Table) error {
 	return nil
 }
 
-func saveRun(path string, t *Table) error {
+func saveRun(path, commit string, t *Table) error {
 	r, err := load(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -41,8 +45,7 @@ func saveRun(path string, t *Table) error {
 		return err
 	}
 
-	commit, _ := exec.Command("git", "describe", "--always").Output() // an archive of the source has none
-	r.Commits = append(r.Commits, strings.TrimSpace(string(commit)))
+	r.Commits = append(r.Commits, commit)
 
 	data, err := json.Marshal(r)
 	if err != nil {

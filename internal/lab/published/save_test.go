@@ -8,9 +8,8 @@ import (
 
 func TestRunsAddUpToMedianAndRange(t *testing.T) {
 	dir := t.TempDir()
-	t.Setenv(resultsEnv, dir)
 	save := func(title, figure string) error {
-		return SaveRun(&Table{Name: "cpu", Title: title, Head: []string{"load", "µs"}, Rows: [][]string{{"GET", figure}}})
+		return saveRun(filepath.Join(dir, "cpu.json"), "abc", &Table{Name: "cpu", Title: title, Head: []string{"load", "µs"}, Rows: [][]string{{"GET", figure}}})
 	}
 
 	for _, figure := range []string{"2.0", "9.5", "1.0"} {
