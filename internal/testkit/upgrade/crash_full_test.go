@@ -138,9 +138,10 @@ func (f *fullCluster) replace(i int, crashes bool, binary string) {
 
 // The second node crashes in each direction. So each release crashes once, with replicas on both.
 func TestFullClusterSurvivesACrashInUpgradeAndRollback(t *testing.T) {
-	old := oldBinary(t, firstThatKeeps)
-	t.Parallel() // most of it is waiting
+	fromLatestAnd(t, firstThatKeeps, crashWhileFull)
+}
 
+func crashWhileFull(t *testing.T, old string) {
 	f := &fullCluster{stored: stored{t: t, want: map[string][]byte{}}}
 	for i := range f.nodes {
 		f.addrs[i] = freeAddr(t)

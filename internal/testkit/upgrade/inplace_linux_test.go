@@ -9,9 +9,10 @@ import (
 
 // ea7e5b9 promised that a node becomes another release in place, with all its keys.
 func TestRestartInPlaceChangesTheReleaseAndKeepsEveryKey(t *testing.T) {
-	old := oldBinary(t, firstThatKeeps)
-	t.Parallel() // most of it is waiting
+	fromLatestAnd(t, firstThatKeeps, changeInPlace)
+}
 
+func changeInPlace(t *testing.T, old string) {
 	installed := filepath.Join(t.TempDir(), "ringcache")
 	must(t, os.Symlink(old, installed))
 	node := serve(t, installed, freeAddr(t), "--data-dir", t.TempDir())

@@ -13,7 +13,12 @@ const firstWithLinks = "c39995a"
 
 // One side is upgraded and taken back. Each time it owes a drop, which only its files remember.
 func TestLinkOutlastsAnUpgradeAndItsUndoing(t *testing.T) {
-	old, east, west := oldBinary(t, firstWithLinks), freeAddr(t), freeAddr(t)
+	fromLatestAnd(t, firstWithLinks, upgradeOneSide)
+}
+
+func upgradeOneSide(t *testing.T, old string) {
+	east := freeAddr(t)
+	west := freeAddr(t)
 	dirs := map[string]string{east: t.TempDir(), west: t.TempDir()}
 	start := func(binary, addr string) *proc.Process {
 		p := serve(t, binary, addr, "--link-secret", "between the two clusters", "--data-dir", dirs[addr])

@@ -15,10 +15,12 @@ import (
 
 	"github.com/ringcache/ringcache/client"
 	"github.com/ringcache/ringcache/internal/lab/proc"
+	"github.com/ringcache/ringcache/internal/testkit/binarytest"
 )
 
 const (
 	oldest   = "cf9d9d1" // the first release
+	latest   = "31a2399" // the last one
 	password = "of this test"
 	limit    = 3 * time.Minute // of every wait
 )
@@ -32,15 +34,12 @@ func TestMain(m *testing.M) {
 		log.Print("skipped: these tests build programs, which -short does not")
 		return
 	}
-	dir, err := os.MkdirTemp("", "ringcache-upgrade")
-	if err != nil {
+
+	var err error
+	if current, err = binarytest.Build(); err != nil {
 		log.Fatal(err)
 	}
-	defer os.RemoveAll(dir)
-	current = filepath.Join(dir, "ringcache")
-	if out, err := exec.Command("go", "build", "-ldflags=-s", "-o", current, "github.com/ringcache/ringcache/cmd/ringcache").CombinedOutput(); err != nil {
-		log.Panicf("go build: %v\n%s", err, out)
-	}
+
 	m.Run()
 }
 

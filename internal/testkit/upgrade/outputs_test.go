@@ -3,6 +3,7 @@ package upgrade
 import (
 	"fmt"
 	"maps"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -56,6 +57,8 @@ func travel(t *testing.T, binary string, tour []stop) (shapes []shape) {
 func TestReleasedRequestsKeepTheirFields(t *testing.T) {
 	t.Parallel() // most of a tour is waiting
 	eachRelease(t, func(t *testing.T, dir string) {
+		nightlyUnlessLatest(t, filepath.Base(dir))
+
 		text := readText(t, dir, "outputs.txt")
 		for _, correction := range recorded(t, "corrections.txt") {
 			if wrong, right, ok := strings.Cut(correction, " => "); ok {

@@ -39,7 +39,7 @@ func recordRelease(t *testing.T, revision string) {
 	}
 	archive := filepath.Join(t.TempDir(), "source.zip")
 	run(t, nil, "git", "-C", moduleRoot(t), "archive", "-o", archive, commit)
-	r := release{commit: commit, source: unzip(t, archive), binary: oldBinary(t, commit), dir: t.TempDir()}
+	r := release{commit: commit, source: unzip(t, archive), binary: buildRelease(t, commit), dir: t.TempDir()}
 
 	recordAPI(t, r)
 	recordCommands(t, r)

@@ -107,8 +107,10 @@ func (s *stored) byClusterStop(binary string) {
 }
 
 func TestUpgradeAndRollbackKeepEveryKeyAndReviveNone(t *testing.T) {
-	old := oldBinary(t, lastUnverified)
-	t.Parallel() // most of it is waiting
+	fromLatestAnd(t, lastUnverified, upgradeAndRollBack)
+}
+
+func upgradeAndRollBack(t *testing.T, old string) {
 	for name, restart := range map[string]func(*stored, string){
 		"SIGTERM": (*stored).bySIGTERM, "SHUTDOWN SAVE": (*stored).byShutdownSave, "cluster stop": (*stored).byClusterStop,
 	} {

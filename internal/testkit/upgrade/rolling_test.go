@@ -4,8 +4,6 @@ import (
 	"archive/zip"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -24,25 +22,13 @@ func unzip(t *testing.T, file string) string {
 	return dir
 }
 
-// oldBinary builds a commit from the git history, and keeps the result in bin/ for later runs.
-func oldBinary(t *testing.T, commit string) string {
-	t.Helper()
-	binary := filepath.Join(moduleRoot(t), "bin", "ringcache-"+commit)
-	if _, err := os.Stat(binary); err == nil {
-		return binary
-	}
-	archive := filepath.Join(t.TempDir(), "source.zip")
-	if out, err := exec.Command("git", "-C", moduleRoot(t), "archive", "-o", archive, commit).CombinedOutput(); err != nil {
-		t.Skipf("commit %s is not in the git history here (a shallow clone, or a source archive): %v: %s", commit, err, out)
-	}
-	run(t, nil, "go", "build", "-C", unzip(t, archive), "-buildvcs=false", "-ldflags=-s", "-o", binary, "./cmd/ringcache")
-	return binary
-}
-
 // Each node in turn gets SIGTERM and comes back as the current binary. Keys are changed and
 // removed in every mixed state, so that a stale value shows as well as a lost one.
 func TestRollingUpgradeLosesNoKey(t *testing.T) {
-	old := oldBinary(t, oldest)
+	fromLatestAnd(t, oldest, rollingUpgrade)
+}
+
+func rollingUpgrade(t *testing.T, old string) {
 	for _, replicas := range []string{"0", "1"} {
 		t.Run("replicas="+replicas, func(t *testing.T) {
 			var addrs, dirs []string

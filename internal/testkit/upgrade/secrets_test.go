@@ -64,8 +64,12 @@ func (r *rolled) refuses(binary string, flags ...string) {
 
 // The first pass is the upgrade as well.
 func TestRotatingTheSecretLosesNoKey(t *testing.T) {
+	fromLatestAnd(t, lastWithOneSecret, rotateSecret)
+}
+
+func rotateSecret(t *testing.T, old string) {
 	const before, after = "the secret, until today", "the secret, from today"
-	r := startRolled(t, oldBinary(t, lastWithOneSecret), "--cluster-secret", before)
+	r := startRolled(t, old, "--cluster-secret", before)
 	r.roll("--cluster-secret", before, "--accepted-secrets", after)
 	r.roll("--cluster-secret", after, "--accepted-secrets", before)
 	r.roll("--cluster-secret", after)

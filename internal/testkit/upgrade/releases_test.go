@@ -1,0 +1,56 @@
+package upgrade
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"testing"
+)
+
+// building lets parallel tests wait for one build of a release.
+var building sync.Mutex
+
+// buildRelease builds a commit from the git history, and keeps the result in bin/ for later runs.
+func buildRelease(t *testing.T, commit string) string {
+	t.Helper()
+	building.Lock()
+	defer building.Unlock()
+
+	binary := filepath.Join(moduleRoot(t), "bin", "ringcache-"+commit)
+	if _, err := os.Stat(binary); err == nil {
+		return binary
+	}
+
+	archive := filepath.Join(t.TempDir(), "source.zip")
+	if out, err := exec.Command("git", "-C", moduleRoot(t), "archive", "-o", archive, commit).CombinedOutput(); err != nil {
+		t.Skipf("commit %s is not in the git history here (a shallow clone, or a source archive): %v: %s", commit, err, out)
+	}
+	run(t, nil, "go", "build", "-C", unzip(t, archive), "-buildvcs=false", "-ldflags=-s", "-o", binary, "./cmd/ringcache")
+
+	return binary
+}
+
+// nightlyUnlessLatest leaves earlier releases to the nightly run, since each takes a minute to build.
+func nightlyUnlessLatest(t *testing.T, commit string) {
+	t.Helper()
+	if commit != latest && os.Getenv("RINGCACHE_LONG") != "1" {
+		t.Skip("a release before the last needs RINGCACHE_LONG=1")
+	}
+}
+
+func oldBinary(t *testing.T, commit string) string {
+	t.Helper()
+	nightlyUnlessLatest(t, commit)
+
+	return buildRelease(t, commit)
+}
+
+// fromLatestAnd runs a trial with the last release, and with the earlier one that it was written for.
+func fromLatestAnd(t *testing.T, earlier string, trial func(t *testing.T, old string)) {
+	t.Parallel() // most of it is waiting
+
+	for _, commit := range []string{latest, earlier} {
+		t.Run(commit, func(t *testing.T) { trial(t, oldBinary(t, commit)) })
+	}
+}
