@@ -2,6 +2,7 @@ package local
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -14,12 +15,15 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/ringcache/ringcache/internal/testkit/seedtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func open(t testing.TB, o Options) *Bytes {
 	t.Helper()
+	o.Seed = cmp.Or(o.Seed, seedtest.Next(t))
 	c, err := New(o)
 	if err != nil {
 		t.Fatal(err)

@@ -229,7 +229,7 @@ func TestScriptKillEndsAllThatHaveNotWritten(t *testing.T) {
 }
 
 func TestScriptKillLeavesNoHalfOfTheWrites(t *testing.T) {
-	store, err := engine.New(engine.Options{MaxBytes: 16 << 20, NoBackground: true, Now: func() int64 { return 1 }})
+	store, err := engine.New(engine.Options{Seed: 1, MaxBytes: 16 << 20, NoBackground: true, Now: func() int64 { return 1 }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -259,7 +259,7 @@ func TestPauseDoesNotEndAScript(t *testing.T) {
 }
 
 func TestEndedScriptLeavesNoWrites(t *testing.T) {
-	store, err := engine.New(engine.Options{MaxBytes: 256 << 20, NoBackground: true, Now: func() int64 { return 1 }})
+	store, err := engine.New(engine.Options{Seed: 1, MaxBytes: 256 << 20, NoBackground: true, Now: func() int64 { return 1 }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -289,7 +289,7 @@ func TestEndedScriptLeavesNoWrites(t *testing.T) {
 }
 
 func TestUndoLogOfAShortScriptAllocatesNothing(t *testing.T) {
-	store, err := engine.New(engine.Options{MaxBytes: 16 << 20, NoBackground: true, Now: func() int64 { return 1 }})
+	store, err := engine.New(engine.Options{Seed: 1, MaxBytes: 16 << 20, NoBackground: true, Now: func() int64 { return 1 }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -317,7 +317,7 @@ func TestLoopOfMillionsOfRoundsRuns(t *testing.T) {
 func TestScriptOutOfMemoryLeavesNoHalfOfTheWrites(t *testing.T) {
 	const large = " redis.call('set', '{k}log', ('x'):rep(2e5))"
 	for _, policy := range []string{"noeviction", "volatile-ttl", ""} {
-		store, err := engine.New(engine.Options{MaxBytes: 100 << 10, Policy: policy, NoBackground: true, Now: func() int64 { return 1 }})
+		store, err := engine.New(engine.Options{Seed: 1, MaxBytes: 100 << 10, Policy: policy, NoBackground: true, Now: func() int64 { return 1 }})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -342,7 +342,7 @@ func TestScriptOutOfMemoryLeavesNoHalfOfTheWrites(t *testing.T) {
 }
 
 func TestOneBitOpDoesNotOutlastTheScript(t *testing.T) {
-	store, err := engine.New(engine.Options{MaxBytes: 16 << 20, NoBackground: true, Now: func() int64 { return 1 }})
+	store, err := engine.New(engine.Options{Seed: 1, MaxBytes: 16 << 20, NoBackground: true, Now: func() int64 { return 1 }})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ func TestPatternThatBacktracksReachesTheTimeLimit(t *testing.T) {
 }
 
 func TestEndedFlushOfALargeTagIsUndone(t *testing.T) {
-	store, err := engine.New(engine.Options{MaxBytes: 16 << 20, NoBackground: true, Now: func() int64 { return 1 }})
+	store, err := engine.New(engine.Options{Seed: 1, MaxBytes: 16 << 20, NoBackground: true, Now: func() int64 { return 1 }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func TestEndedFlushOfALargeTagIsUndone(t *testing.T) {
 
 func TestScriptCannotReadALargeCollection(t *testing.T) {
 	const elements = 5000
-	store, err := engine.New(engine.Options{MaxBytes: 64 << 20, MaxValue: 8 << 20, NoBackground: true, Now: func() int64 { return 1 }})
+	store, err := engine.New(engine.Options{Seed: 1, MaxBytes: 64 << 20, MaxValue: 8 << 20, NoBackground: true, Now: func() int64 { return 1 }})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ func TestRunawayScanHoldsASingleNodeForAMinute(t *testing.T) {
 
 // No two replies are alike, but all come from the same small hash.
 func TestRereadingAChangingCollectionLiftsTheMemoryBound(t *testing.T) {
-	store, err := engine.New(engine.Options{MaxBytes: 16 << 20, NoBackground: true, Now: time.Now().UnixMilli})
+	store, err := engine.New(engine.Options{Seed: 1, MaxBytes: 16 << 20, NoBackground: true, Now: time.Now().UnixMilli})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -64,7 +64,7 @@ func TestSlowSaveWasGivenUp(t *testing.T) {
 // Without steps for its bytes, a large save would look like a stall.
 func TestSaveStepsGrowWithItsSize(t *testing.T) {
 	stepsFor := func(keys uint16) int64 {
-		e, err := engine.New(engine.Options{Now: func() int64 { return 1 }, MaxBytes: 32 << 20, File: filepath.Join(t.TempDir(), "arena")})
+		e, err := engine.New(engine.Options{Seed: 1, Now: func() int64 { return 1 }, MaxBytes: 32 << 20, File: filepath.Join(t.TempDir(), "arena")})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/testkit/seedtest"
 )
 
 // moveTest is a node 1, from, that serves all slots, copies the
@@ -40,7 +41,7 @@ func newMoveTest(tb testing.TB, seed uint64, o StreamOptions) *moveTest {
 	m.streamTest = s
 	now := func() int64 { return time.Now().UnixMilli() }
 	open := func() *engine.Engine {
-		e, err := engine.New(engine.Options{Now: now, MaxBytes: 32 << 20, Shards: 16, NoBackground: true})
+		e, err := engine.New(engine.Options{Seed: seedtest.Next(tb), Now: now, MaxBytes: 32 << 20, Shards: 16, NoBackground: true})
 		if err != nil {
 			tb.Fatal(err)
 		}

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -21,6 +22,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/testkit/seedtest"
 )
 
 // pair is a giver, with a slot that is exported to a taker, which serves it and has a
@@ -48,6 +50,7 @@ func newEngine(tb testing.TB, o engine.Options) *engine.Engine {
 		o.MaxBytes = 16 << 20
 	}
 	o.Shards = 1
+	o.Seed = cmp.Or(o.Seed, seedtest.Next(tb))
 	e, err := engine.New(o)
 	if err != nil {
 		tb.Fatal(err)

@@ -142,7 +142,7 @@ func FuzzMessages(f *testing.F) {
 }
 
 func TestWritesAllocateNothing(t *testing.T) {
-	eng, err := engine.New(engine.Options{NoBackground: true, Now: func() int64 { return 1e9 }})
+	eng, err := engine.New(engine.Options{Seed: 1, NoBackground: true, Now: func() int64 { return 1e9 }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +166,7 @@ func TestWritesAllocateNothing(t *testing.T) {
 }
 
 func TestPartialReceiptHidOldDebts(t *testing.T) {
-	eng, err := engine.New(engine.Options{MaxBytes: 1 << 20, Now: func() int64 { return 1e12 }})
+	eng, err := engine.New(engine.Options{Seed: 1, MaxBytes: 1 << 20, Now: func() int64 { return 1e12 }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +198,7 @@ func TestTypesAndFlushesOfDatabasesOnTheWire(t *testing.T) {
 }
 
 func TestBacklogGrewBeyondItsLimit(t *testing.T) {
-	eng, err := engine.New(engine.Options{MaxBytes: 1 << 20, Now: func() int64 { return 1e12 }})
+	eng, err := engine.New(engine.Options{Seed: 1, MaxBytes: 1 << 20, Now: func() int64 { return 1e12 }})
 	if err != nil {
 		t.Fatal(err)
 	}

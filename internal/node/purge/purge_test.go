@@ -19,7 +19,7 @@ import (
 
 // lone is a cluster of one node with a key "page:N" in each of its first 2000 slots.
 func lone(t *testing.T, change func(*Options)) (*Service, *engine.Engine) {
-	e, err := engine.New(engine.Options{MaxBytes: 8 << 20, NoBackground: true, Now: func() int64 { return time.Now().UnixMilli() }})
+	e, err := engine.New(engine.Options{Seed: 1, MaxBytes: 8 << 20, NoBackground: true, Now: func() int64 { return time.Now().UnixMilli() }})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 // One command must not build a reply of any size in memory: 64 Ki keys in one
 // MGET, each of 256 KiB, would be 16 GiB.
 func TestOneReplyIsBoundedByTheOutputLimit(t *testing.T) {
-	e, err := engine.New(engine.Options{Now: func() int64 { return 1 }, NoBackground: true})
+	e, err := engine.New(engine.Options{Seed: 1, Now: func() int64 { return 1 }, NoBackground: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -50,6 +51,7 @@ func newLocal(tb testing.TB, o engine.Options) *local {
 	if o.MaxBytes == 0 {
 		o.MaxBytes = 64 << 20
 	}
+	o.Seed = cmp.Or(o.Seed, 1)
 	eng, err := engine.New(o)
 	if err != nil {
 		tb.Fatal(err)

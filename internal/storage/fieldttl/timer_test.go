@@ -26,7 +26,7 @@ type bench struct {
 
 func run(t *testing.T, limit int, test func(b *bench)) {
 	synctest.Test(t, func(t *testing.T) {
-		eng, err := engine.New(engine.Options{MaxBytes: 32 << 20, NoBackground: true, Now: func() int64 { return time.Now().UnixMilli() }})
+		eng, err := engine.New(engine.Options{Seed: 1, MaxBytes: 32 << 20, NoBackground: true, Now: func() int64 { return time.Now().UnixMilli() }})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -26,7 +26,7 @@ type fixture struct {
 
 func open(t *testing.T) *fixture {
 	f := &fixture{now: 1}
-	eng, err := engine.New(engine.Options{Now: func() int64 { return f.now }, NoBackground: true, MaxBytes: 1 << 20})
+	eng, err := engine.New(engine.Options{Seed: 1, Now: func() int64 { return f.now }, NoBackground: true, MaxBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}
