@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringcache/ringcache/internal/cluster/handoff"
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
@@ -71,29 +70,72 @@ func dieRefusing(s *Sim, name string) {
 	}
 }
 
+// One crash costs no hot key, but a second one can cost a few. The survivors' stand-ins take a part of
+// the share, so the bar for new copies may fall among the hot keys, and the last to be offered are
+// refused. How many depends on the lots of earlier evictions, and on the turns of goroutines, which no
+// seed fixes. So the bounds come from the measured spread, which stands beside them.
 func TestCrashOfAFullNodeLostItsHotKeys(t *testing.T) {
-	for policy, replicas := range map[string]int{"s3fifo": 1, "lfu": 2, "volatile-lru": 1} { // the engine's tests try all
-		t.Run(policy, func(t *testing.T) {
-			simulate(t, func(t *testing.T, s *Sim) {
-				h := newFullWithCopies(t, s, func(o *node.Options) {
-					o.Policy = policy
-					o.Replicas = replicas
-				})
-				h.heatUp()
-				if keys := h.copiedShare("keys") * float64(replicas); keys < 0.25 || keys > 0.45 {
-					t.Errorf("there are %.2f copies for each key, want a third", keys)
-				}
+	silently := func(s *Sim, name string) { die(s, name) }
 
-				// Nobody reads between the crashes, so only the heat of promoted copies tells what to copy.
-				for _, victim := range []string{"c", "b"} {
-					pass(8 * time.Second)
-					dieRefusing(s, victim)
-					s.Settled(everySlot()...)
-				}
-				h.check()
-			})
-		})
+	for _, c := range []twoCrashes{ // the engine's tests try all policies
+		{"s3fifo", 1, "refusing", dieRefusing, 0},
+		{"s3fifo", 1, "silent", silently, 25},  // up to 25 had no copy in 22 runs, and up to 8 were lost
+		{"lfu", 2, "refusing", dieRefusing, 4}, // 2 had no copy in one run of 56
+		{"lfu", 2, "silent", silently, 8},      // 4 had no copy in one run of 26
+		{"volatile-lru", 1, "refusing", dieRefusing, 0},
+		{"volatile-lru", 1, "silent", silently, 0},
+	} {
+		t.Run(c.policy+"/"+c.form, func(t *testing.T) { simulate(t, c.play) })
 	}
+}
+
+type twoCrashes struct {
+	policy   string
+	replicas int
+	form     string
+	crash    func(s *Sim, name string)
+	mayLose  int // hot keys, of 400
+}
+
+func (c twoCrashes) play(t *testing.T, s *Sim) {
+	h := newFullWithCopies(t, s, func(o *node.Options) {
+		o.Policy = c.policy
+		o.Replicas = c.replicas
+	})
+	h.heatUp()
+
+	// The figure comes from a sample. With two replicas, 80 runs had a mean of 0.39 and a deviation of 0.033.
+	most := map[int]float64{1: 0.45, 2: 0.53}[c.replicas]
+	if keys := h.copiedShare("keys") * float64(c.replicas); keys < 0.25 || keys > most {
+		t.Errorf("there are %.2f copies for each key, want a third", keys)
+	}
+
+	// Nobody reads between the crashes, so only the heat of promoted copies tells what to copy.
+	crash := func(victim string, mayLose int) {
+		pass(8 * time.Second)
+		c.crash(s, victim)
+		s.Settled(everySlot()...)
+
+		if left := h.hotLeft(); left < 400-mayLose {
+			t.Errorf("after the crash of %s, %d of %d hot keys are left", victim, left, len(h.hot))
+		}
+	}
+	crash("c", 0)
+	crash("b", c.mayLose)
+}
+
+// hotLeft counts the hot keys that their owners have, without reading them.
+func (h *heated) hotLeft() (left int) {
+	for _, key := range h.hot {
+		owner, slot := h.owner(key)
+		tx := owner.Node.Engine().LockAny(slot)
+		if _, _, found := tx.Describe([]byte(key)); found {
+			left++
+		}
+		tx.Unlock()
+	}
+
+	return left
 }
 
 func TestCrashAfterARestartOfFullNodesLostHotKeys(t *testing.T) {
@@ -175,39 +217,40 @@ func TestWaitIsAboutTheWritesSinceTheLastOne(t *testing.T) {
 	})
 }
 
-// What a has no room for stays at its previous owners for a while, which are also its holders.
-// That needs a previous owner to be full at the moment of the move, when it also drops copies. So not every cluster gets there.
+// What a has no room for stays at its previous owner for a while, which is also its holder, and
+// therefore stores no copies of that slot.
 func TestWaitCountedCopiesThatWereCrowdedOut(t *testing.T) {
-	crowdedOut := false
-	for clusters := 0; !crowdedOut && clusters < 20; clusters++ {
-		simulate(t, func(t *testing.T, s *Sim) {
-			h := newFullWithCopies(t, s, func(*node.Options) {})
-			h.heatUp()
-			wantText(t, s.Do("a", "RING", "WEIGHT", "a:7001", "2"), "OK")
-			pass(40 * time.Second)
-			s.Settled(everySlot()...)
-			h.flood("more", 3000)
-
-			// Enough slots for some of the last writes to have gone there.
-			crowdedOut = handoff.MaxSlots-replicaTotal(s, "held_slots") > 150
-			if v := s.Do("a", "WAIT", "1", "0"); crowdedOut && v.Int != 0 {
-				t.Errorf("WAIT counts %d copies", v.Int)
+	simulate(t, func(t *testing.T, s *Sim) {
+		s.Change = func(o *node.Options) {
+			o.Replicas = 1
+			o.AfterCrash = setting.AfterCrashKeep
+			o.MaxMemory = heatMemory
+			if o.Host == "b" {
+				o.MaxMemory *= 4
 			}
-		})
-	}
+		}
+		a := s.Add("a", "a")
+		s.Add("b", "a")
+		s.Settled(everySlot()...)
+		pass(4 * time.Second)
 
-	if !crowdedOut {
-		t.Error("no copies were crowded out")
-	}
-}
+		// One slot fills b, so it cannot fit into a. And b has no copies to drop, so it stays full.
+		own := ownedBy(t, a, "a", nil)
+		moved := ownedBy(t, a, "b", nil)
+		h := &heated{Sim: s, t: t}
+		h.flood("{"+keyOf(moved)+"}", 10_000)
+		wantText(t, s.Do("a", "RING", "PIN", fmt.Sprint(moved), "a:7001"), "OK")
+		pass(40 * time.Second)
+		s.Settled(moved)
 
-// replicaTotal adds up a figure of INFO replication over all nodes.
-func replicaTotal(s *Sim, name string) (total int) {
-	for _, node := range s.Nodes {
-		_, rest, _ := strings.Cut(s.Do(node.Name, "INFO", "replication").Text(), "ringcache_replica_"+name+":")
-		n, _ := strconv.Atoi(strings.Fields(rest)[0])
-		total += n
-	}
-
-	return total
+		for _, write := range []struct {
+			slot   uint16
+			copies int64
+		}{{own, 1}, {moved, 0}} {
+			wantText(t, s.Do("a", "SET", keyOf(write.slot), "new"), "OK")
+			if v := s.Do("a", "WAIT", "1", "0"); v.Kind == resp.Error || v.Int != write.copies {
+				t.Errorf("WAIT after a write to slot %d answers %s, want %d", write.slot, v.Text(), write.copies)
+			}
+		}
+	})
 }
