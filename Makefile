@@ -19,23 +19,26 @@ demo: build ## a short-link service with three nodes, traffic and a live page (D
 	@exec bin/shortlink-demo $(DEMOFLAGS)
 
 quick: fmt-check build ## before a commit: build, go vet, lint and the short tests
-	@scripts/setup.sh --no-browser
 	go vet ./...
-	@scripts/test.sh quick -short $(TESTFLAGS)
+	@PART=first scripts/test.sh quick -short $(TESTFLAGS)
 
-test: setup ## all tests of all modules, with real processes and Redis clients
-	@MODULES='$(MODULES)' scripts/test.sh test $(TESTFLAGS)
+test: ## every package, a share of the simulator and a real cluster, in minutes; needs only Go
+	@PART=first scripts/test.sh test $(TESTFLAGS)
 
-test-long: setup ## the same with models, simulations and loads at full size
+test-all: setup ## all tests of all modules; installs the servers, clients and browser that they need
+	@MODULES='$(MODULES)' scripts/test.sh test-all $(TESTFLAGS)
+
+test-long: setup ## the same with models, simulations and loads at full size, and with all earlier releases
 	@RINGCACHE_LONG=1 MODULES='$(MODULES)' scripts/test.sh test-long -timeout 4h $(TESTFLAGS)
 
 check: fmt-check vet lint lint-workflows lint-js invariants race fuzz ## fmt-check, vet, the three lints, invariants, race and fuzz
 
 # Static analysis uses the processors while tests wait for real clusters. Lint is one of the tests.
-ci: setup fmt-check build ## what a merge must pass: build, test without unlisted skips, and most of check
+ci: setup fmt-check build ## what a merge must pass: build, test and the rest of test-all without unlisted skips, and most of check
 	@nice $(MAKE) -k vet lint-workflows lint-js >bin/vet.log 2>&1 & status=0; STRICT=1 $(MAKE) test || status=1; \
+		STRICT=1 PART=rest MODULES='$(MODULES)' scripts/test.sh test-rest $(TESTFLAGS) || status=1; \
 		wait $$! || { cat bin/vet.log; status=1; }; exit $$status
-	@$(MAKE) fuzz FUZZTIME=3s
+	@$(MAKE) invariants fuzz FUZZTIME=3s
 	@scripts/setup.sh --race
 	@ONLY='/($(RACED_IN_CI))$$' scripts/test.sh race -short -race
 
@@ -45,7 +48,7 @@ vet: ## go vet and staticcheck on all modules, with their tests, build tags and 
 
 # The checks allocate, so the tests of allocations are left out.
 invariants: ## the engine and its nearest users, built with the engine's checks of itself
-	@ONLY='/(engine|exec|local|lua|node)$$' scripts/test.sh invariants -short -tags invariant -skip Alloc $(TESTFLAGS)
+	@ONLY='/(engine|exec|local|lua|node)$$' scripts/test.sh invariants -short -tags invariant,integration -skip Alloc $(TESTFLAGS)
 
 lint: ## the project's own rules: imports, names, lengths, links
 	go test -count=1 ./internal/testkit/lint
@@ -62,7 +65,7 @@ vulncheck: ## govulncheck on all modules; it downloads Go's vulnerability databa
 
 race: ## the short tests with the race detector, and the engine with pointer checks
 	@scripts/setup.sh --race
-	@ONLY='/(engine|arena)$$' scripts/test.sh checkptr -tags heaparena -gcflags=-d=checkptr $(TESTFLAGS) & status=0; \
+	@ONLY='/(engine|arena)$$' scripts/test.sh checkptr -tags heaparena,integration -gcflags=-d=checkptr $(TESTFLAGS) & status=0; \
 		SKIP='/internal/[a-z]+/($(SEQUENTIAL))$$' scripts/test.sh race -short -race $(TESTFLAGS) || status=1; \
 		wait $$! && exit $$status
 
@@ -102,7 +105,7 @@ site-serve: ## the same, and serve it on loopback
 
 .PHONY: record-release
 record-release: ## record the names, outputs and files of a release for the upgrade tests (COMMIT=HEAD)
-	go test -count=1 -timeout 30m -run='^TestEveryRecordIsComplete$$' ./internal/testkit/upgrade -record '$(or $(COMMIT),HEAD)'
+	go test -tags integration -count=1 -timeout 30m -run='^TestEveryRecordIsComplete$$' ./internal/testkit/upgrade -record '$(or $(COMMIT),HEAD)'
 
 .PHONY: console
 console: ## bundle the console's pages into internal/ops/console/assets
@@ -122,7 +125,7 @@ experiments: ## list the benchmarks, drills and simulations
 
 include scripts/experiments.mk
 
-.PHONY: help build quick test test-long check ci vet lint invariants race race-all fuzz cross docs fmt fmt-check setup experiments
+.PHONY: help build quick test test-all test-long check ci vet lint invariants race race-all fuzz cross docs fmt fmt-check setup experiments
 
 LIST = awk -F':.*\#\# ' '/^[a-z-]+:.*\#\# / {printf "  %-15s %s\n", $$1, $$2}'
 FIND = find . -not -path './.*' -not -path '*/testdata/*' -not -path '*/node_modules/*' -name
@@ -131,7 +134,7 @@ MODULES = $(sort $(patsubst %/go.mod,%,$(shell $(FIND) go.mod)))
 # These packages and their tests start no goroutines, so the race detector skips them.
 SEQUENTIAL = acl|checker|command|glob|invariant|lint|reconcile|resp|ring|textfile
 # These have the most concurrency for their time. CI leaves the other race runs to `make check`.
-RACED_IN_CI = loader|nearcache|node|protect|proxy|replica|respclient|server|transfer
+RACED_IN_CI = engine|loader|nearcache|node|protect|proxy|replica|respclient|server|transfer
 
 # An old Go only reports a syntax error in go.mod.
 ifneq ($(filter-out help experiments setup,$(MAKECMDGOALS)),)

@@ -10,7 +10,7 @@ cd "$(dirname "$0")/.."
 
 builds=(
     'GOOS=linux GOARCH=amd64'
-    'GOOS=linux GOARCH=amd64 FLAG=-tags=invariant,heaparena,bundle'
+    'GOOS=linux GOARCH=amd64 FLAG=-tags=invariant,heaparena,bundle,integration'
     'FLAG=-race' # shares its compilation with `make race`
     'GOOS=windows GOARCH=amd64'
     'GOOS=darwin GOARCH=arm64'
@@ -31,7 +31,7 @@ export GOGC=400 GOMEMLIMIT=3GiB
 # within runs a command in one of the builds, whose FLAG is added to the caller's GOFLAGS.
 within() (
     export $1
-    export GOFLAGS="$(go env GOFLAGS) ${FLAG:-}"
+    export GOFLAGS="$(go env GOFLAGS) -tags=integration ${FLAG:-}"
     # Of another system's build only the types are read, and it compiles faster without optimizing.
     if [ "$(go env GOOS)" != "$(go env GOHOSTOS)" ]; then
         GOFLAGS+=" '-gcflags=all=-N -l -dwarf=false'"

@@ -99,7 +99,7 @@ test-arm64: ## the engine's reads without a lock on arm64; elsewhere under qemu-
 
 test-foreign: ## the SDK's tests on clusters of SERVER (redis-server, or a valkey-server)
 	@command -v $(or $(SERVER),redis-server)
-	RINGCACHE_FOREIGN=$(or $(SERVER),redis-server) go test -count=1 -timeout 30m $(TESTFLAGS) ./client
+	RINGCACHE_FOREIGN=$(or $(SERVER),redis-server) go test -tags integration -count=1 -timeout 30m $(TESTFLAGS) ./client
 
 console-test: console build ## the console under faults, with axe (needs npm), and screenshots in bin/console (ONLY=tests)
 	mkdir -p bin/console && cd bin/console && tar -xzf $$(npm pack --silent axe-core@4.14.1) package/axe.min.js

@@ -3,10 +3,9 @@
 # says what is missing, and fails unless the tests can do without it.
 #
 #   scripts/setup.sh               for all tests
-#   scripts/setup.sh --no-browser  for the short tests: only the server and the CLI of Redis or Valkey
-#   scripts/setup.sh --race        the same, and a C compiler
-#   scripts/setup.sh --bench       the same, and memcached
-#   scripts/setup.sh --frameworks  the same, and Debian's part of `make frameworks`
+#   scripts/setup.sh --race        only the server and the CLI of Redis or Valkey, and a C compiler
+#   scripts/setup.sh --bench       Redis, and memcached
+#   scripts/setup.sh --frameworks  Redis, and Debian's part of `make frameworks`
 set -euo pipefail
 
 missing=() # Debian's packages

@@ -6,11 +6,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/ringcache/ringcache/internal/testkit/binarytest"
 )
 
 // runMake runs a target of the Makefile, without setup, in a project that consists of files.
 func runMake(t *testing.T, target string, files map[string]string, variables ...string) (string, error) {
 	t.Helper()
+	binarytest.NoCache()
 	makefile, err := filepath.Abs("../../../Makefile")
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +63,7 @@ func TestFailuresAreSummarised(t *testing.T) {
 	test := func(body string) string {
 		return "package p\nimport \"testing\"\nfunc TestIt(t *testing.T) { " + body + " }\n"
 	}
-	out, err := runMake(t, "test", map[string]string{
+	out, err := runMake(t, "test-all", map[string]string{
 		"go.mod":                "module m\ngo 1.26.0\n",
 		"p_test.go":             test(""),
 		"deep/go.mod":           "module n\ngo 1.26.0\n",
@@ -106,12 +109,65 @@ func TestUnlistedSkipFailsOnlyAStrictRun(t *testing.T) {
 		t.Skip("compiles test programs")
 	}
 	for _, strict := range []string{"", "1"} {
-		out, err := runMake(t, "test", map[string]string{
+		out, err := runMake(t, "test-all", map[string]string{
 			"go.mod":    "module m\ngo 1.26.0\n",
 			"p_test.go": "package p\nimport \"testing\"\nfunc TestIt(t *testing.T) { t.Skip(\"php is missing\") }\n",
 		}, "STRICT="+strict)
 		if (err != nil) != (strict != "") || !strings.Contains(out, "php is missing") {
 			t.Errorf("STRICT=%s: %v\n%s", strict, err, out)
+		}
+	}
+}
+
+func TestBothPartsRunEachTestOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles test programs")
+	}
+
+	// Only failures are printed with their names.
+	test := func(name string) string {
+		return "package p\nimport \"testing\"\nfunc " + name + "(t *testing.T) { t.Fail() }\n"
+	}
+	out, _ := runMake(t, "parts", map[string]string{
+		"go.mod":                 "module m\ngo 1.26.0\n",
+		"scripts/experiments.mk": "parts:\n\t-@PART=first scripts/test.sh a\n\t@echo THE REST; PART=rest scripts/test.sh b\n",
+		"scripts/slow-tests.txt": "# m\nTestSlow\n",
+		"quick_test.go":          test("TestSlowOnlyByName"),
+		"slow_test.go":           test("TestSlow"),
+		"deep/tagged_test.go":    "//go:build integration\n\n" + test("TestTagged"),
+	})
+
+	first, _, _ := strings.Cut(out, "THE REST")
+	for name, inFirst := range map[string]bool{"TestSlowOnlyByName": true, "TestSlow": false, "TestTagged": false} {
+		ran := "--- FAIL: " + name + " "
+		if strings.Count(out, ran) != 1 || strings.Contains(first, ran) != inFirst {
+			t.Errorf("%s should run once, in the first part: %v\n%s", name, inFirst, out)
+		}
+	}
+}
+
+// A slow test that is renamed would return to make test unnoticed.
+func TestSlowTestsExist(t *testing.T) {
+	sources, err := LoadSources("../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	list, err := os.ReadFile("../../../scripts/slow-tests.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	functions := map[string]bool{}
+	for _, source := range sources {
+		for _, text := range strings.Split(string(source.Text), "\nfunc ") {
+			name, _, _ := strings.Cut(text, "(")
+			functions[name] = true
+		}
+	}
+
+	for line := range strings.Lines(string(list)) {
+		if name := strings.TrimSpace(line); name != "" && name[0] != '#' && !functions[name] {
+			t.Errorf("scripts/slow-tests.txt names %s, which is no test", name)
 		}
 	}
 }

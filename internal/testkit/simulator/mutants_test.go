@@ -119,7 +119,7 @@ func TestMutants(t *testing.T) {
 				t.Fatalf("%s fails without the fault too: %v", m.script, r.Findings)
 			}
 
-			only := "^TestScripts$/^" + m.script + "$"
+			only := "^Test(ShareOf|Other)Scripts$/^" + m.script + "$"
 			out, err := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-vet=off", "-overlay", overlay, "-run", only).CombinedOutput()
 
 			// A build that fails, or a panic, has found nothing.

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,17 +24,36 @@ func scriptsIn(t *testing.T, dir string, least int) []string {
 	return paths
 }
 
-// TestScripts runs what has been found before. Each file begins with its symptom. Those in
+// TestOtherScripts runs what has been found before. Each file begins with its symptom. Those in
 // testdata/long are slow, and run only with RINGCACHE_LONG=1.
-func TestScripts(t *testing.T) {
+func TestOtherScripts(t *testing.T) {
 	paths := scriptsIn(t, "testdata", 10)
 	long := scriptsIn(t, "testdata/long", 10)
 	switch {
 	case testing.Short():
-		paths = []string{"testdata/sigterm-to-all.txt", "testdata/broken-pair.txt"}
+		t.Skip("TestShareOfScripts has the short ones")
 	case os.Getenv("RINGCACHE_LONG") == "1":
 		paths = append(paths, long...)
 	}
+	runScripts(t, slices.DeleteFunc(paths, isInShare))
+}
+
+// TestShareOfScripts runs those that TestOtherScripts leaves out: the simulator's part of make test.
+func TestShareOfScripts(t *testing.T) {
+	paths := slices.DeleteFunc(scriptsIn(t, "testdata", 10), func(path string) bool { return !isInShare(path) })
+	if testing.Short() {
+		paths = []string{"testdata/sigterm-to-all.txt", "testdata/broken-pair.txt"}
+	}
+
+	runScripts(t, paths)
+}
+
+// isInShare picks an eighth of the scripts by their names, so that a new one does not change the choice.
+func isInShare(path string) bool {
+	return filepath.Dir(path) == "testdata" && crc32.ChecksumIEEE([]byte(filepath.Base(path)))%8 == 0
+}
+
+func runScripts(t *testing.T, paths []string) {
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
 			s := load(t, path)

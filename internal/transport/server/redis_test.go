@@ -153,3 +153,10 @@ func TestAuthenticationAsRedis(t *testing.T) {
 		})
 	}
 }
+
+func TestLoopsAsRedis(t *testing.T) {
+	withEachLoop(t, func(t *testing.T) {
+		t.Run("replies", TestRepliesAsRedis)
+		t.Run("authentication", TestAuthenticationAsRedis)
+	})
+}

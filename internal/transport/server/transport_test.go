@@ -2,7 +2,6 @@ package server
 
 import (
 	"runtime"
-	"strings"
 	"testing"
 )
 
@@ -75,8 +74,6 @@ func TestLoops(t *testing.T) {
 		{"ClientKillWhileExecuting", TestClientKillWhileExecuting},
 		{"CommandTable", TestCommandTable},
 		{"CommandDocsOfManyNamesIsBounded", TestCommandDocsOfManyNamesIsBounded},
-		{"RepliesAsRedis", TestRepliesAsRedis},
-		{"AuthenticationAsRedis", TestAuthenticationAsRedis},
 		{"Drain", TestDrain},
 		{"CloseCutsSessionsOff", TestCloseCutsSessionsOff},
 		{"LongPipelineIsReadBeforeItsReplies", TestLongPipelineIsReadBeforeItsReplies},
@@ -87,22 +84,26 @@ func TestLoops(t *testing.T) {
 		{"TransactionQueue", TestTransactionQueue},
 		{"TransactionIsBounded", TestTransactionIsBounded},
 	}
+	runSuite := func(t *testing.T) {
+		for _, tt := range suite {
+			t.Run(tt.name, tt.test)
+		}
+	}
+
+	withEachLoop(t, runSuite)
+	t.Run("tls", func(t *testing.T) {
+		useTLS(t)
+		runSuite(t)
+	})
+}
+
+func withEachLoop(t *testing.T, test func(*testing.T)) {
 	for _, io := range []string{IOEpoll, IOUring} {
 		t.Run(io, func(t *testing.T) {
 			needs(t, io)
 			underTest = io
 			defer func() { underTest = "" }()
-			for _, tt := range suite {
-				t.Run(tt.name, tt.test)
-			}
+			test(t)
 		})
 	}
-	t.Run("tls", func(t *testing.T) {
-		useTLS(t)
-		for _, tt := range suite {
-			if !strings.HasSuffix(tt.name, "AsRedis") { // those dial by themselves
-				t.Run(tt.name, tt.test)
-			}
-		}
-	})
 }
