@@ -16,7 +16,6 @@ import (
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/testkit/clustertest"
-	"github.com/ringcache/ringcache/internal/testkit/redistest"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
 	"github.com/ringcache/ringcache/lua"
@@ -192,14 +191,6 @@ func startRing(t testing.TB, n int) []*clustertest.RealNode {
 	}
 	eventually(t, "the nodes to agree", func() bool { return clustertest.Agreed(nodes...) })
 	return nodes
-}
-
-func startRedis(t *testing.T, args ...string) string {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a redis-server")
-	}
-	return redistest.StartRedis(t, args...).Addr
 }
 
 // scripted is a cluster of two nodes whose replies a test decides. Keys tagged {b} are on the first

@@ -1,4 +1,4 @@
-//go:build linux && !race && !heaparena
+//go:build integration && linux && !race && !heaparena
 
 package engine
 

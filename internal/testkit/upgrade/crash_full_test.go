@@ -1,3 +1,5 @@
+//go:build integration
+
 package upgrade
 
 import (
@@ -13,9 +15,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 )
-
-// firstThatKeeps is the first release with after-crash and restarts in place.
-const firstThatKeeps = "ea7e5b9"
 
 // fullCluster has the README's settings, and no free memory. It may evict any key of want, but must
 // never return another value for it.

@@ -8,6 +8,9 @@ import (
 	"testing"
 )
 
+// firstThatKeeps is the first release with after-crash and restarts in place.
+const firstThatKeeps = "ea7e5b9"
+
 // building lets parallel tests wait for one build of a release.
 var building sync.Mutex
 
@@ -36,21 +39,5 @@ func nightlyUnlessLatest(t *testing.T, commit string) {
 	t.Helper()
 	if commit != latest && os.Getenv("RINGCACHE_LONG") != "1" {
 		t.Skip("a release before the last needs RINGCACHE_LONG=1")
-	}
-}
-
-func oldBinary(t *testing.T, commit string) string {
-	t.Helper()
-	nightlyUnlessLatest(t, commit)
-
-	return buildRelease(t, commit)
-}
-
-// fromLatestAnd runs a trial with the last release, and with the earlier one that it was written for.
-func fromLatestAnd(t *testing.T, earlier string, trial func(t *testing.T, old string)) {
-	t.Parallel() // most of it is waiting
-
-	for _, commit := range []string{latest, earlier} {
-		t.Run(commit, func(t *testing.T) { trial(t, oldBinary(t, commit)) })
 	}
 }
