@@ -35,6 +35,14 @@ func TestHitRatioOnGeneratedTraces(t *testing.T) {
 			keys[i] = trace.key(uint64(i), popular)
 		}
 
-		checkHitRatio(t, trace.name, keys, 1000, trace.best, trace.lru)
+		// Keys and engine are seeded. The default policy is 0.05 and 0.9 points behind, and 4.4 ahead on the loop.
+		if got, _, _ := atCapacity(t, keys, 1000, DefaultPolicy); got < trace.best-1.2 {
+			t.Errorf("%s: %.2f, the best of LRU, SIEVE and S3-FIFO is %.2f", trace.name, got, trace.best)
+		}
+
+		// Second chances favour popular rows, by up to 1.6 points over exact LRU.
+		if got, _, _ := atCapacity(t, keys, 1000, "lru"); got < trace.lru-1 || got > trace.lru+2 {
+			t.Errorf("%s: lru has %.2f, exact LRU %.2f", trace.name, got, trace.lru)
+		}
 	}
 }

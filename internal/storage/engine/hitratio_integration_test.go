@@ -108,7 +108,16 @@ func TestHitRatio(t *testing.T) {
 		if !tc.quick && !long() {
 			continue
 		}
-		checkHitRatio(t, tc.trace, loadTrace(t, tc.trace), tc.capacity, tc.best, tc.lru)
+		keys := loadTrace(t, tc.trace)
+		got, mean, limit := atCapacity(t, keys, tc.capacity, DefaultPolicy)
+		lru, _, _ := atCapacity(t, keys, tc.capacity, "lru")
+		if tc.lru > 0 && (lru < tc.lru-1 || lru > tc.lru+1.1) {
+			t.Errorf("%s@%d: lru has %.2f, exact LRU %.2f", tc.trace, tc.capacity, lru, tc.lru)
+		}
+		if got < tc.best-0.8 { // on OLTP, new keys return a little more often than veterans, and are kept too readily
+			t.Errorf("%s@%d: %.2f, the best of LRU, SIEVE and S3-FIFO is %.2f", tc.trace, tc.capacity, got, tc.best)
+		}
+		t.Logf("%-22s @%-5d s3fifo %6.2f lru %6.2f best known %6.2f; %.0f keys in %d bytes", tc.trace, tc.capacity, got, lru, tc.best, mean, limit)
 	}
 }
 

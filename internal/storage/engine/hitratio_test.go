@@ -47,15 +47,3 @@ func atCapacity(t *testing.T, keys []uint64, capacity int, policy string) (ratio
 	}
 	return ratio, mean, limit
 }
-
-func checkHitRatio(t *testing.T, trace string, keys []uint64, capacity int, best, lru float64) {
-	got, mean, limit := atCapacity(t, keys, capacity, DefaultPolicy)
-	gotLRU, _, _ := atCapacity(t, keys, capacity, "lru")
-	if lru > 0 && (gotLRU < lru-1 || gotLRU > lru+1.1) {
-		t.Errorf("%s@%d: lru has %.2f, exact LRU %.2f", trace, capacity, gotLRU, lru)
-	}
-	if got < best-0.8 { // on OLTP, new keys return a little more often than veterans, and are kept too readily
-		t.Errorf("%s@%d: %.2f, the best of LRU, SIEVE and S3-FIFO is %.2f", trace, capacity, got, best)
-	}
-	t.Logf("%-22s @%-5d s3fifo %6.2f lru %6.2f best known %6.2f; %.0f keys in %d bytes", trace, capacity, got, gotLRU, best, mean, limit)
-}
