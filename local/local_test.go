@@ -15,15 +15,13 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
-
-	"github.com/ringcache/ringcache/internal/testkit/seedtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func open(t testing.TB, o Options) *Bytes {
 	t.Helper()
-	o.Seed = cmp.Or(o.Seed, seedtest.Next(t))
+	o.Seed = cmp.Or(o.Seed, 1)
 	c, err := New(o)
 	if err != nil {
 		t.Fatal(err)

@@ -13,7 +13,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
-	"github.com/ringcache/ringcache/internal/testkit/seedtest"
 	"github.com/ringcache/ringcache/internal/transport/acl"
 )
 
@@ -62,7 +61,7 @@ func (s *fakeSession) Guard() func(*command.Command, [][]byte) string { return n
 func alone(t testing.TB, change func(*Options)) *Node {
 	t.Helper()
 	o := Options{Host: "127.0.0.1", Port: 7001, Values: setting.Values{Standalone: true, ClusterName: "test", MaxMemory: 64 << 20, DrainTimeout: time.Minute}}
-	o.Engine.Seed = seedtest.Next(t)
+	o.Engine.Seed = 1
 	if change != nil {
 		change(&o)
 	}

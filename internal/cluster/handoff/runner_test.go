@@ -11,7 +11,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/cluster/reconcile"
 	"github.com/ringcache/ringcache/internal/storage/engine"
-	"github.com/ringcache/ringcache/internal/testkit/seedtest"
 )
 
 // RealSlots makes a transfer.Transfer, which tests inside this package cannot import.
@@ -25,7 +24,7 @@ func newEngine(tb testing.TB, o engine.Options) *engine.Engine {
 		o.MaxBytes = 16 << 20
 	}
 	o.Shards = 1
-	o.Seed = cmp.Or(o.Seed, seedtest.Next(tb))
+	o.Seed = cmp.Or(o.Seed, 1)
 	e, err := engine.New(o)
 	if err != nil {
 		tb.Fatal(err)

@@ -15,7 +15,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
-	"github.com/ringcache/ringcache/internal/testkit/seedtest"
 )
 
 // moveTest is a node 1, from, that serves all slots, copies the
@@ -40,8 +39,10 @@ func newMoveTest(tb testing.TB, seed uint64, o StreamOptions) *moveTest {
 	s := &streamTest{tb: tb, owner: handoff.Peer{ID: nodeID(1), Boot: 1}}
 	m.streamTest = s
 	now := func() int64 { return time.Now().UnixMilli() }
+	var opened uint64
 	open := func() *engine.Engine {
-		e, err := engine.New(engine.Options{Seed: seedtest.Next(tb), Now: now, MaxBytes: 32 << 20, Shards: 16, NoBackground: true})
+		opened++
+		e, err := engine.New(engine.Options{Seed: opened, Now: now, MaxBytes: 32 << 20, Shards: 16, NoBackground: true})
 		if err != nil {
 			tb.Fatal(err)
 		}

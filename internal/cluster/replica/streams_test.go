@@ -16,7 +16,6 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
-	"github.com/ringcache/ringcache/internal/testkit/seedtest"
 )
 
 // streamTest is a node 1 that serves all slots and keeps copies at node 0.
@@ -43,8 +42,10 @@ func newStreamTest(tb testing.TB, o StreamOptions) *streamTest { return newShari
 func newSharingTest(tb testing.TB, o StreamOptions, share float64) *streamTest {
 	s := &streamTest{tb: tb, owner: handoff.Peer{ID: nodeID(1), Boot: 1}, posts: true}
 	now := func() int64 { return time.Now().UnixMilli() }
+	var opened uint64
 	open := func() *engine.Engine {
-		e, err := engine.New(engine.Options{Seed: seedtest.Next(tb), Now: now, MaxBytes: 32 << 20, Shards: 16, NoBackground: true, ReplicaShare: share})
+		opened++
+		e, err := engine.New(engine.Options{Seed: opened, Now: now, MaxBytes: 32 << 20, Shards: 16, NoBackground: true, ReplicaShare: share})
 		if err != nil {
 			tb.Fatal(err)
 		}

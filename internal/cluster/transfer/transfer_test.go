@@ -2,7 +2,6 @@ package transfer
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -22,7 +21,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
-	"github.com/ringcache/ringcache/internal/testkit/seedtest"
 )
 
 // pair is a giver, with a slot that is exported to a taker, which serves it and has a
@@ -50,7 +48,6 @@ func newEngine(tb testing.TB, o engine.Options) *engine.Engine {
 		o.MaxBytes = 16 << 20
 	}
 	o.Shards = 1
-	o.Seed = cmp.Or(o.Seed, seedtest.Next(tb))
 	e, err := engine.New(o)
 	if err != nil {
 		tb.Fatal(err)
@@ -68,8 +65,8 @@ func newEngine(tb testing.TB, o engine.Options) *engine.Engine {
 func newPair(tb testing.TB) *pair {
 	p := &pair{tb: tb, slot: 9, delay: time.Millisecond, batch: time.Millisecond,
 		from: export(peer(0, 1), 5), to: export(peer(1, 1), 5)}
-	p.giver = New(Options{Engine: newEngine(tb, engine.Options{}), OnImported: p.imported})
-	p.taker = New(Options{Engine: newEngine(tb, engine.Options{}), Boot: 1, Send: p.send})
+	p.giver = New(Options{Engine: newEngine(tb, engine.Options{Seed: 1}), OnImported: p.imported})
+	p.taker = New(Options{Engine: newEngine(tb, engine.Options{Seed: 2}), Boot: 1, Send: p.send})
 	p.taker.o.Paced = func(handoff.Peer) bool { return !p.noHeat && !p.noTypes }
 	p.taker.SetPaused(true)
 	p.giver.SetServing(p.slot, true)

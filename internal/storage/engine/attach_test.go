@@ -13,7 +13,6 @@ import (
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
-	"github.com/ringcache/ringcache/internal/testkit/seedtest"
 )
 
 // fileDirs are where a file is tried: a directory on a disk, where it is
@@ -31,7 +30,7 @@ func fileDirs(t *testing.T) map[string]string {
 func reopen(tb testing.TB, path string, o Options) *Engine {
 	tb.Helper()
 	o.File, o.NoBackground = path, true
-	o.Seed = cmp.Or(o.Seed, seedtest.Next(tb))
+	o.Seed = cmp.Or(o.Seed, nextSeed(tb))
 	e, err := New(o)
 	if err != nil {
 		tb.Fatal(err)

@@ -7,14 +7,13 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/arena"
-	"github.com/ringcache/ringcache/internal/testkit/seedtest"
 )
 
 // newBackground is newTest with the sweep and the cleaner.
 func newBackground(tb testing.TB, o Options) *Engine {
 	tb.Helper()
 	o.Now, o.RealTime = func() int64 { return time.Now().UnixMilli() }, true
-	o.Seed = cmp.Or(o.Seed, seedtest.Next(tb))
+	o.Seed = cmp.Or(o.Seed, nextSeed(tb))
 	e, err := New(o)
 	if err != nil {
 		tb.Fatal(err)

@@ -17,7 +17,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/testkit/memnet"
-	"github.com/ringcache/ringcache/internal/testkit/seedtest"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
@@ -75,7 +74,7 @@ func (s *Sim) Open(name string, change func(*node.Options), seeds ...string) *Si
 		Values: setting.Values{ClusterName: "test", JoinTimeout: 2 * time.Second, Discovery: fixed(seeds), Logger: slog.New(slog.DiscardHandler),
 			MaxMemory: 64 << 20, DrainTimeout: time.Minute},
 		StartMembership: s.Rumours.Start, Dialer: s.Net.Dialer(name), Now: time.Now,
-		Engine: engine.Options{NoBackground: true, Seed: seedtest.Next(s.tb)}}
+		Engine: engine.Options{NoBackground: true, Seed: uint64(1 + len(s.Nodes))}} // no two processes hash alike
 	if s.Gossip != nil {
 		o.StartMembership, o.JoinTimeout = s.Gossip.Start(name), 10*time.Second
 	}

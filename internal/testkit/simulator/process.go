@@ -14,7 +14,6 @@ import (
 	"github.com/ringcache/ringcache/internal/node"
 	"github.com/ringcache/ringcache/internal/node/setting"
 	"github.com/ringcache/ringcache/internal/storage/engine"
-	"github.com/ringcache/ringcache/internal/testkit/seedtest"
 	"github.com/ringcache/ringcache/internal/transport/server"
 	"github.com/ringcache/ringcache/lua"
 )
@@ -76,6 +75,7 @@ func (w *world) open(m *machine) *process { return w.openWith(m, nil) }
 // openWith is open for a process that may inherit from the previous one.
 func (w *world) openWith(m *machine, inherited *node.Inherited) *process {
 	w.mu.Lock()
+	w.opened++
 	m.used = true
 	p := &process{machine: m, host: m.host, memory: m.memory, clock: m.clock, trial: m.seeds == seedsTrial, born: time.Now(),
 		killed: make(chan struct{}), done: make(chan struct{})}
@@ -126,7 +126,7 @@ func (w *world) openWith(m *machine, inherited *node.Inherited) *process {
 func (w *world) options(p *process) node.Options {
 	m := p.machine
 	o := node.Options{Host: p.host, Port: 7001, Dialer: w.dialer(p), Now: p.now, StartMembership: w.gossip.Start(p.host),
-		Engine:     engine.Options{NoBackground: true, Seed: seedtest.Next(w.tb)},
+		Engine:     engine.Options{NoBackground: true, Seed: w.opened},
 		OnShutdown: func(reason string) { w.shutDown(p, reason) },
 		Values: setting.Values{ClusterName: m.site.name, MaxMemory: m.memory, Weight: m.weight, Replicas: w.replicas, KeepJoining: true,
 			Zone: m.zone, WarmRate: w.warmRate, ClusterSecret: secretOf(m.site.secret), Logger: w.logger(p)}}

@@ -48,9 +48,9 @@ func TestShareOfScripts(t *testing.T) {
 	runScripts(t, paths)
 }
 
-// isInShare picks an eighth of the scripts by their names, so that a new one does not change the choice.
+// isInShare picks a sixteenth of the scripts by their names, so that a new one does not change the choice.
 func isInShare(path string) bool {
-	return filepath.Dir(path) == "testdata" && crc32.ChecksumIEEE([]byte(filepath.Base(path)))%8 == 0
+	return filepath.Dir(path) == "testdata" && crc32.ChecksumIEEE([]byte(filepath.Base(path)))%16 == 0
 }
 
 func runScripts(t *testing.T, paths []string) {

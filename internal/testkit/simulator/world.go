@@ -72,7 +72,8 @@ type world struct {
 	linkable bool // the nodes have a link secret
 	faults   faults
 	keys     []*key
-	versions int // values that were made
+	opened   uint64 // processes so far; each seeds its engine with its number
+	versions int    // values that were made
 	kin      kinship
 	link     linkHistory
 	result   Result
