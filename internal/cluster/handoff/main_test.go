@@ -2,6 +2,7 @@ package handoff_test
 
 import (
 	"context"
+	"runtime/debug"
 	"testing"
 
 	"github.com/ringcache/ringcache/internal/cluster/handoff"
@@ -13,6 +14,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // the models clone a world for each step, and collecting those takes a quarter of their time
+
 	handoff.RealSlots = func(e *engine.Engine) handoff.Slots {
 		return transfer.New(transfer.Options{Engine: e, Send: func(context.Context, handoff.Peer, bool, [][]byte) (resp.Value, error) {
 			return resp.Value{}, errs.ErrUnavailable
