@@ -16,9 +16,10 @@ flags=(-json -vet=off -timeout 1h "${@:2}")
 read -r main nested <<<"${MODULES:-.}"
 report="bin/$1-report"
 mkdir -p bin
-# The compiler spends much of its time on garbage and on debug information. Tests keep the default
-# GOGC, since some measure memory, and dependencies stay as go build compiles them.
-export GOFLAGS="'-toolexec=env GOGC=400' -gcflags=github.com/ringcache/...=-dwarf=false $(go env GOFLAGS)"
+# The compiler spends much of its time on garbage, on debug information, and on threads that gain
+# nothing while packages compile side by side. Tests keep the default GOGC, since some measure
+# memory, and dependencies stay as go build compiles them.
+export GOFLAGS="'-toolexec=env GOGC=400 GOMAXPROCS=1' -gcflags=github.com/ringcache/...=-dwarf=false $(go env GOFLAGS)"
 go build -o "$report" ./internal/testkit/testreport || exit
 
 # These packages take longest. They start first, so that none runs alone at the end.
