@@ -64,6 +64,17 @@ func unmatchedNote(w io.Writer, rule string, loaded []controlapi.LoadedPrefix) {
 	fmt.Fprintf(w, "note: no key that fits %s has been seen loading lately; a framework may add a prefix. %s\n", r.Pattern, hint)
 }
 
+// graceNote says what a rule with grace risks. No node can tell a cached row from a code that has run out.
+func graceNote(w io.Writer, rule string) {
+	r, err := protection.ParseRule(rule)
+	if err != nil || r.Grace == 0 {
+		return
+	}
+
+	fmt.Fprintln(w, "note: grace must not cover anything that grants access, such as one-time codes, tokens, API keys or permissions.")
+	fmt.Fprintln(w, "note: this rule guesses at outages, and can serve expired values while the database is healthy.")
+}
+
 func newProtectRule() *cobra.Command {
 	cmd := &cobra.Command{Use: "rule", Aliases: []string{"rules"}, Short: "List, try and change the rules that protect the database",
 		Args: subcommandArgs, RunE: help, Long: "List, try and change the rules that protect the database. All members share them." + protectHelp}
@@ -72,6 +83,7 @@ func newProtectRule() *cobra.Command {
 		if p, err := controlclient.Get[controlapi.Protection](ctx, c, "PROTECTION"); err == nil {
 			unmatchedNote(cmd.ErrOrStderr(), rule, p.Prefixes)
 		}
+		graceNote(cmd.ErrOrStderr(), rule)
 	}
 	list := func(ctx context.Context, c *controlclient.Client, _ []string) ([]controlapi.ProtectRule, error) {
 		p, err := controlclient.Get[controlapi.Protection](ctx, c, "PROTECTION")

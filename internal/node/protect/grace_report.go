@@ -3,27 +3,13 @@ package protect
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 )
 
-// Grace hides an outage from the application, so this file shows it to the operator. It also notices the
-// slow database that calls for grace.
-
-const (
-	// Loads have slowed down if those of the last slowSpan ms take slowFactor times the usual, and leastSlow ms.
-	slowSpan   = 20_000
-	slowFactor = 3
-	leastSlow  = 500
-	// leastTimed is how many loads either time needs.
-	leastTimed = 5
-
-	offeredGrace = 10 * time.Minute
-)
+// Grace hides an outage from the application, so this file shows it to the operator.
 
 // graceTopic is a small part of figuresTopic.
 var graceTopic = peer.Topic[peer.None, []ruleInGrace]{Name: "PROTECT-GRACE"}
@@ -93,56 +79,4 @@ func (all uses) graced(r protection.Rule) (list []controlapi.GracedKeys) {
 
 	list = slices.Compact(list)
 	return list[:min(len(list), maxOthers)]
-}
-
-// slowdownOf compares the latest loads with earlier ones. Many of those may be slow already, so their
-// lower quartile stands for the usual.
-func slowdownOf(episodes []episode, now int64) controlapi.Slowdown {
-	var earlier, latest []int64
-	for _, e := range episodes {
-		switch {
-		case e.stored == 0 || e.missed == 0:
-		case now-e.stored > slowSpan:
-			earlier = append(earlier, e.took())
-		default:
-			latest = append(latest, e.took())
-		}
-	}
-
-	if min(len(earlier), len(latest)) < leastTimed {
-		return controlapi.Slowdown{}
-	}
-
-	slices.Sort(earlier)
-	slices.Sort(latest)
-
-	// Where quick and slow queries are always mixed, the quick ones must have slowed down too.
-	d := controlapi.Slowdown{UsualMS: earlier[len(earlier)/4], NowMS: latest[len(latest)/4]}
-	if d.NowMS < max(slowFactor*d.UsualMS, leastSlow) {
-		return controlapi.Slowdown{}
-	}
-
-	return d
-}
-
-// offerGrace adds the rule to try to the slowdown of some keys, unless they have grace or are exempt.
-func offerGrace(d controlapi.Slowdown, p keypattern.Pattern, b *book) controlapi.Slowdown {
-	offer := protection.Rule{Pattern: p}
-	current := b.covering(p)
-	if current != nil {
-		offer = current.Rule
-		offer.Pattern = p
-	}
-
-	if d.NowMS == 0 || offer.Grace > 0 || (current != nil && current.Exempts()) {
-		return controlapi.Slowdown{}
-	}
-
-	if offer.Collapse == 0 {
-		offer.Collapse = atLeast(4*millis(d.UsualMS), 500*time.Millisecond)
-	}
-
-	offer.Grace = offeredGrace
-	d.Offer = offer.String()
-	return d
 }

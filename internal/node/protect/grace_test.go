@@ -186,24 +186,6 @@ func TestGraceBeginsAndEndsWithAnOutage(t *testing.T) {
 	})
 }
 
-func TestRisingLoadTimesOfferGrace(t *testing.T) {
-	simulate(t, "", func(t *testing.T, c cluster) {
-		for i := range 20 {
-			c.crowd(1, fmt.Sprint("page:", i), 100*ms, 0)
-		}
-		equal(t, c.findings(), "[]")
-
-		for i := range 20 {
-			c.crowd(1, fmt.Sprint("page:", 100+i), time.Second, 0)
-		}
-		equal(t, c.findings(), "[warning slow-loads]")
-
-		row := c.report().Prefixes[0]
-		equal(t, row.Slowdown.Offer, collapse+" grace=10m")
-		equal(t, row.Advice, "")
-	})
-}
-
 func TestADuplicateLoadCostAHotKeyItsGrace(t *testing.T) {
 	const login = "page:t:0123456789abcdef0123456789abcdef"
 	const twice = "GET K; CLIENT CAPA next=late; GET K; SET K one PX 900; SET K two PX 900"

@@ -109,9 +109,17 @@ func namesAreIDs(shapes []rates) bool {
 	}
 
 	shared := shapes[0].Shared
+	tables := 0 // shapes with IDs of their own, as shop:product:<id> and shop:order:<id>
 	for _, shape := range shapes {
 		shared = commonPrefix(shared, shape.Shared)
+		if shape.Shared != shape.Example {
+			tables++
+		}
 	}
+	if tables > 1 {
+		return false
+	}
+
 	shared = shared[:strings.LastIndexAny(shared, keypattern.Separators+".")+1]
 	return !endsInCache(shared) && !coversApplication(keypattern.Pattern{Key: shared, Prefix: true})
 }
@@ -248,7 +256,7 @@ func (s *Service) prefixes(members []figures, silent []string, user keypattern.R
 	for _, c := range candidates {
 		own, narrower := c.rows(all)
 		own.Flood = c.seen.Flood.shown()
-		own.Slowdown = offerGrace(c.seen.Slowdown, c.Pattern, b)
+		own.Slowdown = c.slowdown(b)
 		list = append(list, narrower...)
 		if len(narrower) == 0 || own.PerMinute.Loads > 0 || own.PerMinute.Unfilled > 0 || own.Slowdown.NowMS > 0 {
 			list = append(list, own)

@@ -55,11 +55,9 @@ func ofSlowLoads(prefixes []controlapi.LoadedPrefix, connection string) []Findin
 
 		f := finding(Warning, 0, say("Loads of {0} have slowed down from {1} ms to {2} ms",
 			"{0} 的回源耗时从 {1} ms 升至 {2} ms", p.Keys, number(d.UsualMS), number(d.NowMS)))
-		f.detail(say("Under the rule {0}, values that are stored from then on are served past their TTL while the database is late.",
-			"设置规则 {0} 后，此后写入的值在数据库响应迟缓时可超出 TTL 继续返回。", d.Offer))
-		f.detail(say("After a flush there are no such values. What helps then is a short wait for the application's pool of database connections, such as 300 ms.",
-			"清空缓存后没有这样的值。此时有效的办法是缩短应用等待数据库连接池的时间，例如 300 ms。"))
-		f.step(say("See which keys that rule would cover.", "查看该规则会覆盖哪些键。"), "ringcache protect rule try "+ShellWord(d.Offer)+" "+connection)
+		f.detail(say("A short wait for the application's pool of database connections, such as 300 ms, keeps its workers free.",
+			"缩短应用等待数据库连接池的时间（例如 300 ms），可避免工作进程被占满。"))
+		f.step(say("Check the database, and see the loads of each prefix.", "请检查数据库，并查看各前缀的回源。"), "ringcache protect "+connection)
 		f.Rule = "slow-loads"
 
 		return []Finding{*f}
