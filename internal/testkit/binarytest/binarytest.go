@@ -3,6 +3,7 @@
 package binarytest
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
 	"os"
@@ -45,18 +46,39 @@ var build = sync.OnceValues(func() (string, error) {
 	root := strings.TrimSpace(string(out))
 	shared := filepath.Join(root, "bin", "ringcache")
 
-	// Another package may start the program at any moment, so it is replaced by a rename. The link
-	// lets go build see whether there is anything to do.
-	private := fmt.Sprint(shared, ".", os.Getpid())
-	_ = os.Link(shared, private) // there may be none yet
+	return shared, refresh(shared, root, "./cmd/ringcache")
+})
+
+// refresh builds a package of the module at root into a file that other tests may be running. It
+// leaves a current file alone: go build would set its time, and a node refuses to restart into a
+// binary that changes after its check.
+func refresh(file, root, pkg string) error {
+	private := fmt.Sprint(file, ".", os.Getpid())
 	defer os.Remove(private)
 
-	if out, err := exec.Command("go", "build", "-C", root, "-o", private, "./cmd/ringcache").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building the server: %w\n%s", err, out)
+	// The copy lets go build see whether there is anything to link.
+	if old, err := os.ReadFile(file); err == nil {
+		if err := os.WriteFile(private, old, 0o755); err != nil {
+			return err
+		}
 	}
 
-	return shared, os.Rename(private, shared)
-})
+	if out, err := exec.Command("go", "build", "-C", root, "-o", private, pkg).CombinedOutput(); err != nil {
+		return fmt.Errorf("building %s: %w\n%s", pkg, err, out)
+	}
+
+	built, err := os.ReadFile(private)
+	if err != nil {
+		return err
+	}
+
+	// Another package may have built the same meanwhile.
+	if current, _ := os.ReadFile(file); bytes.Equal(current, built) {
+		return nil
+	}
+
+	return os.Rename(private, file)
+}
 
 // NoCache makes the next go test run this package again. Go's cache knows only what the test's own
 // process has read, so it would repeat "ok" for a program that has been broken since.

@@ -3,6 +3,7 @@ package binarytest
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -28,5 +29,39 @@ func TestBrokenProgramPassedFromTheCache(t *testing.T) {
 		if strings.Contains(string(out), "(cached)") != wantCached {
 			t.Errorf("%s calls NoCache, and the second run prints %s", caller, out)
 		}
+	}
+}
+
+func TestAnotherPackageTouchedTheRunningProgram(t *testing.T) {
+	root := t.TempDir()
+	file := filepath.Join(root, "bin", "program")
+
+	buildWith := func(body string) os.FileInfo {
+		sources := map[string]string{"go.mod": "module program", "main.go": "package main; func main() {" + body + "}"}
+		for name, text := range sources {
+			if err := os.WriteFile(filepath.Join(root, name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		if err := refresh(file, root, "."); err != nil {
+			t.Fatal(err)
+		}
+
+		info, err := os.Stat(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		return info
+	}
+
+	first := buildWith("")
+	if again := buildWith(""); !os.SameFile(first, again) || !again.ModTime().Equal(first.ModTime()) {
+		t.Error("a program that was up to date was touched")
+	}
+
+	if os.SameFile(first, buildWith("println()")) {
+		t.Error("a change of the source did not replace the program")
 	}
 }
