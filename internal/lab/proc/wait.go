@@ -40,7 +40,9 @@ func PollEach(parent context.Context, every, limit time.Duration, check func(con
 		if err == nil || errors.As(err, &fatal) {
 			return err
 		}
-		if reason == nil || ctx.Err() == nil { // a check that was cut short explains nothing
+		// A check that was cut short explains nothing. A socket may see the deadline before ctx does.
+		deadline, _ := ctx.Deadline()
+		if reason == nil || (ctx.Err() == nil && time.Now().Before(deadline)) {
 			reason = err
 		}
 		select {
