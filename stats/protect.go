@@ -19,4 +19,5 @@ type Protect struct {
 	GraceBytes    int64  // that are taken by those which are kept
 	GraceSinceMS  int64  // Unix time since which they are being served; 0: they are not
 	GraceOldestMS int64  // the most by which one was past its TTL since then
+	OutageUntilMS int64  // Unix time at which the last declared outage ends; 0: there is none
 }

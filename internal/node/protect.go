@@ -29,6 +29,9 @@ func (n wiring) openProtect() service.Service {
 // InGrace is protect.Service.InGrace.
 func (n *Node) InGrace() []controlapi.ProtectRule { return n.protect.InGrace() }
 
+// Outages is protect.Service.Outages.
+func (n *Node) Outages() []controlapi.Outage { return n.protect.Outages() }
+
 // readingOf says how a session's read takes part in the rules. One that follows WATCH is a part of a
 // transaction.
 func readingOf(s Session) (*server.Session, protection.Reading) {

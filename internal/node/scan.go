@@ -47,7 +47,7 @@ func (n *Node) scanWithSlots(r *request) {
 	var covered []byte
 	typed := wantsType(r.args)
 	r.w.Array(2)
-	exec.ScanBy(&exec.Call{Cmd: r.cmd, Args: r.args[:len(r.args)-1], W: r.w, Eng: n.eng}, func(cursor uint64, count int, fn func([]byte, engine.Item)) uint64 {
+	exec.ScanBy(&exec.Call{Cmd: r.cmd, Args: r.args[:len(r.args)-1], W: r.w, Eng: n.eng, DB: r.db}, func(cursor uint64, count int, fn func([]byte, engine.Item)) uint64 {
 		ctx, cancel := context.WithTimeout(r.ctx, transfer.ListTimeout)
 		defer cancel()
 		first, at, began := cursor>>positionBits, cursor%(1<<positionBits), time.Now()

@@ -42,7 +42,7 @@ var kinds = func() (of [command.NumCommands]kind) {
 		forwarded: {command.Exec, command.RingMeta, command.Publish, command.ObjectHelp, command.ScriptHelp, command.CommandCmd, command.CommandCount,
 			command.CommandInfo, command.CommandDocs, command.CommandList, command.CommandGetKeys, command.CommandGetKeysAndFlags},
 		splittable: {command.MGet, command.MSet, command.Del, command.Unlink, command.Exists, command.Touch},
-		local:      {command.Info, command.Time, command.Role, command.ConfigGet, command.ConfigSet, command.ClientTracking, command.RingStep},
+		local:      {command.Info, command.Time, command.Role, command.ConfigGet, command.ConfigSet, command.ClientTracking, command.RingStep, command.RingOutage},
 		everywhere: {command.DBSize, command.Keys, command.RandomKey, command.FlushAll, command.FlushDB, command.SwapDB,
 			command.ScriptLoad, command.ScriptExists, command.ScriptFlush, command.ScriptKill},
 		purging:  {command.DelPrefix},

@@ -39,7 +39,7 @@ func TestGraceReachesClientsOfTheProxy(t *testing.T) {
 
 		text.want("get {hot}:4 {hot}:5", "VALUE {hot}:4 7 3;row;END")
 		text.want("delete {hot}:4;get {hot}:4", "NOT_FOUND;END")
-		c.want(f.keys.Replace("MGET $a hot $b; GET hot; GET hot; EXISTS hot"), "[A old B]; old; old; 0")
+		c.want(f.keys.Replace("MGET $a hot $b; GET hot; GET hot; TTL hot"), "[A old B]; old; old; -2")
 
 		// No invalidation follows the delete of an expired key, so the near cache must not have kept it.
 		for _, name := range []string{"a", "b", "c"} {

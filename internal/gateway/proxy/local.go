@@ -38,6 +38,9 @@ func (p *Proxy) answerLocally(ctx context.Context, u *upstream, j *job) {
 	case command.ClientTracking:
 		j.r.tracker.confirm(ctx, j.r)
 		w.Simple("OK")
+	case command.RingOutage:
+		j.r.answer(p.orderOutage(ctx, j))
+		return
 	case command.RingStep:
 		p.answerStep(j.Args[2:], &w)
 	case command.ConfigGet:

@@ -211,7 +211,7 @@ func (s *Service) figures() (f figures) {
 	f.Prefixes = worst(f.Prefixes, maxPrefixes)
 	for _, r := range b.all() {
 		f.Rules = append(f.Rules, ruleFigures{r.record.Keys, ratesOf(byRule[r], max(since, r.since), now, protection.Rule{}), r.counts(),
-			r.recent.advance(r.tally(now)), r.idleFor(now), r.paused(now), r.pace.state(now)})
+			r.recent.advance(r.tally(now)), r.idleFor(now), r.paused(now), s.graceOf(r, now)})
 	}
 	return f
 }

@@ -45,6 +45,11 @@ type usage struct {
 	Adds     float64 `json:"adds"`
 	Counts   float64 `json:"counts"`
 	Rewrites float64 `json:"rewrites"`
+
+	// What grace would make of the values.
+	Origins int  `json:"origins"` // a bit for each expired.Origin of those that may be kept
+	Unfit   bool `json:"unfit"`   // some may not
+	High    bool `json:"high"`    // the example is of a high class
 }
 
 func (u *usage) add(o usage, times float64) {
@@ -53,6 +58,9 @@ func (u *usage) add(o usage, times float64) {
 	u.Adds += times * o.Adds
 	u.Counts += times * o.Counts
 	u.Rewrites += times * o.Rewrites
+	u.Origins |= o.Origins
+	u.Unfit = u.Unfit || o.Unfit
+	u.High = u.High && o.High
 }
 
 // telling reports whether the keys may be locks or counters.
@@ -103,6 +111,7 @@ type census struct {
 	// Each sort of write has a picker, so that a flood of SETs does not hide a rare lock.
 	writes  [protection.NumWrites]picker
 	scripts picker
+	values  picker
 
 	mu       sync.Mutex
 	shapes   map[shapeID]*shapeEntry
@@ -241,15 +250,16 @@ func (s *Service) scanStored() {
 		return
 	}
 	c.scanned = now
-	c.cursor = s.o.Scan(c.cursor, scanKeys, func(name []byte, _ engine.Item) {
+	c.cursor = s.o.Scan(c.cursor, scanKeys, func(name []byte, it engine.Item) {
 		db, key := dbkey.Split(name)
-		c.note(db, key, usage{}, now)
+		c.note(db, key, usage{Unfit: it.Type != engine.TypeString}, now)
 	})
 }
 
 func (s *Service) tickCensus() {
 	c := &s.census
 	c.scripts.tick()
+	c.values.tick()
 	for i := range c.writes {
 		c.writes[i].tick()
 	}

@@ -84,7 +84,7 @@ func (s *Service) Early(q *Read, r *Rule, slot uint16, key, head []byte, deadlin
 	if r.slow > 0 { // the value may be older than the rule, or have come from another node
 		s.marks.Load().change(at.id, hadValue, 0)
 	}
-	if !r.Early || deadline == 0 || r.pace.troubled() {
+	if !r.Early || deadline == 0 || s.inTrouble(r, at) {
 		return false
 	}
 

@@ -2,56 +2,24 @@ package protect
 
 import (
 	"bytes"
+	"hash/maphash"
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
-	"github.com/ringcache/ringcache/internal/protocol/memcache"
 	"github.com/ringcache/ringcache/internal/protocol/protection"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
-	"github.com/ringcache/ringcache/internal/sdk/loader"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/internal/storage/expired"
 )
 
-// This file says which values get grace, and puts them into replies. pace.go says when.
+// This file puts expired values into replies. Under when=outage, outage.go and probes.go say when; otherwise pace.go guesses.
 
 const (
 	// maxGraceReply is up to how many bytes expired values may make a reply grow.
 	maxGraceReply = 4 << 20
 	// bulkOverhead is at least what a value takes in a reply beside its bytes.
 	bulkOverhead = 16
-	// keepUse is for how long, in ms, the use of a shape is not judged again.
-	keepUse = 1000
 )
-
-// graceStore judges a write under a rule with grace. Locks are added, counters are numbers, and logins are
-// rewritten: none of them gets grace.
-func (d *edit) graceStore(at place, f *fill, size int, head []byte) {
-	d.rule.pace.stored(at.id, f.missed, f.at)
-
-	plain := f.alone && f.write == protection.Replaces && !f.collection && f.deadline != 0
-	if !plain || d.cut || f.overtaken {
-		return
-	}
-
-	// The most read keys are often loaded twice, and need grace most. But a login can be missed twice too, so
-	// a duplicate must have the same size, and is judged as strictly as a value that nobody has asked for.
-	rewrites := f.existed && !f.refills
-	if rewrites && (f.missed == 0 || size != d.size) {
-		return
-	}
-
-	d.loaded = f.missed != 0 && !rewrites
-	d.graced = !isNumber(memcache.Data(head)) && !loader.IsLease(head) && !isLaravelLogin(at.key)
-}
-
-// nominate comes after jitter, whose change of the deadline would end the nomination.
-func (s *Service) nominate(tx *engine.Txn, d *edit, key []byte) {
-	store := s.grace.store.Load()
-	if _, found := glance(tx, d.db, key); found && store != nil {
-		store.Nominate(d.slot, d.db, key, d.loaded)
-	}
-}
 
 // takesExpired reports whether a read may be given an expired value. A client that tracks would keep it.
 func (q *Read) takesExpired() bool {
@@ -72,37 +40,87 @@ func (s *Service) expiredValue(store *expired.Store, r *Rule, at place, now int6
 	}
 
 	v, found := store.Find(at.slot, at.db, at.key)
-	return v, found && now-v.Deadline <= r.Grace.Milliseconds() && s.census.allowsGrace(at, v.Loaded, now)
+	if !found || now-v.Deadline > r.Grace.Milliseconds() {
+		return v, false
+	}
+
+	return v, r.WhenOutage || s.census.allowsGrace(at, v.Origin, now)
+}
+
+// inTrouble reports whether the database of a key counts as slow or down.
+func (s *Service) inTrouble(r *Rule, at place) bool {
+	if r.WhenOutage {
+		return len(s.outages.all()) > 0 && s.outages.of(at, s.o.Now()) != nil
+	}
+
+	return r.pace.troubled()
 }
 
 // sparesWait reports whether a reader has no need to wait for a missing key.
 func (s *Service) sparesWait(q *Read, r *Rule, at place, now int64) bool {
-	if !r.pace.troubled() || !q.takesExpired() || r.pace.lacksRow(at.id) {
+	if !s.inTrouble(r, at) || !q.takesExpired() || (r.pace != nil && r.pace.lacksRow(at.id)) {
 		return false
 	}
 
 	_, found := s.expiredValue(s.grace.store.Load(), r, at, now)
-	return found
+	return found && !r.rejections.has(s.familyOf(at))
 }
 
-// allowsGrace judges a key by what others of its shape are used for. A value that no miss has asked for
-// may come from a job that warms the cache, but under a token it is more likely a secret with a deadline.
-func (c *census) allowsGrace(at place, loaded bool, now int64) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	e := c.entry(at.db, at.key, false)
-	e.seen = now
-	if now-e.judged > keepUse {
-		e.judged = now
-		e.verdict = e.use()
+// admitsReload reports whether the reader of an expired value is sent to the database.
+func (s *Service) admitsReload(r *Rule, at place, now int64) bool {
+	if !r.WhenOutage {
+		return r.pace.admits(at.id, now)
 	}
 
-	if loaded {
-		return e.verdict == "" || e.verdict == controlapi.UseStored
+	o := s.outages.of(at, now)
+	if o == nil {
+		return true
 	}
 
-	return e.verdict == "" && !e.hasToken()
+	var room [4 * maxName]byte
+	shape := maphash.Bytes(s.seed, appendShape(room[:0], at.key))
+	return o.probes.admits(r, at.id, shape, now)
+}
+
+// noteReload follows a store under a rule with grace.
+func (s *Service) noteReload(r *Rule, at place, f *fill) {
+	if f.write == protection.Replaces || f.write == protection.Adds {
+		r.rejections.written(at.id, f.missed != 0)
+	}
+
+	if !r.WhenOutage {
+		r.pace.stored(at.id, f.missed, f.at)
+	} else if o := s.outages.of(at, f.at); o != nil {
+		o.probes.stored(r, at.id, f.at)
+	}
+}
+
+// noteServed follows the serving of a value that is so many ms past its TTL.
+func (s *Service) noteServed(q *Read, r *Rule, at place, age, now int64) {
+	s.grace.served.Add(1)
+	if !r.WhenOutage {
+		r.pace.noteServed(age)
+	} else if o := s.outages.of(at, now); o != nil {
+		o.probes.noteServed(r, age, now)
+	}
+
+	// A reader that rejects the value is a loader, for which the next ones wait.
+	if r.rejections.served(at.id, s.familyOf(at), now+max(r.collapse, r.slow)) {
+		s.missed(q, r, at, now)
+	}
+}
+
+// graceOf describes the expired values that a rule is serving.
+func (s *Service) graceOf(r *Rule, now int64) controlapi.Grace {
+	state := r.pace.state(now)
+	for _, o := range s.outages.all() {
+		if r.WhenOutage && now < o.ends {
+			state.Add(o.probes.state(r))
+		}
+	}
+
+	state.Rejected = state.SinceMS != 0 && r.rejections.any()
+	return state
 }
 
 // giveExpired replaces nulls in the reply that begins at mark. From the first on, the new reply is built
@@ -148,8 +166,7 @@ func (s *Service) giveExpired(store *expired.Store, q *Read, tx *engine.Txn, mar
 		copied = from
 		room -= v.Size + bulkOverhead
 
-		r.pace.noteServed(tx.Now() - v.Deadline)
-		s.grace.served.Add(1)
+		s.noteServed(q, r, s.place(q.DB, ring.Slot(key), key), tx.Now()-v.Deadline, tx.Now())
 	}
 
 	if len(w.Buf) > end {
@@ -161,7 +178,7 @@ func (s *Service) giveExpired(store *expired.Store, q *Read, tx *engine.Txn, mar
 // withholdsReload returns the rule of a key if its reader is to get the expired value, or else nil.
 func (s *Service) withholdsReload(store *expired.Store, q *Read, tx *engine.Txn, key []byte, room int) (*Rule, expired.Value) {
 	r := s.ForReads(q.DB, key)
-	if r == nil || r.pace == nil {
+	if r == nil || r.Grace == 0 || (r.WhenOutage && len(s.outages.all()) == 0) {
 		return nil, expired.Value{}
 	}
 
@@ -171,7 +188,7 @@ func (s *Service) withholdsReload(store *expired.Store, q *Read, tx *engine.Txn,
 
 	at := s.place(q.DB, ring.Slot(key), key)
 	v, found := s.expiredValue(store, r, at, tx.Now())
-	if !found || r.pace.admits(at.id, tx.Now()) || v.Size+bulkOverhead > room {
+	if !found || s.admitsReload(r, at, tx.Now()) || v.Size+bulkOverhead > room {
 		return nil, v
 	}
 

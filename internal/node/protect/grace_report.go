@@ -21,7 +21,7 @@ type ruleInGrace struct {
 
 func (s *Service) graceFigures() (all []ruleInGrace) {
 	for _, r := range s.book.Load().all() {
-		if state := r.pace.state(s.o.Now()); state.SinceMS != 0 {
+		if state := s.graceOf(r, s.o.Now()); state.SinceMS != 0 {
 			all = append(all, ruleInGrace{r.record.Keys, state})
 		}
 	}
@@ -59,11 +59,24 @@ func (u *usage) hasToken() bool {
 	return strings.Contains(u.Shape, longID) || strings.HasSuffix(u.Shape, anyRest)
 }
 
+// ungraced lists the shapes that a rule with grace would do nothing for.
+func (all uses) ungraced(r protection.Rule) (list []string) {
+	for _, u := range all.under(r.Pattern) {
+		if r.Grace > 0 && !u.getsGrace(r) {
+			list = append(list, all.nameOf(u, r.Pattern))
+		}
+	}
+
+	slices.Sort(list)
+	list = slices.Compact(list)
+	return list[:min(len(list), maxOthers)]
+}
+
 // graced lists the shapes whose expired values a rule would serve, those that may be logins first.
 func (all uses) graced(r protection.Rule) (list []controlapi.GracedKeys) {
 	for _, u := range all.under(r.Pattern) {
-		if r.Grace > 0 && u.use() == "" {
-			list = append(list, controlapi.GracedKeys{Keys: all.nameOf(u, r.Pattern), Unsure: u.hasToken()})
+		if r.Grace > 0 && u.getsGrace(r) {
+			list = append(list, controlapi.GracedKeys{Keys: all.nameOf(u, r.Pattern), Unsure: u.hasToken() || u.use() == controlapi.UseLogin})
 		}
 	}
 

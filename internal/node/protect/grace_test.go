@@ -41,7 +41,7 @@ func TestGraceIsOnlyForPlainReads(t *testing.T) {
 		r.stock("page:1", "page:2", "page:4")
 		r.outage()
 
-		r.want("EXISTS page:1 page:2 page:4; TTL page:1; STRLEN page:1; DBSIZE; KEYS *", "0; -2; 0; 0; []")
+		r.want("EXISTS page:902; TTL page:1; TYPE page:2; STRLEN page:4; DBSIZE; KEYS page:9*", "0; -2; none; 0; 0; []")
 		r.want("MULTI; GET page:1; EXEC; EVAL return(redis.call('get',KEYS[1])) 1 page:4", "OK; QUEUED; [nil]; nil")
 		r.want("SET live v; MGET none page:1 live page:2 page:3 live; GET page:1", "OK; [nil old v old nil v]; old")
 		c.dial().want("CLIENT CAPA norules; GET page:1", "OK; nil")

@@ -58,6 +58,7 @@ func (s *Service) answerPeer(args []string) (any, error) {
 func (s *Service) report(c service.Caller) (out controlapi.Protection) {
 	members, silent := figuresTopic.Gather(s.o.Members, peer.None{})
 	out.Silent, out.Prefixes = silent, s.prefixes(members, silent, c)
+	out.Outages = s.describeOutages(func(keys keypattern.Pattern) bool { return keys.VisibleTo(c) })
 	for _, r := range s.book.Load().all() {
 		if !r.VisibleTo(c) {
 			continue
@@ -105,7 +106,7 @@ func (s *Service) try(c service.Caller, text string) (controlapi.ProtectTrial, e
 	}
 	covered := s.gatherUses(c, s.book.Load(), []string{r.Pattern.String()}, silent)
 	return controlapi.ProtectTrial{Rule: r.String(), PerMinute: sum.shown(), Saved: whole(sum.Saved), HeldOff: whole(sum.HeldOff), Silent: silent,
-		Graced:    covered.graced(r),
+		Graced: covered.graced(r), Ungraced: covered.ungraced(r),
 		TimeoutMS: r.Timeout().Milliseconds(), Others: covered.others(r.Pattern), Unchecked: covered.silent, Rereads: r.Collapse > 0 && sum.rereads()}, nil
 }
 

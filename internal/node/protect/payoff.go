@@ -98,6 +98,14 @@ func (p *payoff) stored() {
 	p.unstored = 0
 }
 
+// forgive forgets all waits that were in vain.
+func (p *payoff) forgive() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	clear(p.debts[:])
+}
+
 // contest is the readers that have come for a key while it was being loaded.
 type contest struct {
 	sorts   [waitSorts]bool

@@ -59,6 +59,7 @@ type Service struct {
 	census  census
 	waiting waiting
 	grace   graceState
+	outages outageSet
 	edits   sync.Pool // of *Edits
 
 	stripes     [stripes]stripe
@@ -99,6 +100,7 @@ func New(ctx context.Context, o Options) *Service {
 	s.edits.New = func() any { return &Edits{s: s} }
 	s.grace.opened = await.NewSignal()
 	s.openRules()
+	s.openOutages()
 	return s
 }
 
@@ -129,6 +131,7 @@ func (s *Service) Tick() {
 	s.tickCensus()
 	s.tickEffects()
 	s.openGrace()
+	s.retireOutages()
 	if s.bulk.until.Load() != 0 {
 		s.bulk.forget(s.o.Now())
 	}
@@ -161,6 +164,10 @@ func (s *Service) Stats() stats.Protect {
 
 	if store := s.grace.store.Load(); store != nil {
 		st.GraceBytes = store.Bytes()
+	}
+
+	for _, o := range s.Outages() {
+		st.OutageUntilMS = max(st.OutageUntilMS, o.UntilMS)
 	}
 
 	st.GraceServed = s.grace.served.Load()

@@ -44,6 +44,7 @@ func (q *Read) polls() bool { return q.Reading == protection.Polls || q.Reading 
 // then parked or, for a proxy, says so. A read that waits is given none of its keys to load, so two
 // reads never wait for each other. patience returns that of the connection.
 func (s *Service) Hold(q *Read, tx *engine.Txn, patience func() *protection.Patience) bool {
+	s.retireOutages()
 	if q.Reading == protection.Late || s.loads.Load() == 0 {
 		return false
 	}

@@ -22,6 +22,7 @@ type trialQuestion struct{ Basic, Extended, Rule string }
 // Register implements service.Service.
 func (s *Service) Register(r *service.Registry) {
 	r.Command(s.Execute, command.RingProtect, command.RingProtection)
+	r.Operator(command.RingOutage, s.orderOutage)
 	protectTopic.Handle(s.o.Members, s.answerPeer)
 	graceTopic.Report(s.o.Members, s.graceFigures)
 	usesTopic.Handle(s.o.Members, s.answerUses)

@@ -39,7 +39,8 @@ type Rule struct {
 	recent            *recentEffects
 	payoff            *payoff
 	batches           *batches
-	pace              *pace // nil without grace
+	pace              *pace       // nil unless grace guesses
+	rejections        *rejections // nil without grace
 	*effects
 }
 
@@ -211,6 +212,13 @@ func (s *Service) enact(p protection.Rule, rec record, old *Rule) *Rule {
 	}
 	switch {
 	case p.Grace == 0:
+	case old != nil && old.rejections != nil:
+		r.rejections = old.rejections
+	default:
+		r.rejections = newRejections()
+	}
+	switch {
+	case p.Grace == 0, p.WhenOutage:
 	case old != nil && old.pace != nil && old.collapse == r.collapse: // grace may be lengthened in an outage
 		r.pace = old.pace
 	default:

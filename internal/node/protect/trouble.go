@@ -69,6 +69,7 @@ func (s *Service) tickEffects() {
 		r.recent.advance(r.tally(s.o.Now()))
 		r.idleFor(s.o.Now())
 		r.pace.state(s.o.Now())
+		r.rejections.age(s.o.Now())
 	}
 }
 

@@ -101,6 +101,10 @@ func (s *Service) answerUses(args []string) ([]usage, error) {
 	}
 	s.census.mu.Unlock()
 
+	for i, u := range all {
+		all[i].High = s.o.Engine.InHighClass(dbkey.DB(u.DB), []byte(u.Example))
+	}
+
 	return slices.DeleteFunc(all, func(u usage) bool {
 		return !slices.ContainsFunc(asked, func(r reach) bool { return r.Includes(dbkey.DB(u.DB)) && (r.covers(&u) || r.within(&u)) })
 	}), nil

@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
 	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/storage/expired"
 	"github.com/ringcache/ringcache/internal/transport/server"
 )
 
@@ -48,8 +49,10 @@ type edit struct {
 	size     int   // then
 	deadline int64 // before the hold; in the end, the one to set or 0
 
-	cut            bool // a delete limits its life
-	graced, loaded bool // see graceStore
+	cut       bool // a delete limits its life
+	nominated bool // before the hold
+	graced    bool // see graceStore
+	origin    expired.Origin
 }
 
 // Edits begins a hold that may write. Settle must end it. alone says that it is no transaction or script.
@@ -93,6 +96,7 @@ func (e *Edits) Note(tx *engine.Txn, db dbkey.DB, cmd *command.Command, args [][
 		}
 		g, found := glance(tx, db, key)
 		d.found = found
+		d.nominated = found && e.s.nominated(&d, key)
 		d.deadline = g.Deadline
 		d.size = g.Size
 		d.write = write
@@ -177,6 +181,7 @@ func (e *Edits) judge(tx *engine.Txn, d *edit, key []byte, patience *protection.
 	case deleted:
 		s.sampleDelete(d, key, f.moment)
 	case found:
+		s.surveyValue(d, key, f, &g)
 		s.sampleStore(d, key, &f)
 	}
 	r := d.rule
@@ -187,6 +192,8 @@ func (e *Edits) judge(tx *engine.Txn, d *edit, key []byte, patience *protection.
 	at, now := s.place(d.db, d.slot, key), tx.Now()
 	f.moment = s.moment(e.by, now)
 	if deleted {
+		r.rejections.written(at.id, false)
+
 		// The writer may read its row back. If its reply waited behind others until the old row is
 		// stored, it would find that, and nobody would load the new one.
 		if s.deleted(r, at, f.moment, d.found) && e.session != nil {
@@ -210,8 +217,8 @@ func (e *Edits) judge(tx *engine.Txn, d *edit, key []byte, patience *protection.
 		deadline = limit
 		d.cut = true
 	}
-	if r.pace != nil && !d.reads {
-		d.graceStore(at, &f, g.Size, g.Head())
+	if r.Grace > 0 {
+		s.graceStore(d, at, &f, &g)
 	}
 
 	if patience != nil && !d.reads {

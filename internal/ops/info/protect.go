@@ -35,5 +35,7 @@ func protect(s *stats.Node) []Field {
 			metric("ringcache_protect_grace_since_timestamp_seconds", "Since when expired values are being served; 0 if they are not."),
 		field("ringcache_protect_grace_oldest", p.GraceOldestMS/1000).
 			metric("ringcache_protect_grace_oldest_seconds", "The most by which one of them was past its TTL."),
+		field("ringcache_protect_outage_until", p.OutageUntilMS/1000).
+			metric("ringcache_protect_outage_until_timestamp_seconds", "Until when an outage of the database is declared; 0 if none is."),
 	}
 }

@@ -135,6 +135,7 @@ const (
 	RCPins
 	RCRules
 	RCProtect
+	RCOutage
 	RCCompress
 	RCRing
 	RCStanding
@@ -434,6 +435,7 @@ const (
 	RingPlan
 	RingProtect
 	RingProtection
+	RingOutage
 	RingCompress
 	RingCompression
 	RingRefused

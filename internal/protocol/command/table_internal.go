@@ -57,6 +57,8 @@ var internalCommands = group(Command{Group: "internal", Since: sinceFirst, Flags
 		Summary: "Exchanges the rules for hot keys with a peer.", Complexity: linear("number of rules")},
 	{ID: RCProtect, Usage: "RC.PROTECT digest [records]", Flags: Loading | Stale,
 		Summary: "Exchanges the rules that protect the database with a peer.", Complexity: linear("number of rules")},
+	{ID: RCOutage, Usage: "RC.OUTAGE digest [records]", Flags: Loading | Stale,
+		Summary: "Exchanges the declared outages with a peer.", Complexity: linear("number of outages")},
 	{ID: RCCompress, Usage: "RC.COMPRESS digest [records]", Flags: Loading | Stale,
 		Summary: "Exchanges the rules of compression with a peer.", Complexity: linear("number of rules")},
 	{ID: RCRing, Usage: "RC.RING what [arg...]", Flags: Loading | Stale,

@@ -7,6 +7,21 @@ type Protection struct {
 	Prefixes []LoadedPrefix `json:"prefixes"` // those with most duplicates first
 	Rules    []ProtectRule  `json:"rules"`    // the narrowest first
 	Silent   []string       `json:"silent"`   // addresses of members that did not answer
+	Outages  []Outage       `json:"outages"`
+}
+
+// Outage is the declaration that the database of some keys is down.
+type Outage struct {
+	Keys    string   `json:"keys"`
+	User    string   `json:"user"` // who has set UntilMS
+	SinceMS int64    `json:"since_ms"`
+	UntilMS int64    `json:"until_ms"`
+	Rules   []string `json:"rules"` // the Keys of those with when=outage that it reaches; without any it does nothing
+}
+
+// Outages is the value of RING OUTAGE: those that are in force afterwards for any of its keys.
+type Outages struct {
+	Outages []Outage `json:"outages"`
 }
 
 // Loads are rates per minute, estimated from a sample of the last ten minutes or less.
@@ -97,6 +112,8 @@ type Grace struct {
 	SinceMS  int64 `json:"since_ms"`
 	Served   int64 `json:"served"`    // since then
 	OldestMS int64 `json:"oldest_ms"` // the most by which one was past its TTL
+	Declared bool  `json:"declared"`  // they are served because of an Outage
+	Rejected bool  `json:"rejected"`  // readers of some of them load all the same
 }
 
 // Add joins the state of another member or rule.
@@ -105,6 +122,8 @@ func (g *Grace) Add(o Grace) {
 		g.SinceMS = o.SinceMS
 	}
 
+	g.Declared = g.Declared || o.Declared
+	g.Rejected = g.Rejected || o.Rejected
 	g.Served += o.Served
 	g.OldestMS = max(g.OldestMS, o.OldestMS)
 }
@@ -152,5 +171,6 @@ type ProtectTrial struct {
 	Unchecked []string    `json:"unchecked"`  // addresses of members whose keys are not among those
 	Rereads   bool        `json:"rereads"`    // loaders would wait for themselves
 
-	Graced []GracedKeys `json:"graced"`
+	Graced   []GracedKeys `json:"graced"`
+	Ungraced []string     `json:"ungraced"` // the shapes of the other keys under a rule with grace
 }

@@ -69,6 +69,9 @@ const (
 	HotKeyRules   Code = "hotkey.rules"
 	ProtectRules  Code = "protect.rules"
 	CompressRules Code = "compress.rules"
+
+	OutageDeclared Code = "outage.declared"
+	OutageEnded    Code = "outage.ended"
 )
 
 // The reasons of Unsupported, which has the command, the reason and the client as its arguments.
@@ -167,6 +170,9 @@ var catalog = map[Code]struct {
 	ProtectRules:  {0, "a rule that protects the database was changed", "已修改一条数据库保护规则"},
 	CompressRules: {0, "a rule of compression was changed", "已修改一条压缩规则"},
 	HotKey:        {0, "a key of slot {0} is hot: {1} requests a second", "槽 {0} 出现热点键：每秒 {1} 次请求"},
+
+	OutageDeclared: {0, "an outage of the database was declared for {0}", "已声明数据库故障，时长 {0}"},
+	OutageEnded:    {0, "a declared outage of the database was ended", "已结束声明的数据库故障"},
 }
 
 var terms = map[string]string{

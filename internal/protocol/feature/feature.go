@@ -53,8 +53,11 @@ const (
 	// Overlaps adds RC.OVERLAP.
 	Overlaps Level = 4
 
+	// Outages adds RC.OUTAGE.
+	Outages Level = 5
+
 	// Current is the level of this build.
-	Current = Overlaps
+	Current = Outages
 )
 
 // Has reports whether a node of this level has a feature.

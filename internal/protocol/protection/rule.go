@@ -40,7 +40,8 @@ type Rule struct {
 	AnyVersion bool          // the versions in the pattern stand for any; see Versioned
 	Grace      time.Duration // for how long beyond its TTL a value is served while reloads are late
 
-	Yield bool // waits end early where they hold up other callers on their connection
+	Yield      bool // waits end early where they hold up other callers on their connection
+	WhenOutage bool // Grace applies while an outage is declared, and not when reloads are late
 }
 
 // Exempts reports whether the rule does nothing for its keys.
@@ -48,6 +49,11 @@ func (r Rule) Exempts() bool { return r.Extended() == Rule{Pattern: r.Pattern} }
 
 // Unyielding returns the rule with only those options that release 31a23990 knows.
 func (r Rule) Unyielding() Rule {
+	if r.WhenOutage { // that release would guess when to serve
+		r.Grace = 0
+	}
+
+	r.WhenOutage = false
 	r.Yield = false
 	return r
 }
@@ -73,7 +79,7 @@ func (r Rule) Timeout() time.Duration {
 	return wait + min(wait, time.Second)
 }
 
-const options = "collapse=500ms, slow=5s, early=on, overtaken=2s, holdoff=2s, jitter=10%, grace=10m, yield=on and versions=any, or off"
+const options = "collapse=500ms, slow=5s, early=on, overtaken=2s, holdoff=2s, jitter=10%, grace=10m, when=outage, yield=on and versions=any, or off"
 
 // ParseRule reads a pattern and its options.
 func ParseRule(text string) (r Rule, err error) {
@@ -106,7 +112,10 @@ func ParseRule(text string) (r Rule, err error) {
 		return r, errors.New("slow needs a shorter collapse beside it, as in collapse=500ms slow=5s")
 	}
 	if r.Grace > 0 && r.Collapse == 0 {
-		return r, errors.New("grace needs collapse beside it, after which a reload is late, as in collapse=1s grace=10m")
+		return r, errors.New("grace needs collapse beside it, after which a reload is late, as in collapse=1s grace=10m when=outage")
+	}
+	if r.WhenOutage && r.Grace == 0 {
+		return r, errors.New("when needs grace beside it, as in collapse=1s grace=10m when=outage")
 	}
 	if r.Yield && r.Collapse == 0 {
 		return r, errors.New("yield needs collapse beside it, whose waits it ends, as in collapse=500ms yield=on")
@@ -139,6 +148,11 @@ func (r *Rule) set(name, value string) (err error) {
 		}
 	case "grace":
 		r.Grace, err = parseTime(value, MaxGrace)
+	case "when":
+		r.WhenOutage = value == "outage"
+		if !r.WhenOutage {
+			err = errors.New("must be when=outage")
+		}
 	case "versions":
 		r.AnyVersion = value == "any"
 		if !r.AnyVersion && value != "off" {
@@ -211,6 +225,9 @@ func (r Rule) String() string {
 	}
 	if r.Grace > 0 {
 		words = append(words, "grace="+spell(r.Grace))
+	}
+	if r.WhenOutage {
+		words = append(words, "when=outage")
 	}
 	if r.Yield {
 		words = append(words, "yield=on")

@@ -54,10 +54,12 @@ func TestEveryRuleIsReadAsWritten(t *testing.T) {
 		}
 		r := Rule{keypattern.Pattern{Key: string(key), Prefix: random.IntN(2) == 0}, time.Duration(random.IntN(3)*random.IntN(15_000)) * time.Millisecond,
 			random.IntN(2) == 0, time.Duration(random.IntN(3)*random.IntN(1800)) * time.Second, float64(random.IntN(2)) * random.Float64() * MaxJitter,
-			0, time.Duration(random.IntN(3)) * time.Second, false, 0, false}
+			0, time.Duration(random.IntN(3)) * time.Second, false, 0, false, false}
 		if r.Collapse > 0 && random.IntN(2) == 0 {
 			r.Slow = MaxCollapse
 			r.Yield = random.IntN(2) == 0
+			r.Grace = time.Minute
+			r.WhenOutage = random.IntN(2) == 0
 		}
 		if got, err := ParseRule(r.String()); got != r || err != nil {
 			t.Fatalf("%s: %v, %v", r, got, err)

@@ -4,7 +4,7 @@ import "github.com/ringcache/ringcache/internal/protocol/dbkey"
 
 // Heir takes strings over when they expire, and hears of all that would have removed them had they lived.
 // To the engine and its other consumers they are gone. Names and values are borrowed. It is called under
-// the slot's lock, but for Purged, and must not call this engine.
+// the slot's lock, but for Purged and Listed, and must not call this engine.
 type Heir interface {
 	// Follows reports whether changes in a slot may matter.
 	Follows(slot uint16) bool
@@ -17,6 +17,31 @@ type Heir interface {
 	Forget(slot uint16)
 	FlushedDB(db DB)
 	Purged(slot uint16, prefix Prefix)
+	// Listed says that a client has looked for the keys of a glob pattern.
+	Listed(db DB, pattern []byte)
+}
+
+// NoteListing tells the Heir of a client's walk. The client may delete what it was shown, and has not seen what had expired.
+func (e *Engine) NoteListing(db DB, pattern []byte) {
+	if h := e.heir.Load(); h != nil {
+		(*h).Listed(db, pattern)
+	}
+}
+
+// Disinherit tells the Heir that a client, who was told that a key is missing, might otherwise have deleted it.
+func (t *Txn) Disinherit(key []byte) {
+	if t.s.e.heir.Load() == nil {
+		return
+	}
+
+	m := t.mutation(byNode, EventInvalidate, key)
+	tellHeir(t.s, &m)
+}
+
+// InHighClass reports whether the operator has ranked a key high, as for sessions and locks.
+func (e *Engine) InHighClass(_ DB, key []byte) bool {
+	t := e.classes
+	return t != nil && t.list[t.of(key)].Rank > 0
 }
 
 // SetHeir makes h the Heir; nil for none. Holds that have begun may still call the previous one.

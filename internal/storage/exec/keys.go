@@ -15,7 +15,14 @@ func del(c *Call) { c.countKeys(c.remove) }
 
 // exists: EXISTS key [key ...]; a key that is named twice counts twice.
 func exists(c *Call) {
-	c.countKeys(func(key []byte) bool { return c.found(key, c.Tx.Has(key)) })
+	c.countKeys(func(key []byte) bool {
+		has := c.Tx.Has(key)
+		if !has {
+			c.Tx.Disinherit(key)
+		}
+
+		return c.found(key, has)
+	})
 }
 
 // touch: TOUCH key [key ...]

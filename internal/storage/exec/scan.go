@@ -67,6 +67,9 @@ func ScanBy(c *Call, walk func(cursor uint64, count int, fn func(key []byte, it 
 			n++
 		}
 	})
+	if typeName == nil || string(typeName) == typeNames[engine.TypeString] {
+		c.Eng.NoteListing(c.DB, pattern) // after the walk, during which further keys may have expired
+	}
 	if tooCostly(c, &pat, mark) || TooLong(c.W, mark) {
 		return
 	}
@@ -115,6 +118,7 @@ func keys(c *Call) {
 	for next := c.keyspace().ScanPages(0, maxScanCount, add); next != 0 && !over(); {
 		next = c.keyspace().Scan(next, maxScanCount, add)
 	}
+	c.Eng.NoteListing(c.DB, c.Args[1])
 	size := len(c.W.Buf) - mark + rest
 	switch {
 	case tooCostly(c, &pat, mark):

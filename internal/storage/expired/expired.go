@@ -40,13 +40,14 @@ type Store struct {
 	listed     atomic.Int64 // capacity of all lists of nominees
 	buffers    sync.Pool    // of *[]byte
 	flushes    uint64       // of the live engine, at the last Fit
+	listings   listings
 
 	slots    [engine.Slots]slotState
 	dbEpochs [dbkey.MaxDatabases]atomic.Uint32
 }
 
 type slotState struct {
-	// nominees are the sorted hashes of live keys. The lowest bit is Value.Loaded.
+	// nominees are the sorted hashes of live keys. The bits of originMask are their Origin.
 	nominees []uint32
 	// A value counts only while the sum of this and its database's epoch is what it was. So a slot is
 	// forgotten in one step.
@@ -58,8 +59,20 @@ type slotState struct {
 type Value struct {
 	Deadline int64
 	Size     int
-	Loaded   bool // its store answered a miss
+	Origin   Origin
 }
+
+// Origin says how a value was stored.
+type Origin uint8
+
+// The origins.
+const (
+	Written Origin = iota // in any other way than the two below
+	Warmed                // as a loader would, but no miss had asked for it
+	Loaded                // as the answer to a miss
+
+	originMask = 3
+)
 
 // Open returns an empty store for the values of an engine. The caller makes it the engine's Heir.
 func Open(live *engine.Engine) (*Store, error) {
@@ -101,9 +114,9 @@ func (s *Store) KeepFor(ms int64) { s.keepFor.Store(ms) }
 
 // seek returns the place of a name among the nominees, and its hash.
 func (s *Store) seek(st *slotState, name []byte) (at int, hash uint32, found bool) {
-	hash = uint32(maphash.Bytes(s.seed, name)) &^ 1
+	hash = uint32(maphash.Bytes(s.seed, name)) &^ originMask
 	at, _ = slices.BinarySearch(st.nominees, hash)
-	return at, hash, at < len(st.nominees) && st.nominees[at]&^1 == hash
+	return at, hash, at < len(st.nominees) && st.nominees[at]&^originMask == hash
 }
 
 func (s *Store) setNominees(st *slotState, list []uint32) {
@@ -115,7 +128,7 @@ func (s *Store) setNominees(st *slotState, list []uint32) {
 }
 
 // Nominate has the value that a key was just given kept when it expires, unless it changes before.
-func (s *Store) Nominate(slot uint16, db dbkey.DB, key []byte, loaded bool) {
+func (s *Store) Nominate(slot uint16, db dbkey.DB, key []byte, origin Origin) {
 	var room [256]byte
 	st := &s.slots[slot]
 	at, hash, found := s.seek(st, dbkey.Append(room[:0], db, key))
@@ -123,15 +136,18 @@ func (s *Store) Nominate(slot uint16, db dbkey.DB, key []byte, loaded bool) {
 		return
 	}
 
-	if loaded {
-		hash |= 1
-	}
-
 	if n := len(st.nominees); n == cap(st.nominees) { // doubling would cost a full node hits
 		s.setNominees(st, append(slices.Grow([]uint32(nil), n+n/8+1), st.nominees...))
 	}
 
-	s.setNominees(st, slices.Insert(st.nominees, at, hash))
+	s.setNominees(st, slices.Insert(st.nominees, at, hash|uint32(origin)))
+}
+
+// Nominated reports whether the live value of a key would be kept.
+func (s *Store) Nominated(slot uint16, db dbkey.DB, key []byte) bool {
+	var room [256]byte
+	_, _, found := s.seek(&s.slots[slot], dbkey.Append(room[:0], db, key))
+	return found
 }
 
 // Follows implements engine.Heir.
@@ -147,7 +163,7 @@ func (s *Store) Claims(slot uint16, name []byte) (note byte, ok bool) {
 		return 0, false
 	}
 
-	note = byte(st.nominees[at] & 1)
+	note = byte(st.nominees[at] & originMask)
 	st.nominees = slices.Delete(st.nominees, at, at+1)
 	if cap(st.nominees) > 2*(len(st.nominees)+4) {
 		s.setNominees(st, append([]uint32(nil), st.nominees...))
@@ -233,7 +249,13 @@ func (s *Store) Find(slot uint16, db dbkey.DB, key []byte) (Value, bool) {
 	}
 
 	head := g.Head()
-	return Value{Deadline: int64(binary.LittleEndian.Uint64(head)), Size: g.Size - headBytes, Loaded: head[noteAt] != 0}, true
+	v := Value{Deadline: int64(binary.LittleEndian.Uint64(head)), Size: g.Size - headBytes, Origin: Origin(head[noteAt])}
+	if s.listings.missed(db, key, v.Deadline) {
+		tx.Invalidate(key)
+		return Value{}, false
+	}
+
+	return v, true
 }
 
 // Append appends the value that Find has described in the same hold, unless it was evicted since.
