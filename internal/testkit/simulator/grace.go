@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"sync"
@@ -33,11 +34,18 @@ func eachRow(fn func(lot int, key string)) {
 // stock sets the rule, loads all lots, and lets them expire. Lot 0 has a lock, a counter and a login
 // beside each key.
 func (w *world) stock(a Act) bool {
+	rule := graceRule
+	told := a.Options["when"] == "outage"
+	if told {
+		rule += " when=outage"
+	}
+
 	entry := w.entry(a.Words)
-	if entry == nil || !w.order(a.Words, func(*process) []string { return []string{"PROTECT", "SET", graceRule} }) {
+	if entry == nil || !w.order(a.Words, func(*process) []string { return []string{"PROTECT", "SET", rule} }) {
 		return false
 	}
 
+	w.told = told
 	w.revoked.Clear()
 	eachRow(func(lot int, key string) {
 		commands := []string{"DEL K", "GET K", "SET K row EX 1"}
@@ -54,7 +62,27 @@ func (w *world) stock(a Act) bool {
 	return true
 }
 
-// revoke removes a lot by DEL or DELPREFIX, or all lots by a flush. What was not confirmed may stay.
+// declare declares an outage of the database, or ends it. A script ends one only while all nodes can hear that.
+func (w *world) declare(a Act) bool {
+	order := []string{"OUTAGE", "END"}
+	span, err := time.ParseDuration(a.Words[1])
+	if a.Words[1] != "end" {
+		order = []string{"OUTAGE", "FOR", a.Words[1]}
+	}
+
+	confirmed := w.order(a.Words[:1], func(*process) []string { return order })
+
+	// A declaration may count without its confirmation, but an end may not.
+	until := time.Now().Add(span)
+	if (err == nil && until.After(w.declaredUntil)) || (err != nil && confirmed) {
+		w.declaredUntil = until
+	}
+
+	return confirmed
+}
+
+// revoke removes a lot by DEL or DELPREFIX, or all lots by a flush. With EXISTS and SCAN it only looks for what to
+// delete, which just the nodes that are asked can know. What was not confirmed may stay.
 func (w *world) revoke(a Act) bool {
 	entry := w.entry(a.Words)
 	if entry == nil {
@@ -75,10 +103,23 @@ func (w *world) revoke(a Act) bool {
 			}
 		})
 
-	default:
+	case "scan":
+		confirmed := true
+		for _, p := range w.responsive(a.Words) {
+			confirmed = w.ask(p, "SCAN", "0", "MATCH", lotPrefix(chosen)+"*").ok() && confirmed
+		}
+
 		eachRow(func(lot int, key string) {
-			if lot == chosen && w.follow(entry, 0, "DEL", key).ok() {
-				w.revoked.Store(key, "DEL")
+			if lot == chosen && confirmed {
+				w.revoked.Store(key, "SCAN")
+			}
+		})
+
+	default:
+		command := strings.ToUpper(cmp.Or(a.Options["by"], "del"))
+		eachRow(func(lot int, key string) {
+			if lot == chosen && w.follow(entry, 0, command, key).ok() {
+				w.revoked.Store(key, command)
 			}
 		})
 	}
@@ -95,6 +136,10 @@ func (w *world) starve(a Act) bool {
 
 	served := 0
 	read := func(key, forbidden string) {
+		if w.told && time.Now().After(w.declaredUntil) {
+			forbidden = "a rule that waits for a declared outage"
+		}
+
 		c := w.follow(entry, 0, "GET", key)
 		if !c.ok() || c.reply.IsNull() {
 			return
@@ -114,8 +159,10 @@ func (w *world) starve(a Act) bool {
 			by, _ := w.revoked.LoadOrStore(key, "")
 			read(key, by.(string))
 			if lot == 0 {
-				read(key+":a", "its use as a lock")
 				read(key+":b", "its use as a counter")
+			}
+			if lot == 0 && !w.told {
+				read(key+":a", "its use as a lock")
 				read(key+":c", "its use as a login")
 			}
 		})

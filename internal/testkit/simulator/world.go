@@ -60,7 +60,9 @@ type world struct {
 	started await.Signal  // a process has been opened
 	over    chan struct{} // closed at the end of the script
 
-	revoked sync.Map // for keys under grace, what has removed them
+	revoked       sync.Map  // for keys under grace, what has removed them
+	told          bool      // their rule has when=outage
+	declaredUntil time.Time // then no node may serve them after this
 
 	mu       sync.Mutex
 	sites    []*site
