@@ -332,7 +332,11 @@ func TestRejectedValuesLiftedCollapse(t *testing.T) {
 			return count.Load()
 		}
 
+		// A reader whose query fails before the first crowd must not undo what that teaches.
+		r.do("GET page:s:4")
+		pass(ms)
 		queries("page:s:1")
+		pass(2500 * ms)
 		equal(t, queries("page:s:2"), "2")
 		equal(t, c.report().Rules[0].Grace.Rejected, "true")
 

@@ -31,7 +31,7 @@ type handout struct {
 	family  family
 	until   int64 // a later write would have been too late for a waiter
 	served  int
-	unasked int // writes that have answered no miss
+	unasked int // writes beside that of an admitted reload
 	written bool
 }
 
@@ -41,18 +41,18 @@ type rejections struct {
 
 	mu       sync.Mutex
 	handouts map[keyID]handout
-	rejected map[family]bool
+	rejected map[family]int64 // the until of the latest handout that has shown it
 }
 
 func newRejections() *rejections {
-	return &rejections{handouts: map[keyID]handout{}, rejected: map[family]bool{}}
+	return &rejections{handouts: map[keyID]handout{}, rejected: map[family]int64{}}
 }
 
 func (t *rejections) has(f family) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	return t.rejected[f]
+	return t.rejected[f] != 0
 }
 
 func (t *rejections) any() bool {
@@ -78,7 +78,7 @@ func (t *rejections) served(id keyID, f family, until int64) bool {
 		t.following.Store(true)
 	}
 
-	return t.rejected[f]
+	return t.rejected[f] != 0
 }
 
 // written notes a store or a delete. It may be called on nil.
@@ -95,19 +95,20 @@ func (t *rejections) written(id keyID, asked bool) {
 		return
 	}
 
-	h.written = true
-	if !asked {
+	// While a miss is open, any store seems to answer it. Only one does.
+	if !asked || h.written {
 		h.unasked++
 	}
+	h.written = true
 	t.handouts[id] = h
 
 	if min(h.served, h.unasked) >= leastRejections && 2*h.unasked >= h.served && len(t.rejected) < maxHandouts {
-		t.rejected[h.family] = true
+		t.rejected[h.family] = max(t.rejected[h.family], h.until)
 	}
 }
 
 // age ends the handouts that are over. If no write has followed one, its readers were content or the
-// database is down, and waiting helps in neither case. It may be called on nil.
+// database is down, and waiting helps in neither case, unless a later handout says otherwise. It may be called on nil.
 func (t *rejections) age(now int64) {
 	if t == nil {
 		return
@@ -122,7 +123,7 @@ func (t *rejections) age(now int64) {
 		}
 
 		delete(t.handouts, id)
-		if !h.written {
+		if !h.written && h.until > t.rejected[h.family] {
 			delete(t.rejected, h.family)
 		}
 	}
