@@ -93,6 +93,10 @@ var drills = map[string]func(*cluster){
 		c.await(`ringcache_link_up{job="$job"} == 1`)
 		twin.Kill()
 	},
+	"RingCacheOutageDeclared": func(c *cluster) {
+		c.start("")
+		sh(c.t, "%s ring outage for 1h", c.cli())
+	},
 	"RingCacheServingExpired": func(c *cluster) {
 		c.start("")
 		sh(c.t, "%s ring protect set 'page:* collapse=100ms grace=1h'", c.cli())

@@ -26,7 +26,9 @@ A rule is KEYS OPTION..., and the narrowest rule that fits a key counts.
   overtaken=2s    a value whose load a DEL has overtaken lives only until so long after the DEL
   holdoff=2s      the same for every value that is stored so soon after a DEL
   jitter=10%      TTLs are up to so much shorter
-  grace=10m       while reloads take longer than collapse, values are served so long past their TTL
+  grace=10m       values are kept so long past their TTL; never for what grants access
+  when=outage     they are served only during "ringcache protect outage"; without this option the
+                  node guesses, and can serve them while the database is healthy
   yield=on        waits end early where they hold up a shared connection; more readers load then
   versions=any    a version or commit in KEYS stands for any, so the rule outlasts a deploy
   off             no option: exempts these keys from a wider rule
@@ -40,7 +42,7 @@ func newProtect() *cobra.Command {
 what the rules have saved. A load is a miss that is followed by a store of its key. Rates
 are estimated from a sample of the last ten minutes or less. See docs/develop/protect.md.`,
 	}
-	cmd.AddCommand(newProtectRule())
+	cmd.AddCommand(newProtectRule(), newProtectOutage())
 	return query(cmd, question[controlapi.Protection]("PROTECTION"), protectionTable)
 }
 
@@ -72,7 +74,9 @@ func graceNote(w io.Writer, rule string) {
 	}
 
 	fmt.Fprintln(w, "note: grace must not cover anything that grants access, such as one-time codes, tokens, API keys or permissions.")
-	fmt.Fprintln(w, "note: this rule guesses at outages, and can serve expired values while the database is healthy.")
+	if !r.WhenOutage {
+		fmt.Fprintln(w, "note: without when=outage this rule guesses, and can serve expired values while the database is healthy.")
+	}
 }
 
 func newProtectRule() *cobra.Command {
@@ -163,7 +167,7 @@ func protectionTable(w io.Writer, p controlapi.Protection) {
 		fmt.Fprintln(w)
 		protectRulesTable(w, p.Rules)
 	}
-	protectTroubleText(w, controlapi.Protection{Prefixes: p.Prefixes})
+	databaseTroubleText(w, p)
 	silentLine(w, p.Silent)
 }
 

@@ -63,7 +63,10 @@ func trialCautions(w io.Writer, t controlapi.ProtectTrial) {
 		fmt.Fprintln(w, "It would also cover:")
 		otherKeysText(w, t.Others)
 	}
-	gracedText(w, t.Graced)
+	gracedText(w, t.Graced, strings.Contains(t.Rule, " when=outage"))
+	if len(t.Ungraced) > 0 {
+		fmt.Fprintf(w, "These keys would get no grace:\n  %s\n", strings.Join(t.Ungraced, "\n  "))
+	}
 	if len(t.Unchecked) > 0 {
 		fmt.Fprintf(w, "What else it would cover is not fully known: no answer from %s.\n", strings.Join(t.Unchecked, ", "))
 	}
@@ -71,10 +74,30 @@ func trialCautions(w io.Writer, t controlapi.ProtectTrial) {
 
 func protectTroubleText(w io.Writer, p controlapi.Protection) {
 	for _, f := range diagnose.OfProtectionTrouble(&p, "") {
-		fmt.Fprintf(w, "\n%s.\n", f.Title.EN)
-		for _, detail := range f.Details {
-			fmt.Fprintln(w, detail.EN)
+		troubleText(w, f)
+	}
+}
+
+// databaseTroubleText prints the findings that are about no single rule. The table of rules has the others.
+func databaseTroubleText(w io.Writer, p controlapi.Protection) {
+	for _, f := range diagnose.OfProtectionTrouble(&p, "") {
+		switch f.Rule {
+		case "missing-rows": // its step is this very command
+			troubleText(w, f)
+		case "outage", "slow-loads":
+			troubleText(w, f)
+			for _, step := range f.Steps {
+				fmt.Fprintln(w, step.Text.EN)
+				suggest(w, "  ", strings.TrimSpace(step.Command), "")
+			}
 		}
+	}
+}
+
+func troubleText(w io.Writer, f diagnose.Finding) {
+	fmt.Fprintf(w, "\n%s.\n", f.Title.EN)
+	for _, detail := range f.Details {
+		fmt.Fprintln(w, detail.EN)
 	}
 }
 
@@ -87,7 +110,7 @@ func pausedText(w io.Writer, r controlapi.ProtectRule) {
 	}
 }
 
-func gracedText(w io.Writer, graced []controlapi.GracedKeys) {
+func gracedText(w io.Writer, graced []controlapi.GracedKeys, whenOutage bool) {
 	if len(graced) > 0 {
 		fmt.Fprintln(w, "It would serve expired values of these keys. Exempt any whose TTL must hold:")
 	}
@@ -96,6 +119,8 @@ func gracedText(w io.Writer, graced []controlapi.GracedKeys) {
 		use := "is stored after a miss"
 		if g.Unsure {
 			use = "cannot be told from a login that is written once"
+		} else if whenOutage { // which does not ask how a value was stored
+			use = "holds strings"
 		}
 
 		fmt.Fprintf(w, "  %s\t%s\n", g.Keys, use)

@@ -222,3 +222,13 @@ tests:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples: [{labels: '{alertname="RingCacheServingExpired",job="bad"}', value: 1}]
+
+  - name: RingCacheOutageDeclared
+    interval: 1m
+    input_series:
+      - {series: 'ringcache_protect_outage_until_timestamp_seconds{job="bad",instance="a"}', values: 0x25 2100x4}
+      - {series: 'ringcache_protect_outage_until_timestamp_seconds{job="fine",instance="a"}', values: 0x29 1820}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="RingCacheOutageDeclared",job="bad"}', value: 1}]

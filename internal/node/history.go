@@ -77,6 +77,8 @@ func (h historian) summarize(st *controlapi.Status) {
 	if p, err := h.n.collector.ClusterReport(0); err == nil {
 		p.Summarize(st)
 	}
+
+	st.NoteOutages(h.n.Outages())
 }
 
 // subjects lists what the node keeps snapshots of. A simulated node, whose hours must pass quickly, has none.

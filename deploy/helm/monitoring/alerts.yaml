@@ -160,6 +160,15 @@ groups:
           description: "`ringcache cluster link status` says why. Check the other cluster and the network between the two."
           runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/reference/alerts.md#ringcachetwinunheard
 
+      - alert: RingCacheOutageDeclared
+        expr: max by (job) (ringcache_protect_outage_until_timestamp_seconds > 0)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A database outage is declared in {{ $labels.job }} until {{ $value | humanizeTimestamp }}"
+          description: "Check the database. `ringcache protect` says who has declared it, and for which keys."
+          runbook_url: https://github.com/ringcache/ringcache/blob/main/docs/reference/alerts.md#ringcacheoutagedeclared
+
       - alert: RingCacheServingExpired
         expr: min by (job) (ringcache_protect_grace_since_timestamp_seconds > 0)
         for: 1m

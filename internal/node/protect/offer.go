@@ -155,7 +155,7 @@ func (c candidate) row(b *book) controlapi.LoadedPrefix {
 
 // wanted returns the patterns that offers may ask the census about.
 func (c candidate) wanted(b *book) (patterns []string) {
-	if c.row(b).Advice != "" {
+	if c.row(b).Advice != "" || c.seen.Slowdown.NowMS > 0 {
 		patterns = append(patterns, c.String())
 	}
 	for _, n := range c.narrower {
@@ -256,7 +256,7 @@ func (s *Service) prefixes(members []figures, silent []string, user keypattern.R
 	for _, c := range candidates {
 		own, narrower := c.rows(all)
 		own.Flood = c.seen.Flood.shown()
-		own.Slowdown = c.slowdown(b)
+		own.Slowdown = c.slowdown(all)
 		list = append(list, narrower...)
 		if len(narrower) == 0 || own.PerMinute.Loads > 0 || own.PerMinute.Unfilled > 0 || own.Slowdown.NowMS > 0 {
 			list = append(list, own)

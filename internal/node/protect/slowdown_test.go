@@ -9,20 +9,42 @@ import (
 
 // slowDown loads keys of some formats, first quickly and then slowly.
 func (c cluster) slowDown(formats ...string) {
-	for i := range 20 {
+	for i := range 6 {
 		c.crowd(1, fmt.Sprintf(formats[i%len(formats)], i), 100*ms, 0)
 	}
-	for i := range 20 {
+
+	pass(20 * time.Second)
+	for i := range 6 {
 		c.crowd(1, fmt.Sprintf(formats[i%len(formats)], 100+i), time.Second, 0)
 	}
 }
 
 func TestRisingLoadTimesOfferedGraceForAWholeApplication(t *testing.T) {
-	simulate(t, "", func(t *testing.T, c cluster) {
-		c.slowDown("shop:1:page:%d")
-		equal(t, c.findings(), "[warning slow-loads]")
-		equal(t, c.report().Prefixes[0].Slowdown.Offer, "")
-	})
+	const options = " collapse=500ms grace=10m when=outage"
+	const token = "0123456789abcdef%d"
+
+	for name, test := range map[string]struct{ rule, keys, want string }{
+		"rows":           {"", "shop:1:page:%d", "shop:1:page:*" + options},
+		"Django's pages": {"", ":1:views.decorators.cache." + token, ":1:views.decorators.cache.*" + options},
+		"tokens":         {"", "shop:" + token, ""},
+		"codes":          {"", "shop:otp:%d", ""},
+		"tenants":        {"", "shop:%d:page shop:%d:verify", ""},
+		"exempt":         {"shop:1:page:* off", "shop:1:page:%d", ""},
+		"with grace":     {"page:*" + options, "page:%d", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, test.rule, func(t *testing.T, c cluster) {
+				c.slowDown(strings.Fields(test.keys)...)
+				equal(t, c.findings(), "[warning slow-loads]")
+
+				var offers string
+				for _, row := range c.report().Prefixes {
+					offers += row.Slowdown.Offer + row.Advice
+				}
+				equal(t, offers, test.want)
+			})
+		})
+	}
 }
 
 func TestAnApplicationWithManyTablesGotOneRule(t *testing.T) {

@@ -45,7 +45,7 @@ func OfProtection(p *controlapi.Protection, connection string) []Finding {
 		return OfProtectionTrouble(p, connection)
 	}
 	f.Rule = "protect"
-	return slices.Insert(OfProtectionTrouble(p, connection), len(OfGrace(p.Rules, connection)), *f) // an outage comes first
+	return slices.Insert(OfProtectionTrouble(p, connection), len(OfGrace(p, connection)), *f) // an outage comes first
 }
 
 // lacksCollapse follows the node's advice, so that only the node says what share of duplicates is too much.

@@ -8,7 +8,7 @@ import (
 // OfProtectionTrouble returns the findings that no advice answers: for a database in trouble, for the first
 // rule that does harm, for the first that has stopped matching, and for the greatest flood of reads for rows that do not exist.
 func OfProtectionTrouble(p *controlapi.Protection, connection string) (found []Finding) {
-	found = append(OfGrace(p.Rules, connection), ofSlowLoads(p.Prefixes, connection)...)
+	found = append(OfGrace(p, connection), ofSlowLoads(p, connection)...)
 
 	for _, r := range p.Rules {
 		if f := harmfulRule(r); f != nil {
@@ -30,7 +30,7 @@ func OfProtectionTrouble(p *controlapi.Protection, connection string) (found []F
 
 	var worst controlapi.LoadedPrefix
 	for _, row := range p.Prefixes {
-		if servesExpired(p.Rules, row) { // its rows exist, but the database fails
+		if servesExpired(p.Rules, row) || inOutage(p.Outages, row) { // its rows exist, but the database fails
 			continue
 		}
 

@@ -48,11 +48,11 @@ type LoadedPrefix struct {
 	Slowdown  Slowdown    `json:"slowdown"`
 }
 
-// Slowdown is zero unless the loads of keys without grace take much longer than they did.
+// Slowdown is zero unless loads take much longer than they did, and no grace begins by itself.
 type Slowdown struct {
 	UsualMS int64  `json:"usual_ms"`
 	NowMS   int64  `json:"now_ms"`
-	Offer   string `json:"offer"` // a rule with grace; unlike advice, it changes what readers get
+	Offer   string `json:"offer"` // a rule with grace and when=outage for one shape of these keys, or ""
 }
 
 // Why advice is withheld.
