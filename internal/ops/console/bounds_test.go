@@ -87,8 +87,8 @@ func TestSize(t *testing.T) {
 		total += len(a.zipped())
 	}
 	t.Logf("%d bytes with gzip", total)
-	if total > 60_000 {
-		t.Error("more than 60 KB")
+	if total > 62_000 {
+		t.Error("more than 62 KB")
 	}
 }
 

@@ -47,6 +47,9 @@ var kinds = map[string]kind{
 	"protect-set":    {ring: "PROTECT SET", cli: setProtection, args: 1, anyView: true, prepare: (*planner).setProtection},
 	"protect-remove": {ring: "PROTECT REMOVE", cli: removeProtection, args: 1, anyView: true, prepare: (*planner).removeProtection},
 
+	"outage":     {ring: declareOutage, cli: outageCommand, args: 2, anyView: true, prepare: (*planner).declareOutage},
+	"outage-end": {ring: "OUTAGE END KEYS", cli: outageCommand, args: 1, anyView: true, prepare: (*planner).endOutage},
+
 	"delete-key":    {deletes: command.Del, args: 2, anyView: true, prepare: (*planner).deleteKey},
 	"delete-prefix": {deletes: command.DelPrefix, args: 2, anyView: true, prepare: (*planner).deletePrefix},
 
@@ -56,6 +59,9 @@ var kinds = map[string]kind{
 func (k kind) words(args []string) []string {
 	if k.cli == setRule && args[1] == "" { // the node picks the position
 		args = args[:1]
+	}
+	if k.ring == declareOutage {
+		args = []string{args[1], "KEYS", args[0]}
 	}
 	return append(strings.Fields(k.ring), args...)
 }

@@ -48,7 +48,7 @@ func database(b tab, c *cluster) {
 	b.shows("#protections", "jitter=5%")
 }
 
-// grace sets the option, and shows the outage that it hides.
+// grace sets the option, declares an outage in English, and ends it in Chinese.
 func grace(b tab, c *cluster) {
 	plain, err := controlclient.NewClient(respclient.Options{}, c.router.Table().Addr(ring.SlotString("row")))
 	check(b.T, err)
@@ -56,12 +56,12 @@ func grace(b tab, c *cluster) {
 
 	b.press("8")
 	b.change("#protections .head button", "keys", "{row}:*", "collapse", "100ms", "grace", "10m")
-	b.shows("#protections", "grace=10m")
+	b.shows("#protections", "grace=10m when=outage")
 
 	ask := func(words ...string) { _, _ = plain.Ask(b.ctx, words...) } // a failure shows below
 
 	// Setting the rule again at the owner spares the wait until it gets there.
-	ask("RING", "PROTECT", "SET", "{row}:* collapse=100ms grace=10m")
+	ask("RING", "PROTECT", "SET", "{row}:* collapse=100ms grace=10m when=outage")
 	keys := []string{"{row}:1", "{row}:2", "{row}:3"}
 	for _, key := range keys {
 		ask("GET", key)
@@ -71,10 +71,21 @@ func grace(b tab, c *cluster) {
 	stop := proc.Watch(b.ctx, 50*time.Millisecond, func() { ask(append([]string{"MGET"}, keys...)...) })
 	defer stop()
 
-	b.shows(".headline", "readers of {row}:* get expired values", "past its TTL")
+	b.change("[data-kind=outage]", "keys", "{row}:*", "lasts", "10m")
+	b.shows("main", "li has declared a database outage for {row}:* until", "readers of {row}:* get expired values", "past its TTL")
 	b.inspect("grace")
+
 	b.click("#lang")
-	b.shows(".headline", "正在得到过期的值", "超出 TTL")
+	b.shows("main", "li 已宣告数据库故障", "正在得到过期的值", "超出 TTL")
+	b.click("[data-kind=outage]")
+	b.fill("lasts", "30")
+	b.click("[data-stage=plan] .primary")
+	b.shows("dialog .failure", "带单位")
+	b.screenshot("grace-form")
+	b.click("dialog .close")
+	b.until("!$('dialog')")
+	b.change("[data-kind=outage-end]")
+	b.until("!$('[data-kind=outage-end]')")
 	b.click("#lang")
 
 	c.on(c.nodes[0], "RING", "PROTECT", "REMOVE", "{row}:*")

@@ -5,6 +5,7 @@ import { Deletion, PrefixCount, prefixForm } from './delete.jsx'
 import { HotState, Remedy } from './hot.jsx'
 import { gone } from './members.jsx'
 import { Command } from './command.jsx'
+import { outageForm } from './outage.jsx'
 import { closeDialog, Dialog, Facts, Failure, Field, Form, Key, Pending, Sign, Silent, Table, usePage } from './parts.jsx'
 import { protectForm, ProtectTrial } from './protect.jsx'
 import { noBytesLimit, noKeysLimit, paceText, Running } from './slots.jsx'
@@ -26,6 +27,7 @@ const forms = {
     optional('mib', 'MiB/s', view.bytes_limit < noBytesLimit && view.bytes_limit / MiB, { min: 1 / 16, max: MiB, step: 'any', placeholder: 'auto' }),
   ], f => [f.keys ? String(+f.keys) : 'auto', f.mib ? String(Math.round(f.mib * MiB)) : 'auto']],
   'protect-set': protectForm,
+  outage: outageForm,
   'delete-prefix': prefixForm,
   'rule-set': rule => [[
     { name: 'keys', label: t('keyOrPrefix'), defaultValue: rule.keys },

@@ -1,6 +1,7 @@
 // Database: which prefixes send it duplicate loads, the rule that would help, and what the rules have saved.
 import { useData } from './api.js'
 import { Command } from './command.jsx'
+import { Outage } from './outage.jsx'
 import { Act, Card, Facts, Headline, Key, Meter, Pending, Silent, Table, usePage } from './parts.jsx'
 import { count, duration, percent, rich, t, term, when } from './text.js'
 
@@ -24,15 +25,24 @@ export function protectForm({ keys, rule = '' }) {
     text('holdoff', '2s'),
     text('jitter', '10%'),
     text('grace', '10m'),
+    { name: 'when', label: t('protect.when'), defaultValue: now.grace && !now.when ? '' : 'outage', options: [['outage', t('protect.whenOutage')], ['', t('protect.whenGuessed')]] },
     { name: 'yield', label: t('protect.yield'), defaultValue: now.yield ?? '', required: false, options: [['', t('protect.off')], ['on', t('protect.on')]] },
     { name: 'versions', label: t('protect.versions'), defaultValue: now.versions ?? '', required: false, options: [['', t('protect.off')], ['any', t('protect.on')]] },
-  ], f => [[f.keys, ...['collapse', 'slow', 'early', 'overtaken', 'holdoff', 'jitter', 'grace', 'yield', 'versions'].filter(name => f[name].trim()).map(name => `${name}=${f[name].trim()}`)].join(' ')]]
+  ], f => [ruleOf(f)]]
+}
+
+function ruleOf(form) {
+  const given = name => !['', 'off'].includes(form[name].trim())
+  const names = ['collapse', 'slow', 'early', 'overtaken', 'holdoff', 'jitter', 'grace', 'yield', 'versions'].filter(name => form[name].trim())
+  if (given('grace') && given('when')) names.push('when')
+
+  return [form.keys, ...names.map(name => `${name}=${form[name].trim()}`)].join(' ')
 }
 
 const Timeout = ({ ms }) => ms > 0 && <p>{t('protect.timeout', ms / 1000)}</p>
 const Others = ({ of }) => of?.map(other => <p class="note"><Key name={other.keys} /> {term('protectUse', other.use)}</p>)
 
-export const ProtectTrial = ({ of: { per_minute: l, saved, held_off, silent, timeout_ms, others, unchecked, rereads, graced } }) => (
+export const ProtectTrial = ({ of: { rule, per_minute: l, saved, held_off, silent, timeout_ms, others, unchecked, rereads, graced, ungraced } }) => (
   <>
     <h3>{t('protect.trial')}</h3>
     <Facts of={[
@@ -47,6 +57,9 @@ export const ProtectTrial = ({ of: { per_minute: l, saved, held_off, silent, tim
     <Others of={others} />
     {graced?.length > 0 && <h3>{t('protect.graced')}</h3>}
     {graced?.map(g => <p class="note"><Key name={g.keys} /> {g.unsure && t('protect.unsure')}</p>)}
+    {ungraced?.length > 0 && <h3>{t('protect.ungraced')}</h3>}
+    {ungraced?.map(keys => <p class="note"><Key name={keys} /></p>)}
+    {rule.includes(' grace=') && <p><b>{t('protect.noAccess')}</b> {!rule.includes(' when=outage') && t('protect.guesses')}</p>}
     {unchecked?.length > 0 && <p>{t('protectWithheld.unchecked')}</p>}
     <Silent addrs={silent} />
   </>
@@ -77,6 +90,7 @@ function Advice({ of: p }) {
 const InGrace = ({ of: { keys, grace } }) => (
   <Headline level="warning" title={rich('protect.inGrace', <Key name={keys} />)}>
     <p>{t('protect.graceSince', when(grace.since_ms), count(grace.served), duration(grace.oldest_ms))}</p>
+    {grace.rejected && <p>{t('protect.rejected')}</p>}
   </Headline>
 )
 
@@ -98,7 +112,7 @@ function Verdict({ of: { prefixes, rules } }) {
 function Prefixes({ rows }) {
   const figure = (name, field, show = count) => ({ name, by: p => p.per_minute[field], cell: p => show(p.per_minute[field]) })
   return (
-    <Card id="loads" title={t('protect.prefixes')}>
+    <Card id="loads" title={t('protect.prefixes')} actions={<Act kind="outage" />}>
       <Table label={t('protect.prefixes')} rows={rows} id={p => p.keys} empty={t('protect.noLoads')} columns={[
         { name: t('key'), left: true, cell: p => <Key name={p.keys} /> },
         figure(t('protect.loads'), 'loads'),
@@ -147,11 +161,13 @@ export function Protect() {
   const { past } = usePage(), { data, error } = useData('protection', {}, 2)
   if (!data) return <Pending error={error} />
 
+  const outages = data.outages ?? []
   const inGrace = data.rules.filter(r => r.grace?.since_ms)
   return (
     <>
+      {outages.map(outage => <Outage of={outage} />)}
       {inGrace.map(r => <InGrace of={r} />)}
-      {advised(data) ? <Advice of={advised(data)} /> : !inGrace.length && <Verdict of={data} />}
+      {advised(data) ? <Advice of={advised(data)} /> : !inGrace.length && !outages.length && <Verdict of={data} />}
       {past && <p class="note">{t('protect.present')}</p>}
       <Silent addrs={data.silent} />
       <Prefixes rows={data.prefixes} />
