@@ -121,7 +121,7 @@ func checkProtections(b browser) {
 	b.press("grace")
 	b.expect("stop", "off", between{40, 40}, none, between{40, 40})
 	b.press("grace")
-	b.expect("stop", "on", between{3, 20}, none, between{3, 20})
+	b.expect("stop", "on", between{1, 10}, none, between{1, 10})
 }
 
 func checkCut(b browser) {

@@ -30,7 +30,7 @@ var experiments = []experiment{
 	{"plain", "Rush a plain Redis client", "200 readers want a page that is not cached. Their code has no SDK: GET, then a query and SET after a miss.",
 		[]protection{{"rule", "One rule in the cluster", pageRule}}, (*demo).plain},
 	{"stop", "Stop the database", "The database stops for two seconds, while a plain Redis client reads 40 pages that have expired.",
-		[]protection{{"grace", "Serve expired pages", "grace=10m"}}, (*demo).stopDatabase},
+		[]protection{{"grace", "Serve expired pages", "grace=10m when=outage"}}, (*demo).stopDatabase},
 	{"viral", "Make links go viral", "10 links that are not cached get 20 visitors each, all at once.",
 		[]protection{{"lease", "Load once for all instances", "leases"}}, (*demo).viral},
 	{"missing", "Ask for links that do not exist", "A bot asks for 10 links that nobody has created, 20 times each.",

@@ -12,20 +12,16 @@ import (
 
 const (
 	articleKeys = "article:*"
-	articleRule = articleKeys + " collapse=200ms grace=10m"
+	articleRule = articleKeys + " collapse=200ms grace=10m when=outage"
 
 	articles   = 40
 	articleTTL = 500 * time.Millisecond
 )
 
-// stopDatabase lets the pages of an application without the SDK expire while every query fails. The
-// first few failures are what tells the node of the outage.
+// stopDatabase lets the pages of an application without the SDK expire while every query fails. It
+// declares the outage, as a health check would.
 func (d *demo) stopDatabase(ctx context.Context) (result, error) {
-	// Without its rule, the node forgets the last outage.
-	err := d.cluster.protect(ctx, articleKeys, articleRule, false)
-	if err == nil && !d.fleet.current.Load().off["grace"] {
-		err = d.cluster.protect(ctx, articleKeys, articleRule, true)
-	}
+	err := d.cluster.protect(ctx, articleKeys, articleRule, !d.fleet.current.Load().off["grace"])
 	if err != nil {
 		return result{}, err
 	}
@@ -50,7 +46,19 @@ func (d *demo) stopDatabase(ctx context.Context) (result, error) {
 	d.db.down.Store(true)
 	defer d.db.down.Store(false)
 
-	return burst(ctx, 1, articles, func(ctx context.Context, _, round int) error {
+	if err := d.cluster.orderOutage(ctx, "FOR", "30s"); err != nil {
+		return result{}, err
+	}
+
+	r := burst(ctx, 1, articles, func(ctx context.Context, _, round int) error {
 		return cmp.Or(read(ctx, round, 0), proc.Pause(ctx, 50*time.Millisecond))
-	}), nil
+	})
+
+	return r, d.cluster.orderOutage(ctx, "END")
+}
+
+// orderOutage tells one node, which tells the others.
+func (c *cluster) orderOutage(ctx context.Context, words ...any) error {
+	_, err := c.admin.DoNode(ctx, c.addrs()[0], append([]any{"RING", "OUTAGE"}, words...)...)
+	return err
 }
