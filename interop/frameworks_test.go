@@ -64,6 +64,7 @@ var frameworks = []framework{
 	{name: "Gitea", command: "ADAPTER=memcache bash gitea.sh", at: []string{atMemcached}},
 	{name: "oauth2-proxy", command: "bash oauth2_proxy.sh", at: atAnyAddress},
 	{name: "spymemcached", command: "java -cp /usr/share/java/spymemcached.jar Spy.java", at: []string{atMemcached}},
+	{name: "Outage", command: debianPython + "outage.py", at: []string{atProxy}},
 }
 
 // TestFrameworks runs real frameworks with the settings of docs/develop/frameworks.md. `make
@@ -111,6 +112,8 @@ func (f framework) try(t *testing.T, place, addr, node string) {
 	}
 	if err != nil {
 		t.Errorf("%s: %v\n%s", strings.Join(args, " "), err, out)
+	} else {
+		t.Logf("%s", out)
 	}
 }
 

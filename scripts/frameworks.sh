@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 
 scripts/setup.sh --frameworks
 drivers=interop/testdata/frameworks
-[ -d $drivers/node_modules ] ||
+[ $drivers/node_modules -nt $drivers/package.json ] ||
     npm install --prefix $drivers --no-package-lock --legacy-peer-deps --ignore-scripts --no-audit --no-fund </dev/null >&2
 PATH=$PATH:$PWD/bin/frameworks/bin
 if ! command -v gitea >/dev/null || ! command -v oauth2-proxy >/dev/null; then

@@ -31,7 +31,8 @@ case "${1:-}" in
     needs default-jdk-headless has javac
     for package in php-cli php-redis php-memcached php-sqlite3 php-mbstring php-xml php-intl php-symfony-cache php-symfony-lock \
         php-laravel-framework mediawiki python3-django-redis python3-django-cacheops python3-flask-caching python3-limits \
-        ruby-railties ruby-actionpack ruby-redis ruby-rack-attack ruby-redis-actionpack libspymemcached-java curl git openssl; do
+        ruby-railties ruby-actionpack ruby-redis ruby-rack-attack ruby-redis-actionpack libspymemcached-java curl git openssl \
+        postgresql php-pgsql python3-psycopg2 ruby-pg; do
         needs $package dpkg -s $package
     done
     ;;
