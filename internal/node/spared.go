@@ -14,7 +14,7 @@ const (
 	sparedPeriod = 60_000
 	// It is reported if unread collections take leastUnread of the memory, while leastReturned keys,
 	// and those of leastLost of all reads, come back after their eviction.
-	leastUnread   = 0.2
+	leastUnread   = engine.CostlyShare
 	leastReturned = 100
 	leastLost     = 0.02
 )

@@ -156,10 +156,7 @@ func (s *shard) detachChain(l loc) uint32 {
 	chain := r.chain()
 	write32(unsafe.Add(r.p, r.body()+4), 0)
 
-	bytes := int64(a.chainLen(chain)) << a.BlockShift
-	g := &s.segs[s.segOf(l)]
-	g.held -= bytes
-	s.queues[g.queue].bytes -= bytes
+	s.countChain(&s.segs[s.segOf(l)], r, -int64(a.chainLen(chain))<<a.BlockShift)
 
 	return chain
 }

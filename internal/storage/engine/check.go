@@ -266,7 +266,7 @@ func (c *checker) verifyCompressed() error {
 
 // verifyCollections checks bindings, bodies and the counts of lasting records.
 func (c *checker) verifyCollections() error {
-	var paged, keys, bytes int64
+	var paged, keys, bytes, chains int64
 	lasting := map[uint32]uint32{}
 	for l := range c.linked {
 		r := c.e.arena.record(l)
@@ -274,6 +274,9 @@ func (c *checker) verifyCollections() error {
 			lasting[c.segOf(l)]++
 			keys++
 			bytes += int64(c.e.arena.sizeOf(r)) + c.weightOf(r)
+			if r.large() {
+				chains += int64(c.e.arena.chainLen(r.chain())) << c.e.arena.BlockShift
+			}
 		}
 		if !r.paged() {
 			continue
@@ -291,6 +294,9 @@ func (c *checker) verifyCollections() error {
 		if c.segs[id].lasting != lasting[uint32(id)] {
 			return fmt.Errorf("segment %d counts %d lasting records, holds %d", id, c.segs[id].lasting, lasting[uint32(id)])
 		}
+	}
+	if chains != c.lastingChains {
+		return fmt.Errorf("lasting records have %d bytes in chains; counted %d", chains, c.lastingChains)
 	}
 	if bound := len(c.bindings) - len(c.freeBindings); int(paged) != bound || keys != c.lastingKeys || bytes != c.lastingBytes {
 		return fmt.Errorf("%d paged records, %d lasting ones of %d bytes; counted %d, %d, %d", paged, keys, bytes, bound, c.lastingKeys, c.lastingBytes)

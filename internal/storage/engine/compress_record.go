@@ -163,8 +163,7 @@ func (s *shard) shrinkChain(g *segment, r record, stored []byte) {
 	write32(unsafe.Add(r.p, r.body()), uint32(len(stored)))
 	write32(unsafe.Add(r.p, r.body()+4), chain)
 
-	g.held -= freed
-	s.queues[g.queue].bytes -= freed
+	s.countChain(g, r, -freed)
 	s.e.used.Add(-freed)
 }
 

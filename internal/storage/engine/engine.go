@@ -147,6 +147,8 @@ type Engine struct {
 	assemblies     atomic.Int64 // of all shards: paged_parts.go
 	retained       atomic.Int64 // by the writers that wait for memory: see shard.retained
 
+	lastingOverhead atomic.Int64 // of all shards
+
 	replicas replicaTotals
 	wall     wallClock
 
@@ -240,6 +242,7 @@ func New(o Options) (*Engine, error) {
 	}
 	for i := range e.shards {
 		e.shards[i].fitReadAhead()
+		e.shards[i].findLastingChains()
 		for range 2*rank.LeastSurveys>>e.bits + 1 { // of a warm file
 			e.shards[i].fitPolicy()
 		}

@@ -121,7 +121,7 @@ func (ev *evictor) empty(s *shard, id uint32, changes, looks int) (done bool) {
 			s.setOpen(into, home, id)
 		}
 	}
-	if ev.probes {
+	if ev.probes || (sparing && s.e.SparedShare() >= CostlyShare) {
 		s.ghosts.fit(s.e, s.keys)
 	}
 	return true
@@ -172,6 +172,7 @@ func (s *shard) allRead(g *segment) bool {
 }
 
 // expel removes a record for the evictor. One that leaves the small queue alive leaves a ghost.
+// Policies without that queue have ghosts only to measure what spared records cost.
 func (s *shard) expel(l loc, r record, expired bool, from int) {
 	h, why := s.hashOf(r), EventEvict
 	s.ageing.evicted += s.chargeOf(r)
@@ -181,7 +182,7 @@ func (s *shard) expel(l loc, r record, expired bool, from int) {
 
 	if expired {
 		why = EventExpire
-	} else if from == small || from == shelter {
+	} else if from == small || from == shelter || (from == main && !s.e.policy.Load().probes) {
 		s.ghosts.add(&s.e.arena, h)
 	} else if from == main && s.e.returns.Samples(h) {
 		s.e.returns.Evicted(h)

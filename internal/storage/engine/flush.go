@@ -156,6 +156,7 @@ func (s *shard) detachEntries() (rest trash) {
 	}
 	rest.bindings = s.bindings
 	s.addLasting(-s.lastingBytes)
+	s.e.lastingOverhead.Add(-s.lastingOverhead)
 	s.chargeReplicas(-s.replicaBytes)
 	s.data = data{}
 	s.modified()

@@ -7,16 +7,19 @@ const (
 	idleNeverRead = 60_000
 	// unreadSegments is how many segments with lasting records are looked at, in all shards together.
 	unreadSegments = 64
+
+	// CostlyShare is the SparedShare from which on Stats.Returned is counted under every policy.
+	CostlyShare = 0.2
 )
 
 // SparedShare returns the part of the memory for entries that is kept for lasting records now.
 // It takes no lock.
 func (e *Engine) SparedShare() float64 {
-	if e.classes != nil && e.policy.Load().classed {
+	if p := e.policy.Load(); !p.evicts || p.custom || (p.classed && e.classes != nil) {
 		return 0
 	}
 
-	return min(float64(e.lastingBytes.Load())/float64(max(e.ceiling.Load(), 1)), float64(e.LastingPercent())/100)
+	return float64(min(e.lastingMemory(), e.lastingLimit())) / float64(max(e.ceiling.Load(), 1))
 }
 
 // UnreadLasting estimates which part of the bytes of lasting records is unread. Times of access

@@ -31,7 +31,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"realTime": fresh, "dirty": fresh, "wakeSweeper": fresh, "onChange": fresh, "rounds": fresh,
 			"returns": fresh, "curve": fresh, "classes": kept, "outside": fresh, "jobs": fresh, "wake": fresh, "limitReached": fresh,
 			"expiredByReads": fresh, "logs": fresh, "clearing": fresh, "windowGen": fresh, "listener": fresh, "logsDepartures": fresh, "offers": fresh,
-			"dbFlushes": fresh, "maxCollection": fresh, "lastingBytes": follows, "assemblies": fresh, "retained": fresh,
+			"dbFlushes": fresh, "maxCollection": fresh, "lastingBytes": follows, "lastingOverhead": follows, "assemblies": fresh, "retained": fresh,
 			"wall": kept, "lastingPercent": fresh, "undos": fresh, "undoBytes": fresh,
 			"swaps": kept, "heir": fresh, "heirBytes": fresh, "compression": kept, "latches": fresh, "displacer": fresh, "foundNote": fresh}},
 		{memory{}, map[string]string{"Arena": kept, "homes": follows, "stash": follows}},
@@ -48,10 +48,10 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"counters": fresh, "log": fresh, "checks": fresh, "present": follows, "watched": fresh, "replicaState": fresh,
 			"unsettled": fresh, "restored": fresh, "claimed": fresh, "span": fresh, "lendable": fresh, "serving": fresh, "departed": fresh, "fenced": fresh, "fences": fresh,
 			"undo": fresh, "pagedState": fresh, "compressState": fresh, "lending": fresh, "windows": fresh,
-			"latches": fresh, "withholding": fresh, "newBytes": fresh, "shelteredBytes": fresh, "flooded": fresh, "onDemand": fresh, "ageing": fresh, "rankedBy": fresh}},
+			"latches": fresh, "withholding": fresh, "newBytes": fresh, "shelteredBytes": fresh, "flooded": fresh, "onDemand": fresh, "ageing": fresh, "respite": fresh, "rankedBy": fresh}},
 		{data{}, map[string]string{
 			"segs": kept, "classed": follows, "classBytes": kept, "freeIDs": fresh, "queues": kept, "open": kept, "full": follows, "live": follows, "dead": follows, "vols": follows, "begun": kept,
-			"censuses": kept, "uses": kept, "bindings": kept, "freeBindings": follows, "lastingKeys": follows, "lastingBytes": kept, "replaced": fresh, "working": fresh}},
+			"censuses": kept, "uses": kept, "bindings": kept, "freeBindings": follows, "lastingKeys": follows, "lastingBytes": kept, "lastingChains": follows, "lastingOverhead": follows, "replaced": fresh, "working": fresh}},
 		{segment{}, map[string]string{
 			"start": kept, "blocks": kept, "newer": follows, "older": follows, "queue": follows, "lane": kept, "size": kept, "live": kept,
 			"count": kept, "lasting": kept, "vols": kept, "turn": kept, "held": kept, "born": kept, "soonest": kept, "latest": kept, "proven": kept, "floor": fresh, "examined": fresh, "passedOver": fresh, "lent": fresh, "judged": fresh, "postponed": fresh}},

@@ -81,7 +81,15 @@ func (s *shard) smallExceeds() bool {
 	if s.queues[shelter].bytes != 0 {
 		bytes = min(both, 2*(s.queues[small].bytes+s.shelterExcess()))
 	}
-	return bytes*100 > (both+s.queues[main].bytes)*s.e.returns.SmallShare()
+
+	// If spared records counted, the small queue could be entitled to all that they leave. Each write would
+	// then search the main queue in vain.
+	veterans := s.queues[main].bytes
+	if s.lastingKeys > 0 && s.e.sparesLasting(s.e.policy.Load()) {
+		veterans = max(0, veterans-s.lastingBytes-s.lastingOverhead)
+	}
+
+	return bytes*100 > (both+veterans)*s.e.returns.SmallShare()
 }
 
 func oldestSegment(s *shard) uint32 {
@@ -139,6 +147,9 @@ func soonest(s *shard) int64 {
 // queueOf returns the queue of a new key.
 func (s *shard) queueOf(w *write) int {
 	if !s.e.policy.Load().probes {
+		if s.ghosts.sets > 0 && s.ghosts.take(&s.e.arena, w.h) {
+			s.returned++
+		}
 		return main
 	}
 
@@ -159,6 +170,7 @@ func (s *shard) queueOf(w *write) int {
 // fitPolicy is called whenever a segment is begun or evicted.
 func (s *shard) fitPolicy() {
 	e := s.e
+	s.weighLasting()
 	if s.keys == 0 || e.limit.Load() == unlimited || !e.policy.Load().probes {
 		return
 	}

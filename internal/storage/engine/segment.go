@@ -104,6 +104,9 @@ type data struct {
 	lastingBytes int64
 	replaced     loc    // the record that the running write replaces: it may move, but leaves last
 	working      uint32 // the segment that the evictor is walking: it must not be freed meanwhile
+
+	lastingChains   int64 // bytes, which lastingBytes leaves out
+	lastingOverhead int64 // see weighLasting
 }
 
 // queuedBytes is the memory of all segments.
@@ -412,9 +415,7 @@ func (s *shard) admitRecord(g *segment, r record, size int) {
 		}
 	}
 	if r.large() {
-		n := int64(s.e.arena.chainLen(r.chain())) << s.e.arena.BlockShift
-		g.held += n
-		s.queues[g.queue].bytes += n
+		s.countChain(g, r, int64(s.e.arena.chainLen(r.chain()))<<s.e.arena.BlockShift)
 	}
 }
 
@@ -436,9 +437,7 @@ func (s *shard) retire(g *segment, r record, size int) {
 		}
 	}
 	if r.large() {
-		n := int64(s.e.arena.chainLen(r.chain())) << s.e.arena.BlockShift
-		g.held -= n
-		s.queues[g.queue].bytes -= n
+		s.countChain(g, r, -int64(s.e.arena.chainLen(r.chain()))<<s.e.arena.BlockShift)
 	}
 	s.e.arena.markDead(r.p, size)
 }

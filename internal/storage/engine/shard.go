@@ -75,6 +75,7 @@ type shardState struct {
 
 	onDemand bool // the shard has not evicted yet, and its keys come after misses: fitPolicy
 	ageing   ageing
+	respite  int     // see respiteVictims
 	rankedBy *policy // by which the floors of the segments were found
 }
 
@@ -217,6 +218,7 @@ func (s *shard) publish() {
 // looks for it only where there are segments.
 func (s *shard) closeAll() {
 	s.ghosts.drop(s.e)
+	s.weighLasting()
 	for q := range s.open {
 		for _, id := range s.open[q] {
 			if id != 0 && id != s.working && s.segs[id].count == 0 {

@@ -29,6 +29,7 @@ type evictor struct {
 
 	work     int // records moved since the last gain
 	pressure int
+	searched int // segments that next has looked at since then
 }
 
 func (e *Engine) newEvictor(may rights) evictor {
@@ -124,6 +125,7 @@ func (ev *evictor) in(s *shard) bool {
 
 	before := s.e.arenaOf(s)
 	ev.work = 0
+	ev.searched = 0
 	for round := 0; s.e.arenaOf(s) >= before; round++ {
 		ev.press(s, round)
 		if ev.patient && ev.pressure >= forceFrom && !ev.custom {
@@ -151,14 +153,28 @@ func (ev *evictor) in(s *shard) bool {
 }
 
 // next returns the segment to evict next, 0 if there is none. Segments that have only spared records
-// become the newest on the way, without a look at those.
+// become the newest on the way, without a look at those. One attempt goes round the shard once at most.
 func (ev *evictor) next(s *shard) uint32 {
+	if id := s.expiredSegment(ev.now); id != 0 {
+		return id
+	}
 	if !ev.sparesIn(s) {
 		return ev.pick(s)
 	}
 
-	for n := 0; n <= s.full && s.keys > s.lastingKeys; n++ {
+	for s.keys > s.lastingKeys {
+		// Between the spared records there may be only minor families, which outlast many turns.
+		ev.searched++
+		if ev.searched > s.full {
+			s.respite = respiteVictims
+			break
+		}
+
 		id := ev.pick(s)
+		if novices := &s.queues[small]; s.respite > 0 && novices.oldest != novices.newest {
+			s.respite--
+			id = novices.oldest
+		}
 		if id == 0 {
 			break
 		}
@@ -174,13 +190,19 @@ func (ev *evictor) next(s *shard) uint32 {
 	return s.oldestMixed()
 }
 
-// pick returns a segment whose records have all expired, or else the policy's choice.
-func (ev *evictor) pick(s *shard) uint32 {
+// expiredSegment returns a segment whose records have all expired, or 0.
+func (s *shard) expiredSegment(now int64) uint32 {
 	for id := 0; s.vols > 0 && id < len(s.segs); id++ {
-		if g := &s.segs[id]; g.vols > 0 && g.vols == g.count && g.latest < ev.now && !s.holdsOnlyReplaced(uint32(id)) {
+		if g := &s.segs[id]; g.vols > 0 && g.vols == g.count && g.latest < now && !s.holdsOnlyReplaced(uint32(id)) {
 			return uint32(id)
 		}
 	}
+
+	return 0
+}
+
+// pick returns the policy's choice.
+func (ev *evictor) pick(s *shard) uint32 {
 	if ev.lastResort && oldestSegment(s) == 0 {
 		return s.queues[replicas].oldest
 	}
@@ -220,6 +242,7 @@ func (ev *evictor) hold(s *shard) (found, more bool) {
 			done, _ := s.compactSome(holdRecords, holdLooks)
 			return true, !done
 		}
+		ev.searched = 0
 		id = ev.next(s)
 		if id == 0 {
 			return false, false
