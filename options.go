@@ -201,6 +201,10 @@ type Options struct {
 	// Eviction is the program's own eviction policy, instead of Classes. Its methods
 	// are called while the cache holds locks.
 	Eviction EvictionPolicy
+	// KeyClasses name the keys that stay under every policy, and keep their replicas, within a quota. An
+	// example is "logins high session:* cart:* quota=10%"; see docs/reference/eviction.md. They should
+	// be the same on all nodes.
+	KeyClasses []string
 	// Compress names the keys whose values are compressed when memory is nearly full, for
 	// example "product:*"; see docs/operate/compression.md. These rules apply beside those
 	// that operators have set for the cluster, and should be the same on all nodes.

@@ -149,6 +149,7 @@ type Memory struct {
 	RedisPolicy       string // the nearest one of Redis, as CONFIG GET maxmemory-policy names it
 	SmallQueuePercent int    // the share of new keys under s3fifo and priority
 	Classes           []Class
+	KeyClasses        []KeyClass
 }
 
 // Booking is the memory that a node holds for one purpose, such as "buffers" or "moves".
@@ -163,6 +164,14 @@ type Class struct {
 	Rank         int
 	Quota, Bytes int64
 	Evicted      int64 // keys
+}
+
+// KeyClass is a class of the setting key-classes, and its use on one node.
+type KeyClass struct {
+	Name                       string
+	Quota, Bytes               int64 // of the node's own keys
+	Evicted                    int64 // keys
+	ReplicaQuota, ReplicaBytes int64 // of the replicas that it holds for others
 }
 
 // Command sums up the calls of one command.

@@ -27,6 +27,7 @@ import (
 	"github.com/ringcache/ringcache/internal/ops/collector"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
@@ -163,6 +164,10 @@ func openNode(o Options) (*Node, error) {
 	n.o.Engine.Lead = n.wall.Lead
 	if n.o.KeepsCopies() && n.o.Replicas > 0 {
 		n.o.Engine.ReplicaShare = n.o.ReplicaMemory
+	}
+	n.o.Engine.Replicas = n.o.Replicas
+	if n.o.Engine.KeyClasses, err = keyclass.ParseAll(o.KeyClasses); err != nil {
+		return nil, err
 	}
 	n.o.Engine.MaxValue = control.SavedMaxValue(o.DataDir, o.MaxValue)
 	n.o.Engine.CopyToFile = o.StandIn.SnapshotDir

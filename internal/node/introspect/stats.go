@@ -85,6 +85,9 @@ func (s *Service) memory(e *engine.Stats, buffers int64) stats.Memory {
 	if cache, ok := s.o.Scripts.(interface{ Kept() (int, int64) }); ok {
 		m.Scripts, m.ScriptBytes = cache.Kept()
 	}
+	for _, c := range s.o.Engine.KeyClasses() {
+		m.KeyClasses = append(m.KeyClasses, stats.KeyClass(c))
+	}
 	for _, c := range e.Classes {
 		m.Classes = append(m.Classes, stats.Class{Prefix: c.Prefix, Rank: int(c.Rank), Quota: c.Quota, Bytes: c.Bytes, Evicted: c.Evicted})
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/transport/acl"
 )
 
@@ -111,6 +112,16 @@ func hotKeyRules(p *[]string) Kind {
 	k := Kind{Type: "rules", Limit: fmt.Sprintf("up to %d, each a key or prefix* followed by never, ask, auto or pin", hotkey.MaxRules), Separator: ";"}
 	return list(k, p, func(line string) (string, string, error) { return line, line, nil }).checked(func() error {
 		_, err := hotkey.ParseRules(strings.Join(*p, "\n"))
+		return err
+	})
+}
+
+func keyClasses(p *[]string) Kind {
+	k := Kind{Type: "rules", Separator: ";",
+		Limit: fmt.Sprintf("up to %d, each a name, the word high, up to %d patterns, and perhaps quota=SIZE or quota=N%%", keyclass.MaxClasses, keyclass.MaxPatterns)}
+
+	return list(k, p, func(line string) (string, string, error) { return line, line, nil }).checked(func() error {
+		_, err := keyclass.ParseAll(*p)
 		return err
 	})
 }

@@ -62,10 +62,11 @@ type Values struct {
 
 	SparedCollections float64
 
-	Policy   string
-	Classes  []eviction.Class
-	Eviction eviction.Policy
-	Compress []string
+	Policy     string
+	Classes    []eviction.Class
+	Eviction   eviction.Policy
+	KeyClasses []string
+	Compress   []string
 
 	Password                         string
 	Users                            []string
@@ -242,6 +243,8 @@ func memoryKeys(v *Values, p *Process) []Key {
 			Usage: "what to evict when memory is full: s3fifo starts with keys used only once, lru with the least recently used, lfu with the least often used, ttl with the next to expire; priority follows classes; noeviction fails writes; Redis's volatile-ttl, volatile-lru, volatile-lfu and volatile-random fail writes rather than evict a key without a TTL, and its allkeys-lru and allkeys-lfu are other names of lru and lfu"},
 		{Name: "classes", Example: "session:=high,512mb;cache:=low", Kind: classes(&v.Classes),
 			Usage: "key classes for the priority policy, matched by longest prefix; classes over their quota are evicted first, then lower ranks; other keys rank normal unless the empty prefix is listed"},
+		{Name: "key-classes", Example: "logins high session:* cart:*;locks high lock:* quota=2%", Kind: keyClasses(&v.KeyClasses),
+			Usage: "keys that are not evicted under any policy, and keep their replicas if after-crash is keep, within a quota on each node; semicolons separate classes, which should be the same on all nodes; see docs/reference/eviction.md"},
 		{Name: "compress", Example: "product:*;page:*", Kind: compressRules(&v.Compress),
 			Usage: "keys whose values are compressed when memory is nearly full, separated by semicolons; they apply beside those of ringcache compress set, and should be the same on all nodes; see docs/operate/compression.md"},
 	}

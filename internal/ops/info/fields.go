@@ -148,7 +148,7 @@ func Memory(s *stats.Node) []Field {
 		field("ringcache_policy", m.Policy),
 		field("ringcache_small_queue_percent", m.SmallQueuePercent).times(0.01).
 			metric("ringcache_small_queue_ratio", "Share of memory of the small queue of the policy s3fifo."),
-	}, classes(m.Classes), []Field{
+	}, classes(m.Classes), keyClasses(m.KeyClasses), []Field{
 		field("allocator_frag_ratio", decimal{ratio(a.active, a.allocated), 2}).exporter("redis_allocator_frag_ratio"),
 		field("allocator_frag_bytes", a.active-a.allocated).exporter("redis_allocator_frag_bytes"),
 		field("allocator_rss_ratio", decimal{ratio(a.resident, a.active), 2}).exporter("redis_allocator_rss_ratio"),

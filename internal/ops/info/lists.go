@@ -134,6 +134,14 @@ func classes(list []stats.Class) (out []Field) {
 	return out
 }
 
+func keyClasses(list []stats.KeyClass) (out []Field) {
+	for i, c := range list {
+		out = append(out, line("ringcache_key_class", i, "name=%s,quota=%d,bytes=%d,evicted=%d,replica_quota=%d,replica_bytes=%d",
+			c.Name, c.Quota, c.Bytes, c.Evicted, c.ReplicaQuota, c.ReplicaBytes))
+	}
+	return out
+}
+
 func changes(list []stats.Change) (out []Field) {
 	for i, c := range list {
 		out = append(out, line("ringcache_change", i,

@@ -66,6 +66,7 @@ func (e *Engine) AddToWindow(slot uint16, gen uint64, a Arrival) (AddResult, err
 	if !a.Urgent {
 		e.CatchUp(len(a.Key) + len(a.Value))
 	}
+	a.Urgent = a.Urgent || e.promisesArrival(&a)
 	p, how := e.policy.Load(), inUnused
 	if p.custom || !p.evicts && !p.volatile {
 		how = byPolicy

@@ -313,6 +313,7 @@ func (e *Engine) keep(o CloseOptions) (k Kept, err error) {
 		k.Entries += s.keys
 		s.mergeQueue(replicas)
 		s.mergeQueue(shelter)
+		s.mergeQueue(vault)
 		s.reweighAll(-1)
 		s.encode(&body)
 		s.encodeCollections(&collections)

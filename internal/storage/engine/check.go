@@ -70,7 +70,7 @@ func (s *shard) verify() error {
 	if keys == 0 && s.e.arenaOf(s) != 0 {
 		return fmt.Errorf("shard %d: is empty and has %d bytes", s.id, s.e.arenaOf(s))
 	}
-	if err := cmp.Or(c.verifySegments(), c.verifyCensuses(), c.verifyCollections(), c.verifyCompressed()); err != nil {
+	if err := cmp.Or(c.verifySegments(), c.verifyCensuses(), c.verifyCollections(), c.verifyCompressed(), c.verifyBook()); err != nil {
 		return fmt.Errorf("shard %d: %w", s.id, err)
 	}
 	return nil
@@ -149,7 +149,7 @@ func (c *checker) verifySegments() error {
 			continue
 		}
 		full++
-		if g.queue != replicas {
+		if g.queue < policyQueues {
 			classed[classOfLane(g.lane)]++
 		}
 		var seg segment
@@ -264,6 +264,28 @@ func (c *checker) verifyCompressed() error {
 	return nil
 }
 
+// verifyBook checks the bytes of key classes.
+func (c *checker) verifyBook() error {
+	if c.book == nil {
+		return nil
+	}
+
+	held := classBook{c.book.promises, make([]int64, len(c.book.bytes))}
+	for l := range c.linked {
+		r := c.e.arena.record(l)
+		if class := c.keyClassOf(r); class != noClass {
+			held.ofSlot(c.e.place(r.slot()))[class] += c.chargeOf(r)
+		}
+	}
+
+	for place := range c.slots {
+		if !slices.Equal(held.ofSlot(place), c.book.ofSlot(place)) {
+			return fmt.Errorf("slot %d counts %v bytes of key classes, holds %v", c.slotNumber(place), c.book.ofSlot(place), held.ofSlot(place))
+		}
+	}
+	return nil
+}
+
 // verifyCollections checks bindings, bodies and the counts of lasting records.
 func (c *checker) verifyCollections() error {
 	var paged, keys, bytes, chains int64
@@ -283,7 +305,7 @@ func (c *checker) verifyCollections() error {
 		}
 		paged++
 		id, b := c.bindingOf(r), c.bodyOf(r)
-		if c.bindings[id] != (binding{b, c.segOf(l), r.slot(), r.lasting()}) || b.home != (address{c.shard, id}) || b.users != 1 || b.journal != nil {
+		if c.bindings[id] != (binding{b, c.segOf(l), r.slot(), r.lasting(), c.bindings[id].class}) || b.home != (address{c.shard, id}) || b.users != 1 || b.journal != nil {
 			return fmt.Errorf("key %q has the binding %+v and a body with %d users", c.key(r), c.bindings[id], b.users)
 		}
 		if err := c.e.arena.verifyBody(b); err != nil {

@@ -182,7 +182,7 @@ func (s *shard) victimOf(class int) uint32 {
 	var oldest [queues]uint32
 	for id := range s.segs {
 		g := &s.segs[id]
-		if g.blocks == 0 || g.queue == replicas || classOfLane(g.lane) != class || s.holdsOnlyReplaced(uint32(id)) {
+		if g.blocks == 0 || g.queue >= policyQueues || classOfLane(g.lane) != class || s.holdsOnlyReplaced(uint32(id)) {
 			continue
 		}
 		bytes[g.queue] += s.heldBy(g)

@@ -176,7 +176,7 @@ func (p shardPass) encode(b *batch, copies []plainCopy) (work int, shrinks bool)
 func (p shardPass) beginExamining() {
 	evicting := p.e.Full() && p.e.policy.Load().evicts
 
-	for _, q := range [queues]int{main, replicas, shelter, small} {
+	for _, q := range [queues]int{main, vault, replicas, shelter, small} {
 		id := p.nextToExamine(p.queues[q].oldest)
 		if id == 0 {
 			continue

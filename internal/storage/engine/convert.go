@@ -222,7 +222,12 @@ func (e *Engine) restore(slot uint16, a *Arrival, now int64) (fits bool) {
 		old, _ := s.find(slot, w.tag, w.h, a.Key)
 		_, err := s.storeArrival(&w, old, a)
 		s.unlock()
-		if errors.Is(err, errNoneUnused) && e.displace(p, e.worthOfArrival(p, a), math.MaxInt) {
+		// Entries come oldest first, so a key of a class is let in even beyond the quota.
+		most := e.worthOfArrival(p, a)
+		if e.inKeyClass(a.DB, a.Key) {
+			most = math.MaxInt
+		}
+		if errors.Is(err, errNoneUnused) && e.displace(p, most, math.MaxInt) {
 			continue
 		}
 		if err != nil {

@@ -41,7 +41,7 @@ func byScore(s *shard) uint32 {
 	now := s.e.now()
 	for id := range s.segs {
 		g := &s.segs[id]
-		if g.blocks == 0 || g.queue == replicas || s.holdsOnlyReplaced(uint32(id)) {
+		if g.blocks == 0 || g.queue >= policyQueues || s.holdsOnlyReplaced(uint32(id)) {
 			continue
 		}
 		if v := s.score(g, now); best == 0 || v < low || v == low && g.born < s.segs[best].born {

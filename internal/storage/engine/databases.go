@@ -84,7 +84,8 @@ func (t *Txn) DB() DB { return t.db }
 // hash returns the hash of a key of the selected database.
 func (t *Txn) hash(key []byte) uint64 { return t.s.e.hash.sum(key) ^ salt(t.tag) }
 
-// SwapDB exchanges the entries of two databases, in a time that does not depend on their number.
+// SwapDB exchanges the entries of two databases, in a time that does not depend on their number
+// unless a key class names one of the two.
 // The hold must be Whole.
 func (t *Txn) SwapDB(a, b DB) {
 	if !t.Whole() {
@@ -98,6 +99,7 @@ func (t *Txn) SwapDB(a, b DB) {
 	t.Select(t.db)
 	for i := range e.shards {
 		e.shards[i].afterSwap(a, b)
+		e.shards[i].bookSwap(a, b)
 	}
 	e.flushed()
 }

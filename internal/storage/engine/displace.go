@@ -79,6 +79,7 @@ func (e *Engine) displace(p *policy, most, looks int) bool {
 			return false
 		}
 		c.s.mu.Lock()
+		c.s.fitBars(e.now())
 		done := c.s.displaceIn(c, p, rank)
 		c.s.unlock()
 		if done {
@@ -149,7 +150,7 @@ func (s *shard) nominate(d *displacer, p *policy) {
 	for id := range s.segs {
 		g := &s.segs[id]
 		worth := s.e.worthOf(p, classOfLane(g.lane), g.leastRank())
-		if g.count == 0 || g.queue == replicas || worth > d.worth {
+		if g.count == 0 || g.queue >= policyQueues || g.floor == ranks || worth > d.worth {
 			continue
 		}
 		if worth < d.worth {
@@ -175,7 +176,13 @@ func (s *shard) displaceIn(c candidate, p *policy, rank int) bool {
 		return true
 	}
 	g, floor := &s.segs[c.id], ranks
-	rankOf := func(r record) int { return p.rankOf(s.heatOf(g, r, 0), r.form() != formNone) }
+	rankOf := func(r record) int {
+		h := s.heatOf(g, r, 0)
+		if h.IsPromised() {
+			return ranks // above all, so that no survey names a segment of them
+		}
+		return p.rankOf(h, r.form() != formNone)
+	}
 	s.eachRecord(g, 0, func(_ loc, r record) bool {
 		floor = min(floor, rankOf(r))
 		return floor > rank

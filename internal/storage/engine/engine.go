@@ -25,6 +25,7 @@ import (
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
@@ -90,6 +91,8 @@ type Options struct {
 	OnChange      await.Signal            // if not nil, is notified when Unused may have changed, at most once per sweep
 	Codec         Codec                   // for compression, also of a warm file without rules; nil = none
 	CompressRules *CompressRules          // at the start; see SetCompressRules
+	KeyClasses    []keyclass.Class        // at the start; see SetKeyClasses
+	Replicas      int                     // how many copies a key has in the cluster, for the quotas of KeyClasses; 0 = one
 	// Compressors is on how many goroutines Compress works while it lags; 0 = one.
 	Compressors int
 	File        string // keeps the entries over a clean Close for the next New (Attachment says what it found); "" = nowhere; needs MaxBytes
@@ -135,7 +138,9 @@ type Engine struct {
 	swaps       atomic.Pointer[swapTable] // replaced only while all shards are held
 	picks       atomic.Uint64             // state of sampling outside any shard lock
 
-	replicaShare float64 // see Options
+	replicaShare float64                  // see Options
+	replicaCount int                      // Options.Replicas
+	promises     atomic.Pointer[promises] // nil without classes
 	hitSample    hitSample
 
 	curve     curveState
@@ -209,7 +214,7 @@ func New(o Options) (*Engine, error) {
 		wall: wallClock{stepped: o.Lead},
 		now:  o.Now, lease: o.Lease, hash: newHasher(o.Seed),
 		shards: make([]shard, o.Shards), mask: uint16(o.Shards - 1), bits: uint8(bits.TrailingZeros(uint(o.Shards))),
-		classes: newClasses(&o), maxKey: o.MaxKey, replicaShare: o.ReplicaShare,
+		classes: newClasses(&o), maxKey: o.MaxKey, replicaShare: o.ReplicaShare, replicaCount: max(o.Replicas, 1),
 		stop: make(chan struct{}), ended: make(chan struct{}),
 		seed: o.Seed, logsDepartures: o.Departures, realTime: o.RealTime, onChange: o.OnChange,
 	}
@@ -237,11 +242,13 @@ func New(o Options) (*Engine, error) {
 	e.compression.codec = o.Codec
 	e.compression.curator.init(e, o.Compressors)
 	e.SetCompressRules(o.CompressRules)
+	e.SetKeyClasses(o.KeyClasses) // a warm file may have more than fits
 	if err := e.attach(); err != nil {
 		return nil, errors.Join(err, e.closeArena(), e.closeFile())
 	}
 	for i := range e.shards {
 		e.shards[i].fitReadAhead()
+		e.shards[i].openBook(e.promises.Load())
 		e.shards[i].findLastingChains()
 		for range 2*rank.LeastSurveys>>e.bits + 1 { // of a warm file
 			e.shards[i].fitPolicy()

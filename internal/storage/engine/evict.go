@@ -6,6 +6,9 @@ type evictCursor struct {
 	seg  uint32 // 0 = no eviction is under way
 	off  uint32 // the next record
 	kept uint32 // bytes of survivors at the front
+
+	rescued bool // some of them have stayed for a promise
+	earned  bool // some by a verdict
 }
 
 // empty removes the records of a segment that have expired or that the
@@ -34,7 +37,7 @@ func (ev *evictor) empty(s *shard, id uint32, changes, looks int) (done bool) {
 	// Keys that were loaded together are often hot together. Leaving their segment as it is costs so little
 	// that a writer can pass a great many of them.
 	filled := g.size
-	intact := looks == unbounded && ev.keeps == nil && !ev.custom && s.allRead(g)
+	intact := looks == unbounded && from != vault && ev.keeps == nil && !ev.custom && s.allRead(g)
 	if intact {
 		ev.work += int(g.count/8 + g.live/2048)
 	} else {
@@ -52,16 +55,28 @@ func (ev *evictor) empty(s *shard, id uint32, changes, looks int) (done bool) {
 			into = replicas
 		}
 		lease := sparesLeases && s.isLease(r)
+		exempt := false
 		switch {
-		case gone, lease, sparing && r.lasting():
+		case gone, lease:
+		case sparing && r.lasting():
+			exempt = true
 		case ev.keeps != nil:
 			stay = ev.keeps(r)
 		case into == replicas, ev.volatile && r.form() == formNone:
+			exempt = true
 		case ev.custom:
 			freq = 0
 			lane, stay = s.ask(l, r, own, ev.now, ev.pressure)
 		default:
 			freq, stay = ev.judge(s, r, from)
+		}
+		if !stay && !ev.breaksPromises && s.promised(r) {
+			stay = true
+			freq = max(freq, 0)
+			into = vault
+			if s.slot(r.slot()).replica {
+				into = replicas
+			}
 		}
 		if (gone || !stay) && (l != s.replaced || evictsReplaced) {
 			if r.paged() && home == own {
@@ -96,6 +111,8 @@ func (ev *evictor) empty(s *shard, id uint32, changes, looks int) (done bool) {
 		if lease {
 			g.postponed = ev.now + spareFor
 		}
+		c.rescued = c.rescued || into == vault
+		c.earned = c.earned || (into == main && !exempt)
 		onlyCopies = onlyCopies && into == replicas
 		s.reclass(l, r, home)
 		s.slide(g, l, c.kept, uint32(size))
@@ -113,6 +130,8 @@ func (ev *evictor) empty(s *shard, id uint32, changes, looks int) (done bool) {
 		into := main
 		if onlyCopies {
 			into = replicas
+		} else if c.rescued && !c.earned {
+			into = vault // a policy that goes by deadlines would pick it again and again
 		}
 		g.proven = into == main
 		s.unlinkSegment(id)
@@ -142,7 +161,7 @@ func (ev *evictor) judge(s *shard, r record, from int) (reads int, stays bool) {
 	case from == main && s.segs[s.working].born > s.ageing.until && s.isMinor(r):
 		reads = r.freq()
 		stays = true
-	case from == main:
+	case from == main, from == vault:
 		reads, stays = s.e.returns.JudgeOld(r.freq())
 	default:
 		overdue := s.olderOf(s.queues[main].oldest, s.working) == s.working

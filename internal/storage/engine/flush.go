@@ -154,6 +154,7 @@ func (s *shard) detachEntries() (rest trash) {
 	for c, n := range s.classBytes {
 		s.charge(c, -n)
 	}
+	s.clearBook()
 	rest.bindings = s.bindings
 	s.addLasting(-s.lastingBytes)
 	s.e.lastingOverhead.Add(-s.lastingOverhead)

@@ -23,6 +23,9 @@ func (s *shard) heatOf(g *segment, r record, tick uint32) Heat {
 	case s.e.shelters() && s.e.returns.Marked(s.familyOf(r)):
 		h |= rank.Sheltered
 	}
+	if s.promised(r) {
+		h |= rank.Promised
+	}
 
 	return h
 }

@@ -277,6 +277,7 @@ func (s *shard) countRemoval(m *mutation, l loc) {
 		s.countCompressed(r, -1)
 	}
 	s.chargeSlot(st, -charge)
+	s.chargeKey(r, -charge, m.event == EventEvict)
 	s.discharge(l, charge, m.event == EventEvict)
 }
 

@@ -100,7 +100,7 @@ func (e *Engine) lastingMemory() int64 { return e.lastingBytes.Load() + e.lastin
 // the whole memory, so this one yields.
 func (e *Engine) lastingLimit() int64 {
 	ceiling := e.ceiling.Load()
-	evictable := ceiling - min(e.replicas.bytes.Load(), e.replicaLimit())
+	evictable := ceiling - min(e.replicas.bytes.Load(), e.replicaLimit()) - e.promisedBytes(false)
 
 	return min(ceiling*e.LastingPercent(), evictable*mostLasting) / 100
 }
@@ -114,7 +114,9 @@ func (e *Engine) sparesLasting(p *policy) bool {
 }
 
 // sparesAny reports whether there may be entries that go only as the last resort.
-func (e *Engine) sparesAny() bool { return e.lastingBytes.Load() != 0 || e.KeepsReplicas() }
+func (e *Engine) sparesAny() bool {
+	return e.lastingBytes.Load() != 0 || e.KeepsReplicas() || e.promises.Load() != nil
+}
 
 // oldestMixed returns the oldest segment with a record that is not lasting, or 0.
 func (s *shard) oldestMixed() uint32 {

@@ -75,7 +75,7 @@ func (e *Engine) enforceLimit(p *policy) {
 		at = max(limit, at-step)
 		e.ceiling.Store(at)
 		for e.used.Load() > at && !e.closed.Load() { // Close may leave what is used to a file
-			if !e.evictStep(false) && !e.evictStep(true) {
+			if !e.evictStep(false) && !e.evictStep(true) && !e.shrinkVault() {
 				e.dropAssemblies(maxTime)
 				runtime.Gosched() // what is used is just being stored or removed
 			}
@@ -85,6 +85,15 @@ func (e *Engine) enforceLimit(p *policy) {
 	e.arena.Bound(limit + e.overdraft())
 	e.arena.Trim(e.used.Load())
 	e.markDirty()
+}
+
+// shrinkVault is raidVault for a lowered limit. No shard lock may be held.
+func (e *Engine) shrinkVault() bool {
+	s := &e.shards[e.pick(len(e.shards))]
+	s.mu.Lock()
+	defer s.unlock()
+
+	return s.raidVault(rights{entries: true}, &waiter{e: e})
 }
 
 // evictStep evicts a segment from the shard with the oldest one of a few, and

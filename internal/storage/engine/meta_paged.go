@@ -115,7 +115,7 @@ func (r *metaReader) collections(s *shard) (chains int64) {
 		place, b := r.num(uint64(2*len(s.slots)-1)), newBody()
 		b.users, b.home = 1, address{s, uint32(id)}
 		chains += b.decode(r, &s.e.arena)
-		s.bindings[id] = binding{b, seg, s.slotNumber(int(place >> 1)), place&1 != 0}
+		s.bindings[id] = binding{b, seg, s.slotNumber(int(place >> 1)), place&1 != 0, noClass}
 	}
 	return chains
 }

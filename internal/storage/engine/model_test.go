@@ -11,6 +11,7 @@ import (
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 )
 
 // model is the engine as it should be: plain maps and a list in time order. It
@@ -35,6 +36,7 @@ type model struct {
 	policies []string // to choose from; some more often
 	custom   eviction.Policy
 	classes  []eviction.Class
+	promised []keyclass.Class
 	count    modelCounts
 	rules    *CompressRules // nil in a history without compression
 
@@ -138,6 +140,13 @@ func newModelIn(file string, sh shape, seed uint64) (*model, error) {
 		keys: map[uint16]map[string]*known{}, serving: map[uint16]bool{}, windows: map[uint16]*modelWindow{},
 	}
 	m.policies = Policies()
+	if seed%3 == 1 {
+		var err error
+		m.promised, err = keyclass.ParseAll([]string{"a high 0/* 130/1*", `b high db1:""* 1/2* quota=30%`})
+		if err != nil {
+			return nil, err
+		}
+	}
 	switch seed % 4 {
 	case 0:
 		m.custom = whims{}
@@ -157,7 +166,7 @@ func (m *model) open(sh shape, seed uint64) error {
 	e, err := New(Options{
 		Now: func() int64 { return m.clock }, Shards: sh.shards, Seed: seed, NoBackground: true,
 		MaxValue: sh.maxValue, MaxKey: 64, MaxBytes: sh.laidOut, File: m.file, Policy: m.policy,
-		Custom: m.custom, Classes: m.classes, Codec: new(runCodec), CompressRules: m.rules,
+		Custom: m.custom, Classes: m.classes, KeyClasses: m.promised, Codec: new(runCodec), CompressRules: m.rules,
 	})
 	if err != nil {
 		return err

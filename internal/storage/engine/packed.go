@@ -82,6 +82,7 @@ func (s *shard) countResize(g *segment, r record, more int, charge int64) {
 		s.addLasting(int64(more))
 	}
 	s.chargeSlot(s.slot(r.slot()), charge)
+	s.chargeKey(r, charge, false)
 	s.charge(classOfLane(g.lane), charge)
 	s.modified()
 }

@@ -15,6 +15,7 @@ type binding struct {
 	seg     uint32 // of the record; 0 until it is stored
 	slot    uint16
 	lasting bool
+	class   int8 // of its key, if the shard has a classBook
 }
 
 // address names a binding.
@@ -126,6 +127,9 @@ func (at address) reweigh(delta int64) {
 	s.queues[g.queue].bytes += delta
 	s.chargeSlot(s.slot(bound.slot), delta)
 	s.charge(classOfLane(g.lane), delta)
+	if s.book != nil {
+		s.bookBytes(bound.slot, int(bound.class), delta)
+	}
 	if bound.lasting {
 		s.addLasting(delta)
 	}

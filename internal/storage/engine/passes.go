@@ -37,6 +37,8 @@ type Passes struct {
 	begun  bool
 	tier   Tier
 	colder uint8 // a bit for each later tier of which this pass has met an entry
+
+	promises *promises // when the first began: a new class must not lift an entry into a pass that is over
 }
 
 // Tier returns that of the present pass, and Tiers after the last.
@@ -46,9 +48,10 @@ func (p *Passes) Tier() Tier { return p.tier }
 func (p *Passes) Repeat() { *p = Passes{tier: TierCold} }
 
 // tierOf leaves the marks aside, which can come and go between two passes.
-func (p *Passes) tierOf(r record) Tier {
+// Keys of a class go with the first, in case the move is cut short.
+func (p *Passes) tierOf(s *shard, r record) Tier {
 	switch heat := r.heat(false, p.tick); {
-	case heat.Hot(2, hotSeconds):
+	case heat.Hot(2, hotSeconds), p.promises != nil && p.promises.isKeyClass(p.promises.of(s.e.dbOf(r), s.key(r))):
 		return TierHot
 	case heat.Used():
 		return TierUsed
@@ -80,6 +83,7 @@ func (t *Txn) Advance(p *Passes, v *Visitor) (looked int) {
 	if !p.begun {
 		p.begun = true
 		p.tick = tick
+		p.promises = s.e.promises.Load()
 	}
 
 	end := s.gatherNear(t.slot, p.at, v)
@@ -160,7 +164,7 @@ func (t *Txn) chooseDue(p *Passes, v *Visitor, end uint64) (looked int) {
 		}
 		looked++
 
-		switch tier := p.tierOf(r); {
+		switch tier := p.tierOf(s, r); {
 		case tier > p.tier:
 			p.colder |= 1 << tier
 		case tier == p.tier || v.Hotter:

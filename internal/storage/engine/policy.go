@@ -66,11 +66,15 @@ func bySmallShare(s *shard) uint32 {
 	}
 
 	novice := cmp.Or(s.oldestSmall(), s.queues[shelter].oldest)
-	if veteran != 0 && s.e.births.Load()-s.segs[veteran].born > uint64(staleTurnovers*s.full)<<s.e.bits {
+	if veteran != 0 && s.isStale(&s.segs[veteran]) {
 		return s.olderOf(veteran, novice)
 	}
 
 	return novice
+}
+
+func (s *shard) isStale(g *segment) bool {
+	return s.e.births.Load()-g.born > uint64(staleTurnovers*s.full)<<s.e.bits
 }
 
 // smallExceeds reports whether the small queue and the shelter together have more than the share of
@@ -108,7 +112,7 @@ func (s *shard) olderOf(a, b uint32) uint32 {
 func randomSegment(s *shard) uint32 {
 	for i, first := 0, s.rand.below(max(len(s.segs), 1)); i < len(s.segs); i++ {
 		id := uint32((first + i) % len(s.segs))
-		if g := &s.segs[id]; g.count > 0 && g.queue != replicas && s.open[g.queue][g.lane] != id {
+		if g := &s.segs[id]; g.count > 0 && g.queue < policyQueues && s.open[g.queue][g.lane] != id {
 			return id
 		}
 	}
@@ -121,7 +125,7 @@ func soonestSegment(s *shard) uint32 {
 	best, at := uint32(0), int64(maxTime)
 	for id := range s.segs {
 		g := &s.segs[id]
-		if g.blocks > 0 && g.queue != replicas && g.vols == g.count && s.rankOf(g, g.latest) < at && !s.holdsOnlyReplaced(uint32(id)) {
+		if g.blocks > 0 && g.queue < policyQueues && g.vols == g.count && s.rankOf(g, g.latest) < at && !s.holdsOnlyReplaced(uint32(id)) {
 			best, at = uint32(id), s.rankOf(g, g.latest)
 		}
 	}
@@ -187,7 +191,7 @@ func (s *shard) fitPolicy() {
 		n++
 		return n < len(families)
 	})
-	if n > 0 && g.queue != replicas { // all logins have copies, and few rows
+	if n > 0 && g.queue < policyQueues { // all logins have copies, and few rows
 		e.returns.Surveyed(int64(g.live)+g.held, families[:n], sizes[:n])
 	}
 

@@ -72,6 +72,7 @@ func (s *shard) setReplica(slot uint16, st *slotState, on bool) {
 		return
 	}
 	st.replica, st.replicaVols, s.sums.valid = on, 0, false
+	s.rebook(slot, on)
 	if on {
 		s.endStandIn(st)
 		s.replicaSlots++

@@ -43,7 +43,7 @@ func (s *shard) heatOfReplica(r record) Heat {
 
 // isHotReplica draws lots within the bar's own grade. By the key's hash, the winners would pile up.
 func (s *shard) isHotReplica(r record, bar rank.Bar) bool {
-	return (bar > 0 && s.e.isTiny(int64(s.sizeOfValue(r)))) || bar.Admits(s.heatOfReplica(r), s.rand.below(rank.GradeStep))
+	return s.promised(r) || (bar > 0 && s.e.isTiny(int64(s.sizeOfValue(r)))) || bar.Admits(s.heatOfReplica(r), s.rand.below(rank.GradeStep))
 }
 
 // replicaSurvey is the result of the last survey.
@@ -105,14 +105,15 @@ func (s *shard) surveyReplicas() (bar rank.Bar, tinyBelow int64) {
 
 		standsFor := max(float64(distance)/float64(o.heldBy(g)), 1)
 		o.eachRecord(g, 0, func(_ loc, r record) bool {
-			if o.slot(r.slot()).replica {
+			if o.slot(r.slot()).replica && !o.promised(r) {
 				bytes.Add(o.sizeOfValue(r), o.heatOfReplica(r), standsFor*float64(o.chargeOf(r)))
 			}
 			return true
 		})
 	})
 
-	fitting := min(float64(e.shareLeft())/float64(e.replicas.bytes.Load()+1), 1)
+	promised := e.promisedBytes(true)
+	fitting := min(float64(max(e.shareLeft()-promised, 0))/float64(max(e.replicas.bytes.Load()-promised, 0)+1), 1)
 	return bytes.Divide(fitting)
 }
 
@@ -137,7 +138,7 @@ func (e *Engine) hasUnused(size int64) bool {
 // wantsReplica reports whether an entry that has no copy here should get one.
 func (s *shard) wantsReplica(h Heat, size, coming int64, margin int, now int64) bool {
 	e := s.e
-	if e.hasRoomForReplica(size+coming, now) {
+	if (h.IsPromised() && s.book != nil) || e.hasRoomForReplica(size+coming, now) {
 		return true
 	}
 	bar := s.replicaBar(now)

@@ -58,7 +58,11 @@ func (t *Txn) HeatReplica(key []byte, heat Heat) (found bool) {
 		if heat.AsReads() != r.freq() {
 			t.s.e.replicas.survey.changed.Add(t.s.chargeOf(r))
 		}
-		t.s.setHeat(l, r, heat, t.s.timesOf(t.slot).heated)
+		tick := t.s.timesOf(t.slot).heated
+		if heat.IsPromised() && t.s.book != nil {
+			tick = secondOf(t.Now()) // the bar of a class goes by the true time
+		}
+		t.s.setHeat(l, r, heat, tick)
 	}
 
 	return l != 0
@@ -201,13 +205,16 @@ func (t *Txn) OpenToCopy(key []byte) (it Item, pages Pages, heat Heat, found boo
 //
 // Nor do logins and locks idle. In a busy cache, rows would push their copies out within seconds of their last use.
 func (s *shard) heatForReplica(l loc, r record, tick uint32) Heat {
-	if r.lasting() && s.e.LastingPercent() > 0 && s.e.lastingBytes.Load() < s.e.replicaLimit() {
-		return rank.Spared
-	}
-
 	g := &s.segs[s.segOf(l)]
 	h := s.heatOf(g, r, tick) &^ rank.Spared
-	if h.Marked() && h.Idle() > 0 && s.e.hasShareForIdlers() && (g.queue == shelter || s.isMinor(r)) {
+	if s.ranksHigh(r) {
+		h |= rank.Promised
+	}
+
+	if r.lasting() && s.e.LastingPercent() > 0 && s.e.lastingBytes.Load() < s.e.replicaLimit() {
+		return rank.Spared | h&rank.Promised
+	}
+	if h.Marked() && !h.IsPromised() && h.Idle() > 0 && s.e.hasShareForIdlers() && (g.queue == shelter || s.isMinor(r)) {
 		h -= Heat(h.Idle())
 	}
 

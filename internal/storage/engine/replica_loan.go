@@ -44,12 +44,13 @@ func (e *Engine) absence() Absence {
 // shareLeft is what stand-ins leave of replicaLimit.
 func (e *Engine) shareLeft() int64 {
 	limit := e.replicaLimit()
-	least := limit / 4 // for new writes
-
-	switch why := e.absence(); {
-	case why == Crashed || !e.Evicts():
+	why := e.absence()
+	if why == Crashed || !e.Evicts() {
 		return limit
-	case why == Leaving:
+	}
+
+	least := min(limit, e.promisedBytes(true)+limit/4) // the quarter is for new writes
+	if why == Leaving {
 		return least
 	}
 

@@ -113,7 +113,7 @@ func (s *shard) leaveShare(n int64) error {
 		return nil
 	}
 	s.tidy(n+e.replicaLimit()-e.replicas.bytes.Load(), now)
-	if !intrudes() {
+	if !intrudes() || s.raidVault(rights{entries: true}, &waiter{e: e}) {
 		return nil
 	}
 
@@ -234,7 +234,7 @@ func (s *shard) judgeReplicas(id uint32, bar rank.Bar, now int64) {
 
 	intact := g.count > 0 && g.live == g.size
 	s.eachRecord(g, 0, func(_ loc, r record) bool {
-		intact = intact && bar.Admits(s.heatOfReplica(r), rank.GradeStep-1)
+		intact = intact && (bar.Admits(s.heatOfReplica(r), rank.GradeStep-1) || s.promised(r))
 		return intact
 	})
 	if intact {

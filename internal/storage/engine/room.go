@@ -99,6 +99,7 @@ func (s *shard) reserve(kind writeKind, n, least int64) error {
 			err = errs.ErrClosed // Close may keep what others have
 		case !may.insists:
 			err = may.refusal
+		case s.raidVault(may, &wait):
 		case !e.Evicts():
 			err = fmt.Errorf("%d of %d bytes are used and the policy is %s: %w", e.used.Load(), e.limit.Load(), e.Policy(), errs.ErrNoMemory)
 		default:
@@ -118,6 +119,7 @@ func (s *shard) reserve(kind writeKind, n, least int64) error {
 func (s *shard) makeRoom(may rights, n int64) bool {
 	e := s.e
 	ev := e.newEvictor(may)
+	s.fitBars(ev.now)
 
 	// The pages of a collection are not charged before all have arrived.
 	if s.growing != nil && s.growing.home.s == nil {
@@ -135,7 +137,8 @@ func (s *shard) makeRoom(may rights, n int64) bool {
 	case may.entries && !beyondShare && ev.near(s):
 		return true
 	case may.inShare:
-		return s.trimReplicas(ev.now)
+		// A promised copy must not be refused because the cold ones are out of reach just now.
+		return s.trimReplicas(ev.now) || (e.promisedBytes(true) > 0 && ev.near(s))
 	case may.insists && ev.evicts && e.sparesAny():
 		ev.lastResort = true
 		return ev.near(s)

@@ -14,6 +14,7 @@ const (
 	main            // keys that were read again
 	shelter         // new keys that are kept without a read: shelter.go
 	replicas        // copies that have a share of the memory: replica_share.go
+	vault           // promised keys that the policy has rejected: promise_vault.go
 	queues
 
 	// policyQueues is how many of them policies know, and keptQueues how many warm files do.
@@ -111,7 +112,7 @@ type data struct {
 
 // queuedBytes is the memory of all segments.
 func (s *shard) queuedBytes() int64 {
-	return s.queues[small].bytes + s.queues[main].bytes + s.queues[shelter].bytes + s.queues[replicas].bytes
+	return s.queues[small].bytes + s.queues[main].bytes + s.queues[shelter].bytes + s.queues[replicas].bytes + s.queues[vault].bytes
 }
 
 func (s *shard) segOf(l loc) uint32 {
@@ -287,14 +288,17 @@ func (s *shard) pushNewest(id uint32, q, b int) {
 }
 
 // renew makes a segment the newest of the main queue. One that was open there stays so.
-func (s *shard) renew(id uint32) {
+func (s *shard) renew(id uint32) { s.requeue(id, main) }
+
+// requeue is renew for any queue.
+func (s *shard) requeue(id uint32, q int) {
 	lane := int(s.segs[id].lane)
-	wasOpen := s.open[main][lane] == id
+	wasOpen := s.open[q][lane] == id
 
 	s.unlinkSegment(id)
-	s.pushNewest(id, main, lane)
+	s.pushNewest(id, q, lane)
 	if wasOpen {
-		s.open[main][lane] = id
+		s.open[q][lane] = id
 	}
 }
 
@@ -317,7 +321,7 @@ func (s *shard) mergeQueue(q int) {
 func (s *shard) enqueue(id uint32) {
 	g := &s.segs[id]
 	l := &s.queues[g.queue]
-	if g.queue != replicas {
+	if g.queue < policyQueues {
 		s.classed[classOfLane(g.lane)]++
 	}
 	g.newer, g.older = 0, l.newest
@@ -348,7 +352,7 @@ func (s *shard) unlinkSegment(id uint32) {
 	}
 	l.bytes -= s.heldBy(g)
 	l.blocks[g.lane] -= g.blocks
-	if g.queue != replicas {
+	if g.queue < policyQueues {
 		s.classed[classOfLane(g.lane)]--
 	}
 	s.closeSegment(id)

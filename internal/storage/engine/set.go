@@ -308,6 +308,9 @@ func (s *shard) freeScratch() {
 func (s *shard) inherit(w *write, old loc) {
 	r := s.e.arena.record(old)
 	w.queue = int(s.segs[s.segOf(old)].queue)
+	if w.queue == vault {
+		w.queue = main
+	}
 	if w.event == EventTTL {
 		w.lo = r.lo & (1<<formShift - 1) &^ vlenMask
 		if r.form() == formNone { // a first deadline completes a write
@@ -428,6 +431,7 @@ func (s *shard) append(w *write, old loc) {
 			s.countCompressed(was, -1)
 		}
 		s.chargeSlot(s.slot(w.slot), charge-had)
+		s.chargeKey(r, charge-had, false)
 		s.discharge(old, had, false)
 		s.move(w.slot, w.h, old, l)
 		s.kill(old)
@@ -437,6 +441,7 @@ func (s *shard) append(w *write, old loc) {
 	st := s.slot(w.slot)
 	st.keys++
 	s.chargeSlot(st, charge)
+	s.chargeKey(r, charge, false)
 	s.keys++
 }
 

@@ -30,17 +30,18 @@ type shardState struct {
 	lending bool // this hold has compressState.holdBytes
 
 	// Nearly every hold looks at these. They stand together, so that they take few cache lines: prefetch.go.
-	fenced    bool      // one of the fences may be open
-	windows   int32     // import windows that are open
-	serving   int       // slots whose bit is on
-	span      *Span     // that holds the shard and has entered it
-	claimed   int64     // bytes that the running hold has set aside: claim.go
-	unsettled *Observer // who was told of a change in the running hold
-	audit     *audit    // nil without an Auditor
-	undo      *Undo     // holds back what is told of the running hold's writes; nil without one
-	watched   watches   // nil if there is none
-	feeds     []*Feed   // replaced, never changed in place
-	keys      int64     // entries of all its slots
+	fenced    bool       // one of the fences may be open
+	windows   int32      // import windows that are open
+	serving   int        // slots whose bit is on
+	span      *Span      // that holds the shard and has entered it
+	claimed   int64      // bytes that the running hold has set aside: claim.go
+	unsettled *Observer  // who was told of a change in the running hold
+	audit     *audit     // nil without an Auditor
+	undo      *Undo      // holds back what is told of the running hold's writes; nil without one
+	watched   watches    // nil if there is none
+	feeds     []*Feed    // replaced, never changed in place
+	keys      int64      // entries of all its slots
+	book      *classBook // nil without classes: promise.go
 	txn       Txn
 
 	counters
@@ -77,6 +78,8 @@ type shardState struct {
 	ageing   ageing
 	respite  int     // see respiteVictims
 	rankedBy *policy // by which the floors of the segments were found
+
+	vaultVictims int // see vaultTurns
 }
 
 // slotState is what a slot has beside its cell.
@@ -194,7 +197,7 @@ func (s *shard) publish() {
 	stamp := int64(emptyStamp)
 	if id != 0 {
 		stamp = int64(s.segs[id].born)
-	} else if s.queues[replicas].oldest != 0 || s.queues[shelter].oldest != 0 {
+	} else if s.queues[replicas].oldest != 0 || s.queues[shelter].oldest != 0 || s.queues[vault].oldest != 0 {
 		stamp = onlySparedStamp
 	}
 	if s.oldest.Load() != stamp {

@@ -168,6 +168,11 @@ func (e *Engine) ResetStats() {
 		s.counters = counters{}
 	}
 	e.restartCurve()
+	if t := e.promises.Load(); t != nil {
+		for class := range t.accounts {
+			t.accounts[class].own.evicted.Store(0)
+		}
+	}
 	if t := e.classes; t != nil {
 		for c := range t.use {
 			t.use[c].evicted.Store(0)

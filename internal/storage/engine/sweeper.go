@@ -26,6 +26,9 @@ func (e *Engine) sweeper() {
 			due = minTime
 			if more := e.maintain(p, changed); !more && !changed {
 				due = e.nextDeadline()
+				if e.nearQuota(e.promises.Load()) {
+					due = min(due, e.now()+1000) // for ageClasses
+				}
 			}
 		}
 		e.awaitWork(p, due)
@@ -43,6 +46,7 @@ func (e *Engine) maintain(p *pacer, changed bool) (more bool) {
 	p.cpuBudget.end()
 	e.idleCleaner()
 	e.tendCurve()
+	e.ageClasses()
 	e.arena.Trim(e.used.Load())
 	return e.arena.MakeHuge(changed)
 }

@@ -37,7 +37,7 @@ func (s *shard) tidy(n, now int64) (gained bool) {
 	}
 
 	// A writer that can evict is not refused, so it need not wait for the codec. One record may be the replaced one.
-	evictable := func(g segment) bool { return g.vols > 1 && g.queue != replicas }
+	evictable := func(g segment) bool { return g.vols > 1 && g.queue < policyQueues }
 	rules := s.e.compression.rules.Load()
 	if rules != nil && !(s.e.policy.Load().volatile && slices.ContainsFunc(s.segs, evictable)) {
 		gained = s.compressFor(n, rules)

@@ -39,6 +39,8 @@ func TestProtectedKeysSiltedTheMemoryUp(t *testing.T) {
 		{"hashes in nine tenths", Options{LastingShare: 0.9}, putLasting, 1, 0.7, 0.96},
 		{"locks", Options{}, (*Txn).Acquire, 1, 0.01, 0.25},
 		{"tag sets", Options{}, putTagSet, 1, 0.01, 0.25},
+		{"a class", Options{KeyClasses: classesOf(t, "c high left:* quota=25%")}, (*Txn).Set, 1, 0.25, 0.6},
+		{"a class under ttl", Options{KeyClasses: classesOf(t, "c high left:*"), Policy: "ttl"}, (*Txn).Set, 1, 0.15, 0.35},
 		{"logins", Options{}, (*Txn).Set, 16, 0.01, 0.25},
 	} {
 		t.Run(tc.name, tc.run)

@@ -24,6 +24,10 @@ type evictor struct {
 	rights
 	now        int64
 	lastResort bool // it evicts spared records like others, and copies within their share
+
+	breaksPromises bool // see raidVault
+	metBusy        bool // near has had to leave a shard out
+
 	// keeps takes the place of the policy's verdict: a record for which it returns true stays with its reads.
 	keeps func(r record) bool
 
@@ -56,6 +60,7 @@ func (ev *evictor) near(s *shard) bool {
 	from := func(o *shard) (done bool) {
 		if o != nil && o != s && o.oldest.Load() != emptyStamp && !s.borrow(o, func() { done = ev.in(o) }) {
 			busy = true
+			ev.metBusy = true
 		}
 		return done
 	}
@@ -74,6 +79,7 @@ func (ev *evictor) near(s *shard) bool {
 
 	for range busyTries {
 		busy = false
+		ev.metBusy = false
 		first := s.rand.below(len(s.e.shards))
 		for i := range s.e.shards {
 			if from(&s.e.shards[(first+i)&int(s.e.mask)]) {
@@ -158,6 +164,12 @@ func (ev *evictor) next(s *shard) uint32 {
 	if id := s.expiredSegment(ev.now); id != 0 {
 		return id
 	}
+	if id := s.lapsedSegment(); id != 0 {
+		return id
+	}
+	if id := s.queues[vault].oldest; id != 0 && ev.breaksPromises {
+		return id
+	}
 	if !ev.sparesIn(s) {
 		return ev.pick(s)
 	}
@@ -221,9 +233,9 @@ func (s *shard) holdsOnlyReplaced(id uint32) bool {
 	return s.replaced != 0 && s.segs[id].count == 1 && s.segOf(s.replaced) == id
 }
 
-// oldestExcept returns the oldest segment but id, or id if it is alone.
+// oldestExcept returns the oldest segment outside the vault but id, or id if it is alone.
 func (s *shard) oldestExcept(id uint32) uint32 {
-	for q := range s.queues {
+	for q := range vault {
 		for n := s.queues[q].oldest; n != 0; n = s.segs[n].newer {
 			if n != id {
 				return n
@@ -242,6 +254,7 @@ func (ev *evictor) hold(s *shard) (found, more bool) {
 			done, _ := s.compactSome(holdRecords, holdLooks)
 			return true, !done
 		}
+		s.fitBars(ev.now)
 		ev.searched = 0
 		id = ev.next(s)
 		if id == 0 {

@@ -33,7 +33,7 @@ func (s *shard) nextVolatile(turn func(*shard, *segment) int64) (best uint32, at
 	}
 	for id := range s.segs {
 		g := &s.segs[id]
-		if g.vols == 0 || g.queue == replicas {
+		if g.vols == 0 || g.queue >= policyQueues {
 			continue
 		}
 		if g.vols == 1 && s.replaced != 0 && s.segOf(s.replaced) == uint32(id) && s.e.arena.record(s.replaced).form() != formNone {
@@ -55,6 +55,7 @@ func (e *Engine) shrinkVolatile(limit int64) {
 		for i := 0; i < len(e.shards) && e.used.Load() > limit && !e.closed.Load(); i++ {
 			s := &e.shards[i]
 			s.mu.Lock()
+			s.fitBars(ev.now)
 			found = ev.in(s) || found
 			s.unlock()
 			s.mu.yield()

@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/discovery"
 	"github.com/ringcache/ringcache/internal/lib/textfile"
 	"github.com/ringcache/ringcache/internal/node/setting"
+	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 )
 
 // Warnings lists what is valid, but probably not what was meant.
@@ -33,6 +34,7 @@ func (c *Config) Warnings() (out []string) {
 	if len(o.Classes) == 0 && o.Policy == "priority" {
 		out = append(out, "the policy priority has no classes to rank: set classes")
 	}
+	out = append(out, keyClassWarnings(setting.Values(*o).WithDefaults())...)
 	if _, registry := o.Discovery.(discovery.Registrar); !registry && c.DiscoveryToken+c.DiscoveryCA+c.DiscoveryCert+c.DiscoveryKey != "" {
 		out = append(out, "discovery-token, -ca, -cert and -key have no effect unless discovery names etcd or Consul")
 	}
@@ -100,4 +102,30 @@ func admitsAnybody(o *ringcache.Options) bool {
 		}
 	}
 	return o.Password == ""
+}
+
+// keyClassWarnings says where other settings keep a class from getting what it asks for.
+func keyClassWarnings(v setting.Values) (out []string) {
+	classes, err := keyclass.ParseAll(v.KeyClasses)
+	if err != nil || len(classes) == 0 {
+		return nil
+	}
+
+	room := keyclass.Room{Memory: v.MaxMemory, Replicas: v.Replicas}
+	if v.Replicas > 0 && v.KeepsCopies() {
+		room.ReplicaShare = v.ReplicaMemory
+	} else if v.Replicas > 0 {
+		out = append(out, "a full node keeps no replicas of key-classes: set after-crash to keep")
+	}
+
+	_, sum := room.Wishes(classes)
+	if sum > room.ForKeys() {
+		out = append(out, fmt.Sprintf("the quotas of key-classes are cut to %d%% of max-memory in all: lower them, or raise max-memory",
+			(100*room.ForKeys()+v.MaxMemory/2)/v.MaxMemory))
+	}
+	if room.ReplicaShare > 0 && sum*int64(v.Replicas) > room.ForReplicas() {
+		out = append(out, "the replicas of key-classes do not fit into nine tenths of replica-memory: raise that, or lower the quotas")
+	}
+
+	return out
 }

@@ -9,9 +9,9 @@ import "math/bits"
 // Heat is the rank of an entry, in a form that means the same on every node. It is sent to them, so the
 // numbers must not change. The zero value is that of an entry just written.
 //
-//	spared 1 | sheltered 1 | level 3 | seconds since the last access 10
+//	promised 1 | spared 1 | sheltered 1 | level 3 | seconds since the last access 10
 //
-// Releases up to ea7e5b9 take an entry with either mark for one of the highest level.
+// Releases up to ea7e5b9 take an entry with any mark for one of the highest level.
 type Heat uint16
 
 // The marks of a Heat.
@@ -20,6 +20,9 @@ const (
 	Sheltered Heat = 1 << 13
 	// Spared entries are exempt from eviction while there are others.
 	Spared Heat = 1 << 14
+	// Promised entries are within the quota of a class. That is no part of their Worth, which counts again when
+	// the promise lapses. Release 31a23990 ignores the mark.
+	Promised Heat = 1 << 15
 )
 
 // The levels. A read raises the level, and an eviction that the entry survives lowers it.
@@ -73,13 +76,16 @@ func (h Heat) Worth() int {
 }
 
 // Marked tells whether the entry is worth more than any reads make it.
-func (h Heat) Marked() bool { return h&(Sheltered|Spared) != 0 }
+func (h Heat) Marked() bool { return h&(Sheltered|Spared|Promised) != 0 }
+
+// IsPromised tells whether the entry has that mark.
+func (h Heat) IsPromised() bool { return h&Promised != 0 }
 
 // AsReads expresses the worth in reads alone, for a record whose segment cannot show the rest.
 func (h Heat) AsReads() int { return [Worths]int{0, 1, 1, 2, 3, 3, 3}[h.Worth()] }
 
 // Used tells whether the entry has a read to its credit, or counts as if it had.
-func (h Heat) Used() bool { return h.Worth() > Unread }
+func (h Heat) Used() bool { return h.Worth() > Unread || h.IsPromised() }
 
 // Hot tells whether the entry has so many reads at least, the last within so many seconds.
 func (h Heat) Hot(reads int, seconds uint32) bool { return h.Reads() >= reads && h.Idle() <= seconds }
@@ -87,7 +93,7 @@ func (h Heat) Hot(reads int, seconds uint32) bool { return h.Reads() >= reads &&
 // Grade estimates the time between two reads, in four steps for each doubling. It is finer than Worth,
 // for copies: no eviction uses up their reads, so those alone would say little.
 func (h Heat) Grade() int {
-	if !h.Used() {
+	if h.Worth() == Unread {
 		return grades
 	}
 

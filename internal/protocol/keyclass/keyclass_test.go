@@ -1,0 +1,61 @@
+package keyclass
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+var spellings = map[string]string{
+	`a HIGH s:* Quota=1kb db1:"x y"* "k"`: `[{a [s:* db1:"x y"* k] 1024 0}] <nil>`,
+	"a high * quota=2.5%":                 "[{a [*] 0 2.5}] <nil>",
+
+	"session:* high":              "begin with a name",
+	"a low s:*":                   "the word high",
+	"a high":                      "0 patterns",
+	"a high session:":             "end a prefix with *",
+	"a high s:* qouta=1%":         "nor quota=SIZE",
+	"a high s:*,t:*":              "no other wildcards",
+	"a high s:* quota=0":          "above 0",
+	"a high s:* quota=nan%":       "above 0",
+	"a high s:* quota=inf%":       "limit 60%",
+	"a high * quota=1% quota=1mb": "second quota",
+	"a high s:*;a high t:*":       `"a" is given twice`,
+	`a high s:*;b high "s:"*`:     "s:* is given twice",
+	";;;;;;;;":                    "limit 8",
+}
+
+func TestClassesAsPeopleWriteThem(t *testing.T) {
+	for text, want := range spellings {
+		if got := fmt.Sprintln(ParseAll(strings.Split(text, ";"))); !strings.Contains(got, want) {
+			t.Errorf("%s: %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestDefaultQuotasFitTheShareOfReplicas(t *testing.T) {
+	classes := make([]Class, 2)
+	for _, room := range []Room{{1e9, 0.25, 1}, {1e9, 0.25, 2}, {1e9, 0.01, 1}, {1e9, 0.75, 1}} {
+		own := room.Quota(classes, 0, false)
+		copies := room.Quota(classes, 0, true)
+		if own == 0 || copies < own*int64(room.Replicas) || 2*copies > room.ForReplicas() {
+			t.Errorf("%+v: %d bytes for keys, %d for replicas", room, own, copies)
+		}
+	}
+}
+
+func FuzzParseAll(f *testing.F) {
+	for text := range spellings {
+		f.Add(text)
+	}
+
+	f.Fuzz(func(t *testing.T, text string) {
+		classes, err := ParseAll(strings.Split(text, ";"))
+		room := Room{1 << 30, 0.25, 1}
+		for i := 0; err == nil && i < len(classes); i++ {
+			if quota := room.Quota(classes, i, false); quota < 0 || quota > room.ForKeys() {
+				t.Errorf("a quota of %d", quota)
+			}
+		}
+	})
+}

@@ -1,0 +1,341 @@
+package engine
+
+import (
+	"cmp"
+	"slices"
+	"sync/atomic"
+
+	"github.com/ringcache/ringcache/eviction"
+	"github.com/ringcache/ringcache/internal/protocol/keyclass"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
+)
+
+// A key class is a promise: within its quota, its keys are not evicted, not refused in a move, and keep their
+// copies. This file says which records are promised. Beyond a quota, promise_bar.go chooses among them, and
+// promise_vault.go keeps them out of the policy's way.
+//
+// Only its key says what class a record has. Nothing of that is in a header, a segment or a warm file, so
+// classes can change without moving a record, and any release can open the data.
+//
+// Each class has two accounts: one for the node's own entries, and one for copies. Otherwise a flood at
+// another node would end the promise here.
+
+const (
+	// mostRankedCopies is the part of the share for copies that the classes of the policy priority can take.
+	mostRankedCopies = 0.75
+
+	noClass = -1
+)
+
+// promises is one list of classes, with their use by all shards.
+type promises struct {
+	classes  []keyclass.Class
+	patterns []classPattern // the narrowest first
+	initials [256]bool      // of the keys that may fit one
+	// ranked are the numbers in Engine.classes of those above the default, the highest first. They follow
+	// classes in accounts, and are promised nothing but copies.
+	ranked   []int
+	accounts []classAccounts
+	agedAt   int64 // the second up to which ageClasses has worked; only the sweeper uses it
+}
+
+type classPattern struct {
+	keypattern.Pattern
+	class int
+}
+
+type classAccounts struct{ own, copies account }
+
+type account struct {
+	bytes    atomic.Int64 // charges
+	added    atomic.Int64 // bytes since the bar was set
+	evicted  atomic.Int64 // keys
+	bar      atomic.Pointer[recency]
+	barEnds  atomic.Int64 // ms
+	barQuota atomic.Int64 // for which the bar was set
+}
+
+// classBook is a shard's part of the accounts. It goes by slots, since those become copies and cease to be.
+type classBook struct {
+	*promises
+	bytes []int64 // by the place of a slot, then by class
+}
+
+func (b *classBook) ofSlot(place int) []int64 {
+	n := len(b.accounts)
+	return b.bytes[place*n : (place+1)*n]
+}
+
+func (t *promises) account(class int, copies bool) *account {
+	if copies {
+		return &t.accounts[class].copies
+	}
+	return &t.accounts[class].own
+}
+
+// newPromises returns nil if there is nothing to promise.
+func (e *Engine) newPromises(classes []keyclass.Class) *promises {
+	t := &promises{classes: classes}
+	for i, c := range classes {
+		for _, p := range c.Patterns {
+			t.patterns = append(t.patterns, classPattern{p, i})
+		}
+	}
+
+	narrowest := func(a, b classPattern) int { return keypattern.Compare(a.Pattern, b.Pattern) }
+	slices.SortFunc(t.patterns, narrowest)
+	if e.classes != nil && e.KeepsReplicas() {
+		named := len(t.patterns)
+		t.addRanked(e.classes.list)
+		slices.SortFunc(t.patterns[named:], narrowest)
+	}
+
+	t.accounts = make([]classAccounts, len(classes)+len(t.ranked))
+	if len(t.accounts) == 0 {
+		return nil
+	}
+
+	for b := range t.initials {
+		t.initials[b] = slices.ContainsFunc(t.patterns, func(p classPattern) bool { return p.Key == "" || p.Key[0] == byte(b) })
+	}
+	return t
+}
+
+func (t *promises) addRanked(list []eviction.Class) {
+	for i, c := range list {
+		if c.Rank > list[0].Rank {
+			t.ranked = append(t.ranked, i)
+		} else if c.Prefix != "" { // it may be an exception from a shorter prefix
+			t.patterns = append(t.patterns, classPattern{keypattern.Pattern{Key: c.Prefix, Prefix: true}, noClass})
+		}
+	}
+
+	slices.SortStableFunc(t.ranked, func(a, b int) int { return cmp.Compare(list[b].Rank, list[a].Rank) })
+	for n, i := range t.ranked {
+		t.patterns = append(t.patterns, classPattern{keypattern.Pattern{Key: list[i].Prefix, Prefix: true}, len(t.classes) + n})
+	}
+}
+
+// of returns the class of a key, or noClass.
+func (t *promises) of(db DB, key []byte) int {
+	if len(key) > 0 && !t.initials[key[0]] {
+		return noClass
+	}
+
+	for i := range t.patterns {
+		if p := &t.patterns[i]; keypattern.Fits(&p.Pattern, db, key) {
+			return p.class
+		}
+	}
+	return noClass
+}
+
+// isKeyClass tells key classes from ranked ones and noClass.
+func (t *promises) isKeyClass(class int) bool { return class != noClass && class < len(t.classes) }
+
+func (e *Engine) inKeyClass(db DB, key []byte) bool {
+	t := e.promises.Load()
+	return t != nil && t.isKeyClass(t.of(db, key))
+}
+
+// keyClassOf needs a classBook.
+func (s *shard) keyClassOf(r record) int { return s.book.of(s.e.dbOf(r), s.key(r)) }
+
+// SetKeyClasses replaces the classes by a result of keyclass.ParseAll. It reads all keys of a shard in one
+// hold. Meanwhile the accounts are too low, which errs on the side of keeping.
+func (e *Engine) SetKeyClasses(classes []keyclass.Class) {
+	e.limitMu.Lock()
+	defer e.limitMu.Unlock()
+
+	t := e.newPromises(classes)
+	e.promises.Store(t)
+	for s := range e.eachShard {
+		if !e.closed.Load() {
+			s.openBook(t)
+		}
+	}
+}
+
+// openBook counts the shard's records anew, by classes that may be nil.
+func (s *shard) openBook(t *promises) {
+	s.clearBook()
+	s.book = nil
+	s.mergeQueue(vault)
+	s.rankedBy = nil // the floors of segments depend on promises
+	if t == nil {
+		return
+	}
+
+	s.book = &classBook{t, make([]int64, len(s.slots)*len(t.accounts))}
+	for id := range s.segs {
+		s.eachRecord(&s.segs[id], 0, func(_ loc, r record) bool {
+			s.bookRecord(r, s.chargeOf(r), false)
+			return true
+		})
+	}
+}
+
+// clearBook takes all records of the shard out of the accounts.
+func (s *shard) clearBook() {
+	for place := 0; s.book != nil && place < len(s.slots); place++ {
+		for class, bytes := range s.book.ofSlot(place) {
+			s.bookBytes(s.slotNumber(place), class, -bytes)
+		}
+	}
+}
+
+// bookSwap follows an exchange of two databases, which changes the class of keys if a pattern names either.
+func (s *shard) bookSwap(a, b DB) {
+	affected := func(p classPattern) bool { return p.Includes(a) != p.Includes(b) }
+	if s.book != nil && slices.ContainsFunc(s.book.patterns, affected) {
+		s.openBook(s.book.promises)
+	}
+}
+
+// chargeKey adds to the account of a record. It is inlined, so an engine without classes pays one comparison.
+func (s *shard) chargeKey(r record, bytes int64, evicted bool) {
+	if s.book != nil {
+		s.bookRecord(r, bytes, evicted)
+	}
+}
+
+func (s *shard) bookRecord(r record, bytes int64, evicted bool) {
+	class := s.keyClassOf(r)
+	if r.paged() {
+		s.bindings[s.bindingOf(r)].class = int8(class)
+	}
+	if class == noClass {
+		return
+	}
+
+	s.bookBytes(r.slot(), class, bytes)
+	if evicted {
+		s.book.account(class, s.slot(r.slot()).replica).evicted.Add(1)
+	}
+}
+
+func (s *shard) bookBytes(slot uint16, class int, bytes int64) {
+	if class == noClass || bytes == 0 {
+		return
+	}
+
+	s.book.ofSlot(s.e.place(slot))[class] += bytes
+	s.book.account(class, s.slot(slot).replica).add(bytes)
+}
+
+func (a *account) add(bytes int64) {
+	a.bytes.Add(bytes)
+	if bytes > 0 {
+		a.added.Add(bytes)
+	}
+}
+
+// rebook moves a slot to the accounts of copies, or back.
+func (s *shard) rebook(slot uint16, copies bool) {
+	if s.book == nil {
+		return
+	}
+
+	for class, bytes := range s.book.ofSlot(s.e.place(slot)) {
+		s.book.account(class, !copies).add(-bytes)
+		s.book.account(class, copies).add(bytes)
+	}
+}
+
+// quota returns how many bytes of an account are promised.
+func (e *Engine) quota(t *promises, class int, copies bool) int64 {
+	if !t.isKeyClass(class) {
+		return e.rankedQuota(t, class, copies)
+	}
+
+	room := keyclass.Room{Memory: e.ceiling.Load(), ReplicaShare: e.replicaShare, Replicas: e.replicaCount}
+	return room.Quota(t.classes, class, copies)
+}
+
+// rankedQuota gives a class of the policy priority what higher ones leave of the share for copies.
+func (e *Engine) rankedQuota(t *promises, class int, copies bool) (quota int64) {
+	if !copies || !e.policy.Load().classed {
+		return 0
+	}
+
+	left := int64(float64(e.replicaLimit()) * mostRankedCopies)
+	for c := 0; c <= class; c++ {
+		if t.isKeyClass(c) {
+			quota = e.quota(t, c, true)
+		} else {
+			quota = min(left, cmp.Or(e.classes.list[t.ranked[c-len(t.classes)]].Quota, left))
+		}
+		left = max(0, left-min(quota, t.accounts[c].copies.bytes.Load()))
+	}
+
+	return quota
+}
+
+// promisedBytes returns the charges of all promised copies, or of all other promised entries.
+func (e *Engine) promisedBytes(copies bool) (bytes int64) {
+	t := e.promises.Load()
+	for class := 0; t != nil && class < len(t.accounts); class++ {
+		bytes += min(t.account(class, copies).bytes.Load(), e.quota(t, class, copies))
+	}
+
+	return bytes
+}
+
+// promised reports whether a record has to stay.
+func (s *shard) promised(r record) bool { return s.book != nil && s.withinQuota(r) }
+
+func (s *shard) withinQuota(r record) bool {
+	class := s.keyClassOf(r)
+	if class == noClass {
+		return false
+	}
+
+	isCopy := s.slot(r.slot()).replica
+	a := s.book.account(class, isCopy)
+	quota := s.e.quota(s.book.promises, class, isCopy)
+	if quota == 0 {
+		return false
+	}
+
+	bar := a.bar.Load()
+	return a.bytes.Load() <= quota || bar == nil || s.recencyOf(r, s.e.now()).compare(*bar) >= 0
+}
+
+// ranksHigh reports whether a record has a class of the policy priority that gains copies.
+func (s *shard) ranksHigh(r record) bool {
+	return s.book != nil && s.e.policy.Load().classed && s.keyClassOf(r) >= len(s.book.classes)
+}
+
+// promisesArrival reports whether an entry must be let in. Beyond the quota here, its sender's word counts:
+// it may be more recent than those that fill the quota.
+func (e *Engine) promisesArrival(a *Arrival) bool {
+	t := e.promises.Load()
+	if t == nil {
+		return false
+	}
+
+	class := t.of(a.DB, a.Key)
+	return t.isKeyClass(class) && (a.Heat.IsPromised() || t.accounts[class].own.bytes.Load() < e.quota(t, class, false))
+}
+
+// KeyClassStats are the figures of a key class.
+type KeyClassStats struct {
+	Name                       string
+	Quota, Bytes               int64
+	Evicted                    int64
+	ReplicaQuota, ReplicaBytes int64
+}
+
+// KeyClasses returns the figures of all key classes. It takes no lock.
+func (e *Engine) KeyClasses() (all []KeyClassStats) {
+	t := e.promises.Load()
+	for class := 0; t != nil && class < len(t.classes); class++ {
+		a := &t.accounts[class]
+		all = append(all, KeyClassStats{
+			Name: t.classes[class].Name, Quota: e.quota(t, class, false), Bytes: a.own.bytes.Load(), Evicted: a.own.evicted.Load(),
+			ReplicaQuota: e.quota(t, class, true), ReplicaBytes: a.copies.bytes.Load(),
+		})
+	}
+
+	return all
+}
