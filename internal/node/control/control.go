@@ -107,6 +107,7 @@ type Service struct {
 	window  window
 	moves   *lww.Map[moveRecord]
 	limits  limitMap
+	ordered orderedRates
 
 	listeners listeners
 	inherited inheritance
@@ -120,6 +121,7 @@ func New(ctx context.Context, node Node, o Options) *Service {
 	s.freeze.final = make(chan struct{})
 	s.openPins()
 	s.openLimits()
+	s.ordered.saved = s.ratesStamp()
 	s.moves = lww.Open(o.Shared, moveSchema(), nil)
 	return s
 }

@@ -24,6 +24,9 @@ func (s *Service) migrateAll(user string, args []string) error {
 		return err
 	}
 	_, lacking := migrateTopic.Gather(s.o.Members, migrateOrder{peer.Author(user), args[0], args[1:]})
+	if strings.EqualFold(args[0], "RATE") {
+		s.announceRates()
+	}
 	s.o.Logger.Info("transfers of keys set by a client", "what", strings.ToLower(strings.Join(args, " ")))
 	if len(lacking) > 0 {
 		return replyError(replycode.Unavailable + " not done by " + strings.Join(lacking, ", ") + ", which did not answer")
@@ -52,15 +55,15 @@ func (s *Service) parseMigrate(args []string) (apply func(), err error) {
 		if !ok {
 			return nil, fmt.Errorf("rate %.20q must be 1 to %d keys per second", args[1], maxKeysRate)
 		}
-		_, byteRate := s.o.Transfer.Rates()
+		order := rateLimits{Keys: int(keys)}
 		if len(args) == 3 {
 			bytes, ok := parseRate(args[2], leastByteRate, maxBytesRate)
 			if !ok {
 				return nil, fmt.Errorf("rate %.20q must be %d to %d bytes per second", args[2], leastByteRate, int64(maxBytesRate))
 			}
-			byteRate = int(bytes)
+			order.Bytes = int(bytes)
 		}
-		return func() { s.o.Transfer.SetRate(int(keys), byteRate) }, nil
+		return func() { s.obeyRates(order, len(args) == 3) }, nil
 	}
 	return nil, errors.New("syntax error: MIGRATE PAUSE | RESUME | RATE keys-per-second [bytes-per-second]")
 }

@@ -97,6 +97,7 @@ func (s *Service) handleQuestions(ms *peer.Members) {
 	commandsTopic.Report(ms, s.ownCommands)
 	curveTopic.Report(ms, s.ownCurve)
 	maxValueTopic.Report(ms, s.ownValueRoom)
+	ratesTopic.Report(ms, s.obeyedRates)
 	cellsTopic.Report(ms, func() string { return string(s.packCells()) })
 	slotsTopic.Report(ms, func() string { return string(s.packSlots()) })
 	figuresTopic.Handle(ms, func(words []string) (controlapi.Figures, error) { return s.figures(len(words) > 0), nil })

@@ -55,7 +55,7 @@ func (s *Service) Register(r *service.Registry) {
 
 	s.handleQuestions(s.o.Members)
 	s.handleOrders(s.o.Members)
-	r.Hook(service.Hooks{Run: s.changeLoop, Figures: s.fillStats})
+	r.Hook(service.Hooks{Run: s.changeLoop, Joined: s.learnRates, Figures: s.fillStats})
 }
 
 func unknownSubcommand(_ service.Caller, _ *command.Command, args [][]byte, w *resp.Writer) {
