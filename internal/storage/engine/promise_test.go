@@ -271,11 +271,17 @@ func TestClassesChangeWhileTheEngineRuns(t *testing.T) {
 	for i := range siteQuota {
 		s.write("t", i)
 	}
+	carts := s.count("t", lower, 0, siteQuota) // unread among rows that are all read, some have gone already
 
 	s.SetKeyClasses(classesOf(t, `carts high db0:"key-t"* db1:"key-s"*`))
 	s.flood(3 * siteKeys)
 
-	s.wantAll("t", lower, 0, siteQuota)
+	if n := s.count("t", lower, 0, siteQuota); n != carts || n < siteQuota/2 {
+		t.Errorf("%d of %d keys of the new class are left", n, carts)
+	}
+	if key := siteKey("s", 0); s.InHighClass(0, key) || !s.InHighClass(1, key) {
+		t.Error("what counts as high does not follow the classes")
+	}
 	if n := s.count("s", lower, 0, siteQuota); n != 0 {
 		t.Errorf("%d keys of the former class are left", n)
 	}

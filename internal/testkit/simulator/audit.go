@@ -149,7 +149,7 @@ func (w *world) checkKept(s *site, reads []operation) {
 	}
 	// Keys that are back from a file belong to the hot set, even while they would be allowed to miss.
 	hotSet := owed + kept
-	if s.filled > 0 && float64(len(missing)) <= hotLost*float64(hotSet)+2 {
+	if s.filled > 0 && !w.classes && float64(len(missing)) <= hotLost*float64(hotSet)+2 {
 		for _, k := range missing {
 			k.latest(s).excuse = lostEvicted
 		}

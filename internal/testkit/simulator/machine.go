@@ -67,6 +67,7 @@ func (w *world) setUp(a Act) bool {
 		w.tb.Fatalf("%s: after-crash is %q; allowed: fade, keep", a, mode)
 	}
 	w.keep = mode == "keep"
+	w.classes = a.Options["classes"] == "yes"
 
 	w.compress = a.Options["compress"]
 	if w.compress != "" && w.compress != "full" && w.compress != "always" {

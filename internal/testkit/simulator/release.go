@@ -15,6 +15,9 @@ func (w *world) newerOptions(o *node.Options, m *machine) {
 	if w.compress != "" {
 		smallcodec.Enable(&o.Engine, w.compress == "always")
 	}
+	if w.classes {
+		o.KeyClasses = []string{"checked high * quota=12%", "cold high cold:* quota=3%"}
+	}
 	if w.keep {
 		o.AfterCrash = "keep"
 	}
