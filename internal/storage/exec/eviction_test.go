@@ -60,7 +60,9 @@ func TestUnreadHashesKeepOnlyTheShareThatIsSpared(t *testing.T) {
 			l.do([]byte("GET"), key)
 		}
 
-		kept := 100 * strings.Count(string(l.line("KEYS old:*")), "old:") / entries
+		// The share includes the overhead, of which all these keys have about as much.
+		keys := string(l.line("KEYS *"))
+		kept := 100 * strings.Count(keys, "old:") / strings.Count(keys, ":")
 		if kept > want || kept < want-7 {
 			t.Errorf("share %v: unread hashes have %d%% of the memory, want %d%%", share, kept, want)
 		}

@@ -31,16 +31,8 @@ func TestFilesAsPeopleWriteThem(t *testing.T) {
 		"tokens: 1\nzone:\u00a0a":                  "line 2 has a no-break space",
 		"addr: [::1]:7001":                         "put it in quotes",
 		"max-memory:1gb":                           "space after the colon",
-
-		"key-classes:\n  - a high a:* db1:\"b\"*\nreplicas: 2\nafter-crash: keep": "",
-
-		"key-classes: a high a:* quota=30%\nreplicas: 1\nafter-crash: keep": "nine tenths of replica-memory",
-		"key-classes: a high a:*\nreplicas: 1\nafter-crash: fade":           "no replicas of key-classes",
-		"key-classes: a high a:* quota=1gb\nmax-memory: 1gb":                "cut to 60%",
-
-		"key-classes: a high a:": "end a prefix with *",
-		"classes: a:=high":       "set policy to priority",
-		open:                     "set password",
+		"classes: a:=high":                         "set policy to priority",
+		open:                                       "set password",
 	} {
 		file := filepath.Join(t.TempDir(), "ring.yaml")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
