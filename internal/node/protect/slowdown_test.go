@@ -48,7 +48,7 @@ func TestRisingLoadTimesOfferedGraceForAWholeApplication(t *testing.T) {
 }
 
 func TestAnApplicationWithManyTablesGotOneRule(t *testing.T) {
-	const want = "shop:g:* shop:h:* shop:i:* shop:j:* shop:k:* shop:l:* shop:m:* shop:n:*"
+	const want = "shop:g_* shop:h_* shop:i_* shop:j_* shop:k_* shop:l_* shop:m_* shop:n_*"
 
 	simulate(t, "", func(t *testing.T, c cluster) {
 		for table := range strings.FieldsSeq(want) {
