@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 
 scripts/setup.sh --frameworks
 drivers=interop/testdata/frameworks
-[ $drivers/node_modules -nt $drivers/package.json ] ||
+[ $drivers/node_modules/.package-lock.json -nt $drivers/package.json ] ||
     npm install --prefix $drivers --no-package-lock --legacy-peer-deps --ignore-scripts --no-audit --no-fund </dev/null >&2
 PATH=$PATH:$PWD/bin/frameworks/bin
 if ! command -v gitea >/dev/null || ! command -v oauth2-proxy >/dev/null; then
