@@ -30,6 +30,7 @@ func (e *Engine) NoteListing(db DB, pattern []byte) {
 
 // Disinherit tells the Heir that a client, who was told that a key is missing, might otherwise have deleted it.
 func (t *Txn) Disinherit(key []byte) {
+	t.turn(key)
 	if t.s.e.heir.Load() == nil {
 		return
 	}
