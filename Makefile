@@ -33,14 +33,14 @@ test-long: setup ## the same with models, simulations and loads at full size, an
 
 check: fmt-check vet lint lint-workflows lint-js invariants race fuzz ## fmt-check, vet, the three lints, invariants, race and fuzz
 
-# Static analysis uses the processors while tests wait for real clusters. Lint is one of the tests.
-ci: setup fmt-check build ## what a merge must pass: build, test and the rest of test-all without unlisted skips, and most of check
-	@nice $(MAKE) -k vet lint-workflows lint-js >bin/vet.log 2>&1 & status=0; STRICT=1 $(MAKE) test || status=1; \
-		STRICT=1 PART=rest MODULES='$(MODULES)' scripts/test.sh test-rest $(TESTFLAGS) || status=1; \
-		wait $$! || { cat bin/vet.log; status=1; }; exit $$status
-	@$(MAKE) invariants fuzz FUZZTIME=3s
+# make test needs nothing of setup, which mostly waits for the network. Static analysis uses the
+# processors while tests wait for real clusters. Lint is one of the tests.
+ci: fmt-check build ## what a merge must pass: build, test and the rest of test-all without unlisted skips, and most of check
+	@$(call beside,setup,STRICT=1 $(MAKE) test)
 	@scripts/setup.sh --race
-	@ONLY='/($(RACED_IN_CI))$$' scripts/test.sh race -short -race
+	@$(call beside,vet lint-workflows lint-js,STRICT=1 PART=rest MODULES='$(MODULES)' scripts/test.sh test-rest $(TESTFLAGS))
+	@$(MAKE) fuzz FUZZTIME=3s
+	@$(call beside,invariants,ONLY='/($(RACED_IN_CI))$$' scripts/test.sh race $(RACE) $(TESTFLAGS))
 
 vet: ## go vet and staticcheck on all modules, with their tests, build tags and other systems
 	@scripts/setup.sh --race
@@ -66,7 +66,7 @@ vulncheck: ## govulncheck on all modules; it downloads Go's vulnerability databa
 race: ## the short tests with the race detector, and the engine with pointer checks
 	@scripts/setup.sh --race
 	@ONLY='/(engine|arena)$$' scripts/test.sh checkptr -tags heaparena,integration -gcflags=-d=checkptr $(TESTFLAGS) & status=0; \
-		SKIP='/internal/[a-z]+/($(SEQUENTIAL))$$' scripts/test.sh race -short -race $(TESTFLAGS) || status=1; \
+		SKIP='/internal/[a-z]+/($(SEQUENTIAL))$$' scripts/test.sh race $(RACE) $(TESTFLAGS) || status=1; \
 		wait $$! && exit $$status
 
 race-all: ## all tests with the race detector
@@ -128,11 +128,19 @@ include scripts/experiments.mk
 .PHONY: help build quick test test-all test-long check ci vet lint invariants race race-all fuzz cross docs fmt fmt-check setup experiments
 
 LIST = awk -F':.*\#\# ' '/^[a-z-]+:.*\#\# / {printf "  %-15s %s\n", $$1, $$2}'
+# $(call beside,TARGETS,COMMAND) makes the targets at a low priority while the command runs. It shows their output if they fail.
+beside = log=bin/beside-$(firstword $1).log; nice $(MAKE) -k $1 >$$log 2>&1 & status=0; $2 || status=1; \
+	wait $$! || { cat $$log; status=1; }; exit $$status
 FIND = find . -not -path './.*' -not -path '*/testdata/*' -not -path '*/node_modules/*' -name
 GOFILES = $$($(FIND) '*.go')
 MODULES = $(sort $(patsubst %/go.mod,%,$(shell $(FIND) go.mod)))
 # These packages and their tests start no goroutines, so the race detector skips them.
 SEQUENTIAL = acl|checker|command|glob|invariant|lint|reconcile|resp|ring|textfile
+# Nor do these tests of the engine, which would take half of its time there.
+SEQUENTIAL_TESTS = ScanByPagesReturnsEachLastingKeyOnce|FullNodeWithATTLPolicyThrowsLoadsAway|CommitTellsAllThatPlainWritesTell|$\
+	RedisPoliciesKeepTheirMeaning|CollectionsWithoutADeadlineAreEvictedLast|EditsInPlaceBetweenStepsOfCompactionAndEviction|$\
+	LocksAmongLargeValuesLostTheirCopies
+RACE = -short -race -skip '^Test($(SEQUENTIAL_TESTS))$$'
 # These have the most concurrency for their time. CI leaves the other race runs to `make check`.
 RACED_IN_CI = engine|loader|nearcache|node|protect|proxy|replica|respclient|server|transfer
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/client"
+	"github.com/ringcache/ringcache/internal/testkit/racetest"
 )
 
 func TestWaitersSurviveTheLeadersContext(t *testing.T) {
@@ -485,7 +486,7 @@ func TestHooksSeeCallsLoadsAndEvents(t *testing.T) {
 
 // Beyond a raw Get, a hit costs the stored key and what the codec makes.
 func TestTypedGetAllocations(t *testing.T) {
-	if raceEnabled {
+	if racetest.Enabled {
 		t.Skip("the race detector makes pools forget")
 	}
 	w := &world{T: t}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringcache/ringcache/client"
 	"github.com/ringcache/ringcache/internal/testkit/clustertest"
+	"github.com/ringcache/ringcache/internal/testkit/racetest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -310,7 +311,7 @@ func TestOpErrorText(t *testing.T) {
 
 // TestGetAllocations: a hit costs its value, a miss nothing.
 func TestGetAllocations(t *testing.T) {
-	if raceEnabled {
+	if racetest.Enabled {
 		t.Skip("the race detector makes pools forget")
 	}
 	for _, tt := range []struct {

@@ -11,10 +11,10 @@ cd "$(dirname "$0")/.."
 builds=(
     'GOOS=linux GOARCH=amd64'
     'GOOS=linux GOARCH=amd64 FLAG=-tags=invariant,heaparena,bundle,integration'
-    'FLAG=-race' # shares its compilation with `make race`
-    'GOOS=windows GOARCH=amd64'
+    'GOOS=windows GOARCH=arm64'
     'GOOS=darwin GOARCH=arm64'
     'GOOS=openbsd GOARCH=amd64'
+    'FLAG=-race'
 )
 # files makes go list print a line of package and path for each file.
 files=
@@ -49,7 +49,12 @@ for dir; do
         packages=$(cut -d' ' -f1 <<<"$unseen" | sort -u)
         echo "analyse: $dir, $build: $(wc -l <<<"$packages") packages"
         (cd "$dir" && within "$build" go vet $packages) || status=1
-        (cd "$dir" && within "$build" "$staticcheck" -checks "$checks" $packages) || status=1
+
+        # Staticcheck compiles the tests that it reads, so it gets only those with a new file.
+        tested=$(grep '_test\.go$' <<<"$unseen" | cut -d' ' -f1 | sort -u)
+        others=$(grep -vxF "$tested" <<<"$packages")
+        [ -z "$tested" ] || (cd "$dir" && within "$build" "$staticcheck" -checks "$checks" $tested) || status=1
+        [ -z "$others" ] || (cd "$dir" && within "$build" "$staticcheck" -checks "$checks" -tests=false $others) || status=1
         checks=inherit,-U1000 # what only the first build uses is not unused
     done
 done

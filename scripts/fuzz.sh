@@ -41,9 +41,17 @@ run() {
     return 1
 }
 
+# A package's external tests often import the whole node. Unless a target is among them, they are
+# hidden from the compiler.
+hidden=
+while IFS=$'\t' read -ra external; do
+    grep -q '^func Fuzz' "${external[@]}" || hidden+=$(printf ',"%s":""' "${external[@]}")
+done < <(go list -f '{{range .XTestGoFiles}}{{$.Dir}}/{{.}}{{"\t"}}{{end}}' "${targets[@]% *}")
+echo "{\"Replace\":{${hidden#,}}}" >"$tmp/overlay.json"
+
 # Only this module gets coverage instrumentation: go test -fuzz would compile the
 # standard library and all dependencies once more, and one package at a time.
-go test -c -vet=off -ldflags=-w -gcflags="$module/...=-d=libfuzzer -dwarf=false" -o "$tmp/" "${targets[@]% *}"
+go test -c -vet=off -overlay "$tmp/overlay.json" -ldflags=-w -gcflags="$module/...=-d=libfuzzer -dwarf=false" -o "$tmp/" "${targets[@]% *}"
 
 : >"$tmp/passed"
 jobs="$(getconf _NPROCESSORS_ONLN)" n=0

@@ -29,6 +29,12 @@ jobs:
           fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
       - uses: ./.github/actions/prepare
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/go-build
+            ~/.cache/staticcheck
+          key: compiled-${{ hashFiles('**/go.sum') }}
       - run: .ci/run
       - if: failure()
         uses: actions/upload-artifact@v6

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/protocol/topology"
+	"github.com/ringcache/ringcache/internal/testkit/racetest"
 )
 
 // fleet is a large cluster on the in-memory network: the real membership of every
@@ -169,7 +170,7 @@ func TestLeaveOfLargeCluster(t *testing.T) {
 		t.Skip("a large cluster")
 	}
 	n := 100 // from there on news are repeated 24 times
-	if raceEnabled {
+	if racetest.Enabled {
 		n = 30 // with as many goroutines as 100 have, the detector itself has failed now and then
 	}
 	synctest.Test(t, func(t *testing.T) {

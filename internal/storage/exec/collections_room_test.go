@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/testkit/racetest"
 )
 
 const (
@@ -47,7 +48,7 @@ var largeCommands = []string{
 
 // allocated returns how many bytes a function takes from the heap, in builds where that means something.
 func allocated(f func()) int {
-	if invariant.Enabled || raceEnabled {
+	if invariant.Enabled || racetest.Enabled {
 		f()
 		return 0
 	}

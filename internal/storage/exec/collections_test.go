@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/storage/collection"
 	"github.com/ringcache/ringcache/internal/storage/engine"
+	"github.com/ringcache/ringcache/internal/testkit/racetest"
 )
 
 // story runs lines of "command => reply", with the reply on one line. "wait N" lets N ms pass.
@@ -257,7 +258,7 @@ func TestCommandsOnElementsAllocateNothing(t *testing.T) {
 					l.do(args...)
 				}
 			})
-			if n != 0 && !invariant.Enabled && !raceEnabled {
+			if n != 0 && !invariant.Enabled && !racetest.Enabled {
 				t.Errorf("%s with %d elements: %v allocations", lines, size, n)
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/testkit/memnet"
+	"github.com/ringcache/ringcache/internal/testkit/racetest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -424,7 +425,7 @@ func rawServer(t *testing.T, answer string) string {
 }
 
 func TestConnAllocations(t *testing.T) {
-	if raceEnabled {
+	if racetest.Enabled {
 		t.Skip("the race detector makes pools forget")
 	}
 	c, err := Dial(t.Context(), rawServer(t, "$5\r\nhello\r\n"), Options{Proto: 2})

@@ -12,6 +12,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/testkit/racetest"
 )
 
 func TestParseRedirect(t *testing.T) {
@@ -338,7 +339,7 @@ func TestOptionFaultsComeAtOnce(t *testing.T) {
 }
 
 func TestRouterAllocations(t *testing.T) {
-	if raceEnabled {
+	if racetest.Enabled {
 		t.Skip("the race detector makes pools forget")
 	}
 	r, err := NewRouter(RouterOptions{Manual: true, Conn: Options{Proto: 2}})

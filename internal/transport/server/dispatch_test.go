@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/testkit/racetest"
 )
 
 // instant is a Handler that answers GET with a value of 64 bytes.
@@ -45,7 +46,7 @@ func pipeline(n int) (in []byte) {
 
 // A pass allocates nothing, whatever the length of the pipeline.
 func TestProcessAllocatesNothing(t *testing.T) {
-	if raceEnabled {
+	if racetest.Enabled {
 		t.Skip("the race detector makes sync.Pool drop items")
 	}
 	c := detached(t)

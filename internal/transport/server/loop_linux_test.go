@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/ringcache/ringcache/internal/protocol/resp"
+	"github.com/ringcache/ringcache/internal/testkit/racetest"
 )
 
 // rawClient is a connection that costs no memory on this side.
@@ -117,7 +118,7 @@ func TestLoopAllocations(t *testing.T) { loopAllocations(t, 64) }
 func TestReplyBufferGrowsAgainAtEveryPass(t *testing.T) { loopAllocations(t, 1024) }
 
 func loopAllocations(t *testing.T, size int) {
-	if raceEnabled {
+	if racetest.Enabled {
 		t.Skip("the race detector makes sync.Pool drop items")
 	}
 	for _, io := range []string{IOEpoll, IOUring} {

@@ -1,5 +1,0 @@
-//go:build race
-
-package respclient
-
-const raceEnabled = true
