@@ -109,6 +109,26 @@ func (s *site) underHotRule() (letters string) {
 	return letters
 }
 
+// inOutage returns the probes for which an outage is declared.
+func (s *site) inOutage() (letters string) {
+	var report controlapi.Protection
+	s.root.read(&report, "RING", "PROTECTION")
+
+	for _, o := range report.Outages {
+		keys, err := keypattern.Parse(o.Keys)
+		check(s.t, err)
+		for _, p := range probes {
+			key, err := keypattern.Parse(fmt.Sprintf("db%s:%q", p.db, p.key))
+			check(s.t, err)
+			if keys.Covers(key) {
+				letters += p.letter
+			}
+		}
+	}
+
+	return letters
+}
+
 func TestEverySpellingOfARuleWorksOrIsRefused(t *testing.T) {
 	s := newSite(t)
 	orders := []struct {
@@ -120,6 +140,7 @@ func TestEverySpellingOfARuleWorksOrIsRefused(t *testing.T) {
 		{"HOTKEYS TRY", "HOT RULE SET", " ask", "HOT RULE REMOVE", s.underHotRule},
 		{"", "HOT PIN", "", "HOT UNPIN", s.underHotRule},
 		{"", "HOT NEVER", "", "HOT RULE REMOVE", s.underHotRule},
+		{"", "OUTAGE FOR 1h KEYS", "", "OUTAGE END KEYS", s.inOutage},
 	}
 	ring := func(words, last string) []string { return append(strings.Fields("RING "+words), last) }
 
