@@ -67,6 +67,9 @@ func trialCautions(w io.Writer, t controlapi.ProtectTrial) {
 	if len(t.Ungraced) > 0 {
 		fmt.Fprintf(w, "These keys would get no grace:\n  %s\n", strings.Join(t.Ungraced, "\n  "))
 	}
+	if t.Unlisted > 0 {
+		fmt.Fprintf(w, "These lists leave out %d more. Try a longer prefix to see them.\n", t.Unlisted)
+	}
 	if len(t.Unchecked) > 0 {
 		fmt.Fprintf(w, "What else it would cover is not fully known: no answer from %s.\n", strings.Join(t.Unchecked, ", "))
 	}

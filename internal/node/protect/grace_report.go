@@ -68,8 +68,7 @@ func (all uses) ungraced(r protection.Rule) (list []string) {
 	}
 
 	slices.Sort(list)
-	list = slices.Compact(list)
-	return list[:min(len(list), maxOthers)]
+	return slices.Compact(list)
 }
 
 // graced lists the shapes whose expired values a rule would serve, those that may be logins first.
@@ -90,6 +89,5 @@ func (all uses) graced(r protection.Rule) (list []controlapi.GracedKeys) {
 		return 1
 	})
 
-	list = slices.Compact(list)
-	return list[:min(len(list), maxOthers)]
+	return slices.Compact(list)
 }

@@ -23,7 +23,7 @@ func (d *edit) mayKeep(f *fill, g *engine.Stat) bool {
 		return false
 	}
 
-	return !isNumber(memcache.Data(g.Head())) && !loader.IsLease(g.Head())
+	return !isNumber(memcache.Data(g.Head())) && !loader.IsLease(g.Head()) && !memcache.IsProvisional(g.Head())
 }
 
 // renews reports whether a write has surely brought a new value. One with a condition may have done nothing.
@@ -66,14 +66,33 @@ func (s *Service) graceStore(d *edit, at place, f *fill, g *engine.Stat) {
 		wanted = d.renews(g) || d.upholds(g)
 	}
 
+	d.suspect = d.cut || f.overtaken
 	d.graced = wanted && d.mayKeep(f, g) && !s.o.Engine.InHighClass(at.db, at.key)
 }
 
-// nominate comes after jitter, whose change of the deadline would end the nomination.
-func (s *Service) nominate(tx *engine.Txn, d *edit, key []byte) {
-	store := s.grace.store.Load()
-	if _, found := glance(tx, d.db, key); found && store != nil {
-		store.Nominate(d.slot, d.db, key, d.origin)
+// nominate comes after all jitter of a hold, whose change of a deadline would end the nomination.
+func (e *Edits) nominate(tx *engine.Txn) {
+	store := e.s.grace.store.Load()
+	if store == nil {
+		return
+	}
+
+	for _, d := range e.edits {
+		if !d.graced {
+			continue
+		}
+
+		key := e.names[d.from:d.to]
+		if _, found := glance(tx, d.db, key); found {
+			store.Nominate(d.slot, d.db, key, d.origin)
+		}
+	}
+
+	// A large transaction may have several edits of one key, of which only one learns that it was overtaken.
+	for _, d := range e.edits {
+		if d.suspect {
+			store.Withdraw(d.slot, d.db, e.names[d.from:d.to])
+		}
 	}
 }
 

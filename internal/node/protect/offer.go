@@ -194,7 +194,7 @@ func (c candidate) rows(all uses) (own controlapi.LoadedPrefix, narrower []contr
 	}
 	own.Advice = ""
 	own.TimeoutMS = 0
-	own.Others = others
+	own.Others = firstShapes(others)
 	switch {
 	case len(others) > 0:
 		own.Withheld = controlapi.WithheldOthers

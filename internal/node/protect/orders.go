@@ -105,9 +105,14 @@ func (s *Service) try(c service.Caller, text string) (controlapi.ProtectTrial, e
 		sum.add(m)
 	}
 	covered := s.gatherUses(c, s.book.Load(), []string{r.Pattern.String()}, silent)
+	graced := covered.graced(r)
+	ungraced := covered.ungraced(r)
+	others := covered.others(r.Pattern)
+	unlisted := max(len(graced)-maxOthers, 0) + max(len(ungraced)-maxOthers, 0) + max(len(others)-maxOthers, 0)
+
 	return controlapi.ProtectTrial{Rule: r.String(), PerMinute: sum.shown(), Saved: whole(sum.Saved), HeldOff: whole(sum.HeldOff), Silent: silent,
-		Graced: covered.graced(r), Ungraced: covered.ungraced(r),
-		TimeoutMS: r.Timeout().Milliseconds(), Others: covered.others(r.Pattern), Unchecked: covered.silent, Rereads: r.Collapse > 0 && sum.rereads()}, nil
+		Graced: firstShapes(graced), Ungraced: firstShapes(ungraced), Unlisted: int64(unlisted),
+		TimeoutMS: r.Timeout().Milliseconds(), Others: firstShapes(others), Unchecked: covered.silent, Rereads: r.Collapse > 0 && sum.rereads()}, nil
 }
 
 func (s *Service) set(c service.Caller, text string) error {

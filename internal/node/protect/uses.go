@@ -203,6 +203,8 @@ func (all uses) others(p keypattern.Pattern) (list []controlapi.OtherKeys) {
 	slices.SortFunc(list, func(a, b controlapi.OtherKeys) int { // the names of uses happen to sort so
 		return cmp.Or(cmp.Compare(a.Use, b.Use), cmp.Compare(a.Keys, b.Keys))
 	})
-	list = slices.Compact(list)
-	return list[:min(len(list), maxOthers)]
+	return slices.Compact(list)
 }
+
+// firstShapes cuts a list to what a report names.
+func firstShapes[T any](list []T) []T { return list[:min(len(list), maxOthers)] }

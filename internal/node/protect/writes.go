@@ -52,6 +52,7 @@ type edit struct {
 	cut       bool // a delete limits its life
 	nominated bool // before the hold
 	graced    bool // see graceStore
+	suspect   bool // its value may be older than a delete
 	origin    expired.Origin
 }
 
@@ -150,10 +151,8 @@ func (e *Edits) Settle(tx *engine.Txn, patience *protection.Patience) {
 		if d.deadline != 0 {
 			d.shorten(tx, e.names[d.from:d.to])
 		}
-		if d.graced {
-			e.s.nominate(tx, &d, e.names[d.from:d.to])
-		}
 	}
+	e.nominate(tx)
 	if cap(e.edits) <= keepEdits && cap(e.names) <= keepNames {
 		e.session = nil
 		clear(e.edits)

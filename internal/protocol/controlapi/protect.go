@@ -173,4 +173,5 @@ type ProtectTrial struct {
 
 	Graced   []GracedKeys `json:"graced"`
 	Ungraced []string     `json:"ungraced"` // the shapes of the other keys under a rule with grace
+	Unlisted int64        `json:"unlisted"` // how many entries were cut from Others, Graced and Ungraced
 }

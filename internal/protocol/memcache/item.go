@@ -40,6 +40,13 @@ func Stored(data []byte, flags uint32) []byte { return item{data: data, flags: f
 // Data is the reverse of Stored. It also takes the beginning of a value.
 func Data(stored []byte) []byte { return decode(stored).data }
 
+// IsProvisional reports whether a value, or its beginning, only stands in until a client has loaded the real one:
+// it is marked as stale, or is the empty item that the flag N leaves after a miss.
+func IsProvisional(stored []byte) bool {
+	it := decode(stored)
+	return it.marks&stale != 0 || (it.marks&won != 0 && len(it.data) == 0)
+}
+
 func (it item) plain() bool {
 	return it.flags == 0 && it.marks == 0 && !bytes.HasPrefix(it.data, []byte(magic))
 }

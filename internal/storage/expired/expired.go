@@ -143,6 +143,12 @@ func (s *Store) Nominate(slot uint16, db dbkey.DB, key []byte, origin Origin) {
 	s.setNominees(st, slices.Insert(st.nominees, at, hash|uint32(origin)))
 }
 
+// Withdraw ends the nomination of a key, if it has one.
+func (s *Store) Withdraw(slot uint16, db dbkey.DB, key []byte) {
+	var room [256]byte
+	s.Claims(slot, dbkey.Append(room[:0], db, key))
+}
+
 // Nominated reports whether the live value of a key would be kept.
 func (s *Store) Nominated(slot uint16, db dbkey.DB, key []byte) bool {
 	var room [256]byte

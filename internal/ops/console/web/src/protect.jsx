@@ -42,7 +42,7 @@ function ruleOf(form) {
 const Timeout = ({ ms }) => ms > 0 && <p>{t('protect.timeout', ms / 1000)}</p>
 const Others = ({ of }) => of?.map(other => <p class="note"><Key name={other.keys} /> {term('protectUse', other.use)}</p>)
 
-export const ProtectTrial = ({ of: { rule, per_minute: l, saved, held_off, silent, timeout_ms, others, unchecked, rereads, graced, ungraced } }) => (
+export const ProtectTrial = ({ of: { rule, per_minute: l, saved, held_off, silent, timeout_ms, others, unchecked, rereads, graced, ungraced, unlisted } }) => (
   <>
     <h3>{t('protect.trial')}</h3>
     <Facts of={[
@@ -59,6 +59,7 @@ export const ProtectTrial = ({ of: { rule, per_minute: l, saved, held_off, silen
     {graced?.map(g => <p class="note"><Key name={g.keys} /> {g.unsure && t('protect.unsure')}</p>)}
     {ungraced?.length > 0 && <h3>{t('protect.ungraced')}</h3>}
     {ungraced?.map(keys => <p class="note"><Key name={keys} /></p>)}
+    {unlisted > 0 && <p>{t('protect.unlisted', unlisted)}</p>}
     {rule.includes(' grace=') && <p><b>{t('protect.noAccess')}</b> {!rule.includes(' when=outage') && t('protect.guesses')}</p>}
     {unchecked?.length > 0 && <p>{t('protectWithheld.unchecked')}</p>}
     <Silent addrs={silent} />
