@@ -8,6 +8,7 @@ import (
 	"github.com/ringcache/ringcache/eviction"
 	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
+	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
 )
 
 // A key class is a promise: within its quota, its keys are not evicted, not refused in a move, and keep their
@@ -248,7 +249,8 @@ func (e *Engine) quota(t *promises, class int, copies bool) int64 {
 		return e.rankedQuota(t, class, copies)
 	}
 
-	room := keyclass.Room{Memory: e.ceiling.Load(), ReplicaShare: e.replicaShare, Replicas: e.replicaCount}
+	// A lowered limit counts at once, since a volatile policy evicts before it lowers the ceiling.
+	room := keyclass.Room{Memory: min(e.ceiling.Load(), e.allowed()), ReplicaShare: e.replicaShare, Replicas: e.replicaCount}
 	return room.Quota(t.classes, class, copies)
 }
 
@@ -316,6 +318,28 @@ func (e *Engine) promisesArrival(a *Arrival) bool {
 
 	class := t.of(a.DB, a.Key)
 	return t.isKeyClass(class) && (a.Heat.IsPromised() || t.accounts[class].own.bytes.Load() < e.quota(t, class, false))
+}
+
+// promisesCopy reports whether a copy would be promised once it is here. Its owner's mark is not enough: the
+// class may not fit here, and then each round would bring the copies back that were just evicted.
+func (s *shard) promisesCopy(db DB, key []byte, h Heat, now int64) bool {
+	if s.book == nil || !h.IsPromised() {
+		return false
+	}
+
+	class := s.book.of(db, key)
+	if class == noClass {
+		return false
+	}
+
+	a := s.book.account(class, true)
+	quota := s.e.quota(s.book.promises, class, true)
+	bar := a.bar.Load()
+	if quota == 0 || bar == nil || a.bytes.Load() <= quota {
+		return quota > 0
+	}
+
+	return h.Idle() < rank.MaxIdle && now/1000-int64(h.Idle()) > bar.second
 }
 
 // KeyClassStats are the figures of a key class.

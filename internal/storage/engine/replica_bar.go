@@ -136,11 +136,13 @@ func (e *Engine) hasUnused(size int64) bool {
 }
 
 // wantsReplica reports whether an entry that has no copy here should get one.
-func (s *shard) wantsReplica(h Heat, size, coming int64, margin int, now int64) bool {
+func (s *shard) wantsReplica(db DB, key []byte, h Heat, size, coming int64, margin int, now int64) bool {
 	e := s.e
-	if (h.IsPromised() && s.book != nil) || e.hasRoomForReplica(size+coming, now) {
+	if s.promisesCopy(db, key, h, now) || e.hasRoomForReplica(size+coming, now) {
 		return true
 	}
+
+	h &^= rank.Promised
 	bar := s.replicaBar(now)
 	if e.isTiny(size) && (h.Used() || margin == refillMargin) { // unread ones are not worth asking for
 		return true

@@ -89,7 +89,7 @@ func (t *Txn) admitReplica(c *Replica) error {
 		return errs.ErrNoMemory
 	case !c.Refill || c.Heat.Idle() <= justUsed:
 		return nil
-	case t.s.wantsReplica(c.Heat, size, 0, refillMargin, t.Now()) || t.Has(c.Key):
+	case t.s.wantsReplica(t.db, c.Key, c.Heat, size, 0, refillMargin, t.Now()) || t.Has(c.Key):
 		e.replicas.survey.changed.Add(refillChange * size)
 		return nil
 	}
@@ -120,11 +120,12 @@ func (e *Engine) CheckReplica(k KeyHeat, wholeSlot bool, coming, now int64) (has
 		t.s.timesOf(t.slot).heated = secondOf(now)
 	}
 
-	if t.HeatReplica(t.SelectName(k.Name), k.Heat) {
+	key := t.SelectName(k.Name)
+	if t.HeatReplica(key, k.Heat) {
 		return true, false
 	}
 
-	return false, t.s.wantsReplica(k.Heat, int64(k.Size), coming, wantMargin, now)
+	return false, t.s.wantsReplica(t.db, key, k.Heat, int64(k.Size), coming, wantMargin, now)
 }
 
 // ageEvery is after how many seconds the copies of a slot are walked to hold their idle times at rank.MaxIdle.

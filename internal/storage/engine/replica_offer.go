@@ -4,6 +4,8 @@ import (
 	"math"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 )
 
 // A refill names its keys before it sends their values. This file is how a holder chooses among them, so
@@ -63,7 +65,8 @@ func (t *Txn) WantsRefill(k KeyHeat, coming int64) bool {
 		return t.s.e.takesColdReplica(size+coming, t.Now())
 	}
 
-	return t.s.wantsReplica(k.Heat, size, coming, refillMargin, t.Now())
+	db, key := dbkey.Split(k.Name)
+	return t.s.wantsReplica(db, key, k.Heat, size, coming, refillMargin, t.Now())
 }
 
 // Digest returns a hash of the type and value of a key that is the same on all nodes, and its deadline.

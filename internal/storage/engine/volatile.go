@@ -60,5 +60,9 @@ func (e *Engine) shrinkVolatile(limit int64) {
 			s.unlock()
 			s.mu.yield()
 		}
+
+		if !found && e.used.Load() > limit && !e.closed.Load() {
+			found = e.shrinkVault()
+		}
 	}
 }
