@@ -22,6 +22,7 @@ const (
 	// MaxPercent is how much of a node's memory all quotas can have together.
 	MaxPercent = 60
 
+	leastBytes  = 1 << 10
 	maxName     = 32
 	nameLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
 	example     = "logins high session:* cart:* quota=10%"
@@ -109,6 +110,11 @@ func (c *Class) setQuota(text string) (err error) {
 	}
 	if err != nil || !c.hasQuota() {
 		return fmt.Errorf("the quota %.20q must be a size or a share above 0, such as 512mb or 10%%", text)
+	}
+
+	// A forgotten unit would otherwise silently protect nothing.
+	if c.Percent == 0 && c.Bytes < leastBytes {
+		return fmt.Errorf("the quota %.20q is less than 1kb; give a unit, as in 512mb or 10%%", text)
 	}
 
 	return nil

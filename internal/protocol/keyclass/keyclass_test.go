@@ -16,6 +16,7 @@ var spellings = map[string]string{
 	"a high session:":             "end a prefix with *",
 	"a high s:* qouta=1%":         "nor quota=SIZE",
 	"a high s:*,t:*":              "no other wildcards",
+	"a high s:* quota=10":         "give a unit",
 	"a high s:* quota=0":          "above 0",
 	"a high s:* quota=nan%":       "above 0",
 	"a high s:* quota=inf%":       "limit 60%",

@@ -9,9 +9,9 @@ const (
 	// unevenReplicas allows for such a holder.
 	unevenReplicas = 1.25
 
-	// New keys and new replicas need some room too.
+	// New keys and new replicas need some room too, and a class beyond its quota keeps up to a tenth more.
 	mostOfKeys     = 0.8
-	mostOfReplicas = 0.9
+	mostOfReplicas = 0.8
 )
 
 // Room is what a node has.

@@ -62,3 +62,22 @@ func TestClassKeptTheMemoryAboveALoweredLimit(t *testing.T) {
 		}
 	})
 }
+
+func TestPromisedCopiesFilledTheShareAndWritesSearchedInVain(t *testing.T) {
+	slowUnderRace(t)
+	s := newSite(t, Options{ReplicaShare: 0.25, KeyClasses: classesOf(t, "logins high key-s* quota=18%")})
+	s.flood(siteKeys)
+
+	for i := range 3 * siteQuota {
+		if i%100 == 0 {
+			s.clock.add(5000)
+		}
+
+		// Each segment that the hand passes is a birth.
+		births := s.births.Load()
+		s.logIn("s", i, i+1)
+		if passed := s.births.Load() - births; passed > 1000 {
+			t.Fatalf("login %d has passed %d segments; %+v", i, passed, s.KeyClasses())
+		}
+	}
+}

@@ -11,7 +11,7 @@ func TestKeyClassesThatCannotBeKeptAreReported(t *testing.T) {
 	for text, says := range map[string]string{
 		"\n  - a high a:* db1:\"b\"*\n  - b high c:*\nreplicas: 2\nafter-crash: keep": "",
 
-		"a high a:* quota=30%\nreplicas: 1\nafter-crash: keep": "nine tenths of replica-memory",
+		"a high a:* quota=30%\nreplicas: 1\nafter-crash: keep": "80% of replica-memory",
 		"a high a:*\nreplicas: 1\nafter-crash: fade":           "no replicas of key-classes",
 		"a high a:* quota=1gb\nmax-memory: 1gb":                "cut to 60%",
 		"a high session":                                       "end a prefix with *",

@@ -124,7 +124,7 @@ func keyClassWarnings(v setting.Values) (out []string) {
 			(100*room.ForKeys()+v.MaxMemory/2)/v.MaxMemory))
 	}
 	if room.ReplicaShare > 0 && sum*int64(v.Replicas) > room.ForReplicas() {
-		out = append(out, "the replicas of key-classes do not fit into nine tenths of replica-memory: raise that, or lower the quotas")
+		out = append(out, "the replicas of key-classes do not fit into 80% of replica-memory: raise that, or lower the quotas")
 	}
 
 	return out
