@@ -40,7 +40,7 @@ ci: fmt-check build ## what a merge must pass: build, test and the rest of test-
 	@scripts/setup.sh --race
 	@$(call beside,vet lint-workflows lint-js,STRICT=1 PART=rest MODULES='$(MODULES)' scripts/test.sh test-rest $(TESTFLAGS))
 	@$(MAKE) fuzz FUZZTIME=3s
-	@$(call beside,invariants,ONLY='/($(RACED_IN_CI))$$' scripts/test.sh race $(RACE) $(TESTFLAGS))
+	@$(call beside,invariants,ONLY='/($(RACED_IN_CI))$$' scripts/test.sh race -short -race $(TESTFLAGS))
 
 vet: ## go vet and staticcheck on all modules, with their tests, build tags and other systems
 	@scripts/setup.sh --race
@@ -66,7 +66,7 @@ vulncheck: ## govulncheck on all modules; it downloads Go's vulnerability databa
 race: ## the short tests with the race detector, and the engine with pointer checks
 	@scripts/setup.sh --race
 	@ONLY='/(engine|arena)$$' scripts/test.sh checkptr -tags heaparena,integration -gcflags=-d=checkptr $(TESTFLAGS) & status=0; \
-		SKIP='/internal/[a-z]+/($(SEQUENTIAL))$$' scripts/test.sh race $(RACE) $(TESTFLAGS) || status=1; \
+		SKIP='/internal/[a-z]+/($(SEQUENTIAL))$$' scripts/test.sh race -short -race $(TESTFLAGS) || status=1; \
 		wait $$! && exit $$status
 
 race-all: ## all tests with the race detector
@@ -136,11 +136,6 @@ GOFILES = $$($(FIND) '*.go')
 MODULES = $(sort $(patsubst %/go.mod,%,$(shell $(FIND) go.mod)))
 # These packages and their tests start no goroutines, so the race detector skips them.
 SEQUENTIAL = acl|checker|command|glob|invariant|lint|reconcile|resp|ring|textfile
-# Nor do these tests of the engine, which would take half of its time there.
-SEQUENTIAL_TESTS = ScanByPagesReturnsEachLastingKeyOnce|FullNodeWithATTLPolicyThrowsLoadsAway|CommitTellsAllThatPlainWritesTell|$\
-	RedisPoliciesKeepTheirMeaning|CollectionsWithoutADeadlineAreEvictedLast|EditsInPlaceBetweenStepsOfCompactionAndEviction|$\
-	LocksAmongLargeValuesLostTheirCopies
-RACE = -short -race -skip '^Test($(SEQUENTIAL_TESTS))$$'
 # These have the most concurrency for their time. CI leaves the other race runs to `make check`.
 RACED_IN_CI = engine|loader|nearcache|node|protect|proxy|replica|respclient|server|transfer
 

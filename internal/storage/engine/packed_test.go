@@ -50,6 +50,7 @@ func TestAGrowingListWasCopiedForEachItem(t *testing.T) {
 }
 
 func TestEditsInPlaceBetweenStepsOfCompactionAndEviction(t *testing.T) {
+	slowUnderRace(t)
 	r := rand.New(rand.NewPCG(5, 6))
 	e, _ := newTest(t, Options{MaxBytes: 256 << 10, MaxValue: 8 << 10})
 	values := make([][]byte, 300)

@@ -319,6 +319,7 @@ func TestPagesSurviveAWarmRestart(t *testing.T) {
 }
 
 func TestCollectionsWithoutADeadlineAreEvictedLast(t *testing.T) {
+	slowUnderRace(t)
 	for _, policy := range []string{"s3fifo", "lru", "lfu", "ttl"} {
 		t.Run(policy, func(t *testing.T) {
 			e, c := newTest(t, Options{MaxBytes: 8 << 20, Shards: 4, Policy: policy})

@@ -156,6 +156,7 @@ func TestTakeoverOfSomeSlotsCostTheHotCopiesOfOthers(t *testing.T) {
 }
 
 func TestLocksAmongLargeValuesLostTheirCopies(t *testing.T) {
+	slowUnderRace(t)
 	h := newHolder(t, DefaultPolicy)
 	storeLocks := func(from, n int) {
 		for i := from; i < from+n; i++ {

@@ -8,6 +8,7 @@ import (
 
 // Keys come and go between the calls, so that pages split and join under the cursor.
 func TestScanByPagesReturnsEachLastingKeyOnce(t *testing.T) {
+	slowUnderRace(t)
 	for seed, shards := range []int{1, 4, 64, 1, 4, 64} {
 		e, err := New(Options{MaxBytes: 64 << 20, Shards: shards, Seed: uint64(seed + 1), NoBackground: true, Now: func() int64 { return 1 }})
 		if err != nil {

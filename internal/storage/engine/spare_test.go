@@ -3,6 +3,7 @@ package engine
 import "testing"
 
 func TestFullNodeWithATTLPolicyThrowsLoadsAway(t *testing.T) {
+	slowUnderRace(t)
 	for _, policy := range []string{"ttl", "volatile-ttl"} {
 		e, c := newTest(t, Options{MaxBytes: 1 << 20, Shards: 4, Policy: policy, Seed: 1, Lease: func(v []byte) bool { return len(v) == 5 }})
 		for i := range 2000 {

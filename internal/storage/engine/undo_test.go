@@ -172,6 +172,7 @@ func TestNobodyHearsOfWritesThatAreUndone(t *testing.T) {
 }
 
 func TestCommitTellsAllThatPlainWritesTell(t *testing.T) {
+	slowUnderRace(t)
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			plain, logged := newListeners(t), newListeners(t)

@@ -8,6 +8,7 @@ import (
 )
 
 func TestRedisPoliciesKeepTheirMeaning(t *testing.T) {
+	slowUnderRace(t)
 	const lasting, hot, cold = 2000, 500, 30_000
 	value := make([]byte, 300)
 	for name, want := range map[string]struct{ sparesLasting, sparesHot bool }{
