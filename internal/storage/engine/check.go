@@ -155,11 +155,11 @@ func (c *checker) verifySegments() error {
 		var seg segment
 		for off := uint32(0); off < g.size; {
 			l := c.e.arena.LocOf(g.start, off)
-			r := c.e.arena.record(l)
-			if r.lo&deadBit != 0 {
-				off += r.lo &^ deadBit << c.e.arena.Unit
+			if dead := c.e.arena.deadBytes(l); dead != 0 {
+				off += dead
 				continue
 			}
+			r := c.e.arena.record(l)
 			n := uint32(c.e.arena.sizeOf(r))
 			off += n
 			seg.live += n

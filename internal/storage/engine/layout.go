@@ -93,6 +93,17 @@ func (a *memory) record(l loc) record {
 	return record{p, uint32(w), uint32(w >> 32)}
 }
 
+// deadBytes returns the size of the record at l if it is dead, and otherwise 0. A walk must ask before it
+// reads a header: a dead record may be only half as long as one, and the memory may end behind it.
+func (a *memory) deadBytes(l loc) uint32 {
+	word := read32(a.At(l, 4))
+	if word&deadBit == 0 {
+		return 0
+	}
+
+	return word &^ deadBit << a.Unit
+}
+
 func (r record) klen() int    { return int(r.hi >> slotBits) }
 func (r record) slot() uint16 { return uint16(r.hi & (Slots - 1)) }
 func (r record) large() bool  { return r.lo&largeBit != 0 }

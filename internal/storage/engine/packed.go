@@ -114,11 +114,11 @@ func (s *shard) takeBehind(id uint32, l loc, size, more int) bool {
 	end := uint32(l-a.LocOf(g.start, 0))<<a.Unit + uint32(size)
 	wanted := end + uint32(more)
 	for end < min(wanted, g.size) {
-		word := read32(a.At(a.LocOf(g.start, end), 4))
-		if word&deadBit == 0 {
+		dead := a.deadBytes(a.LocOf(g.start, end))
+		if dead == 0 {
 			return false
 		}
-		end += word &^ deadBit << a.Unit
+		end += dead
 	}
 
 	switch {

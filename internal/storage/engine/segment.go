@@ -502,11 +502,11 @@ func (s *shard) someRecords(g *segment, off uint32, most int, fn func(l loc, r r
 	for off < g.size && looks < most {
 		looks++
 		l := a.LocOf(g.start, off)
-		r := a.record(l)
-		if r.lo&deadBit != 0 {
-			off += r.lo &^ deadBit << a.Unit
+		if dead := a.deadBytes(l); dead != 0 {
+			off += dead
 			continue
 		}
+		r := a.record(l)
 		off += uint32(a.sizeOf(r))
 		if !fn(l, r) {
 			break
