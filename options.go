@@ -27,6 +27,13 @@ type Scripts = exec.Scripts
 // Diagnostics say what a node records about its own work, see [diagnostics.Options].
 type Diagnostics = diagnostics.Options
 
+const (
+	// ProfileProduction is the Options.Profile with the recommended settings.
+	ProfileProduction = setting.ProfileProduction
+	// NoReplicas is the Options.Replicas that turns the replicas of a profile off.
+	NoReplicas = setting.NoReplicas
+)
+
 // Defaults of Options.
 const (
 	DefaultMaxMemory    = setting.DefaultMaxMemory // 256 MiB
@@ -61,6 +68,11 @@ const OwnsNothing = -1
 // Options configure a node. A zero field selects its default, and the zero value is a
 // cache for this process only, without a listener. Open never modifies them.
 type Options struct {
+	// Profile set to ProfileProduction gives zero fields the recommended values in place of their
+	// defaults: see docs/operate/production.md. To do without one of them, set Replicas to NoReplicas,
+	// or KeyClasses to an empty slice that is not nil.
+	Profile string
+
 	// Addr is the host:port to listen on for clients and other nodes. Port 0 picks a
 	// free one. If Addr is empty, the node stays alone and is reached only through
 	// the methods of Node.

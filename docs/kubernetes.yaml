@@ -62,7 +62,7 @@ spec:
       containers:
         - name: ringcache
           image: RINGCACHE_IMAGE
-          args: [serve] # for sessions and locks: [serve, --replicas=1, --after-crash=keep]
+          args: [serve, --profile=production]
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

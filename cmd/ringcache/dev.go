@@ -41,6 +41,7 @@ const (
 type devOptions struct {
 	nodes, port int
 	maxMemory   string
+	profile     string
 	demo        bool
 }
 
@@ -54,7 +55,7 @@ The nodes listen on consecutive ports from --port, and gossip 10000 above those.
 Their consoles are 1500 above, or on any free port. The first line links to one,
 and that link works until the cluster stops.
 RINGCACHE_ variables and configuration files are ignored.`,
-		Example: `  ringcache dev
+		Example: `  ringcache dev --profile production
   ringcache dev --demo
   ringcache dev --nodes 5 --port 7101`,
 		Args: cobra.NoArgs,
@@ -64,7 +65,12 @@ RINGCACHE_ variables and configuration files are ignored.`,
 	cmd.Flags().IntVar(&o.port, "port", 7001, "data port of the first node")
 	cmd.Flags().StringVar(&o.maxMemory, "max-memory", "128mb", "memory for each node")
 	cmd.Flags().BoolVar(&o.demo, "demo", false, "send sample traffic and show its hit ratio and latency")
+	cmd.Flags().StringVar(&o.profile, "profile", "", "production for the recommended settings, with replicas, or none (default: production with --demo, else none)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		o.profile = strings.ToLower(o.profile)
+		if o.demo && o.profile == "" {
+			o.profile = setting.ProfileProduction
+		}
 		return dev(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), o)
 	}
 	cmd.PreRun = queueOutput
@@ -88,7 +94,7 @@ func dev(ctx context.Context, out, errOut io.Writer, o devOptions) error {
 	c, err := startDev(ctx, o, memory, log)
 	if err == nil && ctx.Err() == nil {
 		if err = c.waitReady(ctx); err == nil && ctx.Err() == nil {
-			c.greet(out, o.port, time.Since(started))
+			c.greet(out, o, time.Since(started))
 			if o.demo {
 				err = demo(ctx, out, c.addrs)
 			} else {
@@ -109,6 +115,9 @@ func (o devOptions) validate() (memory int64, err error) {
 	}
 	if o.port < 1 || o.port+o.nodes-1 > maxDevPort {
 		faults = append(faults, fmt.Sprintf("--port %d: choose 1 to %d; gossip needs port + %d", o.port, maxDevPort-o.nodes+1, gossipOffset))
+	}
+	if o.profile != "" && o.profile != setting.ProfileNone && o.profile != setting.ProfileProduction {
+		faults = append(faults, fmt.Sprintf("--profile %.40q: choose production or none", o.profile))
 	}
 	memory, err = setting.ParseSize(o.maxMemory)
 	switch {
@@ -178,7 +187,7 @@ type devNodes struct {
 func startDev(ctx context.Context, o devOptions, memory int64, log *slog.Logger) (*devNodes, error) {
 	c := &devNodes{parts: make([]node.Parts, o.nodes), ticket: rand.Text()}
 	options := func(i int) ringcache.Options {
-		return ringcache.Options{Addr: devAddr(o.port + i), ClusterName: devCluster(o.port), MaxMemory: memory, Logger: log}
+		return ringcache.Options{Profile: o.profile, Addr: devAddr(o.port + i), ClusterName: devCluster(o.port), MaxMemory: memory, Logger: log}
 	}
 	first, err := c.open(ctx, options(0), &c.parts[0], o.port+adminOffset)
 	if err != nil || first == nil {
@@ -295,7 +304,12 @@ func (c *devNodes) ready(ctx context.Context, router *respclient.Router) error {
 func devCluster(port int) string { return "dev-" + strconv.Itoa(port) }
 
 // greet says that the cluster is ready and how to use it.
-func (c *devNodes) greet(w io.Writer, port int, took time.Duration) {
+func (c *devNodes) greet(w io.Writer, o devOptions, took time.Duration) {
+	port := o.port
+	settings := "--max-memory 128mb"
+	if o.profile != "" {
+		settings += " --profile " + o.profile
+	}
 	last := port + len(c.nodes) - 1
 	noun := "nodes"
 	if len(c.nodes) == 1 {
@@ -307,11 +321,11 @@ func (c *devNodes) greet(w io.Writer, port int, took time.Duration) {
   redis-cli   redis-cli -c -p %d set greeting hello
               redis-cli -c -p %d get greeting
   Go          client.Open(ctx, client.Options{Seeds: []string{"%s"}})
-  one more    %s serve --addr %s --seeds %s --cluster-name %s --max-memory 128mb
+  one more    %s serve --addr %s --seeds %s --cluster-name %s %s
   look        %s cluster nodes --addr %s
   stop        Ctrl-C (entries are gone then)
 `, len(c.nodes), noun, took.Seconds(), strings.Join(c.addrs, " "), port, last, c.addrs[0], program(), devAddr(last+1), c.addrs[0], devCluster(port),
-		program(), c.addrs[0])
+		settings, program(), c.addrs[0])
 }
 
 // program is how this program was called, for lines to copy.

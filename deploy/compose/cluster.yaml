@@ -13,8 +13,7 @@ x-node: &node
     RINGCACHE_SEEDS: cache-1:7001,cache-2:7001,cache-3:7001
     RINGCACHE_MAX_MEMORY: 256mb
     # RINGCACHE_COMPRESS: "product:*;page:*" # see docs/operate/compression.md
-    RINGCACHE_REPLICAS: "1"
-    RINGCACHE_AFTER_CRASH: keep
+    RINGCACHE_PROFILE: production
     RINGCACHE_DATA_DIR: /data
     RINGCACHE_DRAIN_TIMEOUT: 5m
     RINGCACHE_PASSWORD_FILE: /run/secrets/password

@@ -1,4 +1,8 @@
-# The number of nodes. For copies of the entries, set config to {replicas: 1, after-crash: keep}.
+# Set this to production for a new cluster: replicas, and sessions that are not evicted. Keys in config win
+# over it. See docs/operate/production.md.
+profile: ""
+
+# The number of nodes.
 replicaCount: 3
 
 image:

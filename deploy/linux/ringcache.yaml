@@ -1,12 +1,11 @@
-# As installed, this is one node for this machine only. To form a cluster, set addr and seeds
+# As installed, this is one node for this machine only. To form a cluster, set addr, seeds and profile
 # here, and the secret and the password in ringcache.env. `ringcache serve --help-all` lists all keys.
 
 addr: 127.0.0.1:7001
 #seeds: [10.0.0.1:7001, 10.0.0.2:7001, 10.0.0.3:7001]
 
-# In a cluster, copies that take over when a node crashes. Sessions, locks and tag sets need both.
-#replicas: 1
-#after-crash: keep
+# Recommended for every new cluster: replicas that take over in a crash, and sessions that are not evicted.
+#profile: production
 
 # A size such as 4gb, or a share of the machine's memory.
 max-memory: 60%

@@ -27,6 +27,9 @@ labels:
 {{- $config := dict "addr" ":7001" "admin" "0.0.0.0:8500"
       "cluster-name" (print $name "." .Release.Namespace)
       "discovery" (printf "dns:%s-headless.%s.svc.%s.:7001" $name .Release.Namespace .Values.clusterDomain) -}}
+{{- with .Values.profile -}}
+  {{- $_ := set $config "profile" . -}}
+{{- end -}}
 {{- if .Values.tlsSecret -}}
   {{- $config = merge $config (dict "tls-cert" "/tls/tls.crt" "tls-key" "/tls/tls.key" "tls-ca" "/tls/ca.crt") -}}
 {{- end -}}

@@ -150,10 +150,12 @@ func checkNodes(b browser) {
 	if !running(oldest) {
 		b.Fatalf("process %d is shown but does not run", oldest)
 	}
+	before := eval[int](b, keys)
 	b.press("kill")
 	if left := nodePIDs(b); len(left) != 3 || running(oldest) {
 		b.Errorf("after killing %d (running: %t), the nodes are %v", oldest, running(oldest), left)
 	}
+	b.await(fmt.Sprint(keys, " > ", before*9/10)) // without replicas, a quarter would be gone
 	b.await(`parseFloat($('#hits strong').textContent) > 0`)
 	for _, id := range []string{"load-rate", "serve-stale", "rate-limited"} {
 		b.press(id)
@@ -162,9 +164,11 @@ func checkNodes(b browser) {
 	b.linger(12)
 }
 
+// keys adds up what the page shows for each node.
+const keys = `[...$('#nodes').children].reduce((sum, item) => sum + (parseInt(item.lastChild.data.replace(',', '')) || 0), 0)`
+
 // checkRestart counts keys. Few go meanwhile, because expired links stay for StaleIfError.
 func checkRestart(b browser) {
-	const keys = `[...$('#nodes').children].reduce((sum, item) => sum + (parseInt(item.lastChild.data.replace(',', '')) || 0), 0)`
 	b.await(keys + " > 1000")
 	before, oldest := eval[int](b, keys), nodePIDs(b)[0]
 	b.press("restart")

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// The steady traffic visits so many links, and so evenly, that those of a killed node take about
-	// half a minute to come back. Experiments use the numbers below firstPopular.
+	// The steady traffic visits so many links, and so evenly, that losing a node's share would show
+	// for about half a minute. Experiments use the numbers below firstPopular.
 	firstPopular = 5000
 	popularLinks = 5000
 	// linkTTL is longer than the service's own, under which most of those links would expire between two visits.

@@ -23,15 +23,6 @@ const AfterCrashNotice = "replicas is set and after-crash is not, so it is fade:
 // KeepsCopies tells whether copies stay after the crash of their owner.
 func (v *Values) KeepsCopies() bool { return v.AfterCrash == AfterCrashKeep }
 
-// afterCrash lets a Go program leave the field empty, which states no choice.
-func afterCrash(p *string) Kind {
-	k := oneOf(p, AfterCrashFade, AfterCrashKeep)
-	check := k.check
-	k.check = func(bool) error { return check(*p != "") }
-
-	return k
-}
-
 func replicaMemory(p *float64) Kind {
 	k := percentUpTo(p, maxReplicaPercent)
 	k.Type = "per cent"
@@ -48,7 +39,7 @@ func afterCrashConflicts(v *Values) []Conflict {
 	}
 
 	err := errors.New("keep cannot be used in a linked cluster, where an old copy would spread to the other cluster for good; " +
-		"choose fade, or remove link-secret")
+		"set after-crash to fade, or remove link-secret")
 
 	return []Conflict{{[]string{"after-crash", "link-secret"}, err}}
 }

@@ -43,7 +43,7 @@ func Conflicts(v *Values, p *Process) (found []Conflict) {
 	if v.Single && (len(v.Seeds) > 0 || v.Discovery != nil || v.Replicas > 0 || p != nil && p.Discovery != "" && p.Discovery != "static") {
 		add(keys{"single", "seeds", "discovery", "replicas"}, "a single node is in no cluster; remove seeds, discovery and replicas, or turn single off")
 	}
-	gossips := v.Addr != "" && !v.Standalone && !v.Single
+	gossips := v.gossips()
 	_, port, _ := net.SplitHostPort(v.Addr)
 	if n, _ := strconv.Atoi(port); gossips && v.GossipAddr == "" && n > MaxDataPort {
 		add(keys{"addr", "gossip-addr"}, "port %d has no port for gossip: %d is above %d; choose a port up to %d, or give gossip-addr",
@@ -91,6 +91,9 @@ func Conflicts(v *Values, p *Process) (found []Conflict) {
 	}
 	return found
 }
+
+// gossips tells whether the node can have peers.
+func (v *Values) gossips() bool { return v.Addr != "" && !v.Standalone && !v.Single }
 
 // Exposed reports whether other machines can reach a listener on addr (host:port).
 func Exposed(addr string) bool {

@@ -367,3 +367,12 @@ func unless(ok bool, format string, a ...any) error {
 	}
 	return fmt.Errorf(format, a...)
 }
+
+// oneOfOrEmpty lets a Go program leave the field empty, which states no choice.
+func oneOfOrEmpty(p *string, choices ...string) Kind {
+	k := oneOf(p, choices...)
+	check := k.check
+	k.check = func(bool) error { return check(*p != "") }
+
+	return k
+}

@@ -121,7 +121,7 @@ func (p *Proxy) moveConflicts() []Conflict {
 }
 
 // sharedWithProxy are the keys of a node that `ringcache proxy` has too.
-const sharedWithProxy = "addr cluster-secret drain-timeout max-value password users aclfile max-clients max-clients-per-address " +
+const sharedWithProxy = "profile addr cluster-secret drain-timeout max-value password users aclfile max-clients max-clients-per-address " +
 	"protected-mode output-limit buffer-limit redis-version io loops tls-cert tls-key tls-ca tls-auth-clients admin admin-pprof log-level log-format"
 
 // ForProxy returns the key as `ringcache proxy` understands it, and whether it uses it.
@@ -131,6 +131,8 @@ func (k Key) ForProxy() (Key, bool) {
 		return k, false
 	case "addr":
 		k.Default, k.Usage = "127.0.0.1:6379", "address to listen on; a second proxy of the same user can listen there too"
+	case "profile":
+		k.Usage = "as on a node; a proxy takes those of the profile's settings that it has"
 	case "cluster-secret":
 		k.Usage = "as on a node, any secret ends protected mode, unless protected-mode is yes"
 	case "drain-timeout":

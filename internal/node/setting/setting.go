@@ -122,6 +122,7 @@ func (v Values) WithDefaults() Values {
 		v.Placement = v.PlaceSlots.Name()
 	}
 	v.MaxMemory = cmp.Or(v.MaxMemory, DefaultMaxMemory)
+	v.applyProfile()
 	for _, k := range Keys(&v, new(Process)) {
 		if k.Default != "" && !k.serverDefault && reflect.ValueOf(k.field).Elem().IsZero() {
 			_, _ = k.Set(k.DefaultNow()) // TestTable checks every default

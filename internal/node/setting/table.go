@@ -26,6 +26,8 @@ const (
 // Values is ringcache.Options for the packages below the root, and is documented there.
 // One is converted to the other, so the compiler insists on the same fields in the same order.
 type Values struct {
+	Profile string
+
 	Addr, Advertise, GossipAddr, SourceAddr string
 
 	Seeds     []string
@@ -178,6 +180,8 @@ func addressKeys(v *Values, p *Process) []Key {
 
 func clusterKeys(v *Values, p *Process) []Key {
 	return []Key{
+		{Name: "profile", Default: ProfileNone, Example: ProfileProduction, Kind: oneOfOrEmpty(&v.Profile, ProfileNone, ProfileProduction), serverDefault: true,
+			Usage: "production turns on the recommended settings, which keep sessions and hot keys through a crash; any setting that you state wins; see docs/operate/production.md"},
 		{Name: "single", Default: "off", Example: "on", Kind: toggle(&v.Single),
 			Usage: "stand in for a single Redis: no cluster, and commands, transactions and scripts may use any keys together; see docs/start/replace-redis.md"},
 		{Name: "seeds", Example: "10.0.0.1:7001,10.0.0.2:7001", Kind: seeds(&v.Seeds),
@@ -263,7 +267,7 @@ func placementKeys(v *Values) []Key {
 			Usage: "availability zone of the node, reported to clients; with 2 replicas, the second one goes to another zone if possible"},
 		{Name: "replicas", Default: "0", Example: "1", Kind: count(&v.Replicas, 0, topology.MaxReplicas), strict: true,
 			Usage: "number of other nodes that keep replicas of this node's entries; replicas are asynchronous and count against max-memory; see after-crash; should be the same on all nodes"},
-		{Name: "after-crash", Default: AfterCrashFade, Example: AfterCrashKeep, Kind: afterCrash(&v.AfterCrash), serverDefault: true,
+		{Name: "after-crash", Default: AfterCrashFade, Example: AfterCrashKeep, Kind: oneOfOrEmpty(&v.AfterCrash, AfterCrashFade, AfterCrashKeep), serverDefault: true,
 			Usage: "what becomes of replicas when their owner has crashed: with keep they stay, as in Redis, and changes that had not reached them are undone; with fade they are removed after five to ten minutes unless they are overwritten, and a full node keeps none; choose keep for logins, locks and tag sets; should be the same on all nodes"},
 		{Name: "replica-memory", Default: "25", Example: "50", Kind: replicaMemory(&v.ReplicaMemory),
 			Usage: "per cent of max-memory that a full node spends on replicas of the hottest keys, if after-crash is keep; 50 holds one replica of everything"},

@@ -31,6 +31,9 @@ type Origin string
 // Default is the origin of a value that nobody gave.
 const Default Origin = "default"
 
+// Profile is the origin of a value that the profile gave.
+const Profile Origin = "profile " + setting.ProfileProduction
+
 // Flag is one command-line flag as given.
 type Flag struct{ Name, Value string }
 
@@ -139,8 +142,9 @@ func Load(in Input) (*Config, error) {
 	where, invalid := map[string]string{}, map[string]bool{}
 	advice := map[string]string{} // by key, for a fault that a variable may have caused
 	for i, key := range setting.Keys(values, &c.Process) {
+		used := true
 		if c.Proxy.Alone {
-			key, _ = key.ForProxy()
+			key, used = key.ForProxy()
 		}
 		var before given
 		last := given{text: key.DefaultNow(), from: Default}
@@ -152,6 +156,9 @@ func Load(in Input) (*Config, error) {
 				set(scratch[i], last) // an overridden value must be valid too: it may apply tomorrow
 			}
 			before, last = last, g
+		}
+		if text := values.FromProfile(key.Name); used && text != "" && (last.from == Default || last.from == RedisDefault) {
+			last = given{text: text, from: Profile, where: string(Profile)}
 		}
 		shown, ok := set(key, last)
 		note := overrideNote(before, last, shown)
@@ -166,6 +173,7 @@ func Load(in Input) (*Config, error) {
 		where[key.Name], invalid[key.Name] = last.where, !ok
 		c.Entries = append(c.Entries, Entry{key.Name, shown, last.from})
 	}
+	c.Options.Profile = "" // it has been applied, and Open would take a stated 0 for a gap to fill
 	for _, x := range append(c.openDiscovery(), setting.Conflicts(values, &c.Process)...) {
 		if !slices.ContainsFunc(x.Keys, func(k string) bool { return invalid[k] }) {
 			var do []string

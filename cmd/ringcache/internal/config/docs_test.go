@@ -65,7 +65,7 @@ const docsHead = `# Configuration
 <!-- Written by make docs from cmd/ringcache/internal/config; a test keeps it current. -->
 
 A value comes from a flag, else from the environment, else from the YAML file
-(` + "`--config FILE` or `RINGCACHE_CONFIG`" + `), else from its default. The names are the
+(` + "`--config FILE` or `RINGCACHE_CONFIG`" + `), else from the [profile](../operate/production.md#the-profile), else from its default. The names are the
 same everywhere: ` + "`max-memory`" + ` in YAML, ` + "`--max-memory`" + ` as a flag,
 ` + "`RINGCACHE_MAX_MEMORY`" + ` as a variable. A node or proxy logs a warning when a variable
 overrides a value of the file. Commands that connect have

@@ -34,6 +34,9 @@ func (c *Config) Warnings() (out []string) {
 	if len(o.Classes) == 0 && o.Policy == "priority" {
 		out = append(out, "the policy priority has no classes to rank: set classes")
 	}
+	if c.dropsSessionClass() {
+		out = append(out, "key-classes replaces the profile's class and has none called sessions: to keep that one, add "+setting.SessionClass)
+	}
 	out = append(out, keyClassWarnings(setting.Values(*o).WithDefaults())...)
 	if _, registry := o.Discovery.(discovery.Registrar); !registry && c.DiscoveryToken+c.DiscoveryCA+c.DiscoveryCert+c.DiscoveryKey != "" {
 		out = append(out, "discovery-token, -ca, -cert and -key have no effect unless discovery names etcd or Consul")
@@ -102,6 +105,15 @@ func admitsAnybody(o *ringcache.Options) bool {
 		}
 	}
 	return o.Password == ""
+}
+
+// dropsSessionClass tells whether somebody who may have meant to add a class has replaced the profile's.
+func (c *Config) dropsSessionClass() bool {
+	classes, _ := keyclass.ParseAll(c.Options.KeyClasses) // Load has checked them
+	profiled := slices.ContainsFunc(c.Entries, func(e Entry) bool { return e.Key == "profile" && e.Value == setting.ProfileProduction })
+	kept := slices.ContainsFunc(classes, func(k keyclass.Class) bool { return k.Name == "sessions" })
+
+	return profiled && len(classes) > 0 && !kept
 }
 
 // keyClassWarnings says where other settings keep a class from getting what it asks for.

@@ -25,7 +25,7 @@ const chinese = {
   'Restart a node': '重启节点',
   'Kill a node': '强杀节点',
   'Open the console': '打开控制台',
-  'A node that joins or restarts keeps its keys, so the database feels nothing. A killed one loses them.': '节点加入或重启时，键不会丢失，数据库不受影响；被强杀的节点则会丢掉它的键。',
+  'A node that joins or restarts keeps its keys, and a killed one has replicas, so the database feels nothing.': '节点加入或重启时，键不会丢失；被强杀的节点有副本接替，因此数据库不受影响。',
   'Make one link hot': '让一个链接变热',
   'One link gets 5,000 visits a second. Its owner notices and tells the instances, which then answer from their own memory.': '一个链接每秒被访问 5,000 次。它所在的节点发现后通知各实例，实例随即改用自己的内存响应。',
   "Reads/s at the link's owner": '链接所在节点的读取/秒',

@@ -1,0 +1,40 @@
+package setting
+
+import (
+	"log/slog"
+	"reflect"
+	"testing"
+)
+
+func TestProfileIsOnlyOtherDefaults(t *testing.T) {
+	const addr = "127.0.0.1:7001"
+	sessions := []string{SessionClass}
+
+	for name, c := range map[string]struct{ profiled, spelledOut Values }{
+		"cluster": {
+			Values{Addr: addr},
+			Values{Addr: addr, Replicas: 1, AfterCrash: AfterCrashKeep, KeyClasses: sessions, SparedCollections: 0.1},
+		},
+		"no address": {Values{}, Values{KeyClasses: sessions, SparedCollections: 0.1}},
+		"all stated": {
+			Values{Addr: addr, Replicas: NoReplicas, AfterCrash: AfterCrashFade, KeyClasses: []string{}, SparedCollections: 0.75},
+			Values{Addr: addr, AfterCrash: AfterCrashFade, KeyClasses: []string{}},
+		},
+	} {
+		c.profiled.Profile = ProfileProduction
+		c.profiled.Logger = slog.Default()
+		c.spelledOut.Logger = slog.Default()
+
+		got := c.profiled.WithDefaults().WithDefaults()
+		if want := c.spelledOut.WithDefaults(); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s:\n got %+v\nwant %+v", name, got, want)
+		}
+		if err := got.Validate(); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+
+	if (Values{Profile: "prod"}).WithDefaults().Validate() == nil {
+		t.Error("a misspelt profile is accepted")
+	}
+}
