@@ -93,6 +93,9 @@ func TestFrameworks(t *testing.T) {
 			t.Run(f.name+"/"+place, func(t *testing.T) { f.try(t, place, addrs[place], node) })
 		}
 	}
+	if os.Getenv("FRAMEWORKS") != "" {
+		t.Run("Logins", tryLogins)
+	}
 }
 
 func (f framework) try(t *testing.T, place, addr, node string) {
