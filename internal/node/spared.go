@@ -69,3 +69,14 @@ func (c *sparedCost) judge(st *engine.Stats, now int64) {
 	c.nextReport = now + event.SparedUnreadEveryMS
 	c.n.Record(event.New(event.SparedUnread, int(100*unread), 100*returned/reads, eng.LastingPercent()))
 }
+
+// nearSparedBound is the part of their bound from which collections are reported. It leaves time to act.
+const nearSparedBound = 0.8
+
+// sparedBound returns diagnose.Status.SparedBound.
+func (n *Node) sparedBound() int64 {
+	if n.eng.SparedUse() < nearSparedBound {
+		return 0
+	}
+	return n.eng.LastingPercent()
+}

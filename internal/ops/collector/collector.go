@@ -41,6 +41,7 @@ type Options struct {
 	TLS, Single       bool
 	NoSystemd         bool         // as in diagnose.State
 	Now               func() int64 // Unix ms
+	SparedBound       func() int64 // see diagnose.Status; may be nil
 	// Members lists the members by ID, without figures. The list is never modified.
 	Members func() []diagnose.Member
 	// Sample reads the node's figures. Counts are totals, which may be reset.

@@ -69,6 +69,9 @@ func (s *Service) status() diagnose.Status {
 	if s.o.Links != nil {
 		st.Links = diagnose.LinksOf(s.o.Links(), s.o.Now())
 	}
+	if s.o.SparedBound != nil {
+		st.SparedBound = s.o.SparedBound()
+	}
 	return st
 }
 

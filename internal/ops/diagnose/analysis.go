@@ -117,6 +117,9 @@ type Status struct {
 	Fading    controlapi.Fading `json:"fading,omitzero"`
 	StartedMS int64             `json:"started_ms,omitempty"` // of its process; 0 from earlier releases
 
+	// SparedBound is the value of spared-collections while collections are near it, and otherwise 0.
+	SparedBound int64 `json:"spared_bound,omitempty"`
+
 	// Both are empty from releases before feature.KeptCopies.
 	Version    string `json:"version,omitempty"`
 	AfterCrash string `json:"after_crash,omitempty"`

@@ -56,6 +56,7 @@ var rules = []rule{
 	{name: unsupportedRule, cluster: unsupported},
 	{name: "replicas", member: replicasDiffer},
 	{name: "uncopied", member: uncopied},
+	{name: "spared_bound", member: nearSparedBound},
 	{name: "redirected", member: redirected},
 	{name: "after_crash", member: afterCrashDiffers, aside: true},
 	{name: "replica_memory", member: replicaMemoryDiffers, aside: true},

@@ -32,3 +32,28 @@ func sparedUnread(s *draft, m *member) *Finding {
 			"也可以在每个节点及其配置中调低 spared-collections。请为标签集合留出空间：标签被淘汰后，其条目将无法失效。"),
 			m.redisCLI("CONFIG SET spared-collections 10"))
 }
+
+// nearlyFull is the use of memory from which a warning of evictions comes neither too late nor for nothing.
+const nearlyFull = 0.75
+
+// nearSparedBound warns before tag indexes can be evicted. Nothing else would tell: the application
+// just serves entries that it has invalidated.
+func nearSparedBound(s *draft, m *member) *Finding {
+	bound := m.status.SparedBound
+	hasRoom := !m.full() && share(m.Figures.Memory, m.Figures.MemoryLimit) < nearlyFull
+	if bound == 0 || hasRoom || sparedUnread(s, m) != nil {
+		return nil
+	}
+
+	f := finding(Info, 0, say("may evict collections without a TTL, such as tag indexes", "可能淘汰没有 TTL 的集合，例如标签索引"))
+	f.because("spared_collections", say(
+		"They are near or beyond spared-collections, which is {0}% of the memory. The entries of an evicted tag cannot be invalidated.",
+		"它们已接近或超过 spared-collections（内存的 {0}%）。标签被淘汰后，其条目将无法失效。", bound))
+	f.step(say(
+		"If they are tag indexes, raise spared-collections on each node, or add memory.",
+		"如果它们是标签索引，请在每个节点上调高 spared-collections，或增加内存。"), "")
+
+	return f.step(say(
+		"If they are cached values, give them a TTL, or set spared-collections to 0.",
+		"如果它们是缓存的值，请为其设置 TTL，或将 spared-collections 设为 0。"), "")
+}

@@ -138,6 +138,10 @@ var scenarios = []struct {
 		c.SetStatus(source(victim), Status{AfterCrash: "fade"})
 	}},
 	{"spared_unread", victim, "spared_collections", "", set(h.Values{}, event.New(event.SparedUnread, 70, 40, 75))},
+	{"spared_bound", victim, "spared_collections", "", func(c *cluster) {
+		set(h.Values{h.Memory: 4 << 30})(c)
+		c.SetStatus(source(victim), Status{SparedBound: 10})
+	}},
 	{"redirected", victim, "old_slot_table", "", set(h.Values{}, event.New(event.Redirected, "10.0.0.9:4711", "Lettuce"))},
 	{"unsupported", "", "", "", set(h.Values{}, event.New(event.Unsupported, "BRPOP", event.ReasonOmitted, "10.0.0.9:4711"))},
 	{"unsupported_earlier", "", "", "", func(c *cluster) {

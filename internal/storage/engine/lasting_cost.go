@@ -22,6 +22,11 @@ func (e *Engine) SparedShare() float64 {
 	return float64(min(e.lastingMemory(), e.lastingLimit())) / float64(max(e.ceiling.Load(), 1))
 }
 
+// SparedUse returns which part of their bound the spared records take, from 0 to 1.
+func (e *Engine) SparedUse() float64 {
+	return e.SparedShare() * float64(e.ceiling.Load()) / float64(max(e.lastingLimit(), 1))
+}
+
 // UnreadLasting estimates which part of the bytes of lasting records is unread. Times of access
 // wrap, so it errs on the low side.
 func (e *Engine) UnreadLasting() float64 {
