@@ -15,7 +15,8 @@ import (
 
 // Group is a named cache that fills itself, as in groupcache: the owner of a missing key
 // loads it, once for the whole cluster. Make the same group on every node. It is safe for
-// concurrent use and ends with its Node.
+// concurrent use and ends with its Node. For types, batches, policies and metrics, use a
+// client.Cache on the node instead: see client.Options.Node.
 type Group struct{ g *group.Group }
 
 // LoadFunc reads a value from its origin, or returns an error that wraps ErrNotFound. It
@@ -59,6 +60,9 @@ type GroupOptions struct {
 	HotTTL time.Duration
 	// HotBytes bounds the hot cache and the values kept for MaxStale, beside Options.MaxMemory; 16 MiB by default.
 	HotBytes int
+	// Version names the shape of the values; change it when a release changes that. A release then never
+	// gets the values of another, and an Invalidate by either applies to both.
+	Version string
 }
 
 // NewGroup is NewGroupWith with the default options.
@@ -76,8 +80,12 @@ func NewGroupWith(n *Node, name string, load LoadFunc, o GroupOptions) (*Group, 
 	if o.MaxLoads < 0 || o.HotBytes < 0 {
 		return nil, fmt.Errorf("%w: MaxLoads is %d and HotBytes %d; neither may be negative", ErrConfig, o.MaxLoads, o.HotBytes)
 	}
-	g, err := group.New(n.n, loader.Config[string, []byte]{
-		Name: name, Load: load, Log: n.n.Logger(), TTL: o.TTL, NegativeTTL: o.NegativeTTL, LoadTimeout: o.LoadTimeout,
+	store, err := n.groupStore()
+	if err != nil {
+		return nil, err
+	}
+	g, err := group.New(n.n, store, loader.Config[string, []byte]{
+		Name: name, Version: o.Version, Load: load, Log: n.n.Logger(), TTL: o.TTL, NegativeTTL: o.NegativeTTL, LoadTimeout: o.LoadTimeout,
 		MaxStale: o.MaxStale, LoadRate: o.LoadRate, InvalidateAgain: o.InvalidateAgain, NoBackoff: o.NoBackoff,
 		HotTTL: cmp.Or(o.HotTTL, group.DefaultHotTTL), Compression: loader.S2, Chunk: true, MaxValue: n.n.MaxValue(),
 	}, o.MaxLoads, o.HotBytes)
@@ -91,20 +99,20 @@ func NewGroupWith(n *Node, name string, load LoadFunc, o GroupOptions) (*Group, 
 	return &Group{g}, nil
 }
 
-// Get returns a copy of the value of key. If the key's owner cannot be reached or lacks
-// the group, this node loads it.
+// Get returns a copy of the value of key. If the key's owner cannot be reached, lacks the group
+// or fails to load, this node loads it.
 func (g *Group) Get(ctx context.Context, key string) ([]byte, error) { return g.g.Get(ctx, key) }
 
 // Set stores a value of up to 64 MiB; no load that is under way can overwrite it.
 func (g *Group) Set(ctx context.Context, key string, value []byte) error {
-	return g.g.Own.Set(ctx, key, value, loader.Entry{})
+	return g.g.Cache.Set(ctx, key, value, loader.Entry{})
 }
 
 // Invalidate deletes keys and keeps loads that are under way from storing their results.
 // Deletes that fail match ErrDeletePending if they are repeated in the background, and otherwise
 // ErrDeleteLost.
 func (g *Group) Invalidate(ctx context.Context, keys ...string) error {
-	failed, err := g.g.Own.Invalidate(ctx, keys)
+	failed, err := g.g.Cache.Invalidate(ctx, keys)
 	return errors.Join(slices.AppendSeq([]error{err}, maps.Values(failed))...)
 }
 
@@ -114,7 +122,7 @@ func (g *Group) Flush(ctx context.Context) error { return g.g.Flush(ctx) }
 
 // Clear invalidates every key that begins with the group's name and a colon. It scans all
 // keys of all nodes, and returns ErrUnavailable if slots moved meanwhile.
-func (g *Group) Clear(ctx context.Context) error { return g.g.Own.Clear(ctx) }
+func (g *Group) Clear(ctx context.Context) error { return g.g.Cache.Clear(ctx) }
 
 // GroupStats counts what a group has done on one node.
 type GroupStats struct {
@@ -129,13 +137,12 @@ type GroupStats struct {
 
 // Stats returns the counters. They are read one by one.
 func (g *Group) Stats() GroupStats {
-	own, remote := g.g.Own.Count, g.g.Remote.Count
-	both := func(e loader.Event) uint64 { return own(e) + remote(e) }
+	count := g.g.Cache.Count
 	return GroupStats{
-		LocalHits: own(loader.FromCluster) + own(loader.FromNegative),
-		PeerHits:  remote(loader.FromCluster) + remote(loader.FromNegative),
-		HotHits:   remote(loader.FromNear),
-		Loads:     both(loader.LoadStarted), LoadsFailed: both(loader.LoadFailed),
-		LoadsShared: both(loader.LoadShared), ValuesRefused: both(loader.ValueRefused),
+		LocalHits: g.g.LocalHits.Load(),
+		PeerHits:  g.g.PeerHits.Load(),
+		HotHits:   count(loader.FromNear),
+		Loads:     count(loader.LoadStarted), LoadsFailed: count(loader.LoadFailed),
+		LoadsShared: count(loader.LoadShared), ValuesRefused: count(loader.ValueRefused),
 	}
 }

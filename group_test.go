@@ -92,7 +92,7 @@ func TestGroupLoadsOnceAtTheOwner(t *testing.T) {
 			}
 			wg.Wait()
 		}
-		if a, b := c.a.Stats(), c.b.Stats(); a.Loads != 2 || b.Loads != 3 || b.LoadsFailed != 1 {
+		if a, b := c.a.Stats(), c.b.Stats(); a.Loads != 3 || a.LoadsFailed != 1 || b.Loads != 3 || b.LoadsFailed != 1 { // a has tried the bad key too
 			c.Errorf("%+v, %+v", a, b)
 		}
 	})
@@ -248,8 +248,8 @@ func TestGroupGivesAFailingOriginRest(t *testing.T) {
 		for range 100 {
 			c.gets(c.a, key, "down")
 		}
-		if n := c.loads.Load(); n > 10 {
-			c.Errorf("100 reads made %d loads", n)
+		if own, all := c.b.Stats().Loads, c.loads.Load(); own > 10 || all > int64(own)+2 { // a tries too, and again after a second
+			c.Errorf("100 reads made %d loads, %d of them at the owner", all, own)
 		}
 	})
 }

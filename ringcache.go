@@ -48,6 +48,8 @@ type Node struct {
 	done chan struct{}
 	wg   sync.WaitGroup
 
+	groups groupClient
+
 	closing  sync.Once
 	closeErr error
 }

@@ -131,3 +131,31 @@ func (s *breakers) keepOnly(members []string) {
 		}
 	}
 }
+
+// reserve gives a node a breaker that no call may probe. It returns nil if the node has one already.
+func (s *breakers) reserve(node string) *breaker {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.failing[node] != nil {
+		return nil
+	}
+
+	s.failing[node] = &breaker{probing: true}
+	s.count.Store(int32(len(s.failing)))
+
+	return s.failing[node]
+}
+
+// trip opens a reserved breaker. It reports false if the node has answered or left meanwhile.
+func (s *breakers) trip(node string, b *breaker, err error) bool {
+	s.mu.Lock()
+	current := s.failing[node] == b
+	opens := current && b.failures < breakerTrips
+	b.failures = breakerTrips
+	s.mu.Unlock()
+
+	if opens {
+		s.changed(node, err)
+	}
+	return current
+}

@@ -43,6 +43,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/sdk/embedded"
 	"github.com/ringcache/ringcache/internal/sdk/failover"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
 	"github.com/ringcache/ringcache/internal/sdk/nearcache"
@@ -60,6 +61,9 @@ type Client struct {
 	standby *failover.Switch // nil without one
 	bufs    sync.Pool        // of *buffer
 	closed  atomic.Bool
+
+	node   *embedded.Node // nil without Options.Node
+	detach func()         // likewise
 
 	// What the typed caches share.
 	store        *store
@@ -95,14 +99,26 @@ func Open(ctx context.Context, o Options) (*Client, error) {
 	}
 	c.store = &store{c: c, suspects: make(chan suspect, 1),
 		breakers: breakers{failing: map[string]*breaker{}, changed: c.breakerChanged}}
+	if o.Node != nil {
+		c.node = o.Node.Embedded()
+		c.nears[failover.Primary] = cmp.Or(c.node.Near, c.nears[failover.Primary])
+		c.store.ownKeys = o.DB == 0
+		c.store.pings = o.Timeout > pingTimeout
+	}
 	c.loads = loader.NewRuntime(c.store, o.MaxLoads, o.StaleBytes)
 	if o.CloseTimeout != 0 {
 		c.loads.ReportLosses()
 	}
-	ctx, c.stop = context.WithCancel(context.Background())
-	c.watchers.Go(func() { c.store.watch(ctx) })
+	life, stop := context.WithCancel(context.Background())
+	c.stop = stop
+	c.watchers.Go(func() { c.store.watch(life) })
 	if o.PolicyFile != "" {
-		c.watchers.Go(func() { c.watchPolicyFile(ctx, o.PolicyFile) })
+		c.watchers.Go(func() { c.watchPolicyFile(life, o.PolicyFile) })
+	}
+	if c.node != nil {
+		if err := c.attach(ctx, o.DB); err != nil {
+			return nil, errors.Join(fmt.Errorf("open: %w", err), c.Close())
+		}
 	}
 	return c, nil
 }
@@ -115,6 +131,7 @@ func (c *Client) connect(ctx context.Context, o Options, ro respclient.RouterOpt
 	}
 	parts := ro // dials nothing until it is used
 	parts.Manual, parts.Seeds, parts.Timeout = true, nil, max(ro.Timeout, partsTimeout)
+	parts.Leader = nil // it follows the main router
 	for side, seeds := range clusters {
 		ro.Seeds = seeds
 		if c.standby != nil {
@@ -164,13 +181,22 @@ func (c *Client) disconnect() {
 // CloseTimeout is set, Flush was ever called, or a cache has MaxStale or InvalidateAgain. Otherwise it
 // always returns nil.
 func (c *Client) Close() error {
+	if c.detach != nil {
+		defer c.detach()
+	}
+	return c.close(c.closeTimeout)
+}
+
+func (c *Client) close(timeout time.Duration) error {
 	if !c.closed.CompareAndSwap(false, true) {
 		return nil
 	}
-	c.loads.Drain(context.Background(), c.closeTimeout)
+	c.loads.Drain(context.Background(), timeout)
 	c.stop()
 	for _, n := range c.nears {
-		n.Close()
+		if c.node == nil || n != c.node.Near {
+			n.Close()
+		}
 	}
 	c.watchers.Wait()
 	c.store.breakers.keepOnly(nil) // the last deletes get a chance at every node

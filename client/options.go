@@ -36,12 +36,15 @@ const (
 	DefaultRefreshEvery = respclient.DefaultRefreshEvery // 30 s
 )
 
-// Options of a Client. Only Seeds is required; every other zero value means its
+// Options of a Client. Only Seeds or Node is required; every other zero value means its
 // default. Open copies the options.
 type Options struct {
 	// Seeds are addresses (host:port) of some nodes; one that answers is
 	// enough.
 	Seeds []string
+	// Node, in place of Seeds, runs the Client on a node in this process. That node's keys need no
+	// socket, and other members are reached with its credentials. The node closes the Client before itself.
+	Node Node
 	// Standby are seeds of a second cluster, usually in another data centre and kept warm by a
 	// cluster link. The Client switches to it when all owners at the primary refuse connections, or more
 	// than half are silent for 2 s, and returns in steps once the primary has been whole for a minute. All
@@ -142,7 +145,8 @@ func (o Options) router() (respclient.RouterOptions, error) {
 	if o.TLS != nil {
 		ro.Conn.Dialer = tlsDialer(ro.Conn.Dialer, o.TLS)
 	}
-	faults := []error{ro.Validate()}
+	nodeFault := o.embed(&ro)
+	faults := []error{nodeFault, ro.Validate()}
 	if o.MaxLoads < 0 {
 		faults = append(faults, fmt.Errorf("%w: MaxLoads %d is negative", errs.ErrConfig, o.MaxLoads))
 	}

@@ -34,6 +34,8 @@ type store struct {
 	breakers breakers
 	suspects chan suspect // capacity 1; more are dropped
 	script   atomic.Bool  // the servers lack SET IFEQ
+	ownKeys  bool         // readOwn applies
+	pings    bool         // a failed call only raises a suspicion: see pingTimeout
 }
 
 // suspect is a call whose caller's deadline passed before the node's own time was up.
@@ -43,11 +45,20 @@ type suspect struct {
 }
 
 func (s *store) Read(ctx context.Context, key string, now time.Time, mayLag bool) loader.Reply {
+	if s.ownKeys {
+		if r, done := s.readOwn(ctx, key); done {
+			return r
+		}
+	}
 	buf := s.c.buffer()
 	defer s.c.recycle(buf)
 	buf.b = buf.b.begin(2).str(s.get(ctx, key, mayLag)).str(key)
 	q := respclient.Request{Slot: int(ring.SlotString(key)), Read: true, Tolerant: true, Now: now, Bytes: buf.b}
 	p, ok := s.admit(q)
+	if s.pings && s.breakers.count.Load() > 0 && s.breakers.isOpen(p.node) {
+		ok = s.c.routers[failover.Primary].HasCopy(uint16(q.Slot))
+		q.Timeout = copyTimeout
+	}
 	res := respclient.Result{Addr: p.node, Err: errBreakerOpen}
 	if ok {
 		if s.c.standby == nil {
@@ -225,7 +236,7 @@ func (s *store) silence(ctx context.Context, res *respclient.Result) loader.Sile
 	switch {
 	case res.Err == errBreakerOpen:
 		return loader.Silent
-	case !errors.Is(res.Err, ErrTimeout):
+	case !errors.Is(res.Err, ErrTimeout), s.pings:
 		return loader.NotSilent
 	case s.breakers.isOpen(res.Addr), loader.IsSecondLook(ctx) && !pastDeadline(ctx):
 		return loader.Silent
@@ -251,7 +262,7 @@ func (s *store) report(ctx context.Context, p permit, q respclient.Request, res 
 	case res.Err == nil:
 		v = alive
 	case !respclient.Unanswered(res.Err):
-	case !pastDeadline(ctx):
+	case !pastDeadline(ctx) && !s.pings:
 		v = unreachable
 	default:
 		select {
@@ -288,6 +299,12 @@ func (s *store) watch(ctx context.Context) {
 				s.breakers.keepOnly(s.c.Nodes())
 			}
 		case x := <-s.suspects:
+			if s.pings {
+				if b := s.breakers.reserve(x.permit.node); b != nil {
+					s.c.watchers.Go(func() { s.pingUntilHeard(ctx, x.permit.node, b) }) // ends with ctx at the latest
+				}
+				continue
+			}
 			q := respclient.Request{Slot: x.slot, Bytes: ping}
 			res := s.c.router(uint16(x.slot)).Call(ctx, q)
 			s.report(ctx, x.permit, q, &res)

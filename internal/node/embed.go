@@ -189,8 +189,9 @@ func (n *Node) call(ctx context.Context, name string, args ...[]byte) (resp.Valu
 	if err != nil {
 		return resp.Value{}, err
 	}
-	if v.Kind == resp.Error && replycode.Classify(cmd, string(v.Str)) == replycode.Moved && n.router != nil {
-		if v, err = n.ownerOrCopy(ctx, cmd, all); err != nil {
+	if v.Kind == resp.Error && replycode.Classify(cmd, string(v.Str)) == replycode.Moved {
+		n.routeToCopies()
+		if v, err = n.router.Do(ctx, all...); err != nil {
 			return resp.Value{}, err
 		}
 	}
@@ -222,6 +223,9 @@ func (n *Node) installRoutes(p *published) {
 		return
 	}
 	addrs := peerAddrs(p.view)
+	if n.Alone() {
+		addrs = []string{noAddr}
+	}
 	runs := make([]respclient.Owned, 0, len(p.view.Ranges()))
 	for _, r := range p.view.Ranges() {
 		runs = append(runs, respclient.Owned{First: r.First, Last: r.Last, Addr: addrs[r.Owner]})

@@ -11,8 +11,8 @@ import (
 )
 
 func (n *Node) openNear() {
-	if n.router != nil && n.o.NearBytes >= 0 {
-		n.near = nearcache.New(nearcache.Options{Router: n.router, Link: respclient.Options{Dialer: n.o.Dialer, Peer: n.auth}, Bytes: n.o.NearBytes,
+	if !n.Alone() && n.o.NearBytes >= 0 {
+		n.near = nearcache.New(nearcache.Options{Router: n.router, Link: n.asMember(), Bytes: n.o.NearBytes,
 			Plain: n.o.NearPlain, Log: n.log})
 	}
 }

@@ -26,13 +26,10 @@ func (n *Node) openConns() (err error) {
 	n.conns, err = peer.Open(n.ctx, peer.Options{Conn: respclient.Options{Dialer: n.o.Dialer, Peer: n.auth, Proto: 2}, Params: n.o.params(),
 		Self: n.self.get, View: n.View, Observer: func() peer.Observer { return n.membership() }, OnContact: n.gate.Contact, Logger: n.log,
 		PlainDialer: n.o.PlainDialer, Secrets: n.secrets, Members: n.knownMembers, Exchange: func(gossip string) { n.membership().Exchange(gossip) }})
-	if err != nil || n.o.Port == 0 {
+	if err != nil {
 		return err
 	}
-	// Connections of its own: a request that waits at its owner must not stand
-	// before a RELEASE.
-	n.router, err = respclient.NewRouter(respclient.RouterOptions{Conn: respclient.Options{Dialer: n.o.Dialer, Peer: n.auth},
-		Manual: true, Timeout: serveWait + serveWait/2})
+	err = n.openRouter()
 	n.openNear()
 	return err
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
-	"github.com/ringcache/ringcache/internal/storage/exec"
 	"github.com/ringcache/ringcache/internal/transport/respclient"
 	"github.com/ringcache/ringcache/internal/transport/server"
 	"github.com/ringcache/ringcache/stats"
@@ -239,37 +238,11 @@ func (c *copies) isLatest(of handoff.Peer, slot uint16) (latest, last bool) {
 	return owner.ID == of.ID && owner.Boot == of.Boot, false
 }
 
-// ownerOrCopy asks the router, and answers from the copies that are here if the owner is
-// gone, or has been silent for long and does not answer within a half of the deadline.
-func (n *Node) ownerOrCopy(ctx context.Context, cmd *command.Command, args [][]byte) (resp.Value, error) {
-	if !n.copies.routing.Load() && !n.copies.routing.Swap(true) {
+// routeToCopies makes the router's tables name the replicas from now on. A server never needs that.
+func (n *Node) routeToCopies() {
+	if !n.Alone() && !n.copies.routing.Load() && !n.copies.routing.Swap(true) {
 		n.copies.installCopies(n.pub.Load())
 	}
-
-	slot, keys := exec.SlotOf(cmd, args)
-	all := n.barrier.Copies()
-	if _, here := all.Of(slot); keys != exec.OneSlot || !here || !readOnly(cmd, args) {
-		return n.router.Do(ctx, args...)
-	}
-	part, silent := ctx, n.router.Silent(slot)
-	if silent {
-		half := n.router.Timeout() / 2
-		if d, ok := ctx.Deadline(); ok {
-			half = min(half, time.Until(d)/2)
-		}
-		var cancel context.CancelFunc
-		part, cancel = context.WithTimeout(ctx, half)
-		defer cancel()
-	}
-	v, err := n.router.Do(part, args...)
-	if err == nil || !errors.Is(err, errs.ErrUnavailable) || ctx.Err() != nil || !silent && !respclient.Refused(err) {
-		return v, err
-	}
-	w := resp.Writer{Proto: 3}
-	if !n.answerFromCopy(nil, cmd, args, slot, &w) {
-		return v, err
-	}
-	return parseReply(w.Buf)
 }
 
 func parseReply(b []byte) (resp.Value, error) {
@@ -279,7 +252,7 @@ func parseReply(b []byte) (resp.Value, error) {
 }
 
 // installCopies gives the router the table of a View with the places of copies.
-// Those here are not among them: see ownerOrCopy. It costs a placement for each member.
+// It costs a placement for each member.
 func (c *copies) installCopies(p *published) {
 	if !c.routing.Load() || c.n.o.Replicas == 0 {
 		return
@@ -289,7 +262,7 @@ func (c *copies) installCopies(p *published) {
 	for _, r := range p.view.Ranges() {
 		for slot := int(r.First); slot <= int(r.Last); slot++ {
 			next := ""
-			if i := p.view.Successor(uint16(slot)); i >= 0 && !p.isSelf(i) {
+			if i := p.view.Successor(uint16(slot)); i >= 0 {
 				next = addrs[i]
 			}
 			if k := len(runs) - 1; k >= 0 && int(runs[k].Last)+1 == slot && runs[k].Addr == addrs[r.Owner] && runs[k].Copy == next {

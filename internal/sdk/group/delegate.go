@@ -30,11 +30,14 @@ type job struct {
 // askOwner has the owner of a key get its value.
 func (g *Group) askOwner(ctx context.Context, key string) ([]byte, error) {
 	addr, ticket := g.owner(key), strconv.FormatUint(rand.Uint64(), 16)
-	giveUp := time.Now().Add(3 * g.Own.LoadTimeout) // the waits for a lease, a place and the loader
-	for pause := loader.NextPoll(0); addr != "" && !g.silence.silent(addr) && time.Now().Before(giveUp); pause = loader.NextPoll(pause) {
-		v, err := g.node.CallAt(ctx, addr, "RC.LOAD", g.Own.Name, key, ticket, strconv.Itoa(loader.Nesting(ctx)))
+	name := strings.TrimSuffix(g.Cache.Name+"@"+g.Version(), "@") // an owner with another version declines
+	giveUp := time.Now().Add(3 * g.Cache.LoadTimeout)             // the waits for a lease, a place and the loader
+	for pause := loader.NextPoll(0); addr != "" && time.Now().Before(giveUp); pause = loader.NextPoll(pause) {
+		v, err := g.node.CallAt(ctx, addr, "RC.LOAD", name, key, ticket, strconv.Itoa(loader.Nesting(ctx)))
 		reply, _ := errors.AsType[resp.ReplyError](err)
 		switch code, text, _ := strings.Cut(string(reply), " "); {
+		case (code == replycode.LoadFailed || code == replycode.LoadShed) && g.standIn.may():
+			return nil, loader.ErrNoDelegate
 		case code == replycode.LoadFailed:
 			return nil, fmt.Errorf("at %s: %s", addr, text)
 		case code == replycode.LoadShed:
@@ -94,7 +97,7 @@ func (g *Group) poll(key, ticket string, level int) *loader.Result[[]byte] {
 }
 
 func (g *Group) run(j *job, key, ticket string, level int) {
-	r := g.Own.Get(loader.WithNesting(g.ctx, level), key)
+	r := counted(g.Cache.Get(loader.WithNesting(g.ctx, level), key), &g.LocalHits)
 	g.mu.Lock()
 	j.result = &r
 	g.mu.Unlock()

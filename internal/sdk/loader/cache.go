@@ -57,9 +57,9 @@ type Config[K comparable, V any] struct {
 	OnlyMany bool
 	// Patient lets a caller without a deadline wait for LoadRate. MaxStale implies it.
 	Patient bool
-	// Remember keeps what is read in the Runtime's memory, for UseStale and HotTTL.
+	// Remember keeps what is read in the Runtime's memory, for UseStale.
 	Remember bool
-	// HotTTL is how long that memory answers for a key that is read often.
+	// HotTTL is how long that memory answers for a key that is read often, in a Call with a Delegate.
 	HotTTL time.Duration
 	// Near, if set, returns a key's entry in the near cache, or nil for an ordinary read. Unless
 	// it is cached, it is being fetched.
@@ -68,9 +68,6 @@ type Config[K comparable, V any] struct {
 	Fresh func(context.Context) bool
 	// AskedFresh, if set, tells those that the user has marked so. MaxStale gives them nothing from memory.
 	AskedFresh func(context.Context) bool
-	// Delegate, if set, gets a missing value from another process, which also stores
-	// it. After ErrNoDelegate this one loads.
-	Delegate func(context.Context, K) ([]byte, error)
 	// Decide is asked when the cluster fails; nil means QueryOrigin.
 	Decide func(context.Context, Failure) Decision
 	// HasPolicy, if set, tells the keys for which Decide takes the place of MaxStale.
@@ -81,7 +78,7 @@ type Config[K comparable, V any] struct {
 	Log *slog.Logger
 }
 
-// ErrNoDelegate is how Config.Delegate declines.
+// ErrNoDelegate is how Call.Delegate declines.
 var ErrNoDelegate = errors.New("no other process loads this key")
 
 // Failure mirrors client.Failure.
@@ -196,27 +193,18 @@ func New[K comparable, V any](rt *Runtime, o Config[K, V]) (*Cache[K, V], error)
 	}
 	g := &gate{origin: newOrigin(min(cmp.Or(o.MaxLoads, rt.loads.limit), rt.loads.limit), !o.NoBackoff), line: newPlaces(1)}
 	g.ration.sampled = time.Now()
-	return newCache(rt, o, g), nil
-}
-
-func newCache[K comparable, V any](rt *Runtime, o Config[K, V], g *gate) *Cache[K, V] {
 	c := &Cache[K, V]{Config: o, rt: rt, gate: g, own: Call[K, V]{Load: o.Load, LoadMany: o.LoadMany, OnlyMany: o.OnlyMany},
 		stacks: NewLimiter(1), flights: map[flightID]*flight[K, V]{}}
-	g.ration.mu.Lock()
-	defer g.ration.mu.Unlock()
-	g.ration.hits = append(g.ration.hits, func() uint64 {
+	g.ration.hits = func() uint64 {
 		return c.Count(FromNear) + c.Count(FromCluster) + c.Count(FromCopy) + c.Count(FromNegative)
-	})
-	return c
+	}
+	return c, nil
 }
 
-// Twin returns a cache with the same origin and limits. change may set its functions, Remember and HotTTL.
-func (c *Cache[K, V]) Twin(change func(*Config[K, V])) *Cache[K, V] {
-	o := c.Config
-	change(&o)
-	o.HotTTL = min(o.HotTTL, o.TTL)
-	return newCache(c.rt, o, c.gate)
-}
+// keepsHot tells whether HotTTL applies to a call. A group's own keys are in this process anyway.
+func (c *Cache[K, V]) keepsHot(call *Call[K, V]) bool { return c.HotTTL > 0 && call.Delegate != nil }
+
+func (c *Cache[K, V]) remembers(call *Call[K, V]) bool { return c.Remember || c.keepsHot(call) }
 
 // StoredKey returns the name under which a key is stored. Names with a single # after
 // the colon are the cache's own, so a leading # of the key is doubled. With VerbatimKeys it is

@@ -27,6 +27,9 @@ type Call[K comparable, V any] struct {
 	Load     func(context.Context, K) (V, error)         // nil: never loads
 	LoadMany func(context.Context, []K) (map[K]V, error) // optional
 	OnlyMany bool                                        // LoadMany is for single keys, too
+	// Delegate, if set, gets a missing value from another process, which also stores
+	// it. After ErrNoDelegate this one loads. Such a Call must live as long as its cache.
+	Delegate func(context.Context, K) ([]byte, error)
 	Entry
 }
 

@@ -113,8 +113,9 @@ func (c *Cache[K, V]) join(ctx context.Context, all []*request[K, V]) (created [
 			f.call.Load == nil && q.call.Load != nil,
 			// A flight whose guard is gone has been invalidated and is not worth waiting for.
 			!f.current(q.began, &q.seen) && (f.finished || f.guard != 0 && !f.forced && q.seen.state != failed),
-			// The delegate must learn of a deeper level.
-			c.Delegate != nil && level > f.level:
+			// The delegate must learn of a deeper level. And it may be the one who asks, if it takes this
+			// process for the owner: the two would then wait for each other.
+			f.call.Delegate != nil && (level > f.level || q.call.Delegate == nil):
 			f, created = c.addFlight(created, q, level)
 			c.flights[f.flightID] = f
 		case q.flight == nil:

@@ -69,7 +69,7 @@ func (c *Cache[K, V]) GetWith(ctx context.Context, key K, call *Call[K, V]) (r R
 		return r
 	}
 	reply := c.rt.read(ctx, name, began.time, firstRead)
-	if !c.usualHit(name, &began, &reply, &r) {
+	if !c.usualHit(name, call, &began, &reply, &r) {
 		c.resolve(ctx, key, name, call, began, &reply, &r)
 	}
 	return r
@@ -88,7 +88,7 @@ func (c *Cache[K, V]) fromMemory(name string, began moment, r *Result[V]) bool {
 
 // usualHit is resolve for the usual reply: a fresh, uncompressed value without tags, from an owner
 // that has not failed lately.
-func (c *Cache[K, V]) usualHit(name string, began *moment, reply *Reply, r *Result[V]) bool {
+func (c *Cache[K, V]) usualHit(name string, call *Call[K, V], began *moment, reply *Reply, r *Result[V]) bool {
 	e, err := parseEnvelope(reply.Data) // not c.parse, which would copy the envelope once more
 	if c.Plain {
 		e, err = parsePlain(reply.Data, began.time)
@@ -106,7 +106,7 @@ func (c *Cache[K, V]) usualHit(name string, began *moment, reply *Reply, r *Resu
 	if r.Value, err = c.Decode(e.body); err != nil {
 		return false
 	}
-	if c.Remember {
+	if c.remembers(call) {
 		c.remember(name, &answer{data: e.body, source: FromCluster, written: r.Written, node: reply.Node, label: c.Version}, e.version, began)
 	}
 	c.note(FromCluster, name, nil)

@@ -152,7 +152,7 @@ func (c *Cache[K, V]) conclude(ctx context.Context, q *request[K, V]) {
 		c.explainMiss(q)
 	}
 	switch {
-	case !c.Remember:
+	case !c.remembers(q.call):
 	case l.hit():
 		c.remember(q.name, &l.answer, l.version, &q.began)
 	case l.state == missing && c.MaxStale == 0:

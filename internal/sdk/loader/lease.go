@@ -97,11 +97,11 @@ func (c *Cache[K, V]) run(ctx context.Context, batch []*flight[K, V]) {
 
 // delegate tells whether another process has answered f.
 func (c *Cache[K, V]) delegate(ctx context.Context, f *flight[K, V]) bool {
-	if c.Delegate == nil || f.seen.state == failed {
+	if f.call.Delegate == nil || f.seen.state == failed {
 		return false
 	}
 	began := c.rt.advance()
-	data, err := c.Delegate(ctx, f.key)
+	data, err := f.call.Delegate(ctx, f.key)
 	a := answer{data: data, source: FromLoader, written: began.time, err: err}
 	if err == ErrNoDelegate {
 		return false
@@ -202,7 +202,7 @@ func (c *Cache[K, V]) poll(ctx context.Context, flights []*flight[K, V]) (open [
 			open = append(open, f)
 			continue
 		}
-		changing, reads = append(changing, &request[K, V]{flightID: f.flightID, began: began, flight: f}), append(reads, op)
+		changing, reads = append(changing, &request[K, V]{flightID: f.flightID, call: f.call, began: began, flight: f}), append(reads, op)
 	}
 	c.inspectAll(ctx, changing, reads)
 	for _, q := range changing {

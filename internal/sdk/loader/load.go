@@ -81,7 +81,7 @@ func (c *Cache[K, V]) deliver(f *flight[K, V], r *row, began moment) {
 		c.addSuspect(f.name, &r.answer)
 	}
 	switch {
-	case !c.Remember:
+	case !c.remembers(f.call):
 	case r.TTL < 0 || r.loose != nil:
 		c.rt.memory.drop(f.name)
 	default:
@@ -272,7 +272,7 @@ func (c *Cache[K, V]) fillFailed(ctx context.Context, f *flight[K, V], err error
 	case errors.Is(err, errs.ErrTooLarge):
 		c.note(ValueRefused, f.name, err)
 	case errors.Is(err, errs.ErrUnavailable) && c.MaxStale > 0: // reads fill it, within the ration
-	case errors.Is(err, errs.ErrUnavailable) && atOwner && f.call == &c.own: // a caller's loader may not outlive its call for so long
+	case errors.Is(err, errs.ErrUnavailable) && atOwner && (f.call == &c.own || f.call.Delegate != nil): // a caller's loader may not outlive its call for so long
 		c.fillLater(ctx, f.key, Failure{Cache: c.Name, Key: f.name, Node: f.seen.node, Err: err})
 	default:
 		c.note(FillDropped, f.name, err)

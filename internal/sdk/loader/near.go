@@ -36,7 +36,7 @@ func (c *Cache[K, V]) fromProcess(ctx context.Context, key K, name string, call 
 	if e, cached := c.nearEntry(ctx, name); e != nil {
 		return c.fromNear(ctx, key, name, call, e, cached, began, r)
 	}
-	return c.HotTTL > 0 && (c.Fresh == nil || !c.Fresh(ctx)) && c.fromMemory(name, *began, r)
+	return c.keepsHot(call) && (c.Fresh == nil || !c.Fresh(ctx)) && c.fromMemory(name, *began, r)
 }
 
 func (c *Cache[K, V]) nearEntry(ctx context.Context, name string) (e NearEntry, cached bool) {
@@ -87,7 +87,7 @@ func (c *Cache[K, V]) fromNear(ctx context.Context, key K, name string, call *Ca
 	if seen.state == aging {
 		c.prefetch(ctx, &request[K, V]{flightID: flightID{name: name}, key: key, call: call, began: *began, seen: seen})
 	}
-	if now := began.time.UnixNano(); c.Remember && time.Duration(now-o.remembered.Load()).Abs() >= rememberEvery {
+	if now := began.time.UnixNano(); c.remembers(call) && time.Duration(now-o.remembered.Load()).Abs() >= rememberEvery {
 		o.remembered.Store(now)
 		c.rt.memory.put(name, &o.seen.answer, seen.version, moment{began.tick, began.time.Add(-e.Age())})
 	}

@@ -190,7 +190,7 @@ func (c *Cache[K, V]) check(ctx context.Context, names []string) {
 	}()
 	all, began := make([]*request[K, V], len(names)), c.rt.now()
 	for i, name := range names {
-		all[i] = &request[K, V]{flightID: flightID{name: name}, began: began}
+		all[i] = &request[K, V]{flightID: flightID{name: name}, call: &c.own, began: began}
 	}
 	c.inspectAll(ctx, all, c.rt.readAll(ctx, names, atOwner))
 }

@@ -68,7 +68,7 @@ type ration struct {
 	urgent atomic.Int64
 
 	mu                 sync.Mutex
-	hits               []func() uint64 // of the caches that share it
+	hits               func() uint64 // of its cache
 	sampled            time.Time
 	lastRead, lastLoad uint64
 	reads, usualLoads  float64 // per second
@@ -79,10 +79,7 @@ type ration struct {
 func (r *ration) perSecond(calm time.Duration) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now, read := time.Now(), r.misses.Load()
-	for _, hits := range r.hits {
-		read += hits()
-	}
+	now, read := time.Now(), r.misses.Load()+r.hits()
 	if passed := now.Sub(r.sampled); passed >= time.Second {
 		load := r.loads.Load()
 		weight := 1 - math.Exp(-passed.Seconds()/rateMemory.Seconds())

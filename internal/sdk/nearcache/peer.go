@@ -44,9 +44,9 @@ type peer struct {
 	lastUsed, reported instant // belong to run
 }
 
-// peer returns the node at an address, nil for "".
+// peer returns the node at an address, nil for "" and for a node in this process, whose values are near already.
 func (c *Cache) peer(addr string) *peer {
-	if addr == "" {
+	if addr == "" || c.o.Router.IsLocal(addr) {
 		return nil
 	}
 	if p, ok := c.peers.Load(addr); ok {

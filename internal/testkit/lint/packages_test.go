@@ -158,6 +158,8 @@ var Limits = []Limit{
 	{Path: "internal/sdk/failover",
 		Never: []string{"internal/storage/engine"},
 		Why:   "every kind of call chooses between two clusters in one way"},
+	{Path: "internal/sdk/embedded", NoGo: true,
+		Why: "a client runs on a node without importing one"},
 	{Path: "internal/sdk/group", NoStd: []string{"net"},
 		Why: "a group reaches the cluster through its node alone"},
 	{Path: "internal/sdk/loader", Modules: []string{xxh3, "github.com/klauspost/compress"}, NoStd: []string{"net"},
@@ -217,8 +219,8 @@ var Limits = []Limit{
 		Why: "the server and embedded nodes share one table of keys, and embedders link neither YAML nor flags"},
 
 	{Path: "",
-		Never: []string{"internal/ops/console", "client"},
-		Why:   "embedding one node must not bring the console or the client along"},
+		Never: []string{"internal/ops/console"},
+		Why:   "embedding one node must not bring the console along"},
 
 	{Path: "discovery",
 		Never: []string{"internal/protocol/topology", "internal/cluster/membership", "internal/node", "internal/transport/server"},

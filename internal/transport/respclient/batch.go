@@ -124,7 +124,7 @@ func (b *batch) runPart(p *part) {
 		}
 	}
 	switch {
-	case p.lone:
+	case p.lone, p.e != nil && b.r.IsLocal(p.e.addr):
 		for _, i := range p.idx {
 			b.out[i] = b.r.attempt(b.ctx, &b.ops[i], b.reqs[i].Bytes)
 			settle(i)

@@ -107,9 +107,14 @@ func Refused(err error) bool {
 
 // ReadsCopy tells whether reads of a slot go to a replica at present.
 func (r *Router) ReadsCopy(slot uint16) bool {
-	o := op{slot: int(slot), read: true, now: time.Now()}
 	e := r.Table().owner(slot)
-	return e != nil && e.wasDown(o.now) && r.replicaFor(&o, e) != nil
+	return e != nil && e.wasDown(time.Now()) && r.HasCopy(slot)
+}
+
+// HasCopy tells whether reads of a slot could go to a replica.
+func (r *Router) HasCopy(slot uint16) bool {
+	o := op{slot: int(slot), read: true, now: time.Now()}
+	return r.replicaFor(&o, r.Table().owner(slot)) != nil
 }
 
 // Unanswered tells whether a call failed by a timeout, a broken connection or a failed
@@ -184,7 +189,7 @@ func (r *Router) target(o *op) *endpoint {
 	if !o.copy {
 		return o.at
 	}
-	t := r.table.Load()
+	t := r.Table()
 	owner, to := t.owner(uint16(o.slot)), t.copyOf(uint16(o.slot))
 	switch {
 	case owner != nil && owner.addr != o.cause.Addr:

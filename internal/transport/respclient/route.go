@@ -97,6 +97,11 @@ func (r *Router) attempt(ctx context.Context, o *op, req []byte) Result {
 			e, replica, by = replica, nil, o.until
 		}
 	}
+	if r.IsLocal(e.addr) {
+		if res, done := r.attemptLocally(ctx, o, req); done {
+			return res
+		}
+	}
 	cl := r.pool.calls.get()
 	cl.solo = half.Sub(o.now) >= soloWait
 	c, err := r.sendTo(ctx, e, cl, o, req, by)
@@ -174,7 +179,7 @@ func (r *Router) sendTo(ctx context.Context, e *endpoint, cl *call, o *op, req [
 // shouldReroute tells whether a read should leave c, and spends its retry if so.
 func (r *Router) shouldReroute(o *op, e *endpoint, c *Conn) bool {
 	r.refreshSoon("", true)
-	moved := r.table.Load().owner(uint16(max(o.slot, 0))) != e && o.slot >= 0
+	moved := r.Table().owner(uint16(max(o.slot, 0))) != e && o.slot >= 0
 	if !moved && e.conn.Load() == c {
 		return false
 	}
@@ -184,7 +189,7 @@ func (r *Router) shouldReroute(o *op, e *endpoint, c *Conn) bool {
 // pick gives the owner of slot; for a negative slot any node, in turn, those
 // with a working connection first.
 func (r *Router) pick(slot int) *endpoint {
-	t := r.table.Load()
+	t := r.Table()
 	if slot >= 0 {
 		return t.owner(uint16(slot))
 	}
@@ -254,7 +259,7 @@ func (r *Router) afterDial(o *op, res *Result) bool {
 	if r.failOver(o, res) {
 		return true // once the table has come: a node that has left refuses, too
 	}
-	if o.await == nil && o.slot >= 0 && r.table.Load().Addr(uint16(o.slot)) == res.Addr {
+	if o.await == nil && o.slot >= 0 && r.Table().Addr(uint16(o.slot)) == res.Addr {
 		return false // nothing new to try: the table is fresh and names this node
 	}
 	return r.takeRetry(o)

@@ -48,6 +48,10 @@ type RouterOptions struct {
 	// Manual means that the owner installs tables (Install); the router never
 	// asks for one, but still adopts what MOVED says.
 	Manual bool
+	// Leader, if set, is the router whose table a Manual one always follows.
+	Leader *Router
+	// Local, if set, is reached without a connection.
+	Local *Local
 	// Timeout is the total deadline of one call: waiting for a dial, writing,
 	// reading, redirects and the retry. The deadline of the caller's context
 	// counts if it is earlier.
@@ -193,10 +197,13 @@ func (r *Router) Close() error {
 }
 
 // Table returns the present table.
-func (r *Router) Table() *Table { return r.table.Load() }
+func (r *Router) Table() *Table {
+	r.followLeader()
+	return r.table.Load()
+}
 
 // Nodes returns the addresses of all owners in the present table, sorted.
-func (r *Router) Nodes() []string { return r.table.Load().Nodes() }
+func (r *Router) Nodes() []string { return r.Table().Nodes() }
 
 // Timeout returns the total deadline of one call.
 func (r *Router) Timeout() time.Duration { return r.o.Timeout + r.Distance() }
@@ -228,10 +235,11 @@ func (r *Router) Follow(other *Router) {
 	if r.followed.Load() == theirs {
 		return
 	}
-	t := *theirs
-	t.nodes, t.holders = slices.Clone(t.nodes), slices.Clone(t.holders)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	theirs = other.Table() // or a slow caller would bring an older one back
+	t := *theirs
+	t.nodes, t.holders = slices.Clone(t.nodes), slices.Clone(t.holders)
 	for _, list := range [][]*endpoint{t.nodes, t.holders} {
 		for i, e := range list {
 			var err error
