@@ -63,6 +63,9 @@ type GroupOptions struct {
 	// Version names the shape of the values; change it when a release changes that. A release then never
 	// gets the values of another, and an Invalidate by either applies to both.
 	Version string
+	// HotAge, if set, replaces HotTTL for a key that its owner finds hot. It also holds for this node's
+	// own keys, and while the key is being invalidated. See client.CacheOptions.HotAge.
+	HotAge time.Duration
 }
 
 // NewGroup is NewGroupWith with the default options.
@@ -85,7 +88,7 @@ func NewGroupWith(n *Node, name string, load LoadFunc, o GroupOptions) (*Group, 
 		return nil, err
 	}
 	g, err := group.New(n.n, store, loader.Config[string, []byte]{
-		Name: name, Version: o.Version, Load: load, Log: n.n.Logger(), TTL: o.TTL, NegativeTTL: o.NegativeTTL, LoadTimeout: o.LoadTimeout,
+		Name: name, Version: o.Version, HotAge: o.HotAge, Load: load, Log: n.n.Logger(), TTL: o.TTL, NegativeTTL: o.NegativeTTL, LoadTimeout: o.LoadTimeout,
 		MaxStale: o.MaxStale, LoadRate: o.LoadRate, InvalidateAgain: o.InvalidateAgain, NoBackoff: o.NoBackoff,
 		HotTTL: cmp.Or(o.HotTTL, group.DefaultHotTTL), Compression: loader.S2, Chunk: true, MaxValue: n.n.MaxValue(),
 	}, o.MaxLoads, o.HotBytes)

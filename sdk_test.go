@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -158,4 +159,32 @@ func followCluster(t *testing.T, o client.Options) {
 	<-time.After(20 * time.Second)
 	s.readAll() // what was loaded while b was silent is not trusted at once
 	s.expect("after a crash", 0)
+}
+
+func TestHotAgeSparesTheDatabaseAtTheOwnerToo(t *testing.T) {
+	withGroups(t, func(c *groupCluster) {
+		c.ok(c.sim.Do("a", "RING", "HOT", "RULE", "SET", "rows:* auto reads=300").Err())
+		key := "{g:" + c.key("k", "a") + "}"
+		owner := c.rows("a", new(error), GroupOptions{HotAge: time.Second})
+		other := c.rows("b", new(error), GroupOptions{HotAge: time.Second})
+		writer := c.rows("c", new(error), GroupOptions{})
+
+		var wg sync.WaitGroup
+		for i := range 2500 {
+			<-time.After(2 * time.Millisecond)
+			wg.Go(func() { c.gets(owner, key, "a") })
+			wg.Go(func() { c.gets(other, key, "a") })
+			if i%5 == 0 {
+				c.ok(writer.Invalidate(c.Context(), key))
+			}
+			if i == 1500 {
+				c.loads.Store(0)
+			}
+		}
+		wg.Wait()
+
+		if n := c.loads.Load(); n == 0 || n > 8 {
+			c.Errorf("200 invalidations in two seconds have cost %d queries", n)
+		}
+	})
 }

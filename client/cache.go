@@ -41,7 +41,8 @@ func NewCache[K comparable, V any](c *Client, o CacheOptions[K, V]) (*Cache[K, V
 	config, fault := o.config(c.hooks)
 	config.Remember, config.Observe, config.Log = c.remember, c.observer(o.Name), c.log
 	if c.nears[failover.Primary] != nil {
-		config.Near, config.Clone = c.nearEntry, o.Clone
+		config.Near, config.Clone = c.hotKey, o.Clone
+		config.Failing = c.failing
 	}
 	config.Decide = func(ctx context.Context, f loader.Failure) loader.Decision {
 		return decide(ctx, c.policies.find(f.Key, *cache.policy.Load()), Failure(f))

@@ -51,6 +51,11 @@ type CacheOptions[K comparable, V any] struct {
 	// MaxStale or StaleIfError has kept. None waits for more than half of its remaining time. The load
 	// goes on. Without it, readers wait for a slow origin until their deadline.
 	StaleAfter time.Duration
+	// HotAge, if set, lets this process answer a hot key from its last answer for that long, up to 5 s,
+	// even if others invalidate the key or it expires meanwhile. A key that changes all the time then
+	// costs about one load per process in that time. This Client's own writes are seen at once.
+	// Fresh, NearOff and a rule that says never prevail.
+	HotAge time.Duration
 	// InvalidateAgain, if set, is the time after which Invalidate, InvalidateTags and Refresh delete
 	// a second time. Make it longer than the lag of the database replicas that the Loader reads.
 	InvalidateAgain time.Duration
@@ -185,7 +190,7 @@ func (o CacheOptions[K, V]) config(h hooks) (loader.Config[K, V], error) {
 		Name: o.Name, Encode: o.Codec.Append, Decode: o.Codec.Decode,
 		TTL: o.TTL, SoftTTL: o.SoftTTL, StaleIfError: o.StaleIfError, NegativeTTL: o.NegativeTTL, Jitter: o.Jitter,
 		LoadTimeout: o.LoadTimeout, LoadRate: o.LoadRate, MaxLoads: o.MaxLoads, NoLease: o.NoLease,
-		Chunk: o.Chunk, MaxValue: o.MaxValue, MaxSize: o.MaxSize,
+		Chunk: o.Chunk, MaxValue: o.MaxValue, MaxSize: o.MaxSize, HotAge: o.HotAge,
 		MaxStale: o.MaxStale, StaleAfter: o.StaleAfter, InvalidateAgain: o.InvalidateAgain, Version: o.Version, Tags: o.Tags,
 		Plain: o.Plain, VerbatimKeys: o.ExactKeys, NoBackoff: o.NoBackoff, NoRateWait: o.NoRateWait,
 	}

@@ -93,14 +93,17 @@ func Open(ctx context.Context, o Options) (*Client, error) {
 	}
 	c := &Client{remember: o.StaleBytes >= 0, hooks: slices.Clone(o.Hooks), log: cmp.Or(o.Logger, slog.Default()),
 		closeTimeout: cmp.Or(o.CloseTimeout, loader.DefaultCloseTimeout), policies: policies{file: rules, set: map[string]Policy{}}}
+	if o.Node != nil {
+		c.node = o.Node.Embedded()
+		no.ReportLocally = c.node.Report
+	}
 	if err := c.connect(ctx, o, ro, no); err != nil {
 		c.disconnect()
 		return nil, fmt.Errorf("open: %w", err)
 	}
 	c.store = &store{c: c, suspects: make(chan suspect, 1),
 		breakers: breakers{failing: map[string]*breaker{}, changed: c.breakerChanged}}
-	if o.Node != nil {
-		c.node = o.Node.Embedded()
+	if c.node != nil {
 		c.nears[failover.Primary] = cmp.Or(c.node.Near, c.nears[failover.Primary])
 		c.store.ownKeys = o.DB == 0
 		c.store.pings = o.Timeout > pingTimeout

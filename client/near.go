@@ -192,22 +192,15 @@ func (r nearRead) get(ctx context.Context, key string) ([]byte, error) {
 	return bytes.Clone(value), err
 }
 
-// nearEntry is loader.Config.Near. Requests to a node that is failing are left to its breaker.
-func (c *Client) nearEntry(ctx context.Context, key string) (loader.NearEntry, bool) {
-	k := c.near(key).Find(ctx, key)
-	if k == nil {
-		return nil, false
-	}
-	if e := k.Cached(); e != nil {
-		return e, true
-	}
-	if b := &c.store.breakers; b.count.Load() > 0 && slices.Contains(b.nodes(1), c.owner(k.Slot())) {
-		return nil, false
-	}
-	if e := k.Fetch(); e != nil {
-		return e, false
-	}
-	return nil, false
+// hotKey is loader.Config.Near.
+func (c *Client) hotKey(ctx context.Context, key string) *nearcache.Key {
+	return c.near(key).Find(ctx, key)
+}
+
+// failing is loader.Config.Failing.
+func (c *Client) failing(k *nearcache.Key) bool {
+	b := &c.store.breakers
+	return b.count.Load() > 0 && slices.Contains(b.nodes(1), c.owner(k.Slot()))
 }
 
 // tellNear follows the operations of typed caches.
@@ -215,6 +208,10 @@ func (c *Client) tellNear(ops []loader.Op) {
 	for i := range ops {
 		if op := &ops[i]; op.Verb == loader.Read {
 			c.near(op.Key).Saw(op.Key, len(op.Data))
+		} else if op.OnlyFills() {
+			for _, n := range c.nears {
+				n.Filled(op.Key)
+			}
 		} else {
 			c.wrote(op.Key)
 		}

@@ -74,6 +74,9 @@ func (s *store) readOwn(ctx context.Context, key string) (r loader.Reply, done b
 
 	r.Node = s.c.node.Local.Addr
 	r.Data, done = s.c.node.Get(ctx, ring.SlotString(key), key)
+	if done {
+		s.c.near(key).Saw(key, len(r.Data))
+	}
 
 	return r, done
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ringcache/ringcache/internal/lib/errs"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
+	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/sdk/embedded"
 	"github.com/ringcache/ringcache/internal/storage/exec"
@@ -50,7 +51,12 @@ func (n *Node) Alone() bool { return n.o.Port == 0 }
 func (n *Node) Embedded() *embedded.Node {
 	n.routeToCopies()
 
-	return &embedded.Node{Local: n.local(), Routes: n.router, Conn: n.asMember(), Get: n.getLocally, Attach: n.groups.attach}
+	return &embedded.Node{Local: n.local(), Routes: n.router, Conn: n.asMember(), Get: n.getLocally,
+		Report: n.reportLocally, Attach: n.groups.attach}
+}
+
+func (n *Node) reportLocally(client uint64, db int, counts []hotkey.Count) []hotkey.Notice {
+	return n.hotspots.ReportLocally(client, dbkey.DB(db), counts)
 }
 
 // getLocally is embedded.Node.Get.

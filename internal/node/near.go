@@ -11,9 +11,9 @@ import (
 )
 
 func (n *Node) openNear() {
-	if !n.Alone() && n.o.NearBytes >= 0 {
+	if n.router != nil && n.o.NearBytes >= 0 {
 		n.near = nearcache.New(nearcache.Options{Router: n.router, Link: n.asMember(), Bytes: n.o.NearBytes,
-			Plain: n.o.NearPlain, Log: n.log})
+			Plain: n.o.NearPlain, Log: n.log, ReportLocally: n.reportLocally})
 	}
 }
 

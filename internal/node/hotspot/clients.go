@@ -94,19 +94,29 @@ func (s *Service) report(c service.Caller, args [][]byte, w *resp.Writer) error 
 	if err != nil {
 		return err
 	}
-	for i := range r.Keys {
-		r.Keys[i].Key = dbkey.NameString(c.DB(), r.Keys[i].Key)
+	hotkey.WriteNotices(w, exchange(t, c.ID(), c.DB(), c.MayRead, r.Keys))
+	return nil
+}
+
+// ReportLocally is report for a client in this process. It has no session, so it gets no pushes.
+func (s *Service) ReportLocally(client uint64, db dbkey.DB, counts []hotkey.Count) []hotkey.Notice {
+	return exchange(s.own, client, db, func(string) bool { return true }, counts[:min(len(counts), hotkey.MaxKeys)])
+}
+
+// exchange takes a client's counts, and returns the hot keys that it may know of.
+func exchange(t *hotkey.Tracker, client uint64, in dbkey.DB, mayRead func(string) bool, counts []hotkey.Count) (own []hotkey.Notice) {
+	for i := range counts {
+		counts[i].Key = dbkey.NameString(in, counts[i].Key)
 	}
-	t.Report(c.ID(), slices.DeleteFunc(r.Keys, func(k hotkey.Count) bool { return !c.MayRead(k.Key) }))
-	var own []hotkey.Notice
+	t.Report(client, slices.DeleteFunc(counts, func(k hotkey.Count) bool { return !mayRead(k.Key) }))
+
 	for _, n := range t.Notices() {
-		if db, key := dbkey.Split(n.Key); db == c.DB() && c.MayRead(n.Key) {
+		if db, key := dbkey.Split(n.Key); db == in && mayRead(n.Key) {
 			n.Key = key
 			own = append(own, n)
 		}
 	}
-	hotkey.WriteNotices(w, own)
-	return nil
+	return own
 }
 
 // Announces reports whether clients are told to keep any key of this node in their memory.

@@ -19,6 +19,8 @@ const (
 	ReportLife = 2500 * time.Millisecond
 	// MaxCopyAge is the greatest age at which a node answers from a copy.
 	MaxCopyAge = 800 * time.Millisecond
+	// MaxAge bounds the age that a rule or a program can allow the answers for a hot key.
+	MaxAge = 5 * time.Second
 
 	// A connection that has declared CLIENT CAPA fresh gets no value from a proxy's near cache, except
 	// for a GET in one of these spellings. Every other server takes them for GET, so they are safe to
@@ -85,6 +87,8 @@ type Notice struct {
 	// Ruled says that a rule which somebody wrote covers the key, and not just the default. Only then
 	// may the level make a plain read lag without the program's consent.
 	Ruled bool
+	// Age is how old that rule lets answers be, whatever others write meanwhile; 0 if it does not say.
+	Age time.Duration
 }
 
 // WriteNotices appends the reply to a report.
@@ -106,6 +110,9 @@ func (n Notice) Push() []byte {
 }
 
 func (n Notice) elements() int {
+	if n.Ruled && n.Age > 0 {
+		return 5
+	}
 	if n.Ruled {
 		return 4
 	}
@@ -118,6 +125,9 @@ func (n Notice) write(w *resp.Writer) {
 	w.Int(int64(n.Spread))
 	if n.Ruled {
 		w.BulkString(ruledWord)
+	}
+	if n.Ruled && n.Age > 0 {
+		w.Int(n.Age.Milliseconds())
 	}
 }
 
@@ -143,8 +153,12 @@ func ParsePush(v resp.Value) (Notice, bool) {
 
 func noticeOf(e []resp.Value) Notice {
 	level, _ := parseLevel(e[1].Text()) // an unknown one is None
-	return Notice{Key: string(e[0].Str), Level: level, Spread: int(min(max(e[2].Int, 0), MaxSpread)),
+	n := Notice{Key: string(e[0].Str), Level: level, Spread: int(min(max(e[2].Int, 0), MaxSpread)),
 		Ruled: len(e) > 3 && string(e[3].Str) == ruledWord}
+	if n.Ruled && len(e) > 4 {
+		n.Age = time.Duration(min(max(e[4].Int, 0), MaxAge.Milliseconds())) * time.Millisecond
+	}
+	return n
 }
 
 // Copy is the reply to HOTKEYS COPY key.

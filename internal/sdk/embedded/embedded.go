@@ -19,6 +19,8 @@ type Node struct {
 	Conn respclient.Options
 	// Get is the short way to a string of database 0, nil if the key is missing. After false, ask Local.
 	Get func(ctx context.Context, slot uint16, key string) (value []byte, done bool)
+	// Report is nearcache.Options.ReportLocally.
+	Report nearcache.Reporter
 	// Attach makes the node end a client before itself. The client calls detach if it ends first.
 	Attach func(*Client) (detach func(), err error)
 	// Near, if set, replaces the client's own near cache, and outlives it.

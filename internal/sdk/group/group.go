@@ -77,8 +77,8 @@ func New(n Node, store loader.Store, o loader.Config[string, []byte], maxLoads, 
 	o.AskedFresh = nearcache.AskedFresh
 	o.Remember = o.MaxStale > 0
 	o.Observe = g.observe
-	if o.HotTTL == DefaultHotTTL { // any other is the user's own choice of staleness
-		o.Near = g.nearEntry
+	if o.HotTTL == DefaultHotTTL || o.HotAge > 0 { // any other is the user's own choice of staleness
+		o.Near = g.hotKey
 	}
 	g.remote = loader.Call[string, []byte]{Load: o.Load, Delegate: g.askOwner}
 	g.rt = loader.NewRuntime(store, maxLoads, hotBytes)
@@ -112,14 +112,12 @@ func counted(r loader.Result[[]byte], hits *atomic.Uint64) loader.Result[[]byte]
 	return r
 }
 
-// nearEntry leaves a key to the node's near cache once its owner has announced it.
-func (g *Group) nearEntry(ctx context.Context, name string) (loader.NearEntry, bool) {
-	if k := g.node.Near().Find(ctx, name); k != nil && k.Keeps() && !k.Silent() && g.node.OwnerAddr(name) != "" {
-		if e, cached := k.Read(); e != nil {
-			return e, cached
-		}
+// hotKey leaves a key to the node's near cache once its owner has announced it.
+func (g *Group) hotKey(ctx context.Context, name string) *nearcache.Key {
+	if k := g.node.Near().Find(ctx, name); k != nil && k.Keeps() && !k.Silent() {
+		return k
 	}
-	return nil, false
+	return nil
 }
 
 func (g *Group) observe(e loader.Event, name string, _ error) {

@@ -21,6 +21,8 @@ import (
 	"unicode"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/protocol/hotkey"
+	"github.com/ringcache/ringcache/internal/sdk/nearcache"
 )
 
 const (
@@ -61,9 +63,11 @@ type Config[K comparable, V any] struct {
 	Remember bool
 	// HotTTL is how long that memory answers for a key that is read often, in a Call with a Delegate.
 	HotTTL time.Duration
-	// Near, if set, returns a key's entry in the near cache, or nil for an ordinary read. Unless
-	// it is cached, it is being fetched.
-	Near func(ctx context.Context, name string) (e NearEntry, cached bool)
+	// Near, if set, returns a hot key, or nil for an ordinary read.
+	Near func(ctx context.Context, name string) *nearcache.Key
+	// Failing, if set, tells that requests for a hot key must be left to the Store's breaker.
+	Failing func(*nearcache.Key) bool
+	HotAge  time.Duration
 	// Fresh, if set, tells the reads to which HotTTL does not apply; those of loaders are among them.
 	Fresh func(context.Context) bool
 	// AskedFresh, if set, tells those that the user has marked so. MaxStale gives them nothing from memory.
@@ -177,6 +181,7 @@ func New[K comparable, V any](rt *Runtime, o Config[K, V]) (*Cache[K, V], error)
 	need(!o.Plain || o.SoftTTL == 0 && o.StaleIfError == 0 && o.Version == "" && o.Tags == nil && !o.Chunk,
 		"Plain", o.Plain, "false with SoftTTL, StaleIfError, Version, Tags or Chunk, which need a header")
 	need(o.LoadTimeout >= time.Millisecond, "LoadTimeout", o.LoadTimeout, duration)
+	need(o.HotAge == 0 || (o.HotAge >= time.Millisecond && o.HotAge <= hotkey.MaxAge), "HotAge", o.HotAge, "from 1ms to 5s")
 	need(o.Jitter < 1, "Jitter", o.Jitter, "a fraction below 1, such as 0.1")
 	need(o.LoadRate >= 0, "LoadRate", o.LoadRate, "positive, or 0 for no limit")
 	need(o.MaxLoads >= 0, "MaxLoads", o.MaxLoads, "positive, or 0 for no limit of its own")

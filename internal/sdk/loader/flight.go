@@ -208,6 +208,7 @@ func (c *Cache[K, V]) collect(ctx context.Context, q *request[K, V]) bool {
 		}
 	}
 	tookPart(ctx, &a)
+	c.keepAged(q, &a)
 	q.result = c.decode(q.name, a)
 	return true
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/sdk/nearcache"
 )
 
 // maxBatch is how many keys of a GetMany are loaded together.
@@ -28,6 +29,7 @@ type answer struct {
 	data     []byte
 	absent   bool
 	unstored bool // a failure of the cluster kept it from being stored
+	unkept   bool // it is not meant to be cached
 	source   Event
 	written  time.Time
 	basis    time.Time // if it is old or derived, when it was last known to be current
@@ -45,11 +47,12 @@ type request[K comparable, V any] struct {
 	call      *Call[K, V]
 	began     moment
 	seen      lookup
-	value     V             // of seen
-	flight    *flight[K, V] // that it waits for
-	patience  time.Duration // see answerOld
-	reluctant bool          // it takes an old value only as a last resort
-	strict    bool          // it has been offered a derived value that is too old for it
+	value     V              // of seen
+	flight    *flight[K, V]  // that it waits for
+	patience  time.Duration  // see answerOld
+	reluctant bool           // it takes an old value only as a last resort
+	strict    bool           // it has been offered a derived value that is too old for it
+	aged      *nearcache.Key // keeps the answer, if set
 	result    Result[V]
 }
 
@@ -65,12 +68,16 @@ func (c *Cache[K, V]) GetWith(ctx context.Context, key K, call *Call[K, V]) (r R
 		return r
 	}
 	began := c.rt.now()
-	if c.fromProcess(ctx, key, name, call, &began, &r) {
+	if k := c.hotKey(ctx, name); k != nil {
+		if c.getHot(ctx, k, key, name, call, &began, &r) {
+			return r
+		}
+	} else if c.keepsHot(call) && !c.Fresh(ctx) && c.fromMemory(name, began, &r) {
 		return r
 	}
 	reply := c.rt.read(ctx, name, began.time, firstRead)
 	if !c.usualHit(name, call, &began, &reply, &r) {
-		c.resolve(ctx, key, name, call, began, &reply, &r)
+		c.resolve(ctx, key, name, call, began, &reply, nil, &r)
 	}
 	return r
 }
@@ -122,14 +129,15 @@ func (c *Cache[K, V]) remember(name string, a *answer, version uint64, began *mo
 }
 
 // resolve turns the cluster's reply into the result of a Get.
-func (c *Cache[K, V]) resolve(ctx context.Context, key K, name string, call *Call[K, V], began moment, reply *Reply, r *Result[V]) {
-	var q request[K, V]
+func (c *Cache[K, V]) resolve(ctx context.Context, key K, name string, call *Call[K, V], began moment, reply *Reply, aged *nearcache.Key, r *Result[V]) {
+	q := request[K, V]{aged: aged}
 	q.key, q.name, q.call, q.began = key, name, call, began
 	c.inspect(ctx, &q, reply)
 	if q.seen.state == aging {
 		c.prefetch(ctx, new(q))
 	}
 	if q.seen.hit() {
+		c.keepAged(&q, &q.seen.answer)
 		*r = c.result(name, &q.seen.answer, q.value)
 		return
 	}
@@ -191,12 +199,14 @@ func (c *Cache[K, V]) GetMany(ctx context.Context, keys []K, call *Call[K, V]) [
 		}
 	}
 	valid, names := c.manyFromNear(ctx, valid)
-	c.inspectAll(ctx, valid, c.rt.readAll(ctx, names, firstRead))
+	mayLag := !slices.ContainsFunc(valid, func(q *request[K, V]) bool { return q.aged != nil }) // see renewAged
+	c.inspectAll(ctx, valid, c.rt.readAll(ctx, names, mayLag))
 	for _, q := range valid {
 		if !q.seen.hit() {
 			misses = append(misses, q)
 			continue
 		}
+		c.keepAged(q, &q.seen.answer)
 		q.result = c.result(q.name, &q.seen.answer, q.value)
 		if q.seen.state == aging {
 			old = append(old, q)

@@ -76,6 +76,7 @@ func (c *Cache[K, V]) loadAndFill(ctx context.Context, flights []*flight[K, V], 
 
 // deliver gives the callers of f a row whose load began at the given moment.
 func (c *Cache[K, V]) deliver(f *flight[K, V], r *row, began moment) {
+	r.unkept = !c.kept(r)
 	r.unstored = f.seen.state == failed || errors.Is(r.refused, errs.ErrUnavailable) || !r.basis.IsZero()
 	if f.seen.state == failed {
 		c.addSuspect(f.name, &r.answer)
@@ -248,6 +249,7 @@ func (c *Cache[K, V]) fill(ctx context.Context, flights []*flight[K, V], rows []
 			continue
 		}
 		op.Verb, op.Old = Swap, f.seen.raw
+		op.forced = f.forced
 		filling, ops = append(filling, f), append(ops, op)
 	}
 	c.rt.do(ctx, ops)

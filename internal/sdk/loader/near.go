@@ -6,22 +6,13 @@ import (
 	"time"
 
 	"github.com/ringcache/ringcache/internal/lib/errs"
+	"github.com/ringcache/ringcache/internal/sdk/nearcache"
 )
 
 // rememberEvery is how often hits in the near cache renew the last known value.
 const rememberEvery = 100 * time.Millisecond
 
-// NearEntry is a key's stored bytes in the near cache, or on their way there. nearcache.Entry documents
-// the methods.
-type NearEntry interface {
-	Await(ctx context.Context, began time.Time) (replied, good bool)
-	Data() (data []byte, ok bool)
-	Age() time.Duration
-	Memo() any
-	SetMemo(value any, size int)
-}
-
-// opened is what a cache has made of a NearEntry.
+// opened is what a cache has made of an entry of the near cache.
 type opened[K comparable, V any] struct {
 	cache      *Cache[K, V]
 	envelope   envelope
@@ -30,25 +21,32 @@ type opened[K comparable, V any] struct {
 	remembered atomic.Int64 // Unix nanoseconds
 }
 
-// fromProcess answers from the near cache, or else by HotTTL. The near cache only ever gives
-// hits: leases and guards must come from the owner.
-func (c *Cache[K, V]) fromProcess(ctx context.Context, key K, name string, call *Call[K, V], began *moment, r *Result[V]) bool {
-	if e, cached := c.nearEntry(ctx, name); e != nil {
-		return c.fromNear(ctx, key, name, call, e, cached, began, r)
-	}
-	return c.keepsHot(call) && (c.Fresh == nil || !c.Fresh(ctx)) && c.fromMemory(name, *began, r)
-}
-
-func (c *Cache[K, V]) nearEntry(ctx context.Context, name string) (e NearEntry, cached bool) {
+func (c *Cache[K, V]) hotKey(ctx context.Context, name string) *nearcache.Key {
 	if c.Near == nil || c.rt.deletes.Has(name) || c.rt.suspects.Has(name) {
-		return nil, false
+		return nil
 	}
 	return c.Near(ctx, name)
 }
 
+// asksNear tells whether requests for a hot key go through the near cache.
+func (c *Cache[K, V]) asksNear(k *nearcache.Key) bool {
+	return !k.Own() && (c.Failing == nil || !c.Failing(k))
+}
+
+// nearEntry returns a key's entry, or nil for an ordinary read. Unless it is cached, it is being fetched.
+func (c *Cache[K, V]) nearEntry(k *nearcache.Key) (e *nearcache.Entry, cached bool) {
+	if k == nil {
+		return nil, false
+	}
+	if e = k.Cached(); e != nil || !c.asksNear(k) {
+		return e, e != nil
+	}
+	return k.Fetch(), false
+}
+
 // fromNear waits for an entry and answers from it if it can. If a server has answered, a read that
 // follows gets its full time; otherwise only the rest.
-func (c *Cache[K, V]) fromNear(ctx context.Context, key K, name string, call *Call[K, V], e NearEntry, cached bool, began *moment, r *Result[V]) bool {
+func (c *Cache[K, V]) fromNear(ctx context.Context, key K, name string, call *Call[K, V], e *nearcache.Entry, cached bool, began *moment, r *Result[V]) bool {
 	if !cached {
 		replied, good := e.Await(ctx, began.time)
 		if replied {
@@ -99,7 +97,7 @@ func (c *Cache[K, V]) fromNear(ctx context.Context, key K, name string, call *Ca
 }
 
 // open unpacks an entry, once for all its later readers. It returns nil unless that gives a hit.
-func (c *Cache[K, V]) open(ctx context.Context, e NearEntry, data []byte, now time.Time) *opened[K, V] {
+func (c *Cache[K, V]) open(ctx context.Context, e *nearcache.Entry, data []byte, now time.Time) *opened[K, V] {
 	if o, ok := e.Memo().(*opened[K, V]); ok && o.cache == c {
 		return o
 	}
@@ -138,7 +136,14 @@ func (o *opened[K, V]) own() (value V, err error) {
 func (c *Cache[K, V]) manyFromNear(ctx context.Context, all []*request[K, V]) (rest []*request[K, V], names []string) {
 	rest = all[:0]
 	for _, q := range all {
-		if e, cached := c.nearEntry(ctx, q.name); !cached || !c.fromNear(ctx, q.key, q.name, q.call, e, true, &q.began, &q.result) {
+		answered := false
+		if k := c.hotKey(ctx, q.name); k != nil && c.ageOf(k) > 0 {
+			q.aged = k
+			answered = c.fromAged(k, q.name, &q.result)
+		} else if e, cached := c.nearEntry(k); cached {
+			answered = c.fromNear(ctx, q.key, q.name, q.call, e, true, &q.began, &q.result)
+		}
+		if !answered {
 			rest, names = append(rest, q), append(names, q.name)
 		}
 	}

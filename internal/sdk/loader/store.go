@@ -45,8 +45,12 @@ type Op struct {
 	// reads decide about leases and fills, and must reach the owner.
 	MayLag bool
 	plain  bool // Value is an answer in the plain format
+	forced bool // it is the fill of a Refresh
 	Reply
 }
+
+// OnlyFills tells whether the operation is part of a read: a lease, or the fill of a missing key.
+func (o *Op) OnlyFills() bool { return o.Verb == Swap && !o.forced }
 
 // StoresAnswer tells whether the operation stores what readers will be given, and not a lease.
 func (o *Op) StoresAnswer() bool { return o.plain || isAnswer(o.Value) }

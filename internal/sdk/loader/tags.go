@@ -255,7 +255,7 @@ func (c *Cache[K, V]) tagChanged(q *request[K, V], tag string) {
 func (c *Cache[K, V]) nearTagsHold(ctx context.Context, tags tagList) bool {
 	for tag, token := range tags.all() {
 		var data []byte
-		e, ok := c.nearEntry(ctx, tagPrefix+tag)
+		e, ok := c.nearEntry(c.hotKey(ctx, tagPrefix+tag))
 		if e != nil && !ok {
 			_, ok = e.Await(ctx, time.Now())
 		}

@@ -25,6 +25,14 @@ func (c *Cache) fetch(e *Entry, unwritten time.Duration) {
 	} else {
 		p.watch()
 	}
+	if age := k.AllowedAge(0); age > 0 && level > hotkey.Shared {
+		res, life := c.readWithTTL(c.ctx, k.name, age)
+		if res.Value.IsNull() { // its readers go to their database
+			life = min(life, hotkey.TimedLife)
+		}
+		e.set(res, life)
+		return
+	}
 	if level == hotkey.Tracked {
 		await.Within(c.ctx, c.patience(), p.tried)
 		switch l := p.invalidations.Load(); {

@@ -16,15 +16,6 @@ import (
 // maxFlights bounds the fetches under way. Reads beyond it are ordinary ones.
 const maxFlights = 1024
 
-// Read returns the key's valid entry, or else Fetch.
-func (k *Key) Read() (e *Entry, cached bool) {
-	e = k.Cached()
-	if e != nil {
-		return e, true
-	}
-	return k.Fetch(), false
-}
-
 // Fetch joins or starts a fetch of the key without waiting for it. After nil, the caller makes an
 // ordinary read.
 func (k *Key) Fetch() *Entry {
@@ -172,6 +163,17 @@ func (e *Entry) Await(ctx context.Context, began time.Time) (replied, good bool)
 	router.AwaitShared(ctx, e.done, int(e.callers.Add(1)), began.Add(router.Timeout()))
 	replied = e.finished() && e.result.Err == nil
 	return replied, replied && e.answers(began)
+}
+
+// Succeeded reports whether the entry has finished, and has Data.
+func (e *Entry) Succeeded() bool {
+	select {
+	case <-e.done:
+		_, ok := e.Data()
+		return ok
+	default:
+		return false
+	}
 }
 
 // Data returns the value of a finished entry, nil for a missing key. ok is false for a failure, an

@@ -21,20 +21,24 @@ type Key struct {
 	level   atomic.Uint32 // hotkey.Level, as announced
 	spread  atomic.Int32
 	ruled   atomic.Bool           // see hotkey.Notice
+	age     atomicInstant         // likewise
+	aged    atomic.Pointer[aged]  // changed under Cache.mu
 	kept    atomic.Pointer[Entry] // changed under Cache.mu
 	saved   atomic.Int64          // reads since the last report that the owner did not see
 	took    atomicInstant         // how long the last answer did
 	visited atomic.Bool           // hit since eviction last passed
 
 	// Guarded by Cache.mu.
-	flight  *Entry        // the latest fetch, until it ends
-	shared  *Entry        // the same for plain reads that must not lag
-	place   *list.Element // in Cache.cold; nil for a hot key
-	removed bool
-	fetched bool    // since the last report
-	size    int     // of the last value
-	wrote   instant // no write of this process has ended later
-	told    instant // when the level was announced
+	flight    *Entry        // the latest fetch, until it ends
+	shared    *Entry        // the same for plain reads that must not lag
+	gathering *Entry        // and for those of a key that is being loaded
+	place     *list.Element // in Cache.cold; nil for a hot key
+	removed   bool
+	fetched   bool    // since the last report
+	size      int     // of the last value
+	wrote     instant // no write of this process has ended later
+	changed   instant // the same without leases and fills
+	told      instant // when the level was announced
 }
 
 func (k *Key) announced() hotkey.Level { return hotkey.Level(k.level.Load()) }
@@ -76,11 +80,13 @@ func (c *Cache) add(name string) *Key {
 	c.count.Add(1)
 	c.keys.Store(k.name, k)
 	k.wrote = c.now() // from here on, writes find it
+	k.changed = k.wrote
 	return k
 }
 
 func (c *Cache) remove(k *Key) {
 	c.kill(k)
+	c.setAged(k, nil)
 	c.unlist(k)
 	k.removed = true
 	delete(c.hot, k.name)

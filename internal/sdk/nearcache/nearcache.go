@@ -41,6 +41,8 @@ type Options struct {
 	All    bool // keep every key that is read
 	Plain  bool // plain reads of hot keys may lag
 	Log    *slog.Logger
+	// ReportLocally is needed if the router has a node in this process.
+	ReportLocally Reporter
 
 	// These concern foreign servers, which announce no hot keys.
 	Rules      []hotkey.Rule

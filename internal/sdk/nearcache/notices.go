@@ -65,7 +65,9 @@ func (c *Cache) setLevel(n hotkey.Notice, in scope, at instant) {
 	k.level.Store(uint32(n.Level))
 	k.spread.Store(int32(n.Spread))
 	k.ruled.Store(n.Ruled)
-	if k.treatment() != before {
+	shorter := n.Age < k.age.load()
+	k.age.store(n.Age)
+	if k.treatment() != before || shorter {
 		c.kill(k)
 	}
 }

@@ -44,9 +44,9 @@ type peer struct {
 	lastUsed, reported instant // belong to run
 }
 
-// peer returns the node at an address, nil for "" and for a node in this process, whose values are near already.
+// peer returns the node at an address, nil for "".
 func (c *Cache) peer(addr string) *peer {
-	if addr == "" || c.o.Router.IsLocal(addr) {
+	if addr == "" {
 		return nil
 	}
 	if p, ok := c.peers.Load(addr); ok {
@@ -83,7 +83,12 @@ func (p *peer) wanted() bool {
 // run keeps an invalidation connection open until the node is no longer wanted.
 func (p *peer) run() {
 	c, tried := p.c, sync.OnceFunc(func() { close(p.tried) })
-	for pause := firstRedial; p.wanted(); pause = min(2*pause, lastRedial) {
+	own := c.o.Router.IsLocal(p.addr)
+	if own {
+		tried()
+		p.followOwnNode()
+	}
+	for pause := firstRedial; !own && p.wanted(); pause = min(2*pause, lastRedial) {
 		l, o := &invalidationConn{peer: p}, c.o.Link
 		o.OnPush = l.push
 		var err error

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 )
 
@@ -24,9 +25,12 @@ func (c *Cache) allows(ctx context.Context) bool {
 // Ruled reports whether a rule that somebody wrote covers the key.
 func (k *Key) Ruled() bool { return k.ruled.Load() }
 
-// ReadPlain is Read for a plain read, with the time at which it began; that is zero for a hit.
+// ReadPlain returns the key's valid entry or its fetch for a plain read, with the time at which it began; that is zero for a hit.
 // After nil, the caller makes an ordinary read.
 func (k *Key) ReadPlain(ctx context.Context) (e *Entry, began time.Time) {
+	if k.Own() {
+		return nil, began
+	}
 	mayLag := k.Ruled() || k.c.allows(ctx)
 	if mayLag {
 		e = k.Cached()
@@ -38,16 +42,25 @@ func (k *Key) ReadPlain(ctx context.Context) (e *Entry, began time.Time) {
 	if mayLag {
 		return k.Fetch(), began
 	}
-	return k.share(), began
+	return k.Share(nil), began
 }
 
-// share joins or starts a GET that has yet to be sent. Its reply therefore reflects every write
+// gatherTime is how long the readers of a key that is being loaded wait for each other. Most would wait
+// for the load anyway, and only have to learn whether it has been invalidated.
+const gatherTime = 4 * time.Millisecond
+
+// Share joins or starts a GET that has yet to be sent. Its reply therefore reflects every write
 // that was acknowledged before this call. It is never kept, whatever the key's level.
-func (k *Key) share() *Entry {
+// loaded, if not nil, is closed at the end of a load of the key; see gatherTime.
+func (k *Key) Share(loaded <-chan struct{}) *Entry {
 	c := k.c
+	chain := &k.shared
+	if loaded != nil {
+		chain = &k.gathering
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	last := k.shared
+	last := *chain
 	switch {
 	case k.removed || c.ctx.Err() != nil:
 		return nil
@@ -59,18 +72,22 @@ func (k *Key) share() *Entry {
 		return nil
 	}
 	next := &Entry{key: k, done: make(chan struct{})}
-	k.shared, k.fetched = next, true
+	*chain, k.fetched = next, true
 	c.flights++
 	c.stats.Fetches++
-	c.wg.Go(func() { c.flyShared(next, last) }) // ends with its request, which has a deadline
+	c.wg.Go(func() { c.flyShared(next, last, chain, loaded) }) // ends with its request, which has a deadline
 	return next
 }
 
 // flyShared sends the GET of e once the previous one has ended, so that callers gather meanwhile.
-func (c *Cache) flyShared(e, previous *Entry) {
+func (c *Cache) flyShared(e, previous *Entry, chain **Entry, loaded <-chan struct{}) {
 	defer close(e.done)
 	k := e.key
-	c.awaitTurn(previous)
+	if loaded != nil {
+		await.Within(c.ctx, min(gatherTime, c.o.Router.Timeout()/10), loaded)
+	} else {
+		c.awaitTurn(previous)
+	}
 	c.mu.Lock()
 	e.sent, e.level = c.now(), hotkey.Shared
 	c.mu.Unlock()
@@ -84,8 +101,8 @@ func (c *Cache) flyShared(e, previous *Entry) {
 	defer c.mu.Unlock()
 	c.flights--
 	k.size = len(e.result.Value.Str)
-	if k.shared == e {
-		k.shared = nil
+	if *chain == e {
+		*chain = nil
 	}
 }
 

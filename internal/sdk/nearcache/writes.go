@@ -20,17 +20,22 @@ type stripe struct {
 func (k *Key) stripe() *stripe { return &k.c.stripes[k.slot%stripes] }
 
 // Wrote follows every write of this process, failed ones too, before its caller learns the outcome.
-func (c *Cache) Wrote(name string) {
+func (c *Cache) Wrote(name string) { c.wrote(name, true) }
+
+// Filled is Wrote for a lease or a fill. Those change what is stored, but not what the answer is.
+func (c *Cache) Filled(name string) { c.wrote(name, false) }
+
+func (c *Cache) wrote(name string, changes bool) {
 	if c == nil {
 		return
 	}
 	if l := c.local.Load(); l != nil && sampled() {
 		l.detector.Add(ring.SlotString(name), name, sampleEvery, true, 0)
 	}
-	c.forget(name)
+	c.forget(name, changes)
 }
 
-func (c *Cache) forget(name string) {
+func (c *Cache) forget(name string, changes bool) {
 	if c.count.Load() == 0 {
 		return
 	}
@@ -38,6 +43,10 @@ func (c *Cache) forget(name string) {
 		c.mu.Lock()
 		k.wrote = c.now()
 		c.kill(k)
+		if changes {
+			k.changed = k.wrote
+			c.setAged(k, nil)
+		}
 		c.mu.Unlock()
 	}
 }
@@ -76,7 +85,7 @@ func (c *Cache) Ran(args [][]byte) {
 		fallthrough
 	case cmd == nil:
 		for _, arg := range args[1:] {
-			c.forget(string(arg))
+			c.forget(string(arg), true)
 		}
 	case !cmd.Flags.Has(command.ReadOnly) && cmd.ArityOK(len(args)):
 		for _, i := range cmd.AppendKeys(nil, args) {
