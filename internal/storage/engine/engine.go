@@ -159,11 +159,13 @@ type Engine struct {
 
 	compression compression
 
-	returns rank.Returns
-	logs    changeLogs
-	offers  offerCounts
-	latches atomic.Int64 // of all shards
-	classes *classTable  // nil = all entries are of class 0
+	returns  rank.Returns
+	prefixes rank.Prefixes
+	surveyed atomic.Uint32 // the tick of the last survey of families
+	logs     changeLogs
+	offers   offerCounts
+	latches  atomic.Int64 // of all shards
+	classes  *classTable  // nil = all entries are of class 0
 
 	undos     sync.Pool    // of idle *Undo
 	undoBytes atomic.Int64 // see maxUndo

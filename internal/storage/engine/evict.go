@@ -8,6 +8,7 @@ type evictCursor struct {
 	kept uint32 // bytes of survivors at the front
 
 	rescued bool // some of them have stayed for a promise
+	waiting bool // some for a place in the shelter
 	earned  bool // some by a verdict
 }
 
@@ -24,6 +25,7 @@ func (ev *evictor) empty(s *shard, id uint32, changes, looks int) (done bool) {
 		c = s.evicting
 	}
 	if c.off == 0 {
+		s.notePrefixes(g) // keys that are evicted at once are too few for a survey
 		s.fitPolicy()
 	}
 	s.closeSegment(id)
@@ -68,7 +70,7 @@ func (ev *evictor) empty(s *shard, id uint32, changes, looks int) (done bool) {
 			freq = 0
 			lane, stay = s.ask(l, r, own, ev.now, ev.pressure)
 		default:
-			freq, stay = ev.judge(s, r, from)
+			freq, into, stay = ev.judge(s, r, from)
 		}
 		if !stay && !ev.breaksPromises && s.promised(r) {
 			stay = true
@@ -112,6 +114,7 @@ func (ev *evictor) empty(s *shard, id uint32, changes, looks int) (done bool) {
 			g.postponed = ev.now + spareFor
 		}
 		c.rescued = c.rescued || into == vault
+		c.waiting = c.waiting || into == shelter
 		c.earned = c.earned || (into == main && !exempt)
 		onlyCopies = onlyCopies && into == replicas
 		s.reclass(l, r, home)
@@ -130,6 +133,8 @@ func (ev *evictor) empty(s *shard, id uint32, changes, looks int) (done bool) {
 		into := main
 		if onlyCopies {
 			into = replicas
+		} else if c.waiting && !c.earned {
+			into = shelter
 		} else if c.rescued && !c.earned {
 			into = vault // a policy that goes by deadlines would pick it again and again
 		}
@@ -146,15 +151,17 @@ func (ev *evictor) empty(s *shard, id uint32, changes, looks int) (done bool) {
 	return true
 }
 
-// ageing keeps minor families from wearing out while the main queue spins, as it does when all its entries have
-// been read. For them a turn counts only once for each half of the shard that is evicted.
+// ageing keeps minor keys from wearing out while the main queue spins, as it does when all its entries have
+// been read. For them a turn counts only once while as much as the shard holds is evicted.
 type ageing struct {
 	until   uint64 // the last birth of a segment whose turn counts
 	evicted int64  // bytes since that was set
 }
 
-// judge returns the policy's verdict on a record of a queue.
-func (ev *evictor) judge(s *shard, r record, from int) (reads int, stays bool) {
+// judge returns the policy's verdict on a record of a queue, and the queue in which it would stay.
+func (ev *evictor) judge(s *shard, r record, from int) (reads, into int, stays bool) {
+	into = main
+
 	switch {
 	case !ev.probes:
 		reads, stays = ev.verdict(r.freq())
@@ -164,8 +171,15 @@ func (ev *evictor) judge(s *shard, r record, from int) (reads int, stays bool) {
 	case from == main, from == vault:
 		reads, stays = s.e.returns.JudgeOld(r.freq())
 	default:
+		family := s.familyOf(r)
+		if from == small && r.freq() == 0 && s.e.returns.PartOf(family).Waits() && s.mayWait(r) {
+			into = shelter
+			stays = true
+			break
+		}
+
 		overdue := s.olderOf(s.queues[main].oldest, s.working) == s.working
-		reads, stays = s.e.returns.JudgeNew(s.hashOf(r), s.familyOf(r), int(s.chargeOf(r)), r.freq(), overdue)
+		reads, stays = s.e.returns.JudgeNew(s.hashOf(r), family, int(s.chargeOf(r)), r.freq(), overdue)
 	}
 
 	if reads > r.freq() && !s.served(s.e.place(r.slot())) {
@@ -176,7 +190,7 @@ func (ev *evictor) judge(s *shard, r record, from int) (reads int, stays bool) {
 	if from == main {
 		enough = maxFreq
 	}
-	return reads, stays && ev.pressure < forceAll && (ev.pressure < forceFrom || r.freq() >= enough)
+	return reads, into, stays && ev.pressure < forceAll && (ev.pressure < forceFrom || r.freq() >= enough)
 }
 
 // allRead reports whether a segment is full of served records that have a read.
@@ -195,7 +209,7 @@ func (s *shard) allRead(g *segment) bool {
 func (s *shard) expel(l loc, r record, expired bool, from int) {
 	h, why := s.hashOf(r), EventEvict
 	s.ageing.evicted += s.chargeOf(r)
-	if s.ageing.evicted > s.queuedBytes()/2 {
+	if s.ageing.evicted > s.queuedBytes() {
 		s.ageing = ageing{until: s.e.births.Load()}
 	}
 

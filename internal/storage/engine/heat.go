@@ -20,7 +20,7 @@ func (s *shard) heatOf(g *segment, r record, tick uint32) Heat {
 		h |= rank.Spared
 	case g.queue == shelter && !s.flooded:
 		h |= rank.Sheltered
-	case s.e.shelters() && s.e.returns.Marked(s.familyOf(r)):
+	case s.isMinor(r):
 		h |= rank.Sheltered
 	}
 	if s.promised(r) {
@@ -33,12 +33,6 @@ func (s *shard) heatOf(g *segment, r record, tick uint32) Heat {
 // heat is heatOf without the marks, for those to whom only use matters.
 func (r record) heat(proven bool, tick uint32) Heat {
 	return rank.Of(r.freq(), proven, tick-r.lo>>timeShift)
-}
-
-func (s *shard) isMinor(r record) bool { return s.e.shelters() && s.e.returns.Minor(s.familyOf(r)) }
-
-func (s *shard) familyOf(r record) rank.Family {
-	return rank.FamilyOf(s.key(r), s.sizeOfValue(r), int(r.typ()))
 }
 
 // usageOf returns the usageBits of a record with so many reads, the last at a tick.

@@ -29,6 +29,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 			"deficit": fresh, "windows": fresh, "hasReplicas": fresh, "replicaShare": fresh, "replicaCount": fresh, "promises": follows, "replicas": fresh, "hitSample": fresh, "flushes": fresh, "policy": fresh, "picks": kept, "file": fresh, "found": fresh, "limitMu": fresh, "scratch": fresh,
 			"closed": fresh, "stop": fresh, "ended": fresh, "background": fresh, "hasSweeper": fresh, "clock": fresh,
 			"realTime": fresh, "dirty": fresh, "wakeSweeper": fresh, "onChange": fresh, "rounds": fresh,
+			"prefixes": fresh, "surveyed": fresh,
 			"returns": fresh, "curve": fresh, "classes": kept, "outside": fresh, "jobs": fresh, "wake": fresh, "limitReached": fresh,
 			"expiredByReads": fresh, "logs": fresh, "clearing": fresh, "windowGen": fresh, "listener": fresh, "logsDepartures": fresh, "offers": fresh,
 			"dbFlushes": fresh, "maxCollection": fresh, "lastingBytes": follows, "lastingOverhead": follows, "assemblies": fresh, "retained": fresh,

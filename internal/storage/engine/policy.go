@@ -180,20 +180,7 @@ func (s *shard) fitPolicy() {
 	}
 
 	e.returns.Fit(e.ceiling.Load() / (e.arenaOf(s)/s.keys + 1))
-
-	var families [8]rank.Family
-	var sizes [len(families)]int64
-	n := 0
-	g := &s.segs[s.rand.below(len(s.segs))]
-	s.someRecords(g, 0, holdLooks, func(_ loc, r record) bool {
-		families[n] = s.familyOf(r)
-		sizes[n] = s.chargeOf(r)
-		n++
-		return n < len(families)
-	})
-	if n > 0 && g.queue < policyQueues { // all logins have copies, and few rows
-		e.returns.Surveyed(int64(g.live)+g.held, families[:n], sizes[:n])
-	}
+	s.surveyFamilies()
 
 	// Keys that somebody has asked for may take the empty main queue, so that a loop over more than the memory
 	// hits in its second round. Those of a bulk load stay in the small queue, and go before any newer key.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringcache/ringcache/eviction"
+	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/storage/engine/internal/rank"
@@ -137,6 +138,12 @@ func (t *promises) isKeyClass(class int) bool { return class != noClass && class
 func (e *Engine) inKeyClass(db DB, key []byte) bool {
 	t := e.promises.Load()
 	return t != nil && t.isKeyClass(t.of(db, key))
+}
+
+// HasClass reports whether a name (package dbkey) is of a key class, or of a high rank that counts for copies.
+func (e *Engine) HasClass(name string) bool {
+	t := e.promises.Load()
+	return t != nil && t.of(dbkey.Split([]byte(name))) != noClass
 }
 
 // keyClassOf needs a classBook.

@@ -215,15 +215,18 @@ func (s *shard) heatForReplica(l loc, r record, tick uint32) Heat {
 	if r.lasting() && s.e.LastingPercent() > 0 && s.e.lastingBytes.Load() < s.e.replicaLimit() {
 		return rank.Spared | h&rank.Promised
 	}
-	if h.Marked() && !h.IsPromised() && h.Idle() > 0 && s.e.hasShareForIdlers() && (g.queue == shelter || s.isMinor(r)) {
+	if h.Marked() && !h.IsPromised() && h.Idle() > 0 && s.e.hasShareForIdlers() {
 		h -= Heat(h.Idle())
+		if s.e.returns.PartOf(s.familyOf(r)).Late() {
+			h++ // a second: if the share cannot hold them all, the smallest families stay
+		}
 	}
 
 	return h
 }
 
-// hasShareForIdlers reports whether the shelter and the minor families, which have up to a tenth of the
-// entries' bytes, leave most of the share to other copies.
+// hasShareForIdlers reports whether the copies of the shelter and of minor keys, which have up to a sixth of the
+// entries' bytes, fit into the hot part of the share.
 func (e *Engine) hasShareForIdlers() bool { return e.replicaLimit() >= e.ceiling.Load()/5 }
 
 // EachHeat calls fn for the entries of the maps' slots, under the shard's lock. The name is borrowed.

@@ -12,6 +12,8 @@ package engine
 // its memory from the small queue, as long as that keeps half of its own. And while most of what is
 // written wants shelter, as in a cache that is filled by SET NX, it is flooded and has no share.
 //
+// The shelter is longer while keys wait in it, after the small queue: see rank.Part.Waits.
+//
 // Why not let them begin in the main queue? An application that fills its whole cache by SET NX
 // would then lose the protection from scans.
 
@@ -89,7 +91,7 @@ func (s *shard) shelterExcess() int64 {
 	}
 
 	memory := max(s.queuedBytes(), s.e.ceiling.Load()>>s.e.bits)
-	return max(0, s.queues[shelter].bytes-memory/shelterPart)
+	return max(0, s.queues[shelter].bytes-memory/shelterPart-s.e.returns.WaitingRoom(s.queuedBytes()))
 }
 
 // oldestSmall returns the oldest segment of the small queue and the shelter's excess, or 0.

@@ -41,6 +41,7 @@ func TestProtectedKeysSiltedTheMemoryUp(t *testing.T) {
 		{"tag sets", Options{}, putTagSet, 1, 0.01, 0.25},
 		{"a class", Options{KeyClasses: classesOf(t, "c high left:* quota=25%")}, (*Txn).Set, 1, 0.25, 0.6},
 		{"a class under ttl", Options{KeyClasses: classesOf(t, "c high left:*"), Policy: "ttl"}, (*Txn).Set, 1, 0.15, 0.35},
+		{"minor keys", Options{}, (*Txn).Set, 1, 0.05, 0.25},
 		{"logins", Options{}, (*Txn).Set, 16, 0.01, 0.25},
 	} {
 		t.Run(tc.name, tc.run)

@@ -1,9 +1,6 @@
 package rank
 
-import (
-	"math"
-	"slices"
-)
+import "math"
 
 // rate estimates how often a watched key returns in a turnover.
 type rate struct {
@@ -69,35 +66,16 @@ type flow struct {
 	bytes [families]float32
 }
 
-// age ends an epoch, and returns the bytes from which on a family is not among the rare ones.
-func (f *flow) age() (common float32) {
+// age ends an epoch.
+func (f *flow) age() {
 	f.all = faded(f.all)
-	for i, bytes := range f.bytes {
-		f.bytes[i] = faded(bytes)
-	}
-
-	return f.beyond(rarePart)
+	fade(f.bytes[:])
 }
 
-// beyond returns the bytes of the first family that does not fit into a part of all, as a divisor, with the smaller ones.
-func (f *flow) beyond(part float32) float32 {
-	sizes := make([]float32, 0, families)
-	for _, bytes := range f.bytes {
-		if bytes > 0 {
-			sizes = append(sizes, bytes)
-		}
+func fade(sums []float32) {
+	for i, bytes := range sums {
+		sums[i] = faded(bytes)
 	}
-	slices.Sort(sizes)
-
-	left := f.all / part
-	for _, bytes := range sizes {
-		left -= bytes
-		if left < 0 {
-			return bytes
-		}
-	}
-
-	return math.MaxFloat32
 }
 
 // faded returns what is left of a sum of bytes after an epoch.

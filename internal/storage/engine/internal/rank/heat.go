@@ -1,7 +1,7 @@
 // Package rank owns what an entry is worth: to the evictor (verdict.go, returns.go), and to moves, replicas
 // and the compressor (heat.go, bar.go). It never sees a record, a segment or a shard.
 //
-// Concurrency: Returns may be shared. Everything else is a plain value.
+// Concurrency: Returns and Prefixes may be shared. Everything else is a plain value.
 package rank
 
 import "math/bits"

@@ -1,19 +1,22 @@
 package rank
 
 import (
+	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
 	"testing"
 )
 
 func TestFamilyLeavesIDsOut(t *testing.T) {
+	var p Prefixes
 	seen := map[Family]string{}
 	for _, pattern := range []string{
 		"product:%d:detail", "product:%d", "session:%032x", ":1:django.contrib.sessions.cache%032x",
 		"laravel_cache_:%d", "laravel_cache_:%040x", "PHPREDIS_SESSION:%026x_LOCK",
 	} {
-		family := FamilyOf(fmt.Appendf(nil, pattern, 1), 400, 0)
+		family, _ := p.FamilyOf(fmt.Appendf(nil, pattern, 1), 400, 0)
 		for id := range 5000 {
-			if FamilyOf(fmt.Appendf(nil, pattern, id*37), 300+id%200, 0) != family {
+			if other, _ := p.FamilyOf(fmt.Appendf(nil, pattern, id*37), 300+id%200, 0); other != family {
 				t.Fatalf("%s has another family for %d", pattern, id*37)
 			}
 		}
@@ -22,6 +25,23 @@ func TestFamilyLeavesIDsOut(t *testing.T) {
 
 	if len(seen) != 6 { // the two of products are alike
 		t.Errorf("the families are %v", seen)
+	}
+}
+
+func TestTokensInBase64WereSplitIntoFamilies(t *testing.T) {
+	var p Prefixes
+	want, _ := p.FamilyOf(fmt.Appendf(nil, "sess:%032d", 1), 100, 0)
+
+	strays := 0
+	for i := range 1000 {
+		id := sha256.Sum256(fmt.Append(nil, i))
+		if family, _ := p.FamilyOf(base64.URLEncoding.AppendEncode([]byte("sess:"), id[:24]), 100, 0); family != want {
+			strays++
+		}
+	}
+
+	if strays > 20 {
+		t.Errorf("%d of 1000 sessions are in another family", strays)
 	}
 }
 
@@ -45,7 +65,7 @@ func TestUnreadKeysStayIfTheyAreFewOrComeBack(t *testing.T) {
 			}
 
 			_, stays[family] = r.JudgeNew(hash(next), family, 100, 0, false)
-			r.Surveyed(100, []Family{family}, []int64{100})
+			r.Surveyed(100, []Sample{{Family: family, Bytes: 100}})
 			if earlier := hash(next - keys/4); resultsReturn && family == results && r.Samples(earlier) {
 				r.Read(earlier)
 			}
@@ -59,7 +79,7 @@ func TestUnreadKeysStayIfTheyAreFewOrComeBack(t *testing.T) {
 			t.Errorf("phase %d: these families stay: %v", i, stays)
 		}
 	}
-	if !r.Minor(locks) || r.Minor(results) {
+	if !r.PartOf(locks).All() || !r.PartOf(results).None() {
 		t.Error("only the locks are minor")
 	}
 }
@@ -95,10 +115,34 @@ func TestLoginsNearTheLimitLostTheirMarkInARestart(t *testing.T) {
 
 	var r Returns
 	for range 2 * LeastSurveys {
-		r.Surveyed(1000, []Family{logins, rows}, []int64{7, 93})
+		r.Surveyed(1000, []Sample{{Family: logins, Bytes: 7}, {Family: rows, Bytes: 93}})
 	}
 
-	if !r.Marked(logins) || r.Marked(rows) {
-		t.Errorf("logins are marked: %t; rows: %t", r.Marked(logins), r.Marked(rows))
+	if !r.PartOf(logins).All() || !r.PartOf(rows).None() {
+		t.Errorf("logins have the part %#x, and rows %#x", r.PartOf(logins), r.PartOf(rows))
+	}
+}
+
+func TestQuotaEndsGraduallyAndWithTheOldest(t *testing.T) {
+	const logins, rows Family = 1, 2
+	const ages = 64
+
+	for percent, want := range map[int64]float64{5: 5, 12: 12, 13: 12.5, 25: 12.5, 35: 7.5, 45: 2.5, 50: 0} {
+		var r Returns
+		for i := range uint32(8 * LeastSurveys) {
+			r.Surveyed(1000, []Sample{{logins, logins, percent, i * 27 % ages}, {rows, rows, 100 - percent, 0}})
+		}
+
+		covered := 0.0
+		part := r.PartOf(logins)
+		for i := range ages * lots {
+			if part.Covers(uint32(i/lots), uint8(i)) {
+				covered += float64(percent) / ages / lots
+			}
+		}
+
+		if covered < want-0.5 || covered > want+0.5 || (want > 0 && !part.Covers(0, lots-1)) {
+			t.Errorf("logins have %d%% of the memory, and minor ones %.1f%%; want the newest %v%%", percent, covered, want)
+		}
 	}
 }

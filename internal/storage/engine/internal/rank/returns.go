@@ -23,8 +23,6 @@ const (
 	leastEpoch = 8
 	// soonEpochs is how soon a key must return to speak for a longer small queue.
 	soonEpochs = 4
-	// rarePart is the part of the bytes, as a divisor, that all rare families have together.
-	rarePart = 16
 	// From largeBytes on every entry is weighed: a sample would miss the few that take most of the memory.
 	largeBytes = 16 << 10
 
@@ -56,25 +54,13 @@ const (
 	readPerUnread = 0.75
 )
 
-// The standing of a family says what becomes of its unread keys.
-const (
-	// rare families take so little memory that nothing is gained by evicting them early.
-	rare uint32 = iota
-	// returning families come back often enough to pay for their memory.
-	returning
-	// fleeting families do not.
-	fleeting
-)
-
 // Returns measures how often keys come back. The zero value samples nothing until Fit is called. It is
 // safe for concurrent use, and its lock is the last to be taken.
 type Returns struct {
 	below     atomic.Uint32 // hashes whose lower half is below it are sampled
 	extra     atomic.Int64  // SmallShare above its least
 	byRecency atomic.Bool
-	standing  [families]atomic.Uint32
-	minor     [families]atomic.Bool
-	marked    [families]atomic.Bool
+	returning [families]atomic.Bool     // its unread keys come back often enough to pay for their memory
 	watched   [watchSlots]atomic.Uint64 // of watch; changed under mu
 	reads     atomic.Int32              // in this epoch, as far as it matters
 
@@ -82,13 +68,13 @@ type Returns struct {
 	capacity int64 // keys
 	epoch    uint8
 	passed   int // keys in this epoch
-	surveys  int
 	groups   [families + 1]rate
 	soon     [families + 1]earlyRate // the last is that of all families
 	unread   flow                    // of the keys that pass the small queue
 	read     [families]float32       // the bytes of the others that pass it
 	trusted  [families]int8          // for how many more epochs a family counts as returning
-	stored   flow                    // of the surveys
+
+	quota
 }
 
 // watch is the lower 48 bits of a hash, the key's group plus one, and the epoch in which it began.
@@ -233,7 +219,7 @@ func (r *Returns) decide() {
 		r.extra.Add(-1)
 	}
 
-	common := r.unread.age()
+	r.unread.age()
 	ratePerByte := wholeRate / r.unread.all
 	if soon > max(old*keepAbove, shiftRate) {
 		ratePerByte = 0
@@ -244,29 +230,32 @@ func (r *Returns) decide() {
 		group := &r.groups[f]
 		group.age()
 		r.read[f] = faded(r.read[f])
+		r.inflow[f] = bytes / (r.unread.all + 1)
 		all += bytes
 
-		standing := fleeting
+		returning := false
 		switch {
-		case bytes < common:
-			standing = rare
+		case bytes == 0:
 		case group.exceeds(max(old*keepAbove, ratePerByte*bytes)),
 			r.read[f] > bytes*min(readPerUnread, 2*bytes/r.unread.all),
 			r.soon[f].exceeds(max(old, soon, shiftRate) * keepAbove): // the small queue is too short for it alone
-			standing = returning
-			r.trusted[f] = epochs
+			returning = true
+			if !r.admits(Family(f)) { // the first keys of a scan pass these tests with a single read
+				r.trusted[f] = epochs
+			}
 		case r.trusted[f] > 0 && bytes < r.unread.all/2: // a few returns more or less must not cost it its keys
-			standing = returning
+			returning = true
 		}
 		r.trusted[f] = max(r.trusted[f]-1, 0)
 
-		if standing == returning && group.value() > old*recencyAbove {
+		if returning && group.value() > old*recencyAbove {
 			recent += bytes
 		}
-		if r.standing[f].Load() != standing {
-			r.standing[f].Store(standing)
+		if r.returning[f].Load() != returning {
+			r.returning[f].Store(returning)
 		}
 	}
 
 	r.byRecency.Store(recent > all/2)
+	r.allot()
 }

@@ -20,12 +20,12 @@ func (r *Returns) JudgeNew(h uint64, f Family, size, reads int, overdue bool) (l
 	}
 
 	// While most new keys are kept, a turn of the main queue is shorter than a key would last under LRU.
-	standing := r.standing[f].Load()
-	if standing == rare && r.byRecency.Load() {
+	minor := r.admits(f)
+	if minor && r.byRecency.Load() {
 		return 1, true
 	}
 
-	return 0, reads > 0 || standing == rare || (standing == returning && !overdue)
+	return 0, reads > 0 || minor || (r.returning[f].Load() && !overdue)
 }
 
 func (r *Returns) noteJudged(h uint64, f Family, size, reads int) {
@@ -41,8 +41,10 @@ func (r *Returns) noteJudged(h uint64, f Family, size, reads int) {
 	}
 
 	// Large entries could fill the memory before the epoch ends.
-	if size >= largeBytes && r.unread.bytes[f] > r.unread.all/rarePart {
-		r.standing[f].CompareAndSwap(rare, fleeting)
+	if size >= largeBytes && r.unread.bytes[f] > r.unread.all*minorQuota/2 && r.admits(f) {
+		r.inflow[f] = r.unread.bytes[f] / r.unread.all
+		r.returning[f].Store(r.trusted[f] > 0)
+		r.allot()
 	}
 
 	if !r.Samples(h) {
