@@ -31,7 +31,15 @@ func (r Room) ForReplicas() int64 { return int64(float64(r.Memory) * r.ReplicaSh
 
 // Quota returns the bytes that one of the classes gets for keys or for replicas. If they ask for too much, all shrink alike.
 func (r Room) Quota(classes []Class, class int, replicas bool) int64 {
+	return r.QuotaWithin(r.Memory, classes, class, replicas)
+}
+
+// QuotaWithin is Quota while buffers leave only a part of the memory. They grow in moves and restarts, when a
+// class is needed most, so they lower only what all classes can have together.
+func (r Room) QuotaWithin(usable int64, classes []Class, class int, replicas bool) int64 {
 	each, sum := r.Wishes(classes)
+
+	r.Memory = usable
 	most := r.ForKeys()
 	times := 1.0
 	if replicas {

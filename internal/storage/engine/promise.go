@@ -256,9 +256,10 @@ func (e *Engine) quota(t *promises, class int, copies bool) int64 {
 		return e.rankedQuota(t, class, copies)
 	}
 
+	room := keyclass.Room{Memory: min(e.limit.Load(), e.arena.Reach()), ReplicaShare: e.replicaShare, Replicas: e.replicaCount}
+
 	// A lowered limit counts at once, since a volatile policy evicts before it lowers the ceiling.
-	room := keyclass.Room{Memory: min(e.ceiling.Load(), e.allowed()), ReplicaShare: e.replicaShare, Replicas: e.replicaCount}
-	return room.Quota(t.classes, class, copies)
+	return room.QuotaWithin(min(e.ceiling.Load(), e.allowed()), t.classes, class, copies)
 }
 
 // rankedQuota gives a class of the policy priority what higher ones leave of the share for copies.

@@ -63,6 +63,21 @@ func TestClassKeptTheMemoryAboveALoweredLimit(t *testing.T) {
 	})
 }
 
+func TestBuffersShrankTheQuotaOfAClass(t *testing.T) {
+	slowUnderRace(t)
+	const logins = siteQuota * 9 / 10
+
+	s := newSite(t, Options{Policy: "lru"})
+	s.logIn("s", 0, logins)
+	s.BookOutside(siteLimit / 2)
+	s.FitOutside()
+	s.flood(2 * siteKeys)
+	s.wantAll("s", lower, 0, logins)
+
+	s.BookOutside(0)
+	s.FitOutside()
+}
+
 func TestPromisedCopiesFilledTheShareAndWritesSearchedInVain(t *testing.T) {
 	slowUnderRace(t)
 	s := newSite(t, Options{ReplicaShare: 0.25, KeyClasses: classesOf(t, "logins high key-s* quota=18%")})
