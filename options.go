@@ -214,13 +214,17 @@ type Options struct {
 	// are called while the cache holds locks.
 	Eviction EvictionPolicy
 	// KeyClasses name the keys that stay under every policy, and keep their replicas, within a quota. An
-	// example is "logins high session:* cart:* quota=10%"; see docs/reference/eviction.md. They should
-	// be the same on all nodes.
+	// example is "logins high session:* cart:* quota=10%"; see docs/reference/eviction.md. They apply
+	// beside the classes that operators have set for the cluster, and should be the same on all nodes.
 	KeyClasses []string
 	// Compress names the keys whose values are compressed when memory is nearly full, for
 	// example "product:*"; see docs/operate/compression.md. These rules apply beside those
 	// that operators have set for the cluster, and should be the same on all nodes.
 	Compress []string
+	// ProtectRules spare the database the duplicate loads of Redis and memcached clients, for example
+	// "page:* collapse=500ms"; see docs/develop/protect.md. They apply beside the rules that operators
+	// have set for the cluster, and should be the same on all nodes.
+	ProtectRules []string
 
 	// Password is that of the user "default", for AUTH and HELLO; none if empty.
 	Password string

@@ -73,6 +73,7 @@ func statusTable(w io.Writer, s controlapi.Status) {
 		fmt.Fprintf(w, "refill\t%s\n", refill)
 	}
 	fmt.Fprintf(w, "memory\t%s\n", memoryText(s.Bytes, s.MemoryLimit))
+	classLines(w, s.Classes)
 	fmt.Fprintf(w, "commands\t%.0f/s\n", s.CommandsPerSecond)
 	fmt.Fprintf(w, "reads\t%.0f hits/s, %.0f misses/s%s\n", s.HitsPerSecond, s.MissesPerSecond,
 		yes(s.HitsPerSecond+s.MissesPerSecond > 0, ", "+percentText(s.HitRatio)+" hits"))

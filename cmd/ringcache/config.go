@@ -157,7 +157,7 @@ All faults are reported at once with line and column; the exit code is then 2.`,
 			return err
 		},
 	}
-	cmd.AddCommand(show, check)
+	cmd.AddCommand(show, check, newConfigRules())
 	return cmd
 }
 

@@ -241,6 +241,7 @@ func commands() []commandGroup {
 		}},
 		{"Operate", []*cobra.Command{
 			newCluster(),
+			newClasses(),
 			newCompress(),
 			newMigrate(),
 			newImport(),

@@ -123,7 +123,7 @@ func newProtectRule() *cobra.Command {
 			Example: "  ringcache protect rule try 'page:* collapse=500ms'",
 			Long:    "Say what a rule would have saved in the last minutes, and what else it would cover. Nothing changes." + protectHelp}, try, protectTrialText),
 		order(&cobra.Command{Use: "remove KEYS", Short: "Remove a rule", Args: cobra.ExactArgs(1), Example: "  ringcache protect rule remove 'page:*'",
-			Long: "Remove the rule for exactly these keys."}, "PROTECT REMOVE",
+			Long: "Remove the rule that a command has set for exactly these keys. One in the setting protect-rules then applies again."}, "PROTECT REMOVE",
 			func(args []string, _ string) string { return "the rule for " + args[0] + " is removed" }))
 	return cmd
 }
@@ -182,7 +182,8 @@ func protectRulesTable(w io.Writer, rules []controlapi.ProtectRule) {
 	fmt.Fprintln(w, "RULE\tUSER\tLOADS/MIN BEFORE\tNOW\tLOADS SAVED\tWAITS IN VAIN\tEARLY\tHELD OFF\tJITTERED")
 	for _, r := range rules {
 		n := r.Counts
-		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n", r.Rule, cmp.Or(r.User, "-"), r.Before.Loads, r.Now.Loads, n.Saved, n.InVain, n.Early, n.HeldOff, n.Jittered)
+		user := cmp.Or(r.User, yes(r.Origin == controlapi.RuleByConfig, "(config)"), "-")
+		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n", r.Rule, user, r.Before.Loads, r.Now.Loads, n.Saved, n.InVain, n.Early, n.HeldOff, n.Jittered)
 	}
 	for _, r := range rules {
 		protectTroubleText(w, controlapi.Protection{Rules: []controlapi.ProtectRule{r}})

@@ -14,7 +14,7 @@ import (
 func (n *Node) withCompression(o engine.Options) engine.Options {
 	o.Compressors = compression.Compressors(min(runtime.GOMAXPROCS(0), runtime.NumCPU()), o.MaxBytes)
 	o.Codec = n.codec(o.Compressors)
-	o.CompressRules = compression.SavedRules(n.o.DataDir, n.o.Compress, o.CompressRules)
+	o.CompressRules = compression.SavedRules(n.o.DataDir, n.rules.compress, o.CompressRules)
 	return o
 }
 
@@ -32,7 +32,7 @@ func (n *Node) codec(encoders int) engine.Codec {
 }
 
 func (n wiring) openCompression() service.Service {
-	return compression.New(n.ctx, compression.Options{ID: n.id, Engine: n.eng, Configured: n.o.Compress,
+	return compression.New(n.ctx, compression.Options{ID: n.id, Engine: n.eng, Configured: n.rules.compress,
 		Preset: n.o.Engine.CompressRules, Members: n.asker, Shared: n.shared, View: n.View, Features: n.Features, Record: n.Record,
 		Logger: n.log})
 }

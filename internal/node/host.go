@@ -94,6 +94,7 @@ func (n host) FillFigures(f *controlapi.Figures, probe bool) {
 	f.Replicas = n.o.Replicas
 	f.AfterCrash = n.afterCrash()
 	f.Copies = n.copies.measuredCopies()
+	n.fillRuleFigures(f)
 	if n.o.Now == nil { // a simulated node has no machine
 		f.Machine, f.MachineMemory = selfcheck.Host(os.DirFS("/"))
 	}

@@ -20,8 +20,8 @@ import (
 
 // This file feeds the detector of hot keys, and connects the node with package hotspot.
 
-func (n wiring) openHotspots(rules []hotkey.Rule) service.Service {
-	n.hotspots = hotspot.New(n.ctx, hotspot.Options{ID: n.id, Addr: n.self.m.Addr(), Rules: rules, Node: n.Node, Engine: n.eng, Control: n.control,
+func (n wiring) openHotspots() service.Service {
+	n.hotspots = hotspot.New(n.ctx, hotspot.Options{ID: n.id, Addr: n.self.m.Addr(), Rules: n.rules.hotKeys, Node: n.Node, Engine: n.eng, Control: n.control,
 		Members: n.asker, Shared: n.shared, Detector: n.detector, CPUTime: introspect.CPUTime, Now: n.clock.Now,
 		Connections: func() int { return int(n.introspect.Sessions().Connected) }})
 

@@ -14,6 +14,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/rebalance"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/node/classrules"
 	"github.com/ringcache/ringcache/internal/node/control"
 	"github.com/ringcache/ringcache/internal/node/crossdc"
 	"github.com/ringcache/ringcache/internal/node/hotspot"
@@ -27,7 +28,6 @@ import (
 	"github.com/ringcache/ringcache/internal/ops/collector"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
-	"github.com/ringcache/ringcache/internal/protocol/keyclass"
 	"github.com/ringcache/ringcache/internal/protocol/ring"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/sdk/loader"
@@ -92,6 +92,7 @@ type Node struct {
 	losses        losses
 	refusedValues refusedValues
 	groups        groups
+	rules         keyRules
 
 	// Requests: request.go.
 	front         Front // nil without a server
@@ -166,9 +167,12 @@ func openNode(o Options) (*Node, error) {
 		n.o.Engine.ReplicaShare = n.o.ReplicaMemory
 	}
 	n.o.Engine.Replicas = n.o.Replicas
-	if n.o.Engine.KeyClasses, err = keyclass.ParseAll(o.KeyClasses); err != nil {
+	configured, err := o.ParseRules()
+	if err != nil {
 		return nil, err
 	}
+	n.rules.configure(configured)
+	n.o.Engine.KeyClasses = classrules.Saved(n.o.DataDir, n.rules.classes)
 	n.o.Engine.MaxValue = control.SavedMaxValue(o.DataDir, o.MaxValue)
 	n.o.Engine.CopyToFile = o.StandIn.SnapshotDir
 	if n.o.Engine.File, err = warmFile(&n.o, n.id); err != nil {
@@ -195,7 +199,8 @@ func openNode(o Options) (*Node, error) {
 	n.openHandoff()
 	n.restore(took) // before the services, which would take what it drops for a client's change
 	err = n.openConns()
-	if err = errors.Join(err, n.openServices()); err != nil {
+	n.openServices() // even after an error, so that Close finds a whole node
+	if err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
 	n.rebuild()

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"strings"
-
 	"github.com/ringcache/ringcache/internal/cluster/lww"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/cluster/transfer"
@@ -10,17 +8,14 @@ import (
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/ops/info"
 	"github.com/ringcache/ringcache/internal/protocol/command"
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/protocol/resp"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/stats"
 )
 
 // openServices is the list of a node's services. Their hooks are called in this order, and they stop
-// in reverse. While a service is opened it may use only those above it. Even after an error all are
-// open, so that Close finds a whole node.
-func (n *Node) openServices() error {
-	hotRules, err := hotkey.ParseRules(strings.Join(n.o.HotKeyRules, "\n"))
+// in reverse. While a service is opened it may use only those above it.
+func (n *Node) openServices() {
 	w := newWiring(n)
 	add := n.services.Add
 
@@ -45,12 +40,12 @@ func (n *Node) openServices() error {
 	add(&n.copies)      // leaves before the links do, which end all serving
 	add(w.openPurges()) // stops before the copies, which it waits for
 	add(w.openDeleter())
+	add(&n.rules)
+	add(w.openClasses())
 	add(w.openProtect())
 	add(w.openCompression())
-	add(w.openHotspots(hotRules))
+	add(w.openHotspots())
 	add(browse.New(browse.Options{Addr: n.self.m.Addr(), Engine: n.eng, Members: w.asker, View: n.View}))
-
-	return err
 }
 
 // wiring is what services are opened with: the node, and their two ways to the other members.

@@ -63,3 +63,13 @@ func Format(n int64) string {
 	}
 	return strconv.FormatFloat(f, 'f', 1, 64) + names[i]
 }
+
+// Exact is Format for a text that will be parsed again: it never rounds.
+func Exact(n int64) string {
+	short := Format(n)
+	if read, _ := Parse(short); read != n {
+		return strconv.FormatInt(n, 10)
+	}
+
+	return short
+}

@@ -3,6 +3,7 @@ package compression
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ringcache/ringcache/internal/node/rulestore"
@@ -31,23 +32,23 @@ func (s *Service) order(c service.Caller, args []string) (any, error) {
 		if set {
 			r.Rule = r.Keys
 		}
-		return []record{r}, s.checkChange(rulesOf(nil, records), p, set)
+		return []record{r}, s.checkChange(records, p, set)
 	}
 	return nil, s.shared.Change(c.UserName(), edit, func([]record) { s.o.Record(event.New(event.CompressRules).By(c.UserName())) })
 }
 
-func (s *Service) checkChange(shared rules, p keypattern.Pattern, set bool) error {
+func (s *Service) checkChange(records []record, p keypattern.Pattern, set bool) error {
+	_, shared := rulestore.Live(records, keypattern.Parse)
+
 	switch {
-	case shared.has(p):
+	case slices.Contains(shared, p):
 		return nil
 	case set && len(shared) >= controlapi.MaxCompressRules:
 		return fmt.Errorf("there are %d rules, the limit; remove some, or use shorter prefixes", controlapi.MaxCompressRules)
 	case set:
 		return nil
-	case rulesOf(s.o.Configured, nil).has(p):
-		return fmt.Errorf("the rule for %.200s comes from the setting compress; remove it there, and restart the nodes", p)
 	}
-	return fmt.Errorf("no rule was set for exactly %.200s", p)
+	return s.o.Configured.NothingToRemove(p.String())
 }
 
 // question answers RING COMPRESSION.

@@ -28,27 +28,27 @@ type rule struct {
 // rules are those in force, the narrowest first. They are immutable.
 type rules []rule
 
-// rulesOf leaves out removed rules, and those of a later release that it cannot read.
-func rulesOf(configured []string, records []record) (all rules) {
-	add := func(text, origin, user string) {
-		if p, err := keypattern.Parse(text); err == nil && !all.has(p) {
-			all = append(all, rule{p, origin, user})
-		}
-	}
+// Setting is the configured rules.
+type Setting = rulestore.Setting[keypattern.Pattern]
 
-	for _, r := range records {
-		add(r.Rule, controlapi.CompressByCommand, r.User)
+func rulesOf(configured Setting, records []record) (all rules) {
+	records, commanded := rulestore.Live(records, keypattern.Parse)
+	for i, p := range commanded {
+		all = append(all, rule{p, controlapi.RuleByCommand, records[i].User})
 	}
-	for _, text := range configured {
-		add(text, controlapi.CompressByConfig, "")
+	for _, p := range configured.Beside(commanded) {
+		all = append(all, rule{p, controlapi.RuleByConfig, ""})
 	}
 
 	slices.SortFunc(all, func(a, b rule) int { return keypattern.Compare(a.Pattern, b.Pattern) })
 	return all
 }
 
-func (all rules) has(p keypattern.Pattern) bool {
-	return slices.ContainsFunc(all, func(r rule) bool { return r.Pattern == p })
+func (all rules) patterns() (patterns []keypattern.Pattern) {
+	for _, r := range all {
+		patterns = append(patterns, r.Pattern)
+	}
+	return patterns
 }
 
 // match returns the index of a key's rule, or -1.
@@ -75,6 +75,6 @@ func (all rules) forEngine(preset *engine.CompressRules) *engine.CompressRules {
 
 // SavedRules returns the rules that a Service will start with. The engine needs them earlier, to fit
 // a warm file into a lower limit.
-func SavedRules(dataDir string, configured []string, preset *engine.CompressRules) *engine.CompressRules {
+func SavedRules(dataDir string, configured Setting, preset *engine.CompressRules) *engine.CompressRules {
 	return rulesOf(configured, lww.Saved(dataDir, schema())).forEngine(preset)
 }

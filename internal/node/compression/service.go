@@ -23,6 +23,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
 	"github.com/ringcache/ringcache/internal/protocol/event"
 	"github.com/ringcache/ringcache/internal/protocol/feature"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 	"github.com/ringcache/ringcache/internal/storage/engine"
 	"github.com/ringcache/ringcache/stats"
@@ -44,7 +45,7 @@ const (
 type Options struct {
 	ID         topology.NodeID
 	Engine     *engine.Engine
-	Configured []string // the setting compress
+	Configured Setting
 	// Preset are the rules of a test. They count while there are no others, which inherit Eager.
 	Preset *engine.CompressRules
 
@@ -98,6 +99,9 @@ func (s *Service) Register(r *service.Registry) {
 
 func (s *Service) apply(records []record) {
 	next := rulesOf(s.o.Configured, records)
+	_, commanded := rulestore.Live(records, keypattern.Parse)
+	s.o.Configured.Publish(commanded, next.patterns())
+
 	s.rules.Store(&next)
 	s.o.Engine.SetCompressRules(next.forEngine(s.o.Preset))
 	s.changed.Notify()

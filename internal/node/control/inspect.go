@@ -153,6 +153,8 @@ func (s *Service) inspect(args []string, user keypattern.Reader) (any, error) {
 		return s.slotMap(strings.ToUpper(args[1]))
 	case what == "LOGS" && len(args) == 2:
 		return s.logsOf(args[1], user)
+	case what == "CLASSES" && len(args) == 1:
+		return controlapi.ClassesOf(s.Nodes()), nil
 	case what == "COMMANDS" && len(args) == 1:
 		return s.sumCommands(commandsTopic.Gather(s.o.Members, peer.None{})), nil
 	case what == "COMMANDS" && len(args) == 3 && strings.EqualFold(args[1], "NODE"):

@@ -17,6 +17,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/lib/await"
 	"github.com/ringcache/ringcache/internal/node/control"
+	"github.com/ringcache/ringcache/internal/node/rulestore"
 	"github.com/ringcache/ringcache/internal/node/service"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
@@ -49,7 +50,7 @@ func slotOf(name string) uint16 { return ring.SlotString(dbkey.Key(name)) }
 type Options struct {
 	ID       topology.NodeID
 	Addr     string
-	Rules    []hotkey.Rule // of the configuration
+	Rules    rulestore.Setting[hotkey.Rule]
 	Node     Node
 	Engine   *engine.Engine
 	Members  *peer.Members

@@ -35,12 +35,7 @@ func ruleSchema() lww.Schema[record] {
 
 // live returns the records that hold a rule which this release understands, and those rules.
 func live(records []record) (kept []record, rules []hotkey.Rule) {
-	for _, r := range records {
-		if rule, err := hotkey.ParseRule(r.Rule); err == nil {
-			kept, rules = append(kept, r), append(rules, rule)
-		}
-	}
-	return kept, rules
+	return rulestore.Live(records, hotkey.ParseRule)
 }
 
 // insertRule puts a rule at a position from 1, in place of any with its pattern. With position 0 it

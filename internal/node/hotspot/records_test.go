@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringcache/ringcache/internal/node/rulestore"
 	"github.com/ringcache/ringcache/internal/protocol/hotkey"
 	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 )
@@ -54,7 +55,7 @@ func TestJournalForgetsAfterADay(t *testing.T) {
 func TestARuleForAWholeDatabaseUndidAConfiguredNever(t *testing.T) {
 	configured, _ := hotkey.ParseRules("pay:* never")
 	shared, _ := hotkey.ParseRules(`db0:""* ask`)
-	s := Service{o: Options{Rules: configured}}
+	s := Service{o: Options{Rules: rulestore.Setting[hotkey.Rule]{Rules: configured, Keys: func(r hotkey.Rule) string { return r.Pattern.String() }}}}
 	if r, _ := hotkey.Match(s.withConfigured(shared), "pay:1"); r.Mode != hotkey.Never {
 		t.Errorf("the key follows %s", r)
 	}

@@ -41,8 +41,9 @@ func featureFor(db dbkey.DB) feature.Level {
 
 // applyRules hands the current rules to all trackers.
 func (s *Service) applyRules(records []record) {
-	_, rules := live(records)
-	rules = s.withConfigured(rules)
+	_, commanded := live(records)
+	rules := s.withConfigured(commanded)
+	s.o.Rules.Publish(commanded, rules)
 	s.rules.inForce.Store(&rules)
 	for _, t := range s.trackers() {
 		t.SetRules(rules)
@@ -53,10 +54,8 @@ func (s *Service) applyRules(records []record) {
 // program may depend on its "never". The cluster's rule for the very same keys wins.
 func (s *Service) withConfigured(shared []hotkey.Rule) []hotkey.Rule {
 	rules := slices.Clone(shared)
-	for _, r := range s.o.Rules {
-		if !slices.ContainsFunc(shared, func(o hotkey.Rule) bool { return o.Pattern == r.Pattern }) {
-			rules, _ = insertRule(rules, r, 0)
-		}
+	for _, r := range s.o.Rules.Beside(shared) {
+		rules, _ = insertRule(rules, r, 0)
 	}
 	return rules
 }
@@ -153,7 +152,7 @@ func (s *Service) origin(r hotkey.Rule, shared []hotkey.Rule) string {
 	switch {
 	case slices.Contains(shared, r):
 		return "cluster"
-	case slices.Contains(s.o.Rules, r):
+	case slices.Contains(s.o.Rules.Rules, r):
 		return "configuration"
 	}
 	return "default"

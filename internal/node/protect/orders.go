@@ -64,7 +64,7 @@ func (s *Service) report(c service.Caller) (out controlapi.Protection) {
 			continue
 		}
 		row := controlapi.ProtectRule{Keys: r.record.Keys, Rule: r.Rule.String(), User: r.record.User, AtMS: r.record.AtMS,
-			Before: controlapi.Loads{Loads: r.record.Loads, Duplicates: r.record.Duplicates}}
+			Origin: r.origin(), Before: controlapi.Loads{Loads: r.record.Loads, Duplicates: r.record.Duplicates}}
 		var now rates
 		var recent effectTally
 		idle := r.idleFor(s.o.Now())
@@ -142,7 +142,7 @@ func (s *Service) remove(c service.Caller, text string) error {
 	}
 	return s.change(c, p, func(old *record, _ int) (record, error) {
 		if old == nil {
-			return record{}, fmt.Errorf("no rule was set for exactly %.200s", p)
+			return record{}, s.o.Configured.NothingToRemove(p.String())
 		}
 		return record{}, nil
 	})

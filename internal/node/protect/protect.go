@@ -15,6 +15,7 @@ import (
 	"github.com/ringcache/ringcache/internal/cluster/lww"
 	"github.com/ringcache/ringcache/internal/cluster/peer"
 	"github.com/ringcache/ringcache/internal/lib/await"
+	"github.com/ringcache/ringcache/internal/node/rulestore"
 	"github.com/ringcache/ringcache/internal/protocol/command"
 	"github.com/ringcache/ringcache/internal/protocol/controlapi"
 	"github.com/ringcache/ringcache/internal/protocol/dbkey"
@@ -29,14 +30,15 @@ import (
 
 // Options are the parts of a node that the service uses.
 type Options struct {
-	ID       topology.NodeID
-	Members  *peer.Members
-	Shared   *lww.Replicator
-	Features func() *feature.Cluster
-	Record   func(event.Event)
-	Now      func() int64   // Unix ms, the clock of deadlines
-	Engine   *engine.Engine // for the option grace
-	Size     func() int     // of the cluster
+	ID         topology.NodeID
+	Configured rulestore.Setting[protection.Rule]
+	Members    *peer.Members
+	Shared     *lww.Replicator
+	Features   func() *feature.Cluster
+	Record     func(event.Event)
+	Now        func() int64   // Unix ms, the clock of deadlines
+	Engine     *engine.Engine // for the option grace
+	Size       func() int     // of the cluster
 	// Scan is that of the engine.
 	Scan func(cursor uint64, count int, fn func(name []byte, it engine.Item)) uint64
 	// Resume executes a read that has waited, wherever its slot is by now. It may block until ctx ends.

@@ -2,6 +2,7 @@ package protect
 
 import (
 	"hash/crc32"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -42,6 +43,13 @@ type Rule struct {
 	pace              *pace       // nil unless grace guesses
 	rejections        *rejections // nil without grace
 	*effects
+}
+
+func (r *Rule) origin() string {
+	if r.record.Rule == "" { // the record of a configured rule has only its keys
+		return controlapi.RuleByConfig
+	}
+	return controlapi.RuleByCommand
 }
 
 // effects outlive a change of the rule's options.
@@ -152,7 +160,7 @@ func (s *Service) openRules() {
 		Schema: ruleSchema(), Needs: func(dbkey.DB) feature.Level { return feature.DatabaseRules }, Apply: s.applyRules})
 }
 
-// applyRules puts the shared rules in force. Those of a later release, which it cannot read, are left out.
+// applyRules puts the shared and the configured rules in force. Those of a later release, which it cannot read, are left out.
 func (s *Service) applyRules(records []record) {
 	t := &s.rules
 	t.mu.Lock()
@@ -164,6 +172,13 @@ func (s *Service) applyRules(records []record) {
 			parsed, next[p.Pattern] = append(parsed, p), s.enact(p, rec, t.inForce[p.Pattern])
 		}
 	}
+
+	commanded := slices.Clone(parsed)
+	for _, p := range s.o.Configured.Beside(commanded) {
+		parsed = append(parsed, p)
+		next[p.Pattern] = s.enact(p, record{Base: rulestore.Base{Keys: p.Pattern.String()}}, t.inForce[p.Pattern])
+	}
+
 	for pattern, r := range t.inForce {
 		if next[pattern] == nil {
 			addEffects(&t.retired, r.counts())
@@ -171,6 +186,7 @@ func (s *Service) applyRules(records []record) {
 	}
 	t.inForce = next
 	protection.Sort(parsed)
+	s.o.Configured.Publish(commanded, parsed)
 	var b *book
 	if len(parsed) > 0 {
 		b = new(book)

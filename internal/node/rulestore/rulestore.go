@@ -1,5 +1,6 @@
 // Package rulestore owns how a cluster keeps rules about keys: a shared map with one record for each
-// pattern, in which the last writer wins, and who may put a rule there.
+// pattern, in which the last writer wins, and who may put a rule there. It also owns how those records
+// combine with the rules of the configuration; see [Setting].
 //
 // It never knows what a rule says, or which of two rules counts for a key. Each user chooses its
 // type of record, because the bytes of a record make the digest that releases compare.
@@ -161,4 +162,17 @@ func (s *Store[R]) Change(user string, edit func([]R, Author) ([]R, error), writ
 	s.apply()
 	s.Sync()
 	return nil
+}
+
+// Live returns the records that hold a rule, and those rules. It leaves out removed ones, and those
+// of a later release, which parse cannot read.
+func Live[R Record, T any](records []R, parse func(string) (T, error)) (kept []R, rules []T) {
+	for _, r := range records {
+		if rule, err := parse(r.Head().Rule); err == nil {
+			kept = append(kept, r)
+			rules = append(rules, rule)
+		}
+	}
+
+	return kept, rules
 }

@@ -9,8 +9,7 @@ import (
 	"strings"
 
 	"github.com/ringcache/ringcache/eviction"
-	"github.com/ringcache/ringcache/internal/protocol/hotkey"
-	"github.com/ringcache/ringcache/internal/protocol/keyclass"
+	"github.com/ringcache/ringcache/internal/protocol/keypattern"
 	"github.com/ringcache/ringcache/internal/transport/acl"
 )
 
@@ -22,13 +21,21 @@ const (
 // ranks are the words for the rank of a class, lowest first.
 var ranks = []string{"lowest", "low", "normal", "high", "highest"}
 
+// Items splits the text of a kind that has a Separator.
+func (k Kind) Items(text string) []string {
+	if k.Type == rulesType {
+		return keypattern.SplitRules(text)
+	}
+	return strings.Split(text, k.Separator)
+}
+
 // list completes a kind that has a Separator. Empty items are skipped.
 func list[T any](k Kind, p *[]T, parse func(item string) (value T, shown string, err error)) Kind {
 	k.field = p
 	k.set = func(s string) (string, error) {
 		*p = nil
 		var all []string
-		for item := range strings.SplitSeq(s, k.Separator) {
+		for _, item := range k.Items(s) {
 			item = strings.TrimSpace(item)
 			if item == "" {
 				continue
@@ -104,24 +111,6 @@ func users(p *[]string) Kind {
 			return nil
 		}
 		_, err := acl.New().Load("users", "user "+strings.Join(*p, "\nuser "))
-		return err
-	})
-}
-
-func hotKeyRules(p *[]string) Kind {
-	k := Kind{Type: "rules", Limit: fmt.Sprintf("up to %d, each a key or prefix* followed by never, ask, auto or pin", hotkey.MaxRules), Separator: ";"}
-	return list(k, p, func(line string) (string, string, error) { return line, line, nil }).checked(func() error {
-		_, err := hotkey.ParseRules(strings.Join(*p, "\n"))
-		return err
-	})
-}
-
-func keyClasses(p *[]string) Kind {
-	k := Kind{Type: "rules", Separator: ";",
-		Limit: fmt.Sprintf("up to %d, each a name, the word high, up to %d patterns, and perhaps quota=SIZE or quota=N%%", keyclass.MaxClasses, keyclass.MaxPatterns)}
-
-	return list(k, p, func(line string) (string, string, error) { return line, line, nil }).checked(func() error {
-		_, err := keyclass.ParseAll(*p)
 		return err
 	})
 }

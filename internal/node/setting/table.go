@@ -70,6 +70,8 @@ type Values struct {
 	KeyClasses []string
 	Compress   []string
 
+	ProtectRules []string
+
 	Password                         string
 	Users                            []string
 	ACLFile                          string
@@ -148,6 +150,7 @@ func Keys(v *Values, p *Process) []Key {
 		group("Placement", placementKeys(v)),
 		group("Clients", clientKeys(v)),
 		group("Hot keys", hotKeyKeys(v)),
+		group("Stampedes", stampedeKeys(v)),
 		group("Cluster links", linkKeys(v)),
 		group("Diagnostics", diagnosticKeys(v)),
 		group("TLS", tlsKeys(v)),
@@ -248,7 +251,7 @@ func memoryKeys(v *Values, p *Process) []Key {
 		{Name: "classes", Example: "session:=high,512mb;cache:=low", Kind: classes(&v.Classes),
 			Usage: "key classes for the priority policy, matched by longest prefix; classes over their quota are evicted first, then lower ranks; other keys rank normal unless the empty prefix is listed"},
 		{Name: "key-classes", Example: "logins high session:* cart:*;locks high lock:* quota=2%", Kind: keyClasses(&v.KeyClasses),
-			Usage: "keys that are not evicted under any policy, and keep their replicas if after-crash is keep, within a quota on each node; semicolons separate classes, which should be the same on all nodes; see docs/reference/eviction.md"},
+			Usage: "keys that are not evicted under any policy, and keep their replicas if after-crash is keep, within a quota on each node; semicolons separate classes, which apply beside those of ringcache classes set, and should be the same on all nodes; see docs/reference/eviction.md"},
 		{Name: "compress", Example: "product:*;page:*", Kind: compressRules(&v.Compress),
 			Usage: "keys whose values are compressed when memory is nearly full, separated by semicolons; they apply beside those of ringcache compress set, and should be the same on all nodes; see docs/operate/compression.md"},
 	}
@@ -325,6 +328,13 @@ func hotKeyKeys(v *Values) []Key {
 			Usage: "count one access in this many to find hot keys, and fewer under heavy load; 1 counts all, 0 turns detection off"},
 		{Name: "hotkey-rules", Example: "pay:* never;sku:* ask reads=1000", Kind: hotKeyRules(&v.HotKeyRules),
 			Usage: "rules for hot keys, separated by semicolons; they apply beside those set with ringcache hotkeys rule, and should be the same on all nodes; see docs/develop/hot-keys.md"},
+	}
+}
+
+func stampedeKeys(v *Values) []Key {
+	return []Key{
+		{Name: "protect-rules", Example: "page:* collapse=500ms early=on;row:* jitter=10%", Kind: protectRules(&v.ProtectRules),
+			Usage: "rules against stampedes, separated by semicolons; they apply beside those set with ringcache protect rule, and should be the same on all nodes; see docs/develop/protect.md"},
 	}
 }
 

@@ -11,12 +11,12 @@ const (
 	removeProtection = "protect rule remove"
 )
 
-// restoreProtection adds the command that brings back the present rule for these keys, if there is one.
+// restoreProtection adds the command that brings back the present rule for these keys, if a command has set it.
 func (p *planner) restoreProtection(keys string) error {
 	var now controlapi.Protection
 	err := p.ask(&now, "PROTECTION")
 	for _, r := range now.Rules {
-		if r.Keys == keys {
+		if r.Keys == keys && r.Origin != controlapi.RuleByConfig {
 			p.undo(setProtection, r.Rule)
 		}
 	}

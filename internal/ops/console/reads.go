@@ -30,6 +30,7 @@ var queries = map[string]query{
 	"map":        {words: "INSPECT MAP $by AT?", periods: 2, large: 10},
 	"logs":       {words: "INSPECT LOGS $node", periods: 3, large: 3, private: true},
 	"commands":   {words: "INSPECT COMMANDS NODE?", periods: 3, large: 10},
+	"classes":    {words: "INSPECT CLASSES", periods: 5, large: 30},
 	"slot":       {words: "SLOTS $slot", periods: 5, large: 5},
 	"growth":     {words: "PLAN ADD", periods: 10, large: 10},
 	"memory":     {words: "MEMORY", periods: 5, large: 10},

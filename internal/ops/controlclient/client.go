@@ -95,7 +95,7 @@ func (c *Client) Ask(ctx context.Context, args ...string) (resp.Value, error) {
 // question tells whether a command changes nothing, or nothing more the second time, so that it may be repeated.
 func question(args []string) bool {
 	return args[0] == "DELPREFIX" || len(args) > 2 && args[1] == "LINK" && args[2] == "STATUS" ||
-		len(args) > 1 && slices.Contains([]string{"HOTKEYS", "BIGKEYS", "PROTECTION", "OUTAGE", "COMPRESSION", "STATUS", "NODES", "SLOTS", "PLAN", "PINS", "EVENTS", "CHANGES", "WHY", "HISTORY", "MEMORY"}, args[1])
+		len(args) > 1 && slices.Contains([]string{"HOTKEYS", "BIGKEYS", "PROTECTION", "OUTAGE", "COMPRESSION", "RULES", "STATUS", "NODES", "SLOTS", "PLAN", "PINS", "EVENTS", "CHANGES", "WHY", "HISTORY", "MEMORY"}, args[1])
 }
 
 func (c *Client) ask(ctx context.Context, args []string) (resp.Value, error) {

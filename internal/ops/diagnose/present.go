@@ -17,9 +17,14 @@ const (
 	leastStampede = 30
 )
 
-// OfStatus returns a finding if the status is degraded. History shows neither a disagreement nor a
-// broken path between two members, and waits some seconds before it blames one.
+// OfStatus returns the findings that follow from a status, the weightiest first.
 func OfStatus(status *controlapi.Status, connection string) []Finding {
+	return append(ofState(status, connection), ofQuotas(status.Classes, connection)...)
+}
+
+// ofState returns a finding if the status is degraded. History shows neither a disagreement nor a
+// broken path between two members, and waits some seconds before it blames one.
+func ofState(status *controlapi.Status, connection string) []Finding {
 	if status.State != controlapi.StateDegraded {
 		return nil
 	}

@@ -17,8 +17,11 @@ const (
 )
 
 // Acute reports whether a finding is an incident of the cluster itself. Refused commands go on until an
-// application is changed, and must not hide other trouble for so long.
-func (f *Finding) Acute() bool { return f.Incident() && f.Rule != unsupportedRule }
+// application is changed, and a class stays at its quota until that is raised. Neither may hide
+// other trouble for so long.
+func (f *Finding) Acute() bool {
+	return f.Incident() && f.Rule != unsupportedRule && f.Rule != quotaRule
+}
 
 // unsupported finds applications that need what ring-cache does not do.
 func unsupported(s *draft) *Finding { return s.refusedSince(s.AtMS-unsupportedLasts, Warning) }

@@ -21,17 +21,18 @@ func (s *Snapshot) complete(ctx context.Context, c *controlclient.Client, last *
 	if s.tls {
 		connection += " --tls"
 	}
-	var degraded []diagnose.Finding
-	if !s.Sentence.Acute() && (due || last.troubled) {
+	if !due && !last.troubled {
+		s.ofStatus = last.ofStatus
+	} else if !s.Sentence.Acute() {
 		if status, err := controlclient.Get[controlapi.Status](ctx, c, "STATUS"); err == nil {
-			degraded = diagnose.OfStatus(&status, connection)
+			s.ofStatus = diagnose.OfStatus(&status, connection)
 		}
 	}
-	s.troubled = s.Sentence.Acute() || len(degraded) > 0
+	s.troubled = s.Sentence.Acute() || (len(s.ofStatus) > 0 && s.ofStatus[0].Acute())
 	if !due {
 		s.advice = last.advice
 	} else if p, err := controlclient.Get[controlapi.Protection](ctx, c, "PROTECTION"); err == nil {
 		s.advice = diagnose.OfProtection(&p, connection)
 	}
-	s.Sentence, s.Also = diagnose.Agree(s.Sentence, s.Also, slices.Concat(degraded, s.advice))
+	s.Sentence, s.Also = diagnose.Agree(s.Sentence, s.Also, slices.Concat(s.ofStatus, s.advice))
 }

@@ -37,8 +37,9 @@ type Snapshot struct {
 	Changes  []controlapi.Change `json:"changes"`
 	Events   []diagnose.Event    `json:"events"`
 
-	tls      bool               // as given to Fetch
-	troubled bool               // history has an incident, or the status is degraded
+	tls      bool // as given to Fetch
+	troubled bool // history has an incident, or the status is degraded
+	ofStatus []diagnose.Finding
 	advice   []diagnose.Finding // against duplicate loads; renewed less often
 }
 

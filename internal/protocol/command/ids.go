@@ -137,6 +137,7 @@ const (
 	RCProtect
 	RCOutage
 	RCCompress
+	RCClasses
 	RCRing
 	RCStanding
 	RCTenure
@@ -438,6 +439,8 @@ const (
 	RingOutage
 	RingCompress
 	RingCompression
+	RingClass
+	RingRules
 	RingRefused
 	RingRestart
 	RingSlots

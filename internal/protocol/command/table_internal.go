@@ -61,6 +61,8 @@ var internalCommands = group(Command{Group: "internal", Since: sinceFirst, Flags
 		Summary: "Exchanges the declared outages with a peer.", Complexity: linear("number of outages")},
 	{ID: RCCompress, Usage: "RC.COMPRESS digest [records]", Flags: Loading | Stale,
 		Summary: "Exchanges the rules of compression with a peer.", Complexity: linear("number of rules")},
+	{ID: RCClasses, Usage: "RC.CLASSES digest [records]", Flags: Loading | Stale,
+		Summary: "Exchanges the key classes with a peer.", Complexity: linear("number of classes")},
 	{ID: RCRing, Usage: "RC.RING what [arg...]", Flags: Loading | Stale,
 		Summary:    "Asks this node for its figures, or passes on what an operator asked a peer for.",
 		Complexity: "Depends on what is asked"},

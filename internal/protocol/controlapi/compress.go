@@ -15,12 +15,8 @@ type Compression struct {
 	Silent     []string         `json:"silent"`      // addresses of the other members
 }
 
-// Where a rule comes from.
-const (
-	CompressByCommand = "cluster"
-	CompressByConfig  = "config"
-	CompressRemoved   = "removed" // some of its entries are still compressed
-)
+// CompressRemoved is the origin of a removed rule while some of its entries are still compressed.
+const CompressRemoved = "removed"
 
 // CompressRule is a rule and its compressed entries, including their copies.
 type CompressRule struct {

@@ -102,6 +102,7 @@ type ProtectRule struct {
 	Counts RuleEffects `json:"counts"`
 	Harm   string      `json:"harm"` // in the last minutes, or ""
 
+	Origin    string    `json:"origin"` // RuleByCommand or RuleByConfig
 	Paused    string    `json:"paused"` // why some of its readers do not wait at present, or ""
 	Unmatched Unmatched `json:"unmatched"`
 	Grace     Grace     `json:"grace"`

@@ -63,6 +63,8 @@ func (s *Status) Judge(nodes []Node, pinsDigest string) {
 		}
 	}
 	s.judgeCopies(nodes)
+	s.judgeRules(nodes)
+	s.Classes = ClassesOf(nodes).Classes
 	s.Notes = append(s.Notes, OvercommitNotes(nodes)...)
 	s.noteGoneSeeds(nodes)
 	if s.SlotsOwned < ring.Slots {

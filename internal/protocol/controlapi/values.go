@@ -54,7 +54,8 @@ type Status struct {
 	Bytes       int64 `json:"bytes"`
 	MemoryLimit int64 `json:"memory_limit"` // 0: none
 
-	Copies Copies `json:"copies"`
+	Copies  Copies  `json:"copies"`
+	Classes []Class `json:"classes"`
 
 	CommandsPerSecond float64 `json:"commands_per_second"`
 	HitsPerSecond     float64 `json:"hits_per_second"`
@@ -185,6 +186,10 @@ type Figures struct {
 	MachineMemory int64  `json:"machine_memory"` // bytes, whatever a container's limit is
 
 	Removals Removals `json:"removals"` // zero up to release ea7e5b9
+
+	// Both are empty up to release 31a23990.
+	Classes []ClassUse     `json:"classes"`
+	Rules   []RulesSummary `json:"rules"`
 }
 
 // SlotRange is a run of slots with one owner, all pinned or none.

@@ -69,6 +69,7 @@ const (
 	HotKeyRules   Code = "hotkey.rules"
 	ProtectRules  Code = "protect.rules"
 	CompressRules Code = "compress.rules"
+	KeyClasses    Code = "classes.changed"
 
 	OutageDeclared Code = "outage.declared"
 	OutageEnded    Code = "outage.ended"
@@ -169,6 +170,7 @@ var catalog = map[Code]struct {
 	HotKeyRules:   {0, "rules for hot keys changed: {0}", "已修改 {0} 条热点键规则"},
 	ProtectRules:  {0, "a rule that protects the database was changed", "已修改一条数据库保护规则"},
 	CompressRules: {0, "a rule of compression was changed", "已修改一条压缩规则"},
+	KeyClasses:    {0, "the key class {0} was changed", "已修改键类别 {0}"},
 	HotKey:        {0, "a key of slot {0} is hot: {1} requests a second", "槽 {0} 出现热点键：每秒 {1} 次请求"},
 
 	OutageDeclared: {0, "an outage of the database was declared for {0}", "已声明数据库故障，时长 {0}"},

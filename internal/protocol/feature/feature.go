@@ -55,6 +55,8 @@ const (
 
 	// Outages adds RC.OUTAGE.
 	Outages Level = 5
+	// SharedClasses adds RC.CLASSES.
+	SharedClasses = Outages
 
 	// Current is the level of this build.
 	Current = Outages

@@ -91,10 +91,7 @@ func (r Rule) String() string {
 }
 
 func (t Thresholds) String() string {
-	size := bytesize.Format(t.Bytes)
-	if n, _ := bytesize.Parse(size); n != t.Bytes {
-		size = strconv.FormatInt(t.Bytes, 10)
-	}
+	size := bytesize.Exact(t.Bytes)
 	words := strings.Fields(fmt.Sprintf("reads=%d writes=%d bytes=%s share=%g%%", t.Reads, t.Writes, size, t.Percent))
 	unset := func(word string) bool { return strings.HasSuffix(strings.TrimSuffix(word, "%"), "=0") }
 	return strings.Join(slices.DeleteFunc(words, unset), " ")

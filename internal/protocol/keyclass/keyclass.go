@@ -38,20 +38,42 @@ type Class struct {
 
 // ParseAll reads one class from each line.
 func ParseAll(lines []string) ([]Class, error) {
-	if len(lines) > MaxClasses {
-		return nil, fmt.Errorf("there are %d classes, limit %d; give one class several patterns", len(lines), MaxClasses)
-	}
-
 	var classes []Class
 	for _, line := range lines {
-		c, err := parse(line)
+		c, err := Parse(line)
 		if err != nil {
-			return nil, fmt.Errorf("class %.40q: %w", c.Name, err)
+			return nil, err
 		}
 		classes = append(classes, c)
 	}
 
-	return classes, checkTogether(classes)
+	return classes, CheckTogether(classes)
+}
+
+// Parse reads one class.
+func Parse(line string) (Class, error) {
+	c, err := parse(line)
+	if err != nil {
+		return c, fmt.Errorf("class %.40q: %w", c.Name, err)
+	}
+
+	return c, nil
+}
+
+// String is the form that is stored and shown. Parse reads it.
+func (c Class) String() string {
+	words := []string{c.Name, "high"}
+	for _, p := range c.Patterns {
+		words = append(words, p.Explicit())
+	}
+
+	switch {
+	case c.Bytes > 0:
+		words = append(words, "quota="+bytesize.Exact(c.Bytes))
+	case c.Percent > 0:
+		words = append(words, fmt.Sprintf("quota=%g%%", c.Percent))
+	}
+	return strings.Join(words, " ")
 }
 
 func parse(line string) (c Class, err error) {
@@ -90,7 +112,7 @@ func (c *Class) add(word string) error {
 	}
 
 	// A forgotten star or a mistyped option would otherwise be a key, and silently protect nothing.
-	if !p.Prefix && !strings.HasSuffix(word, `"`) {
+	if !keypattern.IsExplicit(word) {
 		return fmt.Errorf("%.64q is neither a prefix nor quota=SIZE; end a prefix with *, and put a single key in double quotes", word)
 	}
 
@@ -122,9 +144,14 @@ func (c *Class) setQuota(text string) (err error) {
 
 func (c *Class) hasQuota() bool { return c.Bytes > 0 || c.Percent > 0 }
 
-func checkTogether(classes []Class) error {
+// CheckTogether says why a node cannot have all of these classes.
+func CheckTogether(classes []Class) error {
+	if len(classes) > MaxClasses {
+		return fmt.Errorf("there are %d classes, limit %d; give one class several patterns", len(classes), MaxClasses)
+	}
+
 	names := map[string]bool{}
-	patterns := map[keypattern.Pattern]bool{}
+	holders := map[keypattern.Pattern]string{}
 	percent := 0.0
 
 	for _, c := range classes {
@@ -135,10 +162,10 @@ func checkTogether(classes []Class) error {
 		percent += c.Percent
 
 		for _, p := range c.Patterns {
-			if patterns[p] {
-				return fmt.Errorf("the pattern %.64s is given twice; a key can have one class", p)
+			if holder, taken := holders[p]; taken {
+				return fmt.Errorf("the pattern %.64s is given twice; a key can have one class, so change the class %s", p, holder)
 			}
-			patterns[p] = true
+			holders[p] = c.Name
 		}
 	}
 

@@ -7,8 +7,8 @@ import (
 )
 
 var spellings = map[string]string{
-	`a HIGH s:* Quota=1kb db1:"x y"* "k"`: `[{a [s:* db1:"x y"* k] 1024 0}] <nil>`,
-	"a high * quota=2.5%":                 "[{a [*] 0 2.5}] <nil>",
+	`a HIGH s:* Quota=1kb db1:"x y"* "k"`: `[a high s:* db1:"x y"* "k" quota=1kb] <nil>`,
+	"a high * quota=2.5%":                 "[a high * quota=2.5%] <nil>",
 
 	"session:* high":              "begin with a name",
 	"a low s:*":                   "the word high",
@@ -23,7 +23,8 @@ var spellings = map[string]string{
 	"a high * quota=1% quota=1mb": "second quota",
 	"a high s:*;a high t:*":       `"a" is given twice`,
 	`a high s:*;b high "s:"*`:     "s:* is given twice",
-	";;;;;;;;":                    "limit 8",
+
+	strings.Repeat("a high *;", 8) + "b high *": "limit 8",
 }
 
 func TestClassesAsPeopleWriteThem(t *testing.T) {

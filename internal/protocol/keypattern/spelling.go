@@ -23,7 +23,26 @@ func (p Pattern) String() string {
 		return "*"
 	}
 
-	word := quote(p.Key, p.OneDB)
+	return p.spell(p.OneDB)
+}
+
+// Explicit is String for lists in which a bare word is taken for an option or a slip. It also quotes
+// a single key, and whatever looks like an option.
+func (p Pattern) Explicit() string {
+	if !p.Prefix || strings.Contains(p.Key, "=") {
+		return p.spell(true)
+	}
+
+	return p.String()
+}
+
+// IsExplicit reports whether a word that Parse accepts is a prefix, or a key in quotes.
+func IsExplicit(word string) bool {
+	return strings.HasSuffix(word, "*") || strings.HasSuffix(word, `"`)
+}
+
+func (p Pattern) spell(quoted bool) string {
+	word := quote(p.Key, quoted)
 	if p.OneDB {
 		word = "db" + p.DB.String() + ":" + word
 	}
@@ -119,14 +138,40 @@ func invisible(r rune) bool { return !strconv.IsPrint(r) }
 // all faults for Parse to report.
 func Cut(rule string) (word, rest string) {
 	rule = strings.TrimSpace(rule)
-	end := 0
-	if _, after, _ := cutDatabase(rule); strings.HasPrefix(after, `"`) {
-		quoted, _ := strconv.QuotedPrefix(after)
-		end = len(rule) - len(after) + len(quoted)
+	end := wordEnd(rule, unicode.IsSpace)
+	return rule[:end], rule[end:]
+}
+
+// SplitRules splits a list at the semicolons that are not in a quoted pattern.
+func SplitRules(list string) (rules []string) {
+	start := 0
+	for at := 0; at < len(list); {
+		at += wordEnd(list[at:], func(r rune) bool { return r == ';' || unicode.IsSpace(r) })
+
+		separator, size := utf8.DecodeRuneInString(list[at:])
+		if separator == ';' {
+			rules = append(rules, list[start:at])
+			start = at + size
+		}
+		at += size
 	}
 
-	end += strings.IndexFunc(rule[end:]+" ", unicode.IsSpace)
-	return rule[:end], rule[end:]
+	return append(rules, list[start:])
+}
+
+// wordEnd returns the length of the word that a text begins with. A quote in the middle of a word is
+// a part of a key, and opens nothing.
+func wordEnd(text string, ends func(rune) bool) int {
+	skip := 0
+	if _, after, _ := cutDatabase(text); strings.HasPrefix(after, `"`) {
+		quoted, _ := strconv.QuotedPrefix(after)
+		skip = len(text) - len(after) + len(quoted)
+	}
+
+	if i := strings.IndexFunc(text[skip:], ends); i >= 0 {
+		return skip + i
+	}
+	return len(text)
 }
 
 // Typed reads a key or plain prefix that a person has typed, or copied from a list. A star is part

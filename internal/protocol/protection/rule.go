@@ -126,6 +126,26 @@ func ParseRule(text string) (r Rule, err error) {
 	return r, nil
 }
 
+// ParseAll reads one rule from each line.
+func ParseAll(lines []string) (rules []Rule, err error) {
+	if len(lines) > MaxRules {
+		return nil, fmt.Errorf("there are %d rules, limit %d; use shorter prefixes", len(lines), MaxRules)
+	}
+
+	for i, line := range lines {
+		r, err := ParseRule(line)
+		if err != nil {
+			return nil, fmt.Errorf("rule %d: %w", i+1, err)
+		}
+		if slices.ContainsFunc(rules, func(o Rule) bool { return o.Pattern == r.Pattern }) {
+			return nil, fmt.Errorf("rule %d: there is a rule for %.64s already; give all options in one", i+1, r.Pattern)
+		}
+		rules = append(rules, r)
+	}
+
+	return rules, nil
+}
+
 func (r *Rule) set(name, value string) (err error) {
 	switch name {
 	case "collapse":

@@ -41,6 +41,7 @@ func Draw(seed uint64) Script {
 		d.addPressure()
 		d.addCompression(seed)
 		d.addSlowness(seed)
+		d.addClass(seed)
 		return d.script
 	}
 
@@ -70,6 +71,7 @@ func Draw(seed uint64) Script {
 	}
 	d.addCompression(seed)
 	d.addSlowness(seed)
+	d.addClass(seed)
 	return d.script
 }
 

@@ -60,6 +60,7 @@ var verbs = map[string]verb{
 	"check":  {"", 0, func(w *world, _ Act) bool { return w.audit() }},
 
 	"declare": {"NODE|SITE DURATION|end", 2, (*world).declare},
+	"class":   {"NODE|SITE QUOTA|remove", 2, (*world).class},
 	"renew":   {"NODE|SITE [keys=PERCENT]", 1, (*world).renew},
 	"edit":    {"NODE|SITE", 1, (*world).edit},
 	"confirm": {"NODE...|SITE", 1, (*world).confirm},

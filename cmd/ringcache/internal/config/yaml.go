@@ -134,7 +134,7 @@ func scalar(n ast.Node, list *setting.Key) (string, *token.Token, error) {
 			if err != nil {
 				return "", at, err
 			}
-			if strings.Contains(item, list.Separator) {
+			if len(list.Items(item)) > 1 {
 				if list.Secret {
 					item = fmt.Sprint("item ", len(items)+1)
 				}

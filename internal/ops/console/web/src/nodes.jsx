@@ -8,6 +8,7 @@ import { Totals } from './now.jsx'
 import { Act, Card, Empty, Events, Facts, Filter, Key, Meter, Pending, Table, usePage } from './parts.jsx'
 import { History } from './past.jsx'
 import { href } from './route.js'
+import { Classes } from './classes.jsx'
 import { Compression } from './compress.jsx'
 import { Sizing } from './sizing.jsx'
 import { bytes, count, micros, say, t, term, when } from './text.js'
@@ -110,6 +111,7 @@ function All() {
         {picture.omitted && <p class="note">{t('omitted', picture.omitted)}</p>}
       </Card>
       <Capacity />
+      <Classes />
       <Sizing />
       <Compression />
       <ByCommand />

@@ -137,7 +137,7 @@ function Prefixes({ rows }) {
 function Rules({ rules }) {
   const { session, past } = usePage()
   const figure = (name, field) => ({ name, by: r => r.counts[field], cell: r => count(r.counts[field]) })
-  const actions = r => <><Act kind="protect-set" preset={r}>{t('edit')}</Act> <Act kind="protect-remove" args={[r.keys]}>{t('remove')}</Act></>
+  const actions = r => <><Act kind="protect-set" preset={r}>{t('edit')}</Act> {r.origin !== 'config' && <Act kind="protect-remove" args={[r.keys]}>{t('remove')}</Act>}</>
   return (
     <Card id="protections" title={t('protect.rules')} actions={<Act kind="protect-set" preset={{ rule: 'collapse=500ms' }}>{t('newRule')}</Act>}>
       <Table label={t('protect.rules')} rows={rules} id={r => r.keys} empty={t('protect.noRules')} columns={[
