@@ -66,6 +66,7 @@ func Open(o Options) (*Node, error) { return OpenContext(context.Background(), o
 // OpenContext is Open that stops looking for the cluster when ctx ends. The node
 // that it returns does not depend on ctx.
 func OpenContext(ctx context.Context, o Options) (*Node, error) {
+	stepsByBytes := o.JoinSteps == 0
 	o = Options(setting.Values(o).WithDefaults())
 	if err := errors.Join(setting.Values(o).Validate(), o.validatePlacement()); err != nil {
 		return nil, err
@@ -75,6 +76,7 @@ func OpenContext(ctx context.Context, o Options) (*Node, error) {
 	}
 	r := &Node{done: make(chan struct{})}
 	no := r.nodeOptions(o)
+	no.StepsByBytes = stepsByBytes
 	dialer := &net.Dialer{}
 	no.PlainDialer = func(ctx context.Context, addr string) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", addr) }
 	if ip := net.ParseIP(o.SourceAddr); ip != nil {

@@ -26,9 +26,14 @@ const (
 
 func (n *Node) newStepper() *rebalance.Stepper {
 	o := &n.o
+	var emptying func() time.Duration
+	if o.StepsByBytes {
+		emptying = n.emptying
+	}
 	return rebalance.New(rebalance.Options{
 		Steps: o.JoinSteps, MissBudget: o.MissBudget, JoinTime: o.JoinTime, DrainTimeout: o.DrainLimit(), DrainStall: o.DrainStall,
 		Self: n.self.get, Announce: n.announce, View: n.View, Changed: n.barrier.Changed, Now: n.clock.Now, Logger: n.log,
+		Emptying:   emptying,
 		OnDeadline: n.transfer.SetDeadline,
 		HasKeys:    func() bool { return n.eng.Stats().ServedKeys > 0 },
 		Moves: func() rebalance.Moves {
@@ -39,11 +44,18 @@ func (n *Node) newStepper() *rebalance.Stepper {
 	})
 }
 
+// emptying returns how long the node's entries would take at the floor of a transfer.
+func (n *Node) emptying() time.Duration {
+	entries := n.eng.Stats()
+	return transfer.AtFloor(int(entries.ServedKeys), int(entries.ArenaBytes-entries.ReplicaBytes))
+}
+
 // takeShare makes a new member an owner: at once if steps would protect nothing, else gradually
 // in the background.
 func (n *Node) takeShare(ctx context.Context) error {
 	from, emptying := n.firstProgress(ctx)
-	if from == 1 || n.warm.restored && from == 0 || n.o.JoinSteps == 1 || n.self.get().Weight == 0 && !n.control.PinnedHere() {
+	small := n.o.StepsByBytes && n.steps.JoinSteps(emptying) == 1 // so it needs no turn either
+	if from == 1 || small || n.warm.restored && from == 0 || n.o.JoinSteps == 1 || n.self.get().Weight == 0 && !n.control.PinnedHere() {
 		return n.setState(topology.Active)
 	}
 	err := n.announce(func(m *topology.Member) { m.State, m.Progress = topology.Warming, from })
@@ -107,6 +119,14 @@ func (n *Node) firstProgress(ctx context.Context) (from float64, emptying time.D
 		}
 	}
 
+	if said.lacksRoom() {
+		n.steps.NeedRoom()
+	}
+	if n.o.StepsByBytes && said.answers > 0 {
+		unsized := transfer.AtFloor(int(said.unsizedKeys), int(min(said.unsizedKeys*int64(n.MaxValue()), n.o.MaxMemory)))
+		said.emptying = max(said.largest, unsized, time.Millisecond)
+	}
+
 	switch {
 	case said.place > 0:
 		return said.place, said.emptying
@@ -114,7 +134,7 @@ func (n *Node) firstProgress(ctx context.Context) (from float64, emptying time.D
 		n.joinedEmpty.Store(true)
 		return 1, 0
 	}
-	n.log.Info("joining step by step: the owners have content", "steps", n.o.JoinSteps, "owners", len(owners), "silent", len(owners)-said.answers)
+	n.log.Info("joining step by step: the owners have content", "steps", n.steps.JoinSteps(said.emptying), "owners", len(owners), "silent", len(owners)-said.answers)
 	return 0, said.emptying
 }
 
@@ -143,6 +163,9 @@ type ownersWord struct {
 	keys            int64
 	place           float64
 	emptying        time.Duration // see rebalance.Stepper.Join
+	largest         time.Duration // the same of all owners, overloaded or not
+	fullest         int64         // per cent of its memory
+	unsizedKeys     int64         // the most of an earlier release, which says neither
 }
 
 func (w *ownersWord) add(a resp.Value) {
@@ -155,9 +178,24 @@ func (w *ownersWord) add(a resp.Value) {
 	if len(a.Elems) > 2 { // earlier releases do not say
 		w.emptying = max(w.emptying, time.Duration(a.Elems[2].Int)*time.Millisecond)
 	}
+	if len(a.Elems) > 5 {
+		w.largest = max(w.largest, time.Duration(a.Elems[4].Int)*time.Millisecond)
+		w.fullest = max(w.fullest, a.Elems[5].Int)
+	} else {
+		w.unsizedKeys = max(w.unsizedKeys, a.Elems[0].Int)
+	}
 	if p, err := strconv.ParseFloat(a.Elems[1].Text(), 64); err == nil && p <= 1 {
 		w.place = max(w.place, p)
 	}
+}
+
+// safeFill is the per cent of its memory that a node may be expected to reach without evicting. Shares are
+// uneven, and a move needs buffers.
+const safeFill = 80
+
+// lacksRoom tells whether the owners might evict if one of them left.
+func (w *ownersWord) lacksRoom() bool {
+	return w.unsizedKeys > 0 || w.fullest*int64(w.owners) > safeFill*int64(w.owners-1)
 }
 
 func (w *ownersWord) decides() bool {
@@ -165,7 +203,8 @@ func (w *ownersWord) decides() bool {
 }
 
 // joinInfo answers RC.STANDING: how many keys this node serves, the asker's presence in its View,
-// in how many ms its entries would move at the floor if it is overloaded, and 1 if it welcomes the asker as a former member.
+// in how many ms its entries would move at the floor if it is overloaded, 1 if it welcomes the asker as a former member,
+// those ms in any case, and how many per cent of its memory it uses.
 func (h *handovers) joinInfo(asker topology.NodeID, _ *command.Command, _ [][]byte, w *resp.Writer) {
 	v, place := h.n.View(), 0.0
 	if i, ok := v.Index(asker); ok {
@@ -175,7 +214,7 @@ func (h *handovers) joinInfo(asker topology.NodeID, _ *command.Command, _ [][]by
 	entries := h.n.eng.Stats()
 	var emptying time.Duration
 	if h.n.health.overloaded.Load() {
-		emptying = transfer.AtFloor(int(entries.ServedKeys), int(entries.ArenaBytes-entries.ReplicaBytes))
+		emptying = h.n.emptying()
 	}
 
 	var welcome int64
@@ -183,9 +222,11 @@ func (h *handovers) joinInfo(asker topology.NodeID, _ *command.Command, _ [][]by
 		welcome = 1
 	}
 
-	w.Array(4)
+	w.Array(6)
 	w.Int(entries.ServedKeys)
 	w.BulkString(strconv.FormatFloat(place, 'g', -1, 64))
 	w.Int(emptying.Milliseconds())
 	w.Int(welcome)
+	w.Int(h.n.emptying().Milliseconds())
+	w.Int(100 * entries.ArenaBytes / max(entries.MaxBytes, 1))
 }

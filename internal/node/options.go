@@ -106,6 +106,8 @@ type Options struct {
 	// DrainStall ends a drain that has made no progress for so long. By default it applies
 	// only if there is no DrainTimeout.
 	DrainStall time.Duration
+	// StepsByBytes makes JoinSteps an upper bound for joins and drains, which take as few as their entries need.
+	StepsByBytes bool
 	// WindowSettle replaces controlapi.Settle in tests.
 	WindowSettle time.Duration
 

@@ -79,7 +79,8 @@ func (s *Stepper) watchDrain(ctx context.Context, stalled context.CancelCauseFun
 // stepDown takes all steps of a drain but the last, as long as steps protect anything.
 func (s *Stepper) stepDown(ctx context.Context, end time.Time) {
 	self, stalls := s.o.Self(), stallWatch{limit: s.o.JoinTime}
-	useful := func() bool { return s.o.Steps > 1 && s.canHandOver() && !s.aborted.Load() && s.o.HasKeys() }
+	steps := s.drainSteps()
+	useful := func() bool { return steps > 1 && s.canHandOver() && !s.aborted.Load() && s.o.HasKeys() }
 	for p := self.Presence(); p > 0 && useful(); {
 		if goesFirst(s.o.View().Members(), self.ID, func(*topology.Member) bool { return false }) != nil {
 			s.announceDrain(p) // a node that leaves goes before one that joins
@@ -89,12 +90,12 @@ func (s *Stepper) stepDown(ctx context.Context, end time.Time) {
 		if !s.awaitTurn(ctx, &stalls, half) || !time.Now().Before(end) || !useful() {
 			return
 		}
-		p = stepDown(p, s.o.Steps)
+		p = stepDown(p, steps)
 		if p == 0 {
 			return
 		}
 		s.announceDrain(p)
-		stepsLeft := math.Ceil(p*float64(s.o.Steps)) + 1
+		stepsLeft := math.Ceil(p*float64(steps)) + 1
 		if deadline := time.Now().Add(time.Until(end) / time.Duration(stepsLeft)); s.awaitRelease(ctx, deadline) {
 			s.awaitHot(ctx, deadline)
 		}

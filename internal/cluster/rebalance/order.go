@@ -7,7 +7,7 @@ import (
 	"github.com/ringcache/ringcache/internal/protocol/topology"
 )
 
-// Only one node changes at a time. Nobody grants the turn: every member sorts all members by
+// Only one node changes at a time, except as replace.go says. Nobody grants the turn: every member sorts all members by
 // their entries, in one total order, and takes a step when it comes first. So they never all
 // wait. A node that dies leaves the order, and one that stalls is skipped; see stallWatch.
 

@@ -56,6 +56,10 @@ type Options struct {
 	Now      func() time.Time
 	Logger   *slog.Logger
 
+	// Emptying, if set, makes a drain take as few steps as its entries need. It returns how long all of
+	// them would take at the floor of a transfer.
+	Emptying func() time.Duration
+
 	OnDeadline func(time.Time) // is told by when a drain must be over
 }
 
@@ -83,6 +87,7 @@ type Stepper struct {
 	status  atomic.Pointer[Status] // written by the running change
 	hurried atomic.Bool
 	aborted atomic.Bool
+	needed  atomic.Bool // see NeedRoom
 
 	mu      sync.Mutex // held while one change replaces another
 	cancel  context.CancelFunc
@@ -137,10 +142,10 @@ func (s *Stepper) start(what string, run func(context.Context)) {
 }
 
 // Join takes a Warming node to Active, in the background. emptying is how long the entries of the fullest
-// overloaded owner would take at the floor of a transfer; 0 if none is overloaded.
+// owner would take at the floor of a transfer, if the steps are to follow from that; otherwise 0.
 func (s *Stepper) Join(emptying time.Duration) {
-	steps := s.joinSteps(emptying)
-	if steps < s.o.Steps {
+	steps := s.JoinSteps(emptying)
+	if steps < s.o.Steps && s.o.Emptying == nil {
 		s.o.Logger.Info("an owner is short of CPU, so this node joins in fewer steps", "steps", steps)
 	}
 
@@ -150,7 +155,8 @@ func (s *Stepper) Join(emptying time.Duration) {
 		}
 		// An error is in the log, and the node keeps the share that it has.
 		_ = s.run(ctx, func(m *topology.Member) (last bool) {
-			m.Progress = stepUp(m.Progress, steps)
+			drained, _ := s.drainBeside(m)
+			m.Progress = stepUp(max(m.Progress, drained), steps)
 			if _, owners := others(s.o.View(), m.ID); m.Progress < 1 && owners > 0 {
 				return false
 			}
@@ -230,6 +236,9 @@ func (s *Stepper) awaitTurn(ctx context.Context, stalls *stallWatch, deadline ti
 	return s.poll(ctx, deadline, func() bool {
 		v, self := s.o.View(), s.o.Self()
 		first := goesFirst(v.Members(), self.ID, func(m *topology.Member) bool { return stalls.stalled(m, time.Now()) })
+		if _, beside := s.drainBeside(&self); beside && status.What == Join {
+			return true
+		}
 		switch staying, owners := others(v, self.ID); {
 		case status.What == Drain && staying == 0:
 			return true
@@ -256,6 +265,8 @@ func (s *Stepper) awaitStep(ctx context.Context, deadline time.Time, last bool) 
 			return true
 		case m.Paused: // a further step would add to what waits
 			opened = time.Time{}
+		case s.behindDrain():
+			return true
 		case opened.IsZero():
 			opened = time.Now()
 		default:

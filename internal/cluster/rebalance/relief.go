@@ -9,9 +9,9 @@ import (
 // move. An overloaded member takes that time from its requests, and the busiest slots may be in the last
 // step: their order follows from IDs alone, so that all releases agree on it (ADR 10).
 
-// joinSteps returns the steps of a join. For an overloaded owner, each has at least what the floor of a
+// JoinSteps returns the steps of a join. With emptying, each has at least what the floor of a
 // transfer moves in a stepPause, so a small cluster takes one. emptying is as for Join.
-func (s *Stepper) joinSteps(emptying time.Duration) int {
+func (s *Stepper) JoinSteps(emptying time.Duration) int {
 	weights := 0.0
 	for _, m := range s.o.View().Members() {
 		weights += m.Weight
@@ -22,7 +22,20 @@ func (s *Stepper) joinSteps(emptying time.Duration) int {
 		return s.o.Steps
 	}
 
-	moving := float64(emptying) * own / max(weights, own)
+	return s.stepsFor(float64(emptying) * own / max(weights, own))
+}
 
-	return int(min(math.Ceil(moving/float64(stepPause)), float64(s.o.Steps)))
+// drainSteps is the same for a drain, whose entries go to all other owners at once.
+func (s *Stepper) drainSteps() int {
+	_, owners := s.others()
+	if s.o.Emptying == nil || owners == 0 { // steps then wait for those that are about to own slots
+		return s.o.Steps
+	}
+
+	return s.stepsFor(float64(s.o.Emptying()) / float64(owners))
+}
+
+// stepsFor returns the steps for a transfer of so many nanoseconds.
+func (s *Stepper) stepsFor(moving float64) int {
+	return min(int(math.Ceil(moving/float64(stepPause))), s.o.Steps)
 }
